@@ -43,24 +43,39 @@ endif
 root_include = include_directories('.')
 
 # Without these there is nothing to build.
-roaring_dep = cc.find_library('roaring', has_headers: 'roaring/roaring.h')
+# CRoaring 0.2 has no pkg-config file, and its version numbers are enumerators. 3.0 renamed the iterator functions.
+roaring_lib = cc.find_library('roaring', has_headers: 'roaring/roaring.h')
+roaring_include = '#include <roaring/roaring.h>'
+if not cc.compiles(roaring_include + '''
+    _Static_assert(ROARING_VERSION_MAJOR > 0 || ROARING_VERSION_MINOR * 1000 + ROARING_VERSION_REVISION >= 2066, "");''',
+    name: 'CRoaring >= 0.2.66')
+  error('CRoaring 0.2.66 or later is required')
+endif
+roaring_dep = declare_dependency(dependencies: roaring_lib,
+  compile_args: cc.has_header_symbol('roaring/roaring.h', 'roaring_iterator_init') ? ['-DHAVE_ROARING_ITERATOR_INIT'] : [])
+uuid_dep = dependency('uuid')
 xxhash_dep = dependency('libxxhash')
 threads_dep = dependency('threads')
 
 # The daemon and its tool, and what they can be built with and without.
 daemon_opt = get_option('daemon')
 qb_dep = dependency('libqb', required: daemon_opt)
+nl_dep = dependency('libnl-3.0', version: '>=3.2.26', required: daemon_opt)
 json_dep = dependency('json-c', required: daemon_opt)
 devmapper_dep = dependency('devmapper', required: daemon_opt)
-build_daemon = daemon_opt.allowed() and qb_dep.found() and json_dep.found() and devmapper_dep.found()
+blkid_dep = dependency('blkid', required: daemon_opt)
+udev_dep = dependency('libudev', required: daemon_opt)
+build_daemon = (daemon_opt.allowed() and qb_dep.found() and nl_dep.found() and json_dep.found() and devmapper_dep.found()
+  and blkid_dep.found() and udev_dep.found())
 
 cpg_dep = dependency('libcpg', required: get_option('corosync'))
-quorum_dep = dependency('libquorum', required: get_option('corosync'))
+cmap_dep = dependency('libcmap', required: get_option('corosync'))
+quorum_dep = dependency('libquorum', version: '>=3.1.0', required: get_option('corosync'))
 dlm_dep = dependency('libdlm', required: get_option('dlm'))
 dlmcontrol_dep = dependency('libdlmcontrol', required: get_option('dlm'))
 systemd_dep = dependency('libsystemd', required: get_option('systemd'))
 corosync_common_dep = dependency('libcorosync_common', required: get_option('corosync'))
-have_corosync = cpg_dep.found() and quorum_dep.found() and corosync_common_dep.found()
+have_corosync = cpg_dep.found() and cmap_dep.found() and quorum_dep.found() and corosync_common_dep.found()
 have_dlm = have_corosync and dlm_dep.found() and dlmcontrol_dep.found()
 
 config = configuration_data()

@@ -1,14 +1,18 @@
 # SPDX-License-Identifier: GPL-2.0-or-later
 common_sources = files(
+  'bitmap.c',
   'bytes.c', 'duration.c',
+  'disk_name.c',
   'memory.c',
+  'printable.c',
   'rate.c',
   'region_set.c',
+  'uuid.c',
 )
 common_lib = static_library('common', common_sources,
   include_directories: root_include,
-  dependencies: [roaring_dep, xxhash_dep])
+  dependencies: [roaring_dep, uuid_dep, xxhash_dep])
 common_dep = declare_dependency(
   link_with: common_lib,
   include_directories: root_include,
-  dependencies: [roaring_dep, xxhash_dep])
+  dependencies: [roaring_dep, uuid_dep, xxhash_dep])

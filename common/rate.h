@@ -8,8 +8,10 @@
 
 #define RATE_MAX (INT64_C(1) << 60)
 
-/* "512K": bytes a second, 0 to RATE_MAX, with K, M, G, T for powers of 1024. False: it is none,
- * nothing is changed. */
+/*
+ * Parse a size or rate from 0 to RATE_MAX, such as "512K", "20m", "20MB", "20MiB" or "1.5G". K, M, G and T are powers of
+ * 1024 in every spelling. Returns false, and changes nothing, for any other text.
+ */
 bool rate_parse(const char *text, int64_t *ret_bytes_per_second);
 
 #endif

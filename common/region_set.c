@@ -8,6 +8,13 @@
 
 #include <roaring/roaring.h>
 
+#ifndef HAVE_ROARING_ITERATOR_INIT /* the names before CRoaring 3.0 */
+#define roaring_iterator_init			   roaring_init_iterator
+#define roaring_uint32_iterator_advance		   roaring_advance_uint32_iterator
+#define roaring_uint32_iterator_move_equalorlarger roaring_move_uint32_iterator_equalorlarger
+#define roaring_uint32_iterator_read		   roaring_read_uint32_iterator
+#endif
+
 #define REGION_LIMIT	  (UINT64_C(1) << 32)
 #define CONTAINER_REGIONS 65536u
 
@@ -101,149 +108,104 @@ bool region_set_first(const struct region_set *set, region_t *ret_region)
 
 /* --- runs --- */
 
-/* CRoaring's iterators go value by value, which is too slow for a run of 2^26 regions. So the three kinds
- * of containers are walked here, by the structures of its installed headers. */
+/* CRoaring's iterators go value by value, which is too slow for a run of 2^26 regions. So only this many regions of a run
+ * are visited, and the end of a longer run is found by range queries. */
+#define VISITED_MAX 16
 
-/* First run in an array that begins at or after `from` or contains it. */
-static bool array_next_run(const array_container_t *array, uint32_t from, uint32_t *ret_first,
-			   uint32_t *ret_end)
+/* Visits the runs of a set in ascending order. The set must not change meanwhile. */
+struct cursor {
+	const roaring_bitmap_t *bits;
+	roaring_uint32_iterator_t iterator;
+};
+
+static void cursor_seek(struct cursor *cursor, uint64_t region)
 {
-	int32_t low = 0, high = array->cardinality;
+	if (region >= REGION_LIMIT)
+		cursor->iterator.has_value = false;
+	else if (cursor->iterator.has_value && cursor->iterator.current_value < region)
+		(void)roaring_uint32_iterator_move_equalorlarger(&cursor->iterator, (uint32_t)region);
+}
 
-	while (low < high) {
-		int32_t middle = low + (high - low) / 2;
-		if (array->array[middle] < from)
-			low = middle + 1;
-		else
-			high = middle;
+static void cursor_init(struct cursor *cursor, const struct region_set *set, uint64_t from)
+{
+	cursor->bits = set->bits;
+	cursor->iterator.has_value = false;
+	if (set->bits)
+		roaring_iterator_init(set->bits, &cursor->iterator);
+	cursor_seek(cursor, from);
+}
+
+static bool has_range(const roaring_bitmap_t *bits, uint64_t first, uint64_t end)
+{
+	/* The first test is cheap, and the range query of CRoaring 0.2 relies on a container for the last region. */
+	return roaring_bitmap_contains(bits, (uint32_t)(end - 1)) &&
+	       roaring_bitmap_contains_range(bits, first, end);
+}
+
+/* The first region from `end` on that is not in the set, `limit` at most. Exponential search, then binary search. */
+static uint64_t find_run_end(const roaring_bitmap_t *bits, uint64_t end, uint64_t limit)
+{
+	uint64_t set_end = (uint64_t)roaring_bitmap_maximum(bits) + 1;
+
+	if (limit > set_end)
+		limit = set_end;
+	if (end < limit && has_range(bits, end, limit))
+		return limit;
+	/* A loop, because the range query may deny a range of adjacent runs that CRoaring has not joined. */
+	while (end < limit && roaring_bitmap_contains(bits, (uint32_t)end)) {
+		uint64_t step = VISITED_MAX;
+
+		for (; step <= limit - end && has_range(bits, end, end + step); step *= 2)
+			end += step;
+		while ((step /= 2) > 0)
+			if (step <= limit - end && has_range(bits, end, end + step))
+				end += step;
 	}
-	if (low == array->cardinality)
-		return false;
-	*ret_first = array->array[low];
-	*ret_end = *ret_first + 1;
-	while (++low < array->cardinality && array->array[low] == *ret_end)
-		*ret_end += 1;
-	return true;
+	return end;
 }
 
-/* The first position >= from whose bit is `value`, CONTAINER_REGIONS when there is none. */
-static uint32_t bitset_find(const bitset_container_t *bitset, uint32_t from, bool value)
+/* Moves past the run at the cursor, but not beyond `limit`, which lies above the cursor. Returns the end of what was passed. */
+static uint64_t cursor_pass_run(struct cursor *cursor, uint64_t limit)
 {
-	for (uint32_t word = from / 64; word < CONTAINER_REGIONS / 64; word++) {
-		uint64_t bits = value ? bitset->array[word] : ~bitset->array[word];
-		if (word == from / 64)
-			bits &= UINT64_MAX << (from % 64);
-		if (bits)
-			return word * 64 + (uint32_t)__builtin_ctzll(bits);
-	}
-	return CONTAINER_REGIONS;
-}
+	uint64_t first = cursor->iterator.current_value, end = first + 1;
 
-static bool bitset_next_run(const bitset_container_t *bitset, uint32_t from, uint32_t *ret_first,
-			    uint32_t *ret_end)
-{
-	uint32_t first = bitset_find(bitset, from, true);
-
-	if (first == CONTAINER_REGIONS)
-		return false;
-	*ret_first = first;
-	*ret_end = bitset_find(bitset, first, false);
-	return true;
-}
-
-static bool runs_next_run(const run_container_t *runs, uint32_t from, uint32_t *ret_first, uint32_t *ret_end)
-{
-	int32_t low = 0, high = runs->n_runs;
-
-	while (low < high) {
-		int32_t middle = low + (high - low) / 2;
-		if ((uint32_t)runs->runs[middle].value + runs->runs[middle].length < from)
-			low = middle + 1;
-		else
-			high = middle;
-	}
-	if (low == runs->n_runs)
-		return false;
-	const rle16_t *run = &runs->runs[low];
-	*ret_first = run->value < from ? from : run->value;
-	*ret_end = (uint32_t)run->value + run->length + 1;
-	/* CRoaring does not promise that neighbouring runs are joined. */
-	while (++low < runs->n_runs && runs->runs[low].value == *ret_end)
-		*ret_end += (uint32_t)runs->runs[low].length + 1;
-	return true;
-}
-
-/* The first run of a container that begins at or after `from` or contains it. */
-static bool container_next_run(const void *container, uint8_t type, uint32_t from, uint32_t *ret_first,
-			       uint32_t *ret_end)
-{
-	switch (type) {
-	case ARRAY_CONTAINER_TYPE_CODE: return array_next_run(container, from, ret_first, ret_end);
-	case BITSET_CONTAINER_TYPE_CODE: return bitset_next_run(container, from, ret_first, ret_end);
-	case RUN_CONTAINER_TYPE_CODE: return runs_next_run(container, from, ret_first, ret_end);
-	default: abort(); /* a shared container, but copy-on-write is never switched on */
-	}
-}
-
-/* The first container that has `region` or lies beyond it; containers->size when there is none. */
-static int32_t find_container(const roaring_array_t *containers, uint64_t region)
-{
-	int32_t low = 0, high = containers->size;
-
-	while (low < high) {
-		int32_t middle = low + (high - low) / 2;
-		if (containers->keys[middle] < region / CONTAINER_REGIONS)
-			low = middle + 1;
-		else
-			high = middle;
-	}
-	return low;
-}
-
-/* As region_set_next_run(), but a run ends with its container. */
-static bool set_next_piece(const struct region_set *set, uint64_t from, uint64_t *ret_first,
-			   uint64_t *ret_end)
-{
-	if (!set->bits || from >= REGION_LIMIT)
-		return false;
-
-	const roaring_array_t *containers = &set->bits->high_low_container;
-	for (int32_t low = find_container(containers, from); low < containers->size; low++) {
-		uint64_t base = (uint64_t)containers->keys[low] * CONTAINER_REGIONS;
-		uint32_t first, end;
-		if (container_next_run(containers->containers[low], containers->typecodes[low],
-				       from > base ? (uint32_t)(from - base) : 0, &first, &end)) {
-			*ret_first = base + first;
-			*ret_end = base + end;
-			return true;
+	while (roaring_uint32_iterator_advance(&cursor->iterator) && cursor->iterator.current_value == end &&
+	       end < limit) {
+		if (++end - first == VISITED_MAX) {
+			end = find_run_end(cursor->bits, end, limit);
+			cursor_seek(cursor, end);
+			break;
 		}
 	}
-	return false;
+	return end;
+}
+
+static bool cursor_next_run(struct cursor *cursor, uint64_t limit, uint64_t *ret_first, uint64_t *ret_end)
+{
+	if (!cursor->iterator.has_value || cursor->iterator.current_value >= limit)
+		return false;
+	*ret_first = cursor->iterator.current_value;
+	*ret_end = cursor_pass_run(cursor, limit);
+	return true;
 }
 
 bool region_set_next(const struct region_set *set, region_t from, region_t *ret_region)
 {
-	uint64_t first, end;
+	struct cursor cursor;
 
-	if (!set_next_piece(set, from, &first, &end))
-		return false;
-	*ret_region = (region_t)first;
-	return true;
+	cursor_init(&cursor, set, from);
+	if (cursor.iterator.has_value)
+		*ret_region = cursor.iterator.current_value;
+	return cursor.iterator.has_value;
 }
 
 bool region_set_next_run_below(const struct region_set *set, uint64_t from, uint64_t limit,
 			       uint64_t *ret_first, uint64_t *ret_end)
 {
-	uint64_t first, end, next_first, next_end;
+	struct cursor cursor;
 
-	if (from >= limit || !set_next_piece(set, from, &first, &end) || first >= limit)
-		return false;
-	while (end < limit && end % CONTAINER_REGIONS == 0 &&
-	       set_next_piece(set, end, &next_first, &next_end) && next_first == end)
-		end = next_end;
-	*ret_first = first;
-	*ret_end = end < limit ? end : limit;
-	return true;
+	cursor_init(&cursor, set, from);
+	return cursor_next_run(&cursor, limit, ret_first, ret_end);
 }
 
 bool region_set_next_run(const struct region_set *set, uint64_t from, uint64_t *ret_first, uint64_t *ret_end)
@@ -263,58 +225,75 @@ static void fill_bits(uint8_t *bits, uint32_t first, uint32_t end)
 		bits[first / 8] |= (uint8_t)(1 << first % 8);
 }
 
-static void array_to_bits(const array_container_t *array, uint32_t first, uint32_t count, uint8_t *bits)
+/* In the portable format of Roaring bitmaps, a container of more than this many values that is not run-length encoded is a
+ * plain little-endian bitmap. If it is the only container, it follows a header of 16 bytes. */
+#define PORTABLE_ARRAY_MAX    4096
+#define PORTABLE_HEADER_BYTES 16
+
+/* region_set_to_bits() for a dense container, in constant time. Returns false if the container is sparse. */
+static bool dense_to_bits(const roaring_bitmap_t *bits, uint64_t first, uint32_t count, uint8_t *ret_bits)
 {
-	for (int32_t i = 0; i < array->cardinality; i++) {
-		uint32_t bit = array->array[i] - first; /* huge for one before the first */
-		if (bit < count)
-			bits[bit / 8] |= (uint8_t)(1 << bit % 8);
+	char portable[PORTABLE_HEADER_BYTES + CONTAINER_REGIONS / 8];
+	uint64_t inside = first % CONTAINER_REGIONS;
+	struct region_set range = REGION_SET_EMPTY, part;
+	bool dense;
+
+	/* On a big-endian machine the byte order of the format depends on the version of CRoaring. */
+	if (__BYTE_ORDER__ != __ORDER_LITTLE_ENDIAN__)
+		return false;
+	region_set_add_range(&range, first - inside, first - inside + CONTAINER_REGIONS);
+	part.bits = roaring_bitmap_and(bits, range.bits);
+	if (!part.bits)
+		abort();
+	dense = region_set_count(&part) > PORTABLE_ARRAY_MAX;
+	if (dense) {
+		(void)roaring_bitmap_remove_run_compression(part.bits);
+		dense = roaring_bitmap_portable_size_in_bytes(part.bits) == sizeof(portable);
 	}
+	if (dense) {
+		(void)roaring_bitmap_portable_serialize(part.bits, portable);
+		memcpy(ret_bits, portable + PORTABLE_HEADER_BYTES + inside / 8, count / 8);
+	}
+	region_set_fini(&part);
+	region_set_fini(&range);
+	return dense;
 }
 
-static void bitset_to_bits(const bitset_container_t *bitset, uint32_t first, uint32_t count, uint8_t *bits)
-{
-	for (uint32_t word = 0; word < count / 64; word++)
-		bytes_put_u64(bits + word * 8, bitset->array[first / 64 + word]);
-}
-
-static void runs_to_bits(const run_container_t *runs, uint32_t first, uint32_t count, uint8_t *bits)
-{
-	for (int32_t i = 0; i < runs->n_runs; i++) {
-		uint32_t begin = runs->runs[i].value, end = begin + runs->runs[i].length + 1;
-		if (begin < first)
-			begin = first;
-		if (end > first + count)
-			end = first + count;
-		if (begin < end)
-			fill_bits(bits, begin - first, end - first);
-	}
-}
+/* Regions are read in batches of this size. A batch without a gap is taken for the start of a long run. */
+#define BATCH_REGIONS 64
 
 void region_set_to_bits(const struct region_set *set, uint64_t first, uint32_t count, uint8_t *ret_bits)
 {
-	uint32_t inside = (uint32_t)(first % CONTAINER_REGIONS);
+	uint64_t limit = first + count;
+	bool may_be_dense = true;
+	struct cursor cursor;
 
-	assert(first % 64 == 0 && count % 64 == 0 && inside + count <= CONTAINER_REGIONS);
+	assert(first % 64 == 0 && count % 64 == 0 && first % CONTAINER_REGIONS + count <= CONTAINER_REGIONS);
 	memset(ret_bits, 0, count / 8);
-	if (!set->bits)
-		return;
-	const roaring_array_t *containers = &set->bits->high_low_container;
-	int32_t at = find_container(containers, first);
+	cursor_init(&cursor, set, first);
+	while (cursor.iterator.has_value && cursor.iterator.current_value < limit) {
+		uint32_t batch[BATCH_REGIONS];
+		uint32_t length = roaring_uint32_iterator_read(&cursor.iterator, batch, BATCH_REGIONS);
 
-	if (at == containers->size || containers->keys[at] != first / CONTAINER_REGIONS)
-		return;
-	switch (containers->typecodes[at]) {
-	case ARRAY_CONTAINER_TYPE_CODE:
-		array_to_bits(containers->containers[at], inside, count, ret_bits);
-		break;
-	case BITSET_CONTAINER_TYPE_CODE:
-		bitset_to_bits(containers->containers[at], inside, count, ret_bits);
-		break;
-	case RUN_CONTAINER_TYPE_CODE:
-		runs_to_bits(containers->containers[at], inside, count, ret_bits);
-		break;
-	default: abort(); /* as in set_next_piece() */
+		if (length == BATCH_REGIONS && batch[length - 1] - batch[0] == length - 1) {
+			uint64_t end = find_run_end(cursor.bits, batch[0], limit);
+
+			fill_bits(ret_bits, (uint32_t)(batch[0] - first), (uint32_t)(end - first));
+			cursor_seek(&cursor, end);
+			continue;
+		}
+		if (may_be_dense && length == BATCH_REGIONS && batch[length - 1] < limit) {
+			if (dense_to_bits(cursor.bits, first, count, ret_bits))
+				return;
+			may_be_dense = false;
+		}
+		while (batch[length - 1] >= limit)
+			length--;
+		for (uint32_t i = 0; i < length; i++) {
+			uint32_t bit = batch[i] - (uint32_t)first;
+
+			ret_bits[bit / 8] |= (uint8_t)(1 << bit % 8);
+		}
 	}
 }
 
@@ -424,79 +403,106 @@ void region_set_copy_range(struct region_set *dst, const struct region_set *src,
 {
 	struct region_set part = REGION_SET_EMPTY;
 	struct region_set_builder builder;
-	uint64_t run_first, run_end = first;
+	struct cursor cursor;
+	uint64_t run_first, run_end;
 
+	cursor_init(&cursor, src, first);
 	region_set_build_begin(&builder, &part);
-	while (region_set_next_run_below(src, run_end, end, &run_first, &run_end))
+	while (cursor_next_run(&cursor, end, &run_first, &run_end))
 		region_set_build_run(&builder, run_first, run_end);
 	region_set_build_end(&builder);
 	region_set_move(dst, &part); /* not into dst itself: it may be src */
 }
 
-/* Add what a container has and another (NULL: none) has not, `*runs_left` runs at most. Returns true when that is all. */
-static bool container_difference(struct region_set_builder *builder, uint64_t base, const void *container,
-				 uint8_t type, const void *other, uint8_t other_type, size_t *runs_left)
+/* Keep the first `runs_max` runs. Returns true when there were no more. A run also ends at each multiple of
+ * CONTAINER_REGIONS, so that `runs_max` bounds the size of the canonical form. */
+static bool keep_first_runs(struct region_set *set, size_t runs_max)
 {
-	uint8_t rest_type = type;
-	void *rest = other ? container_andnot(container, type, other, other_type, &rest_type) : NULL;
-	uint32_t first, end = 0;
-	bool more;
+	struct cursor cursor;
 
-	while ((more = container_next_run(other ? rest : container, rest_type, end, &first, &end)) &&
-	       *runs_left > 0) {
-		region_set_build_run(builder, base + first, base + end);
-		--*runs_left;
+	if (region_set_count(set) <= runs_max)
+		return true;
+	for (cursor_init(&cursor, set, 0); cursor.iterator.has_value; runs_max--) {
+		uint64_t first = cursor.iterator.current_value;
+
+		if (runs_max == 0) {
+			region_set_truncate(set, first);
+			return false;
+		}
+		(void)cursor_pass_run(&cursor, first - first % CONTAINER_REGIONS + CONTAINER_REGIONS);
 	}
-	if (rest)
-		container_free(rest, rest_type);
-	return !more;
+	return true;
+}
+
+/* A set is scattered if it has at most this many regions for each container that it spans. */
+#define SCATTERED_MAX 16
+
+static bool is_scattered(const roaring_bitmap_t *bits, uint64_t count)
+{
+	uint64_t span = roaring_bitmap_maximum(bits) - roaring_bitmap_minimum(bits);
+
+	return count <= span / CONTAINER_REGIONS * SCATTERED_MAX;
+}
+
+/* roaring_bitmap_andnot() allocates for each container, so scattered sets are cheaper to compare as sorted arrays. Returns
+ * false, and does nothing, unless both are scattered. Neither is empty. */
+static bool scattered_difference(struct region_set *dst, const struct region_set *set,
+				 const struct region_set *other)
+{
+	uint64_t count = region_set_count(set), other_count = region_set_count(other);
+	uint32_t *regions, *others;
+	size_t kept = 0;
+
+	if (!is_scattered(set->bits, count) || !is_scattered(other->bits, other_count))
+		return false;
+	regions = malloc((size_t)(count + other_count) * sizeof(*regions));
+	if (!regions)
+		abort();
+	others = regions + count;
+	roaring_bitmap_to_uint32_array(set->bits, regions);
+	roaring_bitmap_to_uint32_array(other->bits, others);
+	for (size_t i = 0, j = 0; i < count; i++) {
+		while (j < other_count && others[j] < regions[i])
+			j++;
+		if (j == other_count || others[j] != regions[i])
+			regions[kept++] = regions[i];
+	}
+	if (kept > 0)
+		roaring_bitmap_add_many(set_bits(dst), kept, regions);
+	free(regions);
+	return true;
 }
 
 bool region_set_difference(struct region_set *dst, const struct region_set *set,
 			   const struct region_set *other, size_t runs_max)
 {
-	static const roaring_array_t NONE;
-	const roaring_array_t *here = set->bits ? &set->bits->high_low_container : &NONE;
-	const roaring_array_t *there = other->bits ? &other->bits->high_low_container : &NONE;
-	struct region_set_builder builder;
-	bool all = true;
-
 	region_set_clear(dst);
-	region_set_build_begin(&builder, dst);
-	for (int32_t i = 0, j = 0; all && i < here->size; i++) {
-		while (j < there->size && there->keys[j] < here->keys[i])
-			j++;
-		bool both = j < there->size && there->keys[j] == here->keys[i];
-		if (both && container_equals(here->containers[i], here->typecodes[i], there->containers[j],
-					     there->typecodes[j]))
-			continue;
-		all = container_difference(&builder, (uint64_t)here->keys[i] * CONTAINER_REGIONS,
-					   here->containers[i], here->typecodes[i],
-					   both ? there->containers[j] : NULL, both ? there->typecodes[j] : 0,
-					   &runs_max);
+	if (region_set_is_empty(set) || region_set_equal(set, other))
+		return true;
+	if (region_set_is_empty(other)) {
+		region_set_copy(dst, set);
+	} else if (!scattered_difference(dst, set, other)) {
+		dst->bits = roaring_bitmap_andnot(set->bits, other->bits);
+		if (!dst->bits)
+			abort();
 	}
-	region_set_build_end(&builder);
-	return all;
+	return keep_first_runs(dst, runs_max);
 }
 
 /* --- the canonical form --- */
 
-/* The next run as it is written. */
-static bool next_written_run(const struct region_set *set, uint64_t from, uint64_t *ret_first,
-			     uint64_t *ret_end)
-{
-	return set_next_piece(set, from, ret_first, ret_end) &&
-	       region_set_next_run_below(set, *ret_first, *ret_first + REGION_SET_RUN_MAX, ret_first,
-					 ret_end);
-}
-
 void region_set_serialize(const struct region_set *set, struct bytes_writer *writer)
 {
 	uint64_t before = 0; /* end of the run before */
+	struct cursor cursor;
 
-	for (uint64_t first, end = 0; next_written_run(set, end, &first, &end); before = end) {
+	for (cursor_init(&cursor, set, 0); cursor.iterator.has_value;) {
+		uint64_t first = cursor.iterator.current_value;
+		uint64_t end = cursor_pass_run(&cursor, first + REGION_SET_RUN_MAX);
+
 		bytes_write_varint(writer, end - first);
 		bytes_write_varint(writer, first - before);
+		before = end;
 	}
 	bytes_write_varint(writer, 0);
 }

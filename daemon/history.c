@@ -191,13 +191,13 @@ static void wait_follow(const struct history *history, struct course *course,
 		return;
 	if (mirror->oldest_wait_ns < WAIT_NS) {
 		if (course->longest_wait_ns > 0)
-			say(history, course, LOG_NOTICE, "writes go on after %s",
+			say(history, course, LOG_NOTICE, "I/O continues after %s",
 			    lasted(0, course->longest_wait_ns, text));
 		course->longest_wait_ns = 0;
 		return;
 	}
 	if (course->longest_wait_ns == 0)
-		say(history, course, LOG_ERR, "a write of this node has waited for %s%s%s",
+		say(history, course, LOG_ERR, "I/O of this node has waited for %s%s%s",
 		    lasted(0, mirror->oldest_wait_ns, text), mirror->trouble.text[0] == '\0' ? "" : ": ",
 		    mirror->trouble.text);
 	course->longest_wait_ns = mirror->oldest_wait_ns;

@@ -12,15 +12,23 @@
 #include <time.h>
 #include <unistd.h>
 
+#include "daemon/admin/commands.h"
+#include "daemon/admin/disk_warnings.h"
+#include "daemon/admin/monitor.h"
+#include "daemon/core/external/status.h"
 #include "daemon/core/status.h"
+#include "daemon/external_loop.h"
 #include "daemon/history.h"
-#include "daemon/port/control.h"
-#include "daemon/port/disks.h"
-#include "daemon/port/health.h"
-#include "daemon/port/log.h"
-#include "daemon/port/netlink.h"
-#include "daemon/port/process.h"
-#include "daemon/port/tables.h"
+#include "daemon/io_sampler.h"
+#include "daemon/port/control/control.h"
+#include "daemon/port/disk/disks.h"
+#include "daemon/port/dm/health.h"
+#include "daemon/port/dm/tables.h"
+#include "daemon/port/kernel/netlink.h"
+#include "daemon/port/system/kernel_defects.h"
+#include "daemon/port/system/log.h"
+#include "daemon/port/system/service_manager.h"
+#include "daemon/port/system/sysfs.h"
 
 /* Between questions for the node id: the first answer comes at once where corosync runs. */
 #define NODE_WAIT_MIN_NS (5 * CORE_NS_PER_S / 1000)
@@ -44,6 +52,8 @@ struct loop {
 	int timer_fd;
 	uint64_t timer_ns; /* what the timer is set to; UINT64_MAX: nothing */
 	struct history *history;
+	struct monitor *monitor;
+	struct disk_warnings *disk_warnings;
 	qb_loop_timer_handle look_timer;
 	struct control *control;
 	struct netlink *netlink;
@@ -51,6 +61,8 @@ struct loop {
 	struct disks *disks;
 	struct tables *tables;
 	struct health *health;
+	struct external_loop *external;
+	struct io_sampler *io_sampler;
 };
 
 static uint64_t clock_ns(clockid_t clock)
@@ -89,29 +101,70 @@ static void explain_ports(const struct loop *loop, struct core_status *status)
 }
 
 /* Tell the service manager what this daemon does. */
-static void status_tell(const struct core_status *status)
+static void status_tell(const struct core_status *status, const char *external_trouble)
 {
 	char text[STATUS_TEXT_BYTES + MIRROR_NAME_BYTES + 4];
 
 	(void)snprintf(text, sizeof(text), "%s",
-		       status->trouble.reason == REASON_NONE ? "serving" : status->trouble.text);
+		       status->trouble.reason != REASON_NONE ? status->trouble.text
+		       : *external_trouble != '\0'	     ? external_trouble
+							     : "serving");
 	for (size_t i = 0; i < status->mirror_count && status->trouble.reason == REASON_NONE; i++)
 		if (status->mirrors[i].trouble.reason != REASON_NONE)
 			(void)snprintf(text, sizeof(text), "%s: %s", status->mirrors[i].name,
 				       status->mirrors[i].trouble.text);
-	process_status(text);
+	service_manager_set_status(text);
+}
+
+/* `status` is NULL for the periodic look. */
+static void on_status_extend(void *context, struct json_object *status)
+{
+	struct loop *loop = context;
+	struct external_status *external = external_loop_status(loop->external);
+	const struct monitor_input input = {.external = external,
+					    .node = loop->core_config.node,
+					    .fencing = loop->options->fencing,
+					    .boot = loop->core_config.boot,
+					    .netlink = netlink_count(loop->netlink),
+					    .now_ns = clock_ns(CLOCK_BOOTTIME),
+					    .wall_s = clock_ns(CLOCK_REALTIME) / CORE_NS_PER_S};
+
+	monitor_update(loop->monitor, &input, status);
+	external_status_free(external);
+}
+
+static int on_external_command(void *context, const struct control_request *request,
+			       char ret_text[CONTROL_TEXT_BYTES])
+{
+	struct loop *loop = context;
+	struct external_status *status = external_loop_status(loop->external);
+	int error = admin_command(external_loop_core(loop->external), status, clock_ns(CLOCK_BOOTTIME),
+				  request, ret_text);
+
+	external_status_free(status);
+	external_loop_rearm(loop->external);
+	return error;
 }
 
 static struct core_status *on_status(void *context)
 {
 	struct loop *loop = context;
-	struct core_status *status = loop->mirrors_are_known
-					 ? core_status_new(loop->core, clock_ns(CLOCK_BOOTTIME))
-					 : calloc(1, sizeof(*status));
+	struct core_status *status;
 
+	if (loop->mirrors_are_known)
+		core_forget_stale_paths(loop->core, sysfs_disk_is_gone);
+	status = loop->mirrors_are_known ? core_status_new(loop->core, clock_ns(CLOCK_BOOTTIME))
+					 : calloc(1, sizeof(*status));
 	if (status == NULL)
 		return NULL;
+	if (status->trouble.reason != REASON_NONE) {
+		struct external_status *external = external_loop_status(loop->external);
+
+		monitor_correct_node(status, external);
+		external_status_free(external);
+	}
 	explain_ports(loop, status);
+	disk_warnings_add(loop->disk_warnings, status);
 	history_look(loop->history, status, clock_ns(CLOCK_BOOTTIME),
 		     clock_ns(CLOCK_REALTIME) / CORE_NS_PER_S);
 	return status;
@@ -122,8 +175,9 @@ static void look(void *context)
 	struct loop *loop = context;
 	struct core_status *status = on_status(loop);
 
+	on_status_extend(loop, NULL);
 	if (status != NULL)
-		status_tell(status);
+		status_tell(status, monitor_summary(loop->monitor));
 	core_status_free(status);
 	if (qb_loop_timer_add(loop->qb, QB_LOOP_LOW, LOOK_NS, loop, look, &loop->look_timer) != 0)
 		abort(); /* out of memory; see port_alloc() */
@@ -134,12 +188,43 @@ static void log_line(int priority, const char *line)
 	log_write(priority, "%s", line);
 }
 
+static void warn_of_kernel_defects(void)
+{
+	static const enum kernel_defect defects[] = {DEFECT_MISALIGNED_IO, DEFECT_IGNORED_ERRORS,
+						     DEFECT_OPEN_GROUP};
+
+	for (size_t i = 0; i < sizeof(defects) / sizeof(defects[0]); i++) {
+		const char *warning = kernel_defect_warning(defects[i], NULL);
+
+		if (warning != NULL)
+			log_write(LOG_WARNING, "%s", warning);
+	}
+}
+
+/* Tests with a fake kernel have no devices, and must not see those of the host. */
+static void start_sampling(struct loop *loop)
+{
+	int error;
+
+	if (loop->options->disks_dir != NULL || loop->options->table_helper != NULL)
+		return;
+	error = io_sampler_open(loop->qb, loop->core, external_loop_core(loop->external), &loop->io_sampler);
+	if (error != 0)
+		log_write(
+		    LOG_ERR,
+		    "cannot sample I/O statistics: %s. The status will not show I/O that waits in the kernel",
+		    strerror(-error));
+}
+
 /* The kernel's requests wait until the core knows which mirrors stand. */
-static void on_mirrors_known(struct loop *loop)
+static void on_mirrors_known(struct loop *loop, const char *listing)
 {
 	const struct options *options = loop->options;
-	int error = netlink_listen(loop->netlink);
+	int error;
 
+	external_loop_start(loop->external, listing);
+	start_sampling(loop);
+	error = netlink_listen(loop->netlink);
 	loop->mirrors_are_known = true;
 	if (error != 0) {
 		log_write(LOG_ERR, "cannot listen to the kernel: %s", strerror(-error));
@@ -150,6 +235,9 @@ static void on_mirrors_known(struct loop *loop)
 		  loop->core_config.node, options_cluster_name(options->cluster),
 		  options->cluster == CLUSTER_COROSYNC ? options_fencing_name(options->fencing)
 						       : "not needed");
+	/* With a fake kernel, the defects of the real one do not matter. */
+	if (options->netlink_peer == 0)
+		warn_of_kernel_defects();
 }
 
 /* --- events and effects --- */
@@ -194,6 +282,13 @@ static void timer_set(struct loop *loop)
 		abort(); /* impossible with these arguments */
 }
 
+/* A table stays with the core that constructed it, even if a managed mirror with its UUID is activated later. */
+static bool is_external(const struct loop *loop, const struct ulog_request *request)
+{
+	return external_owns(external_loop_core(loop->external), request) ||
+	       !core_serves(loop->core, request->uuid);
+}
+
 static void event_post(void *context, const struct event *event)
 {
 	struct loop *loop = context;
@@ -201,6 +296,10 @@ static void event_post(void *context, const struct event *event)
 	struct effects effects;
 
 	assert(!loop->stepping);
+	if (event->type == EVENT_KERNEL && is_external(loop, &event->kernel)) {
+		external_loop_request(loop->external, &event->kernel);
+		return;
+	}
 	loop->stepping = true;
 	stamped.now_ns = clock_ns(CLOCK_BOOTTIME);
 	stamped.wall_s = clock_ns(CLOCK_REALTIME) / CORE_NS_PER_S;
@@ -210,7 +309,7 @@ static void event_post(void *context, const struct event *event)
 	loop->stepping = false;
 	timer_set(loop);
 	if (event->type == EVENT_STANDING)
-		on_mirrors_known(loop);
+		on_mirrors_known(loop, event->standing.listing);
 }
 
 static int32_t on_timer(int32_t fd, int32_t revents, void *data)
@@ -234,6 +333,20 @@ static void on_refused(void *context)
 	give_up(context);
 }
 
+static int serve_external(struct loop *loop)
+{
+	const struct external_loop_config config = {.options = loop->options,
+						    .ports = &loop->config,
+						    .node = loop->core_config.node,
+						    .seed = ~loop->core_config.seed,
+						    .daemon = disks_daemon(loop->disks),
+						    .netlink = loop->netlink,
+						    .managed_cluster = loop->cluster,
+						    .refused_fn = on_refused};
+
+	return external_loop_open(&config, &loop->external);
+}
+
 static int serve(struct loop *loop)
 {
 	const struct options *options = loop->options;
@@ -251,6 +364,8 @@ static int serve(struct loop *loop)
 		return error;
 	loop->tables = tables_new(&loop->config);
 	error = cluster_open(&loop->config, &cluster, &loop->cluster);
+	if (error == 0)
+		error = serve_external(loop);
 	if (error != 0)
 		return error;
 	loop->health = health_new(&loop->config);
@@ -332,12 +447,27 @@ static bool mirrors_leave(const struct loop *loop)
 	return any;
 }
 
+/* The same for external tables. */
+static bool external_tables_leave(const struct loop *loop)
+{
+	const struct external *external = external_loop_core(loop->external);
+	size_t count = external != NULL ? external_table_count(external) : 0;
+
+	if (count > 0 && loop->end != LOOP_RELOADS)
+		log_write(
+		    LOG_WARNING,
+		    "%zu external %s loaded: I/O waits until mirrorlogd runs again, and so do writes to "
+		    "external tables on other nodes",
+		    count, count == 1 ? "table stays" : "tables stay");
+	return count > 0;
+}
+
 static int32_t on_stop_signal(int32_t number, void *data)
 {
 	struct loop *loop = data;
 
 	log_write(LOG_NOTICE, "stopping (%s)", strsignal(number));
-	process_stopping();
+	service_manager_stopping();
 	qb_loop_stop(loop->qb);
 	return 0;
 }
@@ -347,7 +477,7 @@ static int32_t on_reload_signal(int32_t number, void *data)
 	struct loop *loop = data;
 
 	(void)number;
-	log_write(LOG_NOTICE, "reloading: the program that is installed now goes on");
+	log_write(LOG_NOTICE, "reloading: re-executing the installed binary");
 	loop->end = LOOP_RELOADS;
 	qb_loop_stop(loop->qb);
 	return 0;
@@ -387,7 +517,9 @@ static int opened(const char *what, int error)
 
 int loop_open(const struct options *options, const struct core_config *config, struct loop **ret_loop)
 {
-	const struct control_source source = {.status_new = on_status};
+	const struct control_source source = {.status_new = on_status,
+					      .status_extend = on_status_extend,
+					      .external_command = on_external_command};
 	struct loop *loop = port_alloc(sizeof(*loop));
 	int error;
 
@@ -395,6 +527,8 @@ int loop_open(const struct options *options, const struct core_config *config, s
 	loop->core_config = *config;
 	loop->node_wait_ns = NODE_WAIT_MIN_NS;
 	loop->history = history_new(log_line);
+	loop->monitor = monitor_new(log_line);
+	loop->disk_warnings = disk_warnings_new();
 	loop->timer_fd = -1;
 	loop->qb = qb_loop_create();
 	loop->config = (struct port_config){.loop = loop->qb,
@@ -422,21 +556,27 @@ int loop_open(const struct options *options, const struct core_config *config, s
 
 enum loop_end loop_run(struct loop *loop)
 {
-	process_watchdog_start(loop->qb);
+	service_manager_start_watchdog(loop->qb);
 	node_ask(loop);
 	look(loop);
 	if (loop->end != LOOP_GAVE_UP)
 		qb_loop_run(loop->qb);
-	process_watchdog_stop();
+	service_manager_stop_watchdog();
 	return loop->end;
 }
 
 void loop_close(struct loop *loop)
 {
+	bool keep_socket;
+
 	if (loop == NULL)
 		return;
+	keep_socket = mirrors_leave(loop);
+	keep_socket |= external_tables_leave(loop);
 	/* First the ports that ask for something, last those that do it. */
-	netlink_close(loop->netlink, mirrors_leave(loop));
+	io_sampler_close(loop->io_sampler);
+	external_loop_close(loop->external);
+	netlink_close(loop->netlink, keep_socket);
 	control_close(loop->control);
 	cluster_close(loop->cluster);
 	health_free(loop->health);
@@ -448,6 +588,8 @@ void loop_close(struct loop *loop)
 	}
 	core_free(loop->core);
 	history_free(loop->history);
+	monitor_free(loop->monitor);
+	disk_warnings_free(loop->disk_warnings);
 	if (loop->qb != NULL)
 		qb_loop_destroy(loop->qb);
 	free(loop);

@@ -13,13 +13,13 @@
 
 #include "daemon/loop.h"
 #include "daemon/options.h"
-#include "daemon/port/helper.h"
-#include "daemon/port/keeper.h"
-#include "daemon/port/lock_file.h"
-#include "daemon/port/log.h"
-#include "daemon/port/process.h"
-#include "daemon/port/recorder.h"
-#include "daemon/table_helper.h"
+#include "daemon/port/dm/helper.h"
+#include "daemon/port/kernel/keeper.h"
+#include "daemon/port/system/lock_file.h"
+#include "daemon/port/system/log.h"
+#include "daemon/port/system/process.h"
+#include "daemon/port/system/recorder.h"
+#include "daemon/tables/table_helper.h"
 
 /* STATUS_HOPELESS: starting again does not help (RestartPreventExitStatus= of the unit). */
 enum { STATUS_GOOD = 0, STATUS_FAILED = 1, STATUS_HOPELESS = 2, STATUS_RELOAD = 3 };
@@ -121,9 +121,8 @@ static int serve(const struct options *options)
 		return STATUS_FAILED;
 	log_write(LOG_DEBUG, "mirrorlogd " MIRRORLOGD_VERSION " started as process %d", (int)getpid());
 	if (options->fencing == FENCING_ASSUME && !config.alone)
-		log_write(LOG_WARNING,
-			  "--fencing=assume: each node that leaves corosync is taken for dead. Data is "
-			  "lost when it is alive");
+		log_write(LOG_WARNING, "--fencing=assume: every node that leaves corosync is assumed to be "
+				       "dead. Data is lost if it is still running");
 	log_started();
 	process_ready();
 	end = loop_run(loop);
@@ -202,7 +201,8 @@ int main(int argc, char *argv[])
 		return table_helper_main(argv);
 	if (argc > 0 && strcmp(argv[0], KEEPER_NAME) == 0)
 		return keeper_main();
-	(void)signal(SIGHUP, SIG_IGN); /* until the loop knows what it means */
+	(void)signal(SIGHUP, SIG_IGN);	/* until the loop knows what it means */
+	(void)signal(SIGUSR1, SIG_IGN); /* asks for the flight recorder, which is always in its file */
 	program_find(program);
 	if (process_standard_fds_fill() != 0)
 		return STATUS_FAILED;

@@ -2,11 +2,14 @@
 subdir('core')
 if build_daemon
   subdir('port')
-  table_helper_sources = files('table_helper.c', 'table_lines.c')
+  subdir('tables')
   history_sources = files('history.c')
-  daemon_sources = files('main.c', 'loop.c', 'options.c')
+  daemon_sources = files('main.c', 'loop.c', 'external_loop.c', 'io_sampler.c', 'options.c')
+  admin_lib = static_library('admin', 'admin/commands.c', 'admin/diagnosis.c', 'admin/disk_warnings.c', 'admin/log_history.c',
+    'admin/monitor.c', 'admin/status_json.c', dependencies: port_dep)
+  admin_dep = declare_dependency(link_with: admin_lib, dependencies: port_dep)
   mirrorlogd = executable('mirrorlogd', daemon_sources, history_sources, table_helper_sources,
-    dependencies: [core_dep, port_dep, qb_dep, threads_dep],
+    dependencies: [admin_dep, core_dep, port_dep, qb_dep, threads_dep],
     install: true,
     install_dir: get_option('sbindir'))
   subdir('ctl')

@@ -11,12 +11,16 @@
 
 #include "common/rate.h"
 
+#define NS_PER_S UINT64_C(1000000000)
+
 enum long_option {
 	OPTION_PIDFILE = 256,
 	OPTION_RUN_DIR,
 	OPTION_CLUSTER,
 	OPTION_FENCING,
+	OPTION_LINGER,
 	OPTION_LINGER_REGIONS,
+	OPTION_REPAIR_RATE,
 	OPTION_COPY_WINDOW,
 	OPTION_NETLINK_PEER,
 	OPTION_DISKS_DIR,
@@ -29,7 +33,9 @@ static const struct option long_options[] = {
     {"run-dir", required_argument, NULL, OPTION_RUN_DIR},
     {"cluster", required_argument, NULL, OPTION_CLUSTER},
     {"fencing", required_argument, NULL, OPTION_FENCING},
+    {"linger", required_argument, NULL, OPTION_LINGER},
     {"linger-regions", required_argument, NULL, OPTION_LINGER_REGIONS},
+    {"repair-rate", required_argument, NULL, OPTION_REPAIR_RATE},
     {"copy-window", required_argument, NULL, OPTION_COPY_WINDOW},
     {"netlink-peer", required_argument, NULL, OPTION_NETLINK_PEER},
     {"disks-dir", required_argument, NULL, OPTION_DISKS_DIR},
@@ -58,22 +64,27 @@ const char *options_fencing_name(enum fencing fencing)
 const char *options_help(void)
 {
 	return "Usage: mirrorlogd [OPTION]...\n"
-	       "Keep the logs of device-mapper mirrors that several nodes use at once.\n"
+	       "Maintain the dirty region logs of device-mapper mirrors that several nodes share.\n"
 	       "\n"
-	       "  -D, -f, --foreground      stay in the foreground, log to stderr, debug messages too\n"
+	       "  -D, -f, --foreground      stay in the foreground and log to stderr, with debug messages\n"
 	       "      --cluster=KIND        corosync (default), or none: no other host uses the mirrors\n"
 	       "      --fencing=KIND        how the daemon learns that a node is dead: dlm (default),\n"
 	       "                            none (by `mirrorlogctl confirm-dead`), or assume (each node\n"
 	       "                            that leaves corosync is dead; for tests)\n"
 	       "      --linger-regions=N    regions that each mirror keeps marked after their last write, "
 	       "so\n"
-	       "                            that the next write to them does not wait (as many as are\n"
-	       "                            copied in 15 s)\n"
-	       "      --copy-window=SIZE    most that is copied at a time; writes to it wait (8M)\n"
+	       "                            that the next write to them does not wait (default: as many as\n"
+	       "                            can be resynced in 15 s)\n"
+	       "      --copy-window=SIZE    how much is resynced at a time; writes to it wait (8M)\n"
 	       "      --run-dir=DIR         sockets and locks (/run/mirrorlogd)\n"
 	       "      --pidfile=PATH        pid file, locked while the daemon runs (/run/mirrorlogd.pid)\n"
 	       "  -h, --help                this text\n"
-	       "  -V, --version             version\n";
+	       "  -V, --version             version\n"
+	       "\n"
+	       "For external tables (loaded by dmsetup or LVM) only:\n"
+	       "      --linger=SECONDS      how long a region stays marked after its last write (5)\n"
+	       "      --repair-rate=RATE    bytes per second that the daemon copies for each log, as in\n"
+	       "                            20M; 0 (default): no limit\n";
 }
 
 __attribute__((format(printf, 2, 3))) static bool refuse(struct options *options, const char *format, ...)
@@ -111,6 +122,34 @@ static bool number_parse(const char *text, uint64_t max, uint64_t *ret_number)
 	return true;
 }
 
+/* Seconds with up to nine decimals, "5" or "0.25": exact, and the same in every locale. */
+static bool seconds_parse(const char *text, uint64_t *ret_ns)
+{
+	char whole[16];
+	size_t whole_chars = strcspn(text, ".");
+	const char *fraction = text + whole_chars;
+	uint64_t seconds, ns = 0, unit_ns = NS_PER_S;
+
+	if (whole_chars >= sizeof(whole))
+		return false;
+	memcpy(whole, text, whole_chars);
+	whole[whole_chars] = '\0';
+	if (!number_parse(whole, OPTIONS_LINGER_MAX_S, &seconds))
+		return false;
+	if (*fraction == '.') {
+		if (*++fraction == '\0')
+			return false;
+		for (; *fraction != '\0'; fraction++) {
+			unit_ns /= 10;
+			if (*fraction < '0' || *fraction > '9' || unit_ns == 0)
+				return false;
+			ns += (uint64_t)(*fraction - '0') * unit_ns;
+		}
+	}
+	*ret_ns = seconds * NS_PER_S + ns;
+	return *ret_ns <= OPTIONS_LINGER_MAX_S * NS_PER_S;
+}
+
 static bool path_parse(struct options *options, const char *name, const char *path, const char **ret_path)
 {
 	/* The daemon changes its working directory. */
@@ -130,7 +169,7 @@ static bool word_parse(struct options *options, const char *name, const char *wo
 	return true;
 }
 
-static bool value_parse(struct options *options, int option, const char *value)
+static bool value_parse(struct options *options, int option, const char *value, bool *linger_disabled)
 {
 	uint64_t number;
 	int64_t size;
@@ -151,11 +190,24 @@ static bool value_parse(struct options *options, int option, const char *value)
 			return false;
 		options->fencing = (enum fencing)index;
 		return true;
+	case OPTION_LINGER:
+		if (!seconds_parse(value, &options->linger_ns))
+			return refuse(options, "--linger=%s: must be 0 to %d seconds", value,
+				      OPTIONS_LINGER_MAX_S);
+		return true;
 	case OPTION_LINGER_REGIONS:
-		if (!number_parse(value, OPTIONS_LINGER_REGIONS_MAX, &number) || number == 0)
-			return refuse(options, "--linger-regions=%s: must be 1 to %d regions", value,
+		if (!number_parse(value, OPTIONS_LINGER_REGIONS_MAX, &number))
+			return refuse(options, "--linger-regions=%s: must be 0 to %d regions", value,
 				      OPTIONS_LINGER_REGIONS_MAX);
-		options->linger_regions = (uint32_t)number;
+		/* Both cores read 0 as "default". Managed mirrors keep one region at least. */
+		options->linger_regions = number == 0 ? 1 : (uint32_t)number;
+		*linger_disabled = number == 0;
+		return true;
+	case OPTION_REPAIR_RATE:
+		if (!rate_parse(value, &size))
+			return refuse(options, "--repair-rate=%s: must be bytes per second, as in 20M",
+				      value);
+		options->repair_rate_bytes = (uint64_t)size;
 		return true;
 	case OPTION_COPY_WINDOW:
 		if (!rate_parse(value, &size) || size < OPTIONS_COPY_WINDOW_MIN ||
@@ -179,11 +231,13 @@ static void defaults_set(struct options *options)
 	    .run_dir = "/run/mirrorlogd",
 	    .cluster = CLUSTER_COROSYNC,
 	    .fencing = FENCING_DLM,
+	    .linger_ns = OPTIONS_LINGER_DEFAULT_S * NS_PER_S,
 	};
 }
 
 enum options_verdict options_parse(int argc, char *argv[], struct options *ret_options)
 {
+	bool linger_disabled = false;
 	int option;
 
 	defaults_set(ret_options);
@@ -198,11 +252,12 @@ enum options_verdict options_parse(int argc, char *argv[], struct options *ret_o
 			(void)refuse(ret_options, "%s needs a value", argv[optind - 1]);
 			return OPTIONS_ERROR;
 		case '?':
-			(void)refuse(ret_options, "unknown option, or a value where none belongs: %s",
+			(void)refuse(ret_options,
+				     "unknown option, or a value for an option that takes none: %s",
 				     argv[optind - 1]);
 			return OPTIONS_ERROR;
 		default:
-			if (!value_parse(ret_options, option, optarg))
+			if (!value_parse(ret_options, option, optarg, &linger_disabled))
 				return OPTIONS_ERROR;
 		}
 	}
@@ -210,5 +265,7 @@ enum options_verdict options_parse(int argc, char *argv[], struct options *ret_o
 		(void)refuse(ret_options, "unexpected argument: %s", argv[optind]);
 		return OPTIONS_ERROR;
 	}
+	if (linger_disabled)
+		ret_options->linger_ns = 0;
 	return OPTIONS_RUN;
 }

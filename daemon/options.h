@@ -6,7 +6,7 @@
 #include <stdbool.h>
 #include <stdint.h>
 
-#include "daemon/port/cluster.h"
+#include "daemon/port/cluster/cluster.h"
 
 enum cluster_kind { CLUSTER_COROSYNC, CLUSTER_NONE };
 
@@ -14,6 +14,8 @@ enum cluster_kind { CLUSTER_COROSYNC, CLUSTER_NONE };
 enum options_verdict { OPTIONS_RUN, OPTIONS_HELP, OPTIONS_VERSION, OPTIONS_ERROR };
 
 #define OPTIONS_ERROR_BYTES	   192
+#define OPTIONS_LINGER_DEFAULT_S   5
+#define OPTIONS_LINGER_MAX_S	   3600
 #define OPTIONS_LINGER_REGIONS_MAX (16 * 1024 * 1024)
 #define OPTIONS_COPY_WINDOW_MIN	   (INT64_C(1) << 20)
 #define OPTIONS_COPY_WINDOW_MAX	   (INT64_C(1) << 30)
@@ -27,6 +29,9 @@ struct options {
 	enum fencing fencing;
 	uint32_t linger_regions; /* 0: the core decides */
 	uint64_t window_bytes;	 /* 0: the core's default */
+	/* For external tables only. */
+	uint64_t linger_ns;	    /* 0: cleared regions do not stay marked */
+	uint64_t repair_rate_bytes; /* per second and log; 0: no limit */
 	/* For tests, not in the manual. */
 	uint32_t netlink_peer;	  /* port number of a stand-in for the kernel; 0: the kernel */
 	const char *disks_dir;	  /* see struct port_config */

@@ -7,6 +7,7 @@
 
 #include <xxhash.h>
 
+#include "protocol/extension.h"
 #include "protocol/fields.h"
 
 #define HEADER_TITLE "mirrorlogd area "
@@ -19,7 +20,7 @@ static bool header_is_valid(const struct area_header *header)
 	       (uint64_t)header->lock.first + header->lock.count <= LOG_REGIONS_MAX;
 }
 
-void area_header_encode(const struct area_header *header, node_id_t node, uint8_t ret_block[BLOCK_BYTES])
+static void encode_sector(const struct area_header *header, node_id_t node, uint8_t ret_block[BLOCK_BYTES])
 {
 	struct bytes_writer writer;
 
@@ -37,6 +38,12 @@ void area_header_encode(const struct area_header *header, node_id_t node, uint8_
 		bytes_write_u64(&writer, header->adopted[i]);
 	assert(!writer.failed);
 	sector_seal(ret_block);
+}
+
+void area_header_encode(const struct area_header *header, node_id_t node, uint8_t ret_block[BLOCK_BYTES])
+{
+	encode_sector(header, node, ret_block);
+	extension_sector_encode(&EXTENSION_OWN, ret_block);
 }
 
 static void read_fields(struct bytes_reader *reader, struct area_header *header)
@@ -63,8 +70,8 @@ static bool decode_header(const uint8_t *block, node_id_t node, struct area_head
 	if (reader.failed || !header_is_valid(ret_header))
 		return false;
 	/* What else is in the sector must be what this program writes there. */
-	area_header_encode(ret_header, node, again);
-	return memcmp(again, block, SECTOR_BYTES) == 0;
+	encode_sector(ret_header, node, again);
+	return memcmp(again, block, SECTOR_BYTES) == 0 && extension_sector_accept(block);
 }
 
 int area_header_decode(const uint8_t block[BLOCK_BYTES], node_id_t node, struct area_header *ret_header)
@@ -76,6 +83,9 @@ int area_header_decode(const uint8_t block[BLOCK_BYTES], node_id_t node, struct 
 		return 0;
 	*ret_header = (struct area_header){.state = AREA_IN_USE,
 					   .life = XXH3_64bits(block, SECTOR_BYTES) | 1};
+	/* No real boot has this ID, so only a verdict on this very sector counts as its owner's death. */
+	ret_header->boot = ret_header->life;
+	ret_header->lock.count = LOG_REGIONS_MAX;
 	return -EBADMSG;
 }
 
@@ -119,6 +129,23 @@ void area_bits_decode(const uint8_t block[BLOCK_BYTES], uint64_t index, uint64_t
 }
 
 /* --- windows --- */
+
+void write_window(struct bytes_writer *writer, struct window window)
+{
+	bytes_write_u32(writer, window.count > 0 ? window.first : 0);
+	bytes_write_u32(writer, window.count);
+}
+
+void read_window(struct bytes_reader *reader, struct window *ret_window)
+{
+	struct window window = {.first = bytes_read_u32(reader)};
+
+	window.count = bytes_read_u32(reader);
+	if ((uint64_t)window.first + window.count > LOG_REGIONS_MAX ||
+	    (window.count == 0 && window.first != 0))
+		reader->failed = true;
+	*ret_window = reader->failed ? (struct window){0} : window;
+}
 
 bool windows_overlap(struct window a, struct window b)
 {

@@ -9,6 +9,7 @@
 #include <stdbool.h>
 #include <stdint.h>
 
+#include "common/bytes.h"
 #include "common/region_set.h"
 #include "common/types.h"
 #include "protocol/label.h"
@@ -40,9 +41,8 @@ struct area_header {
 
 void area_header_encode(const struct area_header *header, node_id_t node, uint8_t ret_block[BLOCK_BYTES]);
 
-/* Decode the header of `node`. A block of zeroes is an empty area. Returns 0 or -EBADMSG (`ret_header` is
- * then an area in use by nobody known: state AREA_IN_USE, a life that only this damage has, so that it can be adopted, the rest
- * zero). */
+/* Decode the header of `node`. A block of zeroes is an empty area. Returns 0, or -EBADMSG if the header is damaged or needs a newer
+ * release. `ret_header` is then in use and locks every region; its life and boot are a hash of the sector, and the rest is zero. */
 int area_header_decode(const uint8_t block[BLOCK_BYTES], node_id_t node, struct area_header *ret_header);
 
 /* Block `index` of a bitmap: regions index * REGIONS_IN_BLOCK and on; one bit a region, lowest bit first. */
@@ -51,6 +51,10 @@ void area_bits_encode(const struct region_set *set, uint64_t index, uint8_t ret_
 /* Add the regions of the block to `set`; those at or beyond `region_limit` are ignored. */
 void area_bits_decode(const uint8_t block[BLOCK_BYTES], uint64_t index, uint64_t region_limit,
 		      struct region_set *set);
+
+/* An empty window is written as 0, 0. A window beyond LOG_REGIONS_MAX fails. */
+void write_window(struct bytes_writer *writer, struct window window);
+void read_window(struct bytes_reader *reader, struct window *ret_window);
 
 bool windows_overlap(struct window a, struct window b);
 bool window_contains(struct window window, region_t region);

@@ -4,7 +4,10 @@
  * drivers/md/dm-log-userspace-base.c). It is the length of the mirror and the words of its table from the log
  * type on:
  *
- *   SECTORS clustered-core REGION_SECTORS
+ *   SECTORS clustered-core REGION_SECTORS [sync|nosync] [block_on_error]
+ *   SECTORS clustered-disk DEVICE REGION_SECTORS [sync|nosync] [block_on_error]
+ *
+ * DEVICE is MAJOR:MINOR or an absolute path.
  */
 #ifndef PROTOCOL_CONSTRUCTOR_H
 #define PROTOCOL_CONSTRUCTOR_H
@@ -13,10 +16,21 @@
 #include <stddef.h>
 #include <stdint.h>
 
-/* Both in sectors of 512 bytes. That they fit a mirror is for the caller to check. */
+#include "protocol/mirror_target.h"
+
+enum sync_mode { SYNC_DEFAULT, SYNC_FORCE, SYNC_NOSYNC };
+
+/* Sizes are in sectors of 512 bytes. */
 struct constructor {
 	uint64_t length_sectors;
-	uint64_t region_size_sectors;
+	uint64_t region_size_sectors; /* a power of two */
+	uint64_t regions;	      /* 1 .. LOG_REGIONS_MAX */
+	bool disk;
+	struct device_id device;		    /* of a disk log, unless it is given as a path */
+	char device_path[TARGET_CONSTRUCTOR_BYTES]; /* empty otherwise */
+	enum sync_mode sync_mode;
+	bool block_on_error;		     /* has no effect, as in the kernel's own logs */
+	char text[TARGET_CONSTRUCTOR_BYTES]; /* the whole string */
 };
 
 /*

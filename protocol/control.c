@@ -2,6 +2,7 @@
 #include "protocol/control.h"
 
 #include <errno.h>
+#include <stdlib.h>
 #include <string.h>
 
 #include <json-c/json.h>
@@ -63,7 +64,7 @@ static const char *state_take(struct json_object *value, struct control_request 
 static const char *disk_take(struct json_object *value, struct control_request *request)
 {
 	if (!json_object_is_type(value, json_type_string) ||
-	    !uuid_parse(json_object_get_string(value), &request->change.disk) ||
+	    !uuid_from_text(json_object_get_string(value), &request->change.disk) ||
 	    uuid_is_zero(&request->change.disk))
 		return "\"disk\" must be the UUID of a disk";
 	return NULL;
@@ -87,6 +88,18 @@ static const char *node_take(struct json_object *value, struct control_request *
 	if (!json_object_is_type(value, json_type_int) || number < 1 || number > UINT32_MAX)
 		return "\"node\" must be a node id, 1 to 4294967295";
 	request->node = (node_id_t)number;
+	return NULL;
+}
+
+static const char *uuid_take(struct json_object *value, struct control_request *request)
+{
+	const char *text = json_object_get_string(value);
+	size_t size = (size_t)json_object_get_string_len(value);
+
+	if (!json_object_is_type(value, json_type_string) || size == 0 || size >= sizeof(request->uuid) ||
+	    strlen(text) != size)
+		return "\"uuid\" must be the UUID of a log";
+	(void)printable(text, request->uuid, sizeof(request->uuid));
 	return NULL;
 }
 
@@ -133,8 +146,23 @@ static struct json_object *node_put(const struct control_request *request)
 	return json_object_new_int64(request->node);
 }
 
-enum { NAME = 1, DEGRADED = 2, REPAIR = 4, LEG = 8, STATE = 16, DISK = 32, RATE = 64, NODE = 128 };
-#define OPTIONAL (DEGRADED | REPAIR)
+static struct json_object *uuid_put(const struct control_request *request)
+{
+	return json_object_new_string(request->uuid);
+}
+
+enum {
+	NAME = 1,
+	DEGRADED = 2,
+	REPAIR = 4,
+	LEG = 8,
+	STATE = 16,
+	DISK = 32,
+	RATE = 64,
+	NODE = 128,
+	UUID = 256
+};
+#define OPTIONAL (DEGRADED | REPAIR | UUID)
 
 struct member {
 	const char *key;
@@ -149,6 +177,7 @@ static const struct member members[] = {
     {"repair", REPAIR, repair_take, repair_put}, {"leg", LEG, leg_take, leg_put},
     {"state", STATE, state_take, state_put},	 {"disk", DISK, disk_take, disk_put},
     {"rate", RATE, rate_take, rate_put},	 {"node", NODE, node_take, node_put},
+    {"uuid", UUID, uuid_take, uuid_put},
 };
 #define MEMBERS (sizeof(members) / sizeof(members[0]))
 
@@ -168,6 +197,11 @@ static const struct {
     [CONTROL_COPY_RESUME] = {"copy-resume", 0},
     [CONTROL_COPY_RATE] = {"copy-rate", RATE},
     [CONTROL_CONFIRM_DEAD] = {"confirm-dead", NODE},
+    [CONTROL_FAIL_KEPT] = {"fail-kept", UUID},
+    [CONTROL_REPAIR_PAUSE] = {"repair-pause", 0},
+    [CONTROL_REPAIR_RESUME] = {"repair-resume", 0},
+    [CONTROL_REPAIR_THROTTLE] = {"repair-throttle", RATE | UUID},
+    [CONTROL_CHECK_DISK] = {"check-disk", NAME | DISK},
 };
 
 static const char *command_take(struct json_object *value, struct control_request *request)
@@ -182,7 +216,7 @@ static const char *command_take(struct json_object *value, struct control_reques
 			return NULL;
 		}
 	}
-	return "unknown command";
+	return CONTROL_UNKNOWN_COMMAND;
 }
 
 static const char *member_take(const char *key, struct json_object *value, struct control_request *request,
@@ -221,12 +255,48 @@ static const char *members_take(struct json_object *object, struct control_reque
 	return ((present | OPTIONAL) & allowed) == allowed ? NULL : "a member of this command is missing";
 }
 
-static struct json_object *object_parse(struct json_tokener *tokener, const char *line, size_t size,
-					const char **ret_why)
-{
-	struct json_object *object = json_tokener_parse_ex(tokener, line, (int)size);
-	enum json_tokener_error error = json_tokener_get_error(tokener);
+/* --- parsing --- */
 
+#define DIGITS_MAX 18 /* any number of this length fits into int64_t */
+
+/*
+ * Copy a line without changing its syntax, but leave out what only some versions of json-c refuse in strict mode: bytes
+ * above 0x7f (0.18) and integers that overflow (from 0.17). Returns false for a control character in a string, which
+ * json-c accepts before 0.18. `ret_copy` has room for `size` bytes.
+ */
+static bool syntax_copy(const char *line, size_t size, uint8_t *ret_copy, size_t *ret_size)
+{
+	bool in_string = false, escaped = false;
+	size_t used = 0, digits = 0;
+
+	for (size_t i = 0; i < size; i++) {
+		uint8_t byte = (uint8_t)line[i];
+
+		if (in_string && byte < ' ')
+			return false;
+		if (byte == '"' && !escaped)
+			in_string = !in_string;
+		escaped = byte == '\\' && !escaped;
+		digits = byte >= '0' && byte <= '9' ? digits + 1 : 0;
+		if (digits <= DIGITS_MAX)
+			ret_copy[used++] = byte > 0x7f ? '?' : byte;
+		else if (byte != '0')
+			ret_copy[used - 1] = byte; /* leading zeros must not turn into the number 0 */
+	}
+	*ret_size = used;
+	return true;
+}
+
+static struct json_object *object_parse(struct json_tokener *tokener, int flags, const char *line,
+					size_t size, const char **ret_why)
+{
+	struct json_object *object;
+	enum json_tokener_error error;
+
+	json_tokener_reset(tokener);
+	json_tokener_set_flags(tokener, flags);
+	object = json_tokener_parse_ex(tokener, line, (int)size);
+	error = json_tokener_get_error(tokener);
 	if (object == NULL || error != json_tokener_success)
 		*ret_why = error == json_tokener_continue ? "unfinished JSON" : "not JSON";
 	else if (!json_object_is_type(object, json_type_object))
@@ -239,24 +309,46 @@ static struct json_object *object_parse(struct json_tokener *tokener, const char
 	return NULL;
 }
 
+/* Strict mode checks the syntax of a copy. The values then come from the line itself. */
+static struct json_object *line_parse(struct json_tokener *tokener, const char *line, size_t size,
+				      uint8_t *copy, const char **ret_why)
+{
+	struct json_object *checked;
+	size_t copy_size;
+
+	if (!syntax_copy(line, size, copy, &copy_size)) {
+		*ret_why = "not JSON";
+		return NULL;
+	}
+	checked = object_parse(tokener, JSON_TOKENER_STRICT | JSON_TOKENER_ALLOW_TRAILING_CHARS,
+			       (const char *)copy, copy_size, ret_why);
+	if (checked == NULL)
+		return NULL;
+	json_object_put(checked);
+	return object_parse(tokener, JSON_TOKENER_VALIDATE_UTF8, line, size, ret_why);
+}
+
 int control_decode(const char *line, size_t size_bytes, struct control_request *ret_request,
 		   const char **ret_why)
 {
 	struct control_request request = {.type = CONTROL_REQUEST_END};
 	struct json_tokener *tokener;
 	struct json_object *object;
+	uint8_t *copy;
 
 	if (size_bytes > CONTROL_LINE_MAX) {
 		*ret_why = "line too long";
 		return -EBADMSG;
 	}
-	tokener = json_tokener_new_ex(CONTROL_DEPTH_MAX);
-	if (tokener == NULL)
+	copy = malloc(size_bytes + 1);
+	tokener = copy != NULL ? json_tokener_new_ex(CONTROL_DEPTH_MAX) : NULL;
+	if (tokener == NULL) {
+		free(copy);
 		return -ENOMEM;
-	json_tokener_set_flags(tokener, JSON_TOKENER_STRICT | JSON_TOKENER_ALLOW_TRAILING_CHARS |
-					    JSON_TOKENER_VALIDATE_UTF8);
-	object = object_parse(tokener, line, size_bytes, ret_why);
+	}
+	object = line_parse(tokener, line, size_bytes, copy, ret_why);
 	json_tokener_free(tokener);
+	free(copy);
 	if (object == NULL)
 		return -EBADMSG;
 	*ret_why = members_take(object, &request);
@@ -279,15 +371,18 @@ static bool member_add(struct json_object *object, const char *key, struct json_
 char *control_encode(const struct control_request *request)
 {
 	struct json_object *object = json_object_new_object();
+	unsigned present = commands[request->type].members;
 	const char *text = NULL;
 	char *line;
 	bool good;
 
 	if (object == NULL)
 		return NULL;
+	if (request->uuid[0] == '\0')
+		present &= ~(unsigned)UUID;
 	good = member_add(object, "command", json_object_new_string(commands[request->type].word));
 	for (size_t i = 0; i < MEMBERS; i++)
-		if ((commands[request->type].members & members[i].bit) != 0)
+		if ((present & members[i].bit) != 0)
 			good = good && member_add(object, members[i].key, members[i].put(request));
 	if (good)
 		text = json_object_to_json_string_ext(object, JSON_C_TO_STRING_PLAIN);

@@ -6,10 +6,13 @@
  *   activate                     "name": TEXT, "degraded": true or false (default)
  *   deactivate, grow             "name"
  *   change-leg                   "name", "leg": 0 or 1, "state": "building" or "out", "disk": UUID
+ *   check-disk                   "name", "disk": succeeds if all nodes that use the mirror can open the disk
  *   verify                       "name", "repair": true or false (default)
  *   copy-rate                    "rate": bytes a second for each mirror, 0 for no limit
  *   confirm-dead                 "node": NUMBER
- *   status, copy-pause, copy-resume   nothing else
+ *   fail-kept                    "uuid": TEXT, the UUID or device name of an external log (default: all logs)
+ *   repair-throttle              "rate", "uuid" (default: all logs)
+ *   status, copy-pause, copy-resume, repair-pause, repair-resume   nothing else
  *
  * Each request is answered by one line: {"ok": true, ...} or {"ok": false, "error": TEXT}. "status" is answered with
  * "status", an object; the others may have a "text" for people.
@@ -21,6 +24,7 @@
 #include <stddef.h>
 #include <stdint.h>
 
+#include "common/printable.h"
 #include "common/types.h"
 #include "protocol/label.h"
 
@@ -29,6 +33,9 @@
 
 /* Name of the socket in the run directory. */
 #define CONTROL_SOCKET_NAME "control.sock"
+
+/* The error for a command that the daemon does not know. It is the same in all releases. */
+#define CONTROL_UNKNOWN_COMMAND "unknown command"
 
 enum control_request_type {
 	CONTROL_STATUS,
@@ -41,6 +48,11 @@ enum control_request_type {
 	CONTROL_COPY_RESUME,
 	CONTROL_COPY_RATE,
 	CONTROL_CONFIRM_DEAD,
+	CONTROL_FAIL_KEPT,
+	CONTROL_REPAIR_PAUSE,
+	CONTROL_REPAIR_RESUME,
+	CONTROL_REPAIR_THROTTLE,
+	CONTROL_CHECK_DISK,
 	CONTROL_REQUEST_END
 };
 
@@ -52,6 +64,7 @@ struct control_request {
 	struct leg_change change; /* `wanted` is set with CHANGE_LEG */
 	uint64_t rate_bytes;
 	node_id_t node;
+	char uuid[PRINTABLE_BYTES(LOG_UUID_BYTES)]; /* as printable() returns it; empty: all logs */
 };
 
 /*

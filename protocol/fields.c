@@ -6,8 +6,6 @@
 
 #include <xxhash.h>
 
-#define CHECKSUM_OFFSET (SECTOR_BYTES - sizeof(uint64_t))
-
 unsigned read_below(struct bytes_reader *reader, unsigned limit)
 {
 	unsigned value = bytes_read_u8(reader);
@@ -42,23 +40,6 @@ void read_uuid(struct bytes_reader *reader, struct uuid *ret_uuid)
 		memcpy(ret_uuid->bytes, bytes, sizeof(ret_uuid->bytes));
 }
 
-void write_window(struct bytes_writer *writer, struct window window)
-{
-	bytes_write_u32(writer, window.count > 0 ? window.first : 0);
-	bytes_write_u32(writer, window.count);
-}
-
-void read_window(struct bytes_reader *reader, struct window *ret_window)
-{
-	struct window window = {.first = bytes_read_u32(reader)};
-
-	window.count = bytes_read_u32(reader);
-	if ((uint64_t)window.first + window.count > LOG_REGIONS_MAX ||
-	    (window.count == 0 && window.first != 0))
-		reader->failed = true;
-	*ret_window = reader->failed ? (struct window){0} : window;
-}
-
 void write_leg_change(struct bytes_writer *writer, const struct leg_change *change)
 {
 	static const struct leg_change none = {.wanted = false};
@@ -89,13 +70,13 @@ void sector_begin(struct bytes_writer *writer, uint8_t block[BLOCK_BYTES], const
 {
 	assert(strlen(title) == SECTOR_TITLE_BYTES);
 	memset(block, 0, BLOCK_BYTES);
-	bytes_writer_init_borrowed(writer, block, CHECKSUM_OFFSET);
+	bytes_writer_init_borrowed(writer, block, SECTOR_CHECKSUM_OFFSET);
 	bytes_write_span(writer, title, SECTOR_TITLE_BYTES);
 }
 
 void sector_seal(uint8_t *block)
 {
-	bytes_put_u64(block + CHECKSUM_OFFSET, XXH3_64bits(block, CHECKSUM_OFFSET));
+	bytes_put_u64(block + SECTOR_CHECKSUM_OFFSET, XXH3_64bits(block, SECTOR_CHECKSUM_OFFSET));
 }
 
 bool sector_has_title(const uint8_t *block, const char *title)
@@ -105,8 +86,8 @@ bool sector_has_title(const uint8_t *block, const char *title)
 
 bool sector_open(struct bytes_reader *reader, const uint8_t *block, const char *title)
 {
-	bytes_reader_init(reader, block, CHECKSUM_OFFSET);
+	bytes_reader_init(reader, block, SECTOR_CHECKSUM_OFFSET);
 	bytes_read_span(reader, SECTOR_TITLE_BYTES);
 	return sector_has_title(block, title) &&
-	       bytes_get_u64(block + CHECKSUM_OFFSET) == XXH3_64bits(block, CHECKSUM_OFFSET);
+	       bytes_get_u64(block + SECTOR_CHECKSUM_OFFSET) == XXH3_64bits(block, SECTOR_CHECKSUM_OFFSET);
 }

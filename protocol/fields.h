@@ -11,8 +11,8 @@
 #include <stdint.h>
 
 #include "common/bytes.h"
-#include "protocol/area.h"
-#include "protocol/label.h"
+#include "common/uuid.h"
+#include "protocol/leg.h"
 
 /* A number of one byte below `limit`: an enum, the number of a leg. Fails for others. */
 unsigned read_below(struct bytes_reader *reader, unsigned limit);
@@ -23,20 +23,19 @@ bool read_bool(struct bytes_reader *reader);
 void write_uuid(struct bytes_writer *writer, const struct uuid *uuid);
 void read_uuid(struct bytes_reader *reader, struct uuid *ret_uuid);
 
-/* An empty window is written as 0, 0. A window beyond LOG_REGIONS_MAX fails. */
-void write_window(struct bytes_writer *writer, struct window window);
-void read_window(struct bytes_reader *reader, struct window *ret_window);
-
 /* A change that is not wanted is written as zeroes. */
 void write_leg_change(struct bytes_writer *writer, const struct leg_change *change);
 void read_leg_change(struct bytes_reader *reader, struct leg_change *ret_change);
 
 /* --- the first sector of a block --- */
 
+#define BLOCK_BYTES 4096
+
 /* A disk writes a sector as a whole or not at all. It begins with 16 characters that say what it is, and
- * ends with a checksum of all before. The rest of the block is zero. */
-#define SECTOR_BYTES	   512
-#define SECTOR_TITLE_BYTES 16
+ * ends with a checksum of all before. */
+#define SECTOR_BYTES	       512
+#define SECTOR_TITLE_BYTES     16
+#define SECTOR_CHECKSUM_OFFSET (SECTOR_BYTES - sizeof(uint64_t))
 
 /* Clear the block and write the title; after the fields sector_seal() writes the checksum. */
 void sector_begin(struct bytes_writer *writer, uint8_t block[BLOCK_BYTES], const char *title);

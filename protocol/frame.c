@@ -6,19 +6,9 @@
 #include <stdlib.h>
 
 #include "protocol/fields.h"
+#include "protocol/frame_extension.h"
 
 #define FRAME_MAGIC UINT32_C(0x676f6c6d) /* "mlog" */
-
-const char *record_name(enum record_type type)
-{
-	static const char *const names[RECORD_END] = {
-	    [RECORD_NODE] = "NODE",	  [RECORD_MIRROR] = "MIRROR",	  [RECORD_GONE] = "GONE",
-	    [RECORD_MARKS] = "MARKS",	  [RECORD_DIRT] = "DIRT",	  [RECORD_DEAD] = "DEAD",
-	    [RECORD_COPYING] = "COPYING", [RECORD_COMPLETE] = "COMPLETE",
-	};
-
-	return type >= RECORD_NODE && type < RECORD_END ? names[type] : "unknown";
-}
 
 void record_fini(struct record *record)
 {
@@ -133,7 +123,153 @@ static void read_complete(struct bytes_reader *reader, struct record_complete *r
 	}
 }
 
+/* --- extension records --- */
+
+static void write_features(struct bytes_writer *writer, const struct record *record)
+{
+	bytes_write_u64(writer, record->features.compatible);
+	bytes_write_u64(writer, record->features.incompatible);
+}
+
+static void read_features(struct bytes_reader *reader, struct record *record)
+{
+	record->features.compatible = bytes_read_u64(reader);
+	record->features.incompatible = bytes_read_u64(reader);
+}
+
+static void write_heartbeat(struct bytes_writer *writer, const struct record *record)
+{
+	write_uuid(writer, &record->heartbeat.mirror);
+	bytes_write_u8(writer, (uint8_t)record->heartbeat.role);
+	bytes_write_u64(writer, record->heartbeat.challenge);
+	for (unsigned leg = 0; leg < LEGS; leg++)
+		write_receipt(writer, &record->heartbeat.receipts[leg]);
+}
+
+static void read_heartbeat(struct bytes_reader *reader, struct record *record)
+{
+	read_uuid(reader, &record->heartbeat.mirror);
+	record->heartbeat.role = (enum heartbeat_role)read_below(reader, HEARTBEAT_ROLES_END);
+	record->heartbeat.challenge = bytes_read_u64(reader);
+	for (unsigned leg = 0; leg < LEGS; leg++)
+		read_receipt(reader, &record->heartbeat.receipts[leg]);
+}
+
+static void write_standing(struct bytes_writer *writer, const struct record *record)
+{
+	const struct record_standing *standing = &record->standing;
+
+	bytes_write_u8(writer, standing->loading);
+	bytes_write_u8(writer, (uint8_t)standing->blocked_count);
+	for (unsigned i = 0; i < standing->blocked_count && i < STANDING_BLOCKED_MAX; i++)
+		write_uuid(writer, &standing->blocked[i]);
+}
+
+static void read_standing(struct bytes_reader *reader, struct record *record)
+{
+	struct record_standing *standing = &record->standing;
+
+	*standing = (struct record_standing){.loading = read_below(reader, 2) != 0};
+	standing->blocked_count = (unsigned)read_below(reader, STANDING_BLOCKED_MAX + 2);
+	for (unsigned i = 0; i < standing->blocked_count && i < STANDING_BLOCKED_MAX; i++)
+		read_uuid(reader, &standing->blocked[i]);
+}
+
+static void write_visibility(struct bytes_writer *writer, const struct record *record)
+{
+	write_uuid(writer, &record->visibility.mirror);
+	bytes_write_u64(writer, record->visibility.request);
+	write_uuid(writer, &record->visibility.disk);
+	bytes_write_u64(writer, record->visibility.reply);
+	bytes_write_u8(writer, (uint8_t)record->visibility.result);
+}
+
+static void read_visibility(struct bytes_reader *reader, struct record *record)
+{
+	read_uuid(reader, &record->visibility.mirror);
+	record->visibility.request = bytes_read_u64(reader);
+	read_uuid(reader, &record->visibility.disk);
+	record->visibility.reply = bytes_read_u64(reader);
+	record->visibility.result = (enum visibility_result)read_below(reader, VISIBILITY_RESULTS_END);
+}
+
+/* A reader ignores the bytes that `read` leaves, so a later release can append fields. */
+static const struct extension_type {
+	const char *name;
+	uint16_t number; /* on the wire; never reused */
+	uint16_t flags;
+	void (*write)(struct bytes_writer *writer, const struct record *record);
+	void (*read)(struct bytes_reader *reader, struct record *record);
+} extension_types[RECORD_END] = {
+    [RECORD_FEATURES] = {"FEATURES", 1, 0, write_features, read_features},
+    [RECORD_HEARTBEAT] = {"HEARTBEAT", 2, 0, write_heartbeat, read_heartbeat},
+    [RECORD_STANDING] = {"STANDING", 3, 0, write_standing, read_standing},
+    [RECORD_VISIBILITY] = {"VISIBILITY", 4, 0, write_visibility, read_visibility},
+};
+
+static void write_extension(struct bytes_writer *writer, const struct record *record)
+{
+	const struct extension_type *type = &extension_types[record->type];
+	struct frame_extension extension = {.type = type->number, .flags = type->flags};
+	struct bytes_writer payload;
+
+	assert(type->write != NULL);
+	bytes_writer_init_borrowed(&payload, extension.payload, sizeof(extension.payload));
+	type->write(&payload, record);
+	assert(!payload.failed);
+	extension.size_bytes = payload.size;
+	frame_extension_write(writer, &extension);
+}
+
+static enum record_type extension_record_type(const struct frame_extension *extension)
+{
+	for (enum record_type type = RECORD_NODE; type < RECORD_END; type++)
+		if (extension_types[type].read != NULL && extension_types[type].number == extension->type &&
+		    (extension->flags & ~FRAME_EXTENSION_REQUIRED) == 0)
+			return type;
+	return RECORD_UNSUPPORTED;
+}
+
+/* Returns false if the record is to be skipped, or is malformed (reader->failed). */
+static bool read_extension(struct bytes_reader *reader, struct record *ret_record)
+{
+	struct frame_extension extension;
+	struct bytes_reader payload;
+
+	frame_extension_read(reader, &extension);
+	if (reader->failed)
+		return false;
+	*ret_record = (struct record){.type = extension_record_type(&extension)};
+	if (ret_record->type == RECORD_UNSUPPORTED) {
+		ret_record->unsupported = extension.type;
+		return extension.flags != 0;
+	}
+	bytes_reader_init(&payload, extension.payload, extension.size_bytes);
+	extension_types[ret_record->type].read(&payload, ret_record);
+	reader->failed = payload.failed;
+	return !reader->failed;
+}
+
 /* --- frames --- */
+
+const char *record_name(enum record_type type)
+{
+	static const char *const names[RECORD_END] = {
+	    [RECORD_NODE] = "NODE",
+	    [RECORD_MIRROR] = "MIRROR",
+	    [RECORD_GONE] = "GONE",
+	    [RECORD_MARKS] = "MARKS",
+	    [RECORD_DIRT] = "DIRT",
+	    [RECORD_DEAD] = "DEAD",
+	    [RECORD_COPYING] = "COPYING",
+	    [RECORD_COMPLETE] = "COMPLETE",
+	    [RECORD_UNSUPPORTED] = "UNSUPPORTED",
+	};
+
+	if (type < RECORD_NODE || type >= RECORD_END)
+		return "unknown";
+	return names[type] != NULL ? names[type] : extension_types[type].name;
+}
 
 void frame_begin(struct bytes_writer *writer)
 {
@@ -145,7 +281,8 @@ void frame_begin(struct bytes_writer *writer)
 void frame_put(struct bytes_writer *writer, const struct record *record)
 {
 	assert(record->type >= RECORD_NODE && record->type < RECORD_END);
-	bytes_write_u8(writer, (uint8_t)record->type);
+	if (record->type <= RECORD_COMPLETE)
+		bytes_write_u8(writer, (uint8_t)record->type);
 	switch (record->type) {
 	case RECORD_NODE: write_node(writer, &record->node); break;
 	case RECORD_MIRROR: write_mirror(writer, &record->mirror); break;
@@ -155,7 +292,7 @@ void frame_put(struct bytes_writer *writer, const struct record *record)
 	case RECORD_DEAD: write_dead(writer, &record->dead); break;
 	case RECORD_COPYING: write_copying(writer, &record->copying); break;
 	case RECORD_COMPLETE: write_complete(writer, &record->complete); break;
-	case RECORD_END: break;
+	default: write_extension(writer, record);
 	}
 	if (writer->failed)
 		abort(); /* out of memory; the frame would lack marks */
@@ -178,6 +315,9 @@ int frame_next(struct frame_reader *reader, struct record *ret_record)
 {
 	struct bytes_reader *bytes = &reader->bytes;
 
+	while (frame_extension_is_next(bytes))
+		if (read_extension(bytes, ret_record))
+			return 1;
 	if (!bytes->failed && bytes_reader_left(bytes) == 0)
 		return 0;
 	*ret_record = (struct record){.type = (enum record_type)read_below(bytes, RECORD_END)};

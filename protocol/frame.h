@@ -14,6 +14,8 @@
 #include "common/region_set.h"
 #include "common/types.h"
 #include "protocol/area.h"
+#include "protocol/feature_flags.h"
+#include "protocol/heartbeat.h"
 #include "protocol/label.h"
 
 #define FRAME_VERSION	2
@@ -28,6 +30,12 @@ enum record_type {
 	RECORD_DEAD,	 /* the sender knows that a boot of a node is dead */
 	RECORD_COPYING,	 /* an administrator's limits for copying */
 	RECORD_COMPLETE, /* in this view the sender has said everything */
+	/* Extension records. Their type numbers on the wire are in the table in frame.c. */
+	RECORD_FEATURES,    /* what the sender's daemon supports; follows NODE */
+	RECORD_HEARTBEAT,   /* a challenge to prove which disks a mirror uses, or the answer */
+	RECORD_STANDING,    /* the sender's kernel has mirrors that its daemon has not taken over yet */
+	RECORD_VISIBILITY,  /* a request to look for a disk that is about to join, or the reply */
+	RECORD_UNSUPPORTED, /* only read: a required extension record that this release does not know */
 	RECORD_END
 };
 
@@ -77,6 +85,42 @@ struct record_complete {
 	unsigned count;
 };
 
+enum heartbeat_role { HEARTBEAT_INACTIVE, HEARTBEAT_JOINING, HEARTBEAT_ADMITTED, HEARTBEAT_ROLES_END };
+
+struct record_heartbeat {
+	struct uuid mirror;
+	enum heartbeat_role role;
+	uint64_t challenge; /* joining: a random number. Admitted: the XOR of those that `receipts` answer */
+	struct heartbeat_receipt receipts[LEGS];
+};
+
+#define STANDING_BLOCKED_MAX 8
+
+/* Replaces the sender's previous record of this type. */
+struct record_standing {
+	bool loading; /* a takeover is in progress, or device-mapper has not answered yet */
+	unsigned
+	    blocked_count; /* takeovers that cannot proceed; STANDING_BLOCKED_MAX + 1: more than are listed */
+	struct uuid blocked[STANDING_BLOCKED_MAX];
+};
+
+enum visibility_result {
+	VISIBILITY_USABLE,
+	VISIBILITY_MISSING,
+	VISIBILITY_TOO_SMALL,
+	VISIBILITY_DUPLICATE,
+	VISIBILITY_RESULTS_END
+};
+
+/* Replaces the sender's previous record for this mirror. */
+struct record_visibility {
+	struct uuid mirror;
+	uint64_t request; /* a random number; 0: the sender has no request */
+	struct uuid disk;
+	uint64_t reply; /* the request that `result` belongs to; 0: none */
+	enum visibility_result result;
+};
+
 struct record {
 	enum record_type type;
 	union {
@@ -87,6 +131,11 @@ struct record {
 		struct record_dead dead;
 		struct record_copying copying;
 		struct record_complete complete;
+		struct features features;
+		struct record_heartbeat heartbeat;
+		struct record_standing standing;
+		struct record_visibility visibility;
+		uint16_t unsupported; /* the type number on the wire */
 	};
 };
 
@@ -104,8 +153,8 @@ struct frame_reader {
 /* Returns 0, -EBADMSG, or -EPROTONOSUPPORT for a frame of another version. */
 int frame_open(struct frame_reader *reader, const uint8_t *bytes, size_t size_bytes);
 
-/* Read the next record. Returns 1, 0 at the end, or -EBADMSG. With 1 the caller ends it with
- * record_fini(). */
+/* Read the next record, skipping optional ones of unknown types. Returns 1, 0 at the end, or -EBADMSG. With 1 the
+ * caller ends it with record_fini(). */
 int frame_next(struct frame_reader *reader, struct record *ret_record);
 void record_fini(struct record *record);
 

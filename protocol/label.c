@@ -5,10 +5,10 @@
 #include <errno.h>
 #include <string.h>
 
-#include "protocol/fields.h"
+#include "protocol/extension.h"
 
 #define LABEL_TITLE   "mirrorlogd label"
-#define LABEL_VERSION 1 /* title, version and checksum lie at the same place in each version */
+#define LABEL_VERSION 1 /* title, version, mirror, name and checksum have the same place in each version */
 
 #define MIB	   (UINT64_C(1) << 20)
 #define DATA_ALIGN MIB
@@ -25,30 +25,6 @@ static uint64_t divide_up(uint64_t value, uint64_t by)
 	return value / by + (value % by != 0);
 }
 
-/* --- legs, names, identities --- */
-
-const char *leg_state_name(enum leg_state state)
-{
-	static const char *const names[LEG_STATES_END] = {
-	    [LEG_GOOD] = "good",
-	    [LEG_BUILDING] = "building",
-	    [LEG_OUT] = "out",
-	};
-
-	return state < LEG_STATES_END ? names[state] : "unknown";
-}
-
-const char *leg_change_name(enum leg_state next)
-{
-	static const char *const names[LEG_STATES_END] = {
-	    [LEG_GOOD] = "becomes good",
-	    [LEG_BUILDING] = "joins",
-	    [LEG_OUT] = "goes out",
-	};
-
-	return next < LEG_STATES_END ? names[next] : "changes";
-}
-
 bool mirror_name_is_valid(const char *name)
 {
 	size_t length = strnlen(name, MIRROR_NAME_BYTES);
@@ -57,88 +33,35 @@ bool mirror_name_is_valid(const char *name)
 	       strspn(name, "ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz0123456789+-._") == length;
 }
 
-bool uuid_equal(const struct uuid *a, const struct uuid *b)
-{
-	return memcmp(a->bytes, b->bytes, sizeof(a->bytes)) == 0;
-}
-
-bool uuid_is_zero(const struct uuid *uuid)
-{
-	static const struct uuid zero;
-
-	return uuid_equal(uuid, &zero);
-}
-
-static bool dash_before(size_t byte)
-{
-	return byte == 4 || byte == 6 || byte == 8 || byte == 10;
-}
-
-static const char hex_digits[] = "0123456789abcdef";
-
-void uuid_format(const struct uuid *uuid, char ret_text[UUID_TEXT_BYTES])
-{
-	char *at = ret_text;
-
-	for (size_t i = 0; i < sizeof(uuid->bytes); i++) {
-		if (dash_before(i))
-			*at++ = '-';
-		*at++ = hex_digits[uuid->bytes[i] >> 4];
-		*at++ = hex_digits[uuid->bytes[i] & 0xf];
-	}
-	*at = 0;
-}
-
-/* Returns false at the end of the text too. */
-static bool parse_hex_digit(char character, unsigned *ret_value)
-{
-	const char *digit = character ? strchr(hex_digits, character) : NULL;
-
-	if (digit)
-		*ret_value = (unsigned)(digit - hex_digits);
-	return digit != NULL;
-}
-
-bool uuid_parse(const char *text, struct uuid *ret_uuid)
-{
-	struct uuid uuid;
-	unsigned high, low;
-
-	for (size_t i = 0; i < sizeof(uuid.bytes); i++) {
-		if (dash_before(i) && *text++ != '-')
-			return false;
-		if (!parse_hex_digit(text[0], &high) || !parse_hex_digit(text[1], &low))
-			return false;
-		uuid.bytes[i] = (uint8_t)(high << 4 | low);
-		text += 2;
-	}
-	if (*text)
-		return false;
-	*ret_uuid = uuid;
-	return true;
-}
-
 /* --- where everything lies --- */
 
-/* `a` calls the disk of `b` out, which does not use that of `a` either. */
-static bool went_apart(const struct label *a, const struct label *b)
+/*
+ * The disk of `b` has rejoined since `a` recorded it as failed, and the disk of `a` was replaced. Only a rollback leaves such
+ * a superblock behind. In a split brain, the disk of `b` was in sync before the failure that `a` records, and has stayed so.
+ */
+static bool is_superseded(const struct label *a, const struct label *b)
 {
-	return a->legs[b->self].state == LEG_OUT &&
-	       uuid_equal(&a->legs[b->self].disk, &b->legs[b->self].disk) &&
-	       (b->legs[a->self].state == LEG_OUT ||
-		!uuid_equal(&b->legs[a->self].disk, &a->legs[a->self].disk));
-}
-
-bool labels_contradict(const struct label *a, const struct label *b)
-{
-	return a->self != b->self && (went_apart(a, b) || went_apart(b, a));
+	return !uuid_equal(&b->legs[a->self].disk, &a->legs[a->self].disk) && b->generation > a->generation &&
+	       b->legs[b->self].since_s >= a->legs[b->self].since_s;
 }
 
 /* `a` calls the disk of `b` out. */
 static bool calls_out(const struct label *a, const struct label *b)
 {
 	return a->self != b->self && a->legs[b->self].state == LEG_OUT &&
-	       uuid_equal(&a->legs[b->self].disk, &b->legs[b->self].disk);
+	       uuid_equal(&a->legs[b->self].disk, &b->legs[b->self].disk) && !is_superseded(a, b);
+}
+
+/* `a` calls the disk of `b` out, which does not use that of `a` either. */
+static bool went_apart(const struct label *a, const struct label *b)
+{
+	return calls_out(a, b) && (b->legs[a->self].state == LEG_OUT ||
+				   !uuid_equal(&b->legs[a->self].disk, &a->legs[a->self].disk));
+}
+
+bool labels_contradict(const struct label *a, const struct label *b)
+{
+	return went_apart(a, b) || went_apart(b, a);
 }
 
 bool label_counts_more(const struct label *a, const struct label *b)
@@ -294,7 +217,7 @@ static bool label_is_valid(const struct label *label)
 	       writer <= AREAS_MAX && legs_are_valid(label) && sizes_are_valid(label);
 }
 
-void label_encode(const struct label *label, uint8_t ret_block[BLOCK_BYTES])
+static void encode_sector(const struct label *label, uint8_t ret_block[BLOCK_BYTES])
 {
 	size_t name_bytes = strlen(label->name);
 	struct bytes_writer writer;
@@ -323,6 +246,12 @@ void label_encode(const struct label *label, uint8_t ret_block[BLOCK_BYTES])
 	sector_seal(ret_block);
 }
 
+void label_encode(const struct label *label, uint8_t ret_block[BLOCK_BYTES])
+{
+	encode_sector(label, ret_block);
+	extension_sector_encode(&EXTENSION_OWN, ret_block);
+}
+
 static void read_fields(struct bytes_reader *reader, struct label *label)
 {
 	read_uuid(reader, &label->mirror);
@@ -346,27 +275,37 @@ static void read_fields(struct bytes_reader *reader, struct label *label)
 	read_leg_change(reader, &label->note);
 }
 
+/* True if this release would have written the same sector 0, including the version and the unused bytes. */
+static bool is_own_encoding(const struct label *label, const uint8_t *block)
+{
+	uint8_t again[BLOCK_BYTES];
+
+	encode_sector(label, again);
+	return memcmp(again, block, SECTOR_BYTES) == 0;
+}
+
 enum label_verdict label_decode_block(const uint8_t block[BLOCK_BYTES], struct label *ret_label)
 {
-	struct label label = {.generation = 0};
 	struct bytes_reader reader;
-	uint8_t again[BLOCK_BYTES];
 
 	if (!sector_has_title(block, LABEL_TITLE))
 		return LABEL_NONE;
 	if (!sector_open(&reader, block, LABEL_TITLE))
 		return LABEL_BROKEN;
-	if (bytes_read_u32(&reader) > LABEL_VERSION)
-		return LABEL_NEWER;
+	struct label label = {.generation = 0};
+
+	(void)bytes_read_u32(&reader); /* the version */
 	read_fields(&reader, &label);
-	if (reader.failed || !label_is_valid(&label))
-		return LABEL_BROKEN;
-	/* What else is in the sector must be what this program writes there. */
-	label_encode(&label, again);
-	if (memcmp(again, block, SECTOR_BYTES) != 0)
-		return LABEL_BROKEN;
-	*ret_label = label;
-	return LABEL_GOOD;
+	if (!reader.failed && label_is_valid(&label) && is_own_encoding(&label, block) &&
+	    extension_sector_accept(block)) {
+		*ret_label = label;
+		return LABEL_GOOD;
+	}
+	/* The checksum is correct, so this is no damage: a program has written it on purpose. */
+	*ret_label = (struct label){.mirror = label.mirror};
+	if (mirror_name_is_valid(label.name))
+		memcpy(ret_label->name, label.name, sizeof(label.name));
+	return LABEL_NEWER;
 }
 
 enum label_verdict label_decode(const uint8_t bytes[LABEL_BYTES], struct label *ret_label)
@@ -378,8 +317,10 @@ enum label_verdict label_decode(const uint8_t bytes[LABEL_BYTES], struct label *
 		enum label_verdict found = label_decode_block(bytes + (size_t)block * BLOCK_BYTES, &label);
 
 		/* A newer program was here: the labels that this one can read may be older than what counts. */
-		if (found == LABEL_NEWER)
+		if (found == LABEL_NEWER) {
+			*ret_label = label;
 			return LABEL_NEWER;
+		}
 		if (found == LABEL_GOOD && label.generation > newest.generation)
 			newest = label;
 		if (found == LABEL_BROKEN)

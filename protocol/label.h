@@ -10,8 +10,8 @@
  * Each block of labels and areas has one node that writes it. So a write that was under way for long, perhaps of a leader
  * whom the others gave up, never lands on what another node has written since.
  *
- * A block has 4096 bytes. Whatever matters in a label or a header lies in the first 512 of them, which a disk
- * writes as a whole or not at all.
+ * A block has 4096 bytes. A label or a header lies in the first 512 of them, which a disk writes as a whole or not at
+ * all. The next 512 hold its extension (extension.h).
  */
 #ifndef PROTOCOL_LABEL_H
 #define PROTOCOL_LABEL_H
@@ -21,13 +21,13 @@
 #include <stdint.h>
 
 #include "common/types.h"
-
-#define LEGS 2
+#include "common/uuid.h"
+#include "protocol/fields.h"
+#include "protocol/leg.h"
 
 /* Most nodes of a mirror, and so the highest node id. */
 #define AREAS_MAX 32
 
-#define BLOCK_BYTES	 4096
 #define LABELS_OF_NODE	 2
 #define LABELS_MAX	 (LABELS_OF_NODE * AREAS_MAX)
 #define LABEL_BYTES	 (LABELS_MAX * BLOCK_BYTES) /* of all labels */
@@ -35,33 +35,6 @@
 #define REGIONS_IN_BLOCK (BLOCK_BYTES * 8)	    /* of a bitmap */
 
 #define MIRROR_NAME_BYTES 64 /* with the NUL */
-
-/* An identity that nobody else has: of a mirror, or of a disk. */
-struct uuid {
-	uint8_t bytes[16];
-};
-/* To be said of two devices that have one label, with their paths. */
-#define LABEL_TWICE                                                                                          \
-	"%s and %s have the same label. If they are paths to one disk (lsblk -o NAME,WWN), multipathd has "  \
-	"to join "                                                                                           \
-	"them. Next, if one is a copy of the other, for the copy: dd if=/dev/zero of=DISK bs=1M count=1"
-
-#define UUID_TEXT_BYTES 37
-
-enum leg_state {
-	LEG_GOOD,     /* has every acknowledged write */
-	LEG_BUILDING, /* gets every write; what it lacks is dirty in some area */
-	LEG_OUT,      /* gets no writes */
-	LEG_STATES_END
-};
-
-/* That one leg gets another state, perhaps with another disk. */
-struct leg_change {
-	bool wanted; /* false: no change; the rest means nothing */
-	unsigned leg;
-	enum leg_state state;
-	struct uuid disk; /* the disk that the leg has after the change */
-};
 
 struct label {
 	struct uuid mirror;
@@ -99,14 +72,19 @@ unsigned label_block(uint64_t generation);
 enum label_verdict {
 	LABEL_GOOD,
 	LABEL_NONE,   /* no block begins as a label does */
-	LABEL_BROKEN, /* there was a label; no block is whole, or none makes sense */
-	LABEL_NEWER,  /* of a version that this program does not know */
+	LABEL_BROKEN, /* there was a label; no block has a correct checksum */
+	LABEL_NEWER, /* intact, but with a version, value or incompatible feature that this program does not know */
 };
 
-/* Decode one block. `ret_label` is set with LABEL_GOOD only, and then all fields are in their ranges. */
+/* For a disk with LABEL_NEWER, with its path. */
+#define LABEL_NEWER_TEXT                                                                                     \
+	"%s has a superblock that needs a newer release. Next: upgrade mirrorlogd on this node"
+
+/* Decode one block. With LABEL_GOOD all fields of `ret_label` are in their ranges. With LABEL_NEWER it has only `mirror` and `name`,
+ * which may be empty. Otherwise it is unchanged. */
 enum label_verdict label_decode_block(const uint8_t block[BLOCK_BYTES], struct label *ret_label);
 
-/* Decode the one that counts of all that a disk has. */
+/* Decode the one that counts of all that a disk has. One block with LABEL_NEWER decides for the whole disk. */
 enum label_verdict label_decode(const uint8_t bytes[LABEL_BYTES], struct label *ret_label);
 
 /*
@@ -138,13 +116,5 @@ uint64_t label_dirt_offset(const struct label *label, node_id_t node);
 
 /* True for 1 to 63 characters of A-Z a-z 0-9 + - . _ that do not begin with - or . */
 bool mirror_name_is_valid(const char *name);
-
-const char *leg_state_name(enum leg_state state); /* "good", "building", "out" */
-const char *leg_change_name(enum leg_state next); /* "becomes good", "joins", "goes out" */
-
-bool uuid_equal(const struct uuid *a, const struct uuid *b);
-bool uuid_is_zero(const struct uuid *uuid);
-void uuid_format(const struct uuid *uuid, char ret_text[UUID_TEXT_BYTES]); /* 8-4-4-4-12, lower case */
-bool uuid_parse(const char *text, struct uuid *ret_uuid);
 
 #endif

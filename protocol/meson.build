@@ -2,9 +2,17 @@
 protocol_sources = files(
   'area.c',
   'constructor.c',
+  'extension.c',
+  'external_frame.c',
   'fields.c',
   'frame.c',
+  'frame_extension.c',
+  'heartbeat.c',
   'label.c',
+  'leg.c',
+  'log_device.c',
+  'mirror_target.c',
+  'signature.c',
   'table_plan.c',
   'ulog.c',
 )

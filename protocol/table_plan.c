@@ -122,7 +122,7 @@ static void take_mirror(struct lines *lines, struct table_plan *plan)
 	take_value(lines, "name", plan->name);
 	take_value(lines, "mirror", mirror);
 	plan->remove = take_bool(lines, "remove");
-	if (!mirror_name_is_valid(plan->name) || !uuid_parse(mirror, &plan->mirror))
+	if (!mirror_name_is_valid(plan->name) || !uuid_from_text(mirror, &plan->mirror))
 		lines->failed = true;
 }
 

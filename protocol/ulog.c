@@ -14,6 +14,7 @@ static_assert(sizeof(struct nlmsghdr) == 16 && NLMSG_HDRLEN == 16, "nlmsghdr");
 static_assert(sizeof(struct cn_msg) == 20, "cn_msg");
 static_assert(sizeof(struct dm_ulog_request) == 160, "dm_ulog_request");
 static_assert(ULOG_HEADER_BYTES == 16 + 20 + 160, "header");
+static_assert(ULOG_REPLY_MESSAGE_MAX == 20 + 160 + ULOG_REPLY_DATA_MAX, "reply");
 static_assert(LOG_UUID_BYTES == DM_UUID_LEN, "uuid");
 static_assert(ULOG_IS_REMOTE_RECOVERING == DM_ULOG_IS_REMOTE_RECOVERING, "types");
 
@@ -56,27 +57,15 @@ static bool fits_padded(size_t room, size_t length)
 	return room >= length && room - length < NLMSG_ALIGNTO;
 }
 
-/* Check nlmsghdr and cn_msg. `*ret_room` is the size of what follows them. */
-static enum ulog_verdict decode_connector(const uint8_t *datagram, size_t size_bytes,
-					  struct cn_msg *ret_connector, size_t *ret_room,
-					  const char **ret_why)
+/* Check the cn_msg at the start of the message. */
+static enum ulog_verdict decode_connector(const uint8_t *message, size_t size_bytes,
+					  struct cn_msg *ret_connector, const char **ret_why)
 {
-	struct nlmsghdr header;
-
-	if (size_bytes < sizeof(header)) {
-		*ret_why = "shorter than a netlink header";
+	if (size_bytes < sizeof(*ret_connector)) {
+		*ret_why = "shorter than a connector header";
 		return ULOG_MALFORMED;
 	}
-	memcpy(&header, datagram, sizeof(header));
-	if (header.nlmsg_type != NLMSG_DONE) { /* the type of all messages of the connector */
-		*ret_why = "not a connector message";
-		return ULOG_IGNORE;
-	}
-	if (header.nlmsg_len > size_bytes || header.nlmsg_len < sizeof(header) + sizeof(*ret_connector)) {
-		*ret_why = "netlink length out of bounds";
-		return ULOG_MALFORMED;
-	}
-	memcpy(ret_connector, datagram + sizeof(header), sizeof(*ret_connector));
+	memcpy(ret_connector, message, sizeof(*ret_connector));
 	if (ret_connector->id.idx != CN_IDX_DM || ret_connector->id.val != CN_VAL_DM_USERSPACE_LOG) {
 		*ret_why = "for another user of the connector";
 		return ULOG_IGNORE;
@@ -85,12 +74,7 @@ static enum ulog_verdict decode_connector(const uint8_t *datagram, size_t size_b
 		*ret_why = "an acknowledgement, not a request";
 		return ULOG_IGNORE;
 	}
-	if (!fits_padded(size_bytes, header.nlmsg_len)) {
-		*ret_why = "bytes after the netlink message";
-		return ULOG_REFUSE;
-	}
-	*ret_room = header.nlmsg_len - sizeof(header) - sizeof(*ret_connector);
-	if (!fits_padded(*ret_room, ret_connector->len)) {
+	if (!fits_padded(size_bytes - sizeof(*ret_connector), ret_connector->len)) {
 		*ret_why = "connector length does not match the netlink length";
 		return ULOG_REFUSE;
 	}
@@ -124,17 +108,16 @@ static const char *check_data(const struct type_shape *shape, uint32_t data_byte
 	return NULL;
 }
 
-enum ulog_verdict ulog_decode(const void *datagram, size_t size_bytes, struct ulog_request *ret_request,
-			      const char **ret_why)
+enum ulog_verdict ulog_decode_request(const void *message, size_t size_bytes,
+				      struct ulog_request *ret_request, const char **ret_why)
 {
-	const uint8_t *bytes = datagram;
+	const uint8_t *bytes = message;
 	struct cn_msg connector;
 	struct dm_ulog_request raw;
-	size_t room;
 
 	*ret_request = (struct ulog_request){.seq = 0};
 	*ret_why = "";
-	enum ulog_verdict verdict = decode_connector(bytes, size_bytes, &connector, &room, ret_why);
+	enum ulog_verdict verdict = decode_connector(bytes, size_bytes, &connector, ret_why);
 	if (verdict == ULOG_REFUSE) /* dm_ulog_sendto_server() writes the same number into both headers */
 		ret_request->seq = connector.seq;
 	if (verdict != ULOG_OK)
@@ -145,7 +128,7 @@ enum ulog_verdict ulog_decode(const void *datagram, size_t size_bytes, struct ul
 		*ret_why = "shorter than a dm_ulog_request";
 		return ULOG_REFUSE;
 	}
-	memcpy(&raw, bytes + sizeof(struct nlmsghdr) + sizeof(connector), sizeof(raw));
+	memcpy(&raw, bytes + sizeof(connector), sizeof(raw));
 	if (raw.seq != connector.seq) {
 		/* A reply to either number could reach another thread. */
 		ret_request->seq = 0;
@@ -162,7 +145,7 @@ enum ulog_verdict ulog_decode(const void *datagram, size_t size_bytes, struct ul
 		return ULOG_REFUSE;
 	ret_request->version = raw.version;
 	memcpy(ret_request->uuid, raw.uuid, strlen(raw.uuid));
-	ret_request->data = bytes + ULOG_HEADER_BYTES;
+	ret_request->data = bytes + sizeof(connector) + sizeof(raw);
 	ret_request->data_bytes = raw.data_size;
 	*ret_why = "";
 	return ULOG_OK;
@@ -206,8 +189,8 @@ const char *ulog_type_name(enum ulog_type type)
 	return type_is_known((uint32_t)type) ? type_shapes[type].name : "?";
 }
 
-/* Write nlmsghdr and cn_msg for a message whose rest has `payload_bytes`. */
-static void encode_connector(struct bytes_writer *writer, uint32_t seq, uint32_t ack, size_t payload_bytes)
+/* Write the header of a connector message whose rest has `payload_bytes`. */
+static void encode_connector(uint8_t *ret_bytes, uint32_t seq, uint32_t ack, size_t payload_bytes)
 {
 	struct cn_msg connector = {
 	    .id = {.idx = CN_IDX_DM, .val = CN_VAL_DM_USERSPACE_LOG},
@@ -215,24 +198,12 @@ static void encode_connector(struct bytes_writer *writer, uint32_t seq, uint32_t
 	    .ack = ack,
 	    .len = (uint16_t)payload_bytes,
 	};
-	struct nlmsghdr header = {
-	    .nlmsg_len = (uint32_t)(sizeof(header) + sizeof(connector) + payload_bytes),
-	    .nlmsg_type = NLMSG_DONE,
-	    .nlmsg_seq = seq,
-	};
 
-	bytes_write_span(writer, &header, sizeof(header));
-	bytes_write_span(writer, &connector, sizeof(connector));
+	memcpy(ret_bytes, &connector, sizeof(connector));
 }
 
-/* The kernel pads what it sends (nlmsg_put()), and accepts both (cn_rx_skb()). */
-static void encode_padding(struct bytes_writer *writer, size_t payload_bytes)
-{
-	bytes_write_zeroes(writer, NLMSG_ALIGN(payload_bytes) - payload_bytes);
-}
-
-void ulog_encode_reply(struct bytes_writer *writer, uint32_t seq, luid_t luid, int error, const void *data,
-		       uint32_t data_bytes)
+size_t ulog_encode_reply(uint8_t ret_message[ULOG_REPLY_MESSAGE_MAX], uint32_t seq, luid_t luid, int error,
+			 const void *data, uint32_t data_bytes)
 {
 	assert(error <= 0 && data_bytes <= ULOG_REPLY_DATA_MAX);
 	struct dm_ulog_request raw = {
@@ -242,20 +213,22 @@ void ulog_encode_reply(struct bytes_writer *writer, uint32_t seq, luid_t luid, i
 	    .seq = seq,
 	    .data_size = data_bytes,
 	};
+	const size_t headers_bytes = sizeof(struct cn_msg) + sizeof(raw);
 
-	encode_connector(writer, seq, 0, sizeof(raw) + data_bytes);
-	bytes_write_span(writer, &raw, sizeof(raw));
+	encode_connector(ret_message, seq, 0, sizeof(raw) + data_bytes);
+	memcpy(ret_message + sizeof(struct cn_msg), &raw, sizeof(raw));
 	if (data)
-		bytes_write_span(writer, data, data_bytes);
+		memcpy(ret_message + headers_bytes, data, data_bytes);
 	else
-		bytes_write_zeroes(writer, data_bytes);
-	encode_padding(writer, data_bytes);
+		memset(ret_message + headers_bytes, 0, data_bytes);
+	return headers_bytes + data_bytes;
 }
 
-void ulog_encode_bare_reply(struct bytes_writer *writer, uint32_t seq, int error)
+size_t ulog_encode_bare_reply(uint8_t ret_message[ULOG_REPLY_MESSAGE_MAX], uint32_t seq, int error)
 {
 	assert(error <= 0);
-	encode_connector(writer, seq, (uint32_t)-error, 0);
+	encode_connector(ret_message, seq, (uint32_t)-error, 0);
+	return sizeof(struct cn_msg);
 }
 
 void ulog_data_u64(uint8_t ret_data[8], uint64_t value)
@@ -278,12 +251,21 @@ void ulog_encode_request(struct bytes_writer *writer, const struct ulog_request 
 	    .request_type = (uint32_t)request->type & DM_ULOG_REQUEST_MASK,
 	    .data_size = request->data_bytes,
 	};
+	uint8_t connector[sizeof(struct cn_msg)];
+	struct nlmsghdr header = {
+	    .nlmsg_len = ULOG_HEADER_BYTES + request->data_bytes,
+	    .nlmsg_type = NLMSG_DONE,
+	    .nlmsg_seq = request->seq,
+	};
 
 	memcpy(raw.uuid, request->uuid, sizeof(raw.uuid));
-	encode_connector(writer, request->seq, 0, sizeof(raw) + request->data_bytes);
+	encode_connector(connector, request->seq, 0, sizeof(raw) + request->data_bytes);
+	bytes_write_span(writer, &header, sizeof(header));
+	bytes_write_span(writer, connector, sizeof(connector));
 	bytes_write_span(writer, &raw, sizeof(raw));
 	bytes_write_span(writer, request->data, request->data_bytes);
-	encode_padding(writer, request->data_bytes);
+	/* The kernel pads what it sends (nlmsg_put()). */
+	bytes_write_zeroes(writer, NLMSG_ALIGN(header.nlmsg_len) - header.nlmsg_len);
 }
 
 /* Check lengths and address as cn_rx_skb() and cn_call_callback() do. */

@@ -11,6 +11,9 @@
  *                 u32 seq, u32 request_type, u32 data_size
  *      196     n  data, n = data_size
  *
+ * The daemon's functions work on the connector message, which begins at offset 16; libnl reads and writes the
+ * netlink header (daemon/port/kernel/netlink.c). The functions for the kernel's side work on whole datagrams.
+ *
  * cn_ulog_callback() of drivers/md/dm-log-userspace-transfer.c receives the replies. It finds the waiting
  * thread by the `seq` of the dm_ulog_request. A bare reply has none (cn_msg.len 0): then cn_msg.seq counts,
  * and cn_msg.ack is a positive errno.
@@ -56,6 +59,9 @@ enum ulog_type {
 /* Most data of a reply. The kernel receives it in 512 bytes (DM_ULOG_PREALLOCED_SIZE). */
 #define ULOG_REPLY_DATA_MAX 316
 
+/* Size of the largest connector message that ulog_encode_reply() writes. */
+#define ULOG_REPLY_MESSAGE_MAX 496
+
 /* Room for the status strings, "1 clustered-core" and "clustered-core REGION_SECTORS ", with their NUL. */
 #define ULOG_STATUS_BYTES 32
 
@@ -78,14 +84,14 @@ enum ulog_verdict {
 };
 
 /*
- * Decode one datagram as recvmsg() gave it. The caller checks the sender (nl_pid 0).
+ * Decode a connector message, the payload of a netlink message. The caller checks the sender (nl_pid 0).
  *
  * With ULOG_OK the data has the size that the type prescribes, so the functions below are safe to call.
  * `*ret_request` is always set, to zero where nothing is known. `*ret_why` is a static text that says what is
  * wrong, empty with ULOG_OK.
  */
-enum ulog_verdict ulog_decode(const void *datagram, size_t size_bytes, struct ulog_request *ret_request,
-			      const char **ret_why);
+enum ulog_verdict ulog_decode_request(const void *message, size_t size_bytes,
+				      struct ulog_request *ret_request, const char **ret_why);
 
 /* The regions of a request: any number in MARK_REGION, CLEAR_REGION and FLUSH, one in IS_CLEAN, IN_SYNC,
  * IS_REMOTE_RECOVERING and SET_REGION_SYNC, none in others. The caller checks that a region exists in the
@@ -102,11 +108,11 @@ uint32_t ulog_reply_room(enum ulog_type type);
 /* Name as in the kernel header without the prefix, "CTR"; "?" for other values. */
 const char *ulog_type_name(enum ulog_type type);
 
-/* Append a datagram that replies to `seq`, with 0 or a negative errno. `data` NULL: zero bytes. A bare
- * reply will do for -EAGAIN, and for any reply without data. */
-void ulog_encode_reply(struct bytes_writer *writer, uint32_t seq, luid_t luid, int error, const void *data,
-		       uint32_t data_bytes);
-void ulog_encode_bare_reply(struct bytes_writer *writer, uint32_t seq, int error);
+/* Write the connector message that replies to `seq`, with 0 or a negative errno, and return its size. `data`
+ * NULL: zero bytes. A bare reply will do for -EAGAIN, and for any reply without data. */
+size_t ulog_encode_reply(uint8_t ret_message[ULOG_REPLY_MESSAGE_MAX], uint32_t seq, luid_t luid, int error,
+			 const void *data, uint32_t data_bytes);
+size_t ulog_encode_bare_reply(uint8_t ret_message[ULOG_REPLY_MESSAGE_MAX], uint32_t seq, int error);
 
 /* Data of replies. The kernel reads them as s64 or u64 in host order. */
 void ulog_data_u64(uint8_t ret_data[8], uint64_t value);

@@ -1,5 +1,6 @@
 # SPDX-License-Identifier: GPL-2.0-or-later
 # Suites: unit (seconds), sim (the simulator, seeded), fuzz (bounded runs of the fuzzers over their corpus).
+# A unit test that takes long, or needs corosync or Pacemaker, is also in the suite slow, which `tests/run --quick` omits.
 cmocka_dep = dependency('cmocka', required: get_option('tests'))
 build_tests = get_option('tests').allowed() and cmocka_dep.found()
 build_fuzzers = get_option('fuzzers').allowed()
@@ -11,24 +12,28 @@ if build_fuzzers and cc.get_id() != 'clang'
 endif
 
 if build_tests
-  test('layers', find_program('layers'), args: [meson.project_source_root()], suite: 'unit')
-  test('hazards', find_program('hazards'), args: [meson.project_source_root()], suite: 'unit')
-  test('manual', find_program('manual'), args: [meson.project_source_root()], suite: 'unit')
-  test('format', find_program('format'), args: [meson.project_source_root()], suite: 'unit')
+  test('layers', find_program('lint/layers'), args: [meson.project_source_root()], suite: 'unit')
+  test('hazards', find_program('lint/hazards'), args: [meson.project_source_root()], suite: 'unit')
+  test('manual', find_program('lint/manual'), args: [meson.project_source_root()], suite: 'unit')
+  test('format', find_program('lint/format'), args: [meson.project_source_root()], suite: 'unit')
   pure_libs = [common_lib, protocol_lib, core_lib]
   if json_dep.found()
     pure_libs += control_lib
   endif
-  test('symbols', find_program('symbols'), args: pure_libs, suite: 'unit')
-  test('demo', find_program('demo'), suite: 'unit')
-  test('completion', find_program('completion'), suite: 'unit')
-  test('recipes', find_program('recipes'), suite: 'unit', timeout: 300)
+  test('symbols', find_program('lint/symbols'), args: pure_libs, suite: 'unit')
+  test('demo', find_program('cli/demo'), suite: 'unit')
+  test('forks', find_program('forks'), suite: 'unit')
+  test('completion', find_program('cli/completion'), suite: 'unit')
+  test('recipes', find_program('cli/recipes'), suite: ['unit', 'slow'], timeout: 300)
   subdir('unit')
+  subdir('scenarios')
+  subdir('released')
   if build_daemon
-    test('mirrorlogctl', find_program('mirrorlogctl'), args: mirrorlogctl, suite: 'unit', timeout: 600)
-    test('installed', find_program('installed'), args: [meson.project_build_root()], suite: 'unit')
-    test('agents', find_program('agents'), args: [mirrorlogd, mirrorlogctl], suite: 'unit', timeout: 300)
-    test('mirrorlogd', find_program('mirrorlogd'), args: [mirrorlogd, mirrorlogctl], suite: 'unit', timeout: 120)
+    test('mirrorlogctl', find_program('cli/mirrorlogctl'), args: mirrorlogctl, suite: ['unit', 'slow'], timeout: 600)
+    test('installed', find_program('cli/installed'), args: [meson.project_build_root()], suite: 'unit')
+    test('agents', find_program('cli/agents'), args: [mirrorlogd, mirrorlogctl], suite: ['unit', 'slow'], timeout: 300)
+    test('mirrorlogd', find_program('cli/mirrorlogd'), args: [mirrorlogd, mirrorlogctl], suite: 'unit', timeout: 120)
+    test('compatibility', find_program('compatibility'), args: [mirrorlogd, mirrorlogctl], suite: 'unit', timeout: 120)
     subdir('port')
   endif
   subdir('model')

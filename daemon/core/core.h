@@ -17,6 +17,7 @@
 #include <stdint.h>
 
 #include "common/types.h"
+#include "protocol/heartbeat.h"
 #include "protocol/label.h"
 #include "protocol/table_plan.h"
 #include "protocol/ulog.h"
@@ -59,7 +60,8 @@ enum event_type {
 struct standing_mirror {
 	struct uuid mirror;
 	const char *name;
-	bool stands; /* device-mapper has it */
+	bool stands;				 /* device-mapper has it */
+	struct heartbeat_receipt receipts[LEGS]; /* of the last EFFECT_REMEMBER; zero: none */
 };
 
 /* A disk with a label that fits. `disk` is its number for effects until EFFECT_CLOSE. */
@@ -68,7 +70,9 @@ struct found_disk {
 	uint32_t major, minor;
 	uint64_t size_bytes;
 	const char *path;     /* for people; borrowed */
+	const char *wwid;     /* likewise; empty or NULL: it has none */
 	const uint8_t *label; /* its first LABEL_BYTES; borrowed */
+	bool in_mirror;	      /* a leg device of this host maps it */
 };
 
 enum command_type {
@@ -81,6 +85,7 @@ enum command_type {
 	COMMAND_COPY_RESUME,
 	COMMAND_COPY_RATE,    /* rate_bytes */
 	COMMAND_CONFIRM_DEAD, /* node */
+	COMMAND_CHECK_DISK,   /* name, change.disk: can all nodes that use the mirror open that disk? */
 };
 
 struct command {
@@ -101,6 +106,7 @@ struct event {
 		struct {
 			const struct standing_mirror *mirrors;
 			size_t count;
+			const char *listing; /* the table helper's whole answer; only the loop reads it */
 		} standing;
 		struct ulog_request kernel;
 		/* The group as CPG and quorum agree on it. No members: not connected. */
@@ -117,6 +123,7 @@ struct event {
 		struct {
 			node_id_t node;
 			uint64_t boot; /* 0: whatever boot it was */
+			bool probe;    /* as in the effect */
 		} node_dead;
 		struct {
 			const struct found_disk *disks;
@@ -174,7 +181,6 @@ enum effect_type {
 
 enum copy_kind {
 	COPY_ALL,
-	COPY_DIFFERENT,	 /* write only what is different */
 	COPY_COMPARE,	 /* write nothing, count what is different */
 	COPY_UNREADABLE, /* write only what cannot be read from the target (hazard K1) */
 };
@@ -203,6 +209,9 @@ struct effect {
 		struct {
 			node_id_t node;
 			uint64_t boot;
+			/* Ask whether the node is idle in whatever boot. `boot` is then a serial number, and
+			 * EFFECT_FENCE_UNWATCH follows the answer as well. */
+			bool probe;
 		} fence;
 		struct {
 			struct uuid mirror;
@@ -212,6 +221,7 @@ struct effect {
 			struct uuid mirror;
 			const char *name;
 			bool in_use;
+			struct heartbeat_receipt receipts[LEGS];
 		} remember;
 		struct {
 			const struct extent *extents;
@@ -252,6 +262,15 @@ void core_free(struct core *core);
 
 /* Never fails, never blocks. What `event` points to is borrowed for the call. */
 void core_step(struct core *core, const struct event *event, struct effects *ret_effects);
+
+/* True if a managed mirror has the log with this UUID. */
+bool core_serves(struct core *core, const char *uuid);
+
+/* True if `path` no longer leads to the disk that had this device number and WWID. */
+typedef bool disk_is_gone_fn(const char *path, uint32_t major, uint32_t minor, const char *wwid);
+
+/* Forget the paths of closed disks that are gone, because other disks may get them. This affects only messages and the status. */
+void core_forget_stale_paths(struct core *core, disk_is_gone_fn *is_gone);
 
 /* When EVENT_TIMER is due at the latest; UINT64_MAX: never. */
 uint64_t core_deadline_ns(const struct core *core);

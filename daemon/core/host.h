@@ -18,11 +18,21 @@ struct fence_watch {
 };
 #define FENCE_WATCHES_MAX 256
 
+/* What is known of a node outside the group (probes.h). */
+struct probe_state {
+	uint64_t serial; /* of the probe in progress; 0: none */
+	uint64_t started_ns;
+	uint64_t joined_ns; /* when this daemon saw it join; 0: it is no member */
+	bool idle;
+};
+
 struct host {
 	struct core_config config;
 	uint64_t now_ns, wall_s; /* of the event that is handled */
 	uint64_t random;
 	struct effect_list effects;
+
+	bool knows_standing; /* EVENT_STANDING has come; the group may be joined before */
 
 	struct replica replica;
 	bool quorate;
@@ -31,6 +41,7 @@ struct host {
 	bool fence_held; /* others can learn of this node's death (hazard A9) */
 	struct fence_watch watches[FENCE_WATCHES_MAX];
 	unsigned watch_count;
+	struct probe_state probes[AREAS_MAX]; /* node id - 1 */
 
 	uint64_t requests, frames_sent, frames_delivered, area_writes, header_reads;
 };

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
-/* What a core is made of, for core.c and status.c. */
+/* What a core is made of, for the files directly in this folder. */
 #ifndef DAEMON_CORE_INTERNAL_H
 #define DAEMON_CORE_INTERNAL_H
 

@@ -19,14 +19,30 @@ static void said_mirror_free(struct said_node *node, struct said_mirror *mirror)
 	LIST_REMOVE(mirror, entry);
 	node->mirror_count--;
 	mirror->all->nodes[mirror->node - 1] = NULL;
+	mirror->all->visibility_requests &= ~(UINT32_C(1) << (mirror->node - 1));
 	replica_mirror_end(mirror->all);
 	region_set_fini(&mirror->marks);
 	region_set_fini(&mirror->dirt);
 	free(mirror);
 }
 
-static void node_forget(struct said_node *node)
+static void heartbeat_forget(struct said_node *node, node_id_t id, struct said_by_all *all)
 {
+	if (all == NULL || all->heartbeats[id - 1].said.role == HEARTBEAT_INACTIVE)
+		return;
+	all->heartbeats[id - 1] = (struct said_heartbeat){0};
+	node->heartbeat_count--;
+	replica_mirror_end(all);
+}
+
+static void node_forget(struct replica *replica, node_id_t id)
+{
+	struct said_node *node = &replica->nodes[id - 1];
+
+	for (struct said_by_all *all = LIST_FIRST(&replica->mirrors), *next; all != NULL; all = next) {
+		next = LIST_NEXT(all, entry);
+		heartbeat_forget(node, id, all);
+	}
 	while (!LIST_EMPTY(&node->mirrors))
 		said_mirror_free(node, LIST_FIRST(&node->mirrors));
 	while (!LIST_EMPTY(&node->dead)) {
@@ -37,14 +53,16 @@ static void node_forget(struct said_node *node)
 	}
 	node->dead_count = 0;
 	memset(&node->copying, 0, sizeof(node->copying));
+	node->standing = (struct record_standing){0};
 	node->machine = node->boot = 0;
-	node->complete = false;
+	node->features = (struct features){0};
+	node->complete = node->unsupported = false;
 }
 
 void replica_fini(struct replica *replica)
 {
 	for (unsigned i = 0; i < AREAS_MAX; i++)
-		node_forget(&replica->nodes[i]);
+		node_forget(replica, i + 1);
 }
 
 bool replica_view(struct replica *replica, const node_id_t *members, size_t count)
@@ -57,7 +75,7 @@ bool replica_view(struct replica *replica, const node_id_t *members, size_t coun
 	for (unsigned i = 0; i < AREAS_MAX; i++)
 		changed |= replica->nodes[i].member != is_member[i];
 	for (unsigned i = 0; i < AREAS_MAX && changed; i++) {
-		node_forget(&replica->nodes[i]);
+		node_forget(replica, i + 1);
 		replica->nodes[i].member = is_member[i];
 	}
 	return changed;
@@ -136,6 +154,35 @@ static void apply_regions(struct replica *replica, node_id_t sender, const struc
 	region_set_truncate(set, mirror->said.regions);
 }
 
+static void apply_heartbeat(struct replica *replica, node_id_t sender, const struct record_heartbeat *said)
+{
+	struct said_node *node = replica_node(replica, sender);
+	struct said_by_all *all = mirror_find(replica, &said->mirror);
+
+	if (said->role == HEARTBEAT_INACTIVE) {
+		heartbeat_forget(node, sender, all);
+		return;
+	}
+	if (all == NULL || all->heartbeats[sender - 1].said.role == HEARTBEAT_INACTIVE) {
+		if (node->heartbeat_count == SAID_MIRRORS_MAX)
+			return;
+		all = replica_mirror(replica, &said->mirror);
+		node->heartbeat_count++;
+	}
+	all->heartbeats[sender - 1] = (struct said_heartbeat){.said = *said, .arrival = ++all->arrivals};
+}
+
+static void apply_visibility(struct replica *replica, node_id_t sender, const struct record_visibility *said)
+{
+	struct said_mirror *mirror = said_by(replica, sender, &said->mirror);
+
+	if (mirror == NULL)
+		return;
+	mirror->visibility = *said;
+	mirror->all->visibility_requests &= ~(UINT32_C(1) << (sender - 1));
+	mirror->all->visibility_requests |= (uint32_t)(said->request != 0) << (sender - 1);
+}
+
 static bool node_says_dead(const struct said_node *said, node_id_t node, uint64_t boot)
 {
 	const struct dead_boot *dead;
@@ -179,7 +226,7 @@ void replica_apply(struct replica *replica, node_id_t sender, const struct recor
 		return;
 	switch (record->type) {
 	case RECORD_NODE:
-		node_forget(node);
+		node_forget(replica, sender);
 		node->machine = record->node.machine;
 		node->boot = record->node.boot;
 		break;
@@ -194,8 +241,15 @@ void replica_apply(struct replica *replica, node_id_t sender, const struct recor
 	case RECORD_DEAD: apply_dead(node, &record->dead); break;
 	case RECORD_COPYING: node->copying = record->copying; break;
 	case RECORD_COMPLETE: apply_complete(replica, sender, &record->complete); break;
+	case RECORD_FEATURES: node->features = record->features; break;
+	case RECORD_HEARTBEAT: apply_heartbeat(replica, sender, &record->heartbeat); break;
+	case RECORD_STANDING: node->standing = record->standing; break;
+	case RECORD_VISIBILITY: apply_visibility(replica, sender, &record->visibility); break;
+	case RECORD_UNSUPPORTED: node->unsupported = true; break;
 	case RECORD_END: break;
 	}
+	if (node->unsupported)
+		node->complete = false;
 }
 
 /* --- questions --- */
@@ -212,6 +266,18 @@ bool replica_is_complete(const struct replica *replica)
 	for (unsigned i = 0; i < AREAS_MAX; i++) {
 		members += replica->nodes[i].member;
 		if (replica->nodes[i].member && !replica->nodes[i].complete)
+			return false;
+	}
+	return members > 0;
+}
+
+bool replica_all_support(const struct replica *replica, struct features features)
+{
+	unsigned members = 0;
+
+	for (unsigned i = 0; i < AREAS_MAX; i++) {
+		members += replica->nodes[i].member;
+		if (replica->nodes[i].member && !features_include(replica->nodes[i].features, features))
 			return false;
 	}
 	return members > 0;

@@ -18,7 +18,13 @@ struct said_mirror {
 	struct said_by_all *all;
 	node_id_t node; /* that has said it */
 	struct record_mirror said;
+	struct record_visibility visibility;
 	struct region_set marks, dirt;
+};
+
+struct said_heartbeat {
+	struct record_heartbeat said;
+	uint64_t arrival; /* orders the challenges */
 };
 
 /* What all members have said of one mirror. */
@@ -28,6 +34,10 @@ struct said_by_all {
 	struct said_mirror *nodes[AREAS_MAX]; /* node id - 1; NULL: has it not active */
 	unsigned users;			      /* of them, and this daemon's own mirror */
 	uint64_t generation;		      /* of the newest label that anybody has gone by */
+	struct said_heartbeat
+	    heartbeats[AREAS_MAX]; /* node id - 1; each one that is not inactive is a user */
+	uint64_t arrivals;
+	uint32_t visibility_requests; /* bit (node id - 1): its VISIBILITY record has a request */
 };
 
 struct dead_boot {
@@ -38,12 +48,15 @@ struct dead_boot {
 
 struct said_node {
 	bool member;
-	bool complete;		/* has said everything in this view */
-	uint64_t machine, boot; /* 0: not said yet */
+	bool complete;		  /* has said everything in this view */
+	uint64_t machine, boot;	  /* 0: not said yet */
+	struct features features; /* none: release 938b367, or no NODE record yet */
+	bool unsupported;	  /* has sent a required record of an unknown type: never complete */
 	LIST_HEAD(, said_mirror) mirrors;
 	LIST_HEAD(, dead_boot) dead;
-	unsigned mirror_count, dead_count;
+	unsigned mirror_count, dead_count, heartbeat_count;
 	struct record_copying copying;
+	struct record_standing standing;
 };
 
 struct replica {
@@ -73,6 +86,9 @@ bool replica_is_member(const struct replica *replica, node_id_t node);
 
 /* True when there are members, and each has said everything. */
 bool replica_is_complete(const struct replica *replica);
+
+/* True when there are members, and each has announced all of `features`. */
+bool replica_all_support(const struct replica *replica, struct features features);
 
 /* The members as RECORD_COMPLETE lists them. */
 void replica_members(const struct replica *replica, struct record_complete *ret_members);

@@ -3,9 +3,8 @@
 
 #include <string.h>
 
-#include "daemon/core/mirror/copier.h"
-#include "daemon/core/mirror/growth.h"
-#include "daemon/core/mirror/legs.h"
+#include "daemon/core/mirror/metadata/admission.h"
+#include "daemon/core/mirror/metadata/regions.h"
 
 /* Marks alone are told so often at most: nobody waits for them ... */
 #define MARKS_PAUSE_NS (100 * NS_PER_MS)
@@ -43,42 +42,14 @@ static void put_urgent(struct frame *frame, const struct record *record)
 
 /* --- mirrors --- */
 
-static enum member_role role_of(const struct mirror *mirror)
+static bool is_in_use(const struct mirror_list *mirrors, const struct uuid *id)
 {
-	/* No write and no copy is under way, nor will be in this life. */
-	if (mirror->life.state.now == LIFE_SETTLING)
-		return MEMBER_STOPPED;
-	/* A deactivation that lacks a disk may take long, or wait until that is out. */
-	if (mirror->life.state.now >= LIFE_DROPPING && copier_is_idle(mirror) && !mirror_disks_work(mirror))
-		return legs_able(mirror) ? MEMBER_STOPPED_CAN_LEAD : MEMBER_STOPPED;
-	return legs_able(mirror) ? MEMBER_CAN_LEAD : MEMBER_FOLLOWS;
-}
+	const struct mirror *mirror;
 
-static struct mirror *mirror_of(const struct mirror_list *mirrors, const struct uuid *id)
-{
-	struct mirror *mirror;
-
-	LIST_FOREACH (mirror, mirrors, entry)
-		if (mirror_is_in_use(mirror) && uuid_equal(&mirror->id, id))
-			return mirror;
-	return NULL;
-}
-
-static struct record_mirror mirror_truth(const struct mirror *mirror)
-{
-	struct record_mirror truth = {
-	    .mirror = mirror->id,
-	    .life = mirror->area.header.life,
-	    .regions = growth_regions(mirror),
-	    .generation = mirror->label.generation,
-	    .lock = mirror->area.header.lock,
-	    .wanted = mirror->copier.wanted,
-	    .role = role_of(mirror),
-	};
-
-	if (mirror->legs.wish.wanted)
-		truth.wish = mirror->legs.wish;
-	return truth;
+	MIRROR_FOREACH (mirror, mirrors)
+		if (context_is_in_use(mirror_context(mirror)) && uuid_equal(&mirror_context(mirror)->id, id))
+			return true;
+	return false;
 }
 
 static bool windows_are_equal(struct window a, struct window b)
@@ -104,7 +75,8 @@ static bool records_are_equal(const struct record_mirror *a, const struct record
 static bool put_regions(struct frame *frame, enum record_type type, const struct mirror *mirror,
 			const struct region_set *truth, const struct region_set *said)
 {
-	struct record record = {.type = type, .regions = {.mirror = mirror->id}};
+	const struct context *context = mirror_context(mirror);
+	struct record record = {.type = type, .regions = {.mirror = context->id}};
 	size_t used = bytes_writer_size(frame->writer), room = frame->host->config.frame_bytes;
 	size_t runs = room > used + 4 * RUN_BYTES_MAX ? (room - used) / (2 * RUN_BYTES_MAX) : 1;
 	bool all;
@@ -120,8 +92,9 @@ static bool put_regions(struct frame *frame, enum record_type type, const struct
 
 static void put_mirror(struct frame *frame, const struct mirror *mirror)
 {
-	const struct said_mirror *said = mirror_said(mirror, frame->host->config.node);
-	struct record record = {.type = RECORD_MIRROR, .mirror = mirror_truth(mirror)};
+	const struct context *context = mirror_context(mirror);
+	const struct said_mirror *said = context_said(context, frame->host->config.node);
+	struct record record = {.type = RECORD_MIRROR, .mirror = mirror_record(mirror)};
 
 	if (said != NULL && records_are_equal(&record.mirror, &said->said))
 		return;
@@ -132,45 +105,40 @@ static void put_mirror(struct frame *frame, const struct mirror *mirror)
 /* `stamp` is said last, when nothing else is left: as long as it is the area's version there is nothing to compare. */
 static bool regions_are_said(const struct mirror *mirror, const struct said_mirror *said)
 {
-	return said->said.stamp == mirror->area.version;
+	return said->said.stamp == mirror_context(mirror)->area->version;
 }
 
 /* Dirt is told at once: an administrator must not take out the only leg that has everything. */
 static bool dirt_is_said(const struct mirror *mirror, const struct said_mirror *said)
 {
-	return said->said.stamp >= mirror->area.dirt_version;
+	return said->said.stamp >= mirror_context(mirror)->area->dirt_version;
 }
 
 /* ... but for a copier that has asked others to leave a window. */
 static bool has_left_wanted(const struct mirror *mirror, const struct said_mirror *own)
 {
+	const struct context *context = mirror_context(mirror);
 	struct region_set left = REGION_SET_EMPTY;
 	bool has_left = false;
 
 	for (node_id_t node = 1; node <= AREAS_MAX && !has_left; node++) {
-		const struct said_mirror *said = mirror_said(mirror, node);
+		const struct said_mirror *said = context_said(context, node);
 
 		if (said == NULL || !window_meets(said->said.wanted, &own->marks))
 			continue;
 		region_set_copy_range(&left, &own->marks, said->said.wanted.first,
 				      (uint64_t)said->said.wanted.first + said->said.wanted.count);
-		has_left = !region_set_is_subset(&left, &mirror->area.marks);
+		has_left = !region_set_is_subset(&left, &context->area->marks);
 	}
 	region_set_fini(&left);
 	return has_left;
 }
 
-/* An adoption is being stored. Until it is, this node has not said everything of that mirror: a node that comes back waits for that,
- * and then reads whether it was adopted. With a disk that fails nobody waits: all nodes read the headers while the leg goes out. */
-static bool is_recording(const struct mirror *mirror)
-{
-	return mirror->adoption.state == ADOPTION_RECORDING && mirror_disks_work(mirror);
-}
-
 static void put_marks_and_dirt(struct frame *frame, const struct mirror *mirror)
 {
-	const struct said_mirror *said = mirror_said(mirror, frame->host->config.node);
-	struct record record = {.type = RECORD_MIRROR, .mirror = mirror_truth(mirror)};
+	const struct context *context = mirror_context(mirror);
+	const struct said_mirror *said = context_said(context, frame->host->config.node);
+	struct record record = {.type = RECORD_MIRROR, .mirror = mirror_record(mirror)};
 
 	if (said == NULL || regions_are_said(mirror, said))
 		return;
@@ -179,23 +147,87 @@ static void put_marks_and_dirt(struct frame *frame, const struct mirror *mirror)
 		frame->has_rest = true;
 		return;
 	}
-	if (put_regions(frame, RECORD_MARKS, mirror, &mirror->area.marks, &said->marks) &&
-	    put_regions(frame, RECORD_DIRT, mirror, &mirror->area.dirt, &said->dirt) && !frame->full &&
-	    !(said->said.stamp == 0 && is_recording(mirror))) {
-		record.mirror.stamp = mirror->area.version;
+	if (put_regions(frame, RECORD_MARKS, mirror, &context->area->marks, &said->marks) &&
+	    put_regions(frame, RECORD_DIRT, mirror, &context->area->dirt, &said->dirt) && !frame->full &&
+	    !(said->said.stamp == 0 && mirror_is_recording_recovery(mirror))) {
+		record.mirror.stamp = context->area->version;
 		put(frame, &record);
 	}
+}
+
+/* --- challenges and their answers --- */
+
+static bool heartbeat_is_said(const struct mirror *mirror)
+{
+	const struct context *context = mirror_context(mirror);
+	struct record_heartbeat truth = admission_record(context);
+	const struct record_heartbeat *said;
+
+	if (truth.role == HEARTBEAT_INACTIVE)
+		return true;
+	said = &context->said->heartbeats[context->node - 1].said;
+	return truth.role == said->role && truth.challenge == said->challenge;
+}
+
+static bool has_heartbeat(const struct mirror_list *mirrors, const struct said_by_all *all)
+{
+	const struct mirror *mirror;
+
+	MIRROR_FOREACH (mirror, mirrors)
+		if (mirror_context(mirror)->said == all &&
+		    admission_record(mirror_context(mirror)).role != HEARTBEAT_INACTIVE)
+			return true;
+	return false;
+}
+
+static void put_heartbeats(struct frame *frame, const struct said_node *own,
+			   const struct mirror_list *mirrors)
+{
+	node_id_t node = frame->host->config.node;
+	const struct said_by_all *all;
+	const struct mirror *mirror;
+	unsigned current = 0;
+
+	MIRROR_FOREACH (mirror, mirrors) {
+		struct record record = {.type = RECORD_HEARTBEAT,
+					.heartbeat = admission_record(mirror_context(mirror))};
+
+		current += record.heartbeat.role != HEARTBEAT_INACTIVE &&
+			   mirror_context(mirror)->said->heartbeats[node - 1].said.role != HEARTBEAT_INACTIVE;
+		if (!heartbeat_is_said(mirror) && !frame->full)
+			put_urgent(frame, &record);
+	}
+	if (current == own->heartbeat_count)
+		return;
+	LIST_FOREACH (all, &frame->host->replica.mirrors, entry)
+		if (all->heartbeats[node - 1].said.role != HEARTBEAT_INACTIVE && !frame->full &&
+		    !has_heartbeat(mirrors, all))
+			put_urgent(frame, &(struct record){.type = RECORD_HEARTBEAT,
+							   .heartbeat.mirror = all->mirror});
+}
+
+static void put_visibility(struct frame *frame, const struct mirror_list *mirrors)
+{
+	const struct mirror *mirror;
+
+	MIRROR_FOREACH (mirror, mirrors)
+		if (context_is_in_use(mirror_context(mirror)) && !frame->full &&
+		    !mirror_visibility_is_reported(mirror))
+			put_urgent(frame, &(struct record){.type = RECORD_VISIBILITY,
+							   .visibility = mirror_visibility_record(mirror)});
 }
 
 static bool all_is_said(const struct host *host, const struct mirror_list *mirrors)
 {
 	const struct mirror *mirror;
 
-	LIST_FOREACH (mirror, mirrors, entry) {
-		const struct said_mirror *said = mirror_said(mirror, host->config.node);
+	MIRROR_FOREACH (mirror, mirrors) {
+		const struct said_mirror *said = context_said(mirror_context(mirror), host->config.node);
 
-		if (mirror_is_in_use(mirror) &&
-		    (said == NULL || (said->said.stamp == 0 && !is_recording(mirror))))
+		if (context_is_in_use(mirror_context(mirror)) &&
+		    (said == NULL || (said->said.stamp == 0 && !mirror_is_recording_recovery(mirror))))
+			return false;
+		if (!heartbeat_is_said(mirror))
 			return false;
 	}
 	return true;
@@ -219,6 +251,34 @@ static void put_dead(struct frame *frame, const struct said_node *own)
 	}
 }
 
+/* Report devices that may be writing although no MIRROR record covers them (hazard A11, a user of the missing disk). */
+static void put_standing(struct frame *frame, const struct said_node *own, const struct mirror_list *mirrors)
+{
+	const struct record_standing *said = &own->standing;
+	struct record record = {.type = RECORD_STANDING,
+				.standing = {.loading = !frame->host->knows_standing}};
+	struct record_standing *truth = &record.standing;
+	const struct mirror *mirror;
+
+	/* The MIRROR records that replace the previous report may not have fitted into this frame. */
+	if (frame->full && (said->loading || said->blocked_count > 0))
+		return;
+	MIRROR_FOREACH (mirror, mirrors) {
+		if (!context_devices_exist(mirror_context(mirror)) ||
+		    context_is_in_use(mirror_context(mirror)))
+			continue;
+		if (mirror_wait_reason(mirror) == WAIT_NONE)
+			truth->loading = true;
+		else if (truth->blocked_count < STANDING_BLOCKED_MAX)
+			truth->blocked[truth->blocked_count++] = mirror_context(mirror)->id;
+		else
+			truth->blocked_count = STANDING_BLOCKED_MAX + 1;
+	}
+	if (truth->loading != said->loading || truth->blocked_count != said->blocked_count ||
+	    memcmp(truth->blocked, said->blocked, sizeof(truth->blocked)) != 0)
+		put_urgent(frame, &record);
+}
+
 static void put_all(struct frame *frame, const struct said_node *own, struct mirror_list *mirrors)
 {
 	struct record record = {.type = RECORD_NODE};
@@ -229,6 +289,8 @@ static void put_all(struct frame *frame, const struct said_node *own, struct mir
 		record.node.machine = frame->host->config.machine;
 		record.node.boot = frame->host->config.boot;
 		put_urgent(frame, &record);
+		record = (struct record){.type = RECORD_FEATURES, .features = FEATURES_SUPPORTED};
+		put_urgent(frame, &record);
 	}
 	put_dead(frame, own);
 	if (own->copying.stamp != frame->host->copying.stamp) {
@@ -236,16 +298,19 @@ static void put_all(struct frame *frame, const struct said_node *own, struct mir
 		put_urgent(frame, &record);
 	}
 	LIST_FOREACH (said, &own->mirrors, entry)
-		if (mirror_of(mirrors, &said->said.mirror) == NULL) {
+		if (!is_in_use(mirrors, &said->said.mirror)) {
 			record = (struct record){.type = RECORD_GONE, .gone = said->said.mirror};
 			put_urgent(frame, &record);
 		}
-	LIST_FOREACH (mirror, mirrors, entry)
-		if (mirror_is_in_use(mirror) && !frame->full)
+	MIRROR_FOREACH (mirror, mirrors)
+		if (context_is_in_use(mirror_context(mirror)) && !frame->full)
 			put_mirror(frame, mirror);
-	LIST_FOREACH (mirror, mirrors, entry)
-		if (mirror_is_in_use(mirror) && !frame->full)
+	put_standing(frame, own, mirrors);
+	MIRROR_FOREACH (mirror, mirrors)
+		if (context_is_in_use(mirror_context(mirror)) && !frame->full)
 			put_marks_and_dirt(frame, mirror);
+	put_heartbeats(frame, own, mirrors);
+	put_visibility(frame, mirrors);
 	if (!own->complete && own->boot != 0 && all_is_said(frame->host, mirrors)) {
 		record = (struct record){.type = RECORD_COMPLETE};
 		replica_members(&frame->host->replica, &record.complete);
@@ -260,20 +325,22 @@ void report_restart(struct report *report)
 
 void report_check(struct report *report, const struct mirror *mirror)
 {
-	const struct host *host = mirror->host;
+	const struct context *context = mirror_context(mirror);
+	const struct host *host = context->host;
 	uint64_t regions_ns = report->sent_ns + MARKS_PAUSE_NS;
 	/* The id of a node that cannot use the mirror may be any number. */
-	const struct said_mirror *said = mirror_is_in_use(mirror) ? mirror_said(mirror, host->config.node)
-								  : NULL;
+	const struct said_mirror *said = context_is_in_use(context) ? context_said(context, host->config.node)
+								    : NULL;
 	struct record_mirror truth;
 
 	if (said == NULL || !host->replica.nodes[host->config.node - 1].complete) {
 		report->due_ns = 0;
 		return;
 	}
-	truth = mirror_truth(mirror);
+	truth = mirror_record(mirror);
 	if (!records_are_equal(&truth, &said->said) || !dirt_is_said(mirror, said) ||
-	    has_left_wanted(mirror, said))
+	    has_left_wanted(mirror, said) || !heartbeat_is_said(mirror) ||
+	    !mirror_visibility_is_reported(mirror))
 		report->due_ns = 0;
 	else if (!regions_are_said(mirror, said) && regions_ns < report->due_ns)
 		report->due_ns = regions_ns;

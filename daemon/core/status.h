@@ -3,16 +3,17 @@
 #ifndef DAEMON_CORE_STATUS_H
 #define DAEMON_CORE_STATUS_H
 
+#include "common/disk_name.h"
 #include "daemon/core/core.h"
 
-#define STATUS_TEXT_BYTES 256
+#define STATUS_TEXT_BYTES 512
 
 enum mirror_state {
 	MIRROR_JOINING,	 /* being activated or deactivated */
 	MIRROR_GOOD,	 /* both legs good, nothing to copy */
 	MIRROR_COPYING,	 /* something is to be copied; no leg is out */
 	MIRROR_DEGRADED, /* a leg is out */
-	MIRROR_FAILED,	 /* writes fail or wait, and only an administrator can help */
+	MIRROR_FAILED,	 /* I/O fails, or has waited for IO_OUTAGE_NS */
 	MIRROR_STATES_END
 };
 
@@ -31,6 +32,7 @@ enum status_reason {
 	REASON_INCOHERENT, /* nodes do not see the same data on the disks */
 	REASON_LEG_OUT,	   /* a leg is out */
 	REASON_COPYING,	   /* regions are being copied */
+	REASON_STALLED,	   /* I/O waits, and no other reason explains it */
 	REASONS_END
 };
 
@@ -43,13 +45,25 @@ struct status_trouble {
 	char help[STATUS_TEXT_BYTES]; /* the command that helps; empty when none is needed */
 };
 
+/* What is wrong with a leg that is not out. The words (leg_fault_name()) never change. */
+enum leg_fault {
+	LEG_FAULT_NONE,
+	LEG_FAULT_HUNG,	    /* its disk has not answered for IO_OUTAGE_NS */
+	LEG_FAULT_ERRORS,   /* I/O on it fails on this node */
+	LEG_FAULT_FAILING,  /* it goes out as soon as all nodes have agreed */
+	LEG_FAULT_REJECTED, /* its disk has failed the heartbeat check */
+};
+
 struct status_leg {
-	char path[128];	       /* of the disk that is or was there; empty: not known */
+	char path[128];	       /* of the disk that is or was there; empty: not known, or the device is gone */
+	char wwid[WWID_BYTES]; /* empty: not known, or the disk has none */
 	uint32_t major, minor; /* 0:0: this daemon has it not open */
 	struct uuid disk;
 	enum leg_state state;
 	uint64_t since_s; /* 0: since the mirror was made */
 	bool source;
+	enum leg_fault fault;
+	uint64_t wait_ns; /* for how long its disk has not answered */
 };
 
 struct status_mirror {
@@ -65,9 +79,11 @@ struct status_mirror {
 	uint64_t copied_bytes;			      /* by this daemon */
 	uint64_t copy_bytes_per_s;		      /* by all nodes; the core does not know it */
 	uint64_t verified_regions, different_regions; /* of the last COMMAND_VERIFY of this daemon */
+	uint64_t mismatched_regions;		      /* those that differ and were not repaired */
 	bool verifying;
 	uint32_t waiting_requests; /* of this node's kernel */
-	uint64_t oldest_wait_ns;   /* how long the oldest one waits; 0: none */
+	uint64_t oldest_wait_ns;   /* of such a request, or of I/O on the mirror or its legs; 0: none */
+	bool io_errors;		   /* applications get errors, or did in the last IO_OUTAGE_NS */
 	struct status_leg legs[LEGS];
 	node_id_t active_nodes[AREAS_MAX];
 	unsigned active_count;
@@ -102,5 +118,6 @@ void status_help(struct status_trouble *trouble, const char *format, ...)
 
 const char *mirror_state_name(enum mirror_state state);	   /* "joining", "good", "copying", ... */
 const char *status_reason_name(enum status_reason reason); /* "none", "corosync", "quorum", ... */
+const char *leg_fault_name(enum leg_fault fault);
 
 #endif

@@ -19,13 +19,13 @@ struct arguments {
 	const char *legs[LEGS];
 	unsigned leg_count;
 	uint32_t region_bytes, nodes; /* 0: not given */
-	bool json, degraded, repair, wipe, assume_clean, all;
+	bool json, degraded, repair, wipe, assume_clean, all, force, assume_inactive, fail_on_mismatch;
 };
 
 typedef enum exit_status command_fn(const struct arguments *arguments);
 
 /* These need no daemon. */
-command_fn command_create, command_destroy, command_examine, command_scan;
+command_fn command_create, command_destroy, command_examine, command_identify, command_keep, command_scan;
 
 /* These prepare a disk, then the daemon takes over. */
 command_fn command_fail, command_re_add, command_replace;
@@ -36,5 +36,8 @@ command_fn command_status, command_check, command_metrics, command_events, comma
 /* These are requests to the daemon, and no more. */
 command_fn command_activate, command_deactivate, command_grow, command_verify, command_copy,
     command_confirm_dead;
+
+/* These are requests about external tables. */
+command_fn command_repair, command_fail_kept;
 
 #endif

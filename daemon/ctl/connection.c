@@ -226,7 +226,7 @@ struct answer daemon_ask(const char *run_dir, const struct control_request *requ
 	if (!member_flag(answer.object, "ok")) {
 		const char *why = member_text(answer.object, "error");
 		struct answer refused = failure(STATUS_FAILED, "%s",
-						*why == '\0' ? "mirrorlogd did not say why" : why);
+						*why == '\0' ? "mirrorlogd gave no reason" : why);
 
 		json_object_put(answer.object);
 		return refused;

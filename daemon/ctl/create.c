@@ -8,6 +8,9 @@
 #include "daemon/ctl/commands.h"
 #include "daemon/ctl/metadata.h"
 #include "daemon/ctl/table.h"
+#include "daemon/port/system/kernel_defects.h"
+#include "daemon/port/system/sysfs.h"
+#include "protocol/fields.h"
 
 #define NODES_DEFAULT 16
 #define MIB	      (UINT64_C(1) << 20)
@@ -39,10 +42,20 @@ static bool others_allow(const struct arguments *arguments)
 
 	if (!metadata_find(arguments, &found))
 		return false;
-	good = name_is_free(arguments, &found) && metadata_disk_is_free(&found, arguments->legs[0]) &&
+	good = metadata_is_supported(&found, arguments->words[0]) && name_is_free(arguments, &found) &&
+	       metadata_disk_is_free(&found, arguments->legs[0]) &&
 	       metadata_disk_is_free(&found, arguments->legs[1]);
 	find_free(found.items, found.count);
 	return good;
+}
+
+/* A mirror of this name could never be /dev/mapper/NAME. */
+static bool name_is_usable(const char *name)
+{
+	if (strcmp(name, "control") != 0)
+		return true;
+	(void)complain("/dev/mapper/control belongs to device-mapper itself. Choose another name");
+	return false;
 }
 
 static void disks_print(const struct disk disks[LEGS])
@@ -56,6 +69,7 @@ static void disks_print(const struct disk disks[LEGS])
 		table_cell(&table, "%s", disks[leg].path);
 		table_cell(&table, "%s", size_text(disks[leg].size_bytes, size));
 		table_cell(&table, "%s", disks[leg].model);
+		table_cell(&table, "%s", disks[leg].wwid);
 		table_cell(&table, "%s", disks[leg].content[0] == '\0' ? "blank" : disks[leg].content);
 	}
 	table_print(&table, stdout);
@@ -153,14 +167,20 @@ static bool area_write(const struct disk *disk, const struct label *label, const
 	return good && disk_flush(disk);
 }
 
+static struct disk_range data_range(const struct label *label)
+{
+	return (struct disk_range){label->data_offset_bytes, label->size_bytes};
+}
+
 static bool areas_write(const struct arguments *arguments, struct disk disks[LEGS], const struct label *label)
 {
 	struct region_set dirt = REGION_SET_EMPTY;
 	bool good = true;
 
 	for (unsigned leg = 0; leg < LEGS; leg++)
-		good = good && disk_wipe(&disks[leg]) && metadata_clear_label(&disks[leg]) &&
-		       metadata_clear_areas(&disks[leg], label);
+		good = good && disk_wipe(&disks[leg]) &&
+		       (!arguments->wipe || disk_wipe_range(&disks[leg], data_range(label))) &&
+		       metadata_clear_label(&disks[leg]) && metadata_clear_areas(&disks[leg], label);
 	if (!arguments->assume_clean)
 		region_set_add_range(&dirt, 0, label_regions(label));
 	for (unsigned leg = 0; leg < LEGS; leg++)
@@ -185,8 +205,9 @@ static bool is_second_path(const struct disk *disk)
 
 /* A disk that is being built is of no use alone, so its label comes first: a crash before the second one leaves nothing
  * that could be activated. */
-static bool labels_write(const struct disk disks[LEGS], struct label *label)
+static bool labels_write(struct disk disks[LEGS], struct label *label)
 {
+	disks[0].has_signature = disks[1].has_signature = true;
 	label->self = 1;
 	if (!metadata_write_label(&disks[1], label))
 		return false;
@@ -211,16 +232,79 @@ static void made_print(const struct label *label)
 	    size_text(label->region_bytes, region), label->areas, label->name);
 }
 
+static void warn_of_sector_sizes(const struct disk disks[LEGS])
+{
+	const unsigned long sizes[LEGS] = {sysfs_sector_bytes(disks[0].number),
+					   sysfs_sector_bytes(disks[1].number)};
+	const char *defect = kernel_defect_warning(DEFECT_LARGE_SECTORS, NULL);
+	unsigned larger = sizes[1] > sizes[0];
+
+	if (sizes[1 - larger] != 0 && sizes[0] != sizes[1])
+		(void)
+		    complain("warning: %s has sectors of %lu bytes, and %s of %lu. The mirror's sector size "
+			     "changes while the first of these is out. See KNOWN LIMITS in mirrorlogd(8)",
+			     disks[larger].path, sizes[larger], disks[1 - larger].path, sizes[1 - larger]);
+	if (defect != NULL && sizes[larger] > SECTOR_BYTES)
+		(void)complain("warning: %s: %s", disks[larger].path, defect);
+}
+
+/* Without --wipe, the data of a destroyed mirror become those of the new one. */
+static void warn_of_former_content(const struct disk *source, const struct label *label)
+{
+	char content[DISK_TEXT_BYTES];
+
+	if (disk_describe_range(source, data_range(label), content) && content[0] != '\0')
+		(void)complain(
+		    "warning: %s holds %s, left on %s by an earlier mirror. To start empty, repeat this "
+		    "command with --wipe",
+		    label->name, content, source->path);
+}
+
+static void warn_of_name(const char *name)
+{
+	const char *suffix = strrchr(name, '-');
+
+	if (suffix != NULL &&
+	    (strcmp(suffix, "-leg0") == 0 || strcmp(suffix, "-leg1") == 0 || strcmp(suffix, "-zero") == 0))
+		(void)complain("warning: a mirror %.*s would use the name %s for an internal device. This "
+			       "mirror cannot be activated while that device exists",
+			       (int)(suffix - name), name, name);
+}
+
+/* Search as the daemon will. Returns false, with the advice, if a leg shows up on two devices. */
+static bool can_be_activated(const struct arguments *arguments, const struct label *label)
+{
+	char uuid[UUID_TEXT_BYTES];
+	struct mirror_disks mirror;
+	struct found_disks found;
+	bool good;
+
+	if (!metadata_find(arguments, &found))
+		return false;
+	uuid_format(&label->mirror, uuid);
+	good = metadata_mirror(&found, uuid, &mirror);
+	find_free(found.items, found.count);
+	return good;
+}
+
 enum exit_status command_create(const struct arguments *arguments)
 {
 	struct disk disks[LEGS] = {{.fd = -1}, {.fd = -1}};
 	struct label label;
-	bool good = disks_claim(arguments, disks) && others_allow(arguments) &&
-		    label_make(arguments, disks, &label) && areas_write(arguments, disks, &label) &&
-		    labels_write(disks, &label);
+	bool good = name_is_usable(arguments->words[0]) && disks_claim(arguments, disks) &&
+		    others_allow(arguments) && label_make(arguments, disks, &label) &&
+		    areas_write(arguments, disks, &label) && labels_write(disks, &label);
 
+	if (good) {
+		warn_of_sector_sizes(disks);
+		warn_of_former_content(&disks[0], &label);
+		warn_of_name(label.name);
+	}
 	for (unsigned leg = 0; leg < LEGS; leg++)
 		disk_close(&disks[leg]);
+	if (good && !can_be_activated(arguments, &label))
+		(void)complain("warning: %s was created, but cannot be activated until that is resolved",
+			       label.name);
 	if (good)
 		made_print(&label);
 	return good ? STATUS_GOOD : STATUS_FAILED;

@@ -51,7 +51,7 @@ static bool mirror_destroy(const struct arguments *arguments, const struct found
 	/* First who uses it: a disk in use has a less helpful reason. */
 	good = metadata_disk_is_free(found, mirror->newest->path) &&
 	       disks_claim(arguments, found, label, disks) &&
-	       metadata_is_unused(disks[mirror->newest - found->items].fd, mirror->newest->path, label) &&
+	       metadata_is_unused(found, disks[mirror->newest - found->items].fd, mirror->newest) &&
 	       disks_clear(found, disks);
 	for (size_t i = 0; i < found->count; i++)
 		disk_close(&disks[i]);

@@ -12,12 +12,16 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
+#include "common/printable.h"
 #include "daemon/ctl/say.h"
-#include "daemon/ctl/sysfs.h"
-#include "daemon/port/block_device.h"
+#include "daemon/port/system/block_device.h"
+#include "daemon/port/system/sysfs.h"
 #include "protocol/label.h"
+#include "protocol/signature.h"
 
 #define MIB ((size_t)1 << 20)
+
+#define WHOLE_DISK ((struct disk_range){0, 0}) /* as libblkid takes it */
 
 /* A disk that a leg has just lost is free as soon as this node has replaced its tables. */
 #define FREE_TRIES    30
@@ -41,19 +45,21 @@ bool disk_look(struct disk *disk, const char *path, bool files)
 	if (S_ISBLK(info.st_mode)) {
 		disk->number = info.st_rdev;
 		sysfs_model(disk->number, disk->model, sizeof(disk->model));
+		sysfs_wwid(disk->number, disk->wwid);
 	} else {
 		disk->inode = info.st_ino;
 	}
 	return true;
 }
 
-/* Two paths to one disk have one world wide name, also where no multipath device joins them. */
-static bool same_name(dev_t a, dev_t b, const char *attribute)
+/* Two paths to one disk have one WWID, also where no multipath device joins them. */
+static bool same_wwid(dev_t a, dev_t b)
 {
-	char name_a[256], name_b[256];
+	char wwid_a[WWID_BYTES], wwid_b[WWID_BYTES];
 
-	return sysfs_read(a, attribute, name_a, sizeof(name_a)) &&
-	       sysfs_read(b, attribute, name_b, sizeof(name_b)) && strcmp(name_a, name_b) == 0;
+	sysfs_wwid(a, wwid_a);
+	sysfs_wwid(b, wwid_b);
+	return wwid_a[0] != '\0' && strcmp(wwid_a, wwid_b) == 0;
 }
 
 bool disks_are_one(const struct disk *a, const struct disk *b)
@@ -62,18 +68,18 @@ bool disks_are_one(const struct disk *a, const struct disk *b)
 
 	if (a->number == 0 || b->number == 0)
 		return a->number == b->number && a->inode == b->inode;
-	return whole_a == whole_b || same_name(whole_a, whole_b, "device/wwid") ||
-	       same_name(whole_a, whole_b, "wwid");
+	return whole_a == whole_b || same_wwid(whole_a, whole_b);
 }
 
 /* --- what it holds --- */
 
-static void content_add(struct disk *disk, const char *text)
+static void content_add(char content[DISK_TEXT_BYTES], const char *text)
 {
-	size_t size = strlen(disk->content);
+	char shown[DISK_TEXT_BYTES];
+	size_t size = strlen(content);
 
-	(void)snprintf(disk->content + size, sizeof(disk->content) - size, "%s%s", size == 0 ? "" : ", ",
-		       text);
+	(void)snprintf(content + size, DISK_TEXT_BYTES - size, "%s%s", size == 0 ? "" : ", ",
+		       printable(text, shown, sizeof(shown)));
 }
 
 /* Returns whether there is a label. */
@@ -87,12 +93,12 @@ static bool content_of_label(struct disk *disk, const uint8_t bytes[LABEL_BYTES]
 	case LABEL_GOOD:
 		(void)snprintf(text, sizeof(text), "leg %u of the mirror %s", label.self, label.name);
 		break;
-	case LABEL_BROKEN: (void)snprintf(text, sizeof(text), "a damaged label of a mirror"); break;
+	case LABEL_BROKEN: (void)snprintf(text, sizeof(text), "a damaged superblock of a mirror"); break;
 	case LABEL_NEWER:
-		(void)snprintf(text, sizeof(text), "a leg of a mirror of a newer mirrorlogd");
+		(void)snprintf(text, sizeof(text), "a leg of a mirror that needs a newer mirrorlogd");
 		break;
 	}
-	content_add(disk, text);
+	content_add(disk->content, text);
 	return true;
 }
 
@@ -112,7 +118,7 @@ static uint64_t probe_offset(blkid_probe probe)
 }
 
 /* libblkid has found one signature. */
-static void content_of_signature(struct disk *disk, blkid_probe probe)
+static void content_of_signature(char content[DISK_TEXT_BYTES], blkid_probe probe)
 {
 	const char *type = probe_value(probe, "TYPE"), *name = probe_value(probe, "LABEL");
 	char text[256];
@@ -123,25 +129,27 @@ static void content_of_signature(struct disk *disk, blkid_probe probe)
 		(void)snprintf(text, sizeof(text), "%s", type);
 	else
 		(void)snprintf(text, sizeof(text), "%s \"%s\"", type, name);
-	content_add(disk, text);
+	content_add(content, text);
 }
 
 /* All signatures at both ends of the disk. libblkid reads through the page cache, so what other nodes have written since
  * is fetched first. */
-static blkid_probe probe_open(const struct disk *disk, int flags, int *ret_fd)
+static blkid_probe probe_open(const struct disk *disk, struct disk_range range, int flags, int *ret_fd)
 {
 	blkid_probe probe = blkid_new_probe();
 
 	*ret_fd = open(disk->path, flags | O_CLOEXEC);
 	if (*ret_fd >= 0)
 		(void)ioctl(*ret_fd, BLKFLSBUF);
-	if (probe == NULL || *ret_fd < 0 || blkid_probe_set_device(probe, *ret_fd, 0, 0) != 0 ||
+	if (probe == NULL || *ret_fd < 0 ||
+	    blkid_probe_set_device(probe, *ret_fd, (blkid_loff_t)range.offset_bytes,
+				   (blkid_loff_t)range.size_bytes) != 0 ||
 	    blkid_probe_enable_superblocks(probe, 1) != 0 ||
 	    blkid_probe_set_superblocks_flags(probe, BLKID_SUBLKS_TYPE | BLKID_SUBLKS_LABEL |
 							 BLKID_SUBLKS_MAGIC) != 0 ||
 	    blkid_probe_enable_partitions(probe, 1) != 0 ||
 	    blkid_probe_set_partitions_flags(probe, BLKID_PARTS_MAGIC | BLKID_PARTS_FORCE_GPT) != 0) {
-		(void)complain("%s: cannot look for what it holds: %s", disk->path, strerror(errno));
+		(void)complain("%s: cannot probe its contents: %s", disk->path, strerror(errno));
 		if (*ret_fd >= 0)
 			close(*ret_fd);
 		blkid_free_probe(probe);
@@ -162,15 +170,30 @@ static bool content_of_signatures(struct disk *disk, bool has_label)
 	blkid_probe probe;
 	int fd;
 
-	probe = probe_open(disk, O_RDONLY, &fd);
+	probe = probe_open(disk, WHOLE_DISK, O_RDONLY, &fd);
 	if (probe == NULL)
 		return false;
 	while (blkid_do_probe(probe) == 0) {
-		if (has_label && probe_offset(probe) >= LABEL_BYTES)
+		if ((has_label && probe_offset(probe) >= LABEL_BYTES) ||
+		    (disk->has_signature && probe_offset(probe) == SIGNATURE_OFFSET))
 			continue;
 		disk->reused = has_label;
-		content_of_signature(disk, probe);
+		content_of_signature(disk->content, probe);
 	}
+	probe_close(probe, fd);
+	return true;
+}
+
+bool disk_describe_range(const struct disk *disk, struct disk_range range, char ret_content[DISK_TEXT_BYTES])
+{
+	int fd;
+	blkid_probe probe = probe_open(disk, range, O_RDONLY, &fd);
+
+	ret_content[0] = '\0';
+	if (probe == NULL)
+		return false;
+	while (blkid_do_probe(probe) == 0)
+		content_of_signature(ret_content, probe);
 	probe_close(probe, fd);
 	return true;
 }
@@ -189,9 +212,11 @@ static bool content_look(struct disk *disk)
 	if (size == 0)
 		return true;
 	start = disk_buffer(size);
-	good = disk_read(disk, start, size, 0) && content_of_signatures(disk, content_of_label(disk, start));
+	good = disk_read(disk, start, size, 0);
+	disk->has_signature = good && size >= LABEL_BYTES && signature_is_sector(start + SIGNATURE_OFFSET);
+	good = good && content_of_signatures(disk, content_of_label(disk, start));
 	if (good && disk->content[0] == '\0' && !is_zero(start, size))
-		content_add(disk, "data of an unknown kind");
+		content_add(disk->content, "data of an unknown kind");
 	free(start);
 	return good;
 }
@@ -238,9 +263,11 @@ bool disk_claim(struct disk *disk)
 bool disk_may_go(const struct disk *disk, bool wipe)
 {
 	bool may_go = wipe || disk->content[0] == '\0';
+	char name[DISK_NAME_BYTES];
 
 	if (!may_go)
-		(void)complain("%s holds %s. If nobody needs that any more: --wipe", disk->path,
+		(void)complain("%s holds %s. If that is no longer needed, add --wipe",
+			       disk_name_text((struct disk_name){disk->path, disk->wwid}, name),
 			       disk->content);
 	return may_go;
 }
@@ -250,23 +277,30 @@ bool disk_open(struct disk *disk)
 	return open_with(disk, O_RDONLY);
 }
 
-bool disk_wipe(struct disk *disk)
+bool disk_wipe_range(struct disk *disk, struct disk_range range)
 {
 	blkid_probe probe;
 	bool good = true;
 	int fd;
 
-	probe = probe_open(disk, O_RDWR, &fd);
+	probe = probe_open(disk, range, O_RDWR, &fd);
 	if (probe == NULL)
 		return false;
 	while (good && blkid_do_probe(probe) == 0) {
-		region_set_add(&disk->wiped, (region_t)(probe_offset(probe) / MIB));
+		region_set_add(&disk->wiped, (region_t)((range.offset_bytes + probe_offset(probe)) / MIB));
 		good = blkid_do_wipe(probe, 0) == 0;
 	}
 	good = good && fsync(fd) == 0;
 	if (!good)
-		(void)complain("%s: cannot remove what is on it: %s", disk->path, strerror(errno));
+		(void)complain("%s: cannot wipe it: %s", disk->path, strerror(errno));
 	probe_close(probe, fd);
+	return good;
+}
+
+bool disk_wipe(struct disk *disk)
+{
+	bool good = disk_wipe_range(disk, WHOLE_DISK);
+
 	/* The kernel forgets the partitions of a table that is gone. */
 	if (!region_set_is_empty(&disk->wiped))
 		(void)ioctl(disk->fd, BLKRRPART);

@@ -7,6 +7,7 @@
 #include <stdint.h>
 #include <sys/types.h>
 
+#include "common/disk_name.h"
 #include "common/region_set.h"
 
 #define DISK_TEXT_BYTES 512
@@ -18,9 +19,15 @@ struct disk {
 	int fd;		  /* for O_DIRECT; -1: not open */
 	uint64_t size_bytes;
 	char model[DISK_TEXT_BYTES];
+	char wwid[WWID_BYTES]; /* empty: none */
+	bool has_signature;    /* it has the member signature (protocol/signature.h), or is to get it */
 	char content[DISK_TEXT_BYTES]; /* what is on it, for people; empty: it is blank */
 	bool reused; /* it has the label of a mirror, and something newer where only labels belong */
 	struct region_set wiped; /* each 1 MiB in which disk_wipe() has changed something */
+};
+
+struct disk_range {
+	uint64_t offset_bytes, size_bytes;
 };
 
 /* All functions complain about what goes wrong, and return false then. */
@@ -42,6 +49,12 @@ bool disk_open(struct disk *disk);
 
 /* Remove whatever makes programs believe that something is on the disk. */
 bool disk_wipe(struct disk *disk);
+
+/* The same for a part of the disk, as if that were a device. */
+bool disk_wipe_range(struct disk *disk, struct disk_range range);
+
+/* Describe what a device on that part of the disk would hold; empty: nothing that libblkid knows. */
+bool disk_describe_range(const struct disk *disk, struct disk_range range, char ret_content[DISK_TEXT_BYTES]);
 
 /* Zeroes, aligned as disk_read() and disk_write() need it. Freed with free(3). Memory that is short ends the program. */
 void *disk_buffer(size_t size);

@@ -6,6 +6,7 @@
 #include <time.h>
 
 #include "daemon/ctl/commands.h"
+#include "daemon/ctl/examination.h"
 #include "daemon/ctl/metadata.h"
 #include "daemon/ctl/table.h"
 
@@ -28,8 +29,8 @@ static void note_print(const struct label *label)
 	if (!label->note.wanted)
 		return;
 	uuid_format(&label->note.disk, disk);
-	printf("leg %u %s as soon as all nodes have agreed, with disk %s\n", label->note.leg,
-	       leg_change_name(label->note.state), disk);
+	printf("a leg change (leg %u %s, with disk %s) waits for all nodes to acknowledge it\n",
+	       label->note.leg, leg_change_name(label->note.state), disk);
 }
 
 static void legs_print(const struct label *label)
@@ -100,62 +101,127 @@ static const char *use_text(const struct area_header headers[AREAS_MAX], node_id
 	return header->state == AREA_IN_USE ? "taken over" : header->state == AREA_LEFT ? "left" : "empty";
 }
 
-static bool area_add(struct table *table, const struct disk *disk, const struct label *label,
-		     const struct area_header headers[AREAS_MAX], node_id_t node)
+static bool read_slots(const struct disk *disk, struct examination *examination)
 {
-	uint64_t marks, dirt;
+	const struct label *label = &examination->label;
+	struct area_header headers[AREAS_MAX];
+	bool good = metadata_read_headers(disk->fd, disk->path, label, headers);
 
-	if (!bitmap_count(disk, label, label_marks_offset(label, node), &marks) ||
-	    !bitmap_count(disk, label, label_dirt_offset(label, node), &dirt))
-		return false;
-	table_row(table);
-	table_cell(table, "%u", node);
-	table_cell(table, "%s%s", use_text(headers, node),
-		   headers[node - 1].reconnect_open ? ", reconnect open" : "");
-	table_cell(table, "%" PRIu64, marks);
-	table_cell(table, "%" PRIu64, dirt);
-	table_cell(table, "%" PRIu32, headers[node - 1].lock.count);
-	return true;
+	for (node_id_t node = 1; node <= label->areas && good; node++) {
+		struct examined_slot *slot = &examination->slots[node - 1];
+
+		if (headers[node - 1].state == AREA_EMPTY)
+			continue;
+		slot->state = use_text(headers, node);
+		slot->reconnect_open = headers[node - 1].reconnect_open;
+		slot->locked = headers[node - 1].lock.count;
+		if (slot->locked > label_regions(label)) /* an unreadable header */
+			slot->locked = label_regions(label);
+		good = bitmap_count(disk, label, label_marks_offset(label, node), &slot->marked) &&
+		       bitmap_count(disk, label, label_dirt_offset(label, node), &slot->dirty);
+	}
+	return good;
 }
 
-static bool areas_print(const struct disk *disk, const struct label *label)
+static void print_slots(const struct examination *examination)
 {
-	struct area_header headers[AREAS_MAX];
 	struct table table = TABLE_EMPTY;
-	bool good = metadata_read_headers(disk->fd, disk->path, label, headers), empty = true;
+	bool empty = true;
 
 	table_row(&table);
 	table_cells(&table, "NODE", "AREA", "MARKED", "DIRTY", "LOCKED", NULL);
-	for (node_id_t node = 1; node <= label->areas && good; node++) {
-		if (headers[node - 1].state == AREA_EMPTY)
+	for (node_id_t node = 1; node <= examination->label.areas; node++) {
+		const struct examined_slot *slot = &examination->slots[node - 1];
+
+		if (slot->state == NULL)
 			continue;
 		empty = false;
-		good = area_add(&table, disk, label, headers, node);
+		table_row(&table);
+		table_cell(&table, "%u", node);
+		table_cell(&table, "%s%s", slot->state, slot->reconnect_open ? ", reconnect open" : "");
+		table_cell(&table, "%" PRIu64, slot->marked);
+		table_cell(&table, "%" PRIu64, slot->dirty);
+		table_cell(&table, "%" PRIu64, slot->locked);
 	}
-	if (good)
-		table_note(&table,
-			   empty ? "all areas are empty: nodes 1 to %u"
-				 : "the other areas up to node %u are empty",
-			   label->areas);
+	table_note(&table,
+		   empty ? "all slots are empty: nodes 1 to %u" : "the other slots up to node %u are empty",
+		   examination->label.areas);
 	table_print(&table, stdout);
-	return good;
+}
+
+/* --- the heartbeats --- */
+
+/* The receipts are on the other leg, so this searches all disks. Without them the disk is judged by itself. */
+static void judge(const struct arguments *arguments, struct examination *examination)
+{
+	const struct labelled_disk *disk;
+	struct disk_verdict verdict;
+	struct found_disks found;
+
+	examination->fault = examination->heartbeats.fault.kind;
+	if (!metadata_find(arguments, &found))
+		return;
+	disk = metadata_disk(&found, arguments->words[0]);
+	if (disk != NULL && is_leg(disk) && disk_faults_judge(&found, disk, &verdict))
+		examination->fault = verdict.fault.kind;
+	find_free(found.items, found.count);
+}
+
+static void print_heartbeats(const struct disk *disk, const struct examination *examination)
+{
+	struct table table = TABLE_EMPTY;
+
+	table_row(&table);
+	table_cells(&table, "NODE", "HEARTBEAT", "COUNT", "SHARED", "OTHER LEG HAS", NULL);
+	for (node_id_t node = 1; node <= examination->label.areas; node++) {
+		const struct heartbeat_history *history = &examination->heartbeats.nodes[node - 1];
+
+		if (history->stored == 0)
+			continue;
+		table_row(&table);
+		table_cell(&table, "%u", node);
+		table_cell(&table, "%s", history->newest.active ? "active" : "inactive");
+		table_cell(&table, "%" PRIx64, history->newest.count);
+		table_cell(&table, "%" PRIx64, history->newest.shared);
+		table_cell(&table, "%" PRIx64, history->newest.other.number);
+	}
+	if (table.count == 1)
+		table_note(&table, "no node has written a heartbeat");
+	if (examination->fault != DISK_INTACT)
+		table_note(&table, "%s: %s. See SNAPSHOTS in mirrorlog(7)", disk->path,
+			   disk_fault_text(examination->fault));
+	table_print(&table, stdout);
 }
 
 /* --- the command --- */
 
-static bool examine(struct disk *disk)
+static void print_text(const struct disk *disk, const struct examination *examination)
+{
+	if (examination == NULL) {
+		printf("%s: %s\n", disk->path, disk->content[0] == '\0' ? "blank" : disk->content);
+		return;
+	}
+	label_print(disk, &examination->label);
+	putchar('\n');
+	print_slots(examination);
+	putchar('\n');
+	print_heartbeats(disk, examination);
+}
+
+static bool examine(const struct arguments *arguments, struct disk *disk)
 {
 	uint8_t *bytes = disk_buffer(LABEL_BYTES);
-	struct label label;
+	struct examination examination = {.fault = DISK_INTACT};
 	bool good = disk_read(disk, bytes, LABEL_BYTES, 0);
+	bool labelled = good && label_decode(bytes, &examination.label) == LABEL_GOOD;
 
-	if (good && label_decode(bytes, &label) != LABEL_GOOD) {
-		printf("%s: %s\n", disk->path, disk->content[0] == '\0' ? "blank" : disk->content);
-	} else if (good) {
-		label_print(disk, &label);
-		putchar('\n');
-		good = areas_print(disk, &label);
+	if (labelled) {
+		heartbeats_init(&examination.heartbeats, &examination.label, bytes);
+		judge(arguments, &examination);
+		good = read_slots(disk, &examination);
 	}
+	if (good)
+		(arguments->json ? examination_print_json : print_text)(disk, labelled ? &examination : NULL);
 	free(bytes);
 	return good;
 }
@@ -164,7 +230,7 @@ enum exit_status command_examine(const struct arguments *arguments)
 {
 	struct disk disk;
 	bool good = disk_look(&disk, arguments->words[0], arguments->disks_dir != NULL) && disk_open(&disk) &&
-		    examine(&disk);
+		    examine(arguments, &disk);
 
 	disk_close(&disk);
 	return good ? STATUS_GOOD : STATUS_FAILED;

@@ -45,3 +45,10 @@ struct json_object *status_mirror(struct json_object *status, const char *name)
 	}
 	return NULL;
 }
+
+const char *leg_fault(struct json_object *leg)
+{
+	const char *fault = member_text(leg, "fault");
+
+	return strcmp(fault, "none") == 0 ? "" : fault;
+}

@@ -11,8 +11,10 @@
 #include <unistd.h>
 
 #include "daemon/ctl/say.h"
-#include "daemon/ctl/sysfs.h"
-#include "daemon/port/block_device.h"
+#include "daemon/port/system/block_device.h"
+#include "daemon/port/system/sysfs.h"
+#include "protocol/heartbeat.h"
+#include "protocol/signature.h"
 
 /* --- finding --- */
 
@@ -41,6 +43,11 @@ const struct uuid *leg_uuid(const struct labelled_disk *disk)
 	return &disk->label.legs[disk->label.self].disk;
 }
 
+struct disk_name name_of_disk(const struct labelled_disk *disk)
+{
+	return (struct disk_name){disk->path, disk->wwid};
+}
+
 const struct labelled_disk *metadata_disk(const struct found_disks *found, const char *path)
 {
 	struct stat info;
@@ -58,7 +65,7 @@ const struct labelled_disk *metadata_disk(const struct found_disks *found, const
 }
 
 /* A mirror can be named by its UUID, too: two may have one name. */
-static bool is_called(const struct label *label, const char *name)
+bool metadata_is_called(const struct label *label, const char *name)
 {
 	char text[UUID_TEXT_BYTES];
 
@@ -66,7 +73,22 @@ static bool is_called(const struct label *label, const char *name)
 	return strcmp(label->name, name) == 0 || strcmp(text, name) == 0;
 }
 
-static const struct labelled_disk *newest_of(const struct found_disks *found, const struct uuid *mirror)
+static bool is_newer(const struct labelled_disk *disk)
+{
+	return disk->error == 0 && disk->verdict == LABEL_NEWER;
+}
+
+bool metadata_is_supported(const struct found_disks *found, const char *name)
+{
+	for (const struct labelled_disk *disk = found->items; disk < found->items + found->count; disk++)
+		if (is_newer(disk) && metadata_is_called(&disk->label, name)) {
+			(void)complain(LABEL_NEWER_TEXT, disk->path);
+			return false;
+		}
+	return true;
+}
+
+const struct labelled_disk *metadata_newest(const struct found_disks *found, const struct uuid *mirror)
 {
 	const struct labelled_disk *newest = NULL;
 
@@ -87,7 +109,7 @@ static const struct labelled_disk *newest_called(const struct found_disks *found
 	for (size_t i = 0; i < found->count; i++) {
 		const struct labelled_disk *disk = &found->items[i];
 
-		if (!is_leg(disk) || !is_called(&disk->label, name))
+		if (!is_leg(disk) || !metadata_is_called(&disk->label, name))
 			continue;
 		if (first != NULL && !uuid_equal(&first->label.mirror, &disk->label.mirror)) {
 			(void)complain(
@@ -100,12 +122,13 @@ static const struct labelled_disk *newest_called(const struct found_disks *found
 	}
 	if (first == NULL)
 		(void)complain("no disk of this node belongs to a mirror %s. Next: mirrorlogctl scan", name);
-	return first == NULL ? NULL : newest_of(found, &first->label.mirror);
+	return first == NULL ? NULL : metadata_newest(found, &first->label.mirror);
 }
 
 bool metadata_mirror(const struct found_disks *found, const char *name, struct mirror_disks *ret_mirror)
 {
-	*ret_mirror = (struct mirror_disks){.newest = newest_called(found, name)};
+	*ret_mirror = (struct mirror_disks){
+	    .newest = metadata_is_supported(found, name) ? newest_called(found, name) : NULL};
 	if (ret_mirror->newest == NULL)
 		return false;
 	for (size_t i = 0; i < found->count; i++) {
@@ -116,7 +139,11 @@ bool metadata_mirror(const struct found_disks *found, const char *name, struct m
 		    !uuid_equal(&label->legs[label->self].disk, &newest->legs[label->self].disk))
 			continue;
 		if (ret_mirror->legs[label->self] != NULL) {
-			(void)complain(LABEL_TWICE, ret_mirror->legs[label->self]->path, disk->path);
+			char advice[DISK_ADVICE_BYTES];
+
+			(void)complain("%s",
+				       disk_duplicate_advice(name_of_disk(ret_mirror->legs[label->self]),
+							     name_of_disk(disk), advice));
 			return false;
 		}
 		ret_mirror->legs[label->self] = disk;
@@ -153,12 +180,45 @@ bool metadata_in_use(const struct area_header headers[AREAS_MAX], node_id_t node
 	return header->state == AREA_IN_USE;
 }
 
-bool metadata_is_unused(int fd, const char *path, const struct label *label)
+/* Only the other leg records that a disk went out. Without it, the node slots on this disk may be outdated. */
+static bool may_be_outdated(const struct found_disks *found, const struct labelled_disk *disk)
 {
+	unsigned other = 1 - disk->label.self;
+
+	for (size_t i = 0; i < found->count; i++)
+		if (is_leg(&found->items[i]) &&
+		    uuid_equal(leg_uuid(&found->items[i]), &disk->label.legs[other].disk))
+			return false;
+	return true;
+}
+
+static void complain_of_use(const struct found_disks *found, const struct labelled_disk *disk,
+			    const char *nodes)
+{
+	const char *mirror = disk->label.name;
+	char name[DISK_NAME_BYTES];
+
+	if (may_be_outdated(found, disk))
+		(void)complain(
+		    "%s records that %s is active on node%s. Its other leg is missing, so this may be "
+		    "outdated. Next, there: mirrorlogctl status. If %s is listed: mirrorlogctl deactivate "
+		    "%s. "
+		    "If no node has it and nobody needs its data, here: dd if=/dev/zero of=%s bs=1M count=1 "
+		    "conv=fsync",
+		    disk_name_text(name_of_disk(disk), name), mirror, nodes, mirror, mirror, disk->path);
+	else
+		(void)complain("%s is active on node%s. Next, there: mirrorlogctl deactivate %s. If such a "
+			       "node is dead, first activate %s on another",
+			       mirror, nodes, mirror, mirror);
+}
+
+bool metadata_is_unused(const struct found_disks *found, int fd, const struct labelled_disk *disk)
+{
+	const struct label *label = &disk->label;
 	struct area_header headers[AREAS_MAX];
 	char nodes[AREAS_MAX * 4] = "";
 
-	if (!metadata_read_headers(fd, path, label, headers))
+	if (!metadata_read_headers(fd, disk->path, label, headers))
 		return false;
 	for (node_id_t node = 1; node <= label->areas; node++) {
 		size_t size = strlen(nodes);
@@ -167,16 +227,13 @@ bool metadata_is_unused(int fd, const char *path, const struct label *label)
 			(void)snprintf(nodes + size, sizeof(nodes) - size, " %u", node);
 	}
 	if (nodes[0] != '\0')
-		(void)complain("%s is active on node%s. Next, there: mirrorlogctl deactivate %s. If such a "
-			       "node is dead, "
-			       "first activate %s on another",
-			       label->name, nodes, label->name, label->name);
+		complain_of_use(found, disk, nodes);
 	return nodes[0] == '\0';
 }
 
 static bool leg_is_free(const struct found_disks *found, const struct labelled_disk *disk)
 {
-	const struct labelled_disk *newest = newest_of(found, &disk->label.mirror);
+	const struct labelled_disk *newest = metadata_newest(found, &disk->label.mirror);
 	bool is_free;
 	int fd, error;
 
@@ -189,7 +246,7 @@ static bool leg_is_free(const struct found_disks *found, const struct labelled_d
 		(void)complain("%s: %s", newest->path, strerror(-error));
 		return false;
 	}
-	is_free = metadata_is_unused(fd, newest->path, &newest->label);
+	is_free = metadata_is_unused(found, fd, newest);
 	close(fd);
 	return is_free;
 }
@@ -211,14 +268,31 @@ bool metadata_disk_is_free(const struct found_disks *found, const char *path)
 
 	for (size_t i = 0; i < found->count; i++) {
 		const struct labelled_disk *disk = &found->items[i];
+		char mirror[UUID_TEXT_BYTES];
 
-		if (is_leg(disk) && (disk == same || shares_sectors(disk, path)) && !leg_is_free(found, disk))
+		if ((!is_leg(disk) && !is_newer(disk)) || (disk != same && !shares_sectors(disk, path)))
+			continue;
+		/* The slots of a mirror in a newer format cannot show whether it is in use. */
+		uuid_format(&disk->label.mirror, mirror);
+		if (!metadata_is_supported(found, mirror) || !leg_is_free(found, disk))
 			return false;
 	}
 	return true;
 }
 
 /* --- writing --- */
+
+/* The block may hold a superblock of node 32. */
+static bool write_signature(const struct disk *disk, const struct uuid *mirror)
+{
+	uint8_t *block = disk_buffer(BLOCK_BYTES);
+	bool good = disk_read(disk, block, BLOCK_BYTES, SIGNATURE_BLOCK_OFFSET);
+
+	signature_encode(mirror, block + SIGNATURE_IN_BLOCK);
+	good = good && disk_write(disk, block, BLOCK_BYTES, SIGNATURE_BLOCK_OFFSET);
+	free(block);
+	return good;
+}
 
 bool metadata_write_label(const struct disk *disk, const struct label *label)
 {
@@ -227,8 +301,26 @@ bool metadata_write_label(const struct disk *disk, const struct label *label)
 
 	label_encode(label, block);
 	good = disk_write(disk, block, BLOCK_BYTES, (uint64_t)label_block(label->generation) * BLOCK_BYTES) &&
-	       disk_flush(disk);
+	       (!disk->has_signature || write_signature(disk, &label->mirror)) && disk_flush(disk);
 	free(block);
+	return good;
+}
+
+bool metadata_reset_label(const struct disk *disk, const struct label *label, const uint8_t *heartbeats)
+{
+	uint64_t offset = (uint64_t)label_block(label->generation) * BLOCK_BYTES;
+	uint8_t *bytes = disk_buffer(LABEL_BYTES);
+	bool good;
+
+	label_encode(label, bytes + offset);
+	for (size_t at = HEARTBEAT_OFFSET; heartbeats != NULL && at < LABEL_BYTES; at += BLOCK_BYTES)
+		memcpy(bytes + at, heartbeats + at, SECTOR_BYTES);
+	if (disk->has_signature)
+		signature_encode(&label->mirror, bytes + SIGNATURE_OFFSET);
+	/* The new superblock is durable before the old ones go, so the disk always has one. */
+	good = disk_write(disk, bytes + offset, BLOCK_BYTES, offset) && disk_flush(disk) &&
+	       disk_write(disk, bytes, LABEL_BYTES, 0) && disk_flush(disk);
+	free(bytes);
 	return good;
 }
 

@@ -8,7 +8,7 @@
 
 #include "daemon/ctl/commands.h"
 #include "daemon/ctl/disk.h"
-#include "daemon/port/find.h"
+#include "daemon/port/disk/find.h"
 #include "protocol/area.h"
 #include "protocol/label.h"
 
@@ -28,8 +28,20 @@ bool is_leg(const struct labelled_disk *disk);
 /* The identity of such a disk. */
 const struct uuid *leg_uuid(const struct labelled_disk *disk);
 
+/* How messages name it. */
+struct disk_name name_of_disk(const struct labelled_disk *disk);
+
 /* The disk to which this path leads, also by way of a path of a multipath device; NULL: it has no label. */
 const struct labelled_disk *metadata_disk(const struct found_disks *found, const char *path);
+
+/* Returns false, with a message, if a disk of the mirror with that name or UUID needs a newer release. */
+bool metadata_is_supported(const struct found_disks *found, const char *name);
+
+/* True if `name` is the name or the UUID of this mirror. */
+bool metadata_is_called(const struct label *label, const char *name);
+
+/* A disk of this mirror with the highest generation; NULL if it has no disk. */
+const struct labelled_disk *metadata_newest(const struct found_disks *found, const struct uuid *mirror);
 
 /* The labels of one mirror. */
 struct mirror_disks {
@@ -51,14 +63,18 @@ bool metadata_read_headers(int fd, const char *path, const struct label *label,
 bool metadata_in_use(const struct area_header headers[AREAS_MAX], node_id_t node);
 
 /* False, with a complaint, when a node uses the mirror. */
-bool metadata_is_unused(int fd, const char *path, const struct label *label);
+bool metadata_is_unused(const struct found_disks *found, int fd, const struct labelled_disk *disk);
 
 /* False, with a complaint, when the disk is a leg of a mirror that a node uses. No lock of this host tells that. */
 bool metadata_disk_is_free(const struct found_disks *found, const char *path);
 
 /* --- writing --- */
 
+/* Also writes the member signature, if disk->has_signature is set. */
 bool metadata_write_label(const struct disk *disk, const struct label *label);
+
+/* Make this the only superblock. The heartbeat sectors come from `heartbeats`, a copy of the superblock area; NULL clears them. */
+bool metadata_reset_label(const struct disk *disk, const struct label *label, const uint8_t *heartbeats);
 
 /* Clear everything but the label. */
 bool metadata_clear_areas(const struct disk *disk, const struct label *label);

@@ -2,6 +2,7 @@
 #include <inttypes.h>
 #include <string.h>
 
+#include "daemon/ctl/log_metrics.h"
 #include "daemon/ctl/members.h"
 #include "daemon/ctl/watch.h"
 
@@ -19,7 +20,7 @@ static void node_metrics_print(FILE *out, struct json_object *status)
 	fprintf(out, "mirrorlogd_ready %d\n", member_flag(status, "connected"));
 	head_print(out, "quorate", "gauge", "This node has quorum.");
 	fprintf(out, "mirrorlogd_quorate %d\n", member_flag(status, "quorate"));
-	head_print(out, "copy_paused", "gauge", "An administrator has paused copying.");
+	head_print(out, "copy_paused", "gauge", "An administrator has paused resync.");
 	fprintf(out, "mirrorlogd_copy_paused %d\n", member_flag(status, "copy_paused"));
 }
 
@@ -39,10 +40,37 @@ static void legs_print(FILE *out, const char *name, struct json_object *mirror)
 {
 	struct json_object *legs = member(mirror, "legs");
 
-	for (size_t i = 0; i < array_count(legs); i++)
+	for (size_t i = 0; i < array_count(legs); i++) {
+		struct json_object *leg = json_object_array_get_idx(legs, i);
+
 		fprintf(out, "mirrorlogd_%s{mirror=\"%s\",leg=\"%zu\"} %d\n", name,
 			member_text(mirror, "name"), i,
-			strcmp(member_text(json_object_array_get_idx(legs, i), "state"), "good") == 0);
+			strcmp(member_text(leg, "state"), "good") == 0 && *leg_fault(leg) == '\0');
+	}
+}
+
+static void leg_waits_print(FILE *out, const char *name, struct json_object *mirror)
+{
+	struct json_object *waits = member(mirror, "leg_wait_ms");
+
+	for (size_t i = 0; i < array_count(waits); i++) {
+		uint64_t wait_ms = json_object_get_uint64(json_object_array_get_idx(waits, i));
+
+		fprintf(out, "mirrorlogd_%s{mirror=\"%s\",leg=\"%zu\"} %" PRIu64 ".%03" PRIu64 "\n", name,
+			member_text(mirror, "name"), i, wait_ms / 1000, wait_ms % 1000);
+	}
+}
+
+static void failed_print(FILE *out, const char *name, struct json_object *mirror)
+{
+	fprintf(out, "mirrorlogd_%s{mirror=\"%s\"} %d\n", name, member_text(mirror, "name"),
+		strcmp(member_text(mirror, "state"), "failed") == 0);
+}
+
+static void mismatched_print(FILE *out, const char *name, struct json_object *mirror)
+{
+	fprintf(out, "mirrorlogd_%s{mirror=\"%s\"} %" PRIu64 "\n", name, member_text(mirror, "name"),
+		member_number(mirror, "mismatched_regions"));
 }
 
 static void oldest_wait_print(FILE *out, const char *name, struct json_object *mirror)
@@ -71,10 +99,13 @@ static const struct {
 	void (*print_fn)(FILE *out, const char *name, struct json_object *mirror);
 } mirror_metrics[] = {
     {"size_bytes", "gauge", "Size of the mirror.", size_print},
-    {"out_of_sync_bytes", "gauge", "How much is still to be copied, by any node.", out_of_sync_print},
-    {"leg_up", "gauge", "The leg is good.", legs_print},
-    {"oldest_wait_seconds", "gauge", "How long the oldest request of this node's kernel has waited.",
-     oldest_wait_print},
+    {"out_of_sync_bytes", "gauge", "How much remains to be resynced, by any node.", out_of_sync_print},
+    {"leg_up", "gauge", "The leg is good, and its disk works.", legs_print},
+    {"leg_wait_seconds", "gauge", "How long the leg's disk has not answered this node.", leg_waits_print},
+    {"failed", "gauge", "I/O on this node fails, or has waited for 10 seconds.", failed_print},
+    {"mismatched_regions", "gauge", "Regions that the last verify found different and did not repair.",
+     mismatched_print},
+    {"oldest_wait_seconds", "gauge", "How long the oldest I/O of this node has waited.", oldest_wait_print},
     {"waiting", "gauge", "Requests of this node's kernel that wait, and why.", waiting_print},
     {"resynced_bytes_total", "counter", "How much this daemon has copied.", resynced_print},
 };
@@ -94,4 +125,5 @@ void metrics_print(FILE *out, struct json_object *status)
 			mirror_metrics[m].print_fn(out, mirror_metrics[m].name,
 						   json_object_array_get_idx(mirrors, i));
 	}
+	log_metrics_print(out, status);
 }

@@ -13,47 +13,58 @@
 
 static const char help[] =
     "Usage: mirrorlogctl COMMAND [ARGUMENT]... [OPTION]...\n"
-    "Make, use and mend mirrors of two disks that a cluster shares.\n"
+    "Create, activate and repair mirrors of two disks that a cluster shares.\n"
     "\n"
     "Without a daemon:\n"
-    "  create NAME --leg DISK --leg DISK   make a mirror; shows what is on the disks, and\n"
+    "  create NAME --leg DISK --leg DISK   create a mirror; shows what is on the disks, and\n"
     "                                      refuses a disk that is not blank\n"
-    "      --wipe                          remove what is on the disks\n"
-    "      --assume-clean                  the disks are identical already: copy nothing\n"
-    "      --region-size SIZE              as in 512K; chosen by the size of the disks\n"
+    "      --wipe                          erase the existing signatures on the disks\n"
+    "      --assume-clean                  skip the initial resync: the disks are identical\n"
+    "      --region-size SIZE              for example 512K; the default depends on disk size\n"
     "      --nodes N                       nodes 1 to N may use the mirror (16)\n"
-    "  destroy NAME                        the disks belong to no mirror any more\n"
-    "  scan                                mirrors on the disks of this node\n"
-    "  examine DISK                        all that the disk says of its mirror\n"
+    "  destroy NAME                        erase the mirror's superblocks from its disks\n"
+    "  scan                                list the mirrors on the disks of this node\n"
+    "  examine DISK [--json]               show the mirror metadata on a disk\n"
+    "  keep NAME DISK                      keep only this disk's data, after split brain or a\n"
+    "                                      snapshot restore; shows what would be lost\n"
+    "      --force                         accept that loss\n"
+    "      --assume-inactive               proceed even if the disks record active nodes\n"
+    "  identify DISK                       print the disk's mirror as udev properties\n"
     "\n"
     "On each node that uses the mirror:\n"
-    "  activate NAME [--degraded]          make /dev/mapper/NAME; --degraded: with one leg\n"
-    "  deactivate NAME | --all             remove it, or those of all mirrors\n"
+    "  activate NAME [--degraded]          create /dev/mapper/NAME; --degraded: with one leg\n"
+    "  deactivate NAME | --all             remove that device, or those of all mirrors\n"
     "\n"
-    "On any node where the mirror is active, for all:\n"
+    "On any node where the mirror is active, with effect on all nodes:\n"
     "  fail NAME DISK                      stop writing to this disk\n"
-    "  re-add NAME DISK                    use it again, and copy what it missed\n"
-    "  replace NAME OLD NEW [--wipe]       use another disk, and copy everything to it\n"
-    "  grow NAME                           use the new size of the disks\n"
-    "  verify NAME [--repair]              compare the legs; --repair: copy where they differ\n"
-    "  copy pause|resume                   stop copying on all nodes, or go on\n"
-    "  copy rate RATE                      each node copies at most so many bytes a second for\n"
-    "                                      each mirror, as in 20M; 0: no limit\n"
+    "  re-add NAME DISK                    use it again, and resync the writes that it missed\n"
+    "  replace NAME OLD NEW [--wipe]       rebuild the leg in full on another disk\n"
+    "  grow NAME                           extend the mirror to the new size of its disks\n"
+    "  verify NAME [--repair]              compare the legs; --repair: resync differences\n"
+    "      --fail-on-mismatch              exit with status 4 if they differ\n"
+    "  copy pause|resume                   pause or resume resync on all nodes\n"
+    "  copy rate RATE                      limit resync to RATE bytes per second for each node\n"
+    "                                      and mirror, for example 20M; 0: no limit\n"
     "  confirm-dead NODE                   confirm that a node is off, so that its regions are\n"
-    "                                      copied. Data is lost if it is alive\n"
+    "                                      resynced. Data is lost if it is still running\n"
     "\n"
-    "Watching:\n"
-    "  status [--json]                     what is wrong, since when, and what helps\n"
+    "For external tables (loaded by dmsetup or LVM) on this node; confirm-dead applies too:\n"
+    "  repair pause|resume                 stop or continue the copies that the daemon makes\n"
+    "  repair throttle UUID|--all RATE     limit them to RATE bytes per second; 0: no limit\n"
+    "  fail-kept [UUID]                    without quorum: fail the writes that wait for it\n"
+    "\n"
+    "Monitoring:\n"
+    "  status [NAME] [--json]              show the state, any problem, and the next command\n"
     "  check [NAME]                        one line and an exit status for monitoring\n"
-    "  events                              the state, then each change, as lines of JSON\n"
-    "  metrics                             the text format of Prometheus\n"
-    "  dump                                the last messages of the daemon, also of a dead one\n"
+    "  events                              print the state, then each change, as JSON lines\n"
+    "  metrics                             print metrics in the Prometheus text format\n"
+    "  dump                                print the daemon's last messages, even after a crash\n"
     "\n"
     "  --run-dir=DIR                       run directory of the daemon (/run/mirrorlogd)\n"
     "  -h, --help                          this text\n"
     "  -V, --version                       version\n"
     "\n"
-    "Exit status: 0 good, 1 error, 2 wrong usage, 3 no daemon answers. `check` has its own.\n";
+    "Exit status: 0 success, 1 error, 2 wrong usage, 3 no daemon answers. `check` has its own.\n";
 
 /* --- options --- */
 
@@ -68,7 +79,10 @@ enum {
 	REGION_SIZE = 128,
 	NODES = 256,
 	DISKS_DIR = 512,
-	ALL = 1024
+	ALL = 1024,
+	FORCE = 2048,
+	ASSUME_INACTIVE = 4096,
+	FAIL_ON_MISMATCH = 8192
 };
 #define ANYWHERE (RUN_DIR | DISKS_DIR)
 
@@ -78,12 +92,15 @@ static const struct option options[] = {
     {"json", no_argument, NULL, JSON},
     {"degraded", no_argument, NULL, DEGRADED},
     {"repair", no_argument, NULL, REPAIR},
+    {"fail-on-mismatch", no_argument, NULL, FAIL_ON_MISMATCH},
     {"wipe", no_argument, NULL, WIPE},
     {"assume-clean", no_argument, NULL, ASSUME_CLEAN},
     {"leg", required_argument, NULL, LEG},
     {"region-size", required_argument, NULL, REGION_SIZE},
     {"nodes", required_argument, NULL, NODES},
     {"all", no_argument, NULL, ALL},
+    {"force", no_argument, NULL, FORCE},
+    {"assume-inactive", no_argument, NULL, ASSUME_INACTIVE},
     {"disks-dir", required_argument, NULL, DISKS_DIR}, /* for tests */
     {"help", no_argument, NULL, 'h'},
     {"version", no_argument, NULL, 'V'},
@@ -127,9 +144,12 @@ static enum exit_status option_take(int option, struct arguments *arguments)
 	case JSON: arguments->json = true; return STATUS_GOOD;
 	case DEGRADED: arguments->degraded = true; return STATUS_GOOD;
 	case REPAIR: arguments->repair = true; return STATUS_GOOD;
+	case FAIL_ON_MISMATCH: arguments->fail_on_mismatch = true; return STATUS_GOOD;
 	case WIPE: arguments->wipe = true; return STATUS_GOOD;
 	case ALL: arguments->all = true; return STATUS_GOOD;
 	case ASSUME_CLEAN: arguments->assume_clean = true; return STATUS_GOOD;
+	case FORCE: arguments->force = true; return STATUS_GOOD;
+	case ASSUME_INACTIVE: arguments->assume_inactive = true; return STATUS_GOOD;
 	case LEG: return leg_take(optarg, arguments);
 	case REGION_SIZE: return region_size_take(optarg, arguments);
 	case NODES: return nodes_take(optarg, arguments);
@@ -154,17 +174,21 @@ static const struct command commands[] = {
      "NAME --leg DISK --leg DISK [--wipe] [--assume-clean] [--region-size SIZE] [--nodes N]"},
     {"destroy", command_destroy, 0, 1, 1, "NAME"},
     {"scan", command_scan, 0, 0, 0, ""},
-    {"examine", command_examine, 0, 1, 1, "DISK"},
+    {"examine", command_examine, JSON, 1, 1, "DISK [--json]"},
+    {"keep", command_keep, FORCE | ASSUME_INACTIVE, 2, 2, "NAME DISK [--force] [--assume-inactive]"},
+    {"identify", command_identify, 0, 1, 1, "DISK"},
     {"activate", command_activate, DEGRADED, 1, 1, "NAME [--degraded]"},
     {"deactivate", command_deactivate, ALL, 0, 1, "NAME | --all"},
     {"fail", command_fail, 0, 2, 2, "NAME DISK"},
     {"re-add", command_re_add, 0, 2, 2, "NAME DISK"},
     {"replace", command_replace, WIPE, 3, 3, "NAME OLD NEW [--wipe]"},
     {"grow", command_grow, 0, 1, 1, "NAME"},
-    {"verify", command_verify, REPAIR, 1, 1, "NAME [--repair]"},
+    {"verify", command_verify, REPAIR | FAIL_ON_MISMATCH, 1, 1, "NAME [--repair] [--fail-on-mismatch]"},
     {"copy", command_copy, 0, 1, 2, "pause | resume | rate RATE"},
     {"confirm-dead", command_confirm_dead, 0, 1, 1, "NODE"},
-    {"status", command_status, JSON, 0, 0, "[--json]"},
+    {"repair", command_repair, ALL, 1, 3, "pause | resume | throttle UUID|--all RATE"},
+    {"fail-kept", command_fail_kept, 0, 0, 1, "[UUID]"},
+    {"status", command_status, JSON, 0, 1, "[NAME] [--json]"},
     {"check", command_check, 0, 0, 1, "[NAME]"},
     {"events", command_events, 0, 0, 0, ""},
     {"metrics", command_metrics, 0, 0, 0, ""},
@@ -196,6 +220,21 @@ static enum exit_status options_check(const struct command *command, unsigned gi
 	return STATUS_GOOD;
 }
 
+/* systemd escapes the instance name of mirrorlog@.service: "a+b" arrives as "a\x2bb". */
+static void unescape_name(char *name)
+{
+	static const char *const escapes[] = {"+\\x2b", "-\\x2d"};
+
+	for (size_t i = 0; i < sizeof(escapes) / sizeof(escapes[0]); i++) {
+		const char *escape = escapes[i] + 1;
+
+		for (char *at = strstr(name, escape); at != NULL; at = strstr(at, escape)) {
+			*at = escapes[i][0];
+			memmove(at + 1, at + strlen(escape), strlen(at + strlen(escape)) + 1);
+		}
+	}
+}
+
 static enum exit_status words_take(const struct command *command, int count, char *words[],
 				   struct arguments *arguments)
 {
@@ -205,6 +244,8 @@ static enum exit_status words_take(const struct command *command, int count, cha
 		return usage_print(command);
 	for (int i = 0; i < count; i++)
 		arguments->words[i] = words[i];
+	if (count > 0 && (command->run_fn == command_activate || command->run_fn == command_deactivate))
+		unescape_name(words[0]);
 	if (count > 0 && strncmp(command->usage, "NAME", 4) == 0 && !mirror_name_is_valid(words[0]))
 		return complain_usage("%s cannot be the name of a mirror", words[0]);
 	return STATUS_GOOD;

@@ -8,10 +8,11 @@
 
 #include "daemon/ctl/commands.h"
 #include "daemon/ctl/connection.h"
+#include "daemon/ctl/external.h"
 #include "daemon/ctl/members.h"
 #include "daemon/ctl/status_text.h"
 #include "daemon/ctl/watch.h"
-#include "daemon/port/recorder.h"
+#include "daemon/port/system/recorder.h"
 
 static void json_print(FILE *out, struct json_object *status)
 {
@@ -25,15 +26,33 @@ static void text_print(FILE *out, struct json_object *status)
 	status_text_print(out, status, time(NULL));
 }
 
+/* Remove all other mirrors and logs from the status. Returns false if none is left. */
+static bool keep_only(struct json_object *status, const char *name)
+{
+	struct json_object *mirrors = member(status, "mirrors"), *logs = member(status, "logs");
+
+	for (size_t i = array_count(mirrors); i-- > 0;)
+		if (strcmp(member_text(json_object_array_get_idx(mirrors, i), "name"), name) != 0)
+			(void)json_object_array_del_idx(mirrors, i, 1);
+	for (size_t i = array_count(logs); i-- > 0;)
+		if (!log_is_called(json_object_array_get_idx(logs, i), name))
+			(void)json_object_array_del_idx(logs, i, 1);
+	return array_count(mirrors) + array_count(logs) > 0;
+}
+
 static enum exit_status status_with(const struct arguments *arguments,
 				    void (*print_fn)(FILE *out, struct json_object *status))
 {
 	struct answer answer = daemon_status(arguments->run_dir);
+	const char *name = arguments->words[0];
 
-	if (answer.status == STATUS_GOOD)
+	if (answer.status != STATUS_GOOD)
+		(void)complain("%s", answer.error);
+	else if (name == NULL || keep_only(answer.object, name) || member_flag(answer.object, "starting"))
 		print_fn(stdout, answer.object);
 	else
-		(void)complain("%s", answer.error);
+		answer.status = complain("%s is neither an active mirror nor an external table on this node",
+					 name);
 	json_object_put(answer.object);
 	return answer.status;
 }

@@ -9,6 +9,7 @@
 #include "common/rate.h"
 #include "daemon/ctl/commands.h"
 #include "daemon/ctl/connection.h"
+#include "daemon/ctl/external.h"
 #include "daemon/ctl/members.h"
 
 static enum exit_status ask(const struct arguments *arguments, const struct control_request *request)
@@ -33,9 +34,18 @@ static enum exit_status ask_about(const struct arguments *arguments, enum contro
 	return ask(arguments, &request);
 }
 
+/* The check for an external table follows the refusal: the daemon's name for one is stale after `dmsetup rename`. */
 static enum exit_status ask_about_mirror(const struct arguments *arguments, enum control_request_type type)
 {
-	return ask_about(arguments, type, arguments->words[0]);
+	enum exit_status status = ask_about(arguments, type, arguments->words[0]);
+
+	if (status == STATUS_FAILED) {
+		struct answer answer = daemon_status(arguments->run_dir);
+
+		(void)complain_if_external(answer.object, arguments->words[0]);
+		json_object_put(answer.object);
+	}
+	return status;
 }
 
 enum exit_status command_activate(const struct arguments *arguments)
@@ -85,7 +95,21 @@ enum exit_status command_grow(const struct arguments *arguments)
 
 enum exit_status command_verify(const struct arguments *arguments)
 {
-	return ask_about_mirror(arguments, CONTROL_VERIFY);
+	enum exit_status status = ask_about_mirror(arguments, CONTROL_VERIFY);
+	struct json_object *mirror;
+	struct answer answer;
+
+	if (status != STATUS_GOOD || !arguments->fail_on_mismatch)
+		return status;
+	answer = daemon_status(arguments->run_dir);
+	mirror = status_mirror(answer.object, arguments->words[0]);
+	/* The daemon forgets the result when it restarts, and when another verify begins. */
+	if (member_flag(mirror, "verifying") || member_number(mirror, "verified_regions") == 0)
+		status = complain("the result of the comparison is no longer available");
+	else if (member_number(mirror, "different_regions") > 0)
+		status = STATUS_MISMATCH;
+	json_object_put(answer.object);
+	return status;
 }
 
 enum exit_status command_copy(const struct arguments *arguments)
@@ -95,9 +119,11 @@ enum exit_status command_copy(const struct arguments *arguments)
 	int64_t bytes;
 
 	if (strcmp(word, "rate") == 0) {
-		if (rate == NULL || !rate_parse(rate, &bytes))
+		if (rate == NULL)
+			return complain_usage("copy rate: the rate is missing, as in 20M; 0 is no limit");
+		if (!rate_parse(rate, &bytes))
 			return complain_usage(
-			    "copy rate: bytes a second are missing, as in 20M; 0 is no limit");
+			    "copy rate %s: must be bytes per second, as in 20M or 1.5G; 0 is no limit", rate);
 		request.rate_bytes = (uint64_t)bytes;
 		return ask(arguments, &request);
 	}
@@ -116,8 +142,8 @@ enum exit_status command_confirm_dead(const struct arguments *arguments)
 
 	errno = 0;
 	node = strtoul(word, &end, 10);
-	if (word[0] < '1' || word[0] > '9' || *end != '\0' || errno != 0 || node > UINT32_MAX)
-		return complain_usage("%s is not the id of a node", word);
+	if (word[0] < '0' || word[0] > '9' || *end != '\0' || errno != 0 || node == 0 || node > UINT32_MAX)
+		return complain_usage("%s is not a node ID", word);
 	request.node = (node_id_t)node;
 	return ask(arguments, &request);
 }

@@ -4,12 +4,18 @@
 #include <stdarg.h>
 #include <stdio.h>
 
+#include "common/printable.h"
+
+#define LINE_BYTES 4096
+
+/* Messages quote paths, arguments and text from disks, which must not control the terminal. */
 static void line_write(const char *format, va_list arguments)
 {
+	char line[LINE_BYTES], shown[PRINTABLE_BYTES(LINE_BYTES)];
+
+	(void)vsnprintf(line, sizeof(line), format, arguments);
 	(void)fflush(stdout); /* in the order in which it was written, also in a file */
-	fputs("mirrorlogctl: ", stderr);
-	vfprintf(stderr, format, arguments);
-	fputc('\n', stderr);
+	fprintf(stderr, "mirrorlogctl: %s\n", printable(line, shown, sizeof(shown)));
 }
 
 enum exit_status complain(const char *format, ...)

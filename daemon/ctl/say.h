@@ -8,6 +8,7 @@ enum exit_status {
 	STATUS_FAILED = 1,
 	STATUS_USAGE = 2,
 	STATUS_NO_DAEMON = 3, /* no daemon runs, or it does not answer */
+	STATUS_MISMATCH = 4,  /* verify --fail-on-mismatch */
 };
 
 /* Write "mirrorlogctl: ...". Returns STATUS_FAILED. */

@@ -4,10 +4,13 @@
 #include <inttypes.h>
 #include <stdlib.h>
 #include <string.h>
+#include <sys/sysmacros.h>
 
 #include "daemon/ctl/commands.h"
+#include "daemon/ctl/disk_faults.h"
 #include "daemon/ctl/metadata.h"
 #include "daemon/ctl/table.h"
+#include "daemon/port/disk/udev_state.h"
 
 static bool is_of(const struct labelled_disk *disk, const struct label *mirror)
 {
@@ -30,14 +33,25 @@ static bool is_speaker(const struct found_disks *found, const struct labelled_di
 /* Compare two disks of one mirror. */
 static void pair_note(struct table *table, const struct labelled_disk *a, const struct labelled_disk *b)
 {
+	char advice[DISK_ADVICE_BYTES];
+
 	if (uuid_equal(leg_uuid(a), leg_uuid(b)))
-		table_note(table, LABEL_TWICE, a->path, b->path);
+		table_note(table, "%s", disk_duplicate_advice(name_of_disk(a), name_of_disk(b), advice));
 	else if (labels_contradict(&a->label, &b->label))
 		table_note(
 		    table,
-		    "%s and %s call each other out: each was written without the other. Next, for the one "
-		    "whose data you do not want: dd if=/dev/zero of=DISK bs=1M count=1",
-		    a->path, b->path);
+		    "split brain: %s and %s were modified independently, and each records the other as out. "
+		    "Next, for the disk whose data you want to keep: mirrorlogctl keep %s DISK",
+		    a->path, b->path, a->label.name);
+}
+
+static void fault_note(struct table *table, const struct found_disks *found, const struct labelled_disk *disk)
+{
+	struct disk_verdict verdict;
+
+	if (disk_faults_judge(found, disk, &verdict) && verdict.fault.kind != DISK_INTACT)
+		table_note(table, "%s: %s. See SNAPSHOTS in mirrorlog(7)", disk->path,
+			   disk_fault_text(verdict.fault.kind));
 }
 
 static void mirror_notes(struct table *table, const struct found_disks *found, const struct label *label)
@@ -45,16 +59,17 @@ static void mirror_notes(struct table *table, const struct found_disks *found, c
 	const struct labelled_disk *end = found->items + found->count;
 
 	if (label->note.wanted)
-		table_note(table, "leg %u %s as soon as all nodes have agreed", label->note.leg,
-			   leg_change_name(label->note.state));
+		table_note(table, "a leg change (leg %u %s) waits for all nodes to acknowledge it",
+			   label->note.leg, leg_change_name(label->note.state));
 	for (const struct labelled_disk *a = found->items; a < end; a++) {
+		if (is_of(a, label))
+			fault_note(table, found, a);
 		for (const struct labelled_disk *b = a + 1; b < end; b++)
 			if (is_of(a, label) && is_of(b, label))
 				pair_note(table, a, b);
 		if (is_speaker(found, a) && !is_of(a, label) && strcmp(a->label.name, label->name) == 0)
-			table_note(table,
-				   "another mirror has the same name, so neither can be activated. Next, for "
-				   "the one that nobody needs: mirrorlogctl destroy UUID");
+			table_note(table, "another mirror has the same name, so neither can be activated. "
+					  "Next, for the one that is not needed: mirrorlogctl destroy UUID");
 	}
 }
 
@@ -72,6 +87,8 @@ static void disk_add(struct table *table, const struct labelled_disk *disk, cons
 		    replaced ? "replaced" : leg_state_name(speaker->legs[leg].state), NULL);
 	table_cell(table, "%" PRIu64, disk->label.generation);
 	table_cell(table, "%s", uuid);
+	if (disk->wwid[0] != '\0')
+		table_cell(table, "%s", disk->wwid);
 }
 
 static void mirror_add(struct table *table, const struct found_disks *found, const struct label *speaker)
@@ -101,9 +118,20 @@ static void unreadable_add(struct table *table, const struct labelled_disk *disk
 	if (disk->error != 0)
 		table_note(table, "%s cannot be read: %s", disk->path, strerror(-disk->error));
 	else if (disk->verdict == LABEL_BROKEN)
-		table_note(table, "%s has a damaged label", disk->path);
+		table_note(table, "%s has a damaged superblock", disk->path);
 	else if (disk->verdict == LABEL_NEWER)
-		table_note(table, "%s belongs to a mirror of a newer mirrorlogd", disk->path);
+		table_note(table, "%s belongs to a mirror that needs a newer mirrorlogd", disk->path);
+}
+
+static void objection_add(struct table *table, const struct labelled_disk *disk)
+{
+	const char *objection;
+
+	if (!is_leg(disk) || disk->major == 0 || disk->in_mirror)
+		return;
+	objection = udev_state_objection(udev_state_read(makedev(disk->major, disk->minor)));
+	if (objection != NULL)
+		table_note(table, "%s %s", disk->path, objection);
 }
 
 enum exit_status command_scan(const struct arguments *arguments)
@@ -119,14 +147,16 @@ enum exit_status command_scan(const struct arguments *arguments)
 		if (table.count == 0) {
 			table_row(&table);
 			table_cells(&table, "MIRROR", "LEG", "DISK", "SIZE", "STATE", "GENERATION", "UUID",
-				    NULL);
+				    "WWID", NULL);
 		}
 		mirror_add(&table, &found, &found.items[i].label);
 	}
 	if (table.count == 0)
 		printf("no disk of this node belongs to a mirror\n");
-	for (size_t i = 0; i < found.count; i++)
+	for (size_t i = 0; i < found.count; i++) {
 		unreadable_add(&table, &found.items[i]);
+		objection_add(&table, &found.items[i]);
+	}
 	table_print(&table, stdout);
 	find_free(found.items, found.count);
 	return STATUS_GOOD;

@@ -8,6 +8,8 @@
 #include "daemon/ctl/members.h"
 #include "daemon/ctl/say.h"
 #include "daemon/ctl/table.h"
+#include "protocol/fields.h"
+#include "protocol/label.h"
 
 #define CELL_BYTES   1024
 #define WAIT_LONG_MS 5000 /* a wait that is worth a line */
@@ -66,6 +68,19 @@ static void next_print(FILE *out, const char *help)
 		fprintf(out, "Next: %s\n", help);
 }
 
+/* External tables work with any node ID, so this is no trouble that `check` reports, and their users are not told. */
+static void node_id_print(FILE *out, struct json_object *status)
+{
+	if (member_number(status, "node") <= AREAS_MAX || array_count(member(status, "logs")) > 0)
+		return;
+	fprintf(out,
+		"this node cannot use managed mirrors: its ID is above %d, as are the IDs that corosync "
+		"derives from IP addresses\n",
+		AREAS_MAX);
+	next_print(out, "give each node a nodeid from 1 to 16 in corosync.conf, then restart corosync and "
+			"mirrorlogd");
+}
+
 static void node_print(FILE *out, struct json_object *status, time_t now)
 {
 	char text[CELL_BYTES], size[SIZE_TEXT_BYTES];
@@ -83,12 +98,17 @@ static void node_print(FILE *out, struct json_object *status, time_t now)
 	if (*trouble_text(status, now, text) != '\0')
 		fprintf(out, "%s\n", text);
 	next_print(out, member_text(status, "help"));
+	node_id_print(out, status);
 	if (member_flag(status, "copy_paused")) {
-		fprintf(out, "copying is paused on all nodes\n");
+		fprintf(out, "resync is paused on all nodes\n");
 		next_print(out, "mirrorlogctl copy resume");
 	}
+	if (member_flag(status, "repair_paused")) {
+		fprintf(out, "repair of external tables is paused on this node\n");
+		next_print(out, "mirrorlogctl repair resume");
+	}
 	if (member_number(status, "copy_rate_bytes") > 0)
-		fprintf(out, "copying is limited to %s a second for each mirror on each node\n",
+		fprintf(out, "resync is limited to %s a second for each mirror on each node\n",
 			size_text(member_number(status, "copy_rate_bytes"), size));
 }
 
@@ -103,28 +123,41 @@ static const char *state_text(struct json_object *mirror)
 }
 
 /* "87 %, 50 MiB/s, 4 min left". Rounded down: 100 means that nothing is left to copy. */
+static const char *progress_text(uint64_t synced, uint64_t regions, unsigned __int128 left_bytes,
+				 uint64_t rate, char ret_text[CELL_BYTES])
+{
+	char size[SIZE_TEXT_BYTES], left[DURATION_TEXT_BYTES];
+	int length = snprintf(ret_text, CELL_BYTES, "%" PRIu64 " %%",
+			      (uint64_t)((unsigned __int128)synced * 100 / regions));
+
+	if (left_bytes > 0 && rate > 0)
+		(void)snprintf(ret_text + length, CELL_BYTES - (size_t)length, ", %s/s, %s left",
+			       size_text(rate, size), duration_text((uint64_t)(left_bytes / rate) + 1, left));
+	return ret_text;
+}
+
+static bool has_leg_out(struct json_object *mirror)
+{
+	struct json_object *legs = member(mirror, "legs");
+
+	for (size_t i = 0; i < array_count(legs); i++)
+		if (strcmp(member_text(json_object_array_get_idx(legs, i), "state"), "out") == 0)
+			return true;
+	return false;
+}
+
 static const char *sync_text(struct json_object *mirror, char ret_text[CELL_BYTES])
 {
 	uint64_t regions = member_number(mirror, "regions"), dirty = member_number(mirror, "dirty_regions");
-	uint64_t rate = member_number(mirror, "copy_bytes_per_s"), seconds;
-	uint64_t missed = strcmp(member_text(mirror, "state"), "degraded") == 0
-			      ? member_number(mirror, "marked_regions")
-			      : 0; /* by the leg that is out */
-	char size[SIZE_TEXT_BYTES], left[DURATION_TEXT_BYTES];
-	int length;
+	uint64_t missed = has_leg_out(mirror) ? member_number(mirror, "marked_regions") : 0; /* by that leg */
 
 	/* Nobody has read yet what a vanished node was writing. */
 	if (regions == 0 || (dirty == 0 && strcmp(member_text(mirror, "reason"), "fencing") == 0))
 		return "unknown";
 	missed = missed > regions - dirty ? regions - dirty : missed;
-	length = snprintf(ret_text, CELL_BYTES, "%" PRIu64 " %%",
-			  (uint64_t)((unsigned __int128)(regions - dirty - missed) * 100 / regions));
-	if (dirty == 0 || rate == 0)
-		return ret_text;
-	seconds = (uint64_t)((unsigned __int128)dirty * member_number(mirror, "region_bytes") / rate);
-	(void)snprintf(ret_text + length, CELL_BYTES - (size_t)length, ", %s/s, %s left",
-		       size_text(rate, size), duration_text(seconds + 1, left));
-	return ret_text;
+	return progress_text(regions - dirty - missed, regions,
+			     (unsigned __int128)dirty * member_number(mirror, "region_bytes"),
+			     member_number(mirror, "copy_bytes_per_s"), ret_text);
 }
 
 /* "/dev/sda good, /dev/sdb OUT" */
@@ -140,11 +173,15 @@ static const char *legs_text(struct json_object *mirror, char ret_text[CELL_BYTE
 
 		if (i > 0)
 			text_append(ret_text, ", ");
-		/* A daemon that was started later than the disk went does not know it. */
+		/* The device is gone, or the daemon was started after the leg went out. */
 		(void)snprintf(name, sizeof(name), "leg %zu", i);
 		text_append(ret_text, *device == '\0' ? name : device);
 		text_append(ret_text, " ");
 		text_append(ret_text, strcmp(state, "out") == 0 ? "OUT" : state);
+		if (*leg_fault(leg) != '\0') {
+			(void)snprintf(name, sizeof(name), " (%s)", leg_fault(leg));
+			text_append(ret_text, name);
+		}
 	}
 	return ret_text;
 }
@@ -161,6 +198,37 @@ static void verify_note(struct table *table, struct json_object *mirror)
 	else if (verified > 0)
 		table_note(table, "last verify: %" PRIu64 " of %" PRIu64 " regions differed", different,
 			   verified);
+	if (!member_flag(mirror, "verifying") && member_number(mirror, "mismatched_regions") > 0)
+		table_note(table, "Next: mirrorlogctl verify %s --repair", member_text(mirror, "name"));
+}
+
+static void trouble_notes(struct table *table, struct json_object *mirror, time_t now)
+{
+	char text[CELL_BYTES];
+
+	if (*trouble_text(mirror, now, text) != '\0')
+		table_note(table, "%s", text);
+	if (*member_text(mirror, "help") != '\0')
+		table_note(table, "Next: %s", member_text(mirror, "help"));
+}
+
+/* This is the last note, because the resource agent takes the first one for the reason of a state. */
+static void wwid_note(struct table *table, struct json_object *mirror)
+{
+	struct json_object *legs = member(mirror, "legs");
+	char text[CELL_BYTES] = "", name[48];
+
+	for (size_t i = 0; i < array_count(legs); i++) {
+		const char *wwid = member_text(json_object_array_get_idx(legs, i), "wwid");
+
+		if (*wwid == '\0')
+			continue;
+		(void)snprintf(name, sizeof(name), "%sleg %zu: WWID ", *text == '\0' ? "" : ", ", i);
+		text_append(text, name);
+		text_append(text, wwid);
+	}
+	if (*text != '\0')
+		table_note(table, "%s", text);
 }
 
 static void mirror_add(struct table *table, struct json_object *mirror, time_t now)
@@ -174,30 +242,102 @@ static void mirror_add(struct table *table, struct json_object *mirror, time_t n
 	table_cell(table, "%s", sync_text(mirror, text));
 	table_cell(table, "%s", legs_text(mirror, text));
 	table_cell(table, "%s", nodes_text(member(mirror, "active_nodes"), text));
-	if (*trouble_text(mirror, now, text) != '\0')
-		table_note(table, "%s", text);
-	if (*member_text(mirror, "help") != '\0')
-		table_note(table, "Next: %s", member_text(mirror, "help"));
+	trouble_notes(table, mirror, now);
 	if (member_number(mirror, "oldest_wait_ms") >= WAIT_LONG_MS)
-		table_note(table, "a write of this node has waited for %s",
+		table_note(table, "I/O of this node has waited for %s",
 			   duration_text(member_number(mirror, "oldest_wait_ms") / 1000, wait));
+	if (member_flag(mirror, "io_errors"))
+		table_note(table, "I/O of this node fails");
 	verify_note(table, mirror);
+	wwid_note(table, mirror);
 }
 
-void status_text_print(FILE *out, struct json_object *status, time_t now)
+static void mirrors_print(FILE *out, struct json_object *mirrors, time_t now)
 {
-	struct json_object *mirrors = member(status, "mirrors");
 	struct table table = TABLE_EMPTY;
 
-	node_print(out, status, now);
-	if (array_count(mirrors) == 0) {
-		if (!member_flag(status, "starting"))
-			fprintf(out, "no mirror is active on this node. Next: mirrorlogctl scan\n");
-		return;
-	}
 	table_row(&table);
 	table_cells(&table, "MIRROR", "STATE", "SIZE", "IN SYNC", "LEGS", "ACTIVE ON", NULL);
 	for (size_t i = 0; i < array_count(mirrors); i++)
 		mirror_add(&table, json_object_array_get_idx(mirrors, i), now);
 	table_print(&table, out);
+}
+
+/* --- external logs --- */
+
+static const char *log_sync_text(struct json_object *log, char ret_text[CELL_BYTES])
+{
+	uint64_t regions = member_number(log, "region_count"), synced = member_number(log, "synced_regions");
+
+	if (regions == 0 || !member_flag(log, "known") || strcmp(member_text(log, "reason"), "fencing") == 0)
+		return "unknown";
+	return progress_text(synced, regions,
+			     (unsigned __int128)(regions - synced) *
+				 member_number(log, "region_size_sectors") * SECTOR_BYTES,
+			     member_number(log, "copy_bytes_per_s"), ret_text);
+}
+
+/* A log has several tables on a node while its device is being reloaded. */
+static void tables_note(struct table *table, struct json_object *tables)
+{
+	for (size_t i = 0; array_count(tables) > 1 && i < array_count(tables); i++) {
+		struct json_object *one = json_object_array_get_idx(tables, i);
+		const char *name = member_text(one, "name");
+
+		table_note(table, "table %zu%s%s: %s, %s%s", i + 1, *name == '\0' ? "" : " of ", name,
+			   member_text(one, "state"), member_text(one, "membership"),
+			   array_count(member(one, "failures")) > 0 ? ", FAILED" : "");
+	}
+}
+
+static void log_add(struct table *table, struct json_object *log, time_t now)
+{
+	char text[CELL_BYTES], size[SIZE_TEXT_BYTES], wait[DURATION_TEXT_BYTES];
+
+	table_row(table);
+	table_cell(table, "%s", *member_text(log, "name") == '\0' ? "-" : member_text(log, "name"));
+	table_cell(table, "%s", state_text(log));
+	table_cell(table, "%s", size_text(member_number(log, "size_bytes"), size));
+	table_cell(table, "%s", log_sync_text(log, text));
+	table_cell(table, "%s%s", member_flag(log, "disk") ? member_text(log, "device") : "core",
+		   strcmp(member_text(log, "health"), "D") == 0 ? " FAILED" : "");
+	table_cell(table, "%s", member(log, "leader") == NULL ? "-" : member_text(log, "leader"));
+	table_cell(table, "%s", *nodes_text(member(log, "active_nodes"), text) == '\0' ? "-" : text);
+	table_cell(table, "%s", member_text(log, "uuid"));
+	trouble_notes(table, log, now);
+	if (member_number(log, "oldest_wait_ms") >= WAIT_LONG_MS)
+		table_note(table, "I/O of this node has waited for %s",
+			   duration_text(member_number(log, "oldest_wait_ms") / 1000, wait));
+	if (member_number(log, "repair_rate") > 0)
+		table_note(table, "repair by this node is limited to %s/s",
+			   size_text(member_number(log, "repair_rate"), size));
+	tables_note(table, member(log, "tables"));
+}
+
+/* Programs that read the list of managed mirrors stop at the empty line. */
+static void logs_print(FILE *out, struct json_object *status, time_t now)
+{
+	struct json_object *logs = member(status, "logs");
+	struct table table = TABLE_EMPTY;
+
+	fputc('\n', out);
+	table_row(&table);
+	table_cells(&table, "EXTERNAL", "STATE", "SIZE", "IN SYNC", "LOG", "LEADER", "ACTIVE ON", "UUID",
+		    NULL);
+	for (size_t i = 0; i < array_count(logs); i++)
+		log_add(&table, json_object_array_get_idx(logs, i), now);
+	table_print(&table, out);
+}
+
+void status_text_print(FILE *out, struct json_object *status, time_t now)
+{
+	bool has_logs = array_count(member(status, "logs")) > 0;
+
+	node_print(out, status, now);
+	if (array_count(member(status, "mirrors")) > 0)
+		mirrors_print(out, member(status, "mirrors"), now);
+	else if (!has_logs && !member_flag(status, "starting"))
+		fprintf(out, "no mirror is active on this node. Next: mirrorlogctl scan\n");
+	if (has_logs)
+		logs_print(out, status, now);
 }

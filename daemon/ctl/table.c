@@ -6,13 +6,21 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "common/memory.h"
+#include "common/printable.h"
+
 static char *text_make(const char *format, va_list arguments)
 {
-	char *text;
+	char *text, *shown;
+	size_t size;
 
 	if (vasprintf(&text, format, arguments) < 0)
 		abort();
-	return text;
+	size = PRINTABLE_BYTES(strlen(text) + 1);
+	shown = memory_new(size);
+	(void)printable(text, shown, size);
+	free(text);
+	return shown;
 }
 
 void table_row(struct table *table)

@@ -11,7 +11,7 @@
 /* Exit status of a monitoring plugin. */
 enum health { HEALTH_OK = 0, HEALTH_WARNING = 1, HEALTH_CRITICAL = 2, HEALTH_UNKNOWN = 3 };
 
-/* Print one line for monitoring. With a `name`, that mirror has to be active; NULL: any may be, or none. */
+/* Print one line for monitoring. With a `name`, that mirror or external table has to be active; NULL: any may be, or none. */
 enum health check_print(FILE *out, struct json_object *status, const char *name);
 
 /* Print the text format of Prometheus. `status` is NULL when no daemon answers. */

@@ -1,47 +1,64 @@
 # SPDX-License-Identifier: GPL-2.0-or-later
 # Disks with labels: for the daemon and mirrorlogctl.
-disk_scan_deps = [protocol_dep, threads_dep]
-disk_scan_lib = static_library('disk_scan', files('block_device.c', 'find.c'), dependencies: disk_scan_deps)
+disk_scan_deps = [protocol_dep, threads_dep, udev_dep]
+disk_scan_lib = static_library('disk_scan',
+  files('disk/find.c', 'disk/holders.c', 'disk/udev_state.c', 'system/block_device.c',
+    'system/kernel_defects.c', 'system/sysfs.c'),
+  dependencies: disk_scan_deps)
 disk_scan_dep = declare_dependency(link_with: disk_scan_lib, dependencies: disk_scan_deps)
 
 # The flight recorder: the daemon writes it, mirrorlogctl prints it.
-recorder_lib = static_library('recorder', files('recorder.c'), include_directories: root_include)
+recorder_lib = static_library('recorder', files('system/recorder.c'), include_directories: root_include)
 recorder_dep = declare_dependency(link_with: recorder_lib)
+
+# Deprecated names: the daemon adds the JSON keys, mirrorlogctl prints the metrics.
+deprecated_lib = static_library('deprecated', files('control/deprecated.c'), dependencies: json_dep, include_directories: root_include)
+deprecated_dep = declare_dependency(link_with: deprecated_lib, dependencies: json_dep)
 
 # One file a library; each is built only where its library is.
 port_sources = files(
-  'cluster.c',
-  'cluster_none.c',
-  'connector.c',
-  'control.c',
-  'control_text.c',
-  'copy.c',
-  'crew.c',
-  'disk.c',
-  'disks.c',
-  'health.c',
-  'helper.c',
-  'outstanding.c',
-  'io_lock.c',
-  'keeper.c',
-  'lock_file.c',
-  'log.c',
-  'netlink.c',
-  'open_mirrors.c',
+  'cluster/cluster.c',
+  'cluster/cluster_none.c',
+  'cluster/connector.c',
+  'cluster/external_cluster.c',
+  'control/control.c',
+  'control/control_text.c',
+  'disk/copy.c',
+  'disk/crew.c',
+  'disk/disk.c',
+  'disk/disks.c',
+  'disk/external_disks.c',
+  'disk/inspect.c',
+  'disk/io_lock.c',
+  'disk/io_stats.c',
+  'disk/search.c',
+  'disk/worker.c',
+  'dm/health.c',
+  'dm/helper.c',
+  'dm/tables.c',
+  'dm/target_list.c',
+  'dm/wake.c',
+  'kernel/keeper.c',
+  'kernel/netlink.c',
+  'kernel/outstanding.c',
   'port.c',
-  'process.c',
-  'search.c',
-  'syslog_socket.c',
-  'tables.c',
-  'worker.c',
+  'system/deferred.c',
+  'system/device.c',
+  'system/lock_file.c',
+  'system/log.c',
+  'system/open_mirrors.c',
+  'system/process.c',
+  'system/service_manager.c',
+  'system/syslog_socket.c',
+  'system/table_files.c',
 )
-port_deps = [core_dep, recorder_dep, disk_scan_dep, control_dep, qb_dep, json_dep, devmapper_dep, threads_dep]
+port_deps = [core_dep, recorder_dep, deprecated_dep, disk_scan_dep, control_dep, qb_dep, nl_dep, json_dep, devmapper_dep, blkid_dep, threads_dep]
 if have_corosync
-  port_sources += files('cpg.c', 'quorum.c')
-  port_deps += [cpg_dep, quorum_dep, corosync_common_dep]
+  port_sources += files('cluster/corosync_handles.c', 'cluster/cpg.c', 'cluster/node_list.c', 'cluster/quorum.c', 'cluster/totem.c')
+  port_deps += [cpg_dep, cmap_dep, quorum_dep, corosync_common_dep]
 endif
 if have_dlm
-  port_sources += files('dlm.c')
+  port_sources += files('cluster/dlm.c', 'cluster/dlm_controld.c', 'cluster/dlm_join.c', 'cluster/dlm_lockspace.c')
   port_deps += [dlm_dep, dlmcontrol_dep]
 endif
 if systemd_dep.found()

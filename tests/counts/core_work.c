@@ -8,7 +8,7 @@
 #include <stdio.h>
 #include <valgrind/callgrind.h>
 
-#include "tests/unit/small_cluster.h"
+#include "tests/scenarios/small_cluster.h"
 
 #define MANY_REGIONS (UINT64_C(1) << 30)
 #define FEW_REGIONS  (UINT64_C(1) << 16)

@@ -4,6 +4,7 @@
 #include "tests/fuzz/fuzz.h"
 
 #include "common/bytes.h"
+#include "protocol/area.h"
 #include "protocol/fields.h"
 
 #define NODE 3
@@ -19,6 +20,7 @@ static void check_header(bool sealed, const uint8_t *data, size_t size)
 		sector_seal(block);
 	if (area_header_decode(block, NODE, &header) != 0) {
 		FUZZ_CHECK(header.state == AREA_IN_USE && header.life != 0);
+		FUZZ_CHECK(header.lock.first == 0 && header.lock.count == LOG_REGIONS_MAX);
 		return;
 	}
 	FUZZ_CHECK(header.state == AREA_EMPTY || header.life != 0);

@@ -3,6 +3,7 @@
 #include "tests/fuzz/fuzz.h"
 
 #include "protocol/frame.h"
+#include "protocol/frame_extension.h"
 
 /* A run of regions takes two bytes at least, so few bytes are never much work. */
 static void check_work(const struct record *record, size_t record_bytes)
@@ -13,27 +14,57 @@ static void check_work(const struct record *record, size_t record_bytes)
 		   record_bytes / 2 * REGION_SET_RUN_MAX);
 }
 
+/* Extension records may be skipped or shortened. What remains must be written the same way again. */
+static void check_stable(const struct bytes_writer *frame)
+{
+	struct frame_reader reader;
+	struct bytes_writer again;
+	struct record record;
+
+	FUZZ_CHECK(frame_open(&reader, frame->bytes, frame->size) == 0);
+	bytes_writer_init(&again);
+	frame_begin(&again);
+	while (frame_next(&reader, &record) > 0) {
+		frame_put(&again, &record);
+		record_fini(&record);
+	}
+	FUZZ_CHECK(again.size == frame->size && memcmp(again.bytes, frame->bytes, again.size) == 0);
+	bytes_writer_fini(&again);
+}
+
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
 {
 	struct frame_reader reader;
 	struct bytes_writer again;
 	struct record record;
+	bool extended = false;
 	int result;
 
 	if (frame_open(&reader, data, size) != 0)
 		return 0;
 	bytes_writer_init(&again);
 	frame_begin(&again);
-	while ((result = frame_next(&reader, &record)) > 0) {
+	for (;;) {
 		size_t begin = again.size;
+
+		extended |= frame_extension_is_next(&reader.bytes);
+		result = frame_next(&reader, &record);
+		if (result <= 0)
+			break;
 		FUZZ_CHECK(strcmp(record_name(record.type), "unknown") != 0);
-		frame_put(&again, &record);
+		if (record.type != RECORD_UNSUPPORTED)
+			frame_put(&again, &record);
 		check_work(&record, again.size - begin);
 		record_fini(&record);
 	}
-	/* Each record has one form, so the same bytes come out. */
-	FUZZ_CHECK(again.size <= size && memcmp(again.bytes, data, again.size) == 0);
-	FUZZ_CHECK((result == 0) == (again.size == size));
+	FUZZ_CHECK(again.size <= size);
+	if (extended) {
+		check_stable(&again);
+	} else {
+		/* Each basic record has one form, so the same bytes come out. */
+		FUZZ_CHECK(memcmp(again.bytes, data, again.size) == 0);
+		FUZZ_CHECK((result == 0) == (again.size == size));
+	}
 	bytes_writer_fini(&again);
 	return 0;
 }

@@ -2,7 +2,18 @@
 /* A datagram of the kernel, and the same bytes as an answer to it. */
 #include "tests/fuzz/fuzz.h"
 
+#include <linux/netlink.h>
+
 #include "protocol/ulog.h"
+
+/* In the daemon, libnl removes the netlink header. */
+static enum ulog_verdict decode(const uint8_t *datagram, size_t size, struct ulog_request *ret_request,
+				const char **ret_why)
+{
+	size_t header_bytes = size < NLMSG_HDRLEN ? size : NLMSG_HDRLEN;
+
+	return ulog_decode_request(datagram + header_bytes, size - header_bytes, ret_request, ret_why);
+}
 
 static void check_accepted(const struct ulog_request *request)
 {
@@ -22,7 +33,7 @@ static void check_accepted(const struct ulog_request *request)
 
 	bytes_writer_init(&writer);
 	ulog_encode_request(&writer, request);
-	FUZZ_CHECK(ulog_decode(writer.bytes, writer.size, &again, &why) == ULOG_OK);
+	FUZZ_CHECK(decode(writer.bytes, writer.size, &again, &why) == ULOG_OK);
 	FUZZ_CHECK(again.seq == request->seq && again.type == request->type && again.luid == request->luid &&
 		   again.version == request->version && again.data_bytes == request->data_bytes);
 	FUZZ_CHECK(strcmp(again.uuid, request->uuid) == 0);
@@ -35,7 +46,7 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
 	struct ulog_request request;
 	struct ulog_reply reply;
 	const char *why = NULL;
-	enum ulog_verdict verdict = ulog_decode(data, size, &request, &why);
+	enum ulog_verdict verdict = decode(data, size, &request, &why);
 
 	FUZZ_CHECK(why != NULL && (verdict == ULOG_OK) == (*why == 0));
 	if (verdict == ULOG_OK)

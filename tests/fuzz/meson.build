@@ -3,10 +3,11 @@
 fuzz_compile_args = ['-fsanitize=fuzzer-no-link,address,undefined', '-fno-sanitize-recover=all',
   '-fno-omit-frame-pointer']
 fuzz_link_args = ['-fsanitize=fuzzer,address,undefined']
-fuzz_deps = [roaring_dep, xxhash_dep]
+fuzz_deps = [roaring_dep, uuid_dep, xxhash_dep]
 fuzz_sources = [common_sources, protocol_sources, core_sources]
 
-fuzzers = ['area', 'constructor', 'frame', 'label', 'region_set', 'table_plan', 'ulog']
+fuzzers = ['area', 'constructor', 'extension', 'external_frame', 'frame', 'heartbeat', 'label', 'mirror_target',
+  'region_set', 'table_plan', 'ulog']
 if json_dep.found()
   fuzzers += 'control'
   fuzz_deps += json_dep

@@ -7,7 +7,9 @@
 #include "tests/fuzz/fuzz.h"
 
 #include "protocol/fields.h"
+#include "protocol/external_frame.h"
 #include "protocol/frame.h"
+#include "protocol/heartbeat.h"
 #include "protocol/table_plan.h"
 
 static const char *directory;
@@ -49,6 +51,8 @@ static void write_labels(void)
 	label.note = (struct leg_change){.wanted = true, .leg = 1, .state = LEG_OUT};
 	label_encode(&label, bytes + 1 + SECTOR_BYTES);
 	write_seed("two-copies", bytes, 1 + 2 * SECTOR_BYTES);
+	bytes[1 + SECTOR_BYTES + 300] = 1;
+	write_seed("unknown-field", bytes, 1 + 2 * SECTOR_BYTES);
 	write_seed("lay-out", lay_out, sizeof(lay_out));
 }
 
@@ -96,6 +100,23 @@ static void write_frames(void)
 	bytes_writer_fini(&all);
 }
 
+/* Both heartbeats of node 1, on the disk that fuzz_heartbeat.c expects. */
+static void write_heartbeats(void)
+{
+	struct heartbeat heartbeat = {.disk = {{1}}, .shared = 7, .other = {{{2}}, 6}, .active = true};
+	uint8_t bytes[1 + 2 * (1 + SECTOR_BYTES)] = {1}, block[BLOCK_BYTES];
+
+	for (size_t i = 0; i < 2; i++) {
+		uint8_t *record = bytes + 1 + i * (1 + SECTOR_BYTES);
+
+		heartbeat.count = 8 + i;
+		heartbeat_encode(&heartbeat, 1, block);
+		record[0] = (uint8_t)(0x80 | (8 * i + 7));
+		memcpy(record + 1, block + HEARTBEAT_OFFSET, SECTOR_BYTES);
+	}
+	write_seed("two-heartbeats", bytes, sizeof(bytes));
+}
+
 static void write_region_sets(void)
 {
 	struct region_set set = REGION_SET_EMPTY;
@@ -121,6 +142,45 @@ static void write_table_plans(void)
 	write_seed("remove", text, table_plan_format(&plan, text));
 }
 
+static void write_extensions(void)
+{
+	static const uint8_t records[] = {7, 0, 2, 0, 'h', 'i', 8, 0, 0, 0};
+	struct extension extension = {.features.compatible = 3,
+				      .records = records,
+				      .records_bytes = sizeof(records)};
+	struct bytes_writer writer;
+
+	bytes_writer_init(&writer);
+	extension_write(&writer, &extension);
+	write_seed("records", writer.bytes, writer.size);
+	bytes_writer_clear(&writer);
+	extension.features.incompatible = 1;
+	extension_write(&writer, &extension);
+	write_seed("incompatible", writer.bytes, writer.size);
+	bytes_writer_fini(&writer);
+}
+
+/* One record of each type, from a table that has joined. */
+static void write_external_frames(void)
+{
+	struct external_record record = {.type = XR_JOIN, .uuid = "u", .table = 1, .value = 2};
+	struct bytes_writer writer;
+
+	record.geometry = (struct log_geometry){.length_sectors = 1024, .region_sectors = 8, .leg_count = 2};
+	region_set_add_range(&record.regions, 3, 9);
+	bytes_writer_init(&writer);
+	external_frame_begin(&writer);
+	for (unsigned type = XR_TYPES_END - 1; type > 0; type--) {
+		record.type = XR_JOIN;
+		external_frame_put(&writer, &record, NULL);
+		record.type = (enum external_record_type)type;
+		external_frame_put(&writer, &record, &record.regions);
+	}
+	write_seed("all", writer.bytes, writer.size);
+	bytes_writer_fini(&writer);
+	region_set_fini(&record.regions);
+}
+
 int main(int argc, char **argv)
 {
 	static const struct {
@@ -128,7 +188,10 @@ int main(int argc, char **argv)
 		void (*write)(void);
 	} formats[] = {
 	    {"area", write_areas},
+	    {"extension", write_extensions},
+	    {"external_frame", write_external_frames},
 	    {"frame", write_frames},
+	    {"heartbeat", write_heartbeats},
 	    {"label", write_labels},
 	    {"region_set", write_region_sets},
 	    {"table_plan", write_table_plans},

@@ -143,6 +143,7 @@ void kernel_run(struct kernel *kernel, uint64_t now_ns)
 
 	if (now_ns > kernel->now_ns)
 		kernel->now_ns = now_ns;
+	kernel_set_stats_clock(kernel, now_ns);
 	do {
 		kernel->runnable = false;
 		moved = calls_run(kernel);
@@ -186,6 +187,28 @@ void kernel_leg_done(struct kernel *kernel, uint64_t op, int error, uint64_t tag
 {
 	leg_op_done(kernel, op, error, tag);
 	kernel->runnable = true;
+}
+
+void kernel_set_stats_clock(struct kernel *kernel, uint64_t now_ns)
+{
+	if (now_ns > kernel->stats_ns)
+		kernel->stats_ns = now_ns;
+}
+
+/* bdev_start_io_acct() */
+uint64_t stats_start(const struct kernel *kernel, struct device *device, bool is_read)
+{
+	(is_read ? &device->reads : &device->writes)->started++;
+	return kernel->stats_ns;
+}
+
+/* bdev_end_io_acct() */
+void stats_end(const struct kernel *kernel, struct device *device, bool is_read, uint64_t started_ns)
+{
+	struct kernel_io_stats *stats = is_read ? &device->reads : &device->writes;
+
+	stats->completed++;
+	stats->total_ns += kernel->stats_ns - started_ns;
 }
 
 void kernel_regions(const struct kernel *kernel,

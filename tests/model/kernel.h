@@ -134,7 +134,8 @@ struct kernel_output {
 			char uuid[LOG_UUID_BYTES];
 			uint8_t data[KERNEL_REQUEST_BYTES];
 			uint32_t data_bytes;
-			bool resent; /* after a timeout or -EAGAIN */
+			bool resent;	/* after a timeout or -EAGAIN */
+			bool reconnect; /* the CTR or RESUME of the reconnect loop */
 		} send;
 		struct kernel_leg {
 			uint64_t op; /* never 0 */
@@ -267,13 +268,25 @@ struct kernel_region {
 void kernel_regions(const struct kernel *kernel,
 		    void (*each)(void *context, const struct kernel_region *region), void *context);
 
+/* As in /sys/block/DEVICE/stat: without the bios that a suspended device keeps. A requeued bio counts as completed. */
+struct kernel_io_stats {
+	uint32_t started, completed;
+	uint64_t total_ns; /* durations of the completed ones */
+};
+
+/* For these durations only: the time of the inputs that follow, if they come between two kernel_run(). */
+void kernel_set_stats_clock(struct kernel *kernel, uint64_t now_ns);
+
 struct kernel_device {
 	bool live, suspended, has_inactive;
-	bool busy; /* a command (not STATUS) is under way */
+	bool resuming; /* DM_DEV_STATUS reports that as suspended, also for the first table */
+	bool busy;     /* a command (not STATUS) is under way */
 	luid_t live_luid, inactive_luid;
 	const char *live_uuid, *inactive_uuid; /* borrowed, NULL if none */
 	unsigned bios;			       /* submitted and not complete, kept ones too */
-	bool log_failure;		       /* of the live table */
+	unsigned reads_in_flight; /* as in the I/O statistics: without those that a suspend keeps */
+	struct kernel_io_stats reads, writes; /* flushes and discards are writes */
+	bool log_failure;		      /* of the live table */
 	unsigned default_leg;
 	uint64_t in_sync_hint;
 	uint64_t region_count;

@@ -123,6 +123,7 @@ void device_map_bio(struct kernel *kernel, unsigned number, struct bio *bio)
 	}
 	bio->table = device->live;
 	device->bios_mapped++;
+	bio->mapped_ns = stats_start(kernel, device, bio->user.type == KERNEL_READ);
 	raid1_queue_bio(device->live, bio);
 }
 
@@ -136,6 +137,7 @@ void device_end_bio(struct table *table, struct bio *bio, int error, uint64_t ta
 	if (bio->user.type == KERNEL_WRITE)
 		rh_dec(table, bio->user.region);
 	device->bios_mapped--;
+	stats_end(kernel, device, bio->user.type == KERNEL_READ, bio->mapped_ns);
 	kernel->runnable = true;
 	if (requeue) {
 		bio->table = NULL;
@@ -337,6 +339,8 @@ static enum step step_swap(struct kernel *kernel, struct device *device)
 		device->live = device->inactive;
 		device->inactive = NULL;
 	}
+	/* do_resume() suspends a device before it binds a table, also the first. */
+	device->io_blocked = true;
 	device->live->write_cache = linear_has_cache(device->live);
 	device->live->suspend = false;
 	device->live->log.in_sync_hint = 0;
@@ -664,6 +668,7 @@ int kernel_device_info(const struct kernel *kernel, unsigned number, struct kern
 	device = &kernel->devices[number];
 	ret_device->live = device->live;
 	ret_device->suspended = device->suspended;
+	ret_device->resuming = device->command.step == STEP_RESUME;
 	ret_device->has_inactive = device->inactive;
 	ret_device->busy = device->command.step != STEP_NONE;
 	ret_device->linear = device->linear.live;
@@ -672,6 +677,9 @@ int kernel_device_info(const struct kernel *kernel, unsigned number, struct kern
 		ret_device->has_inactive = device->linear.has_inactive;
 	}
 	ret_device->bios = device->bios_mapped + device->bios_kept;
+	ret_device->reads_in_flight = device->reads.started - device->reads.completed;
+	ret_device->reads = device->reads;
+	ret_device->writes = device->writes;
 	if (device->inactive) {
 		ret_device->inactive_luid = device->inactive->luid;
 		ret_device->inactive_uuid = device->inactive->uuid;

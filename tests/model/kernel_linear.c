@@ -4,15 +4,21 @@
 
 #include <errno.h>
 
+static struct device *device_of(const struct table *table, const struct op *op)
+{
+	return &table->kernel->devices[table->leg_devices[op->leg.leg]];
+}
+
 static struct linear *linear_of(const struct table *table, const struct op *op)
 {
-	return &table->kernel->devices[table->leg_devices[op->leg.leg]].linear;
+	return &device_of(table, op)->linear;
 }
 
 static void op_send(struct kernel *kernel, struct linear *linear, struct op *op)
 {
 	op->leg.disk = op->type == KERNEL_LEG_READ ? linear->live.reads : linear->live.writes;
 	linear->in_flight++;
+	op->sent_ns = stats_start(kernel, device_of(op->table, op), op->type == KERNEL_LEG_READ);
 	kernel_emit(kernel, op->type, op->table->device, op->table->luid)->leg = op->leg;
 }
 
@@ -31,6 +37,7 @@ void linear_submit(struct table *table, struct op *op)
 void linear_op_done(struct table *table, const struct op *op)
 {
 	linear_of(table, op)->in_flight--;
+	stats_end(table->kernel, device_of(table, op), op->type == KERNEL_LEG_READ, op->sent_ns);
 	table->kernel->runnable = true;
 }
 

@@ -48,6 +48,7 @@ struct bio {
 	struct table *table;  /* NULL: kept by a suspended device */
 	unsigned outstanding; /* leg operations */
 	unsigned long error_bits;
+	uint64_t mapped_ns;
 	bool one_leg; /* mapped to the default mirror, not through dm_io */
 };
 
@@ -83,6 +84,7 @@ struct op {
 	LIST_ENTRY(op) hash;
 	TAILQ_ENTRY(op) link; /* while a suspended leg keeps it */
 	enum op_kind kind;
+	uint64_t sent_ns; /* by the leg device */
 	enum kernel_output_type type;
 	struct kernel_leg leg;
 	struct table *table;
@@ -271,6 +273,7 @@ struct device {
 	bool noflush;	 /* DMF_NOFLUSH_SUSPENDING */
 	unsigned bios_mapped;
 	unsigned bios_kept;
+	struct kernel_io_stats reads, writes;
 	struct bio_list deferred;
 	struct linear linear;
 	struct command command;
@@ -279,7 +282,7 @@ struct device {
 
 struct kernel {
 	struct kernel_config config;
-	uint64_t now_ns;
+	uint64_t now_ns, stats_ns;
 	bool runnable;
 	uint32_t seq; /* dm_ulog_seq */
 	/* `limit` of userspace_is_remote_recovering(): one for the host */
@@ -298,6 +301,8 @@ struct kernel {
 };
 
 /* kernel.c */
+uint64_t stats_start(const struct kernel *kernel, struct device *device, bool is_read); /* returns the time */
+void stats_end(const struct kernel *kernel, struct device *device, bool is_read, uint64_t started_ns);
 void *kernel_alloc(size_t bytes); /* zeroed; aborts when memory is short: a model is no use then */
 struct kernel_output *kernel_emit(struct kernel *kernel, enum kernel_output_type type, unsigned device,
 				  luid_t luid);

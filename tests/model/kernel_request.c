@@ -21,6 +21,7 @@ static void call_send(struct call *call, bool resent)
 	out->send.seq = call->seq;
 	out->send.version = kernel->config.version;
 	out->send.resent = resent;
+	out->send.reconnect = call->stage != CALL_STAGE_REQUEST;
 	strcpy(out->send.uuid, table->uuid); /* kernel_load() has checked its length */
 	switch (call->stage) {
 	case CALL_STAGE_REQUEST:

@@ -12,8 +12,8 @@
 #include <unistd.h>
 
 #include "common/bytes.h"
-#include "daemon/port/cluster.h"
-#include "daemon/port/log.h"
+#include "daemon/port/cluster/cluster.h"
+#include "daemon/port/system/log.h"
 #include "protocol/frame.h"
 
 #define SMALL_BYTES    ((size_t)100)

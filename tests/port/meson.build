@@ -6,27 +6,37 @@ port_test_dep = declare_dependency(link_with: port_test_lib, dependencies: [port
 foreach name : [
     'block_device',
     'disks',
+    'external_cluster',
+    'external_disks',
     'find',
     'netlink',
     'process',
+    'table_files',
+    'targets',
     'worker',
   ]
   test(name, executable('test_port_' + name, 'test_@0@.c'.format(name), dependencies: port_test_dep),
     suite: 'unit', protocol: 'exitcode', timeout: 120)
 endforeach
-test('copy', executable('test_port_copy', 'test_copy.c', '../../daemon/port/copy.c', dependencies: [core_dep, cmocka_dep],
+test('copy', executable('test_port_copy', 'test_copy.c', '../../daemon/port/disk/copy.c', dependencies: [core_dep, cmocka_dep],
   include_directories: root_include), suite: 'unit', protocol: 'exitcode')
 foreach name : ['health', 'tables']
   test(name, executable('test_port_' + name, 'test_@0@.c'.format(name), table_helper_sources, dependencies: port_test_dep),
     suite: 'unit', protocol: 'exitcode', timeout: 120)
 endforeach
+test('platform', executable('test_port_platform', 'test_platform.c', dependencies: [admin_dep, port_test_dep]),
+  suite: 'unit', protocol: 'exitcode', timeout: 120)
 if have_dlm
   test('dlm', executable('test_port_dlm', 'test_dlm.c', dependencies: [port_test_dep, dlm_dep, dlmcontrol_dep]),
     suite: 'unit', protocol: 'exitcode', timeout: 120)
 endif
 if have_corosync
+  test('totem', executable('test_port_totem', 'test_totem.c', dependencies: port_test_dep), suite: 'unit', protocol: 'exitcode')
   test('cpg', executable('test_port_cpg', 'test_cpg.c', dependencies: port_test_dep), suite: 'unit',
     protocol: 'exitcode', timeout: 120)
   test('group', find_program('group'), args: executable('group_member', 'group_member.c', dependencies: port_dep),
-    suite: 'unit', is_parallel: false, timeout: 120)
+    suite: ['unit', 'slow'], is_parallel: false, timeout: 120)
+  test('external_group', find_program('external_group'),
+    args: executable('external_member', 'external_member.c', dependencies: port_dep),
+    suite: ['unit', 'slow'], is_parallel: false, timeout: 120)
 endif

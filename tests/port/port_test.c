@@ -14,6 +14,8 @@
 #include <time.h>
 #include <unistd.h>
 
+#include "daemon/port/system/deferred.h"
+
 /* --- events --- */
 
 static void *copy(struct seen_event *seen, const void *bytes, size_t size)
@@ -50,6 +52,7 @@ static void copy_found(struct seen_event *seen, struct event *event)
 
 	for (size_t i = 0; i < count; i++) {
 		disks[i].path = copy_text(seen, disks[i].path);
+		disks[i].wwid = copy_text(seen, disks[i].wwid);
 		disks[i].label = copy(seen, disks[i].label, LABEL_BYTES);
 	}
 	event->found.disks = disks;
@@ -155,15 +158,24 @@ static void timed_out(void *context)
 	qb_loop_stop(test->config.loop);
 }
 
+static void do_nothing(void *context)
+{
+	(void)context;
+}
+
 static void run_bounded(struct port_test *test, uint64_t timeout_ns)
 {
+	struct deferred wake = {0};
 	qb_loop_timer_handle timer;
 
 	test->timed_out = false;
 	assert_int_equal(qb_loop_timer_add(test->config.loop, QB_LOOP_LOW, timeout_ns, test, timed_out,
 					   &timer),
 			 0);
+	/* A restarted loop overlooks what is left in its run queue until something wakes it. */
+	deferred_schedule(&wake, test->config.loop, QB_LOOP_HIGH, do_nothing, NULL);
 	qb_loop_run(test->config.loop);
+	deferred_cancel(&wake);
 	if (!test->timed_out)
 		qb_loop_timer_del(test->config.loop, timer);
 }

@@ -12,7 +12,7 @@
 #include <sys/sysmacros.h>
 #include <unistd.h>
 
-#include "daemon/port/block_device.h"
+#include "daemon/port/system/block_device.h"
 
 #define SIZE_BYTES 65536
 

@@ -5,8 +5,8 @@
 #include <errno.h>
 #include <time.h>
 
-#include "daemon/port/block_device.h"
-#include "daemon/port/copy.h"
+#include "daemon/port/disk/copy.h"
+#include "daemon/port/system/block_device.h"
 
 static time_t seconds, seconds_each;
 static unsigned reads;
@@ -38,11 +38,11 @@ int block_device_write(int fd, const void *bytes, size_t size_bytes, uint64_t of
 	return 0;
 }
 
-static struct copy compare_one_piece(time_t each)
+static struct copy repair_one_piece(time_t each)
 {
 	static uint8_t buffer[2 * COPY_PIECE_BYTES];
 	struct copy copy = {.fds = {COPY_SOURCE, COPY_TARGET},
-			    .kind = COPY_DIFFERENT,
+			    .kind = COPY_UNREADABLE,
 			    .size_bytes = COPY_PIECE_BYTES};
 
 	seconds_each = each;
@@ -53,7 +53,7 @@ static struct copy compare_one_piece(time_t each)
 
 static void unreadable_blocks_are_written_anew(void **state)
 {
-	struct copy copy = compare_one_piece(0);
+	struct copy copy = repair_one_piece(0);
 
 	(void)state;
 	assert_int_equal(copy.errors[COPY_TARGET], 0);
@@ -62,7 +62,7 @@ static void unreadable_blocks_are_written_anew(void **state)
 
 static void a_disk_that_needs_seconds_for_each_has_failed(void **state)
 {
-	struct copy copy = compare_one_piece(2);
+	struct copy copy = repair_one_piece(2);
 
 	(void)state;
 	assert_int_equal(copy.errors[COPY_TARGET], -EIO);

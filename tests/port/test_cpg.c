@@ -14,7 +14,7 @@
 #include <corosync/cpg.h>
 #include <corosync/quorum.h>
 
-#include "daemon/port/cpg.h"
+#include "daemon/port/cluster/cpg.h"
 
 #define NODE	   1 /* own node id */
 #define SOON_MS	   50
@@ -41,7 +41,21 @@ static struct {
 	unsigned frame_count;
 	uint32_t member_pid;  /* a process of this node that is in the group already; 0: none */
 	uint64_t delivery_ns; /* for the port */
+	bool slow_handles;
+	atomic_uint cpg_handle_calls, quorum_handle_calls, overlaps; /* in progress; seen at the same time */
 } corosync;
+
+/* Stands for a change of a library's table of handles. */
+static void change_handles(atomic_uint *calls)
+{
+	const struct timespec pause = {.tv_nsec = 20000000};
+
+	if (!corosync.slow_handles)
+		return;
+	corosync.overlaps += ++*calls > 1;
+	(void)nanosleep(&pause, NULL);
+	--*calls;
+}
 
 /* --- libcpg --- */
 
@@ -49,6 +63,7 @@ cs_error_t cpg_model_initialize(cpg_handle_t *handle, cpg_model_t cpg_model, cpg
 				void *context)
 {
 	assert_int_equal(cpg_model, CPG_MODEL_V1);
+	change_handles(&corosync.cpg_handle_calls);
 	*handle = 1;
 	corosync.cpg = *(cpg_model_v1_data_t *)data;
 	corosync.cpg_context = context;
@@ -60,6 +75,7 @@ cs_error_t cpg_finalize(cpg_handle_t handle)
 	const struct timespec pause = {.tv_nsec = 1000000};
 
 	(void)handle;
+	change_handles(&corosync.cpg_handle_calls);
 	corosync.finalizes++;
 	while (corosync.hangs)
 		(void)nanosleep(&pause, NULL);
@@ -122,6 +138,7 @@ cs_error_t cpg_iteration_initialize(cpg_handle_t handle, cpg_iteration_type_t ty
 				    const struct cpg_name *group, cpg_iteration_handle_t *ret_iteration)
 {
 	(void)handle, (void)type, (void)group;
+	change_handles(&corosync.cpg_handle_calls);
 	*ret_iteration = corosync.member_pid;
 	return CS_OK;
 }
@@ -145,6 +162,7 @@ cs_error_t quorum_model_initialize(quorum_handle_t *handle, quorum_model_t quoru
 				   quorum_model_data_t *data, uint32_t *ret_type, void *context)
 {
 	assert_int_equal(quorum_model, QUORUM_MODEL_V1);
+	change_handles(&corosync.quorum_handle_calls);
 	*handle = 1;
 	*ret_type = QUORUM_SET;
 	corosync.quorum = *(quorum_model_v1_data_t *)data;
@@ -264,7 +282,9 @@ static struct cpg_port *port_open(struct port_test *test)
 {
 	const struct cpg_port_config config = {.node = NODE,
 					       .refused_fn = port_test_called,
-					       .delivery_ns = corosync.delivery_ns};
+					       .delivery_ns = corosync.delivery_ns != 0
+								  ? corosync.delivery_ns
+								  : PORT_TEST_TIMEOUT_NS * 2};
 	struct cpg_port *port = NULL;
 
 	assert_int_equal(cpg_port_open(&test->config, &config, &port), 0);
@@ -539,6 +559,34 @@ static void first_daemon_joins_again_after_a_second_one(void **state)
 	cpg_port_close(port);
 }
 
+static void flush_offers_the_last_frame_until_it_is_taken(void **state)
+{
+	struct cpg_port *port = port_with_node_2(*state);
+
+	corosync.busy_left = 3;
+	frame_send(port, "exit");
+	assert_int_equal(corosync.frame_count, 0);
+	cpg_port_flush(port);
+	assert_int_equal(corosync.frame_count, 1);
+	cpg_port_close(port);
+}
+
+/* Otherwise both connections can get the same handle, and one of them stays in its group unusable. */
+static void two_groups_never_create_handles_at_once(void **state)
+{
+	struct port_test *test = *state;
+	struct cpg_port *first, *second;
+
+	corosync.slow_handles = true;
+	first = port_open(test);
+	second = port_open(test);
+	wait_for(test, &corosync.joins, 2);
+	wait_for(test, &corosync.tracks, 2);
+	cpg_port_close(first);
+	cpg_port_close(second);
+	assert_int_equal(corosync.overlaps, 0);
+}
+
 int main(void)
 {
 	const struct CMUnitTest tests[] = {
@@ -549,6 +597,10 @@ int main(void)
 	    cmocka_unit_test_setup_teardown(node_that_left_and_came_back_in_one_change_is_seen_to_leave,
 					    setup, port_test_teardown),
 	    cmocka_unit_test_setup_teardown(next_daemon_of_a_node_is_another_member, setup,
+					    port_test_teardown),
+	    cmocka_unit_test_setup_teardown(two_groups_never_create_handles_at_once, setup,
+					    port_test_teardown),
+	    cmocka_unit_test_setup_teardown(flush_offers_the_last_frame_until_it_is_taken, setup,
 					    port_test_teardown),
 	    cmocka_unit_test_setup_teardown(frame_waits_while_corosync_is_busy, setup, port_test_teardown),
 	    cmocka_unit_test_setup_teardown(frame_is_lost_with_its_view, setup, port_test_teardown),

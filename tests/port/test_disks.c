@@ -1,5 +1,6 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 /* Disks are found by their labels, read, written and copied; one that hangs delays no others. */
+#include "protocol/fields.h"
 #include "tests/port/port_test.h"
 
 #include <dirent.h>
@@ -17,8 +18,8 @@
 #include <sys/wait.h>
 #include <unistd.h>
 
-#include "daemon/port/disks.h"
-#include "daemon/port/open_mirrors.h"
+#include "daemon/port/disk/disks.h"
+#include "daemon/port/system/open_mirrors.h"
 
 #define MIB UINT64_C(1048576)
 
@@ -284,6 +285,21 @@ static void test_find_clones(void **state)
 	assert_int_equal(find(lab, "data")->found.count, 3);
 	write_file(disk_path(lab, "c"), label_block(1) * BLOCK_BYTES + 20, &byte, 1);
 	assert_int_equal(find(lab, "data")->found.count, 2);
+}
+
+/* The core must see such a disk, or it would take the leg for missing and suggest --degraded. */
+static void test_find_newer_format(void **state)
+{
+	struct lab *lab = *state;
+	uint64_t offset = (uint64_t)label_block(1) * BLOCK_BYTES;
+	uint8_t sector[SECTOR_BYTES];
+
+	read_file(disk_path(lab, "b"), offset, sector, sizeof(sector));
+	sector[16] = 2; /* the version */
+	sector_seal(sector);
+	write_file(disk_path(lab, "b"), offset, sector, sizeof(sector));
+	assert_int_equal(find(lab, "data")->found.count, 2);
+	assert_int_equal(find(lab, "other")->found.count, 0);
 }
 
 /* The disks of this host, not files that stand in for them. */
@@ -659,7 +675,7 @@ static void test_copy_all(void **state)
 	assert_disks(lab);
 }
 
-static void test_copy_different(void **state)
+static void test_copy_compare(void **state)
 {
 	struct lab *lab = *state;
 
@@ -667,7 +683,7 @@ static void test_copy_different(void **state)
 	open_mirror(lab);
 	assert_copied(copy(lab, COPY_COMPARE, COPY_OFFSET, COPY_BYTES), COPY_BYTES);
 	assert_disks(lab);
-	assert_copied(copy(lab, COPY_DIFFERENT, COPY_OFFSET, COPY_BYTES), COPY_BYTES);
+	assert_copied(copy(lab, COPY_ALL, COPY_OFFSET, COPY_BYTES), 0);
 	memcpy(target + COPY_OFFSET, source + COPY_OFFSET, COPY_BYTES);
 	assert_disks(lab);
 	/* A byte in two blocks that lie side by side in different pieces, and in the last half block. */
@@ -677,7 +693,7 @@ static void test_copy_different(void **state)
 	write_file(disk_path(lab, "b"), 0, target, sizeof(target));
 	assert_copied(copy(lab, COPY_COMPARE, COPY_OFFSET, COPY_BYTES), 2 * BLOCK_BYTES + 512);
 	assert_disks(lab);
-	assert_copied(copy(lab, COPY_DIFFERENT, COPY_OFFSET, COPY_BYTES), 2 * BLOCK_BYTES + 512);
+	assert_copied(copy(lab, COPY_ALL, COPY_OFFSET, COPY_BYTES), 0);
 	memcpy(target + COPY_OFFSET, source + COPY_OFFSET, COPY_BYTES);
 	assert_disks(lab);
 	assert_copied(copy(lab, COPY_COMPARE, COPY_OFFSET, COPY_BYTES), 0);
@@ -700,7 +716,8 @@ static void test_copy_unreadable(void **state)
 	assert_disks(lab);
 	/* It is different, too. */
 	assert_int_equal(truncate(disk_path(lab, "b"), DISK_BYTES - MIB), 0);
-	assert_copied(copy(lab, COPY_DIFFERENT, 7 * MIB, MIB), MIB);
+	assert_copied(copy(lab, COPY_COMPARE, 7 * MIB, MIB), MIB);
+	assert_copied(copy(lab, COPY_UNREADABLE, 7 * MIB, MIB), MIB);
 	memcpy(target + 7 * MIB, source + 7 * MIB, MIB);
 	assert_disks(lab);
 }
@@ -922,6 +939,7 @@ int main(int argc, char *argv[])
 	    TEST(test_find_by_name),
 	    TEST(test_find_by_uuid),
 	    TEST(test_find_clones),
+	    TEST(test_find_newer_format),
 	    TEST(test_find_block_devices),
 	    TEST(test_find_beside_a_disk_that_hangs),
 	    TEST(test_find_many_at_once),
@@ -935,7 +953,7 @@ int main(int argc, char *argv[])
 	    TEST(test_close_during_writes),
 	    TEST(test_errors_of_one_disk),
 	    TEST(test_copy_all),
-	    TEST(test_copy_different),
+	    TEST(test_copy_compare),
 	    TEST(test_copy_unreadable),
 	    TEST(test_copy_bad_sectors),
 	    TEST(test_copy_errors),

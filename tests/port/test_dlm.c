@@ -7,20 +7,24 @@
 
 #include <errno.h>
 #include <pthread.h>
+#include <sched.h>
 #include <signal.h>
 #include <stdatomic.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 #include <sys/eventfd.h>
+#include <sys/mount.h>
 #include <sys/socket.h>
+#include <sys/stat.h>
 #include <time.h>
 #include <unistd.h>
 
 #include <libdlm.h>
 #include <libdlmcontrol.h>
 
-#include "daemon/port/dlm.h"
+#include "daemon/port/cluster/dlm.h"
+#include "daemon/port/cluster/dlm_lockspace.h"
 
 #define NODE	   2 /* own node id */
 #define BOOT	   77
@@ -40,7 +44,9 @@ struct lock {
 	void (*ast_fn)(void *argument);
 	void *argument;
 	struct dlm_lksb *lksb;
-	bool unlocks, ast_due;
+	bool unlocks, ast_due, refused;
+	char name[32];
+	uint32_t mode, flags;
 };
 
 /* The stand-in: what it is to answer, and what it was asked. */
@@ -50,7 +56,10 @@ static struct {
 	atomic_int controld_fd;	       /* connections are copies of it */
 	int controld_end;	       /* closed when dlm_controld ends */
 	atomic_bool controld_hangs;    /* connecting to it takes until this is false */
-	bool lockspace_exists, orphan;
+	atomic_bool lockspace_exists, join_hangs;
+	atomic_uint joins_started;
+	bool orphan, external_orphan;
+	atomic_int collisions;	  /* so many more LKF_NOQUEUE requests are refused */
 	atomic_int joins_refused; /* how many more */
 	unsigned leaving_ms;	  /* other nodes join or leave, too */
 	int ast_fd;		  /* of the port's thread */
@@ -61,10 +70,14 @@ static struct {
 
 /* --- libdlmcontrol --- */
 
-int dlmc_dump_config(char *buf)
+/* As in dlm 4.3, whichever header is installed: it writes through a second argument. */
+int fake_dump_config(char *buf, int *data) __asm__("dlmc_dump_config");
+
+int fake_dump_config(char *buf, int *data)
 {
 	const char *options = dlm.options;
 
+	*data = 0;
 	if (options == NULL)
 		return -1;
 	(void)snprintf(buf, DLMC_DUMP_SIZE, "%s", options);
@@ -102,7 +115,12 @@ dlm_lshandle_t dlm_open_lockspace(const char *name)
 
 dlm_lshandle_t dlm_new_lockspace(const char *name, mode_t mode, uint32_t flags)
 {
+	const struct timespec pause = {.tv_nsec = 1000000};
+
 	(void)name, (void)mode, (void)flags;
+	dlm.joins_started++;
+	while (dlm.join_hangs)
+		(void)nanosleep(&pause, NULL);
 	errno = ENOTCONN;
 	if (dlm.joins_refused > 0) {
 		dlm.joins_refused--;
@@ -147,22 +165,30 @@ int dlm_ls_lock(dlm_lshandle_t lockspace, uint32_t mode, struct dlm_lksb *lksb, 
 		const void *name, unsigned namelen, uint32_t parent, void (*ast_fn)(void *), void *argument,
 		void (*bast_fn)(void *), void *range)
 {
-	(void)lockspace, (void)name, (void)namelen, (void)parent, (void)bast_fn, (void)range;
-	assert_int_equal(mode, LKM_EXMODE);
+	bool external = strncmp(name, "external.", 9) == 0;
+	bool *orphan = external ? &dlm.external_orphan : &dlm.orphan;
+	struct lock lock = {.ast_fn = ast_fn,
+			    .argument = argument,
+			    .lksb = lksb,
+			    .ast_due = (flags & LKF_ORPHAN) == 0,
+			    .refused = (flags & LKF_NOQUEUE) != 0 && dlm.collisions-- > 0,
+			    .mode = mode,
+			    .flags = flags};
+
+	(void)lockspace, (void)parent, (void)bast_fn, (void)range;
+	assert_int_equal(mode, external && (flags & LKF_PERSISTENT) == 0 ? LKM_PRMODE : LKM_EXMODE);
+	memcpy(lock.name, name, namelen);
 	errno = ENOENT;
-	if ((flags & LKF_ORPHAN) != 0 && !dlm.orphan)
+	if ((flags & LKF_ORPHAN) != 0 && !*orphan)
 		return -1;
 	pthread_mutex_lock(&dlm.mutex);
 	assert_true(dlm.lock_count < LOCKS_MAX);
-	dlm.locks[dlm.lock_count++] = (struct lock){.ast_fn = ast_fn,
-						    .argument = argument,
-						    .lksb = lksb,
-						    .ast_due = (flags & LKF_ORPHAN) == 0};
+	dlm.locks[dlm.lock_count++] = lock;
 	lksb->sb_lkid = dlm.lock_count;
 	pthread_mutex_unlock(&dlm.mutex);
 	if ((flags & LKF_ORPHAN) == 0)
 		return ast_announce();
-	dlm.orphan = false;
+	*orphan = false;
 	dlm.adopted++;
 	return 0;
 }
@@ -193,7 +219,7 @@ int dlm_dispatch(int fd)
 		if (!lock->ast_due)
 			continue;
 		lock->ast_due = false;
-		lock->lksb->sb_status = lock->unlocks ? EUNLOCK : 0;
+		lock->lksb->sb_status = lock->unlocks ? EUNLOCK : lock->refused ? EAGAIN : 0;
 		lock->ast_fn(lock->argument);
 	}
 	return 0;
@@ -233,9 +259,11 @@ static void controld_end(void)
 static int setup(void **state)
 {
 	dlm.options = NULL;
-	dlm.lockspace_exists = dlm.orphan = false;
+	dlm.lockspace_exists = dlm.orphan = dlm.external_orphan = false;
+	dlm.collisions = 0;
 	dlm.lock_count = 0;
 	dlm.leaving_ms = 0;
+	dlm.joins_started = 0;
 	dlm.created = 0;
 	dlm.released = 0;
 	dlm.closed = 0;
@@ -254,6 +282,7 @@ static struct dlm_port *port_open(struct port_test *test)
 	struct dlm_port *port = NULL;
 
 	assert_int_equal(dlm_port_open(&test->config, NODE, &port), 0);
+	dlm_port_set_quorate(port, true);
 	return port;
 }
 
@@ -284,7 +313,7 @@ static void perform(struct dlm_port *port, enum effect_type type, node_id_t node
 {
 	const struct effect effect = {.type = type, .token = TOKEN, .fence = {.node = node, .boot = BOOT}};
 
-	dlm_port_perform(port, &effect);
+	dlm_port_perform(port, FENCE_LOCK_MANAGED, &effect);
 }
 
 static void hold(struct port_test *test, struct dlm_port *port)
@@ -365,6 +394,81 @@ static void waits_for_the_lockspace(void **state)
 	dlm_port_close(port);
 }
 
+/* --- hazard A10, concurrent joins --- */
+
+static struct dlm_port *port_without_quorum(struct port_test *test)
+{
+	struct dlm_port *port = NULL;
+
+	controld_start(FENCING);
+	assert_int_equal(dlm_port_open(&test->config, NODE, &port), 0);
+	return port;
+}
+
+static void join_waits_for_quorum(void **state)
+{
+	struct port_test *test = *state;
+	struct dlm_port *port = port_without_quorum(test);
+
+	wait_for_trouble(test, port, "quorum");
+	assert_int_equal(dlm.joins_started, 0);
+	dlm_port_set_quorate(port, true);
+	wait_for_trouble(test, port, NULL);
+	assert_int_equal(dlm.joins_started, 1);
+	dlm_port_close(port);
+}
+
+static void existing_lockspace_is_opened_without_quorum(void **state)
+{
+	struct port_test *test = *state;
+	struct dlm_port *port;
+
+	dlm.lockspace_exists = dlm.orphan = true;
+	port = port_without_quorum(test);
+	wait_for_trouble(test, port, NULL);
+	assert_int_equal(dlm.adopted, 1);
+	dlm_port_close(port);
+}
+
+static void second_join_waits_for_the_first(void **state)
+{
+	struct port_test *test = *state;
+	struct dlm_port *first, *second;
+
+	dlm.join_hangs = true;
+	controld_start(FENCING);
+	first = port_open(test);
+	for (int i = 0; i < POLLS_MAX && dlm.joins_started == 0; i++)
+		port_test_run_for(test, POLL_MS);
+	second = port_open(test);
+	wait_for_trouble(test, second, "previous daemon");
+	dlm_port_close(second);
+	assert_int_equal(dlm.joins_started, 1);
+	dlm.join_hangs = false;
+	wait_for_trouble(test, first, NULL);
+	dlm_port_close(first);
+}
+
+/* Earlier releases take no file lock. */
+static void join_of_an_earlier_release_is_awaited(void **state)
+{
+	struct port_test *test = *state;
+	struct dlm_port *port;
+
+	assert_int_equal(mkdir("/sys/kernel/dlm", 0700), 0);
+	assert_int_equal(mkdir("/sys/kernel/dlm/" DLM_PORT_LOCKSPACE, 0700), 0);
+	controld_start(FENCING);
+	port = port_open(test);
+	wait_for_trouble(test, port, "previous daemon");
+	dlm.lockspace_exists = true;
+	wait_for_trouble(test, port, NULL);
+	assert_int_equal(dlm.joins_started, 0);
+	dlm_port_close(port);
+	assert_int_equal(rmdir("/sys/kernel/dlm/" DLM_PORT_LOCKSPACE), 0);
+}
+
+/* --- dlm_controld's socket --- */
+
 /* Any user may have the name of the socket while dlm_controld does not run. */
 static void does_not_believe_another_user(void **state)
 {
@@ -373,7 +477,7 @@ static void does_not_believe_another_user(void **state)
 
 	controld_start_as(NOBODY_UID, FENCING);
 	port = port_open(test);
-	wait_for_trouble(test, port, "another user");
+	wait_for_trouble(test, port, "does not run as root");
 	assert_int_equal(dlm.created, 0);
 	dlm_port_close(port);
 }
@@ -530,6 +634,156 @@ static void death_counts_only_while_dlm_controld_runs(void **state)
 	dlm_port_close(port);
 }
 
+/* --- the lock for external tables --- */
+
+static struct event external_event;
+
+/* Its events count as calls, so they are told from those of managed mirrors. */
+static void on_external_event(void *context, const struct event *event)
+{
+	external_event = *event;
+	port_test_called(context);
+}
+
+static struct dlm_port *external_port(struct port_test *test)
+{
+	struct dlm_port *port = port_in_lockspace(test);
+
+	dlm_port_set_sink(port, FENCE_LOCK_EXTERNAL, &(struct event_sink){on_external_event, test});
+	return port;
+}
+
+static void perform_external(struct dlm_port *port, enum effect_type type, node_id_t node)
+{
+	const struct effect effect = {.type = type, .fence = {.node = node, .boot = BOOT}};
+
+	dlm_port_perform(port, FENCE_LOCK_EXTERNAL, &effect);
+}
+
+static void hold_external(struct port_test *test, struct dlm_port *port)
+{
+	perform_external(port, EFFECT_FENCE_HOLD, 0);
+	port_test_run_calls(test, test->calls + 1);
+	assert_int_equal(external_event.type, EVENT_FENCE_HELD);
+}
+
+static void external_lock_alone_keeps_the_lockspace(void **state)
+{
+	struct port_test *test = *state;
+	struct dlm_port *port = external_port(test);
+
+	hold(test, port);
+	hold_external(test, port);
+	perform(port, EFFECT_FENCE_RELEASE, 0);
+	dlm_port_close(port);
+	assert_int_equal(test->event_count, 1);
+	assert_string_equal(dlm.locks[0].name, "node.2");
+	assert_true(dlm.locks[0].unlocks);
+	assert_string_equal(dlm.locks[1].name, "external.2");
+	assert_true((dlm.locks[1].flags & LKF_PERSISTENT) != 0 && !dlm.locks[1].unlocks);
+	assert_int_equal(dlm.released, 0);
+}
+
+static void managed_lock_alone_keeps_the_lockspace(void **state)
+{
+	struct port_test *test = *state;
+	struct dlm_port *port = external_port(test);
+
+	hold(test, port);
+	hold_external(test, port);
+	perform_external(port, EFFECT_FENCE_RELEASE, 0);
+	dlm_port_close(port);
+	assert_true(!dlm.locks[0].unlocks && dlm.locks[1].unlocks);
+	assert_int_equal(dlm.released, 0);
+}
+
+static void external_orphan_stays_without_a_release(void **state)
+{
+	struct dlm_port *port;
+
+	dlm.lockspace_exists = dlm.external_orphan = true;
+	port = external_port(*state);
+	perform(port, EFFECT_FENCE_RELEASE, 0);
+	dlm_port_close(port);
+	assert_int_equal(dlm.adopted, 1);
+	assert_false(dlm.locks[0].unlocks);
+	assert_int_equal(dlm.released, 0);
+}
+
+static void both_orphans_are_released_on_request(void **state)
+{
+	struct dlm_port *port;
+
+	dlm.lockspace_exists = dlm.orphan = dlm.external_orphan = true;
+	port = external_port(*state);
+	perform(port, EFFECT_FENCE_RELEASE, 0);
+	perform_external(port, EFFECT_FENCE_RELEASE, 0);
+	dlm_port_close(port);
+	assert_int_equal(dlm.adopted, 2);
+	assert_true(dlm.locks[0].unlocks && dlm.locks[1].unlocks);
+	assert_int_equal(dlm.released, 1);
+}
+
+static void hold_is_retried_after_colliding_with_probes(void **state)
+{
+	struct port_test *test = *state;
+	struct dlm_port *port = external_port(test);
+
+	dlm.collisions = 5;
+	hold_external(test, port);
+	assert_int_equal(dlm.lock_count, 6);
+	assert_null(dlm_port_trouble(port));
+	dlm_port_close(port);
+}
+
+static void waiting_for_the_external_lock_is_reported(void **state)
+{
+	struct port_test *test = *state;
+	struct dlm_port *port = external_port(test);
+
+	hold(test, port);
+	dlm.collisions = LOCKS_MAX;
+	perform_external(port, EFFECT_FENCE_HOLD, 0);
+	wait_for_trouble(test, port, "waiting for the lock");
+	perform_external(port, EFFECT_FENCE_RELEASE, 0);
+	wait_for_trouble(test, port, NULL);
+	assert_int_equal(test->calls, 0);
+	dlm_port_close(port);
+}
+
+static void probe_is_shared_and_released_at_once(void **state)
+{
+	struct port_test *test = *state;
+	struct dlm_port *port = external_port(test);
+
+	perform_external(port, EFFECT_FENCE_WATCH, 4000000000);
+	port_test_run_calls(test, 1);
+	dlm_port_close(port);
+	assert_int_equal(external_event.type, EVENT_NODE_DEAD);
+	assert_int_equal(external_event.node_dead.node, 4000000000);
+	assert_int_equal(test->event_count, 0);
+	assert_string_equal(dlm.locks[0].name, "external.4000000000");
+	assert_int_equal(dlm.locks[0].mode, LKM_PRMODE);
+	assert_true(dlm.locks[0].unlocks);
+}
+
+static void probe_counts_only_while_dlm_controld_runs(void **state)
+{
+	struct port_test *test = *state;
+	struct dlm_port *port = external_port(test);
+
+	controld_end();
+	perform_external(port, EFFECT_FENCE_WATCH, 9);
+	for (int i = 0; i < POLLS_MAX && dlm.lock_count == 0; i++)
+		port_test_run_for(test, POLL_MS);
+	port_test_run_for(test, 50);
+	assert_int_equal(test->calls, 0);
+	controld_start(FENCING);
+	port_test_run_calls(test, 1);
+	assert_int_equal(external_event.type, EVENT_NODE_DEAD);
+	dlm_port_close(port);
+}
+
 /* --- threads --- */
 
 static volatile sig_atomic_t signals_taken;
@@ -567,6 +821,10 @@ int main(void)
 	    cmocka_unit_test_setup_teardown(waits_for_fencing, setup, teardown),
 	    cmocka_unit_test_setup_teardown(waits_for_startup_fencing, setup, teardown),
 	    cmocka_unit_test_setup_teardown(waits_for_the_lockspace, setup, teardown),
+	    cmocka_unit_test_setup_teardown(join_waits_for_quorum, setup, teardown),
+	    cmocka_unit_test_setup_teardown(existing_lockspace_is_opened_without_quorum, setup, teardown),
+	    cmocka_unit_test_setup_teardown(second_join_waits_for_the_first, setup, teardown),
+	    cmocka_unit_test_setup_teardown(join_of_an_earlier_release_is_awaited, setup, teardown),
 	    cmocka_unit_test_setup_teardown(does_not_believe_another_user, setup, teardown),
 	    cmocka_unit_test_setup_teardown(loop_runs_while_dlm_controld_stands_still, setup, teardown),
 	    cmocka_unit_test_setup_teardown(lock_is_held_and_released, setup, teardown),
@@ -582,11 +840,25 @@ int main(void)
 					    teardown),
 	    cmocka_unit_test_setup_teardown(granted_lock_is_a_death, setup, teardown),
 	    cmocka_unit_test_setup_teardown(death_counts_only_while_dlm_controld_runs, setup, teardown),
+	    cmocka_unit_test_setup_teardown(external_lock_alone_keeps_the_lockspace, setup, teardown),
+	    cmocka_unit_test_setup_teardown(managed_lock_alone_keeps_the_lockspace, setup, teardown),
+	    cmocka_unit_test_setup_teardown(external_orphan_stays_without_a_release, setup, teardown),
+	    cmocka_unit_test_setup_teardown(both_orphans_are_released_on_request, setup, teardown),
+	    cmocka_unit_test_setup_teardown(hold_is_retried_after_colliding_with_probes, setup, teardown),
+	    cmocka_unit_test_setup_teardown(waiting_for_the_external_lock_is_reported, setup, teardown),
+	    cmocka_unit_test_setup_teardown(probe_is_shared_and_released_at_once, setup, teardown),
+	    cmocka_unit_test_setup_teardown(probe_counts_only_while_dlm_controld_runs, setup, teardown),
 	    cmocka_unit_test_setup_teardown(thread_takes_no_signal, setup, teardown),
 	};
 
 	if (geteuid() != 0) {
 		fputs("needs root: the port believes only a dlm_controld of root\n", stderr);
+		return EXIT_SKIPPED;
+	}
+	/* Hide the host's lockspaces. */
+	if (unshare(CLONE_NEWNS) != 0 || mount(NULL, "/", NULL, MS_REC | MS_PRIVATE, NULL) != 0 ||
+	    mount("none", "/sys/kernel", "tmpfs", 0, NULL) != 0) {
+		perror("needs a mount namespace");
 		return EXIT_SKIPPED;
 	}
 	return cmocka_run_group_tests(tests, NULL, NULL);

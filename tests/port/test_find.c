@@ -10,7 +10,7 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
-#include "daemon/port/find.h"
+#include "daemon/port/disk/find.h"
 
 #define DISK_BYTES (UINT64_C(4) << 20)
 #define CLASS	   "/sys/class/block"

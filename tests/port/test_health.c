@@ -5,10 +5,10 @@
 #include <stdio.h>
 #include <sys/stat.h>
 
-#include "daemon/port/health.h"
-#include "daemon/port/helper.h"
-#include "daemon/port/open_mirrors.h"
-#include "daemon/table_helper.h"
+#include "daemon/port/dm/health.h"
+#include "daemon/port/dm/helper.h"
+#include "daemon/port/system/open_mirrors.h"
+#include "daemon/tables/table_helper.h"
 
 /* In place of the table helper: prints what the test has written into the file "standing" or
  * "health-NAME". */

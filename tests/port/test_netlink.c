@@ -2,6 +2,7 @@
 #include "tests/port/port_test.h"
 
 #include <errno.h>
+#include <fcntl.h>
 #include <linux/connector.h>
 #include <linux/netlink.h>
 #include <poll.h>
@@ -9,11 +10,12 @@
 #include <stdio.h>
 #include <sys/socket.h>
 #include <sys/stat.h>
+#include <sys/wait.h>
 #include <unistd.h>
 
-#include "daemon/port/outstanding.h"
-#include "daemon/port/keeper.h"
-#include "daemon/port/netlink.h"
+#include "daemon/port/kernel/keeper.h"
+#include "daemon/port/kernel/netlink.h"
+#include "daemon/port/kernel/outstanding.h"
 #include "protocol/ulog.h"
 
 /* Stands in for the kernel: a socket of this network namespace that sends to the group and gets the
@@ -199,6 +201,92 @@ static void malformed_requests(void **state)
 	assert_false(peer_answer(&peer, &reply, buffer, 0));
 	netlink_close(netlink, false);
 	close(peer.fd);
+}
+
+/* Send the first `size` bytes of a FLUSH of ULOG_HEADER_BYTES, or more, with this netlink length and type. */
+static void peer_send_framed(const struct peer *peer, uint32_t seq, size_t size, uint32_t length,
+			     uint16_t type)
+{
+	struct ulog_request request = {.seq = seq, .type = ULOG_FLUSH, .version = 3, .uuid = "u"};
+	struct nlmsghdr header = {.nlmsg_len = length, .nlmsg_type = type};
+	struct bytes_writer writer;
+
+	bytes_writer_init(&writer);
+	ulog_encode_request(&writer, &request);
+	bytes_write_zeroes(&writer, size);
+	memcpy(writer.bytes, &header, sizeof(header));
+	assert_true(peer_send(peer, writer.bytes, size));
+	bytes_writer_fini(&writer);
+}
+
+static void bad_netlink_framing_is_dropped_or_refused(void **state)
+{
+	const uint32_t whole = ULOG_HEADER_BYTES, huge = 20000;
+	struct port_test *test = *state;
+	struct peer peer = peer_open(0);
+	struct netlink *netlink = open_for(test, peer.port);
+	struct ulog_reply reply;
+	uint8_t buffer[1024];
+
+	for (size_t size = 1; size < whole; size++)
+		peer_send_framed(&peer, 1, size, whole, NLMSG_DONE);
+	peer_send_framed(&peer, 1, whole, whole, NLMSG_ERROR);
+	peer_send_framed(&peer, 1, whole, NLMSG_HDRLEN - 1, NLMSG_DONE);
+	peer_send_framed(&peer, 1, whole, NLMSG_LENGTH(sizeof(struct cn_msg)) - 1, NLMSG_DONE);
+	peer_send_framed(&peer, 1, whole, UINT32_MAX, NLMSG_DONE);
+	peer_send_framed(&peer, 1, huge, huge, NLMSG_DONE);
+	/* These three can be answered: bytes after the message, and lengths that contradict the connector's. */
+	peer_send_framed(&peer, 2, whole + 4, whole, NLMSG_DONE);
+	peer_send_framed(&peer, 3, whole, whole - 4, NLMSG_DONE);
+	peer_send_framed(&peer, 4, whole + 4, whole + 4, NLMSG_DONE);
+	peer_send_framed(&peer, 5, whole, whole, NLMSG_DONE);
+	port_test_run(test, 1);
+	assert_int_equal(test->events[0].event.kernel.seq, 5);
+	for (uint32_t seq = 2; seq <= 4; seq++) {
+		assert_true(peer_answer(&peer, &reply, buffer, 10000));
+		assert_int_equal(reply.seq, seq);
+		assert_int_equal(reply.error, -EINVAL);
+	}
+	assert_false(peer_answer(&peer, &reply, buffer, 0));
+	netlink_close(netlink, false);
+	close(peer.fd);
+}
+
+/* All replies share one buffer: the largest fits, and a later one shows nothing of it. */
+static void replies_of_every_size(void **state)
+{
+	struct peer peer = peer_open(0);
+	struct netlink *netlink = open_for(*state, peer.port);
+	char text[ULOG_REPLY_DATA_MAX];
+	struct ulog_reply reply;
+	uint8_t buffer[1024];
+
+	memset(text, 'x', sizeof(text));
+	for (uint32_t size = sizeof(text); size > 0; size--) {
+		text[size - 1] = 0;
+		memset(buffer, 0, sizeof(buffer));
+		answer(netlink, size, 0, text);
+		assert_true(peer_answer(&peer, &reply, buffer, 10000));
+		assert_int_equal(reply.data_bytes, size);
+		assert_string_equal((const char *)reply.data, text);
+		assert_null(memchr(reply.data + size, 'x', sizeof(buffer) - ULOG_HEADER_BYTES - size));
+	}
+	netlink_close(netlink, false);
+	close(peer.fd);
+}
+
+static void unprivileged_open_fails_with_eperm(void **state)
+{
+	struct port_test *test = *state;
+	struct netlink *netlink;
+	pid_t child = fork();
+	int status;
+
+	if (child == 0)
+		_exit(setuid(65534) == 0 ? -netlink_open(&test->config, 0, &netlink) : 0);
+	assert_int_equal(waitpid(child, &status, 0), child);
+	assert_true(WIFEXITED(status));
+	assert_int_equal(WEXITSTATUS(status), EPERM);
 }
 
 static void other_senders_are_ignored(void **state)
@@ -437,6 +525,69 @@ static void the_keeper_has_the_socket_in_use(void **state)
 	close(new);
 }
 
+/* Release 938b367 opens its socket without libnl. It is used as it is, and made nonblocking. */
+static void socket_opened_without_libnl_is_inherited(void **state)
+{
+	const struct sockaddr_nl group = {.nl_family = AF_NETLINK, .nl_groups = 1u << (CN_IDX_DM - 1)};
+	struct port_test *test = *state;
+	struct peer peer = peer_open(0);
+	int old = socket(AF_NETLINK, SOCK_RAW | SOCK_CLOEXEC, NETLINK_CONNECTOR);
+	struct netlink *netlink;
+
+	assert_int_equal(bind(old, (const struct sockaddr *)&group, sizeof(group)), 0);
+	keeper_keep(test->config.run_dir, old);
+	peer_request(&peer, 1);
+	netlink = open_for(test, peer.port);
+	port_test_run(test, 1);
+	assert_int_equal(test->events[0].event.kernel.seq, 1);
+	assert_true(fcntl(old, F_GETFL) & O_NONBLOCK);
+	netlink_close(netlink, false);
+	close(old);
+	close(peer.fd);
+}
+
+static void new_or_overflowed_socket_has_missed_requests(void **state)
+{
+	struct port_test *test = *state;
+	struct peer peer = peer_open(0);
+	struct netlink *netlink;
+
+	assert_int_equal(netlink_open(&test->config, peer.port, &netlink), 0);
+	assert_true(netlink_missed_requests(netlink));
+	assert_int_equal(netlink_listen(netlink), 0);
+	netlink_close(netlink, true);
+
+	peer_request(&peer, 0);
+	assert_int_equal(netlink_open(&test->config, peer.port, &netlink), 0);
+	assert_false(netlink_missed_requests(netlink));
+	netlink_close(netlink, true);
+
+	for (uint32_t seq = 1; seq < 100000; seq++)
+		peer_request(&peer, seq);
+	assert_int_equal(netlink_open(&test->config, peer.port, &netlink), 0);
+	assert_true(netlink_missed_requests(netlink));
+	assert_int_equal(netlink_listen(netlink), 0);
+	netlink_close(netlink, false);
+	close(peer.fd);
+}
+
+static void inherited_descriptor_of_another_kind_is_replaced(void **state)
+{
+	struct port_test *test = *state;
+	struct peer peer = peer_open(0);
+	int other = socket(AF_UNIX, SOCK_STREAM | SOCK_CLOEXEC, 0);
+	struct netlink *netlink;
+
+	keeper_keep(test->config.run_dir, other);
+	close(other);
+	netlink = open_for(test, peer.port);
+	peer_request(&peer, 1);
+	port_test_run(test, 1);
+	assert_int_equal(test->events[0].event.kernel.seq, 1);
+	netlink_close(netlink, false);
+	close(peer.fd);
+}
+
 /* --- numbers in hand --- */
 
 static void hand_count(void *context, uint32_t seq)
@@ -487,6 +638,9 @@ int main(int argc, char *argv[])
 	    TEST(repeat_is_asked_for_without_a_body),
 	    TEST(burst_keeps_its_order),
 	    TEST(malformed_requests),
+	    TEST(bad_netlink_framing_is_dropped_or_refused),
+	    TEST(replies_of_every_size),
+	    TEST(unprivileged_open_fails_with_eperm),
 	    TEST(other_senders_are_ignored),
 	    TEST(overflow_of_the_receive_buffer),
 	    TEST(peer_that_does_not_read),
@@ -494,6 +648,9 @@ int main(int argc, char *argv[])
 	    TEST(requests_that_were_read_and_not_noted),
 	    TEST(listener_without_a_daemon),
 	    TEST(the_keeper_has_the_socket_in_use),
+	    TEST(socket_opened_without_libnl_is_inherited),
+	    TEST(new_or_overflowed_socket_has_missed_requests),
+	    TEST(inherited_descriptor_of_another_kind_is_replaced),
 	    TEST(many_outstanding),
 	};
 

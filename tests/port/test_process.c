@@ -17,8 +17,9 @@
 #include <sys/wait.h>
 #include <unistd.h>
 
-#include "daemon/port/lock_file.h"
-#include "daemon/port/process.h"
+#include "daemon/port/system/lock_file.h"
+#include "daemon/port/system/process.h"
+#include "daemon/port/system/service_manager.h"
 
 #ifndef PR_GET_IO_FLUSHER
 #define PR_GET_IO_FLUSHER 58
@@ -441,7 +442,7 @@ static void test_nothing_waits_for_the_service_manager(void **state)
 		/* The socket takes no more of one sender than its buffer holds, and no more than
 		 * max_dgram_qlen. */
 		for (int i = 0; i < 10000; i++)
-			process_status("nobody reads this");
+			service_manager_set_status("nobody reads this");
 		_exit(0);
 	}
 	assert_int_equal(waitpid(child, &status, 0), child);
@@ -485,9 +486,9 @@ static int next_daemon(int stored)
 	(void)setenv("LISTEN_FDNAMES", "other:kernel", 1);
 	if (stored != 4 && (dup2(stored, 4) < 0 || dup2(stored, 3) < 0))
 		return 1;
-	if (process_stored_fd("kernel") != 4 || read(4, &byte, 1) != 1 || byte != 'k')
+	if (service_manager_take_fd("kernel") != 4 || read(4, &byte, 1) != 1 || byte != 'k')
 		return 2;
-	return process_stored_fd("kernel") == -ENOENT ? 0 : 3;
+	return service_manager_take_fd("kernel") == -ENOENT ? 0 : 3;
 }
 
 static void test_descriptor_for_the_next_daemon(void **state)
@@ -498,13 +499,13 @@ static void test_descriptor_for_the_next_daemon(void **state)
 	pid_t child;
 
 	assert_int_equal(unsetenv("NOTIFY_SOCKET"), 0);
-	assert_false(process_store_fd("kernel", manager));
+	assert_false(service_manager_store_fd("kernel", manager));
 	snprintf(address.sun_path, sizeof(address.sun_path), "%s", port_test_path(*state, "notify"));
 	assert_int_equal(bind(manager, (struct sockaddr *)&address, sizeof(address)), 0);
 	assert_int_equal(setenv("NOTIFY_SOCKET", address.sun_path, 1), 0);
 	assert_int_equal(pipe(ends), 0);
 	assert_int_equal(write(ends[1], "k", 1), 1);
-	if (!process_store_fd("kernel", ends[0]))
+	if (!service_manager_store_fd("kernel", ends[0]))
 		skip(); /* built without libsystemd */
 	stored = stored_fd_receive(manager, text, sizeof(text));
 	assert_string_equal(text, "FDSTORE=1\nFDNAME=kernel\nFDPOLL=0");

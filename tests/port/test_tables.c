@@ -8,8 +8,8 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
-#include "daemon/port/tables.h"
-#include "daemon/table_lines.h"
+#include "daemon/port/dm/tables.h"
+#include "daemon/tables/table_lines.h"
 
 #define MIB (UINT64_C(1) << 20)
 
@@ -23,7 +23,7 @@ static struct table_plan plan_of(const char *name)
 	    .legs = {{.major = 8, .minor = 0}, {.major = 8, .minor = 16}},
 	};
 
-	assert_true(uuid_parse("00112233-4455-6677-8899-aabbccddeeff", &plan.mirror));
+	assert_true(uuid_from_text("00112233-4455-6677-8899-aabbccddeeff", &plan.mirror));
 	snprintf(plan.name, sizeof(plan.name), "%s", name);
 	return plan;
 }

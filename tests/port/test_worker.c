@@ -4,7 +4,7 @@
 #include <pthread.h>
 #include <stdlib.h>
 
-#include "daemon/port/worker.h"
+#include "daemon/port/disk/worker.h"
 
 #define JOBS 50
 

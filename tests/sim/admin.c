@@ -17,8 +17,9 @@ static bool is_asked(const struct sim_node *node, unsigned mirror)
 
 void admin_command(struct sim *sim, unsigned number, unsigned mirror, struct command command)
 {
-	static const char *const names[] = {"activate", "deactivate", "change leg", "verify",	   "grow",
-					    "pause",	"resume",     "rate",	    "confirm dead"};
+	static const char *const names[] = {"activate",	    "deactivate", "change leg", "verify",
+					    "grow",	    "pause",	  "resume",	"rate",
+					    "confirm dead", "check disk"};
 	struct sim_node *node = &sim->nodes[number];
 	struct input *input;
 	unsigned i = 0;
@@ -30,6 +31,7 @@ void admin_command(struct sim *sim, unsigned number, unsigned mirror, struct com
 	node->commands[i].token = sim_number(sim);
 	node->commands[i].type = command.type;
 	node->commands[i].mirror = mirror;
+	node->commands[i].change = command.change;
 	command.name = sim->mirrors[mirror].name;
 	sim_trace(sim, number, "command: %s %s", names[command.type], command.name);
 	input = host_input(EVENT_COMMAND, node->commands[i].token, 0);
@@ -50,12 +52,26 @@ void admin_answer(struct sim *sim, unsigned number, const struct effect *effect)
 	sim_trace(sim, number, "answer to the command: %d %s", effect->answer.error, effect->answer.text);
 	story(sim, number, "answer: %s%s%s", effect->answer.error ? "error" : "done",
 	      effect->answer.text[0] ? ": " : "", effect->answer.text);
+	if (node->commands[i].type == COMMAND_ACTIVATE)
+		wrong_disk_message(sim, number, effect->answer.text);
 	struct sim_device *device = &node->devices[node->commands[i].mirror];
 	if (node->commands[i].type == COMMAND_ACTIVATE)
 		device->refusals = effect->answer.error ? device->refusals + 1 : 0;
 	if (node->commands[i].type == COMMAND_DEACTIVATE && !effect->answer.error)
 		device->rest_until_ns = sim->now_ns + sim_between(sim, MS, 20 * SECOND);
 	node->commands[i].token = 0;
+	if (node->commands[i].type == COMMAND_CHECK_DISK && !effect->answer.error)
+		admin_command(sim, number, node->commands[i].mirror,
+			      (struct command){.type = COMMAND_CHANGE_LEG,
+					       .change = node->commands[i].change});
+}
+
+/* mirrorlogctl checks that all nodes see a disk before it joins. Most runs omit that, because safety must not depend on it. */
+static enum command_type first_command(const struct sim *sim, enum leg_state state)
+{
+	bool checks = state == LEG_BUILDING && !sim->options.script && sim->options.seed % 8 == 3;
+
+	return checks ? COMMAND_CHECK_DISK : COMMAND_CHANGE_LEG;
 }
 
 /* The tool clears the areas, and writes a label that says: not complete, before the daemons hear of the disk. */
@@ -73,6 +89,38 @@ static void label_renew(struct sim_disk *disk, const struct label *mirror, uint6
 	disk_write_label(disk, &label);
 }
 
+/* `re-add` keeps the heartbeats. That of release 938b367 erases them, which some runs without wrong disks imitate. */
+static void label_return(const struct sim *sim, struct sim_disk *disk, const struct label *mirror,
+			 uint64_t generation, unsigned leg)
+{
+	bool erases = sim->options.seed % 4 == 3 && !(sim->options.faults & WRONG_DISK_FAULTS);
+	uint8_t *before = memcpy(sim_alloc(LABEL_BYTES), disk->metadata, LABEL_BYTES);
+
+	label_renew(disk, mirror, generation, leg);
+	for (size_t at = HEARTBEAT_OFFSET; at < LABEL_BYTES && !erases; at += BLOCK_BYTES)
+		memcpy(disk->metadata + at, before + at, BLOCK_BYTES - HEARTBEAT_OFFSET);
+	free(before);
+}
+
+/* The check of `re-add`. If it refuses the disk, its advice is `replace`. */
+static bool may_return(struct sim *sim, unsigned mirror, unsigned leg)
+{
+	const struct sim_disk *disks[] = {truth_disk(sim, mirror, leg), truth_disk(sim, mirror, 1 - leg)};
+	struct heartbeats found[2];
+	struct label label;
+
+	for (unsigned i = 0; i < 2; i++) {
+		if (!disks[i] || label_decode(disks[i]->metadata, &label) != LABEL_GOOD)
+			return false;
+		heartbeats_init(&found[i], &label, disks[i]->metadata);
+	}
+	if (heartbeats_judge_returning(&found[0], &found[1]).kind == DISK_INTACT)
+		return true;
+	if (!disks[0]->wrong && sim->options.seed % 4 != 3)
+		sim_fail(sim, 7, "re-add refuses disk %u, which is healthy", disks[0]->number);
+	return false;
+}
+
 void admin_change(struct sim *sim, unsigned node, unsigned mirror, unsigned leg, enum leg_state state)
 {
 	const struct label *label = truth_label(sim, mirror);
@@ -81,9 +129,9 @@ void admin_change(struct sim *sim, unsigned node, unsigned mirror, unsigned leg,
 
 	if (state == LEG_BUILDING && disk && !disk->broken && label->legs[leg].state == LEG_OUT &&
 	    !label->note.wanted && label_decode(disk->metadata, &old) == LABEL_GOOD)
-		label_renew(disk, label, old.generation, leg);
+		label_return(sim, disk, label, old.generation, leg);
 	admin_command(sim, node, mirror,
-		      (struct command){.type = COMMAND_CHANGE_LEG,
+		      (struct command){.type = first_command(sim, state),
 				       .change = {.wanted = true,
 						  .leg = leg,
 						  .state = state,
@@ -102,6 +150,7 @@ void admin_replace(struct sim *sim, unsigned node, unsigned mirror, unsigned leg
 			spare = &disks[i];
 	if (!spare || label.legs[leg].state != LEG_OUT || label.note.wanted)
 		return;
+	sim->mirrors[mirror].reused |= label_decode(spare->metadata, &(struct label){0}) == LABEL_GOOD;
 	disk_blank(sim, spare);
 	label_renew(spare, &label, 1, leg);
 	sim_trace(sim, 0, "disk %u is to replace leg %u of %s", spare->number, leg,
@@ -112,7 +161,7 @@ void admin_replace(struct sim *sim, unsigned node, unsigned mirror, unsigned leg
 		sim_plan(sim, SIM_DISK_MEND, 0, sim_between(sim, 10 * MS, 15 * SECOND))->a = spare->number;
 	}
 	admin_command(sim, node, mirror,
-		      (struct command){.type = COMMAND_CHANGE_LEG,
+		      (struct command){.type = first_command(sim, LEG_BUILDING),
 				       .change = {.wanted = true,
 						  .leg = leg,
 						  .state = LEG_BUILDING,
@@ -121,17 +170,19 @@ void admin_replace(struct sim *sim, unsigned node, unsigned mirror, unsigned leg
 
 /* --- what an administrator does --- */
 
-/* `--degraded` is for a disk that nobody can reach, when the other one has everything. */
-static bool is_degraded(struct sim *sim, unsigned mirror)
+/* `--degraded` is for a disk that this node cannot reach, whoever else uses it. The command discards what only that disk has,
+ * so the other one must have everything. */
+static bool is_degraded(struct sim *sim, unsigned number, unsigned mirror)
 {
 	const struct label *label = truth_label(sim, mirror);
 	unsigned lost = 0, good = 0;
 
 	for (unsigned leg = 0; leg < LEGS; leg++) {
 		const struct sim_disk *disk = truth_disk(sim, mirror, leg);
+		bool usable = disk && !(disk->broken >> number & 1) && !disk->wrong;
 
-		lost += !disk || disk->broken == UINT32_MAX;
-		good += disk && !disk->broken && label->legs[leg].state == LEG_GOOD;
+		lost += !usable;
+		good += usable && label->legs[leg].state == LEG_GOOD;
 	}
 	return lost && good;
 }
@@ -145,7 +196,7 @@ static void activate(struct sim *sim, unsigned number, unsigned mirror)
 	device->closed = false;
 	admin_command(sim, number, mirror,
 		      (struct command){.type = COMMAND_ACTIVATE,
-				       .degraded = is_degraded(sim, mirror) && sim_chance(sim, 30)});
+				       .degraded = is_degraded(sim, number, mirror) && sim_chance(sim, 30)});
 }
 
 static bool disks_are_well(struct sim *sim, unsigned mirror)
@@ -164,7 +215,7 @@ static void mend_leg(struct sim *sim, unsigned number, unsigned mirror)
 		if (label->legs[leg].state != LEG_OUT || label->note.wanted || !disks_are_well(sim, mirror) ||
 		    (!sim->settling && !sim_chance(sim, sim->restless ? 80 : 20)))
 			continue;
-		if (sim_chance(sim, sim->restless ? 70 : 30) || !truth_disk(sim, mirror, leg))
+		if (sim_chance(sim, sim->restless ? 70 : 30) || !may_return(sim, mirror, leg))
 			admin_replace(sim, number, mirror, leg);
 		else
 			admin_change(sim, number, mirror, leg, LEG_BUILDING);
@@ -251,7 +302,7 @@ void admin_event(struct sim *sim, unsigned number)
 		if (!known) {
 			activate(sim, number, mirror);
 		} else if (!known->active && known->trouble.reason == REASON_DISK &&
-			   is_degraded(sim, mirror)) {
+			   is_degraded(sim, number, mirror)) {
 			activate(sim, number, mirror);
 		} else if (known->active) {
 			mend_leg(sim, number, mirror);

@@ -7,6 +7,8 @@
  *   4  reads never go back (users.c)
  *   5  nobody waits for a dead node, or for corosync
  *   6  when faults stop, everything is answered, copied and clean
+ *   7  a wrong disk is detected, and no other one is rejected (wrong_disk_check.c)
+ *   8  the status shows I/O that waits or fails (monitoring.c)
  * Number 0 is the contract of daemon/core/core.h.
  */
 #include <stdio.h>
@@ -102,6 +104,9 @@ static struct truth truth_of(struct sim *sim, unsigned mirror)
 	for (unsigned leg = 0; leg < LEGS; leg++)
 		if (truth.label->legs[leg].state != LEG_OUT)
 			truth.disks[leg] = truth_disk(sim, mirror, leg);
+	for (unsigned leg = 0; leg < LEGS; leg++)
+		if (truth.disks[leg] && truth.disks[leg]->wrong)
+			truth.disks[leg] = NULL;
 	return truth;
 }
 
@@ -283,16 +288,22 @@ void check_one_leg(struct sim *sim, unsigned node, unsigned mirror, region_t reg
 
 /* --- guarantee 2 --- */
 
+/* Until a wrong disk is detected, nodes may read old marks and locks from it. */
+static bool is_misled(const struct sim *sim, unsigned mirror)
+{
+	return is_mistaken(sim) || (mirror == 0 && sim->incident.stage == INCIDENT_STRUCK);
+}
+
 void check_copy(struct sim *sim, unsigned node, unsigned mirror, unsigned watched)
 {
-	if (sim->mirrors[mirror].writes[watched] && !is_mistaken(sim))
+	if (sim->mirrors[mirror].writes[watched] && !is_misled(sim, mirror))
 		sim_fail(sim, 2, "node %u copies region %u of %s under a write", node,
 			 sim->mirrors[mirror].watched[watched], sim->mirrors[mirror].name);
 }
 
 void check_write(struct sim *sim, unsigned node, unsigned mirror, unsigned watched)
 {
-	if (sim->mirrors[mirror].copies[watched] && !is_mistaken(sim))
+	if (sim->mirrors[mirror].copies[watched] && !is_misled(sim, mirror))
 		sim_fail(sim, 2, "node %u writes region %u of %s under a copy", node,
 			 sim->mirrors[mirror].watched[watched], sim->mirrors[mirror].name);
 }
@@ -400,6 +411,8 @@ static const char *mirror_trouble(const struct truth *truth)
 	if (truth->label->note.wanted || truth->label->legs[0].state != LEG_GOOD ||
 	    truth->label->legs[1].state != LEG_GOOD)
 		return "has a leg that is not good";
+	if (!truth->disks[0] || !truth->disks[1])
+		return "still uses a wrong disk";
 	for (unsigned leg = 0; leg < LEGS; leg++)
 		for (node_id_t node = 1; node <= truth->label->areas; node++) {
 			const struct area_header *header = header_of(truth->disks[leg], node);

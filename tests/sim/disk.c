@@ -42,6 +42,7 @@ void disk_clear_metadata(struct sim_disk *disk)
 void disk_blank(struct sim *sim, struct sim_disk *disk)
 {
 	disk_clear_metadata(disk);
+	disk->wrong = false;
 	random_uuid(sim, &disk->uuid);
 	for (unsigned i = 0; i < SIM_WATCHED; i++)
 		for (unsigned block = 0; block < SIM_BLOCKS; block++) {
@@ -172,7 +173,7 @@ void disk_free(struct sim *sim)
 		free(io->input);
 		free(io);
 	}
-	for (unsigned i = 1; i <= SIM_DISKS; i++)
+	for (unsigned i = 1; i <= SIM_SNAPSHOT; i++)
 		free(sim->disks[i].metadata);
 }
 
@@ -296,8 +297,15 @@ static int kernel_io_do(struct sim *sim, unsigned node, const struct kernel_io *
 	if (disk_is_broken(disk, node) || (io->type == KERNEL_LEG_READ && block->unreadable))
 		return -EIO;
 	switch (io->type) {
-	case KERNEL_LEG_READ: *ret_value = block->value; break;
-	case KERNEL_LEG_WRITE: block_write(sim, disk, block, io->leg.tag, node, io->leg.fua); break;
+	case KERNEL_LEG_READ:
+		wrong_disk_used(sim, node, disk, "reads data from");
+		sim->mirrors[io->mirror].expected[io->watched][io->leg.block].misread |= disk->wrong;
+		*ret_value = block->value;
+		break;
+	case KERNEL_LEG_WRITE:
+		wrong_disk_data_written(sim, node, disk);
+		block_write(sim, disk, block, io->leg.tag, node, io->leg.fua);
+		break;
 	/* Each leg may read differently afterwards (hazard B15). */
 	case KERNEL_LEG_DISCARD:
 		block_write(sim, disk, block, sim_number(sim) | SIM_DISCARDED, node, false);
@@ -311,6 +319,17 @@ static void kernel_io_end(struct sim *sim, const struct kernel_io *io)
 {
 	if (io->type == KERNEL_LEG_WRITE && io->leg.disk)
 		sim->mirrors[io->mirror].writes[io->watched]--;
+}
+
+uint64_t disk_hangs_until_ns(const struct sim *sim, const struct sim_event *event)
+{
+	const struct sim_disk *disk = NULL;
+
+	if (event->type == SIM_LEG)
+		disk = &sim->disks[((const struct kernel_io *)event->data)->leg.disk];
+	else if (event->type == SIM_IO)
+		disk = ((const struct disk_io *)(uintptr_t)event->a)->disks[event->b];
+	return disk && disk->hung >> event->node & 1 ? disk->hung_until_ns : 0;
 }
 
 void disk_kernel_land(struct sim *sim, const struct sim_event *event)
@@ -327,6 +346,7 @@ void disk_kernel_land(struct sim *sim, const struct sim_event *event)
 		story(sim, event->node, "kernel: the write of region %u is on disk %u%s", io->leg.region,
 		      io->leg.disk, error ? ": error" : "");
 	}
+	kernel_set_stats_clock(sim->nodes[event->node].kernel, sim->now_ns);
 	kernel_leg_done(sim->nodes[event->node].kernel, io->leg.op, error, value);
 	host_kernel_soon(sim, event->node);
 }
@@ -397,6 +417,7 @@ static void io_plan(struct sim *sim, struct disk_io *io, unsigned disk, uint64_t
 {
 	struct sim_event *event = sim_plan(sim, SIM_IO, io->node, delay_ns);
 
+	wrong_disk_io_delayed(sim, io->node, delay_ns);
 	event->a = (uintptr_t)io;
 	event->b = disk;
 	event->c = last;
@@ -460,6 +481,7 @@ void disk_daemon_io(struct sim *sim, unsigned node, const struct effect *effect)
 	    ((io->type == EFFECT_READ || io->type == EFFECT_COPY) && !io->disks[0]))
 		sim_fail(sim, 0, "node %u: I/O to no disk", node);
 	if (io->type == EFFECT_COPY) {
+		wrong_disk_copy_begins(sim, node, io->disks[0]);
 		copy_begin(sim, io, effect);
 		copy_count(sim, io, 1);
 		io_plan(sim, io, 0, io_latency(sim), true);
@@ -479,6 +501,9 @@ void disk_daemon_io(struct sim *sim, unsigned node, const struct effect *effect)
 	}
 	if (io->type == EFFECT_WRITE) {
 		memcpy(io->bytes, effect->io.data, io->size);
+		for (unsigned i = 0; i < LEGS; i++)
+			if (io->disks[i])
+				wrong_disk_used(sim, node, io->disks[i], "writes metadata to");
 		io->after = effect->io.after;
 		io->after_disk = effect->io.after_disk;
 	}
@@ -508,6 +533,11 @@ static void heads_read(uint8_t *to, const uint8_t *from, uint32_t size)
 		memcpy(to + at, from + at, SECTOR_BYTES);
 }
 
+static bool is_heartbeat_read(const struct extent *extent)
+{
+	return extent->offset_bytes == 0 && extent->size_bytes < LABEL_BYTES;
+}
+
 /* Move sectors between the disk and the memory of the daemon: all, or each by chance. */
 static void sectors_move(struct sim *sim, struct disk_io *io, unsigned which, bool all)
 {
@@ -523,7 +553,8 @@ static void sectors_move(struct sim *sim, struct disk_io *io, unsigned which, bo
 			if (!all && !sim_chance(sim, 50))
 				continue;
 			if (io->type == EFFECT_READ && all &&
-			    io->extents[i].offset_bytes <= label_header_offset(1))
+			    io->extents[i].offset_bytes <= label_header_offset(1) &&
+			    !is_heartbeat_read(&io->extents[i]))
 				heads_read(bytes, sectors, piece);
 			else if (io->type == EFFECT_READ)
 				memcpy(bytes, sectors, piece);
@@ -583,9 +614,12 @@ static void io_end(struct sim *sim, struct disk_io *io)
 			input->event.io.size = io->size;
 		}
 		/* What was read may be old when the daemon sees it. */
-		host_post(sim, io->node, input, NULL,
-			  io->type == EFFECT_READ && sim_chance(sim, 20) ? io_latency(sim)
-									 : sim_latency(sim, 10 * US));
+		uint64_t delay_ns = io->type == EFFECT_READ && sim_chance(sim, 20)
+					? io_latency(sim)
+					: sim_latency(sim, 10 * US);
+
+		wrong_disk_io_delayed(sim, io->node, delay_ns);
+		host_post(sim, io->node, input, NULL, delay_ns);
 	}
 	io_free(sim, io);
 }
@@ -627,6 +661,12 @@ static bool copy_step(struct sim *sim, struct disk_io *io)
 	io->errors[1] = disk_is_broken(io->disks[1], io->node) ? -EIO : 0;
 	if (io->errors[1])
 		return false;
+	if (io->disks[0]->wrong && io->kind != COPY_COMPARE) {
+		struct expected *expected = &sim->mirrors[io->mirror]
+						 .expected[io->at / SIM_BLOCKS][io->at % SIM_BLOCKS];
+
+		expected->forfeit = expected->discarded = true;
+	}
 	copy_block(sim, io, target);
 	io->has_value = false;
 	io->at++;
@@ -699,6 +739,20 @@ static uint32_t open_disk(struct sim *sim, unsigned node, struct sim_disk *disk)
 	sim_fail(sim, 0, "node %u never closes its disks", node);
 }
 
+/* A leg device of this node has the disk in its table. */
+static bool is_mapped(const struct sim_node *node, const struct sim_disk *disk)
+{
+	for (unsigned leg = 0; leg < LEGS; leg++) {
+		int device = node->devices[disk->mirror].legs[leg];
+		struct kernel_device info;
+
+		if (device >= 0 && !kernel_device_info(node->kernel, (unsigned)device, &info) && info.live &&
+		    (info.linear.reads == disk->number || info.linear.writes == disk->number))
+			return true;
+	}
+	return false;
+}
+
 void disk_find_event(struct sim *sim, struct sim_event *event)
 {
 	const struct search *search = event->data;
@@ -717,7 +771,8 @@ void disk_find_event(struct sim *sim, struct sim_event *event)
 	labels = (uint8_t *)(found + SIM_DISKS);
 	input->event.found.disks = found;
 	for (unsigned i = 1; i <= sim->mirror_count * 3; i++) {
-		struct sim_disk *disk = &sim->disks[i];
+		struct sim_disk *disk = wrong_disk_seen(sim, event->node, &sim->disks[i],
+							!strcmp(search->name, sim->mirrors[0].name));
 		struct label label;
 
 		if (disk_is_broken(disk, event->node) || label_decode(disk->metadata, &label) != LABEL_GOOD ||
@@ -726,7 +781,8 @@ void disk_find_event(struct sim *sim, struct sim_event *event)
 			continue;
 		*found++ = (struct found_disk){.disk = open_disk(sim, event->node, disk),
 					       .major = 8,
-					       .minor = i,
+					       .minor = disk->number,
+					       .in_mirror = is_mapped(&sim->nodes[event->node], disk),
 					       .size_bytes = label.data_offset_bytes + label.size_bytes,
 					       .path = "/dev/disk",
 					       .label = memcpy(labels, disk->metadata, LABEL_BYTES)};

@@ -6,25 +6,27 @@
 #include "tests/sim/script.h"
 #include "tests/sim/sim.h"
 
-static const char *const names[FAULT_KINDS] = {"kill", "pause",	 "node",   "partition", "corosync", "power",
-					       "disk", "sector", "socket", "life",	"mistake"};
+static const char *const names[FAULT_KINDS] = {"kill",	  "pause",    "node",	"partition", "corosync",
+					       "power",	  "disk",     "sector", "socket",    "life",
+					       "mistake", "rollback", "clone",	"overwrite", "hang"};
 
-/* These bring no event of their own. */
-#define MODES (1u << FAULT_SOCKET | 1u << FAULT_LIFE | 1u << FAULT_MISTAKE)
+/* fault_do() does not choose these. */
+#define MODES                                                                                                \
+	(1u << FAULT_SOCKET | 1u << FAULT_LIFE | 1u << FAULT_MISTAKE | WRONG_DISK_FAULTS | 1u << FAULT_HANG)
 
 const char *fault_name(enum fault_kind kind)
 {
 	return names[kind];
 }
 
-/* "kill,node", "all" (but mistakes), "none". */
+/* "kill,node", "all" (but mistakes, wrong disks and hangs), "none". */
 int fault_parse(const char *list, uint32_t *ret_mask)
 {
 	*ret_mask = 0;
 	if (!strcmp(list, "none"))
 		return 0;
 	if (!strcmp(list, "all")) {
-		*ret_mask = (1u << FAULT_KINDS) - 1 - (1u << FAULT_MISTAKE);
+		*ret_mask = (1u << FAULT_MISTAKE) - 1;
 		return 0;
 	}
 	while (*list) {
@@ -51,6 +53,8 @@ void fault_start(struct sim *sim)
 {
 	if (sim->options.faults & ~MODES)
 		sim_plan(sim, SIM_FAULT, 0, sim_between(sim, SECOND, 12 * SECOND));
+	if (sim->options.faults >> FAULT_HANG & 1)
+		sim_plan(sim, SIM_DISK_HANG, 0, sim_between(sim, 100 * MS, 4 * SECOND));
 }
 
 /* --- daemons, nodes, the network --- */
@@ -109,7 +113,7 @@ static void corosync_restart(struct sim *sim, unsigned node)
 												  .life;
 }
 
-static void power_cut(struct sim *sim)
+void fault_power_cut(struct sim *sim)
 {
 	sim_trace(sim, 0, "power fails");
 	for (unsigned node = 1; node <= sim->node_count; node++)
@@ -140,7 +144,8 @@ bool fault_must_stay(const struct sim *sim, const struct sim_disk *disk)
 		const struct sim_disk *other = &sim->disks[i];
 
 		if (other != disk && other->mirror == disk->mirror &&
-		    ((other->forgetful && other->unflushable) || disk_has_lost(other)))
+		    ((other->wrong && other == sim->incident.disk) ||
+		     (other->forgetful && other->unflushable) || disk_has_lost(other)))
 			return true;
 	}
 	return false;
@@ -177,6 +182,22 @@ static void disk_break(struct sim *sim, unsigned node)
 	    ->a = number;
 }
 
+/* The hang ends without an error, as when the paths of a queueing multipath map return. */
+static void disk_hang(struct sim *sim)
+{
+	struct sim_disk *disk = &sim->disks[sim_between(sim, 1, sim->mirror_count * 3)];
+	uint64_t duration_ns = sim_between(sim, SECOND, 25 * SECOND);
+
+	if (sim->settling)
+		return;
+	disk->hung = sim_chance(sim, 40) ? UINT32_MAX : UINT32_C(1) << sim_between(sim, 1, sim->node_count);
+	disk->hung_until_ns = sim->now_ns + duration_ns;
+	sim->mirrors[disk->mirror].fault_ns = sim->now_ns;
+	sim_trace(sim, 0, "disk %u hangs for %.3f s (nodes %x)", disk->number, (double)duration_ns / 1e9,
+		  disk->hung >> 1);
+	sim_plan(sim, SIM_DISK_HANG, 0, duration_ns + sim_between(sim, 2 * SECOND, 6 * SECOND));
+}
+
 /* One of the legs only: what neither has is lost. */
 static void sector_break(struct sim *sim)
 {
@@ -205,7 +226,7 @@ static void fault_do(struct sim *sim)
 		return;
 	next_fault(sim);
 	do
-		kind = (unsigned)sim_below(sim, FAULT_KINDS);
+		kind = (unsigned)sim_below(sim, FAULT_ROLLBACK);
 	while (!((sim->options.faults & ~MODES) >> kind & 1));
 	switch ((enum fault_kind)kind) {
 	case FAULT_KILL:
@@ -228,7 +249,7 @@ static void fault_do(struct sim *sim)
 	case FAULT_COROSYNC: corosync_restart(sim, node); break;
 	case FAULT_POWER:
 		if (sim_chance(sim, 30))
-			power_cut(sim);
+			fault_power_cut(sim);
 		break;
 	case FAULT_DISK: disk_break(sim, node); break;
 	case FAULT_SECTOR: sector_break(sim); break;
@@ -252,6 +273,7 @@ void fault_event(struct sim *sim, const struct sim_event *event)
 		if (node->up && node->life == event->a && !node->corosync_up)
 			group_start(sim, event->node);
 		break;
+	case SIM_DISK_HANG: disk_hang(sim); break;
 	case SIM_DISK_MEND: fault_disk(sim, (unsigned)event->a, 0); break;
 	default: break;
 	}

@@ -554,12 +554,43 @@ static void check_hold(struct sim *sim, struct sim_node *self)
 	host_post(sim, self->id, host_input(EVENT_FENCE_HELD, 0, 0), NULL, sim_latency(sim, 5 * MS));
 }
 
+/* Corosync's node list rules out unused IDs. Other nodes take DLM, or an administrator. */
+static bool is_idle(const struct sim *sim, const struct sim_node *self, unsigned node)
+{
+	return node > sim->node_count || (sim->fencing && lockspace_runs(self) &&
+					  lock_is_granted(sim, self, node, sim->nodes[node].boot));
+}
+
+static void check_probes(struct sim *sim, struct sim_node *self)
+{
+	for (unsigned target = 1; self->core && target <= AREAS_MAX; target++) {
+		struct input *input;
+
+		if (!self->probes[target] || !is_idle(sim, self, target))
+			continue;
+		input = host_input(EVENT_NODE_DEAD, 0, 0);
+		input->event.node_dead.node = target;
+		input->event.node_dead.boot = self->probes[target];
+		input->event.node_dead.probe = true;
+		host_post(sim, self->id, input, NULL,
+			  sim_latency(sim, target > sim->node_count ? 20 * US : 500 * MS));
+		self->probes[target] = 0;
+	}
+}
+
+void group_probe(struct sim *sim, unsigned node, unsigned target, uint64_t serial)
+{
+	sim->nodes[node].probes[target] = serial;
+	check_probes(sim, &sim->nodes[node]);
+}
+
 void group_watches_check(struct sim *sim)
 {
 	for (unsigned node = 1; node <= sim->node_count; node++) {
 		struct sim_node *self = &sim->nodes[node];
 
 		check_hold(sim, self);
+		check_probes(sim, self);
 		for (unsigned i = 0; sim->fencing && lockspace_runs(self) && i < self->watch_count; i++) {
 			unsigned target = self->watches[i].node;
 			uint64_t boot = self->watches[i].boot;

@@ -130,7 +130,7 @@ void host_input_event(struct sim *sim, struct sim_event *planned)
 			return;
 		request->read = true;
 	}
-	/* EFFECT_FENCE_RELEASE has taken the wish back (daemon/port/dlm.h). */
+	/* EFFECT_FENCE_RELEASE has taken the wish back (daemon/port/cluster/dlm.h). */
 	if (input->event.type == EVENT_FENCE_HELD && node->lock_boot != node->boot)
 		return;
 	if (input->event.type == EVENT_VIEW ||
@@ -340,6 +340,12 @@ static void perform_send(struct sim *sim, struct sim_node *node, const struct ef
 
 static void perform(struct sim *sim, struct sim_node *node, const struct effect *effect)
 {
+	if ((effect->type == EFFECT_FENCE_WATCH || effect->type == EFFECT_FENCE_UNWATCH) &&
+	    effect->fence.probe) {
+		group_probe(sim, node->id, effect->fence.node,
+			    effect->type == EFFECT_FENCE_WATCH ? effect->fence.boot : 0);
+		return;
+	}
 	switch (effect->type) {
 	case EFFECT_REPLY: perform_reply(sim, node->id, effect); break;
 	case EFFECT_SEND: perform_send(sim, node, effect); break;
@@ -366,6 +372,7 @@ static void perform(struct sim *sim, struct sim_node *node, const struct effect 
 	case EFFECT_TABLES: tables_plan(sim, node->id, effect); break;
 	case EFFECT_HEALTH: tables_health(sim, node->id, effect->health, effect->token); break;
 	case EFFECT_LOG:
+		wrong_disk_message(sim, node->id, effect->log.text);
 		sim_trace(sim, node->id, "| %s", effect->log.text);
 		story(sim, node->id, "log: %s", effect->log.text);
 		break;
@@ -411,6 +418,7 @@ void host_daemon_start(struct sim *sim, unsigned number)
 	node->daemon++;
 	node->started_ns = sim->now_ns;
 	node->paused_until_ns = 0;
+	memset(node->probes, 0, sizeof(node->probes));
 	node->timer_ns = NEVER;
 	node->kill_after = 0;
 	node->kill_at_io = node->sending = false;

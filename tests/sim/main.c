@@ -5,12 +5,9 @@
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
-#include <sys/mman.h>
-#include <sys/wait.h>
-#include <time.h>
-#include <unistd.h>
 
 #include "tests/sim/script.h"
+#include "tests/sim/seeds.h"
 #include "tests/sim/sim.h"
 
 static const char usage[] =
@@ -22,8 +19,8 @@ static const char usage[] =
     "  --nodes=A..B   how many nodes: the seed says which of these (1..5; 16 at most)\n"
     "  --steps=K      events before the faults stop (20000)\n"
     "  --faults=LIST  none, all, or of kill pause node partition corosync power disk sector socket life "
-    "mistake,\n"
-    "                 separated by commas (all: without mistake)\n"
+    "mistake\n"
+    "                 rollback clone overwrite hang, separated by commas (all: without the last five)\n"
     "  --script=FILE  tell the story of a scenario (golden/)\n"
     "  --trace        one line for each event\n"
     "  --small        one mirror of two regions\n"
@@ -31,19 +28,6 @@ static const char usage[] =
     "  --fail-fast    end with the first seed that fails\n"
     "\n"
     "Exit status: 0 all guarantees held, 1 one broke, 2 wrong usage.\n";
-
-/* What a worker process is at, for the one that started it. */
-struct progress {
-	uint64_t seed, done, steps, failed;
-};
-
-static double now_seconds(void)
-{
-	struct timespec now;
-
-	clock_gettime(CLOCK_MONOTONIC, &now);
-	return (double)now.tv_sec + (double)now.tv_nsec / 1e9;
-}
 
 static int run_one(const struct sim_options *options)
 {
@@ -64,98 +48,20 @@ static int run_one(const struct sim_options *options)
 
 /* --- many seeds --- */
 
-struct many {
-	struct sim_options options;
-	uint64_t first, last;
-	unsigned jobs;
-	bool fail_fast;
-};
-
-/* Every `jobs`th seed from progress->seed on. */
-static void worker(const struct many *many, struct progress *progress)
+static bool run_quietly(const void *context, uint64_t seed, uint64_t *ret_steps)
 {
+	struct sim_options options = *(const struct sim_options *)context;
 	struct sim *sim = sim_alloc(sizeof(*sim));
-	struct sim_options options = many->options;
+	bool good;
 
-	for (; progress->seed <= many->last; progress->seed += many->jobs) {
-		options.seed = progress->seed;
-		if (!sim_run(&options, sim)) {
-			progress->failed++;
-			printf("seed %" PRIu64 ": guarantee %d broken: %s\n", options.seed,
-			       sim->failure_guarantee, sim->failure_text);
-			fflush(stdout);
-		}
-		progress->done++;
-		progress->steps += sim->steps;
-		if (progress->failed && many->fail_fast)
-			break;
-	}
+	options.seed = seed;
+	good = sim_run(&options, sim);
+	if (!good)
+		printf("seed %" PRIu64 ": guarantee %d broken: %s\n", seed, sim->failure_guarantee,
+		       sim->failure_text);
+	*ret_steps = sim->steps;
 	free(sim);
-}
-
-static pid_t worker_start(const struct many *many, struct progress *progress)
-{
-	pid_t pid;
-
-	fflush(stdout);
-	pid = fork();
-	if (pid)
-		return pid;
-	worker(many, progress);
-	exit(0); /* not _exit(2): coverage is written at the end of a process */
-}
-
-/* Returns whether to go on after the seed at which a worker crashed. */
-static bool worker_crashed(const struct many *many, struct progress *progress, int status)
-{
-	printf("seed %" PRIu64 ": crashed, %s %d\n", progress->seed,
-	       WIFSIGNALED(status) ? "signal" : "status",
-	       WIFSIGNALED(status) ? WTERMSIG(status) : WEXITSTATUS(status));
-	progress->failed++;
-	progress->done++;
-	progress->seed += many->jobs;
-	return !many->fail_fast;
-}
-
-static int run_many(const struct many *many)
-{
-	struct progress *progress = mmap(NULL, many->jobs * sizeof(*progress), PROT_READ | PROT_WRITE,
-					 MAP_SHARED | MAP_ANONYMOUS, -1, 0);
-	uint64_t done = 0, steps = 0, failed = 0;
-	unsigned running = many->jobs;
-	double start = now_seconds();
-	pid_t pids[64];
-
-	if (progress == MAP_FAILED)
-		return 2;
-	for (unsigned i = 0; i < many->jobs; i++) {
-		progress[i].seed = many->first + i;
-		pids[i] = worker_start(many, &progress[i]);
-	}
-	while (running) {
-		int status;
-		pid_t pid = wait(&status);
-
-		for (unsigned i = 0; i < many->jobs; i++) {
-			if (pids[i] != pid)
-				continue;
-			running--;
-			if ((WIFEXITED(status) && !WEXITSTATUS(status)) ||
-			    !worker_crashed(many, &progress[i], status))
-				break;
-			pids[i] = worker_start(many, &progress[i]);
-			running++;
-		}
-	}
-	for (unsigned i = 0; i < many->jobs; i++) {
-		done += progress[i].done;
-		steps += progress[i].steps;
-		failed += progress[i].failed;
-	}
-	printf("%" PRIu64 " seeds, %" PRIu64 " events, %.0f events/s, %" PRIu64 " failed\n", done, steps,
-	       (double)steps / (now_seconds() - start), failed);
-	munmap(progress, many->jobs * sizeof(*progress));
-	return failed ? 1 : 0;
+	return good;
 }
 
 /* --- a short run that breaks the same --- */
@@ -249,20 +155,6 @@ static int usage_error(void)
 	return 2;
 }
 
-/* "N" or "A..B". */
-static bool range_parse(const char *text, uint64_t *ret_first, uint64_t *ret_last)
-{
-	int length = 0;
-
-	if (sscanf(text, "%" SCNu64 "..%" SCNu64 "%n", ret_first, ret_last, &length) == 2)
-		return !text[length] && *ret_first <= *ret_last;
-	*ret_last = *ret_first;
-	if (sscanf(text, "%" SCNu64 "%n", ret_first, &length) != 1 || text[length])
-		return false;
-	*ret_last = *ret_first;
-	return true;
-}
-
 int main(int argc, char **argv)
 {
 	static const struct option longs[] = {{"seed", required_argument, NULL, 's'},
@@ -278,51 +170,49 @@ int main(int argc, char **argv)
 					      {"fail-fast", no_argument, NULL, 'q'},
 					      {"help", no_argument, NULL, 'h'},
 					      {NULL, 0, NULL, 0}};
-	struct many many = {.options = {.nodes_min = 1, .nodes_max = 5, .steps = 20000},
-			    .first = 1,
-			    .last = 1,
-			    .jobs = 1};
+	struct sim_options options = {.nodes_min = 1, .nodes_max = 5, .steps = 20000};
+	struct seeds many = {.first = 1, .last = 1, .jobs = 1, .run = run_quietly, .context = &options};
 	uint64_t low = 0, high = 0;
 	const char *script = NULL;
 	bool shrink = false;
 	int letter;
 
-	(void)fault_parse("all", &many.options.faults);
+	(void)fault_parse("all", &options.faults);
 	while ((letter = getopt_long(argc, argv, "", longs, NULL)) != -1)
 		switch (letter) {
 		case 's':
-			if (!range_parse(optarg, &many.first, &many.last))
+			if (!seeds_parse_range(optarg, &many.first, &many.last))
 				return usage_error();
 			break;
 		case 'n':
-			if (!range_parse(optarg, &low, &high) || !low || high > SIM_NODES)
+			if (!seeds_parse_range(optarg, &low, &high) || !low || high > SIM_NODES)
 				return usage_error();
-			many.options.nodes_min = (unsigned)low;
-			many.options.nodes_max = (unsigned)high;
+			options.nodes_min = (unsigned)low;
+			options.nodes_max = (unsigned)high;
 			break;
-		case 'k': many.options.steps = strtoull(optarg, NULL, 10); break;
+		case 'k': options.steps = strtoull(optarg, NULL, 10); break;
 		case 'f':
-			if (fault_parse(optarg, &many.options.faults))
+			if (fault_parse(optarg, &options.faults))
 				return usage_error();
 			break;
-		case 't': many.options.trace = true; break;
+		case 't': options.trace = true; break;
 		case 'j': many.jobs = (unsigned)strtoul(optarg, NULL, 10); break;
 		case 'x': shrink = true; break;
-		case '1': many.options.small = true; break;
+		case '1': options.small = true; break;
 		case 'p': script = optarg; break;
 		case 'q': many.fail_fast = true; break;
 		case 'h': fputs(usage, stdout); return 0;
 		default: return usage_error();
 		}
-	if (optind != argc || !many.jobs || many.jobs > 64)
+	if (optind != argc || !many.jobs || many.jobs > SEEDS_JOBS_MAX)
 		return usage_error();
 	/* Labels come and go all the time: their memory stays. */
 	(void)mallopt(M_MMAP_THRESHOLD, 1 << 30);
 	(void)mallopt(M_TRIM_THRESHOLD, 1 << 30);
 	if (script)
 		return run_script(script);
-	many.options.seed = many.first;
+	options.seed = many.first;
 	if (shrink)
-		return run_shrink(&many.options);
-	return many.first == many.last ? run_one(&many.options) : run_many(&many);
+		return run_shrink(&options);
+	return many.first == many.last ? run_one(&options) : seeds_run(&many);
 }

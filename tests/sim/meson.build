@@ -1,10 +1,12 @@
 # SPDX-License-Identifier: GPL-2.0-or-later
 # A whole cluster in one process; README says how to use it.
+sim_shared_lib = static_library('sim_shared', 'io_sampling.c', 'random.c', 'seeds.c', include_directories: root_include)
 simulate = executable('simulate',
   'admin.c', 'check.c', 'disk.c', 'fault.c', 'group.c', 'host.c', 'main.c', 'script.c', 'sim.c', 'tables.c', 'users.c',
-  dependencies: [core_dep, kernel_model_dep], include_directories: root_include)
+  'monitoring.c', 'wrong_disk.c', 'wrong_disk_check.c',
+  link_with: sim_shared_lib, dependencies: [core_dep, kernel_model_dep], include_directories: root_include)
 foreach faults : ['none', 'kill', 'pause', 'node', 'partition', 'corosync', 'power', 'disk', 'sector,disk,node', 'socket,kill',
-    'life']
+    'hang', 'life', 'clone,life', 'rollback,life', 'overwrite,life']
   test('simulate ' + faults, simulate, args: ['--seeds=1..200', '--faults=' + faults, '--jobs=2'], suite: 'sim',
     timeout: 300)
 endforeach
@@ -12,3 +14,4 @@ test('simulate mixed faults', simulate, args: ['--seeds=1..500', '--faults=all',
 test('a seed replays to the byte', find_program('replay'), args: [simulate], suite: 'sim', timeout: 120)
 test('golden traces', find_program('golden/check'), args: [simulate], suite: 'sim', timeout: 60)
 test('deliberate faults fit the tree', find_program('mutants/run'), args: ['--fit'], suite: 'unit')
+subdir('external')

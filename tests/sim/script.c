@@ -219,6 +219,21 @@ static void block_text(const struct label *label, uint64_t offset, const uint8_t
 	region_set_fini(&regions);
 }
 
+/* Heartbeats recur every 2 s and would bury the story. A write that brings a new superblock is not one. */
+static bool is_heartbeat(const struct disk_io *io)
+{
+	struct label label;
+
+	if (io->extent_count == 0 || io->extents[0].offset_bytes >= (uint64_t)LABEL_BYTES ||
+	    io->size == LABEL_BYTES)
+		return false;
+	if (io->type == EFFECT_READ || label_decode_block(io->bytes, &label) != LABEL_GOOD ||
+	    label.generation == 1 || label.generation <= io->disks[0]->written_generation)
+		return true;
+	io->disks[0]->written_generation = label.generation;
+	return false;
+}
+
 void story_io(struct sim *sim, const struct disk_io *io)
 {
 	const struct label *label = &sim->mirrors[io->mirror].label;
@@ -227,7 +242,8 @@ void story_io(struct sim *sim, const struct disk_io *io)
 
 	char where[16] = "both disks";
 
-	if (!is_told(sim) || io->daemon != sim->nodes[io->node].daemon)
+	if (sim->options.script == NULL || is_heartbeat(io) || !is_told(sim) ||
+	    io->daemon != sim->nodes[io->node].daemon)
 		return;
 	for (unsigned i = 0; i < LEGS; i++)
 		if (!io->disks[i] || io->errors[i])

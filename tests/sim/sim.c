@@ -18,34 +18,11 @@ void *sim_alloc(size_t size_bytes)
 	return memory;
 }
 
-/* --- random numbers: xoshiro256** seeded by splitmix64 --- */
-
-static uint64_t splitmix(uint64_t *state)
-{
-	uint64_t z = (*state += UINT64_C(0x9e3779b97f4a7c15));
-
-	z = (z ^ (z >> 30)) * UINT64_C(0xbf58476d1ce4e5b9);
-	z = (z ^ (z >> 27)) * UINT64_C(0x94d049bb133111eb);
-	return z ^ (z >> 31);
-}
-
-static uint64_t rotate(uint64_t x, int bits)
-{
-	return (x << bits) | (x >> (64 - bits));
-}
+/* --- random numbers --- */
 
 uint64_t sim_random(struct sim *sim)
 {
-	uint64_t *s = sim->random;
-	uint64_t result = rotate(s[1] * 5, 7) * 9, t = s[1] << 17;
-
-	s[2] ^= s[0];
-	s[3] ^= s[1];
-	s[1] ^= s[2];
-	s[0] ^= s[3];
-	s[2] ^= t;
-	s[3] = rotate(s[3], 45);
-	return result;
+	return random_next(&sim->random);
 }
 
 uint64_t sim_below(struct sim *sim, uint64_t end)
@@ -224,6 +201,7 @@ static void dispatch(struct sim *sim, struct sim_event *event)
 	case SIM_SPLIT:
 	case SIM_HEAL:
 	case SIM_COROSYNC_START:
+	case SIM_DISK_HANG:
 	case SIM_DISK_MEND: fault_event(sim, event); break;
 	case SIM_SCRIPT: script_event(sim, event); break;
 	case SIM_LOOK: check_look(sim); break;
@@ -241,6 +219,7 @@ static bool waits_for_daemon(const struct sim *sim, const struct sim_event *even
 static void step(struct sim *sim)
 {
 	struct sim_event *event = heap_pop(sim);
+	uint64_t hang_ns;
 
 	sim->now_ns = event->at_ns;
 	if (event->life != event_life(sim, event->type, event->node)) {
@@ -251,9 +230,15 @@ static void step(struct sim *sim)
 		sim_plan_again(sim, event, sim->nodes[event->node].paused_until_ns);
 		return;
 	}
+	hang_ns = disk_hangs_until_ns(sim, event);
+	if (hang_ns > sim->now_ns) {
+		sim_plan_again(sim, event, hang_ns);
+		return;
+	}
 	sim->steps++;
 	sim->trace_hash = (sim->trace_hash ^ (sim->now_ns + (uint64_t)event->type)) * UINT64_C(0x100000001b3);
 	dispatch(sim, event);
+	wrong_disk_step(sim);
 	check_step(sim);
 	sim_event_free(event);
 }
@@ -270,10 +255,7 @@ static void choose_limits(struct sim *sim)
 
 static void setup(struct sim *sim)
 {
-	uint64_t state = sim->options.seed * UINT64_C(0x2545f4914f6cdd1d) + 1;
-
-	for (int i = 0; i < 4; i++)
-		sim->random[i] = splitmix(&state);
+	random_seed(&sim->random, sim->options.seed);
 	sim->now_ns = SECOND;
 	sim->next_number = 1000;
 	TAILQ_INIT(&sim->rings);
@@ -321,6 +303,7 @@ bool sim_run(const struct sim_options *options, struct sim *sim)
 	if (setjmp(failure) == 0) {
 		setup(sim);
 		while (!sim->finished && !(options->limit && sim->steps > options->limit)) {
+			monitoring_advance(sim, sim->heap[0]->at_ns);
 			step(sim);
 			if (!sim->settling && sim->steps >= options->steps)
 				fault_end(sim);

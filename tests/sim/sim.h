@@ -20,10 +20,13 @@
 #include "protocol/label.h"
 #include "protocol/table_plan.h"
 #include "tests/model/kernel.h"
+#include "tests/sim/io_sampling.h"
+#include "tests/sim/random.h"
 
 #define SIM_NODES     16
 #define SIM_MIRRORS   2
 #define SIM_DISKS     (SIM_MIRRORS * 3) /* two legs and a spare for each mirror */
+#define SIM_SNAPSHOT  (SIM_DISKS + 1)	/* number of the disk that holds a snapshot */
 #define SIM_WATCHED   8	 /* regions of a mirror that have content; in all others the legs are equal */
 #define SIM_BLOCKS    2	 /* of a region: each holds a number */
 #define SIM_BIOS      32 /* of users, on one node */
@@ -63,6 +66,7 @@ enum sim_event_type {
 	SIM_DISK_MEND,
 	SIM_SCRIPT,
 	SIM_LOOK, /* once a second: does somebody wait too long, is all well? */
+	SIM_DISK_HANG,
 	SIM_EVENT_TYPES
 };
 
@@ -105,6 +109,10 @@ struct sim_disk {
 	bool troubled;		      /* has failed in any way */
 	bool forgetful;		      /* says so once, and has lost what was in its cache */
 	bool cache;
+	uint32_t hung;		     /* nodes (by bit) whose I/O waits ... */
+	uint64_t hung_until_ns;	     /* ... until then */
+	bool wrong;		     /* rolled back, overwritten or a clone */
+	uint64_t written_generation; /* of the last superblock that a story has seen */
 	/* The metadata decoded, see check.c. */
 	bool label_known;
 	uint32_t headers_known; /* by bit */
@@ -153,6 +161,8 @@ struct expected {
 	unsigned writer;       /* node that wrote `acknowledged` ... */
 	uint64_t written_ns;   /* ... and when that was done */
 	bool discarded;	       /* anything may be read (hazard B15) */
+	bool forfeit;	       /* copied from a wrong disk before its detection: stays `discarded` */
+	bool misread;	       /* a read in progress was served by a wrong disk */
 	bool locked;	       /* a user writes */
 	unsigned readers;
 };
@@ -166,6 +176,7 @@ struct sim_mirror {
 	struct expected expected[SIM_WATCHED][SIM_BLOCKS];
 	unsigned writes[SIM_WATCHED]; /* in flight to some disk */
 	unsigned copies[SIM_WATCHED];
+	bool reused;	   /* `replace` has wiped one of its former disks */
 	bool touched;	   /* something on its disks has changed since the last check */
 	uint64_t fault_ns; /* when a disk was not well, or a leg change was under way */
 };
@@ -186,6 +197,7 @@ struct user_bio {
 	enum kernel_bio_type type;
 	unsigned mirror, watched, block;
 	bool fua;
+	uint64_t visible_ns;	      /* from when the status must count its wait */
 	uint64_t begun_ns, waited_ns; /* while nothing excuses it */
 };
 
@@ -193,10 +205,12 @@ struct user_bio {
 struct sim_device {
 	int number, legs[LEGS]; /* devices of the kernel model, -1: none */
 	unsigned bios;
-	bool remembered;	/* the daemon has it in use, or had when it died */
-	bool closed;		/* users have left it: it is to be deactivated */
-	unsigned refusals;	/* of the last commands to activate it */
-	uint64_t rest_until_ns; /* it stays inactive */
+	bool remembered;			 /* the daemon has it in use, or had when it died */
+	struct heartbeat_receipt receipts[LEGS]; /* that it has remembered */
+	bool closed;				 /* users have left it: it is to be deactivated */
+	uint64_t error_ns;			 /* when a user last got an error */
+	unsigned refusals;			 /* of the last commands to activate it */
+	uint64_t rest_until_ns;			 /* it stays inactive */
 	struct helper *helpers; /* the first one is at work, the others wait until it has ended */
 	uint64_t command;	/* of the helper, 0: none */
 	/* Questions for the status, the first one under way. 0: nobody has asked, but something has happened. */
@@ -233,9 +247,10 @@ struct sim_node {
 	struct core *core;
 	uint64_t daemon; /* changes when it starts and when it dies */
 	uint64_t started_ns, paused_until_ns;
-	uint64_t timer_ns;   /* the next one that is planned; NEVER: none */
-	bool listening;	     /* the socket is open, perhaps without a daemon */
-	unsigned kill_after; /* effects */
+	uint64_t slow_until_ns; /* its last slow I/O ends */
+	uint64_t timer_ns;	/* the next one that is planned; NEVER: none */
+	bool listening;		/* the socket is open, perhaps without a daemon */
+	unsigned kill_after;	/* effects */
 	bool kill_at_io;
 	struct open_disk open[SIM_DISKS * 2];
 	uint64_t kernel_channel_ns, cpg_channel_ns;
@@ -243,6 +258,7 @@ struct sim_node {
 	struct {
 		uint64_t token; /* 0: unused */
 		enum command_type type;
+		struct leg_change change;
 		unsigned mirror;
 	} commands[SIM_COMMANDS]; /* of administrators, not answered yet */
 	/* corosync */
@@ -262,6 +278,7 @@ struct sim_node {
 		uint64_t boot;
 	} watches[SIM_NODES * 2];
 	unsigned watch_count;
+	uint64_t probes[AREAS_MAX + 1]; /* serial numbers, by node; 0: none */
 };
 
 /* --- the group --- */
@@ -304,7 +321,35 @@ enum fault_kind {
 	FAULT_SOCKET,	 /* no event: the netlink socket dies with the daemon */
 	FAULT_LIFE,	 /* no event: administrators deactivate, fail, replace, verify */
 	FAULT_MISTAKE,	 /* a node that lives is confirmed dead */
+	/* wrong_disk.c */
+	FAULT_ROLLBACK,
+	FAULT_CLONE,
+	FAULT_OVERWRITE,
+	FAULT_HANG, /* a disk does not answer for a while, on one node or on all */
 	FAULT_KINDS
+};
+
+#define WRONG_DISK_FAULTS (1u << FAULT_ROLLBACK | 1u << FAULT_CLONE | 1u << FAULT_OVERWRITE)
+
+enum incident_moment { MOMENT_ANY, MOMENT_HEARTBEAT, MOMENT_INACTIVE, MOMENT_POWER_CUT, MOMENTS_END };
+
+/* One of those faults, from its plan until the wrong disk is gone. Sets of nodes are by bit. */
+struct incident {
+	enum { INCIDENT_NONE, INCIDENT_PLANNED, INCIDENT_READY, INCIDENT_STRUCK, INCIDENT_CLONE_SHOWN } stage;
+	enum fault_kind kind;
+	enum incident_moment moment;
+	unsigned leg;
+	struct sim_disk *disk;
+	uint64_t due_ns;
+	uint64_t elapsed_ns[SIM_NODES + 1], counted_ns; /* of each node's detection window, up to that time */
+	bool snapshot_inactive; /* the snapshot is taken while no node has the mirror active */
+	bool steady, written, outside_window;
+	uint32_t old_nodes; /* have had the mirror in use since the snapshot, later since the fault struck */
+	uint32_t writers;   /* have written data since the snapshot */
+	uint64_t rejected_by[SIM_NODES + 1]; /* the daemon that has rejected the disk */
+	unsigned joiner, peer;		     /* the node that sees the clone, and an active one */
+	uint64_t view;
+	bool unanswered; /* the peer may have been unable to answer the challenge */
 };
 
 struct sim_options {
@@ -320,7 +365,7 @@ struct sim_options {
 
 struct sim {
 	struct sim_options options;
-	uint64_t random[4];
+	struct random random;
 	uint64_t now_ns, order, steps;
 	struct sim_event **heap;
 	size_t heap_count, heap_room;
@@ -328,7 +373,9 @@ struct sim {
 	struct sim_node nodes[SIM_NODES + 1]; /* by id, from 1 */
 	unsigned mirror_count;
 	struct sim_mirror mirrors[SIM_MIRRORS];
-	struct sim_disk disks[SIM_DISKS + 1]; /* by number, from 1 */
+	struct sim_disk disks[SIM_SNAPSHOT + 1]; /* by number, from 1 */
+	struct incident incident;
+	struct sample_clock sample_clock;
 	struct disk_ios ios;
 	struct rings rings;
 	struct sim_event *waiting; /* SIM_ORDER events that wait for a ring: a list by `next` */
@@ -377,6 +424,7 @@ void group_reform_soon(struct sim *sim, uint64_t delay_ns);
 void group_reform(struct sim *sim);
 void group_fence(struct sim *sim, const struct sim_event *event);
 void group_watch(struct sim *sim, unsigned node, unsigned target, uint64_t boot);
+void group_probe(struct sim *sim, unsigned node, unsigned target, uint64_t serial); /* 0 cancels */
 void group_unwatch(struct sim *sim, unsigned node, unsigned target, uint64_t boot);
 void group_watches_check(struct sim *sim);
 void group_free(struct sim *sim);
@@ -407,6 +455,7 @@ int disk_watched(const struct sim_mirror *mirror, region_t region); /* -1: not w
 bool disk_is_broken(const struct sim_disk *disk, unsigned node);
 bool disk_has_lost(const struct sim_disk *disk); /* see struct block */
 void disk_kernel_io(struct sim *sim, unsigned node, const struct kernel_output *out);
+uint64_t disk_hangs_until_ns(const struct sim *sim, const struct sim_event *event); /* 0: it does not */
 void disk_kernel_land(struct sim *sim, const struct sim_event *event);
 void disk_daemon_io(struct sim *sim, unsigned node, const struct effect *effect);
 void disk_io_event(struct sim *sim, const struct sim_event *event);
@@ -454,8 +503,27 @@ void fault_end(struct sim *sim);
 const char *fault_name(enum fault_kind kind);
 int fault_parse(const char *list, uint32_t *ret_mask);
 void fault_split(struct sim *sim, uint32_t nodes);
+void fault_power_cut(struct sim *sim);
 void fault_disk(struct sim *sim, unsigned disk, uint32_t nodes);
 bool fault_must_stay(const struct sim *sim, const struct sim_disk *disk);
+
+/* monitoring.c */
+void monitoring_advance(struct sim *sim, uint64_t until_ns); /* before each event */
+void monitoring_bio_done(const struct sim *sim, struct sim_node *node, const struct user_bio *ended,
+			 int error);
+
+/* wrong_disk.c */
+void wrong_disk_step(struct sim *sim);
+/* What a search of this node finds in place of the disk. */
+struct sim_disk *wrong_disk_seen(struct sim *sim, unsigned node, struct sim_disk *disk, bool activates);
+
+/* wrong_disk_check.c */
+void wrong_disk_message(struct sim *sim, unsigned node, const char *text); /* a log line or an answer */
+void wrong_disk_io_delayed(struct sim *sim, unsigned node, uint64_t delay_ns);
+void wrong_disk_count_time(struct sim *sim);
+void wrong_disk_used(struct sim *sim, unsigned node, const struct sim_disk *disk, const char *how);
+void wrong_disk_copy_begins(struct sim *sim, unsigned node, const struct sim_disk *source);
+void wrong_disk_data_written(struct sim *sim, unsigned node, const struct sim_disk *disk);
 
 /* check.c */
 /* The label that counts: of the highest generation on any disk of the mirror. NULL: there is none. */

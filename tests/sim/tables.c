@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
-/* The table helper (daemon/table_helper.c): the same steps, each of which takes time. */
+/* The table helper (daemon/tables/apply.c): the same steps, each of which takes time. */
 #include <errno.h>
 #include <stdio.h>
 #include <stdlib.h>
@@ -404,8 +404,11 @@ static void removed_forget(const struct sim_node *node, struct sim_device *devic
 
 	if (kernel_device_info(node->kernel, number, &info) == 0)
 		return;
-	if (device->number == (int)number)
+	if (device->number == (int)number) {
 		device->number = -1;
+		/* A status describes one activation: the next one begins without errors. */
+		device->error_ns = 0;
+	}
 	for (unsigned leg = 0; leg < LEGS; leg++)
 		if (device->legs[leg] == (int)number)
 			device->legs[leg] = -1;
@@ -458,11 +461,14 @@ void tables_standing(struct sim *sim, unsigned number)
 			      !kernel_device_info(node->kernel, (unsigned)node->devices[i].number, &info) &&
 			      info.live;
 
-		if (stands || node->devices[i].remembered)
-			mirrors[event.standing.count++] =
-			    (struct standing_mirror){.mirror = sim->mirrors[i].label.mirror,
-						     .name = sim->mirrors[i].name,
-						     .stands = stands};
+		if (!stands && !node->devices[i].remembered)
+			continue;
+		mirrors[event.standing.count] = (struct standing_mirror){
+		    .mirror = sim->mirrors[i].label.mirror, .name = sim->mirrors[i].name, .stands = stands};
+		if (node->devices[i].remembered)
+			memcpy(mirrors[event.standing.count].receipts, node->devices[i].receipts,
+			       sizeof(node->devices[i].receipts));
+		event.standing.count++;
 	}
 	host_step(sim, number, &event);
 }
@@ -470,8 +476,12 @@ void tables_standing(struct sim *sim, unsigned number)
 void tables_remember(struct sim *sim, unsigned number, const struct effect *effect)
 {
 	for (unsigned i = 0; i < sim->mirror_count; i++)
-		if (uuid_equal(&sim->mirrors[i].label.mirror, &effect->remember.mirror))
-			sim->nodes[number].devices[i].remembered = effect->remember.in_use;
+		if (uuid_equal(&sim->mirrors[i].label.mirror, &effect->remember.mirror)) {
+			struct sim_device *device = &sim->nodes[number].devices[i];
+
+			device->remembered = effect->remember.in_use;
+			memcpy(device->receipts, effect->remember.receipts, sizeof(device->receipts));
+		}
 }
 
 void tables_daemon_dies(struct sim *sim, unsigned number)

@@ -34,6 +34,7 @@ static bool changes(enum kernel_bio_type type)
 
 static void expect_begin(struct expected *expected, const struct user_bio *bio)
 {
+	expected->misread &= expected->readers > 0;
 	if (bio->type == KERNEL_READ)
 		expected->readers++;
 	expected->locked |= changes(bio->type);
@@ -62,6 +63,7 @@ bool users_io(struct sim *sim, unsigned number, unsigned mirror, unsigned watche
 		return false;
 	submit.id = submit.tag = users_value(watched, block, sim_number(sim));
 	submit.fua = type == KERNEL_WRITE && sim_chance(sim, 10);
+	kernel_set_stats_clock(node->kernel, sim->now_ns);
 	if (kernel_submit(node->kernel, (unsigned)device->number, &submit))
 		return false;
 	device->bios++;
@@ -71,6 +73,7 @@ bool users_io(struct sim *sim, unsigned number, unsigned mirror, unsigned watche
 				 .watched = watched,
 				 .block = block,
 				 .fua = submit.fua,
+				 .visible_ns = sim->now_ns,
 				 .begun_ns = sim->now_ns};
 	if (type != KERNEL_FLUSH)
 		expect_begin(expected, bio);
@@ -126,7 +129,7 @@ static void written(struct sim *sim, unsigned node, const struct user_bio *bio)
 	expected->acknowledged = expected->seen = bio->id;
 	expected->writer = node;
 	expected->written_ns = sim->now_ns;
-	expected->discarded = false;
+	expected->discarded = expected->forfeit;
 	if (bio->fua)
 		expected->flushed = bio->id;
 	sim->mirrors[bio->mirror].touched = true;
@@ -164,7 +167,7 @@ static void was_read(struct sim *sim, unsigned node, const struct user_bio *bio,
 	uint32_t source = disk && !is_stray(&sim->nodes[node], out) ? disk->number : 0;
 	uint64_t value = out->bio.tag, oldest = expected->acknowledged;
 
-	if (expected->discarded)
+	if (expected->discarded || expected->misread)
 		return;
 	if (source && source == expected->seen_on && expected->seen > oldest)
 		oldest = expected->seen;
@@ -195,6 +198,7 @@ void users_bio_done(struct sim *sim, unsigned number, const struct kernel_output
 	      out->bio.error ? " fails" : " is done");
 	if (ended.type != KERNEL_FLUSH)
 		bio_unlock(bio_expected(sim, &ended), &ended);
+	monitoring_bio_done(sim, node, &ended, out->bio.error);
 	if (out->bio.error)
 		return;
 	switch (ended.type) {
@@ -229,6 +233,8 @@ void users_power_cut(struct sim *sim)
 			const struct sim_disk *disk = truth_disk(sim, mirror, leg);
 			uint64_t value = disk ? disk->blocks[watched][block].value : 0;
 
+			if (disk && disk->wrong)
+				continue;
 			expected->discarded |= (value & SIM_DISCARDED) != 0;
 			if (truth_label(sim, mirror)->legs[leg].state != LEG_OUT &&
 			    value < expected->acknowledged && value >= expected->flushed)

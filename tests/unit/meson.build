@@ -3,8 +3,15 @@ unit_tests = {
   'area': protocol_dep,
   'bytes': common_dep,
   'constructor': protocol_dep,
+  'extension': protocol_dep,
+  'external_frame': protocol_dep,
   'frame': protocol_dep,
+  'heartbeat': protocol_dep,
   'label': protocol_dep,
+  'log_device': protocol_dep,
+  'mirror_target': protocol_dep,
+  'printable': common_dep,
+  'rate': common_dep,
   'region_set': common_dep,
   'table_plan': protocol_dep,
   'ulog': protocol_dep,
@@ -16,23 +23,25 @@ foreach name, dep : unit_tests
   test(name, executable('test_' + name, 'test_@0@.c'.format(name), dependencies: [dep, cmocka_dep]),
     suite: 'unit', protocol: 'exitcode')
 endforeach
-# Stories of a small cluster.
-foreach name : ['legs', 'restarts', 'steps', 'writes']
-  test(name, executable('test_' + name, 'test_@0@.c'.format(name), 'small_cluster.c', dependencies: [core_dep, cmocka_dep],
-    include_directories: root_include), suite: 'unit', protocol: 'exitcode')
-endforeach
+test('io_wait', executable('test_io_wait', 'test_io_wait.c', dependencies: [core_dep, cmocka_dep],
+  include_directories: root_include), suite: 'unit', protocol: 'exitcode')
 test('replica', executable('test_replica', 'test_replica.c', dependencies: [core_dep, cmocka_dep],
+  include_directories: root_include), suite: 'unit', protocol: 'exitcode')
+test('frame_extension', executable('test_frame_extension', 'test_frame_extension.c', dependencies: [core_dep, cmocka_dep],
   include_directories: root_include), suite: 'unit', protocol: 'exitcode')
 test('options', executable('test_options', 'test_options.c', '../../daemon/options.c', dependencies: [core_dep, cmocka_dep],
   include_directories: root_include), suite: 'unit', protocol: 'exitcode')
 if build_daemon
   test('status_text', executable('test_status_text', 'test_status_text.c', watch_sources, say_sources,
-    dependencies: [common_dep, json_dep, cmocka_dep]), suite: 'unit', protocol: 'exitcode')
-  test('readme', executable('test_readme', 'test_readme.c', 'small_cluster.c', watch_sources, say_sources,
-    dependencies: [core_dep, port_dep, cmocka_dep], include_directories: root_include),
-    args: files('../../README'), suite: 'unit', protocol: 'exitcode')
+    dependencies: [common_dep, deprecated_dep, cmocka_dep]), suite: 'unit', protocol: 'exitcode')
   test('history', executable('test_history', 'test_history.c', history_sources, dependencies: [core_dep, cmocka_dep],
     include_directories: root_include), suite: 'unit', protocol: 'exitcode')
+  monitored_node_lib = static_library('monitored_node', 'monitored_node.c', watch_sources, say_sources,
+    dependencies: [admin_dep, cmocka_dep])
+  foreach name : ['monitor', 'released_names']
+    test(name, executable('test_' + name, 'test_@0@.c'.format(name), link_with: monitored_node_lib,
+      dependencies: [admin_dep, cmocka_dep]), suite: 'unit', protocol: 'exitcode')
+  endforeach
   test('metadata', executable('test_metadata', 'test_metadata.c', metadata_sources, say_sources,
     dependencies: [disk_scan_dep, blkid_dep, cmocka_dep]), suite: 'unit', protocol: 'exitcode')
   foreach name : ['cluster_none', 'control_port', 'log', 'syslog_socket']

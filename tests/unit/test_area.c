@@ -51,14 +51,15 @@ static void assert_header_kept(const struct area_header *header)
 	assert_headers_equal(&back, header);
 }
 
-/* What cannot be read is in use by nobody known. */
+/* What cannot be read is in use by nobody known, and locks everything. */
 static void assert_header_refused(const uint8_t block[BLOCK_BYTES])
 {
 	struct area_header header = header_in_use(), unknown = {.state = AREA_IN_USE};
 
 	assert_int_equal(area_header_decode(block, NODE, &header), -EBADMSG);
 	assert_int_not_equal(header.life, 0);
-	unknown.life = header.life;
+	unknown.life = unknown.boot = header.life;
+	unknown.lock.count = LOG_REGIONS_MAX;
 	assert_headers_equal(&header, &unknown);
 }
 
@@ -104,7 +105,7 @@ static void test_header_format(void **state)
 	assert_true(bytes_get_u64(block + last) == UINT64_MAX);
 	assert_memory_equal(block + last + 8, zeroes, 504 - last - 8);
 	assert_true(bytes_get_u64(block + 504) == XXH3_64bits(block, 504));
-	assert_memory_equal(block + 512, zeroes, BLOCK_BYTES - 512);
+	assert_memory_equal(block + 1024, zeroes, BLOCK_BYTES - 1024);
 }
 
 static void test_zeroes_are_an_empty_area(void **state)

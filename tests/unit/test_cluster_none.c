@@ -2,7 +2,7 @@
 /* --cluster=none and the cluster without DLM, on a real loop: no event comes from inside a call. */
 #include "tests/unit/unit.h"
 
-#include "daemon/port/cluster.h"
+#include "daemon/port/cluster/cluster.h"
 
 #define EVENTS_MAX  16
 #define NODE	    1 /* of a lone node */

@@ -63,6 +63,13 @@ static void every_request_survives_encoding(void **state)
 	    {.type = CONTROL_COPY_RESUME},
 	    {.type = CONTROL_COPY_RATE, .rate_bytes = UINT64_C(1) << 60},
 	    {.type = CONTROL_CONFIRM_DEAD, .node = UINT32_MAX},
+	    {.type = CONTROL_FAIL_KEPT},
+	    {.type = CONTROL_FAIL_KEPT, .uuid = "a \"\\x0a\" \xc3\xa4"},
+	    {.type = CONTROL_REPAIR_PAUSE},
+	    {.type = CONTROL_REPAIR_RESUME},
+	    {.type = CONTROL_REPAIR_THROTTLE, .uuid = "LVM-1", .rate_bytes = 1},
+	    {.type = CONTROL_REPAIR_THROTTLE},
+	    {.type = CONTROL_CHECK_DISK, .name = "data", .change = {.disk = {{9}}}},
 	};
 	bool seen[CONTROL_REQUEST_END] = {false};
 
@@ -84,6 +91,7 @@ static void every_request_survives_encoding(void **state)
 		assert_true(uuid_equal(&back.change.disk, &requests[i].change.disk));
 		assert_int_equal(back.rate_bytes, requests[i].rate_bytes);
 		assert_int_equal(back.node, requests[i].node);
+		assert_string_equal(back.uuid, requests[i].uuid);
 		seen[back.type] = true;
 		free(line);
 	}
@@ -115,12 +123,45 @@ static void only_one_object_is_a_request(void **state)
 	assert_refused("{\"command\":\"stat\xff\"}", "JSON");
 }
 
+static void syntax_is_the_same_with_every_json_c(void **state)
+{
+	static const char *const refused[] = {
+	    "{\"command\":\"fail-kept\",\"uuid\":\"a\tb\"}",
+	    "{\"command\":\"fail-kept\",\"uuid\":\"\\\"\x01\"}",
+	    "{\"command\":\"fail-kept\",\"uuid\":\"\xc3\"}",
+	    "{\"command\":\"fail-kept\",\"uuid\":\"\\\xc3\xa4\"}",
+	    "{\"command\":\"fail-kept\",\"uuid\":\"\xc3\xa4\",}",
+	    "{\"command\":\"fail-kept\",\"uuid\":'\xc3\xa4'}",
+	    "{\"command\":\"fail-kept\",/**/\"uuid\":\"\xc3\xa4\"}",
+	    "{\"command\":\xc3\xa4\"status\"}",
+	    "{\"command\":\"copy-rate\",\"rate\":01}",
+	    "{\"command\":\"copy-rate\",\"rate\":00000000000000000000010}",
+	};
+
+	(void)state;
+	for (size_t i = 0; i < sizeof(refused) / sizeof(refused[0]); i++)
+		assert_refused(refused[i], "not JSON");
+	assert_refused("{\"command\":\"status\"}/**/", "after the JSON object");
+	assert_refused("{\"command\":\"copy-rate\",\"rate\":-99999999999999999999}", "bytes a second");
+	assert_string_equal(decode_good("{\"uuid\":\"\xf0\x9f\x92\xbe\\\\\",\t\"command\":\"fail-kept\"}\r")
+				.uuid,
+			    "\xf0\x9f\x92\xbe\\");
+	assert_string_equal(decode_good("{\"command\":\"fail-kept\",\"uuid\":\"123456789012345678901234\"}")
+				.uuid,
+			    "123456789012345678901234");
+}
+
 static void wrong_commands_are_refused(void **state)
 {
 	(void)state;
 	assert_refused("{}", "no \"command\"");
 	assert_refused("{\"command\":1}", "text");
 	assert_refused("{\"command\":null}", "text");
+	assert_refused("{\"command\":\"fail-kept\",\"uuid\":\"\"}", "UUID of a log");
+	assert_refused("{\"command\":\"fail-kept\",\"uuid\":null}", "UUID of a log");
+	assert_refused("{\"command\":\"fail-kept\",\"uuid\":\"a\\u0000\"}", "UUID of a log");
+	assert_refused("{\"command\":\"repair-pause\",\"uuid\":\"a\"}", "does not belong");
+	assert_refused("{\"command\":\"repair-throttle\",\"uuid\":\"a\"}", "missing");
 	assert_refused("{\"command\":\"reboot\"}", "unknown command");
 	assert_refused("{\"command\":\"status\",\"colour\":1}", "unknown member");
 	assert_refused("{\"command\":\"status\",\"node\":1}", "does not belong");
@@ -207,6 +248,7 @@ int main(void)
 	    cmocka_unit_test(every_request_survives_encoding),
 	    cmocka_unit_test(flags_may_be_left_out),
 	    cmocka_unit_test(only_one_object_is_a_request),
+	    cmocka_unit_test(syntax_is_the_same_with_every_json_c),
 	    cmocka_unit_test(wrong_commands_are_refused),
 	    cmocka_unit_test(wrong_values_are_refused),
 	    cmocka_unit_test(wrong_leg_changes_are_refused),

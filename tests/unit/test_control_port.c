@@ -10,8 +10,8 @@
 #include <sys/un.h>
 #include <unistd.h>
 
-#include "daemon/port/control.h"
-#include "daemon/port/control_text.h"
+#include "daemon/port/control/control.h"
+#include "daemon/port/control/control_text.h"
 #include "protocol/control.h"
 
 #define PATIENCE_NS  UINT64_C(30000000000)
@@ -28,6 +28,8 @@ struct fixture {
 	char name[MIRROR_NAME_BYTES];
 	uint64_t token;
 	bool answer_at_once;
+	int core_error, external_error;		 /* of the answers that come at once */
+	struct control_request external_request; /* the last one */
 	struct {
 		int fd;
 		char answer[ANSWER_BYTES];
@@ -56,7 +58,8 @@ static void on_event(void *context, const struct event *event)
 	fixture->token = event->token;
 	(void)strcpy(fixture->name, event->command.name);
 	if (fixture->answer_at_once)
-		core_answer(fixture, event->token, 0, "");
+		core_answer(fixture, event->token, fixture->core_error,
+			    fixture->core_error == 0 ? "" : "managed");
 }
 
 static struct core_status *on_status(void *context)
@@ -76,9 +79,27 @@ static struct core_status *on_status(void *context)
 	return status;
 }
 
+static void on_status_extend(void *context, struct json_object *status)
+{
+	(void)context;
+	json_object_object_add(status, "logs", json_object_new_array());
+}
+
+static int on_external_command(void *context, const struct control_request *request,
+			       char ret_text[CONTROL_TEXT_BYTES])
+{
+	struct fixture *fixture = context;
+
+	fixture->external_request = *request;
+	(void)snprintf(ret_text, CONTROL_TEXT_BYTES, "external");
+	return fixture->external_error;
+}
+
 static int set_up(void **state)
 {
-	const struct control_source source = {.status_new = on_status};
+	const struct control_source source = {.status_new = on_status,
+					      .status_extend = on_status_extend,
+					      .external_command = on_external_command};
 	struct fixture *fixture = calloc(1, sizeof(*fixture));
 	struct port_config config;
 
@@ -268,6 +289,45 @@ static void commands_reach_the_core_whole(void **state)
 	assert_int_equal(fixture->command.change.leg, 1);
 	assert_int_equal(fixture->command.change.state, LEG_OUT);
 	assert_int_equal(fixture->command.change.disk.bytes[0], 1);
+}
+
+static void external_commands_bypass_the_managed_core(void **state)
+{
+	struct fixture *fixture = *state;
+
+	assert_string_equal(ask(fixture, "{\"command\":\"repair-throttle\",\"uuid\":\"u\",\"rate\":5}\n"),
+			    "{\"ok\":true,\"text\":\"external\"}\n");
+	assert_string_equal(fixture->external_request.uuid, "u");
+	assert_int_equal(fixture->external_request.rate_bytes, 5);
+	fixture->external_error = -EBUSY;
+	assert_string_equal(ask(fixture, "{\"command\":\"fail-kept\"}\n"),
+			    "{\"ok\":false,\"error\":\"external\"}\n");
+	assert_int_equal(fixture->commands, 0);
+}
+
+static void assert_confirm_dead(struct fixture *fixture, int core_error, int external_error,
+				const char *expected)
+{
+	fixture->core_error = core_error;
+	fixture->external_error = external_error;
+	fixture->command.node = fixture->external_request.node = NODE_NONE;
+	assert_non_null(strstr(ask(fixture, "{\"command\":\"confirm-dead\",\"node\":4000}\n"), expected));
+	assert_int_equal(fixture->command.node, 4000);
+	assert_int_equal(fixture->external_request.node, 4000);
+}
+
+static void confirm_dead_succeeds_if_either_core_accepts_it(void **state)
+{
+	struct fixture *fixture = *state;
+
+	assert_confirm_dead(fixture, 0, -ENOENT, "\"ok\":true");
+	assert_confirm_dead(fixture, 0, -EBUSY, "\"ok\":true");
+	assert_confirm_dead(fixture, -ENOENT, -ENOENT, "\"error\":\"managed");
+	assert_confirm_dead(fixture, -ENOENT, -EBUSY, "\"error\":\"external");
+	assert_confirm_dead(fixture, -EBUSY, 0, "\"ok\":true"); /* the node runs an older daemon */
+	assert_confirm_dead(fixture, -ENOENT, 0, "\"ok\":true");
+	assert_non_null(strstr(ask(fixture, "{\"command\":\"grow\",\"name\":\"m\"}\n"),
+			       "\"error\":\"managed"));
 }
 
 /* The core takes its time: the client waits, and others are served meanwhile. */
@@ -547,6 +607,8 @@ int main(void)
 	    WITH_SOCKET(status_is_json),
 	    WITH_SOCKET(several_requests_in_one_piece),
 	    WITH_SOCKET(commands_reach_the_core_whole),
+	    WITH_SOCKET(external_commands_bypass_the_managed_core),
+	    WITH_SOCKET(confirm_dead_succeeds_if_either_core_accepts_it),
 	    WITH_SOCKET(late_answers_find_their_client),
 	    WITH_SOCKET(error_without_text_has_that_of_its_number),
 	    WITH_SOCKET(client_leaves_before_the_answer),

@@ -124,15 +124,15 @@ static void writes_that_wait(void **state)
 	mirror.oldest_wait_ns = 9 * CORE_NS_PER_S;
 	assert_said(3, "");
 	mirror.oldest_wait_ns = 10 * CORE_NS_PER_S;
-	assert_said(
-	    1, "error data: a write of this node has waited for 10 s: 7 regions are still to be copied\n");
+	assert_said(1,
+		    "error data: I/O of this node has waited for 10 s: 7 regions are still to be copied\n");
 	mirror.oldest_wait_ns = 300 * CORE_NS_PER_S;
 	assert_said(3, "");
 	mirror.oldest_wait_ns = 0;
 	mirror.active = false;
 	assert_said(3, ""); /* its device is suspended */
 	mirror.active = true;
-	assert_said(3, "notice data: writes go on after 5 min\n");
+	assert_said(3, "notice data: I/O continues after 5 min\n");
 }
 
 /* Other nodes copy as well: what counts is how much is left. */

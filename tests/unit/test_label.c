@@ -84,7 +84,7 @@ static void assert_verdict(const struct disk *disk, enum label_verdict expected)
 	struct label label = {.generation = 4711};
 
 	assert_int_equal(label_decode(disk->bytes, &label), expected);
-	assert_true(label.generation == 4711); /* unchanged */
+	assert_true(label.generation == (expected == LABEL_NEWER ? 0 : 4711));
 }
 
 /* --- reading and writing --- */
@@ -153,7 +153,7 @@ static void test_format(void **state)
 	assert_memory_equal(block, expected, size);
 	assert_memory_equal(block + size, rest, 504 - size);
 	assert_true(bytes_get_u64(block + 504) == XXH3_64bits(block, 504));
-	assert_memory_equal(block + 512, rest, BLOCK_BYTES - 512);
+	assert_memory_equal(block + 1024, rest, BLOCK_BYTES - 1024);
 }
 
 /* Equal labels have equal bytes, whatever is in the fields that mean nothing. */
@@ -326,7 +326,7 @@ static void test_fields_out_of_range(void **state)
 	};
 
 	for (size_t i = 0; i < sizeof(bad) / sizeof(bad[0]); i++)
-		assert_int_equal(decode_changed(bad[i].offset, bad[i].size, bad[i].value), LABEL_BROKEN);
+		assert_int_equal(decode_changed(bad[i].offset, bad[i].size, bad[i].value), LABEL_NEWER);
 }
 
 /* As much as fits exactly: the bitmaps of this label have 13 blocks, its metadata has 64 + 3 + 3 * 2 * 13. */
@@ -337,9 +337,9 @@ static void test_fields_at_the_end_of_their_range(void **state)
 
 	assert_int_equal(new_label().bitmap_blocks, 13);
 	assert_int_equal(decode_changed(116, 8, metadata_bytes), LABEL_GOOD);
-	assert_int_equal(decode_changed(116, 8, metadata_bytes - BLOCK_BYTES), LABEL_BROKEN);
+	assert_int_equal(decode_changed(116, 8, metadata_bytes - BLOCK_BYTES), LABEL_NEWER);
 	assert_int_equal(decode_changed(108, 8, size_bytes), LABEL_GOOD);
-	assert_int_equal(decode_changed(108, 8, size_bytes + 512), LABEL_BROKEN);
+	assert_int_equal(decode_changed(108, 8, size_bytes + 512), LABEL_NEWER);
 	assert_int_equal(decode_changed(100, 8, UINT64_MAX - 63 + AREAS_MAX), LABEL_GOOD); /* generation */
 	assert_int_equal(decode_changed(108, 8, 512), LABEL_GOOD);			   /* size */
 	assert_int_equal(decode_changed(128, 4, 1), LABEL_GOOD);			   /* areas */
@@ -357,7 +357,7 @@ static void test_legs_on_one_disk(void **state)
 	write_label(&disk, &label);
 	memcpy(block + 163, block + 138, 16);
 	fix_checksum(block);
-	assert_verdict(&disk, LABEL_BROKEN);
+	assert_verdict(&disk, LABEL_NEWER);
 }
 
 /* After a newer program has written a label, the copy that this program can read may be the older one. */
@@ -521,13 +521,13 @@ static void test_uuids(void **state)
 	struct uuid uuid, other = uuid_of(0xcc);
 	char again[UUID_TEXT_BYTES];
 
-	assert_true(uuid_parse(text, &uuid));
+	assert_true(uuid_from_text(text, &uuid));
 	assert_int_equal(uuid.bytes[0], 0x01);
 	assert_int_equal(uuid.bytes[15], 0xef);
 	uuid_format(&uuid, again);
 	assert_string_equal(again, text);
 	for (size_t i = 0; i < sizeof(bad) / sizeof(bad[0]); i++)
-		assert_false(uuid_parse(bad[i], &other));
+		assert_false(uuid_from_text(bad[i], &other));
 	assert_int_equal(other.bytes[0], 0xcc); /* unchanged */
 
 	assert_false(uuid_equal(&uuid, &other));

@@ -14,8 +14,8 @@
 
 #include <cmocka.h>
 
-#include "daemon/port/log.h"
-#include "daemon/port/recorder.h"
+#include "daemon/port/system/log.h"
+#include "daemon/port/system/recorder.h"
 
 /* --- stderr that nobody reads --- */
 

@@ -121,19 +121,69 @@ static void limits_of_numbers(void **state)
 	struct options options;
 
 	(void)state;
-	assert_all_refused((const char *const[]){"--linger-regions=", "--linger-regions=0",
-						 "--linger-regions=-1", "--linger-regions= 1",
-						 "--linger-regions=1K", "--linger-regions=16777217", NULL},
-			   "1 to 16777216 regions");
+	assert_all_refused((const char *const[]){"--linger-regions=", "--linger-regions=-1",
+						 "--linger-regions= 1", "--linger-regions=1K",
+						 "--linger-regions=16777217", NULL},
+			   "0 to 16777216 regions");
 	assert_int_equal(PARSE(&options, "--linger-regions=16777216"), OPTIONS_RUN);
 	assert_int_equal(options.linger_regions, 16777216);
 	assert_all_refused((const char *const[]){"--copy-window=", "--copy-window=0", "--copy-window=1048575",
-						 "--copy-window=1025M", "--copy-window=4m", NULL},
+						 "--copy-window=1025M", "--copy-window=4x", NULL},
 			   "1M to 1G");
 	assert_int_equal(PARSE(&options, "--copy-window=1G"), OPTIONS_RUN);
 	assert_int_equal(options.window_bytes, 1 << 30);
 	assert_int_equal(PARSE(&options, "--copy-window=1024K"), OPTIONS_RUN);
 	assert_int_equal(options.window_bytes, 1 << 20);
+}
+
+static uint64_t linger_ns_of(const char *argument)
+{
+	struct options options;
+
+	assert_int_equal(PARSE(&options, argument), OPTIONS_RUN);
+	assert_int_equal(options.linger_regions, 0); /* --linger is no abbreviation of --linger-regions */
+	return options.linger_ns;
+}
+
+static void linger_takes_fractions_of_seconds(void **state)
+{
+	(void)state;
+	assert_int_equal(linger_ns_of("-D"), 5000000000);
+	assert_int_equal(linger_ns_of("--linger=0"), 0);
+	assert_int_equal(linger_ns_of("--linger=0.25"), 250000000);
+	assert_int_equal(linger_ns_of("--linger=1.000000001"), 1000000001);
+	assert_int_equal(linger_ns_of("--linger=3600"), 3600000000000);
+	assert_all_refused((const char *const[]){"--linger=", "--linger=-1", "--linger=.5", "--linger=1.",
+						 "--linger=1s", "--linger=1,5", "--linger=0.0000000001",
+						 "--linger=3600.1", "--linger=99999999999999999999", NULL},
+			   "0 to 3600 seconds");
+}
+
+static void zero_linger_regions_disable_lingering(void **state)
+{
+	struct options options;
+
+	(void)state;
+	assert_int_equal(PARSE(&options, "--linger-regions=0", "--linger=9"), OPTIONS_RUN);
+	assert_int_equal(options.linger_ns, 0);
+	assert_int_equal(options.linger_regions, 1);
+	assert_int_equal(PARSE(&options, "--linger-regions=0", "--linger-regions=2"), OPTIONS_RUN);
+	assert_int_equal(options.linger_ns, 5000000000);
+}
+
+static void repair_rate_takes_suffixes(void **state)
+{
+	struct options options;
+
+	(void)state;
+	assert_int_equal(PARSE(&options, "-D"), OPTIONS_RUN);
+	assert_int_equal(options.repair_rate_bytes, 0);
+	assert_int_equal(PARSE(&options, "--repair-rate=20M"), OPTIONS_RUN);
+	assert_int_equal(options.repair_rate_bytes, 20 << 20);
+	assert_int_equal(PARSE(&options, "--repair-rate", "0"), OPTIONS_RUN);
+	assert_all_refused((const char *const[]){"--repair-rate=", "--repair-rate=-1", "--repair-rate=1X",
+						 NULL},
+			   "bytes per second");
 }
 
 static void wrong_values_are_named(void **state)
@@ -161,6 +211,9 @@ int main(void)
 	    cmocka_unit_test(foreground_has_three_names),
 	    cmocka_unit_test(help_and_version),
 	    cmocka_unit_test(limits_of_numbers),
+	    cmocka_unit_test(linger_takes_fractions_of_seconds),
+	    cmocka_unit_test(zero_linger_regions_disable_lingering),
+	    cmocka_unit_test(repair_rate_takes_suffixes),
 	    cmocka_unit_test(wrong_values_are_named),
 	};
 

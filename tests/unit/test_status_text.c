@@ -85,6 +85,20 @@ static void mirrors_in_one_look(void **state)
 		      "  Next: do this\n");
 }
 
+static void wwids_follow_the_reason(void **state)
+{
+	(void)state;
+	assert_status("{" NODE ", 'mirrors': [{'name': 'data', 'state': 'degraded', 'reason': 'leg-out', "
+		      "'text': 'leg 1 is out', 'size_bytes': 1024, 'regions': 1, 'active_nodes': [1], "
+		      "'legs': [{'device': '/dev/sda', 'wwid': 'naa.a', 'state': 'good'}, "
+		      "{'device': '', 'wwid': 'naa.b', 'state': 'out'}]}]}",
+		      "node 1, quorate; daemons run on nodes 1 2 3\n"
+		      "MIRROR  STATE     SIZE   IN SYNC  LEGS                      ACTIVE ON\n"
+		      "data    DEGRADED  1 KiB  100 %    /dev/sda good, leg 1 OUT  1\n"
+		      "  leg-out: leg 1 is out\n"
+		      "  leg 0: WWID naa.a, leg 1: WWID naa.b\n");
+}
+
 static void node_without_mirrors(void **state)
 {
 	(void)state;
@@ -108,9 +122,9 @@ static void trouble_of_the_node(void **state)
 		      "'text': 'few nodes', 'copy_paused': true, 'copy_rate_bytes': 20971520}",
 		      "node 2, NO QUORUM; daemons run on nodes 2\n"
 		      "quorum: few nodes\n"
-		      "copying is paused on all nodes\n"
+		      "resync is paused on all nodes\n"
 		      "Next: mirrorlogctl copy resume\n"
-		      "copying is limited to 20 MiB a second for each mirror on each node\n"
+		      "resync is limited to 20 MiB a second for each mirror on each node\n"
 		      "no mirror is active on this node. Next: mirrorlogctl scan\n");
 	assert_status("{'node': 2, 'connected': false}",
 		      "node 2, NOT CONNECTED\nno mirror is active on this node. Next: mirrorlogctl scan\n");
@@ -148,7 +162,7 @@ static void what_is_left_to_copy(void **state)
 		       "'copy_bytes_per_s': 1073741824",
 		       "0 %, 1 GiB/s, 49710 days 6 h left");
 	/* The leg that is out lacks what was written since. */
-	assert_in_sync("'state': 'degraded', 'regions': 100, 'dirty_regions': 0, 'marked_regions': 7",
+	assert_in_sync("'legs': [{'state': 'out'}], 'regions': 100, 'dirty_regions': 0, 'marked_regions': 7",
 		       "93 %");
 	/* Nobody knows yet what a node that vanished was writing. */
 	assert_in_sync("'regions': 100, 'dirty_regions': 0, 'reason': 'fencing'", "unknown");
@@ -163,7 +177,7 @@ static void verify_and_long_waits_have_lines(void **state)
 	    "node 1, quorate; daemons run on nodes 1 2 3\n"
 	    "MIRROR  STATE  SIZE       IN SYNC  LEGS  ACTIVE ON\n"
 	    "m       good   512 bytes  100 %          \n"
-	    "  a write of this node has waited for 7 s\n"
+	    "  I/O of this node has waited for 7 s\n"
 	    "  verify: 4 of 9 regions, 1 differ\n");
 }
 
@@ -200,7 +214,7 @@ static void check_is_one_line(void **state)
 		     "CRITICAL: mail degraded: leg 1 is out. Next: do this; m failed: no disk\n");
 	assert_check("{" NODE
 		     ", 'mirrors': [{'name': 'm', 'state': 'good', 'oldest_wait_ms': 10000, " LEGS_GOOD "}]}",
-		     HEALTH_CRITICAL, "CRITICAL: m good, a write has waited for 10 s\n");
+		     HEALTH_CRITICAL, "CRITICAL: m good, I/O has waited for 10 s\n");
 }
 
 static void check_misses_a_mirror_that_it_is_told_of(void **state)
@@ -248,6 +262,35 @@ static void metrics_are_prometheus_text(void **state)
 	assert_non_null(strstr(text, "# TYPE mirrorlogd_resynced_bytes_total counter\n"
 				     "mirrorlogd_resynced_bytes_total{mirror=\"data\"} 7\n"));
 	json_object_put(status);
+}
+
+static void outage_names_the_leg_in_status_and_metrics(void **state)
+{
+	struct json_object *status = parse(
+	    "{" NODE ", 'mirrors': [{'name': 'm', 'state': 'failed', 'leg_wait_ms': [0, 12500], 'legs': "
+	    "[{'state': 'good', 'fault': 'none'}, {'state': 'good', 'fault': 'hung'}]}]}");
+	FILE *out = print_begin();
+	const char *text;
+
+	(void)state;
+	metrics_print(out, status);
+	status_text_print(out, status, NOON);
+	text = print_end(out);
+	assert_non_null(strstr(text, "\nmirrorlogd_failed{mirror=\"m\"} 1\n"));
+	assert_non_null(strstr(text, "\nmirrorlogd_leg_up{mirror=\"m\",leg=\"0\"} 1\n"));
+	assert_non_null(strstr(text, "\nmirrorlogd_leg_up{mirror=\"m\",leg=\"1\"} 0\n"));
+	assert_non_null(strstr(text, "\nmirrorlogd_leg_wait_seconds{mirror=\"m\",leg=\"1\"} 12.500\n"));
+	assert_non_null(strstr(text, " good (hung)"));
+	json_object_put(status);
+}
+
+static void check_warns_of_a_mismatch(void **state)
+{
+	(void)state;
+	assert_check(
+	    "{" NODE ", 'mirrors': [{'name': 'm', 'state': 'good', 'mismatched_regions': 2, " LEGS_GOOD "}]}",
+	    HEALTH_WARNING,
+	    "WARNING: m good, verify found 2 differing regions. Next: mirrorlogctl verify m --repair\n");
 }
 
 static void metrics_without_a_daemon(void **state)
@@ -324,6 +367,7 @@ int main(void)
 {
 	const struct CMUnitTest tests[] = {
 	    cmocka_unit_test(mirrors_in_one_look),
+	    cmocka_unit_test(wwids_follow_the_reason),
 	    cmocka_unit_test(node_without_mirrors),
 	    cmocka_unit_test(trouble_of_the_node),
 	    cmocka_unit_test(what_is_left_to_copy),
@@ -332,6 +376,8 @@ int main(void)
 	    cmocka_unit_test(check_misses_a_mirror_that_it_is_told_of),
 	    cmocka_unit_test(check_looks_at_the_cluster),
 	    cmocka_unit_test(metrics_are_prometheus_text),
+	    cmocka_unit_test(outage_names_the_leg_in_status_and_metrics),
+	    cmocka_unit_test(check_warns_of_a_mismatch),
 	    cmocka_unit_test(metrics_without_a_daemon),
 	    cmocka_unit_test(events_begin_with_the_state),
 	    cmocka_unit_test(events_go_on_with_the_next_daemon),

@@ -14,7 +14,7 @@
 
 #include <cmocka.h>
 
-#include "daemon/port/syslog_socket.h"
+#include "daemon/port/system/syslog_socket.h"
 
 struct fixture {
 	char dir[40], path[64];

@@ -47,15 +47,25 @@ static void put_u16(struct message *message, size_t offset, uint16_t value)
 	memcpy(message->writer.bytes + offset, &value, sizeof(value));
 }
 
-/* Decode, compare, free. The decoder gets an exact copy, so that a sanitizer sees each byte too many. */
+/* Decode the connector message of a datagram. */
+static enum ulog_verdict decode(const struct bytes_writer *datagram, struct ulog_request *ret_request,
+				const char **ret_why)
+{
+	return ulog_decode_request(datagram->bytes + AT_CONNECTOR, datagram->size - AT_CONNECTOR, ret_request,
+				   ret_why);
+}
+
+/* Decode, compare, free. The decoder gets an exact copy, so that a sanitizer sees each byte too many. `size`
+ * includes the netlink header, whose checks are in tests/port/test_netlink.c. */
 static void expect(struct message *message, size_t size, enum ulog_verdict verdict, uint32_t seq)
 {
 	struct ulog_request request;
 	const char *why = NULL;
-	uint8_t *copy = test_malloc(size > 0 ? size : 1);
+	uint8_t *copy = test_malloc(size);
 
 	memcpy(copy, message->writer.bytes, size < message->writer.size ? size : message->writer.size);
-	assert_int_equal(ulog_decode(copy, size, &request, &why), verdict);
+	assert_int_equal(ulog_decode_request(copy + AT_CONNECTOR, size - AT_CONNECTOR, &request, &why),
+			 verdict);
 	assert_non_null(why);
 	assert_int_equal(*why == 0, verdict == ULOG_OK);
 	assert_int_equal(request.seq, seq);
@@ -86,8 +96,7 @@ static void test_all_types(void **state)
 		const char *why;
 		message_init(&message, type, data_bytes_of(type));
 		assert_int_equal(message.writer.size % 4, 0);
-		assert_int_equal(ulog_decode(message.writer.bytes, message.writer.size, &request, &why),
-				 ULOG_OK);
+		assert_int_equal(decode(&message.writer, &request, &why), ULOG_OK);
 		assert_string_equal(why, "");
 		assert_int_equal(request.seq, 77);
 		assert_int_equal(request.type, type);
@@ -169,14 +178,9 @@ static void test_ignored(void **state)
 	struct message message;
 
 	message_init(&message, ULOG_FLUSH, 0);
-	expect(&message, 0, ULOG_MALFORMED, 0);
-	message_init(&message, ULOG_FLUSH, 0);
-	expect(&message, 15, ULOG_MALFORMED, 0);
+	expect(&message, AT_CONNECTOR, ULOG_MALFORMED, 0);
 	message_init(&message, ULOG_FLUSH, 0);
 	expect(&message, 35, ULOG_MALFORMED, 0);
-	message_init(&message, ULOG_FLUSH, 0);
-	put_u16(&message, 4, NLMSG_ERROR);
-	expect(&message, message.writer.size, ULOG_IGNORE, 0);
 	message_init(&message, ULOG_FLUSH, 0);
 	put_u32(&message, AT_CONNECTOR, CN_IDX_PROC);
 	expect(&message, message.writer.size, ULOG_IGNORE, 0);
@@ -190,9 +194,6 @@ static void test_ignored(void **state)
 	put_u16(&message, AT_CONNECTOR + 16, 0);
 	expect(&message, message.writer.size, ULOG_IGNORE, 0);
 	message_init(&message, ULOG_FLUSH, 0);
-	put_u32(&message, 0, 35); /* nlmsg_len too small for a cn_msg */
-	expect(&message, message.writer.size, ULOG_MALFORMED, 0);
-	message_init(&message, ULOG_FLUSH, 0);
 	put_u32(&message, AT_REQUEST + 148, 78); /* a reply to either seq could be wrong */
 	expect(&message, message.writer.size, ULOG_MALFORMED, 0);
 }
@@ -201,10 +202,13 @@ static void test_ignored(void **state)
 static void test_cut(void **state)
 {
 	(void)state;
-	for (size_t size = 0; size < ULOG_HEADER_BYTES + 16; size++) {
+	for (size_t size = AT_CONNECTOR; size < ULOG_HEADER_BYTES + 16; size++) {
 		struct message message;
 		message_init(&message, ULOG_SET_REGION_SYNC, 16);
-		expect(&message, size, ULOG_MALFORMED, 0);
+		if (size < AT_REQUEST)
+			expect(&message, size, ULOG_MALFORMED, 0);
+		else
+			expect(&message, size, ULOG_REFUSE, 77);
 	}
 }
 
@@ -214,8 +218,7 @@ static void test_lengths_refused(void **state)
 	struct message message;
 
 	message_init(&message, ULOG_SET_REGION_SYNC, 16);
-	put_u32(&message, 0, ULOG_HEADER_BYTES); /* netlink says less than the connector */
-	expect(&message, ULOG_HEADER_BYTES, ULOG_REFUSE, 77);
+	expect(&message, ULOG_HEADER_BYTES, ULOG_REFUSE, 77); /* netlink says less than the connector */
 	message_init(&message, ULOG_SET_REGION_SYNC, 16);
 	put_u16(&message, AT_CONNECTOR + 16, 160 + 15); /* connector one short of data_size */
 	expect(&message, message.writer.size, ULOG_REFUSE, 77);
@@ -226,8 +229,7 @@ static void test_lengths_refused(void **state)
 	put_u16(&message, AT_CONNECTOR + 16, 159); /* no room for a request */
 	expect(&message, message.writer.size, ULOG_REFUSE, 77);
 	message_init(&message, ULOG_FLUSH, 0);
-	put_u32(&message, 0, AT_REQUEST + 100); /* both lengths agree, too short */
-	put_u16(&message, AT_CONNECTOR + 16, 100);
+	put_u16(&message, AT_CONNECTOR + 16, 100); /* both lengths agree, too short */
 	expect(&message, AT_REQUEST + 100, ULOG_REFUSE, 77);
 	message_init(&message, ULOG_SET_REGION_SYNC, 16);
 	put_u32(&message, AT_REQUEST + 156, 17); /* data_size beyond the message */
@@ -326,16 +328,27 @@ static void test_reply_room(void **state)
 	assert_true(sizeof("clustered-core 2097152 ") <= ULOG_STATUS_BYTES); /* regions of 1 GiB */
 }
 
+/* Replace the writer's content by a datagram with this connector message. */
+static void frame(struct bytes_writer *writer, const uint8_t *message, size_t size)
+{
+	struct nlmsghdr header = {.nlmsg_len = (uint32_t)NLMSG_LENGTH(size), .nlmsg_type = NLMSG_DONE};
+
+	bytes_writer_clear(writer);
+	bytes_write_span(writer, &header, sizeof(header));
+	bytes_write_span(writer, message, size);
+}
+
 static void test_replies(void **state)
 {
 	(void)state;
+	uint8_t encoded[ULOG_REPLY_MESSAGE_MAX];
 	struct bytes_writer writer;
 	struct ulog_reply reply;
 	uint8_t data[16];
 
 	bytes_writer_init(&writer);
 	ulog_data_two_u64(data, 1, UINT64_C(0x123456789));
-	ulog_encode_reply(&writer, 9, 0x55, 0, data, sizeof(data));
+	frame(&writer, encoded, ulog_encode_reply(encoded, 9, 0x55, 0, data, sizeof(data)));
 	assert_int_equal(writer.size, ULOG_HEADER_BYTES + 16);
 	assert_int_equal(ulog_decode_reply(writer.bytes, writer.size, &reply), 0);
 	assert_int_equal(reply.seq, 9);
@@ -346,30 +359,27 @@ static void test_replies(void **state)
 	/* A daemon that receives a reply does not take it for a request. */
 	struct ulog_request request;
 	const char *why;
-	assert_int_equal(ulog_decode(writer.bytes, writer.size, &request, &why), ULOG_REFUSE);
+	assert_int_equal(decode(&writer, &request, &why), ULOG_REFUSE);
 
-	bytes_writer_clear(&writer);
-	ulog_encode_reply(&writer, 10, 0x55, -ESRCH, NULL, 8); /* room of zeroes */
+	frame(&writer, encoded, ulog_encode_reply(encoded, 10, 0x55, -ESRCH, NULL, 8)); /* room of zeroes */
 	assert_int_equal(ulog_decode_reply(writer.bytes, writer.size, &reply), 0);
 	assert_int_equal(reply.error, -ESRCH);
 	assert_int_equal(reply.data_bytes, 8);
 	memset(data, 0, sizeof(data));
 	assert_memory_equal(reply.data, data, 8);
 
-	bytes_writer_clear(&writer);
-	ulog_encode_reply(&writer, 10, 0x55, 0, "253:4", 6); /* padded, and the padding is not counted */
-	assert_int_equal(writer.size, ULOG_HEADER_BYTES + 8);
+	frame(&writer, encoded, ulog_encode_reply(encoded, 10, 0x55, 0, "253:4", 6));
+	assert_int_equal(writer.size, ULOG_HEADER_BYTES + 6);
 	assert_int_equal(ulog_decode_reply(writer.bytes, writer.size, &reply), 0);
 	assert_int_equal(reply.data_bytes, 6);
 
-	bytes_writer_clear(&writer);
-	ulog_encode_bare_reply(&writer, 11, -EAGAIN);
+	frame(&writer, encoded, ulog_encode_bare_reply(encoded, 11, -EAGAIN));
 	assert_int_equal(writer.size, 36);
 	assert_int_equal(ulog_decode_reply(writer.bytes, writer.size, &reply), 0);
 	assert_int_equal(reply.seq, 11);
 	assert_int_equal(reply.error, -EAGAIN);
 	assert_true(reply.bare);
-	assert_int_equal(ulog_decode(writer.bytes, writer.size, &request, &why), ULOG_IGNORE);
+	assert_int_equal(decode(&writer, &request, &why), ULOG_IGNORE);
 	bytes_writer_fini(&writer);
 }
 
@@ -378,9 +388,10 @@ static void test_replies_dropped(void **state)
 	(void)state;
 	struct message message = {.data = {0}};
 	struct ulog_reply reply;
+	uint8_t encoded[ULOG_REPLY_MESSAGE_MAX];
 
 	bytes_writer_init(&message.writer);
-	ulog_encode_reply(&message.writer, 9, 0x55, 0, "12345678", 8);
+	frame(&message.writer, encoded, ulog_encode_reply(encoded, 9, 0x55, 0, "12345678", 8));
 	for (size_t size = 0; size < message.writer.size; size++) {
 		uint8_t *copy = test_malloc(size > 0 ? size : 1);
 		memcpy(copy, message.writer.bytes, size);

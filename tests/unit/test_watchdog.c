@@ -14,7 +14,7 @@
 
 #include <cmocka.h>
 
-#include "daemon/port/process.h"
+#include "daemon/port/system/service_manager.h"
 
 /* A third of it is the interval of the pings. */
 #define PATIENCE_US "30000"
@@ -55,7 +55,7 @@ static int tear_down(void **state)
 {
 	struct fixture *fixture = *state;
 
-	process_watchdog_stop();
+	service_manager_stop_watchdog();
 	qb_loop_destroy(fixture->loop);
 	close(fixture->manager);
 	(void)unlink(fixture->path);
@@ -107,7 +107,7 @@ static void loop_that_runs_pings(void **state)
 	assert_int_equal(qb_loop_timer_add(fixture->loop, QB_LOOP_LOW, GIVE_UP_NS, fixture, on_give_up,
 					   &give_up),
 			 0);
-	process_watchdog_start(fixture->loop);
+	service_manager_start_watchdog(fixture->loop);
 	qb_loop_run(fixture->loop);
 	assert_true(fixture->pings >= PINGS);
 	(void)qb_loop_timer_del(fixture->loop, give_up);
@@ -119,7 +119,7 @@ static void loop_that_does_not_run_is_silent(void **state)
 	struct fixture *fixture = *state;
 	struct pollfd manager = {.fd = fixture->manager, .events = POLLIN};
 
-	process_watchdog_start(fixture->loop);
+	service_manager_start_watchdog(fixture->loop);
 	assert_true(ping_read(fixture)); /* the first one, at once */
 	/* Several times the interval; a slow machine can only make it longer. */
 	assert_int_equal(poll(&manager, 1, 100), 0);
@@ -130,7 +130,7 @@ static void no_watchdog_no_ping(void **state)
 	struct fixture *fixture = *state;
 
 	assert_return_code(unsetenv("WATCHDOG_USEC"), errno);
-	process_watchdog_start(fixture->loop);
+	service_manager_start_watchdog(fixture->loop);
 	assert_false(ping_read(fixture));
 }
 
@@ -141,7 +141,7 @@ static void watchdog_of_another_process_is_not_ours(void **state)
 
 	(void)snprintf(pid, sizeof(pid), "%d", (int)getppid());
 	assert_return_code(setenv("WATCHDOG_PID", pid, 1), errno);
-	process_watchdog_start(fixture->loop);
+	service_manager_start_watchdog(fixture->loop);
 	assert_false(ping_read(fixture));
 }
 

@@ -1,340 +1,562 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 #include "daemon/core/mirror/mirror.h"
 
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
 #include <syslog.h>
 
-void mirror_identify(struct mirror *mirror, const struct uuid *id)
-{
-	struct said_by_all *former = mirror->said;
+#include "common/memory.h"
+#include "daemon/core/mirror/activate.h"
+#include "daemon/core/mirror/deactivate.h"
+#include "daemon/core/mirror/legs/request.h"
+#include "daemon/core/mirror/lifecycle.h"
+#include "daemon/core/mirror/metadata/admission.h"
+#include "daemon/core/mirror/metadata/change.h"
+#include "daemon/core/mirror/metadata/cleared.h"
+#include "daemon/core/mirror/metadata/degraded.h"
+#include "daemon/core/mirror/metadata/flush.h"
+#include "daemon/core/mirror/metadata/heartbeat.h"
+#include "daemon/core/mirror/metadata/nodes.h"
+#include "daemon/core/mirror/metadata/screening.h"
+#include "daemon/core/mirror/metadata/search.h"
+#include "daemon/core/mirror/metadata/superblock.h"
+#include "daemon/core/mirror/metadata/unreadable.h"
+#include "daemon/core/mirror/requests.h"
+#include "daemon/core/mirror/serve.h"
 
-	/* Take the new one before the former is released: if they are the same, its reports are kept. */
-	mirror->said = replica_mirror(&mirror->host->replica, id);
-	if (former != NULL)
-		replica_mirror_end(former);
-	mirror->id = *id;
-	uuid_format(id, mirror->id_text);
+/* No chain of steps without waiting is longer. */
+#define STEPS_MAX 10000
+
+/* --- creating and finding mirrors --- */
+
+static void create_metadata(struct context *context)
+{
+	context->cleared = cleared_new();
+	context->disks = disks_new();
+	context->flush = flush_new();
+	context->change = change_new();
+	context->heartbeat = heartbeat_new();
+	context->admission = admission_new();
+	context->screening = screening_new();
+	context->degraded = degraded_new();
+	context->unreadable = unreadable_new();
+	context->superblock = superblock_new(context);
+	context->search = search_new(context);
 }
 
-void mirror_wake(struct mirror *mirror, uint64_t at_ns)
+static void create_modules(struct mirror *mirror, bool devices_exist)
 {
-	if (at_ns > mirror->host->now_ns && at_ns < mirror->wake_ns)
-		mirror->wake_ns = at_ns;
+	struct context *context = &mirror->context;
+
+	mirror->active = active_new();
+	mirror->yield = yield_new(context, mirror->active);
+	mirror->linger = linger_new(context, mirror->active, mirror->yield);
+	mirror->writes = writes_new(context, mirror->active, mirror->yield, mirror->linger);
+
+	mirror->tables = kernel_tables_new(context, mirror->active, mirror->writes);
+	mirror->reconnect = reconnect_new(context, mirror->tables);
+	mirror->devices = dm_devices_new(context, mirror->yield, mirror->tables, mirror->reconnect,
+					 devices_exist);
+	mirror->io_health = io_health_new(context, mirror->devices);
+
+	mirror->copier = copier_new(context, mirror->linger, mirror->devices);
+	mirror->recovery = slot_recovery_new(context);
+
+	mirror->failure = failure_new(context, mirror->devices, mirror->io_health,
+				      copier_parts(mirror->copier)->read_repair);
+	mirror->follow = follow_new(context);
+	mirror->participant = participant_new(context, mirror->devices, mirror->copier, mirror->recovery);
+	mirror->rebuild_check = rebuild_check_new(context);
+	mirror->grow = grow_new(context, mirror->devices, mirror->copier);
+	mirror->leader = leg_leader_new(context, mirror->follow, mirror->grow, mirror->rebuild_check);
+	mirror->isolation = isolation_new(context, mirror->copier);
+	mirror->visibility = visibility_new(context);
+
+	mirror->requests = requests_new();
 }
 
-uint64_t mirror_regions(const struct mirror *mirror)
+static struct mirror *create(struct host *host, uint32_t number, const char *name, bool devices_exist)
 {
-	return label_regions(&mirror->label);
+	struct mirror *mirror = memory_new(sizeof(*mirror));
+	struct context *context = &mirror->context;
+
+	context->host = host;
+	context->node = host->config.node;
+	context->number = number;
+	context->wake_ns = &mirror->wake_ns;
+	context->area = &mirror->area;
+	context->peers = &mirror->peers;
+	(void)snprintf(context->name, sizeof(context->name), "%s", name);
+	lifecycle_init(mirror);
+	create_metadata(context);
+	create_modules(mirror, devices_exist);
+	return mirror;
 }
 
-/* A write should seldom meet the window that is copied (hazard R10, all others wait, too). */
-#define WINDOWS_MIN 256
-
-uint32_t mirror_window_regions(const struct mirror *mirror)
+void mirror_activate(struct mirror_list *list, struct host *host, uint32_t number,
+		     const struct command *command, uint64_t token)
 {
-	uint64_t regions = mirror->host->config.window_bytes / mirror->label.region_bytes;
+	struct mirror *mirror = create(host, number, command->name, false);
 
-	if (regions > mirror_regions(mirror) / WINDOWS_MIN)
-		regions = mirror_regions(mirror) / WINDOWS_MIN;
-	/* Its marks lie in two blocks at most. */
-	if (regions > REGIONS_IN_BLOCK)
-		regions = REGIONS_IN_BLOCK;
-	return regions == 0 ? 1 : (uint32_t)regions;
+	context_identify(&mirror->context, &(struct uuid){0}); /* until its disks are found */
+	degraded_allow(&mirror->context, command->degraded);
+	mirror->lifecycle.command = token;
+	(void)activate_advance(mirror);
+	LIST_INSERT_HEAD(list, mirror, entry);
 }
 
-bool mirror_is_active(const struct mirror *mirror)
+void mirror_inherit(struct mirror_list *list, struct host *host, uint32_t number,
+		    const struct standing_mirror *standing)
 {
-	return mirror->life.state.now == LIFE_ACTIVE;
+	struct mirror *mirror = create(host, number, standing->name, standing->stands);
+
+	context_identify(&mirror->context, &standing->mirror);
+	mirror->context.inherited = true;
+	heartbeat_inherit(&mirror->context, standing->receipts);
+	/* The slot may still be in use, and leg changes would wait for it. */
+	if (!standing->stands)
+		log_mirror(&mirror->context, LOG_NOTICE,
+			   "the previous daemon exited while activating or deactivating this mirror. "
+			   "Activating it again");
+	/* The table may have been made for other legs (hazards K5 and K9). */
+	devices_reload(mirror->devices, false);
+	(void)activate_advance(mirror);
+	LIST_INSERT_HEAD(list, mirror, entry);
 }
 
-bool mirror_is_in_use(const struct mirror *mirror)
+static void free_modules(struct mirror *mirror)
 {
-	const struct life *life = &mirror->life;
-
-	return life->state.now < LIFE_ENDED && (life->state.now >= LIFE_SURVEYING || life->version > 0 ||
-						(life->standing && mirror->area.version > 0));
+	requests_free(mirror);
+	visibility_free(mirror->visibility);
+	isolation_free(mirror->isolation);
+	leg_leader_free(mirror->leader);
+	grow_free(mirror->grow);
+	rebuild_check_free(mirror->rebuild_check);
+	participant_free(mirror->participant);
+	follow_free(mirror->follow);
+	failure_free(mirror->failure);
+	slot_recovery_free(mirror->recovery);
+	copier_free(mirror->copier);
+	io_health_free(mirror->io_health);
+	dm_devices_free(mirror->devices);
+	reconnect_free(mirror->reconnect);
+	kernel_tables_free(mirror->tables);
+	writes_free(mirror->writes);
+	linger_free(mirror->linger);
+	yield_free(mirror->yield);
+	active_free(mirror->active);
 }
 
-bool mirror_disk_works(const struct mirror *mirror, unsigned leg)
+static void free_metadata(struct context *context)
 {
-	const struct mirror_disk *disk = &mirror->legs.disks[leg];
-
-	return disk->disk != 0 && mirror->host->now_ns >= disk->broken_until_ns;
+	search_free(context->search);
+	superblock_free(context->superblock);
+	unreadable_free(context->unreadable);
+	degraded_free(context->degraded);
+	screening_free(context->screening);
+	admission_free(context->admission);
+	heartbeat_free(context->heartbeat);
+	change_free(context->change);
+	flush_free(context->flush);
+	disks_free(context->disks);
+	cleared_free(context->cleared);
+	area_fini(context->area);
+	replica_mirror_end(context->said);
 }
 
-bool mirror_disk_is_small(const struct mirror *mirror, unsigned leg)
+void mirror_free(struct mirror *mirror)
 {
-	const struct mirror_disk *disk = &mirror->legs.disks[leg];
-	const struct label *label = &mirror->label;
-
-	return label->legs[leg].state != LEG_OUT && disk->disk != 0 &&
-	       disk->size_bytes < label->data_offset_bytes + label->size_bytes;
+	LIST_REMOVE(mirror, entry);
+	search_close_all(&mirror->context);
+	bitmaps_fini(&mirror->lifecycle.own_bitmaps);
+	free_modules(mirror);
+	free_metadata(&mirror->context);
+	free(mirror);
 }
 
-bool mirror_disks_work(const struct mirror *mirror)
+struct mirror *mirror_next(const struct mirror *mirror)
 {
+	return LIST_NEXT(mirror, entry);
+}
+
+struct mirror *mirror_by_name(const struct mirror_list *list, const char *name)
+{
+	struct mirror *mirror;
+
+	LIST_FOREACH (mirror, list, entry)
+		if (strcmp(mirror->context.name, name) == 0)
+			break;
+	return mirror;
+}
+
+struct mirror *mirror_by_id(const struct mirror_list *list, const struct uuid *id)
+{
+	struct mirror *mirror;
+
+	LIST_FOREACH (mirror, list, entry)
+		if (uuid_equal(&mirror->context.id, id))
+			break;
+	return mirror;
+}
+
+struct mirror *mirror_by_token(const struct mirror_list *list, uint64_t token)
+{
+	struct mirror *mirror;
+
+	LIST_FOREACH (mirror, list, entry)
+		if (mirror->context.number == TOKEN_MIRROR(token))
+			break;
+	return mirror;
+}
+
+struct mirror *mirror_by_log(struct mirror_list *list, const char *id_text)
+{
+	struct mirror *mirror;
+
+	LIST_FOREACH (mirror, list, entry)
+		if (strcmp(mirror->context.id_text, id_text) == 0)
+			break;
+	if (mirror != NULL && mirror != LIST_FIRST(list)) {
+		LIST_REMOVE(mirror, entry);
+		LIST_INSERT_HEAD(list, mirror, entry);
+	}
+	return mirror;
+}
+
+/* --- stepping --- */
+
+/* Any phase may have to wait until an unreachable node has acknowledged a leg change, or is dead. */
+static void watch_unreachable_nodes(const struct context *context)
+{
+	for (node_id_t node = nodes_unreachable(context, 1); node != NODE_NONE;
+	     node = nodes_unreachable(context, node + 1))
+		host_watch(context->host, node, context->peers->headers[node - 1].machine,
+			   context->peers->headers[node - 1].boot);
+}
+
+static bool step_lifecycle(struct mirror *mirror)
+{
+	const struct context *context = &mirror->context;
+	enum phase phase = context_phase(context);
+
+	if (context_needs_upgrade(context) && phase <= PHASE_ACTIVE)
+		return activate_halt(mirror);
+	unreadable_advance(context);
+	watch_unreachable_nodes(context);
+	degraded_advance(context);
+	if (phase < PHASE_ACTIVE)
+		return activate_advance(mirror);
+	return phase <= PHASE_HOLDING ? serve_advance(mirror) : deactivate_advance(mirror);
+}
+
+/* The superblock is brought up to date, and its disks are opened, before this node acknowledges or leads under it. */
+static bool step_legs(struct mirror *mirror)
+{
+	const struct context *context = &mirror->context;
+
+	if (!context_is_in_use(context))
+		return false;
+	follow_poll(mirror->follow);
+	context_wake(context, superblock_blocked_until_ns(context));
+	context_wake(context, rebuild_check_retry_ns(mirror->rebuild_check));
+	if (change_failure_is_pending(context))
+		cleared_invalidate(context);
+	leg_request_check(context);
+	failure_request_change(mirror->failure);
+	return superblock_advance(context) || follow_advance(mirror->follow) || search_advance(context) ||
+	       failure_handle_errors(mirror->failure, mirror_requests(mirror).count > 0) ||
+	       participant_advance(mirror->participant) || leg_leader_advance(mirror->leader);
+}
+
+static bool step_slot_io(struct mirror *mirror)
+{
+	const struct context *context = &mirror->context;
+	uint32_t disks[LEGS];
+	uint64_t token;
+
+	disks_for_slot(context, disks);
+	if (!activate_defers_slot(mirror) &&
+	    area_write(context->area, context->host, &context->label, disks, disks_read_handle(context),
+		       disks_token(context, FOR_SLOT_WRITE)))
+		return true;
+	token = disks_read_token(context, FOR_HEADERS);
+	peers_read(context->peers, context->host, context->label.areas, TOKEN_LEG(token),
+		   disks_read_handle(context), token);
+	context_wake(context, context->area->retry_ns);
+	context_wake(context, context->peers->retry_ns);
+	context_wake(context, superblock_blocked_until_ns(context));
 	for (unsigned leg = 0; leg < LEGS; leg++)
-		if (mirror->label.legs[leg].state != LEG_OUT && !mirror_disk_works(mirror, leg))
-			return false;
+		context_wake(context, disks_get(context, leg)->broken_until_ns);
+	return false;
+}
+
+/*
+ * The first module that can take a step takes it, and the next round begins at the top. So requests of the kernel come first,
+ * and every module sees the effects of those before it. The slot is written last, so that one write carries all changes.
+ */
+static bool step(struct mirror *mirror)
+{
+	const struct context *context = &mirror->context;
+
+	if (requests_advance(mirror) || step_lifecycle(mirror) || step_legs(mirror) ||
+	    grow_advance(mirror->grow) || devices_advance(mirror->devices) ||
+	    linger_advance(mirror->linger) || copier_advance(mirror->copier) ||
+	    slot_recovery_advance(mirror->recovery))
+		return true;
+	if (context->label.generation == 0)
+		return false;
+	if (admission_advance(context) || heartbeat_advance(context) ||
+	    visibility_advance(mirror->visibility))
+		return true;
+	return context_phase(context) != PHASE_STOPPING && step_slot_io(mirror);
+}
+
+void mirror_advance(struct mirror *mirror)
+{
+	unsigned steps = 0;
+
+	mirror->wake_ns = NEVER_NS;
+	while (context_phase(&mirror->context) != PHASE_ENDED && step(mirror)) {
+		steps++;
+		assert(steps < STEPS_MAX);
+	}
+}
+
+uint64_t mirror_wake_ns(const struct mirror *mirror)
+{
+	return mirror->wake_ns;
+}
+
+void mirror_wake_now(struct mirror *mirror)
+{
+	mirror->wake_ns = 0;
+}
+
+/* --- I/O completions --- */
+
+static void slot_written(struct mirror *mirror, const struct event *event)
+{
+	const struct context *context = &mirror->context;
+	struct area *area = context->area;
+	bool reached = false, durable = true;
+
+	for (unsigned leg = 0; leg < LEGS; leg++) {
+		bool written = area->round_disks[leg] != 0 && event->io.errors[leg] == 0;
+
+		if (context->label.legs[leg].state == LEG_OUT)
+			continue;
+		if (area->round_disks[leg] != 0 && !written)
+			disks_fail(context, leg, "its metadata could not be written");
+		reached |= written && context->label.legs[leg].state == LEG_GOOD;
+		durable &= written;
+	}
+	area_written(area, context->host, reached, durable);
+	if (event->io.bytes != NULL) {
+		peers_update(context->peers, event->io.bytes, event->io.size);
+		writes_headers_read(mirror->writes);
+	}
+}
+
+/* The metadata that a read has returned; NULL after an error. */
+static const uint8_t *bytes_read(const struct context *context, const struct event *event)
+{
+	if (event->io.errors[0] == 0)
+		return event->io.bytes;
+	if (disks_token_is_current(context, event->token))
+		disks_fail(context, TOKEN_LEG(event->token), "its metadata could not be read");
+	return NULL;
+}
+
+/* The same for the superblock area. Nothing on a disk in a newer format is interpreted. */
+static const uint8_t *superblocks_read(const struct context *context, const struct event *event)
+{
+	const char *path = disks_get(context, TOKEN_LEG(event->token))->path;
+	const uint8_t *bytes = bytes_read(context, event);
+
+	return bytes != NULL && superblock_detect_newer_format(context, path, bytes, event->io.size) ? NULL
+												     : bytes;
+}
+
+void mirror_handle_io(struct mirror *mirror, const struct event *event)
+{
+	const struct context *context = &mirror->context;
+	enum purpose purpose = TOKEN_PURPOSE(event->token);
+	bool is_current = disks_token_is_current(context, event->token);
+	unsigned leg = TOKEN_LEG(event->token);
+	const int *errors = event->io.errors;
+	size_t size = event->io.size;
+
+	switch (purpose) {
+	case FOR_SLOT_WRITE: slot_written(mirror, event); break;
+	case FOR_HEADERS:
+		if (is_current)
+			peers_take(context->peers, context->host, leg, bytes_read(context, event), size);
+		break;
+	case FOR_OWN_BITMAPS:
+		bitmaps_take(&mirror->lifecycle.own_bitmaps, context->host, &context->label,
+			     bytes_read(context, event), size);
+		break;
+	case FOR_RECOVERY:
+		slot_recovery_bitmaps_read(mirror->recovery, bytes_read(context, event), size);
+		break;
+	case FOR_REBUILD_CHECK:
+		rebuild_check_bitmaps_read(mirror->rebuild_check, bytes_read(context, event), size);
+		break;
+	case FOR_HEARTBEAT: heartbeat_write_ended(context, event->token, errors[0]); break;
+	case FOR_HEARTBEATS:
+		if (is_current)
+			heartbeat_read_ended(context, leg, superblocks_read(context, event), size);
+		search_close_rejected(context);
+		break;
+	case FOR_SUPERBLOCKS:
+		if (is_current)
+			superblock_read_ended(context, leg, superblocks_read(context, event), size);
+		break;
+	case FOR_CLEARING_FLUSH: linger_flushed(mirror->linger, flush_ended(context, purpose, errors)); break;
+	case FOR_LEG_FLUSH:
+		participant_flushed(mirror->participant, flush_ended(context, purpose, errors));
+		break;
+	case FOR_COPY_FLUSH: copier_flushed(mirror->copier, flush_ended(context, purpose, errors)); break;
+	case FOR_RANGE_LOCK: copier_slots_read(mirror->copier, bytes_read(context, event), size); break;
+	case FOR_COPY: copier_copied(mirror->copier, event); break;
+	default: break;
+	}
+}
+
+/* --- other events --- */
+
+bool mirror_handle_request(struct mirror *mirror, const struct ulog_request *request)
+{
+	return requests_submit(mirror, request);
+}
+
+void mirror_handle_tables(struct mirror *mirror, const struct event *event)
+{
+	devices_applied(mirror->devices, event->tables.error, event->tables.text);
+}
+
+void mirror_handle_health(struct mirror *mirror, const struct event *event)
+{
+	devices_health_arrived(mirror->devices, event->health.legs, event->token != 0);
+}
+
+bool mirror_handle_found(struct mirror *mirror, const struct event *event)
+{
+	if (TOKEN_PURPOSE(event->token) == FOR_VISIBILITY) {
+		visibility_found(mirror->visibility, event->found.disks, event->found.count);
+		return false;
+	}
+	if (context_phase(&mirror->context) == PHASE_FINDING)
+		activate_found(mirror, event->found.disks, event->found.count);
+	else
+		search_ended(&mirror->context, event->found.disks, event->found.count);
 	return true;
 }
 
-#define BROKEN_NS (10 * CORE_NS_PER_S) /* how long a leg counts as broken after an error */
-
-static void failure_note(struct mirror *mirror, unsigned leg, const char *what)
+const char *mirror_handle_command(struct mirror *mirror, const struct command *command, uint64_t token)
 {
-	struct mirror_disk *disk = &mirror->legs.disks[leg];
-
-	if (disk->failure == NULL) {
-		effect_log(&mirror->host->effects, LOG_ERR, "%s: leg %u (%s): %s", mirror->name, leg,
-			   disk->path, what);
-		disk->failure = what;
+	switch (command->type) {
+	case COMMAND_ACTIVATE:
+		return activate_again(mirror, command->degraded, token) ? NULL : "it is being deactivated";
+	case COMMAND_DEACTIVATE: return deactivate_start(mirror, token);
+	case COMMAND_VERIFY:
+		return verify_start(copier_parts(mirror->copier)->verify, command->repair, token);
+	case COMMAND_CHANGE_LEG:
+		if (!context_is_active(&mirror->context))
+			return "it is not active here";
+		return leg_request_start(&mirror->context, &command->change, token);
+	case COMMAND_GROW: return grow_start(mirror->grow, token);
+	case COMMAND_CHECK_DISK: return visibility_ask(mirror->visibility, &command->change.disk, token);
+	default: return "no such command";
 	}
-	mirror_doubt(mirror);
 }
 
-void mirror_write_failed(struct mirror *mirror, unsigned leg, const char *what)
+void mirror_handle_sample(struct mirror *mirror, uint64_t now_ns, const struct io_sample *sample)
 {
-	if (mirror->label.legs[leg].state != LEG_GOOD || mirror->label.legs[1 - leg].state == LEG_GOOD) {
-		mirror_leg_failed(mirror, leg, what);
-		return;
-	}
-	failure_note(mirror, leg, what);
-	(void)peers_ask(&mirror->peers);
+	io_health_sample(mirror->io_health, now_ns, sample);
 }
 
-void mirror_leg_failed(struct mirror *mirror, unsigned leg, const char *what)
-{
-	struct mirror_disk *disk = &mirror->legs.disks[leg];
+/* --- for the status and the broadcasts --- */
 
-	if (mirror->label.legs[leg].state == LEG_OUT)
-		return;
-	failure_note(mirror, leg, what);
-	disk->broken_until_ns = mirror->host->now_ns + BROKEN_NS;
-	/* Both have failed: neither counts as the one that works only because it was not tried again. */
-	if (mirror->legs.disks[1 - leg].broken_until_ns > mirror->host->now_ns)
-		mirror->legs.disks[1 - leg].broken_until_ns = disk->broken_until_ns;
+const struct context *mirror_context(const struct mirror *mirror)
+{
+	return &mirror->context;
 }
 
-bool mirror_flushes(const struct mirror *mirror)
+const struct devices *mirror_devices(const struct mirror *mirror)
 {
-	return mirror->copier.state.now == COPY_FLUSHING || mirror->linger.state == DROP_FLUSHING ||
-	       mirror->legs.flushing != 0;
+	return mirror->devices;
 }
 
-void mirror_forget_left(struct mirror *mirror)
+const struct io_health *mirror_io_health(const struct mirror *mirror)
 {
-	struct linger *linger = &mirror->linger;
-
-	/* The table of a former daemon may still report a failed flush, until it is replaced. */
-	if (!mirror->devices.known || mirror->host->now_ns < linger->left_ns + NEWS_NS)
-		return;
-	region_set_clear(&linger->former_left);
-	if (mirror->host->now_ns >= linger->left_ns + 2 * NEWS_NS)
-		region_set_clear(&linger->left);
+	return mirror->io_health;
 }
 
-/* The news may come after marks have left. */
-void mirror_doubt(struct mirror *mirror)
+const struct copier *mirror_copier(const struct mirror *mirror)
 {
-	mirror_forget_left(mirror);
-	area_add_dirt(&mirror->area, &mirror->area.marks);
-	area_add_dirt(&mirror->area, &mirror->linger.left);
-	area_add_dirt(&mirror->area, &mirror->linger.former_left);
+	return mirror->copier;
 }
 
-bool mirror_leg_shall_go(const struct mirror *mirror)
+enum wait_reason mirror_wait_reason(const struct mirror *mirror)
 {
-	const struct leg_change *wish = &mirror->legs.wish, *note = &mirror->label.note;
-
-	/* A node with another label may ask for a change that is impossible by this one. */
-	for (node_id_t node = 1; node <= AREAS_MAX; node++) {
-		const struct said_mirror *said = mirror_said(mirror, node);
-
-		if (said != NULL && said->said.generation == mirror->label.generation &&
-		    said->said.wish.wanted && said->said.wish.state == LEG_OUT)
-			return true;
-	}
-	return (wish->wanted && wish->state == LEG_OUT) || (note->wanted && note->state == LEG_OUT);
+	return mirror->lifecycle.wait_reason;
 }
 
-static bool leg_is_readable(const struct mirror *mirror, unsigned leg)
+const char *mirror_wait_text(const struct mirror *mirror)
 {
-	const struct leg_change *note = &mirror->label.note;
-
-	/* Once every node has agreed to a leg change, others no longer write their marks and locks to that leg. */
-	return mirror->label.legs[leg].state == LEG_GOOD && mirror_disk_works(mirror, leg) &&
-	       !(note->wanted && note->leg == leg && note->state != LEG_GOOD);
+	return mirror->lifecycle.wait_text;
 }
 
-bool mirror_label_is_old(const struct mirror *mirror)
+struct request_summary mirror_requests(const struct mirror *mirror)
 {
-	return mirror->said->generation > mirror->label.generation;
+	return requests_summary(mirror->requests);
 }
 
-static unsigned leg_to_read(const struct mirror *mirror)
+static enum member_role role(const struct mirror *mirror)
 {
-	unsigned source = mirror->label.source, other = 1 - source;
+	const struct context *context = &mirror->context;
 
-	return !leg_is_readable(mirror, source) && leg_is_readable(mirror, other) ? other : source;
+	/* This incarnation neither writes nor resyncs, and never will again. */
+	if (context_phase(context) == PHASE_SETTLING)
+		return MEMBER_STOPPED;
+	/* A deactivation that lacks a disk may take long, or wait until that leg is out. */
+	if (context_phase(context) >= PHASE_DROPPING && copier_is_idle(mirror->copier) &&
+	    !disks_all_work(context))
+		return leg_leader_is_eligible(context) ? MEMBER_STOPPED_CAN_LEAD : MEMBER_STOPPED;
+	return leg_leader_is_eligible(context) ? MEMBER_CAN_LEAD : MEMBER_FOLLOWS;
 }
 
-uint32_t mirror_read_disk(const struct mirror *mirror)
+struct record_mirror mirror_record(const struct mirror *mirror)
 {
-	return mirror->legs.disks[leg_to_read(mirror)].disk;
+	const struct context *context = &mirror->context;
+	struct record_mirror record = {
+	    .mirror = context->id,
+	    .life = context->area->header.life,
+	    .regions = grow_regions(mirror->grow),
+	    .generation = context->label.generation,
+	    .lock = context->area->header.lock,
+	    .wanted = schedule_yield_request(copier_parts(mirror->copier)->schedule),
+	    .role = role(mirror),
+	};
+
+	if (change_request(context)->wanted)
+		record.wish = *change_request(context);
+	return record;
 }
 
-uint64_t mirror_read_token(const struct mirror *mirror, enum purpose purpose)
+bool mirror_is_recording_recovery(const struct mirror *mirror)
 {
-	return mirror_leg_token(mirror, purpose, leg_to_read(mirror));
+	return slot_recovery_is_recording(mirror->recovery) && disks_all_work(&mirror->context);
 }
 
-void mirror_metadata_disks(const struct mirror *mirror, uint32_t ret_disks[LEGS])
+struct record_visibility mirror_visibility_record(const struct mirror *mirror)
 {
-	for (unsigned leg = 0; leg < LEGS; leg++)
-		ret_disks[leg] = mirror->label.legs[leg].state == LEG_OUT ? 0 : mirror->legs.disks[leg].disk;
+	return visibility_record(mirror->visibility);
 }
 
-node_id_t mirror_leader(const struct mirror *mirror)
+bool mirror_visibility_is_reported(const struct mirror *mirror)
 {
-	node_id_t last = NODE_NONE;
-
-	for (node_id_t node = 1; node <= AREAS_MAX; node++) {
-		const struct said_mirror *said = mirror_said(mirror, node);
-
-		if (said != NULL && said->said.role == MEMBER_CAN_LEAD)
-			return node;
-		if (said != NULL && said->said.role == MEMBER_STOPPED_CAN_LEAD && last == NODE_NONE)
-			last = node;
-	}
-	return last;
-}
-
-static bool is_silent(const struct mirror *mirror, node_id_t node)
-{
-	const struct area_header *header = &mirror->peers.headers[node - 1];
-	const struct said_node *said = &mirror->host->replica.nodes[node - 1];
-	bool is_member = said->member && (said->boot == 0 || said->boot == header->boot);
-
-	return node != mirror->host->config.node && peers_bar(&mirror->peers, node) && !is_member &&
-	       !host_knows_dead(mirror->host, node, header->machine, header->boot);
-}
-
-node_id_t mirror_silent_node(const struct mirror *mirror, node_id_t first)
-{
-	for (node_id_t node = first; node <= mirror->label.areas; node++)
-		if (is_silent(mirror, node))
-			return node;
-	return NODE_NONE;
-}
-
-bool mirror_life_is_adopted(const struct mirror *mirror, node_id_t node)
-{
-	return peers_adopted(&mirror->peers, node) ||
-	       mirror->area.header.adopted[node - 1] == mirror->peers.headers[node - 1].life;
-}
-
-bool mirror_has_stopped(const struct mirror *mirror, node_id_t node)
-{
-	const struct said_mirror *said = mirror_said(mirror, node);
-
-	return said != NULL && said->said.role <= MEMBER_STOPPED_CAN_LEAD &&
-	       said->said.life == mirror->peers.headers[node - 1].life;
-}
-
-bool mirror_life_is_over(const struct mirror *mirror, node_id_t node)
-{
-	const struct area_header *header = &mirror->peers.headers[node - 1];
-
-	return mirror_has_stopped(mirror, node) ||
-	       host_knows_dead(mirror->host, node, header->machine, header->boot);
-}
-
-node_id_t mirror_locked_by(const struct mirror *mirror, struct window window)
-{
-	for (node_id_t node = 1; node <= AREAS_MAX; node++)
-		if (windows_overlap(mirror->peers.headers[node - 1].lock, window) &&
-		    node != mirror->host->config.node && peers_bar(&mirror->peers, node) &&
-		    !mirror_has_stopped(mirror, node))
-			return node;
-	return NODE_NONE;
-}
-
-bool mirror_is_disowned(const struct mirror *mirror)
-{
-	return peers_adopted_life(&mirror->peers, mirror->host->config.node, mirror->area.header.life);
-}
-
-/* Until so much was copied ... */
-#define SAMPLE_BYTES (UINT64_C(64) << 20)
-/* ... the disks are taken to be this fast. */
-#define USUAL_SPEED (UINT64_C(256) << 20)
-
-uint64_t mirror_copy_speed(const struct mirror *mirror)
-{
-	const struct copier *copier = &mirror->copier;
-
-	return copier->copied_bytes < SAMPLE_BYTES
-		   ? USUAL_SPEED
-		   : copier->copied_bytes / (copier->copying_ns / NS_PER_MS + 1) * 1000;
-}
-
-/* --- regions --- */
-
-void mirror_held(const struct mirror *mirror, const struct region_set *regions, struct region_set *ret_held)
-{
-	const struct waiting_request *waiting;
-	const struct kernel_table *table;
-
-	region_set_copy(ret_held, &mirror->former.held);
-	LIST_FOREACH (table, &mirror->tables, entry)
-		region_set_union_with(ret_held, &table->held);
-	TAILQ_FOREACH (waiting, &mirror->waiting, entry) {
-		if (waiting->stage == WRITE_ARRIVED)
-			continue;
-		for (size_t i = 0; i < ulog_region_count(&waiting->request); i++)
-			region_set_add(ret_held, (region_t)ulog_region(&waiting->request, i));
-		region_set_add_range(ret_held, waiting->ahead.first,
-				     (uint64_t)waiting->ahead.first + waiting->ahead.count);
-	}
-	region_set_intersect(ret_held, regions);
-}
-
-static bool waiting_marks(const struct waiting_request *waiting, region_t region)
-{
-	if (waiting->stage == WRITE_ARRIVED)
-		return false;
-	for (size_t i = 0; i < ulog_region_count(&waiting->request); i++)
-		if (ulog_region(&waiting->request, i) == region)
-			return true;
-	return window_contains(waiting->ahead, region);
-}
-
-bool mirror_is_held(const struct mirror *mirror, region_t region)
-{
-	const struct waiting_request *waiting;
-	const struct kernel_table *table;
-
-	LIST_FOREACH (table, &mirror->tables, entry)
-		if (region_set_contains(&table->held, region))
-			return true;
-	TAILQ_FOREACH (waiting, &mirror->waiting, entry)
-		if (waiting_marks(waiting, region))
-			return true;
-	return region_set_contains(&mirror->former.held, region);
-}
-
-struct region_set window_regions(struct window window)
-{
-	struct region_set regions = REGION_SET_EMPTY;
-
-	region_set_add_range(&regions, window.first, (uint64_t)window.first + window.count);
-	return regions;
-}
-
-bool window_meets(struct window window, const struct region_set *set)
-{
-	region_t region;
-
-	return window.count > 0 && region_set_next(set, window.first, &region) &&
-	       window_contains(window, region);
+	return visibility_is_reported(mirror->visibility);
 }

@@ -8,19 +8,35 @@
 #include <syslog.h>
 
 #include "common/memory.h"
-#include "daemon/core/mirror/copier.h"
-#include "daemon/core/mirror/devices.h"
-#include "daemon/core/mirror/linger.h"
-#include "daemon/core/mirror/kernel_tables.h"
-#include "daemon/core/mirror/writes.h"
+#include "daemon/core/mirror/metadata/disks.h"
+#include "daemon/core/mirror/private.h"
 #include "protocol/constructor.h"
 
-#define SECTOR 512
+/* The kernel's repeated requests break the count in table_awaits_sync_count(), so RESUME waits no longer than this. */
+#define SYNC_COUNT_NS (5 * CORE_NS_PER_S)
 
-/* --- answers --- */
+#define REPEAT_NS (14 * CORE_NS_PER_S) /* the kernel repeats a request after 15 s */
+#define SLOW_NS	  (100 * NS_PER_MS)    /* a longer wait is logged for debugging */
 
-static void answer_data(struct host *host, const struct ulog_request *request, int error, const void *data,
-			uint32_t data_bytes)
+struct queued_request {
+	TAILQ_ENTRY(queued_request) entry;
+	struct ulog_request request;
+	uint64_t arrived_ns, repeated_ns;
+	struct pending_write write; /* MARK_REGION, FLUSH */
+	uint64_t reconnect_version; /* CTR */
+	uint64_t health_ticket;	    /* POSTSUSPEND */
+	uint8_t data[];
+};
+
+struct requests {
+	TAILQ_HEAD(, queued_request) queue;
+	unsigned count;
+};
+
+/* --- replies --- */
+
+static void reply_data(struct host *host, const struct ulog_request *request, int error, const void *data,
+		       uint32_t data_bytes)
 {
 	struct effect *effect = effect_add(&host->effects, EFFECT_REPLY, 0);
 	uint8_t *copy = NULL;
@@ -37,247 +53,244 @@ static void answer_data(struct host *host, const struct ulog_request *request, i
 	effect->reply.data_bytes = data_bytes;
 }
 
-static bool answer(struct mirror *mirror, const struct ulog_request *request, int error)
+static bool reply(struct mirror *mirror, const struct ulog_request *request, int error)
 {
-	answer_data(mirror->host, request, error, NULL, 0);
+	reply_data(mirror->context.host, request, error, NULL, 0);
 	return true;
 }
 
-static bool answer_number(struct mirror *mirror, const struct ulog_request *request, uint64_t number)
+static bool reply_text(struct mirror *mirror, const struct ulog_request *request, const char *text)
+{
+	reply_data(mirror->context.host, request, 0, text, (uint32_t)strlen(text) + 1);
+	return true;
+}
+
+static bool reply_number(struct mirror *mirror, const struct ulog_request *request, uint64_t number)
 {
 	uint8_t data[8];
 
 	ulog_data_u64(data, number);
-	answer_data(mirror->host, request, 0, data, sizeof(data));
+	reply_data(mirror->context.host, request, 0, data, sizeof(data));
 	return true;
 }
 
-static bool answer_numbers(struct mirror *mirror, const struct ulog_request *request, uint64_t first,
-			   uint64_t second)
+static bool reply_numbers(struct mirror *mirror, const struct ulog_request *request, uint64_t first,
+			  uint64_t second)
 {
 	uint8_t data[16];
 
 	ulog_data_two_u64(data, first, second);
-	answer_data(mirror->host, request, 0, data, sizeof(data));
+	reply_data(mirror->context.host, request, 0, data, sizeof(data));
 	return true;
 }
 
-void request_refuse(struct host *host, const struct ulog_request *request, int error)
+void requests_refuse(struct host *host, const struct ulog_request *request, int error)
 {
-	/* -ESRCH makes the kernel introduce the table again; the asker needs its room for data then (hazard A1). */
-	answer_data(host, request, error, NULL, error == -ESRCH ? ulog_reply_room(request->type) : 0);
+	/* -ESRCH makes the kernel reconnect and repeat the request, which then needs its room for data (hazard A1). */
+	reply_data(host, request, error, NULL, error == -ESRCH ? ulog_reply_room(request->type) : 0);
 }
 
-/* --- tables that come and go --- */
+/* --- the life of a table --- */
 
-/* The kernel builds a table: only as this daemon has planned it. */
-static bool build(struct mirror *mirror, const struct ulog_request *request, const struct constructor *wanted)
+static uint32_t region_sectors(const struct context *context)
 {
-	const struct mirror_disk *source = &mirror->legs.disks[mirror->label.source];
-	uint64_t size_bytes = wanted->length_sectors * SECTOR;
+	return context->label.region_bytes / SECTOR_BYTES;
+}
+
+/* Only a table that this daemon has planned is accepted. */
+static bool construct(struct mirror *mirror, const struct ulog_request *request,
+		      const struct constructor *arguments)
+{
+	const struct context *context = &mirror->context;
+	const struct leg_disk *source = disks_get(context, context->label.source);
+	uint64_t size_bytes = arguments->length_sectors * SECTOR_BYTES;
 	char device[32];
-	int length;
 
-	if ((size_bytes != mirror->label.size_bytes && size_bytes != mirror->devices.plan.size_bytes) ||
-	    wanted->region_size_sectors != mirror->label.region_bytes / SECTOR) {
-		effect_log(&mirror->host->effects, LOG_ERR,
-			   "%s: a table that does not fit the labels of its disks was refused; "
-			   "use `mirrorlogctl activate %s`",
-			   mirror->name, mirror->name);
-		return answer(mirror, request, -EINVAL);
-	}
-	/* The helper of the former daemon may still be at work, and knows nothing of what has changed since. */
-	if (!mirror->devices.running) {
-		effect_log(&mirror->host->effects, LOG_NOTICE,
-			   "%s: a table that this daemon has not asked for was refused; use "
+	if ((size_bytes != context->label.size_bytes &&
+	     size_bytes != devices_last_plan(mirror->devices)->size_bytes) ||
+	    arguments->region_size_sectors != region_sectors(context)) {
+		log_mirror(context, LOG_ERR,
+			   "a table was refused, because it does not match the superblocks on its disks; use "
 			   "`mirrorlogctl activate %s`",
-			   mirror->name, mirror->name);
-		return answer(mirror, request, -ESTALE);
+			   context->name);
+		return reply(mirror, request, -EINVAL);
 	}
-	table_add(mirror, request->luid)->regions = (size_bytes + mirror->label.region_bytes - 1) /
-						    mirror->label.region_bytes;
-	/* The kernel holds the device that is named here for as long as the table lives. */
-	length = snprintf(device, sizeof(device), "%u:%u", source->major, source->minor);
-	answer_data(mirror->host, request, 0, device, (uint32_t)length + 1);
-	return true;
+	/* The table process of a previous daemon may still be running, with an outdated plan. */
+	if (devices_applying(mirror->devices) == NULL) {
+		log_mirror(context, LOG_NOTICE,
+			   "a table was refused, because this daemon did not load it; use `mirrorlogctl "
+			   "activate %s`",
+			   context->name);
+		return reply(mirror, request, -ESTALE);
+	}
+	tables_construct(mirror->tables, request->luid,
+			 (size_bytes + context->label.region_bytes - 1) / context->label.region_bytes);
+	reconnect_check(mirror->reconnect); /* a table with the same LUID may have ended */
+	/* The kernel holds the device in this reply open for as long as the table exists. */
+	(void)snprintf(device, sizeof(device), "%u:%u", source->major, source->minor);
+	return reply_text(mirror, request, device);
 }
 
-/* No daemon listened, and the kernel introduces a table again. Until RESUME is answered, too, it may write to one leg,
- * unmarked (hazard K2): that stands on the disks first. */
-static bool reconnect(struct mirror *mirror, struct waiting_request *waiting)
+static bool handle_ctr(struct mirror *mirror, struct queued_request *queued, struct table *table)
 {
-	/* The source could not go out while that stands on the other disk alone. */
-	if (!mirror_disks_work(mirror)) {
-		waiting->version = 0;
-		reconnects_check(mirror);
-		return false;
-	}
-	if (waiting->version == 0) {
-		mirror->area.header.reconnect_open = true;
-		area_header_changed(&mirror->area);
-		waiting->version = area_hurry(&mirror->area);
-	}
-	if (!area_is_durable(&mirror->area, waiting->version))
-		return false;
-	table_introduced_again(mirror, waiting->request.luid);
-	return answer(mirror, &waiting->request, 0);
-}
-
-static bool request_ctr(struct mirror *mirror, struct waiting_request *waiting)
-{
-	struct constructor constructor;
+	const struct ulog_request *request = &queued->request;
+	struct constructor arguments;
 	bool reconnects;
 	const char *why;
+	int error = constructor_parse(request->data, request->data_bytes, &arguments, &reconnects, &why);
 
-	if (constructor_parse(waiting->request.data, waiting->request.data_bytes, &constructor, &reconnects,
-			      &why) != 0) {
-		effect_log(&mirror->host->effects, LOG_ERR, "%s: a table was refused: %s", mirror->name, why);
-		return answer(mirror, &waiting->request, -EINVAL);
+	if (error == 0 &&
+	    (arguments.disk || arguments.sync_mode != SYNC_DEFAULT || arguments.block_on_error)) {
+		error = -EINVAL;
+		why = "its UUID is that of this managed mirror; an external table needs another one";
 	}
-	return reconnects ? reconnect(mirror, waiting) : build(mirror, &waiting->request, &constructor);
+	if (error != 0) {
+		log_mirror(&mirror->context, LOG_ERR, "a table was refused: %s", why);
+		return reply(mirror, request, -EINVAL);
+	}
+	if (!reconnects)
+		return construct(mirror, request, &arguments);
+	return reconnect_begin(mirror->reconnect, table, &queued->reconnect_version) &&
+	       reply(mirror, request, 0);
 }
 
-/* The kernel's own first question for the count comes at once, and must have its answer before the table begins (hazard K3). */
-#define COUNT_NS (5 * CORE_NS_PER_S)
-
-/* Each question for the status comes with one for the count; the kernel's own first question is one more. The kernel repeats a
- * question that a daemon has not answered for 15 s, and then these numbers are wrong. So a table waits for COUNT_NS at most. */
-static bool was_asked_for_count(const struct kernel_table *table)
+static bool handle_resume(struct mirror *mirror, const struct queued_request *queued, struct table *table)
 {
-	return table->sync_counts > table->statuses;
-}
+	const struct context *context = &mirror->context;
 
-static bool request_resume(struct mirror *mirror, const struct waiting_request *waiting)
-{
-	struct kernel_table *table = table_find(mirror, waiting->request.luid);
-
-	if (table != &mirror->former && !table->resumed && !was_asked_for_count(table) &&
-	    mirror->host->now_ns < waiting->since_ns + COUNT_NS) {
-		mirror_wake(mirror, waiting->since_ns + COUNT_NS);
+	if (table_awaits_sync_count(table) && !context_is_due(context, queued->arrived_ns + SYNC_COUNT_NS))
 		return false;
-	}
-	/* The former daemon has answered for this table, and its helper begins it only now. As new devices it waits until a leg
-	 * change is over; then it is replaced. */
-	if (table == &mirror->former && !mirror->devices.stand && !mirror->devices.running) {
-		if (mirror->label.note.wanted)
+	/* A previous daemon has accepted this table, and its table process resumes it only now. Like any new devices, it waits for
+	 * the end of a leg change. It is then reloaded. */
+	if (table == tables_inherited(mirror->tables) && !context_devices_exist(context) &&
+	    devices_applying(mirror->devices) == NULL) {
+		if (context->label.note.wanted)
 			return false;
-		mirror->devices.stand = true;
+		devices_appeared(mirror->devices);
 	}
-	if (table->reconnects > 0 && --table->reconnects == 0)
-		reconnects_check(mirror);
-	table->resumed = true;
-	return answer(mirror, &waiting->request, 0);
+	if (table_reconnect_resume(table))
+		reconnect_check(mirror->reconnect);
+	table_resume(table);
+	io_health_resume(mirror->io_health);
+	return reply(mirror, &queued->request, 0);
 }
 
-static bool request_presuspend(struct mirror *mirror, const struct ulog_request *request)
+static bool handle_presuspend(struct mirror *mirror, const struct ulog_request *request, struct table *table)
 {
-	struct kernel_table *table = table_find(mirror, request->luid);
-
-	table->ending = devices_suspend(mirror);
-	return answer(mirror, request, 0);
+	table_presuspend(table, devices_are_suspending(mirror->devices));
+	io_health_suspend(mirror->io_health, table_is_ending(table));
+	return reply(mirror, request, 0);
 }
 
-/* All I/O of the table has ended. Its status tells whether that was without error, for the last time. */
-static bool request_postsuspend(struct mirror *mirror, struct waiting_request *waiting)
+/* All I/O of the table has ended, and this is the last chance to read its status. */
+static bool handle_postsuspend(struct mirror *mirror, struct queued_request *queued, struct table *table)
 {
-	struct kernel_table *table = table_find(mirror, waiting->request.luid);
+	struct devices *devices = mirror->devices;
 
-	if (table->ending) {
-		if (waiting->ticket == 0)
-			waiting->ticket = devices_ask_health(mirror);
-		if (mirror->devices.answered < waiting->ticket)
+	if (table_is_ending(table)) {
+		if (queued->health_ticket == 0)
+			queued->health_ticket = devices_request_health(devices);
+		if (!devices_health_is_known(devices, queued->health_ticket))
 			return false;
-		table->all_good = mirror->devices.health[0] == 'A' && mirror->devices.health[1] == 'A';
+		table_postsuspend(table,
+				  devices_health(devices, 0) == 'A' && devices_health(devices, 1) == 'A');
 	}
-	return answer(mirror, &waiting->request, 0);
+	return reply(mirror, &queued->request, 0);
 }
 
-static bool request_dtr(struct mirror *mirror, const struct ulog_request *request)
+static bool handle_dtr(struct mirror *mirror, const struct ulog_request *request, struct table *table)
 {
-	struct kernel_table *table = table_find(mirror, request->luid);
-
-	if (table != &mirror->former)
-		table_end(mirror, table);
-	return answer(mirror, request, 0);
+	if (table != tables_inherited(mirror->tables)) {
+		tables_destroy(mirror->tables, table);
+		reconnect_check(mirror->reconnect);
+	}
+	return reply(mirror, request, 0);
 }
 
-/* --- what the kernel asks about regions --- */
-
-static bool regions_exist(const struct mirror *mirror, const struct ulog_request *request)
+static bool handle_status(struct mirror *mirror, const struct ulog_request *request, struct table *table)
 {
-	for (size_t i = 0; i < ulog_region_count(request); i++)
-		if (ulog_region(request, i) >= mirror_regions(mirror))
-			return false;
-	return true;
+	char text[ULOG_STATUS_BYTES];
+
+	table_note_status_request(table);
+	if (request->type == ULOG_STATUS_INFO)
+		return reply_text(mirror, request, "1 clustered-core");
+	(void)snprintf(text, sizeof(text), "clustered-core %u ", region_sectors(&mirror->context));
+	return reply_text(mirror, request, text);
 }
 
-/* The kernel holds a write only while a leg has had no error of any kind. Else the writer gets the error of the FLUSH: after one bad
- * sector, too, when no other leg is good, for such a leg reads from the same disk. */
+/* --- regions --- */
+
+/*
+ * After a failed FLUSH the kernel queues the write only if some leg has had no error at all. Otherwise the application gets the
+ * error. One bad sector on the only in-sync leg is enough for that, because the other leg's device reads from the same disk.
+ */
 static bool error_reaches_writer(const struct mirror *mirror)
 {
-	const char *letters = mirror->devices.health;
+	for (unsigned leg = 0; leg < LEGS; leg++) {
+		char health = devices_health(mirror->devices, leg);
 
-	for (unsigned leg = 0; leg < LEGS; leg++)
-		if (mirror->label.legs[leg].state == LEG_GOOD && (letters[leg] == 0 || letters[leg] == 'A'))
+		if (mirror->context.label.legs[leg].state == LEG_GOOD && (health == 0 || health == 'A'))
 			return false;
+	}
 	return true;
 }
 
-/* A suspend waits for the kernel's thread, and that for its answer (hazard K8). Where an error would do harm it waits for the mark,
- * unless a disk does not take that. */
-static bool write_is_put_off(const struct mirror *mirror, const struct kernel_table *table)
+/*
+ * A suspend waits for the kernel's thread, and that for this reply (hazard K8). So the write is deferred to the next table,
+ * unless that would fail it and the disks can still take its write-intent bit.
+ */
+static bool defers_write(const struct mirror *mirror, const struct table *table)
 {
-	if (mirror_is_active(mirror) && error_reaches_writer(mirror) && mirror_disks_work(mirror))
+	const struct context *context = &mirror->context;
+
+	if (!table_is_ending(table) && context_phase(context) != PHASE_HOLDING)
 		return false;
-	return table->ending || mirror->life.state.now == LIFE_HOLDING;
+	return !context_is_active(context) || !error_reaches_writer(mirror) || !disks_all_work(context);
 }
 
-static bool request_write(struct mirror *mirror, struct waiting_request *waiting)
+static bool handle_write(struct mirror *mirror, struct queued_request *queued, struct table *table)
 {
-	struct kernel_table *table = table_find(mirror, waiting->request.luid);
-
-	/* The error of the FLUSH makes the kernel hold the write, for the next table to begin it again (hazard K8). An
-	 * error to MARK would drop it. */
-	if (write_is_put_off(mirror, table))
-		return answer(mirror, &waiting->request, waiting->request.type == ULOG_FLUSH ? -EIO : 0);
-	/* Others may have gone on with the other disk. The locks are read again then: older headers may have come since. */
-	if (mirror_label_is_old(mirror)) {
-		if (waiting->stage == WRITE_LOOKING)
-			waiting->stage = WRITE_MARKED;
+	/* An error to FLUSH makes the kernel queue the write. An error to MARK_REGION would drop it. */
+	if (defers_write(mirror, table))
+		return reply(mirror, &queued->request, queued->request.type == ULOG_FLUSH ? -EIO : 0);
+	/* Other nodes may have continued with the other disk. */
+	if (context_label_is_old(&mirror->context)) {
+		write_recheck(&queued->write);
 		return false;
 	}
-	return write_may_begin(mirror, waiting, table) && answer(mirror, &waiting->request, 0);
+	return write_admit(mirror->writes, &queued->write, table_holder(table)) &&
+	       reply(mirror, &queued->request, 0);
 }
 
-/* After a FLUSH with an error the kernel clears also what it could not write. So what a table holds that is about to end
- * stays held: its status tells whether all writes were good. */
-static bool request_clear(struct mirror *mirror, const struct ulog_request *request)
+/* After a failed FLUSH the kernel also clears regions that it has not written. So a table that is ending keeps its regions until
+ * its status shows whether all writes have succeeded. */
+static bool handle_clear(struct mirror *mirror, const struct ulog_request *request, struct table *table)
 {
-	struct kernel_table *table = table_find(mirror, request->luid);
-
-	for (size_t i = 0; !table->ending && i < ulog_region_count(request); i++)
-		table_release(mirror, table, (region_t)ulog_region(request, i));
-	return answer(mirror, request, 0);
+	for (size_t i = 0; !table_is_ending(table) && i < ulog_region_count(request); i++)
+		writes_release(mirror->writes, table_holder(table), (region_t)ulog_region(request, i));
+	return reply(mirror, request, 0);
 }
 
-/* Every region always is, for this kernel copies nothing. A read asks, too. */
-static bool request_in_sync(struct mirror *mirror, const struct ulog_request *request)
+static region_t first_region(const struct ulog_request *request)
 {
-	copier_note_read(mirror, (region_t)ulog_region(request, 0));
-	return answer_number(mirror, request, 1);
+	return (region_t)ulog_region(request, 0);
 }
 
-static bool is_clean(struct mirror *mirror, region_t region)
+/* For the kernel every region is in sync, because only the daemon resyncs. Reads send this request, too. */
+static bool handle_in_sync(struct mirror *mirror, const struct ulog_request *request)
 {
-	const struct replica *replica = &mirror->host->replica;
+	read_repair_note_read(copier_parts(mirror->copier)->read_repair, first_region(request));
+	return reply_number(mirror, request, 1);
+}
 
-	if (!replica_is_complete(replica))
+static bool is_clean(const struct context *context, region_t region)
+{
+	if (!replica_is_complete(&context->host->replica))
 		return false;
 	for (node_id_t node = 1; node <= AREAS_MAX; node++) {
-		const struct said_mirror *said = mirror_said(mirror, node);
+		const struct said_mirror *said = context_said(context, node);
 
-		if (said == NULL ? mirror->peers.headers[node - 1].state != AREA_EMPTY &&
-				       peers_bar(&mirror->peers, node)
+		if (said == NULL ? peers_bar(context->peers, node)
 				 : region_set_contains(&said->marks, region) ||
 				       region_set_contains(&said->dirt, region))
 			return false;
@@ -285,188 +298,191 @@ static bool is_clean(struct mirror *mirror, region_t region)
 	return true;
 }
 
-static bool others_copy(struct mirror *mirror, region_t region)
+static bool is_remote_recovering(const struct context *context, region_t region)
 {
 	for (node_id_t node = 1; node <= AREAS_MAX; node++) {
-		const struct said_mirror *said = mirror_said(mirror, node);
+		const struct said_mirror *said = context_said(context, node);
 
-		if (said != NULL && node != mirror->host->config.node &&
-		    window_contains(said->said.lock, region))
+		if (said != NULL && node != context->node && window_contains(said->said.lock, region))
 			return true;
 	}
 	return false;
 }
 
-/* The full count makes the kernel believe that any leg may be read, and forget a leg failure (hazard K3): only a table
- * that has not begun is told so. The mirror may have grown since. */
-static uint64_t sync_count(struct mirror *mirror, luid_t luid)
+/* --- dispatch --- */
+
+/* Until an incarnation is active, only the requests that end a table are answered. */
+static bool may_reply(const struct context *context, const struct ulog_request *request,
+		      const struct table *table)
 {
-	struct kernel_table *table = table_find(mirror, luid);
-
-	table->sync_counts++;
-	return table->regions - (table->regions > 0 && table->resumed);
-}
-
-static bool request_status(struct mirror *mirror, const struct ulog_request *request)
-{
-	char text[ULOG_STATUS_BYTES];
-	int length;
-
-	table_find(mirror, request->luid)->statuses++;
-	if (request->type == ULOG_STATUS_INFO)
-		length = snprintf(text, sizeof(text), "1 clustered-core");
-	else
-		length = snprintf(text, sizeof(text), "clustered-core %u ",
-				  mirror->label.region_bytes / SECTOR);
-	answer_data(mirror->host, request, 0, text, (uint32_t)length + 1);
-	return true;
-}
-
-/* --- one request --- */
-
-/* Before the areas were read, and while this node is believed dead, only the end of tables is answered. */
-static bool may_answer(const struct mirror *mirror, const struct ulog_request *request)
-{
-	switch (mirror->life.state.now) {
-	case LIFE_ACTIVE:
-	case LIFE_HOLDING: /* a helper of the former daemon may be at work on a table */
-	case LIFE_REMOVING:
-	case LIFE_DROPPING:
-	case LIFE_LEAVING:
-	case LIFE_ENDED: return true;
-	default: break;
-	}
+	if (context_phase(context) >= PHASE_ACTIVE)
+		return true;
 	switch (request->type) {
 	case ULOG_DTR:
 	case ULOG_PRESUSPEND:
 	case ULOG_POSTSUSPEND:
 	case ULOG_STATUS_INFO:
-	case ULOG_GET_SYNC_COUNT: return mirror->label.generation > 0;
-	/* The suspend waits for the kernel's thread, and that for its answer. */
-	default:
-		return mirror->label.generation > 0 &&
-		       table_find((struct mirror *)mirror, request->luid)->ending;
+	case ULOG_GET_SYNC_COUNT: return context->label.generation > 0;
+	/* A suspend waits for the kernel's thread, and that for its reply. */
+	default: return context->label.generation > 0 && table_is_ending(table);
 	}
 }
 
-static bool request_try(struct mirror *mirror, struct waiting_request *waiting)
+static bool regions_exist(const struct context *context, const struct ulog_request *request)
 {
-	const struct ulog_request *request = &waiting->request;
+	for (size_t i = 0; i < ulog_region_count(request); i++)
+		if (ulog_region(request, i) >= context_regions(context))
+			return false;
+	return true;
+}
 
-	if (!may_answer(mirror, request))
+/* Returns true if the request was answered. */
+static bool dispatch(struct mirror *mirror, struct queued_request *queued)
+{
+	const struct context *context = &mirror->context;
+	const struct ulog_request *request = &queued->request;
+	struct table *table = tables_find(mirror->tables, request->luid);
+
+	if (!may_reply(context, request, table))
 		return false;
-	if (!regions_exist(mirror, request))
-		return answer(mirror, request, -EINVAL);
+	if (!regions_exist(context, request))
+		return reply(mirror, request, -EINVAL);
 	switch (request->type) {
-	case ULOG_CTR: return request_ctr(mirror, waiting);
-	case ULOG_DTR: return request_dtr(mirror, request);
-	case ULOG_PRESUSPEND: return request_presuspend(mirror, request);
-	case ULOG_POSTSUSPEND: return request_postsuspend(mirror, waiting);
-	case ULOG_RESUME: return request_resume(mirror, waiting);
-	case ULOG_GET_REGION_SIZE: return answer_number(mirror, request, mirror->label.region_bytes / SECTOR);
-	case ULOG_IS_CLEAN:
-		return answer_number(mirror, request, is_clean(mirror, (region_t)ulog_region(request, 0)));
-	case ULOG_IN_SYNC: return request_in_sync(mirror, request);
+	case ULOG_CTR: return handle_ctr(mirror, queued, table);
+	case ULOG_DTR: return handle_dtr(mirror, request, table);
+	case ULOG_PRESUSPEND: return handle_presuspend(mirror, request, table);
+	case ULOG_POSTSUSPEND: return handle_postsuspend(mirror, queued, table);
+	case ULOG_RESUME: return handle_resume(mirror, queued, table);
+	case ULOG_GET_REGION_SIZE: return reply_number(mirror, request, region_sectors(context));
+	case ULOG_IS_CLEAN: return reply_number(mirror, request, is_clean(context, first_region(request)));
+	case ULOG_IN_SYNC: return handle_in_sync(mirror, request);
 	case ULOG_FLUSH:
-	case ULOG_MARK_REGION: return request_write(mirror, waiting);
-	case ULOG_CLEAR_REGION: return request_clear(mirror, request);
-	case ULOG_GET_RESYNC_WORK: return answer_numbers(mirror, request, 0, 0);
-	/* The region stays held until the table is replaced; its status says which leg has failed. */
-	case ULOG_SET_REGION_SYNC: return answer(mirror, request, 0);
-	case ULOG_GET_SYNC_COUNT: return answer_number(mirror, request, sync_count(mirror, request->luid));
+	case ULOG_MARK_REGION: return handle_write(mirror, queued, table);
+	case ULOG_CLEAR_REGION: return handle_clear(mirror, request, table);
+	case ULOG_GET_RESYNC_WORK: return reply_numbers(mirror, request, 0, 0);
+	/* The region stays active until the table is reloaded, and the table's status shows which leg has failed. */
+	case ULOG_SET_REGION_SYNC: return reply(mirror, request, 0);
+	case ULOG_GET_SYNC_COUNT: return reply_number(mirror, request, table_sync_count(table));
 	case ULOG_STATUS_INFO:
-	case ULOG_STATUS_TABLE: return request_status(mirror, request);
+	case ULOG_STATUS_TABLE: return handle_status(mirror, request, table);
 	case ULOG_IS_REMOTE_RECOVERING:
-		return answer_numbers(mirror, request, others_copy(mirror, (region_t)ulog_region(request, 0)),
-				      mirror_regions(mirror));
+		return reply_numbers(mirror, request, is_remote_recovering(context, first_region(request)),
+				     context_regions(context));
 	case ULOG_TYPE_END: break;
 	}
-	return answer(mirror, request, -EINVAL);
+	return reply(mirror, request, -EINVAL);
 }
 
 /* --- the queue --- */
 
-#define ASKS_AGAIN_NS (14 * CORE_NS_PER_S)
-
-/* After 15 s without an answer the kernel asks again with another number, and forgets the former one. Before that it is
- * another thread that asks the same, and each gets its answer (hazard B12). */
-static bool asked_again(struct mirror *mirror, const struct ulog_request *request)
+struct requests *requests_new(void)
 {
-	struct waiting_request *waiting;
+	struct requests *requests = memory_new(sizeof(*requests));
 
-	TAILQ_FOREACH (waiting, &mirror->waiting, entry)
-		if (mirror->host->now_ns >= waiting->asked_ns + ASKS_AGAIN_NS &&
-		    waiting->request.luid == request->luid && waiting->request.type == request->type &&
-		    waiting->request.data_bytes == request->data_bytes &&
-		    memcmp(waiting->data, request->data, request->data_bytes) == 0) {
-			waiting->request.seq = request->seq;
-			waiting->asked_ns = mirror->host->now_ns;
+	TAILQ_INIT(&requests->queue);
+	return requests;
+}
+
+/* Beyond the limit the request is dropped, and the kernel repeats it. */
+static void enqueue(struct mirror *mirror, const struct queued_request *tried)
+{
+	struct requests *requests = mirror->requests;
+	struct queued_request *queued;
+
+	if (requests->count >= mirror->context.host->config.waiting_max)
+		return;
+	queued = memory_new(sizeof(*queued) + tried->request.data_bytes);
+	*queued = *tried;
+	if (tried->request.data_bytes > 0)
+		memcpy(queued->data, tried->request.data, tried->request.data_bytes);
+	queued->request.data = queued->data;
+	queued->write.request = &queued->request;
+	TAILQ_INSERT_TAIL(&requests->queue, queued, entry);
+	active_add_write(mirror->active, &queued->write);
+	requests->count++;
+}
+
+static void dequeue(struct mirror *mirror, struct queued_request *queued)
+{
+	active_remove_write(mirror->active, &queued->write);
+	TAILQ_REMOVE(&mirror->requests->queue, queued, entry);
+	mirror->requests->count--;
+	free(queued);
+}
+
+void requests_free(struct mirror *mirror)
+{
+	struct queued_request *queued = TAILQ_FIRST(&mirror->requests->queue), *next;
+
+	for (; queued != NULL; queued = next) {
+		next = TAILQ_NEXT(queued, entry);
+		dequeue(mirror, queued);
+	}
+	free(mirror->requests);
+}
+
+/*
+ * The kernel repeats an unanswered request with a new sequence number, and forgets the old one. An equal request that comes
+ * sooner is from another thread, and needs its own reply (hazard B12).
+ */
+static bool merge_repeated(struct mirror *mirror, const struct ulog_request *request)
+{
+	uint64_t now_ns = mirror->context.host->now_ns;
+	struct queued_request *queued;
+
+	TAILQ_FOREACH (queued, &mirror->requests->queue, entry)
+		if (now_ns >= queued->repeated_ns + REPEAT_NS && queued->request.luid == request->luid &&
+		    queued->request.type == request->type &&
+		    queued->request.data_bytes == request->data_bytes &&
+		    memcmp(queued->data, request->data, request->data_bytes) == 0) {
+			queued->request.seq = request->seq;
+			queued->repeated_ns = now_ns;
 			return true;
 		}
 	return false;
 }
 
-bool request_arrives(struct mirror *mirror, const struct ulog_request *request)
+bool requests_submit(struct mirror *mirror, const struct ulog_request *request)
 {
-	uint64_t now_ns = mirror->host->now_ns;
-	struct waiting_request first = {.request = *request, .since_ns = now_ns, .asked_ns = now_ns},
-			       *waiting;
+	uint64_t now_ns = mirror->context.host->now_ns;
+	struct queued_request first = {.request = *request, .arrived_ns = now_ns, .repeated_ns = now_ns};
 
-	if (!TAILQ_EMPTY(&mirror->waiting) && asked_again(mirror, request))
+	if (merge_repeated(mirror, request))
 		return false;
-	if (request_try(mirror, &first))
+	write_init(&first.write, &first.request);
+	if (dispatch(mirror, &first))
 		return request->type == ULOG_IN_SYNC || request->type == ULOG_FLUSH ||
-		       (request->type == ULOG_CLEAR_REGION && !linger_is_due(mirror));
-	/* Beyond the limit a request is not kept: the kernel asks again. */
-	if (mirror->waiting_count >= mirror->host->config.waiting_max)
-		return false;
-	waiting = memory_new(sizeof(*waiting) + request->data_bytes);
-	*waiting = first;
-	if (request->data_bytes > 0)
-		memcpy(waiting->data, request->data, request->data_bytes);
-	waiting->request.data = waiting->data;
-	TAILQ_INSERT_TAIL(&mirror->waiting, waiting, entry);
-	mirror->waiting_count++;
+		       (request->type == ULOG_CLEAR_REGION && !linger_is_due(mirror->linger));
+	enqueue(mirror, &first);
 	return false;
 }
 
-static void waiting_free(struct mirror *mirror, struct waiting_request *waiting)
+static void log_if_slow(const struct context *context, const struct queued_request *queued)
 {
-	TAILQ_REMOVE(&mirror->waiting, waiting, entry);
-	mirror->waiting_count--;
-	free(waiting);
-}
+	uint64_t waited_ns = context->host->now_ns - queued->arrived_ns;
+	unsigned long long waited_ms = waited_ns / NS_PER_MS;
 
-/* Tell what held up a write, for debugging. */
-#define SLOW_NS (100 * NS_PER_MS)
-
-static void slow_note(const struct mirror *mirror, const struct waiting_request *waiting)
-{
-	const struct ulog_request *request = &waiting->request;
-	uint64_t waited_ms = (mirror->host->now_ns - waiting->since_ns) / NS_PER_MS;
-
-	if (waited_ms * NS_PER_MS < SLOW_NS)
+	if (waited_ns < SLOW_NS)
 		return;
-	if (waiting->blocked_by != NODE_NONE)
-		effect_log(&mirror->host->effects, LOG_DEBUG,
-			   "%s: a write to region %llu waited %llu ms: node %u was copying there",
-			   mirror->name, (unsigned long long)ulog_region(request, 0),
-			   (unsigned long long)waited_ms, waiting->blocked_by);
+	if (queued->write.blocked_by != NODE_NONE)
+		log_mirror(context, LOG_DEBUG,
+			   "a write to region %u waited %llu ms: node %u was resyncing that region",
+			   first_region(&queued->request), waited_ms, queued->write.blocked_by);
 	else
-		effect_log(&mirror->host->effects, LOG_DEBUG, "%s: the kernel's %s waited %llu ms",
-			   mirror->name, ulog_type_name(request->type), (unsigned long long)waited_ms);
+		log_mirror(context, LOG_DEBUG, "the kernel's %s waited %llu ms",
+			   ulog_type_name(queued->request.type), waited_ms);
 }
 
 bool requests_advance(struct mirror *mirror)
 {
-	struct waiting_request *waiting = TAILQ_FIRST(&mirror->waiting), *next;
+	struct queued_request *queued = TAILQ_FIRST(&mirror->requests->queue), *next;
 	bool answered = false;
 
-	for (; waiting != NULL; waiting = next) {
-		next = TAILQ_NEXT(waiting, entry);
-		if (request_try(mirror, waiting)) {
-			slow_note(mirror, waiting);
-			waiting_free(mirror, waiting);
+	for (; queued != NULL; queued = next) {
+		next = TAILQ_NEXT(queued, entry);
+		if (dispatch(mirror, queued)) {
+			log_if_slow(&mirror->context, queued);
+			dequeue(mirror, queued);
 			answered = true;
 		}
 	}
@@ -475,16 +491,20 @@ bool requests_advance(struct mirror *mirror)
 
 void requests_restart(struct mirror *mirror)
 {
-	struct waiting_request *waiting;
+	struct queued_request *queued;
 
-	TAILQ_FOREACH (waiting, &mirror->waiting, entry) {
-		waiting->stage = WRITE_ARRIVED;
-		waiting->version = 0;
-	}
+	writes_restart(mirror->writes);
+	TAILQ_FOREACH (queued, &mirror->requests->queue, entry)
+		queued->reconnect_version = 0;
 }
 
-void requests_free(struct mirror *mirror)
+struct request_summary requests_summary(const struct requests *requests)
 {
-	while (!TAILQ_EMPTY(&mirror->waiting))
-		waiting_free(mirror, TAILQ_FIRST(&mirror->waiting));
+	const struct queued_request *oldest = TAILQ_FIRST(&requests->queue);
+
+	if (oldest == NULL)
+		return (struct request_summary){0};
+	return (struct request_summary){.count = requests->count,
+					.oldest_ns = oldest->arrived_ns,
+					.blocked_by = oldest->write.blocked_by};
 }

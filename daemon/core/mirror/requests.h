@@ -1,22 +1,25 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
-/* The 17 questions of the kernel. Each is tried until it can be answered; most are at once. */
+/* Answers the 17 requests of dm-log-userspace. Most are answered at once, and the others are queued and retried. */
 #ifndef DAEMON_CORE_MIRROR_REQUESTS_H
 #define DAEMON_CORE_MIRROR_REQUESTS_H
 
 #include "daemon/core/mirror/mirror.h"
 
-/* Returns true when nothing else can have changed by it. */
-bool request_arrives(struct mirror *mirror, const struct ulog_request *request);
+struct requests *requests_new(void);
+void requests_free(struct mirror *mirror);
 
-/* Answer for a mirror that this node does not know. */
-void request_refuse(struct host *host, const struct ulog_request *request, int error);
+/* Returns true if the request was answered, and nothing else can have changed. */
+bool requests_submit(struct mirror *mirror, const struct ulog_request *request);
 
-/* Try again all that wait. True: some were answered. */
+/* Retry the queued requests. Returns true if any was answered. */
 bool requests_advance(struct mirror *mirror);
 
-/* A new life begins: writes that have not begun must mark their regions again. */
+/* A new incarnation begins, so queued requests must make their changes to the slot again. */
 void requests_restart(struct mirror *mirror);
 
-void requests_free(struct mirror *mirror);
+struct request_summary requests_summary(const struct requests *requests);
+
+/* Answer a request for a mirror that this node does not have. */
+void requests_refuse(struct host *host, const struct ulog_request *request, int error);
 
 #endif

@@ -1,0 +1,44 @@
+/* SPDX-License-Identifier: GPL-2.0-or-later */
+#include "common/disk_name.h"
+
+#include <stdbool.h>
+#include <stdio.h>
+#include <string.h>
+
+static bool has_wwid(struct disk_name disk)
+{
+	return disk.wwid != NULL && disk.wwid[0] != '\0';
+}
+
+const char *disk_name_text(struct disk_name disk, char ret_text[DISK_NAME_BYTES])
+{
+	if (has_wwid(disk))
+		(void)snprintf(ret_text, DISK_NAME_BYTES, "%s (WWID %s)", disk.path, disk.wwid);
+	else
+		(void)snprintf(ret_text, DISK_NAME_BYTES, "%s", disk.path);
+	return ret_text;
+}
+
+/* Erasing "the copy" destroys the leg if both devices are paths, so only different WWIDs justify that advice. */
+const char *disk_duplicate_advice(struct disk_name first, struct disk_name second,
+				  char ret_text[DISK_ADVICE_BYTES])
+{
+	char first_text[DISK_NAME_BYTES], second_text[DISK_NAME_BYTES];
+	bool known = has_wwid(first) && has_wwid(second);
+
+	if (known && strcmp(first.wwid, second.wwid) == 0) {
+		(void)snprintf(ret_text, DISK_ADVICE_BYTES,
+			       "%s and %s have the same label, because they are paths to one disk (WWID %s). "
+			       "Erase neither. Next, on each node: multipath -a %s; multipath",
+			       first.path, second.path, first.wwid,
+			       strncmp(first.path, "/dev/mapper/", 12) == 0 ? second.path : first.path);
+		return ret_text;
+	}
+	(void)snprintf(ret_text, DISK_ADVICE_BYTES, "%s and %s have the same label%s",
+		       disk_name_text(first, first_text), disk_name_text(second, second_text),
+		       known ? ", so one is a copy of the other. Next: hide the copy from this node, or if "
+			       "nobody needs it: dd if=/dev/zero of=COPY bs=1M count=1"
+			     : ". If they are paths to one disk, join them with multipath and erase neither. "
+			       "Next, if one is a copy of the other: hide the copy from this node");
+	return ret_text;
+}

@@ -1,0 +1,22 @@
+/* SPDX-License-Identifier: GPL-2.0-or-later */
+/* How messages name a disk. A path differs between nodes and boots, so the WWID is given too. */
+#ifndef COMMON_DISK_NAME_H
+#define COMMON_DISK_NAME_H
+
+#define WWID_BYTES	  160
+#define DISK_NAME_BYTES	  (256 + WWID_BYTES + 16)
+#define DISK_ADVICE_BYTES (4 * DISK_NAME_BYTES)
+
+/* `wwid` is empty or NULL if the disk has none. Both texts are borrowed. */
+struct disk_name {
+	const char *path, *wwid;
+};
+
+/* "/dev/sda (WWID naa.6001405...)", or only the path. Returns `ret_text`. */
+const char *disk_name_text(struct disk_name disk, char ret_text[DISK_NAME_BYTES]);
+
+/* The explanation and next step for two devices that show the same superblock. Returns `ret_text`. */
+const char *disk_duplicate_advice(struct disk_name first, struct disk_name second,
+				  char ret_text[DISK_ADVICE_BYTES]);
+
+#endif

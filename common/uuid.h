@@ -1,0 +1,24 @@
+/* SPDX-License-Identifier: GPL-2.0-or-later */
+/* The identifier of a mirror or a disk. */
+#ifndef COMMON_UUID_H
+#define COMMON_UUID_H
+
+#include <stdbool.h>
+#include <stdint.h>
+
+#define UUID_TEXT_BYTES 37 /* with the NUL */
+
+struct uuid {
+	uint8_t bytes[16];
+};
+
+bool uuid_equal(const struct uuid *a, const struct uuid *b);
+bool uuid_is_zero(const struct uuid *uuid);
+
+/* Lower-case hexadecimal digits in groups of 8-4-4-4-12. */
+void uuid_format(const struct uuid *uuid, char ret_text[UUID_TEXT_BYTES]);
+
+/* Accepts only what uuid_format() writes. For other text it returns false and leaves `ret_uuid` unchanged. */
+bool uuid_from_text(const char *text, struct uuid *ret_uuid);
+
+#endif

@@ -1,0 +1,113 @@
+/* SPDX-License-Identifier: GPL-2.0-or-later */
+#include "daemon/admin/commands.h"
+
+#include <errno.h>
+#include <inttypes.h>
+#include <stdio.h>
+#include <string.h>
+
+#include "common/printable.h"
+#include "daemon/core/external/status.h"
+#include "daemon/port/system/log.h"
+
+static bool is_shown_as(const char *text, const char *word)
+{
+	char shown[PRINTABLE_BYTES(LOG_UUID_BYTES)];
+
+	return strcmp(printable(text, shown, sizeof(shown)), word) == 0;
+}
+
+/* Find a local log by its UUID or, failing that, by the name of its device, both as the status shows them. */
+static int find_log(const struct external_status *status, const char *word, char ret_uuid[LOG_UUID_BYTES])
+{
+	unsigned matches = 0;
+
+	for (size_t i = 0; i < status->log_count; i++) {
+		const struct external_log_status *log = &status->logs[i];
+		bool by_uuid = log->table_count > 0 && is_shown_as(log->uuid, word), by_name = false;
+
+		for (size_t j = 0; j < log->table_count; j++)
+			by_name = by_name || is_shown_as(log->tables[j].name, word);
+		if (by_uuid || by_name) {
+			memcpy(ret_uuid, log->uuid, LOG_UUID_BYTES);
+			matches++;
+		}
+		if (by_uuid)
+			return 0;
+	}
+	return matches == 1 ? 0 : matches == 0 ? -ENOENT : -ENOTUNIQ;
+}
+
+static int resolve_log(const struct external_status *status, const char *word, char ret_uuid[LOG_UUID_BYTES],
+		       char ret_text[CONTROL_TEXT_BYTES])
+{
+	int error = find_log(status, word, ret_uuid);
+
+	if (error == -ENOENT)
+		(void)snprintf(
+		    ret_text, CONTROL_TEXT_BYTES,
+		    "no external table on this node has the UUID or name %s. Next: mirrorlogctl status",
+		    word);
+	else if (error == -ENOTUNIQ)
+		(void)snprintf(ret_text, CONTROL_TEXT_BYTES,
+			       "%s has several logs; give the UUID of one. Next: mirrorlogctl status", word);
+	return error;
+}
+
+static int fail_kept(struct external *external, uint64_t now_ns, const char *uuid,
+		     char ret_text[CONTROL_TEXT_BYTES])
+{
+	unsigned tables = 0;
+	int error = external_fail_kept(external, now_ns, uuid, &tables);
+
+	if (error == -EBUSY)
+		(void)snprintf(ret_text, CONTROL_TEXT_BYTES,
+			       "fail-kept is refused while this node has quorum. Next: mirrorlogctl status");
+	if (error != 0)
+		return error;
+	if (tables == 0) {
+		(void)snprintf(ret_text, CONTROL_TEXT_BYTES,
+			       "no table with handle_errors has a waiting write");
+		return 0;
+	}
+	(void)snprintf(ret_text, CONTROL_TEXT_BYTES,
+		       "failed %u %s. Next: dmsetup suspend --nolockfs NAME ends the waiting writes with an "
+		       "error; then remove or reload the table",
+		       tables, tables == 1 ? "table" : "tables");
+	log_write(LOG_WARNING, "fail-kept: %s", ret_text);
+	return 0;
+}
+
+int admin_command(struct external *external, const struct external_status *status, uint64_t now_ns,
+		  const struct control_request *request, char ret_text[CONTROL_TEXT_BYTES])
+{
+	bool all = request->uuid[0] == '\0';
+	char uuid[LOG_UUID_BYTES];
+	int error;
+
+	ret_text[0] = '\0';
+	error = all ? 0 : resolve_log(status, request->uuid, uuid, ret_text);
+	if (error != 0)
+		return error;
+	switch (request->type) {
+	case CONTROL_CONFIRM_DEAD:
+		error = external_confirm_dead(external, now_ns, request->node);
+		if (error == -EBUSY)
+			(void)snprintf(ret_text, CONTROL_TEXT_BYTES,
+				       "node %u is alive, and a member of the group: power it off first",
+				       request->node);
+		return error;
+	case CONTROL_FAIL_KEPT: return fail_kept(external, now_ns, all ? NULL : uuid, ret_text);
+	case CONTROL_REPAIR_PAUSE:
+	case CONTROL_REPAIR_RESUME:
+		log_write(LOG_NOTICE, "repair of external tables is %s on this node",
+			  request->type == CONTROL_REPAIR_PAUSE ? "paused" : "resumed");
+		external_repair_pause(external, now_ns, request->type == CONTROL_REPAIR_PAUSE);
+		return 0;
+	case CONTROL_REPAIR_THROTTLE:
+		log_write(LOG_NOTICE, "repair of %s: at most %" PRIu64 " bytes per second (0: no limit)",
+			  all ? "each external log" : request->uuid, request->rate_bytes);
+		return external_repair_throttle(external, now_ns, all ? NULL : uuid, request->rate_bytes);
+	default: return -EINVAL;
+	}
+}

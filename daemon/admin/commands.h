@@ -1,0 +1,13 @@
+/* SPDX-License-Identifier: GPL-2.0-or-later */
+/* The commands of mirrorlogctl for external tables. */
+#ifndef DAEMON_ADMIN_COMMANDS_H
+#define DAEMON_ADMIN_COMMANDS_H
+
+#include "daemon/core/external/status.h"
+#include "daemon/port/control/control.h"
+
+/* Carry out a request as control_source.external_command describes. The core's deadline may change. */
+int admin_command(struct external *external, const struct external_status *status, uint64_t now_ns,
+		  const struct control_request *request, char ret_text[CONTROL_TEXT_BYTES]);
+
+#endif

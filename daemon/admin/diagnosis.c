@@ -1,0 +1,420 @@
+/* SPDX-License-Identifier: GPL-2.0-or-later */
+#include "daemon/admin/diagnosis.h"
+
+#include <inttypes.h>
+#include <stdarg.h>
+#include <stdio.h>
+#include <string.h>
+
+#include "daemon/core/io_wait.h"
+
+#define WORD_BYTES (DIAGNOSIS_NAME_BYTES + 2)
+
+/* A resume that replaces the table must not flush, because the old table may hold writes back. */
+#define RELOAD_COMMANDS "dmsetup load %s --table TABLE && dmsetup resume --noflush --nolockfs %s"
+
+const char *diagnosis_wait_name(enum external_wait wait)
+{
+	static const char *const names[EXTERNAL_WAITS_END] = {
+	    [EXTERNAL_WAIT_NONE] = "none",	 [EXTERNAL_WAIT_INSPECTION] = "inspection",
+	    [EXTERNAL_WAIT_TARGET] = "tables",	 [EXTERNAL_WAIT_COROSYNC] = "corosync",
+	    [EXTERNAL_WAIT_QUORUM] = "quorum",	 [EXTERNAL_WAIT_CHECKPOINT] = "checkpoint",
+	    [EXTERNAL_WAIT_LOCK] = "lock",	 [EXTERNAL_WAIT_ACTIVATION] = "mismatch",
+	    [EXTERNAL_WAIT_FENCING] = "fencing", [EXTERNAL_WAIT_EARLIER_IO] = "earlier-io",
+	    [EXTERNAL_WAIT_LEADER] = "leader",	 [EXTERNAL_WAIT_COPY] = "claim",
+	    [EXTERNAL_WAIT_DEVICES] = "disk",	 [EXTERNAL_WAIT_RESYNC] = "resync",
+	};
+
+	return names[wait];
+}
+
+const char *diagnosis_failure_name(enum external_failure failure)
+{
+	switch (failure) {
+	case EXTERNAL_FAILED_LEG: return "leg-failed";
+	case EXTERNAL_FAILED_LOG_DEVICE: return "log-failed";
+	case EXTERNAL_FAILED_BY_COMMAND: return "fail-kept";
+	case EXTERNAL_FAILED_STATE_LOST: return "state-lost";
+	}
+	return "unknown";
+}
+
+/* --- sentences --- */
+
+__attribute__((format(printf, 2, 3))) static void set_text(struct diagnosis *diagnosis, const char *format,
+							   ...)
+{
+	va_list arguments;
+
+	va_start(arguments, format);
+	(void)vsnprintf(diagnosis->text, sizeof(diagnosis->text), format, arguments);
+	va_end(arguments);
+}
+
+__attribute__((format(printf, 2, 3))) static void set_help(struct diagnosis *diagnosis, const char *format,
+							   ...)
+{
+	va_list arguments;
+
+	va_start(arguments, format);
+	(void)vsnprintf(diagnosis->help, sizeof(diagnosis->help), format, arguments);
+	va_end(arguments);
+}
+
+/* The device's name as one word of a shell command, which the administrator may paste. */
+static const char *quote_name(const struct diagnosis *diagnosis, char ret_word[WORD_BYTES])
+{
+	static const char plain[] = "ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz0123456789+-._";
+	const char *name = diagnosis->name;
+	char *end = ret_word;
+
+	if (name[0] == '\0')
+		return "NAME";
+	if (name[strspn(name, plain)] == '\0')
+		return name;
+	/* A quote takes four characters, like a byte that printable() has escaped, so the word fits. */
+	*end++ = '\'';
+	for (; *name != '\0'; name++) {
+		if (*name == '\'')
+			end = stpcpy(end, "'\\'");
+		*end++ = *name;
+	}
+	(void)stpcpy(end, "'");
+	return ret_word;
+}
+
+/* --- failures --- */
+
+static void explain_failure(struct diagnosis *diagnosis, enum external_failure failure)
+{
+	char word[WORD_BYTES];
+	const char *name = quote_name(diagnosis, word);
+
+	diagnosis->reason = diagnosis_failure_name(failure);
+	switch (failure) {
+	case EXTERNAL_FAILED_LEG:
+		set_text(diagnosis, "a write, copy or flush failed on a leg. The legs differ, and writes may "
+				    "wait, until the table is replaced");
+		set_help(diagnosis,
+			 "find the leg with dmsetup status %s, suspend all nodes, and load a table with "
+			 "working legs. The first leg must hold the data, and a new leg needs an erased log "
+			 "(LVM: lvconvert --repair); see mirrorlog-external(7)",
+			 name);
+		break;
+	case EXTERNAL_FAILED_LOG_DEVICE:
+		set_text(diagnosis, "the log device failed. With handle_errors, writes wait until the table "
+				    "is replaced");
+		set_help(diagnosis,
+			 "suspend all nodes, and on each load a table with an erased log device and without "
+			 "nosync: " RELOAD_COMMANDS " (LVM: lvconvert --repair); see mirrorlog-external(7)",
+			 name, name);
+		break;
+	case EXTERNAL_FAILED_BY_COMMAND:
+		set_text(diagnosis, "fail-kept has failed this table, and the kernel holds its writes");
+		set_help(diagnosis,
+			 "dmsetup suspend --nolockfs %s ends them with an I/O error. Then remove the table, "
+			 "or load it again when quorum is back",
+			 name);
+		break;
+	case EXTERNAL_FAILED_STATE_LOST:
+		set_text(diagnosis, "the daemon has lost the state of this table. All regions count as dirty "
+				    "until the table is reloaded; a suspend and resume is not enough");
+		set_help(diagnosis,
+			 "load the table again, without nosync: " RELOAD_COMMANDS
+			 " (LVM skips an identical reload: lvchange -an, then -ay)",
+			 name, name);
+		break;
+	}
+}
+
+/* A damaged leg comes first: its repair includes a reload, and a reload alone does not repair it. */
+static enum external_failure worst_failure(unsigned failures)
+{
+	return (enum external_failure)(failures & -failures);
+}
+
+/* --- waits --- */
+
+static void explain_fencing(struct diagnosis *diagnosis, enum fencing fencing)
+{
+	node_id_t node = diagnosis->node;
+
+	set_text(diagnosis,
+		 "node %u is absent and may still write. Resumes, resync and writes to unmarked regions wait",
+		 node);
+	switch (fencing) {
+	case FENCING_DLM:
+		set_help(diagnosis,
+			 "if node %u runs, there: systemctl start mirrorlogd. Otherwise it must be fenced: "
+			 "dlm_tool status",
+			 node);
+		break;
+	case FENCING_NONE:
+		set_help(diagnosis,
+			 "if node %u runs, start or upgrade mirrorlogd there. If it is off, or has no mirror "
+			 "of any kind: mirrorlogctl confirm-dead %u",
+			 node, node);
+		break;
+	case FENCING_ASSUME:
+		set_help(diagnosis, "on node %u: systemctl start mirrorlogd, or power that node off", node);
+		break;
+	}
+}
+
+/* The cause of these waits is found on the node that is waited for. */
+static void explain_wait_for_node(struct diagnosis *diagnosis, enum external_wait wait)
+{
+	char node[32] = "another node";
+
+	if (diagnosis->node != NODE_NONE)
+		(void)snprintf(node, sizeof(node), "node %u", diagnosis->node);
+	set_help(diagnosis, "on %s, look for a disk that hangs or is suspended: dmsetup info -c; dmesg",
+		 node);
+	if (wait == EXTERNAL_WAIT_EARLIER_IO) {
+		set_text(diagnosis,
+			 "writes wait for I/O that a daemon on %s began before the last membership change",
+			 node);
+	} else if (wait == EXTERNAL_WAIT_LEADER) {
+		set_text(diagnosis, "writes wait until the leader, %s, has recorded their marks", node);
+	} else if (wait == EXTERNAL_WAIT_COPY) {
+		set_text(diagnosis, "a write waits for a region that %s is copying", node);
+	} else {
+		set_text(diagnosis,
+			 "%s has not reported its tables since the last membership change. Writes to "
+			 "unmarked regions wait",
+			 node);
+		set_help(diagnosis, "if this lasts, on %s: mirrorlogctl status", node);
+	}
+}
+
+static void explain_wait(struct diagnosis *diagnosis, const struct external_table_status *table,
+			 enum fencing fencing)
+{
+	char word[WORD_BYTES];
+
+	diagnosis->reason = diagnosis_wait_name(table->wait);
+	diagnosis->node = table->wait_node;
+	switch (table->wait) {
+	case EXTERNAL_WAIT_INSPECTION:
+		set_text(diagnosis, "a table load waits for a read of the log device");
+		set_help(diagnosis, "check the paths to the log device: dmsetup info -c; dmesg");
+		break;
+	case EXTERNAL_WAIT_TARGET:
+		set_text(diagnosis,
+			 "the daemon has not found this table in device-mapper yet, and its requests wait");
+		set_help(diagnosis,
+			 "check that one mirror target has this UUID: dmsetup table --target mirror");
+		break;
+	case EXTERNAL_WAIT_COROSYNC:
+		set_text(
+		    diagnosis,
+		    "this node is not connected to corosync. Resumes and writes to unmarked regions wait");
+		set_help(diagnosis, "systemctl status corosync");
+		break;
+	case EXTERNAL_WAIT_QUORUM:
+		set_text(diagnosis,
+			 "this node has no quorum. Resumes, resync and writes to unmarked regions wait");
+		set_help(diagnosis,
+			 "corosync-quorumtool -s. To shut down without quorum: mirrorlogctl fail-kept");
+		break;
+	case EXTERNAL_WAIT_LOCK:
+		set_text(diagnosis, "the table waits for this node's DLM lock, or for corosync's node list");
+		set_help(diagnosis, fencing == FENCING_DLM ? "dlm_tool status; dlm_tool ls"
+							   : "corosync-cmapctl nodelist");
+		break;
+	case EXTERNAL_WAIT_ACTIVATION:
+		set_text(
+		    diagnosis,
+		    "a resume waits until all nodes have suspended the mirror, because its legs, size or "
+		    "log differ from those of the running tables. This table then takes effect as it is");
+		set_help(diagnosis,
+			 "if this table is right, on every other node: dmsetup suspend --noflush --nolockfs "
+			 "%s. Then load "
+			 "it there, and resume. A new leg is copied only if this table has a core log or "
+			 "`sync`; otherwise "
+			 "read mirrorlog-external(7) first",
+			 quote_name(diagnosis, word));
+		break;
+	case EXTERNAL_WAIT_FENCING: explain_fencing(diagnosis, fencing); break;
+	case EXTERNAL_WAIT_CHECKPOINT:
+	case EXTERNAL_WAIT_EARLIER_IO:
+	case EXTERNAL_WAIT_LEADER:
+	case EXTERNAL_WAIT_COPY: explain_wait_for_node(diagnosis, table->wait); break;
+	case EXTERNAL_WAIT_DEVICES:
+		set_text(diagnosis, "a suspend waits for this daemon's I/O on a leg or on the log device");
+		set_help(diagnosis, "look for a disk that hangs or is suspended: dmsetup info -c; dmesg");
+		break;
+	case EXTERNAL_WAIT_RESYNC:
+		set_text(diagnosis, "a write waits until the leader's kernel has resynced its region");
+		set_help(diagnosis, "if the resync makes no progress, on the leader: mirrorlogctl status");
+		break;
+	case EXTERNAL_WAIT_NONE:
+	case EXTERNAL_WAITS_END: break;
+	}
+}
+
+/* The leg that has not answered for longest, if that is long enough to blame it; otherwise NULL. */
+static const struct external_leg_status *find_hung_leg(const struct external_table_status *table)
+{
+	const struct external_leg_status *hung = NULL;
+
+	for (const struct external_leg_status *leg = table->legs; leg < table->legs + table->leg_count; leg++)
+		if (leg->wait_ns >= IO_SLOW_NS && (hung == NULL || leg->wait_ns > hung->wait_ns))
+			hung = leg;
+	return hung;
+}
+
+/* A wait that only the kernel's I/O statistics show. */
+static void explain_kernel_wait(struct diagnosis *diagnosis)
+{
+	const struct external_table_status *table = diagnosis->table;
+	const struct external_leg_status *leg = find_hung_leg(table);
+
+	if (leg != NULL) {
+		diagnosis->reason = "disk";
+		set_text(diagnosis, "leg %td (%u:%u) has not answered for %" PRIu64 " s", leg - table->legs,
+			 leg->device.major, leg->device.minor, leg->wait_ns / CORE_NS_PER_S);
+	} else {
+		diagnosis->reason = "stalled";
+		set_text(diagnosis, "%s",
+			 table->io_blocked ? "the device is suspended while it is open"
+					   : "I/O in the kernel does not complete");
+	}
+	set_help(diagnosis, "look for a device that hangs or is suspended: dmsetup info -c; dmesg");
+}
+
+/* Some waits always mean that something is wrong. The others are part of every write or resume. */
+static bool is_stalled(const struct diagnosis_node *node, const struct external_table_status *table)
+{
+	switch (table->wait) {
+	case EXTERNAL_WAIT_NONE: return false;
+	case EXTERNAL_WAIT_COROSYNC: /* every suspend also waits for a delivery */
+		return !node->connected || table->wait_ns >= DIAGNOSIS_STALL_NS;
+	case EXTERNAL_WAIT_QUORUM:
+	case EXTERNAL_WAIT_CHECKPOINT:
+	case EXTERNAL_WAIT_ACTIVATION:
+	case EXTERNAL_WAIT_FENCING: return true;
+	default: return table->wait_ns >= DIAGNOSIS_STALL_NS;
+	}
+}
+
+/* --- the log --- */
+
+/* The local tables of a log, taken together. */
+struct summary {
+	bool member, joining;
+	unsigned failures;
+	const struct external_table_status *stalled; /* the one that has waited longest, or NULL */
+};
+
+static bool is_idle(const struct external_table_status *table)
+{
+	return strcmp(table->membership, "idle") == 0;
+}
+
+static struct summary summarize(const struct diagnosis_node *node, const struct external_log_status *log,
+				struct diagnosis *diagnosis)
+{
+	struct summary summary = {.stalled = NULL};
+	unsigned idle_failures = 0;
+
+	for (size_t i = 0; i < log->table_count; i++) {
+		const struct external_table_status *table = &log->tables[i];
+
+		if (table->name[0] != '\0' && (diagnosis->name[0] == '\0' || !is_idle(table)))
+			(void)printable(table->name, diagnosis->name, sizeof(diagnosis->name));
+		if (strcmp(table->membership, "member") == 0)
+			summary.member = true;
+		else if (!is_idle(table))
+			summary.joining = true;
+		*(is_idle(table) ? &idle_failures : &summary.failures) |= table->failures;
+		if (is_stalled(node, table) &&
+		    (summary.stalled == NULL || table->wait_ns > summary.stalled->wait_ns))
+			summary.stalled = table;
+		if (table->wait_ns > diagnosis->wait_ns)
+			diagnosis->wait_ns = table->wait_ns;
+		if (table->io_wait_ns > diagnosis->wait_ns)
+			diagnosis->wait_ns = table->io_wait_ns;
+		if (diagnosis->table == NULL || table->io_wait_ns > diagnosis->table->io_wait_ns ||
+		    diagnosis->table->leg_count == 0)
+			diagnosis->table = table;
+	}
+	/* A replaced table exists until its successor has resumed. Its failure must not hide what that waits for. */
+	if (!summary.member && !summary.joining)
+		summary.failures = idle_failures;
+	if (summary.member && log->device_failed)
+		summary.failures |= EXTERNAL_FAILED_LOG_DEVICE;
+	return summary;
+}
+
+static node_id_t find_failed_member(const struct external_log_status *log)
+{
+	for (size_t i = 0; i < log->member_count; i++)
+		if (log->members[i].failed)
+			return log->members[i].node;
+	return NODE_NONE;
+}
+
+static void explain_resync(struct diagnosis *diagnosis, const struct diagnosis_node *node,
+			   const struct external_log_status *log)
+{
+	if (log->unsynced_regions == 0 && node->repair_paused && log->leader == node->node) {
+		diagnosis->reason = "paused";
+		set_text(diagnosis, "repair is paused on this node, with %" PRIu64 " regions left to copy",
+			 log->repair_regions);
+		set_help(diagnosis, "mirrorlogctl repair resume");
+		return;
+	}
+	diagnosis->reason = "copying";
+	set_text(diagnosis, "%" PRIu64 " of %" PRIu64 " regions remain to be resynced",
+		 log->regions - log->synced_regions, log->regions);
+}
+
+/* A reload cannot complete while these last, so they are reported before a failure. */
+static bool blocks_reload(const struct external_table_status *table)
+{
+	return table != NULL && table->wait >= EXTERNAL_WAIT_COROSYNC && table->wait <= EXTERNAL_WAIT_FENCING;
+}
+
+static const char *state_name(const struct summary *summary, const struct external_log_status *log,
+			      uint64_t wait_ns)
+{
+	if (summary->failures != 0 || wait_ns >= IO_OUTAGE_NS)
+		return "failed";
+	if (!summary->member)
+		return summary->joining ? "joining" : "suspended";
+	if (find_failed_member(log) != NODE_NONE)
+		return "degraded";
+	return log->synced_regions < log->regions ? "copying" : "good";
+}
+
+void diagnose(const struct diagnosis_node *node, const struct external_log_status *log,
+	      struct diagnosis *ret_diagnosis)
+{
+	struct diagnosis *diagnosis = ret_diagnosis;
+	struct summary summary;
+
+	*diagnosis = (struct diagnosis){.reason = "none"};
+	summary = summarize(node, log, diagnosis);
+	diagnosis->state = state_name(&summary, log, diagnosis->wait_ns);
+	/* After fail-kept the node is to be shut down, so the missing quorum is no news. */
+	if (summary.failures != 0 &&
+	    (!blocks_reload(summary.stalled) || (summary.failures & EXTERNAL_FAILED_BY_COMMAND) != 0)) {
+		explain_failure(diagnosis, worst_failure(summary.failures));
+	} else if (diagnosis->wait_ns >= IO_OUTAGE_NS && !blocks_reload(summary.stalled) &&
+		   (summary.stalled == NULL || find_hung_leg(diagnosis->table) != NULL)) {
+		explain_kernel_wait(diagnosis);
+	} else if (summary.stalled != NULL) {
+		explain_wait(diagnosis, summary.stalled, node->fencing);
+	} else if (summary.member && find_failed_member(log) != NODE_NONE) {
+		diagnosis->reason = "peer-failed";
+		diagnosis->node = find_failed_member(log);
+		set_text(diagnosis,
+			 "the table on node %u has failed. The regions that it marks are not resynced%s",
+			 diagnosis->node,
+			 log->leader == diagnosis->node ? ", nor any others while it is the leader" : "");
+		set_help(diagnosis, "on node %u: mirrorlogctl status", diagnosis->node);
+	} else if (summary.member && log->synced_regions < log->regions) {
+		explain_resync(diagnosis, node, log);
+	}
+}

@@ -1,0 +1,45 @@
+/* SPDX-License-Identifier: GPL-2.0-or-later */
+/* Explains the state of an external log to the administrator. The result depends only on the arguments. */
+#ifndef DAEMON_ADMIN_DIAGNOSIS_H
+#define DAEMON_ADMIN_DIAGNOSIS_H
+
+#include "common/printable.h"
+#include "daemon/core/external/status.h"
+#include "daemon/port/cluster/cluster.h"
+
+/* Waits that occur in normal operation are reported only once they have lasted this long. */
+#define DIAGNOSIS_STALL_NS (5 * CORE_NS_PER_S)
+
+#define DIAGNOSIS_NAME_BYTES PRINTABLE_BYTES(LOG_UUID_BYTES)
+#define DIAGNOSIS_TEXT_BYTES 320
+#define DIAGNOSIS_HELP_BYTES (2 * DIAGNOSIS_NAME_BYTES + 320)
+
+/* What the diagnosis needs to know about this node. */
+struct diagnosis_node {
+	node_id_t node;
+	enum fencing fencing;
+	bool connected, repair_paused;
+};
+
+/* `state` and `reason` are static keywords that mirrorlogctl(8) lists. They never change; the sentences may. */
+struct diagnosis {
+	char name[DIAGNOSIS_NAME_BYTES]; /* of the device, printable; empty before its first resume */
+	const char *state;
+	const char *reason;
+	node_id_t node;				   /* that is waited for, or has the failed table */
+	char text[DIAGNOSIS_TEXT_BYTES];	   /* empty if the reason is "none" */
+	char help[DIAGNOSIS_HELP_BYTES];	   /* empty if no action is needed */
+	uint64_t wait_ns;			   /* of the oldest waiting request or I/O */
+	const struct external_table_status *table; /* whose legs are reported; borrowed from the log */
+	/* Filled in by log_history_update(). */
+	uint64_t since_s, copy_bytes_per_s;
+};
+
+/* The log must have a table on this node. */
+void diagnose(const struct diagnosis_node *node, const struct external_log_status *log,
+	      struct diagnosis *ret_diagnosis);
+
+const char *diagnosis_wait_name(enum external_wait wait);
+const char *diagnosis_failure_name(enum external_failure failure); /* of a single bit */
+
+#endif

@@ -1,0 +1,174 @@
+/* SPDX-License-Identifier: GPL-2.0-or-later */
+#include "daemon/admin/disk_warnings.h"
+
+#include <stdio.h>
+#include <stdlib.h>
+#include <sys/queue.h>
+#include <sys/sysmacros.h>
+#include <time.h>
+
+#include "common/memory.h"
+#include "common/printable.h"
+#include "daemon/port/disk/holders.h"
+#include "daemon/port/port.h"
+#include "daemon/port/system/sysfs.h"
+
+#define NAME_BYTES 128
+
+/* The kernel can hold the lock of a queue's attributes for as long as a disk hangs, so a thread reads them. */
+struct flush_search {
+	pthread_t thread;
+	uint64_t generation;
+	dev_t disks[LEGS];
+	dev_t holder; /* that drops flushes above `leg`; 0: none */
+	unsigned leg;
+};
+
+/* A mirror may carry many volumes, so a search that finds nothing is repeated only after its superblock has changed. */
+struct flush_check {
+	SLIST_ENTRY(flush_check) entry;
+	struct uuid mirror;
+	struct flush_search *running; /* NULL: none */
+	struct flush_search last;
+};
+
+struct disk_warnings {
+	SLIST_HEAD(, flush_check) checks;
+};
+
+struct disk_warnings *disk_warnings_new(void)
+{
+	return memory_new(sizeof(struct disk_warnings));
+}
+
+void disk_warnings_free(struct disk_warnings *warnings)
+{
+	struct timespec deadline;
+
+	(void)clock_gettime(CLOCK_REALTIME, &deadline);
+	deadline.tv_sec++;
+	while (warnings != NULL && !SLIST_EMPTY(&warnings->checks)) {
+		struct flush_check *check = SLIST_FIRST(&warnings->checks);
+
+		SLIST_REMOVE_HEAD(&warnings->checks, entry);
+		/* A search that hangs keeps its memory until the process ends. */
+		if (check->running != NULL &&
+		    pthread_timedjoin_np(check->running->thread, NULL, &deadline) == 0)
+			free(check->running);
+		free(check);
+	}
+	free(warnings);
+}
+
+static struct flush_check *check_of(struct disk_warnings *warnings, const struct uuid *mirror)
+{
+	struct flush_check *check;
+
+	SLIST_FOREACH(check, &warnings->checks, entry)
+	if (uuid_equal(&check->mirror, mirror))
+		return check;
+	check = memory_new(sizeof(*check));
+	check->mirror = *mirror;
+	SLIST_INSERT_HEAD(&warnings->checks, check, entry);
+	return check;
+}
+
+/* 0 if the leg is out, or its disk is not a block device. */
+static dev_t leg_device(const struct status_leg *leg)
+{
+	return leg->state == LEG_OUT || leg->major == 0 ? 0 : makedev(leg->major, leg->minor);
+}
+
+static const char *name_of(dev_t device, char ret_name[NAME_BYTES])
+{
+	char name[NAME_BYTES];
+
+	if (!sysfs_read(device, "dm/name", name, sizeof(name)))
+		(void)snprintf(name, sizeof(name), "%u:%u", major(device), minor(device));
+	return printable(name, ret_name, NAME_BYTES);
+}
+
+static void *search_run(void *argument)
+{
+	struct flush_search *search = argument;
+
+	for (unsigned leg = 0; leg < LEGS && search->holder == 0; leg++) {
+		search->leg = leg;
+		if (search->disks[leg] != 0 && has_write_cache(search->disks[leg]))
+			search->holder = holders_find_write_through(search->disks[leg]);
+	}
+	return NULL;
+}
+
+static void check_advance(struct flush_check *check, const struct status_mirror *mirror)
+{
+	struct flush_search *search = check->running;
+
+	if (search != NULL && pthread_tryjoin_np(search->thread, NULL) != 0)
+		return;
+	if (search != NULL)
+		check->last = *search;
+	free(search);
+	check->running = NULL;
+	if (check->last.generation == mirror->generation && check->last.holder == 0)
+		return;
+	search = memory_new(sizeof(*search));
+	search->generation = mirror->generation;
+	for (unsigned leg = 0; leg < LEGS; leg++)
+		search->disks[leg] = leg_device(&mirror->legs[leg]);
+	if (port_thread_start(search_run, search, &search->thread) == 0)
+		check->running = search;
+	else
+		free(search);
+}
+
+static bool warn_of_dropped_flushes(struct flush_check *check, struct status_mirror *mirror)
+{
+	char name[NAME_BYTES];
+
+	check_advance(check, mirror);
+	if (check->last.holder == 0 || check->last.generation != mirror->generation)
+		return false;
+	status_explain(&mirror->trouble, REASON_DISK,
+		       "the device %s drops flushes, but leg %u (%s) has a write cache. A power cut can lose "
+		       "synced data",
+		       name_of(check->last.holder, name), check->last.leg,
+		       mirror->legs[check->last.leg].path);
+	status_help(&mirror->trouble, "on this node, deactivate and activate that device (LVM: "
+				      "lvchange --refresh), or turn the disk's write cache off");
+	return true;
+}
+
+static void warn_of_bare_path(struct status_mirror *mirror)
+{
+	char name[NAME_BYTES];
+
+	for (unsigned leg = 0; leg < LEGS; leg++) {
+		dev_t disk = leg_device(&mirror->legs[leg]);
+		dev_t map = disk != 0 ? holders_find_multipath(disk) : 0;
+
+		if (map == 0)
+			continue;
+		status_explain(&mirror->trouble, REASON_DISK,
+			       "leg %u uses %s, which is only one path of the multipath map %s. The leg "
+			       "fails if that path does",
+			       leg, mirror->legs[leg].path, name_of(map, name));
+		status_help(&mirror->trouble,
+			    "on this node: mirrorlogctl deactivate %s; mirrorlogctl activate %s",
+			    mirror->name, mirror->name);
+		return;
+	}
+}
+
+void disk_warnings_add(struct disk_warnings *warnings, struct core_status *status)
+{
+	for (size_t i = 0; i < status->mirror_count; i++) {
+		struct status_mirror *mirror = &status->mirrors[i];
+		enum status_reason reason = mirror->trouble.reason;
+
+		if (mirror->active &&
+		    (reason == REASON_NONE || reason == REASON_COPYING || reason == REASON_WRITERS) &&
+		    !warn_of_dropped_flushes(check_of(warnings, &mirror->mirror), mirror))
+			warn_of_bare_path(mirror);
+	}
+}

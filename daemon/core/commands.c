@@ -1,0 +1,110 @@
+/* SPDX-License-Identifier: GPL-2.0-or-later */
+#include "daemon/core/commands.h"
+
+#include <errno.h>
+#include <stdio.h>
+
+#include "daemon/core/internal.h"
+#include "daemon/core/probes.h"
+
+static void answer(struct core *core, uint64_t token, int error, const char *text)
+{
+	effect_answer(&core->host.effects, &token, error, text);
+}
+
+static void pass_to_mirror(struct core *core, struct mirror *mirror, const struct command *command,
+			   uint64_t token)
+{
+	const char *refusal = mirror_handle_command(mirror, command, token);
+
+	if (refusal != NULL)
+		answer(core, token, -EBUSY, refusal);
+}
+
+static void activate(struct core *core, const struct command *command, uint64_t token)
+{
+	struct mirror *mirror = mirror_by_name(&core->mirrors, command->name);
+
+	if (mirror != NULL && context_is_active(mirror_context(mirror)) &&
+	    context_devices_exist(mirror_context(mirror))) {
+		answer(core, token, 0, "");
+		return;
+	}
+	if (core->host.config.node > AREAS_MAX) {
+		answer(
+		    core, token, -EINVAL,
+		    effect_text(&core->host.effects,
+				"this node has the ID %u, which corosync may have derived from its IP "
+				"address, but managed mirrors allow %d at most. Next: give each node a "
+				"nodeid from 1 to 16 in corosync.conf, then restart corosync and mirrorlogd",
+				core->host.config.node, AREAS_MAX));
+		return;
+	}
+	/* By the time quorum returns, the lost disk may be back and the other one gone. */
+	if (command->degraded && !core->host.quorate) {
+		answer(core, token, -EAGAIN,
+		       "a degraded activation requires quorum. Next: mirrorlogctl status, and try again when "
+		       "there is quorum");
+		return;
+	}
+	if (mirror != NULL)
+		pass_to_mirror(core, mirror, command, token);
+	else
+		mirror_activate(&core->mirrors, &core->host, ++core->mirror_number, command, token);
+}
+
+static void set_resync_limits(struct core *core, const struct event *event)
+{
+	struct record_copying *copying = &core->host.copying;
+
+	copying->stamp = copying->stamp >= event->wall_s ? copying->stamp + 1 : event->wall_s;
+	if (event->command.type == COMMAND_COPY_RATE)
+		copying->rate_bytes = event->command.rate_bytes;
+	else
+		copying->paused = event->command.type == COMMAND_COPY_PAUSE;
+	answer(core, event->token, 0, "");
+}
+
+static void confirm_dead(struct core *core, const struct event *event)
+{
+	node_id_t node = event->command.node;
+	char text[128];
+
+	if (!core->host.quorate) {
+		answer(core, event->token, -EAGAIN, "without quorum no node can be declared dead");
+	} else if (host_confirm_dead(&core->host, node) || probes_is_pending(&core->host, node)) {
+		probes_confirm(&core->host, node);
+		answer(core, event->token, 0, "");
+	} else if (replica_is_member(&core->host.replica, node)) {
+		(void)snprintf(text, sizeof(text),
+			       "node %u is alive, and a member of the group: power it off first", node);
+		answer(core, event->token, -EBUSY, text);
+	} else {
+		(void)snprintf(text, sizeof(text),
+			       "node %u uses no mirror that this node knows: nothing to confirm", node);
+		answer(core, event->token, -ENOENT, text);
+	}
+}
+
+void commands_handle(struct core *core, const struct event *event)
+{
+	const struct command *command = &event->command;
+	struct mirror *mirror;
+	char text[128];
+
+	switch (command->type) {
+	case COMMAND_ACTIVATE: activate(core, command, event->token); return;
+	case COMMAND_COPY_PAUSE:
+	case COMMAND_COPY_RESUME:
+	case COMMAND_COPY_RATE: set_resync_limits(core, event); return;
+	case COMMAND_CONFIRM_DEAD: confirm_dead(core, event); return;
+	default: break;
+	}
+	mirror = mirror_by_name(&core->mirrors, command->name);
+	if (mirror == NULL) {
+		(void)snprintf(text, sizeof(text), "no mirror %s is active on this node", command->name);
+		answer(core, event->token, -ENOENT, text);
+		return;
+	}
+	pass_to_mirror(core, mirror, command, event->token);
+}

@@ -1,0 +1,552 @@
+/* SPDX-License-Identifier: GPL-2.0-or-later */
+#include "daemon/core/diagnosis.h"
+
+#include <stdarg.h>
+#include <stdio.h>
+
+#include "common/duration.h"
+#include "daemon/core/mirror/legs/rules.h"
+#include "daemon/core/mirror/metadata/disks.h"
+#include "daemon/core/mirror/metadata/nodes.h"
+#include "daemon/core/mirror/metadata/superblock.h"
+#include "daemon/core/mirror/metadata/unreadable.h"
+
+/* Metadata I/O that takes longer is worth a sentence. */
+#define LONG_NS CORE_NS_PER_S
+
+void status_explain(struct status_trouble *trouble, enum status_reason reason, const char *format, ...)
+{
+	va_list arguments;
+
+	trouble->reason = reason;
+	va_start(arguments, format);
+	(void)vsnprintf(trouble->text, sizeof(trouble->text), format, arguments);
+	va_end(arguments);
+}
+
+void status_help(struct status_trouble *trouble, const char *format, ...)
+{
+	va_list arguments;
+
+	va_start(arguments, format);
+	(void)vsnprintf(trouble->help, sizeof(trouble->help), format, arguments);
+	va_end(arguments);
+}
+
+#define LEG_NAME_BYTES (128 + WWID_BYTES + 32)
+
+/* "leg 1 (/dev/sdc, WWID naa.6001405...)", without what is not known. */
+static const char *leg_name(const struct mirror *mirror, unsigned leg, char ret_name[LEG_NAME_BYTES])
+{
+	const struct context *context = mirror_context(mirror);
+	const char *path = disks_get(context, leg)->path, *wwid = disks_get(context, leg)->wwid;
+
+	if (*wwid == '\0')
+		(void)snprintf(ret_name, LEG_NAME_BYTES, *path == '\0' ? "leg %u" : "leg %u (%s)", leg, path);
+	else
+		(void)snprintf(ret_name, LEG_NAME_BYTES, "leg %u (%s%sWWID %s)", leg, path,
+			       *path == '\0' ? "" : ", ", wwid);
+	return ret_name;
+}
+
+static enum status_reason start_reason(const struct mirror *mirror)
+{
+	switch (mirror_wait_reason(mirror)) {
+	case WAIT_NONE: return REASON_JOINING;
+	case WAIT_QUORUM: return REASON_QUORUM;
+	case WAIT_FENCING: return REASON_FENCING;
+	case WAIT_OTHER: break;
+	}
+	return context_phase(mirror_context(mirror)) == PHASE_ENTERING ? REASON_JOINING : REASON_DISK;
+}
+
+static bool explain_start(const struct mirror *mirror, struct status_trouble *trouble)
+{
+	const struct context *context = mirror_context(mirror);
+
+	if (context_is_active(context))
+		return false;
+	status_explain(trouble, start_reason(mirror), "%s",
+		       mirror_wait_reason(mirror) == WAIT_NONE ? machine_name(&context->phase)
+							       : mirror_wait_text(mirror));
+	return true;
+}
+
+/* confirm-dead of a member concerns only the unreadable header: the boot that the member has reported stays alive. */
+static bool explain_unreadable_header(const struct mirror *mirror, struct status_trouble *trouble)
+{
+	const struct context *context = mirror_context(mirror);
+	node_id_t node = unreadable_node(context);
+
+	if (node == NODE_NONE || !context->host->quorate)
+		return false;
+	trouble->node = node;
+	status_explain(
+	    trouble, REASON_FENCING,
+	    "the slot header of node %u is damaged or needs a newer release. Writes and resync wait", node);
+	if (peers_awaits_rewrite(context->peers, node))
+		status_help(trouble,
+			    "wait 30 s for node %u to rewrite it. Then there: mirrorlogctl deactivate %s",
+			    node, context->name);
+	else if (replica_is_member(&context->host->replica, node))
+		status_help(trouble, "if node %u has no /dev/mapper/%s: mirrorlogctl confirm-dead %u", node,
+			    context->name, node);
+	else
+		status_help(
+		    trouble,
+		    "if node %u runs, there: systemctl start mirrorlogd. If it is off or does not exist: "
+		    "mirrorlogctl confirm-dead %u",
+		    node, node);
+	return true;
+}
+
+/* A node that is cut off cannot tell whether the others are: then its own state is the trouble, not theirs. */
+static bool explain_group(const struct mirror *mirror, struct status_trouble *trouble)
+{
+	const struct context *context = mirror_context(mirror);
+	const struct host *host = context->host;
+	node_id_t node = nodes_unreachable(context, 1);
+
+	if (node == NODE_NONE)
+		return false;
+	if (!replica_is_member(&host->replica, host->config.node)) {
+		status_explain(trouble, REASON_COROSYNC,
+			       "resync waits until this node has reconnected to the cluster");
+		return true;
+	}
+	if (!host->quorate) {
+		status_explain(trouble, REASON_QUORUM, "resync waits for quorum");
+		return true;
+	}
+	trouble->node = node;
+	if (context->label.note.wanted)
+		status_explain(trouble, REASON_FENCING,
+			       "node %u is unreachable and may still be writing. Writes and a leg change "
+			       "(leg %u %s) wait until it is back or fenced",
+			       node, context->label.note.leg, leg_change_name(context->label.note.state));
+	else
+		status_explain(trouble, REASON_FENCING,
+			       "node %u is unreachable and may still be writing. The regions that it was "
+			       "writing are resynced when it is back or fenced",
+			       node);
+	status_help(
+	    trouble,
+	    "if node %u runs, there: systemctl start mirrorlogd. If it is off and no fence device has "
+	    "confirmed that: pcs stonith confirm NAME, or without DLM: mirrorlogctl confirm-dead %u",
+	    node, node);
+	return true;
+}
+
+static bool explain_tables(const struct mirror *mirror, struct status_trouble *trouble)
+{
+	if (devices_error(mirror_devices(mirror)) == 0)
+		return false;
+	status_explain(trouble, REASON_TABLES, "the devices in /dev/mapper could not be changed: %s",
+		       devices_error_text(mirror_devices(mirror)));
+	status_help(trouble, "dmsetup info");
+	return true;
+}
+
+static bool explain_leg_change(const struct mirror *mirror, struct status_trouble *trouble)
+{
+	const struct context *context = mirror_context(mirror);
+	const struct leg_change *note = &context->label.note;
+
+	if (!note->wanted)
+		return false;
+	trouble->node = rules_late_node(context);
+	if (trouble->node == NODE_NONE)
+		status_explain(trouble, REASON_LEG_CHANGE,
+			       "a leg change (leg %u %s) waits for all nodes to acknowledge it", note->leg,
+			       leg_change_name(note->state));
+	else
+		status_explain(trouble, REASON_LEG_CHANGE,
+			       "a leg change (leg %u %s) waits for node %u to acknowledge it", note->leg,
+			       leg_change_name(note->state), trouble->node);
+	if (trouble->node != NODE_NONE)
+		status_help(
+		    trouble,
+		    "on node %u: mirrorlogctl status. If %s is not active there: mirrorlogctl activate %s. "
+		    "If a disk is missing there and does not come back: reboot that node",
+		    trouble->node, context->name, context->name);
+	return true;
+}
+
+static void help_hanging_disk(struct status_trouble *trouble)
+{
+	status_help(trouble, "dmesg. If the disk is gone: multipathd disablequeueing maps. To limit such "
+			     "waits in future, set no_path_retry in multipath.conf");
+}
+
+static bool explain_hung_leg(const struct mirror *mirror, struct status_mirror *status)
+{
+	unsigned leg = status->legs[1].wait_ns > status->legs[0].wait_ns;
+	char name[LEG_NAME_BYTES];
+
+	if (status->legs[leg].wait_ns < IO_SLOW_NS)
+		return false;
+	status_explain(&status->trouble, REASON_DISK, "%s has not answered for %llu s%s",
+		       leg_name(mirror, leg, name),
+		       (unsigned long long)(status->legs[leg].wait_ns / CORE_NS_PER_S),
+		       status->legs[1 - leg].wait_ns < IO_SLOW_NS ? "" : ", and the other leg hangs, too");
+	help_hanging_disk(&status->trouble);
+	return true;
+}
+
+/* The kernel's writes may wait for that disk, too, and it tells nobody. Labels are read now and then. */
+static bool explain_hanging_read(const struct mirror *mirror, uint64_t now_ns, struct status_trouble *trouble)
+{
+	const struct context *context = mirror_context(mirror);
+	char name[LEG_NAME_BYTES];
+
+	for (unsigned leg = 0; leg < LEGS; leg++) {
+		uint64_t begun_ns;
+
+		if (context->label.legs[leg].state == LEG_OUT ||
+		    !superblock_read_is_pending(context, leg, &begun_ns) || now_ns < begun_ns + LONG_NS)
+			continue;
+		status_explain(trouble, REASON_DISK, "%s has not answered a read for %llu s",
+			       leg_name(mirror, leg, name),
+			       (unsigned long long)((now_ns - begun_ns) / CORE_NS_PER_S));
+		help_hanging_disk(trouble);
+		return true;
+	}
+	return false;
+}
+
+/* Neither done nor failed: nobody can tell what a disk will make of it. */
+static bool explain_hanging_disk(const struct mirror *mirror, uint64_t now_ns, struct status_trouble *trouble)
+{
+	const struct context *context = mirror_context(mirror);
+	const struct area *area = context->area;
+	char names[LEGS][LEG_NAME_BYTES];
+	bool both = area->round_disks[0] != 0 && area->round_disks[1] != 0;
+
+	if (!area->in_round || now_ns < area->round_ns + LONG_NS)
+		return explain_hanging_read(mirror, now_ns, trouble);
+	if (both && explain_hanging_read(mirror, now_ns, trouble))
+		return true; /* that names one of them */
+	(void)leg_name(mirror, 0, names[0]);
+	(void)leg_name(mirror, 1, names[1]);
+	status_explain(trouble, REASON_DISK, "%s%s%s has not answered a write for %llu s",
+		       area->round_disks[0] != 0 ? names[0] : "", both ? " or " : "",
+		       area->round_disks[1] != 0 ? names[1] : "",
+		       (unsigned long long)((now_ns - area->round_ns) / CORE_NS_PER_S));
+	help_hanging_disk(trouble);
+	return true;
+}
+
+/* Nothing but an administrator's decision ends this, so it comes before all other reasons. */
+static bool explain_rejected_data(const struct mirror *mirror, struct status_trouble *trouble)
+{
+	const struct context *context = mirror_context(mirror);
+	const struct leg_disk *disk = disks_get(context, context->label.source);
+	char name[LEG_NAME_BYTES];
+
+	if (!disks_data_is_rejected(context))
+		return false;
+	status_explain(trouble, REASON_DISK, "%s is rejected: %s. No usable leg is left, so I/O has stopped",
+		       leg_name(mirror, context->label.source, name), disk_fault_text(disk->rejected));
+	if (disk->rejected == DISK_CONTENDED)
+		status_help(trouble, "reboot this node, and keep the other host off these disks");
+	else
+		status_help(
+		    trouble,
+		    "on every node: mirrorlogctl deactivate %s. Then bring back the right disk, or to "
+		    "accept the data of this one: mirrorlogctl keep %s %s",
+		    context->name, context->name, disk->path[0] == '\0' ? "DISK" : disk->path);
+	return true;
+}
+
+/* `re-add` would copy only the marked regions, and is refused. */
+static void help_rejected_leg(const struct mirror *mirror, unsigned leg, struct status_trouble *trouble)
+{
+	const struct context *context = mirror_context(mirror);
+
+	status_help(trouble,
+		    "find out what changed the disk. Then rebuild it, or another one, in full: "
+		    "mirrorlogctl replace %s %u DISK --wipe",
+		    context->name, leg);
+}
+
+static bool explain_rejected_leg(const struct mirror *mirror, struct status_trouble *trouble)
+{
+	const struct context *context = mirror_context(mirror);
+	char name[LEG_NAME_BYTES];
+
+	for (unsigned leg = 0; leg < LEGS; leg++) {
+		if (!disks_is_rejected(context, leg))
+			continue;
+		status_explain(trouble, REASON_DISK, "%s is rejected: %s. I/O waits until the leg is out",
+			       leg_name(mirror, leg, name),
+			       disk_fault_text(disks_get(context, leg)->rejected));
+		if (context->host->quorate)
+			help_rejected_leg(mirror, leg, trouble);
+		else
+			status_help(trouble, "that needs quorum: corosync-quorumtool -s");
+		return true;
+	}
+	return false;
+}
+
+static bool explain_disk(const struct mirror *mirror, struct status_trouble *trouble)
+{
+	const struct context *context = mirror_context(mirror);
+	char name[LEG_NAME_BYTES];
+
+	for (unsigned leg = 0; leg < LEGS; leg++) {
+		if (context->label.legs[leg].state == LEG_OUT || disks_works(context, leg))
+			continue;
+		status_explain(trouble, REASON_DISK, "this node cannot reach %s",
+			       leg_name(mirror, leg, name));
+		status_help(trouble, "check its cables and paths, then: mirrorlogctl scan");
+		return true;
+	}
+	return false;
+}
+
+/* The node that has seen the disk fail knows why. */
+static void why_out(const struct mirror *mirror, unsigned leg, char ret_why[160])
+{
+	const struct context *context = mirror_context(mirror);
+	const struct leg_disk *disk = disks_get(context, leg);
+
+	ret_why[0] = '\0';
+	if (disk->failure != NULL)
+		(void)snprintf(ret_why, 160, ": %s", disk->failure);
+	else if (disk->failed_by != NODE_NONE && disk->failed_by != context->node)
+		(void)snprintf(ret_why, 160, ": `mirrorlogctl status` on node %u shows the cause",
+			       disk->failed_by);
+}
+
+/* Only the node that took the leg out may know that its disk was rejected. */
+static void help_out(const struct mirror *mirror, unsigned leg, struct status_trouble *trouble)
+{
+	const struct context *context = mirror_context(mirror);
+	const struct leg_disk *disk = disks_get(context, leg);
+
+	if (disk->rejected != DISK_INTACT)
+		help_rejected_leg(mirror, leg, trouble);
+	else if (disk->failure == NULL && disk->failed_by != NODE_NONE && disk->failed_by != context->node)
+		status_help(trouble,
+			    "mirrorlogctl replace %s %u NEWDISK, or to use the same disk again, on node %u: "
+			    "mirrorlogctl status",
+			    context->name, leg, disk->failed_by);
+	else
+		status_help(
+		    trouble,
+		    "mirrorlogctl replace %s %u NEWDISK, or if the disk is good again: mirrorlogctl re-add "
+		    "%s %u",
+		    context->name, leg, context->name, leg);
+}
+
+static bool explain_out(const struct mirror *mirror, uint64_t now_ns, struct status_trouble *trouble)
+{
+	const struct context *context = mirror_context(mirror);
+	char name[LEG_NAME_BYTES], why[160], sector[96] = "", age[DURATION_TEXT_BYTES];
+	uint64_t bad_sector_ns;
+
+	for (unsigned leg = 0; leg < LEGS; leg++) {
+		if (context->label.legs[leg].state != LEG_OUT)
+			continue;
+		bad_sector_ns = io_health_bad_sector_ns(mirror_io_health(mirror), 1 - leg);
+		why_out(mirror, leg, why);
+		trouble->since_s = context->label.legs[leg].since_s;
+		if (bad_sector_ns != 0)
+			(void)snprintf(sector, sizeof(sector), ", which could not read a sector %s ago",
+				       duration_text((now_ns - bad_sector_ns) / CORE_NS_PER_S, age));
+		status_explain(trouble, REASON_LEG_OUT, "%s is out%s. I/O continues on %s%s",
+			       leg_name(mirror, leg, name), why, disks_get(context, 1 - leg)->path, sector);
+		help_out(mirror, leg, trouble);
+		return true;
+	}
+	return false;
+}
+
+/* A new disk is complete when each node has copied what it had marked. A node that has stopped cannot do that. */
+static bool explain_stopped_node(const struct mirror *mirror, struct status_trouble *trouble)
+{
+	const struct context *context = mirror_context(mirror);
+
+	for (node_id_t node = 1; node <= AREAS_MAX; node++) {
+		if (node == context->node || !nodes_has_stopped(context, node))
+			continue;
+		trouble->node = node;
+		status_explain(trouble, REASON_DISK,
+			       "node %u cannot reach a disk, and has stopped writing to the mirror. The "
+			       "regions that it was writing are resynced when it is back or fenced",
+			       node);
+		status_help(trouble, "on node %u: mirrorlogctl status", node);
+		return true;
+	}
+	return false;
+}
+
+/* New regions are copied by the nodes that see all of them. */
+static bool explain_small_disk(const struct mirror *mirror, struct status_trouble *trouble)
+{
+	const struct context *context = mirror_context(mirror);
+	char name[LEG_NAME_BYTES];
+
+	for (unsigned leg = 0; leg < LEGS; leg++) {
+		if (!disks_is_too_small(context, leg))
+			continue;
+		status_explain(
+		    trouble, REASON_DISK,
+		    "the mirror has grown, but this node still sees %s as too small, so it does not resync",
+		    leg_name(mirror, leg, name));
+		status_help(trouble, "echo 1 >/sys/block/DISK/device/rescan, or: multipathd resize map MAP");
+		return true;
+	}
+	return false;
+}
+
+static bool explain_copying(const struct mirror *mirror, uint64_t dirty_regions,
+			    struct status_trouble *trouble)
+{
+	const struct context *context = mirror_context(mirror);
+	const struct copier_parts *copier = copier_parts(mirror_copier(mirror));
+
+	if (dirty_regions == 0)
+		return false;
+	if (!replica_is_complete(&context->host->replica)) {
+		status_explain(trouble, REASON_COROSYNC, "resync waits until all daemons have joined");
+	} else if (range_lock_is_incoherent(copier->lock)) {
+		status_explain(trouble, REASON_INCOHERENT,
+			       "this node does not read from the disks what other nodes have written to "
+			       "them. Resync has stopped");
+		status_help(
+		    trouble,
+		    "make sure that all nodes access the same disks, with no node-local cache in between");
+	} else if (context->host->copying.paused) {
+		status_explain(trouble, REASON_PAUSED, "an administrator has paused resync");
+		status_help(trouble, "mirrorlogctl copy resume");
+	} else if (copier_is_idle(mirror_copier(mirror)) &&
+		   schedule_yield_request(copier->schedule).count > 0) {
+		status_explain(
+		    trouble, REASON_WRITERS,
+		    "resync waits for a pause in the writes to the window that starts at region %u",
+		    schedule_yield_request(copier->schedule).first);
+	} else {
+		status_explain(trouble, REASON_COPYING, "%llu of %llu regions remain to be resynced",
+			       (unsigned long long)dirty_regions,
+			       (unsigned long long)context_regions(context));
+	}
+	return true;
+}
+
+static bool explain_unreadable(const struct mirror *mirror, struct status_trouble *trouble)
+{
+	const struct context *context = mirror_context(mirror);
+	unsigned long long block;
+	uint64_t offset_bytes;
+	char name[LEG_NAME_BYTES];
+
+	if (!bad_blocks_lost(copier_parts(mirror_copier(mirror))->bad, &offset_bytes))
+		return false;
+	block = offset_bytes / BLOCK_BYTES;
+	status_explain(trouble, REASON_DISK,
+		       "%s cannot read block %llu of the mirror (%u bytes each), and no other disk has it. "
+		       "Resync continues with the other blocks",
+		       leg_name(mirror, context->label.source, name), block, BLOCK_BYTES);
+	status_help(
+	    trouble,
+	    "restore the file that is there, or write zeroes: dd if=/dev/zero of=/dev/mapper/%s bs=%u "
+	    "count=1 seek=%llu oflag=direct",
+	    context->name, BLOCK_BYTES, block);
+	return true;
+}
+
+static bool explain_errors(const struct mirror *mirror, uint64_t now_ns, struct status_mirror *status)
+{
+	const struct context *context = mirror_context(mirror);
+	unsigned leg = context->label.source;
+	uint64_t bad_sector_ns = io_health_bad_sector_ns(mirror_io_health(mirror), leg);
+	char name[LEG_NAME_BYTES];
+
+	if (!status->io_errors)
+		return false;
+	if (explain_unreadable(mirror, &status->trouble))
+		return true;
+	if (bad_sector_ns != 0 && now_ns < bad_sector_ns + IO_OUTAGE_NS) {
+		status_explain(&status->trouble, REASON_DISK,
+			       "%s cannot read a sector, and no other leg has it. Reading it fails",
+			       leg_name(mirror, leg, name));
+		status_help(&status->trouble,
+			    "dmesg names the sector. Restore the file that is stored there, or overwrite it");
+		return true;
+	}
+	status_explain(&status->trouble, REASON_DISK, "I/O fails on %s, and no other leg can take over",
+		       leg_name(mirror, leg, name));
+	status_help(&status->trouble,
+		    "dmesg. Check the disk's paths, its reservations, and the free space of a thin pool");
+	return true;
+}
+
+static bool explain_stall(const struct mirror *mirror, struct status_mirror *status)
+{
+	node_id_t blocked_by = mirror_requests(mirror).blocked_by;
+	struct status_trouble *trouble = &status->trouble;
+
+	if (status->oldest_wait_ns < IO_OUTAGE_NS)
+		return false;
+	if (blocked_by != NODE_NONE) {
+		trouble->node = blocked_by;
+		status_explain(trouble, REASON_STALLED,
+			       "a write waits for a region that node %u is resyncing", trouble->node);
+		status_help(trouble, "on node %u: mirrorlogctl status", trouble->node);
+	} else {
+		status_explain(trouble, REASON_STALLED, "%s",
+			       io_health_is_suspended(mirror_io_health(mirror))
+				   ? "the mirror's device is suspended"
+				   : "I/O in the kernel does not complete");
+		status_help(trouble, "dmsetup info -c; dmesg");
+	}
+	return true;
+}
+
+/* Everything is copied, and the daemons check that before the leg counts as good. */
+static bool explain_building(const struct mirror *mirror, struct status_trouble *trouble)
+{
+	const struct context *context = mirror_context(mirror);
+
+	for (unsigned leg = 0; leg < LEGS; leg++) {
+		if (context->label.legs[leg].state != LEG_BUILDING)
+			continue;
+		status_explain(trouble, REASON_LEG_CHANGE, "leg %u is rebuilt, and is about to become good",
+			       leg);
+		return true;
+	}
+	return false;
+}
+
+void diagnose_mirror(const struct mirror *mirror, uint64_t now_ns, struct status_mirror *status)
+{
+	struct status_trouble *trouble = &status->trouble;
+
+	(void)(explain_start(mirror, trouble) || explain_rejected_data(mirror, trouble) ||
+	       explain_hung_leg(mirror, status) || explain_unreadable_header(mirror, trouble) ||
+	       explain_group(mirror, trouble) || explain_tables(mirror, trouble) ||
+	       explain_hanging_disk(mirror, now_ns, trouble) || explain_leg_change(mirror, trouble) ||
+	       explain_rejected_leg(mirror, trouble) || explain_disk(mirror, trouble) ||
+	       explain_errors(mirror, now_ns, status) || explain_stall(mirror, status) ||
+	       explain_out(mirror, now_ns, trouble) || explain_unreadable(mirror, trouble) ||
+	       explain_stopped_node(mirror, trouble) || explain_small_disk(mirror, trouble) ||
+	       explain_copying(mirror, status->dirty_regions, trouble) || explain_building(mirror, trouble));
+}
+
+void diagnose_node(const struct host *host, struct core_status *status)
+{
+	struct status_trouble *trouble = &status->trouble;
+
+	if (!status->connected) {
+		status_explain(trouble, REASON_COROSYNC,
+			       "not connected to the other daemons. Writes continue, but resync waits");
+		status_help(trouble, "systemctl status corosync");
+	} else if (!host->quorate) {
+		status_explain(trouble, REASON_QUORUM,
+			       "too few nodes see each other. Writes continue, but no mirror can be "
+			       "activated, no leg changed, and no node declared dead");
+		status_help(trouble, "corosync-quorumtool -s");
+	}
+}

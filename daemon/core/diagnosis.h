@@ -1,0 +1,13 @@
+/* SPDX-License-Identifier: GPL-2.0-or-later */
+/* Explains why a mirror or the node is not healthy, and names the command that helps. The first reason that applies is reported. */
+#ifndef DAEMON_CORE_DIAGNOSIS_H
+#define DAEMON_CORE_DIAGNOSIS_H
+
+#include "daemon/core/mirror/mirror.h"
+#include "daemon/core/status.h"
+
+/* Fills in `status->trouble`. The other fields of `status` must be set, except for its state. */
+void diagnose_mirror(const struct mirror *mirror, uint64_t now_ns, struct status_mirror *status);
+void diagnose_node(const struct host *host, struct core_status *status);
+
+#endif

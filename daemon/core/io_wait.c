@@ -1,0 +1,119 @@
+/* SPDX-License-Identifier: GPL-2.0-or-later */
+/*
+ * The statistics have no age of a request, and a busy device always has requests in flight. Two lower bounds
+ * distinguish a wait from steady work; the larger one is used.
+ *
+ * 1. Counting. If fewer requests have passed since an earlier sample than were in flight, one of them is still there.
+ * 2. Timing. If every sample finds the device busy, but the completed requests account for only a small part of that
+ *    time, an uncompleted one accounts for the rest. This finds a stuck request that others overtake, unless those keep
+ *    the device busy for half of the time or more.
+ */
+#include "daemon/core/io_wait.h"
+
+#include <xxhash.h>
+
+#define NS_PER_MS UINT64_C(1000000)
+
+/* A healthy device must be less than half busy, and yet be found busy by 20 or more samples in a row, to seem stuck. */
+#define COMPLETED_WEIGHT 2
+
+static uint64_t queue_wait_ns(const struct io_queue_wait *queue, uint64_t sampled_ns)
+{
+	uint64_t counted_ns = queue->checkpoint_count == 0 ? 0 : sampled_ns - queue->checkpoints[0].at_ns;
+
+	return counted_ns > queue->unexplained_ns ? counted_ns : queue->unexplained_ns;
+}
+
+static void add_checkpoint(struct io_queue_wait *queue, uint64_t at_ns, const struct io_queue_counters *now)
+{
+	queue->checkpoints[queue->checkpoint_count++] = (struct io_checkpoint){at_ns, now->in_flight,
+									       now->requests};
+}
+
+/* The first comparison is the proof if the kernel counts requests as they complete, the second if it counts them as
+ * they start. */
+static bool is_outstanding(const struct io_checkpoint *checkpoint, const struct io_queue_counters *now)
+{
+	uint32_t passed = now->requests - checkpoint->requests;
+
+	return passed < checkpoint->in_flight && passed < now->in_flight;
+}
+
+static void update_checkpoints(struct io_queue_wait *queue, uint64_t now_ns,
+			       const struct io_queue_counters *now)
+{
+	unsigned kept = 0;
+
+	for (unsigned i = 0; i < queue->checkpoint_count; i++)
+		if (is_outstanding(&queue->checkpoints[i], now))
+			queue->checkpoints[kept++] = queue->checkpoints[i];
+	queue->checkpoint_count = kept;
+	/* While nothing changes, the earlier checkpoint proves more than a new one. */
+	if (kept == 0 || (kept < IO_CHECKPOINTS &&
+			  (now->in_flight != queue->last.in_flight || now->requests != queue->last.requests)))
+		add_checkpoint(queue, now_ns, now);
+}
+
+static void update_unexplained(struct io_queue_wait *queue, uint64_t elapsed_ns,
+			       const struct io_queue_counters *now)
+{
+	uint64_t completed_ns = (uint32_t)(now->total_ms - queue->last.total_ms) * NS_PER_MS *
+				COMPLETED_WEIGHT;
+	/* Nothing is known about a long gap between two samples. */
+	uint64_t busy_ns = queue->unexplained_ns +
+			   (elapsed_ns < IO_PERIOD_MAX_NS ? elapsed_ns : IO_PERIOD_MAX_NS);
+
+	queue->unexplained_ns = queue->last.in_flight > 0 && busy_ns > completed_ns ? busy_ns - completed_ns
+										    : 0;
+}
+
+/* A suspend takes requests out of the statistics as if they had completed, and the resume counts them as new ones.
+ * Whatever is in flight afterwards therefore inherits the wait. */
+static void carry_over(struct io_queue_wait *queue, uint64_t sampled_ns, uint64_t now_ns,
+		       const struct io_queue_counters *now)
+{
+	uint64_t since_ns = queue->checkpoint_count == 0 ? now_ns
+							 : sampled_ns - queue_wait_ns(queue, sampled_ns);
+
+	queue->checkpoint_count = 0;
+	/* No completion will ever account for this time, so more would prolong the alarm after the wait has ended. */
+	queue->unexplained_ns = now_ns - since_ns < IO_OUTAGE_NS ? now_ns - since_ns : IO_OUTAGE_NS;
+	add_checkpoint(queue, since_ns, now);
+}
+
+void io_wait_update(struct io_wait *wait, uint64_t now_ns, const struct io_counters *counters)
+{
+	bool blocked = counters->suspended && counters->open;
+
+	for (unsigned direction = 0; direction < IO_DIRECTIONS; direction++) {
+		const struct io_queue_counters *now = &counters->queues[direction];
+		struct io_queue_wait *queue = &wait->queues[direction];
+
+		if (now->in_flight == 0 && !blocked) {
+			queue->checkpoint_count = 0;
+			queue->unexplained_ns = 0;
+		} else if (blocked || wait->blocked || wait->requeued) {
+			carry_over(queue, wait->sampled_ns, now_ns, now);
+		} else {
+			update_checkpoints(queue, now_ns, now);
+			update_unexplained(queue, now_ns - wait->sampled_ns, now);
+		}
+		queue->last = *now;
+	}
+	wait->sampled_ns = now_ns;
+	wait->blocked = blocked;
+	wait->requeued = false;
+}
+
+uint64_t io_wait_ns(const struct io_wait *wait)
+{
+	uint64_t reads_ns = queue_wait_ns(&wait->queues[IO_READS], wait->sampled_ns);
+	uint64_t writes_ns = queue_wait_ns(&wait->queues[IO_WRITES], wait->sampled_ns);
+
+	return reads_ns > writes_ns ? reads_ns : writes_ns;
+}
+
+uint64_t io_sample_period_ns(uint64_t round)
+{
+	return IO_PERIOD_MAX_NS - XXH3_64bits(&round, sizeof(round)) % (IO_PERIOD_MAX_NS / 2);
+}

@@ -1,0 +1,71 @@
+/* SPDX-License-Identifier: GPL-2.0-or-later */
+/*
+ * Estimates how long the oldest request on a block device has waited, from samples of the kernel's I/O statistics.
+ * This shows waits that never reach the daemon, such as a write to a marked region of a disk that hangs. Hazard K20
+ * describes what the statistics count.
+ */
+#ifndef DAEMON_CORE_IO_WAIT_H
+#define DAEMON_CORE_IO_WAIT_H
+
+#include <stdbool.h>
+#include <stdint.h>
+
+#include "protocol/mirror_target.h"
+
+/* A wait of this length is an outage: the mirror is reported as failed. */
+#define IO_OUTAGE_NS UINT64_C(10000000000)
+/* Shorter waits than this are normal on a busy disk, and are not blamed on it. */
+#define IO_SLOW_NS UINT64_C(5000000000)
+/* The longest time between two samples. A wait is underestimated by at most twice as much. */
+#define IO_PERIOD_MAX_NS UINT64_C(500000000)
+
+#define IO_CHECKPOINTS 40 /* an outage at the shortest period */
+
+enum io_direction { IO_READS, IO_WRITES, IO_DIRECTIONS }; /* flushes and discards are writes */
+
+/* `requests` and `total_ms` wrap around, and are only needed while `in_flight` is not 0. */
+struct io_queue_counters {
+	uint32_t in_flight;
+	uint32_t requests; /* started or completed, depending on the kernel's version */
+	uint32_t total_ms; /* sum of the durations of completed requests */
+};
+
+/* All zero for a device that does not exist. */
+struct io_counters {
+	struct io_queue_counters queues[IO_DIRECTIONS];
+	bool open;
+	bool suspended; /* or about to be: if it is open, requests may wait without being counted */
+};
+
+struct io_sample {
+	struct io_counters mirror, legs[TARGET_LEGS_MAX];
+};
+
+struct io_queue_wait {
+	struct io_queue_counters last;
+	/* Earlier samples, oldest first, of which a request is known to be still in flight. */
+	struct io_checkpoint {
+		uint64_t at_ns;
+		uint32_t in_flight, requests;
+	} checkpoints[IO_CHECKPOINTS];
+	unsigned checkpoint_count;
+	uint64_t unexplained_ns; /* busy time that completed requests do not account for */
+};
+
+/* Begins as zeroes. */
+struct io_wait {
+	struct io_queue_wait queues[IO_DIRECTIONS];
+	uint64_t sampled_ns;
+	bool blocked;  /* suspended and open in the last sample */
+	bool requeued; /* the caller sets this when a suspend begins; the next sample clears it */
+};
+
+void io_wait_update(struct io_wait *wait, uint64_t now_ns, const struct io_counters *counters);
+
+/* The wait at the time of the last sample. */
+uint64_t io_wait_ns(const struct io_wait *wait);
+
+/* The pause after sample number `round`. It varies, so that samples cannot stay in phase with a periodic workload. */
+uint64_t io_sample_period_ns(uint64_t round);
+
+#endif

@@ -1,0 +1,558 @@
+/* SPDX-License-Identifier: GPL-2.0-or-later */
+#include "daemon/core/mirror/activate.h"
+
+#include <errno.h>
+#include <syslog.h>
+
+#include "daemon/core/mirror/lifecycle.h"
+#include "daemon/core/mirror/metadata/admission.h"
+#include "daemon/core/mirror/metadata/change.h"
+#include "daemon/core/mirror/metadata/cleared.h"
+#include "daemon/core/mirror/metadata/degraded.h"
+#include "daemon/core/mirror/metadata/disks.h"
+#include "daemon/core/mirror/metadata/heartbeat.h"
+#include "daemon/core/mirror/metadata/nodes.h"
+#include "daemon/core/mirror/metadata/screening.h"
+#include "daemon/core/mirror/metadata/search.h"
+#include "daemon/core/mirror/metadata/superblock.h"
+#include "daemon/core/mirror/metadata/unreadable.h"
+#include "daemon/core/mirror/requests.h"
+
+#define RETRY_NS   CORE_NS_PER_S       /* until a refused mirror with inherited devices is tried again */
+#define MISSING_NS (5 * CORE_NS_PER_S) /* other nodes have noticed by then that they have lost a disk, too */
+
+static bool may_begin(struct mirror *mirror)
+{
+	const struct host *host = mirror->context.host;
+
+	if (!host->quorate)
+		return lifecycle_wait(mirror, WAIT_QUORUM, "waiting for quorum");
+	if (!host->fence_held)
+		return lifecycle_wait(
+		    mirror, WAIT_FENCING,
+		    "waiting for DLM, which tells the other nodes when this one has been fenced");
+	return true;
+}
+
+/* Another member writes or may write, so it has a disk that this node lacks. */
+static bool others_are_running(const struct context *context)
+{
+	for (node_id_t node = 1; node <= AREAS_MAX; node++) {
+		const struct said_mirror *said = context_said(context, node);
+
+		if (node != context->node && said != NULL && said->said.role > MEMBER_STOPPED_CAN_LEAD)
+			return true;
+	}
+	return false;
+}
+
+/* An inherited mirror is retried and never refused: it has devices, or other nodes may be waiting for its slot. */
+static void refuse(struct mirror *mirror, const char *why)
+{
+	const struct context *context = &mirror->context;
+
+	if (context_devices_exist(context) ||
+	    (context->inherited && context_phase(context) == PHASE_FINDING)) {
+		(void)lifecycle_wait(mirror, WAIT_OTHER, "%s", why);
+		mirror->lifecycle.retry_ns = context->host->now_ns + RETRY_NS;
+		return;
+	}
+	effect_log(&context->host->effects, LOG_WARNING, "%s was not activated: %s", context->name, why);
+	lifecycle_answer(mirror, -EINVAL, why);
+	lifecycle_end(mirror);
+}
+
+/* --- commands --- */
+
+static bool allow_degraded(struct mirror *mirror, uint64_t command)
+{
+	const struct context *context = &mirror->context;
+	bool may_be_lost = !others_are_running(context);
+	enum phase phase = context_phase(context);
+
+	if (phase > PHASE_SURVEYING || (phase == PHASE_SETTLING && !may_be_lost))
+		return false;
+	lifecycle_answer(mirror, -ECANCELED, "this command was superseded by `activate --degraded`");
+	degraded_allow(context, true);
+	mirror->lifecycle.command = command;
+	search_hurry(context);
+	if (phase == PHASE_LOADING)
+		return true;
+	search_close_broken(context);
+	if (may_be_lost && context->label.generation > 0)
+		superblock_supersede_lost(context);
+	return true;
+}
+
+bool activate_again(struct mirror *mirror, bool degraded, uint64_t command)
+{
+	if (degraded && allow_degraded(mirror, command))
+		return true;
+	if (context_phase(&mirror->context) > PHASE_HOLDING)
+		return false;
+	lifecycle_answer(mirror, -ECANCELED, "this command was superseded by another `activate`");
+	mirror->lifecycle.command = command;
+	return true;
+}
+
+/* --- finding --- */
+
+/* No disk is read before the activation can begin, because it could change, or be reused, during that wait. */
+static bool find(struct mirror *mirror)
+{
+	const struct context *context = &mirror->context;
+
+	if (!context->inherited && !may_begin(mirror))
+		return false;
+	return search_start(context, context_devices_exist(context) ? "" : context->name);
+}
+
+void activate_found(struct mirror *mirror, const struct found_disk *disks, size_t count)
+{
+	const struct context *context = &mirror->context;
+	const char *refusal = search_choose(context, disks, count);
+
+	if (screening_is_pending(context))
+		return;
+	if (refusal != NULL) {
+		refuse(mirror, refusal);
+		return;
+	}
+	heartbeat_remember(context, true);
+	mirror->lifecycle.headers_ticket = peers_ask(context->peers);
+	bitmaps_begin(&mirror->lifecycle.own_bitmaps, context->node);
+	(void)lifecycle_move(mirror, PHASE_LOADING);
+}
+
+/* --- loading --- */
+
+/* Another machine that uses the mirror under this node's ID, or under any ID if this node has no cluster. */
+static node_id_t foreign_user(const struct context *context)
+{
+	const struct core_config *config = &context->host->config;
+
+	for (node_id_t node = 1; node <= context->label.areas; node++) {
+		const struct area_header *header = &context->peers->headers[node - 1];
+
+		/* The devices show that the slot is this machine's. */
+		if (node == context->node && context_devices_exist(context) &&
+		    peers_unreadable(context->peers, node))
+			continue;
+		if ((node == context->node || config->alone) && peers_bar(context->peers, node) &&
+		    header->machine != config->machine &&
+		    !host_knows_dead(context->host, node, header->machine, header->boot))
+			return node;
+	}
+	return NODE_NONE;
+}
+
+static const char *foreign_user_text(const struct context *context, node_id_t node)
+{
+	if (peers_unreadable(context->peers, node))
+		return effect_text(
+		    &context->host->effects,
+		    "the slot header of node %u is damaged or needs a newer release. Next, if no other "
+		    "machine has %s active with that node ID: mirrorlogctl confirm-dead %u",
+		    node, context->name, node);
+	return effect_text(
+	    &context->host->effects,
+	    "another machine uses %s as node %u. If it is running, both need the same corosync.conf, with a "
+	    "nodeid for each. If it is dead: mirrorlogctl confirm-dead %u",
+	    context->name, node, node);
+}
+
+static void refuse_foreign_user(struct mirror *mirror, node_id_t node)
+{
+	const struct context *context = &mirror->context;
+	const struct area_header *header = &context->peers->headers[node - 1];
+
+	host_suspect(context->host, node, header->machine, header->boot);
+	mirror->lifecycle.headers_ticket = peers_ask(context->peers);
+	refuse(mirror, foreign_user_text(context, node));
+}
+
+static void search_again(struct mirror *mirror)
+{
+	admission_reset(&mirror->context);
+	(void)lifecycle_move(mirror, PHASE_FINDING);
+}
+
+/* No read of the slots can end if the only disk that has them was rejected. The next search gives the reason. */
+static bool abandon_slot_read(struct mirror *mirror)
+{
+	const struct context *context = &mirror->context;
+
+	if (disks_read_handle(context) != 0 ||
+	    disks_get(context, context->label.source)->rejected == DISK_INTACT ||
+	    !heartbeat_is_settled(context))
+		return false;
+	search_again(mirror);
+	return true;
+}
+
+/* Returns false while this node must not write to the disks. The activation may then have ended, or begun again. */
+static bool is_admitted(struct mirror *mirror)
+{
+	const struct context *context = &mirror->context;
+	const char *waits_for;
+
+	switch (admission_request(context, &waits_for)) {
+	case ADMISSION_GRANTED: return true;
+	case ADMISSION_PENDING:
+		if (waits_for == NULL)
+			return lifecycle_wait(mirror, WAIT_NONE, "%s", "");
+		return lifecycle_wait(mirror, WAIT_OTHER, "%s", waits_for);
+	case ADMISSION_REJECTED: search_again(mirror); return false;
+	case ADMISSION_TWIN:
+		refuse(mirror,
+		       effect_text(&context->host->effects,
+				   "another host with this machine ID has %s active. Next: deactivate "
+				   "it there. To share it, give each host its own /etc/machine-id, "
+				   "and join them in one cluster",
+				   context->name));
+		return false;
+	}
+	return false;
+}
+
+/* The inherited devices belong to an incarnation of this boot that no other node has recovered. */
+static bool incarnation_continues(const struct context *context, const struct area_header *header)
+{
+	const struct core_config *config = &context->host->config;
+
+	return context_devices_exist(context) && !peers_unreadable(context->peers, context->node) &&
+	       header->state == AREA_IN_USE && header->machine == config->machine &&
+	       header->boot == config->boot && !peers_adopted(context->peers, context->node);
+}
+
+static bool take_over_slot(struct mirror *mirror)
+{
+	const struct context *context = &mirror->context;
+	struct bitmaps *own = &mirror->lifecycle.own_bitmaps;
+	struct area_header header = context->peers->headers[context->node - 1];
+
+	header.lock = (struct window){0};
+	/* The node that has recovered this slot has resynced these regions, or has them in its own slot. */
+	if (header.state == AREA_LEFT && peers_adopted(context->peers, context->node))
+		region_set_clear(&own->dirt);
+	if (context_devices_exist(context))
+		region_set_copy(&table_holder(tables_inherited(mirror->tables))->regions, &own->marks);
+	area_load(context->area, context_regions(context), &header, &own->marks, &own->dirt);
+	reconnect_load(mirror->reconnect);
+	/* Only the previous daemon knew whether the last writes have failed, and which bits it had cleared recently. */
+	area_add_dirt(context->area, &context->area->marks);
+	unreadable_reclaim(context);
+	if (context->inherited)
+		cleared_add_all(context);
+	mirror->lifecycle.slot_generation = context->label.generation;
+	if (incarnation_continues(context, &header))
+		return lifecycle_move(mirror, PHASE_SURVEYING);
+	/* The devices of an incarnation that is over must not write before the new one begins. */
+	return lifecycle_move(mirror, context_devices_exist(context) ? PHASE_HOLDING : PHASE_SETTLING);
+}
+
+static bool load(struct mirror *mirror)
+{
+	const struct context *context = &mirror->context;
+	struct lifecycle *lifecycle = &mirror->lifecycle;
+	node_id_t foreign;
+
+	if (!context_is_due(context, lifecycle->retry_ns) ||
+	    !peers_answered(context->peers, lifecycle->headers_ticket))
+		return abandon_slot_read(mirror);
+	foreign = foreign_user(context);
+	if (foreign != NODE_NONE) {
+		refuse_foreign_user(mirror, foreign);
+		return context_phase(context) == PHASE_ENDED;
+	}
+	if (!is_admitted(mirror))
+		return context_phase(context) != PHASE_LOADING;
+	if (!bitmaps_advance(&lifecycle->own_bitmaps, context->host, &context->label,
+			     disks_read_handle(context), disks_read_token(context, FOR_OWN_BITMAPS))) {
+		context_wake(context, lifecycle->own_bitmaps.retry_ns);
+		return abandon_slot_read(mirror);
+	}
+	return take_over_slot(mirror);
+}
+
+/* --- settling --- */
+
+static bool waits_for_degraded(struct mirror *mirror)
+{
+	const char *why = degraded_obstacle(&mirror->context);
+
+	if (why != NULL)
+		(void)lifecycle_wait(mirror, WAIT_OTHER, "%s", why);
+	return why != NULL;
+}
+
+static bool others_fail_the_disk_too(const struct context *context)
+{
+	for (node_id_t node = 1; node <= AREAS_MAX; node++) {
+		const struct said_mirror *said = context_said(context, node);
+
+		if (said != NULL && said->said.wish.wanted && said->said.wish.state == LEG_OUT &&
+		    !disks_works(context, said->said.wish.leg))
+			return true;
+	}
+	return false;
+}
+
+/* A disk that other nodes use is not lost, whatever the administrator says. A new activation is then refused. */
+static bool disk_is_lost(struct mirror *mirror)
+{
+	const struct context *context = &mirror->context;
+	node_id_t unreachable = nodes_unreachable(context, 1);
+
+	if (!others_are_running(context) && waits_for_degraded(mirror))
+		return false;
+	if (unreachable != NODE_NONE)
+		return lifecycle_wait(
+		    mirror, WAIT_OTHER,
+		    "waiting until the daemon of node %u is back, or that node is dead. Next, on node "
+		    "%u: systemctl start mirrorlogd. Only if it is off, here: mirrorlogctl confirm-dead %u",
+		    unreachable, unreachable, unreachable);
+	if (!replica_is_complete(&context->host->replica))
+		return lifecycle_wait(mirror, WAIT_OTHER, "waiting until all daemons have joined");
+	if (!others_are_running(context))
+		superblock_supersede_lost(context);
+	if (!others_are_running(context) || context_is_in_use(context) || others_fail_the_disk_too(context))
+		return true;
+	if (mirror->lifecycle.poll_ns == 0)
+		mirror->lifecycle.poll_ns = context->host->now_ns + MISSING_NS;
+	if (!context_is_due(context, mirror->lifecycle.poll_ns))
+		return lifecycle_wait(
+		    mirror, WAIT_OTHER,
+		    "checking whether other nodes can reach the disk that this one cannot reach");
+	lifecycle_answer(mirror, -EBUSY,
+			 "other nodes use the disk that this one cannot reach. Next: mirrorlogctl scan");
+	(void)lifecycle_move(mirror, PHASE_LEAVING);
+	return false;
+}
+
+static bool wait_for_missing_disk(struct mirror *mirror)
+{
+	const struct context *context = &mirror->context;
+	bool is_old = context_label_is_old(context);
+
+	if (others_are_running(context))
+		return lifecycle_wait(mirror, WAIT_OTHER,
+				      "waiting for a disk that other nodes use and this one cannot reach");
+	return lifecycle_wait(mirror, WAIT_OTHER,
+			      "waiting for a disk%s. If it is lost: mirrorlogctl activate %s --degraded%s",
+			      is_old ? " that has newer data" : "", context->name,
+			      is_old ? ", which discards the newer data" : "");
+}
+
+/* The legs may differ wherever the previous incarnation has left a write-intent bit. */
+static bool begin_incarnation(struct mirror *mirror)
+{
+	const struct context *context = &mirror->context;
+	struct area *area = context->area;
+
+	area_add_dirt(area, &area->marks);
+	if (reconnect_is_interrupted(mirror->reconnect))
+		area_add_all_dirt(area, context_regions(context));
+	area->header.state = AREA_IN_USE;
+	area->header.machine = context->host->config.machine;
+	area->header.boot = context->host->config.boot;
+	area->header.life = host_random(context->host);
+	area->header.lock = (struct window){0};
+	area->header.replied = 0;
+	lifecycle_store_header(mirror);
+	mirror->context.slot_claimed = true;
+	return lifecycle_move(mirror, PHASE_ENTERING);
+}
+
+static bool settle(struct mirror *mirror)
+{
+	const struct context *context = &mirror->context;
+	bool degraded = degraded_is_allowed(context);
+	/* Other nodes go by the incarnation that they have read, so its range lock must be gone before the next one begins. */
+	bool disks_are_ready = disks_all_work(context) &&
+			       range_lock_is_durable(copier_parts(mirror->copier)->lock);
+
+	if (!may_begin(mirror))
+		return false;
+	if (degraded && !disks_all_work(context) && !disk_is_lost(mirror))
+		return context_phase(context) == PHASE_LEAVING;
+	if (context_is_in_use(context) && (context_label_is_old(context) ||
+					   (!disks_are_ready && (!degraded || others_are_running(context)))))
+		return wait_for_missing_disk(mirror);
+	return begin_incarnation(mirror);
+}
+
+/* --- entering --- */
+
+/*
+ * Leg changes do not wait for a node whose slot is not on the disks yet. So a disk that it has opened may have left the mirror,
+ * and hold other data by now. The node reads the newer superblock before it writes.
+ */
+bool activate_defers_slot(const struct mirror *mirror)
+{
+	const struct context *context = &mirror->context;
+
+	return context_phase(context) <= PHASE_ENTERING && !context->inherited &&
+	       context->area->round_ns == 0 && context_label_is_old(context) &&
+	       (!degraded_is_allowed(context) || others_are_running(context));
+}
+
+static bool wait_for_failing_disk(struct mirror *mirror)
+{
+	const struct context *context = &mirror->context;
+	unsigned leg = disks_works(context, 0);
+
+	return lifecycle_wait(
+	    mirror, WAIT_OTHER,
+	    "leg %u (%s) cannot be read or written. If it is lost: mirrorlogctl activate %s --degraded", leg,
+	    disks_get(context, leg)->path, context->name);
+}
+
+/* Other nodes may be waiting for this one. A new incarnation has not written yet, so it can broadcast that it has stopped. */
+static bool step_back_if_isolated(struct mirror *mirror)
+{
+	if (mirror->lifecycle.slot_version == 0 || degraded_is_allowed(&mirror->context) ||
+	    !isolation_is_lasting(mirror->isolation))
+		return false;
+	return lifecycle_move(mirror, PHASE_SETTLING);
+}
+
+/* Two nodes were told at the same time to give up opposite disks. */
+static bool yield_to_rival(struct mirror *mirror)
+{
+	const struct context *context = &mirror->context;
+	node_id_t winner = degraded_winner(context);
+
+	if (winner == NODE_NONE || superblock_is_writing(context))
+		return false;
+	lifecycle_answer(
+	    mirror, -EBUSY,
+	    effect_text(&context->host->effects,
+			"node %u uses the disk that this node cannot reach. Next: mirrorlogctl scan",
+			winner));
+	degraded_allow(context, false);
+	return lifecycle_move(mirror, PHASE_SETTLING);
+}
+
+static bool enter(struct mirror *mirror)
+{
+	const struct context *context = &mirror->context;
+
+	if (yield_to_rival(mirror))
+		return true;
+	if (waits_for_degraded(mirror))
+		return false;
+	/* The other nodes know of this one by now, so a leg that does not take the header is failed meanwhile. */
+	if (!area_is_durable(context->area, mirror->lifecycle.slot_version)) {
+		if (step_back_if_isolated(mirror))
+			return true;
+		if (!disks_all_work(context))
+			return wait_for_failing_disk(mirror);
+		return lifecycle_wait(mirror, WAIT_OTHER,
+				      "waiting until this node's slot header is written to each disk");
+	}
+	/* They may know of a newer superblock that this node's disks do not show. */
+	if (!lifecycle_group_is_complete(context))
+		return lifecycle_wait(mirror, WAIT_OTHER, "waiting until all daemons have joined");
+	mirror->lifecycle.headers_ticket = peers_ask(context->peers);
+	mirror->lifecycle.superblock_ticket = superblock_read(context);
+	/* The old write-intent bits are in the resync bitmap by now. Queued writes set theirs again. */
+	region_set_clear(&table_holder(tables_inherited(mirror->tables))->regions);
+	linger_restart(mirror->linger);
+	requests_restart(mirror);
+	return lifecycle_move(mirror, PHASE_SURVEYING);
+}
+
+/* --- surveying --- */
+
+/* Every open disk has passed the heartbeat check, and a new incarnation has begun with its two heartbeats. */
+static bool disks_are_proven(struct mirror *mirror)
+{
+	const struct context *context = &mirror->context;
+
+	if (disks_data_is_rejected(context))
+		return lifecycle_wait(mirror, WAIT_OTHER, "%s",
+				      screening_refusal(context, context->label.source, false));
+	for (unsigned leg = 0; leg < LEGS; leg++)
+		if (context->label.legs[leg].state != LEG_OUT && disks_works(context, leg) &&
+		    !heartbeat_is_verified(context, leg))
+			return false;
+	return mirror->lifecycle.slot_version == 0 || heartbeat_is_settled(context);
+}
+
+/* A disk that a newer superblock has brought in may have an old copy of this node's slot (hazard M11), so it is written again. */
+static bool become_active(struct mirror *mirror)
+{
+	const struct context *context = &mirror->context;
+	struct lifecycle *lifecycle = &mirror->lifecycle;
+
+	if (superblock_newer(context) != NULL)
+		return false; /* legs/follow.c switches to it first */
+	if (!disks_are_proven(mirror))
+		return false;
+	if (waits_for_degraded(mirror))
+		return false;
+	if (lifecycle->slot_version == 0 || lifecycle->slot_generation == context->label.generation) {
+		degraded_allow(context, false);
+		return lifecycle_move(mirror, PHASE_ACTIVE);
+	}
+	lifecycle->slot_generation = context->label.generation;
+	area_rewrite(context->area, context_regions(context));
+	lifecycle->slot_version = area_hurry(context->area);
+	return lifecycle_move(mirror, PHASE_ENTERING);
+}
+
+/* From now on each leg change waits for this node, and every earlier one is in a superblock on at least one disk. */
+static bool survey(struct mirror *mirror)
+{
+	const struct context *context = &mirror->context;
+	struct lifecycle *lifecycle = &mirror->lifecycle;
+
+	if (step_back_if_isolated(mirror))
+		return true;
+	if (!peers_answered(context->peers, lifecycle->headers_ticket))
+		return false;
+	switch (superblock_read_result(context, lifecycle->superblock_ticket)) {
+	case SUPERBLOCK_PENDING: return false;
+	case SUPERBLOCK_KNOWN: return become_active(mirror);
+	case SUPERBLOCK_UNKNOWN: break;
+	}
+	if (context->host->now_ns >= lifecycle->poll_ns) {
+		lifecycle->poll_ns = context->host->now_ns + LIFECYCLE_POLL_NS;
+		lifecycle->superblock_ticket = superblock_read(context);
+	}
+	context_wake(context, lifecycle->poll_ns);
+	return wait_for_failing_disk(mirror);
+}
+
+bool activate_advance(struct mirror *mirror)
+{
+	switch (context_phase(&mirror->context)) {
+	case PHASE_FINDING: return find(mirror);
+	case PHASE_LOADING: return load(mirror);
+	case PHASE_SETTLING: return settle(mirror);
+	case PHASE_ENTERING: return enter(mirror);
+	default: return survey(mirror);
+	}
+}
+
+/* A suspended mirror stays in PHASE_SETTLING, where other nodes know that it has stopped. */
+bool activate_halt(struct mirror *mirror)
+{
+	const struct context *context = &mirror->context;
+	const char *why = effect_text(&context->host->effects, LABEL_NEWER_TEXT, context->newer_disk);
+
+	if (context_phase(context) <= PHASE_LOADING) {
+		refuse(mirror, why);
+		return context_phase(context) == PHASE_ENDED;
+	}
+	lifecycle_answer(mirror, -EINVAL, why);
+	if (context_is_active(context)) {
+		change_end(context, why);
+		return lifecycle_move(mirror, PHASE_HOLDING);
+	}
+	/* Without a new incarnation the inherited devices are not suspended, and this node must not claim to have stopped. */
+	if (context_phase(context) == PHASE_SETTLING || mirror->lifecycle.slot_version == 0)
+		return lifecycle_wait(mirror, WAIT_OTHER, "%s", why);
+	return lifecycle_move(mirror, PHASE_SETTLING);
+}

@@ -1,0 +1,326 @@
+/* SPDX-License-Identifier: GPL-2.0-or-later */
+#include "daemon/core/mirror/dm/devices.h"
+
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+#include <syslog.h>
+
+#include "common/memory.h"
+#include "daemon/core/mirror/dm/plan.h"
+#include "daemon/core/mirror/metadata/disks.h"
+
+#define RETRY_NS CORE_NS_PER_S
+
+/* A plan that succeeds leads to one of these from any state. */
+#define TO_KNOWN (TO(DEVICES_LIVE) | TO(DEVICES_SUSPENDED) | TO(DEVICES_REMOVED))
+
+static const struct machine_state DEVICE_STATES[] = {
+    [DEVICES_NONE] = {"absent", TO(DEVICES_UNVERIFIED) | TO_KNOWN},
+    [DEVICES_UNVERIFIED] = {"unverified", TO_KNOWN},
+    [DEVICES_LIVE] = {"live", TO(DEVICES_UNVERIFIED) | TO_KNOWN},
+    [DEVICES_SUSPENDED] = {"suspended", TO(DEVICES_UNVERIFIED) | TO_KNOWN},
+    [DEVICES_REMOVED] = {"removed", TO(DEVICES_NONE) | TO_KNOWN},
+};
+
+enum process_state { PROCESS_IDLE, PROCESS_APPLYING, PROCESS_BACKING_OFF };
+
+static const struct machine_state PROCESS_STATES[] = {
+    [PROCESS_IDLE] = {"idle", TO(PROCESS_APPLYING)},
+    [PROCESS_APPLYING] = {"applying", TO(PROCESS_IDLE) | TO(PROCESS_BACKING_OFF)},
+    [PROCESS_BACKING_OFF] = {"backing off", TO(PROCESS_APPLYING) | TO(PROCESS_IDLE)},
+};
+
+struct devices {
+	struct context *context;
+	struct yield *yield;
+	struct tables *tables;
+	struct reconnect *reconnect;
+
+	struct machine process;
+	struct table_plan applied, plan;
+	bool reload, fail_queued;
+	uint64_t retry_ns, reloaded_ns;
+	int error;
+	char error_text[256];
+
+	char health[LEGS];
+	uint64_t health_requests, health_replies, removal_ticket;
+	uint64_t errors_ns;
+};
+
+struct devices *dm_devices_new(struct context *context, struct yield *yield, struct tables *tables,
+			       struct reconnect *reconnect, bool exist)
+{
+	struct devices *devices = memory_new(sizeof(*devices));
+
+	devices->context = context;
+	devices->yield = yield;
+	devices->tables = tables;
+	devices->reconnect = reconnect;
+	devices->process.states = PROCESS_STATES;
+	context->devices = (struct machine){.states = DEVICE_STATES,
+					    .now = exist ? DEVICES_UNVERIFIED : DEVICES_NONE};
+	return devices;
+}
+
+void dm_devices_free(struct devices *devices)
+{
+	free(devices);
+}
+
+static void move_devices(struct devices *devices, enum devices_state next)
+{
+	context_move(devices->context, &devices->context->devices, "devices", next);
+}
+
+static void move_process(struct devices *devices, enum process_state next)
+{
+	context_move(devices->context, &devices->process, "table process", next);
+}
+
+/* --- state --- */
+
+static bool is_applying(const struct devices *devices)
+{
+	return devices->process.now == PROCESS_APPLYING;
+}
+
+static bool make_plan(const struct devices *devices, struct table_plan *ret_plan)
+{
+	return plan_make(devices->context, &devices->applied, devices->error != 0, ret_plan) &&
+	       (!ret_plan->remove || devices_health_is_known(devices, devices->removal_ticket));
+}
+
+bool devices_are_current(const struct devices *devices)
+{
+	struct table_plan plan;
+
+	return !is_applying(devices) && !devices->reload && context_devices_are_known(devices->context) &&
+	       make_plan(devices, &plan) && plans_are_equal(&plan, &devices->applied);
+}
+
+bool devices_are_quiesced(const struct devices *devices)
+{
+	return !is_applying(devices) && (!context_devices_exist(devices->context) ||
+					 devices->context->devices.now == DEVICES_SUSPENDED);
+}
+
+bool devices_leg_is_quiesced(const struct devices *devices, unsigned leg)
+{
+	return devices_are_quiesced(devices) ||
+	       (!is_applying(devices) && plan_matches_leg(devices->context, &devices->applied, leg) &&
+		devices->applied.legs[leg].suspended);
+}
+
+const struct table_plan *devices_applying(const struct devices *devices)
+{
+	return is_applying(devices) ? &devices->plan : NULL;
+}
+
+const struct table_plan *devices_last_plan(const struct devices *devices)
+{
+	return &devices->plan;
+}
+
+bool devices_are_suspending(const struct devices *devices)
+{
+	return is_applying(devices) && (devices->plan.replace || devices->plan.suspended);
+}
+
+int devices_error(const struct devices *devices)
+{
+	return devices->error;
+}
+
+const char *devices_error_text(const struct devices *devices)
+{
+	return devices->error_text;
+}
+
+/* --- changes --- */
+
+void devices_reload(struct devices *devices, bool fail_queued)
+{
+	devices->reload = true;
+	devices->fail_queued |= fail_queued;
+}
+
+bool devices_reload_is_pending(const struct devices *devices)
+{
+	return devices->reload;
+}
+
+uint64_t devices_reloaded_ns(const struct devices *devices)
+{
+	return devices->reloaded_ns;
+}
+
+void devices_appeared(struct devices *devices)
+{
+	move_devices(devices,
+		     context_devices_are_known(devices->context) ? DEVICES_LIVE : DEVICES_UNVERIFIED);
+}
+
+void devices_prepare_removal(struct devices *devices)
+{
+	devices->removal_ticket = devices_request_health(devices);
+}
+
+void devices_cancel_removal(struct devices *devices)
+{
+	devices->error = 0;
+	devices->error_text[0] = '\0';
+	move_process(devices, PROCESS_IDLE);
+}
+
+/* A reload waits for all writes, and those in a leg that stays suspended never end. Any inherited leg may be suspended. */
+static bool may_reload(const struct devices *devices, const struct table_plan *plan)
+{
+	for (unsigned leg = 0; leg < LEGS; leg++)
+		if (plan->legs[leg].suspended &&
+		    (devices->applied.legs[leg].suspended || !context_devices_are_known(devices->context)))
+			return false;
+	return !plan->suspended;
+}
+
+/* A mirror table keeps the errors that it has seen on its legs, so it is reloaded when a leg has changed. */
+static bool needs_reload(const struct devices *devices, const struct table_plan *plan)
+{
+	unsigned state = devices->context->devices.now;
+
+	if (!may_reload(devices, plan))
+		return false;
+	return devices->reload || state == DEVICES_SUSPENDED ||
+	       (state == DEVICES_LIVE && !plans_have_same_legs(plan, &devices->applied));
+}
+
+bool devices_advance(struct devices *devices)
+{
+	const struct context *context = devices->context;
+	struct table_plan plan, *copy;
+
+	if (is_applying(devices) || !make_plan(devices, &plan))
+		return false;
+	if (context_devices_exist(context) && context_is_active(context) &&
+	    (yield_needs_reload(devices->yield) || reconnect_needs_reload(devices->reconnect)))
+		devices_reload(devices, false);
+	plan.replace = needs_reload(devices, &plan);
+	if (context_devices_are_known(context) && !plan.replace && plans_are_equal(&plan, &devices->applied))
+		return false;
+	if (devices->process.now == PROCESS_BACKING_OFF && !context_is_due(context, devices->retry_ns))
+		return false;
+	plan.fail_held = plan.replace && devices->fail_queued;
+	if (plan.replace)
+		yield_reload_begins(devices->yield);
+	devices->plan = plan;
+	move_process(devices, PROCESS_APPLYING);
+	copy = effect_memory(&context->host->effects, sizeof(*copy));
+	*copy = plan;
+	effect_add(&context->host->effects, EFFECT_TABLES, disks_token(context, FOR_TABLES))->tables = copy;
+	return true;
+}
+
+static void plan_failed(struct devices *devices, const char *text)
+{
+	const struct context *context = devices->context;
+
+	if (strcmp(text, devices->error_text) != 0)
+		log_mirror(context, LOG_ERR, "%s", text);
+	(void)snprintf(devices->error_text, sizeof(devices->error_text), "%s", text);
+	devices->retry_ns = context->host->now_ns + RETRY_NS;
+	move_process(devices, PROCESS_BACKING_OFF);
+	if (devices->plan.remove)
+		return;
+	/* The table process may have changed some of the devices, so all are replaced, like inherited ones. */
+	devices->applied = (struct table_plan){.remove = false};
+	move_devices(devices, context_devices_exist(context) ? DEVICES_UNVERIFIED : DEVICES_NONE);
+	devices->reload = true;
+}
+
+static void plan_succeeded(struct devices *devices)
+{
+	const struct table_plan *plan = &devices->plan;
+
+	devices->error_text[0] = '\0';
+	devices->applied = *plan;
+	move_process(devices, PROCESS_IDLE);
+	if (plan->remove)
+		move_devices(devices, DEVICES_REMOVED);
+	else
+		move_devices(devices, plan->suspended ? DEVICES_SUSPENDED : DEVICES_LIVE);
+	if (plan->replace) {
+		devices->reload = devices->fail_queued = false;
+		devices->reloaded_ns = devices->context->host->now_ns;
+		memset(devices->health, 0, sizeof(devices->health));
+	}
+	if (plan->replace || plan->remove) {
+		tables_destroy(devices->tables, tables_inherited(devices->tables));
+		reconnect_check(devices->reconnect);
+	}
+	if (!plan->remove)
+		(void)devices_request_health(devices);
+}
+
+void devices_applied(struct devices *devices, int error, const char *text)
+{
+	devices->error = error;
+	if (devices->plan.fail_held)
+		devices->errors_ns = devices->context->host->now_ns;
+	if (error != 0)
+		plan_failed(devices, text);
+	else
+		plan_succeeded(devices);
+}
+
+/* --- the status of the legs --- */
+
+uint64_t devices_request_health(struct devices *devices)
+{
+	const struct context *context = devices->context;
+
+	effect_add(&context->host->effects, EFFECT_HEALTH, disks_token(context, FOR_HEALTH))
+	    ->health = context->name;
+	return ++devices->health_requests;
+}
+
+bool devices_health_is_known(const struct devices *devices, uint64_t ticket)
+{
+	return devices->health_replies >= ticket;
+}
+
+/* The last status of a table that is ending counts, too. */
+void devices_health_arrived(struct devices *devices, const char letters[LEGS], bool requested)
+{
+	memcpy(devices->health, letters, sizeof(devices->health));
+	devices->health_replies += requested;
+	/* Once each leg has had an error, the kernel has none left to retry on. */
+	if (letters[0] != 0 && memchr(letters, 'A', LEGS) == NULL)
+		devices->errors_ns = devices->context->host->now_ns;
+	for (unsigned leg = 0; leg < LEGS; leg++)
+		if (devices_leg_fails_writes(devices, leg))
+			disks_fail_data_write(devices->context, leg,
+					      letters[leg] == 'D' ? "a write failed"
+								  : "a cache flush failed");
+}
+
+char devices_health(const struct devices *devices, unsigned leg)
+{
+	return devices->health[leg];
+}
+
+bool devices_leg_fails_writes(const struct devices *devices, unsigned leg)
+{
+	char letter = devices->health[leg];
+
+	return devices->context->label.legs[leg].state != LEG_OUT && (letter == 'D' || letter == 'F');
+}
+
+uint64_t devices_errors_ns(const struct devices *devices, uint64_t now_ns)
+{
+	for (unsigned leg = 0; leg < LEGS; leg++)
+		if (devices->health[leg] != 'R' && devices->health[leg] != 'D' && devices->health[leg] != 'F')
+			return devices->errors_ns;
+	/* The kernel reports only the first error of each leg, and fails reads until the table is reloaded. */
+	return now_ns;
+}

@@ -1,0 +1,39 @@
+/* SPDX-License-Identifier: GPL-2.0-or-later */
+/* What applications on this node experience with a mirror, and which leg causes it. It only feeds the status. */
+#ifndef DAEMON_CORE_MIRROR_DM_IO_HEALTH_H
+#define DAEMON_CORE_MIRROR_DM_IO_HEALTH_H
+
+#include "daemon/core/io_wait.h"
+#include "daemon/core/mirror/dm/devices.h"
+
+struct io_health *io_health_new(const struct context *context, const struct devices *devices);
+void io_health_free(struct io_health *health);
+
+void io_health_sample(struct io_health *health, uint64_t now_ns, const struct io_sample *sample);
+
+/* The kernel begins to suspend the mirror; `by_daemon` if this daemon has asked for that. */
+void io_health_suspend(struct io_health *health, bool by_daemon);
+void io_health_resume(struct io_health *health);
+
+/* The last sample showed the mirror's device as suspended. */
+bool io_health_is_suspended(const struct io_health *health);
+
+/* A read has failed on the only good leg. The kernel does not report which sector it was. */
+void io_health_note_bad_sector(struct io_health *health);
+
+/* When that last happened on the leg's disk; 0 if it never has. */
+uint64_t io_health_bad_sector_ns(const struct io_health *health, unsigned leg);
+
+/* True if applications got errors in the last 10 seconds, or if no leg that has the data works. */
+bool io_health_is_failing(const struct io_health *health, uint64_t now_ns);
+
+/* The longest wait of an application's I/O, or of the daemon's I/O on a leg in use. */
+uint64_t io_health_wait_ns(const struct io_health *health, uint64_t now_ns);
+
+/* For how long the leg's disk is known not to have answered. 0 for a leg that is out. */
+uint64_t io_health_leg_wait_ns(const struct io_health *health, unsigned leg, uint64_t now_ns);
+
+/* True if the leg is not out, and I/O on it has failed on this node. */
+bool io_health_leg_has_errors(const struct io_health *health, unsigned leg);
+
+#endif

@@ -1,0 +1,109 @@
+/* SPDX-License-Identifier: GPL-2.0-or-later */
+#include "daemon/core/mirror/dm/reconnect.h"
+
+#include <stdlib.h>
+
+#include "common/memory.h"
+#include "daemon/core/mirror/metadata/disks.h"
+
+#define RESUME_NS (30 * CORE_NS_PER_S) /* a kernel that reconnects has sent RESUME by then */
+
+enum reconnect_state { RECONNECT_CLOSED, RECONNECT_PERSISTING, RECONNECT_OPEN, RECONNECT_INTERRUPTED };
+
+static const struct machine_state STATES[] = {
+    [RECONNECT_CLOSED] = {"closed", TO(RECONNECT_PERSISTING) | TO(RECONNECT_INTERRUPTED)},
+    [RECONNECT_PERSISTING] = {"persisting",
+			      TO(RECONNECT_OPEN) | TO(RECONNECT_CLOSED) | TO(RECONNECT_INTERRUPTED)},
+    [RECONNECT_OPEN] = {"open", TO(RECONNECT_PERSISTING) | TO(RECONNECT_CLOSED) | TO(RECONNECT_INTERRUPTED)},
+    [RECONNECT_INTERRUPTED] = {"interrupted", TO(RECONNECT_CLOSED)},
+};
+
+struct reconnect {
+	const struct context *context;
+	const struct tables *tables;
+	struct machine state;
+};
+
+struct reconnect *reconnect_new(const struct context *context, const struct tables *tables)
+{
+	struct reconnect *reconnect = memory_new(sizeof(*reconnect));
+
+	*reconnect = (struct reconnect){.context = context, .tables = tables, .state.states = STATES};
+	return reconnect;
+}
+
+void reconnect_free(struct reconnect *reconnect)
+{
+	free(reconnect);
+}
+
+static void move(struct reconnect *reconnect, enum reconnect_state next)
+{
+	context_move(reconnect->context, &reconnect->state, "reconnect", next);
+}
+
+static void store_flag(const struct reconnect *reconnect)
+{
+	struct area *area = reconnect->context->area;
+
+	area->header.reconnect_open = reconnect->state.now != RECONNECT_CLOSED;
+	area_header_changed(area);
+}
+
+void reconnect_load(struct reconnect *reconnect)
+{
+	move(reconnect,
+	     reconnect->context->area->header.reconnect_open ? RECONNECT_INTERRUPTED : RECONNECT_CLOSED);
+}
+
+bool reconnect_begin(struct reconnect *reconnect, struct table *table, uint64_t *version)
+{
+	const struct context *context = reconnect->context;
+
+	/* The flag keeps the source from being failed, so it must not be on the other disk alone. */
+	if (!disks_all_work(context)) {
+		*version = 0;
+		reconnect_check(reconnect);
+		return false;
+	}
+	/* No table owes a RESUME for this request yet, so the end of another table may have cleared the flag meanwhile. */
+	if (*version == 0 || reconnect->state.now == RECONNECT_CLOSED) {
+		if (!reconnect_is_interrupted(reconnect))
+			move(reconnect, RECONNECT_PERSISTING);
+		store_flag(reconnect);
+		*version = area_hurry(context->area);
+	}
+	if (!area_is_durable(context->area, *version))
+		return false;
+	if (reconnect->state.now == RECONNECT_PERSISTING)
+		move(reconnect, RECONNECT_OPEN);
+	table_reconnect_begin(table);
+	return true;
+}
+
+void reconnect_check(struct reconnect *reconnect)
+{
+	if (reconnect->state.now == RECONNECT_CLOSED || reconnect_is_interrupted(reconnect) ||
+	    tables_reconnected_ns(reconnect->tables) != NEVER_NS)
+		return;
+	move(reconnect, RECONNECT_CLOSED);
+	store_flag(reconnect);
+}
+
+bool reconnect_needs_reload(const struct reconnect *reconnect)
+{
+	uint64_t reconnected_ns = tables_reconnected_ns(reconnect->tables);
+
+	return reconnected_ns != NEVER_NS && context_is_due(reconnect->context, reconnected_ns + RESUME_NS);
+}
+
+bool reconnect_is_interrupted(const struct reconnect *reconnect)
+{
+	return reconnect->state.now == RECONNECT_INTERRUPTED;
+}
+
+void reconnect_repaired(struct reconnect *reconnect)
+{
+	move(reconnect, RECONNECT_CLOSED);
+	store_flag(reconnect);
+}

@@ -1,0 +1,224 @@
+/* SPDX-License-Identifier: GPL-2.0-or-later */
+#include "daemon/core/mirror/intent/linger.h"
+
+#include <stdlib.h>
+
+#include "common/memory.h"
+#include "daemon/core/mirror/metadata/cleared.h"
+#include "daemon/core/mirror/metadata/flush.h"
+#include "daemon/core/mirror/metadata/nodes.h"
+
+#define RETRY_NS (100 * NS_PER_MS)
+
+/* Lingering regions are resynced after a crash, which should take no longer than this. */
+#define RESYNC_S 30
+
+#define ASSUMED_BYTES_PER_S (UINT64_C(256) << 20)
+
+enum clearing_state { CLEARING_IDLE, CLEARING_FLUSHING, CLEARING_CONFIRMING };
+
+static const struct machine_state STATES[] = {
+    [CLEARING_IDLE] = {"idle", TO(CLEARING_FLUSHING)},
+    [CLEARING_FLUSHING] = {"flushing", TO(CLEARING_CONFIRMING) | TO(CLEARING_IDLE)},
+    [CLEARING_CONFIRMING] = {"checking that this node was not declared dead", TO(CLEARING_IDLE)},
+};
+
+struct linger {
+	const struct context *context;
+	const struct active *active;
+	struct yield *yield;
+	uint64_t resync_bytes_per_s;
+
+	struct region_set checked;
+	struct region_set recent, older; /* two generations of idle regions; some may be active again */
+	uint64_t recent_count;
+
+	struct machine state;
+	struct region_set clearing;
+	uint64_t ticket, retry_ns;
+};
+
+struct linger *linger_new(const struct context *context, const struct active *active, struct yield *yield)
+{
+	struct linger *linger = memory_new(sizeof(*linger));
+
+	linger->context = context;
+	linger->active = active;
+	linger->yield = yield;
+	linger->resync_bytes_per_s = ASSUMED_BYTES_PER_S;
+	linger->state.states = STATES;
+	return linger;
+}
+
+void linger_free(struct linger *linger)
+{
+	region_set_fini(&linger->checked);
+	region_set_fini(&linger->recent);
+	region_set_fini(&linger->older);
+	region_set_fini(&linger->clearing);
+	free(linger);
+}
+
+/* --- lingering regions --- */
+
+void linger_begin(struct linger *linger, region_t region)
+{
+	if (region_set_add(&linger->recent, region) && linger->recent_count < UINT64_MAX)
+		linger->recent_count++;
+}
+
+void linger_end(struct linger *linger, region_t region)
+{
+	region_set_remove(&linger->clearing, region);
+}
+
+void linger_set_checked(struct linger *linger, region_t region)
+{
+	region_set_add(&linger->checked, region);
+}
+
+bool linger_is_checked(const struct linger *linger, region_t region)
+{
+	return region_set_contains(&linger->checked, region);
+}
+
+void linger_restart(struct linger *linger)
+{
+	region_set_clear(&linger->checked);
+	region_set_clear(&linger->recent);
+	region_set_copy(&linger->older, &linger->context->area->marks);
+	linger->recent_count = UINT64_MAX; /* over the limit, so that `older` is cleared */
+}
+
+void linger_set_resync_speed(struct linger *linger, uint64_t bytes_per_s)
+{
+	linger->resync_bytes_per_s = bytes_per_s;
+}
+
+/* Each of the two generations gets half of the resync time. */
+static bool is_over_limit(const struct linger *linger)
+{
+	const struct context *context = linger->context;
+	uint64_t limit = context->host->config.linger_regions;
+
+	if (limit == 0)
+		limit = linger->resync_bytes_per_s * RESYNC_S / 2 / context->label.region_bytes;
+	return linger->recent_count > limit;
+}
+
+bool linger_is_due(const struct linger *linger)
+{
+	return yield_is_requested(linger->yield) || is_over_limit(linger);
+}
+
+/* --- clearing --- */
+
+bool linger_needs_resync(const struct linger *linger)
+{
+	const struct context *context = linger->context;
+
+	return context->label.legs[0].state == LEG_OUT || context->label.legs[1].state == LEG_OUT ||
+	       nodes_self_is_declared_dead(context);
+}
+
+bool linger_is_idle(const struct linger *linger)
+{
+	return linger->state.now == CLEARING_IDLE;
+}
+
+static bool may_clear(const struct linger *linger)
+{
+	const struct context *context = linger->context;
+	const struct area *area = context->area;
+
+	return (context_is_active(context) || context_phase(context) == PHASE_DROPPING) &&
+	       disks_read_handle(context) != 0 && !context->label.note.wanted &&
+	       area_is_durable(area, area->dirt_version) &&
+	       (!linger_needs_resync(linger) || region_set_is_subset(&area->marks, &area->dirt));
+}
+
+/* All bits at deactivation. Otherwise those in the way of a resync, or else the older generation if there are too many. */
+static void choose_regions(struct linger *linger)
+{
+	struct region_set active = REGION_SET_EMPTY;
+
+	if (!context_is_active(linger->context))
+		region_set_copy(&linger->clearing, &linger->context->area->marks);
+	yield_add_marks(linger->yield, &linger->clearing);
+	if (region_set_is_empty(&linger->clearing) && is_over_limit(linger)) {
+		region_set_subtract(&linger->older, &linger->recent);
+		region_set_move(&linger->clearing, &linger->older);
+		region_set_move(&linger->older, &linger->recent);
+		linger->recent_count = 0;
+	}
+	if (region_set_is_empty(&linger->clearing))
+		return;
+	active_among(linger->active, &linger->clearing, &active);
+	region_set_subtract(&linger->clearing, &active);
+	region_set_fini(&active);
+}
+
+static bool clearing_begin(struct linger *linger)
+{
+	if (!may_clear(linger) || !context_is_due(linger->context, linger->retry_ns))
+		return false;
+	choose_regions(linger);
+	if (region_set_is_empty(&linger->clearing))
+		return false;
+	flush_begin(linger->context, FOR_CLEARING_FLUSH);
+	machine_move(&linger->state, CLEARING_FLUSHING);
+	return true;
+}
+
+static void clearing_abort(struct linger *linger)
+{
+	region_set_union_with(&linger->recent, &linger->clearing);
+	linger->recent_count = region_set_count(&linger->recent);
+	region_set_clear(&linger->clearing);
+	machine_move(&linger->state, CLEARING_IDLE);
+}
+
+void linger_flushed(struct linger *linger, bool success)
+{
+	if (success) {
+		linger->ticket = peers_ask(linger->context->peers);
+		machine_move(&linger->state, CLEARING_CONFIRMING);
+		return;
+	}
+	/* The bits stay although the regions are in the resync bitmap by now. Another node may resync them, and its flush does
+	 * not cover this node's writes (hazard B7, write caches). */
+	clearing_abort(linger);
+	linger->retry_ns = linger->context->host->now_ns + RETRY_NS;
+}
+
+static bool clearing_finish(struct linger *linger)
+{
+	const struct context *context = linger->context;
+
+	if (!peers_answered(context->peers, linger->ticket) || flush_any_is_pending(context))
+		return false;
+	if (!may_clear(linger)) {
+		clearing_abort(linger);
+		return true;
+	}
+	machine_move(&linger->state, CLEARING_IDLE);
+	area_unmark(context->area, &linger->clearing);
+	cleared_add(context, &linger->clearing);
+	region_set_subtract(&linger->checked, &linger->clearing);
+	region_set_subtract(&linger->recent, &linger->clearing);
+	linger->recent_count = region_set_count(&linger->recent);
+	region_set_subtract(&linger->older, &linger->clearing);
+	yield_cleared(linger->yield, &linger->clearing);
+	region_set_clear(&linger->clearing);
+	return true;
+}
+
+bool linger_advance(struct linger *linger)
+{
+	yield_update(linger->yield);
+	switch (linger->state.now) {
+	case CLEARING_IDLE: return clearing_begin(linger);
+	case CLEARING_CONFIRMING: return clearing_finish(linger);
+	default: return false;
+	}
+}

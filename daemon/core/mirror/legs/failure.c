@@ -1,0 +1,159 @@
+/* SPDX-License-Identifier: GPL-2.0-or-later */
+#include "daemon/core/mirror/legs/failure.h"
+
+#include <stdlib.h>
+#include <syslog.h>
+
+#include "common/memory.h"
+#include "daemon/core/mirror/legs/rules.h"
+#include "daemon/core/mirror/metadata/change.h"
+#include "daemon/core/mirror/metadata/disks.h"
+#include "daemon/core/mirror/metadata/heartbeat.h"
+#include "daemon/core/mirror/metadata/search.h"
+#include "daemon/core/mirror/metadata/superblock.h"
+
+#define FAIL_RELOAD_NS	 CORE_NS_PER_S	      /* between reloads while all I/O fails */
+#define SECTOR_RELOAD_NS (50 * NS_PER_MS)     /* between reloads after a bad sector; reads wait until then */
+#define SECTOR_LOG_NS	 (60 * CORE_NS_PER_S) /* between messages about bad sectors */
+#define PROBE_NS	 (2 * CORE_NS_PER_S) /* a failed leg stays while a read of the other one is younger */
+
+struct failure {
+	const struct context *context;
+	struct devices *devices;
+	struct io_health *io_health;
+	struct read_repair *read_repair;
+	uint64_t next_log_ns;
+};
+
+struct failure *failure_new(const struct context *context, struct devices *devices,
+			    struct io_health *io_health, struct read_repair *read_repair)
+{
+	struct failure *failure = memory_new(sizeof(*failure));
+
+	*failure = (struct failure){.context = context,
+				    .devices = devices,
+				    .io_health = io_health,
+				    .read_repair = read_repair};
+	return failure;
+}
+
+void failure_free(struct failure *failure)
+{
+	free(failure);
+}
+
+/* --- failing a leg --- */
+
+/* A disk that a new superblock names is searched for first. A suspended table keeps reporting errors that are over. */
+static bool leg_has_failed(const struct failure *failure, unsigned leg)
+{
+	const struct context *context = failure->context;
+	bool status_counts = context->devices.now != DEVICES_SUSPENDED;
+
+	return context->label.legs[leg].state != LEG_OUT &&
+	       (!search_is_pending(context, leg) || disks_is_rejected(context, leg)) &&
+	       (!disks_works(context, leg) ||
+		(status_counts && devices_leg_fails_writes(failure->devices, leg)));
+}
+
+/* A read of its superblock or heartbeats is in flight. This node may have lost both disks while the others have lost none. */
+static bool leg_is_being_probed(const struct context *context, unsigned leg)
+{
+	uint64_t pending_ns = heartbeat_pending_ns(context, leg), begun_ns;
+
+	if (pending_ns > 0 && pending_ns < PROBE_NS) {
+		context_wake(context, context->host->now_ns + PROBE_NS - pending_ns);
+		return true;
+	}
+	return superblock_read_is_pending(context, leg, &begun_ns) &&
+	       !context_is_due(context, begun_ns + PROBE_NS);
+}
+
+void failure_request_change(const struct failure *failure)
+{
+	const struct context *context = failure->context;
+	const struct leg_change *request = change_request(context);
+
+	for (unsigned leg = 0; leg < LEGS; leg++) {
+		const struct leg_change out = {.wanted = true,
+					       .leg = leg,
+					       .state = LEG_OUT,
+					       .disk = context->label.legs[leg].disk};
+
+		if (!leg_has_failed(failure, leg) || leg_has_failed(failure, 1 - leg) ||
+		    !rules_allow(context, &out) || leg_is_being_probed(context, 1 - leg))
+			continue;
+		if (request->wanted && (request->leg != leg || request->state != LEG_OUT))
+			change_end(context,
+				   "a disk has failed during the command. Next: mirrorlogctl status");
+		change_set(context, &out);
+	}
+}
+
+/* --- errors that no leg change ends --- */
+
+/* No disk stores the write-intent bits, or returns the range locks. */
+static bool metadata_io_fails(const struct context *context)
+{
+	return context->host->now_ns < context->area->retry_ns ||
+	       context->host->now_ns < context->peers->retry_ns;
+}
+
+/* The kernel queues a failed write until the table is reloaded, even if the disk works again. */
+static bool all_in_sync_legs_fail(const struct failure *failure)
+{
+	const struct context *context = failure->context;
+
+	for (unsigned leg = 0; leg < LEGS; leg++)
+		if (context->label.legs[leg].state == LEG_GOOD && disks_works(context, leg) &&
+		    !devices_leg_fails_writes(failure->devices, leg))
+			return false;
+	return true;
+}
+
+static void report_bad_sector(struct failure *failure)
+{
+	const struct context *context = failure->context;
+
+	io_health_note_bad_sector(failure->io_health);
+	if (context->host->now_ns < failure->next_log_ns)
+		return;
+	failure->next_log_ns = context->host->now_ns + SECTOR_LOG_NS;
+	log_mirror(context, LOG_ERR,
+		   "a sector cannot be read, and no other disk has it: reading it returns an error, and "
+		   "briefly delays other reads and writes of this node. Next: dmesg; mirrorlogctl status");
+}
+
+/*
+ * The last in-sync leg cannot be failed. A reload returns the errors to its writers, and lets other writes continue (hazard K7).
+ * Once every in-sync leg has had a read error, the kernel stops reading until a reload (hazard K1), and no longer queues a write
+ * that fails on the other leg. So an error that cannot be repaired must not stay in the status.
+ */
+bool failure_handle_errors(struct failure *failure, bool requests_wait)
+{
+	const struct context *context = failure->context;
+	struct devices *devices = failure->devices;
+	bool writes_fail = requests_wait && metadata_io_fails(context), can_read = false, repairable = true,
+	     bad_sector;
+
+	if (!context_devices_exist(context) || devices_applying(devices) != NULL ||
+	    devices_reload_is_pending(devices) || context->label.note.wanted)
+		return false;
+	for (unsigned leg = 0; leg < LEGS; leg++) {
+		if (devices_health(devices, leg) == 'R')
+			repairable = read_repair_request(failure->read_repair);
+		writes_fail |= devices_leg_fails_writes(devices, leg);
+		can_read |= context->label.legs[leg].state == LEG_GOOD && devices_health(devices, leg) != 'R';
+	}
+	writes_fail &= all_in_sync_legs_fail(failure);
+	if (!writes_fail && can_read)
+		return false;
+	bad_sector = !writes_fail && disks_all_work(context);
+	if (!context_is_due(context,
+			    devices_reloaded_ns(devices) + (bad_sector ? SECTOR_RELOAD_NS : FAIL_RELOAD_NS)))
+		return false;
+	if (bad_sector && !repairable)
+		report_bad_sector(failure);
+	devices_reload(devices, writes_fail);
+	return true;
+}

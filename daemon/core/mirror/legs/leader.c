@@ -1,0 +1,224 @@
+/* SPDX-License-Identifier: GPL-2.0-or-later */
+#include "daemon/core/mirror/legs/leader.h"
+
+#include <stdlib.h>
+#include <syslog.h>
+
+#include "common/memory.h"
+#include "daemon/core/mirror/legs/rules.h"
+#include "daemon/core/mirror/metadata/change.h"
+#include "daemon/core/mirror/metadata/degraded.h"
+#include "daemon/core/mirror/metadata/disks.h"
+#include "daemon/core/mirror/metadata/nodes.h"
+#include "daemon/core/mirror/metadata/superblock.h"
+
+/* A change that can wait is aborted unless all nodes acknowledge it within this time. */
+#define ABORT_NS (10 * CORE_NS_PER_S)
+
+enum leader_state {
+	LEADER_FOLLOWER,
+	LEADER_IDLE,
+	LEADER_COLLECTING,
+	/* A superblock is being written. */
+	LEADER_UPDATING,
+	LEADER_PROPOSING,
+	LEADER_COMMITTING,
+	LEADER_ABORTING,
+};
+
+/* After each write, which may have failed or lost against another, the current superblock decides. */
+#define TO_CURRENT (TO(LEADER_FOLLOWER) | TO(LEADER_IDLE) | TO(LEADER_COLLECTING))
+
+static const struct machine_state STATES[] = {
+    [LEADER_FOLLOWER] = {"follower", TO_CURRENT},
+    [LEADER_IDLE] = {"idle", TO_CURRENT | TO(LEADER_UPDATING) | TO(LEADER_PROPOSING)},
+    [LEADER_COLLECTING] = {"collecting",
+			   TO_CURRENT | TO(LEADER_PROPOSING) | TO(LEADER_COMMITTING) | TO(LEADER_ABORTING)},
+    [LEADER_UPDATING] = {"updating", TO_CURRENT},
+    [LEADER_PROPOSING] = {"proposing", TO_CURRENT},
+    [LEADER_COMMITTING] = {"committing", TO_CURRENT},
+    [LEADER_ABORTING] = {"aborting", TO_CURRENT},
+};
+
+struct leader {
+	const struct context *context;
+	const struct follow *follow;
+	struct grow *grow;
+	struct rebuild_check *check;
+	struct machine state;
+};
+
+struct leader *leg_leader_new(const struct context *context, const struct follow *follow, struct grow *grow,
+			      struct rebuild_check *check)
+{
+	struct leader *leader = memory_new(sizeof(*leader));
+
+	*leader = (struct leader){.context = context,
+				  .follow = follow,
+				  .grow = grow,
+				  .check = check,
+				  .state.states = STATES};
+	return leader;
+}
+
+void leg_leader_free(struct leader *leader)
+{
+	free(leader);
+}
+
+bool leg_leader_is_eligible(const struct context *context)
+{
+	return context->host->now_ns >= superblock_blocked_until_ns(context) &&
+	       !context_label_is_old(context) && degraded_may_lead(context);
+}
+
+static void move(struct leader *leader, enum leader_state next)
+{
+	context_move(leader->context, &leader->state, "leg change leader", next);
+}
+
+/* --- writing superblocks --- */
+
+static bool write_superblock(struct leader *leader, enum leader_state state, const struct label *next)
+{
+	move(leader, state);
+	superblock_write(leader->context, next);
+	return true;
+}
+
+static bool propose(struct leader *leader, const struct leg_change *change)
+{
+	struct label next = leader->context->label;
+
+	log_mirror(leader->context, LOG_DEBUG, "proposing a leg change: leg %u %s", change->leg,
+		   leg_change_name(change->state));
+	next.note = *change;
+	return write_superblock(leader, LEADER_PROPOSING, &next);
+}
+
+static bool commit(struct leader *leader)
+{
+	const struct context *context = leader->context;
+	const struct leg_change *proposal = &context->label.note;
+	struct label next = context->label;
+
+	next.legs[proposal->leg].state = proposal->state;
+	next.legs[proposal->leg].disk = proposal->disk;
+	next.legs[proposal->leg].since_s = context->host->wall_s;
+	if (next.legs[next.source].state != LEG_GOOD)
+		next.source = 1 - next.source;
+	next.note.wanted = false;
+	return write_superblock(leader, LEADER_COMMITTING, &next);
+}
+
+static bool abort_proposal(struct leader *leader, node_id_t missing)
+{
+	struct label next = leader->context->label;
+
+	log_mirror(leader->context, LOG_DEBUG, "node %u has not yet acknowledged the leg change: leg %u %s",
+		   missing, next.note.leg, leg_change_name(next.note.state));
+	next.note.wanted = false;
+	return write_superblock(leader, LEADER_ABORTING, &next);
+}
+
+/* --- deciding --- */
+
+/* A request that was made under the current superblock. A failure takes precedence. */
+static const struct leg_change *next_request(const struct context *context, bool only_failures)
+{
+	const struct leg_change *found = NULL;
+
+	for (node_id_t node = 1; node <= AREAS_MAX; node++) {
+		const struct said_mirror *said = context_said(context, node);
+
+		if (said == NULL || said->said.generation != context->label.generation ||
+		    !rules_allow(context, &said->said.wish))
+			continue;
+		if (said->said.wish.state == LEG_OUT)
+			return &said->said.wish;
+		if (!only_failures)
+			found = &said->said.wish;
+	}
+	return found;
+}
+
+/* A failure replaces any other proposal, and is never aborted. */
+static bool collect(struct leader *leader)
+{
+	const struct context *context = leader->context;
+	bool is_failure = context->label.note.state == LEG_OUT;
+	const struct leg_change *urgent = is_failure ? NULL : next_request(context, true);
+	node_id_t missing;
+
+	if (urgent != NULL)
+		return propose(leader, urgent);
+	if (!follow_has_read_headers(leader->follow))
+		return false;
+	missing = rules_missing_node(context);
+	if (missing == NODE_NONE)
+		return commit(leader);
+	if (!is_failure && (context->host->now_ns >= change_proposal_ns(context) + ABORT_NS ||
+			    nodes_is_finished(context, missing)))
+		return abort_proposal(leader, missing);
+	return false;
+}
+
+static bool check_rebuild(struct leader *leader, unsigned leg)
+{
+	const struct leg_change in_sync = {.wanted = true,
+					   .leg = leg,
+					   .state = LEG_GOOD,
+					   .disk = leader->context->label.legs[leg].disk};
+	enum rebuild_result result = rebuild_check_advance(leader->check, &in_sync);
+
+	return result == REBUILD_COMPLETE ? propose(leader, &in_sync) : result == REBUILD_STEPPED;
+}
+
+/*
+ * Each new leader rewrites the superblock, because the previous one may have died before it was on both disks. A failed disk may
+ * also have been used alone, and the one that was used last must have the higher generation (hazard M14).
+ */
+static bool superblock_is_inherited(const struct context *context)
+{
+	return !superblock_is_own(context) && context_is_active(context);
+}
+
+static bool start_work(struct leader *leader)
+{
+	const struct context *context = leader->context;
+	struct label next = context->label;
+	const struct leg_change *request;
+
+	/* A disk that does not work is failed first. */
+	if (disks_all_work(context) &&
+	    (superblock_is_inherited(context) || grow_prepare_superblock(leader->grow, &next)))
+		return write_superblock(leader, LEADER_UPDATING, &next);
+	/* Writes wait during a proposal. With an unreachable node that may take long, and only a failure is worth it. */
+	request = next_request(context, nodes_unreachable(context, 1) != NODE_NONE);
+	if (request != NULL)
+		return propose(leader, request);
+	for (unsigned leg = 0; leg < LEGS; leg++)
+		if (context->label.legs[leg].state == LEG_BUILDING)
+			return check_rebuild(leader, leg);
+	return false;
+}
+
+static bool is_leader(const struct context *context)
+{
+	return context->host->quorate && replica_is_complete(&context->host->replica) &&
+	       leg_leader_is_eligible(context) && nodes_leader(context) == context->node;
+}
+
+bool leg_leader_advance(struct leader *leader)
+{
+	const struct context *context = leader->context;
+
+	if (superblock_is_writing(context))
+		return false;
+	if (!is_leader(context)) {
+		move(leader, LEADER_FOLLOWER);
+		return false;
+	}
+	move(leader, context->label.note.wanted ? LEADER_COLLECTING : LEADER_IDLE);
+	return leader->state.now == LEADER_COLLECTING ? collect(leader) : start_work(leader);
+}

@@ -1,0 +1,28 @@
+/* SPDX-License-Identifier: GPL-2.0-or-later */
+/* Which leg changes are possible, and who has acknowledged the current proposal. */
+#ifndef DAEMON_CORE_MIRROR_LEGS_RULES_H
+#define DAEMON_CORE_MIRROR_LEGS_RULES_H
+
+#include "daemon/core/mirror/metadata/context.h"
+
+/* The superblock names another disk for that leg. */
+bool rules_is_new_disk(const struct context *context, const struct leg_change *change);
+
+bool rules_allow(const struct context *context, const struct leg_change *change);
+
+/* This node or another member has regions in its resync bitmap. */
+bool rules_resync_is_pending(const struct context *context);
+
+/* The node's slot header acknowledges the current proposal. */
+bool rules_has_acknowledged(const struct context *context, node_id_t node);
+
+/* A node whose acknowledgement the proposal still needs; NODE_NONE if it can be committed. */
+node_id_t rules_missing_node(const struct context *context);
+
+/* The proposal has been open for so long that some node is slow. */
+bool rules_proposal_is_late(const struct context *context);
+
+/* That node; NODE_NONE if no proposal is late. */
+node_id_t rules_late_node(const struct context *context);
+
+#endif

@@ -1,0 +1,31 @@
+/* SPDX-License-Identifier: GPL-2.0-or-later */
+/*
+ * Reads the marks and the dirt of one area from a disk, some blocks at a time, marks before dirt: a node that comes back
+ * adds its old marks to its dirt before it clears them, so no region is missed.
+ */
+#ifndef DAEMON_CORE_MIRROR_METADATA_BITMAPS_H
+#define DAEMON_CORE_MIRROR_METADATA_BITMAPS_H
+
+#include "daemon/core/host.h"
+
+struct bitmaps {
+	node_id_t node;
+	uint64_t next; /* block of each bitmap */
+	bool reading;
+	uint64_t retry_ns; /* after an error */
+	struct region_set marks, dirt;
+};
+
+/* Not while an answer is on its way. */
+void bitmaps_begin(struct bitmaps *bitmaps, node_id_t node);
+void bitmaps_fini(struct bitmaps *bitmaps);
+
+/* Ask for the next blocks, unless that is under way. True: everything was read. */
+bool bitmaps_advance(struct bitmaps *bitmaps, struct host *host, const struct label *label, uint32_t disk,
+		     uint64_t token);
+
+/* An answer has come; after an error (`bytes` is NULL) the same blocks are asked for again, in a while. */
+void bitmaps_take(struct bitmaps *bitmaps, const struct host *host, const struct label *label,
+		  const uint8_t *bytes, size_t size);
+
+#endif

@@ -1,0 +1,62 @@
+/* SPDX-License-Identifier: GPL-2.0-or-later */
+/*
+ * The headers of all nodes, as this node last read them.
+ *
+ * Who must see what others have written keeps the ticket of peers_ask(), and goes on when peers_answered(): a read that
+ * began after the question. Several questions share a read.
+ */
+#ifndef DAEMON_CORE_MIRROR_METADATA_PEERS_H
+#define DAEMON_CORE_MIRROR_METADATA_PEERS_H
+
+#include "daemon/core/host.h"
+#include "protocol/fields.h"
+
+struct peers {
+	struct area_header headers[AREAS_MAX]; /* node id - 1 */
+	bool adopted[AREAS_MAX];	       /* the life in that header was adopted */
+	uint32_t unreadable;		       /* bit NODE - 1: that header does not decode (unreadable.h) */
+	const struct said_by_all *said;	       /* the mirror's */
+	/* What these were decoded from. Most reads find nothing new. */
+	uint8_t sectors[AREAS_MAX][2 * SECTOR_BYTES];
+	uint64_t wanted, begun, finished; /* numbers of reads */
+	uint64_t reading[LEGS];		  /* the one that is under way there, for a disk may hang; 0: none */
+	uint64_t retry_ns;
+};
+
+uint64_t peers_ask(struct peers *peers);
+bool peers_answered(const struct peers *peers, uint64_t ticket);
+
+/* Where the headers of a mirror with so many areas lie. */
+struct extent peers_extent(uint32_t areas);
+
+/* Begin a read from `disk`, which is that of `leg`, if one is wanted and none is under way there. */
+void peers_read(struct peers *peers, struct host *host, uint32_t areas, unsigned leg, uint32_t disk,
+		uint64_t token);
+
+/* Take over headers that were read with something else. */
+void peers_update(struct peers *peers, const uint8_t *bytes, size_t size);
+
+/* The read from that leg has ended, with an error if `bytes` is NULL. */
+void peers_take(struct peers *peers, const struct host *host, unsigned leg, const uint8_t *bytes,
+		size_t size);
+
+/* The leg has lost its disk, or gets another one: nobody waits for what the former one answers. */
+void peers_forget_read(struct peers *peers, unsigned leg);
+
+/* The node's header is damaged, or needs a newer release. */
+bool peers_unreadable(const struct peers *peers, node_id_t node);
+
+/* That is so, and the node announces the mirror. It is alive and will rewrite the header, so its slot must not be recovered. */
+bool peers_awaits_rewrite(const struct peers *peers, node_id_t node);
+
+/* True when another area says that it has adopted this life of `node`, or the one in its header. */
+bool peers_adopted_life(const struct peers *peers, node_id_t node, uint64_t life);
+bool peers_adopted(const struct peers *peers, node_id_t node);
+
+/* True when the marks and the lock of that node bar others: it is in use, and nobody has adopted it. */
+bool peers_bar(const struct peers *peers, node_id_t node);
+
+/* True when a kernel of some node may be writing unmarked (hazard K2). */
+bool peers_reconnect_open(const struct peers *peers);
+
+#endif

@@ -1,0 +1,62 @@
+/* SPDX-License-Identifier: GPL-2.0-or-later */
+/* The parts of a mirror. Only the files directly in this folder include this header. */
+#ifndef DAEMON_CORE_MIRROR_PRIVATE_H
+#define DAEMON_CORE_MIRROR_PRIVATE_H
+
+#include "daemon/core/mirror/legs/failure.h"
+#include "daemon/core/mirror/legs/isolation.h"
+#include "daemon/core/mirror/legs/leader.h"
+#include "daemon/core/mirror/legs/participant.h"
+#include "daemon/core/mirror/legs/visibility.h"
+#include "daemon/core/mirror/metadata/bitmaps.h"
+#include "daemon/core/mirror/mirror.h"
+
+/* Shared by lifecycle.c, activate.c, serve.c and deactivate.c, which each handle some of the phases. */
+struct lifecycle {
+	uint64_t command; /* that waits for the activation or deactivation; 0: none */
+	enum wait_reason wait_reason;
+	char wait_text[512];
+
+	struct bitmaps own_bitmaps;
+	uint64_t headers_ticket, superblock_ticket;
+	uint64_t
+	    slot_version; /* that must become durable; 0: the incarnation was inherited, or its slot is abandoned */
+	uint64_t slot_generation; /* of the superblock under which the whole slot was written */
+	uint64_t retry_ns, poll_ns;
+	unsigned members; /* that used the mirror at the last poll; 0: some user was not a member */
+};
+
+struct mirror {
+	LIST_ENTRY(mirror) entry;
+	uint64_t wake_ns;
+	struct context context;
+	struct area area;
+	struct peers peers;
+
+	struct active *active;
+	struct yield *yield;
+	struct linger *linger;
+	struct writes *writes;
+
+	struct tables *tables;
+	struct reconnect *reconnect;
+	struct devices *devices;
+	struct io_health *io_health;
+
+	struct copier *copier;
+	struct slot_recovery *recovery;
+
+	struct failure *failure;
+	struct follow *follow;
+	struct participant *participant;
+	struct rebuild_check *rebuild_check;
+	struct grow *grow;
+	struct leader *leader;
+	struct isolation *isolation;
+	struct visibility *visibility;
+
+	struct requests *requests;
+	struct lifecycle lifecycle;
+};
+
+#endif

@@ -1,0 +1,34 @@
+/* SPDX-License-Identifier: GPL-2.0-or-later */
+/* Compares the legs from beginning to end, for `mirrorlogctl verify`. */
+#ifndef DAEMON_CORE_MIRROR_RESYNC_VERIFY_H
+#define DAEMON_CORE_MIRROR_RESYNC_VERIFY_H
+
+#include "daemon/core/mirror/resync/read_repair.h"
+
+struct verify_progress {
+	bool running;
+	uint64_t verified_regions, different_regions;
+};
+
+struct verify *verify_new(const struct context *context, struct schedule *schedule, struct bad_blocks *bad,
+			  struct read_repair *read_repair);
+void verify_free(struct verify *verify);
+
+struct job *verify_job(struct verify *verify);
+
+/* With `repair`, regions that differ are resynced. Returns NULL if `command` will be answered, or why it is refused. */
+const char *verify_start(struct verify *verify, bool repair, uint64_t command);
+
+/* Fail the command, if one waits. */
+void verify_cancel(struct verify *verify, const char *why);
+
+/* Cancel unless both legs are in sync. */
+void verify_check_legs(struct verify *verify);
+
+/* Of the current or the last run. */
+const struct verify_progress *verify_progress(const struct verify *verify);
+
+/* Regions that a run found different. A complete repair, or replacing a disk, resets the count. */
+uint64_t verify_mismatched_regions(const struct verify *verify);
+
+#endif

@@ -1,0 +1,22 @@
+/* SPDX-License-Identifier: GPL-2.0-or-later */
+/* Finding external logs in the status of a daemon. A daemon of release 938b367 reports none. */
+#ifndef DAEMON_CTL_EXTERNAL_H
+#define DAEMON_CTL_EXTERNAL_H
+
+#include <stdbool.h>
+
+#include <json-c/json.h>
+
+/* True if `word` is the UUID of the log or the name of one of its devices, either raw or as the status shows it. */
+bool log_is_called(struct json_object *log, const char *word);
+
+/* The first such log, borrowed from `status`; NULL if there is none. */
+struct json_object *status_log(struct json_object *status, const char *word);
+
+/* The name of the log's device, or its UUID if no table has been resumed yet. */
+const char *log_title(struct json_object *log);
+
+/* If `name` is an external table and not a managed mirror, complain that the command does not apply to it. */
+bool complain_if_external(struct json_object *status, const char *name);
+
+#endif

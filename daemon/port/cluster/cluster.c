@@ -1,0 +1,356 @@
+/* SPDX-License-Identifier: GPL-2.0-or-later */
+#include "daemon/port/cluster/cluster.h"
+
+#include <errno.h>
+#include <pthread.h>
+#include <stdlib.h>
+#include <string.h>
+#include <sys/queue.h>
+
+#include "config.h"
+#include "daemon/port/cluster/cluster_none.h"
+#include "daemon/port/cluster/node_list.h"
+#include "daemon/port/system/deferred.h"
+#include "daemon/port/system/log.h"
+
+#ifdef HAVE_COROSYNC
+#include "daemon/port/cluster/cpg.h"
+#endif
+#ifdef HAVE_DLM
+#include "daemon/port/cluster/dlm.h"
+#endif
+
+/* A watch that corosync can answer: any with FENCING_ASSUME, and otherwise the probe of a node ID that is not in use. */
+struct assumption {
+	LIST_ENTRY(assumption) entry;
+	node_id_t node;
+	uint64_t boot;
+	bool probe;
+};
+
+struct cluster {
+	struct port_config config;
+	enum fence_lock lock;
+	bool assume_dead;
+	LIST_HEAD(, assumption) assumptions;
+	node_id_t listed[NODE_LIST_MAX]; /* corosync's node list */
+	size_t listed_count;		 /* 0: not known */
+	struct cluster_none *none;
+	uint64_t hold_token; /* of the EFFECT_FENCE_HOLD that on_hold() answers */
+	struct deferred hold_call, ring_call;
+#ifdef HAVE_COROSYNC
+	struct cpg_port *cpg;
+#endif
+#ifdef HAVE_DLM
+	struct dlm_port *dlm;
+#endif
+};
+
+/* --- own node id --- */
+
+int cluster_node_id(bool corosync, node_id_t *ret_node)
+{
+	if (!corosync) {
+		*ret_node = CLUSTER_NONE_NODE;
+		return 0;
+	}
+#ifdef HAVE_COROSYNC
+	return cpg_port_node_id(ret_node);
+#else
+	return -EOPNOTSUPP;
+#endif
+}
+
+#ifdef HAVE_COROSYNC
+/* A process has one node id, so there is one question. */
+static struct {
+	pthread_mutex_t mutex;
+	bool asked; /* a thread waits for the answer */
+	int error;
+	node_id_t node;
+} question = {.mutex = PTHREAD_MUTEX_INITIALIZER, .error = -ENOTCONN};
+
+static void *question_run(void *argument)
+{
+	node_id_t node = NODE_NONE;
+	int error = cpg_port_node_id(&node);
+
+	(void)argument;
+	pthread_mutex_lock(&question.mutex);
+	question.asked = false;
+	question.error = error;
+	question.node = node;
+	pthread_mutex_unlock(&question.mutex);
+	return NULL;
+}
+
+/* Returns the last answer, and asks again when it was none. */
+static int question_poll(node_id_t *ret_node)
+{
+	pthread_t thread;
+	int error;
+
+	pthread_mutex_lock(&question.mutex);
+	error = question.error;
+	*ret_node = question.node;
+	if (error != 0 && !question.asked && port_thread_start(question_run, NULL, &thread) == 0) {
+		(void)pthread_detach(thread);
+		question.asked = true;
+	}
+	pthread_mutex_unlock(&question.mutex);
+	return error;
+}
+#endif
+
+int cluster_node_id_poll(bool corosync, node_id_t *ret_node)
+{
+#ifdef HAVE_COROSYNC
+	if (corosync)
+		return question_poll(ret_node);
+#endif
+	return cluster_node_id(corosync, ret_node);
+}
+
+/* --- effects --- */
+
+static void on_hold(void *data)
+{
+	struct cluster *cluster = data;
+	const struct event event = {.type = EVENT_FENCE_HELD, .token = cluster->hold_token};
+
+	event_sink_post(&cluster->config.sink, &event);
+}
+
+static bool has_left(const struct cluster *cluster, node_id_t node)
+{
+#ifdef HAVE_COROSYNC
+	return cluster->cpg == NULL || cpg_port_is_without(cluster->cpg, node);
+#else
+	(void)cluster, (void)node;
+	return true;
+#endif
+}
+
+static bool is_unlisted(const struct cluster *cluster, node_id_t node)
+{
+	for (size_t i = 0; i < cluster->listed_count; i++)
+		if (cluster->listed[i] == node)
+			return false;
+	return cluster->listed_count > 0;
+}
+
+/* A daemon that restarts leaves the group, and its node stays in the ring: it is not dead. */
+static struct assumption *assumption_find(const struct cluster *cluster)
+{
+	struct assumption *assumption;
+
+	LIST_FOREACH (assumption, &cluster->assumptions, entry)
+		if (has_left(cluster, assumption->node) &&
+		    (cluster->assume_dead || is_unlisted(cluster, assumption->node)))
+			break;
+	return assumption;
+}
+
+static void on_ring(void *data)
+{
+	struct cluster *cluster = data;
+	struct assumption *assumption;
+
+	while ((assumption = assumption_find(cluster)) != NULL) {
+		const struct event event = {.type = EVENT_NODE_DEAD,
+					    .node_dead = {.node = assumption->node,
+							  .boot = assumption->boot,
+							  .probe = assumption->probe}};
+
+		LIST_REMOVE(assumption, entry);
+		free(assumption);
+		event_sink_post(&cluster->config.sink, &event);
+	}
+}
+
+void cluster_set_node_list(struct cluster *cluster, const node_id_t *nodes, size_t count)
+{
+	memcpy(cluster->listed, nodes, count * sizeof(*nodes));
+	cluster->listed_count = count;
+	on_ring(cluster);
+}
+
+static void watch(struct cluster *cluster, const struct effect *effect)
+{
+	struct assumption *assumption = port_alloc(sizeof(*assumption));
+
+	assumption->node = effect->fence.node;
+	assumption->boot = effect->fence.boot;
+	assumption->probe = effect->fence.probe;
+	LIST_INSERT_HEAD(&cluster->assumptions, assumption, entry);
+	deferred_schedule(&cluster->ring_call, cluster->config.loop, QB_LOOP_MED, on_ring, cluster);
+}
+
+static void unwatch(struct cluster *cluster, const struct effect *effect)
+{
+	struct assumption *assumption;
+
+	LIST_FOREACH (assumption, &cluster->assumptions, entry)
+		if (assumption->node == effect->fence.node && assumption->boot == effect->fence.boot)
+			break;
+	if (assumption == NULL)
+		return;
+	LIST_REMOVE(assumption, entry);
+	free(assumption);
+}
+
+/* There is no lock to take, so this node holds it. */
+static void fence_without_dlm(struct cluster *cluster, const struct effect *effect)
+{
+	if (effect->type != EFFECT_FENCE_HOLD && effect->type != EFFECT_FENCE_RELEASE)
+		return;
+	deferred_cancel(&cluster->hold_call);
+	if (effect->type == EFFECT_FENCE_RELEASE)
+		return;
+	cluster->hold_token = effect->token;
+	deferred_schedule(&cluster->hold_call, cluster->config.loop, QB_LOOP_MED, on_hold, cluster);
+}
+
+static void frame_send(struct cluster *cluster, const struct effect *effect)
+{
+	if (cluster->none != NULL)
+		cluster_none_send(cluster->none, effect);
+#ifdef HAVE_COROSYNC
+	else
+		cpg_port_send(cluster->cpg, effect);
+#endif
+}
+
+void cluster_perform(struct cluster *cluster, const struct effect *effect)
+{
+	if (effect->type == EFFECT_SEND) {
+		frame_send(cluster, effect);
+		return;
+	}
+	if (effect->type == EFFECT_FENCE_WATCH && (cluster->assume_dead || effect->fence.probe))
+		watch(cluster, effect);
+	if (effect->type == EFFECT_FENCE_UNWATCH)
+		unwatch(cluster, effect);
+#ifdef HAVE_DLM
+	if (cluster->dlm != NULL) {
+		dlm_port_perform(cluster->dlm, cluster->lock, effect);
+		return;
+	}
+#endif
+	fence_without_dlm(cluster, effect);
+}
+
+void cluster_flush(struct cluster *cluster)
+{
+#ifdef HAVE_COROSYNC
+	if (cluster->cpg != NULL)
+		cpg_port_flush(cluster->cpg);
+#else
+	(void)cluster;
+#endif
+}
+
+const char *cluster_fencing_trouble(const struct cluster *cluster)
+{
+#ifdef HAVE_DLM
+	if (cluster->dlm != NULL)
+		return dlm_port_trouble(cluster->dlm);
+#else
+	(void)cluster;
+#endif
+	return NULL;
+}
+
+/* --- opening and closing --- */
+
+#ifdef HAVE_COROSYNC
+static void on_quorum(void *data, bool quorate)
+{
+#ifdef HAVE_DLM
+	struct cluster *cluster = data;
+
+	if (cluster->dlm != NULL && cluster->lock == FENCE_LOCK_MANAGED)
+		dlm_port_set_quorate(cluster->dlm, quorate);
+#else
+	(void)data, (void)quorate;
+#endif
+}
+
+static int corosync_open(struct cluster *cluster, const struct cluster_config *cluster_config)
+{
+	const struct cpg_port_config cpg_config = {.node = cluster_config->node,
+						   .group = cluster_config->managed != NULL
+								? CPG_PORT_EXTERNAL_GROUP
+								: NULL,
+						   .refused_fn = cluster_config->refused_fn,
+						   .ring_fn = on_ring,
+						   .quorum_fn = on_quorum,
+						   .ring_context = cluster};
+	int error = 0;
+
+	if (cluster_config->fencing == FENCING_DLM) {
+#ifdef HAVE_DLM
+		if (cluster_config->managed == NULL) {
+			error = dlm_port_open(&cluster->config, cluster_config->node, &cluster->dlm);
+		} else {
+			cluster->dlm = cluster_config->managed->dlm;
+			dlm_port_set_sink(cluster->dlm, cluster->lock, &cluster->config.sink);
+		}
+#else
+		log_write(LOG_ERR, "--fencing=dlm is not built in; choose --fencing=none");
+		error = -EOPNOTSUPP;
+#endif
+	}
+	return error == 0 ? cpg_port_open(&cluster->config, &cpg_config, &cluster->cpg) : error;
+}
+#endif
+
+int cluster_open(const struct port_config *config, const struct cluster_config *cluster_config,
+		 struct cluster **ret_cluster)
+{
+	struct cluster *cluster = port_alloc(sizeof(*cluster));
+	int error = -EOPNOTSUPP;
+
+	cluster->config = *config;
+	cluster->lock = cluster_config->managed != NULL ? FENCE_LOCK_EXTERNAL : FENCE_LOCK_MANAGED;
+	cluster->assume_dead = cluster_config->fencing == FENCING_ASSUME;
+	LIST_INIT(&cluster->assumptions);
+	if (!cluster_config->corosync)
+		error = cluster_none_open(config, &cluster->none);
+#ifdef HAVE_COROSYNC
+	else
+		error = corosync_open(cluster, cluster_config);
+#else
+	else
+		log_write(LOG_ERR, "--cluster=corosync is not built in; choose --cluster=none");
+#endif
+	if (error != 0) {
+		cluster_close(cluster);
+		return error;
+	}
+	*ret_cluster = cluster;
+	return 0;
+}
+
+void cluster_close(struct cluster *cluster)
+{
+	struct assumption *assumption;
+
+	if (cluster == NULL)
+		return;
+	deferred_cancel(&cluster->hold_call);
+	deferred_cancel(&cluster->ring_call);
+	while ((assumption = LIST_FIRST(&cluster->assumptions)) != NULL) {
+		LIST_REMOVE(assumption, entry);
+		free(assumption);
+	}
+	cluster_none_close(cluster->none);
+#ifdef HAVE_COROSYNC
+	cpg_port_close(cluster->cpg);
+#endif
+#ifdef HAVE_DLM
+	if (cluster->lock == FENCE_LOCK_MANAGED)
+		dlm_port_close(cluster->dlm);
+#endif
+	free(cluster);
+}

@@ -1,0 +1,72 @@
+/* SPDX-License-Identifier: GPL-2.0-or-later */
+/*
+ * The cluster as the core sees it: EVENT_VIEW, EVENT_DELIVER, EVENT_NODE_DEAD and EVENT_FENCE_HELD. It is
+ * corosync, with or without DLM, or this node alone.
+ *
+ * Nothing here ends the daemon while it waits: corosync, dlm_controld and quorum are tried again for ever.
+ *
+ * An EVENT_VIEW with other members than the one before begins a new view, in the same place of the order on
+ * all nodes. An EVENT_VIEW with the same members only tells of quorum. A frame is delivered in the view in
+ * which it was sent, or to nobody.
+ */
+#ifndef DAEMON_PORT_CLUSTER_H
+#define DAEMON_PORT_CLUSTER_H
+
+#include <stdbool.h>
+
+#include "daemon/port/port.h"
+
+/* Who says that a node is dead. */
+enum fencing {
+	FENCING_DLM,	/* dlm_controld, after it has fenced the node */
+	FENCING_NONE,	/* an administrator (COMMAND_CONFIRM_DEAD) */
+	FENCING_ASSUME, /* nobody: each node that leaves corosync's ring is taken for dead; for tests */
+};
+
+/* Which of a node's two DLM locks is meant. */
+enum fence_lock { FENCE_LOCK_MANAGED, FENCE_LOCK_EXTERNAL, FENCE_LOCKS };
+
+struct cluster;
+
+struct cluster_config {
+	bool corosync; /* false: this node is alone */
+	enum fencing fencing;
+	node_id_t node; /* own node id */
+	/* In the loop, with the context of the sink: this daemon must not go on, because another one of
+	 * this node is in the cluster. The log says so. */
+	void (*refused_fn)(void *context);
+	/* NULL for the group of managed mirrors. Otherwise this is the group for external tables, which has its own
+	 * views, frames and lock. It borrows the DLM lockspace of `managed`, and must be closed first. */
+	struct cluster *managed;
+};
+
+/* Own node id. Blocks as long as corosync takes to answer. Returns 0, -ENOTCONN: corosync does not run
+ * or is not ready; -EOPNOTSUPP: corosync is not built in; or another negative errno. */
+int cluster_node_id(bool corosync, node_id_t *ret_node);
+
+/* The same without blocking: a thread asks corosync. Returns -ENOTCONN until it has an answer: call
+ * again later. */
+int cluster_node_id_poll(bool corosync, node_id_t *ret_node);
+
+/* Connect. Events come from the loop. Returns 0 or a negative errno; the log says why. */
+int cluster_open(const struct port_config *config, const struct cluster_config *cluster_config,
+		 struct cluster **ret_cluster);
+
+/* EFFECT_SEND, EFFECT_FENCE_*. A release takes back a hold that is not answered yet. Without DLM a hold is
+ * answered at once, and a watch only with FENCING_ASSUME. In every mode, a probe is answered if the node is neither
+ * in corosync's node list nor in its ring. */
+void cluster_perform(struct cluster *cluster, const struct effect *effect);
+
+/* Pass on what node_list.h reports. May post events. */
+void cluster_set_node_list(struct cluster *cluster, const node_id_t *nodes, size_t count);
+
+/* Before closing: if corosync has not accepted the last frame yet, retry for up to a second. */
+void cluster_flush(struct cluster *cluster);
+
+/* What fencing waits for, a static sentence for the status; NULL: nothing. */
+const char *cluster_fencing_trouble(const struct cluster *cluster);
+
+/* Waits some seconds at most. NULL is allowed. */
+void cluster_close(struct cluster *cluster);
+
+#endif

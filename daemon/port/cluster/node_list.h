@@ -1,0 +1,23 @@
+/* SPDX-License-Identifier: GPL-2.0-or-later */
+/* The IDs of all nodes in corosync's configuration (libcmap), whether or not they are running. */
+#ifndef DAEMON_PORT_NODE_LIST_H
+#define DAEMON_PORT_NODE_LIST_H
+
+#include "daemon/port/port.h"
+
+#define NODE_LIST_MAX 128 /* CPG_MEMBERS_MAX */
+
+typedef void node_list_fn(void *context, const node_id_t *nodes, size_t count);
+
+struct node_list;
+
+/*
+ * A thread reads the list, and reads it again after it has changed or corosync has restarted. The loop calls
+ * read_fn each time. An incomplete list is never reported. Returns 0 or a negative errno.
+ */
+int node_list_open(qb_loop_t *loop, node_list_fn *read_fn, void *context, struct node_list **ret_list);
+
+/* Waits up to a second for corosync. NULL is allowed. */
+void node_list_close(struct node_list *list);
+
+#endif

@@ -1,0 +1,497 @@
+/* SPDX-License-Identifier: GPL-2.0-or-later */
+#include "daemon/port/control/control.h"
+
+#include <errno.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+#include <sys/queue.h>
+#include <sys/socket.h>
+#include <sys/stat.h>
+#include <sys/un.h>
+#include <time.h>
+#include <unistd.h>
+
+#include <json-c/json.h>
+
+#include "daemon/port/control/control_text.h"
+#include "daemon/port/control/json_add.h"
+#include "daemon/port/system/log.h"
+#include "protocol/control.h"
+
+#define NS_PER_S UINT64_C(1000000000)
+
+/* A client sends its request within this time after it has connected, also while the host boots. */
+#define SILENCE_S 2
+
+struct client {
+	TAILQ_ENTRY(client) entry; /* the most recently active one is last */
+	struct control *control;
+	int fd;
+	char *line; /* CONTROL_LINE_MAX + 1 bytes */
+	size_t line_bytes;
+	uint64_t token; /* of the command that the core has not answered yet; 0: none */
+	/* What the core for external tables has answered to the same command; -ENOENT: it does not apply. */
+	int external_error;
+	char external_text[CONTROL_TEXT_BYTES];
+	char *answer;
+	size_t answer_bytes, answer_sent;
+	qb_loop_timer_handle timer;
+	time_t active_s; /* when it was last served */
+	bool ended;	 /* the client sends no more */
+	bool discard;	 /* its input makes no sense any more; closing at once could take its answer away */
+};
+
+struct control {
+	struct port_config config;
+	struct control_source source;
+	struct sockaddr_un address;
+	int fd;
+	TAILQ_HEAD(clients, client) clients;
+	unsigned client_count;
+	uint64_t last_token;
+	uint64_t clients_dropped; /* to make room for others */
+	bool full;		  /* the log says so already */
+};
+
+/* --- answers --- */
+
+static struct json_object *answer_error(const char *why)
+{
+	struct json_object *answer = json_object_new_object();
+
+	json_object_object_add(answer, "ok", json_object_new_boolean(false));
+	json_object_object_add(answer, "error", json_object_new_string(why));
+	return answer;
+}
+
+static struct json_object *answer_ok(const char *key, struct json_object *value)
+{
+	struct json_object *answer = json_object_new_object();
+
+	json_object_object_add(answer, "ok", json_object_new_boolean(true));
+	json_object_object_add(answer, key, value);
+	return answer;
+}
+
+static struct json_object *answer_starting(const struct status_trouble *trouble)
+{
+	char why[sizeof(trouble->text) + sizeof(trouble->help) + 64];
+	struct json_object *answer;
+
+	(void)snprintf(why, sizeof(why), "mirrorlogd is starting: %s%s%s", trouble->text,
+		       trouble->help[0] == '\0' ? "" : ". Next: ", trouble->help);
+	answer = answer_error(why);
+	json_object_object_add(answer, "starting", json_object_new_boolean(true)); /* ask again */
+	return answer;
+}
+
+static struct json_object *answer_result(int error, const char *text)
+{
+	if (error == 0)
+		return answer_ok("text", json_object_new_string(text));
+	return answer_error(text[0] == '\0' ? strerror(-error) : text);
+}
+
+static struct json_object *answer_status(const struct control *control, const struct core_status *status)
+{
+	struct json_object *object = control_status_json(status);
+
+	number_add(json_object_object_get(object, "counters"), "control_clients_dropped",
+		   control->clients_dropped);
+	control->source.status_extend(control->config.sink.context, object);
+	return answer_ok("status", object);
+}
+
+/* --- commands for the cores --- */
+
+static const enum command_type command_types[CONTROL_REQUEST_END] = {
+    [CONTROL_ACTIVATE] = COMMAND_ACTIVATE,
+    [CONTROL_DEACTIVATE] = COMMAND_DEACTIVATE,
+    [CONTROL_CHANGE_LEG] = COMMAND_CHANGE_LEG,
+    [CONTROL_VERIFY] = COMMAND_VERIFY,
+    [CONTROL_GROW] = COMMAND_GROW,
+    [CONTROL_COPY_PAUSE] = COMMAND_COPY_PAUSE,
+    [CONTROL_COPY_RESUME] = COMMAND_COPY_RESUME,
+    [CONTROL_COPY_RATE] = COMMAND_COPY_RATE,
+    [CONTROL_CONFIRM_DEAD] = COMMAND_CONFIRM_DEAD,
+    [CONTROL_CHECK_DISK] = COMMAND_CHECK_DISK,
+};
+
+/* The core answers within this call, or much later: control_answer(). */
+static void command_post(struct client *client, const struct control_request *request)
+{
+	struct control *control = client->control;
+	struct event event = {.type = EVENT_COMMAND,
+			      .token = ++control->last_token,
+			      .command = {.type = command_types[request->type],
+					  .name = request->name,
+					  .degraded = request->degraded,
+					  .repair = request->repair,
+					  .change = request->change,
+					  .rate_bytes = request->rate_bytes,
+					  .node = request->node}};
+
+	client->token = event.token;
+	event_sink_post(&control->config.sink, &event);
+}
+
+static bool is_for_external_tables(enum control_request_type type)
+{
+	return type == CONTROL_FAIL_KEPT || type == CONTROL_REPAIR_PAUSE || type == CONTROL_REPAIR_RESUME ||
+	       type == CONTROL_REPAIR_THROTTLE;
+}
+
+/* Returns NULL when the core has the request: its answer may be there already. */
+static struct json_object *request_answer(struct client *client, const struct control_request *request,
+					  const struct core_status *status)
+{
+	const struct control *control = client->control;
+
+	if (request->type == CONTROL_STATUS)
+		return answer_status(control, status);
+	if (status->starting)
+		return answer_starting(&status->trouble);
+	client->external_error = -ENOENT;
+	if (request->type == CONTROL_CONFIRM_DEAD || is_for_external_tables(request->type))
+		client->external_error = control->source.external_command(control->config.sink.context,
+									  request, client->external_text);
+	if (is_for_external_tables(request->type))
+		return answer_result(client->external_error, client->external_text);
+	command_post(client, request);
+	return NULL;
+}
+
+static struct json_object *line_answer(struct client *client, const char *line, size_t size)
+{
+	struct control *control = client->control;
+	struct control_request request;
+	struct core_status *status;
+	struct json_object *answer;
+	const char *why = "out of memory";
+
+	if (control_decode(line, size, &request, &why) != 0)
+		return answer_error(why);
+	if (request.type != CONTROL_STATUS)
+		log_write(LOG_DEBUG, "mirrorlogctl asks: %.*s", (int)size, line);
+	status = control->source.status_new(control->config.sink.context);
+	if (status == NULL)
+		return answer_error(why);
+	answer = request_answer(client, &request, status);
+	core_status_free(status);
+	return answer;
+}
+
+/* --- clients --- */
+
+static void client_drop(struct client *client)
+{
+	struct control *control = client->control;
+
+	(void)qb_loop_poll_del(control->config.loop, client->fd);
+	(void)qb_loop_timer_del(control->config.loop, client->timer);
+	TAILQ_REMOVE(&control->clients, client, entry);
+	control->client_count--;
+	if (control->client_count < CONTROL_CLIENTS_MAX / 2)
+		control->full = false;
+	close(client->fd);
+	free(client->line);
+	free(client->answer);
+	free(client);
+}
+
+static void client_timeout(void *data)
+{
+	struct client *client = data;
+
+	client->timer = 0;
+	client_drop(client);
+}
+
+static int32_t client_event(int32_t fd, int32_t revents, void *data);
+
+static time_t now_s(void)
+{
+	struct timespec now;
+
+	(void)clock_gettime(CLOCK_MONOTONIC, &now);
+	return now.tv_sec;
+}
+
+/* Choose what the client is waited for, and for how long. */
+static void client_watch(struct client *client)
+{
+	qb_loop_t *loop = client->control->config.loop;
+	bool more = client->answer != NULL || memchr(client->line, '\n', client->line_bytes) != NULL;
+
+	/* While the core works on a command only a hang-up counts. */
+	int events = client->token != 0 ? 0 : more ? POLLOUT : POLLIN;
+
+	client->active_s = now_s();
+	(void)qb_loop_poll_mod(loop, QB_LOOP_LOW, client->fd, events, client, client_event);
+	if (client->discard)
+		return;
+	(void)qb_loop_timer_del(loop, client->timer);
+	client->timer = 0;
+	if (client->token == 0)
+		(void)qb_loop_timer_add(loop, QB_LOOP_LOW, CONTROL_CLIENT_PATIENCE_S * NS_PER_S, client,
+					client_timeout, &client->timer);
+}
+
+/* Keep the answer for sending. Without memory for it, or when it is too long, the client sees the connection end. */
+static void client_answer(struct client *client, struct json_object *answer)
+{
+	size_t size = 0;
+	const char *text = json_object_to_json_string_length(answer, JSON_C_TO_STRING_PLAIN, &size);
+
+	if (text != NULL && size < CONTROL_ANSWER_MAX)
+		client->answer = malloc(size + 1);
+	if (client->answer != NULL) {
+		memcpy(client->answer, text, size);
+		client->answer[size] = '\n';
+		client->answer_bytes = size + 1;
+		client->answer_sent = 0;
+	} else {
+		(void)shutdown(client->fd, SHUT_RDWR);
+	}
+	json_object_put(answer);
+}
+
+/* Send as much as the socket takes. Returns 0, also when some is left, or a negative errno. */
+static int answer_send(struct client *client)
+{
+	while (client->answer_sent < client->answer_bytes) {
+		ssize_t sent = send(client->fd, client->answer + client->answer_sent,
+				    client->answer_bytes - client->answer_sent, MSG_NOSIGNAL | MSG_DONTWAIT);
+
+		if (sent < 0)
+			return errno == EINTR || errno == EAGAIN ? 0 : -errno;
+		client->answer_sent += (size_t)sent;
+	}
+	free(client->answer);
+	client->answer = NULL;
+	if (client->discard)
+		(void)shutdown(client->fd, SHUT_WR);
+	return 0;
+}
+
+/* Take the first complete line. Returns false when there is none. */
+static bool line_take(struct client *client)
+{
+	char *end = memchr(client->line, '\n', client->line_bytes);
+	size_t size = end == NULL ? client->line_bytes : (size_t)(end - client->line);
+	struct json_object *answer;
+
+	if (end == NULL && client->line_bytes <= CONTROL_LINE_MAX)
+		return false;
+	answer = line_answer(client, client->line, size);
+	if (answer != NULL)
+		client_answer(client, answer);
+	if (end == NULL) {
+		/* Too long: nobody can tell where the next request begins. */
+		client->discard = true;
+		client->line_bytes = 0;
+		return true;
+	}
+	client->line_bytes -= size + 1;
+	memmove(client->line, end + 1, client->line_bytes);
+	return true;
+}
+
+static int client_read(struct client *client)
+{
+	ssize_t got = recv(client->fd, client->line + client->line_bytes,
+			   CONTROL_LINE_MAX + 1 - client->line_bytes, MSG_DONTWAIT);
+
+	if (got < 0)
+		return errno == EAGAIN || errno == EINTR ? 0 : -errno;
+	if (got == 0)
+		client->ended = true;
+	if (!client->discard)
+		client->line_bytes += (size_t)got;
+	return 0;
+}
+
+/* Answer one request: the next one has its turn after the loop has served others. Returns a negative errno when the
+ * client is to be dropped. */
+static int client_serve(struct client *client, bool readable)
+{
+	int error = 0;
+
+	/* With an answer under way nothing is read: the socket pushes back. */
+	if (client->answer != NULL)
+		return answer_send(client);
+	if (readable)
+		error = client_read(client);
+	if (error != 0)
+		return error;
+	if (!line_take(client))
+		return client->ended ? -EPIPE : 0;
+	return client->answer == NULL ? 0 : answer_send(client);
+}
+
+static int32_t client_event(int32_t fd, int32_t revents, void *data)
+{
+	struct client *client = data;
+	struct control *control = client->control;
+
+	(void)fd;
+	/* The core goes on with a command whose client has gone. */
+	if (client->token != 0 || (revents & (POLLERR | POLLNVAL)) != 0 ||
+	    client_serve(client, (revents & (POLLIN | POLLHUP)) != 0) != 0) {
+		client_drop(client);
+		return 0;
+	}
+	TAILQ_REMOVE(&control->clients, client, entry);
+	TAILQ_INSERT_TAIL(&control->clients, client, entry);
+	client_watch(client);
+	return 0;
+}
+
+static void client_add(struct control *control, int fd)
+{
+	struct client *client = port_alloc(sizeof(*client));
+
+	client->control = control;
+	client->fd = fd;
+	client->line = port_alloc(CONTROL_LINE_MAX + 1);
+	if (qb_loop_poll_add(control->config.loop, QB_LOOP_LOW, fd, POLLIN, client, client_event) != 0) {
+		free(client->line);
+		free(client);
+		close(fd);
+		return;
+	}
+	TAILQ_INSERT_TAIL(&control->clients, client, entry);
+	control->client_count++;
+	client_watch(client);
+}
+
+/* Has it nothing to say? Where many mirrors are activated at once, those who have just connected do not drop each other. */
+static bool is_silent(const struct client *client)
+{
+	char byte;
+
+	return client->token == 0 && now_s() - client->active_s >= SILENCE_S &&
+	       recv(client->fd, &byte, 1, MSG_PEEK | MSG_DONTWAIT) < 0;
+}
+
+/* The client that has been silent for longest makes room, unless it waits for the answer to a command. */
+static void clients_overflow(struct control *control)
+{
+	struct client *client = TAILQ_FIRST(&control->clients);
+
+	while (client != NULL && !is_silent(client))
+		client = TAILQ_NEXT(client, entry);
+	if (client == NULL)
+		return;
+	client_drop(client);
+	control->clients_dropped++;
+	if (!control->full)
+		log_write(
+		    LOG_WARNING,
+		    "control socket: %d clients are connected; dropping the one that has been idle longest",
+		    CONTROL_CLIENTS_MAX);
+	control->full = true;
+}
+
+static int32_t on_client(int32_t fd, int32_t revents, void *data)
+{
+	struct control *control = data;
+	int client_fd = accept4(fd, NULL, NULL, SOCK_CLOEXEC | SOCK_NONBLOCK);
+
+	(void)revents;
+	if (client_fd < 0)
+		return 0;
+	if (control->client_count >= CONTROL_CLIENTS_MAX)
+		clients_overflow(control);
+	client_add(control, client_fd);
+	return 0;
+}
+
+void control_answer(struct control *control, const struct effect *effect)
+{
+	const char *text = effect->answer.text == NULL ? "" : effect->answer.text;
+	int error = effect->answer.error;
+	struct client *client;
+
+	TAILQ_FOREACH (client, &control->clients, entry) {
+		if (client->token == effect->token)
+			break;
+	}
+	/* confirm-dead goes to both cores, and succeeds if either accepts it. Only the core for external tables
+	 * knows members with an ID above AREAS_MAX. */
+	if (client != NULL && error != 0 &&
+	    (client->external_error == 0 || client->external_error == -EBUSY)) {
+		error = client->external_error;
+		text = client->external_text;
+	}
+	log_write(LOG_DEBUG, "mirrorlogctl %s: %s%s%s",
+		  client == NULL ? "disconnected before the reply" : "is answered",
+		  error == 0 ? "done" : "refused", *text == '\0' ? "" : ", ", text);
+	if (client == NULL)
+		return;
+	client->token = 0;
+	client_answer(client, answer_result(error, text));
+	client_watch(client);
+}
+
+/* --- the socket --- */
+
+static int socket_bind(struct control *control)
+{
+	mode_t mask;
+	int error = 0;
+
+	control->fd = socket(AF_UNIX, SOCK_STREAM | SOCK_CLOEXEC | SOCK_NONBLOCK, 0);
+	if (control->fd < 0)
+		return -errno;
+	(void)unlink(control->address.sun_path);
+	/* bind(2) makes the file, so its mode must be right from there on. */
+	mask = umask(0177);
+	if (bind(control->fd, (const struct sockaddr *)&control->address, sizeof(control->address)) != 0)
+		error = -errno;
+	(void)umask(mask);
+	if (error == 0 && listen(control->fd, CONTROL_CLIENTS_MAX) != 0)
+		error = -errno;
+	if (error == 0)
+		error = qb_loop_poll_add(control->config.loop, QB_LOOP_LOW, control->fd, POLLIN, control,
+					 on_client);
+	if (error != 0)
+		close(control->fd);
+	return error;
+}
+
+int control_open(const struct port_config *config, const struct control_source *source,
+		 struct control **ret_control)
+{
+	struct control *control = port_alloc(sizeof(*control));
+	int size, error;
+
+	control->config = *config;
+	control->source = *source;
+	TAILQ_INIT(&control->clients);
+	control->address.sun_family = AF_UNIX;
+	size = snprintf(control->address.sun_path, sizeof(control->address.sun_path), "%s/%s",
+			config->run_dir, CONTROL_SOCKET_NAME);
+	error = size < (int)sizeof(control->address.sun_path) ? socket_bind(control) : -ENAMETOOLONG;
+	if (error != 0) {
+		free(control);
+		return error;
+	}
+	*ret_control = control;
+	return 0;
+}
+
+void control_close(struct control *control)
+{
+	struct client *client;
+
+	if (control == NULL)
+		return;
+	while ((client = TAILQ_FIRST(&control->clients)) != NULL)
+		client_drop(client);
+	(void)qb_loop_poll_del(control->config.loop, control->fd);
+	close(control->fd);
+	(void)unlink(control->address.sun_path);
+	free(control);
+}

@@ -1,0 +1,51 @@
+/* SPDX-License-Identifier: GPL-2.0-or-later */
+/*
+ * The socket of mirrorlogctl in the run directory (protocol/control.h has its requests). Its mode admits root only.
+ *
+ * No client can hold up the daemon: sockets do not block, a client is not read while its answer waits, and a client
+ * that does not take its answer in time, or is idle when others want in, is dropped.
+ */
+#ifndef DAEMON_PORT_CONTROL_H
+#define DAEMON_PORT_CONTROL_H
+
+#include "daemon/core/status.h"
+#include "daemon/port/port.h"
+#include "protocol/control.h"
+
+#define CONTROL_CLIENTS_MAX	  16
+#define CONTROL_ANSWER_MAX	  ((size_t)16 * 1024 * 1024)
+#define CONTROL_TEXT_BYTES	  768
+#define CONTROL_CLIENT_PATIENCE_S 10
+
+struct json_object;
+
+/* Where answers come from. Called from the loop; `context` is that of config->sink. NULL: memory is short. */
+struct control_source {
+	struct core_status *(*status_new)(void *context);
+	/* Add the members for external tables to the result of control_status_json(). */
+	void (*status_extend)(void *context, struct json_object *status);
+	/* Carry out confirm-dead, fail-kept or a repair command for external tables, at once. Returns 0 or a negative
+	 * errno, and a text for the user, which may be empty. */
+	int (*external_command)(void *context, const struct control_request *request,
+				char ret_text[CONTROL_TEXT_BYTES]);
+};
+
+struct control;
+
+/*
+ * Bind DIR/control.sock, DIR being config->run_dir, in place of a socket that a former daemon left: the caller has
+ * locked the directory. Returns 0 or a negative errno; -ENAMETOOLONG: the path does not fit a socket address.
+ *
+ * The socket answers while the daemon is starting; commands are refused then, with what it waits for. Later each command
+ * for managed mirrors is posted as EVENT_COMMAND, from a callback of the loop.
+ */
+int control_open(const struct port_config *config, const struct control_source *source,
+		 struct control **ret_control);
+
+/* Carry out EFFECT_ANSWER, also while the command is being posted. */
+void control_answer(struct control *control, const struct effect *effect);
+
+/* Drop all clients and remove the socket. NULL is allowed. */
+void control_close(struct control *control);
+
+#endif

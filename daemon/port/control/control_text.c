@@ -1,0 +1,125 @@
+/* SPDX-License-Identifier: GPL-2.0-or-later */
+#include "daemon/port/control/control_text.h"
+
+#include <stdio.h>
+
+#include "daemon/port/control/json_add.h"
+
+#define NS_PER_MS UINT64_C(1000000)
+
+static void uuid_add(struct json_object *object, const char *key, const struct uuid *uuid)
+{
+	char text[UUID_TEXT_BYTES];
+
+	uuid_format(uuid, text);
+	text_add(object, key, text);
+}
+
+/* The members are those of the mirror or the node that has the trouble. */
+static void trouble_add(struct json_object *object, const struct status_trouble *trouble)
+{
+	text_add(object, "reason", status_reason_name(trouble->reason));
+	node_add(object, "waits_for_node", trouble->node);
+	number_add(object, "since_s", trouble->since_s);
+	text_add(object, "text", trouble->text);
+	text_add(object, "help", trouble->help);
+}
+
+/* --- mirrors --- */
+
+static struct json_object *leg_json(const struct status_leg *leg)
+{
+	struct json_object *object = json_object_new_object();
+	char number[32];
+
+	(void)snprintf(number, sizeof(number), "%u:%u", leg->major, leg->minor);
+	text_add(object, "device", leg->path);
+	text_add(object, "wwid", leg->wwid);
+	text_add(object, "number", leg->major == 0 && leg->minor == 0 ? "" : number);
+	uuid_add(object, "disk", &leg->disk);
+	text_add(object, "state", leg_state_name(leg->state));
+	number_add(object, "since_s", leg->since_s);
+	flag_add(object, "source", leg->source);
+	text_add(object, "fault", leg_fault_name(leg->fault));
+	return object;
+}
+
+/* Not among the legs, where each change is an event for `mirrorlogctl events`. */
+static void leg_waits_add(struct json_object *object, const struct status_mirror *mirror)
+{
+	struct json_object *waits = array_add(object, "leg_wait_ms");
+
+	for (unsigned i = 0; i < LEGS; i++)
+		json_object_array_add(waits, json_object_new_uint64(mirror->legs[i].wait_ns / NS_PER_MS));
+}
+
+static struct json_object *mirror_json(const struct status_mirror *mirror)
+{
+	struct json_object *object = json_object_new_object(), *legs = json_object_new_array();
+
+	text_add(object, "name", mirror->name);
+	uuid_add(object, "uuid", &mirror->mirror);
+	text_add(object, "state", mirror_state_name(mirror->state));
+	flag_add(object, "active", mirror->active);
+	trouble_add(object, &mirror->trouble);
+	number_add(object, "size_bytes", mirror->size_bytes);
+	number_add(object, "region_bytes", mirror->region_bytes);
+	number_add(object, "regions", mirror->regions);
+	number_add(object, "dirty_regions", mirror->dirty_regions);
+	number_add(object, "marked_regions", mirror->marked_regions);
+	number_add(object, "own_dirty_regions", mirror->own_dirty_regions);
+	number_add(object, "own_marked_regions", mirror->own_marked_regions);
+	number_add(object, "copied_bytes", mirror->copied_bytes);
+	number_add(object, "copy_bytes_per_s", mirror->copy_bytes_per_s);
+	flag_add(object, "verifying", mirror->verifying);
+	number_add(object, "verified_regions", mirror->verified_regions);
+	number_add(object, "different_regions", mirror->different_regions);
+	number_add(object, "mismatched_regions", mirror->mismatched_regions);
+	number_add(object, "waiting_requests", mirror->waiting_requests);
+	number_add(object, "oldest_wait_ms", mirror->oldest_wait_ns / NS_PER_MS);
+	flag_add(object, "io_errors", mirror->io_errors);
+	leg_waits_add(object, mirror);
+	number_add(object, "generation", mirror->generation);
+	for (unsigned i = 0; i < LEGS; i++)
+		json_object_array_add(legs, leg_json(&mirror->legs[i]));
+	json_object_object_add(object, "legs", legs);
+	nodes_add(object, "active_nodes", mirror->active_nodes, mirror->active_count);
+	return object;
+}
+
+/* --- the node --- */
+
+static struct json_object *counters_json(const struct core_status *status)
+{
+	struct json_object *object = json_object_new_object();
+
+	number_add(object, "requests", status->requests);
+	number_add(object, "frames_sent", status->frames_sent);
+	number_add(object, "frames_delivered", status->frames_delivered);
+	number_add(object, "area_writes", status->area_writes);
+	number_add(object, "header_reads", status->header_reads);
+	return object;
+}
+
+struct json_object *control_status_json(const struct core_status *status)
+{
+	struct json_object *object = json_object_new_object(), *mirrors = json_object_new_array();
+
+	number_add(object, "schema", STATUS_SCHEMA);
+	text_add(object, "version", MIRRORLOGD_VERSION);
+	node_add(object, "node", status->node);
+	flag_add(object, "starting", status->starting);
+	flag_add(object, "alone", status->alone);
+	flag_add(object, "connected", status->connected);
+	flag_add(object, "quorate", status->quorate);
+	trouble_add(object, &status->trouble);
+	nodes_add(object, "members", status->members, status->member_count);
+	nodes_add(object, "silent_nodes", status->silent, status->silent_count);
+	flag_add(object, "copy_paused", status->copy_paused);
+	number_add(object, "copy_rate_bytes", status->copy_rate_bytes);
+	json_object_object_add(object, "counters", counters_json(status));
+	for (size_t i = 0; i < status->mirror_count; i++)
+		json_object_array_add(mirrors, mirror_json(&status->mirrors[i]));
+	json_object_object_add(object, "mirrors", mirrors);
+	return object;
+}

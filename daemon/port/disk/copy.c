@@ -1,0 +1,196 @@
+/* SPDX-License-Identifier: GPL-2.0-or-later */
+#include "daemon/port/disk/copy.h"
+
+#include <errno.h>
+#include <string.h>
+#include <time.h>
+#include <unistd.h>
+
+#include "daemon/port/system/block_device.h"
+
+/* Blocks are compared, and written, as a whole. Smaller ones would not do for what cannot be read: many disks have
+ * sectors of 4096 bytes inside, and must read one to write a part of it. */
+#define PIECE_BLOCKS (COPY_PIECE_BYTES / BLOCK_BYTES)
+
+struct piece {
+	uint64_t offset_bytes;
+	size_t size_bytes;
+	uint8_t *source, *target;  /* what was read there */
+	bool wanted[PIECE_BLOCKS]; /* blocks that the target lacks */
+};
+
+static size_t smaller(uint64_t a, uint64_t b)
+{
+	return (size_t)(a < b ? a : b);
+}
+
+/* Keep an error for its side. Returns true when there is one. */
+static bool has_failed(struct copy *copy, unsigned side, int error)
+{
+	int none = 0;
+
+	if (error != 0)
+		atomic_compare_exchange_strong(&copy->errors[side], &none, error);
+	return error != 0;
+}
+
+/* The disk is there, but cannot read what is stored here: a bad sector, by one of its names. */
+static bool is_unreadable(int error)
+{
+	return error == -EIO || error == -ENODATA || error == -EILSEQ;
+}
+
+/* --- runs of wanted blocks --- */
+
+/* Find the next run of wanted blocks from *first_byte on. Returns its size, 0 after the last one. */
+static size_t next_run(const struct piece *piece, size_t *first_byte)
+{
+	size_t end;
+
+	while (*first_byte < piece->size_bytes && !piece->wanted[*first_byte / BLOCK_BYTES])
+		*first_byte += BLOCK_BYTES;
+	for (end = *first_byte; end < piece->size_bytes && piece->wanted[end / BLOCK_BYTES];)
+		end += BLOCK_BYTES;
+	end = smaller(end, piece->size_bytes);
+	return end > *first_byte ? end - *first_byte : 0;
+}
+
+static size_t wanted_bytes(const struct piece *piece)
+{
+	size_t sum = 0, size;
+
+	for (size_t at = 0; (size = next_run(piece, &at)) > 0; at += size)
+		sum += size;
+	return sum;
+}
+
+/* Read the wanted blocks from the source, or write them to the target. */
+static int wanted_transfer(const struct copy *copy, const struct piece *piece, unsigned side)
+{
+	int error = 0;
+	size_t size;
+
+	for (size_t at = 0; error == 0 && (size = next_run(piece, &at)) > 0; at += size) {
+		uint64_t offset_bytes = piece->offset_bytes + at;
+
+		error = side == COPY_SOURCE
+			    ? block_device_read(copy->fds[side], piece->source + at, size, offset_bytes)
+			    : block_device_write(copy->fds[side], piece->source + at, size, offset_bytes);
+	}
+	return error;
+}
+
+/* --- one piece --- */
+
+/* Many disks take seconds for each block that they cannot read, and writers wait meanwhile: one that takes longer than this
+ * for a piece has failed. */
+#define PATIENCE_S 5
+
+static time_t now_s(void)
+{
+	struct timespec now;
+
+	(void)clock_gettime(CLOCK_MONOTONIC, &now);
+	return now.tv_sec;
+}
+
+/* Read the target. Blocks that cannot be read are wanted. */
+static int target_read(const struct copy *copy, struct piece *piece)
+{
+	time_t end_s = now_s() + PATIENCE_S;
+	int fd = copy->fds[COPY_TARGET];
+	int error = block_device_read(fd, piece->target, piece->size_bytes, piece->offset_bytes);
+
+	if (!is_unreadable(error))
+		return error;
+	for (size_t at = 0; at < piece->size_bytes; at += BLOCK_BYTES) {
+		error = block_device_read(fd, piece->target + at,
+					  smaller(BLOCK_BYTES, piece->size_bytes - at),
+					  piece->offset_bytes + at);
+		piece->wanted[at / BLOCK_BYTES] = is_unreadable(error);
+		if (error != 0 && (!is_unreadable(error) || now_s() > end_s))
+			return error;
+	}
+	return 0;
+}
+
+/* Read the source. Blocks that are different are wanted, too. */
+static int source_compare(const struct copy *copy, struct piece *piece)
+{
+	int error = block_device_read(copy->fds[COPY_SOURCE], piece->source, piece->size_bytes,
+				      piece->offset_bytes);
+
+	if (error != 0)
+		return error;
+	for (size_t at = 0; at < piece->size_bytes; at += BLOCK_BYTES)
+		piece->wanted[at / BLOCK_BYTES] |= memcmp(piece->source + at, piece->target + at,
+							  smaller(BLOCK_BYTES, piece->size_bytes - at)) != 0;
+	return 0;
+}
+
+/* Somewhere in this piece the source cannot be read. Tell where: people can write that block anew. */
+static void source_search(struct copy *copy, struct piece *piece)
+{
+	uint_fast64_t none = 0;
+
+	for (size_t at = 0; at < piece->size_bytes; at += BLOCK_BYTES) {
+		uint64_t offset_bytes = piece->offset_bytes + at;
+
+		if (!is_unreadable(block_device_read(copy->fds[COPY_SOURCE], piece->source,
+						     smaller(BLOCK_BYTES, piece->size_bytes - at),
+						     offset_bytes)))
+			continue;
+		atomic_compare_exchange_strong(&copy->unreadable_bytes, &none, offset_bytes);
+		return;
+	}
+}
+
+static void piece_copy(struct copy *copy, struct piece *piece)
+{
+	int error;
+
+	memset(piece->wanted, copy->kind == COPY_ALL, sizeof(piece->wanted));
+	if (copy->kind != COPY_ALL && has_failed(copy, COPY_TARGET, target_read(copy, piece)))
+		return;
+	error = copy->kind == COPY_COMPARE ? source_compare(copy, piece)
+					   : wanted_transfer(copy, piece, COPY_SOURCE);
+	if (is_unreadable(error))
+		source_search(copy, piece);
+	if (has_failed(copy, COPY_SOURCE, error))
+		return;
+	if (copy->kind != COPY_ALL)
+		atomic_fetch_add(&copy->different_bytes, wanted_bytes(piece));
+	if (copy->kind != COPY_COMPARE)
+		(void)has_failed(copy, COPY_TARGET, wanted_transfer(copy, piece, COPY_TARGET));
+}
+
+/* --- all pieces --- */
+
+unsigned copy_threads(const struct copy *copy)
+{
+	uint64_t pieces = (copy->size_bytes + COPY_PIECE_BYTES - 1) / COPY_PIECE_BYTES;
+
+	if (pieces <= 1)
+		return 1;
+	return pieces < COPY_THREADS ? (unsigned)pieces : COPY_THREADS;
+}
+
+static bool has_errors(struct copy *copy)
+{
+	return atomic_load(&copy->errors[COPY_SOURCE]) != 0 || atomic_load(&copy->errors[COPY_TARGET]) != 0;
+}
+
+void copy_pieces(struct copy *copy, uint8_t *buffer)
+{
+	struct piece piece = {.source = buffer, .target = buffer + COPY_PIECE_BYTES};
+
+	while (!has_errors(copy)) {
+		uint64_t at = atomic_fetch_add(&copy->taken_bytes, COPY_PIECE_BYTES);
+
+		if (at >= copy->size_bytes)
+			return;
+		piece.offset_bytes = copy->offset_bytes + at;
+		piece.size_bytes = smaller(COPY_PIECE_BYTES, copy->size_bytes - at);
+		piece_copy(copy, &piece);
+	}
+}

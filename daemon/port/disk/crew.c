@@ -1,0 +1,183 @@
+/* SPDX-License-Identifier: GPL-2.0-or-later */
+#include "daemon/port/disk/crew.h"
+
+#include <errno.h>
+#include <limits.h>
+#include <pthread.h>
+#include <sched.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <time.h>
+#include <unistd.h>
+
+#include "daemon/port/port.h"
+
+STAILQ_HEAD(job_list, job);
+
+struct crew {
+	struct worker_hub *hub;
+	char name[16];
+	unsigned first_threads;
+	pthread_mutex_t lock; /* guards what follows */
+	pthread_cond_t submitted, left;
+	struct job_list queue;
+	unsigned users;	  /* the owner, and all threads; the last one frees the crew */
+	unsigned waiting; /* threads without a job */
+	bool stopping;
+};
+
+/* Call it under the lock, which is given back. */
+static void crew_leave(struct crew *crew)
+{
+	bool last = --crew->users == 0;
+
+	pthread_cond_signal(&crew->left);
+	pthread_mutex_unlock(&crew->lock);
+	if (!last)
+		return;
+	pthread_cond_destroy(&crew->submitted);
+	pthread_cond_destroy(&crew->left);
+	pthread_mutex_destroy(&crew->lock);
+	free(crew);
+}
+
+/* Call it under the lock. Returns NULL when the thread has to end. */
+static struct job *next_job(struct crew *crew)
+{
+	struct job *job;
+
+	crew->waiting++;
+	while (STAILQ_EMPTY(&crew->queue) && !crew->stopping)
+		pthread_cond_wait(&crew->submitted, &crew->lock);
+	crew->waiting--;
+	job = STAILQ_FIRST(&crew->queue);
+	if (job != NULL)
+		STAILQ_REMOVE_HEAD(&crew->queue, entry);
+	return job;
+}
+
+static void job_run(struct crew *crew, struct job *job)
+{
+	bool returns = job->finish_fn != NULL; /* otherwise the job may be gone after the call */
+
+	job->run_fn(job);
+	if (returns)
+		worker_hub_post(crew->hub, job);
+}
+
+/* Call it under the lock. Returns 0 or a negative errno. */
+static int thread_add(struct crew *crew, void *(*main_fn)(void *argument))
+{
+	pthread_t thread;
+	int error = port_thread_start(main_fn, crew, &thread);
+
+	if (error != 0)
+		return error;
+	crew->users++;
+	pthread_detach(thread);
+	return 0;
+}
+
+static void *thread_main(void *argument)
+{
+	struct crew *crew = argument;
+	struct job *job;
+
+	pthread_setname_np(pthread_self(), crew->name);
+	pthread_mutex_lock(&crew->lock);
+	while ((job = next_job(crew)) != NULL) {
+		/* Started from here the new thread shares the descriptors. If it cannot start, the next job waits until
+		 * another one is done. */
+		if (crew->waiting == 0)
+			(void)thread_add(crew, thread_main);
+		pthread_mutex_unlock(&crew->lock);
+		job_run(crew, job);
+		pthread_mutex_lock(&crew->lock);
+	}
+	crew_leave(crew);
+	return NULL;
+}
+
+/* Without memory for a table of its own the crew goes on with that of the daemon: a job that hangs then keeps more open
+ * than it should. */
+static void descriptors_unshare(int kept_fd)
+{
+	if (unshare(CLONE_FILES) != 0)
+		return;
+	if (kept_fd > STDERR_FILENO + 1)
+		close_range(STDERR_FILENO + 1, (unsigned)kept_fd - 1, 0);
+	close_range((unsigned)kept_fd + 1, UINT_MAX, 0);
+}
+
+static void *first_thread_main(void *argument)
+{
+	struct crew *crew = argument;
+
+	descriptors_unshare(worker_hub_fd(crew->hub));
+	pthread_mutex_lock(&crew->lock);
+	for (unsigned i = 1; i < crew->first_threads; i++)
+		(void)thread_add(crew, thread_main);
+	pthread_mutex_unlock(&crew->lock);
+	return thread_main(crew);
+}
+
+static int crew_create(struct worker_hub *hub, const char *name, unsigned threads,
+		       void *(*main_fn)(void *argument), struct crew **ret_crew)
+{
+	struct crew *crew = port_alloc(sizeof(*crew));
+	int error;
+
+	crew->hub = hub;
+	snprintf(crew->name, sizeof(crew->name), "%s", name);
+	crew->first_threads = threads;
+	pthread_mutex_init(&crew->lock, NULL);
+	pthread_cond_init(&crew->submitted, NULL);
+	pthread_cond_init(&crew->left, NULL);
+	STAILQ_INIT(&crew->queue);
+	crew->users = 1;
+	pthread_mutex_lock(&crew->lock);
+	error = thread_add(crew, main_fn);
+	if (error != 0) {
+		crew_leave(crew);
+		return error;
+	}
+	pthread_mutex_unlock(&crew->lock);
+	*ret_crew = crew;
+	return 0;
+}
+
+int crew_start(struct worker_hub *hub, const char *name, unsigned threads, struct crew **ret_crew)
+{
+	return crew_create(hub, name, threads, first_thread_main, ret_crew);
+}
+
+int crew_start_shared(struct worker_hub *hub, const char *name, struct crew **ret_crew)
+{
+	return crew_create(hub, name, 1, thread_main, ret_crew);
+}
+
+void crew_submit(struct crew *crew, struct job *job)
+{
+	pthread_mutex_lock(&crew->lock);
+	STAILQ_INSERT_TAIL(&crew->queue, job, entry);
+	pthread_mutex_unlock(&crew->lock);
+	pthread_cond_signal(&crew->submitted);
+}
+
+bool crew_stop(struct crew *crew, unsigned timeout_s)
+{
+	struct timespec end;
+	bool ended;
+
+	clock_gettime(CLOCK_MONOTONIC, &end);
+	end.tv_sec += timeout_s;
+	pthread_mutex_lock(&crew->lock);
+	crew->stopping = true;
+	pthread_cond_broadcast(&crew->submitted);
+	while (crew->users > 1 &&
+	       pthread_cond_clockwait(&crew->left, &crew->lock, CLOCK_MONOTONIC, &end) != ETIMEDOUT)
+		;
+	ended = crew->users == 1;
+	crew_leave(crew);
+	return ended;
+}

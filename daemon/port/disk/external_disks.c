@@ -1,0 +1,565 @@
+/* SPDX-License-Identifier: GPL-2.0-or-later */
+#include "daemon/port/disk/external_disks.h"
+
+#include <assert.h>
+#include <errno.h>
+#include <fcntl.h>
+#include <stdatomic.h>
+#include <stdlib.h>
+#include <string.h>
+#include <time.h>
+#include <unistd.h>
+
+#include "daemon/port/disk/copy.h"
+#include "daemon/port/disk/crew.h"
+#include "daemon/port/disk/inspect.h"
+#include "daemon/port/disk/io_lock.h"
+#include "daemon/port/system/block_device.h"
+#include "daemon/port/system/device.h"
+#include "daemon/port/system/log.h"
+
+#define FIRST_THREADS	  2
+#define EXIT_TIMEOUT_S	  3
+#define LOCK_POLL_NS	  10000000
+#define KEPT_BUFFER_BYTES ((size_t)64 * 1024)
+#define FIRST_LOCK_NUMBER UINT32_C(0x80000000) /* managed mirrors count from 1 */
+#define PARTS_MAX	  TARGET_LEGS_MAX
+
+/* A leg or a log device. Its descriptors belong to the table's threads; a negative one is an errno. */
+struct device {
+	struct device_id id;
+	uint64_t offset_bytes;
+	atomic_int error;  /* of a failed operation; 0: none */
+	bool error_logged; /* belongs to the loop */
+	struct io_lock lock;
+	int lock_fd, read_fd;
+	int write_fd; /* only one operation at a time writes, and it opens this before it starts other parts */
+};
+
+struct operation;
+
+/* The share of an operation that one thread runs. */
+struct part {
+	struct job job;
+	struct operation *operation;
+};
+
+struct operation {
+	struct job job; /* for the loop, after the last part */
+	struct table *table;
+	enum external_io kind;
+	struct part parts[PARTS_MAX];
+	atomic_uint parts_left;
+	atomic_int error; /* the first */
+};
+
+struct table {
+	LIST_ENTRY(table) entry;
+	struct external_disks *disks;
+	uint64_t id;
+	struct device_id mirror;
+	struct crew *crew; /* NULL: no thread could be started, and every operation fails */
+	struct device devices[TARGET_LEGS_MAX + 1]; /* the legs, then the log device, if any */
+	unsigned leg_count, device_count;
+	uint32_t log_block_bytes;
+	struct operation operations[EXTERNAL_IO_KINDS];
+
+	uint8_t *read_bytes;
+	size_t read_size_bytes;
+
+	/* Usually `kept_buffer`, so that a mark does not wait for memory. The extents follow the data. */
+	uint8_t *write_bytes, *kept_buffer;
+	struct extent *extents;
+	size_t extent_count;
+
+	uint64_t copy_end_bytes;
+	atomic_uint_fast64_t copy_next_bytes; /* the first piece that no thread has taken */
+};
+
+struct inspect_job {
+	struct job job;
+	struct external_disks *disks;
+	uint64_t table;
+	struct device_id device;
+	bool read_content;
+	struct inspection inspection;
+};
+
+struct external_disks {
+	struct port_config config;
+	struct external_disks_calls calls;
+	uint64_t daemon;
+	uint32_t next_lock_number;
+	struct worker_hub *hub;
+	struct crew *inspectors; /* NULL until it is needed */
+	LIST_HEAD(, table) tables;
+	atomic_bool exiting;
+};
+
+static void *buffer_new(size_t size_bytes)
+{
+	void *buffer = block_device_buffer(size_bytes);
+
+	if (buffer == NULL)
+		abort(); /* out of memory, as in port_alloc() */
+	return buffer;
+}
+
+/* --- devices, in the table's threads --- */
+
+/* Without the lock the next daemon could not wait for this one's I/O, so the device is not used. */
+static void device_acquire(const struct external_disks *disks, struct device *device)
+{
+	const struct timespec pause = {.tv_nsec = LOCK_POLL_NS};
+
+	while (io_lock_is_foreign(&device->lock) && !atomic_load(&disks->exiting))
+		(void)nanosleep(&pause, NULL);
+	device->lock_fd = io_lock_take(&device->lock);
+	device->read_fd = device->lock_fd < 0 ? device->lock_fd
+					      : device_open(&disks->config, device->id, O_RDONLY | O_DIRECT);
+}
+
+static void device_release(struct device *device)
+{
+	if (device->write_fd >= 0)
+		close(device->write_fd);
+	if (device->read_fd >= 0)
+		close(device->read_fd);
+	if (device->lock_fd >= 0)
+		io_lock_give(&device->lock, device->lock_fd);
+}
+
+/* udev probes a device whenever a writable descriptor of it is closed, so this is put off until the first write. */
+static int device_make_writable(const struct table *table, struct device *device)
+{
+	if (device->read_fd < 0)
+		return device->read_fd;
+	if (device->write_fd < 0)
+		device->write_fd = device_open(&table->disks->config, device->id, O_RDWR | O_DIRECT);
+	return device->write_fd < 0 ? device->write_fd : 0;
+}
+
+/* Record an error for the log, since the core learns only that the operation failed. Returns `error`. */
+static int device_result(struct device *device, int error)
+{
+	if (error != 0)
+		atomic_store(&device->error, error);
+	return error;
+}
+
+static int device_read(struct device *device, void *bytes, size_t size_bytes, uint64_t offset_bytes)
+{
+	int fd = device->read_fd;
+
+	return device_result(device, fd < 0 ? fd
+					    : block_device_read(fd, bytes, size_bytes,
+								device->offset_bytes + offset_bytes));
+}
+
+static struct device *log_device(struct table *table)
+{
+	assert(table->device_count > table->leg_count);
+	return &table->devices[table->leg_count];
+}
+
+/* --- operations, in the table's threads --- */
+
+static struct table *part_table(struct job *job)
+{
+	return ((struct part *)job)->operation->table;
+}
+
+static void part_end(struct job *job, int error)
+{
+	struct operation *operation = ((struct part *)job)->operation;
+	int none = 0;
+
+	(void)atomic_compare_exchange_strong(&operation->error, &none, error);
+	if (atomic_fetch_sub(&operation->parts_left, 1) == 1)
+		worker_hub_post(operation->table->disks->hub, &operation->job);
+}
+
+static void part_submit(struct operation *operation, unsigned index, void (*run_fn)(struct job *job))
+{
+	operation->parts[index] = (struct part){.job.run_fn = run_fn, .operation = operation};
+	crew_submit(operation->table->crew, &operation->parts[index].job);
+}
+
+static void run_open(struct job *job)
+{
+	struct table *table = part_table(job);
+	uint64_t size_bytes;
+
+	for (unsigned i = 0; i < table->device_count; i++)
+		device_acquire(table->disks, &table->devices[i]);
+	if (table->device_count > table->leg_count && log_device(table)->read_fd >= 0)
+		(void)block_device_geometry(log_device(table)->read_fd, &size_bytes, &table->log_block_bytes);
+	part_end(job, 0);
+}
+
+static void run_close(struct job *job)
+{
+	struct table *table = part_table(job);
+
+	for (unsigned i = 0; i < table->device_count; i++)
+		device_release(&table->devices[i]);
+	part_end(job, 0);
+}
+
+static void run_read_log(struct job *job)
+{
+	struct table *table = part_table(job);
+
+	table->read_bytes = buffer_new(table->read_size_bytes);
+	part_end(job, device_read(log_device(table), table->read_bytes, table->read_size_bytes, 0));
+}
+
+static void run_write_log(struct job *job)
+{
+	struct table *table = part_table(job);
+	struct device *device = log_device(table);
+	int error = device_make_writable(table, device);
+
+	if (error == 0)
+		error = block_device_write_extents(device->write_fd, table->extents, table->extent_count,
+						   table->write_bytes);
+	part_end(job, device_result(device, error));
+}
+
+static void run_flush(struct job *job)
+{
+	const struct part *part = (struct part *)job;
+	struct device *leg = &part_table(job)->devices[part - part->operation->parts];
+	int error = leg->read_fd < 0 ? leg->read_fd : 0;
+
+	if (error == 0 && fdatasync(leg->read_fd) != 0)
+		error = -errno;
+	part_end(job, device_result(leg, error));
+}
+
+static int copy_piece(struct table *table, uint8_t *buffer, uint64_t offset_bytes)
+{
+	uint64_t left_bytes = table->copy_end_bytes - offset_bytes;
+	size_t size_bytes = left_bytes < COPY_PIECE_BYTES ? (size_t)left_bytes : COPY_PIECE_BYTES;
+	int error = device_read(&table->devices[0], buffer, size_bytes, offset_bytes);
+
+	for (struct device *leg = table->devices + 1; error == 0 && leg < table->devices + table->leg_count;
+	     leg++)
+		error = device_result(leg, block_device_write(leg->write_fd, buffer, size_bytes,
+							      leg->offset_bytes + offset_bytes));
+	return error;
+}
+
+static void run_copy_pieces(struct job *job)
+{
+	struct table *table = part_table(job);
+	uint8_t *buffer = buffer_new(COPY_PIECE_BYTES);
+	int error = 0;
+
+	while (error == 0 && atomic_load(&table->operations[EXTERNAL_IO_COPY].error) == 0) {
+		uint64_t offset_bytes = atomic_fetch_add(&table->copy_next_bytes, COPY_PIECE_BYTES);
+
+		if (offset_bytes >= table->copy_end_bytes)
+			break;
+		error = copy_piece(table, buffer, offset_bytes);
+	}
+	free(buffer);
+	part_end(job, error);
+}
+
+/* Open the other legs for writing, then copy with one thread per piece, up to COPY_THREADS. */
+static void run_copy(struct job *job)
+{
+	struct table *table = part_table(job);
+	struct operation *operation = &table->operations[EXTERNAL_IO_COPY];
+	uint64_t size_bytes = table->copy_end_bytes - atomic_load(&table->copy_next_bytes);
+	int error = 0;
+
+	for (unsigned leg = 1; error == 0 && leg < table->leg_count; leg++)
+		error = device_result(&table->devices[leg],
+				      device_make_writable(table, &table->devices[leg]));
+	if (error != 0) {
+		part_end(job, error);
+		return;
+	}
+	for (unsigned i = 1; i < COPY_THREADS && i * COPY_PIECE_BYTES < size_bytes; i++) {
+		atomic_fetch_add(&operation->parts_left, 1);
+		part_submit(operation, i, run_copy_pieces);
+	}
+	run_copy_pieces(job);
+}
+
+/* --- operations, in the loop --- */
+
+static struct table *table_find(const struct external_disks *disks, uint64_t id)
+{
+	struct table *table;
+
+	LIST_FOREACH (table, &disks->tables, entry)
+		if (table->id == id)
+			return table;
+	abort(); /* the core uses only tables that it has opened */
+}
+
+static void write_buffer_release(struct table *table)
+{
+	if (table->write_bytes != table->kept_buffer)
+		free(table->write_bytes);
+	table->write_bytes = NULL;
+}
+
+static void table_free(struct table *table)
+{
+	LIST_REMOVE(table, entry);
+	write_buffer_release(table);
+	free(table->kept_buffer);
+	free(table->read_bytes);
+	free(table);
+}
+
+static void log_device_errors(struct table *table)
+{
+	for (struct device *device = table->devices; device < table->devices + table->device_count;
+	     device++) {
+		int error = atomic_load(&device->error);
+
+		if (error == 0 || device->error_logged)
+			continue;
+		device->error_logged = true;
+		log_write(LOG_ERR, "%s %u:%u of the external table on device %u:%u: %s",
+			  device < table->devices + table->leg_count ? "leg" : "log device", device->id.major,
+			  device->id.minor, table->mirror.major, table->mirror.minor, strerror(-error));
+	}
+}
+
+/* The callback may start the same operation again, so this one is cleaned up first. */
+static void operation_finish(struct job *job)
+{
+	struct operation *operation = (struct operation *)job;
+	struct table *table = operation->table;
+	const struct external_disks_calls *calls = &table->disks->calls;
+	struct external_io_result result = {.kind = operation->kind,
+					    .error = atomic_load(&operation->error),
+					    .block_bytes = 512};
+	uint8_t *read_bytes = NULL;
+	uint64_t id = table->id;
+
+	if (result.error != 0)
+		log_device_errors(table);
+	if (result.kind == EXTERNAL_IO_OPEN) {
+		result.block_bytes = table->log_block_bytes;
+	} else if (result.kind == EXTERNAL_IO_READ_LOG) {
+		read_bytes = table->read_bytes;
+		table->read_bytes = NULL;
+		result.bytes = result.error == 0 ? read_bytes : NULL;
+	} else if (result.kind == EXTERNAL_IO_WRITE_LOG) {
+		write_buffer_release(table);
+	} else if (result.kind == EXTERNAL_IO_CLOSE) {
+		if (table->crew != NULL)
+			(void)crew_stop(table->crew, 0);
+		table_free(table);
+	}
+	calls->io_done(calls->context, id, &result);
+	free(read_bytes);
+}
+
+static void operation_start(struct table *table, enum external_io kind, unsigned parts,
+			    void (*run_fn)(struct job *job))
+{
+	struct operation *operation = &table->operations[kind];
+
+	assert(atomic_load(&operation->parts_left) == 0);
+	operation->job = (struct job){.finish_fn = operation_finish};
+	operation->table = table;
+	operation->kind = kind;
+	atomic_store(&operation->error, 0);
+	if (table->crew == NULL) {
+		if (kind != EXTERNAL_IO_OPEN && kind != EXTERNAL_IO_CLOSE)
+			atomic_store(&operation->error, -ENOMEM);
+		worker_hub_post(table->disks->hub, &operation->job);
+		return;
+	}
+	atomic_store(&operation->parts_left, parts);
+	for (unsigned i = 0; i < parts; i++)
+		part_submit(operation, i, run_fn);
+}
+
+static void table_add_device(struct table *table, struct device_id id, uint64_t offset_sectors)
+{
+	struct external_disks *disks = table->disks;
+
+	table->devices[table->device_count++] = (struct device){
+	    .id = id,
+	    .offset_bytes = offset_sectors * 512,
+	    .lock = {.run_dir = disks->config.run_dir,
+		     .daemon = disks->daemon,
+		     .major = id.major,
+		     .minor = id.minor,
+		     .number = FIRST_LOCK_NUMBER | disks->next_lock_number++},
+	    .write_fd = -EBADF,
+	};
+}
+
+void external_disks_open(struct external_disks *disks, uint64_t id, const struct target_layout *target,
+			 const struct device_id *log)
+{
+	struct table *table = port_alloc(sizeof(*table));
+	int error = crew_start(disks->hub, "external table", FIRST_THREADS, &table->crew);
+
+	assert(target->leg_count > 0 && target->leg_count <= TARGET_LEGS_MAX);
+	if (error != 0)
+		log_write(LOG_ERR, "cannot start a thread for an external table, which will fail: %s",
+			  strerror(-error));
+	table->disks = disks;
+	table->id = id;
+	table->mirror = target->device;
+	table->leg_count = target->leg_count;
+	table->log_block_bytes = 512;
+	for (unsigned leg = 0; leg < target->leg_count; leg++)
+		table_add_device(table, target->legs[leg].device, target->legs[leg].offset_sectors);
+	if (log != NULL) {
+		table_add_device(table, *log, 0);
+		table->kept_buffer = buffer_new(KEPT_BUFFER_BYTES);
+	}
+	LIST_INSERT_HEAD(&disks->tables, table, entry);
+	operation_start(table, EXTERNAL_IO_OPEN, 1, run_open);
+}
+
+void external_disks_close(struct external_disks *disks, uint64_t id)
+{
+	operation_start(table_find(disks, id), EXTERNAL_IO_CLOSE, 1, run_close);
+}
+
+void external_disks_read_log(struct external_disks *disks, uint64_t id, size_t size_bytes)
+{
+	struct table *table = table_find(disks, id);
+
+	table->read_size_bytes = size_bytes;
+	operation_start(table, EXTERNAL_IO_READ_LOG, 1, run_read_log);
+}
+
+void external_disks_write_log(struct external_disks *disks, uint64_t id, const struct extent *extents,
+			      size_t count, const uint8_t *data)
+{
+	struct table *table = table_find(disks, id);
+	size_t data_bytes = 0, all_bytes;
+
+	for (size_t i = 0; i < count; i++)
+		data_bytes += extents[i].size_bytes;
+	all_bytes = data_bytes + count * sizeof(*extents);
+	table->write_bytes = all_bytes <= KEPT_BUFFER_BYTES ? table->kept_buffer : buffer_new(all_bytes);
+	table->extents = (void *)(table->write_bytes + data_bytes);
+	table->extent_count = count;
+	if (count > 0) {
+		memcpy(table->write_bytes, data, data_bytes);
+		memcpy(table->extents, extents, count * sizeof(*extents));
+	}
+	operation_start(table, EXTERNAL_IO_WRITE_LOG, 1, run_write_log);
+}
+
+void external_disks_copy(struct external_disks *disks, uint64_t id, uint64_t offset_bytes,
+			 uint64_t size_bytes)
+{
+	struct table *table = table_find(disks, id);
+
+	atomic_store(&table->copy_next_bytes, offset_bytes);
+	table->copy_end_bytes = offset_bytes + size_bytes;
+	operation_start(table, EXTERNAL_IO_COPY, 1, run_copy);
+}
+
+void external_disks_flush(struct external_disks *disks, uint64_t id, enum external_io kind)
+{
+	struct table *table = table_find(disks, id);
+
+	operation_start(table, kind, table->leg_count, run_flush);
+}
+
+/* --- inspection --- */
+
+static void run_inspect(struct job *job)
+{
+	struct inspect_job *inspect = (struct inspect_job *)job;
+
+	inspect_device(&inspect->disks->config, inspect->device, inspect->read_content, &inspect->inspection);
+}
+
+static void inspect_finish(struct job *job)
+{
+	struct inspect_job *inspect = (struct inspect_job *)job;
+	const struct external_disks_calls *calls = &inspect->disks->calls;
+
+	calls->inspected(calls->context, inspect->table, &inspect->inspection.result);
+	free(inspect);
+}
+
+void external_disks_inspect(struct external_disks *disks, uint64_t table, struct device_id device,
+			    bool read_content)
+{
+	struct inspect_job *inspect = port_alloc(sizeof(*inspect));
+
+	*inspect = (struct inspect_job){.job = {.run_fn = run_inspect, .finish_fn = inspect_finish},
+					.disks = disks,
+					.table = table,
+					.device = device,
+					.read_content = read_content};
+	if (disks->inspectors == NULL)
+		inspect->inspection.result.error = crew_start(disks->hub, "inspect log", 1,
+							      &disks->inspectors);
+	if (disks->inspectors != NULL)
+		crew_submit(disks->inspectors, &inspect->job);
+	else
+		worker_hub_post(disks->hub, &inspect->job);
+}
+
+/* --- start and exit --- */
+
+int external_disks_new(const struct port_config *config, uint64_t daemon,
+		       const struct external_disks_calls *calls, struct external_disks **ret_disks)
+{
+	struct external_disks *disks = port_alloc(sizeof(*disks));
+	int error = worker_hub_open(config->loop, &disks->hub);
+
+	if (error != 0) {
+		free(disks);
+		return error;
+	}
+	disks->config = *config;
+	disks->calls = *calls;
+	disks->daemon = daemon;
+	LIST_INIT(&disks->tables);
+	*ret_disks = disks;
+	return 0;
+}
+
+/* Operations are freed with their table. */
+static void job_discard(struct job *job)
+{
+	if (job->finish_fn == inspect_finish)
+		free(job);
+}
+
+void external_disks_free(struct external_disks *disks)
+{
+	const struct table *table;
+	bool ended = true;
+
+	if (disks == NULL)
+		return;
+	atomic_store(&disks->exiting, true);
+	if (disks->inspectors != NULL)
+		ended = crew_stop(disks->inspectors, EXIT_TIMEOUT_S);
+	LIST_FOREACH (table, &disks->tables, entry)
+		if (table->crew != NULL)
+			ended = crew_stop(table->crew, ended ? EXIT_TIMEOUT_S : 0) && ended;
+	if (!ended) {
+		/* The threads use this memory until the process ends. */
+		log_write(LOG_WARNING,
+			  "I/O to a device of an external table hangs. The next daemon will wait for it");
+		return;
+	}
+	/* The descriptors, and with them the I/O locks, ended with the threads. */
+	worker_hub_close(disks->hub, job_discard);
+	while (!LIST_EMPTY(&disks->tables))
+		table_free(LIST_FIRST(&disks->tables));
+	free(disks);
+}

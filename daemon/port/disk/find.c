@@ -1,0 +1,458 @@
+/* SPDX-License-Identifier: GPL-2.0-or-later */
+#include "daemon/port/disk/find.h"
+
+#include <dirent.h>
+#include <errno.h>
+#include <fcntl.h>
+#include <pthread.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+#include <sys/queue.h>
+#include <sys/sysmacros.h>
+#include <time.h>
+#include <unistd.h>
+
+#include "daemon/port/system/block_device.h"
+#include "daemon/port/system/sysfs.h"
+#include "protocol/signature.h"
+
+#define BLOCK_CLASS "/sys/class/block"
+
+#define MAJOR_FLOPPY 2
+#define MAJOR_CDROM  11
+
+#define STACK_BYTES ((size_t)128 * 1024)
+
+/* Readers of one disk, from all calls, which the daemon makes one after the other: a disk that hangs collects no more. */
+#define READERS_MAX 4
+
+/* One thread that reads one disk. */
+struct reader {
+	LIST_ENTRY(reader) entry;
+	struct scan *scan;
+	bool done;
+	struct labelled_disk disk;
+};
+
+/* All disks, once. Freed by the last user: the caller, or a reader that took too long. */
+struct scan {
+	char scratch_dir[FIND_PATH_BYTES]; /* empty: none */
+	size_t users, count;
+	struct reader readers[];
+};
+
+/* Guards the list, the users of a scan, and who is done. */
+static pthread_mutex_t lock = PTHREAD_MUTEX_INITIALIZER;
+static pthread_cond_t one_done = PTHREAD_COND_INITIALIZER;
+static LIST_HEAD(, reader) reading = LIST_HEAD_INITIALIZER(reading);
+
+/* --- how devices lie on each other --- */
+
+/* An attribute of a device, or an empty text. */
+static void device_attribute(const char *device, const char *attribute, char *ret_text, int room)
+{
+	char path[FIND_PATH_BYTES * 2];
+	FILE *file;
+
+	snprintf(path, sizeof(path), BLOCK_CLASS "/%s/%s", device, attribute);
+	file = fopen(path, "re");
+	if (file == NULL || fgets(ret_text, room, file) == NULL)
+		ret_text[0] = '\0';
+	ret_text[strcspn(ret_text, "\n")] = '\0';
+	if (file != NULL)
+		fclose(file);
+}
+
+/* Does the test hold for one of the devices that a folder of this device names? */
+static bool any_device(const char *device, const char *folder, bool (*test)(const char *device))
+{
+	char path[FIND_PATH_BYTES * 2];
+	const struct dirent *entry;
+	bool any = false;
+	DIR *dir;
+
+	snprintf(path, sizeof(path), BLOCK_CLASS "/%s/%s", device, folder);
+	dir = opendir(path);
+	if (dir == NULL)
+		return false;
+	while (!any && (entry = readdir(dir)) != NULL)
+		any = entry->d_name[0] != '.' && test(entry->d_name);
+	closedir(dir);
+	return any;
+}
+
+/* The devices that the daemon makes for the legs have a uuid "LVM-", 64 characters, "-leg0" or "-leg1". */
+static bool is_leg(const char *device)
+{
+	char uuid[160];
+
+	device_attribute(device, "dm/uuid", uuid, sizeof(uuid));
+	return strncmp(uuid, "LVM-", 4) == 0 && strlen(uuid) > 68 && strncmp(uuid + 68, "-leg", 4) == 0;
+}
+
+/* "DEVICE/.." is the whole disk of a partition, and for others a folder without such things. */
+static bool lies_on_mirror(const char *device)
+{
+	return is_leg(device) || any_device(device, "slaves", lies_on_mirror) ||
+	       any_device(device, "../slaves", lies_on_mirror);
+}
+
+/* A mirror holds a disk by its legs, and by the name that the daemon gives for its log. */
+static bool is_foreign(const char *device)
+{
+	return !lies_on_mirror(device);
+}
+
+static bool is_topmost(const char *device)
+{
+	return !any_device(device, "holders", is_foreign) && !any_device(device, "../holders", is_foreign);
+}
+
+/* --- which disks there are --- */
+
+static void device_path(const char *device, char ret_path[FIND_PATH_BYTES])
+{
+	char name[FIND_PATH_BYTES - 16];
+
+	device_attribute(device, "dm/name", name, sizeof(name));
+	if (name[0] != '\0') {
+		snprintf(ret_path, FIND_PATH_BYTES, "/dev/mapper/%s", name);
+		return;
+	}
+	snprintf(ret_path, FIND_PATH_BYTES, "/dev/%.*s", FIND_PATH_BYTES - 16, device);
+	for (char *at = ret_path; *at != '\0'; at++)
+		*at = *at == '!' ? '/' : *at; /* as sysfs writes a slash */
+}
+
+/* Returns false when the device cannot be a leg. */
+static bool device_look(const char *device, struct labelled_disk *disk)
+{
+	char text[32];
+
+	device_attribute(device, "size", text, sizeof(text));
+	if (strtoull(text, NULL, 10) == 0)
+		return false;
+	device_attribute(device, "dev", text, sizeof(text));
+	if (sscanf(text, "%u:%u", &disk->major, &disk->minor) != 2 || disk->major == MAJOR_FLOPPY ||
+	    disk->major == MAJOR_CDROM)
+		return false;
+	if (lies_on_mirror(device) || !is_topmost(device))
+		return false;
+	disk->in_mirror = any_device(device, "holders", is_leg);
+	device_path(device, disk->path);
+	return true;
+}
+
+static bool file_look(const char *dir, const char *name, uint32_t number, struct labelled_disk *disk)
+{
+	int length = snprintf(disk->path, sizeof(disk->path), "%s/%s", dir, name);
+
+	disk->minor = number;
+	return length > 0 && (size_t)length < sizeof(disk->path);
+}
+
+static int is_visible(const struct dirent *entry)
+{
+	return entry->d_name[0] != '.';
+}
+
+/* Returns NULL when memory is short. */
+static struct scan *scan_new(const struct find_request *request, struct dirent *const names[], size_t count)
+{
+	struct scan *scan = calloc(1, sizeof(*scan) + count * sizeof(scan->readers[0]));
+
+	if (scan == NULL)
+		return NULL;
+	scan->users = 1;
+	if (request->scratch_dir != NULL)
+		snprintf(scan->scratch_dir, sizeof(scan->scratch_dir), "%s", request->scratch_dir);
+	for (size_t i = 0; i < count; i++) {
+		struct labelled_disk *disk = &scan->readers[scan->count].disk;
+		const char *name = names[i]->d_name;
+
+		disk->verdict = LABEL_NONE;
+		if (request->disks_dir != NULL ? file_look(request->disks_dir, name, (uint32_t)i + 1, disk)
+					       : device_look(name, disk))
+			scan->count++;
+	}
+	return scan;
+}
+
+static int scan_begin(const struct find_request *request, struct scan **ret_scan)
+{
+	const char *dir = request->disks_dir != NULL ? request->disks_dir : BLOCK_CLASS;
+	struct dirent **names;
+	int count = scandir(dir, &names, is_visible, versionsort);
+
+	if (count < 0)
+		return -errno;
+	*ret_scan = scan_new(request, names, (size_t)count);
+	for (int i = 0; i < count; i++)
+		free(names[i]);
+	free(names);
+	return *ret_scan == NULL ? -ENOMEM : 0;
+}
+
+/* Call it under the lock. */
+static void scan_leave(struct scan *scan)
+{
+	if (--scan->users > 0)
+		return;
+	for (size_t i = 0; i < scan->count; i++)
+		free(scan->readers[i].disk.bytes);
+	free(scan);
+}
+
+/* --- reading one disk --- */
+
+int find_open(const struct labelled_disk *disk, int flags, const char *scratch_dir, int *ret_fd)
+{
+	int fd;
+
+	if (disk->major != 0)
+		return block_device_open(disk->major, disk->minor, flags | O_DIRECT, scratch_dir, ret_fd);
+	fd = open(disk->path, flags | O_DIRECT | O_CLOEXEC);
+	if (fd < 0 && errno == EINVAL) /* a file system without O_DIRECT */
+		fd = open(disk->path, flags | O_CLOEXEC);
+	*ret_fd = fd;
+	return fd < 0 ? -errno : 0;
+}
+
+static int label_read(struct labelled_disk *disk, int fd)
+{
+	uint32_t block_bytes;
+	int error = block_device_geometry(fd, &disk->size_bytes, &block_bytes);
+	uint8_t *buffer;
+
+	if (error != 0 || disk->size_bytes < LABEL_BYTES)
+		return error;
+	buffer = block_device_buffer(LABEL_BYTES);
+	if (buffer == NULL)
+		return -ENOMEM;
+	error = block_device_read(fd, buffer, LABEL_BYTES, 0);
+	if (error == 0)
+		disk->verdict = label_decode(buffer, &disk->label);
+	disk->has_signature = error == 0 && signature_is_sector(buffer + SIGNATURE_OFFSET);
+	if (disk->verdict != LABEL_NONE && disk->major != 0)
+		sysfs_wwid(makedev(disk->major, disk->minor), disk->wwid);
+	if (disk->verdict == LABEL_GOOD || disk->verdict == LABEL_NEWER)
+		disk->bytes = buffer;
+	else
+		free(buffer);
+	return error;
+}
+
+/* A device without a disk in it, or one that was just removed. */
+static bool is_gone(int error)
+{
+	return error == -ENXIO || error == -ENODEV || error == -ENOMEDIUM;
+}
+
+static void *reader_main(void *argument)
+{
+	struct reader *reader = argument;
+	struct labelled_disk *disk = &reader->disk;
+	const char *scratch_dir = reader->scan->scratch_dir;
+	int fd, error;
+
+	error = find_open(disk, O_RDONLY, scratch_dir[0] != '\0' ? scratch_dir : NULL, &fd);
+	if (error == 0) {
+		error = label_read(disk, fd);
+		close(fd);
+	}
+	disk->error = is_gone(error) ? 0 : error;
+	pthread_mutex_lock(&lock);
+	reader->done = true;
+	LIST_REMOVE(reader, entry);
+	pthread_cond_broadcast(&one_done);
+	scan_leave(reader->scan);
+	pthread_mutex_unlock(&lock);
+	return NULL;
+}
+
+/* --- reading all --- */
+
+/* Call it under the lock. */
+static bool is_hanging(const struct labelled_disk *disk)
+{
+	const struct reader *reader;
+	unsigned count = 0;
+
+	LIST_FOREACH (reader, &reading, entry)
+		count += reader->disk.major == disk->major && reader->disk.minor == disk->minor;
+	return count >= READERS_MAX;
+}
+
+/* Call it under the lock. */
+static void reader_start(struct scan *scan, struct reader *reader, const pthread_attr_t *attributes)
+{
+	pthread_t thread;
+	int error = is_hanging(&reader->disk) ? ETIMEDOUT : 0;
+
+	reader->scan = scan;
+	if (error == 0)
+		error = pthread_create(&thread, attributes, reader_main, reader);
+	if (error != 0) {
+		reader->disk.error = -error;
+		reader->done = true;
+		return;
+	}
+	LIST_INSERT_HEAD(&reading, reader, entry);
+	scan->users++;
+}
+
+static void readers_start(struct scan *scan)
+{
+	pthread_attr_t attributes;
+
+	pthread_attr_init(&attributes);
+	pthread_attr_setstacksize(&attributes, STACK_BYTES);
+	pthread_attr_setdetachstate(&attributes, PTHREAD_CREATE_DETACHED);
+	pthread_mutex_lock(&lock);
+	for (size_t i = 0; i < scan->count; i++)
+		reader_start(scan, &scan->readers[i], &attributes);
+	pthread_mutex_unlock(&lock);
+	pthread_attr_destroy(&attributes);
+}
+
+bool find_matches(const struct find_wanted *wanted, const struct labelled_disk *disk)
+{
+	if (disk->error != 0 || (disk->verdict != LABEL_GOOD && disk->verdict != LABEL_NEWER))
+		return false;
+	if (wanted->name[0] != '\0')
+		return strcmp(wanted->name, disk->label.name) == 0;
+	return uuid_equal(&wanted->mirror, &disk->label.mirror);
+}
+
+/* One that is out has no disk while the devices of an active mirror say so too. */
+static void leg_note(const struct find_wanted *wanted, const struct labelled_disk *disk, bool found[LEGS])
+{
+	if (!find_matches(wanted, disk) || disk->verdict != LABEL_GOOD)
+		return;
+	found[disk->label.self] = true;
+	for (unsigned leg = 0; leg < LEGS; leg++)
+		found[leg] |= disk->in_mirror && disk->label.legs[leg].state == LEG_OUT;
+}
+
+bool find_is_complete(const struct find_wanted *wanted, const struct labelled_disk *disks, size_t count)
+{
+	bool found[LEGS] = {false};
+
+	for (size_t i = 0; i < count; i++)
+		leg_note(wanted, &disks[i], found);
+	return found[0] && found[1];
+}
+
+/* Were both legs of one of the mirrors found? */
+static bool one_is_complete(const struct scan *scan, const struct find_request *request)
+{
+	for (size_t i = 0; i < request->wanted_count; i++) {
+		bool found[LEGS] = {false};
+
+		for (size_t k = 0; k < scan->count; k++)
+			if (scan->readers[k].done)
+				leg_note(&request->wanted[i], &scan->readers[k].disk, found);
+		if (found[0] && found[1])
+			return true;
+	}
+	return false;
+}
+
+static bool all_are_done(const struct scan *scan)
+{
+	for (size_t i = 0; i < scan->count; i++) {
+		if (!scan->readers[i].done)
+			return false;
+	}
+	return true;
+}
+
+static struct timespec time_in(unsigned seconds)
+{
+	struct timespec time;
+
+	clock_gettime(CLOCK_MONOTONIC, &time);
+	time.tv_sec += seconds;
+	return time;
+}
+
+/* Call it under the lock. */
+static void readers_wait(const struct scan *scan, const struct find_request *request)
+{
+	struct timespec end = time_in(FIND_WAIT_S);
+	bool found = false;
+
+	while (!all_are_done(scan)) {
+		if (!found && one_is_complete(scan, request)) {
+			found = true;
+			end = time_in(FIND_REST_S);
+		}
+		if (pthread_cond_clockwait(&one_done, &lock, CLOCK_MONOTONIC, &end) == ETIMEDOUT)
+			return;
+	}
+}
+
+static bool is_wanted(const struct find_request *request, const struct labelled_disk *disk)
+{
+	for (size_t i = 0; i < request->wanted_count; i++) {
+		if (find_matches(&request->wanted[i], disk))
+			return true;
+	}
+	return false;
+}
+
+/* Call it under the lock. Returns how many disks are worth telling. */
+static size_t scan_collect(struct scan *scan, const struct find_request *request,
+			   struct labelled_disk *ret_disks)
+{
+	size_t count = 0;
+
+	for (size_t i = 0; i < scan->count; i++) {
+		struct reader *reader = &scan->readers[i];
+		struct labelled_disk *disk = &ret_disks[count];
+
+		if (!reader->done) {
+			disk->major = reader->disk.major;
+			disk->minor = reader->disk.minor;
+			memcpy(disk->path, reader->disk.path, sizeof(disk->path));
+			disk->error = -ETIMEDOUT;
+			disk->verdict = LABEL_NONE;
+			count++;
+		} else if (reader->disk.error != 0 || reader->disk.verdict != LABEL_NONE) {
+			*disk = reader->disk;
+			disk->bytes = NULL;
+			if (is_wanted(request, disk)) {
+				disk->bytes = reader->disk.bytes;
+				reader->disk.bytes = NULL;
+			}
+			count++;
+		}
+	}
+	return count;
+}
+
+int find_labels(const struct find_request *request, struct labelled_disk **ret_disks, size_t *ret_count)
+{
+	struct scan *scan = NULL;
+	int error = scan_begin(request, &scan);
+
+	if (error != 0)
+		return error;
+	readers_start(scan);
+	pthread_mutex_lock(&lock);
+	readers_wait(scan, request);
+	*ret_disks = calloc(scan->count + 1, sizeof(**ret_disks));
+	if (*ret_disks != NULL)
+		*ret_count = scan_collect(scan, request, *ret_disks);
+	scan_leave(scan);
+	pthread_mutex_unlock(&lock);
+	return *ret_disks == NULL ? -ENOMEM : 0;
+}
+
+void find_free(struct labelled_disk *disks, size_t count)
+{
+	for (size_t i = 0; i < count; i++)
+		free(disks[i].bytes);
+	free(disks);
+}

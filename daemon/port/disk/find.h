@@ -1,0 +1,69 @@
+/* SPDX-License-Identifier: GPL-2.0-or-later */
+/*
+ * The labels of mirrors on the disks of this host. Reads all disks, writes none. Any thread. mirrorlogctl uses this too,
+ * so there is no loop and no log here.
+ *
+ * Where several devices show one label only the topmost counts: a multipath device, not its paths. Disks that lie on a
+ * mirror are left out: to read them may take the daemon that asks.
+ */
+#ifndef DAEMON_PORT_FIND_H
+#define DAEMON_PORT_FIND_H
+
+#include <stdbool.h>
+#include <stddef.h>
+#include <stdint.h>
+
+#include "common/disk_name.h"
+#include "protocol/label.h"
+
+/* A disk that does not answer within this time is left out: time enough to spin up. */
+#define FIND_WAIT_S 10
+/* The same when both legs of a mirror that is looked for were found. */
+#define FIND_REST_S 1
+
+#define FIND_PATH_BYTES 256
+
+/* A mirror that is looked for. */
+struct find_wanted {
+	const char *name; /* empty: `mirror` tells */
+	struct uuid mirror;
+};
+
+struct find_request {
+	const char *disks_dir;	 /* its files are the disks; NULL: the block devices of the host */
+	const char *scratch_dir; /* for a device that has no name in /dev (block_device.h); or NULL */
+	const struct find_wanted *wanted;
+	size_t wanted_count;
+};
+
+struct labelled_disk {
+	uint32_t major, minor; /* of a file 0:N; N counts the names of the directory in their order, from 1 */
+	char path[FIND_PATH_BYTES];
+	char wwid[WWID_BYTES]; /* empty: none, or the disk does not answer */
+	bool has_signature;    /* see protocol/signature.h */
+	bool in_mirror;	       /* devices of an active mirror stand on it */
+	int error; /* 0, -ETIMEDOUT (it does not answer), or another negative errno: there is no label then */
+	uint64_t size_bytes;
+	enum label_verdict verdict;
+	struct label label; /* as label_decode() sets it */
+	uint8_t *bytes;	    /* the first LABEL_BYTES, if the mirror is looked for */
+};
+
+/*
+ * Read all disks. The result has each one that has a label, good or not, of whatever mirror, or cannot be read. The
+ * caller ends it with find_free(). Returns 0 or a negative errno.
+ */
+int find_labels(const struct find_request *request, struct labelled_disk **ret_disks, size_t *ret_count);
+
+void find_free(struct labelled_disk *disks, size_t count);
+
+/* Is this the label of that mirror? One that needs a newer release counts, too. */
+bool find_matches(const struct find_wanted *wanted, const struct labelled_disk *disk);
+
+/* Are both legs of that mirror among these disks? */
+bool find_is_complete(const struct find_wanted *wanted, const struct labelled_disk *disks, size_t count);
+
+/* Open such a disk with the flags of open(2) and O_DIRECT. Returns 0 or a negative errno. */
+int find_open(const struct labelled_disk *disk, int flags, const char *scratch_dir, int *ret_fd);
+
+#endif

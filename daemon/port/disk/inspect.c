@@ -1,0 +1,112 @@
+/* SPDX-License-Identifier: GPL-2.0-or-later */
+#include "daemon/port/disk/inspect.h"
+
+#include <blkid/blkid.h>
+#include <fcntl.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+#include <unistd.h>
+
+#include "daemon/port/system/block_device.h"
+#include "daemon/port/system/device.h"
+#include "protocol/label.h"
+#include "protocol/log_device.h"
+
+/* Returns true if the device has a log header. Only an unknown version is described. */
+static bool find_log_header(const uint8_t *start, char *ret_text)
+{
+	uint64_t regions;
+	enum log_header header = log_device_header(start, &regions);
+
+	if (header == LOG_HEADER_UNKNOWN_VERSION)
+		(void)snprintf(ret_text, INSPECT_CONTENT_BYTES, "a mirror log of an unknown version");
+	return header != LOG_HEADER_NONE;
+}
+
+static bool find_label(const uint8_t start[LABEL_BYTES], char *ret_text)
+{
+	struct label label;
+	enum label_verdict verdict = label_decode(start, &label);
+
+	if (verdict == LABEL_GOOD)
+		(void)snprintf(ret_text, INSPECT_CONTENT_BYTES, "a leg of the managed mirror %s", label.name);
+	else if (verdict != LABEL_NONE)
+		(void)snprintf(ret_text, INSPECT_CONTENT_BYTES, "a leg of a managed mirror");
+	return verdict != LABEL_NONE;
+}
+
+/* The first signature is enough, so this does not use the probe that rejects ambiguous results. */
+static void probe_signatures(blkid_probe probe, char *ret_text)
+{
+	const char *type;
+
+	if (blkid_probe_enable_superblocks(probe, 1) != 0 ||
+	    blkid_probe_set_superblocks_flags(probe, BLKID_SUBLKS_TYPE) != 0 ||
+	    blkid_probe_enable_partitions(probe, 1) != 0 ||
+	    blkid_probe_set_partitions_flags(probe, BLKID_PARTS_FORCE_GPT) != 0 ||
+	    blkid_do_fullprobe(probe) != 0)
+		return;
+	if (blkid_probe_lookup_value(probe, "TYPE", &type, NULL) == 0)
+		(void)snprintf(ret_text, INSPECT_CONTENT_BYTES, "%s", type);
+	else if (blkid_probe_lookup_value(probe, "PTTYPE", &type, NULL) == 0)
+		(void)snprintf(ret_text, INSPECT_CONTENT_BYTES, "a %s partition table", type);
+}
+
+/* libblkid reads through the page cache, which does not know what other nodes have written. */
+static void find_signature(const struct port_config *config, struct device_id device, char *ret_text)
+{
+	int fd = device_open(config, device, O_RDONLY);
+	blkid_probe probe;
+
+	if (fd < 0)
+		return;
+	probe = blkid_new_probe();
+	if (probe == NULL)
+		abort(); /* out of memory, as in port_alloc() */
+	(void)posix_fadvise(fd, 0, 0, POSIX_FADV_DONTNEED);
+	if (blkid_probe_set_device(probe, fd, 0, 0) == 0)
+		probe_signatures(probe, ret_text);
+	blkid_free_probe(probe);
+	close(fd);
+}
+
+/* Returns true if the start of the device is a log header or a label. */
+static bool examine_start(int fd, struct inspection *inspection)
+{
+	const struct external_inspection *result = &inspection->result;
+	size_t size_bytes = result->size_bytes < LABEL_BYTES ? (size_t)result->size_bytes : LABEL_BYTES;
+	uint8_t *start = block_device_buffer(LABEL_BYTES);
+	bool found;
+
+	if (start == NULL)
+		abort(); /* out of memory, as in port_alloc() */
+	memset(start, 0, LABEL_BYTES);
+	/* After a read error, whatever was read is examined: this can only refuse more. */
+	(void)block_device_read(fd, start, result->block_bytes, 0);
+	found = find_log_header(start, inspection->text);
+	if (!found) {
+		(void)block_device_read(fd, start, size_bytes / result->block_bytes * result->block_bytes, 0);
+		found = find_label(start, inspection->text);
+	}
+	free(start);
+	return found;
+}
+
+void inspect_device(const struct port_config *config, struct device_id device, bool read_content,
+		    struct inspection *ret_inspection)
+{
+	struct external_inspection *result = &ret_inspection->result;
+	int fd = device_open(config, device, O_RDONLY | O_DIRECT);
+
+	*ret_inspection = (struct inspection){.result.error = fd < 0 ? fd : 0};
+	if (fd < 0)
+		return;
+	result->error = block_device_geometry(fd, &result->size_bytes, &result->block_bytes);
+	if (result->error == 0 && read_content && result->size_bytes > 0 &&
+	    !device_stack_is_suspended(config, device) && !examine_start(fd, ret_inspection))
+		find_signature(config, device, ret_inspection->text);
+	close(fd);
+	if (ret_inspection->text[0] != '\0')
+		result->content = ret_inspection->text;
+}

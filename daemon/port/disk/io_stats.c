@@ -1,0 +1,101 @@
+/* SPDX-License-Identifier: GPL-2.0-or-later */
+#include "daemon/port/disk/io_stats.h"
+
+#include <fcntl.h>
+#include <linux/dm-ioctl.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <sys/ioctl.h>
+#include <sys/sysmacros.h>
+
+#include "daemon/port/system/sysfs.h"
+
+/* Fields of Documentation/block/stat.rst. The kernel's flushes of a request queue follow, and are not in flight. */
+enum { STAT_READS = 0, STAT_WRITES = 4, STAT_DISCARDS = 11, STAT_TICKS = 3, STAT_FIELDS = 15 };
+
+static bool parse_numbers(const char *text, uint32_t *ret_numbers, unsigned count)
+{
+	for (unsigned i = 0; i < count; i++) {
+		char *end;
+
+		ret_numbers[i] = (uint32_t)strtoull(text, &end, 10);
+		if (end == text)
+			return false;
+		text = end;
+	}
+	return true;
+}
+
+bool io_stats_parse(const char *text, struct io_counters *counters)
+{
+	uint32_t fields[STAT_FIELDS];
+
+	if (!parse_numbers(text, fields, STAT_FIELDS))
+		return false;
+	counters->queues[IO_READS].requests = fields[STAT_READS];
+	counters->queues[IO_READS].total_ms = fields[STAT_READS + STAT_TICKS];
+	counters->queues[IO_WRITES].requests = fields[STAT_WRITES] + fields[STAT_DISCARDS];
+	counters->queues[IO_WRITES].total_ms = fields[STAT_WRITES + STAT_TICKS] +
+					       fields[STAT_DISCARDS + STAT_TICKS];
+	return true;
+}
+
+/* These files take no lock of the queue, unlike those in queue/. */
+static struct io_counters read_counters(dev_t device)
+{
+	struct io_counters counters = {.open = false};
+	uint32_t in_flight[IO_DIRECTIONS];
+	char text[256];
+
+	if (!sysfs_read(device, "inflight", text, sizeof(text)) ||
+	    !parse_numbers(text, in_flight, IO_DIRECTIONS) ||
+	    (in_flight[IO_READS] == 0 && in_flight[IO_WRITES] == 0))
+		return counters;
+	if (sysfs_read(device, "stat", text, sizeof(text)) && io_stats_parse(text, &counters))
+		for (unsigned direction = 0; direction < IO_DIRECTIONS; direction++)
+			counters.queues[direction].in_flight = in_flight[direction];
+	return counters;
+}
+
+/* DM_DEV_STATUS neither calls the target nor waits for a suspend. libdevmapper is not thread-safe. */
+static bool query_mapper(int control_fd, struct dm_ioctl *query)
+{
+	query->version[0] = DM_VERSION_MAJOR;
+	query->data_size = sizeof(*query);
+	return ioctl(control_fd, DM_DEV_STATUS, query) == 0;
+}
+
+static void add_status(const struct dm_ioctl *status, struct io_counters *counters)
+{
+	counters->open = status->open_count > 0;
+	counters->suspended = (status->flags & DM_SUSPEND_FLAG) != 0;
+}
+
+int io_stats_open(void)
+{
+	return open("/dev/mapper/control", O_RDWR | O_CLOEXEC);
+}
+
+struct io_counters io_stats_read(int control_fd, struct device_id device)
+{
+	dev_t number = makedev(device.major, device.minor);
+	struct io_counters counters = read_counters(number);
+	struct dm_ioctl status = {.dev = number};
+
+	if (query_mapper(control_fd, &status))
+		add_status(&status, &counters);
+	return counters;
+}
+
+struct io_counters io_stats_read_mapped(int control_fd, const char *uuid)
+{
+	struct io_counters counters = {.open = false};
+	struct dm_ioctl status = {.dev = 0};
+
+	(void)snprintf(status.uuid, sizeof(status.uuid), "%s", uuid);
+	if (query_mapper(control_fd, &status)) {
+		counters = read_counters((dev_t)status.dev);
+		add_status(&status, &counters);
+	}
+	return counters;
+}

@@ -1,0 +1,20 @@
+/* SPDX-License-Identifier: GPL-2.0-or-later */
+/* Reads the kernel's I/O statistics. No function does I/O on a device, but each may sleep: call them in a thread. */
+#ifndef DAEMON_PORT_IO_STATS_H
+#define DAEMON_PORT_IO_STATS_H
+
+#include "daemon/core/io_wait.h"
+
+/* Returns device-mapper's control device for the calls below, or -1. The caller closes it. */
+int io_stats_open(void);
+
+/* Any block device. The counters are zero if it does not exist. */
+struct io_counters io_stats_read(int control_fd, struct device_id device);
+
+/* The device-mapper device with this UUID. */
+struct io_counters io_stats_read_mapped(int control_fd, const char *uuid);
+
+/* Adds the contents of the file `stat` to counters. Returns false if the text is malformed. */
+bool io_stats_parse(const char *text, struct io_counters *counters);
+
+#endif

@@ -1,0 +1,341 @@
+/* SPDX-License-Identifier: GPL-2.0-or-later */
+#include "daemon/port/dm/health.h"
+
+#include <errno.h>
+#include <fcntl.h>
+#include <linux/dm-ioctl.h>
+#include <poll.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+#include <sys/ioctl.h>
+#include <sys/queue.h>
+#include <unistd.h>
+
+#include "daemon/port/dm/helper.h"
+#include "daemon/port/system/log.h"
+#include "daemon/port/system/open_mirrors.h"
+
+#define TICK_NS UINT64_C(1000000000)
+
+/* A mirror whose events count. */
+struct watch {
+	LIST_ENTRY(watch) entry;
+	char name[MIRROR_NAME_BYTES];
+	uint32_t events; /* of device-mapper for this mirror, when it was last asked about */
+	bool asking;	 /* because of an event */
+	char letters[LEGS];
+};
+
+/* A question to the table helper, until it is answered. */
+struct question {
+	LIST_ENTRY(question) entry;
+	struct health *health;
+	char name[MIRROR_NAME_BYTES]; /* of the mirror; empty: which ones stand? */
+	uint64_t token;		      /* 0: asked because of an event */
+	struct helper *helper;	      /* NULL: it failed, and the next tick asks again */
+	bool failed;
+};
+
+struct health {
+	struct port_config config;
+	int control_fd; /* readable after an event of any device; -1: no events, so each tick asks */
+	qb_loop_timer_handle timer;
+	LIST_HEAD(, watch) watches;
+	LIST_HEAD(, question) questions;
+};
+
+/* --- events of device-mapper --- */
+
+/* Neither request waits for anything. */
+static int control_ask(int control_fd, unsigned long request, const char *name, uint32_t *ret_events)
+{
+	struct dm_ioctl block = {.version = {DM_VERSION_MAJOR, 0, 0}, .data_size = sizeof(block)};
+	int result;
+
+	snprintf(block.name, sizeof(block.name), "%s", name);
+	result = ioctl(control_fd, request, &block);
+	*ret_events = block.event_nr;
+	return result;
+}
+
+/* Differs after each event, and when the mirror is gone. */
+static uint32_t events_count(const struct health *health, const char *name)
+{
+	uint32_t events;
+
+	return control_ask(health->control_fd, DM_DEV_STATUS, name, &events) == 0 ? events : UINT32_MAX;
+}
+
+static void control_close(struct health *health)
+{
+	if (health->control_fd < 0)
+		return;
+	(void)qb_loop_poll_del(health->config.loop, health->control_fd);
+	close(health->control_fd);
+	health->control_fd = -1;
+}
+
+static void watches_look(struct health *health);
+
+static int32_t control_dispatch(int32_t fd, int32_t revents, void *context)
+{
+	struct health *health = context;
+	uint32_t unused;
+
+	(void)revents;
+	/* Wait for the next event before looking, so that none is missed. */
+	if (control_ask(fd, DM_DEV_ARM_POLL, "", &unused) != 0) {
+		log_write(LOG_WARNING,
+			  "the kernel does not report events of device-mapper (%s): asking every second",
+			  strerror(errno));
+		control_close(health);
+	}
+	watches_look(health);
+	return 0;
+}
+
+/* Not at start: device-mapper may get its module with the first mirror. */
+static void control_open(struct health *health)
+{
+	if (health->control_fd >= 0 || health->config.table_helper != NULL)
+		return;
+	health->control_fd = open("/dev/mapper/control", O_RDWR | O_CLOEXEC);
+	if (health->control_fd >= 0 && qb_loop_poll_add(health->config.loop, QB_LOOP_MED, health->control_fd,
+							POLLIN, health, control_dispatch) != 0)
+		abort(); /* out of memory; see port_alloc() */
+}
+
+/* --- answers --- */
+
+static const char *next_line(const char *line)
+{
+	line += strcspn(line, "\n");
+	return *line == 0 ? line : line + 1;
+}
+
+static bool has_name(const struct standing_mirror *mirrors, size_t count, const char *name)
+{
+	while (count > 0 && strcmp(mirrors[count - 1].name, name) != 0)
+		count--;
+	return count > 0;
+}
+
+static void standing_post(struct health *health, const char *answer)
+{
+	struct event event = {.type = EVENT_STANDING, .standing.listing = answer};
+	struct standing_mirror *mirrors;
+	struct open_mirror *former;
+	size_t lines = 0, former_count = open_mirrors_read(health->config.run_dir, &former);
+	char(*names)[MIRROR_NAME_BYTES];
+
+	for (const char *line = answer; *line != 0; line = next_line(line))
+		lines++;
+	mirrors = port_alloc((lines + former_count + 1) * sizeof(*mirrors));
+	names = port_alloc((lines + 1) * sizeof(*names));
+	for (const char *line = answer; *line != 0; line = next_line(line)) {
+		struct standing_mirror *mirror = &mirrors[event.standing.count];
+		char uuid[UUID_TEXT_BYTES];
+
+		mirror->name = names[event.standing.count];
+		mirror->stands = true;
+		if (sscanf(line, "%36s %63s", uuid, names[event.standing.count]) == 2 &&
+		    uuid_from_text(uuid, &mirror->mirror))
+			event.standing.count++;
+	}
+	for (size_t i = 0; i < former_count; i++)
+		if (!has_name(mirrors, event.standing.count, former[i].name))
+			mirrors[event.standing.count++] = (struct standing_mirror){.mirror = former[i].id,
+										   .name = former[i].name};
+	for (size_t i = 0; i < former_count; i++)
+		for (size_t j = 0; j < event.standing.count; j++)
+			if (uuid_equal(&mirrors[j].mirror, &former[i].id))
+				memcpy(mirrors[j].receipts, former[i].receipts, sizeof(former[i].receipts));
+	event.standing.mirrors = mirrors;
+	event_sink_post(&health->config.sink, &event);
+	free(former);
+	free(names);
+	free(mirrors);
+}
+
+static void health_post(struct health *health, const char *name, uint64_t token, const char letters[LEGS])
+{
+	struct event event = {.type = EVENT_HEALTH, .token = token, .health = {.name = name}};
+
+	memcpy(event.health.legs, letters, LEGS);
+	event_sink_post(&health->config.sink, &event);
+}
+
+/* --- questions --- */
+
+static struct watch *watch_find(struct health *health, const char *name)
+{
+	struct watch *watch;
+
+	LIST_FOREACH (watch, &health->watches, entry) {
+		if (strcmp(watch->name, name) == 0)
+			return watch;
+	}
+	return NULL;
+}
+
+static void watch_free(struct watch *watch)
+{
+	LIST_REMOVE(watch, entry);
+	free(watch);
+}
+
+static void question_free(struct question *question)
+{
+	if (question->helper != NULL)
+		helper_forget(question->helper);
+	LIST_REMOVE(question, entry);
+	free(question);
+}
+
+/* Returns false when nothing has to be told. */
+static bool watch_answer(struct health *health, const struct question *question, const char letters[LEGS])
+{
+	struct watch *watch = watch_find(health, question->name);
+	bool changed;
+
+	if (watch == NULL)
+		return true;
+	changed = memcmp(watch->letters, letters, LEGS) != 0;
+	memcpy(watch->letters, letters, LEGS);
+	if (question->token == 0)
+		watch->asking = false;
+	if (letters[0] == 0)
+		watch_free(watch);
+	/* Without events the question was asked for no reason. */
+	return changed || question->token != 0 || health->control_fd >= 0;
+}
+
+static void question_answered(void *context, const char *answer)
+{
+	struct question *question = context;
+	struct health *health = question->health;
+	const char *text;
+	char letters[LEGS] = {0};
+
+	question->helper = NULL;
+	if (helper_error(answer, &text) != 0) {
+		if (!question->failed)
+			log_write(LOG_ERR, "cannot ask device-mapper about its mirrors: %s. Trying again",
+				  text);
+		question->failed = true;
+		return;
+	}
+	if (*question->name == 0) {
+		standing_post(health, answer);
+	} else {
+		if (strcspn(answer, "\n") == LEGS)
+			memcpy(letters, answer, LEGS);
+		if (watch_answer(health, question, letters))
+			health_post(health, question->name, question->token, letters);
+	}
+	question_free(question);
+	/* There may have been events since the question was asked. */
+	if (health->control_fd >= 0)
+		watches_look(health);
+}
+
+static void question_run(struct question *question)
+{
+	struct helper_request request = {
+	    .arguments = {"standing"},
+	    .lock_fd = -1,
+	    .answered_fn = question_answered,
+	    .context = question,
+	};
+
+	if (*question->name != 0) {
+		request.arguments[0] = "health";
+		request.arguments[1] = question->name;
+	}
+	question->helper = helper_run(&question->health->config, &request);
+}
+
+static void question_ask(struct health *health, const char *name, uint64_t token)
+{
+	struct question *question = port_alloc(sizeof(*question));
+
+	question->health = health;
+	question->token = token;
+	snprintf(question->name, sizeof(question->name), "%s", name);
+	LIST_INSERT_HEAD(&health->questions, question, entry);
+	question_run(question);
+}
+
+/* Ask about each mirror that had an event, or about all where there are none. */
+static void watches_look(struct health *health)
+{
+	struct watch *watch;
+
+	LIST_FOREACH (watch, &health->watches, entry) {
+		uint32_t events = events_count(health, watch->name);
+
+		if (watch->asking || (health->control_fd >= 0 && events == watch->events))
+			continue;
+		watch->events = events;
+		watch->asking = true;
+		question_ask(health, watch->name, 0);
+	}
+}
+
+static void tick(void *context)
+{
+	struct health *health = context;
+	struct question *question;
+
+	LIST_FOREACH (question, &health->questions, entry) {
+		if (question->helper == NULL)
+			question_run(question);
+	}
+	if (health->control_fd < 0)
+		watches_look(health);
+	if (qb_loop_timer_add(health->config.loop, QB_LOOP_LOW, TICK_NS, health, tick, &health->timer) != 0)
+		abort(); /* out of memory; see port_alloc() */
+}
+
+/* --- the port --- */
+
+struct health *health_new(const struct port_config *config)
+{
+	struct health *health = port_alloc(sizeof(*health));
+
+	health->config = *config;
+	health->control_fd = -1;
+	LIST_INIT(&health->watches);
+	LIST_INIT(&health->questions);
+	question_ask(health, "", 0);
+	tick(health);
+	return health;
+}
+
+void health_perform(struct health *health, const struct effect *effect)
+{
+	struct watch *watch = watch_find(health, effect->health);
+
+	control_open(health);
+	if (watch == NULL) {
+		watch = port_alloc(sizeof(*watch));
+		snprintf(watch->name, sizeof(watch->name), "%s", effect->health);
+		watch->events = events_count(health, watch->name);
+		LIST_INSERT_HEAD(&health->watches, watch, entry);
+	}
+	question_ask(health, effect->health, effect->token);
+}
+
+void health_free(struct health *health)
+{
+	if (health == NULL)
+		return;
+	(void)qb_loop_timer_del(health->config.loop, health->timer);
+	control_close(health);
+	while (!LIST_EMPTY(&health->questions))
+		question_free(LIST_FIRST(&health->questions));
+	while (!LIST_EMPTY(&health->watches))
+		watch_free(LIST_FIRST(&health->watches));
+	free(health);
+}

@@ -1,0 +1,136 @@
+/* SPDX-License-Identifier: GPL-2.0-or-later */
+#include "daemon/port/dm/tables.h"
+
+#include <errno.h>
+#include <fcntl.h>
+#include <limits.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+#include <sys/queue.h>
+#include <sys/utsname.h>
+#include <time.h>
+#include <unistd.h>
+
+#include "daemon/port/dm/helper.h"
+#include "daemon/port/system/log.h"
+
+struct tables {
+	struct port_config config;
+	LIST_HEAD(, table_job) jobs;
+};
+
+/* One effect that a helper carries out. */
+struct table_job {
+	LIST_ENTRY(table_job) entry;
+	struct tables *tables;
+	uint64_t token;
+	struct helper *helper;
+	char name[MIRROR_NAME_BYTES];
+	struct timespec since;
+};
+
+static long milliseconds_since(const struct timespec *since)
+{
+	struct timespec now;
+
+	(void)clock_gettime(CLOCK_MONOTONIC, &now);
+	return (now.tv_sec - since->tv_sec) * 1000 + (now.tv_nsec - since->tv_nsec) / 1000000;
+}
+
+bool kernel_delay_is_broken(const char *release)
+{
+	unsigned major = 0, minor = 0, patch = 0;
+
+	(void)sscanf(release, "%u.%u.%u", &major, &minor, &patch);
+	return major == 6 && (minor == 7 || minor == 8 || (minor == 9 && patch < 3));
+}
+
+struct tables *tables_new(const struct port_config *config)
+{
+	struct tables *tables = port_alloc(sizeof(*tables));
+	struct utsname host = {0};
+
+	(void)uname(&host);
+	if (kernel_delay_is_broken(host.release))
+		log_write(
+		    LOG_WARNING,
+		    "Linux %s reports hung tasks of dm-delay while a leg is not good, unless it has the fix "
+		    "d14646f23300. Do not set kernel.hung_task_panic",
+		    host.release);
+	tables->config = *config;
+	LIST_INIT(&tables->jobs);
+	return tables;
+}
+
+static void job_free(struct table_job *job)
+{
+	LIST_REMOVE(job, entry);
+	free(job);
+}
+
+static void job_answered(void *context, const char *answer)
+{
+	struct table_job *job = context;
+	struct event_sink sink = job->tables->config.sink;
+	const char *text = "the table helper gave no answer";
+	struct event event = {.type = EVENT_TABLES, .token = job->token};
+	char line[256];
+
+	event.tables.error = helper_error(answer, &text);
+	if (strncmp(answer, "ok", 2) == 0)
+		text = "";
+	else if (event.tables.error == 0)
+		event.tables.error = -EIO;
+	snprintf(line, sizeof(line), "%.*s", (int)strcspn(text, "\n"), text);
+	event.tables.text = line;
+	log_write(LOG_DEBUG, "%s: the devices in /dev/mapper were changed in %ld ms%s%s", job->name,
+		  milliseconds_since(&job->since), *line == '\0' ? "" : ": ", line);
+	job_free(job);
+	event_sink_post(&sink, &event);
+}
+
+/* The helper locks it as long as it works, also when its daemon has ended. */
+static int lock_file_open(const struct tables *tables, const char *name)
+{
+	char path[PATH_MAX];
+
+	snprintf(path, sizeof(path), "%s/tables-%s", tables->config.run_dir, name);
+	return open(path, O_RDWR | O_CREAT | O_CLOEXEC, 0600);
+}
+
+void tables_perform(struct tables *tables, const struct effect *effect)
+{
+	struct table_job *job = port_alloc(sizeof(*job));
+	char plan[TABLE_PLAN_BYTES];
+	struct helper_request request = {
+	    .input = plan,
+	    .lock_fd = lock_file_open(tables, effect->tables->name),
+	    .answered_fn = job_answered,
+	    .context = job,
+	};
+
+	table_plan_format(effect->tables, plan);
+	job->tables = tables;
+	job->token = effect->token;
+	(void)snprintf(job->name, sizeof(job->name), "%s", effect->tables->name);
+	(void)clock_gettime(CLOCK_MONOTONIC, &job->since);
+	LIST_INSERT_HEAD(&tables->jobs, job, entry);
+	/* Without a lock file the helper changes nothing and says so. */
+	job->helper = helper_run(&tables->config, &request);
+	if (request.lock_fd >= 0)
+		close(request.lock_fd);
+}
+
+void tables_free(struct tables *tables)
+{
+	struct table_job *job;
+
+	if (tables == NULL)
+		return;
+	while ((job = LIST_FIRST(&tables->jobs)) != NULL) {
+		helper_forget(job->helper);
+		job_free(job);
+	}
+	free(tables);
+}

@@ -1,0 +1,41 @@
+/* SPDX-License-Identifier: GPL-2.0-or-later */
+#include "daemon/port/system/kernel_defects.h"
+
+#include <limits.h>
+#include <stdio.h>
+#include <sys/utsname.h>
+
+#define VERSION(major, minor) ((major)*1000U + (minor))
+#define SEE_MANUAL	      ". See KNOWN LIMITS in mirrorlogd(8)"
+
+static const struct {
+	unsigned first, fixed;
+	const char *warning;
+} defects[] = {
+    [DEFECT_MISALIGNED_IO] = {VERSION(6, 18), VERSION(7, 3),
+			      "on this kernel, direct I/O from a misaligned buffer may crash dm-mirror and "
+			      "hang the mirror" SEE_MANUAL},
+    [DEFECT_IGNORED_ERRORS] = {VERSION(7, 3), UINT_MAX,
+			       "on this kernel, a leg that rejects I/O as invalid or unsupported may stay in "
+			       "the mirror, and the legs may then differ" SEE_MANUAL},
+    [DEFECT_OPEN_GROUP] = {VERSION(6, 6), UINT_MAX,
+			   "on this kernel, any local user may be able to subscribe to dm-mirror's log "
+			   "requests and disrupt them" SEE_MANUAL},
+    [DEFECT_LARGE_SECTORS] = {0, VERSION(6, 12),
+			      "on this kernel, direct I/O from a buffer that is not page-aligned may fail on "
+			      "a leg with sectors of more than 512 bytes" SEE_MANUAL},
+};
+
+const char *kernel_defect_warning(enum kernel_defect defect, const char *release)
+{
+	struct utsname host;
+	unsigned major, minor;
+
+	if (release == NULL && uname(&host) != 0)
+		return NULL;
+	if (sscanf(release != NULL ? release : host.release, "%3u.%3u", &major, &minor) != 2)
+		return NULL;
+	return VERSION(major, minor) >= defects[defect].first && VERSION(major, minor) < defects[defect].fixed
+		   ? defects[defect].warning
+		   : NULL;
+}

@@ -1,0 +1,19 @@
+/* SPDX-License-Identifier: GPL-2.0-or-later */
+/* Kernel defects that the daemon cannot avoid; see KNOWN LIMITS in mirrorlogd(8). */
+#ifndef DAEMON_PORT_KERNEL_DEFECTS_H
+#define DAEMON_PORT_KERNEL_DEFECTS_H
+
+enum kernel_defect {
+	DEFECT_MISALIGNED_IO,
+	DEFECT_IGNORED_ERRORS,
+	DEFECT_OPEN_GROUP,
+	DEFECT_LARGE_SECTORS, /* matters only with sectors of more than 512 bytes */
+};
+
+/*
+ * A warning if a kernel of this release (`uname -r`; NULL: the running one) may have the defect, otherwise NULL. Only
+ * the major and minor version count, because backports cannot be detected.
+ */
+const char *kernel_defect_warning(enum kernel_defect defect, const char *release);
+
+#endif

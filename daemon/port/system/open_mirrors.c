@@ -1,0 +1,108 @@
+/* SPDX-License-Identifier: GPL-2.0-or-later */
+#include "daemon/port/system/open_mirrors.h"
+
+#include <dirent.h>
+#include <errno.h>
+#include <fcntl.h>
+#include <limits.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+#include <unistd.h>
+
+#include "daemon/port/port.h"
+#include "daemon/port/system/log.h"
+
+#define PREFIX	       "open."
+#define RECEIPTS_BYTES (LEGS * (sizeof(struct uuid) + sizeof(uint64_t)))
+
+static void path_make(const char *run_dir, const struct open_mirror *mirror, char ret_path[PATH_MAX])
+{
+	char id[UUID_TEXT_BYTES];
+
+	uuid_format(&mirror->id, id);
+	(void)snprintf(ret_path, PATH_MAX, "%s/" PREFIX "%s.%s", run_dir, id, mirror->name);
+}
+
+void open_mirror_note(const char *run_dir, const struct open_mirror *mirror)
+{
+	char path[PATH_MAX];
+	uint8_t bytes[RECEIPTS_BYTES];
+	struct bytes_writer writer;
+	int fd;
+
+	path_make(run_dir, mirror, path);
+	fd = open(path, O_WRONLY | O_CREAT | O_CLOEXEC | O_NOFOLLOW, 0600);
+	bytes_writer_init_borrowed(&writer, bytes, sizeof(bytes));
+	for (unsigned leg = 0; leg < LEGS; leg++)
+		write_receipt(&writer, &mirror->receipts[leg]);
+	if (fd < 0 || write(fd, bytes, sizeof(bytes)) < 0)
+		log_write(LOG_WARNING, "%s: %s", path, strerror(errno));
+	if (fd >= 0)
+		close(fd);
+}
+
+/* The files of release 938b367 are empty. */
+static void receipts_read(const char *run_dir, struct open_mirror *mirror)
+{
+	char path[PATH_MAX];
+	uint8_t bytes[RECEIPTS_BYTES];
+	struct bytes_reader reader;
+	int fd;
+
+	path_make(run_dir, mirror, path);
+	fd = open(path, O_RDONLY | O_CLOEXEC | O_NOFOLLOW);
+	if (fd < 0 || read(fd, bytes, sizeof(bytes)) != (ssize_t)sizeof(bytes))
+		memset(bytes, 0, sizeof(bytes));
+	if (fd >= 0)
+		close(fd);
+	bytes_reader_init(&reader, bytes, sizeof(bytes));
+	for (unsigned leg = 0; leg < LEGS; leg++)
+		read_receipt(&reader, &mirror->receipts[leg]);
+}
+
+void open_mirror_forget(const char *run_dir, const struct open_mirror *mirror)
+{
+	char path[PATH_MAX];
+
+	path_make(run_dir, mirror, path);
+	(void)unlink(path);
+}
+
+static bool name_parse(const char *file, struct open_mirror *ret_mirror)
+{
+	char id[UUID_TEXT_BYTES] = "";
+	const char *name = file + strlen(PREFIX) + sizeof(id);
+
+	if (strlen(file) <= strlen(PREFIX) + sizeof(id) || name[-1] != '.' || !mirror_name_is_valid(name))
+		return false;
+	memcpy(id, file + strlen(PREFIX), sizeof(id) - 1);
+	strcpy(ret_mirror->name, name);
+	return uuid_from_text(id, &ret_mirror->id);
+}
+
+size_t open_mirrors_read(const char *run_dir, struct open_mirror **ret_mirrors)
+{
+	DIR *dir = opendir(run_dir);
+	const struct dirent *entry;
+	size_t count = 0;
+
+	*ret_mirrors = NULL;
+	if (dir == NULL)
+		log_write(LOG_WARNING, "%s: %s", run_dir, strerror(errno));
+	while (dir != NULL && (entry = readdir(dir)) != NULL) {
+		if (strncmp(entry->d_name, PREFIX, strlen(PREFIX)) != 0)
+			continue;
+		*ret_mirrors = reallocarray(*ret_mirrors, count + 1, sizeof(**ret_mirrors));
+		if (*ret_mirrors == NULL)
+			abort(); /* as port_alloc() */
+		if (name_parse(entry->d_name, &(*ret_mirrors)[count]))
+			receipts_read(run_dir, &(*ret_mirrors)[count++]);
+		else
+			log_write(LOG_WARNING, "%s/%s names no mirror, and is ignored", run_dir,
+				  entry->d_name);
+	}
+	if (dir != NULL)
+		closedir(dir);
+	return count;
+}

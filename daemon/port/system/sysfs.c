@@ -1,0 +1,230 @@
+/* SPDX-License-Identifier: GPL-2.0-or-later */
+#include "daemon/port/system/sysfs.h"
+
+#include <dirent.h>
+#include <limits.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+#include <sys/stat.h>
+#include <sys/sysmacros.h>
+
+#include "common/printable.h"
+
+/* --- files --- */
+
+static void path_make(dev_t device, const char *name, char ret_path[PATH_MAX])
+{
+	(void)snprintf(ret_path, PATH_MAX, "/sys/dev/block/%u:%u/%s", major(device), minor(device), name);
+}
+
+bool sysfs_read(dev_t device, const char *name, char *ret_text, size_t size)
+{
+	char path[PATH_MAX], line[256] = "";
+	size_t length;
+	FILE *file;
+
+	path_make(device, name, path);
+	file = fopen(path, "re");
+	if (file != NULL) {
+		(void)!fscanf(file, " %255[^\n]", line);
+		(void)fclose(file);
+	}
+	for (length = strlen(line); length > 0 && line[length - 1] == ' '; length--)
+		line[length - 1] = '\0';
+	(void)snprintf(ret_text, size, "%s", line);
+	return length > 0;
+}
+
+/* The number in a file "dev". */
+static bool number_read(const char *path, dev_t *ret_device)
+{
+	unsigned major = 0, minor = 0;
+	FILE *file = fopen(path, "re");
+	int found = 0;
+
+	if (file != NULL) {
+		found = fscanf(file, "%u:%u", &major, &minor);
+		(void)fclose(file);
+	}
+	*ret_device = makedev(major, minor);
+	return found == 2;
+}
+
+dev_t sysfs_whole_disk(dev_t device)
+{
+	char partition[16], path[PATH_MAX];
+	dev_t whole;
+
+	path_make(device, "../dev", path);
+	return sysfs_read(device, "partition", partition, sizeof(partition)) && number_read(path, &whole)
+		   ? whole
+		   : device;
+}
+
+unsigned long sysfs_sector_bytes(dev_t device)
+{
+	char text[16];
+
+	(void)sysfs_read(sysfs_whole_disk(device), "queue/logical_block_size", text, sizeof(text));
+	return strtoul(text, NULL, 10);
+}
+
+void sysfs_model(dev_t device, char *ret_text, size_t size)
+{
+	char vendor[64] = "", model[128];
+	dev_t whole = sysfs_whole_disk(device);
+
+	if (sysfs_read(whole, "dm/name", ret_text, size) ||
+	    sysfs_read(whole, "loop/backing_file", ret_text, size))
+		return;
+	if (sysfs_read(whole, "device/model", model, sizeof(model)))
+		(void)sysfs_read(whole, "device/vendor", vendor, sizeof(vendor));
+	(void)snprintf(ret_text, size, "%s%s%s", vendor, vendor[0] == '\0' ? "" : " ", model);
+}
+
+/* The first device in the directory "holders" or "slaves"; 0 if it is empty. */
+static dev_t first_device(dev_t device, const char *directory)
+{
+	char path[PATH_MAX], name[300];
+	struct dirent *entry;
+	dev_t first = 0;
+	DIR *devices;
+
+	path_make(device, directory, path);
+	devices = opendir(path);
+	while (devices != NULL && first == 0 && (entry = readdir(devices)) != NULL) {
+		(void)snprintf(name, sizeof(name), "%s/%s/dev", directory, entry->d_name);
+		path_make(device, name, path);
+		if (entry->d_name[0] == '.' || !number_read(path, &first))
+			first = 0;
+	}
+	if (devices != NULL)
+		(void)closedir(devices);
+	return first;
+}
+
+void sysfs_wwid(dev_t device, char ret_wwid[WWID_BYTES])
+{
+	char uuid[160], partition[16] = "", wwid[WWID_BYTES], text[2 * WWID_BYTES];
+	dev_t disk = sysfs_whole_disk(device);
+	int length = 0;
+
+	(void)sysfs_read(device, "partition", partition, sizeof(partition));
+	/* kpartx makes the partitions of a map, with the UUID "partN-mpath-WWID". */
+	if (sysfs_read(disk, "dm/uuid", uuid, sizeof(uuid)) && strncmp(uuid, "part", 4) == 0 &&
+	    sscanf(uuid, "part%15[0-9]-%n", partition, &length) == 1 && length > 0)
+		disk = first_device(disk, "slaves");
+	if (strncmp(uuid + length, "mpath-", 6) == 0)
+		disk = first_device(disk, "slaves");
+	ret_wwid[0] = '\0';
+	if (!sysfs_read(disk, "wwid", wwid, sizeof(wwid)) &&
+	    !sysfs_read(disk, "device/wwid", wwid, sizeof(wwid)))
+		return;
+	(void)snprintf(text, sizeof(text), "%s%s%s", wwid, partition[0] == '\0' ? "" : "-part", partition);
+	(void)printable(text, ret_wwid, WWID_BYTES);
+}
+
+bool sysfs_disk_is_gone(const char *path, uint32_t major, uint32_t minor, const char *wwid)
+{
+	char current[WWID_BYTES];
+	struct stat status;
+
+	if (major == 0)
+		return false;
+	if (stat(path, &status) != 0 || !S_ISBLK(status.st_mode) || status.st_rdev != makedev(major, minor))
+		return true;
+	/* A multipath map that has lost all paths has no WWID, but still is the same disk. */
+	sysfs_wwid(status.st_rdev, current);
+	return current[0] != '\0' && strcmp(current, wwid) != 0;
+}
+
+/* --- users --- */
+
+static bool is_mounted(dev_t device, char *ret_text, size_t size)
+{
+	FILE *file = fopen("/proc/self/mountinfo", "re");
+	char line[2 * PATH_MAX], where[PATH_MAX];
+	unsigned major, minor;
+	bool found = false;
+
+	while (file != NULL && !found && fgets(line, sizeof(line), file) != NULL)
+		found = sscanf(line, "%*u %*u %u:%u %*s %4095s", &major, &minor, where) == 3 &&
+			makedev(major, minor) == device;
+	if (found)
+		(void)snprintf(ret_text, size, "is mounted on %s", where);
+	if (file != NULL)
+		(void)fclose(file);
+	return found;
+}
+
+static bool is_swap(dev_t device, char *ret_text, size_t size)
+{
+	FILE *file = fopen("/proc/swaps", "re");
+	char line[2 * PATH_MAX], path[PATH_MAX];
+	struct stat info;
+	bool found = false;
+
+	while (file != NULL && !found && fgets(line, sizeof(line), file) != NULL)
+		found = sscanf(line, "%4095s", path) == 1 && stat(path, &info) == 0 &&
+			S_ISBLK(info.st_mode) && info.st_rdev == device;
+	if (found)
+		(void)snprintf(ret_text, size, "is used as swap");
+	if (file != NULL)
+		(void)fclose(file);
+	return found;
+}
+
+dev_t sysfs_holder(dev_t device)
+{
+	return first_device(device, "holders");
+}
+
+static bool is_held(dev_t device, char *ret_text, size_t size)
+{
+	dev_t holder = sysfs_holder(device);
+	char name[128];
+
+	if (holder == 0)
+		return false;
+	if (sysfs_read(holder, "dm/name", name, sizeof(name)))
+		(void)snprintf(ret_text, size, "is part of /dev/mapper/%s", name);
+	else
+		(void)snprintf(ret_text, size, "is part of the device %u:%u", major(holder), minor(holder));
+	return true;
+}
+
+static bool is_used(dev_t device, char *ret_text, size_t size)
+{
+	return is_mounted(device, ret_text, size) || is_swap(device, ret_text, size) ||
+	       is_held(device, ret_text, size);
+}
+
+/* Partitions are folders in that of their disk. */
+static bool partition_is_used(dev_t device, char *ret_text, size_t size)
+{
+	char path[PATH_MAX], name[300], text[PATH_MAX];
+	struct dirent *entry;
+	bool found = false;
+	dev_t partition;
+	DIR *disk;
+
+	path_make(device, "", path);
+	disk = opendir(path);
+	while (disk != NULL && !found && (entry = readdir(disk)) != NULL) {
+		(void)snprintf(name, sizeof(name), "%s/dev", entry->d_name);
+		path_make(device, name, path);
+		found = entry->d_name[0] != '.' && number_read(path, &partition) &&
+			is_used(partition, text, sizeof(text));
+		if (found)
+			(void)snprintf(ret_text, size, "has a partition %s that %s", entry->d_name, text);
+	}
+	if (disk != NULL)
+		(void)closedir(disk);
+	return found;
+}
+
+bool sysfs_user(dev_t device, char *ret_text, size_t size)
+{
+	return is_used(device, ret_text, size) || partition_is_used(device, ret_text, size);
+}

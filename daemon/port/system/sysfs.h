@@ -1,0 +1,43 @@
+/* SPDX-License-Identifier: GPL-2.0-or-later */
+/* What the kernel says about a block device: what it is part of, what it is called, who uses it. */
+#ifndef DAEMON_PORT_SYSFS_H
+#define DAEMON_PORT_SYSFS_H
+
+#include <stdbool.h>
+#include <stddef.h>
+#include <stdint.h>
+#include <sys/types.h>
+
+#include "common/disk_name.h"
+
+/* Device-mapper does not prevent cycles between tables, so walks through a stack of devices are limited. */
+#define STACK_DEPTH_MAX 16
+
+/* The first line of a file in /sys/dev/block/MAJOR:MINOR, without blanks around it. False and empty when there is none. */
+bool sysfs_read(dev_t device, const char *name, char *ret_text, size_t size);
+
+/* The disk that this is a partition of, or the device itself. */
+dev_t sysfs_whole_disk(dev_t device);
+
+/* The logical sector size of a disk or partition; 0 if it is unknown. */
+unsigned long sysfs_sector_bytes(dev_t device);
+
+/* Vendor and model; for a loop device its file, for device-mapper its name. May be empty. */
+void sysfs_model(dev_t device, char *ret_text, size_t size);
+
+/*
+ * The WWID as the kernel reports it, printable; empty if there is none. A multipath map has that of its paths, and a
+ * partition that of its disk with "-partN". Causes no I/O.
+ */
+void sysfs_wwid(dev_t device, char ret_wwid[WWID_BYTES]);
+
+/* True if `path` no longer leads to the disk that had this device number and WWID. Major 0 is a file. Causes no I/O on the disk. */
+bool sysfs_disk_is_gone(const char *path, uint32_t major, uint32_t minor, const char *wwid);
+
+/* The device on top of it, as of multipath or LVM; 0 when there is none. */
+dev_t sysfs_holder(dev_t device);
+
+/* Who uses the device or one of its partitions: "is mounted on /srv". Returns false when nobody is found. */
+bool sysfs_user(dev_t device, char *ret_text, size_t size);
+
+#endif

@@ -1,0 +1,268 @@
+/* SPDX-License-Identifier: GPL-2.0-or-later */
+#include "daemon/tables/device.h"
+
+#include <errno.h>
+#include <libdevmapper.h>
+#include <stdarg.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+#include <sys/stat.h>
+#include <sys/sysmacros.h>
+#include <time.h>
+
+#include "daemon/tables/failure.h"
+
+/* udev must not probe the internal devices (hazard K10, content on a bare leg). */
+#define INTERNAL_UDEV_FLAGS                                                                                  \
+	(DM_UDEV_DISABLE_SUBSYSTEM_RULES_FLAG | DM_UDEV_DISABLE_DISK_RULES_FLAG |                            \
+	 DM_UDEV_DISABLE_OTHER_RULES_FLAG)
+
+/* How long udev may take to make /dev/mapper/NAME. */
+#define NODE_TRIES    250
+#define NODE_PAUSE_NS 20000000
+
+static bool udev_is_running;
+
+static void on_library_log(int level, const char *file, int line, int error, const char *format, ...)
+    __attribute__((format(printf, 5, 6)));
+static void on_library_log(int level, const char *file, int line, int error, const char *format, ...)
+{
+	va_list arguments;
+
+	(void)file;
+	(void)line;
+	(void)error;
+	if ((level & 7) > 3) /* 3: an error, 2: a fatal one */
+		return;
+	va_start(arguments, format);
+	failure_vset(format, arguments);
+	va_end(arguments);
+}
+
+void device_library_init(void)
+{
+	dm_log_with_errno_init(on_library_log);
+}
+
+void device_disable_udev_sync(void)
+{
+	udev_is_running = dm_udev_get_sync_support() != 0;
+	dm_udev_set_sync_support(0);
+}
+
+static struct dm_task *task_new(int type, const char *name)
+{
+	struct dm_task *task = dm_task_create(type);
+
+	if (task == NULL || (name != NULL && !dm_task_set_name(task, name)))
+		abort(); /* out of memory */
+	return task;
+}
+
+static int task_run(struct dm_task *task)
+{
+	if (dm_task_run(task))
+		return 0;
+	return dm_task_get_errno(task) != 0 ? -dm_task_get_errno(task) : -EIO;
+}
+
+static int task_end(struct dm_task *task, int error)
+{
+	dm_task_destroy(task);
+	return error;
+}
+
+/* For tasks that generate a uevent. */
+static void task_set_udev_flags(struct dm_task *task, uint16_t flags)
+{
+	uint32_t cookie = 0;
+
+	/* If udev is running, only udev creates the node. Otherwise it would race with libdevmapper. */
+	if (udev_is_running)
+		flags |= DM_UDEV_DISABLE_LIBRARY_FALLBACK;
+	if (!dm_task_set_cookie(task, &cookie, flags))
+		abort(); /* fails with a real cookie only */
+}
+
+static void read_first_target(struct dm_task *task, struct table_line *ret_line)
+{
+	uint64_t start, length;
+	char *type = NULL, *parameters = NULL;
+	bool more = dm_get_next_target(task, NULL, &start, &length, &type, &parameters) != NULL;
+
+	/* Of our tables only that of NAME-zero has a second target, its cache anchor. */
+	if (type == NULL || (more && strcmp(type, "zero") != 0))
+		return;
+	ret_line->sectors = length;
+	(void)snprintf(ret_line->type, sizeof(ret_line->type), "%s", type);
+	(void)snprintf(ret_line->parameters, sizeof(ret_line->parameters), "%s", parameters);
+}
+
+int device_read(const char *name, const char *uuid, struct device *ret_device)
+{
+	struct dm_task *task = task_new(DM_DEVICE_TABLE, name);
+	struct dm_info info;
+	int error = task_run(task);
+
+	*ret_device = (struct device){.exists = false};
+	if (error != 0)
+		return task_end(task, error == -ENXIO ? 0 : error);
+	if (!dm_task_get_info(task, &info))
+		return task_end(task, failure_set(-EIO, "%s: no information", name));
+	if (uuid != NULL && strcmp(dm_task_get_uuid(task), uuid) != 0)
+		return task_end(task,
+				failure_set(-EEXIST, "%s exists already, and is no device of this mirror",
+					    name));
+	*ret_device = (struct device){
+	    .exists = true,
+	    .suspended = info.suspended,
+	    .live = info.live_table,
+	    .loaded = info.inactive_table,
+	    .number = {info.major, (uint32_t)info.minor},
+	};
+	if (info.live_table)
+		read_first_target(task, &ret_device->line);
+	return task_end(task, 0);
+}
+
+int device_create(const char *name, const char *uuid, struct device *ret_device)
+{
+	struct dm_task *task = task_new(DM_DEVICE_CREATE, name);
+	struct dm_info info;
+	int error;
+
+	if (!dm_task_set_uuid(task, uuid) || !dm_task_set_add_node(task, DM_ADD_NODE_ON_RESUME))
+		abort(); /* out of memory */
+	error = task_run(task);
+	if (error == 0 && !dm_task_get_info(task, &info))
+		error = failure_set(-EIO, "%s: no information", name);
+	if (error == 0)
+		*ret_device = (struct device){.exists = true, .number = {info.major, (uint32_t)info.minor}};
+	return task_end(task, error);
+}
+
+int device_load(const char *name, const struct table_line *line, const struct table_line *tail)
+{
+	struct dm_task *task = task_new(DM_DEVICE_RELOAD, name);
+
+	if (!dm_task_add_target(task, 0, line->sectors, line->type, line->parameters) ||
+	    (tail != NULL &&
+	     !dm_task_add_target(task, line->sectors, tail->sectors, tail->type, tail->parameters)))
+		abort(); /* out of memory */
+	return task_end(task, task_run(task));
+}
+
+int device_clear(const char *name)
+{
+	struct dm_task *task = task_new(DM_DEVICE_CLEAR, name);
+
+	return task_end(task, task_run(task));
+}
+
+int device_switch(enum device_action action, const char *name, bool flush, bool internal)
+{
+	struct dm_task *task = task_new(action == DEVICE_RESUME ? DM_DEVICE_RESUME : DM_DEVICE_SUSPEND, name);
+	int error;
+
+	/* Freezing the file system would write to the mirror, whose writes may be blocked. */
+	if (!dm_task_skip_lockfs(task) || (!flush && !dm_task_no_flush(task)))
+		abort(); /* these only set flags */
+	if (action == DEVICE_RESUME)
+		task_set_udev_flags(task, internal ? INTERNAL_UDEV_FLAGS : 0);
+	error = task_run(task);
+	if (error == -EINTR)
+		error = failure_set(
+		    error, "the suspend of %s was interrupted. If a mirror hangs now, reboot this node",
+		    name);
+	return task_end(task, error);
+}
+
+void device_wait_for_sync_count(const char *name)
+{
+	struct dm_task *task = task_new(DM_DEVICE_STATUS, name);
+
+	if (!dm_task_query_inactive_table(task))
+		abort(); /* this only sets a flag */
+	(void)task_end(task, task_run(task));
+}
+
+int device_identify(const char *name, const char *uuid, struct device_identity *ret_identity)
+{
+	struct dm_task *task = task_new(DM_DEVICE_INFO, name);
+	struct dm_info info;
+	int error;
+
+	*ret_identity = (struct device_identity){.exists = false};
+	if (name == NULL && !dm_task_set_uuid(task, uuid))
+		abort(); /* out of memory */
+	error = task_run(task);
+	if (error != 0 || !dm_task_get_info(task, &info) || !info.exists)
+		return task_end(task, error);
+	*ret_identity = (struct device_identity){.exists = true,
+						 .number = {info.major, (uint32_t)info.minor}};
+	(void)snprintf(ret_identity->name, sizeof(ret_identity->name), "%s", dm_task_get_name(task));
+	(void)snprintf(ret_identity->uuid, sizeof(ret_identity->uuid), "%s", dm_task_get_uuid(task));
+	return task_end(task, 0);
+}
+
+int device_read_status(const char *name, struct table_line *ret_status)
+{
+	struct dm_task *task = task_new(DM_DEVICE_STATUS, name);
+	int error = task_run(task);
+
+	*ret_status = (struct table_line){.sectors = 0};
+	if (error == 0)
+		read_first_target(task, ret_status);
+	return task_end(task, error);
+}
+
+int device_remove(const char *name, bool deferred)
+{
+	struct dm_task *task = task_new(DM_DEVICE_REMOVE, name);
+	int error;
+
+	if (deferred ? !dm_task_deferred_remove(task) : !dm_task_retry_remove(task))
+		abort(); /* these only set flags */
+	/* Release 938b367 accepted the name "control". Without udev, libdevmapper would unlink its own control node. */
+	task_set_udev_flags(task, strcmp(name, "control") == 0 ? DM_UDEV_DISABLE_LIBRARY_FALLBACK : 0);
+	error = task_run(task);
+	if (error == -ENXIO)
+		error = 0; /* it was closed just now */
+	else if (error == -EBUSY)
+		error = failure_set(error,
+				    "%s is in use. Next: lsblk /dev/mapper/%s; fuser -v /dev/mapper/%s", name,
+				    name, name);
+	return task_end(task, error);
+}
+
+int device_make_node(const char *name, struct device_number number)
+{
+	const struct timespec pause = {.tv_nsec = NODE_PAUSE_NS};
+	struct dm_task *task = task_new(DM_DEVICE_MKNODES, name);
+	char path[DEVICE_NAME_BYTES + 32];
+	struct stat status;
+	int error;
+
+	(void)snprintf(path, sizeof(path), "%s/%s", dm_dir(), name);
+	for (unsigned tries = 0; udev_is_running && tries < NODE_TRIES; tries++) {
+		if (stat(path, &status) == 0 && status.st_rdev == makedev(number.major, number.minor))
+			break;
+		(void)nanosleep(&pause, NULL);
+	}
+	error = task_run(task);
+	dm_task_update_nodes();
+	return task_end(task, error);
+}
+
+void device_load_target_module(const char *target)
+{
+	struct dm_task *task = task_new(DM_DEVICE_GET_TARGET_VERSION, target);
+
+	(void)task_end(task, task_run(task));
+}
+
+void device_update_nodes(void)
+{
+	dm_task_update_nodes();
+}

@@ -1,0 +1,11 @@
+# SPDX-License-Identifier: GPL-2.0-or-later
+table_helper_sources = files(
+  'apply.c',
+  'cache_anchor.c',
+  'device.c',
+  'failure.c',
+  'query.c',
+  'table_helper.c',
+  'table_lines.c',
+  'table_listing.c',
+)

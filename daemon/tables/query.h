@@ -1,0 +1,10 @@
+/* SPDX-License-Identifier: GPL-2.0-or-later */
+/* The table helper's query for the state of a managed mirror. It changes no device. */
+#ifndef DAEMON_TABLES_QUERY_H
+#define DAEMON_TABLES_QUERY_H
+
+/* Print the kernel's health letter of each leg, in the order of the superblock. Prints nothing if there is no such
+ * mirror. Returns 0 or a negative errno. */
+int query_health(const char *name);
+
+#endif

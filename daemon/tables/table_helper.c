@@ -1,0 +1,97 @@
+/* SPDX-License-Identifier: GPL-2.0-or-later */
+#include "daemon/tables/table_helper.h"
+
+#include <errno.h>
+#include <fcntl.h>
+#include <signal.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+#include <sys/file.h>
+#include <sys/mman.h>
+#include <sys/prctl.h>
+#include <unistd.h>
+
+#include "daemon/port/dm/helper.h"
+#include "daemon/port/dm/wake.h"
+#include "daemon/tables/apply.h"
+#include "daemon/tables/device.h"
+#include "daemon/tables/failure.h"
+#include "daemon/tables/query.h"
+#include "daemon/tables/table_listing.h"
+
+static void write_file(const char *path, const char *text)
+{
+	int fd = open(path, O_WRONLY | O_CLOEXEC);
+
+	if (fd < 0)
+		return;
+	(void)!write(fd, text, strlen(text));
+	close(fd);
+}
+
+/* When the service manager stops the daemon, it may kill the whole control group. */
+static void leave_cgroup(void)
+{
+	static const char *const roots[] = {"/sys/fs/cgroup", "/sys/fs/cgroup/unified",
+					    "/sys/fs/cgroup/systemd"};
+	char path[64];
+
+	for (size_t i = 0; i < sizeof(roots) / sizeof(roots[0]); i++) {
+		(void)snprintf(path, sizeof(path), "%s/cgroup.procs", roots[i]);
+		write_file(path, "0");
+	}
+}
+
+/* No signal may interrupt this process (hazard K4, interrupted suspend), and it must not wait for I/O that it has
+ * blocked itself (hazard K15, memory for a table). A step that fails is skipped: the helper also works without it. */
+static void protect_process(void)
+{
+	sigset_t all;
+
+	(void)sigfillset(&all);
+	(void)sigprocmask(SIG_SETMASK, &all, NULL);
+	(void)close_range(HELPER_LOCK_FD + 1, ~0u, 0);
+	(void)setsid();
+	(void)prctl(PR_SET_IO_FLUSHER, 1, 0, 0, 0);
+	write_file("/proc/self/oom_score_adj", "-1000");
+	leave_cgroup();
+	(void)mlockall(MCL_CURRENT | MCL_FUTURE);
+}
+
+static int apply_plan_from_stdin(void)
+{
+	char text[TABLE_PLAN_BYTES + 1] = {0};
+	struct table_plan plan;
+	int error;
+
+	protect_process();
+	if (fread(text, 1, TABLE_PLAN_BYTES, stdin) == 0 || table_plan_parse(text, &plan) != 0)
+		return failure_set(-EINVAL, "this is no plan of tables");
+	/* Wait for a helper of a previous daemon. */
+	if (flock(HELPER_LOCK_FD, LOCK_EX) != 0)
+		return failure_set(-errno, "cannot lock out other helpers: %s", strerror(errno));
+	error = apply_plan(&plan);
+	if (error == 0)
+		puts("ok");
+	return error;
+}
+
+int table_helper_main(char *argv[])
+{
+	int error = failure_set(-EINVAL, "unknown request");
+
+	(void)prctl(PR_SET_NAME, "mirror-tables"); /* else it is "exe" */
+	device_library_init();
+	if (argv[1] == NULL)
+		error = apply_plan_from_stdin();
+	else if (strcmp(argv[1], "standing") == 0)
+		error = table_listing_print();
+	else if (strcmp(argv[1], "health") == 0 && argv[2] != NULL)
+		error = query_health(argv[2]);
+	else if (strcmp(argv[1], "wake") == 0 && argv[2] != NULL)
+		error = wake_serve(argv[2], HELPER_LOCK_FD);
+	if (error != 0)
+		printf("error %d %s\n", -error, failure_text());
+	return error == 0 ? EXIT_SUCCESS : EXIT_FAILURE;
+}

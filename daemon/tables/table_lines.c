@@ -1,0 +1,148 @@
+/* SPDX-License-Identifier: GPL-2.0-or-later */
+#include "daemon/tables/table_lines.h"
+
+#include <inttypes.h>
+#include <stdio.h>
+#include <string.h>
+
+#define SECTOR_BYTES 512
+
+/* A read that fails on the source comes to the other leg, and all further ones with it. If that leg is not good it reads the same
+ * disk, and once it has failed, too, the kernel reads nothing any more (hazard K1). So it holds them back, and the mirror gets a new
+ * table meanwhile. The table helper lets them go. */
+#define SECOND_READ_DELAY_MS 10000
+
+#define MIRROR_UUID_PREFIX "mirrorlogd-"
+
+/* --- names --- */
+
+static const char *device_suffix(unsigned device)
+{
+	static const char *const suffixes[DEVICES] = {"-leg0",
+						      "-leg1", [DEVICE_ZERO] = "-zero", [DEVICE_MIRROR] = ""};
+
+	return suffixes[device];
+}
+
+void device_name(const char *mirror, unsigned device, char ret_name[DEVICE_NAME_BYTES])
+{
+	snprintf(ret_name, DEVICE_NAME_BYTES, "%s%s", mirror, device_suffix(device));
+}
+
+void device_fallback_name(const char *mirror, unsigned device, char ret_name[DEVICE_NAME_BYTES])
+{
+	snprintf(ret_name, DEVICE_NAME_BYTES, "%s:%s", mirror, device_suffix(device) + 1);
+}
+
+/* LVM takes a device for internal when its uuid is "LVM-", 64 characters, and then more. */
+static void internal_uuid(const struct uuid *mirror, const char *suffix, char ret_uuid[DEVICE_UUID_BYTES])
+{
+	char digits[2 * sizeof(mirror->bytes) + 1];
+
+	for (size_t i = 0; i < sizeof(mirror->bytes); i++)
+		snprintf(digits + 2 * i, 3, "%02x", mirror->bytes[i]);
+	snprintf(ret_uuid, DEVICE_UUID_BYTES, "LVM-%s%s%s", digits, digits, suffix);
+}
+
+void device_uuid(const struct uuid *mirror, unsigned device, char ret_uuid[DEVICE_UUID_BYTES])
+{
+	char text[UUID_TEXT_BYTES];
+
+	if (device != DEVICE_MIRROR) {
+		internal_uuid(mirror, device_suffix(device), ret_uuid);
+		return;
+	}
+	uuid_format(mirror, text);
+	snprintf(ret_uuid, DEVICE_UUID_BYTES, MIRROR_UUID_PREFIX "%s", text);
+}
+
+bool device_uuid_parse(const char *text, struct uuid *ret_mirror)
+{
+	size_t length = strlen(MIRROR_UUID_PREFIX);
+
+	return strncmp(text, MIRROR_UUID_PREFIX, length) == 0 && uuid_from_text(text + length, ret_mirror);
+}
+
+/* --- tables --- */
+
+void table_line_zero(const struct table_plan *plan, struct table_line *ret_line)
+{
+	*ret_line = (struct table_line){.sectors = plan->size_bytes / SECTOR_BYTES, .type = "zero"};
+}
+
+void table_line_leg(const struct table_plan *plan, unsigned leg, struct device_number zero,
+		    struct table_line *ret_line)
+{
+	uint64_t offset = plan->data_offset_bytes / SECTOR_BYTES, write_offset = offset;
+	uint32_t source_major = plan->legs[plan->source].major, source_minor = plan->legs[plan->source].minor;
+	struct device_number target = {plan->legs[leg].major, plan->legs[leg].minor};
+
+	*ret_line = (struct table_line){.sectors = plan->size_bytes / SECTOR_BYTES};
+	if (plan->legs[leg].state == LEG_GOOD) {
+		strcpy(ret_line->type, "linear");
+		snprintf(ret_line->parameters, sizeof(ret_line->parameters),
+			 "%" PRIu32 ":%" PRIu32 " %" PRIu64, target.major, target.minor, offset);
+		return;
+	}
+	if (plan->legs[leg].state == LEG_OUT) {
+		target = zero;
+		write_offset = 0;
+	}
+	strcpy(ret_line->type, "delay");
+	snprintf(ret_line->parameters, sizeof(ret_line->parameters),
+		 "%" PRIu32 ":%" PRIu32 " %" PRIu64 " %d %" PRIu32 ":%" PRIu32 " %" PRIu64 " 0", source_major,
+		 source_minor, offset, SECOND_READ_DELAY_MS, target.major, target.minor, write_offset);
+}
+
+void table_line_mirror(const struct table_plan *plan, const struct device_number legs[LEGS],
+		       struct table_line *ret_line)
+{
+	const struct device_number *source = &legs[plan->source], *other = &legs[1 - plan->source];
+	char uuid[UUID_TEXT_BYTES];
+
+	*ret_line = (struct table_line){.sectors = plan->size_bytes / SECTOR_BYTES, .type = "mirror"};
+	uuid_format(&plan->mirror, uuid);
+	/* 4 words belong to the log: from the UUID to the size of a region. */
+	snprintf(ret_line->parameters, sizeof(ret_line->parameters),
+		 "userspace 4 %s integrated_flush clustered-core %" PRIu32 " 2 %" PRIu32 ":%" PRIu32
+		 " 0 %" PRIu32 ":%" PRIu32 " 0 1 handle_errors",
+		 uuid, plan->region_bytes / SECTOR_BYTES, source->major, source->minor, other->major,
+		 other->minor);
+}
+
+static size_t length_without_spaces(const char *text)
+{
+	size_t length = strlen(text);
+
+	while (length > 0 && text[length - 1] == ' ')
+		length--;
+	return length;
+}
+
+bool table_line_equal(const struct table_line *a, const struct table_line *b)
+{
+	size_t length = length_without_spaces(a->parameters);
+
+	return a->sectors == b->sectors && strcmp(a->type, b->type) == 0 &&
+	       length == length_without_spaces(b->parameters) &&
+	       memcmp(a->parameters, b->parameters, length) == 0;
+}
+
+/* --- status --- */
+
+bool mirror_status_letters(const char *status, struct device_number leg0, char ret_letters[LEGS])
+{
+	struct device_number first;
+	char letters[LEGS + 1];
+
+	/* 2 253:0 253:1 64/64 1 AA 1 clustered-core */
+	if (sscanf(status, "2 %" SCNu32 ":%" SCNu32 " %*u:%*u %*u/%*u 1 %2[A-Z]", &first.major, &first.minor,
+		   letters) != 3 ||
+	    strlen(letters) != LEGS)
+		return false;
+	bool leg0_first = first.major == leg0.major && first.minor == leg0.minor;
+
+	ret_letters[0] = letters[leg0_first ? 0 : 1];
+	ret_letters[1] = letters[leg0_first ? 1 : 0];
+	return true;
+}

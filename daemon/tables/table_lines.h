@@ -1,0 +1,63 @@
+/* SPDX-License-Identifier: GPL-2.0-or-later */
+/*
+ * What the device-mapper devices of a mirror are called, and their tables (dmsetup(8)). No I/O.
+ *
+ *   NAME-leg0, NAME-leg1  a leg: what it is, its table says
+ *       good              linear DISK: read and written there
+ *       building          delay SOURCE DISK: read from the source's disk, written there; reads are delayed by 10 s
+ *       out               delay SOURCE NAME-zero: read from the source's disk; writes vanish
+ *   NAME-zero             swallows writes; exists while a leg is out. See also cache_anchor.h
+ *   NAME                  the mirror of both legs; the source is listed first, and the kernel reads from it
+ */
+#ifndef DAEMON_TABLE_LINES_H
+#define DAEMON_TABLE_LINES_H
+
+#include "protocol/table_plan.h"
+
+/* The devices of a mirror: 0 .. LEGS - 1 are its legs. */
+enum { DEVICE_ZERO = LEGS, DEVICE_MIRROR, DEVICES };
+
+/* Enough for the longest of device-mapper, with the NUL. */
+#define DEVICE_NAME_BYTES 128
+#define DEVICE_UUID_BYTES 129
+
+void device_name(const char *mirror, unsigned device, char ret_name[DEVICE_NAME_BYTES]);
+
+/* NAME:leg0 and so on, for an internal device whose usual name is taken. No mirror or logical volume has a colon in its name. */
+void device_fallback_name(const char *mirror, unsigned device, char ret_name[DEVICE_NAME_BYTES]);
+
+/*
+ * The uuid of a device in device-mapper. That of NAME says which mirror it is. The others look like uuids of
+ * LVM's internal volumes, so that LVM does not use what it would find there (hazard K10).
+ */
+void device_uuid(const struct uuid *mirror, unsigned device, char ret_uuid[DEVICE_UUID_BYTES]);
+
+/* Returns false when this is not the uuid of a DEVICE_MIRROR. */
+bool device_uuid_parse(const char *text, struct uuid *ret_mirror);
+
+/* Number of a block device. */
+struct device_number {
+	uint32_t major, minor;
+};
+
+/* A table of one target. */
+struct table_line {
+	uint64_t sectors;
+	char type[16];
+	char parameters[256];
+};
+
+void table_line_zero(const struct table_plan *plan, struct table_line *ret_line);
+void table_line_leg(const struct table_plan *plan, unsigned leg, struct device_number zero,
+		    struct table_line *ret_line);
+void table_line_mirror(const struct table_plan *plan, const struct device_number legs[LEGS],
+		       struct table_line *ret_line);
+
+/* Compare with what device-mapper reports, which may end with a space. */
+bool table_line_equal(const struct table_line *a, const struct table_line *b);
+
+/* The letters of both legs from the status of a mirror, in the order of the label's legs. `leg0` is the
+ * number of NAME-leg0. Returns false when the text is no such status. */
+bool mirror_status_letters(const char *status, struct device_number leg0, char ret_letters[LEGS]);
+
+#endif

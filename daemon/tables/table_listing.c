@@ -1,0 +1,132 @@
+/* SPDX-License-Identifier: GPL-2.0-or-later */
+#include "daemon/tables/table_listing.h"
+
+#include <errno.h>
+#include <libdevmapper.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+#include <sys/sysmacros.h>
+
+#include "daemon/tables/table_lines.h"
+#include "protocol/mirror_target.h"
+
+/* Without the module there are no devices, and libdevmapper would try to load it. */
+static bool mapper_exists(void)
+{
+	FILE *file = fopen("/proc/misc", "re");
+	char line[128];
+	bool found = false;
+
+	while (file != NULL && !found && fgets(line, sizeof(line), file) != NULL)
+		found = strstr(line, " device-mapper\n") != NULL;
+	if (file != NULL)
+		fclose(file);
+	return found;
+}
+
+static int run_task(struct dm_task *task)
+{
+	if (dm_task_run(task))
+		return 0;
+	return dm_task_get_errno(task) != 0 ? -dm_task_get_errno(task) : -EIO;
+}
+
+static void print_targets(FILE *out, struct dm_task *task, const struct dm_info *info, bool inactive)
+{
+	struct mirror_target_row row = {.device = {info->major, info->minor},
+					.inactive = inactive,
+					.suspended = info->suspended != 0,
+					.name = dm_task_get_name(task)};
+	char line[TARGET_LINE_BYTES];
+	void *next = NULL;
+
+	do {
+		char *type = NULL, *parameters = NULL;
+
+		next = dm_get_next_target(task, next, &row.start_sector, &row.length_sectors, &type,
+					  &parameters);
+		row.parameters = parameters;
+		if (type != NULL && strcmp(type, "mirror") == 0 &&
+		    strncmp(parameters, "userspace ", 10) == 0 && mirror_target_format(&row, line))
+			fputs(line, out);
+	} while (next != NULL);
+}
+
+static void print_table(FILE *out, struct dm_task *task, bool inactive)
+{
+	char text[UUID_TEXT_BYTES];
+	struct dm_info info;
+	struct uuid mirror;
+
+	if (!dm_task_get_info(task, &info) || !info.exists)
+		return;
+	if (!device_uuid_parse(dm_task_get_uuid(task), &mirror)) {
+		print_targets(out, task, &info, inactive);
+	} else if (!inactive && info.live_table) {
+		uuid_format(&mirror, text);
+		fprintf(out, "%s %s\n", text, dm_task_get_name(task));
+	}
+}
+
+/* The device is selected by number, so a rename does not hide it. Its table may contain dm-crypt keys. */
+static int query_table(FILE *out, dev_t device, bool inactive)
+{
+	struct dm_task *task = dm_task_create(DM_DEVICE_TABLE);
+	int error;
+
+	if (task == NULL || !dm_task_set_major_minor(task, (int)major(device), (int)minor(device), 0) ||
+	    !dm_task_secure_data(task) || (inactive && !dm_task_query_inactive_table(task)))
+		abort(); /* out of memory */
+	error = run_task(task);
+	if (error == 0)
+		print_table(out, task, inactive);
+	dm_task_destroy(task);
+	return error == -ENXIO ? 0 : error; /* removed since it was listed */
+}
+
+static int query_devices(FILE *out)
+{
+	struct dm_task *task = dm_task_create(DM_DEVICE_LIST);
+	const struct dm_names *names;
+	int error;
+
+	if (task == NULL)
+		return -ENOMEM;
+	error = run_task(task);
+	names = error == 0 ? dm_task_get_names(task) : NULL;
+	/* An empty list has one entry with the number 0. */
+	while (error == 0 && names != NULL && names->dev != 0) {
+		/* Inactive first: a table that becomes active between the two queries is then seen twice, not missed. */
+		error = query_table(out, names->dev, true);
+		if (error == 0)
+			error = query_table(out, names->dev, false);
+		names = names->next == 0 ? NULL
+					 : (const struct dm_names *)((const char *)names + names->next);
+	}
+	dm_task_destroy(task);
+	return error;
+}
+
+int table_listing_print(void)
+{
+	char *text = NULL;
+	size_t size = 0;
+	FILE *out;
+	int error;
+
+	if (!mapper_exists())
+		return 0;
+	/* By default libdevmapper fails the whole list if one name has a character that udev does not allow. */
+	(void)dm_set_name_mangling_mode(DM_STRING_MANGLING_NONE);
+	out = open_memstream(&text, &size);
+	if (out == NULL)
+		return -ENOMEM;
+	error = query_devices(out);
+	if (fclose(out) != 0 && error == 0)
+		error = -ENOMEM;
+	if (error == 0)
+		fputs(text, stdout);
+	free(text);
+	return error;
+}

@@ -1,0 +1,15 @@
+/* SPDX-License-Identifier: GPL-2.0-or-later */
+/* The table helper's list of the mirrors that device-mapper has. */
+#ifndef DAEMON_TABLE_LISTING_H
+#define DAEMON_TABLE_LISTING_H
+
+/*
+ * Print "UUID NAME" for each managed mirror with an active table, and a line as in protocol/mirror_target.h for
+ * each `mirror userspace` target in the active or inactive table of any other device.
+ *
+ * Only table text is read, which the kernel provides without asking the daemon. So this works while no daemon
+ * answers, and while a suspend or resume waits. Returns 0, or a negative errno without printing anything.
+ */
+int table_listing_print(void);
+
+#endif

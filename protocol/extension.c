@@ -1,0 +1,74 @@
+/* SPDX-License-Identifier: GPL-2.0-or-later */
+#include "protocol/extension.h"
+
+#include <assert.h>
+#include <string.h>
+
+#include "protocol/fields.h"
+
+#define SECTOR_TITLE "mirrorlogd extn "
+
+void extension_write(struct bytes_writer *writer, const struct extension *extension)
+{
+	bytes_write_u64(writer, extension->features.compatible);
+	bytes_write_u64(writer, extension->features.incompatible);
+	bytes_write_u16(writer, extension->records_bytes);
+	bytes_write_span(writer, extension->records, extension->records_bytes);
+}
+
+void extension_read(struct bytes_reader *reader, struct extension *ret_extension)
+{
+	struct bytes_reader records;
+
+	ret_extension->features.compatible = bytes_read_u64(reader);
+	ret_extension->features.incompatible = bytes_read_u64(reader);
+	ret_extension->records_bytes = bytes_read_u16(reader);
+	ret_extension->records = bytes_read_span(reader, ret_extension->records_bytes);
+	if (reader->failed)
+		return;
+	bytes_reader_init(&records, ret_extension->records, ret_extension->records_bytes);
+	while (bytes_reader_left(&records) > 0) {
+		(void)bytes_read_u16(&records); /* the type */
+		(void)bytes_read_span(&records, bytes_read_u16(&records));
+	}
+	reader->failed = records.failed;
+}
+
+bool extension_is_supported(const struct extension *extension)
+{
+	return (extension->features.incompatible & ~FEATURES_INCOMPATIBLE) == 0;
+}
+
+bool extension_accept(struct bytes_reader *reader)
+{
+	struct extension extension;
+
+	extension_read(reader, &extension);
+	return !reader->failed && extension_is_supported(&extension);
+}
+
+void extension_sector_encode(const struct extension *extension, uint8_t *block)
+{
+	uint8_t *sector = block + SECTOR_BYTES;
+	struct bytes_writer writer;
+
+	memset(sector, 0, SECTOR_BYTES);
+	bytes_writer_init_borrowed(&writer, sector, SECTOR_CHECKSUM_OFFSET);
+	bytes_write_span(&writer, SECTOR_TITLE, SECTOR_TITLE_BYTES);
+	bytes_write_u64(&writer, bytes_get_u64(block + SECTOR_CHECKSUM_OFFSET));
+	extension_write(&writer, extension);
+	assert(!writer.failed);
+	sector_seal(sector);
+}
+
+bool extension_sector_accept(const uint8_t *block)
+{
+	struct bytes_reader reader;
+
+	if (!sector_open(&reader, block + SECTOR_BYTES, SECTOR_TITLE))
+		return true;
+	/* A torn write can leave the extension of another sector 0. */
+	if (bytes_read_u64(&reader) != bytes_get_u64(block + SECTOR_CHECKSUM_OFFSET))
+		return true;
+	return extension_accept(&reader);
+}

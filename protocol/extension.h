@@ -1,0 +1,43 @@
+/* SPDX-License-Identifier: GPL-2.0-or-later */
+/*
+ * An extension: feature flags followed by skippable records (protocol/FORMATS). Superblocks, slot headers, table files
+ * and the frames of external tables all carry it in this encoding. This release defines no record.
+ */
+#ifndef PROTOCOL_EXTENSION_H
+#define PROTOCOL_EXTENSION_H
+
+#include "common/bytes.h"
+#include "protocol/feature_flags.h"
+
+/* The size of an extension without records. */
+#define EXTENSION_MIN_BYTES 18
+
+struct extension {
+	struct features features;
+	const uint8_t *records; /* encoded; borrowed */
+	uint16_t records_bytes;
+};
+
+/* What this release writes. It keeps no flag or record that it does not know. */
+#define EXTENSION_OWN ((struct extension){.features = {.compatible = FEATURES_COMPATIBLE}})
+
+void extension_write(struct bytes_writer *writer, const struct extension *extension);
+
+/* Sets reader->failed if the extension is truncated, or if its records do not fill their length exactly. */
+void extension_read(struct bytes_reader *reader, struct extension *ret_extension);
+
+/* False if it has an incompatible flag that this release does not know. */
+bool extension_is_supported(const struct extension *extension);
+
+/* Reads an extension. True if it is well-formed and supported. */
+bool extension_accept(struct bytes_reader *reader);
+
+/* --- sector 1 of a superblock or slot header --- */
+
+/* Adds the extension to a block whose sector 0 is sealed. */
+void extension_sector_encode(const struct extension *extension, uint8_t *block);
+
+/* False if sector 1 is intact, belongs to this sector 0, and has an extension that is malformed or not supported. */
+bool extension_sector_accept(const uint8_t *block);
+
+#endif

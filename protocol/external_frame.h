@@ -1,0 +1,91 @@
+/* SPDX-License-Identifier: GPL-2.0-or-later */
+/*
+ * Frames of the CPG group for external tables. A frame is a version byte followed by records, which every daemon
+ * applies in the order of delivery (daemon/core/external/replica.h).
+ *
+ * A record is its type in one byte, followed by those of these parts that the type has:
+ *
+ *   table     varint length of the log's UUID, the UUID, le64 ID of the sender's table
+ *   geometry  varints: length and region size in sectors, 1 for a disk log or else 0, number of legs
+ *   numbers   one or three varints
+ *   regions   a region set (common/region_set.h)
+ *   extension feature flags and skippable records (extension.h)
+ *
+ * A large set is split over several records of the same type. Later releases send new information in EXTENSION
+ * records, and not in new types (protocol/FORMATS).
+ */
+#ifndef PROTOCOL_EXTERNAL_FRAME_H
+#define PROTOCOL_EXTERNAL_FRAME_H
+
+#include "common/region_set.h"
+#include "protocol/extension.h"
+
+#define EXTERNAL_FRAME_VERSION 1
+
+/* The values are part of the format. */
+enum external_record_type {
+	/* About nodes. */
+	XR_COMPLETE = 1, /* the sender has restated everything in this view */
+	XR_EXIT,	 /* the sender exits without tables */
+	XR_SUSPECTED,	 /* restated: node `value` left a view and may have tables */
+	XR_CLEARED,	 /* restated: node `value` has exited or was confirmed dead */
+	XR_CONFIRM,	 /* an administrator confirms that node `value` is dead */
+	/* About a table of the sender. */
+	XR_BUSY,    /* restated: I/O from before this view is in flight */
+	XR_QUIET,   /* that I/O has ended */
+	XR_MEMBER,  /* restated: a member of activation `value` */
+	XR_IN_SYNC, /* restated: regions in sync */
+	XR_COPYING, /* restated: a claim for the running kernel copy, which precedes all marks */
+	XR_JOIN,    /* join; `value` is the ID for a new activation */
+	XR_LEAVE,
+	XR_FAILED,
+	XR_MARK,
+	XR_UNMARK,
+	XR_DUE,	 /* regions need a resync */
+	XR_WANT, /* writes wait for these regions */
+	XR_LEAD, /* the oldest member has read the log device */
+	XR_ACK,	 /* the leader has stored version `value` of the log */
+	XR_NACK, /* it failed to store that version */
+	XR_CLAIM,
+	XR_COPIED,
+	XR_RELEASE,
+	/* From later releases. It has no effect unless it has an incompatible flag. */
+	XR_EXTENSION,
+	XR_TYPES_END
+};
+
+/* All members of a log have the same geometry. */
+struct log_geometry {
+	uint64_t length_sectors, region_sectors;
+	bool disk;
+	unsigned leg_count;
+};
+
+struct external_record {
+	enum external_record_type type;
+	char uuid[LOG_UUID_BYTES]; /* empty in a record about nodes */
+	uint64_t table;
+	struct log_geometry geometry;
+	uint64_t value;
+	uint64_t previous; /* JOIN: the activation that this table was in before; 0: none */
+	uint64_t excluded; /* JOIN: an activation that used other devices, and so must end first; 0: none */
+	struct region_set regions;
+	struct extension extension;
+};
+
+uint64_t log_geometry_regions(const struct log_geometry *geometry);
+bool log_geometry_equal(const struct log_geometry *a, const struct log_geometry *b);
+
+/* Append the version byte, or a record. `regions` replaces the set in the record; NULL stands for no regions. */
+void external_frame_begin(struct bytes_writer *writer);
+void external_frame_put(struct bytes_writer *writer, const struct external_record *record,
+			const struct region_set *regions);
+
+/* Returns 0, or -EPROTONOSUPPORT for a frame of another version. */
+int external_frame_open(struct bytes_reader *reader, const uint8_t *bytes, size_t size_bytes);
+
+/* Returns 1 with a record whose regions the caller frees, 0 at the end, -EBADMSG, or -EPROTONOSUPPORT for an
+ * unknown incompatible feature. */
+int external_frame_next(struct bytes_reader *reader, struct external_record *ret_record);
+
+#endif

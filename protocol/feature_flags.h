@@ -1,0 +1,30 @@
+/* SPDX-License-Identifier: GPL-2.0-or-later */
+/*
+ * Feature flags (protocol/FORMATS). All formats share these bits. Release 938b367 has none.
+ */
+#ifndef PROTOCOL_FEATURE_FLAGS_H
+#define PROTOCOL_FEATURE_FLAGS_H
+
+#include <stdbool.h>
+#include <stdint.h>
+
+struct features {
+	uint64_t compatible;   /* a program without the feature may ignore it */
+	uint64_t incompatible; /* a program without the feature must not use what has it */
+};
+
+/* Compatible: the program reads extensions, and stops at what it does not support. */
+#define FEATURE_EXTENSIONS (UINT64_C(1) << 0)
+/* Compatible: the daemon replies to VISIBILITY requests. */
+#define FEATURE_VISIBILITY (UINT64_C(1) << 1)
+
+#define FEATURES_COMPATIBLE   (FEATURE_EXTENSIONS | FEATURE_VISIBILITY)
+#define FEATURES_INCOMPATIBLE UINT64_C(0)
+#define FEATURES_SUPPORTED    ((struct features){FEATURES_COMPATIBLE, FEATURES_INCOMPATIBLE})
+
+static inline bool features_include(struct features all, struct features some)
+{
+	return (some.compatible & ~all.compatible) == 0 && (some.incompatible & ~all.incompatible) == 0;
+}
+
+#endif

@@ -1,0 +1,258 @@
+/* SPDX-License-Identifier: GPL-2.0-or-later */
+#include "protocol/heartbeat.h"
+
+#include <assert.h>
+#include <string.h>
+
+#include <xxhash.h>
+
+#include "protocol/signature.h"
+
+#define HEARTBEAT_TITLE "mirrorlogd beat "
+#define TITLE_PREFIX	"mirrorlogd" /* of every sector in the superblock area, also those of later formats */
+
+/* Counts that begin under different superblocks lie at least half of this apart: 8 years of heartbeats. */
+#define BASE_STEP (UINT64_C(1) << 28)
+
+void write_receipt(struct bytes_writer *writer, const struct heartbeat_receipt *receipt)
+{
+	write_uuid(writer, &receipt->disk);
+	bytes_write_u64(writer, receipt->number);
+}
+
+void read_receipt(struct bytes_reader *reader, struct heartbeat_receipt *ret_receipt)
+{
+	read_uuid(reader, &ret_receipt->disk);
+	ret_receipt->number = bytes_read_u64(reader);
+}
+
+uint64_t heartbeat_block_offset(node_id_t node, uint64_t count)
+{
+	return (node - 1) * HEARTBEAT_NODE_BYTES + count % LABELS_OF_NODE * BLOCK_BYTES;
+}
+
+void heartbeat_encode(const struct heartbeat *heartbeat, node_id_t node, uint8_t block[BLOCK_BYTES])
+{
+	uint8_t sector[BLOCK_BYTES];
+	struct bytes_writer writer;
+
+	sector_begin(&writer, sector, HEARTBEAT_TITLE);
+	bytes_write_u32(&writer, node);
+	write_uuid(&writer, &heartbeat->disk);
+	bytes_write_u64(&writer, heartbeat->count);
+	bytes_write_u64(&writer, heartbeat->shared);
+	write_receipt(&writer, &heartbeat->other);
+	bytes_write_u64(&writer, heartbeat->boot);
+	write_bool(&writer, heartbeat->active);
+	assert(!writer.failed);
+	sector_seal(sector);
+	memcpy(block + HEARTBEAT_OFFSET, sector, SECTOR_BYTES);
+}
+
+/* Bytes after the known fields are ignored, so that a later release can append some. */
+static bool heartbeat_decode(const uint8_t *block, node_id_t node, struct heartbeat *ret_heartbeat)
+{
+	struct bytes_reader reader;
+
+	if (!sector_open(&reader, block + HEARTBEAT_OFFSET, HEARTBEAT_TITLE) ||
+	    bytes_read_u32(&reader) != node)
+		return false;
+	read_uuid(&reader, &ret_heartbeat->disk);
+	ret_heartbeat->count = bytes_read_u64(&reader);
+	ret_heartbeat->shared = bytes_read_u64(&reader);
+	read_receipt(&reader, &ret_heartbeat->other);
+	ret_heartbeat->boot = bytes_read_u64(&reader);
+	ret_heartbeat->active = read_bool(&reader);
+	return !reader.failed;
+}
+
+static bool has_foreign_sector(const uint8_t *block)
+{
+	static const uint8_t zeroes[SECTOR_BYTES];
+
+	for (const uint8_t *sector = block; sector < block + BLOCK_BYTES; sector += SECTOR_BYTES)
+		if (memcmp(sector, TITLE_PREFIX, strlen(TITLE_PREFIX)) != 0 &&
+		    memcmp(sector, zeroes, SECTOR_BYTES) != 0 && !signature_is_sector(sector))
+			return true;
+	return false;
+}
+
+static void note_label(struct heartbeat_history *history, const struct uuid *disk, const struct label *label)
+{
+	if (label->generation <= history->generation || !uuid_equal(&label->legs[label->self].disk, disk))
+		return;
+	history->generation = label->generation;
+	history->rebuilding = label->legs[label->self].state == LEG_BUILDING;
+}
+
+static bool is_first(uint64_t count)
+{
+	return count % (BASE_STEP / 2) == 1;
+}
+
+/*
+ * Only a node's first heartbeat has no predecessor. A superblock in the heartbeat's own block is no excuse: release 938b367 would
+ * have erased that heartbeat too, so both have landed after a rollback.
+ */
+static bool lacks_predecessor(const struct heartbeats *heartbeats, node_id_t node, const uint8_t *bytes)
+{
+	uint64_t count = heartbeats->nodes[node - 1].newest.count;
+	struct label label;
+
+	if (heartbeats->nodes[node - 1].stored != 1 || is_first(count))
+		return false;
+	return !heartbeats_were_erased(heartbeats, node, count) ||
+	       (label_decode_block(bytes + heartbeat_block_offset(node, count), &label) == LABEL_GOOD &&
+		label.generation == heartbeats->generation);
+}
+
+/* `replace` or `create` has given the device to another disk. */
+static bool is_reassigned(const struct heartbeats *heartbeats, const uint8_t *bytes)
+{
+	struct label label;
+
+	return heartbeats->generation == 0 &&
+	       label_decode_block(bytes + (size_t)label_block(1) * BLOCK_BYTES, &label) == LABEL_GOOD &&
+	       !uuid_equal(&label.legs[label.self].disk, &heartbeats->disk);
+}
+
+static enum disk_fault_kind decode_node(struct heartbeats *heartbeats, node_id_t node, const uint8_t *bytes)
+{
+	struct heartbeat_history *history = &heartbeats->nodes[node - 1];
+	enum disk_fault_kind kind = DISK_INTACT;
+
+	*history = (struct heartbeat_history){.signature = XXH3_64bits(bytes, HEARTBEAT_NODE_BYTES)};
+	for (const uint8_t *block = bytes; block < bytes + HEARTBEAT_NODE_BYTES; block += BLOCK_BYTES) {
+		struct heartbeat heartbeat;
+		struct label label;
+
+		if (has_foreign_sector(block))
+			return DISK_OVERWRITTEN;
+		if (label_decode_block(block, &label) == LABEL_GOOD)
+			note_label(history, &heartbeats->disk, &label);
+		if (!heartbeat_decode(block, node, &heartbeat))
+			continue;
+		if (!uuid_equal(&heartbeat.disk, &heartbeats->disk))
+			return DISK_OVERWRITTEN;
+		/* A gap remains when a heartbeat lands just after a rollback. */
+		if (history->stored > 0 && heartbeat.count != history->newest.count + 1 &&
+		    heartbeat.count + 1 != history->newest.count)
+			kind = DISK_STALE;
+		if (history->stored++ == 0 || heartbeat.count > history->newest.count)
+			history->newest = heartbeat;
+	}
+	return kind;
+}
+
+void heartbeats_update(struct heartbeats *heartbeats, const uint8_t *bytes, node_id_t nodes)
+{
+	heartbeats->fault = (struct disk_fault){.kind = DISK_INTACT};
+	for (node_id_t node = 1; node <= nodes; node++) {
+		enum disk_fault_kind kind = decode_node(heartbeats, node,
+							bytes + (node - 1) * HEARTBEAT_NODE_BYTES);
+
+		if (kind != DISK_INTACT && heartbeats->fault.kind == DISK_INTACT)
+			heartbeats->fault = heartbeats_fault(heartbeats, kind, node);
+	}
+	heartbeats->generation = 0;
+	heartbeats->rebuilding = false;
+	for (unsigned i = 0; i < AREAS_MAX; i++)
+		if (heartbeats->nodes[i].generation > heartbeats->generation) {
+			heartbeats->generation = heartbeats->nodes[i].generation;
+			heartbeats->rebuilding = heartbeats->nodes[i].rebuilding;
+		}
+	if (is_reassigned(heartbeats, bytes))
+		heartbeats->fault = heartbeats_fault(heartbeats, DISK_REASSIGNED, 1);
+	for (node_id_t node = 1; node <= nodes && heartbeats->fault.kind == DISK_INTACT; node++)
+		if (lacks_predecessor(heartbeats, node, bytes))
+			heartbeats->fault = heartbeats_fault(heartbeats, DISK_STALE, node);
+}
+
+void heartbeats_init(struct heartbeats *heartbeats, const struct label *label,
+		     const uint8_t bytes[LABEL_BYTES])
+{
+	*heartbeats = (struct heartbeats){.disk = label->legs[label->self].disk};
+	heartbeats_update(heartbeats, bytes, label->areas);
+}
+
+/* Re-add keeps the generation and sets `rebuilding`, so that superblock is newer than the in-sync one of the same generation. */
+uint64_t heartbeats_base(const struct heartbeats *heartbeats)
+{
+	return label_written_s(heartbeats->generation) * BASE_STEP +
+	       (heartbeats->rebuilding ? BASE_STEP / 2 : 0);
+}
+
+struct disk_fault heartbeats_fault(const struct heartbeats *heartbeats, enum disk_fault_kind kind,
+				   node_id_t node)
+{
+	return (struct disk_fault){.kind = kind,
+				   .node = node,
+				   .signature = heartbeats->nodes[node - 1].signature};
+}
+
+/*
+ * Release 938b367 erases heartbeats when it writes a superblock, and when it prepares a disk for re-add. The superblock that it
+ * leaves proves that the disk is newer than every count up to its base.
+ */
+bool heartbeats_were_erased(const struct heartbeats *heartbeats, node_id_t node, uint64_t count)
+{
+	const struct heartbeat_history *history = &heartbeats->nodes[node - 1];
+
+	return history->stored < LABELS_OF_NODE && !is_first(history->newest.count) &&
+	       count <= heartbeats_base(heartbeats);
+}
+
+static bool exceeds(const struct heartbeat_receipt *receipt, const struct heartbeats *heartbeats,
+		    uint64_t number)
+{
+	return uuid_equal(&receipt->disk, &heartbeats->disk) && receipt->number > number;
+}
+
+bool heartbeats_lack_count(const struct heartbeats *heartbeats, node_id_t node,
+			   const struct heartbeat_receipt *receipt)
+{
+	return exceeds(receipt, heartbeats, heartbeats->nodes[node - 1].newest.count) &&
+	       !heartbeats_were_erased(heartbeats, node, receipt->number);
+}
+
+struct disk_fault heartbeats_judge(const struct heartbeats *subject, const struct heartbeats *witness)
+{
+	if (subject->fault.kind != DISK_INTACT || witness == NULL)
+		return subject->fault;
+	for (node_id_t node = 1; node <= AREAS_MAX; node++) {
+		const struct heartbeat_receipt *receipt = &witness->nodes[node - 1].newest.other;
+
+		if (exceeds(receipt, subject, subject->nodes[node - 1].newest.shared) &&
+		    !heartbeats_were_erased(subject, node, receipt->number))
+			return heartbeats_fault(subject, DISK_STALE, node);
+	}
+	return subject->fault;
+}
+
+struct disk_fault heartbeats_judge_returning(const struct heartbeats *returning,
+					     const struct heartbeats *source)
+{
+	/* The source has had new superblocks since the disk failed, so these prove nothing here. */
+	for (node_id_t node = 1; node <= AREAS_MAX; node++)
+		if (exceeds(&returning->nodes[node - 1].newest.other, source,
+			    source->nodes[node - 1].newest.shared))
+			return heartbeats_fault(returning, DISK_STALE, node);
+	return heartbeats_judge(returning, source);
+}
+
+bool disk_faults_are_equal(const struct disk_fault *a, const struct disk_fault *b)
+{
+	return a->kind == b->kind && a->node == b->node && a->signature == b->signature;
+}
+
+const char *disk_fault_text(enum disk_fault_kind kind)
+{
+	switch (kind) {
+	case DISK_OVERWRITTEN: return "the disk was overwritten by another program";
+	case DISK_STALE: return "the disk lacks acknowledged writes (rolled back, erased or a clone)";
+	case DISK_CONTENDED: return "another host writes to the disk with this node's id";
+	case DISK_REASSIGNED: return "the device now has the superblock of another disk";
+	case DISK_INTACT: break;
+	}
+	return "the disk is intact";
+}

@@ -1,0 +1,111 @@
+/* SPDX-License-Identifier: GPL-2.0-or-later */
+/*
+ * Heartbeats: the evidence that a disk holds everything that was written to it. protocol/HEARTBEAT has the design and the layout.
+ *
+ * Each node keeps its last two heartbeats in the last sector of its two superblock blocks.
+ */
+#ifndef PROTOCOL_HEARTBEAT_H
+#define PROTOCOL_HEARTBEAT_H
+
+#include "protocol/area.h"
+#include "protocol/fields.h"
+
+#define HEARTBEAT_INTERVAL_S 2
+#define HEARTBEAT_WATCH_S    (2 * HEARTBEAT_INTERVAL_S + 1) /* an active node writes one within this time */
+
+#define HEARTBEAT_OFFSET     (BLOCK_BYTES - SECTOR_BYTES)	    /* within a block */
+#define HEARTBEAT_NODE_BYTES ((size_t)LABELS_OF_NODE * BLOCK_BYTES) /* the blocks of one node */
+
+/* A write that a disk has acknowledged. */
+struct heartbeat_receipt {
+	struct uuid disk; /* zero: none */
+	uint64_t number;
+};
+
+struct heartbeat {
+	struct uuid disk;		/* that it is written to */
+	uint64_t count;			/* one more than that of the node's previous heartbeat on this disk */
+	uint64_t shared;		/* advances like `count`, but only while the node uses both legs */
+	struct heartbeat_receipt other; /* the other leg has at least this `shared` */
+	uint64_t boot;			/* of the writer */
+	bool active;			/* false after an orderly deactivation */
+};
+
+enum disk_fault_kind {
+	DISK_INTACT,
+	DISK_OVERWRITTEN, /* the superblock area holds data of another program or another disk */
+	DISK_STALE,	  /* it lacks a write that it has acknowledged: it was rolled back, or is a copy */
+	DISK_CONTENDED,	  /* another host writes with this node's id */
+	DISK_REASSIGNED,  /* `replace` or `create` has reused the device since it was opened */
+};
+
+/*
+ * A read can overlap a write, or precede a write that the caller already knows of. So a fault counts only when a second read,
+ * begun after the first was judged, gives an equal one.
+ */
+struct disk_fault {
+	enum disk_fault_kind kind;
+	node_id_t node;	    /* in whose blocks it shows */
+	uint64_t signature; /* of these blocks */
+};
+
+/* The superblock area of one disk, or its beginning. */
+struct heartbeats {
+	struct uuid disk;
+	uint64_t generation;	 /* of the newest superblock that was read from this disk */
+	bool rebuilding;	 /* that superblock gives this disk the state `building` */
+	struct disk_fault fault; /* what the disk shows by itself */
+	struct heartbeat_history {
+		struct heartbeat newest; /* all zero if there is none */
+		unsigned stored;	 /* 0 to 2 */
+		uint64_t signature;
+		uint64_t generation; /* of the newer superblock in the node's blocks; 0: none */
+		bool rebuilding;
+	} nodes[AREAS_MAX];
+};
+
+void write_receipt(struct bytes_writer *writer, const struct heartbeat_receipt *receipt);
+void read_receipt(struct bytes_reader *reader, struct heartbeat_receipt *ret_receipt);
+
+/* Offset on the disk of the block that takes this heartbeat. */
+uint64_t heartbeat_block_offset(node_id_t node, uint64_t count);
+
+/* Changes only the heartbeat sector of the block. */
+void heartbeat_encode(const struct heartbeat *heartbeat, node_id_t node, uint8_t block[BLOCK_BYTES]);
+
+/* Begin with the whole superblock area of a disk, whose newest superblock is `label`. */
+void heartbeats_init(struct heartbeats *heartbeats, const struct label *label,
+		     const uint8_t bytes[LABEL_BYTES]);
+
+/* Update with a later read of the blocks of nodes 1 to `nodes`. */
+void heartbeats_update(struct heartbeats *heartbeats, const uint8_t *bytes, node_id_t nodes);
+
+/* The count that precedes a node's first heartbeat on this disk. */
+uint64_t heartbeats_base(const struct heartbeats *heartbeats);
+
+struct disk_fault heartbeats_fault(const struct heartbeats *heartbeats, enum disk_fault_kind kind,
+				   node_id_t node);
+
+/* True if a program of release 938b367 may have erased the node's heartbeat with this count. */
+bool heartbeats_were_erased(const struct heartbeats *heartbeats, node_id_t node, uint64_t count);
+
+/* True if the receipt is for this disk, and the node's `count` there is lower. */
+bool heartbeats_lack_count(const struct heartbeats *heartbeats, node_id_t node,
+			   const struct heartbeat_receipt *receipt);
+
+/* Judge a disk by itself, and by the receipts on the other leg's disk. `witness` may be NULL. */
+struct disk_fault heartbeats_judge(const struct heartbeats *subject, const struct heartbeats *witness);
+
+/*
+ * Judge a failed disk that is to be added again. With a fault it needs a full rebuild: it was changed while it was out, or it
+ * has writes that the source lacks, because the source was rolled back.
+ */
+struct disk_fault heartbeats_judge_returning(const struct heartbeats *returning,
+					     const struct heartbeats *source);
+
+bool disk_faults_are_equal(const struct disk_fault *a, const struct disk_fault *b);
+
+/* A clause for messages. */
+const char *disk_fault_text(enum disk_fault_kind kind);
+
+#endif

@@ -1,0 +1,77 @@
+/* SPDX-License-Identifier: GPL-2.0-or-later */
+/*
+ * One `mirror userspace` target of a device-mapper table. The kernel's requests name neither the device nor its
+ * legs, so the daemon reads them from the table.
+ */
+#ifndef PROTOCOL_MIRROR_TARGET_H
+#define PROTOCOL_MIRROR_TARGET_H
+
+#include <stdbool.h>
+#include <stdint.h>
+
+#include "common/types.h"
+
+#define TARGET_LEGS_MAX		 9   /* DM_KCOPYD_MAX_REGIONS + 1, the limit of mirror_ctr() */
+#define TARGET_NAME_BYTES	 128 /* DM_NAME_LEN */
+#define TARGET_CONSTRUCTOR_BYTES 336 /* the kernel sends at most 332 bytes of data */
+
+struct device_id {
+	uint32_t major, minor;
+};
+
+struct target_leg {
+	struct device_id device;
+	uint64_t offset_sectors;
+};
+
+/* Table files contain this struct (table_file.h), so its layout is part of their format. */
+struct target_layout {
+	struct device_id device; /* the mirror */
+	uint64_t start_sector;	 /* of the target within that device */
+	struct target_leg legs[TARGET_LEGS_MAX];
+	uint32_t leg_count;
+	uint32_t handle_errors; /* 0 or 1 */
+	char name[TARGET_NAME_BYTES];
+};
+
+struct mirror_target {
+	char uuid[LOG_UUID_BYTES];
+	/* "LENGTH clustered-disk 253:4 1024 nosync": byte for byte what the kernel sends with CTR. */
+	char constructor[TARGET_CONSTRUCTOR_BYTES];
+	struct target_layout layout;
+	bool inactive;	/* in the device's inactive table */
+	bool suspended; /* the device is suspended, or its resume has not returned yet */
+};
+
+static inline bool device_id_equal(struct device_id a, struct device_id b)
+{
+	return a.major == b.major && a.minor == b.minor;
+}
+
+/*
+ * The table helper reports each target to the daemon as one line:
+ *
+ *   target MAJOR:MINOR START LENGTH active|inactive running|suspended NAME PARAMETERS
+ *
+ * PARAMETERS is the text of `dmsetup table` after the word "mirror". In NAME and PARAMETERS, a backslash, a
+ * space and every byte that is not printable ASCII is written as \xHH.
+ */
+struct mirror_target_row {
+	struct device_id device;
+	uint64_t start_sector, length_sectors;
+	bool inactive, suspended;
+	const char *name, *parameters;
+};
+
+/* More than a UUID, a constructor string and nine legs need. */
+#define TARGET_PARAMETERS_BYTES 1024
+#define TARGET_LINE_BYTES	(128 + 4 * (TARGET_NAME_BYTES + TARGET_PARAMETERS_BYTES))
+
+/* Write the line, with its newline. Returns false if a text is too long for any table that the daemon serves. */
+bool mirror_target_format(const struct mirror_target_row *row, char ret_line[TARGET_LINE_BYTES]);
+
+/* Parse one such line, which ends with a newline or a NUL. Returns false for any other line, and for a mirror
+ * whose log is not a `userspace` log of a clustered type. */
+bool mirror_target_parse(const char *line, struct mirror_target *ret_target);
+
+#endif

@@ -1,0 +1,315 @@
+/* SPDX-License-Identifier: GPL-2.0-or-later */
+/* udev, multipath, cache flags and kernel versions. A mount namespace provides fake udev state and a fake sysfs. */
+#include "tests/port/port_test.h"
+
+#include <pthread.h>
+#include <sched.h>
+#include <stdio.h>
+#include <string.h>
+#include <sys/mount.h>
+#include <sys/stat.h>
+#include <unistd.h>
+
+#include "daemon/admin/disk_warnings.h"
+#include "daemon/port/disk/disks.h"
+#include "daemon/port/system/kernel_defects.h"
+#include "daemon/port/system/sysfs.h"
+
+#define DISK_BYTES (UINT64_C(4) << 20)
+#define PATH_BYTES 128
+#define CLAIMED	   "E:DM_MULTIPATH_DEVICE_PATH=1\n"
+#define UNCLAIMED  "E:DM_MULTIPATH_DEVICE_PATH=0\n"
+
+static struct loop_device disk;
+static struct label label = {.generation = 1, .areas = 1};
+
+/* Creates the directories too. */
+static void write_file(const char *dir, const char *name, const char *text)
+{
+	char path[2 * PATH_BYTES];
+	FILE *file;
+
+	(void)snprintf(path, sizeof(path), "%s/%s", dir, name);
+	for (char *slash = strchr(path + 1, '/'); slash != NULL; slash = strchr(slash + 1, '/')) {
+		*slash = '\0';
+		(void)mkdir(path, 0700);
+		*slash = '/';
+	}
+	file = fopen(path, "we");
+	assert_non_null(file);
+	assert_true(fputs(text, file) >= 0);
+	assert_int_equal(fclose(file), 0);
+}
+
+/* --- which disks the daemon takes --- */
+
+static int disk_setup(void **state)
+{
+	uint8_t block[BLOCK_BYTES];
+
+	port_test_setup(state);
+	assert_int_equal(loop_device_make(*state, "disk", DISK_BYTES, &disk), 0);
+	(void)snprintf(label.name, sizeof(label.name), "udev-%d", (int)getpid());
+	memset(label.mirror.bytes, 0x71, sizeof(label.mirror.bytes));
+	memset(label.legs[0].disk.bytes, 0x72, sizeof(label.legs[0].disk.bytes));
+	memset(label.legs[1].disk.bytes, 0x73, sizeof(label.legs[1].disk.bytes));
+	assert_int_equal(label_lay_out(&label, DISK_BYTES), 0);
+	label_encode(&label, block);
+	assert_int_equal(pwrite(disk.fd, block, sizeof(block), (off_t)label_block(1) * BLOCK_BYTES),
+			 sizeof(block));
+	assert_int_equal(fsync(disk.fd), 0);
+	assert_int_equal(mount("none", "/run", "tmpfs", 0, NULL), 0);
+	write_file("/run/udev", "control", "");
+	return 0;
+}
+
+static int disk_teardown(void **state)
+{
+	assert_int_equal(umount2("/run", MNT_DETACH), 0);
+	loop_device_free(&disk);
+	return port_test_teardown(state);
+}
+
+static void udev_process(const char *properties)
+{
+	char path[PATH_BYTES];
+
+	write_file("/run/udev/data", "new", properties);
+	(void)snprintf(path, sizeof(path), "/run/udev/data/b%u:%u", disk.major, disk.minor);
+	assert_int_equal(rename("/run/udev/data/new", path), 0);
+}
+
+static size_t count_taken(struct port_test *test)
+{
+	const struct effect effect = {.type = EFFECT_FIND, .token = 1, .find = {.name = label.name}};
+	size_t index = test->event_count;
+	struct disks *disks;
+
+	assert_int_equal(disks_open(&test->config, &disks), 0);
+	disks_perform(disks, &effect);
+	port_test_run(test, index + 1);
+	disks_close(disks);
+	assert_int_equal(test->events[index].event.type, EVENT_FOUND);
+	return test->events[index].event.found.count;
+}
+
+static void disk_is_taken_only_after_udev(void **state)
+{
+	write_file("/run/udev", "queue", "");
+	assert_int_equal(count_taken(*state), 0);
+	udev_process(UNCLAIMED);
+	assert_int_equal(count_taken(*state), 1);
+}
+
+static void *process_soon(void *unused)
+{
+	(void)usleep(200000);
+	udev_process(UNCLAIMED);
+	return unused;
+}
+
+static void search_waits_briefly_for_udev(void **state)
+{
+	pthread_t thread;
+
+	write_file("/run/udev", "queue", "");
+	assert_int_equal(pthread_create(&thread, NULL, process_soon, NULL), 0);
+	assert_int_equal(count_taken(*state), 1);
+	assert_int_equal(pthread_join(thread, NULL), 0);
+}
+
+static void disk_without_an_event_is_taken(void **state)
+{
+	assert_int_equal(count_taken(*state), 1);
+}
+
+static void claimed_path_is_refused_only_where_udev_runs(void **state)
+{
+	udev_process(CLAIMED);
+	assert_int_equal(count_taken(*state), 0);
+	assert_int_equal(unlink("/run/udev/control"), 0);
+	assert_int_equal(count_taken(*state), 1);
+}
+
+static void failed_lookup_is_refused_only_where_udev_runs(void **state)
+{
+	udev_process(UNCLAIMED);
+	assert_int_equal(mount("none", "/sys/dev/block", "tmpfs", 0, NULL), 0);
+	assert_int_equal(count_taken(*state), 0);
+	assert_int_equal(unlink("/run/udev/control"), 0);
+	assert_int_equal(count_taken(*state), 1);
+	assert_int_equal(umount2("/sys/dev/block", MNT_DETACH), 0);
+}
+
+static void claimed_path_of_an_active_mirror_stays_in_use(void **state)
+{
+	char dir[PATH_BYTES], number[32];
+
+	udev_process(CLAIMED);
+	assert_int_equal(mount("none", "/sys/class/block", "tmpfs", 0, NULL), 0);
+	(void)snprintf(dir, sizeof(dir), "/sys/class/block/%s", strrchr(disk.path, '/') + 1);
+	(void)snprintf(number, sizeof(number), "%u:%u\n", disk.major, disk.minor);
+	write_file(dir, "dev", number);
+	write_file(dir, "size", "8192\n");
+	assert_int_equal(count_taken(*state), 0);
+	write_file(dir, "holders/dm-0", "");
+	write_file("/sys/class/block/dm-0", "dm/uuid",
+		   "LVM-0123456789abcdef0123456789abcdef0123456789abcdef0123456789abcdef-leg0");
+	assert_int_equal(count_taken(*state), 1);
+	assert_int_equal(umount2("/sys/class/block", MNT_DETACH), 0);
+}
+
+/* --- warnings in the status --- */
+
+static struct status_mirror mirror;
+
+static int sysfs_setup(void **state)
+{
+	mirror = (struct status_mirror){
+	    .name = "data",
+	    .active = true,
+	    .generation = 1,
+	    .legs = {{.path = "/dev/sda", .major = 8, .state = LEG_GOOD},
+		     {.path = "/dev/sdb", .major = 8, .minor = 16, .state = LEG_GOOD}}};
+	*state = disk_warnings_new();
+	return mount("none", "/sys/dev/block", "tmpfs", 0, NULL);
+}
+
+static int sysfs_teardown(void **state)
+{
+	disk_warnings_free(*state);
+	return umount("/sys/dev/block");
+}
+
+static void set_attribute(const char *device, const char *name, const char *text)
+{
+	char dir[PATH_BYTES];
+
+	(void)snprintf(dir, sizeof(dir), "/sys/dev/block/%s", device);
+	write_file(dir, name, text);
+}
+
+static void stack(const char *upper, const char *lower, const char *name)
+{
+	char path[PATH_BYTES];
+
+	(void)snprintf(path, sizeof(path), "holders/%s/dev", upper);
+	set_attribute(lower, path, upper);
+	set_attribute(upper, "dm/name", name);
+	set_attribute(upper, "queue/write_cache", "write back");
+}
+
+static const char *warning(struct disk_warnings *warnings, enum status_reason reason)
+{
+	struct core_status status = {.mirrors = &mirror, .mirror_count = 1};
+
+	mirror.trouble = (struct status_trouble){.reason = reason};
+	disk_warnings_add(warnings, &status);
+	return mirror.trouble.text;
+}
+
+static void leg_on_a_path_of_a_map_is_reported(void **state)
+{
+	stack("253:0", "8:16", "data-leg1");
+	assert_string_equal(warning(*state, REASON_NONE), "");
+	stack("253:1", "8:16", "mpathb");
+	set_attribute("253:1", "dm/uuid", "mpath-36001");
+	assert_non_null(strstr(warning(*state, REASON_NONE),
+			       "/dev/sdb, which is only one path of the multipath map mpathb"));
+	assert_int_equal(mirror.trouble.reason, REASON_DISK);
+	assert_string_equal(warning(*state, REASON_FENCING), "");
+}
+
+/* A thread searches, so the result of a change shows in a later status. */
+static const char *warning_once(struct disk_warnings *warnings, enum status_reason reason, bool present)
+{
+	for (int polls = 0; polls < 3000 && (*warning(warnings, reason) != '\0') != present; polls++)
+		(void)usleep(10000);
+	return mirror.trouble.text;
+}
+
+static void volume_that_drops_flushes_is_reported(void **state)
+{
+	stack("253:0", "8:16", "data-leg1");
+	stack("253:1", "253:0", "data");
+	stack("253:2", "253:1", "vg-\033volume");
+	set_attribute("253:2", "queue/write_cache", "write through");
+	assert_string_equal(warning(*state, REASON_NONE), "");
+	set_attribute("8:16", "queue/write_cache", "write back");
+	mirror.generation++;
+	assert_non_null(strstr(warning_once(*state, REASON_COPYING, true),
+			       "vg-\\x1bvolume drops flushes, but leg 1"));
+	assert_string_not_equal(warning(*state, REASON_NONE), "");
+	set_attribute("253:2", "queue/write_cache", "write back");
+	assert_string_equal(warning_once(*state, REASON_NONE, false), "");
+}
+
+/* --- kernel defects --- */
+
+static void defects_depend_on_the_release(void **state)
+{
+	static const struct {
+		const char *release;
+		bool misaligned, ignored, open_group, sectors;
+	} kernels[] = {
+	    {"6.1.0-59-amd64", false, false, false, true},
+	    {"6.12.122+deb12-amd64", false, false, true, false},
+	    {"6.18.15+deb13-amd64", true, false, true, false},
+	    {"7.3.4", false, true, true, false},
+	    {"unknown", false, false, false, false},
+	};
+
+	(void)state;
+	for (size_t i = 0; i < sizeof(kernels) / sizeof(kernels[0]); i++) {
+		const char *release = kernels[i].release;
+
+		assert_int_equal(kernel_defect_warning(DEFECT_MISALIGNED_IO, release) != NULL,
+				 kernels[i].misaligned);
+		assert_int_equal(kernel_defect_warning(DEFECT_IGNORED_ERRORS, release) != NULL,
+				 kernels[i].ignored);
+		assert_int_equal(kernel_defect_warning(DEFECT_OPEN_GROUP, release) != NULL,
+				 kernels[i].open_group);
+		assert_int_equal(kernel_defect_warning(DEFECT_LARGE_SECTORS, release) != NULL,
+				 kernels[i].sectors);
+	}
+}
+
+static void path_is_gone_once_it_leads_to_another_disk(void **state)
+{
+	char number[32];
+
+	(void)state;
+	(void)snprintf(number, sizeof(number), "%u:%u", disk.major, disk.minor);
+	assert_int_equal(mount("none", "/sys/dev/block", "tmpfs", 0, NULL), 0);
+	assert_false(sysfs_disk_is_gone(disk.path, disk.major, disk.minor, "naa.a"));
+	set_attribute(number, "device/wwid", "naa.a");
+	assert_false(sysfs_disk_is_gone(disk.path, disk.major, disk.minor, "naa.a"));
+	assert_true(sysfs_disk_is_gone(disk.path, disk.major, disk.minor, "naa.b"));
+	assert_true(sysfs_disk_is_gone(disk.path, disk.major, disk.minor + 1, "naa.a"));
+	assert_true(sysfs_disk_is_gone("/dev/no-such-disk", disk.major, disk.minor, "naa.a"));
+	assert_int_equal(umount2("/sys/dev/block", MNT_DETACH), 0);
+}
+
+#define DISK_TEST(name)	 cmocka_unit_test_setup_teardown(name, disk_setup, disk_teardown)
+#define SYSFS_TEST(name) cmocka_unit_test_setup_teardown(name, sysfs_setup, sysfs_teardown)
+
+int main(void)
+{
+	const struct CMUnitTest tests[] = {
+	    DISK_TEST(disk_is_taken_only_after_udev),
+	    DISK_TEST(search_waits_briefly_for_udev),
+	    DISK_TEST(disk_without_an_event_is_taken),
+	    DISK_TEST(claimed_path_is_refused_only_where_udev_runs),
+	    DISK_TEST(failed_lookup_is_refused_only_where_udev_runs),
+	    DISK_TEST(claimed_path_of_an_active_mirror_stays_in_use),
+	    DISK_TEST(path_is_gone_once_it_leads_to_another_disk),
+	    SYSFS_TEST(leg_on_a_path_of_a_map_is_reported),
+	    SYSFS_TEST(volume_that_drops_flushes_is_reported),
+	    cmocka_unit_test(defects_depend_on_the_release),
+	};
+
+	if (!loop_device_possible() || unshare(CLONE_NEWNS) != 0)
+		return EXIT_SKIPPED;
+	assert_int_equal(mount(NULL, "/", NULL, MS_REC | MS_PRIVATE, NULL), 0);
+	return cmocka_run_group_tests(tests, NULL, NULL);
+}

@@ -1,0 +1,202 @@
+/* SPDX-License-Identifier: GPL-2.0-or-later */
+/* Listing and waking the targets of external tables. A script replaces the table helper. */
+#include "tests/port/port_test.h"
+
+#include <errno.h>
+#include <fcntl.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <sys/stat.h>
+#include <unistd.h>
+
+#include "daemon/port/dm/helper.h"
+#include "daemon/port/dm/target_list.h"
+#include "daemon/port/dm/wake.h"
+#include "daemon/port/system/device.h"
+
+#define POLLS_MAX 10000
+
+#define LISTING                                                                                              \
+	"00112233-4455-6677-8899-aabbccddeeff data\n"                                                        \
+	"target 253:7 0 8 active running m "                                                                 \
+	"userspace\\x203\\x20id\\x20clustered-core\\x208\\x202\\x208:1\\x200\\x208:2\\x200\n"
+
+static void set_helper(struct port_test *test, const char *commands)
+{
+	static char path[128];
+	char script[512];
+	int size = snprintf(script, sizeof(script), "#!/bin/sh\ncd %s\n%s\n", test->dir, commands);
+
+	port_test_write(test, "helper", script, (size_t)size);
+	(void)snprintf(path, sizeof(path), "%s/helper", test->dir);
+	assert_int_equal(chmod(path, 0700), 0);
+	test->config.table_helper = path;
+	test->config.disks_dir = test->dir;
+}
+
+/* --- listing --- */
+
+static void on_listed(void *context, const struct mirror_target *targets, size_t count)
+{
+	assert_int_equal(count, 1);
+	assert_string_equal(targets->uuid, "id");
+	assert_string_equal(targets->constructor, "8 clustered-core 8");
+	port_test_called(context);
+}
+
+static void listing_is_retried_until_it_succeeds(void **state)
+{
+	struct port_test *test = *state;
+	struct target_list *list;
+
+	port_test_write(test, "listing", LISTING, strlen(LISTING));
+	set_helper(test, "if mkdir failed; then echo error 5 no luck; else cat listing; fi");
+	list = target_list_new(&test->config, on_listed, test);
+	for (unsigned calls = 1; calls <= 2; calls++) {
+		target_list_request(list);
+		assert_int_equal(test->calls, calls - 1);
+		port_test_run_calls(test, calls);
+	}
+	target_list_free(list);
+}
+
+/* --- waking --- */
+
+#define TAKE_REQUESTS "dd bs=8 count=1 <&3"
+
+/* The helper takes the requests, records its arguments, and then blocks for as long as the file "blocked" exists. */
+static struct wakes *blocked_wakes(struct port_test *test)
+{
+	port_test_write(test, "blocked", "", 0);
+	port_test_write(test, "reads", "", 0);
+	set_helper(test, TAKE_REQUESTS "; echo $* >>reads; while [ -e blocked ]; do sleep 0.01; done");
+	return wakes_new(&test->config);
+}
+
+static void expect_reads(struct port_test *test, const char *expected)
+{
+	char reads[256] = "";
+	struct stat status = {0};
+
+	for (int i = 0; i < POLLS_MAX && (size_t)status.st_size < strlen(expected); i++) {
+		port_test_run_for(test, 1);
+		assert_int_equal(stat(port_test_path(test, "reads"), &status), 0);
+	}
+	port_test_run_for(test, 50);
+	assert_int_equal(stat(port_test_path(test, "reads"), &status), 0);
+	assert_in_range(status.st_size, 0, sizeof(reads) - 1);
+	port_test_read(test, "reads", reads, (size_t)status.st_size);
+	assert_string_equal(reads, expected);
+}
+
+static void requests_during_a_read_cause_one_more(void **state)
+{
+	const struct target_layout first = {.device = {253, 7}},
+				   second = {.device = {253, 7}, .start_sector = 64};
+	struct port_test *test = *state;
+	struct wakes *wakes = blocked_wakes(test);
+
+	wakes_request(wakes, &first);
+	expect_reads(test, "wake 253:7:0\n");
+	for (int i = 0; i < 3; i++)
+		wakes_request(wakes, &first);
+	wakes_request(wakes, &second);
+	expect_reads(test, "wake 253:7:0\nwake 253:7:64\n");
+	assert_int_equal(unlink(port_test_path(test, "blocked")), 0);
+	expect_reads(test, "wake 253:7:0\nwake 253:7:64\nwake 253:7:0\n");
+	wakes_free(wakes);
+}
+
+static void request_that_a_helper_left_is_retried(void **state)
+{
+	const struct target_layout target = {.device = {253, 7}};
+	struct port_test *test = *state;
+	struct wakes *wakes;
+
+	port_test_write(test, "reads", "", 0);
+	set_helper(test, "echo $* >>reads; mkdir failed || " TAKE_REQUESTS);
+	wakes = wakes_new(&test->config);
+	wakes_request(wakes, &target);
+	expect_reads(test, "wake 253:7:0\nwake 253:7:0\n");
+	wakes_free(wakes);
+}
+
+static void blocked_read_holds_no_descriptor_and_no_exit(void **state)
+{
+	const struct target_layout target = {.device = {253, 7}};
+	struct port_test *test = *state;
+	struct wakes *wakes = blocked_wakes(test);
+	int ends[2];
+	char byte;
+
+	assert_int_equal(pipe2(ends, O_NONBLOCK), 0);
+	wakes_request(wakes, &target);
+	expect_reads(test, "wake 253:7:0\n");
+	wakes_free(wakes);
+	close(ends[1]);
+	assert_int_equal(read(ends[0], &byte, 1), 0);
+	close(ends[0]);
+}
+
+/* --- a real block device --- */
+
+static unsigned long completed_reads(struct device_id device)
+{
+	char path[64], text[32] = "";
+	FILE *file;
+
+	(void)snprintf(path, sizeof(path), "/sys/dev/block/%u:%u/stat", device.major, device.minor);
+	file = fopen(path, "re");
+	assert_non_null(file);
+	assert_non_null(fgets(text, sizeof(text), file));
+	(void)fclose(file);
+	return strtoul(text, NULL, 10);
+}
+
+/* This program is the helper, and works only once in a directory: one process must serve all requests. */
+static void block_device_is_resolved_and_read(void **state)
+{
+	struct port_test *test = *state;
+	struct loop_device loop;
+	struct device_id device;
+	struct target_layout target = {.start_sector = 15};
+	struct wakes *wakes;
+
+	assert_int_equal(device_resolve(test->dir, &device), -ENOTBLK);
+	assert_int_equal(device_resolve(port_test_path(test, "missing"), &device), -ENOENT);
+	assert_int_equal(wake_serve("253:7", -1), -EINVAL);
+	if (loop_device_make(test, "disk", 8192, &loop) != 0)
+		skip();
+	assert_int_equal(device_resolve(loop.path, &device), 0);
+	assert_true(device_id_equal(device, (struct device_id){loop.major, loop.minor}));
+	assert_false(device_stack_is_suspended(&test->config, device));
+	assert_int_equal(chdir(test->dir), 0);
+	target.device = device;
+	wakes = wakes_new(&test->config);
+	for (int request = 0; request < 3; request++) {
+		unsigned long reads = completed_reads(device);
+
+		wakes_request(wakes, &target);
+		for (int i = 0; i < POLLS_MAX && completed_reads(device) == reads; i++)
+			port_test_run_for(test, 1);
+		assert_true(completed_reads(device) > reads);
+	}
+	wakes_free(wakes);
+	assert_int_equal(chdir("/"), 0);
+	loop_device_free(&loop);
+}
+
+#define TEST(name) cmocka_unit_test_setup_teardown(name, port_test_setup, port_test_teardown)
+
+int main(int argc, char *argv[])
+{
+	const struct CMUnitTest tests[] = {
+	    TEST(listing_is_retried_until_it_succeeds),	 TEST(requests_during_a_read_cause_one_more),
+	    TEST(request_that_a_helper_left_is_retried), TEST(blocked_read_holds_no_descriptor_and_no_exit),
+	    TEST(block_device_is_resolved_and_read),
+	};
+
+	if (argc == 3 && strcmp(argv[0], HELPER_NAME) == 0)
+		return mkdir("started", 0700) == 0 && wake_serve(argv[2], HELPER_LOCK_FD) == 0 ? 0 : 1;
+	return cmocka_run_group_tests(tests, NULL, NULL);
+}

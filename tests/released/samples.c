@@ -1,0 +1,88 @@
+/* SPDX-License-Identifier: GPL-2.0-or-later */
+/* Usage: samples NAME. Writes what this release encodes, or what protocol/FORMATS allows a later one, to standard output. */
+#include <stdio.h>
+#include <string.h>
+
+#include "protocol/extension.h"
+#include "protocol/fields.h"
+#include "protocol/frame.h"
+#include "protocol/heartbeat.h"
+#include "protocol/signature.h"
+
+static const uint8_t records[] = {7, 0, 2, 0, 'h', 'i'};
+static const struct extension later = {.features.compatible = UINT64_MAX,
+				       .records = records,
+				       .records_bytes = sizeof(records)};
+static const struct uuid mirror = {{1, [6] = 0x40}};
+static uint8_t bytes[LABEL_BYTES];
+
+/* Two superblocks, of which the second fails leg 1, with a heartbeat and the member signature. */
+static size_t superblocks(const char *name)
+{
+	struct label label = {.name = "data",
+			      .generation = 1,
+			      .mirror = mirror,
+			      .areas = 3,
+			      .legs = {{.disk = {{2}}}, {.disk = {{3}}}}};
+	uint8_t *second = bytes + BLOCK_BYTES;
+
+	if (label_lay_out(&label, UINT64_C(1) << 30) != 0)
+		return 0;
+	label_encode(&label, bytes);
+	label.generation = 65;
+	label.legs[1].state = LEG_OUT;
+	label_encode(&label, second);
+	heartbeat_encode(&(struct heartbeat){.disk = {{2}}, .count = 1}, 1, second);
+	signature_encode(&mirror, bytes + SIGNATURE_OFFSET);
+	if (strstr(name, "-later") != NULL)
+		extension_sector_encode(&later, second);
+	if (strstr(name, "-incompatible") != NULL) {
+		bytes_put_u32(second + SECTOR_TITLE_BYTES, 2);
+		sector_seal(second);
+		extension_sector_encode(&(struct extension){.features.incompatible = 1}, second);
+	}
+	return sizeof(bytes);
+}
+
+static size_t header(const char *name)
+{
+	area_header_encode(&(struct area_header){.state = AREA_IN_USE,
+						 .life = 5,
+						 .lock = {.first = 8, .count = 4}},
+			   1, bytes);
+	if (strstr(name, "-later") != NULL)
+		extension_sector_encode(&later, bytes);
+	return BLOCK_BYTES;
+}
+
+static size_t frame(void)
+{
+	const struct record all[] = {
+	    {.type = RECORD_NODE, .node = {.machine = 1, .boot = 2}},
+	    {.type = RECORD_FEATURES, .features = FEATURES_SUPPORTED},
+	    {.type = RECORD_MIRROR, .mirror = {.mirror = mirror, .life = 5, .regions = 64, .lock = {8, 4}}},
+	    {.type = RECORD_HEARTBEAT, .heartbeat = {.mirror = mirror}},
+	    {.type = RECORD_STANDING},
+	    {.type = RECORD_COMPLETE},
+	};
+	struct bytes_writer writer;
+
+	bytes_writer_init_borrowed(&writer, bytes, sizeof(bytes));
+	frame_begin(&writer);
+	for (size_t i = 0; i < sizeof(all) / sizeof(all[0]); i++)
+		frame_put(&writer, &all[i]);
+	return writer.size;
+}
+
+int main(int argc, char **argv)
+{
+	size_t size = 0;
+
+	if (argc == 2 && strstr(argv[1], "superblock") == argv[1])
+		size = superblocks(argv[1]);
+	else if (argc == 2 && strstr(argv[1], "header") == argv[1])
+		size = header(argv[1]);
+	else if (argc == 2 && strcmp(argv[1], "frame") == 0)
+		size = frame();
+	return size == 0 || fwrite(bytes, size, 1, stdout) != 1;
+}

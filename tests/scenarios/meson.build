@@ -1,0 +1,41 @@
+# SPDX-License-Identifier: GPL-2.0-or-later
+# Scenario tests of the core for managed mirrors, one file per topic. They run on the fake cluster of small_cluster.h.
+scenario_lib = static_library('scenario', 'disk_incidents.c', 'shared_steps.c', 'small_cluster.c',
+  dependencies: [core_dep, cmocka_dep])
+scenario_dep = declare_dependency(link_with: scenario_lib, dependencies: [core_dep, cmocka_dep])
+foreach name : [
+    'admission',
+    'advice',
+    'daemon_restart',
+    'degraded',
+    'discarded_disks',
+    'disk_names',
+    'flush_failure',
+    'grow',
+    'io_health',
+    'last_leg',
+    'leg_failure',
+    'leg_joins',
+    'leg_rebuild',
+    'leg_replacement',
+    'lifecycle',
+    'lost_disk',
+    'old_re_add',
+    'read_repair',
+    'reconnect',
+    'resync',
+    'slot_recovery',
+    'superblock',
+    'unreadable',
+    'verify',
+    'visibility',
+    'write_intent',
+    'wrong_disks',
+  ]
+  test(name, executable('test_' + name, 'test_@0@.c'.format(name), dependencies: scenario_dep),
+    suite: 'unit', protocol: 'exitcode')
+endforeach
+if build_daemon
+  test('readme', executable('test_readme', 'test_readme.c', watch_sources, say_sources, dependencies: [scenario_dep, port_dep]),
+    args: files('../../README'), suite: 'unit', protocol: 'exitcode')
+endif

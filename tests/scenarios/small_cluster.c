@@ -1,0 +1,1297 @@
+/* SPDX-License-Identifier: GPL-2.0-or-later */
+#include "tests/scenarios/small_cluster.h"
+
+#include <errno.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <sys/mman.h>
+#include <sys/queue.h>
+#include <syslog.h>
+
+#include "common/memory.h"
+
+#define MS	   UINT64_C(1000000)
+#define STEP_NS	   MS
+#define EVENTS_MAX 1000000
+
+/* Larger mirrors have metadata only. */
+#define DATA_REGIONS_MAX 4096
+
+struct waiting_event {
+	TAILQ_ENTRY(waiting_event) entry;
+	node_id_t node;
+	uint64_t start; /* of the daemon that it is for */
+	struct event event;
+	uint8_t *bytes; /* owned */
+};
+
+struct question {
+	uint32_t seq;
+	struct answer answer;
+};
+
+/* What device-mapper has of a mirror. */
+struct devices {
+	bool stand, open;
+	bool is_new;	 /* the daemon does not know that its table stands */
+	bool fail_held;	 /* the suspend of its last table was one that lets writes fail */
+	luid_t luid;	 /* of the newest table ... */
+	unsigned source; /* ... and the leg that it reads */
+	char health[LEGS];
+	struct heartbeat_receipt receipts[LEGS];
+	bool suspended[LEGS];
+	uint32_t disks[LEGS]; /* that the tables of its legs have open, by their minor numbers */
+};
+
+struct node {
+	struct core *core; /* NULL: no daemon */
+	bool hangs;
+	uint64_t start, boot, machine;
+	struct devices *devices; /* of each mirror */
+	struct question last;
+	bool writes_late; /* somebody writes to region `late` whenever a table ends */
+	region_t late;
+	uint32_t late_seq;
+	unsigned errors; /* that writers got */
+	bool leg_fails[LEGS], flush_fails[LEGS], sees_clone[LEGS];
+	uint64_t watched[AREAS_MAX]; /* boots of which it asks whether they are dead; 0: none */
+	uint64_t probed[AREAS_MAX];  /* serial numbers of its probes; 0: none */
+	bool holds_lock;	     /* in DLM; it outlives the daemon */
+	uint64_t dead_boot;	     /* of this node */
+	int64_t clock_s;	     /* how far its clock is ahead */
+	struct answer command;
+	char command_text[256];
+	char last_error[512];
+};
+
+struct mirror {
+	struct label label; /* as it was made */
+	uint8_t *disks[LEGS];
+	uint64_t bad[LEGS]; /* offset of a block that fails; 0: none */
+	size_t disk_bytes;
+};
+
+struct small_cluster {
+	struct cluster_shape shape;
+	struct node nodes[AREAS_MAX];
+	struct mirror *mirrors;
+	uint64_t now_ns, starts;
+	uint32_t seq;
+	luid_t next_luid;
+	unsigned members;
+	unsigned moved[LEGS]; /* how often its disks got other names */
+	const char *wwids[LEGS];
+	bool copies_wait, writes_wait, flushes_wait, tables_wait, searches_wait, reads_wait[LEGS];
+	node_id_t headers_wait, labels_wait, node_writes_wait; /* of that node */
+	TAILQ_HEAD(event_queue, waiting_event)
+	events, copies, writes, headers, labels, flushes, tables, searches;
+	struct work work;
+	uint8_t *snapshots[LEGS]; /* of the first mirror */
+	bool snapshot_visible[LEGS];
+};
+
+static struct node *node_of(struct small_cluster *cluster, node_id_t node)
+{
+	return &cluster->nodes[node - 1];
+}
+
+struct core *core_of(struct small_cluster *cluster, node_id_t node)
+{
+	return node_of(cluster, node)->core;
+}
+
+const char *last_error_of(struct small_cluster *cluster, node_id_t node)
+{
+	return node_of(cluster, node)->last_error;
+}
+
+const char *last_answer_of(struct small_cluster *cluster, node_id_t node)
+{
+	return node_of(cluster, node)->command_text;
+}
+
+uint64_t cluster_now_ns(const struct small_cluster *cluster)
+{
+	return cluster->now_ns;
+}
+
+struct core_status *status_of(struct small_cluster *cluster, node_id_t node)
+{
+	return core_status_new(core_of(cluster, node), cluster->now_ns);
+}
+
+struct work work_of(const struct small_cluster *cluster)
+{
+	return cluster->work;
+}
+
+/* A disk's number says which leg of which mirror it is. */
+#define NAMES	 1000		/* a disk that has got another name has a number that is so much higher */
+#define SNAPSHOT (1000 * NAMES) /* likewise a snapshot */
+static uint32_t disk_number(const struct small_cluster *cluster, unsigned mirror, unsigned leg)
+{
+	return cluster->moved[leg] * NAMES + mirror * LEGS + leg + 1;
+}
+
+static uint8_t *disk_of(const struct small_cluster *cluster, uint32_t disk)
+{
+	if (disk > SNAPSHOT)
+		return cluster->snapshots[disk - SNAPSHOT - 1];
+	return cluster->mirrors[(disk - 1) % NAMES / LEGS].disks[(disk - 1) % LEGS];
+}
+
+static unsigned mirror_named(const struct small_cluster *cluster, const char *name, const struct uuid *id)
+{
+	unsigned i = 0;
+
+	while (name[0] == '\0' ? !uuid_equal(&cluster->mirrors[i].label.mirror, id)
+			       : strcmp(cluster->mirrors[i].label.name, name) != 0)
+		assert_true(++i < cluster->shape.mirrors);
+	return i;
+}
+
+/* --- events that wait --- */
+
+static struct event *event_add(struct small_cluster *cluster, node_id_t node, enum event_type type,
+			       size_t room)
+{
+	struct waiting_event *waiting = memory_new(sizeof(*waiting));
+
+	waiting->node = node;
+	waiting->start = node_of(cluster, node)->start;
+	waiting->event.type = type;
+	waiting->bytes = memory_new(room + 1);
+	TAILQ_INSERT_TAIL(&cluster->events, waiting, entry);
+	return &waiting->event;
+}
+
+static uint8_t *event_bytes(const struct small_cluster *cluster)
+{
+	return TAILQ_LAST(&cluster->events, event_queue)->bytes;
+}
+
+static void kernel_asks(struct small_cluster *cluster, node_id_t node, unsigned mirror, enum ulog_type type,
+			luid_t luid, const void *data, size_t size)
+{
+	struct event *event = event_add(cluster, node, EVENT_KERNEL, size);
+
+	memcpy(event_bytes(cluster), data, size);
+	event->kernel = (struct ulog_request){.seq = ++cluster->seq,
+					      .type = type,
+					      .version = 3,
+					      .luid = luid,
+					      .data = event_bytes(cluster),
+					      .data_bytes = (uint32_t)size};
+	uuid_format(&cluster->mirrors[mirror].label.mirror, event->kernel.uuid);
+}
+
+/* --- effects --- */
+
+/* The newest event waits in another queue. */
+static void answer_later(struct small_cluster *cluster, struct event_queue *queue)
+{
+	struct waiting_event *waiting = TAILQ_LAST(&cluster->events, event_queue);
+
+	TAILQ_REMOVE(&cluster->events, waiting, entry);
+	TAILQ_INSERT_TAIL(queue, waiting, entry);
+}
+
+static bool leg_works(const struct small_cluster *cluster, const struct node *node, uint32_t disk)
+{
+	unsigned leg = (disk - 1) % LEGS;
+
+	return !node->leg_fails[leg] && (disk > SNAPSHOT || (disk - 1) / NAMES == cluster->moved[leg]);
+}
+
+static uint64_t bad_block(const struct small_cluster *cluster, uint32_t disk)
+{
+	return cluster->mirrors[(disk - 1) % NAMES / LEGS].bad[(disk - 1) % LEGS];
+}
+
+static bool extent_works(const struct small_cluster *cluster, uint32_t disk, const struct extent *extent)
+{
+	uint64_t bad = bad_block(cluster, disk);
+
+	return bad == 0 || bad - extent->offset_bytes >= extent->size_bytes;
+}
+
+static bool is_readable(const struct small_cluster *cluster, const struct effect *effect)
+{
+	for (size_t i = 0; i < effect->io.count; i++)
+		if (!extent_works(cluster, effect->disks[0], &effect->io.extents[i]))
+			return false;
+	return true;
+}
+
+static void do_read(struct small_cluster *cluster, node_id_t node, const struct effect *effect)
+{
+	size_t size = 0;
+	struct event *event;
+	uint8_t *to;
+
+	for (size_t i = 0; i < effect->io.count; i++)
+		size += effect->io.extents[i].size_bytes;
+	cluster->work.io_bytes += size;
+	event = event_add(cluster, node, EVENT_IO, size);
+	event->token = effect->token;
+	if (!leg_works(cluster, node_of(cluster, node), effect->disks[0]) || !is_readable(cluster, effect)) {
+		event->io.errors[0] = -EIO;
+		return;
+	}
+	event->io.bytes = to = event_bytes(cluster);
+	event->io.size = size;
+	for (size_t i = 0; i < effect->io.count; to += effect->io.extents[i++].size_bytes)
+		memcpy(to, disk_of(cluster, effect->disks[0]) + effect->io.extents[i].offset_bytes,
+		       effect->io.extents[i].size_bytes);
+	if (cluster->reads_wait[(effect->disks[0] - 1) % LEGS] ||
+	    (effect->io.extents[0].offset_bytes == label_header_offset(1) && cluster->headers_wait == node))
+		answer_later(cluster, &cluster->headers);
+	else if (effect->io.extents[0].offset_bytes == 0 && size == LABEL_BYTES &&
+		 cluster->labels_wait == node)
+		answer_later(cluster, &cluster->labels);
+}
+
+static void do_write(struct small_cluster *cluster, node_id_t node, const struct effect *effect)
+{
+	const struct extent *after = &effect->io.after;
+	struct event *event = event_add(cluster, node, EVENT_IO, after->size_bytes);
+
+	event->token = effect->token;
+	for (unsigned i = 0; i < LEGS; i++) {
+		const uint8_t *from = effect->io.data;
+
+		if (effect->disks[i] == 0)
+			continue;
+		if (!leg_works(cluster, node_of(cluster, node), effect->disks[i])) {
+			event->io.errors[i] = -EIO;
+			continue;
+		}
+		for (size_t e = 0; e < effect->io.count; from += effect->io.extents[e++].size_bytes) {
+			const struct extent *extent = &effect->io.extents[e];
+
+			cluster->work.io_bytes += extent->size_bytes;
+			if (extent_works(cluster, effect->disks[i], extent))
+				memcpy(disk_of(cluster, effect->disks[i]) + extent->offset_bytes, from,
+				       extent->size_bytes);
+			else
+				event->io.errors[i] = -EIO;
+		}
+	}
+	if (after->size_bytes > 0 &&
+	    leg_works(cluster, node_of(cluster, node), effect->disks[effect->io.after_disk])) {
+		event->io.bytes = memcpy(event_bytes(cluster),
+					 disk_of(cluster, effect->disks[effect->io.after_disk]) +
+					     after->offset_bytes,
+					 after->size_bytes);
+		event->io.size = after->size_bytes;
+		cluster->work.effects[EFFECT_READ]++;
+		cluster->work.io_bytes += after->size_bytes;
+	}
+	if (cluster->writes_wait || cluster->node_writes_wait == node)
+		answer_later(cluster, &cluster->writes);
+}
+
+static uint64_t data_copy(const struct small_cluster *cluster, const struct effect *effect)
+{
+	const uint8_t *from = disk_of(cluster, effect->disks[0]) + effect->copy.offset_bytes;
+	uint8_t *to = disk_of(cluster, effect->disks[1]) + effect->copy.offset_bytes;
+	uint64_t different_bytes = 0;
+
+	for (uint64_t i = 0; i < effect->copy.size_bytes; i++)
+		different_bytes += effect->copy.kind != COPY_ALL && from[i] != to[i];
+	if (effect->copy.kind == COPY_ALL)
+		memcpy(to, from, effect->copy.size_bytes);
+	return different_bytes;
+}
+
+static void do_copy(struct small_cluster *cluster, node_id_t node, const struct effect *effect)
+{
+	struct event *event = event_add(cluster, node, EVENT_IO, 0);
+
+	event->token = effect->token;
+	if (!extent_works(cluster, effect->disks[0],
+			  &(struct extent){.offset_bytes = effect->copy.offset_bytes,
+					   .size_bytes = (uint32_t)effect->copy.size_bytes})) {
+		event->io.errors[0] = -EIO;
+		event->io.unreadable_bytes = bad_block(cluster, effect->disks[0]);
+	} else if (cluster->shape.regions <= DATA_REGIONS_MAX)
+		event->io.different_bytes = data_copy(cluster, effect);
+	if (cluster->copies_wait)
+		answer_later(cluster, &cluster->copies);
+}
+
+static void do_flush(struct small_cluster *cluster, node_id_t node, const struct effect *effect)
+{
+	struct event *event = event_add(cluster, node, EVENT_IO, 0);
+
+	event->token = effect->token;
+	for (unsigned leg = 0; leg < LEGS; leg++) {
+		event->io.errors[leg] = node_of(cluster, node)->flush_fails[leg] ? -EIO : 0;
+		node_of(cluster, node)->flush_fails[leg] = false;
+	}
+	if (cluster->flushes_wait)
+		answer_later(cluster, &cluster->flushes);
+}
+
+static uint32_t disk_minor(const struct small_cluster *cluster, unsigned leg)
+{
+	return 16 * (1 + leg + LEGS * cluster->moved[leg]);
+}
+
+static struct found_disk found_snapshot(const struct small_cluster *cluster, unsigned leg, uint32_t minor)
+{
+	return (struct found_disk){.disk = SNAPSHOT + leg + 1,
+				   .major = 8,
+				   .minor = minor,
+				   .size_bytes = cluster->mirrors[0].disk_bytes,
+				   .path = "/dev/snapshot",
+				   .label = cluster->snapshots[leg]};
+}
+
+static void do_find(struct small_cluster *cluster, node_id_t node, const struct effect *effect)
+{
+	struct event *event = event_add(cluster, node, EVENT_FOUND, sizeof(struct found_disk[2 * LEGS]));
+	struct found_disk *disks = (struct found_disk *)(void *)event_bytes(cluster);
+	unsigned mirror = mirror_named(cluster, effect->find.name, &effect->find.mirror);
+	const struct devices *devices = &node_of(cluster, node)->devices[mirror];
+
+	event->token = effect->token;
+	event->found.disks = disks;
+	for (unsigned leg = 0; leg < LEGS; leg++)
+		if (cluster->snapshot_visible[leg])
+			disks[event->found.count++] = found_snapshot(cluster, leg, 1 + leg);
+	for (unsigned leg = 0; leg < LEGS; leg++)
+		if (node_of(cluster, node)->sees_clone[leg])
+			disks[event->found.count++] = found_snapshot(cluster, leg, disk_minor(cluster, leg));
+		else if (!node_of(cluster, node)->leg_fails[leg])
+			disks[event->found.count++] = (struct found_disk){
+			    .disk = disk_number(cluster, mirror, leg),
+			    .major = 8,
+			    .minor = disk_minor(cluster, leg),
+			    .size_bytes = cluster->mirrors[mirror].disk_bytes,
+			    .path = leg == 0 ? "/dev/sda" : "/dev/sdb",
+			    .wwid = cluster->wwids[leg],
+			    .label = cluster->mirrors[mirror].disks[leg],
+			    .in_mirror = devices->stand && devices->disks[leg] == disk_minor(cluster, leg)};
+	if (cluster->searches_wait)
+		answer_later(cluster, &cluster->searches);
+}
+
+#define CONSTRUCTOR_BYTES 64
+static void constructor_write(const struct label *label, char ret_line[CONSTRUCTOR_BYTES])
+{
+	(void)snprintf(ret_line, CONSTRUCTOR_BYTES, "%llu clustered-core %u",
+		       (unsigned long long)label->size_bytes / 512, label->region_bytes / 512);
+}
+
+static void tables_made(struct small_cluster *cluster, node_id_t node, const struct effect *effect, int error,
+			const char *text)
+{
+	struct event *event = event_add(cluster, node, EVENT_TABLES, 0);
+
+	event->token = effect->token;
+	event->tables.error = error;
+	event->tables.text = text;
+	if (cluster->tables_wait)
+		answer_later(cluster, &cluster->tables);
+}
+
+/* A disk that has failed cannot be opened for a new table. */
+static bool legs_load(struct small_cluster *cluster, node_id_t id, struct devices *devices,
+		      const struct table_plan *plan)
+{
+	for (unsigned leg = 0; leg < LEGS; leg++) {
+		uint32_t disk = plan->legs[leg].state != LEG_OUT ? plan->legs[leg].minor : 0;
+
+		devices->suspended[leg] = plan->legs[leg].suspended;
+		if (plan->legs[leg].suspended && devices->stand)
+			continue;
+		if (disk != 0 && disk != devices->disks[leg] &&
+		    (node_of(cluster, id)->leg_fails[leg] || disk != disk_minor(cluster, leg)))
+			return false;
+		devices->disks[leg] = disk;
+	}
+	return true;
+}
+
+/* What the kernel asks when a table is built, another one replaced by it, or the last one removed. */
+static void do_tables(struct small_cluster *cluster, node_id_t id, const struct effect *effect)
+{
+	unsigned mirror = mirror_named(cluster, effect->tables->name, NULL);
+	struct devices *devices = &node_of(cluster, id)->devices[mirror];
+	luid_t old = devices->stand ? devices->luid : 0;
+	bool missing = effect->tables->suspended && !devices->stand; /* nothing is there to be suspended */
+	bool build = !effect->tables->remove && !missing && (!devices->stand || effect->tables->replace);
+	char line[CONSTRUCTOR_BYTES];
+
+	devices->fail_held = effect->tables->fail_held;
+	if (effect->tables->remove && devices->open) {
+		tables_made(cluster, id, effect, -EBUSY, "data is in use");
+		return;
+	}
+	if (!effect->tables->remove && !legs_load(cluster, id, devices, effect->tables)) {
+		tables_made(cluster, id, effect, -ENXIO, "data-leg: No such device or address");
+		return;
+	}
+	if (build) {
+		devices->luid = cluster->next_luid += 0x40;
+		devices->source = effect->tables->source;
+		devices->is_new = true;
+		constructor_write(&cluster->mirrors[mirror].label, line);
+		kernel_asks(cluster, id, mirror, ULOG_CTR, devices->luid, line, strlen(line));
+		kernel_asks(cluster, id, mirror, ULOG_GET_SYNC_COUNT, devices->luid, "", 0);
+	}
+	if (old != 0 && (build || effect->tables->remove || effect->tables->suspended)) {
+		kernel_asks(cluster, id, mirror, ULOG_PRESUSPEND, old, "", 0);
+		if (node_of(cluster, id)->writes_late) {
+			uint64_t region = node_of(cluster, id)->late;
+
+			kernel_asks(cluster, id, mirror, ULOG_FLUSH, old, &region, sizeof(region));
+			node_of(cluster, id)->late_seq = cluster->seq;
+		}
+		kernel_asks(cluster, id, mirror, ULOG_POSTSUSPEND, old, "", 0);
+	}
+	if (build)
+		kernel_asks(cluster, id, mirror, ULOG_RESUME, devices->luid, "", 0);
+	if (old != 0 && (build || effect->tables->remove))
+		kernel_asks(cluster, id, mirror, ULOG_DTR, old, "", 0);
+	devices->stand = !effect->tables->remove && !missing;
+	tables_made(cluster, id, effect, 0, "");
+}
+
+/* Answered before the kernel asks the next question. */
+static void do_health(struct small_cluster *cluster, node_id_t node, unsigned mirror, uint64_t token)
+{
+	struct event *event = event_add(cluster, node, EVENT_HEALTH, 0);
+	struct waiting_event *waiting = TAILQ_LAST(&cluster->events, event_queue);
+
+	TAILQ_REMOVE(&cluster->events, waiting, entry);
+	TAILQ_INSERT_HEAD(&cluster->events, waiting, entry);
+	event->token = token;
+	event->health.name = cluster->mirrors[mirror].label.name;
+	memcpy(event->health.legs, node_of(cluster, node)->devices[mirror].health, LEGS);
+}
+
+/* Who is no member is cut off, and alone. */
+static bool are_together(const struct small_cluster *cluster, node_id_t a, node_id_t b)
+{
+	return a == b || ((cluster->members >> (a - 1) & 1) != 0 && (cluster->members >> (b - 1) & 1) != 0);
+}
+
+static void do_send(struct small_cluster *cluster, node_id_t sender, const struct effect *effect)
+{
+	for (node_id_t node = 1; node <= cluster->shape.nodes; node++) {
+		struct event *event;
+
+		if (!are_together(cluster, sender, node) || core_of(cluster, node) == NULL)
+			continue;
+		event = event_add(cluster, node, EVENT_DELIVER, effect->send.size);
+		event->deliver.node = sender;
+		event->deliver.bytes = event_bytes(cluster);
+		event->deliver.size = effect->send.size;
+		memcpy(event_bytes(cluster), effect->send.bytes, effect->send.size);
+	}
+}
+
+/* After a FLUSH with an error the kernel holds the write for the next table, if a leg has had no error of any kind. Else the writer
+ * gets that error (do_failures() in dm-raid1.c). */
+static void writer_gets_error(struct node *node)
+{
+	node->errors += node->devices[0].health[0] != 'A' && node->devices[0].health[1] != 'A';
+}
+
+/* A suspend without "noflush" gives that error to the writer, too (hold_bio() there). */
+static void late_writer_gets_error(struct node *node)
+{
+	if (node->devices[0].fail_held)
+		node->errors++;
+	else
+		writer_gets_error(node);
+}
+
+static void do_reply(struct node *node, const struct effect *effect)
+{
+	if (effect->reply.seq == node->late_seq && effect->reply.error != 0)
+		late_writer_gets_error(node);
+	if (effect->reply.seq != node->last.seq)
+		return;
+	node->last.answer = (struct answer){.given = true, .error = effect->reply.error};
+	if (effect->reply.data_bytes >= 8)
+		memcpy(&node->last.answer.value, effect->reply.data, 8);
+}
+
+static void do_answer(struct node *node, const struct effect *effect)
+{
+	node->command = (struct answer){.given = true, .error = effect->answer.error};
+	(void)snprintf(node->command_text, sizeof(node->command_text), "%s", effect->answer.text);
+}
+
+/* Fencing tells who has asked. */
+static void dead_tell(struct small_cluster *cluster, node_id_t node, node_id_t dead)
+{
+	uint64_t boot = node_of(cluster, node)->watched[dead - 1];
+	struct event *event;
+
+	if (boot == 0 || (boot != node_of(cluster, dead)->dead_boot && boot >= node_of(cluster, dead)->boot))
+		return;
+	event = event_add(cluster, node, EVENT_NODE_DEAD, 0);
+	event->node_dead.node = dead;
+	event->node_dead.boot = boot;
+}
+
+/* A probe is answered when nobody holds the lock of its node. */
+static void answer_probes(struct small_cluster *cluster)
+{
+	for (node_id_t node = 1; node <= cluster->shape.nodes; node++)
+		for (node_id_t target = 1; target <= AREAS_MAX; target++) {
+			uint64_t *serial = &node_of(cluster, node)->probed[target - 1];
+			struct event *event;
+
+			if (*serial == 0 || core_of(cluster, node) == NULL ||
+			    node_of(cluster, target)->holds_lock)
+				continue;
+			event = event_add(cluster, node, EVENT_NODE_DEAD, 0);
+			event->node_dead.node = target;
+			event->node_dead.boot = *serial;
+			event->node_dead.probe = true;
+			*serial = 0;
+		}
+}
+
+static void set_lock(struct small_cluster *cluster, node_id_t node, bool held)
+{
+	node_of(cluster, node)->holds_lock = held;
+	answer_probes(cluster);
+}
+
+static void do_watch(struct small_cluster *cluster, node_id_t node, const struct effect *effect)
+{
+	if (effect->fence.probe) {
+		node_of(cluster, node)->probed[effect->fence.node - 1] = effect->type == EFFECT_FENCE_WATCH
+									     ? effect->fence.boot
+									     : 0;
+		answer_probes(cluster);
+		return;
+	}
+	if (effect->fence.node > cluster->shape.nodes)
+		return;
+	node_of(cluster, node)->watched[effect->fence.node - 1] = effect->type == EFFECT_FENCE_WATCH
+								      ? effect->fence.boot
+								      : 0;
+	dead_tell(cluster, node, effect->fence.node);
+}
+
+static void perform(struct small_cluster *cluster, node_id_t node, const struct effect *effect)
+{
+	switch (effect->type) {
+	case EFFECT_REPLY: do_reply(node_of(cluster, node), effect); break;
+	case EFFECT_SEND: do_send(cluster, node, effect); break;
+	case EFFECT_FENCE_HOLD:
+		set_lock(cluster, node, true);
+		(void)event_add(cluster, node, EVENT_FENCE_HELD, 0);
+		break;
+	case EFFECT_FENCE_RELEASE: set_lock(cluster, node, false); break;
+	case EFFECT_FENCE_WATCH:
+	case EFFECT_FENCE_UNWATCH: do_watch(cluster, node, effect); break;
+	case EFFECT_FIND: do_find(cluster, node, effect); break;
+	case EFFECT_REMEMBER:
+		memcpy(node_of(cluster, node)
+			   ->devices[mirror_named(cluster, effect->remember.name, NULL)]
+			   .receipts,
+		       effect->remember.receipts, sizeof(effect->remember.receipts));
+		break;
+	case EFFECT_READ: do_read(cluster, node, effect); break;
+	case EFFECT_WRITE: do_write(cluster, node, effect); break;
+	case EFFECT_FLUSH: do_flush(cluster, node, effect); break;
+	case EFFECT_COPY: do_copy(cluster, node, effect); break;
+	case EFFECT_TABLES: do_tables(cluster, node, effect); break;
+	case EFFECT_HEALTH:
+		do_health(cluster, node, mirror_named(cluster, effect->health, NULL), effect->token);
+		break;
+	case EFFECT_ANSWER: do_answer(node_of(cluster, node), effect); break;
+	case EFFECT_LOG:
+		if (effect->log.priority == LOG_ERR)
+			(void)snprintf(node_of(cluster, node)->last_error,
+				       sizeof(node_of(cluster, node)->last_error), "%s", effect->log.text);
+		if (getenv("VERBOSE") != NULL)
+			print_message("%6llu ms node %u: %s\n", (unsigned long long)(cluster->now_ns / MS),
+				      node, effect->log.text);
+		break;
+	default: break;
+	}
+}
+
+static void event_run(struct small_cluster *cluster, node_id_t node, struct event *event)
+{
+	struct effects effects;
+
+	event->now_ns = cluster->now_ns;
+	event->wall_s = 1700000000 + cluster->now_ns / CORE_NS_PER_S + node_of(cluster, node)->clock_s;
+	if (event->type == EVENT_TABLES && node_of(cluster, node)->devices[0].is_new) {
+		memcpy(node_of(cluster, node)->devices[0].health, "AA", LEGS); /* it has seen no error yet */
+		node_of(cluster, node)->devices[0].is_new = false;
+	}
+	core_step(core_of(cluster, node), event, &effects);
+	for (size_t i = 0; i < effects.count; i++) {
+		cluster->work.effects[effects.items[i].type]++;
+		perform(cluster, node, &effects.items[i]);
+	}
+}
+
+static void waiting_free(struct waiting_event *waiting)
+{
+	free(waiting->bytes);
+	free(waiting);
+}
+
+static void run(struct small_cluster *cluster)
+{
+	unsigned count = 0;
+
+	while (!TAILQ_EMPTY(&cluster->events)) {
+		struct waiting_event *waiting = TAILQ_FIRST(&cluster->events);
+
+		assert_true(++count < EVENTS_MAX);
+		TAILQ_REMOVE(&cluster->events, waiting, entry);
+		if (core_of(cluster, waiting->node) != NULL && !node_of(cluster, waiting->node)->hangs &&
+		    node_of(cluster, waiting->node)->start == waiting->start)
+			event_run(cluster, waiting->node, &waiting->event);
+		waiting_free(waiting);
+	}
+}
+
+void pass_ms(struct small_cluster *cluster, uint64_t ms)
+{
+	uint64_t end_ns = cluster->now_ns + ms * MS;
+
+	run(cluster);
+	while (cluster->now_ns < end_ns) {
+		cluster->now_ns += STEP_NS;
+		for (node_id_t node = 1; node <= cluster->shape.nodes; node++)
+			if (core_of(cluster, node) != NULL &&
+			    core_deadline_ns(core_of(cluster, node)) <= cluster->now_ns)
+				(void)event_add(cluster, node, EVENT_TIMER, 0);
+		run(cluster);
+	}
+}
+
+void copies_end(struct small_cluster *cluster)
+{
+	TAILQ_CONCAT(&cluster->events, &cluster->copies, entry);
+	run(cluster);
+}
+
+void reads_hang(struct small_cluster *cluster, unsigned leg)
+{
+	cluster->reads_wait[leg] = false;
+}
+
+void reads_end_in_errors(struct small_cluster *cluster)
+{
+	struct waiting_event *waiting;
+
+	TAILQ_FOREACH (waiting, &cluster->headers, entry) {
+		waiting->event.io.errors[0] = -EIO;
+		waiting->event.io.bytes = NULL;
+		waiting->event.io.size = 0;
+	}
+	headers_come(cluster);
+}
+
+void headers_wait(struct small_cluster *cluster, node_id_t node)
+{
+	cluster->headers_wait = node;
+}
+
+void reads_wait(struct small_cluster *cluster, unsigned leg, bool wait)
+{
+	cluster->reads_wait[leg] = wait;
+	if (!wait)
+		headers_come(cluster);
+}
+
+void headers_come(struct small_cluster *cluster)
+{
+	TAILQ_CONCAT(&cluster->events, &cluster->headers, entry);
+	run(cluster);
+}
+
+void labels_wait(struct small_cluster *cluster, node_id_t node)
+{
+	cluster->labels_wait = node;
+}
+
+void labels_come(struct small_cluster *cluster)
+{
+	TAILQ_CONCAT(&cluster->events, &cluster->labels, entry);
+	run(cluster);
+}
+
+void flushes_wait(struct small_cluster *cluster, bool wait)
+{
+	cluster->flushes_wait = wait;
+}
+
+void flush_fails(struct small_cluster *cluster, node_id_t node, unsigned leg)
+{
+	node_of(cluster, node)->flush_fails[leg] = true;
+}
+
+void flushes_end(struct small_cluster *cluster)
+{
+	TAILQ_CONCAT(&cluster->events, &cluster->flushes, entry);
+	run(cluster);
+}
+
+void tables_wait(struct small_cluster *cluster, bool wait)
+{
+	cluster->tables_wait = wait;
+	if (wait)
+		return;
+	TAILQ_CONCAT(&cluster->events, &cluster->tables, entry);
+	run(cluster);
+}
+
+void searches_end(struct small_cluster *cluster)
+{
+	TAILQ_CONCAT(&cluster->events, &cluster->searches, entry);
+	run(cluster);
+}
+
+void searches_wait(struct small_cluster *cluster, bool wait)
+{
+	cluster->searches_wait = wait;
+	if (!wait)
+		searches_end(cluster);
+}
+
+void writes_wait(struct small_cluster *cluster, bool wait)
+{
+	cluster->writes_wait = wait;
+	if (wait)
+		return;
+	cluster->node_writes_wait = NODE_NONE;
+	TAILQ_CONCAT(&cluster->events, &cluster->writes, entry);
+	run(cluster);
+}
+
+void writes_end_in_errors(struct small_cluster *cluster)
+{
+	struct waiting_event *waiting;
+
+	TAILQ_FOREACH (waiting, &cluster->writes, entry)
+		waiting->event.io.errors[0] = -EIO;
+	writes_wait(cluster, false);
+}
+
+void writes_of_node_wait(struct small_cluster *cluster, node_id_t node)
+{
+	cluster->node_writes_wait = node;
+}
+
+void copies_wait(struct small_cluster *cluster, bool wait)
+{
+	cluster->copies_wait = wait;
+	if (!wait)
+		copies_end(cluster);
+}
+
+/* --- nodes --- */
+
+static void view_tell(struct small_cluster *cluster, node_id_t node)
+{
+	struct event *event = event_add(cluster, node, EVENT_VIEW, AREAS_MAX * sizeof(node_id_t));
+	node_id_t *members = (node_id_t *)(void *)event_bytes(cluster);
+
+	for (node_id_t member = 1; member <= cluster->shape.nodes; member++)
+		if (are_together(cluster, node, member))
+			members[event->view.count++] = member;
+	event->view.members = members;
+	event->view.quorate = event->view.count * 2 > cluster->shape.nodes;
+}
+
+void members_are(struct small_cluster *cluster, unsigned members)
+{
+	for (node_id_t node = 1; node <= cluster->shape.nodes; node++)
+		if (members >> (node - 1) & 1)
+			node_of(cluster, node)->dead_boot = 0; /* it lives */
+	cluster->members = members;
+	for (node_id_t node = 1; node <= cluster->shape.nodes; node++)
+		if (core_of(cluster, node) != NULL)
+			view_tell(cluster, node);
+	run(cluster);
+}
+
+/* A daemon of that boot had disks of it open. */
+static bool is_in_use(const struct mirror *mirror, node_id_t node, uint64_t boot)
+{
+	struct area_header header;
+
+	return area_header_decode(mirror->disks[0] + label_header_offset(node), node, &header) == 0 &&
+	       header.state == AREA_IN_USE && header.boot == boot;
+}
+
+void node_start(struct small_cluster *cluster, node_id_t id, bool booted)
+{
+	struct node *node = node_of(cluster, id);
+	struct core_config config = {.node = id,
+				     .machine = node->machine,
+				     .alone = cluster->shape.alone,
+				     .window_bytes = 4 * REGION_BYTES,
+				     .linger_regions = cluster->shape.linger_regions};
+	unsigned mirrors = cluster->shape.mirrors;
+	struct standing_mirror *standing;
+	struct event *event;
+
+	if (booted) {
+		node->boot = ++cluster->starts;
+		memset(node->devices, 0, mirrors * sizeof(*node->devices));
+	}
+	node->hangs = false;
+	memset(node->watched, 0, sizeof(node->watched));
+	memset(node->probed, 0, sizeof(node->probed));
+	config.boot = node->boot;
+	config.seed = node->start = ++cluster->starts;
+	node->core = core_new(&config);
+	event = event_add(cluster, id, EVENT_STANDING, mirrors * sizeof(*standing));
+	standing = (struct standing_mirror *)(void *)event_bytes(cluster);
+	event->standing.mirrors = standing;
+	for (unsigned i = 0; i < mirrors; i++)
+		if (node->devices[i].stand || is_in_use(&cluster->mirrors[i], id, node->boot))
+			standing[event->standing.count++] = (struct standing_mirror){
+			    .mirror = cluster->mirrors[i].label.mirror,
+			    .name = cluster->mirrors[i].label.name,
+			    .stands = node->devices[i].stand,
+			    .receipts = {node->devices[i].receipts[0], node->devices[i].receipts[1]}};
+	members_are(cluster, cluster->members | 1u << (id - 1));
+}
+
+void node_is_replaced(struct small_cluster *cluster, node_id_t node)
+{
+	node_of(cluster, node)->machine += AREAS_MAX;
+	node_start(cluster, node, true);
+}
+
+void node_kill_daemon(struct small_cluster *cluster, node_id_t node)
+{
+	core_free(core_of(cluster, node));
+	node_of(cluster, node)->core = NULL;
+	members_are(cluster, cluster->members & ~(1u << (node - 1)));
+}
+
+void clock_is_ahead(struct small_cluster *cluster, node_id_t node, int64_t seconds)
+{
+	node_of(cluster, node)->clock_s = seconds;
+}
+
+void node_hangs(struct small_cluster *cluster, node_id_t node)
+{
+	node_of(cluster, node)->hangs = true;
+}
+
+void node_is_dead(struct small_cluster *cluster, node_id_t dead)
+{
+	node_of(cluster, dead)->dead_boot = node_of(cluster, dead)->boot;
+	set_lock(cluster, dead, false);
+	for (node_id_t node = 1; node <= cluster->shape.nodes; node++)
+		if (core_of(cluster, node) != NULL)
+			dead_tell(cluster, node, dead);
+	run(cluster);
+}
+
+void command_begins(struct small_cluster *cluster, node_id_t id, const struct command *command)
+{
+	struct event *event = event_add(cluster, id, EVENT_COMMAND, 0);
+
+	node_of(cluster, id)->command.given = false;
+	event->command = *command;
+	event->token = 1;
+	run(cluster);
+}
+
+int command(struct small_cluster *cluster, node_id_t id, const struct command *command, const char **ret_text)
+{
+	command_begins(cluster, id, command);
+	return command_ends(cluster, id, ret_text);
+}
+
+int command_ends(struct small_cluster *cluster, node_id_t id, const char **ret_text)
+{
+	struct node *node = node_of(cluster, id);
+
+	for (unsigned i = 0; i < 20000 && !node->command.given; i++)
+		pass_ms(cluster, 1);
+	assert_true(node->command.given);
+	if (ret_text != NULL)
+		*ret_text = node->command_text;
+	return node->command.error;
+}
+
+static void command_succeeds(struct small_cluster *cluster, node_id_t node, unsigned mirror,
+			     enum command_type type)
+{
+	const struct command wanted = {.type = type, .name = cluster->mirrors[mirror].label.name};
+	const char *text = "";
+
+	if (command(cluster, node, &wanted, &text) != 0)
+		fail_msg("node %u: %s", node, text);
+}
+
+void activate(struct small_cluster *cluster, node_id_t node)
+{
+	activate_mirror(cluster, node, 0);
+}
+
+void activate_mirror(struct small_cluster *cluster, node_id_t node, unsigned mirror)
+{
+	command_succeeds(cluster, node, mirror, COMMAND_ACTIVATE);
+}
+
+void deactivate(struct small_cluster *cluster, node_id_t node)
+{
+	command_succeeds(cluster, node, 0, COMMAND_DEACTIVATE);
+}
+
+struct answer answer_of(struct small_cluster *cluster, node_id_t node)
+{
+	return node_of(cluster, node)->last.answer;
+}
+
+struct answer ask(struct small_cluster *cluster, node_id_t node, enum ulog_type type, region_t region)
+{
+	return ask_mirror(cluster, node, 0, type, region);
+}
+
+struct answer ask_mirror(struct small_cluster *cluster, node_id_t id, unsigned mirror, enum ulog_type type,
+			 region_t region)
+{
+	struct node *node = node_of(cluster, id);
+	uint64_t number = region;
+
+	node->last = (struct question){.seq = cluster->seq + 1};
+	kernel_asks(cluster, id, mirror, type, node->devices[mirror].luid, &number, sizeof(number));
+	run(cluster);
+	return node->last.answer;
+}
+
+void table_begins_to_reconnect(struct small_cluster *cluster, node_id_t node)
+{
+	char line[CONSTRUCTOR_BYTES];
+
+	constructor_write(&cluster->mirrors[0].label, line);
+	kernel_asks(cluster, node, 0, ULOG_CTR, node_of(cluster, node)->devices[0].luid, line,
+		    strlen(line) + 1);
+	run(cluster);
+}
+
+struct answer table_comes_late(struct small_cluster *cluster, node_id_t id)
+{
+	struct node *node = node_of(cluster, id);
+	char line[CONSTRUCTOR_BYTES];
+
+	constructor_write(&cluster->mirrors[0].label, line);
+	node->last = (struct question){.seq = cluster->seq + 1};
+	kernel_asks(cluster, id, 0, ULOG_CTR, cluster->next_luid += 0x40, line, strlen(line));
+	run(cluster);
+	return node->last.answer;
+}
+
+void table_reconnects(struct small_cluster *cluster, node_id_t node)
+{
+	table_begins_to_reconnect(cluster, node);
+	kernel_asks(cluster, node, 0, ULOG_RESUME, node_of(cluster, node)->devices[0].luid, "", 0);
+	run(cluster);
+}
+
+void leg_fails(struct small_cluster *cluster, unsigned leg, node_id_t only, bool fails)
+{
+	for (node_id_t node = 1; node <= cluster->shape.nodes; node++)
+		if (only == NODE_NONE || only == node)
+			node_of(cluster, node)->leg_fails[leg] = fails;
+}
+
+void leg_gets_other_name(struct small_cluster *cluster, unsigned leg)
+{
+	cluster->moved[leg]++;
+}
+
+void leg_has_wwid(struct small_cluster *cluster, unsigned leg, const char *wwid)
+{
+	cluster->wwids[leg] = wwid;
+}
+
+void block_is_bad(struct small_cluster *cluster, unsigned leg, uint64_t offset_bytes)
+{
+	cluster->mirrors[0].bad[leg] = offset_bytes;
+}
+
+luid_t table_of(struct small_cluster *cluster, node_id_t node)
+{
+	return node_of(cluster, node)->devices[0].luid;
+}
+
+bool leg_is_suspended(struct small_cluster *cluster, node_id_t node, unsigned leg)
+{
+	return node_of(cluster, node)->devices[0].suspended[leg];
+}
+
+void health_is(struct small_cluster *cluster, node_id_t node, const char *letters)
+{
+	memcpy(node_of(cluster, node)->devices[0].health, letters, LEGS);
+	do_health(cluster, node, 0, 0);
+	run(cluster);
+}
+
+void writes_meet_suspends(struct small_cluster *cluster, node_id_t node, region_t region)
+{
+	node_of(cluster, node)->writes_late = true;
+	node_of(cluster, node)->late = region;
+}
+
+unsigned errors_of_writers(struct small_cluster *cluster, node_id_t node)
+{
+	return node_of(cluster, node)->errors;
+}
+
+void write_fails(struct small_cluster *cluster, node_id_t id, unsigned leg)
+{
+	struct node *node = node_of(cluster, id);
+
+	node->devices[0].health[leg] = 'D';
+	writer_gets_error(node);
+	do_health(cluster, id, 0, 0);
+	run(cluster);
+}
+
+void mirror_is_open(struct small_cluster *cluster, node_id_t node, bool open)
+{
+	node_of(cluster, node)->devices[0].open = open;
+}
+
+/* --- disks --- */
+
+struct area_header header_on_disk(const struct small_cluster *cluster, unsigned leg, node_id_t node)
+{
+	struct area_header header;
+
+	assert_int_equal(area_header_decode(cluster->mirrors[0].disks[leg] + label_header_offset(node), node,
+					    &header),
+			 0);
+	return header;
+}
+
+static bool bit_on_disk(const uint8_t *bitmap, region_t region)
+{
+	return bitmap[region / 8] >> region % 8 & 1;
+}
+
+bool marked_on_disk(const struct small_cluster *cluster, unsigned leg, node_id_t node, region_t region)
+{
+	return bit_on_disk(cluster->mirrors[0].disks[leg] +
+			       label_marks_offset(&cluster->mirrors[0].label, node),
+			   region);
+}
+
+bool dirty_on_disk(const struct small_cluster *cluster, unsigned leg, node_id_t node, region_t region)
+{
+	return bit_on_disk(cluster->mirrors[0].disks[leg] +
+			       label_dirt_offset(&cluster->mirrors[0].label, node),
+			   region);
+}
+
+struct label label_on_disk(const struct small_cluster *cluster, unsigned leg)
+{
+	struct label label;
+
+	assert_int_equal(label_decode(cluster->mirrors[0].disks[leg], &label), LABEL_GOOD);
+	return label;
+}
+
+uint8_t *metadata_on_disk(struct small_cluster *cluster, unsigned leg)
+{
+	return cluster->mirrors[0].disks[leg];
+}
+
+uint8_t *data_on_disk(struct small_cluster *cluster, unsigned leg, region_t region)
+{
+	return cluster->mirrors[0].disks[leg] + cluster->mirrors[0].label.data_offset_bytes +
+	       region * REGION_BYTES;
+}
+
+const uint8_t *data_read_by(struct small_cluster *cluster, node_id_t node, region_t region)
+{
+	return data_on_disk(cluster, node_of(cluster, node)->devices[0].source, region);
+}
+
+void snapshot_take(struct small_cluster *cluster, unsigned leg)
+{
+	const struct mirror *mirror = &cluster->mirrors[0];
+
+	free(cluster->snapshots[leg]);
+	cluster->snapshots[leg] = memcpy(memory_new(mirror->disk_bytes), mirror->disks[leg],
+					 mirror->disk_bytes);
+}
+
+void snapshot_restore(struct small_cluster *cluster, unsigned leg)
+{
+	memcpy(cluster->mirrors[0].disks[leg], cluster->snapshots[leg], cluster->mirrors[0].disk_bytes);
+}
+
+void snapshot_appears(struct small_cluster *cluster, unsigned leg)
+{
+	cluster->snapshot_visible[leg] = true;
+}
+
+void snapshot_replaces_leg(struct small_cluster *cluster, unsigned leg, node_id_t node)
+{
+	node_of(cluster, node)->sees_clone[leg] = true;
+}
+
+/* Small disks can become twice as large. */
+static size_t mirror_room(const struct mirror *mirror, const struct cluster_shape *shape)
+{
+	return mirror->label.data_offset_bytes +
+	       (shape->regions <= DATA_REGIONS_MAX ? 2 * shape->regions * REGION_BYTES : 0);
+}
+
+void disks_grow(struct small_cluster *cluster)
+{
+	struct mirror *mirror = &cluster->mirrors[0];
+
+	mirror->disk_bytes = mirror->label.data_offset_bytes + 2 * cluster->shape.regions * REGION_BYTES;
+}
+
+/* Memory that is taken when it is written to. */
+static uint8_t *disk_new(size_t size)
+{
+	void *disk = mmap(NULL, size, PROT_READ | PROT_WRITE, MAP_PRIVATE | MAP_ANONYMOUS | MAP_NORESERVE, -1,
+			  0);
+
+	assert_true(disk != MAP_FAILED);
+	return disk;
+}
+
+static void label_make(struct label *label, unsigned number, const struct cluster_shape *shape)
+{
+	*label = (struct label){.generation = 1, .areas = shape->nodes + 1, .region_bytes = REGION_BYTES};
+	memset(label->mirror.bytes, 0x11, 16);
+	memcpy(label->mirror.bytes, &number, sizeof(number));
+	(void)snprintf(label->name, sizeof(label->name), number == 0 ? MIRROR : MIRROR "%u", number);
+	for (unsigned leg = 0; leg < LEGS; leg++)
+		memset(label->legs[leg].disk.bytes, 0x22 + (int)leg, 16);
+	label->legs[1].state = shape->clean ? LEG_GOOD : LEG_BUILDING;
+	assert_int_equal(label_lay_out(label, 2 * shape->regions * REGION_BYTES), 0);
+	label->size_bytes = shape->regions * REGION_BYTES;
+}
+
+/* As `mirrorlogctl create` does it: all is dirty in the area of node 1, for whoever comes first to adopt. */
+static void mirror_make(struct mirror *mirror, unsigned number, const struct cluster_shape *shape)
+{
+	struct area_header header = {.state = shape->clean ? AREA_EMPTY : AREA_LEFT, .life = 77};
+	struct region_set all = REGION_SET_EMPTY;
+	struct label *label = &mirror->label;
+
+	label_make(label, number, shape);
+	mirror->disk_bytes = label->data_offset_bytes + label->size_bytes;
+	region_set_add_range(&all, 0, shape->clean ? 0 : shape->regions);
+	for (unsigned leg = 0; leg < LEGS; leg++) {
+		uint8_t *disk = mirror->disks[leg] = disk_new(mirror_room(mirror, shape));
+
+		area_header_encode(&header, 1, disk + label_header_offset(1));
+		for (uint64_t block = 0; !shape->clean && block * REGIONS_IN_BLOCK < shape->regions; block++)
+			area_bits_encode(&all, block,
+					 disk + label_dirt_offset(label, 1) + block * BLOCK_BYTES);
+		label->self = leg;
+		label_encode(label, disk + (size_t)label_block(1) * BLOCK_BYTES);
+	}
+	region_set_fini(&all);
+}
+
+struct small_cluster *cluster_new(bool clean)
+{
+	const struct cluster_shape shape = {.nodes = CLUSTER_NODES,
+					    .mirrors = 1,
+					    .regions = CLUSTER_REGIONS,
+					    .clean = clean};
+
+	return cluster_new_of(&shape);
+}
+
+struct small_cluster *cluster_new_of(const struct cluster_shape *shape)
+{
+	struct small_cluster *cluster = memory_new(sizeof(*cluster));
+
+	TAILQ_INIT(&cluster->events);
+	TAILQ_INIT(&cluster->copies);
+	TAILQ_INIT(&cluster->writes);
+	TAILQ_INIT(&cluster->headers);
+	TAILQ_INIT(&cluster->labels);
+	TAILQ_INIT(&cluster->flushes);
+	TAILQ_INIT(&cluster->tables);
+	TAILQ_INIT(&cluster->searches);
+	cluster->shape = *shape;
+	cluster->now_ns = CORE_NS_PER_S;
+	cluster->mirrors = memory_new(shape->mirrors * sizeof(*cluster->mirrors));
+	for (unsigned i = 0; i < shape->mirrors; i++)
+		mirror_make(&cluster->mirrors[i], i, shape);
+	for (node_id_t node = 1; node <= shape->nodes; node++) {
+		node_of(cluster, node)->machine = node;
+		node_of(cluster, node)->devices = memory_new(shape->mirrors * sizeof(struct devices));
+		node_start(cluster, node, true);
+	}
+	return cluster;
+}
+
+void cluster_free(struct small_cluster *cluster)
+{
+	TAILQ_CONCAT(&cluster->events, &cluster->writes, entry);
+	TAILQ_CONCAT(&cluster->events, &cluster->headers, entry);
+	TAILQ_CONCAT(&cluster->events, &cluster->labels, entry);
+	TAILQ_CONCAT(&cluster->events, &cluster->flushes, entry);
+	TAILQ_CONCAT(&cluster->events, &cluster->tables, entry);
+	TAILQ_CONCAT(&cluster->events, &cluster->searches, entry);
+	TAILQ_CONCAT(&cluster->events, &cluster->copies, entry);
+	while (!TAILQ_EMPTY(&cluster->events)) {
+		struct waiting_event *waiting = TAILQ_FIRST(&cluster->events);
+
+		TAILQ_REMOVE(&cluster->events, waiting, entry);
+		waiting_free(waiting);
+	}
+	for (node_id_t node = 1; node <= cluster->shape.nodes; node++) {
+		core_free(core_of(cluster, node));
+		free(node_of(cluster, node)->devices);
+	}
+	for (unsigned i = 0; i < cluster->shape.mirrors * LEGS; i++)
+		(void)munmap(cluster->mirrors[i / LEGS].disks[i % LEGS],
+			     mirror_room(&cluster->mirrors[i / LEGS], &cluster->shape));
+	for (unsigned leg = 0; leg < LEGS; leg++)
+		free(cluster->snapshots[leg]);
+	free(cluster->mirrors);
+	free(cluster);
+}
+
+/* --- what many stories do --- */
+
+void writes(struct small_cluster *cluster, node_id_t node, region_t region)
+{
+	struct answer answer = ask(cluster, node, ULOG_FLUSH, region);
+
+	assert_true(answer.given);
+	assert_int_equal(answer.error, 0);
+}
+
+struct command leg_command(unsigned leg, enum leg_state state, const struct uuid *disk)
+{
+	return (struct command){
+	    .type = COMMAND_CHANGE_LEG,
+	    .name = MIRROR,
+	    .change = {.wanted = true, .leg = leg, .state = state, .disk = *disk},
+	};
+}
+
+void leg_changes(struct small_cluster *cluster, unsigned leg, enum leg_state state, const struct uuid *disk)
+{
+	const struct command change = leg_command(leg, state, disk);
+
+	assert_int_equal(command(cluster, 1, &change, NULL), 0);
+}

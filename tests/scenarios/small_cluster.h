@@ -1,0 +1,176 @@
+/* SPDX-License-Identifier: GPL-2.0-or-later */
+/*
+ * A few cores, two disks in memory, a group, and no kernel: the tests ask what a kernel would ask. Everything is carried out
+ * at once and in order; time passes only when a test says so.
+ */
+#ifndef TESTS_UNIT_SMALL_CLUSTER_H
+#define TESTS_UNIT_SMALL_CLUSTER_H
+
+#include "daemon/core/core.h"
+#include "daemon/core/status.h"
+#include "protocol/area.h"
+#include "tests/unit/unit.h"
+
+#define CLUSTER_NODES	3
+#define CLUSTER_REGIONS 64
+#define REGION_BYTES	UINT64_C(65536)
+#define MIRROR		"data" /* the first one; others are called data1, data2 ... */
+
+struct answer {
+	bool given;
+	int error;
+	uint64_t value; /* the first number of the data */
+};
+
+struct small_cluster;
+
+/* Three nodes with quorum, and a mirror that `mirrorlogctl create` has just made; `clean`: with --assume-clean. */
+struct small_cluster *cluster_new(bool clean);
+
+/* The same in other sizes. Functions that name no mirror mean the first one. */
+struct cluster_shape {
+	unsigned nodes, mirrors;
+	uint64_t regions;
+	bool clean;
+	bool alone;		 /* --cluster=none */
+	uint32_t linger_regions; /* 0: the core decides */
+};
+struct small_cluster *cluster_new_of(const struct cluster_shape *shape);
+void cluster_free(struct small_cluster *cluster);
+
+void node_start(struct small_cluster *cluster, node_id_t node,
+		bool booted); /* its daemon; after `booted` no device stands */
+void node_is_replaced(struct small_cluster *cluster,
+		      node_id_t node); /* by another machine, whose daemon starts */
+void node_kill_daemon(struct small_cluster *cluster, node_id_t node);
+void node_hangs(struct small_cluster *cluster, node_id_t node); /* its daemon does nothing any more */
+void clock_is_ahead(struct small_cluster *cluster, node_id_t node, int64_t seconds);
+void node_is_dead(struct small_cluster *cluster, node_id_t node);  /* fencing says so to all others */
+void members_are(struct small_cluster *cluster, unsigned members); /* bit N: node N + 1 */
+
+void activate(struct small_cluster *cluster, node_id_t node); /* and see it succeed */
+void activate_mirror(struct small_cluster *cluster, node_id_t node, unsigned mirror);
+void deactivate(struct small_cluster *cluster, node_id_t node); /* likewise */
+int command(struct small_cluster *cluster, node_id_t node, const struct command *command,
+	    const char **ret_text);
+void command_begins(struct small_cluster *cluster, node_id_t node,
+		    const struct command *command); /* and nobody waits for its answer */
+int command_ends(struct small_cluster *cluster, node_id_t node, const char **ret_text); /* wait for it */
+
+/* Take a leg out, or let it join: as a command, and told to node 1, which succeeds. */
+struct command leg_command(unsigned leg, enum leg_state state, const struct uuid *disk);
+void leg_changes(struct small_cluster *cluster, unsigned leg, enum leg_state state, const struct uuid *disk);
+
+/* Ask as the kernel of that node, for its newest table. */
+struct answer ask(struct small_cluster *cluster, node_id_t node, enum ulog_type type, region_t region);
+struct answer ask_mirror(struct small_cluster *cluster, node_id_t node, unsigned mirror, enum ulog_type type,
+			 region_t region);
+void writes(struct small_cluster *cluster, node_id_t node, region_t region); /* and may, at once */
+struct answer answer_of(struct small_cluster *cluster,
+			node_id_t node); /* to the last question, that had none yet */
+
+/* The kernel found no daemon, and introduces its newest table to the next one. */
+void table_reconnects(struct small_cluster *cluster, node_id_t node);
+void table_begins_to_reconnect(struct small_cluster *cluster, node_id_t node); /* and is not resumed */
+
+/* The helper of a daemon that has died makes a table only now. */
+struct answer table_comes_late(struct small_cluster *cluster, node_id_t node);
+
+/* Disks fail for one node, or (NODE_NONE) for all. */
+void leg_fails(struct small_cluster *cluster, unsigned leg, node_id_t node, bool fails);
+
+/* The kernel has removed the disk, which was away for long, and finds it again as another device. */
+void leg_gets_other_name(struct small_cluster *cluster, unsigned leg);
+
+/* Searches report this WWID from now on, instead of none. The text is borrowed. */
+void leg_has_wwid(struct small_cluster *cluster, unsigned leg, const char *wwid);
+
+/* Both disks of the first mirror have room for twice as many regions. */
+void disks_grow(struct small_cluster *cluster);
+void block_is_bad(struct small_cluster *cluster, unsigned leg,
+		  uint64_t offset_bytes); /* it alone fails, for all; 0: none does */
+void mirror_is_open(struct small_cluster *cluster, node_id_t node, bool open); /* somebody uses its device */
+void health_is(struct small_cluster *cluster, node_id_t node, const char *letters);
+
+/* Somebody writes to that region, which lingers, each time the node's mirror is suspended; and how often writers got an error. */
+void writes_meet_suspends(struct small_cluster *cluster, node_id_t node, region_t region);
+void write_fails(struct small_cluster *cluster, node_id_t node,
+		 unsigned leg); /* of that kernel, on one leg */
+unsigned errors_of_writers(struct small_cluster *cluster, node_id_t node);
+
+luid_t table_of(struct small_cluster *cluster, node_id_t node); /* the one that its mirror has now */
+bool leg_is_suspended(struct small_cluster *cluster, node_id_t node, unsigned leg);
+
+/* Let that time pass, in small steps, or until nothing is to be done. */
+void pass_ms(struct small_cluster *cluster, uint64_t ms);
+
+/* What a reader of the disks alone would find. */
+struct area_header header_on_disk(const struct small_cluster *cluster, unsigned leg, node_id_t node);
+bool marked_on_disk(const struct small_cluster *cluster, unsigned leg, node_id_t node, region_t region);
+bool dirty_on_disk(const struct small_cluster *cluster, unsigned leg, node_id_t node, region_t region);
+struct label label_on_disk(const struct small_cluster *cluster, unsigned leg);
+uint8_t *metadata_on_disk(struct small_cluster *cluster, unsigned leg);
+uint8_t *data_on_disk(struct small_cluster *cluster, unsigned leg, region_t region);
+
+/* Each leg has one snapshot. It can appear on all nodes as a further device, or take the leg's place on one node. */
+void snapshot_take(struct small_cluster *cluster, unsigned leg);
+void snapshot_restore(struct small_cluster *cluster, unsigned leg);
+void snapshot_appears(struct small_cluster *cluster, unsigned leg);
+void snapshot_replaces_leg(struct small_cluster *cluster, unsigned leg, node_id_t node);
+
+/* What programs on that node read: it comes from the leg that its table lists first. */
+const uint8_t *data_read_by(struct small_cluster *cluster, node_id_t node, region_t region);
+
+/* Copies are held back until told to go on, or only those that have begun. */
+void copies_wait(struct small_cluster *cluster, bool wait);
+void copies_end(struct small_cluster *cluster);
+
+/* What is written to the disks gets no answer until told to go on. */
+void writes_wait(struct small_cluster *cluster, bool wait);
+void writes_of_node_wait(struct small_cluster *cluster, node_id_t node); /* only what that node writes */
+void writes_end_in_errors(struct small_cluster
+			      *cluster); /* those that wait, on their first disk, and yet it has them */
+
+/* The write caches take long, until flushes_end(). */
+void flushes_wait(struct small_cluster *cluster, bool wait);
+void flushes_end(struct small_cluster *cluster);
+
+/* The next flush of this node fails, on that leg. */
+void flush_fails(struct small_cluster *cluster, node_id_t node, unsigned leg);
+
+/* Helpers take long with their last step: the mirror has its new table, and no leg is suspended yet. */
+void tables_wait(struct small_cluster *cluster, bool wait);
+
+/* Searches for disks take long: each reads all disks of the host. */
+void searches_wait(struct small_cluster *cluster, bool wait);
+void searches_end(struct small_cluster *cluster); /* those that have begun */
+
+/* Reads from that leg get no answer until reads_wait(..., false). */
+void reads_wait(struct small_cluster *cluster, unsigned leg, bool wait);
+void reads_hang(struct small_cluster *cluster,
+		unsigned leg);				 /* those that wait go on waiting, and no others */
+void reads_end_in_errors(struct small_cluster *cluster); /* those that wait */
+
+/* Headers that the node reads come late. */
+void headers_wait(struct small_cluster *cluster, node_id_t node);
+void headers_come(struct small_cluster *cluster); /* those that were read so far */
+
+/* Likewise labels. */
+void labels_wait(struct small_cluster *cluster, node_id_t node);
+void labels_come(struct small_cluster *cluster);
+
+const char *last_error_of(struct small_cluster *cluster, node_id_t node);  /* that its daemon has logged */
+const char *last_answer_of(struct small_cluster *cluster, node_id_t node); /* to a command */
+
+uint64_t cluster_now_ns(const struct small_cluster *cluster);
+struct core *core_of(struct small_cluster *cluster, node_id_t node);
+struct core_status *status_of(struct small_cluster *cluster, node_id_t node); /* see core_status_new() */
+
+/* What all nodes have done since the cluster began, by enum effect_type. */
+struct work {
+	uint64_t effects[EFFECT_ANSWER + 1];
+	uint64_t io_bytes; /* of EFFECT_READ, and of EFFECT_WRITE for each disk */
+};
+struct work work_of(const struct small_cluster *cluster);
+
+#endif

@@ -1,0 +1,301 @@
+/* SPDX-License-Identifier: GPL-2.0-or-later */
+/* Joining a mirror, as in protocol/HEARTBEAT: the challenge, the watch for a twin, and disks that are not checked yet. */
+#include "tests/scenarios/disk_incidents.h"
+
+#define WATCH_MS  (UINT64_C(1000) * HEARTBEAT_WATCH_S)
+#define MOMENT_MS 100
+
+static void show_fresh_clone(struct small_cluster *cluster, unsigned leg, node_id_t node)
+{
+	snapshot_take(cluster, leg);
+	snapshot_replaces_leg(cluster, leg, node);
+}
+
+static void assert_nothing_written(struct small_cluster *cluster, node_id_t node)
+{
+	assert_int_equal(table_of(cluster, node), 0);
+	for (unsigned leg = 0; leg < LEGS; leg++) {
+		assert_int_equal(header_on_disk(cluster, leg, node).state, AREA_EMPTY);
+		assert_int_equal(heartbeats_on_disk(cluster, leg).nodes[node - 1].stored, 0);
+	}
+}
+
+/* --- the challenge --- */
+
+static void fresh_clone_is_refused_before_the_first_write(void **state)
+{
+	(void)state;
+	for (unsigned leg = 0; leg < LEGS; leg++) {
+		struct small_cluster *cluster = cluster_active_on(1);
+
+		show_fresh_clone(cluster, leg, 2);
+		assert_activation_refused(cluster, 2, disk_fault_text(DISK_STALE));
+		assert_nothing_written(cluster, 2);
+		assert_both_legs_in_sync(cluster);
+		cluster_free(cluster);
+	}
+}
+
+/* Only the receipts that node 1 broadcasts can expose two clones of the same instant. */
+static void clones_of_both_legs_are_refused(void **state)
+{
+	struct small_cluster *cluster = cluster_active_on(1);
+
+	(void)state;
+	show_fresh_clone(cluster, 0, 2);
+	show_fresh_clone(cluster, 1, 2);
+	assert_activation_refused(cluster, 2, disk_fault_text(DISK_STALE));
+	cluster_free(cluster);
+}
+
+/* Without a new heartbeat, the answer would vouch for the clone. */
+static void answer_waits_for_a_slow_disk(void **state)
+{
+	struct small_cluster *cluster = cluster_active_on(1);
+
+	(void)state;
+	show_fresh_clone(cluster, 0, 2);
+	writes_of_node_wait(cluster, 1);
+	command_begins(cluster, 2, &ACTIVATION);
+	pass_ms(cluster, 3 * INTERVAL_MS);
+	assert_nothing_written(cluster, 2);
+	writes_wait(cluster, false);
+	pass_ms(cluster, INTERVAL_MS);
+	assert_contains(last_answer_of(cluster, 2), disk_fault_text(DISK_STALE));
+	cluster_free(cluster);
+}
+
+/* Node 2 has taken over as the leader and left. Node 3 has yet to read the superblock that node 2 wrote. */
+static void answer_waits_for_the_current_superblock(void **state)
+{
+	struct small_cluster *cluster = cluster_active_on(3);
+
+	(void)state;
+	labels_wait(cluster, 3);
+	deactivate(cluster, 1);
+	deactivate(cluster, 2);
+	show_fresh_clone(cluster, 0, 1);
+	command_begins(cluster, 1, &ACTIVATION);
+	pass_ms(cluster, MOMENT_MS);
+	labels_wait(cluster, NODE_NONE);
+	labels_come(cluster);
+	pass_ms(cluster, INTERVAL_MS);
+	assert_contains(last_answer_of(cluster, 1), disk_fault_text(DISK_STALE));
+	cluster_free(cluster);
+}
+
+static void joiner_waits_while_no_active_node_answers(void **state)
+{
+	struct small_cluster *cluster = cluster_active_on(1);
+
+	(void)state;
+	node_hangs(cluster, 1);
+	command_begins(cluster, 2, &ACTIVATION);
+	pass_ms(cluster, 2 * WATCH_MS);
+	assert_nothing_written(cluster, 2);
+	cluster_free(cluster);
+}
+
+static void one_answer_is_enough_after_an_interval(void **state)
+{
+	struct small_cluster *cluster = cluster_active_on(2);
+
+	(void)state;
+	node_hangs(cluster, 2);
+	command_begins(cluster, 3, &ACTIVATION);
+	pass_ms(cluster, INTERVAL_MS - MOMENT_MS);
+	assert_nothing_written(cluster, 3);
+	pass_ms(cluster, MOMENT_MS + MOMENT_MS);
+	assert_int_not_equal(table_of(cluster, 3), 0);
+	cluster_free(cluster);
+}
+
+/* No node is active. Node 1 has sent its challenge first, and is still watching for a twin. */
+static void simultaneous_joiners_are_admitted_in_order(void **state)
+{
+	struct small_cluster *cluster = cluster_active_on(1);
+
+	(void)state;
+	node_crashes(cluster, 1);
+	show_fresh_clone(cluster, 0, 2);
+	command_begins(cluster, 1, &ACTIVATION);
+	command_begins(cluster, 2, &ACTIVATION);
+	pass_ms(cluster, WATCH_MS + INTERVAL_MS);
+	assert_nothing_written(cluster, 2);
+	assert_int_not_equal(table_of(cluster, 1), 0);
+	cluster_free(cluster);
+}
+
+static void restarted_daemon_neither_challenges_nor_watches(void **state)
+{
+	struct small_cluster *cluster = cluster_active_on(2);
+
+	(void)state;
+	node_kill_daemon(cluster, 1);
+	writes_of_node_wait(cluster, 2); /* it could not answer */
+	node_start(cluster, 1, false);
+	pass_ms(cluster, MOMENT_MS);
+	writes(cluster, 1, 5);
+	cluster_free(cluster);
+}
+
+/* --- the watch for a twin --- */
+
+/* The twin's next heartbeat comes late, but within the watch. */
+static void assert_twin_blocks_activation(struct small_cluster *cluster, node_id_t twin)
+{
+	uint64_t writes_before = work_of(cluster).effects[EFFECT_WRITE];
+
+	twin_writes_heartbeat(cluster, 0, twin);
+	command_begins(cluster, 1, &ACTIVATION);
+	pass_ms(cluster, 2 * INTERVAL_MS);
+	twin_writes_heartbeat(cluster, 0, twin);
+	pass_ms(cluster, WATCH_MS);
+	assert_contains(last_answer_of(cluster, 1), "another host with this machine ID");
+	assert_int_equal(work_of(cluster).effects[EFFECT_WRITE], writes_before);
+}
+
+static void twin_with_the_same_node_id_is_refused(void **state)
+{
+	struct small_cluster *cluster = cluster_new(true);
+
+	(void)state;
+	assert_twin_blocks_activation(cluster, 1);
+	cluster_free(cluster);
+}
+
+static void host_without_a_cluster_watches_all_node_ids(void **state)
+{
+	const struct cluster_shape shape = {.nodes = 1,
+					    .mirrors = 1,
+					    .regions = CLUSTER_REGIONS,
+					    .clean = true,
+					    .alone = true};
+	struct small_cluster *cluster = cluster_new_of(&shape);
+
+	(void)state;
+	assert_twin_blocks_activation(cluster, 2);
+	cluster_free(cluster);
+}
+
+static void activation_after_a_crash_proceeds_after_the_watch(void **state)
+{
+	struct small_cluster *cluster = cluster_active_on(1);
+
+	(void)state;
+	node_crashes(cluster, 1);
+	command_begins(cluster, 1, &ACTIVATION);
+	pass_ms(cluster, WATCH_MS - MOMENT_MS);
+	assert_int_equal(table_of(cluster, 1), 0);
+	pass_ms(cluster, MOMENT_MS + MOMENT_MS);
+	assert_int_not_equal(table_of(cluster, 1), 0);
+	cluster_free(cluster);
+}
+
+static void no_watch_after_a_deactivation(void **state)
+{
+	struct small_cluster *cluster = cluster_active_on(1);
+	luid_t table = table_of(cluster, 1);
+
+	(void)state;
+	deactivate(cluster, 1);
+	command_begins(cluster, 1, &ACTIVATION);
+	pass_ms(cluster, MOMENT_MS);
+	assert_int_not_equal(table_of(cluster, 1), table);
+	cluster_free(cluster);
+}
+
+static void no_watch_if_an_active_node_answers(void **state)
+{
+	struct small_cluster *cluster = cluster_active_on(2);
+
+	(void)state;
+	node_crashes(cluster, 2);
+	command_begins(cluster, 2, &ACTIVATION);
+	pass_ms(cluster, MOMENT_MS);
+	assert_int_not_equal(table_of(cluster, 2), 0);
+	cluster_free(cluster);
+}
+
+/* --- unchecked disks --- */
+
+/* The disk passes the check when it is opened. The read after the challenge hangs. */
+static void disk_unchecked_since_the_challenge_gets_neither_slot_nor_table(void **state)
+{
+	struct small_cluster *cluster = cluster_active_on(1);
+
+	(void)state;
+	writes_of_node_wait(cluster, 1);
+	command_begins(cluster, 2, &ACTIVATION);
+	reads_wait(cluster, 1, true);
+	writes_wait(cluster, false);
+	pass_ms(cluster, 2 * INTERVAL_MS);
+	assert_int_equal(header_on_disk(cluster, 0, 2).state, AREA_IN_USE);
+	assert_int_equal(header_on_disk(cluster, 1, 2).state, AREA_EMPTY);
+	assert_int_equal(table_of(cluster, 2), 0);
+	reads_wait(cluster, 1, false);
+	pass_ms(cluster, INTERVAL_MS);
+	writes(cluster, 2, 5);
+	cluster_free(cluster);
+}
+
+/* Node 1 has broadcast its receipts for an earlier joiner, so the clone is rejected before its slots have been read. */
+static void activation_ends_if_the_only_complete_disk_is_rejected(void **state)
+{
+	struct small_cluster *cluster = cluster_active_on(1);
+
+	(void)state;
+	fail_leg(cluster, 1);
+	pass_ms(cluster, 2 * INTERVAL_MS);
+	show_fresh_clone(cluster, 0, 3);
+	activate(cluster, 2);
+	headers_wait(cluster, 3);
+	assert_activation_refused(cluster, 3, disk_fault_text(DISK_STALE));
+	cluster_free(cluster);
+}
+
+/* The only disk returns as another device, which could be a snapshot of it. */
+static void reopened_disk_gets_no_table_before_its_check(void **state)
+{
+	struct small_cluster *cluster = cluster_active_on(1);
+	uint64_t tables;
+
+	(void)state;
+	fail_leg(cluster, 1);
+	pass_ms(cluster, 2 * INTERVAL_MS);
+	searches_wait(cluster, true);
+	leg_gets_other_name(cluster, 0);
+	(void)ask(cluster, 1, ULOG_FLUSH, 5);
+	pass_ms(cluster, MOMENT_MS);
+	tables = work_of(cluster).effects[EFFECT_TABLES];
+	reads_wait(cluster, 0, true);
+	searches_wait(cluster, false);
+	assert_int_equal(work_of(cluster).effects[EFFECT_TABLES], tables);
+	reads_wait(cluster, 0, false);
+	assert_true(work_of(cluster).effects[EFFECT_TABLES] > tables);
+	cluster_free(cluster);
+}
+
+int main(void)
+{
+	const struct CMUnitTest tests[] = {
+	    cmocka_unit_test(fresh_clone_is_refused_before_the_first_write),
+	    cmocka_unit_test(clones_of_both_legs_are_refused),
+	    cmocka_unit_test(answer_waits_for_a_slow_disk),
+	    cmocka_unit_test(answer_waits_for_the_current_superblock),
+	    cmocka_unit_test(joiner_waits_while_no_active_node_answers),
+	    cmocka_unit_test(one_answer_is_enough_after_an_interval),
+	    cmocka_unit_test(simultaneous_joiners_are_admitted_in_order),
+	    cmocka_unit_test(restarted_daemon_neither_challenges_nor_watches),
+	    cmocka_unit_test(twin_with_the_same_node_id_is_refused),
+	    cmocka_unit_test(host_without_a_cluster_watches_all_node_ids),
+	    cmocka_unit_test(activation_after_a_crash_proceeds_after_the_watch),
+	    cmocka_unit_test(no_watch_after_a_deactivation),
+	    cmocka_unit_test(no_watch_if_an_active_node_answers),
+	    cmocka_unit_test(disk_unchecked_since_the_challenge_gets_neither_slot_nor_table),
+	    cmocka_unit_test(activation_ends_if_the_only_complete_disk_is_rejected),
+	    cmocka_unit_test(reopened_disk_gets_no_table_before_its_check),
+	};
+
+	return cmocka_run_group_tests(tests, NULL, NULL);
+}

@@ -1,0 +1,320 @@
+/* SPDX-License-Identifier: GPL-2.0-or-later */
+/* The status and refusals name the right disk or node, and recommend a safe command. */
+#include "tests/scenarios/shared_steps.h"
+
+#include <stdio.h>
+
+/* A disk that neither answers nor fails, as one behind a multipath device that queues for ever. */
+static void a_disk_that_does_not_answer_is_named(void **state)
+{
+	struct small_cluster *cluster = cluster_new(true);
+	struct core_status *status;
+
+	(void)state;
+	activate(cluster, 1);
+	writes_wait(cluster, true);
+	assert_false(ask(cluster, 1, ULOG_FLUSH, 5).given);
+	pass_ms(cluster, 3000);
+	status = status_of(cluster, 1);
+	assert_string_equal(status->mirrors[0].trouble.text,
+			    "leg 0 (/dev/sda) or leg 1 (/dev/sdb) has not answered a write for 3 s");
+	core_status_free(status);
+	pass_ms(cluster, 9000);
+	status = status_of(cluster, 1);
+	assert_int_equal(status->mirrors[0].state, MIRROR_FAILED);
+	assert_int_equal(status->mirrors[0].trouble.reason, REASON_DISK);
+	assert_string_equal(status->mirrors[0].trouble.text,
+			    "leg 0 (/dev/sda) has not answered for 10 s, and the other leg hangs, too");
+	core_status_free(status);
+	writes_wait(cluster, false);
+	assert_true(answer_of(cluster, 1).given);
+	cluster_free(cluster);
+}
+
+/* Node 2 has seen the error. */
+static void each_node_says_who_knows_why_a_leg_is_out(void **state)
+{
+	struct small_cluster *cluster = cluster_new(true);
+	struct core_status *status;
+
+	(void)state;
+	activate(cluster, 1);
+	activate(cluster, 2);
+	leg_fails(cluster, 1, 2, true);
+	(void)ask(cluster, 2, ULOG_FLUSH, 5);
+	pass_ms(cluster, 1000);
+	status = status_of(cluster, 1);
+	assert_string_equal(status->mirrors[0].trouble.text,
+			    "leg 1 (/dev/sdb) is out: `mirrorlogctl status` on node 2 shows the cause. I/O "
+			    "continues on /dev/sda");
+	core_status_free(status);
+	status = status_of(cluster, 2);
+	assert_string_equal(
+	    status->mirrors[0].trouble.text,
+	    "leg 1 (/dev/sdb) is out: its metadata could not be written. I/O continues on /dev/sda");
+	core_status_free(status);
+	cluster_free(cluster);
+}
+
+static void a_refusal_names_the_disk_and_the_next_command(void **state)
+{
+	struct small_cluster *cluster = cluster_new(true);
+	struct label label = label_on_disk(cluster, 0);
+	char id[UUID_TEXT_BYTES], expected[256];
+
+	(void)state;
+	uuid_format(&label.legs[1].disk, id);
+	leg_fails(cluster, 1, 1, true);
+	(void)snprintf(
+	    expected, sizeof(expected),
+	    "leg 1 of data is missing (disk %s). Next, on each node: mirrorlogctl scan. If it is lost: "
+	    "mirrorlogctl activate data --degraded, which discards any writes that only the missing disk has",
+	    id);
+	assert_string_equal(refusal(cluster, 1), expected);
+	leg_fails(cluster, 1, 1, false);
+	activate(cluster, 1);
+	leg_changes(cluster, 1, LEG_OUT, &label.legs[1].disk);
+	deactivate(cluster, 1);
+	leg_fails(cluster, 0, 1, true);
+	uuid_format(&label.legs[0].disk, id);
+	(void)snprintf(
+	    expected, sizeof(expected),
+	    "leg 0 of data is missing (disk %s), and has the only complete data. Next, on each node: "
+	    "mirrorlogctl scan",
+	    id);
+	assert_string_equal(refusal(cluster, 1), expected);
+	cluster_free(cluster);
+}
+
+/* A write goes to both disks at once: a read tells which one hangs. */
+static void the_disk_that_hangs_is_told_from_the_good_one(void **state)
+{
+	struct small_cluster *cluster = cluster_new(true);
+	struct core_status *status;
+
+	(void)state;
+	activate(cluster, 1);
+	writes_wait(cluster, true);
+	reads_wait(cluster, 1, true);
+	assert_false(ask(cluster, 1, ULOG_FLUSH, 5).given);
+	pass_ms(cluster, 5000);
+	status = status_of(cluster, 1);
+	assert_string_equal(status->mirrors[0].trouble.text,
+			    "leg 1 (/dev/sdb) has not answered a read for 4 s");
+	core_status_free(status);
+	reads_wait(cluster, 1, false);
+	writes_wait(cluster, false);
+	assert_true(answer_of(cluster, 1).given);
+	cluster_free(cluster);
+}
+
+/* The status has told an administrator to restore a file, or to write zeroes. The file is restored, on node 2, and he looks again. */
+static void nobody_is_told_to_overwrite_what_was_restored(void **state)
+{
+	struct small_cluster *cluster = cluster_new(false);
+	const struct label label = label_on_disk(cluster, 0);
+	struct core_status *status;
+
+	(void)state;
+	block_is_bad(cluster, 0, label.data_offset_bytes + 7 * REGION_BYTES);
+	activate(cluster, 1);
+	activate(cluster, 2);
+	pass_ms(cluster, 60000);
+	status = status_of(cluster, 1);
+	assert_non_null(strstr(status->mirrors[0].trouble.help, "dd if=/dev/zero"));
+	core_status_free(status);
+	block_is_bad(cluster, 0, 0);
+	writes(cluster, 2, 7);
+	pass_ms(cluster, 1000);
+	status = status_of(cluster, 1);
+	assert_null(strstr(status->mirrors[0].trouble.help, "dd if=/dev/zero"));
+	core_status_free(status);
+	cluster_free(cluster);
+}
+
+/* All paths to leg 1 are away, and its multipath device queues for ever. Users write where they have just written, so nothing has to be
+ * marked: their writes wait in the kernel. */
+static void a_disk_that_does_not_answer_a_read_is_named(void **state)
+{
+	struct small_cluster *cluster = cluster_new(true);
+	struct core_status *status;
+
+	(void)state;
+	activate(cluster, 1);
+	writes(cluster, 1, 5);
+	reads_wait(cluster, 1, true);
+	pass_ms(cluster, 60000);
+	status = status_of(cluster, 1);
+	assert_int_equal(status->mirrors[0].trouble.reason, REASON_DISK);
+	assert_non_null(strstr(status->mirrors[0].trouble.text, "leg 1 (/dev/sdb) has not answered for"));
+	core_status_free(status);
+	reads_wait(cluster, 1, false);
+	status = status_of(cluster, 1);
+	assert_int_equal(status->mirrors[0].trouble.reason, REASON_NONE);
+	core_status_free(status);
+	cluster_free(cluster);
+}
+
+/* Storage between two rooms is cut, and node 1 goes on with leg 0. It is deactivated there for maintenance. What node 2 says then must
+ * not cost what node 1 has written. */
+static void nobody_is_told_to_go_on_with_an_old_disk(void **state)
+{
+	struct small_cluster *cluster = cluster_new(true);
+	struct core_status *status;
+
+	(void)state;
+	activate(cluster, 1);
+	activate(cluster, 2);
+	leg_fails(cluster, 1, 1, true);
+	leg_fails(cluster, 0, 2, true);
+	(void)ask(cluster, 1, ULOG_FLUSH, 9);
+	pass_ms(cluster, 20000);
+	writes(cluster, 1, 10);
+	deactivate(cluster, 1);
+	pass_ms(cluster, 1000);
+	status = status_of(cluster, 2);
+	assert_non_null(strstr(status->mirrors[0].trouble.text, "has newer data"));
+	core_status_free(status);
+	cluster_free(cluster);
+}
+
+/* Leg 0 was out, and is good again in its room. Storage between the rooms fails just then: node 1 has lost the disk that the mirror
+ * goes on with. */
+static void who_adds_a_disk_again_is_told_that_the_other_one_is_gone(void **state)
+{
+	struct small_cluster *cluster = cluster_new(true);
+	const struct label label = label_on_disk(cluster, 0);
+	const struct command back = leg_command(0, LEG_BUILDING, &label.legs[0].disk);
+
+	(void)state;
+	activate(cluster, 1);
+	activate(cluster, 2);
+	leg_changes(cluster, 0, LEG_OUT, &label.legs[0].disk);
+	pass_ms(cluster, 1000);
+	leg_fails(cluster, 1, 1, true);
+	leg_fails(cluster, 0, 2, true);
+	assert_int_not_equal(command(cluster, 1, &back, NULL), 0);
+	cluster_free(cluster);
+}
+
+/* No disk can read a block in region 7. An administrator restores the file that is there, and much is written after that. */
+static void what_was_restored_long_ago_is_not_to_be_overwritten(void **state)
+{
+	const struct cluster_shape shape = {.nodes = 3,
+					    .mirrors = 1,
+					    .regions = CLUSTER_REGIONS,
+					    .clean = true,
+					    .linger_regions = 1};
+	struct small_cluster *cluster = cluster_new_of(&shape);
+	const struct label label = label_on_disk(cluster, 0);
+	struct core_status *status;
+
+	(void)state;
+	activate(cluster, 1);
+	for (unsigned leg = 0; leg < LEGS; leg++)
+		block_is_bad(cluster, leg, label.data_offset_bytes + 7 * REGION_BYTES);
+	(void)ask(cluster, 1, ULOG_IN_SYNC, 7);
+	health_is(cluster, 1, "RR");
+	pass_ms(cluster, 60000);
+	status = status_of(cluster, 1);
+	assert_non_null(strstr(status->mirrors[0].trouble.help, "dd if=/dev/zero"));
+	core_status_free(status);
+	for (unsigned leg = 0; leg < LEGS; leg++)
+		block_is_bad(cluster, leg, 0);
+	for (region_t region = 7; region < 60; region += 10) {
+		writes(cluster, 1, region);
+		(void)ask(cluster, 1, ULOG_CLEAR_REGION, region);
+		pass_ms(cluster, 1000);
+	}
+	assert_false(marked_on_disk(cluster, 0, 1, 7));
+	pass_ms(cluster, 60000);
+	status = status_of(cluster, 1);
+	assert_null(strstr(status->mirrors[0].trouble.help, "dd if=/dev/zero"));
+	core_status_free(status);
+	cluster_free(cluster);
+}
+
+/* Leg 1 is being built, and a block of leg 0 is bad. An administrator restores the file that is there. The copy is paused for the
+ * day, so nobody looks at the block again. */
+static void what_was_restored_while_a_disk_is_built_is_not_to_be_overwritten(void **state)
+{
+	const struct cluster_shape shape = {.nodes = 3,
+					    .mirrors = 1,
+					    .regions = CLUSTER_REGIONS,
+					    .linger_regions = 1};
+	const struct command pause = {.type = COMMAND_COPY_PAUSE};
+	struct small_cluster *cluster = cluster_new_of(&shape);
+	const struct label label = label_on_disk(cluster, 0);
+	struct core_status *status;
+
+	(void)state;
+	block_is_bad(cluster, 0, label.data_offset_bytes + 7 * REGION_BYTES);
+	activate(cluster, 1);
+	pass_ms(cluster, 5000);
+	assert_int_equal(command(cluster, 1, &pause, NULL), 0);
+	status = status_of(cluster, 1);
+	assert_non_null(strstr(status->mirrors[0].trouble.help, "dd if=/dev/zero"));
+	core_status_free(status);
+	block_is_bad(cluster, 0, 0);
+	for (region_t region = 7; region < 60; region += 10) {
+		writes(cluster, 1, region);
+		(void)ask(cluster, 1, ULOG_CLEAR_REGION, region);
+		pass_ms(cluster, 1000);
+	}
+	assert_false(marked_on_disk(cluster, 0, 1, 7));
+	status = status_of(cluster, 1);
+	assert_null(strstr(status->mirrors[0].trouble.help, "dd if=/dev/zero"));
+	core_status_free(status);
+	cluster_free(cluster);
+}
+
+/* Node 2 loses the way to leg 0 while its daemon is replaced, and an administrator takes leg 1 out. What that kernel still writes
+ * nobody can know, so the others wait. */
+static void who_waits_for_a_node_without_its_disk_is_told_to_reboot_it(void **state)
+{
+	struct small_cluster *cluster = cluster_new(true);
+	const struct label label = label_on_disk(cluster, 0);
+	const struct command out = leg_command(1, LEG_OUT, &label.legs[1].disk);
+	struct core_status *status;
+
+	(void)state;
+	activate(cluster, 1);
+	activate(cluster, 2);
+	node_kill_daemon(cluster, 2);
+	leg_fails(cluster, 0, 2, true);
+	command_begins(cluster, 1, &out);
+	node_start(cluster, 2, false);
+	pass_ms(cluster, 60000);
+	assert_true(label_on_disk(cluster, 0).note.wanted);
+	status = status_of(cluster, 1);
+	assert_string_equal(
+	    status->mirrors[0].trouble.help,
+	    "on node 2: mirrorlogctl status. If data is not active there: mirrorlogctl activate data. If a "
+	    "disk is missing there and does not come back: reboot that node");
+	core_status_free(status);
+	node_kill_daemon(cluster, 2);
+	node_is_dead(cluster, 2);
+	writes(cluster, 1, 5);
+	pass_ms(cluster, 1000);
+	assert_false(label_on_disk(cluster, 0).note.wanted);
+	cluster_free(cluster);
+}
+
+int main(void)
+{
+	const struct CMUnitTest tests[] = {
+	    cmocka_unit_test(a_disk_that_does_not_answer_is_named),
+	    cmocka_unit_test(each_node_says_who_knows_why_a_leg_is_out),
+	    cmocka_unit_test(a_refusal_names_the_disk_and_the_next_command),
+	    cmocka_unit_test(the_disk_that_hangs_is_told_from_the_good_one),
+	    cmocka_unit_test(nobody_is_told_to_overwrite_what_was_restored),
+	    cmocka_unit_test(a_disk_that_does_not_answer_a_read_is_named),
+	    cmocka_unit_test(nobody_is_told_to_go_on_with_an_old_disk),
+	    cmocka_unit_test(who_adds_a_disk_again_is_told_that_the_other_one_is_gone),
+	    cmocka_unit_test(what_was_restored_long_ago_is_not_to_be_overwritten),
+	    cmocka_unit_test(what_was_restored_while_a_disk_is_built_is_not_to_be_overwritten),
+	    cmocka_unit_test(who_waits_for_a_node_without_its_disk_is_told_to_reboot_it),
+	};
+
+	return cmocka_run_group_tests(tests, NULL, NULL);
+}

@@ -1,0 +1,306 @@
+/* SPDX-License-Identifier: GPL-2.0-or-later */
+/* A daemon is killed or upgraded, and the next one takes over its mirrors. */
+#include "tests/scenarios/shared_steps.h"
+
+#include <errno.h>
+
+static void a_new_daemon_goes_on_with_the_life_of_its_node(void **state)
+{
+	struct small_cluster *cluster = cluster_new(true);
+	uint64_t life;
+
+	(void)state;
+	activate(cluster, 1);
+	writes(cluster, 1, 9);
+	life = header_on_disk(cluster, 0, 1).life;
+	node_kill_daemon(cluster, 1);
+	node_start(cluster, 1, false);
+	pass_ms(cluster, 100);
+	assert_int_equal(header_on_disk(cluster, 0, 1).life, life);
+	writes(cluster, 1, 9);
+	writes(cluster, 1, 10);
+	cluster_free(cluster);
+}
+
+/* Change a mark on one disk only, as a daemon does that is killed in the middle. */
+static void mark_changes(struct small_cluster *cluster, unsigned leg, node_id_t node, region_t region)
+{
+	struct label label = label_on_disk(cluster, leg);
+	uint8_t *disk = data_on_disk(cluster, leg, 0) - label.data_offset_bytes;
+
+	disk[label_marks_offset(&label, node) + region / 8] ^= (uint8_t)(1u << region % 8);
+}
+
+/* A daemon is killed while it writes a mark, or clears it: one disk has it, the other one has not. */
+static void what_had_reached_one_disk_reaches_both(void **state)
+{
+	(void)state;
+	for (unsigned leg = 0; leg < LEGS; leg++) {
+		struct small_cluster *cluster = cluster_new(true);
+
+		activate(cluster, 1);
+		node_kill_daemon(cluster, 1);
+		mark_changes(cluster, leg, 1, 9);
+		node_start(cluster, 1, false);
+		pass_ms(cluster, 100);
+		assert_int_equal(marked_on_disk(cluster, 0, 1, 9), marked_on_disk(cluster, 1, 1, 9));
+		writes(cluster, 1, 9);
+		assert_true(marked_on_disk(cluster, 0, 1, 9));
+		assert_true(marked_on_disk(cluster, 1, 1, 9));
+		cluster_free(cluster);
+	}
+}
+
+/* What a node was writing when it died becomes dirt when it is back. For a moment one disk does not take that, and the power
+ * fails again; then only that disk can be read. */
+static void old_marks_stay_until_their_dirt_is_on_both_disks(void **state)
+{
+	const struct command begin = {.type = COMMAND_ACTIVATE, .name = MIRROR};
+	struct small_cluster *cluster = cluster_new(true);
+	struct label label = label_on_disk(cluster, 0);
+
+	(void)state;
+	activate(cluster, 1);
+	activate(cluster, 3);
+	writes(cluster, 1, 9);
+	memset(data_on_disk(cluster, 0, 9), 0xcd, 50); /* the write has reached one leg */
+	node_kill_daemon(cluster, 3);
+	node_kill_daemon(cluster, 1);
+	block_is_bad(cluster, 1, label_dirt_offset(&label, 1));
+	node_start(cluster, 1, true);
+	command_begins(cluster, 1, &begin);
+	pass_ms(cluster, 1000);
+	node_kill_daemon(cluster, 1);
+	block_is_bad(cluster, 1, 0);
+	assert_true(marked_on_disk(cluster, 1, 1, 9) || dirty_on_disk(cluster, 1, 1, 9));
+	cluster_free(cluster);
+}
+
+/* The next daemon does not know what the kernel still holds of it, nor whether all writes there were without an error. */
+static void what_a_killed_daemon_had_marked_is_copied(void **state)
+{
+	struct small_cluster *cluster = cluster_new(true);
+
+	(void)state;
+	activate(cluster, 1);
+	writes(cluster, 1, 9);
+	node_kill_daemon(cluster, 1);
+	memset(data_on_disk(cluster, 0, 9), 0xcd, 50); /* the write has reached one leg */
+	node_start(cluster, 1, false);
+	pass_ms(cluster, 3000);
+	assert_int_equal(data_on_disk(cluster, 1, 9)[0], 0xcd);
+	deactivate(cluster, 1);
+	assert_int_equal(header_on_disk(cluster, 0, 1).state, AREA_EMPTY);
+	cluster_free(cluster);
+}
+
+/* Else a leg change would wait for this node until somebody activates the mirror there. */
+static void the_next_daemon_finishes_an_activation(void **state)
+{
+	struct small_cluster *cluster = killed_while_it_activates();
+
+	(void)state;
+	node_start(cluster, 2, false);
+	leg_fails(cluster, 1, NODE_NONE, true);
+	(void)ask(cluster, 1, ULOG_FLUSH, 9);
+	pass_ms(cluster, 3000);
+	assert_int_equal(label_on_disk(cluster, 0).legs[1].state, LEG_OUT);
+	writes(cluster, 2, 9);
+	cluster_free(cluster);
+}
+
+/* mirrorlogctl and Pacemaker repeat what the daemon has not answered, before the next one has got far. */
+static void a_command_is_repeated_after_the_daemon_was_killed(void **state)
+{
+	struct small_cluster *cluster = killed_while_it_activates();
+
+	(void)state;
+	node_start(cluster, 2, false);
+	activate(cluster, 2);
+	writes(cluster, 2, 9);
+	cluster_free(cluster);
+
+	cluster = killed_while_it_activates();
+	members_are(cluster, 0);
+	node_start(cluster, 2, false); /* and has no quorum */
+	deactivate(cluster, 2);
+	assert_int_equal(header_on_disk(cluster, 0, 2).state, AREA_EMPTY);
+	cluster_free(cluster);
+}
+
+/* The next daemon does not see the disks at first. It looks again: the others wait for this node when a leg fails. */
+static void disks_of_a_killed_daemon_are_waited_for(void **state)
+{
+	struct small_cluster *cluster = killed_while_it_activates();
+
+	(void)state;
+	for (unsigned leg = 0; leg < LEGS; leg++)
+		leg_fails(cluster, leg, 2, true);
+	node_start(cluster, 2, false);
+	pass_ms(cluster, 1000);
+	for (unsigned leg = 0; leg < LEGS; leg++)
+		leg_fails(cluster, leg, 2, false);
+	leg_fails(cluster, 1, NODE_NONE, true);
+	(void)ask(cluster, 1, ULOG_FLUSH, 9);
+	pass_ms(cluster, 60000);
+	assert_int_equal(label_on_disk(cluster, 0).legs[1].state, LEG_OUT);
+	assert_true(answer_of(cluster, 1).given);
+	cluster_free(cluster);
+}
+
+static void only_the_helper_of_this_daemon_makes_tables(void **state)
+{
+	struct small_cluster *cluster = cluster_new(true);
+	struct answer answer;
+
+	(void)state;
+	activate(cluster, 1);
+	node_kill_daemon(cluster, 1);
+	node_start(cluster, 1, false);
+	pass_ms(cluster, 1000);
+	answer = table_comes_late(cluster, 1);
+	assert_true(answer.given);
+	assert_int_equal(answer.error, -ESTALE);
+	cluster_free(cluster);
+}
+
+/* The daemon was killed after the label said that a leg has changed, and before the mirror had its new table. */
+static void a_new_daemon_replaces_the_table_that_it_finds(void **state)
+{
+	struct small_cluster *cluster = cluster_new(true);
+	luid_t found;
+
+	(void)state;
+	activate(cluster, 1);
+	found = table_of(cluster, 1);
+	node_kill_daemon(cluster, 1);
+	node_start(cluster, 1, false);
+	pass_ms(cluster, 1000);
+	assert_int_not_equal(table_of(cluster, 1), found);
+	cluster_free(cluster);
+}
+
+/* Node 3 is silent, so the change is not over when the daemon of node 2 is back. What stands may go by an older label. */
+static void a_new_daemon_puts_its_devices_right_before_it_agrees(void **state)
+{
+	const struct cluster_shape shape = {.nodes = 5,
+					    .mirrors = 1,
+					    .regions = CLUSTER_REGIONS,
+					    .clean = true};
+	struct small_cluster *cluster = cluster_new_of(&shape);
+	struct work before;
+
+	(void)state;
+	activate(cluster, 1);
+	activate(cluster, 2);
+	activate(cluster, 3);
+	node_kill_daemon(cluster, 2);
+	node_kill_daemon(cluster, 3);
+	leg_fails(cluster, 1, 1, true);
+	(void)ask(cluster, 1, ULOG_FLUSH, 5);
+	pass_ms(cluster, 1000);
+	assert_true(label_on_disk(cluster, 0).note.wanted);
+	before = work_of(cluster);
+	node_start(cluster, 2, false);
+	pass_ms(cluster, 1000);
+	assert_int_equal(work_of(cluster).effects[EFFECT_TABLES] - before.effects[EFFECT_TABLES], 2);
+	assert_int_equal(header_on_disk(cluster, 0, 2).replied, label_on_disk(cluster, 0).generation);
+	cluster_free(cluster);
+}
+
+/* The mirror is used by one node, whose daemon is replaced by a newer one a minute after leg 1 has died. */
+static void writes_go_on_after_an_upgrade_though_a_disk_has_died_unnoticed(void **state)
+{
+	struct small_cluster *cluster = cluster_new(true);
+
+	(void)state;
+	activate(cluster, 1);
+	writes(cluster, 1, 5);
+	leg_fails(cluster, 1, NODE_NONE, true);
+	pass_ms(cluster, 60000);
+	node_kill_daemon(cluster, 1);
+	node_start(cluster, 1, false);
+	pass_ms(cluster, 60000);
+	writes(cluster, 1, 6);
+	cluster_free(cluster);
+}
+
+/* What has left its marks long ago is on the disks. */
+static void a_daemon_that_was_replaced_long_ago_copies_only_what_was_written(void **state)
+{
+	struct small_cluster *cluster = cluster_new(true);
+
+	(void)state;
+	activate(cluster, 1);
+	node_kill_daemon(cluster, 1);
+	node_start(cluster, 1, false);
+	pass_ms(cluster, 600000);
+	leg_fails(cluster, 1, NODE_NONE, true);
+	(void)ask(cluster, 1, ULOG_FLUSH, 5);
+	pass_ms(cluster, 1000);
+	assert_true(dirty_on_disk(cluster, 0, 1, 5));
+	assert_false(dirty_on_disk(cluster, 0, 1, 50));
+	cluster_free(cluster);
+}
+
+/* Leg 1 is lost while node 1 leaves the mirror, which waits until that leg is out. */
+static void a_daemon_that_returns_goes_on_though_the_others_are_leaving(void **state)
+{
+	const struct command leave = {.type = COMMAND_DEACTIVATE, .name = MIRROR};
+	struct small_cluster *cluster = cluster_new(true);
+
+	(void)state;
+	activate(cluster, 1);
+	activate(cluster, 2);
+	writes(cluster, 1, 5);
+	(void)ask(cluster, 1, ULOG_CLEAR_REGION, 5);
+	node_kill_daemon(cluster, 2);
+	leg_fails(cluster, 1, NODE_NONE, true);
+	command_begins(cluster, 1, &leave);
+	node_start(cluster, 2, false);
+	pass_ms(cluster, 60000);
+	assert_int_equal(label_on_disk(cluster, 0).legs[1].state, LEG_OUT);
+	writes(cluster, 2, 6);
+	cluster_free(cluster);
+}
+
+/* Daemon 1 has looked for leg 0 for a minute, more and more rarely, when the daemon of node 2 is back, too. */
+static void a_daemon_that_has_waited_for_the_others_looks_for_its_disk_at_once(void **state)
+{
+	struct small_cluster *cluster = cluster_new(true);
+
+	(void)state;
+	activate(cluster, 1);
+	activate(cluster, 2);
+	node_kill_daemon(cluster, 1);
+	node_kill_daemon(cluster, 2);
+	leg_fails(cluster, 0, 1, true);
+	node_start(cluster, 1, false);
+	pass_ms(cluster, 62000);
+	node_start(cluster, 2, false);
+	pass_ms(cluster, 35000);
+	writes(cluster, 1, 5);
+	cluster_free(cluster);
+}
+
+int main(void)
+{
+	const struct CMUnitTest tests[] = {
+	    cmocka_unit_test(a_new_daemon_goes_on_with_the_life_of_its_node),
+	    cmocka_unit_test(what_had_reached_one_disk_reaches_both),
+	    cmocka_unit_test(old_marks_stay_until_their_dirt_is_on_both_disks),
+	    cmocka_unit_test(what_a_killed_daemon_had_marked_is_copied),
+	    cmocka_unit_test(the_next_daemon_finishes_an_activation),
+	    cmocka_unit_test(a_command_is_repeated_after_the_daemon_was_killed),
+	    cmocka_unit_test(disks_of_a_killed_daemon_are_waited_for),
+	    cmocka_unit_test(only_the_helper_of_this_daemon_makes_tables),
+	    cmocka_unit_test(a_new_daemon_replaces_the_table_that_it_finds),
+	    cmocka_unit_test(a_new_daemon_puts_its_devices_right_before_it_agrees),
+	    cmocka_unit_test(writes_go_on_after_an_upgrade_though_a_disk_has_died_unnoticed),
+	    cmocka_unit_test(a_daemon_that_was_replaced_long_ago_copies_only_what_was_written),
+	    cmocka_unit_test(a_daemon_that_returns_goes_on_though_the_others_are_leaving),
+	    cmocka_unit_test(a_daemon_that_has_waited_for_the_others_looks_for_its_disk_at_once),
+	};
+
+	return cmocka_run_group_tests(tests, NULL, NULL);
+}

@@ -1,0 +1,265 @@
+/* SPDX-License-Identifier: GPL-2.0-or-later */
+/* `activate --degraded` never lets two nodes continue with different disks, and waits only for nodes that could. */
+#include <errno.h>
+#include <string.h>
+
+#include "protocol/frame.h"
+#include "tests/scenarios/small_cluster.h"
+
+static const struct command degraded = {.type = COMMAND_ACTIVATE, .name = MIRROR, .degraded = true};
+
+/* Node 1 sees only leg 0, and the other nodes see only leg 1. */
+static struct small_cluster *divided_cluster(void)
+{
+	struct small_cluster *cluster = cluster_new(true);
+
+	leg_fails(cluster, 1, 1, true);
+	leg_fails(cluster, 0, 2, true);
+	leg_fails(cluster, 0, 3, true);
+	return cluster;
+}
+
+static struct small_cluster *cluster_with_node_1_on_leg_0(void)
+{
+	struct small_cluster *cluster = divided_cluster();
+
+	assert_int_equal(command(cluster, 1, &degraded, NULL), 0);
+	writes(cluster, 1, 5);
+	return cluster;
+}
+
+static void assert_leg_1_unused(struct small_cluster *cluster)
+{
+	assert_int_equal(table_of(cluster, 2), 0);
+	assert_int_equal(label_on_disk(cluster, 1).legs[0].state, LEG_GOOD);
+}
+
+static void assert_status_contains(struct small_cluster *cluster, node_id_t node, const char *words)
+{
+	struct core_status *status = status_of(cluster, node);
+
+	assert_int_equal(status->mirror_count, 1);
+	if (strstr(status->mirrors[0].trouble.text, words) == NULL)
+		fail_msg("\"%s\" lacks \"%s\"", status->mirrors[0].trouble.text, words);
+	core_status_free(status);
+}
+
+static struct small_cluster *cluster_with_node_2_waiting(void)
+{
+	struct small_cluster *cluster = cluster_with_node_1_on_leg_0();
+
+	node_kill_daemon(cluster, 1);
+	command_begins(cluster, 2, &degraded);
+	pass_ms(cluster, 60000);
+	assert_leg_1_unused(cluster);
+	assert_status_contains(cluster, 2, "on node 1: systemctl start mirrorlogd");
+	assert_status_contains(cluster, 2, "mirrorlogctl confirm-dead 1");
+	return cluster;
+}
+
+static void waits_for_a_dead_daemon_and_is_refused_when_it_returns(void **state)
+{
+	struct small_cluster *cluster = cluster_with_node_2_waiting();
+
+	(void)state;
+	node_start(cluster, 1, false);
+	pass_ms(cluster, 20000);
+	assert_leg_1_unused(cluster);
+	assert_int_equal(command(cluster, 2, &degraded, NULL), -EBUSY);
+	writes(cluster, 1, 6);
+	cluster_free(cluster);
+}
+
+static void proceeds_when_the_node_is_fenced(void **state)
+{
+	struct small_cluster *cluster = cluster_with_node_2_waiting();
+
+	(void)state;
+	node_is_dead(cluster, 1);
+	pass_ms(cluster, 2000);
+	writes(cluster, 2, 6);
+	cluster_free(cluster);
+}
+
+static void proceeds_after_confirm_dead(void **state)
+{
+	const struct command confirm = {.type = COMMAND_CONFIRM_DEAD, .node = 1};
+	struct small_cluster *cluster = cluster_with_node_2_waiting();
+
+	(void)state;
+	assert_int_equal(command(cluster, 2, &confirm, NULL), 0);
+	pass_ms(cluster, 2000);
+	writes(cluster, 2, 6);
+	cluster_free(cluster);
+}
+
+static void waits_for_a_partitioned_node(void **state)
+{
+	struct small_cluster *cluster = cluster_with_node_1_on_leg_0();
+
+	(void)state;
+	members_are(cluster, 6);
+	command_begins(cluster, 2, &degraded);
+	pass_ms(cluster, 60000);
+	assert_leg_1_unused(cluster);
+	cluster_free(cluster);
+}
+
+static void does_not_wait_for_a_stopped_daemon_without_mirrors(void **state)
+{
+	struct small_cluster *cluster = cluster_new(true);
+
+	(void)state;
+	activate(cluster, 1);
+	deactivate(cluster, 1);
+	node_kill_daemon(cluster, 1);
+	leg_fails(cluster, 0, NODE_NONE, true);
+	assert_int_equal(command(cluster, 2, &degraded, NULL), 0);
+	writes(cluster, 2, 6);
+	cluster_free(cluster);
+}
+
+/* Node 2 finds node 1 idle, but its activation is cancelled. Node 1 then returns and activates. */
+static void probes_again_after_the_node_has_rejoined(void **state)
+{
+	const struct command end = {.type = COMMAND_DEACTIVATE, .name = MIRROR};
+	struct small_cluster *cluster = divided_cluster();
+
+	(void)state;
+	node_kill_daemon(cluster, 1);
+	headers_wait(cluster, 2);
+	command_begins(cluster, 2, &degraded);
+	pass_ms(cluster, 1000);
+	assert_int_equal(command(cluster, 2, &end, NULL), 0);
+	headers_wait(cluster, NODE_NONE);
+	node_start(cluster, 1, false);
+	assert_int_equal(command(cluster, 1, &degraded, NULL), 0);
+	node_kill_daemon(cluster, 1);
+	command_begins(cluster, 2, &degraded);
+	pass_ms(cluster, 60000);
+	assert_leg_1_unused(cluster);
+	cluster_free(cluster);
+}
+
+static void waits_while_a_restarted_daemon_loads_the_mirror(void **state)
+{
+	struct small_cluster *cluster = cluster_with_node_2_waiting();
+
+	(void)state;
+	headers_wait(cluster, 1);
+	node_start(cluster, 1, false);
+	pass_ms(cluster, 60000);
+	assert_leg_1_unused(cluster);
+	assert_status_contains(cluster, 2, "on node 1: mirrorlogctl status");
+	cluster_free(cluster);
+}
+
+static void waits_while_a_restarted_daemon_cannot_find_its_disk(void **state)
+{
+	struct small_cluster *cluster = cluster_with_node_2_waiting();
+
+	(void)state;
+	leg_fails(cluster, 0, 1, true);
+	node_start(cluster, 1, false);
+	pass_ms(cluster, 60000);
+	assert_leg_1_unused(cluster);
+	leg_fails(cluster, 0, 1, false);
+	pass_ms(cluster, 60000);
+	assert_leg_1_unused(cluster);
+	writes(cluster, 1, 6);
+	cluster_free(cluster);
+}
+
+/* Nodes 1 and 2 see one disk each and wait for node 3. Its fencing lets both accept their commands at the same time. */
+static struct small_cluster *cluster_with_opposite_commands(void)
+{
+	const struct cluster_shape shape = {.nodes = 5,
+					    .mirrors = 1,
+					    .regions = CLUSTER_REGIONS,
+					    .clean = true};
+	struct small_cluster *cluster = cluster_new_of(&shape);
+
+	activate(cluster, 3);
+	node_kill_daemon(cluster, 3);
+	leg_fails(cluster, 1, 1, true);
+	leg_fails(cluster, 0, 2, true);
+	command_begins(cluster, 1, &degraded);
+	command_begins(cluster, 2, &degraded);
+	pass_ms(cluster, 20000);
+	assert_status_contains(cluster, 1, "confirm-dead 3");
+	assert_status_contains(cluster, 2, "confirm-dead 3");
+	return cluster;
+}
+
+static void one_of_two_simultaneous_commands_wins(void **state)
+{
+	struct small_cluster *cluster = cluster_with_opposite_commands();
+
+	(void)state;
+	node_is_dead(cluster, 3);
+	pass_ms(cluster, 60000);
+	writes(cluster, 1, 5);
+	assert_leg_1_unused(cluster);
+	assert_status_contains(cluster, 2, "a disk that other nodes use");
+	cluster_free(cluster);
+}
+
+/* Node 2 has accepted its command, and has not yet heard which disk node 1 gives up when that node is partitioned. */
+static void an_accepted_command_waits_for_a_rival_that_leaves(void **state)
+{
+	struct small_cluster *cluster = cluster_with_opposite_commands();
+
+	(void)state;
+	searches_wait(cluster, true);
+	node_is_dead(cluster, 3);
+	members_are(cluster, 0x1a);
+	searches_wait(cluster, false);
+	pass_ms(cluster, 60000);
+	assert_leg_1_unused(cluster);
+	assert_status_contains(cluster, 2, "confirm-dead 1");
+	cluster_free(cluster);
+}
+
+/* The daemon joins the group while device-mapper is still listing the mirrors. */
+static void reports_loading_until_the_devices_are_listed(void **state)
+{
+	const struct core_config config = {.node = 1, .machine = 1, .boot = 1, .seed = 1};
+	const struct event view = {.type = EVENT_VIEW, .view = {.members = &config.node, .count = 1}};
+	struct core *core = core_new(&config);
+	const struct effect *last;
+	struct frame_reader reader;
+	struct effects effects;
+	struct record record;
+	bool loading = false;
+
+	(void)state;
+	core_step(core, &view, &effects);
+	last = &effects.items[effects.count - 1];
+	assert_int_equal(last->type, EFFECT_SEND);
+	assert_int_equal(frame_open(&reader, last->send.bytes, last->send.size), 0);
+	while (frame_next(&reader, &record) == 1) {
+		loading |= record.type == RECORD_STANDING && record.standing.loading;
+		record_fini(&record);
+	}
+	assert_true(loading);
+	core_free(core);
+}
+
+int main(void)
+{
+	const struct CMUnitTest tests[] = {
+	    cmocka_unit_test(waits_for_a_dead_daemon_and_is_refused_when_it_returns),
+	    cmocka_unit_test(proceeds_when_the_node_is_fenced),
+	    cmocka_unit_test(proceeds_after_confirm_dead),
+	    cmocka_unit_test(waits_for_a_partitioned_node),
+	    cmocka_unit_test(does_not_wait_for_a_stopped_daemon_without_mirrors),
+	    cmocka_unit_test(probes_again_after_the_node_has_rejoined),
+	    cmocka_unit_test(waits_while_a_restarted_daemon_loads_the_mirror),
+	    cmocka_unit_test(waits_while_a_restarted_daemon_cannot_find_its_disk),
+	    cmocka_unit_test(reports_loading_until_the_devices_are_listed),
+	    cmocka_unit_test(one_of_two_simultaneous_commands_wins),
+	    cmocka_unit_test(an_accepted_command_waits_for_a_rival_that_leaves),
+	};
+
+	return cmocka_run_group_tests(tests, NULL, NULL);
+}

@@ -1,0 +1,340 @@
+/* SPDX-License-Identifier: GPL-2.0-or-later */
+/* Cache flushes that fail or are slow: whatever the disk may have lost is resynced. */
+#include "tests/scenarios/shared_steps.h"
+
+/* The kernel tells nobody; fsync waits. */
+static void a_leg_whose_cache_cannot_be_flushed_goes_out(void **state)
+{
+	struct small_cluster *cluster = cluster_new(true);
+
+	(void)state;
+	activate(cluster, 1);
+	health_is(cluster, 1, "AF");
+	pass_ms(cluster, 1000);
+	assert_int_equal(label_on_disk(cluster, 0).legs[1].state, LEG_OUT);
+	cluster_free(cluster);
+}
+
+/* Leg 1 fails a flush on node 1, and what both nodes had written is gone from its cache. Too few nodes are there to take it
+ * out, and its next flush succeeds. */
+static void what_a_disk_has_lost_with_a_failed_flush_is_copied(void **state)
+{
+	const struct cluster_shape shape = {.nodes = 5,
+					    .mirrors = 1,
+					    .regions = CLUSTER_REGIONS,
+					    .clean = true};
+	struct small_cluster *cluster = cluster_new_of(&shape);
+
+	(void)state;
+	for (node_id_t node = 1; node <= 2; node++) {
+		activate(cluster, node);
+		writes(cluster, node, 4 + node);
+		assert_true(ask(cluster, node, ULOG_CLEAR_REGION, 4 + node).given);
+		memset(data_on_disk(cluster, 0, 4 + node), 0xcd, 50);
+	}
+	members_are(cluster, 1 | 2);
+	health_is(cluster, 1, "AF");
+	health_is(cluster, 1, "AA");
+	pass_ms(cluster, 1000);
+	deactivate(cluster, 2);
+	deactivate(cluster, 1);
+	members_are(cluster, 31);
+	activate(cluster, 1);
+	pass_ms(cluster, 5000);
+	assert_int_equal(data_on_disk(cluster, 1, 5)[0], 0xcd);
+	assert_int_equal(data_on_disk(cluster, 1, 6)[0], 0xcd);
+	cluster_free(cluster);
+}
+
+/* As when both are behind one controller: nobody knows which leg has more, and yet they must be equal. */
+static void disks_that_both_fail_a_flush_are_made_equal(void **state)
+{
+	struct small_cluster *cluster = cluster_new(true);
+
+	(void)state;
+	activate(cluster, 1);
+	writes(cluster, 1, 5);
+	assert_true(ask(cluster, 1, ULOG_CLEAR_REGION, 5).given);
+	memset(data_on_disk(cluster, 0, 5), 0xcd, 50);
+	health_is(cluster, 1, "FF");
+	health_is(cluster, 1, "AA");
+	deactivate(cluster, 1);
+	activate(cluster, 1);
+	pass_ms(cluster, 5000);
+	assert_memory_equal(data_on_disk(cluster, 0, 5), data_on_disk(cluster, 1, 5), REGION_BYTES);
+	cluster_free(cluster);
+}
+
+static void each_node_flushes_what_it_has_written_before_a_leg_joins_and_becomes_good(void **state)
+{
+	struct small_cluster *cluster = cluster_new(true);
+	struct label label = label_on_disk(cluster, 0);
+	uint64_t flushes;
+
+	(void)state;
+	activate(cluster, 1);
+	activate(cluster, 2);
+	leg_changes(cluster, 1, LEG_OUT, &label.legs[1].disk);
+	flushes = work_of(cluster).effects[EFFECT_FLUSH];
+	leg_changes(cluster, 1, LEG_BUILDING, &label.legs[1].disk);
+	pass_ms(cluster, 3000);
+	assert_int_equal(label_on_disk(cluster, 0).legs[1].state, LEG_GOOD);
+	assert_int_equal(work_of(cluster).effects[EFFECT_FLUSH] - flushes, 2 * 2);
+	cluster_free(cluster);
+}
+
+/* The kernel reports a failed flush when that of the other leg has ended, too. Meanwhile a later one may have been good. */
+static void what_a_disk_has_lost_is_copied_though_its_mark_has_left(void **state)
+{
+	const struct cluster_shape shape = {.nodes = 1,
+					    .mirrors = 1,
+					    .regions = CLUSTER_REGIONS,
+					    .clean = true,
+					    .linger_regions = 1};
+	struct small_cluster *cluster = cluster_new_of(&shape);
+
+	(void)state;
+	activate(cluster, 1);
+	for (region_t region = 9; region < 60; region += 10) {
+		writes(cluster, 1, region);
+		(void)ask(cluster, 1, ULOG_CLEAR_REGION, region);
+	}
+	assert_false(marked_on_disk(cluster, 0, 1, 9));
+	health_is(cluster, 1, "AF");
+	pass_ms(cluster, 1000);
+	assert_int_equal(label_on_disk(cluster, 0).legs[1].state, LEG_OUT);
+	assert_true(dirty_on_disk(cluster, 0, 1, 9));
+	cluster_free(cluster);
+}
+
+/* It may have lost what was just copied to it, and the next flush says nothing of that. */
+static void what_was_copied_to_a_disk_that_fails_stays_dirty(void **state)
+{
+	struct small_cluster *cluster = cluster_new(false);
+	region_t first;
+
+	(void)state;
+	copies_wait(cluster, true);
+	activate(cluster, 1);
+	pass_ms(cluster, 100);
+	first = header_on_disk(cluster, 0, 1).lock.first;
+	assert_true(header_on_disk(cluster, 0, 1).lock.count > 0);
+	health_is(cluster, 1, "AF");
+	copies_end(cluster);
+	pass_ms(cluster, 1000);
+	assert_int_equal(label_on_disk(cluster, 0).legs[1].state, LEG_OUT);
+	assert_true(dirty_on_disk(cluster, 0, 1, first));
+	cluster_free(cluster);
+}
+
+static void leg_returns(struct small_cluster *cluster)
+{
+	const struct label label = label_on_disk(cluster, 0);
+	const struct command back = leg_command(1, LEG_BUILDING, &label.legs[1].disk);
+
+	assert_int_equal(label_on_disk(cluster, 0).legs[1].state, LEG_OUT);
+	assert_int_equal(command(cluster, 2, &back, NULL), 0);
+}
+
+static void leg_has_everything(struct small_cluster *cluster, region_t region)
+{
+	pass_ms(cluster, 15000);
+	assert_int_equal(label_on_disk(cluster, 0).legs[1].state, LEG_GOOD);
+	assert_int_equal(data_on_disk(cluster, 1, region)[0], 0xee);
+}
+
+/* Both disks report a failed flush while a window is copied, and neither may go out. */
+static void a_copy_does_not_outlive_a_failed_flush(void **state)
+{
+	const region_t region = 9;
+	struct small_cluster *cluster = cluster_that_copies(&region, 1);
+
+	(void)state;
+	memset(data_on_disk(cluster, 1, region), 0, 10); /* it was in its cache */
+	health_is(cluster, 1, "FF");
+	health_is(cluster, 1, "AA");
+	pass_ms(cluster, 11000);
+	copies_wait(cluster, false);
+	copies_end(cluster);
+	leg_has_everything(cluster, region);
+	cluster_free(cluster);
+}
+
+/* A disk loses its cache when node 2 flushes it, and the news comes after node 1 has flushed, too. */
+static void what_a_slow_copy_has_lost_is_copied_again(void **state)
+{
+	const region_t regions[] = {2, 8, 14, 20, 26, 32, 38, 44, 50, 56, 62};
+	struct small_cluster *cluster = cluster_that_copies(regions, sizeof(regions) / sizeof(*regions));
+	region_t first = header_on_disk(cluster, 0, 1).lock.first;
+
+	(void)state;
+	for (unsigned windows = 1; windows <= 8; windows++) {
+		pass_ms(cluster, 17000);
+		assert_true(dirty_on_disk(cluster, 0, 1, first));
+		if (windows == 8)
+			memset(data_on_disk(cluster, 1, first), 0, 10);
+		copies_end(cluster);
+	}
+	pass_ms(cluster, 100);
+	assert_false(dirty_on_disk(cluster, 0, 1, first));
+	copies_wait(cluster, false);
+	health_is(cluster, 2, "AF");
+	pass_ms(cluster, 1000);
+	health_is(cluster, 2, "AA");
+	leg_returns(cluster);
+	leg_has_everything(cluster, first);
+	cluster_free(cluster);
+}
+
+/* Marks leave while a window is copied. Their flush began first, and may have lost something without an error of the next one. */
+static void dirt_stays_until_each_flush_has_ended(void **state)
+{
+	const region_t region = 9;
+	struct small_cluster *cluster = cluster_that_copies(&region, 1);
+
+	(void)state;
+	flushes_wait(cluster, true);
+	for (region_t other = 30; other < 40; other += 2) {
+		writes(cluster, 1, other);
+		(void)ask(cluster, 1, ULOG_CLEAR_REGION, other);
+	}
+	flushes_wait(cluster, false);
+	copies_wait(cluster, false);
+	copies_end(cluster);
+	pass_ms(cluster, 500);
+	assert_true(dirty_on_disk(cluster, 0, 1, region));
+	flushes_end(cluster);
+	pass_ms(cluster, 500);
+	assert_false(dirty_on_disk(cluster, 0, 1, region));
+	cluster_free(cluster);
+}
+
+/* A flush has failed, and its marks have left after a later one. The daemon that learns of it is a new one. */
+static void what_a_disk_has_lost_is_copied_though_the_daemon_was_replaced(void **state)
+{
+	const struct cluster_shape shape = {.nodes = 1,
+					    .mirrors = 1,
+					    .regions = CLUSTER_REGIONS,
+					    .clean = true,
+					    .linger_regions = 1};
+	struct small_cluster *cluster = cluster_new_of(&shape);
+
+	(void)state;
+	activate(cluster, 1);
+	for (region_t region = 9; region < 60; region += 10) {
+		writes(cluster, 1, region);
+		(void)ask(cluster, 1, ULOG_CLEAR_REGION, region);
+	}
+	assert_false(marked_on_disk(cluster, 0, 1, 9));
+	node_kill_daemon(cluster, 1);
+	health_is(cluster, 1, "AF");
+	node_start(cluster, 1, false);
+	pass_ms(cluster, 1000);
+	assert_int_equal(label_on_disk(cluster, 0).legs[1].state, LEG_OUT);
+	assert_true(dirty_on_disk(cluster, 0, 1, 9));
+	cluster_free(cluster);
+}
+
+/* Node 2 gives up the mirror, and a disk fails when it writes that there. What that disk has lost was marked until just now. */
+static void what_a_disk_has_lost_is_copied_though_its_writer_leaves(void **state)
+{
+	struct small_cluster *cluster = cluster_new(true);
+	const struct label label = label_on_disk(cluster, 0);
+	const struct command back = leg_command(1, LEG_BUILDING, &label.legs[1].disk);
+
+	(void)state;
+	activate(cluster, 1);
+	activate(cluster, 2);
+	writes(cluster, 2, 9);
+	memset(data_on_disk(cluster, 0, 9), 0xcd, 50); /* the other disk had it in its cache only */
+	(void)ask(cluster, 2, ULOG_CLEAR_REGION, 9);
+	block_is_bad(cluster, 1, label_header_offset(2));
+	deactivate(cluster, 2);
+	pass_ms(cluster, 1000);
+	assert_int_equal(label_on_disk(cluster, 0).legs[1].state, LEG_OUT);
+	block_is_bad(cluster, 1, 0);
+	assert_int_equal(command(cluster, 1, &back, NULL), 0);
+	pass_ms(cluster, 20000);
+	assert_int_equal(label_on_disk(cluster, 0).legs[1].state, LEG_GOOD);
+	assert_int_equal(data_on_disk(cluster, 1, 9)[0], 0xcd);
+	cluster_free(cluster);
+}
+
+/* Node 2 gives up the mirror while it has something to copy, and a disk fails when it writes that there. Node 1 takes over what node 2
+ * has left, before node 2 has added what that disk may have lost. */
+static void what_a_disk_has_lost_is_copied_though_its_writer_has_left_dirt(void **state)
+{
+	const struct command pause = {.type = COMMAND_COPY_PAUSE}, resume = {.type = COMMAND_COPY_RESUME};
+	struct small_cluster *cluster = cluster_new(true);
+	const struct label label = label_on_disk(cluster, 0);
+	const struct command back = {
+	    .type = COMMAND_CHANGE_LEG,
+	    .name = MIRROR,
+	    .change = {.wanted = true, .leg = 1, .state = LEG_BUILDING, .disk = label.legs[1].disk},
+	};
+
+	(void)state;
+	assert_int_equal(command(cluster, 2, &pause, NULL), 0);
+	activate(cluster, 2);
+	activate(cluster, 3);
+	writes(cluster, 3, 20);
+	node_kill_daemon(cluster, 3);
+	node_is_dead(cluster, 3);
+	pass_ms(cluster, 2000);
+	assert_true(dirty_on_disk(cluster, 0, 2, 20));
+	activate(cluster, 1);
+	writes(cluster, 2, 9);
+	memset(data_on_disk(cluster, 0, 9), 0xcd, 50); /* the other disk had it in its cache only */
+	(void)ask(cluster, 2, ULOG_CLEAR_REGION, 9);
+	block_is_bad(cluster, 1, label_header_offset(2));
+	deactivate(cluster, 2);
+	pass_ms(cluster, 1000);
+	assert_int_equal(label_on_disk(cluster, 0).legs[1].state, LEG_OUT);
+	block_is_bad(cluster, 1, 0);
+	assert_int_equal(command(cluster, 1, &resume, NULL), 0);
+	assert_int_equal(command(cluster, 1, &back, NULL), 0);
+	pass_ms(cluster, 20000);
+	assert_int_equal(label_on_disk(cluster, 0).legs[1].state, LEG_GOOD);
+	assert_int_equal(data_on_disk(cluster, 1, 9)[0], 0xcd);
+	cluster_free(cluster);
+}
+
+/* The disk has lost what was in its cache. The leader once forgot that, after it had searched for disks. */
+static void a_disk_that_cannot_be_flushed_when_the_leader_leaves_goes_out(void **state)
+{
+	struct small_cluster *cluster = cluster_new(true);
+
+	(void)state;
+	activate(cluster, 1);
+	activate(cluster, 2);
+	pass_ms(cluster, 1000);
+	writes(cluster, 1, 5);
+	(void)ask(cluster, 1, ULOG_CLEAR_REGION, 5);
+	flush_fails(cluster, 1, 0);
+	deactivate(cluster, 1);
+	pass_ms(cluster, 1000);
+	assert_int_equal(label_on_disk(cluster, 1).legs[0].state, LEG_OUT);
+	writes(cluster, 2, 5);
+	cluster_free(cluster);
+}
+
+int main(void)
+{
+	const struct CMUnitTest tests[] = {
+	    cmocka_unit_test(a_leg_whose_cache_cannot_be_flushed_goes_out),
+	    cmocka_unit_test(what_a_disk_has_lost_with_a_failed_flush_is_copied),
+	    cmocka_unit_test(disks_that_both_fail_a_flush_are_made_equal),
+	    cmocka_unit_test(each_node_flushes_what_it_has_written_before_a_leg_joins_and_becomes_good),
+	    cmocka_unit_test(what_a_disk_has_lost_is_copied_though_its_mark_has_left),
+	    cmocka_unit_test(what_was_copied_to_a_disk_that_fails_stays_dirty),
+	    cmocka_unit_test(a_copy_does_not_outlive_a_failed_flush),
+	    cmocka_unit_test(what_a_slow_copy_has_lost_is_copied_again),
+	    cmocka_unit_test(dirt_stays_until_each_flush_has_ended),
+	    cmocka_unit_test(what_a_disk_has_lost_is_copied_though_the_daemon_was_replaced),
+	    cmocka_unit_test(what_a_disk_has_lost_is_copied_though_its_writer_leaves),
+	    cmocka_unit_test(what_a_disk_has_lost_is_copied_though_its_writer_has_left_dirt),
+	    cmocka_unit_test(a_disk_that_cannot_be_flushed_when_the_leader_leaves_goes_out),
+	};
+
+	return cmocka_run_group_tests(tests, NULL, NULL);
+}

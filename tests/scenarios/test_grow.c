@@ -1,0 +1,66 @@
+/* SPDX-License-Identifier: GPL-2.0-or-later */
+/* The command `grow`. */
+#include "tests/scenarios/small_cluster.h"
+
+#include <errno.h>
+
+static void a_mirror_grows_with_its_disks_while_it_is_used(void **state)
+{
+	const struct command grow = {.type = COMMAND_GROW, .name = MIRROR};
+	struct small_cluster *cluster = cluster_new(true);
+	struct label label;
+	const char *text;
+	uint64_t answers;
+
+	(void)state;
+	activate(cluster, 1);
+	activate(cluster, 2);
+	writes(cluster, 1, 5);
+	assert_int_equal(command(cluster, 2, &grow, &text), -ENOSPC);
+	disks_grow(cluster);
+	memset(data_on_disk(cluster, 0, 2 * CLUSTER_REGIONS - 1), 0xab, 100);
+	answers = work_of(cluster).effects[EFFECT_ANSWER];
+	tables_wait(cluster, true);
+	command_begins(cluster, 2, &grow);
+	pass_ms(cluster, 1000);
+	assert_int_equal(work_of(cluster).effects[EFFECT_ANSWER], answers); /* the device has its old size */
+	tables_wait(cluster, false);
+	assert_int_equal(work_of(cluster).effects[EFFECT_ANSWER], answers + 1);
+	pass_ms(cluster, 3000);
+	label = label_on_disk(cluster, 1);
+	assert_int_equal(label_regions(&label), 2 * CLUSTER_REGIONS);
+	assert_int_equal(data_on_disk(cluster, 1, 2 * CLUSTER_REGIONS - 1)[0], 0xab);
+	writes(cluster, 1, 2 * CLUSTER_REGIONS - 1);
+	cluster_free(cluster);
+}
+
+/* Leg 0 fails just when the label shall say that the mirror has grown. */
+static void a_disk_that_fails_while_the_mirror_grows_goes_out(void **state)
+{
+	const struct command grow = {.type = COMMAND_GROW, .name = MIRROR};
+	struct small_cluster *cluster = cluster_new(true);
+
+	(void)state;
+	activate(cluster, 1);
+	activate(cluster, 2);
+	disks_grow(cluster);
+	writes_of_node_wait(cluster, 1);
+	command_begins(cluster, 2, &grow);
+	pass_ms(cluster, 100);
+	leg_fails(cluster, 0, NODE_NONE, true);
+	writes_wait(cluster, false);
+	pass_ms(cluster, 60000);
+	assert_int_equal(label_on_disk(cluster, 1).legs[0].state, LEG_OUT);
+	writes(cluster, 1, 10);
+	cluster_free(cluster);
+}
+
+int main(void)
+{
+	const struct CMUnitTest tests[] = {
+	    cmocka_unit_test(a_mirror_grows_with_its_disks_while_it_is_used),
+	    cmocka_unit_test(a_disk_that_fails_while_the_mirror_grows_goes_out),
+	};
+
+	return cmocka_run_group_tests(tests, NULL, NULL);
+}

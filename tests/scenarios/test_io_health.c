@@ -1,0 +1,279 @@
+/* SPDX-License-Identifier: GPL-2.0-or-later */
+/* The status of a managed mirror whose I/O waits or fails, whose disk is rejected, or whose legs differ. */
+#include <string.h>
+
+#include "daemon/core/io_samples.h"
+#include "tests/scenarios/disk_incidents.h"
+
+#define PERIOD_MS 500
+
+static struct status_mirror mirror_status(struct small_cluster *cluster, node_id_t node)
+{
+	struct core_status *status = status_of(cluster, node);
+	struct status_mirror mirror = status->mirrors[0];
+
+	core_status_free(status);
+	return mirror;
+}
+
+/* The kernel of node 1 shows these statistics for that long. */
+static void sample_for(struct small_cluster *cluster, const struct io_sample *sample, uint64_t ms)
+{
+	const struct label label = label_on_disk(cluster, 0);
+
+	for (uint64_t passed_ms = 0; passed_ms < ms; passed_ms += PERIOD_MS) {
+		pass_ms(cluster, PERIOD_MS);
+		core_take_sample(core_of(cluster, 1), cluster_now_ns(cluster), &label.mirror, sample);
+	}
+}
+
+static void assert_advice(const struct status_mirror *status, const char *words)
+{
+	assert_contains(status->trouble.help, words);
+	assert_null(strstr(status->trouble.help, "re-add"));
+}
+
+/* --- waits --- */
+
+static void wait_in_the_kernel_is_a_failure_until_it_ends(void **state)
+{
+	const struct io_sample stuck = {.mirror.queues[IO_READS].in_flight = 1}, idle = {.mirror.open = true};
+	struct small_cluster *cluster = cluster_active_on(1);
+
+	(void)state;
+	sample_for(cluster, &stuck, 9500);
+	assert_int_equal(mirror_status(cluster, 1).state, MIRROR_GOOD);
+	sample_for(cluster, &stuck, 1500);
+	assert_int_equal(mirror_status(cluster, 1).state, MIRROR_FAILED);
+	assert_int_equal(mirror_status(cluster, 1).trouble.reason, REASON_STALLED);
+	sample_for(cluster, &idle, PERIOD_MS);
+	assert_int_equal(mirror_status(cluster, 1).state, MIRROR_GOOD);
+	cluster_free(cluster);
+}
+
+static void leg_that_holds_a_write_is_named(void **state)
+{
+	const struct io_sample stuck = {.mirror.queues[IO_WRITES].in_flight = 1,
+					.legs[0] = {.open = true, .suspended = true},
+					.legs[1].queues[IO_WRITES].in_flight = 1};
+	struct small_cluster *cluster = cluster_active_on(1);
+	struct status_mirror status;
+
+	(void)state;
+	sample_for(cluster, &stuck, 11000);
+	status = mirror_status(cluster, 1);
+	assert_string_equal(status.trouble.text, "leg 1 (/dev/sdb) has not answered for 10 s");
+	assert_int_equal(status.legs[0].fault, LEG_FAULT_NONE);
+	assert_int_equal(status.legs[1].fault, LEG_FAULT_HUNG);
+	cluster_free(cluster);
+}
+
+static void idle_mirror_finds_a_hung_disk_by_its_heartbeat(void **state)
+{
+	struct small_cluster *cluster = cluster_active_on(1);
+	struct status_mirror status;
+
+	(void)state;
+	reads_wait(cluster, 1, true);
+	pass_ms(cluster, INTERVAL_MS);
+	reads_hang(cluster, 1); /* later reads of the superblock succeed */
+	pass_ms(cluster, 10000);
+	status = mirror_status(cluster, 1);
+	assert_int_equal(status.state, MIRROR_FAILED);
+	assert_int_equal(status.legs[0].fault, LEG_FAULT_NONE);
+	assert_int_equal(status.legs[1].fault, LEG_FAULT_HUNG);
+	cluster_free(cluster);
+}
+
+/* --- errors --- */
+
+static void last_leg_that_fails_writes_is_a_failure(void **state)
+{
+	struct small_cluster *cluster = cluster_active_on(1);
+	struct status_mirror status;
+
+	(void)state;
+	fail_leg(cluster, 1);
+	/* Heartbeats succeed, as on a thin LUN whose pool is full, and each new table starts without errors. */
+	for (unsigned i = 0; i < 5; i++) {
+		write_fails(cluster, 1, 0);
+		pass_ms(cluster, 8000);
+		status = mirror_status(cluster, 1);
+		assert_int_equal(status.state, MIRROR_FAILED);
+		assert_contains(status.trouble.text, "I/O fails on leg 0");
+	}
+	pass_ms(cluster, 4000);
+	assert_int_equal(mirror_status(cluster, 1).state, MIRROR_DEGRADED);
+	cluster_free(cluster);
+}
+
+static void last_leg_that_is_gone_is_a_failure_without_any_write(void **state)
+{
+	struct small_cluster *cluster = cluster_active_on(1);
+
+	(void)state;
+	fail_leg(cluster, 1);
+	leg_fails(cluster, 0, 1, true);
+	pass_ms(cluster, INTERVAL_MS + 100);
+	assert_int_equal(mirror_status(cluster, 1).state, MIRROR_FAILED);
+	assert_int_equal(mirror_status(cluster, 1).legs[0].fault, LEG_FAULT_ERRORS);
+	cluster_free(cluster);
+}
+
+static void failure_of_one_leg_is_only_degraded(void **state)
+{
+	struct small_cluster *cluster = cluster_active_on(1);
+
+	(void)state;
+	write_fails(cluster, 1, 1);
+	pass_ms(cluster, 1000);
+	assert_int_equal(mirror_status(cluster, 1).state, MIRROR_DEGRADED);
+	cluster_free(cluster);
+}
+
+static void bad_sector_on_the_only_leg_stays_in_the_status(void **state)
+{
+	struct small_cluster *cluster = cluster_active_on(1);
+	struct status_mirror status;
+
+	(void)state;
+	fail_leg(cluster, 1);
+	health_is(cluster, 1, "RA");
+	pass_ms(cluster, 1000);
+	status = mirror_status(cluster, 1);
+	assert_int_equal(status.state, MIRROR_FAILED);
+	assert_contains(status.trouble.text, "leg 0 (/dev/sda) cannot read a sector");
+	pass_ms(cluster, 30000);
+	status = mirror_status(cluster, 1);
+	assert_int_equal(status.state, MIRROR_DEGRADED);
+	assert_contains(status.trouble.text, "/dev/sda, which could not read a sector 3");
+	cluster_free(cluster);
+}
+
+static void errors_on_both_legs_are_a_failure_while_the_leg_change_waits(void **state)
+{
+	struct small_cluster *cluster = cluster_new(true);
+
+	(void)state;
+	activate(cluster, 1);
+	activate(cluster, 2);
+	node_hangs(cluster, 2);
+	write_fails(cluster, 1, 0);
+	pass_ms(cluster, 1000);
+	health_is(cluster, 1, "DR");
+	pass_ms(cluster, 15000);
+	assert_true(leg_is_suspended(cluster, 1, 0));
+	assert_int_equal(mirror_status(cluster, 1).state, MIRROR_FAILED);
+	assert_true(mirror_status(cluster, 1).io_errors);
+	cluster_free(cluster);
+}
+
+/* --- rejected disks --- */
+
+static void roll_back(struct small_cluster *cluster, unsigned leg)
+{
+	snapshot_take(cluster, leg);
+	pass_ms(cluster, 2 * INTERVAL_MS);
+	snapshot_restore(cluster, leg);
+	pass_ms(cluster, 2 * INTERVAL_MS);
+}
+
+static void no_node_advises_re_add_for_a_rejected_disk(void **state)
+{
+	struct small_cluster *cluster = cluster_active_on(3);
+	unsigned advisers = 0;
+
+	(void)state;
+	roll_back(cluster, 1);
+	for (node_id_t node = 1; node <= 3; node++) {
+		struct status_mirror status = mirror_status(cluster, node);
+
+		assert_int_equal(status.state, MIRROR_DEGRADED);
+		assert_advice(&status, "mirrorlogctl replace data 1");
+		advisers += strstr(status.trouble.help, "--wipe") != NULL &&
+			    strstr(status.trouble.text, disk_fault_text(DISK_STALE)) != NULL;
+	}
+	assert_true(advisers > 0);
+	cluster_free(cluster);
+}
+
+static void rejected_last_leg_advises_keep(void **state)
+{
+	struct small_cluster *cluster = cluster_active_on(1);
+	struct status_mirror status;
+
+	(void)state;
+	fail_leg(cluster, 1);
+	roll_back(cluster, 0);
+	pass_ms(cluster, 30000);
+	status = mirror_status(cluster, 1);
+	assert_int_equal(status.state, MIRROR_FAILED);
+	assert_int_equal(status.legs[0].fault, LEG_FAULT_REJECTED);
+	assert_contains(status.trouble.text, disk_fault_text(DISK_STALE));
+	assert_advice(&status, "mirrorlogctl keep data /dev/sda");
+	cluster_free(cluster);
+}
+
+/* --- verify --- */
+
+static struct small_cluster *cluster_with_mismatch(void)
+{
+	const struct command verify = {.type = COMMAND_VERIFY, .name = MIRROR};
+	struct small_cluster *cluster = cluster_active_on(1);
+
+	memset(data_on_disk(cluster, 1, 20), 0xab, 100);
+	assert_int_equal(command(cluster, 1, &verify, NULL), 0);
+	assert_int_equal(mirror_status(cluster, 1).mismatched_regions, 1);
+	return cluster;
+}
+
+static void mismatch_is_reported_until_a_repair_is_complete(void **state)
+{
+	const struct command repair = {.type = COMMAND_VERIFY, .name = MIRROR, .repair = true};
+	struct small_cluster *cluster = cluster_with_mismatch();
+
+	(void)state;
+	copies_wait(cluster, true);
+	command_begins(cluster, 1, &repair);
+	pass_ms(cluster, 1000);
+	assert_int_equal(mirror_status(cluster, 1).mismatched_regions, 1);
+	copies_wait(cluster, false);
+	pass_ms(cluster, 5000);
+	assert_int_equal(mirror_status(cluster, 1).mismatched_regions, 0);
+	cluster_free(cluster);
+}
+
+static void mismatch_outlasts_re_add_but_not_replace(void **state)
+{
+	struct small_cluster *cluster = cluster_with_mismatch();
+
+	(void)state;
+	fail_leg(cluster, 1);
+	re_add_leg(cluster, 1);
+	pass_ms(cluster, 5000);
+	assert_int_equal(mirror_status(cluster, 1).mismatched_regions, 1);
+	fail_leg(cluster, 1);
+	replace_leg(cluster, 1);
+	assert_int_equal(mirror_status(cluster, 1).mismatched_regions, 0);
+	cluster_free(cluster);
+}
+
+int main(void)
+{
+	const struct CMUnitTest tests[] = {
+	    cmocka_unit_test(wait_in_the_kernel_is_a_failure_until_it_ends),
+	    cmocka_unit_test(leg_that_holds_a_write_is_named),
+	    cmocka_unit_test(idle_mirror_finds_a_hung_disk_by_its_heartbeat),
+	    cmocka_unit_test(last_leg_that_fails_writes_is_a_failure),
+	    cmocka_unit_test(last_leg_that_is_gone_is_a_failure_without_any_write),
+	    cmocka_unit_test(failure_of_one_leg_is_only_degraded),
+	    cmocka_unit_test(bad_sector_on_the_only_leg_stays_in_the_status),
+	    cmocka_unit_test(errors_on_both_legs_are_a_failure_while_the_leg_change_waits),
+	    cmocka_unit_test(no_node_advises_re_add_for_a_rejected_disk),
+	    cmocka_unit_test(rejected_last_leg_advises_keep),
+	    cmocka_unit_test(mismatch_is_reported_until_a_repair_is_complete),
+	    cmocka_unit_test(mismatch_outlasts_re_add_but_not_replace),
+	};
+
+	return cmocka_run_group_tests(tests, NULL, NULL);
+}

@@ -1,0 +1,183 @@
+/* SPDX-License-Identifier: GPL-2.0-or-later */
+/* The only leg that is in sync fails. */
+#include "tests/scenarios/small_cluster.h"
+
+#include <errno.h>
+
+/* The others still reach the disk. */
+static void a_node_that_loses_the_last_good_leg_gets_errors(void **state)
+{
+	struct small_cluster *cluster = cluster_new(true);
+
+	(void)state;
+	activate(cluster, 1);
+	activate(cluster, 2);
+	leg_fails(cluster, 1, NODE_NONE, true);
+	(void)ask(cluster, 2, ULOG_FLUSH, 4);
+	pass_ms(cluster, 1000);
+	assert_true(answer_of(cluster, 2).given);
+	assert_int_equal(label_on_disk(cluster, 0).legs[1].state, LEG_OUT);
+	leg_fails(cluster, 0, 1, true);
+	assert_false(ask(cluster, 1, ULOG_FLUSH, 5).given);
+	pass_ms(cluster, 2000);
+	assert_int_equal(answer_of(cluster, 1).error, -EIO);
+	writes(cluster, 2, 6);
+	leg_fails(cluster, 0, 1, false);
+	pass_ms(cluster, 200);
+	writes(cluster, 1, 5);
+	cluster_free(cluster);
+}
+
+/* Leg 1 lacks everything still. */
+static void a_node_that_loses_the_source_of_a_copy_gets_errors(void **state)
+{
+	const struct command pause = {.type = COMMAND_COPY_PAUSE};
+	struct small_cluster *cluster = cluster_new(false);
+
+	(void)state;
+	assert_int_equal(command(cluster, 1, &pause, NULL), 0);
+	activate(cluster, 1);
+	activate(cluster, 2);
+	leg_fails(cluster, 0, 1, true);
+	assert_int_equal(ask(cluster, 1, ULOG_FLUSH, 5).error, -EIO);
+	writes(cluster, 2, 6);
+	leg_fails(cluster, 0, 1, false);
+	pass_ms(cluster, 200);
+	writes(cluster, 1, 5);
+	cluster_free(cluster);
+}
+
+/* The kernel could not read something from leg 0, the only good one, and tries the other device, which reads the same disk
+ * later. By then the mirror has a new table, or all who read anything would get an error. So it is when that is read once more. */
+static void reads_go_on_after_an_error_of_the_last_disk(void **state)
+{
+	struct small_cluster *cluster = cluster_new(true);
+	const struct label label = label_on_disk(cluster, 0);
+	luid_t table;
+
+	(void)state;
+	activate(cluster, 1);
+	leg_changes(cluster, 1, LEG_OUT, &label.legs[1].disk);
+	pass_ms(cluster, 20000);
+	table = table_of(cluster, 1);
+	for (unsigned read = 0; read < 3; read++) {
+		(void)ask(cluster, 1, ULOG_IN_SYNC, 5);
+		health_is(cluster, 1, "RA");
+		pass_ms(cluster, 300);
+		assert_int_not_equal(table_of(cluster, 1), table);
+		table = table_of(cluster, 1);
+	}
+	cluster_free(cluster);
+}
+
+/* Leg 1 is out, and leg 0 has a bad sector that somebody reads. The table is replaced, so that reads go on. Others write meanwhile. */
+static void writes_go_on_though_a_sector_of_the_last_disk_is_bad(void **state)
+{
+	struct small_cluster *cluster = cluster_new(true);
+	const struct label label = label_on_disk(cluster, 0);
+	luid_t table;
+
+	(void)state;
+	activate(cluster, 1);
+	leg_changes(cluster, 1, LEG_OUT, &label.legs[1].disk);
+	pass_ms(cluster, 2000);
+	writes(cluster, 1, 9);
+	(void)ask(cluster, 1, ULOG_CLEAR_REGION, 9);
+	writes_meet_suspends(cluster, 1, 9);
+	table = table_of(cluster, 1);
+	health_is(cluster, 1, "RR");
+	pass_ms(cluster, 2000);
+	assert_int_not_equal(table_of(cluster, 1), table);
+	assert_int_equal(errors_of_writers(cluster, 1), 0);
+	cluster_free(cluster);
+}
+
+/* Storage between two rooms is cut, and node 1 goes on with leg 0. Nobody uses the mirror on node 2, and it is taken out of service there.
+ * Pacemaker has a node fenced that cannot be deactivated. */
+static void a_node_that_has_lost_the_disk_of_the_others_can_be_deactivated(void **state)
+{
+	const struct command end = {.type = COMMAND_DEACTIVATE, .name = MIRROR};
+	struct small_cluster *cluster = cluster_new(true);
+
+	(void)state;
+	activate(cluster, 1);
+	activate(cluster, 2);
+	writes(cluster, 2, 5);
+	(void)ask(cluster, 2, ULOG_CLEAR_REGION, 5);
+	leg_fails(cluster, 1, 1, true);
+	leg_fails(cluster, 0, 2, true);
+	(void)ask(cluster, 1, ULOG_FLUSH, 9);
+	pass_ms(cluster, 20000);
+	mirror_is_open(cluster, 2, true);
+	assert_int_not_equal(command(cluster, 2, &end, NULL), 0);
+	mirror_is_open(cluster, 2, false);
+	deactivate(cluster, 2);
+	writes(cluster, 1, 10);
+	leg_fails(cluster, 1, 1, false);
+	leg_fails(cluster, 0, 2, false);
+	pass_ms(cluster, 60000);
+	activate(cluster, 2);
+	writes(cluster, 2, 11);
+	cluster_free(cluster);
+}
+
+/* Both disks are thin LUNs of pools that are full. The same write fails on leg 1, which goes out, and then on leg 0: the kernel holds it
+ * until the mirror has another table. */
+static void a_write_that_both_disks_refuse_ends(void **state)
+{
+	struct small_cluster *cluster = cluster_new(true);
+	luid_t table;
+
+	(void)state;
+	activate(cluster, 1);
+	pass_ms(cluster, 2000);
+	write_fails(cluster, 1, 1);
+	pass_ms(cluster, 300);
+	assert_int_equal(label_on_disk(cluster, 0).legs[1].state, LEG_OUT);
+	table = table_of(cluster, 1);
+	write_fails(cluster, 1, 0);
+	pass_ms(cluster, 60000);
+	assert_int_not_equal(table_of(cluster, 1), table);
+	cluster_free(cluster);
+}
+
+/* Leg 1 is out, and leg 0 is a thin LUN whose pool is full: it takes no write where nothing was written before, and all others. One
+ * such write fails. Somebody writes meanwhile where he has just written. */
+static void a_write_that_the_last_disk_refuses_costs_no_other(void **state)
+{
+	struct small_cluster *cluster = cluster_new(true);
+	const struct label label = label_on_disk(cluster, 0);
+	luid_t table;
+
+	(void)state;
+	activate(cluster, 1);
+	leg_changes(cluster, 1, LEG_OUT, &label.legs[1].disk);
+	pass_ms(cluster, 2000);
+	writes(cluster, 1, 9);
+	(void)ask(cluster, 1, ULOG_CLEAR_REGION, 9);
+	writes_meet_suspends(cluster, 1, 9);
+	table = table_of(cluster, 1);
+	searches_wait(cluster, true);
+	write_fails(cluster, 1, 0);
+	pass_ms(cluster, 200);
+	searches_wait(cluster, false);
+	pass_ms(cluster, 2000);
+	assert_int_not_equal(table_of(cluster, 1), table);
+	assert_int_equal(errors_of_writers(cluster, 1), 0);
+	cluster_free(cluster);
+}
+
+int main(void)
+{
+	const struct CMUnitTest tests[] = {
+	    cmocka_unit_test(a_node_that_loses_the_last_good_leg_gets_errors),
+	    cmocka_unit_test(a_node_that_loses_the_source_of_a_copy_gets_errors),
+	    cmocka_unit_test(reads_go_on_after_an_error_of_the_last_disk),
+	    cmocka_unit_test(writes_go_on_though_a_sector_of_the_last_disk_is_bad),
+	    cmocka_unit_test(a_node_that_has_lost_the_disk_of_the_others_can_be_deactivated),
+	    cmocka_unit_test(a_write_that_both_disks_refuse_ends),
+	    cmocka_unit_test(a_write_that_the_last_disk_refuses_costs_no_other),
+	};
+
+	return cmocka_run_group_tests(tests, NULL, NULL);
+}

@@ -1,0 +1,476 @@
+/* SPDX-License-Identifier: GPL-2.0-or-later */
+/* A leg fails, and all nodes stop using it. */
+#include "tests/scenarios/small_cluster.h"
+
+#include <errno.h>
+
+static void a_leg_that_fails_writes_goes_out_on_all_nodes(void **state)
+{
+	struct small_cluster *cluster = cluster_new(true);
+
+	(void)state;
+	activate(cluster, 1);
+	activate(cluster, 2);
+	leg_fails(cluster, 1, NODE_NONE, true);
+	health_is(cluster, 2, "AD");
+	pass_ms(cluster, 1000);
+	assert_int_equal(label_on_disk(cluster, 0).legs[1].state, LEG_OUT);
+	writes(cluster, 1, 3);
+	writes(cluster, 2, 4);
+	cluster_free(cluster);
+}
+
+static void the_source_goes_out_when_one_node_cannot_write_it(void **state)
+{
+	struct small_cluster *cluster = cluster_new(true);
+
+	(void)state;
+	activate(cluster, 1);
+	activate(cluster, 2);
+	leg_fails(cluster, 0, 1, true);
+	assert_false(ask(cluster, 1, ULOG_FLUSH, 5).given);
+	pass_ms(cluster, 1000);
+	assert_true(answer_of(cluster, 1).given);
+	assert_int_equal(label_on_disk(cluster, 1).legs[0].state, LEG_OUT);
+	assert_int_equal(label_on_disk(cluster, 1).source, 1);
+	cluster_free(cluster);
+}
+
+/* Node 1 has lost one leg, node 2 the other: the first change counts, and who cannot follow it lets the others go on. */
+static void a_node_that_cannot_follow_holds_up_nobody(void **state)
+{
+	struct small_cluster *cluster = cluster_new(true);
+
+	(void)state;
+	activate(cluster, 1);
+	activate(cluster, 2);
+	activate(cluster, 3);
+	leg_fails(cluster, 1, 2, true);
+	leg_fails(cluster, 0, 1, true);
+	assert_false(ask(cluster, 1, ULOG_FLUSH, 5).given);
+	assert_false(ask(cluster, 2, ULOG_FLUSH, 6).given);
+	pass_ms(cluster, 15000);
+	writes(cluster, 1, 5);
+	writes(cluster, 3, 7);
+	assert_int_equal(ask(cluster, 2, ULOG_FLUSH, 6).error, -EIO); /* the kernel holds the write */
+	leg_fails(cluster, 1, 2, false);
+	leg_fails(cluster, 0, 1, false);
+	pass_ms(cluster, 15000);
+	writes(cluster, 1, 5);
+	writes(cluster, 2, 6);
+	cluster_free(cluster);
+}
+
+static void a_disk_that_is_gone_when_a_daemon_returns_goes_out(void **state)
+{
+	(void)state;
+	for (unsigned leg = 0; leg < LEGS; leg++) {
+		struct small_cluster *cluster = cluster_new(true);
+
+		activate(cluster, 1);
+		activate(cluster, 2);
+		node_kill_daemon(cluster, 1);
+		leg_fails(cluster, leg, NODE_NONE, true);
+		node_start(cluster, 1, false);
+		pass_ms(cluster, 3000);
+		assert_int_equal(label_on_disk(cluster, 1 - leg).legs[leg].state, LEG_OUT);
+		writes(cluster, 1, 5);
+		writes(cluster, 2, 6);
+		cluster_free(cluster);
+	}
+}
+
+/* Nodes that look all the time whether others have agreed leave these no time to do so. */
+static void who_waits_for_a_slow_node_looks_rarely(void **state)
+{
+	struct small_cluster *cluster = cluster_new(true);
+	uint64_t reads;
+
+	(void)state;
+	activate(cluster, 1);
+	activate(cluster, 2);
+	activate(cluster, 3);
+	node_hangs(cluster, 3);
+	leg_fails(cluster, 1, 1, true);
+	assert_false(ask(cluster, 1, ULOG_FLUSH, 5).given);
+	pass_ms(cluster, 1000);
+	reads = work_of(cluster).effects[EFFECT_READ];
+	pass_ms(cluster, 10000);
+	assert_in_range(work_of(cluster).effects[EFFECT_READ] - reads, 10, 200);
+	cluster_free(cluster);
+}
+
+/* Readers go on with leg 1 then: what they have read there must not be copied over. */
+static void the_source_goes_out_after_a_copy_from_it_has_ended(void **state)
+{
+	struct small_cluster *cluster = cluster_new(true);
+
+	(void)state;
+	activate(cluster, 1);
+	activate(cluster, 2);
+	activate(cluster, 3);
+	writes(cluster, 3, 9);
+	copies_wait(cluster, true);
+	node_kill_daemon(cluster, 3);
+	node_is_dead(cluster, 3);
+	pass_ms(cluster, 100);
+	leg_fails(cluster, 0, 2, true);
+	(void)ask(cluster, 2, ULOG_FLUSH, 5);
+	pass_ms(cluster, 1000);
+	assert_int_equal(label_on_disk(cluster, 1).legs[0].state, LEG_GOOD);
+	copies_end(cluster);
+	pass_ms(cluster, 1000);
+	assert_int_equal(label_on_disk(cluster, 1).legs[0].state, LEG_OUT);
+	assert_true(answer_of(cluster, 2).given);
+	cluster_free(cluster);
+}
+
+/* Leg 0 has been out, so leg 1 is the source. The last write of node 3 has reached leg 0 alone. A copy undoes it,
+ * so nobody may have read it before. */
+static void what_users_have_read_does_not_vanish_in_a_copy(void **state)
+{
+	struct small_cluster *cluster = cluster_new(true);
+	struct label label = label_on_disk(cluster, 0);
+	uint8_t byte;
+
+	(void)state;
+	for (node_id_t node = 1; node <= CLUSTER_NODES; node++)
+		activate(cluster, node);
+	leg_changes(cluster, 0, LEG_OUT, &label.legs[0].disk);
+	leg_changes(cluster, 0, LEG_BUILDING, &label.legs[0].disk);
+	pass_ms(cluster, 3000);
+	assert_int_equal(label_on_disk(cluster, 0).legs[0].state, LEG_GOOD);
+	writes(cluster, 3, 9);
+	*data_on_disk(cluster, 0, 9) = 0xcd;
+	node_kill_daemon(cluster, 3);
+	byte = *data_read_by(cluster, 2, 9);
+	node_is_dead(cluster, 3);
+	pass_ms(cluster, 3000);
+	assert_memory_equal(data_on_disk(cluster, 0, 9), data_on_disk(cluster, 1, 9), REGION_BYTES);
+	assert_int_equal(*data_read_by(cluster, 2, 9), byte);
+	cluster_free(cluster);
+}
+
+/* The kernel of node 2 reads leg 0 until its helper has suspended that device, and the helper takes long. */
+static void nobody_writes_without_a_leg_that_others_still_read(void **state)
+{
+	struct small_cluster *cluster = cluster_new(true);
+
+	(void)state;
+	activate(cluster, 1);
+	activate(cluster, 2);
+	tables_wait(cluster, true);
+	leg_fails(cluster, 0, 1, true);
+	assert_false(ask(cluster, 1, ULOG_FLUSH, 5).given);
+	pass_ms(cluster, 3000);
+	assert_false(answer_of(cluster, 1).given);
+	tables_wait(cluster, false);
+	pass_ms(cluster, 1000);
+	assert_true(answer_of(cluster, 1).given);
+	cluster_free(cluster);
+}
+
+/* Node 3 has died while it wrote to region 9, and one leg has that. */
+static void the_source_stays_while_the_other_leg_lacks_something(void **state)
+{
+	struct small_cluster *cluster = cluster_new(true);
+	struct command fail = {.type = COMMAND_CHANGE_LEG,
+			       .name = MIRROR,
+			       .change = {.wanted = true, .leg = 0, .state = LEG_OUT}};
+	const char *text;
+
+	(void)state;
+	activate(cluster, 1);
+	activate(cluster, 3);
+	writes(cluster, 3, 9);
+	node_kill_daemon(cluster, 3);
+	pass_ms(cluster, 1000);
+	fail.change.disk = label_on_disk(cluster, 0).legs[0].disk;
+	assert_int_equal(command(cluster, 1, &fail, &text), -EBUSY);
+	assert_string_equal(text, "leg 1 of data may be incomplete, because regions remain to be resynced. "
+				  "Next: mirrorlogctl status");
+	node_is_dead(cluster, 3);
+	pass_ms(cluster, 3000);
+	assert_int_equal(command(cluster, 1, &fail, &text), 0);
+	cluster_free(cluster);
+}
+
+/* Others took node 3 for dead. It begins a new life, and its disks are slow: they do not show that yet. So leg 0 goes out without its
+ * reply. */
+static void a_node_that_nobody_knows_of_reads_no_leg_that_is_out(void **state)
+{
+	struct small_cluster *cluster = cluster_new(true);
+	struct label label = label_on_disk(cluster, 0);
+	uint64_t life;
+
+	(void)state;
+	activate(cluster, 1);
+	activate(cluster, 3);
+	life = header_on_disk(cluster, 0, 3).life;
+	members_are(cluster, 1 | 2);
+	writes_of_node_wait(cluster, 3);
+	(void)ask(cluster, 3, ULOG_FLUSH, 20);
+	node_is_dead(cluster, 3);
+	pass_ms(cluster, 2000);
+	members_are(cluster, 7);
+	pass_ms(cluster, 200);
+	assert_int_equal(header_on_disk(cluster, 0, 3).life, life);
+	members_are(cluster, 1 | 2); /* nobody tells node 3 what happens now */
+	leg_changes(cluster, 0, LEG_OUT, &label.legs[0].disk);
+	*data_on_disk(cluster, 1, 9) = 0xcd; /* node 1 writes */
+	writes_wait(cluster, false);
+	pass_ms(cluster, 200);
+	assert_int_equal(*data_read_by(cluster, 3, 9), 0xcd);
+	cluster_free(cluster);
+}
+
+/* Others take node 1 for dead while its daemon is away. When the daemon returns it finds that out, and that a disk has failed. */
+static void a_leader_whose_life_was_taken_over_takes_a_failed_leg_out(void **state)
+{
+	struct small_cluster *cluster = cluster_new(true);
+
+	(void)state;
+	activate(cluster, 1);
+	activate(cluster, 2);
+	writes(cluster, 1, 5);
+	node_kill_daemon(cluster, 1);
+	members_are(cluster, 6);
+	node_is_dead(cluster, 1);
+	pass_ms(cluster, 1000);
+	leg_fails(cluster, 1, 1, true);
+	node_start(cluster, 1, false);
+	members_are(cluster, 7);
+	pass_ms(cluster, 10000);
+	assert_int_equal(label_on_disk(cluster, 0).legs[1].state, LEG_OUT);
+	writes(cluster, 2, 9);
+	writes(cluster, 1, 19);
+	cluster_free(cluster);
+}
+
+/* A kernel that holds regions where somebody wants to copy gets a new table. */
+static void nothing_is_wanted_while_a_leg_is_out(void **state)
+{
+	struct small_cluster *cluster = cluster_new(false);
+	struct label label = label_on_disk(cluster, 0);
+	uint64_t tables;
+
+	(void)state;
+	copies_wait(cluster, true);
+	activate(cluster, 1);
+	activate(cluster, 2);
+	for (region_t region = 0; region < CLUSTER_REGIONS; region++)
+		(void)ask(cluster, 2, ULOG_FLUSH, region);
+	copies_end(cluster);
+	pass_ms(cluster, 250);
+	leg_changes(cluster, 1, LEG_OUT, &label.legs[1].disk);
+	pass_ms(cluster, 10000);
+	for (region_t region = 0; region < CLUSTER_REGIONS; region++)
+		(void)ask(cluster, 2, ULOG_FLUSH, region);
+	tables = work_of(cluster).effects[EFFECT_TABLES];
+	pass_ms(cluster, 10000);
+	assert_int_equal(work_of(cluster).effects[EFFECT_TABLES], tables);
+	cluster_free(cluster);
+}
+
+/* The kernel of node 2 found no daemon, and introduces its table again. The next daemon cannot note that on the source, which has
+ * failed. The table cannot be replaced before it has its answer. */
+static void a_source_that_fails_goes_out_while_a_table_reconnects(void **state)
+{
+	struct small_cluster *cluster = cluster_new(true);
+
+	(void)state;
+	activate(cluster, 1);
+	activate(cluster, 2);
+	node_kill_daemon(cluster, 2);
+	node_start(cluster, 2, false);
+	members_are(cluster, 1 | 4); /* corosync forms a ring */
+	leg_fails(cluster, 0, 2, true);
+	table_begins_to_reconnect(cluster, 2);
+	pass_ms(cluster, 3000);
+	members_are(cluster, 7);
+	(void)ask(cluster, 1, ULOG_FLUSH, 9);
+	pass_ms(cluster, 60000);
+	assert_int_equal(label_on_disk(cluster, 1).legs[0].state, LEG_OUT);
+	assert_true(answer_of(cluster, 1).given);
+	cluster_free(cluster);
+}
+
+/* Both disks are away for a minute, and nobody writes meanwhile: the network to them was restarted. */
+static void an_idle_mirror_keeps_both_disks_when_both_were_away(void **state)
+{
+	struct small_cluster *cluster = cluster_new(true);
+
+	(void)state;
+	activate(cluster, 1);
+	activate(cluster, 2);
+	leg_fails(cluster, 0, NODE_NONE, true);
+	leg_fails(cluster, 1, NODE_NONE, true);
+	pass_ms(cluster, 60000);
+	leg_fails(cluster, 0, NODE_NONE, false);
+	leg_fails(cluster, 1, NODE_NONE, false);
+	pass_ms(cluster, 60000);
+	for (unsigned leg = 0; leg < LEGS; leg++) {
+		assert_int_equal(label_on_disk(cluster, leg).legs[0].state, LEG_GOOD);
+		assert_int_equal(label_on_disk(cluster, leg).legs[1].state, LEG_GOOD);
+		assert_false(label_on_disk(cluster, leg).note.wanted);
+	}
+	cluster_free(cluster);
+}
+
+/* Node 2 loses its way to both disks, and nobody writes there. */
+static void an_idle_node_that_loses_both_disks_takes_none_from_the_others(void **state)
+{
+	struct small_cluster *cluster = cluster_new(true);
+
+	(void)state;
+	activate(cluster, 1);
+	activate(cluster, 2);
+	leg_fails(cluster, 0, 2, true);
+	leg_fails(cluster, 1, 2, true);
+	pass_ms(cluster, 60000);
+	assert_int_equal(label_on_disk(cluster, 0).legs[1].state, LEG_GOOD);
+	assert_int_equal(label_on_disk(cluster, 1).legs[0].state, LEG_GOOD);
+	writes(cluster, 1, 9);
+	cluster_free(cluster);
+}
+
+/* After a minute everybody would know of a cache that was lost before. */
+static void a_disk_that_is_taken_out_a_while_after_an_upgrade_is_not_copied_as_a_whole(void **state)
+{
+	struct small_cluster *cluster = cluster_new(true);
+	const struct label label = label_on_disk(cluster, 0);
+
+	(void)state;
+	activate(cluster, 1);
+	node_kill_daemon(cluster, 1);
+	node_start(cluster, 1, false);
+	pass_ms(cluster, 70000);
+	leg_changes(cluster, 1, LEG_OUT, &label.legs[1].disk);
+	assert_false(dirty_on_disk(cluster, 0, 1, 50));
+	cluster_free(cluster);
+}
+
+/* One path after the other is repaired. Node 2 has lost the only good disk, and waits. When it is back the other one is away, which
+ * is being built by then: that one goes out. */
+static void a_node_that_loses_one_disk_after_the_other_goes_on(void **state)
+{
+	struct small_cluster *cluster = cluster_new(true);
+	const struct label label = label_on_disk(cluster, 0);
+	const struct command back = leg_command(1, LEG_BUILDING, &label.legs[1].disk);
+
+	(void)state;
+	activate(cluster, 1);
+	activate(cluster, 2);
+	leg_changes(cluster, 1, LEG_OUT, &label.legs[1].disk);
+	pass_ms(cluster, 300);
+	writes(cluster, 1, 30); /* leg 1 lacks that */
+	copies_wait(cluster, true);
+	leg_fails(cluster, 0, 2, true);
+	command_begins(cluster, 1, &back);
+	for (unsigned i = 0; i < 8; i++) {
+		health_is(cluster, 2, "DA"); /* each table that it gets sees that */
+		pass_ms(cluster, 700);
+	}
+	pass_ms(cluster, 20000);
+	leg_fails(cluster, 0, 2, false);
+	leg_fails(cluster, 1, 2, true);
+	pass_ms(cluster, 60000);
+	copies_wait(cluster, false);
+	pass_ms(cluster, 60000);
+	writes(cluster, 2, 20);
+	cluster_free(cluster);
+}
+
+/* The link between two rooms is cut, so node 2 asks all to go on without leg 0. Then leg 1 is away, too, and node 1 is fenced. An
+ * administrator tells node 2 to go on with what there is, and all is back. */
+static void a_change_that_was_forgotten_holds_up_nobody(void **state)
+{
+	const struct command degraded = {.type = COMMAND_ACTIVATE, .name = MIRROR, .degraded = true};
+	struct small_cluster *cluster = cluster_new(true);
+
+	(void)state;
+	activate(cluster, 1);
+	activate(cluster, 2);
+	members_are(cluster, 2 | 4);
+	leg_fails(cluster, 0, 2, true);
+	leg_fails(cluster, 1, 1, true);
+	(void)ask(cluster, 2, ULOG_FLUSH, 9);
+	pass_ms(cluster, 1000);
+	leg_fails(cluster, 1, 2, true);
+	(void)ask(cluster, 2, ULOG_FLUSH, 20);
+	pass_ms(cluster, 10000);
+	node_kill_daemon(cluster, 1);
+	node_is_dead(cluster, 1);
+	pass_ms(cluster, 10000);
+	command_begins(cluster, 2, &degraded);
+	pass_ms(cluster, 5000);
+	for (unsigned leg = 0; leg < LEGS; leg++)
+		leg_fails(cluster, leg, NODE_NONE, false);
+	pass_ms(cluster, 20000);
+	node_start(cluster, 1, true);
+	activate(cluster, 1);
+	writes(cluster, 1, 10);
+	writes(cluster, 2, 11);
+	cluster_free(cluster);
+}
+
+/* By the time that there is quorum that disk may be back, and the other one away. */
+static void no_disk_is_given_up_without_quorum(void **state)
+{
+	const struct command degraded = {.type = COMMAND_ACTIVATE, .name = MIRROR, .degraded = true};
+	struct small_cluster *cluster = cluster_new(true);
+	const char *text;
+
+	(void)state;
+	leg_fails(cluster, 1, NODE_NONE, true);
+	members_are(cluster, 1);
+	assert_int_equal(command(cluster, 1, &degraded, &text), -EAGAIN);
+	assert_non_null(strstr(text, "quorum"));
+	members_are(cluster, 7);
+	assert_int_equal(command(cluster, 1, &degraded, NULL), 0);
+	writes(cluster, 1, 5);
+	cluster_free(cluster);
+}
+
+/* Its writes are quick. Until it is out, nobody else writes either. */
+static void a_source_that_answers_no_read_can_be_taken_out(void **state)
+{
+	struct small_cluster *cluster = cluster_new(true);
+	const struct label label = label_on_disk(cluster, 0);
+
+	(void)state;
+	activate(cluster, 1);
+	activate(cluster, 2);
+	reads_wait(cluster, 0, true);
+	pass_ms(cluster, 31000);
+	leg_changes(cluster, 0, LEG_OUT, &label.legs[0].disk);
+	cluster_free(cluster);
+}
+
+int main(void)
+{
+	const struct CMUnitTest tests[] = {
+	    cmocka_unit_test(a_leg_that_fails_writes_goes_out_on_all_nodes),
+	    cmocka_unit_test(the_source_goes_out_when_one_node_cannot_write_it),
+	    cmocka_unit_test(a_node_that_cannot_follow_holds_up_nobody),
+	    cmocka_unit_test(a_disk_that_is_gone_when_a_daemon_returns_goes_out),
+	    cmocka_unit_test(who_waits_for_a_slow_node_looks_rarely),
+	    cmocka_unit_test(the_source_goes_out_after_a_copy_from_it_has_ended),
+	    cmocka_unit_test(what_users_have_read_does_not_vanish_in_a_copy),
+	    cmocka_unit_test(nobody_writes_without_a_leg_that_others_still_read),
+	    cmocka_unit_test(the_source_stays_while_the_other_leg_lacks_something),
+	    cmocka_unit_test(a_node_that_nobody_knows_of_reads_no_leg_that_is_out),
+	    cmocka_unit_test(a_leader_whose_life_was_taken_over_takes_a_failed_leg_out),
+	    cmocka_unit_test(nothing_is_wanted_while_a_leg_is_out),
+	    cmocka_unit_test(a_source_that_fails_goes_out_while_a_table_reconnects),
+	    cmocka_unit_test(an_idle_mirror_keeps_both_disks_when_both_were_away),
+	    cmocka_unit_test(an_idle_node_that_loses_both_disks_takes_none_from_the_others),
+	    cmocka_unit_test(a_disk_that_is_taken_out_a_while_after_an_upgrade_is_not_copied_as_a_whole),
+	    cmocka_unit_test(a_node_that_loses_one_disk_after_the_other_goes_on),
+	    cmocka_unit_test(a_change_that_was_forgotten_holds_up_nobody),
+	    cmocka_unit_test(no_disk_is_given_up_without_quorum),
+	    cmocka_unit_test(a_source_that_answers_no_read_can_be_taken_out),
+	};
+
+	return cmocka_run_group_tests(tests, NULL, NULL);
+}

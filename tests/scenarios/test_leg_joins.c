@@ -1,0 +1,117 @@
+/* SPDX-License-Identifier: GPL-2.0-or-later */
+/* A leg is replaced while another node activates or deactivates the mirror. */
+#include "tests/scenarios/small_cluster.h"
+
+/* Takes leg 1 out, and prepares a blank disk in its place as `mirrorlogctl replace` does. Returns the disk's UUID. */
+static struct uuid prepare_replacement(struct small_cluster *cluster)
+{
+	struct label label = label_on_disk(cluster, 1);
+	uint8_t *disk = data_on_disk(cluster, 1, 0) - label.data_offset_bytes;
+
+	leg_changes(cluster, 1, LEG_OUT, &label.legs[1].disk);
+	pass_ms(cluster, 1000);
+	memset(disk, 0, label.data_offset_bytes + label.size_bytes);
+	memset(label.legs[1].disk.bytes, 0x77, sizeof(label.legs[1].disk.bytes));
+	label.generation = 1;
+	label.legs[1].state = LEG_BUILDING;
+	label_encode(&label, disk + label_block(1) * BLOCK_BYTES);
+	return label.legs[1].disk;
+}
+
+/*
+ * Node 1 proposes the new disk and dies before it acknowledges. Node 2 becomes the leader while it deactivates the mirror: its
+ * slot is already empty, so no acknowledgement is outstanding. But no resync bitmap covers the new disk either, and the disk
+ * would be in sync without a rebuild (hazard R7, a new disk lacks everything).
+ */
+static void new_disk_is_rebuilt_if_the_leader_deactivates_and_the_proposer_dies(void **state)
+{
+	const struct command deactivation = {.type = COMMAND_DEACTIVATE, .name = MIRROR};
+	struct small_cluster *cluster = cluster_new(true);
+	struct command replacement;
+	struct uuid disk;
+
+	(void)state;
+	memset(data_on_disk(cluster, 0, 3), 0xee, REGION_BYTES);
+	memset(data_on_disk(cluster, 1, 3), 0xee, REGION_BYTES);
+	activate(cluster, 1);
+	activate(cluster, 2);
+	disk = prepare_replacement(cluster);
+	replacement = leg_command(1, LEG_BUILDING, &disk);
+
+	writes_of_node_wait(cluster, 2);
+	command_begins(cluster, 2, &deactivation);
+	pass_ms(cluster, 100);
+	assert_int_equal(header_on_disk(cluster, 0, 2).state, AREA_EMPTY);
+
+	searches_wait(cluster, true); /* a node acknowledges only after it has found the disk */
+	command_begins(cluster, 1, &replacement);
+	pass_ms(cluster, 100);
+	assert_true(label_on_disk(cluster, 0).note.wanted);
+	node_kill_daemon(cluster, 1);
+	node_is_dead(cluster, 1);
+	pass_ms(cluster, 1000);
+	writes_wait(cluster, false);
+	searches_wait(cluster, false);
+
+	activate(cluster, 3);
+	pass_ms(cluster, 5000);
+	assert_int_equal(label_on_disk(cluster, 0).legs[1].state, LEG_GOOD);
+	assert_int_equal(data_on_disk(cluster, 1, 3)[0], 0xee);
+	cluster_free(cluster);
+}
+
+/*
+ * Node 2 reads the superblock, and the whole replacement happens before it first writes its slot, to leg 0 only. Unless it
+ * writes the slot to the new disk too, a node that loses leg 0 does not know that node 2 uses the mirror, and fails that leg
+ * while the kernel of node 2 still reads from it (hazard M11, a returning leg has old slots).
+ */
+static void slot_is_written_to_a_disk_that_joined_during_activation(void **state)
+{
+	const struct command activation = {.type = COMMAND_ACTIVATE, .name = MIRROR};
+	struct small_cluster *cluster = cluster_new(true);
+	struct uuid disk;
+
+	(void)state;
+	activate(cluster, 1);
+	disk = prepare_replacement(cluster);
+
+	headers_wait(cluster, 2);
+	command_begins(cluster, 2, &activation);
+	members_are(cluster, 5); /* or node 2 would hear of the newer superblock, and read it first */
+	headers_wait(cluster, NODE_NONE);
+	headers_come(cluster);
+	leg_changes(cluster, 1, LEG_BUILDING, &disk);
+	pass_ms(cluster, 5000);
+	assert_int_equal(label_on_disk(cluster, 0).legs[1].state, LEG_GOOD);
+	assert_int_equal(header_on_disk(cluster, 0, 2).state, AREA_EMPTY);
+	labels_wait(cluster, 2); /* the slot is durable before node 2 learns of the new disk */
+	members_are(cluster, 7);
+	assert_int_equal(header_on_disk(cluster, 0, 2).state, AREA_IN_USE);
+	labels_wait(cluster, NODE_NONE);
+	labels_come(cluster);
+	pass_ms(cluster, 1000);
+	writes(cluster, 2, 5);
+
+	node_kill_daemon(cluster, 2);
+	leg_fails(cluster, 0, 1, true);
+	(void)ask(cluster, 1, ULOG_FLUSH, 9);
+	pass_ms(cluster, 5000);
+	assert_int_equal(label_on_disk(cluster, 1).legs[0].state, LEG_GOOD);
+	assert_false(answer_of(cluster, 1).given);
+
+	node_is_dead(cluster, 2);
+	pass_ms(cluster, 1000);
+	assert_int_equal(label_on_disk(cluster, 1).legs[0].state, LEG_OUT);
+	assert_true(answer_of(cluster, 1).given);
+	cluster_free(cluster);
+}
+
+int main(void)
+{
+	const struct CMUnitTest tests[] = {
+	    cmocka_unit_test(new_disk_is_rebuilt_if_the_leader_deactivates_and_the_proposer_dies),
+	    cmocka_unit_test(slot_is_written_to_a_disk_that_joined_during_activation),
+	};
+
+	return cmocka_run_group_tests(tests, NULL, NULL);
+}

@@ -1,0 +1,240 @@
+/* SPDX-License-Identifier: GPL-2.0-or-later */
+/* Activation and deactivation. */
+#include "tests/scenarios/shared_steps.h"
+
+#include <errno.h>
+
+/* Somebody has typed a table by hand, or the disks are gone. */
+static void a_table_of_a_mirror_that_is_not_active_is_refused(void **state)
+{
+	struct small_cluster *cluster = cluster_new(true);
+
+	(void)state;
+	assert_int_equal(ask(cluster, 1, ULOG_CTR, 0).error, -ENODEV);
+	cluster_free(cluster);
+}
+
+static void a_mirror_that_is_deactivated_leaves_nothing(void **state)
+{
+	struct small_cluster *cluster = cluster_new(true);
+
+	(void)state;
+	activate(cluster, 1);
+	writes(cluster, 1, 3);
+	clears(cluster, 1, 3);
+	deactivate(cluster, 1);
+	assert_int_equal(header_on_disk(cluster, 0, 1).state, AREA_EMPTY);
+	assert_false(marked_on_disk(cluster, 0, 1, 3));
+	activate(cluster, 1);
+	cluster_free(cluster);
+}
+
+static void a_mirror_in_use_stays_and_can_be_deactivated_later(void **state)
+{
+	const struct command command_deactivate = {.type = COMMAND_DEACTIVATE, .name = MIRROR};
+	struct small_cluster *cluster = cluster_new(true);
+	struct core_status *status;
+
+	(void)state;
+	activate(cluster, 1);
+	mirror_is_open(cluster, 1, true);
+	assert_int_equal(command(cluster, 1, &command_deactivate, NULL), -EBUSY);
+	status = status_of(cluster, 1);
+	assert_int_equal(status->mirrors[0].state, MIRROR_GOOD);
+	core_status_free(status);
+	mirror_is_open(cluster, 1, false);
+	deactivate(cluster, 1);
+	cluster_free(cluster);
+}
+
+/* Pacemaker gives up a start that takes too long, and then stops what may have begun. */
+static void an_activation_that_waits_can_be_ended(void **state)
+{
+	const struct command begin = {.type = COMMAND_ACTIVATE, .name = MIRROR};
+	struct small_cluster *cluster = cluster_new(true);
+	uint64_t answers;
+
+	(void)state;
+	for (unsigned members = 1; members <= 4;
+	     members += 3) { /* node 1 without quorum, or not in the group */
+		members_are(cluster, members);
+		answers = work_of(cluster).effects[EFFECT_ANSWER];
+		command_begins(cluster, 1, &begin);
+		pass_ms(cluster, 3000);
+		assert_int_equal(work_of(cluster).effects[EFFECT_ANSWER], answers);
+		deactivate(cluster, 1);
+		assert_int_equal(work_of(cluster).effects[EFFECT_ANSWER], answers + 2);
+	}
+	members_are(cluster, 7);
+	activate(cluster, 1);
+	deactivate(cluster, 1);
+	assert_int_equal(header_on_disk(cluster, 0, 1).state, AREA_EMPTY);
+	cluster_free(cluster);
+}
+
+/* The next daemon does not see the disks, and Pacemaker ends what may have begun. Later leg 1 fails. */
+static void a_deactivation_does_not_leave_a_header_that_others_wait_for(void **state)
+{
+	const struct command end = {.type = COMMAND_DEACTIVATE, .name = MIRROR};
+	struct small_cluster *cluster = killed_while_it_activates();
+
+	(void)state;
+	for (unsigned leg = 0; leg < LEGS; leg++)
+		leg_fails(cluster, leg, 2, true);
+	node_start(cluster, 2, false);
+	pass_ms(cluster, 1000);
+	(void)command(cluster, 2, &end, NULL);
+	for (unsigned leg = 0; leg < LEGS; leg++)
+		leg_fails(cluster, leg, 2, false);
+	pass_ms(cluster, 60000);
+	leg_fails(cluster, 1, NODE_NONE, true);
+	(void)ask(cluster, 1, ULOG_FLUSH, 9);
+	pass_ms(cluster, 60000);
+	assert_true(answer_of(cluster, 1).given);
+	cluster_free(cluster);
+}
+
+/* Node 1 notes that it has taken over what node 3 had in the first mirror, and a disk of that one does not answer. */
+static void a_mirror_begins_though_a_disk_of_another_one_hangs(void **state)
+{
+	const struct cluster_shape shape = {.nodes = 3,
+					    .mirrors = 2,
+					    .regions = CLUSTER_REGIONS,
+					    .clean = true};
+	struct small_cluster *cluster = cluster_new_of(&shape);
+
+	(void)state;
+	activate(cluster, 1);
+	activate(cluster, 3);
+	node_kill_daemon(cluster, 3);
+	writes_of_node_wait(cluster, 1);
+	node_is_dead(cluster, 3);
+	writes_of_node_wait(cluster, NODE_NONE); /* but the one that waits */
+	node_start(cluster, 3, true);
+	activate_mirror(cluster, 2, 1);
+	cluster_free(cluster);
+}
+
+/* The other leg has all that a node needs. */
+static void a_node_begins_though_its_marks_cannot_be_read_from_one_leg(void **state)
+{
+	(void)state;
+	for (unsigned leg = 0; leg < LEGS; leg++) {
+		struct small_cluster *cluster = cluster_new(true);
+		struct label label = label_on_disk(cluster, leg);
+
+		block_is_bad(cluster, leg, label_marks_offset(&label, 1));
+		activate(cluster, 1);
+		(void)ask(cluster, 1, ULOG_FLUSH, 5);
+		pass_ms(cluster, 1000); /* that leg goes out */
+		assert_true(answer_of(cluster, 1).given);
+		cluster_free(cluster);
+	}
+}
+
+/* Leg 0 goes out as soon as the silent node 2 is known to be dead. Node 3 begins meanwhile, and cannot reach leg 1. */
+static void a_node_that_loses_its_disk_before_it_has_devices_begins_when_it_is_back(void **state)
+{
+	const struct command begin = {.type = COMMAND_ACTIVATE, .name = MIRROR};
+	struct small_cluster *cluster = cluster_new(true);
+
+	(void)state;
+	activate(cluster, 1);
+	activate(cluster, 2);
+	node_kill_daemon(cluster, 2);
+	leg_fails(cluster, 0, 1, true);
+	assert_false(ask(cluster, 1, ULOG_FLUSH, 5).given);
+	command_begins(cluster, 3, &begin);
+	leg_fails(cluster, 1, 3, true);
+	pass_ms(cluster, 15000);
+	node_is_dead(cluster, 2);
+	pass_ms(cluster, 1000);
+	assert_true(answer_of(cluster, 1).given);
+	leg_fails(cluster, 1, 3, false);
+	pass_ms(cluster, 15000);
+	writes(cluster, 3, 6);
+	cluster_free(cluster);
+}
+
+/* Node 2 cannot write to leg 1, and waits until that is out. Node 1 dies before it has agreed. */
+static void a_node_that_leaves_waits_for_no_dead_one(void **state)
+{
+	const struct command end = {.type = COMMAND_DEACTIVATE, .name = MIRROR};
+	const struct command confirm = {.type = COMMAND_CONFIRM_DEAD, .node = 1};
+	struct small_cluster *cluster = cluster_new(true);
+	uint64_t answers;
+
+	(void)state;
+	activate(cluster, 1);
+	activate(cluster, 2);
+	writes(cluster, 2, 5);
+	writes_of_node_wait(cluster, 1);
+	leg_fails(cluster, 1, 2, true);
+	answers = work_of(cluster).effects[EFFECT_ANSWER];
+	command_begins(cluster, 2, &end);
+	node_kill_daemon(cluster, 1);
+	pass_ms(cluster, 5000);
+	assert_int_equal(command(cluster, 2, &confirm, NULL), 0);
+	pass_ms(cluster, 20000);
+	assert_int_equal(work_of(cluster).effects[EFFECT_ANSWER], answers + 2);
+	cluster_free(cluster);
+}
+
+/* Node 3 waits for quorum, or for DLM, and nobody sees that on the disks. */
+static void a_mirror_that_is_destroyed_meanwhile_is_not_activated(void **state)
+{
+	const struct command begin = {.type = COMMAND_ACTIVATE, .name = MIRROR};
+	struct small_cluster *cluster = cluster_new(true);
+	struct label label = label_on_disk(cluster, 0);
+
+	(void)state;
+	members_are(cluster, 1 | 2);
+	command_begins(cluster, 3, &begin);
+	pass_ms(cluster, 1000);
+	for (unsigned leg = 0; leg < LEGS; leg++)
+		disk_gets_another_use(cluster, leg, &label);
+	members_are(cluster, 7);
+	pass_ms(cluster, 5000);
+	assert_int_equal(table_of(cluster, 3), 0);
+	for (unsigned leg = 0; leg < LEGS; leg++)
+		disk_was_left_alone(cluster, leg, &label);
+	cluster_free(cluster);
+}
+
+/* Nobody writes, so nobody knows that leg 1 is dead, until an administrator wants the mirror on one more node. */
+static void a_node_begins_though_a_disk_has_died_unnoticed(void **state)
+{
+	const struct command begin = {.type = COMMAND_ACTIVATE, .name = MIRROR};
+	const struct command degraded = {.type = COMMAND_ACTIVATE, .name = MIRROR, .degraded = true};
+	struct small_cluster *cluster = cluster_new(true);
+
+	(void)state;
+	activate(cluster, 1);
+	pass_ms(cluster, 60000);
+	leg_fails(cluster, 1, NODE_NONE, true);
+	pass_ms(cluster, 60000);
+	if (command(cluster, 3, &begin, NULL) != 0)
+		assert_int_equal(command(cluster, 3, &degraded, NULL), 0);
+	writes(cluster, 3, 5);
+	assert_int_equal(label_on_disk(cluster, 0).legs[1].state, LEG_OUT);
+	cluster_free(cluster);
+}
+
+int main(void)
+{
+	const struct CMUnitTest tests[] = {
+	    cmocka_unit_test(a_table_of_a_mirror_that_is_not_active_is_refused),
+	    cmocka_unit_test(a_mirror_that_is_deactivated_leaves_nothing),
+	    cmocka_unit_test(a_mirror_in_use_stays_and_can_be_deactivated_later),
+	    cmocka_unit_test(an_activation_that_waits_can_be_ended),
+	    cmocka_unit_test(a_deactivation_does_not_leave_a_header_that_others_wait_for),
+	    cmocka_unit_test(a_mirror_begins_though_a_disk_of_another_one_hangs),
+	    cmocka_unit_test(a_node_begins_though_its_marks_cannot_be_read_from_one_leg),
+	    cmocka_unit_test(a_node_that_loses_its_disk_before_it_has_devices_begins_when_it_is_back),
+	    cmocka_unit_test(a_node_that_leaves_waits_for_no_dead_one),
+	    cmocka_unit_test(a_mirror_that_is_destroyed_meanwhile_is_not_activated),
+	    cmocka_unit_test(a_node_begins_though_a_disk_has_died_unnoticed),
+	};
+
+	return cmocka_run_group_tests(tests, NULL, NULL);
+}

@@ -1,0 +1,113 @@
+/* SPDX-License-Identifier: GPL-2.0-or-later */
+/* The kernel reconnects its log after it has found no daemon (hazard K2). */
+#include "tests/scenarios/small_cluster.h"
+
+#include <errno.h>
+
+/* What the old table holds leaves with it, also when the kernel has introduced it again. */
+static void a_table_that_has_reconnected_makes_room_for_a_copy(void **state)
+{
+	struct small_cluster *cluster = cluster_new(false);
+
+	(void)state;
+	copies_wait(cluster, true);
+	activate(cluster, 1);
+	activate(cluster, 2);
+	writes(cluster, 2, 40);
+	node_kill_daemon(cluster, 2);
+	node_start(cluster, 2, false);
+	table_reconnects(cluster, 2);
+	assert_false(header_on_disk(cluster, 0, 2).reconnect_open);
+	copies_wait(cluster, false);
+	pass_ms(cluster, 5000);
+	assert_int_equal(label_on_disk(cluster, 0).legs[1].state, LEG_GOOD);
+	cluster_free(cluster);
+}
+
+/* The suspend waits for the thread that asks. */
+static void a_table_that_is_suspended_reconnects_and_gets_its_answers(void **state)
+{
+	struct small_cluster *cluster = cluster_new(true);
+
+	(void)state;
+	activate(cluster, 1);
+	activate(cluster, 2);
+	node_kill_daemon(cluster, 2);
+	node_is_dead(cluster, 2);
+	node_kill_daemon(cluster, 1);
+	node_kill_daemon(cluster, 3);
+	node_start(cluster, 2, false); /* without quorum no new life begins */
+	table_reconnects(cluster, 2);
+	assert_true(ask(cluster, 2, ULOG_IN_SYNC, 5).given);
+	assert_int_equal(ask(cluster, 2, ULOG_FLUSH, 5).error, -EIO);
+	cluster_free(cluster);
+}
+
+/* The kernel had no answer for 15 s. */
+static void a_table_that_is_introduced_twice_and_resumed_once_is_replaced(void **state)
+{
+	struct small_cluster *cluster = cluster_new(true);
+
+	(void)state;
+	activate(cluster, 1);
+	node_kill_daemon(cluster, 1);
+	node_start(cluster, 1, false);
+	table_begins_to_reconnect(cluster, 1);
+	table_reconnects(cluster, 1);
+	assert_true(header_on_disk(cluster, 0, 1).reconnect_open);
+	pass_ms(cluster, 31000);
+	assert_false(header_on_disk(cluster, 0, 1).reconnect_open);
+	cluster_free(cluster);
+}
+
+/* A kernel may have written to the source alone, and its mirror was deactivated before anybody has copied that. */
+static void the_source_stays_until_a_reconnect_was_adopted(void **state)
+{
+	const struct command begin = {.type = COMMAND_ACTIVATE, .name = MIRROR};
+	struct small_cluster *cluster = cluster_new(true);
+
+	(void)state;
+	activate(cluster, 2);
+	table_begins_to_reconnect(cluster, 2);
+	for (node_id_t node = 1; node <= CLUSTER_NODES; node++)
+		node_kill_daemon(cluster, node);
+	node_start(cluster, 2, false);
+	pass_ms(cluster, 3000);
+	deactivate(cluster, 2);
+	assert_true(header_on_disk(cluster, 0, 2).reconnect_open);
+	node_start(cluster, 1, true);
+	command_begins(cluster, 1, &begin);
+	leg_fails(cluster, label_on_disk(cluster, 0).source, NODE_NONE, true);
+	(void)ask(cluster, 1, ULOG_FLUSH, 20);
+	pass_ms(cluster, 60000);
+	assert_int_equal(label_on_disk(cluster, 1).source, 0);
+	assert_int_not_equal(label_on_disk(cluster, 1).legs[0].state, LEG_OUT);
+	cluster_free(cluster);
+}
+
+static void flag_is_set_again_if_a_table_ends_while_it_is_written(void **state)
+{
+	struct small_cluster *cluster = cluster_new(true);
+
+	(void)state;
+	activate(cluster, 1);
+	writes_wait(cluster, true);
+	table_begins_to_reconnect(cluster, 1);
+	assert_true(ask(cluster, 1, ULOG_DTR, 0).given);
+	writes_wait(cluster, false);
+	assert_true(header_on_disk(cluster, 0, 1).reconnect_open);
+	cluster_free(cluster);
+}
+
+int main(void)
+{
+	const struct CMUnitTest tests[] = {
+	    cmocka_unit_test(a_table_that_has_reconnected_makes_room_for_a_copy),
+	    cmocka_unit_test(a_table_that_is_suspended_reconnects_and_gets_its_answers),
+	    cmocka_unit_test(a_table_that_is_introduced_twice_and_resumed_once_is_replaced),
+	    cmocka_unit_test(the_source_stays_until_a_reconnect_was_adopted),
+	    cmocka_unit_test(flag_is_set_again_if_a_table_ends_while_it_is_written),
+	};
+
+	return cmocka_run_group_tests(tests, NULL, NULL);
+}

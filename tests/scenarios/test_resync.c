@@ -1,0 +1,325 @@
+/* SPDX-License-Identifier: GPL-2.0-or-later */
+/* Resync: window size, rate limit, and regions that cannot be copied yet. */
+#include "tests/scenarios/shared_steps.h"
+
+static uint32_t window_after_copies(struct small_cluster *cluster, unsigned copies)
+{
+	for (; copies > 0; copies--)
+		copies_end(cluster);
+	return header_on_disk(cluster, 0, 1).lock.count;
+}
+
+/* Each window costs a cache flush. Writers that find many regions locked would wait for long. */
+static void windows_are_large_while_nobody_begins_to_write(void **state)
+{
+	const struct cluster_shape shape = {.nodes = 2, .mirrors = 1, .regions = 4096};
+	struct small_cluster *cluster = cluster_new_of(&shape);
+	uint32_t usual;
+
+	(void)state;
+	copies_wait(cluster, true);
+	activate(cluster, 1);
+	activate(cluster, 2);
+	usual = header_on_disk(cluster, 0, 1).lock.count;
+	assert_in_range(window_after_copies(cluster, 5), 8 * usual, 32 * usual);
+	writes(cluster, 2, 4000);
+	pass_ms(cluster, 100);
+	assert_int_equal(window_after_copies(cluster, 5), usual);
+	pass_ms(cluster, 10000);
+	assert_in_range(window_after_copies(cluster, 5), 8 * usual, 32 * usual);
+	cluster_free(cluster);
+}
+
+/* A limit keeps windows small. They grow from that size when it ends. */
+static void windows_do_not_grow_unseen(void **state)
+{
+	const struct command rate = {.type = COMMAND_COPY_RATE, .rate_bytes = UINT64_C(1) << 33};
+	const struct command no_rate = {.type = COMMAND_COPY_RATE};
+	const struct cluster_shape shape = {.nodes = 1, .mirrors = 1, .regions = 4096};
+	struct small_cluster *cluster = cluster_new_of(&shape);
+	uint32_t usual;
+
+	(void)state;
+	copies_wait(cluster, true);
+	activate(cluster, 1);
+	assert_int_equal(command(cluster, 1, &rate, NULL), 0);
+	usual = header_on_disk(cluster, 0, 1).lock.count;
+	for (unsigned copy = 0; copy < 10; copy++) {
+		pass_ms(cluster, 10);
+		copies_end(cluster);
+	}
+	assert_int_equal(command(cluster, 1, &no_rate, NULL), 0);
+	pass_ms(cluster, 10);
+	assert_in_range(window_after_copies(cluster, 1), usual, 4 * usual);
+	cluster_free(cluster);
+}
+
+/* The window around it is not copied, and that is a large one at first. The log names one region, for an administrator restores what
+ * it calls lost. */
+static void a_bad_sector_keeps_few_regions_from_being_copied(void **state)
+{
+	const struct cluster_shape shape = {.nodes = 1, .mirrors = 1, .regions = 1100};
+	struct small_cluster *cluster = cluster_new_of(&shape);
+	const struct label label = label_on_disk(cluster, 0);
+	unsigned dirty = 0;
+
+	(void)state;
+	pass_ms(cluster, 10000);
+	block_is_bad(cluster, 0, label.data_offset_bytes + 500 * REGION_BYTES);
+	activate(cluster, 1);
+	pass_ms(cluster, 60000);
+	for (region_t region = 0; region < 1100; region++)
+		dirty += dirty_on_disk(cluster, 0, 1, region);
+	assert_in_range(dirty, 1, 4);
+	assert_non_null(strstr(last_error_of(cluster, 1), "regions 500 to 500 cannot be read"));
+	cluster_free(cluster);
+}
+
+static void a_new_mirror_is_copied_and_its_second_leg_becomes_good(void **state)
+{
+	struct small_cluster *cluster = cluster_new(false);
+
+	(void)state;
+	memset(data_on_disk(cluster, 0, 63), 0xab, 100);
+	activate(cluster, 2);
+	pass_ms(cluster, 5000);
+	assert_memory_equal(data_on_disk(cluster, 0, 63), data_on_disk(cluster, 1, 63), REGION_BYTES);
+	assert_int_equal(label_on_disk(cluster, 0).legs[1].state, LEG_GOOD);
+	assert_int_equal(label_on_disk(cluster, 1).legs[1].state, LEG_GOOD);
+	assert_false(dirty_on_disk(cluster, 0, 2, 63));
+	cluster_free(cluster);
+}
+
+static enum status_reason reason_of(struct small_cluster *cluster, node_id_t node)
+{
+	struct core_status *status = status_of(cluster, node);
+	enum status_reason reason = status->mirrors[0].trouble.reason;
+
+	core_status_free(status);
+	return reason;
+}
+
+/* The order shows a mark that the disks do not: nothing is copied there, and after a while the status says so. */
+static void disks_that_do_not_show_what_others_write_are_noticed(void **state)
+{
+	struct small_cluster *cluster = cluster_new(false);
+	struct label label = label_on_disk(cluster, 0);
+
+	(void)state;
+	copies_wait(cluster, true);
+	activate(cluster, 1);
+	activate(cluster, 2);
+	writes(cluster, 2, 40);
+	pass_ms(cluster, 100);
+	node_hangs(cluster, 2);
+	for (unsigned leg = 0; leg < LEGS; leg++)
+		memset(data_on_disk(cluster, leg, 0) - label.data_offset_bytes +
+			   label_marks_offset(&label, 2),
+		       0, BLOCK_BYTES);
+	copies_wait(cluster, false);
+	pass_ms(cluster,
+		10000); /* corosync may be forming a ring, and node 2 says something else after that */
+	assert_int_not_equal(reason_of(cluster, 1), REASON_INCOHERENT);
+	pass_ms(cluster, 4000);
+	assert_int_equal(reason_of(cluster, 1), REASON_INCOHERENT);
+	assert_true(dirty_on_disk(cluster, 0, 1, 40));
+	cluster_free(cluster);
+}
+
+/* Nobody can ask a node without a daemon to drop its marks. */
+static void a_copier_waits_quietly_for_a_silent_node(void **state)
+{
+	struct small_cluster *cluster = cluster_new(false);
+	struct work before;
+
+	(void)state;
+	copies_wait(cluster, true);
+	activate(cluster, 1);
+	activate(cluster, 2);
+	writes(cluster, 2, 40);
+	node_kill_daemon(cluster, 2);
+	copies_wait(cluster, false);
+	pass_ms(cluster, 5000);
+	before = work_of(cluster);
+	pass_ms(cluster, 10000);
+	assert_in_range(work_of(cluster).effects[EFFECT_WRITE] - before.effects[EFFECT_WRITE], 0, 100);
+	cluster_free(cluster);
+}
+
+/* The kernel of node 2 writes without a mark, for its daemon dies while the table reconnects (hazard K2). Node 1 is copying
+ * there, and has read already. The other leg is built anew, but not as long as node 4 is silent. */
+static void a_copy_does_not_count_where_dirt_was_added_meanwhile(void **state)
+{
+	const struct cluster_shape shape = {.nodes = 5,
+					    .mirrors = 1,
+					    .regions = CLUSTER_REGIONS,
+					    .clean = true};
+	struct small_cluster *cluster = cluster_new_of(&shape);
+
+	(void)state;
+	for (node_id_t node = 1; node <= 4; node++)
+		activate(cluster, node);
+	writes(cluster, 3, 9);
+	copies_wait(cluster, true);
+	node_kill_daemon(cluster, 3);
+	node_start(cluster, 3, true);
+	members_are(cluster, 1 | 4 | 16); /* nodes 2 and 4 are cut off */
+	pass_ms(cluster, 300);
+	assert_int_equal(header_on_disk(cluster, 0, 1).lock.first, 9);
+	table_begins_to_reconnect(cluster, 2);
+	node_kill_daemon(cluster, 2);
+	memset(data_on_disk(cluster, 0, 9), 0xcd, 50);
+	node_is_dead(cluster, 2);
+	copies_wait(cluster, false);
+	pass_ms(cluster, 3000);
+	node_is_dead(cluster, 4);
+	pass_ms(cluster, 3000);
+	assert_int_equal(data_on_disk(cluster, 1, 9)[0], 0xcd);
+	assert_int_equal(label_on_disk(cluster, 0).legs[1].state, LEG_GOOD);
+	cluster_free(cluster);
+}
+
+/* Node 1 loses the source while it copies from it, and leg 1 goes out at the same time. */
+static void a_copier_that_loses_the_source_holds_up_nobody(void **state)
+{
+	struct small_cluster *cluster = cluster_new(false);
+
+	(void)state;
+	copies_wait(cluster, true);
+	activate(cluster, 1);
+	activate(cluster, 2);
+	pass_ms(cluster, 1000);
+	leg_fails(cluster, 0, 1, true);
+	leg_fails(cluster, 1, 2, true);
+	copies_end(cluster);
+	(void)ask(cluster, 2, ULOG_FLUSH, CLUSTER_REGIONS - 1);
+	pass_ms(cluster, 20000);
+	assert_true(answer_of(cluster, 2).given);
+	cluster_free(cluster);
+}
+
+/* Node 2 is cut off, and dies while it writes where node 1 has just copied. */
+static void what_is_written_after_a_copy_is_copied_again(void **state)
+{
+	const region_t regions[] = {9, 20};
+	struct small_cluster *cluster = cluster_that_copies(regions, 2);
+	region_t region;
+
+	(void)state;
+	node_start(cluster, 3, true);
+	members_are(cluster, 1 | 4);
+	copies_end(cluster); /* this one began before, and does not count */
+	pass_ms(cluster, 100);
+	region = header_on_disk(cluster, 0, 1).lock.first;
+	copies_end(cluster);
+	writes(cluster, 2, region);
+	memset(data_on_disk(cluster, 0, region), 0xcd, 50); /* the write has reached one leg */
+	node_kill_daemon(cluster, 2);
+	node_is_dead(cluster, 2);
+	copies_wait(cluster, false);
+	pass_ms(cluster, 3000);
+	assert_int_equal(data_on_disk(cluster, 1, region)[0], 0xcd);
+	cluster_free(cluster);
+}
+
+/* The disk was fast for long, and is slow now: who begins to write, and a leg that shall go out, wait for one window. */
+static void windows_are_small_again_once_a_disk_is_slow(void **state)
+{
+	enum { REGIONS = 2200, FAST = 1100, USUAL = REGIONS / 256 };
+	const struct cluster_shape shape = {.nodes = 1, .mirrors = 1, .regions = REGIONS};
+	struct small_cluster *cluster = cluster_new_of(&shape);
+	uint32_t window = 0;
+
+	(void)state;
+	copies_wait(cluster, true);
+	pass_ms(cluster, 10000);
+	activate(cluster, 1);
+	for (uint32_t copied = 0; copied < FAST; copied += window) {
+		window = header_on_disk(cluster, 0, 1).lock.count;
+		pass_ms(cluster, window * 4);
+		copies_end(cluster);
+	}
+	window = header_on_disk(cluster, 0, 1).lock.count;
+	assert_in_range(window, 4 * USUAL, REGIONS);
+	pass_ms(cluster, window * 100);
+	copies_end(cluster);
+	assert_in_range(header_on_disk(cluster, 0, 1).lock.count, 1, USUAL);
+	cluster_free(cluster);
+}
+
+/* Leg 1 is being built, and leg 0 has a bad sector. Old disks have many: the copy must not pause at each. */
+static void the_rest_is_copied_at_once_though_a_place_cannot_be_read(void **state)
+{
+	struct small_cluster *cluster = cluster_new(false);
+	const struct label label = label_on_disk(cluster, 0);
+
+	(void)state;
+	block_is_bad(cluster, 0, label.data_offset_bytes + 7 * REGION_BYTES);
+	activate(cluster, 1);
+	pass_ms(cluster, 5000);
+	assert_true(dirty_on_disk(cluster, 0, 1, 7));
+	assert_false(dirty_on_disk(cluster, 0, 1, 50));
+	cluster_free(cluster);
+}
+
+/* `copy rate 20` is 20 bytes a second. The administrator meant 20M, and says so a minute later. */
+static void a_limit_for_copying_that_was_wrong_ends_with_the_next_one(void **state)
+{
+	const struct command wrong = {.type = COMMAND_COPY_RATE, .rate_bytes = 20};
+	const struct command right = {.type = COMMAND_COPY_RATE, .rate_bytes = 20000000};
+	struct small_cluster *cluster = cluster_new(false);
+
+	(void)state;
+	assert_int_equal(command(cluster, 1, &wrong, NULL), 0);
+	activate(cluster, 1);
+	pass_ms(cluster, 60000);
+	assert_int_equal(command(cluster, 1, &right, NULL), 0);
+	pass_ms(cluster, 60000);
+	assert_int_equal(label_on_disk(cluster, 0).legs[1].state, LEG_GOOD);
+	cluster_free(cluster);
+}
+
+/* Node 2 is silent, and has marked every 50th region. Node 1 copies the regions between these marks. */
+static void a_few_marks_of_a_silent_node_keep_few_regions_from_being_copied(void **state)
+{
+	const struct cluster_shape shape = {.nodes = 2, .mirrors = 1, .regions = 1100};
+	struct small_cluster *cluster = cluster_new_of(&shape);
+	unsigned dirty = 0, marks = 0;
+
+	(void)state;
+	copies_wait(cluster, true);
+	activate(cluster, 1);
+	activate(cluster, 2);
+	for (region_t region = 90; region < 1100; region += 50, marks++)
+		writes(cluster, 2, region);
+	node_kill_daemon(cluster, 2);
+	pass_ms(cluster, 11000);
+	copies_wait(cluster, false);
+	copies_end(cluster);
+	pass_ms(cluster, 300000);
+	for (region_t region = 0; region < 1100; region++)
+		dirty += dirty_on_disk(cluster, 0, 1, region);
+	assert_in_range(dirty, marks, 8 * marks);
+	cluster_free(cluster);
+}
+
+int main(void)
+{
+	const struct CMUnitTest tests[] = {
+	    cmocka_unit_test(windows_are_large_while_nobody_begins_to_write),
+	    cmocka_unit_test(windows_do_not_grow_unseen),
+	    cmocka_unit_test(a_bad_sector_keeps_few_regions_from_being_copied),
+	    cmocka_unit_test(a_new_mirror_is_copied_and_its_second_leg_becomes_good),
+	    cmocka_unit_test(disks_that_do_not_show_what_others_write_are_noticed),
+	    cmocka_unit_test(a_copier_waits_quietly_for_a_silent_node),
+	    cmocka_unit_test(a_copy_does_not_count_where_dirt_was_added_meanwhile),
+	    cmocka_unit_test(a_copier_that_loses_the_source_holds_up_nobody),
+	    cmocka_unit_test(what_is_written_after_a_copy_is_copied_again),
+	    cmocka_unit_test(windows_are_small_again_once_a_disk_is_slow),
+	    cmocka_unit_test(the_rest_is_copied_at_once_though_a_place_cannot_be_read),
+	    cmocka_unit_test(a_limit_for_copying_that_was_wrong_ends_with_the_next_one),
+	    cmocka_unit_test(a_few_marks_of_a_silent_node_keep_few_regions_from_being_copied),
+	};
+
+	return cmocka_run_group_tests(tests, NULL, NULL);
+}

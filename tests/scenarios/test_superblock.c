@@ -1,0 +1,447 @@
+/* SPDX-License-Identifier: GPL-2.0-or-later */
+/* Which superblock takes precedence: split brain, late writes, stale reads and wrong clocks. */
+#include "tests/scenarios/shared_steps.h"
+
+/* Each disk was written without the other one: after that nobody but an administrator can choose. */
+static void labels_that_call_each_other_out_are_refused(void **state)
+{
+	struct small_cluster *cluster = cluster_new(true);
+
+	(void)state;
+	for (unsigned leg = 0; leg < LEGS; leg++) {
+		struct label label = label_on_disk(cluster, leg);
+		uint8_t *disk = data_on_disk(cluster, leg, 0) - label.data_offset_bytes;
+
+		label.legs[1 - leg].state = LEG_OUT;
+		label.source = leg;
+		label_encode(&label, disk + (size_t)label_block(label.generation) * BLOCK_BYTES);
+	}
+	assert_string_equal(
+	    refusal(cluster, 1),
+	    "split brain: /dev/sda and /dev/sdb were modified independently, and each records the other as "
+	    "out. Next, for the disk whose data you want to keep: mirrorlogctl keep data DISK");
+	cluster_free(cluster);
+}
+
+static enum leg_state state_as_known_to(struct small_cluster *cluster, node_id_t node, unsigned leg)
+{
+	struct core_status *status = status_of(cluster, node);
+	enum leg_state state;
+
+	assert_int_equal(status->mirror_count, 1);
+	state = status->mirrors[0].legs[leg].state;
+	core_status_free(status);
+	return state;
+}
+
+/* Node 3 has read that leg 1 is out, and then waits for quorum; meanwhile the leg returns. */
+static void a_node_that_begins_with_an_old_label_is_known_on_both_disks(void **state)
+{
+	const struct command begin = {.type = COMMAND_ACTIVATE, .name = MIRROR};
+	struct small_cluster *cluster = cluster_new(true);
+	struct label label = label_on_disk(cluster, 0);
+
+	(void)state;
+	activate(cluster, 1);
+	leg_changes(cluster, 1, LEG_OUT, &label.legs[1].disk);
+	members_are(cluster, 1 | 2);
+	command_begins(cluster, 3, &begin);
+	leg_changes(cluster, 1, LEG_BUILDING, &label.legs[1].disk);
+	pass_ms(cluster, 5000);
+	assert_int_equal(label_on_disk(cluster, 0).legs[1].state, LEG_GOOD);
+	members_are(cluster, 7);
+	pass_ms(cluster, 5000);
+	writes(cluster, 3, 9);
+	assert_int_equal(header_on_disk(cluster, 1, 3).state, AREA_IN_USE);
+	assert_true(marked_on_disk(cluster, 1, 3, 9));
+	assert_int_equal(label_on_disk(cluster, 0).legs[1].state, LEG_GOOD);
+	cluster_free(cluster);
+}
+
+/* Node 1 cannot reach leg 0, so the label that calls it out is on leg 1 alone. Nobody tells node 2, which has read both labels
+ * before. */
+static void a_node_that_begins_in_another_part_of_the_cluster_knows_which_leg_is_out(void **state)
+{
+	const struct command begin = {.type = COMMAND_ACTIVATE, .name = MIRROR};
+	struct small_cluster *cluster = cluster_new(true);
+	struct work before;
+
+	(void)state;
+	activate(cluster, 1);
+	members_are(cluster, 1 | 4);
+	command_begins(cluster, 2, &begin); /* and waits for quorum */
+	leg_fails(cluster, 0, 1, true);
+	(void)ask(cluster, 1, ULOG_FLUSH, 5);
+	pass_ms(cluster, 1000);
+	assert_true(answer_of(cluster, 1).given);
+	assert_int_equal(label_on_disk(cluster, 0).legs[0].state, LEG_GOOD);
+	before = work_of(cluster);
+	members_are(cluster, 2 | 4);
+	pass_ms(cluster, 1000);
+	assert_int_equal(state_as_known_to(cluster, 2, 0), LEG_OUT);
+	/* No devices of an older label stood before. */
+	assert_int_equal(work_of(cluster).effects[EFFECT_TABLES] - before.effects[EFFECT_TABLES], 1);
+	cluster_free(cluster);
+}
+
+/* The same with slow label reads: node 2 must wait for them, and not create its devices from the label that it read earlier. */
+static void activation_waits_until_the_labels_are_read_again(void **state)
+{
+	const struct command begin = {.type = COMMAND_ACTIVATE, .name = MIRROR};
+	struct small_cluster *cluster = cluster_new(true);
+
+	(void)state;
+	activate(cluster, 1);
+	members_are(cluster, 1 | 4);
+	command_begins(cluster, 2, &begin); /* and waits for quorum */
+	leg_fails(cluster, 0, 1, true);
+	(void)ask(cluster, 1, ULOG_FLUSH, 5);
+	pass_ms(cluster, 1000);
+	assert_true(answer_of(cluster, 1).given);
+	*data_on_disk(cluster, 1, 5) = 0xcd;
+	labels_wait(cluster, 2);
+	members_are(cluster, 2 | 4);
+	pass_ms(cluster, 1000);
+	assert_int_equal(table_of(cluster, 2), 0);
+	labels_wait(cluster, NODE_NONE);
+	labels_come(cluster);
+	pass_ms(cluster, 1000);
+	assert_int_equal(*data_read_by(cluster, 2, 5), 0xcd);
+	cluster_free(cluster);
+}
+
+/* Leg 1 was out. Node 2 sees no other disk, and was told to go on with it, which was a mistake: it has old data. So node 1 goes on
+ * with leg 0. When node 2 boots it activates the mirror again. */
+static void the_disk_that_was_used_last_counts(void **state)
+{
+	const struct command begin = {.type = COMMAND_ACTIVATE, .name = MIRROR};
+	const struct command degraded = {.type = COMMAND_ACTIVATE, .name = MIRROR, .degraded = true};
+	struct small_cluster *cluster = cluster_new(true);
+	luid_t former;
+
+	(void)state;
+	activate(cluster, 1);
+	leg_fails(cluster, 1, NODE_NONE, true);
+	(void)ask(cluster, 1, ULOG_FLUSH, 5);
+	pass_ms(cluster, 1000);
+	node_kill_daemon(cluster, 1);
+	node_start(cluster, 1, true);
+	leg_fails(cluster, 1, 2, false);
+	leg_fails(cluster, 0, 2, true);
+	assert_int_equal(command(cluster, 2, &degraded, NULL), 0);
+	deactivate(cluster, 2);
+	pass_ms(cluster, 10000);
+	activate(cluster, 1);
+	writes(cluster, 1, 5);
+	former = table_of(cluster, 2);
+	command_begins(cluster, 2, &begin);
+	pass_ms(cluster, 10000);
+	assert_int_equal(table_of(cluster, 2), former);
+	writes(cluster, 1, 6);
+	cluster_free(cluster);
+}
+
+static uint8_t *label_block_on_disk(struct small_cluster *cluster, unsigned leg, uint64_t generation)
+{
+	struct label label = label_on_disk(cluster, leg);
+
+	return data_on_disk(cluster, leg, 0) - label.data_offset_bytes +
+	       (size_t)label_block(generation) * BLOCK_BYTES;
+}
+
+/* All have agreed that leg 1 returns, and the label of node 2 that says so is long on its way to the disk. Meanwhile node 1 begins,
+ * leads, does not see that leg, and gives the change up. */
+static void late_superblock_lands(struct small_cluster *cluster)
+{
+	const struct command begin = {.type = COMMAND_ACTIVATE, .name = MIRROR};
+	struct label label = label_on_disk(cluster, 0);
+	const struct command out = leg_command(1, LEG_OUT, &label.legs[1].disk),
+			     back = leg_command(1, LEG_BUILDING, &label.legs[1].disk);
+	uint8_t before[BLOCK_BYTES], late[BLOCK_BYTES], *block;
+
+	activate(cluster, 2);
+	assert_int_equal(command(cluster, 2, &out, NULL), 0);
+	pass_ms(cluster, 1000);
+	tables_wait(cluster, true);
+	command_begins(cluster, 2, &back);
+	pass_ms(cluster, 100);
+	tables_wait(cluster, false);
+	label = label_on_disk(cluster, 0);
+	assert_int_equal(header_on_disk(cluster, 0, 2).replied, label.generation);
+	block = label_block_on_disk(cluster, 0, label_generation_after(label.generation, 0, 2));
+	memcpy(before, block, BLOCK_BYTES);
+	writes_of_node_wait(cluster, 2);
+	pass_ms(cluster, 300);
+	assert_int_equal(label_on_disk(cluster, 0).legs[1].state, LEG_BUILDING);
+	memcpy(late, block, BLOCK_BYTES);
+	memcpy(block, before, BLOCK_BYTES); /* it is still on the way */
+	leg_fails(cluster, 1, 1, true);
+	members_are(cluster, 5); /* node 2 cannot answer a challenge while its write hangs */
+	command_begins(cluster, 1, &begin);
+	members_are(cluster, 7);
+	pass_ms(cluster, 11000);
+	assert_false(label_on_disk(cluster, 0).note.wanted);
+	writes(cluster, 1, 5);
+	*data_on_disk(cluster, 0, 5) = 0xcd;
+	(void)ask(cluster, 1, ULOG_CLEAR_REGION, 5);
+	leg_fails(cluster, 1, 1, false);
+	memcpy(block, late, BLOCK_BYTES);
+	writes_wait(cluster, false);
+	pass_ms(cluster, 20000);
+}
+
+static void a_label_that_lands_late_does_not_count(void **state)
+{
+	struct small_cluster *cluster = cluster_new(true);
+	const struct label label = label_on_disk(cluster, 0);
+
+	(void)state;
+	late_superblock_lands(cluster);
+	assert_int_equal(label_on_disk(cluster, 0).legs[1].state, LEG_OUT);
+	leg_changes(cluster, 1, LEG_BUILDING, &label.legs[1].disk);
+	pass_ms(cluster, 5000);
+	assert_int_equal(label_on_disk(cluster, 0).legs[1].state, LEG_GOOD);
+	assert_int_equal(*data_on_disk(cluster, 1, 5), 0xcd);
+	cluster_free(cluster);
+}
+
+/* Node 2 leads from now on, and hears that its label could not be written to leg 0. Yet it is there, and node 3 sees no other leg when
+ * node 2 asks on that one whether leg 0 may go out. */
+static void a_label_that_is_there_in_spite_of_an_error_is_not_taken_for_the_next(void **state)
+{
+	struct small_cluster *cluster = cluster_new(true);
+	uint64_t generation;
+
+	(void)state;
+	for (node_id_t node = 1; node <= CLUSTER_NODES; node++)
+		activate(cluster, node);
+	pass_ms(cluster, 1000);
+	generation = label_on_disk(cluster, 0).generation;
+	writes_of_node_wait(cluster, 2);
+	deactivate(cluster, 1);
+	assert_true(label_on_disk(cluster, 0).generation > generation);
+	leg_fails(cluster, 0, 2, true);
+	leg_fails(cluster, 1, 3, true);
+	writes_end_in_errors(cluster);
+	assert_true(label_on_disk(cluster, 1).note.wanted);
+	pass_ms(cluster, 1000);
+	leg_fails(cluster, 0, 2, false);
+	leg_fails(cluster, 1, 3, false);
+	pass_ms(cluster, 20000);
+	assert_false(label_on_disk(cluster, 1).note.wanted);
+	cluster_free(cluster);
+}
+
+/* Node 1 leads, and its daemon is killed after leg 0 has the label that says that leg 1 is good. Later the power fails, and leg 0 is
+ * lost. */
+static void a_good_leg_says_so_though_the_leader_was_killed(void **state)
+{
+	const struct command degraded = {.type = COMMAND_ACTIVATE, .name = MIRROR, .degraded = true};
+	struct small_cluster *cluster = cluster_new(true);
+	struct label label = label_on_disk(cluster, 0);
+	const struct command back = leg_command(1, LEG_BUILDING, &label.legs[1].disk);
+
+	(void)state;
+	activate(cluster, 1);
+	activate(cluster, 2);
+	leg_changes(cluster, 1, LEG_OUT, &label.legs[1].disk);
+	writes(cluster, 1, 3);
+	command_begins(cluster, 1, &back);
+	while (!label_on_disk(cluster, 0).note.wanted || label_on_disk(cluster, 0).note.state != LEG_GOOD)
+		pass_ms(cluster, 1);
+	writes_of_node_wait(cluster, 1);
+	pass_ms(cluster, 1000);
+	assert_int_equal(label_on_disk(cluster, 0).legs[1].state, LEG_GOOD);
+	node_kill_daemon(cluster, 1);
+	node_is_dead(cluster, 1);
+	writes_wait(cluster, false);
+	pass_ms(cluster, 60000);
+	writes(cluster, 2, 5);
+	node_kill_daemon(cluster, 2);
+	node_kill_daemon(cluster, 3);
+	leg_fails(cluster, 0, NODE_NONE, true);
+	for (node_id_t node = 1; node <= CLUSTER_NODES; node++)
+		node_start(cluster, node, true);
+	assert_int_equal(command(cluster, 2, &degraded, NULL), 0);
+	cluster_free(cluster);
+}
+
+/* As before, but the clock of node 2 was an hour ahead: its label counts when it lands after all. */
+static void a_label_that_lands_late_loses_nothing_though_a_clock_was_wrong(void **state)
+{
+	struct small_cluster *cluster = cluster_new(true);
+
+	(void)state;
+	clock_is_ahead(cluster, 2, 3600);
+	late_superblock_lands(cluster);
+	assert_int_equal(label_on_disk(cluster, 0).legs[1].state, LEG_GOOD);
+	assert_int_equal(*data_on_disk(cluster, 1, 5), 0xcd);
+	cluster_free(cluster);
+}
+
+/* Nodes 1 and 2 each lose the other one's disk, node 1 goes on, and then its room is lost. Its clock was an hour ahead. */
+static void a_mirror_goes_on_though_the_clock_of_a_lost_node_was_wrong(void **state)
+{
+	const struct command degraded = {.type = COMMAND_ACTIVATE, .name = MIRROR, .degraded = true};
+	struct small_cluster *cluster = cluster_new(true);
+
+	(void)state;
+	clock_is_ahead(cluster, 1, 3600);
+	activate(cluster, 1);
+	activate(cluster, 2);
+	activate(cluster, 3);
+	leg_fails(cluster, 1, 1, true);
+	leg_fails(cluster, 0, 2, true);
+	leg_fails(cluster, 0, 3, true);
+	(void)ask(cluster, 1, ULOG_FLUSH, 5);
+	pass_ms(cluster, 20000);
+	assert_true(answer_of(cluster, 1).given);
+	node_kill_daemon(cluster, 1);
+	leg_fails(cluster, 0, NODE_NONE, true);
+	node_is_dead(cluster, 1);
+	pass_ms(cluster, 60000);
+	assert_int_equal(command(cluster, 2, &degraded, NULL), 0);
+	command_begins(cluster, 3, &degraded);
+	pass_ms(cluster, 60000);
+	for (node_id_t node = 2; node <= 3; node++) {
+		(void)ask(cluster, node, ULOG_FLUSH, node);
+		pass_ms(cluster, 60000);
+		assert_true(answer_of(cluster, node).given);
+		assert_int_equal(answer_of(cluster, node).error, 0);
+	}
+	cluster_free(cluster);
+}
+
+/* Node 1 wanted to go on without leg 1 when its room was lost; its clock was an hour ahead. Node 2 goes on with leg 1. Then leg 0 is
+ * back. */
+static void what_was_written_without_a_disk_stays_though_a_clock_was_wrong(void **state)
+{
+	const struct command degraded = {.type = COMMAND_ACTIVATE, .name = MIRROR, .degraded = true};
+	struct small_cluster *cluster = cluster_new(true);
+
+	(void)state;
+	activate(cluster, 1);
+	activate(cluster, 2);
+	clock_is_ahead(cluster, 1, 3600);
+	leg_fails(cluster, 1, 1, true);
+	leg_fails(cluster, 0, 2, true);
+	(void)ask(cluster, 1, ULOG_FLUSH, 5);
+	pass_ms(cluster, 1000);
+	assert_true(label_on_disk(cluster, 0).note.wanted);
+	node_kill_daemon(cluster, 1);
+	leg_fails(cluster, 0, NODE_NONE, true);
+	node_is_dead(cluster, 1);
+	pass_ms(cluster, 60000);
+	assert_int_equal(command(cluster, 2, &degraded, NULL), 0);
+	pass_ms(cluster, 1000);
+	writes(cluster, 2, 9);
+	*data_on_disk(cluster, 1, 9) = 0xcd;
+	(void)ask(cluster, 2, ULOG_CLEAR_REGION, 9);
+	deactivate(cluster, 2);
+	node_kill_daemon(cluster, 2);
+	node_start(cluster, 2, true);
+	leg_fails(cluster, 0, NODE_NONE, false);
+	leg_fails(cluster, 1, NODE_NONE, false);
+	pass_ms(cluster, 60000);
+	activate(cluster, 3);
+	pass_ms(cluster, 60000);
+	assert_int_equal(*data_read_by(cluster, 3, 9), 0xcd);
+	cluster_free(cluster);
+}
+
+/* Node 2 learns over CPG that a newer superblock exists, but cannot read it. Even a write to a marked region must wait. */
+static void no_write_is_granted_under_an_outdated_superblock(void **state)
+{
+	struct small_cluster *cluster = cluster_new(true);
+
+	(void)state;
+	activate(cluster, 1);
+	activate(cluster, 2);
+	writes(cluster, 2, 10);
+	leg_fails(cluster, 0, 1, true);
+	leg_fails(cluster, 1, 2, true);
+	(void)ask(cluster, 1, ULOG_FLUSH, 9);
+	pass_ms(cluster, 100);
+	assert_true(label_on_disk(cluster, 1).note.wanted);
+	assert_false(ask(cluster, 2, ULOG_FLUSH, 10).given);
+	cluster_free(cluster);
+}
+
+/* Node 1 has gone on without leg 0, which is all that node 2 sees. The network fails, too: node 2 is alone when an administrator tells
+ * it that leg 1 is lost. Then all is back. */
+static void a_node_that_was_told_too_much_goes_by_the_label_of_the_others(void **state)
+{
+	const struct command degraded = {.type = COMMAND_ACTIVATE, .name = MIRROR, .degraded = true};
+	struct small_cluster *cluster = cluster_new(true);
+
+	(void)state;
+	activate(cluster, 1);
+	activate(cluster, 2);
+	leg_fails(cluster, 0, 1, true);
+	leg_fails(cluster, 1, 2, true);
+	(void)ask(cluster, 1, ULOG_FLUSH, 9);
+	pass_ms(cluster, 20000);
+	assert_int_equal(label_on_disk(cluster, 1).legs[0].state, LEG_OUT);
+	writes(cluster, 1, 9);
+	*data_on_disk(cluster, 1, 9) = 0xcd;
+	members_are(cluster, 1 | 4);
+	command_begins(cluster, 2, &degraded);
+	pass_ms(cluster, 1000);
+	leg_fails(cluster, 0, NODE_NONE, false);
+	leg_fails(cluster, 1, NODE_NONE, false);
+	members_are(cluster, 7);
+	pass_ms(cluster, 60000);
+	writes(cluster, 2, 10);
+	assert_int_equal(*data_read_by(cluster, 2, 9), 0xcd);
+	assert_int_equal(label_on_disk(cluster, 1).legs[0].state, LEG_OUT);
+	cluster_free(cluster);
+}
+
+/* A new leader writes a superblock after node 3 has read the previous one, and before that read completes. */
+static void no_table_is_made_under_an_outdated_superblock(void **state)
+{
+	const struct command begin = {.type = COMMAND_ACTIVATE, .name = MIRROR};
+	struct small_cluster *cluster = cluster_new(true);
+	uint64_t tables;
+
+	(void)state;
+	activate(cluster, 1);
+	activate(cluster, 2);
+	labels_wait(cluster, 3);
+	command_begins(cluster, 3, &begin);
+	pass_ms(cluster, 200);
+	assert_int_equal(header_on_disk(cluster, 0, 3).state, AREA_IN_USE);
+	deactivate(cluster, 1);
+	pass_ms(cluster, 200);
+	assert_int_equal(label_writer(label_on_disk(cluster, 0).generation), 2);
+	tables = work_of(cluster).effects[EFFECT_TABLES];
+	labels_come(cluster);
+	assert_int_equal(work_of(cluster).effects[EFFECT_TABLES], tables);
+	labels_wait(cluster, NODE_NONE);
+	labels_come(cluster);
+	pass_ms(cluster, 1000);
+	writes(cluster, 3, 9);
+	cluster_free(cluster);
+}
+
+int main(void)
+{
+	const struct CMUnitTest tests[] = {
+	    cmocka_unit_test(labels_that_call_each_other_out_are_refused),
+	    cmocka_unit_test(a_node_that_begins_with_an_old_label_is_known_on_both_disks),
+	    cmocka_unit_test(a_node_that_begins_in_another_part_of_the_cluster_knows_which_leg_is_out),
+	    cmocka_unit_test(activation_waits_until_the_labels_are_read_again),
+	    cmocka_unit_test(the_disk_that_was_used_last_counts),
+	    cmocka_unit_test(a_label_that_lands_late_does_not_count),
+	    cmocka_unit_test(a_label_that_is_there_in_spite_of_an_error_is_not_taken_for_the_next),
+	    cmocka_unit_test(a_good_leg_says_so_though_the_leader_was_killed),
+	    cmocka_unit_test(a_label_that_lands_late_loses_nothing_though_a_clock_was_wrong),
+	    cmocka_unit_test(a_mirror_goes_on_though_the_clock_of_a_lost_node_was_wrong),
+	    cmocka_unit_test(what_was_written_without_a_disk_stays_though_a_clock_was_wrong),
+	    cmocka_unit_test(no_table_is_made_under_an_outdated_superblock),
+	    cmocka_unit_test(no_write_is_granted_under_an_outdated_superblock),
+	    cmocka_unit_test(a_node_that_was_told_too_much_goes_by_the_label_of_the_others),
+	};
+
+	return cmocka_run_group_tests(tests, NULL, NULL);
+}

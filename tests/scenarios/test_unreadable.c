@@ -1,0 +1,375 @@
+/* SPDX-License-Identifier: GPL-2.0-or-later */
+/* A slot header that does not decode locks the mirror, and a superblock of a newer release stops it. */
+#include <errno.h>
+#include <string.h>
+
+#include "protocol/extension.h"
+#include "protocol/fields.h"
+#include "tests/scenarios/small_cluster.h"
+
+static const struct command activation = {.type = COMMAND_ACTIVATE, .name = MIRROR};
+static const struct command degraded = {.type = COMMAND_ACTIVATE, .name = MIRROR, .degraded = true};
+
+static struct small_cluster *cluster_with_active(node_id_t nodes)
+{
+	struct small_cluster *cluster = cluster_new(true);
+
+	for (node_id_t node = 1; node <= nodes; node++)
+		activate(cluster, node);
+	pass_ms(cluster, 1000);
+	return cluster;
+}
+
+static void assert_contains(const char *text, const char *words)
+{
+	if (strstr(text, words) == NULL)
+		fail_msg("\"%s\" lacks \"%s\"", text, words);
+}
+
+static struct status_mirror mirror_status(struct small_cluster *cluster, node_id_t node)
+{
+	struct core_status *status = status_of(cluster, node);
+	struct status_mirror mirror;
+
+	assert_int_equal(status->mirror_count, 1);
+	mirror = status->mirrors[0];
+	core_status_free(status);
+	return mirror;
+}
+
+static void assert_trouble(struct small_cluster *cluster, node_id_t node, const char *text, const char *help)
+{
+	struct status_mirror mirror = mirror_status(cluster, node);
+
+	assert_contains(mirror.trouble.text, text);
+	assert_contains(mirror.trouble.help, help);
+}
+
+static void assert_write_waits(struct small_cluster *cluster, node_id_t node, region_t region)
+{
+	assert_false(ask(cluster, node, ULOG_FLUSH, region).given);
+}
+
+static void assert_write_was_granted(struct small_cluster *cluster, node_id_t node)
+{
+	assert_true(answer_of(cluster, node).given);
+	assert_int_equal(answer_of(cluster, node).error, 0);
+}
+
+/* --- slot headers --- */
+
+static uint8_t *header_of(struct small_cluster *cluster, node_id_t node)
+{
+	return metadata_on_disk(cluster, 0) + label_header_offset(node);
+}
+
+static void damage_header(struct small_cluster *cluster, node_id_t node)
+{
+	memset(header_of(cluster, node), 0xff, SECTOR_BYTES);
+}
+
+static void confirm_dead(struct small_cluster *cluster, node_id_t node, node_id_t dead)
+{
+	assert_int_equal(command(cluster, node, &(struct command){.type = COMMAND_CONFIRM_DEAD, .node = dead},
+				 NULL),
+			 0);
+}
+
+static void a_write_waits_for_a_resync_whose_lock_is_unreadable(void **state)
+{
+	struct small_cluster *cluster = cluster_new(false);
+	region_t region;
+
+	(void)state;
+	copies_wait(cluster, true);
+	activate(cluster, 1);
+	activate(cluster, 2);
+	pass_ms(cluster, 1000);
+	assert_int_not_equal(header_on_disk(cluster, 0, 1).lock.count, 0);
+	region = header_on_disk(cluster, 0, 1).lock.first;
+	damage_header(cluster, 1);
+	assert_write_waits(cluster, 2, region);
+	pass_ms(cluster, 1000);
+	assert_false(answer_of(cluster, 2).given);
+	copies_wait(cluster, false);
+	pass_ms(cluster, 1000);
+	assert_write_was_granted(cluster, 2);
+	cluster_free(cluster);
+}
+
+static void an_idle_owner_rewrites_its_header(void **state)
+{
+	struct small_cluster *cluster = cluster_with_active(2);
+	uint64_t life = header_on_disk(cluster, 0, 2).life;
+
+	(void)state;
+	damage_header(cluster, 2);
+	assert_write_waits(cluster, 1, 5);
+	assert_trouble(cluster, 1, "slot header of node 2", "wait 30 s");
+	pass_ms(cluster, 30000);
+	assert_write_was_granted(cluster, 1);
+	assert_int_equal(header_on_disk(cluster, 0, 2).life, life);
+	assert_int_equal(mirror_status(cluster, 1).copied_bytes, 0);
+	cluster_free(cluster);
+}
+
+/* Only the read after node 1's mark sees the damage, and no write is left that would poll. */
+static void a_torn_read_has_no_lasting_effect(void **state)
+{
+	struct small_cluster *cluster = cluster_with_active(2);
+	uint8_t intact[SECTOR_BYTES];
+
+	(void)state;
+	memcpy(intact, header_of(cluster, 2), SECTOR_BYTES);
+	damage_header(cluster, 2);
+	node_hangs(cluster, 2);
+	pass_ms(cluster, 30000);
+	assert_trouble(cluster, 1, "slot header of node 2", "");
+	memcpy(header_of(cluster, 2), intact, SECTOR_BYTES);
+	pass_ms(cluster, 1100);
+	assert_int_equal(mirror_status(cluster, 1).trouble.reason, REASON_NONE);
+	writes(cluster, 1, 5);
+	assert_int_equal(mirror_status(cluster, 1).copied_bytes, 0);
+	cluster_free(cluster);
+}
+
+/* Node 3 is a member that does not use the mirror, and node 4 does not exist. */
+static void the_advised_command_recovers_an_unused_slot_and_resyncs_everything(void **state)
+{
+	static const char *const advice[] = {"no /dev/mapper/data: mirrorlogctl confirm-dead 3",
+					     "not exist: mirrorlogctl confirm-dead 4"};
+
+	(void)state;
+	for (node_id_t node = 3; node <= 4; node++) {
+		struct small_cluster *cluster = cluster_with_active(2);
+
+		data_on_disk(cluster, 0, CLUSTER_REGIONS - 1)[0] = 7;
+		damage_header(cluster, node);
+		assert_write_waits(cluster, 1, 5);
+		assert_trouble(cluster, 1, "is damaged", advice[node - 3]);
+		confirm_dead(cluster, 1, node);
+		pass_ms(cluster, 5000);
+		assert_write_was_granted(cluster, 1);
+		writes(cluster, 2, 6);
+		assert_int_equal(data_on_disk(cluster, 1, CLUSTER_REGIONS - 1)[0], 7);
+		cluster_free(cluster);
+	}
+}
+
+static void the_slot_of_a_node_that_announces_the_mirror_is_not_recovered(void **state)
+{
+	struct small_cluster *cluster = cluster_with_active(1);
+
+	(void)state;
+	damage_header(cluster, 2);
+	assert_write_waits(cluster, 1, 5);
+	headers_wait(cluster, 1);
+	confirm_dead(cluster, 1, 2);
+	activate(cluster, 2);
+	node_hangs(cluster, 2);
+	damage_header(cluster, 2);
+	headers_wait(cluster, NODE_NONE);
+	headers_come(cluster);
+	pass_ms(cluster, 10000);
+	assert_int_equal(header_on_disk(cluster, 0, 1).adopted[1], 0);
+	assert_false(answer_of(cluster, 1).given);
+	cluster_free(cluster);
+}
+
+static void damage_that_was_recovered_before_locks_again(void **state)
+{
+	struct small_cluster *cluster = cluster_with_active(1);
+
+	(void)state;
+	damage_header(cluster, 2);
+	assert_write_waits(cluster, 1, 5);
+	confirm_dead(cluster, 1, 2);
+	pass_ms(cluster, 5000);
+	activate(cluster, 2);
+	node_hangs(cluster, 2);
+	damage_header(cluster, 2);
+	assert_write_waits(cluster, 1, 40);
+	cluster_free(cluster);
+}
+
+static void a_node_whose_unreadable_slot_was_recovered_starts_a_new_incarnation(void **state)
+{
+	struct small_cluster *cluster = cluster_with_active(2);
+	uint64_t life = header_on_disk(cluster, 0, 2).life;
+	struct area_header damaged, recoverer = header_on_disk(cluster, 0, 1);
+
+	(void)state;
+	damage_header(cluster, 2);
+	assert_int_equal(area_header_decode(header_of(cluster, 2), 2, &damaged), -EBADMSG);
+	recoverer.adopted[1] = damaged.life;
+	area_header_encode(&recoverer, 1, header_of(cluster, 1));
+	pass_ms(cluster, 31000);
+	assert_int_not_equal(header_on_disk(cluster, 0, 2).life, life);
+	writes(cluster, 2, 5);
+	cluster_free(cluster);
+}
+
+static void activation_over_the_own_unreadable_header_needs_confirmation(void **state)
+{
+	struct small_cluster *cluster = cluster_new(true);
+	const char *text;
+
+	(void)state;
+	data_on_disk(cluster, 0, 9)[0] = 7;
+	damage_header(cluster, 1);
+	assert_int_equal(command(cluster, 1, &activation, &text), -EINVAL);
+	assert_contains(text, "is damaged");
+	assert_contains(text, "mirrorlogctl confirm-dead 1");
+	confirm_dead(cluster, 1, 1);
+	activate(cluster, 1);
+	pass_ms(cluster, 5000);
+	assert_int_equal(data_on_disk(cluster, 1, 9)[0], 7);
+	cluster_free(cluster);
+}
+
+static void a_restarted_daemon_reclaims_its_unreadable_slot(void **state)
+{
+	struct small_cluster *cluster = cluster_with_active(2);
+	uint64_t boot = header_on_disk(cluster, 0, 2).boot;
+
+	(void)state;
+	data_on_disk(cluster, 0, 9)[0] = 7;
+	node_kill_daemon(cluster, 2);
+	damage_header(cluster, 2);
+	assert_write_waits(cluster, 1, 5);
+	assert_trouble(cluster, 1, "slot header of node 2", "systemctl start mirrorlogd");
+	node_start(cluster, 2, false);
+	pass_ms(cluster, 5000);
+	assert_write_was_granted(cluster, 1);
+	writes(cluster, 2, 6);
+	assert_int_equal(header_on_disk(cluster, 0, 2).boot, boot);
+	assert_int_equal(data_on_disk(cluster, 1, 9)[0], 7);
+	cluster_free(cluster);
+}
+
+/* --- superblocks --- */
+
+/* Adds a superblock with an incompatible feature, as `writer` would. */
+static void write_newer(struct small_cluster *cluster, unsigned leg, node_id_t writer, bool same_mirror)
+{
+	struct label label = label_on_disk(cluster, leg);
+	uint8_t block[BLOCK_BYTES];
+
+	label.generation = label_generation_after(label.generation, 0, writer);
+	label.mirror.bytes[15] ^= !same_mirror;
+	label_encode(&label, block);
+	extension_sector_encode(&(struct extension){.features.incompatible = 1}, block);
+	memcpy(metadata_on_disk(cluster, leg) + (size_t)label_block(label.generation) * BLOCK_BYTES, block,
+	       (size_t)2 * SECTOR_BYTES);
+}
+
+static void assert_stopped(struct small_cluster *cluster, node_id_t node)
+{
+	assert_trouble(cluster, node, "/dev/sdb has a superblock that needs a newer release", "");
+	assert_int_equal(mirror_status(cluster, node).state, MIRROR_FAILED);
+}
+
+static void a_newer_superblock_on_one_leg_refuses_activation(void **state)
+{
+	struct small_cluster *cluster = cluster_new(true);
+	const char *text;
+
+	(void)state;
+	write_newer(cluster, 1, 3, true);
+	assert_int_equal(command(cluster, 1, &activation, &text), -EINVAL);
+	assert_contains(text, "/dev/sdb has a superblock that needs a newer release");
+	assert_int_equal(command(cluster, 1, &degraded, NULL), -EINVAL);
+	assert_int_equal(header_on_disk(cluster, 0, 1).state, AREA_EMPTY);
+	cluster_free(cluster);
+}
+
+static void a_newer_superblock_ends_an_activation_in_progress(void **state)
+{
+	struct small_cluster *cluster = cluster_new(true);
+
+	(void)state;
+	writes_wait(cluster, true);
+	command_begins(cluster, 1, &activation);
+	pass_ms(cluster, 100);
+	write_newer(cluster, 1, 3, true);
+	writes_wait(cluster, false);
+	pass_ms(cluster, 10000);
+	assert_stopped(cluster, 1);
+	assert_int_equal(table_of(cluster, 1), 0);
+	cluster_free(cluster);
+}
+
+static void a_newer_superblock_stops_an_active_mirror_within_one_heartbeat(void **state)
+{
+	static uint8_t before[LEGS][LABEL_BYTES];
+	struct small_cluster *cluster = cluster_with_active(2);
+
+	(void)state;
+	writes(cluster, 1, 5);
+	write_newer(cluster, 1, 2, true);
+	pass_ms(cluster, 2100);
+	for (unsigned leg = 0; leg < LEGS; leg++)
+		memcpy(before[leg], metadata_on_disk(cluster, leg), sizeof(before[leg]));
+	assert_stopped(cluster, 1);
+	assert_stopped(cluster, 2);
+	assert_int_equal(command(cluster, 1, &degraded, NULL), -EINVAL);
+	uint64_t io_bytes = work_of(cluster).io_bytes;
+
+	pass_ms(cluster, 10000);
+	assert_int_equal(work_of(cluster).io_bytes, io_bytes);
+	assert_stopped(cluster, 1);
+	deactivate(cluster, 1);
+	deactivate(cluster, 2);
+	for (unsigned leg = 0; leg < LEGS; leg++)
+		assert_memory_equal(before[leg], metadata_on_disk(cluster, leg), sizeof(before[leg]));
+	cluster_free(cluster);
+}
+
+/* Heartbeats do not read the blocks of node 4. */
+static void the_leader_writes_no_superblock_beside_a_newer_one(void **state)
+{
+	struct small_cluster *cluster = cluster_with_active(1);
+	struct label label = label_on_disk(cluster, 0);
+	struct command fail = leg_command(1, LEG_OUT, &label.legs[1].disk);
+
+	(void)state;
+	write_newer(cluster, 1, 4, true);
+	assert_int_not_equal(command(cluster, 1, &fail, NULL), 0);
+	pass_ms(cluster, 10000);
+	assert_stopped(cluster, 1);
+	assert_int_equal(label_on_disk(cluster, 0).generation, label.generation);
+	cluster_free(cluster);
+}
+
+static void a_newer_superblock_of_another_mirror_does_not_stop_this_one(void **state)
+{
+	struct small_cluster *cluster = cluster_with_active(2);
+
+	(void)state;
+	write_newer(cluster, 1, 2, false);
+	pass_ms(cluster, 10000);
+	writes(cluster, 1, 5);
+	cluster_free(cluster);
+}
+
+int main(void)
+{
+	const struct CMUnitTest tests[] = {
+	    cmocka_unit_test(a_write_waits_for_a_resync_whose_lock_is_unreadable),
+	    cmocka_unit_test(an_idle_owner_rewrites_its_header),
+	    cmocka_unit_test(a_torn_read_has_no_lasting_effect),
+	    cmocka_unit_test(the_advised_command_recovers_an_unused_slot_and_resyncs_everything),
+	    cmocka_unit_test(the_slot_of_a_node_that_announces_the_mirror_is_not_recovered),
+	    cmocka_unit_test(damage_that_was_recovered_before_locks_again),
+	    cmocka_unit_test(a_node_whose_unreadable_slot_was_recovered_starts_a_new_incarnation),
+	    cmocka_unit_test(activation_over_the_own_unreadable_header_needs_confirmation),
+	    cmocka_unit_test(a_restarted_daemon_reclaims_its_unreadable_slot),
+	    cmocka_unit_test(a_newer_superblock_on_one_leg_refuses_activation),
+	    cmocka_unit_test(a_newer_superblock_ends_an_activation_in_progress),
+	    cmocka_unit_test(a_newer_superblock_stops_an_active_mirror_within_one_heartbeat),
+	    cmocka_unit_test(the_leader_writes_no_superblock_beside_a_newer_one),
+	    cmocka_unit_test(a_newer_superblock_of_another_mirror_does_not_stop_this_one),
+	};
+
+	return cmocka_run_group_tests(tests, NULL, NULL);
+}

@@ -1,0 +1,166 @@
+/* SPDX-License-Identifier: GPL-2.0-or-later */
+/* The check whether all nodes see a disk that is about to join the mirror. */
+#include <errno.h>
+
+#include "daemon/core/internal.h"
+#include "tests/scenarios/small_cluster.h"
+
+/* The mirror is active on nodes 1 and 2, and leg 1 is out. */
+static int set_up(void **state)
+{
+	struct small_cluster *cluster = cluster_new(true);
+	struct label label = label_on_disk(cluster, 0);
+
+	activate(cluster, 1);
+	activate(cluster, 2);
+	leg_changes(cluster, 1, LEG_OUT, &label.legs[1].disk);
+	pass_ms(cluster, 1000);
+	*state = cluster;
+	return 0;
+}
+
+static int tear_down(void **state)
+{
+	cluster_free(*state);
+	return 0;
+}
+
+static struct command check_command(const struct small_cluster *cluster)
+{
+	return (struct command){.type = COMMAND_CHECK_DISK,
+				.name = MIRROR,
+				.change = {.disk = label_on_disk(cluster, 0).legs[1].disk}};
+}
+
+static void expect_answer(struct small_cluster *cluster, node_id_t node, int error, const char *expected)
+{
+	const struct command check = check_command(cluster);
+	const char *text = "";
+
+	assert_int_equal(command(cluster, node, &check, &text), error);
+	if (strstr(text, expected) == NULL)
+		fail_msg("\"%s\" lacks \"%s\"", text, expected);
+}
+
+static void invisible_disk_is_refused_without_suspending_writes(void **state)
+{
+	struct small_cluster *cluster = *state;
+	struct label before = label_on_disk(cluster, 0);
+	uint64_t tables = work_of(cluster).effects[EFFECT_TABLES];
+
+	leg_fails(cluster, 1, 2, true);
+	expect_answer(cluster, 1, -ENODEV,
+		      "node 2 does not see the disk, or cannot open it. Next, on node 2");
+	assert_int_equal(label_on_disk(cluster, 0).generation, before.generation);
+	assert_int_equal(work_of(cluster).effects[EFFECT_TABLES], tables);
+
+	leg_fails(cluster, 1, 2, false);
+	expect_answer(cluster, 1, 0, "");
+	leg_changes(cluster, 1, LEG_BUILDING, &before.legs[1].disk);
+}
+
+static void refusal_names_every_node_that_lacks_the_disk(void **state)
+{
+	struct small_cluster *cluster = *state;
+
+	activate(cluster, 3);
+	leg_fails(cluster, 1, 1, true);
+	leg_fails(cluster, 1, 3, true);
+	expect_answer(cluster, 2, -ENODEV,
+		      "node 1 does not see the disk, or cannot open it; node 3 does not");
+}
+
+static void node_without_the_mirror_need_not_see_the_disk(void **state)
+{
+	leg_fails(*state, 1, 3, true);
+	expect_answer(*state, 1, 0, "");
+}
+
+static void other_disk_of_the_same_leg_does_not_count(void **state)
+{
+	struct command check = check_command(*state);
+
+	check.change.disk.bytes[0] ^= 1;
+	assert_int_equal(command(*state, 1, &check, NULL), -ENODEV);
+}
+
+static void earlier_reply_does_not_answer_a_later_check(void **state)
+{
+	expect_answer(*state, 1, 0, "");
+	leg_fails(*state, 1, 2, true);
+	expect_answer(*state, 1, -ENODEV, "node 2 does not see");
+}
+
+static void disk_that_one_search_misses_is_accepted(void **state)
+{
+	struct small_cluster *cluster = *state;
+	const struct command check = check_command(cluster);
+
+	leg_fails(cluster, 1, 2, true);
+	command_begins(cluster, 1, &check);
+	pass_ms(cluster, 500);
+	leg_fails(cluster, 1, 2, false);
+	assert_int_equal(command_ends(cluster, 1, NULL), 0);
+}
+
+static void search_that_hangs_is_refused_after_a_timeout(void **state)
+{
+	searches_wait(*state, true);
+	expect_answer(*state, 1, -ENODEV, "node 2 has not replied in time");
+	searches_wait(*state, false);
+	expect_answer(*state, 1, 0, "");
+}
+
+static void concurrent_checks_are_both_answered(void **state)
+{
+	struct small_cluster *cluster = *state;
+	struct command other = check_command(cluster);
+
+	other.change.disk.bytes[0] ^= 1;
+	command_begins(cluster, 1, &other);
+	expect_answer(cluster, 2, 0, "");
+	assert_int_equal(command_ends(cluster, 1, NULL), -ENODEV);
+}
+
+static void check_survives_a_membership_change(void **state)
+{
+	struct small_cluster *cluster = *state;
+	const struct command check = check_command(cluster);
+	const char *text = "";
+
+	leg_fails(cluster, 1, 2, true);
+	command_begins(cluster, 1, &check);
+	pass_ms(cluster, 500);
+	node_kill_daemon(cluster, 3);
+	assert_int_equal(command_ends(cluster, 1, &text), -ENODEV);
+	assert_non_null(strstr(text, "node 2 does not see"));
+}
+
+static void node_of_an_older_release_is_not_waited_for(void **state)
+{
+	struct small_cluster *cluster = *state;
+
+	core_of(cluster, 1)->host.replica.nodes[1].features = (struct features){0};
+	node_hangs(cluster, 2);
+	expect_answer(cluster, 1, 0, "node 2 runs an older release");
+}
+
+#define TEST(function) cmocka_unit_test_setup_teardown(function, set_up, tear_down)
+
+int main(void)
+{
+	const struct CMUnitTest tests[] = {
+	    TEST(invisible_disk_is_refused_without_suspending_writes),
+	    TEST(refusal_names_every_node_that_lacks_the_disk),
+	    TEST(node_without_the_mirror_need_not_see_the_disk),
+	    TEST(other_disk_of_the_same_leg_does_not_count),
+	    TEST(earlier_reply_does_not_answer_a_later_check),
+	    TEST(disk_that_one_search_misses_is_accepted),
+	    TEST(search_that_hangs_is_refused_after_a_timeout),
+	    TEST(concurrent_checks_are_both_answered),
+	    TEST(check_survives_a_membership_change),
+	    TEST(node_of_an_older_release_is_not_waited_for),
+	};
+
+	return cmocka_run_group_tests(tests, NULL, NULL);
+}

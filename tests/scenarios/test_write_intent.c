@@ -1,0 +1,299 @@
+/* SPDX-License-Identifier: GPL-2.0-or-later */
+/* Write-intent bits: when they are set, how long they linger, and how they yield to a resync. */
+#include "tests/scenarios/shared_steps.h"
+
+static void a_write_is_marked_on_both_disks_before_it_begins(void **state)
+{
+	struct small_cluster *cluster = cluster_new(true);
+
+	(void)state;
+	activate(cluster, 1);
+	assert_true(ask(cluster, 1, ULOG_FLUSH, 5).given);
+	assert_true(marked_on_disk(cluster, 0, 1, 5));
+	assert_true(marked_on_disk(cluster, 1, 1, 5));
+	cluster_free(cluster);
+}
+
+/* As when a backup is restored. */
+static void who_writes_one_region_after_the_other_finds_them_marked(void **state)
+{
+	struct small_cluster *cluster = cluster_new(true);
+	struct work before;
+
+	(void)state;
+	activate(cluster, 1);
+	before = work_of(cluster);
+	for (region_t region = 0; region < CLUSTER_REGIONS; region++) {
+		writes(cluster, 1, region);
+		assert_true(marked_on_disk(cluster, 0, 1, region));
+		clears(cluster, 1, region);
+	}
+	assert_in_range(work_of(cluster).effects[EFFECT_WRITE] - before.effects[EFFECT_WRITE], 4, 8);
+	cluster_free(cluster);
+}
+
+/* The disks copy one region a second: 15 linger, and the 15 before them. */
+static void what_lingers_can_be_copied_in_half_a_minute(void **state)
+{
+	enum { REGIONS = 1100 };
+	const struct cluster_shape shape = {.nodes = 1, .mirrors = 1, .regions = REGIONS};
+	struct small_cluster *cluster = cluster_new_of(&shape);
+	unsigned marked = 0;
+
+	(void)state;
+	copies_wait(cluster, true);
+	activate(cluster, 1);
+	for (uint32_t copied = 0, window; copied < REGIONS; copied += window) {
+		window = header_on_disk(cluster, 0, 1).lock.count;
+		pass_ms(cluster, window * 1000);
+		copies_end(cluster);
+	}
+	for (region_t i = 0; i < 200; i++) {
+		writes(cluster, 1, i * 7 % REGIONS);
+		clears(cluster, 1, i * 7 % REGIONS);
+	}
+	for (region_t region = 0; region < REGIONS; region++)
+		marked += marked_on_disk(cluster, 0, 1, region);
+	assert_in_range(marked, 15, 32);
+	cluster_free(cluster);
+}
+
+static void a_write_into_a_window_that_is_copied_waits_for_the_copy(void **state)
+{
+	struct small_cluster *cluster = cluster_new(false);
+
+	(void)state;
+	copies_wait(cluster, true);
+	activate(cluster, 1);
+	activate(cluster, 2);
+	pass_ms(cluster, 100);
+	assert_true(header_on_disk(cluster, 0, 1).lock.count > 0);
+	assert_false(ask(cluster, 2, ULOG_FLUSH, header_on_disk(cluster, 0, 1).lock.first).given);
+	pass_ms(cluster, 1000);
+	assert_false(answer_of(cluster, 2).given);
+	copies_wait(cluster, false);
+	pass_ms(cluster, 10);
+	assert_true(answer_of(cluster, 2).given);
+	cluster_free(cluster);
+}
+
+static void a_mark_that_nobody_holds_makes_room_for_a_copy(void **state)
+{
+	struct small_cluster *cluster = cluster_new(false);
+
+	(void)state;
+	copies_wait(cluster, true);
+	activate(cluster, 1);
+	activate(cluster, 2);
+	writes(cluster, 2, 40);
+	clears(cluster, 2, 40);
+	copies_wait(cluster, false);
+	pass_ms(cluster, 5000);
+	assert_int_equal(label_on_disk(cluster, 0).legs[1].state, LEG_GOOD);
+	cluster_free(cluster);
+}
+
+static void what_is_held_for_long_gets_a_new_table(void **state)
+{
+	struct small_cluster *cluster = cluster_new(false);
+
+	(void)state;
+	copies_wait(cluster, true);
+	activate(cluster, 1);
+	activate(cluster, 2);
+	writes(cluster, 2, 40);
+	copies_wait(cluster, false);
+	pass_ms(cluster, 5000);
+	assert_int_equal(label_on_disk(cluster, 0).legs[1].state, LEG_GOOD);
+	cluster_free(cluster);
+}
+
+/* Each write is short, but there is always a new one. */
+static void what_is_written_again_and_again_is_copied_between_two_writes(void **state)
+{
+	struct small_cluster *cluster = cluster_new(true);
+	struct work before;
+
+	(void)state;
+	activate(cluster, 1);
+	activate(cluster, 2);
+	activate(cluster, 3);
+	writes(cluster, 3, 40);
+	node_kill_daemon(cluster, 3);
+	node_is_dead(cluster, 3);
+	before = work_of(cluster);
+	for (unsigned i = 0; i < 100; i++) {
+		(void)ask(cluster, 2, ULOG_FLUSH, 40);
+		pass_ms(cluster, 30);
+		clears(cluster, 2, 40);
+		pass_ms(cluster, 20);
+	}
+	assert_false(dirty_on_disk(cluster, 0, 1, 40));
+	assert_int_equal(work_of(cluster).effects[EFFECT_COPY], before.effects[EFFECT_COPY] + 1);
+	assert_int_equal(work_of(cluster).effects[EFFECT_TABLES], before.effects[EFFECT_TABLES]);
+	cluster_free(cluster);
+}
+
+/* Threads of the kernel can ask the same; the kernel asks again after 15 s, and forgets the former question. */
+static void each_of_two_equal_questions_is_answered(void **state)
+{
+	struct small_cluster *cluster = cluster_new(false);
+	uint64_t answers;
+	region_t region;
+
+	(void)state;
+	copies_wait(cluster, true);
+	activate(cluster, 1);
+	activate(cluster, 2);
+	pass_ms(cluster, 100);
+	region = header_on_disk(cluster, 0, 1).lock.first;
+	answers = work_of(cluster).effects[EFFECT_REPLY];
+	(void)ask(cluster, 2, ULOG_FLUSH, region);
+	pass_ms(cluster, 1000);
+	(void)ask(cluster, 2, ULOG_FLUSH, region);
+	pass_ms(cluster, 14000);
+	(void)ask(cluster, 2, ULOG_FLUSH, region);
+	pass_ms(cluster, 1000);
+	(void)ask(cluster, 2, ULOG_FLUSH, region);
+	assert_int_equal(work_of(cluster).effects[EFFECT_REPLY], answers);
+	copies_end(cluster);
+	pass_ms(cluster, 10);
+	assert_int_equal(work_of(cluster).effects[EFFECT_REPLY], answers + 2);
+	cluster_free(cluster);
+}
+
+/* Region 5 is marked ahead while node 1 copies there. Then headers arrive that were read before. */
+static void old_headers_hide_no_lock(void **state)
+{
+	struct small_cluster *cluster = cluster_new(true);
+
+	(void)state;
+	for (node_id_t node = 1; node <= 3; node++)
+		activate(cluster, node);
+	writes(cluster, 3, 5);
+	copies_wait(cluster, true);
+	node_kill_daemon(cluster, 3);
+	headers_wait(cluster, 2);
+	members_are(cluster, 3);
+	pass_ms(cluster, 1100); /* node 2 looks whether node 3 was adopted */
+	node_is_dead(cluster, 3);
+	pass_ms(cluster, 300);
+	assert_int_equal(header_on_disk(cluster, 0, 1).lock.first, 5);
+	writes(cluster, 2, 3);
+	writes(cluster, 2, 4);
+	assert_true(marked_on_disk(cluster, 0, 2, 5));
+	headers_come(cluster);
+	assert_int_equal(header_on_disk(cluster, 0, 1).lock.count, 1);
+	assert_false(ask(cluster, 2, ULOG_FLUSH, 5).given);
+	headers_wait(cluster, NODE_NONE);
+	headers_come(cluster); /* and now the lock is among them */
+	assert_false(answer_of(cluster, 2).given);
+	cluster_free(cluster);
+}
+
+/* While leg 1 was out, the mark of region 5 has left, and the life of node 1 is another one. */
+static void a_good_leg_has_the_marks_of_now(void **state)
+{
+	struct small_cluster *cluster = cluster_new(true);
+	struct label label = label_on_disk(cluster, 0);
+
+	(void)state;
+	activate(cluster, 1);
+	writes(cluster, 1, 5);
+	leg_changes(cluster, 1, LEG_OUT, &label.legs[1].disk);
+	deactivate(cluster, 1);
+	activate(cluster, 1);
+	assert_true(marked_on_disk(cluster, 1, 1, 5));
+	leg_changes(cluster, 1, LEG_BUILDING, &label.legs[1].disk);
+	pass_ms(cluster, 5000);
+	assert_int_equal(label_on_disk(cluster, 0).legs[1].state, LEG_GOOD);
+	assert_false(marked_on_disk(cluster, 1, 1, 5));
+	cluster_free(cluster);
+}
+
+/* Node 2 copies region 5 when node 1 begins, and leads: its label is newer than the one that node 3 has read. Node 3 has seen the lock
+ * of node 2, and waits for that label. Meanwhile headers arrive that were read before. */
+static void old_headers_hide_no_lock_while_a_label_is_read(void **state)
+{
+	const struct cluster_shape shape = {.nodes = 4,
+					    .mirrors = 1,
+					    .regions = CLUSTER_REGIONS,
+					    .clean = true};
+	struct small_cluster *cluster = cluster_new_of(&shape);
+
+	(void)state;
+	for (node_id_t node = 2; node <= 4; node++)
+		activate(cluster, node);
+	writes(cluster, 4, 5);
+	copies_wait(cluster, true);
+	node_kill_daemon(cluster, 4);
+	headers_wait(cluster, 3);
+	pass_ms(cluster, 1100); /* node 3 looks whether node 4 was adopted */
+	node_is_dead(cluster, 4);
+	pass_ms(cluster, 300);
+	assert_int_equal(header_on_disk(cluster, 0, 2).lock.first, 5);
+	labels_wait(cluster, 3);
+	writes_of_node_wait(cluster, 3);
+	assert_false(ask(cluster, 3, ULOG_FLUSH, 5).given);
+	activate(cluster, 1);
+	writes_wait(cluster, false);
+	headers_come(cluster);
+	labels_wait(cluster, NODE_NONE);
+	labels_come(cluster);
+	assert_int_equal(header_on_disk(cluster, 0, 2).lock.count, 1);
+	assert_false(answer_of(cluster, 3).given);
+	headers_wait(cluster, NODE_NONE);
+	headers_come(cluster);
+	copies_wait(cluster, false);
+	pass_ms(cluster, 1000);
+	assert_true(answer_of(cluster, 3).given);
+	cluster_free(cluster);
+}
+
+/* Leg 1 was replaced, and node 2 does not reach leg 0 any more: it has stopped. It was writing where node 1 writes all the time. */
+static void a_node_that_has_stopped_takes_no_time_from_writes(void **state)
+{
+	struct small_cluster *cluster = cluster_new(true);
+	const struct label label = label_on_disk(cluster, 0);
+	const struct command back = leg_command(1, LEG_BUILDING, &label.legs[1].disk);
+	struct work before;
+
+	(void)state;
+	activate(cluster, 1);
+	activate(cluster, 2);
+	leg_changes(cluster, 1, LEG_OUT, &label.legs[1].disk);
+	pass_ms(cluster, 1000);
+	writes(cluster, 2, 9);
+	writes(cluster, 1, 9);
+	leg_fails(cluster, 0, 2, true);
+	command_begins(cluster, 1, &back);
+	pass_ms(cluster, 30000);
+	assert_int_equal(label_on_disk(cluster, 0).legs[1].state, LEG_BUILDING);
+	before = work_of(cluster);
+	for (unsigned i = 0; i < 600; i++) {
+		(void)ask(cluster, 1, ULOG_FLUSH, 9);
+		pass_ms(cluster, 50);
+	}
+	assert_in_range(work_of(cluster).effects[EFFECT_TABLES] - before.effects[EFFECT_TABLES], 0, 3);
+	cluster_free(cluster);
+}
+
+int main(void)
+{
+	const struct CMUnitTest tests[] = {
+	    cmocka_unit_test(a_write_is_marked_on_both_disks_before_it_begins),
+	    cmocka_unit_test(who_writes_one_region_after_the_other_finds_them_marked),
+	    cmocka_unit_test(what_lingers_can_be_copied_in_half_a_minute),
+	    cmocka_unit_test(a_write_into_a_window_that_is_copied_waits_for_the_copy),
+	    cmocka_unit_test(a_mark_that_nobody_holds_makes_room_for_a_copy),
+	    cmocka_unit_test(what_is_held_for_long_gets_a_new_table),
+	    cmocka_unit_test(what_is_written_again_and_again_is_copied_between_two_writes),
+	    cmocka_unit_test(each_of_two_equal_questions_is_answered),
+	    cmocka_unit_test(old_headers_hide_no_lock),
+	    cmocka_unit_test(a_good_leg_has_the_marks_of_now),
+	    cmocka_unit_test(old_headers_hide_no_lock_while_a_label_is_read),
+	    cmocka_unit_test(a_node_that_has_stopped_takes_no_time_from_writes),
+	};
+
+	return cmocka_run_group_tests(tests, NULL, NULL);
+}

@@ -1,0 +1,467 @@
+/* SPDX-License-Identifier: GPL-2.0-or-later */
+/* The heartbeat check of protocol/HEARTBEAT: when it runs, which evidence it uses, and what follows a rejection. */
+#include <errno.h>
+#include <string.h>
+
+#include "tests/scenarios/disk_incidents.h"
+
+#define FAILOVER_MS 200 /* from the rejection until the leg is out */
+
+static void roll_back_two_heartbeats(struct small_cluster *cluster, unsigned leg)
+{
+	snapshot_take(cluster, leg);
+	pass_ms(cluster, 2 * INTERVAL_MS);
+	snapshot_restore(cluster, leg);
+}
+
+static void await_next_check(struct small_cluster *cluster)
+{
+	pass_ms(cluster, INTERVAL_MS + FAILOVER_MS);
+}
+
+/* Leg 1 is out, so it holds no receipt for later heartbeats. */
+static struct small_cluster *degraded_cluster(node_id_t nodes)
+{
+	struct small_cluster *cluster = cluster_active_on(nodes);
+
+	fail_leg(cluster, 1);
+	pass_ms(cluster, 2 * INTERVAL_MS);
+	return cluster;
+}
+
+static void assert_only_leg_rejected(struct small_cluster *cluster, node_id_t node)
+{
+	assert_contains(last_error_of(cluster, node), disk_fault_text(DISK_STALE));
+	assert_true(leg_is_suspended(cluster, node, 0));
+}
+
+/* A sector of the superblock area that holds neither a superblock nor a heartbeat. */
+static uint8_t *unused_sector(struct small_cluster *cluster, unsigned leg)
+{
+	return metadata_on_disk(cluster, leg) + BLOCK_BYTES + (size_t)3 * SECTOR_BYTES;
+}
+
+/* --- at activation --- */
+
+static void rolled_back_leg_is_refused_at_activation(void **state)
+{
+	(void)state;
+	for (unsigned leg = 0; leg < LEGS; leg++) {
+		struct small_cluster *cluster = cluster_active_on(1);
+
+		snapshot_take(cluster, leg);
+		pass_ms(cluster, 2 * INTERVAL_MS);
+		node_crashes(cluster, 1);
+		snapshot_restore(cluster, leg);
+		assert_activation_refused(cluster, 2, disk_fault_text(DISK_STALE));
+		assert_int_equal(command(cluster, 2, &DEGRADED_ACTIVATION, NULL), 0);
+		assert_int_equal(label_on_disk(cluster, 1 - leg).legs[leg].state, LEG_OUT);
+		cluster_free(cluster);
+	}
+}
+
+static void superblock_of_a_rolled_back_leg_does_not_fail_the_intact_one(void **state)
+{
+	struct small_cluster *cluster = degraded_cluster(1);
+
+	(void)state;
+	snapshot_take(cluster, 0);
+	re_add_leg(cluster, 1);
+	deactivate(cluster, 1);
+	snapshot_restore(cluster, 0);
+	assert_activation_refused(cluster, 1, "to use the other leg");
+	cluster_free(cluster);
+}
+
+/* The administrator has continued with the older disk. The newer one returns, and must not be re-added either. */
+static void receipts_of_a_failed_leg_do_not_reject_the_leg_in_use(void **state)
+{
+	struct small_cluster *cluster = cluster_active_on(1);
+	struct heartbeats returning, source;
+
+	(void)state;
+	snapshot_take(cluster, 0);
+	deactivate(cluster, 1);
+	snapshot_restore(cluster, 0);
+	leg_fails(cluster, 1, NODE_NONE, true);
+	assert_int_equal(command(cluster, 1, &DEGRADED_ACTIVATION, NULL), 0);
+	deactivate(cluster, 1);
+	leg_fails(cluster, 1, NODE_NONE, false);
+	activate(cluster, 1);
+	returning = heartbeats_on_disk(cluster, 1);
+	source = heartbeats_on_disk(cluster, 0);
+	assert_int_equal(heartbeats_judge_returning(&returning, &source).kind, DISK_STALE);
+	cluster_free(cluster);
+}
+
+static void deactivation_leaves_no_detection_window(void **state)
+{
+	struct small_cluster *cluster = cluster_active_on(1);
+
+	(void)state;
+	snapshot_take(cluster, 0);
+	writes(cluster, 1, 5);
+	deactivate(cluster, 1);
+	snapshot_restore(cluster, 0);
+	assert_activation_refused(cluster, 1, disk_fault_text(DISK_STALE));
+	cluster_free(cluster);
+}
+
+static void activation_leaves_a_receipt_before_the_first_write(void **state)
+{
+	struct small_cluster *cluster = cluster_active_on(1);
+
+	(void)state;
+	snapshot_take(cluster, 0);
+	activate(cluster, 2);
+	writes(cluster, 2, 5);
+	node_crashes(cluster, 1);
+	node_crashes(cluster, 2);
+	snapshot_restore(cluster, 0);
+	assert_activation_refused(cluster, 3, disk_fault_text(DISK_STALE));
+	cluster_free(cluster);
+}
+
+/* Both heartbeats are in flight, and only one of them lands. */
+static void power_cut_between_the_two_writes_costs_no_rebuild(void **state)
+{
+	(void)state;
+	for (unsigned leg = 0; leg < LEGS; leg++) {
+		struct small_cluster *cluster = cluster_active_on(1);
+		uint64_t count = heartbeats_on_disk(cluster, 1 - leg).nodes[0].newest.count;
+
+		snapshot_take(cluster, leg);
+		writes_wait(cluster, true);
+		pass_ms(cluster, INTERVAL_MS);
+		assert_int_equal(heartbeats_on_disk(cluster, 1 - leg).nodes[0].newest.count, count + 1);
+		node_crashes(cluster, 1);
+		snapshot_restore(cluster, leg);
+		writes_wait(cluster, false);
+		activate(cluster, 1);
+		await_next_check(cluster);
+		assert_both_legs_in_sync(cluster);
+		assert_int_equal(work_of(cluster).effects[EFFECT_COPY], 0);
+		cluster_free(cluster);
+	}
+}
+
+/* --- in use --- */
+
+static void rolled_back_leg_fails_within_one_interval(void **state)
+{
+	(void)state;
+	for (unsigned leg = 0; leg < LEGS; leg++) {
+		struct small_cluster *cluster = cluster_active_on(2);
+
+		roll_back_two_heartbeats(cluster, leg);
+		await_next_check(cluster);
+		assert_leg_rejected(cluster, 1, leg, DISK_STALE);
+		assert_ptr_equal(data_read_by(cluster, 2, 5), data_on_disk(cluster, 1 - leg, 5));
+		writes(cluster, 2, 5);
+		cluster_free(cluster);
+	}
+}
+
+static void rejected_leg_is_suspended_without_quorum(void **state)
+{
+	struct small_cluster *cluster = cluster_active_on(1);
+
+	(void)state;
+	members_are(cluster, 6);
+	roll_back_two_heartbeats(cluster, 0);
+	await_next_check(cluster);
+	assert_true(leg_is_suspended(cluster, 1, 0));
+	assert_both_legs_in_sync(cluster);
+	cluster_free(cluster);
+}
+
+/* The other leg learns of a heartbeat only with the next one, which a rejection must bring forward. */
+static void rejection_leaves_a_receipt_on_the_other_leg(void **state)
+{
+	struct small_cluster *cluster = cluster_active_on(1);
+
+	(void)state;
+	members_are(cluster, 6);
+	snapshot_take(cluster, 0);
+	pass_ms(cluster, INTERVAL_MS);
+	snapshot_restore(cluster, 0);
+	command_begins(cluster, 1, &(struct command){.type = COMMAND_VERIFY, .name = MIRROR});
+	assert_contains(last_error_of(cluster, 1), disk_fault_text(DISK_STALE));
+	node_crashes(cluster, 1);
+	assert_activation_refused(cluster, 2, disk_fault_text(DISK_STALE));
+	cluster_free(cluster);
+}
+
+/* The proposal waits for node 2. Until then node 1 writes its slot to both disks. */
+static void leg_is_still_checked_while_it_is_being_failed(void **state)
+{
+	struct small_cluster *cluster = cluster_active_on(2);
+	const struct label label = label_on_disk(cluster, 1);
+	const struct command failure = leg_command(1, LEG_OUT, &label.legs[1].disk);
+
+	(void)state;
+	node_hangs(cluster, 2);
+	command_begins(cluster, 1, &failure);
+	*unused_sector(cluster, 1) = 1;
+	await_next_check(cluster);
+	(void)ask(cluster, 1, ULOG_FLUSH, 5);
+	assert_true(marked_on_disk(cluster, 0, 1, 5));
+	assert_false(marked_on_disk(cluster, 1, 1, 5));
+	cluster_free(cluster);
+}
+
+static void resync_checks_the_source_before_each_window(void **state)
+{
+	struct small_cluster *cluster = cluster_new(false);
+	uint64_t copies;
+
+	(void)state;
+	copies_wait(cluster, true);
+	activate(cluster, 1);
+	pass_ms(cluster, INTERVAL_MS + INTERVAL_MS / 2);
+	copies = work_of(cluster).effects[EFFECT_COPY];
+	assert_int_equal(copies, 1);
+	roll_back_two_heartbeats(cluster, 0);
+	copies_wait(cluster, false);
+	await_next_check(cluster);
+	assert_int_equal(work_of(cluster).effects[EFFECT_COPY], copies);
+	assert_only_leg_rejected(cluster, 1);
+	cluster_free(cluster);
+}
+
+/* --- receipts other than those on the other leg --- */
+
+static void own_writes_expose_a_rollback_of_the_only_leg(void **state)
+{
+	struct small_cluster *cluster = degraded_cluster(1);
+
+	(void)state;
+	roll_back_two_heartbeats(cluster, 0);
+	await_next_check(cluster);
+	assert_only_leg_rejected(cluster, 1);
+	cluster_free(cluster);
+}
+
+static void run_directory_exposes_a_rollback_during_a_daemon_restart(void **state)
+{
+	struct small_cluster *cluster = degraded_cluster(1);
+
+	(void)state;
+	roll_back_two_heartbeats(cluster, 0);
+	node_kill_daemon(cluster, 1);
+	node_start(cluster, 1, false);
+	await_next_check(cluster);
+	assert_contains(last_error_of(cluster, 1), disk_fault_text(DISK_STALE));
+	assert_false(ask(cluster, 1, ULOG_FLUSH, 5).given);
+	cluster_free(cluster);
+}
+
+/* Only the newest superblock is lost, as when no heartbeat lies between the snapshot and the rollback. */
+static void older_superblock_exposes_a_rollback(void **state)
+{
+	struct small_cluster *cluster = cluster_active_on(1);
+	struct label label = label_on_disk(cluster, 0);
+
+	(void)state;
+	memset(metadata_on_disk(cluster, 0) + (size_t)label_block(label.generation) * BLOCK_BYTES, 0,
+	       SECTOR_BYTES);
+	await_next_check(cluster);
+	assert_leg_rejected(cluster, 1, 0, DISK_STALE);
+	cluster_free(cluster);
+}
+
+/* --- faults that a disk shows by itself --- */
+
+/* The heartbeat that lands after the rollback satisfies every receipt. */
+static void restore_between_read_and_write(struct small_cluster *cluster, unsigned leg)
+{
+	reads_wait(cluster, leg, true);
+	pass_ms(cluster, INTERVAL_MS);
+	snapshot_restore(cluster, leg);
+	reads_wait(cluster, leg, false);
+}
+
+static void gap_between_the_counts_exposes_a_rollback(void **state)
+{
+	struct small_cluster *cluster = cluster_active_on(1);
+
+	(void)state;
+	snapshot_take(cluster, 0);
+	pass_ms(cluster, 2 * INTERVAL_MS);
+	restore_between_read_and_write(cluster, 0);
+	await_next_check(cluster);
+	assert_leg_rejected(cluster, 1, 0, DISK_STALE);
+	cluster_free(cluster);
+}
+
+static void lone_heartbeat_exposes_a_rollback(void **state)
+{
+	struct small_cluster *cluster = cluster_active_on(1);
+
+	(void)state;
+	deactivate(cluster, 1);
+	activate(cluster, 2);
+	pass_ms(cluster, 2 * INTERVAL_MS + INTERVAL_MS / 2);
+	snapshot_take(cluster, 0);
+	activate(cluster, 3);
+	node_crashes(cluster, 2);
+	restore_between_read_and_write(cluster, 0);
+	node_crashes(cluster, 3);
+	assert_int_equal(heartbeats_on_disk(cluster, 0).nodes[2].stored, 1);
+	assert_int_equal(heartbeats_on_disk(cluster, 0).fault.kind, DISK_STALE);
+	assert_activation_refused(cluster, 1, disk_fault_text(DISK_STALE));
+	cluster_free(cluster);
+}
+
+static void foreign_sector_fails_the_leg(void **state)
+{
+	struct small_cluster *cluster = cluster_active_on(1);
+
+	(void)state;
+	*unused_sector(cluster, 0) = 1;
+	await_next_check(cluster);
+	assert_leg_rejected(cluster, 1, 0, DISK_OVERWRITTEN);
+	cluster_free(cluster);
+}
+
+static void heartbeat_of_another_disk_fails_the_leg(void **state)
+{
+	struct small_cluster *cluster = cluster_active_on(1);
+
+	(void)state;
+	memcpy(metadata_on_disk(cluster, 0) + HEARTBEAT_OFFSET,
+	       metadata_on_disk(cluster, 1) + HEARTBEAT_OFFSET, SECTOR_BYTES);
+	await_next_check(cluster);
+	assert_leg_rejected(cluster, 1, 0, DISK_OVERWRITTEN);
+	cluster_free(cluster);
+}
+
+static void contended_disk_suspends_both_legs(void **state)
+{
+	struct small_cluster *cluster = cluster_active_on(1);
+
+	(void)state;
+	twin_writes_heartbeat(cluster, 0, 1);
+	await_next_check(cluster);
+	assert_contains(last_error_of(cluster, 1), disk_fault_text(DISK_CONTENDED));
+	assert_true(leg_is_suspended(cluster, 1, 0));
+	assert_true(leg_is_suspended(cluster, 1, 1));
+	assert_both_legs_in_sync(cluster);
+	cluster_free(cluster);
+}
+
+/* --- two consecutive reads --- */
+
+static void fault_in_a_single_read_does_not_fail_the_leg(void **state)
+{
+	struct small_cluster *cluster = cluster_active_on(1);
+
+	(void)state;
+	*unused_sector(cluster, 0) = 1;
+	reads_wait(cluster, 0, true);
+	pass_ms(cluster, INTERVAL_MS);
+	*unused_sector(cluster, 0) = 0;
+	reads_wait(cluster, 0, false);
+	await_next_check(cluster);
+	assert_string_equal(last_error_of(cluster, 1), "");
+	assert_both_legs_in_sync(cluster);
+	cluster_free(cluster);
+}
+
+static void fault_in_a_single_search_does_not_refuse_the_activation(void **state)
+{
+	struct small_cluster *cluster = cluster_new(true);
+
+	(void)state;
+	*unused_sector(cluster, 0) = 1;
+	searches_wait(cluster, true);
+	command_begins(cluster, 1, &ACTIVATION);
+	searches_end(cluster);
+	*unused_sector(cluster, 0) = 0;
+	searches_wait(cluster, false);
+	pass_ms(cluster, FAILOVER_MS);
+	assert_int_not_equal(table_of(cluster, 1), 0);
+	cluster_free(cluster);
+}
+
+/* --- after a rejection --- */
+
+/* The kernel may have read or written the disk while it was wrong, even if it looks intact again. */
+static void rejected_disk_is_not_reopened(void **state)
+{
+	struct small_cluster *cluster = degraded_cluster(1);
+
+	(void)state;
+	*unused_sector(cluster, 0) = 1;
+	await_next_check(cluster);
+	*unused_sector(cluster, 0) = 0;
+	pass_ms(cluster, 60000);
+	assert_true(leg_is_suspended(cluster, 1, 0));
+	cluster_free(cluster);
+}
+
+static void rejected_disk_is_not_re_added(void **state)
+{
+	struct small_cluster *cluster = cluster_active_on(1);
+	const struct label label = label_on_disk(cluster, 0);
+	const struct command re_add = leg_command(0, LEG_BUILDING, &label.legs[0].disk);
+	const char *text;
+
+	(void)state;
+	roll_back_two_heartbeats(cluster, 0);
+	await_next_check(cluster);
+	assert_int_equal(command(cluster, 1, &re_add, &text), -EBUSY);
+	assert_contains(text, "needs a full rebuild");
+	replace_leg(cluster, 0);
+	cluster_free(cluster);
+}
+
+/* --- a visible snapshot --- */
+
+static void visible_snapshot_does_not_displace_a_disk_in_use(void **state)
+{
+	struct small_cluster *cluster = cluster_active_on(1);
+
+	(void)state;
+	snapshot_take(cluster, 0);
+	snapshot_appears(cluster, 0);
+	node_kill_daemon(cluster, 1);
+	node_start(cluster, 1, false);
+	pass_ms(cluster, FAILOVER_MS);
+	writes(cluster, 1, 5);
+	assert_true(marked_on_disk(cluster, 0, 1, 5));
+	assert_both_legs_in_sync(cluster);
+	cluster_free(cluster);
+}
+
+int main(void)
+{
+	const struct CMUnitTest tests[] = {
+	    cmocka_unit_test(rolled_back_leg_is_refused_at_activation),
+	    cmocka_unit_test(superblock_of_a_rolled_back_leg_does_not_fail_the_intact_one),
+	    cmocka_unit_test(receipts_of_a_failed_leg_do_not_reject_the_leg_in_use),
+	    cmocka_unit_test(deactivation_leaves_no_detection_window),
+	    cmocka_unit_test(activation_leaves_a_receipt_before_the_first_write),
+	    cmocka_unit_test(power_cut_between_the_two_writes_costs_no_rebuild),
+	    cmocka_unit_test(rolled_back_leg_fails_within_one_interval),
+	    cmocka_unit_test(rejected_leg_is_suspended_without_quorum),
+	    cmocka_unit_test(rejection_leaves_a_receipt_on_the_other_leg),
+	    cmocka_unit_test(leg_is_still_checked_while_it_is_being_failed),
+	    cmocka_unit_test(resync_checks_the_source_before_each_window),
+	    cmocka_unit_test(own_writes_expose_a_rollback_of_the_only_leg),
+	    cmocka_unit_test(run_directory_exposes_a_rollback_during_a_daemon_restart),
+	    cmocka_unit_test(older_superblock_exposes_a_rollback),
+	    cmocka_unit_test(gap_between_the_counts_exposes_a_rollback),
+	    cmocka_unit_test(lone_heartbeat_exposes_a_rollback),
+	    cmocka_unit_test(foreign_sector_fails_the_leg),
+	    cmocka_unit_test(heartbeat_of_another_disk_fails_the_leg),
+	    cmocka_unit_test(contended_disk_suspends_both_legs),
+	    cmocka_unit_test(fault_in_a_single_read_does_not_fail_the_leg),
+	    cmocka_unit_test(fault_in_a_single_search_does_not_refuse_the_activation),
+	    cmocka_unit_test(rejected_disk_is_not_reopened),
+	    cmocka_unit_test(rejected_disk_is_not_re_added),
+	    cmocka_unit_test(visible_snapshot_does_not_displace_a_disk_in_use),
+	};
+
+	return cmocka_run_group_tests(tests, NULL, NULL);
+}

@@ -1,0 +1,113 @@
+/* SPDX-License-Identifier: GPL-2.0-or-later */
+/* Gives the cores samples of the I/O statistics, and checks guarantee 8: the status shows what users experience. */
+#include "daemon/core/io_samples.h"
+#include "tests/sim/sim.h"
+
+static uint64_t later(uint64_t a_ns, uint64_t b_ns)
+{
+	return a_ns > b_ns ? a_ns : b_ns;
+}
+
+/* A daemon cannot know what happened before it started, or while it stood still. */
+static uint64_t watching_since_ns(const struct sim_node *node)
+{
+	return later(node->started_ns, node->paused_until_ns);
+}
+
+static void take_sample(const struct sim *sim, const struct sim_node *node, unsigned mirror, uint64_t at_ns)
+{
+	const struct sim_device *device = &node->devices[mirror];
+	bool at_start = (sim->options.seed + node->id) % 2;
+	struct io_sample sample = {
+	    .mirror = sample_device(node->kernel, device->number, !device->closed || device->bios, at_start)};
+
+	for (unsigned leg = 0; leg < LEGS; leg++)
+		sample.legs[leg] = sample_device(node->kernel, device->legs[leg], true, at_start);
+	core_take_sample(node->core, at_ns, &sim->mirrors[mirror].label.mirror, &sample);
+}
+
+/* Why the mirror must be reported as failed; NULL if it need not be. */
+static const char *find_outage(const struct sim_node *node, unsigned mirror, uint64_t at_ns)
+{
+	uint64_t since_ns = watching_since_ns(node), error_ns = node->devices[mirror].error_ns;
+
+	if (error_ns > since_ns && at_ns >= error_ns + SAMPLED_ERROR_NS &&
+	    at_ns < error_ns + IO_OUTAGE_NS - SAMPLED_ERROR_NS && !node->devices[mirror].closed)
+		return "has failed";
+	for (const struct user_bio *bio = node->bios; bio < node->bios + SIM_BIOS; bio++)
+		if (bio->id && bio->mirror == mirror &&
+		    at_ns >= later(bio->visible_ns, since_ns) + SAMPLED_OUTAGE_NS)
+			return "has waited for 11 s";
+	return NULL;
+}
+
+static struct status_mirror status_of(const struct sim *sim, const struct sim_node *node, unsigned mirror,
+				      uint64_t at_ns)
+{
+	struct core_status *status = core_status_new(node->core, at_ns);
+	struct status_mirror found = {.state = MIRROR_JOINING};
+
+	for (size_t i = 0; i < status->mirror_count; i++)
+		if (uuid_equal(&status->mirrors[i].mirror, &sim->mirrors[mirror].label.mirror))
+			found = status->mirrors[i];
+	core_status_free(status);
+	return found;
+}
+
+static bool has_hung_lately(const struct sim *sim, const struct uuid *disk, uint64_t at_ns)
+{
+	for (unsigned i = 1; i <= SIM_DISKS; i++)
+		if (uuid_equal(&sim->disks[i].uuid, disk))
+			return sim->disks[i].hung_until_ns + SECOND > at_ns;
+	return true; /* it has been prepared for another use since */
+}
+
+static void check_status(struct sim *sim, const struct sim_node *node, unsigned mirror, uint64_t at_ns)
+{
+	const char *outage = find_outage(node, mirror, at_ns);
+	bool is_healthy = !(sim->options.faults & ~(1u << FAULT_LIFE)) && !sim->options.script;
+	struct status_mirror status;
+
+	if (!outage && !is_healthy)
+		return;
+	status = status_of(sim, node, mirror, at_ns);
+	if (outage && (status.state != MIRROR_FAILED || status.trouble.reason == REASON_NONE))
+		sim_fail(sim, 8, "node %u: I/O on %s %s, but the status is %s, %s", node->id,
+			 sim->mirrors[mirror].name, outage, mirror_state_name(status.state),
+			 status_reason_name(status.trouble.reason));
+	if (!outage && (status.oldest_wait_ns >= IO_OUTAGE_NS || status.io_errors))
+		sim_fail(sim, 8, "node %u: false alarm for %s: %s", node->id, status.name,
+			 status.trouble.text);
+	for (unsigned leg = 0; leg < LEGS; leg++)
+		if (status.legs[leg].fault == LEG_FAULT_HUNG && at_ns > node->paused_until_ns + SECOND &&
+		    !has_hung_lately(sim, &status.legs[leg].disk, at_ns))
+			sim_fail(sim, 8, "node %u blames leg %u of %s, which answers", node->id, leg,
+				 status.name);
+}
+
+void monitoring_advance(struct sim *sim, uint64_t until_ns)
+{
+	uint64_t at_ns;
+
+	while (sample_clock_tick(&sim->sample_clock, until_ns, &at_ns))
+		for (const struct sim_node *node = &sim->nodes[1]; node <= &sim->nodes[sim->node_count];
+		     node++)
+			for (unsigned i = 0;
+			     i < sim->mirror_count && node->core && node->paused_until_ns < at_ns; i++) {
+				take_sample(sim, node, i, at_ns);
+				check_status(sim, node, i, at_ns);
+			}
+}
+
+void monitoring_bio_done(const struct sim *sim, struct sim_node *node, const struct user_bio *ended,
+			 int error)
+{
+	/* The kernel keeps no record of a failed discard. */
+	if (error && ended->type != KERNEL_DISCARD)
+		node->devices[ended->mirror].error_ns = sim->now_ns;
+	for (struct user_bio *bio = node->bios; bio < node->bios + SIM_BIOS; bio++)
+		if (bio->id && bio->mirror == ended->mirror &&
+		    (bio->type == KERNEL_READ) == (ended->type == KERNEL_READ))
+			bio->visible_ns = discount_wait(later(bio->visible_ns, watching_since_ns(node)),
+							sim->now_ns, sim->now_ns - ended->begun_ns);
+}

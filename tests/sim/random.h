@@ -1,0 +1,15 @@
+/* SPDX-License-Identifier: GPL-2.0-or-later */
+/* Reproducible random numbers for the simulators: xoshiro256**, seeded by splitmix64. */
+#ifndef TESTS_SIM_RANDOM_H
+#define TESTS_SIM_RANDOM_H
+
+#include <stdint.h>
+
+struct random {
+	uint64_t state[4];
+};
+
+void random_seed(struct random *random, uint64_t seed);
+uint64_t random_next(struct random *random);
+
+#endif

@@ -1,0 +1,113 @@
+/* SPDX-License-Identifier: GPL-2.0-or-later */
+#include "tests/sim/seeds.h"
+
+#include <errno.h>
+#include <inttypes.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+#include <sys/mman.h>
+#include <sys/wait.h>
+#include <time.h>
+#include <unistd.h>
+
+/* Shared between a worker and its parent. */
+struct progress {
+	uint64_t seed, done, steps, failed;
+};
+
+static double now_seconds(void)
+{
+	struct timespec now;
+
+	clock_gettime(CLOCK_MONOTONIC, &now);
+	return (double)now.tv_sec + (double)now.tv_nsec / 1e9;
+}
+
+/* The worker runs every `jobs`th seed from progress->seed on. */
+static pid_t worker_start(const struct seeds *seeds, struct progress *progress)
+{
+	pid_t pid;
+
+	fflush(stdout);
+	pid = fork();
+	if (pid)
+		return pid;
+	for (; progress->seed <= seeds->last; progress->seed += seeds->jobs) {
+		uint64_t steps = 0;
+
+		progress->failed += !seeds->run(seeds->context, progress->seed, &steps);
+		fflush(stdout);
+		progress->done++;
+		progress->steps += steps;
+		if (progress->failed && seeds->fail_fast)
+			break;
+	}
+	exit(0); /* not _exit(2): coverage data is written at exit */
+}
+
+/* Returns whether to continue after the seed at which a worker crashed. */
+static bool worker_crashed(const struct seeds *seeds, struct progress *progress, int status)
+{
+	printf("seed %" PRIu64 ": crashed, %s %d\n", progress->seed,
+	       WIFSIGNALED(status) ? "signal" : "status",
+	       WIFSIGNALED(status) ? WTERMSIG(status) : WEXITSTATUS(status));
+	progress->failed++;
+	progress->done++;
+	progress->seed += seeds->jobs;
+	return !seeds->fail_fast && progress->seed <= seeds->last;
+}
+
+int seeds_run(const struct seeds *seeds)
+{
+	struct progress *progress = mmap(NULL, seeds->jobs * sizeof(*progress), PROT_READ | PROT_WRITE,
+					 MAP_SHARED | MAP_ANONYMOUS, -1, 0);
+	uint64_t done = 0, steps = 0, failed = 0;
+	unsigned running = seeds->jobs;
+	double start = now_seconds();
+	pid_t pids[SEEDS_JOBS_MAX] = {0};
+
+	if (progress == MAP_FAILED)
+		return 2;
+	for (unsigned i = 0; i < seeds->jobs; i++) {
+		progress[i].seed = seeds->first + i;
+		pids[i] = worker_start(seeds, &progress[i]);
+	}
+	while (running) {
+		int status;
+		pid_t pid = wait(&status);
+
+		for (unsigned i = 0; i < seeds->jobs; i++) {
+			if (pids[i] != pid)
+				continue;
+			running--;
+			if ((WIFEXITED(status) && !WEXITSTATUS(status)) ||
+			    !worker_crashed(seeds, &progress[i], status))
+				break;
+			pids[i] = worker_start(seeds, &progress[i]);
+			running++;
+		}
+	}
+	for (unsigned i = 0; i < seeds->jobs; i++) {
+		done += progress[i].done;
+		steps += progress[i].steps;
+		failed += progress[i].failed;
+	}
+	printf("%" PRIu64 " seeds, %" PRIu64 " events, %.0f events/s, %" PRIu64 " failed\n", done, steps,
+	       (double)steps / (now_seconds() - start), failed);
+	munmap(progress, seeds->jobs * sizeof(*progress));
+	return failed ? 1 : 0;
+}
+
+bool seeds_parse_range(const char *text, uint64_t *ret_first, uint64_t *ret_last)
+{
+	char *end;
+
+	errno = 0;
+	*ret_first = *ret_last = strtoull(text, &end, 10);
+	if (end != text && !strncmp(end, "..", 2)) {
+		text = end + 2;
+		*ret_last = strtoull(text, &end, 10);
+	}
+	return !errno && end != text && !*end && *ret_first <= *ret_last;
+}

@@ -1,0 +1,26 @@
+/* SPDX-License-Identifier: GPL-2.0-or-later */
+/* Run a range of simulator seeds in worker processes, so that a crash costs only the seed that caused it. */
+#ifndef TESTS_SIM_SEEDS_H
+#define TESTS_SIM_SEEDS_H
+
+#include <stdbool.h>
+#include <stdint.h>
+
+#define SEEDS_JOBS_MAX 64
+
+struct seeds {
+	uint64_t first, last;
+	unsigned jobs;
+	bool fail_fast;
+	/* Runs one seed. If it fails, prints a line that begins with "seed N: " and returns false. */
+	bool (*run)(const void *context, uint64_t seed, uint64_t *ret_steps);
+	const void *context;
+};
+
+/* Prints a summary and returns the exit status: 0 if all seeds passed, 1 if one failed, 2 on other errors. */
+int seeds_run(const struct seeds *seeds);
+
+/* Parses "N" or "A..B". */
+bool seeds_parse_range(const char *text, uint64_t *ret_first, uint64_t *ret_last);
+
+#endif

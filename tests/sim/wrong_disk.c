@@ -1,0 +1,301 @@
+/* SPDX-License-Identifier: GPL-2.0-or-later */
+/*
+ * The faults `rollback`, `clone` and `overwrite`. They hit the first mirror, one incident at a time. A rollback happens only
+ * outside the detection window of mirrorlogd(8), so wrong_disk_check.c can require that each incident is detected.
+ */
+#include <stdlib.h>
+#include <string.h>
+
+#include "tests/sim/sim.h"
+
+static bool is_enabled(const struct sim *sim, enum fault_kind kind)
+{
+	return (sim->options.faults >> kind & 1) != 0;
+}
+
+static void copy_content(struct sim_disk *to, const struct sim_disk *from)
+{
+	memcpy(to->metadata, from->metadata, from->metadata_bytes);
+	memcpy(to->blocks, from->blocks, sizeof(to->blocks));
+	to->label_known = false;
+	to->headers_known = 0;
+}
+
+static void take_snapshot(struct sim *sim, struct sim_disk *disk)
+{
+	struct sim_disk *snapshot = &sim->disks[SIM_SNAPSHOT];
+
+	free(snapshot->metadata);
+	*snapshot = *disk;
+	snapshot->number = SIM_SNAPSHOT;
+	snapshot->metadata = sim_alloc(disk->metadata_bytes);
+	copy_content(snapshot, disk);
+	sim_trace(sim, 0, "snapshot of disk %u", disk->number);
+}
+
+static uint32_t nodes_in_use(const struct sim *sim)
+{
+	uint32_t nodes = 0;
+
+	for (unsigned node = 1; node <= sim->node_count; node++)
+		if (sim->nodes[node].up && sim->nodes[node].devices[0].remembered)
+			nodes |= UINT32_C(1) << node;
+	return nodes;
+}
+
+/* Both legs are in sync, and neither disk has ever failed. */
+static bool is_steady(struct sim *sim)
+{
+	const struct label *label = truth_label(sim, 0);
+
+	for (unsigned leg = 0; leg < LEGS; leg++)
+		if (label->legs[leg].state != LEG_GOOD || truth_disk(sim, 0, leg)->troubled)
+			return false;
+	return !label->note.wanted;
+}
+
+static bool other_leg_is_complete(struct sim *sim)
+{
+	const struct label *label = truth_label(sim, 0);
+	unsigned other = 1 - sim->incident.leg;
+
+	return label->legs[other].state == LEG_GOOD && !(label->note.wanted && label->note.leg == other) &&
+	       truth_disk(sim, 0, other)->broken == 0;
+}
+
+static void end_incident(struct sim *sim)
+{
+	sim->incident = (struct incident){.due_ns = sim->now_ns + sim_between(sim, 0, 8 * SECOND)};
+}
+
+static void begin_incident(struct sim *sim)
+{
+	struct incident *incident = &sim->incident;
+	enum fault_kind kind = (enum fault_kind)sim_between(sim, FAULT_ROLLBACK, FAULT_OVERWRITE);
+
+	if (!is_enabled(sim, kind))
+		return;
+	*incident = (struct incident){.stage = INCIDENT_PLANNED,
+				      .kind = kind,
+				      .leg = (unsigned)sim_below(sim, LEGS),
+				      .moment = (enum incident_moment)sim_below(sim, MOMENTS_END),
+				      .snapshot_inactive = sim_chance(sim, 30)};
+}
+
+/* Users leave the mirror on all nodes. Returns true once it is inactive everywhere. */
+static bool deactivate_everywhere(struct sim *sim)
+{
+	for (unsigned node = 1; node <= sim->node_count; node++) {
+		struct sim_device *device = &sim->nodes[node].devices[0];
+
+		device->closed |= device->number >= 0;
+		device->rest_until_ns = sim->now_ns + SECOND;
+	}
+	return nodes_in_use(sim) == 0;
+}
+
+static void prepare(struct sim *sim)
+{
+	struct incident *incident = &sim->incident;
+
+	incident->disk = truth_disk(sim, 0, incident->leg);
+	if (incident->disk == NULL || (incident->snapshot_inactive && !deactivate_everywhere(sim)))
+		return;
+	take_snapshot(sim, incident->disk);
+	incident->stage = INCIDENT_READY;
+	incident->steady = true;
+	incident->old_nodes = nodes_in_use(sim);
+	incident->due_ns = sim->now_ns + (sim_chance(sim, 50) ? 0 : sim_below(sim, 10 * SECOND));
+}
+
+/* The other leg has a receipt for a heartbeat that the snapshot lacks. */
+static bool has_receipt(struct sim *sim)
+{
+	const struct sim_disk *disks[] = {&sim->disks[SIM_SNAPSHOT],
+					  truth_disk(sim, 0, 1 - sim->incident.leg)};
+	struct heartbeats found[2];
+	struct label label;
+
+	for (unsigned i = 0; i < 2; i++) {
+		if (label_decode(disks[i]->metadata, &label) != LABEL_GOOD)
+			return false;
+		heartbeats_init(&found[i], &label, disks[i]->metadata);
+	}
+	for (unsigned i = 0; i < sim->node_count; i++)
+		if (uuid_equal(&found[1].nodes[i].newest.other.disk, &found[0].disk) &&
+		    found[1].nodes[i].newest.other.number > found[0].nodes[i].newest.shared)
+			return true;
+	return false;
+}
+
+/* A lost write is also outside the window if its node activated the mirror after the snapshot, or has deactivated it since. */
+static void track_window(struct sim *sim)
+{
+	struct incident *incident = &sim->incident;
+	uint32_t in_use = nodes_in_use(sim);
+
+	incident->steady &= is_steady(sim);
+	for (unsigned node = 1; node <= sim->node_count; node++)
+		if (!sim->nodes[node].up)
+			incident->writers &= ~(UINT32_C(1) << node);
+	if (incident->steady && (incident->writers & ~(incident->old_nodes & in_use)) != 0)
+		incident->outside_window = true;
+	incident->old_nodes &= in_use;
+}
+
+static bool heartbeat_is_in_flight(const struct sim *sim)
+{
+	const struct disk_io *io;
+
+	TAILQ_FOREACH (io, &sim->ios, link)
+		if (io->type == EFFECT_WRITE && io->disks[0] == sim->incident.disk &&
+		    io->extents[0].offset_bytes < (uint64_t)LABEL_BYTES)
+			return true;
+	return false;
+}
+
+static bool moment_has_come(struct sim *sim)
+{
+	struct incident *incident = &sim->incident;
+
+	if (sim->now_ns < incident->due_ns || !other_leg_is_complete(sim))
+		return false;
+	if (incident->moment == MOMENT_HEARTBEAT && !heartbeat_is_in_flight(sim))
+		return false;
+	if (incident->moment == MOMENT_INACTIVE && (!incident->written || !deactivate_everywhere(sim)))
+		return false;
+	if (incident->kind == FAULT_OVERWRITE || incident->outside_window)
+		return true;
+	incident->due_ns = sim->now_ns + 50 * MS;
+	return has_receipt(sim);
+}
+
+static void strike(struct sim *sim)
+{
+	struct incident *incident = &sim->incident;
+	struct sim_disk *disk = incident->disk;
+
+	if (incident->moment == MOMENT_POWER_CUT)
+		fault_power_cut(sim);
+	sim_trace(sim, 0, "%s of disk %u, leg %u, which is %s", fault_name(incident->kind), disk->number,
+		  incident->leg, leg_state_name(truth_label(sim, 0)->legs[incident->leg].state));
+	if (incident->kind == FAULT_ROLLBACK) {
+		copy_content(disk, &sim->disks[SIM_SNAPSHOT]);
+	} else {
+		/* Zeroes everywhere, or another program's superblock in the blocks of node 1. */
+		if (sim_chance(sim, 50))
+			disk_clear_metadata(disk);
+		else
+			memset(disk->metadata, 0xa5, HEARTBEAT_NODE_BYTES);
+		memset(disk->blocks, 0, sizeof(disk->blocks));
+		disk->label_known = false;
+	}
+	disk->wrong = true;
+	incident->stage = INCIDENT_STRUCK;
+	incident->counted_ns = sim->now_ns;
+	incident->old_nodes = nodes_in_use(sim);
+}
+
+/* --- clones --- */
+
+static bool can_answer(const struct sim *sim, unsigned peer, unsigned joiner)
+{
+	const struct sim_node *node = &sim->nodes[peer];
+
+	return peer != joiner && node->core != NULL && node->connected && node->devices[0].number >= 0 &&
+	       !node->devices[0].closed && node->view == sim->nodes[joiner].view;
+}
+
+static void show_clone(struct sim *sim, unsigned joiner)
+{
+	struct incident *incident = &sim->incident;
+
+	for (unsigned peer = 1; peer <= sim->node_count; peer++)
+		if (can_answer(sim, peer, joiner))
+			incident->peer = peer;
+	if (incident->peer == 0)
+		return;
+	incident->disk = truth_disk(sim, 0, incident->leg);
+	take_snapshot(sim, incident->disk);
+	sim->disks[SIM_SNAPSHOT].wrong = true;
+	sim_trace(sim, joiner, "sees a clone in place of disk %u", incident->disk->number);
+	incident->stage = INCIDENT_CLONE_SHOWN;
+	incident->joiner = joiner;
+	incident->view = sim->nodes[joiner].view;
+	incident->due_ns = sim->now_ns + sim_between(sim, SECOND, 5 * SECOND);
+}
+
+struct sim_disk *wrong_disk_seen(struct sim *sim, unsigned node, struct sim_disk *disk, bool activates)
+{
+	const struct incident *incident = &sim->incident;
+
+	if (incident->stage == INCIDENT_PLANNED && incident->kind == FAULT_CLONE && activates &&
+	    !sim->nodes[node].devices[0].remembered && disk == truth_disk(sim, 0, incident->leg) &&
+	    is_steady(sim))
+		show_clone(sim, node);
+	return incident->stage == INCIDENT_CLONE_SHOWN && node == incident->joiner && disk == incident->disk
+		   ? &sim->disks[SIM_SNAPSHOT]
+		   : disk;
+}
+
+static void follow_clone(struct sim *sim)
+{
+	struct incident *incident = &sim->incident;
+	const struct sim_node *joiner = &sim->nodes[incident->joiner];
+
+	incident->unanswered |= !can_answer(sim, incident->peer, incident->joiner) ||
+				joiner->view != incident->view || !is_steady(sim);
+	if (sim->now_ns < incident->due_ns || (joiner->up && joiner->devices[0].remembered))
+		return;
+	for (unsigned i = 0; i < SIM_COMMANDS; i++)
+		if (joiner->commands[i].token != 0)
+			return;
+	end_incident(sim);
+}
+
+static void follow_wrong_leg(struct sim *sim)
+{
+	struct incident *incident = &sim->incident;
+
+	incident->old_nodes &= nodes_in_use(sim);
+	wrong_disk_count_time(sim);
+	if (truth_disk(sim, 0, incident->leg) != incident->disk) {
+		end_incident(sim);
+	} else if (!other_leg_is_complete(sim)) {
+		sim_trace(sim, 0, "no intact leg has all data: nothing more is promised");
+		sim->finished = true;
+	} else if (truth_label(sim, 0)->legs[incident->leg].state != LEG_OUT) {
+		sim->mirrors[0].fault_ns = sim->now_ns;
+	}
+}
+
+void wrong_disk_step(struct sim *sim)
+{
+	struct incident *incident = &sim->incident;
+
+	if ((sim->options.faults & WRONG_DISK_FAULTS) == 0)
+		return;
+	if (sim->settling && incident->stage < INCIDENT_STRUCK) {
+		incident->stage = INCIDENT_NONE;
+		return;
+	}
+	switch (incident->stage) {
+	case INCIDENT_NONE:
+		if (sim->now_ns >= incident->due_ns)
+			begin_incident(sim);
+		break;
+	case INCIDENT_PLANNED:
+		if (incident->kind != FAULT_CLONE)
+			prepare(sim);
+		break;
+	case INCIDENT_READY:
+		track_window(sim);
+		if (truth_disk(sim, 0, incident->leg) != incident->disk)
+			end_incident(sim);
+		else if (moment_has_come(sim))
+			strike(sim);
+		break;
+	case INCIDENT_STRUCK: follow_wrong_leg(sim); break;
+	case INCIDENT_CLONE_SHOWN: follow_clone(sim); break;
+	}
+}

@@ -1,0 +1,102 @@
+/* SPDX-License-Identifier: GPL-2.0-or-later */
+/* Guarantee 7: a disk that was rolled back, cloned or overwritten is no longer used, and no other disk is ever rejected. */
+#include <string.h>
+
+#include "tests/sim/sim.h"
+
+/* The window of mirrorlogd(8): until the next check. That takes a few I/Os, and then the leg is suspended. */
+#define CHECK_NS     (200 * MS)
+#define DETECTION_NS (HEARTBEAT_INTERVAL_S * SECOND + CHECK_NS)
+#define SLOW_NS	     (50 * MS) /* an I/O that takes longer is not covered by CHECK_NS */
+
+/* A node that missed a leg's failure may still have the former disk open. */
+static bool is_about_reused_disk(const struct sim *sim, const char *text)
+{
+	for (size_t i = 0; i < sizeof(sim->mirrors) / sizeof(sim->mirrors[0]); i++)
+		if (sim->mirrors[i].reused && strstr(text, sim->mirrors[i].name) != NULL)
+			return strstr(text, disk_fault_text(DISK_REASSIGNED)) != NULL;
+	return false;
+}
+
+void wrong_disk_message(struct sim *sim, unsigned node, const char *text)
+{
+	struct incident *incident = &sim->incident;
+	const char *leg = strstr(text, "leg ");
+
+	if (is_about_reused_disk(sim, text))
+		return;
+	if (strstr(text, disk_fault_text(DISK_STALE)) == NULL &&
+	    strstr(text, disk_fault_text(DISK_REASSIGNED)) == NULL &&
+	    strstr(text, disk_fault_text(DISK_OVERWRITTEN)) == NULL &&
+	    strstr(text, disk_fault_text(DISK_CONTENDED)) == NULL)
+		return;
+	if (incident->stage < INCIDENT_STRUCK || strstr(text, sim->mirrors[0].name) == NULL ||
+	    (leg != NULL && leg[strlen("leg ")] == (char)('1' - incident->leg)) ||
+	    (incident->stage == INCIDENT_CLONE_SHOWN && node != incident->joiner))
+		sim_fail(sim, 7, "node %u rejects a healthy disk: %s", node, text);
+	if (strstr(text, "is no longer used") != NULL)
+		incident->rejected_by[node] = sim->nodes[node].daemon;
+}
+
+void wrong_disk_io_delayed(struct sim *sim, unsigned number, uint64_t delay_ns)
+{
+	struct sim_node *node = &sim->nodes[number];
+
+	if (delay_ns > SLOW_NS && sim->now_ns + delay_ns > node->slow_until_ns)
+		node->slow_until_ns = sim->now_ns + delay_ns;
+}
+
+/* A node's clock for the detection window stops while its daemon is stopped, or waits for a slow disk. */
+void wrong_disk_count_time(struct sim *sim)
+{
+	struct incident *incident = &sim->incident;
+
+	for (unsigned number = 1; number <= sim->node_count; number++) {
+		const struct sim_node *node = &sim->nodes[number];
+		const uint64_t stops_ns[] = {node->started_ns, node->paused_until_ns, node->slow_until_ns};
+		uint64_t from_ns = incident->counted_ns;
+
+		for (size_t i = 0; i < sizeof(stops_ns) / sizeof(*stops_ns); i++)
+			if (stops_ns[i] > from_ns)
+				from_ns = stops_ns[i];
+		if (node->core != NULL && from_ns < sim->now_ns)
+			incident->elapsed_ns[number] += sim->now_ns - from_ns;
+	}
+	incident->counted_ns = sim->now_ns;
+}
+
+static bool is_overdue(const struct sim *sim, unsigned node)
+{
+	return sim->incident.elapsed_ns[node] > DETECTION_NS;
+}
+
+/* Only a node that had the mirror in use when the fault struck may use the disk, until its next check. */
+void wrong_disk_used(struct sim *sim, unsigned node, const struct sim_disk *disk, const char *how)
+{
+	const struct incident *incident = &sim->incident;
+
+	if (!disk->wrong)
+		return;
+	if (incident->stage == INCIDENT_CLONE_SHOWN && incident->unanswered) {
+		sim_trace(sim, node, "no active node could answer the challenge: nothing more is promised");
+		sim->finished = true;
+	} else if (incident->stage != INCIDENT_STRUCK || disk != incident->disk ||
+		   (incident->old_nodes >> node & 1) == 0 || is_overdue(sim, node)) {
+		sim_fail(sim, 7, "node %u %s disk %u, which is a wrong disk", node, how, disk->number);
+	}
+}
+
+void wrong_disk_copy_begins(struct sim *sim, unsigned node, const struct sim_disk *source)
+{
+	wrong_disk_used(sim, node, source, "copies from");
+	if (source->wrong && sim->incident.rejected_by[node] == sim->nodes[node].daemon)
+		sim_fail(sim, 7, "node %u copies from disk %u, which it has rejected", node, source->number);
+}
+
+void wrong_disk_data_written(struct sim *sim, unsigned node, const struct sim_disk *disk)
+{
+	if (sim->incident.stage != INCIDENT_READY || disk != sim->incident.disk)
+		return;
+	sim->incident.writers |= UINT32_C(1) << node;
+	sim->incident.written = true;
+}

@@ -1,0 +1,161 @@
+/* SPDX-License-Identifier: GPL-2.0-or-later */
+/* The extension of superblocks and slot headers (protocol/FORMATS), as this release and later ones write it. */
+#include "tests/unit/unit.h"
+
+#include <errno.h>
+
+#include "protocol/extension.h"
+#include "protocol/fields.h"
+#include "protocol/heartbeat.h"
+
+#define NODE 2
+
+static const uint8_t records[] = {7, 0, 2, 0, 'h', 'i', 0xff, 0xff, 0, 0};
+static const struct extension compatible = {.features.compatible = UINT64_MAX,
+					    .records = records,
+					    .records_bytes = sizeof(records)};
+static const struct extension incompatible = {.features.incompatible = UINT64_C(1) << 63};
+static const struct extension malformed = {.records = records, .records_bytes = sizeof(records) - 1};
+static const struct area_header header = {.state = AREA_IN_USE, .life = 5, .lock = {.first = 1, .count = 2}};
+
+static struct label label_of(uint64_t generation)
+{
+	struct label label = {.name = "data", .generation = generation, .mirror = {{9}}, .areas = 3};
+
+	label.legs[0].disk.bytes[0] = 1;
+	label.legs[1].disk.bytes[0] = 2;
+	assert_int_equal(label_lay_out(&label, UINT64_C(1) << 30), 0);
+	return label;
+}
+
+static void assert_own_extension(const uint8_t *block)
+{
+	uint8_t expected[BLOCK_BYTES - SECTOR_BYTES] = "mirrorlogd extn ";
+
+	memcpy(expected + 16, block + 504, 8);
+	bytes_put_u64(expected + 24, FEATURES_COMPATIBLE);
+	sector_seal(expected);
+	assert_memory_equal(block + SECTOR_BYTES, expected, sizeof(expected));
+}
+
+static void compatible_flags_and_records_are_skipped_and_not_rewritten(void **state)
+{
+	struct label label = label_of(1);
+	struct area_header found;
+	uint8_t block[BLOCK_BYTES];
+
+	(void)state;
+	label_encode(&label, block);
+	extension_sector_encode(&compatible, block);
+	assert_int_equal(label_decode_block(block, &label), LABEL_GOOD);
+	label_encode(&label, block);
+	assert_own_extension(block);
+
+	area_header_encode(&header, NODE, block);
+	extension_sector_encode(&compatible, block);
+	assert_int_equal(area_header_decode(block, NODE, &found), 0);
+	assert_int_equal(found.lock.count, 2);
+	area_header_encode(&found, NODE, block);
+	assert_own_extension(block);
+}
+
+static void an_unsupported_extension_makes_the_header_lock_everything(void **state)
+{
+	const struct extension *extensions[] = {&incompatible, &malformed};
+	struct area_header found;
+	uint8_t block[BLOCK_BYTES];
+
+	(void)state;
+	for (size_t i = 0; i < 2; i++) {
+		area_header_encode(&header, NODE, block);
+		extension_sector_encode(extensions[i], block);
+		assert_int_equal(area_header_decode(block, NODE, &found), -EBADMSG);
+		assert_true(window_contains(found.lock, 0) &&
+			    window_contains(found.lock, LOG_REGIONS_MAX - 1));
+	}
+}
+
+static void assert_newer(const uint8_t *disk)
+{
+	struct label label;
+
+	assert_int_equal(label_decode(disk, &label), LABEL_NEWER);
+	assert_string_equal(label.name, "data");
+	assert_int_equal(label.mirror.bytes[0], 9);
+}
+
+static void an_unsupported_superblock_never_selects_an_older_one(void **state)
+{
+	static uint8_t disk[LABEL_BYTES];
+	struct label older = label_of(1), newer = label_of(65);
+	uint8_t *block = disk + BLOCK_BYTES;
+
+	(void)state;
+	label_encode(&older, disk);
+	label_encode(&newer, block);
+	extension_sector_encode(&incompatible, block);
+	assert_newer(disk);
+	extension_sector_encode(&malformed, block);
+	assert_newer(disk);
+	label_encode(&newer, block);
+	block[300] = 1;
+	sector_seal(block);
+	assert_newer(disk);
+}
+
+static void an_invalid_name_is_not_passed_on(void **state)
+{
+	struct label label = label_of(1);
+	uint8_t block[BLOCK_BYTES];
+
+	(void)state;
+	label_encode(&label, block);
+	memset(block + 36, '\n', MIRROR_NAME_BYTES);
+	sector_seal(block);
+	assert_int_equal(label_decode_block(block, &label), LABEL_NEWER);
+	assert_string_equal(label.name, "");
+}
+
+static void a_stale_or_damaged_extension_is_ignored(void **state)
+{
+	struct label older = label_of(1), newer = label_of(129), found;
+	uint8_t block[BLOCK_BYTES], next[BLOCK_BYTES];
+
+	(void)state;
+	label_encode(&older, block);
+	extension_sector_encode(&incompatible, block);
+	block[SECTOR_BYTES + 100] ^= 1;
+	assert_int_equal(label_decode_block(block, &found), LABEL_GOOD);
+	block[SECTOR_BYTES + 100] ^= 1;
+	label_encode(&newer, next);
+	memcpy(block, next, SECTOR_BYTES); /* only sector 0 of the write has landed */
+	assert_int_equal(label_decode_block(block, &found), LABEL_GOOD);
+	assert_int_equal(found.generation, 129);
+}
+
+static void an_extension_is_no_sign_of_an_overwritten_disk(void **state)
+{
+	static uint8_t disk[LABEL_BYTES];
+	struct label label = label_of(1);
+	struct heartbeats heartbeats;
+
+	(void)state;
+	label_encode(&label, disk);
+	extension_sector_encode(&compatible, disk);
+	heartbeats_init(&heartbeats, &label, disk);
+	assert_int_equal(heartbeats.fault.kind, DISK_INTACT);
+}
+
+int main(void)
+{
+	const struct CMUnitTest tests[] = {
+	    cmocka_unit_test(compatible_flags_and_records_are_skipped_and_not_rewritten),
+	    cmocka_unit_test(an_unsupported_extension_makes_the_header_lock_everything),
+	    cmocka_unit_test(an_unsupported_superblock_never_selects_an_older_one),
+	    cmocka_unit_test(an_invalid_name_is_not_passed_on),
+	    cmocka_unit_test(a_stale_or_damaged_extension_is_ignored),
+	    cmocka_unit_test(an_extension_is_no_sign_of_an_overwritten_disk),
+	};
+
+	return cmocka_run_group_tests(tests, NULL, NULL);
+}

@@ -1,0 +1,131 @@
+/* SPDX-License-Identifier: GPL-2.0-or-later */
+/* The wire format for external tables. Daemons of different releases share it, so its bytes are pinned here. */
+#include "tests/unit/unit.h"
+
+#include <errno.h>
+
+#include "protocol/external_frame.h"
+
+/* clang-format off */
+static const uint8_t frame[] = {
+	1,
+	11, 2, 'a', 'b', 9, 0, 0, 0, 0, 0, 0, 0, 0x80, 0x08, 32, 1, 3, 7, 6, 5, /* JOIN */
+	14, 2, 'a', 'b', 9, 0, 0, 0, 0, 0, 0, 0, 2, 4, 0,                       /* MARK */
+	5, 0xac, 0x02,                                                          /* CONFIRM */
+	1,                                                                      /* COMPLETE */
+};
+/* clang-format on */
+
+/* Returns the result of the first call that yields no record. */
+static int read_all(const uint8_t *bytes, size_t size_bytes, struct bytes_writer *again)
+{
+	struct external_record record;
+	struct bytes_reader reader;
+	int result = external_frame_open(&reader, bytes, size_bytes);
+
+	bytes_writer_clear(again);
+	external_frame_begin(again);
+	while (result >= 0 && (result = external_frame_next(&reader, &record)) == 1) {
+		external_frame_put(again, &record, &record.regions);
+		region_set_fini(&record.regions);
+	}
+	return result;
+}
+
+static void test_records_have_fixed_bytes(void **state)
+{
+	struct external_record record =
+	    {.type = XR_JOIN, .uuid = "ab", .table = 9, .value = 7, .previous = 6, .excluded = 5};
+	struct region_set regions = REGION_SET_EMPTY;
+	struct bytes_writer writer;
+
+	(void)state;
+	record.geometry = (struct log_geometry){.length_sectors = 1024,
+						.region_sectors = 32,
+						.disk = true,
+						.leg_count = 3};
+	region_set_add_range(&regions, 4, 6);
+	bytes_writer_init(&writer);
+	external_frame_begin(&writer);
+	external_frame_put(&writer, &record, NULL);
+	record.type = XR_MARK;
+	external_frame_put(&writer, &record, &regions);
+	external_frame_put(&writer, &(struct external_record){.type = XR_CONFIRM, .value = 300}, NULL);
+	external_frame_put(&writer, &(struct external_record){.type = XR_COMPLETE}, NULL);
+	assert_int_equal(writer.size, sizeof(frame));
+	assert_memory_equal(writer.bytes, frame, sizeof(frame));
+
+	assert_int_equal(read_all(frame, sizeof(frame), &writer), 0);
+	assert_int_equal(writer.size, sizeof(frame));
+	assert_memory_equal(writer.bytes, frame, sizeof(frame));
+	bytes_writer_fini(&writer);
+	region_set_fini(&regions);
+}
+
+static void test_damaged_frames_are_refused(void **state)
+{
+	static const struct {
+		size_t at;
+		uint8_t value;
+	} damage[] = {
+	    {1, 0}, /* no such type */
+	    {1, XR_TYPES_END},
+	    {2, 0},  /* empty UUID */
+	    {3, 0},  /* NUL in the UUID */
+	    {15, 0}, /* region size */
+	    {16, 2}, /* log type */
+	    {17, 0}, /* number of legs */
+	    {17, 10},
+	};
+	uint8_t bytes[sizeof(frame)];
+	struct bytes_writer again;
+
+	(void)state;
+	bytes_writer_init(&again);
+	for (size_t i = 0; i < sizeof(damage) / sizeof(damage[0]); i++) {
+		memcpy(bytes, frame, sizeof(frame));
+		bytes[damage[i].at] = damage[i].value;
+		assert_int_equal(read_all(bytes, sizeof(bytes), &again), -EBADMSG);
+	}
+	for (size_t size = 1; size < sizeof(frame); size++) {
+		bool between_records = size == 1 || size == 21 || size == 36 || size == 39;
+
+		assert_int_equal(read_all(frame, size, &again), between_records ? 0 : -EBADMSG);
+	}
+	bytes[0] = EXTERNAL_FRAME_VERSION + 1;
+	assert_int_equal(read_all(bytes, sizeof(bytes), &again), -EPROTONOSUPPORT);
+	bytes_writer_fini(&again);
+}
+
+static void test_extension_is_skipped_unless_incompatible(void **state)
+{
+	/* clang-format off */
+	uint8_t bytes[] = {
+		1,
+		24, 0, 0, 0, 0, 0, 0, 0, 0x80, 0, 0, 0, 0, 0, 0, 0, 0, 6, 0, 99, 0, 2, 0, 'h', 'i', /* EXTENSION */
+		1,                                                                                  /* COMPLETE */
+	};
+	/* clang-format on */
+	struct bytes_writer again;
+
+	(void)state;
+	bytes_writer_init(&again);
+	assert_int_equal(read_all(bytes, sizeof(bytes), &again), 0);
+	assert_int_equal(again.size, sizeof(bytes));
+	assert_memory_equal(again.bytes, bytes, sizeof(bytes));
+	bytes[10] = 1;
+	assert_int_equal(read_all(bytes, sizeof(bytes), &again), -EPROTONOSUPPORT);
+	assert_int_equal(read_all(bytes, sizeof(bytes) - 2, &again), -EBADMSG);
+	bytes_writer_fini(&again);
+}
+
+int main(void)
+{
+	const struct CMUnitTest tests[] = {
+	    cmocka_unit_test(test_records_have_fixed_bytes),
+	    cmocka_unit_test(test_damaged_frames_are_refused),
+	    cmocka_unit_test(test_extension_is_skipped_unless_incompatible),
+	};
+
+	return cmocka_run_group_tests_name("external_frame", tests, NULL, NULL);
+}

@@ -1,0 +1,288 @@
+/* SPDX-License-Identifier: GPL-2.0-or-later */
+/* Extension records of frame format 2 (protocol/FORMATS), as later releases send them and as 938b367 reads them. */
+#include "tests/unit/unit.h"
+
+#include <errno.h>
+
+#include "daemon/core/replica.h"
+#include "protocol/frame.h"
+#include "protocol/frame_extension.h"
+
+/* Type numbers on the wire. */
+#define TYPE_FEATURES 1
+#define TYPE_UNKNOWN  0x7fff
+
+#define FRAME_HEADER_BYTES 8
+#define GONE_BYTES	   17
+#define CHUNK_BYTES	   15
+
+static const struct uuid MIRROR = {
+    {0x11, 0x22, 0x33, 0x44, 0x55, 0x66, 0x47, 0x88, 0x99, 0xaa, 0xbb, 0xcc, 0xdd, 0xee, 0x0f, 0x10}};
+static const node_id_t MEMBERS[] = {1, 2};
+static const struct record NODE = {.type = RECORD_NODE, .node = {.machine = 5, .boot = 6}};
+static const struct record COMPLETE = {.type = RECORD_COMPLETE, .complete = {.members = {1, 2}, .count = 2}};
+
+static struct bytes_writer frame;
+static struct replica replica;
+
+static int set_up(void **state)
+{
+	(void)state;
+	bytes_writer_init(&frame);
+	frame_begin(&frame);
+	memset(&replica, 0, sizeof(replica));
+	return replica_view(&replica, MEMBERS, 2) ? 0 : -1;
+}
+
+static int tear_down(void **state)
+{
+	(void)state;
+	replica_fini(&replica);
+	bytes_writer_fini(&frame);
+	return 0;
+}
+
+static struct frame_reader open_frame(void)
+{
+	struct frame_reader reader;
+
+	assert_int_equal(frame_open(&reader, frame.bytes, frame.size), 0);
+	return reader;
+}
+
+static struct record expect_record(struct frame_reader *reader, enum record_type type)
+{
+	struct record record;
+
+	assert_int_equal(frame_next(reader, &record), 1);
+	assert_int_equal(record.type, type);
+	return record;
+}
+
+static void expect_end(struct frame_reader *reader)
+{
+	struct record record;
+
+	assert_int_equal(frame_next(reader, &record), 0);
+}
+
+/* Applies the frame to the replica, and begins the next one. */
+static void deliver(node_id_t sender)
+{
+	struct frame_reader reader = open_frame();
+	struct record record;
+	int result;
+
+	while ((result = frame_next(&reader, &record)) == 1) {
+		replica_apply(&replica, sender, &record);
+		record_fini(&record);
+	}
+	assert_int_equal(result, 0);
+	frame_begin(&frame);
+}
+
+static void put_extension(uint16_t type, uint16_t flags, size_t size_bytes)
+{
+	struct frame_extension extension = {.type = type, .flags = flags, .size_bytes = size_bytes};
+
+	for (size_t i = 0; i < size_bytes; i++)
+		extension.payload[i] = (uint8_t)(i + 1);
+	frame_extension_write(&frame, &extension);
+}
+
+static void announce(node_id_t sender, struct features features)
+{
+	frame_put(&frame, &NODE);
+	frame_put(&frame, &(struct record){.type = RECORD_FEATURES, .features = features});
+	deliver(sender);
+}
+
+static void unknown_optional_record_is_skipped(void **state)
+{
+	static const size_t sizes[] = {0, 1, CHUNK_BYTES, CHUNK_BYTES + 1, FRAME_EXTENSION_BYTES};
+
+	(void)state;
+	for (size_t i = 0; i < sizeof(sizes) / sizeof(sizes[0]); i++) {
+		frame_begin(&frame);
+		put_extension(TYPE_UNKNOWN, 0, sizes[i]);
+		frame_put(&frame, &NODE);
+		put_extension(TYPE_UNKNOWN, 0, sizes[i]);
+		struct frame_reader reader = open_frame();
+
+		assert_int_equal(expect_record(&reader, RECORD_NODE).node.boot, NODE.node.boot);
+		expect_end(&reader);
+	}
+}
+
+static void trailing_payload_bytes_are_ignored(void **state)
+{
+	(void)state;
+	put_extension(TYPE_FEATURES, 0, 100);
+	frame_put(&frame, &NODE);
+	struct frame_reader reader = open_frame();
+	struct features features = expect_record(&reader, RECORD_FEATURES).features;
+
+	assert_int_equal(features.compatible, UINT64_C(0x0807060504030201));
+	assert_int_equal(features.incompatible, UINT64_C(0x100f0e0d0c0b0a09));
+	assert_int_equal(expect_record(&reader, RECORD_NODE).node.boot, NODE.node.boot);
+	expect_end(&reader);
+}
+
+static void short_payload_is_malformed(void **state)
+{
+	struct record record;
+
+	(void)state;
+	put_extension(TYPE_FEATURES, 0, 15);
+	struct frame_reader reader = open_frame();
+
+	assert_int_equal(frame_next(&reader, &record), -EBADMSG);
+}
+
+static void unknown_required_record_keeps_sender_incomplete(void **state)
+{
+	(void)state;
+	for (node_id_t node = 1; node <= 2; node++) {
+		frame_put(&frame, &NODE);
+		put_extension(TYPE_UNKNOWN, 0, 20);
+		frame_put(&frame, &COMPLETE);
+		deliver(node);
+	}
+	assert_true(replica_is_complete(&replica));
+
+	put_extension(TYPE_UNKNOWN, FRAME_EXTENSION_REQUIRED, 20);
+	struct frame_reader reader = open_frame();
+
+	assert_int_equal(expect_record(&reader, RECORD_UNSUPPORTED).unsupported, TYPE_UNKNOWN);
+	deliver(2);
+	assert_false(replica_is_complete(&replica));
+	assert_true(replica_node(&replica, 1)->complete);
+
+	frame_put(&frame, &COMPLETE);
+	deliver(2);
+	assert_false(replica_is_complete(&replica));
+
+	/* NODE discards the sender's state, and the required record with it. */
+	frame_put(&frame, &NODE);
+	frame_put(&frame, &COMPLETE);
+	deliver(2);
+	assert_true(replica_is_complete(&replica));
+}
+
+static void feature_needs_support_of_every_member(void **state)
+{
+	const struct features both = {.compatible = 3, .incompatible = 4};
+
+	(void)state;
+	announce(1, both);
+	frame_put(&frame, &NODE); /* release 938b367 sends no FEATURES */
+	deliver(2);
+	assert_true(replica_all_support(&replica, (struct features){0}));
+	assert_false(replica_all_support(&replica, (struct features){.compatible = 1}));
+
+	announce(2, (struct features){.compatible = 1});
+	assert_true(replica_all_support(&replica, (struct features){.compatible = 1}));
+	assert_false(replica_all_support(&replica, (struct features){.compatible = 3}));
+	assert_false(replica_all_support(&replica, (struct features){.incompatible = 4}));
+
+	announce(2, both);
+	assert_true(replica_all_support(&replica, both));
+
+	frame_put(&frame, &NODE); /* a downgrade */
+	deliver(2);
+	assert_false(replica_all_support(&replica, both));
+
+	assert_true(replica_view(&replica, MEMBERS, 0));
+	assert_false(replica_all_support(&replica, (struct features){0}));
+}
+
+static void heartbeat_record_survives_round_trip(void **state)
+{
+	const struct record_heartbeat sent = {.mirror = MIRROR,
+					      .role = HEARTBEAT_ADMITTED,
+					      .challenge = UINT64_C(0xfedcba9876543210),
+					      .receipts = {{.disk = {{1, [15] = 2}},
+							    .number = UINT64_C(0x1000000000000003)},
+							   {.disk = {{4, [15] = 5}},
+							    .number = UINT64_C(0x2000000000000006)}}};
+
+	(void)state;
+	frame_put(&frame, &(struct record){.type = RECORD_HEARTBEAT, .heartbeat = sent});
+	/* Type 2, optional, 73 bytes. */
+	assert_memory_equal(frame.bytes + FRAME_HEADER_BYTES, "\x03mirrorlogd\x02\0\0\0\x49\0", GONE_BYTES);
+	struct frame_reader reader = open_frame();
+	struct record_heartbeat received = expect_record(&reader, RECORD_HEARTBEAT).heartbeat;
+
+	assert_true(uuid_equal(&received.mirror, &sent.mirror));
+	assert_int_equal(received.role, sent.role);
+	assert_int_equal(received.challenge, sent.challenge);
+	for (unsigned leg = 0; leg < LEGS; leg++) {
+		assert_true(uuid_equal(&received.receipts[leg].disk, &sent.receipts[leg].disk));
+		assert_int_equal(received.receipts[leg].number, sent.receipts[leg].number);
+	}
+	expect_end(&reader);
+}
+
+static void visibility_record_survives_round_trip(void **state)
+{
+	const struct record_visibility sent = {.mirror = MIRROR,
+					       .request = UINT64_C(0xfedcba9876543210),
+					       .disk = {{1, [15] = 2}},
+					       .reply = UINT64_C(0x1000000000000003),
+					       .result = VISIBILITY_DUPLICATE};
+
+	(void)state;
+	frame_put(&frame, &(struct record){.type = RECORD_VISIBILITY, .visibility = sent});
+	/* Type 4, optional, 49 bytes. */
+	assert_memory_equal(frame.bytes + FRAME_HEADER_BYTES, "\x03mirrorlogd\x04\0\0\0\x31\0", GONE_BYTES);
+	struct frame_reader reader = open_frame();
+	struct record_visibility received = expect_record(&reader, RECORD_VISIBILITY).visibility;
+
+	assert_true(uuid_equal(&received.mirror, &sent.mirror));
+	assert_int_equal(received.request, sent.request);
+	assert_true(uuid_equal(&received.disk, &sent.disk));
+	assert_int_equal(received.reply, sent.reply);
+	assert_int_equal(received.result, sent.result);
+	expect_end(&reader);
+}
+
+/* Release 938b367 reads the frame as GONE records. One with the UUID would tell it that the mirror was deactivated. */
+static void uuid_in_payload_yields_no_gone_record_for_it(void **state)
+{
+	(void)state;
+	for (size_t offset = 0; offset <= sizeof(MIRROR.bytes); offset++) {
+		struct frame_extension extension = {.type = TYPE_UNKNOWN,
+						    .size_bytes = offset + sizeof(MIRROR.bytes)};
+		size_t records = 1 + (extension.size_bytes + CHUNK_BYTES - 1) / CHUNK_BYTES;
+
+		memcpy(extension.payload + offset, MIRROR.bytes, sizeof(MIRROR.bytes));
+		frame_begin(&frame);
+		frame_extension_write(&frame, &extension);
+		assert_int_equal(frame.size, FRAME_HEADER_BYTES + records * GONE_BYTES);
+		for (size_t at = FRAME_HEADER_BYTES; at < frame.size; at += GONE_BYTES) {
+			const uint8_t *uuid = frame.bytes + at + 1;
+
+			assert_int_equal(frame.bytes[at], RECORD_GONE);
+			assert_memory_not_equal(uuid, MIRROR.bytes, sizeof(MIRROR.bytes));
+			assert_int_not_equal(uuid[6] >> 4, 4); /* the UUID version of every mirror */
+		}
+	}
+}
+
+#define TEST(function) cmocka_unit_test_setup_teardown(function, set_up, tear_down)
+
+int main(void)
+{
+	const struct CMUnitTest tests[] = {
+	    TEST(unknown_optional_record_is_skipped),
+	    TEST(trailing_payload_bytes_are_ignored),
+	    TEST(short_payload_is_malformed),
+	    TEST(unknown_required_record_keeps_sender_incomplete),
+	    TEST(feature_needs_support_of_every_member),
+	    TEST(heartbeat_record_survives_round_trip),
+	    TEST(visibility_record_survives_round_trip),
+	    TEST(uuid_in_payload_yields_no_gone_record_for_it),
+	};
+
+	return cmocka_run_group_tests(tests, NULL, NULL);
+}

@@ -1,0 +1,374 @@
+/* SPDX-License-Identifier: GPL-2.0-or-later */
+/* The format of heartbeats, and the faults that they reveal. */
+#include "tests/unit/unit.h"
+
+#include "protocol/heartbeat.h"
+
+#define NODE   2
+#define WALL_S 1800000000
+
+struct image {
+	struct label label;
+	uint8_t bytes[LABEL_BYTES];
+};
+
+static struct image legs[LEGS], snapshot;
+
+static struct heartbeats read_image(const struct image *image)
+{
+	struct heartbeats heartbeats;
+
+	heartbeats_init(&heartbeats, &image->label, image->bytes);
+	return heartbeats;
+}
+
+static struct heartbeat newest(const struct image *image)
+{
+	return read_image(image).nodes[NODE - 1].newest;
+}
+
+static void put(struct image *image, const struct heartbeat *heartbeat)
+{
+	heartbeat_encode(heartbeat, NODE, image->bytes + heartbeat_block_offset(NODE, heartbeat->count));
+}
+
+/* As release 938b367 does it: the heartbeat in that block is erased. */
+static void write_label(struct image *image)
+{
+	label_encode(&image->label,
+		     image->bytes + (size_t)label_block(image->label.generation) * BLOCK_BYTES);
+}
+
+static void write_newer_label(struct image *image, uint64_t wall_s)
+{
+	image->label.generation = label_generation_after(image->label.generation, wall_s, NODE);
+	write_label(image);
+}
+
+/* The next heartbeat of a leg. With `both`, the other leg is in use, and has acknowledged its last one. */
+static struct heartbeat next_heartbeat(unsigned leg, bool both)
+{
+	struct heartbeats heartbeats = read_image(&legs[leg]);
+	struct heartbeat heartbeat = heartbeats.nodes[NODE - 1].newest;
+
+	if (heartbeats.nodes[NODE - 1].stored == 0)
+		heartbeat.count = heartbeat.shared = heartbeats_base(&heartbeats);
+	heartbeat.disk = heartbeats.disk;
+	heartbeat.count++;
+	if (both) {
+		heartbeat.shared++;
+		heartbeat.other.disk = legs[1 - leg].label.legs[1 - leg].disk;
+		heartbeat.other.number = newest(&legs[1 - leg]).shared;
+	}
+	return heartbeat;
+}
+
+static void beat_both(unsigned rounds)
+{
+	for (unsigned round = 0; round < rounds; round++) {
+		const struct heartbeat heartbeats[LEGS] = {next_heartbeat(0, true), next_heartbeat(1, true)};
+
+		for (unsigned leg = 0; leg < LEGS; leg++)
+			put(&legs[leg], &heartbeats[leg]);
+	}
+}
+
+static void beat_one(unsigned leg, bool both)
+{
+	const struct heartbeat heartbeat = next_heartbeat(leg, both);
+
+	put(&legs[leg], &heartbeat);
+}
+
+static enum disk_fault_kind judge(unsigned leg)
+{
+	const struct heartbeats subject = read_image(&legs[leg]), witness = read_image(&legs[1 - leg]);
+
+	return heartbeats_judge(&subject, &witness).kind;
+}
+
+static enum disk_fault_kind judge_returning(unsigned leg)
+{
+	const struct heartbeats returning = read_image(&legs[leg]), source = read_image(&legs[1 - leg]);
+
+	return heartbeats_judge_returning(&returning, &source).kind;
+}
+
+/* A mirror as `create` leaves it: leg 1 is still to be rebuilt. */
+static int create_mirror(void **state)
+{
+	struct label label = {.name = "data", .generation = 1, .mirror = {{9}}, .areas = 3};
+
+	(void)state;
+	label.legs[0].disk.bytes[0] = 1;
+	label.legs[1].disk.bytes[0] = 2;
+	label.legs[1].state = LEG_BUILDING;
+	assert_int_equal(label_lay_out(&label, UINT64_C(1) << 30), 0);
+	memset(legs, 0, sizeof(legs));
+	for (unsigned leg = 0; leg < LEGS; leg++) {
+		legs[leg].label = label;
+		legs[leg].label.self = leg;
+		write_label(&legs[leg]);
+	}
+	return 0;
+}
+
+/* Both legs are in sync, and have heartbeats. */
+static int use_mirror(void **state)
+{
+	(void)create_mirror(state);
+	for (unsigned leg = 0; leg < LEGS; leg++) {
+		legs[leg].label.legs[1].state = LEG_GOOD;
+		write_newer_label(&legs[leg], WALL_S);
+	}
+	beat_both(3);
+	return 0;
+}
+
+/* --- the format --- */
+
+static void fields_are_at_the_specified_offsets(void **state)
+{
+	const struct heartbeat heartbeat =
+	    {.disk = {{1}}, .count = 11, .shared = 12, .other = {{{2}}, 13}, .boot = 14, .active = true};
+	const uint8_t *sector = legs[0].bytes + (size_t)4 * BLOCK_BYTES - SECTOR_BYTES;
+	struct heartbeat decoded;
+
+	(void)state;
+	put(&legs[0], &heartbeat);
+	assert_memory_equal(sector, "mirrorlogd beat \2\0\0\0\1", 21);
+	assert_int_equal(bytes_get_u64(sector + 36), 11);
+	assert_int_equal(bytes_get_u64(sector + 44), 12);
+	assert_int_equal(sector[52], 2);
+	assert_int_equal(bytes_get_u64(sector + 68), 13);
+	assert_int_equal(bytes_get_u64(sector + 76), 14);
+	assert_int_equal(sector[84], 1);
+	decoded = newest(&legs[0]);
+	assert_true(decoded.count == 11 && decoded.shared == 12 && decoded.other.number == 13);
+	assert_true(decoded.boot == 14 && decoded.active && decoded.other.disk.bytes[0] == 2);
+}
+
+static void heartbeats_leave_the_superblock_valid(void **state)
+{
+	struct label label;
+
+	(void)state;
+	assert_int_equal(label_decode(legs[0].bytes, &label), LABEL_GOOD);
+	assert_int_equal(label.generation, legs[0].label.generation);
+	assert_int_equal(label_writer(label.generation), NODE);
+	assert_int_equal(read_image(&legs[0]).nodes[NODE - 1].stored, 2);
+}
+
+static void reserved_bytes_and_later_sectors_are_ignored(void **state)
+{
+	static const char later[] = "mirrorlogd later";
+	uint64_t count = newest(&legs[0]).count;
+	uint8_t *block = legs[0].bytes + heartbeat_block_offset(NODE, count);
+
+	(void)state;
+	block[HEARTBEAT_OFFSET + 200] = 1;
+	sector_seal(block + HEARTBEAT_OFFSET);
+	memcpy(block + (size_t)3 * SECTOR_BYTES, later, sizeof(later));
+	assert_int_equal(newest(&legs[0]).count, count);
+	assert_int_equal(judge(0), DISK_INTACT);
+}
+
+/* --- overwritten disks --- */
+
+static void any_foreign_sector_is_an_overwrite(void **state)
+{
+	(void)state;
+	snapshot = legs[0];
+	for (size_t at = 0; at < legs[0].label.areas * HEARTBEAT_NODE_BYTES; at += SECTOR_BYTES) {
+		legs[0] = snapshot;
+		memset(legs[0].bytes + at, 0, SECTOR_BYTES);
+		legs[0].bytes[at + SECTOR_BYTES - 1] = 1;
+		assert_int_equal(judge(0), DISK_OVERWRITTEN);
+		assert_int_equal(read_image(&legs[0]).fault.node, 1 + at / HEARTBEAT_NODE_BYTES);
+	}
+}
+
+static void heartbeat_of_another_disk_is_an_overwrite(void **state)
+{
+	const struct heartbeat other = newest(&legs[1]);
+
+	(void)state;
+	put(&legs[0], &other);
+	assert_int_equal(judge(0), DISK_OVERWRITTEN);
+}
+
+static void erased_heartbeats_make_the_disk_stale(void **state)
+{
+	(void)state;
+	memset(legs[0].bytes, 0, sizeof(legs[0].bytes));
+	write_label(&legs[0]);
+	assert_int_equal(judge(0), DISK_STALE);
+}
+
+static void fault_is_confirmed_only_by_unchanged_blocks(void **state)
+{
+	struct heartbeats first, second;
+
+	(void)state;
+	legs[0].bytes[SECTOR_BYTES * (size_t)4] = 1;
+	first = second = read_image(&legs[0]);
+	heartbeats_update(&second, legs[0].bytes, NODE);
+	assert_true(disk_faults_are_equal(&first.fault, &second.fault));
+	legs[0].bytes[SECTOR_BYTES * (size_t)4] = 2;
+	heartbeats_update(&second, legs[0].bytes, NODE);
+	assert_false(disk_faults_are_equal(&first.fault, &second.fault));
+}
+
+/* --- rollbacks --- */
+
+static void power_cut_between_the_legs_is_no_fault(void **state)
+{
+	(void)state;
+	for (unsigned cuts = 0; cuts < 5; cuts++) {
+		beat_one(0, true);
+		assert_int_equal(judge(0), DISK_INTACT);
+		assert_int_equal(judge(1), DISK_INTACT);
+	}
+}
+
+static void rollback_of_either_leg_is_stale(void **state)
+{
+	for (unsigned leg = 0; leg < LEGS; leg++) {
+		(void)use_mirror(state);
+		snapshot = legs[leg];
+		beat_both(2);
+		legs[leg] = snapshot;
+		assert_int_equal(judge(leg), DISK_STALE);
+		assert_int_equal(judge(1 - leg), DISK_INTACT);
+		assert_int_equal(read_image(&legs[leg]).fault.kind, DISK_INTACT);
+	}
+}
+
+static void rollback_to_before_the_first_heartbeat_is_stale(void **state)
+{
+	for (unsigned leg = 0; leg < LEGS; leg++) {
+		(void)create_mirror(state);
+		snapshot = legs[leg];
+		beat_both(2);
+		legs[leg] = snapshot;
+		assert_int_equal(judge(leg), DISK_STALE);
+		assert_int_equal(judge_returning(leg), DISK_STALE);
+	}
+}
+
+static void heartbeat_that_lands_after_a_rollback_leaves_a_gap(void **state)
+{
+	struct heartbeat late;
+
+	(void)state;
+	snapshot = legs[0];
+	beat_both(1);
+	late = next_heartbeat(0, true);
+	legs[0] = snapshot;
+	put(&legs[0], &late);
+	assert_int_equal(read_image(&legs[0]).fault.kind, DISK_STALE);
+}
+
+/* The write keeps the heartbeat that was in its block, which tells it from a write of release 938b367. */
+static void superblock_that_lands_after_a_rollback_excuses_nothing(void **state)
+{
+	size_t offset;
+
+	(void)state;
+	snapshot = legs[0];
+	beat_both(3);
+	legs[0].label.generation = label_generation_after(1, WALL_S, NODE);
+	offset = (size_t)label_block(legs[0].label.generation) * BLOCK_BYTES;
+	label_encode(&legs[0].label, snapshot.bytes + offset);
+	memcpy(snapshot.bytes + offset + HEARTBEAT_OFFSET, legs[0].bytes + offset + HEARTBEAT_OFFSET,
+	       SECTOR_BYTES);
+	legs[0] = snapshot;
+	assert_int_equal(judge(0), DISK_STALE);
+}
+
+static void receipt_counts_only_for_its_disk(void **state)
+{
+	const struct heartbeats heartbeats = read_image(&legs[0]);
+	struct heartbeat_receipt receipt = {.disk = heartbeats.disk, .number = newest(&legs[0]).count};
+
+	(void)state;
+	assert_false(heartbeats_lack_count(&heartbeats, NODE, &receipt));
+	receipt.number++;
+	assert_true(heartbeats_lack_count(&heartbeats, NODE, &receipt));
+	receipt.disk.bytes[0]++;
+	assert_false(heartbeats_lack_count(&heartbeats, NODE, &receipt));
+}
+
+/* --- returning disks --- */
+
+static void unchanged_disk_may_return(void **state)
+{
+	(void)state;
+	for (unsigned round = 0; round < 5; round++)
+		beat_one(0, false);
+	assert_int_equal(judge_returning(1), DISK_INTACT);
+}
+
+/* The source's own count passes the receipt again, but `shared` does not. */
+static void disk_with_writes_that_the_source_lost_may_not_return(void **state)
+{
+	(void)state;
+	snapshot = legs[0];
+	beat_both(2);
+	legs[0] = snapshot;
+	for (unsigned round = 0; round < 5; round++)
+		beat_one(0, false);
+	assert_int_equal(judge(1), DISK_INTACT);
+	assert_int_equal(judge_returning(1), DISK_STALE);
+}
+
+/* --- release 938b367 --- */
+
+static void newer_superblock_excuses_erased_heartbeats(void **state)
+{
+	(void)state;
+	for (unsigned erased = 1; erased <= LABELS_OF_NODE; erased++) {
+		write_newer_label(&legs[0], WALL_S);
+		assert_int_equal(read_image(&legs[0]).nodes[NODE - 1].stored, LABELS_OF_NODE - erased);
+		assert_int_equal(judge(0), DISK_INTACT);
+	}
+}
+
+static void re_add_by_the_old_tool_is_no_fault(void **state)
+{
+	(void)state;
+	memset(legs[1].bytes, 0, sizeof(legs[1].bytes));
+	legs[1].label.legs[1].state = LEG_BUILDING;
+	write_label(&legs[1]);
+	assert_int_equal(judge(1), DISK_INTACT);
+	snapshot = legs[1];
+	beat_both(2);
+	assert_int_equal(judge(1), DISK_INTACT);
+	legs[1] = snapshot;
+	assert_int_equal(judge(1), DISK_STALE);
+}
+
+int main(void)
+{
+	const struct CMUnitTest tests[] = {
+	    cmocka_unit_test_setup(fields_are_at_the_specified_offsets, create_mirror),
+	    cmocka_unit_test_setup(heartbeats_leave_the_superblock_valid, use_mirror),
+	    cmocka_unit_test_setup(reserved_bytes_and_later_sectors_are_ignored, use_mirror),
+	    cmocka_unit_test_setup(any_foreign_sector_is_an_overwrite, use_mirror),
+	    cmocka_unit_test_setup(heartbeat_of_another_disk_is_an_overwrite, use_mirror),
+	    cmocka_unit_test_setup(erased_heartbeats_make_the_disk_stale, use_mirror),
+	    cmocka_unit_test_setup(fault_is_confirmed_only_by_unchanged_blocks, use_mirror),
+	    cmocka_unit_test_setup(power_cut_between_the_legs_is_no_fault, use_mirror),
+	    cmocka_unit_test(rollback_of_either_leg_is_stale),
+	    cmocka_unit_test(rollback_to_before_the_first_heartbeat_is_stale),
+	    cmocka_unit_test_setup(heartbeat_that_lands_after_a_rollback_leaves_a_gap, use_mirror),
+	    cmocka_unit_test_setup(superblock_that_lands_after_a_rollback_excuses_nothing, create_mirror),
+	    cmocka_unit_test_setup(receipt_counts_only_for_its_disk, use_mirror),
+	    cmocka_unit_test_setup(unchanged_disk_may_return, use_mirror),
+	    cmocka_unit_test_setup(disk_with_writes_that_the_source_lost_may_not_return, use_mirror),
+	    cmocka_unit_test_setup(newer_superblock_excuses_erased_heartbeats, use_mirror),
+	    cmocka_unit_test_setup(re_add_by_the_old_tool_is_no_fault, use_mirror),
+	};
+
+	return cmocka_run_group_tests(tests, NULL, NULL);
+}

@@ -1,0 +1,163 @@
+/* SPDX-License-Identifier: GPL-2.0-or-later */
+/* Every JSON key and metric name of the releases 9b1b5da and 938b367. Never remove an entry from these lists. */
+#include "tests/unit/unit.h"
+
+#include <stdio.h>
+#include <stdlib.h>
+
+#include "tests/unit/monitored_node.h"
+
+/* KEY:TYPE, where the type is b (boolean), n (number), s (string), a (array) or o (object). */
+static const struct {
+	const char *pointer, *keys;
+} released_keys[] = {
+    /* 9b1b5da */
+    {"", "version:s node:n boot_id:s connected:b quorate:b active:b ready:b epoch:n digest:s waits_for:s "
+	 "requests:n "
+	 "messages_sent:n messages_delivered:n device_writes:n device_write_bytes:n repair_paused:b queues:o "
+	 "nodes:a logs:a"},
+    {"/queues", "requests_dropped:n records_waiting:n records_dropped:n backlog_bytes:n backlog_overflows:n"},
+    {"/nodes/0", "node:n state:s boot_id:s"},
+    {"/logs/0",
+     "uuid:s disk:b device:s health:s region_count:n region_size_sectors:n synced_percent:n synced_regions:n "
+     "unsynced_regions:n ghost_regions:n failed_regions:n held_regions:n lingering_regions:n repair_region:n "
+     "repaired_regions:n repair_rate:n writer:n recoverer:n waiting_requests:n digest:s waits_for:s "
+     "members:a"},
+    {"/logs/0/members/0", "node:n state:s instances:n resumed:n marks:n"},
+    /* 938b367 */
+    {"", "schema:n version:s node:n starting:b alone:b connected:b quorate:b reason:s waits_for_node:n "
+	 "since_s:n text:s "
+	 "help:s members:a silent_nodes:a copy_paused:b copy_rate_bytes:n counters:o mirrors:a"},
+    {"/counters", "requests:n frames_sent:n frames_delivered:n area_writes:n header_reads:n"},
+    {"/mirrors/0",
+     "name:s uuid:s state:s active:b reason:s waits_for_node:n since_s:n text:s help:s size_bytes:n "
+     "region_bytes:n regions:n dirty_regions:n marked_regions:n own_dirty_regions:n own_marked_regions:n "
+     "copied_bytes:n copy_bytes_per_s:n verifying:b verified_regions:n different_regions:n "
+     "waiting_requests:n oldest_wait_ms:n generation:n legs:a active_nodes:a"},
+    {"/mirrors/0/legs/0", "device:s number:s disk:s state:s since_s:n source:b"},
+};
+
+/* `labels` is what follows the name. The control socket adds control_clients_dropped_total; tests/compatibility checks it. */
+static const struct {
+	const char *labels, *names;
+} released_metrics[] = {
+    /* 9b1b5da */
+    {" ",
+     "connected quorate ready repair_paused nodes logs requests_total messages_sent_total "
+     "messages_delivered_total "
+     "device_writes_total device_write_bytes_total netlink_requests_total netlink_replies_total "
+     "netlink_malformed_total netlink_overflows_total netlink_former_total netlink_dropped_total "
+     "requests_dropped_total records_waiting records_dropped_total backlog_bytes backlog_overflows_total"},
+    {"{uuid=\"m-log\"} ",
+     "log_regions log_synced_regions log_unsynced_regions log_ghost_regions log_failed_regions "
+     "log_held_regions log_lingering_regions log_repair_rate_bytes log_repaired_regions_total "
+     "log_waiting_requests log_device_dead"},
+    /* 938b367 */
+    {" ", "up ready quorate copy_paused"},
+    {"{version=\"", "info"},
+    {"{mirror=\"data\"} ", "size_bytes out_of_sync_bytes oldest_wait_seconds resynced_bytes_total"},
+    {"{mirror=\"data\",leg=\"0\"} ", "leg_up"},
+    {"{mirror=\"data\",reason=\"none\"} ", "waiting"},
+};
+
+/* A node with both kinds of mirror, on which no member of the status is null. */
+static int set_up(void **state)
+{
+	static struct status_mirror mirror = {.name = "data", .trouble.node = 3};
+	struct monitored_node *node;
+
+	(void)node_set_up(state);
+	node = *state;
+	node->managed.mirrors = &mirror;
+	node->managed.mirror_count = 1;
+	node->managed.trouble.node = 3;
+	node->log.claimed_regions = 2;
+	node->log.first_claimed = 40;
+	return 0;
+}
+
+static int type_letter(const char *json)
+{
+	switch (json[0]) {
+	case 't':
+	case 'f': return 'b';
+	case '"': return 's';
+	case '[': return 'a';
+	case '{': return 'o';
+	default: return json[0] >= '0' && json[0] <= '9' ? 'n' : '?';
+	}
+}
+
+static void released_keys_exist_with_their_types(void **state)
+{
+	for (size_t i = 0; i < sizeof(released_keys) / sizeof(released_keys[0]); i++) {
+		char key[64], pointer[128], type;
+		int length;
+
+		for (const char *rest = released_keys[i].keys; *rest != '\0'; rest += length) {
+			assert_int_equal(sscanf(rest, " %63[a-z_]:%c%n", key, &type, &length), 2);
+			(void)snprintf(pointer, sizeof(pointer), "%s/%s", released_keys[i].pointer, key);
+			if (type_letter(node_member(*state, pointer)) != type)
+				fail_msg("%s does not have the type %c", pointer, type);
+		}
+	}
+}
+
+static void released_metrics_exist_once_with_their_labels(void **state)
+{
+	const char *text = node_metrics(*state);
+
+	for (size_t i = 0; i < sizeof(released_metrics) / sizeof(released_metrics[0]); i++) {
+		char name[64], line[256];
+		int length;
+
+		for (const char *rest = released_metrics[i].names; *rest != '\0'; rest += length) {
+			assert_int_equal(sscanf(rest, " %63[a-z_]%n", name, &length), 1);
+			(void)snprintf(line, sizeof(line), "# TYPE mirrorlogd_%s %s\nmirrorlogd_%s%s", name,
+				       strstr(name, "_total") != NULL ? "counter" : "gauge", name,
+				       released_metrics[i].labels);
+			assert_contains(text, line);
+			assert_null(strstr(strstr(text, line) + 1, line));
+		}
+	}
+}
+
+static void deprecated_names_have_current_values(void **state)
+{
+	struct monitored_node *node = *state;
+
+	node->log.repair_regions = 5;
+	node->log.blocked_regions = 3;
+	node->log.table_count = 2;
+	node->external.awaited[node->external.awaited_count++] = 7;
+	assert_contains(node_metrics(node), "\nmirrorlogd_log_ghost_regions{uuid=\"m-log\"} 5\n");
+	assert_contains(node->printed, "\nmirrorlogd_log_failed_regions{uuid=\"m-log\"} 3\n");
+	assert_contains(node->printed, "\nmirrorlogd_nodes 3\n");
+	assert_string_equal(node_member(node, "/logs/0/writer"), "2");
+	assert_string_equal(node_member(node, "/logs/0/recoverer"), "2");
+	assert_string_equal(node_member(node, "/logs/0/repair_region"), "40");
+	assert_string_equal(node_member(node, "/logs/0/members/0/instances"), "2");
+	assert_string_equal(node_member(node, "/logs/0/members/1/instances"), "1");
+	assert_string_equal(node_member(node, "/nodes/0"),
+			    "{\"node\":1,\"state\":\"ready\",\"boot_id\":\"000000000000b007\"}");
+	assert_string_equal(node_member(node, "/nodes/2/state"), "\"undecided\"");
+	assert_string_equal(node_member(node, "/active"), "true");
+	node->managed.quorate = false;
+	assert_string_equal(node_member(node, "/active"), "false");
+	node->external.checkpointed = false;
+	assert_string_equal(node_member(node, "/ready"), "false");
+	assert_contains(node_metrics(node), "\nmirrorlogd_ready 1\n"); /* the meaning of 938b367 */
+}
+
+#define WITH_NODE(name) cmocka_unit_test_setup_teardown(name, set_up, node_tear_down)
+
+int main(void)
+{
+	const struct CMUnitTest tests[] = {
+	    WITH_NODE(released_keys_exist_with_their_types),
+	    WITH_NODE(released_metrics_exist_once_with_their_labels),
+	    WITH_NODE(deprecated_names_have_current_values),
+	};
+
+	return cmocka_run_group_tests(tests, NULL, NULL);
+}
