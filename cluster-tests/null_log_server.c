@@ -89,19 +89,25 @@ int main(int argc, char *argv[])
 	uint8_t bytes[ULOG_HEADER_BYTES + ULOG_DATA_MAX], data[ULOG_STATUS_BYTES];
 	struct mirror mirror = {.region_sectors = 1};
 	struct ulog_request request;
-	struct bytes_writer writer;
+	struct {
+		struct nlmsghdr header;
+		uint8_t message[ULOG_REPLY_MESSAGE_MAX];
+	} reply = {.header.nlmsg_type = NLMSG_DONE};
 	int fd = group_join(), epoll_fd = epoll_open(fd, argc > 2);
 	const char *why;
 	ssize_t size;
 
-	bytes_writer_init(&writer);
 	while ((size = request_wait(fd, epoll_fd, bytes, sizeof(bytes))) >= 0 || errno == EINTR) {
-		if (size < 0 || ulog_decode(bytes, (size_t)size, &request, &why) != ULOG_OK)
+		if (size < NLMSG_HDRLEN ||
+		    ulog_decode_request(bytes + NLMSG_HDRLEN, (size_t)(size - NLMSG_HDRLEN), &request,
+					&why) != ULOG_OK)
 			continue;
-		bytes_writer_clear(&writer);
-		ulog_encode_reply(&writer, request.seq, request.luid, 0, data,
-				  answer_data(&mirror, &request, data));
-		(void)sendto(fd, writer.bytes, writer.size, 0, (const struct sockaddr *)&peer, sizeof(peer));
+		reply.header.nlmsg_len = NLMSG_HDRLEN +
+					 (uint32_t)ulog_encode_reply(reply.message, request.seq, request.luid,
+								     0, data,
+								     answer_data(&mirror, &request, data));
+		(void)sendto(fd, &reply, reply.header.nlmsg_len, 0, (const struct sockaddr *)&peer,
+			     sizeof(peer));
 	}
 	err(EXIT_FAILURE, "netlink");
 }

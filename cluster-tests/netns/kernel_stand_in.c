@@ -4,7 +4,7 @@
  * daemon and with files for disks.
  *
  * Requests come as datagrams to SOCKET_PATH, and each gets one answer. The daemon's table helper is this
- * program, too: it hands on what it was asked (daemon/table_helper.h). The tests ask the rest, see `verbs`.
+ * program, too: it hands on what it was asked (daemon/tables/table_helper.h). The tests ask the rest, see `verbs`.
  */
 #include <err.h>
 #include <errno.h>
@@ -27,7 +27,7 @@
 #include "cluster-tests/netns/users.h"
 #include "cluster-tests/netns/wire.h"
 #include "common/bytes.h"
-#include "daemon/port/helper.h"
+#include "daemon/port/dm/helper.h"
 
 #define SOCKET_PATH    "/run/kernel.sock"
 #define TEXT_BYTES     2048

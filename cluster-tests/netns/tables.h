@@ -21,7 +21,7 @@ void tables_init(struct tables *tables, struct kernel *kernel);
 void tables_begin(struct tables *tables, const struct table_plan *plan);
 
 /*
- * Take the next step towards the plan, in the order of the real helper (daemon/table_helper.c). Returns 1: the
+ * Take the next step towards the plan, in the order of the real helper (daemon/tables/apply.c). Returns 1: the
  * kernel carries out a command with the id `command`, call again after it; 0: all stands as planned; -EAGAIN:
  * call again soon; or another negative errno.
  */

@@ -14,10 +14,8 @@ import subprocess
 import time
 import uuid
 
-from umlcluster.sandbox import CLONE_NEWNET, CLONE_NEWNS, SetupError, command_run
+from umlcluster.sandbox import SetupError, command_run
 
-PR_SET_PDEATHSIG = 1
-MS_BIND = 0x1000
 MNT_DETACH = 2
 NETWORK = "10.77.0."
 # Corosync gives up a node after both times, and then forms a new ring.
@@ -25,6 +23,20 @@ TOKEN_MS = 1000
 CONSENSUS_MS = 1200
 # A killed process ends at once, but the machine may be busy.
 END_SECONDS = 60
+# Sets up a node's mounts, then holds its namespaces until standard input is closed.
+# Arguments: the file with the boot ID, the file with the machine ID, the text of corosync.conf.
+HOLDER_SCRIPT = """
+tmpfs() { mount -n -t tmpfs -o "size=$2,mode=0755" tmpfs "$1"; }
+tmpfs /run 64m
+tmpfs /dev/shm 512m
+tmpfs /etc/corosync 1m
+tmpfs /var/lib/corosync 16m
+mount -n --bind "$1" /proc/sys/kernel/random/boot_id
+mount -n --bind "$2" /etc/machine-id
+printf %s "$3" >/etc/corosync/corosync.conf
+echo ready
+exec cat >/dev/null 2>&1
+"""
 
 _libc = ctypes.CDLL(None, use_errno=True)
 
@@ -101,15 +113,14 @@ class Node:
 
     def boot(self):
         """Makes the namespaces. After each boot /run is empty, and the boot id is another one."""
-        ready_read, ready_write = os.pipe()
-        self.holder = os.fork()
-        if self.holder == 0:
-            os.close(ready_read)
-            self._holder_run(ready_write)
-        os.close(ready_write)
-        with os.fdopen(ready_read) as ready:
-            answer = ready.read()
+        argv = ["unshare", "--mount", "--net", "sh", "-ec", HOLDER_SCRIPT, "sh", self._id_file("boot_id", uuid.uuid4()),
+                self._id_file("machine-id", self.machine_id), self.cluster.corosync_conf()]
+        self._holder = subprocess.Popen(argv, stdin=subprocess.PIPE, stdout=subprocess.PIPE, stderr=subprocess.STDOUT, text=True)
+        self.holder = self._holder.pid
+        with self._holder.stdout as output:
+            answer = output.read().strip()
         if answer != "ready":
+            self._holder_end()
             raise SetupError(f"{self.name}: {answer or 'no namespaces'}")
         outside = f"v{self.name}"
         inside = ["nsenter", f"--net=/proc/{self.holder}/ns/net", "ip"]
@@ -119,31 +130,16 @@ class Node:
         command_run(*inside, "addr", "add", f"{NETWORK}{self.node_id}/24", "dev", "eth0")
         command_run(*inside, "link", "set", "eth0", "up")
 
-    def _id_set(self, path, text):
-        """The file has another content in this node."""
-        own = self.cluster.work_dir / f"{self.name}-{pathlib.Path(path).name}"
+    def _id_file(self, name, text):
+        """Writes a file that the holder mounts over one of the host's IDs, and returns its path."""
+        own = self.cluster.work_dir / f"{self.name}-{name}"
         own.write_text(f"{text}\n")
-        _mount(own, path, "none", MS_BIND)
+        return own
 
-    def _holder_run(self, ready_write):
-        try:
-            _libc.prctl(PR_SET_PDEATHSIG, signal.SIGKILL, 0, 0, 0)
-            for number in (signal.SIGINT, signal.SIGTERM, signal.SIGHUP):
-                signal.signal(number, signal.SIG_DFL)
-            if _libc.unshare(CLONE_NEWNS | CLONE_NEWNET) != 0:
-                raise OSError(ctypes.get_errno(), "unshare")
-            for path, size_mib in (("/run", 64), ("/dev/shm", 512), ("/etc/corosync", 1), ("/var/lib/corosync", 16)):
-                tmpfs_mount(path, size_mib)
-            self._id_set("/proc/sys/kernel/random/boot_id", uuid.uuid4())
-            self._id_set("/etc/machine-id", self.machine_id)
-            pathlib.Path("/etc/corosync/corosync.conf").write_text(self.cluster.corosync_conf())
-            os.write(ready_write, b"ready")
-            os.close(ready_write)
-            while True:
-                signal.pause()
-        except BaseException as error:  # whatever it is, the parent must learn of it, and this process must end
-            os.write(ready_write, str(error).encode())
-        os._exit(1)
+    def _holder_end(self):
+        self._holder.stdin.close()
+        self._holder.kill()
+        self._holder.wait(END_SECONDS)
 
     def enter_argv(self):
         return ["nsenter", f"--net=/proc/{self.holder}/ns/net", f"--mount=/proc/{self.holder}/ns/mnt", "--"]
@@ -197,7 +193,10 @@ class Node:
 
     def kill(self):
         """The node loses power."""
-        while self.pids():
+        deadline = time.monotonic() + END_SECONDS
+        while pids := self.pids():
+            if time.monotonic() > deadline:
+                raise TimeoutError(f"{self.name}: processes {pids} survive SIGKILL for {END_SECONDS} s")
             self.signal(signal.SIGKILL)
             time.sleep(0.001)
         for process in self.processes.values():
@@ -207,10 +206,9 @@ class Node:
     def destroy(self):
         """The namespaces end, with all that is in them."""
         self.kill()
-        os.kill(self.holder, signal.SIGKILL)
-        os.waitpid(self.holder, 0)
+        self._holder_end()
         # The link may have ended with the namespace already.
-        subprocess.run(["ip", "link", "del", f"v{self.name}"], capture_output=True, check=False)
+        subprocess.run(["ip", "link", "del", f"v{self.name}"], capture_output=True, timeout=END_SECONDS, check=False)
 
     def reboot(self):
         self.destroy()

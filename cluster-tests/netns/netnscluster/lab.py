@@ -235,7 +235,12 @@ class Lab:
         return found, newest
 
     def metadata_bytes(self):
-        return [self.disk(name).read_bytes()[:self.label.data_offset_bytes] for name in DISKS]
+        """Without the heartbeats, which advance on an idle mirror too: the last sector of each of the first 64 blocks."""
+        disks = [bytearray(self.disk(name).read_bytes()[:self.label.data_offset_bytes]) for name in DISKS]
+        for disk in disks:
+            for end in range(4096, 65 * 4096, 4096):
+                disk[end - 512:end] = bytes(512)
+        return disks
 
     def _data(self, name):
         with open(self.disk(name), "rb") as file:

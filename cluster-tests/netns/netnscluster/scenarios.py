@@ -12,6 +12,7 @@ TESTS = []
 # Copying 8 MiB takes some seconds.
 SLOW_COPY = ("--copy-window=1M",)
 SLOW_RATE = "2M"
+COPY_SECONDS = 600
 # A node that dies has written some blocks to one leg only.
 SLOW_LEGS_US = 50000
 
@@ -38,7 +39,9 @@ def first_activation(context):
     lab.ctl(1, "copy", "rate", SLOW_RATE)
     lab.activate()
     lab.load_start()
-    while lab.mirror(1)["state"] == "copying":
+    deadline = time.monotonic() + COPY_SECONDS
+    while (status := lab.mirror(1))["state"] == "copying":
+        check(time.monotonic() < deadline, f"still copying after {COPY_SECONDS} s: {status}")
         lab.progress_wait()
         lab.dirt_check()
         context.note(f"{lab.mirror(1)['dirty_regions']} dirty")

@@ -31,6 +31,7 @@ class Busy:
         self.cluster = lab.cluster(node_count, corosync=not self.alone, token_ms=token_ms, leg_mib=leg_mib)
         self.nodes = self.cluster.nodes
         self.allowed = None  # a pattern of kernel messages that the test has caused
+        self.prepare(self.nodes)
         self.daemons = daemons_start(self.cluster, cluster_kind="none" if self.alone else "corosync", fencing=fencing,
                                      options=[*daemon_options, *lab.options.daemon_option])  # fmt: skip
         self.mirror = Mirror(self.cluster, **arguments)
@@ -41,6 +42,9 @@ class Busy:
             self.good_wait()
         self.load = WriterLoad(self.mirror, lab.chance, think_ms)
         self.write(*self.nodes)
+
+    def prepare(self, nodes):
+        """For subclasses: called after each boot of these nodes, before their daemons start."""
 
     @property
     def alive(self):
@@ -84,6 +88,7 @@ class Busy:
             self.cluster.corosync_start(*nodes)
             self.cluster.quorum_wait(self.alive)
         on_each(self.mirror.disks_create, nodes)
+        self.prepare(nodes)
         self.daemons_start(nodes)
 
     def daemons_start(self, nodes):

@@ -27,11 +27,14 @@ def frozen(cluster):
         cluster.thaw()
 
 
-def check_dirt_known(mirror):
+def check_dirt_known(mirror, accident=None):
     """No region whose legs differ is clean on a good disk: at any moment, whoever just died.
 
+    accident: called first, with all nodes frozen, so that none can react before the check.
     Returns (regions that differ, regions that may)."""
     with frozen(mirror.cluster):
+        if accident:
+            accident()
         differing = mirror.differing_regions()
         covered = mirror.covered_regions()
     for disk, regions in covered.items():

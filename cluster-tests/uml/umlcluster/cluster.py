@@ -9,10 +9,10 @@ import subprocess
 import sys
 import time
 
-from . import kick, writer
+from . import kick, status_watch, writer
 from .lost_time import LostTime
 from .node import KERNEL, MODULE_DIR, Node
-from .sandbox import SetupError, command_run, priority_raise
+from .sandbox import SetupError, command_run, start_with_priority
 
 BRIDGE = "br0"
 NETWORK = "10.77.0."
@@ -84,16 +84,18 @@ def _membership_parse(line):
     return time.mktime(time.strptime(f"{year} {found[1]}", "%Y %b %d %H:%M:%S")) + float(found[2])
 
 
-def machine_check():
+def machine_check(needs_fio=True):
     """Raises SetupError, saying what to do, when this machine lacks something the cluster needs."""
     if os.geteuid() != 0:
         raise SetupError("run this as root: it makes network namespaces and boots kernels")
     for tool, package in ((KERNEL, "user-mode-linux"), ("corosync", "corosync"), ("dmsetup", "dmsetup"),
                           ("fio", "fio"), ("cc", "gcc"), ("ip", "iproute2"), ("modprobe", "kmod")):  # fmt: skip
-        if not shutil.which(tool, path="/usr/sbin:/usr/bin:/sbin:/bin"):
+        if (needs_fio or tool != "fio") and not shutil.which(tool, path="/usr/sbin:/usr/bin:/sbin:/bin"):
             raise SetupError(f"{tool} not found: install {package} (contrib/install-deps does)")
     if not os.path.isdir(MODULE_DIR):
         raise SetupError(f"{MODULE_DIR} not found: install user-mode-linux (contrib/install-deps does)")
+    if not os.path.exists("/etc/machine-id"):
+        raise SetupError("/etc/machine-id not found: install systemd (contrib/install-deps does)")
     if not os.path.exists("/dev/net/tun"):
         raise SetupError("/dev/net/tun not found: load the tun module, or give it to this container")
 
@@ -114,31 +116,36 @@ class Cluster:
     """N nodes. Use inside sandbox_run(), which is what ends them; close() only ends them sooner."""
 
     def __init__(self, work_dir, node_count=3, leg_mib=32, build_dir=None, memory_mib=512, token_ms=3000):
-        machine_check()
         self.work_dir = work_dir
         self.token_ms = token_ms
         self.disk_dir = os.path.join(work_dir, "disks")
         os.mkdir(self.disk_dir)
         for name in DISK_NAMES:
             self._disk_make(self.disk_path(name), leg_mib << 20)
-        environment = {"LD_PRELOAD": self.shim_build("xstate-shim", work_dir)}
         programs = os.path.join(work_dir, "programs")
         os.mkdir(programs)
         # Nodes run these copies: they may not see the files themselves, having a /tmp of their own.
         shutil.copy2(writer.__file__, os.path.join(programs, writer.PROGRAM))
+        shutil.copy2(status_watch.__file__, os.path.join(programs, status_watch.PROGRAM))
         if build_dir:
             programs_copy(build_dir, programs)
-        self.nodes = []
+        self.nodes = self._nodes_create(node_count, programs, memory_mib)
+        self.corosync = {}
+        self.freezes = []  # (begin, end) of each freeze, time.time(): no wait of a node's own
+        self._kick = None
+        self._lost_time = None
+
+    def _nodes_create(self, node_count, programs, memory_mib):
+        machine_check(needs_fio=False)
+        environment = {"LD_PRELOAD": self.shim_build("xstate-shim", self.work_dir)}
+        nodes = []
         for number in range(1, node_count + 1):
             idle = os.path.join(self.disk_dir, f"idle{number}")
             self._disk_make(idle, 1 << 20)
             disks = [self.disk_path(name) for name in DISK_NAMES] + [idle]
             address = f"{NETWORK}{number}"
-            self.nodes.append(Node(number, work_dir, disks, programs, memory_mib, address, environment))
-        self.corosync = {}
-        self.freezes = []  # (begin, end) of each freeze, time.time(): no wait of a node's own
-        self._kick = None
-        self._lost_time = None
+            nodes.append(Node(number, self.work_dir, disks, programs, memory_mib, address, environment))
+        return nodes
 
     @staticmethod
     def shim_build(name, where):
@@ -171,8 +178,7 @@ class Cluster:
 
     # --- start and stop -----------------------------------------------------------------------------------------
 
-    def start(self):
-        """Makes the network and boots all nodes; returns when they take commands."""
+    def _network_create(self):
         command_run("ip", "link", "set", "lo", "up")
         command_run("ip", "link", "add", BRIDGE, "type", "bridge", "stp_state", "0", "forward_delay", "0",
                     "mcast_snooping", "0")  # fmt: skip
@@ -181,11 +187,17 @@ class Cluster:
             command_run("ip", "tuntap", "add", node.tap, "mode", "tap")
             command_run("ip", "link", "set", node.tap, "master", BRIDGE)
             command_run("ip", "link", "set", node.tap, "up")
+
+    def _network_remove(self):
+        for name in [node.tap for node in self.nodes] + [BRIDGE]:
+            command_run("ip", "link", "delete", name)
+
+    def start(self):
+        """Makes the network and boots all nodes; returns when they take commands."""
+        self._network_create()
         script = os.path.abspath(kick.__file__)
-        null = subprocess.DEVNULL
         argv = [sys.executable, script] + [node.tap for node in self.nodes]
-        self._kick = subprocess.Popen(argv, stdin=null, stdout=null, stderr=null, start_new_session=True,
-                                      preexec_fn=lambda: priority_raise(KICK_PRIORITY_STEPS))  # fmt: skip
+        self._kick = start_with_priority(argv, KICK_PRIORITY_STEPS, os.environ, subprocess.DEVNULL)
         self._lost_time = LostTime(self.nodes)
         for node in self.nodes:
             node.boot()
@@ -201,8 +213,7 @@ class Cluster:
         if self._kick:
             self._kick.kill()
             self._kick.wait()
-            for name in [node.tap for node in self.nodes] + [BRIDGE]:
-                command_run("ip", "link", "delete", name)
+            self._network_remove()
             self._kick = None
 
     def logs_copy(self, where):

@@ -31,7 +31,8 @@ SHARE_ENV = "guest_share"
 SHARE = "/run/share"
 BUILD = "/run/build"
 MODULE_ROOT = "/run/modules"
-MODULES = ("dm-mod", "dm-mirror", "dm-log-userspace", "dm-delay", "dm-zero", "dm-dust", "dm-flakey", "cn")
+MODULES = ("dm-mod", "dm-mirror", "dm-log-userspace", "dm-delay", "dm-zero", "dm-dust", "dm-flakey", "dm-unstripe", "cn",
+           "loop")  # fmt: skip
 # Each look costs a millisecond of a processor: often only as long as somebody is asking.
 POLL_SECONDS = 0.01
 IDLE_POLL_SECONDS = 0.06
@@ -159,13 +160,13 @@ def children_reap(running):
             write_whole(f"{SHARE}/out/{number}.rc", str(os.waitstatus_to_exitcode(status)))
 
 
-def commands_serve():
+def commands_serve(variables):
     environment = {
         "PATH": "/usr/local/sbin:/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bin",
         "HOME": "/root",
         "LANG": "C.UTF-8",
         "TERM": "dumb",
-        "DM_DISABLE_UDEV": "1",  # no udev here: dmsetup makes the nodes in /dev/mapper itself
+        **variables,
     }
     running = {}
     idle_polls = 0
@@ -197,7 +198,7 @@ def main():
     signal.signal(signal.SIGINT, signal.SIG_IGN)
     with open("/proc/sys/kernel/random/boot_id", encoding="ascii") as file:
         write_whole(f"{SHARE}/boot-{config['boot']}", file.read())
-    commands_serve()
+    commands_serve({"DM_DISABLE_UDEV": "1"})  # no udev here: dmsetup makes the nodes in /dev/mapper itself
 
 
 if __name__ == "__main__":

@@ -5,7 +5,9 @@ import os
 import random
 import tempfile
 import time
+import traceback
 
+from . import status_watch
 from .checks import CheckError
 from .cluster import Cluster
 from .load import PROGRESS_SECONDS
@@ -30,9 +32,12 @@ class Lab:
         self._clusters = []
         self.notes = []
 
+    def _cluster_create(self, path, node_count, **arguments):
+        return Cluster(path, node_count, build_dir=self.options.build, **arguments)
+
     def cluster_unstarted(self, node_count, **arguments):
         path = tempfile.mkdtemp(prefix="cluster", dir=self._work_dir)
-        cluster = Cluster(path, node_count, build_dir=self.options.build, **arguments)
+        cluster = self._cluster_create(path, node_count, **arguments)
         self._clusters.append(cluster)
         return cluster
 
@@ -51,6 +56,12 @@ class Lab:
     def note(self, text):
         self.notes.append(text)
 
+    def check_monitoring(self) -> None:
+        """No daemon has kept quiet about a write that waited or failed."""
+        nodes = [node for cluster in self._clusters for node in cluster.nodes]
+        if misses := [f"{node.name}: {line}" for node in nodes for line in status_watch.take_misses(node.share)]:
+            raise CheckError("the status is not `failed`: " + "; ".join(misses[:3]))
+
     def logs_copy(self, where):
         for number, cluster in enumerate(self._clusters):
             cluster.logs_copy(os.path.join(where, f"cluster{number}"))
@@ -58,6 +69,26 @@ class Lab:
     def close(self):
         for cluster in self._clusters:
             cluster.close()
+
+
+def attempt(lab, name, function):
+    """Runs a test, or a round; returns whether it held."""
+    start = time.monotonic()
+    why = ""
+    try:
+        function()
+        lab.check_monitoring()
+    except Exception as error:  # a failed test is a result, whatever it died of
+        where = traceback.extract_tb(error.__traceback__)[-1]
+        why = str(error) or f"{type(error).__name__} at {os.path.basename(where.filename)}:{where.lineno}"
+        if lab.options.verbose:
+            traceback.print_exc()
+        if lab.options.logs:
+            lab.logs_copy(os.path.join(lab.options.logs, name.replace(" ", "-")))
+    detail = "; ".join([f"{time.monotonic() - start:.0f} s", *lab.notes])
+    print(f"not ok {name}: {why} ({detail})" if why else f"ok {name} ({detail})", flush=True)
+    lab.notes.clear()
+    return not why
 
 
 def wait_until(what, holds, seconds=PROGRESS_SECONDS, poll_seconds=0.05):

@@ -10,11 +10,13 @@ from .cluster import on_each
 from .guest import BUILD
 from .lab import test, wait_until
 from .load import PROGRESS_SECONDS
+from .outage import CHECK_CRITICAL, CHECK_OK, CHECK_WARNING, CTL, Outage, expect_check, expect_metrics
 from .writer import BLOCK_BYTES
 
 # Writes go on after a leg's first error, time-outs of the disk aside.
 FAILOVER_SECONDS = 2.0
-HANG_SECONDS = 3
+# Half of the time for which a leg change suspends writes before it is given up.
+STALL_SECONDS = 5
 RATE_SECONDS = 3
 BAD_READS = 3
 
@@ -56,12 +58,21 @@ def disk_returns(busy, nodes, disk):
     busy.mirror.tell(busy.alive[0], "re-add", busy.mirror.name, busy.mirror.disk_device(disk))
 
 
-def site_fails(busy, victim, disk):
+def expect_outage(outage: Outage, node, leg: int, *phrases: str) -> None:
+    """All tools show that the node's I/O waits, and which leg is at fault."""
+    outage.wait()
+    expect_check(node, CHECK_CRITICAL, "data failed, I/O has waited for", *phrases)
+    legs_up = {f'leg_up{{mirror="data",leg="{each}"}}': int(each != leg) for each in (0, 1)}
+    expect_metrics(node, {'failed{mirror="data"}': 1, **legs_up}, ('oldest_wait_seconds{mirror="data"}',))
+
+
+def site_fails(busy, victim, disk, before_fencing=lambda: None):
     """A node dies together with the disk beside it. The others write on as soon as the node is known to be dead."""
     others = busy.others(victim)
     busy.allowed = DISK_BROKEN
     busy.kill(victim)
     on_each(lambda node: busy.mirror.disk_break(node, disk), others)
+    before_fencing()
     busy.confirm_dead(victim)
     dead = time.time()
     leg_state_wait(busy, busy.mirror.leg_disks().index(disk), "out")
@@ -70,9 +81,12 @@ def site_fails(busy, victim, disk):
 
 @busy_test
 def site_lost(busy):
-    """A node and the disk that all read are lost at once; the others go on, and both return."""
+    """A node and the disk that all read are lost at once; the others report the outage, go on, and both return."""
     victim, (source, _) = busy.lab.chance.choice(busy.nodes), busy.mirror.source_and_other()
-    site_fails(busy, victim, source)
+    survivor, leg = busy.others(victim)[0], busy.mirror.leg_disks().index(source)
+    outage = Outage(survivor)
+    site_fails(busy, victim, source, lambda: expect_outage(outage, survivor, leg, f"node {victim.number}"))
+    outage.wait_for_end()
     checks.check_dirt_known(busy.mirror)
     busy.come_back(victim)
     disk_returns(busy, busy.others(victim), source)
@@ -104,12 +118,34 @@ def leg_cannot_flush(busy):
 
 @busy_test
 def leg_hangs(busy):
-    """A disk hangs, and reports errors in the end, as multipath does after its time-out: no write waits for longer."""
-    victim, (_, disk), hung = busy.lab.chance.choice(busy.nodes), busy.mirror.source_and_other(), time.time()
+    """A disk hangs, and reports errors in the end, as multipath does after its time-out: no write waits for longer.
+
+    Meanwhile all tools report the outage and name the leg."""
+    victim, (_, disk) = busy.lab.chance.choice(busy.nodes), busy.mirror.source_and_other()
+    leg, outage = busy.mirror.leg_disks().index(disk), Outage(victim)
     busy.mirror.disk_hang(victim, disk)
-    wait_until("writes wait for the disk", lambda: busy.longest_wait(victim, hung) > HANG_SECONDS)
+    busy.mirror.status_wait(busy.daemons[victim], "the leg hangs", lambda status: status["legs"][leg]["fault"] == "hung")
+    expect_outage(outage, victim, leg, f"leg {leg} (", "has not answered for")
+    expect_metrics(victim, {}, (f'leg_wait_seconds{{mirror="data",leg="{leg}"}}',))
     disk_fails(busy, [victim], disk)
+    outage.wait_for_end()
     disk_returns(busy, [victim], disk)
+
+
+def invisible_disk_is_refused(busy, leg, disk):
+    """One node does not see the new disk: `replace` names the node and the disk, and neither a leg nor the writers are affected."""
+    mirror, first, blind = busy.mirror, busy.nodes[0], busy.nodes[-1]
+    legs, device, begin = mirror.legs(), mirror.disk_device(disk), time.time()
+    busy.allowed = DISK_BROKEN
+    mirror.disk_break(blind, disk, "hidden")
+    refused = first.start(f"{BUILD}/mirrorlogctl", "replace", "data", str(leg), device, "--wipe")
+    expected = f"{device} was not added, and data is unchanged: node {len(busy.nodes)} does not see the disk"
+    if refused.wait(PROGRESS_SECONDS) != 1 or expected not in refused.stderr():
+        raise checks.CheckError(f"not refused: {refused.stderr()}")
+    if mirror.legs() != legs:
+        raise checks.CheckError(f"the legs were {legs}, and are {mirror.legs()}")
+    busy.in_time(f"{blind.name} does not see {disk}", begin, STALL_SECONDS)
+    mirror.disk_mend(blind, disk)
 
 
 @busy_test
@@ -117,6 +153,7 @@ def leg_is_replaced(busy):
     """A dead disk is replaced by a new one, though the other one has a bad sector, which costs no other read an error."""
     (source, disk), new = busy.mirror.source_and_other(), busy.mirror.spare_disk()
     leg, copier, bad = busy.mirror.leg_disks().index(disk), busy.nodes[0], busy.mirror.free_block(0)
+    invisible_disk_is_refused(busy, leg, new)
     disk_fails(busy, busy.nodes, disk)
     busy.mirror.disk_spoil(copier, source, busy.mirror.disk_block(bad))
     reader = reads_begin(copier, busy.mirror.device, bad + 1)
@@ -126,7 +163,8 @@ def leg_is_replaced(busy):
     if reader.status() is not None:
         raise checks.CheckError(f"another block could not be read: {reader.stderr()}")
     reader.signal(signal.SIGKILL)
-    busy.mirror.tell(copier, "replace", "data", str(leg), busy.mirror.disk_device(new), "--wipe")
+    busy.mirror.status_wait(busy.daemons[copier], "the error is reported", lambda status: "read a sector" in status["text"])
+    busy.mirror.tell(copier, "replace", "data", str(leg), busy.mirror.disk_device(new))
     status = busy.mirror.status_wait(busy.daemons[copier], "the sector is named", lambda status: "dd if=" in status["help"])
     copier.run(*status["help"][status["help"].index("dd if=") :].split())
     busy.good_wait()
@@ -147,6 +185,7 @@ def last_leg_fails(busy):
     said = busy.load.commands[victim].stderr()
     if status != 1 or said.count("Input/output error") == 0:
         raise checks.CheckError(f"the writers of {victim.name} ended with {status}: {said}")
+    expect_check(victim, CHECK_CRITICAL, "data failed", "I/O fails")
     busy.load.progress_wait(busy.others(victim))
     busy.mirror.disk_mend(victim, source)
     wait_until(f"{victim.name} can write again", lambda: block_write(victim, busy.mirror.device, busy.mirror.free_block(0)))
@@ -176,6 +215,28 @@ def read_error(busy):
     mirror.disk_mend(victim, source)
 
 
+def expect_mismatch_until_repair(busy: Busy, node) -> None:
+    """One region differs. Only --fail-on-mismatch makes that an error of verify."""
+
+    def verify(status: int, differing: int, *options: str) -> None:
+        command = node.start(CTL, "verify", "data", *options)
+        if command.wait(PROGRESS_SECONDS) != status or not command.stdout().startswith(f"{differing} of"):
+            raise checks.CheckError(f"{command}: status {command.status()}: {command.stdout()}{command.stderr()}")
+
+    busy.load.stop(busy.nodes)  # verify waits for a pause in the writes to each region
+    verify(0, 1)
+    expect_check(node, CHECK_WARNING, "verify found 1 differing region", "verify data --repair")
+    expect_metrics(node, {'mismatched_regions{mirror="data"}': 1})
+    verify(4, 1, "--fail-on-mismatch")
+    busy.write(*busy.nodes)
+    verify(0, 1, "--repair")
+    busy.load.stop(busy.nodes)
+    busy.good_wait()
+    expect_check(node, CHECK_OK)
+    verify(0, 0, "--fail-on-mismatch")
+    busy.write(*busy.nodes)
+
+
 @busy_test
 def commands_online(busy):
     """fail, re-add, verify --repair, copy pause, rate and resume, while all nodes write."""
@@ -203,8 +264,7 @@ def commands_online(busy):
     with open(busy.cluster.disk_path(disk), "r+b") as file:
         file.seek(mirror.disk_block(mirror.free_block(1)) * BLOCK_BYTES)
         file.write(b"damaged" * 100)
-    if "1 of" not in (said := mirror.tell(first, "verify", "data", "--repair")):
-        raise checks.CheckError(f"one region was damaged, and verify says: {said}")
+    expect_mismatch_until_repair(busy, first)
 
 
 @test
@@ -230,11 +290,61 @@ def mirror_grows(lab):
     busy.end()
 
 
+def device_sysfs(node, name):
+    return "/sys/block/" + node.run("dmsetup", "info", "-c", "--noheadings", "-o", "blkdevname", name).strip()
+
+
+@test
+def flushes_survive_re_add(lab):
+    """A volume that is activated while the only disk with a write cache is out flushes that disk when it is back."""
+    busy = Busy(lab, node_count=1, write_cache=False)
+    mirror, node = busy.mirror, busy.nodes[0]
+    busy.deactivate(node)
+    node.shell(f"echo write back >{device_sysfs(node, 'disk-leg1')}/queue/write_cache")
+    mirror.activate(node)
+    mirror.tell(node, "fail", "data", "1")
+    busy.write(node)
+    zero_cache = f"{device_sysfs(node, 'data-zero')}/queue/write_cache"
+    wait_until("flushes bypass the cache anchor", lambda: node.run("cat", zero_cache).strip() == "write through")
+    node.shell(f"dmsetup create volume --table '0 8 linear {mirror.device} 0'")
+    mirror.tell(node, "re-add", "data", "1")
+    busy.load.stop([node])
+    busy.good_wait()
+    if node.run("cat", f"{device_sysfs(node, 'volume')}/queue/write_cache").strip() != "write back":
+        raise checks.CheckError("the volume drops flushes")
+    wait_until("the cache anchor is gone", lambda: node.run("losetup", "--list") == "")
+    node.shell("dmsetup remove volume")
+    busy.write(node)
+    busy.end()
+
+
+@test
+def internal_names_are_taken(lab):
+    """Other devices are called data-leg0 and data-zero: the right leg still goes out, and those devices are left alone."""
+    busy = Busy(lab, node_count=1)
+    mirror, node, table = busy.mirror, busy.nodes[0], "0 8 zero"
+    busy.deactivate(node)
+    node.shell(f"dmsetup create data-leg0 --table '{table}' && dmsetup create data-zero --table '{table}'")
+    busy.activate(node)
+    disk_fails(busy, [node], "leg0", "flushes")
+    node.run("dmsetup", "info", "data:leg0", "data-leg1", "data:zero")
+    for name in "data-leg0", "data-zero":
+        if node.run("dmsetup", "table", name).strip() != table:
+            raise checks.CheckError(f"{name} was changed")
+    node.shell("dmsetup remove data-leg0 data-zero")  # the internal devices keep their names
+    disk_returns(busy, [node], "leg0")
+    busy.end()
+    if "data" in (left := node.run("dmsetup", "ls")):
+        raise checks.CheckError(f"devices are left: {left}")
+
+
 @test
 def new_disk_has_a_cache(lab):
     """Devices on top of the mirror would never flush it: such a disk is refused while there are some."""
     busy = Busy(lab, node_count=1, write_cache=False)
     mirror, node = busy.mirror, busy.nodes[0]
+    # These disks have a cache that is only disabled in sysfs. Linux 6.12 does not pass that setting on to devices on top.
+    node.shell(f"echo write through >{device_sysfs(node, busy.load.devices[node])}/queue/write_cache")
     refused = node.start(f"{BUILD}/mirrorlogctl", "replace", "data", "1", mirror.disk_device("spare"), "--wipe")
     if refused.wait(PROGRESS_SECONDS) != 1 or "has a write cache" not in refused.stderr():
         raise checks.CheckError(f"not refused: {refused.stderr()}")

@@ -12,6 +12,7 @@ SECTOR_BYTES = 512
 BLOCK_SECTORS = 8
 POLL_SECONDS = 0.2
 COPY_SECONDS = 240
+STALL_MS = 3600 * 1000
 
 
 class Mirror:
@@ -65,6 +66,8 @@ class Mirror:
         last = size - BLOCK_SECTORS
         self._disk_replace(node, disk, {
             "everything": f"0 {size} error",
+            # The same, but the device below stays in use, so that a search does not find the disk there.
+            "hidden": f"0 {size} flakey {number} 0 0 86400",
             "writes": f"0 {size} flakey {number} 0 0 86400 1 error_writes",
             # A flush goes to each part of the disk; nothing is written to the last one.
             "flushes": f"0 {last} linear {number} 0\n{last} {BLOCK_SECTORS} flakey {number} {last} 0 86400 1 error_writes",
@@ -92,6 +95,15 @@ class Mirror:
         node.run("dmsetup", "message", f"disk-{disk}", "0", "addbadblock", str(block))
         node.run("dmsetup", "message", f"disk-{disk}", "0", "enable")
 
+    def disk_stall_block(self, node, disk, block):
+        """This node's writes to one 4 KiB block never reach the disk. Other writes and flushes take leg_delay_ms."""
+        size, number = self.cluster.disk_bytes(disk) // SECTOR_BYTES, Cluster.disk_number(disk)
+        first, delay = block * BLOCK_SECTORS, self.leg_delay_ms
+        parts = ((0, first, delay), (first, first + BLOCK_SECTORS, STALL_MS), (first + BLOCK_SECTORS, size, delay))
+        self._disk_replace(node, disk, "\n".join(
+            f"{start} {end - start} delay {number} {start} 0 {number} {start} {write_ms} {number} {start} {delay}"
+            for start, end, write_ms in parts))  # fmt: skip
+
     def disk_hang(self, node, disk):
         """Requests to that disk do not end, until disk_mend()."""
         node.run("dmsetup", "suspend", "--noflush", "--nolockfs", f"disk-{disk}")
@@ -108,8 +120,8 @@ class Mirror:
 
     @staticmethod
     def were_late(command):
-        """A leg change was given up, for not all nodes had agreed in time."""
-        return "not agreed in time" in command.stderr()
+        """A leg change was given up, for not all nodes had replied or agreed in time."""
+        return any(f"not {what} in time" in command.stderr() for what in ("replied", "agreed"))
 
     def create(self, node, *options):
         on_each(self.disks_create, self.cluster.nodes)
@@ -206,7 +218,7 @@ class Mirror:
         return f"/dev/mapper/{name}"
 
     def slice_remove(self, node, which=0):
-        node.run("dmsetup", "remove", self._slice_name(which), seconds=120)
+        node.run("dmsetup", "remove", "--retry", self._slice_name(which), seconds=120)
 
     # --- what is on the disks, read by the host --------------------------------------------------------------------
 

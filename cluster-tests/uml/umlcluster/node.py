@@ -6,10 +6,9 @@ import os
 import re
 import shlex
 import signal
-import subprocess
 import time
 
-from .sandbox import SetupError, priority_raise
+from .sandbox import SetupError, start_with_priority
 
 GUEST_INIT = os.path.join(os.path.dirname(os.path.abspath(__file__)), "guest.py")
 KERNEL = "linux.uml"
@@ -135,13 +134,6 @@ class Node:
             "idle_disk": f"/dev/ubd{chr(ord('a') + len(self._disks) - 1)}",
         }
         self.file_put("config.json", json.dumps(config))
-        argv = [KERNEL, f"mem={self._memory_mib}M", f"umid={self.name}b{self.boots}", f"uml_dir={self._work_dir}"]
-        argv += ["root=/dev/root", "rootfstype=hostfs", "rootflags=/", "ro"]
-        argv += [f"ubd{index}c={path}" for index, path in enumerate(self._disks)]
-        argv += [f"eth0=tuntap,{self.tap},02:00:00:00:00:{self.number:02x}"]
-        argv += ["con=null", "con0=null,fd:1", "ssl=null", "stderr=1", "printk.time=1"]
-        argv += ["panic=1", "noreboot", "nohz=off"]
-        argv += [f"init={GUEST_INIT}", f"guest_share={self.share}"]
         env = {
             "PATH": os.environ.get("PATH", "/usr/bin:/bin"),
             "HOME": self._work_dir,
@@ -149,15 +141,18 @@ class Node:
         }
         with open(self.console_path, "ab") as console:
             console.write(f"--- boot {self.boots}\n".encode())
-            self._process = subprocess.Popen(
-                argv,
-                stdin=subprocess.DEVNULL,
-                stdout=console,
-                stderr=console,
-                start_new_session=True,
-                preexec_fn=lambda: priority_raise(PRIORITY_STEPS),
-                env=env,
-            )
+            console.flush()
+            self._process = start_with_priority(self._command_line(), PRIORITY_STEPS, env, console)
+
+    def _command_line(self):
+        argv = [KERNEL, f"mem={self._memory_mib}M", f"umid={self.name}b{self.boots}", f"uml_dir={self._work_dir}"]
+        argv += ["root=/dev/root", "rootfstype=hostfs", "rootflags=/", "ro"]
+        argv += [f"ubd{index}c={path}" for index, path in enumerate(self._disks)]
+        argv += [f"eth0=tuntap,{self.tap},02:00:00:00:00:{self.number:02x}"]
+        argv += ["con=null", "con0=null,fd:1", "ssl=null", "stderr=1", "printk.time=1"]
+        argv += ["panic=1", "noreboot", "nohz=off"]
+        argv += [f"init={GUEST_INIT}", f"guest_share={self.share}"]
+        return argv
 
     def boot_wait(self, seconds=120):
         """Waits until the node takes commands."""

@@ -1,6 +1,7 @@
 # SPDX-License-Identifier: GPL-2.0-or-later
 """Pacemaker in the nodes, with all that mirrorlog(7) says, and a writer on top."""
 
+import glob
 import os
 import re
 import xml.etree.ElementTree as ElementTree
@@ -23,6 +24,7 @@ PROGRAMS = {"fence_switch": "usr/sbin", "syslog.py": "usr/sbin", "writer": "usr/
 SLOWNESS = 10
 DEFAULT_TIMEOUT = "20s"
 CHANGE_SECONDS = 240
+REBOOTS_MAX = 10
 RESOURCES = ("dlm", "mirrorlogd", "data", "writer")
 FENCE_DEVICE = 'pcs stonith create power fence_switch pcmk_host_map="node1:node1;node2:node2;node3:node3"'
 # Nodes that are this slow look overloaded, and would get one thing to do at a time. All start at once: nobody is missing.
@@ -47,6 +49,14 @@ install -d -o hacluster -g haclient /var/lib/pacemaker/{,cib,pengine,blackbox,co
 """
 
 
+def stonith_library_link(layer):
+    """The workaround for Debian 13 in mirrorlogd(8): dlm_stonith loads the library under the name that Pacemaker 2 gave it."""
+    for library in glob.glob("/usr/lib/*/libstonithd.so.56"):
+        directory = layer + os.path.dirname(library)
+        os.makedirs(directory, exist_ok=True)
+        os.symlink(os.path.basename(library), os.path.join(directory, "libstonithd.so.26"))
+
+
 def programs_install(lab):
     """Installs what was built, for all that runs in this sandbox: the host's files themselves do not change."""
     if os.path.ismount("/usr"):
@@ -58,6 +68,7 @@ def programs_install(lab):
         command_run("install", os.path.join(HERE, name), os.path.join(layer, directory))
     os.makedirs(os.path.join(layer, "usr/lib"), exist_ok=True)
     os.symlink(MODULE_DIR, os.path.join(layer, "usr/lib/modules"))
+    stonith_library_link(layer)
     command_run("mount", "-t", "overlay", "-o", f"lowerdir={layer}/usr:/usr", "none", "/usr")
 
 
@@ -226,12 +237,13 @@ class Managed(Busy):
         cuts = self.switch.cuts
         seen = len(cuts)
         self._boot(*nodes)
-        while True:
+        for _ in range(REBOOTS_MAX):
             wait_until("all runs, or a node is fenced", lambda: len(cuts) > seen or self.all_run(self.alive), CHANGE_SECONDS)
             if len(cuts) == seen:
                 return
             self._boot(next(node for node in self.nodes if node.name == cuts[seen][1]))
             seen += 1
+        raise checks.CheckError(f"Pacemaker keeps fencing nodes that have booted: {cuts[-REBOOTS_MAX:]}")
 
     def end(self):
         """Stops everything; then nothing is lost, different or dirty."""

@@ -100,7 +100,8 @@ class Packaged(Busy):
         self.service = Service(self.nodes[0])
         self.daemons = {self.nodes[0]: self.service}
         packages_build(lab, self.nodes[0].share)
-        self.service.run_in_system("dpkg", "--install", "/run/share/old.deb")
+        # The options file exists already (SYSTEM), so dpkg would ask which one to keep.
+        self.service.run_in_system("dpkg", "--force-confold", "--install", "/run/share/old.deb")
         self.service.systemctl("start")
         self.mirror = Mirror(self.cluster)
         self.mirror.disks_scramble(lab.options.seed)
@@ -145,11 +146,32 @@ def stop_while_disk_hangs(busy):
     busy.mirror.disk_mend(node, disk)
 
 
+def external_table_create(busy):
+    """Both legs and the log are on the spare disk; the log device is its first MiB, which is blank."""
+    disk = busy.cluster.disk_number("spare")
+    table = f"0 2048 mirror userspace 4 external-log clustered-disk {disk} 256 2 {disk} 2048 {disk} 4096 1 handle_errors"
+    busy.nodes[0].run("dmsetup", "create", "external", "--table", table)
+
+
+def external_table_keeps_daemon(busy):
+    """It has survived the upgrade and the restarts, and neither the package nor the agent removes it or its daemon."""
+    node, service = busy.nodes[0], busy.service
+    service.keeps_package("The external table external is loaded")
+    stop = service.start_in_system("env", "OCF_ROOT=/usr/lib/ocf", "OCF_RESOURCE_INSTANCE=test", AGENT, "stop")
+    if stop.wait(SYSTEM_SECONDS) != 1 or "external table external" not in stop.stderr():
+        raise CheckError(f"the agent's stop does not fail because of the external table: {stop.stderr()}")
+    service.run_in_system("systemctl", "stop", "mirrorlogd-shutdown")
+    node.run("dd", "if=/dev/urandom", "of=/dev/mapper/external", "bs=1M", "count=1", "oflag=direct", "conv=nocreat")
+    service.run_in_system("mirrorlogctl", "check", "external")
+    node.run("dmsetup", "remove", "--retry", "external")
+
+
 @test
 def package(lab):
     """The package is upgraded, and its daemon restarted and killed, while a program writes; it stays as long as the mirror."""
     busy = Packaged(lab)
     service = busy.service
+    external_table_create(busy)
     busy.replace("upgraded", "dpkg", "--install", "/run/share/newer.deb")
     wait_until("the new program runs", lambda: "deleted" not in service.running_program())
     busy.replace("restarted", "systemctl", "restart", "mirrorlogd")
@@ -158,6 +180,7 @@ def package(lab):
     service.keeps_package("The mirror data is active")
     busy.load.progress_wait(busy.nodes)
     busy.end()
+    external_table_keeps_daemon(busy)
     stop_while_disk_hangs(busy)
     service.program_put(CIB_TOOL, "#!/bin/sh\necho '<primitive/>'\n")
     service.keeps_package("Pacemaker manages the daemon")

@@ -6,6 +6,8 @@ import re
 import shlex
 import subprocess
 
+from .sandbox import COMMAND_SECONDS
+
 ROOT = os.path.dirname(os.path.dirname(os.path.dirname(os.path.dirname(os.path.abspath(__file__)))))
 MANUAL = os.path.join(ROOT, "contrib", "man", "mirrorlog.7")
 
@@ -20,10 +22,11 @@ def commands(section):
 def pcs_apply(cib_path, lines):
     """Runs commands of pcs(8) on a file."""
     for line in lines:
-        subprocess.run(["pcs", "-f", cib_path, *shlex.split(line)[1:]], stdin=subprocess.DEVNULL, check=True)
+        subprocess.run(["pcs", "-f", cib_path, *shlex.split(line)[1:]], stdin=subprocess.DEVNULL, timeout=COMMAND_SECONDS, check=True)
 
 
 def crm_apply(cib_path, lines):
     """Gives these lines to `crm configure`, for a file."""
     text = "\n".join([*lines, "commit\n"])
-    subprocess.run(["crm", "configure"], input=text, text=True, env={**os.environ, "CIB_file": cib_path}, check=True)
+    subprocess.run(["crm", "configure"], input=text, text=True, env={**os.environ, "CIB_file": cib_path},
+                   timeout=COMMAND_SECONDS, check=True)

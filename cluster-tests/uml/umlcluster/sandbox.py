@@ -6,7 +6,9 @@ runs the function. When the worker ends, or the supervisor dies in whatever way,
 kernel then kills every node, removes every tap and every bridge. Only the work directory is the supervisor's to remove.
 """
 
+import contextlib
 import ctypes
+import fcntl
 import os
 import shutil
 import signal
@@ -14,6 +16,9 @@ import struct
 import subprocess
 import sys
 import tempfile
+import threading
+from collections.abc import Mapping
+from typing import IO
 
 CLONE_NEWNS = 0x00020000
 CLONE_NEWPID = 0x20000000
@@ -39,12 +44,36 @@ def _check(result, what):
         raise SetupError(f"{what}: {os.strerror(err)} (the real-kernel cluster needs root)")
 
 
+def fork_single_threaded() -> int:
+    """os.fork(), refused if other threads run: a lock that one of them holds would stay locked in the child forever."""
+    if threading.active_count() > 1:
+        raise RuntimeError("cannot fork a process that has several threads; start a program with subprocess instead")
+    return os.fork()
+
+
+def _directory_lock(path: str) -> int:
+    """Returns the descriptor that holds the lock. Raises OSError if another process has it."""
+    descriptor = os.open(path, os.O_RDONLY | os.O_DIRECTORY)
+    try:
+        fcntl.flock(descriptor, fcntl.LOCK_EX | fcntl.LOCK_NB)
+    except OSError:
+        os.close(descriptor)
+        raise
+    return descriptor
+
+
 def _leftovers_remove(base):
-    """Removes work directories whose maker was killed with SIGKILL, which leaves nobody to do it."""
+    """Removes work directories whose maker was killed with SIGKILL, which leaves nobody to do it.
+
+    The process ID in the name protects a directory until its maker has locked it. Only the lock protects it from a run in
+    another PID namespace."""
     for name in os.listdir(base):
         maker = name[len(WORK_PREFIX) :].split("-")[0]
         if name.startswith(WORK_PREFIX) and maker.isdigit() and not os.path.exists(f"/proc/{maker}"):
-            shutil.rmtree(os.path.join(base, name), ignore_errors=True)
+            with contextlib.suppress(OSError):
+                lock = _directory_lock(os.path.join(base, name))
+                shutil.rmtree(os.path.join(base, name), ignore_errors=True)
+                os.close(lock)
 
 
 def work_dir_create():
@@ -58,6 +87,7 @@ def work_dir_create():
         pass
     _leftovers_remove(base)
     path = tempfile.mkdtemp(prefix=f"{WORK_PREFIX}{os.getpid()}-", dir=base)
+    _directory_lock(path)  # held until this process ends
     os.chmod(path, 0o755)
     return path
 
@@ -91,7 +121,7 @@ def _reaper_run(function):
     os.setsid()
     _check(_libc.mount(b"none", b"/", None, MS_REC | MS_PRIVATE, None), "make mounts private")
     _check(_libc.mount(b"proc", b"/proc", b"proc", 0, None), "mount /proc")
-    worker = os.fork()
+    worker = fork_single_threaded()
     if worker == 0:
         _worker_run(function)
     null = os.open(os.devnull, os.O_RDWR)
@@ -113,7 +143,7 @@ def sandbox_run(function, work_dir, ready=None):
     """
     sys.stdout.flush()
     _check(_libc.unshare(CLONE_NEWPID | CLONE_NEWNET | CLONE_NEWNS), "make namespaces")
-    reaper = os.fork()
+    reaper = fork_single_threaded()
     if reaper == 0:
         try:
             _reaper_run(function)
@@ -139,20 +169,35 @@ def sandbox_run(function, work_dir, ready=None):
     return code if code >= 0 else 128 - code
 
 
-def priority_raise(steps):
-    """Puts this process and its children before what else the machine runs; where that is not allowed, goes on.
+def priority_raise(steps, pid=0):
+    """Puts a process (0: this one) and its children before what else the machine runs; where that is not allowed, goes on.
 
     For the first process of a session: with autogroups (sched(7)) a nice value counts within a session only, and the
     session has one of its own. Who asks for short turns is let in at once (since Linux 6.12), instead of after the turn
     of who computes without end: a user-mode-linux changes its processes with each system call."""
     attributes = struct.pack("=IIQiIQQQ", 48, 0, 0, -steps, 0, SHORT_TURN_NS, 0, 0)
     try:
-        if _libc.syscall(SYS_SCHED_SETATTR, 0, attributes, 0) != 0:
-            os.setpriority(os.PRIO_PROCESS, 0, -steps)
-        with open("/proc/self/autogroup", "w", encoding="ascii") as file:
+        if _libc.syscall(SYS_SCHED_SETATTR, pid, attributes, 0) != 0:
+            os.setpriority(os.PRIO_PROCESS, pid, -steps)
+        with open(f"/proc/{pid or 'self'}/autogroup", "w", encoding="ascii") as file:
             file.write(str(-steps))
     except OSError:
         pass
+
+
+def start_with_priority(argv: list[str], steps: int, env: Mapping[str, str], output: IO[bytes] | int) -> subprocess.Popen[bytes]:
+    """Starts a program in a new session, with priority_raise() in effect before its first instruction.
+
+    The caller may have threads, so no Python code may run between fork and exec. A shell therefore waits until this process
+    has set its priority and closed its standard input, and then executes the program under the same process ID."""
+    if not shutil.which(argv[0], path=env.get("PATH")):
+        raise SetupError(f"{argv[0]}: no such program")
+    gate = ["sh", "-c", 'read -r _; exec env -i "$@" </dev/null', "sh", *(f"{name}={value}" for name, value in env.items())]
+    process = subprocess.Popen(gate + argv, stdin=subprocess.PIPE, stdout=output, stderr=output, start_new_session=True)
+    assert process.stdin
+    with process.stdin:
+        priority_raise(steps, process.pid)
+    return process
 
 
 def command_run(*argv):

@@ -8,6 +8,7 @@ from .busy import Busy, busy_test
 from .cluster import on_each
 from .lab import test, wait_until
 from .load import PROGRESS_SECONDS
+from .torn import check_torn, start_torn_writes
 
 # What a write of the others may wait when a node dies. Corosync takes seconds to notice; no write waits for that.
 DEATH_SECONDS = 1.0
@@ -75,9 +76,9 @@ def writes_while_copying(lab):
 def node_killed_with(lab, token_ms):
     busy = Busy(lab, leg_delay_ms=LEG_DELAY_MS, token_ms=token_ms)
     victim = lab.chance.choice(busy.nodes)
+    torn = start_torn_writes(busy, [victim])
     killed = time.time()
-    busy.kill(victim)
-    differing, _ = checks.check_dirt_known(busy.mirror)
+    differing = check_torn(busy, torn, lambda: busy.kill(victim))
     busy.cluster.membership_wait(busy.alive, killed)
     busy.in_time(f"{len(differing)} regions of a dead node differed", killed, DEATH_SECONDS)
     busy.confirm_dead(victim)
@@ -123,8 +124,9 @@ def quorum_lost(busy):
 def power_cut(lab):
     """All nodes lose power under load; the mirror is activated again, and what was in flight is copied."""
     busy = Busy(lab, leg_delay_ms=LEG_DELAY_MS)
+    torn = start_torn_writes(busy, busy.nodes)
     busy.power_cut()
-    differing, _ = checks.check_dirt_known(busy.mirror)
+    differing = check_torn(busy, torn)
     lab.note(f"{len(differing)} regions differed")
     busy.come_back(*busy.nodes)
     busy.end()

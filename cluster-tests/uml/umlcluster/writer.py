@@ -7,6 +7,7 @@ over or SIGTERM comes, each to blocks of its own, one write at a time. A block i
 generation, checksum. What was acknowledged goes to a record file of the host at once, so that it survives the node.
 """
 
+import errno
 import mmap
 import os
 import random
@@ -16,8 +17,13 @@ import sys
 import time
 import zlib
 
+if __package__:
+    from . import status_watch
+else:
+    import status_watch
+
 PROGRAM = "writer.py"  # this file's name among a node's programs
-PROGRAM_DIR = "/run/build"  # guest.BUILD; inside a node this file stands alone
+PROGRAM_DIR = "/run/build"  # guest.BUILD; a node has only this file and status_watch.py
 BLOCK_BYTES = 4096
 JOB_COUNT = 4
 MAGIC = b"MLWRITER"
@@ -126,6 +132,24 @@ def blocks_write(device, record, node, job, block_count, seconds, seed, run, thi
             time.sleep(think_ms / 1000)
 
 
+def watch_jobs(pids: list[int], share: str) -> bool:
+    """Waits for the jobs, and checks meanwhile that the daemon reports their waits. Returns whether all succeeded."""
+    watches = {pid: status_watch.WaitWatch(pid, share) for pid in pids}
+    succeeded = True
+    signal.pthread_sigmask(signal.SIG_BLOCK, [signal.SIGCHLD])
+    while True:
+        for pid in list(watches):
+            ended, status = os.waitpid(pid, os.WNOHANG)
+            if ended:
+                del watches[pid]
+                succeeded &= status == 0
+        if not watches:
+            return succeeded
+        if signal.sigtimedwait([signal.SIGCHLD], status_watch.POLL_SECONDS) is None:
+            for watch in watches.values():
+                watch.poll()
+
+
 def main():
     device, path = sys.argv[1], sys.argv[8]
     node, block_count, seconds, seed, run, think_ms = (int(word) for word in sys.argv[2:8])
@@ -140,11 +164,12 @@ def main():
                 blocks_write(device, record, node, job, block_count, seconds, seed, run, think_ms)
             except OSError as error:
                 print(f"job {job}: {error}", file=sys.stderr, flush=True)
+                if error.errno == errno.EIO:
+                    status_watch.watch_error(os.path.dirname(path))
                 os._exit(1)
             os._exit(0)
         children.append(child)
-    failed = sum(1 for child in children if os.waitpid(child, 0)[1] != 0)
-    sys.exit(1 if failed else 0)
+    sys.exit(0 if watch_jobs(children, os.path.dirname(path)) else 1)
 
 
 if __name__ == "__main__":

@@ -1,0 +1,56 @@
+# SPDX-License-Identifier: GPL-2.0-or-later
+"""`activate --degraded` on nodes that see different disks."""
+
+from .checks import CheckError, check_daemons
+from .daemon import daemons_start
+from .external.dlm import dlm_start
+from .guest import BUILD
+from .lab import test, wait_until
+from .load import PROGRESS_SECONDS
+from .mirror import Mirror
+
+
+def start_degraded(node, mirror):
+    return node.start(f"{BUILD}/mirrorlogctl", "activate", mirror.name, "--degraded")
+
+
+def write(node, mirror):
+    node.run("dd", "if=/dev/zero", f"of=/dev/mapper/{mirror.name}", "bs=4k", "count=1", "oflag=direct")
+
+
+@test
+def degraded_twice(lab):
+    """Two nodes with DLM see one disk each. An absent daemon holds up --degraded only if its node has an active mirror."""
+    cluster = lab.cluster(2)
+    first, second = cluster.nodes
+    dlm_start(cluster, cluster.nodes)
+    daemons = daemons_start(cluster, cluster_kind="corosync", fencing="dlm")
+    mirror = Mirror(cluster)
+    mirror.create(first, "--assume-clean")
+    mirror.disk_break(first, "leg1", "hidden")
+    mirror.disk_break(second, "leg0", "hidden")
+
+    # A daemon that is killed without mirrors stays in the lockspace, but holds no lock.
+    wait_until("the lockspace is joined", lambda: not daemons[second].status().get("text"))
+    daemons[second].kill()
+    start_degraded(first, mirror).check(PROGRESS_SECONDS)
+    write(first, mirror)
+    if (state := daemons[first].mirror_status(mirror.name)["state"]) != "degraded":
+        raise CheckError(f"the mirror is {state} on {first.name}")
+    daemons[second].start()
+    daemons[second].ready_wait()
+
+    daemons[first].kill()
+    command = start_degraded(second, mirror)
+    advice = f"on node {first.number}: systemctl start mirrorlogd"
+    wait_until("the command waits or ends", lambda: advice in command.stderr() or command.status() is not None)
+    if command.status() is not None:
+        raise CheckError(f"--degraded did not wait for {first.name}: {command.status()} {command.stderr()}")
+
+    daemons[first].start()
+    if command.wait(PROGRESS_SECONDS) == 0 or "other nodes use the disk" not in command.stderr():
+        raise CheckError(f"--degraded was not refused after the daemon had returned: {command.stderr()}")
+    if daemons[second].mirror_status(mirror.name):
+        raise CheckError(f"the mirror is in use on {second.name}")
+    write(first, mirror)
+    check_daemons(daemons.values())

@@ -1,0 +1,9 @@
+# SPDX-License-Identifier: GPL-2.0-or-later
+"""Imports every module with cases. Within a suite they run in this order; cases that leave a node dead come last."""
+
+import importlib
+
+TOPICS = ("sync", "log", "reload", "refusal", "client", "lvm", "manual", "device_fault", "restart", "name", "membership", "release")
+
+for topic in TOPICS:
+    importlib.import_module(f"{__package__}.{topic}_cases")

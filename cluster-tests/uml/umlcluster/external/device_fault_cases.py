@@ -1,0 +1,99 @@
+# SPDX-License-Identifier: GPL-2.0-or-later
+"""A leg or the log device fails, and the owner loads a new table."""
+
+from ..lab import wait_until
+from ..outage import CHECK_CRITICAL, Outage, expect_check, expect_metrics
+from .expect import expect, expect_blocked, expect_equal
+from .mirror import ExternalMirror
+from .suites import ALONE, DLM, FAULTS
+
+LOG_FAILED = r"I/O error|Userspace log server error"
+LEG_FAILED = r"I/O error|Mirror write failed|Write error during recovery"
+
+
+def fail_log_under_write(testbed, **table):
+    """Returns the mirror, and a write whose mark could not be stored."""
+    mirror = ExternalMirror(testbed, **table).start_synced()
+    mirror.clean_wait()
+    testbed.allow(LOG_FAILED)
+    mirror.log.fail(testbed.nodes)
+    write = mirror.content.start_write(25, testbed.nodes[-1])
+    for node in testbed.nodes:
+        wait_until(f"the log device shows as D on {node.name}", lambda node=node: mirror.status(node).log.endswith(" D"))
+    return mirror, write
+
+
+@FAULTS.case()
+@ALONE.case()
+@DLM.case()
+def log_device_fails(testbed):
+    """No write proceeds without its mark. A table without the log device ends the wait."""
+    mirror, write = fail_log_under_write(testbed)
+    expect_blocked(write.command)
+    expect(not any(map(write.reached, mirror.legs)), "no leg is written without a mark")
+    mirror.reload("core nosync")
+    mirror.content.complete(write)
+    mirror.finish()
+
+
+@FAULTS.case()
+def log_device_fails_without_handle_errors(testbed):
+    """The suspend of the reload must not wait for the failed device."""
+    mirror, write = fail_log_under_write(testbed, handle_errors=False)
+    mirror.reload("core nosync")
+    mirror.content.complete(write)
+    mirror.finish()
+
+
+@FAULTS.case()
+def log_device_unreadable_at_activation(testbed):
+    """The table is refused, or no region is taken for clean."""
+    mirror = ExternalMirror(testbed, "disk nosync").start_synced()
+    mirror.remove()
+    testbed.allow(LOG_FAILED + "|failed to create log")
+    mirror.log.fail(testbed.nodes)
+    if mirror.start_dmsetup(testbed.node, "create", table=mirror.table.line()).wait(90) != 0:
+        mirror.expect_copied([])
+        return
+    wait_until("the log device shows as D", lambda: mirror.status().log.endswith(" D"))
+    expect(not mirror.status().complete or not mirror.differing_regions(), "differing legs are not reported as in sync")
+    mirror.reload("core")
+    mirror.finish()
+
+
+@FAULTS.case()
+@ALONE.case()
+@DLM.case()
+def leg_fails_and_returns(testbed):
+    """The leg fails on one node. Its write is held, the count drops everywhere, and the reload resyncs the region."""
+    mirror = ExternalMirror(testbed).start_synced()
+    node = testbed.nodes[-1]
+    testbed.allow(LEG_FAILED)
+    mirror.legs[1].fail([node])
+    write = mirror.content.start_write(25, node)
+    wait_until("the leg shows as D", lambda: mirror.status(node).leg_health == "AD")
+    wait_until("the sync count drops on all nodes", lambda: not any(mirror.status(each).complete for each in testbed.nodes))
+    expect_blocked(write.command)
+    expect_equal("health of the legs", mirror.status(node).leg_health, "AD")
+    expect(25 in mirror.dirty_regions(), "the region stays dirty")
+    mirror.legs[1].restore([node])
+    mirror.reload()
+    mirror.content.complete(write)
+    mirror.finish()
+
+
+@FAULTS.case()
+def leg_hangs(testbed):
+    """Writes to marked regions wait in the kernel. All tools report that, and name the leg."""
+    mirror = ExternalMirror(testbed).start_busy()
+    node, log = testbed.node, f'uuid="{mirror.table.uuid}"'
+    outage = Outage(node)
+    mirror.legs[1].suspend([node])
+    outage.wait()
+    testbed.status_wait(node, r"leg 1 \(\d+:\d+\) has not answered for \d\d+ s")
+    expect_check(node, CHECK_CRITICAL, "failed, I/O has waited for")
+    expect_metrics(node, {f"log_failed{{{log}}}": 1, f'log_leg_wait_seconds{{{log},leg="0"}}': 0},
+                   (f"log_oldest_wait_seconds{{{log}}}", f'log_leg_wait_seconds{{{log},leg="1"}}'))  # fmt: skip
+    mirror.legs[1].restore([node])
+    outage.wait_for_end()
+    mirror.finish()

@@ -1,0 +1,74 @@
+# SPDX-License-Identifier: GPL-2.0-or-later
+"""The log device: marks precede writes, and the daemon, the kernel's `disk` log and LVM read each other's format."""
+
+from . import log_device
+from .expect import expect, expect_blocked, expect_equal
+from .mirror import ExternalMirror
+from .suites import ALONE, SYNC
+
+REGIONS = 128
+WRITTEN = (5, 77)
+
+
+def leave_crashed_log(mirror):
+    """Leaves the log device as a power cut would while two regions are being written, and the mirror removed."""
+    mirror.start_synced()
+    writes = mirror.start_torn_writes(mirror.testbed.node, *WRITTEN)
+    image = mirror.log.read()
+    expect_equal("dirty regions during the writes", mirror.dirty_regions(), set(WRITTEN))
+    mirror.speed_up()
+    mirror.content.complete(*writes)
+    mirror.remove()
+    expect_equal("dirty regions after the removal", mirror.dirty_regions(), set())
+    expect_equal("regions in the header", log_device.region_count(mirror.log), REGIONS)
+    mirror.log.write(image)
+
+
+@SYNC.case("disk", "disk integrated_flush")
+@ALONE.case("disk")
+def crash_resyncs_marked_regions(testbed, log):
+    mirror = ExternalMirror(testbed, f"{log} nosync", regions=REGIONS)
+    leave_crashed_log(mirror)
+    mirror.change(log).expect_resync_of(WRITTEN)
+
+
+@SYNC.case()
+def nosync_keeps_dirty_bits(testbed):
+    mirror = ExternalMirror(testbed, "disk nosync", regions=REGIONS)
+    leave_crashed_log(mirror)
+    mirror.expect_resync_of(WRITTEN)
+
+
+@SYNC.case("disk", "disk integrated_flush")
+def write_waits_for_log_device(testbed, log):
+    mirror = ExternalMirror(testbed, log).start_synced()
+    mirror.clean_wait()
+    mirror.log.suspend(testbed.nodes)
+    write = mirror.content.start_write(5)
+    expect_blocked(write.command)
+    expect(not any(map(write.reached, mirror.legs)), "no leg is written before the mark")
+    mirror.log.restore(testbed.nodes)
+    mirror.content.complete(write)
+    mirror.finish()
+
+
+@SYNC.case()
+def daemon_reads_kernel_log(testbed):
+    mirror = ExternalMirror(testbed, "disk nosync", regions=REGIONS, kernel_log=True)
+    leave_crashed_log(mirror)
+    mirror.change("disk", kernel_log=False).expect_resync_of(WRITTEN)
+
+
+@SYNC.case()
+def kernel_reads_daemon_log(testbed):
+    mirror = ExternalMirror(testbed, "disk nosync", regions=REGIONS)
+    leave_crashed_log(mirror)
+    mirror.change("disk", kernel_log=True).expect_resync_of(WRITTEN)
+
+
+@SYNC.case("clean", "dirty", "mixed")
+def header_written_by_lvm(testbed, bitmap):
+    fill, dirty = {"clean": (0xFF, []), "dirty": (0x00, range(REGIONS)), "mixed": (0xFE, range(0, REGIONS, 8))}[bitmap]
+    mirror = ExternalMirror(testbed, regions=REGIONS)
+    log_device.initialize_like_lvm(mirror.log, fill)
+    mirror.expect_resync_of(dirty)

@@ -1,0 +1,36 @@
+# SPDX-License-Identifier: GPL-2.0-or-later
+"""What release 9b1b5da stored is served today. The release is built from the history of this repository."""
+
+from ..daemon import RUN_DIR
+from ..lab import wait_until
+from ..release import build_release
+from .expect import expect, expect_equal
+from .mirror import ExternalMirror
+from .suites import RELEASE
+
+COMMIT = "9b1b5daa7378cc04ccde96357619a017c1dbabd8"
+REGIONS = 128
+WRITTEN = (0, 5, 77, 127)
+
+
+@RELEASE.case()
+def log_left_dirty_by_release(testbed):
+    """The node loses power while it writes under the release. After the reboot exactly the dirty regions are copied."""
+    node = testbed.node
+    build_release(COMMIT, node.share)
+    testbed.daemons[node].stop()
+    node.shell(f"rm -r {RUN_DIR}")
+    release = node.start("/run/share/mirrorlogd", "-D", "--cluster=none")
+    wait_until("the release serves", lambda: node.start("/run/share/mirrorlogctl", "status").wait(90) == 0)
+    mirror = ExternalMirror(testbed, regions=REGIONS).start_synced()
+    mirror.clean_wait()
+    writes = mirror.start_torn_writes(node, *WRITTEN)
+    expect(release.status() is None, "the release served the mirror")
+    testbed.cluster.power_cut()
+    expect_equal("regions that differ", mirror.differing_regions(), set(WRITTEN))
+    expect_equal("dirty regions", mirror.dirty_regions(), set(WRITTEN))
+    for write in writes:
+        mirror.content.accept(write)
+    testbed.reboot(node)
+    mirror.expect_resync_of(WRITTEN)
+    expect_equal("dirty regions after the resync", mirror.dirty_regions(), set())

@@ -1,0 +1,123 @@
+# SPDX-License-Identifier: GPL-2.0-or-later
+"""Daemons and corosync restart under load. No write may fail or miss a leg."""
+
+import signal
+
+from .. import checks
+from ..lab import wait_until
+from ..load import WriterLoad
+from ..mirror import Mirror
+from .content import THINK_MS
+from .mirror import SLOW_REGIONS, ExternalMirror
+from .suites import ALONE, DLM, FAULTS, QUORUM
+
+REQUEST_REPEATED = r"Request timed out: .* retrying"
+RECONNECTING = r"Userspace log server not found"
+NO_RECEIVER = r"Unable to send log request \[\d+\] to userspace: -3"
+KEEPER = "mirrorlog-keeper"
+
+
+def restart_daemons(mirror, *nodes):
+    for node in nodes:
+        mirror.testbed.daemons[node].kill()
+    mirror.testbed.start_daemons(*nodes)
+    mirror.content.progress_wait()
+
+
+@FAULTS.case("core", "disk")
+@ALONE.case("disk")
+def daemon_killed(testbed, log):
+    mirror = ExternalMirror(testbed, log).start_busy()
+    for _ in range(2):
+        restart_daemons(mirror, testbed.node)
+    mirror.finish()
+
+
+@FAULTS.case()
+def daemon_killed_during_resync(testbed):
+    """The second time it stays away until the kernel repeats a request, which takes 15 seconds."""
+    mirror = ExternalMirror(testbed, regions=SLOW_REGIONS).start_resyncing()
+    restart_daemons(mirror, testbed.node)
+    testbed.allow(REQUEST_REPEATED)
+    testbed.daemons[testbed.node].kill()
+    wait_until("the kernel repeats a request", testbed.node.complaints)
+    testbed.start_daemons(testbed.node)
+    mirror.content.progress_wait()
+    mirror.expect_resyncing()
+    mirror.speed_up()
+    mirror.finish()
+
+
+@FAULTS.case("core", "disk")
+@ALONE.case("disk")
+@DLM.case("disk")
+def netlink_socket_lost(testbed, log):
+    """Without the keeper the socket closes, and the kernel reconnects with CTR and RESUME."""
+    mirror = ExternalMirror(testbed, log).start_busy()
+    node = testbed.node
+    testbed.allow(f"{RECONNECTING}|{NO_RECEIVER}|{REQUEST_REPEATED}")
+    keeper = node.run("pidof", KEEPER).split()
+    testbed.daemons[node].kill()
+    node.shell(f"kill -KILL {' '.join(keeper)}")
+    # A request that the old socket had accepted is repeated only after 15 seconds; this one fails at once.
+    status = mirror.start_dmsetup(node, "status")
+    wait_until("the kernel finds no log server", lambda: any(RECONNECTING in line for line in node.complaints()))
+    testbed.start_daemons(node)
+    status.check(90)
+    mirror.content.progress_wait()
+    mirror.finish()
+
+
+def reload_daemon(mirror, node):
+    """SIGHUP makes the daemon execute itself again, as in an upgrade."""
+    daemon = mirror.testbed.daemons[node]
+    starts = daemon.log().count("started")
+    daemon.signal(signal.SIGHUP)
+    wait_until(f"the daemon of {node.name} starts again", lambda: daemon.log().count("started") > starts)
+    daemon.ready_wait()
+    mirror.content.progress_wait()
+
+
+@DLM.case()
+def daemons_restart_beside_managed_mirror(testbed):
+    """Both kinds of mirror are written on all nodes. The leader's daemon, another one, and then all are replaced."""
+    managed = Mirror(testbed.cluster, region_kib=1024)
+    managed.create(testbed.node, "--assume-clean")
+    managed.activate(*testbed.nodes)
+    managed_load = WriterLoad(managed, testbed.chance, THINK_MS)
+    for node in testbed.nodes:
+        managed_load.start(node)
+    mirror = ExternalMirror(testbed, regions=SLOW_REGIONS).start_resyncing()
+    leader, follower, _ = testbed.nodes
+    restart_daemons(mirror, leader)
+    reload_daemon(mirror, follower)
+    mirror.speed_up()
+    mirror.sync_wait()
+    reload_daemon(mirror, leader)
+    restart_daemons(mirror, follower)
+    restart_daemons(mirror, *testbed.nodes)
+    managed_load.progress_wait(testbed.nodes)
+    managed_load.stop(testbed.nodes)
+    mirror.finish()
+    managed_load.slices_remove()
+    managed.good_wait(testbed.daemons[leader])
+    managed.deactivate(*testbed.nodes)
+    checks.check_legs_equal(managed)
+    for node in testbed.nodes:
+        checks.check_record(managed_load.record(node), node, managed)
+
+
+@QUORUM.case("disk", "core")
+def corosync_restarts(testbed, log):
+    """On the leader with a disk log, on another node with a core log. With DLM this would get the node fenced."""
+    mirror = ExternalMirror(testbed, log).start_busy()
+    node = testbed.nodes[0 if log == "disk" else 1]
+    testbed.allow(REQUEST_REPEATED)
+    testbed.cluster.corosync[node].signal(signal.SIGKILL if log == "disk" else signal.SIGTERM)
+    testbed.cluster.corosync[node].wait(90)
+    testbed.cluster.quorum_wait([other for other in testbed.nodes if other is not node])
+    testbed.cluster.corosync_start(node)
+    testbed.cluster.quorum_wait()
+    testbed.daemons[node].ready_wait()
+    mirror.content.progress_wait()
+    mirror.finish()

@@ -1,0 +1,76 @@
+# SPDX-License-Identifier: GPL-2.0-or-later
+"""The tests that `run` knows. Each boots one testbed and runs many cases on it, because a boot takes longer than a case."""
+
+import os
+import time
+import traceback
+
+from ..checks import CheckError
+from ..lab import test
+from .testbed import Testbed
+
+
+class Suite:
+    """Registers a test. arguments: for Testbed.boot()."""
+
+    def __init__(self, name, description, **arguments):
+        self._name = name
+        self._arguments = arguments
+        self._cases = []
+
+        def run(lab):
+            self._run(lab)
+
+        run.__name__, run.__doc__ = name, description
+        test(run)
+
+    def case(self, *variants):
+        """Adds function(testbed) as a case, or function(testbed, variant) for each variant."""
+
+        def add(function):
+            for arguments in [(variant,) for variant in variants] or [()]:
+                name = ":".join([function.__name__, *(str(argument).replace(" ", ",") for argument in arguments)])
+                self._cases.append((name, function, arguments))
+            return function
+
+        return add
+
+    def _run(self, lab):
+        """A case that fails may leave anything behind, so the next one gets a new testbed."""
+        cases = [case for case in self._cases if not lab.options.case or {case[0], case[1].__name__} & set(lab.options.case)]
+        if not cases:
+            raise CheckError("it has no such case")
+        testbed, failed = None, []
+        for name, function, arguments in cases:
+            testbed = testbed or Testbed.boot(lab, **self._arguments)
+            start = time.monotonic()
+            try:
+                function(testbed, *arguments)
+                testbed.end_case()
+                print(f"    ok {name} ({time.monotonic() - start:.1f} s)", flush=True)
+            except Exception as error:  # pylint: disable=broad-except
+                lines = [frame.lineno for frame in traceback.extract_tb(error.__traceback__) if frame.name == function.__name__]
+                where = f", line {lines[0]}" if lines else ""
+                print(f"    FAILED {name}{where}: {type(error).__name__}: {error}", flush=True)
+                if lab.options.logs:
+                    testbed.cluster.logs_copy(os.path.join(lab.options.logs, self._name, name))
+                testbed.cluster.close()
+                testbed = None
+                failed.append(name)
+        lab.note(f"{len(cases)} cases")
+        if failed:
+            raise CheckError(f"failed cases: {' '.join(failed)}")
+
+
+SYNC = Suite("external_sync", "External tables on one node: resync, status, and the format of the log device.")
+RELOAD = Suite("external_reload", "External tables on one node: reloads, suspends, and tables that are refused.")
+FAULTS = Suite("external_faults", "External tables on one node: the daemon, a leg or the log device fails.")
+ALONE = Suite("external_alone", "External tables with --cluster=none.", cluster_kind="none")
+RELEASE = Suite("external_release", "A log device that release 9b1b5da left dirty is resynced.", cluster_kind="none")
+LVM = Suite("external_lvm", "The operations of LVM 2.02 on one node, replayed with dmsetup.")
+LVM_CLUSTER = Suite("external_lvm_cluster", "The operations of LVM 2.02 on three nodes.", node_count=3, fencing="dlm")
+DLM = Suite("external_dlm", "External tables on three nodes with DLM: daemons restart, nodes are fenced.",
+            node_count=3, fencing="dlm")  # fmt: skip
+QUORUM = Suite("external_quorum", "External tables on three nodes with --fencing=none: quorum, confirm-dead, reloads.",
+               node_count=3)  # fmt: skip
+ASSUME = Suite("external_assume", "External tables on three nodes with --fencing=assume.", node_count=3, fencing="assume")

@@ -1,0 +1,65 @@
+# SPDX-License-Identifier: GPL-2.0-or-later
+"""Legs and log devices: slices of one shared disk, each behind a device-mapper device on every node."""
+
+DISK = "spare"  # the other two disks stay free for a managed mirror
+SECTOR_BYTES = 512
+VOLUME_BYTES = 4 << 20
+# Fixed, so that a volume has the same device number on all nodes and after a reboot.
+FIRST_MINOR = 100
+
+
+class Volume:
+    """The host reads and writes its contents directly. A node can slow it down, suspend it or make it fail."""
+
+    def __init__(self, cluster, name, index, major, size_bytes=VOLUME_BYTES):
+        self.name = name
+        self.device = f"/dev/mapper/{name}"
+        self.minor = FIRST_MINOR + index
+        self.number = f"{major}:{self.minor}"
+        self.size_bytes = size_bytes
+        self._path = cluster.disk_path(DISK)
+        self._disk = cluster.disk_number(DISK)
+        self._offset = index * VOLUME_BYTES
+        assert self._offset + size_bytes <= cluster.disk_bytes(DISK), "too many volumes in one case"
+
+    def read(self, length=None, offset=0):
+        with open(self._path, "rb") as disk:
+            disk.seek(self._offset + offset)
+            return disk.read(length or self.size_bytes)
+
+    def write(self, data, offset=0):
+        assert offset + len(data) <= self.size_bytes
+        with open(self._path, "r+b") as disk:
+            disk.seek(self._offset + offset)
+            disk.write(data)
+
+    def zero(self):
+        self.write(bytes(self.size_bytes))
+
+    def _table(self, target):
+        backing = f"{self._disk} {self._offset // SECTOR_BYTES}"
+        return f"0 {self.size_bytes // SECTOR_BYTES} " + target.format(backing=backing)
+
+    def concise(self):
+        """The device in the syntax of `dmsetup create --concise`. Its device-mapper UUID is its name."""
+        return f"{self.name},{self.name},{self.minor},," + self._table("linear {backing}")
+
+    def _replace(self, nodes, target):
+        for node in nodes:
+            node.shell(f"dmsetup load {self.name} --table '{self._table(target)}'\n"
+                       f"dmsetup resume --noflush --nolockfs {self.name}")  # fmt: skip
+
+    def delay_writes(self, nodes, milliseconds):
+        """Reads and cache flushes are not delayed."""
+        self._replace(nodes, f"delay {{backing}} 0 {{backing}} {milliseconds} {{backing}} 0")
+
+    def fail(self, nodes):
+        self._replace(nodes, "error")
+
+    def restore(self, nodes):
+        """Ends a delay, a failure or a suspension."""
+        self._replace(nodes, "linear {backing}")
+
+    def suspend(self, nodes):
+        for node in nodes:
+            node.run("dmsetup", "suspend", "--noflush", "--nolockfs", self.name)

@@ -1,0 +1,220 @@
+# SPDX-License-Identifier: GPL-2.0-or-later
+"""Compatibility with release 938b367: its disks, a rolling upgrade, and the output of its commands."""
+
+import os
+
+from . import checks, release_output
+from .cluster import on_each
+from .daemon import RUN_DIR
+from .lab import test, wait_until
+from .leg_tests import disk_fails, disk_returns, leg_state_wait
+from .mirror import SECTOR_BYTES
+from .mixed import NEW, OLD, Mixed, release_dir
+from .torn import check_torn, start_torn_writes
+from .writer import BLOCK_BYTES
+
+EXTERNAL_SECTORS = 2048
+EXTERNAL_OFFSETS = (16384, 20480)  # of its legs on the unused disk, in sectors
+
+
+def disk_read(busy, disk, offset, size):
+    with open(busy.cluster.disk_path(disk), "rb") as file:
+        file.seek(offset)
+        return file.read(size)
+
+
+# --- disks that the release left -----------------------------------------------------------------------------------------
+
+
+def leave_clean(busy):
+    busy.deactivate(*busy.nodes)
+    checks.check_all_clean(busy.mirror)
+    return {"leg0": "good", "leg1": "good"}
+
+
+def leave_degraded(busy):
+    disk_fails(busy, busy.nodes, "leg0")
+    busy.deactivate(*busy.nodes)
+    on_each(lambda node: busy.mirror.disk_mend(node, "leg0"), busy.nodes)
+    return {"leg1": "good"}
+
+
+def leave_rebuilding(busy):
+    mirror, node = busy.mirror, busy.nodes[0]
+    mirror.tell(node, "copy", "rate", "256K")
+    mirror.tell(node, "replace", "data", "1", mirror.disk_device("spare"), "--wipe")
+    mirror.status_wait(busy.daemons[node], "a part is copied", lambda status: 0 < status["dirty_regions"] < status["regions"])
+    busy.deactivate(*busy.nodes)
+    return {"leg0": "good", "spare": "building"}
+
+
+def leave_crashed(busy):
+    torn = start_torn_writes(busy, busy.nodes)
+    busy.power_cut()
+    check_torn(busy, torn)
+    return {"leg0": "good", "leg1": "good"}
+
+
+def upgrade_offline(busy):
+    """The new daemons get nothing from the old ones but the disks."""
+    if not busy.alive:
+        busy.installed = dict.fromkeys(busy.nodes, NEW)
+        busy.boot(*busy.nodes)
+        return
+    on_each(lambda daemon: daemon.stop(), busy.daemons.values())
+    on_each(lambda node: node.shell(f"rm -r {RUN_DIR}"), busy.nodes)
+    on_each(lambda node: busy.install(node, NEW), busy.nodes)
+    busy.daemons_start(busy.nodes)
+
+
+def check_content(busy, node, legs):
+    """Every block that the node reads from the mirror is what one of these legs had."""
+    node.run("dd", f"if={busy.mirror.device}", "of=/run/share/content", "bs=1M", "iflag=direct")
+    with open(os.path.join(node.share, "content"), "rb") as file:
+        content = file.read()
+    if len(content) != len(legs[0]):
+        raise checks.CheckError(f"the mirror has {len(content)} bytes, and had {len(legs[0])}")
+    for offset in range(0, len(content), BLOCK_BYTES):
+        block = slice(offset, offset + BLOCK_BYTES)
+        if all(content[block] != leg[block] for leg in legs):
+            raise checks.CheckError(f"the block at byte {offset} is not what the release stored")
+
+
+def open_disks(lab, release, node_count, leave):
+    # Three slices in all leave the last block of each region free for torn writes.
+    busy = Mixed(lab, release, node_count, slices_per_node=3 // node_count)
+    mirror, label = busy.mirror, busy.mirror.label
+    busy.expect_versions(*[OLD] * node_count)
+    states = leave(busy)
+    if mirror.legs() != states:
+        raise checks.CheckError(f"the release left {mirror.legs()}, not {states}")
+    legs = [disk_read(busy, disk, label.data_offset_bytes, label.size_bytes) for disk in mirror.good_disks()]
+    upgrade_offline(busy)
+    busy.expect_versions(*[NEW] * node_count)
+    mirror.activate(*busy.nodes)
+    check_content(busy, busy.nodes[-1], legs)
+    busy.write(*busy.nodes)
+    if leave is leave_degraded:
+        leg_state_wait(busy, 0, "out")
+        disk_returns(busy, busy.nodes, "leg0")
+    busy.end()
+    busy.cluster.close()
+
+
+def open_all_disks(lab, node_count):
+    release = release_dir(lab)
+    for leave in (leave_clean, leave_degraded, leave_rebuilding, leave_crashed):
+        try:
+            open_disks(lab, release, node_count, leave)
+        except checks.CheckError as error:
+            raise checks.CheckError(f"{leave.__name__}: {error}") from error
+
+
+@test
+def release_disks(lab):
+    """Disks that 938b367 left clean, degraded, rebuilding or crashed open with all data."""
+    open_all_disks(lab, 1)
+
+
+@test
+def release_disks_cluster(lab):
+    """The same with three nodes."""
+    open_all_disks(lab, 3)
+
+
+# --- rolling upgrade -----------------------------------------------------------------------------------------------------
+
+
+def fail_and_replace(busy, by):
+    """The source leg fails on all nodes, and this node replaces it."""
+    mirror = busy.mirror
+    (disk, other), new = mirror.source_and_other(), mirror.spare_disk()
+    leg = mirror.leg_disks().index(disk)
+    disk_fails(busy, busy.nodes, disk)
+    mirror.tell(by, "replace", "data", str(leg), mirror.disk_device(new), "--wipe")
+    leg_state_wait(busy, leg, "good")
+    busy.check()
+    if set(mirror.good_disks()) != {other, new}:
+        raise checks.CheckError(f"the legs are {mirror.legs()}")
+    on_each(lambda node: mirror.disk_mend(node, disk), busy.nodes)
+
+
+def use_external_table(busy, nodes):
+    """Upgraded daemons serve an external table with what they inherited: the kernel's socket and the run directory."""
+    disk = busy.mirror.spare_disk()
+    legs = " ".join(f"{busy.cluster.disk_number(disk)} {offset}" for offset in EXTERNAL_OFFSETS)
+    table = f"0 {EXTERNAL_SECTORS} mirror userspace 3 external-log clustered-core 256 2 {legs} 1 handle_errors"
+    on_each(lambda node: node.run("dmsetup", "create", "external", "--table", table), nodes)
+    texts = [f"{node.name} of {len(nodes)}".ljust(BLOCK_BYTES) for node in nodes]
+    for block, (node, text) in enumerate(zip(nodes, texts)):
+        node.file_put("block", text)
+        node.run("dd", "if=/run/share/block", "of=/dev/mapper/external", f"bs={BLOCK_BYTES}", f"seek={block}", "oflag=direct")
+    wait_until("the external table is in sync", lambda: " 8/8 1 AA " in nodes[0].run("dmsetup", "status", "external"))
+    on_each(lambda node: node.run("dmsetup", "remove", "--retry", "external"), nodes)
+    one, other = (disk_read(busy, disk, offset * SECTOR_BYTES, EXTERNAL_SECTORS * SECTOR_BYTES) for offset in EXTERNAL_OFFSETS)
+    if one != other or not one.startswith("".join(texts).encode()):
+        raise checks.CheckError("the legs of the external table differ, or lack a write")
+
+
+def finish(busy):
+    busy.expect_versions(NEW, NEW, NEW)
+    use_external_table(busy, busy.nodes)
+    busy.end()
+    busy.expect_fenced()
+
+
+@test
+def release_upgrade(lab):
+    """A rolling upgrade from 938b367 under load, with DLM. Meanwhile a leg fails and is replaced, and an old node dies."""
+    busy = Mixed(lab, release_dir(lab))
+    first, second, third = busy.nodes
+    busy.upgrade_by_reload(first)
+    # The new tool commands an old daemon, which must start its table helper although its file was replaced.
+    busy.install(second, NEW)
+    busy.expect_versions(NEW, OLD, OLD)
+    fail_and_replace(busy, by=second)
+    busy.lose(third)
+    busy.come_back(third)
+    busy.upgrade_by_restart(second)
+    busy.expect_versions(NEW, NEW, OLD)
+    use_external_table(busy, [first, second])
+    busy.upgrade_by_reload(third)
+    finish(busy)
+
+
+@test
+def release_upgrade_reversed(lab):
+    """The other roles: the last node is upgraded first, replaces a leg and dies; the others are upgraded during a rebuild."""
+    busy = Mixed(lab, release_dir(lab))
+    first, second, third = busy.nodes
+    busy.upgrade_by_restart(third)
+    busy.expect_versions(OLD, OLD, NEW)
+    fail_and_replace(busy, by=third)
+    busy.lose(third)
+    busy.come_back(third)
+    busy.expect_versions(OLD, OLD, NEW)
+    busy.good_wait()
+    leg = busy.mirror.leg_disks().index(busy.mirror.source_and_other()[1])
+    busy.mirror.tell(first, "copy", "rate", "16K")
+    busy.mirror.tell(first, "replace", "data", str(leg), busy.mirror.disk_device(busy.mirror.spare_disk()), "--wipe")
+    busy.upgrade_by_reload(second)
+    busy.upgrade_by_reload(first)
+    leg_state_wait(busy, leg, "building")
+    busy.mirror.tell(first, "copy", "rate", "0")
+    finish(busy)
+
+
+@test
+def release_commands(lab):
+    """Each pairing of the old and new tool and daemon gives the exit statuses, JSON keys and metrics of 938b367."""
+    busy = Mixed(lab, release_dir(lab), node_count=1)
+    node = busy.nodes[0]
+    busy.end()
+    busy.mirror.tell(node, "destroy", "data")
+    released = release_output.record(busy, OLD)
+    release_output.compare("new tool, old daemon", released, release_output.record(busy, NEW))
+    upgrade_offline(busy)
+    busy.expect_versions(NEW)
+    release_output.compare("old tool, new daemon", released, release_output.record(busy, OLD))
+    release_output.compare("new tool, new daemon", released, release_output.record(busy, NEW))
+    lab.note(f"{len(released)} commands, {sum(len(facts) for _, facts in released)} facts")

@@ -1,0 +1,198 @@
+# SPDX-License-Identifier: GPL-2.0-or-later
+"""Disks that are rolled back, cloned or overwritten, and cloned hosts. The host plays the storage array."""
+
+import pathlib
+import signal
+
+from . import checks
+from .busy import DISK_BROKEN, Busy
+from .daemon import daemons_start
+from .guest import BUILD
+from .lab import test, wait_until
+from .leg_tests import leg_state_wait
+from .load import PROGRESS_SECONDS
+from .metadata import BLOCK_BYTES
+from .mirror import Mirror
+from .mixed import Mixed, release_dir
+
+STALE = "lacks acknowledged writes"
+
+
+def take_snapshot(cluster, disk):
+    with checks.frozen(cluster):
+        return pathlib.Path(cluster.disk_path(disk)).read_bytes()
+
+
+def restore(cluster, disk, snapshot):
+    with checks.frozen(cluster), open(cluster.disk_path(disk), "r+b") as file:
+        file.write(snapshot)
+
+
+def expect_refusal(node, reason, *words):
+    command = node.start(f"{BUILD}/mirrorlogctl", *words)
+    if command.wait(PROGRESS_SECONDS) != 1 or reason not in command.stderr():
+        raise checks.CheckError(f"{command}: expected a refusal with '{reason}', got: {command.stderr()}")
+
+
+def expect_no_device(node):
+    node.shell("test ! -e /dev/mapper/data")
+
+
+def pass_detection_window(busy, disk):
+    """Waits for two more heartbeats of node 1, and for writes that an earlier snapshot lacks."""
+
+    def heartbeats():
+        with open(busy.cluster.disk_path(disk), "rb") as file:
+            return [file.read(BLOCK_BYTES)[-512:] for _ in range(2)]
+
+    before = heartbeats()
+    wait_until("two heartbeats", lambda: all(old != new for old, new in zip(before, heartbeats())))
+    busy.load.progress_wait(busy.alive)
+
+
+def rebuild(busy, disk, leg):
+    """Only `replace` takes the rejected disk back."""
+    node, device = busy.nodes[0], busy.mirror.disk_device(disk)
+    leg_state_wait(busy, leg, "out")
+    expect_refusal(node, "replace data", "re-add", "data", str(leg))
+    busy.mirror.tell(node, "replace", "data", str(leg), device, "--wipe")
+    busy.check()
+
+
+def roll_back_inactive(busy, upgrade=None):
+    node = busy.nodes[0]
+    busy.deactivate(node)
+    snapshot = take_snapshot(busy.cluster, "leg0")
+    busy.activate(node)
+    if upgrade:
+        upgrade(node)
+    busy.deactivate(node)
+    restore(busy.cluster, "leg0", snapshot)
+    expect_refusal(node, STALE, "activate", "data")
+    expect_no_device(node)
+    busy.mirror.tell(node, "activate", "data", "--degraded")
+    busy.write(node)
+    rebuild(busy, "leg0", 0)
+
+
+def roll_back_source_under_load(busy):
+    source, _ = busy.mirror.source_and_other()
+    leg = busy.mirror.leg_disks().index(source)
+    snapshot = take_snapshot(busy.cluster, source)
+    pass_detection_window(busy, source)
+    busy.allowed = DISK_BROKEN
+    restore(busy.cluster, source, snapshot)
+    rebuild(busy, source, leg)
+
+
+def roll_back_failed_leg(busy):
+    """The receipt must also survive a deactivation."""
+    node = busy.nodes[0]
+    snapshot = take_snapshot(busy.cluster, "leg1")
+    pass_detection_window(busy, "leg1")
+    busy.mirror.tell(node, "fail", "data", "1")
+    busy.deactivate(node)
+    restore(busy.cluster, "leg1", snapshot)
+    busy.activate(node)
+    expect_refusal(node, STALE, "re-add", "data", "1")
+    rebuild(busy, "leg1", 1)
+
+
+def reload_beside_snapshot(busy):
+    node, mirror = busy.nodes[0], busy.mirror
+    daemon, snapshot = busy.daemons[node], take_snapshot(busy.cluster, "leg0")
+    restore(busy.cluster, "spare", snapshot)
+    daemon.signal(signal.SIGHUP)
+    wait_until("a warning", lambda: f"{mirror.disk_device('spare')} has the same superblock" in daemon.log())
+    busy.good_wait()
+    busy.load.progress_wait(busy.nodes)
+    expect_refusal(node, "is a copy", "fail", "data", mirror.disk_device("spare"))
+    mirror.tell(node, "fail", "data", "1")
+    busy.load.progress_wait(busy.nodes)
+    mirror.tell(node, "re-add", "data", "1")
+    busy.good_wait()
+    if take_snapshot(busy.cluster, "spare") != snapshot:
+        raise checks.CheckError("the snapshot was written to")
+    restore(busy.cluster, "spare", bytes(len(snapshot)))
+    busy.check()
+
+
+def keep_snapshot(busy):
+    """A snapshot of the active mirror is restored on purpose, after the other leg has recorded that disk as failed."""
+    node, mirror = busy.nodes[0], busy.mirror
+    device, label = mirror.disk_device("leg0"), mirror.label
+    snapshot = take_snapshot(busy.cluster, "leg0")
+    busy.load.progress_wait(busy.nodes)
+    mirror.tell(node, "fail", "data", "0")
+    busy.deactivate(node)
+    restore(busy.cluster, "leg0", snapshot)
+    mirror.tell(node, "keep", "data", device, "--force")
+    mirror.activate(node)
+    expect_refusal(node, "replace data 1", "re-add", "data", mirror.disk_device("leg1"))
+    mirror.tell(node, "replace", "data", "1", mirror.disk_device("leg1"), "--wipe")
+    busy.good_wait()
+    data = slice(label.data_offset_bytes, label.data_offset_bytes + label.size_bytes)
+    for disk in ("leg0", "leg1"):
+        if take_snapshot(busy.cluster, disk)[data] != snapshot[data]:
+            raise checks.CheckError(f"{disk} does not have the data of the snapshot")
+    checks.check_daemons(busy.daemons.values())
+
+
+@test
+def snapshots(lab):
+    """A leg is rolled back while inactive, in use or out; a visible snapshot is ignored; `keep` restores one."""
+    busy = Busy(lab, node_count=1, leg_mib=16)
+    for step in (roll_back_inactive, roll_back_source_under_load, roll_back_failed_leg, reload_beside_snapshot, keep_snapshot):
+        try:
+            step(busy)
+        except checks.CheckError as error:
+            raise checks.CheckError(f"{step.__name__}: {error}") from error
+
+
+@test
+def clone_and_mkfs(lab):
+    """An inactive node sees a clone in place of a leg and is refused. Then it runs mkfs on that leg, which goes out."""
+    busy = Busy(lab, node_count=2, leg_mib=16)
+    mirror, cluster, second = busy.mirror, busy.cluster, busy.nodes[1]
+    busy.deactivate(second)
+    expect_refusal(second, "a node is writing", "keep", "data", mirror.disk_device("leg0"), "--force", "--assume-inactive")
+    # The table still holds the real disk, so that the search skips it, but shows no superblock.
+    second.shell(f"dmsetup load disk-leg0 --table '0 8 linear {cluster.disk_number('leg0')} 4096'; dmsetup resume disk-leg0")
+    clone = take_snapshot(cluster, "leg0")
+    restore(cluster, "spare", clone)
+    expect_refusal(second, STALE, "activate", "data")
+    expect_no_device(second)
+    if take_snapshot(cluster, "spare") != clone:
+        raise checks.CheckError("the clone was written to")
+    restore(cluster, "spare", bytes(len(clone)))
+    mirror.disk_mend(second, "leg0")
+    busy.allowed = DISK_BROKEN
+    second.run("mkfs.ext4", "-q", "-F", mirror.disk_device("leg0"))
+    mirror.status_wait(busy.daemons[busy.nodes[0]], "leg 0 is out", lambda status: status["legs"][0]["state"] == "out")
+    busy.activate(second)
+    rebuild(busy, "leg0", 0)
+
+
+@test
+def cloned_hosts(lab):
+    """Of two hosts with one machine ID and no cluster, only one activates the mirror at a time."""
+    cluster = lab.cluster(2, corosync=False, leg_mib=16)
+    first, second = cluster.nodes
+    second.shell(f"echo {first.run('cat', '/etc/machine-id').strip()} >/run/machine-id")
+    daemons = daemons_start(cluster, cluster_kind="none", fencing="none")
+    mirror = Mirror(cluster)
+    mirror.create(first, "--assume-clean")
+    mirror.activate(first)
+    expect_refusal(second, "another host with this machine ID", "activate", "data")
+    expect_no_device(second)
+    mirror.good_wait(daemons[first])
+    mirror.deactivate(first)
+    mirror.activate(second)
+    checks.check_daemons(daemons.values())
+
+
+@test
+def release_snapshot(lab):
+    """Release 938b367 creates the mirror. After an upgrade, a leg that is rolled back to that time is refused."""
+    busy = Mixed(lab, release_dir(lab), node_count=1, leg_mib=16)
+    roll_back_inactive(busy, busy.upgrade_by_reload)
