@@ -2,7 +2,7 @@
 # SPDX-License-Identifier: GPL-2.0-or-later
 """Shows a mirror that a cluster shares: three real Linux kernels on this machine, two disks, and then a third one.
 
-Run as root on Debian 12. Installs the packages it needs, builds, boots, and tells what happens.
+Run as root on Debian 12 or 13. Installs the packages it needs, builds, boots, and tells what happens.
 """
 
 import argparse
@@ -24,10 +24,12 @@ sys.dont_write_bytecode = True
 from umlcluster import checks, guest  # noqa: E402
 from umlcluster.cluster import Cluster, machine_check, on_each  # noqa: E402
 from umlcluster.daemon import Daemon, daemons_start  # noqa: E402
+from umlcluster.external.mirror import ExternalMirror  # noqa: E402
+from umlcluster.external.testbed import Testbed  # noqa: E402
 from umlcluster.load import WriterLoad  # noqa: E402
 from umlcluster.mirror import Mirror  # noqa: E402
 from umlcluster.node import CommandError  # noqa: E402
-from umlcluster.sandbox import SetupError, sandbox_run, work_dir_create  # noqa: E402
+from umlcluster.sandbox import SetupError, fork_single_threaded, sandbox_run, work_dir_create  # noqa: E402
 
 BUILD_DIR = os.path.join(ROOT, "build", "demo")
 STATE_FILE = "/run/mirrorlogd-demo.json"
@@ -36,6 +38,8 @@ LEG_DELAY_MS = 5  # the second disk is slower, so that the disks of a dead node 
 DISKS = ("leg0", "spare")  # at the end
 BAR_WIDTH = 50
 COMMAND_SECONDS = 300
+BUILD_SECONDS = 1800
+ANSWER_SECONDS = 900  # of a kept cluster; longer than the deadlines of all steps of `boot` together
 
 KEPT_COMMANDS = """\
   contrib/demo exec 1 mirrorlogctl status       run a command on node 1 (2, 3)
@@ -92,8 +96,12 @@ def bar(mirror, daemon):
 
 def must(argv, what):
     """Runs a step of the preparation; its output is shown only when it fails."""
-    done = subprocess.run(argv, cwd=ROOT, stdin=subprocess.DEVNULL, stdout=subprocess.PIPE,
-                          stderr=subprocess.STDOUT, text=True, check=False)  # fmt: skip
+    try:
+        done = subprocess.run(argv, cwd=ROOT, stdin=subprocess.DEVNULL, stdout=subprocess.PIPE,
+                              stderr=subprocess.STDOUT, text=True, timeout=BUILD_SECONDS, check=False)  # fmt: skip
+    except subprocess.TimeoutExpired as late:
+        output = (late.stdout or b"").decode(errors="replace")
+        raise Failed(f"{what} did not finish within {BUILD_SECONDS} s:\n{output[-3000:]}") from late
     if done.returncode != 0:
         raise Failed(f"{what} failed (exit status {done.returncode}):\n{done.stdout[-3000:]}")
 
@@ -103,15 +111,14 @@ def prepare(options):
     if os.geteuid() != 0:
         raise Failed("run this as root: it installs packages, makes network namespaces and boots kernels")
     if not options.no_install:
-        say("Installing what is missing (contrib/install-deps) ...")
-        if subprocess.run([os.path.join(ROOT, "contrib", "install-deps")], check=False).returncode != 0:
+        if subprocess.run([os.path.join(ROOT, "contrib", "install-deps"), "demo"], check=False).returncode != 0:
             raise Failed("the packages could not be installed; see above")
     if options.build:
         return os.path.abspath(options.build)
     say(f"Building in {os.path.relpath(BUILD_DIR)} ...")
     if not os.path.exists(os.path.join(BUILD_DIR, "build.ninja")):
         shutil.rmtree(BUILD_DIR, ignore_errors=True)
-        must(["meson", "setup", BUILD_DIR, ROOT], "meson setup")
+        must(["meson", "setup", "-Dtests=disabled", BUILD_DIR, ROOT], "meson setup")
     must(["ninja", "-C", BUILD_DIR, "daemon/mirrorlogd", "daemon/ctl/mirrorlogctl"], "the build")
     return BUILD_DIR
 
@@ -178,6 +185,24 @@ class Show:
         bar(self.mirror, self.daemons[nodes[0]])
         good = self.rate(nodes)
         say(f"  {copying:.0f} writes a second while it was copied, {good:.0f} since then.")
+
+    def external_table(self) -> None:
+        nodes = self.cluster.nodes
+        step("Beside it, a second mirror whose table dmsetup loads on all three nodes, as LVM would")
+        testbed = Testbed(self.cluster, self.daemons, random.Random(2))
+        mirror = ExternalMirror(testbed, name="external", regions=16).change(uuid="demo-log")
+        for node in nodes:
+            say(f"  {node.name}# dmsetup create {mirror.name} --table '{mirror.table.line()}'")
+            mirror.create([node])
+        mirror.start_load()
+        mirror.sync_wait()
+        say(f"  {nodes[1].name}# dmsetup status {mirror.name}")
+        say(f"    {mirror.dmsetup('status', nodes=[nodes[1]])[0].strip()}")
+        self.tell(nodes[1], "status")
+        mirror.finish()
+        testbed.remove_volumes()
+        say(f"  After `dmsetup remove` on all nodes, both legs hold all {mirror.content.acknowledged_writes()} acknowledged writes,")
+        say("  and the log device is clean.")
 
     def kill_one(self):
         *survivors, victim = self.cluster.nodes
@@ -290,9 +315,10 @@ def show_run(options, build_dir, work_dir, ready):
     """Runs in the sandbox. ready: called when --keep has everything up and running again."""
     show = None
     try:
-        machine_check()
+        machine_check(needs_fio=False)
         show = Show(build_dir, work_dir)
-        for act in (show.boot, show.create, show.write_while_copying, show.kill_one, show.replace_disk, show.compare):
+        for act in (show.boot, show.create, show.write_while_copying, show.external_table, show.kill_one,
+                    show.replace_disk, show.compare):
             act()
         show.conclude()
         if options.keep:
@@ -349,12 +375,16 @@ def kept_request(words):
                 raise Failed(f"process {state['supervisor']} does not end")
             time.sleep(0.05)
         return 0
-    with socket.socket(socket.AF_UNIX) as connection:
-        connection.connect(os.path.join(state["work_dir"], "control"))
-        with connection.makefile("rw", encoding="utf-8") as stream:
-            stream.write(json.dumps(words) + "\n")
-            stream.flush()
-            status, output, error = json.loads(stream.readline())
+    try:
+        with socket.socket(socket.AF_UNIX) as connection:
+            connection.settimeout(ANSWER_SECONDS)
+            connection.connect(os.path.join(state["work_dir"], "control"))
+            with connection.makefile("rw", encoding="utf-8") as stream:
+                stream.write(json.dumps(words) + "\n")
+                stream.flush()
+                status, output, error = json.loads(stream.readline())
+    except (OSError, ValueError) as trouble:
+        raise Failed(f"no answer from the kept cluster ({trouble}); end it with: contrib/demo stop") from trouble
     sys.stdout.write(output)
     sys.stderr.write(error)
     return status if status >= 0 else 128 - status
@@ -371,7 +401,7 @@ def output_close():
 def keep_run(options, build_dir):
     """Runs the show in a background process; returns when that is ready for the user, or has failed."""
     reader, told = os.pipe()
-    supervisor = os.fork()
+    supervisor = fork_single_threaded()
     if supervisor == 0:
         os.setsid()
         os.close(reader)

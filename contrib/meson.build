@@ -4,4 +4,5 @@ if build_daemon
   subdir('man')
   subdir('ocf')
   subdir('systemd')
+  subdir('udev')
 endif
