@@ -23,6 +23,7 @@ seeds = executable('seeds', 'seeds.c',
   include_directories: root_include,
   dependencies: [protocol_dep])
 
+fuzz_programs = [seeds]
 foreach name : fuzzers
   fuzzer = executable('fuzz_' + name, 'fuzz_@0@.c'.format(name),
     include_directories: root_include,
@@ -35,4 +36,6 @@ foreach name : fuzzers
     depends: [fuzzer, seeds],
     suite: 'fuzz',
     timeout: 120)
+  fuzz_programs += fuzzer
 endforeach
+alias_target('fuzzers', fuzz_programs)
