@@ -32,9 +32,8 @@ void fail_leg(struct small_cluster *cluster, unsigned leg)
 	leg_changes(cluster, leg, LEG_OUT, &label.legs[leg].disk);
 }
 
-static void rebuild(struct small_cluster *cluster, unsigned leg, const struct uuid *disk)
+static void await_rebuild(struct small_cluster *cluster)
 {
-	leg_changes(cluster, leg, LEG_BUILDING, disk);
 	pass_ms(cluster, 2 * INTERVAL_MS);
 	assert_both_legs_in_sync(cluster);
 }
@@ -43,10 +42,11 @@ void re_add_leg(struct small_cluster *cluster, unsigned leg)
 {
 	struct label label = label_on_disk(cluster, 1 - leg);
 
-	rebuild(cluster, leg, &label.legs[leg].disk);
+	leg_changes(cluster, leg, LEG_BUILDING, &label.legs[leg].disk);
+	await_rebuild(cluster);
 }
 
-void replace_leg(struct small_cluster *cluster, unsigned leg)
+void begin_replacement(struct small_cluster *cluster, unsigned leg)
 {
 	struct label label = label_on_disk(cluster, 1 - leg);
 	uint8_t *metadata = metadata_on_disk(cluster, leg);
@@ -57,7 +57,13 @@ void replace_leg(struct small_cluster *cluster, unsigned leg)
 	label.self = leg;
 	label.generation = 1;
 	label_encode(&label, metadata + (size_t)label_block(1) * BLOCK_BYTES);
-	rebuild(cluster, leg, &label.legs[leg].disk);
+	leg_changes(cluster, leg, LEG_BUILDING, &label.legs[leg].disk);
+}
+
+void replace_leg(struct small_cluster *cluster, unsigned leg)
+{
+	begin_replacement(cluster, leg);
+	await_rebuild(cluster);
 }
 
 struct heartbeats heartbeats_on_disk(struct small_cluster *cluster, unsigned leg)

@@ -20,6 +20,7 @@ void node_crashes(struct small_cluster *cluster, node_id_t node);
 void fail_leg(struct small_cluster *cluster, unsigned leg);
 void re_add_leg(struct small_cluster *cluster, unsigned leg);
 void replace_leg(struct small_cluster *cluster, unsigned leg);
+void begin_replacement(struct small_cluster *cluster, unsigned leg); /* returns once the disk has joined */
 
 struct heartbeats heartbeats_on_disk(struct small_cluster *cluster, unsigned leg);
 

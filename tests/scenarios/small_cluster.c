@@ -1035,9 +1035,14 @@ bool leg_is_suspended(struct small_cluster *cluster, node_id_t node, unsigned le
 	return node_of(cluster, node)->devices[0].suspended[leg];
 }
 
-void health_is(struct small_cluster *cluster, node_id_t node, const char *letters)
+void health_is_unannounced(struct small_cluster *cluster, node_id_t node, const char *letters)
 {
 	memcpy(node_of(cluster, node)->devices[0].health, letters, LEGS);
+}
+
+void health_is(struct small_cluster *cluster, node_id_t node, const char *letters)
+{
+	health_is_unannounced(cluster, node, letters);
 	do_health(cluster, node, 0, 0);
 	run(cluster);
 }

@@ -91,6 +91,8 @@ void block_is_bad(struct small_cluster *cluster, unsigned leg,
 		  uint64_t offset_bytes); /* it alone fails, for all; 0: none does */
 void mirror_is_open(struct small_cluster *cluster, node_id_t node, bool open); /* somebody uses its device */
 void health_is(struct small_cluster *cluster, node_id_t node, const char *letters);
+/* The same without an event, as for errors from before the daemon started. */
+void health_is_unannounced(struct small_cluster *cluster, node_id_t node, const char *letters);
 
 /* Somebody writes to that region, which lingers, each time the node's mirror is suspended; and how often writers got an error. */
 void writes_meet_suspends(struct small_cluster *cluster, node_id_t node, region_t region);

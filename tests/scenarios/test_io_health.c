@@ -258,6 +258,21 @@ static void mismatch_outlasts_re_add_but_not_replace(void **state)
 	cluster_free(cluster);
 }
 
+/* The helper of a killed daemon finishes its reload, which discards the old table's errors. */
+static void errors_are_read_before_another_program_ends_a_table(void **state)
+{
+	struct small_cluster *cluster = cluster_active_on(1);
+
+	(void)state;
+	fail_leg(cluster, 1);
+	health_is_unannounced(cluster, 1, "RR");
+	assert_true(ask(cluster, 1, ULOG_POSTSUSPEND, 0).given);
+	health_is_unannounced(cluster, 1, "AA");
+	pass_ms(cluster, 1000);
+	assert_int_equal(mirror_status(cluster, 1).state, MIRROR_FAILED);
+	cluster_free(cluster);
+}
+
 int main(void)
 {
 	const struct CMUnitTest tests[] = {
@@ -273,6 +288,7 @@ int main(void)
 	    cmocka_unit_test(rejected_last_leg_advises_keep),
 	    cmocka_unit_test(mismatch_is_reported_until_a_repair_is_complete),
 	    cmocka_unit_test(mismatch_outlasts_re_add_but_not_replace),
+	    cmocka_unit_test(errors_are_read_before_another_program_ends_a_table),
 	};
 
 	return cmocka_run_group_tests(tests, NULL, NULL);

@@ -434,6 +434,40 @@ static void visible_snapshot_does_not_displace_a_disk_in_use(void **state)
 	cluster_free(cluster);
 }
 
+/* --- a disk's first heartbeats --- */
+
+static void new_disk_has_receipts_once_it_is_in_sync(void **state)
+{
+	struct small_cluster *cluster = cluster_active_on(1);
+
+	(void)state;
+	snapshot_take(cluster, 0);
+	fail_leg(cluster, 1);
+	begin_replacement(cluster, 1);
+	pass_ms(cluster, FAILOVER_MS);
+	assert_both_legs_in_sync(cluster);
+	node_crashes(cluster, 1);
+	snapshot_restore(cluster, 0);
+	assert_activation_refused(cluster, 1, disk_fault_text(DISK_STALE));
+	cluster_free(cluster);
+}
+
+/* A superblock beside a lone first heartbeat is also what remains if the disk is zeroed just before that write. */
+static void superblock_waits_for_both_heartbeats(void **state)
+{
+	struct small_cluster *cluster = degraded_cluster(2);
+
+	(void)state;
+	copies_wait(cluster, true);
+	begin_replacement(cluster, 1);
+	assert_true(heartbeats_on_disk(cluster, 1).nodes[1].stored < LABELS_OF_NODE);
+	node_crashes(cluster, 1);
+	pass_ms(cluster, FAILOVER_MS);
+	assert_int_equal(label_writer(label_on_disk(cluster, 1).generation), 2);
+	assert_int_equal(heartbeats_on_disk(cluster, 1).nodes[1].stored, LABELS_OF_NODE);
+	cluster_free(cluster);
+}
+
 int main(void)
 {
 	const struct CMUnitTest tests[] = {
@@ -461,6 +495,8 @@ int main(void)
 	    cmocka_unit_test(rejected_disk_is_not_reopened),
 	    cmocka_unit_test(rejected_disk_is_not_re_added),
 	    cmocka_unit_test(visible_snapshot_does_not_displace_a_disk_in_use),
+	    cmocka_unit_test(new_disk_has_receipts_once_it_is_in_sync),
+	    cmocka_unit_test(superblock_waits_for_both_heartbeats),
 	};
 
 	return cmocka_run_group_tests(tests, NULL, NULL);

@@ -182,19 +182,18 @@ static bool handle_presuspend(struct mirror *mirror, const struct ulog_request *
 	return reply(mirror, request, 0);
 }
 
-/* All I/O of the table has ended, and this is the last chance to read its status. */
+/* All I/O of the table has ended. Whoever suspends it, this may be the last chance to read its status. */
 static bool handle_postsuspend(struct mirror *mirror, struct queued_request *queued, struct table *table)
 {
 	struct devices *devices = mirror->devices;
 
-	if (table_is_ending(table)) {
-		if (queued->health_ticket == 0)
-			queued->health_ticket = devices_request_health(devices);
-		if (!devices_health_is_known(devices, queued->health_ticket))
-			return false;
+	if (queued->health_ticket == 0)
+		queued->health_ticket = devices_request_health(devices);
+	if (!devices_health_is_known(devices, queued->health_ticket))
+		return false;
+	if (table_is_ending(table))
 		table_postsuspend(table,
 				  devices_health(devices, 0) == 'A' && devices_health(devices, 1) == 'A');
-	}
 	return reply(mirror, &queued->request, 0);
 }
 

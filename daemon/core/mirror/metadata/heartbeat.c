@@ -44,7 +44,7 @@ struct leg_cycle {
 struct heartbeat_writer {
 	enum { WRITER_NEW, WRITER_RUNNING, WRITER_STOPPED } state;
 	uint64_t round, round_ns;
-	unsigned rounds_owed; /* of the two at the start or stop */
+	unsigned rounds_owed; /* of two in a row */
 	uint64_t owed_round;  /* the one of them that is in progress */
 	struct leg_cycle legs[LEGS];
 };
@@ -204,6 +204,17 @@ void heartbeat_stop(const struct context *context)
 		return;
 	context->heartbeat->state = WRITER_STOPPED;
 	owe_two_rounds(context);
+}
+
+void heartbeat_renew_receipts(const struct context *context)
+{
+	if (context->heartbeat->state == WRITER_RUNNING)
+		owe_two_rounds(context);
+}
+
+bool heartbeat_owes_rounds(const struct context *context)
+{
+	return context->heartbeat->rounds_owed > 0;
 }
 
 bool heartbeat_is_settled(const struct context *context)
@@ -460,6 +471,26 @@ static void write_label(const struct context *context, unsigned leg, const uint8
 	cycle->label_job = LABEL_JOB_WRITING;
 }
 
+/* The first count on a joining disk derives from the superblock that admits it. */
+static bool awaits_first_count(const struct context *context, const struct leg_cycle *cycle)
+{
+	return cycle->own.last.count == 0 && cycle->disk.rebuilding &&
+	       cycle->disk.generation < context->label.generation;
+}
+
+/*
+ * If a disk is zeroed just before a superblock lands, the missing one of the writer's two heartbeats shows that. A writer with
+ * fewer leaves what release 938b367 would, and its superblock excuses the loss of all other heartbeats.
+ */
+static bool label_awaits_heartbeat(const struct context *context, unsigned leg)
+{
+	const struct leg_cycle *cycle = &context->heartbeat->legs[leg];
+
+	return context->heartbeat->state == WRITER_RUNNING && takes_heartbeats(context, leg) &&
+	       !awaits_first_count(context, cycle) &&
+	       cycle->disk.nodes[context->node - 1].stored < LABELS_OF_NODE;
+}
+
 static void write_heartbeat(const struct context *context, unsigned leg, const uint8_t *bytes)
 {
 	struct heartbeat_writer *writer = context->heartbeat;
@@ -468,8 +499,7 @@ static void write_heartbeat(const struct context *context, unsigned leg, const u
 	struct heartbeat next = cycle->own.last;
 	uint64_t offset_bytes;
 
-	/* The first count on a joining disk derives from the superblock that admits it. */
-	if (next.count == 0 && cycle->disk.rebuilding && cycle->disk.generation < context->label.generation) {
+	if (awaits_first_count(context, cycle)) {
 		cycle->round_ended = writer->round;
 		return;
 	}
@@ -505,9 +535,10 @@ void heartbeat_read_ended(const struct context *context, unsigned leg, const uin
 	heartbeats_update(&cycle->disk, bytes, (node_id_t)(size / HEARTBEAT_NODE_BYTES));
 	if (!check(context, leg))
 		return;
-	if (cycle->label_job == LABEL_JOB_QUEUED)
+	if (cycle->label_job == LABEL_JOB_QUEUED && !label_awaits_heartbeat(context, leg))
 		write_label(context, leg, bytes);
-	else if (awaits_round(context, leg, context->heartbeat->round))
+	else if (cycle->label_job == LABEL_JOB_QUEUED ||
+		 awaits_round(context, leg, context->heartbeat->round))
 		write_heartbeat(context, leg, bytes);
 }
 
