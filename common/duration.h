@@ -1,9 +1,12 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
-/* How long something takes, for people. */
+/* Units of time, and durations as text. */
 #ifndef COMMON_DURATION_H
 #define COMMON_DURATION_H
 
 #include <stdint.h>
+
+#define NS_PER_MS UINT64_C(1000000)
+#define NS_PER_S  UINT64_C(1000000000)
 
 #define DURATION_TEXT_BYTES 48
 

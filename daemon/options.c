@@ -9,9 +9,8 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "common/duration.h"
 #include "common/rate.h"
-
-#define NS_PER_S UINT64_C(1000000000)
 
 enum long_option {
 	OPTION_PIDFILE = 256,

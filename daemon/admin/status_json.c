@@ -1,10 +1,9 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 #include "daemon/admin/status_json.h"
 
+#include "common/duration.h"
 #include "daemon/port/control/json_add.h"
 #include "protocol/fields.h"
-
-#define NS_PER_MS UINT64_C(1000000)
 
 static void printable_add(struct json_object *object, const char *key, const char *text)
 {

@@ -3,12 +3,12 @@
 #ifndef DAEMON_CORE_HOST_H
 #define DAEMON_CORE_HOST_H
 
+#include "common/duration.h"
 #include "daemon/core/core.h"
 #include "daemon/core/effects.h"
 #include "daemon/core/replica.h"
 
-#define NS_PER_MS UINT64_C(1000000)
-#define NEVER_NS  UINT64_MAX
+#define NEVER_NS UINT64_MAX
 
 /* A boot that this node knows to be dead, or wants to hear of. */
 struct fence_watch {

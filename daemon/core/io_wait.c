@@ -12,7 +12,7 @@
 
 #include <xxhash.h>
 
-#define NS_PER_MS UINT64_C(1000000)
+#include "common/duration.h"
 
 /* A healthy device must be less than half busy, and yet be found busy by 20 or more samples in a row, to seem stuck. */
 #define COMPLETED_WEIGHT 2

@@ -5,9 +5,9 @@
 
 #include <corosync/cmap.h>
 
+#include "common/duration.h"
 #include "daemon/port/cluster/corosync_handles.h"
 
-#define NS_PER_MS  UINT64_C(1000000)
 #define MINIMUM_MS 30000
 /* For the join, commit and synchronization phases. */
 #define MARGIN_MS 15000

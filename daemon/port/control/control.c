@@ -14,12 +14,11 @@
 
 #include <json-c/json.h>
 
+#include "common/duration.h"
 #include "daemon/port/control/control_text.h"
 #include "daemon/port/control/json_add.h"
 #include "daemon/port/system/log.h"
 #include "protocol/control.h"
-
-#define NS_PER_S UINT64_C(1000000000)
 
 /* A client sends its request within this time after it has connected, also while the host boots. */
 #define SILENCE_S 2

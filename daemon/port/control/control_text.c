@@ -3,9 +3,8 @@
 
 #include <stdio.h>
 
+#include "common/duration.h"
 #include "daemon/port/control/json_add.h"
-
-#define NS_PER_MS UINT64_C(1000000)
 
 static void uuid_add(struct json_object *object, const char *key, const struct uuid *uuid)
 {
