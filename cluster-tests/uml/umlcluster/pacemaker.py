@@ -25,7 +25,8 @@ SLOWNESS = 10
 DEFAULT_TIMEOUT = "20s"
 CHANGE_SECONDS = 240
 REBOOTS_MAX = 10
-RESOURCES = ("dlm", "mirrorlogd", "data", "writer")
+STORAGE = ("dlm", "mirrorlogd", "data")
+RESOURCES = (*STORAGE, "writer")
 FENCE_DEVICE = 'pcs stonith create power fence_switch pcmk_host_map="node1:node1;node2:node2;node3:node3"'
 # Nodes that are this slow look overloaded, and would get one thing to do at a time. All start at once: nobody is missing.
 FIRST_PROPERTIES = "pcs property set load-threshold=10000% dc-deadtime=5s"
@@ -105,7 +106,7 @@ class ManagedDaemon(Daemon):
 class Managed(Busy):
     """A cluster that Pacemaker manages: DLM, the daemon, the mirror and a writer on each node."""
 
-    def __init__(self, lab, leg_mib=64, token_ms=5000):  # pylint: disable=super-init-not-called
+    def __init__(self, lab, leg_mib=64, token_ms=5000, writer=True):  # pylint: disable=super-init-not-called
         programs_install(lab)
         self.lab = lab
         self.alone = False
@@ -124,7 +125,7 @@ class Managed(Busy):
             recipe.pcs_apply(path, [FIRST_PROPERTIES])
         self.pacemaker_start(*self.nodes)
         self.running_wait(self.nodes, ())
-        self.configure()
+        self.configure(writer)
 
     # --- Pacemaker ------------------------------------------------------------------------------------------------
 
@@ -166,8 +167,8 @@ class Managed(Busy):
 
     # --- the administrator ----------------------------------------------------------------------------------------
 
-    def configure(self):
-        """Does what mirrorlog(7) says, word for word, and adds the writer."""
+    def configure(self, writer):
+        """Does what mirrorlog(7) says, word for word, and adds the writer if it is wanted."""
         create, managed = recipe.commands("The mirror")[:2]
         for line in create:
             self.nodes[0].shell(line)
@@ -175,8 +176,8 @@ class Managed(Busy):
         for node in self.nodes:
             self.mirror.slice_table_put(node)
             node.file_put("writer", f"{node.number} {self.mirror.slice_blocks()}\n")
-        self.apply(FENCE_DEVICE, *managed, WRITER)
-        self.running_wait(self.nodes)
+        self.apply(FENCE_DEVICE, *managed, *([WRITER] if writer else []))
+        self.running_wait(self.nodes, RESOURCES if writer else STORAGE)
 
     def apply(self, *commands):
         """Runs commands of pcs(8), outside: user-mode-linux needs a minute for each. New time-outs are stretched."""

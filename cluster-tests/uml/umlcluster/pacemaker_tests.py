@@ -7,7 +7,7 @@ from . import checks, recipe
 from .busy import DISK_BROKEN
 from .cluster import on_each
 from .lab import test, wait_until
-from .pacemaker import CHANGE_SECONDS, RESOURCES, Managed
+from .pacemaker import CHANGE_SECONDS, STORAGE, Managed
 
 # What a write may wait when a disk dies, on three slow nodes that must agree.
 FAILOVER_SECONDS = 20.0
@@ -148,15 +148,12 @@ def lines_append(node, count):
 @test
 def pacemaker_gfs2(lab):
     """GFS2 on the mirror, as mirrorlog(7) says: all nodes write files, one of them is fenced, and the others have all files."""
-    managed = Managed(lab, leg_mib=256)
+    managed = Managed(lab, leg_mib=256, writer=False)
     format_disk, mount = recipe.commands("The file system")
-    managed.apply("pcs resource delete writer")
-    managed.running_wait(managed.nodes, RESOURCES[:-1])
     on_each(lambda node: node.shell("modprobe -d /run/modules gfs2; mount -t tmpfs none /srv; mkdir /srv/data"), managed.nodes)
-    # The device of the writer goes a moment after the writer.
-    wait_until("GFS2 is made", lambda: managed.nodes[0].start("sh", "-c", "echo y | " + format_disk[0]).wait(CHANGE_SECONDS) == 0)
+    managed.nodes[0].shell("echo y | " + format_disk[0], seconds=CHANGE_SECONDS)
     managed.apply(*mount)
-    managed.running_wait(managed.nodes, (*RESOURCES[:-1], "files"))
+    managed.running_wait(managed.nodes, (*STORAGE, "files"))
     on_each(lambda node: lines_append(node, 20), managed.nodes)
     managed.step("GFS2 is mounted")
     *others, victim = managed.nodes
