@@ -27,8 +27,8 @@ def degraded_twice(lab):
     daemons = daemons_start(cluster, cluster_kind="corosync", fencing="dlm")
     mirror = Mirror(cluster)
     mirror.create(first, "--assume-clean")
-    mirror.disk_break(first, "leg1", "hidden")
-    mirror.disk_break(second, "leg0", "hidden")
+    mirror.disk_break(first, "leg1")
+    mirror.disk_break(second, "leg0")
 
     # A daemon that is killed without mirrors stays in the lockspace, but holds no lock.
     wait_until("the lockspace is joined", lambda: not daemons[second].status().get("text"))

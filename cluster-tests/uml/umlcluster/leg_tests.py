@@ -137,7 +137,7 @@ def invisible_disk_is_refused(busy, leg, disk):
     mirror, first, blind = busy.mirror, busy.nodes[0], busy.nodes[-1]
     legs, device, begin = mirror.legs(), mirror.disk_device(disk), time.time()
     busy.allowed = DISK_BROKEN
-    mirror.disk_break(blind, disk, "hidden")
+    mirror.disk_break(blind, disk)
     refused = first.start(f"{BUILD}/mirrorlogctl", "replace", "data", str(leg), device, "--wipe")
     expected = f"{device} was not added, and data is unchanged: node {len(busy.nodes)} does not see the disk"
     if refused.wait(PROGRESS_SECONDS) != 1 or expected not in refused.stderr():

@@ -64,13 +64,13 @@ class Mirror:
         """From now on everything fails that this node asks of that disk; or only writes and flushes; or flushes alone."""
         size, number = self.cluster.disk_bytes(disk) // SECTOR_BYTES, Cluster.disk_number(disk)
         last = size - BLOCK_SECTORS
+        last_block = f"{last} {BLOCK_SECTORS} flakey {number} {last} 0 86400 1 error_writes"
         self._disk_replace(node, disk, {
-            "everything": f"0 {size} error",
-            # The same, but the device below stays in use, so that a search does not find the disk there.
-            "hidden": f"0 {size} flakey {number} 0 0 86400",
+            # The last block keeps the device below in use. Otherwise the daemon's search finds the disk there, intact.
+            "everything": f"0 {last} error\n{last_block}",
             "writes": f"0 {size} flakey {number} 0 0 86400 1 error_writes",
             # A flush goes to each part of the disk; nothing is written to the last one.
-            "flushes": f"0 {last} linear {number} 0\n{last} {BLOCK_SECTORS} flakey {number} {last} 0 86400 1 error_writes",
+            "flushes": f"0 {last} linear {number} 0\n{last_block}",
         }[fails])  # fmt: skip
 
     def disk_mend(self, node, disk):
