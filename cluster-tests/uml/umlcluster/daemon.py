@@ -12,6 +12,8 @@ from .sandbox import SetupError
 
 RUN_DIR = "/run/mirrorlogd"
 POLL_SECONDS = 0.2
+# The table helper outlives a killed daemon. If it was about to load a table, the next daemon refuses that one.
+ORPHAN_REFUSED = "Userspace log server failed to create log"
 
 
 class Daemon:
@@ -61,6 +63,7 @@ class Daemon:
         """SIGKILL, as the out-of-memory killer or a bug would."""
         self._command.signal(signal.SIGKILL)
         self._command.wait(60)
+        self.node.tolerate_once(ORPHAN_REFUSED)
 
     def signal(self, signum):
         self._command.signal(signum)

@@ -31,7 +31,7 @@ class PowerSwitch:
         with open(question, encoding="ascii") as file:
             victim = file.read().strip()
         os.unlink(question)
-        self._nodes[victim].kill()
+        self._nodes[victim].kill("it was fenced")
         self.cuts.append((time.time(), victim))
         answer = question.removesuffix(".ask") + ".answer"
         with open(answer + ".new", "w", encoding="ascii") as file:

@@ -72,7 +72,7 @@ class Command:
         deadline = time.monotonic() + seconds
         while (status := self.status()) is None:
             if not self.node.alive():
-                raise CommandError(f"{self}: the node died")
+                raise CommandError(f"{self}: the node died: {self.node.cause_of_death()}")
             if time.monotonic() > deadline:
                 self.signal(signal.SIGKILL)
                 raise CommandError(f"{self}: still running after {seconds:g} s; said: {self.stderr()[-400:]}")
@@ -106,6 +106,8 @@ class Node:
         self._process = None
         self._command_count = 0
         self._console_mark = 0
+        self._tolerated = []
+        self._killer = None
         self.boots = 0
         for name in ("cmd", "out"):
             os.makedirs(os.path.join(self.share, name))
@@ -123,6 +125,7 @@ class Node:
         """Starts the kernel; boot_wait() waits for it."""
         assert self._process is None
         self.boots += 1
+        self._killer = None
         for name in os.listdir(os.path.join(self.share, "cmd")):
             os.unlink(os.path.join(self.share, "cmd", name))
         config = {
@@ -168,6 +171,10 @@ class Node:
     def alive(self):
         return self._process is not None and self._process.poll() is None
 
+    def cause_of_death(self) -> str:
+        said = [line for line in self.console().splitlines() if "[<" not in line]
+        return self._killer or "its console ends with: " + " | ".join(said[-8:])
+
     def session(self):
         """The session of all its processes on the host; None while it is off."""
         return self._process.pid if self._process else None
@@ -190,10 +197,11 @@ class Node:
     def _session_pids(self):
         return [pid for pid, _ in self._session_states()]
 
-    def kill(self):
+    def kill(self, why: str = "the test has killed it"):
         """Ends the node at once, as a power cut would (the host's page cache survives)."""
         if self._process is None:
             return
+        self._killer = why
         deadline = time.monotonic() + 60
         while pids := self._session_pids():
             for pid in sorted(pids, key=lambda pid: pid != self._process.pid):
@@ -263,8 +271,17 @@ class Node:
     def console_mark(self):
         """Complaints before this point are no longer reported."""
         self._console_mark = len(self.console())
+        self._tolerated = []
+
+    def tolerate_once(self, text: str) -> None:
+        """One complaint since the mark may contain this text."""
+        self._tolerated.append(text)
 
     def complaints(self):
         """Kernel messages since the mark that a healthy node never prints."""
         lines = self.console()[self._console_mark :].splitlines()
-        return [line for line in lines if COMPLAINT.search(line) and not HARMLESS.search(line)]
+        found = [line for line in lines if COMPLAINT.search(line) and not HARMLESS.search(line)]
+        for text in self._tolerated:
+            if line := next((line for line in found if text in line), None):
+                found.remove(line)
+        return found

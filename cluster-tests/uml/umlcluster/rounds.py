@@ -99,8 +99,6 @@ def daemons_killed(busy):
 
 def daemon_killed_again_and_again(busy):
     victim, times = some(busy)[0], busy.lab.chance.randint(2, 5)
-    # A daemon refuses the table that the helper of the one before may still ask for.
-    busy.allowed = "Userspace log server failed to create log"
     for _ in range(times):
         busy.daemons[victim].kill()
         busy.daemons[victim].start()
