@@ -115,8 +115,8 @@ static void activation_leaves_a_receipt_before_the_first_write(void **state)
 	snapshot_take(cluster, 0);
 	activate(cluster, 2);
 	writes(cluster, 2, 5);
+	node_crashes(cluster, 2); /* first, because as the new leader it would write another heartbeat */
 	node_crashes(cluster, 1);
-	node_crashes(cluster, 2);
 	snapshot_restore(cluster, 0);
 	assert_activation_refused(cluster, 3, disk_fault_text(DISK_STALE));
 	cluster_free(cluster);
