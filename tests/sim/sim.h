@@ -112,6 +112,7 @@ struct sim_disk {
 	uint32_t hung;		     /* nodes (by bit) whose I/O waits ... */
 	uint64_t hung_until_ns;	     /* ... until then */
 	bool wrong;		     /* rolled back, overwritten or a clone */
+	unsigned wrong_leg;	     /* that it was then */
 	uint64_t written_generation; /* of the last superblock that a story has seen */
 	/* The metadata decoded, see check.c. */
 	bool label_known;

@@ -18,12 +18,31 @@ static bool is_about_reused_disk(const struct sim *sim, const char *text)
 	return false;
 }
 
+/* A joining node whose I/O was slow can still have the wrong disk of an incident that a replacement has ended. */
+static bool is_about_replaced_wrong_disk(struct sim *sim, unsigned number, const char *text)
+{
+	const struct sim_node *node = &sim->nodes[number];
+	const char *leg = strstr(text, "leg ");
+
+	if (leg == NULL || strstr(text, sim->mirrors[0].name) == NULL)
+		return false;
+	for (size_t i = 0; i < sizeof(node->open) / sizeof(node->open[0]); i++) {
+		const struct sim_disk *disk = node->open[i].disk;
+
+		if (node->open[i].handle != 0 && disk->wrong && disk != &sim->disks[SIM_SNAPSHOT] &&
+		    disk != truth_disk(sim, 0, disk->wrong_leg) &&
+		    leg[strlen("leg ")] == (char)('0' + disk->wrong_leg))
+			return true;
+	}
+	return false;
+}
+
 void wrong_disk_message(struct sim *sim, unsigned node, const char *text)
 {
 	struct incident *incident = &sim->incident;
 	const char *leg = strstr(text, "leg ");
 
-	if (is_about_reused_disk(sim, text))
+	if (is_about_reused_disk(sim, text) || is_about_replaced_wrong_disk(sim, node, text))
 		return;
 	if (strstr(text, disk_fault_text(DISK_STALE)) == NULL &&
 	    strstr(text, disk_fault_text(DISK_REASSIGNED)) == NULL &&
