@@ -82,7 +82,7 @@ struct small_cluster {
 	unsigned moved[LEGS]; /* how often its disks got other names */
 	const char *wwids[LEGS];
 	bool copies_wait, writes_wait, flushes_wait, tables_wait, searches_wait, reads_wait[LEGS];
-	node_id_t headers_wait, labels_wait, node_writes_wait; /* of that node */
+	node_id_t headers_wait, labels_wait, node_superblock_waits, node_writes_wait; /* of that node */
 	TAILQ_HEAD(event_queue, waiting_event)
 	events, copies, writes, headers, labels, flushes, tables, searches;
 	struct work work;
@@ -251,11 +251,23 @@ static void do_read(struct small_cluster *cluster, node_id_t node, const struct 
 		answer_later(cluster, &cluster->labels);
 }
 
+static bool writes_superblock(struct small_cluster *cluster, const struct effect *effect)
+{
+	uint64_t offset_bytes = effect->io.extents[0].offset_bytes;
+
+	return offset_bytes < (uint64_t)LABEL_BYTES &&
+	       memcmp(disk_of(cluster, effect->disks[0]) + offset_bytes, effect->io.data, SECTOR_BYTES) != 0;
+}
+
 static void do_write(struct small_cluster *cluster, node_id_t node, const struct effect *effect)
 {
 	const struct extent *after = &effect->io.after;
 	struct event *event = event_add(cluster, node, EVENT_IO, after->size_bytes);
 
+	if (cluster->node_superblock_waits == node && writes_superblock(cluster, effect)) {
+		cluster->node_superblock_waits = NODE_NONE;
+		cluster->node_writes_wait = node;
+	}
 	event->token = effect->token;
 	for (unsigned i = 0; i < LEGS; i++) {
 		const uint8_t *from = effect->io.data;
@@ -782,6 +794,11 @@ void writes_end_in_errors(struct small_cluster *cluster)
 	TAILQ_FOREACH (waiting, &cluster->writes, entry)
 		waiting->event.io.errors[0] = -EIO;
 	writes_wait(cluster, false);
+}
+
+void writes_wait_from_superblock(struct small_cluster *cluster, node_id_t node)
+{
+	cluster->node_superblock_waits = node;
 }
 
 void writes_of_node_wait(struct small_cluster *cluster, node_id_t node)

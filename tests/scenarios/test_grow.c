@@ -44,7 +44,7 @@ static void a_disk_that_fails_while_the_mirror_grows_goes_out(void **state)
 	activate(cluster, 1);
 	activate(cluster, 2);
 	disks_grow(cluster);
-	writes_of_node_wait(cluster, 1);
+	writes_wait_from_superblock(cluster, 1);
 	command_begins(cluster, 2, &grow);
 	pass_ms(cluster, 100);
 	leg_fails(cluster, 0, NODE_NONE, true);

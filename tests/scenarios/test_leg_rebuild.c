@@ -309,7 +309,7 @@ static void what_is_written_without_a_disk_stays(bool returns)
 	activate(cluster, 2);
 	clock_is_ahead(cluster, 1, 3600);
 	pass_ms(cluster, 1000);
-	writes_of_node_wait(cluster, 1);
+	writes_wait_from_superblock(cluster, 1);
 	leg_fails(cluster, 1, 1, true);
 	health_is(cluster, 1, "AD");
 	assert_true(label_on_disk(cluster, 0).note.wanted);
@@ -364,7 +364,7 @@ static void a_disk_that_returns_does_not_count_before_it_is_complete(void **stat
 	activate(cluster, 2);
 	clock_is_ahead(cluster, 1, 3600);
 	pass_ms(cluster, 1000);
-	writes_of_node_wait(cluster, 1); /* nobody hears of the label */
+	writes_wait_from_superblock(cluster, 1); /* nobody hears of the label */
 	leg_fails(cluster, 1, 1, true);
 	health_is(cluster, 1, "AD");
 	leg_fails(cluster, 0, NODE_NONE, true);

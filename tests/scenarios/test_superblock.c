@@ -170,7 +170,7 @@ static void late_superblock_lands(struct small_cluster *cluster)
 	assert_int_equal(header_on_disk(cluster, 0, 2).replied, label.generation);
 	block = label_block_on_disk(cluster, 0, label_generation_after(label.generation, 0, 2));
 	memcpy(before, block, BLOCK_BYTES);
-	writes_of_node_wait(cluster, 2);
+	writes_wait_from_superblock(cluster, 2);
 	pass_ms(cluster, 300);
 	assert_int_equal(label_on_disk(cluster, 0).legs[1].state, LEG_BUILDING);
 	memcpy(late, block, BLOCK_BYTES);
@@ -217,7 +217,7 @@ static void a_label_that_is_there_in_spite_of_an_error_is_not_taken_for_the_next
 		activate(cluster, node);
 	pass_ms(cluster, 1000);
 	generation = label_on_disk(cluster, 0).generation;
-	writes_of_node_wait(cluster, 2);
+	writes_wait_from_superblock(cluster, 2);
 	deactivate(cluster, 1);
 	assert_true(label_on_disk(cluster, 0).generation > generation);
 	leg_fails(cluster, 0, 2, true);
@@ -249,7 +249,7 @@ static void a_good_leg_says_so_though_the_leader_was_killed(void **state)
 	command_begins(cluster, 1, &back);
 	while (!label_on_disk(cluster, 0).note.wanted || label_on_disk(cluster, 0).note.state != LEG_GOOD)
 		pass_ms(cluster, 1);
-	writes_of_node_wait(cluster, 1);
+	writes_wait_from_superblock(cluster, 1);
 	pass_ms(cluster, 1000);
 	assert_int_equal(label_on_disk(cluster, 0).legs[1].state, LEG_GOOD);
 	node_kill_daemon(cluster, 1);

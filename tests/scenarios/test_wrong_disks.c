@@ -468,6 +468,25 @@ static void superblock_waits_for_both_heartbeats(void **state)
 	cluster_free(cluster);
 }
 
+/* Otherwise it would restore that heartbeat after a rollback. Each turn changes which block has it. */
+static void superblock_avoids_the_block_of_the_newest_heartbeat(void **state)
+{
+	(void)state;
+	for (unsigned turn = 0; turn < LABELS_OF_NODE; turn++) {
+		struct small_cluster *cluster = cluster_active_on(1);
+		struct label label;
+		uint64_t count;
+
+		pass_ms(cluster, turn * INTERVAL_MS);
+		fail_leg(cluster, 1);
+		label = label_on_disk(cluster, 0);
+		count = heartbeats_on_disk(cluster, 0).nodes[0].newest.count;
+		assert_int_not_equal(heartbeat_block_offset(1, count),
+				     (uint64_t)label_block(label.generation) * BLOCK_BYTES);
+		cluster_free(cluster);
+	}
+}
+
 int main(void)
 {
 	const struct CMUnitTest tests[] = {
@@ -497,6 +516,7 @@ int main(void)
 	    cmocka_unit_test(visible_snapshot_does_not_displace_a_disk_in_use),
 	    cmocka_unit_test(new_disk_has_receipts_once_it_is_in_sync),
 	    cmocka_unit_test(superblock_waits_for_both_heartbeats),
+	    cmocka_unit_test(superblock_avoids_the_block_of_the_newest_heartbeat),
 	};
 
 	return cmocka_run_group_tests(tests, NULL, NULL);

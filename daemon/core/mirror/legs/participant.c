@@ -98,8 +98,7 @@ static bool is_quiesced(const struct participant *participant)
 		return false;
 	if (proposal->state == LEG_BUILDING)
 		return joining_disk_is_ready(context);
-	return proposal->state != LEG_GOOD ||
-	       (rebuild_is_complete(participant) && !heartbeat_owes_rounds(context));
+	return proposal->state != LEG_GOOD || rebuild_is_complete(participant);
 }
 
 /* --- flushing --- */
@@ -201,9 +200,6 @@ bool participant_advance(struct participant *participant)
 		participant->generation = context->label.generation;
 		participant->flushed = false;
 		move(participant, context->label.note.wanted ? PARTICIPANT_QUIESCING : PARTICIPANT_IDLE);
-		/* A leg that is in sync must be able to expose a rollback of the other one. */
-		if (context->label.note.wanted && context->label.note.state == LEG_GOOD)
-			heartbeat_renew_receipts(context);
 	}
 	/* The slot header decides: a previous daemon may have acknowledged, and a new incarnation must acknowledge again. */
 	if (participant->state.now == PARTICIPANT_IDLE ||

@@ -44,7 +44,7 @@ struct leg_cycle {
 struct heartbeat_writer {
 	enum { WRITER_NEW, WRITER_RUNNING, WRITER_STOPPED } state;
 	uint64_t round, round_ns;
-	unsigned rounds_owed; /* of two in a row */
+	unsigned rounds_owed; /* of the two at the start or stop */
 	uint64_t owed_round;  /* the one of them that is in progress */
 	struct leg_cycle legs[LEGS];
 };
@@ -204,17 +204,6 @@ void heartbeat_stop(const struct context *context)
 		return;
 	context->heartbeat->state = WRITER_STOPPED;
 	owe_two_rounds(context);
-}
-
-void heartbeat_renew_receipts(const struct context *context)
-{
-	if (context->heartbeat->state == WRITER_RUNNING)
-		owe_two_rounds(context);
-}
-
-bool heartbeat_owes_rounds(const struct context *context)
-{
-	return context->heartbeat->rounds_owed > 0;
 }
 
 bool heartbeat_is_settled(const struct context *context)
@@ -479,16 +468,20 @@ static bool awaits_first_count(const struct context *context, const struct leg_c
 }
 
 /*
- * If a disk is zeroed just before a superblock lands, the missing one of the writer's two heartbeats shows that. A writer with
- * fewer leaves what release 938b367 would, and its superblock excuses the loss of all other heartbeats.
+ * A superblock that lands just after a rollback or overwrite restores the heartbeat in its block. So that must be the older of
+ * two, and the loss of the newer one shows what has happened.
  */
 static bool label_awaits_heartbeat(const struct context *context, unsigned leg)
 {
 	const struct leg_cycle *cycle = &context->heartbeat->legs[leg];
+	const struct heartbeat_history *found = &cycle->disk.nodes[context->node - 1];
 
-	return context->heartbeat->state == WRITER_RUNNING && takes_heartbeats(context, leg) &&
-	       !awaits_first_count(context, cycle) &&
-	       cycle->disk.nodes[context->node - 1].stored < LABELS_OF_NODE;
+	if (context->heartbeat->state != WRITER_RUNNING || !takes_heartbeats(context, leg) ||
+	    awaits_first_count(context, cycle))
+		return false;
+	if (found->stored < LABELS_OF_NODE)
+		return true;
+	return heartbeat_block_offset(context->node, found->newest.count) == cycle->label_offset_bytes;
 }
 
 static void write_heartbeat(const struct context *context, unsigned leg, const uint8_t *bytes)

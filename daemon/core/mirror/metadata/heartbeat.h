@@ -44,10 +44,6 @@ uint64_t heartbeat_pending_ns(const struct context *context, unsigned leg);
 void heartbeat_start(const struct context *context);
 void heartbeat_stop(const struct context *context);
 
-/* The same in between, if heartbeats are running. Each disk then has a current receipt for the other. */
-void heartbeat_renew_receipts(const struct context *context);
-bool heartbeat_owes_rounds(const struct context *context);
-
 /* Those two were attempted on each leg that takes heartbeats, and no write is in flight. */
 bool heartbeat_is_settled(const struct context *context);
 
