@@ -5,6 +5,7 @@ A run ends with `N passed, N failed, N skipped`; jobs_run() prints what each sai
 sum of all at the end.
 """
 
+import os
 import re
 import signal
 import subprocess
@@ -18,10 +19,11 @@ POLL_SECONDS = 0.1
 class Job:
     """One run; its output goes to a file without a name."""
 
-    def __init__(self, argv):
+    def __init__(self, argv, slot, prefix):
         self.argv = argv
+        self.slot = slot
         self._output = tempfile.TemporaryFile()
-        self.process = subprocess.Popen(argv, stdin=subprocess.DEVNULL, stdout=self._output, stderr=subprocess.STDOUT)
+        self.process = subprocess.Popen(prefix + argv, stdin=subprocess.DEVNULL, stdout=self._output, stderr=subprocess.STDOUT)
 
     def result(self):
         """(what it said without its sum, [passed, failed, skipped]); to be called when it has ended."""
@@ -41,7 +43,13 @@ def _interrupted(signum, _frame):
     raise SystemExit(128 + signum)
 
 
-def jobs_run(commands, count):
+def _taskset(slot: int, count: int) -> list[str]:
+    """The prefix of a command that gets one of `count` shares of the processors."""
+    processors = sorted(os.sched_getaffinity(0))
+    return ["taskset", "--cpu-list", ",".join(map(str, processors[slot % len(processors) :: count]))]
+
+
+def jobs_run(commands, count, divide_processors=False):
     """Runs each command, `count` at a time, in this order. Returns the exit status: 0 when some ran, and none failed."""
     for number in (signal.SIGINT, signal.SIGTERM, signal.SIGHUP):
         signal.signal(number, _interrupted)
@@ -49,7 +57,8 @@ def jobs_run(commands, count):
     try:
         while waiting or running:
             while waiting and len(running) < count:
-                running.append(Job(waiting.pop(0)))
+                slot = min(set(range(count)) - {job.slot for job in running})
+                running.append(Job(waiting.pop(0), slot, _taskset(slot, count) if divide_processors else []))
             for job in [job for job in running if job.process.poll() is not None]:
                 running.remove(job)
                 text, counts = job.result()

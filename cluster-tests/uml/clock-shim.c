@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 /*
  * Preloaded into a program in a node whose speed is measured: clock_gettime(2) without a system call, as on any other kernel.
- * User-mode-linux needs one, of 60 us.
+ * User-mode-linux needs one, and it is slow.
  */
 #include <stdint.h>
 #include <sys/syscall.h>

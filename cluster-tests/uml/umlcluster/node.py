@@ -148,7 +148,10 @@ class Node:
             self._process = start_with_priority(self._command_line(), PRIORITY_STEPS, env, console)
 
     def _command_line(self):
-        argv = [KERNEL, f"mem={self._memory_mib}M", f"umid={self.name}b{self.boots}", f"uml_dir={self._work_dir}"]
+        # Each system call in a node switches between two processes of the host, which is much faster on one processor.
+        processors = sorted(os.sched_getaffinity(0))
+        argv = ["taskset", "--cpu-list", str(processors[(self.number - 1) % len(processors)])]
+        argv += [KERNEL, f"mem={self._memory_mib}M", f"umid={self.name}b{self.boots}", f"uml_dir={self._work_dir}"]
         argv += ["root=/dev/root", "rootfstype=hostfs", "rootflags=/", "ro"]
         argv += [f"ubd{index}c={path}" for index, path in enumerate(self._disks)]
         argv += [f"eth0=tuntap,{self.tap},02:00:00:00:00:{self.number:02x}"]
