@@ -273,6 +273,21 @@ static void errors_are_read_before_another_program_ends_a_table(void **state)
 	cluster_free(cluster);
 }
 
+/* That helper also fails the writes that the last leg has refused. */
+static void write_errors_of_the_last_leg_count_whoever_returns_them(void **state)
+{
+	struct small_cluster *cluster = cluster_active_on(1);
+
+	(void)state;
+	fail_leg(cluster, 1);
+	node_kill_daemon(cluster, 1);
+	health_is_unannounced(cluster, 1, "DA");
+	node_start(cluster, 1, false);
+	pass_ms(cluster, 1000);
+	assert_int_equal(mirror_status(cluster, 1).state, MIRROR_FAILED);
+	cluster_free(cluster);
+}
+
 int main(void)
 {
 	const struct CMUnitTest tests[] = {
@@ -289,6 +304,7 @@ int main(void)
 	    cmocka_unit_test(mismatch_is_reported_until_a_repair_is_complete),
 	    cmocka_unit_test(mismatch_outlasts_re_add_but_not_replace),
 	    cmocka_unit_test(errors_are_read_before_another_program_ends_a_table),
+	    cmocka_unit_test(write_errors_of_the_last_leg_count_whoever_returns_them),
 	};
 
 	return cmocka_run_group_tests(tests, NULL, NULL);

@@ -289,13 +289,22 @@ bool devices_health_is_known(const struct devices *devices, uint64_t ticket)
 	return devices->health_replies >= ticket;
 }
 
+/* The kernel retries a read on a leg without errors, but only one that is in sync can complete it. */
+static bool has_usable_leg(const struct devices *devices)
+{
+	for (unsigned leg = 0; leg < LEGS; leg++)
+		if (devices->health[leg] == 'A' && (devices->context->label.generation == 0 ||
+						    devices->context->label.legs[leg].state == LEG_GOOD))
+			return true;
+	return false;
+}
+
 /* The last status of a table that is ending counts, too. */
 void devices_health_arrived(struct devices *devices, const char letters[LEGS], bool requested)
 {
 	memcpy(devices->health, letters, sizeof(devices->health));
 	devices->health_replies += requested;
-	/* Once each leg has had an error, the kernel has none left to retry on. */
-	if (letters[0] != 0 && memchr(letters, 'A', LEGS) == NULL)
+	if (letters[0] != 0 && !has_usable_leg(devices))
 		devices->errors_ns = devices->context->host->now_ns;
 	for (unsigned leg = 0; leg < LEGS; leg++)
 		if (devices_leg_fails_writes(devices, leg))
