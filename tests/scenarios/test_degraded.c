@@ -245,6 +245,26 @@ static void reports_loading_until_the_devices_are_listed(void **state)
 	core_free(core);
 }
 
+/* When the command was given, leg 1 had all data. */
+static void is_refused_if_the_disk_got_newer_data_while_it_waited(void **state)
+{
+	struct small_cluster *cluster = cluster_new(true);
+	const struct label label = label_on_disk(cluster, 0);
+
+	(void)state;
+	activate(cluster, 1);
+	leg_fails(cluster, 0, 2, true);
+	command_begins(cluster, 2, &degraded);
+	pass_ms(cluster, 1000);
+	leg_changes(cluster, 1, LEG_OUT, &label.legs[1].disk);
+	writes(cluster, 1, 5);
+	deactivate(cluster, 1);
+	pass_ms(cluster, 20000);
+	assert_leg_1_unused(cluster);
+	assert_non_null(strstr(last_answer_of(cluster, 2), "newer data"));
+	cluster_free(cluster);
+}
+
 int main(void)
 {
 	const struct CMUnitTest tests[] = {
@@ -259,6 +279,7 @@ int main(void)
 	    cmocka_unit_test(reports_loading_until_the_devices_are_listed),
 	    cmocka_unit_test(one_of_two_simultaneous_commands_wins),
 	    cmocka_unit_test(an_accepted_command_waits_for_a_rival_that_leaves),
+	    cmocka_unit_test(is_refused_if_the_disk_got_newer_data_while_it_waited),
 	};
 
 	return cmocka_run_group_tests(tests, NULL, NULL);

@@ -118,6 +118,7 @@ void activate_found(struct mirror *mirror, const struct found_disk *disks, size_
 		refuse(mirror, refusal);
 		return;
 	}
+	degraded_note_generation(context);
 	heartbeat_remember(context, true);
 	mirror->lifecycle.headers_ticket = peers_ask(context->peers);
 	bitmaps_begin(&mirror->lifecycle.own_bitmaps, context->node);
@@ -298,7 +299,17 @@ static bool others_fail_the_disk_too(const struct context *context)
 	return false;
 }
 
-/* A disk that other nodes use is not lost, whatever the administrator says. A new activation is then refused. */
+/* A node that has used the mirror keeps waiting for the disk. A new activation ends. */
+static bool refuse_degraded(struct mirror *mirror, const char *why)
+{
+	lifecycle_answer(mirror, -EBUSY, why);
+	degraded_allow(&mirror->context, false);
+	if (!context_is_in_use(&mirror->context))
+		(void)lifecycle_move(mirror, PHASE_LEAVING);
+	return false;
+}
+
+/* A disk that other nodes use, or have used since the command, is not lost, whatever the administrator says. */
 static bool disk_is_lost(struct mirror *mirror)
 {
 	const struct context *context = &mirror->context;
@@ -314,6 +325,10 @@ static bool disk_is_lost(struct mirror *mirror)
 		    unreachable, unreachable, unreachable);
 	if (!replica_is_complete(&context->host->replica))
 		return lifecycle_wait(mirror, WAIT_OTHER, "waiting until all daemons have joined");
+	if (!others_are_running(context) && degraded_is_overtaken(context))
+		return refuse_degraded(mirror,
+				       "another node has just used the disk that this one cannot "
+				       "reach, and has left newer data on it. Next: mirrorlogctl scan");
 	if (!others_are_running(context))
 		superblock_supersede_lost(context);
 	if (!others_are_running(context) || context_is_in_use(context) || others_fail_the_disk_too(context))
@@ -324,10 +339,8 @@ static bool disk_is_lost(struct mirror *mirror)
 		return lifecycle_wait(
 		    mirror, WAIT_OTHER,
 		    "checking whether other nodes can reach the disk that this one cannot reach");
-	lifecycle_answer(mirror, -EBUSY,
-			 "other nodes use the disk that this one cannot reach. Next: mirrorlogctl scan");
-	(void)lifecycle_move(mirror, PHASE_LEAVING);
-	return false;
+	return refuse_degraded(
+	    mirror, "other nodes use the disk that this one cannot reach. Next: mirrorlogctl scan");
 }
 
 static bool wait_for_missing_disk(struct mirror *mirror)

@@ -13,6 +13,7 @@
 
 struct degraded {
 	bool allowed;
+	uint64_t generation; /* the newest that was known at the command; 0 until the disks are found */
 };
 
 struct degraded *degraded_new(void)
@@ -27,7 +28,22 @@ void degraded_free(struct degraded *degraded)
 
 void degraded_allow(const struct context *context, bool allowed)
 {
-	context->degraded->allowed = allowed;
+	*context->degraded = (struct degraded){.allowed = allowed};
+	degraded_note_generation(context);
+}
+
+void degraded_note_generation(const struct context *context)
+{
+	uint64_t own = context->label.generation;
+
+	if (context->degraded->generation == 0 && own != 0)
+		context->degraded->generation = context->said->generation > own ? context->said->generation
+										: own;
+}
+
+bool degraded_is_overtaken(const struct context *context)
+{
+	return context_label_is_old(context) && context->said->generation > context->degraded->generation;
 }
 
 bool degraded_is_allowed(const struct context *context)

@@ -18,6 +18,12 @@ void degraded_free(struct degraded *degraded);
 void degraded_allow(const struct context *context, bool allowed);
 bool degraded_is_allowed(const struct context *context);
 
+/* Call when the disks were found. The command discards no superblock that is written after this. */
+void degraded_note_generation(const struct context *context);
+
+/* Since the command, another node has written a superblock that this node cannot read. */
+bool degraded_is_overtaken(const struct context *context);
+
 /* Probe the nodes outside the group. Call before the queries below. */
 void degraded_advance(const struct context *context);
 
