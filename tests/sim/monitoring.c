@@ -62,6 +62,15 @@ static bool has_hung_lately(const struct sim *sim, const struct uuid *disk, uint
 	return true; /* it has been prepared for another use since */
 }
 
+/* Even without faults a disk may take several seconds, and other waits can add to that. */
+static bool has_long_wait(const struct sim_node *node, unsigned mirror, uint64_t at_ns)
+{
+	for (const struct user_bio *bio = node->bios; bio < node->bios + SIM_BIOS; bio++)
+		if (bio->id && bio->mirror == mirror && at_ns >= bio->begun_ns + IO_OUTAGE_NS)
+			return true;
+	return false;
+}
+
 static void check_status(struct sim *sim, const struct sim_node *node, unsigned mirror, uint64_t at_ns)
 {
 	const char *outage = find_outage(node, mirror, at_ns);
@@ -75,7 +84,8 @@ static void check_status(struct sim *sim, const struct sim_node *node, unsigned 
 		sim_fail(sim, 8, "node %u: I/O on %s %s, but the status is %s, %s", node->id,
 			 sim->mirrors[mirror].name, outage, mirror_state_name(status.state),
 			 status_reason_name(status.trouble.reason));
-	if (!outage && (status.oldest_wait_ns >= IO_OUTAGE_NS || status.io_errors))
+	if (!outage && ((status.oldest_wait_ns >= IO_OUTAGE_NS && !has_long_wait(node, mirror, at_ns)) ||
+			status.io_errors))
 		sim_fail(sim, 8, "node %u: false alarm for %s: %s", node->id, status.name,
 			 status.trouble.text);
 	for (unsigned leg = 0; leg < LEGS; leg++)
