@@ -179,7 +179,9 @@ void table_reconnect_begin(struct table *table)
 
 bool table_reconnect_resume(struct table *table)
 {
-	return table->resumes_owed > 0 && --table->resumes_owed == 0;
+	if (table->resumes_owed == 0)
+		return false;
+	return --table->resumes_owed == 0;
 }
 
 uint64_t tables_reconnected_ns(const struct tables *tables)
