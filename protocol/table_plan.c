@@ -21,16 +21,17 @@ static int format_mirror(const struct table_plan *plan, char *ret_text, size_t r
 	char mirror[UUID_TEXT_BYTES];
 
 	uuid_format(&plan->mirror, mirror);
-	return snprintf(ret_text, room, "name %s\nmirror %s\nremove %d\n", plan->name, mirror, plan->remove);
+	return snprintf(ret_text, room, "name %s\nmirror %s\nremove %d\nstop %d\n", plan->name, mirror,
+			plan->remove, plan->stop);
 }
 
 static int format_tables(const struct table_plan *plan, char *ret_text, size_t room)
 {
 	return snprintf(ret_text, room,
-			"source %u\nreplace %d\nfail-held %d\nsuspended %d\n"
+			"source %u\nreplace %d\nfail-held %d\nsuspended %d\nrestack %u\n"
 			"size %" PRIu64 "\nregion %" PRIu32 "\noffset %" PRIu64 "\n",
-			plan->source, plan->replace, plan->fail_held, plan->suspended, plan->size_bytes,
-			plan->region_bytes, plan->data_offset_bytes);
+			plan->source, plan->replace, plan->fail_held, plan->suspended, plan->restack_s,
+			plan->size_bytes, plan->region_bytes, plan->data_offset_bytes);
 }
 
 static int format_leg(const struct table_plan *plan, unsigned leg, char *ret_text, size_t room)
@@ -44,7 +45,7 @@ size_t table_plan_format(const struct table_plan *plan, char ret_text[TABLE_PLAN
 {
 	size_t length = (size_t)format_mirror(plan, ret_text, TABLE_PLAN_BYTES);
 
-	if (!plan->remove) {
+	if (!plan->remove && !plan->stop) {
 		length += (size_t)format_tables(plan, ret_text + length, TABLE_PLAN_BYTES - length);
 		for (unsigned leg = 0; leg < LEGS; leg++)
 			length += (size_t)format_leg(plan, leg, ret_text + length, TABLE_PLAN_BYTES - length);
@@ -122,6 +123,7 @@ static void take_mirror(struct lines *lines, struct table_plan *plan)
 	take_value(lines, "name", plan->name);
 	take_value(lines, "mirror", mirror);
 	plan->remove = take_bool(lines, "remove");
+	plan->stop = take_bool(lines, "stop");
 	if (!mirror_name_is_valid(plan->name) || !uuid_from_text(mirror, &plan->mirror))
 		lines->failed = true;
 }
@@ -132,6 +134,7 @@ static void take_tables(struct lines *lines, struct table_plan *plan)
 	plan->replace = take_bool(lines, "replace");
 	plan->fail_held = take_bool(lines, "fail-held");
 	plan->suspended = take_bool(lines, "suspended");
+	plan->restack_s = (unsigned)take_number(lines, "restack", UINT16_MAX);
 	plan->size_bytes = take_number(lines, "size", UINT64_MAX);
 	plan->region_bytes = (uint32_t)take_number(lines, "region", UINT32_MAX);
 	plan->data_offset_bytes = take_number(lines, "offset", UINT64_MAX);
@@ -156,7 +159,7 @@ int table_plan_parse(const char *text, struct table_plan *ret_plan)
 	char again[TABLE_PLAN_BYTES];
 
 	take_mirror(&lines, &plan);
-	if (!plan.remove) {
+	if (!plan.remove && !plan.stop) {
 		take_tables(&lines, &plan);
 		for (unsigned leg = 0; leg < LEGS; leg++)
 			take_leg(&lines, &plan, leg);

@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 /*
- * The device-mapper devices of one mirror as they should stand: NAME on NAME-leg0 and NAME-leg1.
+ * The device-mapper devices of one mirror as they should stand (protocol/README, section 2).
  *
  * The daemon writes a plan to the standard input of its table helper, a process of its own (hazard K4). The
  * helper makes it so, legs before the mirror, and prints "ok", or "error ERRNO TEXT". A plan is text, one
@@ -14,15 +14,22 @@
 
 #include "protocol/label.h"
 
+/* Suffixes of the two internal devices that have mirror targets. No mirror or logical volume has a colon in its name. */
+#define LOGGED_SUFFIX ":logged"
+#define READER_SUFFIX ":read"
+
 struct table_plan {
 	char name[MIRROR_NAME_BYTES];
 	struct uuid mirror;
 	/* the mirror, then its legs; nothing else counts then. An open mirror: -EBUSY, nothing changed */
 	bool remove;
+	bool stop;	 /* suspend the legs that exist; nothing else counts then */
 	unsigned source; /* listed first in the table of the mirror */
 	bool replace;	 /* load a new table for the mirror, also if a good one stands */
 	bool fail_held;	 /* suspend the former table without noflush: writes that it holds fail (hazard K7) */
 	bool suspended;	 /* leave the mirror suspended (noflush), its table as it is */
+	/* With `replace`: the limits of the legs may have changed, so reload NAME too. Give up if it has not drained in this time. */
+	unsigned restack_s;
 	uint64_t size_bytes;
 	uint32_t region_bytes;
 	uint64_t data_offset_bytes;

@@ -14,7 +14,7 @@ void tables_init(struct tables *tables, struct kernel *kernel)
 void tables_begin(struct tables *tables, const struct table_plan *plan)
 {
 	tables->plan = *plan;
-	if (!plan->remove)
+	if (!plan->remove && !plan->stop)
 		tables->data_offset_bytes = plan->data_offset_bytes;
 	tables->loaded = tables->counted = false;
 }
@@ -148,8 +148,18 @@ static int remove_step(struct tables *tables, uint64_t command)
 	return 0;
 }
 
+static int stop_step(struct tables *tables, uint64_t command)
+{
+	for (unsigned leg = 0; leg < LEGS; leg++)
+		if (info_of(tables, leg).live && !info_of(tables, leg).suspended)
+			return tell(tables, leg, KERNEL_SUSPEND, NULL, command);
+	return 0;
+}
+
 int tables_step(struct tables *tables, uint64_t command)
 {
+	if (tables->plan.stop)
+		return stop_step(tables, command);
 	if (tables->plan.remove)
 		return remove_step(tables, command);
 	for (unsigned leg = 0; leg < LEGS; leg++) {

@@ -97,6 +97,14 @@ struct command {
 	node_id_t node;
 };
 
+/* Letters of `dmsetup status`; A: no error seen. */
+struct mirror_health {
+	char legs
+	    [LEGS]; /* of the logged mirror, in the order of the superblock; 0, 0: there is no such mirror */
+	char
+	    reader[LEGS]; /* of NAME:read, for the source's leg and for the retry; 0, 0: it is not a mirror */
+};
+
 struct event {
 	enum event_type type;
 	uint64_t now_ns; /* monotonic, counts suspend time (CLOCK_BOOTTIME) */
@@ -147,9 +155,7 @@ struct event {
 		} tables;
 		struct {
 			const char *name;
-			char legs
-			    [LEGS]; /* letters of `dmsetup status`, in the order of the label's legs, A: no error seen.
-					    0, 0: there is no such mirror */
+			struct mirror_health letters;
 		} health;
 		struct command command;
 	};

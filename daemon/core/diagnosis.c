@@ -4,7 +4,6 @@
 #include <stdarg.h>
 #include <stdio.h>
 
-#include "common/duration.h"
 #include "daemon/core/mirror/legs/rules.h"
 #include "daemon/core/mirror/metadata/disks.h"
 #include "daemon/core/mirror/metadata/nodes.h"
@@ -340,23 +339,18 @@ static void help_out(const struct mirror *mirror, unsigned leg, struct status_tr
 		    context->name, leg, context->name, leg);
 }
 
-static bool explain_out(const struct mirror *mirror, uint64_t now_ns, struct status_trouble *trouble)
+static bool explain_out(const struct mirror *mirror, struct status_trouble *trouble)
 {
 	const struct context *context = mirror_context(mirror);
-	char name[LEG_NAME_BYTES], why[160], sector[96] = "", age[DURATION_TEXT_BYTES];
-	uint64_t bad_sector_ns;
+	char name[LEG_NAME_BYTES], why[160];
 
 	for (unsigned leg = 0; leg < LEGS; leg++) {
 		if (context->label.legs[leg].state != LEG_OUT)
 			continue;
-		bad_sector_ns = io_health_bad_sector_ns(mirror_io_health(mirror), 1 - leg);
 		why_out(mirror, leg, why);
 		trouble->since_s = context->label.legs[leg].since_s;
-		if (bad_sector_ns != 0)
-			(void)snprintf(sector, sizeof(sector), ", which could not read a sector %s ago",
-				       duration_text((now_ns - bad_sector_ns) / CORE_NS_PER_S, age));
-		status_explain(trouble, REASON_LEG_OUT, "%s is out%s. I/O continues on %s%s",
-			       leg_name(mirror, leg, name), why, disks_get(context, 1 - leg)->path, sector);
+		status_explain(trouble, REASON_LEG_OUT, "%s is out%s. I/O continues on %s",
+			       leg_name(mirror, leg, name), why, disks_get(context, 1 - leg)->path);
 		help_out(mirror, leg, trouble);
 		return true;
 	}
@@ -457,25 +451,16 @@ static bool explain_unreadable(const struct mirror *mirror, struct status_troubl
 	return true;
 }
 
-static bool explain_errors(const struct mirror *mirror, uint64_t now_ns, struct status_mirror *status)
+static bool explain_errors(const struct mirror *mirror, struct status_mirror *status)
 {
 	const struct context *context = mirror_context(mirror);
 	unsigned leg = context->label.source;
-	uint64_t bad_sector_ns = io_health_bad_sector_ns(mirror_io_health(mirror), leg);
 	char name[LEG_NAME_BYTES];
 
 	if (!status->io_errors)
 		return false;
 	if (explain_unreadable(mirror, &status->trouble))
 		return true;
-	if (bad_sector_ns != 0 && now_ns < bad_sector_ns + IO_OUTAGE_NS) {
-		status_explain(&status->trouble, REASON_DISK,
-			       "%s cannot read a sector, and no other leg has it. Reading it fails",
-			       leg_name(mirror, leg, name));
-		status_help(&status->trouble,
-			    "dmesg names the sector. Restore the file that is stored there, or overwrite it");
-		return true;
-	}
 	status_explain(&status->trouble, REASON_DISK, "I/O fails on %s, and no other leg can take over",
 		       leg_name(mirror, leg, name));
 	status_help(&status->trouble,
@@ -529,8 +514,8 @@ void diagnose_mirror(const struct mirror *mirror, uint64_t now_ns, struct status
 	       explain_group(mirror, trouble) || explain_tables(mirror, trouble) ||
 	       explain_hanging_disk(mirror, now_ns, trouble) || explain_leg_change(mirror, trouble) ||
 	       explain_rejected_leg(mirror, trouble) || explain_disk(mirror, trouble) ||
-	       explain_errors(mirror, now_ns, status) || explain_stall(mirror, status) ||
-	       explain_out(mirror, now_ns, trouble) || explain_unreadable(mirror, trouble) ||
+	       explain_errors(mirror, status) || explain_stall(mirror, status) ||
+	       explain_out(mirror, trouble) || explain_unreadable(mirror, trouble) ||
 	       explain_stopped_node(mirror, trouble) || explain_small_disk(mirror, trouble) ||
 	       explain_copying(mirror, status->dirty_regions, trouble) || explain_building(mirror, trouble));
 }

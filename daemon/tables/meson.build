@@ -5,6 +5,8 @@ table_helper_sources = files(
   'device.c',
   'failure.c',
   'query.c',
+  'spec.c',
+  'stack.c',
   'table_helper.c',
   'table_lines.c',
   'table_listing.c',

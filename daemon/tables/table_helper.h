@@ -5,7 +5,7 @@
  *
  *   (no argument)  carry out the plan on the standard input (protocol/table_plan.h); print "ok"
  *   standing       list the managed mirrors and the targets of external tables (table_listing.h)
- *   health NAME    print the letters of both legs, as in the status of the mirror; nothing without one
+ *   health NAME    print the error letters of the mirror (query.h)
  *   wake PLACE     read one block of an external table on request (daemon/port/dm/wake.h)
  *
  * Instead of an answer it may print "error ERRNO TEXT".

@@ -3,23 +3,29 @@
 
 #include <inttypes.h>
 #include <stdio.h>
+#include <stdlib.h>
 #include <string.h>
 
 #define SECTOR_BYTES 512
 
-/* A read that fails on the source comes to the other leg, and all further ones with it. If that leg is not good it reads the same
- * disk, and once it has failed, too, the kernel reads nothing any more (hazard K1). So it holds them back, and the mirror gets a new
- * table meanwhile. The table helper lets them go. */
-#define SECOND_READ_DELAY_MS 10000
+/* NAME:read splits requests at region boundaries. It is never written, so its regions have no other effect. */
+#define READER_REGION_SECTORS (UINT64_C(1) << 21)
 
-#define MIRROR_UUID_PREFIX "mirrorlogd-"
+#define INTERNAL_UUID_PREFIX "LVM-"
+#define MIRROR_UUID_PREFIX   "mirrorlogd-"
 
 /* --- names --- */
 
 static const char *device_suffix(unsigned device)
 {
-	static const char *const suffixes[DEVICES] = {"-leg0",
-						      "-leg1", [DEVICE_ZERO] = "-zero", [DEVICE_MIRROR] = ""};
+	static const char *const suffixes[DEVICES] = {
+	    "-leg0",
+	    "-leg1",
+	    [DEVICE_ZERO] = "-zero",
+	    [DEVICE_LOGGED] = LOGGED_SUFFIX,
+	    [DEVICE_READER] = READER_SUFFIX,
+	    [DEVICE_MIRROR] = "",
+	};
 
 	return suffixes[device];
 }
@@ -41,7 +47,7 @@ static void internal_uuid(const struct uuid *mirror, const char *suffix, char re
 
 	for (size_t i = 0; i < sizeof(mirror->bytes); i++)
 		snprintf(digits + 2 * i, 3, "%02x", mirror->bytes[i]);
-	snprintf(ret_uuid, DEVICE_UUID_BYTES, "LVM-%s%s%s", digits, digits, suffix);
+	snprintf(ret_uuid, DEVICE_UUID_BYTES, INTERNAL_UUID_PREFIX "%s%s-%s", digits, digits, suffix + 1);
 }
 
 void device_uuid(const struct uuid *mirror, unsigned device, char ret_uuid[DEVICE_UUID_BYTES])
@@ -61,6 +67,19 @@ bool device_uuid_parse(const char *text, struct uuid *ret_mirror)
 	size_t length = strlen(MIRROR_UUID_PREFIX);
 
 	return strncmp(text, MIRROR_UUID_PREFIX, length) == 0 && uuid_from_text(text + length, ret_mirror);
+}
+
+bool device_logged_uuid_parse(const char *text, struct uuid *ret_mirror)
+{
+	char expected[DEVICE_UUID_BYTES];
+	size_t at = strlen(INTERNAL_UUID_PREFIX);
+
+	if (strlen(text) < at + 2 * sizeof(ret_mirror->bytes))
+		return false;
+	for (size_t i = 0; i < sizeof(ret_mirror->bytes); i++, at += 2)
+		ret_mirror->bytes[i] = (uint8_t)strtoul((char[]){text[at], text[at + 1], '\0'}, NULL, 16);
+	device_uuid(ret_mirror, DEVICE_LOGGED, expected);
+	return strcmp(text, expected) == 0;
 }
 
 /* --- tables --- */
@@ -90,11 +109,11 @@ void table_line_leg(const struct table_plan *plan, unsigned leg, struct device_n
 	}
 	strcpy(ret_line->type, "delay");
 	snprintf(ret_line->parameters, sizeof(ret_line->parameters),
-		 "%" PRIu32 ":%" PRIu32 " %" PRIu64 " %d %" PRIu32 ":%" PRIu32 " %" PRIu64 " 0", source_major,
-		 source_minor, offset, SECOND_READ_DELAY_MS, target.major, target.minor, write_offset);
+		 "%" PRIu32 ":%" PRIu32 " %" PRIu64 " 0 %" PRIu32 ":%" PRIu32 " %" PRIu64 " 0", source_major,
+		 source_minor, offset, target.major, target.minor, write_offset);
 }
 
-void table_line_mirror(const struct table_plan *plan, const struct device_number legs[LEGS],
+void table_line_logged(const struct table_plan *plan, const struct device_number legs[LEGS],
 		       struct table_line *ret_line)
 {
 	const struct device_number *source = &legs[plan->source], *other = &legs[1 - plan->source];
@@ -108,6 +127,42 @@ void table_line_mirror(const struct table_plan *plan, const struct device_number
 		 " 0 %" PRIu32 ":%" PRIu32 " 0 1 handle_errors",
 		 uuid, plan->region_bytes / SECTOR_BYTES, source->major, source->minor, other->major,
 		 other->minor);
+}
+
+/* With one good leg, a second failed attempt would make the kernel fail all reads (hazard S2). */
+void table_line_reader(const struct table_plan *plan, const struct device_number legs[LEGS],
+		       struct device_number logged, struct table_line *ret_line)
+{
+	const struct device_number *source = &legs[plan->source];
+	uint64_t region_sectors = READER_REGION_SECTORS;
+
+	*ret_line = (struct table_line){.sectors = plan->size_bytes / SECTOR_BYTES, .type = "linear"};
+	if (plan->legs[1 - plan->source].state != LEG_GOOD) {
+		snprintf(ret_line->parameters, sizeof(ret_line->parameters), "%" PRIu32 ":%" PRIu32 " 0",
+			 source->major, source->minor);
+		return;
+	}
+	while (region_sectors > ret_line->sectors)
+		region_sectors /= 2;
+	strcpy(ret_line->type, "mirror");
+	snprintf(ret_line->parameters, sizeof(ret_line->parameters),
+		 "core 2 %" PRIu64 " nosync 2 %" PRIu32 ":%" PRIu32 " 0 %" PRIu32 ":%" PRIu32
+		 " 0 1 handle_errors",
+		 region_sectors, source->major, source->minor, logged.major, logged.minor);
+}
+
+void table_line_top(const struct table_plan *plan, struct device_number reader, struct device_number logged,
+		    struct table_line *ret_line)
+{
+	*ret_line = (struct table_line){.sectors = plan->size_bytes / SECTOR_BYTES, .type = "delay"};
+	snprintf(ret_line->parameters, sizeof(ret_line->parameters),
+		 "%" PRIu32 ":%" PRIu32 " 0 0 %" PRIu32 ":%" PRIu32 " 0 0", reader.major, reader.minor,
+		 logged.major, logged.minor);
+}
+
+bool table_line_is_mirror(const struct table_line *line)
+{
+	return strcmp(line->type, "mirror") == 0;
 }
 
 static size_t length_without_spaces(const char *text)
@@ -130,15 +185,25 @@ bool table_line_equal(const struct table_line *a, const struct table_line *b)
 
 /* --- status --- */
 
-bool mirror_status_letters(const char *status, struct device_number leg0, char ret_letters[LEGS])
+bool mirror_status_parse(const char *status, struct device_number *ret_first, char ret_letters[LEGS])
 {
-	struct device_number first;
 	char letters[LEGS + 1];
 
 	/* 2 253:0 253:1 64/64 1 AA 1 clustered-core */
-	if (sscanf(status, "2 %" SCNu32 ":%" SCNu32 " %*u:%*u %*u/%*u 1 %2[A-Z]", &first.major, &first.minor,
-		   letters) != 3 ||
+	if (sscanf(status, "2 %" SCNu32 ":%" SCNu32 " %*u:%*u %*u/%*u 1 %2[A-Z]", &ret_first->major,
+		   &ret_first->minor, letters) != 3 ||
 	    strlen(letters) != LEGS)
+		return false;
+	memcpy(ret_letters, letters, LEGS);
+	return true;
+}
+
+bool mirror_status_letters(const char *status, struct device_number leg0, char ret_letters[LEGS])
+{
+	struct device_number first;
+	char letters[LEGS];
+
+	if (!mirror_status_parse(status, &first, letters))
 		return false;
 	bool leg0_first = first.major == leg0.major && first.minor == leg0.minor;
 

@@ -2,12 +2,17 @@
 /*
  * What the device-mapper devices of a mirror are called, and their tables (dmsetup(8)). No I/O.
  *
+ *   NAME                  delay READ LOGGED: sends reads to NAME:read and all else to NAME:logged, without a delay
+ *   NAME:read             with two good legs, a mirror of the source's leg and NAME:logged that needs no daemon;
+ *                         otherwise linear to the source's leg
+ *   NAME:logged           the mirror of both legs with the daemon's log; the source is listed first
  *   NAME-leg0, NAME-leg1  a leg: what it is, its table says
  *       good              linear DISK: read and written there
- *       building          delay SOURCE DISK: read from the source's disk, written there; reads are delayed by 10 s
+ *       building          delay SOURCE DISK: read from the source's disk, written there
  *       out               delay SOURCE NAME-zero: read from the source's disk; writes vanish
  *   NAME-zero             swallows writes; exists while a leg is out. See also cache_anchor.h
- *   NAME                  the mirror of both legs; the source is listed first, and the kernel reads from it
+ *
+ * Release 938b367 has neither NAME:read nor NAME:logged: there NAME itself is the logged mirror.
  */
 #ifndef DAEMON_TABLE_LINES_H
 #define DAEMON_TABLE_LINES_H
@@ -15,7 +20,7 @@
 #include "protocol/table_plan.h"
 
 /* The devices of a mirror: 0 .. LEGS - 1 are its legs. */
-enum { DEVICE_ZERO = LEGS, DEVICE_MIRROR, DEVICES };
+enum { DEVICE_ZERO = LEGS, DEVICE_LOGGED, DEVICE_READER, DEVICE_MIRROR, DEVICES };
 
 /* Enough for the longest of device-mapper, with the NUL. */
 #define DEVICE_NAME_BYTES 128
@@ -35,6 +40,9 @@ void device_uuid(const struct uuid *mirror, unsigned device, char ret_uuid[DEVIC
 /* Returns false when this is not the uuid of a DEVICE_MIRROR. */
 bool device_uuid_parse(const char *text, struct uuid *ret_mirror);
 
+/* Returns false when this is not the uuid of a DEVICE_LOGGED. */
+bool device_logged_uuid_parse(const char *text, struct uuid *ret_mirror);
+
 /* Number of a block device. */
 struct device_number {
 	uint32_t major, minor;
@@ -50,8 +58,14 @@ struct table_line {
 void table_line_zero(const struct table_plan *plan, struct table_line *ret_line);
 void table_line_leg(const struct table_plan *plan, unsigned leg, struct device_number zero,
 		    struct table_line *ret_line);
-void table_line_mirror(const struct table_plan *plan, const struct device_number legs[LEGS],
+void table_line_logged(const struct table_plan *plan, const struct device_number legs[LEGS],
 		       struct table_line *ret_line);
+void table_line_reader(const struct table_plan *plan, const struct device_number legs[LEGS],
+		       struct device_number logged, struct table_line *ret_line);
+void table_line_top(const struct table_plan *plan, struct device_number reader, struct device_number logged,
+		    struct table_line *ret_line);
+
+bool table_line_is_mirror(const struct table_line *line);
 
 /* Compare with what device-mapper reports, which may end with a space. */
 bool table_line_equal(const struct table_line *a, const struct table_line *b);
@@ -59,5 +73,8 @@ bool table_line_equal(const struct table_line *a, const struct table_line *b);
 /* The letters of both legs from the status of a mirror, in the order of the label's legs. `leg0` is the
  * number of NAME-leg0. Returns false when the text is no such status. */
 bool mirror_status_letters(const char *status, struct device_number leg0, char ret_letters[LEGS]);
+
+/* The same in the order of the table. */
+bool mirror_status_parse(const char *status, struct device_number *ret_first, char ret_letters[LEGS]);
 
 #endif

@@ -53,19 +53,31 @@ static void print_targets(FILE *out, struct dm_task *task, const struct dm_info 
 	} while (next != NULL);
 }
 
+/* The name of the managed mirror that the device belongs to has this many characters; 0 if it is neither NAME nor NAME:logged. */
+static size_t managed_name_length(struct dm_task *task, struct uuid *ret_mirror)
+{
+	const char *uuid = dm_task_get_uuid(task), *name = dm_task_get_name(task);
+
+	if (device_uuid_parse(uuid, ret_mirror))
+		return strlen(name);
+	return device_logged_uuid_parse(uuid, ret_mirror) ? strcspn(name, ":") : 0;
+}
+
 static void print_table(FILE *out, struct dm_task *task, bool inactive)
 {
 	char text[UUID_TEXT_BYTES];
 	struct dm_info info;
 	struct uuid mirror;
+	size_t length;
 
 	if (!dm_task_get_info(task, &info) || !info.exists)
 		return;
-	if (!device_uuid_parse(dm_task_get_uuid(task), &mirror)) {
+	length = managed_name_length(task, &mirror);
+	if (length == 0) {
 		print_targets(out, task, &info, inactive);
 	} else if (!inactive && info.live_table) {
 		uuid_format(&mirror, text);
-		fprintf(out, "%s %s\n", text, dm_task_get_name(task));
+		fprintf(out, "%s %.*s\n", text, (int)length, dm_task_get_name(task));
 	}
 }
 

@@ -62,6 +62,17 @@ struct kernel_linear {
 };
 
 /*
+ * A device that passes whole bios on to other devices. It is one of:
+ *   `delay READS 0 0 WRITES 0 0`, or `linear READS`, if `retries` is false;
+ *   `mirror core nosync READS WRITES handle_errors`, which is never written, if it is true.
+ * READS may be a leg device.
+ */
+struct kernel_route {
+	unsigned reads, writes;
+	bool retries;
+};
+
+/*
  * One mirror table: `0 LENGTH mirror userspace N UUID [integrated_flush] LOG_ARGS LEGS ... [FEATURES]`.
  * Strings are copied.
  */
@@ -79,6 +90,8 @@ struct kernel_table {
 	const unsigned *leg_devices;
 	/* Not a mirror, but a device that a mirror can have as a leg; nothing above counts then. */
 	const struct kernel_linear *linear;
+	/* Likewise, a device above a mirror. It may replace a mirror's table. */
+	const struct kernel_route *route;
 };
 
 /* --- outputs --- */
@@ -91,7 +104,8 @@ enum kernel_output_type {
 	KERNEL_LEG_WRITE,
 	KERNEL_LEG_FLUSH, /* flush the write cache of the leg */
 	KERNEL_LEG_DISCARD,
-	KERNEL_BIO_DONE,     /* a bio of kernel_submit() is complete */
+	/* a bio of kernel_submit() is complete; `device` and `luid` are those of the mirror that has served it, if one has */
+	KERNEL_BIO_DONE,
 	KERNEL_COMMAND_DONE, /* a kernel_command() is complete */
 	KERNEL_TABLE_EVENT,  /* dm_table_event(): dmeventd would look at the status now */
 	KERNEL_COMPLAINT,    /* what a real kernel prints, or would silently suffer */
@@ -204,6 +218,9 @@ enum kernel_command_type {
 int kernel_command(struct kernel *kernel, unsigned device, enum kernel_command_type type,
 		   const struct kernel_table *table, uint64_t id);
 
+/* A signal for the command of a route. If its suspend is waiting for I/O, it fails with -EINTR. */
+void kernel_interrupt(struct kernel *kernel, unsigned device);
+
 enum kernel_bio_type { KERNEL_READ, KERNEL_WRITE, KERNEL_FLUSH, KERNEL_DISCARD };
 
 struct kernel_bio {
@@ -290,9 +307,10 @@ struct kernel_device {
 	unsigned default_leg;
 	uint64_t in_sync_hint;
 	uint64_t region_count;
-	bool in_sync;			      /* ms->in_sync */
-	unsigned legs[KERNEL_LEGS_MAX];	      /* devices of the live table's legs, if it has them */
-	struct kernel_linear linear;	      /* the live table, if it is no mirror's */
+	bool in_sync;			/* ms->in_sync */
+	unsigned legs[KERNEL_LEGS_MAX]; /* devices of the live table's legs, if it has them */
+	struct kernel_linear linear;	/* the live table, if it is no mirror's */
+	bool is_route;
 	char leg_status[KERNEL_LEGS_MAX + 1]; /* A D S F R of the live table */
 };
 

@@ -115,10 +115,14 @@ void device_map_bio(struct kernel *kernel, unsigned number, struct bio *bio)
 {
 	struct device *device = &kernel->devices[number];
 
-	if (device->io_blocked || !device->live) {
+	if (device->io_blocked || (!device->live && !device->route.has_live)) {
 		bio->table = NULL;
 		TAILQ_INSERT_TAIL(&device->deferred, bio, link);
 		device->bios_kept++;
+		return;
+	}
+	if (device->route.has_live) {
+		route_map_bio(kernel, number, bio);
 		return;
 	}
 	bio->table = device->live;
@@ -145,14 +149,30 @@ void device_end_bio(struct table *table, struct bio *bio, int error, uint64_t ta
 		device->bios_kept++;
 		return;
 	}
-	struct kernel_output *out = kernel_emit(kernel, KERNEL_BIO_DONE, table->device, table->luid);
-	out->bio.id = bio->user.id;
-	out->bio.error = error;
-	out->bio.tag = tag;
-	free(bio);
+	route_end_bio(kernel, bio, table->device, table->luid, error, tag);
 }
 
-static void device_queue_deferred(struct kernel *kernel, unsigned number)
+bool device_has_cache(const struct device *device)
+{
+	if (device->linear.used)
+		return device->linear.live.cache;
+	return device->live ? device->live->write_cache : device->route.write_cache;
+}
+
+/* submit_bio_noacct() ends a flush, and drops FUA, where dm said that nothing has a write cache (hazard K9). */
+void device_submit_bio(struct kernel *kernel, unsigned number, struct bio *bio)
+{
+	const struct device *device = &kernel->devices[number];
+
+	if (device->route.has_live)
+		bio->user.fua &= device_has_cache(device);
+	if (bio->user.type == KERNEL_FLUSH && !device_has_cache(device))
+		route_end_bio(kernel, bio, number, device->live ? device->live->luid : 0, 0, 0);
+	else
+		device_map_bio(kernel, number, bio);
+}
+
+void device_queue_deferred(struct kernel *kernel, unsigned number)
 {
 	struct device *device = &kernel->devices[number];
 	struct bio_list kept = TAILQ_HEAD_INITIALIZER(kept);
@@ -331,10 +351,15 @@ static enum step step_suspended(struct kernel *kernel, struct device *device)
 /* dm_swap_table(): waits for whoever reads the status of the old table. */
 static enum step step_swap(struct kernel *kernel, struct device *device)
 {
-	(void)kernel;
+	if ((device->inactive || device->route.has_inactive) && device->status.busy)
+		return STEP_SWAP;
+	if (device->route.has_inactive) {
+		device->command.destroying = device->live;
+		device->live = NULL;
+		route_bind(kernel, device);
+		return STEP_DESTROY;
+	}
 	if (device->inactive) {
-		if (device->status.busy)
-			return STEP_SWAP;
 		device->command.destroying = device->live;
 		device->live = device->inactive;
 		device->inactive = NULL;
@@ -445,6 +470,7 @@ static bool command_run(struct kernel *kernel, unsigned number)
 	    [STEP_DESTROYED] = step_destroyed,
 	    [STEP_LINEAR_WAIT] = linear_wait,
 	    [STEP_LINEAR_RESUME] = linear_resume,
+	    [STEP_ROUTE_WAIT] = route_wait,
 	};
 	struct device *device = &kernel->devices[number];
 	struct command *command = &device->command;
@@ -569,6 +595,7 @@ static int command_first_step(struct kernel *kernel, unsigned number, enum kerne
 		command->step = STEP_CTR;
 		return 0;
 	case KERNEL_CLEAR:
+		device->route.has_inactive = false;
 		command->destroying = device->inactive;
 		device->inactive = NULL;
 		command->step = command->destroying ? STEP_DESTROY : STEP_DONE;
@@ -583,13 +610,13 @@ static int command_first_step(struct kernel *kernel, unsigned number, enum kerne
 	case KERNEL_RESUME_NOFLUSH:
 		if (!device->live && !device->inactive)
 			return -EINVAL;
-		if (device->inactive)
+		if (device->inactive || device->route.has_inactive)
 			command->step = device->suspended || !device->live ? STEP_SWAP : STEP_STOP_RECOVERY;
 		else
 			command->step = device->suspended ? STEP_SWAP : STEP_DONE;
 		return 0;
 	case KERNEL_REMOVE:
-		if (device->bios_mapped || device->bios_kept)
+		if (device->bios_mapped || device->bios_kept || route_has_open(kernel, number))
 			return -EBUSY;
 		command->step = device->live && !device->suspended ? STEP_STOP_RECOVERY : STEP_DESTROYED;
 		return 0;
@@ -597,6 +624,19 @@ static int command_first_step(struct kernel *kernel, unsigned number, enum kerne
 	case KERNEL_STATUS_INACTIVE: break;
 	}
 	return -EINVAL;
+}
+
+static int first_step(struct kernel *kernel, unsigned number, enum kernel_command_type type,
+		      const struct kernel_table *line)
+{
+	const struct device *device = &kernel->devices[number];
+
+	if (device->linear.used || (type == KERNEL_LOAD && line && line->linear))
+		return linear_first_step(kernel, number, type, line ? line->linear : NULL);
+	if (device->route.has_live || (device->route.has_inactive && !device->live) ||
+	    (type == KERNEL_LOAD && line && line->route))
+		return route_first_step(kernel, number, type, line ? line->route : NULL);
+	return command_first_step(kernel, number, type, line);
 }
 
 int kernel_command(struct kernel *kernel, unsigned number, enum kernel_command_type type,
@@ -619,9 +659,7 @@ int kernel_command(struct kernel *kernel, unsigned number, enum kernel_command_t
 	}
 	if (device->command.step != STEP_NONE)
 		return -EBUSY;
-	int error = device->linear.used || (type == KERNEL_LOAD && line && line->linear)
-			? linear_first_step(kernel, number, type, line ? line->linear : NULL)
-			: command_first_step(kernel, number, type, line);
+	int error = first_step(kernel, number, type, line);
 	if (error)
 		return error;
 	device->command.type = type;
@@ -638,23 +676,15 @@ int kernel_submit(struct kernel *kernel, unsigned number, const struct kernel_bi
 	if (number >= KERNEL_DEVICES_MAX || !kernel->devices[number].exists)
 		return -ENODEV;
 	device = &kernel->devices[number];
-	if (!device->live || device->command.type == KERNEL_REMOVE)
+	if ((!device->live && !device->route.has_live) || device->command.type == KERNEL_REMOVE)
 		return -ENODEV;
-	if (user->type != KERNEL_FLUSH && (user->region >= device->live->log.region_count ||
+	if (user->type != KERNEL_FLUSH && ((device->live && user->region >= device->live->log.region_count) ||
 					   user->block >= kernel->config.blocks_per_region))
 		return -EINVAL;
 	kernel->runnable = true;
-	/* submit_bio_noacct() ends a flush where dm said that nothing has a write cache (hazard K9). */
-	if (user->type == KERNEL_FLUSH && !device->live->write_cache) {
-		struct kernel_output *out = kernel_emit(kernel, KERNEL_BIO_DONE, number, device->live->luid);
-		out->bio.id = user->id;
-		out->bio.error = 0;
-		out->bio.tag = 0;
-		return 0;
-	}
 	struct bio *bio = kernel_alloc(sizeof(*bio));
 	bio->user = *user;
-	device_map_bio(kernel, number, bio);
+	device_submit_bio(kernel, number, bio);
 	return 0;
 }
 
@@ -676,6 +706,11 @@ int kernel_device_info(const struct kernel *kernel, unsigned number, struct kern
 		ret_device->live = device->linear.has_live;
 		ret_device->has_inactive = device->linear.has_inactive;
 	}
+	ret_device->has_inactive |= device->route.has_inactive;
+	ret_device->live |= device->route.has_live;
+	ret_device->is_route = device->route.has_live;
+	for (unsigned i = 0; i < 2 && device->route.has_live && device->route.live.retries; i++)
+		ret_device->leg_status[i] = device->route.failed[i] ? 'R' : 'A';
 	ret_device->bios = device->bios_mapped + device->bios_kept;
 	ret_device->reads_in_flight = device->reads.started - device->reads.completed;
 	ret_device->reads = device->reads;

@@ -12,24 +12,44 @@ static struct op_bucket *op_bucket(struct kernel *kernel, uint64_t id)
 	return &kernel->ops[id % OP_BUCKETS];
 }
 
-static void op_begin(struct table *table, enum op_kind kind, struct bio *bio, enum kernel_output_type type,
-		     const struct kernel_leg *leg)
+static struct op *op_new(struct kernel *kernel, enum op_kind kind, struct bio *bio,
+			 enum kernel_output_type type, const struct kernel_leg *leg)
 {
-	struct kernel *kernel = table->kernel;
 	struct op *op = kernel_alloc(sizeof(*op));
 
 	op->kind = kind;
 	op->type = type;
-	op->table = table;
 	op->bio = bio;
 	op->leg = *leg;
 	op->leg.op = kernel->next_op++;
 	op->leg.copy = kind != OP_BIO;
 	LIST_INSERT_HEAD(op_bucket(kernel, op->leg.op), op, hash);
+	return op;
+}
+
+static void op_begin(struct table *table, enum op_kind kind, struct bio *bio, enum kernel_output_type type,
+		     const struct kernel_leg *leg)
+{
+	struct op *op = op_new(table->kernel, kind, bio, type, leg);
+
+	op->table = table;
+	op->sender = table->device;
+	op->leg_device = table->leg_devices[leg->leg];
 	if (table->has_leg_devices)
-		linear_submit(table, op);
+		linear_submit(table->kernel, op);
 	else
-		kernel_emit(kernel, type, table->device, table->luid)->leg = op->leg;
+		kernel_emit(table->kernel, type, table->device, table->luid)->leg = op->leg;
+}
+
+void leg_read_directly(struct kernel *kernel, unsigned sender, unsigned leg_device, struct bio *bio)
+{
+	const struct kernel_leg where = {.region = bio->user.region, .block = bio->user.block};
+	struct op *op = op_new(kernel, OP_BIO, bio, KERNEL_LEG_READ, &where);
+
+	bio->outstanding = 1;
+	op->sender = sender;
+	op->leg_device = leg_device;
+	linear_submit(kernel, op);
 }
 
 static void bio_op_begin(struct table *table, struct bio *bio, unsigned leg)
@@ -215,9 +235,11 @@ void leg_op_done(struct kernel *kernel, uint64_t id, int error, uint64_t tag)
 	if (!op)
 		return;
 	LIST_REMOVE(op, hash);
-	if (op->table->has_leg_devices)
-		linear_op_done(op->table, op);
-	if (op->kind == OP_BIO)
+	if (!op->table || op->table->has_leg_devices)
+		linear_op_done(kernel, op);
+	if (!op->table)
+		route_end_bio(kernel, op->bio, op->sender, 0, error, tag);
+	else if (op->kind == OP_BIO)
 		bio_op_done(op->table, op->bio, op->leg.leg, error, tag);
 	else
 		copy_op_done(op->table, op, error, tag);

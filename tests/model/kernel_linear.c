@@ -4,41 +4,35 @@
 
 #include <errno.h>
 
-static struct device *device_of(const struct table *table, const struct op *op)
+static void op_send(struct kernel *kernel, struct op *op)
 {
-	return &table->kernel->devices[table->leg_devices[op->leg.leg]];
-}
+	struct device *device = &kernel->devices[op->leg_device];
+	struct linear *linear = &device->linear;
 
-static struct linear *linear_of(const struct table *table, const struct op *op)
-{
-	return &device_of(table, op)->linear;
-}
-
-static void op_send(struct kernel *kernel, struct linear *linear, struct op *op)
-{
 	op->leg.disk = op->type == KERNEL_LEG_READ ? linear->live.reads : linear->live.writes;
 	linear->in_flight++;
-	op->sent_ns = stats_start(kernel, device_of(op->table, op), op->type == KERNEL_LEG_READ);
-	kernel_emit(kernel, op->type, op->table->device, op->table->luid)->leg = op->leg;
+	op->sent_ns = stats_start(kernel, device, op->type == KERNEL_LEG_READ);
+	kernel_emit(kernel, op->type, op->sender, op->table ? op->table->luid : 0)->leg = op->leg;
 }
 
 /* dm_submit_bio() of the leg's device */
-void linear_submit(struct table *table, struct op *op)
+void linear_submit(struct kernel *kernel, struct op *op)
 {
-	struct linear *linear = linear_of(table, op);
-	const struct device *device = &table->kernel->devices[table->leg_devices[op->leg.leg]];
+	struct device *device = &kernel->devices[op->leg_device];
 
 	if (device->io_blocked)
-		TAILQ_INSERT_TAIL(&linear->kept, op, link);
+		TAILQ_INSERT_TAIL(&device->linear.kept, op, link);
 	else
-		op_send(table->kernel, linear, op);
+		op_send(kernel, op);
 }
 
-void linear_op_done(struct table *table, const struct op *op)
+void linear_op_done(struct kernel *kernel, const struct op *op)
 {
-	linear_of(table, op)->in_flight--;
-	stats_end(table->kernel, device_of(table, op), op->type == KERNEL_LEG_READ, op->sent_ns);
-	table->kernel->runnable = true;
+	struct device *device = &kernel->devices[op->leg_device];
+
+	device->linear.in_flight--;
+	stats_end(kernel, device, op->type == KERNEL_LEG_READ, op->sent_ns);
+	kernel->runnable = true;
 }
 
 static bool linear_is_open(const struct kernel *kernel, unsigned number)
@@ -49,7 +43,7 @@ static bool linear_is_open(const struct kernel *kernel, unsigned number)
 		for (unsigned leg = 0; table->has_leg_devices && leg < table->leg_count; leg++)
 			if (table->leg_devices[leg] == number)
 				return true;
-	return false;
+	return route_has_open(kernel, number);
 }
 
 /* Returns 0, or what dmsetup refuses with. */
@@ -113,7 +107,7 @@ enum step linear_resume(struct kernel *kernel, struct device *device)
 	device->suspended = device->io_blocked = false;
 	while ((op = TAILQ_FIRST(&linear->kept))) {
 		TAILQ_REMOVE(&linear->kept, op, link);
-		op_send(kernel, linear, op);
+		op_send(kernel, op);
 	}
 	return STEP_DONE;
 }

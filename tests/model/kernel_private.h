@@ -42,6 +42,15 @@ LIST_HEAD(call_list, call);
 
 /* --- bios, regions, leg operations --- */
 
+#define HOPS_MAX 2
+
+/* A route that a bio has passed, and that waits for its completion. */
+struct hop {
+	unsigned device;
+	uint64_t mapped_ns;
+	bool retried;
+};
+
 struct bio {
 	TAILQ_ENTRY(bio) link;
 	struct kernel_bio user;
@@ -49,6 +58,8 @@ struct bio {
 	unsigned outstanding; /* leg operations */
 	unsigned long error_bits;
 	uint64_t mapped_ns;
+	struct hop hops[HOPS_MAX];
+	unsigned hop_count;
 	bool one_leg; /* mapped to the default mirror, not through dm_io */
 };
 
@@ -87,7 +98,8 @@ struct op {
 	uint64_t sent_ns; /* by the leg device */
 	enum kernel_output_type type;
 	struct kernel_leg leg;
-	struct table *table;
+	struct table *table; /* NULL: a route has sent it */
+	unsigned sender, leg_device;
 	struct bio *bio;
 };
 
@@ -100,6 +112,13 @@ struct linear {
 	struct kernel_linear live, inactive;
 	unsigned in_flight;
 	struct op_list kept;
+};
+
+struct route {
+	bool has_live, has_inactive;
+	struct kernel_route live, inactive;
+	bool write_cache;
+	bool failed[2]; /* a read, and a retried one */
 };
 
 /* --- a table: struct mirror_set, struct dm_region_hash, struct log_c --- */
@@ -240,6 +259,7 @@ enum step {
 	STEP_DESTROYED,
 	STEP_LINEAR_WAIT,
 	STEP_LINEAR_RESUME,
+	STEP_ROUTE_WAIT,
 	STEP_DONE,
 	STEP_COUNT
 };
@@ -276,6 +296,7 @@ struct device {
 	struct kernel_io_stats reads, writes;
 	struct bio_list deferred;
 	struct linear linear;
+	struct route route;
 	struct command command;
 	struct status_command status;
 };
@@ -353,19 +374,33 @@ int raid1_choose(const struct table *table);
 /* kernel_leg.c */
 void leg_write_bio(struct table *table, struct bio *bio, bool all_legs);
 void leg_read_bio(struct table *table, struct bio *bio, unsigned leg);
+void leg_read_directly(struct kernel *kernel, unsigned sender, unsigned leg_device, struct bio *bio);
 void leg_copy_start(struct table *table, struct region *region);
 void leg_op_done(struct kernel *kernel, uint64_t op, int error, uint64_t tag);
 
 /* kernel_linear.c */
-void linear_submit(struct table *table, struct op *op);
-void linear_op_done(struct table *table, const struct op *op);
+void linear_submit(struct kernel *kernel, struct op *op);
+void linear_op_done(struct kernel *kernel, const struct op *op);
 int linear_first_step(struct kernel *kernel, unsigned device, enum kernel_command_type type,
 		      const struct kernel_linear *line);
 enum step linear_wait(struct kernel *kernel, struct device *device);
 enum step linear_resume(struct kernel *kernel, struct device *device);
 bool linear_has_cache(const struct table *table);
 
+/* kernel_route.c */
+void route_map_bio(struct kernel *kernel, unsigned device, struct bio *bio);
+void route_end_bio(struct kernel *kernel, struct bio *bio, unsigned device, luid_t luid, int error,
+		   uint64_t tag);
+void route_bind(struct kernel *kernel, struct device *device);
+bool route_has_open(const struct kernel *kernel, unsigned device);
+int route_first_step(struct kernel *kernel, unsigned device, enum kernel_command_type type,
+		     const struct kernel_route *line);
+enum step route_wait(struct kernel *kernel, struct device *device);
+
 /* kernel_device.c */
+bool device_has_cache(const struct device *device);
+void device_submit_bio(struct kernel *kernel, unsigned device, struct bio *bio);
+void device_queue_deferred(struct kernel *kernel, unsigned device);
 bool device_run(struct kernel *kernel, unsigned device);
 void device_map_bio(struct kernel *kernel, unsigned device, struct bio *bio);
 void device_end_bio(struct table *table, struct bio *bio, int error, uint64_t tag, bool requeue);

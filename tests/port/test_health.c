@@ -53,13 +53,14 @@ static void assert_health(const struct port_test *test, size_t index, uint64_t t
 	assert_int_equal(event->type, EVENT_HEALTH);
 	assert_int_equal(event->token, token);
 	assert_string_equal(event->health.name, name);
-	assert_memory_equal(event->health.legs, letters, LEGS);
+	assert_memory_equal(event->health.letters.legs, letters, LEGS);
 }
 
 static void test_mirrors_that_stand(void **state)
 {
 	struct port_test *test = *state;
 	struct health *health = health_start(test, "00112233-4455-6677-8899-aabbccddeeff data\n"
+						   "00112233-4455-6677-8899-aabbccddeeff data\n"
 						   "ffeeddcc-bbaa-9988-7766-554433221100 other\n");
 	const struct event *event = &test->events[0].event;
 	char uuid[UUID_TEXT_BYTES];

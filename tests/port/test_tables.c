@@ -62,7 +62,7 @@ static void test_building_leg_is_read_from_the_source(void **state)
 
 	(void)state;
 	plan.legs[1].state = LEG_BUILDING;
-	assert_leg(&plan, 1, "delay", "8:0 2048 10000 8:16 2048 0");
+	assert_leg(&plan, 1, "delay", "8:0 2048 0 8:16 2048 0");
 }
 
 static void test_writes_to_a_leg_that_is_out_vanish(void **state)
@@ -73,7 +73,7 @@ static void test_writes_to_a_leg_that_is_out_vanish(void **state)
 	(void)state;
 	plan.source = 1;
 	plan.legs[0] = (typeof(plan.legs[0])){.state = LEG_OUT}; /* the disk is missing */
-	assert_leg(&plan, 0, "delay", "8:16 2048 10000 254:9 0 0");
+	assert_leg(&plan, 0, "delay", "8:16 2048 0 254:9 0 0");
 	table_line_zero(&plan, &line);
 	assert_line(&line, "zero", "");
 }
@@ -84,15 +84,36 @@ static void test_mirror_lists_the_source_first(void **state)
 	struct table_line line;
 
 	(void)state;
-	table_line_mirror(&plan, leg_devices, &line);
+	table_line_logged(&plan, leg_devices, &line);
 	assert_line(&line, "mirror",
 		    "userspace 4 00112233-4455-6677-8899-aabbccddeeff integrated_flush clustered-core 1024 "
 		    "2 254:1 0 254:2 0 1 handle_errors");
 	plan.source = 1;
-	table_line_mirror(&plan, leg_devices, &line);
+	table_line_logged(&plan, leg_devices, &line);
 	assert_line(&line, "mirror",
 		    "userspace 4 00112233-4455-6677-8899-aabbccddeeff integrated_flush clustered-core 1024 "
 		    "2 254:2 0 254:1 0 1 handle_errors");
+}
+
+static void test_reads_are_retried_only_with_two_good_legs(void **state)
+{
+	const struct device_number reader = {254, 4}, logged = {254, 3};
+	struct table_plan plan = plan_of("data");
+	struct table_line line;
+
+	(void)state;
+	table_line_top(&plan, reader, logged, &line);
+	assert_line(&line, "delay", "254:4 0 0 254:3 0 0");
+	plan.source = 1;
+	plan.legs[0].state = LEG_BUILDING;
+	table_line_reader(&plan, leg_devices, logged, &line);
+	assert_line(&line, "linear", "254:2 0");
+	/* The kernel refuses a region that is larger than the device. */
+	plan.legs[0].state = LEG_GOOD;
+	plan.size_bytes = 3 << 20;
+	table_line_reader(&plan, leg_devices, logged, &line);
+	assert_string_equal(line.type, "mirror");
+	assert_string_equal(line.parameters, "core 2 4096 nosync 2 254:2 0 254:3 0 1 handle_errors");
 }
 
 static void test_tables_differ_in_anything_but_a_last_space(void **state)
@@ -132,6 +153,13 @@ static void test_uuids_hide_all_but_the_mirror(void **state)
 	assert_false(device_uuid_parse(uuids[0], &found));
 	assert_false(device_uuid_parse("mirrorlogd-", &found));
 	assert_true(device_uuid_parse(uuids[DEVICE_MIRROR], &found));
+	assert_true(uuid_equal(&found, &plan.mirror));
+	assert_string_equal(uuids[DEVICE_READER],
+			    "LVM-00112233445566778899aabbccddeeff00112233445566778899aabbccddeeff-read");
+	for (unsigned device = 0; device < DEVICES; device++)
+		assert_int_equal(device_logged_uuid_parse(uuids[device], &found), device == DEVICE_LOGGED);
+	assert_false(device_logged_uuid_parse("LVM-", &found));
+	assert_true(device_logged_uuid_parse(uuids[DEVICE_LOGGED], &found));
 	assert_true(uuid_equal(&found, &plan.mirror));
 }
 
@@ -343,6 +371,7 @@ int main(void)
 	    cmocka_unit_test(test_building_leg_is_read_from_the_source),
 	    cmocka_unit_test(test_writes_to_a_leg_that_is_out_vanish),
 	    cmocka_unit_test(test_mirror_lists_the_source_first),
+	    cmocka_unit_test(test_reads_are_retried_only_with_two_good_legs),
 	    cmocka_unit_test(test_tables_differ_in_anything_but_a_last_space),
 	    cmocka_unit_test(test_uuids_hide_all_but_the_mirror),
 	    cmocka_unit_test(test_letters_are_in_the_order_of_the_legs),

@@ -21,7 +21,7 @@ foreach name : [
     'lifecycle',
     'lost_disk',
     'old_re_add',
-    'read_repair',
+    'read_path', 'read_repair',
     'reconnect',
     'resync',
     'slot_recovery',

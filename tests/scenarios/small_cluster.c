@@ -37,7 +37,8 @@ struct devices {
 	bool fail_held;	 /* the suspend of its last table was one that lets writes fail */
 	luid_t luid;	 /* of the newest table ... */
 	unsigned source; /* ... and the leg that it reads */
-	char health[LEGS];
+	char health[LEGS], reader_health[LEGS];
+	struct table_plan plan; /* the last one */
 	struct heartbeat_receipt receipts[LEGS];
 	bool suspended[LEGS];
 	uint32_t disks[LEGS]; /* that the tables of its legs have open, by their minor numbers */
@@ -82,6 +83,8 @@ struct small_cluster {
 	unsigned moved[LEGS]; /* how often its disks got other names */
 	const char *wwids[LEGS];
 	bool copies_wait, writes_wait, flushes_wait, tables_wait, searches_wait, reads_wait[LEGS];
+	bool helper_is_stuck;
+	uint64_t stuck_token;							      /* of its plan */
 	node_id_t headers_wait, labels_wait, node_superblock_waits, node_writes_wait; /* of that node */
 	TAILQ_HEAD(event_queue, waiting_event)
 	events, copies, writes, headers, labels, flushes, tables, searches;
@@ -436,6 +439,16 @@ static void do_tables(struct small_cluster *cluster, node_id_t id, const struct 
 	bool build = !effect->tables->remove && !missing && (!devices->stand || effect->tables->replace);
 	char line[CONSTRUCTOR_BYTES];
 
+	devices->plan = *effect->tables;
+	if (cluster->helper_is_stuck) {
+		cluster->stuck_token = effect->token;
+		return;
+	}
+	if (effect->tables->stop) {
+		devices->suspended[0] = devices->suspended[1] = true;
+		tables_made(cluster, id, effect, 0, "");
+		return;
+	}
 	devices->fail_held = effect->tables->fail_held;
 	if (effect->tables->remove && devices->open) {
 		tables_made(cluster, id, effect, -EBUSY, "data is in use");
@@ -449,6 +462,7 @@ static void do_tables(struct small_cluster *cluster, node_id_t id, const struct 
 		devices->luid = cluster->next_luid += 0x40;
 		devices->source = effect->tables->source;
 		devices->is_new = true;
+		memset(devices->reader_health, 0, LEGS);
 		constructor_write(&cluster->mirrors[mirror].label, line);
 		kernel_asks(cluster, id, mirror, ULOG_CTR, devices->luid, line, strlen(line));
 		kernel_asks(cluster, id, mirror, ULOG_GET_SYNC_COUNT, devices->luid, "", 0);
@@ -481,7 +495,8 @@ static void do_health(struct small_cluster *cluster, node_id_t node, unsigned mi
 	TAILQ_INSERT_HEAD(&cluster->events, waiting, entry);
 	event->token = token;
 	event->health.name = cluster->mirrors[mirror].label.name;
-	memcpy(event->health.legs, node_of(cluster, node)->devices[mirror].health, LEGS);
+	memcpy(event->health.letters.reader, node_of(cluster, node)->devices[mirror].reader_health, LEGS);
+	memcpy(event->health.letters.legs, node_of(cluster, node)->devices[mirror].health, LEGS);
 }
 
 /* Who is no member is cut off, and alone. */
@@ -1050,6 +1065,43 @@ luid_t table_of(struct small_cluster *cluster, node_id_t node)
 bool leg_is_suspended(struct small_cluster *cluster, node_id_t node, unsigned leg)
 {
 	return node_of(cluster, node)->devices[0].suspended[leg];
+}
+
+void reader_health_is(struct small_cluster *cluster, node_id_t node, const char *letters)
+{
+	memcpy(node_of(cluster, node)->devices[0].reader_health, letters, LEGS);
+	do_health(cluster, node, 0, 0);
+	run(cluster);
+}
+
+void table_is_loaded(struct small_cluster *cluster, node_id_t node)
+{
+	char line[CONSTRUCTOR_BYTES];
+
+	constructor_write(&cluster->mirrors[0].label, line);
+	kernel_asks(cluster, node, 0, ULOG_CTR, cluster->next_luid += 0x40, line, strlen(line));
+	run(cluster);
+}
+
+void helper_gets_stuck(struct small_cluster *cluster)
+{
+	cluster->helper_is_stuck = true;
+}
+
+void stuck_helper_ends(struct small_cluster *cluster, node_id_t node, int error)
+{
+	struct event *event = event_add(cluster, node, EVENT_TABLES, 0);
+
+	event->token = cluster->stuck_token;
+	event->tables.error = error;
+	event->tables.text = error != 0 ? "the helper has given up" : "";
+	cluster->helper_is_stuck = false;
+	run(cluster);
+}
+
+struct table_plan last_plan_of(struct small_cluster *cluster, node_id_t node)
+{
+	return node_of(cluster, node)->devices[0].plan;
 }
 
 void health_is_unannounced(struct small_cluster *cluster, node_id_t node, const char *letters)

@@ -93,6 +93,15 @@ void mirror_is_open(struct small_cluster *cluster, node_id_t node, bool open); /
 void health_is(struct small_cluster *cluster, node_id_t node, const char *letters);
 /* The same without an event, as for errors from before the daemon started. */
 void health_is_unannounced(struct small_cluster *cluster, node_id_t node, const char *letters);
+void reader_health_is(struct small_cluster *cluster, node_id_t node, const char *letters); /* of NAME:read */
+
+/* A helper has loaded the next table, and has not begun to suspend the live one. */
+void table_is_loaded(struct small_cluster *cluster, node_id_t node);
+
+/* The next table helper does nothing, until it is told to report that result. */
+void helper_gets_stuck(struct small_cluster *cluster);
+void stuck_helper_ends(struct small_cluster *cluster, node_id_t node, int error);
+struct table_plan last_plan_of(struct small_cluster *cluster, node_id_t node);
 
 /* Somebody writes to that region, which lingers, each time the node's mirror is suspended; and how often writers got an error. */
 void writes_meet_suspends(struct small_cluster *cluster, node_id_t node, region_t region);

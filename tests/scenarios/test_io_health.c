@@ -131,25 +131,6 @@ static void failure_of_one_leg_is_only_degraded(void **state)
 	cluster_free(cluster);
 }
 
-static void bad_sector_on_the_only_leg_stays_in_the_status(void **state)
-{
-	struct small_cluster *cluster = cluster_active_on(1);
-	struct status_mirror status;
-
-	(void)state;
-	fail_leg(cluster, 1);
-	health_is(cluster, 1, "RA");
-	pass_ms(cluster, 1000);
-	status = mirror_status(cluster, 1);
-	assert_int_equal(status.state, MIRROR_FAILED);
-	assert_contains(status.trouble.text, "leg 0 (/dev/sda) cannot read a sector");
-	pass_ms(cluster, 30000);
-	status = mirror_status(cluster, 1);
-	assert_int_equal(status.state, MIRROR_DEGRADED);
-	assert_contains(status.trouble.text, "/dev/sda, which could not read a sector 3");
-	cluster_free(cluster);
-}
-
 static void errors_on_both_legs_are_a_failure_while_the_leg_change_waits(void **state)
 {
 	struct small_cluster *cluster = cluster_new(true);
@@ -297,7 +278,6 @@ int main(void)
 	    cmocka_unit_test(last_leg_that_fails_writes_is_a_failure),
 	    cmocka_unit_test(last_leg_that_is_gone_is_a_failure_without_any_write),
 	    cmocka_unit_test(failure_of_one_leg_is_only_degraded),
-	    cmocka_unit_test(bad_sector_on_the_only_leg_stays_in_the_status),
 	    cmocka_unit_test(errors_on_both_legs_are_a_failure_while_the_leg_change_waits),
 	    cmocka_unit_test(no_node_advises_re_add_for_a_rejected_disk),
 	    cmocka_unit_test(rejected_last_leg_advises_keep),

@@ -110,8 +110,8 @@ static void trace_input(struct sim *sim, unsigned node, const struct event *even
 		break;
 	case EVENT_HEALTH:
 		sim_trace(sim, node, "health %s %c%c", event->health.name,
-			  event->health.legs[0] ? event->health.legs[0] : '-',
-			  event->health.legs[1] ? event->health.legs[1] : '-');
+			  event->health.letters.legs[0] ? event->health.letters.legs[0] : '-',
+			  event->health.letters.legs[1] ? event->health.letters.legs[1] : '-');
 		break;
 	case EVENT_NODE_DEAD: sim_trace(sim, node, "node %u is dead", event->node_dead.node); break;
 	default: sim_trace(sim, node, "%s", names[event->type]); break;
@@ -479,9 +479,11 @@ void host_boot(struct sim *sim, unsigned number)
 		abort();
 	node->kernel_soon_ns = node->kernel_later_ns = NEVER;
 	node->die_at_write = false;
-	memset(node->devices, 0, sizeof(node->devices));
 	for (unsigned i = 0; i < SIM_MIRRORS; i++)
-		node->devices[i].number = node->devices[i].legs[0] = node->devices[i].legs[1] = -1;
+		node->devices[i] = (struct sim_device){.number = -1,
+						       .reader = -1,
+						       .logged = -1,
+						       .legs = {-1, -1}};
 	node->pace_ns = sim_between(sim, MS, 60 * MS);
 	sim_trace(sim, number, "boots");
 	group_start(sim, number);

@@ -109,11 +109,19 @@ void monitoring_advance(struct sim *sim, uint64_t until_ns)
 			}
 }
 
-void monitoring_bio_done(const struct sim *sim, struct sim_node *node, const struct user_bio *ended,
-			 int error)
+static bool was_read_directly(const struct sim_node *node, const struct kernel_output *out)
 {
-	/* The kernel keeps no record of a failed discard. */
-	if (error && ended->type != KERNEL_DISCARD)
+	struct kernel_device info;
+
+	return out->luid == 0 && !kernel_device_info(node->kernel, out->device, &info) &&
+	       info.leg_status[0] == 0;
+}
+
+void monitoring_bio_done(const struct sim *sim, struct sim_node *node, const struct user_bio *ended,
+			 const struct kernel_output *out)
+{
+	/* The kernel keeps no record of a failed discard, or of a failed read that no mirror target has seen. */
+	if (out->bio.error && ended->type != KERNEL_DISCARD && !was_read_directly(node, out))
 		node->devices[ended->mirror].error_ns = sim->now_ns;
 	for (struct user_bio *bio = node->bios; bio < node->bios + SIM_BIOS; bio++)
 		if (bio->id && bio->mirror == ended->mirror &&

@@ -151,6 +151,8 @@ void story_tables(struct sim *sim, unsigned node, const struct table_plan *plan)
 {
 	if (plan->remove)
 		story(sim, node, "tables: the devices are removed");
+	else if (plan->stop)
+		story(sim, node, "tables: both legs are suspended");
 	else
 		story(sim, node, "tables: leg 0 %s%s, leg 1 %s%s%s", leg_state_name(plan->legs[0].state),
 		      plan->legs[0].suspended ? " (suspended)" : "", leg_state_name(plan->legs[1].state),

@@ -204,7 +204,8 @@ struct user_bio {
 
 /* The devices of one mirror on one node, and the helper that changes them. */
 struct sim_device {
-	int number, legs[LEGS]; /* devices of the kernel model, -1: none */
+	int number, reader, logged, legs[LEGS]; /* devices of the kernel model, -1: none */
+	uint64_t old_daemon; /* whose helpers build the single device of release 938b367; 0: none */
 	unsigned bios;
 	bool remembered;			 /* the daemon has it in use, or had when it died */
 	struct heartbeat_receipt receipts[LEGS]; /* that it has remembered */
@@ -226,6 +227,7 @@ struct helper {
 	uint64_t daemon, token;
 	struct table_plan plan;
 	unsigned step;
+	bool reloads; /* decided before the first device above the legs is changed */
 };
 
 struct open_disk {
@@ -511,7 +513,7 @@ bool fault_must_stay(const struct sim *sim, const struct sim_disk *disk);
 /* monitoring.c */
 void monitoring_advance(struct sim *sim, uint64_t until_ns); /* before each event */
 void monitoring_bio_done(const struct sim *sim, struct sim_node *node, const struct user_bio *ended,
-			 int error);
+			 const struct kernel_output *out);
 
 /* wrong_disk.c */
 void wrong_disk_step(struct sim *sim);

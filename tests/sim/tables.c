@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
-/* The table helper (daemon/tables/apply.c): the same steps, each of which takes time. */
+/* The table helper (daemon/tables/apply.c and stack.c): the same steps, each of which takes time. */
 #include <errno.h>
 #include <stdio.h>
 #include <stdlib.h>
@@ -18,6 +18,7 @@ struct work {
 	unsigned mirror;
 	struct sim_device *device;
 	const struct table_plan *plan;
+	struct helper *helper;
 };
 
 static struct kernel_device info_of(const struct work *work, int device)
@@ -96,7 +97,9 @@ static enum result leg_resume(const struct work *work, unsigned leg)
 
 static enum result leg_suspend(const struct work *work, unsigned leg)
 {
-	if (!work->plan->legs[leg].suspended || info_of(work, work->device->legs[leg]).suspended)
+	struct kernel_device info = info_of(work, work->device->legs[leg]);
+
+	if (!(work->plan->stop ? info.live : work->plan->legs[leg].suspended) || info.suspended)
 		return STEP_SKIPPED;
 	return command(work, work->device->legs[leg], KERNEL_SUSPEND, NULL);
 }
@@ -108,41 +111,102 @@ static enum result leg_remove(const struct work *work, unsigned leg)
 	return command(work, work->device->legs[leg], KERNEL_REMOVE, NULL);
 }
 
-/* --- the mirror --- */
+/* --- the devices above the legs --- */
 
-/* Its suspend waits for its writes, and would never end while a leg keeps some of them. */
+enum layer { TOP, READER, LOGGED };
+
+/* A helper of release 938b367 puts the logged table into the top device, and knows no others. */
+static bool is_old(const struct work *work)
+{
+	return work->helper->daemon == work->device->old_daemon;
+}
+
+static int *layer_of(const struct work *work, unsigned layer)
+{
+	if (layer == READER)
+		return &work->device->reader;
+	return layer == LOGGED && !is_old(work) ? &work->device->logged : &work->device->number;
+}
+
+static struct kernel_device layer_info(const struct work *work, unsigned layer)
+{
+	return info_of(work, *layer_of(work, layer));
+}
+
+/* The device whose logged table gets the writes. */
+static int writer_of(const struct sim_node *node, const struct sim_device *device)
+{
+	struct kernel_device info;
+
+	if (device->number >= 0 && !kernel_device_info(node->kernel, (unsigned)device->number, &info) &&
+	    info.live && !info.is_route)
+		return device->number;
+	return device->logged;
+}
+
+static bool is_running(struct kernel_device info)
+{
+	return info.live && !info.suspended;
+}
+
+/* A suspend waits for I/O, and would never end while a leg keeps some of it. */
 static bool legs_run(const struct work *work)
 {
 	return !info_of(work, work->device->legs[0]).suspended &&
 	       !info_of(work, work->device->legs[1]).suspended;
 }
 
-static enum result mirror_suspend(const struct work *work, unsigned leg)
+static enum result hold(const struct work *work, unsigned layer)
 {
-	(void)leg;
-	if (!work->plan->suspended || work->device->number < 0)
+	int device = layer == READER ? work->device->reader : writer_of(work->node, work->device);
+
+	if (!work->plan->suspended || !is_running(info_of(work, device)))
 		return STEP_SKIPPED;
-	return legs_run(work) ? command(work, work->device->number, KERNEL_SUSPEND_NOFLUSH, NULL) : STEP_BUSY;
+	return legs_run(work) ? command(work, device, KERNEL_SUSPEND_NOFLUSH, NULL) : STEP_BUSY;
 }
 
-/* A table that a killed helper has loaded is thrown away. */
-static enum result mirror_clear(const struct work *work, unsigned leg)
+static enum result decide(const struct work *work, unsigned unused)
 {
-	struct kernel_device info = info_of(work, work->device->number);
+	const struct table_plan *plan = work->plan;
+	struct kernel_device writer = info_of(work, writer_of(work->node, work->device));
+	bool runs = layer_info(work, TOP).live && is_running(writer);
 
-	(void)leg;
-	return !work->plan->suspended && info.has_inactive
-		   ? command(work, work->device->number, KERNEL_CLEAR, NULL)
+	(void)unused;
+	work->helper->reloads = !plan->suspended &&
+				(plan->replace || !runs ||
+				 writer.legs[0] != (unsigned)work->device->legs[plan->source]);
+	return work->helper->reloads && runs && !legs_run(work) ? STEP_BUSY : STEP_SKIPPED;
+}
+
+static bool changes(const struct work *work, unsigned layer)
+{
+	return work->helper->reloads && (layer == LOGGED || !is_old(work));
+}
+
+/* A table that a previous helper has loaded is thrown away. */
+static enum result clear(const struct work *work, unsigned layer)
+{
+	return changes(work, layer) && layer_info(work, layer).has_inactive
+		   ? command(work, *layer_of(work, layer), KERNEL_CLEAR, NULL)
 		   : STEP_SKIPPED;
 }
 
-static enum result mirror_load(const struct work *work, unsigned leg)
+static enum result load(const struct work *work, unsigned layer, const struct kernel_table *table)
+{
+	int *device = layer_of(work, layer);
+
+	if (!changes(work, layer))
+		return STEP_SKIPPED;
+	if (*device < 0)
+		*device = kernel_device_create(work->node->kernel);
+	return command(work, *device, KERNEL_LOAD, table);
+}
+
+static enum result load_logged(const struct work *work, unsigned layer)
 {
 	const struct table_plan *plan = work->plan;
-	struct sim_device *device = work->device;
-	struct kernel_device info = info_of(work, device->number);
-	const unsigned legs[LEGS] = {(unsigned)device->legs[plan->source],
-				     (unsigned)device->legs[1 - plan->source]};
+	const unsigned legs[LEGS] = {(unsigned)work->device->legs[plan->source],
+				     (unsigned)work->device->legs[1 - plan->source]};
 	char uuid[UUID_TEXT_BYTES], arguments[64];
 	const struct kernel_table table = {.uuid = uuid,
 					   .length_sectors = plan->size_bytes / 512,
@@ -152,62 +216,126 @@ static enum result mirror_load(const struct work *work, unsigned leg)
 					   .leg_devices = legs,
 					   .handle_errors = true};
 
-	(void)leg;
-	if (plan->suspended || (info.live && !plan->replace && !plan->fail_held && info.legs[0] == legs[0]))
-		return STEP_SKIPPED;
-	if (info.live && !info.suspended && !legs_run(work))
-		return STEP_BUSY;
-	if (device->number < 0)
-		device->number = kernel_device_create(work->node->kernel);
 	uuid_format(&plan->mirror, uuid);
 	snprintf(arguments, sizeof(arguments), "clustered-core %u", plan->region_bytes / 512);
-	return command(work, device->number, KERNEL_LOAD, &table);
+	return load(work, layer, &table);
+}
+
+static enum result load_reader(const struct work *work, unsigned layer)
+{
+	const struct table_plan *plan = work->plan;
+	unsigned source = (unsigned)work->device->legs[plan->source];
+	bool retries = plan->legs[1 - plan->source].state == LEG_GOOD;
+	const struct kernel_route route = {.reads = source,
+					   .writes = retries ? (unsigned)work->device->logged : source,
+					   .retries = retries};
+
+	return load(work, layer, &(struct kernel_table){.route = &route});
+}
+
+static enum result load_top(const struct work *work, unsigned layer)
+{
+	const struct kernel_route route = {.reads = (unsigned)work->device->reader,
+					   .writes = (unsigned)work->device->logged};
+
+	if (layer_info(work, layer).is_route && work->plan->restack_s == 0)
+		return STEP_SKIPPED;
+	return load(work, layer, &(struct kernel_table){.route = &route});
 }
 
 /* The new table hears of the sync count before it is resumed (hazard K3). */
-static enum result mirror_count(const struct work *work, unsigned leg)
+static enum result await_count(const struct work *work, unsigned layer)
 {
-	(void)leg;
-	return !work->plan->suspended && info_of(work, work->device->number).has_inactive
-		   ? command(work, work->device->number, KERNEL_STATUS_INACTIVE, NULL)
+	return changes(work, layer) ? command(work, *layer_of(work, layer), KERNEL_STATUS_INACTIVE, NULL)
+				    : STEP_SKIPPED;
+}
+
+static enum result suspend(const struct work *work, unsigned layer)
+{
+	return changes(work, layer) && is_running(layer_info(work, layer))
+		   ? command(work, *layer_of(work, layer), KERNEL_SUSPEND_NOFLUSH, NULL)
 		   : STEP_SKIPPED;
 }
 
-static enum result mirror_resume(const struct work *work, unsigned leg)
+static enum result resume(const struct work *work, unsigned layer)
 {
-	struct kernel_device info = info_of(work, work->device->number);
+	struct kernel_device info = layer_info(work, layer);
+	enum result result;
 
-	(void)leg;
-	if (work->plan->suspended || (!info.has_inactive && !info.suspended))
+	if (!changes(work, layer) || (!info.has_inactive && !info.suspended))
 		return STEP_SKIPPED;
-	return command(work, work->device->number,
-		       work->plan->fail_held ? KERNEL_RESUME : KERNEL_RESUME_NOFLUSH, NULL);
+	result = command(work, *layer_of(work, layer),
+			 work->plan->fail_held ? KERNEL_RESUME : KERNEL_RESUME_NOFLUSH, NULL);
+	if (layer == TOP && info.is_route && result == STEP_STARTED) {
+		struct sim_event *alarm = sim_plan(work->sim, SIM_HELPER, work->node->id,
+						   work->plan->restack_s * SECOND);
+
+		alarm->a = work->mirror;
+		alarm->b = work->device->command;
+	}
+	return result;
 }
 
-static enum result mirror_remove(const struct work *work, unsigned leg)
+static enum result resume_if_stopped(const struct work *work, unsigned layer)
 {
-	(void)leg;
-	if (work->device->number < 0)
+	return is_running(layer_info(work, layer)) ? STEP_SKIPPED : resume(work, layer);
+}
+
+static enum result remove_layer(const struct work *work, unsigned layer)
+{
+	int device = *layer_of(work, layer);
+
+	if (device < 0)
 		return STEP_SKIPPED;
-	return work->device->closed && !work->device->bios
-		   ? command(work, work->device->number, KERNEL_REMOVE, NULL)
+	return layer != TOP || (work->device->closed && !work->device->bios)
+		   ? command(work, device, KERNEL_REMOVE, NULL)
 		   : STEP_BUSY;
 }
 
 /* --- helpers --- */
 
 struct step {
-	enum result (*run)(const struct work *work, unsigned leg);
-	unsigned leg;
+	enum result (*run)(const struct work *work, unsigned which);
+	unsigned which; /* a leg or a layer */
 };
 
 /* Legs change before their mirror, and are suspended after it: its suspend waits for writes that a leg may keep. */
 static const struct step make_steps[] = {
-    {leg_load, 0},	 {leg_resume, 0},   {leg_load, 1},    {leg_resume, 1},
-    {mirror_suspend, 0}, {mirror_clear, 0}, {mirror_load, 0}, {mirror_count, 0},
-    {mirror_resume, 0},	 {leg_suspend, 0},  {leg_suspend, 1}, {NULL, 0},
+    {leg_load, 0},
+    {leg_resume, 0},
+    {leg_load, 1},
+    {leg_resume, 1},
+    {hold, READER},
+    {hold, LOGGED},
+    {decide, 0},
+    {clear, LOGGED},
+    {load_logged, LOGGED},
+    {await_count, LOGGED},
+    {resume_if_stopped, LOGGED},
+    {clear, READER},
+    {load_reader, READER},
+    {suspend, READER},
+    {resume, LOGGED},
+    {resume, READER},
+    {clear, TOP},
+    {load_top, TOP},
+    {resume, TOP},
+    {leg_suspend, 0},
+    {leg_suspend, 1},
+    {NULL, 0},
 };
-static const struct step remove_steps[] = {{mirror_remove, 0}, {leg_remove, 0}, {leg_remove, 1}, {NULL, 0}};
+static const struct step stop_steps[] = {{leg_suspend, 0}, {leg_suspend, 1}, {NULL, 0}};
+static const struct step remove_steps[] = {
+    {remove_layer, TOP}, {remove_layer, READER}, {remove_layer, LOGGED},
+    {leg_remove, 0},	 {leg_remove, 1},	 {NULL, 0},
+};
+
+static const struct step *steps_of(const struct table_plan *plan)
+{
+	if (plan->remove)
+		return remove_steps;
+	return plan->stop ? stop_steps : make_steps;
+}
 
 static void helper_later(struct sim *sim, unsigned node, unsigned mirror)
 {
@@ -220,8 +348,6 @@ static void helper_end(const struct work *work, int error)
 	struct helper *helper = device->helpers;
 
 	device->helpers = helper->next;
-	if (!error && helper->plan.remove)
-		device->number = device->legs[0] = device->legs[1] = -1;
 	if (helper->daemon == work->node->daemon) {
 		struct input *input = host_input(EVENT_TABLES, helper->token, 0);
 
@@ -243,9 +369,9 @@ static void helper_run(struct sim *sim, struct sim_node *node, unsigned mirror)
 	if (!helper || device->command)
 		return;
 	work.plan = &helper->plan;
-	for (const struct step *steps = helper->plan.remove ? remove_steps : make_steps;
-	     steps[helper->step].run; helper->step++)
-		switch (steps[helper->step].run(&work, steps[helper->step].leg)) {
+	work.helper = helper;
+	for (const struct step *steps = steps_of(&helper->plan); steps[helper->step].run; helper->step++)
+		switch (steps[helper->step].run(&work, steps[helper->step].which)) {
 		case STEP_SKIPPED: break;
 		case STEP_STARTED: return;
 		case STEP_AGAIN: helper_later(sim, node->id, work.mirror); return;
@@ -274,12 +400,17 @@ void tables_plan(struct sim *sim, unsigned number, const struct effect *effect)
 
 	if (mirror < 0 || !table_plan_format(plan, text) || table_plan_parse(text, &parsed))
 		sim_fail(sim, 0, "node %u: no plan of tables", number);
-	sim_trace(sim, number, "tables of %s:%s%s%s%s source %u, legs %s%s %s%s", plan->name,
-		  plan->remove ? " remove" : "", plan->replace ? " replace" : "",
-		  plan->fail_held ? " fail-held" : "", plan->suspended ? " suspended" : "", plan->source,
-		  leg_state_name(plan->legs[0].state), plan->legs[0].suspended ? " suspended" : "",
-		  leg_state_name(plan->legs[1].state), plan->legs[1].suspended ? " suspended" : "");
+	sim_trace(sim, number, "tables of %s:%s%s%s%s%s%s source %u, legs %s%s %s%s", plan->name,
+		  plan->remove ? " remove" : "", plan->stop ? " stop" : "", plan->replace ? " replace" : "",
+		  plan->restack_s ? " restack" : "", plan->fail_held ? " fail-held" : "",
+		  plan->suspended ? " suspended" : "", plan->source, leg_state_name(plan->legs[0].state),
+		  plan->legs[0].suspended ? " suspended" : "", leg_state_name(plan->legs[1].state),
+		  plan->legs[1].suspended ? " suspended" : "");
 	story_tables(sim, number, plan);
+	/* In some runs the next daemon has to convert the mirror. */
+	if (sim->options.seed % 4 == 1 && !sim->options.script && node->devices[mirror].legs[0] < 0 &&
+	    !node->devices[mirror].helpers)
+		node->devices[mirror].old_daemon = node->daemon;
 	*helper = (struct helper){.daemon = node->daemon, .token = effect->token, .plan = *plan};
 	for (end = &node->devices[mirror].helpers; *end; end = &(*end)->next)
 		if ((*end)->daemon == node->daemon)
@@ -294,9 +425,9 @@ void tables_plan(struct sim *sim, unsigned number, const struct effect *effect)
 static void health_done(struct sim *sim, struct sim_node *node, unsigned mirror);
 
 /* Device-mapper forgets the name of a device before it suspends it for its removal. */
-static bool has_name(const struct sim_device *device)
+static bool has_name(const struct sim_node *node, const struct sim_device *device)
 {
-	return device->number >= 0 && !(device->command && device->helpers->plan.remove);
+	return writer_of(node, device) >= 0 && !(device->command && device->helpers->plan.remove);
 }
 
 /* A status that cannot be asked for now is tried again after the next command. */
@@ -306,21 +437,22 @@ static void health_ask(struct sim *sim, struct sim_node *node, unsigned mirror)
 
 	if (device->asking || !device->health_count)
 		return;
-	if (!has_name(device)) {
+	if (!has_name(node, device)) {
 		health_done(sim, node, mirror);
-	} else if (!kernel_command(node->kernel, (unsigned)device->number, KERNEL_STATUS, NULL, ID_STATUS)) {
+	} else if (!kernel_command(node->kernel, (unsigned)writer_of(node, device), KERNEL_STATUS, NULL,
+				   ID_STATUS)) {
 		device->asking = true;
 		host_kernel_soon(sim, node->id);
 	}
 }
 
 static void health_answer(struct sim *sim, struct sim_node *node, unsigned mirror, uint64_t token,
-			  const char legs[LEGS])
+			  struct mirror_health letters)
 {
 	struct input *input = host_input(EVENT_HEALTH, token, 0);
 
 	input->event.health.name = sim->mirrors[mirror].name;
-	memcpy(input->event.health.legs, legs, LEGS);
+	input->event.health.letters = letters;
 	host_post(sim, node->id, input, NULL, sim_latency(sim, 100 * US));
 }
 
@@ -345,8 +477,8 @@ void tables_health(struct sim *sim, unsigned number, const char *name, uint64_t 
 	if (mirror == sim->mirror_count)
 		sim_fail(sim, 0, "node %u asks for the status of %s", number, name);
 	node->devices[mirror].watched = true;
-	if (!has_name(&node->devices[mirror]))
-		health_answer(sim, node, mirror, token, "\0");
+	if (!has_name(node, &node->devices[mirror]))
+		health_answer(sim, node, mirror, token, (struct mirror_health){0});
 	else
 		health_add(sim, node, mirror, token);
 }
@@ -368,19 +500,21 @@ static void health_done(struct sim *sim, struct sim_node *node, unsigned mirror)
 {
 	struct sim_device *device = &node->devices[mirror];
 	struct kernel_device info;
-	char legs[LEGS] = {0};
+	struct mirror_health letters = {0};
 
 	device->asking = false;
 	if (!device->health_count)
 		return; /* of a daemon that has died */
-	if (has_name(device) && !kernel_device_info(node->kernel, (unsigned)device->number, &info) &&
-	    info.live) {
+	if (has_name(node, device) &&
+	    !kernel_device_info(node->kernel, (unsigned)writer_of(node, device), &info) && info.live) {
 		bool leg0_first = info.legs[0] == (unsigned)device->legs[0];
 
-		legs[0] = info.leg_status[leg0_first ? 0 : 1];
-		legs[1] = info.leg_status[leg0_first ? 1 : 0];
+		letters.legs[0] = info.leg_status[leg0_first ? 0 : 1];
+		letters.legs[1] = info.leg_status[leg0_first ? 1 : 0];
+		if (device->reader >= 0 && !kernel_device_info(node->kernel, (unsigned)device->reader, &info))
+			memcpy(letters.reader, info.leg_status, LEGS);
 	}
-	health_answer(sim, node, mirror, device->health[0], legs);
+	health_answer(sim, node, mirror, device->health[0], letters);
 	memmove(device->health, device->health + 1, --device->health_count * sizeof(device->health[0]));
 	health_ask(sim, node, mirror);
 }
@@ -391,6 +525,8 @@ int tables_mirror(const struct sim *sim, unsigned node, unsigned device)
 {
 	for (unsigned i = 0; i < sim->mirror_count; i++)
 		if (sim->nodes[node].devices[i].number == (int)device ||
+		    sim->nodes[node].devices[i].reader == (int)device ||
+		    sim->nodes[node].devices[i].logged == (int)device ||
 		    sim->nodes[node].devices[i].legs[0] == (int)device ||
 		    sim->nodes[node].devices[i].legs[1] == (int)device)
 			return (int)i;
@@ -409,6 +545,10 @@ static void removed_forget(const struct sim_node *node, struct sim_device *devic
 		/* A status describes one activation: the next one begins without errors. */
 		device->error_ns = 0;
 	}
+	if (device->reader == (int)number)
+		device->reader = -1;
+	if (device->logged == (int)number)
+		device->logged = -1;
 	for (unsigned leg = 0; leg < LEGS; leg++)
 		if (device->legs[leg] == (int)number)
 			device->legs[leg] = -1;
@@ -443,6 +583,13 @@ void tables_command_done(struct sim *sim, unsigned number, const struct kernel_o
 
 void tables_event(struct sim *sim, const struct sim_event *event)
 {
+	const struct sim_device *device = &sim->nodes[event->node].devices[event->a];
+
+	/* The helper's alarm (hazard S4). */
+	if (event->b != 0 && event->b == device->command) {
+		kernel_interrupt(sim->nodes[event->node].kernel, (unsigned)device->number);
+		host_kernel_soon(sim, event->node);
+	}
 	helper_run(sim, &sim->nodes[event->node], (unsigned)event->a);
 	health_ask(sim, &sim->nodes[event->node], (unsigned)event->a);
 }
@@ -457,8 +604,8 @@ void tables_standing(struct sim *sim, unsigned number)
 
 	for (unsigned i = 0; i < sim->mirror_count; i++) {
 		struct kernel_device info;
-		bool stands = node->devices[i].number >= 0 &&
-			      !kernel_device_info(node->kernel, (unsigned)node->devices[i].number, &info) &&
+		int writer = writer_of(node, &node->devices[i]);
+		bool stands = writer >= 0 && !kernel_device_info(node->kernel, (unsigned)writer, &info) &&
 			      info.live;
 
 		if (!stands && !node->devices[i].remembered)

@@ -154,8 +154,9 @@ static bool is_stray(const struct sim_node *node, const struct kernel_output *ou
 {
 	struct kernel_device info;
 
-	return kernel_device_info(node->kernel, out->device, &info) || info.live_luid != out->luid ||
-	       info.default_leg || info.leg_status[0] != 'A';
+	return out->luid != 0 &&
+	       (kernel_device_info(node->kernel, out->device, &info) || info.live_luid != out->luid ||
+		info.default_leg || info.leg_status[0] != 'A');
 }
 
 /* What was never acknowledged may also be lost with the source that has it. */
@@ -198,7 +199,7 @@ void users_bio_done(struct sim *sim, unsigned number, const struct kernel_output
 	      out->bio.error ? " fails" : " is done");
 	if (ended.type != KERNEL_FLUSH)
 		bio_unlock(bio_expected(sim, &ended), &ended);
-	monitoring_bio_done(sim, node, &ended, out->bio.error);
+	monitoring_bio_done(sim, node, &ended, out);
 	if (out->bio.error)
 		return;
 	switch (ended.type) {

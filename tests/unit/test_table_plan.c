@@ -9,10 +9,12 @@
 static const char good_text[] = "name data\n"
 				"mirror 01234567-89ab-cdef-0123-456789abcdef\n"
 				"remove 0\n"
+				"stop 0\n"
 				"source 1\n"
 				"replace 1\n"
 				"fail-held 0\n"
 				"suspended 0\n"
+				"restack 0\n"
 				"size 1073741824\n"
 				"region 524288\n"
 				"offset 1048576\n"
@@ -59,7 +61,8 @@ static void test_plan_as_text(void **state)
 static void test_plan_to_remove(void **state)
 {
 	(void)state;
-	static const char expected[] = "name data\nmirror 01234567-89ab-cdef-0123-456789abcdef\nremove 1\n";
+	static const char expected[] =
+	    "name data\nmirror 01234567-89ab-cdef-0123-456789abcdef\nremove 1\nstop 0\n";
 	struct table_plan plan;
 	char text[TABLE_PLAN_BYTES];
 
@@ -143,7 +146,9 @@ static void test_other_texts_are_refused(void **state)
 	    {"minor 16", "minor 1048576"},
 	    {"state good", "state unknown"},
 	    {"state good", "state "},
-	    {"suspended 0\nsize", "size"},
+	    {"suspended 0\nrestack", "restack"},
+	    {"restack 0", "restack 65536"},
+	    {"stop 0", "stop 1"},
 	    {"state good\nsuspended 0\n", "state good\n"},
 	    {"state good\nsuspended 0\n", "state good\nsuspended 0"},
 	    {"state good\nsuspended 0\n", "state good\nsuspended 0\n\n"},

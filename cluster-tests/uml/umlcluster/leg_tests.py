@@ -163,7 +163,6 @@ def leg_is_replaced(busy):
     if reader.status() is not None:
         raise checks.CheckError(f"another block could not be read: {reader.stderr()}")
     reader.signal(signal.SIGKILL)
-    busy.mirror.status_wait(busy.daemons[copier], "the error is reported", lambda status: "read a sector" in status["text"])
     busy.mirror.tell(copier, "replace", "data", str(leg), busy.mirror.disk_device(new))
     status = busy.mirror.status_wait(busy.daemons[copier], "the sector is named", lambda status: "dd if=" in status["help"])
     copier.run(*status["help"][status["help"].index("dd if=") :].split())
@@ -210,6 +209,7 @@ def read_error(busy):
     if not block_read(victim, mirror.device, block):
         raise checks.CheckError("the error of one leg reached a program")
     wait_until("the block was mended", disk_is_readable)
+    wait_until("reads bypass the daemon again", lambda: " AA " in victim.run("dmsetup", "status", "data:read"))
     if len(mirror.good_disks()) != 2:
         raise checks.CheckError(f"a read error cost a leg: {mirror.legs()}")
     mirror.disk_mend(victim, source)

@@ -81,6 +81,7 @@ class Mixed(Busy):
     def _upgraded(self, node, how, since):
         wait_until(f"{node.name} runs the new daemon", lambda: self.runs(node, NEW))
         self.daemons[node].ready_wait()
+        wait_until(f"{node.name} has converted the mirror", lambda: " delay " in node.run("dmsetup", "table", self.mirror.name))
         self.in_time(f"{how} of {node.name}", since, UPGRADE_SECONDS)
 
     def upgrade_by_reload(self, node):

@@ -54,6 +54,7 @@ static void refuse(struct mirror *mirror, const char *why)
 	if (context_devices_exist(context) ||
 	    (context->inherited && context_phase(context) == PHASE_FINDING)) {
 		(void)lifecycle_wait(mirror, WAIT_OTHER, "%s", why);
+		devices_stop_inherited(mirror->devices);
 		mirror->lifecycle.retry_ns = context->host->now_ns + RETRY_NS;
 		return;
 	}
@@ -540,6 +541,9 @@ static bool survey(struct mirror *mirror)
 
 bool activate_advance(struct mirror *mirror)
 {
+	for (unsigned leg = 0; leg < LEGS; leg++)
+		if (disks_get(&mirror->context, leg)->rejected != DISK_INTACT)
+			devices_stop_inherited(mirror->devices);
 	switch (context_phase(&mirror->context)) {
 	case PHASE_FINDING: return find(mirror);
 	case PHASE_LOADING: return load(mirror);
@@ -564,6 +568,7 @@ bool activate_halt(struct mirror *mirror)
 		change_end(context, why);
 		return lifecycle_move(mirror, PHASE_HOLDING);
 	}
+	devices_stop_inherited(mirror->devices);
 	/* Without a new incarnation the inherited devices are not suspended, and this node must not claim to have stopped. */
 	if (context_phase(context) == PHASE_SETTLING || mirror->lifecycle.slot_version == 0)
 		return lifecycle_wait(mirror, WAIT_OTHER, "%s", why);

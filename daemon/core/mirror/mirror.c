@@ -63,8 +63,7 @@ static void create_modules(struct mirror *mirror, bool devices_exist)
 	mirror->copier = copier_new(context, mirror->linger, mirror->devices);
 	mirror->recovery = slot_recovery_new(context);
 
-	mirror->failure = failure_new(context, mirror->devices, mirror->io_health,
-				      copier_parts(mirror->copier)->read_repair);
+	mirror->failure = failure_new(context, mirror->devices, copier_parts(mirror->copier)->read_repair);
 	mirror->follow = follow_new(context);
 	mirror->participant = participant_new(context, mirror->devices, mirror->copier, mirror->recovery);
 	mirror->rebuild_check = rebuild_check_new(context);
@@ -438,7 +437,7 @@ void mirror_handle_tables(struct mirror *mirror, const struct event *event)
 
 void mirror_handle_health(struct mirror *mirror, const struct event *event)
 {
-	devices_health_arrived(mirror->devices, event->health.legs, event->token != 0);
+	devices_health_arrived(mirror->devices, &event->health.letters, event->token != 0);
 }
 
 bool mirror_handle_found(struct mirror *mirror, const struct event *event)

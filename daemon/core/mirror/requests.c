@@ -15,6 +15,8 @@
 /* The kernel's repeated requests break the count in table_awaits_sync_count(), so RESUME waits no longer than this. */
 #define SYNC_COUNT_NS (5 * CORE_NS_PER_S)
 
+#define BLOCKING_NS CORE_NS_PER_S
+
 #define REPEAT_NS (14 * CORE_NS_PER_S) /* the kernel repeats a request after 15 s */
 #define SLOW_NS	  (100 * NS_PER_MS)    /* a longer wait is logged for debugging */
 
@@ -247,8 +249,19 @@ static bool defers_write(const struct mirror *mirror, const struct table *table)
 	return !context_is_active(context) || !error_reaches_writer(mirror) || !disks_all_work(context);
 }
 
+/* This daemon's table helper waits for the previous daemon's, which may be waiting for this request (hazard S1). */
+static bool may_block_previous_helper(const struct mirror *mirror, const struct queued_request *queued,
+				      const struct table *table)
+{
+	return table == tables_inherited(mirror->tables) && !table_is_ending(table) &&
+	       devices_applying(mirror->devices) != NULL &&
+	       context_is_due(&mirror->context, queued->arrived_ns + BLOCKING_NS);
+}
+
 static bool handle_write(struct mirror *mirror, struct queued_request *queued, struct table *table)
 {
+	if (may_block_previous_helper(mirror, queued, table))
+		table_presuspend(table, true);
 	/* An error to FLUSH makes the kernel queue the write. An error to MARK_REGION would drop it. */
 	if (defers_write(mirror, table))
 		return reply(mirror, &queued->request, queued->request.type == ULOG_FLUSH ? -EIO : 0);

@@ -16,7 +16,8 @@
 #include "daemon/port/system/log.h"
 #include "daemon/port/system/open_mirrors.h"
 
-#define TICK_NS UINT64_C(1000000000)
+#define TICK_NS		    UINT64_C(1000000000)
+#define EVENTS_OF_EXISTENCE 0x10000 /* so that no removal is cancelled out by a few events */
 
 /* A mirror whose events count. */
 struct watch {
@@ -24,7 +25,7 @@ struct watch {
 	char name[MIRROR_NAME_BYTES];
 	uint32_t events; /* of device-mapper for this mirror, when it was last asked about */
 	bool asking;	 /* because of an event */
-	char letters[LEGS];
+	struct mirror_health letters;
 };
 
 /* A question to the table helper, until it is answered. */
@@ -59,12 +60,19 @@ static int control_ask(int control_fd, unsigned long request, const char *name, 
 	return result;
 }
 
-/* Differs after each event, and when the mirror is gone. */
+/* Differs after each event of the mirror's devices, and when one of them is gone. */
 static uint32_t events_count(const struct health *health, const char *name)
 {
-	uint32_t events;
+	static const char *const suffixes[] = {"", LOGGED_SUFFIX, READER_SUFFIX};
+	char device[DM_NAME_LEN];
+	uint32_t sum = 0, events;
 
-	return control_ask(health->control_fd, DM_DEV_STATUS, name, &events) == 0 ? events : UINT32_MAX;
+	for (size_t i = 0; i < sizeof(suffixes) / sizeof(suffixes[0]); i++) {
+		snprintf(device, sizeof(device), "%s%s", name, suffixes[i]);
+		if (control_ask(health->control_fd, DM_DEV_STATUS, device, &events) == 0)
+			sum += events + EVENTS_OF_EXISTENCE;
+	}
+	return sum;
 }
 
 static void control_close(struct health *health)
@@ -121,6 +129,13 @@ static bool has_name(const struct standing_mirror *mirrors, size_t count, const 
 	return count > 0;
 }
 
+static bool has_mirror(const struct standing_mirror *mirrors, size_t count, const struct uuid *id)
+{
+	while (count > 0 && !uuid_equal(&mirrors[count - 1].mirror, id))
+		count--;
+	return count > 0;
+}
+
 static void standing_post(struct health *health, const char *answer)
 {
 	struct event event = {.type = EVENT_STANDING, .standing.listing = answer};
@@ -140,7 +155,8 @@ static void standing_post(struct health *health, const char *answer)
 		mirror->name = names[event.standing.count];
 		mirror->stands = true;
 		if (sscanf(line, "%36s %63s", uuid, names[event.standing.count]) == 2 &&
-		    uuid_from_text(uuid, &mirror->mirror))
+		    uuid_from_text(uuid, &mirror->mirror) &&
+		    !has_mirror(mirrors, event.standing.count, &mirror->mirror))
 			event.standing.count++;
 	}
 	for (size_t i = 0; i < former_count; i++)
@@ -158,12 +174,26 @@ static void standing_post(struct health *health, const char *answer)
 	free(mirrors);
 }
 
-static void health_post(struct health *health, const char *name, uint64_t token, const char letters[LEGS])
+static void health_post(struct health *health, const char *name, uint64_t token, struct mirror_health letters)
 {
-	struct event event = {.type = EVENT_HEALTH, .token = token, .health = {.name = name}};
+	struct event event = {.type = EVENT_HEALTH,
+			      .token = token,
+			      .health = {.name = name, .letters = letters}};
 
-	memcpy(event.health.legs, letters, LEGS);
 	event_sink_post(&health->config.sink, &event);
+}
+
+/* See daemon/tables/query.h. */
+static struct mirror_health letters_parse(const char *answer)
+{
+	struct mirror_health letters = {0};
+	size_t length = strcspn(answer, "\n");
+
+	if (length == LEGS || length == 2 * LEGS + 1)
+		memcpy(letters.legs, answer, LEGS);
+	if (length == 2 * LEGS + 1)
+		memcpy(letters.reader, answer + LEGS + 1, LEGS);
+	return letters;
 }
 
 /* --- questions --- */
@@ -194,18 +224,18 @@ static void question_free(struct question *question)
 }
 
 /* Returns false when nothing has to be told. */
-static bool watch_answer(struct health *health, const struct question *question, const char letters[LEGS])
+static bool watch_answer(struct health *health, const struct question *question, struct mirror_health letters)
 {
 	struct watch *watch = watch_find(health, question->name);
 	bool changed;
 
 	if (watch == NULL)
 		return true;
-	changed = memcmp(watch->letters, letters, LEGS) != 0;
-	memcpy(watch->letters, letters, LEGS);
+	changed = memcmp(&watch->letters, &letters, sizeof(letters)) != 0;
+	watch->letters = letters;
 	if (question->token == 0)
 		watch->asking = false;
-	if (letters[0] == 0)
+	if (letters.legs[0] == 0)
 		watch_free(watch);
 	/* Without events the question was asked for no reason. */
 	return changed || question->token != 0 || health->control_fd >= 0;
@@ -216,7 +246,6 @@ static void question_answered(void *context, const char *answer)
 	struct question *question = context;
 	struct health *health = question->health;
 	const char *text;
-	char letters[LEGS] = {0};
 
 	question->helper = NULL;
 	if (helper_error(answer, &text) != 0) {
@@ -229,8 +258,8 @@ static void question_answered(void *context, const char *answer)
 	if (*question->name == 0) {
 		standing_post(health, answer);
 	} else {
-		if (strcspn(answer, "\n") == LEGS)
-			memcpy(letters, answer, LEGS);
+		struct mirror_health letters = letters_parse(answer);
+
 		if (watch_answer(health, question, letters))
 			health_post(health, question->name, question->token, letters);
 	}

@@ -55,7 +55,7 @@ struct tables *tables_new(const struct port_config *config)
 	if (kernel_delay_is_broken(host.release))
 		log_write(
 		    LOG_WARNING,
-		    "Linux %s reports hung tasks of dm-delay while a leg is not good, unless it has the fix "
+		    "Linux %s reports hung tasks of dm-delay while a mirror is active, unless it has the fix "
 		    "d14646f23300. Do not set kernel.hung_task_panic",
 		    host.release);
 	tables->config = *config;

@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 #include "daemon/core/mirror/dm/devices.h"
 
+#include <errno.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -11,6 +12,9 @@
 #include "daemon/core/mirror/metadata/disks.h"
 
 #define RETRY_NS CORE_NS_PER_S
+
+/* NAME gets 1 s to drain, and twice as long after each failure (hazard S4). */
+#define RESTACK_MAX_S 32
 
 /* A plan that succeeds leads to one of these from any state. */
 #define TO_KNOWN (TO(DEVICES_LIVE) | TO(DEVICES_SUSPENDED) | TO(DEVICES_REMOVED))
@@ -39,12 +43,15 @@ struct devices {
 
 	struct machine process;
 	struct table_plan applied, plan;
+	struct table_plan stacked; /* whose legs have given NAME its limits */
 	bool reload, fail_queued;
+	enum { STOP_NOT_NEEDED, STOP_PENDING, STOP_DONE } stop;
+	unsigned restack_s;
 	uint64_t retry_ns, reloaded_ns;
 	int error;
 	char error_text[256];
 
-	char health[LEGS];
+	struct mirror_health health;
 	uint64_t health_requests, health_replies, removal_ticket;
 	uint64_t errors_ns;
 };
@@ -59,6 +66,7 @@ struct devices *dm_devices_new(struct context *context, struct yield *yield, str
 	devices->tables = tables;
 	devices->reconnect = reconnect;
 	devices->process.states = PROCESS_STATES;
+	devices->restack_s = 1;
 	context->devices = (struct machine){.states = DEVICE_STATES,
 					    .now = exist ? DEVICES_UNVERIFIED : DEVICES_NONE};
 	return devices;
@@ -156,6 +164,12 @@ uint64_t devices_reloaded_ns(const struct devices *devices)
 	return devices->reloaded_ns;
 }
 
+void devices_stop_inherited(struct devices *devices)
+{
+	if (devices->stop == STOP_NOT_NEEDED && context_devices_exist(devices->context))
+		devices->stop = STOP_PENDING;
+}
+
 void devices_appeared(struct devices *devices)
 {
 	move_devices(devices,
@@ -169,6 +183,8 @@ void devices_prepare_removal(struct devices *devices)
 
 void devices_cancel_removal(struct devices *devices)
 {
+	/* After any other error, some of the devices may be gone. */
+	devices->reload |= devices->error != -EBUSY;
 	devices->error = 0;
 	devices->error_text[0] = '\0';
 	move_process(devices, PROCESS_IDLE);
@@ -195,30 +211,56 @@ static bool needs_reload(const struct devices *devices, const struct table_plan 
 	       (state == DEVICES_LIVE && !plans_have_same_legs(plan, &devices->applied));
 }
 
+static bool is_backing_off(const struct devices *devices)
+{
+	return devices->process.now == PROCESS_BACKING_OFF &&
+	       !context_is_due(devices->context, devices->retry_ns);
+}
+
+static bool apply(struct devices *devices, const struct table_plan *plan)
+{
+	const struct context *context = devices->context;
+	struct table_plan *copy = effect_memory(&context->host->effects, sizeof(*copy));
+
+	devices->plan = *copy = *plan;
+	move_process(devices, PROCESS_APPLYING);
+	effect_add(&context->host->effects, EFFECT_TABLES, disks_token(context, FOR_TABLES))->tables = copy;
+	return true;
+}
+
+static bool stop_legs(struct devices *devices)
+{
+	struct table_plan plan = {.mirror = devices->context->id, .stop = true};
+
+	memcpy(plan.name, devices->context->name, sizeof(plan.name));
+	return devices->stop == STOP_PENDING && devices->context->devices.now == DEVICES_UNVERIFIED &&
+	       !is_backing_off(devices) && apply(devices, &plan);
+}
+
 bool devices_advance(struct devices *devices)
 {
 	const struct context *context = devices->context;
-	struct table_plan plan, *copy;
+	struct table_plan plan;
 
-	if (is_applying(devices) || !make_plan(devices, &plan))
+	if (is_applying(devices))
 		return false;
+	if (!make_plan(devices, &plan))
+		return stop_legs(devices);
 	if (context_devices_exist(context) && context_is_active(context) &&
 	    (yield_needs_reload(devices->yield) || reconnect_needs_reload(devices->reconnect)))
 		devices_reload(devices, false);
 	plan.replace = needs_reload(devices, &plan);
 	if (context_devices_are_known(context) && !plan.replace && plans_are_equal(&plan, &devices->applied))
 		return false;
-	if (devices->process.now == PROCESS_BACKING_OFF && !context_is_due(context, devices->retry_ns))
+	if (is_backing_off(devices))
 		return false;
 	plan.fail_held = plan.replace && devices->fail_queued;
+	if (plan.replace && !plans_have_same_legs(&plan, &devices->stacked))
+		plan.restack_s = devices->restack_s;
 	if (plan.replace)
 		yield_reload_begins(devices->yield);
-	devices->plan = plan;
-	move_process(devices, PROCESS_APPLYING);
-	copy = effect_memory(&context->host->effects, sizeof(*copy));
-	*copy = plan;
-	effect_add(&context->host->effects, EFFECT_TABLES, disks_token(context, FOR_TABLES))->tables = copy;
-	return true;
+	devices->stop = STOP_DONE; /* this plan says which legs run */
+	return apply(devices, &plan);
 }
 
 static void plan_failed(struct devices *devices, const char *text)
@@ -233,7 +275,9 @@ static void plan_failed(struct devices *devices, const char *text)
 	if (devices->plan.remove)
 		return;
 	/* The table process may have changed some of the devices, so all are replaced, like inherited ones. */
-	devices->applied = (struct table_plan){.remove = false};
+	devices->applied = devices->stacked = (struct table_plan){.remove = false};
+	if (devices->plan.restack_s > 0 && devices->restack_s < RESTACK_MAX_S)
+		devices->restack_s *= 2;
 	move_devices(devices, context_devices_exist(context) ? DEVICES_UNVERIFIED : DEVICES_NONE);
 	devices->reload = true;
 }
@@ -243,8 +287,16 @@ static void plan_succeeded(struct devices *devices)
 	const struct table_plan *plan = &devices->plan;
 
 	devices->error_text[0] = '\0';
-	devices->applied = *plan;
 	move_process(devices, PROCESS_IDLE);
+	if (plan->stop) {
+		devices->stop = STOP_DONE;
+		return;
+	}
+	devices->applied = *plan;
+	if (plan->replace || !context_devices_exist(devices->context)) {
+		devices->stacked = *plan;
+		devices->restack_s = 1;
+	}
 	if (plan->remove)
 		move_devices(devices, DEVICES_REMOVED);
 	else
@@ -252,7 +304,7 @@ static void plan_succeeded(struct devices *devices)
 	if (plan->replace) {
 		devices->reload = devices->fail_queued = false;
 		devices->reloaded_ns = devices->context->host->now_ns;
-		memset(devices->health, 0, sizeof(devices->health));
+		devices->health = (struct mirror_health){0};
 	}
 	if (plan->replace || plan->remove) {
 		tables_destroy(devices->tables, tables_inherited(devices->tables));
@@ -293,34 +345,44 @@ bool devices_health_is_known(const struct devices *devices, uint64_t ticket)
 static bool has_usable_leg(const struct devices *devices)
 {
 	for (unsigned leg = 0; leg < LEGS; leg++)
-		if (devices->health[leg] == 'A' && (devices->context->label.generation == 0 ||
-						    devices->context->label.legs[leg].state == LEG_GOOD))
+		if (devices->health.legs[leg] == 'A' && (devices->context->label.generation == 0 ||
+							 devices->context->label.legs[leg].state == LEG_GOOD))
 			return true;
 	return false;
 }
 
 /* The last status of a table that is ending counts, too. */
-void devices_health_arrived(struct devices *devices, const char letters[LEGS], bool requested)
+void devices_health_arrived(struct devices *devices, const struct mirror_health *letters, bool requested)
 {
-	memcpy(devices->health, letters, sizeof(devices->health));
+	devices->health = *letters;
 	devices->health_replies += requested;
-	if (letters[0] != 0 && !has_usable_leg(devices))
+	if ((letters->legs[0] != 0 && !has_usable_leg(devices)) || devices_reads_fail(devices))
 		devices->errors_ns = devices->context->host->now_ns;
 	for (unsigned leg = 0; leg < LEGS; leg++)
 		if (devices_leg_fails_writes(devices, leg))
 			disks_fail_data_write(devices->context, leg,
-					      letters[leg] == 'D' ? "a write failed"
-								  : "a cache flush failed");
+					      letters->legs[leg] == 'D' ? "a write failed"
+									: "a cache flush failed");
 }
 
 char devices_health(const struct devices *devices, unsigned leg)
 {
-	return devices->health[leg];
+	return devices->health.legs[leg];
+}
+
+bool devices_reads_are_diverted(const struct devices *devices)
+{
+	return devices->health.reader[0] == 'R';
+}
+
+bool devices_reads_fail(const struct devices *devices)
+{
+	return devices->health.reader[1] == 'R';
 }
 
 bool devices_leg_fails_writes(const struct devices *devices, unsigned leg)
 {
-	char letter = devices->health[leg];
+	char letter = devices->health.legs[leg];
 
 	return devices->context->label.legs[leg].state != LEG_OUT && (letter == 'D' || letter == 'F');
 }
@@ -328,7 +390,8 @@ bool devices_leg_fails_writes(const struct devices *devices, unsigned leg)
 uint64_t devices_errors_ns(const struct devices *devices, uint64_t now_ns)
 {
 	for (unsigned leg = 0; leg < LEGS; leg++)
-		if (devices->health[leg] != 'R' && devices->health[leg] != 'D' && devices->health[leg] != 'F')
+		if (devices->health.legs[leg] != 'R' && devices->health.legs[leg] != 'D' &&
+		    devices->health.legs[leg] != 'F')
 			return devices->errors_ns;
 	/* The kernel reports only the first error of each leg, and fails reads until the table is reloaded. */
 	return now_ns;

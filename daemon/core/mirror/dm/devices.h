@@ -46,6 +46,9 @@ void devices_reload(struct devices *devices, bool fail_queued);
 bool devices_reload_is_pending(const struct devices *devices);
 uint64_t devices_reloaded_ns(const struct devices *devices);
 
+/* Reads do not wait for the daemon. So if it cannot vouch for the disks of inherited devices, it suspends their legs. */
+void devices_stop_inherited(struct devices *devices);
+
 /* A table process of the previous daemon has created the devices only now. */
 void devices_appeared(struct devices *devices);
 
@@ -63,10 +66,16 @@ void devices_applied(struct devices *devices, int error, const char *text);
 /* Returns the ticket for devices_health_is_known(). */
 uint64_t devices_request_health(struct devices *devices);
 bool devices_health_is_known(const struct devices *devices, uint64_t ticket);
-void devices_health_arrived(struct devices *devices, const char letters[LEGS], bool requested);
+void devices_health_arrived(struct devices *devices, const struct mirror_health *letters, bool requested);
 
 /* The letter of `dmsetup status`: A is alive, R a failed read, D a failed write, F a failed flush; 0 if it is not known. */
 char devices_health(const struct devices *devices, unsigned leg);
+
+/* After a read error on the source, all reads take the slow way through the logged mirror. */
+bool devices_reads_are_diverted(const struct devices *devices);
+
+/* That way has failed too, so all reads fail. */
+bool devices_reads_fail(const struct devices *devices);
 
 /* The leg is not out, and a write or flush of the kernel has failed on it. */
 bool devices_leg_fails_writes(const struct devices *devices, unsigned leg);

@@ -12,9 +12,7 @@ struct io_health {
 	const struct context *context;
 	const struct devices *devices;
 	struct io_wait mirror, legs[LEGS];
-	bool suspending;	/* by this daemon, and the kernel has not resumed it yet */
-	uint64_t bad_sector_ns; /* 0: never */
-	struct uuid bad_sector_disk;
+	bool suspending; /* by this daemon, and the kernel has not resumed it yet */
 };
 
 struct io_health *io_health_new(const struct context *context, const struct devices *devices)
@@ -77,21 +75,6 @@ bool io_health_is_suspended(const struct io_health *health)
 
 /* --- errors --- */
 
-void io_health_note_bad_sector(struct io_health *health)
-{
-	const struct context *context = health->context;
-
-	health->bad_sector_ns = context->host->now_ns;
-	health->bad_sector_disk = context->label.legs[context->label.source].disk;
-}
-
-uint64_t io_health_bad_sector_ns(const struct io_health *health, unsigned leg)
-{
-	return uuid_equal(&health->bad_sector_disk, &health->context->label.legs[leg].disk)
-		   ? health->bad_sector_ns
-		   : 0;
-}
-
 bool io_health_leg_has_errors(const struct io_health *health, unsigned leg)
 {
 	const struct context *context = health->context;
@@ -103,7 +86,7 @@ bool io_health_leg_has_errors(const struct io_health *health, unsigned leg)
 bool io_health_is_failing(const struct io_health *health, uint64_t now_ns)
 {
 	const struct table_plan *plan = devices_applying(health->devices);
-	uint64_t errors_ns = longer(devices_errors_ns(health->devices, now_ns), health->bad_sector_ns);
+	uint64_t errors_ns = devices_errors_ns(health->devices, now_ns);
 
 	if ((errors_ns != 0 && now_ns < errors_ns + IO_OUTAGE_NS) || (plan != NULL && plan->fail_held))
 		return true;

@@ -18,12 +18,6 @@ void io_health_resume(struct io_health *health);
 /* The last sample showed the mirror's device as suspended. */
 bool io_health_is_suspended(const struct io_health *health);
 
-/* A read has failed on the only good leg. The kernel does not report which sector it was. */
-void io_health_note_bad_sector(struct io_health *health);
-
-/* When that last happened on the leg's disk; 0 if it never has. */
-uint64_t io_health_bad_sector_ns(const struct io_health *health, unsigned leg);
-
 /* True if applications got errors in the last 10 seconds, or if no leg that has the data works. */
 bool io_health_is_failing(const struct io_health *health, uint64_t now_ns);
 

@@ -81,6 +81,23 @@ struct table *tables_inherited(struct tables *tables)
 	return &tables->inherited;
 }
 
+static void move(struct table *table, enum table_state next)
+{
+	context_move(table->context, &table->state, "kernel table", next);
+}
+
+/* The table helper is about to wait for reads that need the kernel's thread, before that table hears of a suspend (hazard S1). */
+static void end_live_tables(struct tables *tables)
+{
+	struct table *table;
+
+	LIST_FOREACH (table, &tables->constructed, entry)
+		if (table->state.now == TABLE_LIVE)
+			move(table, TABLE_SUSPENDING);
+	if (tables->inherited.state.now == TABLE_LIVE && tables->context->devices.now == DEVICES_UNVERIFIED)
+		move(&tables->inherited, TABLE_SUSPENDING);
+}
+
 void tables_construct(struct tables *tables, luid_t luid, uint64_t regions)
 {
 	struct table *table = tables_find(tables, luid);
@@ -91,6 +108,7 @@ void tables_construct(struct tables *tables, luid_t luid, uint64_t regions)
 	table_init(tables, table, TABLE_CONSTRUCTED);
 	table->luid = luid;
 	table->regions = regions;
+	end_live_tables(tables);
 	LIST_INSERT_HEAD(&tables->constructed, table, entry);
 }
 
@@ -137,11 +155,6 @@ void table_note_status_request(struct table *table)
 }
 
 /* --- suspend and resume --- */
-
-static void move(struct table *table, enum table_state next)
-{
-	context_move(table->context, &table->state, "kernel table", next);
-}
 
 /* A reconnect repeats RESUME even during a suspend, so RESUME does not end one. */
 void table_resume(struct table *table)

@@ -19,7 +19,7 @@ void kernel_tables_free(struct tables *tables);
 struct table *tables_find(struct tables *tables, luid_t luid);
 struct table *tables_inherited(struct tables *tables);
 
-/* CTR. If the LUID is known, the kernel has lost a DTR and reused it, and that table is destroyed first. */
+/* CTR. The live table begins to end. If the LUID is known, the kernel has lost a DTR and reused it, and that table is destroyed first. */
 void tables_construct(struct tables *tables, luid_t luid, uint64_t regions);
 
 /*
@@ -46,7 +46,7 @@ void table_presuspend(struct table *table, bool by_daemon);
 /* POSTSUSPEND after such a request; `without_errors` if the last status showed both legs alive. */
 void table_postsuspend(struct table *table, bool without_errors);
 
-/* This daemon has begun to suspend the table, so its new writes belong to the next one (hazard K8). */
+/* This daemon has begun to replace or suspend the table, so its new writes belong to the next one (hazard K8). */
 bool table_is_ending(const struct table *table);
 
 /* The kernel has repeated its CTR to reconnect. One RESUME follows each. */

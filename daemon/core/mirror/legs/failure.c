@@ -2,7 +2,6 @@
 #include "daemon/core/mirror/legs/failure.h"
 
 #include <stdlib.h>
-#include <syslog.h>
 
 #include "common/memory.h"
 #include "daemon/core/mirror/legs/rules.h"
@@ -12,28 +11,24 @@
 #include "daemon/core/mirror/metadata/search.h"
 #include "daemon/core/mirror/metadata/superblock.h"
 
-#define FAIL_RELOAD_NS	 CORE_NS_PER_S	      /* between reloads while all I/O fails */
-#define SECTOR_RELOAD_NS (50 * NS_PER_MS)     /* between reloads after a bad sector; reads wait until then */
-#define SECTOR_LOG_NS	 (60 * CORE_NS_PER_S) /* between messages about bad sectors */
-#define PROBE_NS	 (2 * CORE_NS_PER_S) /* a failed leg stays while a read of the other one is younger */
+#define FAIL_RELOAD_NS	   CORE_NS_PER_S	/* between reloads while all I/O fails */
+#define SECTOR_RELOAD_NS   (50 * NS_PER_MS)	/* between reloads after a sector that is bad on both legs */
+#define DIVERTED_RELOAD_NS (10 * CORE_NS_PER_S) /* between reloads after errors that a retry has cured */
+#define PROBE_NS	   (2 * CORE_NS_PER_S) /* a failed leg stays while a read of the other one is younger */
 
 struct failure {
 	const struct context *context;
 	struct devices *devices;
-	struct io_health *io_health;
 	struct read_repair *read_repair;
-	uint64_t next_log_ns;
+	bool has_read_error; /* at the previous look */
 };
 
 struct failure *failure_new(const struct context *context, struct devices *devices,
-			    struct io_health *io_health, struct read_repair *read_repair)
+			    struct read_repair *read_repair)
 {
 	struct failure *failure = memory_new(sizeof(*failure));
 
-	*failure = (struct failure){.context = context,
-				    .devices = devices,
-				    .io_health = io_health,
-				    .read_repair = read_repair};
+	*failure = (struct failure){.context = context, .devices = devices, .read_repair = read_repair};
 	return failure;
 }
 
@@ -111,49 +106,55 @@ static bool all_in_sync_legs_fail(const struct failure *failure)
 	return true;
 }
 
-static void report_bad_sector(struct failure *failure)
+/* A reload that is in progress discards the status, so a new error counts even then. */
+static bool request_read_repair(struct failure *failure)
 {
-	const struct context *context = failure->context;
+	const struct devices *devices = failure->devices;
+	bool had_error = failure->has_read_error;
 
-	io_health_note_bad_sector(failure->io_health);
-	if (context->host->now_ns < failure->next_log_ns)
-		return;
-	failure->next_log_ns = context->host->now_ns + SECTOR_LOG_NS;
-	log_mirror(context, LOG_ERR,
-		   "a sector cannot be read, and no other disk has it: reading it returns an error, and "
-		   "briefly delays other reads and writes of this node. Next: dmesg; mirrorlogctl status");
+	failure->has_read_error = devices_health(devices, 0) == 'R' || devices_health(devices, 1) == 'R';
+	if (failure->has_read_error && !failure->context->label.note.wanted &&
+	    (!had_error || (devices_applying(devices) == NULL && !devices_reload_is_pending(devices))))
+		read_repair_request(failure->read_repair);
+	return failure->has_read_error;
+}
+
+static bool can_read(const struct failure *failure)
+{
+	for (unsigned leg = 0; leg < LEGS; leg++)
+		if (failure->context->label.legs[leg].state == LEG_GOOD &&
+		    devices_health(failure->devices, leg) != 'R')
+			return !devices_reads_fail(failure->devices);
+	return false;
 }
 
 /*
  * The last in-sync leg cannot be failed. A reload returns the errors to its writers, and lets other writes continue (hazard K7).
  * Once every in-sync leg has had a read error, the kernel stops reading until a reload (hazard K1), and no longer queues a write
- * that fails on the other leg. So an error that cannot be repaired must not stay in the status.
+ * that fails on the other leg. A read that succeeded when it was retried leaves nothing to repair, but all reads diverted (S3).
  */
 bool failure_handle_errors(struct failure *failure, bool requests_wait)
 {
 	const struct context *context = failure->context;
 	struct devices *devices = failure->devices;
-	bool writes_fail = requests_wait && metadata_io_fails(context), can_read = false, repairable = true,
-	     bad_sector;
+	bool writes_fail = requests_wait && metadata_io_fails(context);
+	bool repairs = request_read_repair(failure);
+	uint64_t pause_ns;
 
 	if (!context_devices_exist(context) || devices_applying(devices) != NULL ||
 	    devices_reload_is_pending(devices) || context->label.note.wanted)
 		return false;
-	for (unsigned leg = 0; leg < LEGS; leg++) {
-		if (devices_health(devices, leg) == 'R')
-			repairable = read_repair_request(failure->read_repair);
+	for (unsigned leg = 0; leg < LEGS; leg++)
 		writes_fail |= devices_leg_fails_writes(devices, leg);
-		can_read |= context->label.legs[leg].state == LEG_GOOD && devices_health(devices, leg) != 'R';
-	}
 	writes_fail &= all_in_sync_legs_fail(failure);
-	if (!writes_fail && can_read)
+	if (writes_fail || !can_read(failure))
+		pause_ns = !writes_fail && disks_all_work(context) ? SECTOR_RELOAD_NS : FAIL_RELOAD_NS;
+	else if (devices_reads_are_diverted(devices) && !repairs)
+		pause_ns = DIVERTED_RELOAD_NS;
+	else
 		return false;
-	bad_sector = !writes_fail && disks_all_work(context);
-	if (!context_is_due(context,
-			    devices_reloaded_ns(devices) + (bad_sector ? SECTOR_RELOAD_NS : FAIL_RELOAD_NS)))
+	if (!context_is_due(context, devices_reloaded_ns(devices) + pause_ns))
 		return false;
-	if (bad_sector && !repairable)
-		report_bad_sector(failure);
 	devices_reload(devices, writes_fail);
 	return true;
 }

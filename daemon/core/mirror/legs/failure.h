@@ -3,11 +3,11 @@
 #ifndef DAEMON_CORE_MIRROR_LEGS_FAILURE_H
 #define DAEMON_CORE_MIRROR_LEGS_FAILURE_H
 
-#include "daemon/core/mirror/dm/io_health.h"
+#include "daemon/core/mirror/dm/devices.h"
 #include "daemon/core/mirror/resync/read_repair.h"
 
 struct failure *failure_new(const struct context *context, struct devices *devices,
-			    struct io_health *io_health, struct read_repair *read_repair);
+			    struct read_repair *read_repair);
 void failure_free(struct failure *failure);
 
 /* Request to fail a leg that does not work here, if the other one does. This replaces any other request. */

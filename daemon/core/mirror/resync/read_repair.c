@@ -28,20 +28,18 @@ void read_repair_note_read(struct read_repair *repair, region_t region)
 	region_set_add(&repair->reads.current, region);
 }
 
-bool read_repair_request(struct read_repair *repair)
+void read_repair_request(struct read_repair *repair)
 {
 	const struct context *context = repair->context;
 
-	if (!context_legs_are_in_sync(context))
-		return false;
-	if (!region_set_is_empty(&repair->pending) || !context_is_due(context, repair->next_request_ns))
-		return true;
+	if (!context_legs_are_in_sync(context) || !region_set_is_empty(&repair->pending) ||
+	    !context_is_due(context, repair->next_request_ns))
+		return;
 	repair->next_request_ns = context->host->now_ns + INTERVAL_NS;
 	region_set_union_with(&repair->pending, &repair->reads.current);
 	region_set_union_with(&repair->pending, &repair->reads.previous);
 	/* The kernel does not ask about reads in regions with writes in flight. */
 	region_set_union_with(&repair->pending, &context->area->marks);
-	return true;
 }
 
 void read_repair_check_legs(struct read_repair *repair)

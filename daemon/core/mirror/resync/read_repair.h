@@ -18,9 +18,9 @@ void read_repair_note_read(struct read_repair *repair, region_t region);
 
 /*
  * The kernel could not read from the source, and does not report where. Repair all regions that it has read recently, and then
- * reload the table. Returns false if no other leg has the data.
+ * reload the table. Does nothing if no other leg has the data.
  */
-bool read_repair_request(struct read_repair *repair);
+void read_repair_request(struct read_repair *repair);
 
 /* Drop all repairs unless both legs are in sync. */
 void read_repair_check_legs(struct read_repair *repair);

@@ -1,0 +1,144 @@
+/* SPDX-License-Identifier: GPL-2.0-or-later */
+#include "daemon/tables/spec.h"
+
+#include <errno.h>
+#include <signal.h>
+#include <stdio.h>
+#include <string.h>
+#include <sys/time.h>
+
+#include "daemon/tables/failure.h"
+
+/* The name that an internal device has, or is to get. A mirror data-zero, or the logical volume data/zero, must not keep
+ * the mirror data from failing a leg. */
+static void internal_name(const char *mirror, unsigned device, const char *uuid,
+			  char ret_name[DEVICE_NAME_BYTES])
+{
+	struct device_identity found;
+
+	device_name(mirror, device, ret_name);
+	if (device_identify(NULL, uuid, &found) == 0 && found.exists)
+		memcpy(ret_name, found.name, sizeof(found.name));
+	else if (device_identify(ret_name, NULL, &found) == 0 && found.exists)
+		device_fallback_name(mirror, device, ret_name);
+}
+
+struct device_spec spec_of(const struct table_plan *plan, unsigned device)
+{
+	struct device_spec spec = {.internal = device != DEVICE_MIRROR};
+
+	device_uuid(&plan->mirror, device, spec.uuid);
+	if (device == DEVICE_MIRROR)
+		device_name(plan->name, device, spec.name);
+	else
+		internal_name(plan->name, device, spec.uuid, spec.name);
+	return spec;
+}
+
+/* Load `delay` into a new device before `linear`. On persistent memory, a device that began as `linear`
+ * cannot change to `delay` later (hazard K17, persistent memory). */
+static int preload_delay_target(const struct device_spec *spec)
+{
+	struct table_line first = spec->line;
+	size_t length = strlen(first.parameters);
+
+	if (strcmp(first.type, "linear") != 0)
+		return 0;
+	(void)snprintf(first.type, sizeof(first.type), "delay");
+	(void)snprintf(first.parameters + length, sizeof(first.parameters) - length, " 0");
+	return device_load(spec->name, &first, NULL);
+}
+
+bool spec_needs_table(const struct device_spec *spec, const struct device *device)
+{
+	return !device->live || spec->replace || !table_line_equal(&device->line, &spec->line);
+}
+
+int spec_load(const struct device_spec *spec, struct device *device)
+{
+	int error = 0;
+
+	if (!device->exists)
+		error = device_create(spec->name, spec->uuid, device);
+	else if (device->loaded)
+		error = device_clear(spec->name); /* left by a helper that was killed */
+	device->loaded = false;
+	if (error != 0 || !spec_needs_table(spec, device))
+		return error;
+	if (!device->live)
+		error = preload_delay_target(spec);
+	if (error == 0)
+		error = device_load(spec->name, &spec->line, spec->tail);
+	device->loaded = error == 0;
+	if (device->loaded && table_line_is_mirror(&spec->line))
+		device_wait_for_sync_count(spec->name);
+	return error;
+}
+
+static void on_alarm(int number)
+{
+	(void)number;
+}
+
+/* Let SIGALRM interrupt system calls at that interval, or with 0 no longer. */
+static void set_alarm(unsigned seconds)
+{
+	const struct itimerval timer = {.it_interval.tv_sec = seconds, .it_value.tv_sec = seconds};
+	sigset_t set;
+
+	(void)sigemptyset(&set);
+	(void)sigaddset(&set, SIGALRM);
+	(void)sigaction(SIGALRM, &(struct sigaction){.sa_handler = on_alarm}, NULL);
+	(void)setitimer(ITIMER_REAL, &timer, NULL);
+	(void)sigprocmask(seconds > 0 ? SIG_UNBLOCK : SIG_BLOCK, &set, NULL);
+}
+
+/* One ioctl suspends, swaps the tables and resumes, so that a killed helper leaves nothing suspended (hazard K12). */
+int spec_resume(const struct device_spec *spec, struct device *device)
+{
+	char message[FAILURE_BYTES];
+	int error;
+
+	if (!device->loaded && !device->suspended)
+		return 0;
+	set_alarm(spec->patience_s);
+	error = device_switch(DEVICE_RESUME, spec->name, spec->flush, spec->internal);
+	set_alarm(0);
+	if (error == 0) {
+		device->live = true;
+		device->loaded = device->suspended = false;
+		return 0;
+	}
+	if (!device->loaded || !device->live || device->suspended)
+		return error;
+	/* The kernel may reject a table only after the suspend, for example if a disk is too small. */
+	(void)snprintf(message, sizeof(message), "%s", failure_text());
+	(void)device_clear(spec->name);
+	(void)device_switch(DEVICE_RESUME, spec->name, spec->flush, spec->internal);
+	if (spec->patience_s > 0)
+		return failure_set(error,
+				   "%s was not reloaded, because its I/O did not end within %u s or the "
+				   "kernel refused the table. Trying again",
+				   spec->name, spec->patience_s);
+	return failure_set(error, "%s", message);
+}
+
+int spec_apply(const struct device_spec *spec, struct device *device)
+{
+	int error = spec_load(spec, device);
+
+	return error != 0 ? error : spec_resume(spec, device);
+}
+
+int spec_remove(const struct table_plan *plan, unsigned which, bool deferred)
+{
+	struct device_spec spec = spec_of(plan, which);
+	struct device device;
+	int error = device_read(spec.name, spec.uuid, &device);
+
+	if (error == -EEXIST)
+		return 0; /* the device of that name is not part of this mirror */
+	if (error != 0 || !device.exists)
+		return error;
+	return device_remove(spec.name, deferred);
+}

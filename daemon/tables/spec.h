@@ -1,0 +1,36 @@
+/* SPDX-License-Identifier: GPL-2.0-or-later */
+/* Brings one device of a managed mirror into its target state. Errors are as in device.h. */
+#ifndef DAEMON_TABLES_SPEC_H
+#define DAEMON_TABLES_SPEC_H
+
+#include "daemon/tables/device.h"
+
+struct device_spec {
+	char name[DEVICE_NAME_BYTES], uuid[DEVICE_UUID_BYTES];
+	struct table_line line;
+	const struct table_line *tail; /* a second target, or NULL */
+	bool internal;		       /* any device but NAME */
+	bool replace;		       /* reload the table even if it is unchanged */
+	bool flush;		       /* fail the writes that the old table holds (hazard K7) */
+	unsigned
+	    patience_s; /* give up a suspend after this time; 0: never. Not for a mirror target (hazard K4) */
+};
+
+/* The name and uuid of one of the DEVICES. */
+struct device_spec spec_of(const struct table_plan *plan, unsigned device);
+
+bool spec_needs_table(const struct device_spec *spec, const struct device *device);
+
+/* Create the device and load its table, as far as that is needed. Updates `device`. */
+int spec_load(const struct device_spec *spec, struct device *device);
+
+/* Make the loaded table live, and resume the device. After an error it continues with its old table. */
+int spec_resume(const struct device_spec *spec, struct device *device);
+
+/* Both steps. */
+int spec_apply(const struct device_spec *spec, struct device *device);
+
+/* It is no error if the device does not exist. See device_remove() for `deferred`. */
+int spec_remove(const struct table_plan *plan, unsigned device, bool deferred);
+
+#endif

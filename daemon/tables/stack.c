@@ -1,0 +1,186 @@
+/* SPDX-License-Identifier: GPL-2.0-or-later */
+#include "daemon/tables/stack.h"
+
+#include <errno.h>
+
+#include "daemon/tables/failure.h"
+
+struct layer {
+	struct device_spec spec;
+	struct device device;
+};
+
+struct stack {
+	struct layer top, reader, logged;
+};
+
+static int read_layer(const struct table_plan *plan, unsigned which, struct layer *ret_layer)
+{
+	ret_layer->spec = spec_of(plan, which);
+	return device_read(ret_layer->spec.name, ret_layer->spec.uuid, &ret_layer->device);
+}
+
+static int read_stack(const struct table_plan *plan, struct stack *ret_stack)
+{
+	int error = read_layer(plan, DEVICE_MIRROR, &ret_stack->top);
+
+	if (error == 0)
+		error = read_layer(plan, DEVICE_READER, &ret_stack->reader);
+	return error != 0 ? error : read_layer(plan, DEVICE_LOGGED, &ret_stack->logged);
+}
+
+static bool is_unconverted(const struct stack *stack)
+{
+	return table_line_is_mirror(&stack->top.device.line);
+}
+
+/* The device whose logged table gets the writes. */
+static const struct layer *writer_of(const struct stack *stack)
+{
+	return is_unconverted(stack) ? &stack->top : &stack->logged;
+}
+
+static bool is_running(const struct layer *layer)
+{
+	return layer->device.live && !layer->device.suspended;
+}
+
+static int suspend(struct layer *layer)
+{
+	int error = 0;
+
+	if (is_running(layer)) {
+		error = device_switch(DEVICE_SUSPEND, layer->spec.name, false, layer->spec.internal);
+		layer->device.suspended = error == 0;
+	}
+	return error;
+}
+
+int stack_exists(const struct table_plan *plan, bool *ret_exists)
+{
+	struct stack stack;
+	int error = read_stack(plan, &stack);
+
+	*ret_exists = error == 0 && (stack.top.device.live || stack.logged.device.live);
+	return error;
+}
+
+/* A suspend waits for I/O, which a suspended leg would never complete. */
+static int check_legs_running(const struct table_plan *plan)
+{
+	for (unsigned leg = 0; leg < LEGS; leg++) {
+		struct layer layer;
+		int error = read_layer(plan, leg, &layer);
+
+		if (error != 0)
+			return error;
+		/* A helper that was killed suspended it for this plan. It is suspended again afterwards. */
+		if (layer.device.suspended && plan->replace && plan->legs[leg].suspended)
+			error = device_switch(DEVICE_RESUME, layer.spec.name, false, layer.spec.internal);
+		else if (layer.device.suspended)
+			error = failure_set(-EBUSY, "%s cannot be suspended while %s is", plan->name,
+					    layer.spec.name);
+		if (error != 0)
+			return error;
+	}
+	return 0;
+}
+
+int stack_suspend(const struct table_plan *plan)
+{
+	struct stack stack;
+	int error = read_stack(plan, &stack);
+
+	if (error == 0)
+		error = check_legs_running(plan);
+	if (error != 0)
+		return error;
+	if (is_unconverted(&stack))
+		return suspend(&stack.top);
+	error = suspend(&stack.reader);
+	return error != 0 ? error : suspend(&stack.logged);
+}
+
+/*
+ * Both tables are loaded before anything is suspended (hazard K15). NAME:read is suspended first, because its retried reads need
+ * NAME:logged, and stays so until the new logged table is live (hazard S1).
+ */
+static int reload_mirrors(const struct table_plan *plan, const struct device_number legs[LEGS],
+			  struct stack *stack)
+{
+	struct layer *logged = &stack->logged, *reader = &stack->reader;
+	int error;
+
+	logged->spec.replace = reader->spec.replace = true;
+	logged->spec.flush = plan->fail_held;
+	error = spec_load(&logged->spec, &logged->device);
+	if (error == 0 && !is_running(logged))
+		error = spec_resume(&logged->spec, &logged->device);
+	if (error != 0)
+		return error;
+	table_line_reader(plan, legs, logged->device.number, &reader->spec.line);
+	error = spec_load(&reader->spec, &reader->device);
+	if (error == 0)
+		error = suspend(reader);
+	if (error != 0)
+		return error;
+	error = spec_resume(&logged->spec, &logged->device);
+	if (error == 0)
+		return spec_resume(&reader->spec, &reader->device);
+	if (device_clear(reader->spec.name) == 0 && reader->device.live)
+		(void)device_switch(DEVICE_RESUME, reader->spec.name, false, reader->spec.internal);
+	return error;
+}
+
+/* NAME takes its limits from the devices below when its table becomes live (hazard S6). Its suspend may never end (S4). */
+static int update_top(const struct table_plan *plan, struct stack *stack)
+{
+	struct layer *top = &stack->top;
+	bool is_new = !top->device.live;
+	int error;
+
+	table_line_top(plan, stack->reader.device.number, stack->logged.device.number, &top->spec.line);
+	top->spec.replace = plan->restack_s > 0;
+	if (is_unconverted(stack))
+		top->spec.flush = plan->fail_held;
+	else if (!is_new)
+		top->spec.patience_s = plan->restack_s > 0 ? plan->restack_s : 1;
+	error = spec_apply(&top->spec, &top->device);
+	if (error != 0 || !is_new)
+		return error;
+	device_load_target_module("zero");
+	return device_make_node(top->spec.name, top->device.number);
+}
+
+int stack_update(const struct table_plan *plan, const struct device_number legs[LEGS])
+{
+	struct stack stack;
+	const struct layer *writer;
+	int error = read_stack(plan, &stack);
+
+	if (error != 0)
+		return error;
+	writer = writer_of(&stack);
+	table_line_logged(plan, legs, &stack.logged.spec.line);
+	if (!plan->replace && stack.top.device.live && is_running(writer) &&
+	    table_line_equal(&writer->device.line, &stack.logged.spec.line))
+		return 0;
+	if (stack.top.device.live && is_running(writer))
+		error = check_legs_running(plan);
+	if (error == 0)
+		error = reload_mirrors(plan, legs, &stack);
+	return error != 0 ? error : update_top(plan, &stack);
+}
+
+/* NAME:logged is not removed later, because its table needs the daemon until the end. */
+int stack_remove(const struct table_plan *plan)
+{
+	int error = spec_remove(plan, DEVICE_MIRROR, false);
+
+	if (error != 0)
+		return error;
+	error = spec_remove(plan, DEVICE_READER, false);
+	if (error == 0)
+		error = spec_remove(plan, DEVICE_LOGGED, false);
+	return error == -EBUSY ? -ETXTBSY : error;
+}
