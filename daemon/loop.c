@@ -27,6 +27,7 @@
 #include "daemon/port/kernel/netlink.h"
 #include "daemon/port/system/kernel_defects.h"
 #include "daemon/port/system/log.h"
+#include "daemon/port/system/open_mirrors.h"
 #include "daemon/port/system/service_manager.h"
 #include "daemon/port/system/sysfs.h"
 
@@ -432,8 +433,15 @@ static void node_ask(void *context)
 
 /* --- signals --- */
 
+static void hand_over(void *context, const struct uuid *mirror)
+{
+	const struct loop *loop = context;
+
+	open_mirror_hand_over(loop->config.run_dir, mirror);
+}
+
 /* Say which mirrors have no log daemon from now on. Returns true when there is a mirror. */
-static bool mirrors_leave(const struct loop *loop)
+static bool mirrors_leave(struct loop *loop)
 {
 	struct core_status *status = loop->mirrors_are_known
 					 ? core_status_new(loop->core, clock_ns(CLOCK_BOOTTIME))
@@ -443,6 +451,8 @@ static bool mirrors_leave(const struct loop *loop)
 	for (size_t i = 0; any && loop->end != LOOP_RELOADS && i < status->mirror_count; i++)
 		log_write(LOG_WARNING, "mirror %s stays active: its writes wait until mirrorlogd runs again",
 			  status->mirrors[i].name);
+	if (any && loop->end != LOOP_GAVE_UP)
+		core_hand_over(loop->core, hand_over, loop);
 	core_status_free(status);
 	return any;
 }

@@ -23,6 +23,7 @@ struct core *core_new(const struct core_config *config)
 	own = &core->host.config;
 	*own = *config;
 	own->window_bytes = DEFAULT(config->window_bytes, UINT64_C(8) << 20);
+	own->widening_misses = DEFAULT(config->widening_misses, 32);
 	own->frame_bytes = DEFAULT(config->frame_bytes, 64 * 1024);
 	own->round_blocks = DEFAULT(config->round_blocks, 64);
 	own->waiting_max = DEFAULT(config->waiting_max, 4096);
@@ -322,6 +323,16 @@ void core_forget_stale_paths(struct core *core, disk_is_gone_fn *is_gone)
 
 	MIRROR_FOREACH (mirror, &core->mirrors)
 		disks_forget_stale_paths(mirror_context(mirror), is_gone);
+}
+
+void core_hand_over(const struct core *core, void (*each)(void *context, const struct uuid *mirror),
+		    void *context)
+{
+	const struct mirror *mirror;
+
+	MIRROR_FOREACH (mirror, &core->mirrors)
+		if (mirror_can_hand_over(mirror))
+			each(context, &mirror_context(mirror)->id);
 }
 
 uint64_t core_deadline_ns(const struct core *core)

@@ -32,11 +32,13 @@ struct core_config {
 	uint64_t seed;	  /* differs after each start of a daemon: lives of mirrors are drawn from it */
 	bool alone;	  /* --cluster=none: no other machine may use a mirror that this one uses */
 
-	uint32_t linger_regions; /* cleared marks that a mirror keeps (as many as are copied in 15 s) */
-	uint64_t window_bytes;	 /* most that is locked and copied at a time */
-	uint32_t frame_bytes;	 /* most of a frame to the group */
-	uint32_t round_blocks;	 /* most blocks of an area that are written at a time */
-	uint32_t waiting_max;	 /* requests of the kernel that may wait, for each mirror */
+	uint32_t linger_regions;  /* cleared marks that a mirror keeps (as many as are copied in 15 s) */
+	uint32_t extent_regions;  /* that a busy writer marks at once */
+	uint32_t widening_misses; /* new marks in one second that make a writer busy */
+	uint64_t window_bytes;	  /* most that is locked and copied at a time */
+	uint32_t frame_bytes;	  /* most of a frame to the group */
+	uint32_t round_blocks;	  /* most blocks of an area that are written at a time */
+	uint32_t waiting_max;	  /* requests of the kernel that may wait, for each mirror */
 };
 
 /* --- events --- */
@@ -61,6 +63,7 @@ struct standing_mirror {
 	struct uuid mirror;
 	const char *name;
 	bool stands;				 /* device-mapper has it */
+	bool handed_over;			 /* by the previous daemon; see core_hand_over() */
 	struct heartbeat_receipt receipts[LEGS]; /* of the last EFFECT_REMEMBER; zero: none */
 };
 
@@ -277,6 +280,13 @@ typedef bool disk_is_gone_fn(const char *path, uint32_t major, uint32_t minor, c
 
 /* Forget the paths of closed disks that are gone, because other disks may get them. This affects only messages and the status. */
 void core_forget_stale_paths(struct core *core, disk_is_gone_fn *is_gone);
+
+/*
+ * Call after the last event. Names each mirror whose disks record all that this daemon knows of differences between the legs, so
+ * that the next daemon need not resync its marked regions (hazard C2). Only that daemon may be told so.
+ */
+void core_hand_over(const struct core *core, void (*each)(void *context, const struct uuid *mirror),
+		    void *context);
 
 /* When EVENT_TIMER is due at the latest; UINT64_MAX: never. */
 uint64_t core_deadline_ns(const struct core *core);

@@ -26,6 +26,7 @@ core_sources = files(
   'mirror/metadata/search.c',
   'mirror/intent/active.c',
   'mirror/intent/yield.c',
+  'mirror/intent/extents.c',
   'mirror/intent/linger.c',
   'mirror/intent/write.c',
   'mirror/dm/table.c',

@@ -36,6 +36,12 @@ static void out_of_sync_print(FILE *out, const char *name, struct json_object *m
 		member_number(mirror, "dirty_regions") * member_number(mirror, "region_bytes"));
 }
 
+static void crash_resync_print(FILE *out, const char *name, struct json_object *mirror)
+{
+	fprintf(out, "mirrorlogd_%s{mirror=\"%s\"} %" PRIu64 "\n", name, member_text(mirror, "name"),
+		member_number(mirror, "own_marked_regions") * member_number(mirror, "region_bytes"));
+}
+
 static void legs_print(FILE *out, const char *name, struct json_object *mirror)
 {
 	struct json_object *legs = member(mirror, "legs");
@@ -100,6 +106,7 @@ static const struct {
 } mirror_metrics[] = {
     {"size_bytes", "gauge", "Size of the mirror.", size_print},
     {"out_of_sync_bytes", "gauge", "How much remains to be resynced, by any node.", out_of_sync_print},
+    {"crash_resync_bytes", "gauge", "How much a crash of this node would add to that.", crash_resync_print},
     {"leg_up", "gauge", "The leg is good, and its disk works.", legs_print},
     {"leg_wait_seconds", "gauge", "How long the leg's disk has not answered this node.", leg_waits_print},
     {"failed", "gauge", "I/O on this node fails, or has waited for 10 seconds.", failed_print},

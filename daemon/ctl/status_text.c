@@ -212,6 +212,15 @@ static void trouble_notes(struct table *table, struct json_object *mirror, time_
 		table_note(table, "Next: %s", member_text(mirror, "help"));
 }
 
+static void crash_note(struct table *table, struct json_object *mirror)
+{
+	uint64_t bytes = member_number(mirror, "own_marked_regions") * member_number(mirror, "region_bytes");
+	char size[SIZE_TEXT_BYTES];
+
+	if (bytes > 0 && !has_leg_out(mirror))
+		table_note(table, "a crash of this node would resync %s", size_text(bytes, size));
+}
+
 /* This is the last note, because the resource agent takes the first one for the reason of a state. */
 static void wwid_note(struct table *table, struct json_object *mirror)
 {
@@ -249,6 +258,7 @@ static void mirror_add(struct table *table, struct json_object *mirror, time_t n
 	if (member_flag(mirror, "io_errors"))
 		table_note(table, "I/O of this node fails");
 	verify_note(table, mirror);
+	crash_note(table, mirror);
 	wwid_note(table, mirror);
 }
 

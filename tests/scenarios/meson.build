@@ -10,7 +10,7 @@ foreach name : [
     'degraded',
     'discarded_disks',
     'disk_names',
-    'flush_failure',
+    'extents', 'flush_failure',
     'grow',
     'io_health',
     'last_leg',

@@ -32,7 +32,7 @@ struct question {
 
 /* What device-mapper has of a mirror. */
 struct devices {
-	bool stand, open;
+	bool stand, open, handed_over;
 	bool is_new;	 /* the daemon does not know that its table stands */
 	bool fail_held;	 /* the suspend of its last table was one that lets writes fail */
 	luid_t luid;	 /* of the newest table ... */
@@ -894,8 +894,23 @@ void node_start(struct small_cluster *cluster, node_id_t id, bool booted)
 			    .mirror = cluster->mirrors[i].label.mirror,
 			    .name = cluster->mirrors[i].label.name,
 			    .stands = node->devices[i].stand,
+			    .handed_over = node->devices[i].handed_over,
 			    .receipts = {node->devices[i].receipts[0], node->devices[i].receipts[1]}};
+	node->devices[0].handed_over = false;
 	members_are(cluster, cluster->members | 1u << (id - 1));
+}
+
+static void hand_over(void *context, const struct uuid *mirror)
+{
+	(void)mirror;
+	((struct devices *)context)->handed_over = true;
+}
+
+void node_stop_daemon(struct small_cluster *cluster, node_id_t node)
+{
+	assert_int_equal(cluster->shape.mirrors, 1);
+	core_hand_over(core_of(cluster, node), hand_over, &node_of(cluster, node)->devices[0]);
+	node_kill_daemon(cluster, node);
 }
 
 void node_is_replaced(struct small_cluster *cluster, node_id_t node)

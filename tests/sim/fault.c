@@ -68,6 +68,8 @@ static void daemon_kill(struct sim *sim, unsigned node)
 	} else if (sim_chance(sim, 50)) {
 		sim->nodes[node].kill_after = (unsigned)sim_between(sim, 1, 12);
 	} else {
+		if (sim_chance(sim, 60))
+			tables_hand_over(sim, node);
 		host_daemon_kill(sim, node);
 		sim_plan(sim, SIM_DAEMON_START, node,
 			 sim_between(sim, 10 * MS, sim_chance(sim, 50) ? SECOND : 20 * SECOND));

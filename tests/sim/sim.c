@@ -247,6 +247,8 @@ static void step(struct sim *sim)
 static void choose_limits(struct sim *sim)
 {
 	sim->limits.linger_regions = sim_chance(sim, 40) ? (uint32_t)sim_between(sim, 1, 4) : 0;
+	sim->limits.extent_regions = sim_chance(sim, 60) ? (uint32_t)sim_between(sim, 2, 5) : 0;
+	sim->limits.widening_misses = sim_chance(sim, 70) ? (uint32_t)sim_between(sim, 1, 4) : 0;
 	sim->limits.window_bytes = sim_chance(sim, 50) ? sim_between(sim, 1, 4) * 4096 : 0;
 	sim->limits.frame_bytes = sim_chance(sim, 30) ? (uint32_t)sim_between(sim, 256, 1024) : 0;
 	sim->limits.round_blocks = sim_chance(sim, 30) ? 1 : 0;

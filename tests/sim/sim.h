@@ -207,6 +207,7 @@ struct sim_device {
 	int number, reader, logged, legs[LEGS]; /* devices of the kernel model, -1: none */
 	uint64_t old_daemon; /* whose helpers build the single device of release 938b367; 0: none */
 	unsigned bios;
+	bool handed_over;			 /* by the last daemon */
 	bool remembered;			 /* the daemon has it in use, or had when it died */
 	struct heartbeat_receipt receipts[LEGS]; /* that it has remembered */
 	bool closed;				 /* users have left it: it is to be deactivated */
@@ -479,6 +480,7 @@ void tables_health(struct sim *sim, unsigned node, const char *name, uint64_t to
 void tables_table_event(struct sim *sim, unsigned node, unsigned device);
 void tables_standing(struct sim *sim, unsigned node);
 void tables_remember(struct sim *sim, unsigned node, const struct effect *effect);
+void tables_hand_over(struct sim *sim, unsigned node); /* the daemon is about to end in order */
 void tables_daemon_dies(struct sim *sim, unsigned node);
 void tables_node_dies(struct sim *sim, unsigned node);
 int tables_mirror(const struct sim *sim, unsigned node,

@@ -615,7 +615,8 @@ void tables_standing(struct sim *sim, unsigned number)
 		if (node->devices[i].remembered)
 			memcpy(mirrors[event.standing.count].receipts, node->devices[i].receipts,
 			       sizeof(node->devices[i].receipts));
-		event.standing.count++;
+		mirrors[event.standing.count++].handed_over = node->devices[i].handed_over;
+		node->devices[i].handed_over = false;
 	}
 	host_step(sim, number, &event);
 }
@@ -629,6 +630,26 @@ void tables_remember(struct sim *sim, unsigned number, const struct effect *effe
 			device->remembered = effect->remember.in_use;
 			memcpy(device->receipts, effect->remember.receipts, sizeof(device->receipts));
 		}
+}
+
+struct handover {
+	struct sim *sim;
+	unsigned node;
+};
+
+static void hand_over(void *context, const struct uuid *mirror)
+{
+	const struct handover *handover = context;
+	struct sim *sim = handover->sim;
+	int number = mirror_by_uuid(sim, mirror);
+
+	sim_trace(sim, handover->node, "hands %s over", sim->mirrors[number].name);
+	sim->nodes[handover->node].devices[number].handed_over = true;
+}
+
+void tables_hand_over(struct sim *sim, unsigned number)
+{
+	core_hand_over(sim->nodes[number].core, hand_over, &(struct handover){sim, number});
 }
 
 void tables_daemon_dies(struct sim *sim, unsigned number)

@@ -242,7 +242,8 @@ static bool take_over_slot(struct mirror *mirror)
 	area_load(context->area, context_regions(context), &header, &own->marks, &own->dirt);
 	reconnect_load(mirror->reconnect);
 	/* Only the previous daemon knew whether the last writes have failed, and which bits it had cleared recently. */
-	area_add_dirt(context->area, &context->area->marks);
+	if (!mirror->lifecycle.handed_over || !incarnation_continues(context, &header))
+		area_add_dirt(context->area, &context->area->marks);
 	unreadable_reclaim(context);
 	if (context->inherited)
 		cleared_add_all(context);

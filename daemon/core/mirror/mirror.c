@@ -51,8 +51,9 @@ static void create_modules(struct mirror *mirror, bool devices_exist)
 
 	mirror->active = active_new();
 	mirror->yield = yield_new(context, mirror->active);
-	mirror->linger = linger_new(context, mirror->active, mirror->yield);
-	mirror->writes = writes_new(context, mirror->active, mirror->yield, mirror->linger);
+	mirror->extents = extents_new(context, mirror->yield);
+	mirror->linger = linger_new(context, mirror->active, mirror->yield, mirror->extents);
+	mirror->writes = writes_new(context, mirror->active, mirror->yield, mirror->linger, mirror->extents);
 
 	mirror->tables = kernel_tables_new(context, mirror->active, mirror->writes);
 	mirror->reconnect = reconnect_new(context, mirror->tables);
@@ -112,6 +113,7 @@ void mirror_inherit(struct mirror_list *list, struct host *host, uint32_t number
 
 	context_identify(&mirror->context, &standing->mirror);
 	mirror->context.inherited = true;
+	mirror->lifecycle.handed_over = standing->handed_over;
 	heartbeat_inherit(&mirror->context, standing->receipts);
 	/* The slot may still be in use, and leg changes would wait for it. */
 	if (!standing->stands)
@@ -143,6 +145,7 @@ static void free_modules(struct mirror *mirror)
 	kernel_tables_free(mirror->tables);
 	writes_free(mirror->writes);
 	linger_free(mirror->linger);
+	extents_free(mirror->extents);
 	yield_free(mirror->yield);
 	active_free(mirror->active);
 }
@@ -506,6 +509,16 @@ enum wait_reason mirror_wait_reason(const struct mirror *mirror)
 const char *mirror_wait_text(const struct mirror *mirror)
 {
 	return mirror->lifecycle.wait_text;
+}
+
+/* An error that this daemon has not seen yet stays in the status of the table, unless that is being replaced. */
+bool mirror_can_hand_over(const struct mirror *mirror)
+{
+	const struct context *context = &mirror->context;
+
+	return context_is_active(context) && devices_are_current(mirror->devices) &&
+	       disks_all_work(context) && !flush_any_is_pending(context) &&
+	       area_is_durable(context->area, context->area->dirt_version);
 }
 
 struct request_summary mirror_requests(const struct mirror *mirror)

@@ -83,6 +83,9 @@ struct request_summary {
 	uint64_t oldest_ns;   /* when the oldest one arrived */
 	node_id_t blocked_by; /* the node whose range lock has blocked it; NODE_NONE: none */
 };
+/* See core_hand_over(). */
+bool mirror_can_hand_over(const struct mirror *mirror);
+
 struct request_summary mirror_requests(const struct mirror *mirror);
 
 /* The MIRROR record that describes this node now, without its stamp. */

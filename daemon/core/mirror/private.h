@@ -17,6 +17,7 @@ struct lifecycle {
 	enum wait_reason wait_reason;
 	char wait_text[512];
 
+	bool handed_over; /* see core_hand_over() */
 	struct bitmaps own_bitmaps;
 	uint64_t headers_ticket, superblock_ticket;
 	uint64_t
@@ -35,6 +36,7 @@ struct mirror {
 
 	struct active *active;
 	struct yield *yield;
+	struct extents *extents;
 	struct linger *linger;
 	struct writes *writes;
 

@@ -396,13 +396,15 @@ struct requests *requests_new(void)
 }
 
 /* Beyond the limit the request is dropped, and the kernel repeats it. */
-static void enqueue(struct mirror *mirror, const struct queued_request *tried)
+static void enqueue(struct mirror *mirror, struct queued_request *tried)
 {
 	struct requests *requests = mirror->requests;
 	struct queued_request *queued;
 
-	if (requests->count >= mirror->context.host->config.waiting_max)
+	if (requests->count >= mirror->context.host->config.waiting_max) {
+		write_fini(&tried->write);
 		return;
+	}
 	queued = memory_new(sizeof(*queued) + tried->request.data_bytes);
 	*queued = *tried;
 	if (tried->request.data_bytes > 0)
@@ -419,6 +421,7 @@ static void dequeue(struct mirror *mirror, struct queued_request *queued)
 	active_remove_write(mirror->active, &queued->write);
 	TAILQ_REMOVE(&mirror->requests->queue, queued, entry);
 	mirror->requests->count--;
+	write_fini(&queued->write);
 	free(queued);
 }
 
@@ -462,11 +465,13 @@ bool requests_submit(struct mirror *mirror, const struct ulog_request *request)
 	if (merge_repeated(mirror, request))
 		return false;
 	write_init(&first.write, &first.request);
-	if (dispatch(mirror, &first))
-		return request->type == ULOG_IN_SYNC || request->type == ULOG_FLUSH ||
-		       (request->type == ULOG_CLEAR_REGION && !linger_is_due(mirror->linger));
-	enqueue(mirror, &first);
-	return false;
+	if (!dispatch(mirror, &first)) {
+		enqueue(mirror, &first);
+		return false;
+	}
+	write_fini(&first.write);
+	return request->type == ULOG_IN_SYNC || request->type == ULOG_FLUSH ||
+	       (request->type == ULOG_CLEAR_REGION && !linger_is_due(mirror->linger));
 }
 
 static void log_if_slow(const struct context *context, const struct queued_request *queued)

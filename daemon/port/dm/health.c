@@ -167,6 +167,8 @@ static void standing_post(struct health *health, const char *answer)
 		for (size_t j = 0; j < event.standing.count; j++)
 			if (uuid_equal(&mirrors[j].mirror, &former[i].id))
 				memcpy(mirrors[j].receipts, former[i].receipts, sizeof(former[i].receipts));
+	for (size_t i = 0; i < event.standing.count; i++)
+		mirrors[i].handed_over = open_mirror_take_over(health->config.run_dir, &mirrors[i].mirror);
 	event.standing.mirrors = mirrors;
 	event_sink_post(&health->config.sink, &event);
 	free(former);

@@ -69,6 +69,35 @@ void open_mirror_forget(const char *run_dir, const struct open_mirror *mirror)
 	(void)unlink(path);
 }
 
+static void handover_path(const char *run_dir, const struct uuid *id, char ret_path[PATH_MAX])
+{
+	char text[UUID_TEXT_BYTES];
+
+	uuid_format(id, text);
+	(void)snprintf(ret_path, PATH_MAX, "%s/handover.%s", run_dir, text);
+}
+
+void open_mirror_hand_over(const char *run_dir, const struct uuid *id)
+{
+	char path[PATH_MAX];
+	int fd;
+
+	handover_path(run_dir, id, path);
+	fd = open(path, O_WRONLY | O_CREAT | O_CLOEXEC | O_NOFOLLOW, 0600);
+	if (fd < 0)
+		log_write(LOG_WARNING, "%s: %s", path, strerror(errno));
+	else
+		close(fd);
+}
+
+bool open_mirror_take_over(const char *run_dir, const struct uuid *id)
+{
+	char path[PATH_MAX];
+
+	handover_path(run_dir, id, path);
+	return unlink(path) == 0;
+}
+
 static bool name_parse(const char *file, struct open_mirror *ret_mirror)
 {
 	char id[UUID_TEXT_BYTES] = "";

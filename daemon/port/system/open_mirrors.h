@@ -22,6 +22,12 @@ struct open_mirror {
 void open_mirror_note(const char *run_dir, const struct open_mirror *mirror);
 void open_mirror_forget(const char *run_dir, const struct open_mirror *mirror);
 
+/* Leave the file "handover.UUID" for the next daemon; see core_hand_over(). */
+void open_mirror_hand_over(const char *run_dir, const struct uuid *id);
+
+/* Returns true if that file was there, and is gone now. */
+bool open_mirror_take_over(const char *run_dir, const struct uuid *id);
+
 /* Returns how many there are; the caller frees *ret_mirrors with free(3). Logs which files make no sense. */
 size_t open_mirrors_read(const char *run_dir, struct open_mirror **ret_mirrors);
 

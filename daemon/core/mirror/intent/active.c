@@ -57,7 +57,7 @@ static bool write_has_marked(const struct pending_write *write, region_t region)
 	for (size_t i = 0; i < ulog_region_count(write->request); i++)
 		if (ulog_region(write->request, i) == region)
 			return true;
-	return window_contains(write->ahead, region);
+	return window_contains(write->ahead, region) || region_set_contains(&write->widened, region);
 }
 
 bool active_contains(const struct active *active, region_t region)
@@ -89,6 +89,7 @@ void active_among(const struct active *active, const struct region_set *regions,
 		for (size_t i = 0; i < ulog_region_count(write->request); i++)
 			region_set_add(ret_active, (region_t)ulog_region(write->request, i));
 		region_set_add_range(ret_active, write->ahead.first, window_limit(write->ahead));
+		region_set_union_with(ret_active, &write->widened);
 	}
 	region_set_intersect(ret_active, regions);
 }

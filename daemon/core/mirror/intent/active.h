@@ -30,7 +30,8 @@ struct pending_write {
 	uint64_t version, ticket; /* of the slot write and the header read that it waits for */
 	uint64_t retry_ns;
 	node_id_t blocked_by;
-	struct window ahead; /* marked with it, for sequential writes that follow */
+	struct window ahead;	   /* marked with it, for sequential writes that follow */
+	struct region_set widened; /* likewise, the extents of its regions */
 };
 
 TAILQ_HEAD(pending_writes, pending_write);

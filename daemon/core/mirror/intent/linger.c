@@ -7,6 +7,7 @@
 #include "daemon/core/mirror/metadata/cleared.h"
 #include "daemon/core/mirror/metadata/flush.h"
 #include "daemon/core/mirror/metadata/nodes.h"
+#include "daemon/core/mirror/metadata/regions.h"
 
 #define RETRY_NS (100 * NS_PER_MS)
 
@@ -27,6 +28,7 @@ struct linger {
 	const struct context *context;
 	const struct active *active;
 	struct yield *yield;
+	struct extents *extents;
 	uint64_t resync_bytes_per_s;
 
 	struct region_set checked;
@@ -38,13 +40,15 @@ struct linger {
 	uint64_t ticket, retry_ns;
 };
 
-struct linger *linger_new(const struct context *context, const struct active *active, struct yield *yield)
+struct linger *linger_new(const struct context *context, const struct active *active, struct yield *yield,
+			  struct extents *extents)
 {
 	struct linger *linger = memory_new(sizeof(*linger));
 
 	linger->context = context;
 	linger->active = active;
 	linger->yield = yield;
+	linger->extents = extents;
 	linger->resync_bytes_per_s = ASSUMED_BYTES_PER_S;
 	linger->state.states = STATES;
 	return linger;
@@ -63,6 +67,8 @@ void linger_free(struct linger *linger)
 
 void linger_begin(struct linger *linger, region_t region)
 {
+	if (extents_touch(linger->extents, region))
+		return;
 	if (region_set_add(&linger->recent, region) && linger->recent_count < UINT64_MAX)
 		linger->recent_count++;
 }
@@ -70,6 +76,34 @@ void linger_begin(struct linger *linger, region_t region)
 void linger_end(struct linger *linger, region_t region)
 {
 	region_set_remove(&linger->clearing, region);
+}
+
+struct window linger_widen(struct linger *linger, region_t region)
+{
+	struct window extent = extents_window(linger->extents, region);
+
+	area_mark_all(linger->context->area, extent);
+	region_set_remove_range(&linger->clearing, extent.first, window_limit(extent));
+	region_set_remove_range(&linger->recent, extent.first, window_limit(extent));
+	region_set_remove_range(&linger->older, extent.first, window_limit(extent));
+	extents_add(linger->extents, region);
+	return extent;
+}
+
+void linger_add_written(const struct linger *linger, struct region_set *regions)
+{
+	struct region_set active = REGION_SET_EMPTY;
+
+	active_among(linger->active, &linger->context->area->marks, &active);
+	region_set_union_with(regions, &active);
+	region_set_union_with(regions, &linger->recent);
+	region_set_union_with(regions, &linger->older);
+	region_set_fini(&active);
+}
+
+void linger_set_all_checked(struct linger *linger, struct window window)
+{
+	region_set_add_range(&linger->checked, window.first, window_limit(window));
 }
 
 void linger_set_checked(struct linger *linger, region_t region)
@@ -84,6 +118,7 @@ bool linger_is_checked(const struct linger *linger, region_t region)
 
 void linger_restart(struct linger *linger)
 {
+	extents_forget(linger->extents);
 	region_set_clear(&linger->checked);
 	region_set_clear(&linger->recent);
 	region_set_copy(&linger->older, &linger->context->area->marks);
@@ -96,14 +131,17 @@ void linger_set_resync_speed(struct linger *linger, uint64_t bytes_per_s)
 }
 
 /* Each of the two generations gets half of the resync time. */
-static bool is_over_limit(const struct linger *linger)
+static uint64_t generation_limit(const struct linger *linger)
 {
 	const struct context *context = linger->context;
 	uint64_t limit = context->host->config.linger_regions;
 
-	if (limit == 0)
-		limit = linger->resync_bytes_per_s * RESYNC_S / 2 / context->label.region_bytes;
-	return linger->recent_count > limit;
+	return limit != 0 ? limit : linger->resync_bytes_per_s * RESYNC_S / 2 / context->label.region_bytes;
+}
+
+static bool is_over_limit(const struct linger *linger)
+{
+	return linger->recent_count > generation_limit(linger);
 }
 
 bool linger_is_due(const struct linger *linger)
@@ -137,19 +175,26 @@ static bool may_clear(const struct linger *linger)
 	       (!linger_needs_resync(linger) || region_set_is_subset(&area->marks, &area->dirt));
 }
 
-/* All bits at deactivation. Otherwise those in the way of a resync, or else the older generation if there are too many. */
+/* All bits at deactivation. Otherwise those in the way of a resync and those of extents that are given up, or else the older
+ * generation if there are too many. */
 static void choose_regions(struct linger *linger)
 {
 	struct region_set active = REGION_SET_EMPTY;
 
 	if (!context_is_active(linger->context))
 		region_set_copy(&linger->clearing, &linger->context->area->marks);
+	extents_take_due(linger->extents, &linger->clearing);
+	region_set_intersect(&linger->clearing, &linger->context->area->marks);
 	yield_add_marks(linger->yield, &linger->clearing);
 	if (region_set_is_empty(&linger->clearing) && is_over_limit(linger)) {
 		region_set_subtract(&linger->older, &linger->recent);
 		region_set_move(&linger->clearing, &linger->older);
 		region_set_move(&linger->older, &linger->recent);
-		linger->recent_count = 0;
+		/* The extents of a previous daemon arrive all at once, and must not stay until the next generation is full. */
+		linger->recent_count = linger->context->inherited &&
+					       region_set_count(&linger->older) > 2 * generation_limit(linger)
+					   ? UINT64_MAX
+					   : 0;
 	}
 	if (region_set_is_empty(&linger->clearing))
 		return;
@@ -206,7 +251,8 @@ static bool clearing_finish(struct linger *linger)
 	cleared_add(context, &linger->clearing);
 	region_set_subtract(&linger->checked, &linger->clearing);
 	region_set_subtract(&linger->recent, &linger->clearing);
-	linger->recent_count = region_set_count(&linger->recent);
+	if (linger->recent_count != UINT64_MAX)
+		linger->recent_count = region_set_count(&linger->recent);
 	region_set_subtract(&linger->older, &linger->clearing);
 	yield_cleared(linger->yield, &linger->clearing);
 	region_set_clear(&linger->clearing);
@@ -216,6 +262,7 @@ static bool clearing_finish(struct linger *linger)
 bool linger_advance(struct linger *linger)
 {
 	yield_update(linger->yield);
+	extents_update(linger->extents);
 	switch (linger->state.now) {
 	case CLEARING_IDLE: return clearing_begin(linger);
 	case CLEARING_CONFIRMING: return clearing_finish(linger);

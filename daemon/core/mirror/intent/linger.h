@@ -3,15 +3,16 @@
  * Clears the write-intent bits of idle regions.
  *
  * A bit lingers after the last write, so that the next write to its region costs no metadata I/O. It is cleared when too many
- * linger, when a resync needs the region, or at deactivation. That takes a flush of the legs that began while the region was
+ * linger, when its extent is given up, when a resync needs the region, or at deactivation. That takes a flush of the legs that began while the region was
  * idle, and a durable resync bitmap.
  */
 #ifndef DAEMON_CORE_MIRROR_INTENT_LINGER_H
 #define DAEMON_CORE_MIRROR_INTENT_LINGER_H
 
-#include "daemon/core/mirror/intent/yield.h"
+#include "daemon/core/mirror/intent/extents.h"
 
-struct linger *linger_new(const struct context *context, const struct active *active, struct yield *yield);
+struct linger *linger_new(const struct context *context, const struct active *active, struct yield *yield,
+			  struct extents *extents);
 void linger_free(struct linger *linger);
 
 /* The region is no longer active. */
@@ -20,8 +21,15 @@ void linger_begin(struct linger *linger, region_t region);
 /* The region is written again. */
 void linger_end(struct linger *linger, region_t region);
 
+/* Mark the region's whole extent. Its bits linger together from now on. Returns the extent. */
+struct window linger_widen(struct linger *linger, region_t region);
+
+/* Add the marked regions that were written lately, or are being written, without the rest of their extents. */
+void linger_add_written(const struct linger *linger, struct region_set *regions);
+
 /* The region's bit is durable, and the range locks were read since. Until the bit is cleared, writes there need no I/O. */
 void linger_set_checked(struct linger *linger, region_t region);
+void linger_set_all_checked(struct linger *linger, struct window window);
 bool linger_is_checked(const struct linger *linger, region_t region);
 
 /*

@@ -5,6 +5,7 @@
 
 #include "common/memory.h"
 #include "daemon/core/mirror/metadata/nodes.h"
+#include "daemon/core/mirror/metadata/regions.h"
 
 #define LOCK_POLL_NS (5 * NS_PER_MS)
 #define AHEAD_MAX    16
@@ -21,16 +22,21 @@ struct writes {
 	struct active *active;
 	const struct yield *yield;
 	struct linger *linger;
+	struct extents *extents;
 	uint64_t sequential; /* the region after the last one that was marked */
 	uint32_t ahead;	     /* how many regions were marked ahead of the last write */
 };
 
 struct writes *writes_new(const struct context *context, struct active *active, const struct yield *yield,
-			  struct linger *linger)
+			  struct linger *linger, struct extents *extents)
 {
 	struct writes *writes = memory_new(sizeof(*writes));
 
-	*writes = (struct writes){.context = context, .active = active, .yield = yield, .linger = linger};
+	*writes = (struct writes){.context = context,
+				  .active = active,
+				  .yield = yield,
+				  .linger = linger,
+				  .extents = extents};
 	return writes;
 }
 
@@ -42,6 +48,11 @@ void writes_free(struct writes *writes)
 void write_init(struct pending_write *write, const struct ulog_request *request)
 {
 	*write = (struct pending_write){.request = request, .stage.states = STAGES};
+}
+
+void write_fini(struct pending_write *write)
+{
+	region_set_fini(&write->widened);
 }
 
 static size_t region_count(const struct pending_write *write)
@@ -71,12 +82,13 @@ static bool any_is_closed(const struct writes *writes, const struct pending_writ
 	return false;
 }
 
-static bool all_are_checked(const struct writes *writes, const struct pending_write *write)
+static size_t count_unchecked(const struct writes *writes, const struct pending_write *write)
 {
+	size_t count = 0;
+
 	for (size_t i = 0; i < region_count(write); i++)
-		if (!linger_is_checked(writes->linger, region_of(write, i)))
-			return false;
-	return true;
+		count += !linger_is_checked(writes->linger, region_of(write, i));
+	return count;
 }
 
 static void mark(struct writes *writes, region_t region)
@@ -106,13 +118,26 @@ static void mark_ahead(struct writes *writes, struct pending_write *write)
 		mark(writes, (region_t)writes->sequential++);
 }
 
-static void mark_all(struct writes *writes, struct pending_write *write)
+static void mark_extents(struct writes *writes, struct pending_write *write)
+{
+	for (size_t i = 0; i < region_count(write); i++)
+		if (!linger_is_checked(writes->linger, region_of(write, i))) {
+			struct window extent = linger_widen(writes->linger, region_of(write, i));
+
+			region_set_add_range(&write->widened, extent.first, window_limit(extent));
+		}
+}
+
+static void mark_all(struct writes *writes, struct pending_write *write, size_t unchecked)
 {
 	struct area *area = writes->context->area;
 
 	for (size_t i = 0; i < region_count(write); i++)
 		mark(writes, region_of(write, i));
-	mark_ahead(writes, write);
+	if (extents_note_misses(writes->extents, unchecked))
+		mark_extents(writes, write);
+	else
+		mark_ahead(writes, write);
 	write->version = area_hurry(area);
 	area->wants_headers = true;
 	machine_move(&write->stage, WRITE_MARKED);
@@ -166,6 +191,22 @@ static bool is_blocked(struct writes *writes, struct pending_write *write)
 
 /* --- admitting and releasing --- */
 
+/* The extent may have been given up while the write waited. Its regions were active then, and so are still marked. */
+static void hold_extents(struct writes *writes, const struct pending_write *write)
+{
+	for (region_t region = 0; region_set_next(&write->widened, region, &region);) {
+		struct window extent = extents_window(writes->extents, region);
+
+		/* The mirror may have grown since. */
+		extent.count = (uint32_t)region_set_count_range(&write->widened, extent.first,
+								window_limit(extent));
+		extents_add(writes->extents, region);
+		if (nodes_locking(writes->context, extent) == NODE_NONE)
+			linger_set_all_checked(writes->linger, extent);
+		region = (region_t)window_limit(extent);
+	}
+}
+
 static void hold_all(struct writes *writes, const struct pending_write *write, struct holder *holder)
 {
 	for (size_t i = 0; i < region_count(write); i++) {
@@ -189,11 +230,14 @@ bool write_admit(struct writes *writes, struct pending_write *write, struct hold
 	const struct context *context = writes->context;
 
 	if (write->stage.now == WRITE_ARRIVED) {
+		size_t unchecked = count_unchecked(writes, write);
+
 		write->ahead.count = 0;
+		region_set_clear(&write->widened);
 		if (any_is_closed(writes, write))
 			return false;
-		if (!all_are_checked(writes, write))
-			mark_all(writes, write);
+		if (unchecked > 0)
+			mark_all(writes, write, unchecked);
 	}
 	if (write->stage.now == WRITE_MARKED) {
 		if (!area_is_durable(context->area, write->version))
@@ -212,6 +256,7 @@ bool write_admit(struct writes *writes, struct pending_write *write, struct hold
 			return false;
 	}
 	hold_all(writes, write, holder);
+	hold_extents(writes, write);
 	return true;
 }
 

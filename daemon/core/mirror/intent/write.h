@@ -9,10 +9,11 @@
 #include "daemon/core/mirror/intent/linger.h"
 
 struct writes *writes_new(const struct context *context, struct active *active, const struct yield *yield,
-			  struct linger *linger);
+			  struct linger *linger, struct extents *extents);
 void writes_free(struct writes *writes);
 
 void write_init(struct pending_write *write, const struct ulog_request *request);
+void write_fini(struct pending_write *write);
 
 /* Take the next step. Returns true when the kernel may write; `holder` then has the regions. */
 bool write_admit(struct writes *writes, struct pending_write *write, struct holder *holder);

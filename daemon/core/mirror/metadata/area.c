@@ -47,6 +47,18 @@ void area_mark(struct area *area, region_t region)
 	area->urgent = true;
 }
 
+void area_mark_all(struct area *area, struct window window)
+{
+	uint64_t end = (uint64_t)window.first + window.count;
+
+	if (region_set_count_range(&area->marks, window.first, end) == window.count)
+		return;
+	region_set_add_range(&area->marks, window.first, end);
+	blocks_add(&area->changed.marks, window.first, end);
+	area->version++;
+	area->urgent = true;
+}
+
 void area_unmark(struct area *area, const struct region_set *regions)
 {
 	region_set_subtract(&area->marks, regions);

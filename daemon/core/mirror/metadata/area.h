@@ -50,6 +50,7 @@ void area_load(struct area *area, uint64_t regions, const struct area_header *he
 
 /* Each returns at once; the change is durable when its version is. Cleared marks may take their time. */
 void area_mark(struct area *area, region_t region);
+void area_mark_all(struct area *area, struct window window);
 void area_unmark(struct area *area, const struct region_set *regions);
 void area_add_dirt(struct area *area, const struct region_set *regions);
 void area_add_all_dirt(struct area *area, uint64_t regions); /* of a mirror with so many regions */

@@ -14,6 +14,7 @@
 struct read_repair {
 	struct job job;
 	const struct context *context;
+	const struct linger *linger;
 	struct devices *devices;
 	struct schedule *schedule;
 	struct bad_blocks *bad;
@@ -38,8 +39,8 @@ void read_repair_request(struct read_repair *repair)
 	repair->next_request_ns = context->host->now_ns + INTERVAL_NS;
 	region_set_union_with(&repair->pending, &repair->reads.current);
 	region_set_union_with(&repair->pending, &repair->reads.previous);
-	/* The kernel does not ask about reads in regions with writes in flight. */
-	region_set_union_with(&repair->pending, &context->area->marks);
+	/* The kernel does not ask about reads in regions with writes in flight. All marks would be too many (hazard C3). */
+	linger_add_written(repair->linger, &repair->pending);
 }
 
 void read_repair_check_legs(struct read_repair *repair)
@@ -120,8 +121,9 @@ static void failed(struct job *job, struct window window, const struct event *ev
 	(void)finish(job, window);
 }
 
-struct read_repair *read_repair_new(const struct context *context, struct devices *devices,
-				    struct schedule *schedule, struct bad_blocks *bad)
+struct read_repair *read_repair_new(const struct context *context, const struct linger *linger,
+				    struct devices *devices, struct schedule *schedule,
+				    struct bad_blocks *bad)
 {
 	struct read_repair *repair = memory_new(sizeof(*repair));
 
@@ -133,6 +135,7 @@ struct read_repair *read_repair_new(const struct context *context, struct device
 				   .failed = failed,
 				   .finish = finish};
 	repair->context = context;
+	repair->linger = linger;
 	repair->devices = devices;
 	repair->schedule = schedule;
 	repair->bad = bad;

@@ -7,8 +7,9 @@
 #include "daemon/core/mirror/resync/bad_blocks.h"
 #include "daemon/core/mirror/resync/job.h"
 
-struct read_repair *read_repair_new(const struct context *context, struct devices *devices,
-				    struct schedule *schedule, struct bad_blocks *bad);
+struct read_repair *read_repair_new(const struct context *context, const struct linger *linger,
+				    struct devices *devices, struct schedule *schedule,
+				    struct bad_blocks *bad);
 void read_repair_free(struct read_repair *repair);
 
 struct job *read_repair_job(struct read_repair *repair);

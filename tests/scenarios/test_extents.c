@@ -1,0 +1,204 @@
+/* SPDX-License-Identifier: GPL-2.0-or-later */
+/* Write-intent marks that follow the workload (hazards C1 to C3). */
+#include "tests/scenarios/shared_steps.h"
+
+#define REGIONS 8192
+#define EXTENT	(REGIONS / 64)
+#define BUSY	40 /* extents that a busy writer touches */
+#define LAST	((BUSY - 1) * EXTENT)
+
+static struct small_cluster *cluster_with(uint32_t linger_regions)
+{
+	struct small_cluster *cluster = cluster_new_of(&(struct cluster_shape){
+	    .nodes = 2, .mirrors = 1, .regions = REGIONS, .clean = true, .linger_regions = linger_regions});
+
+	activate(cluster, 1);
+	activate(cluster, 2);
+	return cluster;
+}
+
+static void write_once(struct small_cluster *cluster, region_t region)
+{
+	writes(cluster, 1, region);
+	clears(cluster, 1, region);
+}
+
+static void write_extents(struct small_cluster *cluster, uint64_t pause_ms)
+{
+	for (region_t extent = 0; extent < BUSY; extent++) {
+		write_once(cluster, extent * EXTENT + 7);
+		pass_ms(cluster, pause_ms);
+	}
+}
+
+static struct small_cluster *busy_cluster(void)
+{
+	struct small_cluster *cluster = cluster_with(0);
+
+	write_extents(cluster, 1);
+	assert_true(marked_on_disk(cluster, 0, 1, LAST) && marked_on_disk(cluster, 1, 1, LAST + EXTENT - 1));
+	return cluster;
+}
+
+static uint64_t marked(struct small_cluster *cluster)
+{
+	struct core_status *status = status_of(cluster, 1);
+	uint64_t count = status->mirrors[0].own_marked_regions;
+
+	core_status_free(status);
+	return count;
+}
+
+static uint64_t effects(struct small_cluster *cluster, enum effect_type type)
+{
+	return work_of(cluster).effects[type];
+}
+
+/* --- widening --- */
+
+static void busy_writer_needs_one_mark_for_each_extent(void **state)
+{
+	struct small_cluster *cluster = busy_cluster();
+	uint64_t io = effects(cluster, EFFECT_WRITE) + effects(cluster, EFFECT_READ);
+
+	(void)state;
+	for (region_t region = LAST; region < LAST + EXTENT; region++)
+		write_once(cluster, region);
+	assert_int_equal(effects(cluster, EFFECT_WRITE) + effects(cluster, EFFECT_READ), io);
+	assert_false(marked_on_disk(cluster, 0, 1, LAST + EXTENT));
+	cluster_free(cluster);
+}
+
+static void sparse_writer_keeps_single_marks(void **state)
+{
+	struct small_cluster *cluster = cluster_with(0);
+
+	(void)state;
+	write_extents(cluster, 50);
+	assert_int_equal(marked(cluster), BUSY);
+	cluster_free(cluster);
+}
+
+static void option_limits_the_extents(void **state)
+{
+	struct small_cluster *cluster = cluster_with(3 * EXTENT);
+
+	(void)state;
+	write_extents(cluster, 1);
+	assert_in_range(marked(cluster), 2 * EXTENT, 3 * EXTENT + BUSY);
+	cluster_free(cluster);
+}
+
+static void degraded_mirror_keeps_single_marks(void **state)
+{
+	struct small_cluster *cluster = cluster_with(0);
+	const struct label label = label_on_disk(cluster, 0);
+
+	(void)state;
+	leg_changes(cluster, 1, LEG_OUT, &label.legs[1].disk);
+	write_extents(cluster, 1);
+	assert_int_equal(marked(cluster), BUSY);
+	cluster_free(cluster);
+}
+
+/* --- giving up --- */
+
+static void extent_stays_only_while_it_is_written(void **state)
+{
+	struct small_cluster *cluster = busy_cluster();
+
+	(void)state;
+	for (unsigned i = 0; i < 5; i++) {
+		pass_ms(cluster, 20000);
+		write_once(cluster, LAST + i);
+	}
+	assert_in_range(marked(cluster), EXTENT, EXTENT + BUSY);
+	pass_ms(cluster, 61000);
+	assert_in_range(marked(cluster), 1, BUSY);
+	cluster_free(cluster);
+}
+
+static void verify_ends_all_extents_at_once(void **state)
+{
+	const struct command verify = {.type = COMMAND_VERIFY, .name = MIRROR};
+	struct small_cluster *cluster = busy_cluster();
+
+	(void)state;
+	assert_int_equal(command(cluster, 2, &verify, NULL), 0);
+	write_extents(cluster, 1);
+	assert_int_equal(marked(cluster), BUSY);
+	cluster_free(cluster);
+}
+
+static void read_repair_leaves_out_the_rest_of_the_extents(void **state)
+{
+	struct small_cluster *cluster = busy_cluster();
+
+	(void)state;
+	health_is(cluster, 1, "RA");
+	pass_ms(cluster, 60000);
+	assert_in_range(effects(cluster, EFFECT_COPY), 1, BUSY);
+	cluster_free(cluster);
+}
+
+/* --- restarts --- */
+
+static void orderly_restart_resyncs_nothing(void **state)
+{
+	struct small_cluster *cluster = busy_cluster();
+
+	(void)state;
+	writes(cluster, 1, 3);
+	node_stop_daemon(cluster, 1);
+	node_start(cluster, 1, false);
+	pass_ms(cluster, 60000);
+	assert_int_equal(effects(cluster, EFFECT_COPY), 0);
+	cluster_free(cluster);
+}
+
+static void error_during_an_orderly_restart_is_resynced(void **state)
+{
+	struct small_cluster *cluster = busy_cluster();
+
+	(void)state;
+	node_stop_daemon(cluster, 1);
+	health_is_unannounced(cluster, 1, "AD");
+	node_start(cluster, 1, false);
+	pass_ms(cluster, 1000);
+	assert_true(dirty_on_disk(cluster, 0, 1, LAST));
+	cluster_free(cluster);
+}
+
+/* Its failure would be the only sign that the disk has lost its cache. */
+static void pending_flush_prevents_the_handover(void **state)
+{
+	struct small_cluster *cluster = busy_cluster();
+
+	(void)state;
+	flushes_wait(cluster, true);
+	pass_ms(cluster, 61000);
+	node_stop_daemon(cluster, 1);
+	flushes_wait(cluster, false);
+	node_start(cluster, 1, false);
+	pass_ms(cluster, 10000);
+	assert_true(effects(cluster, EFFECT_COPY) > 0);
+	cluster_free(cluster);
+}
+
+int main(void)
+{
+	const struct CMUnitTest tests[] = {
+	    cmocka_unit_test(busy_writer_needs_one_mark_for_each_extent),
+	    cmocka_unit_test(sparse_writer_keeps_single_marks),
+	    cmocka_unit_test(option_limits_the_extents),
+	    cmocka_unit_test(degraded_mirror_keeps_single_marks),
+	    cmocka_unit_test(extent_stays_only_while_it_is_written),
+	    cmocka_unit_test(verify_ends_all_extents_at_once),
+	    cmocka_unit_test(read_repair_leaves_out_the_rest_of_the_extents),
+	    cmocka_unit_test(orderly_restart_resyncs_nothing),
+	    cmocka_unit_test(error_during_an_orderly_restart_is_resynced),
+	    cmocka_unit_test(pending_flush_prevents_the_handover),
+	};
+
+	return cmocka_run_group_tests(tests, NULL, NULL);
+}
