@@ -28,7 +28,7 @@ struct table_plan {
 	bool replace;	 /* load a new table for the mirror, also if a good one stands */
 	bool fail_held;	 /* suspend the former table without noflush: writes that it holds fail (hazard K7) */
 	bool suspended;	 /* leave the mirror suspended (noflush), its table as it is */
-	/* With `replace`: the limits of the legs may have changed, so reload NAME too. Give up if it has not drained in this time. */
+	/* Reload NAME, which then has the size and the limits of the devices below. Give up if it has not drained in this time. */
 	unsigned restack_s;
 	uint64_t size_bytes;
 	uint32_t region_bytes;

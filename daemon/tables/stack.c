@@ -111,6 +111,7 @@ static int reload_mirrors(const struct table_plan *plan, const struct device_num
 	struct layer *logged = &stack->logged, *reader = &stack->reader;
 	int error;
 
+	table_line_logged(plan, legs, &logged->spec.line);
 	logged->spec.replace = reader->spec.replace = true;
 	logged->spec.flush = plan->fail_held;
 	error = spec_load(&logged->spec, &logged->device);
@@ -132,7 +133,10 @@ static int reload_mirrors(const struct table_plan *plan, const struct device_num
 	return error;
 }
 
-/* NAME takes its limits from the devices below when its table becomes live (hazard S6). Its suspend may never end (S4). */
+/*
+ * NAME takes its size and limits from the devices below when its table becomes live (hazard S6). Once it is converted its
+ * suspend may never end, so it is reloaded only on request (hazard S4).
+ */
 static int update_top(const struct table_plan *plan, struct stack *stack)
 {
 	struct layer *top = &stack->top;
@@ -140,11 +144,14 @@ static int update_top(const struct table_plan *plan, struct stack *stack)
 	int error;
 
 	table_line_top(plan, stack->reader.device.number, stack->logged.device.number, &top->spec.line);
-	top->spec.replace = plan->restack_s > 0;
-	if (is_unconverted(stack))
+	if (is_unconverted(stack)) {
 		top->spec.flush = plan->fail_held;
-	else if (!is_new)
-		top->spec.patience_s = plan->restack_s > 0 ? plan->restack_s : 1;
+	} else if (!is_new && plan->restack_s == 0) {
+		top->spec.line = top->device.line;
+	} else if (!is_new) {
+		top->spec.replace = true;
+		top->spec.patience_s = plan->restack_s;
+	}
 	error = spec_apply(&top->spec, &top->device);
 	if (error != 0 || !is_new)
 		return error;
@@ -155,20 +162,23 @@ static int update_top(const struct table_plan *plan, struct stack *stack)
 int stack_update(const struct table_plan *plan, const struct device_number legs[LEGS])
 {
 	struct stack stack;
-	const struct layer *writer;
+	bool runs;
 	int error = read_stack(plan, &stack);
 
 	if (error != 0)
 		return error;
-	writer = writer_of(&stack);
-	table_line_logged(plan, legs, &stack.logged.spec.line);
-	if (!plan->replace && stack.top.device.live && is_running(writer) &&
-	    table_line_equal(&writer->device.line, &stack.logged.spec.line))
-		return 0;
-	if (stack.top.device.live && is_running(writer))
-		error = check_legs_running(plan);
-	if (error == 0)
-		error = reload_mirrors(plan, legs, &stack);
+	runs = stack.top.device.live && is_running(writer_of(&stack));
+	if (runs && !plan->replace) {
+		if (is_unconverted(&stack))
+			return 0;
+		/* A helper that was killed may have left it suspended. */
+		if (stack.reader.device.suspended)
+			error = spec_resume(&stack.reader.spec, &stack.reader.device);
+	} else {
+		error = runs ? check_legs_running(plan) : 0;
+		if (error == 0)
+			error = reload_mirrors(plan, legs, &stack);
+	}
 	return error != 0 ? error : update_top(plan, &stack);
 }
 

@@ -116,13 +116,15 @@ static void row(const char *name, struct load *load, void (*operation)(struct lo
 	       (unsigned long long)(after.io_bytes - before.io_bytes) / 1024);
 }
 
+/* Marks are never widened here, so that each first write needs one. */
 static struct load load_begin(unsigned nodes, unsigned mirrors, uint64_t regions, bool clean)
 {
 	const struct cluster_shape shape = {.nodes = nodes,
 					    .mirrors = mirrors,
 					    .regions = regions,
 					    .clean = clean,
-					    .linger_regions = LINGER_REGIONS};
+					    .linger_regions = LINGER_REGIONS,
+					    .widening_misses = UINT32_MAX};
 	struct load load = {.cluster = cluster_new_of(&shape),
 			    .nodes = nodes,
 			    .mirrors = mirrors,
@@ -148,6 +150,23 @@ static void rows_of_size(uint64_t regions, const char *const names[4])
 	while (load.next < 2 * LINGER_REGIONS - 10)
 		op_write_first(&load, 0);
 	row(names[3], &load, op_write_first, LINGER_REGIONS);
+	cluster_free(load.cluster);
+}
+
+/* With the defaults, marks are widened to extents. */
+static void rows_of_busy_writer(void)
+{
+	const struct cluster_shape shape = {.nodes = 2, .mirrors = 1, .regions = FEW_REGIONS, .clean = true};
+	struct load load = {.cluster = cluster_new_of(&shape),
+			    .nodes = 2,
+			    .mirrors = 1,
+			    .regions = FEW_REGIONS};
+
+	activate_mirror(load.cluster, 1, 0);
+	activate_mirror(load.cluster, 2, 0);
+	pass_ms(load.cluster, 200);
+	row("busy writer, first second", &load, op_write_first, 1000);
+	row("busy writer, later", &load, op_write_first, 1000);
 	cluster_free(load.cluster);
 }
 
@@ -194,6 +213,7 @@ int main(void)
 	(void)setvbuf(stdout, NULL, _IOLBF, 0);
 	rows_of_size(FEW_REGIONS, few);
 	rows_of_size(MANY_REGIONS, many);
+	rows_of_busy_writer();
 	row_of_copies(FEW_REGIONS, "copy of a window");
 	row_of_copies(MANY_REGIONS / 16,
 		      "copy of a window, 2^26 regions"); /* all of them dirty: more takes long to begin */

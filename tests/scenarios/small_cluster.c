@@ -83,7 +83,7 @@ struct small_cluster {
 	unsigned moved[LEGS]; /* how often its disks got other names */
 	const char *wwids[LEGS];
 	bool copies_wait, writes_wait, flushes_wait, tables_wait, searches_wait, reads_wait[LEGS];
-	bool helper_is_stuck;
+	bool helper_is_stuck, restack_is_stuck;
 	uint64_t stuck_token;							      /* of its plan */
 	node_id_t headers_wait, labels_wait, node_superblock_waits, node_writes_wait; /* of that node */
 	TAILQ_HEAD(event_queue, waiting_event)
@@ -440,7 +440,7 @@ static void do_tables(struct small_cluster *cluster, node_id_t id, const struct 
 	char line[CONSTRUCTOR_BYTES];
 
 	devices->plan = *effect->tables;
-	if (cluster->helper_is_stuck) {
+	if (cluster->helper_is_stuck || (cluster->restack_is_stuck && effect->tables->restack_s > 0)) {
 		cluster->stuck_token = effect->token;
 		return;
 	}
@@ -870,7 +870,8 @@ void node_start(struct small_cluster *cluster, node_id_t id, bool booted)
 				     .machine = node->machine,
 				     .alone = cluster->shape.alone,
 				     .window_bytes = 4 * REGION_BYTES,
-				     .linger_regions = cluster->shape.linger_regions};
+				     .linger_regions = cluster->shape.linger_regions,
+				     .widening_misses = cluster->shape.widening_misses};
 	unsigned mirrors = cluster->shape.mirrors;
 	struct standing_mirror *standing;
 	struct event *event;
@@ -1101,6 +1102,11 @@ void table_is_loaded(struct small_cluster *cluster, node_id_t node)
 void helper_gets_stuck(struct small_cluster *cluster)
 {
 	cluster->helper_is_stuck = true;
+}
+
+void restack_is_stuck(struct small_cluster *cluster, bool stuck)
+{
+	cluster->restack_is_stuck = stuck;
 }
 
 void stuck_helper_ends(struct small_cluster *cluster, node_id_t node, int error)

@@ -32,8 +32,9 @@ struct cluster_shape {
 	unsigned nodes, mirrors;
 	uint64_t regions;
 	bool clean;
-	bool alone;		 /* --cluster=none */
-	uint32_t linger_regions; /* 0: the core decides */
+	bool alone;		  /* --cluster=none */
+	uint32_t linger_regions;  /* 0: the core decides */
+	uint32_t widening_misses; /* 0: the core decides */
 };
 struct small_cluster *cluster_new_of(const struct cluster_shape *shape);
 void cluster_free(struct small_cluster *cluster);
@@ -101,6 +102,7 @@ void table_is_loaded(struct small_cluster *cluster, node_id_t node);
 
 /* The next table helper does nothing, until it is told to report that result. */
 void helper_gets_stuck(struct small_cluster *cluster);
+void restack_is_stuck(struct small_cluster *cluster, bool stuck); /* each that reloads the top device */
 void stuck_helper_ends(struct small_cluster *cluster, node_id_t node, int error);
 struct table_plan last_plan_of(struct small_cluster *cluster, node_id_t node);
 

@@ -101,6 +101,64 @@ static void degraded_mirror_keeps_single_marks(void **state)
 	cluster_free(cluster);
 }
 
+static void very_busy_writer_marks_several_extents_at_once(void **state)
+{
+	struct small_cluster *cluster = cluster_new_of(&(struct cluster_shape){.nodes = 1,
+									       .mirrors = 1,
+									       .regions = 1 << 20,
+									       .clean = true});
+	const region_t extent = (64 << 20) / REGION_BYTES, span = 16 * extent;
+	uint64_t before;
+
+	(void)state;
+	activate(cluster, 1);
+	before = effects(cluster, EFFECT_WRITE);
+	for (region_t region = 0; region < 64 * span; region += extent)
+		write_once(cluster, region);
+	assert_in_range(effects(cluster, EFFECT_WRITE) - before, 128, 512);
+	cluster_free(cluster);
+}
+
+/* --- range locks --- */
+
+/* Node 2 has locked the first regions for a verify, and node 1 is busy. */
+static struct small_cluster *cluster_with_a_lock(void)
+{
+	const struct command verify = {.type = COMMAND_VERIFY, .name = MIRROR};
+	struct small_cluster *cluster = cluster_with(0);
+
+	copies_wait(cluster, true);
+	command_begins(cluster, 2, &verify);
+	pass_ms(cluster, 100);
+	assert_true(window_contains(header_on_disk(cluster, 0, 2).lock, 1));
+	for (region_t extent = 1; extent < BUSY; extent++)
+		write_once(cluster, extent * EXTENT + 7);
+	return cluster;
+}
+
+static void locked_part_of_an_extent_is_not_written(void **state)
+{
+	struct small_cluster *cluster = cluster_with_a_lock();
+
+	(void)state;
+	write_once(cluster, EXTENT - 1);
+	assert_true(marked_on_disk(cluster, 0, 1, 1));
+	assert_false(ask(cluster, 1, ULOG_FLUSH, 1).given);
+	cluster_free(cluster);
+}
+
+/* It counts as checked once the write is admitted. */
+static void extent_stays_marked_while_its_write_waits(void **state)
+{
+	struct small_cluster *cluster = cluster_with_a_lock();
+
+	(void)state;
+	assert_false(ask(cluster, 1, ULOG_FLUSH, 1).given);
+	pass_ms(cluster, 61000);
+	assert_in_range(marked(cluster), EXTENT, EXTENT + BUSY);
+	cluster_free(cluster);
+}
+
 /* --- giving up --- */
 
 static void extent_stays_only_while_it_is_written(void **state)
@@ -192,6 +250,9 @@ int main(void)
 	    cmocka_unit_test(sparse_writer_keeps_single_marks),
 	    cmocka_unit_test(option_limits_the_extents),
 	    cmocka_unit_test(degraded_mirror_keeps_single_marks),
+	    cmocka_unit_test(very_busy_writer_marks_several_extents_at_once),
+	    cmocka_unit_test(locked_part_of_an_extent_is_not_written),
+	    cmocka_unit_test(extent_stays_marked_while_its_write_waits),
 	    cmocka_unit_test(extent_stays_only_while_it_is_written),
 	    cmocka_unit_test(verify_ends_all_extents_at_once),
 	    cmocka_unit_test(read_repair_leaves_out_the_rest_of_the_extents),

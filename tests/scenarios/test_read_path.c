@@ -102,20 +102,63 @@ static void top_device_is_reloaded_only_for_other_legs(void **state)
 	cluster_free(cluster);
 }
 
-static void top_device_gets_more_time_after_each_failure(void **state)
+/* Node 1 has reloaded its mirrors, and the reload of its top device does not end. */
+static void restack_gets_stuck(struct small_cluster *cluster)
+{
+	restack_is_stuck(cluster, true);
+	node_kill_daemon(cluster, 1);
+	node_start(cluster, 1, false);
+	pass_ms(cluster, 100);
+}
+
+static void top_device_gets_more_time_and_longer_pauses(void **state)
 {
 	struct small_cluster *cluster = cluster_active_on(1);
 
 	(void)state;
-	node_kill_daemon(cluster, 1);
-	helper_gets_stuck(cluster);
-	node_start(cluster, 1, false);
+	restack_gets_stuck(cluster);
 	for (unsigned seconds = 1; seconds <= 8; seconds *= 2) {
-		pass_ms(cluster, 1100);
+		uint64_t before = table_changes(cluster);
+
 		assert_int_equal(last_plan_of(cluster, 1).restack_s, seconds);
+		assert_false(last_plan_of(cluster, 1).replace);
 		stuck_helper_ends(cluster, 1, -EINTR);
-		helper_gets_stuck(cluster);
+		pass_ms(cluster, seconds * 4000 - 100);
+		assert_int_equal(table_changes(cluster), before);
+		pass_ms(cluster, 200);
 	}
+	cluster_free(cluster);
+}
+
+/* These writes are what the top device is waiting for. */
+static void last_leg_returns_errors_while_the_top_device_is_stale(void **state)
+{
+	struct small_cluster *cluster = cluster_active_on(1);
+
+	(void)state;
+	fail_leg(cluster, 1);
+	restack_gets_stuck(cluster);
+	write_fails(cluster, 1, 0);
+	stuck_helper_ends(cluster, 1, -EINTR);
+	pass_ms(cluster, 1100);
+	assert_true(last_plan_of(cluster, 1).fail_held);
+	cluster_free(cluster);
+}
+
+static void leg_is_not_in_sync_while_the_top_device_is_stale(void **state)
+{
+	struct small_cluster *cluster = cluster_active_on(1);
+
+	(void)state;
+	fail_leg(cluster, 1);
+	restack_is_stuck(cluster, true);
+	begin_replacement(cluster, 1);
+	stuck_helper_ends(cluster, 1, -EINTR);
+	restack_is_stuck(cluster, false);
+	pass_ms(cluster, 3000);
+	assert_int_equal(label_on_disk(cluster, 0).legs[1].state, LEG_BUILDING);
+	pass_ms(cluster, 30000);
+	assert_both_legs_in_sync(cluster);
 	cluster_free(cluster);
 }
 
@@ -166,7 +209,9 @@ int main(void)
 	    cmocka_unit_test(reads_return_to_the_source_after_a_transient_error),
 	    cmocka_unit_test(error_of_the_retry_is_repaired_during_a_reload),
 	    cmocka_unit_test(top_device_is_reloaded_only_for_other_legs),
-	    cmocka_unit_test(top_device_gets_more_time_after_each_failure),
+	    cmocka_unit_test(top_device_gets_more_time_and_longer_pauses),
+	    cmocka_unit_test(last_leg_returns_errors_while_the_top_device_is_stale),
+	    cmocka_unit_test(leg_is_not_in_sync_while_the_top_device_is_stale),
 	    cmocka_unit_test(restarted_daemon_stops_reads_until_it_finds_its_disks),
 	    cmocka_unit_test(restarted_daemon_stops_reads_from_a_rolled_back_disk),
 	};

@@ -70,8 +70,32 @@ static void a_bad_sector_keeps_few_regions_from_being_copied(void **state)
 	pass_ms(cluster, 60000);
 	for (region_t region = 0; region < 1100; region++)
 		dirty += dirty_on_disk(cluster, 0, 1, region);
-	assert_in_range(dirty, 1, 4);
+	assert_int_equal(dirty, 1);
 	assert_non_null(strstr(last_error_of(cluster, 1), "regions 500 to 500 cannot be read"));
+	cluster_free(cluster);
+}
+
+static void only_the_unreadable_region_waits_and_only_until_it_is_written(void **state)
+{
+	const struct cluster_shape shape = {.nodes = 2, .mirrors = 1, .regions = 1100};
+	struct small_cluster *cluster = cluster_new_of(&shape);
+	uint64_t copies;
+
+	(void)state;
+	block_is_bad(cluster, 0, label_on_disk(cluster, 0).data_offset_bytes + 502 * REGION_BYTES);
+	activate(cluster, 1);
+	activate(cluster, 2);
+	pass_ms(cluster, 1000);
+	for (region_t region = 0; region < 1100; region++)
+		assert_int_equal(dirty_on_disk(cluster, 0, 1, region), region == 502);
+	copies = work_of(cluster).effects[EFFECT_COPY];
+	pass_ms(cluster, 40000);
+	assert_int_equal(work_of(cluster).effects[EFFECT_COPY], copies + 1);
+	block_is_bad(cluster, 0, 0);
+	writes(cluster, 2, 502);
+	(void)ask(cluster, 2, ULOG_CLEAR_REGION, 502);
+	pass_ms(cluster, 1000);
+	assert_false(dirty_on_disk(cluster, 0, 1, 502));
 	cluster_free(cluster);
 }
 
@@ -309,6 +333,7 @@ int main(void)
 	    cmocka_unit_test(windows_are_large_while_nobody_begins_to_write),
 	    cmocka_unit_test(windows_do_not_grow_unseen),
 	    cmocka_unit_test(a_bad_sector_keeps_few_regions_from_being_copied),
+	    cmocka_unit_test(only_the_unreadable_region_waits_and_only_until_it_is_written),
 	    cmocka_unit_test(a_new_mirror_is_copied_and_its_second_leg_becomes_good),
 	    cmocka_unit_test(disks_that_do_not_show_what_others_write_are_noticed),
 	    cmocka_unit_test(a_copier_waits_quietly_for_a_silent_node),

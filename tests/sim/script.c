@@ -151,6 +151,8 @@ void story_tables(struct sim *sim, unsigned node, const struct table_plan *plan)
 {
 	if (plan->remove)
 		story(sim, node, "tables: the devices are removed");
+	else if (plan->restack_s > 0)
+		story(sim, node, "tables: the top device gets the limits of these legs");
 	else if (plan->stop)
 		story(sim, node, "tables: both legs are suspended");
 	else

@@ -172,14 +172,14 @@ static enum result decide(const struct work *work, unsigned unused)
 	bool runs = layer_info(work, TOP).live && is_running(writer);
 
 	(void)unused;
-	work->helper->reloads = !plan->suspended &&
-				(plan->replace || !runs ||
-				 writer.legs[0] != (unsigned)work->device->legs[plan->source]);
+	work->helper->reloads = !plan->suspended && (plan->replace || !runs);
 	return work->helper->reloads && runs && !legs_run(work) ? STEP_BUSY : STEP_SKIPPED;
 }
 
 static bool changes(const struct work *work, unsigned layer)
 {
+	if (layer == TOP && layer_info(work, TOP).is_route)
+		return work->plan->restack_s > 0;
 	return work->helper->reloads && (layer == LOGGED || !is_old(work));
 }
 
@@ -238,8 +238,6 @@ static enum result load_top(const struct work *work, unsigned layer)
 	const struct kernel_route route = {.reads = (unsigned)work->device->reader,
 					   .writes = (unsigned)work->device->logged};
 
-	if (layer_info(work, layer).is_route && work->plan->restack_s == 0)
-		return STEP_SKIPPED;
 	return load(work, layer, &(struct kernel_table){.route = &route});
 }
 

@@ -1,6 +1,7 @@
 # SPDX-License-Identifier: GPL-2.0-or-later
 """Nodes and daemons that come and go under load."""
 
+import signal
 import time
 
 from . import checks
@@ -8,6 +9,7 @@ from .busy import Busy, busy_test
 from .cluster import on_each
 from .lab import test, wait_until
 from .load import PROGRESS_SECONDS
+from .outage import CTL
 from .torn import check_torn, start_torn_writes
 
 # What a write of the others may wait when a node dies. Corosync takes seconds to notice; no write waits for that.
@@ -106,6 +108,37 @@ def daemons_killed(busy):
         busy.daemons_start(busy.nodes)
         busy.in_time("all daemons killed", killed, RESTART_SECONDS)
         checks.check_dirt_known(busy.mirror)
+
+
+@test
+def orderly_restart(lab):
+    """A daemon that is stopped or reloaded under load leaves nothing to resync, and one that is killed does."""
+    busy = Busy(lab, node_count=1)
+    node = busy.nodes[0]
+    daemon = busy.daemons[node]
+
+    def resynced_bytes():
+        daemon.ready_wait()
+        busy.load.progress_wait([node])
+        # The handover needs devices that have been taken over.
+        node.run(CTL, "activate", "data")
+        busy.good_wait()
+        return daemon.mirror_status("data")["copied_bytes"]
+
+    if "a crash of this node would resync" not in node.run(CTL, "status"):
+        raise checks.CheckError("the status does not show the marked regions")
+    daemon.stop()
+    daemon.start()
+    after_stop, starts = resynced_bytes(), daemon.log().count("started")
+    daemon.signal(signal.SIGHUP)
+    wait_until("the daemon starts again", lambda: daemon.log().count("started") > starts)
+    after_reload = resynced_bytes()
+    daemon.kill()
+    daemon.start()
+    after_kill = resynced_bytes()
+    if after_stop or after_reload or not after_kill:
+        raise checks.CheckError(f"bytes resynced: {after_stop} after a stop, {after_reload} after a reload, {after_kill} after a kill")
+    busy.end()
 
 
 @busy_test

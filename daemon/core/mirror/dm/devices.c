@@ -13,8 +13,9 @@
 
 #define RETRY_NS CORE_NS_PER_S
 
-/* NAME gets 1 s to drain, and twice as long after each failure (hazard S4). */
-#define RESTACK_MAX_S 32
+/* NAME gets 1 s to drain, and twice as long after each failure. All I/O waits meanwhile, so a longer pause follows (hazard S4). */
+#define RESTACK_MAX_S	     16
+#define RESTACK_PAUSE_FACTOR 4
 
 /* A plan that succeeds leads to one of these from any state. */
 #define TO_KNOWN (TO(DEVICES_LIVE) | TO(DEVICES_SUSPENDED) | TO(DEVICES_REMOVED))
@@ -47,7 +48,7 @@ struct devices {
 	bool reload, fail_queued;
 	enum { STOP_NOT_NEEDED, STOP_PENDING, STOP_DONE } stop;
 	unsigned restack_s;
-	uint64_t retry_ns, reloaded_ns;
+	uint64_t retry_ns, reloaded_ns, restack_ns;
 	int error;
 	char error_text[256];
 
@@ -100,12 +101,20 @@ static bool make_plan(const struct devices *devices, struct table_plan *ret_plan
 	       (!ret_plan->remove || devices_health_is_known(devices, devices->removal_ticket));
 }
 
+/* NAME may have the size or the limits of other legs (hazard S6). */
+static bool top_is_stale(const struct devices *devices)
+{
+	return devices->context->devices.now == DEVICES_LIVE &&
+	       !plans_have_same_legs(&devices->applied, &devices->stacked);
+}
+
 bool devices_are_current(const struct devices *devices)
 {
 	struct table_plan plan;
 
-	return !is_applying(devices) && !devices->reload && context_devices_are_known(devices->context) &&
-	       make_plan(devices, &plan) && plans_are_equal(&plan, &devices->applied);
+	return !is_applying(devices) && !devices->reload && !top_is_stale(devices) &&
+	       context_devices_are_known(devices->context) && make_plan(devices, &plan) &&
+	       plans_are_equal(&plan, &devices->applied);
 }
 
 bool devices_are_quiesced(const struct devices *devices)
@@ -116,9 +125,13 @@ bool devices_are_quiesced(const struct devices *devices)
 
 bool devices_leg_is_quiesced(const struct devices *devices, unsigned leg)
 {
-	return devices_are_quiesced(devices) ||
-	       (!is_applying(devices) && plan_matches_leg(devices->context, &devices->applied, leg) &&
-		devices->applied.legs[leg].suspended);
+	if (devices_are_quiesced(devices))
+		return true;
+	/* A leg that is in sync must get flushes. */
+	if (devices->context->label.note.state == LEG_GOOD && top_is_stale(devices))
+		return false;
+	return !is_applying(devices) && plan_matches_leg(devices->context, &devices->applied, leg) &&
+	       devices->applied.legs[leg].suspended;
 }
 
 const struct table_plan *devices_applying(const struct devices *devices)
@@ -237,6 +250,28 @@ static bool stop_legs(struct devices *devices)
 	       !is_backing_off(devices) && apply(devices, &plan);
 }
 
+/* The suspend of NAME waits for all writes, like that of a mirror. Failing a leg is more urgent. */
+static bool may_restack(const struct devices *devices, const struct table_plan *next)
+{
+	const struct context *context = devices->context;
+
+	for (unsigned leg = 0; leg < LEGS; leg++)
+		if (devices->applied.legs[leg].suspended || disks_is_rejected(context, leg))
+			return false;
+	return context_is_active(context) && !next->replace &&
+	       !(context->label.note.wanted && context->label.note.state == LEG_OUT) &&
+	       context_is_due(context, devices->restack_ns);
+}
+
+static bool restack(struct devices *devices)
+{
+	struct table_plan plan = devices->applied;
+
+	plan.replace = plan.fail_held = false;
+	plan.restack_s = devices->restack_s;
+	return apply(devices, &plan);
+}
+
 bool devices_advance(struct devices *devices)
 {
 	const struct context *context = devices->context;
@@ -250,15 +285,18 @@ bool devices_advance(struct devices *devices)
 	    (yield_needs_reload(devices->yield) || reconnect_needs_reload(devices->reconnect)))
 		devices_reload(devices, false);
 	plan.replace = needs_reload(devices, &plan);
+	if (top_is_stale(devices) && may_restack(devices, &plan))
+		return restack(devices);
 	if (context_devices_are_known(context) && !plan.replace && plans_are_equal(&plan, &devices->applied))
 		return false;
 	if (is_backing_off(devices))
 		return false;
 	plan.fail_held = plan.replace && devices->fail_queued;
-	if (plan.replace && !plans_have_same_legs(&plan, &devices->stacked))
-		plan.restack_s = devices->restack_s;
 	if (plan.replace)
 		yield_reload_begins(devices->yield);
+	/* The errors of an inherited table must show even if its reload takes long. */
+	if (context->devices.now == DEVICES_UNVERIFIED && devices->health_requests == 0)
+		(void)devices_request_health(devices);
 	devices->stop = STOP_DONE; /* this plan says which legs run */
 	return apply(devices, &plan);
 }
@@ -276,8 +314,6 @@ static void plan_failed(struct devices *devices, const char *text)
 		return;
 	/* The table process may have changed some of the devices, so all are replaced, like inherited ones. */
 	devices->applied = devices->stacked = (struct table_plan){.remove = false};
-	if (devices->plan.restack_s > 0 && devices->restack_s < RESTACK_MAX_S)
-		devices->restack_s *= 2;
 	move_devices(devices, context_devices_exist(context) ? DEVICES_UNVERIFIED : DEVICES_NONE);
 	devices->reload = true;
 }
@@ -293,10 +329,8 @@ static void plan_succeeded(struct devices *devices)
 		return;
 	}
 	devices->applied = *plan;
-	if (plan->replace || !context_devices_exist(devices->context)) {
+	if (!context_devices_exist(devices->context))
 		devices->stacked = *plan;
-		devices->restack_s = 1;
-	}
 	if (plan->remove)
 		move_devices(devices, DEVICES_REMOVED);
 	else
@@ -314,8 +348,28 @@ static void plan_succeeded(struct devices *devices)
 		(void)devices_request_health(devices);
 }
 
+/* After an error NAME continues with its old table, and the devices below are as they were. */
+static void restack_ended(struct devices *devices, int error, const char *text)
+{
+	move_process(devices, PROCESS_IDLE);
+	if (error == 0) {
+		devices->stacked = devices->plan;
+		devices->restack_s = 1;
+		return;
+	}
+	log_mirror(devices->context, LOG_NOTICE, "%s", text);
+	devices->restack_ns = devices->context->host->now_ns +
+			      RESTACK_PAUSE_FACTOR * CORE_NS_PER_S * devices->restack_s;
+	if (devices->restack_s < RESTACK_MAX_S)
+		devices->restack_s *= 2;
+}
+
 void devices_applied(struct devices *devices, int error, const char *text)
 {
+	if (devices->plan.restack_s > 0) {
+		restack_ended(devices, error, text);
+		return;
+	}
 	devices->error = error;
 	if (devices->plan.fail_held)
 		devices->errors_ns = devices->context->host->now_ns;

@@ -15,6 +15,10 @@
 /* Widening ends at a lower rate than it begins, or the last extents of a working set would never be marked. */
 #define HYSTERESIS 8
 
+/* A new mark stalls all writes of the node. So at each multiple of this rate, twice as many extents are marked at once. */
+#define SPAN_STEP_FACTOR   4
+#define SPAN_DOUBLINGS_MAX 4
+
 struct extents {
 	const struct context *context;
 	const struct yield *yield;
@@ -22,6 +26,7 @@ struct extents {
 	uint32_t size; /* in regions; 0 until the first is needed. It stays when the mirror grows */
 
 	uint64_t second_ns, misses; /* the current second of the count */
+	uint64_t previous_misses;
 	bool misses_are_frequent;
 	uint64_t quiet_until_ns;
 
@@ -69,9 +74,9 @@ static uint32_t extent_regions(const struct context *context)
 	return regions == 0 ? 1 : (uint32_t)regions;
 }
 
-static struct window window_of(const struct extents *extents, uint64_t number)
+static struct window aligned_window(const struct extents *extents, uint64_t region, uint64_t size)
 {
-	uint64_t first = number * extents->size, end = first + extents->size;
+	uint64_t first = region - region % size, end = first + size;
 
 	if (end > context_regions(extents->context))
 		end = context_regions(extents->context);
@@ -80,7 +85,21 @@ static struct window window_of(const struct extents *extents, uint64_t number)
 
 struct window extents_window(const struct extents *extents, region_t region)
 {
-	return window_of(extents, region / extents->size);
+	return aligned_window(extents, region, extents->size);
+}
+
+static uint64_t span_regions(const struct extents *extents)
+{
+	uint64_t misses = extents->misses > extents->previous_misses ? extents->misses
+								     : extents->previous_misses;
+	uint64_t doublings = misses / SPAN_STEP_FACTOR / extents->context->host->config.widening_misses;
+
+	return (uint64_t)extents->size << (doublings < SPAN_DOUBLINGS_MAX ? doublings : SPAN_DOUBLINGS_MAX);
+}
+
+struct window extents_span(const struct extents *extents, region_t region)
+{
+	return aligned_window(extents, region, span_regions(extents));
 }
 
 /* --- widening --- */
@@ -94,6 +113,7 @@ static void count_misses(struct extents *extents, size_t count)
 		if (extents->misses * HYSTERESIS < host->config.widening_misses * seconds)
 			extents->misses_are_frequent = false;
 		extents->second_ns = host->now_ns;
+		extents->previous_misses = extents->misses / seconds;
 		extents->misses = 0;
 	}
 	extents->misses += count;
@@ -123,7 +143,8 @@ static bool exceeds_option(const struct extents *extents, size_t count)
 {
 	uint64_t limit = extents->context->host->config.linger_regions;
 
-	return limit != 0 && region_set_count(&extents->context->area->marks) + count * extents->size > limit;
+	return limit != 0 &&
+	       region_set_count(&extents->context->area->marks) + count * span_regions(extents) > limit;
 }
 
 bool extents_note_misses(struct extents *extents, size_t count)
@@ -136,11 +157,12 @@ bool extents_note_misses(struct extents *extents, size_t count)
 	return extents->size > 1 && !exceeds_option(extents, count);
 }
 
-void extents_add(struct extents *extents, region_t region)
+void extents_add(struct extents *extents, struct window span)
 {
 	if (are_none(extents))
 		extents->period_ns = extents->context->host->now_ns;
-	region_set_add(&extents->recent, region / extents->size);
+	region_set_add_range(&extents->recent, span.first / extents->size,
+			     (window_limit(span) - 1) / extents->size + 1);
 }
 
 bool extents_touch(struct extents *extents, region_t region)
@@ -167,7 +189,7 @@ static void take_older(struct extents *extents, struct region_set *regions)
 {
 	region_set_subtract(&extents->older, &extents->recent);
 	for (region_t number = 0; region_set_next(&extents->older, number, &number); number++) {
-		struct window window = window_of(extents, number);
+		struct window window = extents_window(extents, number * extents->size);
 
 		region_set_add_range(regions, window.first, window_limit(window));
 	}

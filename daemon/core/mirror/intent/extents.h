@@ -16,11 +16,14 @@ void extents_free(struct extents *extents);
 /* The extent that contains the region. */
 struct window extents_window(const struct extents *extents, region_t region);
 
+/* The aligned extents that a new mark in the region is widened to now. */
+struct window extents_span(const struct extents *extents, region_t region);
+
 /* That many regions need a new mark. Returns true if their extents are to be marked. */
 bool extents_note_misses(struct extents *extents, size_t count);
 
-/* The region's whole extent is marked. */
-void extents_add(struct extents *extents, region_t region);
+/* These extents are marked. */
+void extents_add(struct extents *extents, struct window span);
 
 /* The region was written. Returns true if its extent is marked as a whole. */
 bool extents_touch(struct extents *extents, region_t region);

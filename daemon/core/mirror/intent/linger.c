@@ -80,14 +80,14 @@ void linger_end(struct linger *linger, region_t region)
 
 struct window linger_widen(struct linger *linger, region_t region)
 {
-	struct window extent = extents_window(linger->extents, region);
+	struct window span = extents_span(linger->extents, region);
 
-	area_mark_all(linger->context->area, extent);
-	region_set_remove_range(&linger->clearing, extent.first, window_limit(extent));
-	region_set_remove_range(&linger->recent, extent.first, window_limit(extent));
-	region_set_remove_range(&linger->older, extent.first, window_limit(extent));
-	extents_add(linger->extents, region);
-	return extent;
+	area_mark_all(linger->context->area, span);
+	region_set_remove_range(&linger->clearing, span.first, window_limit(span));
+	region_set_remove_range(&linger->recent, span.first, window_limit(span));
+	region_set_remove_range(&linger->older, span.first, window_limit(span));
+	extents_add(linger->extents, span);
+	return span;
 }
 
 void linger_add_written(const struct linger *linger, struct region_set *regions)

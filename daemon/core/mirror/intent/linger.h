@@ -21,7 +21,7 @@ void linger_begin(struct linger *linger, region_t region);
 /* The region is written again. */
 void linger_end(struct linger *linger, region_t region);
 
-/* Mark the region's whole extent. Its bits linger together from now on. Returns the extent. */
+/* Mark the extents of extents_span(), and return that. The bits of each extent linger together from now on. */
 struct window linger_widen(struct linger *linger, region_t region);
 
 /* Add the marked regions that were written lately, or are being written, without the rest of their extents. */

@@ -122,9 +122,9 @@ static void mark_extents(struct writes *writes, struct pending_write *write)
 {
 	for (size_t i = 0; i < region_count(write); i++)
 		if (!linger_is_checked(writes->linger, region_of(write, i))) {
-			struct window extent = linger_widen(writes->linger, region_of(write, i));
+			struct window span = linger_widen(writes->linger, region_of(write, i));
 
-			region_set_add_range(&write->widened, extent.first, window_limit(extent));
+			region_set_add_range(&write->widened, span.first, window_limit(span));
 		}
 }
 
@@ -200,7 +200,7 @@ static void hold_extents(struct writes *writes, const struct pending_write *writ
 		/* The mirror may have grown since. */
 		extent.count = (uint32_t)region_set_count_range(&write->widened, extent.first,
 								window_limit(extent));
-		extents_add(writes->extents, region);
+		extents_add(writes->extents, extent);
 		if (nodes_locking(writes->context, extent) == NODE_NONE)
 			linger_set_all_checked(writes->linger, extent);
 		region = (region_t)window_limit(extent);

@@ -9,33 +9,29 @@
 #include "daemon/core/mirror/metadata/nodes.h"
 #include "daemon/core/mirror/metadata/regions.h"
 
-#define RETRY_NS (30 * CORE_NS_PER_S) /* once only unreadable windows are left */
+#define RETRY_NS (30 * CORE_NS_PER_S) /* for lost regions that nobody has written to */
 
 struct bad_blocks {
 	const struct context *context;
-	struct schedule *schedule;
 	struct region_set regions;
+	struct region_set lost; /* left alone until `retry_ns` */
+	uint64_t retry_ns;
 	uint64_t lost_bytes; /* offset on the disk; 0: nothing is lost */
 };
 
-struct bad_blocks *bad_blocks_new(const struct context *context, struct schedule *schedule)
+struct bad_blocks *bad_blocks_new(const struct context *context)
 {
 	struct bad_blocks *bad = memory_new(sizeof(*bad));
 
 	bad->context = context;
-	bad->schedule = schedule;
 	return bad;
 }
 
 void bad_blocks_free(struct bad_blocks *bad)
 {
 	region_set_fini(&bad->regions);
+	region_set_fini(&bad->lost);
 	free(bad);
-}
-
-bool bad_blocks_exist(const struct bad_blocks *bad)
-{
-	return !region_set_is_empty(&bad->regions);
 }
 
 bool bad_blocks_meet(const struct bad_blocks *bad, struct window window)
@@ -57,6 +53,7 @@ void bad_blocks_reset(struct bad_blocks *bad)
 {
 	bad->lost_bytes = 0;
 	region_set_clear(&bad->regions);
+	region_set_clear(&bad->lost);
 }
 
 bool bad_blocks_lost(const struct bad_blocks *bad, uint64_t *ret_offset_bytes)
@@ -65,43 +62,54 @@ bool bad_blocks_lost(const struct bad_blocks *bad, uint64_t *ret_offset_bytes)
 	return bad->lost_bytes != 0;
 }
 
-static struct window lost_region(const struct bad_blocks *bad)
+static struct window region_at(const struct bad_blocks *bad, uint64_t disk_offset_bytes)
 {
-	uint64_t offset_bytes;
+	const struct label *label = &bad->context->label;
 
-	if (!bad_blocks_lost(bad, &offset_bytes))
+	if (disk_offset_bytes == 0)
 		return (struct window){0};
-	return (struct window){.first = (region_t)(offset_bytes / bad->context->label.region_bytes),
+	return (struct window){.first = (region_t)((disk_offset_bytes - label->data_offset_bytes) /
+						   label->region_bytes),
 			       .count = 1};
 }
 
 void bad_blocks_add_lost(struct bad_blocks *bad, struct window window, unsigned leg,
 			 uint64_t disk_offset_bytes)
 {
-	if (bad_blocks_meet(bad, window)) {
-		schedule_delay(bad->schedule, RETRY_NS);
-		region_set_clear(&bad->regions);
-	}
+	if (windows_overlap(window, region_at(bad, disk_offset_bytes)))
+		window = region_at(bad, disk_offset_bytes);
 	bad_blocks_add(bad, window);
+	region_set_add_range(&bad->lost, window.first, window_limit(window));
+	bad->retry_ns = bad->context->host->now_ns + RETRY_NS;
 	if (bad->lost_bytes != 0)
 		return;
 	bad->lost_bytes = disk_offset_bytes;
-	if (disk_offset_bytes != 0)
-		window = lost_region(bad);
 	log_mirror(
 	    bad->context, LOG_ERR,
 	    "regions %u to %u cannot be read from %s, and no other leg has them. Next: mirrorlogctl status",
 	    window.first, window.first + window.count - 1, disks_get(bad->context, leg)->path);
 }
 
+const struct region_set *bad_blocks_postponed(const struct bad_blocks *bad)
+{
+	return &bad->lost;
+}
+
 void bad_blocks_were_read(struct bad_blocks *bad, struct window window)
 {
-	if (windows_overlap(window, lost_region(bad)))
+	if (windows_overlap(window, region_at(bad, bad->lost_bytes)))
 		bad->lost_bytes = 0;
 }
 
 void bad_blocks_watch_writers(struct bad_blocks *bad)
 {
-	if (bad->lost_bytes != 0 && nodes_marking(bad->context, lost_region(bad)) != NODE_NONE)
+	if (bad->lost_bytes != 0 && nodes_marking(bad->context, region_at(bad, bad->lost_bytes)) != NODE_NONE)
 		bad->lost_bytes = 0;
+	if (region_set_is_empty(&bad->lost))
+		return;
+	if (context_is_due(bad->context, bad->retry_ns))
+		region_set_clear(&bad->lost);
+	for (node_id_t node = 1; node <= AREAS_MAX; node++)
+		if (nodes_marks(bad->context, node) != NULL)
+			region_set_subtract(&bad->lost, nodes_marks(bad->context, node));
 }

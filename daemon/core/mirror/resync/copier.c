@@ -41,7 +41,7 @@ struct copier *copier_new(const struct context *context, struct linger *linger, 
 	copier->state.states = STATES;
 	parts->schedule = schedule_new(context, linger);
 	parts->lock = range_lock_new(context, parts->schedule);
-	parts->bad = bad_blocks_new(context, parts->schedule);
+	parts->bad = bad_blocks_new(context);
 	parts->read_repair = read_repair_new(context, linger, devices, parts->schedule, parts->bad);
 	parts->resync = resync_job_new(context, parts->schedule, parts->bad, parts->read_repair);
 	parts->verify = verify_new(context, parts->schedule, parts->bad, parts->read_repair);

@@ -5,6 +5,7 @@
 
 #include "daemon/core/mirror/dm/devices.h"
 #include "daemon/core/mirror/resync/bad_blocks.h"
+#include "daemon/core/mirror/resync/schedule.h"
 #include "daemon/core/mirror/resync/job.h"
 
 struct read_repair *read_repair_new(const struct context *context, const struct linger *linger,

@@ -38,16 +38,23 @@ static struct window choose(struct job *job)
 {
 	struct resync *resync = (struct resync *)job;
 	const struct context *context = resync->context;
-	/* One bad block fails a whole window. */
-	uint32_t max_regions = bad_blocks_exist(resync->bad) ? context_window_regions(context)
-							     : schedule_window_regions(resync->schedule);
+	const struct region_set *work = &context->area->dirt;
+	struct region_set rest = REGION_SET_EMPTY;
+	struct window window;
 
 	if (context->host->copying.paused) {
 		schedule_withdraw_yield(resync->schedule);
 		return (struct window){0};
 	}
-	return schedule_choose(resync->schedule, &context->area->dirt, schedule_cursor(resync->schedule),
-			       max_regions);
+	if (!region_set_is_empty(bad_blocks_postponed(resync->bad))) {
+		region_set_copy(&rest, work);
+		region_set_subtract(&rest, bad_blocks_postponed(resync->bad));
+		work = &rest;
+	}
+	window = schedule_choose(resync->schedule, work, schedule_cursor(resync->schedule),
+				 schedule_window_regions(resync->schedule));
+	region_set_fini(&rest);
+	return window;
 }
 
 static enum job_step copied(struct job *job, struct window window, uint64_t different_bytes)
