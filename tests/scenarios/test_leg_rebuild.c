@@ -197,8 +197,8 @@ static void a_mirror_learns_what_a_leg_is_before_that_becomes_good(void **state)
 	labels_wait(cluster, NODE_NONE);
 	labels_come(cluster);
 	pass_ms(cluster, 10);
-	/* The mirrors, then the top device, and only then the suspend of the leg. */
-	assert_int_equal(work_of(cluster).effects[EFFECT_TABLES] - before.effects[EFFECT_TABLES], 3);
+	/* The mirrors, then the top device twice, and only then the suspend of the leg. */
+	assert_int_equal(work_of(cluster).effects[EFFECT_TABLES] - before.effects[EFFECT_TABLES], 4);
 	cluster_free(cluster);
 }
 

@@ -155,8 +155,30 @@ static void leg_is_not_in_sync_while_the_top_device_is_stale(void **state)
 	begin_replacement(cluster, 1);
 	stuck_helper_ends(cluster, 1, -EINTR);
 	restack_is_stuck(cluster, false);
-	pass_ms(cluster, 3000);
+	pass_ms(cluster, 900);
+	assert_int_equal(label_on_disk(cluster, 0).note.state, LEG_GOOD);
 	assert_int_equal(label_on_disk(cluster, 0).legs[1].state, LEG_BUILDING);
+	assert_false(last_plan_of(cluster, 1).legs[1].suspended);
+	pass_ms(cluster, 2000);
+	assert_both_legs_in_sync(cluster);
+	cluster_free(cluster);
+}
+
+/* The second suspend waits for the writes that arrived during the first. */
+static void top_device_is_reloaded_twice_for_a_joining_leg(void **state)
+{
+	struct small_cluster *cluster = cluster_active_on(1);
+
+	(void)state;
+	fail_leg(cluster, 1);
+	restack_is_stuck(cluster, true);
+	begin_replacement(cluster, 1);
+	stuck_helper_ends(cluster, 1, 0);
+	pass_ms(cluster, 500);
+	assert_int_equal(last_plan_of(cluster, 1).restack_s, 1);
+	assert_int_equal(label_on_disk(cluster, 0).legs[1].state, LEG_BUILDING);
+	restack_is_stuck(cluster, false);
+	stuck_helper_ends(cluster, 1, 0);
 	pass_ms(cluster, 30000);
 	assert_both_legs_in_sync(cluster);
 	cluster_free(cluster);
@@ -212,6 +234,7 @@ int main(void)
 	    cmocka_unit_test(top_device_gets_more_time_and_longer_pauses),
 	    cmocka_unit_test(last_leg_returns_errors_while_the_top_device_is_stale),
 	    cmocka_unit_test(leg_is_not_in_sync_while_the_top_device_is_stale),
+	    cmocka_unit_test(top_device_is_reloaded_twice_for_a_joining_leg),
 	    cmocka_unit_test(restarted_daemon_stops_reads_until_it_finds_its_disks),
 	    cmocka_unit_test(restarted_daemon_stops_reads_from_a_rolled_back_disk),
 	};

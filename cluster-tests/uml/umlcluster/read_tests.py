@@ -23,6 +23,7 @@ def read_count(node, name):
 def expect_read_ahead(busy, node):
     """A buffered read returns the source's data, in large requests."""
     mirror, (source, _) = busy.mirror, busy.mirror.source_and_other()
+    node.run("blockdev", "--flushbufs", mirror.device)
     before = read_count(node, mirror.name)
     node.run("dd", f"if={mirror.device}", "of=/run/share/read", "bs=128k", f"count={READ_MIB * 8}")
     requests = read_count(node, mirror.name) - before
@@ -87,14 +88,15 @@ def reads_stop_for_unknown_disks(lab):
 
 @test
 def leg_fails_while_it_joins(lab):
-    """The new table holds failed writes, so the top device cannot drain. Its reload is given up, and the leg fails."""
+    """The joining leg is so slow that the top device does not drain. Its reload is given up, and the leg can be failed."""
     busy = Busy(lab, node_count=1, think_ms=0)
     mirror, node = busy.mirror, busy.nodes[0]
     mirror.tell(node, "fail", "data", "1")
-    busy.allowed = f"{DISK_BROKEN}|Buffer I/O error on dev dm-"  # `re-add` looks for signatures on the disk
-    mirror.disk_break(node, "leg1", "data")
+    busy.allowed = DISK_BROKEN
+    mirror.disk_break(node, "leg1", "data writes are slow")
     node.start("/run/build/mirrorlogctl", "re-add", "data", "1").wait(PROGRESS_SECONDS)
     wait_until("the reload is given up", lambda: "data was not reloaded" in busy.daemons[node].log())
+    mirror.disk_break(node, "leg1", "writes")
     leg_state_wait(busy, 1, "out")
     busy.load.progress_wait([node])
     if not block_read(node, mirror.device, 0):

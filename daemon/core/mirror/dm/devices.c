@@ -46,9 +46,10 @@ struct devices {
 	struct table_plan applied, plan;
 	struct table_plan stacked; /* whose legs have given NAME its limits */
 	bool reload, fail_queued;
+	bool undrained; /* NAME may still have writes that it has accepted without their FUA flag */
 	enum { STOP_NOT_NEEDED, STOP_PENDING, STOP_DONE } stop;
 	unsigned restack_s;
-	uint64_t retry_ns, reloaded_ns, restack_ns;
+	uint64_t retry_ns, reloaded_ns, restack_ns, urgent_restack_ns;
 	int error;
 	char error_text[256];
 
@@ -95,17 +96,30 @@ static bool is_applying(const struct devices *devices)
 	return devices->process.now == PROCESS_APPLYING;
 }
 
-static bool make_plan(const struct devices *devices, struct table_plan *ret_plan)
-{
-	return plan_make(devices->context, &devices->applied, devices->error != 0, ret_plan) &&
-	       (!ret_plan->remove || devices_health_is_known(devices, devices->removal_ticket));
-}
-
 /* NAME may have the size or the limits of other legs (hazard S6). */
 static bool top_is_stale(const struct devices *devices)
 {
 	return devices->context->devices.now == DEVICES_LIVE &&
-	       !plans_have_same_legs(&devices->applied, &devices->stacked);
+	       (devices->undrained || !plans_have_same_legs(&devices->applied, &devices->stacked));
+}
+
+/* A leg that is in sync must get flushes. So the proposal waits for NAME, which cannot be reloaded over a suspended leg. */
+static bool proposal_waits_for_top(const struct devices *devices)
+{
+	const struct leg_change *proposal = &devices->context->label.note;
+
+	return proposal->wanted && proposal->state == LEG_GOOD && top_is_stale(devices);
+}
+
+static bool make_plan(const struct devices *devices, struct table_plan *ret_plan)
+{
+	const struct context *context = devices->context;
+
+	if (!plan_make(context, &devices->applied, devices->error != 0, ret_plan))
+		return false;
+	if (proposal_waits_for_top(devices) && !disks_is_rejected(context, context->label.note.leg))
+		ret_plan->legs[context->label.note.leg].suspended = false;
+	return !ret_plan->remove || devices_health_is_known(devices, devices->removal_ticket);
 }
 
 bool devices_are_current(const struct devices *devices)
@@ -127,10 +141,8 @@ bool devices_leg_is_quiesced(const struct devices *devices, unsigned leg)
 {
 	if (devices_are_quiesced(devices))
 		return true;
-	/* A leg that is in sync must get flushes. */
-	if (devices->context->label.note.state == LEG_GOOD && top_is_stale(devices))
-		return false;
-	return !is_applying(devices) && plan_matches_leg(devices->context, &devices->applied, leg) &&
+	return !is_applying(devices) && !proposal_waits_for_top(devices) &&
+	       plan_matches_leg(devices->context, &devices->applied, leg) &&
 	       devices->applied.legs[leg].suspended;
 }
 
@@ -254,13 +266,15 @@ static bool stop_legs(struct devices *devices)
 static bool may_restack(const struct devices *devices, const struct table_plan *next)
 {
 	const struct context *context = devices->context;
+	/* Writes on the other nodes wait for a proposal, so it shortens the pause. */
+	uint64_t due_ns = proposal_waits_for_top(devices) ? devices->urgent_restack_ns : devices->restack_ns;
 
 	for (unsigned leg = 0; leg < LEGS; leg++)
 		if (devices->applied.legs[leg].suspended || disks_is_rejected(context, leg))
 			return false;
 	return context_is_active(context) && !next->replace &&
 	       !(context->label.note.wanted && context->label.note.state == LEG_OUT) &&
-	       context_is_due(context, devices->restack_ns);
+	       context_is_due(context, due_ns);
 }
 
 static bool restack(struct devices *devices)
@@ -353,11 +367,14 @@ static void restack_ended(struct devices *devices, int error, const char *text)
 {
 	move_process(devices, PROCESS_IDLE);
 	if (error == 0) {
+		devices->undrained = plan_rebuilds_a_leg(&devices->plan) &&
+				     !plans_have_same_legs(&devices->plan, &devices->stacked);
 		devices->stacked = devices->plan;
 		devices->restack_s = 1;
 		return;
 	}
 	log_mirror(devices->context, LOG_NOTICE, "%s", text);
+	devices->urgent_restack_ns = devices->context->host->now_ns + RETRY_NS;
 	devices->restack_ns = devices->context->host->now_ns +
 			      RESTACK_PAUSE_FACTOR * CORE_NS_PER_S * devices->restack_s;
 	if (devices->restack_s < RESTACK_MAX_S)

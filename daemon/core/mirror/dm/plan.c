@@ -121,6 +121,11 @@ bool plan_make(const struct context *context, const struct table_plan *applied, 
 	return disks_are_available(context, ret_plan);
 }
 
+bool plan_rebuilds_a_leg(const struct table_plan *plan)
+{
+	return plan->legs[0].state == LEG_BUILDING || plan->legs[1].state == LEG_BUILDING;
+}
+
 bool plans_have_same_legs(const struct table_plan *a, const struct table_plan *b)
 {
 	for (unsigned leg = 0; leg < LEGS; leg++)

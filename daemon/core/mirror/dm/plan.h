@@ -16,6 +16,8 @@ bool plan_make(const struct context *context, const struct table_plan *applied, 
 /* The leg's device has the table that belongs to its state in the superblock. */
 bool plan_matches_leg(const struct context *context, const struct table_plan *applied, unsigned leg);
 
+bool plan_rebuilds_a_leg(const struct table_plan *plan);
+
 /* The mirror's own table is the same in both. */
 bool plans_have_same_legs(const struct table_plan *a, const struct table_plan *b);
 
