@@ -265,6 +265,25 @@ static void is_refused_if_the_disk_got_newer_data_while_it_waited(void **state)
 	cluster_free(cluster);
 }
 
+/* Node 2 cannot know what node 1 has done during the partition. */
+static void is_refused_if_quorum_was_lost_while_it_waited(void **state)
+{
+	struct small_cluster *cluster = cluster_with_node_1_on_leg_0();
+
+	(void)state;
+	members_are(cluster, 6);
+	command_begins(cluster, 2, &degraded);
+	pass_ms(cluster, 1000);
+	members_are(cluster, 5);
+	pass_ms(cluster, 5000);
+	deactivate(cluster, 1);
+	members_are(cluster, 7);
+	pass_ms(cluster, 20000);
+	assert_leg_1_unused(cluster);
+	assert_non_null(strstr(last_answer_of(cluster, 2), "quorum was lost"));
+	cluster_free(cluster);
+}
+
 int main(void)
 {
 	const struct CMUnitTest tests[] = {
@@ -280,6 +299,7 @@ int main(void)
 	    cmocka_unit_test(one_of_two_simultaneous_commands_wins),
 	    cmocka_unit_test(an_accepted_command_waits_for_a_rival_that_leaves),
 	    cmocka_unit_test(is_refused_if_the_disk_got_newer_data_while_it_waited),
+	    cmocka_unit_test(is_refused_if_quorum_was_lost_while_it_waited),
 	};
 
 	return cmocka_run_group_tests(tests, NULL, NULL);

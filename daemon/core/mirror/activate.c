@@ -317,6 +317,10 @@ static bool disk_is_lost(struct mirror *mirror)
 	const struct context *context = &mirror->context;
 	node_id_t unreachable = nodes_unreachable(context, 1);
 
+	if (degraded_has_lapsed(context))
+		return refuse_degraded(mirror,
+				       "quorum was lost while the command waited, so other nodes may have "
+				       "written to the missing disk. Next: mirrorlogctl scan");
 	if (!others_are_running(context) && waits_for_degraded(mirror))
 		return false;
 	if (unreachable != NODE_NONE)

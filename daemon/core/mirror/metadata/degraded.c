@@ -10,10 +10,14 @@
 #define PROBE_NS (2 * CORE_NS_PER_S) /* DLM has answered by then if the node is idle */
 /* A daemon of release 938b367 sends no STANDING record. It gets this long after joining to report its mirrors. */
 #define LEGACY_LOAD_NS (10 * CORE_NS_PER_S)
+/* Every change of the ring suspends quorum for a moment (hazard A5). */
+#define QUORUM_GAP_NS CORE_NS_PER_S
 
 struct degraded {
 	bool allowed;
 	uint64_t generation; /* the newest that was known at the command; 0 until the disks are found */
+	uint64_t lapses_ns;  /* unless quorum returns before; 0 while there is quorum */
+	bool lapsed;
 };
 
 struct degraded *degraded_new(void)
@@ -44,6 +48,11 @@ void degraded_note_generation(const struct context *context)
 bool degraded_is_overtaken(const struct context *context)
 {
 	return context_label_is_old(context) && context->said->generation > context->degraded->generation;
+}
+
+bool degraded_has_lapsed(const struct context *context)
+{
+	return context->degraded->lapsed;
 }
 
 bool degraded_is_allowed(const struct context *context)
@@ -97,12 +106,25 @@ static node_id_t find_node(const struct context *context, bool (*matches)(const 
 	return NODE_NONE;
 }
 
+static void watch_quorum(const struct context *context)
+{
+	struct degraded *degraded = context->degraded;
+	const struct host *host = context->host;
+
+	degraded->lapsed |= degraded->lapses_ns != 0 && host->now_ns >= degraded->lapses_ns;
+	if (host->quorate)
+		degraded->lapses_ns = 0;
+	else if (degraded->lapses_ns == 0)
+		degraded->lapses_ns = host->now_ns + QUORUM_GAP_NS;
+}
+
 void degraded_advance(const struct context *context)
 {
 	struct host *host = context->host;
 
 	if (!gives_up_disk(context))
 		return;
+	watch_quorum(context);
 	for (node_id_t node = 1; node <= context->label.areas; node++) {
 		if (is_absent(context, node)) {
 			probes_start(host, node);

@@ -24,6 +24,9 @@ void degraded_note_generation(const struct context *context);
 /* Since the command, another node has written a superblock that this node cannot read. */
 bool degraded_is_overtaken(const struct context *context);
 
+/* Since the command, this node was without quorum, and may have missed such a superblock. */
+bool degraded_has_lapsed(const struct context *context);
+
 /* Probe the nodes outside the group. Call before the queries below. */
 void degraded_advance(const struct context *context);
 
