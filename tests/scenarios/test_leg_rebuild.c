@@ -182,11 +182,13 @@ static void a_mirror_learns_what_a_leg_is_before_that_becomes_good(void **state)
 	struct label label = label_on_disk(cluster, 0);
 	const struct command back = leg_command(1, LEG_BUILDING, &label.legs[1].disk);
 	struct work before;
+	luid_t table;
 
 	(void)state;
 	activate(cluster, 1);
 	activate(cluster, 2);
 	leg_changes(cluster, 1, LEG_OUT, &label.legs[1].disk);
+	pass_ms(cluster, 1000);
 	command_begins(cluster, 1, &back);
 	while (header_on_disk(cluster, 0, 2).replied != label_on_disk(cluster, 0).generation)
 		pass_ms(cluster, 1);
@@ -194,9 +196,11 @@ static void a_mirror_learns_what_a_leg_is_before_that_becomes_good(void **state)
 	pass_ms(cluster, 1500);
 	assert_int_equal(label_on_disk(cluster, 0).note.state, LEG_GOOD);
 	before = work_of(cluster);
+	table = table_of(cluster, 2);
 	labels_wait(cluster, NODE_NONE);
 	labels_come(cluster);
 	pass_ms(cluster, 10);
+	assert_int_not_equal(table_of(cluster, 2), table);
 	/* The mirrors, then the top device twice, and only then the suspend of the leg. */
 	assert_int_equal(work_of(cluster).effects[EFFECT_TABLES] - before.effects[EFFECT_TABLES], 4);
 	cluster_free(cluster);

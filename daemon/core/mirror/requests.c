@@ -395,13 +395,14 @@ struct requests *requests_new(void)
 	return requests;
 }
 
-/* Beyond the limit the request is dropped, and the kernel repeats it. */
+/* Beyond the limit the request is dropped, and the kernel repeats it. A reconnect has more room, because others may wait for it. */
 static void enqueue(struct mirror *mirror, struct queued_request *tried)
 {
 	struct requests *requests = mirror->requests;
+	unsigned room = mirror->context.host->config.waiting_max * (tried->request.type == ULOG_CTR ? 2 : 1);
 	struct queued_request *queued;
 
-	if (requests->count >= mirror->context.host->config.waiting_max) {
+	if (requests->count >= room) {
 		write_fini(&tried->write);
 		return;
 	}

@@ -102,13 +102,13 @@ void tables_construct(struct tables *tables, luid_t luid, uint64_t regions)
 {
 	struct table *table = tables_find(tables, luid);
 
+	end_live_tables(tables);
 	if (table != &tables->inherited)
 		tables_destroy(tables, table);
 	table = memory_new(sizeof(*table));
 	table_init(tables, table, TABLE_CONSTRUCTED);
 	table->luid = luid;
 	table->regions = regions;
-	end_live_tables(tables);
 	LIST_INSERT_HEAD(&tables->constructed, table, entry);
 }
 
