@@ -140,6 +140,23 @@ static void reused_device_is_not_called_stale(void **state)
 	cluster_free(cluster);
 }
 
+/* Node 1 reads only its own blocks, because it has never heard of another node. */
+static void superblock_may_move_to_the_blocks_of_an_unknown_node(void **state)
+{
+	struct small_cluster *cluster = cluster_new(true);
+	uint8_t *metadata = metadata_of(cluster, 1);
+	struct label label;
+
+	(void)state;
+	activate(cluster, 1);
+	pass_ms(cluster, 2 * ROUND_MS);
+	label = label_on_disk(cluster, 1);
+	for (size_t block = 0; block < LABELS_OF_NODE; block++)
+		memset(metadata + block * BLOCK_BYTES, 0, HEARTBEAT_OFFSET);
+	label_encode(&label, metadata + HEARTBEAT_NODE_BYTES);
+	expect_leg_returns(cluster);
+}
+
 int main(void)
 {
 	const struct CMUnitTest tests[] = {
@@ -148,6 +165,7 @@ int main(void)
 	    cmocka_unit_test(erased_disk_is_accepted_by_a_node_that_missed_both_changes),
 	    cmocka_unit_test(erasure_without_a_new_superblock_is_a_fault),
 	    cmocka_unit_test(reused_device_is_not_called_stale),
+	    cmocka_unit_test(superblock_may_move_to_the_blocks_of_an_unknown_node),
 	};
 
 	return cmocka_run_group_tests(tests, NULL, NULL);

@@ -278,7 +278,8 @@ static void read_begin(const struct context *context, unsigned leg)
 					   disks_leg_token(context, FOR_HEARTBEATS, leg));
 	node_id_t nodes = context->label.areas;
 
-	while (!node_has_blocks(context, nodes))
+	/* Only a read of all blocks confirms a fault: the newest superblock may be in those of an unknown node. */
+	while (cycle->suspected.kind == DISK_INTACT && !node_has_blocks(context, nodes))
 		nodes--;
 	extent->size_bytes = (uint32_t)(nodes * HEARTBEAT_NODE_BYTES);
 	effect->disks[0] = disks_get(context, leg)->handle;
