@@ -105,6 +105,19 @@ void io_wait_update(struct io_wait *wait, uint64_t now_ns, const struct io_count
 	wait->requeued = false;
 }
 
+void io_wait_limit(struct io_wait *wait, uint64_t drained_ns)
+{
+	uint64_t limit_ns = wait->sampled_ns > drained_ns ? wait->sampled_ns - drained_ns : 0;
+
+	for (struct io_queue_wait *queue = wait->queues; queue < wait->queues + IO_DIRECTIONS; queue++) {
+		if (queue->unexplained_ns > limit_ns)
+			queue->unexplained_ns = limit_ns;
+		for (unsigned i = 0; i < queue->checkpoint_count; i++)
+			if (queue->checkpoints[i].at_ns < wait->sampled_ns - limit_ns)
+				queue->checkpoints[i].at_ns = wait->sampled_ns - limit_ns;
+	}
+}
+
 uint64_t io_wait_ns(const struct io_wait *wait)
 {
 	uint64_t reads_ns = queue_wait_ns(&wait->queues[IO_READS], wait->sampled_ns);

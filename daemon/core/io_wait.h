@@ -62,6 +62,9 @@ struct io_wait {
 
 void io_wait_update(struct io_wait *wait, uint64_t now_ns, const struct io_counters *counters);
 
+/* The caller knows that no request from before that time is left. */
+void io_wait_limit(struct io_wait *wait, uint64_t drained_ns);
+
 /* The wait at the time of the last sample. */
 uint64_t io_wait_ns(const struct io_wait *wait);
 

@@ -157,6 +157,22 @@ static void requeued_write_keeps_its_wait(void **state)
 	}
 }
 
+static void new_write_inherits_no_wait_after_a_drain(void **state)
+{
+	(void)state;
+	FOR_BOTH_KERNELS(device)
+	{
+		submit(device, 60000);
+		run(device, 9000, 0, 0);
+		complete(device, 0);
+		submit(device, 60000);
+		device->wait.requeued = true;
+		io_wait_limit(&device->wait, device->now_ms * MS);
+		run(device, 3000, 0, 0);
+		assert_in_range(estimate_ms(device), 2000, 4000);
+	}
+}
+
 static void alarm_ends_soon_after_a_long_suspend(void **state)
 {
 	(void)state;
@@ -179,6 +195,7 @@ int main(void)
 	    cmocka_unit_test(busy_device_raises_no_alarm),
 	    cmocka_unit_test(suspended_device_waits_only_if_it_is_open),
 	    cmocka_unit_test(requeued_write_keeps_its_wait),
+	    cmocka_unit_test(new_write_inherits_no_wait_after_a_drain),
 	    cmocka_unit_test(alarm_ends_soon_after_a_long_suspend),
 	};
 

@@ -50,6 +50,7 @@ struct devices {
 	enum { STOP_NOT_NEEDED, STOP_PENDING, STOP_DONE } stop;
 	unsigned restack_s;
 	uint64_t retry_ns, reloaded_ns, restack_ns, urgent_restack_ns;
+	uint64_t restack_begun_ns, drained_ns;
 	int error;
 	char error_text[256];
 
@@ -189,6 +190,11 @@ uint64_t devices_reloaded_ns(const struct devices *devices)
 	return devices->reloaded_ns;
 }
 
+uint64_t devices_drained_ns(const struct devices *devices)
+{
+	return devices->drained_ns;
+}
+
 void devices_stop_inherited(struct devices *devices)
 {
 	if (devices->stop == STOP_NOT_NEEDED && context_devices_exist(devices->context))
@@ -283,6 +289,7 @@ static bool restack(struct devices *devices)
 
 	plan.replace = plan.fail_held = false;
 	plan.restack_s = devices->restack_s;
+	devices->restack_begun_ns = devices->context->host->now_ns;
 	return apply(devices, &plan);
 }
 
@@ -370,6 +377,7 @@ static void restack_ended(struct devices *devices, int error, const char *text)
 		devices->undrained = plan_rebuilds_a_leg(&devices->plan) &&
 				     !plans_have_same_legs(&devices->plan, &devices->stacked);
 		devices->stacked = devices->plan;
+		devices->drained_ns = devices->restack_begun_ns;
 		devices->restack_s = 1;
 		return;
 	}

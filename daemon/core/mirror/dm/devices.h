@@ -46,6 +46,9 @@ void devices_reload(struct devices *devices, bool fail_queued);
 bool devices_reload_is_pending(const struct devices *devices);
 uint64_t devices_reloaded_ns(const struct devices *devices);
 
+/* All I/O that NAME had received before this time has completed. */
+uint64_t devices_drained_ns(const struct devices *devices);
+
 /* Reads do not wait for the daemon. So if it cannot vouch for the disks of inherited devices, it suspends their legs. */
 void devices_stop_inherited(struct devices *devices);
 
