@@ -130,12 +130,25 @@ void admin_change(struct sim *sim, unsigned node, unsigned mirror, unsigned leg,
 	if (state == LEG_BUILDING && disk && !disk->broken && label->legs[leg].state == LEG_OUT &&
 	    !label->note.wanted && label_decode(disk->metadata, &old) == LABEL_GOOD)
 		label_return(sim, disk, label, old.generation, leg);
+	if (state == LEG_OUT && leg == label->source)
+		sim->mirrors[mirror].source_failed_under = label->generation;
 	admin_command(sim, node, mirror,
 		      (struct command){.type = first_command(sim, state),
 				       .change = {.wanted = true,
 						  .leg = leg,
 						  .state = state,
 						  .disk = label->legs[leg].disk}});
+}
+
+/* mirrorlogd(8) warns against reusing such a disk. */
+static bool has_pending_write(const struct sim *sim, const struct sim_disk *disk)
+{
+	const struct disk_io *io;
+
+	TAILQ_FOREACH (io, &sim->ios, link)
+		if (io->type == EFFECT_WRITE && (io->disks[0] == disk || io->disks[1] == disk))
+			return true;
+	return false;
 }
 
 /* `mirrorlogctl replace`: the disk gets a label of this leg before the daemons hear of it. */
@@ -146,7 +159,7 @@ void admin_replace(struct sim *sim, unsigned node, unsigned mirror, unsigned leg
 
 	for (unsigned i = 0; i < 3; i++)
 		if (&disks[i] != truth_disk(sim, mirror, 0) && &disks[i] != truth_disk(sim, mirror, 1) &&
-		    !disks[i].broken)
+		    !disks[i].broken && !has_pending_write(sim, &disks[i]))
 			spare = &disks[i];
 	if (!spare || label.legs[leg].state != LEG_OUT || label.note.wanted)
 		return;

@@ -217,8 +217,9 @@ static void block_write(struct sim *sim, struct sim_disk *disk, struct block *bl
 static bool flush_loses(struct sim *sim, const struct sim_disk *disk, unsigned node)
 {
 	const struct label *label = truth_label(sim, disk->mirror);
-	bool source_leaves = label->note.wanted && label->note.state == LEG_OUT &&
-			     label->note.leg == label->source;
+	bool source_leaves = (label->note.wanted && label->note.state == LEG_OUT &&
+			      label->note.leg == label->source) ||
+			     sim->mirrors[disk->mirror].source_failed_under == label->generation;
 
 	return disk->forgetful && !disk_is_broken(disk, node) && disk->unflushable >> node & 1 &&
 	       !source_leaves && disk != truth_disk(sim, disk->mirror, label->source);

@@ -177,9 +177,10 @@ struct sim_mirror {
 	struct expected expected[SIM_WATCHED][SIM_BLOCKS];
 	unsigned writes[SIM_WATCHED]; /* in flight to some disk */
 	unsigned copies[SIM_WATCHED];
-	bool reused;	   /* `replace` has wiped one of its former disks */
-	bool touched;	   /* something on its disks has changed since the last check */
-	uint64_t fault_ns; /* when a disk was not well, or a leg change was under way */
+	bool reused;		      /* `replace` has wiped one of its former disks */
+	uint64_t source_failed_under; /* generation at the last `mirrorlogctl fail` of the source */
+	bool touched;		      /* something on its disks has changed since the last check */
+	uint64_t fault_ns;	      /* when a disk was not well, or a leg change was under way */
 };
 
 /* --- a node --- */
