@@ -34,6 +34,7 @@ static const char *find_outage(const struct sim_node *node, unsigned mirror, uin
 	if (error_ns > since_ns && at_ns >= error_ns + SAMPLED_ERROR_NS &&
 	    at_ns < error_ns + IO_OUTAGE_NS - SAMPLED_ERROR_NS && !node->devices[mirror].closed)
 		return "has failed";
+	since_ns = later(since_ns, node->devices[mirror].false_drain_ns);
 	for (const struct user_bio *bio = node->bios; bio < node->bios + SIM_BIOS; bio++)
 		if (bio->id && bio->mirror == mirror &&
 		    at_ns >= later(bio->visible_ns, since_ns) + SAMPLED_OUTAGE_NS)

@@ -206,7 +206,8 @@ struct user_bio {
 /* The devices of one mirror on one node, and the helper that changes them. */
 struct sim_device {
 	int number, reader, logged, legs[LEGS]; /* devices of the kernel model, -1: none */
-	uint64_t old_daemon; /* whose helpers build the single device of release 938b367; 0: none */
+	uint64_t old_daemon;	 /* whose helpers build the single device of release 938b367; 0: none */
+	uint64_t false_drain_ns; /* that daemon has no top device to reload, but its core believes so */
 	unsigned bios;
 	bool handed_over;			 /* by the last daemon */
 	bool remembered;			 /* the daemon has it in use, or had when it died */

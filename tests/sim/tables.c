@@ -409,6 +409,8 @@ void tables_plan(struct sim *sim, unsigned number, const struct effect *effect)
 	if (sim->options.seed % 4 == 1 && !sim->options.script && node->devices[mirror].legs[0] < 0 &&
 	    !node->devices[mirror].helpers)
 		node->devices[mirror].old_daemon = node->daemon;
+	if (plan->restack_s && node->devices[mirror].old_daemon == node->daemon)
+		node->devices[mirror].false_drain_ns = sim->now_ns;
 	*helper = (struct helper){.daemon = node->daemon, .token = effect->token, .plan = *plan};
 	for (end = &node->devices[mirror].helpers; *end; end = &(*end)->next)
 		if ((*end)->daemon == node->daemon)
