@@ -83,8 +83,8 @@ static void each_node_flushes_what_it_has_written_before_a_leg_joins_and_becomes
 	cluster_free(cluster);
 }
 
-/* The kernel reports a failed flush when that of the other leg has ended, too. Meanwhile a later one may have been good. */
-static void what_a_disk_has_lost_is_copied_though_its_mark_has_left(void **state)
+/* Region 9 was written, and later writes have displaced its mark. */
+static struct small_cluster *cluster_with_cleared_mark(void)
 {
 	const struct cluster_shape shape = {.nodes = 1,
 					    .mirrors = 1,
@@ -93,13 +93,21 @@ static void what_a_disk_has_lost_is_copied_though_its_mark_has_left(void **state
 					    .linger_regions = 1};
 	struct small_cluster *cluster = cluster_new_of(&shape);
 
-	(void)state;
 	activate(cluster, 1);
 	for (region_t region = 9; region < 60; region += 10) {
 		writes(cluster, 1, region);
 		(void)ask(cluster, 1, ULOG_CLEAR_REGION, region);
 	}
 	assert_false(marked_on_disk(cluster, 0, 1, 9));
+	return cluster;
+}
+
+/* The kernel reports a failed flush when that of the other leg has ended, too. Meanwhile a later one may have been good. */
+static void what_a_disk_has_lost_is_copied_though_its_mark_has_left(void **state)
+{
+	struct small_cluster *cluster = cluster_with_cleared_mark();
+
+	(void)state;
 	health_is(cluster, 1, "AF");
 	pass_ms(cluster, 1000);
 	assert_int_equal(label_on_disk(cluster, 0).legs[1].state, LEG_OUT);
@@ -212,20 +220,9 @@ static void dirt_stays_until_each_flush_has_ended(void **state)
 /* A flush has failed, and its marks have left after a later one. The daemon that learns of it is a new one. */
 static void what_a_disk_has_lost_is_copied_though_the_daemon_was_replaced(void **state)
 {
-	const struct cluster_shape shape = {.nodes = 1,
-					    .mirrors = 1,
-					    .regions = CLUSTER_REGIONS,
-					    .clean = true,
-					    .linger_regions = 1};
-	struct small_cluster *cluster = cluster_new_of(&shape);
+	struct small_cluster *cluster = cluster_with_cleared_mark();
 
 	(void)state;
-	activate(cluster, 1);
-	for (region_t region = 9; region < 60; region += 10) {
-		writes(cluster, 1, region);
-		(void)ask(cluster, 1, ULOG_CLEAR_REGION, region);
-	}
-	assert_false(marked_on_disk(cluster, 0, 1, 9));
 	node_kill_daemon(cluster, 1);
 	health_is(cluster, 1, "AF");
 	node_start(cluster, 1, false);
