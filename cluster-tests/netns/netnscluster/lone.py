@@ -1,10 +1,8 @@
 # SPDX-License-Identifier: GPL-2.0-or-later
 """A node without corosync: a log server, and a stand-in for the kernel that asks it."""
 
-import json
 import os
 import pathlib
-import time
 
 from netnscluster.cluster import poll
 from netnscluster.kernel import PORT, Kernel
@@ -14,8 +12,6 @@ DISKS = ("leg0", "leg1")
 REGION_BYTES = 4096
 LINGER_REGIONS = 4096  # fewer than with large regions, which take longer to copy
 SECONDS = 60
-LOAD_RATE, LOAD_DEPTH = 1000, 8  # a second, at a time
-COPY_SECONDS, COPY_POLL_SECONDS = 300, 0.02
 ASK_SECONDS = 300  # on a machine that does much else
 
 
@@ -27,7 +23,6 @@ class Lone:
         self._daemon = build / "daemon/mirrorlogd"
         self._ctl = build / "daemon/ctl/mirrorlogctl"
         self._stand_in = build / "cluster-tests/netns/kernel_stand_in"
-        self._null = build / "cluster-tests/null_log_server"
         self.disks_dir = pathlib.Path(disks_dir)
         self.node = node
         for name in DISKS:
@@ -36,15 +31,6 @@ class Lone:
         record = node.cluster.work_dir / f"record-{node.name}"
         self.kernel = Kernel(node, self._stand_in, disks_dir, record, 1, 1, regions, 1, 0, 1)
         poll(lambda: os.path.exists(self.node.path("/run/kernel.sock")), SECONDS, "the kernel's stand-in")
-
-    def null_start(self, *words):
-        """A log server that answers at once, and has no mirror."""
-        server = self.node.start("server", [self._null, PORT, *words])
-        poll(lambda: server.alive() and self._listens(), SECONDS, "the null log server listens")
-
-    def _listens(self):
-        with open(f"/proc/{self.node.holder}/net/netlink", encoding="ascii") as file:
-            return any(line.split()[1] == "11" and int(line.split()[3], 16) for line in file.readlines()[1:])
 
     def ctl(self, *words):
         done = self.node.run(self._ctl, *words, f"--disks-dir={self.disks_dir}")
@@ -65,47 +51,14 @@ class Lone:
         self._daemon_run()
         self._activate()
 
-    def copy(self):
-        """Make the mirror anew, and wait until its second leg has everything. Returns how many seconds that took."""
-        self.node.run(self._ctl, "deactivate", MIRROR)
-        self._create()
-        begin = time.monotonic()
-        self._activate()
-        poll(lambda: not self._mirror()["dirty_regions"], COPY_SECONDS, "all is copied", COPY_POLL_SECONDS)
-        return time.monotonic() - begin
-
-    def _mirror(self):
-        return json.loads(self.node.run(self._ctl, "status", "--json").stdout)["mirrors"][0]
-
     def _daemon_run(self):
         self.node.start("server", [
             self._daemon, "-D", "--cluster=none", f"--linger-regions={LINGER_REGIONS}", f"--netlink-peer={PORT}",
             f"--disks-dir={self.disks_dir}", f"--table-helper={self._stand_in}"])
 
-    def daemon_restart(self):
-        """Killed under load, and started at once. Returns the longest wait of a read or write, in ms."""
-        self.kernel.ask(f"start 1 {LOAD_RATE} {LOAD_DEPTH}")
-        self._progress_wait()
-        self.node.process_kill("server")
-        self._daemon_run()
-        self._progress_wait()
-        self.kernel.ask("stop")
-        return self.kernel.info()["longest_ms"]
-
-    def _progress_wait(self):
-        """Until so much was written that all that had begun before has ended."""
-        wanted = self.kernel.info()["writes"] + 2 * LOAD_DEPTH
-        poll(lambda: self.kernel.info()["writes"] > wanted, SECONDS, "writes go on")
-
     def server_pid(self):
         """Of the log server."""
-        names = ("mirrorlogd", "null_log_server")
-        return next(pid for pid in self.node.pids() if pathlib.Path(f"/proc/{pid}/comm").read_text(encoding="ascii").strip() in names)
-
-    def server_us(self):
-        """Processor time that the log server has used so far."""
-        threads = pathlib.Path(f"/proc/{self.server_pid()}/task").glob("*/schedstat")
-        return sum(int(thread.read_text(encoding="ascii").split()[0]) for thread in threads) / 1000
+        return next(pid for pid in self.node.pids() if pathlib.Path(f"/proc/{pid}/comm").read_text(encoding="ascii").strip() == "mirrorlogd")
 
     def ask(self, what, count, depth=1, first=0, regions=1, step=1):
         """The kernel reads or writes; {"all_ns", "median_ns", "errors"}"""

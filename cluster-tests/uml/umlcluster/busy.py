@@ -129,21 +129,10 @@ class Busy:
 
     # --- what must be true ----------------------------------------------------------------------------------------
 
-    def longest_wait(self, node, since):
-        """Of the writes that ended after that time.time(), and of the one that has not ended."""
-        waits = [(max(start, since), end) for _, _, start, end in self.load.entries(node, since)]
-        waits.append((max((end for _, end in waits), default=since), time.time()))
-        longest = 0.0
-        for start, end in sorted(waits, key=lambda wait: wait[0] - wait[1]):
-            if end - start <= longest:
-                break
-            longest = max(longest, self.cluster.waited_seconds(start, end))
-        return longest
-
     def in_time(self, what, since, limit_seconds):
         """All living nodes write again, and no write after that time.time() has waited for longer."""
         self.load.progress_wait(self.alive)
-        waited = max(self.longest_wait(node, since) for node in self.alive)
+        waited = max(self.load.longest_wait(node, since) for node in self.alive)
         self.lab.note(f"{what}: writes waited {waited:.2f} s")
         if waited > limit_seconds:
             raise checks.CheckError(f"{what}: a write waited {waited:.2f} s")

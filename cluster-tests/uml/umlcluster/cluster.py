@@ -149,7 +149,7 @@ class Cluster:
 
     @staticmethod
     def shim_build(name, where):
-        """Builds what is preloaded into user-mode-linux, or into a program of a node; its source says what for."""
+        """Builds what is preloaded into user-mode-linux; its source says what for."""
         path = os.path.join(where, f"{name}.so")
         source = os.path.join(os.path.dirname(os.path.abspath(__file__)), "..", f"{name}.c")
         command_run("cc", "-std=gnu17", "-O2", "-shared", "-fPIC", "-o", path, source)

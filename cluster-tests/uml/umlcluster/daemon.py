@@ -19,19 +19,17 @@ ORPHAN_REFUSED = "Userspace log server failed to create log"
 class Daemon:
     """The daemon of one node, over restarts."""
 
-    def __init__(self, node, cluster_kind="corosync", fencing="assume", options=(), preload=""):
+    def __init__(self, node, cluster_kind="corosync", fencing="assume", options=()):
         self.node = node
         self.program = PROGRAMS[0]
         self._options = [f"--cluster={cluster_kind}", f"--fencing={fencing}", *options]
-        self._preload = preload
         self._command = None
         self._logs = []
 
     def start(self):
         argv = [f"{BUILD}/{self.program}", "-D", f"--run-dir={RUN_DIR}", f"--pidfile={RUN_DIR}.pid", *self._options]
         # What a sanitizer finds ends up in the log; leaks at the end of a killed process say nothing.
-        env = {"ASAN_OPTIONS": "abort_on_error=1:detect_leaks=0", "UBSAN_OPTIONS": "print_stacktrace=1",
-               "LD_PRELOAD": self._preload}  # fmt: skip
+        env = {"ASAN_OPTIONS": "abort_on_error=1:detect_leaks=0", "UBSAN_OPTIONS": "print_stacktrace=1"}
         self._command = self.node.start(*argv, env=env)
         self._logs.append(self._command)
 

@@ -45,6 +45,17 @@ class WriterLoad:
             return []
         return [entry for entry in entries if entry[3] > since]
 
+    def longest_wait(self, node, since):
+        """Of the writes that ended after that time.time(), and of the one that has not ended."""
+        waits = [(max(start, since), end) for _, _, start, end in self.entries(node, since)]
+        waits.append((max((end for _, end in waits), default=since), time.time()))
+        longest = 0.0
+        for start, end in sorted(waits, key=lambda wait: wait[0] - wait[1]):
+            if end - start <= longest:
+                break
+            longest = max(longest, self.mirror.cluster.waited_seconds(start, end))
+        return longest
+
     def count(self, node):
         return writer.record_count(node, *self.runs[node])
 

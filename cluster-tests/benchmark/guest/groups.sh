@@ -1,0 +1,245 @@
+# SPDX-License-Identifier: GPL-2.0-or-later
+# shellcheck shell=sh
+# The measurements on one host. Each group has its own boot, and prints `figure ROW SUBJECT VALUE`; see ../rows.py.
+
+SPAN_MIB=250000
+
+# figure ROW SUBJECT COMMAND ...: the value is the sum of the numbers that the command prints.
+figure() (
+	row=$1 subject=$2
+	shift 2
+	"$@" >/tmp/values
+	echo "figure $row $subject $(awk '{ sum += $1 } END { printf "%.2f", sum }' /tmp/values)"
+)
+
+# together COUNT COMMAND ...: runs COMMAND with each number up to COUNT as its last argument.
+together() (
+	count=$1 jobs=
+	shift
+	for number in $(seq "$count"); do
+		"$@" "$number" &
+		jobs="$jobs $!"
+	done
+	for job in $jobs; do
+		wait "$job"
+	done
+)
+
+# warm_ms MS: a bare disk has no bitmap to fill.
+warm_ms() {
+	if [ "$subject" = disk ]; then echo 20; else echo "$1"; fi
+}
+
+# row ROW MODE KIB DEPTH SPAN_MIB WARM_MS RUN_MS
+row() {
+	for subject in $SUBJECTS; do
+		figure "$1" "$subject" load "/dev/$subject-1" "$2" "$3" "$4" "$5" "$(warm_ms "$6")" "$7"
+	done
+}
+
+group_reads() {
+	make_all 1 256
+	row buffered_read buffered 128 1 $SPAN_MIB 20 200
+	row read_1 read 4 1 $SPAN_MIB 20 200
+	row read_32 read 4 32 $SPAN_MIB 20 200
+}
+
+group_writes() {
+	make_all 1 256
+	row small_write_32 write 4 32 256 700 200
+	row small_write_1 write 4 1 256 20 200
+	row large_write_32 write 4 32 $SPAN_MIB 2000 300
+	row large_write_1 write 4 1 $SPAN_MIB 3000 500
+	row sequential_write seqwrite 256 4 $SPAN_MIB 50 300
+}
+
+sync_load() {
+	load "/dev/$subject-1" sync 4 1 30000 50 300
+}
+
+mixed_load() {
+	if [ "$1" = 1 ]; then set -- read 4 22; else set -- write 4 10; fi
+	load "/dev/$subject-1" "$@" 30000 50 200
+}
+
+group_flushes() {
+	make_all 1 32 cache_size=8
+	for subject in $SUBJECTS; do
+		load "/dev/$subject-1" write 4 32 30000 0 "$(warm_ms 500)" >/dev/null
+		figure sync_1 "$subject" sync_load
+		figure sync_16 "$subject" together 16 sync_load
+		figure mixed "$subject" together 2 mixed_load
+	done
+}
+
+copy_mib_per_second() {
+	mkfs.gfs2 -O -q -K -p lock_dlm -t "bench:$subject" -j 1 -J 32 "/dev/$subject-1" >/dev/null
+	mount -t gfs2 "/dev/$subject-1" /mnt
+	dd if=/dev/zero of=/mnt/source bs=1M count=64 conv=fsync 2>/dev/null
+	echo 3 >/proc/sys/vm/drop_caches
+	took_us=$(load time sh -c 'cp /mnt/source /mnt/copy && sync /mnt/copy')
+	umount /mnt
+	echo $((64000000 / took_us))
+}
+
+group_gfs2() {
+	make_all 1 1
+	for subject in $SUBJECTS; do
+		figure gfs2_copy "$subject" copy_mib_per_second
+	done
+}
+
+one_of_many() {
+	load "/dev/$subject-$1" write 4 4 256 "$(warm_ms 1000)" 300
+}
+
+group_many() {
+	for each in $(seq 16); do
+		make_all "$each" 16
+	done
+	for subject in $SUBJECTS; do
+		figure many_mirrors "$subject" together 16 one_of_many
+	done
+}
+
+marked_mib_md() {
+	mdadm --examine-bitmap /dev/mapper/md1a | awk '/Chunksize/ { mib = $3 } / dirty / { chunks += $6 } END { print chunks * mib }'
+}
+
+marked_mib_mirrorlogd() {
+	mirrorlogctl metrics | awk '/^mirrorlog.*crash_resync_bytes/ { print $2 / 1048576 }'
+}
+
+mean_marked_mib() {
+	for _ in $(seq 10); do
+		sleep 7
+		"marked_mib_$subject"
+	done | awk '{ sum += $1 } END { print sum / NR }'
+}
+
+group_sparse() {
+	for subject in md mirrorlogd; do
+		"make_$subject" 1 clean 256
+		load "/dev/$subject-1" sparse 4 1 $SPAN_MIB 0 145000 >/dev/null &
+		sleep 70
+		figure sparse_crash "$subject" mean_marked_mib
+		wait $!
+	done
+}
+
+# resync_mib_per_second DISK SECONDS: DISK is the target of the resync.
+resync_mib_per_second() {
+	before=$(sectors_written "$1")
+	sleep "$2"
+	echo $((($(sectors_written "$1") - before) / 2048 / $2))
+}
+
+has_passed_head() {
+	[ "$(sectors_written "$1")" -gt 0 ]
+}
+
+# resync_under_load DISK: the load's own writes are subtracted from what that disk has received.
+resync_under_load() {
+	await has_passed_head "$1"
+	figure resync_idle "$subject" resync_mib_per_second "$1" 1
+	load "/dev/$subject-1" write 4 4 $SPAN_MIB 0 2000 >/dev/null
+	before=$(sectors_written "$1")
+	rate=$(load "/dev/$subject-1" write 4 4 $SPAN_MIB 0 2000)
+	figure resync_writes "$subject" echo "$rate"
+	figure resync_loaded "$subject" echo $(((($(sectors_written "$1") - before) / 2 - rate * 8) / 2048))
+}
+
+group_resync() {
+	subject=md
+	make_md 1 resync 256
+	resync_under_load md1b
+	mdadm --stop --quiet /dev/md1
+	subject=mirrorlogd
+	make_mirrorlogd 1 resync 256
+	resync_under_load data1b
+}
+
+group_memory() {
+	make_mirrorlogd 1 clean 102400
+	load /dev/mirrorlogd-1 write 4 32 100000000 0 2000 >/dev/null
+	# shellcheck disable=SC2016 # awk expands it
+	figure memory mirrorlogd awk '/^VmHWM/ { print $2 / 1024 }' "/proc/$(cat /run/mirrorlogd.pid)/status"
+}
+
+make_external() {
+	disk external-a 256
+	disk external-b 256
+	disk external-log 1
+	log=$(dmsetup info -c --noheadings -o major,minor external-log)
+	dmsetup create external --table "0 $((256 * 2097152)) mirror userspace 5 bench clustered-disk $log 4096 nosync \
+		2 /dev/mapper/external-a 0 /dev/mapper/external-b 0 1 handle_errors"
+	ln -s mapper/external /dev/mirrorlogd-1
+	await sh -c 'dmsetup status external | grep " \([0-9]*\)/\1 "'
+}
+
+group_external() {
+	make_disk 1 clean 256
+	make_md 1 clean 256
+	make_external
+	row external_read_1 read 4 1 $SPAN_MIB 20 200
+	row external_small_write_32 write 4 32 256 700 200
+	row external_small_write_1 write 4 1 256 20 200
+	row external_large_write_32 write 4 32 $SPAN_MIB 2000 300
+	row external_sequential_write seqwrite 256 4 $SPAN_MIB 50 300
+}
+
+# Tables that send writes around the daemon. Nothing marks these writes, so this is only an upper bound for such a design.
+make_shortcut() {
+	sectors=$(blockdev --getsz /dev/mapper/data1)
+	dmsetup create direct --table "0 $sectors mirror core 2 2097152 nosync 2 /dev/mapper/data1-leg0 0 /dev/mapper/data1-leg1 0 \
+		1 handle_errors"
+	awk -v sectors="$sectors" 'BEGIN {
+		size = int(sectors / 256 / 2048) * 2048
+		for (i = 0; i < 256; i++)
+			printf "%d %d linear /dev/mapper/direct %d\n", i * size, i < 255 ? size : sectors - i * size, i * size
+	}' | dmsetup create route
+	dmsetup create top --table "0 $sectors delay /dev/mapper/data1:read 0 0 /dev/mapper/route 0 0 /dev/mapper/data1:logged 0 0"
+	ln -s mapper/top /dev/shortcut-1
+}
+
+half_load() {
+	load "/dev/$subject-1" write 4 16 256 2000 3000
+}
+
+# On the host's clock an emulated processor is about ten times as slow, so the disks are too.
+group_shortcut() {
+	LATENCY_NS=$((10 * LATENCY_NS))
+	make_all 1 256
+	make_shortcut
+	for subject in $SUBJECTS shortcut; do
+		figure two_cpus_write_32 "$subject" together 2 half_load
+		figure two_cpus_write_1 "$subject" load "/dev/$subject-1" write 4 1 256 500 2000
+	done
+}
+
+kernel_requests() {
+	mirrorlogctl metrics | awk '/^mirrorlog.*netlink_requests_total/ { print $2; exit }'
+}
+
+# profile MODE KIB DEPTH SPAN_MIB
+profile() {
+	load /dev/mirrorlogd-1 "$@" 0 700 >/dev/null
+	before=$(kernel_requests)
+	rate=$(perf stat -x , -o /tmp/calls -e raw_syscalls:sys_enter -p "$(cat /run/mirrorlogd.pid)" -- \
+		load /dev/mirrorlogd-1 "$@" 0 200)
+	awk -F , -v load="$*" -v rate="$rate" -v requests=$(($(kernel_requests) - before)) '/raw_syscalls/ {
+		printf "note %s: %.2f round trips per write, %.2f system calls per round trip\n", load, requests * 5 / rate, $1 / requests
+	}' /tmp/calls
+	perf record -q -a -e cpu-clock -c 50000 -o /tmp/profile -- load /dev/mirrorlogd-1 "$@" 0 200 >/dev/null
+	for keys in comm,dso comm,symbol; do
+		perf report -i /tmp/profile --stdio -q --sort $keys 2>/dev/null | head -n "${PROFILE_LINES:-12}" | sed 's/^/note /'
+	done
+}
+
+group_profile() {
+	mount -t tracefs trace /sys/kernel/tracing
+	make_mirrorlogd 1 clean 256
+	PROFILE_LINES=40 profile write 4 32 256
+	profile write 4 1 256
+	profile seqwrite 256 4 $SPAN_MIB
+}

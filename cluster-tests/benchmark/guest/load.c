@@ -1,0 +1,159 @@
+/* SPDX-License-Identifier: GPL-2.0-or-later */
+/*
+ * The benchmark's load generator. It is minimal because it shares the one processor with what it measures.
+ *
+ *   load DEVICE MODE KIB DEPTH SPAN_MIB WARM_MS RUN_MS    prints the requests per second
+ *   load time COMMAND ...                                 prints the command's duration in microseconds
+ *
+ * I/O begins 1 GiB into the device. Any I/O error ends the program.
+ */
+#ifndef _GNU_SOURCE
+#define _GNU_SOURCE
+#endif
+#include <err.h>
+#include <fcntl.h>
+#include <linux/aio_abi.h>
+#include <stdbool.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+#include <sys/syscall.h>
+#include <sys/wait.h>
+#include <time.h>
+#include <unistd.h>
+
+#define DEPTH_MAX   256
+#define START_BYTES (1L << 30)
+
+struct mode {
+	const char *name;
+	bool writes, sequential, buffered, syncs;
+	unsigned pause_us; /* after each request */
+};
+
+static const struct mode MODES[] = {
+    {.name = "read"},
+    {.name = "buffered", .sequential = true, .buffered = true},
+    {.name = "write", .writes = true},
+    {.name = "seqwrite", .writes = true, .sequential = true},
+    {.name = "sync", .writes = true, .syncs = true},
+    {.name = "sparse", .writes = true, .pause_us = 500000},
+};
+
+struct load {
+	const struct mode *mode;
+	int fd;
+	aio_context_t context;
+	void *buffer;
+	long bytes, blocks, next_block;
+};
+
+static long now_us(void)
+{
+	struct timespec now;
+
+	(void)clock_gettime(CLOCK_MONOTONIC, &now);
+	return now.tv_sec * 1000000 + now.tv_nsec / 1000;
+}
+
+static long number(const char *text)
+{
+	char *end;
+	long value = strtol(text, &end, 10);
+
+	if (*text == '\0' || *end != '\0' || value < 0)
+		errx(2, "%s: not a number", text);
+	return value;
+}
+
+static const struct mode *mode_by_name(const char *name)
+{
+	for (size_t i = 0; i < sizeof(MODES) / sizeof(MODES[0]); i++)
+		if (strcmp(MODES[i].name, name) == 0)
+			return &MODES[i];
+	errx(2, "%s: no such mode", name);
+}
+
+static void submit(struct load *load)
+{
+	long block = (load->mode->sequential ? load->next_block++ : random()) % load->blocks;
+	struct iocb request = {.aio_fildes = (__u32)load->fd,
+			       .aio_buf = (__u64)load->buffer,
+			       .aio_nbytes = (__u64)load->bytes,
+			       .aio_lio_opcode = load->mode->writes ? IOCB_CMD_PWRITE : IOCB_CMD_PREAD,
+			       .aio_offset = START_BYTES + block * load->bytes},
+		    *list = &request;
+
+	if (syscall(SYS_io_submit, load->context, 1, &list) != 1)
+		err(1, "io_submit");
+}
+
+/* Returns how many requests have completed. */
+static long complete(struct load *load)
+{
+	struct io_event events[DEPTH_MAX];
+	long count = syscall(SYS_io_getevents, load->context, 1, DEPTH_MAX, events, NULL);
+
+	if (count < 0)
+		err(1, "io_getevents");
+	for (long i = 0; i < count; i++)
+		if (events[i].res != load->bytes)
+			errx(1, "a request returned %lld", events[i].res);
+	if (load->mode->syncs && fdatasync(load->fd) != 0)
+		err(1, "fdatasync");
+	if (load->mode->pause_us > 0)
+		(void)usleep(load->mode->pause_us);
+	return count;
+}
+
+static int time_command(char **argv)
+{
+	long begin_us = now_us();
+	pid_t child = fork();
+	int status;
+
+	if (child == 0) {
+		execvp(argv[0], argv);
+		err(127, "%s", argv[0]);
+	}
+	if (child < 0 || waitpid(child, &status, 0) < 0 || status != 0)
+		errx(1, "%s has failed", argv[0]);
+	return printf("%ld\n", now_us() - begin_us) < 0;
+}
+
+int main(int argc, char **argv)
+{
+	long depth, begin_us, end_us, in_flight = 0, done = 0;
+	struct load load = {0};
+
+	if (argc > 2 && strcmp(argv[1], "time") == 0)
+		return time_command(argv + 2);
+	if (argc != 8)
+		errx(2, "usage: load DEVICE MODE KIB DEPTH SPAN_MIB WARM_MS RUN_MS");
+	load.mode = mode_by_name(argv[2]);
+	load.bytes = number(argv[3]) << 10;
+	depth = number(argv[4]);
+	load.blocks = load.bytes == 0 ? 0 : (number(argv[5]) << 20) / load.bytes;
+	begin_us = now_us() + number(argv[6]) * 1000;
+	end_us = begin_us + number(argv[7]) * 1000;
+	if (load.blocks == 0 || depth == 0 || depth > DEPTH_MAX || end_us == begin_us)
+		errx(2, "a size, the depth or the time is out of range");
+	load.buffer = aligned_alloc(4096, (size_t)load.bytes);
+	load.fd = open(argv[1], O_RDWR | O_CLOEXEC | (load.mode->buffered ? 0 : O_DIRECT));
+	if (load.buffer == NULL || load.fd < 0 || syscall(SYS_io_setup, DEPTH_MAX, &load.context) < 0)
+		err(1, "%s", argv[1]);
+	srandom((unsigned)getpid());
+
+	for (long now = now_us(); now < end_us || in_flight > 0;) {
+		long count;
+
+		for (; in_flight < depth && now < end_us; in_flight++)
+			submit(&load);
+		count = complete(&load);
+		in_flight -= count;
+		now = now_us();
+		done += now >= begin_us && now < end_us ? count : 0;
+	}
+	free(load.buffer);
+	return printf("%ld\n", done * 1000000 / (end_us - begin_us)) < 0;
+}

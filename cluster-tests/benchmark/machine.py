@@ -1,0 +1,81 @@
+# SPDX-License-Identifier: GPL-2.0-or-later
+"""The virtual machine for the measurements on one host.
+
+Its clock counts instructions, so the host's load does not affect the figures. That clock jumps ahead whenever the guest waits
+for the host, so everything runs from the initramfs and the disks are null_blk devices.
+"""
+
+import lzma
+import pathlib
+import re
+import shutil
+import subprocess
+
+from umlcluster.cluster import programs_copy
+from umlcluster.sandbox import SetupError, command_run
+
+from .packages import Packages
+
+GUEST = pathlib.Path(__file__).resolve().parent / "guest"
+HOST_PROGRAMS = ["dmsetup", "corosync", "corosync-quorumtool", "dlm_controld", "dlm_tool", "mkfs.gfs2"]
+LOADED_AT_RUN_TIME = ["libcmap.so.4", "libdlm_lt.so.3", "libgcc_s.so.1"]
+LIBRARY_DIR = pathlib.Path("/lib/x86_64-linux-gnu")
+MODULES = ["crc32c_generic", "null_blk", "dm-mirror", "dm-log-userspace", "dm-delay", "dm-zero", "raid1", "md-cluster", "gfs2"]
+DIRECTORIES = ["bin", "busybox", "modules", "dev", "proc", "sys", "run", "tmp", "mnt", "etc/corosync", "var/lib/corosync", "var/log"]
+COUNTED_CLOCK = ["-accel", "tcg", "-icount", "shift=0,sleep=off", "-rtc", "clock=vm"]
+TWO_CPUS = ["-accel", "tcg,thread=multi", "-smp", "2"]  # QEMU cannot count the instructions of processors that run in parallel
+BOOT_SECONDS = 1500
+
+
+def _host_program(name: str) -> str:
+    if not (path := shutil.which(name)):
+        raise SetupError(f"{name} not found. Next: contrib/install-deps bench")
+    return path
+
+
+def _copy_libraries(root: pathlib.Path) -> None:
+    loaded = [LIBRARY_DIR / name for name in LOADED_AT_RUN_TIME]
+    listing = subprocess.run(["ldd", *(root / "bin").iterdir(), *loaded], capture_output=True, text=True, check=False).stdout
+    for library in {*map(pathlib.Path, re.findall(r"(/\S+) \(0x", listing)), *loaded}:
+        copy = root / library.relative_to("/")
+        copy.parent.mkdir(parents=True, exist_ok=True)
+        shutil.copy(library, copy)
+
+
+def _fill(root: pathlib.Path, packages: Packages, build: pathlib.Path, group: str) -> None:
+    for name in DIRECTORIES:
+        (root / name).mkdir(parents=True)
+    programs = [_host_program(name) for name in HOST_PROGRAMS + (["perf"] if group == "profile" else [])]
+    for program in [*programs, packages.program("mdadm"), packages.program("busybox")]:
+        shutil.copy(program, root / "bin")
+    programs_copy(build, root / "bin")
+    command_run("cc", "-O2", "-o", str(root / "bin/load"), str(GUEST / "load.c"))
+    _copy_libraries(root)
+    (root / "bin/sh").symlink_to("busybox")
+    for number, module in enumerate(packages.modules(MODULES)):
+        data = module.read_bytes()
+        (root / f"modules/{number:03}-{module.stem}").write_bytes(lzma.decompress(data) if module.suffix == ".xz" else data)
+    for name in ("init", "devices.sh", "groups.sh"):
+        shutil.copy(GUEST / name, root)
+    (root / "group").write_text(group, encoding="ascii")
+
+
+def group_run(packages: Packages, build: pathlib.Path, work_dir: pathlib.Path, group: str) -> list[str]:
+    """Boots a machine, runs that group of guest/groups.sh, and returns the lines of the console."""
+    root, initrd = work_dir / group, work_dir / f"{group}.cpio"
+    _fill(root, packages, build, group)
+    with open(initrd, "wb") as file:
+        subprocess.run([root / "bin/busybox", "cpio", "-o", "-H", "newc"], cwd=root, stdout=file, stderr=subprocess.DEVNULL,
+                       input="\n".join(str(path.relative_to(root)) for path in sorted(root.rglob("*"))).encode(), check=True)
+    shutil.rmtree(root)
+    argv = ["timeout", str(BOOT_SECONDS), _host_program("qemu-system-x86_64"), "-nodefaults", "-no-reboot", "-display", "none",
+            "-serial", "stdio", "-m", "3G", "-cpu", "qemu64,+rdrand", *(TWO_CPUS if group == "shortcut" else COUNTED_CLOCK),
+            "-kernel", str(packages.kernel), "-initrd", str(initrd),
+            "-append", "console=ttyS0 loglevel=1 panic=-1 mitigations=off tsc=reliable no_timer_check cryptomgr.notests"]
+    done = subprocess.run(argv, stdin=subprocess.DEVNULL, stdout=subprocess.PIPE, stderr=subprocess.STDOUT, text=True,
+                          errors="replace", check=False)
+    initrd.unlink()
+    lines = done.stdout.splitlines()
+    if "finished" not in lines:
+        raise SetupError("\n".join([f"the group {group} did not finish (status {done.returncode}):", *lines[-30:]]))
+    return lines

@@ -1,0 +1,98 @@
+# SPDX-License-Identifier: GPL-2.0-or-later
+"""The results as a table, as JSON and as a plot."""
+
+import dataclasses
+import json
+import math
+from xml.sax.saxutils import escape
+
+from .rows import ROWS, Row
+
+SUBJECTS = {"disk": "bare disk", "md": "md-cluster", "mirrorlogd": "mirrorlogd"}
+WIDTH, LABEL, ROW_HEIGHT, BAR = 860, 290, 22, 14  # of the plot, in pixels
+OCTAVES = 4  # the plot's axis goes from 1/16 to 16
+
+
+@dataclasses.dataclass
+class Result:
+    key: str
+    row: Row
+    values: dict[str, float]
+
+    @property
+    def ratio(self) -> float | None:
+        return self.values["mirrorlogd"] / self.values["md"] if self.values.get("md") else None
+
+    @property
+    def target(self) -> str:
+        bound = "<=" if self.row.less_is_better else ">="
+        if self.row.value is not None:
+            return f"{bound} {self.row.value:g} {self.row.unit}".rstrip()
+        return "" if self.row.ratio is None else f"ratio {bound} {self.row.ratio:g}"
+
+    @property
+    def missed(self) -> bool:
+        found, wanted = (self.ratio, self.row.ratio) if self.row.value is None else (self.values["mirrorlogd"], self.row.value)
+        if wanted is None:
+            return False
+        return found is None or (found > wanted if self.row.less_is_better else found < wanted)
+
+
+def results_of(values: dict[str, dict[str, float]]) -> list[Result]:
+    return [Result(key, row, values[key]) for key, row in ROWS.items() if key in values]
+
+
+def _number(value: float | None) -> str:
+    if value is None:
+        return "-"
+    return f"{value:,.0f}" if value >= 100 else f"{value:.2f}"
+
+
+def table(results: list[Result]) -> str:
+    def line(title: str, unit: str, cells: list[str], ratio: str, remark: str) -> str:
+        return f"{title:37} {unit:5} {''.join(f'{cell:>12}' for cell in cells)} {ratio:>6}  {remark}".rstrip()
+
+    lines = [line("", "unit", list(SUBJECTS.values()), "ratio", "target")]
+    for result in results:
+        remark = result.target + (", MISSED" if result.missed else "")
+        if "shortcut" in result.values:
+            remark = f"with the shortcut: {result.values['shortcut'] / result.values['md']:.2f}"
+        cells = [_number(result.values.get(subject)) for subject in SUBJECTS]
+        lines.append(line(result.row.title, result.row.unit, cells, _number(result.ratio), remark))
+    return "\n".join(lines)
+
+
+def as_json(results: list[Result]) -> str:
+    rows = {result.key: {**result.values, "unit": result.row.unit, "ratio": result.ratio, "missed": result.missed}
+            for result in results}
+    return json.dumps(rows, indent=1) + "\n"
+
+
+def _x(factor: float) -> float:
+    """On a logarithmic axis, with md-cluster in the middle."""
+    octaves = max(-OCTAVES, min(OCTAVES, math.log2(factor)))
+    return LABEL + 50 + (WIDTH - LABEL - 100) * (octaves + OCTAVES) / (2 * OCTAVES)
+
+
+def _bar(result: Result, y: int) -> str:
+    exponent = -1 if result.row.less_is_better else 1
+    factor = result.ratio**exponent
+    middle, end = _x(1), _x(factor)
+    colour, anchor, gap = ("#3a8f6b", "start", 5) if factor >= 1 else ("#c8642d", "end", -5)
+    text = (f'<text x="{LABEL}" y="{y + 11}" text-anchor="end">{escape(result.row.title)}</text>'
+            f'<rect x="{min(middle, end):.1f}" y="{y}" width="{abs(end - middle):.1f}" height="{BAR}" fill="{colour}"/>'
+            f'<text x="{end + gap:.1f}" y="{y + 11}" text-anchor="{anchor}">{factor:.2f}</text>')
+    return text
+
+
+def as_svg(results: list[Result]) -> str:
+    """One bar for each row that has a ratio: to the right where mirrorlogd is better than md-cluster."""
+    plotted = [result for result in results if result.ratio]
+    height = 50 + len(plotted) * ROW_HEIGHT
+    parts = [f'<svg xmlns="http://www.w3.org/2000/svg" width="{WIDTH}" height="{height}" font-family="sans-serif" font-size="12">',
+             '<rect width="100%" height="100%" fill="white"/>',
+             f'<text x="{_x(1) - 10}" y="20" text-anchor="end">md-cluster is better (factor, log scale)</text>',
+             f'<text x="{_x(1) + 10}" y="20">mirrorlogd is better</text>',
+             *(_bar(result, 36 + number * ROW_HEIGHT) for number, result in enumerate(plotted)),
+             f'<line x1="{_x(1)}" x2="{_x(1)}" y1="8" y2="{height - 10}" stroke="black"/>', "</svg>"]
+    return "\n".join(parts) + "\n"

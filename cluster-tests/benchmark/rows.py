@@ -1,0 +1,49 @@
+# SPDX-License-Identifier: GPL-2.0-or-later
+"""What the benchmark reports, and its targets."""
+
+import dataclasses
+
+
+@dataclasses.dataclass(frozen=True)
+class Row:
+    title: str
+    unit: str = "1/s"
+    less_is_better: bool = False
+    ratio: float | None = None  # the target for mirrorlogd / md-cluster
+    value: float | None = None  # the target for mirrorlogd's own figure
+
+
+ROWS = {
+    "buffered_read": Row("buffered sequential read, 128 KiB", ratio=0.95),
+    "read_1": Row("random read, depth 1", ratio=0.95),
+    "read_32": Row("random read, depth 32", ratio=0.8),
+    "small_write_1": Row("random write in 256 MiB, depth 1", ratio=0.75),
+    "small_write_32": Row("random write in 256 MiB, depth 32", ratio=0.45),
+    "large_write_1": Row("random write in 250 GiB, depth 1", ratio=0.75),
+    "large_write_32": Row("random write in 250 GiB, depth 32", ratio=0.45),
+    "sequential_write": Row("sequential write, 256 KiB, depth 4", ratio=0.65),
+    "sync_1": Row("write + fdatasync, 1 process"),
+    "sync_16": Row("write + fdatasync, 16 processes"),
+    "mixed": Row("22 reads and 10 writes in flight"),
+    "gfs2_copy": Row("copy of a 64 MiB file on GFS2", "MiB/s"),
+    "many_mirrors": Row("16 mirrors, random write, depth 4"),
+    "resync_idle": Row("resync without load", "MiB/s"),
+    "resync_loaded": Row("resync under random writes, depth 4", "MiB/s"),
+    "resync_writes": Row("those writes"),
+    "sparse_crash": Row("resync after a sparse writer's crash", "MiB", less_is_better=True, ratio=0.1),
+    "memory": Row("peak memory with a 100 TiB mirror", "MiB", less_is_better=True, value=20),
+    "external_read_1": Row("external: read, depth 1"),
+    "external_small_write_1": Row("external: write in 256 MiB, depth 1"),
+    "external_small_write_32": Row("external: write in 256 MiB, depth 32"),
+    "external_large_write_32": Row("external: write in 250 GiB, depth 32"),
+    "external_sequential_write": Row("external: sequential write"),
+    "two_cpus_write_1": Row("2 CPUs: write in 256 MiB, depth 1"),
+    "two_cpus_write_32": Row("2 CPUs: write in 256 MiB, depth 32"),
+    "nodes_writes": Row("3 nodes: random writes"),
+    "nodes_resync_share": Row("3 nodes: share of them in a rebuild", "", value=0.7),
+    "nodes_resync": Row("3 nodes: that rebuild", "MiB/s"),
+    "leg_pause": Row("3 nodes: pause when a leg dies", "s", less_is_better=True, value=2.0),
+    "node_pause": Row("3 nodes: pause when a node dies", "s", less_is_better=True, value=1.0),
+    "restart_pause": Row("3 nodes: pause, all daemons killed", "s", less_is_better=True, value=3.0),
+    "reload_pause": Row("3 nodes: pause, a daemon reloaded", "s", less_is_better=True, value=3.0),
+}

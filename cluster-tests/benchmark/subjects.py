@@ -1,0 +1,81 @@
+# SPDX-License-Identifier: GPL-2.0-or-later
+"""A bare disk, md-cluster and mirrorlogd on the nodes of a user-mode Linux cluster, with one interface.
+
+Each is a Mirror, which provides the disks, their faults and each node's slice of the device.
+"""
+
+import pathlib
+import shutil
+
+from umlcluster.cluster import on_each
+from umlcluster.daemon import daemons_start
+from umlcluster.guest import MODULE_ROOT, SHARE
+from umlcluster.lab import wait_until
+from umlcluster.mirror import Mirror
+
+REGION_KIB = 512  # mirrorlogd's default
+USED_MIB = 240  # of disks of 256 MiB
+MDADM = f"MDADM_NO_UDEV=1 {SHARE}/mdadm"
+
+
+class BareDisk(Mirror):
+    def __init__(self, cluster):
+        super().__init__(cluster, region_kib=REGION_KIB)
+
+    @property
+    def region_count(self) -> int:
+        return USED_MIB * 1024 // REGION_KIB
+
+    def start(self, _mdadm: pathlib.Path) -> None:
+        on_each(self.disks_create, self.cluster.nodes)
+        self.device = self.disk_device("leg0")
+
+
+class MdCluster(BareDisk):
+    def start(self, mdadm: pathlib.Path) -> None:
+        super().start(mdadm)
+        self.device = "/dev/md0"
+        legs = f"{self.disk_device('leg0')} {self.disk_device('leg1')}"
+        first, *others = self.cluster.nodes
+        for node in self.cluster.nodes:
+            shutil.copy(mdadm, node.share)
+        on_each(lambda node: node.run("modprobe", "-d", MODULE_ROOT, "-a", "raid1", "md-cluster"), self.cluster.nodes)
+        first.shell(f"{MDADM} --create {self.device} --run --level=1 --raid-devices=2 --metadata=1.2 --bitmap=clustered "
+                    f"--assume-clean {legs}")
+        for node in others:
+            node.shell(f"{MDADM} --assemble {self.device} {legs}")
+
+    def _attribute(self, name: str) -> str:
+        return self.cluster.nodes[0].run("cat", f"/sys/block/md0/md/{name}").strip()
+
+    def rebuild_start(self) -> None:
+        disk = self.disk_device("leg1")
+        self.cluster.nodes[0].shell(f"{MDADM} {self.device} --remove {disk} && {MDADM} {self.device} --re-add {disk}")
+        wait_until("md rebuilds", lambda: self.rebuilt_mib() is not None)
+
+    def rebuilt_mib(self) -> float | None:
+        done = self._attribute("sync_completed").split()[0]
+        return int(done) / 2048 if done.isdigit() else None
+
+    def is_degraded(self) -> bool:
+        return self._attribute("degraded") != "0"
+
+
+class Managed(BareDisk):
+    def start(self, _mdadm: pathlib.Path) -> None:
+        self.daemons = daemons_start(self.cluster, fencing="dlm")
+        self.create(self.cluster.nodes[0], "--assume-clean")
+        self.activate(*self.cluster.nodes)
+
+    def _status(self) -> dict:
+        return self.daemons[self.cluster.nodes[0]].mirror_status(self.name)
+
+    def rebuild_start(self) -> None:
+        self.tell(self.cluster.nodes[0], "re-add", self.name, "1")
+
+    def rebuilt_mib(self) -> float | None:
+        status = self._status()
+        return (status["regions"] - status["dirty_regions"]) * REGION_KIB / 1024 if status["dirty_regions"] else None
+
+    def is_degraded(self) -> bool:
+        return any(leg["state"] != "good" for leg in self._status()["legs"])
