@@ -303,7 +303,7 @@ static void event_post(void *context, const struct event *event)
 	}
 	loop->stepping = true;
 	stamped.now_ns = clock_ns(CLOCK_BOOTTIME);
-	stamped.wall_s = clock_ns(CLOCK_REALTIME) / CORE_NS_PER_S;
+	stamped.wall_s = (uint64_t)time(NULL);
 	core_step(loop->core, &stamped, &effects);
 	for (size_t i = 0; i < effects.count; i++)
 		perform(loop, &effects.items[i]);

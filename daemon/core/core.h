@@ -210,6 +210,7 @@ struct effect {
 			int error; /* 0 or a negative errno */
 			const uint8_t *data;
 			uint32_t data_bytes;
+			bool request_follows; /* the kernel sends its next request right after this reply */
 		} reply;
 		struct {
 			const uint8_t *bytes;

@@ -136,6 +136,41 @@ static void request_and_answers(void **state)
 }
 
 /* As a full reply it would take the room that the repeated request needs (hazard A1). */
+struct chain {
+	struct port_test *test;
+	struct peer peer;
+	struct netlink *netlink;
+	uint32_t served, last;
+};
+
+/* Each reply announces another request, and the peer sends it unless the reply was the last. */
+static void chain_serve(void *context, const struct event *event)
+{
+	struct chain *chain = context;
+
+	assert_int_equal(event->kernel.seq, ++chain->served);
+	netlink_reply(chain->netlink,
+		      &(struct effect){.type = EFFECT_REPLY,
+				       .reply = {.seq = chain->served, .luid = 77, .request_follows = true}});
+	if (chain->served < chain->last)
+		peer_request(&chain->peer, chain->served + 1);
+	else
+		port_test_called(chain->test);
+}
+
+static void announced_requests_are_served_and_a_missing_one_blocks_nothing(void **state)
+{
+	struct chain chain = {.test = *state, .peer = peer_open(1 << 20), .last = 200};
+
+	chain.test->config.sink = (struct event_sink){.post = chain_serve, .context = &chain};
+	chain.netlink = open_for(chain.test, chain.peer.port);
+	peer_request(&chain.peer, 1);
+	port_test_run_calls(chain.test, 1);
+	assert_int_equal(chain.served, chain.last);
+	netlink_close(chain.netlink, false);
+	close(chain.peer.fd);
+}
+
 static void repeat_is_asked_for_without_a_body(void **state)
 {
 	struct port_test *test = *state;
@@ -525,7 +560,7 @@ static void the_keeper_has_the_socket_in_use(void **state)
 	close(new);
 }
 
-/* Release 938b367 opens its socket without libnl. It is used as it is, and made nonblocking. */
+/* Release 938b367 opens its socket without libnl. It is used as it is, and never blocks for long. */
 static void socket_opened_without_libnl_is_inherited(void **state)
 {
 	const struct sockaddr_nl group = {.nl_family = AF_NETLINK, .nl_groups = 1u << (CN_IDX_DM - 1)};
@@ -540,7 +575,8 @@ static void socket_opened_without_libnl_is_inherited(void **state)
 	netlink = open_for(test, peer.port);
 	port_test_run(test, 1);
 	assert_int_equal(test->events[0].event.kernel.seq, 1);
-	assert_true(fcntl(old, F_GETFL) & O_NONBLOCK);
+	assert_int_equal(recv(old, &(char){0}, 1, 0), -1);
+	assert_int_equal(errno, EAGAIN);
 	netlink_close(netlink, false);
 	close(old);
 	close(peer.fd);
@@ -635,6 +671,7 @@ int main(int argc, char *argv[])
 {
 	const struct CMUnitTest tests[] = {
 	    TEST(request_and_answers),
+	    TEST(announced_requests_are_served_and_a_missing_one_blocks_nothing),
 	    TEST(repeat_is_asked_for_without_a_body),
 	    TEST(burst_keeps_its_order),
 	    TEST(malformed_requests),

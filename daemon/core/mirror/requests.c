@@ -288,11 +288,19 @@ static region_t first_region(const struct ulog_request *request)
 	return (region_t)ulog_region(request, 0);
 }
 
-/* For the kernel every region is in sync, because only the daemon resyncs. Reads send this request, too. */
+/*
+ * For the kernel every region is in sync, because only the daemon resyncs. A write sends this request twice, and then FLUSH. Reads
+ * send it only while they are diverted.
+ */
 static bool handle_in_sync(struct mirror *mirror, const struct ulog_request *request)
 {
+	struct effect_list *effects = &mirror->context.host->effects;
+
 	read_repair_note_read(copier_parts(mirror->copier)->read_repair, first_region(request));
-	return reply_number(mirror, request, 1);
+	(void)reply_number(mirror, request, 1);
+	effects->items[effects->count - 1]
+	    .reply.request_follows = !devices_reads_are_diverted(mirror->devices);
+	return true;
 }
 
 static bool is_clean(const struct context *context, region_t region)
@@ -342,8 +350,10 @@ static bool may_reply(const struct context *context, const struct ulog_request *
 
 static bool regions_exist(const struct context *context, const struct ulog_request *request)
 {
-	for (size_t i = 0; i < ulog_region_count(request); i++)
-		if (ulog_region(request, i) >= context_regions(context))
+	uint64_t regions = context_regions(context);
+
+	for (size_t i = ulog_region_count(request); i > 0; i--)
+		if (ulog_region(request, i - 1) >= regions)
 			return false;
 	return true;
 }

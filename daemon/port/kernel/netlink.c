@@ -2,6 +2,7 @@
 #include "daemon/port/kernel/netlink.h"
 
 #include <errno.h>
+#include <fcntl.h>
 #include <linux/connector.h>
 #include <netlink/msg.h>
 #include <netlink/netlink.h>
@@ -25,6 +26,11 @@
 #define BATCH	       OUTSTANDING_READ_MAX
 #define DATAGRAM_BYTES (ULOG_HEADER_BYTES + ULOG_DATA_MAX + 4)
 
+/* A request that is known to follow is awaited in recvmmsg(), because a turn of the event loop costs more than the request. Other
+ * events wait for at most so many such reads, and for one tick of the kernel's clock if none comes. */
+#define FOLLOW_UP_READS 64
+#define TIMEOUT_US	1000
+
 /* Lines in the log about malformed requests; after them one for each power of two. */
 #define MALFORMED_BURST 10
 
@@ -43,7 +49,10 @@ struct netlink {
 	struct nl_msg *reply;		 /* reused for every reply, so that none allocates */
 	bool answers_lost;		 /* since the last answer that was sent */
 	struct netlink_counts counts;
+	bool request_follows; /* see struct effect */
 	struct datagram batch[BATCH];
+	struct iovec parts[BATCH];
+	struct mmsghdr messages[BATCH];
 };
 
 /* --- answers --- */
@@ -86,6 +95,7 @@ void netlink_reply(struct netlink *netlink, const struct effect *effect)
 {
 	uint8_t message[ULOG_REPLY_MESSAGE_MAX];
 
+	netlink->request_follows |= effect->reply.request_follows;
 	if (effect->reply.error == -EAGAIN)
 		send_retry(netlink, effect->reply.seq);
 	else
@@ -157,24 +167,39 @@ static bool request_decode(struct netlink *netlink, struct datagram *datagram, s
 	return false;
 }
 
-/* Returns the number of datagrams; 0: none now. nl_recv() is not used here: it allocates a buffer for each
- * datagram, and reads only one per system call. */
-static unsigned batch_read(struct netlink *netlink, struct mmsghdr messages[BATCH])
+static void batch_init(struct netlink *netlink)
 {
-	struct iovec parts[BATCH];
-	int count;
-
 	for (unsigned i = 0; i < BATCH; i++) {
 		struct datagram *datagram = &netlink->batch[i];
 
-		datagram->from.nl_pid = ~0u;
-		parts[i] = (struct iovec){.iov_base = datagram->bytes, .iov_len = sizeof(datagram->bytes)};
-		messages[i] = (struct mmsghdr){.msg_hdr = {.msg_name = &datagram->from,
-							   .msg_namelen = sizeof(datagram->from),
-							   .msg_iov = &parts[i],
-							   .msg_iovlen = 1}};
+		netlink->parts[i] = (struct iovec){.iov_base = datagram->bytes,
+						   .iov_len = sizeof(datagram->bytes)};
+		netlink->messages[i].msg_hdr = (struct msghdr){.msg_name = &datagram->from,
+							       .msg_namelen = sizeof(datagram->from),
+							       .msg_iov = &netlink->parts[i],
+							       .msg_iovlen = 1};
 	}
-	count = recvmmsg(netlink->fd, messages, BATCH, MSG_DONTWAIT | MSG_TRUNC, NULL);
+}
+
+/* Like a blocking recvmmsg() for one datagram, but cheaper. */
+static int read_one(struct netlink *netlink)
+{
+	struct datagram *datagram = &netlink->batch[0];
+	socklen_t from_size = sizeof(datagram->from);
+	ssize_t size = recvfrom(netlink->fd, datagram->bytes, sizeof(datagram->bytes), MSG_TRUNC,
+				(struct sockaddr *)&datagram->from, &from_size);
+
+	netlink->messages[0].msg_len = (unsigned)size;
+	return size < 0 ? -1 : 1;
+}
+
+/* Returns the number of datagrams; 0: none now. nl_recv() is not used here: it allocates a buffer for each
+ * datagram, and reads only one per system call. */
+static unsigned batch_read(struct netlink *netlink, unsigned most, int flags)
+{
+	int count = most > 1 ? recvmmsg(netlink->fd, netlink->messages, most, flags | MSG_TRUNC, NULL)
+			     : read_one(netlink);
+
 	if (count >= 0)
 		return (unsigned)count;
 	if (errno == ENOBUFS) {
@@ -186,27 +211,41 @@ static unsigned batch_read(struct netlink *netlink, struct mmsghdr messages[BATC
 	return 0;
 }
 
-static int32_t on_readable(int32_t fd, int32_t revents, void *context)
+static void batch_serve(struct netlink *netlink, unsigned datagrams)
 {
-	struct netlink *netlink = context;
 	struct event events[BATCH];
-	struct mmsghdr messages[BATCH];
-	unsigned datagrams = batch_read(netlink, messages), count = 0;
+	unsigned count = 0;
 
-	(void)fd;
-	(void)revents;
 	/* All are noted before the first is served, because a daemon that is killed now has read them all. */
 	for (unsigned i = 0; i < datagrams; i++) {
 		struct event *event = &events[count];
 
 		*event = (struct event){.type = EVENT_KERNEL};
-		if (!request_decode(netlink, &netlink->batch[i], messages[i].msg_len, &event->kernel))
+		if (!request_decode(netlink, &netlink->batch[i], netlink->messages[i].msg_len,
+				    &event->kernel))
 			continue;
 		outstanding_taken(netlink->outstanding, event->kernel.seq);
 		count++;
 	}
 	for (unsigned i = 0; i < count; i++)
 		event_sink_post(&netlink->config.sink, &events[i]);
+}
+
+static int32_t on_readable(int32_t fd, int32_t revents, void *context)
+{
+	struct netlink *netlink = context;
+	unsigned datagrams = batch_read(netlink, BATCH, MSG_DONTWAIT);
+
+	(void)fd;
+	(void)revents;
+	for (unsigned reads = 0; datagrams > 0; reads++) {
+		netlink->request_follows = false;
+		batch_serve(netlink, datagrams);
+		if (!netlink->request_follows || reads == FOLLOW_UP_READS)
+			break;
+		/* Looking for a second datagram pays only while several mirrors are busy. */
+		datagrams = batch_read(netlink, datagrams > 1 ? BATCH : 1, MSG_WAITFORONE);
+	}
 	return 0;
 }
 
@@ -294,6 +333,18 @@ static bool socket_inherit(struct nl_sock *socket, const char *run_dir)
 	return error == 0;
 }
 
+/* Make the socket block, but only briefly. An inherited one may be non-blocking. Returns 0 or an error of libnl. */
+static int set_timeouts(int fd)
+{
+	const struct timeval timeout = {.tv_usec = TIMEOUT_US};
+
+	if (setsockopt(fd, SOL_SOCKET, SO_RCVTIMEO, &timeout, sizeof(timeout)) != 0 ||
+	    setsockopt(fd, SOL_SOCKET, SO_SNDTIMEO, &timeout, sizeof(timeout)) != 0 ||
+	    fcntl(fd, F_SETFL, 0) != 0)
+		return -nl_syserr2nlerr(errno);
+	return 0;
+}
+
 /* Returns 0 or an error of libnl. */
 static int socket_open(struct netlink *netlink)
 {
@@ -301,9 +352,8 @@ static int socket_open(struct netlink *netlink)
 
 	netlink->taken_over = socket_inherit(netlink->socket, netlink->config.run_dir);
 	error = netlink->taken_over ? 0 : group_join(netlink->socket);
-	/* Also for an inherited socket: nl_sendto() cannot pass MSG_DONTWAIT. */
 	if (error == 0)
-		error = nl_socket_set_nonblocking(netlink->socket);
+		error = set_timeouts(nl_socket_get_fd(netlink->socket));
 	if (error != 0)
 		return error;
 	nl_socket_set_peer_port(netlink->socket, netlink->peer_port);
@@ -337,6 +387,7 @@ int netlink_open(const struct port_config *config, uint32_t peer_port, struct ne
 
 	netlink->config = *config;
 	netlink->peer_port = peer_port;
+	batch_init(netlink);
 	netlink->socket = nl_socket_alloc();
 	netlink->reply = nlmsg_alloc_size(NLMSG_SPACE(ULOG_REPLY_MESSAGE_MAX));
 	error = netlink->socket != NULL && netlink->reply != NULL ? socket_open(netlink) : -NLE_NOMEM;

@@ -56,6 +56,11 @@ void process_protect(void)
 		    "allocations may wait for I/O of mirrors that this daemon serves (PR_SET_IO_FLUSHER): %s",
 		    strerror(errno));
 	disable_oom_kill();
+	/* Each write waits for several replies, so this thread runs before all others. The threads that it starts do not. */
+	if (sched_setscheduler(0, SCHED_RR | SCHED_RESET_ON_FORK,
+			       &(struct sched_param){.sched_priority = 1}) != 0)
+		log_write(LOG_INFO, "cannot get real-time priority, so writes are slower: %s",
+			  strerror(errno));
 }
 
 /* --- start --- */

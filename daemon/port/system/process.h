@@ -6,8 +6,8 @@
 /*
  * Protect the daemon, because the I/O of the host waits for it: all code and data stay in memory (about 5 MiB
  * more than without), memory that is mapped later stays from its first use, no allocation waits for I/O
- * (PR_SET_IO_FLUSHER, inherited by threads that start later), and the OOM killer spares the process. Call it
- * after process_daemonize(). A step that fails is logged and skipped.
+ * (PR_SET_IO_FLUSHER, inherited by threads that start later), the OOM killer spares the process, and the
+ * calling thread has real-time priority. Call it after process_daemonize(). A step that fails is logged and skipped.
  */
 void process_protect(void);
 

@@ -20,6 +20,7 @@ struct yield {
 	const struct context *context;
 	const struct active *active;
 	struct yield_request requests[AREAS_MAX]; /* node id - 1 */
+	unsigned request_count;			  /* those with a window; every write asks */
 };
 
 struct yield *yield_new(const struct context *context, const struct active *active)
@@ -38,25 +39,21 @@ void yield_free(struct yield *yield)
 
 void yield_update(struct yield *yield)
 {
+	yield->request_count = 0;
 	for (node_id_t node = 1; node <= AREAS_MAX; node++) {
 		const struct said_mirror *said = context_said(yield->context, node);
 		struct window window = said == NULL ? (struct window){0} : said->said.wanted;
 		struct yield_request *request = &yield->requests[node - 1];
 
-		if (window.first == request->window.first && window.count == request->window.count)
-			continue;
-		*request = (struct yield_request){.window = window};
-		/* A bit that was cleared in memory may still be set on the disks, where the other node reads it. */
-		area_hurry(yield->context->area);
+		if (window.first != request->window.first || window.count != request->window.count)
+			*request = (struct yield_request){.window = window};
+		yield->request_count += window.count > 0;
 	}
 }
 
 bool yield_is_requested(const struct yield *yield)
 {
-	for (unsigned i = 0; i < AREAS_MAX; i++)
-		if (yield->requests[i].window.count > 0)
-			return true;
-	return false;
+	return yield->request_count > 0;
 }
 
 void yield_add_marks(const struct yield *yield, struct region_set *regions)
@@ -80,10 +77,8 @@ void yield_cleared(struct yield *yield, const struct region_set *regions)
 	for (unsigned i = 0; i < AREAS_MAX; i++) {
 		struct yield_request *request = &yield->requests[i];
 
-		if (!window_meets(request->window, regions))
-			continue;
-		area_hurry(context->area);
-		if (!window_meets(request->window, &context->area->marks))
+		if (window_meets(request->window, regions) &&
+		    !window_meets(request->window, &context->area->marks))
 			request->until_ns = context->host->now_ns + YIELD_NS;
 	}
 }
@@ -95,7 +90,7 @@ static bool is_urgent(const struct yield *yield, const struct yield_request *req
 
 bool yield_blocks(const struct yield *yield, region_t region)
 {
-	for (unsigned i = 0; i < AREAS_MAX; i++) {
+	for (unsigned i = 0; i < AREAS_MAX && yield_is_requested(yield); i++) {
 		const struct yield_request *request = &yield->requests[i];
 
 		if (window_contains(request->window, region) && is_urgent(yield, request) &&
