@@ -142,6 +142,21 @@ static void locked_part_of_an_extent_is_not_written(void **state)
 
 	(void)state;
 	write_once(cluster, EXTENT - 1);
+	assert_true(marked_on_disk(cluster, 0, 1, EXTENT - 2));
+	assert_false(marked_on_disk(cluster, 0, 1, 1));
+	assert_false(ask(cluster, 1, ULOG_FLUSH, 1).given);
+	cluster_free(cluster);
+}
+
+/* The lock is on the disks, but its broadcast is late. */
+static void extent_with_an_unannounced_lock_is_not_written(void **state)
+{
+	struct small_cluster *cluster = cluster_with_a_lock();
+
+	(void)state;
+	node_hangs(cluster, 2);
+	members_are(cluster, 1);
+	write_once(cluster, EXTENT - 1);
 	assert_true(marked_on_disk(cluster, 0, 1, 1));
 	assert_false(ask(cluster, 1, ULOG_FLUSH, 1).given);
 	cluster_free(cluster);
@@ -155,7 +170,7 @@ static void extent_stays_marked_while_its_write_waits(void **state)
 	(void)state;
 	assert_false(ask(cluster, 1, ULOG_FLUSH, 1).given);
 	pass_ms(cluster, 61000);
-	assert_in_range(marked(cluster), EXTENT, EXTENT + BUSY);
+	assert_int_equal(marked(cluster), EXTENT - header_on_disk(cluster, 0, 2).lock.count + 1);
 	cluster_free(cluster);
 }
 
@@ -172,19 +187,88 @@ static void extent_stays_only_while_it_is_written(void **state)
 	}
 	assert_in_range(marked(cluster), EXTENT, EXTENT + BUSY);
 	pass_ms(cluster, 61000);
-	assert_in_range(marked(cluster), 1, BUSY);
+	assert_int_equal(marked(cluster), 0);
 	cluster_free(cluster);
 }
 
-static void verify_ends_all_extents_at_once(void **state)
+static void single_marks_expire(void **state)
 {
-	const struct command verify = {.type = COMMAND_VERIFY, .name = MIRROR};
+	struct small_cluster *cluster = cluster_with(0);
+
+	(void)state;
+	write_extents(cluster, 50);
+	for (unsigned i = 0; i < 4; i++) {
+		pass_ms(cluster, 20000);
+		write_once(cluster, 7);
+	}
+	assert_int_equal(marked(cluster), 1);
+	assert_false(marked_on_disk(cluster, 0, 1, LAST + 7));
+	cluster_free(cluster);
+}
+
+static void slow_disks_make_a_writer_busy(void **state)
+{
+	struct small_cluster *cluster = cluster_with(0);
+
+	(void)state;
+	for (region_t extent = 0; extent < 12; extent++) {
+		writes_wait(cluster, true);
+		assert_false(ask(cluster, 1, ULOG_FLUSH, extent * EXTENT).given);
+		pass_ms(cluster, 50);
+		writes_wait(cluster, false);
+		pass_ms(cluster, 1);
+		clears(cluster, 1, extent * EXTENT);
+	}
+	assert_true(marked_on_disk(cluster, 0, 1, 12 * EXTENT - 1));
+	cluster_free(cluster);
+}
+
+static const struct command VERIFY = {.type = COMMAND_VERIFY, .name = MIRROR};
+
+static void idle_writer_gives_all_extents_to_a_verify(void **state)
+{
 	struct small_cluster *cluster = busy_cluster();
 
 	(void)state;
-	assert_int_equal(command(cluster, 2, &verify, NULL), 0);
-	write_extents(cluster, 1);
-	assert_int_equal(marked(cluster), BUSY);
+	pass_ms(cluster, 12000);
+	assert_int_equal(command(cluster, 2, &VERIFY, NULL), 0);
+	write_once(cluster, LAST);
+	assert_int_equal(marked(cluster), 1);
+	cluster_free(cluster);
+}
+
+static void busy_writer_marks_a_yielded_extent_again_at_once(void **state)
+{
+	struct small_cluster *cluster = busy_cluster();
+
+	(void)state;
+	for (unsigned i = 0; i < 30; i++) {
+		pass_ms(cluster, 100);
+		write_once(cluster, LAST);
+	}
+	command_begins(cluster, 2, &VERIFY);
+	assert_int_equal(command_ends(cluster, 2, NULL), 0);
+	assert_false(marked_on_disk(cluster, 0, 1, LAST + 1));
+	write_once(cluster, LAST);
+	assert_true(marked_on_disk(cluster, 0, 1, LAST + EXTENT - 1));
+	cluster_free(cluster);
+}
+
+static void busy_writer_gets_extents_during_a_rebuild(void **state)
+{
+	struct small_cluster *cluster = cluster_new_of(&(struct cluster_shape){.nodes = 1,
+									       .mirrors = 1,
+									       .regions = REGIONS});
+
+	(void)state;
+	copies_wait(cluster, true);
+	activate(cluster, 1);
+	for (region_t extent = 1; extent < BUSY; extent++)
+		write_once(cluster, extent * EXTENT + 7);
+	assert_true(marked_on_disk(cluster, 0, 1, LAST + EXTENT - 1));
+	copies_wait(cluster, false);
+	pass_ms(cluster, 10000);
+	assert_int_equal(label_on_disk(cluster, 0).legs[1].state, LEG_GOOD);
 	cluster_free(cluster);
 }
 
@@ -254,7 +338,12 @@ int main(void)
 	    cmocka_unit_test(locked_part_of_an_extent_is_not_written),
 	    cmocka_unit_test(extent_stays_marked_while_its_write_waits),
 	    cmocka_unit_test(extent_stays_only_while_it_is_written),
-	    cmocka_unit_test(verify_ends_all_extents_at_once),
+	    cmocka_unit_test(extent_with_an_unannounced_lock_is_not_written),
+	    cmocka_unit_test(single_marks_expire),
+	    cmocka_unit_test(slow_disks_make_a_writer_busy),
+	    cmocka_unit_test(idle_writer_gives_all_extents_to_a_verify),
+	    cmocka_unit_test(busy_writer_marks_a_yielded_extent_again_at_once),
+	    cmocka_unit_test(busy_writer_gets_extents_during_a_rebuild),
 	    cmocka_unit_test(read_repair_leaves_out_the_rest_of_the_extents),
 	    cmocka_unit_test(orderly_restart_resyncs_nothing),
 	    cmocka_unit_test(error_during_an_orderly_restart_is_resynced),

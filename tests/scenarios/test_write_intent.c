@@ -36,7 +36,10 @@ static void who_writes_one_region_after_the_other_finds_them_marked(void **state
 static void what_lingers_can_be_copied_in_half_a_minute(void **state)
 {
 	enum { REGIONS = 1100 };
-	const struct cluster_shape shape = {.nodes = 1, .mirrors = 1, .regions = REGIONS};
+	const struct cluster_shape shape = {.nodes = 1,
+					    .mirrors = 1,
+					    .regions = REGIONS,
+					    .widening_misses = UINT32_MAX};
 	struct small_cluster *cluster = cluster_new_of(&shape);
 	unsigned marked = 0;
 

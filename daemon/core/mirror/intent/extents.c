@@ -10,7 +10,7 @@
 #define EXTENTS_MIN  64 /* in a mirror */
 
 #define IDLE_NS	 (30 * CORE_NS_PER_S) /* an extent is given up after one to two such periods without a write */
-#define QUIET_NS (10 * CORE_NS_PER_S) /* after a yield request, because the next one is likely */
+#define PAUSE_NS CORE_NS_PER_S	      /* without any write, after which a resync gets all extents */
 
 /* Widening ends at a lower rate than it begins, or the last extents of a working set would never be marked. */
 #define HYSTERESIS 8
@@ -18,6 +18,10 @@
 /* A new mark stalls all writes of the node. So at each multiple of this rate, twice as many extents are marked at once. */
 #define SPAN_STEP_FACTOR   4
 #define SPAN_DOUBLINGS_MAX 4
+
+/* Slow disks limit the rate of new marks. So a mark counts once more for each such time that it took, up to a limit. */
+#define SLOW_MARK_NS	 (8 * NS_PER_MS)
+#define SLOW_MARK_MISSES 6
 
 struct extents {
 	const struct context *context;
@@ -28,7 +32,7 @@ struct extents {
 	uint64_t second_ns, misses; /* the current second of the count */
 	uint64_t previous_misses;
 	bool misses_are_frequent;
-	uint64_t quiet_until_ns;
+	uint64_t written_ns;
 
 	struct region_set recent, older; /* numbers of extents */
 	uint64_t period_ns;		 /* when `recent` began */
@@ -83,7 +87,7 @@ static struct window aligned_window(const struct extents *extents, uint64_t regi
 	return (struct window){.first = (region_t)first, .count = (uint32_t)(end - first)};
 }
 
-struct window extents_window(const struct extents *extents, region_t region)
+static struct window extents_window(const struct extents *extents, region_t region)
 {
 	return aligned_window(extents, region, extents->size);
 }
@@ -97,9 +101,10 @@ static uint64_t span_regions(const struct extents *extents)
 	return (uint64_t)extents->size << (doublings < SPAN_DOUBLINGS_MAX ? doublings : SPAN_DOUBLINGS_MAX);
 }
 
-struct window extents_span(const struct extents *extents, region_t region)
+static bool is_in_use(const struct extents *extents, region_t region)
 {
-	return aligned_window(extents, region, span_regions(extents));
+	return extents->size != 0 && (region_set_contains(&extents->recent, region / extents->size) ||
+				      region_set_contains(&extents->older, region / extents->size));
 }
 
 /* --- widening --- */
@@ -120,47 +125,49 @@ static void count_misses(struct extents *extents, size_t count)
 	extents->misses_are_frequent |= extents->misses >= host->config.widening_misses;
 }
 
-static bool is_quiet(const struct extents *extents)
-{
-	return extents->context->host->now_ns >= extents->quiet_until_ns &&
-	       !yield_is_requested(extents->yield);
-}
-
-/* A leg that is out would have to be given all marked regions. */
-static bool resync_is_expected(const struct context *context)
-{
-	for (node_id_t node = 1; node <= context->label.areas; node++) {
-		const struct said_mirror *said = context_said(context, node);
-
-		if (said != NULL && !region_set_is_empty(&said->dirt))
-			return true;
-	}
-	return !context_legs_are_in_sync(context) || context->area->header.lock.count > 0 ||
-	       !region_set_is_empty(&context->area->dirt);
-}
-
-static bool exceeds_option(const struct extents *extents, size_t count)
-{
-	uint64_t limit = extents->context->host->config.linger_regions;
-
-	return limit != 0 &&
-	       region_set_count(&extents->context->area->marks) + count * span_regions(extents) > limit;
-}
-
-bool extents_note_misses(struct extents *extents, size_t count)
+void extents_note_misses(struct extents *extents, size_t count)
 {
 	count_misses(extents, count);
-	if (!extents->misses_are_frequent || !is_quiet(extents) || resync_is_expected(extents->context))
-		return false;
-	if (extents->size == 0)
+	if (extents->misses_are_frequent && extents->size == 0)
 		extents->size = extent_regions(extents->context);
-	return extents->size > 1 && !exceeds_option(extents, count);
+}
+
+void extents_note_wait(struct extents *extents, uint64_t waited_ns)
+{
+	uint64_t count = waited_ns / SLOW_MARK_NS;
+
+	extents_note_misses(extents, count < SLOW_MARK_MISSES ? count : SLOW_MARK_MISSES);
+}
+
+/* A leg that is out would have to be given all marked regions when it returns. */
+static bool a_leg_is_out(const struct context *context)
+{
+	return context->label.legs[0].state == LEG_OUT || context->label.legs[1].state == LEG_OUT;
+}
+
+struct window extents_span(const struct extents *extents, region_t region)
+{
+	const struct context *context = extents->context;
+	uint64_t limit = context->host->config.linger_regions;
+	struct window span;
+
+	if (extents->size <= 1 || a_leg_is_out(context))
+		return (struct window){0};
+	if (is_in_use(extents, region))
+		span = extents_window(extents, region);
+	else if (extents->misses_are_frequent)
+		span = aligned_window(extents, region, span_regions(extents));
+	else
+		return (struct window){0};
+	return limit != 0 && region_set_count(&context->area->marks) + span.count > limit ? (struct window){0}
+											  : span;
 }
 
 void extents_add(struct extents *extents, struct window span)
 {
 	if (are_none(extents))
 		extents->period_ns = extents->context->host->now_ns;
+	extents->written_ns = extents->context->host->now_ns;
 	region_set_add_range(&extents->recent, span.first / extents->size,
 			     (window_limit(span) - 1) / extents->size + 1);
 }
@@ -171,6 +178,7 @@ bool extents_touch(struct extents *extents, region_t region)
 
 	if (extents->size == 0)
 		return false;
+	extents->written_ns = extents->context->host->now_ns;
 	number = region / extents->size;
 	if (region_set_remove(&extents->older, number))
 		region_set_add(&extents->recent, number);
@@ -179,10 +187,10 @@ bool extents_touch(struct extents *extents, region_t region)
 
 /* --- giving up --- */
 
-void extents_update(struct extents *extents)
+static bool resync_goes_first(const struct extents *extents)
 {
-	if (yield_is_requested(extents->yield))
-		extents->quiet_until_ns = extents->context->host->now_ns + QUIET_NS;
+	return yield_is_requested(extents->yield) &&
+	       context_is_due(extents->context, extents->written_ns + PAUSE_NS);
 }
 
 static void take_older(struct extents *extents, struct region_set *regions)
@@ -202,6 +210,6 @@ void extents_take_due(struct extents *extents, struct region_set *regions)
 	const struct context *context = extents->context;
 
 	while (!are_none(extents) &&
-	       (!is_quiet(extents) || context_is_due(context, extents->period_ns + IDLE_NS)))
+	       (resync_goes_first(extents) || context_is_due(context, extents->period_ns + IDLE_NS)))
 		take_older(extents, regions);
 }

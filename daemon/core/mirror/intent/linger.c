@@ -14,6 +14,9 @@
 /* Lingering regions are resynced after a crash, which should take no longer than this. */
 #define RESYNC_S 30
 
+/* A bit is cleared after one to two such periods without a write. */
+#define GENERATION_NS (30 * CORE_NS_PER_S)
+
 #define ASSUMED_BYTES_PER_S (UINT64_C(256) << 20)
 
 enum clearing_state { CLEARING_IDLE, CLEARING_FLUSHING, CLEARING_CONFIRMING };
@@ -33,7 +36,7 @@ struct linger {
 
 	struct region_set checked;
 	struct region_set recent, older; /* two generations of idle regions; some may be active again */
-	uint64_t recent_count;
+	uint64_t recent_count, generation_ns;
 
 	struct machine state;
 	struct region_set clearing;
@@ -78,16 +81,39 @@ void linger_end(struct linger *linger, region_t region)
 	region_set_remove(&linger->clearing, region);
 }
 
-struct window linger_widen(struct linger *linger, region_t region)
+static void remove_window(struct region_set *regions, struct window window)
 {
-	struct window span = extents_span(linger->extents, region);
+	region_set_remove_range(regions, window.first, window_limit(window));
+}
 
-	area_mark_all(linger->context->area, span);
-	region_set_remove_range(&linger->clearing, span.first, window_limit(span));
-	region_set_remove_range(&linger->recent, span.first, window_limit(span));
-	region_set_remove_range(&linger->older, span.first, window_limit(span));
+/* Resync keeps the regions that it has locked or requested. */
+static void remove_resync_windows(const struct context *context, struct region_set *regions)
+{
+	remove_window(regions, context->area->header.lock);
+	for (node_id_t node = 1; node <= context->label.areas; node++) {
+		const struct said_mirror *said = context_said(context, node);
+
+		if (said == NULL)
+			continue;
+		remove_window(regions, said->said.lock);
+		remove_window(regions, said->said.wanted);
+	}
+}
+
+void linger_widen(struct linger *linger, struct window span, struct region_set *marked)
+{
+	struct region_set regions = window_regions(span);
+
+	remove_resync_windows(linger->context, &regions);
+	for (uint64_t first = 0, end = 0; region_set_next_run(&regions, end, &first, &end);)
+		area_mark_all(linger->context->area,
+			      (struct window){.first = (region_t)first, .count = (uint32_t)(end - first)});
+	region_set_subtract(&linger->clearing, &regions);
+	remove_window(&linger->recent, span);
+	remove_window(&linger->older, span);
 	extents_add(linger->extents, span);
-	return span;
+	region_set_union_with(marked, &regions);
+	region_set_fini(&regions);
 }
 
 void linger_add_written(const struct linger *linger, struct region_set *regions)
@@ -144,6 +170,12 @@ static bool is_over_limit(const struct linger *linger)
 	return linger->recent_count > generation_limit(linger);
 }
 
+static bool generation_is_old(const struct linger *linger)
+{
+	return (!region_set_is_empty(&linger->recent) || !region_set_is_empty(&linger->older)) &&
+	       context_is_due(linger->context, linger->generation_ns + GENERATION_NS);
+}
+
 bool linger_is_due(const struct linger *linger)
 {
 	return yield_is_requested(linger->yield) || is_over_limit(linger);
@@ -176,7 +208,7 @@ static bool may_clear(const struct linger *linger)
 }
 
 /* All bits at deactivation. Otherwise those in the way of a resync and those of extents that are given up, or else the older
- * generation if there are too many. */
+ * generation if it is old or there are too many. */
 static void choose_regions(struct linger *linger)
 {
 	struct region_set active = REGION_SET_EMPTY;
@@ -186,7 +218,8 @@ static void choose_regions(struct linger *linger)
 	extents_take_due(linger->extents, &linger->clearing);
 	region_set_intersect(&linger->clearing, &linger->context->area->marks);
 	yield_add_marks(linger->yield, &linger->clearing);
-	if (region_set_is_empty(&linger->clearing) && is_over_limit(linger)) {
+	if (region_set_is_empty(&linger->clearing) && (is_over_limit(linger) || generation_is_old(linger))) {
+		linger->generation_ns = linger->context->host->now_ns;
 		region_set_subtract(&linger->older, &linger->recent);
 		region_set_move(&linger->clearing, &linger->older);
 		region_set_move(&linger->older, &linger->recent);
@@ -262,7 +295,6 @@ static bool clearing_finish(struct linger *linger)
 bool linger_advance(struct linger *linger)
 {
 	yield_update(linger->yield);
-	extents_update(linger->extents);
 	switch (linger->state.now) {
 	case CLEARING_IDLE: return clearing_begin(linger);
 	case CLEARING_CONFIRMING: return clearing_finish(linger);

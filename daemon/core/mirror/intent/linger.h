@@ -2,9 +2,9 @@
 /*
  * Clears the write-intent bits of idle regions.
  *
- * A bit lingers after the last write, so that the next write to its region costs no metadata I/O. It is cleared when too many
- * linger, when its extent is given up, when a resync needs the region, or at deactivation. That takes a flush of the legs that began while the region was
- * idle, and a durable resync bitmap.
+ * A bit lingers after the last write, so that the next write to its region costs no metadata I/O. It is cleared when it is old,
+ * when too many linger, when its extent is given up, when a resync needs the region, or at deactivation. That takes a flush of the
+ * legs that began while the region was idle, and a durable resync bitmap.
  */
 #ifndef DAEMON_CORE_MIRROR_INTENT_LINGER_H
 #define DAEMON_CORE_MIRROR_INTENT_LINGER_H
@@ -21,8 +21,8 @@ void linger_begin(struct linger *linger, region_t region);
 /* The region is written again. */
 void linger_end(struct linger *linger, region_t region);
 
-/* Mark the extents of extents_span(), and return that. The bits of each extent linger together from now on. */
-struct window linger_widen(struct linger *linger, region_t region);
+/* Mark the extents of `span` except where resync works, and add those regions to `marked`. The bits of an extent linger together. */
+void linger_widen(struct linger *linger, struct window span, struct region_set *marked);
 
 /* Add the marked regions that were written lately, or are being written, without the rest of their extents. */
 void linger_add_written(const struct linger *linger, struct region_set *regions);

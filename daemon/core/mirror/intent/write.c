@@ -120,12 +120,16 @@ static void mark_ahead(struct writes *writes, struct pending_write *write)
 
 static void mark_extents(struct writes *writes, struct pending_write *write)
 {
-	for (size_t i = 0; i < region_count(write); i++)
-		if (!linger_is_checked(writes->linger, region_of(write, i))) {
-			struct window span = linger_widen(writes->linger, region_of(write, i));
+	for (size_t i = 0; i < region_count(write); i++) {
+		region_t region = region_of(write, i);
+		struct window span;
 
-			region_set_add_range(&write->widened, span.first, window_limit(span));
-		}
+		if (linger_is_checked(writes->linger, region) || region_set_contains(&write->widened, region))
+			continue;
+		span = extents_span(writes->extents, region);
+		if (span.count > 0)
+			linger_widen(writes->linger, span, &write->widened);
+	}
 }
 
 static void mark_all(struct writes *writes, struct pending_write *write, size_t unchecked)
@@ -134,10 +138,11 @@ static void mark_all(struct writes *writes, struct pending_write *write, size_t 
 
 	for (size_t i = 0; i < region_count(write); i++)
 		mark(writes, region_of(write, i));
-	if (extents_note_misses(writes->extents, unchecked))
-		mark_extents(writes, write);
-	else
+	extents_note_misses(writes->extents, unchecked);
+	mark_extents(writes, write);
+	if (region_set_is_empty(&write->widened))
 		mark_ahead(writes, write);
+	write->marked_ns = writes->context->host->now_ns;
 	write->version = area_hurry(area);
 	area->wants_headers = true;
 	machine_move(&write->stage, WRITE_MARKED);
@@ -194,16 +199,12 @@ static bool is_blocked(struct writes *writes, struct pending_write *write)
 /* The extent may have been given up while the write waited. Its regions were active then, and so are still marked. */
 static void hold_extents(struct writes *writes, const struct pending_write *write)
 {
-	for (region_t region = 0; region_set_next(&write->widened, region, &region);) {
-		struct window extent = extents_window(writes->extents, region);
+	for (uint64_t first = 0, end = 0; region_set_next_run(&write->widened, end, &first, &end);) {
+		struct window run = {.first = (region_t)first, .count = (uint32_t)(end - first)};
 
-		/* The mirror may have grown since. */
-		extent.count = (uint32_t)region_set_count_range(&write->widened, extent.first,
-								window_limit(extent));
-		extents_add(writes->extents, extent);
-		if (nodes_locking(writes->context, extent) == NODE_NONE)
-			linger_set_all_checked(writes->linger, extent);
-		region = (region_t)window_limit(extent);
+		extents_add(writes->extents, run);
+		if (nodes_locking(writes->context, run) == NODE_NONE)
+			linger_set_all_checked(writes->linger, run);
 	}
 }
 
@@ -254,6 +255,8 @@ bool write_admit(struct writes *writes, struct pending_write *write, struct hold
 			return false;
 		if (is_blocked(writes, write))
 			return false;
+		if (write->blocked_by == NODE_NONE)
+			extents_note_wait(writes->extents, context->host->now_ns - write->marked_ns);
 	}
 	hold_all(writes, write, holder);
 	hold_extents(writes, write);

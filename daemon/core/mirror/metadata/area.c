@@ -64,6 +64,7 @@ void area_unmark(struct area *area, const struct region_set *regions)
 	region_set_subtract(&area->marks, regions);
 	blocks_add_set(&area->changed.marks, regions);
 	area->version++;
+	area->urgent = true;
 }
 
 static uint64_t window_end(struct window window)

@@ -48,7 +48,7 @@ void area_fini(struct area *area);
 void area_load(struct area *area, uint64_t regions, const struct area_header *header,
 	       struct region_set *marks, struct region_set *dirt);
 
-/* Each returns at once; the change is durable when its version is. Cleared marks may take their time. */
+/* Each returns at once; the change is durable when its version is. */
 void area_mark(struct area *area, region_t region);
 void area_mark_all(struct area *area, struct window window);
 void area_unmark(struct area *area, const struct region_set *regions);
