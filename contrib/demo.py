@@ -70,25 +70,34 @@ def step(text):
     say(f"\n[{time.monotonic() - _start:5.1f} s] {text}")
 
 
-def bar(mirror, daemon):
-    """Shows how the copying gets on, until both disks are good; on something that is no terminal, a line now and then."""
-    shown, deadline = -1, time.monotonic() + COPY_SECONDS
+def bar(mirror, daemon, load):
+    """Shows the progress of the resync until both disks are good; on something that is no terminal, a line now and then.
+    Returns the MiB copied per second and the writes per second during that time."""
+    def sample():
+        return time.monotonic(), status["dirty_regions"], load.total()
+
+    shown, deadline, first = -1, time.monotonic() + COPY_SECONDS, None
     while True:
         status = daemon.mirror_status(mirror.name)
         if status and status["regions"]:
             done = 100 - 100 * status["dirty_regions"] // status["regions"]
             good = status["state"] == "good"
+            first = first or sample()
+            seconds, regions, writes = (abs(now - then) for now, then in zip(sample(), first))
+            rates = regions * mirror.region_kib / 1024 / max(seconds, 1), writes / max(seconds, 1)
             line = f"  [{'#' * (BAR_WIDTH * done // 100):{BAR_WIDTH}}] {done:3} %"
+            if seconds >= 1:
+                line += f"  {rates[0]:5.1f} MiB/s, {rates[1]:4.0f} writes/s"
             if sys.stdout.isatty():
                 print("\r" + line, end="\n" if good else "", flush=True)
             elif good or (done < 100 and done // 25 > shown // 25):
                 say(line)
             shown = done
             if good:
-                return
+                return rates
         if time.monotonic() > deadline:
             raise checks.CheckError(f"not copied within {COPY_SECONDS} s: {status}")
-        time.sleep(0.2)
+        time.sleep(1)
 
 
 # --- before the show --------------------------------------------------------------------------------------------------
@@ -145,11 +154,11 @@ class Show:
         for line in self.mirror.tell(node, *words).splitlines():
             say(f"    {line}")
 
-    def rate(self, nodes, seconds=2.0):
-        """Writes a second of all these nodes."""
-        before = sum(self.load.count(node) for node in nodes)
+    def rate(self, seconds=4.0):
+        """Writes a second of all nodes."""
+        before = self.load.total()
         time.sleep(seconds)
-        return (sum(self.load.count(node) for node in nodes) - before) / seconds
+        return (self.load.total() - before) / seconds
 
     def longest_write(self, node, since):
         """Of those that ended after that time; the nodes' time stood still while the disks were compared."""
@@ -180,11 +189,12 @@ class Show:
         step("All three nodes write into the same regions, while the second disk is still being copied")
         for node in nodes:
             self.load.start(node)
-        copying = self.rate(nodes)
+        self.load.progress_wait(nodes)
         self.tell(nodes[0], "status")
-        bar(self.mirror, self.daemons[nodes[0]])
-        good = self.rate(nodes)
-        say(f"  {copying:.0f} writes a second while it was copied, {good:.0f} since then.")
+        mib, copying = bar(self.mirror, self.daemons[nodes[0]], self.load)
+        good = self.rate()
+        say(f"  {copying:.0f} writes a second while {mib:.1f} MiB a second were copied, {good:.0f} since then: "
+            f"a share of {copying / good:.2f}.")
 
     def external_table(self) -> None:
         nodes = self.cluster.nodes
@@ -235,7 +245,7 @@ class Show:
         self.tell(survivors[0], "status")
         say("  A new disk takes its place:")
         self.tell(survivors[0], "replace", self.mirror.name, "1", self.mirror.disk_device("spare"), "--wipe")
-        bar(self.mirror, self.daemons[survivors[0]])
+        bar(self.mirror, self.daemons[survivors[0]], self.load)
         self.tell(survivors[0], "status")
 
     def compare(self):

@@ -31,9 +31,6 @@ class Run:
     def alive(self) -> list:
         return [node for node in self.cluster.nodes if node.alive()]
 
-    def written(self) -> int:
-        return sum(self.load.count(node) for node in self.cluster.nodes)
-
     def writers_start(self) -> None:
         on_each(self.load.start, self.cluster.nodes)
         self.load.progress_wait(self.cluster.nodes)
@@ -41,9 +38,9 @@ class Run:
 
     def write_rate(self) -> float:
         self.writers_start()
-        before = self.written()
+        before = self.load.total()
         time.sleep(RATE_SECONDS)
-        return (self.written() - before) / RATE_SECONDS
+        return (self.load.total() - before) / RATE_SECONDS
 
     def rebuild_rates(self) -> tuple[float, float]:
         """Writes and rebuilt MiB per second, until the last look at which the rebuild was still running."""
@@ -53,7 +50,7 @@ class Run:
         while not samples or samples[-1][0] < samples[0][0] + REBUILD_SECONDS:
             if (mib := self.subject.rebuilt_mib()) is None:
                 break
-            samples.append((time.monotonic(), self.written(), mib))
+            samples.append((time.monotonic(), self.load.total(), mib))
             time.sleep(2)
         seconds, writes, mib = (last - first for first, last in zip(samples[0], samples[-1]))
         return writes / seconds, mib / seconds

@@ -50,7 +50,7 @@ class MdCluster(BareDisk):
 
     def rebuild_start(self) -> None:
         disk = self.disk_device("leg1")
-        self.cluster.nodes[0].shell(f"{MDADM} {self.device} --remove {disk} && {MDADM} {self.device} --re-add {disk}")
+        self.cluster.nodes[0].shell(f"{MDADM} {self.device} --re-add {disk}")
         wait_until("md rebuilds", lambda: self.rebuilt_mib() is not None)
 
     def rebuilt_mib(self) -> float | None:

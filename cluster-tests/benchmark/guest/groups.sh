@@ -50,6 +50,7 @@ group_writes() {
 	row small_write_1 write 4 1 256 20 200
 	row large_write_32 write 4 32 $SPAN_MIB 2000 300
 	row large_write_1 write 4 1 $SPAN_MIB 3000 500
+	row large_write_4 write 4 4 $SPAN_MIB 20 200
 	row sequential_write seqwrite 256 4 $SPAN_MIB 50 300
 }
 
@@ -142,7 +143,7 @@ has_passed_head() {
 resync_under_load() {
 	await has_passed_head "$1"
 	figure resync_idle "$subject" resync_mib_per_second "$1" 1
-	load "/dev/$subject-1" write 4 4 $SPAN_MIB 0 2000 >/dev/null
+	load "/dev/$subject-1" write 4 32 $SPAN_MIB 0 2000 >/dev/null
 	before=$(sectors_written "$1")
 	rate=$(load "/dev/$subject-1" write 4 4 $SPAN_MIB 0 2000)
 	figure resync_writes "$subject" echo "$rate"
@@ -232,14 +233,14 @@ profile() {
 	}' /tmp/calls
 	perf record -q -a -e cpu-clock -c 50000 -o /tmp/profile -- load /dev/mirrorlogd-1 "$@" 0 200 >/dev/null
 	for keys in comm,dso comm,symbol; do
-		perf report -i /tmp/profile --stdio -q --sort $keys 2>/dev/null | head -n "${PROFILE_LINES:-12}" | sed 's/^/note /'
+		perf report -i /tmp/profile --stdio -q --sort $keys 2>/dev/null | head -n 12 | cut -c 1-80 | sed 's/^/note /'
 	done
 }
 
 group_profile() {
 	mount -t tracefs trace /sys/kernel/tracing
 	make_mirrorlogd 1 clean 256
-	PROFILE_LINES=40 profile write 4 32 256
+	profile write 4 32 256
 	profile write 4 1 256
 	profile seqwrite 256 4 $SPAN_MIB
 }

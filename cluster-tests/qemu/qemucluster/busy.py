@@ -98,4 +98,4 @@ class QemuBusy(Busy):
         self._check_reads()
         super().end()
         expect_equal("nodes that were fenced", self.cluster.switch.cuts, [])
-        self.lab.note(f"{self.written()} acknowledged writes checked")
+        self.lab.note(f"{self.load.total()} acknowledged writes checked")

@@ -18,6 +18,10 @@ DISK_BROKEN = (
     r"[Uu]nable to (read|write)|leg|dust"
 )
 
+# A longer wait means that a timeout had to end it: those of a leg change and of the kernel's requests are 10 and 15 s.
+# cluster-tests/bench measures how short the pauses are.
+STALL_SECONDS = 5
+
 
 class Busy:
     """A cluster at work. One node alone has no corosync."""
@@ -62,10 +66,6 @@ class Busy:
         """Waits until all living nodes say that both legs are good, and that nothing is to be copied."""
         for node in self.alive:
             self.mirror.good_wait(self.daemons[node])
-
-    def written(self):
-        """How many writes all nodes have on record."""
-        return sum(self.load.count(node) for node in self.nodes)
 
     # --- nodes that go and come -----------------------------------------------------------------------------------
 
@@ -129,7 +129,7 @@ class Busy:
 
     # --- what must be true ----------------------------------------------------------------------------------------
 
-    def in_time(self, what, since, limit_seconds):
+    def in_time(self, what, since, limit_seconds=STALL_SECONDS):
         """All living nodes write again, and no write after that time.time() has waited for longer."""
         self.load.progress_wait(self.alive)
         waited = max(self.load.longest_wait(node, since) for node in self.alive)

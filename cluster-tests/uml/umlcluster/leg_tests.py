@@ -13,10 +13,6 @@ from .load import PROGRESS_SECONDS
 from .outage import CHECK_CRITICAL, CHECK_OK, CHECK_WARNING, CTL, Outage, expect_check, expect_metrics
 from .writer import BLOCK_BYTES
 
-# Writes go on after a leg's first error, time-outs of the disk aside.
-FAILOVER_SECONDS = 2.0
-# Half of the time for which a leg change suspends writes before it is given up.
-STALL_SECONDS = 5
 RATE_SECONDS = 3
 BAD_READS = 3
 
@@ -50,7 +46,7 @@ def disk_fails(busy, nodes, disk, fails="everything"):
     broken = time.time()
     on_each(lambda node: busy.mirror.disk_break(node, disk, fails), nodes)
     leg_state_wait(busy, busy.mirror.leg_disks().index(disk), "out")
-    busy.in_time(f"{disk} failed", broken, FAILOVER_SECONDS)
+    busy.in_time(f"{disk} failed", broken)
 
 
 def disk_returns(busy, nodes, disk):
@@ -76,7 +72,7 @@ def site_fails(busy, victim, disk, before_fencing=lambda: None):
     busy.confirm_dead(victim)
     dead = time.time()
     leg_state_wait(busy, busy.mirror.leg_disks().index(disk), "out")
-    busy.in_time(f"{victim.name} and {disk} failed", dead, FAILOVER_SECONDS)
+    busy.in_time(f"{victim.name} and {disk} failed", dead)
 
 
 @busy_test
@@ -144,7 +140,7 @@ def invisible_disk_is_refused(busy, leg, disk):
         raise checks.CheckError(f"not refused: {refused.stderr()}")
     if mirror.legs() != legs:
         raise checks.CheckError(f"the legs were {legs}, and are {mirror.legs()}")
-    busy.in_time(f"{blind.name} does not see {disk}", begin, STALL_SECONDS)
+    busy.in_time(f"{blind.name} does not see {disk}", begin)
     mirror.disk_mend(blind, disk)
 
 

@@ -59,6 +59,10 @@ class WriterLoad:
     def count(self, node):
         return writer.record_count(node, *self.runs[node])
 
+    def total(self):
+        """How many writes all nodes have on record."""
+        return sum(map(self.count, self.runs))
+
     def progress_wait(self, nodes, writes=2 * writer.JOB_COUNT, seconds=PROGRESS_SECONDS):
         """Waits until each of the nodes has written that much more. As a rule: the writes that were under way, and as many
         new ones."""

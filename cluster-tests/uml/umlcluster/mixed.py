@@ -29,8 +29,6 @@ mount -n --bind {BUILD} {NEW}
 mount -n -t tmpfs none {BUILD}
 cp {NEW}/{WRITER} {NEW}/{STATUS_WATCH} {BUILD}
 """
-# How long a write may wait while one daemon follows the other.
-UPGRADE_SECONDS = 5.0
 
 
 def release_dir(lab):
@@ -82,7 +80,7 @@ class Mixed(Busy):
         wait_until(f"{node.name} runs the new daemon", lambda: self.runs(node, NEW))
         self.daemons[node].ready_wait()
         wait_until(f"{node.name} has converted the mirror", lambda: " delay " in node.run("dmsetup", "table", self.mirror.name))
-        self.in_time(f"{how} of {node.name}", since, UPGRADE_SECONDS)
+        self.in_time(f"{how} of {node.name}", since)
 
     def upgrade_by_reload(self, node):
         self.install(node, NEW)

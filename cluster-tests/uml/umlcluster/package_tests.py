@@ -18,8 +18,6 @@ PACKAGE = os.path.join(os.path.dirname(os.path.abspath(__file__)), "../../../con
 AGENT = "/usr/lib/ocf/resource.d/mirrorlog/daemon"
 CIB_TOOL = "/usr/sbin/cibadmin"
 SYSTEM_SECONDS = 100
-# What a write may wait while one daemon follows the other.
-REPLACED_SECONDS = 3.0
 
 # The root of all nodes is the host's, and read-only: here it gets a layer in memory. systemd wants to be process 1.
 PREPARE = """
@@ -115,7 +113,7 @@ class Packaged(Busy):
         """Runs a command that ends the daemon; another one follows, and writes hardly wait."""
         begin, before = time.time(), self.service.systemctl("show", "--property=ExecMainStartTimestampMonotonic")
         self.service.run_in_system(*command)
-        self.in_time(what, begin, REPLACED_SECONDS)
+        self.in_time(what, begin)
         return before != self.service.systemctl("show", "--property=ExecMainStartTimestampMonotonic")
 
 

@@ -12,11 +12,7 @@ from .load import PROGRESS_SECONDS
 from .outage import CTL
 from .torn import check_torn, start_torn_writes
 
-# What a write of the others may wait when a node dies. Corosync takes seconds to notice; no write waits for that.
-DEATH_SECONDS = 1.0
-RESTART_SECONDS = 3.0
 LEG_DELAY_MS = 20
-COPYING_SHARE = 0.7  # of the writes a second that there are when nothing is copied, at least
 
 
 @test
@@ -50,31 +46,6 @@ def three_nodes(lab):
     busy.end()
 
 
-@test
-def writes_while_copying(lab):
-    """A mirror that is copied takes nearly as many writes a second as one in sync."""
-    busy = Busy(lab, leg_mib=256, region_kib=1024, daemon_options=["--copy-window=1M"], think_ms=0)
-    first = busy.nodes[0]
-    rates = {"copying": [], "good": []}
-    disks = ["leg1", "spare"]
-    # In turns, for what else the machine does changes, too.
-    for _ in range(2):
-        busy.mirror.tell(first, "replace", "data", "1", busy.mirror.disk_device(disks[1]), "--wipe")
-        disks.reverse()
-        for state, measured in rates.items():
-            busy.mirror.status_wait(busy.daemons[first], state, lambda mirror, state=state: mirror["state"] == state)
-            begin, before = time.monotonic(), busy.written()
-            time.sleep(lab.options.seconds)
-            measured.append((busy.written() - before) / (time.monotonic() - begin))
-            if busy.daemons[first].mirror_status("data")["state"] != state:
-                raise checks.CheckError(f"not {state} for long enough to be measured")
-    copying, good = (sum(measured) / len(measured) for measured in rates.values())
-    lab.note(f"{copying:.0f} writes a second while copying, {good:.0f} in sync")
-    if copying < COPYING_SHARE * good:
-        raise checks.CheckError(f"only {copying / good:.2f} of the writes a second while copying")
-    busy.end()
-
-
 def node_killed_with(lab, token_ms):
     busy = Busy(lab, leg_delay_ms=LEG_DELAY_MS, token_ms=token_ms)
     victim = lab.chance.choice(busy.nodes)
@@ -82,7 +53,7 @@ def node_killed_with(lab, token_ms):
     killed = time.time()
     differing = check_torn(busy, torn, lambda: busy.kill(victim))
     busy.cluster.membership_wait(busy.alive, killed)
-    busy.in_time(f"{len(differing)} regions of a dead node differed", killed, DEATH_SECONDS)
+    busy.in_time(f"{len(differing)} regions of a dead node differed", killed)
     busy.confirm_dead(victim)
     busy.end()
 
@@ -95,7 +66,7 @@ def node_killed(lab):
 
 @test
 def node_killed_slow_corosync(lab):
-    """The same while corosync takes ten seconds to notice."""
+    """The same while corosync takes ten seconds to notice, which no write may wait for."""
     node_killed_with(lab, 10000)
 
 
@@ -106,7 +77,7 @@ def daemons_killed(busy):
         killed = time.time()
         on_each(lambda daemon: daemon.kill(), busy.daemons.values())
         busy.daemons_start(busy.nodes)
-        busy.in_time("all daemons killed", killed, RESTART_SECONDS)
+        busy.in_time("all daemons killed", killed)
         checks.check_dirt_known(busy.mirror)
 
 
