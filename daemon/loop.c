@@ -23,6 +23,7 @@
 #include "daemon/port/control/control.h"
 #include "daemon/port/disk/disks.h"
 #include "daemon/port/dm/health.h"
+#include "daemon/port/dm/queueing.h"
 #include "daemon/port/dm/tables.h"
 #include "daemon/port/kernel/netlink.h"
 #include "daemon/port/system/kernel_defects.h"
@@ -62,6 +63,7 @@ struct loop {
 	struct disks *disks;
 	struct tables *tables;
 	struct health *health;
+	struct queueing *queueing;
 	struct external_loop *external;
 	struct io_sampler *io_sampler;
 };
@@ -248,6 +250,7 @@ static void perform(struct loop *loop, const struct effect *effect)
 	switch (effect->type) {
 	case EFFECT_REPLY: netlink_reply(loop->netlink, effect); break;
 	case EFFECT_SEND:
+	case EFFECT_EXPEL:
 	case EFFECT_FENCE_HOLD:
 	case EFFECT_FENCE_RELEASE:
 	case EFFECT_FENCE_WATCH:
@@ -261,6 +264,7 @@ static void perform(struct loop *loop, const struct effect *effect)
 	case EFFECT_COPY: disks_perform(loop->disks, effect); break;
 	case EFFECT_TABLES: tables_perform(loop->tables, effect); break;
 	case EFFECT_HEALTH: health_perform(loop->health, effect); break;
+	case EFFECT_FAIL_QUEUED: queueing_perform(loop->queueing, effect); break;
 	case EFFECT_LOG: log_write(effect->log.priority, "%s", effect->log.text); break;
 	case EFFECT_ANSWER: control_answer(loop->control, effect); break;
 	}
@@ -364,6 +368,7 @@ static int serve(struct loop *loop)
 	if (error != 0)
 		return error;
 	loop->tables = tables_new(&loop->config);
+	loop->queueing = queueing_new(&loop->config);
 	error = cluster_open(&loop->config, &cluster, &loop->cluster);
 	if (error == 0)
 		error = serve_external(loop);
@@ -590,6 +595,7 @@ void loop_close(struct loop *loop)
 	control_close(loop->control);
 	cluster_close(loop->cluster);
 	health_free(loop->health);
+	queueing_free(loop->queueing);
 	tables_free(loop->tables);
 	disks_close(loop->disks);
 	if (loop->timer_fd >= 0) {

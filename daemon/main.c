@@ -109,6 +109,8 @@ static int serve(const struct options *options)
 	    .alone = options->cluster == CLUSTER_NONE,
 	    .linger_regions = options->linger_regions,
 	    .window_bytes = options->window_bytes,
+	    .hang_timeout_ns = options->hang_timeout_ns,
+	    .fence_timeout_ns = options->fence_timeout_ns,
 	};
 	static const int statuses[] =
 	    {[LOOP_STOPPED] = STATUS_GOOD, [LOOP_RELOADS] = STATUS_RELOAD, [LOOP_GAVE_UP] = STATUS_FAILED};

@@ -21,6 +21,8 @@ enum long_option {
 	OPTION_LINGER_REGIONS,
 	OPTION_REPAIR_RATE,
 	OPTION_COPY_WINDOW,
+	OPTION_HANG_TIMEOUT,
+	OPTION_FENCE_TIMEOUT,
 	OPTION_NETLINK_PEER,
 	OPTION_DISKS_DIR,
 	OPTION_TABLE_HELPER,
@@ -36,6 +38,8 @@ static const struct option long_options[] = {
     {"linger-regions", required_argument, NULL, OPTION_LINGER_REGIONS},
     {"repair-rate", required_argument, NULL, OPTION_REPAIR_RATE},
     {"copy-window", required_argument, NULL, OPTION_COPY_WINDOW},
+    {"hang-timeout", required_argument, NULL, OPTION_HANG_TIMEOUT},
+    {"fence-timeout", required_argument, NULL, OPTION_FENCE_TIMEOUT},
     {"netlink-peer", required_argument, NULL, OPTION_NETLINK_PEER},
     {"disks-dir", required_argument, NULL, OPTION_DISKS_DIR},
     {"table-helper", required_argument, NULL, OPTION_TABLE_HELPER},
@@ -70,6 +74,12 @@ const char *options_help(void)
 	       "      --fencing=KIND        how the daemon learns that a node is dead: dlm (default),\n"
 	       "                            none (by `mirrorlogctl confirm-dead`), or assume (each node\n"
 	       "                            that leaves corosync is dead; for tests)\n"
+	       "      --fence-timeout=SECONDS\n"
+	       "                            have a node fenced that blocks the writes of the others for\n"
+	       "                            this long (60); 0: never\n"
+	       "      --hang-timeout=SECONDS\n"
+	       "                            fail the I/O that a multipath map has queued for this long,\n"
+	       "                            if the other leg works (30); 0: never\n"
 	       "      --linger-regions=N    regions that each mirror keeps marked after their last write, "
 	       "so\n"
 	       "                            that the next write to them does not wait (default: as many as\n"
@@ -149,6 +159,18 @@ static bool seconds_parse(const char *text, uint64_t *ret_ns)
 	return *ret_ns <= OPTIONS_LINGER_MAX_S * NS_PER_S;
 }
 
+static bool timeout_parse(struct options *options, const char *name, const char *value, uint64_t *ret_ns)
+{
+	uint64_t seconds;
+
+	if (!number_parse(value, OPTIONS_TIMEOUT_MAX_S, &seconds) ||
+	    (seconds != 0 && seconds < OPTIONS_TIMEOUT_MIN_S))
+		return refuse(options, "--%s=%s: must be %d to %d seconds, or 0 for never", name, value,
+			      OPTIONS_TIMEOUT_MIN_S, OPTIONS_TIMEOUT_MAX_S);
+	*ret_ns = seconds == 0 ? UINT64_MAX : seconds * NS_PER_S;
+	return true;
+}
+
 static bool path_parse(struct options *options, const char *name, const char *path, const char **ret_path)
 {
 	/* The daemon changes its working directory. */
@@ -214,6 +236,10 @@ static bool value_parse(struct options *options, int option, const char *value, 
 			return refuse(options, "--copy-window=%s: must be 1M to 1G", value);
 		options->window_bytes = (uint64_t)size;
 		return true;
+	case OPTION_HANG_TIMEOUT:
+		return timeout_parse(options, "hang-timeout", value, &options->hang_timeout_ns);
+	case OPTION_FENCE_TIMEOUT:
+		return timeout_parse(options, "fence-timeout", value, &options->fence_timeout_ns);
 	case OPTION_NETLINK_PEER:
 		if (!number_parse(value, UINT32_MAX, &number))
 			return refuse(options, "--netlink-peer=%s: must be a port number", value);

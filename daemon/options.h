@@ -17,6 +17,8 @@ enum options_verdict { OPTIONS_RUN, OPTIONS_HELP, OPTIONS_VERSION, OPTIONS_ERROR
 #define OPTIONS_LINGER_DEFAULT_S   5
 #define OPTIONS_LINGER_MAX_S	   3600
 #define OPTIONS_LINGER_REGIONS_MAX (16 * 1024 * 1024)
+#define OPTIONS_TIMEOUT_MIN_S	   10
+#define OPTIONS_TIMEOUT_MAX_S	   86400
 #define OPTIONS_COPY_WINDOW_MIN	   (INT64_C(1) << 20)
 #define OPTIONS_COPY_WINDOW_MAX	   (INT64_C(1) << 30)
 
@@ -27,8 +29,9 @@ struct options {
 	const char *run_dir;
 	enum cluster_kind cluster;
 	enum fencing fencing;
-	uint32_t linger_regions; /* 0: the core decides */
-	uint64_t window_bytes;	 /* 0: the core's default */
+	uint32_t linger_regions;		    /* 0: the core decides */
+	uint64_t window_bytes;			    /* 0: the core's default */
+	uint64_t hang_timeout_ns, fence_timeout_ns; /* as in struct core_config */
 	/* For external tables only. */
 	uint64_t linger_ns;	    /* 0: cleared regions do not stay marked */
 	uint64_t repair_rate_bytes; /* per second and log; 0: no limit */

@@ -17,8 +17,10 @@ struct features {
 #define FEATURE_EXTENSIONS (UINT64_C(1) << 0)
 /* Compatible: the daemon replies to VISIBILITY requests. */
 #define FEATURE_VISIBILITY (UINT64_C(1) << 1)
+/* Compatible: the daemon checks the surviving leg when a failure is requested, and sends SURVIVOR records. */
+#define FEATURE_SURVIVOR (UINT64_C(1) << 2)
 
-#define FEATURES_COMPATIBLE   (FEATURE_EXTENSIONS | FEATURE_VISIBILITY)
+#define FEATURES_COMPATIBLE   (FEATURE_EXTENSIONS | FEATURE_VISIBILITY | FEATURE_SURVIVOR)
 #define FEATURES_INCOMPATIBLE UINT64_C(0)
 #define FEATURES_SUPPORTED    ((struct features){FEATURES_COMPATIBLE, FEATURES_INCOMPATIBLE})
 

@@ -193,6 +193,22 @@ static void read_visibility(struct bytes_reader *reader, struct record *record)
 	record->visibility.result = (enum visibility_result)read_below(reader, VISIBILITY_RESULTS_END);
 }
 
+static void write_survivor(struct bytes_writer *writer, const struct record *record)
+{
+	write_uuid(writer, &record->survivor.mirror);
+	bytes_write_u64(writer, record->survivor.generation);
+	for (unsigned leg = 0; leg < LEGS; leg++)
+		bytes_write_u8(writer, record->survivor.works[leg]);
+}
+
+static void read_survivor(struct bytes_reader *reader, struct record *record)
+{
+	read_uuid(reader, &record->survivor.mirror);
+	record->survivor.generation = bytes_read_u64(reader);
+	for (unsigned leg = 0; leg < LEGS; leg++)
+		record->survivor.works[leg] = read_below(reader, 2) != 0;
+}
+
 /* A reader ignores the bytes that `read` leaves, so a later release can append fields. */
 static const struct extension_type {
 	const char *name;
@@ -205,6 +221,7 @@ static const struct extension_type {
     [RECORD_HEARTBEAT] = {"HEARTBEAT", 2, 0, write_heartbeat, read_heartbeat},
     [RECORD_STANDING] = {"STANDING", 3, 0, write_standing, read_standing},
     [RECORD_VISIBILITY] = {"VISIBILITY", 4, 0, write_visibility, read_visibility},
+    [RECORD_SURVIVOR] = {"SURVIVOR", 5, 0, write_survivor, read_survivor},
 };
 
 static void write_extension(struct bytes_writer *writer, const struct record *record)

@@ -35,6 +35,7 @@ enum record_type {
 	RECORD_HEARTBEAT,   /* a challenge to prove which disks a mirror uses, or the answer */
 	RECORD_STANDING,    /* the sender's kernel has mirrors that its daemon has not taken over yet */
 	RECORD_VISIBILITY,  /* a request to look for a disk that is about to join, or the reply */
+	RECORD_SURVIVOR,    /* the legs that the sender has checked since a request to fail the other one */
 	RECORD_UNSUPPORTED, /* only read: a required extension record that this release does not know */
 	RECORD_END
 };
@@ -121,6 +122,13 @@ struct record_visibility {
 	enum visibility_result result;
 };
 
+/* Replaces the sender's previous record for this mirror. */
+struct record_survivor {
+	struct uuid mirror;
+	uint64_t generation;
+	bool works[LEGS];
+};
+
 struct record {
 	enum record_type type;
 	union {
@@ -135,6 +143,7 @@ struct record {
 		struct record_heartbeat heartbeat;
 		struct record_standing standing;
 		struct record_visibility visibility;
+		struct record_survivor survivor;
 		uint16_t unsupported; /* the type number on the wire */
 	};
 };

@@ -12,6 +12,7 @@ protocol_sources = files(
   'leg.c',
   'log_device.c',
   'mirror_target.c',
+  'salvage.c',
   'signature.c',
   'table_plan.c',
   'ulog.c',

@@ -27,6 +27,8 @@ struct core *core_new(const struct core_config *config)
 	own->frame_bytes = DEFAULT(config->frame_bytes, 64 * 1024);
 	own->round_blocks = DEFAULT(config->round_blocks, 64);
 	own->waiting_max = DEFAULT(config->waiting_max, 4096);
+	own->hang_timeout_ns = DEFAULT(config->hang_timeout_ns, 30 * CORE_NS_PER_S);
+	own->fence_timeout_ns = DEFAULT(config->fence_timeout_ns, 60 * CORE_NS_PER_S);
 	core->host.random = config->seed;
 	core->wake_ns = NEVER_NS;
 	bytes_writer_init(&core->report.frame);
@@ -223,6 +225,7 @@ static const struct uuid *record_mirror(const struct record *record)
 	case RECORD_GONE: return &record->gone;
 	case RECORD_HEARTBEAT: return &record->heartbeat.mirror;
 	case RECORD_VISIBILITY: return &record->visibility.mirror;
+	case RECORD_SURVIVOR: return &record->survivor.mirror;
 	case RECORD_MARKS:
 	case RECORD_DIRT: return &record->regions.mirror;
 	default: return NULL;

@@ -32,13 +32,15 @@ struct core_config {
 	uint64_t seed;	  /* differs after each start of a daemon: lives of mirrors are drawn from it */
 	bool alone;	  /* --cluster=none: no other machine may use a mirror that this one uses */
 
-	uint32_t linger_regions;  /* cleared marks that a mirror keeps (as many as are copied in 15 s) */
-	uint32_t extent_regions;  /* that a busy writer marks at once */
-	uint32_t widening_misses; /* new marks in one second that make a writer busy */
-	uint64_t window_bytes;	  /* most that is locked and copied at a time */
-	uint32_t frame_bytes;	  /* most of a frame to the group */
-	uint32_t round_blocks;	  /* most blocks of an area that are written at a time */
-	uint32_t waiting_max;	  /* requests of the kernel that may wait, for each mirror */
+	uint32_t linger_regions;   /* cleared marks that a mirror keeps (as many as are copied in 15 s) */
+	uint32_t extent_regions;   /* that a busy writer marks at once */
+	uint32_t widening_misses;  /* new marks in one second that make a writer busy */
+	uint64_t window_bytes;	   /* most that is locked and copied at a time */
+	uint32_t frame_bytes;	   /* most of a frame to the group */
+	uint32_t round_blocks;	   /* most blocks of an area that are written at a time */
+	uint64_t hang_timeout_ns;  /* until the queued I/O of a disk is failed; UINT64_MAX: never */
+	uint64_t fence_timeout_ns; /* until a node that blocks the others is fenced; UINT64_MAX: never */
+	uint32_t waiting_max;	   /* requests of the kernel that may wait, for each mirror */
 };
 
 /* --- events --- */
@@ -62,8 +64,9 @@ enum event_type {
 struct standing_mirror {
 	struct uuid mirror;
 	const char *name;
-	bool stands;				 /* device-mapper has it */
-	bool handed_over;			 /* by the previous daemon; see core_hand_over() */
+	bool stands;	     /* device-mapper has it */
+	bool leg_runs[LEGS]; /* the kernel uses that leg as in sync, and nothing above it is suspended */
+	bool handed_over;    /* by the previous daemon; see core_hand_over() */
 	struct heartbeat_receipt receipts[LEGS]; /* of the last EFFECT_REMEMBER; zero: none */
 };
 
@@ -146,6 +149,7 @@ struct event {
 			const uint8_t *bytes; /* READ: the extents, one after the other. WRITE: what was read
 						 after it; NULL: nothing, or it could not be read */
 			size_t size;
+			bool salvaged; /* READ: some blocks were unreadable, see protocol/salvage.h */
 			uint64_t
 			    different_bytes; /* COPY: how much of the target was different, or unreadable; with
 						     COPY_ALL 0 */
@@ -184,6 +188,8 @@ enum effect_type {
 	EFFECT_COPY,   /* from disks[0] to disks[1]; it may be in write caches after that */
 	EFFECT_TABLES, /* make the devices of a mirror stand as planned. One at a time for a mirror */
 	EFFECT_HEALTH, /* ask device-mapper for the status of a mirror, and watch it from now on */
+	EFFECT_FAIL_QUEUED, /* if the disk is a multipath map without paths, fail the I/O that it has queued. No answer */
+	EFFECT_EXPEL, /* have fence.node fenced, unless fencing does not work or quorum would be lost. No answer */
 	EFFECT_LOG,    /* a line for the log of the daemon */
 	EFFECT_ANSWER, /* to EVENT_COMMAND, with its token */
 };
@@ -245,6 +251,10 @@ struct effect {
 			enum copy_kind kind;
 			uint64_t offset_bytes, size_bytes; /* the same on both disks */
 		} copy;
+		struct {
+			const char *name; /* of the mirror */
+			uint32_t major, minor;
+		} queued;
 		const struct table_plan *tables;
 		const char *health; /* name of the mirror */
 		struct {

@@ -136,6 +136,48 @@ static bool explain_group(const struct mirror *mirror, struct status_trouble *tr
 	return true;
 }
 
+static bool explain_conflict(const struct mirror *mirror, struct status_trouble *trouble)
+{
+	const struct context *context = mirror_context(mirror);
+	char name[LEG_NAME_BYTES];
+
+	for (unsigned leg = 0; leg < LEGS; leg++) {
+		if (context->label.legs[leg].state == LEG_OUT || !disks_has_conflict(context, leg))
+			continue;
+		status_explain(trouble, REASON_FENCING,
+			       "this node is fenced, or its key is not registered: %s reports a reservation "
+			       "conflict. The disk has not failed",
+			       leg_name(mirror, leg, name));
+		status_help(trouble, "if this node was fenced, reboot it. Otherwise list the disk in the "
+				     "fence device's configuration");
+		return true;
+	}
+	return false;
+}
+
+static bool explain_isolation(const struct mirror *mirror, struct status_trouble *trouble)
+{
+	const struct context *context = mirror_context(mirror);
+	const struct leg_change *note = &context->label.note;
+	unsigned missing = note->wanted ? 1 - note->leg : disks_works(context, 0);
+	char name[LEG_NAME_BYTES];
+
+	if (!mirror_is_isolated(mirror) || disks_works(context, missing) || nodes_others_can_serve(context))
+		return false;
+	status_explain(trouble, REASON_DISK,
+		       "a leg change needs %s, which no node can reach. Writes wait until it is back",
+		       leg_name(mirror, missing, name));
+	if (context->label.legs[1 - missing].state == LEG_GOOD && disks_works(context, 1 - missing))
+		status_help(trouble,
+			    "check its paths. If it is lost: mirrorlogctl activate %s --degraded, which "
+			    "continues with the "
+			    "leg that was being failed and discards any writes that it lacks",
+			    context->name);
+	else
+		status_help(trouble, "check its cables and paths, then: mirrorlogctl scan");
+	return true;
+}
+
 static bool explain_tables(const struct mirror *mirror, struct status_trouble *trouble)
 {
 	if (devices_error(mirror_devices(mirror)) == 0)
@@ -509,9 +551,10 @@ void diagnose_mirror(const struct mirror *mirror, uint64_t now_ns, struct status
 {
 	struct status_trouble *trouble = &status->trouble;
 
-	(void)(explain_start(mirror, trouble) || explain_rejected_data(mirror, trouble) ||
-	       explain_hung_leg(mirror, status) || explain_unreadable_header(mirror, trouble) ||
-	       explain_group(mirror, trouble) || explain_tables(mirror, trouble) ||
+	(void)(explain_conflict(mirror, trouble) || explain_start(mirror, trouble) ||
+	       explain_rejected_data(mirror, trouble) || explain_hung_leg(mirror, status) ||
+	       explain_unreadable_header(mirror, trouble) || explain_group(mirror, trouble) ||
+	       explain_isolation(mirror, trouble) || explain_tables(mirror, trouble) ||
 	       explain_hanging_disk(mirror, now_ns, trouble) || explain_leg_change(mirror, trouble) ||
 	       explain_rejected_leg(mirror, trouble) || explain_disk(mirror, trouble) ||
 	       explain_errors(mirror, status) || explain_stall(mirror, status) ||

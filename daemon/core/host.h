@@ -38,7 +38,8 @@ struct host {
 	bool quorate;
 	struct record_copying copying; /* limits that count: the newest that anybody has said */
 
-	bool fence_held; /* others can learn of this node's death (hazard A9) */
+	bool fence_held;   /* others can learn of this node's death (hazard A9) */
+	uint64_t expel_ns; /* no further node is expelled before then */
 	struct fence_watch watches[FENCE_WATCHES_MAX];
 	unsigned watch_count;
 	struct probe_state probes[AREAS_MAX]; /* node id - 1 */

@@ -183,6 +183,14 @@ static void apply_visibility(struct replica *replica, node_id_t sender, const st
 	mirror->all->visibility_requests |= (uint32_t)(said->request != 0) << (sender - 1);
 }
 
+static void apply_survivor(struct replica *replica, node_id_t sender, const struct record_survivor *said)
+{
+	struct said_mirror *mirror = said_by(replica, sender, &said->mirror);
+
+	if (mirror != NULL)
+		mirror->survivor = *said;
+}
+
 static bool node_says_dead(const struct said_node *said, node_id_t node, uint64_t boot)
 {
 	const struct dead_boot *dead;
@@ -245,6 +253,7 @@ void replica_apply(struct replica *replica, node_id_t sender, const struct recor
 	case RECORD_HEARTBEAT: apply_heartbeat(replica, sender, &record->heartbeat); break;
 	case RECORD_STANDING: node->standing = record->standing; break;
 	case RECORD_VISIBILITY: apply_visibility(replica, sender, &record->visibility); break;
+	case RECORD_SURVIVOR: apply_survivor(replica, sender, &record->survivor); break;
 	case RECORD_UNSUPPORTED: node->unsupported = true; break;
 	case RECORD_END: break;
 	}

@@ -19,6 +19,7 @@ struct said_mirror {
 	node_id_t node; /* that has said it */
 	struct record_mirror said;
 	struct record_visibility visibility;
+	struct record_survivor survivor;
 	struct region_set marks, dirt;
 };
 

@@ -3,6 +3,7 @@
 
 #include <string.h>
 
+#include "daemon/core/mirror/legs/survivor.h"
 #include "daemon/core/mirror/metadata/admission.h"
 #include "daemon/core/mirror/metadata/regions.h"
 
@@ -206,15 +207,14 @@ static void put_heartbeats(struct frame *frame, const struct said_node *own,
 							   .heartbeat.mirror = all->mirror});
 }
 
-static void put_visibility(struct frame *frame, const struct mirror_list *mirrors)
+static void put_disk_checks(struct frame *frame, const struct mirror *mirror)
 {
-	const struct mirror *mirror;
-
-	MIRROR_FOREACH (mirror, mirrors)
-		if (context_is_in_use(mirror_context(mirror)) && !frame->full &&
-		    !mirror_visibility_is_reported(mirror))
-			put_urgent(frame, &(struct record){.type = RECORD_VISIBILITY,
-							   .visibility = mirror_visibility_record(mirror)});
+	if (!frame->full && !mirror_visibility_is_reported(mirror))
+		put_urgent(frame, &(struct record){.type = RECORD_VISIBILITY,
+						   .visibility = mirror_visibility_record(mirror)});
+	if (!frame->full && !survivor_is_reported(mirror_survivor(mirror)))
+		put_urgent(frame, &(struct record){.type = RECORD_SURVIVOR,
+						   .survivor = survivor_record(mirror_survivor(mirror))});
 }
 
 static bool all_is_said(const struct host *host, const struct mirror_list *mirrors)
@@ -310,7 +310,9 @@ static void put_all(struct frame *frame, const struct said_node *own, struct mir
 		if (context_is_in_use(mirror_context(mirror)) && !frame->full)
 			put_marks_and_dirt(frame, mirror);
 	put_heartbeats(frame, own, mirrors);
-	put_visibility(frame, mirrors);
+	MIRROR_FOREACH (mirror, mirrors)
+		if (context_is_in_use(mirror_context(mirror)))
+			put_disk_checks(frame, mirror);
 	if (!own->complete && own->boot != 0 && all_is_said(frame->host, mirrors)) {
 		record = (struct record){.type = RECORD_COMPLETE};
 		replica_members(&frame->host->replica, &record.complete);
@@ -340,7 +342,7 @@ void report_check(struct report *report, const struct mirror *mirror)
 	truth = mirror_record(mirror);
 	if (!records_are_equal(&truth, &said->said) || !dirt_is_said(mirror, said) ||
 	    has_left_wanted(mirror, said) || !heartbeat_is_said(mirror) ||
-	    !mirror_visibility_is_reported(mirror))
+	    !mirror_visibility_is_reported(mirror) || !survivor_is_reported(mirror_survivor(mirror)))
 		report->due_ns = 0;
 	else if (!regions_are_said(mirror, said) && regions_ns < report->due_ns)
 		report->due_ns = regions_ns;

@@ -73,7 +73,7 @@ static enum leg_fault leg_fault_of(const struct mirror *mirror, unsigned leg, ui
 		return LEG_FAULT_REJECTED;
 	if (wait_ns >= IO_OUTAGE_NS)
 		return LEG_FAULT_HUNG;
-	if (io_health_leg_has_errors(mirror_io_health(mirror), leg))
+	if (io_health_leg_has_errors(mirror_io_health(mirror), leg) && !disks_has_conflict(context, leg))
 		return LEG_FAULT_ERRORS;
 	return note->wanted && note->leg == leg && note->state == LEG_OUT ? LEG_FAULT_FAILING
 									  : LEG_FAULT_NONE;
@@ -87,6 +87,8 @@ static void fill_io(const struct mirror *mirror, uint64_t now_ns, struct status_
 	status->oldest_wait_ns = io_health_wait_ns(mirror_io_health(mirror), now_ns);
 	if (requests.count > 0 && now_ns > requests.oldest_ns + status->oldest_wait_ns)
 		status->oldest_wait_ns = now_ns - requests.oldest_ns;
+	if (mirror_stranded_since_ns(mirror) != 0)
+		status->stranded_ns = now_ns - mirror_stranded_since_ns(mirror);
 	status->io_errors = io_health_is_failing(mirror_io_health(mirror), now_ns);
 	for (unsigned leg = 0; leg < LEGS; leg++) {
 		status->legs[leg].wait_ns = io_health_leg_wait_ns(mirror_io_health(mirror), leg, now_ns);

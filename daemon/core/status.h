@@ -83,6 +83,7 @@ struct status_mirror {
 	bool verifying;
 	uint32_t waiting_requests; /* of this node's kernel */
 	uint64_t oldest_wait_ns;   /* of such a request, or of I/O on the mirror or its legs; 0: none */
+	uint64_t stranded_ns;	   /* for how long I/O has been suspended here while another node serves */
 	bool io_errors;		   /* applications get errors, or did in the last IO_OUTAGE_NS */
 	struct status_leg legs[LEGS];
 	node_id_t active_nodes[AREAS_MAX];

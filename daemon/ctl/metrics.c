@@ -94,6 +94,12 @@ static void waiting_print(FILE *out, const char *name, struct json_object *mirro
 		member_number(mirror, "waiting_requests"));
 }
 
+static void stranded_print(FILE *out, const char *name, struct json_object *mirror)
+{
+	fprintf(out, "mirrorlogd_%s{mirror=\"%s\"} %" PRIu64 "\n", name, member_text(mirror, "name"),
+		member_number(mirror, "stranded_s"));
+}
+
 static void resynced_print(FILE *out, const char *name, struct json_object *mirror)
 {
 	fprintf(out, "mirrorlogd_%s{mirror=\"%s\"} %" PRIu64 "\n", name, member_text(mirror, "name"),
@@ -113,6 +119,8 @@ static const struct {
     {"mismatched_regions", "gauge", "Regions that the last verify found different and did not repair.",
      mismatched_print},
     {"oldest_wait_seconds", "gauge", "How long the oldest I/O of this node has waited.", oldest_wait_print},
+    {"stranded_seconds", "gauge",
+     "How long I/O has been suspended here while another node serves the mirror.", stranded_print},
     {"waiting", "gauge", "Requests of this node's kernel that wait, and why.", waiting_print},
     {"resynced_bytes_total", "counter", "How much this daemon has copied.", resynced_print},
 };

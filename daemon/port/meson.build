@@ -35,6 +35,7 @@ port_sources = files(
   'disk/worker.c',
   'dm/health.c',
   'dm/helper.c',
+  'dm/queueing.c',
   'dm/tables.c',
   'dm/target_list.c',
   'dm/wake.c',
@@ -58,8 +59,9 @@ if have_corosync
   port_deps += [cpg_dep, cmap_dep, quorum_dep, corosync_common_dep]
 endif
 if have_dlm
-  port_sources += files('cluster/dlm.c', 'cluster/dlm_controld.c', 'cluster/dlm_join.c', 'cluster/dlm_lockspace.c')
-  port_deps += [dlm_dep, dlmcontrol_dep]
+  port_sources += files('cluster/dlm.c', 'cluster/dlm_controld.c', 'cluster/dlm_join.c', 'cluster/dlm_lockspace.c',
+    'cluster/expel.c')
+  port_deps += [dlm_dep, dlmcontrol_dep, cfg_dep, votequorum_dep]
 endif
 if systemd_dep.found()
   port_deps += systemd_dep

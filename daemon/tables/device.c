@@ -153,6 +153,15 @@ int device_load(const char *name, const struct table_line *line, const struct ta
 	return task_end(task, task_run(task));
 }
 
+int device_message(const char *name, const char *message)
+{
+	struct dm_task *task = task_new(DM_DEVICE_TARGET_MSG, name);
+
+	if (!dm_task_set_sector(task, 0) || !dm_task_set_message(task, message))
+		abort(); /* out of memory */
+	return task_end(task, task_run(task));
+}
+
 int device_clear(const char *name)
 {
 	struct dm_task *task = task_new(DM_DEVICE_CLEAR, name);

@@ -47,6 +47,9 @@ int device_create(const char *name, const char *uuid, struct device *ret_device)
 /* Load an inactive table. `tail` is a second target, or NULL. */
 int device_load(const char *name, const struct table_line *line, const struct table_line *tail);
 
+/* Send a message to the first target. */
+int device_message(const char *name, const char *message);
+
 /* Discard the inactive table. */
 int device_clear(const char *name);
 

@@ -4,6 +4,7 @@ table_helper_sources = files(
   'cache_anchor.c',
   'device.c',
   'failure.c',
+  'multipath.c',
   'query.c',
   'spec.c',
   'stack.c',

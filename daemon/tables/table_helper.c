@@ -17,6 +17,7 @@
 #include "daemon/tables/apply.h"
 #include "daemon/tables/device.h"
 #include "daemon/tables/failure.h"
+#include "daemon/tables/multipath.h"
 #include "daemon/tables/query.h"
 #include "daemon/tables/table_listing.h"
 
@@ -77,6 +78,13 @@ static int apply_plan_from_stdin(void)
 	return error;
 }
 
+/* The map must not be left failing. */
+static int fail_queued(const char *map)
+{
+	protect_process();
+	return multipath_fail_queued(map);
+}
+
 int table_helper_main(char *argv[])
 {
 	int error = failure_set(-EINVAL, "unknown request");
@@ -89,6 +97,8 @@ int table_helper_main(char *argv[])
 		error = table_listing_print();
 	else if (strcmp(argv[1], "health") == 0 && argv[2] != NULL)
 		error = query_health(argv[2]);
+	else if (strcmp(argv[1], "fail-queued") == 0 && argv[2] != NULL)
+		error = fail_queued(argv[2]);
 	else if (strcmp(argv[1], "wake") == 0 && argv[2] != NULL)
 		error = wake_serve(argv[2], HELPER_LOCK_FD);
 	if (error != 0)

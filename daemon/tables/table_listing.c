@@ -8,6 +8,7 @@
 #include <string.h>
 #include <sys/sysmacros.h>
 
+#include "daemon/tables/device.h"
 #include "daemon/tables/table_lines.h"
 #include "protocol/mirror_target.h"
 
@@ -63,6 +64,19 @@ static size_t managed_name_length(struct dm_task *task, struct uuid *ret_mirror)
 	return device_logged_uuid_parse(uuid, ret_mirror) ? strcspn(name, ":") : 0;
 }
 
+/* Only a leg that is in sync has a linear table. */
+static bool leg_runs(const struct uuid *mirror, unsigned leg)
+{
+	char uuid[DEVICE_UUID_BYTES];
+	struct device_identity identity;
+	struct device device;
+
+	device_uuid(mirror, leg, uuid);
+	return device_identify(NULL, uuid, &identity) == 0 && identity.exists &&
+	       device_read(identity.name, uuid, &device) == 0 && !device.suspended &&
+	       strcmp(device.line.type, "linear") == 0;
+}
+
 static void print_table(FILE *out, struct dm_task *task, bool inactive)
 {
 	char text[UUID_TEXT_BYTES];
@@ -77,7 +91,11 @@ static void print_table(FILE *out, struct dm_task *task, bool inactive)
 		print_targets(out, task, &info, inactive);
 	} else if (!inactive && info.live_table) {
 		uuid_format(&mirror, text);
-		fprintf(out, "%s %.*s\n", text, (int)length, dm_task_get_name(task));
+		fprintf(out, "%s %.*s", text, (int)length, dm_task_get_name(task));
+		for (unsigned leg = 0; leg < LEGS; leg++)
+			if (!info.suspended && leg_runs(&mirror, leg))
+				fprintf(out, " %u", leg);
+		(void)fputc('\n', out);
 	}
 }
 

@@ -635,6 +635,8 @@ static void perform(struct small_cluster *cluster, node_id_t node, const struct 
 	case EFFECT_HEALTH:
 		do_health(cluster, node, mirror_named(cluster, effect->health, NULL), effect->token);
 		break;
+	case EFFECT_FAIL_QUEUED:
+	case EFFECT_EXPEL: break; /* see work_of() */
 	case EFFECT_ANSWER: do_answer(node_of(cluster, node), effect); break;
 	case EFFECT_LOG:
 		if (effect->log.priority == LOG_ERR)

@@ -93,7 +93,7 @@ static void who_waits_for_a_slow_node_looks_rarely(void **state)
 	node_hangs(cluster, 3);
 	leg_fails(cluster, 1, 1, true);
 	assert_false(ask(cluster, 1, ULOG_FLUSH, 5).given);
-	pass_ms(cluster, 1000);
+	pass_ms(cluster, 6000); /* the leader waits for its check of the surviving leg */
 	reads = work_of(cluster).effects[EFFECT_READ];
 	pass_ms(cluster, 10000);
 	assert_in_range(work_of(cluster).effects[EFFECT_READ] - reads, 10, 200);

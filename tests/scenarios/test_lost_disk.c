@@ -295,6 +295,7 @@ static void a_node_that_begins_without_the_disk_that_stays_holds_up_nobody(void 
 	tables_wait(cluster, true);
 	leg_fails(cluster, 0, 2, true);
 	assert_false(ask(cluster, 2, ULOG_FLUSH, 5).given);
+	pass_ms(cluster, 5100); /* the leader waits for node 3 to check the surviving leg */
 	assert_true(label_on_disk(cluster, 1).note.wanted);
 	leg_fails(cluster, 1, 3, true);
 	writes_wait(cluster, false);

@@ -285,6 +285,11 @@ static void confirm_dead(struct sim *sim, unsigned number, const struct core_sta
 	}
 }
 
+static bool advises_degraded(const struct status_mirror *status)
+{
+	return strstr(status->trouble.text, "--degraded") || strstr(status->trouble.help, "--degraded");
+}
+
 void admin_event(struct sim *sim, unsigned number)
 {
 	struct sim_node *node = &sim->nodes[number];
@@ -293,7 +298,8 @@ void admin_event(struct sim *sim, unsigned number)
 	if (sim->options.script)
 		return;
 	sim_plan(sim, SIM_ADMIN, number, sim_latency(sim, SECOND));
-	if (!node->core || node->paused_until_ns > sim->now_ns)
+	if (!node->core || node->paused_until_ns > sim->now_ns ||
+	    (sim->lasting.stage == LASTING_NOW && !lasting_needs_admin(sim)))
 		return;
 	status = core_status_new(node->core, sim->now_ns);
 	if (!status)
@@ -314,9 +320,11 @@ void admin_event(struct sim *sim, unsigned number)
 			continue;
 		if (!known) {
 			activate(sim, number, mirror);
-		} else if (!known->active && known->trouble.reason == REASON_DISK &&
-			   is_degraded(sim, number, mirror)) {
-			activate(sim, number, mirror);
+		} else if (advises_degraded(known) &&
+			   (lasting_needs_admin(sim) || is_degraded(sim, number, mirror))) {
+			if (sim_chance(sim, 30))
+				admin_command(sim, number, mirror,
+					      (struct command){.type = COMMAND_ACTIVATE, .degraded = true});
 		} else if (known->active) {
 			mend_leg(sim, number, mirror);
 			live(sim, number, mirror);

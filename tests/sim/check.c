@@ -9,6 +9,7 @@
  *   6  when faults stop, everything is answered, copied and clean
  *   7  a wrong disk is detected, and no other one is rejected (wrong_disk_check.c)
  *   8  the status shows I/O that waits or fails (monitoring.c)
+ *   9  I/O resumes while a fault lasts (availability.c, lasting.c)
  * Number 0 is the contract of daemon/core/core.h.
  */
 #include <stdio.h>
@@ -54,6 +55,13 @@ static const struct label *disk_label(struct sim_disk *disk)
 		   : NULL;
 }
 
+/* With skewed clocks, a failed disk can have the highest generation. */
+static bool takes_precedence(const struct sim *sim, const struct label *a, const struct label *b)
+{
+	return sim->options.faults & WRONG_DISK_FAULTS ? a->generation > b->generation
+						       : label_counts_more(a, b);
+}
+
 const struct label *truth_label(struct sim *sim, unsigned mirror)
 {
 	const struct label *best = NULL;
@@ -61,7 +69,7 @@ const struct label *truth_label(struct sim *sim, unsigned mirror)
 	for (unsigned i = 1 + mirror * 3; i <= 3 + mirror * 3; i++) {
 		const struct label *label = disk_label(&sim->disks[i]);
 
-		if (label && (!best || label->generation > best->generation))
+		if (label && (!best || takes_precedence(sim, label, best)))
 			best = label;
 	}
 	if (!best)
@@ -322,54 +330,40 @@ static bool is_locked(const struct truth *truth, region_t region)
 	return false;
 }
 
-static bool disks_fail(const struct sim *sim, unsigned mirror, uint32_t nodes)
+static bool disks_fail(const struct sim *sim, unsigned mirror)
 {
 	for (unsigned i = 1 + mirror * 3; i <= 3 + mirror * 3; i++)
-		if ((sim->disks[i].broken | sim->disks[i].unflushable) & nodes)
+		if (sim->disks[i].broken || sim->disks[i].unflushable || sim->disks[i].bad_bytes ||
+		    sim->disks[i].hung_until_ns > sim->now_ns)
 			return true;
 	return false;
 }
 
-static bool is_excused(const struct truth *truth, unsigned mirror, const struct sim_node *node,
-		       const struct user_bio *bio)
+static bool is_excused(const struct truth *truth, const struct sim_node *node, const struct user_bio *bio)
 {
 	return !node->core || node->started_ns + CALM_NS > truth->sim->now_ns ||
 	       node->paused_until_ns + CALM_NS > truth->sim->now_ns ||
 	       truth->mirror->fault_ns + CALM_NS > truth->sim->now_ns ||
-	       disks_fail(truth->sim, mirror, UINT32_C(1) << node->id) ||
 	       is_locked(truth, truth->mirror->watched[bio->watched]);
 }
 
-/* A node that cannot answer holds up a leg change. One that cannot reach a disk must not, once nothing else is wrong, unless
- * its daemon has started lately, or has a kernel that reconnects: others wait then until the node has the disk again, or is
- * fenced. */
-static bool may_hold_up(const struct sim *sim, const struct truth *truth, unsigned mirror)
+/* Guarantee 9 applies instead. */
+static bool leg_change_is_due(const struct sim *sim, const struct truth *truth, unsigned mirror)
 {
-	if (!sim->settling)
-		return truth->label->note.wanted || disks_fail(sim, mirror, UINT32_MAX);
-	for (unsigned i = 1; i <= sim->node_count; i++) {
-		const struct sim_node *node = &sim->nodes[i];
-
-		if (!node->core || !node->connected || node->paused_until_ns > sim->now_ns ||
-		    (disks_fail(sim, mirror, UINT32_C(1) << i) &&
-		     (node->started_ns + SETTLE_NS + CALM_NS > sim->settle_until_ns || !sim->socket_kept)))
-			return true;
-	}
-	return false;
+	return truth->label->note.wanted || disks_fail(sim, mirror);
 }
 
 static void check_waits(struct sim *sim, unsigned mirror)
 {
 	struct truth truth = truth_of(sim, mirror);
 
-	if (may_hold_up(sim, &truth, mirror))
+	if (leg_change_is_due(sim, &truth, mirror))
 		truth.mirror->fault_ns = sim->now_ns;
 	for (unsigned number = 1; number <= sim->node_count; number++)
 		for (unsigned i = 0; i < SIM_BIOS; i++) {
 			struct user_bio *bio = &sim->nodes[number].bios[i];
 
-			if (!bio->id || bio->mirror != mirror ||
-			    is_excused(&truth, mirror, &sim->nodes[number], bio))
+			if (!bio->id || bio->mirror != mirror || is_excused(&truth, &sim->nodes[number], bio))
 				continue;
 			bio->waited_ns += SECOND;
 			if (bio->waited_ns > WAIT_MAX_NS)
@@ -445,6 +439,10 @@ static void check_well(struct sim *sim)
 		what = "mirror";
 		trouble = mirror_trouble(&truth);
 	}
+	if (!trouble && sim->options.lasting && sim->lasting.stage == LASTING_AWAITED) {
+		lasting_begin(sim);
+		return;
+	}
 	sim->finished = !trouble;
 	if (trouble && sim->now_ns > sim->settle_until_ns)
 		sim_fail(sim, 6, "%s %u %s", what, which, trouble);
@@ -453,9 +451,11 @@ static void check_well(struct sim *sim)
 void check_look(struct sim *sim)
 {
 	sim_plan(sim, SIM_LOOK, 0, SECOND);
-	for (unsigned i = 0; i < sim->mirror_count; i++)
+	for (unsigned i = 0; i < sim->mirror_count; i++) {
 		check_waits(sim, i);
-	if (sim->settling)
+		availability_look(sim, i);
+	}
+	if (sim->settling && sim->lasting.stage != LASTING_NOW)
 		check_well(sim);
 }
 

@@ -8,6 +8,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "protocol/salvage.h"
 #include "tests/sim/script.h"
 #include "tests/sim/sim.h"
 
@@ -36,6 +37,7 @@ void disk_clear_metadata(struct sim_disk *disk)
 	memset(disk->metadata, 0, disk->metadata_bytes);
 	disk->label_known = false;
 	disk->headers_known = 0;
+	disk->bad_bytes = 0;
 }
 
 /* A disk that nobody has used: any content, no label. */
@@ -187,7 +189,7 @@ int disk_watched(const struct sim_mirror *mirror, region_t region)
 
 bool disk_is_broken(const struct sim_disk *disk, unsigned node)
 {
-	return disk->broken >> node & 1;
+	return (disk->broken | disk->unqueued) >> node & 1;
 }
 
 bool disk_has_lost(const struct sim_disk *disk)
@@ -222,7 +224,8 @@ static bool flush_loses(struct sim *sim, const struct sim_disk *disk, unsigned n
 			     sim->mirrors[disk->mirror].source_failed_under == label->generation;
 
 	return disk->forgetful && !disk_is_broken(disk, node) && disk->unflushable >> node & 1 &&
-	       !source_leaves && disk != truth_disk(sim, disk->mirror, label->source);
+	       (sim->options.script ||
+		(!source_leaves && disk != truth_disk(sim, disk->mirror, label->source)));
 }
 
 /* Returns 0 or -EIO: what the cache had may be lost then. */
@@ -231,6 +234,8 @@ static int disk_flush(struct sim *sim, struct sim_disk *disk, unsigned node)
 	bool fails = disk_is_broken(disk, node) || disk->unflushable >> node & 1;
 	bool loses = flush_loses(sim, disk, node);
 
+	fails |= disk->flush_fails_once >> node & 1;
+	disk->flush_fails_once &= ~(UINT32_C(1) << node);
 	if (loses)
 		disk->unflushable &= ~(UINT32_C(1) << node);
 	for (unsigned i = 0; i < SIM_WATCHED * SIM_BLOCKS; i++) {
@@ -322,15 +327,40 @@ static void kernel_io_end(struct sim *sim, const struct kernel_io *io)
 		sim->mirrors[io->mirror].writes[io->watched]--;
 }
 
+bool disk_hangs(const struct sim *sim, const struct sim_disk *disk, unsigned node)
+{
+	return (disk->hung & ~disk->unqueued) >> node & 1 && disk->hung_until_ns > sim->now_ns;
+}
+
+/* The hang may end early, by EFFECT_FAIL_QUEUED. */
 uint64_t disk_hangs_until_ns(const struct sim *sim, const struct sim_event *event)
 {
+	const struct disk_io *io = (const struct disk_io *)(uintptr_t)event->a;
 	const struct sim_disk *disk = NULL;
+	uint64_t look_ns = sim->now_ns - sim->now_ns % (250 * MS) + 250 * MS;
 
 	if (event->type == SIM_LEG)
 		disk = &sim->disks[((const struct kernel_io *)event->data)->leg.disk];
 	else if (event->type == SIM_IO)
-		disk = ((const struct disk_io *)(uintptr_t)event->a)->disks[event->b];
-	return disk && disk->hung >> event->node & 1 ? disk->hung_until_ns : 0;
+		disk = io->disks[io->type == EFFECT_COPY ? io->has_value : event->b];
+	if (!disk || !disk_hangs(sim, disk, event->node))
+		return 0;
+	return disk->hung_until_ns < look_ns ? disk->hung_until_ns : look_ns;
+}
+
+/* As daemon/tables/multipath.c: every disk that hangs is a map without paths. */
+void disk_fail_queued(struct sim *sim, unsigned node, unsigned number)
+{
+	struct sim_disk *disk = &sim->disks[number];
+
+	if (!disk_hangs(sim, disk, node))
+		return;
+	sim_trace(sim, node, "disk %u fails what it has queued", number);
+	story(sim, node, "disk %u fails what it has queued", number);
+	disk->unqueued |= UINT32_C(1) << node;
+	disk->troubled = true;
+	disk_cache_left(disk, UINT32_C(1) << node);
+	sim_plan(sim, SIM_DISK_QUEUES, node, SECOND)->a = number;
 }
 
 void disk_kernel_land(struct sim *sim, const struct sim_event *event)
@@ -414,11 +444,18 @@ static uint64_t io_latency(struct sim *sim)
 	       (sim_below(sim, 1000) == 1 ? sim_between(sim, MS, 10 * SECOND) : 0);
 }
 
+static void note_delay(struct sim *sim, unsigned node, uint64_t delay_ns)
+{
+	wrong_disk_io_delayed(sim, node, delay_ns);
+	if (delay_ns > SECOND && sim->nodes[node].hung_until_ns < sim->now_ns + delay_ns)
+		sim->nodes[node].hung_until_ns = sim->now_ns + delay_ns;
+}
+
 static void io_plan(struct sim *sim, struct disk_io *io, unsigned disk, uint64_t delay_ns, bool last)
 {
 	struct sim_event *event = sim_plan(sim, SIM_IO, io->node, delay_ns);
 
-	wrong_disk_io_delayed(sim, io->node, delay_ns);
+	note_delay(sim, io->node, delay_ns);
 	event->a = (uintptr_t)io;
 	event->b = disk;
 	event->c = last;
@@ -613,13 +650,14 @@ static void io_end(struct sim *sim, struct disk_io *io)
 		if (io->type == EFFECT_READ && !io->errors[0]) {
 			input->event.io.bytes = io->bytes;
 			input->event.io.size = io->size;
+			input->event.io.salvaged = io->salvaged;
 		}
 		/* What was read may be old when the daemon sees it. */
 		uint64_t delay_ns = io->type == EFFECT_READ && sim_chance(sim, 20)
 					? io_latency(sim)
 					: sim_latency(sim, 10 * US);
 
-		wrong_disk_io_delayed(sim, io->node, delay_ns);
+		note_delay(sim, io->node, delay_ns);
 		host_post(sim, io->node, input, NULL, delay_ns);
 	}
 	io_free(sim, io);
@@ -674,6 +712,46 @@ static bool copy_step(struct sim *sim, struct disk_io *io)
 	return true;
 }
 
+static int read_block(void *context, uint64_t offset_bytes, uint8_t *ret_block)
+{
+	const struct sim_disk *disk = context;
+
+	if (offset_bytes == disk->bad_bytes)
+		return -ENODATA;
+	if (offset_bytes < disk->metadata_bytes)
+		memcpy(ret_block, disk->metadata + offset_bytes, BLOCK_BYTES);
+	else
+		memset(ret_block, 0, BLOCK_BYTES);
+	return 0;
+}
+
+static int salvage(struct sim_disk *disk, struct extent extent, uint8_t *ret_bytes)
+{
+	uint8_t scratch[BLOCK_BYTES];
+
+	return salvage_read(read_block, disk, extent.offset_bytes, extent.size_bytes, ret_bytes, scratch);
+}
+
+/* As block_device_read_metadata(). The read that follows a write is not salvaged. */
+static int meet_bad_block(struct sim_disk *disk, struct disk_io *io)
+{
+	uint8_t *bytes = io->bytes;
+	int error = 0;
+
+	for (size_t i = 0; i < io->extent_count && !error; bytes += io->extents[i++].size_bytes) {
+		if (!disk->bad_bytes ||
+		    disk->bad_bytes - io->extents[i].offset_bytes >= io->extents[i].size_bytes)
+			continue;
+		if (io->type == EFFECT_WRITE) {
+			disk->bad_bytes = 0;
+			break;
+		}
+		error = io->reads_after ? -ENODATA : salvage(disk, io->extents[i], bytes);
+		io->salvaged = true;
+	}
+	return error;
+}
+
 void disk_io_event(struct sim *sim, const struct sim_event *event)
 {
 	struct disk_io *io = (struct disk_io *)(uintptr_t)event->a;
@@ -695,6 +773,8 @@ void disk_io_event(struct sim *sim, const struct sim_event *event)
 		sectors_move(sim, io, (unsigned)event->b, event->c);
 	else
 		io->errors[event->b] = -EIO;
+	if (event->c && !io->errors[event->b])
+		io->errors[event->b] = meet_bad_block(disk, io);
 	if (event->c && !--io->waiting)
 		io_end(sim, io);
 }
@@ -760,6 +840,7 @@ void disk_find_event(struct sim *sim, struct sim_event *event)
 	struct input *input;
 	struct found_disk *found;
 	uint8_t *labels;
+	uint64_t delay_ns = sim_latency(sim, MS);
 
 	/* I/O of the former daemon may still land (hazard R2). */
 	if (former_io(sim, event->node)) {
@@ -776,6 +857,12 @@ void disk_find_event(struct sim *sim, struct sim_event *event)
 							!strcmp(search->name, sim->mirrors[0].name));
 		struct label label;
 
+		if (disk->hung_until_ns == NEVER && disk_hangs(sim, disk, event->node)) {
+			delay_ns = 10 * SECOND; /* FIND_WAIT_S */
+			continue;
+		}
+		if (disk->bad_bytes && salvage(disk, (struct extent){.size_bytes = LABEL_BYTES}, labels))
+			continue;
 		if (disk_is_broken(disk, event->node) || label_decode(disk->metadata, &label) != LABEL_GOOD ||
 		    (search->name[0] ? strcmp(search->name, label.name) != 0
 				     : !uuid_equal(&search->mirror, &label.mirror)))
@@ -790,7 +877,7 @@ void disk_find_event(struct sim *sim, struct sim_event *event)
 		labels += LABEL_BYTES;
 		input->event.found.count++;
 	}
-	host_post(sim, event->node, input, NULL, sim_latency(sim, MS));
+	host_post(sim, event->node, input, NULL, delay_ns);
 }
 
 void disk_cache_left(struct sim_disk *disk, uint32_t nodes)
@@ -816,7 +903,7 @@ void disk_node_dies(struct sim *sim, unsigned node)
 
 		if (event->type != SIM_LEG || event->node != node || event->life != sim->nodes[node].life)
 			continue;
-		if (sim_chance(sim, 50))
+		if (sim_chance(sim, 50) && !disk_hangs_until_ns(sim, event))
 			(void)kernel_io_do(sim, node, event->data, &value);
 		kernel_io_end(sim, event->data);
 	}
@@ -825,7 +912,8 @@ void disk_node_dies(struct sim *sim, unsigned node)
 		if (io->node != node)
 			continue;
 		for (unsigned i = 0; i < LEGS && io->type == EFFECT_WRITE; i++)
-			if (io->disks[i] && !disk_is_broken(io->disks[i], node) && sim_chance(sim, 70))
+			if (io->disks[i] && !disk_is_broken(io->disks[i], node) &&
+			    !disk_hangs(sim, io->disks[i], node) && sim_chance(sim, 70))
 				sectors_move(sim, io, i, false);
 		io_free(sim, io);
 	}

@@ -6,13 +6,17 @@
 #include "tests/sim/script.h"
 #include "tests/sim/sim.h"
 
-static const char *const names[FAULT_KINDS] = {"kill",	  "pause",    "node",	"partition", "corosync",
-					       "power",	  "disk",     "sector", "socket",    "life",
-					       "mistake", "rollback", "clone",	"overwrite", "hang"};
+static const char *const names[FAULT_KINDS] = {"kill",	    "pause", "node",	"partition", "corosync",
+					       "power",	    "disk",  "sector",	"metadata",  "table",
+					       "socket",    "life",  "mistake", "rollback",  "clone",
+					       "overwrite", "hang"};
+
+#define PATHS_LOST_NS (240 * SECOND)
 
 /* fault_do() does not choose these. */
 #define MODES                                                                                                \
-	(1u << FAULT_SOCKET | 1u << FAULT_LIFE | 1u << FAULT_MISTAKE | WRONG_DISK_FAULTS | 1u << FAULT_HANG)
+	(1u << FAULT_TABLE | 1u << FAULT_SOCKET | 1u << FAULT_LIFE | 1u << FAULT_MISTAKE |                   \
+	 WRONG_DISK_FAULTS | 1u << FAULT_HANG)
 
 const char *fault_name(enum fault_kind kind)
 {
@@ -102,7 +106,7 @@ void fault_split(struct sim *sim, uint32_t nodes)
 	for (unsigned node = 1; node <= sim->node_count; node++)
 		sim->nodes[node].component = nodes >> node & 1;
 	sim_trace(sim, 0, nodes ? "the network splits" : "the network is whole again");
-	group_reform_soon(sim, sim_between(sim, 50 * MS, 2 * SECOND));
+	group_reform_soon(sim, sim->token_ns + sim_between(sim, 50 * MS, 2 * SECOND));
 }
 
 static void corosync_restart(struct sim *sim, unsigned node)
@@ -134,9 +138,16 @@ void fault_disk(struct sim *sim, unsigned number, uint32_t nodes)
 	disk->troubled |= nodes != 0;
 	disk_cache_left(disk, nodes);
 	if (!nodes)
-		disk->unflushable = 0;
+		disk->unflushable = disk->flush_fails_once = 0;
 	sim->mirrors[disk->mirror].fault_ns = sim->now_ns;
 	sim_trace(sim, 0, nodes ? "disk %u fails (nodes %x)" : "disk %u is well again", number, nodes >> 1);
+}
+
+void fault_hang(struct sim *sim, unsigned number, uint32_t nodes)
+{
+	sim->disks[number].hung = nodes;
+	sim->disks[number].hung_until_ns = NEVER;
+	sim_trace(sim, 0, "disk %u hangs (nodes %x)", number, nodes >> 1);
 }
 
 /* A disk has lost something, or is about to: a mirror does not bear that its other disk fails meanwhile. */
@@ -169,7 +180,13 @@ static void disk_break(struct sim *sim, unsigned node)
 
 	if (fault_must_stay(sim, &sim->disks[number]))
 		return;
-	if (sim_chance(sim, 20)) {
+	if (sim_chance(sim, 30))
+		nodes |= (uint32_t)sim_random(sim); /* a site */
+	if (sim_chance(sim, 10)) {
+		sim->disks[number].flush_fails_once = nodes;
+		sim->disks[number].troubled = true;
+		sim_trace(sim, 0, "the next flush of disk %u fails (nodes %x)", number, nodes >> 1);
+	} else if (sim_chance(sim, 20)) {
 		sim->disks[number].unflushable = nodes;
 		sim->disks[number].troubled = true;
 		sim->disks[number].forgetful = is_first_trouble(sim, &sim->disks[number]) &&
@@ -218,6 +235,22 @@ static void sector_break(struct sim *sim)
 		  sim->mirrors[mirror].watched[watched]);
 }
 
+/* Any block but those of the superblocks: mirrorlogd(8) lists them as a limit. */
+static void metadata_break(struct sim *sim)
+{
+	struct sim_disk *disk = &sim->disks[sim_between(sim, 1, (uint64_t)sim->mirror_count * 3)];
+
+	if (fault_must_stay(sim, disk) || disk->bad_bytes)
+		return;
+	disk->bad_bytes = sim_chance(sim, 20)
+			      ? sim_between(sim, (uint64_t)LABELS_OF_NODE * 24, LABELS_MAX - 1) * BLOCK_BYTES
+			      : sim_between(sim, HEADERS_BLOCK, disk->metadata_bytes / BLOCK_BYTES - 1) *
+				    BLOCK_BYTES;
+	disk->troubled = true;
+	sim_trace(sim, 0, "disk %u: metadata block %llu cannot be read", disk->number,
+		  (unsigned long long)disk->bad_bytes / BLOCK_BYTES);
+}
+
 /* --- events --- */
 
 static void fault_do(struct sim *sim)
@@ -255,6 +288,7 @@ static void fault_do(struct sim *sim)
 		break;
 	case FAULT_DISK: disk_break(sim, node); break;
 	case FAULT_SECTOR: sector_break(sim); break;
+	case FAULT_METADATA: metadata_break(sim); break;
 	default: break;
 	}
 }
@@ -276,6 +310,7 @@ void fault_event(struct sim *sim, const struct sim_event *event)
 			group_start(sim, event->node);
 		break;
 	case SIM_DISK_HANG: disk_hang(sim); break;
+	case SIM_DISK_QUEUES: sim->disks[event->a].unqueued &= ~(UINT32_C(1) << event->node); break;
 	case SIM_DISK_MEND: fault_disk(sim, (unsigned)event->a, 0); break;
 	default: break;
 	}
@@ -293,7 +328,8 @@ static void paths_lose(struct sim *sim)
 
 		if (disk && !fault_must_stay(sim, disk)) {
 			fault_disk(sim, disk->number, UINT32_C(1) << node);
-			sim_plan(sim, SIM_DISK_MEND, 0, 150 * SECOND)->a = disk->number;
+			sim->users_until_ns = sim->now_ns + PATHS_LOST_NS;
+			sim_plan(sim, SIM_DISK_MEND, 0, PATHS_LOST_NS)->a = disk->number;
 		}
 		node = node % sim->node_count + 1;
 	}
@@ -313,6 +349,7 @@ void fault_end(struct sim *sim)
 	/* What a leg alone has, and cannot read, nobody could ever copy. */
 	for (unsigned i = 1; i <= sim->mirror_count * 3; i++) {
 		fault_disk(sim, i, 0);
+		sim->disks[i].bad_bytes = 0;
 		for (unsigned k = 0; k < SIM_WATCHED * SIM_BLOCKS; k++)
 			sim->disks[i].blocks[k / SIM_BLOCKS][k % SIM_BLOCKS].unreadable = false;
 	}

@@ -474,7 +474,7 @@ void group_stop(struct sim *sim, unsigned node)
 	if (self->core)
 		post_view(sim, node, 0, 0, false);
 	self->connected = self->joining = false;
-	group_reform_soon(sim, sim_between(sim, 50 * MS, 2 * SECOND));
+	group_reform_soon(sim, sim->token_ns + sim_between(sim, 50 * MS, 2 * SECOND));
 }
 
 /* --- fencing --- */
@@ -499,6 +499,29 @@ void group_fence(struct sim *sim, const struct sim_event *event)
 			target->fenced_boot = event->b;
 	}
 	group_watches_check(sim);
+}
+
+bool group_can_expel(const struct sim *sim, unsigned node, unsigned count)
+{
+	const struct ring *ring = sim->nodes[node].ring;
+
+	return sim->fencing && ring && ring->quorate &&
+	       (2 * ((unsigned)__builtin_popcount(ring->nodes) - count) > sim->node_count || sim->two_node);
+}
+
+/* As daemon/port/cluster/expel.c, which goes by the last ring. Corosync ends on the target, which is fenced like any lost node. */
+void group_expel(struct sim *sim, unsigned node, unsigned target)
+{
+	if (!group_can_expel(sim, node, 1) || !(sim->nodes[node].ring->nodes & bit(target)) ||
+	    !sim->nodes[target].corosync_up)
+		return;
+	if (!(sim->options.faults & ~(1u << FAULT_LIFE)) && !sim->options.script &&
+	    !(sim->lasting.far & bit(target)))
+		sim_fail(sim, 9, "node %u expels node %u, which is healthy", node, target);
+	sim_trace(sim, target, "is expelled by node %u", node);
+	story(sim, target, "is removed from the cluster");
+	group_stop(sim, target);
+	sim_plan(sim, SIM_COROSYNC_START, target, 60 * SECOND)->a = sim->nodes[target].life;
 }
 
 void group_watch(struct sim *sim, unsigned node, unsigned target, uint64_t boot)

@@ -51,7 +51,7 @@ void host_step(struct sim *sim, unsigned number, struct event *event)
 	struct effects effects;
 
 	event->now_ns = sim->now_ns;
-	event->wall_s = UINT64_C(1700000000) + sim->now_ns / SECOND;
+	event->wall_s = (uint64_t)(1700000000 + node->clock_skew_s) + sim->now_ns / SECOND;
 	core_step(node->core, event, &effects);
 	perform_all(sim, number, &effects);
 	if (node->daemon == daemon)
@@ -371,6 +371,8 @@ static void perform(struct sim *sim, struct sim_node *node, const struct effect 
 	case EFFECT_COPY: disk_daemon_io(sim, node->id, effect); break;
 	case EFFECT_TABLES: tables_plan(sim, node->id, effect); break;
 	case EFFECT_HEALTH: tables_health(sim, node->id, effect->health, effect->token); break;
+	case EFFECT_FAIL_QUEUED: disk_fail_queued(sim, node->id, effect->queued.minor); break;
+	case EFFECT_EXPEL: group_expel(sim, node->id, effect->fence.node); break;
 	case EFFECT_LOG:
 		wrong_disk_message(sim, node->id, effect->log.text);
 		sim_trace(sim, node->id, "| %s", effect->log.text);

@@ -18,9 +18,12 @@ static const char usage[] =
     "\n"
     "  --nodes=A..B   how many nodes: the seed says which of these (1..5; 16 at most)\n"
     "  --steps=K      events before the faults stop (20000)\n"
-    "  --faults=LIST  none, all, or of kill pause node partition corosync power disk sector socket life "
-    "mistake\n"
-    "                 rollback clone overwrite hang, separated by commas (all: without the last five)\n"
+    "  --faults=LIST  none, all, or of kill pause node partition corosync power disk sector metadata table\n"
+    "                 socket life mistake rollback clone overwrite hang, separated by commas (all: without "
+    "the last five)\n"
+    "  --lasting=KIND at the end, a fault that lasts: site site-skew site-late site-queue site-restart "
+    "storage\n"
+    "                 array-queue blink stuck survivor-lost. Sets --nodes=3..5 --steps=3000 --faults=none\n"
     "  --script=FILE  tell the story of a scenario (golden/)\n"
     "  --trace        one line for each event\n"
     "  --small        one mirror of two regions\n"
@@ -157,19 +160,14 @@ static int usage_error(void)
 
 int main(int argc, char **argv)
 {
-	static const struct option longs[] = {{"seed", required_argument, NULL, 's'},
-					      {"seeds", required_argument, NULL, 's'},
-					      {"nodes", required_argument, NULL, 'n'},
-					      {"steps", required_argument, NULL, 'k'},
-					      {"faults", required_argument, NULL, 'f'},
-					      {"trace", no_argument, NULL, 't'},
-					      {"jobs", required_argument, NULL, 'j'},
-					      {"shrink", no_argument, NULL, 'x'},
-					      {"small", no_argument, NULL, '1'},
-					      {"script", required_argument, NULL, 'p'},
-					      {"fail-fast", no_argument, NULL, 'q'},
-					      {"help", no_argument, NULL, 'h'},
-					      {NULL, 0, NULL, 0}};
+	static const struct option longs[] =
+	    {{"seed", required_argument, NULL, 's'},	{"seeds", required_argument, NULL, 's'},
+	     {"nodes", required_argument, NULL, 'n'},	{"steps", required_argument, NULL, 'k'},
+	     {"faults", required_argument, NULL, 'f'},	{"trace", no_argument, NULL, 't'},
+	     {"jobs", required_argument, NULL, 'j'},	{"shrink", no_argument, NULL, 'x'},
+	     {"small", no_argument, NULL, '1'},		{"script", required_argument, NULL, 'p'},
+	     {"lasting", required_argument, NULL, 'l'}, {"fail-fast", no_argument, NULL, 'q'},
+	     {"help", no_argument, NULL, 'h'},		{NULL, 0, NULL, 0}};
 	struct sim_options options = {.nodes_min = 1, .nodes_max = 5, .steps = 20000};
 	struct seeds many = {.first = 1, .last = 1, .jobs = 1, .run = run_quietly, .context = &options};
 	uint64_t low = 0, high = 0;
@@ -200,6 +198,15 @@ int main(int argc, char **argv)
 		case 'x': shrink = true; break;
 		case '1': options.small = true; break;
 		case 'p': script = optarg; break;
+		case 'l':
+			options = (struct sim_options){.nodes_min = 3,
+						       .nodes_max = 5,
+						       .steps = 3000,
+						       .trace = options.trace,
+						       .lasting = lasting_find(optarg)};
+			if (!options.lasting)
+				return usage_error();
+			break;
 		case 'q': many.fail_fast = true; break;
 		case 'h': fputs(usage, stdout); return 0;
 		default: return usage_error();

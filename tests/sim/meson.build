@@ -2,14 +2,19 @@
 # A whole cluster in one process; README says how to use it.
 sim_shared_lib = static_library('sim_shared', 'io_sampling.c', 'random.c', 'seeds.c', include_directories: root_include)
 simulate = executable('simulate',
-  'admin.c', 'check.c', 'disk.c', 'fault.c', 'group.c', 'host.c', 'main.c', 'script.c', 'sim.c', 'tables.c', 'users.c',
+  'admin.c', 'availability.c', 'lasting.c', 'check.c', 'disk.c', 'fault.c', 'group.c', 'host.c', 'main.c', 'script.c', 'sim.c', 'tables.c', 'users.c',
   'monitoring.c', 'wrong_disk.c', 'wrong_disk_check.c',
   link_with: sim_shared_lib, dependencies: [core_dep, kernel_model_dep], include_directories: root_include)
 foreach faults : ['none', 'kill', 'pause', 'node', 'partition', 'corosync', 'power', 'disk', 'sector,disk,node', 'socket,kill',
-    'hang', 'life', 'clone,life', 'rollback,life', 'overwrite,life']
+    'metadata,node', 'table,disk,life', 'hang', 'life', 'clone,life', 'rollback,life', 'overwrite,life']
   test('simulate ' + faults, simulate, args: ['--seeds=1..200', '--faults=' + faults, '--jobs=2'], suite: 'sim',
     timeout: 300)
 endforeach
+foreach kind : ['site', 'site-skew', 'site-late', 'site-queue', 'site-restart', 'storage', 'array-queue', 'blink', 'stuck',
+    'survivor-lost']
+  test('simulate lasting ' + kind, simulate, args: ['--seeds=1..50', '--lasting=' + kind, '--jobs=2'], suite: 'sim', timeout: 300)
+endforeach
+test('stories of lasting faults', find_program('stories/check'), args: [simulate], suite: 'sim', timeout: 120)
 test('simulate mixed faults', simulate, args: ['--seeds=1..500', '--faults=all', '--jobs=2'], suite: 'sim', timeout: 600)
 test('a seed replays to the byte', find_program('replay'), args: [simulate], suite: 'sim', timeout: 120)
 test('golden traces', find_program('golden/check'), args: [simulate], suite: 'sim', timeout: 60)

@@ -59,7 +59,7 @@ static bool has_hung_lately(const struct sim *sim, const struct uuid *disk, uint
 {
 	for (unsigned i = 1; i <= SIM_DISKS; i++)
 		if (uuid_equal(&sim->disks[i].uuid, disk))
-			return sim->disks[i].hung_until_ns + SECOND > at_ns;
+			return sim->disks[i].hung_until_ns > at_ns - SECOND;
 	return true; /* it has been prepared for another use since */
 }
 
@@ -75,7 +75,8 @@ static bool has_long_wait(const struct sim_node *node, unsigned mirror, uint64_t
 static void check_status(struct sim *sim, const struct sim_node *node, unsigned mirror, uint64_t at_ns)
 {
 	const char *outage = find_outage(node, mirror, at_ns);
-	bool is_healthy = !(sim->options.faults & ~(1u << FAULT_LIFE)) && !sim->options.script;
+	bool is_healthy = !(sim->options.faults & ~(1u << FAULT_LIFE)) && !sim->options.script &&
+			  sim->lasting.stage == LASTING_AWAITED;
 	struct status_mirror status;
 
 	if (!outage && !is_healthy)
@@ -91,6 +92,7 @@ static void check_status(struct sim *sim, const struct sim_node *node, unsigned 
 			 status.trouble.text);
 	for (unsigned leg = 0; leg < LEGS; leg++)
 		if (status.legs[leg].fault == LEG_FAULT_HUNG && at_ns > node->paused_until_ns + SECOND &&
+		    at_ns > node->hung_until_ns + SECOND &&
 		    !has_hung_lately(sim, &status.legs[leg].disk, at_ns))
 			sim_fail(sim, 8, "node %u blames leg %u of %s, which answers", node->id, leg,
 				 status.name);

@@ -334,6 +334,68 @@ void script_setup(struct sim *sim)
 		sim_plan(sim, SIM_SCRIPT, 0, sim->options.script->lines[i].at_ns - sim->now_ns)->a = i;
 }
 
+/* 23: nodes 2 and 3. */
+static uint32_t nodes_of(unsigned digits)
+{
+	uint32_t nodes = 0;
+
+	for (; digits; digits /= 10)
+		nodes |= UINT32_C(1) << digits % 10;
+	return nodes;
+}
+
+/* VERB DISK ARGUMENT. Returns false for another verb. */
+static bool disk_event(struct sim *sim, const char *verb, unsigned number, unsigned argument)
+{
+	struct sim_disk *disk = &sim->disks[number <= SIM_DISKS ? number : 0];
+
+	if (!strcmp(verb, "disk-fails")) {
+		fault_disk(sim, number, argument ? nodes_of(argument) : UINT32_MAX);
+	} else if (!strcmp(verb, "disk-returns")) {
+		disk->hung = 0;
+		fault_disk(sim, number, 0);
+	} else if (!strcmp(verb, "disk-hangs")) {
+		fault_hang(sim, number, nodes_of(argument));
+	} else if (!strcmp(verb, "bad-metadata-block")) {
+		disk->bad_bytes = (uint64_t)argument * BLOCK_BYTES;
+	} else if (!strcmp(verb, "has-cache")) {
+		disk->cache = true;
+	} else if (!strcmp(verb, "loses-cache")) {
+		disk->forgetful = disk->troubled = true;
+		disk->unflushable = nodes_of(argument);
+	} else {
+		return false;
+	}
+	return true;
+}
+
+/* The same for verbs that concern the cluster, or state what must hold. */
+static bool cluster_event(struct sim *sim, const char *verb, unsigned first, unsigned second)
+{
+	if (!strcmp(verb, "split")) {
+		fault_split(sim, nodes_of(first));
+	} else if (!strcmp(verb, "slow-cluster")) {
+		sim->token_ns = first * SECOND;
+		sim->fence_delay_ns = second * SECOND;
+	} else if (!strcmp(verb, "two-node")) {
+		sim->two_node = true;
+	} else if (!strcmp(verb, "opens-fail")) {
+		sim->opens_fail = true;
+	} else if (!strcmp(verb, "socket-is-lost")) {
+		sim->socket_kept = false;
+	} else if (!strcmp(verb, "expect-served")) {
+		availability_expect(sim, nodes_of(first));
+	} else if (!strcmp(verb, "expect-stopped")) {
+		availability_expect_stopped(sim, nodes_of(first));
+	} else if (!strcmp(verb, "expect-out")) {
+		if (truth_label(sim, 0)->legs[first].state != LEG_OUT)
+			sim_fail(sim, 9, "leg %u is not out", first);
+	} else {
+		return false;
+	}
+	return true;
+}
+
 /* VERB NODE ARGUMENT */
 void script_event(struct sim *sim, const struct sim_event *event)
 {
@@ -364,13 +426,17 @@ void script_event(struct sim *sim, const struct sim_event *event)
 		host_daemon_kill(sim, node);
 	else if (!strcmp(verb, "start"))
 		host_daemon_start(sim, node);
-	else if (!strcmp(verb, "disk-fails"))
-		fault_disk(sim, node, UINT32_MAX);
-	else if (!strcmp(verb, "disk-returns"))
-		fault_disk(sim, node, 0);
+	else if (!strcmp(verb, "pause"))
+		sim->nodes[node].paused_until_ns = sim->now_ns + argument * SECOND;
+	else if (!strcmp(verb, "removal-fails"))
+		sim->nodes[node].removal_fails = true;
+	else if (!strcmp(verb, "degraded"))
+		admin_command(sim, node, 0, (struct command){.type = COMMAND_ACTIVATE, .degraded = true});
+	else if (!strcmp(verb, "fail"))
+		admin_change(sim, node, 0, argument, LEG_OUT);
 	else if (!strcmp(verb, "re-add"))
 		admin_change(sim, node, 0, argument, LEG_BUILDING);
-	else
+	else if (!disk_event(sim, verb, node, argument) && !cluster_event(sim, verb, node, argument))
 		sim_fail(sim, 0, "script: %s", words);
 }
 

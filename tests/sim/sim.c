@@ -202,8 +202,10 @@ static void dispatch(struct sim *sim, struct sim_event *event)
 	case SIM_HEAL:
 	case SIM_COROSYNC_START:
 	case SIM_DISK_HANG:
+	case SIM_DISK_QUEUES:
 	case SIM_DISK_MEND: fault_event(sim, event); break;
 	case SIM_SCRIPT: script_event(sim, event); break;
+	case SIM_LASTING: lasting_event(sim, event); break;
 	case SIM_LOOK: check_look(sim); break;
 	case SIM_EVENT_TYPES: abort();
 	}
@@ -265,7 +267,9 @@ static void setup(struct sim *sim)
 	sim->node_count = (unsigned)sim_between(sim, sim->options.nodes_min, sim->options.nodes_max);
 	sim->two_node = sim->node_count == 2 && sim_chance(sim, 50);
 	sim->alone = sim->node_count == 1 && sim_chance(sim, 50);
-	sim->fencing = !sim_chance(sim, 25);
+	sim->fencing = !sim_chance(sim, 25) || sim->options.lasting;
+	sim->token_ns = sim_chance(sim, 30) ? sim_below(sim, 8 * SECOND) : 0;
+	sim->opens_fail = sim_chance(sim, 30);
 	sim->restless = sim_chance(sim, 20);
 	sim->fence_delay_ns = sim_between(sim, 100 * MS, 20 * SECOND);
 	sim->socket_kept = !(sim->options.faults & (1u << FAULT_SOCKET)) || sim_chance(sim, 30);
@@ -275,6 +279,8 @@ static void setup(struct sim *sim)
 	disk_setup(sim);
 	for (unsigned node = 1; node <= sim->node_count; node++) {
 		sim->nodes[node].id = node;
+		if (sim_chance(sim, 20))
+			sim->nodes[node].clock_skew_s = (int64_t)sim_below(sim, 7200) - 3600;
 		TAILQ_INIT(&sim->nodes[node].requests);
 		if (!sim->options.script)
 			host_boot(sim, node);

@@ -67,6 +67,8 @@ enum sim_event_type {
 	SIM_SCRIPT,
 	SIM_LOOK, /* once a second: does somebody wait too long, is all well? */
 	SIM_DISK_HANG,
+	SIM_DISK_QUEUES, /* a multipath map queues again */
+	SIM_LASTING,
 	SIM_EVENT_TYPES
 };
 
@@ -109,10 +111,13 @@ struct sim_disk {
 	bool troubled;		      /* has failed in any way */
 	bool forgetful;		      /* says so once, and has lost what was in its cache */
 	bool cache;
-	uint32_t hung;		     /* nodes (by bit) whose I/O waits ... */
-	uint64_t hung_until_ns;	     /* ... until then */
-	bool wrong;		     /* rolled back, overwritten or a clone */
-	unsigned wrong_leg;	     /* that it was then */
+	uint32_t hung;		   /* nodes (by bit) whose I/O waits ... */
+	uint64_t hung_until_ns;	   /* ... until then */
+	uint32_t unqueued;	   /* nodes (by bit) whose multipath map fails what would wait */
+	uint32_t flush_fails_once; /* nodes (by bit) */
+	uint64_t bad_bytes;	   /* the metadata block there cannot be read until it is written; 0: none */
+	bool wrong;		   /* rolled back, overwritten or a clone */
+	unsigned wrong_leg;	   /* that it was then */
 	uint64_t written_generation; /* of the last superblock that a story has seen */
 	/* The metadata decoded, see check.c. */
 	bool label_known;
@@ -139,7 +144,7 @@ struct disk_io {
 	size_t size;
 	struct extent after; /* is read from that disk when all is written; size 0: nothing */
 	unsigned after_disk;
-	bool reads_after;
+	bool reads_after, salvaged;
 	/* EFFECT_COPY */
 	enum copy_kind kind;
 	uint64_t first_byte, end_byte;
@@ -201,6 +206,7 @@ struct user_bio {
 	bool fua;
 	uint64_t visible_ns;	      /* from when the status must count its wait */
 	uint64_t begun_ns, waited_ns; /* while nothing excuses it */
+	uint64_t stalled_ns;	      /* while guarantee 9 applies */
 };
 
 /* The devices of one mirror on one node, and the helper that changes them. */
@@ -248,12 +254,15 @@ struct sim_node {
 	struct sim_device devices[SIM_MIRRORS];
 	struct user_bio bios[SIM_BIOS];
 	bool die_at_write;
+	bool removal_fails; /* once, after the first leg device is gone */
+	int64_t clock_skew_s;
 	uint64_t pace_ns;
 	/* daemon */
 	struct core *core;
 	uint64_t daemon; /* changes when it starts and when it dies */
 	uint64_t started_ns, paused_until_ns;
 	uint64_t slow_until_ns; /* its last slow I/O ends */
+	uint64_t hung_until_ns; /* its last I/O that takes seconds ends */
 	uint64_t timer_ns;	/* the next one that is planned; NEVER: none */
 	bool listening;		/* the socket is open, perhaps without a daemon */
 	unsigned kill_after;	/* effects */
@@ -324,6 +333,8 @@ enum fault_kind {
 	FAULT_POWER,	 /* all nodes die at once, and what was in a write cache is lost */
 	FAULT_DISK,	 /* a disk fails, on one node or on all */
 	FAULT_SECTOR,	 /* a block cannot be read */
+	FAULT_METADATA,	 /* a block of the metadata cannot be read */
+	FAULT_TABLE,	 /* no event: operations of the table helper fail */
 	FAULT_SOCKET,	 /* no event: the netlink socket dies with the daemon */
 	FAULT_LIFE,	 /* no event: administrators deactivate, fail, replace, verify */
 	FAULT_MISTAKE,	 /* a node that lives is confirmed dead */
@@ -358,15 +369,25 @@ struct incident {
 	bool unanswered; /* the peer may have been unable to answer the challenge */
 };
 
+/* lasting.c */
+struct lasting {
+	enum { LASTING_AWAITED, LASTING_NOW, LASTING_OVER } stage;
+	uint32_t near, far; /* nodes (by bit) that must be served, and the others */
+	unsigned leg;	    /* the near one */
+	uint64_t begun_ns;
+	bool accepts_leg; /* an administrator may continue with the near leg */
+};
+
 struct sim_options {
 	uint64_t seed;
 	unsigned nodes_min, nodes_max; /* the seed says which */
 	uint64_t steps;		       /* events before the faults stop */
 	uint32_t faults;	       /* by bit of enum fault_kind */
 	bool trace;
-	bool small;		     /* one mirror of two regions */
-	uint64_t limit;		     /* give up after so many events, 0: never */
-	const struct script *script; /* NULL: a random run */
+	bool small;			    /* one mirror of two regions */
+	uint64_t limit;			    /* give up after so many events, 0: never */
+	const struct script *script;	    /* NULL: a random run */
+	const struct lasting_kind *lasting; /* NULL: none */
 };
 
 struct sim {
@@ -388,6 +409,10 @@ struct sim {
 	uint64_t ring_seq, next_number;
 	bool reform_planned, two_node, fencing, socket_kept, alone;
 	uint64_t fence_delay_ns;
+	uint64_t token_ns;	 /* corosync takes this much longer than 2 s to notice a loss */
+	bool opens_fail;	 /* no disk that fails can be opened for a table */
+	uint64_t users_until_ns; /* they go on until then, although the faults have stopped */
+	struct lasting lasting;
 	struct core_config limits;
 	bool settling, finished;
 	bool restless; /* an administrator takes disks out and brings others all the time */
@@ -433,6 +458,8 @@ void group_watch(struct sim *sim, unsigned node, unsigned target, uint64_t boot)
 void group_probe(struct sim *sim, unsigned node, unsigned target, uint64_t serial); /* 0 cancels */
 void group_unwatch(struct sim *sim, unsigned node, unsigned target, uint64_t boot);
 void group_watches_check(struct sim *sim);
+bool group_can_expel(const struct sim *sim, unsigned node, unsigned count); /* that many members */
+void group_expel(struct sim *sim, unsigned node, unsigned target);
 void group_free(struct sim *sim);
 
 /* host.c */
@@ -461,7 +488,10 @@ int disk_watched(const struct sim_mirror *mirror, region_t region); /* -1: not w
 bool disk_is_broken(const struct sim_disk *disk, unsigned node);
 bool disk_has_lost(const struct sim_disk *disk); /* see struct block */
 void disk_kernel_io(struct sim *sim, unsigned node, const struct kernel_output *out);
-uint64_t disk_hangs_until_ns(const struct sim *sim, const struct sim_event *event); /* 0: it does not */
+uint64_t disk_hangs_until_ns(const struct sim *sim,
+			     const struct sim_event *event); /* at least; 0: it does not */
+bool disk_hangs(const struct sim *sim, const struct sim_disk *disk, unsigned node);
+void disk_fail_queued(struct sim *sim, unsigned node, unsigned number);
 void disk_kernel_land(struct sim *sim, const struct sim_event *event);
 void disk_daemon_io(struct sim *sim, unsigned node, const struct effect *effect);
 void disk_io_event(struct sim *sim, const struct sim_event *event);
@@ -512,7 +542,20 @@ int fault_parse(const char *list, uint32_t *ret_mask);
 void fault_split(struct sim *sim, uint32_t nodes);
 void fault_power_cut(struct sim *sim);
 void fault_disk(struct sim *sim, unsigned disk, uint32_t nodes);
+void fault_hang(struct sim *sim, unsigned disk, uint32_t nodes); /* without an end */
 bool fault_must_stay(const struct sim *sim, const struct sim_disk *disk);
+
+/* lasting.c */
+const struct lasting_kind *lasting_find(const char *name); /* NULL: unknown */
+void lasting_begin(struct sim *sim);
+void lasting_event(struct sim *sim, const struct sim_event *event);
+void lasting_bio_done(struct sim *sim, unsigned node, const struct user_bio *bio, int error);
+bool lasting_needs_admin(const struct sim *sim);
+
+/* availability.c */
+void availability_look(struct sim *sim, unsigned mirror);
+void availability_expect(struct sim *sim, uint32_t nodes);	   /* these are served now */
+void availability_expect_stopped(struct sim *sim, uint32_t nodes); /* and their status has advice */
 
 /* monitoring.c */
 void monitoring_advance(struct sim *sim, uint64_t until_ns); /* before each event */

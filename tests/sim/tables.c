@@ -34,8 +34,13 @@ static enum result command(const struct work *work, int device, enum kernel_comm
 			   const struct kernel_table *table)
 {
 	uint64_t id = sim_number(work->sim);
-	int error = kernel_command(work->node->kernel, (unsigned)device, type, table, id);
+	int error;
 
+	/* As when memory is short, or another program has the device open. */
+	if (work->sim->options.faults >> FAULT_TABLE & 1 && !work->sim->settling &&
+	    (type == KERNEL_LOAD || type == KERNEL_REMOVE) && sim_chance(work->sim, 2))
+		return STEP_FAILED;
+	error = kernel_command(work->node->kernel, (unsigned)device, type, table, id);
 	if (error)
 		return error == -EBUSY ? STEP_AGAIN : STEP_FAILED;
 	work->device->command = id;
@@ -59,11 +64,11 @@ static struct kernel_linear leg_table(const struct work *work, unsigned leg)
 	return table;
 }
 
-/* Of the disks that fail, some (here: those with odd numbers) cannot even be opened. The table that stands may have it open. The source
- * is spared: a node that cannot open it, while the other leg holds writes, may hold up others. */
+/* Some of the disks that fail cannot even be opened: those with odd numbers, or in some runs all. The live table may have it open. */
 static bool can_open(const struct work *work, const struct kernel_device *device, uint32_t disk)
 {
-	return disk == 0 || disk % 2 == 0 || !disk_is_broken(&work->sim->disks[disk], work->node->id) ||
+	return disk == 0 || (disk % 2 == 0 && !work->sim->opens_fail) ||
+	       !(work->sim->disks[disk].broken >> work->node->id & 1) ||
 	       (device->live && (device->linear.reads == disk || device->linear.writes == disk));
 }
 
@@ -81,7 +86,8 @@ static enum result leg_load(const struct work *work, unsigned leg)
 		return STEP_SKIPPED;
 	if (!linear.reads || (!linear.writes && work->plan->legs[leg].state != LEG_OUT))
 		return STEP_FAILED; /* there is no such disk */
-	if (!can_open(work, &info, linear.writes))
+	if (!can_open(work, &info, linear.writes) ||
+	    (work->sim->opens_fail && !can_open(work, &info, linear.reads)))
 		return STEP_FAILED;
 	return command(work, *device, KERNEL_LOAD, &table);
 }
@@ -108,6 +114,10 @@ static enum result leg_remove(const struct work *work, unsigned leg)
 {
 	if (work->device->legs[leg] < 0)
 		return STEP_SKIPPED;
+	if (leg == 1 && work->node->removal_fails) {
+		work->node->removal_fails = false;
+		return STEP_FAILED;
+	}
 	return command(work, work->device->legs[leg], KERNEL_REMOVE, NULL);
 }
 
@@ -285,7 +295,7 @@ static enum result remove_layer(const struct work *work, unsigned layer)
 
 	if (device < 0)
 		return STEP_SKIPPED;
-	return layer != TOP || (work->device->closed && !work->device->bios)
+	return layer != TOP || !layer_info(work, TOP).live || (work->device->closed && !work->device->bios)
 		   ? command(work, device, KERNEL_REMOVE, NULL)
 		   : STEP_BUSY;
 }
@@ -596,6 +606,15 @@ void tables_event(struct sim *sim, const struct sim_event *event)
 
 /* --- daemons come and go --- */
 
+static bool leg_runs(struct sim_node *node, const struct sim_device *device, unsigned leg)
+{
+	const struct work work = {.node = node};
+	struct kernel_device info = info_of(&work, device->legs[leg]);
+
+	return is_running(info_of(&work, writer_of(node, device))) && is_running(info) &&
+	       info.linear.reads == info.linear.writes;
+}
+
 void tables_standing(struct sim *sim, unsigned number)
 {
 	struct sim_node *node = &sim->nodes[number];
@@ -612,6 +631,8 @@ void tables_standing(struct sim *sim, unsigned number)
 			continue;
 		mirrors[event.standing.count] = (struct standing_mirror){
 		    .mirror = sim->mirrors[i].label.mirror, .name = sim->mirrors[i].name, .stands = stands};
+		for (unsigned leg = 0; leg < LEGS; leg++)
+			mirrors[event.standing.count].leg_runs[leg] = leg_runs(node, &node->devices[i], leg);
 		if (node->devices[i].remembered)
 			memcpy(mirrors[event.standing.count].receipts, node->devices[i].receipts,
 			       sizeof(node->devices[i].receipts));

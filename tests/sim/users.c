@@ -98,9 +98,12 @@ void users_event(struct sim *sim, unsigned number)
 {
 	struct sim_node *node = &sim->nodes[number];
 
-	if (sim->settling)
+	if (sim->settling && sim->now_ns >= sim->users_until_ns)
 		return;
-	sim_plan(sim, SIM_USER, number, sim_latency(sim, node->pace_ns));
+	sim_plan(sim, SIM_USER, number,
+		 sim_latency(sim, sim->settling && sim->now_ns > sim->lasting.begun_ns + 2 * SECOND
+				      ? 3 * SECOND
+				      : node->pace_ns));
 	for (unsigned mirror = 0; mirror < sim->mirror_count; mirror++) {
 		const struct sim_device *device = &node->devices[mirror];
 		unsigned count = sim->mirrors[mirror].watched_count;
@@ -184,6 +187,15 @@ static void was_read(struct sim *sim, unsigned node, const struct user_bio *bio,
 	expected->seen_on = source;
 }
 
+static void check_error(struct sim *sim, unsigned node, const struct user_bio *bio)
+{
+	for (unsigned i = 1 + bio->mirror * 3; i <= 3 + bio->mirror * 3; i++)
+		if (sim->disks[i].troubled || sim->options.faults & WRONG_DISK_FAULTS)
+			return;
+	sim_fail(sim, 9, "node %u: request %llu fails, although no disk has", node,
+		 (unsigned long long)bio->id);
+}
+
 void users_bio_done(struct sim *sim, unsigned number, const struct kernel_output *out)
 {
 	struct sim_node *node = &sim->nodes[number];
@@ -200,8 +212,11 @@ void users_bio_done(struct sim *sim, unsigned number, const struct kernel_output
 	if (ended.type != KERNEL_FLUSH)
 		bio_unlock(bio_expected(sim, &ended), &ended);
 	monitoring_bio_done(sim, node, &ended, out);
-	if (out->bio.error)
+	lasting_bio_done(sim, number, &ended, out->bio.error);
+	if (out->bio.error) {
+		check_error(sim, number, &ended);
 		return;
+	}
 	switch (ended.type) {
 	case KERNEL_WRITE: written(sim, number, &ended); break;
 	case KERNEL_FLUSH: flushed(sim, number, &ended); break;

@@ -34,18 +34,6 @@ static bool may_begin(struct mirror *mirror)
 	return true;
 }
 
-/* Another member writes or may write, so it has a disk that this node lacks. */
-static bool others_are_running(const struct context *context)
-{
-	for (node_id_t node = 1; node <= AREAS_MAX; node++) {
-		const struct said_mirror *said = context_said(context, node);
-
-		if (node != context->node && said != NULL && said->said.role > MEMBER_STOPPED_CAN_LEAD)
-			return true;
-	}
-	return false;
-}
-
 /* An inherited mirror is retried and never refused: it has devices, or other nodes may be waiting for its slot. */
 static void refuse(struct mirror *mirror, const char *why)
 {
@@ -68,10 +56,10 @@ static void refuse(struct mirror *mirror, const char *why)
 static bool allow_degraded(struct mirror *mirror, uint64_t command)
 {
 	const struct context *context = &mirror->context;
-	bool may_be_lost = !others_are_running(context);
+	bool may_be_lost = !nodes_others_are_running(context);
 	enum phase phase = context_phase(context);
 
-	if (phase > PHASE_SURVEYING || (phase == PHASE_SETTLING && !may_be_lost))
+	if (phase > PHASE_SURVEYING || (phase == PHASE_SETTLING && nodes_others_can_serve(context)))
 		return false;
 	lifecycle_answer(mirror, -ECANCELED, "this command was superseded by `activate --degraded`");
 	degraded_allow(context, true);
@@ -321,7 +309,7 @@ static bool disk_is_lost(struct mirror *mirror)
 		return refuse_degraded(mirror,
 				       "quorum was lost while the command waited, so other nodes may have "
 				       "written to the missing disk. Next: mirrorlogctl scan");
-	if (!others_are_running(context) && waits_for_degraded(mirror))
+	if (!nodes_others_are_running(context) && waits_for_degraded(mirror))
 		return false;
 	if (unreachable != NODE_NONE)
 		return lifecycle_wait(
@@ -331,13 +319,14 @@ static bool disk_is_lost(struct mirror *mirror)
 		    unreachable, unreachable, unreachable);
 	if (!replica_is_complete(&context->host->replica))
 		return lifecycle_wait(mirror, WAIT_OTHER, "waiting until all daemons have joined");
-	if (!others_are_running(context) && degraded_is_overtaken(context))
+	if (!nodes_others_are_running(context) && degraded_is_overtaken(context))
 		return refuse_degraded(mirror,
 				       "another node has just used the disk that this one cannot "
 				       "reach, and has left newer data on it. Next: mirrorlogctl scan");
-	if (!others_are_running(context))
+	if (!nodes_others_are_running(context))
 		superblock_supersede_lost(context);
-	if (!others_are_running(context) || context_is_in_use(context) || others_fail_the_disk_too(context))
+	if (!nodes_others_are_running(context) || context_is_in_use(context) ||
+	    others_fail_the_disk_too(context))
 		return true;
 	if (mirror->lifecycle.poll_ns == 0)
 		mirror->lifecycle.poll_ns = context->host->now_ns + MISSING_NS;
@@ -354,7 +343,7 @@ static bool wait_for_missing_disk(struct mirror *mirror)
 	const struct context *context = &mirror->context;
 	bool is_old = context_label_is_old(context);
 
-	if (others_are_running(context))
+	if (nodes_others_are_running(context))
 		return lifecycle_wait(mirror, WAIT_OTHER,
 				      "waiting for a disk that other nodes use and this one cannot reach");
 	return lifecycle_wait(mirror, WAIT_OTHER,
@@ -395,8 +384,9 @@ static bool settle(struct mirror *mirror)
 		return false;
 	if (degraded && !disks_all_work(context) && !disk_is_lost(mirror))
 		return context_phase(context) == PHASE_LEAVING;
-	if (context_is_in_use(context) && (context_label_is_old(context) ||
-					   (!disks_are_ready && (!degraded || others_are_running(context)))))
+	if (context_is_in_use(context) &&
+	    (context_label_is_old(context) ||
+	     (!disks_are_ready && (!degraded || nodes_others_are_running(context)))))
 		return wait_for_missing_disk(mirror);
 	return begin_incarnation(mirror);
 }
@@ -413,7 +403,7 @@ bool activate_defers_slot(const struct mirror *mirror)
 
 	return context_phase(context) <= PHASE_ENTERING && !context->inherited &&
 	       context->area->round_ns == 0 && context_label_is_old(context) &&
-	       (!degraded_is_allowed(context) || others_are_running(context));
+	       (!degraded_is_allowed(context) || nodes_others_are_running(context));
 }
 
 static bool wait_for_failing_disk(struct mirror *mirror)

@@ -13,6 +13,9 @@
 
 #define DEACTIVATED "the mirror was deactivated"
 
+#define RELEASE_NS                                                                                           \
+	(5 * CORE_NS_PER_S) /* the command waits this long for a disk that can record the deactivation */
+
 /*
  * An inherited slot must be read first, because other nodes wait until it is released. A node without a cluster skips that if it
  * cannot read it.
@@ -75,6 +78,7 @@ static bool remove_devices(struct mirror *mirror)
 	if (context->devices.now != DEVICES_REMOVED)
 		return false;
 	mirror->lifecycle.headers_ticket = peers_ask(context->peers);
+	mirror->lifecycle.retry_ns = context->host->now_ns + RELEASE_NS;
 	return lifecycle_move(mirror, PHASE_DROPPING);
 }
 
@@ -154,8 +158,21 @@ static bool stop(struct mirror *mirror)
 	return true;
 }
 
+/* The devices are gone, and the slot is released when a disk takes writes again. A fenced node may never see that. */
+static void answer_without_disks(struct mirror *mirror)
+{
+	const struct context *context = &mirror->context;
+
+	if (context->devices.now == DEVICES_REMOVED &&
+	    (disks_lack_data(context) || disks_has_conflict(context, 0) || disks_has_conflict(context, 1)) &&
+	    context_is_due(context, mirror->lifecycle.retry_ns))
+		lifecycle_answer(mirror, 0, "");
+}
+
 bool deactivate_advance(struct mirror *mirror)
 {
+	if (context_phase(&mirror->context) > PHASE_REMOVING)
+		answer_without_disks(mirror);
 	switch (context_phase(&mirror->context)) {
 	case PHASE_REMOVING: return remove_devices(mirror);
 	case PHASE_DROPPING: return drop_marks(mirror);

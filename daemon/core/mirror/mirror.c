@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 #include "daemon/core/mirror/mirror.h"
 
+#include <errno.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -69,7 +70,11 @@ static void create_modules(struct mirror *mirror, bool devices_exist)
 	mirror->participant = participant_new(context, mirror->devices, mirror->copier, mirror->recovery);
 	mirror->rebuild_check = rebuild_check_new(context);
 	mirror->grow = grow_new(context, mirror->devices, mirror->copier);
-	mirror->leader = leg_leader_new(context, mirror->follow, mirror->grow, mirror->rebuild_check);
+	mirror->survivor = survivor_new(context);
+	mirror->leader = leg_leader_new(context, mirror->follow, mirror->grow, mirror->rebuild_check,
+					mirror->survivor);
+	mirror->blocker = blocker_new(context);
+	mirror->hang = hang_new(context);
 	mirror->isolation = isolation_new(context, mirror->copier);
 	mirror->visibility = visibility_new(context);
 
@@ -113,6 +118,7 @@ void mirror_inherit(struct mirror_list *list, struct host *host, uint32_t number
 
 	context_identify(&mirror->context, &standing->mirror);
 	mirror->context.inherited = true;
+	memcpy(mirror->context.leg_ran, standing->leg_runs, sizeof(standing->leg_runs));
 	mirror->lifecycle.handed_over = standing->handed_over;
 	heartbeat_inherit(&mirror->context, standing->receipts);
 	/* The slot may still be in use, and leg changes would wait for it. */
@@ -131,7 +137,10 @@ static void free_modules(struct mirror *mirror)
 	requests_free(mirror);
 	visibility_free(mirror->visibility);
 	isolation_free(mirror->isolation);
+	hang_free(mirror->hang);
+	blocker_free(mirror->blocker);
 	leg_leader_free(mirror->leader);
+	survivor_free(mirror->survivor);
 	grow_free(mirror->grow);
 	rebuild_check_free(mirror->rebuild_check);
 	participant_free(mirror->participant);
@@ -237,11 +246,39 @@ static void watch_unreachable_nodes(const struct context *context)
 			   context->peers->headers[node - 1].boot);
 }
 
+static bool resume_deferred_command(struct mirror *mirror)
+{
+	uint64_t token = mirror->lifecycle.deferred_token;
+	const char *refusal;
+
+	if (token == 0 || context_phase(&mirror->context) == PHASE_HOLDING)
+		return false;
+	mirror->lifecycle.deferred_token = 0;
+	refusal = mirror_handle_command(mirror, &mirror->lifecycle.deferred, token);
+	if (refusal != NULL)
+		effect_answer(&mirror->context.host->effects, &token, -EBUSY, refusal);
+	return true;
+}
+
+static void note_if_stranded(struct mirror *mirror)
+{
+	const struct context *context = &mirror->context;
+
+	if (context_phase(context) != PHASE_SETTLING || !context_devices_exist(context) ||
+	    !nodes_others_can_serve(context))
+		mirror->lifecycle.stranded_ns = 0;
+	else if (mirror->lifecycle.stranded_ns == 0)
+		mirror->lifecycle.stranded_ns = context->host->now_ns;
+}
+
 static bool step_lifecycle(struct mirror *mirror)
 {
 	const struct context *context = &mirror->context;
 	enum phase phase = context_phase(context);
 
+	if (resume_deferred_command(mirror))
+		return true;
+	note_if_stranded(mirror);
 	if (context_needs_upgrade(context) && phase <= PHASE_ACTIVE)
 		return activate_halt(mirror);
 	unreadable_advance(context);
@@ -266,9 +303,11 @@ static bool step_legs(struct mirror *mirror)
 		cleared_invalidate(context);
 	leg_request_check(context);
 	failure_request_change(mirror->failure);
+	blocker_advance(mirror->blocker, mirror_requests(mirror).blocked_by);
 	return superblock_advance(context) || follow_advance(mirror->follow) || search_advance(context) ||
 	       failure_handle_errors(mirror->failure, mirror_requests(mirror).count > 0) ||
-	       participant_advance(mirror->participant) || leg_leader_advance(mirror->leader);
+	       participant_advance(mirror->participant) || survivor_advance(mirror->survivor) ||
+	       leg_leader_advance(mirror->leader);
 }
 
 static bool step_slot_io(struct mirror *mirror)
@@ -323,6 +362,9 @@ void mirror_advance(struct mirror *mirror)
 		steps++;
 		assert(steps < STEPS_MAX);
 	}
+	/* After the steps, which begin the I/O that it watches. */
+	if (context_phase(&mirror->context) != PHASE_ENDED && mirror->context.label.generation != 0)
+		hang_advance(mirror->hang);
 }
 
 uint64_t mirror_wake_ns(const struct mirror *mirror)
@@ -350,6 +392,8 @@ static void slot_written(struct mirror *mirror, const struct event *event)
 			continue;
 		if (area->round_disks[leg] != 0 && !written)
 			disks_fail(context, leg, "its metadata could not be written");
+		if (written && area->writing.header)
+			area->header_stored[leg] = area->header_version;
 		reached |= written && context->label.legs[leg].state == LEG_GOOD;
 		durable &= written;
 	}
@@ -360,10 +404,11 @@ static void slot_written(struct mirror *mirror, const struct event *event)
 	}
 }
 
-/* The metadata that a read has returned; NULL after an error. */
+/* The metadata that a read has returned; NULL after an error. Bad sectors are tolerated only if no other leg could take over. */
 static const uint8_t *bytes_read(const struct context *context, const struct event *event)
 {
-	if (event->io.errors[0] == 0)
+	if (event->io.errors[0] == 0 &&
+	    !(event->io.salvaged && context->label.legs[1 - TOKEN_LEG(event->token)].state == LEG_GOOD))
 		return event->io.bytes;
 	if (disks_token_is_current(context, event->token))
 		disks_fail(context, TOKEN_LEG(event->token), "its metadata could not be read");
@@ -380,6 +425,21 @@ static const uint8_t *superblocks_read(const struct context *context, const stru
 												     : bytes;
 }
 
+/* The errors of a copy are not by leg. The release of its range lock shows a conflict, too. */
+static void note_conflicts(const struct context *context, const struct event *event)
+{
+	enum purpose purpose = TOKEN_PURPOSE(event->token);
+
+	if (purpose == FOR_SLOT_WRITE || flush_is_pending(context, purpose)) {
+		for (unsigned leg = 0; leg < LEGS; leg++)
+			if (event->io.errors[leg] == -EBADE)
+				disks_note_conflict(context, leg);
+	} else if (purpose != FOR_COPY && event->io.errors[0] == -EBADE &&
+		   disks_token_is_current(context, event->token)) {
+		disks_note_conflict(context, TOKEN_LEG(event->token));
+	}
+}
+
 void mirror_handle_io(struct mirror *mirror, const struct event *event)
 {
 	const struct context *context = &mirror->context;
@@ -389,6 +449,7 @@ void mirror_handle_io(struct mirror *mirror, const struct event *event)
 	const int *errors = event->io.errors;
 	size_t size = event->io.size;
 
+	note_conflicts(context, event);
 	switch (purpose) {
 	case FOR_SLOT_WRITE: slot_written(mirror, event); break;
 	case FOR_HEADERS:
@@ -418,6 +479,11 @@ void mirror_handle_io(struct mirror *mirror, const struct event *event)
 	case FOR_CLEARING_FLUSH: linger_flushed(mirror->linger, flush_ended(context, purpose, errors)); break;
 	case FOR_LEG_FLUSH:
 		participant_flushed(mirror->participant, flush_ended(context, purpose, errors));
+		break;
+	case FOR_SURVIVOR_FLUSH_0:
+	case FOR_SURVIVOR_FLUSH_1:
+		survivor_flushed(mirror->survivor, purpose == FOR_SURVIVOR_FLUSH_1,
+				 flush_ended(context, purpose, errors));
 		break;
 	case FOR_COPY_FLUSH: copier_flushed(mirror->copier, flush_ended(context, purpose, errors)); break;
 	case FOR_RANGE_LOCK: copier_slots_read(mirror->copier, bytes_read(context, event), size); break;
@@ -458,6 +524,16 @@ bool mirror_handle_found(struct mirror *mirror, const struct event *event)
 
 const char *mirror_handle_command(struct mirror *mirror, const struct command *command, uint64_t token)
 {
+	if (mirror_is_isolated(mirror) && (command->type == COMMAND_DEACTIVATE ||
+					   (command->type == COMMAND_ACTIVATE && command->degraded))) {
+		mirror->lifecycle.deferred = (struct command){.type = command->type,
+							      .degraded = command->degraded};
+		mirror->lifecycle.deferred_token = token;
+		degraded_allow(&mirror->context,
+			       command->degraded && !nodes_others_can_serve(&mirror->context));
+		(void)serve_stop(mirror);
+		return NULL;
+	}
 	switch (command->type) {
 	case COMMAND_ACTIVATE:
 		return activate_again(mirror, command->degraded, token) ? NULL : "it is being deactivated";
@@ -501,6 +577,21 @@ const struct copier *mirror_copier(const struct mirror *mirror)
 	return mirror->copier;
 }
 
+const struct survivor *mirror_survivor(const struct mirror *mirror)
+{
+	return mirror->survivor;
+}
+
+bool mirror_is_isolated(const struct mirror *mirror)
+{
+	return context_is_active(&mirror->context) && isolation_was_lasting(mirror->isolation);
+}
+
+uint64_t mirror_stranded_since_ns(const struct mirror *mirror)
+{
+	return mirror->lifecycle.stranded_ns;
+}
+
 enum wait_reason mirror_wait_reason(const struct mirror *mirror)
 {
 	return mirror->lifecycle.wait_reason;
@@ -530,9 +621,12 @@ static enum member_role role(const struct mirror *mirror)
 {
 	const struct context *context = &mirror->context;
 
-	/* This incarnation neither writes nor resyncs, and never will again. */
+	/* This incarnation neither writes nor resyncs, and never will again. Isolated nodes stop for one that would lead. */
 	if (context_phase(context) == PHASE_SETTLING)
-		return MEMBER_STOPPED;
+		return degraded_is_allowed(context) && nodes_others_are_running(context) &&
+			       !nodes_others_can_serve(context)
+			   ? MEMBER_STOPPED_CAN_LEAD
+			   : MEMBER_STOPPED;
 	/* A deactivation that lacks a disk may take long, or wait until that leg is out. */
 	if (context_phase(context) >= PHASE_DROPPING && copier_is_idle(mirror->copier) &&
 	    !disks_all_work(context))

@@ -72,6 +72,14 @@ const struct devices *mirror_devices(const struct mirror *mirror);
 const struct io_health *mirror_io_health(const struct mirror *mirror);
 const struct copier *mirror_copier(const struct mirror *mirror);
 
+const struct survivor *mirror_survivor(const struct mirror *mirror);
+
+/* The mirror is active, and waits for a disk that a leg change needs (legs/isolation.h). */
+bool mirror_is_isolated(const struct mirror *mirror);
+
+/* Since when I/O has been suspended here while another node serves the mirror; 0 if that is not so. */
+uint64_t mirror_stranded_since_ns(const struct mirror *mirror);
+
 /* What an activation or deactivation is waiting for. */
 enum wait_reason { WAIT_NONE, WAIT_QUORUM, WAIT_FENCING, WAIT_OTHER };
 enum wait_reason mirror_wait_reason(const struct mirror *mirror);

@@ -3,10 +3,13 @@
 #ifndef DAEMON_CORE_MIRROR_PRIVATE_H
 #define DAEMON_CORE_MIRROR_PRIVATE_H
 
+#include "daemon/core/mirror/legs/blocker.h"
 #include "daemon/core/mirror/legs/failure.h"
+#include "daemon/core/mirror/legs/hang.h"
 #include "daemon/core/mirror/legs/isolation.h"
 #include "daemon/core/mirror/legs/leader.h"
 #include "daemon/core/mirror/legs/participant.h"
+#include "daemon/core/mirror/legs/survivor.h"
 #include "daemon/core/mirror/legs/visibility.h"
 #include "daemon/core/mirror/metadata/bitmaps.h"
 #include "daemon/core/mirror/mirror.h"
@@ -24,7 +27,10 @@ struct lifecycle {
 	    slot_version; /* that must become durable; 0: the incarnation was inherited, or its slot is abandoned */
 	uint64_t slot_generation; /* of the superblock under which the whole slot was written */
 	uint64_t retry_ns, poll_ns;
-	unsigned members; /* that used the mirror at the last poll; 0: some user was not a member */
+	uint64_t deferred_token; /* of a command that waits until this node has stopped; 0: none */
+	struct command deferred;
+	uint64_t stranded_ns; /* since when this node has been stopped while another serves; 0: it is not */
+	unsigned members;     /* that used the mirror at the last poll; 0: some user was not a member */
 };
 
 struct mirror {
@@ -54,6 +60,9 @@ struct mirror {
 	struct rebuild_check *rebuild_check;
 	struct grow *grow;
 	struct leader *leader;
+	struct survivor *survivor;
+	struct blocker *blocker;
+	struct hang *hang;
 	struct isolation *isolation;
 	struct visibility *visibility;
 

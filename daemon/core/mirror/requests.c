@@ -152,7 +152,8 @@ static bool handle_ctr(struct mirror *mirror, struct queued_request *queued, str
 	}
 	if (!reconnects)
 		return construct(mirror, request, &arguments);
-	return reconnect_begin(mirror->reconnect, table, &queued->reconnect_version) &&
+	return reconnect_begin(mirror->reconnect, table, devices_applying(mirror->devices) != NULL,
+			       &queued->reconnect_version) &&
 	       reply(mirror, request, 0);
 }
 

@@ -67,6 +67,17 @@ static bool repair_interrupted_reconnect(struct mirror *mirror)
 	return true;
 }
 
+bool serve_stop(struct mirror *mirror)
+{
+	const struct context *context = &mirror->context;
+
+	log_mirror(context, LOG_ERR,
+		   "this node cannot take part in a leg change, because a disk is missing or does "
+		   "not answer. I/O is suspended until it can. Next: mirrorlogctl status");
+	change_end(context, "a disk is missing here, or does not answer. Next: mirrorlogctl status");
+	return lifecycle_move(mirror, PHASE_HOLDING);
+}
+
 static bool serve(struct mirror *mirror)
 {
 	const struct context *context = &mirror->context;
@@ -79,13 +90,10 @@ static bool serve(struct mirror *mirror)
 			   "writing. I/O is suspended until the mirror reactivates automatically");
 		return lifecycle_move(mirror, PHASE_HOLDING);
 	}
-	if (isolation_is_lasting(mirror->isolation)) {
-		log_mirror(context, LOG_ERR,
-			   "this node cannot take part in a leg change, because a disk is missing or does "
-			   "not answer. I/O is suspended until it can. Next: mirrorlogctl status");
-		change_end(context, "a disk is missing here, or does not answer. Next: mirrorlogctl status");
-		return lifecycle_move(mirror, PHASE_HOLDING);
-	}
+	if (isolation_must_stop(mirror->isolation))
+		return serve_stop(mirror);
+	if (isolation_forget_superblock(mirror->isolation))
+		return true;
 	if (mirror->lifecycle.command != 0 && devices_are_current(devices))
 		lifecycle_answer(mirror, 0, "");
 	if (mirror->lifecycle.command != 0 && devices_error(devices) != 0 &&

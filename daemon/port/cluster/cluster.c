@@ -18,6 +18,7 @@
 #endif
 #ifdef HAVE_DLM
 #include "daemon/port/cluster/dlm.h"
+#include "daemon/port/cluster/expel.h"
 #endif
 
 /* A watch that corosync can answer: any with FENCING_ASSUME, and otherwise the probe of a node ID that is not in use. */
@@ -221,10 +222,29 @@ static void frame_send(struct cluster *cluster, const struct effect *effect)
 #endif
 }
 
+/* Without fencing the node would only lose its corosync, and go on writing. */
+static void expel(const struct cluster *cluster, node_id_t node)
+{
+	const char *trouble = cluster_fencing_trouble(cluster);
+
+#ifdef HAVE_DLM
+	if (cluster->dlm != NULL && trouble == NULL) {
+		expel_node(node);
+		return;
+	}
+#endif
+	log_write(LOG_ERR, "node %u is not removed from the cluster: %s", node,
+		  trouble != NULL ? trouble : "that needs --fencing=dlm");
+}
+
 void cluster_perform(struct cluster *cluster, const struct effect *effect)
 {
 	if (effect->type == EFFECT_SEND) {
 		frame_send(cluster, effect);
+		return;
+	}
+	if (effect->type == EFFECT_EXPEL) {
+		expel(cluster, effect->fence.node);
 		return;
 	}
 	if (effect->type == EFFECT_FENCE_WATCH && (cluster->assume_dead || effect->fence.probe))

@@ -52,7 +52,7 @@ int cluster_node_id_poll(bool corosync, node_id_t *ret_node);
 int cluster_open(const struct port_config *config, const struct cluster_config *cluster_config,
 		 struct cluster **ret_cluster);
 
-/* EFFECT_SEND, EFFECT_FENCE_*. A release takes back a hold that is not answered yet. Without DLM a hold is
+/* EFFECT_SEND, EFFECT_EXPEL, EFFECT_FENCE_*. A release takes back a hold that is not answered yet. Without DLM a hold is
  * answered at once, and a watch only with FENCING_ASSUME. In every mode, a probe is answered if the node is neither
  * in corosync's node list nor in its ring. */
 void cluster_perform(struct cluster *cluster, const struct effect *effect);

@@ -7,6 +7,7 @@
 #include <unistd.h>
 
 #include "daemon/port/system/block_device.h"
+#include "protocol/salvage.h"
 
 /* Blocks are compared, and written, as a whole. Smaller ones would not do for what cannot be read: many disks have
  * sectors of 4096 bytes inside, and must read one to write a part of it. */
@@ -32,12 +33,6 @@ static bool has_failed(struct copy *copy, unsigned side, int error)
 	if (error != 0)
 		atomic_compare_exchange_strong(&copy->errors[side], &none, error);
 	return error != 0;
-}
-
-/* The disk is there, but cannot read what is stored here: a bad sector, by one of its names. */
-static bool is_unreadable(int error)
-{
-	return error == -EIO || error == -ENODATA || error == -EILSEQ;
 }
 
 /* --- runs of wanted blocks --- */
@@ -101,14 +96,14 @@ static int target_read(const struct copy *copy, struct piece *piece)
 	int fd = copy->fds[COPY_TARGET];
 	int error = block_device_read(fd, piece->target, piece->size_bytes, piece->offset_bytes);
 
-	if (!is_unreadable(error))
+	if (!error_is_unreadable(error))
 		return error;
 	for (size_t at = 0; at < piece->size_bytes; at += BLOCK_BYTES) {
 		error = block_device_read(fd, piece->target + at,
 					  smaller(BLOCK_BYTES, piece->size_bytes - at),
 					  piece->offset_bytes + at);
-		piece->wanted[at / BLOCK_BYTES] = is_unreadable(error);
-		if (error != 0 && (!is_unreadable(error) || now_s() > end_s))
+		piece->wanted[at / BLOCK_BYTES] = error_is_unreadable(error);
+		if (error != 0 && (!error_is_unreadable(error) || now_s() > end_s))
 			return error;
 	}
 	return 0;
@@ -136,9 +131,9 @@ static void source_search(struct copy *copy, struct piece *piece)
 	for (size_t at = 0; at < piece->size_bytes; at += BLOCK_BYTES) {
 		uint64_t offset_bytes = piece->offset_bytes + at;
 
-		if (!is_unreadable(block_device_read(copy->fds[COPY_SOURCE], piece->source,
-						     smaller(BLOCK_BYTES, piece->size_bytes - at),
-						     offset_bytes)))
+		if (!error_is_unreadable(block_device_read(copy->fds[COPY_SOURCE], piece->source,
+							   smaller(BLOCK_BYTES, piece->size_bytes - at),
+							   offset_bytes)))
 			continue;
 		atomic_compare_exchange_strong(&copy->unreadable_bytes, &none, offset_bytes);
 		return;
@@ -154,7 +149,7 @@ static void piece_copy(struct copy *copy, struct piece *piece)
 		return;
 	error = copy->kind == COPY_COMPARE ? source_compare(copy, piece)
 					   : wanted_transfer(copy, piece, COPY_SOURCE);
-	if (is_unreadable(error))
+	if (error_is_unreadable(error))
 		source_search(copy, piece);
 	if (has_failed(copy, COPY_SOURCE, error))
 		return;

@@ -41,6 +41,7 @@ struct request {
 	struct extent after; /* is read when all is written; its bytes follow the data */
 	struct disk *after_disk;
 	int after_error;
+	bool salvaged;
 	size_t extent_count;
 	struct extent *extents; /* at the end */
 	size_t room_bytes;	/* for all of this */
@@ -102,7 +103,7 @@ static void request_give(struct disk_set *set, struct request *request)
 
 /* --- I/O, in threads of a crew --- */
 
-static int extents_read(const struct request *request, const struct disk *disk)
+static int extents_read(struct request *request, const struct disk *disk)
 {
 	uint8_t *at = request->bytes;
 	int error = 0;
@@ -110,7 +111,8 @@ static int extents_read(const struct request *request, const struct disk *disk)
 	for (size_t i = 0; error == 0 && i < request->extent_count; i++) {
 		const struct extent *extent = &request->extents[i];
 
-		error = block_device_read(disk->read_fd, at, extent->size_bytes, extent->offset_bytes);
+		error = block_device_read_metadata(disk->read_fd, at, extent->size_bytes,
+						   extent->offset_bytes, &request->salvaged);
 		at += extent->size_bytes;
 	}
 	return error;
@@ -210,6 +212,7 @@ static void request_done(struct job *job)
 	if (request->type == EFFECT_READ && event.io.errors[0] == 0) {
 		event.io.bytes = request->bytes;
 		event.io.size = request->size_bytes;
+		event.io.salvaged = request->salvaged;
 	}
 	if (request->after_disk != NULL && request->after_error == 0) {
 		event.io.bytes = request->bytes + request->size_bytes;
@@ -254,6 +257,7 @@ static struct request *request_begin(struct disks *disks, const struct effect *e
 	for (unsigned leg = 0; leg < LEGS; leg++)
 		request->parts[leg] = (struct part){.request = request, .disk = used[leg]};
 	request->size_bytes = size_bytes;
+	request->salvaged = false;
 	request->after = after;
 	request->after_disk = after.size_bytes > 0 ? used[effect->io.after_disk] : NULL;
 	request->extents = (void *)(request->bytes + size_bytes + after.size_bytes);

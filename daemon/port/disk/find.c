@@ -230,7 +230,7 @@ static int label_read(struct labelled_disk *disk, int fd)
 	buffer = block_device_buffer(LABEL_BYTES);
 	if (buffer == NULL)
 		return -ENOMEM;
-	error = block_device_read(fd, buffer, LABEL_BYTES, 0);
+	error = block_device_read_metadata(fd, buffer, (size_t)LABEL_BYTES, 0, &(bool){false});
 	if (error == 0)
 		disk->verdict = label_decode(buffer, &disk->label);
 	disk->has_signature = error == 0 && signature_is_sector(buffer + SIGNATURE_OFFSET);

@@ -136,6 +136,24 @@ static bool has_mirror(const struct standing_mirror *mirrors, size_t count, cons
 	return count > 0;
 }
 
+/* A mirror has a line for each of its upper devices. A leg runs only if all of them name it. */
+static bool leg_runs(const char *answer, const char *uuid, unsigned leg)
+{
+	const char word[] = {' ', (char)('0' + leg)};
+
+	for (const char *line = answer; *line != 0; line = next_line(line)) {
+		const char *legs;
+
+		if (strncmp(line, uuid, strlen(uuid)) != 0)
+			continue;
+		legs = line + strlen(uuid) + 1;
+		legs += strcspn(legs, " \n");
+		if (memmem(legs, strcspn(legs, "\n"), word, sizeof(word)) == NULL)
+			return false;
+	}
+	return true;
+}
+
 static void standing_post(struct health *health, const char *answer)
 {
 	struct event event = {.type = EVENT_STANDING, .standing.listing = answer};
@@ -154,10 +172,13 @@ static void standing_post(struct health *health, const char *answer)
 
 		mirror->name = names[event.standing.count];
 		mirror->stands = true;
-		if (sscanf(line, "%36s %63s", uuid, names[event.standing.count]) == 2 &&
-		    uuid_from_text(uuid, &mirror->mirror) &&
-		    !has_mirror(mirrors, event.standing.count, &mirror->mirror))
-			event.standing.count++;
+		if (sscanf(line, "%36s %63s", uuid, names[event.standing.count]) != 2 ||
+		    !uuid_from_text(uuid, &mirror->mirror) ||
+		    has_mirror(mirrors, event.standing.count, &mirror->mirror))
+			continue;
+		for (unsigned leg = 0; leg < LEGS; leg++)
+			mirror->leg_runs[leg] = leg_runs(answer, uuid, leg);
+		event.standing.count++;
 	}
 	for (size_t i = 0; i < former_count; i++)
 		if (!has_name(mirrors, event.standing.count, former[i].name))

@@ -14,6 +14,7 @@
 #include <unistd.h>
 
 #include "daemon/core/core.h"
+#include "protocol/salvage.h"
 
 /* Open `path` if it is that device. Returns a descriptor or a negative errno. */
 static int open_verified(const char *path, dev_t device, int flags)
@@ -118,6 +119,31 @@ static int transfer(int fd, char *at, size_t size_bytes, uint64_t offset_bytes, 
 int block_device_read(int fd, void *bytes, size_t size_bytes, uint64_t offset_bytes)
 {
 	return transfer(fd, bytes, size_bytes, offset_bytes, false, 0);
+}
+
+static int read_block(void *context, uint64_t offset_bytes, uint8_t *ret_block)
+{
+	return block_device_read(*(const int *)context, ret_block, BLOCK_BYTES, offset_bytes);
+}
+
+int block_device_read_metadata(int fd, void *bytes, size_t size_bytes, uint64_t offset_bytes,
+			       bool *ret_salvaged)
+{
+	int error = block_device_read(fd, bytes, size_bytes, offset_bytes);
+	uint64_t disk_bytes = 0;
+	uint32_t block_bytes;
+	uint8_t *scratch;
+
+	if (!error_is_unreadable(error) || block_device_geometry(fd, &disk_bytes, &block_bytes) != 0 ||
+	    offset_bytes + size_bytes > disk_bytes)
+		return error;
+	scratch = block_device_buffer(BLOCK_BYTES);
+	if (scratch == NULL)
+		return error;
+	error = salvage_read(read_block, &fd, offset_bytes, size_bytes, bytes, scratch);
+	free(scratch);
+	*ret_salvaged |= error == 0;
+	return error;
 }
 
 /* What is written is only read from, whatever the type says. */

@@ -3,6 +3,7 @@
 #ifndef DAEMON_PORT_BLOCK_DEVICE_H
 #define DAEMON_PORT_BLOCK_DEVICE_H
 
+#include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
 
@@ -22,7 +23,11 @@ int block_device_geometry(int fd, uint64_t *ret_size_bytes, uint32_t *ret_block_
 int block_device_read(int fd, void *bytes, size_t size_bytes, uint64_t offset_bytes);
 int block_device_write(int fd, const void *bytes, size_t size_bytes, uint64_t offset_bytes);
 
-/* The same, and durable on return. */
+/* Read whole blocks of a leg's metadata. `ret_salvaged` is set if some were unreadable (protocol/salvage.h), and otherwise left alone. */
+int block_device_read_metadata(int fd, void *bytes, size_t size_bytes, uint64_t offset_bytes,
+			       bool *ret_salvaged);
+
+/* Like block_device_write(), and durable on return. */
 int block_device_write_durably(int fd, const void *bytes, size_t size_bytes, uint64_t offset_bytes);
 
 /* Write several extents durably; a single one takes one system call. `bytes` holds their data in order. */

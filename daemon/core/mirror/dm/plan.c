@@ -3,7 +3,9 @@
 
 #include <string.h>
 
+#include "daemon/core/mirror/metadata/degraded.h"
 #include "daemon/core/mirror/metadata/disks.h"
+#include "daemon/core/mirror/metadata/nodes.h"
 
 bool plan_matches_leg(const struct context *context, const struct table_plan *applied, unsigned leg)
 {
@@ -71,6 +73,13 @@ static void drain_leg(struct table_plan *plan, unsigned leg)
 	plan->source = 1 - leg;
 }
 
+/* Nobody writes without the leg any more. The kernel may be unable to open the other disk for a new table. */
+static bool leg_stays_current(const struct context *context)
+{
+	return !nodes_others_can_serve(context) &&
+	       (degraded_is_allowed(context) || nodes_stopped_one_would_lead(context));
+}
+
 /* A missing leg can be suspended and then failed, but it gets no other table. */
 static bool disks_are_available(const struct context *context, const struct table_plan *plan)
 {
@@ -116,7 +125,8 @@ bool plan_make(const struct context *context, const struct table_plan *applied, 
 			ret_plan->legs[leg].minor = disks_get(context, leg)->minor;
 		}
 	}
-	if (ret_plan->suspended && label->note.wanted && label->note.state == LEG_OUT)
+	if (ret_plan->suspended && label->note.wanted && label->note.state == LEG_OUT &&
+	    !leg_stays_current(context))
 		drain_leg(ret_plan, label->note.leg);
 	return disks_are_available(context, ret_plan);
 }

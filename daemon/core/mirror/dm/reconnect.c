@@ -4,8 +4,10 @@
 #include <stdlib.h>
 
 #include "common/memory.h"
+#include "daemon/core/mirror/metadata/change.h"
 #include "daemon/core/mirror/metadata/disks.h"
 
+#define HELPER_NS (2 * CORE_NS_PER_S)  /* a table helper that is not blocked has suspended a leg by then */
 #define RESUME_NS (30 * CORE_NS_PER_S) /* a kernel that reconnects has sent RESUME by then */
 
 enum reconnect_state { RECONNECT_CLOSED, RECONNECT_PERSISTING, RECONNECT_OPEN, RECONNECT_INTERRUPTED };
@@ -56,12 +58,28 @@ void reconnect_load(struct reconnect *reconnect)
 	     reconnect->context->area->header.reconnect_open ? RECONNECT_INTERRUPTED : RECONNECT_CLOSED);
 }
 
-bool reconnect_begin(struct reconnect *reconnect, struct table *table, uint64_t *version)
+static bool leg_is_leaving(const struct context *context)
+{
+	const struct leg_change *proposal = &context->label.note;
+
+	return proposal->wanted && proposal->state == LEG_OUT && disks_can_serve(context);
+}
+
+/* All nodes read the surviving leg by now, and the leader does not fail the source while the flag is set there. */
+static bool flag_is_stored(const struct context *context, uint64_t version)
+{
+	return area_is_durable(context->area, version) ||
+	       (leg_is_leaving(context) &&
+		context->area->header_stored[1 - context->label.note.leg] >= version);
+}
+
+bool reconnect_begin(struct reconnect *reconnect, struct table *table, bool helper_runs, uint64_t *version)
 {
 	const struct context *context = reconnect->context;
 
-	/* The flag keeps the source from being failed, so it must not be on the other disk alone. */
-	if (!disks_all_work(context)) {
+	/* The leg is failed first, unless that waits for the table helper, which may be waiting for this reconnect. */
+	if (!disks_all_work(context) && !(helper_runs && leg_is_leaving(context) &&
+					  context_is_due(context, change_proposal_ns(context) + HELPER_NS))) {
 		*version = 0;
 		reconnect_check(reconnect);
 		return false;
@@ -73,7 +91,7 @@ bool reconnect_begin(struct reconnect *reconnect, struct table *table, uint64_t 
 		store_flag(reconnect);
 		*version = area_hurry(context->area);
 	}
-	if (!area_is_durable(context->area, *version))
+	if (!flag_is_stored(context, *version))
 		return false;
 	if (reconnect->state.now == RECONNECT_PERSISTING)
 		move(reconnect, RECONNECT_OPEN);

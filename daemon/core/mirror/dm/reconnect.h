@@ -15,7 +15,7 @@ void reconnect_free(struct reconnect *reconnect);
 void reconnect_load(struct reconnect *reconnect);
 
 /* Make the flag durable; returns true when CTR may be answered. `*version` belongs to the request, and begins as 0. */
-bool reconnect_begin(struct reconnect *reconnect, struct table *table, uint64_t *version);
+bool reconnect_begin(struct reconnect *reconnect, struct table *table, bool helper_runs, uint64_t *version);
 
 /* Clear the flag if no table owes a RESUME any more. */
 void reconnect_check(struct reconnect *reconnect);

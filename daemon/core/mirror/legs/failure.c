@@ -15,12 +15,15 @@
 #define SECTOR_RELOAD_NS   (50 * NS_PER_MS)	/* between reloads after a sector that is bad on both legs */
 #define DIVERTED_RELOAD_NS (10 * CORE_NS_PER_S) /* between reloads after errors that a retry has cured */
 #define PROBE_NS	   (2 * CORE_NS_PER_S) /* a failed leg stays while a read of the other one is younger */
+#define CONFLICT_NS                                                                                          \
+	(30 * CORE_NS_PER_S) /* until a leg with a reservation conflict is failed like any other */
 
 struct failure {
 	const struct context *context;
 	struct devices *devices;
 	struct read_repair *read_repair;
-	bool has_read_error; /* at the previous look */
+	uint64_t probe_ns[LEGS]; /* see may_be_fenced(); 0: not begun */
+	bool has_read_error;	 /* at the previous look */
 };
 
 struct failure *failure_new(const struct context *context, struct devices *devices,
@@ -64,7 +67,27 @@ static bool leg_is_being_probed(const struct context *context, unsigned leg)
 	       !context_is_due(context, begun_ns + PROBE_NS);
 }
 
-void failure_request_change(const struct failure *failure)
+/*
+ * A fence agent revokes this node's reservations one disk after the other, and the first must not be failed meanwhile. The kernel
+ * does not say why a write has failed, so the daemon writes its slot header to find out.
+ */
+static bool may_be_fenced(struct failure *failure, unsigned leg)
+{
+	const struct context *context = failure->context;
+
+	if (disks_has_conflict(context, leg))
+		return !context_is_due(context, disks_get(context, leg)->conflict_since_ns + CONFLICT_NS);
+	if (!devices_leg_fails_writes(failure->devices, leg) || disks_get(context, leg)->handle == 0)
+		return false;
+	if (failure->probe_ns[leg] == 0) {
+		failure->probe_ns[leg] = context->host->now_ns;
+		area_header_changed(context->area);
+	}
+	return context->area->tried_ns < failure->probe_ns[leg] &&
+	       !context_is_due(context, failure->probe_ns[leg] + PROBE_NS);
+}
+
+void failure_request_change(struct failure *failure)
 {
 	const struct context *context = failure->context;
 	const struct leg_change *request = change_request(context);
@@ -75,8 +98,12 @@ void failure_request_change(const struct failure *failure)
 					       .state = LEG_OUT,
 					       .disk = context->label.legs[leg].disk};
 
-		if (!leg_has_failed(failure, leg) || leg_has_failed(failure, 1 - leg) ||
-		    !rules_allow(context, &out) || leg_is_being_probed(context, 1 - leg))
+		if (!leg_has_failed(failure, leg)) {
+			failure->probe_ns[leg] = 0;
+			continue;
+		}
+		if (leg_has_failed(failure, 1 - leg) || !rules_allow(context, &out) ||
+		    may_be_fenced(failure, leg) || leg_is_being_probed(context, 1 - leg))
 			continue;
 		if (request->wanted && (request->leg != leg || request->state != LEG_OUT))
 			change_end(context,

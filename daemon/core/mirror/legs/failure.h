@@ -11,7 +11,7 @@ struct failure *failure_new(const struct context *context, struct devices *devic
 void failure_free(struct failure *failure);
 
 /* Request to fail a leg that does not work here, if the other one does. This replaces any other request. */
-void failure_request_change(const struct failure *failure);
+void failure_request_change(struct failure *failure);
 
 /* Handle the errors in the kernel's status. `requests_wait` if a request of the kernel is unanswered. */
 bool failure_handle_errors(struct failure *failure, bool requests_wait);

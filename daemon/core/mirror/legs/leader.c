@@ -45,11 +45,12 @@ struct leader {
 	const struct follow *follow;
 	struct grow *grow;
 	struct rebuild_check *check;
+	const struct survivor *survivor;
 	struct machine state;
 };
 
 struct leader *leg_leader_new(const struct context *context, const struct follow *follow, struct grow *grow,
-			      struct rebuild_check *check)
+			      struct rebuild_check *check, const struct survivor *survivor)
 {
 	struct leader *leader = memory_new(sizeof(*leader));
 
@@ -57,6 +58,7 @@ struct leader *leg_leader_new(const struct context *context, const struct follow
 				  .follow = follow,
 				  .grow = grow,
 				  .check = check,
+				  .survivor = survivor,
 				  .state.states = STATES};
 	return leader;
 }
@@ -69,7 +71,9 @@ void leg_leader_free(struct leader *leader)
 bool leg_leader_is_eligible(const struct context *context)
 {
 	return context->host->now_ns >= superblock_blocked_until_ns(context) &&
-	       !context_label_is_old(context) && degraded_may_lead(context);
+	       !context_label_is_old(context) && degraded_may_lead(context) &&
+	       (disks_can_serve(context) || degraded_is_allowed(context) ||
+		!nodes_others_are_present(context));
 }
 
 static void move(struct leader *leader, enum leader_state next)
@@ -115,45 +119,67 @@ static bool abort_proposal(struct leader *leader, node_id_t missing)
 {
 	struct label next = leader->context->label;
 
-	log_mirror(leader->context, LOG_DEBUG, "node %u has not yet acknowledged the leg change: leg %u %s",
-		   missing, next.note.leg, leg_change_name(next.note.state));
+	if (missing != NODE_NONE)
+		log_mirror(leader->context, LOG_DEBUG,
+			   "node %u has not yet acknowledged the leg change: leg %u %s", missing,
+			   next.note.leg, leg_change_name(next.note.state));
 	next.note.wanted = false;
 	return write_superblock(leader, LEADER_ABORTING, &next);
 }
 
 /* --- deciding --- */
 
-/* A request that was made under the current superblock. A failure takes precedence. */
-static const struct leg_change *next_request(const struct context *context, bool only_failures)
+/* A failure takes precedence. */
+static const struct leg_change *next_request(const struct leader *leader, bool only_failures)
 {
+	const struct context *context = leader->context;
 	const struct leg_change *found = NULL;
 
-	for (node_id_t node = 1; node <= AREAS_MAX; node++) {
-		const struct said_mirror *said = context_said(context, node);
-
-		if (said == NULL || said->said.generation != context->label.generation ||
-		    !rules_allow(context, &said->said.wish))
-			continue;
-		if (said->said.wish.state == LEG_OUT)
-			return &said->said.wish;
-		if (!only_failures)
-			found = &said->said.wish;
-	}
+	if (rules_failure_request(context, 0) != NULL || rules_failure_request(context, 1) != NULL)
+		return survivor_choose_failure(leader->survivor);
+	for (node_id_t node = 1; node <= AREAS_MAX && !only_failures; node++)
+		if (rules_request_of(context, node) != NULL)
+			found = rules_request_of(context, node);
 	return found;
 }
 
-/* A failure replaces any other proposal, and is never aborted. */
+/* The surviving leg may already have the commit, so only `activate --degraded` can give it up. */
+static const struct leg_change *opposite_failure(const struct context *context)
+{
+	unsigned survivor = 1 - context->label.note.leg;
+
+	return degraded_is_allowed(context) && context_phase(context) == PHASE_ENTERING &&
+		       !disks_works(context, survivor) && !nodes_others_are_running(context)
+		   ? rules_failure_request(context, survivor)
+		   : NULL;
+}
+
+/* The source may get writes that the other leg lacks (hazard K2). If that lasts, the other leg needs a full resync instead. */
+static bool wait_for_reconnect(struct leader *leader)
+{
+	const struct context *context = leader->context;
+
+	if (!context_is_due(context, change_proposal_ns(context) + ABORT_NS))
+		return false;
+	area_add_all_dirt(context->area, context_regions(context));
+	return abort_proposal(leader, NODE_NONE);
+}
+
+/* A failure replaces any other proposal, and does not time out. */
 static bool collect(struct leader *leader)
 {
 	const struct context *context = leader->context;
 	bool is_failure = context->label.note.state == LEG_OUT;
-	const struct leg_change *urgent = is_failure ? NULL : next_request(context, true);
+	const struct leg_change *urgent = is_failure ? opposite_failure(context) : next_request(leader, true);
 	node_id_t missing;
 
 	if (urgent != NULL)
 		return propose(leader, urgent);
 	if (!follow_has_read_headers(leader->follow))
 		return false;
+	if (is_failure && context->label.note.leg == context->label.source &&
+	    peers_reconnect_open(context->peers))
+		return wait_for_reconnect(leader);
 	missing = rules_missing_node(context);
 	if (missing == NODE_NONE)
 		return commit(leader);
@@ -194,7 +220,7 @@ static bool start_work(struct leader *leader)
 	    (superblock_is_inherited(context) || grow_prepare_superblock(leader->grow, &next)))
 		return write_superblock(leader, LEADER_UPDATING, &next);
 	/* Writes wait during a proposal. With an unreachable node that may take long, and only a failure is worth it. */
-	request = next_request(context, nodes_unreachable(context, 1) != NODE_NONE);
+	request = next_request(leader, nodes_unreachable(context, 1) != NODE_NONE);
 	if (request != NULL)
 		return propose(leader, request);
 	for (unsigned leg = 0; leg < LEGS; leg++)

@@ -11,9 +11,10 @@
 #include "daemon/core/mirror/legs/follow.h"
 #include "daemon/core/mirror/legs/grow.h"
 #include "daemon/core/mirror/legs/rebuild_check.h"
+#include "daemon/core/mirror/legs/survivor.h"
 
 struct leader *leg_leader_new(const struct context *context, const struct follow *follow, struct grow *grow,
-			      struct rebuild_check *check);
+			      struct rebuild_check *check, const struct survivor *survivor);
 void leg_leader_free(struct leader *leader);
 
 /* This node could lead, if it is the lowest that can. */

@@ -96,7 +96,15 @@ void leg_request_check(const struct context *context)
 	if (request->wanted && !rules_allow(context, request))
 		change_end(context,
 			   "the requested leg change is no longer possible. Next: mirrorlogctl status");
-	if (request->wanted && change_has_command(context) && !context->label.note.wanted &&
-	    source_is_needed(context, request))
+	if (!request->wanted || !change_has_command(context) || context->label.note.wanted)
+		return;
+	if (request->state == LEG_OUT && disks_works(context, request->leg) &&
+	    other_leg_is_failing(context, request->leg))
+		change_end(context,
+			   effect_text(&context->host->effects,
+				       "leg %u of %s is needed, because the other one has just failed. Next: "
+				       "mirrorlogctl status",
+				       request->leg, context->name));
+	else if (source_is_needed(context, request))
 		change_end(context, source_is_needed_text(context, request));
 }

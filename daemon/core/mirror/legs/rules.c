@@ -30,6 +30,27 @@ bool rules_allow(const struct context *context, const struct leg_change *change)
 	return false;
 }
 
+const struct leg_change *rules_request_of(const struct context *context, node_id_t node)
+{
+	const struct said_mirror *said = context_said(context, node);
+
+	if (said == NULL || said->said.generation != context->label.generation ||
+	    !rules_allow(context, &said->said.wish))
+		return NULL;
+	return &said->said.wish;
+}
+
+const struct leg_change *rules_failure_request(const struct context *context, unsigned leg)
+{
+	for (node_id_t node = 1; node <= AREAS_MAX; node++) {
+		const struct leg_change *request = rules_request_of(context, node);
+
+		if (request != NULL && request->state == LEG_OUT && request->leg == leg)
+			return request;
+	}
+	return NULL;
+}
+
 bool rules_resync_is_pending(const struct context *context)
 {
 	for (node_id_t node = 1; node <= AREAS_MAX; node++) {

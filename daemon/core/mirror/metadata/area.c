@@ -229,6 +229,7 @@ bool area_write(struct area *area, struct host *host, const struct label *label,
 		return false;
 	if (from->header) {
 		area->writing.header = true;
+		area->header_version = area->version;
 		from->header = false;
 		taken = 1;
 	}
@@ -269,6 +270,7 @@ bool area_write(struct area *area, struct host *host, const struct label *label,
 void area_written(struct area *area, const struct host *host, bool reached, bool durable)
 {
 	area->in_round = false;
+	area->tried_ns = area->round_ns;
 	if (durable) {
 		area->durable = area->round_version;
 	} else {

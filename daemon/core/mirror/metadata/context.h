@@ -39,9 +39,10 @@ enum devices_state {
 
 struct context {
 	struct host *host;
-	node_id_t node;	 /* this node */
-	uint32_t number; /* identifies the mirror in I/O tokens, and is never reused */
-	bool inherited;	 /* from a previous daemon */
+	node_id_t node;	    /* this node */
+	uint32_t number;    /* identifies the mirror in I/O tokens, and is never reused */
+	bool inherited;	    /* from a previous daemon */
+	bool leg_ran[LEGS]; /* under that daemon; see struct standing_mirror */
 	uint64_t *wake_ns;
 
 	/* Owner: search.c. */

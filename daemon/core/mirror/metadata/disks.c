@@ -42,8 +42,11 @@ void disks_assign(const struct context *context, unsigned leg, const struct foun
 		  const struct uuid *id, enum disk_fault_kind fault)
 {
 	struct leg_disk *disk = disk_of(context, leg);
+	bool same = uuid_equal(&disk->id, id);
 
-	*disk = (struct leg_disk){.handle = fault == DISK_INTACT ? found->disk : 0,
+	*disk = (struct leg_disk){.conflict_since_ns = same ? disk->conflict_since_ns : 0,
+				  .conflict_ns = same ? disk->conflict_ns : 0,
+				  .handle = fault == DISK_INTACT ? found->disk : 0,
 				  .major = found->major,
 				  .minor = found->minor,
 				  .size_bytes = found->size_bytes,
@@ -167,6 +170,27 @@ void disks_fail(const struct context *context, unsigned leg, const char *what)
 		other->broken_until_ns = disk->broken_until_ns;
 }
 
+bool disks_has_conflict(const struct context *context, unsigned leg)
+{
+	const struct leg_disk *disk = disk_of(context, leg);
+
+	return disk->conflict_ns != 0 && context->host->now_ns < disk->conflict_ns + BROKEN_NS;
+}
+
+void disks_note_conflict(const struct context *context, unsigned leg)
+{
+	struct leg_disk *disk = disk_of(context, leg);
+
+	if (context->label.legs[leg].state == LEG_OUT)
+		return;
+	disk->failure = "reservation conflict: this node is fenced, or its key is not registered";
+	if (!disks_has_conflict(context, leg)) {
+		disk->conflict_since_ns = context->host->now_ns;
+		log_mirror(context, LOG_ERR, "leg %u (%s): %s", leg, disk->path, disk->failure);
+	}
+	disk->conflict_ns = context->host->now_ns;
+}
+
 void disks_fail_data_write(const struct context *context, unsigned leg, const char *what)
 {
 	if (context->label.legs[leg].state != LEG_GOOD || context->label.legs[1 - leg].state == LEG_GOOD) {
@@ -211,6 +235,11 @@ static bool is_readable(const struct context *context, unsigned leg)
 
 	return context->label.legs[leg].state == LEG_GOOD && disks_works(context, leg) &&
 	       !(proposal->wanted && proposal->leg == leg && proposal->state != LEG_GOOD);
+}
+
+bool disks_can_serve(const struct context *context)
+{
+	return is_readable(context, 0) || is_readable(context, 1);
 }
 
 static unsigned leg_to_read(const struct context *context)

@@ -11,9 +11,11 @@ struct leg_disk {
 	uint32_t major, minor;
 	uint64_t size_bytes;
 	struct uuid id;
-	char path[128];		       /* empty: not known, or the device is gone */
-	char wwid[WWID_BYTES];	       /* empty: not known, or the disk has none */
-	uint64_t broken_until_ns;      /* I/O has failed on it recently */
+	char path[128];		  /* empty: not known, or the device is gone */
+	char wwid[WWID_BYTES];	  /* empty: not known, or the disk has none */
+	uint64_t broken_until_ns; /* I/O has failed on it recently */
+	uint64_t conflict_since_ns,
+	    conflict_ns;	       /* the first and last of a series of reservation conflicts; 0: none */
 	const char *failure;	       /* the first one since the leg was last in use; NULL: none */
 	enum disk_fault_kind rejected; /* by the heartbeat check */
 	bool mapped; /* the kernel may use it: it has passed that check, or a leg device already had it */
@@ -52,6 +54,12 @@ bool disks_all_work(const struct context *context);
 /* No in-sync leg works, so none can be failed. */
 bool disks_lack_data(const struct context *context);
 
+/* Some in-sync leg works, and no proposal takes it away. */
+bool disks_can_serve(const struct context *context);
+
+/* The disk has recently refused I/O of this node because of a persistent reservation. */
+bool disks_has_conflict(const struct context *context, unsigned leg);
+
 /* The disk was smaller than the mirror at the last search. */
 bool disks_is_too_small(const struct context *context, unsigned leg);
 
@@ -63,6 +71,9 @@ bool disks_data_is_rejected(const struct context *context);
 
 /* I/O has failed on the leg. `what` must be a static text. */
 void disks_fail(const struct context *context, unsigned leg, const char *what);
+
+/* Call it before disks_fail() if the error was a reservation conflict. */
+void disks_note_conflict(const struct context *context, unsigned leg);
 
 /* A write of the kernel has failed. The last in-sync leg may still take other writes, as a thin LUN with a full pool does, so a
  * read decides whether it works. */
@@ -108,6 +119,8 @@ enum purpose {
 	FOR_COPY,
 	FOR_COPY_FLUSH,
 	FOR_VISIBILITY,
+	FOR_SURVIVOR_FLUSH_0,
+	FOR_SURVIVOR_FLUSH_1,
 };
 
 #define TOKEN_MIRROR(token)  ((token) >> 32)

@@ -19,14 +19,21 @@ void flush_free(struct flush *flush)
 	free(flush);
 }
 
+static struct effect *add_flush(const struct context *context, enum purpose purpose)
+{
+	assert(!flush_is_pending(context, purpose));
+	context->flush->pending |= UINT32_C(1) << purpose;
+	return effect_add(&context->host->effects, EFFECT_FLUSH, disks_token(context, purpose));
+}
+
 void flush_begin(const struct context *context, enum purpose purpose)
 {
-	struct effect *effect = effect_add(&context->host->effects, EFFECT_FLUSH,
-					   disks_token(context, purpose));
+	disks_in_use(context, add_flush(context, purpose)->disks);
+}
 
-	assert(!flush_is_pending(context, purpose));
-	disks_in_use(context, effect->disks);
-	context->flush->pending |= UINT32_C(1) << purpose;
+void flush_begin_leg(const struct context *context, enum purpose purpose, unsigned leg)
+{
+	add_flush(context, purpose)->disks[leg] = disks_get(context, leg)->handle;
 }
 
 bool flush_ended(const struct context *context, enum purpose purpose, const int errors[LEGS])

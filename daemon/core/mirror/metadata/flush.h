@@ -11,6 +11,9 @@ void flush_free(struct flush *flush);
 /* Flush every leg that is not out. At most one flush for each purpose is in flight. */
 void flush_begin(const struct context *context, enum purpose purpose);
 
+/* The same for one leg, whose disk must be open. */
+void flush_begin_leg(const struct context *context, enum purpose purpose, unsigned leg);
+
 /* Records the failures. Returns true if there was none. */
 bool flush_ended(const struct context *context, enum purpose purpose, const int errors[LEGS]);
 

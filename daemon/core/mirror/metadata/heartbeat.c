@@ -155,6 +155,11 @@ uint64_t heartbeat_pending_ns(const struct context *context, unsigned leg)
 		   : 0;
 }
 
+bool heartbeat_is_writing(const struct context *context, unsigned leg)
+{
+	return context->heartbeat->legs[leg].write_token != 0;
+}
+
 /* --- rounds --- */
 
 static bool is_out_or_leaving(const struct label *label, unsigned leg)

@@ -38,6 +38,9 @@ bool heartbeat_is_verified(const struct context *context, unsigned leg);
 /* For how long the disk has not answered a read or write; 0 only if none is pending. */
 uint64_t heartbeat_pending_ns(const struct context *context, unsigned leg);
 
+/* A write is in flight, even if its disk was closed since. */
+bool heartbeat_is_writing(const struct context *context, unsigned leg);
+
 /* --- heartbeats --- */
 
 /* Begin or end with two heartbeats in a row. The second carries the receipts for the first. */

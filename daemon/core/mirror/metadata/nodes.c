@@ -83,6 +83,53 @@ bool nodes_others_are_present(const struct context *context)
 	return false;
 }
 
+bool nodes_others_are_running(const struct context *context)
+{
+	for (node_id_t node = 1; node <= AREAS_MAX; node++) {
+		const struct said_mirror *said = context_said(context, node);
+
+		if (node != context->node && said != NULL && said->said.role > MEMBER_STOPPED_CAN_LEAD)
+			return true;
+	}
+	return false;
+}
+
+bool nodes_others_can_serve(const struct context *context)
+{
+	for (node_id_t node = 1; node <= AREAS_MAX; node++) {
+		const struct said_mirror *said = context_said(context, node);
+
+		if (node != context->node && said != NULL && said->said.role == MEMBER_CAN_LEAD &&
+		    said->said.generation >= context->said->generation)
+			return true;
+	}
+	return false;
+}
+
+bool nodes_stopped_one_would_lead(const struct context *context)
+{
+	for (node_id_t node = 1; node <= AREAS_MAX; node++) {
+		const struct said_mirror *said = context_said(context, node);
+
+		if (said != NULL && said->said.role == MEMBER_STOPPED_CAN_LEAD)
+			return true;
+	}
+	return false;
+}
+
+uint64_t nodes_check_view(const struct context *context)
+{
+	area_header_changed(context->area);
+	return context->area->version;
+}
+
+bool nodes_view_is_checked(const struct context *context, uint64_t ticket)
+{
+	const struct said_mirror *own = context_said(context, context->node);
+
+	return own != NULL && own->said.stamp >= ticket;
+}
+
 node_id_t nodes_locking(const struct context *context, struct window window)
 {
 	for (node_id_t node = 1; node <= AREAS_MAX; node++)

@@ -32,6 +32,22 @@ bool nodes_self_is_declared_dead(const struct context *context);
 /* Another member has broadcast that it uses the mirror. */
 bool nodes_others_are_present(const struct context *context);
 
+/* Another member has not stopped, so it writes or may write again. */
+bool nodes_others_are_running(const struct context *context);
+
+/* Such a member uses the newest superblock, and reaches a leg that has all data. */
+bool nodes_others_can_serve(const struct context *context);
+
+/* A member that is deactivating the mirror, or that was told to give up a disk, waits to lead a leg change. */
+bool nodes_stopped_one_would_lead(const struct context *context);
+
+/*
+ * Corosync takes seconds to notice that a member is lost, and delivers nothing meanwhile. So the view is current only when a new
+ * report of this node has come back. The first function sends one, and returns the ticket for the second.
+ */
+uint64_t nodes_check_view(const struct context *context);
+bool nodes_view_is_checked(const struct context *context, uint64_t ticket);
+
 /* Another node whose range lock overlaps the window; NODE_NONE if there is none. */
 node_id_t nodes_locking(const struct context *context, struct window window);
 

@@ -3,6 +3,7 @@
 
 #include "common/disk_name.h"
 #include "daemon/core/mirror/metadata/degraded.h"
+#include "daemon/core/mirror/metadata/disks.h"
 
 static const struct uuid *own_id(const struct labelled *disk)
 {
@@ -141,6 +142,15 @@ static bool superblock_is_confirmed(const struct context *context)
 	return false;
 }
 
+/*
+ * No leg changes without the consent of an active node, which suspends that leg or the whole mirror before it consents. So the leg
+ * that its kernel still uses has all data, whatever the missing disk records.
+ */
+static bool devices_confirm_leg(const struct context *context, unsigned leg)
+{
+	return context->leg_ran[leg] && disks_get(context, leg)->mapped;
+}
+
 const char *selection_check_missing(const struct context *context, unsigned leg, bool rejected)
 {
 	const struct label *label = &context->label;
@@ -150,7 +160,8 @@ const char *selection_check_missing(const struct context *context, unsigned leg,
 	char id[UUID_TEXT_BYTES];
 
 	if (other_suffices &&
-	    (degraded_is_allowed(context) || (context->inherited && superblock_is_confirmed(context))))
+	    (degraded_is_allowed(context) || (context->inherited && superblock_is_confirmed(context)) ||
+	     (!rejected && devices_confirm_leg(context, 1 - leg))))
 		return NULL;
 	if (rejected)
 		return screening_refusal(context, leg, other_suffices);

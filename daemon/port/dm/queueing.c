@@ -1,0 +1,94 @@
+/* SPDX-License-Identifier: GPL-2.0-or-later */
+#include "daemon/port/dm/queueing.h"
+
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+#include <sys/queue.h>
+#include <sys/sysmacros.h>
+
+#include "daemon/port/dm/helper.h"
+#include "daemon/port/system/log.h"
+#include "daemon/port/system/sysfs.h"
+
+#define MULTIPATH_UUID_PREFIX "mpath-"
+#define MAP_NAME_BYTES	      128
+
+struct map_job {
+	LIST_ENTRY(map_job) entry;
+	struct helper *helper;
+	char mirror[MIRROR_NAME_BYTES], map[MAP_NAME_BYTES];
+};
+
+struct queueing {
+	struct port_config config;
+	LIST_HEAD(, map_job) jobs;
+};
+
+struct queueing *queueing_new(const struct port_config *config)
+{
+	struct queueing *queueing = port_alloc(sizeof(*queueing));
+
+	queueing->config = *config;
+	LIST_INIT(&queueing->jobs);
+	return queueing;
+}
+
+static void job_answered(void *context, const char *answer)
+{
+	struct map_job *job = context;
+	const char *text;
+
+	if (helper_error(answer, &text) != 0)
+		log_write(LOG_ERR, "%s: cannot change the queueing of %s: %.*s", job->mirror, job->map,
+			  (int)strcspn(text, "\n"), text);
+	else if (answer[0] != '\0')
+		log_write(LOG_WARNING,
+			  "%s: %s has no path, so the I/O that it had queued was failed (--hang-timeout)",
+			  job->mirror, job->map);
+	LIST_REMOVE(job, entry);
+	free(job);
+}
+
+/* A partition or a logical volume on a map has another prefix, and shares the map with other users. */
+static bool read_map_name(dev_t device, char ret_name[MAP_NAME_BYTES])
+{
+	char uuid[sizeof(MULTIPATH_UUID_PREFIX)];
+
+	return sysfs_read(device, "dm/uuid", uuid, sizeof(uuid)) &&
+	       strcmp(uuid, MULTIPATH_UUID_PREFIX) == 0 &&
+	       sysfs_read(device, "dm/name", ret_name, MAP_NAME_BYTES);
+}
+
+void queueing_perform(struct queueing *queueing, const struct effect *effect)
+{
+	char map[MAP_NAME_BYTES];
+	struct map_job *job;
+
+	if (!read_map_name(makedev(effect->queued.major, effect->queued.minor), map))
+		return;
+	LIST_FOREACH (job, &queueing->jobs, entry)
+		if (strcmp(job->map, map) == 0)
+			return;
+	job = port_alloc(sizeof(*job));
+	(void)snprintf(job->mirror, sizeof(job->mirror), "%s", effect->queued.name);
+	memcpy(job->map, map, sizeof(map));
+	LIST_INSERT_HEAD(&queueing->jobs, job, entry);
+	job->helper = helper_run(&queueing->config,
+				 &(struct helper_request){.arguments = {"fail-queued", job->map},
+							  .lock_fd = -1,
+							  .answered_fn = job_answered,
+							  .context = job});
+}
+
+void queueing_free(struct queueing *queueing)
+{
+	if (queueing == NULL)
+		return;
+	for (struct map_job *job = LIST_FIRST(&queueing->jobs), *next; job != NULL; job = next) {
+		next = LIST_NEXT(job, entry);
+		helper_forget(job->helper);
+		free(job);
+	}
+	free(queueing);
+}

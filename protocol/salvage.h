@@ -1,0 +1,25 @@
+/* SPDX-License-Identifier: GPL-2.0-or-later */
+/*
+ * Reads the metadata of a leg block by block, after a larger read has failed. Each unreadable block is replaced by the safest
+ * content that it could have:
+ *
+ *   a block of a bitmap   all regions are set
+ *   a slot header         a damaged one, which locks everything until it is rewritten or recovered (area.h)
+ *   a superblock's block  zeroes, if its node has never used this disk. Otherwise the read fails
+ */
+#ifndef PROTOCOL_SALVAGE_H
+#define PROTOCOL_SALVAGE_H
+
+#include "protocol/label.h"
+
+/* Reads one block. Returns 0 or a negative errno. */
+typedef int salvage_read_fn(void *context, uint64_t offset_bytes, uint8_t *ret_block);
+
+/* The disk is there, but cannot read what is stored at some place. */
+bool error_is_unreadable(int error);
+
+/* `scratch` is one block that `read_fn` can read into. Returns 0 or a negative errno. */
+int salvage_read(salvage_read_fn *read_fn, void *context, uint64_t offset_bytes, size_t size_bytes,
+		 uint8_t *ret_bytes, uint8_t *scratch);
+
+#endif

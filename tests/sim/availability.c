@@ -1,0 +1,138 @@
+/* SPDX-License-Identifier: GPL-2.0-or-later */
+/*
+ * Guarantee 9: once no new fault arrives, the I/O of a quorate node that reaches a complete leg resumes in a bounded time. The
+ * exceptions here are those of protocol/README.
+ */
+#include <string.h>
+
+#include "tests/sim/sim.h"
+
+#define RESUME_NS  (60 * SECOND) /* corosync, fencing, --hang-timeout and the leg change */
+#define BLOCKER_NS (90 * SECOND) /* --fence-timeout, corosync and fencing, for each node that is stuck */
+#define QUIET_NS   (20 * SECOND)
+
+static bool reaches(const struct sim *sim, const struct sim_disk *disk, unsigned node)
+{
+	return disk && !disk->wrong && !disk_is_broken(disk, node) &&
+	       !(disk->hung >> node & 1 && disk->hung_until_ns > sim->now_ns);
+}
+
+/* The leg is in sync, and no proposal takes it away. */
+static bool reaches_complete_leg(struct sim *sim, unsigned node, unsigned mirror)
+{
+	const struct label *label = truth_label(sim, mirror);
+
+	for (unsigned leg = 0; leg < LEGS; leg++)
+		if (label->legs[leg].state == LEG_GOOD &&
+		    !(label->note.wanted && label->note.leg == leg && label->note.state != LEG_GOOD) &&
+		    reaches(sim, truth_disk(sim, mirror, leg), node))
+			return true;
+	return false;
+}
+
+static bool runs(const struct sim *sim, const struct sim_node *node)
+{
+	return node->core && node->paused_until_ns <= sim->now_ns;
+}
+
+/* Nodes that may be unable to do their part, or to report that they have stopped. */
+static unsigned count_blockers(struct sim *sim, unsigned mirror)
+{
+	unsigned count = 0;
+
+	for (unsigned i = 1; i <= sim->node_count; i++)
+		count += sim->nodes[i].up &&
+			 (!runs(sim, &sim->nodes[i]) || !reaches_complete_leg(sim, i, mirror));
+	return count;
+}
+
+static struct status_mirror status_of(const struct sim *sim, unsigned node, unsigned mirror)
+{
+	struct core_status *status = core_status_new(sim->nodes[node].core, sim->now_ns);
+	struct status_mirror found = {.state = MIRROR_JOINING};
+
+	for (size_t i = 0; i < status->mirror_count; i++)
+		if (!strcmp(status->mirrors[i].name, sim->mirrors[mirror].name))
+			found = status->mirrors[i];
+	core_status_free(status);
+	return found;
+}
+
+/* A node that has stopped, or whose new daemon cannot vouch for its disk, needs an administrator. The status must say so. */
+static bool is_exception(struct sim *sim, unsigned node, unsigned mirror)
+{
+	struct status_mirror status = status_of(sim, node, mirror);
+	unsigned blockers = count_blockers(sim, mirror);
+
+	if (strstr(status.trouble.text, "--degraded") || strstr(status.trouble.help, "--degraded"))
+		return true;
+	if (!sim->fencing && strstr(status.trouble.help, "confirm-dead"))
+		return true;
+	return blockers > 0 && !group_can_expel(sim, node, blockers);
+}
+
+void availability_look(struct sim *sim, unsigned mirror)
+{
+	for (unsigned number = 1; number <= sim->node_count && sim->settling; number++) {
+		struct sim_node *node = &sim->nodes[number];
+
+		if (!runs(sim, node) || !node->ring || !node->ring->quorate ||
+		    !reaches_complete_leg(sim, number, mirror))
+			continue;
+		for (struct user_bio *bio = node->bios; bio < node->bios + SIM_BIOS; bio++) {
+			if (!bio->id || bio->mirror != mirror)
+				continue;
+			bio->stalled_ns += SECOND;
+			if (bio->stalled_ns <= RESUME_NS + (sim->node_count - 1) / 2 * BLOCKER_NS +
+						   (sim->two_node ? BLOCKER_NS : 0))
+				continue;
+			if (!is_exception(sim, number, mirror))
+				sim_fail(sim, 9, "node %u: I/O on %s does not resume: %s", number,
+					 sim->mirrors[mirror].name,
+					 status_of(sim, number, mirror).trouble.text);
+			bio->stalled_ns = 0;
+		}
+	}
+}
+
+static const char *obstacle(struct sim *sim, unsigned number, unsigned mirror)
+{
+	const struct sim_node *node = &sim->nodes[number];
+
+	for (const struct user_bio *bio = node->bios; bio < node->bios + SIM_BIOS; bio++)
+		if (bio->id && bio->begun_ns + QUIET_NS < sim->now_ns)
+			return "has I/O that waits";
+	if (node->devices[mirror].error_ns && node->devices[mirror].error_ns + QUIET_NS > sim->now_ns)
+		return "gets errors";
+	return status_of(sim, number, mirror).active && !truth_label(sim, mirror)->note.wanted
+		   ? NULL
+		   : "does not serve";
+}
+
+void availability_expect(struct sim *sim, uint32_t nodes)
+{
+	for (unsigned node = 1; node <= sim->node_count; node++) {
+		if (!(nodes >> node & 1))
+			continue;
+		if (!sim->nodes[node].core)
+			sim_fail(sim, 9, "node %u is down", node);
+		for (unsigned mirror = 0; mirror < sim->mirror_count; mirror++)
+			if (obstacle(sim, node, mirror))
+				sim_fail(sim, 9, "node %u %s: %s", node, obstacle(sim, node, mirror),
+					 status_of(sim, node, mirror).trouble.text);
+	}
+}
+
+void availability_expect_stopped(struct sim *sim, uint32_t nodes)
+{
+	for (unsigned node = 1; node <= sim->node_count; node++) {
+		struct status_mirror status;
+
+		if (!(nodes >> node & 1))
+			continue;
+		status = status_of(sim, node, 0);
+		if (status.active || !strstr(status.trouble.text, "mirrorlogctl"))
+			sim_fail(sim, 9, "node %u has not stopped with advice: %s", node,
+				 status.trouble.text);
+	}
+}

@@ -1,0 +1,256 @@
+/* SPDX-License-Identifier: GPL-2.0-or-later */
+/*
+ * Faults that last. When a run has come to rest, its users begin again, and one such fault strikes. A minority of the nodes and
+ * one leg are "far". The near nodes have quorum and a good leg, so they must be served in time, without errors and without an
+ * administrator. After five minutes everything returns, and the run ends as usual. README describes the kinds.
+ */
+#include <string.h>
+
+#include "tests/sim/sim.h"
+
+#define LASTS_NS (300 * SECOND)
+
+enum step { BEGINS, FAILS, HANGS, RETURNS, SPLITS, STICKS, RESTARTS, DIES, ENDS };
+
+struct lasting_kind {
+	const char *name;
+	void (*begin)(struct sim *sim);
+	uint64_t pause_s;   /* the longest wait on a near node */
+	uint64_t blocker_s; /* more for each far node */
+	bool gives_errors, needs_admin;
+};
+
+static void plan(struct sim *sim, uint64_t delay_ns, enum step step, unsigned leg, uint32_t nodes)
+{
+	struct sim_event *event = sim_plan(sim, SIM_LASTING, 0, delay_ns);
+
+	event->a = step;
+	event->b = leg;
+	event->c = nodes;
+}
+
+/* --- the kinds --- */
+
+static void cut_storage(struct sim *sim, enum step how)
+{
+	plan(sim, 0, how, 1 - sim->lasting.leg, sim->lasting.near);
+	plan(sim, 0, how, sim->lasting.leg, sim->lasting.far);
+}
+
+static void site_queue(struct sim *sim)
+{
+	plan(sim, 0, SPLITS, 0, sim->lasting.far);
+	cut_storage(sim, HANGS);
+}
+
+static void site(struct sim *sim)
+{
+	site_queue(sim);
+	for (unsigned node = 1; node <= sim->node_count; node++)
+		plan(sim, sim_below(sim, 25 * SECOND), FAILS,
+		     sim->lasting.near >> node & 1 ? 1 - sim->lasting.leg : sim->lasting.leg,
+		     UINT32_C(1) << node);
+}
+
+static void site_skew(struct sim *sim)
+{
+	cut_storage(sim, FAILS);
+	plan(sim, sim_below(sim, sim_chance(sim, 50) ? 100 * MS : 4 * SECOND), SPLITS, 0, sim->lasting.far);
+}
+
+static void site_late(struct sim *sim)
+{
+	cut_storage(sim, FAILS);
+	plan(sim, sim_between(sim, 4 * SECOND, 12 * SECOND), SPLITS, 0, sim->lasting.far);
+}
+
+static void site_restart(struct sim *sim)
+{
+	cut_storage(sim, FAILS);
+	plan(sim, 0, SPLITS, 0, sim->lasting.far);
+	plan(sim, sim_below(sim, 20 * SECOND), RESTARTS, 0, sim->lasting.near);
+}
+
+static void storage(struct sim *sim)
+{
+	cut_storage(sim, FAILS);
+}
+
+static void array_queue(struct sim *sim)
+{
+	plan(sim, 0, HANGS, 1 - sim->lasting.leg, UINT32_MAX);
+}
+
+static void blink(struct sim *sim)
+{
+	plan(sim, 0, FAILS, 1 - sim->lasting.leg, UINT32_MAX);
+	plan(sim, sim_below(sim, 100 * MS), FAILS, sim->lasting.leg, UINT32_MAX);
+	plan(sim, sim_between(sim, 6 * SECOND, 30 * SECOND), RETURNS, sim->lasting.leg, 0);
+}
+
+static void stuck(struct sim *sim)
+{
+	plan(sim, 0, STICKS, sim->lasting.leg, sim->lasting.far);
+	plan(sim, 0, FAILS, 1 - sim->lasting.leg, UINT32_MAX);
+}
+
+static void survivor_lost(struct sim *sim)
+{
+	uint64_t delay_ns = sim_below(sim, 20 * MS);
+
+	for (unsigned mirror = 0; mirror < sim->mirror_count; mirror++)
+		admin_change(sim, 1, mirror, sim->lasting.leg, LEG_OUT);
+	plan(sim, delay_ns, FAILS, 1 - sim->lasting.leg, UINT32_MAX);
+	plan(sim, delay_ns, DIES, 0, sim->lasting.far);
+}
+
+static const struct lasting_kind KINDS[] = {
+    {.name = "site", .begin = site, .pause_s = 60},
+    {.name = "site-skew", .begin = site_skew, .pause_s = 60},
+    {.name = "site-late", .begin = site_late, .pause_s = 60},
+    {.name = "site-queue", .begin = site_queue, .pause_s = 70},
+    {.name = "site-restart", .begin = site_restart, .pause_s = 70},
+    {.name = "storage", .begin = storage, .pause_s = 40, .blocker_s = 100},
+    {.name = "array-queue", .begin = array_queue, .pause_s = 60},
+    {.name = "blink", .begin = blink, .pause_s = 90, .gives_errors = true},
+    {.name = "stuck", .begin = stuck, .pause_s = 20, .blocker_s = 100},
+    {.name = "survivor-lost",
+     .begin = survivor_lost,
+     .pause_s = 120,
+     .gives_errors = true,
+     .needs_admin = true},
+};
+
+const struct lasting_kind *lasting_find(const char *name)
+{
+	for (size_t i = 0; i < sizeof(KINDS) / sizeof(KINDS[0]); i++)
+		if (!strcmp(KINDS[i].name, name))
+			return &KINDS[i];
+	return NULL;
+}
+
+/* --- judging --- */
+
+/* The other leg may have won before the fault struck. It then has writes that the near one lacks. */
+static bool near_leg_is_complete(struct sim *sim)
+{
+	for (unsigned mirror = 0; mirror < sim->mirror_count; mirror++)
+		if (truth_label(sim, mirror)->legs[sim->lasting.leg].state != LEG_GOOD)
+			return false;
+	return true;
+}
+
+bool lasting_needs_admin(const struct sim *sim)
+{
+	return sim->lasting.stage == LASTING_NOW && sim->options.lasting->needs_admin &&
+	       sim->lasting.accepts_leg;
+}
+
+void lasting_bio_done(struct sim *sim, unsigned node, const struct user_bio *bio, int error)
+{
+	const struct lasting_kind *kind = sim->options.lasting;
+	uint64_t waited_ns = sim->now_ns - bio->begun_ns;
+
+	if (sim->lasting.stage != LASTING_NOW || !(sim->lasting.near >> node & 1))
+		return;
+	if (waited_ns >
+	    (kind->pause_s + kind->blocker_s * (unsigned)__builtin_popcount(sim->lasting.far)) * SECOND)
+		sim_fail(sim, 9, "node %u: request %llu has waited for %llu s", node,
+			 (unsigned long long)bio->id, (unsigned long long)(waited_ns / SECOND));
+	if (error && bio->type != KERNEL_DISCARD && !kind->gives_errors)
+		sim_fail(sim, 9, "node %u: request %llu fails", node, (unsigned long long)bio->id);
+}
+
+/* --- the course --- */
+
+void lasting_begin(struct sim *sim)
+{
+	struct lasting *lasting = &sim->lasting;
+	uint64_t delay_ns = sim_between(sim, SECOND, 2 * SECOND);
+
+	lasting->stage = LASTING_NOW;
+	lasting->begun_ns = sim->now_ns + delay_ns;
+	lasting->leg = (unsigned)sim_below(sim, LEGS);
+	while ((unsigned)__builtin_popcount(lasting->far) < (sim->node_count - 1) / 2)
+		lasting->far |= UINT32_C(1) << sim_between(sim, 1, sim->node_count);
+	lasting->near = ((UINT32_C(2) << sim->node_count) - 2) & ~lasting->far;
+	sim->token_ns = sim_between(sim, SECOND, 8 * SECOND);
+	sim->users_until_ns = lasting->begun_ns + LASTS_NS;
+	for (unsigned node = 1; node <= sim->node_count; node++) {
+		sim->nodes[node].pace_ns = sim_between(sim, 20 * MS, 200 * MS);
+		sim_plan(sim, SIM_USER, node, 0);
+	}
+	plan(sim, delay_ns, BEGINS, 0, 0);
+	plan(sim, delay_ns + LASTS_NS, ENDS, 0, 0);
+}
+
+static void change_disks(struct sim *sim, enum step step, unsigned leg, uint32_t nodes)
+{
+	for (unsigned mirror = 0; mirror < sim->mirror_count; mirror++) {
+		struct sim_disk *disk = truth_disk(sim, mirror, leg);
+
+		if (step == HANGS) {
+			fault_hang(sim, disk->number, nodes);
+			continue;
+		}
+		disk->hung &= ~nodes;
+		fault_disk(sim, disk->number, step == FAILS ? disk->broken | nodes : 0);
+	}
+}
+
+static void restart_daemon(struct sim *sim, unsigned node)
+{
+	host_daemon_kill(sim, node);
+	sim_plan(sim, SIM_DAEMON_START, node, sim_between(sim, 100 * MS, 3 * SECOND));
+}
+
+static void strike_node(struct sim *sim, enum step step, unsigned node)
+{
+	if (step == DIES) {
+		host_die(sim, node);
+		sim_plan(sim, SIM_NODE_BOOT, node, LASTS_NS);
+	} else if (step == RESTARTS) {
+		restart_daemon(sim, node);
+	} else if (sim_chance(sim, 40)) {
+		sim->nodes[node].paused_until_ns = sim->now_ns + LASTS_NS;
+	} else if (sim_chance(sim, 30)) {
+		host_daemon_kill(sim, node);
+		sim_plan(sim, SIM_DAEMON_START, node, LASTS_NS);
+	} else {
+		change_disks(sim, FAILS, sim->lasting.leg, UINT32_C(1) << node);
+		restart_daemon(sim, node);
+	}
+}
+
+static void end(struct sim *sim)
+{
+	if (!sim->options.lasting->needs_admin || sim->lasting.accepts_leg)
+		availability_expect(sim, sim->lasting.near);
+	sim->lasting.stage = LASTING_OVER;
+	for (unsigned i = 1; i <= SIM_DISKS; i++)
+		if (sim->disks[i].hung_until_ns == NEVER)
+			sim->disks[i].hung_until_ns = sim->now_ns;
+	fault_end(sim);
+}
+
+void lasting_event(struct sim *sim, const struct sim_event *event)
+{
+	enum step step = (enum step)event->a;
+
+	switch (step) {
+	case BEGINS: sim->options.lasting->begin(sim); break;
+	case FAILS:
+	case HANGS:
+	case RETURNS: change_disks(sim, step, (unsigned)event->b, (uint32_t)event->c); break;
+	case SPLITS: fault_split(sim, (uint32_t)event->c); break;
+	case STICKS:
+	case RESTARTS:
+	case DIES:
+		for (unsigned node = 1; node <= sim->node_count; node++)
+			if (event->c >> node & 1)
+				strike_node(sim, step, node);
+		sim->lasting.accepts_leg = step == DIES && near_leg_is_complete(sim);
+		break;
+	case ENDS: end(sim); break;
+	}
+}
