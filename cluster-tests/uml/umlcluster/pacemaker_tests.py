@@ -40,8 +40,14 @@ def leg_is_lost(managed):
                lambda: managed.crm_mon().count("leg-out") == len(managed.nodes), CHANGE_SECONDS)  # fmt: skip
     managed.step("a disk is dead")
     on_each(lambda node: managed.mirror.disk_mend(node, "leg1"), managed.nodes)
+    runs = [managed.load.runs[node] for node in managed.nodes]
     managed.mirror.tell(managed.nodes[0], "re-add", "data", "1")
     managed.good_wait()
+    wait_until("crm_mon no longer shows the degraded state", lambda: "leg-out" not in managed.crm_mon(), CHANGE_SECONDS)
+    managed.load.progress_wait(managed.nodes)
+    if runs != [managed.load.runs[node] for node in managed.nodes]:
+        raise checks.CheckError("the writers were restarted")
+    managed.step("the disk is back")
 
 
 def daemon_is_killed(managed, victim):
@@ -137,6 +143,33 @@ def pacemaker_power_cut(lab):
     managed.boot(*managed.nodes)
     managed.load.progress_wait(managed.nodes)
     managed.step("power is back")
+    managed.end()
+
+
+@test
+def pacemaker_late_array(lab):
+    """A node starts the mirror by itself when a disk arrives after the start has failed. One that loses the last disk is fenced."""
+    managed = Managed(lab)
+    managed.good_wait()
+    managed.allowed = DISK_BROKEN
+    late = managed.nodes[-1]
+    managed.attribute(late, "standby", "on")
+    managed.running_wait([late], ())
+    managed.apply("pcs resource update data op start timeout=30s")
+    managed.mirror.disk_break(late, "leg1")
+    managed.attribute(late, "standby", "off")
+    wait_until("the start has failed", lambda: "is missing" in managed.crm_mon(), CHANGE_SECONDS)
+    managed.mirror.disk_mend(late, "leg1")
+    managed.running_wait(managed.nodes)
+    managed.step("the late disk is there")
+
+    cut = time.time()
+    on_each(lambda node: managed.mirror.disk_break(node, "leg0" if node is late else "leg1"), managed.nodes)
+    fenced = managed.fenced_wait(late, cut)
+    managed.load.dead(late)
+    managed.in_time(f"the storage link was cut, and {late.name} fenced after {fenced - cut:.0f} s", cut, FAILOVER_SECONDS)
+    on_each(lambda node: managed.mirror.disk_mend(node, "leg1"), managed.alive)
+    managed.mirror.tell(managed.nodes[0], "re-add", "data", "1")
     managed.end()
 
 
