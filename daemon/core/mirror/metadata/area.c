@@ -140,6 +140,12 @@ void area_header_changed(struct area *area)
 	area->urgent = true;
 }
 
+uint64_t area_new_version(struct area *area)
+{
+	area->version++;
+	return area_hurry(area);
+}
+
 void area_rewrite(struct area *area, uint64_t regions)
 {
 	blocks_add(&area->changed.marks, 0, regions);

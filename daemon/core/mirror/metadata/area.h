@@ -58,6 +58,7 @@ void area_unmark(struct area *area, const struct region_set *regions);
 void area_add_dirt(struct area *area, const struct region_set *regions);
 void area_add_all_dirt(struct area *area, uint64_t regions); /* of a mirror with so many regions */
 void area_header_changed(struct area *area);
+uint64_t area_new_version(struct area *area); /* without a change, so nothing is written for it */
 
 /* Lock a window to copy it; count 0: none. */
 void area_lock(struct area *area, struct window window);

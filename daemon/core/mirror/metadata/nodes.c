@@ -119,8 +119,7 @@ bool nodes_stopped_one_would_lead(const struct context *context)
 
 uint64_t nodes_check_view(const struct context *context)
 {
-	area_header_changed(context->area);
-	return context->area->version;
+	return area_new_version(context->area);
 }
 
 bool nodes_view_is_checked(const struct context *context, uint64_t ticket)
