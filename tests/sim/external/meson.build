@@ -1,8 +1,8 @@
 # SPDX-License-Identifier: GPL-2.0-or-later
 # The simulator for external tables; see README.
 external_world_lib = static_library('external_world',
-  'check.c', 'corosync.c', 'daemon.c', 'dlm.c', 'faults.c', 'host.c', 'io.c', 'lines.c', 'monitoring.c', 'owner.c', 'run.c',
-  'socket.c', 'storage.c', 'users.c', 'world.c', '../../../daemon/admin/diagnosis.c',
+  'check.c', 'corosync.c', 'daemon.c', 'dlm.c', 'faults.c', 'host.c', 'io.c', 'lasting.c', 'lines.c', 'monitoring.c', 'owner.c',
+  'run.c', 'socket.c', 'storage.c', 'users.c', 'world.c', '../../../daemon/admin/diagnosis.c',
   dependencies: [core_dep, kernel_model_dep])
 external_world_dep = declare_dependency(link_with: [external_world_lib, sim_shared_lib],
   dependencies: [core_dep, kernel_model_dep])
@@ -13,6 +13,7 @@ foreach faults : ['none', 'kill,slow', 'node,partition,power', 'leg,flush,log', 
   test('external tables: ' + faults, simulate_external, args: ['--seeds=1..200', '--faults=' + faults], suite: 'sim',
     timeout: 120)
 endforeach
+test('external tables: lasting faults', simulate_external, args: ['--seeds=1..200', '--lasting'], suite: 'sim', timeout: 300)
 test('external tables: a seed replays', find_program('../replay'), args: [simulate_external], suite: 'sim', timeout: 120)
 test('external mutants fit the tree', find_program('mutants/run'), args: ['--fit'], suite: 'unit')
 
