@@ -7,9 +7,10 @@
 
 #include "tests/sim/sim.h"
 
-#define RESUME_NS  (60 * SECOND) /* corosync, fencing, --hang-timeout and the leg change */
-#define BLOCKER_NS (90 * SECOND) /* --fence-timeout, corosync and fencing, for each node that is stuck */
-#define QUIET_NS   (20 * SECOND)
+#define RESUME_NS    (60 * SECOND) /* corosync, fencing, --hang-timeout and the leg change */
+#define BLOCKER_NS   (90 * SECOND) /* --fence-timeout, corosync and fencing, for each node that is stuck */
+#define QUIET_NS     (20 * SECOND)
+#define EXCEPTION_NS (10 * SECOND) /* how often to look for an exception; it may end before the bound does */
 
 static bool reaches(const struct sim *sim, const struct sim_disk *disk, unsigned node)
 {
@@ -83,14 +84,14 @@ void availability_look(struct sim *sim, unsigned mirror)
 			if (!bio->id || bio->mirror != mirror)
 				continue;
 			bio->stalled_ns += SECOND;
-			if (bio->stalled_ns <= RESUME_NS + (sim->node_count - 1) / 2 * BLOCKER_NS +
-						   (sim->two_node ? BLOCKER_NS : 0))
-				continue;
-			if (!is_exception(sim, number, mirror))
+			if (count_blockers(sim, mirror) > bio->blockers)
+				bio->blockers = count_blockers(sim, mirror);
+			if (bio->stalled_ns % EXCEPTION_NS == 0 && is_exception(sim, number, mirror))
+				bio->stalled_ns = 0;
+			if (bio->stalled_ns > RESUME_NS + bio->blockers * BLOCKER_NS)
 				sim_fail(sim, 9, "node %u: I/O on %s does not resume: %s", number,
 					 sim->mirrors[mirror].name,
 					 status_of(sim, number, mirror).trouble.text);
-			bio->stalled_ns = 0;
 		}
 	}
 }

@@ -281,6 +281,10 @@ void disk_kernel_io(struct sim *sim, unsigned node, const struct kernel_output *
 	io->watched = out->type == KERNEL_LEG_FLUSH ? -1
 						    : disk_watched(&sim->mirrors[mirror], out->leg.region);
 	sim_plan(sim, SIM_LEG, node, sim_latency(sim, sim_chance(sim, 3) ? 20 * MS : 200 * US))->data = io;
+	/* Judged when it is issued: nobody can call back a read that a slow disk holds. */
+	if (out->type == KERNEL_LEG_READ && out->leg.disk &&
+	    !disk_is_broken(&sim->disks[out->leg.disk], node))
+		wrong_disk_used(sim, node, &sim->disks[out->leg.disk], "reads data from");
 	if (out->type != KERNEL_LEG_WRITE || !out->leg.disk)
 		return;
 	check_write(sim, node, io->mirror, (unsigned)io->watched);
@@ -304,7 +308,6 @@ static int kernel_io_do(struct sim *sim, unsigned node, const struct kernel_io *
 		return -EIO;
 	switch (io->type) {
 	case KERNEL_LEG_READ:
-		wrong_disk_used(sim, node, disk, "reads data from");
 		sim->mirrors[io->mirror].expected[io->watched][io->leg.block].misread |= disk->wrong;
 		*ret_value = block->value;
 		break;

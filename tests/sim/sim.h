@@ -207,6 +207,7 @@ struct user_bio {
 	uint64_t visible_ns;	      /* from when the status must count its wait */
 	uint64_t begun_ns, waited_ns; /* while nothing excuses it */
 	uint64_t stalled_ns;	      /* while guarantee 9 applies */
+	unsigned blockers;	      /* the most nodes that were stuck at once while it stalled */
 };
 
 /* The devices of one mirror on one node, and the helper that changes them. */
