@@ -54,7 +54,7 @@ struct node {
 	region_t late;
 	uint32_t late_seq;
 	unsigned errors; /* that writers got */
-	bool leg_fails[LEGS], flush_fails[LEGS], sees_clone[LEGS];
+	bool leg_fails[LEGS], key_is_revoked[LEGS], flush_fails[LEGS], sees_clone[LEGS];
 	uint64_t watched[AREAS_MAX]; /* boots of which it asks whether they are dead; 0: none */
 	uint64_t probed[AREAS_MAX];  /* serial numbers of its probes; 0: none */
 	bool holds_lock;	     /* in DLM; it outlives the daemon */
@@ -279,6 +279,10 @@ static void do_write(struct small_cluster *cluster, node_id_t node, const struct
 			continue;
 		if (!leg_works(cluster, node_of(cluster, node), effect->disks[i])) {
 			event->io.errors[i] = -EIO;
+			continue;
+		}
+		if (node_of(cluster, node)->key_is_revoked[(effect->disks[i] - 1) % LEGS]) {
+			event->io.errors[i] = -EBADE;
 			continue;
 		}
 		for (size_t e = 0; e < effect->io.count; from += effect->io.extents[e++].size_bytes) {
@@ -873,7 +877,9 @@ void node_start(struct small_cluster *cluster, node_id_t id, bool booted)
 				     .alone = cluster->shape.alone,
 				     .window_bytes = 4 * REGION_BYTES,
 				     .linger_regions = cluster->shape.linger_regions,
-				     .widening_misses = cluster->shape.widening_misses};
+				     .widening_misses = cluster->shape.widening_misses,
+				     .hang_timeout_ns = cluster->shape.hang_timeout_ns,
+				     .fence_timeout_ns = cluster->shape.fence_timeout_ns};
 	unsigned mirrors = cluster->shape.mirrors;
 	struct standing_mirror *standing;
 	struct event *event;
@@ -1058,6 +1064,11 @@ void leg_fails(struct small_cluster *cluster, unsigned leg, node_id_t only, bool
 	for (node_id_t node = 1; node <= cluster->shape.nodes; node++)
 		if (only == NODE_NONE || only == node)
 			node_of(cluster, node)->leg_fails[leg] = fails;
+}
+
+void key_is_revoked(struct small_cluster *cluster, unsigned leg, node_id_t node)
+{
+	node_of(cluster, node)->key_is_revoked[leg] = true;
 }
 
 void leg_gets_other_name(struct small_cluster *cluster, unsigned leg)

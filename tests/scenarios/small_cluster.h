@@ -32,9 +32,10 @@ struct cluster_shape {
 	unsigned nodes, mirrors;
 	uint64_t regions;
 	bool clean;
-	bool alone;		  /* --cluster=none */
-	uint32_t linger_regions;  /* 0: the core decides */
-	uint32_t widening_misses; /* 0: the core decides */
+	bool alone;				    /* --cluster=none */
+	uint32_t linger_regions;		    /* 0: the core decides */
+	uint32_t widening_misses;		    /* 0: the core decides */
+	uint64_t hang_timeout_ns, fence_timeout_ns; /* as in struct core_config */
 };
 struct small_cluster *cluster_new_of(const struct cluster_shape *shape);
 void cluster_free(struct small_cluster *cluster);
@@ -80,6 +81,9 @@ struct answer table_comes_late(struct small_cluster *cluster, node_id_t node);
 
 /* Disks fail for one node, or (NODE_NONE) for all. */
 void leg_fails(struct small_cluster *cluster, unsigned leg, node_id_t node, bool fails);
+
+/* A SCSI reservation rejects the node's writes to that disk. Its reads still work. */
+void key_is_revoked(struct small_cluster *cluster, unsigned leg, node_id_t node);
 
 /* The kernel has removed the disk, which was away for long, and finds it again as another device. */
 void leg_gets_other_name(struct small_cluster *cluster, unsigned leg);

@@ -13,6 +13,7 @@ unit_tests = {
   'printable': common_dep,
   'rate': common_dep,
   'region_set': common_dep,
+  'salvage': protocol_dep,
   'table_plan': protocol_dep,
   'ulog': protocol_dep,
 }

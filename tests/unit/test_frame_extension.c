@@ -246,6 +246,26 @@ static void visibility_record_survives_round_trip(void **state)
 	expect_end(&reader);
 }
 
+static void survivor_record_survives_round_trip(void **state)
+{
+	const struct record_survivor sent = {.mirror = MIRROR,
+					     .generation = UINT64_C(0x100000041),
+					     .works = {false, true}};
+
+	(void)state;
+	frame_put(&frame, &(struct record){.type = RECORD_SURVIVOR, .survivor = sent});
+	/* Type 5, optional, 26 bytes. */
+	assert_memory_equal(frame.bytes + FRAME_HEADER_BYTES, "\x03mirrorlogd\x05\0\0\0\x1a\0", GONE_BYTES);
+	struct frame_reader reader = open_frame();
+	struct record_survivor received = expect_record(&reader, RECORD_SURVIVOR).survivor;
+
+	assert_true(uuid_equal(&received.mirror, &sent.mirror));
+	assert_int_equal(received.generation, sent.generation);
+	assert_false(received.works[0]);
+	assert_true(received.works[1]);
+	expect_end(&reader);
+}
+
 /* Release 938b367 reads the frame as GONE records. One with the UUID would tell it that the mirror was deactivated. */
 static void uuid_in_payload_yields_no_gone_record_for_it(void **state)
 {
@@ -281,6 +301,7 @@ int main(void)
 	    TEST(feature_needs_support_of_every_member),
 	    TEST(heartbeat_record_survives_round_trip),
 	    TEST(visibility_record_survives_round_trip),
+	    TEST(survivor_record_survives_round_trip),
 	    TEST(uuid_in_payload_yields_no_gone_record_for_it),
 	};
 

@@ -116,6 +116,19 @@ static void assert_all_refused(const char *const arguments[], const char *mentio
 		assert_refused(*arguments, mentions);
 }
 
+static void timeouts(void **state)
+{
+	struct options options;
+
+	(void)state;
+	assert_int_equal(PARSE(&options, "--hang-timeout=10", "--fence-timeout=0"), OPTIONS_RUN);
+	assert_int_equal(options.hang_timeout_ns, UINT64_C(10000000000));
+	assert_int_equal(options.fence_timeout_ns, UINT64_MAX);
+	assert_all_refused((const char *const[]){"--hang-timeout=", "--hang-timeout=9", "--hang-timeout=30s",
+						 "--fence-timeout=-1", "--fence-timeout=86401", NULL},
+			   "10 to 86400 seconds");
+}
+
 static void limits_of_numbers(void **state)
 {
 	struct options options;
@@ -210,6 +223,7 @@ int main(void)
 	    cmocka_unit_test(values_as_separate_words),
 	    cmocka_unit_test(foreground_has_three_names),
 	    cmocka_unit_test(help_and_version),
+	    cmocka_unit_test(timeouts),
 	    cmocka_unit_test(limits_of_numbers),
 	    cmocka_unit_test(linger_takes_fractions_of_seconds),
 	    cmocka_unit_test(zero_linger_regions_disable_lingering),

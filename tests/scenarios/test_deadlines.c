@@ -1,0 +1,125 @@
+/* SPDX-License-Identifier: GPL-2.0-or-later */
+/* The two deadlines after which the daemon acts outside itself: --fence-timeout and --hang-timeout. */
+#include "tests/scenarios/small_cluster.h"
+
+#include <string.h>
+
+#define SECONDS(count) ((count)*CORE_NS_PER_S)
+#define NEVER	       UINT64_MAX
+
+static struct small_cluster *cluster_with_deadlines(uint64_t hang_ns, uint64_t fence_ns)
+{
+	struct small_cluster *cluster = cluster_new_of(&(struct cluster_shape){.nodes = CLUSTER_NODES,
+									       .mirrors = 1,
+									       .regions = CLUSTER_REGIONS,
+									       .clean = true,
+									       .hang_timeout_ns = hang_ns,
+									       .fence_timeout_ns = fence_ns});
+
+	for (node_id_t node = 1; node <= CLUSTER_NODES; node++)
+		activate(cluster, node);
+	return cluster;
+}
+
+static uint64_t count_after(struct small_cluster *cluster, unsigned seconds, enum effect_type type)
+{
+	pass_ms(cluster, seconds * UINT64_C(1000));
+	return work_of(cluster).effects[type];
+}
+
+static struct small_cluster *node_3_blocks_a_leg_change(uint64_t fence_ns)
+{
+	struct small_cluster *cluster = cluster_with_deadlines(0, fence_ns);
+
+	node_hangs(cluster, 3);
+	leg_fails(cluster, 1, NODE_NONE, true);
+	assert_false(ask(cluster, 1, ULOG_FLUSH, 5).given);
+	return cluster;
+}
+
+static void blocking_node_is_expelled_at_the_deadline(void **state)
+{
+	struct small_cluster *cluster = node_3_blocks_a_leg_change(SECONDS(100));
+
+	(void)state;
+	assert_int_equal(count_after(cluster, 99, EFFECT_EXPEL), 0);
+	assert_int_not_equal(count_after(cluster, 10, EFFECT_EXPEL), 0);
+	assert_non_null(strstr(last_error_of(cluster, 1), "writes have waited for node 3"));
+	assert_false(answer_of(cluster, 1).given); /* only fencing ends the wait */
+	node_kill_daemon(cluster, 3);
+	node_is_dead(cluster, 3);
+	pass_ms(cluster, 5000);
+	assert_true(answer_of(cluster, 1).given);
+	cluster_free(cluster);
+}
+
+static void expelling_can_be_turned_off(void **state)
+{
+	struct small_cluster *cluster = node_3_blocks_a_leg_change(NEVER);
+
+	(void)state;
+	assert_int_equal(count_after(cluster, 300, EFFECT_EXPEL), 0);
+	cluster_free(cluster);
+}
+
+static void stuck_node_that_blocks_nothing_is_left_alone(void **state)
+{
+	struct small_cluster *cluster = cluster_with_deadlines(0, 0);
+
+	(void)state;
+	node_hangs(cluster, 3);
+	assert_int_equal(count_after(cluster, 300, EFFECT_EXPEL), 0);
+	writes(cluster, 1, 5);
+	cluster_free(cluster);
+}
+
+static void queued_io_is_failed_at_the_deadline(void **state)
+{
+	struct small_cluster *cluster = cluster_with_deadlines(SECONDS(50), 0);
+
+	(void)state;
+	reads_wait(cluster, 1, true);
+	assert_int_equal(count_after(cluster, 49, EFFECT_FAIL_QUEUED), 0);
+	assert_int_not_equal(count_after(cluster, 10, EFFECT_FAIL_QUEUED), 0);
+	reads_wait(cluster, 1, false);
+	cluster_free(cluster);
+}
+
+static void failing_queued_io_can_be_turned_off(void **state)
+{
+	struct small_cluster *cluster = cluster_with_deadlines(NEVER, 0);
+
+	(void)state;
+	reads_wait(cluster, 1, true);
+	assert_int_equal(count_after(cluster, 300, EFFECT_FAIL_QUEUED), 0);
+	reads_wait(cluster, 1, false);
+	cluster_free(cluster);
+}
+
+static void io_stays_queued_while_both_disks_hang(void **state)
+{
+	struct small_cluster *cluster = cluster_with_deadlines(0, 0);
+
+	(void)state;
+	reads_wait(cluster, 0, true);
+	reads_wait(cluster, 1, true);
+	assert_int_equal(count_after(cluster, 300, EFFECT_FAIL_QUEUED), 0);
+	assert_int_equal(work_of(cluster).effects[EFFECT_EXPEL], 0);
+	reads_wait(cluster, 0, false);
+	reads_wait(cluster, 1, false);
+	cluster_free(cluster);
+}
+
+int main(void)
+{
+	const struct CMUnitTest tests[] = {
+	    cmocka_unit_test(blocking_node_is_expelled_at_the_deadline),
+	    cmocka_unit_test(expelling_can_be_turned_off),
+	    cmocka_unit_test(stuck_node_that_blocks_nothing_is_left_alone),
+	    cmocka_unit_test(queued_io_is_failed_at_the_deadline),
+	    cmocka_unit_test(failing_queued_io_can_be_turned_off),
+	    cmocka_unit_test(io_stays_queued_while_both_disks_hang),
+	};
+
+	return cmocka_run_group_tests(tests, NULL, NULL);
+}
