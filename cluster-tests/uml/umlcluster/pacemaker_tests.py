@@ -163,6 +163,7 @@ def pacemaker_late_array(lab):
     managed.running_wait(managed.nodes)
     managed.step("the late disk is there")
 
+    managed.apply("pcs resource update writer op stop timeout=20s")  # the agent's own value: the stop is meant to time out
     cut = time.time()
     on_each(lambda node: managed.mirror.disk_break(node, "leg0" if node is late else "leg1"), managed.nodes)
     fenced = managed.fenced_wait(late, cut)
