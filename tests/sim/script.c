@@ -381,8 +381,6 @@ static bool cluster_event(struct sim *sim, const char *verb, unsigned first, uns
 		sim->two_node = true;
 	} else if (!strcmp(verb, "opens-fail")) {
 		sim->opens_fail = true;
-	} else if (!strcmp(verb, "socket-is-lost")) {
-		sim->socket_kept = false;
 	} else if (!strcmp(verb, "expect-served")) {
 		availability_expect(sim, nodes_of(first));
 	} else if (!strcmp(verb, "expect-stopped")) {
