@@ -4,7 +4,8 @@
 #define DAEMON_TABLE_LISTING_H
 
 /*
- * Print "UUID NAME" for each managed mirror, once for each of NAME and NAME:logged that has an active table. Print
+ * Print "UUID NAME [LEG...]" for each managed mirror, once for each of NAME and NAME:logged that has an active table. The legs
+ * are those that are in sync and not suspended; a suspended device lists none. Print
  * a line as in protocol/mirror_target.h for each `mirror userspace` target in the active or inactive table of any other device.
  *
  * Only table text is read, which the kernel provides without asking the daemon. So this works while no daemon
