@@ -45,5 +45,6 @@ class Packages:
 
     def modules(self, names: list[str]) -> list[pathlib.Path]:
         """The files of these modules and their dependencies, in the order in which they must be loaded."""
-        lines = command_run("modprobe", "--dirname", str(self.root), "--set-version", self.version, "--show-depends", "--all", *names)
+        kernel = ("--dirname", str(self.root), "--set-version", self.version)
+        lines = command_run("modprobe", *kernel, "--show-depends", "--all", *names)
         return [pathlib.Path(path) for path in dict.fromkeys(re.findall(r"^insmod (\S+)", lines, re.M))]

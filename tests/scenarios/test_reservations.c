@@ -38,7 +38,8 @@ static void fenced_node_says_so_and_blames_no_disk(void **state)
 		key_is_revoked(cluster, 1 - first, 2);
 		pass_ms(cluster, 120000);
 		assert_both_legs_in_sync(cluster);
-		assert_int_not_equal(answer_of(cluster, 2).error, 0); /* the write fails, as it would on the disks */
+		assert_int_not_equal(answer_of(cluster, 2).error,
+				     0); /* the write fails, as it would on the disks */
 		status = status_of(cluster, 2);
 		assert_int_equal(status->mirrors[0].trouble.reason, REASON_FENCING);
 		assert_non_null(strstr(status->mirrors[0].trouble.text, "this node is fenced"));

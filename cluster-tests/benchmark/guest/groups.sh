@@ -6,10 +6,10 @@ SPAN_MIB=250000
 
 # figure ROW SUBJECT COMMAND ...: the value is the sum of the numbers that the command prints.
 figure() (
-	row=$1 subject=$2
+	label="$1 $2"
 	shift 2
 	"$@" >/tmp/values
-	echo "figure $row $subject $(awk '{ sum += $1 } END { printf "%.2f", sum }' /tmp/values)"
+	echo "figure $label $(awk '{ sum += $1 } END { printf "%.2f", sum }' /tmp/values)"
 )
 
 # together COUNT COMMAND ...: runs COMMAND with each number up to COUNT as its last argument.
