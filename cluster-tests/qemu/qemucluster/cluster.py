@@ -103,6 +103,10 @@ class QemuCluster(Cluster):
     def quorum_wait(self, nodes=None, seconds=COMMAND_SECONDS):
         super().quorum_wait(nodes, seconds)
 
+    def waited_seconds(self, begin, end):
+        """The time that the host withholds from a guest is not measured here, so it counts as waiting."""
+        return end - begin
+
 
 class QemuLab(Lab):
     """options.image is the directory that the script `image` has built."""

@@ -1,14 +1,20 @@
 # SPDX-License-Identifier: GPL-2.0-or-later
 """Managed mirrors on SCSI disks with multipath."""
 
+import time
+
 from umlcluster.checks import CheckError
+from umlcluster.cluster import on_each
 from umlcluster.external.expect import expect_equal
 from umlcluster.lab import test
 
 from .busy import PATH_FAILED, QemuBusy
-from .node import COMMAND_SECONDS, disk_wwn
+from .node import COMMAND_SECONDS, QemuNode, disk_map, disk_wwn
+from .wait import state_wait
 
 WRITES_PER_STEP = 50  # of each node
+HANG_SECONDS = 30  # the default of --hang-timeout
+FENCE_SECONDS = 60  # the default of --fence-timeout
 
 
 def check_members(busy: QemuBusy, node) -> None:
@@ -56,3 +62,46 @@ def path_and_leg_fail(lab):
     check_members(busy, busy.nodes[-1])
     busy.end()
     check_pvcreate_refuses(busy, first)
+
+
+def queueing_wait(node: QemuNode, disk: str) -> None:
+    state_wait(f"{node.name}: the map of {disk} queues", lambda: node.run("dmsetup", "table", disk_map(disk)),
+               lambda table: "queue_if_no_path" in table.split())  # fmt: skip
+
+
+def queue_for_ever(node: QemuNode) -> None:
+    """The table has queue_if_no_path with a limited number of retries, too, so multipathd is asked for its limit."""
+    node.run("sed", "-i", "s/no_path_retry .*/no_path_retry queue/", "/etc/multipath.conf")
+    node.run("multipathd", "reconfigure")
+    # multipathd may not answer while it reconfigures.
+    state_wait(f"{node.name}: multipathd queues without a limit", lambda: node.shell("multipathd show maps raw format %Q || true"),
+               lambda modes: set(modes.split()) == {"on"})  # fmt: skip
+    node.paths_wait()
+
+
+@test
+def multipath_queues(lab):
+    """Both nodes write; a leg loses all paths with `no_path_retry queue`, goes out and is replaced; the data is compared."""
+    busy = QemuBusy(lab)
+    source, other = busy.mirror.source_and_other()
+    on_each(queue_for_ever, busy.nodes)
+    on_each(lambda node: queueing_wait(node, source), busy.nodes)
+    busy.write(*busy.nodes)
+
+    since = time.time()
+    busy.disk_fail(source)
+    if (seconds := time.time() - since) < HANG_SECONDS:
+        raise CheckError(f"the leg went out after {seconds:.0f} s, before --hang-timeout")
+    busy.in_time("all paths lost", since, FENCE_SECONDS)
+    failed = f"{disk_map(source)} has no path, so the I/O that it had queued was failed"
+    for node, daemon in busy.daemons.items():
+        state_wait(f"{node.name}: mirrorlogd logs that it failed the queued I/O", daemon.log, lambda log: failed in log)
+    busy.load.progress_wait(busy.nodes, WRITES_PER_STEP)
+    for node in busy.nodes:
+        queueing_wait(node, source)
+        queueing_wait(node, other)
+
+    # As the daemon advises for a disk that is gone. mirrorlogctl reads all disks, and cannot exit while such a read is queued.
+    on_each(lambda node: node.run("multipathd", "disablequeueing", "map", disk_map(source)), busy.nodes)
+    busy.disk_replace(source)
+    busy.end()
