@@ -39,14 +39,17 @@ static cs_error_t kill_corosync(node_id_t node)
 /* Returns NULL, or why the node stays. */
 static const char *expel(node_id_t node)
 {
-	struct votequorum_info info;
+	struct votequorum_info info, own;
 	cs_error_t error = read_votes(node, &info);
 
+	/* The totals include a quorum device's votes only if it votes for the node that was asked about. 0 is this node. */
+	if (error == CS_OK)
+		error = read_votes(0, &own);
 	if (error != CS_OK)
 		return cs_strerror(error);
 	if (info.node_state != VOTEQUORUM_NODESTATE_MEMBER)
 		return "it has left the cluster already";
-	if (info.total_votes < info.quorum + info.node_votes)
+	if (own.total_votes < own.quorum + info.node_votes)
 		return "the other nodes would lose quorum";
 	error = kill_corosync(node);
 	return error == CS_OK ? NULL : cs_strerror(error);
