@@ -1,5 +1,6 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 /* udev, multipath, cache flags and kernel versions. A mount namespace provides fake udev state and a fake sysfs. */
+#include "daemon/port/system/multipath_map.h"
 #include "tests/port/port_test.h"
 
 #include <pthread.h>
@@ -290,6 +291,14 @@ static void path_is_gone_once_it_leads_to_another_disk(void **state)
 	assert_int_equal(umount2("/sys/dev/block", MNT_DETACH), 0);
 }
 
+static void multipath_status_shows_working_paths(void **state)
+{
+	(void)state;
+	assert_true(multipath_status_has_no_path("2 0 0 0 0 0 "));
+	assert_true(multipath_status_has_no_path("2 1 0 0 1 1 A 0 2 0 8:0 F 1 8:16 F 1 "));
+	assert_false(multipath_status_has_no_path("2 0 0 0 2 2 E 0 1 0 8:0 F 1 E 0 1 0 8:16 A 0 "));
+}
+
 #define DISK_TEST(name)	 cmocka_unit_test_setup_teardown(name, disk_setup, disk_teardown)
 #define SYSFS_TEST(name) cmocka_unit_test_setup_teardown(name, sysfs_setup, sysfs_teardown)
 
@@ -305,6 +314,7 @@ int main(void)
 	    DISK_TEST(path_is_gone_once_it_leads_to_another_disk),
 	    SYSFS_TEST(leg_on_a_path_of_a_map_is_reported),
 	    SYSFS_TEST(volume_that_drops_flushes_is_reported),
+	    cmocka_unit_test(multipath_status_shows_working_paths),
 	    cmocka_unit_test(defects_depend_on_the_release),
 	};
 

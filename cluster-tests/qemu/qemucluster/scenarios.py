@@ -101,7 +101,6 @@ def multipath_queues(lab):
         queueing_wait(node, source)
         queueing_wait(node, other)
 
-    # As the daemon advises for a disk that is gone. mirrorlogctl reads all disks, and cannot exit while such a read is queued.
-    on_each(lambda node: node.run("multipathd", "disablequeueing", "map", disk_map(source)), busy.nodes)
+    # mirrorlogctl and the daemons scan all disks for this, and must not read the map that queues again.
     busy.disk_replace(source)
     busy.end()

@@ -14,6 +14,7 @@
 #include <unistd.h>
 
 #include "daemon/port/system/block_device.h"
+#include "daemon/port/system/multipath_map.h"
 #include "daemon/port/system/sysfs.h"
 #include "protocol/signature.h"
 
@@ -109,6 +110,19 @@ static bool is_topmost(const char *device)
 	return !any_device(device, "holders", is_foreign) && !any_device(device, "../holders", is_foreign);
 }
 
+/* A read of such a map may be queued without end, and the process could not exit meanwhile. */
+static bool lies_on_map_without_path(const char *device)
+{
+	unsigned major, minor;
+	char text[32];
+
+	device_attribute(device, "dm/uuid", text, sizeof(text));
+	if (strncmp(text, "mpath-", strlen("mpath-")) != 0)
+		return any_device(device, "slaves", lies_on_map_without_path);
+	device_attribute(device, "dev", text, sizeof(text));
+	return sscanf(text, "%u:%u", &major, &minor) == 2 && multipath_map_has_no_path(makedev(major, minor));
+}
+
 /* --- which disks there are --- */
 
 static void device_path(const char *device, char ret_path[FIND_PATH_BYTES])
@@ -140,6 +154,7 @@ static bool device_look(const char *device, struct labelled_disk *disk)
 	if (lies_on_mirror(device) || !is_topmost(device))
 		return false;
 	disk->in_mirror = any_device(device, "holders", is_leg);
+	disk->error = lies_on_map_without_path(device) ? -EIO : 0;
 	device_path(device, disk->path);
 	return true;
 }
@@ -288,7 +303,7 @@ static bool is_hanging(const struct labelled_disk *disk)
 static void reader_start(struct scan *scan, struct reader *reader, const pthread_attr_t *attributes)
 {
 	pthread_t thread;
-	int error = is_hanging(&reader->disk) ? ETIMEDOUT : 0;
+	int error = is_hanging(&reader->disk) ? ETIMEDOUT : -reader->disk.error;
 
 	reader->scan = scan;
 	if (error == 0)

@@ -1,0 +1,15 @@
+/* SPDX-License-Identifier: GPL-2.0-or-later */
+/* The state of a multipath map. It uses the ioctl interface, because libdevmapper is not thread-safe. */
+#ifndef DAEMON_PORT_SYSTEM_MULTIPATH_MAP_H
+#define DAEMON_PORT_SYSTEM_MULTIPATH_MAP_H
+
+#include <stdbool.h>
+#include <sys/types.h>
+
+/* True if the device is a multipath map on which all paths have failed. Causes no I/O on the disk. */
+bool multipath_map_has_no_path(dev_t device);
+
+/* The same for the status line of a multipath target. */
+bool multipath_status_has_no_path(const char *status);
+
+#endif
