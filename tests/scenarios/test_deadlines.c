@@ -85,6 +85,22 @@ static void queued_io_is_failed_at_the_deadline(void **state)
 	cluster_free(cluster);
 }
 
+static void short_loss_of_quorum_does_not_restart_the_deadline(void **state)
+{
+	struct small_cluster *cluster = cluster_with_deadlines(0, 0);
+
+	(void)state;
+	reads_wait(cluster, 1, true);
+	pass_ms(cluster, 25000);
+	members_are(cluster, 0);
+	assert_int_equal(count_after(cluster, 10, EFFECT_FAIL_QUEUED), 0);
+	members_are(cluster, 7);
+	assert_int_equal(count_after(cluster, 9, EFFECT_FAIL_QUEUED), 0);
+	assert_int_not_equal(count_after(cluster, 3, EFFECT_FAIL_QUEUED), 0);
+	reads_wait(cluster, 1, false);
+	cluster_free(cluster);
+}
+
 static void failing_queued_io_can_be_turned_off(void **state)
 {
 	struct small_cluster *cluster = cluster_with_deadlines(NEVER, 0);
@@ -117,6 +133,7 @@ int main(void)
 	    cmocka_unit_test(expelling_can_be_turned_off),
 	    cmocka_unit_test(stuck_node_that_blocks_nothing_is_left_alone),
 	    cmocka_unit_test(queued_io_is_failed_at_the_deadline),
+	    cmocka_unit_test(short_loss_of_quorum_does_not_restart_the_deadline),
 	    cmocka_unit_test(failing_queued_io_can_be_turned_off),
 	    cmocka_unit_test(io_stays_queued_while_both_disks_hang),
 	};

@@ -77,20 +77,19 @@ static void fail_queued(const struct context *context, unsigned leg)
 static void watch_leg(const struct context *context, unsigned leg, struct suspect *suspect)
 {
 	enum suspicion suspicion = suspicion_of(context, leg);
-	uint64_t now_ns = context->host->now_ns;
+	uint64_t now_ns = context->host->now_ns, timeout_ns = context->host->config.hang_timeout_ns;
+	uint64_t pending_ns = heartbeat_pending_ns(context, leg);
 
 	if (suspicion != suspect->suspicion) {
 		/* Reads that hang on a closed disk would keep the next daemon waiting (hazard R2). */
 		if (suspect->suspicion == SUSPICION_FAILING && context->label.legs[leg].state == LEG_OUT)
 			fail_queued(context, leg);
 		suspect->suspicion = suspicion;
-		suspect->due_ns = now_ns + (suspicion == SUSPICION_PENDING
-						? context->host->config.hang_timeout_ns
-						: REPEAT_NS);
+		/* If both disks hung, this one gets some time to return after the other. */
+		suspect->due_ns = now_ns + (suspicion == SUSPICION_PENDING ? timeout_ns / 3 : REPEAT_NS);
 	}
-	/* On a slow disk the next request may begin as soon as one has ended. */
-	if (suspicion == SUSPICION_PENDING && heartbeat_pending_ns(context, leg) == 1)
-		suspect->due_ns = now_ns + context->host->config.hang_timeout_ns;
+	if (suspicion == SUSPICION_PENDING && now_ns + timeout_ns > suspect->due_ns + pending_ns)
+		suspect->due_ns = now_ns + timeout_ns - pending_ns;
 	if (suspicion == SUSPICION_NONE || !context_is_due(context, suspect->due_ns))
 		return;
 	fail_queued(context, leg);
