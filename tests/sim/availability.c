@@ -101,7 +101,7 @@ static const char *obstacle(struct sim *sim, unsigned number, unsigned mirror)
 	const struct sim_node *node = &sim->nodes[number];
 
 	for (const struct user_bio *bio = node->bios; bio < node->bios + SIM_BIOS; bio++)
-		if (bio->id && bio->begun_ns + QUIET_NS < sim->now_ns)
+		if (bio->id && bio->mirror == mirror && bio->begun_ns + QUIET_NS < sim->now_ns)
 			return "has I/O that waits";
 	if (node->devices[mirror].error_ns && node->devices[mirror].error_ns + QUIET_NS > sim->now_ns)
 		return "gets errors";
@@ -110,28 +110,27 @@ static const char *obstacle(struct sim *sim, unsigned number, unsigned mirror)
 		   : "does not serve";
 }
 
-void availability_expect(struct sim *sim, uint32_t nodes)
+void availability_expect(struct sim *sim, uint32_t nodes, unsigned mirror)
 {
 	for (unsigned node = 1; node <= sim->node_count; node++) {
 		if (!(nodes >> node & 1))
 			continue;
 		if (!sim->nodes[node].core)
 			sim_fail(sim, 9, "node %u is down", node);
-		for (unsigned mirror = 0; mirror < sim->mirror_count; mirror++)
-			if (obstacle(sim, node, mirror))
-				sim_fail(sim, 9, "node %u %s: %s", node, obstacle(sim, node, mirror),
-					 status_of(sim, node, mirror).trouble.text);
+		if (obstacle(sim, node, mirror))
+			sim_fail(sim, 9, "node %u %s: %s", node, obstacle(sim, node, mirror),
+				 status_of(sim, node, mirror).trouble.text);
 	}
 }
 
-void availability_expect_stopped(struct sim *sim, uint32_t nodes)
+void availability_expect_stopped(struct sim *sim, uint32_t nodes, unsigned mirror)
 {
 	for (unsigned node = 1; node <= sim->node_count; node++) {
 		struct status_mirror status;
 
 		if (!(nodes >> node & 1))
 			continue;
-		status = status_of(sim, node, 0);
+		status = status_of(sim, node, mirror);
 		if (status.active || !strstr(status.trouble.text, "mirrorlogctl"))
 			sim_fail(sim, 9, "node %u has not stopped with advice: %s", node,
 				 status.trouble.text);

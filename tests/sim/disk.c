@@ -346,6 +346,9 @@ uint64_t disk_hangs_until_ns(const struct sim *sim, const struct sim_event *even
 		disk = &sim->disks[((const struct kernel_io *)event->data)->leg.disk];
 	else if (event->type == SIM_IO)
 		disk = io->disks[io->type == EFFECT_COPY ? io->has_value : event->b];
+	/* The hang has ended, but an earlier part of this request has not seen that yet. */
+	if (event->type == SIM_IO && event->c && io->early_parts[event->b] > 0)
+		return look_ns;
 	if (!disk || !disk_hangs(sim, disk, event->node))
 		return 0;
 	return disk->hung_until_ns < look_ns ? disk->hung_until_ns : look_ns;
@@ -389,7 +392,7 @@ void disk_kernel_land(struct sim *sim, const struct sim_event *event)
 
 static struct open_disk *open_find(struct sim *sim, unsigned node, uint32_t handle)
 {
-	for (unsigned i = 0; i < SIM_DISKS * 2; i++)
+	for (unsigned i = 0; i < SIM_HANDLES; i++)
 		if (sim->nodes[node].open[i].handle == handle)
 			return &sim->nodes[node].open[i];
 	sim_fail(sim, 0, "node %u uses disk %u, which is not open", node, handle);
@@ -462,6 +465,7 @@ static void io_plan(struct sim *sim, struct disk_io *io, unsigned disk, uint64_t
 	event->a = (uintptr_t)io;
 	event->b = disk;
 	event->c = last;
+	io->early_parts[disk] += !last;
 }
 
 static void copy_begin(struct sim *sim, struct disk_io *io, const struct effect *effect)
@@ -770,6 +774,7 @@ void disk_io_event(struct sim *sim, const struct sim_event *event)
 			io_end(sim, io);
 		return;
 	}
+	io->early_parts[event->b] -= !event->c;
 	if (io->type == EFFECT_FLUSH)
 		io->errors[event->b] = disk_flush(sim, disk, io->node);
 	else if (!disk_is_broken(disk, io->node))
@@ -812,7 +817,7 @@ static bool former_io(const struct sim *sim, unsigned node)
 
 static uint32_t open_disk(struct sim *sim, unsigned node, struct sim_disk *disk)
 {
-	for (unsigned i = 0; i < SIM_DISKS * 2; i++) {
+	for (unsigned i = 0; i < SIM_HANDLES; i++) {
 		struct open_disk *open = &sim->nodes[node].open[i];
 
 		if (open->handle)

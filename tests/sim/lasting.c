@@ -18,6 +18,8 @@ struct lasting_kind {
 	uint64_t pause_s;   /* the longest wait on a near node */
 	uint64_t blocker_s; /* more for each far node */
 	bool gives_errors, needs_admin;
+	bool
+	    far_may_win; /* the network outlives the storage link, so the near nodes may stop for the far ones */
 };
 
 static void plan(struct sim *sim, uint64_t delay_ns, enum step step, unsigned leg, uint32_t nodes)
@@ -107,7 +109,7 @@ static void survivor_lost(struct sim *sim)
 static const struct lasting_kind KINDS[] = {
     {.name = "site", .begin = site, .pause_s = 60},
     {.name = "site-skew", .begin = site_skew, .pause_s = 60},
-    {.name = "site-late", .begin = site_late, .pause_s = 60},
+    {.name = "site-late", .begin = site_late, .pause_s = 60, .far_may_win = true},
     {.name = "site-queue", .begin = site_queue, .pause_s = 70},
     {.name = "site-restart", .begin = site_restart, .pause_s = 70},
     {.name = "storage", .begin = storage, .pause_s = 40, .blocker_s = 100},
@@ -224,8 +226,13 @@ static void strike_node(struct sim *sim, enum step step, unsigned node)
 
 static void end(struct sim *sim)
 {
-	if (!sim->options.lasting->needs_admin || sim->lasting.accepts_leg)
-		availability_expect(sim, sim->lasting.near);
+	const struct lasting_kind *kind = sim->options.lasting;
+
+	for (unsigned mirror = 0; mirror < sim->mirror_count; mirror++)
+		if (kind->far_may_win && truth_label(sim, mirror)->legs[sim->lasting.leg].state == LEG_OUT)
+			availability_expect_stopped(sim, sim->lasting.near, mirror);
+		else if (!kind->needs_admin || sim->lasting.accepts_leg)
+			availability_expect(sim, sim->lasting.near, mirror);
 	sim->lasting.stage = LASTING_OVER;
 	for (unsigned i = 1; i <= SIM_DISKS; i++)
 		if (sim->disks[i].hung_until_ns == NEVER)

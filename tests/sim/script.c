@@ -382,9 +382,9 @@ static bool cluster_event(struct sim *sim, const char *verb, unsigned first, uns
 	} else if (!strcmp(verb, "opens-fail")) {
 		sim->opens_fail = true;
 	} else if (!strcmp(verb, "expect-served")) {
-		availability_expect(sim, nodes_of(first));
+		availability_expect(sim, nodes_of(first), 0);
 	} else if (!strcmp(verb, "expect-stopped")) {
-		availability_expect_stopped(sim, nodes_of(first));
+		availability_expect_stopped(sim, nodes_of(first), 0);
 	} else if (!strcmp(verb, "expect-out")) {
 		if (truth_label(sim, 0)->legs[first].state != LEG_OUT)
 			sim_fail(sim, 9, "leg %u is not out", first);

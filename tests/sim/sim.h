@@ -26,6 +26,7 @@
 #define SIM_NODES     16
 #define SIM_MIRRORS   2
 #define SIM_DISKS     (SIM_MIRRORS * 3) /* two legs and a spare for each mirror */
+#define SIM_HANDLES   (SIM_DISKS * 3)	/* in use, and found by a search and by a visibility check at once */
 #define SIM_SNAPSHOT  (SIM_DISKS + 1)	/* number of the disk that holds a snapshot */
 #define SIM_WATCHED   8	 /* regions of a mirror that have content; in all others the legs are equal */
 #define SIM_BLOCKS    2	 /* of a region: each holds a number */
@@ -136,7 +137,8 @@ struct disk_io {
 	uint64_t token;
 	struct sim_disk *disks[LEGS];
 	int errors[LEGS];
-	unsigned waiting; /* disks that have not answered */
+	unsigned waiting;	    /* disks that have not answered */
+	unsigned early_parts[LEGS]; /* that are planned before the last one */
 	struct extent *extents;
 	size_t extent_count;
 	struct input *input; /* for the daemon; NULL: made at the end */
@@ -268,7 +270,7 @@ struct sim_node {
 	bool listening;		/* the socket is open, perhaps without a daemon */
 	unsigned kill_after;	/* effects */
 	bool kill_at_io;
-	struct open_disk open[SIM_DISKS * 2];
+	struct open_disk open[SIM_HANDLES];
 	uint64_t kernel_channel_ns, cpg_channel_ns;
 	bool sending; /* EFFECT_SEND was not delivered yet */
 	struct {
@@ -555,8 +557,9 @@ bool lasting_needs_admin(const struct sim *sim);
 
 /* availability.c */
 void availability_look(struct sim *sim, unsigned mirror);
-void availability_expect(struct sim *sim, uint32_t nodes);	   /* these are served now */
-void availability_expect_stopped(struct sim *sim, uint32_t nodes); /* and their status has advice */
+void availability_expect(struct sim *sim, uint32_t nodes, unsigned mirror); /* these are served now */
+void availability_expect_stopped(struct sim *sim, uint32_t nodes,
+				 unsigned mirror); /* and their status has advice */
 
 /* monitoring.c */
 void monitoring_advance(struct sim *sim, uint64_t until_ns); /* before each event */
