@@ -81,6 +81,16 @@ static const char *rate_take(struct json_object *value, struct control_request *
 	return NULL;
 }
 
+static const char *size_take(struct json_object *value, struct control_request *request)
+{
+	int64_t number = json_object_get_int64(value);
+
+	if (!json_object_is_type(value, json_type_int) || number < 1 || number > RATE_MAX)
+		return "\"size\" must be bytes, 1 to 2^60";
+	request->size_bytes = (uint64_t)number;
+	return NULL;
+}
+
 static const char *node_take(struct json_object *value, struct control_request *request)
 {
 	int64_t number = json_object_get_int64(value);
@@ -141,6 +151,11 @@ static struct json_object *rate_put(const struct control_request *request)
 	return json_object_new_uint64(request->rate_bytes);
 }
 
+static struct json_object *size_put(const struct control_request *request)
+{
+	return json_object_new_uint64(request->size_bytes);
+}
+
 static struct json_object *node_put(const struct control_request *request)
 {
 	return json_object_new_int64(request->node);
@@ -160,7 +175,8 @@ enum {
 	DISK = 32,
 	RATE = 64,
 	NODE = 128,
-	UUID = 256
+	UUID = 256,
+	SIZE = 512
 };
 #define OPTIONAL (DEGRADED | REPAIR | UUID)
 
@@ -177,7 +193,7 @@ static const struct member members[] = {
     {"repair", REPAIR, repair_take, repair_put}, {"leg", LEG, leg_take, leg_put},
     {"state", STATE, state_take, state_put},	 {"disk", DISK, disk_take, disk_put},
     {"rate", RATE, rate_take, rate_put},	 {"node", NODE, node_take, node_put},
-    {"uuid", UUID, uuid_take, uuid_put},
+    {"uuid", UUID, uuid_take, uuid_put},	 {"size", SIZE, size_take, size_put},
 };
 #define MEMBERS (sizeof(members) / sizeof(members[0]))
 
@@ -202,6 +218,7 @@ static const struct {
     [CONTROL_REPAIR_RESUME] = {"repair-resume", 0},
     [CONTROL_REPAIR_THROTTLE] = {"repair-throttle", RATE | UUID},
     [CONTROL_CHECK_DISK] = {"check-disk", NAME | DISK},
+    [CONTROL_GROW_TO] = {"grow-to", NAME | SIZE},
 };
 
 static const char *command_take(struct json_object *value, struct control_request *request)

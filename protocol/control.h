@@ -5,6 +5,7 @@
  *   {"command": WORD, ...}       and for
  *   activate                     "name": TEXT, "degraded": true or false (default)
  *   deactivate, grow             "name"
+ *   grow-to                      "name", "size": bytes. It is a command of its own, which older daemons do not know
  *   change-leg                   "name", "leg": 0 or 1, "state": "building" or "out", "disk": UUID
  *   check-disk                   "name", "disk": succeeds if all nodes that use the mirror can open the disk
  *   verify                       "name", "repair": true or false (default)
@@ -53,6 +54,7 @@ enum control_request_type {
 	CONTROL_REPAIR_RESUME,
 	CONTROL_REPAIR_THROTTLE,
 	CONTROL_CHECK_DISK,
+	CONTROL_GROW_TO,
 	CONTROL_REQUEST_END
 };
 
@@ -62,7 +64,7 @@ struct control_request {
 	char name[MIRROR_NAME_BYTES];
 	bool degraded, repair;
 	struct leg_change change; /* `wanted` is set with CHANGE_LEG */
-	uint64_t rate_bytes;
+	uint64_t rate_bytes, size_bytes;
 	node_id_t node;
 	char uuid[PRINTABLE_BYTES(LOG_UUID_BYTES)]; /* as printable() returns it; empty: all logs */
 };

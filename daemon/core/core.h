@@ -86,7 +86,7 @@ enum command_type {
 	COMMAND_DEACTIVATE, /* name */
 	COMMAND_CHANGE_LEG, /* name, change: fail, re-add, replace */
 	COMMAND_VERIFY,	    /* name, repair: compare the legs, region by region */
-	COMMAND_GROW,	    /* name: take the size that the smaller leg has now */
+	COMMAND_GROW,	    /* name, size_bytes */
 	COMMAND_COPY_PAUSE, /* on all nodes */
 	COMMAND_COPY_RESUME,
 	COMMAND_COPY_RATE,    /* rate_bytes */
@@ -100,6 +100,7 @@ struct command {
 	bool degraded, repair;
 	struct leg_change change;
 	uint64_t rate_bytes; /* a second, for each mirror; 0: no limit */
+	uint64_t size_bytes; /* 0: as much as the smaller disk has room for */
 	node_id_t node;
 };
 

@@ -353,7 +353,9 @@ static void why_out(const struct mirror *mirror, unsigned leg, char ret_why[160]
 	const struct leg_disk *disk = disks_get(context, leg);
 
 	ret_why[0] = '\0';
-	if (disk->failure != NULL)
+	if (uuid_is_zero(&context->label.legs[leg].disk))
+		(void)snprintf(ret_why, 160, ": it has no disk yet");
+	else if (disk->failure != NULL)
 		(void)snprintf(ret_why, 160, ": %s", disk->failure);
 	else if (disk->failed_by != NODE_NONE && disk->failed_by != context->node)
 		(void)snprintf(ret_why, 160, ": `mirrorlogctl status` on node %u shows the cause",
@@ -366,7 +368,9 @@ static void help_out(const struct mirror *mirror, unsigned leg, struct status_tr
 	const struct context *context = mirror_context(mirror);
 	const struct leg_disk *disk = disks_get(context, leg);
 
-	if (disk->rejected != DISK_INTACT)
+	if (uuid_is_zero(&context->label.legs[leg].disk))
+		status_help(trouble, "mirrorlogctl add %s NEWDISK", context->name);
+	else if (disk->rejected != DISK_INTACT)
 		help_rejected_leg(mirror, leg, trouble);
 	else if (disk->failure == NULL && disk->failed_by != NODE_NONE && disk->failed_by != context->node)
 		status_help(trouble,

@@ -18,6 +18,9 @@ struct arguments {
 	const char *words[WORDS_MAX]; /* what follows the command */
 	const char *legs[LEGS];
 	unsigned leg_count;
+	uint64_t size_bytes; /* 0: not given */
+	bool has_timeout;
+	unsigned timeout_s;
 	uint32_t region_bytes, nodes; /* 0: not given */
 	bool json, degraded, repair, wipe, assume_clean, all, force, assume_inactive, fail_on_mismatch;
 };
@@ -28,10 +31,10 @@ typedef enum exit_status command_fn(const struct arguments *arguments);
 command_fn command_create, command_destroy, command_examine, command_identify, command_keep, command_scan;
 
 /* These prepare a disk, then the daemon takes over. */
-command_fn command_fail, command_re_add, command_replace;
+command_fn command_add, command_fail, command_re_add, command_replace;
 
 /* These show what the daemon knows. */
-command_fn command_status, command_check, command_metrics, command_events, command_dump;
+command_fn command_status, command_check, command_metrics, command_events, command_dump, command_wait;
 
 /* These are requests to the daemon, and no more. */
 command_fn command_activate, command_deactivate, command_grow, command_verify, command_copy,

@@ -2,6 +2,7 @@
 #include "daemon/ctl/connection.h"
 
 #include <errno.h>
+#include <limits.h>
 #include <poll.h>
 #include <stdarg.h>
 #include <stdio.h>
@@ -9,14 +10,15 @@
 #include <string.h>
 #include <sys/socket.h>
 #include <sys/un.h>
-#include <time.h>
 #include <unistd.h>
 
 #include "daemon/ctl/members.h"
+#include "daemon/ctl/progress.h"
 
 #define PATIENCE_MS  10000
 #define RETRY_MS     100
 #define PROGRESS_MS  3000
+#define BAR_MS	     500
 #define DEPTH_MAX    16
 #define ANSWER_BYTES 65536
 
@@ -67,9 +69,8 @@ static int answer_read(int fd, struct json_tokener *tokener, struct json_object 
 	return json_tokener_get_error(tokener) == json_tokener_continue ? -EAGAIN : -EBADMSG;
 }
 
-/* Wait for the answer. When the daemon has sent nothing for `silence_ms`, call `silent_fn`, and again after twice that time, and so
- * on. `silent_fn` asks the daemon something, and a daemon that activates hundreds of mirrors has no time for many questions. If
- * `silent_fn` returns a negative errno, the waiting ends. */
+/* Wait for the answer. When the daemon has sent nothing for `silence_ms`, call `silent_fn`. That returns how long to wait next, or a
+ * negative errno to end the wait. */
 static int answer_wait(int fd, int silence_ms, int (*silent_fn)(void *context), void *context,
 		       struct json_object **ret_object)
 {
@@ -80,10 +81,10 @@ static int answer_wait(int fd, int silence_ms, int (*silent_fn)(void *context), 
 	while (error == -EAGAIN) {
 		int ready = poll(&readable, 1, silence_ms);
 
-		if (ready == 0 && silent_fn(context) != 0)
-			error = -ETIMEDOUT;
 		if (ready == 0)
-			silence_ms *= 2;
+			silence_ms = silent_fn(context);
+		if (silence_ms < 0)
+			error = silence_ms;
 		if (ready > 0)
 			error = answer_read(fd, tokener, ret_object);
 	}
@@ -98,8 +99,11 @@ struct progress {
 	const char *run_dir;
 	const struct control_request *request;
 	char said[2048];
+	int silence_ms;
+	struct progress_bar bar;
 };
 
+/* The intervals double, because a daemon that activates hundreds of mirrors has no time for many questions. */
 static int progress_say(void *context)
 {
 	struct progress *progress = context;
@@ -118,7 +122,21 @@ static int progress_say(void *context)
 		(void)complain("%s", text);
 	}
 	json_object_put(answer.object);
-	return 0;
+	if (progress->silence_ms <= INT_MAX / 2)
+		progress->silence_ms *= 2;
+	return progress->silence_ms;
+}
+
+static int progress_draw(void *context)
+{
+	struct progress *progress = context;
+	struct answer answer = daemon_status(progress->run_dir);
+	struct json_object *mirror = status_mirror(answer.object, progress->request->name);
+
+	if (member_flag(mirror, "verifying"))
+		progress_bar_draw(&progress->bar, mirror);
+	json_object_put(answer.object);
+	return BAR_MS;
 }
 
 static int patience_end(void *context)
@@ -132,7 +150,7 @@ static int patience_end(void *context)
 static int ask(const char *run_dir, const struct control_request *request, struct json_object **ret_object)
 {
 	bool command = request->type != CONTROL_STATUS;
-	struct progress progress = {.run_dir = run_dir, .request = request};
+	struct progress progress = {.run_dir = run_dir, .request = request, .silence_ms = PROGRESS_MS};
 	char *line = control_encode(request);
 	int fd = -1, error;
 
@@ -141,10 +159,13 @@ static int ask(const char *run_dir, const struct control_request *request, struc
 	error = socket_connect(run_dir, &fd);
 	if (error == 0) {
 		error = line_send(fd, line);
-		if (error == 0 && command)
+		if (error == 0 && request->type == CONTROL_VERIFY && progress_bar_is_visible())
+			error = answer_wait(fd, BAR_MS, progress_draw, &progress, ret_object);
+		else if (error == 0 && command)
 			error = answer_wait(fd, PROGRESS_MS, progress_say, &progress, ret_object);
 		else if (error == 0)
 			error = answer_wait(fd, PATIENCE_MS, patience_end, NULL, ret_object);
+		progress_bar_erase(&progress.bar);
 		close(fd);
 	}
 	free(line);
@@ -183,14 +204,6 @@ static struct answer ask_failure(const char *run_dir, int error)
 	}
 }
 
-static int64_t clock_ms(void)
-{
-	struct timespec now;
-
-	(void)clock_gettime(CLOCK_MONOTONIC, &now);
-	return (int64_t)now.tv_sec * 1000 + now.tv_nsec / 1000000;
-}
-
 /* The next daemon goes on with an activation, and with a deactivation when it is asked again. */
 static bool goes_on(const struct control_request *request, int error)
 {
@@ -203,10 +216,10 @@ static int ask_patiently(const char *run_dir, const struct control_request *requ
 			 struct json_object **ret_object)
 {
 	int error = ask(run_dir, request, ret_object);
-	int64_t end_ms = clock_ms() + PATIENCE_MS;
+	int64_t end_ms = progress_clock_ms() + PATIENCE_MS;
 	bool ended = goes_on(request, error);
 
-	while ((error == 0 ? member_flag(*ret_object, "starting") : ended) && clock_ms() < end_ms) {
+	while ((error == 0 ? member_flag(*ret_object, "starting") : ended) && progress_clock_ms() < end_ms) {
 		if (error == 0)
 			json_object_put(*ret_object);
 		(void)poll(NULL, 0, RETRY_MS);
@@ -239,7 +252,9 @@ struct json_object *daemon_ask_or_complain(const char *run_dir, const struct con
 {
 	struct answer answer = daemon_ask(run_dir, request);
 
-	if (answer.status != STATUS_GOOD)
+	if (answer.status == STATUS_FAILED && strcmp(answer.error, CONTROL_UNKNOWN_COMMAND) == 0)
+		(void)complain("the running mirrorlogd is too old for this command. Next: restart it");
+	else if (answer.status != STATUS_GOOD)
 		(void)complain("%s", answer.error);
 	*ret_status = answer.status;
 	return answer.object;

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
-/* mirrorlogctl create: two disks become the legs of a mirror. */
+/* mirrorlogctl create: two disks become the legs of a mirror, or one disk its first leg. */
 #include <errno.h>
 #include <stdlib.h>
 #include <string.h>
@@ -17,14 +17,26 @@
 
 /* --- checks --- */
 
+static bool is_missing(const char *word)
+{
+	return strcmp(word, "missing") == 0;
+}
+
+/* The disks that were given. A single one becomes leg 0. */
+struct new_disks {
+	struct disk items[LEGS];
+	unsigned count;
+};
+
 /* The name is that of a device in /dev/mapper. What was on the new legs does not count. */
-static bool name_is_free(const struct arguments *arguments, const struct found_disks *found)
+static bool name_is_free(const struct arguments *arguments, const struct new_disks *disks,
+			 const struct found_disks *found)
 {
 	for (size_t i = 0; i < found->count; i++) {
 		const struct labelled_disk *disk = &found->items[i];
 
-		if (!is_leg(disk) || disk == metadata_disk(found, arguments->legs[0]) ||
-		    disk == metadata_disk(found, arguments->legs[1]) ||
+		if (!is_leg(disk) || disk == metadata_disk(found, disks->items[0].path) ||
+		    disk == metadata_disk(found, disks->items[disks->count - 1].path) ||
 		    strcmp(disk->label.name, arguments->words[0]) != 0)
 			continue;
 		(void)complain("there is a mirror %s already: %s belongs to it", disk->label.name,
@@ -35,16 +47,16 @@ static bool name_is_free(const struct arguments *arguments, const struct found_d
 }
 
 /* Look at other mirrors: neither the name nor a disk may be in use there. */
-static bool others_allow(const struct arguments *arguments)
+static bool others_allow(const struct arguments *arguments, const struct new_disks *disks)
 {
 	struct found_disks found;
 	bool good;
 
 	if (!metadata_find(arguments, &found))
 		return false;
-	good = metadata_is_supported(&found, arguments->words[0]) && name_is_free(arguments, &found) &&
-	       metadata_disk_is_free(&found, arguments->legs[0]) &&
-	       metadata_disk_is_free(&found, arguments->legs[1]);
+	good = metadata_is_supported(&found, arguments->words[0]) && name_is_free(arguments, disks, &found);
+	for (unsigned leg = 0; leg < disks->count; leg++)
+		good = good && metadata_disk_is_free(&found, disks->items[leg].path);
 	find_free(found.items, found.count);
 	return good;
 }
@@ -58,50 +70,56 @@ static bool name_is_usable(const char *name)
 	return false;
 }
 
-static void disks_print(const struct disk disks[LEGS])
+static void disks_print(const struct new_disks *disks)
 {
 	struct table table = TABLE_EMPTY;
 	char size[SIZE_TEXT_BYTES];
 
-	for (unsigned leg = 0; leg < LEGS; leg++) {
+	for (unsigned leg = 0; leg < disks->count; leg++) {
 		table_row(&table);
 		table_cell(&table, "leg %u", leg);
-		table_cell(&table, "%s", disks[leg].path);
-		table_cell(&table, "%s", size_text(disks[leg].size_bytes, size));
-		table_cell(&table, "%s", disks[leg].model);
-		table_cell(&table, "%s", disks[leg].wwid);
-		table_cell(&table, "%s", disks[leg].content[0] == '\0' ? "blank" : disks[leg].content);
+		table_cell(&table, "%s", disks->items[leg].path);
+		table_cell(&table, "%s", size_text(disks->items[leg].size_bytes, size));
+		table_cell(&table, "%s", disks->items[leg].model);
+		table_cell(&table, "%s", disks->items[leg].wwid);
+		table_cell(&table, "%s",
+			   disks->items[leg].content[0] == '\0' ? "blank" : disks->items[leg].content);
 	}
 	table_print(&table, stdout);
 }
 
-static bool disks_claim(const struct arguments *arguments, struct disk disks[LEGS])
+static bool disks_claim(const struct arguments *arguments, struct new_disks *disks)
 {
 	bool good = true;
 
 	for (unsigned leg = 0; leg < LEGS; leg++)
-		good = disk_look(&disks[leg], arguments->legs[leg], arguments->disks_dir != NULL) && good;
+		if (!is_missing(arguments->legs[leg]))
+			good = disk_look(&disks->items[disks->count++], arguments->legs[leg],
+					 arguments->disks_dir != NULL) &&
+			       good;
 	if (!good)
 		return false;
-	if (disks_are_one(&disks[0], &disks[1])) {
-		(void)complain("%s and %s are one disk: a mirror needs two", disks[0].path, disks[1].path);
+	if (disks->count == LEGS && disks_are_one(&disks->items[0], &disks->items[1])) {
+		(void)complain("%s and %s are one disk: a mirror needs two", disks->items[0].path,
+			       disks->items[1].path);
 		return false;
 	}
-	for (unsigned leg = 0; leg < LEGS; leg++)
-		good = disk_claim(&disks[leg]) && good;
+	for (unsigned leg = 0; leg < disks->count; leg++)
+		good = disk_claim(&disks->items[leg]) && good;
 	if (!good)
 		return false;
 	disks_print(disks);
-	for (unsigned leg = 0; leg < LEGS; leg++)
-		good = disk_may_go(&disks[leg], arguments->wipe) && good;
+	for (unsigned leg = 0; leg < disks->count; leg++)
+		good = disk_may_go(&disks->items[leg], arguments->wipe) && good;
 	return good;
 }
 
 /* --- what is written --- */
 
-static bool label_make(const struct arguments *arguments, const struct disk disks[LEGS], struct label *label)
+static bool label_make(const struct arguments *arguments, const struct new_disks *disks, struct label *label)
 {
-	const struct disk *smaller = &disks[disks[1].size_bytes < disks[0].size_bytes];
+	const struct disk *smaller =
+	    &disks->items[disks->count == LEGS && disks->items[1].size_bytes < disks->items[0].size_bytes];
 	char size[SIZE_TEXT_BYTES], needed[SIZE_TEXT_BYTES];
 	int error;
 
@@ -112,10 +130,14 @@ static bool label_make(const struct arguments *arguments, const struct disk disk
 	    .areas = arguments->nodes == 0 ? NODES_DEFAULT : arguments->nodes,
 	};
 	(void)strcpy(label->name, arguments->words[0]); /* a valid name fits */
-	for (unsigned leg = 0; leg < LEGS; leg++) {
+	for (unsigned leg = 0; leg < disks->count; leg++) {
 		label->legs[leg].disk = random_uuid();
 		label->legs[leg].since_s = (uint64_t)time(NULL);
 		label->legs[leg].state = leg == 0 || arguments->assume_clean ? LEG_GOOD : LEG_BUILDING;
+	}
+	if (disks->count < LEGS) {
+		label->legs[1].state = LEG_OUT;
+		label->legs[1].since_s = label->legs[0].since_s;
 	}
 	/* Whole blocks, because one of the disks may know no smaller ones. */
 	error = label_lay_out(label, smaller->size_bytes / BLOCK_BYTES * BLOCK_BYTES);
@@ -127,6 +149,21 @@ static bool label_make(const struct arguments *arguments, const struct disk disk
 		(void)complain("--region-size must be a power of two from 4K to 1G, and not too small for %s",
 			       size_text(smaller->size_bytes, size));
 	return error == 0;
+}
+
+/* The layout is that of the whole disks, so the mirror can grow into the rest later. */
+static bool label_limit(const struct arguments *arguments, struct label *label)
+{
+	char size[SIZE_TEXT_BYTES];
+
+	if (arguments->size_bytes > label->size_bytes) {
+		(void)complain("--size is too large: the disks have room for %s (%llu bytes)",
+			       size_text(label->size_bytes, size), (unsigned long long)label->size_bytes);
+		return false;
+	}
+	if (arguments->size_bytes != 0)
+		label->size_bytes = arguments->size_bytes;
+	return true;
 }
 
 /* Add the regions in which something was wiped on one disk: the other may have something else there. */
@@ -172,22 +209,23 @@ static struct disk_range data_range(const struct label *label)
 	return (struct disk_range){label->data_offset_bytes, label->size_bytes};
 }
 
-static bool areas_write(const struct arguments *arguments, struct disk disks[LEGS], const struct label *label)
+static bool areas_write(const struct arguments *arguments, struct new_disks *disks, const struct label *label)
 {
 	struct region_set dirt = REGION_SET_EMPTY;
 	bool good = true;
 
-	for (unsigned leg = 0; leg < LEGS; leg++)
-		good = good && disk_wipe(&disks[leg]) &&
-		       (!arguments->wipe || disk_wipe_range(&disks[leg], data_range(label))) &&
-		       metadata_clear_label(&disks[leg]) && metadata_clear_areas(&disks[leg], label);
-	if (!arguments->assume_clean)
+	for (unsigned leg = 0; leg < disks->count; leg++)
+		good = good && disk_wipe(&disks->items[leg]) &&
+		       (!arguments->wipe || disk_wipe_range(&disks->items[leg], data_range(label))) &&
+		       metadata_clear_label(&disks->items[leg]) &&
+		       metadata_clear_areas(&disks->items[leg], label);
+	if (disks->count == LEGS && !arguments->assume_clean)
 		region_set_add_range(&dirt, 0, label_regions(label));
-	for (unsigned leg = 0; leg < LEGS; leg++)
-		wiped_add(&disks[leg], label, &dirt);
+	for (unsigned leg = 0; leg < LEGS && disks->count == LEGS; leg++)
+		wiped_add(&disks->items[leg], label, &dirt);
 	region_set_truncate(&dirt, label_regions(label));
-	for (unsigned leg = 0; leg < LEGS; leg++)
-		good = good && area_write(&disks[leg], label, &dirt);
+	for (unsigned leg = 0; leg < disks->count; leg++)
+		good = good && area_write(&disks->items[leg], label, &dirt);
 	region_set_fini(&dirt);
 	return good;
 }
@@ -205,19 +243,22 @@ static bool is_second_path(const struct disk *disk)
 
 /* A disk that is being built is of no use alone, so its label comes first: a crash before the second one leaves nothing
  * that could be activated. */
-static bool labels_write(struct disk disks[LEGS], struct label *label)
+static bool labels_write(struct new_disks *disks, struct label *label)
 {
-	disks[0].has_signature = disks[1].has_signature = true;
+	disks->items[0].has_signature = disks->items[1].has_signature = true;
+	if (disks->count < LEGS)
+		return metadata_write_label(&disks->items[0], label);
 	label->self = 1;
-	if (!metadata_write_label(&disks[1], label))
+	if (!metadata_write_label(&disks->items[1], label))
 		return false;
-	if (is_second_path(&disks[0])) {
-		(void)complain("%s and %s are one disk: a mirror needs two", disks[0].path, disks[1].path);
-		(void)metadata_clear_label(&disks[1]);
+	if (is_second_path(&disks->items[0])) {
+		(void)complain("%s and %s are one disk: a mirror needs two", disks->items[0].path,
+			       disks->items[1].path);
+		(void)metadata_clear_label(&disks->items[1]);
 		return false;
 	}
 	label->self = 0;
-	return metadata_write_label(&disks[0], label);
+	return metadata_write_label(&disks->items[0], label);
 }
 
 /* --- the command --- */
@@ -230,12 +271,14 @@ static void made_print(const struct label *label)
 	    "%s: %s in %llu regions of %s, for nodes 1 to %u\nNext, on each node: mirrorlogctl activate %s\n",
 	    label->name, size_text(label->size_bytes, size), (unsigned long long)label_regions(label),
 	    size_text(label->region_bytes, region), label->areas, label->name);
+	if (label->legs[1].state == LEG_OUT)
+		printf("It has no redundancy until: mirrorlogctl add %s DISK\n", label->name);
 }
 
-static void warn_of_sector_sizes(const struct disk disks[LEGS])
+static void warn_of_sector_sizes(const struct disk *disks, unsigned count)
 {
 	const unsigned long sizes[LEGS] = {sysfs_sector_bytes(disks[0].number),
-					   sysfs_sector_bytes(disks[1].number)};
+					   sysfs_sector_bytes(disks[count - 1].number)};
 	const char *defect = kernel_defect_warning(DEFECT_LARGE_SECTORS, NULL);
 	unsigned larger = sizes[1] > sizes[0];
 
@@ -289,19 +332,26 @@ static bool can_be_activated(const struct arguments *arguments, const struct lab
 
 enum exit_status command_create(const struct arguments *arguments)
 {
-	struct disk disks[LEGS] = {{.fd = -1}, {.fd = -1}};
+	struct new_disks disks = {.items = {{.fd = -1}, {.fd = -1}}};
+	unsigned missing = (unsigned)is_missing(arguments->legs[0]) + is_missing(arguments->legs[1]);
 	struct label label;
-	bool good = name_is_usable(arguments->words[0]) && disks_claim(arguments, disks) &&
-		    others_allow(arguments) && label_make(arguments, disks, &label) &&
-		    areas_write(arguments, disks, &label) && labels_write(disks, &label);
+	bool good;
 
+	if (missing == LEGS)
+		return complain_usage("only one leg can be missing");
+	if (missing > 0 && arguments->assume_clean)
+		return complain_usage("--assume-clean needs two disks");
+	good = name_is_usable(arguments->words[0]) && disks_claim(arguments, &disks) &&
+	       others_allow(arguments, &disks) && label_make(arguments, &disks, &label) &&
+	       label_limit(arguments, &label) && areas_write(arguments, &disks, &label) &&
+	       labels_write(&disks, &label);
 	if (good) {
-		warn_of_sector_sizes(disks);
-		warn_of_former_content(&disks[0], &label);
+		warn_of_sector_sizes(disks.items, disks.count);
+		warn_of_former_content(&disks.items[0], &label);
 		warn_of_name(label.name);
 	}
-	for (unsigned leg = 0; leg < LEGS; leg++)
-		disk_close(&disks[leg]);
+	for (unsigned leg = 0; leg < disks.count; leg++)
+		disk_close(&disks.items[leg]);
 	if (good && !can_be_activated(arguments, &label))
 		(void)complain("warning: %s was created, but cannot be activated until that is resolved",
 			       label.name);

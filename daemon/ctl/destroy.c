@@ -57,7 +57,7 @@ static bool mirror_destroy(const struct arguments *arguments, const struct found
 		disk_close(&disks[i]);
 	free(disks);
 	for (unsigned leg = 0; leg < LEGS && good; leg++)
-		if (mirror->legs[leg] == NULL)
+		if (mirror->legs[leg] == NULL && !uuid_is_zero(&label->legs[leg].disk))
 			(void)complain("leg %u is missing. If its disk comes back: mirrorlogctl destroy %s",
 				       leg, label->name);
 	return good;

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
-/* mirrorlogctl fail, re-add, replace: the disk is prepared here, the daemons do the rest. */
+/* mirrorlogctl fail, re-add, replace, add: the disk is prepared here, the daemons do the rest. */
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -360,6 +360,9 @@ static enum exit_status re_add(const struct arguments *arguments, const struct f
 	if (legs[leg].state != LEG_OUT)
 		return complain("leg %u is %s: only a disk that is out can be added again", leg,
 				leg_state_name(legs[leg].state));
+	if (uuid_is_zero(&legs[leg].disk))
+		return complain("leg %u has never had a disk. Next: mirrorlogctl add %s DISK", leg,
+				arguments->words[0]);
 	source = legs[1 - leg].in_use;
 	if (source == NULL)
 		return complain(
@@ -441,12 +444,13 @@ static bool is_unused_replacement(const struct labelled_disk *disk, const struct
 }
 
 static bool disk_prepare(const struct arguments *arguments, const struct found_disks *found,
-			 const struct labelled_disk *good, unsigned leg, const struct uuid *uuid)
+			 const struct labelled_disk *good, const char *path, const struct uuid *uuid)
 {
-	bool retry = is_unused_replacement(metadata_disk(found, arguments->words[2]), &good->label);
+	unsigned leg = 1 - good->label.self;
+	bool retry = is_unused_replacement(metadata_disk(found, path), &good->label);
 	struct label label = joining_label(&good->label, 1, leg, uuid);
 	struct disk disk;
-	bool prepared = disk_look(&disk, arguments->words[2], arguments->disks_dir != NULL) &&
+	bool prepared = disk_look(&disk, path, arguments->disks_dir != NULL) &&
 			is_another_disk(arguments, found, &disk, good) && disk_claim(&disk) &&
 			disk_may_go(&disk, arguments->wipe || (retry && !disk.reused)) &&
 			metadata_disk_is_free(found, disk.path) && is_large_enough(&disk, &good->label) &&
@@ -472,12 +476,13 @@ static bool has_superblock_of(const struct disk *disk, const struct uuid *uuid)
 }
 
 /* Other nodes recognize the new disk by its superblock. After a refusal that is erased, which leaves the disk blank. */
-static enum exit_status check_replacement(const struct arguments *arguments, const struct uuid *uuid)
+static enum exit_status check_replacement(const struct arguments *arguments, const char *path,
+					  const struct uuid *uuid)
 {
 	enum exit_status status = STATUS_FAILED;
 	struct disk disk;
 
-	if (disk_look(&disk, arguments->words[2], arguments->disks_dir != NULL)) {
+	if (disk_look(&disk, path, arguments->disks_dir != NULL)) {
 		status = check_visibility(arguments, (struct disk_name){disk.path, disk.wwid}, uuid);
 		if (status != STATUS_GOOD && disk_claim(&disk) && has_superblock_of(&disk, uuid))
 			(void)metadata_clear_label(&disk);
@@ -486,25 +491,21 @@ static enum exit_status check_replacement(const struct arguments *arguments, con
 	return status;
 }
 
-static enum exit_status replace(const struct arguments *arguments, const struct found_disks *found)
+static enum exit_status rebuild_on(const struct arguments *arguments, const struct found_disks *found,
+				   const struct leg legs[LEGS], unsigned leg, const char *path)
 {
-	const struct labelled_disk *good;
-	struct leg legs[LEGS];
+	const struct labelled_disk *good = legs[1 - leg].in_use;
+	enum exit_status status;
 	struct uuid uuid;
-	unsigned leg;
-	enum exit_status status = leg_find(arguments, found, legs, &leg);
 
-	if (status != STATUS_GOOD)
-		return status;
-	good = legs[1 - leg].in_use;
 	if (good == NULL || legs[1 - leg].state != LEG_GOOD)
 		return complain("leg %u of %s is %s: leg %u has the only complete data", 1 - leg,
 				arguments->words[0],
 				good == NULL ? "missing" : leg_state_name(legs[1 - leg].state), leg);
 	uuid = random_uuid();
-	if (!disk_prepare(arguments, found, good, leg, &uuid))
+	if (!disk_prepare(arguments, found, good, path, &uuid))
 		return STATUS_FAILED;
-	status = check_replacement(arguments, &uuid);
+	status = check_replacement(arguments, path, &uuid);
 	if (status == STATUS_GOOD && legs[leg].state != LEG_OUT)
 		status = leg_change(arguments, leg, LEG_OUT, &legs[leg].disk);
 	if (status != STATUS_GOOD)
@@ -515,6 +516,31 @@ static enum exit_status replace(const struct arguments *arguments, const struct 
 		    "leg %u is out now. To continue with its previous disk: mirrorlogctl re-add %s %u", leg,
 		    arguments->words[0], leg);
 	return status;
+}
+
+static enum exit_status replace(const struct arguments *arguments, const struct found_disks *found)
+{
+	struct leg legs[LEGS];
+	unsigned leg;
+	enum exit_status status = leg_find(arguments, found, legs, &leg);
+
+	return status == STATUS_GOOD ? rebuild_on(arguments, found, legs, leg, arguments->words[2]) : status;
+}
+
+static enum exit_status add(const struct arguments *arguments, const struct found_disks *found)
+{
+	struct json_object *mirror;
+	struct leg legs[LEGS];
+	enum exit_status status = legs_ask(arguments, found, legs, &mirror);
+
+	json_object_put(mirror);
+	if (status != STATUS_GOOD)
+		return status;
+	for (unsigned leg = 0; leg < LEGS; leg++)
+		if (legs[leg].state == LEG_OUT && uuid_is_zero(&legs[leg].disk))
+			return rebuild_on(arguments, found, legs, leg, arguments->words[1]);
+	return complain("%s has no missing leg. To exchange a disk: mirrorlogctl replace %s OLD %s",
+			arguments->words[0], arguments->words[0], arguments->words[1]);
 }
 
 /* --- commands --- */
@@ -547,4 +573,9 @@ enum exit_status command_re_add(const struct arguments *arguments)
 enum exit_status command_replace(const struct arguments *arguments)
 {
 	return with_disks(arguments, replace);
+}
+
+enum exit_status command_add(const struct arguments *arguments)
+{
+	return with_disks(arguments, add);
 }

@@ -52,3 +52,13 @@ const char *leg_fault(struct json_object *leg)
 
 	return strcmp(fault, "none") == 0 ? "" : fault;
 }
+
+bool has_leg_out(struct json_object *mirror)
+{
+	struct json_object *legs = member(mirror, "legs");
+
+	for (size_t i = 0; i < array_count(legs); i++)
+		if (strcmp(member_text(json_object_array_get_idx(legs, i), "state"), "out") == 0)
+			return true;
+	return false;
+}

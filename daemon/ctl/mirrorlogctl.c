@@ -18,6 +18,8 @@ static const char help[] =
     "Without a daemon:\n"
     "  create NAME --leg DISK --leg DISK   create a mirror; shows what is on the disks, and\n"
     "                                      refuses a disk that is not blank\n"
+    "      --leg missing                   start with one leg; see add\n"
+    "      --size SIZE                     leave the rest of the disks unused\n"
     "      --wipe                          erase the existing signatures on the disks\n"
     "      --assume-clean                  skip the initial resync: the disks are identical\n"
     "      --region-size SIZE              for example 512K; the default depends on disk size\n"
@@ -39,7 +41,8 @@ static const char help[] =
     "  fail NAME DISK                      stop writing to this disk\n"
     "  re-add NAME DISK                    use it again, and resync the writes that it missed\n"
     "  replace NAME OLD NEW [--wipe]       rebuild the leg in full on another disk\n"
-    "  grow NAME                           extend the mirror to the new size of its disks\n"
+    "  add NAME DISK [--wipe]              give a mirror with a missing leg its second disk\n"
+    "  grow NAME [--size SIZE]             extend the mirror to that size, or that of its disks\n"
     "  verify NAME [--repair]              compare the legs; --repair: resync differences\n"
     "      --fail-on-mismatch              exit with status 4 if they differ\n"
     "  copy pause|resume                   pause or resume resync on all nodes\n"
@@ -56,6 +59,8 @@ static const char help[] =
     "Monitoring:\n"
     "  status [NAME] [--json]              show the state, any problem, and the next command\n"
     "  check [NAME]                        one line and an exit status for monitoring\n"
+    "  wait NAME [--timeout SECONDS]       return when the mirror is in sync; exit status 5\n"
+    "                                      after the timeout\n"
     "  events                              print the state, then each change, as JSON lines\n"
     "  metrics                             print metrics in the Prometheus text format\n"
     "  dump                                print the daemon's last messages, even after a crash\n"
@@ -82,7 +87,9 @@ enum {
 	ALL = 1024,
 	FORCE = 2048,
 	ASSUME_INACTIVE = 4096,
-	FAIL_ON_MISMATCH = 8192
+	FAIL_ON_MISMATCH = 8192,
+	SIZE = 16384,
+	TIMEOUT = 32768
 };
 #define ANYWHERE (RUN_DIR | DISKS_DIR)
 
@@ -98,6 +105,8 @@ static const struct option options[] = {
     {"leg", required_argument, NULL, LEG},
     {"region-size", required_argument, NULL, REGION_SIZE},
     {"nodes", required_argument, NULL, NODES},
+    {"size", required_argument, NULL, SIZE},
+    {"timeout", required_argument, NULL, TIMEOUT},
     {"all", no_argument, NULL, ALL},
     {"force", no_argument, NULL, FORCE},
     {"assume-inactive", no_argument, NULL, ASSUME_INACTIVE},
@@ -136,6 +145,27 @@ static enum exit_status nodes_take(const char *text, struct arguments *arguments
 	return STATUS_GOOD;
 }
 
+static enum exit_status size_take(const char *text, struct arguments *arguments)
+{
+	int64_t bytes;
+
+	if (!rate_parse(text, &bytes) || bytes == 0 || bytes % BLOCK_BYTES != 0)
+		return complain_usage("--size %s: must be a multiple of 4K, as in 100G", text);
+	arguments->size_bytes = (uint64_t)bytes;
+	return STATUS_GOOD;
+}
+
+static enum exit_status timeout_take(const char *text, struct arguments *arguments)
+{
+	size_t digits = strspn(text, "0123456789");
+
+	if (digits == 0 || digits > 9 || text[digits] != '\0')
+		return complain_usage("--timeout %s: must be a number of seconds", text);
+	arguments->timeout_s = (unsigned)strtoul(text, NULL, 10);
+	arguments->has_timeout = true;
+	return STATUS_GOOD;
+}
+
 static enum exit_status option_take(int option, struct arguments *arguments)
 {
 	switch (option) {
@@ -152,6 +182,8 @@ static enum exit_status option_take(int option, struct arguments *arguments)
 	case ASSUME_INACTIVE: arguments->assume_inactive = true; return STATUS_GOOD;
 	case LEG: return leg_take(optarg, arguments);
 	case REGION_SIZE: return region_size_take(optarg, arguments);
+	case SIZE: return size_take(optarg, arguments);
+	case TIMEOUT: return timeout_take(optarg, arguments);
 	case NODES: return nodes_take(optarg, arguments);
 	default:
 		fprintf(stderr, "Try `mirrorlogctl --help'.\n");
@@ -170,8 +202,8 @@ struct command {
 };
 
 static const struct command commands[] = {
-    {"create", command_create, WIPE | ASSUME_CLEAN | LEG | REGION_SIZE | NODES, 1, 1,
-     "NAME --leg DISK --leg DISK [--wipe] [--assume-clean] [--region-size SIZE] [--nodes N]"},
+    {"create", command_create, WIPE | ASSUME_CLEAN | LEG | REGION_SIZE | NODES | SIZE, 1, 1,
+     "NAME --leg DISK --leg DISK [--wipe] [--assume-clean] [--region-size SIZE] [--nodes N] [--size SIZE]"},
     {"destroy", command_destroy, 0, 1, 1, "NAME"},
     {"scan", command_scan, 0, 0, 0, ""},
     {"examine", command_examine, JSON, 1, 1, "DISK [--json]"},
@@ -182,7 +214,8 @@ static const struct command commands[] = {
     {"fail", command_fail, 0, 2, 2, "NAME DISK"},
     {"re-add", command_re_add, 0, 2, 2, "NAME DISK"},
     {"replace", command_replace, WIPE, 3, 3, "NAME OLD NEW [--wipe]"},
-    {"grow", command_grow, 0, 1, 1, "NAME"},
+    {"add", command_add, WIPE, 2, 2, "NAME DISK [--wipe]"},
+    {"grow", command_grow, SIZE, 1, 1, "NAME [--size SIZE]"},
     {"verify", command_verify, REPAIR | FAIL_ON_MISMATCH, 1, 1, "NAME [--repair] [--fail-on-mismatch]"},
     {"copy", command_copy, 0, 1, 2, "pause | resume | rate RATE"},
     {"confirm-dead", command_confirm_dead, 0, 1, 1, "NODE"},
@@ -190,6 +223,7 @@ static const struct command commands[] = {
     {"fail-kept", command_fail_kept, 0, 0, 1, "[UUID]"},
     {"status", command_status, JSON, 0, 1, "[NAME] [--json]"},
     {"check", command_check, 0, 0, 1, "[NAME]"},
+    {"wait", command_wait, TIMEOUT, 1, 1, "NAME [--timeout SECONDS]"},
     {"events", command_events, 0, 0, 0, ""},
     {"metrics", command_metrics, 0, 0, 0, ""},
     {"dump", command_dump, 0, 0, 0, ""},

@@ -28,7 +28,8 @@ static enum exit_status ask_about(const struct arguments *arguments, enum contro
 {
 	struct control_request request = {.type = type,
 					  .degraded = arguments->degraded,
-					  .repair = arguments->repair};
+					  .repair = arguments->repair,
+					  .size_bytes = arguments->size_bytes};
 
 	(void)snprintf(request.name, sizeof(request.name), "%s", name);
 	return ask(arguments, &request);
@@ -90,7 +91,7 @@ enum exit_status command_deactivate(const struct arguments *arguments)
 
 enum exit_status command_grow(const struct arguments *arguments)
 {
-	return ask_about_mirror(arguments, CONTROL_GROW);
+	return ask_about_mirror(arguments, arguments->size_bytes == 0 ? CONTROL_GROW : CONTROL_GROW_TO);
 }
 
 enum exit_status command_verify(const struct arguments *arguments)

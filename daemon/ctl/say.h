@@ -9,6 +9,7 @@ enum exit_status {
 	STATUS_USAGE = 2,
 	STATUS_NO_DAEMON = 3, /* no daemon runs, or it does not answer */
 	STATUS_MISMATCH = 4,  /* verify --fail-on-mismatch */
+	STATUS_TIMEOUT = 5,   /* wait --timeout */
 };
 
 /* Write "mirrorlogctl: ...". Returns STATUS_FAILED. */

@@ -6,6 +6,7 @@
 
 #include "common/duration.h"
 #include "daemon/ctl/members.h"
+#include "daemon/ctl/progress.h"
 #include "daemon/ctl/say.h"
 #include "daemon/ctl/table.h"
 #include "protocol/fields.h"
@@ -120,30 +121,6 @@ static const char *state_text(struct json_object *mirror)
 	const char *state = member_text(mirror, "state");
 
 	return strcmp(state, "degraded") == 0 ? "DEGRADED" : strcmp(state, "failed") == 0 ? "FAILED" : state;
-}
-
-/* "87 %, 50 MiB/s, 4 min left". Rounded down: 100 means that nothing is left to copy. */
-static const char *progress_text(uint64_t synced, uint64_t regions, unsigned __int128 left_bytes,
-				 uint64_t rate, char ret_text[CELL_BYTES])
-{
-	char size[SIZE_TEXT_BYTES], left[DURATION_TEXT_BYTES];
-	int length = snprintf(ret_text, CELL_BYTES, "%" PRIu64 " %%",
-			      (uint64_t)((unsigned __int128)synced * 100 / regions));
-
-	if (left_bytes > 0 && rate > 0)
-		(void)snprintf(ret_text + length, CELL_BYTES - (size_t)length, ", %s/s, %s left",
-			       size_text(rate, size), duration_text((uint64_t)(left_bytes / rate) + 1, left));
-	return ret_text;
-}
-
-static bool has_leg_out(struct json_object *mirror)
-{
-	struct json_object *legs = member(mirror, "legs");
-
-	for (size_t i = 0; i < array_count(legs); i++)
-		if (strcmp(member_text(json_object_array_get_idx(legs, i), "state"), "out") == 0)
-			return true;
-	return false;
 }
 
 static const char *sync_text(struct json_object *mirror, char ret_text[CELL_BYTES])

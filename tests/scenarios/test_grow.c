@@ -34,6 +34,33 @@ static void a_mirror_grows_with_its_disks_while_it_is_used(void **state)
 	cluster_free(cluster);
 }
 
+static int grow_to(struct small_cluster *cluster, uint64_t size_bytes)
+{
+	return command(cluster, 1,
+		       &(struct command){.type = COMMAND_GROW, .name = MIRROR, .size_bytes = size_bytes},
+		       NULL);
+}
+
+static void a_mirror_grows_to_a_given_size_that_fits(void **state)
+{
+	const uint64_t old_bytes = CLUSTER_REGIONS * REGION_BYTES;
+	struct small_cluster *cluster = cluster_new(true);
+
+	(void)state;
+	activate(cluster, 1);
+	activate(cluster, 2);
+	disks_grow(cluster);
+	assert_int_equal(grow_to(cluster, old_bytes), -EBUSY);
+	assert_int_equal(grow_to(cluster, old_bytes + 4096), -EBUSY);
+	assert_int_equal(grow_to(cluster, 2 * old_bytes + REGION_BYTES), -ENOSPC);
+	assert_int_equal(label_on_disk(cluster, 1).size_bytes, old_bytes);
+	assert_int_equal(grow_to(cluster, old_bytes + 3 * REGION_BYTES), 0);
+	pass_ms(cluster, 3000);
+	assert_int_equal(label_on_disk(cluster, 1).size_bytes, old_bytes + 3 * REGION_BYTES);
+	writes(cluster, 2, CLUSTER_REGIONS + 2);
+	cluster_free(cluster);
+}
+
 /* Leg 0 fails just when the label shall say that the mirror has grown. */
 static void a_disk_that_fails_while_the_mirror_grows_goes_out(void **state)
 {
@@ -59,6 +86,7 @@ int main(void)
 {
 	const struct CMUnitTest tests[] = {
 	    cmocka_unit_test(a_mirror_grows_with_its_disks_while_it_is_used),
+	    cmocka_unit_test(a_mirror_grows_to_a_given_size_that_fits),
 	    cmocka_unit_test(a_disk_that_fails_while_the_mirror_grows_goes_out),
 	};
 

@@ -59,6 +59,7 @@ static void every_request_survives_encoding(void **state)
 	     .change = {.wanted = true, .leg = 0, .state = LEG_BUILDING, .disk = {{9}}}},
 	    {.type = CONTROL_VERIFY, .name = "data", .repair = true},
 	    {.type = CONTROL_GROW, .name = "data"},
+	    {.type = CONTROL_GROW_TO, .name = "data", .size_bytes = UINT64_C(1) << 40},
 	    {.type = CONTROL_COPY_PAUSE},
 	    {.type = CONTROL_COPY_RESUME},
 	    {.type = CONTROL_COPY_RATE, .rate_bytes = UINT64_C(1) << 60},

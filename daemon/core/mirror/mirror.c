@@ -544,7 +544,7 @@ const char *mirror_handle_command(struct mirror *mirror, const struct command *c
 		if (!context_is_active(&mirror->context))
 			return "it is not active here";
 		return leg_request_start(&mirror->context, &command->change, token);
-	case COMMAND_GROW: return grow_start(mirror->grow, token);
+	case COMMAND_GROW: return grow_start(mirror->grow, command->size_bytes, token);
 	case COMMAND_CHECK_DISK: return visibility_ask(mirror->visibility, &command->change.disk, token);
 	default: return "no such command";
 	}

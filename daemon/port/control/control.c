@@ -110,6 +110,7 @@ static const enum command_type command_types[CONTROL_REQUEST_END] = {
     [CONTROL_CHANGE_LEG] = COMMAND_CHANGE_LEG,
     [CONTROL_VERIFY] = COMMAND_VERIFY,
     [CONTROL_GROW] = COMMAND_GROW,
+    [CONTROL_GROW_TO] = COMMAND_GROW,
     [CONTROL_COPY_PAUSE] = COMMAND_COPY_PAUSE,
     [CONTROL_COPY_RESUME] = COMMAND_COPY_RESUME,
     [CONTROL_COPY_RATE] = COMMAND_COPY_RATE,
@@ -129,6 +130,7 @@ static void command_post(struct client *client, const struct control_request *re
 					  .repair = request->repair,
 					  .change = request->change,
 					  .rate_bytes = request->rate_bytes,
+					  .size_bytes = request->size_bytes,
 					  .node = request->node}};
 
 	client->token = event.token;

@@ -24,6 +24,7 @@ struct grow {
 	struct copier *copier;
 	struct machine state;
 	uint64_t command;
+	uint64_t wanted_bytes; /* by that command; 0: as much as fits */
 	uint64_t regions;      /* the new size */
 	uint64_t slot_version; /* with the new regions in the resync bitmap; 0: not added */
 };
@@ -57,7 +58,7 @@ static void end(struct grow *grow, int error, const char *text)
 	move(grow, GROW_IDLE);
 }
 
-const char *grow_start(struct grow *grow, uint64_t command)
+const char *grow_start(struct grow *grow, uint64_t size_bytes, uint64_t command)
 {
 	const struct context *context = grow->context;
 
@@ -66,7 +67,12 @@ const char *grow_start(struct grow *grow, uint64_t command)
 	if (!context_is_active(context) || context->label.note.wanted || !context_legs_are_in_sync(context) ||
 	    !region_set_is_empty(&context->area->dirt))
 		return "a mirror can grow only while both legs are good and no region needs resync";
+	if (size_bytes != 0 && size_bytes <= context->label.size_bytes)
+		return "--size must be larger than the mirror, which cannot shrink";
+	if (size_bytes % context->label.region_bytes != 0)
+		return "--size must be a multiple of the region size, which `mirrorlogctl examine` shows";
 	grow->command = command;
+	grow->wanted_bytes = size_bytes;
 	search_rescan(context);
 	if (grow->state.now == GROW_IDLE)
 		move(grow, GROW_RESCANNING);
@@ -84,11 +90,16 @@ static void measure(struct grow *grow)
 	const struct context *context = grow->context;
 	uint64_t first_bytes = disks_get(context, 0)->size_bytes,
 		 second_bytes = disks_get(context, 1)->size_bytes;
+	uint64_t disk_bytes = first_bytes < second_bytes ? first_bytes : second_bytes;
 	struct label next = context->label;
-	int error = label_resize(&next, first_bytes < second_bytes ? first_bytes : second_bytes);
+	uint64_t needed_bytes = grow->wanted_bytes == 0 ? disk_bytes
+							: next.data_offset_bytes + grow->wanted_bytes;
+	int error = label_resize(&next, needed_bytes);
 	uint64_t regions = next.size_bytes / next.region_bytes;
 
-	if (error == -EFBIG) {
+	if (needed_bytes > disk_bytes) {
+		end(grow, -ENOSPC, "the disks are too small for that size, as far as this node sees");
+	} else if (error == -EFBIG) {
 		end(grow, error,
 		    "the bitmaps on the disks are too small for a mirror of that size: create a new mirror");
 	} else if (error != 0 || regions * next.region_bytes <= context->label.size_bytes) {

@@ -14,7 +14,7 @@ struct grow *grow_new(const struct context *context, const struct devices *devic
 void grow_free(struct grow *grow);
 
 /* Returns NULL if `command` will be answered, or why it is refused. */
-const char *grow_start(struct grow *grow, uint64_t command);
+const char *grow_start(struct grow *grow, uint64_t size_bytes, uint64_t command);
 void grow_cancel(struct grow *grow, const char *why);
 
 bool grow_advance(struct grow *grow);
