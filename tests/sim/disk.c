@@ -114,7 +114,7 @@ static void mirror_create(struct sim *sim, unsigned number)
 {
 	struct sim_mirror *mirror = &sim->mirrors[number];
 	struct sim_disk *disks = &sim->disks[1 + number * 3];
-	bool assume_clean = sim->options.script || sim_chance(sim, 50);
+	bool assume_clean = !sim->options.one_leg && (sim->options.script || sim_chance(sim, 50));
 	uint64_t life = sim_number(sim);
 
 	lay_out(sim, mirror, number);
@@ -131,10 +131,14 @@ static void mirror_create(struct sim *sim, unsigned number)
 		mirror->label.legs[leg].disk = disks[leg].uuid;
 		mirror->label.legs[leg].state = leg && !assume_clean ? LEG_BUILDING : LEG_GOOD;
 	}
-	for (unsigned leg = 0; leg < LEGS; leg++) {
+	if (sim->options.one_leg) {
+		mirror->label.legs[1].disk = (struct uuid){0};
+		mirror->label.legs[1].state = LEG_OUT;
+	}
+	for (unsigned leg = 0; leg < LEGS && mirror->label.legs[leg].state != LEG_OUT; leg++) {
 		mirror->label.self = leg;
 		disk_write_label(&disks[leg], &mirror->label);
-		if (!assume_clean)
+		if (mirror->label.legs[1].state == LEG_BUILDING)
 			write_first_area(sim, &disks[leg], mirror, life);
 	}
 	for (unsigned i = 0; i < SIM_WATCHED * SIM_BLOCKS; i++) {

@@ -16,6 +16,8 @@ foreach kind : ['site', 'site-skew', 'site-late', 'site-queue', 'site-restart', 
 endforeach
 test('stories of lasting faults', find_program('stories/check'), args: [simulate], suite: 'sim', timeout: 120)
 test('simulate mixed faults', simulate, args: ['--seeds=1..500', '--faults=all', '--jobs=2'], suite: 'sim', timeout: 600)
+test('simulate one leg at first', simulate, args: ['--seeds=1..200', '--one-leg', '--faults=all', '--jobs=2'], suite: 'sim',
+  timeout: 300)
 test('a seed replays to the byte', find_program('replay'), args: [simulate], suite: 'sim', timeout: 120)
 test('golden traces', find_program('golden/check'), args: [simulate], suite: 'sim', timeout: 60)
 test('deliberate faults fit the tree', find_program('mutants/run'), args: ['--fit'], suite: 'unit')

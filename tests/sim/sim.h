@@ -388,6 +388,7 @@ struct sim_options {
 	uint32_t faults;	       /* by bit of enum fault_kind */
 	bool trace;
 	bool small;			    /* one mirror of two regions */
+	bool one_leg;			    /* mirrors are created with a missing leg */
 	uint64_t limit;			    /* give up after so many events, 0: never */
 	const struct script *script;	    /* NULL: a random run */
 	const struct lasting_kind *lasting; /* NULL: none */
