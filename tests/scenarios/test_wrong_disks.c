@@ -202,6 +202,8 @@ static void leg_is_still_checked_while_it_is_being_failed(void **state)
 	(void)state;
 	node_hangs(cluster, 2);
 	command_begins(cluster, 1, &failure);
+	pass_ms(cluster, 6000); /* the leader waits 5 s for node 2 to check the surviving leg */
+	assert_true(label_on_disk(cluster, 0).note.wanted);
 	*unused_sector(cluster, 1) = 1;
 	await_next_check(cluster);
 	(void)ask(cluster, 1, ULOG_FLUSH, 5);
