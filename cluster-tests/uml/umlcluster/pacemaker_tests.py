@@ -165,7 +165,12 @@ def pacemaker_late_array(lab):
 
     managed.apply("pcs resource update writer op stop timeout=20s")  # the agent's own value: the stop is meant to time out
     cut = time.time()
-    on_each(lambda node: managed.mirror.disk_break(node, "leg0" if node is late else "leg1"), managed.nodes)
+    # The first side to report its loss keeps the mirror, so the late node's disk hangs until the others have done so.
+    managed.mirror.disk_hang(late, "leg0")
+    on_each(lambda node: managed.mirror.disk_break(node, "leg1"), managed.nodes[:-1])
+    wait_until("the failure of leg 1 is proposed",
+               lambda: "leg 1 goes out" in managed.mirror.tell(managed.nodes[0], "status"), CHANGE_SECONDS)  # fmt: skip
+    managed.mirror.disk_break(late, "leg0")
     fenced = managed.fenced_wait(late, cut)
     managed.load.dead(late)
     managed.in_time(f"the storage link was cut, and {late.name} fenced after {fenced - cut:.0f} s", cut, FAILOVER_SECONDS)

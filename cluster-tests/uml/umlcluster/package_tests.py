@@ -15,6 +15,7 @@ from .mirror import Mirror
 from .sandbox import command_run
 
 PACKAGE = os.path.join(os.path.dirname(os.path.abspath(__file__)), "../../../contrib/package")
+DPKG = ("dpkg", "--no-triggers")  # the trigger of man-db takes over a minute in user-mode-linux
 AGENT = "/usr/lib/ocf/resource.d/mirrorlog/daemon"
 CIB_TOOL = "/usr/sbin/cibadmin"
 SYSTEM_SECONDS = 100
@@ -99,7 +100,7 @@ class Packaged(Busy):
         self.daemons = {self.nodes[0]: self.service}
         packages_build(lab, self.nodes[0].share)
         # The options file exists already (SYSTEM), so dpkg would ask which one to keep.
-        self.service.run_in_system("dpkg", "--force-confold", "--install", "/run/share/old.deb")
+        self.service.run_in_system(*DPKG, "--force-confold", "--install", "/run/share/old.deb")
         self.service.systemctl("start")
         self.mirror = Mirror(self.cluster)
         self.mirror.disks_scramble(lab.options.seed)
@@ -170,7 +171,7 @@ def package(lab):
     busy = Packaged(lab)
     service = busy.service
     external_table_create(busy)
-    busy.replace("upgraded", "dpkg", "--install", "/run/share/newer.deb")
+    busy.replace("upgraded", *DPKG, "--install", "/run/share/newer.deb")
     wait_until("the new program runs", lambda: "deleted" not in service.running_program())
     busy.replace("restarted", "systemctl", "restart", "mirrorlogd")
     if not busy.replace("killed", "systemctl", "kill", "--signal=KILL", "mirrorlogd"):
@@ -183,6 +184,6 @@ def package(lab):
     service.program_put(CIB_TOOL, "#!/bin/sh\necho '<primitive/>'\n")
     service.keeps_package("Pacemaker manages the daemon")
     service.run_in_system("rm", CIB_TOOL)
-    service.run_in_system("dpkg", "--purge", "mirrorlogd")
+    service.run_in_system(*DPKG, "--purge", "mirrorlogd")
     if service.running():
         raise CheckError("the daemon outlives its package")
