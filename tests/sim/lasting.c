@@ -18,8 +18,8 @@ struct lasting_kind {
 	uint64_t pause_s;   /* the longest wait on a near node */
 	uint64_t blocker_s; /* more for each far node */
 	bool gives_errors, needs_admin;
-	bool
-	    far_may_win; /* the network outlives the storage link, so the near nodes may stop for the far ones */
+	/* What must hold if the far leg wins, which it can while the network outlives the storage link. NULL: it must not. */
+	void (*expect_far_leg)(struct sim *sim, unsigned mirror);
 };
 
 static void plan(struct sim *sim, uint64_t delay_ns, enum step step, unsigned leg, uint32_t nodes)
@@ -106,13 +106,27 @@ static void survivor_lost(struct sim *sim)
 	plan(sim, delay_ns, DIES, 0, sim->lasting.far);
 }
 
+static void near_nodes_have_stopped(struct sim *sim, unsigned mirror)
+{
+	availability_expect_stopped(sim, sim->lasting.near, mirror);
+}
+
+static void far_nodes_are_served(struct sim *sim, unsigned mirror)
+{
+	availability_expect(sim, sim->lasting.far, mirror);
+}
+
 static const struct lasting_kind KINDS[] = {
     {.name = "site", .begin = site, .pause_s = 60},
     {.name = "site-skew", .begin = site_skew, .pause_s = 60},
-    {.name = "site-late", .begin = site_late, .pause_s = 60, .far_may_win = true},
+    {.name = "site-late", .begin = site_late, .pause_s = 60, .expect_far_leg = near_nodes_have_stopped},
     {.name = "site-queue", .begin = site_queue, .pause_s = 70},
     {.name = "site-restart", .begin = site_restart, .pause_s = 70},
-    {.name = "storage", .begin = storage, .pause_s = 40, .blocker_s = 100},
+    {.name = "storage",
+     .begin = storage,
+     .pause_s = 40,
+     .blocker_s = 100,
+     .expect_far_leg = far_nodes_are_served},
     {.name = "array-queue", .begin = array_queue, .pause_s = 60},
     {.name = "blink", .begin = blink, .pause_s = 90, .gives_errors = true},
     {.name = "stuck", .begin = stuck, .pause_s = 20, .blocker_s = 100},
@@ -229,8 +243,8 @@ static void end(struct sim *sim)
 	const struct lasting_kind *kind = sim->options.lasting;
 
 	for (unsigned mirror = 0; mirror < sim->mirror_count; mirror++)
-		if (kind->far_may_win && truth_label(sim, mirror)->legs[sim->lasting.leg].state == LEG_OUT)
-			availability_expect_stopped(sim, sim->lasting.near, mirror);
+		if (kind->expect_far_leg && truth_label(sim, mirror)->legs[sim->lasting.leg].state == LEG_OUT)
+			kind->expect_far_leg(sim, mirror);
 		else if (!kind->needs_admin || sim->lasting.accepts_leg)
 			availability_expect(sim, sim->lasting.near, mirror);
 	sim->lasting.stage = LASTING_OVER;
