@@ -15,10 +15,11 @@ from .mirror import Mirror
 from .sandbox import command_run
 
 PACKAGE = os.path.join(os.path.dirname(os.path.abspath(__file__)), "../../../contrib/package")
-DPKG = ("dpkg", "--no-triggers")  # the trigger of man-db takes over a minute in user-mode-linux
+DPKG = ("dpkg", "--no-triggers")  # those of other packages only cost time
 AGENT = "/usr/lib/ocf/resource.d/mirrorlog/daemon"
 CIB_TOOL = "/usr/sbin/cibadmin"
 SYSTEM_SECONDS = 100
+COMMAND_SECONDS = 400  # dpkg reads the host's whole database, which takes over a minute in user-mode-linux
 
 # The root of all nodes is the host's, and read-only: here it gets a layer in memory. systemd wants to be process 1.
 PREPARE = """
@@ -61,7 +62,7 @@ class Service(Daemon):
         return self.node.start("nsenter", f"--target={self._system}", "--pid", "--mount", *argv)
 
     def run_in_system(self, *argv):
-        return self.start_in_system(*argv).check(SYSTEM_SECONDS)
+        return self.start_in_system(*argv).check(COMMAND_SECONDS)
 
     def systemctl(self, *words):
         return self.run_in_system("systemctl", *words, "mirrorlogd").strip()
@@ -76,7 +77,7 @@ class Service(Daemon):
 
     def keeps_package(self, why):
         removal = self.start_in_system("dpkg", "--remove", "mirrorlogd")
-        if removal.wait(SYSTEM_SECONDS) == 0 or why not in removal.stderr():
+        if removal.wait(COMMAND_SECONDS) == 0 or why not in removal.stderr():
             raise CheckError(f"the package was removed: {removal.stderr()}")
 
     def running_program(self):
