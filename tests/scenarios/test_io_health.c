@@ -51,6 +51,21 @@ static void wait_in_the_kernel_is_a_failure_until_it_ends(void **state)
 	cluster_free(cluster);
 }
 
+static void wait_continues_across_a_suspend_that_the_previous_daemon_began(void **state)
+{
+	const struct io_sample held = {.mirror.queues[IO_WRITES] = {.in_flight = 1}};
+	const struct io_sample requeued = {
+	    .mirror.queues[IO_WRITES] = {.in_flight = 1, .requests = 1, .total_ms = 6000}};
+	struct small_cluster *cluster = cluster_active_on(1);
+
+	(void)state;
+	sample_for(cluster, &held, 6000);
+	(void)ask(cluster, 1, ULOG_POSTSUSPEND, 0);
+	sample_for(cluster, &requeued, 5000);
+	assert_int_equal(mirror_status(cluster, 1).trouble.reason, REASON_STALLED);
+	cluster_free(cluster);
+}
+
 static void leg_that_holds_a_write_is_named(void **state)
 {
 	const struct io_sample stuck = {.mirror.queues[IO_WRITES].in_flight = 1,
@@ -273,6 +288,7 @@ int main(void)
 {
 	const struct CMUnitTest tests[] = {
 	    cmocka_unit_test(wait_in_the_kernel_is_a_failure_until_it_ends),
+	    cmocka_unit_test(wait_continues_across_a_suspend_that_the_previous_daemon_began),
 	    cmocka_unit_test(leg_that_holds_a_write_is_named),
 	    cmocka_unit_test(idle_mirror_finds_a_hung_disk_by_its_heartbeat),
 	    cmocka_unit_test(last_leg_that_fails_writes_is_a_failure),

@@ -11,7 +11,7 @@ void io_health_free(struct io_health *health);
 
 void io_health_sample(struct io_health *health, uint64_t now_ns, const struct io_sample *sample);
 
-/* The kernel begins to suspend the mirror; `by_daemon` if this daemon has asked for that. */
+/* The kernel is suspending the mirror; `by_daemon` if this daemon has asked for that. */
 void io_health_suspend(struct io_health *health, bool by_daemon);
 void io_health_resume(struct io_health *health);
 
