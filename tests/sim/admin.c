@@ -97,6 +97,7 @@ static void label_return(const struct sim *sim, struct sim_disk *disk, const str
 	uint8_t *before = memcpy(sim_alloc(LABEL_BYTES), disk->metadata, LABEL_BYTES);
 
 	label_renew(disk, mirror, generation, leg);
+	disk->old_re_add = erases;
 	for (size_t at = HEARTBEAT_OFFSET; at < LABEL_BYTES && !erases; at += BLOCK_BYTES)
 		memcpy(disk->metadata + at, before + at, BLOCK_BYTES - HEARTBEAT_OFFSET);
 	free(before);

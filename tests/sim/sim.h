@@ -119,6 +119,7 @@ struct sim_disk {
 	uint64_t bad_bytes;	   /* the metadata block there cannot be read until it is written; 0: none */
 	bool wrong;		   /* rolled back, overwritten or a clone */
 	unsigned wrong_leg;	   /* that it was then */
+	bool old_re_add; /* its last `re-add` was that of release 938b367, which erases the heartbeats */
 	uint64_t written_generation; /* of the last superblock that a story has seen */
 	/* The metadata decoded, see check.c. */
 	bool label_known;
