@@ -43,6 +43,7 @@ port_sources = files(
   'kernel/netlink.c',
   'kernel/outstanding.c',
   'port.c',
+  'system/child.c',
   'system/deferred.c',
   'system/device.c',
   'system/lock_file.c',

@@ -9,13 +9,13 @@
 #ifndef DAEMON_PORT_HELPER_H
 #define DAEMON_PORT_HELPER_H
 
-#include "daemon/port/port.h"
+#include "daemon/port/system/child.h"
 
 /* argv[0] of the helper. systemd spares processes whose name begins with @ when it shuts the host down. */
 #define HELPER_NAME "@mirrorlogd-tables"
 
 /* Descriptor of the helper for the lock file of a plan, or the requests of a wake-up (wake.h). */
-#define HELPER_LOCK_FD 3
+#define HELPER_LOCK_FD CHILD_EXTRA_FD
 
 struct helper;
 

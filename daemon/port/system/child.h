@@ -1,0 +1,42 @@
+/* SPDX-License-Identifier: GPL-2.0-or-later */
+/* Runs a program without waiting for it, and collects what it prints. */
+#ifndef DAEMON_PORT_SYSTEM_CHILD_H
+#define DAEMON_PORT_SYSTEM_CHILD_H
+
+#include "daemon/port/port.h"
+
+#define CHILD_EXTRA_FD 3
+
+struct child;
+
+struct child_request {
+	const char *program;
+	const char *const *arguments; /* from argv[0] to NULL */
+	const char *input;	      /* for its standard input; NULL: nothing */
+	int extra_fd;		      /* becomes CHILD_EXTRA_FD; -1: none */
+	/*
+	 * An independent child has its own session, runs in real time, and outlives the daemon. Any other has the normal priority,
+	 * is killed when the daemon dies, and its standard error is collected too.
+	 */
+	bool is_independent;
+	/*
+	 * Called once, in the loop; then the child is freed. `status` is its exit status, or one of the values below with the
+	 * errno or the signal in `number`.
+	 */
+	void (*ended_fn)(void *context, int status, int number, const char *output);
+	void *context;
+};
+
+#define CHILD_NOT_RUN (-1)
+#define CHILD_KILLED  (-2)
+
+/* All that `request` points to is copied, but for the context. */
+struct child *child_run(qb_loop_t *loop, const struct child_request *request);
+
+/* `ended_fn` follows when the process has ended, which pending disk I/O can delay. */
+void child_kill(const struct child *child);
+
+/* Free it; the process goes on, and its result is lost. */
+void child_forget(struct child *child);
+
+#endif
