@@ -3,6 +3,8 @@
 
 #include <inttypes.h>
 #include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
 
 /* Below this many seconds they are told one by one. */
 #define MINUTES_FROM 120
@@ -22,4 +24,20 @@ const char *duration_text(uint64_t seconds, char ret_text[DURATION_TEXT_BYTES])
 		(void)snprintf(ret_text, DURATION_TEXT_BYTES, "%" PRIu64 " days %" PRIu64 " h", days,
 			       hours % 24);
 	return ret_text;
+}
+
+bool duration_parse(const char *text, uint64_t *ret_seconds)
+{
+	static const struct {
+		const char *name;
+		uint64_t seconds;
+	} units[] = {{"", 1}, {"s", 1}, {"m", 60}, {"min", 60}, {"h", 3600}, {"d", 86400}};
+	size_t digits = strspn(text, "0123456789");
+
+	for (size_t i = 0; i < sizeof(units) / sizeof(units[0]) && digits > 0 && digits <= 9; i++)
+		if (strcmp(text + digits, units[i].name) == 0) {
+			*ret_seconds = strtoull(text, NULL, 10) * units[i].seconds;
+			return true;
+		}
+	return false;
 }

@@ -3,6 +3,7 @@
 #ifndef COMMON_DURATION_H
 #define COMMON_DURATION_H
 
+#include <stdbool.h>
 #include <stdint.h>
 
 #define NS_PER_MS UINT64_C(1000000)
@@ -12,5 +13,8 @@
 
 /* "12 s", "4 min", "7 h 12 min", "3 days 2 h": rounded down. Returns `ret_text`. */
 const char *duration_text(uint64_t seconds, char ret_text[DURATION_TEXT_BYTES]);
+
+/* "90", "90s", "10m", "2h" or "25d". False for anything else; `ret_seconds` is then unchanged. */
+bool duration_parse(const char *text, uint64_t *ret_seconds);
 
 #endif

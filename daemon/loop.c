@@ -21,6 +21,7 @@
 #include "daemon/history.h"
 #include "daemon/io_sampler.h"
 #include "daemon/port/control/control.h"
+#include "daemon/port/control/healer.h"
 #include "daemon/port/disk/disks.h"
 #include "daemon/port/dm/health.h"
 #include "daemon/port/dm/queueing.h"
@@ -64,6 +65,7 @@ struct loop {
 	struct tables *tables;
 	struct health *health;
 	struct queueing *queueing;
+	struct healer *healer;
 	struct external_loop *external;
 	struct io_sampler *io_sampler;
 };
@@ -265,6 +267,8 @@ static void perform(struct loop *loop, const struct effect *effect)
 	case EFFECT_TABLES: tables_perform(loop->tables, effect); break;
 	case EFFECT_HEALTH: health_perform(loop->health, effect); break;
 	case EFFECT_FAIL_QUEUED: queueing_perform(loop->queueing, effect); break;
+	case EFFECT_HEAL:
+	case EFFECT_HEAL_STOP: healer_perform(loop->healer, effect); break;
 	case EFFECT_LOG: log_write(effect->log.priority, "%s", effect->log.text); break;
 	case EFFECT_ANSWER: control_answer(loop->control, effect); break;
 	}
@@ -369,6 +373,7 @@ static int serve(struct loop *loop)
 		return error;
 	loop->tables = tables_new(&loop->config);
 	loop->queueing = queueing_new(&loop->config);
+	loop->healer = healer_new(&loop->config);
 	error = cluster_open(&loop->config, &cluster, &loop->cluster);
 	if (error == 0)
 		error = serve_external(loop);
@@ -592,6 +597,7 @@ void loop_close(struct loop *loop)
 	io_sampler_close(loop->io_sampler);
 	external_loop_close(loop->external);
 	netlink_close(loop->netlink, keep_socket);
+	healer_free(loop->healer);
 	control_close(loop->control);
 	cluster_close(loop->cluster);
 	health_free(loop->health);

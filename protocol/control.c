@@ -91,6 +91,32 @@ static const char *size_take(struct json_object *value, struct control_request *
 	return NULL;
 }
 
+static bool seconds_take(struct json_object *value, int32_t least, int32_t *ret_seconds)
+{
+	*ret_seconds = json_object_get_int(value);
+	return json_object_is_type(value, json_type_int) && *ret_seconds >= least &&
+	       *ret_seconds <= UPKEEP_DELAY_MAX_S;
+}
+
+static const char *age_take(struct json_object *value, struct control_request *request)
+{
+	return seconds_take(value, 1, &request->age_s) ? NULL : "\"age\" must be seconds, from 1 to a year";
+}
+
+static const char *spare_after_take(struct json_object *value, struct control_request *request)
+{
+	return seconds_take(value, SETTING_UNCHANGED, &request->spare_after_s)
+		   ? NULL
+		   : "\"spare_after\" must be seconds up to a year, or -1";
+}
+
+static const char *re_add_after_take(struct json_object *value, struct control_request *request)
+{
+	return seconds_take(value, SETTING_UNCHANGED, &request->re_add_after_s)
+		   ? NULL
+		   : "\"re_add_after\" must be seconds up to a year, or -1";
+}
+
 static const char *node_take(struct json_object *value, struct control_request *request)
 {
 	int64_t number = json_object_get_int64(value);
@@ -156,6 +182,21 @@ static struct json_object *size_put(const struct control_request *request)
 	return json_object_new_uint64(request->size_bytes);
 }
 
+static struct json_object *age_put(const struct control_request *request)
+{
+	return json_object_new_int(request->age_s);
+}
+
+static struct json_object *spare_after_put(const struct control_request *request)
+{
+	return json_object_new_int(request->spare_after_s);
+}
+
+static struct json_object *re_add_after_put(const struct control_request *request)
+{
+	return json_object_new_int(request->re_add_after_s);
+}
+
 static struct json_object *node_put(const struct control_request *request)
 {
 	return json_object_new_int64(request->node);
@@ -176,7 +217,10 @@ enum {
 	RATE = 64,
 	NODE = 128,
 	UUID = 256,
-	SIZE = 512
+	SIZE = 512,
+	AGE = 1024,
+	SPARE_AFTER = 2048,
+	RE_ADD_AFTER = 4096
 };
 #define OPTIONAL (DEGRADED | REPAIR | UUID)
 
@@ -189,11 +233,19 @@ struct member {
 };
 
 static const struct member members[] = {
-    {"name", NAME, name_take, name_put},	 {"degraded", DEGRADED, degraded_take, degraded_put},
-    {"repair", REPAIR, repair_take, repair_put}, {"leg", LEG, leg_take, leg_put},
-    {"state", STATE, state_take, state_put},	 {"disk", DISK, disk_take, disk_put},
-    {"rate", RATE, rate_take, rate_put},	 {"node", NODE, node_take, node_put},
-    {"uuid", UUID, uuid_take, uuid_put},	 {"size", SIZE, size_take, size_put},
+    {"name", NAME, name_take, name_put},
+    {"degraded", DEGRADED, degraded_take, degraded_put},
+    {"repair", REPAIR, repair_take, repair_put},
+    {"leg", LEG, leg_take, leg_put},
+    {"state", STATE, state_take, state_put},
+    {"disk", DISK, disk_take, disk_put},
+    {"rate", RATE, rate_take, rate_put},
+    {"node", NODE, node_take, node_put},
+    {"uuid", UUID, uuid_take, uuid_put},
+    {"size", SIZE, size_take, size_put},
+    {"age", AGE, age_take, age_put},
+    {"spare_after", SPARE_AFTER, spare_after_take, spare_after_put},
+    {"re_add_after", RE_ADD_AFTER, re_add_after_take, re_add_after_put},
 };
 #define MEMBERS (sizeof(members) / sizeof(members[0]))
 
@@ -219,6 +271,11 @@ static const struct {
     [CONTROL_REPAIR_THROTTLE] = {"repair-throttle", RATE | UUID},
     [CONTROL_CHECK_DISK] = {"check-disk", NAME | DISK},
     [CONTROL_GROW_TO] = {"grow-to", NAME | SIZE},
+    [CONTROL_HEAL_LEG] = {"heal-leg", NAME | LEG | STATE | DISK},
+    [CONTROL_VERIFY_DUE] = {"verify-due", NAME | REPAIR | AGE},
+    [CONTROL_VERIFY_CANCEL] = {"verify-cancel", NAME},
+    [CONTROL_DIFFERENCES] = {"differences", NAME},
+    [CONTROL_SET] = {"set", NAME | SPARE_AFTER | RE_ADD_AFTER},
 };
 
 static const char *command_take(struct json_object *value, struct control_request *request)
@@ -372,7 +429,7 @@ int control_decode(const char *line, size_t size_bytes, struct control_request *
 	json_object_put(object);
 	if (*ret_why != NULL)
 		return -EBADMSG;
-	request.change.wanted = request.type == CONTROL_CHANGE_LEG;
+	request.change.wanted = request.type == CONTROL_CHANGE_LEG || request.type == CONTROL_HEAL_LEG;
 	*ret_request = request;
 	return 0;
 }

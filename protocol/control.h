@@ -7,8 +7,14 @@
  *   deactivate, grow             "name"
  *   grow-to                      "name", "size": bytes. It is a command of its own, which older daemons do not know
  *   change-leg                   "name", "leg": 0 or 1, "state": "building" or "out", "disk": UUID
+ *   heal-leg                     as change-leg, but refused unless the leg is out because of an error
  *   check-disk                   "name", "disk": succeeds if all nodes that use the mirror can open the disk
  *   verify                       "name", "repair": true or false (default)
+ *   verify-due                   as verify, and "age": seconds. Its text begins with CONTROL_SKIPPED if no run is due
+ *   verify-cancel                "name"
+ *   differences                  "name": its text has a line "OFFSET LENGTH", in bytes, for each range that this node's
+ *                                last verify found different, but at most CONTROL_RANGES_MAX
+ *   set                          "name", "spare_after" and "re_add_after": seconds, 0 for off, or -1 for no change
  *   copy-rate                    "rate": bytes a second for each mirror, 0 for no limit
  *   confirm-dead                 "node": NUMBER
  *   fail-kept                    "uuid": TEXT, the UUID or device name of an external log (default: all logs)
@@ -38,6 +44,9 @@
 /* The error for a command that the daemon does not know. It is the same in all releases. */
 #define CONTROL_UNKNOWN_COMMAND "unknown command"
 
+#define CONTROL_SKIPPED	   "skipped: "
+#define CONTROL_RANGES_MAX 10000
+
 enum control_request_type {
 	CONTROL_STATUS,
 	CONTROL_ACTIVATE,
@@ -55,6 +64,11 @@ enum control_request_type {
 	CONTROL_REPAIR_THROTTLE,
 	CONTROL_CHECK_DISK,
 	CONTROL_GROW_TO,
+	CONTROL_HEAL_LEG,
+	CONTROL_VERIFY_DUE,
+	CONTROL_VERIFY_CANCEL,
+	CONTROL_DIFFERENCES,
+	CONTROL_SET,
 	CONTROL_REQUEST_END
 };
 
@@ -63,8 +77,9 @@ struct control_request {
 	enum control_request_type type;
 	char name[MIRROR_NAME_BYTES];
 	bool degraded, repair;
-	struct leg_change change; /* `wanted` is set with CHANGE_LEG */
+	struct leg_change change; /* `wanted` is set with CHANGE_LEG and HEAL_LEG */
 	uint64_t rate_bytes, size_bytes;
+	int32_t age_s, spare_after_s, re_add_after_s;
 	node_id_t node;
 	char uuid[PRINTABLE_BYTES(LOG_UUID_BYTES)]; /* as printable() returns it; empty: all logs */
 };

@@ -61,14 +61,37 @@ void extension_sector_encode(const struct extension *extension, uint8_t *block)
 	sector_seal(sector);
 }
 
+static bool open_sector(struct bytes_reader *reader, const uint8_t *block)
+{
+	/* A torn write can leave the extension of another sector 0. */
+	return sector_open(reader, block + SECTOR_BYTES, SECTOR_TITLE) &&
+	       bytes_read_u64(reader) == bytes_get_u64(block + SECTOR_CHECKSUM_OFFSET);
+}
+
 bool extension_sector_accept(const uint8_t *block)
 {
 	struct bytes_reader reader;
 
-	if (!sector_open(&reader, block + SECTOR_BYTES, SECTOR_TITLE))
-		return true;
-	/* A torn write can leave the extension of another sector 0. */
-	if (bytes_read_u64(&reader) != bytes_get_u64(block + SECTOR_CHECKSUM_OFFSET))
-		return true;
-	return extension_accept(&reader);
+	return !open_sector(&reader, block) || extension_accept(&reader);
+}
+
+bool extension_sector_find(const uint8_t *block, uint16_t type, struct bytes_reader *ret_payload)
+{
+	struct bytes_reader reader, records;
+	struct extension extension;
+
+	if (!open_sector(&reader, block))
+		return false;
+	extension_read(&reader, &extension);
+	if (reader.failed)
+		return false;
+	bytes_reader_init(&records, extension.records, extension.records_bytes);
+	while (bytes_reader_left(&records) > 0) {
+		uint16_t found = bytes_read_u16(&records), size = bytes_read_u16(&records);
+
+		bytes_reader_init(ret_payload, bytes_read_span(&records, size), size);
+		if (found == type)
+			return true;
+	}
+	return false;
 }

@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 /*
  * An extension: feature flags followed by skippable records (protocol/FORMATS). Superblocks, slot headers, table files
- * and the frames of external tables all carry it in this encoding. This release defines no record.
+ * and the frames of external tables all carry it in this encoding.
  */
 #ifndef PROTOCOL_EXTENSION_H
 #define PROTOCOL_EXTENSION_H
@@ -11,6 +11,9 @@
 
 /* The size of an extension without records. */
 #define EXTENSION_MIN_BYTES 18
+
+/* Record types. */
+#define EXTENSION_UPKEEP 1 /* in superblocks; see upkeep.h */
 
 struct extension {
 	struct features features;
@@ -39,5 +42,8 @@ void extension_sector_encode(const struct extension *extension, uint8_t *block);
 
 /* False if sector 1 is intact, belongs to this sector 0, and has an extension that is malformed or not supported. */
 bool extension_sector_accept(const uint8_t *block);
+
+/* Opens the payload of a record in an accepted sector 1. False if there is none of that type. */
+bool extension_sector_find(const uint8_t *block, uint16_t type, struct bytes_reader *ret_payload);
 
 #endif

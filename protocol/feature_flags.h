@@ -19,8 +19,10 @@ struct features {
 #define FEATURE_VISIBILITY (UINT64_C(1) << 1)
 /* Compatible: the daemon checks the surviving leg when a failure is requested, and sends SURVIVOR records. */
 #define FEATURE_SURVIVOR (UINT64_C(1) << 2)
+/* Compatible: the daemon keeps the UPKEEP record of superblocks, and exchanges UPKEEP records. */
+#define FEATURE_UPKEEP (UINT64_C(1) << 3)
 
-#define FEATURES_COMPATIBLE   (FEATURE_EXTENSIONS | FEATURE_VISIBILITY | FEATURE_SURVIVOR)
+#define FEATURES_COMPATIBLE   (FEATURE_EXTENSIONS | FEATURE_VISIBILITY | FEATURE_SURVIVOR | FEATURE_UPKEEP)
 #define FEATURES_INCOMPATIBLE UINT64_C(0)
 #define FEATURES_SUPPORTED    ((struct features){FEATURES_COMPATIBLE, FEATURES_INCOMPATIBLE})
 

@@ -209,6 +209,36 @@ static void read_survivor(struct bytes_reader *reader, struct record *record)
 		record->survivor.works[leg] = read_below(reader, 2) != 0;
 }
 
+static void write_upkeep_record(struct bytes_writer *writer, const struct record *record)
+{
+	const struct record_upkeep *upkeep = &record->upkeep;
+
+	write_uuid(writer, &upkeep->mirror);
+	for (unsigned task = 0; task < TASKS_END; task++)
+		write_bool(writer, upkeep->claims[task]);
+	write_bool(writer, upkeep->cancels_verify);
+	for (unsigned leg = 0; leg < LEGS; leg++)
+		bytes_write_u8(writer, (uint8_t)upkeep->causes[leg]);
+	bytes_write_u64(writer, upkeep->generation);
+	write_upkeep_settings(writer, &upkeep->settings);
+	write_verify_result(writer, &upkeep->verify);
+}
+
+static void read_upkeep_record(struct bytes_reader *reader, struct record *record)
+{
+	struct record_upkeep *upkeep = &record->upkeep;
+
+	read_uuid(reader, &upkeep->mirror);
+	for (unsigned task = 0; task < TASKS_END; task++)
+		upkeep->claims[task] = read_bool(reader);
+	upkeep->cancels_verify = read_bool(reader);
+	for (unsigned leg = 0; leg < LEGS; leg++)
+		upkeep->causes[leg] = (enum failure_cause)read_below(reader, CAUSES_END);
+	upkeep->generation = bytes_read_u64(reader);
+	read_upkeep_settings(reader, &upkeep->settings);
+	read_verify_result(reader, &upkeep->verify);
+}
+
 /* A reader ignores the bytes that `read` leaves, so a later release can append fields. */
 static const struct extension_type {
 	const char *name;
@@ -222,6 +252,7 @@ static const struct extension_type {
     [RECORD_STANDING] = {"STANDING", 3, 0, write_standing, read_standing},
     [RECORD_VISIBILITY] = {"VISIBILITY", 4, 0, write_visibility, read_visibility},
     [RECORD_SURVIVOR] = {"SURVIVOR", 5, 0, write_survivor, read_survivor},
+    [RECORD_UPKEEP] = {"UPKEEP", 6, 0, write_upkeep_record, read_upkeep_record},
 };
 
 static void write_extension(struct bytes_writer *writer, const struct record *record)

@@ -36,6 +36,7 @@ enum record_type {
 	RECORD_STANDING,    /* the sender's kernel has mirrors that its daemon has not taken over yet */
 	RECORD_VISIBILITY,  /* a request to look for a disk that is about to join, or the reply */
 	RECORD_SURVIVOR,    /* the legs that the sender has checked since a request to fail the other one */
+	RECORD_UPKEEP,	    /* the sender's automatic tasks, and what it wants the superblock to record */
 	RECORD_UNSUPPORTED, /* only read: a required extension record that this release does not know */
 	RECORD_END
 };
@@ -129,6 +130,21 @@ struct record_survivor {
 	bool works[LEGS];
 };
 
+enum upkeep_task { TASK_HEAL, TASK_VERIFY, TASKS_END };
+
+enum failure_cause { CAUSE_NONE, CAUSE_ERROR, CAUSE_ADMINISTRATOR, CAUSES_END };
+
+/* Replaces the sender's previous record for this mirror. */
+struct record_upkeep {
+	struct uuid mirror;
+	bool claims[TASKS_END];		 /* the sender runs that task, or is about to */
+	bool cancels_verify;		 /* on all nodes */
+	enum failure_cause causes[LEGS]; /* of the sender's request to fail that leg */
+	uint64_t generation; /* whose successor is to record the rest; 0: none, and the rest is zero */
+	struct upkeep_settings settings;
+	struct verify_result verify;
+};
+
 struct record {
 	enum record_type type;
 	union {
@@ -144,6 +160,7 @@ struct record {
 		struct record_standing standing;
 		struct record_visibility visibility;
 		struct record_survivor survivor;
+		struct record_upkeep upkeep;
 		uint16_t unsupported; /* the type number on the wire */
 	};
 };

@@ -248,8 +248,36 @@ static void encode_sector(const struct label *label, uint8_t ret_block[BLOCK_BYT
 
 void label_encode(const struct label *label, uint8_t ret_block[BLOCK_BYTES])
 {
+	struct extension extension = EXTENSION_OWN;
+	uint8_t record[SECTOR_BYTES], payload[SECTOR_BYTES];
+	struct bytes_writer writer;
+	uint16_t size;
+
+	bytes_writer_init_borrowed(&writer, payload, sizeof(payload));
+	write_upkeep(&writer, &label->upkeep);
+	size = (uint16_t)writer.size;
+	bytes_writer_init_borrowed(&writer, record, sizeof(record));
+	bytes_write_u16(&writer, EXTENSION_UPKEEP);
+	bytes_write_u16(&writer, size);
+	bytes_write_span(&writer, payload, size);
+	extension.records = record;
+	extension.records_bytes = (uint16_t)writer.size;
 	encode_sector(label, ret_block);
-	extension_sector_encode(&EXTENSION_OWN, ret_block);
+	extension_sector_encode(&extension, ret_block);
+}
+
+/* A record that is missing or malformed leaves `ret_upkeep` unchanged. */
+static bool decode_upkeep(const uint8_t *block, struct upkeep *ret_upkeep)
+{
+	struct bytes_reader payload;
+	struct upkeep upkeep = {.is_spare = false};
+
+	if (!extension_sector_find(block, EXTENSION_UPKEEP, &payload))
+		return false;
+	read_upkeep(&payload, &upkeep);
+	if (!payload.failed)
+		*ret_upkeep = upkeep;
+	return !payload.failed;
 }
 
 static void read_fields(struct bytes_reader *reader, struct label *label)
@@ -298,6 +326,7 @@ enum label_verdict label_decode_block(const uint8_t block[BLOCK_BYTES], struct l
 	read_fields(&reader, &label);
 	if (!reader.failed && label_is_valid(&label) && is_own_encoding(&label, block) &&
 	    extension_sector_accept(block)) {
+		(void)decode_upkeep(block, &label.upkeep);
 		*ret_label = label;
 		return LABEL_GOOD;
 	}
@@ -311,10 +340,10 @@ enum label_verdict label_decode_block(const uint8_t block[BLOCK_BYTES], struct l
 enum label_verdict label_decode(const uint8_t bytes[LABEL_BYTES], struct label *ret_label)
 {
 	enum label_verdict verdict = LABEL_NONE;
-	struct label label, newest = {.generation = 0};
+	struct label label, newest = {.generation = 0}, recorded = {.generation = 0};
 
-	for (unsigned block = 0; block < LABELS_MAX; block++) {
-		enum label_verdict found = label_decode_block(bytes + (size_t)block * BLOCK_BYTES, &label);
+	for (const uint8_t *block = bytes; block < bytes + (size_t)LABEL_BYTES; block += BLOCK_BYTES) {
+		enum label_verdict found = label_decode_block(block, &label);
 
 		/* A newer program was here: the labels that this one can read may be older than what counts. */
 		if (found == LABEL_NEWER) {
@@ -323,11 +352,19 @@ enum label_verdict label_decode(const uint8_t bytes[LABEL_BYTES], struct label *
 		}
 		if (found == LABEL_GOOD && label.generation > newest.generation)
 			newest = label;
+		if (found == LABEL_GOOD && label.generation > recorded.generation &&
+		    decode_upkeep(block, &label.upkeep))
+			recorded = label;
 		if (found == LABEL_BROKEN)
 			verdict = LABEL_BROKEN;
 	}
 	if (newest.generation == 0)
 		return verdict;
+	/* Release 938b367 and a torn write drop the record. Its other fields describe only their own superblock. */
+	if (uuid_equal(&recorded.mirror, &newest.mirror)) {
+		newest.upkeep.settings = recorded.upkeep.settings;
+		newest.upkeep.verify = recorded.upkeep.verify;
+	}
 	*ret_label = newest;
 	return LABEL_GOOD;
 }

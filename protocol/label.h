@@ -24,6 +24,7 @@
 #include "common/uuid.h"
 #include "protocol/fields.h"
 #include "protocol/leg.h"
+#include "protocol/upkeep.h"
 
 /* Most nodes of a mirror, and so the highest node id. */
 #define AREAS_MAX 32
@@ -54,6 +55,7 @@ struct label {
 	uint32_t areas; /* nodes 1 .. areas may use this mirror */
 	uint32_t bitmap_blocks;
 	uint64_t data_offset_bytes;
+	struct upkeep upkeep;
 };
 
 /* Encode into one block, of the node that writes it (label_block()). */
@@ -84,7 +86,8 @@ enum label_verdict {
  * which may be empty. Otherwise it is unchanged. */
 enum label_verdict label_decode_block(const uint8_t block[BLOCK_BYTES], struct label *ret_label);
 
-/* Decode the one that counts of all that a disk has. One block with LABEL_NEWER decides for the whole disk. */
+/* Decode the one that counts of all that a disk has. One block with LABEL_NEWER decides for the whole disk. If it has no UPKEEP
+ * record, the settings and the last verify are those of the newest one that has. */
 enum label_verdict label_decode(const uint8_t bytes[LABEL_BYTES], struct label *ret_label);
 
 /*

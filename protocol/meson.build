@@ -16,6 +16,7 @@ protocol_sources = files(
   'signature.c',
   'table_plan.c',
   'ulog.c',
+  'upkeep.c',
 )
 protocol_lib = static_library('protocol', protocol_sources, dependencies: [common_dep])
 protocol_dep = declare_dependency(link_with: protocol_lib, dependencies: [common_dep])

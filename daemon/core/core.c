@@ -196,6 +196,16 @@ static void on_tables(struct core *core, const struct event *event)
 	advance(core, mirror);
 }
 
+static void on_healed(struct core *core, const struct event *event)
+{
+	struct mirror *mirror = mirror_by_token(&core->mirrors, event->token);
+
+	if (mirror == NULL)
+		return;
+	mirror_handle_healed(mirror, event);
+	advance(core, mirror);
+}
+
 /* --- the group --- */
 
 static void on_view(struct core *core, const struct event *event)
@@ -226,6 +236,7 @@ static const struct uuid *record_mirror(const struct record *record)
 	case RECORD_HEARTBEAT: return &record->heartbeat.mirror;
 	case RECORD_VISIBILITY: return &record->visibility.mirror;
 	case RECORD_SURVIVOR: return &record->survivor.mirror;
+	case RECORD_UPKEEP: return &record->upkeep.mirror;
 	case RECORD_MARKS:
 	case RECORD_DIRT: return &record->regions.mirror;
 	default: return NULL;
@@ -291,6 +302,7 @@ static bool handle(struct core *core, const struct event *event)
 	case EVENT_FOUND: on_found(core, event); return false;
 	case EVENT_TABLES: on_tables(core, event); return false;
 	case EVENT_HEALTH: on_health(core, event); return false;
+	case EVENT_HEALED: on_healed(core, event); return false;
 	case EVENT_TIMER: due_advance(core); return false;
 	case EVENT_STANDING: on_standing(core, event); break;
 	case EVENT_VIEW: on_view(core, event); break;

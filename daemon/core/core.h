@@ -56,6 +56,7 @@ enum event_type {
 	EVENT_IO,	  /* answers EFFECT_READ, _WRITE, _FLUSH, _COPY */
 	EVENT_TABLES,	  /* answers EFFECT_TABLES */
 	EVENT_HEALTH,	  /* answers EFFECT_HEALTH; and by itself (token 0) after each device-mapper event */
+	EVENT_HEALED,	  /* answers EFFECT_HEAL, also after EFFECT_HEAL_STOP */
 	EVENT_COMMAND,	  /* an administrator's command; EFFECT_ANSWER answers */
 	EVENT_TIMER,	  /* core_deadline_ns() has passed */
 };
@@ -84,20 +85,26 @@ struct found_disk {
 enum command_type {
 	COMMAND_ACTIVATE,   /* name, degraded */
 	COMMAND_DEACTIVATE, /* name */
-	COMMAND_CHANGE_LEG, /* name, change: fail, re-add, replace */
-	COMMAND_VERIFY,	    /* name, repair: compare the legs, region by region */
+	COMMAND_CHANGE_LEG, /* name, change, automatic: fail, re-add, replace */
+	COMMAND_VERIFY,	    /* name, repair, age_s: compare the legs, region by region */
 	COMMAND_GROW,	    /* name, size_bytes */
 	COMMAND_COPY_PAUSE, /* on all nodes */
 	COMMAND_COPY_RESUME,
-	COMMAND_COPY_RATE,    /* rate_bytes */
-	COMMAND_CONFIRM_DEAD, /* node */
-	COMMAND_CHECK_DISK,   /* name, change.disk: can all nodes that use the mirror open that disk? */
+	COMMAND_COPY_RATE,     /* rate_bytes */
+	COMMAND_CONFIRM_DEAD,  /* node */
+	COMMAND_CHECK_DISK,    /* name, change.disk: can all nodes that use the mirror open that disk? */
+	COMMAND_VERIFY_CANCEL, /* name: on all nodes */
+	COMMAND_DIFFERENCES,   /* name: list what the last verify of this node found */
+	COMMAND_SET,	       /* name, spare_after_s, re_add_after_s */
 };
 
 struct command {
 	enum command_type type;
 	const char *name; /* of the mirror; borrowed */
 	bool degraded, repair;
+	bool automatic; /* it comes from EFFECT_HEAL */
+	int32_t age_s;	/* run only if no node has within this time; 0: run in any case */
+	int32_t spare_after_s, re_add_after_s; /* or SETTING_UNCHANGED */
 	struct leg_change change;
 	uint64_t rate_bytes; /* a second, for each mirror; 0: no limit */
 	uint64_t size_bytes; /* 0: as much as the smaller disk has room for */
@@ -160,7 +167,7 @@ struct event {
 		struct {
 			int error;	  /* 0 or a negative errno */
 			const char *text; /* says what failed; borrowed, never NULL */
-		} tables;
+		} tables, healed;
 		struct {
 			const char *name;
 			struct mirror_health letters;
@@ -191,8 +198,10 @@ enum effect_type {
 	EFFECT_HEALTH, /* ask device-mapper for the status of a mirror, and watch it from now on */
 	EFFECT_FAIL_QUEUED, /* if the disk is a multipath map without paths, fail the I/O that it has queued. No answer */
 	EFFECT_EXPEL, /* have fence.node fenced, unless fencing does not work or quorum would be lost. No answer */
-	EFFECT_LOG,    /* a line for the log of the daemon */
-	EFFECT_ANSWER, /* to EVENT_COMMAND, with its token */
+	EFFECT_HEAL, /* prepare a disk for a failed leg, and command the leg change. One at a time for a mirror */
+	EFFECT_HEAL_STOP, /* end the one with this token early */
+	EFFECT_LOG,	  /* a line for the log of the daemon */
+	EFFECT_ANSWER,	  /* to EVENT_COMMAND, with its token */
 };
 
 enum copy_kind {
@@ -200,6 +209,8 @@ enum copy_kind {
 	COPY_COMPARE,	 /* write nothing, count what is different */
 	COPY_UNREADABLE, /* write only what cannot be read from the target (hazard K1) */
 };
+
+enum heal_method { HEAL_RE_ADD, HEAL_SPARE, HEAL_METHODS_END };
 
 struct extent {
 	uint64_t offset_bytes;
@@ -256,6 +267,11 @@ struct effect {
 			const char *name; /* of the mirror */
 			uint32_t major, minor;
 		} queued;
+		struct {
+			const char *name; /* of the mirror */
+			unsigned leg;
+			enum heal_method method;
+		} heal;
 		const struct table_plan *tables;
 		const char *health; /* name of the mirror */
 		struct {

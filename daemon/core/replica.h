@@ -20,6 +20,7 @@ struct said_mirror {
 	struct record_mirror said;
 	struct record_visibility visibility;
 	struct record_survivor survivor;
+	struct record_upkeep upkeep;
 	struct region_set marks, dirt;
 };
 

@@ -6,6 +6,7 @@
 #include "daemon/core/mirror/legs/survivor.h"
 #include "daemon/core/mirror/metadata/admission.h"
 #include "daemon/core/mirror/metadata/regions.h"
+#include "daemon/core/mirror/upkeep/upkeep.h"
 
 /* Marks alone are told so often at most: nobody waits for them ... */
 #define MARKS_PAUSE_NS (100 * NS_PER_MS)
@@ -97,6 +98,10 @@ static void put_mirror(struct frame *frame, const struct mirror *mirror)
 	const struct said_mirror *said = context_said(context, frame->host->config.node);
 	struct record record = {.type = RECORD_MIRROR, .mirror = mirror_record(mirror)};
 
+	/* First, so that the leader knows the cause of a request to fail a leg as soon as the request. */
+	if (!upkeep_is_reported(mirror_upkeep(mirror)))
+		put_urgent(frame, &(struct record){.type = RECORD_UPKEEP,
+						   .upkeep = upkeep_record(mirror_upkeep(mirror))});
 	if (said != NULL && records_are_equal(&record.mirror, &said->said))
 		return;
 	record.mirror.stamp = said == NULL ? 0 : said->said.stamp;
@@ -227,7 +232,7 @@ static bool all_is_said(const struct host *host, const struct mirror_list *mirro
 		if (context_is_in_use(mirror_context(mirror)) &&
 		    (said == NULL || (said->said.stamp == 0 && !mirror_is_recording_recovery(mirror))))
 			return false;
-		if (!heartbeat_is_said(mirror))
+		if (!heartbeat_is_said(mirror) || !upkeep_is_reported(mirror_upkeep(mirror)))
 			return false;
 	}
 	return true;
@@ -342,7 +347,8 @@ void report_check(struct report *report, const struct mirror *mirror)
 	truth = mirror_record(mirror);
 	if (!records_are_equal(&truth, &said->said) || !dirt_is_said(mirror, said) ||
 	    has_left_wanted(mirror, said) || !heartbeat_is_said(mirror) ||
-	    !mirror_visibility_is_reported(mirror) || !survivor_is_reported(mirror_survivor(mirror)))
+	    !mirror_visibility_is_reported(mirror) || !survivor_is_reported(mirror_survivor(mirror)) ||
+	    !upkeep_is_reported(mirror_upkeep(mirror)))
 		report->due_ns = 0;
 	else if (!regions_are_said(mirror, said) && regions_ns < report->due_ns)
 		report->due_ns = regions_ns;

@@ -10,6 +10,8 @@
 #include "daemon/core/mirror/metadata/degraded.h"
 #include "daemon/core/mirror/metadata/disks.h"
 #include "daemon/core/mirror/metadata/nodes.h"
+#include "daemon/core/mirror/upkeep/claim.h"
+#include "daemon/core/mirror/upkeep/upkeep.h"
 
 /* --- one mirror --- */
 
@@ -157,6 +159,9 @@ static void fill_mirror(const struct mirror *mirror, uint64_t now_ns, struct sta
 	status->verified_regions = progress->verified_regions;
 	status->different_regions = progress->different_regions;
 	status->mismatched_regions = verify_mismatched_regions(copier->verify);
+	status->verifying_node = progress->running ? context->node : claim_other_node(context, TASK_VERIFY);
+	status->upkeep = context->label.upkeep;
+	status->upkeep.verify = scrub_result(mirror_upkeep(mirror)->scrub);
 	count_regions(mirror, status);
 	fill_io(mirror, now_ns, status);
 	diagnose_mirror(mirror, now_ns, status);
@@ -178,6 +183,9 @@ static void fill_nodes(const struct core *core, struct core_status *status)
 	for (node_id_t node = 1; node <= AREAS_MAX; node++)
 		if (replica_is_member(&core->host.replica, node))
 			status->members[status->member_count++] = node;
+	for (node_id_t node = claim_older_node(&core->host, 1); node != NODE_NONE;
+	     node = claim_older_node(&core->host, node + 1))
+		status->older[status->older_count++] = node;
 	for (node_id_t node = 1; node <= AREAS_MAX; node++) {
 		bool silent = false;
 

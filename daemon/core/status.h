@@ -80,7 +80,9 @@ struct status_mirror {
 	uint64_t copy_bytes_per_s;		      /* by all nodes; the core does not know it */
 	uint64_t verified_regions, different_regions; /* of the last COMMAND_VERIFY of this daemon */
 	uint64_t mismatched_regions;		      /* those that differ and were not repaired */
-	bool verifying;
+	bool verifying;				      /* on this node */
+	node_id_t verifying_node;		      /* this one, or another; NODE_NONE: none */
+	struct upkeep upkeep;
 	uint32_t waiting_requests; /* of this node's kernel */
 	uint64_t oldest_wait_ns;   /* of such a request, or of I/O on the mirror or its legs; 0: none */
 	uint64_t stranded_ns;	   /* for how long I/O has been suspended here while another node serves */
@@ -100,6 +102,8 @@ struct core_status {
 	unsigned member_count;
 	node_id_t silent[AREAS_MAX]; /* use a mirror, are no members, and not known to be dead */
 	unsigned silent_count;
+	node_id_t older[AREAS_MAX]; /* members whose daemons know neither spares nor scheduled verify */
+	unsigned older_count;
 	bool copy_paused;
 	uint64_t copy_rate_bytes; /* 0: no limit */
 	/* Since start, by this daemon. */

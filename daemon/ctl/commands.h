@@ -18,27 +18,30 @@ struct arguments {
 	const char *words[WORDS_MAX]; /* what follows the command */
 	const char *legs[LEGS];
 	unsigned leg_count;
-	uint64_t size_bytes; /* 0: not given */
-	bool has_timeout;
-	unsigned timeout_s;
-	uint32_t region_bytes, nodes; /* 0: not given */
+	uint64_t size_bytes;		       /* 0: not given */
+	int32_t timeout_s;		       /* -1: not given */
+	int32_t age_s;			       /* 0: not given */
+	int32_t spare_after_s, re_add_after_s; /* 0: off; SETTING_UNCHANGED: not given */
+	uint32_t region_bytes, nodes;	       /* 0: not given */
 	bool json, degraded, repair, wipe, assume_clean, all, force, assume_inactive, fail_on_mismatch;
+	bool automatic, cancel, list;
 };
 
 typedef enum exit_status command_fn(const struct arguments *arguments);
 
 /* These need no daemon. */
-command_fn command_create, command_destroy, command_examine, command_identify, command_keep, command_scan;
+command_fn command_create, command_destroy, command_examine, command_identify, command_keep, command_scan,
+    command_spare_list, command_spare_remove;
 
 /* These prepare a disk, then the daemon takes over. */
-command_fn command_add, command_fail, command_re_add, command_replace;
+command_fn command_add, command_fail, command_re_add, command_replace, command_spare_add, command_spare_use;
 
 /* These show what the daemon knows. */
 command_fn command_status, command_check, command_metrics, command_events, command_dump, command_wait;
 
 /* These are requests to the daemon, and no more. */
 command_fn command_activate, command_deactivate, command_grow, command_verify, command_copy,
-    command_confirm_dead;
+    command_confirm_dead, command_set;
 
 /* These are requests about external tables. */
 command_fn command_repair, command_fail_kept;

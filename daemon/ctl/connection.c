@@ -12,6 +12,7 @@
 #include <sys/un.h>
 #include <unistd.h>
 
+#include "daemon/ctl/external.h"
 #include "daemon/ctl/members.h"
 #include "daemon/ctl/progress.h"
 
@@ -159,7 +160,8 @@ static int ask(const char *run_dir, const struct control_request *request, struc
 	error = socket_connect(run_dir, &fd);
 	if (error == 0) {
 		error = line_send(fd, line);
-		if (error == 0 && request->type == CONTROL_VERIFY && progress_bar_is_visible())
+		if (error == 0 && (request->type == CONTROL_VERIFY || request->type == CONTROL_VERIFY_DUE) &&
+		    progress_bar_is_visible())
 			error = answer_wait(fd, BAR_MS, progress_draw, &progress, ret_object);
 		else if (error == 0 && command)
 			error = answer_wait(fd, PROGRESS_MS, progress_say, &progress, ret_object);
@@ -269,4 +271,23 @@ struct answer daemon_status(const char *run_dir)
 	json_object_put(answer.object);
 	answer.object = status;
 	return answer;
+}
+
+enum exit_status daemon_mirror(const char *run_dir, const char *name, struct json_object **ret_mirror)
+{
+	struct answer answer = daemon_status(run_dir);
+	enum exit_status status = answer.status;
+
+	*ret_mirror = json_object_get(status_mirror(answer.object, name));
+	if (status != STATUS_GOOD)
+		(void)complain("%s", answer.error);
+	else if (complain_if_external(answer.object, name))
+		status = STATUS_FAILED;
+	else if (*ret_mirror == NULL)
+		status = complain(
+		    "%s is not active on this node. Do this on a node where it is, or first: mirrorlogctl "
+		    "activate %s",
+		    name, name);
+	json_object_put(answer.object);
+	return status;
 }

@@ -27,4 +27,7 @@ struct json_object *daemon_ask_or_complain(const char *run_dir, const struct con
 /* The status of the daemon, as `mirrorlogctl status --json` prints it. */
 struct answer daemon_status(const char *run_dir);
 
+/* The status of a managed mirror that is active here, to be freed with json_object_put(). Complains if there is none. */
+enum exit_status daemon_mirror(const char *run_dir, const char *name, struct json_object **ret_mirror);
+
 #endif

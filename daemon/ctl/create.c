@@ -56,7 +56,8 @@ static bool others_allow(const struct arguments *arguments, const struct new_dis
 		return false;
 	good = metadata_is_supported(&found, arguments->words[0]) && name_is_free(arguments, disks, &found);
 	for (unsigned leg = 0; leg < disks->count; leg++)
-		good = good && metadata_disk_is_free(&found, disks->items[leg].path);
+		good = good && metadata_disk_is_no_spare(&found, disks->items[leg].path) &&
+		       metadata_disk_is_free(&found, disks->items[leg].path);
 	find_free(found.items, found.count);
 	return good;
 }

@@ -91,7 +91,10 @@ static bool content_of_label(struct disk *disk, const uint8_t bytes[LABEL_BYTES]
 	switch (label_decode(bytes, &label)) {
 	case LABEL_NONE: return false;
 	case LABEL_GOOD:
-		(void)snprintf(text, sizeof(text), "leg %u of the mirror %s", label.self, label.name);
+		if (label.upkeep.is_spare)
+			(void)snprintf(text, sizeof(text), "a spare of the mirror %s", label.name);
+		else
+			(void)snprintf(text, sizeof(text), "leg %u of the mirror %s", label.self, label.name);
 		break;
 	case LABEL_BROKEN: (void)snprintf(text, sizeof(text), "a damaged superblock of a mirror"); break;
 	case LABEL_NEWER:

@@ -98,6 +98,7 @@ static struct json_object *mirror_json(const struct examination *examination)
 	text_add(object, "name", label->name);
 	add_uuid(object, "uuid", &label->mirror);
 	number_add(object, "leg", label->self);
+	flag_add(object, "spare", label->upkeep.is_spare);
 	number_add(object, "generation", label->generation);
 	number_add(object, "size_bytes", label->size_bytes);
 	number_add(object, "region_bytes", label->region_bytes);

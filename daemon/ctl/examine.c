@@ -197,7 +197,7 @@ static void print_heartbeats(const struct disk *disk, const struct examination *
 
 static void print_text(const struct disk *disk, const struct examination *examination)
 {
-	if (examination == NULL) {
+	if (examination == NULL || examination->label.upkeep.is_spare) {
 		printf("%s: %s\n", disk->path, disk->content[0] == '\0' ? "blank" : disk->content);
 		return;
 	}

@@ -25,8 +25,10 @@ static bool is_complete(const struct labelled_disk *disk)
 	const struct label *label = &disk->label;
 	const struct leg_change *note = &label->note;
 
-	if (label->legs[label->self].state != LEG_GOOD ||
-	    (note->wanted && note->leg == label->self && note->state == LEG_BUILDING))
+	if (is_spare(disk))
+		(void)complain("%s is a spare, and has no data. Next: mirrorlogctl scan", disk->path);
+	else if (label->legs[label->self].state != LEG_GOOD ||
+		 (note->wanted && note->leg == label->self && note->state == LEG_BUILDING))
 		(void)complain("%s was being rebuilt, so it has only a part of the data. Next, to find the "
 			       "other disk: mirrorlogctl scan",
 			       disk->path);
@@ -181,7 +183,7 @@ static bool print_consequences(const struct found_disks *found, const struct lab
 	if (verdict.fault.kind == DISK_OVERWRITTEN)
 		printf("Its data may be damaged, too. Check the file system before it is mounted.\n");
 	for (const struct labelled_disk *disk = found->items; disk < found->items + found->count; disk++)
-		if (disk != kept && is_same_mirror(disk, kept))
+		if (disk != kept && is_same_mirror(disk, kept) && !is_spare(disk))
 			printf("%s (leg %u) will no longer belong to the mirror.\n", disk->path,
 			       disk->label.self);
 	return true;
@@ -202,6 +204,7 @@ static struct label next_label(const struct found_disks *found, const struct lab
 		label.generation = label_generation_after(label.generation, now_s, 1);
 	} while (label_block(label.generation) == label_block(kept->label.generation));
 	label.source = label.self;
+	label.upkeep.failed_by_error = false;
 	label.note = (struct leg_change){.wanted = false};
 	for (unsigned leg = 0; leg < LEGS; leg++) {
 		label.legs[leg].disk = random_uuid();

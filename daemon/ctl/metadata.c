@@ -38,6 +38,11 @@ bool is_leg(const struct labelled_disk *disk)
 	return disk->error == 0 && disk->verdict == LABEL_GOOD;
 }
 
+bool is_spare(const struct labelled_disk *disk)
+{
+	return disk != NULL && is_leg(disk) && disk->label.upkeep.is_spare;
+}
+
 const struct uuid *leg_uuid(const struct labelled_disk *disk)
 {
 	return &disk->label.legs[disk->label.self].disk;
@@ -100,6 +105,15 @@ const struct labelled_disk *metadata_newest(const struct found_disks *found, con
 			newest = disk;
 	}
 	return newest;
+}
+
+bool metadata_has_joined(const struct found_disks *found, const struct labelled_disk *disk)
+{
+	const struct labelled_disk *newest = metadata_newest(found, &disk->label.mirror);
+	const struct label *label = &newest->label;
+
+	return !is_spare(newest) && (uuid_equal(&label->legs[disk->label.self].disk, leg_uuid(disk)) ||
+				     (label->note.wanted && uuid_equal(&label->note.disk, leg_uuid(disk))));
 }
 
 static const struct labelled_disk *newest_called(const struct found_disks *found, const char *name)
@@ -276,6 +290,18 @@ bool metadata_disk_is_free(const struct found_disks *found, const char *path)
 		uuid_format(&disk->label.mirror, mirror);
 		if (!metadata_is_supported(found, mirror) || !leg_is_free(found, disk))
 			return false;
+	}
+	return true;
+}
+
+bool metadata_disk_is_no_spare(const struct found_disks *found, const char *path)
+{
+	const struct labelled_disk *disk = metadata_disk(found, path);
+
+	if (is_spare(disk) && !metadata_has_joined(found, disk)) {
+		(void)complain("%s is a spare of %s. First: mirrorlogctl spare remove %s %s", path,
+			       disk->label.name, disk->label.name, path);
+		return false;
 	}
 	return true;
 }

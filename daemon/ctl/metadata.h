@@ -25,6 +25,9 @@ bool metadata_find(const struct arguments *arguments, struct found_disks *ret_fo
 /* It has a good label. */
 bool is_leg(const struct labelled_disk *disk);
 
+/* It is such a disk, and a spare of that mirror. NULL is allowed. */
+bool is_spare(const struct labelled_disk *disk);
+
 /* The identity of such a disk. */
 const struct uuid *leg_uuid(const struct labelled_disk *disk);
 
@@ -42,6 +45,9 @@ bool metadata_is_called(const struct label *label, const char *name);
 
 /* A disk of this mirror with the highest generation; NULL if it has no disk. */
 const struct labelled_disk *metadata_newest(const struct found_disks *found, const struct uuid *mirror);
+
+/* The newest superblock of the disk's mirror names it, as a leg or in a proposal. */
+bool metadata_has_joined(const struct found_disks *found, const struct labelled_disk *disk);
 
 /* The labels of one mirror. */
 struct mirror_disks {
@@ -67,6 +73,9 @@ bool metadata_is_unused(const struct found_disks *found, int fd, const struct la
 
 /* False, with a complaint, when the disk is a leg of a mirror that a node uses. No lock of this host tells that. */
 bool metadata_disk_is_free(const struct found_disks *found, const char *path);
+
+/* False, with a complaint, when the disk is a spare: a daemon may take it at any moment. */
+bool metadata_disk_is_no_spare(const struct found_disks *found, const char *path);
 
 /* --- writing --- */
 

@@ -24,22 +24,26 @@ static void node_metrics_print(FILE *out, struct json_object *status)
 	fprintf(out, "mirrorlogd_copy_paused %d\n", member_flag(status, "copy_paused"));
 }
 
+static void number_print(FILE *out, const char *name, struct json_object *mirror, uint64_t number)
+{
+	fprintf(out, "mirrorlogd_%s{mirror=\"%s\"} %" PRIu64 "\n", name, member_text(mirror, "name"), number);
+}
+
 static void size_print(FILE *out, const char *name, struct json_object *mirror)
 {
-	fprintf(out, "mirrorlogd_%s{mirror=\"%s\"} %" PRIu64 "\n", name, member_text(mirror, "name"),
-		member_number(mirror, "size_bytes"));
+	number_print(out, name, mirror, member_number(mirror, "size_bytes"));
 }
 
 static void out_of_sync_print(FILE *out, const char *name, struct json_object *mirror)
 {
-	fprintf(out, "mirrorlogd_%s{mirror=\"%s\"} %" PRIu64 "\n", name, member_text(mirror, "name"),
-		member_number(mirror, "dirty_regions") * member_number(mirror, "region_bytes"));
+	number_print(out, name, mirror,
+		     member_number(mirror, "dirty_regions") * member_number(mirror, "region_bytes"));
 }
 
 static void crash_resync_print(FILE *out, const char *name, struct json_object *mirror)
 {
-	fprintf(out, "mirrorlogd_%s{mirror=\"%s\"} %" PRIu64 "\n", name, member_text(mirror, "name"),
-		member_number(mirror, "own_marked_regions") * member_number(mirror, "region_bytes"));
+	number_print(out, name, mirror,
+		     member_number(mirror, "own_marked_regions") * member_number(mirror, "region_bytes"));
 }
 
 static void legs_print(FILE *out, const char *name, struct json_object *mirror)
@@ -69,14 +73,40 @@ static void leg_waits_print(FILE *out, const char *name, struct json_object *mir
 
 static void failed_print(FILE *out, const char *name, struct json_object *mirror)
 {
-	fprintf(out, "mirrorlogd_%s{mirror=\"%s\"} %d\n", name, member_text(mirror, "name"),
-		strcmp(member_text(mirror, "state"), "failed") == 0);
+	number_print(out, name, mirror, strcmp(member_text(mirror, "state"), "failed") == 0);
 }
 
 static void mismatched_print(FILE *out, const char *name, struct json_object *mirror)
 {
-	fprintf(out, "mirrorlogd_%s{mirror=\"%s\"} %" PRIu64 "\n", name, member_text(mirror, "name"),
-		member_number(mirror, "mismatched_regions"));
+	number_print(out, name, mirror, member_number(mirror, "mismatched_regions"));
+}
+
+static void verifying_print(FILE *out, const char *name, struct json_object *mirror)
+{
+	number_print(out, name, mirror,
+		     member_flag(mirror, "verifying") || member(mirror, "verifying_node") != NULL);
+}
+
+static void verify_ended_print(FILE *out, const char *name, struct json_object *mirror)
+{
+	number_print(out, name, mirror, member_number(member(mirror, "last_verify"), "ended_s"));
+}
+
+static void verify_complete_print(FILE *out, const char *name, struct json_object *mirror)
+{
+	const char *result = member_text(member(mirror, "last_verify"), "result");
+
+	number_print(out, name, mirror, strcmp(result, "complete") == 0 || strcmp(result, "repaired") == 0);
+}
+
+static void verify_different_print(FILE *out, const char *name, struct json_object *mirror)
+{
+	number_print(out, name, mirror, member_number(member(mirror, "last_verify"), "different_regions"));
+}
+
+static void complete_verify_print(FILE *out, const char *name, struct json_object *mirror)
+{
+	number_print(out, name, mirror, member_number(member(mirror, "last_verify"), "complete_s"));
 }
 
 static void oldest_wait_print(FILE *out, const char *name, struct json_object *mirror)
@@ -96,14 +126,12 @@ static void waiting_print(FILE *out, const char *name, struct json_object *mirro
 
 static void stranded_print(FILE *out, const char *name, struct json_object *mirror)
 {
-	fprintf(out, "mirrorlogd_%s{mirror=\"%s\"} %" PRIu64 "\n", name, member_text(mirror, "name"),
-		member_number(mirror, "stranded_s"));
+	number_print(out, name, mirror, member_number(mirror, "stranded_s"));
 }
 
 static void resynced_print(FILE *out, const char *name, struct json_object *mirror)
 {
-	fprintf(out, "mirrorlogd_%s{mirror=\"%s\"} %" PRIu64 "\n", name, member_text(mirror, "name"),
-		member_number(mirror, "copied_bytes"));
+	number_print(out, name, mirror, member_number(mirror, "copied_bytes"));
 }
 
 static const struct {
@@ -118,6 +146,14 @@ static const struct {
     {"failed", "gauge", "I/O on this node fails, or has waited for 10 seconds.", failed_print},
     {"mismatched_regions", "gauge", "Regions that the last verify found different and did not repair.",
      mismatched_print},
+    {"verifying", "gauge", "Some node is comparing the legs.", verifying_print},
+    {"last_verify_timestamp_seconds", "gauge", "When the last verify ended; 0 if none has.",
+     verify_ended_print},
+    {"last_verify_complete", "gauge", "That verify was neither cancelled nor interrupted.",
+     verify_complete_print},
+    {"last_verify_different_regions", "gauge", "Regions that it found different.", verify_different_print},
+    {"last_complete_verify_timestamp_seconds", "gauge", "When the last complete verify ended; 0 if none has.",
+     complete_verify_print},
     {"oldest_wait_seconds", "gauge", "How long the oldest I/O of this node has waited.", oldest_wait_print},
     {"stranded_seconds", "gauge",
      "How long I/O has been suspended here while another node serves the mirror.", stranded_print},

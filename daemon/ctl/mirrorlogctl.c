@@ -7,6 +7,7 @@
 #include <string.h>
 #include <unistd.h>
 
+#include "common/duration.h"
 #include "common/rate.h"
 #include "daemon/ctl/commands.h"
 #include "daemon/ctl/watch.h"
@@ -31,6 +32,8 @@ static const char help[] =
     "                                      snapshot restore; shows what would be lost\n"
     "      --force                         accept that loss\n"
     "      --assume-inactive               proceed even if the disks record active nodes\n"
+    "  spare list [NAME] [--json]          list the spares on the disks of this node\n"
+    "  spare remove NAME DISK              make a spare a blank disk again\n"
     "  identify DISK                       print the disk's mirror as udev properties\n"
     "\n"
     "On each node that uses the mirror:\n"
@@ -42,12 +45,22 @@ static const char help[] =
     "  re-add NAME DISK                    use it again, and resync the writes that it missed\n"
     "  replace NAME OLD NEW [--wipe]       rebuild the leg in full on another disk\n"
     "  add NAME DISK [--wipe]              give a mirror with a missing leg its second disk\n"
+    "  spare add NAME DISK [--wipe]        reserve a disk to replace a leg that fails\n"
+    "  spare use NAME                      replace the leg that is out with a spare now\n"
+    "      --automatic                     with re-add too: only if that leg had an error\n"
+    "  set NAME [--json]                   show or change the mirror's settings\n"
+    "      --spare-after TIME|off          use a spare when a leg has been out for so long\n"
+    "      --re-add-after TIME|off         re-add a disk that all nodes have reached so long\n"
     "  grow NAME [--size SIZE]             extend the mirror to that size, or that of its disks\n"
-    "  verify NAME [--repair]              compare the legs; --repair: resync differences\n"
+    "  verify NAME | --all [--json]        compare the legs\n"
+    "      --repair                        resync the differences\n"
+    "      --list                          list the ranges that differ\n"
+    "      --older-than TIME               only if no node has done so for that long, as in 25d\n"
+    "      --cancel                        end a comparison, on whichever node it runs\n"
     "      --fail-on-mismatch              exit with status 4 if they differ\n"
     "  copy pause|resume                   pause or resume resync on all nodes\n"
-    "  copy rate RATE                      limit resync to RATE bytes per second for each node\n"
-    "                                      and mirror, for example 20M; 0: no limit\n"
+    "  copy rate RATE                      limit resync and verify to RATE bytes per second for\n"
+    "                                      each node and mirror, as in 20M; 0: no limit\n"
     "  confirm-dead NODE                   confirm that a node is off, so that its regions are\n"
     "                                      resynced. Data is lost if it is still running\n"
     "\n"
@@ -89,7 +102,13 @@ enum {
 	ASSUME_INACTIVE = 4096,
 	FAIL_ON_MISMATCH = 8192,
 	SIZE = 16384,
-	TIMEOUT = 32768
+	TIMEOUT = 1 << 15,
+	AUTOMATIC = 1 << 16,
+	CANCEL = 1 << 17,
+	LIST = 1 << 18,
+	OLDER_THAN = 1 << 19,
+	SPARE_AFTER = 1 << 20,
+	RE_ADD_AFTER = 1 << 21
 };
 #define ANYWHERE (RUN_DIR | DISKS_DIR)
 
@@ -107,6 +126,12 @@ static const struct option options[] = {
     {"nodes", required_argument, NULL, NODES},
     {"size", required_argument, NULL, SIZE},
     {"timeout", required_argument, NULL, TIMEOUT},
+    {"automatic", no_argument, NULL, AUTOMATIC},
+    {"cancel", no_argument, NULL, CANCEL},
+    {"list", no_argument, NULL, LIST},
+    {"older-than", required_argument, NULL, OLDER_THAN},
+    {"spare-after", required_argument, NULL, SPARE_AFTER},
+    {"re-add-after", required_argument, NULL, RE_ADD_AFTER},
     {"all", no_argument, NULL, ALL},
     {"force", no_argument, NULL, FORCE},
     {"assume-inactive", no_argument, NULL, ASSUME_INACTIVE},
@@ -161,8 +186,20 @@ static enum exit_status timeout_take(const char *text, struct arguments *argumen
 
 	if (digits == 0 || digits > 9 || text[digits] != '\0')
 		return complain_usage("--timeout %s: must be a number of seconds", text);
-	arguments->timeout_s = (unsigned)strtoul(text, NULL, 10);
-	arguments->has_timeout = true;
+	arguments->timeout_s = (int32_t)strtol(text, NULL, 10);
+	return STATUS_GOOD;
+}
+
+static enum exit_status delay_take(const char *option, const char *text, bool may_be_off,
+				   int32_t *ret_seconds)
+{
+	uint64_t seconds = 0;
+
+	if (!(may_be_off && strcmp(text, "off") == 0) &&
+	    (!duration_parse(text, &seconds) || seconds == 0 || seconds > UPKEEP_DELAY_MAX_S))
+		return complain_usage("%s %s: must be a time from 1s to 366d, as in 90s, 10m, 2h or 25d%s",
+				      option, text, may_be_off ? ", or off" : "");
+	*ret_seconds = (int32_t)seconds;
 	return STATUS_GOOD;
 }
 
@@ -180,6 +217,12 @@ static enum exit_status option_take(int option, struct arguments *arguments)
 	case ASSUME_CLEAN: arguments->assume_clean = true; return STATUS_GOOD;
 	case FORCE: arguments->force = true; return STATUS_GOOD;
 	case ASSUME_INACTIVE: arguments->assume_inactive = true; return STATUS_GOOD;
+	case AUTOMATIC: arguments->automatic = true; return STATUS_GOOD;
+	case CANCEL: arguments->cancel = true; return STATUS_GOOD;
+	case LIST: arguments->list = true; return STATUS_GOOD;
+	case OLDER_THAN: return delay_take("--older-than", optarg, false, &arguments->age_s);
+	case SPARE_AFTER: return delay_take("--spare-after", optarg, true, &arguments->spare_after_s);
+	case RE_ADD_AFTER: return delay_take("--re-add-after", optarg, true, &arguments->re_add_after_s);
 	case LEG: return leg_take(optarg, arguments);
 	case REGION_SIZE: return region_size_take(optarg, arguments);
 	case SIZE: return size_take(optarg, arguments);
@@ -212,11 +255,18 @@ static const struct command commands[] = {
     {"activate", command_activate, DEGRADED, 1, 1, "NAME [--degraded]"},
     {"deactivate", command_deactivate, ALL, 0, 1, "NAME | --all"},
     {"fail", command_fail, 0, 2, 2, "NAME DISK"},
-    {"re-add", command_re_add, 0, 2, 2, "NAME DISK"},
+    {"re-add", command_re_add, AUTOMATIC, 2, 2, "NAME DISK"},
     {"replace", command_replace, WIPE, 3, 3, "NAME OLD NEW [--wipe]"},
     {"add", command_add, WIPE, 2, 2, "NAME DISK [--wipe]"},
     {"grow", command_grow, SIZE, 1, 1, "NAME [--size SIZE]"},
-    {"verify", command_verify, REPAIR | FAIL_ON_MISMATCH, 1, 1, "NAME [--repair] [--fail-on-mismatch]"},
+    {"spare add", command_spare_add, WIPE, 2, 2, "NAME DISK [--wipe]"},
+    {"spare remove", command_spare_remove, 0, 2, 2, "NAME DISK"},
+    {"spare list", command_spare_list, JSON, 0, 1, "[NAME] [--json]"},
+    {"spare use", command_spare_use, AUTOMATIC, 1, 1, "NAME"},
+    {"set", command_set, SPARE_AFTER | RE_ADD_AFTER | JSON, 1, 1,
+     "NAME [--spare-after TIME|off] [--re-add-after TIME|off] [--json]"},
+    {"verify", command_verify, REPAIR | FAIL_ON_MISMATCH | ALL | LIST | JSON | OLDER_THAN | CANCEL, 0, 1,
+     "NAME | --all [--repair] [--fail-on-mismatch] [--list] [--json] [--older-than TIME] [--cancel]"},
     {"copy", command_copy, 0, 1, 2, "pause | resume | rate RATE"},
     {"confirm-dead", command_confirm_dead, 0, 1, 1, "NODE"},
     {"repair", command_repair, ALL, 1, 3, "pause | resume | throttle UUID|--all RATE"},
@@ -229,11 +279,19 @@ static const struct command commands[] = {
     {"dump", command_dump, 0, 0, 0, ""},
 };
 
-static const struct command *command_find(const char *word)
+/* Some commands have two words. `ret_used` says how many. */
+static const struct command *command_find(int count, char *words[], int *ret_used)
 {
-	for (size_t i = 0; i < sizeof(commands) / sizeof(commands[0]); i++)
-		if (strcmp(word, commands[i].word) == 0)
+	for (size_t i = 0; i < sizeof(commands) / sizeof(commands[0]); i++) {
+		const char *name = commands[i].word;
+		size_t length = strcspn(name, " ");
+
+		*ret_used = name[length] == '\0' ? 1 : 2;
+		if (count >= *ret_used && strlen(words[0]) == length &&
+		    strncmp(words[0], name, length) == 0 &&
+		    (*ret_used == 1 || strcmp(words[1], name + length + 1) == 0))
 			return &commands[i];
+	}
 	return NULL;
 }
 
@@ -274,7 +332,8 @@ static enum exit_status words_take(const struct command *command, int count, cha
 {
 	if (count < command->least || count > command->most ||
 	    (command->run_fn == command_create && arguments->leg_count != LEGS) ||
-	    (command->run_fn == command_deactivate && arguments->all == (count > 0)))
+	    ((command->run_fn == command_deactivate || command->run_fn == command_verify) &&
+	     arguments->all == (count > 0)))
 		return usage_print(command);
 	for (int i = 0; i < count; i++)
 		arguments->words[i] = words[i];
@@ -300,7 +359,7 @@ static enum exit_status command_line_read(int argc, char *argv[], struct argumen
 	const struct command *command;
 	enum exit_status status;
 	unsigned given = 0;
-	int option;
+	int option, used;
 
 	while ((option = getopt_long(argc, argv, "hV", options, NULL)) != -1) {
 		if (option == 'h' || option == 'V') {
@@ -314,12 +373,14 @@ static enum exit_status command_line_read(int argc, char *argv[], struct argumen
 	}
 	if (optind == argc)
 		return complain_usage("a command is missing");
-	command = command_find(argv[optind]);
+	command = command_find(argc - optind, argv + optind, &used);
+	if (command == NULL && strcmp(argv[optind], "spare") == 0)
+		return complain_usage("spare: must be add, remove, list or use");
 	if (command == NULL)
 		return complain_usage("unknown command: %s", argv[optind]);
 	status = options_check(command, given);
 	if (status == STATUS_GOOD)
-		status = words_take(command, argc - optind - 1, argv + optind + 1, arguments);
+		status = words_take(command, argc - optind - used, argv + optind + used, arguments);
 	if (status == STATUS_GOOD)
 		*ret_command = command;
 	return status;
@@ -337,7 +398,10 @@ static bool command_is(const char *word, int argc, char *argv[])
 int main(int argc, char *argv[])
 {
 	bool checks = command_is("check", argc, argv); /* getopt_long() moves the words */
-	struct arguments arguments = {.run_dir = "/run/mirrorlogd"};
+	struct arguments arguments = {.run_dir = "/run/mirrorlogd",
+				      .timeout_s = -1,
+				      .spare_after_s = SETTING_UNCHANGED,
+				      .re_add_after_s = SETTING_UNCHANGED};
 	const struct command *command = NULL;
 	enum exit_status status = command_line_read(argc, argv, &arguments, &command);
 

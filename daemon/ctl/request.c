@@ -28,7 +28,6 @@ static enum exit_status ask_about(const struct arguments *arguments, enum contro
 {
 	struct control_request request = {.type = type,
 					  .degraded = arguments->degraded,
-					  .repair = arguments->repair,
 					  .size_bytes = arguments->size_bytes};
 
 	(void)snprintf(request.name, sizeof(request.name), "%s", name);
@@ -92,25 +91,6 @@ enum exit_status command_deactivate(const struct arguments *arguments)
 enum exit_status command_grow(const struct arguments *arguments)
 {
 	return ask_about_mirror(arguments, arguments->size_bytes == 0 ? CONTROL_GROW : CONTROL_GROW_TO);
-}
-
-enum exit_status command_verify(const struct arguments *arguments)
-{
-	enum exit_status status = ask_about_mirror(arguments, CONTROL_VERIFY);
-	struct json_object *mirror;
-	struct answer answer;
-
-	if (status != STATUS_GOOD || !arguments->fail_on_mismatch)
-		return status;
-	answer = daemon_status(arguments->run_dir);
-	mirror = status_mirror(answer.object, arguments->words[0]);
-	/* The daemon forgets the result when it restarts, and when another verify begins. */
-	if (member_flag(mirror, "verifying") || member_number(mirror, "verified_regions") == 0)
-		status = complain("the result of the comparison is no longer available");
-	else if (member_number(mirror, "different_regions") > 0)
-		status = STATUS_MISMATCH;
-	json_object_put(answer.object);
-	return status;
 }
 
 enum exit_status command_copy(const struct arguments *arguments)

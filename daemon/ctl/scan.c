@@ -75,7 +75,13 @@ static void mirror_notes(struct table *table, const struct found_disks *found, c
 
 /* --- disks --- */
 
-static void disk_add(struct table *table, const struct labelled_disk *disk, const struct label *speaker)
+static bool is_unused_spare(const struct found_disks *found, const struct labelled_disk *disk)
+{
+	return is_spare(disk) && !metadata_has_joined(found, disk);
+}
+
+static void disk_add(struct table *table, const struct labelled_disk *disk, const struct label *speaker,
+		     bool spare)
 {
 	unsigned leg = disk->label.self;
 	bool replaced = !uuid_equal(leg_uuid(disk), &speaker->legs[leg].disk);
@@ -83,8 +89,15 @@ static void disk_add(struct table *table, const struct labelled_disk *disk, cons
 
 	uuid_format(&speaker->mirror, uuid);
 	table_row(table);
-	table_cells(table, speaker->name, leg == 0 ? "0" : "1", disk->path, size_text(disk->size_bytes, size),
-		    replaced ? "replaced" : leg_state_name(speaker->legs[leg].state), NULL);
+	table_cells(table, speaker->name,
+		    spare      ? "-"
+		    : leg == 0 ? "0"
+			       : "1",
+		    disk->path, size_text(disk->size_bytes, size),
+		    spare      ? "spare"
+		    : replaced ? "replaced"
+			       : leg_state_name(speaker->legs[leg].state),
+		    NULL);
 	table_cell(table, "%" PRIu64, disk->label.generation);
 	table_cell(table, "%s", uuid);
 	if (disk->wwid[0] != '\0')
@@ -99,9 +112,9 @@ static void mirror_add(struct table *table, const struct found_disks *found, con
 		for (size_t i = 0; i < found->count; i++) {
 			const struct labelled_disk *disk = &found->items[i];
 
-			if (!is_of(disk, speaker) || disk->label.self != leg)
+			if (!is_of(disk, speaker) || disk->label.self != leg || is_unused_spare(found, disk))
 				continue;
-			disk_add(table, disk, speaker);
+			disk_add(table, disk, speaker, false);
 			missing = missing && !uuid_equal(leg_uuid(disk), &speaker->legs[leg].disk);
 		}
 		if (missing) {
@@ -110,6 +123,9 @@ static void mirror_add(struct table *table, const struct found_disks *found, con
 				    leg_state_name(speaker->legs[leg].state), NULL);
 		}
 	}
+	for (const struct labelled_disk *disk = found->items; disk < found->items + found->count; disk++)
+		if (is_of(disk, speaker) && is_unused_spare(found, disk))
+			disk_add(table, disk, speaker, true);
 	mirror_notes(table, found, speaker);
 }
 

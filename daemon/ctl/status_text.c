@@ -163,6 +163,20 @@ static const char *legs_text(struct json_object *mirror, char ret_text[CELL_BYTE
 	return ret_text;
 }
 
+static void last_verify_note(struct table *table, struct json_object *mirror)
+{
+	struct json_object *last = member(mirror, "last_verify");
+	const char *result = member_text(last, "result");
+	const time_t ended = (time_t)member_number(last, "ended_s");
+	char when[32] = "?";
+	struct tm local;
+
+	if (localtime_r(&ended, &local) != NULL)
+		(void)strftime(when, sizeof(when), "%F %H:%M", &local);
+	table_note(table, "last verify: %" PRIu64 " of %" PRIu64 " regions differed (%s %s)",
+		   member_number(last, "different_regions"), member_number(mirror, "regions"), result, when);
+}
+
 static void verify_note(struct table *table, struct json_object *mirror)
 {
 	uint64_t verified = member_number(mirror, "verified_regions"),
@@ -172,7 +186,12 @@ static void verify_note(struct table *table, struct json_object *mirror)
 	if (member_flag(mirror, "verifying"))
 		table_note(table, "verify: %" PRIu64 " of %" PRIu64 " regions, %" PRIu64 " differ", verified,
 			   regions, different);
-	else if (verified > 0)
+	else if (member(mirror, "verifying_node") != NULL)
+		table_note(table, "verify: running on node %" PRIu64,
+			   member_number(mirror, "verifying_node"));
+	else if (member_number(member(mirror, "last_verify"), "ended_s") > 0)
+		last_verify_note(table, mirror);
+	else if (verified > 0) /* the daemon is older than this program */
 		table_note(table, "last verify: %" PRIu64 " of %" PRIu64 " regions differed", different,
 			   verified);
 	if (!member_flag(mirror, "verifying") && member_number(mirror, "mismatched_regions") > 0)
@@ -187,6 +206,31 @@ static void trouble_notes(struct table *table, struct json_object *mirror, time_
 		table_note(table, "%s", text);
 	if (*member_text(mirror, "help") != '\0')
 		table_note(table, "Next: %s", member_text(mirror, "help"));
+}
+
+static void healing_notes(struct table *table, struct json_object *mirror, struct json_object *older)
+{
+	uint64_t re_add_s = member_number(mirror, "re_add_delay_s"),
+		 spare_s = member_number(mirror, "spare_after_s");
+	char text[CELL_BYTES];
+
+	if (!has_leg_out(mirror) || (re_add_s == 0 && spare_s == 0))
+		return;
+	if (!member_flag(mirror, "failed_by_error")) {
+		table_note(table, "no error is recorded for that leg, so it is left to an administrator");
+		return;
+	}
+	if (array_count(older) > 0) {
+		table_note(table, "nothing is done automatically until these nodes are upgraded: %s",
+			   nodes_text(older, text));
+		return;
+	}
+	if (re_add_s > 0)
+		table_note(table, "its disk is re-added when all nodes have reached it for %s",
+			   duration_text(re_add_s, text));
+	if (spare_s > 0)
+		table_note(table, "a spare, if there is one, replaces it when it has been out for %s",
+			   duration_text(spare_s, text));
 }
 
 static void crash_note(struct table *table, struct json_object *mirror)
@@ -217,7 +261,7 @@ static void wwid_note(struct table *table, struct json_object *mirror)
 		table_note(table, "%s", text);
 }
 
-static void mirror_add(struct table *table, struct json_object *mirror, time_t now)
+static void mirror_add(struct table *table, struct json_object *mirror, struct json_object *older, time_t now)
 {
 	char text[CELL_BYTES], size[SIZE_TEXT_BYTES], wait[DURATION_TEXT_BYTES];
 
@@ -234,19 +278,21 @@ static void mirror_add(struct table *table, struct json_object *mirror, time_t n
 			   duration_text(member_number(mirror, "oldest_wait_ms") / 1000, wait));
 	if (member_flag(mirror, "io_errors"))
 		table_note(table, "I/O of this node fails");
+	healing_notes(table, mirror, older);
 	verify_note(table, mirror);
 	crash_note(table, mirror);
 	wwid_note(table, mirror);
 }
 
-static void mirrors_print(FILE *out, struct json_object *mirrors, time_t now)
+static void mirrors_print(FILE *out, struct json_object *status, time_t now)
 {
+	struct json_object *mirrors = member(status, "mirrors");
 	struct table table = TABLE_EMPTY;
 
 	table_row(&table);
 	table_cells(&table, "MIRROR", "STATE", "SIZE", "IN SYNC", "LEGS", "ACTIVE ON", NULL);
 	for (size_t i = 0; i < array_count(mirrors); i++)
-		mirror_add(&table, json_object_array_get_idx(mirrors, i), now);
+		mirror_add(&table, json_object_array_get_idx(mirrors, i), member(status, "older_nodes"), now);
 	table_print(&table, out);
 }
 
@@ -322,7 +368,7 @@ void status_text_print(FILE *out, struct json_object *status, time_t now)
 
 	node_print(out, status, now);
 	if (array_count(member(status, "mirrors")) > 0)
-		mirrors_print(out, member(status, "mirrors"), now);
+		mirrors_print(out, status, now);
 	else if (!has_logs && !member_flag(status, "starting"))
 		fprintf(out, "no mirror is active on this node. Next: mirrorlogctl scan\n");
 	if (has_logs)

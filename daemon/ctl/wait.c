@@ -56,14 +56,14 @@ enum exit_status command_wait(const struct arguments *arguments)
 		}
 		json_object_put(answer.object);
 		if (status != STATUS_TIMEOUT ||
-		    (arguments->has_timeout &&
+		    (arguments->timeout_s >= 0 &&
 		     progress_clock_ms() - begin_ms >= (int64_t)arguments->timeout_s * 1000))
 			break;
 		(void)poll(NULL, 0, POLL_MS);
 	}
 	progress_bar_erase(&bar);
 	if (status == STATUS_TIMEOUT)
-		(void)complain("%s is not in sync after %u s. Next: mirrorlogctl status %s", name,
+		(void)complain("%s is not in sync after %d s. Next: mirrorlogctl status %s", name,
 			       arguments->timeout_s, name);
 	return status;
 }

@@ -23,6 +23,7 @@ port_sources = files(
   'cluster/external_cluster.c',
   'control/control.c',
   'control/control_text.c',
+  'control/healer.c',
   'disk/copy.c',
   'disk/crew.c',
   'disk/disk.c',

@@ -77,6 +77,7 @@ static void copy_borrowed(struct seen_event *seen)
 		event->deliver.bytes = copy(seen, event->deliver.bytes, event->deliver.size);
 		break;
 	case EVENT_IO: event->io.bytes = copy(seen, event->io.bytes, event->io.size); break;
+	case EVENT_HEALED: event->healed.text = copy_text(seen, event->healed.text); break;
 	case EVENT_TABLES: event->tables.text = copy_text(seen, event->tables.text); break;
 	case EVENT_HEALTH: event->health.name = copy_text(seen, event->health.name); break;
 	case EVENT_COMMAND:

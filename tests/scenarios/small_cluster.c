@@ -9,6 +9,7 @@
 #include <syslog.h>
 
 #include "common/memory.h"
+#include "protocol/frame.h"
 
 #define MS	   UINT64_C(1000000)
 #define STEP_NS	   MS
@@ -63,6 +64,8 @@ struct node {
 	struct answer command;
 	char command_text[256];
 	char last_error[512];
+	struct heal_attempt heal;
+	uint64_t heal_token;
 };
 
 struct mirror {
@@ -639,6 +642,10 @@ static void perform(struct small_cluster *cluster, node_id_t node, const struct 
 	case EFFECT_HEALTH:
 		do_health(cluster, node, mirror_named(cluster, effect->health, NULL), effect->token);
 		break;
+	case EFFECT_HEAL:
+		node_of(cluster, node)->heal = (struct heal_attempt){true, effect->heal.method};
+		node_of(cluster, node)->heal_token = effect->token;
+		break;
 	case EFFECT_FAIL_QUEUED:
 	case EFFECT_EXPEL: break; /* see work_of() */
 	case EFFECT_ANSWER: do_answer(node_of(cluster, node), effect); break;
@@ -952,6 +959,35 @@ void node_is_dead(struct small_cluster *cluster, node_id_t dead)
 	for (node_id_t node = 1; node <= cluster->shape.nodes; node++)
 		if (core_of(cluster, node) != NULL)
 			dead_tell(cluster, node, dead);
+	run(cluster);
+}
+
+struct heal_attempt heal_of(struct small_cluster *cluster, node_id_t node)
+{
+	return node_of(cluster, node)->heal;
+}
+
+void heal_ends(struct small_cluster *cluster, node_id_t node, int error)
+{
+	struct event *event = event_add(cluster, node, EVENT_HEALED, 0);
+
+	event->token = node_of(cluster, node)->heal_token;
+	event->healed.error = error;
+	event->healed.text = "";
+	node_of(cluster, node)->heal.runs = false;
+	run(cluster);
+}
+
+void node_is_older(struct small_cluster *cluster, node_id_t node)
+{
+	const struct record record = {.type = RECORD_FEATURES, .features.compatible = FEATURE_EXTENSIONS};
+	struct bytes_writer writer;
+
+	bytes_writer_init(&writer);
+	frame_begin(&writer);
+	frame_put(&writer, &record);
+	do_send(cluster, node, &(struct effect){.send = {writer.bytes, bytes_writer_size(&writer)}});
+	bytes_writer_fini(&writer);
 	run(cluster);
 }
 

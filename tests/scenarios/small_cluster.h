@@ -60,6 +60,17 @@ void command_begins(struct small_cluster *cluster, node_id_t node,
 		    const struct command *command); /* and nobody waits for its answer */
 int command_ends(struct small_cluster *cluster, node_id_t node, const char **ret_text); /* wait for it */
 
+/* The program that a daemon has started to heal a leg. It does nothing; the test gives its commands. */
+struct heal_attempt {
+	bool runs;
+	enum heal_method method;
+};
+struct heal_attempt heal_of(struct small_cluster *cluster, node_id_t node);
+void heal_ends(struct small_cluster *cluster, node_id_t node, int error);
+
+/* Until the next view, the others believe that its daemon lacks the later features. */
+void node_is_older(struct small_cluster *cluster, node_id_t node);
+
 /* Take a leg out, or let it join: as a command, and told to node 1, which succeeds. */
 struct command leg_command(unsigned leg, enum leg_state state, const struct uuid *disk);
 void leg_changes(struct small_cluster *cluster, unsigned leg, enum leg_state state, const struct uuid *disk);

@@ -15,11 +15,12 @@ static bool is_asked(const struct sim_node *node, unsigned mirror)
 	return false;
 }
 
-void admin_command(struct sim *sim, unsigned number, unsigned mirror, struct command command)
+uint64_t admin_command(struct sim *sim, unsigned number, unsigned mirror, struct command command)
 {
-	static const char *const names[] = {"activate",	    "deactivate", "change leg", "verify",
-					    "grow",	    "pause",	  "resume",	"rate",
-					    "confirm dead", "check disk"};
+	static const char *const names[] = {"activate",	    "deactivate", "change leg",	   "verify",
+					    "grow",	    "pause",	  "resume",	   "rate",
+					    "confirm dead", "check disk", "cancel verify", "differences",
+					    "set"};
 	struct sim_node *node = &sim->nodes[number];
 	struct input *input;
 	unsigned i = 0;
@@ -27,7 +28,7 @@ void admin_command(struct sim *sim, unsigned number, unsigned mirror, struct com
 	while (i < SIM_COMMANDS && node->commands[i].token)
 		i++;
 	if (i == SIM_COMMANDS || !node->core)
-		return;
+		return 0;
 	node->commands[i].token = sim_number(sim);
 	node->commands[i].type = command.type;
 	node->commands[i].mirror = mirror;
@@ -37,6 +38,7 @@ void admin_command(struct sim *sim, unsigned number, unsigned mirror, struct com
 	input = host_input(EVENT_COMMAND, node->commands[i].token, 0);
 	input->event.command = command;
 	host_post(sim, number, input, NULL, sim_latency(sim, 50 * US));
+	return node->commands[i].token;
 }
 
 void admin_answer(struct sim *sim, unsigned number, const struct effect *effect)
@@ -60,6 +62,7 @@ void admin_answer(struct sim *sim, unsigned number, const struct effect *effect)
 	if (node->commands[i].type == COMMAND_DEACTIVATE && !effect->answer.error)
 		device->rest_until_ns = sim->now_ns + sim_between(sim, MS, 20 * SECOND);
 	node->commands[i].token = 0;
+	healer_answer(sim, number, effect);
 	if (node->commands[i].type == COMMAND_CHECK_DISK && !effect->answer.error)
 		admin_command(sim, number, node->commands[i].mirror,
 			      (struct command){.type = COMMAND_CHANGE_LEG,
@@ -122,15 +125,25 @@ static bool may_return(struct sim *sim, unsigned mirror, unsigned leg)
 	return false;
 }
 
-void admin_change(struct sim *sim, unsigned node, unsigned mirror, unsigned leg, enum leg_state state)
+static bool prepare_returning(struct sim *sim, unsigned mirror, unsigned leg)
 {
 	const struct label *label = truth_label(sim, mirror);
 	struct sim_disk *disk = truth_disk(sim, mirror, leg);
 	struct label old;
 
-	if (state == LEG_BUILDING && disk && !disk->broken && label->legs[leg].state == LEG_OUT &&
-	    !label->note.wanted && label_decode(disk->metadata, &old) == LABEL_GOOD)
-		label_return(sim, disk, label, old.generation, leg);
+	if (!disk || disk->broken || label->legs[leg].state != LEG_OUT || label->note.wanted ||
+	    label_decode(disk->metadata, &old) != LABEL_GOOD)
+		return false;
+	label_return(sim, disk, label, old.generation, leg);
+	return true;
+}
+
+void admin_change(struct sim *sim, unsigned node, unsigned mirror, unsigned leg, enum leg_state state)
+{
+	const struct label *label = truth_label(sim, mirror);
+
+	if (state == LEG_BUILDING)
+		(void)prepare_returning(sim, mirror, leg);
 	if (state == LEG_OUT && leg == label->source)
 		sim->mirrors[mirror].source_failed_under = label->generation;
 	admin_command(sim, node, mirror,
@@ -153,7 +166,8 @@ static bool has_pending_write(const struct sim *sim, const struct sim_disk *disk
 }
 
 /* `mirrorlogctl replace`: the disk gets a label of this leg before the daemons hear of it. */
-void admin_replace(struct sim *sim, unsigned node, unsigned mirror, unsigned leg)
+static const struct sim_disk *prepare_replacement(struct sim *sim, unsigned node, unsigned mirror,
+						  unsigned leg)
 {
 	struct sim_disk *disks = &sim->disks[1 + mirror * 3], *spare = NULL;
 	struct label label = *truth_label(sim, mirror);
@@ -163,7 +177,7 @@ void admin_replace(struct sim *sim, unsigned node, unsigned mirror, unsigned leg
 		    !disks[i].broken && !has_pending_write(sim, &disks[i]))
 			spare = &disks[i];
 	if (!spare || label.legs[leg].state != LEG_OUT || label.note.wanted)
-		return;
+		return NULL;
 	sim->mirrors[mirror].reused |= label_decode(spare->metadata, &(struct label){0}) == LABEL_GOOD;
 	disk_blank(sim, spare);
 	label_renew(spare, &label, 1, leg);
@@ -174,6 +188,36 @@ void admin_replace(struct sim *sim, unsigned node, unsigned mirror, unsigned leg
 		fault_disk(sim, spare->number, (uint32_t)sim_random(sim) & ~(UINT32_C(1) << node));
 		sim_plan(sim, SIM_DISK_MEND, 0, sim_between(sim, 10 * MS, 15 * SECOND))->a = spare->number;
 	}
+	return spare;
+}
+
+uint64_t admin_heal(struct sim *sim, unsigned node, unsigned mirror, unsigned leg, enum heal_method method)
+{
+	const struct sim_disk *disk = NULL;
+
+	if (!truth_label(sim, mirror)->upkeep.failed_by_error)
+		return 0;
+	if (method == HEAL_SPARE)
+		disk = prepare_replacement(sim, node, mirror, leg);
+	else if (may_return(sim, mirror, leg) && prepare_returning(sim, mirror, leg))
+		disk = truth_disk(sim, mirror, leg);
+	if (!disk)
+		return 0;
+	return admin_command(sim, node, mirror,
+			     (struct command){.type = COMMAND_CHANGE_LEG,
+					      .automatic = true,
+					      .change = {.wanted = true,
+							 .leg = leg,
+							 .state = LEG_BUILDING,
+							 .disk = disk->uuid}});
+}
+
+void admin_replace(struct sim *sim, unsigned node, unsigned mirror, unsigned leg)
+{
+	const struct sim_disk *spare = prepare_replacement(sim, node, mirror, leg);
+
+	if (!spare)
+		return;
 	admin_command(sim, node, mirror,
 		      (struct command){.type = first_command(sim, LEG_BUILDING),
 				       .change = {.wanted = true,
@@ -225,6 +269,9 @@ static void mend_leg(struct sim *sim, unsigned number, unsigned mirror)
 {
 	const struct label *label = truth_label(sim, mirror);
 
+	/* The daemons must then complete the mirror by themselves (guarantee 6). */
+	if (label->upkeep.failed_by_error && label->upkeep.settings.spare_after_s != 0)
+		return;
 	for (unsigned leg = 0; leg < LEGS; leg++) {
 		if (label->legs[leg].state != LEG_OUT || label->note.wanted || !disks_are_well(sim, mirror) ||
 		    (!sim->settling && !sim_chance(sim, sim->restless ? 80 : 20)))
@@ -234,6 +281,25 @@ static void mend_leg(struct sim *sim, unsigned number, unsigned mirror)
 		else
 			admin_change(sim, number, mirror, leg, LEG_BUILDING);
 	}
+}
+
+static struct command verify_command(struct sim *sim)
+{
+	struct command command = {.type = COMMAND_VERIFY, .repair = sim_chance(sim, 50)};
+
+	if (healer_is_enabled(sim) && sim_chance(sim, 25))
+		command.type = COMMAND_VERIFY_CANCEL;
+	else if (healer_is_enabled(sim))
+		command.age_s = (int32_t)sim_below(sim, 10);
+	return command;
+}
+
+static void enable_healing(struct sim *sim, unsigned number, unsigned mirror)
+{
+	admin_command(sim, number, mirror,
+		      (struct command){.type = COMMAND_SET,
+				       .spare_after_s = (int32_t)sim_between(sim, 1, 20),
+				       .re_add_after_s = (int32_t)sim_below(sim, 4)});
 }
 
 /* What happens in the life of a mirror without anything being wrong. */
@@ -259,10 +325,7 @@ static void live(struct sim *sim, unsigned number, unsigned mirror)
 			admin_change(sim, number, mirror, leg, LEG_OUT);
 		break;
 	}
-	case 3:
-		admin_command(sim, number, mirror,
-			      (struct command){.type = COMMAND_VERIFY, .repair = sim_chance(sim, 50)});
-		break;
+	case 3: admin_command(sim, number, mirror, verify_command(sim)); break;
 	case 4:
 		admin_command(sim, number, mirror,
 			      (struct command){.type = (enum command_type)sim_between(sim, COMMAND_COPY_PAUSE,
@@ -326,6 +389,9 @@ void admin_event(struct sim *sim, unsigned number)
 			if (sim_chance(sim, 30))
 				admin_command(sim, number, mirror,
 					      (struct command){.type = COMMAND_ACTIVATE, .degraded = true});
+		} else if (known->active && healer_is_enabled(sim) && !sim->settling &&
+			   known->upkeep.settings.spare_after_s == 0) {
+			enable_healing(sim, number, mirror);
 		} else if (known->active) {
 			mend_leg(sim, number, mirror);
 			live(sim, number, mirror);

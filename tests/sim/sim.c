@@ -9,6 +9,14 @@
 
 #include "tests/sim/script.h"
 
+unsigned sim_mirror_named(struct sim *sim, const char *name)
+{
+	for (unsigned mirror = 0; mirror < sim->mirror_count; mirror++)
+		if (strcmp(sim->mirrors[mirror].name, name) == 0)
+			return mirror;
+	sim_fail(sim, 0, "there is no mirror %s", name);
+}
+
 void *sim_alloc(size_t size_bytes)
 {
 	void *memory = calloc(1, size_bytes);
@@ -206,6 +214,7 @@ static void dispatch(struct sim *sim, struct sim_event *event)
 	case SIM_DISK_MEND: fault_event(sim, event); break;
 	case SIM_SCRIPT: script_event(sim, event); break;
 	case SIM_LASTING: lasting_event(sim, event); break;
+	case SIM_HEALER: healer_event(sim, event); break;
 	case SIM_LOOK: check_look(sim); break;
 	case SIM_EVENT_TYPES: abort();
 	}

@@ -70,6 +70,7 @@ enum sim_event_type {
 	SIM_DISK_HANG,
 	SIM_DISK_QUEUES, /* a multipath map queues again */
 	SIM_LASTING,
+	SIM_HEALER, /* the mirrorlogctl of a daemon has found its disks */
 	SIM_EVENT_TYPES
 };
 
@@ -213,6 +214,15 @@ struct user_bio {
 	unsigned blockers;	      /* the most nodes that were stuck at once while it stalled */
 };
 
+/* healer.c */
+struct healer_run {
+	uint64_t token; /* of EFFECT_HEAL; 0: none runs */
+	uint64_t daemon, serial;
+	uint64_t command; /* whose answer it waits for */
+	unsigned leg;
+	enum heal_method method;
+};
+
 /* The devices of one mirror on one node, and the helper that changes them. */
 struct sim_device {
 	int number, reader, logged, legs[LEGS]; /* devices of the kernel model, -1: none */
@@ -232,6 +242,7 @@ struct sim_device {
 	uint64_t health[SIM_QUESTIONS];
 	unsigned health_count;
 	bool watched, asking;
+	struct healer_run healer;
 };
 
 /* A process that changes the devices of one mirror. It lives longer than its daemon. */
@@ -436,7 +447,8 @@ uint64_t sim_between(struct sim *sim, uint64_t low, uint64_t high);
 bool sim_chance(struct sim *sim, unsigned percent);
 uint64_t sim_latency(struct sim *sim, uint64_t typical_ns);
 uint64_t sim_number(struct sim *sim); /* one that nobody had */
-void *sim_alloc(size_t size_bytes);   /* zeroed */
+unsigned sim_mirror_named(struct sim *sim, const char *name);
+void *sim_alloc(size_t size_bytes); /* zeroed */
 struct sim_event *sim_plan(struct sim *sim, enum sim_event_type type, unsigned node, uint64_t delay_ns);
 void sim_plan_again(struct sim *sim, struct sim_event *event, uint64_t at_ns);
 void sim_event_free(struct sim_event *event);
@@ -534,9 +546,18 @@ uint64_t users_value(unsigned watched, unsigned block, uint64_t number);
 /* admin.c */
 void admin_event(struct sim *sim, unsigned node);
 void admin_answer(struct sim *sim, unsigned node, const struct effect *effect);
-void admin_command(struct sim *sim, unsigned node, unsigned mirror, struct command command);
+/* These return the token of the command; 0 if none was given. */
+uint64_t admin_command(struct sim *sim, unsigned node, unsigned mirror, struct command command);
+uint64_t admin_heal(struct sim *sim, unsigned node, unsigned mirror, unsigned leg, enum heal_method method);
 void admin_change(struct sim *sim, unsigned node, unsigned mirror, unsigned leg, enum leg_state state);
 void admin_replace(struct sim *sim, unsigned node, unsigned mirror, unsigned leg);
+
+/* healer.c */
+bool healer_is_enabled(const struct sim *sim);
+void healer_start(struct sim *sim, unsigned node, const struct effect *effect);
+void healer_stop(struct sim *sim, unsigned node, uint64_t token);
+void healer_event(struct sim *sim, const struct sim_event *event);
+void healer_answer(struct sim *sim, unsigned node, const struct effect *effect);
 
 /* fault.c */
 void fault_start(struct sim *sim);

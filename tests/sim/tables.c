@@ -480,12 +480,8 @@ static void health_add(struct sim *sim, struct sim_node *node, unsigned mirror, 
 void tables_health(struct sim *sim, unsigned number, const char *name, uint64_t token)
 {
 	struct sim_node *node = &sim->nodes[number];
-	unsigned mirror = 0;
+	unsigned mirror = sim_mirror_named(sim, name);
 
-	while (mirror < sim->mirror_count && strcmp(sim->mirrors[mirror].name, name))
-		mirror++;
-	if (mirror == sim->mirror_count)
-		sim_fail(sim, 0, "node %u asks for the status of %s", number, name);
 	node->devices[mirror].watched = true;
 	if (!has_name(node, &node->devices[mirror]))
 		health_answer(sim, node, mirror, token, (struct mirror_health){0});

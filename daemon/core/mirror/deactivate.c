@@ -150,7 +150,6 @@ static bool stop(struct mirror *mirror)
 {
 	if (!heartbeat_is_settled(&mirror->context))
 		return false;
-	verify_cancel(copier_parts(mirror->copier)->verify, DEACTIVATED);
 	grow_cancel(mirror->grow, DEACTIVATED);
 	change_end(&mirror->context, DEACTIVATED);
 	lifecycle_answer(mirror, 0, "");

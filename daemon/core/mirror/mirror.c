@@ -78,6 +78,8 @@ static void create_modules(struct mirror *mirror, bool devices_exist)
 	mirror->isolation = isolation_new(context, mirror->copier);
 	mirror->visibility = visibility_new(context);
 
+	upkeep_init(&mirror->upkeep, context, copier_parts(mirror->copier)->verify, mirror->visibility);
+
 	mirror->requests = requests_new();
 }
 
@@ -135,6 +137,7 @@ void mirror_inherit(struct mirror_list *list, struct host *host, uint32_t number
 static void free_modules(struct mirror *mirror)
 {
 	requests_free(mirror);
+	upkeep_fini(&mirror->upkeep);
 	visibility_free(mirror->visibility);
 	isolation_free(mirror->isolation);
 	hang_free(mirror->hang);
@@ -340,8 +343,8 @@ static bool step(struct mirror *mirror)
 {
 	const struct context *context = &mirror->context;
 
-	if (requests_advance(mirror) || step_lifecycle(mirror) || step_legs(mirror) ||
-	    grow_advance(mirror->grow) || devices_advance(mirror->devices) ||
+	if (requests_advance(mirror) || upkeep_advance(&mirror->upkeep) || step_lifecycle(mirror) ||
+	    step_legs(mirror) || grow_advance(mirror->grow) || devices_advance(mirror->devices) ||
 	    linger_advance(mirror->linger) || copier_advance(mirror->copier) ||
 	    slot_recovery_advance(mirror->recovery))
 		return true;
@@ -509,6 +512,11 @@ void mirror_handle_health(struct mirror *mirror, const struct event *event)
 	devices_health_arrived(mirror->devices, &event->health.letters, event->token != 0);
 }
 
+void mirror_handle_healed(struct mirror *mirror, const struct event *event)
+{
+	heal_ended(mirror->upkeep.heal, event->healed.error, event->healed.text);
+}
+
 bool mirror_handle_found(struct mirror *mirror, const struct event *event)
 {
 	if (TOKEN_PURPOSE(event->token) == FOR_VISIBILITY) {
@@ -538,12 +546,14 @@ const char *mirror_handle_command(struct mirror *mirror, const struct command *c
 	case COMMAND_ACTIVATE:
 		return activate_again(mirror, command->degraded, token) ? NULL : "it is being deactivated";
 	case COMMAND_DEACTIVATE: return deactivate_start(mirror, token);
-	case COMMAND_VERIFY:
-		return verify_start(copier_parts(mirror->copier)->verify, command->repair, token);
+	case COMMAND_VERIFY: return scrub_start(mirror->upkeep.scrub, command, token);
+	case COMMAND_VERIFY_CANCEL: return scrub_cancel(mirror->upkeep.scrub, token);
+	case COMMAND_DIFFERENCES: return scrub_list_differences(mirror->upkeep.scrub, token);
+	case COMMAND_SET: return settings_start(mirror->upkeep.settings, command, token);
 	case COMMAND_CHANGE_LEG:
 		if (!context_is_active(&mirror->context))
 			return "it is not active here";
-		return leg_request_start(&mirror->context, &command->change, token);
+		return leg_request_start(&mirror->context, &command->change, command->automatic, token);
 	case COMMAND_GROW: return grow_start(mirror->grow, command->size_bytes, token);
 	case COMMAND_CHECK_DISK: return visibility_ask(mirror->visibility, &command->change.disk, token);
 	default: return "no such command";
@@ -580,6 +590,11 @@ const struct copier *mirror_copier(const struct mirror *mirror)
 const struct survivor *mirror_survivor(const struct mirror *mirror)
 {
 	return mirror->survivor;
+}
+
+const struct upkeep_parts *mirror_upkeep(const struct mirror *mirror)
+{
+	return &mirror->upkeep;
 }
 
 bool mirror_is_isolated(const struct mirror *mirror)

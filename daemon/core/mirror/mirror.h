@@ -3,7 +3,7 @@
  * One managed mirror on this node. It owns the modules in the folders below, steps them, and routes events to them.
  *
  * Each module has a function *_advance() that examines the current state and takes the next step, if there is one. A folder uses
- * only those before it: metadata, intent, dm, resync, legs.
+ * only those before it: metadata, intent, dm, resync, legs, upkeep.
  */
 #ifndef DAEMON_CORE_MIRROR_MIRROR_H
 #define DAEMON_CORE_MIRROR_MIRROR_H
@@ -46,6 +46,7 @@ bool mirror_handle_request(struct mirror *mirror, const struct ulog_request *req
 void mirror_handle_io(struct mirror *mirror, const struct event *event);
 void mirror_handle_tables(struct mirror *mirror, const struct event *event);
 void mirror_handle_health(struct mirror *mirror, const struct event *event);
+void mirror_handle_healed(struct mirror *mirror, const struct event *event);
 
 /* Returns false if the caller must close the disks. */
 bool mirror_handle_found(struct mirror *mirror, const struct event *event);
@@ -73,6 +74,7 @@ const struct io_health *mirror_io_health(const struct mirror *mirror);
 const struct copier *mirror_copier(const struct mirror *mirror);
 
 const struct survivor *mirror_survivor(const struct mirror *mirror);
+const struct upkeep_parts *mirror_upkeep(const struct mirror *mirror);
 
 /* The mirror is active, and waits for a disk that a leg change needs (legs/isolation.h). */
 bool mirror_is_isolated(const struct mirror *mirror);

@@ -13,6 +13,7 @@
 #include "daemon/core/mirror/legs/visibility.h"
 #include "daemon/core/mirror/metadata/bitmaps.h"
 #include "daemon/core/mirror/mirror.h"
+#include "daemon/core/mirror/upkeep/upkeep.h"
 
 /* Shared by lifecycle.c, activate.c, serve.c and deactivate.c, which each handle some of the phases. */
 struct lifecycle {
@@ -65,6 +66,8 @@ struct mirror {
 	struct hang *hang;
 	struct isolation *isolation;
 	struct visibility *visibility;
+
+	struct upkeep_parts upkeep;
 
 	struct requests *requests;
 	struct lifecycle lifecycle;

@@ -116,6 +116,11 @@ static const enum command_type command_types[CONTROL_REQUEST_END] = {
     [CONTROL_COPY_RATE] = COMMAND_COPY_RATE,
     [CONTROL_CONFIRM_DEAD] = COMMAND_CONFIRM_DEAD,
     [CONTROL_CHECK_DISK] = COMMAND_CHECK_DISK,
+    [CONTROL_HEAL_LEG] = COMMAND_CHANGE_LEG,
+    [CONTROL_VERIFY_DUE] = COMMAND_VERIFY,
+    [CONTROL_VERIFY_CANCEL] = COMMAND_VERIFY_CANCEL,
+    [CONTROL_DIFFERENCES] = COMMAND_DIFFERENCES,
+    [CONTROL_SET] = COMMAND_SET,
 };
 
 /* The core answers within this call, or much later: control_answer(). */
@@ -128,6 +133,10 @@ static void command_post(struct client *client, const struct control_request *re
 					  .name = request->name,
 					  .degraded = request->degraded,
 					  .repair = request->repair,
+					  .automatic = request->type == CONTROL_HEAL_LEG,
+					  .age_s = request->age_s,
+					  .spare_after_s = request->spare_after_s,
+					  .re_add_after_s = request->re_add_after_s,
 					  .change = request->change,
 					  .rate_bytes = request->rate_bytes,
 					  .size_bytes = request->size_bytes,

@@ -52,6 +52,21 @@ static void leg_waits_add(struct json_object *object, const struct status_mirror
 		json_object_array_add(waits, json_object_new_uint64(mirror->legs[i].wait_ns / NS_PER_MS));
 }
 
+static void upkeep_add(struct json_object *object, const struct upkeep *upkeep)
+{
+	struct json_object *verify = json_object_new_object();
+
+	text_add(verify, "result", verify_outcome_name(upkeep->verify.outcome));
+	number_add(verify, "ended_s", upkeep->verify.ended_s);
+	number_add(verify, "different_regions", upkeep->verify.different_regions);
+	number_add(verify, "complete_s", upkeep->verify.complete_s);
+	json_object_object_add(object, "last_verify", verify);
+	number_add(object, "spare_after_s", upkeep->settings.spare_after_s);
+	number_add(object, "re_add_after_s", upkeep->settings.re_add_after_s);
+	number_add(object, "re_add_delay_s", upkeep_re_add_delay_s(upkeep));
+	flag_add(object, "failed_by_error", upkeep->failed_by_error);
+}
+
 static struct json_object *mirror_json(const struct status_mirror *mirror)
 {
 	struct json_object *object = json_object_new_object(), *legs = json_object_new_array();
@@ -74,6 +89,8 @@ static struct json_object *mirror_json(const struct status_mirror *mirror)
 	number_add(object, "verified_regions", mirror->verified_regions);
 	number_add(object, "different_regions", mirror->different_regions);
 	number_add(object, "mismatched_regions", mirror->mismatched_regions);
+	node_add(object, "verifying_node", mirror->verifying_node);
+	upkeep_add(object, &mirror->upkeep);
 	number_add(object, "waiting_requests", mirror->waiting_requests);
 	number_add(object, "oldest_wait_ms", mirror->oldest_wait_ns / NS_PER_MS);
 	flag_add(object, "io_errors", mirror->io_errors);
@@ -115,6 +132,7 @@ struct json_object *control_status_json(const struct core_status *status)
 	trouble_add(object, &status->trouble);
 	nodes_add(object, "members", status->members, status->member_count);
 	nodes_add(object, "silent_nodes", status->silent, status->silent_count);
+	nodes_add(object, "older_nodes", status->older, status->older_count);
 	flag_add(object, "copy_paused", status->copy_paused);
 	number_add(object, "copy_rate_bytes", status->copy_rate_bytes);
 	json_object_object_add(object, "counters", counters_json(status));

@@ -343,7 +343,7 @@ bool find_matches(const struct find_wanted *wanted, const struct labelled_disk *
 /* One that is out has no disk while the devices of an active mirror say so too. */
 static void leg_note(const struct find_wanted *wanted, const struct labelled_disk *disk, bool found[LEGS])
 {
-	if (!find_matches(wanted, disk) || disk->verdict != LABEL_GOOD)
+	if (!find_matches(wanted, disk) || disk->verdict != LABEL_GOOD || disk->label.upkeep.is_spare)
 		return;
 	found[disk->label.self] = true;
 	for (unsigned leg = 0; leg < LEGS; leg++)

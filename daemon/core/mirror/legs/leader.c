@@ -15,6 +15,9 @@
 /* A change that can wait is aborted unless all nodes acknowledge it within this time. */
 #define ABORT_NS (10 * CORE_NS_PER_S)
 
+/* A leg that fails sooner than this after its last change is flapping. */
+#define STABLE_S 3600
+
 enum leader_state {
 	LEADER_FOLLOWER,
 	LEADER_IDLE,
@@ -97,7 +100,27 @@ static bool propose(struct leader *leader, const struct leg_change *change)
 	log_mirror(leader->context, LOG_DEBUG, "proposing a leg change: leg %u %s", change->leg,
 		   leg_change_name(change->state));
 	next.note = *change;
+	if (change->state == LEG_OUT)
+		next.upkeep.failed_by_error = rules_failure_cause(leader->context, change->leg) ==
+					      CAUSE_ERROR;
 	return write_superblock(leader, LEADER_PROPOSING, &next);
+}
+
+static void update_upkeep(const struct context *context, struct upkeep *upkeep)
+{
+	const struct leg_change *proposal = &context->label.note;
+
+	if (proposal->state != LEG_OUT || rules_failure_cause(context, proposal->leg) == CAUSE_ADMINISTRATOR)
+		upkeep->failed_by_error = false;
+	if (proposal->state == LEG_OUT &&
+	    context->host->wall_s >= context->label.legs[proposal->leg].since_s + STABLE_S)
+		upkeep->recent_failures = 0;
+	if (upkeep->failed_by_error && upkeep->recent_failures < UINT8_MAX)
+		upkeep->recent_failures++;
+	if (rules_is_new_disk(context, proposal)) {
+		upkeep->recent_failures = 0;
+		upkeep->verify.mismatched_regions = 0;
+	}
 }
 
 static bool commit(struct leader *leader)
@@ -112,6 +135,7 @@ static bool commit(struct leader *leader)
 	if (next.legs[next.source].state != LEG_GOOD)
 		next.source = 1 - next.source;
 	next.note.wanted = false;
+	update_upkeep(context, &next.upkeep);
 	return write_superblock(leader, LEADER_COMMITTING, &next);
 }
 
@@ -209,6 +233,17 @@ static bool superblock_is_inherited(const struct context *context)
 	return !superblock_is_own(context) && context_is_active(context);
 }
 
+static bool prepare_upkeep(const struct context *context, struct label *next)
+{
+	const struct record_upkeep *request = rules_upkeep_request(context);
+
+	if (request == NULL || change_failure_is_pending(context))
+		return false;
+	next->upkeep.settings = request->settings;
+	next->upkeep.verify = request->verify;
+	return true;
+}
+
 static bool start_work(struct leader *leader)
 {
 	const struct context *context = leader->context;
@@ -217,7 +252,8 @@ static bool start_work(struct leader *leader)
 
 	/* A disk that does not work is failed first. */
 	if (disks_all_work(context) &&
-	    (superblock_is_inherited(context) || grow_prepare_superblock(leader->grow, &next)))
+	    (superblock_is_inherited(context) || grow_prepare_superblock(leader->grow, &next) ||
+	     prepare_upkeep(context, &next)))
 		return write_superblock(leader, LEADER_UPDATING, &next);
 	/* Writes wait during a proposal. With an unreachable node that may take long, and only a failure is worth it. */
 	request = next_request(leader, nodes_unreachable(context, 1) != NODE_NONE);

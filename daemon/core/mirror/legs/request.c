@@ -75,13 +75,15 @@ static const char *refusal(const struct context *context, const struct leg_chang
 	return NULL;
 }
 
-const char *leg_request_start(const struct context *context, const struct leg_change *change,
+const char *leg_request_start(const struct context *context, const struct leg_change *change, bool automatic,
 			      uint64_t command)
 {
 	const char *why = refusal(context, change);
 
 	if (why != NULL)
 		return why;
+	if (automatic && !context->label.upkeep.failed_by_error)
+		return "an administrator has failed that leg, so it is left alone";
 	if (change->state == LEG_OUT)
 		disks_set_failure(context, change->leg, "an administrator took it out");
 	change_set(context, change);

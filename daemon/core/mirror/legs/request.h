@@ -6,7 +6,7 @@
 #include "daemon/core/mirror/metadata/context.h"
 
 /* Returns NULL if `command` will be answered when the change is committed or aborted, or why it is refused. */
-const char *leg_request_start(const struct context *context, const struct leg_change *change,
+const char *leg_request_start(const struct context *context, const struct leg_change *change, bool automatic,
 			      uint64_t command);
 
 /* Withdraw this node's request if it has become impossible or unsafe. */

@@ -51,6 +51,30 @@ const struct leg_change *rules_failure_request(const struct context *context, un
 	return NULL;
 }
 
+enum failure_cause rules_failure_cause(const struct context *context, unsigned leg)
+{
+	enum failure_cause cause = CAUSE_NONE;
+
+	for (node_id_t node = 1; node <= AREAS_MAX; node++) {
+		const struct said_mirror *said = context_said(context, node);
+
+		if (said != NULL && said->upkeep.causes[leg] > cause)
+			cause = said->upkeep.causes[leg];
+	}
+	return cause;
+}
+
+const struct record_upkeep *rules_upkeep_request(const struct context *context)
+{
+	for (node_id_t node = 1; node <= AREAS_MAX; node++) {
+		const struct said_mirror *said = context_said(context, node);
+
+		if (said != NULL && said->upkeep.generation == context->label.generation)
+			return &said->upkeep;
+	}
+	return NULL;
+}
+
 bool rules_resync_is_pending(const struct context *context)
 {
 	for (node_id_t node = 1; node <= AREAS_MAX; node++) {

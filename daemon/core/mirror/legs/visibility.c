@@ -18,8 +18,9 @@
 struct visibility {
 	const struct context *context;
 
-	/* The check that an administrator has asked for on this node. */
+	/* The check that an administrator, or a probe, has asked for on this node. */
 	uint64_t command; /* 0: none */
+	enum visibility_probe probe;
 	uint64_t request, deadline_ns;
 	struct uuid disk;
 
@@ -43,6 +44,11 @@ struct visibility *visibility_new(const struct context *context)
 void visibility_free(struct visibility *visibility)
 {
 	free(visibility);
+}
+
+static bool is_asking(const struct visibility *visibility)
+{
+	return visibility->command != 0 || visibility->probe == PROBE_PENDING;
 }
 
 /* --- replying --- */
@@ -120,7 +126,7 @@ struct record_visibility visibility_record(const struct visibility *visibility)
 	const struct record_visibility *request = current_request(context);
 	struct record_visibility record = {.mirror = context->id};
 
-	if (visibility->command != 0) {
+	if (is_asking(visibility)) {
 		record.request = visibility->request;
 		record.disk = visibility->disk;
 	}
@@ -144,6 +150,13 @@ bool visibility_is_reported(const struct visibility *visibility)
 
 /* --- asking --- */
 
+static void check_begin(struct visibility *visibility, const struct uuid *disk)
+{
+	visibility->request = host_random(visibility->context->host);
+	visibility->disk = *disk;
+	visibility->deadline_ns = visibility->context->host->now_ns + TIMEOUT_NS;
+}
+
 const char *visibility_ask(struct visibility *visibility, const struct uuid *disk, uint64_t command)
 {
 	const struct context *context = visibility->context;
@@ -155,10 +168,27 @@ const char *visibility_ask(struct visibility *visibility, const struct uuid *dis
 	if (visibility->command != 0)
 		return "another disk is being checked. Repeat the command";
 	visibility->command = command;
-	visibility->request = host_random(context->host);
-	visibility->disk = *disk;
-	visibility->deadline_ns = context->host->now_ns + TIMEOUT_NS;
+	visibility->probe = PROBE_NONE;
+	check_begin(visibility, disk);
 	return NULL;
+}
+
+bool visibility_probe(struct visibility *visibility, const struct uuid *disk)
+{
+	if (is_asking(visibility) || current_request(visibility->context) != NULL)
+		return false;
+	visibility->probe = PROBE_PENDING;
+	check_begin(visibility, disk);
+	return true;
+}
+
+enum visibility_probe visibility_take_probe(struct visibility *visibility)
+{
+	enum visibility_probe probe = visibility->probe;
+
+	if (probe != PROBE_PENDING)
+		visibility->probe = PROBE_NONE;
+	return probe;
 }
 
 void visibility_end(struct visibility *visibility)
@@ -259,13 +289,15 @@ static bool check_finish(struct visibility *visibility)
 	const struct context *context = visibility->context;
 	const char *why;
 
-	if (visibility->command == 0)
+	if (!is_asking(visibility))
 		return false;
 	if (!all_have_replied(visibility) && context->host->now_ns < visibility->deadline_ns) {
 		context_wake(context, visibility->deadline_ns);
 		return false;
 	}
 	why = refusal(visibility);
+	if (visibility->probe == PROBE_PENDING)
+		visibility->probe = why == NULL ? PROBE_SEEN : PROBE_NOT_SEEN;
 	effect_answer(&context->host->effects, &visibility->command, why != NULL ? -ENODEV : 0,
 		      why != NULL ? why : unchecked_note(context));
 	return true;

@@ -17,6 +17,13 @@ void visibility_free(struct visibility *visibility);
 /* Start a check for an administrator. Returns NULL if the command will be answered, or why it is refused. */
 const char *visibility_ask(struct visibility *visibility, const struct uuid *disk, uint64_t command);
 
+/* Start the same check without a command. It yields to those of administrators; returns false while one is in progress. */
+bool visibility_probe(struct visibility *visibility, const struct uuid *disk);
+
+/* Returns a result only once. */
+enum visibility_probe { PROBE_NONE, PROBE_PENDING, PROBE_SEEN, PROBE_NOT_SEEN };
+enum visibility_probe visibility_take_probe(struct visibility *visibility);
+
 bool visibility_advance(struct visibility *visibility);
 
 /* The search for a request has ended. The caller closes the disks. */

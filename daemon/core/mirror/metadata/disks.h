@@ -121,6 +121,7 @@ enum purpose {
 	FOR_VISIBILITY,
 	FOR_SURVIVOR_FLUSH_0,
 	FOR_SURVIVOR_FLUSH_1,
+	FOR_HEAL,
 };
 
 #define TOKEN_MIRROR(token)  ((token) >> 32)

@@ -149,7 +149,6 @@ static bool begin(struct copier *copier)
 	uint64_t start_ns = schedule_start_ns(parts->schedule, range_lock_is_incoherent(parts->lock));
 	bool due = copier->context->host->now_ns >= start_ns, allowed = may_copy(copier);
 
-	verify_check_legs(parts->verify);
 	if (!allowed)
 		bad_blocks_reset(parts->bad);
 	if (!allowed || first_job_with_work(copier) == NULL) {

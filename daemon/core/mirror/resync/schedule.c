@@ -317,17 +317,26 @@ static void count_time(struct schedule *schedule)
 							      (schedule->copying_ns / NS_PER_MS + 1) * 1000);
 }
 
-void schedule_count_window(struct schedule *schedule, struct window window)
+static uint64_t window_bytes(const struct schedule *schedule, struct window window)
 {
-	uint64_t bytes = (uint64_t)window.count * schedule->context->label.region_bytes,
-		 rate = rate_limit(schedule);
+	return (uint64_t)window.count * schedule->context->label.region_bytes;
+}
 
-	schedule->copied_bytes += bytes;
-	count_time(schedule);
-	adapt_windows(schedule, window, now_ns(schedule) - schedule->clock_ns);
+void schedule_limit_rate(struct schedule *schedule, struct window window)
+{
+	uint64_t bytes = window_bytes(schedule, window), rate = rate_limit(schedule);
+
 	if (schedule->rate_until_ns < now_ns(schedule))
 		schedule->rate_until_ns = now_ns(schedule);
 	schedule->rate_until_ns += rate == 0 ? 0 : (uint64_t)((double)bytes * CORE_NS_PER_S / (double)rate);
+}
+
+void schedule_count_window(struct schedule *schedule, struct window window)
+{
+	schedule->copied_bytes += window_bytes(schedule, window);
+	count_time(schedule);
+	adapt_windows(schedule, window, now_ns(schedule) - schedule->clock_ns);
+	schedule_limit_rate(schedule, window);
 }
 
 void schedule_count_flush(struct schedule *schedule)

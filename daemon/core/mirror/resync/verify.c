@@ -1,7 +1,6 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 #include "daemon/core/mirror/resync/verify.h"
 
-#include <errno.h>
 #include <stdlib.h>
 #include <syslog.h>
 
@@ -16,37 +15,39 @@ struct verify {
 	struct read_repair *read_repair;
 
 	struct verify_progress progress;
-	bool repair;
+	struct region_set differences;
+	bool repair, is_held;
 	uint64_t single_until; /* regions before this one are compared one by one, to count the differences */
-	uint64_t command;
 
 	uint64_t mismatched_regions; /* of these disks; kept until a later run is complete */
 	struct uuid mismatched_disks[LEGS];
 };
 
-const char *verify_start(struct verify *verify, bool repair, uint64_t command)
+void verify_start(struct verify *verify, bool repair)
 {
-	if (verify->progress.running)
-		return "the legs are being compared already";
-	if (!context_is_active(verify->context) || !context_legs_are_in_sync(verify->context))
-		return "only two good legs can be compared";
 	verify->progress = (struct verify_progress){.running = true};
+	region_set_clear(&verify->differences);
 	verify->repair = repair;
+	verify->is_held = false;
 	verify->single_until = 0;
-	verify->command = command;
-	return NULL;
 }
 
-void verify_cancel(struct verify *verify, const char *why)
+bool verify_hold(struct verify *verify, bool is_held)
+{
+	bool changes = verify->is_held != is_held;
+
+	verify->is_held = is_held;
+	return changes;
+}
+
+void verify_stop(struct verify *verify)
 {
 	verify->progress.running = false;
-	effect_answer(&verify->context->host->effects, &verify->command, -ECANCELED, why);
 }
 
-void verify_check_legs(struct verify *verify)
+const struct region_set *verify_differences(const struct verify *verify)
 {
-	if (verify->progress.running && !context_legs_are_in_sync(verify->context))
-		verify_cancel(verify, "a leg is not good any more");
+	return &verify->differences;
 }
 
 const struct verify_progress *verify_progress(const struct verify *verify)
@@ -54,7 +55,7 @@ const struct verify_progress *verify_progress(const struct verify *verify)
 	return &verify->progress;
 }
 
-static void record_mismatches(struct verify *verify, uint64_t regions)
+void verify_set_mismatches(struct verify *verify, uint64_t regions)
 {
 	verify->mismatched_regions = regions;
 	for (unsigned leg = 0; leg < LEGS; leg++)
@@ -73,7 +74,9 @@ uint64_t verify_mismatched_regions(const struct verify *verify)
 
 static bool has_work(const struct job *job)
 {
-	return ((const struct verify *)job)->progress.running;
+	const struct verify *verify = (const struct verify *)job;
+
+	return verify->progress.running && !verify->is_held && context_legs_are_in_sync(verify->context);
 }
 
 /* The windows follow each other without a gap, so one number is the progress. */
@@ -94,18 +97,29 @@ static struct window choose(struct job *job)
 	return window;
 }
 
+/* A run may have been stopped, or replaced by another, while a window was in flight. */
+static bool is_next(const struct verify *verify, struct window window)
+{
+	return verify->progress.running && window.first == verify->progress.verified_regions;
+}
+
 static enum job_step compared(struct job *job, struct window window, uint64_t different_bytes)
 {
 	struct verify *verify = (struct verify *)job;
 
 	bad_blocks_remove(verify->bad, window);
+	schedule_limit_rate(verify->schedule, window);
+	if (!is_next(verify, window))
+		return JOB_UNLOCK;
 	if (different_bytes > 0 && window.count > 1) {
 		verify->single_until = window_limit(window);
 		return JOB_UNLOCK;
 	}
-	verify->progress.different_regions += different_bytes > 0;
+	if (different_bytes > 0)
+		(void)region_set_add(&verify->differences, window.first);
+	verify->progress.different_regions = region_set_count(&verify->differences);
 	if (!verify->repair && verify->progress.different_regions > verify_mismatched_regions(verify))
-		record_mismatches(verify, verify->progress.different_regions);
+		verify_set_mismatches(verify, verify->progress.different_regions);
 	if (verify->repair && different_bytes > 0) {
 		struct region_set different = window_regions(window);
 
@@ -124,19 +138,18 @@ static bool finish(struct job *job, struct window window)
 {
 	struct verify *verify = (struct verify *)job;
 	const struct context *context = verify->context;
-	struct effect_list *effects = &context->host->effects;
 	unsigned long long different = verify->progress.different_regions, regions = context_regions(context);
 
+	if (!is_next(verify, window))
+		return true;
 	verify->progress.verified_regions = window_limit(window);
 	if (verify->progress.verified_regions < regions)
 		return true;
 	verify->progress.running = false;
-	record_mismatches(verify, verify->repair ? 0 : different);
+	verify_set_mismatches(verify, verify->repair ? 0 : different);
 	log_mirror(context, different == 0 ? LOG_NOTICE : LOG_WARNING,
 		   "the legs were compared: %llu regions are different%s", different,
 		   different > 0 && verify->repair ? ", and are being resynced" : "");
-	effect_answer(effects, &verify->command, 0,
-		      effect_text(effects, "%llu of %llu regions are different", different, regions));
 	return true;
 }
 
@@ -160,6 +173,7 @@ struct verify *verify_new(const struct context *context, struct schedule *schedu
 
 void verify_free(struct verify *verify)
 {
+	region_set_fini(&verify->differences);
 	free(verify);
 }
 

@@ -16,19 +16,19 @@ void verify_free(struct verify *verify);
 
 struct job *verify_job(struct verify *verify);
 
-/* With `repair`, regions that differ are resynced. Returns NULL if `command` will be answered, or why it is refused. */
-const char *verify_start(struct verify *verify, bool repair, uint64_t command);
+/* With `repair`, regions that differ are resynced. */
+void verify_start(struct verify *verify, bool repair);
 
-/* Fail the command, if one waits. */
-void verify_cancel(struct verify *verify, const char *why);
-
-/* Cancel unless both legs are in sync. */
-void verify_check_legs(struct verify *verify);
+/* A run that is held makes no progress. Returns true if this is a change. */
+bool verify_hold(struct verify *verify, bool is_held);
+void verify_stop(struct verify *verify);
 
 /* Of the current or the last run. */
 const struct verify_progress *verify_progress(const struct verify *verify);
+const struct region_set *verify_differences(const struct verify *verify);
 
 /* Regions that a run found different. A complete repair, or replacing a disk, resets the count. */
 uint64_t verify_mismatched_regions(const struct verify *verify);
+void verify_set_mismatches(struct verify *verify, uint64_t regions);
 
 #endif

@@ -1,0 +1,124 @@
+/* SPDX-License-Identifier: GPL-2.0-or-later */
+#include "daemon/ctl/new_disk.h"
+
+#include <stdlib.h>
+#include <sys/sysmacros.h>
+
+#include "daemon/port/disk/holders.h"
+#include "daemon/port/system/sysfs.h"
+
+static bool is_large_enough(const struct disk *disk, const struct label *label)
+{
+	uint64_t needed = label->data_offset_bytes + label->size_bytes;
+	char size[SIZE_TEXT_BYTES], needed_size[SIZE_TEXT_BYTES];
+
+	if (disk->size_bytes < needed)
+		(void)complain("%s is too small: it has %s (%llu bytes), and %s needs %s (%llu bytes)",
+			       disk->path, size_text(disk->size_bytes, size),
+			       (unsigned long long)disk->size_bytes, label->name,
+			       size_text(needed, needed_size), (unsigned long long)needed);
+	return disk->size_bytes >= needed;
+}
+
+/* Two legs on one disk would be lost together. A label tells it where two paths lead to the disk. */
+static bool is_another_disk(const struct arguments *arguments, const struct found_disks *found,
+			    const struct disk *disk, const struct labelled_disk *good)
+{
+	const struct labelled_disk *labelled = metadata_disk(found, disk->path);
+	struct disk other;
+	bool another = disk_look(&other, good->path, arguments->disks_dir != NULL) &&
+		       !disks_are_one(disk, &other);
+
+	disk_close(&other);
+	if (labelled != NULL && is_leg(labelled))
+		another = another && !uuid_equal(leg_uuid(labelled), leg_uuid(good));
+	if (!another)
+		(void)complain("%s and the good leg, %s, are one disk", disk->path, good->path);
+	return another;
+}
+
+/* Programs and devices on top of the mirror count on the sector size and the write cache that they found. */
+static bool is_like_the_good_one(const struct disk *disk, const struct labelled_disk *good, const char *name)
+{
+	unsigned long sector = sysfs_sector_bytes(disk->number);
+	unsigned long needed = sysfs_sector_bytes(makedev(good->major, good->minor));
+
+	if (needed != 0 && sector > needed) {
+		(void)complain(
+		    "%s has sectors of %lu bytes, but users of %s may depend on sectors of %lu bytes",
+		    disk->path, sector, name, needed);
+		return false;
+	}
+	/* If the good leg has a cache too, this disk makes nothing worse, and the daemon warns. */
+	if (!has_write_cache(makedev(good->major, good->minor)) &&
+	    leg_would_miss_flushes(disk->number, name)) {
+		(void)complain(
+		    "%s has a write cache, and the devices on top of %s would never flush it. Turn it "
+		    "off, as with: sdparm --clear WCE --save %s",
+		    disk->path, name, disk->path);
+		return false;
+	}
+	return true;
+}
+
+bool new_disk_is_unused(const struct labelled_disk *disk, const struct label *mirror)
+{
+	return disk != NULL && is_leg(disk) && uuid_equal(&disk->label.mirror, &mirror->mirror) &&
+	       disk->label.generation == 1 && disk->label.legs[disk->label.self].state == LEG_BUILDING &&
+	       !uuid_equal(leg_uuid(disk), &mirror->legs[disk->label.self].disk) &&
+	       !(mirror->note.wanted && uuid_equal(leg_uuid(disk), &mirror->note.disk));
+}
+
+bool new_disk_prepare(const struct arguments *arguments, const struct found_disks *found,
+		      const struct labelled_disk *good, const char *path, bool as_spare,
+		      struct uuid *ret_uuid)
+{
+	const struct labelled_disk *before = metadata_disk(found, path);
+	bool retry = new_disk_is_unused(before, &good->label);
+	const struct uuid uuid = random_uuid();
+	struct label label = leg_joining_label(&good->label, 1, 1 - good->label.self, &uuid);
+	struct disk disk;
+	bool prepared = disk_look(&disk, path, arguments->disks_dir != NULL) &&
+			is_another_disk(arguments, found, &disk, good) &&
+			(retry || metadata_disk_is_no_spare(found, path)) && disk_claim(&disk) &&
+			disk_may_go(&disk, arguments->wipe || (retry && !disk.reused)) &&
+			metadata_disk_is_free(found, disk.path) && is_large_enough(&disk, &good->label) &&
+			is_like_the_good_one(&disk, good, good->label.name) && disk_wipe(&disk);
+
+	/* mirrorlogctl of release 938b367 takes the signature for foreign data, so its mirrors stay without one. */
+	disk.has_signature = good->has_signature;
+	label.upkeep.is_spare = as_spare || (retry && is_spare(before));
+	/* The old superblock of an unused disk is overwritten in place, so that a power cut leaves a spare a spare. */
+	prepared = prepared && (retry || metadata_clear_label(&disk)) &&
+		   metadata_clear_areas(&disk, &label) && metadata_reset_label(&disk, &label, NULL);
+	disk_close(&disk);
+	*ret_uuid = uuid;
+	return prepared;
+}
+
+static bool has_superblock_of(const struct disk *disk, const struct uuid *uuid)
+{
+	uint8_t *bytes = disk_buffer(LABEL_BYTES);
+	struct label label;
+	bool has = disk_read(disk, bytes, LABEL_BYTES, 0) && label_decode(bytes, &label) == LABEL_GOOD &&
+		   uuid_equal(&label.legs[label.self].disk, uuid);
+
+	free(bytes);
+	return has;
+}
+
+enum exit_status new_disk_check(const struct arguments *arguments, const struct found_disks *found,
+				const char *path, const struct uuid *uuid)
+{
+	enum exit_status status = STATUS_FAILED;
+	struct disk disk;
+
+	if (disk_look(&disk, path, arguments->disks_dir != NULL)) {
+		status = leg_check_visibility(arguments, (struct disk_name){disk.path, disk.wwid}, uuid);
+		if (status != STATUS_GOOD && !is_spare(metadata_disk(found, path)) && disk_claim(&disk) &&
+		    has_superblock_of(&disk, uuid))
+			(void)metadata_clear_label(&disk);
+	}
+	disk_close(&disk);
+	return status;
+}

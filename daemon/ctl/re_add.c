@@ -1,0 +1,138 @@
+/* SPDX-License-Identifier: GPL-2.0-or-later */
+/* mirrorlogctl re-add: a disk that has failed returns, and gets the writes that it has missed. */
+#include <stdlib.h>
+#include <string.h>
+#include <unistd.h>
+
+#include "daemon/ctl/disk_faults.h"
+#include "daemon/ctl/legs.h"
+
+/* Refuses a disk that is visible together with its copy: one node might use the disk, and another the copy. */
+static const struct labelled_disk *find_returning(const struct arguments *arguments,
+						  const struct found_disks *found, const struct leg *leg)
+{
+	const char *name = arguments->words[0], *word = arguments->words[1];
+	const struct labelled_disk *returning = NULL, *named;
+
+	for (const struct labelled_disk *disk = found->items; disk < found->items + found->count; disk++) {
+		if (!leg_has_uuid(disk, &leg->disk))
+			continue;
+		if (returning != NULL) {
+			char advice[DISK_ADVICE_BYTES];
+
+			(void)complain("%s", disk_duplicate_advice(name_of_disk(returning),
+								   name_of_disk(disk), advice));
+			return NULL;
+		}
+		returning = disk;
+	}
+	if (returning != NULL)
+		return returning;
+	named = metadata_disk(found, word);
+	if (strchr(word, '/') != NULL && access(word, F_OK) == 0 && (named == NULL || named->error == 0))
+		(void)complain("%s does not have the superblock of leg %u, and needs a full rebuild. If its "
+			       "data is not needed: mirrorlogctl replace %s %u %s --wipe",
+			       word, leg->number, name, leg->number, word);
+	else
+		(void)complain("no disk of this node has the superblock of %s. If it is lost: mirrorlogctl "
+			       "replace %s %u NEWDISK",
+			       word, name, leg->number);
+	return NULL;
+}
+
+/* Re-add copies only what was written since the disk failed. So neither disk may have lost anything older. */
+static bool may_return(const struct labelled_disk *disk, const struct labelled_disk *source)
+{
+	const char *name = source->label.name;
+	unsigned leg = disk->label.self;
+	struct disk_verdict verdict;
+
+	if (labels_contradict(&disk->label, &source->label)) {
+		(void)complain("split brain: %s was modified without the other disk. If its data is not "
+			       "needed: mirrorlogctl replace %s %u %s --wipe",
+			       disk->path, name, leg, disk->path);
+		return false;
+	}
+	if (!disk_faults_judge_returning(disk, source, &verdict))
+		return false;
+	if (verdict.ahead_of_source)
+		(void)complain("%s has writes that %s lost in a rollback. To return to them, see `keep` in "
+			       "mirrorlogctl(8). To discard them: mirrorlogctl replace %s %u %s --wipe",
+			       disk->path, source->path, name, leg, disk->path);
+	else if (verdict.fault.kind != DISK_INTACT)
+		(void)complain("%s: %s. It needs a full rebuild. If its data is not needed: mirrorlogctl "
+			       "replace %s %u %s --wipe",
+			       disk->path, disk_fault_text(verdict.fault.kind), name, leg, disk->path);
+	return verdict.fault.kind == DISK_INTACT;
+}
+
+/* The heartbeats stay, or the disk would look stale. The slots are cleared last, when no superblock calls the disk good. */
+static bool write_returning(const struct disk *disk, const struct label *label)
+{
+	uint8_t *before = disk_buffer(LABEL_BYTES);
+	bool good = disk_read(disk, before, LABEL_BYTES, 0) && metadata_reset_label(disk, label, before) &&
+		    metadata_clear_areas(disk, label);
+
+	free(before);
+	return good;
+}
+
+static bool disk_renew(const struct arguments *arguments, const struct labelled_disk *labelled,
+		       const struct label *mirror)
+{
+	/* Still older than the good disk, and newer than a disk that had left the mirror before this one. */
+	struct label label = leg_joining_label(mirror, labelled->label.generation, labelled->label.self,
+					       leg_uuid(labelled));
+	struct disk disk;
+	bool good = disk_look(&disk, labelled->path, arguments->disks_dir != NULL) && disk_claim(&disk);
+
+	if (good && disk.reused) {
+		(void)complain("%s holds %s: it was used for something else after it left the mirror",
+			       disk.path, disk.content);
+		good = false;
+	}
+	if (good && leg_would_miss_flushes(disk.number, mirror->name))
+		(void)
+		    complain("warning: %s has a write cache, and a device on top of %s drops flushes. Next, "
+			     "on each node: mirrorlogctl status",
+			     disk.path, mirror->name);
+	good = good && write_returning(&disk, &label);
+	disk_close(&disk);
+	return good;
+}
+
+static enum exit_status re_add(const struct arguments *arguments, const struct found_disks *found)
+{
+	const struct labelled_disk *disk, *source;
+	struct leg legs[LEGS];
+	unsigned leg;
+	enum exit_status status = leg_find(arguments, found, legs, &leg);
+
+	if (status != STATUS_GOOD)
+		return status;
+	if (legs[leg].state != LEG_OUT)
+		return complain("leg %u is %s: only a disk that is out can be added again", leg,
+				leg_state_name(legs[leg].state));
+	if (uuid_is_zero(&legs[leg].disk))
+		return complain("leg %u has never had a disk. Next: mirrorlogctl add %s DISK", leg,
+				arguments->words[0]);
+	source = legs[1 - leg].in_use;
+	if (source == NULL)
+		return complain(
+		    "this node cannot read leg %u of %s, which is the source. Next: mirrorlogctl status",
+		    1 - leg, arguments->words[0]);
+	disk = find_returning(arguments, found, &legs[leg]);
+	if (disk == NULL || !may_return(disk, source))
+		return STATUS_FAILED;
+	status = leg_check_visibility(arguments, name_of_disk(disk), &legs[leg].disk);
+	if (status != STATUS_GOOD)
+		return status;
+	if (!disk_renew(arguments, disk, &source->label))
+		return STATUS_FAILED;
+	return leg_build(arguments, leg, &legs[leg].disk);
+}
+
+enum exit_status command_re_add(const struct arguments *arguments)
+{
+	return legs_with_disks(arguments, re_add);
+}

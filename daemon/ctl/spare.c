@@ -1,0 +1,235 @@
+/* SPDX-License-Identifier: GPL-2.0-or-later */
+/* mirrorlogctl spare: disks that wait to replace a leg of one mirror. */
+#include <stdio.h>
+#include <string.h>
+
+#include "common/duration.h"
+#include "daemon/ctl/connection.h"
+#include "daemon/ctl/external.h"
+#include "daemon/ctl/members.h"
+#include "daemon/ctl/new_disk.h"
+#include "daemon/ctl/set.h"
+#include "daemon/ctl/table.h"
+#include "daemon/port/control/json_add.h"
+
+/* Longer than the restart of an array controller or a switch. */
+#define SPARE_AFTER_DEFAULT_S 600
+
+/* A spare that has just joined may not have got its next superblock yet. */
+static bool is_waiting(const struct found_disks *found, const struct labelled_disk *disk, const char *name)
+{
+	return is_spare(disk) && (name == NULL || metadata_is_called(&disk->label, name)) &&
+	       !metadata_has_joined(found, disk);
+}
+
+/* --- add --- */
+
+static enum exit_status add_to(const struct arguments *arguments, const struct found_disks *found,
+			       const struct leg legs[LEGS], struct json_object *mirror)
+{
+	const char *name = arguments->words[0], *path = arguments->words[1];
+	const struct labelled_disk *good = leg_source_for(name, legs, legs[0].state == LEG_GOOD ? 1 : 0);
+	uint64_t after_s = member_number(mirror, "spare_after_s");
+	char text[DURATION_TEXT_BYTES];
+	enum exit_status status;
+	struct uuid uuid;
+
+	if (is_waiting(found, metadata_disk(found, path), name))
+		return complain("%s is a spare of %s already", path, name);
+	/* This changes nothing, but is refused without quorum and if a daemon is too old. */
+	status = good == NULL ? STATUS_FAILED : set_request(arguments, SETTING_UNCHANGED, SETTING_UNCHANGED);
+	if (status != STATUS_GOOD)
+		return status;
+	if (!new_disk_prepare(arguments, found, good, path, true, &uuid))
+		return STATUS_FAILED;
+	status = new_disk_check(arguments, found, path, &uuid);
+	if (status == STATUS_GOOD && after_s == 0) {
+		after_s = SPARE_AFTER_DEFAULT_S;
+		status = set_request(arguments, SPARE_AFTER_DEFAULT_S, SETTING_UNCHANGED);
+	}
+	if (status != STATUS_GOOD)
+		return status;
+	printf("%s replaces a leg of %s that has been out for %s after an error\n", path, name,
+	       duration_text(after_s, text));
+	if (has_leg_out(mirror))
+		printf("A leg is out. To replace it now: mirrorlogctl spare use %s\n", name);
+	return STATUS_GOOD;
+}
+
+/* --- use --- */
+
+/* The nodes look for the spare as it is, so one that some node does not see stays untouched. */
+static enum exit_status use_for(const struct arguments *arguments, const struct found_disks *found,
+				const struct leg legs[LEGS], struct json_object *mirror)
+{
+	const char *name = arguments->words[0];
+	unsigned leg = legs[0].state == LEG_OUT ? 0 : 1, tried = 0;
+	const struct labelled_disk *good;
+	struct uuid uuid;
+
+	if (!has_leg_out(mirror))
+		return complain(
+		    "%s has no leg that is out. To exchange a disk: mirrorlogctl replace %s OLD SPARE", name,
+		    name);
+	good = leg_source_for(name, legs, leg);
+	if (good == NULL)
+		return STATUS_FAILED;
+	for (const struct labelled_disk *disk = found->items; disk < found->items + found->count; disk++) {
+		if (!is_spare(disk) || !new_disk_is_unused(disk, &good->label))
+			continue;
+		tried++;
+		if (leg_check_visibility(arguments, name_of_disk(disk), leg_uuid(disk)) == STATUS_GOOD &&
+		    new_disk_prepare(arguments, found, good, disk->path, true, &uuid))
+			return leg_build(arguments, leg, &uuid);
+	}
+	return tried > 0 ? STATUS_FAILED
+			 : complain("this node sees no spare of %s. Next: mirrorlogctl spare add %s DISK",
+				    name, name);
+}
+
+/* `add` has a disk as its second word, and `use` has none. */
+static enum exit_status with_legs(const struct arguments *arguments, const struct found_disks *found)
+{
+	struct json_object *mirror;
+	struct leg legs[LEGS];
+	enum exit_status status = legs_ask(arguments, found, legs, &mirror);
+
+	if (status == STATUS_GOOD)
+		status = (arguments->words[1] != NULL ? add_to : use_for)(arguments, found, legs, mirror);
+	json_object_put(mirror);
+	return status;
+}
+
+enum exit_status command_spare_add(const struct arguments *arguments)
+{
+	return legs_with_disks(arguments, with_legs);
+}
+
+enum exit_status command_spare_use(const struct arguments *arguments)
+{
+	return legs_with_disks(arguments, with_legs);
+}
+
+/* --- remove and list, which need no daemon --- */
+
+static bool refuse_external(const struct arguments *arguments)
+{
+	struct answer answer = daemon_status(arguments->run_dir);
+	bool is_external = complain_if_external(answer.object, arguments->words[0]);
+
+	json_object_put(answer.object);
+	return is_external;
+}
+
+static enum exit_status remove_spare(const struct arguments *arguments, const struct found_disks *found)
+{
+	const char *name = arguments->words[0], *path = arguments->words[1];
+	struct disk disk;
+	bool good;
+
+	if (!is_waiting(found, metadata_disk(found, path), name))
+		return refuse_external(arguments)
+			   ? STATUS_FAILED
+			   : complain("%s is not a spare of %s. Next: mirrorlogctl spare list", path, name);
+	good = disk_look(&disk, path, arguments->disks_dir != NULL) && disk_claim(&disk);
+	if (good && disk.reused) {
+		(void)complain("%s is left as it is: it holds %s", path, disk.content);
+		good = false;
+	}
+	good = good && metadata_clear_label(&disk);
+	disk_close(&disk);
+	return good ? STATUS_GOOD : STATUS_FAILED;
+}
+
+enum exit_status command_spare_remove(const struct arguments *arguments)
+{
+	return legs_with_disks(arguments, remove_spare);
+}
+
+/* The mirror may have grown since the spare was added. */
+static bool is_large_enough(const struct found_disks *found, const struct labelled_disk *disk)
+{
+	const struct label *label = &metadata_newest(found, &disk->label.mirror)->label;
+
+	return disk->size_bytes >= label->data_offset_bytes + label->size_bytes;
+}
+
+static struct json_object *describe_spares(const struct found_disks *found, const char *name)
+{
+	struct json_object *all = json_object_new_object(), *spares = array_add(all, "spares");
+
+	for (const struct labelled_disk *disk = found->items; disk < found->items + found->count; disk++) {
+		struct json_object *spare;
+
+		if (!is_waiting(found, disk, name))
+			continue;
+		spare = json_object_new_object();
+		text_add(spare, "mirror", disk->label.name);
+		text_add(spare, "device", disk->path);
+		text_add(spare, "wwid", disk->wwid);
+		number_add(spare, "size_bytes", disk->size_bytes);
+		text_add(spare, "state", is_large_enough(found, disk) ? "ready" : "too-small");
+		number_add(spare, "spare_after_s",
+			   metadata_newest(found, &disk->label.mirror)->label.upkeep.settings.spare_after_s);
+		json_object_array_add(spares, spare);
+	}
+	return all;
+}
+
+static void print_spares(struct json_object *spares)
+{
+	char size[SIZE_TEXT_BYTES], after[DURATION_TEXT_BYTES];
+	struct table table = TABLE_EMPTY;
+
+	if (array_count(spares) == 0) {
+		puts("this node sees no spare");
+		return;
+	}
+	table_row(&table);
+	table_cells(&table, "MIRROR", "DISK", "SIZE", "STATE", "USED AFTER", "WWID", NULL);
+	for (size_t i = 0; i < array_count(spares); i++) {
+		struct json_object *spare = json_object_array_get_idx(spares, i);
+		uint64_t after_s = member_number(spare, "spare_after_s");
+
+		table_row(&table);
+		table_cells(&table, member_text(spare, "mirror"), member_text(spare, "device"),
+			    size_text(member_number(spare, "size_bytes"), size), member_text(spare, "state"),
+			    after_s == 0 ? "off" : duration_text(after_s, after), NULL);
+		if (*member_text(spare, "wwid") != '\0')
+			table_cell(&table, "%s", member_text(spare, "wwid"));
+	}
+	table_print(&table, stdout);
+}
+
+static bool mirror_exists(const struct found_disks *found, const char *name)
+{
+	for (const struct labelled_disk *disk = found->items; disk < found->items + found->count; disk++)
+		if (is_leg(disk) && metadata_is_called(&disk->label, name))
+			return true;
+	return false;
+}
+
+enum exit_status command_spare_list(const struct arguments *arguments)
+{
+	const char *name = arguments->words[0];
+	enum exit_status status = STATUS_GOOD;
+	struct found_disks found;
+	struct json_object *all;
+
+	if (!metadata_find(arguments, &found))
+		return STATUS_FAILED;
+	all = describe_spares(&found, name);
+	if (name != NULL && !mirror_exists(&found, name))
+		status =
+		    refuse_external(arguments)
+			? STATUS_FAILED
+			: complain("no disk of this node belongs to a mirror %s. Next: mirrorlogctl scan",
+				   name);
+	else if (arguments->json)
+		puts(json_object_to_json_string_ext(all, JSON_C_TO_STRING_NOSLASHESCAPE));
+	else
+		print_spares(member(all, "spares"));
+	json_object_put(all);
+	find_free(found.items, found.count);
+	return status;
+}

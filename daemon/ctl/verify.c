@@ -1,0 +1,160 @@
+/* SPDX-License-Identifier: GPL-2.0-or-later */
+/* mirrorlogctl verify: compare the legs of one mirror or of all, or cancel that. */
+#include <inttypes.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+
+#include "daemon/ctl/commands.h"
+#include "daemon/ctl/connection.h"
+#include "daemon/ctl/external.h"
+#include "daemon/ctl/members.h"
+#include "daemon/port/control/json_add.h"
+
+/* Returns the daemon's answer, or NULL after a complaint. */
+static struct json_object *ask(const struct arguments *arguments, enum control_request_type type,
+			       const char *name, enum exit_status *ret_status)
+{
+	struct control_request request = {.type = type,
+					  .repair = arguments->repair,
+					  .age_s = arguments->age_s};
+
+	(void)snprintf(request.name, sizeof(request.name), "%s", name);
+	return daemon_ask_or_complain(arguments->run_dir, &request, ret_status);
+}
+
+/* --- the report --- */
+
+static enum exit_status add_ranges(const struct arguments *arguments, const char *name,
+				   struct json_object *report)
+{
+	struct json_object *ranges = array_add(report, "ranges");
+	enum exit_status status;
+	struct json_object *answer = ask(arguments, CONTROL_DIFFERENCES, name, &status);
+
+	for (const char *line = member_text(answer, "text"); strchr(line, '\n') != NULL;
+	     line = strchr(line, '\n') + 1) {
+		struct json_object *range = json_object_new_object();
+		char *length;
+
+		number_add(range, "offset_bytes", strtoull(line, &length, 10));
+		number_add(range, "length_bytes", strtoull(length, NULL, 10));
+		json_object_array_add(ranges, range);
+	}
+	flag_add(report, "truncated", array_count(ranges) == CONTROL_RANGES_MAX);
+	json_object_put(answer);
+	return status;
+}
+
+/* The daemon forgets the details when it restarts, and when another verify begins. */
+static enum exit_status add_result(const struct arguments *arguments, const char *name,
+				   struct json_object *report)
+{
+	struct json_object *mirror;
+	enum exit_status status = daemon_mirror(arguments->run_dir, name, &mirror);
+
+	if (status == STATUS_GOOD &&
+	    (member_flag(mirror, "verifying") || member_number(mirror, "verified_regions") == 0))
+		status = complain("the result of the comparison is no longer available");
+	number_add(report, "regions", member_number(mirror, "verified_regions"));
+	number_add(report, "different_regions", member_number(mirror, "different_regions"));
+	json_object_put(mirror);
+	return status == STATUS_GOOD && arguments->list ? add_ranges(arguments, name, report) : status;
+}
+
+static void print_ranges(struct json_object *report)
+{
+	struct json_object *ranges = member(report, "ranges");
+
+	for (size_t i = 0; i < array_count(ranges); i++) {
+		struct json_object *range = json_object_array_get_idx(ranges, i);
+
+		printf("offset %" PRIu64 " length %" PRIu64 "\n", member_number(range, "offset_bytes"),
+		       member_number(range, "length_bytes"));
+	}
+	if (member_flag(report, "truncated"))
+		printf("only the first %d ranges are listed\n", CONTROL_RANGES_MAX);
+}
+
+static enum exit_status report_on(const struct arguments *arguments, const char *name, const char *text)
+{
+	bool skipped = strncmp(text, CONTROL_SKIPPED, strlen(CONTROL_SKIPPED)) == 0;
+	struct json_object *report = json_object_new_object();
+	enum exit_status status = STATUS_GOOD;
+
+	if (!arguments->json && *text != '\0')
+		printf("%s%s%s\n", arguments->all ? name : "", arguments->all ? ": " : "", text);
+	text_add(report, "name", name);
+	flag_add(report, "skipped", skipped);
+	text_add(report, "text", text);
+	if (!skipped && (arguments->json || arguments->list || arguments->fail_on_mismatch))
+		status = add_result(arguments, name, report);
+	if (status == STATUS_GOOD && arguments->json)
+		puts(json_object_to_json_string_ext(report, JSON_C_TO_STRING_NOSLASHESCAPE));
+	else if (status == STATUS_GOOD)
+		print_ranges(report);
+	if (status == STATUS_GOOD && arguments->fail_on_mismatch &&
+	    member_number(report, "different_regions") > 0)
+		status = STATUS_MISMATCH;
+	json_object_put(report);
+	(void)fflush(stdout); /* the next mirror may take hours */
+	return status;
+}
+
+/* --- the command --- */
+
+static enum exit_status verify_one(const struct arguments *arguments, const char *name)
+{
+	enum control_request_type type = arguments->age_s != 0 ? CONTROL_VERIFY_DUE : CONTROL_VERIFY;
+	enum exit_status status;
+	struct json_object *answer = ask(arguments, arguments->cancel ? CONTROL_VERIFY_CANCEL : type, name,
+					 &status);
+
+	if (status == STATUS_GOOD)
+		status = report_on(arguments, name, member_text(answer, "text"));
+	json_object_put(answer);
+	return status;
+}
+
+/* One after the other, so that the disks of an array are not all read at once. An error takes precedence over a mismatch. */
+static enum exit_status verify_all(const struct arguments *arguments, struct json_object *mirrors)
+{
+	enum exit_status worst = STATUS_GOOD;
+
+	for (size_t i = 0; i < array_count(mirrors); i++) {
+		const char *name = member_text(json_object_array_get_idx(mirrors, i), "name");
+		enum exit_status status = verify_one(arguments, name);
+
+		if (status != STATUS_GOOD && status != STATUS_MISMATCH)
+			worst = complain("%s was not %s", name, arguments->cancel ? "changed" : "verified");
+		else if (worst == STATUS_GOOD)
+			worst = status;
+	}
+	return worst;
+}
+
+enum exit_status command_verify(const struct arguments *arguments)
+{
+	enum exit_status status = STATUS_GOOD;
+	struct answer answer;
+
+	if (arguments->cancel && (arguments->repair || arguments->list || arguments->json ||
+				  arguments->fail_on_mismatch || arguments->age_s != 0))
+		return complain_usage("--cancel takes no other option than --all");
+	if (!arguments->all) {
+		status = verify_one(arguments, arguments->words[0]);
+		if (status != STATUS_FAILED)
+			return status;
+	}
+	answer = daemon_status(arguments->run_dir);
+	if (!arguments->all) {
+		(void)complain_if_external(answer.object, arguments->words[0]);
+	} else if (answer.status != STATUS_GOOD) {
+		(void)complain("%s", answer.error);
+		status = answer.status;
+	} else {
+		status = verify_all(arguments, member(answer.object, "mirrors"));
+	}
+	json_object_put(answer.object);
+	return status;
+}

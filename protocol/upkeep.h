@@ -1,0 +1,63 @@
+/* SPDX-License-Identifier: GPL-2.0-or-later */
+/*
+ * What a superblock records for the upkeep of a mirror: the settings for healing, the last verify, and why a leg is out
+ * (protocol/FORMATS). No guarantee depends on it, and all zero means that nothing happens automatically.
+ */
+#ifndef PROTOCOL_UPKEEP_H
+#define PROTOCOL_UPKEEP_H
+
+#include <stdbool.h>
+#include <stdint.h>
+#include "common/bytes.h"
+
+#define UPKEEP_DELAY_MAX_S (366 * 24 * 3600)
+#define SETTING_UNCHANGED  (-1) /* in a command */
+
+/* 0: off. */
+struct upkeep_settings {
+	uint32_t spare_after_s;	 /* that a leg is out */
+	uint32_t re_add_after_s; /* that all nodes have reached its disk again */
+};
+
+/* The words (verify_outcome_name()) never change. */
+enum verify_outcome {
+	VERIFY_NEVER,
+	VERIFY_COMPLETE,
+	VERIFY_REPAIRED,    /* complete, and the differences were scheduled for resync */
+	VERIFY_CANCELLED,   /* by an administrator */
+	VERIFY_INTERRUPTED, /* by a leg change */
+	VERIFY_OUTCOMES_END
+};
+
+/* Times are seconds since 1970. */
+struct verify_result {
+	enum verify_outcome outcome;
+	uint64_t ended_s, different_regions; /* of the last run */
+	uint64_t complete_s;		     /* the end of the last complete run; 0: none */
+	uint64_t mismatched_regions;	     /* that are known to differ, and were not repaired */
+};
+
+struct upkeep {
+	struct upkeep_settings settings;
+	struct verify_result verify;
+	bool failed_by_error; /* the leg that is out, or proposed to be, was not failed by an administrator */
+	uint8_t recent_failures; /* of that leg's disk, each soon after it had joined */
+	bool is_spare;		 /* this disk has not joined the mirror, and waits to replace a leg */
+};
+
+void write_upkeep_settings(struct bytes_writer *writer, const struct upkeep_settings *settings);
+void read_upkeep_settings(struct bytes_reader *reader, struct upkeep_settings *ret_settings);
+void write_verify_result(struct bytes_writer *writer, const struct verify_result *result);
+void read_verify_result(struct bytes_reader *reader, struct verify_result *ret_result);
+void write_upkeep(struct bytes_writer *writer, const struct upkeep *upkeep);
+void read_upkeep(struct bytes_reader *reader, struct upkeep *ret_upkeep);
+
+bool upkeep_settings_are_equal(const struct upkeep_settings *a, const struct upkeep_settings *b);
+bool verify_results_are_equal(const struct verify_result *a, const struct verify_result *b);
+
+/* For how long all nodes must reach the disk before an automatic re-add. It doubles with each recent failure. 0: off. */
+uint32_t upkeep_re_add_delay_s(const struct upkeep *upkeep);
+
+const char *verify_outcome_name(enum verify_outcome outcome);
+
+#endif

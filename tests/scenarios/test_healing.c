@@ -1,0 +1,237 @@
+/* SPDX-License-Identifier: GPL-2.0-or-later */
+/* When, and on which node, a failed leg is re-added or replaced by a spare without an administrator. */
+#include <errno.h>
+
+#include "tests/scenarios/disk_incidents.h"
+
+static struct command set_command(int32_t spare_after_s, int32_t re_add_after_s)
+{
+	return (struct command){.type = COMMAND_SET,
+				.name = MIRROR,
+				.spare_after_s = spare_after_s,
+				.re_add_after_s = re_add_after_s};
+}
+
+static struct small_cluster *cluster_with(int32_t spare_after_s, int32_t re_add_after_s)
+{
+	const struct command set = set_command(spare_after_s, re_add_after_s);
+	struct small_cluster *cluster = cluster_active_on(3);
+
+	assert_int_equal(command(cluster, 2, &set, NULL), 0);
+	return cluster;
+}
+
+static void disk_fails_for(struct small_cluster *cluster, node_id_t node)
+{
+	leg_fails(cluster, 1, node, true);
+	pass_ms(cluster, INTERVAL_MS + 500);
+	assert_int_equal(label_on_disk(cluster, 0).legs[1].state, LEG_OUT);
+}
+
+static uint64_t attempts(const struct small_cluster *cluster)
+{
+	return work_of(cluster).effects[EFFECT_HEAL];
+}
+
+static uint64_t seconds_until_attempt(struct small_cluster *cluster, node_id_t node)
+{
+	uint64_t seconds = 0;
+
+	for (; !heal_of(cluster, node).runs; seconds++) {
+		assert_true(seconds < 200);
+		pass_ms(cluster, 1000);
+	}
+	return seconds;
+}
+
+static void nothing_is_healed_by_default(void **state)
+{
+	struct small_cluster *cluster = cluster_active_on(3);
+
+	(void)state;
+	disk_fails_for(cluster, NODE_NONE);
+	leg_fails(cluster, 1, NODE_NONE, false);
+	pass_ms(cluster, 100000);
+	assert_int_equal(attempts(cluster), 0);
+	cluster_free(cluster);
+}
+
+static void settings_are_on_both_disks_and_change_one_by_one(void **state)
+{
+	const struct command set = set_command(SETTING_UNCHANGED, 0);
+	struct small_cluster *cluster = cluster_with(600, 30);
+
+	(void)state;
+	for (unsigned leg = 0; leg < LEGS; leg++)
+		assert_int_equal(label_on_disk(cluster, leg).upkeep.settings.re_add_after_s, 30);
+	assert_int_equal(command(cluster, 3, &set, NULL), 0);
+	assert_int_equal(label_on_disk(cluster, 1).upkeep.settings.re_add_after_s, 0);
+	assert_int_equal(label_on_disk(cluster, 1).upkeep.settings.spare_after_s, 600);
+	cluster_free(cluster);
+}
+
+static void one_node_takes_a_spare_after_the_delay(void **state)
+{
+	struct small_cluster *cluster = cluster_with(30, 0);
+
+	(void)state;
+	disk_fails_for(cluster, 3);
+	assert_in_range(seconds_until_attempt(cluster, 1), 27, 31);
+	assert_int_equal(heal_of(cluster, 1).method, HEAL_SPARE);
+	pass_ms(cluster, 60000);
+	assert_int_equal(attempts(cluster), 1);
+	cluster_free(cluster);
+}
+
+static void failed_attempts_are_repeated_less_and_less_often(void **state)
+{
+	struct small_cluster *cluster = cluster_with(1, 0);
+
+	(void)state;
+	disk_fails_for(cluster, NODE_NONE);
+	(void)seconds_until_attempt(cluster, 1);
+	for (uint64_t pause_s = 15; pause_s <= 60; pause_s *= 2) {
+		heal_ends(cluster, 1, -EIO);
+		assert_in_range(seconds_until_attempt(cluster, 1), pause_s, pause_s + 1);
+	}
+	cluster_free(cluster);
+}
+
+static void leg_that_an_administrator_failed_is_left_alone(void **state)
+{
+	struct small_cluster *cluster = cluster_with(1, 1);
+	const struct label label = label_on_disk(cluster, 0);
+	struct command fail = leg_command(1, LEG_OUT, &label.legs[1].disk);
+	struct command re_add = leg_command(1, LEG_BUILDING, &label.legs[1].disk);
+	const char *text;
+
+	(void)state;
+	assert_int_equal(command(cluster, 3, &fail, NULL), 0);
+	node_crashes(cluster, 1);
+	activate(cluster, 1);
+	pass_ms(cluster, 30000);
+	assert_int_equal(attempts(cluster), 0);
+	re_add.automatic = true;
+	assert_int_equal(command(cluster, 1, &re_add, &text), -EBUSY);
+	assert_contains(text, "left alone");
+	cluster_free(cluster);
+}
+
+static void disk_is_re_added_only_when_all_nodes_have_reached_it_for_the_delay(void **state)
+{
+	struct small_cluster *cluster = cluster_with(0, 20);
+
+	(void)state;
+	disk_fails_for(cluster, 3);
+	pass_ms(cluster, 40000);
+	leg_fails(cluster, 1, 3, false);
+	pass_ms(cluster, 15000);
+	leg_fails(cluster, 1, 2, true);
+	pass_ms(cluster, 10000);
+	leg_fails(cluster, 1, 2, false);
+	assert_int_equal(attempts(cluster), 0);
+	assert_in_range(seconds_until_attempt(cluster, 1), 20, 27);
+	assert_int_equal(heal_of(cluster, 1).method, HEAL_RE_ADD);
+	cluster_free(cluster);
+}
+
+static void disk_that_flaps_waits_twice_as_long_each_time(void **state)
+{
+	struct small_cluster *cluster = cluster_with(0, 8);
+
+	(void)state;
+	for (uint64_t delay_s = 8; delay_s <= 32; delay_s *= 2) {
+		disk_fails_for(cluster, NODE_NONE);
+		leg_fails(cluster, 1, NODE_NONE, false);
+		assert_in_range(seconds_until_attempt(cluster, 1), delay_s - 1, delay_s + delay_s / 4 + 3);
+		re_add_leg(cluster, 1);
+		heal_ends(cluster, 1, 0);
+		pass_ms(cluster, 11000);
+		assert_both_legs_in_sync(cluster);
+	}
+	for (node_id_t node = 1; node <= 3; node++)
+		clock_is_ahead(cluster, node, 4000);
+	disk_fails_for(cluster, NODE_NONE);
+	assert_int_equal(label_on_disk(cluster, 0).upkeep.recent_failures, 1);
+	cluster_free(cluster);
+}
+
+static void next_leader_waits_until_the_healing_node_is_fenced(void **state)
+{
+	struct small_cluster *cluster = cluster_with(1, 0);
+
+	(void)state;
+	disk_fails_for(cluster, NODE_NONE);
+	(void)seconds_until_attempt(cluster, 1);
+	node_hangs(cluster, 1);
+	members_are(cluster, 6);
+	pass_ms(cluster, 30000);
+	assert_int_equal(attempts(cluster), 1);
+	node_is_dead(cluster, 1);
+	assert_in_range(seconds_until_attempt(cluster, 2), 0, 2);
+	cluster_free(cluster);
+}
+
+static void new_leader_honours_the_claim_of_the_previous_one(void **state)
+{
+	struct small_cluster *cluster = cluster_with(1, 0);
+
+	(void)state;
+	deactivate(cluster, 1);
+	disk_fails_for(cluster, NODE_NONE);
+	(void)seconds_until_attempt(cluster, 2);
+	activate(cluster, 1);
+	pass_ms(cluster, 30000);
+	assert_int_equal(attempts(cluster), 1);
+	heal_ends(cluster, 2, -EIO);
+	assert_in_range(seconds_until_attempt(cluster, 1), 0, 2);
+	cluster_free(cluster);
+}
+
+static void deactivation_stops_an_attempt(void **state)
+{
+	struct small_cluster *cluster = cluster_with(1, 0);
+
+	(void)state;
+	disk_fails_for(cluster, NODE_NONE);
+	(void)seconds_until_attempt(cluster, 1);
+	deactivate(cluster, 1);
+	assert_int_equal(work_of(cluster).effects[EFFECT_HEAL_STOP], 1);
+	cluster_free(cluster);
+}
+
+static void older_daemon_prevents_settings_and_healing(void **state)
+{
+	const struct command set = set_command(5, 5);
+	struct small_cluster *cluster = cluster_with(1, 0);
+	const char *text;
+
+	(void)state;
+	node_is_older(cluster, 3);
+	assert_int_equal(command(cluster, 1, &set, &text), -EBUSY);
+	assert_contains(text, "node 3 is too old");
+	disk_fails_for(cluster, NODE_NONE);
+	pass_ms(cluster, 30000);
+	assert_int_equal(attempts(cluster), 0);
+	assert_int_equal(label_on_disk(cluster, 0).upkeep.settings.spare_after_s, 1);
+	cluster_free(cluster);
+}
+
+int main(void)
+{
+	const struct CMUnitTest tests[] = {
+	    cmocka_unit_test(nothing_is_healed_by_default),
+	    cmocka_unit_test(settings_are_on_both_disks_and_change_one_by_one),
+	    cmocka_unit_test(one_node_takes_a_spare_after_the_delay),
+	    cmocka_unit_test(failed_attempts_are_repeated_less_and_less_often),
+	    cmocka_unit_test(leg_that_an_administrator_failed_is_left_alone),
+	    cmocka_unit_test(disk_is_re_added_only_when_all_nodes_have_reached_it_for_the_delay),
+	    cmocka_unit_test(disk_that_flaps_waits_twice_as_long_each_time),
+	    cmocka_unit_test(next_leader_waits_until_the_healing_node_is_fenced),
+	    cmocka_unit_test(new_leader_honours_the_claim_of_the_previous_one),
+	    cmocka_unit_test(deactivation_stops_an_attempt),
+	    cmocka_unit_test(older_daemon_prevents_settings_and_healing),
+	};
+
+	return cmocka_run_group_tests(tests, NULL, NULL);
+}

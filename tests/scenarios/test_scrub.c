@@ -1,0 +1,184 @@
+/* SPDX-License-Identifier: GPL-2.0-or-later */
+/* Scheduled runs of `verify`, cancelling them, and the result that the superblock keeps. */
+#include <errno.h>
+
+#include "tests/scenarios/disk_incidents.h"
+
+#define DAY_S 86400
+
+static const struct command VERIFY = {.type = COMMAND_VERIFY, .name = MIRROR};
+static const struct command SCHEDULED = {.type = COMMAND_VERIFY, .name = MIRROR, .age_s = DAY_S};
+static const struct command CANCEL = {.type = COMMAND_VERIFY_CANCEL, .name = MIRROR};
+/* A run then takes 16 s. */
+static const struct command LIMIT = {.type = COMMAND_COPY_RATE, .rate_bytes = 4 * REGION_BYTES};
+
+static struct status_mirror mirror_status(struct small_cluster *cluster, node_id_t node)
+{
+	struct core_status *status = status_of(cluster, node);
+	struct status_mirror mirror = status->mirrors[0];
+
+	core_status_free(status);
+	return mirror;
+}
+
+static void assert_answer(struct small_cluster *cluster, node_id_t node, const struct command *asked,
+			  const char *words)
+{
+	const char *text;
+
+	assert_int_equal(command(cluster, node, asked, &text), 0);
+	assert_contains(text, words);
+}
+
+static void result_reaches_all_nodes_and_survives_a_reboot(void **state)
+{
+	const struct command repair = {.type = COMMAND_VERIFY, .name = MIRROR, .repair = true};
+	struct small_cluster *cluster = cluster_active_on(2);
+	struct status_mirror status;
+
+	(void)state;
+	*data_on_disk(cluster, 1, 7) = 1;
+	assert_answer(cluster, 2, &VERIFY, "1 of 64");
+	deactivate(cluster, 2);
+	node_crashes(cluster, 1);
+	activate(cluster, 1);
+	status = mirror_status(cluster, 1);
+	assert_int_equal(status.upkeep.verify.outcome, VERIFY_COMPLETE);
+	assert_int_equal(status.upkeep.verify.different_regions, 1);
+	assert_in_range(status.upkeep.verify.complete_s, 1700000000, 1700001000);
+	assert_int_equal(status.mismatched_regions, 1);
+	activate(cluster, 2);
+	assert_answer(cluster, 2, &repair, "1 of 64");
+	assert_int_equal(mirror_status(cluster, 1).upkeep.verify.outcome, VERIFY_REPAIRED);
+	assert_int_equal(mirror_status(cluster, 1).mismatched_regions, 0);
+	cluster_free(cluster);
+}
+
+static void verify_obeys_the_rate_limit(void **state)
+{
+	struct small_cluster *cluster = cluster_active_on(1);
+
+	(void)state;
+	assert_answer(cluster, 1, &LIMIT, "");
+	command_begins(cluster, 1, &VERIFY);
+	pass_ms(cluster, 8000);
+	assert_in_range(mirror_status(cluster, 1).verified_regions, 28, 34);
+	assert_int_equal(command_ends(cluster, 1, NULL), 0);
+	cluster_free(cluster);
+}
+
+static void scheduled_verify_runs_once_per_cluster_and_period(void **state)
+{
+	struct small_cluster *cluster = cluster_active_on(3);
+
+	(void)state;
+	assert_answer(cluster, 1, &LIMIT, "");
+	command_begins(cluster, 2, &SCHEDULED);
+	assert_answer(cluster, 1, &SCHEDULED, "skipped: another node");
+	assert_int_equal(mirror_status(cluster, 3).verifying_node, 2);
+	assert_int_equal(command_ends(cluster, 2, NULL), 0);
+	assert_answer(cluster, 3, &SCHEDULED, "skipped: the legs were compared recently");
+	clock_is_ahead(cluster, 3, DAY_S);
+	assert_answer(cluster, 3, &SCHEDULED, "0 of 64");
+	cluster_free(cluster);
+}
+
+static void any_node_cancels_a_verify_and_no_other_repeats_it(void **state)
+{
+	struct small_cluster *cluster = cluster_active_on(3);
+
+	(void)state;
+	assert_answer(cluster, 1, &LIMIT, "");
+	command_begins(cluster, 2, &SCHEDULED);
+	pass_ms(cluster, 1000);
+	assert_int_equal(command(cluster, 3, &CANCEL, NULL), 0);
+	assert_int_equal(command_ends(cluster, 2, NULL), -ECANCELED);
+	assert_int_equal(label_on_disk(cluster, 0).upkeep.verify.outcome, VERIFY_CANCELLED);
+	assert_int_equal(label_on_disk(cluster, 0).upkeep.verify.complete_s, 0);
+	assert_answer(cluster, 1, &SCHEDULED, "skipped: the last verify was cancelled");
+	assert_answer(cluster, 1, &CANCEL, "no verify is running");
+	assert_answer(cluster, 1, &VERIFY, "0 of 64");
+	cluster_free(cluster);
+}
+
+static void interrupted_verify_is_due_again(void **state)
+{
+	struct small_cluster *cluster = cluster_active_on(2);
+
+	(void)state;
+	assert_answer(cluster, 1, &LIMIT, "");
+	command_begins(cluster, 2, &SCHEDULED);
+	fail_leg(cluster, 1);
+	assert_int_equal(command_ends(cluster, 2, NULL), -ECANCELED);
+	assert_int_equal(label_on_disk(cluster, 0).upkeep.verify.outcome, VERIFY_INTERRUPTED);
+	assert_answer(cluster, 2, &SCHEDULED, "skipped: only two good legs");
+	re_add_leg(cluster, 1);
+	pass_ms(cluster, 1000);
+	assert_answer(cluster, 2, &SCHEDULED, "0 of 64");
+	cluster_free(cluster);
+}
+
+static void scheduled_verify_waits_for_a_resync_of_another_node(void **state)
+{
+	const struct command pause = {.type = COMMAND_COPY_PAUSE}, resume = {.type = COMMAND_COPY_RESUME};
+	const struct command repair = {.type = COMMAND_VERIFY, .name = MIRROR, .repair = true};
+	struct small_cluster *cluster = cluster_active_on(2);
+	const char *text;
+
+	(void)state;
+	*data_on_disk(cluster, 1, 0) = *data_on_disk(cluster, 1, CLUSTER_REGIONS - 1) = 1;
+	assert_answer(cluster, 1, &pause, "");
+	assert_answer(cluster, 1, &repair, "2 of 64");
+	clock_is_ahead(cluster, 2, DAY_S + 1);
+	command_begins(cluster, 2, &SCHEDULED);
+	pass_ms(cluster, 5000);
+	assert_int_equal(mirror_status(cluster, 2).verified_regions, 0);
+	assert_answer(cluster, 1, &resume, "");
+	assert_int_equal(command_ends(cluster, 2, &text), 0);
+	assert_contains(text, "0 of 64");
+	cluster_free(cluster);
+}
+
+static void differences_are_listed_as_ranges(void **state)
+{
+	const struct command list = {.type = COMMAND_DIFFERENCES, .name = MIRROR};
+	struct small_cluster *cluster = cluster_active_on(1);
+	const char *text;
+
+	(void)state;
+	*data_on_disk(cluster, 1, 2) = *data_on_disk(cluster, 1, 3) = *data_on_disk(cluster, 1, 63) = 1;
+	assert_answer(cluster, 1, &VERIFY, "3 of 64");
+	assert_int_equal(command(cluster, 1, &list, &text), 0);
+	assert_string_equal(text, "131072 131072\n4128768 65536\n");
+	cluster_free(cluster);
+}
+
+static void older_daemon_allows_only_a_manual_verify(void **state)
+{
+	struct small_cluster *cluster = cluster_active_on(2);
+	const char *text;
+
+	(void)state;
+	node_is_older(cluster, 2);
+	assert_int_equal(command(cluster, 1, &SCHEDULED, &text), -EBUSY);
+	assert_contains(text, "node 2 is too old");
+	assert_int_equal(command(cluster, 1, &CANCEL, NULL), -EBUSY);
+	assert_answer(cluster, 1, &VERIFY, "0 of 64");
+	cluster_free(cluster);
+}
+
+int main(void)
+{
+	const struct CMUnitTest tests[] = {
+	    cmocka_unit_test(result_reaches_all_nodes_and_survives_a_reboot),
+	    cmocka_unit_test(verify_obeys_the_rate_limit),
+	    cmocka_unit_test(scheduled_verify_runs_once_per_cluster_and_period),
+	    cmocka_unit_test(any_node_cancels_a_verify_and_no_other_repeats_it),
+	    cmocka_unit_test(interrupted_verify_is_due_again),
+	    cmocka_unit_test(scheduled_verify_waits_for_a_resync_of_another_node),
+	    cmocka_unit_test(differences_are_listed_as_ranges),
+	    cmocka_unit_test(older_daemon_allows_only_a_manual_verify),
+	};
+
+	return cmocka_run_group_tests(tests, NULL, NULL);
+}

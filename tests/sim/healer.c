@@ -1,0 +1,86 @@
+/* SPDX-License-Identifier: GPL-2.0-or-later */
+/* The mirrorlogctl that a daemon runs to heal a leg (daemon/port/control/healer.c), and the checks of when it may. */
+#include <errno.h>
+
+#include "tests/sim/sim.h"
+
+bool healer_is_enabled(const struct sim *sim)
+{
+	return sim->options.seed % 4 == 2 && sim->options.script == NULL && sim->options.lasting == NULL;
+}
+
+static bool is_running(const struct sim_node *node, unsigned mirror)
+{
+	return node->core != NULL && node->devices[mirror].healer.token != 0 &&
+	       node->devices[mirror].healer.daemon == node->daemon;
+}
+
+static void check_start(struct sim *sim, unsigned number, unsigned mirror)
+{
+	const uint32_t harmless = 1u << FAULT_LIFE | 1u << FAULT_KILL | 1u << FAULT_PAUSE |
+				  1u << FAULT_COROSYNC;
+
+	if ((sim->options.faults & ~harmless) == 0)
+		sim_fail(sim, 10, "node %u heals a leg that only an administrator can have failed", number);
+	for (unsigned other = 1; other <= sim->node_count; other++)
+		if (is_running(&sim->nodes[other], mirror) && (sim->options.faults >> FAULT_MISTAKE & 1) == 0)
+			sim_fail(sim, 10, "nodes %u and %u heal %s at once", other, number,
+				 sim->mirrors[mirror].name);
+}
+
+void healer_start(struct sim *sim, unsigned number, const struct effect *effect)
+{
+	struct sim_node *node = &sim->nodes[number];
+	unsigned mirror = sim_mirror_named(sim, effect->heal.name);
+	struct sim_event *event;
+
+	check_start(sim, number, mirror);
+	node->devices[mirror].healer = (struct healer_run){.token = effect->token,
+							   .daemon = node->daemon,
+							   .serial = sim_number(sim),
+							   .leg = effect->heal.leg,
+							   .method = effect->heal.method};
+	event = sim_plan(sim, SIM_HEALER, number, sim_between(sim, MS, 2 * SECOND));
+	event->a = mirror;
+	event->b = node->devices[mirror].healer.serial;
+}
+
+static void end(struct sim *sim, unsigned number, unsigned mirror, int error)
+{
+	struct healer_run *healer = &sim->nodes[number].devices[mirror].healer;
+	struct input *input = host_input(EVENT_HEALED, healer->token, 0);
+
+	input->event.healed.error = error;
+	input->event.healed.text = error != 0 ? "mirrorlogctl says no" : "";
+	host_post(sim, number, input, NULL, sim_latency(sim, 100 * US));
+	healer->token = healer->command = 0;
+}
+
+void healer_stop(struct sim *sim, unsigned number, uint64_t token)
+{
+	for (unsigned mirror = 0; mirror < sim->mirror_count; mirror++)
+		if (is_running(&sim->nodes[number], mirror) &&
+		    sim->nodes[number].devices[mirror].healer.token == token)
+			end(sim, number, mirror, -EIO);
+}
+
+void healer_event(struct sim *sim, const struct sim_event *event)
+{
+	unsigned mirror = (unsigned)event->a;
+	struct sim_node *node = &sim->nodes[event->node];
+	struct healer_run *healer = &node->devices[mirror].healer;
+
+	if (!is_running(node, mirror) || healer->serial != event->b)
+		return;
+	healer->command = admin_heal(sim, event->node, mirror, healer->leg, healer->method);
+	if (healer->command == 0)
+		end(sim, event->node, mirror, -EIO);
+}
+
+void healer_answer(struct sim *sim, unsigned number, const struct effect *effect)
+{
+	for (unsigned mirror = 0; mirror < sim->mirror_count; mirror++)
+		if (is_running(&sim->nodes[number], mirror) &&
+		    sim->nodes[number].devices[mirror].healer.command == effect->token)
+			end(sim, number, mirror, effect->answer.error);
+}
