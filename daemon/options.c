@@ -21,6 +21,7 @@ enum long_option {
 	OPTION_LINGER_REGIONS,
 	OPTION_REPAIR_RATE,
 	OPTION_COPY_WINDOW,
+	OPTION_RESYNC_ZEROES,
 	OPTION_HANG_TIMEOUT,
 	OPTION_FENCE_TIMEOUT,
 	OPTION_NETLINK_PEER,
@@ -38,6 +39,7 @@ static const struct option long_options[] = {
     {"linger-regions", required_argument, NULL, OPTION_LINGER_REGIONS},
     {"repair-rate", required_argument, NULL, OPTION_REPAIR_RATE},
     {"copy-window", required_argument, NULL, OPTION_COPY_WINDOW},
+    {"resync-zeroes", required_argument, NULL, OPTION_RESYNC_ZEROES},
     {"hang-timeout", required_argument, NULL, OPTION_HANG_TIMEOUT},
     {"fence-timeout", required_argument, NULL, OPTION_FENCE_TIMEOUT},
     {"netlink-peer", required_argument, NULL, OPTION_NETLINK_PEER},
@@ -51,6 +53,7 @@ static const struct option long_options[] = {
 static const char *const cluster_names[] = {[CLUSTER_COROSYNC] = "corosync", [CLUSTER_NONE] = "none"};
 static const char *const fencing_names[] =
     {[FENCING_DLM] = "dlm", [FENCING_NONE] = "none", [FENCING_ASSUME] = "assume"};
+static const char *const zeroes_names[] = {[RESYNC_ZEROES_SKIP] = "skip", [RESYNC_ZEROES_WRITE] = "write"};
 
 #define COUNT_OF(array) (sizeof(array) / sizeof((array)[0]))
 
@@ -85,6 +88,9 @@ const char *options_help(void)
 	       "                            that the next write to them does not wait (default: as many as\n"
 	       "                            can be resynced in 15 s)\n"
 	       "      --copy-window=SIZE    how much is resynced at a time; writes to it wait (8M)\n"
+	       "      --resync-zeroes=MODE  skip (default): do not write zeroes over zeroes, so that thin\n"
+	       "                            LUNs stay thin; write: for storage whose unallocated blocks\n"
+	       "                            may not stay zero\n"
 	       "      --run-dir=DIR         sockets and locks (/run/mirrorlogd)\n"
 	       "      --pidfile=PATH        pid file, locked while the daemon runs (/run/mirrorlogd.pid)\n"
 	       "  -h, --help                this text\n"
@@ -236,6 +242,12 @@ static bool value_parse(struct options *options, int option, const char *value, 
 			return refuse(options, "--copy-window=%s: must be 1M to 1G", value);
 		options->window_bytes = (uint64_t)size;
 		return true;
+	case OPTION_RESYNC_ZEROES:
+		if (!word_parse(options, "resync-zeroes", value, zeroes_names, COUNT_OF(zeroes_names),
+				&index))
+			return false;
+		options->resync_zeroes = (enum resync_zeroes)index;
+		return true;
 	case OPTION_HANG_TIMEOUT:
 		return timeout_parse(options, "hang-timeout", value, &options->hang_timeout_ns);
 	case OPTION_FENCE_TIMEOUT:
@@ -256,6 +268,7 @@ static void defaults_set(struct options *options)
 	    .run_dir = "/run/mirrorlogd",
 	    .cluster = CLUSTER_COROSYNC,
 	    .fencing = FENCING_DLM,
+	    .resync_zeroes = RESYNC_ZEROES_SKIP,
 	    .linger_ns = OPTIONS_LINGER_DEFAULT_S * NS_PER_S,
 	};
 }

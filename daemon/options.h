@@ -9,6 +9,7 @@
 #include "daemon/port/cluster/cluster.h"
 
 enum cluster_kind { CLUSTER_COROSYNC, CLUSTER_NONE };
+enum resync_zeroes { RESYNC_ZEROES_SKIP, RESYNC_ZEROES_WRITE };
 
 /* OPTIONS_ERROR: `error` says why. */
 enum options_verdict { OPTIONS_RUN, OPTIONS_HELP, OPTIONS_VERSION, OPTIONS_ERROR };
@@ -29,6 +30,7 @@ struct options {
 	const char *run_dir;
 	enum cluster_kind cluster;
 	enum fencing fencing;
+	enum resync_zeroes resync_zeroes;
 	uint32_t linger_regions;		    /* 0: the core decides */
 	uint64_t window_bytes;			    /* 0: the core's default */
 	uint64_t hang_timeout_ns, fence_timeout_ns; /* as in struct core_config */

@@ -14,6 +14,7 @@
 #define DAEMON_PORT_PORT_H
 
 #include <pthread.h>
+#include <stdbool.h>
 #include <stddef.h>
 #include <sys/socket.h>
 
@@ -27,6 +28,7 @@ struct port_config {
 	qb_loop_t *loop;
 	struct event_sink sink; /* gets events from callbacks of the loop only */
 	const char *run_dir;	/* absolute */
+	bool write_zeroes;	/* a resync writes zeroes also where the target reads as zeroes */
 	/* For tests. Both are absolute. */
 	const char *disks_dir;	  /* its files are the disks; NULL: the block devices of the host */
 	const char *table_helper; /* program that is the table helper; NULL: this program itself */

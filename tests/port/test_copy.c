@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
-/* Copies to a disk that this test plays: it cannot read anything, and takes its time for each block. */
+/* Copies between two disks that this test plays. The target can be unreadable, and take its time for each read. */
 #include "tests/unit/unit.h"
 
 #include <errno.h>
@@ -8,8 +8,18 @@
 #include "daemon/port/disk/copy.h"
 #include "daemon/port/system/block_device.h"
 
-static time_t seconds, seconds_each;
-static unsigned reads;
+#define CHUNK	   COPY_CHUNK_BYTES
+#define DISK_BYTES (3 * COPY_PIECE_BYTES)
+
+static uint8_t disks[LEGS][DISK_BYTES];
+static time_t seconds;
+
+static struct target {
+	int read_error, write_error;
+	time_t seconds_each;
+	unsigned reads, writes;
+	size_t read_bytes, written_bytes;
+} target;
 
 int clock_gettime(clockid_t clock, struct timespec *ret_now)
 {
@@ -18,37 +28,70 @@ int clock_gettime(clockid_t clock, struct timespec *ret_now)
 	return 0;
 }
 
+/* A read that fails fills the buffer, too: the copy must not believe it. */
 int block_device_read(int fd, void *bytes, size_t size_bytes, uint64_t offset_bytes)
 {
-	(void)offset_bytes;
-	memset(bytes, 0, size_bytes);
+	assert_in_range(offset_bytes + size_bytes, 1, DISK_BYTES);
+	memcpy(bytes, disks[fd] + offset_bytes, size_bytes);
 	if (fd == COPY_SOURCE)
 		return 0;
-	seconds += seconds_each;
-	reads++;
-	return -EIO;
+	seconds += target.seconds_each;
+	target.reads++;
+	target.read_bytes += size_bytes;
+	return target.read_error;
 }
 
 int block_device_write(int fd, const void *bytes, size_t size_bytes, uint64_t offset_bytes)
 {
-	(void)bytes;
-	(void)size_bytes;
-	(void)offset_bytes;
 	assert_int_equal(fd, COPY_TARGET);
+	assert_in_range(offset_bytes + size_bytes, 1, DISK_BYTES);
+	memcpy(disks[fd] + offset_bytes, bytes, size_bytes);
+	target.writes++;
+	target.written_bytes += size_bytes;
+	return target.write_error;
+}
+
+static int disks_zero(void **state)
+{
+	(void)state;
+	memset(disks, 0, sizeof(disks));
+	target = (struct target){0};
 	return 0;
+}
+
+static void run(struct copy *copy)
+{
+	static uint8_t buffer[2 * COPY_PIECE_BYTES];
+
+	memset(buffer, 0, sizeof(buffer)); /* what was not read looks as if it could be skipped */
+	copy->fds[COPY_SOURCE] = COPY_SOURCE;
+	copy->fds[COPY_TARGET] = COPY_TARGET;
+	copy_pieces(copy, buffer);
 }
 
 static struct copy repair_one_piece(time_t each)
 {
-	static uint8_t buffer[2 * COPY_PIECE_BYTES];
-	struct copy copy = {.fds = {COPY_SOURCE, COPY_TARGET},
-			    .kind = COPY_UNREADABLE,
-			    .size_bytes = COPY_PIECE_BYTES};
+	struct copy copy = {.kind = COPY_UNREADABLE, .size_bytes = COPY_PIECE_BYTES};
 
-	seconds_each = each;
-	reads = 0;
-	copy_pieces(&copy, buffer);
+	target.read_error = -EIO;
+	target.seconds_each = each;
+	run(&copy);
 	return copy;
+}
+
+/* A resync that must succeed, and leave that range equal. */
+static void resync(uint64_t offset_bytes, size_t size_bytes, bool write_zeroes)
+{
+	struct copy copy = {.kind = COPY_ALL,
+			    .write_zeroes = write_zeroes,
+			    .offset_bytes = offset_bytes,
+			    .size_bytes = size_bytes};
+
+	run(&copy);
+	assert_int_equal(copy.errors[COPY_SOURCE], 0);
+	assert_int_equal(copy.errors[COPY_TARGET], 0);
+	assert_int_equal(copy.different_bytes, 0);
+	assert_memory_equal(disks[COPY_SOURCE] + offset_bytes, disks[COPY_TARGET] + offset_bytes, size_bytes);
 }
 
 static void unreadable_blocks_are_written_anew(void **state)
@@ -66,14 +109,124 @@ static void a_disk_that_needs_seconds_for_each_has_failed(void **state)
 
 	(void)state;
 	assert_int_equal(copy.errors[COPY_TARGET], -EIO);
-	assert_in_range(reads, 2, 5);
+	assert_in_range(target.reads, 2, 5);
+}
+
+static void zeroes_are_not_written_over_zeroes(void **state)
+{
+	(void)state;
+	resync(0, DISK_BYTES, false);
+	assert_int_equal(target.writes, 0);
+	assert_int_equal(target.reads, DISK_BYTES / COPY_PIECE_BYTES);
+	assert_int_equal(target.read_bytes, DISK_BYTES);
+}
+
+static void zeroes_are_written_over_stale_data(void **state)
+{
+	(void)state;
+	disks[COPY_TARGET][0] = 1;
+	disks[COPY_TARGET][3 * CHUNK - 1] = 1;
+	memset(disks[COPY_TARGET] + COPY_PIECE_BYTES + CHUNK, 0xff, CHUNK);
+	resync(0, DISK_BYTES, false);
+	assert_int_equal(target.written_bytes, 3 * CHUNK);
+}
+
+static void dense_data_costs_no_more_io(void **state)
+{
+	(void)state;
+	for (size_t end = CHUNK; end <= DISK_BYTES; end += CHUNK)
+		disks[COPY_SOURCE][end - 1] = 1;
+	resync(0, DISK_BYTES, false);
+	assert_int_equal(target.reads, 0);
+	assert_int_equal(target.writes, DISK_BYTES / COPY_PIECE_BYTES);
+	assert_int_equal(target.written_bytes, DISK_BYTES);
+}
+
+static void a_mixed_piece_is_read_and_written_in_runs(void **state)
+{
+	(void)state;
+	memset(disks[COPY_SOURCE] + 2 * CHUNK, 1, 2 * CHUNK);
+	disks[COPY_TARGET][4 * CHUNK + 7] = 2;
+	disks[COPY_SOURCE][9 * CHUNK + 7] = 3;
+	resync(0, COPY_PIECE_BYTES, false);
+	assert_int_equal(target.reads, 3);
+	assert_int_equal(target.read_bytes, COPY_PIECE_BYTES - 3 * CHUNK);
+	assert_int_equal(target.writes, 2);
+	assert_int_equal(target.written_bytes, 4 * CHUNK);
+}
+
+static void chunks_are_aligned_on_the_disk(void **state)
+{
+	(void)state;
+	disks[COPY_TARGET][CHUNK - BLOCK_BYTES - 1] = 1; /* before the range */
+	disks[COPY_TARGET][CHUNK - 1] = 1;
+	disks[COPY_SOURCE][2 * CHUNK] = 1;
+	disks[COPY_SOURCE][3 * CHUNK - 1] = 1;
+	resync(CHUNK - BLOCK_BYTES, COPY_PIECE_BYTES, false);
+	assert_int_equal(target.written_bytes, BLOCK_BYTES + CHUNK);
+	assert_int_equal(disks[COPY_TARGET][CHUNK - BLOCK_BYTES - 1], 1);
+}
+
+static void an_unaligned_tail_is_a_short_chunk(void **state)
+{
+	const size_t tail = BLOCK_BYTES + 512, size = COPY_PIECE_BYTES + CHUNK + tail;
+
+	(void)state;
+	disks[COPY_TARGET][size] = 1; /* after the range */
+	resync(0, size, false);
+	assert_int_equal(target.writes, 0);
+	disks[COPY_TARGET][size - 1] = 1;
+	resync(0, size, false);
+	assert_int_equal(target.written_bytes, tail);
+	disks[COPY_SOURCE][size - 1] = 1;
+	resync(0, size, false);
+	assert_int_equal(target.written_bytes, 2 * tail);
+	assert_int_equal(disks[COPY_TARGET][size], 1);
+}
+
+static void an_unreadable_target_is_written_after_one_read(void **state)
+{
+	(void)state;
+	disks[COPY_SOURCE][CHUNK] = 1;
+	target.read_error = -EIO;
+	resync(0, COPY_PIECE_BYTES, false);
+	assert_int_equal(target.reads, 1);
+	assert_int_equal(target.written_bytes, COPY_PIECE_BYTES);
+}
+
+static void a_dead_target_fails_a_resync_of_zeroes(void **state)
+{
+	struct copy copy = {.kind = COPY_ALL, .size_bytes = DISK_BYTES};
+
+	(void)state;
+	target.read_error = target.write_error = -ENXIO;
+	run(&copy);
+	assert_int_equal(copy.errors[COPY_SOURCE], 0);
+	assert_int_equal(copy.errors[COPY_TARGET], -ENXIO);
+}
+
+static void zeroes_are_written_on_request(void **state)
+{
+	(void)state;
+	resync(0, DISK_BYTES, true);
+	assert_int_equal(target.reads, 0);
+	assert_int_equal(target.written_bytes, DISK_BYTES);
 }
 
 int main(void)
 {
 	const struct CMUnitTest tests[] = {
-	    cmocka_unit_test(unreadable_blocks_are_written_anew),
-	    cmocka_unit_test(a_disk_that_needs_seconds_for_each_has_failed),
+	    cmocka_unit_test_setup(unreadable_blocks_are_written_anew, disks_zero),
+	    cmocka_unit_test_setup(a_disk_that_needs_seconds_for_each_has_failed, disks_zero),
+	    cmocka_unit_test_setup(zeroes_are_not_written_over_zeroes, disks_zero),
+	    cmocka_unit_test_setup(zeroes_are_written_over_stale_data, disks_zero),
+	    cmocka_unit_test_setup(dense_data_costs_no_more_io, disks_zero),
+	    cmocka_unit_test_setup(a_mixed_piece_is_read_and_written_in_runs, disks_zero),
+	    cmocka_unit_test_setup(chunks_are_aligned_on_the_disk, disks_zero),
+	    cmocka_unit_test_setup(an_unaligned_tail_is_a_short_chunk, disks_zero),
+	    cmocka_unit_test_setup(an_unreadable_target_is_written_after_one_read, disks_zero),
+	    cmocka_unit_test_setup(a_dead_target_fails_a_resync_of_zeroes, disks_zero),
+	    cmocka_unit_test_setup(zeroes_are_written_on_request, disks_zero),
 	};
 
 	return cmocka_run_group_tests(tests, NULL, NULL);

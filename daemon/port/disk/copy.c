@@ -75,6 +75,62 @@ static int wanted_transfer(const struct copy *copy, const struct piece *piece, u
 	return error;
 }
 
+/* --- zeroes --- */
+
+/* The size of the chunk from `at` on. Chunks are aligned on the disk, so the first and last of a piece may be short. */
+static size_t chunk_bytes(const struct piece *piece, size_t at)
+{
+	size_t before_bytes = (piece->offset_bytes + at) % COPY_CHUNK_BYTES / BLOCK_BYTES * BLOCK_BYTES;
+
+	return smaller(COPY_CHUNK_BYTES - before_bytes, piece->size_bytes - at);
+}
+
+static bool is_zero(const uint8_t *bytes, size_t size_bytes)
+{
+	return bytes[0] == 0 && memcmp(bytes, bytes + 1, size_bytes - 1) == 0;
+}
+
+/* Find the next run of chunks that are zero on the source, as next_run() does. */
+static size_t next_zero_run(const struct piece *piece, size_t *first_byte)
+{
+	size_t end;
+
+	while (*first_byte < piece->size_bytes &&
+	       !is_zero(piece->source + *first_byte, chunk_bytes(piece, *first_byte)))
+		*first_byte += chunk_bytes(piece, *first_byte);
+	for (end = *first_byte;
+	     end < piece->size_bytes && is_zero(piece->source + end, chunk_bytes(piece, end));)
+		end += chunk_bytes(piece, end);
+	return end - *first_byte;
+}
+
+/* The target was read in this run. It does not want the chunks that are zero there, too. */
+static void zero_run_compare(struct piece *piece, size_t first_byte, size_t size_bytes)
+{
+	size_t size;
+
+	for (size_t at = first_byte; at < first_byte + size_bytes; at += size) {
+		size = chunk_bytes(piece, at);
+		if (is_zero(piece->target + at, size))
+			memset(piece->wanted + at / BLOCK_BYTES, false,
+			       (size + BLOCK_BYTES - 1) / BLOCK_BYTES);
+	}
+}
+
+/* Zeroes that are written over zeroes would allocate a thin target. Only a read shows that they are there: a discard need
+ * not zero. After a failed read the rest of the piece is written, which mends a bad block or tells that the disk has failed. */
+static void zeroes_skip(const struct copy *copy, struct piece *piece)
+{
+	size_t size;
+
+	for (size_t at = 0; (size = next_zero_run(piece, &at)) > 0; at += size) {
+		if (block_device_read(copy->fds[COPY_TARGET], piece->target + at, size,
+				      piece->offset_bytes + at) != 0)
+			return;
+		zero_run_compare(piece, at, size);
+	}
+}
+
 /* --- one piece --- */
 
 /* Many disks take seconds for each block that they cannot read, and writers wait meanwhile: one that takes longer than this
@@ -155,6 +211,8 @@ static void piece_copy(struct copy *copy, struct piece *piece)
 		return;
 	if (copy->kind != COPY_ALL)
 		atomic_fetch_add(&copy->different_bytes, wanted_bytes(piece));
+	else if (!copy->write_zeroes)
+		zeroes_skip(copy, piece);
 	if (copy->kind != COPY_COMPARE)
 		(void)has_failed(copy, COPY_TARGET, wanted_transfer(copy, piece, COPY_TARGET));
 }

@@ -10,6 +10,10 @@
 
 #define COPY_PIECE_BYTES ((size_t)1024 * 1024)
 
+/* Zeroes are skipped in aligned chunks of this size, the smallest that dm-thin allocates. Smaller ones would split the
+ * writes of ordinary data. */
+#define COPY_CHUNK_BYTES ((size_t)64 * 1024)
+
 /* Pieces that are copied at the same time, each by a thread: some read while others write. */
 #define COPY_THREADS 4
 
@@ -18,6 +22,7 @@ enum { COPY_SOURCE, COPY_TARGET }; /* as in EFFECT_COPY */
 struct copy {
 	int fds[LEGS];
 	enum copy_kind kind;
+	bool write_zeroes; /* COPY_ALL: also where the target reads as zeroes */
 	uint64_t offset_bytes, size_bytes;
 	/* Zero at first. */
 	atomic_uint_fast64_t taken_bytes; /* pieces that a thread has begun with */
