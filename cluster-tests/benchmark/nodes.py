@@ -92,6 +92,7 @@ def _measure(name: str, cluster: Cluster, mdadm: pathlib.Path) -> Iterator[tuple
     switch = PowerSwitch(cluster)
     dlm_start(cluster, cluster.nodes)
     run = Run(cluster, SUBJECTS[name](cluster))
+    run.subject.disks_scramble()  # a rebuild of zeroes would write nothing
     run.subject.start(mdadm)
     yield "nodes_writes", (in_sync := run.write_rate())
     if name == "disk":

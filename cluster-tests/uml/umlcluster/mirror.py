@@ -10,6 +10,7 @@ from .guest import BUILD
 
 SECTOR_BYTES = 512
 BLOCK_SECTORS = 8
+CHUNK_KIB = 64  # a resync skips so many zeroes at a time
 POLL_SECONDS = 0.2
 COPY_SECONDS = 240
 STALL_MS = 3600 * 1000
@@ -281,9 +282,11 @@ class Mirror:
         return {disk: metadata.covered_regions(self.cluster.disk_path(disk)) for disk in self.good_disks()}
 
     def disks_scramble(self, seed=1):
-        """Fills the disks beyond their first MiB with different data, so that a copy that copies nothing is seen."""
+        """Fills the disks beyond their first MiB with different data, so that a copy that copies nothing is seen.
+
+        No chunk is left all zero, so a resync writes everything."""
         for index, name in enumerate(DISK_NAMES):
             with open(self.cluster.disk_path(name), "r+b") as disk:
-                for offset in range(1 << 20, self.cluster.disk_bytes(name) - 4096, self.region_kib * 1024):
+                for offset in range(1 << 20, self.cluster.disk_bytes(name) - 4096, min(self.region_kib, CHUNK_KIB) * 1024):
                     disk.seek(offset)
                     disk.write(f"disk {index} offset {offset} seed {seed}\n".encode() * 16)
