@@ -1,0 +1,83 @@
+# SPDX-License-Identifier: GPL-2.0-or-later
+"""Rebuilds onto volumes of dm-thin."""
+
+from .checks import CheckError
+from .daemon import Daemon, daemons_start
+from .external.expect import expect_equal
+from .guest import MODULE_ROOT
+from .lab import test
+from .mirror import CHUNK_KIB, COPY_SECONDS, SECTOR_BYTES, Mirror
+
+MIB = 1 << 20
+MIB_SECTORS = MIB // SECTOR_BYTES
+DISK_MIB, MIRROR_MIB, POOL_METADATA_MIB = 64, 32, 4
+USED_AT_MIB, STALE_AT_MIB = 5, 20  # one MiB each
+
+
+def pool_create(node, disk):
+    data, size = POOL_METADATA_MIB * MIB_SECTORS, (DISK_MIB - POOL_METADATA_MIB) * MIB_SECTORS
+    node.run("modprobe", "-d", MODULE_ROOT, "dm-thin-pool")
+    node.run("dmsetup", "create", "pool-metadata", "--table", f"0 {data} linear {disk} 0")
+    node.run("dmsetup", "create", "pool-data", "--table", f"0 {size} linear {disk} {data}")
+    devices, block_sectors = "/dev/mapper/pool-metadata /dev/mapper/pool-data", CHUNK_KIB * 1024 // SECTOR_BYTES
+    node.run("dmsetup", "create", "pool", "--table", f"0 {size} thin-pool {devices} {block_sectors} 0")
+
+
+def volume_create(node, number):
+    node.run("dmsetup", "message", "pool", "0", f"create_thin {number}")
+    node.run("dmsetup", "create", f"thin{number}", "--table", f"0 {DISK_MIB * MIB_SECTORS} thin /dev/mapper/pool {number}")
+    return f"/dev/mapper/thin{number}"
+
+
+def allocated_bytes(node, volume):
+    return int(node.run("dmsetup", "status", volume).split()[3]) * SECTOR_BYTES
+
+
+def noise_write(node, device, offset_bytes):
+    node.shell(f"dd if=/dev/urandom of={device} bs=1M count=1 seek={offset_bytes} iflag=fullblock oflag=direct,seek_bytes")
+
+
+def nonzero_bytes(node, device, offset_bytes):
+    read = f"dd if={device} bs=1M count=1 skip={offset_bytes} iflag=direct,skip_bytes status=none"
+    return int(node.shell(f"{read} >/run/mib && tr -d '\\0' </run/mib | wc -c"))
+
+
+@test
+def thin_stays_thin(lab):
+    """A rebuild allocates only what is in use, and zeroes stale data. With --resync-zeroes=write it allocates everything."""
+    cluster = lab.cluster(1, corosync=False, leg_mib=DISK_MIB)
+    node, mirror = cluster.nodes[0], Mirror(cluster)
+    daemon = daemons_start(cluster, cluster_kind="none", fencing="none")[node]
+    mirror.disks_create(node)
+    pool_create(node, mirror.disk_device("spare"))
+    thin, full = volume_create(node, 0), volume_create(node, 1)
+    mirror.tell(node, "create", "data", "--leg", mirror.disk_device("leg0"), "--leg", "missing", "--size", f"{MIRROR_MIB}M")
+    mirror.activate(node)
+    metadata_bytes = mirror.label.data_offset_bytes
+    stale_at = metadata_bytes + STALE_AT_MIB * MIB
+    noise_write(node, mirror.device, USED_AT_MIB * MIB)
+    noise_write(node, thin, stale_at)
+    expect_equal("the target has stale data", nonzero_bytes(node, thin, stale_at) > 0, True)
+
+    mirror.tell(node, "add", "data", thin)
+    mirror.tell(node, "wait", "data", seconds=COPY_SECONDS)
+    allocated = allocated_bytes(node, thin)
+    lab.note(f"{allocated / MIB:.2f} MiB allocated for a mirror of {MIRROR_MIB} MiB")
+    if allocated > metadata_bytes + 2 * MIB:
+        raise CheckError(f"{allocated} bytes are allocated for {metadata_bytes} of metadata, 1 MiB in use and 1 MiB of stale data")
+    expect_equal("stale bytes after the rebuild", nonzero_bytes(node, thin, stale_at), 0)
+    mirror.tell(node, "verify", "data", "--fail-on-mismatch")
+
+    daemon.stop()
+    daemon = Daemon(node, cluster_kind="none", fencing="none", options=["--resync-zeroes=write"])
+    daemon.start()
+    daemon.ready_wait()
+    mirror.activate(node)
+    mirror.tell(node, "fail", "data", thin)
+    mirror.tell(node, "replace", "data", "1", full)
+    mirror.tell(node, "wait", "data", seconds=COPY_SECONDS)
+    allocated = allocated_bytes(node, full)
+    lab.note(f"{allocated / MIB:.2f} MiB with --resync-zeroes=write")
+    if allocated < MIRROR_MIB * MIB:
+        raise CheckError(f"only {allocated} bytes are allocated with --resync-zeroes=write")
+    mirror.deactivate(node)
