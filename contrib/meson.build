@@ -3,6 +3,7 @@ if build_daemon
   subdir('completion')
   subdir('man')
   subdir('ocf')
+  subdir('prometheus')
   subdir('systemd')
   subdir('udev')
 endif

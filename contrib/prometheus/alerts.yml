@@ -1,0 +1,211 @@
+# SPDX-License-Identifier: GPL-2.0-or-later
+# Prometheus alert rules for the output of `mirrorlogctl metrics`; see mirrorlogctl(8). Collect it on every node.
+#
+# The rules for verify compare the nodes that differ only in the label `instance`. If two clusters have mirrors of the same
+# name, give the targets of each cluster a label of their own.
+#
+# A mirror that is not active has no metrics. To require one on every node, add a rule such as
+#   mirrorlogd_up == 1 unless ignoring (mirror) mirrorlogd_size_bytes{mirror="data"}
+groups:
+  - name: mirrorlogd-nodes
+    rules:
+      - alert: MirrorlogDaemonDown
+        expr: mirrorlogd_up == 0
+        for: 2m
+        labels:
+          severity: critical
+        annotations:
+          summary: "mirrorlogd on {{ $labels.instance }} does not answer"
+          description: "Writes wait while no daemon runs. Next: systemctl status mirrorlogd; mirrorlogctl dump"
+
+      # The textfile collector serves an old file forever, which would hide every fault.
+      - alert: MirrorlogMetricsStale
+        expr: time() - node_textfile_mtime_seconds{file=~"(.*/)?mirrorlogd.prom"} > 300
+        for: 5m
+        labels:
+          severity: warning
+        annotations:
+          summary: "The metrics of mirrorlogd on {{ $labels.instance }} are not being updated"
+          description: "Check the job that writes {{ $labels.file }}. Next: mirrorlogctl metrics"
+
+      - alert: MirrorlogNotConnected
+        expr: mirrorlogd_ready == 0
+        for: 2m
+        labels:
+          severity: critical
+        annotations:
+          summary: "mirrorlogd on {{ $labels.instance }} is not connected to the cluster"
+          description: "Resync, leg changes and external tables wait. Next: systemctl status corosync; mirrorlogctl status"
+
+      - alert: MirrorlogNoQuorum
+        expr: mirrorlogd_quorate == 0 and mirrorlogd_ready == 1
+        for: 2m
+        labels:
+          severity: critical
+        annotations:
+          summary: "{{ $labels.instance }} has no quorum"
+          description: "External tables wait, and a disk failure would stop a managed mirror. Next: corosync-quorumtool -s"
+
+  - name: mirrorlogd-managed-mirrors
+    rules:
+      - alert: MirrorlogMirrorFailed
+        expr: mirrorlogd_failed == 1
+        for: 1m
+        labels:
+          severity: critical
+        annotations:
+          summary: "I/O on mirror {{ $labels.mirror }} fails or hangs on {{ $labels.instance }}"
+          description: "The status names the cause. Next: mirrorlogctl status {{ $labels.mirror }}"
+
+      - alert: MirrorlogNodeStranded
+        expr: mirrorlogd_stranded_seconds > 0
+        for: 1m
+        labels:
+          severity: critical
+        annotations:
+          summary: "{{ $labels.instance }} has suspended mirror {{ $labels.mirror }}, which another node still serves"
+          description: "Restore its paths to the surviving disk, or fence it. Next: mirrorlogctl status {{ $labels.mirror }}"
+
+      # The series exists while the mirror has this reason, even if no request waits.
+      - alert: MirrorlogAwaitsFencing
+        expr: mirrorlogd_waiting{reason="fencing"}
+        for: 5m
+        labels:
+          severity: critical
+        annotations:
+          summary: "Mirror {{ $labels.mirror }} on {{ $labels.instance }} waits for fencing"
+          description: "Resync and leg changes wait. Next: mirrorlogctl status {{ $labels.mirror }}; dlm_tool status"
+
+      - alert: MirrorlogLegDown
+        expr: mirrorlogd_leg_up == 0
+        for: 5m
+        labels:
+          severity: warning
+        annotations:
+          summary: "Leg {{ $labels.leg }} of mirror {{ $labels.mirror }} is down on {{ $labels.instance }}"
+          description: "It has failed or is being rebuilt, so there is no redundancy. Next: mirrorlogctl status {{ $labels.mirror }}"
+
+      - alert: MirrorlogLegSlow
+        expr: mirrorlogd_leg_wait_seconds >= 2
+        for: 5m
+        labels:
+          severity: warning
+        annotations:
+          summary: "Leg {{ $labels.leg }} of mirror {{ $labels.mirror }} is slow or hangs on {{ $labels.instance }}"
+          description: "Every write waits for it. Check the paths to its disk. Next: mirrorlogctl status {{ $labels.mirror }}"
+
+      # While a leg is out, the amount only grows.
+      - alert: MirrorlogResyncStalled
+        expr: |
+          mirrorlogd_out_of_sync_bytes > 0 and delta(mirrorlogd_out_of_sync_bytes[15m]) >= 0
+            unless ignoring (reason) mirrorlogd_waiting{reason="leg-out"}
+            unless ignoring (mirror) mirrorlogd_copy_paused == 1
+        for: 30m
+        labels:
+          severity: warning
+        annotations:
+          summary: "The resync of mirror {{ $labels.mirror }} makes no progress on {{ $labels.instance }}"
+          description: "{{ $value | humanize1024 }}B remain. Next: mirrorlogctl status {{ $labels.mirror }}"
+
+      - alert: MirrorlogResyncPaused
+        expr: mirrorlogd_out_of_sync_bytes > 0 and ignoring (mirror) mirrorlogd_copy_paused == 1
+        for: 2h
+        labels:
+          severity: warning
+        annotations:
+          summary: "The resync of mirror {{ $labels.mirror }} has been paused for 2 hours on {{ $labels.instance }}"
+          description: "{{ $value | humanize1024 }}B remain. Next: mirrorlogctl copy resume"
+
+      - alert: MirrorlogMismatch
+        expr: mirrorlogd_mismatched_regions > 0
+        for: 5m
+        labels:
+          severity: warning
+        annotations:
+          summary: "The legs of mirror {{ $labels.mirror }} differ in {{ $value }} regions"
+          description: "Discarded blocks may differ. Next, on {{ $labels.instance }}: mirrorlogctl verify {{ $labels.mirror }} --repair"
+
+  - name: mirrorlogd-verify
+    rules:
+      # The timer verifies each mirror about every 4 weeks.
+      - alert: MirrorlogVerifyOverdue
+        expr: time() - (max without (instance) (mirrorlogd_last_complete_verify_timestamp_seconds) > 0) > 6 * 7 * 86400
+        for: 1h
+        labels:
+          severity: warning
+        annotations:
+          summary: "Mirror {{ $labels.mirror }} has had no complete verify for 6 weeks"
+          description: "Check the timer with systemctl list-timers. Next: mirrorlogctl verify {{ $labels.mirror }}"
+
+      # A new mirror gets the same 6 weeks.
+      - alert: MirrorlogNeverVerified
+        expr: max without (instance) (mirrorlogd_last_complete_verify_timestamp_seconds) == 0
+        for: 6w
+        labels:
+          severity: warning
+        annotations:
+          summary: "Mirror {{ $labels.mirror }} has never had a complete verify"
+          description: "Check the timer with systemctl list-timers. Next: mirrorlogctl verify {{ $labels.mirror }}"
+
+      # Only the newest verify of all nodes counts. This covers what MirrorlogMismatch forgets when the daemon restarts.
+      - alert: MirrorlogVerifyFoundDifferences
+        expr: |
+          mirrorlogd_last_verify_different_regions > 0
+            and mirrorlogd_last_verify_timestamp_seconds
+              == ignoring (instance) group_left max without (instance) (mirrorlogd_last_verify_timestamp_seconds)
+            unless ignoring (instance) (mirrorlogd_mismatched_regions > 0 or mirrorlogd_verifying == 1)
+        for: 1h
+        labels:
+          severity: warning
+        annotations:
+          summary: "The last verify of mirror {{ $labels.mirror }} found {{ $value }} differing regions"
+          description: "A verify that finds none ends this alert. Next: mirrorlogctl verify {{ $labels.mirror }} --repair"
+
+  - name: mirrorlogd-external-tables
+    rules:
+      - alert: MirrorlogTableFailed
+        expr: mirrorlogd_log_failed == 1
+        for: 1m
+        labels:
+          severity: critical
+        annotations:
+          summary: "External table {{ $labels.uuid }} has failed or hangs on {{ $labels.instance }}"
+          description: "See FAILURES in mirrorlog-external(7). Next: mirrorlogctl status"
+
+      - alert: MirrorlogLogDeviceFailed
+        expr: mirrorlogd_log_device_dead == 1
+        for: 1m
+        labels:
+          severity: critical
+        annotations:
+          summary: "The log device of external table {{ $labels.uuid }} has failed on {{ $labels.instance }}"
+          description: "Replace it as mirrorlog-external(7) describes. Next: mirrorlogctl status"
+
+      - alert: MirrorlogTablesAwaitNode
+        expr: mirrorlogd_awaited_nodes > 0 and mirrorlogd_logs > 0 and mirrorlogd_quorate == 1
+        for: 2m
+        labels:
+          severity: critical
+        annotations:
+          summary: "The external tables on {{ $labels.instance }} wait for an absent node"
+          description: "Writes wait until it returns, is fenced or is confirmed dead. Next: mirrorlogctl status"
+
+      - alert: MirrorlogTableLegSlow
+        expr: mirrorlogd_log_leg_wait_seconds >= 2
+        for: 5m
+        labels:
+          severity: warning
+        annotations:
+          summary: "Leg {{ $labels.leg }} of external table {{ $labels.uuid }} is slow or hangs on {{ $labels.instance }}"
+          description: "Every write waits for it. Check the paths to its disk. Next: mirrorlogctl status"
+
+      - alert: MirrorlogTableResyncStalled
+        expr: |
+          mirrorlogd_log_regions - mirrorlogd_log_synced_regions > 0 and delta(mirrorlogd_log_synced_regions[15m]) <= 0
+            and mirrorlogd_log_members > 0
+        for: 30m
+        labels:
+          severity: warning
+        annotations:
+          summary: "The resync of external table {{ $labels.uuid }} is paused or makes no progress on {{ $labels.instance }}"
+          description: "{{ $value }} regions remain. Next: mirrorlogctl status"
