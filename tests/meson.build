@@ -1,6 +1,6 @@
 # SPDX-License-Identifier: GPL-2.0-or-later
 # Suites: unit (seconds), sim (the simulator, seeded), fuzz (bounded runs of the fuzzers over their corpus).
-# A unit test that takes long, or needs corosync or Pacemaker, is also in the suite slow, which `tests/run --quick` omits.
+# A unit test that takes long, or needs corosync, Pacemaker or promtool, is also in the suite slow, which `tests/run --quick` omits.
 cmocka_dep = dependency('cmocka', required: get_option('tests'))
 build_tests = get_option('tests').allowed() and cmocka_dep.found()
 build_fuzzers = get_option('fuzzers').allowed()
@@ -24,6 +24,7 @@ if build_tests
   test('demo', find_program('cli/demo'), suite: 'unit')
   test('forks', find_program('forks'), suite: 'unit')
   test('completion', find_program('cli/completion'), suite: 'unit')
+  test('alerts', find_program('cli/alerts'), suite: ['unit', 'slow'], timeout: 120)
   test('recipes', find_program('cli/recipes'), suite: ['unit', 'slow'], timeout: 300)
   subdir('unit')
   subdir('scenarios')
