@@ -5,6 +5,7 @@ import signal
 import time
 
 from . import checks
+from .alerts import LONG_MINUTES, expect_alerts, expect_no_alerts
 from .busy import DISK_BROKEN, Busy, busy_test
 from .cluster import on_each
 from .guest import BUILD
@@ -81,7 +82,12 @@ def site_lost(busy):
     victim, (source, _) = busy.lab.chance.choice(busy.nodes), busy.mirror.source_and_other()
     survivor, leg = busy.others(victim)[0], busy.mirror.leg_disks().index(source)
     outage = Outage(survivor)
-    site_fails(busy, victim, source, lambda: expect_outage(outage, survivor, leg, f"node {victim.number}"))
+
+    def before_fencing() -> None:
+        expect_outage(outage, survivor, leg, f"node {victim.number}")
+        expect_alerts(survivor, "MirrorFailed", "AwaitsFencing", f"LegDown:{leg}")
+
+    site_fails(busy, victim, source, before_fencing)
     outage.wait_for_end()
     checks.check_dirt_known(busy.mirror)
     busy.come_back(victim)
@@ -92,7 +98,10 @@ def site_lost(busy):
 def leg_fails_everywhere(busy):
     """A disk dies for all nodes; it returns, and gets what it has missed."""
     _, disk = busy.mirror.source_and_other()
+    leg = busy.mirror.leg_disks().index(disk)
+    expect_no_alerts(busy.nodes[0])
     disk_fails(busy, busy.nodes, disk)
+    expect_alerts(busy.nodes[0], f"LegDown:{leg}", minutes=LONG_MINUTES)
     disk_returns(busy, busy.nodes, disk)
 
 
@@ -123,6 +132,7 @@ def leg_hangs(busy):
     busy.mirror.status_wait(busy.daemons[victim], "the leg hangs", lambda status: status["legs"][leg]["fault"] == "hung")
     expect_outage(outage, victim, leg, f"leg {leg} (", "has not answered for")
     expect_metrics(victim, {}, (f'leg_wait_seconds{{mirror="data",leg="{leg}"}}',))
+    expect_alerts(victim, "MirrorFailed", f"LegDown:{leg}", f"LegSlow:{leg}")
     disk_fails(busy, [victim], disk)
     outage.wait_for_end()
     disk_returns(busy, [victim], disk)
@@ -223,6 +233,7 @@ def expect_mismatch_until_repair(busy: Busy, node) -> None:
     verify(0, 1)
     expect_check(node, CHECK_WARNING, "verify found 1 differing region", "verify data --repair")
     expect_metrics(node, {'mismatched_regions{mirror="data"}': 1})
+    expect_alerts(node, "Mismatch")
     verify(4, 1, "--fail-on-mismatch")
     busy.write(*busy.nodes)
     verify(0, 1, "--repair")
@@ -230,6 +241,7 @@ def expect_mismatch_until_repair(busy: Busy, node) -> None:
     busy.good_wait()
     expect_check(node, CHECK_OK)
     verify(0, 0, "--fail-on-mismatch")
+    expect_no_alerts(node)
     busy.write(*busy.nodes)
 
 
@@ -248,6 +260,7 @@ def commands_online(busy):
     time.sleep(1)
     if status("data")["dirty_regions"] < paused["dirty_regions"]:
         raise checks.CheckError("copying goes on though it is paused")
+    expect_alerts(busy.nodes[1], "ResyncPaused", f"LegDown:{mirror.leg_disks().index(disk)}")
     mirror.tell(first, "copy", "rate", "1M")
     mirror.tell(first, "copy", "resume")
     before, begin = status("data")["dirty_regions"], time.monotonic()

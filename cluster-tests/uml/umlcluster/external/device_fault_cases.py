@@ -1,6 +1,7 @@
 # SPDX-License-Identifier: GPL-2.0-or-later
 """A leg or the log device fails, and the owner loads a new table."""
 
+from ..alerts import expect_alerts, expect_no_alerts
 from ..lab import wait_until
 from ..outage import CHECK_CRITICAL, Outage, expect_check, expect_metrics
 from .expect import expect, expect_blocked, expect_equal
@@ -31,6 +32,7 @@ def log_device_fails(testbed):
     mirror, write = fail_log_under_write(testbed)
     expect_blocked(write.command)
     expect(not any(map(write.reached, mirror.legs)), "no leg is written without a mark")
+    expect_alerts(testbed.nodes[-1], "TableFailed", "LogDeviceFailed")
     mirror.reload("core nosync")
     mirror.content.complete(write)
     mirror.finish()
@@ -87,6 +89,7 @@ def leg_hangs(testbed):
     """Writes to marked regions wait in the kernel. All tools report that, and name the leg."""
     mirror = ExternalMirror(testbed).start_busy()
     node, log = testbed.node, f'uuid="{mirror.table.uuid}"'
+    expect_no_alerts(node)
     outage = Outage(node)
     mirror.legs[1].suspend([node])
     outage.wait()
@@ -94,6 +97,7 @@ def leg_hangs(testbed):
     expect_check(node, CHECK_CRITICAL, "failed, I/O has waited for")
     expect_metrics(node, {f"log_failed{{{log}}}": 1, f'log_leg_wait_seconds{{{log},leg="0"}}': 0},
                    (f"log_oldest_wait_seconds{{{log}}}", f'log_leg_wait_seconds{{{log},leg="1"}}'))  # fmt: skip
+    expect_alerts(node, "TableFailed", "TableLegSlow:1")
     mirror.legs[1].restore([node])
     outage.wait_for_end()
     mirror.finish()

@@ -1,6 +1,7 @@
 # SPDX-License-Identifier: GPL-2.0-or-later
 """Nodes die or lose quorum. The others wait for fencing, and then resync what the dead node was writing."""
 
+from ..alerts import expect_alerts
 from ..lab import wait_until
 from .expect import expect, expect_blocked, expect_equal, expect_failure
 from .mirror import SLOW_LEG_MS, SLOW_REGIONS, ExternalMirror
@@ -64,6 +65,7 @@ def isolated_node_is_fenced_first(testbed):
     [torn] = mirror.start_torn_writes(victim, 7)
     testbed.switch.enabled.clear()
     isolate(testbed, victim)
+    expect_alerts(survivors[0], "TablesAwaitNode")
     write = expect_mark_waits(mirror, 20, survivors[1])
     expect_equal("regions that differ before the fencing", mirror.differing_regions(), {7})
     testbed.switch.enabled.set()
@@ -99,6 +101,7 @@ def fail_kept_lets_node_shut_down(testbed):
     *others, node = testbed.nodes
     expect("quorum" in expect_failure(testbed.start_ctl(node, "fail-kept")), "fail-kept is refused because of quorum")
     isolate(testbed, node)
+    expect_alerts(node, "NoQuorum")
     testbed.allow(r"I/O error|Userspace log server error")
     write = expect_mark_waits(mirror, 20, node)
     testbed.start_ctl(node, "fail-kept").check(90)

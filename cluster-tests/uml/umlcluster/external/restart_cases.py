@@ -4,6 +4,7 @@
 import signal
 
 from .. import checks
+from ..alerts import expect_alerts
 from ..lab import wait_until
 from ..load import WriterLoad
 from ..mirror import Mirror
@@ -40,6 +41,7 @@ def daemon_killed_during_resync(testbed):
     restart_daemons(mirror, testbed.node)
     testbed.allow(REQUEST_REPEATED)
     testbed.daemons[testbed.node].kill()
+    expect_alerts(testbed.node, "DaemonDown")
     wait_until("the kernel repeats a request", testbed.node.complaints)
     testbed.start_daemons(testbed.node)
     mirror.content.progress_wait()
