@@ -213,6 +213,8 @@ static void piece_copy(struct copy *copy, struct piece *piece)
 		atomic_fetch_add(&copy->different_bytes, wanted_bytes(piece));
 	else if (!copy->write_zeroes)
 		zeroes_skip(copy, piece);
+	if (copy->kind == COPY_ALL)
+		atomic_fetch_add(&copy->skipped_bytes, piece->size_bytes - wanted_bytes(piece));
 	if (copy->kind != COPY_COMPARE)
 		(void)has_failed(copy, COPY_TARGET, wanted_transfer(copy, piece, COPY_TARGET));
 }

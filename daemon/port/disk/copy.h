@@ -26,7 +26,7 @@ struct copy {
 	uint64_t offset_bytes, size_bytes;
 	/* Zero at first. */
 	atomic_uint_fast64_t taken_bytes; /* pieces that a thread has begun with */
-	atomic_uint_fast64_t different_bytes;
+	atomic_uint_fast64_t different_bytes, skipped_bytes;
 	atomic_uint_fast64_t unreadable_bytes; /* the first block of the source that was found so */
 	atomic_int errors[LEGS]; /* the first of each side, a negative errno; it ends the copy */
 };

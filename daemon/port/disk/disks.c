@@ -220,6 +220,7 @@ static void request_done(struct job *job)
 	}
 	if (copied) {
 		event.io.different_bytes = request->copy.different_bytes;
+		event.io.skipped_bytes = request->copy.skipped_bytes;
 		event.io.unreadable_bytes = request->copy.unreadable_bytes;
 	}
 	event_sink_post(&request->disks->config.sink, &event);

@@ -226,6 +226,7 @@ void copier_copied(struct copier *copier, const struct event *event)
 		(void)unlock(copier);
 		return;
 	}
+	schedule_note_skipped(copier->parts.schedule, event->io.skipped_bytes);
 	bad_blocks_were_read(copier->parts.bad, copier->window);
 	switch (job->copied(job, copier->window, event->io.different_bytes)) {
 	case JOB_UNLOCK: (void)unlock(copier); break;

@@ -41,7 +41,9 @@ struct schedule {
 	uint64_t retry_ns;
 	uint64_t rate_bytes, rate_until_ns; /* the rate limit, and the pause that it demands */
 
-	uint64_t clock_ns, copied_bytes, copying_ns;
+	uint64_t clock_ns, copied_bytes;
+	uint64_t skipped_bytes;		     /* of the last window */
+	uint64_t measured_bytes, copying_ns; /* of the windows that were mostly written */
 };
 
 struct schedule *schedule_new(const struct context *context, struct linger *linger)
@@ -312,8 +314,8 @@ void schedule_start_clock(struct schedule *schedule)
 static void count_time(struct schedule *schedule)
 {
 	schedule->copying_ns += now_ns(schedule) - schedule->clock_ns;
-	if (schedule->copied_bytes >= SPEED_SAMPLE_BYTES)
-		linger_set_resync_speed(schedule->linger, schedule->copied_bytes /
+	if (schedule->measured_bytes >= SPEED_SAMPLE_BYTES)
+		linger_set_resync_speed(schedule->linger, schedule->measured_bytes /
 							      (schedule->copying_ns / NS_PER_MS + 1) * 1000);
 }
 
@@ -331,12 +333,23 @@ void schedule_limit_rate(struct schedule *schedule, struct window window)
 	schedule->rate_until_ns += rate == 0 ? 0 : (uint64_t)((double)bytes * CORE_NS_PER_S / (double)rate);
 }
 
+void schedule_note_skipped(struct schedule *schedule, uint64_t skipped_bytes)
+{
+	schedule->skipped_bytes = skipped_bytes;
+}
+
 void schedule_count_window(struct schedule *schedule, struct window window)
 {
-	schedule->copied_bytes += window_bytes(schedule, window);
-	count_time(schedule);
-	adapt_windows(schedule, window, now_ns(schedule) - schedule->clock_ns);
+	uint64_t bytes = window_bytes(schedule, window), took_ns = now_ns(schedule) - schedule->clock_ns;
+
+	schedule->copied_bytes += bytes;
 	schedule_limit_rate(schedule, window);
+	/* Unallocated blocks are read much faster than data is copied, so they must not size a window that writers wait for. */
+	if (schedule->skipped_bytes > bytes / 2 && took_ns <= LARGE_NS)
+		return;
+	schedule->measured_bytes += bytes;
+	count_time(schedule);
+	adapt_windows(schedule, window, took_ns);
 }
 
 void schedule_count_flush(struct schedule *schedule)

@@ -62,6 +62,7 @@ void schedule_window_was_free(struct schedule *schedule);
 
 /* A window or a flush begins. */
 void schedule_start_clock(struct schedule *schedule);
+void schedule_note_skipped(struct schedule *schedule, uint64_t skipped_bytes); /* before the next function */
 void schedule_count_window(struct schedule *schedule, struct window window);
 void schedule_limit_rate(struct schedule *schedule, struct window window); /* for one that was only read */
 void schedule_count_flush(struct schedule *schedule);
