@@ -4,7 +4,8 @@ unit_dir = get_option('prefix') / 'lib/systemd/system'
 if get_option('prefix') == '/usr'
   unit_dir = dependency('systemd', required: false, method: 'pkg-config').get_variable('systemdsystemunitdir', default_value: unit_dir)
 endif
-foreach unit : ['mirrorlogd.service', 'mirrorlogd-shutdown.service', 'mirrorlog@.service']
+foreach unit : ['mirrorlogd.service', 'mirrorlogd-shutdown.service', 'mirrorlog@.service', 'mirrorlog-verify.service',
+    'mirrorlog-verify.timer']
   configure_file(
     input: unit + '.in',
     output: unit,
