@@ -11,6 +11,7 @@ from .leg_tests import disk_fails, disk_returns, leg_state_wait
 from .mirror import SECTOR_BYTES
 from .mixed import NEW, OLD, Mixed, release_dir
 from .torn import check_torn, start_torn_writes
+from .upkeep_tests import expect_refusal
 from .writer import BLOCK_BYTES
 
 EXTERNAL_SECTORS = 2048
@@ -156,6 +157,17 @@ def use_external_table(busy, nodes):
         raise checks.CheckError("the legs of the external table differ, or lack a write")
 
 
+def expect_upkeep_refused(busy, reasons):
+    spare = busy.mirror.spare_disk()
+    before = disk_read(busy, spare, 0, BLOCK_BYTES)
+    for node, reason in reasons.items():
+        expect_refusal(node, reason, "spare", "add", "data", busy.mirror.disk_device(spare), "--wipe")
+        expect_refusal(node, reason, "set", "data", "--re-add-after", "1m")
+        expect_refusal(node, reason, "verify", "data", "--older-than", "25d")
+    if disk_read(busy, spare, 0, BLOCK_BYTES) != before:
+        raise checks.CheckError("a spare that was refused has been written to")
+
+
 def finish(busy):
     busy.expect_versions(NEW, NEW, NEW)
     use_external_table(busy, busy.nodes)
@@ -172,6 +184,7 @@ def release_upgrade(lab):
     # The new tool commands an old daemon, which must start its table helper although its file was replaced.
     busy.install(second, NEW)
     busy.expect_versions(NEW, OLD, OLD)
+    expect_upkeep_refused(busy, {first: "node 2 is too old", second: "mirrorlogd is too old"})
     fail_and_replace(busy, by=second)
     busy.lose(third)
     busy.come_back(third)
