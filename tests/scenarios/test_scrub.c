@@ -126,14 +126,19 @@ static void scheduled_verify_waits_for_a_resync_of_another_node(void **state)
 	const char *text;
 
 	(void)state;
-	*data_on_disk(cluster, 1, 0) = *data_on_disk(cluster, 1, CLUSTER_REGIONS - 1) = 1;
+	*data_on_disk(cluster, 1, CLUSTER_REGIONS - 1) = 1;
 	assert_answer(cluster, 1, &pause, "");
-	assert_answer(cluster, 1, &repair, "2 of 64");
+	assert_answer(cluster, 1, &repair, "1 of 64");
 	clock_is_ahead(cluster, 2, DAY_S + 1);
 	command_begins(cluster, 2, &SCHEDULED);
 	pass_ms(cluster, 5000);
 	assert_int_equal(mirror_status(cluster, 2).verified_regions, 0);
+	copies_wait(cluster, true);
 	assert_answer(cluster, 1, &resume, "");
+	pass_ms(cluster, 1000);
+	assert_int_equal(header_on_disk(cluster, 0, 2).lock.count, 0);
+	copies_wait(cluster, false);
+	copies_end(cluster);
 	assert_int_equal(command_ends(cluster, 2, &text), 0);
 	assert_contains(text, "0 of 64");
 	cluster_free(cluster);

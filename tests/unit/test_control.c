@@ -71,6 +71,13 @@ static void every_request_survives_encoding(void **state)
 	    {.type = CONTROL_REPAIR_THROTTLE, .uuid = "LVM-1", .rate_bytes = 1},
 	    {.type = CONTROL_REPAIR_THROTTLE},
 	    {.type = CONTROL_CHECK_DISK, .name = "data", .change = {.disk = {{9}}}},
+	    {.type = CONTROL_HEAL_LEG,
+	     .name = "data",
+	     .change = {.wanted = true, .leg = 1, .state = LEG_BUILDING, .disk = {{9}}}},
+	    {.type = CONTROL_VERIFY_DUE, .name = "data", .repair = true, .age_s = UPKEEP_DELAY_MAX_S},
+	    {.type = CONTROL_VERIFY_CANCEL, .name = "data"},
+	    {.type = CONTROL_DIFFERENCES, .name = "data"},
+	    {.type = CONTROL_SET, .name = "data", .spare_after_s = 600, .re_add_after_s = SETTING_UNCHANGED},
 	};
 	bool seen[CONTROL_REQUEST_END] = {false};
 
@@ -91,6 +98,9 @@ static void every_request_survives_encoding(void **state)
 		assert_int_equal(back.change.state, requests[i].change.state);
 		assert_true(uuid_equal(&back.change.disk, &requests[i].change.disk));
 		assert_int_equal(back.rate_bytes, requests[i].rate_bytes);
+		assert_int_equal(back.age_s, requests[i].age_s);
+		assert_int_equal(back.spare_after_s, requests[i].spare_after_s);
+		assert_int_equal(back.re_add_after_s, requests[i].re_add_after_s);
 		assert_int_equal(back.node, requests[i].node);
 		assert_string_equal(back.uuid, requests[i].uuid);
 		seen[back.type] = true;

@@ -28,12 +28,20 @@ static struct label label_of(uint64_t generation)
 	return label;
 }
 
-static void assert_own_extension(const uint8_t *block)
+#define UPKEEP_BYTES 44
+
+/* A superblock also has an UPKEEP record, here with zeroes. */
+static void assert_own_extension(const uint8_t *block, bool is_superblock)
 {
 	uint8_t expected[BLOCK_BYTES - SECTOR_BYTES] = "mirrorlogd extn ";
 
 	memcpy(expected + 16, block + 504, 8);
 	bytes_put_u64(expected + 24, FEATURES_COMPATIBLE);
+	if (is_superblock) {
+		expected[40] = 4 + UPKEEP_BYTES;
+		expected[42] = EXTENSION_UPKEEP;
+		expected[44] = UPKEEP_BYTES;
+	}
 	sector_seal(expected);
 	assert_memory_equal(block + SECTOR_BYTES, expected, sizeof(expected));
 }
@@ -49,14 +57,14 @@ static void compatible_flags_and_records_are_skipped_and_not_rewritten(void **st
 	extension_sector_encode(&compatible, block);
 	assert_int_equal(label_decode_block(block, &label), LABEL_GOOD);
 	label_encode(&label, block);
-	assert_own_extension(block);
+	assert_own_extension(block, true);
 
 	area_header_encode(&header, NODE, block);
 	extension_sector_encode(&compatible, block);
 	assert_int_equal(area_header_decode(block, NODE, &found), 0);
 	assert_int_equal(found.lock.count, 2);
 	area_header_encode(&found, NODE, block);
-	assert_own_extension(block);
+	assert_own_extension(block, false);
 }
 
 static void an_unsupported_extension_makes_the_header_lock_everything(void **state)
@@ -146,6 +154,44 @@ static void an_extension_is_no_sign_of_an_overwritten_disk(void **state)
 	assert_int_equal(heartbeats.fault.kind, DISK_INTACT);
 }
 
+/* The cause of a failure must not pass to a superblock in which release 938b367 records another one. */
+static void settings_and_last_verify_outlast_a_superblock_without_them(void **state)
+{
+	static uint8_t disk[LABEL_BYTES];
+	struct label older = label_of(1), newer = label_of(66), found;
+	uint8_t *block = disk + (size_t)label_block(newer.generation) * BLOCK_BYTES;
+
+	(void)state;
+	older.upkeep = (struct upkeep){.settings = {600, 30},
+				       .verify = {VERIFY_REPAIRED, 5, 6, 7, 8},
+				       .failed_by_error = true,
+				       .recent_failures = 3,
+				       .is_spare = true};
+	label_encode(&older, disk);
+	assert_int_equal(label_decode(disk, &found), LABEL_GOOD);
+	assert_true(found.upkeep.failed_by_error && found.upkeep.is_spare);
+	assert_int_equal(upkeep_re_add_delay_s(&found.upkeep), 120);
+
+	label_encode(&newer, block);
+	assert_int_equal(label_decode(disk, &found), LABEL_GOOD);
+	assert_int_equal(found.upkeep.settings.spare_after_s, 0);
+	memset(block + SECTOR_BYTES, 0, SECTOR_BYTES);
+	assert_int_equal(label_decode(disk, &found), LABEL_GOOD);
+	assert_true(upkeep_settings_are_equal(&found.upkeep.settings, &older.upkeep.settings));
+	assert_true(verify_results_are_equal(&found.upkeep.verify, &older.upkeep.verify));
+	assert_false(found.upkeep.failed_by_error || found.upkeep.is_spare);
+}
+
+static void back_off_ends_at_a_day_or_at_a_longer_setting(void **state)
+{
+	struct upkeep upkeep = {.settings.re_add_after_s = 1, .recent_failures = UINT8_MAX};
+
+	(void)state;
+	assert_int_equal(upkeep_re_add_delay_s(&upkeep), 86400);
+	upkeep.settings.re_add_after_s = UPKEEP_DELAY_MAX_S;
+	assert_int_equal(upkeep_re_add_delay_s(&upkeep), UPKEEP_DELAY_MAX_S);
+}
+
 int main(void)
 {
 	const struct CMUnitTest tests[] = {
@@ -155,6 +201,8 @@ int main(void)
 	    cmocka_unit_test(an_invalid_name_is_not_passed_on),
 	    cmocka_unit_test(a_stale_or_damaged_extension_is_ignored),
 	    cmocka_unit_test(an_extension_is_no_sign_of_an_overwritten_disk),
+	    cmocka_unit_test(settings_and_last_verify_outlast_a_superblock_without_them),
+	    cmocka_unit_test(back_off_ends_at_a_day_or_at_a_longer_setting),
 	};
 
 	return cmocka_run_group_tests(tests, NULL, NULL);

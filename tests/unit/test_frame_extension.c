@@ -266,6 +266,31 @@ static void survivor_record_survives_round_trip(void **state)
 	expect_end(&reader);
 }
 
+static void upkeep_record_survives_round_trip(void **state)
+{
+	const struct record_upkeep sent = {.mirror = MIRROR,
+					   .claims[TASK_VERIFY] = true,
+					   .causes = {CAUSE_ERROR, CAUSE_ADMINISTRATOR},
+					   .generation = UINT64_C(0x100000041),
+					   .settings = {600, 30},
+					   .verify = {VERIFY_CANCELLED, 5, 6, 7, 8}};
+
+	(void)state;
+	frame_put(&frame, &(struct record){.type = RECORD_UPKEEP, .upkeep = sent});
+	/* Type 6, optional, 70 bytes. */
+	assert_memory_equal(frame.bytes + FRAME_HEADER_BYTES, "\x03mirrorlogd\x06\0\0\0\x46\0", GONE_BYTES);
+	struct frame_reader reader = open_frame();
+	struct record_upkeep received = expect_record(&reader, RECORD_UPKEEP).upkeep;
+
+	assert_true(uuid_equal(&received.mirror, &sent.mirror));
+	assert_true(received.claims[TASK_VERIFY] && !received.claims[TASK_HEAL] && !received.cancels_verify);
+	assert_memory_equal(received.causes, sent.causes, sizeof(sent.causes));
+	assert_int_equal(received.generation, sent.generation);
+	assert_true(upkeep_settings_are_equal(&received.settings, &sent.settings));
+	assert_true(verify_results_are_equal(&received.verify, &sent.verify));
+	expect_end(&reader);
+}
+
 /* Release 938b367 reads the frame as GONE records. One with the UUID would tell it that the mirror was deactivated. */
 static void uuid_in_payload_yields_no_gone_record_for_it(void **state)
 {
@@ -302,6 +327,7 @@ int main(void)
 	    TEST(heartbeat_record_survives_round_trip),
 	    TEST(visibility_record_survives_round_trip),
 	    TEST(survivor_record_survives_round_trip),
+	    TEST(upkeep_record_survives_round_trip),
 	    TEST(uuid_in_payload_yields_no_gone_record_for_it),
 	};
 

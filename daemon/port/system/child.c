@@ -35,7 +35,7 @@ struct child {
 /* A file in memory. Returns a descriptor or a negative errno. */
 static int memory_file(const char *text)
 {
-	int fd = memfd_create("child", MFD_CLOEXEC);
+	int fd = memfd_create("helper", MFD_CLOEXEC);
 
 	if (fd < 0)
 		return -errno;
