@@ -117,7 +117,7 @@ static bool lies_on_map_without_path(const char *device)
 	char text[32];
 
 	device_attribute(device, "dm/uuid", text, sizeof(text));
-	if (strncmp(text, "mpath-", strlen("mpath-")) != 0)
+	if (!multipath_is_map_uuid(text))
 		return any_device(device, "slaves", lies_on_map_without_path);
 	device_attribute(device, "dev", text, sizeof(text));
 	return sscanf(text, "%u:%u", &major, &minor) == 2 && multipath_map_has_no_path(makedev(major, minor));

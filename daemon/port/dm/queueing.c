@@ -9,10 +9,10 @@
 
 #include "daemon/port/dm/helper.h"
 #include "daemon/port/system/log.h"
+#include "daemon/port/system/multipath_map.h"
 #include "daemon/port/system/sysfs.h"
 
-#define MULTIPATH_UUID_PREFIX "mpath-"
-#define MAP_NAME_BYTES	      128
+#define MAP_NAME_BYTES 128
 
 struct map_job {
 	LIST_ENTRY(map_job) entry;
@@ -50,13 +50,12 @@ static void job_answered(void *context, const char *answer)
 	free(job);
 }
 
-/* A partition or a logical volume on a map has another prefix, and shares the map with other users. */
+/* A partition or a logical volume on a map shares it with other users. */
 static bool read_map_name(dev_t device, char ret_name[MAP_NAME_BYTES])
 {
-	char uuid[sizeof(MULTIPATH_UUID_PREFIX)];
+	char uuid[MAP_NAME_BYTES];
 
-	return sysfs_read(device, "dm/uuid", uuid, sizeof(uuid)) &&
-	       strcmp(uuid, MULTIPATH_UUID_PREFIX) == 0 &&
+	return sysfs_read(device, "dm/uuid", uuid, sizeof(uuid)) && multipath_is_map_uuid(uuid) &&
 	       sysfs_read(device, "dm/name", ret_name, MAP_NAME_BYTES);
 }
 

@@ -17,6 +17,11 @@ struct status_request {
 	char status[STATUS_BYTES];
 };
 
+bool multipath_is_map_uuid(const char *uuid)
+{
+	return strncmp(uuid, "mpath-", strlen("mpath-")) == 0;
+}
+
 /* Each path is "MAJOR:MINOR A" or "MAJOR:MINOR F". */
 bool multipath_status_has_no_path(const char *status)
 {

@@ -6,6 +6,9 @@
 #include <stdbool.h>
 #include <sys/types.h>
 
+/* True for the device-mapper UUID of a multipath map. A partition or a logical volume on a map has another prefix. */
+bool multipath_is_map_uuid(const char *uuid);
+
 /* True if the device is a multipath map on which all paths have failed. Causes no I/O on the disk. */
 bool multipath_map_has_no_path(dev_t device);
 
