@@ -45,6 +45,7 @@
 #define CONTROL_UNKNOWN_COMMAND "unknown command"
 
 #define CONTROL_SKIPPED	   "skipped: "
+#define CONTROL_CANCELLED  "the verify was cancelled"
 #define CONTROL_RANGES_MAX 10000
 
 enum control_request_type {

@@ -65,6 +65,12 @@ bool verify_results_are_equal(const struct verify_result *a, const struct verify
 	       a->mismatched_regions == b->mismatched_regions;
 }
 
+bool upkeep_heals(const struct upkeep *upkeep)
+{
+	return upkeep->failed_by_error &&
+	       (upkeep->settings.spare_after_s != 0 || upkeep->settings.re_add_after_s != 0);
+}
+
 uint32_t upkeep_re_add_delay_s(const struct upkeep *upkeep)
 {
 	uint32_t delay_s = upkeep->settings.re_add_after_s;

@@ -55,6 +55,9 @@ void read_upkeep(struct bytes_reader *reader, struct upkeep *ret_upkeep);
 bool upkeep_settings_are_equal(const struct upkeep_settings *a, const struct upkeep_settings *b);
 bool verify_results_are_equal(const struct verify_result *a, const struct verify_result *b);
 
+/* A leg that is out gets a disk again without an administrator. */
+bool upkeep_heals(const struct upkeep *upkeep);
+
 /* For how long all nodes must reach the disk before an automatic re-add. It doubles with each recent failure. 0: off. */
 uint32_t upkeep_re_add_delay_s(const struct upkeep *upkeep);
 

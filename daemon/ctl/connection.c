@@ -249,15 +249,20 @@ struct answer daemon_ask(const char *run_dir, const struct control_request *requ
 	return answer;
 }
 
+void answer_complain(const struct answer *answer)
+{
+	if (answer->status == STATUS_FAILED && strcmp(answer->error, CONTROL_UNKNOWN_COMMAND) == 0)
+		(void)complain("the running mirrorlogd is too old for this command. Next: restart it");
+	else if (answer->status != STATUS_GOOD)
+		(void)complain("%s", answer->error);
+}
+
 struct json_object *daemon_ask_or_complain(const char *run_dir, const struct control_request *request,
 					   enum exit_status *ret_status)
 {
 	struct answer answer = daemon_ask(run_dir, request);
 
-	if (answer.status == STATUS_FAILED && strcmp(answer.error, CONTROL_UNKNOWN_COMMAND) == 0)
-		(void)complain("the running mirrorlogd is too old for this command. Next: restart it");
-	else if (answer.status != STATUS_GOOD)
-		(void)complain("%s", answer.error);
+	answer_complain(&answer);
 	*ret_status = answer.status;
 	return answer.object;
 }

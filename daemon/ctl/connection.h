@@ -20,7 +20,10 @@ struct answer {
  */
 struct answer daemon_ask(const char *run_dir, const struct control_request *request);
 
-/* The same, and complain about what goes wrong. Returns the object, or NULL with `*ret_status` set. */
+/* Complains unless the status is STATUS_GOOD. */
+void answer_complain(const struct answer *answer);
+
+/* As daemon_ask(), and complain about what goes wrong. Returns the object, or NULL with `*ret_status` set. */
 struct json_object *daemon_ask_or_complain(const char *run_dir, const struct control_request *request,
 					   enum exit_status *ret_status);
 

@@ -306,6 +306,21 @@ bool metadata_disk_is_no_spare(const struct found_disks *found, const char *path
 	return true;
 }
 
+bool metadata_is_unchanged(const struct disk *disk, const struct labelled_disk *found)
+{
+	uint8_t *bytes = disk_buffer(LABEL_BYTES);
+	bool is_read = disk_read(disk, bytes, (size_t)LABEL_BYTES, 0), is_unchanged;
+	struct label label;
+
+	is_unchanged = is_read && label_decode(bytes, &label) == LABEL_GOOD &&
+		       label.generation == found->label.generation &&
+		       uuid_equal(&label.legs[label.self].disk, leg_uuid(found));
+	free(bytes);
+	if (is_read && !is_unchanged)
+		(void)complain("%s was changed while this command ran. Next: mirrorlogctl scan", disk->path);
+	return is_unchanged;
+}
+
 /* --- writing --- */
 
 /* The block may hold a superblock of node 32. */

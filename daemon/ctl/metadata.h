@@ -77,6 +77,9 @@ bool metadata_disk_is_free(const struct found_disks *found, const char *path);
 /* False, with a complaint, when the disk is a spare: a daemon may take it at any moment. */
 bool metadata_disk_is_no_spare(const struct found_disks *found, const char *path);
 
+/* False, with a complaint, when the open disk no longer has the superblock that the search has found. That can be 10 s old. */
+bool metadata_is_unchanged(const struct disk *disk, const struct labelled_disk *found);
+
 /* --- writing --- */
 
 /* Also writes the member signature, if disk->has_signature is set. */

@@ -81,6 +81,7 @@ bool new_disk_prepare(const struct arguments *arguments, const struct found_disk
 	bool prepared = disk_look(&disk, path, arguments->disks_dir != NULL) &&
 			is_another_disk(arguments, found, &disk, good) &&
 			(retry || metadata_disk_is_no_spare(found, path)) && disk_claim(&disk) &&
+			(!retry || metadata_is_unchanged(&disk, before)) &&
 			disk_may_go(&disk, arguments->wipe || (retry && !disk.reused)) &&
 			metadata_disk_is_free(found, disk.path) && is_large_enough(&disk, &good->label) &&
 			is_like_the_good_one(&disk, good, good->label.name) && disk_wipe(&disk);
@@ -88,7 +89,7 @@ bool new_disk_prepare(const struct arguments *arguments, const struct found_disk
 	/* mirrorlogctl of release 938b367 takes the signature for foreign data, so its mirrors stay without one. */
 	disk.has_signature = good->has_signature;
 	label.upkeep.is_spare = as_spare || (retry && is_spare(before));
-	/* The old superblock of an unused disk is overwritten in place, so that a power cut leaves a spare a spare. */
+	/* The old superblock of an unused disk is overwritten in place, so that a spare has one at all times. */
 	prepared = prepared && (retry || metadata_clear_label(&disk)) &&
 		   metadata_clear_areas(&disk, &label) && metadata_reset_label(&disk, &label, NULL);
 	disk_close(&disk);

@@ -84,7 +84,8 @@ static bool disk_renew(const struct arguments *arguments, const struct labelled_
 	struct label label = leg_joining_label(mirror, labelled->label.generation, labelled->label.self,
 					       leg_uuid(labelled));
 	struct disk disk;
-	bool good = disk_look(&disk, labelled->path, arguments->disks_dir != NULL) && disk_claim(&disk);
+	bool good = disk_look(&disk, labelled->path, arguments->disks_dir != NULL) && disk_claim(&disk) &&
+		    metadata_is_unchanged(&disk, labelled);
 
 	if (good && disk.reused) {
 		(void)complain("%s holds %s: it was used for something else after it left the mirror",

@@ -58,6 +58,21 @@ static enum exit_status add_to(const struct arguments *arguments, const struct f
 
 /* --- use --- */
 
+/* No daemon opens a joining disk while it sees a split brain, so the leg change would only stall writes. */
+static bool has_split_brain(const struct found_disks *found, const struct labelled_disk *good)
+{
+	for (const struct labelled_disk *disk = found->items; disk < found->items + found->count; disk++)
+		if (is_leg(disk) && uuid_equal(&disk->label.mirror, &good->label.mirror) &&
+		    labels_contradict(&disk->label, &good->label)) {
+			(void)complain(
+			    "split brain: %s was modified without the other disk. If its data is not "
+			    "needed: mirrorlogctl replace %s %u %s --wipe",
+			    disk->path, good->label.name, disk->label.self, disk->path);
+			return true;
+		}
+	return false;
+}
+
 /* The nodes look for the spare as it is, so one that some node does not see stays untouched. */
 static enum exit_status use_for(const struct arguments *arguments, const struct found_disks *found,
 				const struct leg legs[LEGS], struct json_object *mirror)
@@ -72,7 +87,7 @@ static enum exit_status use_for(const struct arguments *arguments, const struct 
 		    "%s has no leg that is out. To exchange a disk: mirrorlogctl replace %s OLD SPARE", name,
 		    name);
 	good = leg_source_for(name, legs, leg);
-	if (good == NULL)
+	if (good == NULL || has_split_brain(found, good))
 		return STATUS_FAILED;
 	for (const struct labelled_disk *disk = found->items; disk < found->items + found->count; disk++) {
 		if (!is_spare(disk) || !new_disk_is_unused(disk, &good->label))
@@ -131,7 +146,8 @@ static enum exit_status remove_spare(const struct arguments *arguments, const st
 		return refuse_external(arguments)
 			   ? STATUS_FAILED
 			   : complain("%s is not a spare of %s. Next: mirrorlogctl spare list", path, name);
-	good = disk_look(&disk, path, arguments->disks_dir != NULL) && disk_claim(&disk);
+	good = disk_look(&disk, path, arguments->disks_dir != NULL) && disk_claim(&disk) &&
+	       metadata_is_unchanged(&disk, metadata_disk(found, path));
 	if (good && disk.reused) {
 		(void)complain("%s is left as it is: it holds %s", path, disk.content);
 		good = false;

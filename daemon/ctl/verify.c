@@ -11,16 +11,17 @@
 #include "daemon/ctl/members.h"
 #include "daemon/port/control/json_add.h"
 
-/* Returns the daemon's answer, or NULL after a complaint. */
-static struct json_object *ask(const struct arguments *arguments, enum control_request_type type,
-			       const char *name, enum exit_status *ret_status)
+static struct answer ask(const struct arguments *arguments, enum control_request_type type, const char *name)
 {
 	struct control_request request = {.type = type,
 					  .repair = arguments->repair,
 					  .age_s = arguments->age_s};
+	struct answer answer;
 
 	(void)snprintf(request.name, sizeof(request.name), "%s", name);
-	return daemon_ask_or_complain(arguments->run_dir, &request, ret_status);
+	answer = daemon_ask(arguments->run_dir, &request);
+	answer_complain(&answer);
+	return answer;
 }
 
 /* --- the report --- */
@@ -29,10 +30,9 @@ static enum exit_status add_ranges(const struct arguments *arguments, const char
 				   struct json_object *report)
 {
 	struct json_object *ranges = array_add(report, "ranges");
-	enum exit_status status;
-	struct json_object *answer = ask(arguments, CONTROL_DIFFERENCES, name, &status);
+	struct answer answer = ask(arguments, CONTROL_DIFFERENCES, name);
 
-	for (const char *line = member_text(answer, "text"); strchr(line, '\n') != NULL;
+	for (const char *line = member_text(answer.object, "text"); strchr(line, '\n') != NULL;
 	     line = strchr(line, '\n') + 1) {
 		struct json_object *range = json_object_new_object();
 		char *length;
@@ -42,8 +42,8 @@ static enum exit_status add_ranges(const struct arguments *arguments, const char
 		json_object_array_add(ranges, range);
 	}
 	flag_add(report, "truncated", array_count(ranges) == CONTROL_RANGES_MAX);
-	json_object_put(answer);
-	return status;
+	json_object_put(answer.object);
+	return answer.status;
 }
 
 /* The daemon forgets the details when it restarts, and when another verify begins. */
@@ -103,27 +103,27 @@ static enum exit_status report_on(const struct arguments *arguments, const char 
 
 /* --- the command --- */
 
-static enum exit_status verify_one(const struct arguments *arguments, const char *name)
+static enum exit_status verify_one(const struct arguments *arguments, const char *name, bool *ret_cancelled)
 {
 	enum control_request_type type = arguments->age_s != 0 ? CONTROL_VERIFY_DUE : CONTROL_VERIFY;
-	enum exit_status status;
-	struct json_object *answer = ask(arguments, arguments->cancel ? CONTROL_VERIFY_CANCEL : type, name,
-					 &status);
+	struct answer answer = ask(arguments, arguments->cancel ? CONTROL_VERIFY_CANCEL : type, name);
 
-	if (status == STATUS_GOOD)
-		status = report_on(arguments, name, member_text(answer, "text"));
-	json_object_put(answer);
-	return status;
+	*ret_cancelled = answer.status == STATUS_FAILED && strcmp(answer.error, CONTROL_CANCELLED) == 0;
+	if (answer.status == STATUS_GOOD)
+		answer.status = report_on(arguments, name, member_text(answer.object, "text"));
+	json_object_put(answer.object);
+	return answer.status;
 }
 
 /* One after the other, so that the disks of an array are not all read at once. An error takes precedence over a mismatch. */
 static enum exit_status verify_all(const struct arguments *arguments, struct json_object *mirrors)
 {
 	enum exit_status worst = STATUS_GOOD;
+	bool cancelled = false;
 
-	for (size_t i = 0; i < array_count(mirrors); i++) {
+	for (size_t i = 0; i < array_count(mirrors) && !cancelled; i++) {
 		const char *name = member_text(json_object_array_get_idx(mirrors, i), "name");
-		enum exit_status status = verify_one(arguments, name);
+		enum exit_status status = verify_one(arguments, name, &cancelled);
 
 		if (status != STATUS_GOOD && status != STATUS_MISMATCH)
 			worst = complain("%s was not %s", name, arguments->cancel ? "changed" : "verified");
@@ -142,7 +142,7 @@ enum exit_status command_verify(const struct arguments *arguments)
 				  arguments->fail_on_mismatch || arguments->age_s != 0))
 		return complain_usage("--cancel takes no other option than --all");
 	if (!arguments->all) {
-		status = verify_one(arguments, arguments->words[0]);
+		status = verify_one(arguments, arguments->words[0], &(bool){false});
 		if (status != STATUS_FAILED)
 			return status;
 	}

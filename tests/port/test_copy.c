@@ -86,11 +86,13 @@ static void resync(uint64_t offset_bytes, size_t size_bytes, bool write_zeroes)
 			    .write_zeroes = write_zeroes,
 			    .offset_bytes = offset_bytes,
 			    .size_bytes = size_bytes};
+	size_t written_bytes = target.written_bytes;
 
 	run(&copy);
 	assert_int_equal(copy.errors[COPY_SOURCE], 0);
 	assert_int_equal(copy.errors[COPY_TARGET], 0);
 	assert_int_equal(copy.different_bytes, 0);
+	assert_int_equal(copy.skipped_bytes, size_bytes - (target.written_bytes - written_bytes));
 	assert_memory_equal(disks[COPY_SOURCE] + offset_bytes, disks[COPY_TARGET] + offset_bytes, size_bytes);
 }
 

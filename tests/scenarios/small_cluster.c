@@ -338,6 +338,8 @@ static void do_copy(struct small_cluster *cluster, node_id_t node, const struct 
 		event->io.unreadable_bytes = bad_block(cluster, effect->disks[0]);
 	} else if (cluster->shape.regions <= DATA_REGIONS_MAX)
 		event->io.different_bytes = data_copy(cluster, effect);
+	if (cluster->shape.is_sparse && effect->copy.kind == COPY_ALL)
+		event->io.skipped_bytes = effect->copy.size_bytes;
 	if (cluster->copies_wait)
 		answer_later(cluster, &cluster->copies);
 }

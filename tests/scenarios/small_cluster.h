@@ -32,6 +32,7 @@ struct cluster_shape {
 	unsigned nodes, mirrors;
 	uint64_t regions;
 	bool clean;
+	bool is_sparse;				    /* a resync finds only zeroes */
 	bool alone;				    /* --cluster=none */
 	uint32_t linger_regions;		    /* 0: the core decides */
 	uint32_t widening_misses;		    /* 0: the core decides */

@@ -200,6 +200,31 @@ static void deactivation_stops_an_attempt(void **state)
 	cluster_free(cluster);
 }
 
+static void unused_spare_that_is_seen_twice_does_not_prevent_the_activation(void **state)
+{
+	struct small_cluster *cluster = cluster_new(true);
+	struct label spare = label_on_disk(cluster, 0);
+
+	(void)state;
+	spare.self = 1;
+	spare.legs[1].state = LEG_BUILDING;
+	spare.legs[1].disk.bytes[5] ^= 0x55;
+	spare.upkeep.is_spare = true;
+	for (unsigned leg = 0; leg < LEGS; leg++) {
+		uint8_t *metadata = metadata_on_disk(cluster, leg), block[BLOCK_BYTES];
+		size_t offset = (size_t)label_block(spare.generation) * BLOCK_BYTES;
+
+		memcpy(block, metadata + offset, BLOCK_BYTES);
+		label_encode(&spare, metadata + offset);
+		snapshot_take(cluster, leg);
+		snapshot_appears(cluster, leg);
+		memcpy(metadata + offset, block, BLOCK_BYTES);
+	}
+	activate(cluster, 1);
+	assert_both_legs_in_sync(cluster);
+	cluster_free(cluster);
+}
+
 static void older_daemon_prevents_settings_and_healing(void **state)
 {
 	const struct command set = set_command(5, 5);
@@ -230,6 +255,7 @@ int main(void)
 	    cmocka_unit_test(next_leader_waits_until_the_healing_node_is_fenced),
 	    cmocka_unit_test(new_leader_honours_the_claim_of_the_previous_one),
 	    cmocka_unit_test(deactivation_stops_an_attempt),
+	    cmocka_unit_test(unused_spare_that_is_seen_twice_does_not_prevent_the_activation),
 	    cmocka_unit_test(older_daemon_prevents_settings_and_healing),
 	};
 

@@ -30,6 +30,21 @@ static void windows_are_large_while_nobody_begins_to_write(void **state)
 	cluster_free(cluster);
 }
 
+/* Data may follow, and takes much longer. */
+static void windows_do_not_grow_over_zeroes(void **state)
+{
+	const struct cluster_shape shape = {.nodes = 1, .mirrors = 1, .regions = 4096, .is_sparse = true};
+	struct small_cluster *cluster = cluster_new_of(&shape);
+	uint32_t usual;
+
+	(void)state;
+	copies_wait(cluster, true);
+	activate(cluster, 1);
+	usual = header_on_disk(cluster, 0, 1).lock.count;
+	assert_int_equal(window_after_copies(cluster, 5), usual);
+	cluster_free(cluster);
+}
+
 /* A limit keeps windows small. They grow from that size when it ends. */
 static void windows_do_not_grow_unseen(void **state)
 {
@@ -331,6 +346,7 @@ int main(void)
 {
 	const struct CMUnitTest tests[] = {
 	    cmocka_unit_test(windows_are_large_while_nobody_begins_to_write),
+	    cmocka_unit_test(windows_do_not_grow_over_zeroes),
 	    cmocka_unit_test(windows_do_not_grow_unseen),
 	    cmocka_unit_test(a_bad_sector_keeps_few_regions_from_being_copied),
 	    cmocka_unit_test(only_the_unreadable_region_waits_and_only_until_it_is_written),

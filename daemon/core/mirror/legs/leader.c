@@ -147,6 +147,8 @@ static bool abort_proposal(struct leader *leader, node_id_t missing)
 		log_mirror(leader->context, LOG_DEBUG,
 			   "node %u has not yet acknowledged the leg change: leg %u %s", missing,
 			   next.note.leg, leg_change_name(next.note.state));
+	if (next.note.state == LEG_OUT)
+		next.upkeep.failed_by_error = false;
 	next.note.wanted = false;
 	return write_superblock(leader, LEADER_ABORTING, &next);
 }

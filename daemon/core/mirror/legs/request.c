@@ -55,6 +55,12 @@ static const char *refusal(const struct context *context, const struct leg_chang
 		return "without quorum no leg can be changed";
 	if (context->label.note.wanted || change_request(context)->wanted)
 		return effect_text(effects, "another leg change of %s is in progress", context->name);
+	if (change->state == LEG_OUT && state == LEG_OUT && upkeep_heals(&context->label.upkeep))
+		return effect_text(
+		    effects,
+		    "that leg is out already, and will be healed. To keep it out: mirrorlogctl set %s "
+		    "--re-add-after off --spare-after off",
+		    context->name);
 	if (change->state == LEG_OUT && state == LEG_OUT)
 		return effect_text(effects, "that leg of %s is out already", context->name);
 	if (change->state == LEG_BUILDING && state != LEG_OUT)

@@ -38,6 +38,29 @@ static bool is_device_of(const struct labelled *disk, const struct leg_disk *leg
 	return disk->disk->major == leg->major && disk->disk->minor == leg->minor;
 }
 
+/* --- spares --- */
+
+static bool names(const struct label *label, const struct uuid *disk)
+{
+	return !label->upkeep.is_spare &&
+	       (uuid_equal(&label->legs[0].disk, disk) || uuid_equal(&label->legs[1].disk, disk) ||
+		(label->note.wanted && uuid_equal(&label->note.disk, disk)));
+}
+
+/* Such a disk must not count, for example as a duplicate that prevents the activation. */
+static bool is_unused_spare(const struct context *context, const struct labelled *disk,
+			    const struct found_disk *found, size_t found_count)
+{
+	struct label label;
+
+	if (!disk->label.upkeep.is_spare || names(&context->label, disk_id(disk)))
+		return false;
+	for (size_t i = 0; i < found_count; i++)
+		if (label_decode(found[i].label, &label) == LABEL_GOOD && names(&label, disk_id(disk)))
+			return false;
+	return true;
+}
+
 /* --- copies --- */
 
 static bool is_in_use(const struct context *context, const struct labelled *disk)
@@ -77,7 +100,8 @@ unsigned screening_decode(const struct context *context, const struct found_disk
 
 	for (size_t i = 0; i < found_count && count < FOUND_MAX; i++) {
 		all[count].disk = &found[i];
-		count += label_decode(found[i].label, &all[count].label) == LABEL_GOOD;
+		count += label_decode(found[i].label, &all[count].label) == LABEL_GOOD &&
+			 !is_unused_spare(context, &all[count], found, found_count);
 	}
 	for (unsigned i = 0; i < count; i++) {
 		const struct labelled *original = original_in_use(context, &all[i], all, count);

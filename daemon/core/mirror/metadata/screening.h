@@ -17,7 +17,7 @@ struct screening *screening_new(void);
 void screening_free(struct screening *screening);
 
 /*
- * Decode the superblocks, leave out copies of a disk that is in use, and give a disk that was rejected before its fault.
+ * Decode the superblocks, leave out unused spares and copies of a disk in use, and give a disk that was rejected before its fault.
  * Returns how many remain.
  */
 unsigned screening_decode(const struct context *context, const struct found_disk *found, size_t found_count,

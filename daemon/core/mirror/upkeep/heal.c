@@ -94,10 +94,10 @@ static bool may_heal(const struct heal *heal)
 {
 	const struct context *context = heal->context;
 
-	return heal->outage.begun_ns != 0 && claim_refusal(context) == NULL &&
-	       nodes_leader(context) == context->node && nodes_unreachable(context, 1) == NODE_NONE &&
-	       !context_label_is_old(context) && !context->label.note.wanted &&
-	       !change_request(context)->wanted && disks_all_work(context);
+	return heal->outage.begun_ns != 0 && upkeep_heals(&context->label.upkeep) &&
+	       claim_refusal(context) == NULL && nodes_leader(context) == context->node &&
+	       nodes_unreachable(context, 1) == NODE_NONE && !context_label_is_old(context) &&
+	       !context->label.note.wanted && !change_request(context)->wanted && disks_all_work(context);
 }
 
 /* --- when --- */

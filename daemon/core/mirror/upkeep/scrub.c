@@ -131,7 +131,7 @@ static bool await_record(struct scrub *scrub)
 	    !context_is_due(context, scrub->deadline_ns))
 		return false;
 	if (scrub->last.outcome == VERIFY_CANCELLED)
-		return end(scrub, -ECANCELED, "the verify was cancelled");
+		return end(scrub, -ECANCELED, CONTROL_CANCELLED);
 	if (scrub->last.outcome == VERIFY_INTERRUPTED)
 		return end(scrub, -ECANCELED, "a leg is not good any more");
 	return end(scrub, 0,
