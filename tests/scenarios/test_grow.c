@@ -62,6 +62,32 @@ static void a_mirror_grows_to_a_given_size_that_fits(void **state)
 }
 
 /* Leg 0 fails just when the label shall say that the mirror has grown. */
+/* The leader dies before the others have heard of the new size. Its slot alone has the new regions. */
+static void a_slot_is_recovered_with_the_regions_that_its_node_has_added(void **state)
+{
+	const struct command pause = {.type = COMMAND_COPY_PAUSE};
+	const struct command grow = {.type = COMMAND_GROW, .name = MIRROR};
+	struct small_cluster *cluster = cluster_new(true);
+
+	(void)state;
+	activate(cluster, 1);
+	activate(cluster, 2);
+	assert_int_equal(command(cluster, 1, &pause, NULL), 0);
+	disks_grow(cluster);
+	writes_wait_from_superblock(cluster, 1);
+	command_begins(cluster, 1, &grow);
+	pass_ms(cluster, 100);
+	assert_true(label_on_disk(cluster, 0).size_bytes > CLUSTER_REGIONS * REGION_BYTES);
+	labels_wait(cluster, 2);
+	node_kill_daemon(cluster, 1);
+	node_is_dead(cluster, 1);
+	pass_ms(cluster, 500);
+	labels_come(cluster);
+	pass_ms(cluster, 5000);
+	assert_true(dirty_on_disk(cluster, 0, 2, CLUSTER_REGIONS));
+	cluster_free(cluster);
+}
+
 static void a_disk_that_fails_while_the_mirror_grows_goes_out(void **state)
 {
 	const struct command grow = {.type = COMMAND_GROW, .name = MIRROR};
@@ -87,6 +113,7 @@ int main(void)
 	const struct CMUnitTest tests[] = {
 	    cmocka_unit_test(a_mirror_grows_with_its_disks_while_it_is_used),
 	    cmocka_unit_test(a_mirror_grows_to_a_given_size_that_fits),
+	    cmocka_unit_test(a_slot_is_recovered_with_the_regions_that_its_node_has_added),
 	    cmocka_unit_test(a_disk_that_fails_while_the_mirror_grows_goes_out),
 	};
 

@@ -167,7 +167,7 @@ static bool has_pending_write(const struct sim *sim, const struct sim_disk *disk
 
 /* `mirrorlogctl replace`: the disk gets a label of this leg before the daemons hear of it. */
 static const struct sim_disk *prepare_replacement(struct sim *sim, unsigned node, unsigned mirror,
-						  unsigned leg)
+						  unsigned leg, bool is_spare)
 {
 	struct sim_disk *disks = &sim->disks[1 + mirror * 3], *spare = NULL;
 	struct label label = *truth_label(sim, mirror);
@@ -180,6 +180,7 @@ static const struct sim_disk *prepare_replacement(struct sim *sim, unsigned node
 		return NULL;
 	sim->mirrors[mirror].reused |= label_decode(spare->metadata, &(struct label){0}) == LABEL_GOOD;
 	disk_blank(sim, spare);
+	label.upkeep = (struct upkeep){.is_spare = is_spare};
 	label_renew(spare, &label, 1, leg);
 	sim_trace(sim, 0, "disk %u is to replace leg %u of %s", spare->number, leg,
 		  sim->mirrors[mirror].name);
@@ -198,7 +199,7 @@ uint64_t admin_heal(struct sim *sim, unsigned node, unsigned mirror, unsigned le
 	if (!truth_label(sim, mirror)->upkeep.failed_by_error)
 		return 0;
 	if (method == HEAL_SPARE)
-		disk = prepare_replacement(sim, node, mirror, leg);
+		disk = prepare_replacement(sim, node, mirror, leg, true);
 	else if (may_return(sim, mirror, leg) && prepare_returning(sim, mirror, leg))
 		disk = truth_disk(sim, mirror, leg);
 	if (!disk)
@@ -214,7 +215,7 @@ uint64_t admin_heal(struct sim *sim, unsigned node, unsigned mirror, unsigned le
 
 void admin_replace(struct sim *sim, unsigned node, unsigned mirror, unsigned leg)
 {
-	const struct sim_disk *spare = prepare_replacement(sim, node, mirror, leg);
+	const struct sim_disk *spare = prepare_replacement(sim, node, mirror, leg, false);
 
 	if (!spare)
 		return;
@@ -300,6 +301,17 @@ static void enable_healing(struct sim *sim, unsigned number, unsigned mirror)
 		      (struct command){.type = COMMAND_SET,
 				       .spare_after_s = (int32_t)sim_between(sim, 1, 20),
 				       .re_add_after_s = (int32_t)sim_below(sim, 4)});
+}
+
+static void grow(struct sim *sim, unsigned number, unsigned mirror, const struct status_mirror *known)
+{
+	uint64_t room = sim->mirrors[mirror].regions;
+
+	if (known->regions < room && (sim->settling || sim_chance(sim, 20)))
+		admin_command(sim, number, mirror,
+			      (struct command){.type = COMMAND_GROW,
+					       .size_bytes = sim_between(sim, known->regions + 1, room) *
+							     known->region_bytes});
 }
 
 /* What happens in the life of a mirror without anything being wrong. */
@@ -394,6 +406,7 @@ void admin_event(struct sim *sim, unsigned number)
 			enable_healing(sim, number, mirror);
 		} else if (known->active) {
 			mend_leg(sim, number, mirror);
+			grow(sim, number, mirror, known);
 			live(sim, number, mirror);
 		}
 	}

@@ -262,6 +262,8 @@ static void check_mirror(struct sim *sim, unsigned number)
 
 	lost_update(sim, &truth, number);
 	for (unsigned watched = 0; watched < truth.mirror->watched_count; watched++) {
+		if (truth.mirror->watched[watched] >= label_regions(truth.label))
+			break;
 		for (unsigned leg = 0; leg < LEGS; leg++)
 			if (truth.label->legs[leg].state == LEG_GOOD && truth.disks[leg] &&
 			    (!source_only || leg == truth.label->source))
@@ -405,6 +407,8 @@ static const char *mirror_trouble(const struct truth *truth)
 	if (truth->label->note.wanted || truth->label->legs[0].state != LEG_GOOD ||
 	    truth->label->legs[1].state != LEG_GOOD)
 		return "has a leg that is not good";
+	if (label_regions(truth->label) < truth->mirror->regions)
+		return "has not grown to its full size";
 	if (!truth->disks[0] || !truth->disks[1])
 		return "still uses a wrong disk";
 	for (unsigned leg = 0; leg < LEGS; leg++)

@@ -60,7 +60,7 @@ static void write_first_area(struct sim *sim, struct sim_disk *disk, const struc
 	struct region_set all = REGION_SET_EMPTY;
 
 	(void)sim;
-	region_set_add_range(&all, 0, mirror->regions);
+	region_set_add_range(&all, 0, label_regions(&mirror->label));
 	area_header_encode(&header, 1, disk->metadata + label_header_offset(1));
 	for (uint64_t i = 0; i * REGIONS_IN_BLOCK < mirror->regions; i++)
 		area_bits_encode(&all, i,
@@ -107,6 +107,8 @@ static void lay_out(struct sim *sim, struct sim_mirror *mirror, unsigned number)
 	    label_resize(label, label->data_offset_bytes + data_bytes) ||
 	    label_regions(label) != mirror->regions)
 		sim_fail(sim, 0, "no room for %llu regions", (unsigned long long)mirror->regions);
+	if (sim->options.reserve)
+		label->size_bytes = mirror->regions / 2 * REGION_BYTES;
 	choose_watched(sim, mirror);
 }
 
@@ -152,6 +154,12 @@ static void mirror_create(struct sim *sim, unsigned number)
 								     .seen = value,
 								     .flushed = value,
 								     .last = value};
+		/* Behind the end of the mirror the disks differ, and either content may be read once it has grown. */
+		if (watched < mirror->watched_count &&
+		    mirror->watched[watched] >= label_regions(&mirror->label)) {
+			disks[1].blocks[watched][block] = (struct block){0};
+			mirror->expected[watched][block] = (struct expected){.last = value};
+		}
 	}
 }
 
@@ -883,7 +891,9 @@ void disk_find_event(struct sim *sim, struct sim_event *event)
 					       .major = 8,
 					       .minor = disk->number,
 					       .in_mirror = is_mapped(&sim->nodes[event->node], disk),
-					       .size_bytes = label.data_offset_bytes + label.size_bytes,
+					       .size_bytes = label.data_offset_bytes +
+							     sim->mirrors[disk->mirror].regions *
+								 REGION_BYTES,
 					       .path = "/dev/disk",
 					       .label = memcpy(labels, disk->metadata, LABEL_BYTES)};
 		labels += LABEL_BYTES;

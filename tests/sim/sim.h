@@ -180,7 +180,7 @@ struct expected {
 struct sim_mirror {
 	char name[MIRROR_NAME_BYTES];
 	struct label label; /* as it was created */
-	uint64_t regions;
+	uint64_t regions;   /* that its disks have room for */
 	unsigned watched_count;
 	region_t watched[SIM_WATCHED]; /* ascending */
 	struct expected expected[SIM_WATCHED][SIM_BLOCKS];
@@ -401,6 +401,7 @@ struct sim_options {
 	bool trace;
 	bool small;			    /* one mirror of two regions */
 	bool one_leg;			    /* mirrors are created with a missing leg */
+	bool reserve;			    /* mirrors are created on half of their disks */
 	uint64_t limit;			    /* give up after so many events, 0: never */
 	const struct script *script;	    /* NULL: a random run */
 	const struct lasting_kind *lasting; /* NULL: none */
@@ -532,6 +533,7 @@ void tables_remember(struct sim *sim, unsigned node, const struct effect *effect
 void tables_hand_over(struct sim *sim, unsigned node); /* the daemon is about to end in order */
 void tables_daemon_dies(struct sim *sim, unsigned node);
 void tables_node_dies(struct sim *sim, unsigned node);
+bool tables_have_region(const struct sim *sim, unsigned node, unsigned mirror, region_t region);
 int tables_mirror(const struct sim *sim, unsigned node,
 		  unsigned device); /* of a device of the kernel, or -1 */
 

@@ -527,6 +527,19 @@ static void health_done(struct sim *sim, struct sim_node *node, unsigned mirror)
 
 /* --- what the kernel says --- */
 
+bool tables_have_region(const struct sim *sim, unsigned number, unsigned mirror, region_t region)
+{
+	const struct sim_node *node = &sim->nodes[number];
+	struct kernel_device info;
+	int writer;
+
+	if (region < label_regions(&sim->mirrors[mirror].label))
+		return true;
+	writer = writer_of(node, &node->devices[mirror]);
+	return writer >= 0 && kernel_device_info(node->kernel, (unsigned)writer, &info) == 0 && info.live &&
+	       region < info.region_count;
+}
+
 int tables_mirror(const struct sim *sim, unsigned node, unsigned device)
 {
 	for (unsigned i = 0; i < sim->mirror_count; i++)

@@ -58,7 +58,7 @@ bool users_io(struct sim *sim, unsigned number, unsigned mirror, unsigned watche
 				    .block = block,
 				    .type = type};
 
-	if (!bio || device->number < 0 ||
+	if (!bio || device->number < 0 || !tables_have_region(sim, number, mirror, submit.region) ||
 	    (type != KERNEL_FLUSH && (expected->locked || (changes(type) && expected->readers))))
 		return false;
 	submit.id = submit.tag = users_value(watched, block, sim_number(sim));
@@ -175,7 +175,9 @@ static void was_read(struct sim *sim, unsigned node, const struct user_bio *bio,
 		return;
 	if (source && source == expected->seen_on && expected->seen > oldest)
 		oldest = expected->seen;
-	if (value < oldest || value > expected->last || value % SLOTS != expected->last % SLOTS)
+	/* In a part that the mirror has gained and nobody has written, a new disk is blank. */
+	if (value < oldest || value > expected->last ||
+	    (value != 0 && value % SLOTS != expected->last % SLOTS))
 		sim_fail(sim, 4,
 			 "node %u reads %llu in %s region %u, where %llu was written, and %llu was read",
 			 node, (unsigned long long)value, sim->mirrors[bio->mirror].name,

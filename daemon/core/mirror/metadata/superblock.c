@@ -98,6 +98,14 @@ const struct label *superblock_newer(const struct context *context)
 	return superblock->newest.generation > context->label.generation ? &superblock->newest : NULL;
 }
 
+bool superblock_has_grown(const struct context *context)
+{
+	const struct label *newest = &context->superblock->newest;
+
+	return newest->generation > context->label.generation &&
+	       newest->size_bytes > context->label.size_bytes;
+}
+
 bool superblock_detect_newer_format(const struct context *context, const char *path, const uint8_t *bytes,
 				    size_t size)
 {

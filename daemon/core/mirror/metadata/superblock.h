@@ -42,6 +42,9 @@ void superblock_learn(const struct context *context, const struct label *label);
 /* A superblock that is newer than the one in the context; NULL if there is none. */
 const struct label *superblock_newer(const struct context *context);
 
+/* A superblock that was read has a larger size than the one in the context. */
+bool superblock_has_grown(const struct context *context);
+
 /*
  * `bytes` were read from the superblock area of that disk. Returns true if a superblock of this mirror among them needs a newer
  * release, which stops the mirror. That of another mirror does not: the disk was overwritten.

@@ -9,6 +9,7 @@
 #include "daemon/core/mirror/metadata/change.h"
 #include "daemon/core/mirror/metadata/disks.h"
 #include "daemon/core/mirror/metadata/nodes.h"
+#include "daemon/core/mirror/metadata/superblock.h"
 
 /* The lowest active node recovers a slot. Each other one waits this long for every active node below it. */
 #define RANK_NS (5 * CORE_NS_PER_S)
@@ -22,6 +23,7 @@
 enum recovery_state {
 	RECOVERY_IDLE,
 	RECOVERY_CHECKING,
+	RECOVERY_SIZING,
 	RECOVERY_READING,
 	RECOVERY_STORING,
 	RECOVERY_RECORDING
@@ -29,7 +31,8 @@ enum recovery_state {
 
 static const struct machine_state STATES[] = {
     [RECOVERY_IDLE] = {"idle", TO(RECOVERY_CHECKING)},
-    [RECOVERY_CHECKING] = {"reading the slot header", TO(RECOVERY_IDLE) | TO(RECOVERY_READING)},
+    [RECOVERY_CHECKING] = {"reading the slot header", TO(RECOVERY_IDLE) | TO(RECOVERY_SIZING)},
+    [RECOVERY_SIZING] = {"reading the superblocks", TO(RECOVERY_IDLE) | TO(RECOVERY_READING)},
     [RECOVERY_READING] = {"reading the bitmaps", TO(RECOVERY_IDLE) | TO(RECOVERY_STORING)},
     [RECOVERY_STORING] = {"storing the regions", TO(RECOVERY_IDLE) | TO(RECOVERY_RECORDING)},
     [RECOVERY_RECORDING] = {"recording the incarnation", TO(RECOVERY_IDLE)},
@@ -154,6 +157,16 @@ static bool check_header(struct slot_recovery *recovery)
 	if (!is_abandoned(context, recovery->node))
 		return move(recovery, RECOVERY_IDLE);
 	recovery->incarnation = context->peers->headers[recovery->node - 1].life;
+	recovery->ticket = superblock_read(context);
+	return move(recovery, RECOVERY_SIZING);
+}
+
+/* The node may have known a larger mirror, and its bits beyond this node's size would be lost. */
+static bool check_size(struct slot_recovery *recovery)
+{
+	if (superblock_read_result(recovery->context, recovery->ticket) == SUPERBLOCK_PENDING ||
+	    superblock_has_grown(recovery->context))
+		return false;
 	bitmaps_begin(&recovery->bitmaps, recovery->node);
 	return move(recovery, RECOVERY_READING);
 }
@@ -227,6 +240,7 @@ bool slot_recovery_advance(struct slot_recovery *recovery)
 	switch (recovery->state.now) {
 	case RECOVERY_IDLE: return begin(recovery);
 	case RECOVERY_CHECKING: return check_header(recovery);
+	case RECOVERY_SIZING: return check_size(recovery);
 	case RECOVERY_READING: return read_bitmaps(recovery);
 	case RECOVERY_STORING: return record(recovery);
 	default: return finish(recovery);
