@@ -4,6 +4,7 @@
 
 #include <stdio.h>
 #include <sys/stat.h>
+#include <unistd.h>
 
 #include "daemon/port/dm/health.h"
 #include "daemon/port/dm/helper.h"
@@ -133,6 +134,34 @@ static void test_legs_that_fail_are_reported(void **state)
 	health_free(health);
 }
 
+static void test_late_answer_does_not_hide_an_error(void **state)
+{
+	static const char slow[] = "#!/bin/sh\ncd \"${0%/*}\"\nsaid=$(cat health-data)\n"
+				   "if mkdir first 2>/dev/null; then\n"
+				   "  for i in $(seq 1000); do [ -e go ] || sleep 0.01; done\n"
+				   "fi\necho $said\n";
+	struct port_test *test = *state;
+	struct health *health = health_start(test, "");
+
+	port_test_run(test, 1);
+	says(test, "helper", slow);
+	assert_int_equal(chmod(helper_path, 0700), 0);
+	says(test, "health-data", "AA\n");
+	ask(health, "data", 5);
+	for (unsigned tries = 0; access(port_test_path(test, "first"), F_OK) != 0; tries++) {
+		assert_true(tries < 1000);
+		(void)usleep(10000);
+	}
+	says(test, "health-data", "AD\n");
+	port_test_run(test, 2);
+	assert_health(test, 1, 0, "data", "AD");
+	says(test, "go", "");
+	port_test_run(test, 3);
+	assert_health(test, 2, 5, "data", "AD");
+	assert_int_equal(rmdir(port_test_path(test, "first")), 0);
+	health_free(health);
+}
+
 /* This program is its own table helper, as the daemon is. No mirror of mirrorlogd stands where tests run. */
 static void test_real_helper_finds_nothing(void **state)
 {
@@ -154,6 +183,7 @@ int main(int argc, char *argv[])
 	    PORT_TEST(test_mirror_without_devices),
 	    PORT_TEST(test_question_is_repeated_until_it_is_answered),
 	    PORT_TEST(test_legs_that_fail_are_reported),
+	    PORT_TEST(test_late_answer_does_not_hide_an_error),
 	    PORT_TEST(test_real_helper_finds_nothing),
 	};
 

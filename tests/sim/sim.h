@@ -242,6 +242,7 @@ struct sim_device {
 	uint64_t health[SIM_QUESTIONS];
 	unsigned health_count;
 	bool watched, asking;
+	uint64_t health_channel_ns; /* no answer is older than the one before; see daemon/port/dm/health.c */
 	struct healer_run healer;
 };
 

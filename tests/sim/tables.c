@@ -463,7 +463,7 @@ static void health_answer(struct sim *sim, struct sim_node *node, unsigned mirro
 
 	input->event.health.name = sim->mirrors[mirror].name;
 	input->event.health.letters = letters;
-	host_post(sim, node->id, input, NULL, sim_latency(sim, 100 * US));
+	host_post(sim, node->id, input, &node->devices[mirror].health_channel_ns, sim_latency(sim, 100 * US));
 }
 
 static void health_add(struct sim *sim, struct sim_node *node, unsigned mirror, uint64_t token)

@@ -26,6 +26,7 @@ struct watch {
 	uint32_t events; /* of device-mapper for this mirror, when it was last asked about */
 	bool asking;	 /* because of an event */
 	struct mirror_health letters;
+	uint64_t serial; /* of the question that they answer */
 };
 
 /* A question to the table helper, until it is answered. */
@@ -35,6 +36,7 @@ struct question {
 	char name[MIRROR_NAME_BYTES]; /* of the mirror; empty: which ones stand? */
 	uint64_t token;		      /* 0: asked because of an event */
 	struct helper *helper;	      /* NULL: it failed, and the next tick asks again */
+	uint64_t serial;	      /* grows with each start of a helper */
 	bool failed;
 };
 
@@ -42,6 +44,7 @@ struct health {
 	struct port_config config;
 	int control_fd; /* readable after an event of any device; -1: no events, so each tick asks */
 	qb_loop_timer_handle timer;
+	uint64_t last_serial;
 	LIST_HEAD(, watch) watches;
 	LIST_HEAD(, question) questions;
 };
@@ -247,18 +250,24 @@ static void question_free(struct question *question)
 }
 
 /* Returns false when nothing has to be told. */
-static bool watch_answer(struct health *health, const struct question *question, struct mirror_health letters)
+static bool watch_answer(struct health *health, const struct question *question,
+			 struct mirror_health *letters)
 {
 	struct watch *watch = watch_find(health, question->name);
 	bool changed;
 
 	if (watch == NULL)
 		return true;
-	changed = memcmp(&watch->letters, &letters, sizeof(letters)) != 0;
-	watch->letters = letters;
+	/* Helpers run side by side. An old answer that hid an error would leave the kernel's writes queued for ever. */
+	if (question->serial < watch->serial)
+		*letters = watch->letters;
+	else
+		watch->serial = question->serial;
+	changed = memcmp(&watch->letters, letters, sizeof(*letters)) != 0;
+	watch->letters = *letters;
 	if (question->token == 0)
 		watch->asking = false;
-	if (letters.legs[0] == 0)
+	if (letters->legs[0] == 0)
 		watch_free(watch);
 	/* Without events the question was asked for no reason. */
 	return changed || question->token != 0 || health->control_fd >= 0;
@@ -283,7 +292,7 @@ static void question_answered(void *context, const char *answer)
 	} else {
 		struct mirror_health letters = letters_parse(answer);
 
-		if (watch_answer(health, question, letters))
+		if (watch_answer(health, question, &letters))
 			health_post(health, question->name, question->token, letters);
 	}
 	question_free(question);
@@ -305,6 +314,7 @@ static void question_run(struct question *question)
 		request.arguments[0] = "health";
 		request.arguments[1] = question->name;
 	}
+	question->serial = ++question->health->last_serial;
 	question->helper = helper_run(&question->health->config, &request);
 }
 
