@@ -337,10 +337,21 @@ enum label_verdict label_decode_block(const uint8_t block[BLOCK_BYTES], struct l
 	return LABEL_NEWER;
 }
 
+/* A mirror never shrinks. But a leader that has not heard of a grow can write a later superblock with the previous size. */
+static void keep_size(struct label *newest, const struct label *largest)
+{
+	struct label grown = *newest;
+
+	grown.size_bytes = largest->size_bytes;
+	if (uuid_equal(&largest->mirror, &newest->mirror) && sizes_are_valid(&grown))
+		*newest = grown;
+}
+
 enum label_verdict label_decode(const uint8_t bytes[LABEL_BYTES], struct label *ret_label)
 {
 	enum label_verdict verdict = LABEL_NONE;
 	struct label label, newest = {.generation = 0}, recorded = {.generation = 0};
+	struct label largest = {.size_bytes = 0};
 
 	for (const uint8_t *block = bytes; block < bytes + (size_t)LABEL_BYTES; block += BLOCK_BYTES) {
 		enum label_verdict found = label_decode_block(block, &label);
@@ -352,6 +363,8 @@ enum label_verdict label_decode(const uint8_t bytes[LABEL_BYTES], struct label *
 		}
 		if (found == LABEL_GOOD && label.generation > newest.generation)
 			newest = label;
+		if (found == LABEL_GOOD && label.size_bytes > largest.size_bytes)
+			largest = label;
 		if (found == LABEL_GOOD && label.generation > recorded.generation &&
 		    decode_upkeep(block, &label.upkeep))
 			recorded = label;
@@ -365,6 +378,7 @@ enum label_verdict label_decode(const uint8_t bytes[LABEL_BYTES], struct label *
 		newest.upkeep.settings = recorded.upkeep.settings;
 		newest.upkeep.verify = recorded.upkeep.verify;
 	}
+	keep_size(&newest, &largest);
 	*ret_label = newest;
 	return LABEL_GOOD;
 }

@@ -87,7 +87,7 @@ enum label_verdict {
 enum label_verdict label_decode_block(const uint8_t block[BLOCK_BYTES], struct label *ret_label);
 
 /* Decode the one that counts of all that a disk has. One block with LABEL_NEWER decides for the whole disk. If it has no UPKEEP
- * record, the settings and the last verify are those of the newest one that has. */
+ * record, the settings and the last verify are those of the newest one that has. The size is the largest of all. */
 enum label_verdict label_decode(const uint8_t bytes[LABEL_BYTES], struct label *ret_label);
 
 /*

@@ -12,6 +12,7 @@ static void check_good(const uint8_t bytes[LABEL_BYTES], const struct label *lab
 {
 	uint8_t block[BLOCK_BYTES];
 	uint64_t last_bitmap;
+	bool is_found = false;
 
 	FUZZ_CHECK(mirror_name_is_valid(label->name));
 	FUZZ_CHECK(label->self < LEGS && label->source < LEGS);
@@ -20,9 +21,17 @@ static void check_good(const uint8_t bytes[LABEL_BYTES], const struct label *lab
 	FUZZ_CHECK(label_regions(label) <= (uint64_t)label->bitmap_blocks * REGIONS_IN_BLOCK);
 	last_bitmap = label_dirt_offset(label, label->areas);
 	FUZZ_CHECK(last_bitmap + (uint64_t)label->bitmap_blocks * BLOCK_BYTES <= label->data_offset_bytes);
-	label_encode(label, block);
-	FUZZ_CHECK(memcmp(block, bytes, SECTOR_BYTES) == 0 ||
-		   memcmp(block, bytes + BLOCK_BYTES, SECTOR_BYTES) == 0);
+	for (const uint8_t *from = bytes; from < bytes + 2 * BLOCK_BYTES; from += BLOCK_BYTES) {
+		struct label single;
+
+		if (label_decode_block(from, &single) != LABEL_GOOD)
+			continue;
+		label_encode(&single, block);
+		FUZZ_CHECK(memcmp(block, from, SECTOR_BYTES) == 0);
+		FUZZ_CHECK(single.generation <= label->generation);
+		is_found |= single.generation == label->generation && single.size_bytes <= label->size_bytes;
+	}
+	FUZZ_CHECK(is_found);
 }
 
 static void check_disk(uint8_t flags, const uint8_t *data, size_t size)

@@ -206,6 +206,26 @@ static void test_late_write(void **state)
 }
 
 /* Each node writes a generation of its own, into a block of its own that does not have the one before. */
+/* A leader in another partition has not heard of the grow. */
+static void test_size_never_decreases(void **state)
+{
+	static struct disk disk;
+	struct label grown = new_label(), later = grown, found;
+
+	(void)state;
+	assert_int_equal(label_resize(&grown, 150 * GIB), 0);
+	later.generation = label_generation_after(grown.generation, 0, 2);
+	write_label(&disk, &grown);
+	write_label(&disk, &later);
+	assert_int_equal(label_decode(disk.bytes, &found), LABEL_GOOD);
+	assert_int_equal(found.generation, later.generation);
+	assert_int_equal(found.size_bytes, grown.size_bytes);
+	later.mirror = uuid_of(0xbb);
+	write_label(&disk, &later);
+	assert_int_equal(label_decode(disk.bytes, &found), LABEL_GOOD);
+	assert_int_equal(found.size_bytes, later.size_bytes);
+}
+
 static void test_next_generation(void **state)
 {
 	(void)state;
@@ -553,6 +573,7 @@ int main(void)
 	    cmocka_unit_test(test_equal_labels_have_equal_bytes),
 	    cmocka_unit_test(test_torn_write),
 	    cmocka_unit_test(test_late_write),
+	    cmocka_unit_test(test_size_never_decreases),
 	    cmocka_unit_test(test_next_generation),
 	    cmocka_unit_test(test_generation_by_the_clock),
 	    cmocka_unit_test(test_rest_of_block_does_not_matter),

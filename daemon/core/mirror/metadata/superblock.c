@@ -65,10 +65,26 @@ void superblock_free(struct superblock *superblock)
 
 /* --- reading --- */
 
+/* Two disks can show one generation with different sizes (label_decode()), and the larger one counts. */
+static bool is_newer(const struct label *label, const struct label *than)
+{
+	return label->generation > than->generation ||
+	       (label->generation == than->generation && label->size_bytes > than->size_bytes);
+}
+
 static void keep_if_newest(struct superblock *superblock, const struct label *label)
 {
-	if (label->generation > superblock->newest.generation)
-		superblock->newest = *label;
+	const struct label *current = &superblock->context->label;
+	struct label *newest = &superblock->newest;
+	uint64_t size_bytes = label->size_bytes;
+
+	if (size_bytes < current->size_bytes)
+		size_bytes = current->size_bytes;
+	if (size_bytes < newest->size_bytes && uuid_equal(&newest->mirror, &label->mirror))
+		size_bytes = newest->size_bytes;
+	if (label->generation > newest->generation)
+		*newest = *label;
+	newest->size_bytes = size_bytes;
 }
 
 /* The next superblock that this node writes gets a higher generation. */
@@ -84,7 +100,8 @@ void superblock_learn(const struct context *context, const struct label *label)
 	if (!uuid_equal(&label->mirror, &context->id))
 		return;
 	supersede(context->superblock, label->generation);
-	if (label_counts_more(label, &context->label))
+	if (label_counts_more(label, &context->label) ||
+	    (label->generation == context->label.generation && is_newer(label, &context->label)))
 		keep_if_newest(context->superblock, label);
 }
 
@@ -95,15 +112,14 @@ const struct label *superblock_newer(const struct context *context)
 	/* One that is older than the superblock being written must wait for the outcome of that write. */
 	if (superblock_is_writing(context) && superblock->newest.generation <= superblock->next.generation)
 		return NULL;
-	return superblock->newest.generation > context->label.generation ? &superblock->newest : NULL;
+	return is_newer(&superblock->newest, &context->label) ? &superblock->newest : NULL;
 }
 
 bool superblock_has_grown(const struct context *context)
 {
 	const struct label *newest = &context->superblock->newest;
 
-	return newest->generation > context->label.generation &&
-	       newest->size_bytes > context->label.size_bytes;
+	return is_newer(newest, &context->label) && newest->size_bytes > context->label.size_bytes;
 }
 
 bool superblock_detect_newer_format(const struct context *context, const char *path, const uint8_t *bytes,
@@ -281,7 +297,7 @@ static bool reads_ended(const struct context *context)
 {
 	struct superblock *superblock = context->superblock;
 	enum superblock_result result = superblock_read_result(context, superblock->ticket);
-	bool is_current = superblock->newest.generation <= context->label.generation;
+	bool is_current = !is_newer(&superblock->newest, &context->label);
 
 	if (result == SUPERBLOCK_PENDING)
 		return false;
