@@ -583,11 +583,11 @@ void disk_daemon_io(struct sim *sim, unsigned node, const struct effect *effect)
 	}
 }
 
-/* Labels and headers have one sector in a block, and are read all the time. */
+/* Labels and headers have two sectors in a block, with their extension, and are read all the time. */
 static void heads_read(uint8_t *to, const uint8_t *from, uint32_t size)
 {
 	for (uint32_t at = 0; at < size; at += BLOCK_BYTES)
-		memcpy(to + at, from + at, SECTOR_BYTES);
+		memcpy(to + at, from + at, (size_t)2 * SECTOR_BYTES);
 }
 
 static bool is_heartbeat_read(const struct extent *extent)
