@@ -173,12 +173,18 @@ static bool is_covered_on(const struct truth *truth, struct sim_disk *disk, regi
 	return false;
 }
 
+/* False if a grow has reached only the other disk. Without that one, the mirror has its previous size. */
+static bool has_region(struct sim_disk *disk, region_t region)
+{
+	return disk_label(disk) == NULL || region < label_regions(disk_label(disk));
+}
+
 /* The next activation, or an adopter, would find this region and copy it, whichever good leg is lost. */
 static bool is_covered(const struct truth *truth, region_t region)
 {
 	for (unsigned leg = 0; leg < LEGS; leg++)
 		if (truth->disks[leg] && truth->label->legs[leg].state == LEG_GOOD &&
-		    !is_covered_on(truth, truth->disks[leg], region))
+		    has_region(truth->disks[leg], region) && !is_covered_on(truth, truth->disks[leg], region))
 			return false;
 	return true;
 }
