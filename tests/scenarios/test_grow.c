@@ -88,6 +88,26 @@ static void a_slot_is_recovered_with_the_regions_that_its_node_has_added(void **
 	cluster_free(cluster);
 }
 
+/* It has loaded its bitmaps only up to the previous size. */
+static void a_node_that_learns_of_a_grow_while_it_activates_resyncs_the_new_part(void **state)
+{
+	const struct command pause = {.type = COMMAND_COPY_PAUSE};
+	struct small_cluster *cluster = cluster_new(true);
+
+	(void)state;
+	activate(cluster, 1);
+	assert_int_equal(command(cluster, 1, &pause, NULL), 0);
+	disks_grow(cluster);
+	writes_of_node_wait(cluster, 2);
+	command_begins(cluster, 2, &(struct command){.type = COMMAND_ACTIVATE, .name = MIRROR});
+	pass_ms(cluster, 100);
+	assert_int_equal(grow_to(cluster, 0), 0);
+	writes_wait(cluster, false);
+	assert_int_equal(command_ends(cluster, 2, NULL), 0);
+	assert_true(dirty_on_disk(cluster, 0, 2, CLUSTER_REGIONS));
+	cluster_free(cluster);
+}
+
 static void a_disk_that_fails_while_the_mirror_grows_goes_out(void **state)
 {
 	const struct command grow = {.type = COMMAND_GROW, .name = MIRROR};
@@ -114,6 +134,7 @@ int main(void)
 	    cmocka_unit_test(a_mirror_grows_with_its_disks_while_it_is_used),
 	    cmocka_unit_test(a_mirror_grows_to_a_given_size_that_fits),
 	    cmocka_unit_test(a_slot_is_recovered_with_the_regions_that_its_node_has_added),
+	    cmocka_unit_test(a_node_that_learns_of_a_grow_while_it_activates_resyncs_the_new_part),
 	    cmocka_unit_test(a_disk_that_fails_while_the_mirror_grows_goes_out),
 	};
 

@@ -98,6 +98,16 @@ static void leg_changed(const struct context *context, const struct label *next,
 		   (unsigned long long)next->generation);
 }
 
+/* The slot was loaded under the previous size, perhaps without the disk that has the grow. Its bits beyond that are unknown. */
+static void schedule_unread_regions(const struct context *context, const struct label *next)
+{
+	struct region_set unread = REGION_SET_EMPTY;
+
+	region_set_add_range(&unread, context_regions(context), label_regions(next));
+	area_add_dirt(context->area, &unread);
+	region_set_fini(&unread);
+}
+
 static void switch_to(struct follow *follow, const struct label *next)
 {
 	struct context *context = follow->context;
@@ -108,6 +118,8 @@ static void switch_to(struct follow *follow, const struct label *next)
 		if (next->legs[leg].state != context->label.legs[leg].state ||
 		    !uuid_equal(&next->legs[leg].disk, &context->label.legs[leg].disk))
 			leg_changed(context, next, leg);
+	if (context_phase(context) < PHASE_ACTIVE && next->size_bytes > context->label.size_bytes)
+		schedule_unread_regions(context, next);
 	if (next->note.wanted)
 		change_note_proposal(context);
 	if (next->note.wanted && next->note.state == LEG_OUT)
