@@ -174,14 +174,14 @@ static bool handle_resume(struct mirror *mirror, const struct queued_request *qu
 	if (table_reconnect_resume(table))
 		reconnect_check(mirror->reconnect);
 	table_resume(table);
-	io_health_resume(mirror->io_health);
+	io_health_note_requeue(mirror->io_health, table_is_ending(table));
 	return reply(mirror, &queued->request, 0);
 }
 
 static bool handle_presuspend(struct mirror *mirror, const struct ulog_request *request, struct table *table)
 {
 	table_presuspend(table, devices_are_suspending(mirror->devices));
-	io_health_suspend(mirror->io_health, table_is_ending(table));
+	io_health_note_requeue(mirror->io_health, table_is_ending(table));
 	return reply(mirror, request, 0);
 }
 
@@ -198,7 +198,7 @@ static bool handle_postsuspend(struct mirror *mirror, struct queued_request *que
 		table_postsuspend(table,
 				  devices_health(devices, 0) == 'A' && devices_health(devices, 1) == 'A');
 	/* PRESUSPEND may have gone to the previous daemon, and RESUME is lost if the log is not connected. */
-	io_health_suspend(mirror->io_health, table_is_ending(table));
+	io_health_note_requeue(mirror->io_health, table_is_ending(table));
 	return reply(mirror, &queued->request, 0);
 }
 

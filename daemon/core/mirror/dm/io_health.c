@@ -57,16 +57,10 @@ void io_health_sample(struct io_health *health, uint64_t now_ns, const struct io
 	}
 }
 
-void io_health_suspend(struct io_health *health, bool by_daemon)
+void io_health_note_requeue(struct io_health *health, bool is_ending)
 {
 	health->mirror.requeued = true;
-	health->suspending = by_daemon;
-}
-
-void io_health_resume(struct io_health *health)
-{
-	health->mirror.requeued = true;
-	health->suspending = false;
+	health->suspending = is_ending;
 }
 
 bool io_health_is_suspended(const struct io_health *health)

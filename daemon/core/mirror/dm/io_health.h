@@ -11,9 +11,8 @@ void io_health_free(struct io_health *health);
 
 void io_health_sample(struct io_health *health, uint64_t now_ns, const struct io_sample *sample);
 
-/* The kernel is suspending the mirror; `by_daemon` if this daemon has asked for that. */
-void io_health_suspend(struct io_health *health, bool by_daemon);
-void io_health_resume(struct io_health *health);
+/* The kernel suspends or resumes a table, or repeats RESUME in a reconnect. `is_ending`: this daemon is suspending it. */
+void io_health_note_requeue(struct io_health *health, bool is_ending);
 
 /* The last sample showed the mirror's device as suspended. */
 bool io_health_is_suspended(const struct io_health *health);
