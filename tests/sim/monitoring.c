@@ -26,13 +26,20 @@ static void take_sample(const struct sim *sim, const struct sim_node *node, unsi
 	core_take_sample(node->core, at_ns, &sim->mirrors[mirror].label.mirror, &sample);
 }
 
+/* A known limit: a daemon learns of errors on an inherited table only when it has replaced that table. */
+static bool has_inherited_table(const struct sim_node *node, unsigned mirror)
+{
+	return node->devices[mirror].built_by != node->daemon;
+}
+
 /* Why the mirror must be reported as failed; NULL if it need not be. */
 static const char *find_outage(const struct sim_node *node, unsigned mirror, uint64_t at_ns)
 {
 	uint64_t since_ns = watching_since_ns(node), error_ns = node->devices[mirror].error_ns;
 
-	if (error_ns > since_ns && at_ns >= error_ns + SAMPLED_ERROR_NS &&
-	    at_ns < error_ns + IO_OUTAGE_NS - SAMPLED_ERROR_NS && !node->devices[mirror].closed)
+	if (error_ns > since_ns && !has_inherited_table(node, mirror) &&
+	    at_ns >= error_ns + SAMPLED_ERROR_NS && at_ns < error_ns + IO_OUTAGE_NS - SAMPLED_ERROR_NS &&
+	    !node->devices[mirror].closed)
 		return "has failed";
 	since_ns = later(since_ns, node->devices[mirror].false_drain_ns);
 	for (const struct user_bio *bio = node->bios; bio < node->bios + SIM_BIOS; bio++)

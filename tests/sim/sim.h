@@ -227,6 +227,7 @@ struct healer_run {
 struct sim_device {
 	int number, reader, logged, legs[LEGS]; /* devices of the kernel model, -1: none */
 	uint64_t old_daemon;	 /* whose helpers build the single device of release 938b367; 0: none */
+	uint64_t built_by;	 /* the last daemon to see a table helper of its own end */
 	uint64_t false_drain_ns; /* that daemon has no top device to reload, but its core believes so */
 	unsigned bios;
 	bool handed_over;			 /* by the last daemon */

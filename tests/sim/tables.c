@@ -359,6 +359,7 @@ static void helper_end(const struct work *work, int error)
 	if (helper->daemon == work->node->daemon) {
 		struct input *input = host_input(EVENT_TABLES, helper->token, 0);
 
+		device->built_by = helper->daemon;
 		input->event.tables.error = error;
 		input->event.tables.text = error ? "the helper says no" : "";
 		host_post(work->sim, work->node->id, input, NULL, sim_latency(work->sim, 100 * US));
