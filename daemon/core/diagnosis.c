@@ -193,7 +193,8 @@ static bool explain_leg_change(const struct mirror *mirror, struct status_troubl
 	const struct context *context = mirror_context(mirror);
 	const struct leg_change *note = &context->label.note;
 
-	if (!note->wanted)
+	/* The disk that this node lacks explains more than the acknowledgement that it cannot give. */
+	if (!note->wanted || !disks_works(context, 1 - note->leg))
 		return false;
 	trouble->node = rules_late_node(context);
 	if (trouble->node == NODE_NONE)

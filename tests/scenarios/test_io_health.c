@@ -154,6 +154,33 @@ static void last_leg_that_is_gone_is_a_failure_without_any_write(void **state)
 	cluster_free(cluster);
 }
 
+static void source_that_is_lost_during_a_leg_change_is_named(void **state)
+{
+	struct small_cluster *cluster = cluster_active_on(1);
+	const struct label label = label_on_disk(cluster, 0);
+	const struct command re_add = leg_command(1, LEG_BUILDING, &label.legs[1].disk);
+
+	(void)state;
+	leg_changes(cluster, 1, LEG_OUT, &label.legs[1].disk);
+	copies_wait(cluster, true);
+	writes(cluster, 1, 0);
+	command_begins(cluster, 1, &re_add);
+	pass_ms(cluster, 1000);
+	tables_wait(cluster, true);
+	copies_wait(cluster, false);
+	pass_ms(cluster, 20000);
+	assert_true(label_on_disk(cluster, 1).note.wanted);
+	leg_fails(cluster, 0, NODE_NONE, true);
+	tables_wait(cluster, false);
+	pass_ms(cluster, 5000);
+
+	const struct status_mirror status = mirror_status(cluster, 1);
+
+	assert_contains(status.trouble.text, "cannot reach leg 0");
+	assert_advice(&status, "mirrorlogctl scan");
+	cluster_free(cluster);
+}
+
 static void failure_of_one_leg_is_only_degraded(void **state)
 {
 	struct small_cluster *cluster = cluster_active_on(1);
@@ -313,6 +340,7 @@ int main(void)
 	    cmocka_unit_test(idle_mirror_finds_a_hung_disk_by_its_heartbeat),
 	    cmocka_unit_test(last_leg_that_fails_writes_is_a_failure),
 	    cmocka_unit_test(last_leg_that_is_gone_is_a_failure_without_any_write),
+	    cmocka_unit_test(source_that_is_lost_during_a_leg_change_is_named),
 	    cmocka_unit_test(failure_of_one_leg_is_only_degraded),
 	    cmocka_unit_test(errors_on_both_legs_are_a_failure_while_the_leg_change_waits),
 	    cmocka_unit_test(no_node_advises_re_add_for_a_rejected_disk),

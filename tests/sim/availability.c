@@ -59,6 +59,20 @@ static struct status_mirror status_of(const struct sim *sim, unsigned node, unsi
 	return found;
 }
 
+/* The commit that ends the rebuild has reached only the source, which this node has lost since. */
+static bool has_only_rebuilding_disk(struct sim *sim, unsigned node, unsigned mirror)
+{
+	for (unsigned leg = 0; leg < LEGS; leg++) {
+		struct sim_disk *disk = truth_disk(sim, mirror, leg);
+		const struct label *label = reaches(sim, disk, node) ? disk_label(disk) : NULL;
+
+		if (label && label->legs[leg].state == LEG_BUILDING &&
+		    !reaches(sim, truth_disk(sim, mirror, 1 - leg), node))
+			return true;
+	}
+	return false;
+}
+
 /* A node that has stopped, or whose new daemon cannot vouch for its disk, needs an administrator. The status must say so. */
 static bool is_exception(struct sim *sim, unsigned node, unsigned mirror)
 {
@@ -68,6 +82,8 @@ static bool is_exception(struct sim *sim, unsigned node, unsigned mirror)
 	if (strstr(status.trouble.text, "--degraded") || strstr(status.trouble.help, "--degraded"))
 		return true;
 	if (!sim->fencing && strstr(status.trouble.help, "confirm-dead"))
+		return true;
+	if (has_only_rebuilding_disk(sim, node, mirror) && strstr(status.trouble.help, "mirrorlogctl scan"))
 		return true;
 	return blockers > 0 && !group_can_expel(sim, node, blockers);
 }

@@ -43,7 +43,7 @@ void check_written(struct sim *sim, struct sim_disk *disk, const struct disk_io 
 	}
 }
 
-static const struct label *disk_label(struct sim_disk *disk)
+const struct label *disk_label(struct sim_disk *disk)
 {
 	if (!disk->label_known) {
 		disk->verdict = label_decode(disk->metadata, &disk->label);

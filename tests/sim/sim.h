@@ -607,6 +607,7 @@ void wrong_disk_copy_begins(struct sim *sim, unsigned node, const struct sim_dis
 void wrong_disk_data_written(struct sim *sim, unsigned node, const struct sim_disk *disk);
 
 /* check.c */
+const struct label *disk_label(struct sim_disk *disk); /* NULL: it has none */
 /* The label that counts: of the highest generation on any disk of the mirror. NULL: there is none. */
 const struct label *truth_label(struct sim *sim, unsigned mirror);
 /* The disk of a leg as that label has it, NULL when there is none. */
