@@ -139,6 +139,14 @@ void availability_expect(struct sim *sim, uint32_t nodes, unsigned mirror)
 	}
 }
 
+void availability_expect_active(struct sim *sim, uint32_t nodes, unsigned mirror)
+{
+	for (unsigned node = 1; node <= sim->node_count; node++)
+		if (nodes >> node & 1 && !status_of(sim, node, mirror).active)
+			sim_fail(sim, 9, "node %u has stopped: %s", node,
+				 status_of(sim, node, mirror).trouble.text);
+}
+
 void availability_expect_stopped(struct sim *sim, uint32_t nodes, unsigned mirror)
 {
 	for (unsigned node = 1; node <= sim->node_count; node++) {

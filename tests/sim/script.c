@@ -383,6 +383,8 @@ static bool cluster_event(struct sim *sim, const char *verb, unsigned first, uns
 		sim->opens_fail = true;
 	} else if (!strcmp(verb, "expect-served")) {
 		availability_expect(sim, nodes_of(first), 0);
+	} else if (!strcmp(verb, "expect-active")) {
+		availability_expect_active(sim, nodes_of(first), 0);
 	} else if (!strcmp(verb, "expect-stopped")) {
 		availability_expect_stopped(sim, nodes_of(first), 0);
 	} else if (!strcmp(verb, "expect-out")) {

@@ -584,7 +584,8 @@ bool lasting_needs_admin(const struct sim *sim);
 
 /* availability.c */
 void availability_look(struct sim *sim, unsigned mirror);
-void availability_expect(struct sim *sim, uint32_t nodes, unsigned mirror); /* these are served now */
+void availability_expect(struct sim *sim, uint32_t nodes, unsigned mirror);	   /* these are served now */
+void availability_expect_active(struct sim *sim, uint32_t nodes, unsigned mirror); /* I/O may wait */
 void availability_expect_stopped(struct sim *sim, uint32_t nodes,
 				 unsigned mirror); /* and their status has advice */
 

@@ -43,11 +43,17 @@ static bool blocks_others(const struct isolation *isolation)
 	       (proposal->wanted || unlock_is_pending) && nodes_others_are_present(context);
 }
 
+/* Others can read a superblock before its writer is done with a disk that hangs. Each new leader would then stop in turn. */
+static bool misses_superblock(const struct context *context)
+{
+	return context_label_is_old(context) && !superblock_newest_is_half_written(context);
+}
+
 bool isolation_is_lasting(struct isolation *isolation)
 {
 	const struct context *context = isolation->context;
 
-	if (!context_label_is_old(context) && !blocks_others(isolation)) {
+	if (!misses_superblock(context) && !blocks_others(isolation)) {
 		isolation->since_ns = isolation->view_ticket = 0;
 		return false;
 	}

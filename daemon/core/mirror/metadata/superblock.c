@@ -223,6 +223,14 @@ bool superblock_is_writing(const struct context *context)
 	return context->superblock->state.now != SUPERBLOCK_IDLE;
 }
 
+bool superblock_newest_is_half_written(const struct context *context)
+{
+	const struct superblock *superblock = context->superblock;
+
+	return superblock->state.now == SUPERBLOCK_WRITING_OTHER && !context_needs_upgrade(context) &&
+	       context->said->generation == superblock->next.generation;
+}
+
 bool superblock_is_own(const struct context *context)
 {
 	return context->superblock->own_generation == context->label.generation;

@@ -60,6 +60,9 @@ void superblock_write(const struct context *context, const struct label *next);
 /* Until the write has ended, this node does not know which superblock is current. */
 bool superblock_is_writing(const struct context *context);
 
+/* The newest superblock of the cluster is one that this node has put on the surviving leg, and is still writing to the other. */
+bool superblock_newest_is_half_written(const struct context *context);
+
 /* This daemon has written the current superblock. */
 bool superblock_is_own(const struct context *context);
 
