@@ -13,6 +13,7 @@ from . import kick, status_watch, writer
 from .lost_time import LostTime
 from .node import KERNEL, MODULE_DIR, Node
 from .sandbox import SetupError, command_run, start_with_priority
+from .timer_kick import TimerKick
 
 BRIDGE = "br0"
 NETWORK = "10.77.0."
@@ -134,6 +135,7 @@ class Cluster:
         self.freezes = []  # (begin, end) of each freeze, time.time(): no wait of a node's own
         self._kick = None
         self._lost_time = None
+        self._timer_kick = None
 
     def _nodes_create(self, node_count, programs, memory_mib):
         machine_check(needs_fio=False)
@@ -199,12 +201,15 @@ class Cluster:
         argv = [sys.executable, script] + [node.tap for node in self.nodes]
         self._kick = start_with_priority(argv, KICK_PRIORITY_STEPS, os.environ, subprocess.DEVNULL)
         self._lost_time = LostTime(self.nodes)
+        self._timer_kick = TimerKick(self.nodes)
         for node in self.nodes:
             node.boot()
         for node in self.nodes:
             node.boot_wait()
 
     def close(self):
+        if self._timer_kick:
+            self._timer_kick.stop()
         if self._lost_time:
             self._lost_time.stop()
             self._lost_time = None

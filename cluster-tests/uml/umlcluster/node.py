@@ -104,6 +104,7 @@ class Node:
         self._memory_mib = memory_mib
         self._environment = environment  # of the kernel as a process of the host
         self._process = None
+        self._booted_process = None
         self._command_count = 0
         self._console_mark = 0
         self._tolerated = []
@@ -170,6 +171,12 @@ class Node:
                 raise SetupError("\n".join([f"{self.name} {state}; its console says:"] + said[-25:]))
             time.sleep(POLL_SECONDS)
         self.console_mark()  # what user-mode-linux says while booting is about itself
+        self._booted_process = self._process
+
+    def timer_interrupt(self) -> None:
+        """Does nothing while the node is off, or while it boots: the signal would end a kernel that has no handler yet."""
+        if (process := self._booted_process) is not None:
+            process.send_signal(signal.SIGALRM)
 
     def alive(self):
         return self._process is not None and self._process.poll() is None
@@ -205,6 +212,7 @@ class Node:
         if self._process is None:
             return
         self._killer = why
+        self._booted_process = None
         deadline = time.monotonic() + 60
         while pids := self._session_pids():
             for pid in sorted(pids, key=lambda pid: pid != self._process.pid):
