@@ -10,21 +10,12 @@
 static int update_zero(const struct table_plan *plan, struct device_number *ret_zero)
 {
 	struct device_spec spec = spec_of(plan, DEVICE_ZERO);
-	struct cache_anchor anchor = {.fd = -1};
 	struct device device;
 	int error = device_read(spec.name, spec.uuid, &device);
 
 	table_line_zero(plan, &spec.line);
-	/* Writes are held now, so a host without loop devices continues without an anchor. */
-	if (error == 0 && spec_needs_table(&spec, &device) && cache_anchor_open(&anchor))
-		spec.tail = &anchor.line;
 	if (error == 0)
 		error = spec_apply(&spec, &device);
-	if (error != 0 && spec.tail != NULL && device_read(spec.name, spec.uuid, &device) == 0) {
-		spec.tail = NULL;
-		error = spec_apply(&spec, &device);
-	}
-	cache_anchor_close(&anchor);
 	*ret_zero = device.number;
 	return error;
 }
@@ -67,14 +58,10 @@ static int update_devices(const struct table_plan *plan)
 		has_failed_leg = has_failed_leg || plan->legs[leg].state == LEG_OUT;
 	if (has_failed_leg)
 		error = update_zero(plan, &zero);
-	if (zero.major != 0)
-		cache_anchor_expose(zero, true);
 	for (unsigned leg = 0; leg < LEGS && error == 0; leg++)
 		error = update_leg(plan, leg, zero, &legs[leg]);
 	if (error == 0)
 		error = plan->suspended ? stack_suspend(plan) : stack_update(plan, legs);
-	if (zero.major != 0)
-		cache_anchor_expose(zero, false);
 	if (error == 0)
 		error = suspend_legs(plan); /* the mirror cannot be suspended after that */
 	if (error == 0 && !has_failed_leg)
@@ -101,7 +88,7 @@ static int remove_mirror(const struct table_plan *plan)
 {
 	int error = stack_remove(plan);
 
-	for (unsigned device = 0; device <= DEVICE_ZERO && error == 0; device++)
+	for (unsigned device = 0; device <= DEVICE_ANCHOR && error == 0; device++)
 		error = spec_remove(plan, device, true);
 	return error;
 }

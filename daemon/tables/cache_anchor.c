@@ -11,6 +11,8 @@
 #include <sys/sysmacros.h>
 #include <unistd.h>
 
+#include "daemon/tables/spec.h"
+
 #define LOOP_CONTROL   "/dev/loop-control"
 #define LOOP_DRIVER    "/sys/class/misc/loop-control"
 #define ANCHOR_SECTORS 8
@@ -63,41 +65,59 @@ static int loop_open(void)
 	return fd;
 }
 
-bool cache_anchor_open(struct cache_anchor *ret_anchor)
+static struct table_line line_to(struct device_number device)
+{
+	struct table_line line = {.sectors = ANCHOR_SECTORS, .type = "linear"};
+
+	(void)snprintf(line.parameters, sizeof(line.parameters), "%u:%u 0", device.major, device.minor);
+	return line;
+}
+
+static bool create(struct device_spec *spec, struct device *device)
 {
 	/* Writes may be held now, so the driver is not loaded here. */
 	int fd = access(LOOP_DRIVER, F_OK) == 0 ? loop_open() : -ENODEV;
 	struct stat status;
+	bool created = false;
 
-	*ret_anchor = (struct cache_anchor){.fd = -1, .line = {.sectors = ANCHOR_SECTORS, .type = "linear"}};
 	if (fd < 0)
 		return false;
-	if (fstat(fd, &status) != 0) {
-		close(fd);
-		return false;
+	if (fstat(fd, &status) == 0) {
+		spec->line = line_to((struct device_number){major(status.st_rdev), minor(status.st_rdev)});
+		created = spec_apply(spec, device) == 0;
 	}
-	ret_anchor->fd = fd;
-	(void)snprintf(ret_anchor->line.parameters, sizeof(ret_anchor->line.parameters), "%u:%u 0",
-		       major(status.st_rdev), minor(status.st_rdev));
-	return true;
+	close(fd);
+	return created;
 }
 
-void cache_anchor_close(struct cache_anchor *anchor)
-{
-	if (anchor->fd >= 0)
-		close(anchor->fd);
-	anchor->fd = -1;
-}
-
-void cache_anchor_expose(struct device_number zero, bool exposed)
+/* Not on the loop device itself, which could keep the setting for its next user. */
+static void set_flag(struct device_number anchor, const char *value)
 {
 	char path[64];
 	FILE *file;
 
-	(void)snprintf(path, sizeof(path), "/sys/dev/block/%u:%u/queue/write_cache", zero.major, zero.minor);
+	(void)snprintf(path, sizeof(path), "/sys/dev/block/%u:%u/queue/write_cache", anchor.major,
+		       anchor.minor);
 	file = fopen(path, "we");
 	if (file == NULL)
 		return;
-	(void)fputs(exposed ? "write back" : "write through", file);
+	(void)fputs(value, file);
 	(void)fclose(file);
+}
+
+bool cache_anchor_expose(const struct table_plan *plan, struct cache_anchor *ret_anchor)
+{
+	struct device_spec spec = spec_of(plan, DEVICE_ANCHOR);
+	struct device device;
+
+	if (device_read(spec.name, spec.uuid, &device) != 0 || (!device.live && !create(&spec, &device)))
+		return false;
+	*ret_anchor = (struct cache_anchor){.number = device.number, .line = line_to(device.number)};
+	set_flag(device.number, "write back");
+	return true;
+}
+
+void cache_anchor_hide(const struct cache_anchor *anchor)
+{
+	set_flag(anchor->number, "write through");
 }

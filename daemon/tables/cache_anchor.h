@@ -1,11 +1,10 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 /*
- * Keeps the write-cache flag of a mirror while a leg is out (hazard K9, stale cache flag).
+ * Makes a mirror report a write cache, whatever its disks report (hazard K9, stale cache flag).
  *
- * A device-mapper device passes flushes on only if a device in its table had a write cache when the table was resumed.
- * A volume that is activated while the only disk with a cache is out would therefore drop flushes for good. So
- * NAME-zero ends with a few sectors of an anchor: a loop device, backed by memory, which has the flag. No leg maps these
- * sectors.
+ * A device-mapper device passes flushes and FUA on only if a device in its table had a write cache when the table was
+ * resumed. A disk with a cache can join later, when volumes are active and writes are queued. So NAME:logged ends with the
+ * few sectors of NAME:anchor, which maps a loop device that is backed by memory and has the flag. NAME does not map them.
  */
 #ifndef DAEMON_CACHE_ANCHOR_H
 #define DAEMON_CACHE_ANCHOR_H
@@ -15,21 +14,20 @@
 #include "daemon/tables/table_lines.h"
 
 struct cache_anchor {
-	int fd;			/* -1: there is no anchor */
-	struct table_line line; /* maps all of it */
+	struct device_number number; /* of NAME:anchor */
+	struct table_line line;	     /* maps all of it */
 };
 
 /* Have the kernel load the loop driver now. When a leg fails, the disk with the modules may fail too. */
 void cache_anchor_prepare(void);
 
-/* Returns false, and sets `fd` to -1, if the host cannot provide a loop device. */
-bool cache_anchor_open(struct cache_anchor *ret_anchor);
+/*
+ * Create NAME:anchor if it is missing, and set its flag for the tables that are resumed next. Returns false if the host
+ * cannot provide a loop device. That device disappears with NAME:anchor.
+ */
+bool cache_anchor_expose(const struct table_plan *plan, struct cache_anchor *ret_anchor);
 
-/* The loop device disappears with the last table that maps it. */
-void cache_anchor_close(struct cache_anchor *anchor);
-
-/* Set or clear the flag of NAME-zero. It is set only while the tables above it change: otherwise each flush of the
- * mirror would wait for the loop driver's worker, which needs memory. */
-void cache_anchor_expose(struct device_number zero, bool exposed);
+/* Clear the flag again. Otherwise each flush of the mirror would wait for the loop driver's worker, which needs memory. */
+void cache_anchor_hide(const struct cache_anchor *anchor);
 
 #endif

@@ -91,8 +91,8 @@ static void read_first_target(struct dm_task *task, struct table_line *ret_line)
 	char *type = NULL, *parameters = NULL;
 	bool more = dm_get_next_target(task, NULL, &start, &length, &type, &parameters) != NULL;
 
-	/* Of our tables only that of NAME-zero has a second target, its cache anchor. */
-	if (type == NULL || (more && strcmp(type, "zero") != 0))
+	/* Of our tables only that of NAME:logged has a second target, its cache anchor. */
+	if (type == NULL || (more && strcmp(type, "mirror") != 0))
 		return;
 	ret_line->sectors = length;
 	(void)snprintf(ret_line->type, sizeof(ret_line->type), "%s", type);

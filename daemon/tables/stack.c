@@ -3,6 +3,7 @@
 
 #include <errno.h>
 
+#include "daemon/tables/cache_anchor.h"
 #include "daemon/tables/failure.h"
 
 struct layer {
@@ -133,6 +134,22 @@ static int reload_mirrors(const struct table_plan *plan, const struct device_num
 	return error;
 }
 
+/* On a host without loop devices the mirror runs without an anchor. */
+static int reload_with_anchor(const struct table_plan *plan, const struct device_number legs[LEGS],
+			      struct stack *stack)
+{
+	struct cache_anchor anchor;
+	int error;
+
+	if (!cache_anchor_expose(plan, &anchor))
+		return reload_mirrors(plan, legs, stack);
+	stack->logged.spec.tail = &anchor.line;
+	error = reload_mirrors(plan, legs, stack);
+	stack->logged.spec.tail = NULL;
+	cache_anchor_hide(&anchor);
+	return error;
+}
+
 /*
  * NAME takes its size and limits from the devices below when its table becomes live (hazard S6). Once it is converted its
  * suspend may never end, so it is reloaded only on request (hazard S4).
@@ -177,7 +194,7 @@ int stack_update(const struct table_plan *plan, const struct device_number legs[
 	} else {
 		error = runs ? check_legs_running(plan) : 0;
 		if (error == 0)
-			error = reload_mirrors(plan, legs, &stack);
+			error = reload_with_anchor(plan, legs, &stack);
 	}
 	return error != 0 ? error : update_top(plan, &stack);
 }

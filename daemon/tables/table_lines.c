@@ -22,6 +22,7 @@ static const char *device_suffix(unsigned device)
 	    "-leg0",
 	    "-leg1",
 	    [DEVICE_ZERO] = "-zero",
+	    [DEVICE_ANCHOR] = ":anchor",
 	    [DEVICE_LOGGED] = LOGGED_SUFFIX,
 	    [DEVICE_READER] = READER_SUFFIX,
 	    [DEVICE_MIRROR] = "",

@@ -10,7 +10,8 @@
  *       good              linear DISK: read and written there
  *       building          delay SOURCE DISK: read from the source's disk, written there
  *       out               delay SOURCE NAME-zero: read from the source's disk; writes vanish
- *   NAME-zero             swallows writes; exists while a leg is out. See also cache_anchor.h
+ *   NAME-zero             swallows writes; exists while a leg is out
+ *   NAME:anchor           linear LOOP: the second target of NAME:logged; see cache_anchor.h
  *
  * Release 938b367 has neither NAME:read nor NAME:logged: there NAME itself is the logged mirror.
  */
@@ -20,7 +21,7 @@
 #include "protocol/table_plan.h"
 
 /* The devices of a mirror: 0 .. LEGS - 1 are its legs. */
-enum { DEVICE_ZERO = LEGS, DEVICE_LOGGED, DEVICE_READER, DEVICE_MIRROR, DEVICES };
+enum { DEVICE_ZERO = LEGS, DEVICE_ANCHOR, DEVICE_LOGGED, DEVICE_READER, DEVICE_MIRROR, DEVICES };
 
 /* Enough for the longest of device-mapper, with the NUL. */
 #define DEVICE_NAME_BYTES 128

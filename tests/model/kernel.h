@@ -86,6 +86,7 @@ struct kernel_table {
 	unsigned leg_count; /* 2 .. KERNEL_LEGS_MAX */
 	bool handle_errors;
 	bool keep_log; /* only with handle_errors */
+	bool anchored; /* a second target maps a device that reports a write cache */
 	/* Numbers of the devices below, one for each leg; NULL: the legs are outside. */
 	const unsigned *leg_devices;
 	/* Not a mirror, but a device that a mirror can have as a leg; nothing above counts then. */

@@ -49,6 +49,7 @@ static struct table *table_new(struct kernel *kernel, unsigned device, const str
 	table->length_sectors = line->length_sectors;
 	table->leg_count = line->leg_count;
 	table->handle_errors = line->handle_errors;
+	table->anchored = line->anchored;
 	table->keep_log = line->keep_log;
 	table->has_leg_devices = line->leg_devices;
 	for (unsigned leg = 0; line->leg_devices && leg < line->leg_count; leg++)
@@ -366,7 +367,7 @@ static enum step step_swap(struct kernel *kernel, struct device *device)
 	}
 	/* do_resume() suspends a device before it binds a table, also the first. */
 	device->io_blocked = true;
-	device->live->write_cache = linear_has_cache(device->live);
+	device->live->write_cache = device->live->anchored || linear_has_cache(device->live);
 	device->live->suspend = false;
 	device->live->log.in_sync_hint = 0;
 	return STEP_RESUME;

@@ -15,11 +15,12 @@ static void op_send(struct kernel *kernel, struct op *op)
 	kernel_emit(kernel, op->type, op->sender, op->table ? op->table->luid : 0)->leg = op->leg;
 }
 
-/* dm_submit_bio() of the leg's device */
+/* submit_bio_noacct(), which drops FUA without a write cache (hazard K9), and dm_submit_bio() of the leg's device */
 void linear_submit(struct kernel *kernel, struct op *op)
 {
 	struct device *device = &kernel->devices[op->leg_device];
 
+	op->leg.fua &= device->linear.live.cache;
 	if (device->io_blocked)
 		TAILQ_INSERT_TAIL(&device->linear.kept, op, link);
 	else

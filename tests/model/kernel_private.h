@@ -215,7 +215,7 @@ struct table {
 	size_t constructor_bytes;
 	uint64_t length_sectors;
 	unsigned leg_count;
-	bool handle_errors, keep_log;
+	bool handle_errors, keep_log, anchored;
 	bool has_leg_devices;
 	unsigned leg_devices[KERNEL_LEGS_MAX];
 	bool write_cache; /* what dm learned of the legs when the table was bound (hazard K9) */

@@ -18,6 +18,8 @@ test('stories of lasting faults', find_program('stories/check'), args: [simulate
 test('simulate mixed faults', simulate, args: ['--seeds=1..500', '--faults=all', '--jobs=2'], suite: 'sim', timeout: 600)
 test('simulate one leg at first', simulate, args: ['--seeds=1..200', '--one-leg', '--faults=all', '--jobs=2'], suite: 'sim',
   timeout: 300)
+test('simulate no loop driver', simulate, args: ['--seeds=1..200', '--no-loop', '--faults=all', '--jobs=2'], suite: 'sim',
+  timeout: 300)
 test('simulate growth', simulate, args: ['--seeds=1..200', '--reserve', '--faults=all', '--jobs=2'], suite: 'sim', timeout: 300)
 test('a seed replays to the byte', find_program('replay'), args: [simulate], suite: 'sim', timeout: 120)
 test('golden traces', find_program('golden/check'), args: [simulate], suite: 'sim', timeout: 60)

@@ -401,11 +401,12 @@ struct sim_options {
 	uint64_t steps;		       /* events before the faults stop */
 	uint32_t faults;	       /* by bit of enum fault_kind */
 	bool trace;
-	bool small;			    /* one mirror of two regions */
-	bool one_leg;			    /* mirrors are created with a missing leg */
-	bool reserve;			    /* mirrors are created on half of their disks */
-	uint64_t limit;			    /* give up after so many events, 0: never */
-	const struct script *script;	    /* NULL: a random run */
+	bool small;		     /* one mirror of two regions */
+	bool one_leg;		     /* mirrors are created with a missing leg */
+	bool no_loop;		     /* the nodes have no loop driver, so mirrors have no cache anchor */
+	bool reserve;		     /* mirrors are created on half of their disks */
+	uint64_t limit;		     /* give up after so many events, 0: never */
+	const struct script *script; /* NULL: a random run */
 	const struct lasting_kind *lasting; /* NULL: none */
 };
 

@@ -224,7 +224,8 @@ static enum result load_logged(const struct work *work, unsigned layer)
 					   .integrated_flush = true,
 					   .leg_count = LEGS,
 					   .leg_devices = legs,
-					   .handle_errors = true};
+					   .handle_errors = true,
+					   .anchored = !is_old(work) && !work->sim->options.no_loop};
 
 	uuid_format(&plan->mirror, uuid);
 	snprintf(arguments, sizeof(arguments), "clustered-core %u", plan->region_bytes / 512);

@@ -304,30 +304,6 @@ def device_sysfs(node, name):
 
 
 @test
-def flushes_survive_re_add(lab):
-    """A volume that is activated while the only disk with a write cache is out flushes that disk when it is back."""
-    busy = Busy(lab, node_count=1, write_cache=False)
-    mirror, node = busy.mirror, busy.nodes[0]
-    busy.deactivate(node)
-    node.shell(f"echo write back >{device_sysfs(node, 'disk-leg1')}/queue/write_cache")
-    mirror.activate(node)
-    mirror.tell(node, "fail", "data", "1")
-    busy.write(node)
-    zero_cache = f"{device_sysfs(node, 'data-zero')}/queue/write_cache"
-    wait_until("flushes bypass the cache anchor", lambda: node.run("cat", zero_cache).strip() == "write through")
-    node.shell(f"dmsetup create volume --table '0 8 linear {mirror.device} 0'")
-    mirror.tell(node, "re-add", "data", "1")
-    busy.load.stop([node])
-    busy.good_wait()
-    if node.run("cat", f"{device_sysfs(node, 'volume')}/queue/write_cache").strip() != "write back":
-        raise checks.CheckError("the volume drops flushes")
-    wait_until("the cache anchor is gone", lambda: node.run("losetup", "--list") == "")
-    node.shell("dmsetup remove volume")
-    busy.write(node)
-    busy.end()
-
-
-@test
 def internal_names_are_taken(lab):
     """Other devices are called data-leg0 and data-zero: the right leg still goes out, and those devices are left alone."""
     busy = Busy(lab, node_count=1)
@@ -345,20 +321,3 @@ def internal_names_are_taken(lab):
     busy.end()
     if "data" in (left := node.run("dmsetup", "ls")):
         raise checks.CheckError(f"devices are left: {left}")
-
-
-@test
-def new_disk_has_a_cache(lab):
-    """Devices on top of the mirror would never flush it: such a disk is refused while there are some."""
-    busy = Busy(lab, node_count=1, write_cache=False)
-    mirror, node = busy.mirror, busy.nodes[0]
-    # These disks have a cache that is only disabled in sysfs. Linux 6.12 does not pass that setting on to devices on top.
-    node.shell(f"echo write through >{device_sysfs(node, busy.load.devices[node])}/queue/write_cache")
-    refused = node.start(f"{BUILD}/mirrorlogctl", "replace", "data", "1", mirror.disk_device("spare"), "--wipe")
-    if refused.wait(PROGRESS_SECONDS) != 1 or "has a write cache" not in refused.stderr():
-        raise checks.CheckError(f"not refused: {refused.stderr()}")
-    busy.load.stop([node])
-    busy.load.slices_remove(node)
-    mirror.tell(node, "replace", "data", "1", mirror.disk_device("spare"), "--wipe")
-    busy.write(node)
-    busy.end()

@@ -1,0 +1,110 @@
+# SPDX-License-Identifier: GPL-2.0-or-later
+"""Disks with a write cache that join a mirror whose other disks have none."""
+
+import struct
+
+from . import checks
+from .busy import Busy
+from .cluster import Cluster
+from .guest import BUILD, SHARE
+from .lab import test, wait_until
+from .leg_tests import device_sysfs, leg_state_wait
+from .load import PROGRESS_SECONDS
+from .writer import BLOCK_BYTES
+
+SECTOR_BYTES = 512
+LOG_FUA_FLAG = 2  # of dm-log-writes
+
+
+def write_cache(node, name):
+    return node.run("cat", f"{device_sysfs(node, name)}/queue/write_cache").strip()
+
+
+def expect_flushes(node, name):
+    if write_cache(node, name) != "write back":
+        raise checks.CheckError(f"{name} drops flushes on {node.name}")
+
+
+@test
+def flushes_survive_re_add(lab):
+    """A volume that is activated while the only disk with a write cache is out flushes that disk when it is back."""
+    busy = Busy(lab, node_count=1, write_cache=False)
+    mirror, node = busy.mirror, busy.nodes[0]
+    busy.deactivate(node)
+    node.shell(f"echo write back >{device_sysfs(node, 'disk-leg1')}/queue/write_cache")
+    mirror.activate(node)
+    mirror.tell(node, "fail", "data", "1")
+    busy.write(node)
+    wait_until("flushes bypass the cache anchor", lambda: write_cache(node, "data:anchor") == "write through")
+    node.shell(f"dmsetup create volume --table '0 8 linear {mirror.device} 0'")
+    mirror.tell(node, "re-add", "data", "1")
+    busy.load.stop([node])
+    busy.good_wait()
+    expect_flushes(node, "volume")
+    node.shell("dmsetup remove volume")
+    busy.write(node)
+    busy.end()
+    wait_until("the cache anchor is gone", lambda: node.run("losetup", "--list") == "")
+
+
+@test
+def new_disk_has_a_cache(lab):
+    """It is refused while a device on top of the mirror would never flush it."""
+    busy = Busy(lab, node_count=1, write_cache=False)
+    mirror, node = busy.mirror, busy.nodes[0]
+    node.shell(f"echo write through >{device_sysfs(node, busy.load.devices[node])}/queue/write_cache")
+    refused = node.start(f"{BUILD}/mirrorlogctl", "replace", "data", "1", mirror.disk_device("spare"), "--wipe")
+    if refused.wait(PROGRESS_SECONDS) != 1 or "has a write cache" not in refused.stderr():
+        raise checks.CheckError(f"not refused: {refused.stderr()}")
+    node.shell(f"echo write back >{device_sysfs(node, busy.load.devices[node])}/queue/write_cache")
+    mirror.tell(node, "replace", "data", "1", mirror.disk_device("spare"), "--wipe")
+    busy.end()
+
+
+def record_writes(busy, node, disk):
+    """Puts dm-log-writes below the disk. It records each write with its flags."""
+    sectors = busy.cluster.disk_bytes(disk) // SECTOR_BYTES
+    node.shell(f"""modprobe -d /run/modules dm-log-writes
+        truncate -s 64M /tmp/writes
+        log=$(losetup --find --show /tmp/writes)
+        dmsetup load disk-{disk} --table "0 {sectors} log-writes {Cluster.disk_number(disk)} $log"
+        dmsetup resume disk-{disk}""")
+
+
+def recorded_flags(node, block):
+    """Of the first write to that block of the disk; None until that is in the log."""
+    node.shell(f"head -c 4M /tmp/writes >{SHARE}/writes")
+    with open(f"{node.share}/writes", "rb") as file:
+        log = file.read()
+    entry = struct.pack("<QQ", block * BLOCK_BYTES // SECTOR_BYTES, BLOCK_BYTES // SECTOR_BYTES)
+    at = log.find(entry)
+    return None if at < 0 else struct.unpack_from("<Q", log, at + len(entry))[0]
+
+
+@test
+def held_write_keeps_fua(lab):
+    """A node holds a FUA write while the others rebuild onto the first disk with a cache. That disk gets it with FUA."""
+    busy = Busy(lab, write_cache=False)
+    mirror, (first, second, stopped) = busy.mirror, busy.nodes
+    block = mirror.free_block(0)
+    busy.load.stop(busy.nodes)
+    busy.load.slices_remove(first)
+    record_writes(busy, stopped, "spare")
+    busy.cluster.partition(stopped)
+    busy.confirm_dead(stopped)
+    state = "dmsetup info -c --noheadings -o suspended data:logged"
+    wait_until("the node has stopped", lambda: stopped.shell(state).strip() == "Suspended")
+    write = stopped.start("dd", "if=/dev/zero", f"of={mirror.device}", f"bs={BLOCK_BYTES}", "count=1",
+                          "oflag=direct,dsync", f"seek={block}")  # fmt: skip
+    mirror.tell(first, "replace", "data", "1", mirror.disk_device("spare"), "--wipe")
+    mirror.good_wait(busy.daemons[first])
+    if write.status() is not None:
+        raise checks.CheckError("the write was not held")
+    busy.cluster.heal()
+    write.check(2 * PROGRESS_SECONDS)
+    leg_state_wait(busy, 1, "good")
+    wait_until("the write is recorded", lambda: recorded_flags(stopped, mirror.disk_block(block)) is not None)
+    if not recorded_flags(stopped, mirror.disk_block(block)) & LOG_FUA_FLAG:
+        raise checks.CheckError("the write has lost its FUA flag")
+    expect_flushes(second, busy.load.devices[second])
+    busy.end()
