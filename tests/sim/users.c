@@ -162,13 +162,27 @@ static bool is_stray(const struct sim_node *node, const struct kernel_output *ou
 		info.default_leg || info.leg_status[0] != 'A');
 }
 
+/* So does a node that stops while the source is being failed: the others may already write without that disk. */
+static bool is_draining_source(struct sim *sim, unsigned node, unsigned mirror, const struct sim_disk *source)
+{
+	const struct label *label = truth_label(sim, mirror);
+	int leg = sim->nodes[node].devices[mirror].legs[label->source];
+	struct kernel_device info;
+
+	return label->note.wanted && label->note.state == LEG_OUT && label->note.leg == label->source &&
+	       leg >= 0 && !kernel_device_info(sim->nodes[node].kernel, (unsigned)leg, &info) &&
+	       info.linear.writes == source->number && info.linear.reads != source->number;
+}
+
 /* What was never acknowledged may also be lost with the source that has it. */
 static void was_read(struct sim *sim, unsigned node, const struct user_bio *bio,
 		     const struct kernel_output *out)
 {
 	struct expected *expected = bio_expected(sim, bio);
 	const struct sim_disk *disk = truth_disk(sim, bio->mirror, truth_label(sim, bio->mirror)->source);
-	uint32_t source = disk && !is_stray(&sim->nodes[node], out) ? disk->number : 0;
+	bool from_source = disk && !is_stray(&sim->nodes[node], out) &&
+			   !is_draining_source(sim, node, bio->mirror, disk);
+	uint32_t source = from_source ? disk->number : 0;
 	uint64_t value = out->bio.tag, oldest = expected->acknowledged;
 
 	if (expected->discarded || expected->misread)
