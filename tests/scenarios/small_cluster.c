@@ -1073,6 +1073,7 @@ void table_begins_to_reconnect(struct small_cluster *cluster, node_id_t node)
 	char line[CONSTRUCTOR_BYTES];
 
 	constructor_write(&cluster->mirrors[0].label, line);
+	node_of(cluster, node)->last = (struct question){.seq = cluster->seq + 1};
 	kernel_asks(cluster, node, 0, ULOG_CTR, node_of(cluster, node)->devices[0].luid, line,
 		    strlen(line) + 1);
 	run(cluster);

@@ -99,6 +99,30 @@ static void flag_is_set_again_if_a_table_ends_while_it_is_written(void **state)
 	cluster_free(cluster);
 }
 
+/* The table helper waits for the reconnect, and the failure of the source waits for both. */
+static void repeated_ctr_is_answered_while_the_source_has_failed(void **state)
+{
+	struct small_cluster *cluster = cluster_new(true);
+
+	(void)state;
+	activate(cluster, 1);
+	helper_gets_stuck(cluster);
+	leg_fails(cluster, 0, 1, true);
+	pass_ms(cluster, 5000);
+	table_begins_to_reconnect(cluster, 1); /* the kernel no longer waits for this reply */
+	pass_ms(cluster, 15000);
+	assert_true(header_on_disk(cluster, 1, 1).reconnect_open);
+	assert_false(label_on_disk(cluster, 1).note.wanted);
+	table_begins_to_reconnect(cluster, 1);
+	assert_true(answer_of(cluster, 1).given);
+	assert_true(ask(cluster, 1, ULOG_RESUME, 0).given);
+	stuck_helper_ends(cluster, 1, 0);
+	pass_ms(cluster, 45000); /* a reload clears the flag, and the headers are read again */
+	assert_int_equal(label_on_disk(cluster, 1).legs[0].state, LEG_OUT);
+	writes(cluster, 1, 5);
+	cluster_free(cluster);
+}
+
 int main(void)
 {
 	const struct CMUnitTest tests[] = {
@@ -107,6 +131,7 @@ int main(void)
 	    cmocka_unit_test(a_table_that_is_introduced_twice_and_resumed_once_is_replaced),
 	    cmocka_unit_test(the_source_stays_until_a_reconnect_was_adopted),
 	    cmocka_unit_test(flag_is_set_again_if_a_table_ends_while_it_is_written),
+	    cmocka_unit_test(repeated_ctr_is_answered_while_the_source_has_failed),
 	};
 
 	return cmocka_run_group_tests(tests, NULL, NULL);

@@ -77,6 +77,12 @@ bool reconnect_begin(struct reconnect *reconnect, struct table *table, bool help
 {
 	const struct context *context = reconnect->context;
 
+	/* The kernel repeats CTR if the reply came too late. The flag for that reply stays until the helper is done, and keeps the
+	 * source from being failed. So waiting for a failed disk would never end. */
+	if (!disks_all_work(context) && helper_runs && tables_reconnected_ns(reconnect->tables) != NEVER_NS) {
+		table_reconnect_begin(table);
+		return true;
+	}
 	/* The leg is failed first, unless that waits for the table helper, which may be waiting for this reconnect. */
 	if (!disks_all_work(context) && !(helper_runs && leg_is_leaving(context) &&
 					  context_is_due(context, change_proposal_ns(context) + HELPER_NS))) {
