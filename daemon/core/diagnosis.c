@@ -547,6 +547,8 @@ static bool explain_building(const struct mirror *mirror, struct status_trouble 
 			continue;
 		status_explain(trouble, REASON_LEG_CHANGE, "leg %u is rebuilt, and is about to become good",
 			       leg);
+		status_help(trouble,
+			    "if this lasts, a node cannot acknowledge it. On each node: mirrorlogctl status");
 		return true;
 	}
 	return false;

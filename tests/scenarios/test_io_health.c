@@ -168,7 +168,7 @@ static void source_that_is_lost_during_a_leg_change_is_named(void **state)
 	pass_ms(cluster, 1000);
 	tables_wait(cluster, true);
 	copies_wait(cluster, false);
-	pass_ms(cluster, 20000);
+	pass_ms(cluster, 3000);
 	assert_true(label_on_disk(cluster, 1).note.wanted);
 	leg_fails(cluster, 0, NODE_NONE, true);
 	tables_wait(cluster, false);

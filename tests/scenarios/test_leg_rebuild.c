@@ -60,6 +60,76 @@ static void a_complete_leg_waits_quietly_for_a_node_without_disks(void **state)
 	cluster_free(cluster);
 }
 
+/* Node 2 has stopped without the source, and then begins an incarnation that only the rebuilding leg stores. */
+static struct small_cluster *cluster_with_half_stored_incarnation(void)
+{
+	struct small_cluster *cluster = cluster_new(true);
+	struct label label = label_on_disk(cluster, 0);
+
+	activate(cluster, 1);
+	activate(cluster, 2);
+	leg_changes(cluster, 1, LEG_OUT, &label.legs[1].disk);
+	leg_fails(cluster, 0, 2, true);
+	leg_changes(cluster, 1, LEG_BUILDING, &label.legs[1].disk);
+	key_is_revoked(cluster, 0, 2);
+	leg_fails(cluster, 0, 2, false);
+	pass_ms(cluster, 500);
+	assert_int_not_equal(header_on_disk(cluster, 0, 2).life, header_on_disk(cluster, 1, 2).life);
+	return cluster;
+}
+
+static void a_complete_leg_waits_quietly_for_a_node_that_cannot_write_the_source(void **state)
+{
+	struct small_cluster *cluster = cluster_with_half_stored_incarnation();
+	uint64_t generation = label_on_disk(cluster, 0).generation;
+
+	(void)state;
+	pass_ms(cluster, 60000);
+	assert_int_equal(label_on_disk(cluster, 0).generation, generation);
+	writes(cluster, 1, 5);
+	cluster_free(cluster);
+}
+
+static void a_stop_counts_although_the_source_has_an_earlier_incarnation(void **state)
+{
+	struct small_cluster *cluster = cluster_with_half_stored_incarnation();
+
+	(void)state;
+	leg_fails(cluster, 0, 2, true);
+	leg_fails(cluster, 1, 1, true);
+	pass_ms(cluster, 20000);
+	assert_int_equal(label_on_disk(cluster, 0).legs[1].state, LEG_OUT);
+	writes(cluster, 1, 5);
+	cluster_free(cluster);
+}
+
+static void a_node_that_does_not_vote_is_asked_less_and_less_often(void **state)
+{
+	struct small_cluster *cluster = cluster_new(true);
+	struct label label = label_on_disk(cluster, 0);
+	unsigned held_s = 0;
+
+	(void)state;
+	activate(cluster, 1);
+	activate(cluster, 2);
+	leg_changes(cluster, 1, LEG_OUT, &label.legs[1].disk);
+	writes(cluster, 1, 5);
+	copies_wait(cluster, true);
+	leg_changes(cluster, 1, LEG_BUILDING, &label.legs[1].disk);
+	pass_ms(cluster, 2000);
+	writes_of_node_wait(cluster, 2);
+	copies_wait(cluster, false);
+	for (unsigned second = 0; second < 300; second++) {
+		pass_ms(cluster, 1000);
+		held_s += label_on_disk(cluster, 0).note.wanted;
+	}
+	assert_in_range(held_s, 45, 55); /* five proposals of 10 s */
+	writes_wait(cluster, false);
+	pass_ms(cluster, 100000);
+	assert_int_equal(label_on_disk(cluster, 0).legs[1].state, LEG_GOOD);
+	cluster_free(cluster);
+}
+
 /* Others took node 2 for dead, so its mirror is suspended. It has agreed that leg 1 joins, and would still write to leg 0
  * alone: a helper suspends legs last. */
 static void a_suspended_mirror_goes_on_when_a_leg_has_joined(void **state)
@@ -455,6 +525,9 @@ int main(void)
 	const struct CMUnitTest tests[] = {
 	    cmocka_unit_test(a_leg_that_comes_back_gets_what_it_lacks),
 	    cmocka_unit_test(a_complete_leg_waits_quietly_for_a_node_without_disks),
+	    cmocka_unit_test(a_complete_leg_waits_quietly_for_a_node_that_cannot_write_the_source),
+	    cmocka_unit_test(a_stop_counts_although_the_source_has_an_earlier_incarnation),
+	    cmocka_unit_test(a_node_that_does_not_vote_is_asked_less_and_less_often),
 	    cmocka_unit_test(a_suspended_mirror_goes_on_when_a_leg_has_joined),
 	    cmocka_unit_test(a_leg_returns_when_no_node_is_silent),
 	    cmocka_unit_test(a_leg_lacks_what_a_dead_node_was_writing),

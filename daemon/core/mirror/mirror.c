@@ -395,8 +395,7 @@ static void slot_written(struct mirror *mirror, const struct event *event)
 			continue;
 		if (area->round_disks[leg] != 0 && !written)
 			disks_fail(context, leg, "its metadata could not be written");
-		if (written && area->writing.header)
-			area->header_stored[leg] = area->header_version;
+		area_leg_written(area, leg, written);
 		reached |= written && context->label.legs[leg].state == LEG_GOOD;
 		durable &= written;
 	}
@@ -649,12 +648,25 @@ static enum member_role role(const struct mirror *mirror)
 	return leg_leader_is_eligible(context) ? MEMBER_CAN_LEAD : MEMBER_FOLLOWS;
 }
 
+/*
+ * A report of a stop counts only for the incarnation that the others read from the slot header. This node's latest may not have
+ * reached the leg that they read. Every earlier one has stopped, too.
+ */
+static uint64_t reported_life(const struct context *context)
+{
+	const struct label *label = &context->label;
+	unsigned leg = label->note.wanted ? 1 - label->note.leg : label->source;
+
+	return context_phase(context) == PHASE_SETTLING ? area_life_on(context->area, leg)
+							: context->area->header.life;
+}
+
 struct record_mirror mirror_record(const struct mirror *mirror)
 {
 	const struct context *context = &mirror->context;
 	struct record_mirror record = {
 	    .mirror = context->id,
-	    .life = context->area->header.life,
+	    .life = reported_life(context),
 	    .regions = grow_regions(mirror->grow),
 	    .generation = context->label.generation,
 	    .lock = context->area->header.lock,

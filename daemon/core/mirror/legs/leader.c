@@ -136,6 +136,7 @@ static bool commit(struct leader *leader)
 		next.source = 1 - next.source;
 	next.note.wanted = false;
 	update_upkeep(context, &next.upkeep);
+	rebuild_check_reset(leader->check);
 	return write_superblock(leader, LEADER_COMMITTING, &next);
 }
 
@@ -209,10 +210,15 @@ static bool collect(struct leader *leader)
 	missing = rules_missing_node(context);
 	if (missing == NODE_NONE)
 		return commit(leader);
-	if (!is_failure && (context->host->now_ns >= change_proposal_ns(context) + ABORT_NS ||
-			    nodes_is_finished(context, missing)))
+	if (is_failure)
+		return false;
+	if (nodes_is_finished(context, missing))
 		return abort_proposal(leader, missing);
-	return false;
+	if (context->host->now_ns < change_proposal_ns(context) + ABORT_NS)
+		return false;
+	if (context->label.note.state == LEG_GOOD)
+		rebuild_check_back_off(leader->check);
+	return abort_proposal(leader, missing);
 }
 
 static bool check_rebuild(struct leader *leader, unsigned leg)

@@ -11,6 +11,9 @@
 #include "daemon/core/mirror/metadata/search.h"
 
 #define INTERVAL_NS CORE_NS_PER_S
+/* After a proposal that was not acknowledged. It doubles with each. */
+#define PAUSE_NS     (10 * CORE_NS_PER_S)
+#define PAUSE_MAX_NS (160 * CORE_NS_PER_S)
 
 enum check_state { CHECK_IDLE, CHECK_READING_HEADERS, CHECK_READING_BITMAPS };
 
@@ -25,7 +28,7 @@ struct rebuild_check {
 	const struct context *context;
 	struct machine state;
 	uint64_t generation; /* under which the check began */
-	uint64_t ticket, next_ns;
+	uint64_t ticket, next_ns, pause_ns;
 	struct bitmaps bitmaps; /* of one node after the other */
 };
 
@@ -54,10 +57,31 @@ uint64_t rebuild_check_retry_ns(const struct rebuild_check *check)
 	return check->bitmaps.retry_ns;
 }
 
+void rebuild_check_back_off(struct rebuild_check *check)
+{
+	check->pause_ns = check->pause_ns == 0 ? PAUSE_NS : 2 * check->pause_ns;
+	if (check->pause_ns > PAUSE_MAX_NS)
+		check->pause_ns = PAUSE_MAX_NS;
+	check->next_ns = check->context->host->now_ns + check->pause_ns;
+}
+
+void rebuild_check_reset(struct rebuild_check *check)
+{
+	check->pause_ns = check->next_ns = 0;
+}
+
 static enum rebuild_result move(struct rebuild_check *check, enum check_state next)
 {
 	context_move(check->context, &check->state, "rebuild check", next);
 	return REBUILD_STEPPED;
+}
+
+/* A member whose incarnation has not reached this leg could not store its vote there either. */
+static bool is_stored_member(const struct context *context, node_id_t node)
+{
+	const struct said_mirror *said = context_said(context, node);
+
+	return said != NULL && said->said.life == context->peers->headers[node - 1].life;
 }
 
 /* Every slot is empty, recovered, or that of a member that still writes. */
@@ -68,7 +92,7 @@ static bool all_slots_are_accounted_for(const struct context *context)
 
 		if (header->state == AREA_EMPTY || peers_adopted(context->peers, node))
 			continue;
-		if (header->state == AREA_LEFT || context_said(context, node) == NULL ||
+		if (header->state == AREA_LEFT || !is_stored_member(context, node) ||
 		    nodes_is_finished(context, node))
 			return false;
 	}

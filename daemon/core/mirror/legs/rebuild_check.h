@@ -17,6 +17,10 @@ enum rebuild_result {
 /* `change` would make the rebuilding leg in sync. */
 enum rebuild_result rebuild_check_advance(struct rebuild_check *check, const struct leg_change *change);
 
+/* A node has not acknowledged the result. Writes wait during each proposal, so the checks become rarer until a reset. */
+void rebuild_check_back_off(struct rebuild_check *check);
+void rebuild_check_reset(struct rebuild_check *check);
+
 void rebuild_check_bitmaps_read(struct rebuild_check *check, const uint8_t *bytes, size_t size);
 
 /* When to read again after an error. */

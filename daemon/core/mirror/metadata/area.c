@@ -157,6 +157,8 @@ void area_load(struct area *area, uint64_t regions, const struct area_header *he
 	       struct region_set *marks, struct region_set *dirt)
 {
 	area->header = *header;
+	for (unsigned leg = 0; leg < LEGS; leg++)
+		area->life_stored[leg] = header->life;
 	region_set_move(&area->marks, marks);
 	region_set_move(&area->dirt, dirt);
 	area_rewrite(area, regions);
@@ -236,6 +238,7 @@ bool area_write(struct area *area, struct host *host, const struct label *label,
 	if (from->header) {
 		area->writing.header = true;
 		area->header_version = area->version;
+		area->header_life = area->header.life;
 		from->header = false;
 		taken = 1;
 	}
@@ -271,6 +274,22 @@ bool area_write(struct area *area, struct host *host, const struct label *label,
 	}
 	area->wants_headers = false;
 	return false;
+}
+
+void area_leg_written(struct area *area, unsigned leg, bool written)
+{
+	if (!area->writing.header)
+		return;
+	area->header_failed[leg] = !written;
+	if (written) {
+		area->header_stored[leg] = area->header_version;
+		area->life_stored[leg] = area->header_life;
+	}
+}
+
+uint64_t area_life_on(const struct area *area, unsigned leg)
+{
+	return area->header_failed[leg] ? area->life_stored[leg] : area->header.life;
 }
 
 void area_written(struct area *area, const struct host *host, bool reached, bool durable)

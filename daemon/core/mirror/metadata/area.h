@@ -38,7 +38,10 @@ struct area {
 	uint64_t round_ns;	      /* when it began */
 	uint64_t tried_ns;	      /* when the last round that has ended began */
 	uint64_t header_version;      /* when the header was last taken for a round */
+	uint64_t header_life;	      /* the incarnation in that header */
 	uint64_t header_stored[LEGS]; /* the header on that leg is from this version */
+	uint64_t life_stored[LEGS];   /* ... and has this incarnation */
+	bool header_failed[LEGS];     /* the leg has not accepted the last header */
 	uint64_t retry_ns;	      /* after a failed round */
 };
 
@@ -87,6 +90,12 @@ bool area_is_durable(const struct area *area, uint64_t version);
  * after it, from `read_disk`, if a write wants them; the next round waits for that, too. */
 bool area_write(struct area *area, struct host *host, const struct label *label, const uint32_t disks[LEGS],
 		uint32_t read_disk, uint64_t token);
+
+/* The round has ended on this leg. Call it before area_written(). */
+void area_leg_written(struct area *area, unsigned leg, bool written);
+
+/* The incarnation that other nodes find on this leg: an earlier one if the leg has failed to store the header. */
+uint64_t area_life_on(const struct area *area, unsigned leg);
 
 /* The round has ended on that many legs: `reached` a good one, `durable` every one that is not out. Unless it is durable
  * the same blocks are written again in a while. */
