@@ -25,6 +25,8 @@ ROWS = {
     "sequential_write": Row("sequential write, 256 KiB, depth 4", ratio=0.65),
     "sync_1": Row("write + fdatasync, 1 process"),
     "sync_16": Row("write + fdatasync, 16 processes"),
+    "uncached_sync_1": Row("no disk cache: fdatasync, 1 process"),
+    "uncached_sync_16": Row("no disk cache: 16 processes"),
     "mixed": Row("22 reads and 10 writes in flight"),
     "gfs2_copy": Row("copy of a 64 MiB file on GFS2", "MiB/s"),
     "many_mirrors": Row("16 mirrors, random write, depth 4"),

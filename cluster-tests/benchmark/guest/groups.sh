@@ -58,6 +58,10 @@ sync_load() {
 	load "/dev/$subject-1" sync 4 1 30000 50 300
 }
 
+uncached_sync_load() {
+	load "/dev/$subject-2" sync 4 1 30000 50 300
+}
+
 mixed_load() {
 	if [ "$1" = 1 ]; then set -- read 4 22; else set -- write 4 10; fi
 	load "/dev/$subject-1" "$@" 30000 50 200
@@ -70,6 +74,12 @@ group_flushes() {
 		figure sync_1 "$subject" sync_load
 		figure sync_16 "$subject" together 16 sync_load
 		figure mixed "$subject" together 2 mixed_load
+	done
+	make_all 2 32
+	for subject in $SUBJECTS; do
+		load "/dev/$subject-2" write 4 32 30000 0 "$(warm_ms 500)" >/dev/null
+		figure uncached_sync_1 "$subject" uncached_sync_load
+		figure uncached_sync_16 "$subject" together 16 uncached_sync_load
 	done
 }
 
