@@ -5,7 +5,7 @@ from .checks import CheckError
 from .daemon import Daemon, daemons_start
 from .external.expect import expect_equal
 from .guest import MODULE_ROOT
-from .lab import test
+from .lab import test, wait_until
 from .mirror import CHUNK_KIB, COPY_SECONDS, SECTOR_BYTES, Mirror
 
 MIB = 1 << 20
@@ -80,4 +80,6 @@ def thin_stays_thin(lab):
     lab.note(f"{allocated / MIB:.2f} MiB with --resync-zeroes=write")
     if allocated < MIRROR_MIB * MIB:
         raise CheckError(f"only {allocated} bytes are allocated with --resync-zeroes=write")
+    node.run("blkdiscard", "--force", f"--offset={USED_AT_MIB * MIB}", f"--length={MIB}", mirror.device)
+    wait_until("a discard has freed its space", lambda: allocated_bytes(node, full) == allocated - MIB)
     mirror.deactivate(node)
