@@ -34,7 +34,7 @@ command_fn command_create, command_destroy, command_examine, command_identify, c
     command_spare_list, command_spare_remove;
 
 /* These prepare a disk, then the daemon takes over. */
-command_fn command_add, command_fail, command_re_add, command_replace, command_spare_add, command_spare_use;
+command_fn command_add, command_fail, command_re_add, command_replace, command_spare_add_or_use;
 
 /* These show what the daemon knows. */
 command_fn command_status, command_check, command_metrics, command_events, command_dump, command_wait;

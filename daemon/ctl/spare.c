@@ -115,12 +115,7 @@ static enum exit_status with_legs(const struct arguments *arguments, const struc
 	return status;
 }
 
-enum exit_status command_spare_add(const struct arguments *arguments)
-{
-	return legs_with_disks(arguments, with_legs);
-}
-
-enum exit_status command_spare_use(const struct arguments *arguments)
+enum exit_status command_spare_add_or_use(const struct arguments *arguments)
 {
 	return legs_with_disks(arguments, with_legs);
 }
