@@ -138,7 +138,7 @@ static void test_late_answer_does_not_hide_an_error(void **state)
 {
 	static const char slow[] = "#!/bin/sh\ncd \"${0%/*}\"\nsaid=$(cat health-data)\n"
 				   "if mkdir first 2>/dev/null; then\n"
-				   "  for i in $(seq 1000); do [ -e go ] || sleep 0.01; done\n"
+				   "  for i in $(seq 1000); do [ -e go ] && break; sleep 0.01; done\n"
 				   "fi\necho $said\n";
 	struct port_test *test = *state;
 	struct health *health = health_start(test, "");
