@@ -48,15 +48,17 @@ static int suspend_legs(const struct table_plan *plan)
 	return error;
 }
 
+static bool has_failed_leg(const struct table_plan *plan)
+{
+	return plan->legs[0].state == LEG_OUT || plan->legs[1].state == LEG_OUT;
+}
+
 static int update_devices(const struct table_plan *plan)
 {
 	struct device_number zero = {0}, legs[LEGS];
-	bool has_failed_leg = false;
 	int error = 0;
 
-	for (unsigned leg = 0; leg < LEGS; leg++)
-		has_failed_leg = has_failed_leg || plan->legs[leg].state == LEG_OUT;
-	if (has_failed_leg)
+	if (has_failed_leg(plan))
 		error = update_zero(plan, &zero);
 	for (unsigned leg = 0; leg < LEGS && error == 0; leg++)
 		error = update_leg(plan, leg, zero, &legs[leg]);
@@ -64,7 +66,7 @@ static int update_devices(const struct table_plan *plan)
 		error = plan->suspended ? stack_suspend(plan) : stack_update(plan, legs);
 	if (error == 0)
 		error = suspend_legs(plan); /* the mirror cannot be suspended after that */
-	if (error == 0 && !has_failed_leg)
+	if (error == 0 && !has_failed_leg(plan))
 		error = spec_remove(plan, DEVICE_ZERO, true);
 	return error;
 }
@@ -104,7 +106,8 @@ static int create_or_update_mirror(const struct table_plan *plan)
 	/* The helper of a previous daemon has removed the mirror meanwhile. */
 	if (plan->suspended && !existed)
 		return 0;
-	if (!existed)
+	/* A mirror that an earlier release has activated gets its anchor with the first reload. */
+	if (!existed || (plan->replace && !has_failed_leg(plan)))
 		cache_anchor_prepare();
 	error = update_devices(plan);
 	if (error == 0 || existed)

@@ -18,7 +18,7 @@ struct cache_anchor {
 	struct table_line line;	     /* maps all of it */
 };
 
-/* Have the kernel load the loop driver now. When a leg fails, the disk with the modules may fail too. */
+/* Have the kernel load the loop driver. Not when a leg has failed, because the disk with the modules may have failed too. */
 void cache_anchor_prepare(void);
 
 /*
