@@ -123,6 +123,9 @@ static void test_devices_that_are_no_disks(void **state)
 	text_write("loop0", "size", "0\n");
 	folder_make("", "nvme0c0n1"); /* a hidden path has no number */
 	text_write("nvme0c0n1", "size", "8192\n");
+	mapper_make("dm-0", "data:anchor",
+		    "LVM-00112233445566778899aabbccddeeff00112233445566778899aabbccddeeff-anchor",
+		    &with_label);
 	assert_found(NULL, false);
 }
 

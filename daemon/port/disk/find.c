@@ -83,13 +83,19 @@ static bool any_device(const char *device, const char *folder, bool (*test)(cons
 	return any;
 }
 
-/* The devices that the daemon makes for the legs have a uuid "LVM-", 64 characters, "-leg0" or "-leg1". */
-static bool is_leg(const char *device)
+/* The daemon's internal devices have a uuid "LVM-", 64 characters, and a suffix such as "-leg0". */
+static bool is_internal(const char *device, const char *suffix)
 {
 	char uuid[160];
 
 	device_attribute(device, "dm/uuid", uuid, sizeof(uuid));
-	return strncmp(uuid, "LVM-", 4) == 0 && strlen(uuid) > 68 && strncmp(uuid + 68, "-leg", 4) == 0;
+	return strncmp(uuid, "LVM-", 4) == 0 && strlen(uuid) > 68 &&
+	       strncmp(uuid + 68, suffix, strlen(suffix)) == 0;
+}
+
+static bool is_leg(const char *device)
+{
+	return is_internal(device, "-leg");
 }
 
 /* "DEVICE/.." is the whole disk of a partition, and for others a folder without such things. */
@@ -151,7 +157,7 @@ static bool device_look(const char *device, struct labelled_disk *disk)
 	if (sscanf(text, "%u:%u", &disk->major, &disk->minor) != 2 || disk->major == MAJOR_FLOPPY ||
 	    disk->major == MAJOR_CDROM)
 		return false;
-	if (lies_on_mirror(device) || !is_topmost(device))
+	if (lies_on_mirror(device) || is_internal(device, "-anchor") || !is_topmost(device))
 		return false;
 	disk->in_mirror = any_device(device, "holders", is_leg);
 	disk->error = lies_on_map_without_path(device) ? -EIO : 0;
