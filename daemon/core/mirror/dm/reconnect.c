@@ -73,13 +73,20 @@ static bool flag_is_stored(const struct context *context, uint64_t version)
 		context->area->header_stored[1 - context->label.note.leg] >= version);
 }
 
+/* The flag is stored, and an earlier CTR has been answered under it. */
+static bool awaits_resume(const struct reconnect *reconnect)
+{
+	return reconnect->state.now != RECONNECT_CLOSED &&
+	       tables_reconnected_ns(reconnect->tables) != NEVER_NS;
+}
+
 bool reconnect_begin(struct reconnect *reconnect, struct table *table, bool helper_runs, uint64_t *version)
 {
 	const struct context *context = reconnect->context;
 
 	/* The kernel repeats CTR if the reply came too late. The flag for that reply stays until the helper is done, and keeps the
 	 * source from being failed. So waiting for a failed disk would never end. */
-	if (!disks_all_work(context) && helper_runs && tables_reconnected_ns(reconnect->tables) != NEVER_NS) {
+	if (!disks_all_work(context) && helper_runs && awaits_resume(reconnect)) {
 		table_reconnect_begin(table);
 		return true;
 	}
