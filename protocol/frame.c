@@ -239,6 +239,20 @@ static void read_upkeep_record(struct bytes_reader *reader, struct record *recor
 	read_verify_result(reader, &upkeep->verify);
 }
 
+static void write_ended(struct bytes_writer *writer, const struct record *record)
+{
+	write_uuid(writer, &record->ended.mirror);
+	for (unsigned leg = 0; leg < LEGS; leg++)
+		bytes_write_u64(writer, record->ended.lives[leg]);
+}
+
+static void read_ended(struct bytes_reader *reader, struct record *record)
+{
+	read_uuid(reader, &record->ended.mirror);
+	for (unsigned leg = 0; leg < LEGS; leg++)
+		record->ended.lives[leg] = bytes_read_u64(reader);
+}
+
 /* A reader ignores the bytes that `read` leaves, so a later release can append fields. */
 static const struct extension_type {
 	const char *name;
@@ -253,6 +267,7 @@ static const struct extension_type {
     [RECORD_VISIBILITY] = {"VISIBILITY", 4, 0, write_visibility, read_visibility},
     [RECORD_SURVIVOR] = {"SURVIVOR", 5, 0, write_survivor, read_survivor},
     [RECORD_UPKEEP] = {"UPKEEP", 6, 0, write_upkeep_record, read_upkeep_record},
+    [RECORD_ENDED] = {"ENDED", 7, 0, write_ended, read_ended},
 };
 
 static void write_extension(struct bytes_writer *writer, const struct record *record)

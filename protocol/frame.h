@@ -37,6 +37,7 @@ enum record_type {
 	RECORD_VISIBILITY,  /* a request to look for a disk that is about to join, or the reply */
 	RECORD_SURVIVOR,    /* the legs that the sender has checked since a request to fail the other one */
 	RECORD_UPKEEP,	    /* the sender's automatic tasks, and what it wants the superblock to record */
+	RECORD_ENDED,	    /* earlier incarnations of the sender that its slot header may still show */
 	RECORD_UNSUPPORTED, /* only read: a required extension record that this release does not know */
 	RECORD_END
 };
@@ -145,6 +146,12 @@ struct record_upkeep {
 	struct verify_result verify;
 };
 
+/* Replaces the sender's previous record for this mirror. */
+struct record_ended {
+	struct uuid mirror;
+	uint64_t lives[LEGS]; /* 0: none */
+};
+
 struct record {
 	enum record_type type;
 	union {
@@ -161,6 +168,7 @@ struct record {
 		struct record_visibility visibility;
 		struct record_survivor survivor;
 		struct record_upkeep upkeep;
+		struct record_ended ended;
 		uint16_t unsupported; /* the type number on the wire */
 	};
 };

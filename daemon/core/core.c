@@ -237,6 +237,7 @@ static const struct uuid *record_mirror(const struct record *record)
 	case RECORD_VISIBILITY: return &record->visibility.mirror;
 	case RECORD_SURVIVOR: return &record->survivor.mirror;
 	case RECORD_UPKEEP: return &record->upkeep.mirror;
+	case RECORD_ENDED: return &record->ended.mirror;
 	case RECORD_MARKS:
 	case RECORD_DIRT: return &record->regions.mirror;
 	default: return NULL;

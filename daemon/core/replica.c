@@ -191,6 +191,14 @@ static void apply_survivor(struct replica *replica, node_id_t sender, const stru
 		mirror->survivor = *said;
 }
 
+static void apply_ended(struct replica *replica, node_id_t sender, const struct record_ended *said)
+{
+	struct said_mirror *mirror = said_by(replica, sender, &said->mirror);
+
+	if (mirror != NULL)
+		mirror->ended = *said;
+}
+
 static void apply_upkeep(struct replica *replica, node_id_t sender, const struct record_upkeep *said)
 {
 	struct said_mirror *mirror = said_by(replica, sender, &said->mirror);
@@ -263,6 +271,7 @@ void replica_apply(struct replica *replica, node_id_t sender, const struct recor
 	case RECORD_VISIBILITY: apply_visibility(replica, sender, &record->visibility); break;
 	case RECORD_SURVIVOR: apply_survivor(replica, sender, &record->survivor); break;
 	case RECORD_UPKEEP: apply_upkeep(replica, sender, &record->upkeep); break;
+	case RECORD_ENDED: apply_ended(replica, sender, &record->ended); break;
 	case RECORD_UNSUPPORTED: node->unsupported = true; break;
 	case RECORD_END: break;
 	}

@@ -21,6 +21,7 @@ struct said_mirror {
 	struct record_visibility visibility;
 	struct record_survivor survivor;
 	struct record_upkeep upkeep;
+	struct record_ended ended;
 	struct region_set marks, dirt;
 };
 

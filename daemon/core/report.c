@@ -92,6 +92,14 @@ static bool put_regions(struct frame *frame, enum record_type type, const struct
 	return all;
 }
 
+static bool ended_is_said(const struct mirror *mirror, const struct said_mirror *said)
+{
+	const struct record_ended truth = mirror_ended_record(mirror);
+
+	/* The group ignores the record until it has this node's MIRROR record. */
+	return said == NULL || memcmp(truth.lives, said->ended.lives, sizeof(truth.lives)) == 0;
+}
+
 static void put_mirror(struct frame *frame, const struct mirror *mirror)
 {
 	const struct context *context = mirror_context(mirror);
@@ -102,6 +110,9 @@ static void put_mirror(struct frame *frame, const struct mirror *mirror)
 	if (!upkeep_is_reported(mirror_upkeep(mirror)))
 		put_urgent(frame, &(struct record){.type = RECORD_UPKEEP,
 						   .upkeep = upkeep_record(mirror_upkeep(mirror))});
+	if (!ended_is_said(mirror, said))
+		put_urgent(frame,
+			   &(struct record){.type = RECORD_ENDED, .ended = mirror_ended_record(mirror)});
 	if (said != NULL && records_are_equal(&record.mirror, &said->said))
 		return;
 	record.mirror.stamp = said == NULL ? 0 : said->said.stamp;
@@ -348,7 +359,7 @@ void report_check(struct report *report, const struct mirror *mirror)
 	if (!records_are_equal(&truth, &said->said) || !dirt_is_said(mirror, said) ||
 	    has_left_wanted(mirror, said) || !heartbeat_is_said(mirror) ||
 	    !mirror_visibility_is_reported(mirror) || !survivor_is_reported(mirror_survivor(mirror)) ||
-	    !upkeep_is_reported(mirror_upkeep(mirror)))
+	    !upkeep_is_reported(mirror_upkeep(mirror)) || !ended_is_said(mirror, said))
 		report->due_ns = 0;
 	else if (!regions_are_said(mirror, said) && regions_ns < report->due_ns)
 		report->due_ns = regions_ns;

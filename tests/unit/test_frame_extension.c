@@ -246,6 +246,22 @@ static void visibility_record_survives_round_trip(void **state)
 	expect_end(&reader);
 }
 
+static void ended_record_survives_round_trip(void **state)
+{
+	const struct record_ended sent = {.mirror = MIRROR, .lives = {UINT64_C(0x100000041), 7}};
+
+	(void)state;
+	frame_put(&frame, &(struct record){.type = RECORD_ENDED, .ended = sent});
+	/* Type 7, optional, 32 bytes. */
+	assert_memory_equal(frame.bytes + FRAME_HEADER_BYTES, "\x03mirrorlogd\x07\0\0\0\x20\0", GONE_BYTES);
+	struct frame_reader reader = open_frame();
+	struct record_ended received = expect_record(&reader, RECORD_ENDED).ended;
+
+	assert_true(uuid_equal(&received.mirror, &sent.mirror));
+	assert_memory_equal(received.lives, sent.lives, sizeof(sent.lives));
+	expect_end(&reader);
+}
+
 static void survivor_record_survives_round_trip(void **state)
 {
 	const struct record_survivor sent = {.mirror = MIRROR,
@@ -326,6 +342,7 @@ int main(void)
 	    TEST(feature_needs_support_of_every_member),
 	    TEST(heartbeat_record_survives_round_trip),
 	    TEST(visibility_record_survives_round_trip),
+	    TEST(ended_record_survives_round_trip),
 	    TEST(survivor_record_survives_round_trip),
 	    TEST(upkeep_record_survives_round_trip),
 	    TEST(uuid_in_payload_yields_no_gone_record_for_it),

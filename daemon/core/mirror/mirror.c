@@ -395,7 +395,8 @@ static void slot_written(struct mirror *mirror, const struct event *event)
 			continue;
 		if (area->round_disks[leg] != 0 && !written)
 			disks_fail(context, leg, "its metadata could not be written");
-		area_leg_written(area, leg, written);
+		if (written)
+			area_leg_written(area, leg);
 		reached |= written && context->label.legs[leg].state == LEG_GOOD;
 		durable &= written;
 	}
@@ -648,17 +649,17 @@ static enum member_role role(const struct mirror *mirror)
 	return leg_leader_is_eligible(context) ? MEMBER_CAN_LEAD : MEMBER_FOLLOWS;
 }
 
-/*
- * A report of a stop counts only for the incarnation that the others read from the slot header. This node's latest may not have
- * reached the leg that they read. Every earlier one has stopped, too.
- */
-static uint64_t reported_life(const struct context *context)
+/* A node that has tried to continue may have stored its latest incarnation on only one leg, or on none. */
+struct record_ended mirror_ended_record(const struct mirror *mirror)
 {
-	const struct label *label = &context->label;
-	unsigned leg = label->note.wanted ? 1 - label->note.leg : label->source;
+	const struct context *context = &mirror->context;
+	struct record_ended record = {.mirror = context->id};
 
-	return context_phase(context) == PHASE_SETTLING ? area_life_on(context->area, leg)
-							: context->area->header.life;
+	for (unsigned leg = 0; leg < LEGS && context_phase(context) == PHASE_SETTLING; leg++)
+		if (context->label.legs[leg].state == LEG_GOOD &&
+		    context->area->life_stored[leg] != context->area->header.life)
+			record.lives[leg] = context->area->life_stored[leg];
+	return record;
 }
 
 struct record_mirror mirror_record(const struct mirror *mirror)
@@ -666,7 +667,7 @@ struct record_mirror mirror_record(const struct mirror *mirror)
 	const struct context *context = &mirror->context;
 	struct record_mirror record = {
 	    .mirror = context->id,
-	    .life = reported_life(context),
+	    .life = context->area->header.life,
 	    .regions = grow_regions(mirror->grow),
 	    .generation = context->label.generation,
 	    .lock = context->area->header.lock,

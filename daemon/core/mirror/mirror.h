@@ -100,6 +100,7 @@ struct request_summary mirror_requests(const struct mirror *mirror);
 
 /* The MIRROR record that describes this node now, without its stamp. */
 struct record_mirror mirror_record(const struct mirror *mirror);
+struct record_ended mirror_ended_record(const struct mirror *mirror);
 
 /*
  * The slot header that records a recovery is being written. This node's broadcast is incomplete until then, so a returning node

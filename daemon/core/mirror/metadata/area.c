@@ -276,20 +276,12 @@ bool area_write(struct area *area, struct host *host, const struct label *label,
 	return false;
 }
 
-void area_leg_written(struct area *area, unsigned leg, bool written)
+void area_leg_written(struct area *area, unsigned leg)
 {
 	if (!area->writing.header)
 		return;
-	area->header_failed[leg] = !written;
-	if (written) {
-		area->header_stored[leg] = area->header_version;
-		area->life_stored[leg] = area->header_life;
-	}
-}
-
-uint64_t area_life_on(const struct area *area, unsigned leg)
-{
-	return area->header_failed[leg] ? area->life_stored[leg] : area->header.life;
+	area->header_stored[leg] = area->header_version;
+	area->life_stored[leg] = area->header_life;
 }
 
 void area_written(struct area *area, const struct host *host, bool reached, bool durable)

@@ -41,7 +41,6 @@ struct area {
 	uint64_t header_life;	      /* the incarnation in that header */
 	uint64_t header_stored[LEGS]; /* the header on that leg is from this version */
 	uint64_t life_stored[LEGS];   /* ... and has this incarnation */
-	bool header_failed[LEGS];     /* the leg has not accepted the last header */
 	uint64_t retry_ns;	      /* after a failed round */
 };
 
@@ -91,11 +90,8 @@ bool area_is_durable(const struct area *area, uint64_t version);
 bool area_write(struct area *area, struct host *host, const struct label *label, const uint32_t disks[LEGS],
 		uint32_t read_disk, uint64_t token);
 
-/* The round has ended on this leg. Call it before area_written(). */
-void area_leg_written(struct area *area, unsigned leg, bool written);
-
-/* The incarnation that other nodes find on this leg: an earlier one if the leg has failed to store the header. */
-uint64_t area_life_on(const struct area *area, unsigned leg);
+/* This leg has accepted the round. Call it before area_written(). */
+void area_leg_written(struct area *area, unsigned leg);
 
 /* The round has ended on that many legs: `reached` a good one, `durable` every one that is not out. Unless it is durable
  * the same blocks are written again in a while. */

@@ -45,12 +45,18 @@ node_id_t nodes_unreachable(const struct context *context, node_id_t first)
 	return NODE_NONE;
 }
 
+static bool names_life(const struct said_mirror *said, uint64_t life)
+{
+	return said->said.life == life ||
+	       (life != 0 && (said->ended.lives[0] == life || said->ended.lives[1] == life));
+}
+
 bool nodes_has_stopped(const struct context *context, node_id_t node)
 {
 	const struct said_mirror *said = context_said(context, node);
 
 	return said != NULL && said->said.role <= MEMBER_STOPPED_CAN_LEAD &&
-	       said->said.life == context->peers->headers[node - 1].life;
+	       names_life(said, context->peers->headers[node - 1].life);
 }
 
 bool nodes_is_finished(const struct context *context, node_id_t node)
