@@ -85,6 +85,24 @@ static void wait_continues_across_a_reconnect_during_a_suspend(void **state)
 	cluster_free(cluster);
 }
 
+static void wait_continues_until_presuspend_arrives(void **state)
+{
+	const struct io_sample held = {.mirror.queues[IO_WRITES] = {.in_flight = 1}};
+	const struct io_sample pushed_back = {
+	    .mirror = {.open = true, .queues[IO_WRITES] = {.requests = 1, .total_ms = 11000}}};
+	struct small_cluster *cluster = cluster_active_on(1);
+
+	(void)state;
+	node_kill_daemon(cluster, 1);
+	helper_gets_stuck(cluster);
+	node_start(cluster, 1, false);
+	sample_for(cluster, &held, 11000);
+	table_is_loaded(cluster, 1);
+	sample_for(cluster, &pushed_back, PERIOD_MS);
+	assert_true(mirror_status(cluster, 1).oldest_wait_ns >= IO_OUTAGE_NS);
+	cluster_free(cluster);
+}
+
 static void leg_that_holds_a_write_is_named(void **state)
 {
 	const struct io_sample stuck = {.mirror.queues[IO_WRITES].in_flight = 1,
@@ -336,6 +354,7 @@ int main(void)
 	    cmocka_unit_test(wait_in_the_kernel_is_a_failure_until_it_ends),
 	    cmocka_unit_test(wait_continues_across_a_suspend_that_the_previous_daemon_began),
 	    cmocka_unit_test(wait_continues_across_a_reconnect_during_a_suspend),
+	    cmocka_unit_test(wait_continues_until_presuspend_arrives),
 	    cmocka_unit_test(leg_that_holds_a_write_is_named),
 	    cmocka_unit_test(idle_mirror_finds_a_hung_disk_by_its_heartbeat),
 	    cmocka_unit_test(last_leg_that_fails_writes_is_a_failure),

@@ -127,6 +127,9 @@ static bool construct(struct mirror *mirror, const struct ulog_request *request,
 	}
 	tables_construct(mirror->tables, request->luid,
 			 (size_bytes + context->label.region_bytes - 1) / context->label.region_bytes);
+	/* The kernel takes held writes out of its statistics before it sends PRESUSPEND. */
+	if (context_devices_exist(context))
+		io_health_note_requeue(mirror->io_health, true);
 	reconnect_check(mirror->reconnect); /* a table with the same LUID may have ended */
 	/* The kernel holds the device in this reply open for as long as the table exists. */
 	(void)snprintf(device, sizeof(device), "%u:%u", source->major, source->minor);
