@@ -53,6 +53,32 @@ static void a_replacement_that_was_given_up_can_be_tried_again(void **state)
 	cluster_free(cluster);
 }
 
+/* Node 1 takes over as the leader. It cannot know whether node 2 is just committing, and will then clear its resync bitmap. */
+static void a_leader_that_aborts_a_replacement_schedules_all_regions(void **state)
+{
+	struct small_cluster *cluster = cluster_new(true);
+	struct label label = label_on_disk(cluster, 0);
+	struct command change = leg_command(1, LEG_OUT, &label.legs[1].disk);
+
+	(void)state;
+	activate(cluster, 2);
+	activate(cluster, 3);
+	assert_int_equal(command(cluster, 2, &change, NULL), 0);
+	pass_ms(cluster, 1000);
+	label.legs[1].disk = disk_is_new(cluster, 1);
+	leg_fails(cluster, 1, 3, true);
+	change = leg_command(1, LEG_BUILDING, &label.legs[1].disk);
+	command_begins(cluster, 2, &change);
+	pass_ms(cluster, 1000);
+	command_begins(cluster, 1, &(struct command){.type = COMMAND_ACTIVATE, .name = MIRROR});
+	pass_ms(cluster, 15000);
+	label = label_on_disk(cluster, 0);
+	assert_false(label.note.wanted);
+	assert_int_equal(label.legs[1].state, LEG_OUT);
+	assert_true(dirty_on_disk(cluster, 0, 1, 5));
+	cluster_free(cluster);
+}
+
 /* Each node has marks where all have written, and dirt where they wrote while the leg was out. */
 static void a_new_disk_is_copied_by_one_node(void **state)
 {
@@ -289,6 +315,7 @@ int main(void)
 {
 	const struct CMUnitTest tests[] = {
 	    cmocka_unit_test(a_replacement_that_was_given_up_can_be_tried_again),
+	    cmocka_unit_test(a_leader_that_aborts_a_replacement_schedules_all_regions),
 	    cmocka_unit_test(a_new_disk_is_copied_by_one_node),
 	    cmocka_unit_test(a_new_disk_is_not_taken_for_the_one_that_hung),
 	    cmocka_unit_test(a_new_disk_is_copied_though_the_leader_dies),

@@ -140,10 +140,24 @@ static bool commit(struct leader *leader)
 	return write_superblock(leader, LEADER_COMMITTING, &next);
 }
 
+/*
+ * Another leader may have committed the same proposal just now, and a rebuild may already be clearing resync bits for the new
+ * disk. The abort brings back the old disk, which then lacks those regions.
+ */
+static bool old_disk_is_covered(const struct context *context)
+{
+	if (!rules_is_new_disk(context, &context->label.note))
+		return true;
+	area_add_all_dirt(context->area, context_regions(context));
+	return area_is_durable(context->area, context->area->dirt_version);
+}
+
 static bool abort_proposal(struct leader *leader, node_id_t missing)
 {
 	struct label next = leader->context->label;
 
+	if (!old_disk_is_covered(leader->context))
+		return false;
 	if (missing != NODE_NONE)
 		log_mirror(leader->context, LOG_DEBUG,
 			   "node %u has not yet acknowledged the leg change: leg %u %s", missing,
