@@ -87,7 +87,8 @@ struct small_cluster {
 	const char *wwids[LEGS];
 	bool copies_wait, writes_wait, flushes_wait, tables_wait, searches_wait, reads_wait[LEGS];
 	bool helper_is_stuck, restack_is_stuck;
-	uint64_t stuck_token;							      /* of its plan */
+	uint64_t stuck_token;	   /* of its plan */
+	node_id_t heartbeats_wait; /* the reads of that node */
 	node_id_t headers_wait, labels_wait, node_superblock_waits, node_writes_wait; /* of that node */
 	TAILQ_HEAD(event_queue, waiting_event)
 	events, copies, writes, headers, labels, flushes, tables, searches;
@@ -252,8 +253,8 @@ static void do_read(struct small_cluster *cluster, node_id_t node, const struct 
 	if (cluster->reads_wait[(effect->disks[0] - 1) % LEGS] ||
 	    (effect->io.extents[0].offset_bytes == label_header_offset(1) && cluster->headers_wait == node))
 		answer_later(cluster, &cluster->headers);
-	else if (effect->io.extents[0].offset_bytes == 0 && size == LABEL_BYTES &&
-		 cluster->labels_wait == node)
+	else if (effect->io.extents[0].offset_bytes == 0 &&
+		 (size == LABEL_BYTES ? cluster->labels_wait : cluster->heartbeats_wait) == node)
 		answer_later(cluster, &cluster->labels);
 }
 
@@ -761,6 +762,11 @@ void headers_come(struct small_cluster *cluster)
 void labels_wait(struct small_cluster *cluster, node_id_t node)
 {
 	cluster->labels_wait = node;
+}
+
+void heartbeats_wait(struct small_cluster *cluster, node_id_t node)
+{
+	cluster->heartbeats_wait = node;
 }
 
 void labels_come(struct small_cluster *cluster)

@@ -189,6 +189,7 @@ void headers_come(struct small_cluster *cluster); /* those that were read so far
 
 /* Likewise labels. */
 void labels_wait(struct small_cluster *cluster, node_id_t node);
+void heartbeats_wait(struct small_cluster *cluster, node_id_t node); /* its reads, until labels_come() */
 void labels_come(struct small_cluster *cluster);
 
 const char *last_error_of(struct small_cluster *cluster, node_id_t node);  /* that its daemon has logged */

@@ -447,6 +447,56 @@ static void a_source_that_answers_no_read_can_be_taken_out(void **state)
 	cluster_free(cluster);
 }
 
+/* Node 2 leads while node 1 is away, and its clock is ahead. */
+static struct small_cluster *cluster_led_by_node_2(void)
+{
+	struct small_cluster *cluster = cluster_new(true);
+
+	activate(cluster, 1);
+	activate(cluster, 2);
+	members_are(cluster, 6);
+	pass_ms(cluster, 1000);
+	clock_is_ahead(cluster, 2, 600);
+	return cluster;
+}
+
+static void a_leader_that_has_stopped_does_not_undo_a_failure(void **state)
+{
+	struct small_cluster *cluster = cluster_led_by_node_2();
+	struct label label = label_on_disk(cluster, 0);
+	const struct command fail = leg_command(1, LEG_OUT, &label.legs[1].disk);
+
+	(void)state;
+	heartbeats_wait(cluster, 2); /* a superblock is written after such a read */
+	command_begins(cluster, 2, &fail);
+	pass_ms(cluster, 6000);
+	members_are(cluster, 7);
+	command_begins(cluster, 1, &fail);
+	pass_ms(cluster, 20000);
+	assert_int_equal(label_on_disk(cluster, 0).legs[1].state, LEG_OUT);
+	labels_come(cluster);
+	assert_int_equal(label_on_disk(cluster, 0).legs[1].state, LEG_OUT);
+	cluster_free(cluster);
+}
+
+static void a_failure_waits_for_a_superblock_that_is_in_flight(void **state)
+{
+	struct small_cluster *cluster = cluster_led_by_node_2();
+	struct label label = label_on_disk(cluster, 0);
+	const struct command fail = leg_command(1, LEG_OUT, &label.legs[1].disk);
+
+	(void)state;
+	writes_wait_from_superblock(cluster, 2);
+	command_begins(cluster, 2, &fail);
+	members_are(cluster, 7);
+	pass_ms(cluster, 20000);
+	assert_true(label_on_disk(cluster, 0).note.wanted);
+	writes_wait(cluster, false);
+	pass_ms(cluster, 20000);
+	assert_int_equal(label_on_disk(cluster, 0).legs[1].state, LEG_OUT);
+	cluster_free(cluster);
+}
+
 int main(void)
 {
 	const struct CMUnitTest tests[] = {
@@ -470,6 +520,8 @@ int main(void)
 	    cmocka_unit_test(a_change_that_was_forgotten_holds_up_nobody),
 	    cmocka_unit_test(no_disk_is_given_up_without_quorum),
 	    cmocka_unit_test(a_source_that_answers_no_read_can_be_taken_out),
+	    cmocka_unit_test(a_leader_that_has_stopped_does_not_undo_a_failure),
+	    cmocka_unit_test(a_failure_waits_for_a_superblock_that_is_in_flight),
 	};
 
 	return cmocka_run_group_tests(tests, NULL, NULL);

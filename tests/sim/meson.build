@@ -14,6 +14,10 @@ foreach kind : ['site', 'site-skew', 'site-late', 'site-queue', 'site-restart', 
     'survivor-lost']
   test('simulate lasting ' + kind, simulate, args: ['--seeds=1..50', '--lasting=' + kind, '--jobs=2'], suite: 'sim', timeout: 300)
 endforeach
+# Orders of events that the first seeds do not have: two leaders at once, and a leader that stops.
+foreach run : [['site-late', '5893'], ['blink', '5748'], ['blink', '5050']]
+  test('simulate lasting ' + ' '.join(run), simulate, args: ['--lasting=' + run[0], '--seed=' + run[1]], suite: 'sim')
+endforeach
 test('stories of lasting faults', find_program('stories/check'), args: [simulate], suite: 'sim', timeout: 120)
 test('simulate mixed faults', simulate, args: ['--seeds=1..500', '--faults=all', '--jobs=2'], suite: 'sim', timeout: 600)
 test('simulate one leg at first', simulate, args: ['--seeds=1..200', '--one-leg', '--faults=all', '--jobs=2'], suite: 'sim',

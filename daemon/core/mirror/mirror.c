@@ -632,7 +632,7 @@ struct request_summary mirror_requests(const struct mirror *mirror)
 	return requests_summary(mirror->requests);
 }
 
-static enum member_role role(const struct mirror *mirror)
+static enum member_role role_by_phase(const struct mirror *mirror)
 {
 	const struct context *context = &mirror->context;
 
@@ -647,6 +647,14 @@ static enum member_role role(const struct mirror *mirror)
 	    !disks_all_work(context))
 		return leg_leader_is_eligible(context) ? MEMBER_STOPPED_CAN_LEAD : MEMBER_STOPPED;
 	return leg_leader_is_eligible(context) ? MEMBER_CAN_LEAD : MEMBER_FOLLOWS;
+}
+
+/* The others commit without a node that has stopped, and a late superblock of that node could then undo their commit. */
+static enum member_role role(const struct mirror *mirror)
+{
+	enum member_role role = role_by_phase(mirror);
+
+	return role == MEMBER_STOPPED && superblock_may_appear(&mirror->context) ? MEMBER_FOLLOWS : role;
 }
 
 /* A node that has tried to continue may have stored its latest incarnation on only one leg, or on none. */

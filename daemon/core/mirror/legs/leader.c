@@ -287,18 +287,26 @@ static bool start_work(struct leader *leader)
 	return false;
 }
 
+/* The group may still take this node for its leader. */
+static bool has_stopped(const struct context *context)
+{
+	return context_phase(context) == PHASE_SETTLING && !degraded_is_allowed(context);
+}
+
 static bool is_leader(const struct context *context)
 {
-	return context->host->quorate && replica_is_complete(&context->host->replica) &&
-	       leg_leader_is_eligible(context) && nodes_leader(context) == context->node;
+	return !has_stopped(context) && context->host->quorate &&
+	       replica_is_complete(&context->host->replica) && leg_leader_is_eligible(context) &&
+	       nodes_leader(context) == context->node;
 }
 
 bool leg_leader_advance(struct leader *leader)
 {
 	const struct context *context = leader->context;
 
+	/* The stop cannot be reported while that superblock may still appear. */
 	if (superblock_is_writing(context))
-		return false;
+		return has_stopped(context) && superblock_cancel(context);
 	if (!is_leader(context)) {
 		move(leader, LEADER_FOLLOWER);
 		return false;

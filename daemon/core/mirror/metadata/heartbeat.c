@@ -591,6 +591,16 @@ void heartbeat_withdraw_label(const struct context *context, unsigned leg)
 		label_job_fail(cycle, LABEL_JOB_QUEUED);
 }
 
+bool heartbeat_cancel_label(const struct context *context, unsigned leg)
+{
+	struct leg_cycle *cycle = &context->heartbeat->legs[leg];
+
+	if (cycle->label_job != LABEL_JOB_QUEUED)
+		return false;
+	cycle->label_job = LABEL_JOB_NONE;
+	return true;
+}
+
 bool heartbeat_take_label_result(const struct context *context, unsigned leg, int *ret_error)
 {
 	struct leg_cycle *cycle = &context->heartbeat->legs[leg];

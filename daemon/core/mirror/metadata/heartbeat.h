@@ -65,6 +65,9 @@ void heartbeat_write_label(const struct context *context, unsigned leg, uint64_t
 /* Let that write fail if it has not begun, because the disk has not answered for a whole interval. */
 void heartbeat_withdraw_label(const struct context *context, unsigned leg);
 
+/* Drop that write without a result. Returns false if it has begun. */
+bool heartbeat_cancel_label(const struct context *context, unsigned leg);
+
 /* True, once, when that write has ended. `ret_error` is then 0 or a negative errno. */
 bool heartbeat_take_label_result(const struct context *context, unsigned leg, int *ret_error);
 

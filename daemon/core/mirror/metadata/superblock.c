@@ -218,9 +218,32 @@ void superblock_read_ended(const struct context *context, unsigned leg, const ui
 
 /* --- writing --- */
 
+static void move(const struct context *context, enum write_state next)
+{
+	context_move(context, &context->superblock->state, "superblock write", next);
+}
+
 bool superblock_is_writing(const struct context *context)
 {
 	return context->superblock->state.now != SUPERBLOCK_IDLE;
+}
+
+bool superblock_may_appear(const struct context *context)
+{
+	unsigned state = context->superblock->state.now;
+
+	return state == SUPERBLOCK_READING || state == SUPERBLOCK_WRITING_SURVIVOR;
+}
+
+bool superblock_cancel(const struct context *context)
+{
+	const struct superblock *superblock = context->superblock;
+
+	if (!superblock_may_appear(context) || (superblock->state.now == SUPERBLOCK_WRITING_SURVIVOR &&
+						!heartbeat_cancel_label(context, superblock->survivor)))
+		return false;
+	move(context, SUPERBLOCK_IDLE);
+	return true;
 }
 
 bool superblock_newest_is_half_written(const struct context *context)
@@ -247,11 +270,6 @@ void superblock_supersede_lost(const struct context *context)
 		return;
 	supersede(context->superblock, context->said->generation);
 	context->said->generation = context->label.generation;
-}
-
-static void move(const struct context *context, enum write_state next)
-{
-	context_move(context, &context->superblock->state, "superblock write", next);
 }
 
 /* The leg that the change leaves alone, which is in sync. */

@@ -60,6 +60,12 @@ void superblock_write(const struct context *context, const struct label *next);
 /* Until the write has ended, this node does not know which superblock is current. */
 bool superblock_is_writing(const struct context *context);
 
+/* The new superblock is not on the surviving leg yet, so other nodes can decide without it. */
+bool superblock_may_appear(const struct context *context);
+
+/* Give up a write that has not been sent to a disk. Returns true if there was one. */
+bool superblock_cancel(const struct context *context);
+
 /* The newest superblock of the cluster is one that this node has put on the surviving leg, and is still writing to the other. */
 bool superblock_newest_is_half_written(const struct context *context);
 
