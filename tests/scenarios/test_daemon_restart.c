@@ -283,6 +283,27 @@ static void a_daemon_that_has_waited_for_the_others_looks_for_its_disk_at_once(v
 	cluster_free(cluster);
 }
 
+/* The source is away when the daemon starts. It returns after the other disk has failed, too. */
+static void a_daemon_that_cannot_read_its_slot_looks_for_the_other_disk(void **state)
+{
+	struct small_cluster *cluster = cluster_new(true);
+
+	(void)state;
+	activate(cluster, 1);
+	activate(cluster, 2);
+	node_kill_daemon(cluster, 1);
+	leg_fails(cluster, 0, 1, true);
+	block_is_bad(cluster, 1, label_header_offset(1));
+	node_start(cluster, 1, false);
+	pass_ms(cluster, 1000);
+	leg_fails(cluster, 1, 1, true);
+	leg_fails(cluster, 0, 1, false);
+	pass_ms(cluster, 30000);
+	assert_int_equal(label_on_disk(cluster, 0).legs[1].state, LEG_OUT);
+	writes(cluster, 1, 5);
+	cluster_free(cluster);
+}
+
 int main(void)
 {
 	const struct CMUnitTest tests[] = {
@@ -300,6 +321,7 @@ int main(void)
 	    cmocka_unit_test(a_daemon_that_was_replaced_long_ago_copies_only_what_was_written),
 	    cmocka_unit_test(a_daemon_that_returns_goes_on_though_the_others_are_leaving),
 	    cmocka_unit_test(a_daemon_that_has_waited_for_the_others_looks_for_its_disk_at_once),
+	    cmocka_unit_test(a_daemon_that_cannot_read_its_slot_looks_for_the_other_disk),
 	};
 
 	return cmocka_run_group_tests(tests, NULL, NULL);
