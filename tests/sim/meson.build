@@ -18,6 +18,7 @@ endforeach
 foreach run : [['site-late', '5893'], ['blink', '5748'], ['blink', '5050']]
   test('simulate lasting ' + ' '.join(run), simulate, args: ['--lasting=' + run[0], '--seed=' + run[1]], suite: 'sim')
 endforeach
+test('simulate a torn read of the superblock', simulate, args: ['--seed=10206142'], suite: 'sim')
 test('stories of lasting faults', find_program('stories/check'), args: [simulate], suite: 'sim', timeout: 120)
 test('simulate mixed faults', simulate, args: ['--seeds=1..500', '--faults=all', '--jobs=2'], suite: 'sim', timeout: 600)
 test('simulate one leg at first', simulate, args: ['--seeds=1..200', '--one-leg', '--faults=all', '--jobs=2'], suite: 'sim',

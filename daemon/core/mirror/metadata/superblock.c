@@ -65,10 +65,17 @@ void superblock_free(struct superblock *superblock)
 
 /* --- reading --- */
 
+/* A read that overlaps the write of a superblock can lack its extension, which records that a leg has failed with an error. */
+static bool completes(const struct label *label, const struct label *copy)
+{
+	return label->generation == copy->generation && label->upkeep.failed_by_error &&
+	       !copy->upkeep.failed_by_error;
+}
+
 /* Two disks can show one generation with different sizes (label_decode()), and the larger one counts. */
 static bool is_newer(const struct label *label, const struct label *than)
 {
-	return label->generation > than->generation ||
+	return label->generation > than->generation || completes(label, than) ||
 	       (label->generation == than->generation && label->size_bytes > than->size_bytes);
 }
 
@@ -82,7 +89,7 @@ static void keep_if_newest(struct superblock *superblock, const struct label *la
 		size_bytes = current->size_bytes;
 	if (size_bytes < newest->size_bytes && uuid_equal(&newest->mirror, &label->mirror))
 		size_bytes = newest->size_bytes;
-	if (label->generation > newest->generation)
+	if (label->generation > newest->generation || completes(label, newest))
 		*newest = *label;
 	newest->size_bytes = size_bytes;
 }
