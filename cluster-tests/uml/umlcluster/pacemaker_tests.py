@@ -190,6 +190,7 @@ def pacemaker_gfs2(lab):
     managed = Managed(lab, leg_mib=256, writer=False)
     format_disk, mount = recipe.commands("The file system")
     on_each(lambda node: node.shell("modprobe -d /run/modules gfs2; mount -t tmpfs none /srv; mkdir /srv/data"), managed.nodes)
+    managed.good_wait()  # mkfs discards the device, and a resync would leave the legs different there (hazard B15)
     managed.nodes[0].shell("echo y | " + format_disk[0], seconds=CHANGE_SECONDS)
     managed.apply(*mount)
     managed.running_wait(managed.nodes, (*STORAGE, "files"))
