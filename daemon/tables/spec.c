@@ -49,7 +49,7 @@ static int preload_delay_target(const struct device_spec *spec)
 	return device_load(spec->name, &first, NULL);
 }
 
-bool spec_needs_table(const struct device_spec *spec, const struct device *device)
+static bool needs_table(const struct device_spec *spec, const struct device *device)
 {
 	return !device->live || spec->replace || !table_line_equal(&device->line, &spec->line);
 }
@@ -63,7 +63,7 @@ int spec_load(const struct device_spec *spec, struct device *device)
 	else if (device->loaded)
 		error = device_clear(spec->name); /* left by a helper that was killed */
 	device->loaded = false;
-	if (error != 0 || !spec_needs_table(spec, device))
+	if (error != 0 || !needs_table(spec, device))
 		return error;
 	if (!device->live)
 		error = preload_delay_target(spec);

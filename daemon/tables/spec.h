@@ -19,8 +19,6 @@ struct device_spec {
 /* The name and uuid of one of the DEVICES. */
 struct device_spec spec_of(const struct table_plan *plan, unsigned device);
 
-bool spec_needs_table(const struct device_spec *spec, const struct device *device);
-
 /* Create the device and load its table, as far as that is needed. Updates `device`. */
 int spec_load(const struct device_spec *spec, struct device *device);
 

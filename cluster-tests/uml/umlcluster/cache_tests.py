@@ -6,13 +6,13 @@ import struct
 from . import checks
 from .busy import Busy
 from .cluster import Cluster
-from .guest import BUILD, SHARE
+from .guest import BUILD, MODULE_ROOT, SHARE
 from .lab import test, wait_until
 from .leg_tests import device_sysfs, leg_state_wait
 from .load import PROGRESS_SECONDS
+from .mirror import SECTOR_BYTES
 from .writer import BLOCK_BYTES
 
-SECTOR_BYTES = 512
 LOG_FUA_FLAG = 2  # of dm-log-writes
 
 
@@ -64,7 +64,7 @@ def new_disk_has_a_cache(lab):
 def record_writes(busy, node, disk):
     """Puts dm-log-writes below the disk. It records each write with its flags."""
     sectors = busy.cluster.disk_bytes(disk) // SECTOR_BYTES
-    node.shell(f"""modprobe -d /run/modules dm-log-writes
+    node.shell(f"""modprobe -d {MODULE_ROOT} dm-log-writes
         truncate -s 64M /tmp/writes
         log=$(losetup --find --show /tmp/writes)
         dmsetup load disk-{disk} --table "0 {sectors} log-writes {Cluster.disk_number(disk)} $log"
