@@ -42,6 +42,9 @@
 /* Between looks at the status; see history.h. */
 #define LOOK_NS CORE_NS_PER_S
 
+/* After a signal, the daemon exits at the first event or look after this time. */
+#define STOP_NS CORE_NS_PER_S
+
 struct loop {
 	qb_loop_t *qb;
 	const struct options *options; /* borrowed */
@@ -51,6 +54,7 @@ struct loop {
 	bool mirrors_are_known; /* EVENT_STANDING was posted: the daemon serves */
 	bool stepping;		/* inside core_step() and its effects; no event may come */
 	enum loop_end end;
+	uint64_t stop_ns; /* 0: no signal has come */
 	uint64_t node_wait_ns;
 	int timer_fd;
 	uint64_t timer_ns; /* what the timer is set to; UINT64_MAX: nothing */
@@ -82,6 +86,13 @@ static void give_up(struct loop *loop)
 {
 	loop->end = LOOP_GAVE_UP;
 	qb_loop_stop(loop->qb);
+}
+
+static void stop_if_due(struct loop *loop)
+{
+	if (loop->stop_ns != 0 && (loop->core == NULL || !core_hand_over_is_pending(loop->core) ||
+				   clock_ns(CLOCK_BOOTTIME) >= loop->stop_ns))
+		qb_loop_stop(loop->qb);
 }
 
 /* --- the status --- */
@@ -184,6 +195,7 @@ static void look(void *context)
 	if (status != NULL)
 		status_tell(status, monitor_summary(loop->monitor));
 	core_status_free(status);
+	stop_if_due(loop);
 	if (qb_loop_timer_add(loop->qb, QB_LOOP_LOW, LOOK_NS, loop, look, &loop->look_timer) != 0)
 		abort(); /* out of memory; see port_alloc() */
 }
@@ -317,6 +329,7 @@ static void event_post(void *context, const struct event *event)
 		perform(loop, &effects.items[i]);
 	loop->stepping = false;
 	timer_set(loop);
+	stop_if_due(loop);
 	if (event->type == EVENT_STANDING)
 		on_mirrors_known(loop, event->standing.listing);
 }
@@ -443,11 +456,19 @@ static void node_ask(void *context)
 
 /* --- signals --- */
 
-static void hand_over(void *context, const struct uuid *mirror)
+static void hand_over(void *context, const struct uuid *mirror, struct handover_note note)
 {
 	const struct loop *loop = context;
 
-	open_mirror_hand_over(loop->config.run_dir, mirror);
+	open_mirror_hand_over(loop->config.run_dir, mirror, note);
+}
+
+/* A mirror that is not handed over costs a resync, so the daemon serves a little longer if that helps (hazard C2). */
+static void stop_soon(struct loop *loop)
+{
+	if (loop->stop_ns == 0)
+		loop->stop_ns = clock_ns(CLOCK_BOOTTIME) + STOP_NS;
+	stop_if_due(loop);
 }
 
 /* Say which mirrors have no log daemon from now on. Returns true when there is a mirror. */
@@ -488,7 +509,9 @@ static int32_t on_stop_signal(int32_t number, void *data)
 
 	log_write(LOG_NOTICE, "stopping (%s)", strsignal(number));
 	service_manager_stopping();
-	qb_loop_stop(loop->qb);
+	if (loop->end == LOOP_RELOADS)
+		loop->end = LOOP_STOPPED;
+	stop_soon(loop);
 	return 0;
 }
 
@@ -497,9 +520,11 @@ static int32_t on_reload_signal(int32_t number, void *data)
 	struct loop *loop = data;
 
 	(void)number;
+	if (loop->stop_ns != 0)
+		return 0;
 	log_write(LOG_NOTICE, "reloading: re-executing the installed binary");
 	loop->end = LOOP_RELOADS;
-	qb_loop_stop(loop->qb);
+	stop_soon(loop);
 	return 0;
 }
 

@@ -7,6 +7,7 @@
 
 #include "daemon/core/commands.h"
 #include "daemon/core/internal.h"
+#include "daemon/core/mirror/metadata/cleared.h"
 #include "daemon/core/mirror/metadata/disks.h"
 #include "daemon/core/mirror/requests.h"
 #include "daemon/core/probes.h"
@@ -341,14 +342,33 @@ void core_forget_stale_paths(struct core *core, disk_is_gone_fn *is_gone)
 		disks_forget_stale_paths(mirror_context(mirror), is_gone);
 }
 
-void core_hand_over(const struct core *core, void (*each)(void *context, const struct uuid *mirror),
-		    void *context)
+void core_hand_over(const struct core *core, hand_over_fn *each, void *context)
+{
+	const struct mirror *mirror;
+	struct bytes_writer note;
+
+	MIRROR_FOREACH (mirror, &core->mirrors) {
+		if (!mirror_can_hand_over(mirror))
+			continue;
+		bytes_writer_init(&note);
+		cleared_write_note(mirror_context(mirror), &note);
+		each(context, &mirror_context(mirror)->id,
+		     (struct handover_note){.bytes = note.bytes, .size = note.size});
+		bytes_writer_fini(&note);
+	}
+}
+
+bool core_hand_over_is_pending(const struct core *core)
 {
 	const struct mirror *mirror;
 
-	MIRROR_FOREACH (mirror, &core->mirrors)
-		if (mirror_can_hand_over(mirror))
-			each(context, &mirror_context(mirror)->id);
+	MIRROR_FOREACH (mirror, &core->mirrors) {
+		const struct context *context = mirror_context(mirror);
+
+		if (context_is_active(context) && disks_all_work(context) && !mirror_can_hand_over(mirror))
+			return true;
+	}
+	return false;
 }
 
 uint64_t core_deadline_ns(const struct core *core)

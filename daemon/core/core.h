@@ -61,6 +61,12 @@ enum event_type {
 	EVENT_TIMER,	  /* core_deadline_ns() has passed */
 };
 
+/* What a daemon leaves to the next one at an orderly exit. Only the core interprets it. Borrowed; empty from older releases. */
+struct handover_note {
+	const uint8_t *bytes;
+	size_t size;
+};
+
 /* A mirror that device-mapper has, or whose disks a former daemon of this boot had open when it ended. Borrowed texts. */
 struct standing_mirror {
 	struct uuid mirror;
@@ -68,6 +74,7 @@ struct standing_mirror {
 	bool stands;	     /* device-mapper has it */
 	bool leg_runs[LEGS]; /* the kernel uses that leg as in sync, and nothing above it is suspended */
 	bool handed_over;    /* by the previous daemon; see core_hand_over() */
+	struct handover_note note;
 	struct heartbeat_receipt receipts[LEGS]; /* of the last EFFECT_REMEMBER; zero: none */
 };
 
@@ -310,12 +317,16 @@ typedef bool disk_is_gone_fn(const char *path, uint32_t major, uint32_t minor, c
 /* Forget the paths of closed disks that are gone, because other disks may get them. This affects only messages and the status. */
 void core_forget_stale_paths(struct core *core, disk_is_gone_fn *is_gone);
 
+typedef void hand_over_fn(void *context, const struct uuid *mirror, struct handover_note note);
+
 /*
  * Call after the last event. Names each mirror whose disks record all that this daemon knows of differences between the legs, so
  * that the next daemon need not resync its marked regions (hazard C2). Only that daemon may be told so.
  */
-void core_hand_over(const struct core *core, void (*each)(void *context, const struct uuid *mirror),
-		    void *context);
+void core_hand_over(const struct core *core, hand_over_fn *each, void *context);
+
+/* True while a flush, a metadata write or a table change keeps a healthy mirror from being handed over. */
+bool core_hand_over_is_pending(const struct core *core);
 
 /* When EVENT_TIMER is due at the latest; UINT64_MAX: never. */
 uint64_t core_deadline_ns(const struct core *core);

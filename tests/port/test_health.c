@@ -95,6 +95,22 @@ static void test_mirror_without_devices(void **state)
 	health_free(health);
 }
 
+static void test_handover_note_is_read_once(void **state)
+{
+	static uint8_t bytes[3 * BLOCK_BYTES + 1] = {1, [3 * BLOCK_BYTES] = 2};
+	const char *run_dir = ((struct port_test *)*state)->config.run_dir;
+	const struct uuid id = {{1}};
+	struct bytes_writer note;
+
+	open_mirror_hand_over(run_dir, &id, (struct handover_note){bytes, sizeof(bytes)});
+	assert_true(open_mirror_take_over(run_dir, &id, &note));
+	assert_int_equal(note.size, sizeof(bytes));
+	assert_memory_equal(note.bytes, bytes, sizeof(bytes));
+	bytes_writer_fini(&note);
+	assert_false(open_mirror_take_over(run_dir, &id, &note));
+	assert_int_equal(note.size, 0);
+}
+
 static void test_question_is_repeated_until_it_is_answered(void **state)
 {
 	struct port_test *test = *state;
@@ -181,6 +197,7 @@ int main(int argc, char *argv[])
 	const struct CMUnitTest tests[] = {
 	    PORT_TEST(test_mirrors_that_stand),
 	    PORT_TEST(test_mirror_without_devices),
+	    PORT_TEST(test_handover_note_is_read_once),
 	    PORT_TEST(test_question_is_repeated_until_it_is_answered),
 	    PORT_TEST(test_legs_that_fail_are_reported),
 	    PORT_TEST(test_late_answer_does_not_hide_an_error),

@@ -13,6 +13,7 @@ foreach name : [
     'disk_names',
     'extents', 'flush_failure',
     'grow',
+    'handover',
     'healing',
     'io_health',
     'last_leg',

@@ -34,6 +34,7 @@ struct question {
 /* What device-mapper has of a mirror. */
 struct devices {
 	bool stand, open, handed_over;
+	struct stored_note note;
 	bool is_new;	 /* the daemon does not know that its table stands */
 	bool fail_held;	 /* the suspend of its last table was one that lets writes fail */
 	luid_t luid;	 /* of the newest table ... */
@@ -919,15 +920,27 @@ void node_start(struct small_cluster *cluster, node_id_t id, bool booted)
 			    .name = cluster->mirrors[i].label.name,
 			    .stands = node->devices[i].stand,
 			    .handed_over = node->devices[i].handed_over,
+			    .note = {node->devices[i].note.bytes,
+				     node->devices[i].handed_over ? node->devices[i].note.size : 0},
 			    .receipts = {node->devices[i].receipts[0], node->devices[i].receipts[1]}};
 	node->devices[0].handed_over = false;
 	members_are(cluster, cluster->members | 1u << (id - 1));
 }
 
-static void hand_over(void *context, const struct uuid *mirror)
+static void hand_over(void *context, const struct uuid *mirror, struct handover_note note)
 {
+	struct devices *devices = context;
+
 	(void)mirror;
-	((struct devices *)context)->handed_over = true;
+	assert_in_range(note.size, 1, sizeof(devices->note.bytes));
+	devices->handed_over = true;
+	devices->note.size = note.size;
+	memcpy(devices->note.bytes, note.bytes, note.size);
+}
+
+struct stored_note *note_of(struct small_cluster *cluster, node_id_t node)
+{
+	return &node_of(cluster, node)->devices[0].note;
 }
 
 void node_stop_daemon(struct small_cluster *cluster, node_id_t node)

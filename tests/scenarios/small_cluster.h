@@ -52,6 +52,13 @@ void clock_is_ahead(struct small_cluster *cluster, node_id_t node, int64_t secon
 void node_is_dead(struct small_cluster *cluster, node_id_t node);  /* fencing says so to all others */
 void members_are(struct small_cluster *cluster, unsigned members); /* bit N: node N + 1 */
 
+/* What node_stop_daemon() has left for the next daemon. */
+struct stored_note {
+	uint8_t bytes[256];
+	size_t size;
+};
+struct stored_note *note_of(struct small_cluster *cluster, node_id_t node);
+
 void activate(struct small_cluster *cluster, node_id_t node); /* and see it succeed */
 void activate_mirror(struct small_cluster *cluster, node_id_t node, unsigned mirror);
 void deactivate(struct small_cluster *cluster, node_id_t node); /* likewise */

@@ -230,7 +230,9 @@ struct sim_device {
 	uint64_t built_by;	 /* the last daemon to see a table helper of its own end */
 	uint64_t false_drain_ns; /* that daemon has no top device to reload, but its core believes so */
 	unsigned bios;
-	bool handed_over;			 /* by the last daemon */
+	bool handed_over;   /* by the last daemon */
+	uint8_t note[1024]; /* that it has left; a longer one is cut short */
+	size_t note_bytes;
 	bool remembered;			 /* the daemon has it in use, or had when it died */
 	struct heartbeat_receipt receipts[LEGS]; /* that it has remembered */
 	bool closed;				 /* users have left it: it is to be deactivated */

@@ -647,6 +647,10 @@ void tables_standing(struct sim *sim, unsigned number)
 		if (node->devices[i].remembered)
 			memcpy(mirrors[event.standing.count].receipts, node->devices[i].receipts,
 			       sizeof(node->devices[i].receipts));
+		if (node->devices[i].handed_over)
+			mirrors[event.standing.count]
+			    .note = (struct handover_note){.bytes = node->devices[i].note,
+							   .size = node->devices[i].note_bytes};
 		mirrors[event.standing.count++].handed_over = node->devices[i].handed_over;
 		node->devices[i].handed_over = false;
 	}
@@ -669,14 +673,17 @@ struct handover {
 	unsigned node;
 };
 
-static void hand_over(void *context, const struct uuid *mirror)
+static void hand_over(void *context, const struct uuid *mirror, struct handover_note note)
 {
 	const struct handover *handover = context;
 	struct sim *sim = handover->sim;
 	int number = mirror_by_uuid(sim, mirror);
+	struct sim_device *device = &sim->nodes[handover->node].devices[number];
 
 	sim_trace(sim, handover->node, "hands %s over", sim->mirrors[number].name);
-	sim->nodes[handover->node].devices[number].handed_over = true;
+	device->handed_over = true;
+	device->note_bytes = note.size < sizeof(device->note) ? note.size : sizeof(device->note);
+	memcpy(device->note, note.bytes, device->note_bytes);
 }
 
 void tables_hand_over(struct sim *sim, unsigned number)

@@ -234,7 +234,7 @@ static bool take_over_slot(struct mirror *mirror)
 		area_add_dirt(context->area, &context->area->marks);
 	unreadable_reclaim(context);
 	if (context->inherited)
-		cleared_add_all(context);
+		cleared_inherit(context, incarnation_continues(context, &header) ? header.life : 0);
 	mirror->lifecycle.slot_generation = context->label.generation;
 	if (incarnation_continues(context, &header))
 		return lifecycle_move(mirror, PHASE_SURVEYING);

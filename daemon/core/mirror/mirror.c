@@ -122,6 +122,7 @@ void mirror_inherit(struct mirror_list *list, struct host *host, uint32_t number
 	mirror->context.inherited = true;
 	memcpy(mirror->context.leg_ran, standing->leg_runs, sizeof(standing->leg_runs));
 	mirror->lifecycle.handed_over = standing->handed_over;
+	cleared_read_note(&mirror->context, standing->note);
 	heartbeat_inherit(&mirror->context, standing->receipts);
 	/* The slot may still be in use, and leg changes would wait for it. */
 	if (!standing->stands)

@@ -162,6 +162,7 @@ static void standing_post(struct health *health, const char *answer)
 	struct event event = {.type = EVENT_STANDING, .standing.listing = answer};
 	struct standing_mirror *mirrors;
 	struct open_mirror *former;
+	struct bytes_writer *notes;
 	size_t lines = 0, former_count = open_mirrors_read(health->config.run_dir, &former);
 	char(*names)[MIRROR_NAME_BYTES];
 
@@ -191,10 +192,17 @@ static void standing_post(struct health *health, const char *answer)
 		for (size_t j = 0; j < event.standing.count; j++)
 			if (uuid_equal(&mirrors[j].mirror, &former[i].id))
 				memcpy(mirrors[j].receipts, former[i].receipts, sizeof(former[i].receipts));
-	for (size_t i = 0; i < event.standing.count; i++)
-		mirrors[i].handed_over = open_mirror_take_over(health->config.run_dir, &mirrors[i].mirror);
+	notes = port_alloc((event.standing.count + 1) * sizeof(*notes));
+	for (size_t i = 0; i < event.standing.count; i++) {
+		mirrors[i].handed_over = open_mirror_take_over(health->config.run_dir, &mirrors[i].mirror,
+							       &notes[i]);
+		mirrors[i].note = (struct handover_note){.bytes = notes[i].bytes, .size = notes[i].size};
+	}
 	event.standing.mirrors = mirrors;
 	event_sink_post(&health->config.sink, &event);
+	for (size_t i = 0; i < event.standing.count; i++)
+		bytes_writer_fini(&notes[i]);
+	free(notes);
 	free(former);
 	free(names);
 	free(mirrors);

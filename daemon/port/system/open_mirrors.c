@@ -77,25 +77,37 @@ static void handover_path(const char *run_dir, const struct uuid *id, char ret_p
 	(void)snprintf(ret_path, PATH_MAX, "%s/handover.%s", run_dir, text);
 }
 
-void open_mirror_hand_over(const char *run_dir, const struct uuid *id)
+/* The core recognizes a note that was cut short. */
+void open_mirror_hand_over(const char *run_dir, const struct uuid *id, struct handover_note note)
 {
 	char path[PATH_MAX];
 	int fd;
 
 	handover_path(run_dir, id, path);
-	fd = open(path, O_WRONLY | O_CREAT | O_CLOEXEC | O_NOFOLLOW, 0600);
-	if (fd < 0)
+	fd = open(path, O_WRONLY | O_CREAT | O_TRUNC | O_CLOEXEC | O_NOFOLLOW, 0600);
+	if (fd < 0 || write(fd, note.bytes, note.size) < 0)
 		log_write(LOG_WARNING, "%s: %s", path, strerror(errno));
-	else
+	if (fd >= 0)
 		close(fd);
 }
 
-bool open_mirror_take_over(const char *run_dir, const struct uuid *id)
+bool open_mirror_take_over(const char *run_dir, const struct uuid *id, struct bytes_writer *ret_note)
 {
 	char path[PATH_MAX];
+	uint8_t bytes[BLOCK_BYTES];
+	ssize_t size;
+	bool is_gone;
+	int fd;
 
 	handover_path(run_dir, id, path);
-	return unlink(path) == 0;
+	bytes_writer_init(ret_note);
+	fd = open(path, O_RDONLY | O_CLOEXEC | O_NOFOLLOW);
+	is_gone = unlink(path) == 0;
+	while (fd >= 0 && is_gone && (size = read(fd, bytes, sizeof(bytes))) > 0)
+		bytes_write_span(ret_note, bytes, (size_t)size);
+	if (fd >= 0)
+		close(fd);
+	return is_gone;
 }
 
 static bool name_parse(const char *file, struct open_mirror *ret_mirror)

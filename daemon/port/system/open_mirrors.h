@@ -11,7 +11,7 @@
 
 #include <stddef.h>
 
-#include "protocol/heartbeat.h"
+#include "daemon/core/core.h"
 
 struct open_mirror {
 	struct uuid id;
@@ -23,10 +23,10 @@ void open_mirror_note(const char *run_dir, const struct open_mirror *mirror);
 void open_mirror_forget(const char *run_dir, const struct open_mirror *mirror);
 
 /* Leave the file "handover.UUID" for the next daemon; see core_hand_over(). */
-void open_mirror_hand_over(const char *run_dir, const struct uuid *id);
+void open_mirror_hand_over(const char *run_dir, const struct uuid *id, struct handover_note note);
 
-/* Returns true if that file was there, and is gone now. */
-bool open_mirror_take_over(const char *run_dir, const struct uuid *id);
+/* Returns true if that file was there, and is gone now. Only then `ret_note` has its content; the caller frees it in any case. */
+bool open_mirror_take_over(const char *run_dir, const struct uuid *id, struct bytes_writer *ret_note);
 
 /* Returns how many there are; the caller frees *ret_mirrors with free(3). Logs which files make no sense. */
 size_t open_mirrors_read(const char *run_dir, struct open_mirror **ret_mirrors);

@@ -15,8 +15,14 @@ void cleared_free(struct cleared *cleared);
 
 void cleared_add(const struct context *context, const struct region_set *regions);
 
-/* A new daemon does not know what the previous one has cleared. */
-void cleared_add_all(const struct context *context);
+/* The note for the next daemon: the incarnation (8 bytes) and the region set, as in protocol/FORMATS. */
+void cleared_write_note(const struct context *context, struct bytes_writer *writer);
+
+/* Keep the note of the previous daemon for cleared_inherit(). One that is empty or malformed is ignored. */
+void cleared_read_note(const struct context *context, struct handover_note note);
+
+/* Take over what the previous daemon has cleared. That is every region, unless it has left a note for this incarnation. */
+void cleared_inherit(const struct context *context, uint64_t incarnation);
 
 /* A disk has failed, here or on another node. Schedule resync for everything that this node wrote recently. */
 void cleared_invalidate(const struct context *context);

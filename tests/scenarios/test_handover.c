@@ -1,0 +1,170 @@
+/* SPDX-License-Identifier: GPL-2.0-or-later */
+/* What a leg that fails soon after a daemon restart has to be resynced in (hazards C2 and K6). */
+#include "tests/scenarios/disk_incidents.h"
+
+#define CLEARED 9 /* a region whose mark was displaced by later writes */
+#define UNUSED	8
+
+static void write_and_displace_mark(struct small_cluster *cluster)
+{
+	for (region_t region = CLEARED; region < 60; region += 10) {
+		writes(cluster, 1, region);
+		(void)ask(cluster, 1, ULOG_CLEAR_REGION, region);
+	}
+	assert_false(marked_on_disk(cluster, 0, 1, CLEARED));
+}
+
+static struct small_cluster *cluster_with_cleared_mark(void)
+{
+	const struct cluster_shape shape = {.nodes = 1,
+					    .mirrors = 1,
+					    .regions = CLUSTER_REGIONS,
+					    .clean = true,
+					    .linger_regions = 1};
+	struct small_cluster *cluster = cluster_new_of(&shape);
+
+	activate(cluster, 1);
+	write_and_displace_mark(cluster);
+	return cluster;
+}
+
+static void start_daemon(struct small_cluster *cluster)
+{
+	node_start(cluster, 1, false);
+	pass_ms(cluster, 1000);
+}
+
+/* Returns how many regions a re-add would copy. */
+static uint64_t lose_cache_of_leg_1(struct small_cluster *cluster)
+{
+	uint64_t count = 0;
+
+	health_is(cluster, 1, "AF");
+	pass_ms(cluster, 1000);
+	assert_int_equal(label_on_disk(cluster, 0).legs[1].state, LEG_OUT);
+	for (region_t region = 0; region < CLUSTER_REGIONS; region++)
+		count += dirty_on_disk(cluster, 0, 1, region);
+	return count;
+}
+
+static void idle_mirror_needs_no_resync_after_an_orderly_restart(void **state)
+{
+	struct small_cluster *cluster = cluster_with_cleared_mark();
+
+	(void)state;
+	pass_ms(cluster, 200000);
+	node_stop_daemon(cluster, 1);
+	start_daemon(cluster);
+	assert_int_equal(lose_cache_of_leg_1(cluster), 0);
+	cluster_free(cluster);
+}
+
+static void regions_cleared_before_several_restarts_are_resynced(void **state)
+{
+	struct small_cluster *cluster = cluster_with_cleared_mark();
+
+	(void)state;
+	for (unsigned restarts = 0; restarts < 2; restarts++) {
+		node_stop_daemon(cluster, 1);
+		start_daemon(cluster);
+	}
+	assert_in_range(lose_cache_of_leg_1(cluster), 1, CLUSTER_REGIONS - 1);
+	assert_true(dirty_on_disk(cluster, 0, 1, CLEARED));
+	assert_false(dirty_on_disk(cluster, 0, 1, UNUSED));
+	cluster_free(cluster);
+}
+
+/* The flush had failed before the exit, and only the next daemon reads the status. */
+static void note_does_not_age_while_no_daemon_runs(void **state)
+{
+	struct small_cluster *cluster = cluster_with_cleared_mark();
+
+	(void)state;
+	node_stop_daemon(cluster, 1);
+	health_is_unannounced(cluster, 1, "AF");
+	pass_ms(cluster, 600000);
+	start_daemon(cluster);
+	assert_int_equal(label_on_disk(cluster, 0).legs[1].state, LEG_OUT);
+	assert_true(dirty_on_disk(cluster, 0, 1, CLEARED));
+	assert_false(dirty_on_disk(cluster, 0, 1, UNUSED));
+	cluster_free(cluster);
+}
+
+/* Size 0 is the note of an older release. */
+static void empty_or_truncated_note_stands_for_all_regions(void **state)
+{
+	(void)state;
+	for (size_t size = 0, whole = 1; size < whole; size++) {
+		struct small_cluster *cluster = cluster_with_cleared_mark();
+
+		node_stop_daemon(cluster, 1);
+		whole = note_of(cluster, 1)->size;
+		note_of(cluster, 1)->size = size;
+		start_daemon(cluster);
+		assert_int_equal(lose_cache_of_leg_1(cluster), CLUSTER_REGIONS);
+		cluster_free(cluster);
+	}
+}
+
+/* Release 938b367 does not remove the note. */
+static void note_of_an_earlier_activation_stands_for_all_regions(void **state)
+{
+	struct small_cluster *cluster = cluster_with_cleared_mark();
+	struct stored_note stale;
+
+	(void)state;
+	node_stop_daemon(cluster, 1);
+	stale = *note_of(cluster, 1);
+	start_daemon(cluster);
+	deactivate(cluster, 1);
+	activate(cluster, 1);
+	node_stop_daemon(cluster, 1);
+	*note_of(cluster, 1) = stale;
+	start_daemon(cluster);
+	assert_int_equal(lose_cache_of_leg_1(cluster), CLUSTER_REGIONS);
+	cluster_free(cluster);
+}
+
+static void orderly_restart_does_not_forget_a_crash_before_it(void **state)
+{
+	struct small_cluster *cluster = cluster_with_cleared_mark();
+
+	(void)state;
+	node_kill_daemon(cluster, 1);
+	start_daemon(cluster);
+	pass_ms(cluster, 5000);
+	assert_false(core_hand_over_is_pending(core_of(cluster, 1)));
+	node_stop_daemon(cluster, 1);
+	start_daemon(cluster);
+	assert_int_equal(lose_cache_of_leg_1(cluster), CLUSTER_REGIONS);
+	cluster_free(cluster);
+}
+
+static void exit_waits_for_a_flush(void **state)
+{
+	struct small_cluster *cluster = cluster_with_cleared_mark();
+
+	(void)state;
+	flushes_wait(cluster, true);
+	pass_ms(cluster, 70000);
+	assert_true(core_hand_over_is_pending(core_of(cluster, 1)));
+	flushes_wait(cluster, false);
+	flushes_end(cluster);
+	assert_false(core_hand_over_is_pending(core_of(cluster, 1)));
+	cluster_free(cluster);
+}
+
+int main(void)
+{
+	const struct CMUnitTest tests[] = {
+	    cmocka_unit_test(idle_mirror_needs_no_resync_after_an_orderly_restart),
+	    cmocka_unit_test(regions_cleared_before_several_restarts_are_resynced),
+	    cmocka_unit_test(note_does_not_age_while_no_daemon_runs),
+	    cmocka_unit_test(empty_or_truncated_note_stands_for_all_regions),
+	    cmocka_unit_test(note_of_an_earlier_activation_stands_for_all_regions),
+	    cmocka_unit_test(orderly_restart_does_not_forget_a_crash_before_it),
+	    cmocka_unit_test(exit_waits_for_a_flush),
+	};
+
+	return cmocka_run_group_tests(tests, NULL, NULL);
+}
