@@ -3,6 +3,7 @@
 
 #include <assert.h>
 #include <errno.h>
+#include <fcntl.h>
 #include <limits.h>
 #include <signal.h>
 #include <stdio.h>
@@ -14,6 +15,7 @@
 
 #include "daemon/admin/commands.h"
 #include "daemon/admin/disk_warnings.h"
+#include "daemon/admin/listener_watch.h"
 #include "daemon/admin/monitor.h"
 #include "daemon/core/external/status.h"
 #include "daemon/core/status.h"
@@ -72,6 +74,8 @@ struct loop {
 	struct healer *healer;
 	struct external_loop *external;
 	struct io_sampler *io_sampler;
+	struct listener_watch *listeners; /* NULL until the daemon serves, and with a fake kernel */
+	int kernel_log_fd;		  /* owned by `listeners`; negative: none */
 };
 
 static uint64_t clock_ns(clockid_t clock)
@@ -95,6 +99,64 @@ static void stop_if_due(struct loop *loop)
 		qb_loop_stop(loop->qb);
 }
 
+/* --- requests that fail in the kernel (hazard K21) --- */
+
+static void check_failed_requests(struct loop *loop)
+{
+	if (!listener_watch_check(loop->listeners, clock_ns(CLOCK_BOOTTIME)))
+		return;
+	external_distrust(external_loop_core(loop->external), clock_ns(CLOCK_BOOTTIME));
+	external_loop_rearm(loop->external);
+	event_sink_post(&loop->config.sink, &(struct event){.type = EVENT_DISTRUST});
+}
+
+static void acknowledge_failed_requests(struct loop *loop)
+{
+	if (loop->listeners != NULL && core_distrust_is_stored(loop->core))
+		listener_watch_acknowledge(loop->listeners);
+}
+
+static int32_t on_kernel_log(int32_t fd, int32_t revents, void *context)
+{
+	(void)fd;
+	(void)revents;
+	check_failed_requests(context);
+	return 0;
+}
+
+/* A failure must be known before the table that had it ends, because the disks may then record that the legs are equal. */
+static bool may_end_a_table(const struct event *event)
+{
+	return event->type == EVENT_TABLES ||
+	       (event->type == EVENT_KERNEL &&
+		(event->kernel.type == ULOG_POSTSUSPEND || event->kernel.type == ULOG_DTR));
+}
+
+static void watch_listeners(struct loop *loop)
+{
+	int fd = open("/dev/kmsg", O_RDONLY | O_NONBLOCK | O_CLOEXEC);
+	int error = fd < 0 ? -errno
+			   : qb_loop_poll_add(loop->qb, QB_LOOP_HIGH, fd, POLLIN, loop, on_kernel_log);
+	const struct listener_watch_config config = {.kernel_log_fd = error == 0 ? fd : -1,
+						     .proc = "/proc",
+						     .run_dir = loop->options->run_dir,
+						     .boot = loop->core_config.boot,
+						     .own_inode = netlink_inode(loop->netlink),
+						     .group_is_open = kernel_defect_warning(DEFECT_OPEN_GROUP,
+											    NULL) != NULL};
+
+	if (error != 0)
+		log_write(LOG_WARNING,
+			  "cannot read /dev/kmsg: %s. Log requests that a short-lived listener makes fail go "
+			  "unnoticed. Next: restart mirrorlogd with CAP_SYSLOG",
+			  strerror(-error));
+	if (error != 0 && fd >= 0)
+		close(fd);
+	loop->kernel_log_fd = config.kernel_log_fd;
+	loop->listeners = listener_watch_new(&config);
+	check_failed_requests(loop);
+}
+
 /* --- the status --- */
 
 /* What the core cannot know: why the daemon is not serving yet, and DLM. */
@@ -114,6 +176,7 @@ static void explain_ports(const struct loop *loop, struct core_status *status)
 		   (fencing = cluster_fencing_trouble(loop->cluster)) != NULL) {
 		status_explain(trouble, REASON_FENCING, "%s", fencing);
 	}
+	listener_watch_explain(loop->listeners, clock_ns(CLOCK_BOOTTIME), trouble);
 }
 
 /* Tell the service manager what this daemon does. */
@@ -146,6 +209,8 @@ static void on_status_extend(void *context, struct json_object *status)
 					    .wall_s = clock_ns(CLOCK_REALTIME) / CORE_NS_PER_S};
 
 	monitor_update(loop->monitor, &input, status);
+	if (status != NULL)
+		listener_watch_add_json(loop->listeners, status);
 	external_status_free(external);
 }
 
@@ -189,8 +254,12 @@ static struct core_status *on_status(void *context)
 static void look(void *context)
 {
 	struct loop *loop = context;
-	struct core_status *status = on_status(loop);
+	struct core_status *status;
 
+	listener_watch_poll(loop->listeners);
+	check_failed_requests(loop);
+	acknowledge_failed_requests(loop);
+	status = on_status(loop);
 	on_status_extend(loop, NULL);
 	if (status != NULL)
 		status_tell(status, monitor_summary(loop->monitor));
@@ -218,13 +287,14 @@ static void warn_of_kernel_defects(void)
 	}
 }
 
-/* Tests with a fake kernel have no devices, and must not see those of the host. */
+/* Tests with a fake kernel have no devices, and must not see those of the host or its kernel log. */
 static void start_sampling(struct loop *loop)
 {
 	int error;
 
 	if (loop->options->disks_dir != NULL || loop->options->table_helper != NULL)
 		return;
+	watch_listeners(loop);
 	error = io_sampler_open(loop->qb, loop->core, external_loop_core(loop->external), &loop->io_sampler);
 	if (error != 0)
 		log_write(
@@ -317,6 +387,8 @@ static void event_post(void *context, const struct event *event)
 	struct effects effects;
 
 	assert(!loop->stepping);
+	if (may_end_a_table(event))
+		check_failed_requests(loop);
 	if (event->type == EVENT_KERNEL && is_external(loop, &event->kernel)) {
 		external_loop_request(loop->external, &event->kernel);
 		return;
@@ -574,7 +646,7 @@ int loop_open(const struct options *options, const struct core_config *config, s
 	loop->history = history_new(log_line);
 	loop->monitor = monitor_new(log_line);
 	loop->disk_warnings = disk_warnings_new();
-	loop->timer_fd = -1;
+	loop->timer_fd = loop->kernel_log_fd = -1;
 	loop->qb = qb_loop_create();
 	loop->config = (struct port_config){.loop = loop->qb,
 					    .sink = {.post = event_post, .context = loop},
@@ -619,6 +691,10 @@ void loop_close(struct loop *loop)
 		return;
 	keep_socket = mirrors_leave(loop);
 	keep_socket |= external_tables_leave(loop);
+	acknowledge_failed_requests(loop);
+	if (loop->kernel_log_fd >= 0)
+		(void)qb_loop_poll_del(loop->qb, loop->kernel_log_fd);
+	listener_watch_free(loop->listeners);
 	/* First the ports that ask for something, last those that do it. */
 	io_sampler_close(loop->io_sampler);
 	external_loop_close(loop->external);

@@ -46,6 +46,15 @@ groups:
           summary: "{{ $labels.instance }} has no quorum"
           description: "External tables wait, and a disk failure would stop a managed mirror. Next: corosync-quorumtool -s"
 
+      - alert: MirrorlogOtherListener
+        expr: mirrorlogd_netlink_listeners > 0 or increase(mirrorlogd_netlink_failed_requests_total[30m]) > 0
+        for: 1m
+        labels:
+          severity: warning
+        annotations:
+          summary: "Another program on {{ $labels.instance }} listens to the kernel's log requests, or has made some fail"
+          description: "Failed requests stall writes and force a full resync. Next: mirrorlogctl status"
+
   - name: mirrorlogd-managed-mirrors
     rules:
       - alert: MirrorlogMirrorFailed

@@ -159,6 +159,14 @@ static void on_health(struct core *core, const struct event *event)
 	advance(core, mirror);
 }
 
+static void on_distrust(struct core *core)
+{
+	struct mirror *mirror;
+
+	MIRROR_FOREACH (mirror, &core->mirrors)
+		mirror_distrust_tables(mirror);
+}
+
 /* --- disks --- */
 
 static void on_io(struct core *core, const struct event *event)
@@ -307,6 +315,7 @@ static bool handle(struct core *core, const struct event *event)
 	case EVENT_HEALED: on_healed(core, event); return false;
 	case EVENT_TIMER: due_advance(core); return false;
 	case EVENT_STANDING: on_standing(core, event); break;
+	case EVENT_DISTRUST: on_distrust(core); break;
 	case EVENT_VIEW: on_view(core, event); break;
 	case EVENT_DELIVER:
 		if (on_deliver(core, event))
@@ -369,6 +378,16 @@ bool core_hand_over_is_pending(const struct core *core)
 			return true;
 	}
 	return false;
+}
+
+bool core_distrust_is_stored(const struct core *core)
+{
+	const struct mirror *mirror;
+
+	MIRROR_FOREACH (mirror, &core->mirrors)
+		if (!mirror_distrust_is_stored(mirror))
+			return false;
+	return true;
 }
 
 uint64_t core_deadline_ns(const struct core *core)

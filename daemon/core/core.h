@@ -59,6 +59,7 @@ enum event_type {
 	EVENT_HEALED,	  /* answers EFFECT_HEAL, also after EFFECT_HEAL_STOP */
 	EVENT_COMMAND,	  /* an administrator's command; EFFECT_ANSWER answers */
 	EVENT_TIMER,	  /* core_deadline_ns() has passed */
+	EVENT_DISTRUST, /* requests have failed in the kernel, so any table may have written to one leg (hazard K21) */
 };
 
 /* What a daemon leaves to the next one at an orderly exit. Only the core interprets it. Borrowed; empty from older releases. */
@@ -327,6 +328,9 @@ void core_hand_over(const struct core *core, hand_over_fn *each, void *context);
 
 /* True while a flush, a metadata write or a table change keeps a healthy mirror from being handed over. */
 bool core_hand_over_is_pending(const struct core *core);
+
+/* True if the disks of all mirrors record the last EVENT_DISTRUST. Until then the next daemon must get that event too. */
+bool core_distrust_is_stored(const struct core *core);
 
 /* When EVENT_TIMER is due at the latest; UINT64_MAX: never. */
 uint64_t core_deadline_ns(const struct core *core);

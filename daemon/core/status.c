@@ -266,6 +266,7 @@ const char *status_reason_name(enum status_reason reason)
 	    [REASON_LEG_OUT] = "leg-out",
 	    [REASON_COPYING] = "copying",
 	    [REASON_STALLED] = "stalled",
+	    [REASON_LISTENER] = "listener",
 	};
 
 	return NAMES[reason];

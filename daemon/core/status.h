@@ -33,6 +33,7 @@ enum status_reason {
 	REASON_LEG_OUT,	   /* a leg is out */
 	REASON_COPYING,	   /* regions are being copied */
 	REASON_STALLED,	   /* I/O waits, and no other reason explains it */
+	REASON_LISTENER,   /* another program subscribes to the kernel's log requests, or some have failed */
 	REASONS_END
 };
 

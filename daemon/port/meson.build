@@ -43,6 +43,8 @@ port_sources = files(
   'kernel/keeper.c',
   'kernel/netlink.c',
   'kernel/outstanding.c',
+  'kernel/send_failures.c',
+  'kernel/subscribers.c',
   'port.c',
   'system/child.c',
   'system/deferred.c',

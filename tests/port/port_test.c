@@ -85,6 +85,7 @@ static void copy_borrowed(struct seen_event *seen)
 			event->command.name = copy_text(seen, event->command.name);
 		break;
 	case EVENT_NODE_DEAD:
+	case EVENT_DISTRUST:
 	case EVENT_FENCE_HELD:
 	case EVENT_TIMER: break;
 	}

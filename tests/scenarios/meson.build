@@ -12,6 +12,7 @@ foreach name : [
     'discarded_disks',
     'disk_names',
     'extents', 'flush_failure',
+    'failed_requests',
     'grow',
     'handover',
     'healing',

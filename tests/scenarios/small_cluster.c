@@ -1208,6 +1208,12 @@ void health_is(struct small_cluster *cluster, node_id_t node, const char *letter
 	run(cluster);
 }
 
+void requests_fail(struct small_cluster *cluster, node_id_t node)
+{
+	(void)event_add(cluster, node, EVENT_DISTRUST, 0);
+	run(cluster);
+}
+
 void writes_meet_suspends(struct small_cluster *cluster, node_id_t node, region_t region)
 {
 	node_of(cluster, node)->writes_late = true;

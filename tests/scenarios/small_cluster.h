@@ -95,6 +95,9 @@ struct answer answer_of(struct small_cluster *cluster,
 void table_reconnects(struct small_cluster *cluster, node_id_t node);
 void table_begins_to_reconnect(struct small_cluster *cluster, node_id_t node); /* and is not resumed */
 
+/* The node's kernel has given up log requests. */
+void requests_fail(struct small_cluster *cluster, node_id_t node);
+
 /* The helper of a daemon that has died makes a table only now. */
 struct answer table_comes_late(struct small_cluster *cluster, node_id_t node);
 

@@ -508,6 +508,17 @@ void mirror_handle_tables(struct mirror *mirror, const struct event *event)
 	devices_applied(mirror->devices, event->tables.error, event->tables.text);
 }
 
+void mirror_distrust_tables(struct mirror *mirror)
+{
+	if (context_devices_exist(&mirror->context) || devices_applying(mirror->devices) != NULL)
+		reconnect_distrust(mirror->reconnect);
+}
+
+bool mirror_distrust_is_stored(const struct mirror *mirror)
+{
+	return reconnect_distrust_is_stored(mirror->reconnect);
+}
+
 void mirror_handle_health(struct mirror *mirror, const struct event *event)
 {
 	devices_health_arrived(mirror->devices, &event->health.letters, event->token != 0);

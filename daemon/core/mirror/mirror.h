@@ -48,6 +48,10 @@ void mirror_handle_tables(struct mirror *mirror, const struct event *event);
 void mirror_handle_health(struct mirror *mirror, const struct event *event);
 void mirror_handle_healed(struct mirror *mirror, const struct event *event);
 
+/* See EVENT_DISTRUST and core_distrust_is_stored(). */
+void mirror_distrust_tables(struct mirror *mirror);
+bool mirror_distrust_is_stored(const struct mirror *mirror);
+
 /* Returns false if the caller must close the disks. */
 bool mirror_handle_found(struct mirror *mirror, const struct event *event);
 

@@ -61,6 +61,10 @@ static bool repair_interrupted_reconnect(struct mirror *mirror)
 	area_add_all_dirt(context->area, context_regions(context));
 	if (!area_is_durable(context->area, context->area->dirt_version))
 		return false;
+	/* This node may have acknowledged the end of a rebuild before the failure. */
+	if (reconnect_needs_reload(mirror->reconnect) ||
+	    (context->label.note.wanted && context->label.note.state == LEG_GOOD))
+		return false;
 	if (!devices_are_current(mirror->devices) || !change_request_rebuild(context))
 		return false;
 	reconnect_repaired(mirror->reconnect);

@@ -11,6 +11,7 @@
 #include <stdlib.h>
 #include <string.h>
 #include <sys/socket.h>
+#include <sys/stat.h>
 #include <unistd.h>
 
 #include "daemon/port/kernel/keeper.h"
@@ -418,6 +419,13 @@ bool netlink_missed_requests(const struct netlink *netlink)
 	struct pollfd errors = {.fd = netlink->fd};
 
 	return !netlink->taken_over || poll(&errors, 1, 0) != 0;
+}
+
+uint64_t netlink_inode(const struct netlink *netlink)
+{
+	struct stat socket;
+
+	return fstat(netlink->fd, &socket) == 0 ? socket.st_ino : 0;
 }
 
 void netlink_close(struct netlink *netlink, bool keep)

@@ -4,8 +4,8 @@
  *
  * The socket outlives the daemon (keeper.h). When the receive buffer of the only listener is full, the
  * kernel's broadcast fails and its mirrors reconnect (hazard K2), so the buffer has megabytes.
- * NETLINK_BROADCAST_ERROR is never set, because it lets any other listener fail the kernel's requests (hazard
- * A1).
+ * NETLINK_BROADCAST_ERROR is never set, because a full buffer would then fail the kernel's requests (hazard
+ * K21).
  */
 #ifndef DAEMON_PORT_NETLINK_H
 #define DAEMON_PORT_NETLINK_H
@@ -38,6 +38,9 @@ int netlink_listen(struct netlink *netlink);
 /* Before netlink_listen(): true if requests may have been lost since the previous daemon, because the socket is
  * new or its buffer has overflowed. */
 bool netlink_missed_requests(const struct netlink *netlink);
+
+/* Identifies the socket in /proc, whichever process holds it. */
+uint64_t netlink_inode(const struct netlink *netlink);
 
 /* Carry out EFFECT_REPLY. Never blocks. The kernel repeats a request whose answer could not be sent. */
 void netlink_reply(struct netlink *netlink, const struct effect *effect);

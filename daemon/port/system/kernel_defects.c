@@ -20,7 +20,7 @@ static const struct {
 			       "the mirror, and the legs may then differ" SEE_MANUAL},
     [DEFECT_OPEN_GROUP] = {VERSION(6, 6), UINT_MAX,
 			   "on this kernel, any local user may be able to subscribe to dm-mirror's log "
-			   "requests and disrupt them" SEE_MANUAL},
+			   "requests and make them fail, which forces a full resync" SEE_MANUAL},
     [DEFECT_LARGE_SECTORS] = {0, VERSION(6, 12),
 			      "on this kernel, direct I/O from a buffer that is not page-aligned may fail on "
 			      "a leg with sectors of more than 512 bytes" SEE_MANUAL},

@@ -313,8 +313,10 @@ bool devices_advance(struct devices *devices)
 	if (is_backing_off(devices))
 		return false;
 	plan.fail_held = plan.replace && devices->fail_queued;
-	if (plan.replace)
+	if (plan.replace) {
 		yield_reload_begins(devices->yield);
+		reconnect_reload_begins(devices->reconnect);
+	}
 	/* The errors of an inherited table must show even if its reload takes long. */
 	if (context->devices.now == DEVICES_UNVERIFIED && devices->health_requests == 0)
 		(void)devices_request_health(devices);

@@ -2,6 +2,7 @@
 #include "daemon/core/mirror/dm/reconnect.h"
 
 #include <stdlib.h>
+#include <syslog.h>
 
 #include "common/memory.h"
 #include "daemon/core/mirror/metadata/change.h"
@@ -24,6 +25,9 @@ struct reconnect {
 	const struct context *context;
 	const struct tables *tables;
 	struct machine state;
+	bool distrusted;	   /* since the last repair */
+	bool owes_reload;	   /* none has begun since the table was last distrusted */
+	uint64_t distrust_version; /* of the slot header that records it; 0 until the slot has been read */
 };
 
 struct reconnect *reconnect_new(const struct context *context, const struct tables *tables)
@@ -52,10 +56,41 @@ static void store_flag(const struct reconnect *reconnect)
 	area_header_changed(area);
 }
 
+static void store_distrust(struct reconnect *reconnect)
+{
+	move(reconnect, RECONNECT_INTERRUPTED);
+	store_flag(reconnect);
+	reconnect->distrust_version = area_hurry(reconnect->context->area);
+}
+
 void reconnect_load(struct reconnect *reconnect)
 {
 	move(reconnect,
 	     reconnect->context->area->header.reconnect_open ? RECONNECT_INTERRUPTED : RECONNECT_CLOSED);
+	if (reconnect->distrusted)
+		store_distrust(reconnect);
+}
+
+void reconnect_distrust(struct reconnect *reconnect)
+{
+	const struct context *context = reconnect->context;
+
+	reconnect->owes_reload = true;
+	if (reconnect->distrusted)
+		return;
+	reconnect->distrusted = true;
+	log_mirror(context, LOG_ERR,
+		   "writes may have reached only the source leg, because log requests of the kernel may have "
+		   "failed. The table is reloaded, and the other leg is rebuilt");
+	if (context_phase(context) > PHASE_LOADING)
+		store_distrust(reconnect);
+}
+
+bool reconnect_distrust_is_stored(const struct reconnect *reconnect)
+{
+	return !reconnect->distrusted ||
+	       (reconnect->distrust_version != 0 &&
+		area_is_durable(reconnect->context->area, reconnect->distrust_version));
 }
 
 static bool leg_is_leaving(const struct context *context)
@@ -125,7 +160,14 @@ bool reconnect_needs_reload(const struct reconnect *reconnect)
 {
 	uint64_t reconnected_ns = tables_reconnected_ns(reconnect->tables);
 
+	if (reconnect->owes_reload)
+		return true;
 	return reconnected_ns != NEVER_NS && context_is_due(reconnect->context, reconnected_ns + RESUME_NS);
+}
+
+void reconnect_reload_begins(struct reconnect *reconnect)
+{
+	reconnect->owes_reload = false;
 }
 
 bool reconnect_is_interrupted(const struct reconnect *reconnect)
@@ -135,6 +177,7 @@ bool reconnect_is_interrupted(const struct reconnect *reconnect)
 
 void reconnect_repaired(struct reconnect *reconnect)
 {
+	reconnect->distrusted = false;
 	move(reconnect, RECONNECT_CLOSED);
 	store_flag(reconnect);
 }

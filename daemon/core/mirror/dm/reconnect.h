@@ -2,6 +2,7 @@
 /*
  * A kernel that found no daemon repeats CTR and RESUME for its table. Between the two it may write to one leg without a
  * write-intent bit (hazard K2, log reconnect). The slot header records that interval, and only this module changes that flag.
+ * A request that fails in the kernel has the same effect (hazard K21), and so counts as an interrupted reconnect.
  */
 #ifndef DAEMON_CORE_MIRROR_DM_RECONNECT_H
 #define DAEMON_CORE_MIRROR_DM_RECONNECT_H
@@ -20,10 +21,18 @@ bool reconnect_begin(struct reconnect *reconnect, struct table *table, bool help
 /* Clear the flag if no table owes a RESUME any more. */
 void reconnect_check(struct reconnect *reconnect);
 
-/* The kernel repeats an unanswered CTR after 15 s, but sends only one RESUME (hazard B12). Only a reload ends that reconnect. */
-bool reconnect_needs_reload(const struct reconnect *reconnect);
+/* Requests of a table may have failed. Set the flag, as soon as the slot has been read. */
+void reconnect_distrust(struct reconnect *reconnect);
+bool reconnect_distrust_is_stored(const struct reconnect *reconnect);
 
-/* A previous daemon left the flag set, so the other leg needs a rebuild. */
+/*
+ * The kernel repeats an unanswered CTR after 15 s, but sends only one RESUME (hazard B12). Only a reload ends that reconnect. A
+ * distrusted table keeps writing to one leg, or holding all writes, until a reload that begins after the failure.
+ */
+bool reconnect_needs_reload(const struct reconnect *reconnect);
+void reconnect_reload_begins(struct reconnect *reconnect);
+
+/* A previous daemon left the flag set, or a table was distrusted, so the other leg needs a rebuild. */
 bool reconnect_is_interrupted(const struct reconnect *reconnect);
 
 /* That rebuild has begun. */

@@ -1,0 +1,223 @@
+/* SPDX-License-Identifier: GPL-2.0-or-later */
+/* The watch for other listeners (hazard K21). A socket pair plays /dev/kmsg, and a directory plays /proc. */
+#include "tests/port/port_test.h"
+
+#include <errno.h>
+#include <fcntl.h>
+#include <stdio.h>
+#include <string.h>
+#include <sys/stat.h>
+#include <unistd.h>
+
+#include "daemon/admin/listener_watch.h"
+#include "daemon/port/kernel/subscribers.h"
+
+#define BOOT	  7
+#define OWN_INODE 500
+#define HEAD	  "sk Eth Pid Groups Rmem Wmem Dump Locks Drops Inode\n"
+/* The kernel's socket, the daemon's, a listener to process events, and group 7 of another protocol. */
+#define USUAL                                                                                                \
+	HEAD "0000 11 0 00000000 0 0 0 2 0 3\n0000 11 90 00000040 0 0 0 2 5 500\n"                           \
+	     "0000 11 91 00000001 0 0 0 2 9 501\n0000 0 92 00000040 0 0 0 2 9 502\n"
+
+static struct listener_watch *watch;
+static int kernel_log = -1;
+
+static void start(const struct port_test *test, uint64_t boot, bool has_log, bool group_is_open)
+{
+	int ends[2] = {-1, -1};
+
+	listener_watch_free(watch);
+	if (kernel_log >= 0)
+		close(kernel_log);
+	if (has_log)
+		assert_int_equal(socketpair(AF_UNIX, SOCK_SEQPACKET | SOCK_NONBLOCK, 0, ends), 0);
+	kernel_log = ends[1];
+	watch = listener_watch_new(&(struct listener_watch_config){.kernel_log_fd = ends[0],
+								   .proc = test->dir,
+								   .run_dir = test->dir,
+								   .boot = boot,
+								   .own_inode = OWN_INODE,
+								   .group_is_open = group_is_open});
+}
+
+static int teardown(void **state)
+{
+	listener_watch_free(watch);
+	watch = NULL;
+	return port_test_teardown(state);
+}
+
+static void log_other(unsigned number)
+{
+	assert_true(dprintf(kernel_log, "6,%u,100,-;eth0: link up\n", number) > 0);
+}
+
+static void log_failure(unsigned priority, unsigned number, enum ulog_type type, int error)
+{
+	assert_true(dprintf(kernel_log,
+			    "%u,%u,100,-;device-mapper: dm-log-userspace: Unable to send log request [%u] to "
+			    "userspace: %d\n",
+			    priority, number, type, error) > 0);
+}
+
+static struct status_trouble trouble_at(uint64_t now_s)
+{
+	struct status_trouble trouble = {.reason = REASON_NONE};
+
+	listener_watch_explain(watch, now_s * CORE_NS_PER_S, &trouble);
+	return trouble;
+}
+
+static void sockets_are(const struct port_test *test, const char *text)
+{
+	(void)mkdir(port_test_path(test, "net"), 0700);
+	port_test_write(test, "net/next", text, strlen(text));
+	assert_int_equal(rename(port_test_path(test, "net/next"), port_test_path(test, "net/netlink")), 0);
+}
+
+/* Process 77 holds the socket 600. */
+static void add_holder(const struct port_test *test, const char *name)
+{
+	assert_int_equal(mkdir(port_test_path(test, "77"), 0700), 0);
+	assert_int_equal(mkdir(port_test_path(test, "77/fd"), 0700), 0);
+	port_test_write(test, "77/comm", name, strlen(name));
+	port_test_write(test, "77/fd/socket:[600]", "", 0);
+	assert_int_equal(symlink("socket:[600]", port_test_path(test, "77/fd/3")), 0);
+}
+
+static void poll_until(enum status_reason reason)
+{
+	for (unsigned i = 0; i < 2000 && trouble_at(0).reason != reason; i++) {
+		listener_watch_poll(watch);
+		usleep(5000);
+	}
+	assert_int_equal(trouble_at(0).reason, reason);
+}
+
+static void failed_request_is_reported_without_a_listener(void **state)
+{
+	start(*state, BOOT, true, true);
+	log_other(40);
+	assert_false(listener_watch_check(watch, 0));
+	assert_int_equal(trouble_at(0).reason, REASON_NONE);
+	log_failure(3, 41, ULOG_IN_SYNC, -ENOBUFS);
+	assert_true(listener_watch_check(watch, 0));
+	assert_false(listener_watch_check(watch, 0));
+	assert_int_equal(trouble_at(599).reason, REASON_LISTENER);
+	assert_int_equal(trouble_at(600).reason, REASON_NONE);
+	log_failure(3, 42, ULOG_FLUSH, -ENOMEM);
+	assert_true(listener_watch_check(watch, 0));
+}
+
+static void reconnects_and_messages_of_programs_are_ignored(void **state)
+{
+	start(*state, BOOT, true, true);
+	log_failure(3, 1, ULOG_IN_SYNC, -ESRCH);
+	log_failure(8 + 3, 2, ULOG_IN_SYNC, -ENOBUFS);
+	assert_true(dprintf(kernel_log, "not a record") > 0);
+	assert_false(listener_watch_check(watch, 0));
+	assert_int_equal(trouble_at(0).reason, REASON_NONE);
+}
+
+static void failed_query_is_reported_and_needs_no_resync(void **state)
+{
+	start(*state, BOOT, true, true);
+	log_failure(3, 1, ULOG_STATUS_INFO, -ENOBUFS);
+	log_failure(3, 2, ULOG_CTR, -ENOBUFS);
+	assert_false(listener_watch_check(watch, 0));
+	assert_int_equal(trouble_at(0).reason, REASON_LISTENER);
+}
+
+static bool restart_finds_failure(const struct port_test *test, uint64_t boot)
+{
+	start(test, boot, true, true);
+	log_failure(3, 10, ULOG_IN_SYNC, -ENOBUFS);
+	return listener_watch_check(watch, 0);
+}
+
+static void next_daemon_finds_a_failure_until_it_is_acknowledged(void **state)
+{
+	assert_true(restart_finds_failure(*state, BOOT));
+	assert_true(restart_finds_failure(*state, BOOT));
+	listener_watch_acknowledge(watch);
+	assert_false(restart_finds_failure(*state, BOOT));
+	assert_true(restart_finds_failure(*state, BOOT + 1));
+}
+
+static void overwritten_log_counts_if_any_user_can_subscribe(void **state)
+{
+	start(*state, BOOT, true, true);
+	log_other(10);
+	assert_false(listener_watch_check(watch, 0));
+	listener_watch_acknowledge(watch);
+	for (int group_is_open = 0; group_is_open <= 1; group_is_open++) {
+		start(*state, BOOT, true, group_is_open);
+		log_other(12);
+		assert_int_equal(listener_watch_check(watch, 0), group_is_open);
+	}
+}
+
+static void listener_is_named_while_it_is_subscribed(void **state)
+{
+	char expected[64];
+
+	sockets_are(*state, USUAL "0000 11 77 00000041 0 0 0 2 4 600\n");
+	add_holder(*state, "a\033b\n");
+	start(*state, BOOT, true, true);
+	poll_until(REASON_LISTENER);
+	(void)snprintf(expected, sizeof(expected), "process 77 (a\\x1bb) of user %u ", geteuid());
+	assert_non_null(strstr(trouble_at(0).text, expected));
+	assert_false(listener_watch_check(watch, 0));
+	sockets_are(*state, USUAL);
+	poll_until(REASON_NONE);
+}
+
+static void drops_of_a_listener_count_without_the_kernel_log(void **state)
+{
+	sockets_are(*state, USUAL "0000 11 77 00000040 0 0 0 2 4 600\n");
+	start(*state, BOOT, false, true);
+	poll_until(REASON_LISTENER);
+	assert_non_null(strstr(trouble_at(0).text, "unidentified"));
+	assert_true(listener_watch_check(watch, 0));
+	assert_false(listener_watch_check(watch, 0));
+}
+
+static void sockets_of_daemons_are_not_listeners(void **state)
+{
+	const struct port_test *test = *state;
+	struct subscribers found = {0};
+
+	sockets_are(test, USUAL);
+	subscribers_update(test->dir, OWN_INODE, &found);
+	assert_int_equal(found.count, 0);
+	sockets_are(test, USUAL "0000 11 77 00000040 0 0 0 2 4 600\n");
+	add_holder(test, "mirrorlog-keepe\n");
+	if (geteuid() == 0) {
+		subscribers_update(test->dir, OWN_INODE, &found);
+		assert_int_equal(found.count, 0);
+		assert_int_equal(chown(port_test_path(test, "77/fd/3"), 1000, 1000), 0);
+	}
+	/* Any user can take that name. */
+	found = (struct subscribers){0};
+	subscribers_update(test->dir, OWN_INODE, &found);
+	assert_int_equal(found.count, 1);
+}
+
+#define TEST(name) cmocka_unit_test_setup_teardown(name, port_test_setup, teardown)
+
+int main(void)
+{
+	const struct CMUnitTest tests[] = {
+	    TEST(failed_request_is_reported_without_a_listener),
+	    TEST(reconnects_and_messages_of_programs_are_ignored),
+	    TEST(failed_query_is_reported_and_needs_no_resync),
+	    TEST(next_daemon_finds_a_failure_until_it_is_acknowledged),
+	    TEST(overwritten_log_counts_if_any_user_can_subscribe),
+	    TEST(listener_is_named_while_it_is_subscribed),
+	    TEST(drops_of_a_listener_count_without_the_kernel_log),
+	    TEST(sockets_of_daemons_are_not_listeners),
+	};
+
+	return cmocka_run_group_tests(tests, NULL, NULL);
+}

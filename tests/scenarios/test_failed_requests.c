@@ -1,0 +1,124 @@
+/* SPDX-License-Identifier: GPL-2.0-or-later */
+/* Log requests have failed in the kernel, which may then have written to the source alone, without a mark (hazard K21). */
+#include "tests/scenarios/small_cluster.h"
+
+#define REGION 33
+
+static struct small_cluster *cluster_with_unmarked_write(void)
+{
+	struct small_cluster *cluster = cluster_new(true);
+
+	activate(cluster, 1);
+	activate(cluster, 2);
+	*data_on_disk(cluster, 0, REGION) = 0x5a;
+	return cluster;
+}
+
+static void expect_repair(struct small_cluster *cluster)
+{
+	pass_ms(cluster, 60000);
+	assert_int_equal(*data_on_disk(cluster, 1, REGION), 0x5a);
+	assert_int_equal(label_on_disk(cluster, 0).legs[1].state, LEG_GOOD);
+	cluster_free(cluster);
+}
+
+static void table_is_reloaded_and_the_other_leg_is_rebuilt(void **state)
+{
+	struct small_cluster *cluster = cluster_with_unmarked_write();
+	luid_t table = table_of(cluster, 2);
+
+	(void)state;
+	copies_wait(cluster, true);
+	requests_fail(cluster, 2);
+	pass_ms(cluster, 3000);
+	assert_int_not_equal(table_of(cluster, 2), table);
+	assert_int_equal(label_on_disk(cluster, 0).legs[1].state, LEG_BUILDING);
+	assert_false(header_on_disk(cluster, 0, 2).reconnect_open);
+	copies_wait(cluster, false);
+	expect_repair(cluster);
+}
+
+static void failure_is_on_the_disks_before_the_node_dies(void **state)
+{
+	struct small_cluster *cluster = cluster_with_unmarked_write();
+
+	(void)state;
+	helper_gets_stuck(cluster);
+	writes_wait(cluster, true);
+	requests_fail(cluster, 2);
+	assert_false(core_distrust_is_stored(core_of(cluster, 2)));
+	writes_wait(cluster, false);
+	assert_true(core_distrust_is_stored(core_of(cluster, 2)));
+	assert_true(header_on_disk(cluster, 1, 2).reconnect_open);
+	node_kill_daemon(cluster, 2);
+	node_is_dead(cluster, 2);
+	expect_repair(cluster);
+}
+
+/* The leg is rebuilding already, so no leg change reloads the table. */
+static void reload_that_began_before_the_failure_is_repeated(void **state)
+{
+	struct small_cluster *cluster = cluster_with_unmarked_write();
+	luid_t table;
+
+	(void)state;
+	copies_wait(cluster, true);
+	requests_fail(cluster, 2);
+	pass_ms(cluster, 3000);
+	table = table_of(cluster, 2);
+	tables_wait(cluster, true);
+	requests_fail(cluster, 2);
+	assert_int_not_equal(table_of(cluster, 2), table);
+	table = table_of(cluster, 2);
+	requests_fail(cluster, 2);
+	tables_wait(cluster, false);
+	pass_ms(cluster, 3000);
+	assert_int_not_equal(table_of(cluster, 2), table);
+	copies_wait(cluster, false);
+	expect_repair(cluster);
+}
+
+static void restarted_daemon_keeps_the_failure_until_it_has_read_its_slot(void **state)
+{
+	struct small_cluster *cluster = cluster_with_unmarked_write();
+
+	(void)state;
+	node_stop_daemon(cluster, 2);
+	searches_wait(cluster, true);
+	node_start(cluster, 2, false);
+	requests_fail(cluster, 2);
+	assert_false(core_distrust_is_stored(core_of(cluster, 2)));
+	searches_wait(cluster, false);
+	searches_end(cluster);
+	expect_repair(cluster);
+}
+
+static void mirror_without_a_table_is_not_resynced(void **state)
+{
+	const struct command begin = {.type = COMMAND_ACTIVATE, .name = MIRROR};
+	struct small_cluster *cluster = cluster_new(true);
+
+	(void)state;
+	searches_wait(cluster, true);
+	command_begins(cluster, 1, &begin);
+	requests_fail(cluster, 1);
+	searches_wait(cluster, false);
+	searches_end(cluster);
+	pass_ms(cluster, 10000);
+	writes(cluster, 1, 5);
+	assert_int_equal(work_of(cluster).effects[EFFECT_COPY], 0);
+	cluster_free(cluster);
+}
+
+int main(void)
+{
+	const struct CMUnitTest tests[] = {
+	    cmocka_unit_test(table_is_reloaded_and_the_other_leg_is_rebuilt),
+	    cmocka_unit_test(failure_is_on_the_disks_before_the_node_dies),
+	    cmocka_unit_test(reload_that_began_before_the_failure_is_repeated),
+	    cmocka_unit_test(restarted_daemon_keeps_the_failure_until_it_has_read_its_slot),
+	    cmocka_unit_test(mirror_without_a_table_is_not_resynced),
+	};
+
+	return cmocka_run_group_tests(tests, NULL, NULL);
+}
