@@ -7,6 +7,7 @@ common_sources = files(
   'printable.c',
   'rate.c',
   'region_set.c',
+  'size_text.c',
   'uuid.c',
 )
 common_lib = static_library('common', common_sources,

@@ -3,6 +3,8 @@
 #ifndef DAEMON_CTL_SAY_H
 #define DAEMON_CTL_SAY_H
 
+#include "common/size_text.h"
+
 enum exit_status {
 	STATUS_GOOD = 0,
 	STATUS_FAILED = 1,
@@ -17,9 +19,5 @@ enum exit_status complain(const char *format, ...) __attribute__((format(printf,
 
 /* The same, and name --help. Returns STATUS_USAGE. */
 enum exit_status complain_usage(const char *format, ...) __attribute__((format(printf, 1, 2)));
-
-/* "1.5 GiB", rounded down to one decimal. */
-#define SIZE_TEXT_BYTES 24
-const char *size_text(unsigned long long bytes, char ret_text[SIZE_TEXT_BYTES]);
 
 #endif
