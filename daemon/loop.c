@@ -25,6 +25,7 @@
 #include "daemon/port/control/control.h"
 #include "daemon/port/control/healer.h"
 #include "daemon/port/disk/disks.h"
+#include "daemon/port/disk/traits.h"
 #include "daemon/port/dm/health.h"
 #include "daemon/port/dm/queueing.h"
 #include "daemon/port/dm/tables.h"
@@ -232,8 +233,10 @@ static struct core_status *on_status(void *context)
 	struct loop *loop = context;
 	struct core_status *status;
 
-	if (loop->mirrors_are_known)
+	if (loop->mirrors_are_known) {
 		core_forget_stale_paths(loop->core, sysfs_disk_is_gone);
+		core_refresh_spares(loop->core, sysfs_disk_is_gone, traits_refresh);
+	}
 	status = loop->mirrors_are_known ? core_status_new(loop->core, clock_ns(CLOCK_BOOTTIME))
 					 : calloc(1, sizeof(*status));
 	if (status == NULL)

@@ -13,7 +13,8 @@
 #define EXTENSION_MIN_BYTES 18
 
 /* Record types. */
-#define EXTENSION_UPKEEP 1 /* in superblocks; see upkeep.h */
+#define EXTENSION_UPKEEP      1 /* in superblocks; see upkeep.h */
+#define EXTENSION_SECTOR_SIZE 2 /* in superblocks; see fit.h */
 
 struct extension {
 	struct features features;

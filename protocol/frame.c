@@ -175,12 +175,15 @@ static void read_standing(struct bytes_reader *reader, struct record *record)
 		read_uuid(reader, &standing->blocked[i]);
 }
 
+/* Release c47bc63 rejects results above MISFIT_DUPLICATE, so those follow a "missing" in a byte of their own. */
 static void write_visibility(struct bytes_writer *writer, const struct record *record)
 {
 	write_uuid(writer, &record->visibility.mirror);
 	bytes_write_u64(writer, record->visibility.request);
 	write_uuid(writer, &record->visibility.disk);
 	bytes_write_u64(writer, record->visibility.reply);
+	if (record->visibility.result > MISFIT_DUPLICATE)
+		bytes_write_u8(writer, MISFIT_MISSING);
 	bytes_write_u8(writer, (uint8_t)record->visibility.result);
 }
 
@@ -190,7 +193,13 @@ static void read_visibility(struct bytes_reader *reader, struct record *record)
 	record->visibility.request = bytes_read_u64(reader);
 	read_uuid(reader, &record->visibility.disk);
 	record->visibility.reply = bytes_read_u64(reader);
-	record->visibility.result = (enum visibility_result)read_below(reader, VISIBILITY_RESULTS_END);
+	record->visibility.result = (enum misfit)read_below(reader, MISFIT_DUPLICATE + 1);
+	if (record->visibility.result == MISFIT_MISSING && bytes_reader_left(reader) > 0) {
+		uint8_t detail = bytes_read_u8(reader);
+
+		if (detail > MISFIT_DUPLICATE && detail < MISFITS_END)
+			record->visibility.result = (enum misfit)detail;
+	}
 }
 
 static void write_survivor(struct bytes_writer *writer, const struct record *record)

@@ -13,6 +13,7 @@
 #include "common/bytes.h"
 #include "common/region_set.h"
 #include "common/types.h"
+#include "protocol/fit.h"
 #include "protocol/area.h"
 #include "protocol/feature_flags.h"
 #include "protocol/heartbeat.h"
@@ -107,21 +108,13 @@ struct record_standing {
 	struct uuid blocked[STANDING_BLOCKED_MAX];
 };
 
-enum visibility_result {
-	VISIBILITY_USABLE,
-	VISIBILITY_MISSING,
-	VISIBILITY_TOO_SMALL,
-	VISIBILITY_DUPLICATE,
-	VISIBILITY_RESULTS_END
-};
-
 /* Replaces the sender's previous record for this mirror. */
 struct record_visibility {
 	struct uuid mirror;
 	uint64_t request; /* a random number; 0: the sender has no request */
 	struct uuid disk;
 	uint64_t reply; /* the request that `result` belongs to; 0: none */
-	enum visibility_result result;
+	enum misfit result;
 };
 
 /* Replaces the sender's previous record for this mirror. */

@@ -260,6 +260,11 @@ void label_encode(const struct label *label, uint8_t ret_block[BLOCK_BYTES])
 	bytes_write_u16(&writer, EXTENSION_UPKEEP);
 	bytes_write_u16(&writer, size);
 	bytes_write_span(&writer, payload, size);
+	if (label->sector_bytes != 0) {
+		bytes_write_u16(&writer, EXTENSION_SECTOR_SIZE);
+		bytes_write_u16(&writer, sizeof(label->sector_bytes));
+		bytes_write_u32(&writer, label->sector_bytes);
+	}
 	extension.records = record;
 	extension.records_bytes = (uint16_t)writer.size;
 	encode_sector(label, ret_block);
@@ -278,6 +283,18 @@ static bool decode_upkeep(const uint8_t *block, struct upkeep *ret_upkeep)
 	if (!payload.failed)
 		*ret_upkeep = upkeep;
 	return !payload.failed;
+}
+
+/* 0 if the record is missing or malformed. */
+static uint32_t decode_sector_bytes(const uint8_t *block)
+{
+	struct bytes_reader payload;
+	uint32_t bytes;
+
+	if (!extension_sector_find(block, EXTENSION_SECTOR_SIZE, &payload))
+		return 0;
+	bytes = bytes_read_u32(&payload);
+	return bytes >= SECTOR_BYTES && bytes <= BLOCK_BYTES && (bytes & (bytes - 1)) == 0 ? bytes : 0;
 }
 
 static void read_fields(struct bytes_reader *reader, struct label *label)
@@ -327,6 +344,7 @@ enum label_verdict label_decode_block(const uint8_t block[BLOCK_BYTES], struct l
 	if (!reader.failed && label_is_valid(&label) && is_own_encoding(&label, block) &&
 	    extension_sector_accept(block)) {
 		(void)decode_upkeep(block, &label.upkeep);
+		label.sector_bytes = decode_sector_bytes(block);
 		*ret_label = label;
 		return LABEL_GOOD;
 	}
@@ -377,6 +395,7 @@ enum label_verdict label_decode(const uint8_t bytes[LABEL_BYTES], struct label *
 	if (uuid_equal(&recorded.mirror, &newest.mirror)) {
 		newest.upkeep.settings = recorded.upkeep.settings;
 		newest.upkeep.verify = recorded.upkeep.verify;
+		newest.sector_bytes = recorded.sector_bytes;
 	}
 	keep_size(&newest, &largest);
 	*ret_label = newest;

@@ -55,6 +55,7 @@ struct label {
 	uint32_t areas; /* nodes 1 .. areas may use this mirror */
 	uint32_t bitmap_blocks;
 	uint64_t data_offset_bytes;
+	uint32_t sector_bytes; /* the larger one of the disks at creation; 0: not recorded */
 	struct upkeep upkeep;
 };
 

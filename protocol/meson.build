@@ -5,6 +5,7 @@ protocol_sources = files(
   'extension.c',
   'external_frame.c',
   'fields.c',
+  'fit.c',
   'frame.c',
   'frame_extension.c',
   'heartbeat.c',

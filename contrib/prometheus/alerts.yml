@@ -94,6 +94,15 @@ groups:
           summary: "Leg {{ $labels.leg }} of mirror {{ $labels.mirror }} is down on {{ $labels.instance }}"
           description: "It has failed or is being rebuilt, so there is no redundancy. Next: mirrorlogctl status {{ $labels.mirror }}"
 
+      - alert: MirrorlogSpareUnusable
+        expr: mirrorlogd_unusable_spares > 0
+        for: 15m
+        labels:
+          severity: warning
+        annotations:
+          summary: "A spare of mirror {{ $labels.mirror }} is missing or unusable on {{ $labels.instance }}"
+          description: "It could not replace a leg that fails. Next: mirrorlogctl status {{ $labels.mirror }}"
+
       - alert: MirrorlogLegSlow
         expr: mirrorlogd_leg_wait_seconds >= 2
         for: 5m

@@ -10,6 +10,7 @@
 #include "daemon/core/mirror/metadata/cleared.h"
 #include "daemon/core/mirror/metadata/disks.h"
 #include "daemon/core/mirror/requests.h"
+#include "daemon/core/mirror/upkeep/upkeep.h"
 #include "daemon/core/probes.h"
 
 #define DEFAULT(value, otherwise) ((value) == 0 ? (otherwise) : (value))
@@ -349,6 +350,14 @@ void core_forget_stale_paths(struct core *core, disk_is_gone_fn *is_gone)
 
 	MIRROR_FOREACH (mirror, &core->mirrors)
 		disks_forget_stale_paths(mirror_context(mirror), is_gone);
+}
+
+void core_refresh_spares(struct core *core, disk_is_gone_fn *is_gone, traits_refresh_fn *refresh)
+{
+	struct mirror *mirror;
+
+	MIRROR_FOREACH (mirror, &core->mirrors)
+		spares_refresh(mirror_upkeep(mirror)->spares, is_gone, refresh);
 }
 
 void core_hand_over(const struct core *core, hand_over_fn *each, void *context)

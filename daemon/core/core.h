@@ -17,6 +17,7 @@
 #include <stdint.h>
 
 #include "common/types.h"
+#include "protocol/fit.h"
 #include "protocol/heartbeat.h"
 #include "protocol/label.h"
 #include "protocol/table_plan.h"
@@ -83,7 +84,7 @@ struct standing_mirror {
 struct found_disk {
 	uint32_t disk; /* never 0 */
 	uint32_t major, minor;
-	uint64_t size_bytes;
+	struct disk_traits traits;
 	const char *path;     /* for people; borrowed */
 	const char *wwid;     /* likewise; empty or NULL: it has none */
 	const uint8_t *label; /* its first LABEL_BYTES; borrowed */
@@ -317,6 +318,12 @@ typedef bool disk_is_gone_fn(const char *path, uint32_t major, uint32_t minor, c
 
 /* Forget the paths of closed disks that are gone, because other disks may get them. This affects only messages and the status. */
 void core_forget_stale_paths(struct core *core, disk_is_gone_fn *is_gone);
+
+/* Update what can be read of that device without I/O. */
+typedef void traits_refresh_fn(uint32_t major, uint32_t minor, struct disk_traits *traits);
+
+/* Bring the spares of the last search up to date. This affects only the status. */
+void core_refresh_spares(struct core *core, disk_is_gone_fn *is_gone, traits_refresh_fn *refresh);
 
 typedef void hand_over_fn(void *context, const struct uuid *mirror, struct handover_note note);
 

@@ -331,6 +331,24 @@ static bool explain_rejected_leg(const struct mirror *mirror, struct status_trou
 	return false;
 }
 
+static bool explain_misfit(const struct mirror *mirror, struct status_trouble *trouble)
+{
+	const struct context *context = mirror_context(mirror);
+	char name[LEG_NAME_BYTES], text[FIT_TEXT_BYTES];
+
+	for (unsigned leg = 0; leg < LEGS; leg++) {
+		const struct leg_disk *disk = disks_get(context, leg);
+
+		if (context->label.legs[leg].state == LEG_OUT || disk->fit.misfit == MISFIT_NONE)
+			continue;
+		status_explain(trouble, REASON_DISK, "%s %s", leg_name(mirror, leg, name),
+			       fit_text(disk->fit, &context->label, &disk->traits, text));
+		status_help(trouble, "%s", misfit_remedy(disk->fit.misfit));
+		return true;
+	}
+	return false;
+}
+
 static bool explain_disk(const struct mirror *mirror, struct status_trouble *trouble)
 {
 	const struct context *context = mirror_context(mirror);
@@ -563,10 +581,11 @@ void diagnose_mirror(const struct mirror *mirror, uint64_t now_ns, struct status
 	       explain_unreadable_header(mirror, trouble) || explain_group(mirror, trouble) ||
 	       explain_isolation(mirror, trouble) || explain_tables(mirror, trouble) ||
 	       explain_hanging_disk(mirror, now_ns, trouble) || explain_leg_change(mirror, trouble) ||
-	       explain_rejected_leg(mirror, trouble) || explain_disk(mirror, trouble) ||
-	       explain_errors(mirror, status) || explain_stall(mirror, status) ||
-	       explain_out(mirror, trouble) || explain_unreadable(mirror, trouble) ||
-	       explain_stopped_node(mirror, trouble) || explain_small_disk(mirror, trouble) ||
+	       explain_misfit(mirror, trouble) || explain_rejected_leg(mirror, trouble) ||
+	       explain_disk(mirror, trouble) || explain_errors(mirror, status) ||
+	       explain_stall(mirror, status) || explain_out(mirror, trouble) ||
+	       explain_unreadable(mirror, trouble) || explain_stopped_node(mirror, trouble) ||
+	       explain_small_disk(mirror, trouble) ||
 	       explain_copying(mirror, status->dirty_regions, trouble) || explain_building(mirror, trouble));
 }
 

@@ -162,6 +162,7 @@ static void fill_mirror(const struct mirror *mirror, uint64_t now_ns, struct sta
 	status->verifying_node = progress->running ? context->node : claim_other_node(context, TASK_VERIFY);
 	status->upkeep = context->label.upkeep;
 	status->upkeep.verify = scrub_result(mirror_upkeep(mirror)->scrub);
+	spares_describe(mirror_upkeep(mirror)->spares, &status->spares);
 	count_regions(mirror, status);
 	fill_io(mirror, now_ns, status);
 	diagnose_mirror(mirror, now_ns, status);

@@ -67,6 +67,13 @@ struct status_leg {
 	uint64_t wait_ns; /* for how long its disk has not answered */
 };
 
+/* The spares as this node sees them. */
+struct status_spares {
+	unsigned usable, unusable; /* a spare that the settings call for, but that is missing, is unusable */
+	char text[STATUS_TEXT_BYTES]; /* about the first unusable one; empty: there is none */
+	char help[STATUS_TEXT_BYTES];
+};
+
 struct status_mirror {
 	char name[MIRROR_NAME_BYTES];
 	struct uuid mirror;
@@ -84,6 +91,7 @@ struct status_mirror {
 	bool verifying;				      /* on this node */
 	node_id_t verifying_node;		      /* this one, or another; NODE_NONE: none */
 	struct upkeep upkeep;
+	struct status_spares spares;
 	uint32_t waiting_requests; /* of this node's kernel */
 	uint64_t oldest_wait_ns;   /* of such a request, or of I/O on the mirror or its legs; 0: none */
 	uint64_t stranded_ns;	   /* for how long I/O has been suspended here while another node serves */

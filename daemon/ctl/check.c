@@ -25,7 +25,8 @@ static enum health mirror_health(struct json_object *mirror)
 	    member_number(mirror, "oldest_wait_ms") >= WAIT_CRITICAL_MS)
 		return HEALTH_CRITICAL;
 	/* Copying what a dead node left is everyday business. A leg that is not good is not, nor what needs help. */
-	if (!all_legs_good(mirror) || *member_text(mirror, "help") != '\0')
+	if (!all_legs_good(mirror) || *member_text(mirror, "help") != '\0' ||
+	    member_number(mirror, "unusable_spares") > 0)
 		return HEALTH_WARNING;
 	return member_number(mirror, "mismatched_regions") > 0 ? HEALTH_WARNING : HEALTH_OK;
 }
@@ -51,6 +52,9 @@ static void mirror_print(FILE *out, struct json_object *mirror)
 		fprintf(out, ". Next: %s", help);
 	else if (mismatched > 0)
 		fprintf(out, ". Next: mirrorlogctl verify %s --repair", log_title(mirror));
+	if (member_number(mirror, "unusable_spares") > 0)
+		fprintf(out, "; %s. Next: %s", member_text(mirror, "spare_text"),
+			member_text(mirror, "spare_help"));
 }
 
 static enum health worst_of(struct json_object *mirrors, enum health worst)

@@ -9,7 +9,6 @@
 #include "daemon/ctl/metadata.h"
 #include "daemon/ctl/table.h"
 #include "daemon/port/system/kernel_defects.h"
-#include "daemon/port/system/sysfs.h"
 #include "protocol/fields.h"
 
 #define NODES_DEFAULT 16
@@ -80,7 +79,7 @@ static void disks_print(const struct new_disks *disks)
 		table_row(&table);
 		table_cell(&table, "leg %u", leg);
 		table_cell(&table, "%s", disks->items[leg].path);
-		table_cell(&table, "%s", size_text(disks->items[leg].size_bytes, size));
+		table_cell(&table, "%s", size_text(disks->items[leg].traits.size_bytes, size));
 		table_cell(&table, "%s", disks->items[leg].model);
 		table_cell(&table, "%s", disks->items[leg].wwid);
 		table_cell(&table, "%s",
@@ -117,10 +116,15 @@ static bool disks_claim(const struct arguments *arguments, struct new_disks *dis
 
 /* --- what is written --- */
 
+static const struct disk *smaller_disk(const struct new_disks *disks)
+{
+	return &disks->items[disks->count == LEGS &&
+			     disks->items[1].traits.size_bytes < disks->items[0].traits.size_bytes];
+}
+
 static bool label_make(const struct arguments *arguments, const struct new_disks *disks, struct label *label)
 {
-	const struct disk *smaller =
-	    &disks->items[disks->count == LEGS && disks->items[1].size_bytes < disks->items[0].size_bytes];
+	const struct disk *smaller = smaller_disk(disks);
 	char size[SIZE_TEXT_BYTES], needed[SIZE_TEXT_BYTES];
 	int error;
 
@@ -135,26 +139,29 @@ static bool label_make(const struct arguments *arguments, const struct new_disks
 		label->legs[leg].disk = random_uuid();
 		label->legs[leg].since_s = (uint64_t)time(NULL);
 		label->legs[leg].state = leg == 0 || arguments->assume_clean ? LEG_GOOD : LEG_BUILDING;
+		if (disks->items[leg].traits.sector_bytes > label->sector_bytes)
+			label->sector_bytes = disks->items[leg].traits.sector_bytes;
 	}
 	if (disks->count < LEGS) {
 		label->legs[1].state = LEG_OUT;
 		label->legs[1].since_s = label->legs[0].since_s;
 	}
 	/* Whole blocks, because one of the disks may know no smaller ones. */
-	error = label_lay_out(label, smaller->size_bytes / BLOCK_BYTES * BLOCK_BYTES);
+	error = label_lay_out(label, smaller->traits.size_bytes / BLOCK_BYTES * BLOCK_BYTES);
 	if (error == -ENOSPC)
 		(void)complain("%s is too small: it has %s, and the metadata alone needs %s", smaller->path,
-			       size_text(smaller->size_bytes, size),
+			       size_text(smaller->traits.size_bytes, size),
 			       size_text(label->data_offset_bytes, needed));
 	else if (error != 0)
 		(void)complain("--region-size must be a power of two from 4K to 1G, and not too small for %s",
-			       size_text(smaller->size_bytes, size));
+			       size_text(smaller->traits.size_bytes, size));
 	return error == 0;
 }
 
 /* The layout is that of the whole disks, so the mirror can grow into the rest later. */
-static bool label_limit(const struct arguments *arguments, struct label *label)
+static bool label_limit(const struct arguments *arguments, const struct new_disks *disks, struct label *label)
 {
+	uint64_t default_bytes = fit_default_bytes(label, smaller_disk(disks)->traits.size_bytes);
 	char size[SIZE_TEXT_BYTES];
 
 	if (arguments->size_bytes > label->size_bytes) {
@@ -164,7 +171,19 @@ static bool label_limit(const struct arguments *arguments, struct label *label)
 	}
 	if (arguments->size_bytes != 0)
 		label->size_bytes = arguments->size_bytes;
+	else if (default_bytes != 0)
+		label->size_bytes = default_bytes;
 	return true;
+}
+
+static bool disks_fit(const struct new_disks *disks, const struct label *label)
+{
+	bool good = true;
+
+	for (unsigned leg = 0; leg < disks->count; leg++)
+		good = disk_fits(disks->items[leg].path, &disks->items[leg].traits, label, FIT_MEMBER, 0) &&
+		       good;
+	return good;
 }
 
 /* Add the regions in which something was wiped on one disk: the other may have something else there. */
@@ -278,12 +297,12 @@ static void made_print(const struct label *label)
 
 static void warn_of_sector_sizes(const struct disk *disks, unsigned count)
 {
-	const unsigned long sizes[LEGS] = {sysfs_sector_bytes(disks[0].number),
-					   sysfs_sector_bytes(disks[count - 1].number)};
+	const unsigned long sizes[LEGS] = {disks[0].traits.sector_bytes,
+					   disks[count - 1].traits.sector_bytes};
 	const char *defect = kernel_defect_warning(DEFECT_LARGE_SECTORS, NULL);
 	unsigned larger = sizes[1] > sizes[0];
 
-	if (sizes[1 - larger] != 0 && sizes[0] != sizes[1])
+	if (sizes[0] != sizes[1])
 		(void)
 		    complain("warning: %s has sectors of %lu bytes, and %s of %lu. The mirror's sector size "
 			     "changes while the first of these is out. See KNOWN LIMITS in mirrorlogd(8)",
@@ -344,10 +363,12 @@ enum exit_status command_create(const struct arguments *arguments)
 		return complain_usage("--assume-clean needs two disks");
 	good = name_is_usable(arguments->words[0]) && disks_claim(arguments, &disks) &&
 	       others_allow(arguments, &disks) && label_make(arguments, &disks, &label) &&
-	       label_limit(arguments, &label) && areas_write(arguments, &disks, &label) &&
-	       labels_write(&disks, &label);
+	       label_limit(arguments, &disks, &label) && disks_fit(&disks, &label) &&
+	       areas_write(arguments, &disks, &label) && labels_write(&disks, &label);
 	if (good) {
 		warn_of_sector_sizes(disks.items, disks.count);
+		if (!fit_tail_is_clear(&label, smaller_disk(&disks)->traits.size_bytes))
+			(void)complain("warning: " FIT_TAIL_WARNING);
 		warn_of_former_content(&disks.items[0], &label);
 		warn_of_name(label.name);
 	}

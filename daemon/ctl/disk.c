@@ -14,6 +14,7 @@
 
 #include "common/printable.h"
 #include "daemon/ctl/say.h"
+#include "daemon/port/disk/traits.h"
 #include "daemon/port/system/block_device.h"
 #include "daemon/port/system/sysfs.h"
 #include "protocol/label.h"
@@ -208,7 +209,9 @@ static bool is_zero(const uint8_t *bytes, size_t size)
 
 static bool content_look(struct disk *disk)
 {
-	size_t size = disk->size_bytes < MIB ? (size_t)disk->size_bytes / BLOCK_BYTES * BLOCK_BYTES : MIB;
+	size_t size = disk->traits.size_bytes < MIB
+			  ? (size_t)disk->traits.size_bytes / BLOCK_BYTES * BLOCK_BYTES
+			  : MIB;
 	uint8_t *start;
 	bool good;
 
@@ -239,7 +242,6 @@ static bool busy_complain(const struct disk *disk)
 
 static bool open_with(struct disk *disk, int flags)
 {
-	uint32_t block_bytes;
 	int error;
 
 	for (unsigned tries = 0; tries < FREE_TRIES; tries++) {
@@ -250,7 +252,12 @@ static bool open_with(struct disk *disk, int flags)
 	}
 	if (disk->fd < 0 && errno == EBUSY)
 		return busy_complain(disk);
-	error = disk->fd < 0 ? -errno : block_device_geometry(disk->fd, &disk->size_bytes, &block_bytes);
+	error = disk->fd < 0 ? -errno : traits_read(disk->fd, &disk->traits);
+	if (error == -EROFS || (error == 0 && disk->traits.read_only && (flags & O_RDWR) != 0)) {
+		(void)complain("%s is write-protected. Next: %s", disk->path,
+			       misfit_remedy(MISFIT_READ_ONLY));
+		return false;
+	}
 	if (error != 0) {
 		(void)complain("%s: %s", disk->path, strerror(-error));
 		return false;
@@ -261,6 +268,18 @@ static bool open_with(struct disk *disk, int flags)
 bool disk_claim(struct disk *disk)
 {
 	return open_with(disk, O_RDWR | O_EXCL);
+}
+
+bool disk_fits(const char *path, const struct disk_traits *traits, const struct label *mirror,
+	       enum fit_role role, uint32_t partner_sector_bytes)
+{
+	struct fit fit = fit_check(mirror, traits, role, partner_sector_bytes);
+	char text[FIT_TEXT_BYTES];
+
+	if (fit.misfit != MISFIT_NONE)
+		(void)complain("%s %s. Next: %s, or use another disk", path,
+			       fit_text(fit, mirror, traits, text), misfit_remedy(fit.misfit));
+	return fit.misfit == MISFIT_NONE;
 }
 
 bool disk_may_go(const struct disk *disk, bool wipe)

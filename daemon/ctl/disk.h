@@ -9,6 +9,7 @@
 
 #include "common/disk_name.h"
 #include "common/region_set.h"
+#include "protocol/fit.h"
 
 #define DISK_TEXT_BYTES 512
 
@@ -17,7 +18,7 @@ struct disk {
 	dev_t number;	  /* 0 for a file */
 	ino_t inode;	  /* of a file */
 	int fd;		  /* for O_DIRECT; -1: not open */
-	uint64_t size_bytes;
+	struct disk_traits traits;
 	char model[DISK_TEXT_BYTES];
 	char wwid[WWID_BYTES]; /* empty: none */
 	bool has_signature;    /* it has the member signature (protocol/signature.h), or is to get it */
@@ -38,8 +39,12 @@ bool disk_look(struct disk *disk, const char *path, bool files);
 /* True when both are one disk, or lie on one. */
 bool disks_are_one(const struct disk *a, const struct disk *b);
 
-/* Open the disk for nobody else, and see what it holds. Refuses a disk that is in use. */
+/* Open the disk for nobody else, and see what it holds. Refuses a disk that is in use or write-protected. */
 bool disk_claim(struct disk *disk);
+
+/* The check of protocol/fit.h. */
+bool disk_fits(const char *path, const struct disk_traits *traits, const struct label *mirror,
+	       enum fit_role role, uint32_t partner_sector_bytes);
 
 /* False, with a complaint, when the disk holds something and nobody has said `wipe`. */
 bool disk_may_go(const struct disk *disk, bool wipe);

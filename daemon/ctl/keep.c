@@ -32,11 +32,8 @@ static bool is_complete(const struct labelled_disk *disk)
 		(void)complain("%s was being rebuilt, so it has only a part of the data. Next, to find the "
 			       "other disk: mirrorlogctl scan",
 			       disk->path);
-	else if (disk->size_bytes < label->data_offset_bytes + label->size_bytes)
-		(void)complain("%s is smaller than %s, so it has only a part of the data", disk->path,
-			       label->name);
 	else
-		return true;
+		return disk_fits(disk->path, &disk->traits, label, FIT_MEMBER, 0);
 	return false;
 }
 

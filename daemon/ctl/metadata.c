@@ -265,7 +265,7 @@ static bool leg_is_free(const struct found_disks *found, const struct labelled_d
 	return is_free;
 }
 
-/* True for a disk and its own partition, too. */
+/* True for a disk and its own partition, and for a device on top of the disk. */
 static bool shares_sectors(const struct labelled_disk *disk, const char *path)
 {
 	dev_t number = makedev(disk->major, disk->minor);
@@ -273,7 +273,8 @@ static bool shares_sectors(const struct labelled_disk *disk, const char *path)
 
 	if (stat(path, &info) != 0 || !S_ISBLK(info.st_mode))
 		return false;
-	return sysfs_whole_disk(number) == info.st_rdev || sysfs_whole_disk(info.st_rdev) == number;
+	return sysfs_whole_disk(number) == info.st_rdev || sysfs_whole_disk(info.st_rdev) == number ||
+	       sysfs_holder(number) == info.st_rdev;
 }
 
 bool metadata_disk_is_free(const struct found_disks *found, const char *path)

@@ -109,6 +109,16 @@ static void complete_verify_print(FILE *out, const char *name, struct json_objec
 	number_print(out, name, mirror, member_number(member(mirror, "last_verify"), "complete_s"));
 }
 
+static void usable_spares_print(FILE *out, const char *name, struct json_object *mirror)
+{
+	number_print(out, name, mirror, member_number(mirror, "usable_spares"));
+}
+
+static void unusable_spares_print(FILE *out, const char *name, struct json_object *mirror)
+{
+	number_print(out, name, mirror, member_number(mirror, "unusable_spares"));
+}
+
 static void oldest_wait_print(FILE *out, const char *name, struct json_object *mirror)
 {
 	uint64_t wait_ms = member_number(mirror, "oldest_wait_ms");
@@ -154,6 +164,9 @@ static const struct {
     {"last_verify_different_regions", "gauge", "Regions that it found different.", verify_different_print},
     {"last_complete_verify_timestamp_seconds", "gauge", "When the last complete verify ended; 0 if none has.",
      complete_verify_print},
+    {"usable_spares", "gauge", "Spares that this node could use now.", usable_spares_print},
+    {"unusable_spares", "gauge", "Spares that it could not use, or 1 if it expects a spare and sees none.",
+     unusable_spares_print},
     {"oldest_wait_seconds", "gauge", "How long the oldest I/O of this node has waited.", oldest_wait_print},
     {"stranded_seconds", "gauge",
      "How long I/O has been suspended here while another node serves the mirror.", stranded_print},

@@ -5,20 +5,6 @@
 #include <sys/sysmacros.h>
 
 #include "daemon/port/disk/holders.h"
-#include "daemon/port/system/sysfs.h"
-
-static bool is_large_enough(const struct disk *disk, const struct label *label)
-{
-	uint64_t needed = label->data_offset_bytes + label->size_bytes;
-	char size[SIZE_TEXT_BYTES], needed_size[SIZE_TEXT_BYTES];
-
-	if (disk->size_bytes < needed)
-		(void)complain("%s is too small: it has %s (%llu bytes), and %s needs %s (%llu bytes)",
-			       disk->path, size_text(disk->size_bytes, size),
-			       (unsigned long long)disk->size_bytes, label->name,
-			       size_text(needed, needed_size), (unsigned long long)needed);
-	return disk->size_bytes >= needed;
-}
 
 /* Two legs on one disk would be lost together. A label tells it where two paths lead to the disk. */
 static bool is_another_disk(const struct arguments *arguments, const struct found_disks *found,
@@ -37,18 +23,9 @@ static bool is_another_disk(const struct arguments *arguments, const struct foun
 	return another;
 }
 
-/* Programs and devices on top of the mirror count on the sector size and the write cache that they found. */
-static bool is_like_the_good_one(const struct disk *disk, const struct labelled_disk *good, const char *name)
+/* Devices on top of the mirror count on the write cache that they found. */
+static bool would_be_flushed(const struct disk *disk, const struct labelled_disk *good, const char *name)
 {
-	unsigned long sector = sysfs_sector_bytes(disk->number);
-	unsigned long needed = sysfs_sector_bytes(makedev(good->major, good->minor));
-
-	if (needed != 0 && sector > needed) {
-		(void)complain(
-		    "%s has sectors of %lu bytes, but users of %s may depend on sectors of %lu bytes",
-		    disk->path, sector, name, needed);
-		return false;
-	}
 	/* If the good leg has a cache too, this disk makes nothing worse, and the daemon warns. */
 	if (!has_write_cache(makedev(good->major, good->minor)) &&
 	    leg_would_miss_flushes(disk->number, name)) {
@@ -83,8 +60,10 @@ bool new_disk_prepare(const struct arguments *arguments, const struct found_disk
 			(retry || metadata_disk_is_no_spare(found, path)) && disk_claim(&disk) &&
 			(!retry || metadata_is_unchanged(&disk, before)) &&
 			disk_may_go(&disk, arguments->wipe || (retry && !disk.reused)) &&
-			metadata_disk_is_free(found, disk.path) && is_large_enough(&disk, &good->label) &&
-			is_like_the_good_one(&disk, good, good->label.name) && disk_wipe(&disk);
+			metadata_disk_is_free(found, disk.path) &&
+			disk_fits(disk.path, &disk.traits, &good->label, FIT_NEW,
+				  good->traits.sector_bytes) &&
+			would_be_flushed(&disk, good, good->label.name) && disk_wipe(&disk);
 
 	/* mirrorlogctl of release 938b367 takes the signature for foreign data, so its mirrors stay without one. */
 	disk.has_signature = good->has_signature;
@@ -92,6 +71,9 @@ bool new_disk_prepare(const struct arguments *arguments, const struct found_disk
 	/* The old superblock of an unused disk is overwritten in place, so that a spare has one at all times. */
 	prepared = prepared && (retry || metadata_clear_label(&disk)) &&
 		   metadata_clear_areas(&disk, &label) && metadata_reset_label(&disk, &label, NULL);
+	if (prepared && fit_tail_is_clear(&label, good->traits.size_bytes) &&
+	    !fit_tail_is_clear(&label, disk.traits.size_bytes))
+		(void)complain("warning: %s: " FIT_TAIL_WARNING, path);
 	disk_close(&disk);
 	*ret_uuid = uuid;
 	return prepared;

@@ -123,7 +123,8 @@ static enum exit_status re_add(const struct arguments *arguments, const struct f
 		    "this node cannot read leg %u of %s, which is the source. Next: mirrorlogctl status",
 		    1 - leg, arguments->words[0]);
 	disk = find_returning(arguments, found, &legs[leg]);
-	if (disk == NULL || !may_return(disk, source))
+	if (disk == NULL || !may_return(disk, source) ||
+	    !disk_fits(disk->path, &disk->traits, &source->label, FIT_MEMBER, source->traits.sector_bytes))
 		return STATUS_FAILED;
 	status = leg_check_visibility(arguments, name_of_disk(disk), &legs[leg].disk);
 	if (status != STATUS_GOOD)

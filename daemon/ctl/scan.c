@@ -93,7 +93,7 @@ static void disk_add(struct table *table, const struct labelled_disk *disk, cons
 		    spare      ? "-"
 		    : leg == 0 ? "0"
 			       : "1",
-		    disk->path, size_text(disk->size_bytes, size),
+		    disk->path, size_text(disk->traits.size_bytes, size),
 		    spare      ? "spare"
 		    : replaced ? "replaced"
 			       : leg_state_name(speaker->legs[leg].state),

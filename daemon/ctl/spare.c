@@ -5,6 +5,7 @@
 
 #include "common/duration.h"
 #include "daemon/ctl/connection.h"
+#include "daemon/ctl/disk_faults.h"
 #include "daemon/ctl/external.h"
 #include "daemon/ctl/members.h"
 #include "daemon/ctl/new_disk.h"
@@ -131,6 +132,17 @@ static bool refuse_external(const struct arguments *arguments)
 	return is_external;
 }
 
+/* A `set` that changes nothing makes the daemon search for spares now. If it is refused, the next regular search does. */
+static void tell_daemon(const struct arguments *arguments, const struct label *label)
+{
+	struct control_request request = {.type = CONTROL_SET,
+					  .spare_after_s = SETTING_UNCHANGED,
+					  .re_add_after_s = SETTING_UNCHANGED};
+
+	memcpy(request.name, label->name, sizeof(label->name));
+	json_object_put(daemon_ask(arguments->run_dir, &request).object);
+}
+
 static enum exit_status remove_spare(const struct arguments *arguments, const struct found_disks *found)
 {
 	const char *name = arguments->words[0], *path = arguments->words[1];
@@ -149,6 +161,8 @@ static enum exit_status remove_spare(const struct arguments *arguments, const st
 	}
 	good = good && metadata_clear_label(&disk);
 	disk_close(&disk);
+	if (good)
+		tell_daemon(arguments, &metadata_disk(found, path)->label);
 	return good ? STATUS_GOOD : STATUS_FAILED;
 }
 
@@ -158,11 +172,21 @@ enum exit_status command_spare_remove(const struct arguments *arguments)
 }
 
 /* The mirror may have grown since the spare was added. */
-static bool is_large_enough(const struct found_disks *found, const struct labelled_disk *disk)
+static enum misfit misfit_of(const struct found_disks *found, const struct labelled_disk *spare)
 {
-	const struct label *label = &metadata_newest(found, &disk->label.mirror)->label;
+	const struct label *label = &metadata_newest(found, &spare->label.mirror)->label;
+	uint32_t source_sector_bytes = 0;
+	struct disk_verdict verdict;
 
-	return disk->size_bytes >= label->data_offset_bytes + label->size_bytes;
+	for (const struct labelled_disk *disk = found->items; disk < found->items + found->count; disk++) {
+		if (disk != spare && leg_has_uuid(disk, leg_uuid(spare)))
+			return MISFIT_DUPLICATE;
+		if (leg_has_uuid(disk, &label->legs[label->source].disk))
+			source_sector_bytes = disk->traits.sector_bytes;
+	}
+	if (disk_faults_judge(found, spare, &verdict) && verdict.fault.kind == DISK_OVERWRITTEN)
+		return MISFIT_OVERWRITTEN;
+	return fit_check(label, &spare->traits, FIT_NEW, source_sector_bytes).misfit;
 }
 
 static struct json_object *describe_spares(const struct found_disks *found, const char *name)
@@ -178,8 +202,8 @@ static struct json_object *describe_spares(const struct found_disks *found, cons
 		text_add(spare, "mirror", disk->label.name);
 		text_add(spare, "device", disk->path);
 		text_add(spare, "wwid", disk->wwid);
-		number_add(spare, "size_bytes", disk->size_bytes);
-		text_add(spare, "state", is_large_enough(found, disk) ? "ready" : "too-small");
+		number_add(spare, "size_bytes", disk->traits.size_bytes);
+		text_add(spare, "state", misfit_name(misfit_of(found, disk)));
 		number_add(spare, "spare_after_s",
 			   metadata_newest(found, &disk->label.mirror)->label.upkeep.settings.spare_after_s);
 		json_object_array_add(spares, spare);

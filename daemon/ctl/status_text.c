@@ -233,6 +233,14 @@ static void healing_notes(struct table *table, struct json_object *mirror, struc
 			   duration_text(spare_s, text));
 }
 
+static void spare_notes(struct table *table, struct json_object *mirror)
+{
+	if (member_number(mirror, "unusable_spares") == 0)
+		return;
+	table_note(table, "warning: %s", member_text(mirror, "spare_text"));
+	table_note(table, "Next: %s", member_text(mirror, "spare_help"));
+}
+
 static void crash_note(struct table *table, struct json_object *mirror)
 {
 	uint64_t bytes = member_number(mirror, "own_marked_regions") * member_number(mirror, "region_bytes");
@@ -279,6 +287,7 @@ static void mirror_add(struct table *table, struct json_object *mirror, struct j
 	if (member_flag(mirror, "io_errors"))
 		table_note(table, "I/O of this node fails");
 	healing_notes(table, mirror, older);
+	spare_notes(table, mirror);
 	verify_note(table, mirror);
 	crash_note(table, mirror);
 	wwid_note(table, mirror);

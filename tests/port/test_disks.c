@@ -325,7 +325,7 @@ static void test_find_block_devices(void **state)
 	assert_int_equal(found->found.count, 1);
 	assert_string_equal(found->found.disks[0].path, device.path);
 	assert_int_equal(found->found.disks[0].minor, device.minor);
-	assert_int_equal(found->found.disks[0].size_bytes, DISK_BYTES);
+	assert_int_equal(found->found.disks[0].traits.size_bytes, DISK_BYTES);
 	fill(data, sizeof(data), 1);
 	ask(lab, write_effect(found->found.disks[0].disk, 0, &extent, 1, data));
 	assert_int_equal(answer(lab, EVENT_IO)->io.errors[0], 0);

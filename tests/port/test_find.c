@@ -193,6 +193,54 @@ static void test_disk_of_a_volume_group(void **state)
 	assert_found(NULL, false);
 }
 
+/* The mirror ends at the end of `sda`. The array uses so many KiB of it, and has its superblock behind them. */
+static void array_make(const char *version, const char *used_kib, const struct loop_device *on)
+{
+	device_make("sda", &with_label);
+	device_make("md1", on);
+	folder_make("md1", "md");
+	folder_make("md1", "md/dev-sda");
+	text_write("md1", "md/metadata_version", version);
+	text_write("md1", "md/dev-sda/size", used_kib);
+	lies_on("md1", "sda");
+}
+
+static void assert_held_by_array(void)
+{
+	struct labelled_disk *disks;
+	size_t count;
+
+	assert_found("/dev/sda", false);
+	assert_int_equal(find_labels(&(struct find_request){.disks_dir = NULL}, &disks, &count), 0);
+	assert_string_equal(disks[0].traits.holder, "/dev/md1");
+	find_free(disks, count);
+}
+
+static void test_array_assembled_from_a_leg(void **state)
+{
+	(void)state;
+	array_make("0.90\n", "4032\n", &with_label);
+	assert_held_by_array();
+	text_write("md1", "size", "0\n"); /* it is incomplete */
+	assert_held_by_array();
+}
+
+static void test_leg_on_a_mirrored_array(void **state)
+{
+	(void)state;
+	array_make("1.0\n", "4096\n", &with_label);
+	text_write("sda", "size", "8320\n");
+	assert_found("/dev/md1", false);
+}
+
+static void test_leg_on_a_striped_array(void **state)
+{
+	(void)state;
+	array_make("0.90\n", "2048\n", &with_label);
+	text_write("sda", "size", "4224\n");
+	assert_found("/dev/md1", false);
+}
+
 /* --- around each test --- */
 
 static int host_begin(void **state)
@@ -243,9 +291,17 @@ static int devices_free(void **state)
 int main(void)
 {
 	static const struct CMUnitTest tests[] = {
-	    TEST(test_disk),	      TEST(test_devices_that_are_no_disks), TEST(test_name_with_a_slash),
-	    TEST(test_multipath),     TEST(test_partition_of_multipath),    TEST(test_partition),
-	    TEST(test_active_mirror), TEST(test_disk_of_a_volume_group),
+	    TEST(test_disk),
+	    TEST(test_devices_that_are_no_disks),
+	    TEST(test_name_with_a_slash),
+	    TEST(test_multipath),
+	    TEST(test_partition_of_multipath),
+	    TEST(test_partition),
+	    TEST(test_active_mirror),
+	    TEST(test_disk_of_a_volume_group),
+	    TEST(test_array_assembled_from_a_leg),
+	    TEST(test_leg_on_a_mirrored_array),
+	    TEST(test_leg_on_a_striped_array),
 	};
 
 	if (!loop_device_possible() || unshare(CLONE_NEWNS) != 0)

@@ -13,6 +13,7 @@ foreach name : [
     'disk_names',
     'extents', 'flush_failure',
     'failed_requests',
+    'fit',
     'grow',
     'handover',
     'healing',

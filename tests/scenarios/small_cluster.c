@@ -43,7 +43,8 @@ struct devices {
 	struct table_plan plan; /* the last one */
 	struct heartbeat_receipt receipts[LEGS];
 	bool suspended[LEGS];
-	uint32_t disks[LEGS]; /* that the tables of its legs have open, by their minor numbers */
+	uint64_t mapped_bytes; /* the size of its legs */
+	uint32_t disks[LEGS];  /* that the tables of its legs have open, by their minor numbers */
 };
 
 struct node {
@@ -57,6 +58,7 @@ struct node {
 	uint32_t late_seq;
 	unsigned errors; /* that writers got */
 	bool leg_fails[LEGS], key_is_revoked[LEGS], flush_fails[LEGS], sees_clone[LEGS];
+	struct disk_change disk_changes[LEGS];
 	uint64_t watched[AREAS_MAX]; /* boots of which it asks whether they are dead; 0: none */
 	uint64_t probed[AREAS_MAX];  /* serial numbers of its probes; 0: none */
 	bool holds_lock;	     /* in DLM; it outlives the daemon */
@@ -96,6 +98,7 @@ struct small_cluster {
 	struct work work;
 	uint8_t *snapshots[LEGS]; /* of the first mirror */
 	bool snapshot_visible[LEGS];
+	struct disk_change snapshot_changes[LEGS];
 };
 
 static struct node *node_of(struct small_cluster *cluster, node_id_t node)
@@ -364,12 +367,45 @@ static uint32_t disk_minor(const struct small_cluster *cluster, unsigned leg)
 	return 16 * (1 + leg + LEGS * cluster->moved[leg]);
 }
 
+static struct disk_traits traits_of(const struct small_cluster *cluster, unsigned mirror,
+				    const struct disk_change *change)
+{
+	return (struct disk_traits){.size_bytes = cluster->mirrors[mirror].disk_bytes + FIT_TAIL_BYTES -
+						  change->lost_bytes,
+				    .sector_bytes = change->large_sectors ? BLOCK_BYTES : SECTOR_BYTES,
+				    .read_only = change->read_only};
+}
+
+void disk_changes(struct small_cluster *cluster, unsigned leg, node_id_t node, struct disk_change change)
+{
+	for (node_id_t each = 1; each <= cluster->shape.nodes; each++)
+		if (node == NODE_NONE || node == each)
+			node_of(cluster, each)->disk_changes[leg] = change;
+}
+
+void snapshot_becomes_spare(struct small_cluster *cluster, unsigned leg, struct disk_change change)
+{
+	struct label label = label_on_disk(cluster, leg);
+
+	label.generation = 1;
+	label.source = 1 - leg;
+	label.legs[leg].state = LEG_BUILDING;
+	memset(&label.legs[leg].disk, 0x55 + (int)leg, sizeof(struct uuid));
+	label.upkeep = (struct upkeep){.is_spare = true};
+	if (cluster->snapshots[leg] == NULL)
+		snapshot_take(cluster, leg);
+	memset(cluster->snapshots[leg], 0, (size_t)LABEL_BYTES);
+	label_encode(&label, cluster->snapshots[leg]);
+	cluster->snapshot_changes[leg] = change;
+	cluster->snapshot_visible[leg] = true;
+}
+
 static struct found_disk found_snapshot(const struct small_cluster *cluster, unsigned leg, uint32_t minor)
 {
 	return (struct found_disk){.disk = SNAPSHOT + leg + 1,
 				   .major = 8,
 				   .minor = minor,
-				   .size_bytes = cluster->mirrors[0].disk_bytes,
+				   .traits = traits_of(cluster, 0, &cluster->snapshot_changes[leg]),
 				   .path = "/dev/snapshot",
 				   .label = cluster->snapshots[leg]};
 }
@@ -394,11 +430,13 @@ static void do_find(struct small_cluster *cluster, node_id_t node, const struct 
 			    .disk = disk_number(cluster, mirror, leg),
 			    .major = 8,
 			    .minor = disk_minor(cluster, leg),
-			    .size_bytes = cluster->mirrors[mirror].disk_bytes,
+			    .traits = traits_of(cluster, mirror, &cluster->nodes[node - 1].disk_changes[leg]),
 			    .path = leg == 0 ? "/dev/sda" : "/dev/sdb",
 			    .wwid = cluster->wwids[leg],
 			    .label = cluster->mirrors[mirror].disks[leg],
 			    .in_mirror = devices->stand && devices->disks[leg] == disk_minor(cluster, leg)};
+	for (size_t i = 0; i < event->found.count; i++)
+		disks[i].traits.mapped_bytes = disks[i].in_mirror ? devices->mapped_bytes : 0;
 	if (cluster->searches_wait)
 		answer_later(cluster, &cluster->searches);
 }
@@ -436,6 +474,7 @@ static bool legs_load(struct small_cluster *cluster, node_id_t id, struct device
 		    (node_of(cluster, id)->leg_fails[leg] || disk != disk_minor(cluster, leg)))
 			return false;
 		devices->disks[leg] = disk;
+		devices->mapped_bytes = plan->size_bytes;
 	}
 	return true;
 }
@@ -1345,7 +1384,10 @@ static uint8_t *disk_new(size_t size)
 
 static void label_make(struct label *label, unsigned number, const struct cluster_shape *shape)
 {
-	*label = (struct label){.generation = 1, .areas = shape->nodes + 1, .region_bytes = REGION_BYTES};
+	*label = (struct label){.generation = 1,
+				.areas = shape->nodes + 1,
+				.region_bytes = REGION_BYTES,
+				.sector_bytes = SECTOR_BYTES};
 	memset(label->mirror.bytes, 0x11, 16);
 	memcpy(label->mirror.bytes, &number, sizeof(number));
 	(void)snprintf(label->name, sizeof(label->name), number == 0 ? MIRROR : MIRROR "%u", number);

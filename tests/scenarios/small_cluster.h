@@ -113,6 +113,16 @@ void leg_gets_other_name(struct small_cluster *cluster, unsigned leg);
 /* Searches report this WWID from now on, instead of none. The text is borrowed. */
 void leg_has_wwid(struct small_cluster *cluster, unsigned leg, const char *wwid);
 
+/* What searches of that node, or (NODE_NONE) of all, report from now on. Disks begin with FIT_TAIL_BYTES to spare. */
+struct disk_change {
+	uint64_t lost_bytes;
+	bool read_only, large_sectors;
+};
+void disk_changes(struct small_cluster *cluster, unsigned leg, node_id_t node, struct disk_change change);
+
+/* The device of that leg's snapshot appears as a spare. */
+void snapshot_becomes_spare(struct small_cluster *cluster, unsigned leg, struct disk_change change);
+
 /* Both disks of the first mirror have room for twice as many regions. */
 void disks_grow(struct small_cluster *cluster);
 void block_is_bad(struct small_cluster *cluster, unsigned leg,

@@ -52,7 +52,7 @@ static void a_mirror_grows_to_a_given_size_that_fits(void **state)
 	disks_grow(cluster);
 	assert_int_equal(grow_to(cluster, old_bytes), -EBUSY);
 	assert_int_equal(grow_to(cluster, old_bytes + 4096), -EBUSY);
-	assert_int_equal(grow_to(cluster, 2 * old_bytes + REGION_BYTES), -ENOSPC);
+	assert_int_equal(grow_to(cluster, 2 * old_bytes + FIT_TAIL_BYTES + REGION_BYTES), -ENOSPC);
 	assert_int_equal(label_on_disk(cluster, 1).size_bytes, old_bytes);
 	assert_int_equal(grow_to(cluster, old_bytes + 3 * REGION_BYTES), 0);
 	pass_ms(cluster, 3000);

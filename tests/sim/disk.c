@@ -891,9 +891,9 @@ void disk_find_event(struct sim *sim, struct sim_event *event)
 					       .major = 8,
 					       .minor = disk->number,
 					       .in_mirror = is_mapped(&sim->nodes[event->node], disk),
-					       .size_bytes = label.data_offset_bytes +
-							     sim->mirrors[disk->mirror].regions *
-								 REGION_BYTES,
+					       .traits.size_bytes = label.data_offset_bytes + FIT_TAIL_BYTES +
+								    sim->mirrors[disk->mirror].regions *
+									REGION_BYTES,
 					       .path = "/dev/disk",
 					       .label = memcpy(labels, disk->metadata, LABEL_BYTES)};
 		labels += LABEL_BYTES;

@@ -229,7 +229,7 @@ static void visibility_record_survives_round_trip(void **state)
 					       .request = UINT64_C(0xfedcba9876543210),
 					       .disk = {{1, [15] = 2}},
 					       .reply = UINT64_C(0x1000000000000003),
-					       .result = VISIBILITY_DUPLICATE};
+					       .result = MISFIT_DUPLICATE};
 
 	(void)state;
 	frame_put(&frame, &(struct record){.type = RECORD_VISIBILITY, .visibility = sent});
@@ -243,6 +243,21 @@ static void visibility_record_survives_round_trip(void **state)
 	assert_true(uuid_equal(&received.disk, &sent.disk));
 	assert_int_equal(received.reply, sent.reply);
 	assert_int_equal(received.result, sent.result);
+	expect_end(&reader);
+}
+
+static void later_visibility_results_read_as_missing_in_the_released_field(void **state)
+{
+	/* The result is byte 48 of the payload: byte 3 of the fourth record of 15 bytes, after its type. */
+	const size_t result_at = FRAME_HEADER_BYTES + 4 * GONE_BYTES + 1 + 3;
+
+	(void)state;
+	frame_put(&frame, &(struct record){.type = RECORD_VISIBILITY,
+					   .visibility = {.mirror = MIRROR, .result = MISFIT_READ_ONLY}});
+	assert_int_equal(frame.bytes[result_at], MISFIT_MISSING);
+	struct frame_reader reader = open_frame();
+
+	assert_int_equal(expect_record(&reader, RECORD_VISIBILITY).visibility.result, MISFIT_READ_ONLY);
 	expect_end(&reader);
 }
 
@@ -342,6 +357,7 @@ int main(void)
 	    TEST(feature_needs_support_of_every_member),
 	    TEST(heartbeat_record_survives_round_trip),
 	    TEST(visibility_record_survives_round_trip),
+	    TEST(later_visibility_results_read_as_missing_in_the_released_field),
 	    TEST(ended_record_survives_round_trip),
 	    TEST(survivor_record_survives_round_trip),
 	    TEST(upkeep_record_survives_round_trip),

@@ -413,7 +413,12 @@ static bool wait_for_failing_disk(struct mirror *mirror)
 {
 	const struct context *context = &mirror->context;
 	unsigned leg = disks_works(context, 0);
+	enum misfit misfit = disks_get(context, leg)->fit.misfit;
 
+	if (misfit != MISFIT_NONE)
+		return lifecycle_wait(mirror, WAIT_OTHER, "leg %u (%s): %s. Next: %s", leg,
+				      disks_get(context, leg)->path, misfit_cause(misfit),
+				      misfit_remedy(misfit));
 	return lifecycle_wait(
 	    mirror, WAIT_OTHER,
 	    "leg %u (%s) cannot be read or written. If it is lost: mirrorlogctl activate %s --degraded", leg,

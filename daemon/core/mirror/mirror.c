@@ -16,6 +16,7 @@
 #include "daemon/core/mirror/metadata/change.h"
 #include "daemon/core/mirror/metadata/cleared.h"
 #include "daemon/core/mirror/metadata/degraded.h"
+#include "daemon/core/mirror/metadata/fitting.h"
 #include "daemon/core/mirror/metadata/flush.h"
 #include "daemon/core/mirror/metadata/heartbeat.h"
 #include "daemon/core/mirror/metadata/nodes.h"
@@ -351,7 +352,7 @@ static bool step(struct mirror *mirror)
 		return true;
 	if (context->label.generation == 0)
 		return false;
-	if (admission_advance(context) || heartbeat_advance(context) ||
+	if (fitting_advance(context) || admission_advance(context) || heartbeat_advance(context) ||
 	    visibility_advance(mirror->visibility))
 		return true;
 	return context_phase(context) != PHASE_STOPPING && step_slot_io(mirror);
@@ -531,6 +532,9 @@ void mirror_handle_healed(struct mirror *mirror, const struct event *event)
 
 bool mirror_handle_found(struct mirror *mirror, const struct event *event)
 {
+	spares_found(mirror->upkeep.spares, event);
+	if (TOKEN_PURPOSE(event->token) == FOR_SPARES)
+		return false;
 	if (TOKEN_PURPOSE(event->token) == FOR_VISIBILITY) {
 		visibility_found(mirror->visibility, event->found.disks, event->found.count);
 		return false;
@@ -561,7 +565,9 @@ const char *mirror_handle_command(struct mirror *mirror, const struct command *c
 	case COMMAND_VERIFY: return scrub_start(mirror->upkeep.scrub, command, token);
 	case COMMAND_VERIFY_CANCEL: return scrub_cancel(mirror->upkeep.scrub, token);
 	case COMMAND_DIFFERENCES: return scrub_list_differences(mirror->upkeep.scrub, token);
-	case COMMAND_SET: return settings_start(mirror->upkeep.settings, command, token);
+	case COMMAND_SET:
+		spares_hurry(mirror->upkeep.spares);
+		return settings_start(mirror->upkeep.settings, command, token);
 	case COMMAND_CHANGE_LEG:
 		if (!context_is_active(&mirror->context))
 			return "it is not active here";

@@ -91,6 +91,10 @@ static struct json_object *mirror_json(const struct status_mirror *mirror)
 	number_add(object, "mismatched_regions", mirror->mismatched_regions);
 	node_add(object, "verifying_node", mirror->verifying_node);
 	upkeep_add(object, &mirror->upkeep);
+	number_add(object, "usable_spares", mirror->spares.usable);
+	number_add(object, "unusable_spares", mirror->spares.unusable);
+	text_add(object, "spare_text", mirror->spares.text);
+	text_add(object, "spare_help", mirror->spares.help);
 	number_add(object, "waiting_requests", mirror->waiting_requests);
 	number_add(object, "oldest_wait_ms", mirror->oldest_wait_ns / NS_PER_MS);
 	flag_add(object, "io_errors", mirror->io_errors);

@@ -53,12 +53,13 @@ static void set_free(struct disk_set *set)
 
 /* --- opening, in a thread of the crew --- */
 
-/* Is the disk mounted, or taken by something else that sysfs does not name? The mirror's own devices do not count. */
+/* Is the disk mounted, or taken by something else that sysfs does not name? The mirror's own devices do not count.
+ * Neither does an md array, which the core reports. */
 static int check_unused(const struct disk *disk)
 {
 	int fd, error;
 
-	if (disk->labelled.major == 0 || disk->labelled.in_mirror)
+	if (disk->labelled.major == 0 || disk->labelled.in_mirror || disk->labelled.traits.holder[0] != '\0')
 		return 0;
 	error = find_open(&disk->labelled, O_RDONLY | O_EXCL, disk->lock.run_dir, &fd);
 	if (error == 0)

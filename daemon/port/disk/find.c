@@ -4,6 +4,7 @@
 #include <dirent.h>
 #include <errno.h>
 #include <fcntl.h>
+#include <limits.h>
 #include <pthread.h>
 #include <stdio.h>
 #include <stdlib.h>
@@ -13,6 +14,7 @@
 #include <time.h>
 #include <unistd.h>
 
+#include "daemon/port/disk/traits.h"
 #include "daemon/port/system/block_device.h"
 #include "daemon/port/system/multipath_map.h"
 #include "daemon/port/system/sysfs.h"
@@ -33,6 +35,7 @@ struct reader {
 	LIST_ENTRY(reader) entry;
 	struct scan *scan;
 	bool done;
+	char device[NAME_MAX + 1]; /* in BLOCK_CLASS; empty for a file */
 	struct labelled_disk disk;
 };
 
@@ -65,22 +68,53 @@ static void device_attribute(const char *device, const char *attribute, char *re
 		fclose(file);
 }
 
-/* Does the test hold for one of the devices that a folder of this device names? */
-static bool any_device(const char *device, const char *folder, bool (*test)(const char *device))
+static uint64_t device_number(const char *device, const char *attribute)
+{
+	char text[32];
+
+	device_attribute(device, attribute, text, sizeof(text));
+	return strtoull(text, NULL, 10);
+}
+
+/* The next device that a folder names; NULL at the end, or if `dir` is NULL. */
+static const char *folder_next(DIR *dir)
+{
+	const struct dirent *entry;
+
+	while (dir != NULL && (entry = readdir(dir)) != NULL)
+		if (entry->d_name[0] != '.')
+			return entry->d_name;
+	return NULL;
+}
+
+static DIR *folder_open(const char *device, const char *folder)
 {
 	char path[FIND_PATH_BYTES * 2];
-	const struct dirent *entry;
-	bool any = false;
-	DIR *dir;
 
 	snprintf(path, sizeof(path), BLOCK_CLASS "/%s/%s", device, folder);
-	dir = opendir(path);
-	if (dir == NULL)
-		return false;
-	while (!any && (entry = readdir(dir)) != NULL)
-		any = entry->d_name[0] != '.' && test(entry->d_name);
-	closedir(dir);
-	return any;
+	return opendir(path);
+}
+
+/* Find one of the devices that a folder of this device names, for which the test holds. */
+static bool find_device(const char *device, const char *folder, bool (*test)(const char *device),
+			char ret_name[NAME_MAX + 1])
+{
+	DIR *dir = folder_open(device, folder);
+	const char *name;
+
+	while ((name = folder_next(dir)) != NULL && !test(name))
+		;
+	snprintf(ret_name, NAME_MAX + 1, "%s", name != NULL ? name : "");
+	if (dir != NULL)
+		closedir(dir);
+	return ret_name[0] != '\0';
+}
+
+static bool any_device(const char *device, const char *folder, bool (*test)(const char *device))
+{
+	char name[NAME_MAX + 1];
+
+	return find_device(device, folder, test, name);
 }
 
 /* The daemon's internal devices have a uuid "LVM-", 64 characters, and a suffix such as "-leg0". */
@@ -116,6 +150,57 @@ static bool is_topmost(const char *device)
 	return !any_device(device, "holders", is_foreign) && !any_device(device, "../holders", is_foreign);
 }
 
+/* --- md arrays on a leg --- */
+
+/* Such an array begins with the first sectors of a member, and so shows a superblock that is there. */
+static bool is_md_with_end_superblock(const char *device)
+{
+	char version[32];
+
+	device_attribute(device, "md/metadata_version", version, sizeof(version));
+	return strncmp(version, "0.9", 3) == 0 || strcmp(version, "1.0") == 0;
+}
+
+/*
+ * The md superblock of that member lies within the mirror's data. So it belongs to an array inside the mirror, and the member
+ * is the leg. If the mirror was created on the array, its data end before that superblock, or do not fit on one member.
+ */
+static bool md_is_inside_mirror(const char *array, const char *member, const struct label *label)
+{
+	uint64_t end_bytes = label->data_offset_bytes + label->size_bytes;
+	char attribute[NAME_MAX + 16];
+
+	snprintf(attribute, sizeof(attribute), "md/dev-%s/size", member);
+	return device_number(array, attribute) * 1024 < end_bytes &&
+	       device_number(member, "size") * SECTOR_BYTES >= end_bytes;
+}
+
+static bool is_md_on_leg(const char *device, const struct label *label)
+{
+	DIR *dir = is_md_with_end_superblock(device) ? folder_open(device, "slaves") : NULL;
+	const char *member;
+	bool on_leg = false;
+
+	while (!on_leg && (member = folder_next(dir)) != NULL)
+		on_leg = md_is_inside_mirror(device, member, label);
+	if (dir != NULL)
+		closedir(dir);
+	return on_leg;
+}
+
+/* Such an array and its members are all read, and the superblock tells which of them is the leg. */
+static bool is_other_layer(const char *device, const struct labelled_disk *disk)
+{
+	bool is_good = disk->error == 0 && disk->verdict == LABEL_GOOD;
+
+	if (disk->traits.holder[0] != '\0')
+		return !is_good ||
+		       !md_is_inside_mirror(disk->traits.holder + strlen("/dev/"), device, &disk->label);
+	return is_good && is_md_on_leg(device, &disk->label);
+}
+
+/* --- multipath --- */
+
 /* A read of such a map may be queued without end, and the process could not exit meanwhile. */
 static bool lies_on_map_without_path(const char *device)
 {
@@ -148,18 +233,22 @@ static void device_path(const char *device, char ret_path[FIND_PATH_BYTES])
 /* Returns false when the device cannot be a leg. */
 static bool device_look(const char *device, struct labelled_disk *disk)
 {
-	char text[32];
+	char text[32], holder[NAME_MAX + 1];
 
-	device_attribute(device, "size", text, sizeof(text));
-	if (strtoull(text, NULL, 10) == 0)
+	if (device_number(device, "size") == 0)
 		return false;
 	device_attribute(device, "dev", text, sizeof(text));
 	if (sscanf(text, "%u:%u", &disk->major, &disk->minor) != 2 || disk->major == MAJOR_FLOPPY ||
 	    disk->major == MAJOR_CDROM)
 		return false;
-	if (lies_on_mirror(device) || is_internal(device, "-anchor") || !is_topmost(device))
+	if (lies_on_mirror(device) || is_internal(device, "-anchor"))
 		return false;
-	disk->in_mirror = any_device(device, "holders", is_leg);
+	if (find_device(device, "holders", is_md_with_end_superblock, holder))
+		snprintf(disk->traits.holder, sizeof(disk->traits.holder), "/dev/%.32s", holder);
+	else if (!is_topmost(device))
+		return false;
+	disk->in_mirror = find_device(device, "holders", is_leg, holder);
+	disk->traits.mapped_bytes = disk->in_mirror ? device_number(holder, "size") * SECTOR_BYTES : 0;
 	disk->error = lies_on_map_without_path(device) ? -EIO : 0;
 	device_path(device, disk->path);
 	return true;
@@ -193,6 +282,8 @@ static struct scan *scan_new(const struct find_request *request, struct dirent *
 		const char *name = names[i]->d_name;
 
 		disk->verdict = LABEL_NONE;
+		snprintf(scan->readers[scan->count].device, NAME_MAX + 1, "%s",
+			 request->disks_dir != NULL ? "" : name);
 		if (request->disks_dir != NULL ? file_look(request->disks_dir, name, (uint32_t)i + 1, disk)
 					       : device_look(name, disk))
 			scan->count++;
@@ -242,11 +333,10 @@ int find_open(const struct labelled_disk *disk, int flags, const char *scratch_d
 
 static int label_read(struct labelled_disk *disk, int fd)
 {
-	uint32_t block_bytes;
-	int error = block_device_geometry(fd, &disk->size_bytes, &block_bytes);
+	int error = traits_read(fd, &disk->traits);
 	uint8_t *buffer;
 
-	if (error != 0 || disk->size_bytes < LABEL_BYTES)
+	if (error != 0 || disk->traits.size_bytes < LABEL_BYTES)
 		return error;
 	buffer = block_device_buffer(LABEL_BYTES);
 	if (buffer == NULL)
@@ -283,6 +373,10 @@ static void *reader_main(void *argument)
 		close(fd);
 	}
 	disk->error = is_gone(error) ? 0 : error;
+	if (reader->device[0] != '\0' && is_other_layer(reader->device, disk)) {
+		disk->error = 0;
+		disk->verdict = LABEL_NONE;
+	}
 	pthread_mutex_lock(&lock);
 	reader->done = true;
 	LIST_REMOVE(reader, entry);

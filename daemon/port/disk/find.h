@@ -3,8 +3,9 @@
  * The labels of mirrors on the disks of this host. Reads all disks, writes none. Any thread. mirrorlogctl uses this too,
  * so there is no loop and no log here.
  *
- * Where several devices show one label only the topmost counts: a multipath device, not its paths. Disks that lie on a
- * mirror are left out: to read them may take the daemon that asks.
+ * Where several devices show one label only the topmost counts: a multipath device, not its paths. The exception is an
+ * md array that was assembled from a mirror's content. Disks that lie on a mirror are left out: to read them may take the
+ * daemon that asks.
  */
 #ifndef DAEMON_PORT_FIND_H
 #define DAEMON_PORT_FIND_H
@@ -14,7 +15,7 @@
 #include <stdint.h>
 
 #include "common/disk_name.h"
-#include "protocol/label.h"
+#include "protocol/fit.h"
 
 /* A disk that does not answer within this time is left out: time enough to spin up. */
 #define FIND_WAIT_S 10
@@ -43,7 +44,7 @@ struct labelled_disk {
 	bool has_signature;    /* see protocol/signature.h */
 	bool in_mirror;	       /* devices of an active mirror stand on it */
 	int error; /* 0, -ETIMEDOUT (it does not answer), or another negative errno: there is no label then */
-	uint64_t size_bytes;
+	struct disk_traits traits;
 	enum label_verdict verdict;
 	struct label label; /* as label_decode() sets it */
 	uint8_t *bytes;	    /* the first LABEL_BYTES, if the mirror is looked for */

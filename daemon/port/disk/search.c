@@ -214,7 +214,7 @@ static void search_answer(struct search *search)
 		found[event.found.count++] = (struct found_disk){.disk = disk->lock.number,
 								 .major = disk->labelled.major,
 								 .minor = disk->labelled.minor,
-								 .size_bytes = disk->labelled.size_bytes,
+								 .traits = disk->labelled.traits,
 								 .path = disk->labelled.path,
 								 .wwid = disk->labelled.wwid,
 								 .label = disk->labelled.bytes,

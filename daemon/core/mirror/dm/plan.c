@@ -54,10 +54,9 @@ static uint64_t usable_bytes(const struct context *context)
 
 	for (unsigned leg = 0; leg < LEGS; leg++)
 		if (disks_is_too_small(context, leg)) {
-			uint64_t room_bytes = disks_get(context, leg)->size_bytes -
-					      context->label.data_offset_bytes;
+			uint64_t room_bytes = fit_room_bytes(&context->label,
+							     &disks_get(context, leg)->traits);
 
-			room_bytes -= room_bytes % BLOCK_BYTES;
 			size_bytes = room_bytes < size_bytes ? room_bytes : size_bytes;
 		}
 	return size_bytes;

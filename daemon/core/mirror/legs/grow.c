@@ -88,26 +88,38 @@ void grow_cancel(struct grow *grow, const char *why)
 static void measure(struct grow *grow)
 {
 	const struct context *context = grow->context;
-	uint64_t first_bytes = disks_get(context, 0)->size_bytes,
-		 second_bytes = disks_get(context, 1)->size_bytes;
+	uint64_t first_bytes = disks_get(context, 0)->traits.size_bytes,
+		 second_bytes = disks_get(context, 1)->traits.size_bytes;
 	uint64_t disk_bytes = first_bytes < second_bytes ? first_bytes : second_bytes;
 	struct label next = context->label;
-	uint64_t needed_bytes = grow->wanted_bytes == 0 ? disk_bytes
-							: next.data_offset_bytes + grow->wanted_bytes;
+	uint64_t needed_bytes = next.data_offset_bytes + (grow->wanted_bytes == 0
+							      ? fit_default_bytes(&next, disk_bytes)
+							      : grow->wanted_bytes);
 	int error = label_resize(&next, needed_bytes);
 	uint64_t regions = next.size_bytes / next.region_bytes;
 
-	if (needed_bytes > disk_bytes) {
+	if (disks_get(context, 0)->fit.misfit != MISFIT_NONE ||
+	    disks_get(context, 1)->fit.misfit != MISFIT_NONE) {
+		end(grow, -EINVAL, "a disk no longer fits the mirror. Next: mirrorlogctl status");
+	} else if (needed_bytes > disk_bytes) {
 		end(grow, -ENOSPC, "the disks are too small for that size, as far as this node sees");
 	} else if (error == -EFBIG) {
 		end(grow, error,
 		    "the bitmaps on the disks are too small for a mirror of that size: create a new mirror");
 	} else if (error != 0 || regions * next.region_bytes <= context->label.size_bytes) {
-		end(grow, -ENOSPC, "the disks are not larger than the mirror, as far as this node sees");
+		end(grow, -ENOSPC,
+		    "the disks are not larger than the mirror and the unused MiB at their end, as far as "
+		    "this node sees");
 	} else {
 		grow->regions = regions;
 		move(grow, GROW_REQUESTED);
 	}
+}
+
+static bool tails_are_clear(const struct context *context)
+{
+	return fit_tail_is_clear(&context->label, disks_get(context, 0)->traits.size_bytes) &&
+	       fit_tail_is_clear(&context->label, disks_get(context, 1)->traits.size_bytes);
 }
 
 bool grow_advance(struct grow *grow)
@@ -123,7 +135,7 @@ bool grow_advance(struct grow *grow)
 	/* The administrator can use the new size on this node as soon as the command returns. */
 	if (grow->state.now != GROW_RELOADING || !devices_are_current(grow->devices))
 		return false;
-	end(grow, 0, "");
+	end(grow, 0, tails_are_clear(grow->context) ? "" : "warning: " FIT_TAIL_WARNING);
 	return true;
 }
 

@@ -6,6 +6,7 @@
 
 #include "common/memory.h"
 #include "daemon/core/mirror/legs/rules.h"
+#include "daemon/core/mirror/metadata/fitting.h"
 #include "daemon/core/mirror/metadata/flush.h"
 #include "daemon/core/mirror/metadata/heartbeat.h"
 #include "daemon/core/mirror/metadata/nodes.h"
@@ -75,7 +76,8 @@ static bool joining_disk_is_ready(const struct context *context)
 	unsigned leg = label->note.leg;
 
 	return !search_disk_is_missing(context, leg) && heartbeat_is_verified(context, leg) &&
-	       disks_get(context, leg)->size_bytes >= label->data_offset_bytes + label->size_bytes;
+	       fitting_check(context, &label->note.disk, &disks_get(context, leg)->traits).misfit ==
+		   MISFIT_NONE;
 }
 
 static bool rebuild_is_complete(const struct participant *participant)

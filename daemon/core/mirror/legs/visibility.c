@@ -6,6 +6,7 @@
 
 #include "common/memory.h"
 #include "daemon/core/mirror/metadata/disks.h"
+#include "daemon/core/mirror/metadata/fitting.h"
 #include "daemon/core/mirror/metadata/nodes.h"
 
 /* A search waits up to 10 s for disks that hang, and 2 s for udev. */
@@ -30,7 +31,7 @@ struct visibility {
 	bool searching;
 	unsigned searches; /* that have ended */
 	uint64_t retry_ns;
-	enum visibility_result result; /* of the last one */
+	enum misfit result; /* of the last one */
 };
 
 struct visibility *visibility_new(const struct context *context)
@@ -65,7 +66,7 @@ static const struct record_visibility *current_request(const struct context *con
 static bool result_is_final(const struct visibility *visibility)
 {
 	return visibility->searches == SEARCHES_MAX ||
-	       (visibility->searches > 0 && visibility->result == VISIBILITY_USABLE);
+	       (visibility->searches > 0 && visibility->result == MISFIT_NONE);
 }
 
 /* The search is separate from that for missing legs, so its result cannot affect the mirror. */
@@ -99,24 +100,21 @@ static bool search_begin(struct visibility *visibility)
 void visibility_found(struct visibility *visibility, const struct found_disk *disks, size_t count)
 {
 	const struct context *context = visibility->context;
-	uint64_t needed_bytes = context->label.data_offset_bytes + context->label.size_bytes;
 
 	visibility->searching = false;
 	visibility->searches++;
 	visibility->retry_ns = context->host->now_ns + RETRY_NS;
-	visibility->result = VISIBILITY_MISSING;
+	visibility->result = MISFIT_MISSING;
 	for (size_t i = 0; i < count; i++) {
 		struct label label;
 
 		if (label_decode(disks[i].label, &label) != LABEL_GOOD ||
 		    !uuid_equal(&label.legs[label.self].disk, &visibility->served_disk))
 			continue;
-		if (visibility->result != VISIBILITY_MISSING)
-			visibility->result = VISIBILITY_DUPLICATE;
-		else if (disks[i].size_bytes < needed_bytes)
-			visibility->result = VISIBILITY_TOO_SMALL;
-		else
-			visibility->result = VISIBILITY_USABLE;
+		visibility->result = visibility->result != MISFIT_MISSING
+					 ? MISFIT_DUPLICATE
+					 : fitting_check(context, &visibility->served_disk, &disks[i].traits)
+					       .misfit;
 	}
 }
 
@@ -231,19 +229,23 @@ struct obstacle {
 static struct obstacle obstacle_on(const struct visibility *visibility, node_id_t node)
 {
 	const struct context *context = visibility->context;
-	static const struct obstacle by_result[VISIBILITY_RESULTS_END] = {
-	    [VISIBILITY_MISSING] = {"does not see the disk, or cannot open it",
-				    "attach or rescan it, and look for it with lsblk -o NAME,WWN,MOUNTPOINT"},
-	    [VISIBILITY_TOO_SMALL] = {"sees the disk with too small a size", "rescan it"},
-	    [VISIBILITY_DUPLICATE] = {"sees the disk twice",
-				      "join its paths with multipath, or hide its snapshot"},
+	static const char *const problems[MISFITS_END] = {
+	    [MISFIT_MISSING] = "does not see the disk, or cannot open it",
+	    [MISFIT_TOO_SMALL] = "sees the disk with too small a size",
+	    [MISFIT_DUPLICATE] = "sees the disk twice",
+	    [MISFIT_READ_ONLY] = "sees the disk write-protected",
+	    [MISFIT_SECTOR_SIZE] = "sees the disk with too large sectors",
+	    [MISFIT_HELD] = "has the disk in an md array",
+	    [MISFIT_OVERWRITTEN] = "sees data of another program on the disk",
 	};
+	enum misfit result;
 
 	if (!needs_disk(context, node) || !can_reply(context, node))
 		return (struct obstacle){NULL, NULL};
 	if (!has_replied(visibility, node))
 		return (struct obstacle){"has not replied in time", "journalctl -u mirrorlogd"};
-	return by_result[context_said(context, node)->visibility.result];
+	result = context_said(context, node)->visibility.result;
+	return (struct obstacle){problems[result], misfit_remedy(result)};
 }
 
 /* Names every node with an obstacle, and the remedy for the first one. NULL: the disk can join. */

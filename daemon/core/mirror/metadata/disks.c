@@ -39,23 +39,24 @@ const struct leg_disk *disks_get(const struct context *context, unsigned leg)
 /* --- opening and closing --- */
 
 void disks_assign(const struct context *context, unsigned leg, const struct found_disk *found,
-		  const struct uuid *id, enum disk_fault_kind fault)
+		  const struct uuid *id, enum disk_fault_kind fault, struct fit fit)
 {
 	struct leg_disk *disk = disk_of(context, leg);
 	bool same = uuid_equal(&disk->id, id);
+	bool opens = fault == DISK_INTACT && (fit.misfit == MISFIT_NONE || found->in_mirror);
 
 	*disk = (struct leg_disk){.conflict_since_ns = same ? disk->conflict_since_ns : 0,
 				  .conflict_ns = same ? disk->conflict_ns : 0,
-				  .handle = fault == DISK_INTACT ? found->disk : 0,
+				  .handle = opens ? found->disk : 0,
 				  .major = found->major,
 				  .minor = found->minor,
-				  .size_bytes = found->size_bytes,
 				  .id = *id,
 				  .failure = fault == DISK_INTACT ? NULL : disk_fault_text(fault),
 				  .rejected = fault,
 				  .mapped = found->in_mirror};
 	(void)snprintf(disk->path, sizeof(disk->path), "%s", found->path);
 	(void)snprintf(disk->wwid, sizeof(disk->wwid), "%s", found->wwid == NULL ? "" : found->wwid);
+	disks_update(context, leg, &found->traits, fault == DISK_INTACT ? fit : (struct fit){0});
 }
 
 void disks_close_leg(const struct context *context, unsigned leg)
@@ -67,9 +68,24 @@ void disks_close_leg(const struct context *context, unsigned leg)
 	disk->handle = 0;
 }
 
-void disks_set_size(const struct context *context, unsigned leg, uint64_t size_bytes)
+void disks_update(const struct context *context, unsigned leg, const struct disk_traits *traits,
+		  struct fit fit)
 {
-	disk_of(context, leg)->size_bytes = size_bytes;
+	struct leg_disk *disk = disk_of(context, leg);
+
+	if (disk->fit.misfit != MISFIT_NONE)
+		return;
+	disk->traits = *traits;
+	disk->fit = fit;
+	if (fit.misfit != MISFIT_NONE && disk->handle != 0)
+		disks_fail(context, leg, misfit_cause(fit.misfit));
+	if (fit.misfit != MISFIT_NONE)
+		disk->failure = misfit_cause(fit.misfit);
+}
+
+void disks_forget_misfit(const struct context *context, unsigned leg)
+{
+	disk_of(context, leg)->fit = (struct fit){.misfit = MISFIT_NONE};
 }
 
 void disks_set_mapped(const struct context *context, unsigned leg, bool mapped)
@@ -102,7 +118,8 @@ bool disks_works(const struct context *context, unsigned leg)
 {
 	const struct leg_disk *disk = disk_of(context, leg);
 
-	return disk->handle != 0 && context->host->now_ns >= disk->broken_until_ns;
+	return disk->handle != 0 && disk->fit.misfit == MISFIT_NONE &&
+	       context->host->now_ns >= disk->broken_until_ns;
 }
 
 bool disks_all_work(const struct context *context)
@@ -127,7 +144,8 @@ bool disks_is_too_small(const struct context *context, unsigned leg)
 	const struct label *label = &context->label;
 
 	return label->legs[leg].state != LEG_OUT && disk->handle != 0 &&
-	       disk->size_bytes < label->data_offset_bytes + label->size_bytes;
+	       disk->fit.misfit != MISFIT_TOO_SMALL &&
+	       fit_room_bytes(label, &disk->traits) < label->size_bytes;
 }
 
 bool disks_is_rejected(const struct context *context, unsigned leg)

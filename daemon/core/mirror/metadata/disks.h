@@ -9,7 +9,8 @@
 struct leg_disk {
 	uint32_t handle; /* 0: not open */
 	uint32_t major, minor;
-	uint64_t size_bytes;
+	struct disk_traits traits; /* at the last search */
+	struct fit fit;		   /* a misfit stays until the disk is opened again */
 	struct uuid id;
 	char path[128];		  /* empty: not known, or the device is gone */
 	char wwid[WWID_BYTES];	  /* empty: not known, or the disk has none */
@@ -29,12 +30,17 @@ const struct leg_disk *disks_get(const struct context *context, unsigned leg);
 
 /* --- opening and closing --- */
 
-/* Record a disk that a search has found. One with a fault stays closed. */
+/* Record a disk that a search has found. One with a fault stays closed, and so does a misfit that is not mapped. */
 void disks_assign(const struct context *context, unsigned leg, const struct found_disk *found,
-		  const struct uuid *id, enum disk_fault_kind fault);
+		  const struct uuid *id, enum disk_fault_kind fault, struct fit fit);
 void disks_close_leg(const struct context *context, unsigned leg);
 
-void disks_set_size(const struct context *context, unsigned leg, uint64_t size_bytes);
+/* A search has found the open disk again. A misfit fails it. */
+void disks_update(const struct context *context, unsigned leg, const struct disk_traits *traits,
+		  struct fit fit);
+
+void disks_forget_misfit(const struct context *context, unsigned leg);
+
 void disks_set_mapped(const struct context *context, unsigned leg, bool mapped);
 
 /* The recorded disk is not the leg's, so messages must not name it. */
@@ -45,7 +51,7 @@ void disks_forget_stale_paths(const struct context *context, disk_is_gone_fn *is
 
 /* --- errors --- */
 
-/* The disk is open, and nothing has failed on it recently. */
+/* The disk is open and fits, and nothing has failed on it recently. */
 bool disks_works(const struct context *context, unsigned leg);
 
 /* That is so for every leg that is not out. */
@@ -60,7 +66,7 @@ bool disks_can_serve(const struct context *context);
 /* The disk has recently refused I/O of this node because of a persistent reservation. */
 bool disks_has_conflict(const struct context *context, unsigned leg);
 
-/* The disk was smaller than the mirror at the last search. */
+/* The mirror has grown, and the last search found the disk with a previous size. */
 bool disks_is_too_small(const struct context *context, unsigned leg);
 
 /* The kernel may have the leg's disk, which was rejected. The leg stays suspended until it is out. */
@@ -122,6 +128,7 @@ enum purpose {
 	FOR_SURVIVOR_FLUSH_0,
 	FOR_SURVIVOR_FLUSH_1,
 	FOR_HEAL,
+	FOR_SPARES,
 };
 
 #define TOKEN_MIRROR(token)  ((token) >> 32)

@@ -8,6 +8,7 @@
 #include "common/memory.h"
 #include "daemon/core/mirror/metadata/change.h"
 #include "daemon/core/mirror/metadata/disks.h"
+#include "daemon/core/mirror/metadata/fitting.h"
 #include "daemon/core/mirror/metadata/heartbeat.h"
 #include "daemon/core/mirror/metadata/selection.h"
 #include "daemon/core/mirror/metadata/superblock.h"
@@ -73,13 +74,13 @@ static void close_leg(const struct context *context, unsigned leg)
 	peers_forget_read(context->peers, leg);
 }
 
-static void open_leg(const struct context *context, const struct labelled *disk)
+static void open_leg(const struct context *context, const struct labelled *disk, struct fit fit)
 {
 	unsigned leg = disk->label.self;
 
 	close_leg(context, leg);
-	disks_assign(context, leg, disk->disk, &disk->label.legs[leg].disk, disk->fault);
-	if (disk->fault == DISK_INTACT)
+	disks_assign(context, leg, disk->disk, &disk->label.legs[leg].disk, disk->fault, fit);
+	if (disks_get(context, leg)->handle != 0)
 		heartbeat_disk_opened(context, leg, &disk->label, disk->disk->label);
 }
 
@@ -177,16 +178,21 @@ bool search_is_pending(const struct context *context, unsigned leg)
 static const char *open_legs(const struct context *context, const struct labelled *disks, unsigned count)
 {
 	const struct labelled *chosen[LEGS] = {NULL};
-	const char *refusal = NULL;
+	const char *refusal;
 
 	for (unsigned leg = 0; leg < LEGS; leg++) {
+		disks_forget_misfit(context, leg);
 		if (context->label.legs[leg].state != LEG_OUT)
 			chosen[leg] = selection_leg_disk(context, leg, disks, count);
-		if (chosen[leg] != NULL)
-			open_leg(context, chosen[leg]);
 	}
+	for (unsigned leg = 0; leg < LEGS; leg++)
+		if (chosen[leg] != NULL)
+			open_leg(context, chosen[leg],
+				 fitting_check_chosen(context, chosen[leg], chosen[1 - leg]));
+	refusal = fitting_refusal(context);
 	for (unsigned leg = 0; leg < LEGS && refusal == NULL; leg++) {
-		if (context->label.legs[leg].state == LEG_OUT || disks_get(context, leg)->handle != 0)
+		if (context->label.legs[leg].state == LEG_OUT || disks_get(context, leg)->handle != 0 ||
+		    disks_get(context, leg)->fit.misfit != MISFIT_NONE)
 			continue;
 		if (chosen[leg] != NULL && chosen[1 - leg] != NULL &&
 		    disks_get(context, 1 - leg)->handle == 0)
@@ -268,12 +274,16 @@ static void skip_faulty_bystanders(const struct context *context, struct labelle
 }
 
 /* A disk that has failed may have lost data. It keeps its error so that its leg is failed, unless no other leg has the data. */
-static void reopen_leg(const struct context *context, const struct labelled *disk, bool forgives)
+static void reopen_leg(const struct context *context, const struct labelled *disk, struct fit fit,
+		       bool forgives)
 {
 	unsigned leg = disk->label.self;
 	uint64_t broken_until_ns = forgives ? 0 : disks_get(context, leg)->broken_until_ns;
 
-	open_leg(context, disk);
+	/* The leg keeps an open disk, which may still serve reads. */
+	if (fit.misfit != MISFIT_NONE && disks_get(context, leg)->handle != 0)
+		return;
+	open_leg(context, disk, fit);
 	disks_set_broken_until(context, leg, broken_until_ns);
 }
 
@@ -296,11 +306,11 @@ void search_ended(const struct context *context, const struct found_disk *found,
 	for (unsigned i = 0; i < count; i++) {
 		const struct label *label = &disks[i].label;
 		unsigned leg = label->self;
+		struct fit fit;
 
 		if (disks[i].fault != DISK_INTACT)
 			continue;
-		if (uuid_equal(&label->legs[leg].disk, &disks_get(context, leg)->id))
-			disks_set_size(context, leg, disks[i].disk->size_bytes);
+		fit = fitting_recheck(context, &disks[i]);
 		if (conflict != NULL)
 			continue;
 		/* A disk that was missing may know of a leg change that this node has missed. */
@@ -308,8 +318,8 @@ void search_ended(const struct context *context, const struct found_disk *found,
 		if (((retries_failed && !disks_works(context, leg)) ||
 		     search_disk_is_missing(context, leg)) &&
 		    is_needed(context, leg, &label->legs[leg].disk)) {
-			reopen_leg(context, &disks[i], forgives);
-			if (!retries_failed)
+			reopen_leg(context, &disks[i], fit, forgives);
+			if (!retries_failed && fit.misfit == MISFIT_NONE)
 				context->search->pause_ns = 0;
 		}
 	}

@@ -10,10 +10,12 @@ void upkeep_init(struct upkeep_parts *parts, const struct context *context, stru
 	parts->settings = settings_new(context);
 	parts->scrub = scrub_new(context, verify);
 	parts->heal = heal_new(context, visibility);
+	parts->spares = spares_new(context);
 }
 
 void upkeep_fini(struct upkeep_parts *parts)
 {
+	spares_free(parts->spares);
 	heal_free(parts->heal);
 	scrub_free(parts->scrub);
 	settings_free(parts->settings);
@@ -21,7 +23,8 @@ void upkeep_fini(struct upkeep_parts *parts)
 
 bool upkeep_advance(const struct upkeep_parts *parts)
 {
-	return settings_advance(parts->settings) || scrub_advance(parts->scrub) || heal_advance(parts->heal);
+	return settings_advance(parts->settings) || scrub_advance(parts->scrub) ||
+	       heal_advance(parts->heal) || spares_advance(parts->spares);
 }
 
 struct record_upkeep upkeep_record(const struct upkeep_parts *parts)

@@ -6,12 +6,14 @@
 #include "daemon/core/mirror/upkeep/heal.h"
 #include "daemon/core/mirror/upkeep/scrub.h"
 #include "daemon/core/mirror/upkeep/settings.h"
+#include "daemon/core/mirror/upkeep/spares.h"
 
 struct upkeep_parts {
 	const struct context *context;
 	struct settings *settings;
 	struct scrub *scrub;
 	struct heal *heal;
+	struct spares *spares;
 };
 
 void upkeep_init(struct upkeep_parts *parts, const struct context *context, struct verify *verify,

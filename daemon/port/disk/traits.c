@@ -1,0 +1,29 @@
+/* SPDX-License-Identifier: GPL-2.0-or-later */
+#include "daemon/port/disk/traits.h"
+
+#include <linux/fs.h>
+#include <stdlib.h>
+#include <sys/ioctl.h>
+#include <sys/sysmacros.h>
+
+#include "daemon/port/system/block_device.h"
+#include "daemon/port/system/sysfs.h"
+
+int traits_read(int fd, struct disk_traits *traits)
+{
+	int read_only = 0;
+
+	/* open(2) grants O_RDWR on most write-protected disks; only the writes fail. */
+	traits->read_only = ioctl(fd, BLKROGET, &read_only) == 0 && read_only != 0;
+	return block_device_geometry(fd, &traits->size_bytes, &traits->sector_bytes);
+}
+
+void traits_refresh(uint32_t major, uint32_t minor, struct disk_traits *traits)
+{
+	char text[32];
+
+	if (major != 0 && sysfs_read(makedev(major, minor), "size", text, sizeof(text)))
+		traits->size_bytes = strtoull(text, NULL, 10) * SECTOR_BYTES;
+	if (major != 0 && sysfs_read(makedev(major, minor), "ro", text, sizeof(text)))
+		traits->read_only = text[0] == '1';
+}
