@@ -13,7 +13,8 @@
  *   verify-due                   as verify, and "age": seconds. Its text begins with CONTROL_SKIPPED if no run is due
  *   verify-cancel                "name"
  *   differences                  "name": its text has a line "OFFSET LENGTH", in bytes, for each range that this node's
- *                                last verify found different, but at most CONTROL_RANGES_MAX
+ *                                last verify found different, but at most CONTROL_RANGES_MAX. Unreadable ranges come first,
+ *                                with CONTROL_UNREADABLE as a third word. The text of that verify has the word, too
  *   set                          "name", "spare_after" and "re_add_after": seconds, 0 for off, or -1 for no change
  *   copy-rate                    "rate": bytes a second for each mirror, 0 for no limit
  *   confirm-dead                 "node": NUMBER
@@ -46,6 +47,7 @@
 
 #define CONTROL_SKIPPED	   "skipped: "
 #define CONTROL_CANCELLED  "the verify was cancelled"
+#define CONTROL_UNREADABLE "unreadable"
 #define CONTROL_RANGES_MAX 10000
 
 enum control_request_type {

@@ -35,6 +35,19 @@ void read_verify_result(struct bytes_reader *reader, struct verify_result *ret_r
 	ret_result->mismatched_regions = bytes_read_u64(reader);
 }
 
+void write_unreadable_regions(struct bytes_writer *writer, const struct verify_result *result)
+{
+	if (result->unreadable_regions != 0)
+		bytes_write_u64(writer, result->unreadable_regions);
+}
+
+void read_unreadable_regions(struct bytes_reader *reader, struct verify_result *ret_result)
+{
+	ret_result->unreadable_regions = bytes_reader_left(reader) < sizeof(uint64_t)
+					     ? 0
+					     : bytes_read_u64(reader);
+}
+
 void write_upkeep(struct bytes_writer *writer, const struct upkeep *upkeep)
 {
 	write_upkeep_settings(writer, &upkeep->settings);
@@ -42,6 +55,7 @@ void write_upkeep(struct bytes_writer *writer, const struct upkeep *upkeep)
 	write_bool(writer, upkeep->failed_by_error);
 	bytes_write_u8(writer, upkeep->recent_failures);
 	write_bool(writer, upkeep->is_spare);
+	write_unreadable_regions(writer, &upkeep->verify);
 }
 
 void read_upkeep(struct bytes_reader *reader, struct upkeep *ret_upkeep)
@@ -51,6 +65,7 @@ void read_upkeep(struct bytes_reader *reader, struct upkeep *ret_upkeep)
 	ret_upkeep->failed_by_error = read_bool(reader);
 	ret_upkeep->recent_failures = bytes_read_u8(reader);
 	ret_upkeep->is_spare = read_bool(reader);
+	read_unreadable_regions(reader, &ret_upkeep->verify);
 }
 
 bool upkeep_settings_are_equal(const struct upkeep_settings *a, const struct upkeep_settings *b)
@@ -58,11 +73,16 @@ bool upkeep_settings_are_equal(const struct upkeep_settings *a, const struct upk
 	return a->spare_after_s == b->spare_after_s && a->re_add_after_s == b->re_add_after_s;
 }
 
-bool verify_results_are_equal(const struct verify_result *a, const struct verify_result *b)
+bool verify_runs_are_equal(const struct verify_result *a, const struct verify_result *b)
 {
 	return a->outcome == b->outcome && a->ended_s == b->ended_s &&
-	       a->different_regions == b->different_regions && a->complete_s == b->complete_s &&
-	       a->mismatched_regions == b->mismatched_regions;
+	       a->different_regions == b->different_regions && a->complete_s == b->complete_s;
+}
+
+bool verify_results_are_equal(const struct verify_result *a, const struct verify_result *b)
+{
+	return verify_runs_are_equal(a, b) && a->mismatched_regions == b->mismatched_regions &&
+	       a->unreadable_regions == b->unreadable_regions;
 }
 
 bool upkeep_heals(const struct upkeep *upkeep)

@@ -25,7 +25,7 @@ enum verify_outcome {
 	VERIFY_COMPLETE,
 	VERIFY_REPAIRED,    /* complete, and the differences were scheduled for resync */
 	VERIFY_CANCELLED,   /* by an administrator */
-	VERIFY_INTERRUPTED, /* by a leg change */
+	VERIFY_INTERRUPTED, /* by a leg change, or because it made no progress */
 	VERIFY_OUTCOMES_END
 };
 
@@ -35,6 +35,7 @@ struct verify_result {
 	uint64_t ended_s, different_regions; /* of the last run */
 	uint64_t complete_s;		     /* the end of the last complete run; 0: none */
 	uint64_t mismatched_regions;	     /* that are known to differ, and were not repaired */
+	uint64_t unreadable_regions;	     /* that have a block which neither leg can read */
 };
 
 struct upkeep {
@@ -49,11 +50,17 @@ void write_upkeep_settings(struct bytes_writer *writer, const struct upkeep_sett
 void read_upkeep_settings(struct bytes_reader *reader, struct upkeep_settings *ret_settings);
 void write_verify_result(struct bytes_writer *writer, const struct verify_result *result);
 void read_verify_result(struct bytes_reader *reader, struct verify_result *ret_result);
+/* The last field of both records. Older releases lack it, and it is left out if it is 0. */
+void write_unreadable_regions(struct bytes_writer *writer, const struct verify_result *result);
+void read_unreadable_regions(struct bytes_reader *reader, struct verify_result *ret_result);
 void write_upkeep(struct bytes_writer *writer, const struct upkeep *upkeep);
 void read_upkeep(struct bytes_reader *reader, struct upkeep *ret_upkeep);
 
 bool upkeep_settings_are_equal(const struct upkeep_settings *a, const struct upkeep_settings *b);
 bool verify_results_are_equal(const struct verify_result *a, const struct verify_result *b);
+
+/* Both describe the same run, although its findings may have been repaired in between. */
+bool verify_runs_are_equal(const struct verify_result *a, const struct verify_result *b);
 
 /* A leg that is out gets a disk again without an administrator. */
 bool upkeep_heals(const struct upkeep *upkeep);

@@ -40,6 +40,7 @@ core_sources = files(
   'mirror/resync/bad_blocks.c',
   'mirror/resync/read_repair.c',
   'mirror/resync/resync.c',
+  'mirror/resync/findings.c',
   'mirror/resync/verify.c',
   'mirror/resync/copier.c',
   'mirror/resync/slot_recovery.c',

@@ -158,7 +158,8 @@ static void fill_mirror(const struct mirror *mirror, uint64_t now_ns, struct sta
 	status->verifying = progress->running;
 	status->verified_regions = progress->verified_regions;
 	status->different_regions = progress->different_regions;
-	status->mismatched_regions = verify_mismatched_regions(copier->verify);
+	status->mismatched_regions = findings_count(&verify_findings(copier->verify)->different);
+	status->unreadable_regions = findings_count(&verify_findings(copier->verify)->unreadable);
 	status->verifying_node = progress->running ? context->node : claim_other_node(context, TASK_VERIFY);
 	status->upkeep = context->label.upkeep;
 	status->upkeep.verify = scrub_result(mirror_upkeep(mirror)->scrub);
@@ -268,6 +269,7 @@ const char *status_reason_name(enum status_reason reason)
 	    [REASON_COPYING] = "copying",
 	    [REASON_STALLED] = "stalled",
 	    [REASON_LISTENER] = "listener",
+	    [REASON_DEVICES] = "devices",
 	};
 
 	return NAMES[reason];

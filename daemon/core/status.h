@@ -34,6 +34,7 @@ enum status_reason {
 	REASON_COPYING,	   /* regions are being copied */
 	REASON_STALLED,	   /* I/O waits, and no other reason explains it */
 	REASON_LISTENER,   /* another program subscribes to the kernel's log requests, or some have failed */
+	REASON_DEVICES,	   /* another program has removed, renamed or changed a device of the mirror */
 	REASONS_END
 };
 
@@ -88,6 +89,7 @@ struct status_mirror {
 	uint64_t copy_bytes_per_s;		      /* by all nodes; the core does not know it */
 	uint64_t verified_regions, different_regions; /* of the last COMMAND_VERIFY of this daemon */
 	uint64_t mismatched_regions;		      /* those that differ and were not repaired */
+	uint64_t unreadable_regions;		      /* in which a verify could read neither leg */
 	bool verifying;				      /* on this node */
 	node_id_t verifying_node;		      /* this one, or another; NODE_NONE: none */
 	struct upkeep upkeep;

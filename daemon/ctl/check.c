@@ -28,6 +28,8 @@ static enum health mirror_health(struct json_object *mirror)
 	if (!all_legs_good(mirror) || *member_text(mirror, "help") != '\0' ||
 	    member_number(mirror, "unusable_spares") > 0)
 		return HEALTH_WARNING;
+	if (member_number(mirror, "unreadable_regions") > 0)
+		return HEALTH_WARNING;
 	return member_number(mirror, "mismatched_regions") > 0 ? HEALTH_WARNING : HEALTH_OK;
 }
 
@@ -37,6 +39,7 @@ static void mirror_print(FILE *out, struct json_object *mirror)
 	const char *text = member_text(mirror, "text"), *help = member_text(mirror, "help");
 	uint64_t wait_ms = member_number(mirror, "oldest_wait_ms");
 	uint64_t mismatched = member_number(mirror, "mismatched_regions");
+	uint64_t unreadable = member_number(mirror, "unreadable_regions");
 
 	fprintf(out, "%s %s", log_title(mirror), member_text(mirror, "state"));
 	if (wait_ms >= WAIT_CRITICAL_MS)
@@ -46,12 +49,17 @@ static void mirror_print(FILE *out, struct json_object *mirror)
 	if (mismatched > 0)
 		fprintf(out, ", verify found %" PRIu64 " differing region%s", mismatched,
 			mismatched == 1 ? "" : "s");
+	if (unreadable > 0)
+		fprintf(out, ", verify could read neither leg in %" PRIu64 " region%s", unreadable,
+			unreadable == 1 ? "" : "s");
 	if (*text != '\0')
 		fprintf(out, ": %s", text);
 	if (*help != '\0')
 		fprintf(out, ". Next: %s", help);
 	else if (mismatched > 0)
 		fprintf(out, ". Next: mirrorlogctl verify %s --repair", log_title(mirror));
+	else if (unreadable > 0)
+		fprintf(out, ". Next: mirrorlogctl verify %s --list", log_title(mirror));
 	if (member_number(mirror, "unusable_spares") > 0)
 		fprintf(out, "; %s. Next: %s", member_text(mirror, "spare_text"),
 			member_text(mirror, "spare_help"));

@@ -81,6 +81,11 @@ static void mismatched_print(FILE *out, const char *name, struct json_object *mi
 	number_print(out, name, mirror, member_number(mirror, "mismatched_regions"));
 }
 
+static void unreadable_print(FILE *out, const char *name, struct json_object *mirror)
+{
+	number_print(out, name, mirror, member_number(mirror, "unreadable_regions"));
+}
+
 static void verifying_print(FILE *out, const char *name, struct json_object *mirror)
 {
 	number_print(out, name, mirror,
@@ -156,12 +161,14 @@ static const struct {
     {"failed", "gauge", "I/O on this node fails, or has waited for 10 seconds.", failed_print},
     {"mismatched_regions", "gauge", "Regions that the last verify found different and did not repair.",
      mismatched_print},
+    {"unreadable_regions", "gauge", "Regions in which a verify could read neither leg.", unreadable_print},
     {"verifying", "gauge", "Some node is comparing the legs.", verifying_print},
     {"last_verify_timestamp_seconds", "gauge", "When the last verify ended; 0 if none has.",
      verify_ended_print},
     {"last_verify_complete", "gauge", "That verify was neither cancelled nor interrupted.",
      verify_complete_print},
-    {"last_verify_different_regions", "gauge", "Regions that it found different.", verify_different_print},
+    {"last_verify_different_regions", "gauge", "Regions that it found different, and that still are.",
+     verify_different_print},
     {"last_complete_verify_timestamp_seconds", "gauge", "When the last complete verify ended; 0 if none has.",
      complete_verify_print},
     {"usable_spares", "gauge", "Spares that this node could use now.", usable_spares_print},

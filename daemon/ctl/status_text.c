@@ -173,8 +173,12 @@ static void last_verify_note(struct table *table, struct json_object *mirror)
 
 	if (localtime_r(&ended, &local) != NULL)
 		(void)strftime(when, sizeof(when), "%F %H:%M", &local);
-	table_note(table, "last verify: %" PRIu64 " of %" PRIu64 " regions differed (%s %s)",
-		   member_number(last, "different_regions"), member_number(mirror, "regions"), result, when);
+	if (member_number(last, "different_regions") == 0 && member_number(last, "repaired_regions") > 0)
+		table_note(table, "last verify: its differences were repaired (%s %s)", result, when);
+	else
+		table_note(table, "last verify: %" PRIu64 " of %" PRIu64 " regions differed (%s %s)",
+			   member_number(last, "different_regions"), member_number(mirror, "regions"), result,
+			   when);
 }
 
 static void verify_note(struct table *table, struct json_object *mirror)
@@ -182,6 +186,7 @@ static void verify_note(struct table *table, struct json_object *mirror)
 	uint64_t verified = member_number(mirror, "verified_regions"),
 		 regions = member_number(mirror, "regions");
 	uint64_t different = member_number(mirror, "different_regions");
+	uint64_t unreadable = member_number(mirror, "unreadable_regions");
 
 	if (member_flag(mirror, "verifying"))
 		table_note(table, "verify: %" PRIu64 " of %" PRIu64 " regions, %" PRIu64 " differ", verified,
@@ -196,6 +201,11 @@ static void verify_note(struct table *table, struct json_object *mirror)
 			   verified);
 	if (!member_flag(mirror, "verifying") && member_number(mirror, "mismatched_regions") > 0)
 		table_note(table, "Next: mirrorlogctl verify %s --repair", member_text(mirror, "name"));
+	if (unreadable > 0)
+		table_note(table, "verify could read neither leg in %" PRIu64 " region%s", unreadable,
+			   unreadable == 1 ? "" : "s");
+	if (unreadable > 0 && !member_flag(mirror, "verifying"))
+		table_note(table, "Next: mirrorlogctl verify %s --list", member_text(mirror, "name"));
 }
 
 static void trouble_notes(struct table *table, struct json_object *mirror, time_t now)

@@ -29,19 +29,20 @@ static struct answer ask(const struct arguments *arguments, enum control_request
 static enum exit_status add_ranges(const struct arguments *arguments, const char *name,
 				   struct json_object *report)
 {
-	struct json_object *ranges = array_add(report, "ranges");
+	struct json_object *ranges = array_add(report, "ranges"),
+			   *unreadable = array_add(report, "unreadable_ranges");
 	struct answer answer = ask(arguments, CONTROL_DIFFERENCES, name);
 
 	for (const char *line = member_text(answer.object, "text"); strchr(line, '\n') != NULL;
 	     line = strchr(line, '\n') + 1) {
 		struct json_object *range = json_object_new_object();
-		char *length;
+		char *length, *rest;
 
 		number_add(range, "offset_bytes", strtoull(line, &length, 10));
-		number_add(range, "length_bytes", strtoull(length, NULL, 10));
-		json_object_array_add(ranges, range);
+		number_add(range, "length_bytes", strtoull(length, &rest, 10));
+		json_object_array_add(*rest == ' ' ? unreadable : ranges, range);
 	}
-	flag_add(report, "truncated", array_count(ranges) == CONTROL_RANGES_MAX);
+	flag_add(report, "truncated", array_count(ranges) + array_count(unreadable) == CONTROL_RANGES_MAX);
 	json_object_put(answer.object);
 	return answer.status;
 }
@@ -58,20 +59,25 @@ static enum exit_status add_result(const struct arguments *arguments, const char
 		status = complain("the result of the comparison is no longer available");
 	number_add(report, "regions", member_number(mirror, "verified_regions"));
 	number_add(report, "different_regions", member_number(mirror, "different_regions"));
+	number_add(report, "unreadable_regions", member_number(mirror, "unreadable_regions"));
 	json_object_put(mirror);
 	return status == STATUS_GOOD && arguments->list ? add_ranges(arguments, name, report) : status;
 }
 
-static void print_ranges(struct json_object *report)
+static void print_list(struct json_object *ranges, const char *suffix)
 {
-	struct json_object *ranges = member(report, "ranges");
-
 	for (size_t i = 0; i < array_count(ranges); i++) {
 		struct json_object *range = json_object_array_get_idx(ranges, i);
 
-		printf("offset %" PRIu64 " length %" PRIu64 "\n", member_number(range, "offset_bytes"),
-		       member_number(range, "length_bytes"));
+		printf("offset %" PRIu64 " length %" PRIu64 "%s\n", member_number(range, "offset_bytes"),
+		       member_number(range, "length_bytes"), suffix);
 	}
+}
+
+static void print_ranges(struct json_object *report)
+{
+	print_list(member(report, "unreadable_ranges"), " " CONTROL_UNREADABLE);
+	print_list(member(report, "ranges"), "");
 	if (member_flag(report, "truncated"))
 		printf("only the first %d ranges are listed\n", CONTROL_RANGES_MAX);
 }
@@ -98,6 +104,8 @@ static enum exit_status report_on(const struct arguments *arguments, const char 
 		status = STATUS_MISMATCH;
 	json_object_put(report);
 	(void)fflush(stdout); /* the next mirror may take hours */
+	if (strstr(text, CONTROL_UNREADABLE) != NULL)
+		status = complain("%s has blocks that neither leg can read. Next: mirrorlogctl status", name);
 	return status;
 }
 

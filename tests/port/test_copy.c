@@ -13,6 +13,7 @@
 
 static uint8_t disks[LEGS][DISK_BYTES];
 static time_t seconds;
+static bool is_bad[LEGS][DISK_BYTES / BLOCK_BYTES];
 
 static struct target {
 	int read_error, write_error;
@@ -33,6 +34,9 @@ int block_device_read(int fd, void *bytes, size_t size_bytes, uint64_t offset_by
 {
 	assert_in_range(offset_bytes + size_bytes, 1, DISK_BYTES);
 	memcpy(bytes, disks[fd] + offset_bytes, size_bytes);
+	for (uint64_t at = offset_bytes; at < offset_bytes + size_bytes; at += BLOCK_BYTES)
+		if (is_bad[fd][at / BLOCK_BYTES])
+			return -EIO;
 	if (fd == COPY_SOURCE)
 		return 0;
 	seconds += target.seconds_each;
@@ -55,6 +59,7 @@ static int disks_zero(void **state)
 {
 	(void)state;
 	memset(disks, 0, sizeof(disks));
+	memset(is_bad, 0, sizeof(is_bad));
 	target = (struct target){0};
 	return 0;
 }
@@ -215,10 +220,23 @@ static void zeroes_are_written_on_request(void **state)
 	assert_int_equal(target.written_bytes, DISK_BYTES);
 }
 
+/* The status advises to overwrite that block. */
+static void a_failed_repair_names_the_block_that_neither_disk_has(void **state)
+{
+	struct copy copy = {.kind = COPY_UNREADABLE, .size_bytes = COPY_PIECE_BYTES};
+
+	(void)state;
+	is_bad[COPY_SOURCE][3] = is_bad[COPY_SOURCE][9] = is_bad[COPY_TARGET][9] = true;
+	run(&copy);
+	assert_int_equal(copy.errors[COPY_SOURCE], -EIO);
+	assert_int_equal(copy.unreadable_bytes, 9 * BLOCK_BYTES);
+}
+
 int main(void)
 {
 	const struct CMUnitTest tests[] = {
 	    cmocka_unit_test_setup(unreadable_blocks_are_written_anew, disks_zero),
+	    cmocka_unit_test_setup(a_failed_repair_names_the_block_that_neither_disk_has, disks_zero),
 	    cmocka_unit_test_setup(a_disk_that_needs_seconds_for_each_has_failed, disks_zero),
 	    cmocka_unit_test_setup(zeroes_are_not_written_over_zeroes, disks_zero),
 	    cmocka_unit_test_setup(zeroes_are_written_over_stale_data, disks_zero),

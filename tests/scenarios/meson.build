@@ -34,7 +34,7 @@ foreach name : [
     'slot_recovery',
     'superblock',
     'unreadable',
-    'verify',
+    'verify', 'verify_findings',
     'visibility',
     'write_intent',
     'wrong_disks',

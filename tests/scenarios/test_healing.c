@@ -242,6 +242,20 @@ static void older_daemon_prevents_settings_and_healing(void **state)
 	cluster_free(cluster);
 }
 
+static void attempt_that_hangs_is_stopped(void **state)
+{
+	struct small_cluster *cluster = cluster_with(10, 0);
+
+	(void)state;
+	disk_fails_for(cluster, NODE_NONE);
+	(void)seconds_until_attempt(cluster, 1);
+	pass_ms(cluster, 290000);
+	assert_int_equal(work_of(cluster).effects[EFFECT_HEAL_STOP], 0);
+	pass_ms(cluster, 20000);
+	assert_int_equal(work_of(cluster).effects[EFFECT_HEAL_STOP], 1);
+	cluster_free(cluster);
+}
+
 int main(void)
 {
 	const struct CMUnitTest tests[] = {
@@ -255,6 +269,7 @@ int main(void)
 	    cmocka_unit_test(next_leader_waits_until_the_healing_node_is_fenced),
 	    cmocka_unit_test(new_leader_honours_the_claim_of_the_previous_one),
 	    cmocka_unit_test(deactivation_stops_an_attempt),
+	    cmocka_unit_test(attempt_that_hangs_is_stopped),
 	    cmocka_unit_test(unused_spare_that_is_seen_twice_does_not_prevent_the_activation),
 	    cmocka_unit_test(older_daemon_prevents_settings_and_healing),
 	};

@@ -163,7 +163,7 @@ static void settings_and_last_verify_outlast_a_superblock_without_them(void **st
 
 	(void)state;
 	older.upkeep = (struct upkeep){.settings = {600, 30},
-				       .verify = {VERIFY_REPAIRED, 5, 6, 7, 8},
+				       .verify = {VERIFY_REPAIRED, 5, 6, 7, 8, 9},
 				       .failed_by_error = true,
 				       .recent_failures = 3,
 				       .is_spare = true};

@@ -304,7 +304,7 @@ static void upkeep_record_survives_round_trip(void **state)
 					   .causes = {CAUSE_ERROR, CAUSE_ADMINISTRATOR},
 					   .generation = UINT64_C(0x100000041),
 					   .settings = {600, 30},
-					   .verify = {VERIFY_CANCELLED, 5, 6, 7, 8}};
+					   .verify = {VERIFY_CANCELLED, 5, 6, 7, 8, 0}};
 
 	(void)state;
 	frame_put(&frame, &(struct record){.type = RECORD_UPKEEP, .upkeep = sent});

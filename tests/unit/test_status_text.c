@@ -293,6 +293,16 @@ static void check_warns_of_a_mismatch(void **state)
 	    "WARNING: m good, verify found 2 differing regions. Next: mirrorlogctl verify m --repair\n");
 }
 
+static void check_warns_of_unreadable_regions(void **state)
+{
+	(void)state;
+	assert_check("{" NODE
+		     ", 'mirrors': [{'name': 'm', 'state': 'good', 'unreadable_regions': 1, " LEGS_GOOD "}]}",
+		     HEALTH_WARNING,
+		     "WARNING: m good, verify could read neither leg in 1 region. Next: mirrorlogctl verify "
+		     "m --list\n");
+}
+
 static void metrics_without_a_daemon(void **state)
 {
 	FILE *out = print_begin();
@@ -378,6 +388,7 @@ int main(void)
 	    cmocka_unit_test(metrics_are_prometheus_text),
 	    cmocka_unit_test(outage_names_the_leg_in_status_and_metrics),
 	    cmocka_unit_test(check_warns_of_a_mismatch),
+	    cmocka_unit_test(check_warns_of_unreadable_regions),
 	    cmocka_unit_test(metrics_without_a_daemon),
 	    cmocka_unit_test(events_begin_with_the_state),
 	    cmocka_unit_test(events_go_on_with_the_next_daemon),

@@ -55,10 +55,14 @@ static void leg_waits_add(struct json_object *object, const struct status_mirror
 static void upkeep_add(struct json_object *object, const struct upkeep *upkeep)
 {
 	struct json_object *verify = json_object_new_object();
+	uint64_t found = upkeep->verify.different_regions;
+	uint64_t remaining = found < upkeep->verify.mismatched_regions ? found
+								       : upkeep->verify.mismatched_regions;
 
 	text_add(verify, "result", verify_outcome_name(upkeep->verify.outcome));
 	number_add(verify, "ended_s", upkeep->verify.ended_s);
-	number_add(verify, "different_regions", upkeep->verify.different_regions);
+	number_add(verify, "different_regions", remaining);
+	number_add(verify, "repaired_regions", found - remaining);
 	number_add(verify, "complete_s", upkeep->verify.complete_s);
 	json_object_object_add(object, "last_verify", verify);
 	number_add(object, "spare_after_s", upkeep->settings.spare_after_s);
@@ -89,6 +93,7 @@ static struct json_object *mirror_json(const struct status_mirror *mirror)
 	number_add(object, "verified_regions", mirror->verified_regions);
 	number_add(object, "different_regions", mirror->different_regions);
 	number_add(object, "mismatched_regions", mirror->mismatched_regions);
+	number_add(object, "unreadable_regions", mirror->unreadable_regions);
 	node_add(object, "verifying_node", mirror->verifying_node);
 	upkeep_add(object, &mirror->upkeep);
 	number_add(object, "usable_spares", mirror->spares.usable);

@@ -179,7 +179,8 @@ static int source_compare(const struct copy *copy, struct piece *piece)
 	return 0;
 }
 
-/* Somewhere in this piece the source cannot be read. Tell where: people can write that block anew. */
+/* Somewhere in this piece the source cannot be read. Tell where: people can write that block anew. So a repair must not name a
+ * block that the target still has. */
 static void source_search(struct copy *copy, struct piece *piece)
 {
 	uint_fast64_t none = 0;
@@ -187,6 +188,8 @@ static void source_search(struct copy *copy, struct piece *piece)
 	for (size_t at = 0; at < piece->size_bytes; at += BLOCK_BYTES) {
 		uint64_t offset_bytes = piece->offset_bytes + at;
 
+		if (copy->kind == COPY_UNREADABLE && !piece->wanted[at / BLOCK_BYTES])
+			continue;
 		if (!error_is_unreadable(block_device_read(copy->fds[COPY_SOURCE], piece->source,
 							   smaller(BLOCK_BYTES, piece->size_bytes - at),
 							   offset_bytes)))

@@ -9,13 +9,18 @@
 #include "daemon/core/mirror/metadata/nodes.h"
 #include "daemon/core/mirror/metadata/regions.h"
 
-#define RETRY_NS (30 * CORE_NS_PER_S) /* for lost regions that nobody has written to */
+/* Lost regions that nobody has written to are retried together, so the pause grows with their number. */
+#define RETRY_NS      (30 * CORE_NS_PER_S)
+#define RETRY_EACH_NS (5 * CORE_NS_PER_S)
+#define RETRY_MAX_NS  (600 * CORE_NS_PER_S)
+
+#define WRITTEN_NS (5 * CORE_NS_PER_S) /* a region may be written all the time, but never in its bad block */
 
 struct bad_blocks {
 	const struct context *context;
 	struct region_set regions;
 	struct region_set lost; /* left alone until `retry_ns` */
-	uint64_t retry_ns;
+	uint64_t retry_ns, written_retry_ns;
 	uint64_t lost_bytes; /* offset on the disk; 0: nothing is lost */
 };
 
@@ -73,21 +78,31 @@ static struct window region_at(const struct bad_blocks *bad, uint64_t disk_offse
 			       .count = 1};
 }
 
-void bad_blocks_add_lost(struct bad_blocks *bad, struct window window, unsigned leg,
-			 uint64_t disk_offset_bytes)
+static uint64_t pause_ns(const struct bad_blocks *bad)
+{
+	uint64_t others = region_set_count(&bad->lost) - 1;
+
+	return others < (RETRY_MAX_NS - RETRY_NS) / RETRY_EACH_NS ? RETRY_NS + others * RETRY_EACH_NS
+								  : RETRY_MAX_NS;
+}
+
+struct window bad_blocks_add_lost(struct bad_blocks *bad, struct window window, unsigned leg,
+				  uint64_t disk_offset_bytes)
 {
 	if (windows_overlap(window, region_at(bad, disk_offset_bytes)))
 		window = region_at(bad, disk_offset_bytes);
 	bad_blocks_add(bad, window);
 	region_set_add_range(&bad->lost, window.first, window_limit(window));
-	bad->retry_ns = bad->context->host->now_ns + RETRY_NS;
+	bad->retry_ns = bad->context->host->now_ns + pause_ns(bad);
+	bad->written_retry_ns = bad->context->host->now_ns + WRITTEN_NS;
 	if (bad->lost_bytes != 0)
-		return;
+		return window;
 	bad->lost_bytes = disk_offset_bytes;
 	log_mirror(
 	    bad->context, LOG_ERR,
 	    "regions %u to %u cannot be read from %s, and no other leg has them. Next: mirrorlogctl status",
 	    window.first, window.first + window.count - 1, disks_get(bad->context, leg)->path);
+	return window;
 }
 
 const struct region_set *bad_blocks_postponed(const struct bad_blocks *bad)
@@ -105,7 +120,7 @@ void bad_blocks_watch_writers(struct bad_blocks *bad)
 {
 	if (bad->lost_bytes != 0 && nodes_marking(bad->context, region_at(bad, bad->lost_bytes)) != NODE_NONE)
 		bad->lost_bytes = 0;
-	if (region_set_is_empty(&bad->lost))
+	if (region_set_is_empty(&bad->lost) || !context_is_due(bad->context, bad->written_retry_ns))
 		return;
 	if (context_is_due(bad->context, bad->retry_ns))
 		region_set_clear(&bad->lost);

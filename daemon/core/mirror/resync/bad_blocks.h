@@ -17,10 +17,10 @@ void bad_blocks_reset(struct bad_blocks *bad);
 
 /*
  * The window cannot be read from that leg, and no other leg has it. `disk_offset_bytes` is the first unreadable place, and
- * only its region is postponed. If it is 0, the place is not known, and the whole window is.
+ * only its region is postponed. If it is 0, the place is not known, and the whole window is. Returns what is postponed.
  */
-void bad_blocks_add_lost(struct bad_blocks *bad, struct window window, unsigned leg,
-			 uint64_t disk_offset_bytes);
+struct window bad_blocks_add_lost(struct bad_blocks *bad, struct window window, unsigned leg,
+				  uint64_t disk_offset_bytes);
 
 /* The regions that are not to be tried now. */
 const struct region_set *bad_blocks_postponed(const struct bad_blocks *bad);
@@ -31,7 +31,7 @@ bool bad_blocks_lost(const struct bad_blocks *bad, uint64_t *ret_offset_bytes);
 /* The window was read without an error. */
 void bad_blocks_were_read(struct bad_blocks *bad, struct window window);
 
-/* Retry what an application may have overwritten at once, and the rest after a while. */
+/* Retry what an application may have overwritten soon, and the rest after a while. */
 void bad_blocks_watch_writers(struct bad_blocks *bad);
 
 #endif

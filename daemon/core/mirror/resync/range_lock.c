@@ -216,12 +216,13 @@ static void give_way_to_writer(struct range_lock *lock, node_id_t on_disk, node_
 /* Of two nodes with overlapping locks, the one with the higher ID moves on at once, and the other after a few attempts. */
 static void give_way_to_rival(struct range_lock *lock, node_id_t rival)
 {
-	schedule_delay(lock->schedule, RIVAL_WAIT_NS);
-	if (lock->context->node > rival || ++lock->rival_waits > RIVAL_WAITS) {
-		schedule_skip(lock->schedule, lock->window);
+	if (lock->context->node > rival || ++lock->rival_waits > RIVAL_WAITS ||
+	    schedule_is_blocked(lock->schedule)) {
+		schedule_window_was_busy(lock->schedule, lock->window);
 		range_lock_release(lock);
 		return;
 	}
+	schedule_delay(lock->schedule, RIVAL_WAIT_NS);
 	machine_move(&lock->state, LOCK_WAITING);
 }
 

@@ -21,6 +21,8 @@ struct read_repair {
 	struct aging_set reads;
 	struct region_set pending;
 	uint64_t next_request_ns;
+	struct window lost;  /* of the last repair that has failed */
+	uint64_t lost_bytes; /* offset on the disk; 0: not known */
 };
 
 void read_repair_note_read(struct read_repair *repair, region_t region)
@@ -58,13 +60,23 @@ void read_repair_source_copy_failed(struct read_repair *repair, struct window wi
 	if (event->io.errors[1] != 0) {
 		disks_fail(context, 1 - source, "a write failed during resync");
 	} else if (context->label.legs[1 - source].state != LEG_GOOD) {
-		bad_blocks_add_lost(repair->bad, window, source, event->io.unreadable_bytes);
+		(void)bad_blocks_add_lost(repair->bad, window, source, event->io.unreadable_bytes);
 	} else if (bad_blocks_meet(repair->bad, window)) {
 		disks_fail(context, source, "a block is still unreadable after read repair");
 	} else {
 		region_set_add_range(&repair->pending, window.first, window_limit(window));
 		bad_blocks_add(repair->bad, window);
+		repair->lost.count = 0;
 	}
+}
+
+bool read_repair_has_failed(const struct read_repair *repair, region_t region, uint64_t *ret_offset_bytes)
+{
+	const struct label *label = &repair->context->label;
+
+	*ret_offset_bytes = repair->lost_bytes != 0 ? repair->lost_bytes - label->data_offset_bytes
+						    : (uint64_t)region * label->region_bytes;
+	return window_contains(repair->lost, region);
 }
 
 /* --- the job --- */
@@ -112,13 +124,18 @@ static void failed(struct job *job, struct window window, const struct event *ev
 {
 	struct read_repair *repair = (struct read_repair *)job;
 	unsigned source = repair->context->label.source;
+	struct window dropped = window;
 
-	if (event->io.errors[1] != 0)
+	if (event->io.errors[1] != 0) {
 		disks_fail(repair->context, source, "a write failed during resync");
-	else
-		bad_blocks_add_lost(repair->bad, window, 1 - source, event->io.unreadable_bytes);
+	} else {
+		/* The other regions of the window are still repaired. */
+		dropped = bad_blocks_add_lost(repair->bad, window, 1 - source, event->io.unreadable_bytes);
+		repair->lost = dropped;
+		repair->lost_bytes = event->io.unreadable_bytes;
+	}
 	bad_blocks_remove(repair->bad, window);
-	(void)finish(job, window);
+	(void)finish(job, dropped);
 }
 
 struct read_repair *read_repair_new(const struct context *context, const struct linger *linger,

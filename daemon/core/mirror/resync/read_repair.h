@@ -31,4 +31,7 @@ void read_repair_check_legs(struct read_repair *repair);
 void read_repair_source_copy_failed(struct read_repair *repair, struct window window,
 				    const struct event *event);
 
+/* The last repair of the region has found a block, at that offset in the mirror, that the other leg cannot read either. */
+bool read_repair_has_failed(const struct read_repair *repair, region_t region, uint64_t *ret_offset_bytes);
+
 #endif

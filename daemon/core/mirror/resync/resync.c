@@ -29,9 +29,15 @@ void resync_flush_begins(struct resync *resync)
 	resync->unflushed_windows = 0;
 }
 
+/* Regions that cannot be read must not keep a verify from running. */
 static bool has_work(const struct job *job)
 {
-	return !region_set_is_empty(&((const struct resync *)job)->context->area->dirt);
+	const struct resync *resync = (const struct resync *)job;
+	const struct area *area = resync->context->area;
+
+	return !region_set_is_empty(&area->copied) ||
+	       (!region_set_is_empty(&area->dirt) &&
+		!region_set_is_subset(&area->dirt, bad_blocks_postponed(resync->bad)));
 }
 
 static struct window choose(struct job *job)

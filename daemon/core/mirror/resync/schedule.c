@@ -22,6 +22,8 @@
 #define WRITERS_POLL_NS (50 * NS_PER_MS)
 #define BUSY_NS		(5 * NS_PER_MS)
 #define BUSY_DOUBLINGS	8
+#define BLOCKED_WINDOWS 16		    /* in a row */
+#define BLOCKED_NS	(5 * CORE_NS_PER_S) /* an attempt takes about five requests */
 
 #define SPEED_SAMPLE_BYTES (UINT64_C(64) << 20) /* the measured speed counts after this much */
 
@@ -38,6 +40,7 @@ struct schedule {
 	uint64_t yield_begun_ns, yield_renewed_ns, rest_until_ns;
 
 	unsigned busy_windows; /* in a row */
+	node_id_t unreachable; /* the first such node when a window was last busy */
 	uint64_t retry_ns;
 	uint64_t rate_bytes, rate_until_ns; /* the rate limit, and the pause that it demands */
 
@@ -257,6 +260,12 @@ uint64_t schedule_start_ns(struct schedule *schedule, bool incoherent)
 {
 	uint64_t start_ns, overdue_ns = schedule->yield_renewed_ns + OVERDUE_NS;
 
+	/* The node that has probably blocked the windows is back, or dead. */
+	if (schedule_is_blocked(schedule) &&
+	    schedule->unreachable != nodes_unreachable(schedule->context, 1)) {
+		schedule->busy_windows = 0;
+		schedule->retry_ns = 0;
+	}
 	/* A pause ends with the rate limit that caused it. */
 	if (schedule->rate_bytes != rate_limit(schedule))
 		schedule->rate_until_ns = 0;
@@ -293,10 +302,19 @@ void schedule_wait_for_writers(struct schedule *schedule)
 
 void schedule_window_was_busy(struct schedule *schedule, struct window window)
 {
+	unsigned doublings = schedule->busy_windows < BUSY_DOUBLINGS ? schedule->busy_windows
+								     : BUSY_DOUBLINGS;
+
 	shrink_windows(schedule);
 	schedule_skip(schedule, window);
-	schedule_delay(schedule, BUSY_NS << schedule->busy_windows);
-	schedule->busy_windows += schedule->busy_windows < BUSY_DOUBLINGS;
+	schedule_delay(schedule, schedule_is_blocked(schedule) ? BLOCKED_NS : BUSY_NS << doublings);
+	schedule->busy_windows += !schedule_is_blocked(schedule);
+	schedule->unreachable = nodes_unreachable(schedule->context, 1);
+}
+
+bool schedule_is_blocked(const struct schedule *schedule)
+{
+	return schedule->busy_windows >= BLOCKED_WINDOWS;
 }
 
 void schedule_window_was_free(struct schedule *schedule)

@@ -54,8 +54,9 @@ void schedule_wait(struct schedule *schedule, uint64_t start_ns);
 /* All remaining regions have write-intent bits. */
 void schedule_wait_for_writers(struct schedule *schedule);
 
-/* A locked window had a write-intent bit. Back off exponentially, until a window is free. */
+/* A locked window had a write-intent bit or another lock. Back off exponentially, until a window is free. */
 void schedule_window_was_busy(struct schedule *schedule, struct window window);
+bool schedule_is_blocked(const struct schedule *schedule); /* no window has been free for about 10 s */
 void schedule_window_was_free(struct schedule *schedule);
 
 /* --- accounting --- */

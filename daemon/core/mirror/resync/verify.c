@@ -15,18 +15,20 @@ struct verify {
 	struct read_repair *read_repair;
 
 	struct verify_progress progress;
-	struct region_set differences;
+	struct region_set differences, unreadable;
 	bool repair, is_held;
 	uint64_t single_until; /* regions before this one are compared one by one, to count the differences */
+	bool awaits_repair;    /* of the next region */
 
-	uint64_t mismatched_regions; /* of these disks; kept until a later run is complete */
-	struct uuid mismatched_disks[LEGS];
+	struct verify_findings findings;
 };
 
 void verify_start(struct verify *verify, bool repair)
 {
 	verify->progress = (struct verify_progress){.running = true};
 	region_set_clear(&verify->differences);
+	region_set_clear(&verify->unreadable);
+	verify->awaits_repair = false;
 	verify->repair = repair;
 	verify->is_held = false;
 	verify->single_until = 0;
@@ -55,19 +57,14 @@ const struct verify_progress *verify_progress(const struct verify *verify)
 	return &verify->progress;
 }
 
-void verify_set_mismatches(struct verify *verify, uint64_t regions)
+const struct region_set *verify_unreadable(const struct verify *verify)
 {
-	verify->mismatched_regions = regions;
-	for (unsigned leg = 0; leg < LEGS; leg++)
-		verify->mismatched_disks[leg] = verify->context->label.legs[leg].disk;
+	return &verify->unreadable;
 }
 
-uint64_t verify_mismatched_regions(const struct verify *verify)
+struct verify_findings *verify_findings(struct verify *verify)
 {
-	for (unsigned leg = 0; leg < LEGS; leg++)
-		if (!uuid_equal(&verify->mismatched_disks[leg], &verify->context->label.legs[leg].disk))
-			return 0;
-	return verify->mismatched_regions;
+	return &verify->findings;
 }
 
 /* --- the job --- */
@@ -118,8 +115,8 @@ static enum job_step compared(struct job *job, struct window window, uint64_t di
 	if (different_bytes > 0)
 		(void)region_set_add(&verify->differences, window.first);
 	verify->progress.different_regions = region_set_count(&verify->differences);
-	if (!verify->repair && verify->progress.different_regions > verify_mismatched_regions(verify))
-		verify_set_mismatches(verify, verify->progress.different_regions);
+	findings_update(&verify->findings.different, window, different_bytes > 0);
+	findings_update(&verify->findings.unreadable, window, false);
 	if (verify->repair && different_bytes > 0) {
 		struct region_set different = window_regions(window);
 
@@ -127,11 +124,6 @@ static enum job_step compared(struct job *job, struct window window, uint64_t di
 		region_set_fini(&different);
 	}
 	return JOB_CONFIRM;
-}
-
-static void failed(struct job *job, struct window window, const struct event *event)
-{
-	read_repair_source_copy_failed(((struct verify *)job)->read_repair, window, event);
 }
 
 static bool finish(struct job *job, struct window window)
@@ -142,15 +134,50 @@ static bool finish(struct job *job, struct window window)
 
 	if (!is_next(verify, window))
 		return true;
+	verify->awaits_repair = false;
 	verify->progress.verified_regions = window_limit(window);
 	if (verify->progress.verified_regions < regions)
 		return true;
 	verify->progress.running = false;
-	verify_set_mismatches(verify, verify->repair ? 0 : different);
+	findings_complete(&verify->findings.different);
+	findings_complete(&verify->findings.unreadable);
 	log_mirror(context, different == 0 ? LOG_NOTICE : LOG_WARNING,
 		   "the legs were compared: %llu regions are different%s", different,
 		   different > 0 && verify->repair ? ", and are being resynced" : "");
+	if (verify->progress.unreadable_regions > 0)
+		log_mirror(context, LOG_ERR,
+			   "%llu regions were not compared, because neither leg can read them",
+			   (unsigned long long)verify->progress.unreadable_regions);
 	return true;
+}
+
+static void skip_unreadable(struct verify *verify, struct window window, uint64_t offset_bytes)
+{
+	if (verify->progress.unreadable_regions == 0)
+		verify->progress.unreadable_bytes = offset_bytes;
+	(void)region_set_add(&verify->unreadable, window.first);
+	verify->progress.unreadable_regions = region_set_count(&verify->unreadable);
+	findings_update(&verify->findings.unreadable, window, true);
+	schedule_limit_rate(verify->schedule, window);
+	(void)finish(&verify->job, window);
+}
+
+/* A read error is narrowed down to one region, which gets one read repair. */
+static void failed(struct job *job, struct window window, const struct event *event)
+{
+	struct verify *verify = (struct verify *)job;
+	bool is_read_error = event->io.errors[1] == 0 && is_next(verify, window);
+	uint64_t offset_bytes;
+
+	if (is_read_error && window.count > 1) {
+		verify->single_until = window_limit(window);
+	} else if (is_read_error && verify->awaits_repair &&
+		   read_repair_has_failed(verify->read_repair, window.first, &offset_bytes)) {
+		skip_unreadable(verify, window, offset_bytes);
+	} else {
+		verify->awaits_repair = is_read_error;
+		read_repair_source_copy_failed(verify->read_repair, window, event);
+	}
 }
 
 struct verify *verify_new(const struct context *context, struct schedule *schedule, struct bad_blocks *bad,
@@ -174,6 +201,9 @@ struct verify *verify_new(const struct context *context, struct schedule *schedu
 void verify_free(struct verify *verify)
 {
 	region_set_fini(&verify->differences);
+	region_set_fini(&verify->unreadable);
+	findings_fini(&verify->findings.different);
+	findings_fini(&verify->findings.unreadable);
 	free(verify);
 }
 

@@ -3,11 +3,14 @@
 #ifndef DAEMON_CORE_MIRROR_RESYNC_VERIFY_H
 #define DAEMON_CORE_MIRROR_RESYNC_VERIFY_H
 
+#include "daemon/core/mirror/resync/findings.h"
 #include "daemon/core/mirror/resync/read_repair.h"
 
 struct verify_progress {
 	bool running;
 	uint64_t verified_regions, different_regions;
+	uint64_t unreadable_regions; /* on both legs, so they were not compared */
+	uint64_t unreadable_bytes;   /* where the first such block is in the mirror */
 };
 
 struct verify *verify_new(const struct context *context, struct schedule *schedule, struct bad_blocks *bad,
@@ -26,9 +29,12 @@ void verify_stop(struct verify *verify);
 /* Of the current or the last run. */
 const struct verify_progress *verify_progress(const struct verify *verify);
 const struct region_set *verify_differences(const struct verify *verify);
+const struct region_set *verify_unreadable(const struct verify *verify);
 
-/* Regions that a run found different. A complete repair, or replacing a disk, resets the count. */
-uint64_t verify_mismatched_regions(const struct verify *verify);
-void verify_set_mismatches(struct verify *verify, uint64_t regions);
+/* What all runs have found, and is not repaired yet. */
+struct verify_findings {
+	struct findings different, unreadable;
+};
+struct verify_findings *verify_findings(struct verify *verify);
 
 #endif

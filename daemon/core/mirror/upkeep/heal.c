@@ -19,6 +19,9 @@
 #define RETRY_MIN_NS (15 * CORE_NS_PER_S)
 #define RETRY_MAX_NS (600 * CORE_NS_PER_S)
 
+/* An attempt that hangs keeps its claim, and so blocks all others. */
+#define ATTEMPT_NS (300 * CORE_NS_PER_S)
+
 enum heal_state { HEAL_IDLE, HEAL_CLAIMING, HEAL_RUNNING, HEAL_STOPPING };
 
 static const struct machine_state STATES[] = {
@@ -43,7 +46,7 @@ struct heal {
 	struct visibility *visibility;
 	struct machine state;
 	enum heal_method method;
-	uint64_t token;
+	uint64_t token, deadline_ns;
 	struct outage outage;
 };
 
@@ -187,6 +190,7 @@ static bool start(struct heal *heal)
 					       : "leg %u is still out: replacing it with a spare",
 		   failed_leg(context));
 	heal->token = disks_token(context, FOR_HEAL);
+	heal->deadline_ns = context->host->now_ns + ATTEMPT_NS;
 	effect = effect_add(&context->host->effects, EFFECT_HEAL, heal->token);
 	effect->heal.name = context->name;
 	effect->heal.leg = failed_leg(context);
@@ -194,12 +198,13 @@ static bool start(struct heal *heal)
 	return move(heal, HEAL_RUNNING);
 }
 
-/* Other nodes may soon stop honouring this node's claim. */
-static bool stop_if_leaving(struct heal *heal)
+/* Without quorum or the mirror, other nodes may soon stop honouring this node's claim. */
+static bool stop_if_needed(struct heal *heal)
 {
 	const struct context *context = heal->context;
 
-	if (context_is_active(context) && context->host->quorate)
+	if (context_is_active(context) && context->host->quorate &&
+	    !context_is_due(context, heal->deadline_ns))
 		return false;
 	(void)effect_add(&context->host->effects, EFFECT_HEAL_STOP, heal->token);
 	return move(heal, HEAL_STOPPING);
@@ -229,7 +234,7 @@ bool heal_advance(struct heal *heal)
 	switch (heal->state.now) {
 	case HEAL_IDLE: return watch(heal);
 	case HEAL_CLAIMING: return start(heal);
-	case HEAL_RUNNING: return stop_if_leaving(heal);
+	case HEAL_RUNNING: return stop_if_needed(heal);
 	default: return false;
 	}
 }

@@ -8,14 +8,17 @@
 #include <syslog.h>
 
 #include "common/memory.h"
-#include "daemon/core/mirror/legs/rules.h"
 #include "daemon/core/mirror/upkeep/claim.h"
 #include "protocol/control.h"
 
 /* For the leader to record a result, and for other nodes to cancel. */
 #define PATIENCE_NS (5 * CORE_NS_PER_S)
 
-#define RANGE_TEXT_BYTES 44
+/* Without any progress, a scheduled run stops waiting for a resync, and any run ends. */
+#define RESYNC_STALL_NS (60 * CORE_NS_PER_S)
+#define STALL_NS	(300 * CORE_NS_PER_S)
+
+#define RANGE_TEXT_BYTES (44 + sizeof(CONTROL_UNREADABLE))
 
 enum scrub_state { SCRUB_IDLE, SCRUB_WAITING, SCRUB_CLAIMING, SCRUB_RUNNING, SCRUB_RECORDING };
 
@@ -33,7 +36,10 @@ struct scrub {
 	struct machine state;
 	uint64_t command, deadline_ns;
 	bool repair;
-	uint64_t age_s; /* of a scheduled run; otherwise 0 */
+	uint64_t age_s;				  /* of a scheduled run; otherwise 0 */
+	uint64_t verified_regions, dirty_regions; /* when they last changed: */
+	uint64_t verified_ns, resynced_ns;
+	bool has_stalled;
 
 	uint64_t cancel_command, cancel_deadline_ns;
 
@@ -79,29 +85,47 @@ bool scrub_cancels(const struct scrub *scrub)
 
 /* --- the result --- */
 
+static uint64_t lower(uint64_t a, uint64_t b)
+{
+	return a < b ? a : b;
+}
+
+/* A count that has fallen since it was recorded is recorded again. */
 struct verify_result scrub_result(const struct scrub *scrub)
 {
-	struct verify_result result = scrub->last;
+	const struct verify_findings *findings = verify_findings(scrub->verify);
+	struct verify_result result = scrub->is_unrecorded ? scrub->last
+							   : scrub->context->label.upkeep.verify;
 
-	if (!scrub->is_unrecorded)
-		return scrub->context->label.upkeep.verify;
-	result.mismatched_regions = verify_mismatched_regions(scrub->verify);
+	result.mismatched_regions = lower(result.mismatched_regions, findings_count(&findings->different));
+	result.unreadable_regions = lower(result.unreadable_regions, findings_count(&findings->unreadable));
 	return result;
 }
 
-/* The count of mismatches follows the superblock, unless this node knows more. */
+static void follow_count(const struct scrub *scrub, struct findings *findings, uint64_t count,
+			 bool is_new_run)
+{
+	if (is_new_run || count < findings_count(findings))
+		findings_adopt(findings, count, verify_progress(scrub->verify)->running);
+}
+
+/* The counts follow the superblock, unless this node knows more. */
 static void follow_superblock(struct scrub *scrub)
 {
 	const struct verify_result *recorded = &scrub->context->label.upkeep.verify;
-	const struct verify_result result = scrub_result(scrub);
+	struct verify_findings *findings = verify_findings(scrub->verify);
 	bool has_changed = !verify_results_are_equal(recorded, &scrub->seen);
+	bool is_own = verify_runs_are_equal(recorded, &scrub->last);
+	bool is_new_run = !is_own && !verify_runs_are_equal(recorded, &scrub->seen);
 
 	scrub->seen = *recorded;
-	if (verify_results_are_equal(recorded, &result) ||
-	    (has_changed && recorded->ended_s > result.ended_s))
+	if (is_own || (is_new_run && recorded->ended_s > scrub->last.ended_s))
 		scrub->is_unrecorded = false;
-	if (has_changed && !scrub->is_unrecorded)
-		verify_set_mismatches(scrub->verify, recorded->mismatched_regions);
+	if (has_changed && !scrub->is_unrecorded) {
+		follow_count(scrub, &findings->different, recorded->mismatched_regions, is_new_run);
+		follow_count(scrub, &findings->unreadable, recorded->unreadable_regions, is_new_run);
+	}
+	findings_drop_resynced(&findings->different, scrub->context);
 }
 
 static bool finish(struct scrub *scrub, enum verify_outcome outcome)
@@ -116,10 +140,27 @@ static bool finish(struct scrub *scrub, enum verify_outcome outcome)
 	    .outcome = outcome,
 	    .ended_s = context->host->wall_s,
 	    .different_regions = verify_progress(scrub->verify)->different_regions,
-	    .complete_s = is_complete ? context->host->wall_s : scrub_result(scrub).complete_s};
+	    .complete_s = is_complete ? context->host->wall_s : scrub_result(scrub).complete_s,
+	    .mismatched_regions = findings_count(&verify_findings(scrub->verify)->different),
+	    .unreadable_regions = findings_count(&verify_findings(scrub->verify)->unreadable)};
 	scrub->is_unrecorded = true;
 	scrub->deadline_ns = context->host->now_ns + PATIENCE_NS;
 	return move(scrub, SCRUB_RECORDING);
+}
+
+static const char *summary(const struct scrub *scrub)
+{
+	const struct verify_progress *progress = verify_progress(scrub->verify);
+	struct effect_list *effects = &scrub->context->host->effects;
+	const char *text = effect_text(effects, "%" PRIu64 " of %" PRIu64 " regions are different",
+				       progress->different_regions, progress->verified_regions);
+
+	if (progress->unreadable_regions == 0)
+		return text;
+	return effect_text(effects,
+			   "%s, and %" PRIu64 " " CONTROL_UNREADABLE
+			   " on both legs, first at offset %" PRIu64,
+			   text, progress->unreadable_regions, progress->unreadable_bytes);
 }
 
 /* The request stays after the answer, until a leader has recorded it. */
@@ -132,12 +173,12 @@ static bool await_record(struct scrub *scrub)
 		return false;
 	if (scrub->last.outcome == VERIFY_CANCELLED)
 		return end(scrub, -ECANCELED, CONTROL_CANCELLED);
+	if (scrub->has_stalled)
+		return end(scrub, -ETIMEDOUT,
+			   "the verify has made no progress for 5 minutes. Next: mirrorlogctl status");
 	if (scrub->last.outcome == VERIFY_INTERRUPTED)
 		return end(scrub, -ECANCELED, "a leg is not good any more");
-	return end(scrub, 0,
-		   effect_text(&context->host->effects, "%" PRIu64 " of %" PRIu64 " regions are different",
-			       verify_progress(scrub->verify)->different_regions,
-			       verify_progress(scrub->verify)->verified_regions));
+	return end(scrub, 0, summary(scrub));
 }
 
 /* --- starting --- */
@@ -169,6 +210,8 @@ static const char *reason_to_skip(const struct scrub *scrub)
 static bool run(struct scrub *scrub)
 {
 	verify_start(scrub->verify, scrub->repair);
+	scrub->verified_ns = scrub->resynced_ns = scrub->context->host->now_ns;
+	scrub->has_stalled = false;
 	return move(scrub, SCRUB_RUNNING);
 }
 
@@ -223,9 +266,37 @@ static bool is_cancelled(const struct scrub *scrub)
 	return scrub_cancels(scrub);
 }
 
+/* A pause is the administrator's choice, and counts as progress. */
+static void note_progress(struct scrub *scrub)
+{
+	const struct context *context = scrub->context;
+	uint64_t verified = verify_progress(scrub->verify)->verified_regions;
+	uint64_t dirty = region_set_count(&context->area->dirt);
+
+	for (node_id_t node = 1; node <= AREAS_MAX; node++)
+		if (context_said(context, node) != NULL)
+			dirty += region_set_count(&context_said(context, node)->dirt);
+	if (dirty != scrub->dirty_regions || context->host->copying.paused)
+		scrub->verified_ns = scrub->resynced_ns = context->host->now_ns;
+	if (verified != scrub->verified_regions)
+		scrub->verified_ns = context->host->now_ns;
+	scrub->verified_regions = verified;
+	scrub->dirty_regions = dirty;
+}
+
+/* A rate limit adds the pause after one window. */
+static bool is_overdue(const struct context *context, uint64_t due_ns)
+{
+	uint64_t rate = context->host->copying.rate_bytes;
+	uint64_t window_bytes = (uint64_t)context_window_regions(context) * context->label.region_bytes;
+
+	return context_is_due(context, due_ns + (rate == 0 ? 0 : window_bytes / rate * CORE_NS_PER_S));
+}
+
 static bool watch(struct scrub *scrub)
 {
 	const struct context *context = scrub->context;
+	bool awaits_resync;
 
 	if (!verify_progress(scrub->verify)->running)
 		return finish(scrub, scrub->repair ? VERIFY_REPAIRED : VERIFY_COMPLETE);
@@ -233,9 +304,15 @@ static bool watch(struct scrub *scrub)
 		return finish(scrub, VERIFY_INTERRUPTED);
 	if (is_cancelled(scrub))
 		return finish(scrub, VERIFY_CANCELLED);
+	note_progress(scrub);
+	scrub->has_stalled = is_overdue(context, scrub->verified_ns + STALL_NS);
+	if (scrub->has_stalled)
+		return finish(scrub, VERIFY_INTERRUPTED);
 	/* Regions that await a resync would raise a false alarm, and nobody watches a scheduled run. */
-	return verify_hold(scrub->verify, scrub->age_s != 0 && (context->host->copying.paused ||
-								rules_resync_is_pending(context)));
+	awaits_resync = scrub->dirty_regions > 0 &&
+			!is_overdue(context, scrub->resynced_ns + RESYNC_STALL_NS);
+	return verify_hold(scrub->verify,
+			   scrub->age_s != 0 && (context->host->copying.paused || awaits_resync));
 }
 
 const char *scrub_cancel(struct scrub *scrub, uint64_t token)
@@ -291,24 +368,38 @@ bool scrub_advance(struct scrub *scrub)
 
 /* --- the differences --- */
 
+struct listing {
+	char *text;
+	size_t used;
+	unsigned ranges;
+};
+
+static void list_ranges(const struct label *label, const struct region_set *regions, const char *suffix,
+			struct listing *listing)
+{
+	uint64_t first = 0, limit = 0;
+
+	for (; listing->ranges < CONTROL_RANGES_MAX && region_set_next_run(regions, limit, &first, &limit);
+	     listing->ranges++) {
+		uint64_t offset_bytes = first * label->region_bytes;
+		uint64_t end_bytes = limit * label->region_bytes;
+
+		if (end_bytes > label->size_bytes)
+			end_bytes = label->size_bytes;
+		listing->used += (size_t)snprintf(listing->text + listing->used, RANGE_TEXT_BYTES,
+						  "%" PRIu64 " %" PRIu64 "%s\n", offset_bytes,
+						  end_bytes - offset_bytes, suffix);
+	}
+}
+
 const char *scrub_list_differences(const struct scrub *scrub, uint64_t token)
 {
 	const struct context *context = scrub->context;
-	const struct region_set *regions = verify_differences(scrub->verify);
-	char *text = effect_memory(&context->host->effects, (size_t)CONTROL_RANGES_MAX * RANGE_TEXT_BYTES);
-	uint64_t first = 0, limit = 0;
-	size_t used = 0;
+	struct listing listing = {
+	    .text = effect_memory(&context->host->effects, CONTROL_RANGES_MAX * RANGE_TEXT_BYTES)};
 
-	for (unsigned i = 0; i < CONTROL_RANGES_MAX && region_set_next_run(regions, limit, &first, &limit);
-	     i++) {
-		uint64_t offset_bytes = first * context->label.region_bytes;
-		uint64_t end_bytes = limit * context->label.region_bytes;
-
-		if (end_bytes > context->label.size_bytes)
-			end_bytes = context->label.size_bytes;
-		used += (size_t)snprintf(text + used, RANGE_TEXT_BYTES, "%" PRIu64 " %" PRIu64 "\n",
-					 offset_bytes, end_bytes - offset_bytes);
-	}
-	effect_answer(&context->host->effects, &token, 0, text);
+	list_ranges(&context->label, verify_unreadable(scrub->verify), " " CONTROL_UNREADABLE, &listing);
+	list_ranges(&context->label, verify_differences(scrub->verify), "", &listing);
+	effect_answer(&context->host->effects, &token, 0, listing.text);
 	return NULL;
 }
