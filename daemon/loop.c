@@ -18,7 +18,9 @@
 #include "daemon/admin/listener_watch.h"
 #include "daemon/admin/monitor.h"
 #include "daemon/core/external/status.h"
+#include "daemon/core/inspection.h"
 #include "daemon/core/status.h"
+#include "daemon/device_inspector.h"
 #include "daemon/external_loop.h"
 #include "daemon/history.h"
 #include "daemon/io_sampler.h"
@@ -158,6 +160,12 @@ static void watch_listeners(struct loop *loop)
 	check_failed_requests(loop);
 }
 
+/* Tests with a fake kernel have no devices, and must not see those of the host or its kernel log. */
+static bool has_real_devices(const struct loop *loop)
+{
+	return loop->options->disks_dir == NULL && loop->options->table_helper == NULL;
+}
+
 /* --- the status --- */
 
 /* What the core cannot know: why the daemon is not serving yet, and DLM. */
@@ -235,6 +243,8 @@ static struct core_status *on_status(void *context)
 
 	if (loop->mirrors_are_known) {
 		core_forget_stale_paths(loop->core, sysfs_disk_is_gone);
+		if (loop->mirrors_are_known && has_real_devices(loop))
+			core_inspect_devices(loop->core, NULL, inspect_devices);
 		core_refresh_spares(loop->core, sysfs_disk_is_gone, traits_refresh);
 	}
 	status = loop->mirrors_are_known ? core_status_new(loop->core, clock_ns(CLOCK_BOOTTIME))
@@ -290,12 +300,11 @@ static void warn_of_kernel_defects(void)
 	}
 }
 
-/* Tests with a fake kernel have no devices, and must not see those of the host or its kernel log. */
 static void start_sampling(struct loop *loop)
 {
 	int error;
 
-	if (loop->options->disks_dir != NULL || loop->options->table_helper != NULL)
+	if (!has_real_devices(loop))
 		return;
 	watch_listeners(loop);
 	error = io_sampler_open(loop->qb, loop->core, external_loop_core(loop->external), &loop->io_sampler);
@@ -396,6 +405,8 @@ static void event_post(void *context, const struct event *event)
 		external_loop_request(loop->external, &event->kernel);
 		return;
 	}
+	if (has_real_devices(loop))
+		core_inspect_devices(loop->core, event, inspect_devices);
 	loop->stepping = true;
 	stamped.now_ns = clock_ns(CLOCK_BOOTTIME);
 	stamped.wall_s = (uint64_t)time(NULL);

@@ -4,7 +4,7 @@ if build_daemon
   subdir('port')
   subdir('tables')
   history_sources = files('history.c')
-  daemon_sources = files('main.c', 'loop.c', 'external_loop.c', 'io_sampler.c', 'options.c')
+  daemon_sources = files('main.c', 'loop.c', 'device_inspector.c', 'external_loop.c', 'io_sampler.c', 'options.c')
   admin_lib = static_library('admin', 'admin/commands.c', 'admin/diagnosis.c', 'admin/disk_warnings.c', 'admin/log_history.c',
     'admin/listener_watch.c', 'admin/monitor.c', 'admin/status_json.c', dependencies: port_dep)
   admin_dep = declare_dependency(link_with: admin_lib, dependencies: port_dep)

@@ -26,7 +26,7 @@ static void activate(struct core *core, const struct command *command, uint64_t 
 	struct mirror *mirror = mirror_by_name(&core->mirrors, command->name);
 
 	if (mirror != NULL && context_is_active(mirror_context(mirror)) &&
-	    context_devices_exist(mirror_context(mirror)) &&
+	    context_devices_exist(mirror_context(mirror)) && devices_damage(mirror_devices(mirror)) == NULL &&
 	    !(command->degraded && mirror_is_isolated(mirror))) {
 		answer(core, token, 0, "");
 		return;

@@ -188,6 +188,23 @@ static bool explain_tables(const struct mirror *mirror, struct status_trouble *t
 	return true;
 }
 
+/* `activate` needs the disks, and waits for a leg change. So these are explained first. */
+static bool explain_damage(const struct mirror *mirror, struct status_trouble *trouble)
+{
+	const struct context *context = mirror_context(mirror);
+	const struct devices *devices = mirror_devices(mirror);
+	const struct device_damage *damage = devices_damage(devices);
+
+	if (damage == NULL || context->label.note.wanted || !disks_all_work(context) ||
+	    (devices_error(devices) != 0 && damage->kind != DAMAGE_DISPLACED))
+		return false;
+	status_explain(trouble, REASON_DEVICES, "%s %s", damage->device, devices_damage_text(devices));
+	status_help(trouble, "%smirrorlogctl activate %s",
+		    damage->kind == DAMAGE_DISPLACED ? "rename or remove that device, then: " : "",
+		    context->name);
+	return true;
+}
+
 static bool explain_leg_change(const struct mirror *mirror, struct status_trouble *trouble)
 {
 	const struct context *context = mirror_context(mirror);
@@ -578,14 +595,14 @@ void diagnose_mirror(const struct mirror *mirror, uint64_t now_ns, struct status
 
 	(void)(explain_conflict(mirror, trouble) || explain_start(mirror, trouble) ||
 	       explain_rejected_data(mirror, trouble) || explain_hung_leg(mirror, status) ||
-	       explain_unreadable_header(mirror, trouble) || explain_group(mirror, trouble) ||
-	       explain_isolation(mirror, trouble) || explain_tables(mirror, trouble) ||
-	       explain_hanging_disk(mirror, now_ns, trouble) || explain_leg_change(mirror, trouble) ||
-	       explain_misfit(mirror, trouble) || explain_rejected_leg(mirror, trouble) ||
-	       explain_disk(mirror, trouble) || explain_errors(mirror, status) ||
-	       explain_stall(mirror, status) || explain_out(mirror, trouble) ||
-	       explain_unreadable(mirror, trouble) || explain_stopped_node(mirror, trouble) ||
-	       explain_small_disk(mirror, trouble) ||
+	       explain_damage(mirror, trouble) || explain_unreadable_header(mirror, trouble) ||
+	       explain_group(mirror, trouble) || explain_isolation(mirror, trouble) ||
+	       explain_tables(mirror, trouble) || explain_hanging_disk(mirror, now_ns, trouble) ||
+	       explain_leg_change(mirror, trouble) || explain_misfit(mirror, trouble) ||
+	       explain_rejected_leg(mirror, trouble) || explain_disk(mirror, trouble) ||
+	       explain_errors(mirror, status) || explain_stall(mirror, status) ||
+	       explain_out(mirror, trouble) || explain_unreadable(mirror, trouble) ||
+	       explain_stopped_node(mirror, trouble) || explain_small_disk(mirror, trouble) ||
 	       explain_copying(mirror, status->dirty_regions, trouble) || explain_building(mirror, trouble));
 }
 

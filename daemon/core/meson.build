@@ -71,6 +71,7 @@ core_sources = files(
   'mirror/mirror.c',
   'report.c',
   'io_samples.c',
+  'inspection.c',
   'diagnosis.c',
   'status.c',
   'commands.c',

@@ -129,7 +129,8 @@ static enum mirror_state state_of(const struct mirror *mirror, const struct stat
 		return MIRROR_FAILED;
 	if (!context_is_active(context) && mirror_wait_reason(mirror) == WAIT_NONE)
 		return MIRROR_JOINING;
-	if (!context_is_active(context) || devices_error(mirror_devices(mirror)) != 0)
+	if (!context_is_active(context) || devices_error(mirror_devices(mirror)) != 0 ||
+	    devices_damage(mirror_devices(mirror)) != NULL)
 		return MIRROR_FAILED;
 	if (context->label.legs[0].state == LEG_OUT || context->label.legs[1].state == LEG_OUT)
 		return MIRROR_DEGRADED;

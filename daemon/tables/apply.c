@@ -123,6 +123,7 @@ int apply_plan(const struct table_plan *plan)
 	int error;
 
 	device_disable_udev_sync();
+	spec_restore_names(plan);
 	if (plan->remove)
 		error = remove_mirror(plan);
 	else

@@ -153,6 +153,16 @@ int device_load(const char *name, const struct table_line *line, const struct ta
 	return task_end(task, task_run(task));
 }
 
+int device_rename(const char *name, const char *new_name, bool internal)
+{
+	struct dm_task *task = task_new(DM_DEVICE_RENAME, name);
+
+	if (!dm_task_set_newname(task, new_name))
+		abort(); /* out of memory */
+	task_set_udev_flags(task, internal ? INTERNAL_UDEV_FLAGS : 0);
+	return task_end(task, task_run(task));
+}
+
 int device_message(const char *name, const char *message)
 {
 	struct dm_task *task = task_new(DM_DEVICE_TARGET_MSG, name);
@@ -245,20 +255,24 @@ int device_remove(const char *name, bool deferred)
 	return task_end(task, error);
 }
 
+bool device_has_node(const char *name, struct device_number number)
+{
+	char path[DEVICE_NAME_BYTES + 32];
+	struct stat status;
+
+	(void)snprintf(path, sizeof(path), "%s/%s", dm_dir(), name);
+	return stat(path, &status) == 0 && status.st_rdev == makedev(number.major, number.minor);
+}
+
 int device_make_node(const char *name, struct device_number number)
 {
 	const struct timespec pause = {.tv_nsec = NODE_PAUSE_NS};
 	struct dm_task *task = task_new(DM_DEVICE_MKNODES, name);
-	char path[DEVICE_NAME_BYTES + 32];
-	struct stat status;
 	int error;
 
-	(void)snprintf(path, sizeof(path), "%s/%s", dm_dir(), name);
-	for (unsigned tries = 0; udev_is_running && tries < NODE_TRIES; tries++) {
-		if (stat(path, &status) == 0 && status.st_rdev == makedev(number.major, number.minor))
-			break;
+	for (unsigned tries = 0; udev_is_running && tries < NODE_TRIES && !device_has_node(name, number);
+	     tries++)
 		(void)nanosleep(&pause, NULL);
-	}
 	error = task_run(task);
 	dm_task_update_nodes();
 	return task_end(task, error);

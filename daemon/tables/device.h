@@ -47,6 +47,9 @@ int device_create(const char *name, const char *uuid, struct device *ret_device)
 /* Load an inactive table. `tail` is a second target, or NULL. */
 int device_load(const char *name, const struct table_line *line, const struct table_line *tail);
 
+/* udev does not probe an `internal` device. */
+int device_rename(const char *name, const char *new_name, bool internal);
+
 /* Send a message to the first target. */
 int device_message(const char *name, const char *message);
 
@@ -66,6 +69,8 @@ void device_wait_for_sync_count(const char *name);
 
 /* With `deferred`, an open device is removed when it is closed. Otherwise retry for 5 s, because udev may have it open. */
 int device_remove(const char *name, bool deferred);
+
+bool device_has_node(const char *name, struct device_number number);
 
 /* Make sure that /dev/mapper/NAME exists. libdevmapper creates it if udev is not running or takes too long. */
 int device_make_node(const char *name, struct device_number number);

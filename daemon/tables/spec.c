@@ -9,30 +9,42 @@
 
 #include "daemon/tables/failure.h"
 
-/* The name that an internal device has, or is to get. A mirror data-zero, or the logical volume data/zero, must not keep
- * the mirror data from failing a leg. */
-static void internal_name(const char *mirror, unsigned device, const char *uuid,
-			  char ret_name[DEVICE_NAME_BYTES])
+/* A mirror data-zero, or the logical volume data/zero, must not keep the mirror data from failing a leg. */
+static void choose_name(const char *mirror, unsigned device, char ret_name[DEVICE_NAME_BYTES])
 {
 	struct device_identity found;
 
 	device_name(mirror, device, ret_name);
-	if (device_identify(NULL, uuid, &found) == 0 && found.exists)
-		memcpy(ret_name, found.name, sizeof(found.name));
-	else if (device_identify(ret_name, NULL, &found) == 0 && found.exists)
+	if (device != DEVICE_MIRROR && device_identify(ret_name, NULL, &found) == 0 && found.exists)
 		device_fallback_name(mirror, device, ret_name);
 }
 
 struct device_spec spec_of(const struct table_plan *plan, unsigned device)
 {
 	struct device_spec spec = {.internal = device != DEVICE_MIRROR};
+	struct device_identity found;
 
 	device_uuid(&plan->mirror, device, spec.uuid);
-	if (device == DEVICE_MIRROR)
-		device_name(plan->name, device, spec.name);
+	if (device_identify(NULL, spec.uuid, &found) == 0 && found.exists)
+		memcpy(spec.name, found.name, sizeof(found.name));
 	else
-		internal_name(plan->name, device, spec.uuid, spec.name);
+		choose_name(plan->name, device, spec.name);
 	return spec;
+}
+
+void spec_restore_names(const struct table_plan *plan)
+{
+	char name[DEVICE_NAME_BYTES];
+
+	for (unsigned device = 0; device < DEVICES; device++) {
+		struct device_spec spec = spec_of(plan, device);
+
+		if (device_name_is_usual(plan->name, device, spec.name))
+			continue;
+		choose_name(plan->name, device, name);
+		(void)device_rename(spec.name, name, spec.internal);
+	}
+	device_update_nodes();
 }
 
 /* Load `delay` into a new device before `linear`. On persistent memory, a device that began as `linear`

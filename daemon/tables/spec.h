@@ -16,8 +16,11 @@ struct device_spec {
 	    patience_s; /* give up a suspend after this time; 0: never. Not for a mirror target (hazard K4) */
 };
 
-/* The name and uuid of one of the DEVICES. */
+/* The uuid of one of the DEVICES, and the name that it has or is to get. */
 struct device_spec spec_of(const struct table_plan *plan, unsigned device);
+
+/* Undo the renames of other programs, unless a name is taken. The status of a mirror is read by name. */
+void spec_restore_names(const struct table_plan *plan);
 
 /* Create the device and load its table, as far as that is needed. Updates `device`. */
 int spec_load(const struct device_spec *spec, struct device *device);

@@ -2,6 +2,7 @@
 #include "daemon/tables/stack.h"
 
 #include <errno.h>
+#include <string.h>
 
 #include "daemon/tables/cache_anchor.h"
 #include "daemon/tables/failure.h"
@@ -13,6 +14,7 @@ struct layer {
 
 struct stack {
 	struct layer top, reader, logged;
+	bool is_displaced; /* NAME was removed, and another device has that name */
 };
 
 static int read_layer(const struct table_plan *plan, unsigned which, struct layer *ret_layer)
@@ -21,13 +23,16 @@ static int read_layer(const struct table_plan *plan, unsigned which, struct laye
 	return device_read(ret_layer->spec.name, ret_layer->spec.uuid, &ret_layer->device);
 }
 
+/* A mirror that has lost NAME must still take part in leg changes, or it would block the other nodes. */
 static int read_stack(const struct table_plan *plan, struct stack *ret_stack)
 {
-	int error = read_layer(plan, DEVICE_MIRROR, &ret_stack->top);
+	int top_error = read_layer(plan, DEVICE_MIRROR, &ret_stack->top);
+	int error = read_layer(plan, DEVICE_READER, &ret_stack->reader);
 
 	if (error == 0)
-		error = read_layer(plan, DEVICE_READER, &ret_stack->reader);
-	return error != 0 ? error : read_layer(plan, DEVICE_LOGGED, &ret_stack->logged);
+		error = read_layer(plan, DEVICE_LOGGED, &ret_stack->logged);
+	ret_stack->is_displaced = error == 0 && top_error == -EEXIST && ret_stack->logged.device.live;
+	return error != 0 || ret_stack->is_displaced ? error : top_error;
 }
 
 static bool is_unconverted(const struct stack *stack)
@@ -170,9 +175,13 @@ static int update_top(const struct table_plan *plan, struct stack *stack)
 		top->spec.patience_s = plan->restack_s;
 	}
 	error = spec_apply(&top->spec, &top->device);
-	if (error != 0 || !is_new)
+	if (error != 0)
 		return error;
-	device_load_target_module("zero");
+	if (is_new)
+		device_load_target_module("zero");
+	else if (strcmp(top->spec.name, "control") == 0 ||
+		 device_has_node(top->spec.name, top->device.number))
+		return 0;
 	return device_make_node(top->spec.name, top->device.number);
 }
 
@@ -184,7 +193,7 @@ int stack_update(const struct table_plan *plan, const struct device_number legs[
 
 	if (error != 0)
 		return error;
-	runs = stack.top.device.live && is_running(writer_of(&stack));
+	runs = (stack.top.device.live || stack.reader.device.live) && is_running(writer_of(&stack));
 	if (runs && !plan->replace) {
 		if (is_unconverted(&stack))
 			return 0;
@@ -196,7 +205,7 @@ int stack_update(const struct table_plan *plan, const struct device_number legs[
 		if (error == 0)
 			error = reload_with_anchor(plan, legs, &stack);
 	}
-	return error != 0 ? error : update_top(plan, &stack);
+	return error != 0 || stack.is_displaced ? error : update_top(plan, &stack);
 }
 
 /* NAME:logged is not removed later, because its table needs the daemon until the end. */

@@ -41,6 +41,16 @@ void device_fallback_name(const char *mirror, unsigned device, char ret_name[DEV
 	snprintf(ret_name, DEVICE_NAME_BYTES, "%s:%s", mirror, device_suffix(device) + 1);
 }
 
+bool device_name_is_usual(const char *mirror, unsigned device, const char *name)
+{
+	char usual[DEVICE_NAME_BYTES];
+
+	device_name(mirror, device, usual);
+	if (strcmp(name, usual) != 0 && device != DEVICE_MIRROR)
+		device_fallback_name(mirror, device, usual);
+	return strcmp(name, usual) == 0;
+}
+
 /* LVM takes a device for internal when its uuid is "LVM-", 64 characters, and then more. */
 static void internal_uuid(const struct uuid *mirror, const char *suffix, char ret_uuid[DEVICE_UUID_BYTES])
 {

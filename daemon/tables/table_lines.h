@@ -32,6 +32,9 @@ void device_name(const char *mirror, unsigned device, char ret_name[DEVICE_NAME_
 /* NAME:leg0 and so on, for an internal device whose usual name is taken. No mirror or logical volume has a colon in its name. */
 void device_fallback_name(const char *mirror, unsigned device, char ret_name[DEVICE_NAME_BYTES]);
 
+/* True if `name` is one that the table helper gives to that device. */
+bool device_name_is_usual(const char *mirror, unsigned device, const char *name);
+
 /*
  * The uuid of a device in device-mapper. That of NAME says which mirror it is. The others look like uuids of
  * LVM's internal volumes, so that LVM does not use what it would find there (hazard K10).

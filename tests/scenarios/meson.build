@@ -9,6 +9,7 @@ foreach name : [
     'daemon_restart',
     'deadlines',
     'degraded',
+    'device_damage',
     'discarded_disks',
     'disk_names',
     'extents', 'flush_failure',

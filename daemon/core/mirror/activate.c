@@ -81,6 +81,8 @@ bool activate_again(struct mirror *mirror, bool degraded, uint64_t command)
 		return false;
 	lifecycle_answer(mirror, -ECANCELED, "this command was superseded by another `activate`");
 	mirror->lifecycle.command = command;
+	if (devices_damage(mirror->devices) != NULL)
+		devices_restore(mirror->devices);
 	return true;
 }
 

@@ -578,6 +578,11 @@ const char *mirror_handle_command(struct mirror *mirror, const struct command *c
 	}
 }
 
+void mirror_inspect_devices(struct mirror *mirror, const struct event *result, inspect_fn *inspect)
+{
+	devices_inspect(mirror->devices, result, inspect);
+}
+
 void mirror_handle_sample(struct mirror *mirror, uint64_t now_ns, const struct io_sample *sample)
 {
 	io_health_sample(mirror->io_health, now_ns, sample);

@@ -97,6 +97,9 @@ struct request_summary {
 	uint64_t oldest_ns;   /* when the oldest one arrived */
 	node_id_t blocked_by; /* the node whose range lock has blocked it; NODE_NONE: none */
 };
+/* See devices_inspect(). */
+void mirror_inspect_devices(struct mirror *mirror, const struct event *result, inspect_fn *inspect);
+
 /* See core_hand_over(). */
 bool mirror_can_hand_over(const struct mirror *mirror);
 

@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 #include "daemon/core/mirror/serve.h"
 
+#include <errno.h>
 #include <syslog.h>
 
 #include "daemon/core/mirror/lifecycle.h"
@@ -82,6 +83,23 @@ bool serve_stop(struct mirror *mirror)
 	return lifecycle_move(mirror, PHASE_HOLDING);
 }
 
+/* `activate` succeeds only if the devices are there. */
+static void answer_activation(struct mirror *mirror)
+{
+	const struct devices *devices = mirror->devices;
+	const struct device_damage *damage = devices_damage(devices);
+
+	if (damage == NULL && devices_are_current(devices))
+		lifecycle_answer(mirror, 0, "");
+	else if (damage != NULL && devices_error(devices) != 0)
+		lifecycle_answer(mirror, devices_error(devices), devices_error_text(devices));
+	else if (damage != NULL && devices_are_current(devices))
+		lifecycle_answer(mirror, -EEXIST,
+				 effect_text(&mirror->context.host->effects,
+					     "%s %s. Next: mirrorlogctl status", damage->device,
+					     devices_damage_text(devices)));
+}
+
 static bool serve(struct mirror *mirror)
 {
 	const struct context *context = &mirror->context;
@@ -98,8 +116,8 @@ static bool serve(struct mirror *mirror)
 		return serve_stop(mirror);
 	if (isolation_forget_superblock(mirror->isolation))
 		return true;
-	if (mirror->lifecycle.command != 0 && devices_are_current(devices))
-		lifecycle_answer(mirror, 0, "");
+	if (mirror->lifecycle.command != 0)
+		answer_activation(mirror);
 	if (mirror->lifecycle.command != 0 && devices_error(devices) != 0 &&
 	    !context_devices_exist(context)) {
 		lifecycle_answer(mirror, devices_error(devices), devices_error_text(devices));

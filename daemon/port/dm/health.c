@@ -184,6 +184,11 @@ static void standing_post(struct health *health, const char *answer)
 			mirror->leg_runs[leg] = leg_runs(answer, uuid, leg);
 		event.standing.count++;
 	}
+	/* Another program may have renamed a device since. */
+	for (size_t i = 0; i < former_count; i++)
+		for (size_t j = 0; j < event.standing.count; j++)
+			if (uuid_equal(&mirrors[j].mirror, &former[i].id))
+				mirrors[j].name = former[i].name;
 	for (size_t i = 0; i < former_count; i++)
 		if (!has_name(mirrors, event.standing.count, former[i].name))
 			mirrors[event.standing.count++] = (struct standing_mirror){.mirror = former[i].id,

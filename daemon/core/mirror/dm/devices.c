@@ -53,6 +53,7 @@ struct devices {
 	uint64_t restack_begun_ns, drained_ns;
 	int error;
 	char error_text[256];
+	struct device_damage damage;
 
 	struct mirror_health health;
 	uint64_t health_requests, health_replies, removal_ticket;
@@ -404,6 +405,53 @@ void devices_applied(struct devices *devices, int error, const char *text)
 		plan_failed(devices, text);
 	else
 		plan_succeeded(devices);
+}
+
+/* --- changes by other programs --- */
+
+/* The tables are known only between two plans, and after one that has succeeded. NAME exists throughout. */
+void devices_inspect(struct devices *devices, const struct event *result, inspect_fn *inspect)
+{
+	const struct context *context = devices->context;
+	struct table_plan plan = {.mirror = context->id};
+
+	memcpy(plan.name, context->name, sizeof(plan.name));
+	if (!context_is_active(context) || !context_devices_exist(context)) {
+		devices->damage.kind = DAMAGE_NONE;
+		return;
+	}
+	if (result != NULL && result->tables.error == 0)
+		plan = devices->plan;
+	else if (!is_applying(devices) && context_devices_are_known(context))
+		plan = devices->applied;
+	else if (devices->damage.kind != DAMAGE_NONE)
+		return;
+	devices->damage = inspect(&plan);
+}
+
+const struct device_damage *devices_damage(const struct devices *devices)
+{
+	return devices->damage.kind == DAMAGE_NONE ? NULL : &devices->damage;
+}
+
+const char *devices_damage_text(const struct devices *devices)
+{
+	static const char *const TEXTS[] = {
+	    [DAMAGE_NONE] = "is intact",
+	    [DAMAGE_REMOVED] = "was removed by another program",
+	    [DAMAGE_RENAMED] = "was renamed by another program",
+	    [DAMAGE_DISPLACED] = "is now the name of a device that does not belong to this mirror",
+	    [DAMAGE_TABLE] = "has a table that another program has loaded",
+	    [DAMAGE_NODE] = "is missing in /dev/mapper",
+	};
+
+	return TEXTS[devices->damage.kind];
+}
+
+void devices_restore(struct devices *devices)
+{
+	devices->reload = devices->undrained = true;
+	devices->restack_ns = 0;
 }
 
 /* --- the status of the legs --- */

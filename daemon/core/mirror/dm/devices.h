@@ -8,6 +8,7 @@
 #ifndef DAEMON_CORE_MIRROR_DM_DEVICES_H
 #define DAEMON_CORE_MIRROR_DM_DEVICES_H
 
+#include "daemon/core/device_damage.h"
 #include "daemon/core/mirror/dm/reconnect.h"
 
 /* `exist` if a previous daemon has left devices. */
@@ -63,6 +64,18 @@ void devices_cancel_removal(struct devices *devices);
 
 bool devices_advance(struct devices *devices);
 void devices_applied(struct devices *devices, int error, const char *text);
+
+/* --- changes by other programs --- */
+
+/* `result` is the EVENT_TABLES that is about to arrive, or NULL. */
+void devices_inspect(struct devices *devices, const struct event *result, inspect_fn *inspect);
+
+/* What the last inspection has found; NULL if nothing. The text follows the name of the device in a sentence. */
+const struct device_damage *devices_damage(const struct devices *devices);
+const char *devices_damage_text(const struct devices *devices);
+
+/* Give every device its name and a new table, and create those that are missing. */
+void devices_restore(struct devices *devices);
 
 /* --- the status of the legs --- */
 

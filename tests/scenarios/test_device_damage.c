@@ -1,0 +1,78 @@
+/* SPDX-License-Identifier: GPL-2.0-or-later */
+/* Another program has removed a device of the mirror. */
+#include <errno.h>
+
+#include "daemon/core/inspection.h"
+#include "tests/scenarios/disk_incidents.h"
+
+static struct device_damage removed(const struct table_plan *plan)
+{
+	(void)plan;
+	return (struct device_damage){.kind = DAMAGE_REMOVED, .device = MIRROR};
+}
+
+static struct device_damage intact(const struct table_plan *plan)
+{
+	(void)plan;
+	return (struct device_damage){.kind = DAMAGE_NONE};
+}
+
+static void removal_is_reported_until_it_ends_and_not_undone(void **state)
+{
+	struct small_cluster *cluster = cluster_active_on(1);
+	luid_t table = table_of(cluster, 1);
+	struct core_status *status;
+
+	(void)state;
+	core_inspect_devices(core_of(cluster, 1), NULL, removed);
+	pass_ms(cluster, 60000);
+	assert_int_equal(table_of(cluster, 1), table);
+	status = status_of(cluster, 1);
+	assert_int_equal(status->mirrors[0].state, MIRROR_FAILED);
+	assert_int_equal(status->mirrors[0].trouble.reason, REASON_DEVICES);
+	assert_string_equal(status->mirrors[0].trouble.help, "mirrorlogctl activate data");
+	core_status_free(status);
+	core_inspect_devices(core_of(cluster, 1), NULL, intact);
+	status = status_of(cluster, 1);
+	assert_int_equal(status->mirrors[0].state, MIRROR_GOOD);
+	core_status_free(status);
+	cluster_free(cluster);
+}
+
+static void activate_reloads_all_tables_and_fails_if_the_damage_stays(void **state)
+{
+	struct small_cluster *cluster = cluster_active_on(1);
+	luid_t table = table_of(cluster, 1);
+
+	(void)state;
+	core_inspect_devices(core_of(cluster, 1), NULL, removed);
+	assert_int_equal(command(cluster, 1, &ACTIVATION, NULL), -EEXIST);
+	assert_int_not_equal(table_of(cluster, 1), table);
+	assert_int_not_equal(last_plan_of(cluster, 1).restack_s, 0);
+	deactivate(cluster, 1);
+	cluster_free(cluster);
+}
+
+static void activate_fails_with_the_table_helper(void **state)
+{
+	struct small_cluster *cluster = cluster_active_on(1);
+
+	(void)state;
+	core_inspect_devices(core_of(cluster, 1), NULL, removed);
+	helper_gets_stuck(cluster);
+	command_begins(cluster, 1, &ACTIVATION);
+	stuck_helper_ends(cluster, 1, -ENOMEM);
+	assert_int_equal(command_ends(cluster, 1, NULL), -ENOMEM);
+	cluster_free(cluster);
+}
+
+int main(void)
+{
+	const struct CMUnitTest tests[] = {
+	    cmocka_unit_test(removal_is_reported_until_it_ends_and_not_undone),
+	    cmocka_unit_test(activate_reloads_all_tables_and_fails_if_the_damage_stays),
+	    cmocka_unit_test(activate_fails_with_the_table_helper),
+	};
+
+	return cmocka_run_group_tests(tests, NULL, NULL);
+}
