@@ -1,12 +1,10 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 #include "daemon/ctl/disk_faults.h"
 
-#include <fcntl.h>
 #include <stdlib.h>
 #include <string.h>
-#include <unistd.h>
 
-#include "daemon/port/system/block_device.h"
+#include "daemon/ctl/probe.h"
 
 /* A fault that changes with each read, as on a disk that another program is writing, counts after this many. */
 #define READS_MAX 8
@@ -16,12 +14,8 @@ typedef bool judge_fn(const struct labelled_disk *disk, const struct labelled_di
 
 bool disk_faults_read(const struct labelled_disk *disk, uint8_t *ret_bytes, size_t size)
 {
-	int fd, error = find_open(disk, O_RDONLY, NULL, &fd);
+	int error = probe_read(disk, ret_bytes, size);
 
-	if (error == 0) {
-		error = block_device_read(fd, ret_bytes, size, 0);
-		close(fd);
-	}
 	if (error != 0)
 		(void)complain("%s: cannot read the metadata: %s", disk->path, strerror(-error));
 	return error == 0;

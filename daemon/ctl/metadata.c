@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 #include "daemon/ctl/metadata.h"
 
+#include <errno.h>
 #include <fcntl.h>
 #include <stdio.h>
 #include <stdlib.h>
@@ -10,6 +11,7 @@
 #include <sys/sysmacros.h>
 #include <unistd.h>
 
+#include "daemon/ctl/probe.h"
 #include "daemon/ctl/say.h"
 #include "daemon/port/system/block_device.h"
 #include "daemon/port/system/sysfs.h"
@@ -18,19 +20,28 @@
 
 /* --- finding --- */
 
-bool metadata_find(const struct arguments *arguments, struct found_disks *ret_found)
+bool metadata_find_quietly(const struct arguments *arguments, struct found_disks *ret_found)
 {
-	const struct find_request request = {.disks_dir = arguments->disks_dir};
 	int error;
 
 	if (geteuid() != 0) {
 		(void)complain("only root can look for disks");
 		return false;
 	}
-	error = find_labels(&request, &ret_found->items, &ret_found->count);
+	error = probe_labels(arguments, &ret_found->items, &ret_found->count);
 	if (error != 0)
 		(void)complain("cannot look for disks: %s", strerror(-error));
 	return error == 0;
+}
+
+bool metadata_find(const struct arguments *arguments, struct found_disks *ret_found)
+{
+	if (!metadata_find_quietly(arguments, ret_found))
+		return false;
+	for (size_t i = 0; i < ret_found->count; i++)
+		if (ret_found->items[i].error == -ETIMEDOUT)
+			(void)complain("warning: %s " METADATA_NO_ANSWER, ret_found->items[i].path);
+	return true;
 }
 
 bool is_leg(const struct labelled_disk *disk)

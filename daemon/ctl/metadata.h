@@ -22,6 +22,10 @@ struct found_disks {
 /* All disks with labels, good or not. The caller ends `items` with find_free(). */
 bool metadata_find(const struct arguments *arguments, struct found_disks *ret_found);
 
+/* The same without a warning for each disk that does not answer. */
+bool metadata_find_quietly(const struct arguments *arguments, struct found_disks *ret_found);
+#define METADATA_NO_ANSWER "does not answer: it is left out of the search for mirrors"
+
 /* It has a good label. */
 bool is_leg(const struct labelled_disk *disk);
 

@@ -131,7 +131,9 @@ static void mirror_add(struct table *table, const struct found_disks *found, con
 
 static void unreadable_add(struct table *table, const struct labelled_disk *disk)
 {
-	if (disk->error != 0)
+	if (disk->error == -ETIMEDOUT)
+		table_note(table, "%s " METADATA_NO_ANSWER, disk->path);
+	else if (disk->error != 0)
 		table_note(table, "%s cannot be read: %s", disk->path, strerror(-disk->error));
 	else if (disk->verdict == LABEL_BROKEN)
 		table_note(table, "%s has a damaged superblock", disk->path);
@@ -155,7 +157,7 @@ enum exit_status command_scan(const struct arguments *arguments)
 	struct table table = TABLE_EMPTY;
 	struct found_disks found;
 
-	if (!metadata_find(arguments, &found))
+	if (!metadata_find_quietly(arguments, &found))
 		return STATUS_FAILED;
 	for (size_t i = 0; i < found.count; i++) {
 		if (!is_speaker(&found, &found.items[i]))

@@ -27,9 +27,6 @@
 
 #define STACK_BYTES ((size_t)128 * 1024)
 
-/* Readers of one disk, from all calls, which the daemon makes one after the other: a disk that hangs collects no more. */
-#define READERS_MAX 4
-
 /* One thread that reads one disk. */
 struct reader {
 	LIST_ENTRY(reader) entry;
@@ -42,6 +39,8 @@ struct reader {
 /* All disks, once. Freed by the last user: the caller, or a reader that took too long. */
 struct scan {
 	char scratch_dir[FIND_PATH_BYTES]; /* empty: none */
+	void (*before_read_fn)(const void *context, const struct labelled_disk *disk);
+	const void *context;
 	size_t users, count;
 	struct reader readers[];
 };
@@ -275,6 +274,8 @@ static struct scan *scan_new(const struct find_request *request, struct dirent *
 	if (scan == NULL)
 		return NULL;
 	scan->users = 1;
+	scan->before_read_fn = request->before_read_fn;
+	scan->context = request->context;
 	if (request->scratch_dir != NULL)
 		snprintf(scan->scratch_dir, sizeof(scan->scratch_dir), "%s", request->scratch_dir);
 	for (size_t i = 0; i < count; i++) {
@@ -367,6 +368,8 @@ static void *reader_main(void *argument)
 	const char *scratch_dir = reader->scan->scratch_dir;
 	int fd, error;
 
+	if (reader->scan->before_read_fn != NULL)
+		reader->scan->before_read_fn(reader->scan->context, disk);
 	error = find_open(disk, O_RDONLY, scratch_dir[0] != '\0' ? scratch_dir : NULL, &fd);
 	if (error == 0) {
 		error = label_read(disk, fd);
@@ -396,7 +399,7 @@ static bool is_hanging(const struct labelled_disk *disk)
 
 	LIST_FOREACH (reader, &reading, entry)
 		count += reader->disk.major == disk->major && reader->disk.minor == disk->minor;
-	return count >= READERS_MAX;
+	return count >= FIND_READERS_MAX;
 }
 
 /* Call it under the lock. */

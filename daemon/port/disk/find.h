@@ -22,6 +22,9 @@
 /* The same when both legs of a mirror that is looked for were found. */
 #define FIND_REST_S 1
 
+/* Reads that may be pending on one disk: a disk that hangs collects no more. */
+#define FIND_READERS_MAX 4
+
 #define FIND_PATH_BYTES 256
 
 /* A mirror that is looked for. */
@@ -30,11 +33,16 @@ struct find_wanted {
 	struct uuid mirror;
 };
 
+struct labelled_disk;
+
 struct find_request {
 	const char *disks_dir;	 /* its files are the disks; NULL: the block devices of the host */
 	const char *scratch_dir; /* for a device that has no name in /dev (block_device.h); or NULL */
 	const struct find_wanted *wanted;
 	size_t wanted_count;
+	/* If set, the thread that reads a disk calls this first. It may block, even beyond the end of the search. */
+	void (*before_read_fn)(const void *context, const struct labelled_disk *disk);
+	const void *context;
 };
 
 struct labelled_disk {
