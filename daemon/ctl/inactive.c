@@ -1,0 +1,128 @@
+/* SPDX-License-Identifier: GPL-2.0-or-later */
+#include "daemon/ctl/inactive.h"
+
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+#include <unistd.h>
+
+#include "daemon/ctl/connection.h"
+#include "daemon/ctl/disk_faults.h"
+#include "daemon/ctl/members.h"
+
+#define SECTOR_PREFIX "mirrorlogd" /* of superblocks, heartbeats and slot headers */
+
+bool is_same_mirror(const struct labelled_disk *disk, const struct labelled_disk *kept)
+{
+	return is_leg(disk) && uuid_equal(&disk->label.mirror, &kept->label.mirror);
+}
+
+bool is_inactive_here(const struct arguments *arguments, const char *name)
+{
+	struct answer answer = daemon_status(arguments->run_dir);
+	bool inactive = status_mirror(answer.object, name) == NULL;
+
+	json_object_put(answer.object);
+	if (!inactive)
+		(void)complain("%s is active on this node. Next, on each node: mirrorlogctl deactivate %s",
+			       name, name);
+	return inactive;
+}
+
+/* The superblock area and the slot headers. */
+static size_t watched_bytes(const struct labelled_disk *disk)
+{
+	return (size_t)label_header_offset(disk->label.areas) + BLOCK_BYTES;
+}
+
+/* Sectors of other programs are ignored: a file system that has overwritten the other leg may still be mounted. */
+static bool is_unchanged(const struct labelled_disk *disk, const uint8_t *before)
+{
+	size_t size = watched_bytes(disk);
+	uint8_t *after = disk_buffer(size);
+	bool good = disk_faults_read(disk, after, size);
+
+	for (size_t at = 0; at < size && good; at += SECTOR_BYTES) {
+		good = memcmp(after + at, SECTOR_PREFIX, strlen(SECTOR_PREFIX)) != 0 ||
+		       memcmp(after + at, before + at, SECTOR_BYTES) == 0;
+		if (!good)
+			(void)complain("%s is active: a node is writing to %s. Next, on each node: "
+				       "mirrorlogctl deactivate %s",
+				       disk->label.name, disk->path, disk->label.name);
+	}
+	free(after);
+	return good;
+}
+
+/* Watch all disks of the mirror: a node that has rejected the kept disk writes heartbeats only to the other one. */
+bool nobody_writes(const struct found_disks *found, const struct labelled_disk *kept)
+{
+	uint8_t **before = calloc(found->count, sizeof(*before));
+	bool good = true;
+
+	if (before == NULL)
+		abort();
+	for (size_t i = 0; i < found->count && good; i++) {
+		if (!is_same_mirror(&found->items[i], kept))
+			continue;
+		before[i] = disk_buffer(watched_bytes(&found->items[i]));
+		good = disk_faults_read(&found->items[i], before[i], watched_bytes(&found->items[i]));
+	}
+	for (unsigned left_s = HEARTBEAT_WATCH_S; good && left_s > 0;)
+		left_s = sleep(left_s);
+	for (size_t i = 0; i < found->count; i++) {
+		good = good && (before[i] == NULL || is_unchanged(&found->items[i], before[i]));
+		free(before[i]);
+	}
+	free(before);
+	return good;
+}
+
+/* Adds bit NODE - 1 to `users` if that slot is in use or damaged, and to `gone` if the node has left or was recovered. */
+static bool add_users(const struct labelled_disk *disk, uint32_t *users, uint32_t *gone)
+{
+	struct area_header headers[AREAS_MAX] = {{.state = AREA_EMPTY}};
+	uint8_t *bytes = disk_buffer(watched_bytes(disk));
+	bool good = disk_faults_read(disk, bytes, watched_bytes(disk));
+
+	for (node_id_t node = 1; node <= disk->label.areas && good; node++)
+		(void)area_header_decode(bytes + label_header_offset(node), node, &headers[node - 1]);
+	free(bytes);
+	for (node_id_t node = 1; node <= disk->label.areas; node++)
+		if (metadata_in_use(headers, node))
+			*users |= UINT32_C(1) << (node - 1);
+		else if (headers[node - 1].life != 0)
+			*gone |= UINT32_C(1) << (node - 1);
+	return good;
+}
+
+/*
+ * A node can use the mirror without writing heartbeats: it runs release 938b367, its daemon has died, or it has rejected its
+ * disks. Then only its slot shows it. The slots of a snapshot are out of date, so the disks with the newest superblock decide.
+ * Each activation of an inactive mirror writes a superblock, so if all users have left one such disk, the mirror is inactive.
+ */
+bool slots_are_free(const struct found_disks *found, const struct labelled_disk *kept)
+{
+	uint64_t generation = metadata_newest(found, &kept->label.mirror)->label.generation;
+	char nodes[AREAS_MAX * 4] = "";
+	uint32_t users = 0, gone = 0;
+
+	for (const struct labelled_disk *disk = found->items; disk < found->items + found->count; disk++) {
+		if (!is_same_mirror(disk, kept) || disk->label.generation != generation)
+			continue;
+		if (!add_users(disk, &users, &gone))
+			return false;
+	}
+	users &= ~gone;
+	if (users == 0)
+		return true;
+	for (node_id_t node = 1; node <= AREAS_MAX; node++)
+		if ((users >> (node - 1) & 1) != 0)
+			(void)snprintf(nodes + strlen(nodes), sizeof(nodes) - strlen(nodes), " %u", node);
+	(void)complain(
+	    "%s may be active on node%s. The disks say so, though a snapshot, a crash or damage can leave "
+	    "the same trace. Next, on each node: mirrorlogctl deactivate %s. If no running node has "
+	    "/dev/mapper/%s, add --assume-inactive",
+	    kept->label.name, nodes, kept->label.name, kept->label.name);
+	return false;
+}

@@ -1,0 +1,18 @@
+/* SPDX-License-Identifier: GPL-2.0-or-later */
+/* Evidence that no node uses the mirror to which the disk `kept` belongs. The checks complain if they fail. */
+#ifndef DAEMON_CTL_INACTIVE_H
+#define DAEMON_CTL_INACTIVE_H
+
+#include "daemon/ctl/metadata.h"
+
+bool is_same_mirror(const struct labelled_disk *disk, const struct labelled_disk *kept);
+
+bool is_inactive_here(const struct arguments *arguments, const char *name);
+
+/* Watches the disks for HEARTBEAT_WATCH_S. */
+bool nobody_writes(const struct found_disks *found, const struct labelled_disk *kept);
+
+/* No slot is in use. --assume-inactive overrides this check. */
+bool slots_are_free(const struct found_disks *found, const struct labelled_disk *kept);
+
+#endif
