@@ -22,6 +22,8 @@
  *   repair-throttle              "rate", "uuid" (default: all logs)
  *   status, copy-pause, copy-resume, repair-pause, repair-resume   nothing else
  *
+ * A "name" may be the mirror's UUID.
+ *
  * Each request is answered by one line: {"ok": true, ...} or {"ok": false, "error": TEXT}. "status" is answered with
  * "status", an object; the others may have a "text" for people.
  */

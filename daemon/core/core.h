@@ -109,7 +109,7 @@ enum command_type {
 
 struct command {
 	enum command_type type;
-	const char *name; /* of the mirror; borrowed */
+	const char *name; /* of the mirror, or its UUID; borrowed */
 	bool degraded, repair;
 	bool automatic; /* it comes from EFFECT_HEAL */
 	int32_t age_s;	/* run only if no node has within this time; 0: run in any case */
@@ -253,7 +253,7 @@ struct effect {
 		} fence;
 		struct {
 			struct uuid mirror;
-			const char *name; /* empty: look for `mirror` */
+			const char *name; /* or a UUID; empty: look for `mirror` */
 		} find;
 		struct {
 			struct uuid mirror;

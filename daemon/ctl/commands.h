@@ -16,6 +16,7 @@ struct arguments {
 	const char *run_dir;
 	const char *disks_dir;	      /* for tests: its files are the disks; or NULL */
 	const char *words[WORDS_MAX]; /* what follows the command */
+	const char *identity; /* NAME for the disks: the UUID if the daemon was asked and has it (name.h) */
 	const char *legs[LEGS];
 	unsigned leg_count;
 	uint64_t size_bytes;		       /* 0: not given */
@@ -31,7 +32,7 @@ typedef enum exit_status command_fn(const struct arguments *arguments);
 
 /* These need no daemon. */
 command_fn command_create, command_destroy, command_examine, command_identify, command_keep, command_scan,
-    command_spare_list, command_spare_remove;
+    command_rename, command_spare_list, command_spare_remove;
 
 /* These prepare a disk, then the daemon takes over. */
 command_fn command_add, command_fail, command_re_add, command_replace, command_spare_add_or_use;

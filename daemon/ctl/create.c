@@ -7,6 +7,7 @@
 
 #include "daemon/ctl/commands.h"
 #include "daemon/ctl/metadata.h"
+#include "daemon/ctl/name.h"
 #include "daemon/ctl/table.h"
 #include "daemon/port/system/kernel_defects.h"
 #include "protocol/fields.h"
@@ -36,7 +37,8 @@ static bool name_is_free(const struct arguments *arguments, const struct new_dis
 
 		if (!is_leg(disk) || disk == metadata_disk(found, disks->items[0].path) ||
 		    disk == metadata_disk(found, disks->items[disks->count - 1].path) ||
-		    strcmp(disk->label.name, arguments->words[0]) != 0)
+		    strcmp(disk->label.name, arguments->words[0]) != 0 ||
+		    !metadata_selects(found, disk, arguments->words[0]))
 			continue;
 		(void)complain("there is a mirror %s already: %s belongs to it", disk->label.name,
 			       disk->path);
@@ -59,15 +61,6 @@ static bool others_allow(const struct arguments *arguments, const struct new_dis
 		       metadata_disk_is_free(&found, disks->items[leg].path);
 	find_free(found.items, found.count);
 	return good;
-}
-
-/* A mirror of this name could never be /dev/mapper/NAME. */
-static bool name_is_usable(const char *name)
-{
-	if (strcmp(name, "control") != 0)
-		return true;
-	(void)complain("/dev/mapper/control belongs to device-mapper itself. Choose another name");
-	return false;
 }
 
 static void disks_print(const struct new_disks *disks)
@@ -323,17 +316,6 @@ static void warn_of_former_content(const struct disk *source, const struct label
 		    label->name, content, source->path);
 }
 
-static void warn_of_name(const char *name)
-{
-	const char *suffix = strrchr(name, '-');
-
-	if (suffix != NULL &&
-	    (strcmp(suffix, "-leg0") == 0 || strcmp(suffix, "-leg1") == 0 || strcmp(suffix, "-zero") == 0))
-		(void)complain("warning: a mirror %.*s would use the name %s for an internal device. This "
-			       "mirror cannot be activated while that device exists",
-			       (int)(suffix - name), name, name);
-}
-
 /* Search as the daemon will. Returns false, with the advice, if a leg shows up on two devices. */
 static bool can_be_activated(const struct arguments *arguments, const struct label *label)
 {
@@ -370,7 +352,7 @@ enum exit_status command_create(const struct arguments *arguments)
 		if (!fit_tail_is_clear(&label, smaller_disk(&disks)->traits.size_bytes))
 			(void)complain("warning: " FIT_TAIL_WARNING);
 		warn_of_former_content(&disks.items[0], &label);
-		warn_of_name(label.name);
+		name_warn_of_clashes(label.name);
 	}
 	for (unsigned leg = 0; leg < disks.count; leg++)
 		disk_close(&disks.items[leg]);

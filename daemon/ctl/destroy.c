@@ -59,7 +59,7 @@ static bool mirror_destroy(const struct arguments *arguments, const struct found
 	for (unsigned leg = 0; leg < LEGS && good; leg++)
 		if (mirror->legs[leg] == NULL && !uuid_is_zero(&label->legs[leg].disk))
 			(void)complain("leg %u is missing. If its disk comes back: mirrorlogctl destroy %s",
-				       leg, label->name);
+				       leg, metadata_word(found, mirror->newest).text);
 	return good;
 }
 

@@ -17,15 +17,22 @@ bool is_same_mirror(const struct labelled_disk *disk, const struct labelled_disk
 	return is_leg(disk) && uuid_equal(&disk->label.mirror, &kept->label.mirror);
 }
 
-bool is_inactive_here(const struct arguments *arguments, const char *name)
+bool is_inactive_here(const struct arguments *arguments, const struct found_disks *found,
+		      const struct labelled_disk *kept)
 {
 	struct answer answer = daemon_status(arguments->run_dir);
-	bool inactive = status_mirror(answer.object, name) == NULL;
+	const struct mirror_word word = metadata_word(found, kept);
+	char uuid[UUID_TEXT_BYTES];
+	bool inactive;
 
+	uuid_format(&kept->label.mirror, uuid);
+	/* An activation that has not found its disks yet has no UUID. */
+	inactive = status_mirror(answer.object, uuid) == NULL &&
+		   status_mirror(answer.object, word.text) == NULL;
 	json_object_put(answer.object);
 	if (!inactive)
 		(void)complain("%s is active on this node. Next, on each node: mirrorlogctl deactivate %s",
-			       name, name);
+			       word.text, word.text);
 	return inactive;
 }
 
@@ -36,7 +43,7 @@ static size_t watched_bytes(const struct labelled_disk *disk)
 }
 
 /* Sectors of other programs are ignored: a file system that has overwritten the other leg may still be mounted. */
-static bool is_unchanged(const struct labelled_disk *disk, const uint8_t *before)
+static bool is_unchanged(const struct labelled_disk *disk, const uint8_t *before, const char *mirror)
 {
 	size_t size = watched_bytes(disk);
 	uint8_t *after = disk_buffer(size);
@@ -48,7 +55,7 @@ static bool is_unchanged(const struct labelled_disk *disk, const uint8_t *before
 		if (!good)
 			(void)complain("%s is active: a node is writing to %s. Next, on each node: "
 				       "mirrorlogctl deactivate %s",
-				       disk->label.name, disk->path, disk->label.name);
+				       mirror, disk->path, mirror);
 	}
 	free(after);
 	return good;
@@ -71,7 +78,8 @@ bool nobody_writes(const struct found_disks *found, const struct labelled_disk *
 	for (unsigned left_s = HEARTBEAT_WATCH_S; good && left_s > 0;)
 		left_s = sleep(left_s);
 	for (size_t i = 0; i < found->count; i++) {
-		good = good && (before[i] == NULL || is_unchanged(&found->items[i], before[i]));
+		good = good && (before[i] == NULL ||
+				is_unchanged(&found->items[i], before[i], metadata_word(found, kept).text));
 		free(before[i]);
 	}
 	free(before);
@@ -104,6 +112,7 @@ static bool add_users(const struct labelled_disk *disk, uint32_t *users, uint32_
 bool slots_are_free(const struct found_disks *found, const struct labelled_disk *kept)
 {
 	uint64_t generation = metadata_newest(found, &kept->label.mirror)->label.generation;
+	const struct mirror_word word = metadata_word(found, kept);
 	char nodes[AREAS_MAX * 4] = "";
 	uint32_t users = 0, gone = 0;
 
@@ -122,7 +131,7 @@ bool slots_are_free(const struct found_disks *found, const struct labelled_disk 
 	(void)complain(
 	    "%s may be active on node%s. The disks say so, though a snapshot, a crash or damage can leave "
 	    "the same trace. Next, on each node: mirrorlogctl deactivate %s. If no running node has "
-	    "/dev/mapper/%s, add --assume-inactive",
-	    kept->label.name, nodes, kept->label.name, kept->label.name);
+	    "%s active, add --assume-inactive",
+	    word.text, nodes, word.text, word.text);
 	return false;
 }

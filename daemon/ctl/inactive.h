@@ -7,7 +7,8 @@
 
 bool is_same_mirror(const struct labelled_disk *disk, const struct labelled_disk *kept);
 
-bool is_inactive_here(const struct arguments *arguments, const char *name);
+bool is_inactive_here(const struct arguments *arguments, const struct found_disks *found,
+		      const struct labelled_disk *kept);
 
 /* Watches the disks for HEARTBEAT_WATCH_S. */
 bool nobody_writes(const struct found_disks *found, const struct labelled_disk *kept);

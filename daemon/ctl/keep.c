@@ -34,7 +34,7 @@ static const struct labelled_disk *find_kept(const struct arguments *arguments,
 
 	if (!metadata_is_supported(found, name))
 		return NULL;
-	if (disk == NULL || !is_leg(disk) || !metadata_is_called(&disk->label, name)) {
+	if (disk == NULL || !is_leg(disk) || !metadata_selects(found, disk, name)) {
 		(void)complain("%s has no readable superblock of the mirror %s. Next: mirrorlogctl scan",
 			       path, name);
 		return NULL;
@@ -117,7 +117,7 @@ static bool keep_claimed(const struct arguments *arguments, const struct found_d
 		return false;
 	printf("Next, on each node: mirrorlogctl activate %s. Then on one: mirrorlogctl replace %s %u DISK "
 	       "--wipe\n",
-	       label.name, label.name, 1 - label.self);
+	       metadata_word(found, kept).text, metadata_word(found, kept).text, 1 - label.self);
 	return true;
 }
 
@@ -131,7 +131,7 @@ enum exit_status command_keep(const struct arguments *arguments)
 	if (!metadata_find(arguments, &found))
 		return STATUS_FAILED;
 	kept = find_kept(arguments, &found);
-	good = kept != NULL && is_inactive_here(arguments, kept->label.name) &&
+	good = kept != NULL && is_inactive_here(arguments, &found, kept) &&
 	       disk_look(&disk, kept->path, arguments->disks_dir != NULL) && disk_claim(&disk) &&
 	       keep_claimed(arguments, &found, kept, &disk);
 	disk_close(&disk);

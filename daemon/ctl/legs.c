@@ -103,13 +103,14 @@ enum exit_status legs_ask(const struct arguments *arguments, const struct found_
 	return STATUS_GOOD;
 }
 
-static enum exit_status complain_no_leg(const struct arguments *arguments, const struct labelled_disk *disk,
+static enum exit_status complain_no_leg(const struct arguments *arguments, const struct found_disks *found,
 					const struct leg legs[LEGS])
 {
 	const char *name = arguments->words[0], *word = arguments->words[1];
+	const struct labelled_disk *disk = metadata_disk(found, word);
 	const struct leg *leg = NULL;
 
-	if (disk != NULL && is_leg(disk) && strcmp(disk->label.name, name) == 0)
+	if (disk != NULL && is_leg(disk) && metadata_selects(found, disk, arguments->identity))
 		leg = &legs[disk->label.self];
 	if (leg != NULL && leg->in_use != NULL && leg_has_uuid(disk, &leg->disk))
 		return complain("%s is a copy of leg %u of %s, or another path to it. The mirror uses %s",
@@ -134,7 +135,7 @@ enum exit_status leg_find(const struct arguments *arguments, const struct found_
 			break;
 	json_object_put(mirror);
 	if (status == STATUS_GOOD && *ret_leg == LEGS)
-		return complain_no_leg(arguments, metadata_disk(found, arguments->words[1]), ret_legs);
+		return complain_no_leg(arguments, found, ret_legs);
 	return status;
 }
 
@@ -232,7 +233,7 @@ enum exit_status legs_with_disks(const struct arguments *arguments, disks_comman
 
 	if (!metadata_find(arguments, &found))
 		return STATUS_FAILED;
-	status = metadata_is_supported(&found, arguments->words[0]) ? run_fn(arguments, &found)
+	status = metadata_is_supported(&found, arguments->identity) ? run_fn(arguments, &found)
 								    : STATUS_FAILED;
 	find_free(found.items, found.count);
 	return status;

@@ -35,15 +35,17 @@ size_t array_count(struct json_object *array)
 
 struct json_object *status_mirror(struct json_object *status, const char *name)
 {
-	struct json_object *mirrors = member(status, "mirrors");
+	struct json_object *mirrors = member(status, "mirrors"), *by_uuid = NULL;
 
 	for (size_t i = 0; i < array_count(mirrors); i++) {
 		struct json_object *mirror = json_object_array_get_idx(mirrors, i);
 
 		if (strcmp(member_text(mirror, "name"), name) == 0)
 			return mirror;
+		if (*name != '\0' && strcmp(member_text(mirror, "uuid"), name) == 0)
+			by_uuid = mirror;
 	}
-	return NULL;
+	return by_uuid;
 }
 
 const char *leg_fault(struct json_object *leg)

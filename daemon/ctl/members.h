@@ -23,7 +23,7 @@ const char *leg_fault(struct json_object *leg);
 
 bool has_leg_out(struct json_object *mirror);
 
-/* The mirror of that name in a status, borrowed; NULL when the daemon does not have it. */
+/* The mirror of that name or UUID in a status, borrowed; NULL when the daemon does not have it. */
 struct json_object *status_mirror(struct json_object *status, const char *name);
 
 #endif

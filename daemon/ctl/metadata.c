@@ -13,6 +13,7 @@
 
 #include "daemon/ctl/probe.h"
 #include "daemon/ctl/say.h"
+#include "daemon/port/disk/called.h"
 #include "daemon/port/system/block_device.h"
 #include "daemon/port/system/sysfs.h"
 #include "protocol/heartbeat.h"
@@ -80,13 +81,26 @@ const struct labelled_disk *metadata_disk(const struct found_disks *found, const
 	return NULL;
 }
 
-/* A mirror can be named by its UUID, too: two may have one name. */
-bool metadata_is_called(const struct label *label, const char *name)
+bool metadata_selects(const struct found_disks *found, const struct labelled_disk *disk, const char *name)
 {
-	char text[UUID_TEXT_BYTES];
+	return called_selects(&(struct find_wanted){.name = name}, disk, found->items, found->count);
+}
 
-	uuid_format(&label->mirror, text);
-	return strcmp(label->name, name) == 0 || strcmp(text, name) == 0;
+struct mirror_word metadata_word(const struct found_disks *found, const struct labelled_disk *disk)
+{
+	const char *name = disk->label.name;
+	bool is_unique = metadata_selects(found, disk, name);
+	struct mirror_word word;
+
+	for (const struct labelled_disk *other = found->items; other < found->items + found->count; other++)
+		if (!uuid_equal(&other->label.mirror, &disk->label.mirror) &&
+		    metadata_selects(found, other, name))
+			is_unique = false;
+	if (is_unique)
+		(void)snprintf(word.text, sizeof(word.text), "%s", name);
+	else
+		uuid_format(&disk->label.mirror, word.text);
+	return word;
 }
 
 static bool is_newer(const struct labelled_disk *disk)
@@ -97,7 +111,7 @@ static bool is_newer(const struct labelled_disk *disk)
 bool metadata_is_supported(const struct found_disks *found, const char *name)
 {
 	for (const struct labelled_disk *disk = found->items; disk < found->items + found->count; disk++)
-		if (is_newer(disk) && metadata_is_called(&disk->label, name)) {
+		if (is_newer(disk) && metadata_selects(found, disk, name)) {
 			(void)complain(LABEL_NEWER_TEXT, disk->path);
 			return false;
 		}
@@ -134,13 +148,16 @@ static const struct labelled_disk *newest_called(const struct found_disks *found
 	for (size_t i = 0; i < found->count; i++) {
 		const struct labelled_disk *disk = &found->items[i];
 
-		if (!is_leg(disk) || !metadata_is_called(&disk->label, name))
+		if (!is_leg(disk) || !metadata_selects(found, disk, name))
 			continue;
 		if (first != NULL && !uuid_equal(&first->label.mirror, &disk->label.mirror)) {
-			(void)complain(
-			    "two mirrors are called %s, one on %s and one on %s. Name one by its UUID: "
-			    "mirrorlogctl scan",
-			    name, first->path, disk->path);
+			char one[UUID_TEXT_BYTES], other[UUID_TEXT_BYTES];
+
+			uuid_format(&first->label.mirror, one);
+			uuid_format(&disk->label.mirror, other);
+			(void)complain("two mirrors are called %s: %s is on %s, and %s on %s. Give the UUID "
+				       "instead of the name. Next, to see all their disks: mirrorlogctl scan",
+				       name, one, first->path, other, disk->path);
 			return NULL;
 		}
 		first = disk;
@@ -220,7 +237,8 @@ static bool may_be_outdated(const struct found_disks *found, const struct labell
 static void complain_of_use(const struct found_disks *found, const struct labelled_disk *disk,
 			    const char *nodes)
 {
-	const char *mirror = disk->label.name;
+	const struct mirror_word word = metadata_word(found, disk);
+	const char *mirror = word.text;
 	char name[DISK_NAME_BYTES];
 
 	if (may_be_outdated(found, disk))
@@ -312,7 +330,7 @@ bool metadata_disk_is_no_spare(const struct found_disks *found, const char *path
 
 	if (is_spare(disk) && !metadata_has_joined(found, disk)) {
 		(void)complain("%s is a spare of %s. First: mirrorlogctl spare remove %s %s", path,
-			       disk->label.name, disk->label.name, path);
+			       disk->label.name, metadata_word(found, disk).text, path);
 		return false;
 	}
 	return true;

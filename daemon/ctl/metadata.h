@@ -44,8 +44,14 @@ const struct labelled_disk *metadata_disk(const struct found_disks *found, const
 /* Returns false, with a message, if a disk of the mirror with that name or UUID needs a newer release. */
 bool metadata_is_supported(const struct found_disks *found, const char *name);
 
-/* True if `name` is the name or the UUID of this mirror. */
-bool metadata_is_called(const struct label *label, const char *name);
+/* True if `name` is the name or the UUID of the disk's mirror; see called_selects(). */
+bool metadata_selects(const struct found_disks *found, const struct labelled_disk *disk, const char *name);
+
+/* How advice refers to the disk's mirror: by name, or by UUID if the name could mean another mirror. */
+struct mirror_word {
+	char text[MIRROR_NAME_BYTES];
+};
+struct mirror_word metadata_word(const struct found_disks *found, const struct labelled_disk *disk);
 
 /* A disk of this mirror with the highest generation; NULL if it has no disk. */
 const struct labelled_disk *metadata_newest(const struct found_disks *found, const struct uuid *mirror);

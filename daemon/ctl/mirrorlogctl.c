@@ -10,11 +10,13 @@
 #include "common/duration.h"
 #include "common/rate.h"
 #include "daemon/ctl/commands.h"
+#include "daemon/ctl/name.h"
 #include "daemon/ctl/watch.h"
 
 static const char help[] =
     "Usage: mirrorlogctl COMMAND [ARGUMENT]... [OPTION]...\n"
     "Create, activate and repair mirrors of two disks that a cluster shares.\n"
+    "An existing mirror's NAME can also be given as its UUID, or as /dev/mapper/NAME.\n"
     "\n"
     "Without a daemon:\n"
     "  create NAME --leg DISK --leg DISK   create a mirror; shows what is on the disks, and\n"
@@ -26,6 +28,8 @@ static const char help[] =
     "      --region-size SIZE              for example 512K; the default depends on disk size\n"
     "      --nodes N                       nodes 1 to N may use the mirror (16)\n"
     "  destroy NAME                        erase the mirror's superblocks from its disks\n"
+    "  rename NAME NEWNAME                 change the name of an inactive mirror\n"
+    "      --assume-inactive               proceed even if the disks record active nodes\n"
     "  scan                                list the mirrors on the disks of this node\n"
     "  examine DISK [--json]               show the mirror metadata on a disk\n"
     "  keep NAME DISK                      keep only this disk's data, after split brain or a\n"
@@ -239,44 +243,48 @@ static enum exit_status option_take(int option, struct arguments *arguments)
 struct command {
 	const char *word;
 	command_fn *run_fn;
+	enum name_kind name_kind;
 	unsigned options; /* that it knows */
 	int least, most;  /* words after it */
 	const char *usage;
 };
 
 static const struct command commands[] = {
-    {"create", command_create, WIPE | ASSUME_CLEAN | LEG | REGION_SIZE | NODES | SIZE, 1, 1,
+    {"create", command_create, NAME_NONE, WIPE | ASSUME_CLEAN | LEG | REGION_SIZE | NODES | SIZE, 1, 1,
      "NAME --leg DISK --leg DISK [--wipe] [--assume-clean] [--region-size SIZE] [--nodes N] [--size SIZE]"},
-    {"destroy", command_destroy, 0, 1, 1, "NAME"},
-    {"scan", command_scan, 0, 0, 0, ""},
-    {"examine", command_examine, JSON, 1, 1, "DISK [--json]"},
-    {"keep", command_keep, FORCE | ASSUME_INACTIVE, 2, 2, "NAME DISK [--force] [--assume-inactive]"},
-    {"identify", command_identify, 0, 1, 1, "DISK"},
-    {"activate", command_activate, DEGRADED, 1, 1, "NAME [--degraded]"},
-    {"deactivate", command_deactivate, ALL, 0, 1, "NAME | --all"},
-    {"fail", command_fail, 0, 2, 2, "NAME DISK"},
-    {"re-add", command_re_add, AUTOMATIC, 2, 2, "NAME DISK"},
-    {"replace", command_replace, WIPE, 3, 3, "NAME OLD NEW [--wipe]"},
-    {"add", command_add, WIPE, 2, 2, "NAME DISK [--wipe]"},
-    {"grow", command_grow, SIZE, 1, 1, "NAME [--size SIZE]"},
-    {"spare add", command_spare_add_or_use, WIPE, 2, 2, "NAME DISK [--wipe]"},
-    {"spare remove", command_spare_remove, 0, 2, 2, "NAME DISK"},
-    {"spare list", command_spare_list, JSON, 0, 1, "[NAME] [--json]"},
-    {"spare use", command_spare_add_or_use, AUTOMATIC, 1, 1, "NAME"},
-    {"set", command_set, SPARE_AFTER | RE_ADD_AFTER | JSON, 1, 1,
+    {"destroy", command_destroy, NAME_ON_DISKS, 0, 1, 1, "NAME"},
+    {"rename", command_rename, NAME_ON_DISKS, ASSUME_INACTIVE, 2, 2, "NAME NEWNAME [--assume-inactive]"},
+    {"scan", command_scan, NAME_NONE, 0, 0, 0, ""},
+    {"examine", command_examine, NAME_NONE, JSON, 1, 1, "DISK [--json]"},
+    {"keep", command_keep, NAME_ON_DISKS, FORCE | ASSUME_INACTIVE, 2, 2,
+     "NAME DISK [--force] [--assume-inactive]"},
+    {"identify", command_identify, NAME_NONE, 0, 1, 1, "DISK"},
+    {"activate", command_activate, NAME_ON_DISKS, DEGRADED, 1, 1, "NAME [--degraded]"},
+    {"deactivate", command_deactivate, NAME_ACTIVE, ALL, 0, 1, "NAME | --all"},
+    {"fail", command_fail, NAME_LEGS, 0, 2, 2, "NAME DISK"},
+    {"re-add", command_re_add, NAME_LEGS, AUTOMATIC, 2, 2, "NAME DISK"},
+    {"replace", command_replace, NAME_LEGS, WIPE, 3, 3, "NAME OLD NEW [--wipe]"},
+    {"add", command_add, NAME_LEGS, WIPE, 2, 2, "NAME DISK [--wipe]"},
+    {"grow", command_grow, NAME_ACTIVE, SIZE, 1, 1, "NAME [--size SIZE]"},
+    {"spare add", command_spare_add_or_use, NAME_LEGS, WIPE, 2, 2, "NAME DISK [--wipe]"},
+    {"spare remove", command_spare_remove, NAME_ON_DISKS, 0, 2, 2, "NAME DISK"},
+    {"spare list", command_spare_list, NAME_ON_DISKS, JSON, 0, 1, "[NAME] [--json]"},
+    {"spare use", command_spare_add_or_use, NAME_LEGS, AUTOMATIC, 1, 1, "NAME"},
+    {"set", command_set, NAME_ACTIVE, SPARE_AFTER | RE_ADD_AFTER | JSON, 1, 1,
      "NAME [--spare-after TIME|off] [--re-add-after TIME|off] [--json]"},
-    {"verify", command_verify, REPAIR | FAIL_ON_MISMATCH | ALL | LIST | JSON | OLDER_THAN | CANCEL, 0, 1,
+    {"verify", command_verify, NAME_ACTIVE,
+     REPAIR | FAIL_ON_MISMATCH | ALL | LIST | JSON | OLDER_THAN | CANCEL, 0, 1,
      "NAME | --all [--repair] [--fail-on-mismatch] [--list] [--json] [--older-than TIME] [--cancel]"},
-    {"copy", command_copy, 0, 1, 2, "pause | resume | rate RATE"},
-    {"confirm-dead", command_confirm_dead, 0, 1, 1, "NODE"},
-    {"repair", command_repair, ALL, 1, 3, "pause | resume | throttle UUID|--all RATE"},
-    {"fail-kept", command_fail_kept, 0, 0, 1, "[UUID]"},
-    {"status", command_status, JSON, 0, 1, "[NAME] [--json]"},
-    {"check", command_check, 0, 0, 1, "[NAME]"},
-    {"wait", command_wait, TIMEOUT, 1, 1, "NAME [--timeout SECONDS]"},
-    {"events", command_events, 0, 0, 0, ""},
-    {"metrics", command_metrics, 0, 0, 0, ""},
-    {"dump", command_dump, 0, 0, 0, ""},
+    {"copy", command_copy, NAME_NONE, 0, 1, 2, "pause | resume | rate RATE"},
+    {"confirm-dead", command_confirm_dead, NAME_NONE, 0, 1, 1, "NODE"},
+    {"repair", command_repair, NAME_EXTERNAL, ALL, 1, 3, "pause | resume | throttle UUID|--all RATE"},
+    {"fail-kept", command_fail_kept, NAME_EXTERNAL, 0, 0, 1, "[UUID]"},
+    {"status", command_status, NAME_WATCHED, JSON, 0, 1, "[NAME] [--json]"},
+    {"check", command_check, NAME_WATCHED, 0, 0, 1, "[NAME]"},
+    {"wait", command_wait, NAME_ACTIVE, TIMEOUT, 1, 1, "NAME [--timeout SECONDS]"},
+    {"events", command_events, NAME_NONE, 0, 0, 0, ""},
+    {"metrics", command_metrics, NAME_NONE, 0, 0, 0, ""},
+    {"dump", command_dump, NAME_NONE, 0, 0, 0, ""},
 };
 
 /* Some commands have two words. `ret_used` says how many. */
@@ -339,17 +347,25 @@ static enum exit_status words_take(const struct command *command, int count, cha
 		arguments->words[i] = words[i];
 	if (count > 0 && (command->run_fn == command_activate || command->run_fn == command_deactivate))
 		unescape_name(words[0]);
-	if (count > 0 && strncmp(command->usage, "NAME", 4) == 0 && !mirror_name_is_valid(words[0]))
+	if (count > 0 && command->run_fn == command_create && !mirror_name_is_valid(words[0]))
 		return complain_usage("%s cannot be the name of a mirror", words[0]);
 	return STATUS_GOOD;
 }
 
 /* A monitoring system wants its line, so `check` finds out by itself. */
-static enum exit_status run(const struct command *command, const struct arguments *arguments)
+static enum exit_status run(const struct command *command, const struct arguments *given)
 {
+	struct arguments arguments = *given;
+	struct resolved_name storage;
+	/* In `repair throttle UUID RATE` it is the second word. */
+	enum exit_status status = name_resolve(command->name_kind, command->run_fn == command_repair,
+					       &arguments, &storage);
+
+	if (status != STATUS_GOOD)
+		return status;
 	if (geteuid() != 0 && command->run_fn != command_check)
 		return complain("only root may use mirrorlogctl");
-	return command->run_fn(arguments);
+	return command->run_fn(&arguments);
 }
 
 /* `ret_command` stays NULL when nothing is left to do. */

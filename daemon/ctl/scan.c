@@ -31,7 +31,8 @@ static bool is_speaker(const struct found_disks *found, const struct labelled_di
 /* --- what is wrong with a mirror --- */
 
 /* Compare two disks of one mirror. */
-static void pair_note(struct table *table, const struct labelled_disk *a, const struct labelled_disk *b)
+static void pair_note(struct table *table, const struct found_disks *found, const struct labelled_disk *a,
+		      const struct labelled_disk *b)
 {
 	char advice[DISK_ADVICE_BYTES];
 
@@ -42,7 +43,7 @@ static void pair_note(struct table *table, const struct labelled_disk *a, const 
 		    table,
 		    "split brain: %s and %s were modified independently, and each records the other as out. "
 		    "Next, for the disk whose data you want to keep: mirrorlogctl keep %s DISK",
-		    a->path, b->path, a->label.name);
+		    a->path, b->path, metadata_word(found, a).text);
 }
 
 static void fault_note(struct table *table, const struct found_disks *found, const struct labelled_disk *disk)
@@ -52,6 +53,28 @@ static void fault_note(struct table *table, const struct found_disks *found, con
 	if (disk_faults_judge(found, disk, &verdict) && verdict.fault.kind != DISK_INTACT)
 		table_note(table, "%s: %s. See SNAPSHOTS in mirrorlog(7)", disk->path,
 			   disk_fault_text(verdict.fault.kind));
+}
+
+static void name_notes(struct table *table, const struct found_disks *found, const struct label *label)
+{
+	bool is_shared = false, is_active = false;
+	char uuid[UUID_TEXT_BYTES];
+
+	uuid_format(&label->mirror, uuid);
+	for (const struct labelled_disk *disk = found->items; disk < found->items + found->count; disk++) {
+		is_shared |= is_leg(disk) && !is_of(disk, label) &&
+			     metadata_selects(found, disk, label->name);
+		is_active |= is_of(disk, label) && disk->in_mirror;
+		if (is_of(disk, label) && strcmp(disk->label.name, label->name) != 0)
+			table_note(table, "%s has the name %s, because a rename did not reach all disks",
+				   disk->path, disk->label.name);
+	}
+	if (is_shared && !is_active)
+		table_note(
+		    table,
+		    "another mirror has the same name, so commands need the UUID. Next, if no node uses "
+		    "this one: mirrorlogctl rename %s NEWNAME",
+		    uuid);
 }
 
 static void mirror_notes(struct table *table, const struct found_disks *found, const struct label *label)
@@ -66,11 +89,9 @@ static void mirror_notes(struct table *table, const struct found_disks *found, c
 			fault_note(table, found, a);
 		for (const struct labelled_disk *b = a + 1; b < end; b++)
 			if (is_of(a, label) && is_of(b, label))
-				pair_note(table, a, b);
-		if (is_speaker(found, a) && !is_of(a, label) && strcmp(a->label.name, label->name) == 0)
-			table_note(table, "another mirror has the same name, so neither can be activated. "
-					  "Next, for the one that is not needed: mirrorlogctl destroy UUID");
+				pair_note(table, found, a, b);
 	}
+	name_notes(table, found, label);
 }
 
 /* --- disks --- */

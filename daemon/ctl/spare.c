@@ -19,7 +19,7 @@
 /* A spare that has just joined may not have got its next superblock yet. */
 static bool is_waiting(const struct found_disks *found, const struct labelled_disk *disk, const char *name)
 {
-	return is_spare(disk) && (name == NULL || metadata_is_called(&disk->label, name)) &&
+	return is_spare(disk) && (name == NULL || metadata_selects(found, disk, name)) &&
 	       !metadata_has_joined(found, disk);
 }
 
@@ -35,7 +35,7 @@ static enum exit_status add_to(const struct arguments *arguments, const struct f
 	enum exit_status status;
 	struct uuid uuid;
 
-	if (is_waiting(found, metadata_disk(found, path), name))
+	if (is_waiting(found, metadata_disk(found, path), arguments->identity))
 		return complain("%s is a spare of %s already", path, name);
 	/* This changes nothing, but is refused without quorum and if a daemon is too old. */
 	status = good == NULL ? STATUS_FAILED : set_request(arguments, SETTING_UNCHANGED, SETTING_UNCHANGED);
@@ -239,7 +239,7 @@ static void print_spares(struct json_object *spares)
 static bool mirror_exists(const struct found_disks *found, const char *name)
 {
 	for (const struct labelled_disk *disk = found->items; disk < found->items + found->count; disk++)
-		if (is_leg(disk) && metadata_is_called(&disk->label, name))
+		if (is_leg(disk) && metadata_selects(found, disk, name))
 			return true;
 	return false;
 }

@@ -26,6 +26,7 @@ foreach name : [
     'leg_replacement',
     'lifecycle',
     'lost_disk',
+    'mirror_names',
     'old_re_add',
     'read_path', 'read_repair',
     'reconnect',

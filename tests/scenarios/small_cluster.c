@@ -65,7 +65,7 @@ struct node {
 	uint64_t dead_boot;	     /* of this node */
 	int64_t clock_s;	     /* how far its clock is ahead */
 	struct answer command;
-	char command_text[256];
+	char command_text[512];
 	char last_error[512];
 	struct heal_attempt heal;
 	uint64_t heal_token;
@@ -153,8 +153,13 @@ static uint8_t *disk_of(const struct small_cluster *cluster, uint32_t disk)
 
 static unsigned mirror_named(const struct small_cluster *cluster, const char *name, const struct uuid *id)
 {
+	struct uuid given;
 	unsigned i = 0;
 
+	if (uuid_from_text(name, &given)) {
+		name = "";
+		id = &given;
+	}
 	while (name[0] == '\0' ? !uuid_equal(&cluster->mirrors[i].label.mirror, id)
 			       : strcmp(cluster->mirrors[i].label.name, name) != 0)
 		assert_true(++i < cluster->shape.mirrors);
@@ -410,6 +415,16 @@ static struct found_disk found_snapshot(const struct small_cluster *cluster, uns
 				   .label = cluster->snapshots[leg]};
 }
 
+/* The search is for a UUID, and the disk belongs to another mirror. */
+static bool is_foreign(const uint8_t *disk, const struct effect *effect)
+{
+	struct uuid wanted = effect->find.mirror;
+	struct label label;
+
+	return (effect->find.name[0] == '\0' || uuid_from_text(effect->find.name, &wanted)) &&
+	       label_decode(disk, &label) == LABEL_GOOD && !uuid_equal(&label.mirror, &wanted);
+}
+
 static void do_find(struct small_cluster *cluster, node_id_t node, const struct effect *effect)
 {
 	struct event *event = event_add(cluster, node, EVENT_FOUND, sizeof(struct found_disk[2 * LEGS]));
@@ -420,7 +435,7 @@ static void do_find(struct small_cluster *cluster, node_id_t node, const struct 
 	event->token = effect->token;
 	event->found.disks = disks;
 	for (unsigned leg = 0; leg < LEGS; leg++)
-		if (cluster->snapshot_visible[leg])
+		if (cluster->snapshot_visible[leg] && !is_foreign(cluster->snapshots[leg], effect))
 			disks[event->found.count++] = found_snapshot(cluster, leg, 1 + leg);
 	for (unsigned leg = 0; leg < LEGS; leg++)
 		if (node_of(cluster, node)->sees_clone[leg])

@@ -17,6 +17,7 @@
 #include "daemon/core/mirror/metadata/superblock.h"
 #include "daemon/core/mirror/metadata/unreadable.h"
 #include "daemon/core/mirror/requests.h"
+#include "daemon/core/mirror/rival.h"
 
 #define RETRY_NS   CORE_NS_PER_S       /* until a refused mirror with inherited devices is tried again */
 #define MISSING_NS (5 * CORE_NS_PER_S) /* other nodes have noticed by then that they have lost a disk, too */
@@ -95,25 +96,34 @@ static bool find(struct mirror *mirror)
 
 	if (!context->inherited && !may_begin(mirror))
 		return false;
-	return search_start(context, context_devices_exist(context) ? "" : context->name);
+	return search_start(context, context_is_identified(context) ? "" : context->name);
 }
 
-void activate_found(struct mirror *mirror, const struct found_disk *disks, size_t count)
+bool activate_found(struct mirror *mirror, const struct found_disk *disks, size_t count)
 {
 	const struct context *context = &mirror->context;
-	const char *refusal = search_choose(context, disks, count);
+	bool is_first = !context_is_identified(context);
+	const char *refusal, *clash = is_first ? rival_has_disks(mirror, disks, count) : NULL;
 
+	if (clash != NULL) {
+		refuse(mirror, clash);
+		return false;
+	}
+	refusal = search_choose(context, disks, count);
 	if (screening_is_pending(context))
-		return;
-	if (refusal != NULL) {
-		refuse(mirror, refusal);
-		return;
+		return true;
+	if (is_first && context_is_identified(context))
+		clash = rival_has_name(mirror);
+	if (clash != NULL || refusal != NULL) {
+		refuse(mirror, clash != NULL ? clash : refusal);
+		return true;
 	}
 	degraded_note_generation(context);
 	heartbeat_remember(context, true);
 	mirror->lifecycle.headers_ticket = peers_ask(context->peers);
 	bitmaps_begin(&mirror->lifecycle.own_bitmaps, context->node);
 	(void)lifecycle_move(mirror, PHASE_LOADING);
+	return true;
 }
 
 /* --- loading --- */

@@ -9,7 +9,8 @@
 bool activate_advance(struct mirror *mirror);
 
 /* The search for the disks has ended. */
-void activate_found(struct mirror *mirror, const struct found_disk *disks, size_t count);
+/* Returns false if the caller must close the disks. */
+bool activate_found(struct mirror *mirror, const struct found_disk *disks, size_t count);
 
 /*
  * Let `command` wait for the activation in place of an earlier one. With `degraded` it continues without a disk that is missing

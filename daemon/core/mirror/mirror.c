@@ -107,6 +107,7 @@ void mirror_activate(struct mirror_list *list, struct host *host, uint32_t numbe
 {
 	struct mirror *mirror = create(host, number, command->name, false);
 
+	mirror->list = list;
 	context_identify(&mirror->context, &(struct uuid){0}); /* until its disks are found */
 	degraded_allow(&mirror->context, command->degraded);
 	mirror->lifecycle.command = token;
@@ -119,6 +120,7 @@ void mirror_inherit(struct mirror_list *list, struct host *host, uint32_t number
 {
 	struct mirror *mirror = create(host, number, standing->name, standing->stands);
 
+	mirror->list = list;
 	context_identify(&mirror->context, &standing->mirror);
 	mirror->context.inherited = true;
 	memcpy(mirror->context.leg_ran, standing->leg_runs, sizeof(standing->leg_runs));
@@ -198,12 +200,19 @@ struct mirror *mirror_next(const struct mirror *mirror)
 
 struct mirror *mirror_by_name(const struct mirror_list *list, const char *name)
 {
-	struct mirror *mirror;
+	struct mirror *mirror, *searching = NULL;
+	struct uuid id;
 
-	LIST_FOREACH (mirror, list, entry)
-		if (strcmp(mirror->context.name, name) == 0)
-			break;
-	return mirror;
+	LIST_FOREACH (mirror, list, entry) {
+		if (strcmp(mirror->context.name, name) != 0)
+			continue;
+		if (context_is_identified(&mirror->context))
+			return mirror;
+		searching = mirror;
+	}
+	if (uuid_from_text(name, &id) && !uuid_is_zero(&id))
+		mirror = mirror_by_id(list, &id);
+	return mirror != NULL ? mirror : searching;
 }
 
 struct mirror *mirror_by_id(const struct mirror_list *list, const struct uuid *id)
@@ -540,9 +549,8 @@ bool mirror_handle_found(struct mirror *mirror, const struct event *event)
 		return false;
 	}
 	if (context_phase(&mirror->context) == PHASE_FINDING)
-		activate_found(mirror, event->found.disks, event->found.count);
-	else
-		search_ended(&mirror->context, event->found.disks, event->found.count);
+		return activate_found(mirror, event->found.disks, event->found.count);
+	search_ended(&mirror->context, event->found.disks, event->found.count);
 	return true;
 }
 

@@ -31,6 +31,7 @@ struct mirror *mirror_next(const struct mirror *mirror);
 
 #define MIRROR_FOREACH(each, list) for ((each) = LIST_FIRST(list); (each) != NULL; (each) = mirror_next(each))
 
+/* `name` may be a UUID. An activation that still searches for its disks comes last: it may be about another mirror. */
 struct mirror *mirror_by_name(const struct mirror_list *list, const char *name);
 struct mirror *mirror_by_id(const struct mirror_list *list, const struct uuid *id);
 struct mirror *mirror_by_token(const struct mirror_list *list, uint64_t token);

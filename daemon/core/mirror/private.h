@@ -36,6 +36,7 @@ struct lifecycle {
 
 struct mirror {
 	LIST_ENTRY(mirror) entry;
+	const struct mirror_list *list;
 	uint64_t wake_ns;
 	struct context context;
 	struct area area;

@@ -436,11 +436,14 @@ static void readers_start(struct scan *scan)
 
 bool find_matches(const struct find_wanted *wanted, const struct labelled_disk *disk)
 {
+	struct uuid mirror = wanted->mirror;
+
 	if (disk->error != 0 || (disk->verdict != LABEL_GOOD && disk->verdict != LABEL_NEWER))
 		return false;
-	if (wanted->name[0] != '\0')
-		return strcmp(wanted->name, disk->label.name) == 0;
-	return uuid_equal(&wanted->mirror, &disk->label.mirror);
+	if (wanted->name[0] != '\0' && strcmp(wanted->name, disk->label.name) == 0)
+		return true;
+	return (wanted->name[0] == '\0' || uuid_from_text(wanted->name, &mirror)) &&
+	       uuid_equal(&mirror, &disk->label.mirror);
 }
 
 /* One that is out has no disk while the devices of an active mirror say so too. */
@@ -511,15 +514,6 @@ static void readers_wait(const struct scan *scan, const struct find_request *req
 	}
 }
 
-static bool is_wanted(const struct find_request *request, const struct labelled_disk *disk)
-{
-	for (size_t i = 0; i < request->wanted_count; i++) {
-		if (find_matches(&request->wanted[i], disk))
-			return true;
-	}
-	return false;
-}
-
 /* Call it under the lock. Returns how many disks are worth telling. */
 static size_t scan_collect(struct scan *scan, const struct find_request *request,
 			   struct labelled_disk *ret_disks)
@@ -540,7 +534,7 @@ static size_t scan_collect(struct scan *scan, const struct find_request *request
 		} else if (reader->disk.error != 0 || reader->disk.verdict != LABEL_NONE) {
 			*disk = reader->disk;
 			disk->bytes = NULL;
-			if (is_wanted(request, disk)) {
+			if (request->wanted_count > 0) {
 				disk->bytes = reader->disk.bytes;
 				reader->disk.bytes = NULL;
 			}

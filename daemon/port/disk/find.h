@@ -29,7 +29,7 @@
 
 /* A mirror that is looked for. */
 struct find_wanted {
-	const char *name; /* empty: `mirror` tells */
+	const char *name; /* or a UUID; empty: `mirror` tells */
 	struct uuid mirror;
 };
 
@@ -55,7 +55,7 @@ struct labelled_disk {
 	struct disk_traits traits;
 	enum label_verdict verdict;
 	struct label label; /* as label_decode() sets it */
-	uint8_t *bytes;	    /* the first LABEL_BYTES, if the mirror is looked for */
+	uint8_t *bytes;	    /* the first LABEL_BYTES, if any mirror is looked for */
 };
 
 /*

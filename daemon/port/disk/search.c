@@ -8,6 +8,7 @@
 
 #include <xxhash.h>
 
+#include "daemon/port/disk/called.h"
 #include "daemon/port/disk/disks_private.h"
 #include "daemon/port/disk/udev_state.h"
 #include "daemon/port/system/kernel_defects.h"
@@ -328,13 +329,13 @@ static void matches_take(struct search *search, const struct label_scan *scan)
 	size_t count = 0;
 
 	for (size_t i = 0; i < scan->count; i++)
-		count += find_matches(&search->wanted, &scan->labelled[i]);
+		count += called_selects(&search->wanted, &scan->labelled[i], scan->labelled, scan->count);
 	search->labelled = port_alloc((count + 1) * sizeof(*search->labelled));
 	search->udev_states = port_alloc((count + 1) * sizeof(*search->udev_states));
 	for (size_t i = 0; i < scan->count; i++) {
 		struct labelled_disk *own = &search->labelled[search->count];
 
-		if (!find_matches(&search->wanted, &scan->labelled[i]))
+		if (!called_selects(&search->wanted, &scan->labelled[i], scan->labelled, scan->count))
 			continue;
 		*own = scan->labelled[i];
 		own->bytes = port_alloc(LABEL_BYTES);

@@ -106,6 +106,12 @@ static inline enum phase context_phase(const struct context *context)
 	return (enum phase)context->phase.now;
 }
 
+/* False until the first search has ended. `name` is then what the command gave, which may be a UUID. */
+static inline bool context_is_identified(const struct context *context)
+{
+	return !uuid_is_zero(&context->id);
+}
+
 /* The mirror serves applications. */
 static inline bool context_is_active(const struct context *context)
 {

@@ -10,6 +10,7 @@
 #include "daemon/core/mirror/metadata/disks.h"
 #include "daemon/core/mirror/metadata/fitting.h"
 #include "daemon/core/mirror/metadata/heartbeat.h"
+#include "daemon/core/mirror/metadata/naming.h"
 #include "daemon/core/mirror/metadata/selection.h"
 #include "daemon/core/mirror/metadata/superblock.h"
 
@@ -207,12 +208,15 @@ static const char *choose(struct context *context, const struct found_disk *foun
 {
 	struct labelled disks[FOUND_MAX];
 	unsigned count = screening_decode(context, found, found_count, disks);
+	bool is_first = !context_is_identified(context);
 	const struct label *label;
 	const char *refusal;
 
 	if (!screening_judge(context, disks, count))
 		return "reading its disks again";
 	refusal = selection_check_format(context, found, found_count);
+	if (refusal == NULL)
+		refusal = naming_ambiguity(context, disks, count);
 	if (refusal != NULL)
 		return refusal;
 	refusal = selection_choose_superblock(context, disks, count, &label);
@@ -221,8 +225,13 @@ static const char *choose(struct context *context, const struct found_disk *foun
 	context_identify(context, &label->mirror);
 	context->label = *label;
 	change_note_proposal(context);
-	(void)snprintf(context->name, sizeof(context->name), "%s", label->name);
-	return open_legs(context, disks, count);
+	(void)snprintf(context->label.name, sizeof(context->label.name), "%s",
+		       naming_choose(context, label, disks, count));
+	refusal = open_legs(context, disks, count);
+	/* A refusal repeats a UUID that the command gave, because the name may be ambiguous. Devices never change their name. */
+	if (refusal == NULL && is_first)
+		(void)snprintf(context->name, sizeof(context->name), "%s", context->label.name);
+	return refusal;
 }
 
 const char *search_choose(const struct context *context, const struct found_disk *found, size_t count)

@@ -8,7 +8,7 @@
 struct search *search_new(struct context *context);
 void search_free(struct search *search);
 
-/* Search by the mirror's name, or by its UUID if `name` is empty, when the next search is due. */
+/* Search by `name`, which may be a UUID, or by the mirror's known UUID if that is empty, when the next search is due. */
 bool search_start(const struct context *context, const char *name);
 
 /* Something has changed, so the next search is due now. */

@@ -90,13 +90,6 @@ const char *selection_choose_superblock(const struct context *context, const str
 	const char *conflict;
 
 	*ret_label = best;
-	for (unsigned i = 0; i < count; i++)
-		if (!uuid_equal(&disks[0].label.mirror, &disks[i].label.mirror))
-			return effect_text(
-			    effects,
-			    "two mirrors have the name %s: one is on %s, another on %s. Next: mirrorlogctl "
-			    "scan, and for the one that is not needed: mirrorlogctl destroy UUID",
-			    context->name, disks[0].disk->path, disks[i].disk->path);
 	if (best == NULL)
 		return effect_text(effects,
 				   "no disk of this node belongs to a mirror %s. Next: mirrorlogctl scan",

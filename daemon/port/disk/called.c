@@ -1,0 +1,28 @@
+/* SPDX-License-Identifier: GPL-2.0-or-later */
+#include "daemon/port/disk/called.h"
+
+static bool is_of(const struct labelled_disk *disk, const struct uuid *mirror)
+{
+	return find_matches(&(struct find_wanted){.name = "", .mirror = *mirror}, disk);
+}
+
+static bool is_outdated(const struct find_wanted *wanted, const struct labelled_disk *disk,
+			const struct labelled_disk *disks, size_t count)
+{
+	for (const struct labelled_disk *other = disks; other < disks + count; other++)
+		if (disk->verdict == LABEL_GOOD && other->verdict == LABEL_GOOD &&
+		    is_of(other, &disk->label.mirror) && !find_matches(wanted, other) &&
+		    label_counts_more(&other->label, &disk->label))
+			return true;
+	return false;
+}
+
+bool called_selects(const struct find_wanted *wanted, const struct labelled_disk *disk,
+		    const struct labelled_disk *disks, size_t count)
+{
+	for (const struct labelled_disk *other = disks; other < disks + count; other++)
+		if (find_matches(wanted, other) && is_of(disk, &other->label.mirror) &&
+		    !is_outdated(wanted, other, disks, count))
+			return true;
+	return false;
+}

@@ -1,0 +1,178 @@
+/* SPDX-License-Identifier: GPL-2.0-or-later */
+/* A mirror given by its UUID, a foreign mirror with the same name, and a rename that has reached one disk. */
+#include <errno.h>
+#include <stdio.h>
+
+#include "daemon/core/status.h"
+#include "tests/scenarios/shared_steps.h"
+
+#define OWN	"00000000-1111-1111-1111-111111111111"
+#define SECOND	"01000000-1111-1111-1111-111111111111"
+#define FOREIGN "77777777-7777-7777-7777-777777777777"
+
+static int set_up(void **state)
+{
+	*state = cluster_new_of(&(struct cluster_shape){.nodes = 3,
+							.mirrors = 2,
+							.regions = 64,
+							.clean = true});
+	return 0;
+}
+
+static int tear_down(void **state)
+{
+	cluster_free(*state);
+	return 0;
+}
+
+static void store(struct small_cluster *cluster, const struct label *label)
+{
+	label_encode(label, metadata_on_disk(cluster, label->self) +
+				(size_t)label_block(label->generation) * BLOCK_BYTES);
+}
+
+static void disk_is_renamed(struct small_cluster *cluster, unsigned leg, const char *name)
+{
+	struct label label = label_on_disk(cluster, leg);
+
+	(void)snprintf(label.name, sizeof(label.name), "%s", name);
+	store(cluster, &label);
+}
+
+/* Leg 0 of another mirror with the same name. It is visible after snapshot_appears(). */
+static void foreign_disk_is_made(struct small_cluster *cluster)
+{
+	const struct label own = label_on_disk(cluster, 0);
+	struct label foreign = own;
+
+	assert_true(uuid_from_text(FOREIGN, &foreign.mirror));
+	foreign.legs[0].disk.bytes[0] ^= 0x80;
+	foreign.legs[1].disk.bytes[0] ^= 0x80;
+	store(cluster, &foreign);
+	snapshot_take(cluster, 0);
+	store(cluster, &own);
+}
+
+static int tell(struct small_cluster *cluster, enum command_type type, const char *name)
+{
+	const char *text;
+
+	return command(cluster, 1, &(struct command){.type = type, .name = name}, &text);
+}
+
+static void assert_only_mirror_is(struct small_cluster *cluster, const char *name)
+{
+	struct core_status *status = status_of(cluster, 1);
+
+	assert_int_equal(status->mirror_count, 1);
+	assert_true(status->mirrors[0].active);
+	assert_string_equal(status->mirrors[0].name, name);
+	core_status_free(status);
+}
+
+static void advice_for_an_ambiguous_name_activates_the_complete_mirror(void **state)
+{
+	const char *text;
+
+	foreign_disk_is_made(*state);
+	snapshot_appears(*state, 0);
+	text = refusal(*state, 1);
+	assert_non_null(strstr(text, FOREIGN " on /dev/snapshot"));
+	assert_string_equal(strstr(text, "mirrorlogctl activate "), "mirrorlogctl activate " OWN);
+	assert_int_equal(tell(*state, COMMAND_ACTIVATE, OWN), 0);
+	assert_only_mirror_is(*state, MIRROR);
+	assert_string_equal(last_plan_of(*state, 1).name, MIRROR);
+	writes(*state, 1, 3);
+	assert_int_equal(tell(*state, COMMAND_ACTIVATE, OWN), 0);
+	assert_int_equal(tell(*state, COMMAND_ACTIVATE, MIRROR), 0);
+	assert_int_equal(tell(*state, COMMAND_DEACTIVATE, OWN), 0);
+}
+
+static void refusal_repeats_the_uuid(void **state)
+{
+	leg_fails(*state, 1, NODE_NONE, true);
+	assert_int_equal(tell(*state, COMMAND_ACTIVATE, OWN), -EINVAL);
+	assert_non_null(strstr(last_answer_of(*state, 1), "mirrorlogctl activate " OWN " --degraded"));
+}
+
+/* The UUID alone would give the name on the source, so the two activations do not clash by name. */
+static void name_and_uuid_at_once_make_one_mirror(void **state)
+{
+	disk_is_renamed(*state, 0, "other");
+	searches_wait(*state, true);
+	command_begins(*state, 1, &(struct command){.type = COMMAND_ACTIVATE, .name = MIRROR});
+	command_begins(*state, 1, &(struct command){.type = COMMAND_ACTIVATE, .name = OWN});
+	searches_wait(*state, false);
+	searches_end(*state);
+	pass_ms(*state, 10000);
+	assert_only_mirror_is(*state, MIRROR);
+	writes(*state, 1, 3);
+}
+
+static void name_of_an_active_mirror_is_not_taken_twice(void **state)
+{
+	disk_is_renamed(*state, 0, MIRROR "1");
+	disk_is_renamed(*state, 1, MIRROR "1");
+	activate_mirror(*state, 1, 1);
+	assert_int_equal(tell(*state, COMMAND_ACTIVATE, OWN), -EINVAL);
+	assert_non_null(strstr(last_answer_of(*state, 1), SECOND));
+	assert_non_null(strstr(last_answer_of(*state, 1), "mirrorlogctl rename " OWN));
+	assert_only_mirror_is(*state, MIRROR "1");
+}
+
+static void interrupted_rename_is_decided_by_the_next_activation(void **state)
+{
+	disk_is_renamed(*state, 0, "other");
+	activate(*state, 1);
+	pass_ms(*state, 5000);
+	assert_only_mirror_is(*state, MIRROR);
+	assert_string_equal(label_on_disk(*state, 0).name, MIRROR);
+}
+
+static void restarted_daemon_keeps_the_name_of_the_devices(void **state)
+{
+	activate(*state, 1);
+	node_kill_daemon(*state, 1);
+	disk_is_renamed(*state, 0, "other");
+	disk_is_renamed(*state, 1, "other");
+	node_start(*state, 1, false);
+	pass_ms(*state, 10000);
+	assert_only_mirror_is(*state, MIRROR);
+}
+
+/* The slot is in use and there are no devices, so other nodes depend on this activation. */
+static void interrupted_activation_continues_beside_a_foreign_disk(void **state)
+{
+	struct core_status *status;
+
+	foreign_disk_is_made(*state);
+	writes_of_node_wait(*state, 1);
+	command_begins(*state, 1, &(struct command){.type = COMMAND_ACTIVATE, .name = MIRROR});
+	node_kill_daemon(*state, 1);
+	writes_wait(*state, false);
+	assert_int_equal(header_on_disk(*state, 0, 1).state, AREA_IN_USE);
+	snapshot_appears(*state, 0);
+	node_start(*state, 1, false);
+	pass_ms(*state, 20000);
+	status = status_of(*state, 1);
+	assert_int_equal(status->mirror_count, 1);
+	assert_true(status->mirrors[0].active);
+	core_status_free(status);
+}
+
+#define TEST(function) cmocka_unit_test_setup_teardown(function, set_up, tear_down)
+
+int main(void)
+{
+	const struct CMUnitTest tests[] = {
+	    TEST(advice_for_an_ambiguous_name_activates_the_complete_mirror),
+	    TEST(refusal_repeats_the_uuid),
+	    TEST(name_and_uuid_at_once_make_one_mirror),
+	    TEST(name_of_an_active_mirror_is_not_taken_twice),
+	    TEST(interrupted_rename_is_decided_by_the_next_activation),
+	    TEST(restarted_daemon_keeps_the_name_of_the_devices),
+	    TEST(interrupted_activation_continues_beside_a_foreign_disk),
+	};
+
+	return cmocka_run_group_tests(tests, NULL, NULL);
+}
