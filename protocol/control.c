@@ -276,6 +276,8 @@ static const struct {
     [CONTROL_VERIFY_CANCEL] = {"verify-cancel", NAME},
     [CONTROL_DIFFERENCES] = {"differences", NAME},
     [CONTROL_SET] = {"set", NAME | SPARE_AFTER | RE_ADD_AFTER},
+    [CONTROL_SPARE_ADDED] = {"spare-added", NAME},
+    [CONTROL_SPARE_REMOVED] = {"spare-removed", NAME},
 };
 
 static const char *command_take(struct json_object *value, struct control_request *request)

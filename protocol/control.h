@@ -16,6 +16,7 @@
  *                                last verify found different, but at most CONTROL_RANGES_MAX. Unreadable ranges come first,
  *                                with CONTROL_UNREADABLE as a third word. The text of that verify has the word, too
  *   set                          "name", "spare_after" and "re_add_after": seconds, 0 for off, or -1 for no change
+ *   spare-added, spare-removed   "name": the mirror has one spare more, or one fewer
  *   copy-rate                    "rate": bytes a second for each mirror, 0 for no limit
  *   confirm-dead                 "node": NUMBER
  *   fail-kept                    "uuid": TEXT, the UUID or device name of an external log (default: all logs)
@@ -74,6 +75,8 @@ enum control_request_type {
 	CONTROL_VERIFY_CANCEL,
 	CONTROL_DIFFERENCES,
 	CONTROL_SET,
+	CONTROL_SPARE_ADDED,
+	CONTROL_SPARE_REMOVED,
 	CONTROL_REQUEST_END
 };
 

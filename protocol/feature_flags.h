@@ -21,8 +21,11 @@ struct features {
 #define FEATURE_SURVIVOR (UINT64_C(1) << 2)
 /* Compatible: the daemon keeps the UPKEEP record of superblocks, and exchanges UPKEEP records. */
 #define FEATURE_UPKEEP (UINT64_C(1) << 3)
+/* Compatible: both kinds of UPKEEP record keep the number of spares. */
+#define FEATURE_SPARE_COUNT (UINT64_C(1) << 4)
 
-#define FEATURES_COMPATIBLE   (FEATURE_EXTENSIONS | FEATURE_VISIBILITY | FEATURE_SURVIVOR | FEATURE_UPKEEP)
+#define FEATURES_COMPATIBLE                                                                                  \
+	(FEATURE_EXTENSIONS | FEATURE_VISIBILITY | FEATURE_SURVIVOR | FEATURE_UPKEEP | FEATURE_SPARE_COUNT)
 #define FEATURES_INCOMPATIBLE UINT64_C(0)
 #define FEATURES_SUPPORTED    ((struct features){FEATURES_COMPATIBLE, FEATURES_INCOMPATIBLE})
 

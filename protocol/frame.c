@@ -231,7 +231,7 @@ static void write_upkeep_record(struct bytes_writer *writer, const struct record
 	bytes_write_u64(writer, upkeep->generation);
 	write_upkeep_settings(writer, &upkeep->settings);
 	write_verify_result(writer, &upkeep->verify);
-	write_unreadable_regions(writer, &upkeep->verify);
+	write_upkeep_additions(writer, &upkeep->settings, &upkeep->verify);
 }
 
 static void read_upkeep_record(struct bytes_reader *reader, struct record *record)
@@ -247,7 +247,7 @@ static void read_upkeep_record(struct bytes_reader *reader, struct record *recor
 	upkeep->generation = bytes_read_u64(reader);
 	read_upkeep_settings(reader, &upkeep->settings);
 	read_verify_result(reader, &upkeep->verify);
-	read_unreadable_regions(reader, &upkeep->verify);
+	read_upkeep_additions(reader, &upkeep->settings, &upkeep->verify);
 }
 
 static void write_ended(struct bytes_writer *writer, const struct record *record)

@@ -35,17 +35,22 @@ void read_verify_result(struct bytes_reader *reader, struct verify_result *ret_r
 	ret_result->mismatched_regions = bytes_read_u64(reader);
 }
 
-void write_unreadable_regions(struct bytes_writer *writer, const struct verify_result *result)
+void write_upkeep_additions(struct bytes_writer *writer, const struct upkeep_settings *settings,
+			    const struct verify_result *result)
 {
-	if (result->unreadable_regions != 0)
+	if (result->unreadable_regions != 0 || settings->spares != 0)
 		bytes_write_u64(writer, result->unreadable_regions);
+	if (settings->spares != 0)
+		bytes_write_u8(writer, settings->spares);
 }
 
-void read_unreadable_regions(struct bytes_reader *reader, struct verify_result *ret_result)
+void read_upkeep_additions(struct bytes_reader *reader, struct upkeep_settings *ret_settings,
+			   struct verify_result *ret_result)
 {
-	ret_result->unreadable_regions = bytes_reader_left(reader) < sizeof(uint64_t)
-					     ? 0
-					     : bytes_read_u64(reader);
+	size_t left = bytes_reader_left(reader);
+
+	ret_result->unreadable_regions = left >= sizeof(uint64_t) ? bytes_read_u64(reader) : 0;
+	ret_settings->spares = left > sizeof(uint64_t) ? bytes_read_u8(reader) : 0;
 }
 
 void write_upkeep(struct bytes_writer *writer, const struct upkeep *upkeep)
@@ -55,7 +60,7 @@ void write_upkeep(struct bytes_writer *writer, const struct upkeep *upkeep)
 	write_bool(writer, upkeep->failed_by_error);
 	bytes_write_u8(writer, upkeep->recent_failures);
 	write_bool(writer, upkeep->is_spare);
-	write_unreadable_regions(writer, &upkeep->verify);
+	write_upkeep_additions(writer, &upkeep->settings, &upkeep->verify);
 }
 
 void read_upkeep(struct bytes_reader *reader, struct upkeep *ret_upkeep)
@@ -65,12 +70,13 @@ void read_upkeep(struct bytes_reader *reader, struct upkeep *ret_upkeep)
 	ret_upkeep->failed_by_error = read_bool(reader);
 	ret_upkeep->recent_failures = bytes_read_u8(reader);
 	ret_upkeep->is_spare = read_bool(reader);
-	read_unreadable_regions(reader, &ret_upkeep->verify);
+	read_upkeep_additions(reader, &ret_upkeep->settings, &ret_upkeep->verify);
 }
 
 bool upkeep_settings_are_equal(const struct upkeep_settings *a, const struct upkeep_settings *b)
 {
-	return a->spare_after_s == b->spare_after_s && a->re_add_after_s == b->re_add_after_s;
+	return a->spare_after_s == b->spare_after_s && a->re_add_after_s == b->re_add_after_s &&
+	       a->spares == b->spares;
 }
 
 bool verify_runs_are_equal(const struct verify_result *a, const struct verify_result *b)

@@ -17,6 +17,7 @@
 struct upkeep_settings {
 	uint32_t spare_after_s;	 /* that a leg is out */
 	uint32_t re_add_after_s; /* that all nodes have reached its disk again */
+	uint8_t spares;		 /* that every node should see */
 };
 
 /* The words (verify_outcome_name()) never change. */
@@ -50,9 +51,11 @@ void write_upkeep_settings(struct bytes_writer *writer, const struct upkeep_sett
 void read_upkeep_settings(struct bytes_reader *reader, struct upkeep_settings *ret_settings);
 void write_verify_result(struct bytes_writer *writer, const struct verify_result *result);
 void read_verify_result(struct bytes_reader *reader, struct verify_result *ret_result);
-/* The last field of both records. Older releases lack it, and it is left out if it is 0. */
-void write_unreadable_regions(struct bytes_writer *writer, const struct verify_result *result);
-void read_unreadable_regions(struct bytes_reader *reader, struct verify_result *ret_result);
+/* The unreadable regions and the number of spares end a record, because release c47bc63 has neither. Final zeroes are left out. */
+void write_upkeep_additions(struct bytes_writer *writer, const struct upkeep_settings *settings,
+			    const struct verify_result *result);
+void read_upkeep_additions(struct bytes_reader *reader, struct upkeep_settings *ret_settings,
+			   struct verify_result *ret_result);
 void write_upkeep(struct bytes_writer *writer, const struct upkeep *upkeep);
 void read_upkeep(struct bytes_reader *reader, struct upkeep *ret_upkeep);
 

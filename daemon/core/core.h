@@ -105,6 +105,8 @@ enum command_type {
 	COMMAND_VERIFY_CANCEL, /* name: on all nodes */
 	COMMAND_DIFFERENCES,   /* name: list what the last verify of this node found */
 	COMMAND_SET,	       /* name, spare_after_s, re_add_after_s */
+	COMMAND_SPARE_ADDED,   /* name: expect one spare more */
+	COMMAND_SPARE_REMOVED,
 };
 
 struct command {
@@ -322,7 +324,7 @@ void core_forget_stale_paths(struct core *core, disk_is_gone_fn *is_gone);
 /* Update what can be read of that device without I/O. */
 typedef void traits_refresh_fn(uint32_t major, uint32_t minor, struct disk_traits *traits);
 
-/* Bring the spares of the last search up to date. This affects only the status. */
+/* Bring the spares of the last search up to date. This affects only the status, and when the next search is due. */
 void core_refresh_spares(struct core *core, disk_is_gone_fn *is_gone, traits_refresh_fn *refresh);
 
 typedef void hand_over_fn(void *context, const struct uuid *mirror, struct handover_note note);

@@ -70,7 +70,7 @@ struct status_leg {
 
 /* The spares as this node sees them. */
 struct status_spares {
-	unsigned usable, unusable; /* a spare that the settings call for, but that is missing, is unusable */
+	unsigned usable, unusable;    /* those that are missing count as unusable */
 	char text[STATUS_TEXT_BYTES]; /* about the first unusable one; empty: there is none */
 	char help[STATUS_TEXT_BYTES];
 };

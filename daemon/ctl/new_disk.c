@@ -4,6 +4,7 @@
 #include <stdlib.h>
 #include <sys/sysmacros.h>
 
+#include "daemon/ctl/set.h"
 #include "daemon/port/disk/holders.h"
 
 /* Two legs on one disk would be lost together. A label tells it where two paths lead to the disk. */
@@ -103,5 +104,15 @@ enum exit_status new_disk_check(const struct arguments *arguments, const struct 
 			(void)metadata_clear_label(&disk);
 	}
 	disk_close(&disk);
+	return status;
+}
+
+enum exit_status new_disk_build(const struct arguments *arguments, const struct labelled_disk *before,
+				unsigned leg, const struct uuid *uuid)
+{
+	enum exit_status status = leg_build(arguments, leg, uuid);
+
+	if (status == STATUS_GOOD && is_spare(before))
+		set_count_spare(arguments, before->label.name, false);
 	return status;
 }

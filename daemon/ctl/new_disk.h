@@ -20,4 +20,8 @@ bool new_disk_prepare(const struct arguments *arguments, const struct found_disk
 enum exit_status new_disk_check(const struct arguments *arguments, const struct found_disks *found,
 				const char *path, const struct uuid *uuid);
 
+/* Give the leg the prepared disk. `before` is what the search found there, or NULL. */
+enum exit_status new_disk_build(const struct arguments *arguments, const struct labelled_disk *before,
+				unsigned leg, const struct uuid *uuid);
+
 #endif

@@ -18,7 +18,7 @@ static enum exit_status rebuild_on(const struct arguments *arguments, const stru
 		status = leg_request(arguments, leg, LEG_OUT, &legs[leg].disk);
 	if (status != STATUS_GOOD)
 		return status;
-	status = leg_build(arguments, leg, &uuid);
+	status = new_disk_build(arguments, metadata_disk(found, path), leg, &uuid);
 	if (status != STATUS_GOOD && legs[leg].state != LEG_OUT)
 		(void)complain(
 		    "leg %u is out now. To continue with its previous disk: mirrorlogctl re-add %s %u", leg,

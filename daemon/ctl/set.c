@@ -20,6 +20,22 @@ enum exit_status set_request(const struct arguments *arguments, int32_t spare_af
 	return status;
 }
 
+void set_count_spare(const struct arguments *arguments, const char *name, bool added)
+{
+	struct control_request request = {.type = added ? CONTROL_SPARE_ADDED : CONTROL_SPARE_REMOVED};
+	struct answer answer = daemon_status(arguments->run_dir);
+	bool counts = member(status_mirror(answer.object, name), "expected_spares") != NULL;
+
+	json_object_put(answer.object);
+	if (!counts)
+		return; /* the mirror is not active here, or the daemon is older than this program */
+	(void)snprintf(request.name, sizeof(request.name), "%s", name);
+	answer = daemon_ask(arguments->run_dir, &request);
+	if (answer.status != STATUS_GOOD)
+		(void)complain("warning: the number of spares was not updated: %s", answer.error);
+	json_object_put(answer.object);
+}
+
 static void print_setting(const char *name, uint64_t seconds)
 {
 	char text[DURATION_TEXT_BYTES];

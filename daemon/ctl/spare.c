@@ -44,6 +44,8 @@ static enum exit_status add_to(const struct arguments *arguments, const struct f
 	if (!new_disk_prepare(arguments, found, good, path, true, &uuid))
 		return STATUS_FAILED;
 	status = new_disk_check(arguments, found, path, &uuid);
+	if (status == STATUS_GOOD)
+		set_count_spare(arguments, good->label.name, true);
 	if (status == STATUS_GOOD && after_s == 0) {
 		after_s = SPARE_AFTER_DEFAULT_S;
 		status = set_request(arguments, SPARE_AFTER_DEFAULT_S, SETTING_UNCHANGED);
@@ -96,7 +98,7 @@ static enum exit_status use_for(const struct arguments *arguments, const struct 
 		tried++;
 		if (leg_check_visibility(arguments, name_of_disk(disk), leg_uuid(disk)) == STATUS_GOOD &&
 		    new_disk_prepare(arguments, found, good, disk->path, true, &uuid))
-			return leg_build(arguments, leg, &uuid);
+			return new_disk_build(arguments, disk, leg, &uuid);
 	}
 	return tried > 0 ? STATUS_FAILED
 			 : complain("this node sees no spare of %s. Next: mirrorlogctl spare add %s DISK",
@@ -132,15 +134,24 @@ static bool refuse_external(const struct arguments *arguments)
 	return is_external;
 }
 
-/* A `set` that changes nothing makes the daemon search for spares now. If it is refused, the next regular search does. */
-static void tell_daemon(const struct arguments *arguments, const struct label *label)
+/* The disk cannot be erased, so only the count changes. */
+static enum exit_status remove_missing(const struct arguments *arguments, const struct found_disks *found)
 {
-	struct control_request request = {.type = CONTROL_SET,
-					  .spare_after_s = SETTING_UNCHANGED,
-					  .re_add_after_s = SETTING_UNCHANGED};
+	struct control_request request = {.type = CONTROL_SPARE_REMOVED};
+	const char *name = arguments->words[0];
+	struct json_object *mirror;
+	enum exit_status status = daemon_mirror(arguments->run_dir, name, &mirror);
+	uint64_t seen = 0;
 
-	memcpy(request.name, label->name, sizeof(label->name));
-	json_object_put(daemon_ask(arguments->run_dir, &request).object);
+	for (size_t i = 0; i < found->count; i++)
+		seen += is_waiting(found, &found->items[i], name);
+	if (status == STATUS_GOOD && seen >= member_number(mirror, "expected_spares"))
+		status = complain("no spare of %s is missing. Next: mirrorlogctl spare list", name);
+	(void)snprintf(request.name, sizeof(request.name), "%s", member_text(mirror, "name"));
+	json_object_put(mirror);
+	if (status == STATUS_GOOD)
+		json_object_put(daemon_ask_or_complain(arguments->run_dir, &request, &status));
+	return status;
 }
 
 static enum exit_status remove_spare(const struct arguments *arguments, const struct found_disks *found)
@@ -162,13 +173,14 @@ static enum exit_status remove_spare(const struct arguments *arguments, const st
 	good = good && metadata_clear_label(&disk);
 	disk_close(&disk);
 	if (good)
-		tell_daemon(arguments, &metadata_disk(found, path)->label);
+		set_count_spare(arguments, metadata_disk(found, path)->label.name, false);
 	return good ? STATUS_GOOD : STATUS_FAILED;
 }
 
 enum exit_status command_spare_remove(const struct arguments *arguments)
 {
-	return legs_with_disks(arguments, remove_spare);
+	return legs_with_disks(arguments,
+			       strcmp(arguments->words[1], "missing") == 0 ? remove_missing : remove_spare);
 }
 
 /* The mirror may have grown since the spare was added. */

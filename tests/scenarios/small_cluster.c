@@ -1363,6 +1363,11 @@ void snapshot_restore(struct small_cluster *cluster, unsigned leg)
 	memcpy(cluster->mirrors[0].disks[leg], cluster->snapshots[leg], cluster->mirrors[0].disk_bytes);
 }
 
+void snapshot_vanishes(struct small_cluster *cluster, unsigned leg)
+{
+	cluster->snapshot_visible[leg] = false;
+}
+
 void snapshot_appears(struct small_cluster *cluster, unsigned leg)
 {
 	cluster->snapshot_visible[leg] = true;

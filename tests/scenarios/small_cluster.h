@@ -166,6 +166,7 @@ uint8_t *data_on_disk(struct small_cluster *cluster, unsigned leg, region_t regi
 void snapshot_take(struct small_cluster *cluster, unsigned leg);
 void snapshot_restore(struct small_cluster *cluster, unsigned leg);
 void snapshot_appears(struct small_cluster *cluster, unsigned leg);
+void snapshot_vanishes(struct small_cluster *cluster, unsigned leg);
 void snapshot_replaces_leg(struct small_cluster *cluster, unsigned leg, node_id_t node);
 
 /* What programs on that node read: it comes from the leg that its table lists first. */

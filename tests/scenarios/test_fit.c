@@ -291,6 +291,56 @@ static void a_spare_is_too_small_as_soon_as_the_mirror_has_grown(void **state)
 	cluster_free(cluster);
 }
 
+static void one_of_two_spares_is_missed_even_after_a_reboot_until_it_is_removed(void **state)
+{
+	const struct command added = {.type = COMMAND_SPARE_ADDED, .name = MIRROR};
+	const struct command removed = {.type = COMMAND_SPARE_REMOVED, .name = MIRROR};
+	struct small_cluster *cluster = cluster_new(true);
+
+	(void)state;
+	activate(cluster, 1);
+	activate(cluster, 2);
+	for (unsigned leg = 0; leg < LEGS; leg++) {
+		snapshot_becomes_spare(cluster, leg, WHOLE);
+		assert_int_equal(command(cluster, 2, &added, NULL), 0);
+	}
+	pass_ms(cluster, 130000);
+	assert_int_equal(mirror_status(cluster, 1).spares.usable, 2);
+	deactivate(cluster, 2);
+	snapshot_vanishes(cluster, 0);
+	node_kill_daemon(cluster, 2);
+	node_start(cluster, 2, true);
+	activate(cluster, 2);
+	assert_says(mirror_status(cluster, 2).spares.text, "sees 1 of 2");
+	assert_int_equal(command(cluster, 2, &removed, NULL), 0); /* node 1 has not searched since */
+	pass_ms(cluster, 1000);
+	assert_int_equal(label_on_disk(cluster, 0).upkeep.settings.spares, 1);
+	for (node_id_t node = 1; node <= 2; node++) {
+		assert_int_equal(mirror_status(cluster, node).spares.usable, 1);
+		assert_int_equal(mirror_status(cluster, node).spares.unusable, 0);
+	}
+	cluster_free(cluster);
+}
+
+static void a_spare_of_an_older_release_is_counted_when_all_nodes_can(void **state)
+{
+	struct small_cluster *cluster = cluster_new(true);
+
+	(void)state;
+	snapshot_becomes_spare(cluster, 1, WHOLE);
+	activate(cluster, 1);
+	node_is_older(cluster, 3);
+	pass_ms(cluster, 130000);
+	assert_int_equal(label_on_disk(cluster, 0).upkeep.settings.spares, 0);
+	members_are(cluster, 3);
+	pass_ms(cluster, 61000);
+	assert_int_equal(label_on_disk(cluster, 0).upkeep.settings.spares, 1);
+	snapshot_vanishes(cluster, 1);
+	pass_ms(cluster, 61000);
+	assert_says(mirror_status(cluster, 1).spares.text, "sees 0 of 1");
+	cluster_free(cluster);
+}
+
 int main(void)
 {
 	const struct CMUnitTest tests[] = {
@@ -306,6 +356,8 @@ int main(void)
 	    cmocka_unit_test(only_a_given_size_grows_into_the_end_of_the_disks),
 	    cmocka_unit_test(a_spare_that_stops_fitting_is_reported),
 	    cmocka_unit_test(a_spare_is_too_small_as_soon_as_the_mirror_has_grown),
+	    cmocka_unit_test(one_of_two_spares_is_missed_even_after_a_reboot_until_it_is_removed),
+	    cmocka_unit_test(a_spare_of_an_older_release_is_counted_when_all_nodes_can),
 	};
 
 	return cmocka_run_group_tests(tests, NULL, NULL);

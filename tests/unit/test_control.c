@@ -77,6 +77,8 @@ static void every_request_survives_encoding(void **state)
 	    {.type = CONTROL_VERIFY_DUE, .name = "data", .repair = true, .age_s = UPKEEP_DELAY_MAX_S},
 	    {.type = CONTROL_VERIFY_CANCEL, .name = "data"},
 	    {.type = CONTROL_DIFFERENCES, .name = "data"},
+	    {.type = CONTROL_SPARE_ADDED, .name = "data"},
+	    {.type = CONTROL_SPARE_REMOVED, .name = "data"},
 	    {.type = CONTROL_SET, .name = "data", .spare_after_s = 600, .re_add_after_s = SETTING_UNCHANGED},
 	};
 	bool seen[CONTROL_REQUEST_END] = {false};

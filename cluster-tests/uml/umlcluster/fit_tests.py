@@ -8,7 +8,7 @@ from .cluster import Cluster
 from .daemon import daemons_start
 from .external.expect import expect_equal
 from .guest import MODULE_ROOT
-from .lab import test, wait_until
+from .lab import test
 from .mirror import COPY_SECONDS, SECTOR_BYTES, Mirror
 from .outage import CTL
 
@@ -84,12 +84,21 @@ def unusable_spare(node, mirror):
     disk_resize(node, "spare", DISK_MIB - 2)
     expect_spare_warning(node, f"{spare} is too small")
     disk_resize(node, "spare", DISK_MIB)
-    node.run("dmsetup", "rename", "disk-spare", "disk-away")
-    expect_spare_warning(node, "missing")
-    node.run("dmsetup", "rename", "disk-away", "disk-spare")
-    said(node, 0, "check")
     mirror.tell(node, "spare", "remove", "data", spare)
-    wait_until("the removal is noticed", lambda: 'mirrorlogd_usable_spares{mirror="data"} 0' in said(node, 0, "metrics"))
+    said(node, 0, "check")
+
+    mirror.tell(node, "spare", "add", "data", spare)
+    mirror.tell(node, "fail", "data", "1")
+    mirror.tell(node, "spare", "use", "data")
+    mirror.tell(node, "wait", "data", seconds=COPY_SECONDS)
+    said(node, 0, "check")
+
+    mirror.tell(node, "spare", "add", "data", mirror.disk_device("leg1"), "--wipe")
+    expect_words(said(node, 1, "spare", "remove", "data", "missing"), "no spare of data is missing")
+    mirror.disk_break(node, "leg1")
+    node.run("dmsetup", "rename", "disk-leg1", "disk-away")
+    expect_spare_warning(node, "sees 0 of 1")
+    mirror.tell(node, *re.search("mirrorlogctl (.*)", said(node, 1, "check"))[1].split())
     said(node, 0, "check")
 
 

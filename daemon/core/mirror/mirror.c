@@ -573,7 +573,9 @@ const char *mirror_handle_command(struct mirror *mirror, const struct command *c
 	case COMMAND_VERIFY: return scrub_start(mirror->upkeep.scrub, command, token);
 	case COMMAND_VERIFY_CANCEL: return scrub_cancel(mirror->upkeep.scrub, token);
 	case COMMAND_DIFFERENCES: return scrub_list_differences(mirror->upkeep.scrub, token);
-	case COMMAND_SET:
+	case COMMAND_SET: return settings_start(mirror->upkeep.settings, command, token);
+	case COMMAND_SPARE_ADDED:
+	case COMMAND_SPARE_REMOVED:
 		spares_hurry(mirror->upkeep.spares);
 		return settings_start(mirror->upkeep.settings, command, token);
 	case COMMAND_CHANGE_LEG:

@@ -121,6 +121,8 @@ static const enum command_type command_types[CONTROL_REQUEST_END] = {
     [CONTROL_VERIFY_CANCEL] = COMMAND_VERIFY_CANCEL,
     [CONTROL_DIFFERENCES] = COMMAND_DIFFERENCES,
     [CONTROL_SET] = COMMAND_SET,
+    [CONTROL_SPARE_ADDED] = COMMAND_SPARE_ADDED,
+    [CONTROL_SPARE_REMOVED] = COMMAND_SPARE_REMOVED,
 };
 
 /* The core answers within this call, or much later: control_answer(). */

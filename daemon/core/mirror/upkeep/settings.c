@@ -13,7 +13,7 @@ struct settings {
 	const struct context *context;
 	uint64_t command; /* 0: none */
 	uint64_t deadline_ns;
-	int32_t spare_after_s, re_add_after_s;
+	int32_t spare_after_s, re_add_after_s, spares;
 };
 
 struct settings *settings_new(const struct context *context)
@@ -29,6 +29,21 @@ void settings_free(struct settings *settings)
 	free(settings);
 }
 
+bool settings_count_spares(const struct context *context)
+{
+	return replica_all_support(&context->host->replica,
+				   (struct features){.compatible = FEATURE_SPARE_COUNT});
+}
+
+static int32_t spares_after(const struct context *context, enum command_type type)
+{
+	int32_t spares = context->label.upkeep.settings.spares;
+
+	if (type == COMMAND_SPARE_ADDED && spares < UINT8_MAX)
+		return spares + 1;
+	return type == COMMAND_SPARE_REMOVED && spares > 0 ? spares - 1 : SETTING_UNCHANGED;
+}
+
 const char *settings_start(struct settings *settings, const struct command *command, uint64_t token)
 {
 	const char *refusal = claim_refusal(settings->context);
@@ -39,8 +54,9 @@ const char *settings_start(struct settings *settings, const struct command *comm
 		return "the settings are being changed already. Repeat the command";
 	settings->command = token;
 	settings->deadline_ns = settings->context->host->now_ns + TIMEOUT_NS;
-	settings->spare_after_s = command->spare_after_s;
-	settings->re_add_after_s = command->re_add_after_s;
+	settings->spare_after_s = command->type == COMMAND_SET ? command->spare_after_s : SETTING_UNCHANGED;
+	settings->re_add_after_s = command->type == COMMAND_SET ? command->re_add_after_s : SETTING_UNCHANGED;
+	settings->spares = spares_after(settings->context, command->type);
 	return NULL;
 }
 
@@ -52,6 +68,9 @@ struct upkeep_settings settings_wanted(const struct settings *settings)
 		wanted.spare_after_s = (uint32_t)settings->spare_after_s;
 	if (settings->command != 0 && settings->re_add_after_s != SETTING_UNCHANGED)
 		wanted.re_add_after_s = (uint32_t)settings->re_add_after_s;
+	if (settings->command != 0 && settings->spares != SETTING_UNCHANGED &&
+	    settings_count_spares(settings->context))
+		wanted.spares = (uint8_t)settings->spares;
 	return wanted;
 }
 

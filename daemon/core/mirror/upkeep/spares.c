@@ -12,6 +12,9 @@
 #define PAUSE_NS   (60 * CORE_NS_PER_S)
 #define RECHECK_NS (2 * CORE_NS_PER_S)
 
+/* Longer than a refused `spare add` leaves its superblock on the disk. */
+#define STEADY_NS (30 * CORE_NS_PER_S)
+
 struct spare {
 	struct uuid id;
 	uint32_t major, minor;
@@ -19,6 +22,7 @@ struct spare {
 	struct disk_traits traits;
 	enum misfit misfit; /* that its traits do not show */
 	bool is_gone;
+	uint64_t since_ns; /* of the first search in a row that has found it */
 };
 
 struct spares {
@@ -27,6 +31,9 @@ struct spares {
 	size_t count;
 	bool searching, hurried;
 	uint64_t next_ns;
+	uint64_t generation; /* when this module's last search began */
+	uint8_t expected;    /* likewise */
+	uint8_t steady;	     /* at its end */
 };
 
 struct spares *spares_new(const struct context *context)
@@ -45,22 +52,20 @@ void spares_free(struct spares *spares)
 
 /* --- searching --- */
 
-static bool is_expected(const struct context *context)
-{
-	return context->label.upkeep.settings.spare_after_s != 0;
-}
-
 bool spares_advance(struct spares *spares)
 {
 	const struct context *context = spares->context;
+	uint8_t expected = context->label.upkeep.settings.spares;
 	struct effect *effect;
 
-	if (spares->searching || !context_is_active(context) ||
-	    (spares->count == 0 && !is_expected(context)) ||
-	    (!spares->hurried && !context_is_due(context, spares->next_ns)))
+	if (spares->searching || !context_is_active(context) || (spares->count == 0 && expected == 0) ||
+	    (!spares->hurried && expected == spares->expected && !context_is_due(context, spares->next_ns)))
 		return false;
 	spares->searching = true;
 	spares->hurried = false;
+	spares->generation = context->label.generation;
+	spares->expected = expected;
+	spares->steady = 0;
 	effect = effect_add(&context->host->effects, EFFECT_FIND, disks_token(context, FOR_SPARES));
 	effect->find.mirror = context->id;
 	effect->find.name = "";
@@ -70,6 +75,7 @@ bool spares_advance(struct spares *spares)
 void spares_hurry(struct spares *spares)
 {
 	spares->hurried = true;
+	spares->generation = 0;
 }
 
 static bool is_overwritten(const struct label *label, const struct found_disk *disk)
@@ -96,6 +102,7 @@ static void add(struct spares *spares, const struct label *label, const struct f
 				.major = disk->major,
 				.minor = disk->minor,
 				.traits = disk->traits,
+				.since_ns = spares->context->host->now_ns,
 				.misfit = is_overwritten(label, disk) ? MISFIT_OVERWRITTEN : MISFIT_NONE};
 	(void)snprintf(spare->path, sizeof(spare->path), "%s", disk->path);
 	(void)snprintf(spare->wwid, sizeof(spare->wwid), "%s", disk->wwid == NULL ? "" : disk->wwid);
@@ -115,15 +122,32 @@ static bool has_joined(const struct context *context, const struct spare *spare)
 	return false;
 }
 
+static void keep_ages(struct spares *spares, const struct spare *previous, size_t previous_count)
+{
+	for (size_t i = 0; i < spares->count; i++)
+		for (size_t j = 0; j < previous_count; j++)
+			if (uuid_equal(&spares->items[i].id, &previous[j].id))
+				spares->items[i].since_ns = previous[j].since_ns;
+}
+
+static void own_search_ended(struct spares *spares)
+{
+	const struct context *context = spares->context;
+
+	spares->searching = false;
+	for (size_t i = 0; i < spares->count && spares->steady < UINT8_MAX; i++)
+		if (context->host->now_ns >= spares->items[i].since_ns + STEADY_NS &&
+		    !has_joined(context, &spares->items[i]))
+			spares->steady++;
+}
+
 void spares_found(struct spares *spares, const struct event *event)
 {
 	const struct context *context = spares->context;
-	size_t previous = spares->count;
+	struct spare *previous = spares->items;
+	size_t previous_count = spares->count;
 	struct label label;
 
-	if (TOKEN_PURPOSE(event->token) == FOR_SPARES)
-		spares->searching = false;
-	free(spares->items);
 	spares->items = memory_new((event->found.count + 1) * sizeof(*spares->items));
 	spares->count = 0;
 	for (size_t i = 0; i < event->found.count; i++)
@@ -131,7 +155,16 @@ void spares_found(struct spares *spares, const struct event *event)
 		    label.upkeep.is_spare &&
 		    (context->label.generation == 0 || uuid_equal(&label.mirror, &context->id)))
 			add(spares, &label, &event->found.disks[i]);
-	spares->next_ns = context->host->now_ns + (spares->count < previous ? RECHECK_NS : PAUSE_NS);
+	keep_ages(spares, previous, previous_count);
+	free(previous);
+	if (TOKEN_PURPOSE(event->token) == FOR_SPARES)
+		own_search_ended(spares);
+	spares->next_ns = context->host->now_ns + (spares->count < previous_count ? RECHECK_NS : PAUSE_NS);
+}
+
+uint8_t spares_steady(const struct spares *spares)
+{
+	return spares->generation == spares->context->label.generation ? spares->steady : 0;
 }
 
 void spares_refresh(struct spares *spares, disk_is_gone_fn *is_gone, traits_refresh_fn *refresh)
@@ -139,6 +172,7 @@ void spares_refresh(struct spares *spares, disk_is_gone_fn *is_gone, traits_refr
 	for (struct spare *spare = spares->items; spare != NULL && spare < spares->items + spares->count;
 	     spare++) {
 		spare->is_gone = is_gone(spare->path, spare->major, spare->minor, spare->wwid);
+		spares->hurried |= spare->is_gone;
 		if (!spare->is_gone)
 			refresh(spare->major, spare->minor, &spare->traits);
 	}
@@ -164,10 +198,12 @@ static void explain(const struct context *context, const struct spare *spare, st
 	(void)snprintf(status->text, sizeof(status->text), "the spare %.240s %s",
 		       disk_name_text((struct disk_name){spare->path, spare->wwid}, name),
 		       fit_text(fit, &context->label, &spare->traits, text));
-	if (fit.misfit == MISFIT_TOO_SMALL)
+	/* `spare remove` writes to the disk, so it helps only if that can be written. */
+	if (fit.misfit == MISFIT_TOO_SMALL || fit.misfit == MISFIT_SECTOR_SIZE)
 		(void)snprintf(status->help, sizeof(status->help),
-			       "enlarge and rescan it, or: mirrorlogctl spare remove %s %s", context->name,
-			       spare->path);
+			       "%s%s, or: mirrorlogctl spare remove %s %s",
+			       fit.misfit == MISFIT_TOO_SMALL ? "enlarge and " : "",
+			       misfit_remedy(fit.misfit), context->name, spare->path);
 	else
 		(void)snprintf(status->help, sizeof(status->help), "%s", misfit_remedy(fit.misfit));
 }
@@ -175,6 +211,7 @@ static void explain(const struct context *context, const struct spare *spare, st
 void spares_describe(const struct spares *spares, struct status_spares *ret_status)
 {
 	const struct context *context = spares->context;
+	unsigned expected = context->label.upkeep.settings.spares, seen;
 
 	*ret_status = (struct status_spares){.usable = 0};
 	if (!context_is_active(context))
@@ -182,20 +219,20 @@ void spares_describe(const struct spares *spares, struct status_spares *ret_stat
 	for (size_t i = 0; i < spares->count; i++) {
 		struct fit fit = judge(context, &spares->items[i]);
 
-		if (has_joined(context, &spares->items[i]))
+		if (has_joined(context, &spares->items[i]) || fit.misfit == MISFIT_MISSING)
 			continue;
 		if (fit.misfit == MISFIT_NONE)
 			ret_status->usable++;
 		else if (ret_status->unusable++ == 0)
 			explain(context, &spares->items[i], fit, ret_status);
 	}
-	if (ret_status->usable + ret_status->unusable > 0 || !is_expected(context))
+	seen = ret_status->usable + ret_status->unusable;
+	if (seen >= expected)
 		return;
-	ret_status->unusable = 1;
+	ret_status->unusable += expected - seen;
 	(void)snprintf(ret_status->text, sizeof(ret_status->text),
-		       "a spare is to replace a leg that fails, but this node sees none");
+		       "a spare is missing or cannot be opened: this node sees %u of %u", seen, expected);
 	(void)snprintf(ret_status->help, sizeof(ret_status->help),
-		       "attach it, or: mirrorlogctl spare add %s DISK. To do without: mirrorlogctl set %s "
-		       "--spare-after off",
-		       context->name, context->name);
+		       "attach or rescan it. If it is gone for good: mirrorlogctl spare remove %s missing",
+		       context->name);
 }

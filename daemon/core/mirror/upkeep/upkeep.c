@@ -31,13 +31,15 @@ struct record_upkeep upkeep_record(const struct upkeep_parts *parts)
 {
 	const struct context *context = parts->context;
 	const struct leg_change *request = change_request(context);
-	const struct upkeep_settings settings = settings_wanted(parts->settings);
+	struct upkeep_settings settings = settings_wanted(parts->settings);
 	const struct verify_result verify = scrub_result(parts->scrub);
 	struct record_upkeep record =
 	    {.mirror = context->id,
 	     .claims = {[TASK_HEAL] = heal_claims(parts->heal), [TASK_VERIFY] = scrub_claims(parts->scrub)},
 	     .cancels_verify = scrub_cancels(parts->scrub)};
 
+	if (spares_steady(parts->spares) > settings.spares && settings_count_spares(context))
+		settings.spares = spares_steady(parts->spares);
 	if (request->wanted && request->state == LEG_OUT)
 		record.causes[request->leg] = change_has_command(context) ? CAUSE_ADMINISTRATOR : CAUSE_ERROR;
 	if (!upkeep_settings_are_equal(&settings, &context->label.upkeep.settings) ||
