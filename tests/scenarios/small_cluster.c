@@ -294,6 +294,10 @@ static void do_write(struct small_cluster *cluster, node_id_t node, const struct
 			event->io.errors[i] = -EIO;
 			continue;
 		}
+		if (node_of(cluster, node)->disk_changes[(effect->disks[i] - 1) % LEGS].refuses_writes) {
+			event->io.errors[i] = -EREMOTEIO;
+			continue;
+		}
 		if (node_of(cluster, node)->key_is_revoked[(effect->disks[i] - 1) % LEGS]) {
 			event->io.errors[i] = -EBADE;
 			continue;

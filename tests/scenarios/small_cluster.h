@@ -117,6 +117,7 @@ void leg_has_wwid(struct small_cluster *cluster, unsigned leg, const char *wwid)
 struct disk_change {
 	uint64_t lost_bytes;
 	bool read_only, large_sectors;
+	bool refuses_writes; /* which searches do not see */
 };
 void disk_changes(struct small_cluster *cluster, unsigned leg, node_id_t node, struct disk_change change);
 

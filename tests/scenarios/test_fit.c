@@ -101,6 +101,36 @@ static void two_protected_disks_are_refused_until_they_are_writable(void **state
 	cluster_free(cluster);
 }
 
+static void activation_ends_if_both_disks_refuse_writes_unannounced(void **state)
+{
+	struct small_cluster *cluster = cluster_new(true);
+
+	(void)state;
+	for (unsigned leg = 0; leg < LEGS; leg++)
+		disk_changes(cluster, leg, NODE_NONE, (struct disk_change){.refuses_writes = true});
+	assert_says(refused(cluster, 1, &ACTIVATE), "write protection");
+	pass_ms(cluster, 20000);
+	for (unsigned leg = 0; leg < LEGS; leg++)
+		disk_changes(cluster, leg, NODE_NONE, WHOLE);
+	pass_ms(cluster, 40000);
+	activate(cluster, 1);
+	writes(cluster, 1, 3);
+	cluster_free(cluster);
+}
+
+static void one_disk_that_refuses_writes_unannounced_is_failed(void **state)
+{
+	(void)state;
+	for (unsigned leg = 0; leg < LEGS; leg++) {
+		struct small_cluster *cluster = cluster_new(true);
+
+		disk_changes(cluster, leg, NODE_NONE, (struct disk_change){.refuses_writes = true});
+		activate(cluster, 1);
+		assert_int_equal(label_on_disk(cluster, 1 - leg).legs[leg].state, LEG_OUT);
+		cluster_free(cluster);
+	}
+}
+
 static void degraded_is_not_advised_where_it_would_be_refused(void **state)
 {
 	struct small_cluster *cluster = cluster_new(false);
@@ -347,6 +377,8 @@ int main(void)
 	    cmocka_unit_test(a_misfit_is_named_and_the_advice_serves_the_whole_mirror),
 	    cmocka_unit_test(a_disk_that_has_lost_only_its_unused_end_fits),
 	    cmocka_unit_test(two_protected_disks_are_refused_until_they_are_writable),
+	    cmocka_unit_test(activation_ends_if_both_disks_refuse_writes_unannounced),
+	    cmocka_unit_test(one_disk_that_refuses_writes_unannounced_is_failed),
 	    cmocka_unit_test(degraded_is_not_advised_where_it_would_be_refused),
 	    cmocka_unit_test(a_restarted_daemon_fails_a_misfit_and_keeps_the_size),
 	    cmocka_unit_test(a_restarted_daemon_names_two_protected_disks_and_recovers),

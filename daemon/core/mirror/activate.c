@@ -19,8 +19,9 @@
 #include "daemon/core/mirror/requests.h"
 #include "daemon/core/mirror/rival.h"
 
-#define RETRY_NS   CORE_NS_PER_S       /* until a refused mirror with inherited devices is tried again */
-#define MISSING_NS (5 * CORE_NS_PER_S) /* other nodes have noticed by then that they have lost a disk, too */
+#define RETRY_NS   CORE_NS_PER_S	/* until a refused mirror with inherited devices is tried again */
+#define MISSING_NS (5 * CORE_NS_PER_S)	/* other nodes have noticed by then that they have lost a disk, too */
+#define GIVE_UP_NS (15 * CORE_NS_PER_S) /* a new activation waits this long for a disk that accepts writes */
 
 static bool may_begin(struct mirror *mirror)
 {
@@ -554,11 +555,38 @@ static bool survey(struct mirror *mirror)
 	return wait_for_failing_disk(mirror);
 }
 
+/* The kernel may not know that an array has write-protected a disk, so only the failed writes show it. */
+static bool give_up_if_unwritable(struct mirror *mirror)
+{
+	const struct context *context = &mirror->context;
+	struct lifecycle *lifecycle = &mirror->lifecycle;
+
+	if (lifecycle->command == 0 || context->inherited || context_devices_exist(context) ||
+	    !context->slot_claimed || area_is_durable(context->area, lifecycle->slot_version) ||
+	    !disks_lack_data(context))
+		return false;
+	if (lifecycle->give_up_ns == 0)
+		lifecycle->give_up_ns = context->host->now_ns + GIVE_UP_NS;
+	if (!context_is_due(context, lifecycle->give_up_ns))
+		return false;
+	lifecycle_answer(
+	    mirror, -EIO,
+	    effect_text(&context->host->effects,
+			"writes to leg %u of %s (%s) fail, and no other leg can take over. Check its "
+			"write protection, reservations and paths. Next: dmesg",
+			context->label.source, context->name,
+			disks_get(context, context->label.source)->path));
+	lifecycle_begin_removal(mirror);
+	return true;
+}
+
 bool activate_advance(struct mirror *mirror)
 {
 	for (unsigned leg = 0; leg < LEGS; leg++)
 		if (disks_get(&mirror->context, leg)->rejected != DISK_INTACT)
 			devices_stop_inherited(mirror->devices);
+	if (give_up_if_unwritable(mirror))
+		return true;
 	switch (context_phase(&mirror->context)) {
 	case PHASE_FINDING: return find(mirror);
 	case PHASE_LOADING: return load(mirror);
