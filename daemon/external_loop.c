@@ -8,7 +8,6 @@
 #include <time.h>
 #include <unistd.h>
 
-#include "common/printable.h"
 #include "daemon/port/cluster/external_cluster.h"
 #include "daemon/port/disk/external_disks.h"
 #include "daemon/port/dm/target_list.h"
@@ -16,8 +15,6 @@
 #include "daemon/port/system/device.h"
 #include "daemon/port/system/log.h"
 #include "daemon/port/system/table_files.h"
-
-#define LOG_LINE_BYTES 500
 
 struct external_loop {
 	struct external_loop_config config;
@@ -253,13 +250,10 @@ static void port_probes_cancel(void *context)
 	external_cluster_cancel_probes(loop_of(context)->cluster);
 }
 
-/* UUIDs and device names can contain any byte. Escaped, they cannot forge a line or control a terminal. */
 static void port_log(void *context, int priority, const char *text)
 {
-	char line[LOG_LINE_BYTES];
-
 	(void)context;
-	log_write(priority, "%s", printable(text, line, sizeof(line)));
+	log_write(priority, "%s", text);
 }
 
 static const struct external_ports ports = {

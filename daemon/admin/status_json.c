@@ -5,13 +5,6 @@
 #include "daemon/port/control/json_add.h"
 #include "protocol/fields.h"
 
-static void printable_add(struct json_object *object, const char *key, const char *text)
-{
-	char buffer[DIAGNOSIS_NAME_BYTES];
-
-	text_add(object, key, printable(text, buffer, sizeof(buffer)));
-}
-
 static struct json_object *object_append(struct json_object *array)
 {
 	struct json_object *element = json_object_new_object();
@@ -52,7 +45,7 @@ static void add_table(struct json_object *object, const struct external_table_st
 	struct json_object *failures;
 
 	hex_add(object, "luid", table->luid);
-	printable_add(object, "name", table->name);
+	text_add(object, "name", table->name);
 	text_add(object, "state", table->state);
 	text_add(object, "membership", table->membership);
 	number_add(object, "leg_count", table->leg_count);
@@ -134,7 +127,7 @@ void status_json_add_log(struct json_object *status, const struct external_log_s
 
 	if (log->disk)
 		(void)snprintf(device, sizeof(device), "%u:%u", log->device.major, log->device.minor);
-	printable_add(object, "uuid", log->uuid);
+	text_add(object, "uuid", log->uuid);
 	text_add(object, "name", diagnosis->name);
 	text_add(object, "state", diagnosis->state);
 	text_add(object, "reason", diagnosis->reason);

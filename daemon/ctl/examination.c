@@ -3,15 +3,7 @@
 
 #include <stdio.h>
 
-#include "common/printable.h"
 #include "daemon/port/control/json_add.h"
-
-static void add_printable(struct json_object *object, const char *key, const char *text)
-{
-	char safe[PRINTABLE_BYTES(DISK_TEXT_BYTES)];
-
-	text_add(object, key, printable(text, safe, sizeof(safe)));
-}
 
 static void add_uuid(struct json_object *object, const char *key, const struct uuid *uuid)
 {
@@ -114,8 +106,8 @@ void examination_print_json(const struct disk *disk, const struct examination *e
 {
 	struct json_object *object = json_object_new_object();
 
-	add_printable(object, "device", disk->path);
-	add_printable(object, "content", disk->content);
+	text_add(object, "device", disk->path);
+	text_add(object, "content", disk->content);
 	json_object_object_add(object, "mirror", examination == NULL ? NULL : mirror_json(examination));
 	puts(json_object_to_json_string_ext(object, JSON_C_TO_STRING_PRETTY | JSON_C_TO_STRING_SPACED |
 							JSON_C_TO_STRING_NOSLASHESCAPE));

@@ -556,12 +556,12 @@ static void all_of_a_mirror_is_told(void **state)
 	    .trouble = {.reason = REASON_LEG_OUT,
 			.node = 3,
 			.since_s = 8,
-			.text = "a sentence",
+			.text = "a\nsentence",
 			.help = "a command"},
 	    .size_bytes = UINT64_MAX,
 	    .dirty_regions = 7,
 	    .oldest_wait_ns = 1999999,
-	    .legs = {{.path = "/dev/sda", .major = 8, .state = LEG_GOOD, .source = true},
+	    .legs = {{.path = "/dev/sda\033\xff", .major = 8, .state = LEG_GOOD, .source = true},
 		     {.disk = {{0xab}}, .state = LEG_OUT, .since_s = 5}},
 	    .active_nodes = {1, 4},
 	    .active_count = 2,
@@ -575,7 +575,7 @@ static void all_of_a_mirror_is_told(void **state)
 	assert_member(told, "name", "\"data\"");
 	assert_member(told, "state", "\"degraded\"");
 	assert_member(told, "reason", "\"leg-out\"");
-	assert_member(told, "text", "\"a sentence\"");
+	assert_member(told, "text", "\"a\\\\x0asentence\"");
 	assert_member(told, "help", "\"a command\"");
 	assert_member(told, "waits_for_node", "3");
 	assert_member(told, "since_s", "8");
@@ -585,7 +585,7 @@ static void all_of_a_mirror_is_told(void **state)
 	assert_member(told, "active_nodes", "[ 1, 4 ]");
 	assert_true(json_object_object_get_ex(told, "legs", &legs));
 	leg = json_object_array_get_idx(legs, 0);
-	assert_member(leg, "device", "\"/dev/sda\"");
+	assert_member(leg, "device", "\"/dev/sda\\\\x1b\\\\xff\"");
 	assert_member(leg, "number", "\"8:0\"");
 	assert_member(leg, "state", "\"good\"");
 	assert_member(leg, "source", "true");

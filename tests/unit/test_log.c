@@ -192,12 +192,14 @@ static void recorder_outlives_a_killed_daemon(void **state)
 	assert_int_equal(log_start(false), 0);
 	log_record(record);
 	log_write(LOG_DEBUG, "the next daemon");
+	log_write(LOG_DEBUG, "%s", "/dev/mapper/a\nb\033");
 	text = record_read();
 	log_stop();
 	before = strstr(text, " the last words\n");
 	after = strstr(text, " the next daemon\n");
 	assert_non_null(before);
 	assert_true(after > before);
+	assert_non_null(strstr(text, " /dev/mapper/a\\x0ab\\x1b\n"));
 	free(text);
 }
 

@@ -17,6 +17,7 @@
 #include "common/duration.h"
 #include "daemon/port/control/control_text.h"
 #include "daemon/port/control/json_add.h"
+#include "daemon/port/control/json_add.h"
 #include "daemon/port/system/log.h"
 #include "protocol/control.h"
 
@@ -60,7 +61,7 @@ static struct json_object *answer_error(const char *why)
 	struct json_object *answer = json_object_new_object();
 
 	json_object_object_add(answer, "ok", json_object_new_boolean(false));
-	json_object_object_add(answer, "error", json_object_new_string(why));
+	text_add(answer, "error", why);
 	return answer;
 }
 

@@ -6,9 +6,13 @@
 #include <inttypes.h>
 #include <stdbool.h>
 #include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
 
 #include <json-c/json.h>
 
+#include "common/memory.h"
+#include "common/printable.h"
 #include "common/types.h"
 
 static inline void flag_add(struct json_object *object, const char *key, bool value)
@@ -21,9 +25,15 @@ static inline void number_add(struct json_object *object, const char *key, uint6
 	json_object_object_add(object, key, json_object_new_uint64(value));
 }
 
+/* Paths and names may contain any byte, so the text is made printable. */
 static inline void text_add(struct json_object *object, const char *key, const char *text)
 {
-	json_object_object_add(object, key, json_object_new_string(text == NULL ? "" : text));
+	const char *raw = text == NULL ? "" : text;
+	size_t size_bytes = PRINTABLE_BYTES(strlen(raw) + 1);
+	char *shown = memory_new(size_bytes);
+
+	json_object_object_add(object, key, json_object_new_string(printable(raw, shown, size_bytes)));
+	free(shown);
 }
 
 /* For identifiers, which many JSON parsers would round if they were numbers. */

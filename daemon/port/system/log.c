@@ -1,4 +1,5 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
+#include "common/printable.h"
 #include "daemon/port/system/log.h"
 
 #include <errno.h>
@@ -247,12 +248,13 @@ void log_stop(void)
 
 void log_write(int priority, const char *format, ...)
 {
-	char line[LINE_BYTES];
+	char raw[LINE_BYTES], line[LINE_BYTES];
 	va_list arguments;
 
 	va_start(arguments, format);
-	(void)vsnprintf(line, sizeof(line), format, arguments);
+	(void)vsnprintf(raw, sizeof(raw), format, arguments);
 	va_end(arguments);
+	(void)printable(raw, line, sizeof(line));
 	/* One call site for each priority, whatever the text, because libqb filters by call site. It is not
 	 * made for several threads. */
 	pthread_mutex_lock(&line_mutex);

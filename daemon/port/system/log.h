@@ -30,7 +30,8 @@ void log_started(void);
 /* Write out what waits, for a second at most, and close all targets. Main thread. */
 void log_stop(void);
 
-/* `priority` is LOG_ERR .. LOG_DEBUG of syslog(3). Never blocks. A line longer than 500 bytes is cut. */
+/* `priority` is LOG_ERR .. LOG_DEBUG of syslog(3). Never blocks. A line longer than 500 bytes is cut. It is made
+ * printable, so that a path or a UUID cannot forge a line or control a terminal. */
 void log_write(int priority, const char *format, ...) __attribute__((format(printf, 2, 3)));
 
 #endif

@@ -13,6 +13,7 @@
 
 #include "config.h"
 #include "daemon/port/port.h"
+#include "common/printable.h"
 #include "daemon/port/system/log.h"
 
 #ifdef HAVE_SYSTEMD
@@ -64,9 +65,10 @@ void service_manager_ready(void)
 void service_manager_set_status(const char *text)
 {
 	static char last_sent[256];
-	char state[sizeof(last_sent)];
+	char state[sizeof(last_sent)] = "STATUS=";
 
-	(void)snprintf(state, sizeof(state), "STATUS=%s", text);
+	/* A newline would begin another assignment. */
+	(void)printable(text, state + strlen(state), sizeof(state) - strlen(state));
 	if (strcmp(state, last_sent) == 0)
 		return;
 	memcpy(last_sent, state, sizeof(last_sent));
