@@ -290,7 +290,7 @@ static void log_line(int priority, const char *line)
 static void warn_of_kernel_defects(void)
 {
 	static const enum kernel_defect defects[] = {DEFECT_MISALIGNED_IO, DEFECT_IGNORED_ERRORS,
-						     DEFECT_OPEN_GROUP};
+						     DEFECT_OPEN_GROUP, DEFECT_HUNG_TASK};
 
 	for (size_t i = 0; i < sizeof(defects) / sizeof(defects[0]); i++) {
 		const char *warning = kernel_defect_warning(defects[i], NULL);

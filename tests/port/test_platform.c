@@ -272,7 +272,12 @@ static void defects_depend_on_the_release(void **state)
 				 kernels[i].open_group);
 		assert_int_equal(kernel_defect_warning(DEFECT_LARGE_SECTORS, release) != NULL,
 				 kernels[i].sectors);
+		assert_null(kernel_defect_warning(DEFECT_HUNG_TASK, release));
 	}
+	assert_null(kernel_defect_warning(DEFECT_HUNG_TASK, "6.6.150"));
+	assert_non_null(kernel_defect_warning(DEFECT_HUNG_TASK, "6.7-rc1"));
+	assert_non_null(kernel_defect_warning(DEFECT_HUNG_TASK, "6.9.2-amd64"));
+	assert_null(kernel_defect_warning(DEFECT_HUNG_TASK, "6.9.3-amd64"));
 }
 
 static void path_is_gone_once_it_leads_to_another_disk(void **state)

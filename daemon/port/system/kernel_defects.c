@@ -5,7 +5,7 @@
 #include <stdio.h>
 #include <sys/utsname.h>
 
-#define VERSION(major, minor) ((major)*1000U + (minor))
+#define VERSION(major, minor) (((major)*1000U + (minor)) * 1000U)
 #define SEE_MANUAL	      ". See KNOWN LIMITS in mirrorlogd(8)"
 
 static const struct {
@@ -21,6 +21,9 @@ static const struct {
     [DEFECT_OPEN_GROUP] = {VERSION(6, 6), UINT_MAX,
 			   "on this kernel, any local user may be able to subscribe to dm-mirror's log "
 			   "requests and make them fail, which forces a full resync" SEE_MANUAL},
+    [DEFECT_HUNG_TASK] = {VERSION(6, 7), VERSION(6, 9) + 3,
+			  "on this kernel, dm-delay may be reported as a hung task, so do not set "
+			  "kernel.hung_task_panic" SEE_MANUAL},
     [DEFECT_LARGE_SECTORS] = {0, VERSION(6, 12),
 			      "on this kernel, direct I/O from a buffer that is not page-aligned may fail on "
 			      "a leg with sectors of more than 512 bytes" SEE_MANUAL},
@@ -29,13 +32,12 @@ static const struct {
 const char *kernel_defect_warning(enum kernel_defect defect, const char *release)
 {
 	struct utsname host;
-	unsigned major, minor;
+	unsigned major, minor, patch = 0, version;
 
 	if (release == NULL && uname(&host) != 0)
 		return NULL;
-	if (sscanf(release != NULL ? release : host.release, "%3u.%3u", &major, &minor) != 2)
+	if (sscanf(release != NULL ? release : host.release, "%3u.%3u.%3u", &major, &minor, &patch) < 2)
 		return NULL;
-	return VERSION(major, minor) >= defects[defect].first && VERSION(major, minor) < defects[defect].fixed
-		   ? defects[defect].warning
-		   : NULL;
+	version = VERSION(major, minor) + patch;
+	return version >= defects[defect].first && version < defects[defect].fixed ? defects[defect].warning : NULL;
 }

@@ -7,12 +7,13 @@ enum kernel_defect {
 	DEFECT_MISALIGNED_IO,
 	DEFECT_IGNORED_ERRORS,
 	DEFECT_OPEN_GROUP,
+	DEFECT_HUNG_TASK,
 	DEFECT_LARGE_SECTORS, /* matters only with sectors of more than 512 bytes */
 };
 
 /*
  * A warning if a kernel of this release (`uname -r`; NULL: the running one) may have the defect, otherwise NULL. Only
- * the major and minor version count, because backports cannot be detected.
+ * the version number counts, because backports cannot be detected.
  */
 const char *kernel_defect_warning(enum kernel_defect defect, const char *release);
 
