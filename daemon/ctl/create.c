@@ -353,6 +353,8 @@ enum exit_status command_create(const struct arguments *arguments)
 			(void)complain("warning: " FIT_TAIL_WARNING);
 		warn_of_former_content(&disks.items[0], &label);
 		name_warn_of_clashes(label.name);
+		for (unsigned i = 0; i < disks.count; i++)
+			disk_warn_of_queueing(&disks.items[i]);
 	}
 	for (unsigned leg = 0; leg < disks.count; leg++)
 		disk_close(&disks.items[leg]);

@@ -383,3 +383,12 @@ void disk_close(struct disk *disk)
 	disk->fd = -1;
 	region_set_fini(&disk->wiped);
 }
+
+void disk_warn_of_queueing(const struct disk *disk)
+{
+	if (sysfs_is_nvme_multipath(disk->number))
+		(void)complain(
+		    "warning: %s uses native NVMe multipathing, which can hold all writes to the mirror "
+		    "without a time limit. See KNOWN LIMITS in mirrorlogd(8)",
+		    disk->path);
+}

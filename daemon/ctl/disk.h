@@ -71,4 +71,7 @@ bool disk_flush(const struct disk *disk);
 
 void disk_close(struct disk *disk);
 
+/* Warn if the disk can queue I/O for ever, and --hang-timeout cannot end that. */
+void disk_warn_of_queueing(const struct disk *disk);
+
 #endif

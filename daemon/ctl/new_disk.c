@@ -75,6 +75,8 @@ bool new_disk_prepare(const struct arguments *arguments, const struct found_disk
 	if (prepared && fit_tail_is_clear(&label, good->traits.size_bytes) &&
 	    !fit_tail_is_clear(&label, disk.traits.size_bytes))
 		(void)complain("warning: %s: " FIT_TAIL_WARNING, path);
+	if (prepared)
+		disk_warn_of_queueing(&disk);
 	disk_close(&disk);
 	*ret_uuid = uuid;
 	return prepared;

@@ -9,6 +9,7 @@
 #include <string.h>
 #include <sys/mount.h>
 #include <sys/stat.h>
+#include <sys/sysmacros.h>
 #include <unistd.h>
 
 #include "daemon/admin/disk_warnings.h"
@@ -245,6 +246,17 @@ static void volume_that_drops_flushes_is_reported(void **state)
 	assert_string_equal(warning_once(*state, REASON_NONE, false), "");
 }
 
+static void native_nvme_multipath_is_recognised(void **state)
+{
+	(void)state;
+	set_attribute("259:0", "device/subsysnqn", "nqn.a");
+	set_attribute("259:1", "device/iopolicy", "numa");
+	set_attribute("253:7", "slaves/nvme1n1/dev", "259:1");
+	assert_false(sysfs_is_nvme_multipath(makedev(259, 0)));
+	assert_true(sysfs_is_nvme_multipath(makedev(259, 1)));
+	assert_true(sysfs_is_nvme_multipath(makedev(253, 7)));
+}
+
 /* --- kernel defects --- */
 
 static void defects_depend_on_the_release(void **state)
@@ -319,6 +331,7 @@ int main(void)
 	    DISK_TEST(path_is_gone_once_it_leads_to_another_disk),
 	    SYSFS_TEST(leg_on_a_path_of_a_map_is_reported),
 	    SYSFS_TEST(volume_that_drops_flushes_is_reported),
+	    SYSFS_TEST(native_nvme_multipath_is_recognised),
 	    cmocka_unit_test(multipath_status_shows_working_paths),
 	    cmocka_unit_test(defects_depend_on_the_release),
 	};

@@ -39,5 +39,6 @@ const char *kernel_defect_warning(enum kernel_defect defect, const char *release
 	if (sscanf(release != NULL ? release : host.release, "%3u.%3u.%3u", &major, &minor, &patch) < 2)
 		return NULL;
 	version = VERSION(major, minor) + patch;
-	return version >= defects[defect].first && version < defects[defect].fixed ? defects[defect].warning : NULL;
+	return version >= defects[defect].first && version < defects[defect].fixed ? defects[defect].warning
+										   : NULL;
 }

@@ -104,6 +104,20 @@ static dev_t first_device(dev_t device, const char *directory)
 	return first;
 }
 
+bool sysfs_is_nvme_multipath(dev_t device)
+{
+	char policy[32];
+
+	/* The parent of such a disk is the NVMe subsystem, not a controller. */
+	for (unsigned depth = 0; device != 0 && depth < STACK_DEPTH_MAX; depth++) {
+		device = sysfs_whole_disk(device);
+		if (sysfs_read(device, "device/iopolicy", policy, sizeof(policy)))
+			return true;
+		device = first_device(device, "slaves");
+	}
+	return false;
+}
+
 void sysfs_wwid(dev_t device, char ret_wwid[WWID_BYTES])
 {
 	char uuid[160], partition[16] = "", wwid[WWID_BYTES], text[2 * WWID_BYTES];

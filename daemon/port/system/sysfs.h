@@ -31,6 +31,9 @@ void sysfs_model(dev_t device, char *ret_text, size_t size);
  */
 void sysfs_wwid(dev_t device, char ret_wwid[WWID_BYTES]);
 
+/* True if the device is an NVMe namespace with the kernel's native multipathing, or lies on one. */
+bool sysfs_is_nvme_multipath(dev_t device);
+
 /* True if `path` no longer leads to the disk that had this device number and WWID. Major 0 is a file. Causes no I/O on the disk. */
 bool sysfs_disk_is_gone(const char *path, uint32_t major, uint32_t minor, const char *wwid);
 
