@@ -522,6 +522,16 @@ static void copy_count(struct sim *sim, const struct disk_io *io, int change)
 	}
 }
 
+/* A heartbeat shares its block with a superblock, and leaves that unchanged. */
+static bool writes_superblock(const struct disk_io *io, unsigned which)
+{
+	struct label label;
+
+	return io->type == EFFECT_WRITE && io->extents[0].offset_bytes < LABEL_BYTES &&
+	       label_decode_block(io->bytes, &label) == LABEL_GOOD &&
+	       memcmp(io->bytes, io->disks[which]->metadata + io->extents[0].offset_bytes, SECTOR_BYTES) != 0;
+}
+
 void disk_daemon_io(struct sim *sim, unsigned node, const struct effect *effect)
 {
 	struct disk_io *io = sim_alloc(sizeof(*io));
@@ -576,6 +586,10 @@ void disk_daemon_io(struct sim *sim, unsigned node, const struct effect *effect)
 
 		if (!io->disks[i] || (i && io->type == EFFECT_READ))
 			continue;
+		if (sim->nodes[node].slow_superblock_ns && writes_superblock(io, i)) {
+			delay_ns = sim->nodes[node].slow_superblock_ns;
+			sim->nodes[node].slow_superblock_ns = 0;
+		}
 		io->waiting++;
 		if (io->type != EFFECT_FLUSH && sim_chance(sim, 20))
 			io_plan(sim, io, i, sim_below(sim, delay_ns), false);

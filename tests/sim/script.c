@@ -387,6 +387,9 @@ static bool cluster_event(struct sim *sim, const char *verb, unsigned first, uns
 		availability_expect_active(sim, nodes_of(first), 0);
 	} else if (!strcmp(verb, "expect-stopped")) {
 		availability_expect_stopped(sim, nodes_of(first), 0);
+	} else if (!strcmp(verb, "expect-one-history")) {
+		if (labels_contradict(disk_label(&sim->disks[1]), disk_label(&sim->disks[2])))
+			sim_fail(sim, 3, "split brain");
 	} else if (!strcmp(verb, "expect-out")) {
 		if (truth_label(sim, 0)->legs[first].state != LEG_OUT)
 			sim_fail(sim, 9, "leg %u is not out", first);
@@ -428,6 +431,10 @@ void script_event(struct sim *sim, const struct sim_event *event)
 		host_daemon_start(sim, node);
 	else if (!strcmp(verb, "pause"))
 		sim->nodes[node].paused_until_ns = sim->now_ns + argument * SECOND;
+	else if (!strcmp(verb, "clock-ahead"))
+		sim->nodes[node].clock_skew_s = argument;
+	else if (!strcmp(verb, "slow-superblock"))
+		sim->nodes[node].slow_superblock_ns = argument * SECOND;
 	else if (!strcmp(verb, "removal-fails"))
 		sim->nodes[node].removal_fails = true;
 	else if (!strcmp(verb, "degraded"))

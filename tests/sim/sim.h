@@ -275,6 +275,7 @@ struct sim_node {
 	bool die_at_write;
 	bool removal_fails; /* once, after the first leg device is gone */
 	int64_t clock_skew_s;
+	uint64_t slow_superblock_ns; /* its next write of a superblock takes this long; 0: it is not slow */
 	uint64_t pace_ns;
 	/* daemon */
 	struct core *core;

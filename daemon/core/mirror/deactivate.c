@@ -123,7 +123,8 @@ static bool drop_marks(struct mirror *mirror)
 	    !linger_is_idle(mirror->linger) ||
 	    !peers_answered(context->peers, mirror->lifecycle.headers_ticket))
 		return false;
-	return release_slot(mirror);
+	/* Leg changes do not wait for a released slot, and a late superblock could undo them (hazard M14). */
+	return !superblock_is_writing(context) && release_slot(mirror);
 }
 
 static bool leave(struct mirror *mirror)

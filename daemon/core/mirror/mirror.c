@@ -675,9 +675,9 @@ static enum member_role role_by_phase(const struct mirror *mirror)
 			       !nodes_others_can_serve(context)
 			   ? MEMBER_STOPPED_CAN_LEAD
 			   : MEMBER_STOPPED;
-	/* A deactivation that lacks a disk may take long, or wait until that leg is out. */
+	/* A deactivation that lacks a disk may take long, or wait until that leg is out. See role() for the superblock. */
 	if (context_phase(context) >= PHASE_DROPPING && copier_is_idle(mirror->copier) &&
-	    !disks_all_work(context))
+	    !disks_all_work(context) && !superblock_may_appear(context))
 		return leg_leader_is_eligible(context) ? MEMBER_STOPPED_CAN_LEAD : MEMBER_STOPPED;
 	return leg_leader_is_eligible(context) ? MEMBER_CAN_LEAD : MEMBER_FOLLOWS;
 }

@@ -71,9 +71,15 @@ void leg_leader_free(struct leader *leader)
 	free(leader);
 }
 
+/* Other nodes no longer wait for this one, unless they use a disk that has refused the release (hazard M14). */
+static bool has_released_slot(const struct context *context)
+{
+	return context_phase(context) >= PHASE_LEAVING && disks_all_work(context);
+}
+
 bool leg_leader_is_eligible(const struct context *context)
 {
-	return context->host->now_ns >= superblock_blocked_until_ns(context) &&
+	return context->host->now_ns >= superblock_blocked_until_ns(context) && !has_released_slot(context) &&
 	       !context_label_is_old(context) && degraded_may_lead(context) &&
 	       (disks_can_serve(context) || degraded_is_allowed(context) ||
 		!nodes_others_are_present(context));
