@@ -28,7 +28,7 @@ struct pending_write {
 	const struct ulog_request *request;
 	struct machine stage;
 	uint64_t version, ticket; /* of the slot write and the header read that it waits for */
-	uint64_t marked_ns, retry_ns;
+	uint64_t marked_ns, retry_ns, blocked_since_ns;
 	node_id_t blocked_by;
 	struct window ahead;	   /* marked with it, for sequential writes that follow */
 	struct region_set widened; /* likewise, the extents of its regions */

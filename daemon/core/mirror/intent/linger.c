@@ -4,6 +4,7 @@
 #include <stdlib.h>
 
 #include "common/memory.h"
+#include "daemon/core/backoff.h"
 #include "daemon/core/mirror/metadata/cleared.h"
 #include "daemon/core/mirror/metadata/flush.h"
 #include "daemon/core/mirror/metadata/nodes.h"
@@ -40,7 +41,7 @@ struct linger {
 
 	struct machine state;
 	struct region_set clearing;
-	uint64_t ticket, retry_ns;
+	uint64_t ticket, retry_ns, failing_since_ns;
 };
 
 struct linger *linger_new(const struct context *context, const struct active *active, struct yield *yield,
@@ -259,6 +260,7 @@ static void clearing_abort(struct linger *linger)
 void linger_flushed(struct linger *linger, bool success)
 {
 	if (success) {
+		linger->failing_since_ns = 0;
 		linger->ticket = peers_ask(linger->context->peers);
 		machine_move(&linger->state, CLEARING_CONFIRMING);
 		return;
@@ -266,7 +268,7 @@ void linger_flushed(struct linger *linger, bool success)
 	/* The bits stay although the regions are in the resync bitmap by now. Another node may resync them, and its flush does
 	 * not cover this node's writes (hazard B7, write caches). */
 	clearing_abort(linger);
-	linger->retry_ns = linger->context->host->now_ns + RETRY_NS;
+	linger->retry_ns = backoff_next_ns(&linger->failing_since_ns, linger->context->host->now_ns, RETRY_NS);
 }
 
 static bool clearing_finish(struct linger *linger)

@@ -4,6 +4,7 @@
 #include <stdlib.h>
 
 #include "common/memory.h"
+#include "daemon/core/backoff.h"
 #include "daemon/core/mirror/metadata/nodes.h"
 #include "daemon/core/mirror/metadata/regions.h"
 
@@ -188,7 +189,7 @@ static bool is_blocked(struct writes *writes, struct pending_write *write)
 	if (node == NODE_NONE)
 		return false;
 	write->blocked_by = node;
-	write->retry_ns = writes->context->host->now_ns + LOCK_POLL_NS;
+	write->retry_ns = backoff_next_ns(&write->blocked_since_ns, writes->context->host->now_ns, LOCK_POLL_NS);
 	context_wake(writes->context, write->retry_ns);
 	machine_move(&write->stage, WRITE_BLOCKED);
 	return true;

@@ -5,6 +5,7 @@
 #include <syslog.h>
 
 #include "common/memory.h"
+#include "daemon/core/backoff.h"
 #include "daemon/core/mirror/legs/rules.h"
 #include "daemon/core/mirror/metadata/change.h"
 #include "daemon/core/mirror/metadata/disks.h"
@@ -12,12 +13,12 @@
 #include "daemon/core/mirror/metadata/search.h"
 #include "daemon/core/mirror/metadata/superblock.h"
 
-#define POLL_NS	     (20 * NS_PER_MS)
-#define LATE_POLL_NS (250 * NS_PER_MS) /* leaves the disks to the nodes that are slow */
+#define POLL_NS (20 * NS_PER_MS)
 
 struct follow {
 	struct context *context;
-	uint64_t poll_ns, headers_ticket;
+	uint64_t poll_ns, polling_since_ns, headers_ticket;
+	uint64_t announced; /* the newest generation of the cluster at the last poll */
 };
 
 struct follow *follow_new(struct context *context)
@@ -41,13 +42,18 @@ void follow_poll(struct follow *follow)
 		return;
 	if (context_needs_upgrade(context))
 		return; /* no superblock can end this wait */
+	if (follow->announced != context->said->generation) {
+		follow->announced = context->said->generation;
+		follow->polling_since_ns = 0;
+		if (follow->poll_ns > context->host->now_ns + POLL_NS)
+			follow->poll_ns = context->host->now_ns;
+	}
 	if (context->host->now_ns >= follow->poll_ns) {
 		if (context_label_is_old(context) || nodes_leader(context) != context->node)
 			(void)superblock_read(context);
 		if (context->label.note.wanted)
 			(void)peers_ask(context->peers);
-		follow->poll_ns = context->host->now_ns +
-				  (rules_proposal_is_late(context) ? LATE_POLL_NS : POLL_NS);
+		follow->poll_ns = backoff_next_ns(&follow->polling_since_ns, context->host->now_ns, POLL_NS);
 	}
 	context_wake(context, follow->poll_ns);
 }
@@ -130,6 +136,8 @@ static void switch_to(struct follow *follow, const struct label *next)
 	search_close_unneeded(context);
 	follow->headers_ticket = next->note.wanted ? peers_ask(context->peers) : 0;
 	follow->poll_ns = context->host->now_ns + POLL_NS;
+	follow->polling_since_ns = 0;
+	area_retry_soon(context->area, context->host);
 	search_hurry(context);
 }
 

@@ -4,6 +4,7 @@
 #include <assert.h>
 #include <string.h>
 
+#include "daemon/core/backoff.h"
 #include "daemon/core/mirror/metadata/peers.h"
 
 #define RETRY_NS (100 * NS_PER_MS)
@@ -290,10 +291,18 @@ void area_written(struct area *area, const struct host *host, bool reached, bool
 	area->tried_ns = area->round_ns;
 	if (durable) {
 		area->durable = area->round_version;
+		area->failing_since_ns = 0;
 	} else {
 		blocks_return(&area->writing, reached ? &area->missed : &area->changed);
 		area->urgent = true;
-		area->retry_ns = host->now_ns + RETRY_NS;
+		area->retry_ns = backoff_next_ns(&area->failing_since_ns, host->now_ns, RETRY_NS);
 	}
 	blocks_fini(&area->writing);
+}
+
+void area_retry_soon(struct area *area, const struct host *host)
+{
+	area->failing_since_ns = 0;
+	if (area->retry_ns > host->now_ns + RETRY_NS)
+		area->retry_ns = host->now_ns;
 }

@@ -41,7 +41,7 @@ struct area {
 	uint64_t header_life;	      /* the incarnation in that header */
 	uint64_t header_stored[LEGS]; /* the header on that leg is from this version */
 	uint64_t life_stored[LEGS];   /* ... and has this incarnation */
-	uint64_t retry_ns;	      /* after a failed round */
+	uint64_t retry_ns, failing_since_ns; /* after a failed round */
 };
 
 void area_fini(struct area *area);
@@ -96,5 +96,8 @@ void area_leg_written(struct area *area, unsigned leg);
 /* The round has ended on that many legs: `reached` a good one, `durable` every one that is not out. Unless it is durable
  * the same blocks are written again in a while. */
 void area_written(struct area *area, const struct host *host, bool reached, bool durable);
+
+/* The legs may have changed, so end the back-off. */
+void area_retry_soon(struct area *area, const struct host *host);
 
 #endif

@@ -3,9 +3,10 @@
 
 #include <assert.h>
 
+#include "daemon/core/backoff.h"
+
 #define BLOCKS_AT_A_TIME 256
 #define RETRY_NS	 (100 * NS_PER_MS)
-#define RETRY_DOUBLINGS	 4
 
 void bitmaps_begin(struct bitmaps *bitmaps, node_id_t node)
 {
@@ -13,8 +14,7 @@ void bitmaps_begin(struct bitmaps *bitmaps, node_id_t node)
 	bitmaps_fini(bitmaps);
 	bitmaps->node = node;
 	bitmaps->next = 0;
-	bitmaps->retry_ns = 0;
-	bitmaps->doublings = 0;
+	bitmaps->retry_ns = bitmaps->failing_since_ns = 0;
 }
 
 void bitmaps_fini(struct bitmaps *bitmaps)
@@ -65,8 +65,7 @@ void bitmaps_take(struct bitmaps *bitmaps, const struct host *host, const struct
 
 	bitmaps->reading = false;
 	if (bytes == NULL || size != 2 * blocks * BLOCK_BYTES) {
-		bitmaps->retry_ns = host->now_ns + (RETRY_NS << bitmaps->doublings);
-		bitmaps->doublings += bitmaps->doublings < RETRY_DOUBLINGS;
+		bitmaps->retry_ns = backoff_next_ns(&bitmaps->failing_since_ns, host->now_ns, RETRY_NS);
 		return;
 	}
 	for (uint64_t i = 0; i < blocks; i++) {

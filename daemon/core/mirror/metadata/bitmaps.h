@@ -12,8 +12,7 @@ struct bitmaps {
 	node_id_t node;
 	uint64_t next; /* block of each bitmap */
 	bool reading;
-	uint64_t retry_ns;  /* after an error */
-	unsigned doublings; /* of the pause after an error */
+	uint64_t retry_ns, failing_since_ns; /* after an error */
 	struct region_set marks, dirt;
 };
 

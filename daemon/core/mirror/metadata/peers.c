@@ -3,6 +3,8 @@
 
 #include <string.h>
 
+#include "daemon/core/backoff.h"
+
 #define RETRY_NS (100 * NS_PER_MS)
 
 uint64_t peers_ask(struct peers *peers)
@@ -69,11 +71,12 @@ void peers_take(struct peers *peers, const struct host *host, unsigned leg, cons
 	if (bytes == NULL || size < BLOCK_BYTES) {
 		/* The questions stay open: the next read answers them. */
 		peers->wanted = peers->begun + 1;
-		peers->retry_ns = host->now_ns + RETRY_NS;
+		peers->retry_ns = backoff_next_ns(&peers->failing_since_ns, host->now_ns, RETRY_NS);
 		return;
 	}
 	peers_update(peers, bytes, size);
 	peers->finished = number;
+	peers->failing_since_ns = 0;
 }
 
 void peers_forget_read(struct peers *peers, unsigned leg)

@@ -20,7 +20,7 @@ struct peers {
 	uint8_t sectors[AREAS_MAX][2 * SECTOR_BYTES];
 	uint64_t wanted, begun, finished; /* numbers of reads */
 	uint64_t reading[LEGS];		  /* the one that is under way there, for a disk may hang; 0: none */
-	uint64_t retry_ns;
+	uint64_t retry_ns, failing_since_ns;
 };
 
 uint64_t peers_ask(struct peers *peers);

@@ -1,0 +1,26 @@
+/* SPDX-License-Identifier: GPL-2.0-or-later */
+/* The pause between polls or retries. It is short at first, when most waits end, and grows so that a lasting fault costs little. */
+#ifndef DAEMON_CORE_BACKOFF_H
+#define DAEMON_CORE_BACKOFF_H
+
+#include "daemon/core/core.h"
+
+#define BACKOFF_MAX_NS CORE_NS_PER_S
+
+/*
+ * When to try again. `*since_ns` holds the time of the first attempt; the caller sets it to 0 when the wait is over. The pause is
+ * `first_ns` during the first second, and then a quarter of the time that has passed, up to BACKOFF_MAX_NS.
+ */
+static inline uint64_t backoff_next_ns(uint64_t *since_ns, uint64_t now_ns, uint64_t first_ns)
+{
+	uint64_t waited_ns;
+
+	if (*since_ns == 0)
+		*since_ns = now_ns;
+	waited_ns = now_ns - *since_ns;
+	if (waited_ns < CORE_NS_PER_S)
+		return now_ns + first_ns;
+	return now_ns + (waited_ns / 4 < BACKOFF_MAX_NS ? waited_ns / 4 : BACKOFF_MAX_NS);
+}
+
+#endif
