@@ -8,6 +8,7 @@ common_sources = files(
   'rate.c',
   'region_set.c',
   'size_text.c',
+  'shell_word.c',
   'uuid.c',
 )
 common_lib = static_library('common', common_sources,

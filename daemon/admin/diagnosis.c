@@ -6,9 +6,8 @@
 #include <stdio.h>
 #include <string.h>
 
+#include "common/shell_word.h"
 #include "daemon/core/io_wait.h"
-
-#define WORD_BYTES (DIAGNOSIS_NAME_BYTES + 2)
 
 /* A resume that replaces the table must not flush, because the old table may hold writes back. */
 #define RELOAD_COMMANDS "dmsetup load %s --table TABLE && dmsetup resume --noflush --nolockfs %s"
@@ -61,34 +60,12 @@ __attribute__((format(printf, 2, 3))) static void set_help(struct diagnosis *dia
 	va_end(arguments);
 }
 
-/* The device's name as one word of a shell command, which the administrator may paste. */
-static const char *quote_name(const struct diagnosis *diagnosis, char ret_word[WORD_BYTES])
-{
-	static const char plain[] = "ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz0123456789+-._";
-	const char *name = diagnosis->name;
-	char *end = ret_word;
-
-	if (name[0] == '\0')
-		return "NAME";
-	if (name[strspn(name, plain)] == '\0')
-		return name;
-	/* A quote takes four characters, like a byte that printable() has escaped, so the word fits. */
-	*end++ = '\'';
-	for (; *name != '\0'; name++) {
-		if (*name == '\'')
-			end = stpcpy(end, "'\\'");
-		*end++ = *name;
-	}
-	(void)stpcpy(end, "'");
-	return ret_word;
-}
-
 /* --- failures --- */
 
 static void explain_failure(struct diagnosis *diagnosis, enum external_failure failure)
 {
-	char word[WORD_BYTES];
-	const char *name = quote_name(diagnosis, word);
+	const struct shell_word word = shell_word(diagnosis->name, "NAME");
+	const char *name = word.text;
 
 	diagnosis->reason = diagnosis_failure_name(failure);
 	switch (failure) {
@@ -190,7 +167,6 @@ static void explain_wait_for_node(struct diagnosis *diagnosis, enum external_wai
 static void explain_wait(struct diagnosis *diagnosis, const struct external_table_status *table,
 			 enum fencing fencing)
 {
-	char word[WORD_BYTES];
 
 	diagnosis->reason = diagnosis_wait_name(table->wait);
 	diagnosis->node = table->wait_node;
@@ -233,7 +209,7 @@ static void explain_wait(struct diagnosis *diagnosis, const struct external_tabl
 			 "it there, and resume. A new leg is copied only if this table has a core log or "
 			 "`sync`; otherwise "
 			 "read mirrorlog-external(7) first",
-			 quote_name(diagnosis, word));
+			 shell_word(diagnosis->name, "NAME").text);
 		break;
 	case EXTERNAL_WAIT_FENCING: explain_fencing(diagnosis, fencing); break;
 	case EXTERNAL_WAIT_CHECKPOINT:

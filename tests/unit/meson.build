@@ -14,6 +14,7 @@ unit_tests = {
   'rate': common_dep,
   'region_set': common_dep,
   'salvage': protocol_dep,
+  'shell_word': common_dep,
   'table_plan': protocol_dep,
   'ulog': protocol_dep,
 }
