@@ -9,18 +9,18 @@
 
 /*
  * When to try again. `*since_ns` holds the time of the first attempt; the caller sets it to 0 when the wait is over. The pause is
- * `first_ns` during the first second, and then a quarter of the time that has passed, up to BACKOFF_MAX_NS.
+ * a twelfth of the time that has passed, but at least `first_ns` and at most BACKOFF_MAX_NS.
  */
 static inline uint64_t backoff_next_ns(uint64_t *since_ns, uint64_t now_ns, uint64_t first_ns)
 {
-	uint64_t waited_ns;
+	uint64_t pause_ns;
 
 	if (*since_ns == 0)
 		*since_ns = now_ns;
-	waited_ns = now_ns - *since_ns;
-	if (waited_ns < CORE_NS_PER_S)
-		return now_ns + first_ns;
-	return now_ns + (waited_ns / 4 < BACKOFF_MAX_NS ? waited_ns / 4 : BACKOFF_MAX_NS);
+	pause_ns = (now_ns - *since_ns) / 12;
+	if (pause_ns < first_ns)
+		pause_ns = first_ns;
+	return now_ns + (pause_ns < BACKOFF_MAX_NS ? pause_ns : BACKOFF_MAX_NS);
 }
 
 #endif

@@ -268,7 +268,8 @@ void linger_flushed(struct linger *linger, bool success)
 	/* The bits stay although the regions are in the resync bitmap by now. Another node may resync them, and its flush does
 	 * not cover this node's writes (hazard B7, write caches). */
 	clearing_abort(linger);
-	linger->retry_ns = backoff_next_ns(&linger->failing_since_ns, linger->context->host->now_ns, RETRY_NS);
+	linger->retry_ns = backoff_next_ns(&linger->failing_since_ns, linger->context->host->now_ns,
+					   RETRY_NS);
 }
 
 static bool clearing_finish(struct linger *linger)

@@ -180,6 +180,22 @@ static node_id_t locked_by(const struct writes *writes, region_t region)
 	return nodes_locking(writes->context, (struct window){.first = region, .count = 1});
 }
 
+static struct window broadcast_lock(const struct writes *writes, node_id_t node)
+{
+	const struct said_mirror *said = context_said(writes->context, node);
+
+	return said == NULL ? (struct window){0} : said->said.lock;
+}
+
+/* The poll backs off, so it does not wait for its turn when the node broadcasts another lock. */
+static bool lock_may_be_gone(const struct writes *writes, const struct pending_write *write)
+{
+	struct window lock = broadcast_lock(writes, write->blocked_by);
+
+	return lock.first != write->blocker_lock.first || lock.count != write->blocker_lock.count ||
+	       context_is_due(writes->context, write->retry_ns);
+}
+
 static bool is_blocked(struct writes *writes, struct pending_write *write)
 {
 	node_id_t node = NODE_NONE;
@@ -189,7 +205,9 @@ static bool is_blocked(struct writes *writes, struct pending_write *write)
 	if (node == NODE_NONE)
 		return false;
 	write->blocked_by = node;
-	write->retry_ns = backoff_next_ns(&write->blocked_since_ns, writes->context->host->now_ns, LOCK_POLL_NS);
+	write->blocker_lock = broadcast_lock(writes, node);
+	write->retry_ns = backoff_next_ns(&write->blocked_since_ns, writes->context->host->now_ns,
+					  LOCK_POLL_NS);
 	context_wake(writes->context, write->retry_ns);
 	machine_move(&write->stage, WRITE_BLOCKED);
 	return true;
@@ -247,7 +265,7 @@ bool write_admit(struct writes *writes, struct pending_write *write, struct hold
 		read_locks(writes, write);
 	}
 	if (write->stage.now == WRITE_BLOCKED) {
-		if (!context_is_due(context, write->retry_ns))
+		if (!lock_may_be_gone(writes, write))
 			return false;
 		read_locks(writes, write);
 	}

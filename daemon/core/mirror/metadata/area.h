@@ -34,13 +34,13 @@ struct area {
 	struct area_blocks writing;
 	bool in_round;
 	uint32_t round_disks[LEGS];
-	uint64_t round_version;	      /* becomes durable with the round */
-	uint64_t round_ns;	      /* when it began */
-	uint64_t tried_ns;	      /* when the last round that has ended began */
-	uint64_t header_version;      /* when the header was last taken for a round */
-	uint64_t header_life;	      /* the incarnation in that header */
-	uint64_t header_stored[LEGS]; /* the header on that leg is from this version */
-	uint64_t life_stored[LEGS];   /* ... and has this incarnation */
+	uint64_t round_version;		     /* becomes durable with the round */
+	uint64_t round_ns;		     /* when it began */
+	uint64_t tried_ns;		     /* when the last round that has ended began */
+	uint64_t header_version;	     /* when the header was last taken for a round */
+	uint64_t header_life;		     /* the incarnation in that header */
+	uint64_t header_stored[LEGS];	     /* the header on that leg is from this version */
+	uint64_t life_stored[LEGS];	     /* ... and has this incarnation */
 	uint64_t retry_ns, failing_since_ns; /* after a failed round */
 };
 
