@@ -147,7 +147,11 @@ static void trouble_follow(const struct history *history, struct course *course,
 			   struct status_trouble *trouble, uint64_t now_ns, uint64_t wall_s)
 {
 	if (course->reason != trouble->reason) {
-		if (course->told)
+		/* The new reason may only hide the previous one. */
+		if (course->told && is_trouble(trouble->reason))
+			say(history, course, LOG_NOTICE, "%s: the reason is now %s",
+			    status_reason_name(course->reason), status_reason_name(trouble->reason));
+		else if (course->told)
 			trouble_ends(history, course, course->reason, course->since_s, wall_s);
 		course->reason = trouble->reason;
 		course->since_ns = now_ns;
