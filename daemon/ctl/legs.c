@@ -96,6 +96,8 @@ enum exit_status legs_ask(const struct arguments *arguments, const struct found_
 
 	if (status != STATUS_GOOD)
 		return status;
+	if (member_number(*ret_mirror, "regions") == 0)
+		return complain("%s is not active on this node: %s", name, member_text(*ret_mirror, "text"));
 	if (arguments->automatic && !member_flag(*ret_mirror, "failed_by_error"))
 		return complain("%s has no leg that has failed with an error, so it is left alone", name);
 	for (unsigned leg = 0; leg < LEGS; leg++)
@@ -145,8 +147,13 @@ const struct labelled_disk *leg_source_for(const char *name, const struct leg le
 
 	if (other->in_use != NULL && other->state == LEG_GOOD)
 		return other->in_use;
-	(void)complain("leg %u of %s is %s: leg %u has the only complete data", 1 - leg, name,
-		       other->in_use == NULL ? "missing" : leg_state_name(other->state), leg);
+	if (other->state == LEG_GOOD)
+		(void)complain(
+		    "this node cannot read leg %u of %s, which is the source. Next: mirrorlogctl status",
+		    1 - leg, name);
+	else
+		(void)complain("leg %u of %s is %s: leg %u has the only complete data", 1 - leg, name,
+			       leg_state_name(other->state), leg);
 	return NULL;
 }
 

@@ -42,7 +42,8 @@ static void pair_note(struct table *table, const struct found_disks *found, cons
 		table_note(
 		    table,
 		    "split brain: %s and %s were modified independently, and each records the other as out. "
-		    "Next, for the disk whose data you want to keep: mirrorlogctl keep %s DISK",
+		    "Next, on a node that has the mirror active: mirrorlogctl status. If there is none, "
+		    "for the disk whose data you want to keep: mirrorlogctl keep %s DISK",
 		    a->path, b->path, metadata_word(found, a).text);
 }
 

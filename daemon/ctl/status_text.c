@@ -143,6 +143,8 @@ static const char *legs_text(struct json_object *mirror, char ret_text[CELL_BYTE
 	struct json_object *legs = member(mirror, "legs");
 	char name[32];
 
+	if (member(mirror, "regions") != NULL && member_number(mirror, "regions") == 0)
+		return "unknown"; /* no superblock was selected */
 	ret_text[0] = '\0';
 	for (size_t i = 0; i < array_count(legs); i++) {
 		struct json_object *leg = json_object_array_get_idx(legs, i);
