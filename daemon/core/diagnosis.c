@@ -3,8 +3,11 @@
 
 #include <stdarg.h>
 #include <stdio.h>
+#include <string.h>
 
+#include "common/shell_word.h"
 #include "daemon/core/mirror/legs/rules.h"
+#include "daemon/core/mirror/metadata/change.h"
 #include "daemon/core/mirror/metadata/disks.h"
 #include "daemon/core/mirror/metadata/nodes.h"
 #include "daemon/core/mirror/metadata/superblock.h"
@@ -59,12 +62,24 @@ static enum status_reason start_reason(const struct mirror *mirror)
 	return context_phase(mirror_context(mirror)) == PHASE_ENTERING ? REASON_JOINING : REASON_DISK;
 }
 
+static bool explain_tables(const struct mirror *mirror, struct status_trouble *trouble)
+{
+	if (devices_error(mirror_devices(mirror)) == 0)
+		return false;
+	status_explain(trouble, REASON_TABLES, "the devices in /dev/mapper could not be changed: %s",
+		       devices_error_text(mirror_devices(mirror)));
+	status_help(trouble, "dmsetup info");
+	return true;
+}
+
 static bool explain_start(const struct mirror *mirror, struct status_trouble *trouble)
 {
 	const struct context *context = mirror_context(mirror);
 
 	if (context_is_active(context))
 		return false;
+	if (mirror_wait_reason(mirror) == WAIT_NONE && explain_tables(mirror, trouble))
+		return true;
 	status_explain(trouble, start_reason(mirror), "%s",
 		       mirror_wait_reason(mirror) == WAIT_NONE ? machine_name(&context->phase)
 							       : mirror_wait_text(mirror));
@@ -99,6 +114,14 @@ static bool explain_unreadable_header(const struct mirror *mirror, struct status
 	return true;
 }
 
+static bool leg_change_is_due(const struct mirror *mirror)
+{
+	const struct context *context = mirror_context(mirror);
+
+	return context->label.note.wanted || context_label_is_old(context) || !disks_all_work(context) ||
+	       change_failure_is_pending(context);
+}
+
 /* A node that is cut off cannot tell whether the others are: then its own state is the trouble, not theirs. */
 static bool explain_group(const struct mirror *mirror, struct status_trouble *trouble)
 {
@@ -109,12 +132,13 @@ static bool explain_group(const struct mirror *mirror, struct status_trouble *tr
 	if (node == NODE_NONE)
 		return false;
 	if (!replica_is_member(&host->replica, host->config.node)) {
-		status_explain(trouble, REASON_COROSYNC,
-			       "resync waits until this node has reconnected to the cluster");
+		status_explain(trouble, REASON_COROSYNC, "%s until this node has reconnected to the cluster",
+			       leg_change_is_due(mirror) ? "writes and a leg change wait" : "resync waits");
 		return true;
 	}
 	if (!host->quorate) {
-		status_explain(trouble, REASON_QUORUM, "resync waits for quorum");
+		status_explain(trouble, REASON_QUORUM, "%s for quorum",
+			       leg_change_is_due(mirror) ? "writes and a leg change wait" : "resync waits");
 		return true;
 	}
 	trouble->node = node;
@@ -167,7 +191,8 @@ static bool explain_isolation(const struct mirror *mirror, struct status_trouble
 	status_explain(trouble, REASON_DISK,
 		       "a leg change needs %s, which no node can reach. Writes wait until it is back",
 		       leg_name(mirror, missing, name));
-	if (context->label.legs[1 - missing].state == LEG_GOOD && disks_works(context, 1 - missing))
+	if (context->host->quorate && context->label.legs[1 - missing].state == LEG_GOOD &&
+	    disks_works(context, 1 - missing))
 		status_help(trouble,
 			    "check its paths. If it is lost: mirrorlogctl activate %s --degraded, which "
 			    "continues with the "
@@ -175,16 +200,6 @@ static bool explain_isolation(const struct mirror *mirror, struct status_trouble
 			    context->name);
 	else
 		status_help(trouble, "check its cables and paths, then: mirrorlogctl scan");
-	return true;
-}
-
-static bool explain_tables(const struct mirror *mirror, struct status_trouble *trouble)
-{
-	if (devices_error(mirror_devices(mirror)) == 0)
-		return false;
-	status_explain(trouble, REASON_TABLES, "the devices in /dev/mapper could not be changed: %s",
-		       devices_error_text(mirror_devices(mirror)));
-	status_help(trouble, "dmsetup info");
 	return true;
 }
 
@@ -231,10 +246,26 @@ static bool explain_leg_change(const struct mirror *mirror, struct status_troubl
 	return true;
 }
 
-static void help_hanging_disk(struct status_trouble *trouble)
+/* Failing the queued I/O helps only if the other leg can take over. Otherwise applications would get the errors. */
+static void help_hanging_disk(const struct mirror *mirror, unsigned leg, bool other_answers,
+			      struct status_trouble *trouble)
 {
-	status_help(trouble, "dmesg. If the disk is gone: multipathd disablequeueing maps. To limit such "
-			     "waits in future, set no_path_retry in multipath.conf");
+	static const char MAPPER[] = "/dev/mapper/";
+	const struct context *context = mirror_context(mirror);
+	const char *path = disks_get(context, leg)->path;
+	struct shell_word map;
+
+	if (!other_answers || context->label.legs[1 - leg].state != LEG_GOOD ||
+	    !disks_works(context, 1 - leg) || strncmp(path, MAPPER, strlen(MAPPER)) != 0) {
+		status_help(trouble, "dmesg, and restore the paths to the disk");
+		return;
+	}
+	map = shell_word(path + strlen(MAPPER), "MAP");
+	status_help(trouble,
+		    "dmesg. If this is a multipath map whose disk is gone: multipathd disablequeueing map "
+		    "%s, and once "
+		    "the leg is out: multipathd restorequeueing map %s",
+		    map.text, map.text);
 }
 
 static bool explain_hung_leg(const struct mirror *mirror, struct status_mirror *status)
@@ -248,7 +279,7 @@ static bool explain_hung_leg(const struct mirror *mirror, struct status_mirror *
 		       leg_name(mirror, leg, name),
 		       (unsigned long long)(status->legs[leg].wait_ns / CORE_NS_PER_S),
 		       status->legs[1 - leg].wait_ns < IO_SLOW_NS ? "" : ", and the other leg hangs, too");
-	help_hanging_disk(&status->trouble);
+	help_hanging_disk(mirror, leg, status->legs[1 - leg].wait_ns < IO_SLOW_NS, &status->trouble);
 	return true;
 }
 
@@ -267,7 +298,8 @@ static bool explain_hanging_read(const struct mirror *mirror, uint64_t now_ns, s
 		status_explain(trouble, REASON_DISK, "%s has not answered a read for %llu s",
 			       leg_name(mirror, leg, name),
 			       (unsigned long long)((now_ns - begun_ns) / CORE_NS_PER_S));
-		help_hanging_disk(trouble);
+		help_hanging_disk(mirror, leg, !superblock_read_is_pending(context, 1 - leg, &begun_ns),
+				  trouble);
 		return true;
 	}
 	return false;
@@ -291,7 +323,7 @@ static bool explain_hanging_disk(const struct mirror *mirror, uint64_t now_ns, s
 		       area->round_disks[0] != 0 ? names[0] : "", both ? " or " : "",
 		       area->round_disks[1] != 0 ? names[1] : "",
 		       (unsigned long long)((now_ns - area->round_ns) / CORE_NS_PER_S));
-	help_hanging_disk(trouble);
+	help_hanging_disk(mirror, area->round_disks[0] == 0, !both, trouble);
 	return true;
 }
 
@@ -313,7 +345,7 @@ static bool explain_rejected_data(const struct mirror *mirror, struct status_tro
 		    trouble,
 		    "on every node: mirrorlogctl deactivate %s. Then bring back the right disk, or to "
 		    "accept the data of this one: mirrorlogctl keep %s %s",
-		    context->name, context->name, disk->path[0] == '\0' ? "DISK" : disk->path);
+		    context->name, context->name, shell_word(disk->path, "DISK").text);
 	return true;
 }
 
@@ -391,11 +423,28 @@ static void why_out(const struct mirror *mirror, unsigned leg, char ret_why[160]
 	ret_why[0] = '\0';
 	if (uuid_is_zero(&context->label.legs[leg].disk))
 		(void)snprintf(ret_why, 160, ": it has no disk yet");
+	else if (*mirror_diverged_disk(mirror) != '\0')
+		(void)snprintf(ret_why, 160, ": split brain, its disk was modified independently");
 	else if (disk->failure != NULL)
 		(void)snprintf(ret_why, 160, ": %s", disk->failure);
 	else if (disk->failed_by != NODE_NONE && disk->failed_by != context->node)
 		(void)snprintf(ret_why, 160, ": `mirrorlogctl status` on node %u shows the cause",
 			       disk->failed_by);
+}
+
+/* A node whose acknowledgement a joining disk needs, and which cannot give it; NODE_NONE if there is none. */
+static node_id_t unready_node(const struct context *context)
+{
+	for (node_id_t node = 1; node <= context->label.areas; node++) {
+		const struct said_mirror *said = context_said(context, node);
+
+		if (node != context->node && peers_bar(context->peers, node) &&
+		    !nodes_is_finished(context, node) &&
+		    (said == NULL || (said->said.role == MEMBER_FOLLOWS &&
+				      said->said.generation == context->label.generation)))
+			return node;
+	}
+	return NODE_NONE;
 }
 
 /* Only the node that took the leg out may know that its disk was rejected. */
@@ -404,8 +453,21 @@ static void help_out(const struct mirror *mirror, unsigned leg, struct status_tr
 	const struct context *context = mirror_context(mirror);
 	const struct leg_disk *disk = disks_get(context, leg);
 
-	if (uuid_is_zero(&context->label.legs[leg].disk))
+	if (!context->host->quorate)
+		status_help(trouble, "a rebuild needs quorum: corosync-quorumtool -s");
+	else if (unready_node(context) != NODE_NONE)
+		status_help(trouble,
+			    "a rebuild needs node %u, which is not serving the mirror. On node %u: "
+			    "mirrorlogctl status",
+			    unready_node(context), unready_node(context));
+	else if (uuid_is_zero(&context->label.legs[leg].disk))
 		status_help(trouble, "mirrorlogctl add %s NEWDISK", context->name);
+	else if (*mirror_diverged_disk(mirror) != '\0')
+		status_help(trouble,
+			    "save what only that disk has (RESCUE in mirrorlog(7)). Then, to discard it: "
+			    "mirrorlogctl "
+			    "replace %s %u %s --wipe",
+			    context->name, leg, shell_word(mirror_diverged_disk(mirror), "DISK").text);
 	else if (disk->rejected != DISK_INTACT)
 		help_rejected_leg(mirror, leg, trouble);
 	else if (disk->failure == NULL && disk->failed_by != NODE_NONE && disk->failed_by != context->node)
@@ -612,12 +674,13 @@ void diagnose_node(const struct host *host, struct core_status *status)
 
 	if (!status->connected) {
 		status_explain(trouble, REASON_COROSYNC,
-			       "not connected to the other daemons. Writes continue, but resync waits");
+			       "not connected to the other daemons. Resync and leg changes wait");
 		status_help(trouble, "systemctl status corosync");
 	} else if (!host->quorate) {
-		status_explain(trouble, REASON_QUORUM,
-			       "too few nodes see each other. Writes continue, but no mirror can be "
-			       "activated, no leg changed, and no node declared dead");
+		status_explain(
+		    trouble, REASON_QUORUM,
+		    "too few nodes see each other. No mirror can be activated, no leg changed, and no node "
+		    "declared dead. Writes continue only while all disks work");
 		status_help(trouble, "corosync-quorumtool -s");
 	}
 }

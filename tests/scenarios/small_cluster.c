@@ -42,7 +42,7 @@ struct devices {
 	char health[LEGS], reader_health[LEGS];
 	struct table_plan plan; /* the last one */
 	struct heartbeat_receipt receipts[LEGS];
-	bool suspended[LEGS];
+	bool suspended[LEGS], in_sync[LEGS];
 	uint64_t mapped_bytes; /* the size of its legs */
 	uint32_t disks[LEGS];  /* that the tables of its legs have open, by their minor numbers */
 };
@@ -87,7 +87,7 @@ struct small_cluster {
 	luid_t next_luid;
 	unsigned members;
 	unsigned moved[LEGS]; /* how often its disks got other names */
-	const char *wwids[LEGS];
+	const char *wwids[LEGS], *paths[LEGS];
 	bool copies_wait, writes_wait, flushes_wait, tables_wait, searches_wait, reads_wait[LEGS];
 	bool helper_is_stuck, restack_is_stuck;
 	uint64_t stuck_token;	   /* of its plan */
@@ -450,7 +450,9 @@ static void do_find(struct small_cluster *cluster, node_id_t node, const struct 
 			    .major = 8,
 			    .minor = disk_minor(cluster, leg),
 			    .traits = traits_of(cluster, mirror, &cluster->nodes[node - 1].disk_changes[leg]),
-			    .path = leg == 0 ? "/dev/sda" : "/dev/sdb",
+			    .path = cluster->paths[leg] != NULL ? cluster->paths[leg]
+				    : leg == 0			? "/dev/sda"
+								: "/dev/sdb",
 			    .wwid = cluster->wwids[leg],
 			    .label = cluster->mirrors[mirror].disks[leg],
 			    .in_mirror = devices->stand && devices->disks[leg] == disk_minor(cluster, leg)};
@@ -487,6 +489,7 @@ static bool legs_load(struct small_cluster *cluster, node_id_t id, struct device
 		uint32_t disk = plan->legs[leg].state != LEG_OUT ? plan->legs[leg].minor : 0;
 
 		devices->suspended[leg] = plan->legs[leg].suspended;
+		devices->in_sync[leg] = plan->legs[leg].state == LEG_GOOD;
 		if (plan->legs[leg].suspended && devices->stand)
 			continue;
 		if (disk != 0 && disk != devices->disks[leg] &&
@@ -943,6 +946,11 @@ static bool is_in_use(const struct mirror *mirror, node_id_t node, uint64_t boot
 	       header.state == AREA_IN_USE && header.boot == boot;
 }
 
+static bool leg_runs(const struct devices *devices, unsigned leg)
+{
+	return devices->stand && !devices->suspended[leg] && devices->in_sync[leg];
+}
+
 void node_start(struct small_cluster *cluster, node_id_t id, bool booted)
 {
 	struct node *node = node_of(cluster, id);
@@ -977,6 +985,7 @@ void node_start(struct small_cluster *cluster, node_id_t id, bool booted)
 			    .mirror = cluster->mirrors[i].label.mirror,
 			    .name = cluster->mirrors[i].label.name,
 			    .stands = node->devices[i].stand,
+			    .leg_runs = {leg_runs(&node->devices[i], 0), leg_runs(&node->devices[i], 1)},
 			    .handed_over = node->devices[i].handed_over,
 			    .note = {node->devices[i].note.bytes,
 				     node->devices[i].handed_over ? node->devices[i].note.size : 0},
@@ -1190,6 +1199,11 @@ void key_is_revoked(struct small_cluster *cluster, unsigned leg, node_id_t node)
 void leg_gets_other_name(struct small_cluster *cluster, unsigned leg)
 {
 	cluster->moved[leg]++;
+}
+
+void leg_has_path(struct small_cluster *cluster, unsigned leg, const char *path)
+{
+	cluster->paths[leg] = path;
 }
 
 void leg_has_wwid(struct small_cluster *cluster, unsigned leg, const char *wwid)

@@ -112,6 +112,7 @@ void leg_gets_other_name(struct small_cluster *cluster, unsigned leg);
 
 /* Searches report this WWID from now on, instead of none. The text is borrowed. */
 void leg_has_wwid(struct small_cluster *cluster, unsigned leg, const char *wwid);
+void leg_has_path(struct small_cluster *cluster, unsigned leg, const char *path); /* likewise */
 
 /* What searches of that node, or (NODE_NONE) of all, report from now on. Disks begin with FIT_TAIL_BYTES to spare. */
 struct disk_change {

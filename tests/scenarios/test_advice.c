@@ -300,6 +300,81 @@ static void who_waits_for_a_node_without_its_disk_is_told_to_reboot_it(void **st
 	cluster_free(cluster);
 }
 
+static void assert_help_is(struct small_cluster *cluster, node_id_t node, const char *help)
+{
+	struct core_status *status = status_of(cluster, node);
+
+	assert_string_equal(status->mirrors[0].trouble.help, help);
+	core_status_free(status);
+}
+
+static struct small_cluster *cluster_on_multipath(void)
+{
+	struct small_cluster *cluster = cluster_new(true);
+
+	leg_has_path(cluster, 0, "/dev/mapper/site\\x20a");
+	leg_has_path(cluster, 1, "/dev/mapper/site\\x20b");
+	activate(cluster, 1);
+	return cluster;
+}
+
+static void only_the_hanging_map_is_told_to_fail_its_io(void **state)
+{
+	struct small_cluster *cluster = cluster_on_multipath();
+
+	(void)state;
+	reads_wait(cluster, 1, true);
+	pass_ms(cluster, 9000);
+	assert_help_is(cluster, 1,
+		       "dmesg. If this is a multipath map whose disk is gone: multipathd disablequeueing map "
+		       "'site\\x20b', and once the leg is out: multipathd restorequeueing map 'site\\x20b'");
+	cluster_free(cluster);
+}
+
+static void the_last_leg_is_not_told_to_fail_its_io(void **state)
+{
+	struct small_cluster *cluster = cluster_on_multipath();
+	const struct label label = label_on_disk(cluster, 0);
+
+	(void)state;
+	leg_changes(cluster, 0, LEG_OUT, &label.legs[0].disk);
+	reads_wait(cluster, 1, true);
+	pass_ms(cluster, 9000);
+	assert_help_is(cluster, 1, "dmesg, and restore the paths to the disk");
+	cluster_free(cluster);
+}
+
+static void no_rebuild_is_advised_without_quorum(void **state)
+{
+	struct small_cluster *cluster = cluster_new(true);
+	const struct label label = label_on_disk(cluster, 0);
+
+	(void)state;
+	activate(cluster, 1);
+	leg_changes(cluster, 0, LEG_OUT, &label.legs[0].disk);
+	members_are(cluster, 1);
+	assert_help_is(cluster, 1, "a rebuild needs quorum: corosync-quorumtool -s");
+	cluster_free(cluster);
+}
+
+static void writes_that_wait_for_quorum_are_named(void **state)
+{
+	struct small_cluster *cluster = cluster_new(true);
+	struct core_status *status;
+
+	(void)state;
+	activate(cluster, 1);
+	activate(cluster, 2);
+	members_are(cluster, 1);
+	leg_fails(cluster, 1, 1, true);
+	assert_false(ask(cluster, 1, ULOG_FLUSH, 5).given);
+	pass_ms(cluster, 17000);
+	status = status_of(cluster, 1);
+	assert_string_equal(status->mirrors[0].trouble.text, "writes and a leg change wait for quorum");
+	core_status_free(status);
+	cluster_free(cluster);
+}
+
 int main(void)
 {
 	const struct CMUnitTest tests[] = {
@@ -314,6 +389,10 @@ int main(void)
 	    cmocka_unit_test(what_was_restored_long_ago_is_not_to_be_overwritten),
 	    cmocka_unit_test(what_was_restored_while_a_disk_is_built_is_not_to_be_overwritten),
 	    cmocka_unit_test(who_waits_for_a_node_without_its_disk_is_told_to_reboot_it),
+	    cmocka_unit_test(only_the_hanging_map_is_told_to_fail_its_io),
+	    cmocka_unit_test(the_last_leg_is_not_told_to_fail_its_io),
+	    cmocka_unit_test(no_rebuild_is_advised_without_quorum),
+	    cmocka_unit_test(writes_that_wait_for_quorum_are_named),
 	};
 
 	return cmocka_run_group_tests(tests, NULL, NULL);

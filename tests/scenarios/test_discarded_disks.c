@@ -127,6 +127,164 @@ static void stalled_activation_does_not_write_to_a_disk_that_has_left(void **sta
 	cluster_free(cluster);
 }
 
+/* --- after `activate --degraded` --- */
+
+/* Node 1 has failed leg 1, written to leg 0, and deactivated the mirror. Its daemon still runs. Node 2 sees only leg 1. */
+static struct small_cluster *cluster_with_leg_0_lost(int64_t clock_s)
+{
+	struct small_cluster *cluster = cluster_new(true);
+
+	clock_is_ahead(cluster, 1, clock_s);
+	activate(cluster, 1);
+	leg_fails(cluster, 1, 1, true);
+	(void)ask(cluster, 1, ULOG_FLUSH, 5);
+	pass_ms(cluster, 5000);
+	assert_int_equal(label_on_disk(cluster, 0).legs[1].state, LEG_OUT);
+	(void)ask(cluster, 1, ULOG_CLEAR_REGION, 5);
+	deactivate(cluster, 1);
+	assert_int_equal(header_on_disk(cluster, 1, 1).state, AREA_IN_USE);
+	leg_fails(cluster, 1, 1, false);
+	leg_fails(cluster, 0, NODE_NONE, true);
+	return cluster;
+}
+
+static struct small_cluster *cluster_beside_discarded_disk(int64_t clock_s)
+{
+	struct small_cluster *cluster = cluster_with_leg_0_lost(clock_s);
+
+	assert_int_equal(command(cluster, 2, &DEGRADED_ACTIVATION, NULL), 0);
+	writes(cluster, 2, 6);
+	leg_fails(cluster, 0, NODE_NONE, false);
+	return cluster;
+}
+
+static void assert_advice(struct small_cluster *cluster, node_id_t node, const char *words)
+{
+	struct core_status *status = status_of(cluster, node);
+
+	assert_contains(status->mirrors[0].trouble.help, words);
+	core_status_free(status);
+}
+
+/* The tool of `replace --wipe` runs on node 2. */
+static void replace_leg_0_from_node_2(struct small_cluster *cluster)
+{
+	struct label label = label_on_disk(cluster, 1);
+	struct command change;
+
+	memset(metadata_on_disk(cluster, 0), 0, label.data_offset_bytes);
+	label.legs[0].disk.bytes[0]++;
+	label.legs[0].state = LEG_BUILDING;
+	label.self = 0;
+	label.generation = 1;
+	label_encode(&label, metadata_on_disk(cluster, 0) + (size_t)label_block(1) * BLOCK_BYTES);
+	change = leg_command(0, LEG_BUILDING, &label.legs[0].disk);
+	assert_int_equal(command(cluster, 2, &change, NULL), 0);
+	pass_ms(cluster, 30000);
+	assert_both_legs_in_sync(cluster);
+}
+
+static void degraded_activation_does_not_wait_for_a_node_that_has_left(void **state)
+{
+	struct small_cluster *cluster = cluster_with_leg_0_lost(0);
+
+	(void)state;
+	assert_int_equal(command(cluster, 2, &DEGRADED_ACTIVATION, NULL), 0);
+	writes(cluster, 2, 6);
+	pass_ms(cluster, 10000);
+	assert_int_equal(header_on_disk(cluster, 1, 2).adopted[0], header_on_disk(cluster, 1, 1).life);
+	activate(cluster, 1);
+	writes(cluster, 1, 7);
+	cluster_free(cluster);
+}
+
+/* The discarded disk has the higher generation if the clock of node 1 was ahead. */
+static void restart_beside_a_discarded_disk_keeps_serving(void **state)
+{
+	(void)state;
+	for (int64_t clock_s = 0; clock_s <= 3600; clock_s += 3600) {
+		struct small_cluster *cluster = cluster_beside_discarded_disk(clock_s);
+
+		node_stop_daemon(cluster, 2);
+		node_start(cluster, 2, false);
+		pass_ms(cluster, 1000);
+		writes(cluster, 2, 7);
+		assert_true(marked_on_disk(cluster, 1, 2, 7));
+		assert_false(marked_on_disk(cluster, 0, 2, 7));
+		assert_advice(cluster, 2, "mirrorlogctl replace data 0 /dev/sda --wipe");
+		replace_leg_0_from_node_2(cluster);
+		cluster_free(cluster);
+	}
+}
+
+static void both_nodes_advise_to_replace_a_discarded_disk(void **state)
+{
+	struct small_cluster *cluster = cluster_beside_discarded_disk(0);
+
+	(void)state;
+	pass_ms(cluster, 31000);
+	assert_activation_refused(cluster, 1, "`replace --wipe`. Next, on node 2: mirrorlogctl status");
+	assert_advice(cluster, 2, "mirrorlogctl replace data 0 /dev/sda --wipe");
+	replace_leg_0_from_node_2(cluster);
+	activate(cluster, 1);
+	cluster_free(cluster);
+}
+
+static void discarded_disk_does_not_block_a_new_one(void **state)
+{
+	struct small_cluster *cluster = cluster_beside_discarded_disk(3600);
+
+	(void)state;
+	set_leg_0_aside(cluster);
+	replace_leg_0_from_node_2(cluster);
+	node_kill_daemon(cluster, 2);
+	node_start(cluster, 2, false);
+	pass_ms(cluster, 1000);
+	writes(cluster, 2, 7);
+	assert_both_legs_in_sync(cluster);
+	cluster_free(cluster);
+}
+
+static void restart_beside_two_copies_of_a_failed_disk_keeps_serving(void **state)
+{
+	struct small_cluster *cluster = cluster_active_on(1);
+
+	(void)state;
+	fail_leg(cluster, 0);
+	set_leg_0_aside(cluster);
+	node_kill_daemon(cluster, 1);
+	node_start(cluster, 1, false);
+	pass_ms(cluster, 1000);
+	writes(cluster, 1, 7);
+	cluster_free(cluster);
+}
+
+/* `keep` was run on a snapshot of leg 0, on another host. */
+static void restart_beside_a_kept_snapshot_keeps_its_own_disks(void **state)
+{
+	struct small_cluster *cluster = cluster_active_on(1);
+	struct label label = label_on_disk(cluster, 0);
+	uint8_t *metadata = metadata_on_disk(cluster, 0), original[LABEL_BYTES];
+
+	(void)state;
+	memcpy(original, metadata, sizeof(original));
+	memset(metadata, 0, sizeof(original));
+	label.generation = label_generation_after(label.generation, label_written_s(label.generation) + 3600,
+						  1);
+	label.legs[0].disk.bytes[0]++;
+	label.legs[1].disk.bytes[0]++;
+	label.legs[1].state = LEG_OUT;
+	label_encode(&label, metadata + (size_t)label_block(label.generation) * BLOCK_BYTES);
+	set_leg_0_aside(cluster);
+	memcpy(metadata, original, sizeof(original));
+	node_kill_daemon(cluster, 1);
+	node_start(cluster, 1, false);
+	pass_ms(cluster, 1000);
+	writes(cluster, 1, 7);
+	assert_true(marked_on_disk(cluster, 0, 1, 7) && marked_on_disk(cluster, 1, 1, 7));
+	cluster_free(cluster);
+}
+
 int main(void)
 {
 	const struct CMUnitTest tests[] = {
@@ -136,6 +294,12 @@ int main(void)
 	    cmocka_unit_test(overwritten_disk_does_not_block_its_replacement),
 	    cmocka_unit_test(split_brain_is_still_reported_after_a_replacement),
 	    cmocka_unit_test(stalled_activation_does_not_write_to_a_disk_that_has_left),
+	    cmocka_unit_test(degraded_activation_does_not_wait_for_a_node_that_has_left),
+	    cmocka_unit_test(restart_beside_a_discarded_disk_keeps_serving),
+	    cmocka_unit_test(both_nodes_advise_to_replace_a_discarded_disk),
+	    cmocka_unit_test(discarded_disk_does_not_block_a_new_one),
+	    cmocka_unit_test(restart_beside_two_copies_of_a_failed_disk_keeps_serving),
+	    cmocka_unit_test(restart_beside_a_kept_snapshot_keeps_its_own_disks),
 	};
 
 	return cmocka_run_group_tests(tests, NULL, NULL);

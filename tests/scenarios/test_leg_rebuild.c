@@ -73,7 +73,7 @@ static struct small_cluster *cluster_with_half_stored_incarnation(void)
 	leg_changes(cluster, 1, LEG_BUILDING, &label.legs[1].disk);
 	key_is_revoked(cluster, 0, 2);
 	leg_fails(cluster, 0, 2, false);
-	pass_ms(cluster, 500);
+	pass_ms(cluster, 1000); /* a stopped node reads its disks once a second */
 	assert_int_not_equal(header_on_disk(cluster, 0, 2).life, header_on_disk(cluster, 1, 2).life);
 	return cluster;
 }
@@ -285,12 +285,14 @@ static void a_missing_disk_is_looked_for_more_and_more_rarely(void **state)
 	(void)state;
 	activate(cluster, 1);
 	node_kill_daemon(cluster, 1);
+	leg_fails(cluster, 0, NODE_NONE, true); /* with either disk the mirror would continue */
 	leg_fails(cluster, 1, NODE_NONE, true);
 	node_start(cluster, 1, false);
 	before = work_of(cluster);
 	pass_ms(cluster, 600000);
 	assert_in_range(work_of(cluster).effects[EFFECT_FIND] - before.effects[EFFECT_FIND], 19, 25);
 	assert_false(ask(cluster, 1, ULOG_FLUSH, 5).given);
+	leg_fails(cluster, 0, NODE_NONE, false);
 	leg_fails(cluster, 1, NODE_NONE, false);
 	pass_ms(cluster, 31000);
 	assert_true(answer_of(cluster, 1).given);

@@ -4,6 +4,7 @@
 #include <errno.h>
 #include <syslog.h>
 
+#include "daemon/core/mirror/legs/rules.h"
 #include "daemon/core/mirror/lifecycle.h"
 #include "daemon/core/mirror/metadata/admission.h"
 #include "daemon/core/mirror/metadata/change.h"
@@ -120,6 +121,7 @@ bool activate_found(struct mirror *mirror, const struct found_disk *disks, size_
 		return true;
 	}
 	degraded_note_generation(context);
+	failed_disk_found(&mirror->failed_disk, context, disks, count);
 	heartbeat_remember(context, true);
 	mirror->lifecycle.headers_ticket = peers_ask(context->peers);
 	bitmaps_begin(&mirror->lifecycle.own_bitmaps, context->node);
@@ -354,18 +356,25 @@ static bool disk_is_lost(struct mirror *mirror)
 	    mirror, "other nodes use the disk that this one cannot reach. Next: mirrorlogctl scan");
 }
 
+/* What an administrator can do about a disk that this node lacks. */
+static const char *missing_disk_advice(const struct context *context)
+{
+	if (!degraded_is_possible(context) || disks_lack_data(context))
+		return "Next: check its cables and paths, then: mirrorlogctl scan";
+	return effect_text(&context->host->effects, "If it is lost: mirrorlogctl activate %s --degraded%s",
+			   context->name,
+			   context_label_is_old(context) ? ", which discards the newer data" : "");
+}
+
 static bool wait_for_missing_disk(struct mirror *mirror)
 {
 	const struct context *context = &mirror->context;
-	bool is_old = context_label_is_old(context);
+	const char *which = context_label_is_old(context) ? " that has newer data" : "";
 
 	if (nodes_others_are_running(context))
-		return lifecycle_wait(mirror, WAIT_OTHER,
-				      "waiting for a disk that other nodes use and this one cannot reach");
-	return lifecycle_wait(mirror, WAIT_OTHER,
-			      "waiting for a disk%s. If it is lost: mirrorlogctl activate %s --degraded%s",
-			      is_old ? " that has newer data" : "", context->name,
-			      is_old ? ", which discards the newer data" : "");
+		which = " that other nodes use and this one cannot reach";
+	return lifecycle_wait(mirror, WAIT_OTHER, "waiting for a disk%s. %s", which,
+			      missing_disk_advice(context));
 }
 
 /* The legs may differ wherever the previous incarnation has left a write-intent bit. */
@@ -425,17 +434,22 @@ bool activate_defers_slot(const struct mirror *mirror)
 static bool wait_for_failing_disk(struct mirror *mirror)
 {
 	const struct context *context = &mirror->context;
-	unsigned leg = disks_works(context, 0);
+	unsigned leg = context->label.legs[0].state == LEG_OUT || disks_works(context, 0);
+	const char *path = disks_get(context, leg)->path;
 	enum misfit misfit = disks_get(context, leg)->fit.misfit;
+	node_id_t late = rules_late_node(context);
 
 	if (misfit != MISFIT_NONE)
-		return lifecycle_wait(mirror, WAIT_OTHER, "leg %u (%s): %s. Next: %s", leg,
-				      disks_get(context, leg)->path, misfit_cause(misfit),
-				      misfit_remedy(misfit));
-	return lifecycle_wait(
-	    mirror, WAIT_OTHER,
-	    "leg %u (%s) cannot be read or written. If it is lost: mirrorlogctl activate %s --degraded", leg,
-	    disks_get(context, leg)->path, context->name);
+		return lifecycle_wait(mirror, WAIT_OTHER, "leg %u (%s): %s. Next: %s", leg, path,
+				      misfit_cause(misfit), misfit_remedy(misfit));
+	if (late != NODE_NONE && late != context->node && disks_works(context, 1 - context->label.note.leg))
+		return lifecycle_wait(
+		    mirror, WAIT_OTHER,
+		    "waiting for node %u to acknowledge a leg change (leg %u %s). Next, on node %u: "
+		    "mirrorlogctl status",
+		    late, context->label.note.leg, leg_change_name(context->label.note.state), late);
+	return lifecycle_wait(mirror, WAIT_OTHER, "leg %u (%s) cannot be read or written. %s", leg,
+			      *path == '\0' ? "missing" : path, missing_disk_advice(context));
 }
 
 /* Other nodes may be waiting for this one. A new incarnation has not written yet, so it can broadcast that it has stopped. */

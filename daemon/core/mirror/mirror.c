@@ -316,6 +316,7 @@ static bool step_legs(struct mirror *mirror)
 	if (change_failure_is_pending(context))
 		cleared_invalidate(context);
 	leg_request_check(context);
+	failed_disk_advance(&mirror->failed_disk, context);
 	failure_request_change(mirror->failure);
 	blocker_advance(mirror->blocker, mirror_requests(mirror).blocked_by);
 	return superblock_advance(context) || follow_advance(mirror->follow) || search_advance(context) ||
@@ -548,6 +549,11 @@ bool mirror_handle_found(struct mirror *mirror, const struct event *event)
 		visibility_found(mirror->visibility, event->found.disks, event->found.count);
 		return false;
 	}
+	if (TOKEN_PURPOSE(event->token) == FOR_FAILED_DISK) {
+		failed_disk_found(&mirror->failed_disk, &mirror->context, event->found.disks,
+				  event->found.count);
+		return false;
+	}
 	if (context_phase(&mirror->context) == PHASE_FINDING)
 		return activate_found(mirror, event->found.disks, event->found.count);
 	search_ended(&mirror->context, event->found.disks, event->found.count);
@@ -628,6 +634,11 @@ const struct survivor *mirror_survivor(const struct mirror *mirror)
 const struct upkeep_parts *mirror_upkeep(const struct mirror *mirror)
 {
 	return &mirror->upkeep;
+}
+
+const char *mirror_diverged_disk(const struct mirror *mirror)
+{
+	return mirror->failed_disk.diverged;
 }
 
 bool mirror_is_isolated(const struct mirror *mirror)

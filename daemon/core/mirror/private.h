@@ -4,6 +4,7 @@
 #define DAEMON_CORE_MIRROR_PRIVATE_H
 
 #include "daemon/core/mirror/legs/blocker.h"
+#include "daemon/core/mirror/legs/failed_disk.h"
 #include "daemon/core/mirror/legs/failure.h"
 #include "daemon/core/mirror/legs/hang.h"
 #include "daemon/core/mirror/legs/isolation.h"
@@ -67,6 +68,7 @@ struct mirror {
 	struct hang *hang;
 	struct isolation *isolation;
 	struct visibility *visibility;
+	struct failed_disk failed_disk;
 
 	struct upkeep_parts upkeep;
 

@@ -6,6 +6,7 @@
 #include "common/memory.h"
 #include "daemon/core/probes.h"
 #include "daemon/core/mirror/metadata/disks.h"
+#include "daemon/core/mirror/metadata/nodes.h"
 
 #define PROBE_NS (2 * CORE_NS_PER_S) /* DLM has answered by then if the node is idle */
 /* A daemon of release 938b367 sends no STANDING record. It gets this long after joining to report its mirrors. */
@@ -18,6 +19,9 @@ struct degraded {
 	uint64_t generation; /* the newest that was known at the command; 0 until the disks are found */
 	uint64_t lapses_ns;  /* unless quorum returns before; 0 while there is quorum */
 	bool lapsed;
+	struct departure {
+		uint64_t life, view_ticket;
+	} departures[AREAS_MAX]; /* see watch_departure() */
 };
 
 struct degraded *degraded_new(void)
@@ -58,6 +62,11 @@ bool degraded_has_lapsed(const struct context *context)
 bool degraded_is_allowed(const struct context *context)
 {
 	return context->degraded->allowed;
+}
+
+bool degraded_is_possible(const struct context *context)
+{
+	return context->host->quorate && !degraded_is_allowed(context) && !nodes_others_are_running(context);
 }
 
 static bool gives_up_disk(const struct context *context)
@@ -118,6 +127,38 @@ static void watch_quorum(const struct context *context)
 		degraded->lapses_ns = host->now_ns + QUORUM_GAP_NS;
 }
 
+/* The member has neither the mirror nor its devices, and is not joining it. */
+static bool has_left_mirror(const struct context *context, node_id_t node)
+{
+	const struct said_node *said = &context->host->replica.nodes[node - 1];
+
+	return node != context->node && replica_is_complete(&context->host->replica) && said->member &&
+	       said->features.compatible != 0 && said->mirror_count < SAID_MIRRORS_MAX &&
+	       said->heartbeat_count < SAID_MIRRORS_MAX && context_said(context, node) == NULL &&
+	       context->said->heartbeats[node - 1].said.role == HEARTBEAT_INACTIVE &&
+	       !said->standing.loading && !is_blocked(&said->standing, &context->id);
+}
+
+/*
+ * A node that deactivates the mirror after it has failed this disk leaves its slot here in use, and will never acknowledge. A node
+ * writes its slot only after its challenge was delivered. So if it has left in a view that was checked after its header was read,
+ * the incarnation in that header is over.
+ */
+static void watch_departure(const struct context *context, node_id_t node)
+{
+	struct departure *departure = &context->degraded->departures[node - 1];
+	uint64_t life = context->peers->headers[node - 1].life;
+
+	/* A view check reports the mirror as in use, which it is only once the incarnation has begun. */
+	if (context_phase(context) < PHASE_ENTERING || !peers_bar(context->peers, node) ||
+	    peers_unreadable(context->peers, node) || !has_left_mirror(context, node))
+		return;
+	if (departure->life != life)
+		*departure = (struct departure){.life = life, .view_ticket = nodes_check_view(context)};
+	else if (nodes_view_is_checked(context, departure->view_ticket))
+		context->peers->ended[node - 1] = life;
+}
+
 void degraded_advance(const struct context *context)
 {
 	struct host *host = context->host;
@@ -126,6 +167,7 @@ void degraded_advance(const struct context *context)
 		return;
 	watch_quorum(context);
 	for (node_id_t node = 1; node <= context->label.areas; node++) {
+		watch_departure(context, node);
 		if (is_absent(context, node)) {
 			probes_start(host, node);
 			context_wake(context, host->probes[node - 1].started_ns + PROBE_NS);

@@ -18,6 +18,9 @@ void degraded_free(struct degraded *degraded);
 void degraded_allow(const struct context *context, bool allowed);
 bool degraded_is_allowed(const struct context *context);
 
+/* The command would be accepted now, if a leg that is in sync works. Only then may a message advise it. */
+bool degraded_is_possible(const struct context *context);
+
 /* Call when the disks were found. The command discards no superblock that is written after this. */
 void degraded_note_generation(const struct context *context);
 

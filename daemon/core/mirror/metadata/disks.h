@@ -129,6 +129,7 @@ enum purpose {
 	FOR_SURVIVOR_FLUSH_1,
 	FOR_HEAL,
 	FOR_SPARES,
+	FOR_FAILED_DISK,
 };
 
 #define TOKEN_MIRROR(token)  ((token) >> 32)

@@ -23,7 +23,8 @@ bool nodes_is_dead(const struct context *context, node_id_t node)
 	const struct area_header *header = &context->peers->headers[node - 1];
 
 	return !peers_awaits_rewrite(context->peers, node) &&
-	       host_knows_dead(context->host, node, header->machine, header->boot);
+	       (host_knows_dead(context->host, node, header->machine, header->boot) ||
+		(header->life != 0 && context->peers->ended[node - 1] == header->life));
 }
 
 static bool is_unreachable(const struct context *context, node_id_t node)

@@ -8,7 +8,7 @@
 /* The lowest member that can lead a leg change; NODE_NONE if there is none. */
 node_id_t nodes_leader(const struct context *context);
 
-/* The boot in the node's slot header is known to be dead. */
+/* The boot in the node's slot header is known to be dead, or its incarnation to be over. */
 bool nodes_is_dead(const struct context *context, node_id_t node);
 
 /* The first node from `first` on that uses the mirror, but is neither a member nor known to be dead; NODE_NONE if there is none. */

@@ -14,8 +14,10 @@
 struct peers {
 	struct area_header headers[AREAS_MAX]; /* node id - 1 */
 	bool adopted[AREAS_MAX];	       /* the life in that header was adopted */
-	uint32_t unreadable;		       /* bit NODE - 1: that header does not decode (unreadable.h) */
-	const struct said_by_all *said;	       /* the mirror's */
+	uint64_t
+	    ended[AREAS_MAX]; /* a life that is over, although its node runs; 0: none. Owner: degraded.c */
+	uint32_t unreadable;  /* bit NODE - 1: that header does not decode (unreadable.h) */
+	const struct said_by_all *said; /* the mirror's */
 	/* What these were decoded from. Most reads find nothing new. */
 	uint8_t sectors[AREAS_MAX][2 * SECTOR_BYTES];
 	uint64_t wanted, begun, finished; /* numbers of reads */

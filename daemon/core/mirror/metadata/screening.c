@@ -5,6 +5,8 @@
 #include <syslog.h>
 
 #include "common/memory.h"
+#include "common/shell_word.h"
+#include "daemon/core/mirror/metadata/degraded.h"
 #include "daemon/core/mirror/metadata/disks.h"
 #include "daemon/core/mirror/metadata/nodes.h"
 
@@ -92,31 +94,75 @@ static enum disk_fault_kind earlier_fault(const struct context *context, const s
 		   : DISK_INTACT;
 }
 
+/* --- bystanders --- */
+
+/* An active node takes part in every leg change, so the disks that it uses name all others that count. */
+static bool is_serving(const struct context *context, const struct labelled *disks, unsigned count)
+{
+	uint64_t generation = 0;
+	bool runs = false;
+
+	if (context_phase(context) != PHASE_FINDING)
+		return context_is_active(context) && !context_label_is_old(context) &&
+		       !disks_lack_data(context);
+	for (unsigned i = 0; i < count; i++) {
+		if (!disks[i].disk->in_mirror)
+			continue;
+		runs |= context->leg_ran[disks[i].label.self];
+		if (disks[i].label.generation > generation)
+			generation = disks[i].label.generation;
+	}
+	return runs && context->said->generation <= generation;
+}
+
+static bool needs(const struct label *label, const struct labelled *disk)
+{
+	unsigned leg = disk->label.self;
+
+	return (label->legs[leg].state != LEG_OUT && uuid_equal(&label->legs[leg].disk, disk_id(disk))) ||
+	       (label->note.wanted && uuid_equal(&label->note.disk, disk_id(disk)));
+}
+
+static bool is_needed(const struct context *context, const struct labelled *disk,
+		      const struct labelled *disks, unsigned count)
+{
+	if (context_phase(context) != PHASE_FINDING)
+		return needs(&context->label, disk);
+	for (unsigned i = 0; i < count; i++)
+		if (disks[i].disk->in_mirror && needs(&disks[i].label, disk))
+			return true;
+	return disk->disk->in_mirror;
+}
+
 unsigned screening_decode(const struct context *context, const struct found_disk *found, size_t found_count,
 			  struct labelled ret_disks[FOUND_MAX])
 {
-	struct labelled all[FOUND_MAX];
-	unsigned count = 0, kept = 0;
+	struct labelled *all = memory_new((found_count + 1) * sizeof(*all));
+	unsigned count = 0, kept = 0, copies = 0;
+	bool serves;
 
-	for (size_t i = 0; i < found_count && count < FOUND_MAX; i++) {
+	for (size_t i = 0; i < found_count; i++) {
 		all[count].disk = &found[i];
 		count += label_decode(found[i].label, &all[count].label) == LABEL_GOOD &&
 			 !is_unused_spare(context, &all[count], found, found_count);
 	}
+	serves = is_serving(context, all, count);
 	for (unsigned i = 0; i < count; i++) {
 		const struct labelled *original = original_in_use(context, &all[i], all, count);
 
 		all[i].fault = earlier_fault(context, &all[i]);
-		if (original == NULL)
+		if (original == NULL && kept < FOUND_MAX &&
+		    (!serves || is_needed(context, &all[i], all, count)))
 			ret_disks[kept++] = all[i];
-		else if (i - kept >= context->screening->copies)
+		else if (original != NULL && copies++ >= context->screening->copies)
 			effect_log(
 			    &context->host->effects, LOG_WARNING,
 			    "%s: %s has the same superblock as %s, which stays in use. If it is a snapshot, "
 			    "hide it from the cluster nodes",
 			    context->name, all[i].disk->path, original->disk->path);
 	}
-	context->screening->copies = count - kept;
+	context->screening->copies = copies;
+	free(all);
 	return kept;
 }
 
@@ -199,12 +245,20 @@ const char *screening_refusal(const struct context *context, unsigned leg, bool 
 	else if (nodes_others_are_present(context))
 		next = "Next, here and on an active node, compare: lsblk -o NAME,WWN";
 	else if (other_leg_suffices)
-		next = effect_text(effects, "Next, to use the other leg: mirrorlogctl activate %s --degraded",
-				   context->name);
+		next = degraded_is_possible(context)
+			   ? effect_text(effects,
+					 "Next, to use the other leg: mirrorlogctl activate %s --degraded",
+					 context->name)
+			   : "The other leg can be used alone once there is quorum";
+	else if (context->inherited)
+		next = "No other disk is complete. Next: bring back the right disk, or reboot this node";
 	else
 		next = effect_text(
-		    effects, "No other disk is complete. Next, to accept this one: mirrorlogctl keep %s %s",
-		    context->name, disk->path);
+		    effects, "No other disk is complete. Next, to accept this one%s: mirrorlogctl keep %s %s",
+		    context_is_in_use(context)
+			? effect_text(effects, ": mirrorlogctl deactivate %s, and then", context->name)
+			: "",
+		    context->name, shell_word(disk->path, "DISK").text);
 	return effect_text(effects, "leg %u of %s (%s) is refused: %s. %s", leg, context->name, disk->path,
 			   disk_fault_text(disk->rejected), next);
 }

@@ -18,7 +18,7 @@ void screening_free(struct screening *screening);
 
 /*
  * Decode the superblocks, leave out unused spares and copies of a disk in use, and give a disk that was rejected before its fault.
- * Returns how many remain.
+ * While this node serves the mirror, also leave out every disk that the mirror does not need. Returns how many remain.
  */
 unsigned screening_decode(const struct context *context, const struct found_disk *found, size_t found_count,
 			  struct labelled ret_disks[FOUND_MAX]);

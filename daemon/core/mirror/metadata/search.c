@@ -309,9 +309,11 @@ void search_ended(const struct context *context, const struct found_disk *found,
 	if (conflict != NULL)
 		log_mirror(context, LOG_ERR, "%s", conflict);
 	back_off(context->search);
-	for (size_t i = 0; i < found_count; i++)
+	for (size_t i = 0; i < found_count; i++) {
 		(void)superblock_detect_newer_format(context, found[i].path, found[i].label,
 						     (size_t)LABEL_BYTES);
+		superblock_outrank(context, found[i].label);
+	}
 	for (unsigned i = 0; i < count; i++) {
 		const struct label *label = &disks[i].label;
 		unsigned leg = label->self;

@@ -4,6 +4,7 @@
 #include "common/disk_name.h"
 #include "daemon/core/mirror/metadata/degraded.h"
 #include "daemon/core/mirror/metadata/disks.h"
+#include "daemon/core/mirror/metadata/nodes.h"
 
 static const struct uuid *own_id(const struct labelled *disk)
 {
@@ -32,6 +33,39 @@ static const char *find_duplicate(const struct context *context, const struct la
 	return NULL;
 }
 
+/* A member that uses the mirror, which this node may know only by name so far; NODE_NONE if there is none. */
+static node_id_t other_user(const struct context *context, const struct uuid *mirror)
+{
+	struct said_by_all *said = replica_mirror(&context->host->replica, mirror);
+	node_id_t user = NODE_NONE;
+
+	for (node_id_t node = AREAS_MAX; node >= 1; node--)
+		if (node != context->node && said->nodes[node - 1] != NULL &&
+		    said->nodes[node - 1]->said.role > MEMBER_STOPPED_CAN_LEAD)
+			user = node;
+	replica_mirror_end(said);
+	return user;
+}
+
+/* `keep` is refused while any node has the mirror. */
+static const char *split_brain_advice(const struct context *context, const struct label *label)
+{
+	struct effect_list *effects = &context->host->effects;
+	node_id_t user = other_user(context, &label->mirror);
+
+	if (user != NODE_NONE)
+		return effect_text(
+		    effects,
+		    "Node %u uses one of them, and the other must be rebuilt with `replace --wipe`. "
+		    "Next, on node %u: mirrorlogctl status",
+		    user, user);
+	if (context->inherited || context_is_in_use(context))
+		return "Next: hide the disk whose data is not needed from this node";
+	return effect_text(effects,
+			   "Next, for the disk whose data you want to keep: mirrorlogctl keep %s DISK",
+			   context->name);
+}
+
 /* Only an administrator can tell which of the two has the data to keep (hazard R6, split brain). */
 static const char *find_split_brain(const struct context *context, const struct labelled *disks,
 				    unsigned count)
@@ -42,9 +76,9 @@ static const char *find_split_brain(const struct context *context, const struct 
 			    labels_contradict(&disks[i].label, &disks[j].label))
 				return effect_text(&context->host->effects,
 						   "split brain: %s and %s were modified independently, and "
-						   "each records the other as out. Next, for the disk whose "
-						   "data you want to keep: mirrorlogctl keep %s DISK",
-						   disks[i].disk->path, disks[j].disk->path, context->name);
+						   "each records the other as out. %s",
+						   disks[i].disk->path, disks[j].disk->path,
+						   split_brain_advice(context, &disks[i].label));
 	return NULL;
 }
 
@@ -164,6 +198,11 @@ const char *selection_check_missing(const struct context *context, unsigned leg,
 				   "leg %u of %s is missing (disk %s), and has the only complete data. Next, "
 				   "on each node: mirrorlogctl scan",
 				   leg, context->name, id);
+	if (!degraded_is_possible(context))
+		return effect_text(
+		    &context->host->effects,
+		    "leg %u of %s is missing (disk %s)%s. Next, on each node: mirrorlogctl scan", leg,
+		    context->name, id, nodes_others_are_running(context) ? ", and other nodes use it" : "");
 	return effect_text(
 	    &context->host->effects,
 	    "leg %u of %s is missing (disk %s). Next, on each node: mirrorlogctl scan. If it is lost: "

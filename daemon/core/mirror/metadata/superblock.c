@@ -112,6 +112,14 @@ void superblock_learn(const struct context *context, const struct label *label)
 		keep_if_newest(context->superblock, label);
 }
 
+void superblock_outrank(const struct context *context, const uint8_t *bytes)
+{
+	struct label label;
+
+	if (label_decode(bytes, &label) == LABEL_GOOD && uuid_equal(&label.mirror, &context->id))
+		supersede(context->superblock, label.generation);
+}
+
 const struct label *superblock_newer(const struct context *context)
 {
 	const struct superblock *superblock = context->superblock;

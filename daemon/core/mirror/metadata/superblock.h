@@ -39,6 +39,9 @@ void superblock_forget_read(const struct context *context, unsigned leg);
 /* A disk has this superblock. Keep it if it takes precedence over the current one. */
 void superblock_learn(const struct context *context, const struct label *label);
 
+/* A disk has this superblock area. Whether or not that counts, the next superblock gets a higher generation. */
+void superblock_outrank(const struct context *context, const uint8_t *bytes);
+
 /* A superblock that is newer than the one in the context; NULL if there is none. */
 const struct label *superblock_newer(const struct context *context);
 
