@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 /* Administrators: they look at each node once a second or so, and do what `status` asks for. */
 #include <errno.h>
+#include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 
@@ -30,6 +31,7 @@ uint64_t admin_command(struct sim *sim, unsigned number, unsigned mirror, struct
 	if (i == SIM_COMMANDS || !node->core)
 		return 0;
 	node->commands[i].token = sim_number(sim);
+	node->reply = (struct admin_reply){.awaited = node->commands[i].token};
 	node->commands[i].type = command.type;
 	node->commands[i].mirror = mirror;
 	node->commands[i].change = command.change;
@@ -61,6 +63,10 @@ void admin_answer(struct sim *sim, unsigned number, const struct effect *effect)
 		device->refusals = effect->answer.error ? device->refusals + 1 : 0;
 	if (node->commands[i].type == COMMAND_DEACTIVATE && !effect->answer.error)
 		device->rest_until_ns = sim->now_ns + sim_between(sim, MS, 20 * SECOND);
+	if (node->reply.awaited == effect->token) {
+		node->reply = (struct admin_reply){.error = effect->answer.error};
+		snprintf(node->reply.text, sizeof(node->reply.text), "%s", effect->answer.text);
+	}
 	node->commands[i].token = 0;
 	healer_answer(sim, number, effect);
 	if (node->commands[i].type == COMMAND_CHECK_DISK && !effect->answer.error)

@@ -465,6 +465,7 @@ void check_look(struct sim *sim)
 		check_waits(sim, i);
 		availability_look(sim, i);
 	}
+	advice_look(sim);
 	if (sim->settling && sim->lasting.stage != LASTING_NOW)
 		check_well(sim);
 }

@@ -528,8 +528,9 @@ static bool writes_superblock(const struct disk_io *io, unsigned which)
 	struct label label;
 
 	return io->type == EFFECT_WRITE && io->extents[0].offset_bytes < LABEL_BYTES &&
-	       label_decode_block(io->bytes, &label) == LABEL_GOOD &&
-	       memcmp(io->bytes, io->disks[which]->metadata + io->extents[0].offset_bytes, SECTOR_BYTES) != 0;
+	       memcmp(io->bytes, io->disks[which]->metadata + io->extents[0].offset_bytes, SECTOR_BYTES) !=
+		   0 &&
+	       label_decode_block(io->bytes, &label) == LABEL_GOOD;
 }
 
 void disk_daemon_io(struct sim *sim, unsigned node, const struct effect *effect)
@@ -547,6 +548,7 @@ void disk_daemon_io(struct sim *sim, unsigned node, const struct effect *effect)
 	if ((!io->disks[0] && !io->disks[1]) ||
 	    ((io->type == EFFECT_READ || io->type == EFFECT_COPY) && !io->disks[0]))
 		sim_fail(sim, 0, "node %u: I/O to no disk", node);
+	request_rate_count(sim, node, io->mirror);
 	if (io->type == EFFECT_COPY) {
 		wrong_disk_copy_begins(sim, node, io->disks[0]);
 		copy_begin(sim, io, effect);
@@ -615,6 +617,8 @@ static void sectors_move(struct sim *sim, struct disk_io *io, unsigned which, bo
 	struct sim_disk *disk = io->disks[which];
 	uint8_t *bytes = io->bytes;
 
+	if (writes_superblock(io, which))
+		request_rate_note_change(sim, 0);
 	for (size_t i = 0; i < io->extent_count; i++) {
 		uint32_t size = io->extents[i].size_bytes, piece = all ? size : SECTOR_BYTES;
 
@@ -667,6 +671,8 @@ static void after_begin(struct sim *sim, struct disk_io *io)
 static void io_end(struct sim *sim, struct disk_io *io)
 {
 	story_io(sim, io);
+	if (io->type == EFFECT_COPY && !io->errors[0] && !io->errors[1])
+		request_rate_note_change(sim, io->node);
 	if (io->type == EFFECT_WRITE && io->after.size_bytes && !io->errors[0] && !io->errors[1]) {
 		after_begin(sim, io);
 		return;

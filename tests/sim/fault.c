@@ -335,6 +335,18 @@ static void paths_lose(struct sim *sim)
 	}
 }
 
+void fault_break_legs(struct sim *sim)
+{
+	for (unsigned mirror = 0; mirror < sim->mirror_count; mirror++)
+		for (unsigned leg = 0; leg < LEGS; leg++) {
+			const struct sim_disk *disk = truth_disk(sim, mirror, leg);
+
+			if (disk && !fault_must_stay(sim, disk) && sim_chance(sim, 60))
+				fault_disk(sim, disk->number,
+					   sim_chance(sim, 30) ? UINT32_MAX : (uint32_t)sim_random(sim));
+		}
+}
+
 /* What is planned to come back still does, at its time. */
 void fault_end(struct sim *sim)
 {

@@ -52,6 +52,8 @@ void host_step(struct sim *sim, unsigned number, struct event *event)
 
 	event->now_ns = sim->now_ns;
 	event->wall_s = (uint64_t)(1700000000 + node->clock_skew_s) + sim->now_ns / SECOND;
+	if (event->type == EVENT_VIEW || event->type == EVENT_COMMAND || event->type == EVENT_NODE_DEAD)
+		request_rate_note_change(sim, 0);
 	core_step(node->core, event, &effects);
 	perform_all(sim, number, &effects);
 	if (node->daemon == daemon)

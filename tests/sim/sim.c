@@ -9,6 +9,8 @@
 
 #include "tests/sim/script.h"
 
+#define HOLD_NS (90 * SECOND)
+
 unsigned sim_mirror_named(struct sim *sim, const char *name)
 {
 	for (unsigned mirror = 0; mirror < sim->mirror_count; mirror++)
@@ -220,6 +222,12 @@ static void dispatch(struct sim *sim, struct sim_event *event)
 	}
 }
 
+static bool is_fault_or_repair(enum sim_event_type type)
+{
+	return type == SIM_FAULT || type == SIM_DISK_HANG || type == SIM_DISK_MEND || type == SIM_SCRIPT ||
+	       type == SIM_LASTING;
+}
+
 /* A daemon that stands still gets its events later, in their order. */
 static bool waits_for_daemon(const struct sim *sim, const struct sim_event *event)
 {
@@ -227,14 +235,32 @@ static bool waits_for_daemon(const struct sim *sim, const struct sim_event *even
 	       sim->nodes[event->node].paused_until_ns > sim->now_ns;
 }
 
-static void step(struct sim *sim)
+static bool is_held(const struct sim *sim, const struct sim_event *event)
 {
-	struct sim_event *event = heap_pop(sim);
+	enum sim_event_type type = event->type;
+
+	if (sim->now_ns < sim->hold_from_ns || sim->now_ns >= sim->hold_until_ns)
+		return false;
+	/* A node's own writes would hide its other requests from request_rate.c, so the users pause in half of the runs. */
+	return is_fault_or_repair(type) || type == SIM_ADMIN || type == SIM_NODE_BOOT ||
+	       type == SIM_DAEMON_START || type == SIM_COROSYNC_START || type == SIM_HEAL ||
+	       (type == SIM_USER && sim->options.seed % 2 == 0);
+}
+
+void sim_step(struct sim *sim)
+{
+	struct sim_event *event;
 	uint64_t hang_ns;
 
+	monitoring_advance(sim, sim->heap[0]->at_ns);
+	event = heap_pop(sim);
 	sim->now_ns = event->at_ns;
 	if (event->life != event_life(sim, event->type, event->node)) {
 		sim_event_free(event);
+		return;
+	}
+	if (is_held(sim, event)) {
+		sim_plan_again(sim, event, sim->hold_until_ns);
 		return;
 	}
 	if (waits_for_daemon(sim, event)) {
@@ -248,6 +274,8 @@ static void step(struct sim *sim)
 	}
 	sim->steps++;
 	sim->trace_hash = (sim->trace_hash ^ (sim->now_ns + (uint64_t)event->type)) * UINT64_C(0x100000001b3);
+	if (is_fault_or_repair(event->type))
+		request_rate_note_change(sim, 0);
 	dispatch(sim, event);
 	wrong_disk_step(sim);
 	check_step(sim);
@@ -309,6 +337,17 @@ static void teardown(struct sim *sim)
 	free(sim->heap);
 }
 
+static void end_faults(struct sim *sim)
+{
+	if (sim->options.hold && sim->hold_until_ns == 0) {
+		sim->hold_from_ns = sim->now_ns + sim_below(sim, 8 * SECOND);
+		sim->hold_until_ns = sim->hold_from_ns + HOLD_NS;
+		fault_break_legs(sim);
+	}
+	if (sim->now_ns >= sim->hold_until_ns)
+		fault_end(sim);
+}
+
 bool sim_run(const struct sim_options *options, struct sim *sim)
 {
 	jmp_buf failure;
@@ -320,10 +359,9 @@ bool sim_run(const struct sim_options *options, struct sim *sim)
 	if (setjmp(failure) == 0) {
 		setup(sim);
 		while (!sim->finished && !(options->limit && sim->steps > options->limit)) {
-			monitoring_advance(sim, sim->heap[0]->at_ns);
-			step(sim);
+			sim_step(sim);
 			if (!sim->settling && sim->steps >= options->steps)
-				fault_end(sim);
+				end_faults(sim);
 		}
 	} else {
 		good = false;

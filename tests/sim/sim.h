@@ -247,6 +247,8 @@ struct sim_device {
 	bool watched, asking;
 	uint64_t health_channel_ns; /* no answer is older than the one before; see daemon/port/dm/health.c */
 	struct healer_run healer;
+	uint64_t window_ns; /* request_rate.c */
+	unsigned window_requests;
 };
 
 /* A process that changes the devices of one mirror. It lives longer than its daemon. */
@@ -256,6 +258,13 @@ struct helper {
 	struct table_plan plan;
 	unsigned step;
 	bool reloads; /* decided before the first device above the legs is changed */
+};
+
+/* The answer to the command that was given last. */
+struct admin_reply {
+	uint64_t awaited; /* its token; 0: it is answered */
+	int error;
+	char text[STATUS_TEXT_BYTES];
 };
 
 struct open_disk {
@@ -277,6 +286,7 @@ struct sim_node {
 	int64_t clock_skew_s;
 	uint64_t slow_superblock_ns; /* its next write of a superblock takes this long; 0: it is not slow */
 	uint64_t pace_ns;
+	uint64_t changed_ns; /* request_rate.c */
 	/* daemon */
 	struct core *core;
 	uint64_t daemon; /* changes when it starts and when it dies */
@@ -296,6 +306,7 @@ struct sim_node {
 		struct leg_change change;
 		unsigned mirror;
 	} commands[SIM_COMMANDS]; /* of administrators, not answered yet */
+	struct admin_reply reply;
 	/* corosync */
 	bool corosync_up, connected, joining, seen_all;
 	unsigned component;
@@ -408,6 +419,7 @@ struct sim_options {
 	bool one_leg;		     /* mirrors are created with a missing leg */
 	bool no_loop;		     /* the nodes have no loop driver, so mirrors have no cache anchor */
 	bool reserve;		     /* mirrors are created on half of their disks */
+	bool hold;		     /* the faults that are in force at the end last for a while */
 	uint64_t limit;		     /* give up after so many events, 0: never */
 	const struct script *script; /* NULL: a random run */
 	const struct lasting_kind *lasting; /* NULL: none */
@@ -437,11 +449,15 @@ struct sim {
 	uint64_t users_until_ns; /* they go on until then, although the faults have stopped */
 	struct lasting lasting;
 	struct core_config limits;
+	uint64_t hold_from_ns,
+	    hold_until_ns;		/* no fault begins or ends, and no administrator acts, in that time */
+	uint64_t changed_ns, advice_ns; /* the last change for all nodes, and the last check of advice */
+	bool is_trial;			/* this process is a copy in which advice is followed */
 	bool settling, finished;
 	bool restless; /* an administrator takes disks out and brings others all the time */
 	uint64_t settle_until_ns, well_since_ns;
 	jmp_buf *failure;
-	char failure_text[512];
+	char failure_text[1024];
 	char told[SIM_NODES + 1][160]; /* last line of the story, by node (script.c) */
 	int failure_guarantee;
 	uint64_t trace_hash;
@@ -464,6 +480,7 @@ void sim_trace(struct sim *sim, unsigned node, const char *format, ...) __attrib
 /* Guarantee 0: the contract of core.h, or the simulator itself. */
 _Noreturn void sim_fail(struct sim *sim, int guarantee, const char *format, ...)
     __attribute__((format(printf, 3, 4)));
+void sim_step(struct sim *sim); /* the next event */
 /* Returns true when no guarantee broke; else sim->failure_* say which. */
 bool sim_run(const struct sim_options *options, struct sim *sim);
 
@@ -570,6 +587,7 @@ void healer_answer(struct sim *sim, unsigned node, const struct effect *effect);
 /* fault.c */
 void fault_start(struct sim *sim);
 void fault_event(struct sim *sim, const struct sim_event *event);
+void fault_break_legs(struct sim *sim); /* some of them, for some nodes, without a repair */
 void fault_end(struct sim *sim);
 const char *fault_name(enum fault_kind kind);
 int fault_parse(const char *list, uint32_t *ret_mask);
@@ -592,6 +610,13 @@ void availability_expect(struct sim *sim, uint32_t nodes, unsigned mirror);	   /
 void availability_expect_active(struct sim *sim, uint32_t nodes, unsigned mirror); /* I/O may wait */
 void availability_expect_stopped(struct sim *sim, uint32_t nodes,
 				 unsigned mirror); /* and their status has advice */
+
+/* advice.c */
+void advice_look(struct sim *sim);
+
+/* request_rate.c */
+void request_rate_note_change(struct sim *sim, unsigned node); /* 0: for all nodes */
+void request_rate_count(struct sim *sim, unsigned node, unsigned mirror);
 
 /* monitoring.c */
 void monitoring_advance(struct sim *sim, uint64_t until_ns); /* before each event */

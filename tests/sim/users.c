@@ -233,6 +233,8 @@ void users_bio_done(struct sim *sim, unsigned number, const struct kernel_output
 		check_error(sim, number, &ended);
 		return;
 	}
+	if (ended.type == KERNEL_WRITE)
+		request_rate_note_change(sim, number);
 	switch (ended.type) {
 	case KERNEL_WRITE: written(sim, number, &ended); break;
 	case KERNEL_FLUSH: flushed(sim, number, &ended); break;

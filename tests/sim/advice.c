@@ -1,0 +1,301 @@
+/* SPDX-License-Identifier: GPL-2.0-or-later */
+/*
+ * Check 12: advice can be followed. When nothing has changed for a while, each mirrorlogctl command that a status or a refused
+ * activation names is run, on the node that it names, if its condition holds. The daemon must accept it, and must not advise it
+ * again while it waits.
+ *
+ * A command runs in a forked copy of the simulation, in which all faults stay as they are. So it does not disturb the run.
+ */
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+#include <sys/mman.h>
+#include <sys/wait.h>
+#include <unistd.h>
+
+#include "tests/sim/sim.h"
+
+#define CALM_NS	     (35 * SECOND) /* corosync, fencing and the daemons have drawn their conclusions */
+#define ANSWER_NS    (20 * SECOND)
+#define ADVICE_BYTES (2 * STATUS_TEXT_BYTES + 16)
+#define PROGRAM	     "mirrorlogctl "
+
+/* One command in a text of advice. */
+struct advice {
+	struct sim *sim;
+	unsigned node, mirror; /* where to run it */
+	const char *text, *command;
+	char *complaint; /* shared with the parent process */
+};
+
+static void complain(const struct advice *advice, const char *what, const char *detail)
+{
+	(void)snprintf(advice->complaint, sizeof(advice->sim->failure_text),
+		       "node %u: `%.40s` %s: %.200s. The advice: %s", advice->node, advice->command, what,
+		       detail, advice->text);
+}
+
+/* --- the copy --- */
+
+/* The copy ignores the other checks, because some commands discard data by design. */
+static void run_in_copy(struct advice *advice, void (*action)(struct advice *))
+{
+	struct sim *sim = advice->sim;
+	jmp_buf failure;
+	int status;
+	pid_t pid;
+
+	(void)fflush(stdout);
+	pid = fork();
+	if (pid == 0) {
+		sim->is_trial = true;
+		sim->options.faults = 0;
+		sim->hold_from_ns = sim->now_ns;
+		sim->hold_until_ns = sim->now_ns + 10 * ANSWER_NS;
+		sim->failure = &failure;
+		if (!sim->options.trace)
+			(void)close(STDOUT_FILENO);
+		if (setjmp(failure) == 0)
+			action(advice);
+		(void)fflush(stdout);
+		_exit(0);
+	}
+	if (pid < 0 || waitpid(pid, &status, 0) != pid)
+		abort();
+	if (status != 0)
+		complain(advice, "crashes", "");
+}
+
+/* The text and help of the mirror's status. Returns false if the daemon does not list the mirror. */
+static bool read_status(const struct advice *advice, char ret_text[ADVICE_BYTES])
+{
+	const struct sim *sim = advice->sim;
+	const struct core *core = sim->nodes[advice->node].core;
+	struct core_status *status = core == NULL ? NULL : core_status_new(core, sim->now_ns);
+	bool listed = false;
+
+	ret_text[0] = '\0';
+	for (size_t i = 0; status != NULL && i < status->mirror_count; i++) {
+		const struct status_mirror *mirror = &status->mirrors[i];
+
+		if (strcmp(mirror->name, sim->mirrors[advice->mirror].name) != 0)
+			continue;
+		listed = true;
+		(void)sprintf(ret_text, "%s; Next: %s", mirror->trouble.text, mirror->trouble.help);
+	}
+	core_status_free(status);
+	return listed;
+}
+
+static bool is_listed(const struct advice *advice)
+{
+	char text[ADVICE_BYTES];
+
+	return read_status(advice, text);
+}
+
+/* Returns the refusal of the command that was given last; NULL if it succeeds or still waits. */
+static const char *await_refusal(const struct advice *advice)
+{
+	struct sim *sim = advice->sim;
+	const struct admin_reply *reply = &sim->nodes[advice->node].reply;
+	uint64_t end_ns = sim->now_ns + ANSWER_NS;
+
+	while (reply->awaited != 0 && sim->now_ns < end_ns)
+		sim_step(sim);
+	return reply->awaited == 0 && reply->error != 0 ? reply->text : NULL;
+}
+
+static void expect_accepted(const struct advice *advice)
+{
+	const char *refusal = await_refusal(advice);
+
+	if (refusal != NULL)
+		complain(advice, "is refused", refusal);
+}
+
+static void give(const struct advice *advice, struct command command)
+{
+	(void)admin_command(advice->sim, advice->node, advice->mirror, command);
+	expect_accepted(advice);
+}
+
+/* --- the commands --- */
+
+static bool reaches_all_disks(const struct advice *advice)
+{
+	for (unsigned leg = 0; leg < LEGS; leg++) {
+		const struct sim_disk *disk = truth_disk(advice->sim, advice->mirror, leg);
+
+		if (disk == NULL || disk->troubled || disk->wrong || disk->hung != 0)
+			return false;
+	}
+	return true;
+}
+
+static void activate(struct advice *advice)
+{
+	char text[ADVICE_BYTES], option[16] = "";
+
+	(void)sscanf(advice->command, "activate %*s %10s", option);
+	if (strcmp(option, "--degraded") != 0) {
+		if (!is_listed(advice) && reaches_all_disks(advice))
+			give(advice, (struct command){.type = COMMAND_ACTIVATE});
+		return;
+	}
+	give(advice, (struct command){.type = COMMAND_ACTIVATE, .degraded = true});
+	if (advice->sim->nodes[advice->node].reply.awaited != 0 && read_status(advice, text) &&
+	    strstr(text, "--degraded") != NULL)
+		complain(advice, "waits, and advises itself", text);
+}
+
+static void deactivate(struct advice *advice)
+{
+	struct sim_device *device = &advice->sim->nodes[advice->node].devices[advice->mirror];
+
+	device->closed = true;
+	if (device->bios == 0 && is_listed(advice))
+		give(advice, (struct command){.type = COMMAND_DEACTIVATE});
+}
+
+static void confirm_dead(struct advice *advice)
+{
+	unsigned node = (unsigned)strtoul(advice->command + strlen("confirm-dead"), NULL, 10);
+
+	if (node > advice->sim->node_count || !advice->sim->nodes[node].up)
+		give(advice, (struct command){.type = COMMAND_CONFIRM_DEAD, .node = node});
+}
+
+/* The advice is for a disk that is good again, or for a new one. */
+static void rebuild(struct advice *advice)
+{
+	struct sim *sim = advice->sim;
+	const struct label *label = truth_label(sim, advice->mirror);
+	unsigned leg = 1 - label->source;
+
+	for (unsigned i = 1 + advice->mirror * 3; i <= 3 + advice->mirror * 3; i++)
+		if (&sim->disks[i] != truth_disk(sim, advice->mirror, label->source)) {
+			sim->disks[i].hung = sim->disks[i].flush_fails_once = 0;
+			fault_disk(sim, i, 0);
+		}
+	if (strncmp(advice->command, "re-add", strlen("re-add")) == 0)
+		admin_change(sim, advice->node, advice->mirror, leg, LEG_BUILDING);
+	else
+		admin_replace(sim, advice->node, advice->mirror, leg);
+	expect_accepted(advice);
+}
+
+static void keep(struct advice *advice)
+{
+	const char *deactivation = strstr(advice->text, PROGRAM "deactivate");
+
+	if (is_listed(advice) && (deactivation == NULL || deactivation > advice->command))
+		complain(advice, "is refused", "the mirror is active on this node");
+}
+
+static void resume(struct advice *advice)
+{
+	give(advice, (struct command){.type = COMMAND_COPY_RESUME});
+}
+
+static const struct {
+	const char *words;
+	void (*run)(struct advice *advice); /* NULL: it only reads */
+} COMMANDS[] = {
+    {"status", NULL},	     {"scan", NULL},
+    {"activate ", activate}, {"deactivate ", deactivate},
+    {"re-add ", rebuild},    {"replace ", rebuild},
+    {"add ", rebuild},	     {"keep ", keep},
+    {"copy resume", resume}, {"confirm-dead ", confirm_dead},
+};
+
+/* --- reading advice --- */
+
+/* The last of "here", "on node N" and "there" before the command. "there" is the node that was named last. */
+static unsigned place_of(const struct advice *advice)
+{
+	unsigned place = advice->node, named = advice->node;
+
+	for (const char *at = advice->text; at < advice->command; at++) {
+		if (strncmp(at, "node ", 5) == 0 && at[5] >= '1' && at[5] <= '9') {
+			named = (unsigned)strtoul(at + 5, NULL, 10);
+			place = at >= advice->text + 3 && strncasecmp(at - 3, "on ", 3) == 0 ? named : place;
+		} else if (strncasecmp(at, "there:", 6) == 0) {
+			place = named;
+		} else if (strncmp(at, " here:", 6) == 0 || strncmp(at, "Next:", 5) == 0 ||
+			   strncmp(at, "DLM:", 4) == 0 || strncmp(at, "exist:", 6) == 0) {
+			place = advice->node;
+		}
+	}
+	return place;
+}
+
+static bool runs(const struct sim *sim, unsigned node)
+{
+	return node <= sim->node_count && sim->nodes[node].core != NULL &&
+	       sim->nodes[node].paused_until_ns <= sim->now_ns;
+}
+
+static void follow_command(struct advice *advice)
+{
+	for (size_t i = 0; i < sizeof(COMMANDS) / sizeof(COMMANDS[0]); i++) {
+		if (strncmp(advice->command, COMMANDS[i].words, strlen(COMMANDS[i].words)) != 0)
+			continue;
+		sim_trace(advice->sim, advice->node, "trial of the advice: %s", advice->command);
+		if (COMMANDS[i].run != NULL && runs(advice->sim, advice->node))
+			run_in_copy(advice, COMMANDS[i].run);
+		return;
+	}
+	complain(advice, "is unknown to the simulator", "add it to advice.c");
+}
+
+static void follow(const struct advice *given, const char *text)
+{
+	for (const char *at = text; *given->complaint == '\0' && (at = strstr(at, PROGRAM)) != NULL; at++) {
+		struct advice advice = *given;
+
+		advice.text = text;
+		advice.command = at + strlen(PROGRAM);
+		advice.node = place_of(&advice);
+		follow_command(&advice);
+	}
+}
+
+static void follow_refused_activation(struct advice *advice)
+{
+	char text[STATUS_TEXT_BYTES];
+	const char *refusal;
+
+	(void)admin_command(advice->sim, advice->node, advice->mirror,
+			    (struct command){.type = COMMAND_ACTIVATE});
+	refusal = await_refusal(advice);
+	if (refusal == NULL)
+		return;
+	(void)snprintf(text, sizeof(text), "%s", refusal);
+	follow(advice, text);
+}
+
+void advice_look(struct sim *sim)
+{
+	char text[ADVICE_BYTES], complaint[sizeof(sim->failure_text)];
+	struct advice advice = {.sim = sim, .text = "", .command = "activate"};
+
+	if (sim->is_trial || sim->now_ns < sim->changed_ns + CALM_NS || sim->advice_ns > sim->changed_ns)
+		return;
+	sim->advice_ns = sim->now_ns;
+	advice.complaint = mmap(NULL, sizeof(complaint), PROT_READ | PROT_WRITE, MAP_SHARED | MAP_ANONYMOUS,
+				-1, 0);
+	if (advice.complaint == MAP_FAILED)
+		abort();
+	for (advice.node = 1; advice.node <= sim->node_count; advice.node++)
+		for (advice.mirror = 0; advice.mirror < sim->mirror_count && runs(sim, advice.node);
+		     advice.mirror++)
+			if (read_status(&advice, text))
+				follow(&advice, text);
+			else
+				run_in_copy(&advice, follow_refused_activation);
+	memcpy(complaint, advice.complaint, sizeof(complaint));
+	(void)munmap(advice.complaint, sizeof(complaint));
+	if (complaint[0] != '\0')
+		sim_fail(sim, 12, "%s", complaint);
+}

@@ -1,0 +1,37 @@
+/* SPDX-License-Identifier: GPL-2.0-or-later */
+/*
+ * Check 11: a daemon does not keep its disks busy while nothing changes. A change is a fault, a repair, a command, a new view, a
+ * new superblock, or data that the node has written or copied. Failed I/O is none.
+ */
+#include "tests/sim/sim.h"
+
+#define CALM_NS	     (10 * SECOND) /* polls and retries have slowed down by then */
+#define WINDOW_S     10
+#define REQUESTS_MAX (10 * WINDOW_S) /* heartbeats take about three a second */
+
+void request_rate_note_change(struct sim *sim, unsigned node)
+{
+	if (node == 0)
+		sim->changed_ns = sim->now_ns;
+	for (unsigned i = 1; i <= sim->node_count; i++)
+		if (node == 0 || node == i)
+			sim->nodes[i].changed_ns = sim->now_ns;
+}
+
+void request_rate_count(struct sim *sim, unsigned number, unsigned mirror)
+{
+	struct sim_node *node = &sim->nodes[number];
+	struct sim_device *device = &node->devices[mirror];
+
+	if (sim->now_ns < node->changed_ns + CALM_NS)
+		return;
+	if (sim->now_ns >= device->window_ns + WINDOW_S * SECOND) {
+		device->window_ns = sim->now_ns;
+		device->window_requests = 0;
+	}
+	if (++device->window_requests > REQUESTS_MAX)
+		sim_fail(sim, 11,
+			 "node %u sends %u disk requests for %s in %llu ms, although nothing changes", number,
+			 device->window_requests, sim->mirrors[mirror].name,
+			 (unsigned long long)((sim->now_ns - device->window_ns) / MS));
+}
