@@ -5,7 +5,7 @@
 
 #include "daemon/core/core.h"
 
-#define BACKOFF_MAX_NS CORE_NS_PER_S
+#define BACKOFF_MAX_NS (2 * CORE_NS_PER_S) /* as often as the heartbeats */
 
 /*
  * When to try again. `*since_ns` holds the time of the first attempt; the caller sets it to 0 when the wait is over. The pause is

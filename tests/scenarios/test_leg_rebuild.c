@@ -73,7 +73,7 @@ static struct small_cluster *cluster_with_half_stored_incarnation(void)
 	leg_changes(cluster, 1, LEG_BUILDING, &label.legs[1].disk);
 	key_is_revoked(cluster, 0, 2);
 	leg_fails(cluster, 0, 2, false);
-	pass_ms(cluster, 1000); /* a stopped node reads its disks once a second */
+	pass_ms(cluster, 1000); /* the polls of a stopped node have backed off */
 	assert_int_not_equal(header_on_disk(cluster, 0, 2).life, header_on_disk(cluster, 1, 2).life);
 	return cluster;
 }
