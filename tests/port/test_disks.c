@@ -257,7 +257,7 @@ static void test_find_by_name(void **state)
 	assert_int_not_equal(b->disk, leg_of(found, 0)->disk);
 	assert_int_equal(b->major, 0);
 	assert_int_equal(b->minor, 2); /* the second name */
-	assert_int_equal(b->size_bytes, DISK_BYTES);
+	assert_int_equal(b->traits.size_bytes, DISK_BYTES);
 	assert_string_equal(b->path, disk_path(lab, "b"));
 	assert_int_equal(find(lab, "nobody")->found.count, 0);
 }
