@@ -5,6 +5,8 @@
 #include <stdio.h>
 #include <string.h>
 
+#include "common/shell_word.h"
+
 static bool has_wwid(struct disk_name disk)
 {
 	return disk.wwid != NULL && disk.wwid[0] != '\0';
@@ -31,7 +33,10 @@ const char *disk_duplicate_advice(struct disk_name first, struct disk_name secon
 			       "%s and %s have the same label, because they are paths to one disk (WWID %s). "
 			       "Erase neither. Next, on each node: multipath -a %s; multipath",
 			       first.path, second.path, first.wwid,
-			       strncmp(first.path, "/dev/mapper/", 12) == 0 ? second.path : first.path);
+			       shell_word(strncmp(first.path, "/dev/mapper/", 12) == 0 ? second.path
+										       : first.path,
+					  "DISK")
+				   .text);
 		return ret_text;
 	}
 	(void)snprintf(ret_text, DISK_ADVICE_BYTES, "%s and %s have the same label%s",

@@ -2,6 +2,7 @@
 #include <inttypes.h>
 #include <string.h>
 
+#include "common/shell_word.h"
 #include "daemon/ctl/external.h"
 #include "daemon/ctl/members.h"
 #include "daemon/ctl/watch.h"
@@ -109,7 +110,7 @@ static bool missing_print(FILE *out, struct json_object *status, const char *nam
 		    log_title(suspended));
 	else
 		fprintf(out, "CRITICAL: %s is not active on this node. Next: mirrorlogctl activate %s\n",
-			name, name);
+			name, shell_word(name, "NAME").text);
 	return true;
 }
 

@@ -8,6 +8,7 @@
 #include <sys/sysmacros.h>
 #include <time.h>
 
+#include "common/shell_word.h"
 #include "daemon/ctl/connection.h"
 #include "daemon/ctl/members.h"
 #include "daemon/port/disk/holders.h"
@@ -120,7 +121,7 @@ static enum exit_status complain_no_leg(const struct arguments *arguments, const
 	if (leg != NULL && leg->state == LEG_OUT)
 		return complain("%s no longer belongs to %s, and needs a full rebuild. If its data is not "
 				"needed: mirrorlogctl replace %s %u %s --wipe",
-				word, name, name, leg->number, word);
+				word, name, name, leg->number, shell_word(word, "DISK").text);
 	return complain("%s is not a disk of %s, as far as this node sees. A leg can also be given as 0 or "
 			"1. Next: mirrorlogctl status",
 			word, name);

@@ -11,6 +11,7 @@
 #include <sys/sysmacros.h>
 #include <unistd.h>
 
+#include "common/shell_word.h"
 #include "daemon/ctl/probe.h"
 #include "daemon/ctl/say.h"
 #include "daemon/port/disk/called.h"
@@ -248,7 +249,8 @@ static void complain_of_use(const struct found_disks *found, const struct labell
 		    "%s. "
 		    "If no node has it and nobody needs its data, here: dd if=/dev/zero of=%s bs=1M count=1 "
 		    "conv=fsync",
-		    disk_name_text(name_of_disk(disk), name), mirror, nodes, mirror, mirror, disk->path);
+		    disk_name_text(name_of_disk(disk), name), mirror, nodes, mirror, mirror,
+		    shell_word(disk->path, "DISK").text);
 	else
 		(void)complain("%s is active on node%s. Next, there: mirrorlogctl deactivate %s. If such a "
 			       "node is dead, first activate %s on another",
@@ -330,7 +332,8 @@ bool metadata_disk_is_no_spare(const struct found_disks *found, const char *path
 
 	if (is_spare(disk) && !metadata_has_joined(found, disk)) {
 		(void)complain("%s is a spare of %s. First: mirrorlogctl spare remove %s %s", path,
-			       disk->label.name, metadata_word(found, disk).text, path);
+			       disk->label.name, metadata_word(found, disk).text,
+			       shell_word(path, "DISK").text);
 		return false;
 	}
 	return true;

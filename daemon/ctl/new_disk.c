@@ -4,6 +4,7 @@
 #include <stdlib.h>
 #include <sys/sysmacros.h>
 
+#include "common/shell_word.h"
 #include "daemon/ctl/set.h"
 #include "daemon/port/disk/holders.h"
 
@@ -33,7 +34,7 @@ static bool would_be_flushed(const struct disk *disk, const struct labelled_disk
 		(void)complain(
 		    "%s has a write cache, and the devices on top of %s would never flush it. Turn it "
 		    "off, as with: sdparm --clear WCE --save %s",
-		    disk->path, name, disk->path);
+		    disk->path, name, shell_word(disk->path, "DISK").text);
 		return false;
 	}
 	return true;

@@ -4,6 +4,7 @@
 #include <string.h>
 #include <unistd.h>
 
+#include "common/shell_word.h"
 #include "daemon/ctl/disk_faults.h"
 #include "daemon/ctl/legs.h"
 
@@ -32,7 +33,7 @@ static const struct labelled_disk *find_returning(const struct arguments *argume
 	if (strchr(word, '/') != NULL && access(word, F_OK) == 0 && (named == NULL || named->error == 0))
 		(void)complain("%s does not have the superblock of leg %u, and needs a full rebuild. If its "
 			       "data is not needed: mirrorlogctl replace %s %u %s --wipe",
-			       word, leg->number, name, leg->number, word);
+			       word, leg->number, name, leg->number, shell_word(word, "DISK").text);
 	else
 		(void)complain("no disk of this node has the superblock of %s. If it is lost: mirrorlogctl "
 			       "replace %s %u NEWDISK",
@@ -50,7 +51,7 @@ static bool may_return(const struct labelled_disk *disk, const struct labelled_d
 	if (labels_contradict(&disk->label, &source->label)) {
 		(void)complain("split brain: %s was modified without the other disk. If its data is not "
 			       "needed: mirrorlogctl replace %s %u %s --wipe",
-			       disk->path, name, leg, disk->path);
+			       disk->path, name, leg, shell_word(disk->path, "DISK").text);
 		return false;
 	}
 	if (!disk_faults_judge_returning(disk, source, &verdict))
@@ -58,11 +59,12 @@ static bool may_return(const struct labelled_disk *disk, const struct labelled_d
 	if (verdict.ahead_of_source)
 		(void)complain("%s has writes that %s lost in a rollback. To return to them, see `keep` in "
 			       "mirrorlogctl(8). To discard them: mirrorlogctl replace %s %u %s --wipe",
-			       disk->path, source->path, name, leg, disk->path);
+			       disk->path, source->path, name, leg, shell_word(disk->path, "DISK").text);
 	else if (verdict.fault.kind != DISK_INTACT)
 		(void)complain("%s: %s. It needs a full rebuild. If its data is not needed: mirrorlogctl "
 			       "replace %s %u %s --wipe",
-			       disk->path, disk_fault_text(verdict.fault.kind), name, leg, disk->path);
+			       disk->path, disk_fault_text(verdict.fault.kind), name, leg,
+			       shell_word(disk->path, "DISK").text);
 	return verdict.fault.kind == DISK_INTACT;
 }
 

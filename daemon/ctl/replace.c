@@ -2,6 +2,7 @@
 /* mirrorlogctl replace and add: a leg is rebuilt in full on a new disk. */
 #include <stddef.h>
 
+#include "common/shell_word.h"
 #include "daemon/ctl/new_disk.h"
 
 static enum exit_status rebuild_on(const struct arguments *arguments, const struct found_disks *found,
@@ -48,7 +49,8 @@ static enum exit_status add(const struct arguments *arguments, const struct foun
 		if (legs[leg].state == LEG_OUT && uuid_is_zero(&legs[leg].disk))
 			return rebuild_on(arguments, found, legs, leg, arguments->words[1]);
 	return complain("%s has no missing leg. To exchange a disk: mirrorlogctl replace %s OLD %s",
-			arguments->words[0], arguments->words[0], arguments->words[1]);
+			arguments->words[0], arguments->words[0],
+			shell_word(arguments->words[1], "DISK").text);
 }
 
 enum exit_status command_replace(const struct arguments *arguments)

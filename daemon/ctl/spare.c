@@ -4,6 +4,7 @@
 #include <string.h>
 
 #include "common/duration.h"
+#include "common/shell_word.h"
 #include "daemon/ctl/connection.h"
 #include "daemon/ctl/disk_faults.h"
 #include "daemon/ctl/external.h"
@@ -70,7 +71,8 @@ static bool has_split_brain(const struct found_disks *found, const struct labell
 			(void)complain(
 			    "split brain: %s was modified without the other disk. If its data is not "
 			    "needed: mirrorlogctl replace %s %u %s --wipe",
-			    disk->path, good->label.name, disk->label.self, disk->path);
+			    disk->path, good->label.name, disk->label.self,
+			    shell_word(disk->path, "DISK").text);
 			return true;
 		}
 	return false;

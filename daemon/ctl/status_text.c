@@ -201,7 +201,9 @@ static void verify_note(struct table *table, struct json_object *mirror)
 	else if (verified > 0) /* the daemon is older than this program */
 		table_note(table, "last verify: %" PRIu64 " of %" PRIu64 " regions differed", different,
 			   verified);
-	if (!member_flag(mirror, "verifying") && member_number(mirror, "mismatched_regions") > 0)
+	/* Only two legs in sync can be compared, and any other state has advice of its own. */
+	if (!member_flag(mirror, "verifying") && member_number(mirror, "mismatched_regions") > 0 &&
+	    *member_text(mirror, "help") == '\0')
 		table_note(table, "Next: mirrorlogctl verify %s --repair", member_text(mirror, "name"));
 	if (unreadable > 0)
 		table_note(table, "verify could read neither leg in %" PRIu64 " region%s", unreadable,

@@ -11,6 +11,7 @@
 #include <sys/sysmacros.h>
 #include <time.h>
 
+#include "common/shell_word.h"
 #include "daemon/tables/failure.h"
 
 /* udev must not probe the internal devices (hazard K10, content on a bare leg). */
@@ -251,7 +252,7 @@ int device_remove(const char *name, bool deferred)
 	else if (error == -EBUSY)
 		error = failure_set(error,
 				    "%s is in use. Next: lsblk /dev/mapper/%s; fuser -v /dev/mapper/%s", name,
-				    name, name);
+				    shell_word(name, "NAME").text, shell_word(name, "NAME").text);
 	return task_end(task, error);
 }
 

@@ -1,8 +1,9 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 #include "daemon/core/mirror/metadata/fitting.h"
 
+#include "common/shell_word.h"
+#include "daemon/core/mirror/metadata/degraded.h"
 #include "daemon/core/mirror/metadata/disks.h"
-#include "daemon/core/mirror/metadata/nodes.h"
 #include "daemon/core/mirror/metadata/selection.h"
 
 struct fit fitting_check(const struct context *context, const struct uuid *id,
@@ -75,9 +76,9 @@ static const char *next_step(const struct context *context, unsigned leg)
 		return effect_text(effects,
 				   "Next: mdadm --stop %s, exclude the disk in mdadm.conf, and repeat the "
 				   "command. Then: mirrorlogctl verify %s",
-				   disk->traits.holder, context->name);
+				   shell_word(disk->traits.holder, "ARRAY").text, context->name);
 	/* A disk that other nodes use is never given up. */
-	if (!has_other || nodes_others_are_running(context))
+	if (!has_other || !degraded_is_possible(context))
 		return effect_text(effects, "Next: %s%s, and repeat the command",
 				   misfit_remedy(disk->fit.misfit),
 				   disk->fit.misfit == MISFIT_TOO_SMALL ? ", or restore its size" : "");

@@ -5,6 +5,7 @@
 #include <stdlib.h>
 
 #include "common/memory.h"
+#include "common/shell_word.h"
 #include "daemon/core/mirror/metadata/disks.h"
 #include "daemon/core/mirror/metadata/fitting.h"
 
@@ -201,9 +202,10 @@ static void explain(const struct context *context, const struct spare *spare, st
 	/* `spare remove` writes to the disk, so it helps only if that can be written. */
 	if (fit.misfit == MISFIT_TOO_SMALL || fit.misfit == MISFIT_SECTOR_SIZE)
 		(void)snprintf(status->help, sizeof(status->help),
-			       "%s%s, or: mirrorlogctl spare remove %s %s",
+			       "%s%s, or: mirrorlogctl spare remove %s %.400s",
 			       fit.misfit == MISFIT_TOO_SMALL ? "enlarge and " : "",
-			       misfit_remedy(fit.misfit), context->name, spare->path);
+			       misfit_remedy(fit.misfit), context->name,
+			       shell_word(spare->path, "DISK").text);
 	else
 		(void)snprintf(status->help, sizeof(status->help), "%s", misfit_remedy(fit.misfit));
 }
