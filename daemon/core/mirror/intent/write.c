@@ -180,20 +180,16 @@ static node_id_t locked_by(const struct writes *writes, region_t region)
 	return nodes_locking(writes->context, (struct window){.first = region, .count = 1});
 }
 
-static struct window broadcast_lock(const struct writes *writes, node_id_t node)
+/* The back-off begins again when the blocking node broadcasts a change of its slot, which is on the disks soon afterwards. */
+static bool poll_is_due(const struct writes *writes, struct pending_write *write)
 {
-	const struct said_mirror *said = context_said(writes->context, node);
+	const struct said_mirror *said = context_said(writes->context, write->blocked_by);
 
-	return said == NULL ? (struct window){0} : said->said.lock;
-}
-
-/* The poll backs off, so it does not wait for its turn when the node broadcasts another lock. */
-static bool lock_may_be_gone(const struct writes *writes, const struct pending_write *write)
-{
-	struct window lock = broadcast_lock(writes, write->blocked_by);
-
-	return lock.first != write->blocker_lock.first || lock.count != write->blocker_lock.count ||
-	       context_is_due(writes->context, write->retry_ns);
+	if (said == NULL || said->said.stamp == write->blocker_version)
+		return context_is_due(writes->context, write->retry_ns);
+	write->blocker_version = said->said.stamp;
+	write->blocked_since_ns = 0;
+	return true;
 }
 
 static bool is_blocked(struct writes *writes, struct pending_write *write)
@@ -205,7 +201,6 @@ static bool is_blocked(struct writes *writes, struct pending_write *write)
 	if (node == NODE_NONE)
 		return false;
 	write->blocked_by = node;
-	write->blocker_lock = broadcast_lock(writes, node);
 	write->retry_ns = backoff_next_ns(&write->blocked_since_ns, writes->context->host->now_ns,
 					  LOCK_POLL_NS);
 	context_wake(writes->context, write->retry_ns);
@@ -265,7 +260,7 @@ bool write_admit(struct writes *writes, struct pending_write *write, struct hold
 		read_locks(writes, write);
 	}
 	if (write->stage.now == WRITE_BLOCKED) {
-		if (!lock_may_be_gone(writes, write))
+		if (!poll_is_due(writes, write))
 			return false;
 		read_locks(writes, write);
 	}
