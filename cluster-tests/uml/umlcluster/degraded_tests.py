@@ -1,6 +1,9 @@
 # SPDX-License-Identifier: GPL-2.0-or-later
 """`activate --degraded` on nodes that see different disks."""
 
+import re
+import signal
+
 from .checks import CheckError, check_daemons
 from .daemon import daemons_start
 from .external.dlm import dlm_start
@@ -53,4 +56,45 @@ def degraded_twice(lab):
     if daemons[second].mirror_status(mirror.name):
         raise CheckError(f"the mirror is in use on {second.name}")
     write(first, mirror)
+    check_daemons(daemons.values())
+
+
+@test
+def reload_beside_discarded_disk(lab):
+    """After a site disaster and --degraded, the discarded disk returns. The mirror survives a reload, and its advice works."""
+    cluster = lab.cluster(2)
+    first, second = cluster.nodes
+    daemons = daemons_start(cluster, cluster_kind="corosync", fencing="none")
+    mirror = Mirror(cluster)
+    mirror.create(first, "--assume-clean")
+    mirror.activate(first)
+    mirror.disk_break(first, "leg1")
+    write(first, mirror)
+    mirror.deactivate(first)
+
+    # The daemon of the first node still runs, and its slot on leg 1 is still in use.
+    mirror.disk_break(second, "leg0")
+    start_degraded(second, mirror).check(PROGRESS_SECONDS)
+    write(second, mirror)
+
+    mirror.disk_mend(second, "leg0")
+    mirror.disk_mend(first, "leg1")
+    starts = daemons[second].log().count("started")
+    daemons[second].signal(signal.SIGHUP)
+    wait_until("the daemon starts again", lambda: daemons[second].log().count("started") > starts)
+    status = mirror.status_wait(daemons[second], "it serves", lambda status: status["state"] == "degraded", PROGRESS_SECONDS)
+    write(second, mirror)
+
+    refused = first.start(f"{BUILD}/mirrorlogctl", "activate", mirror.name)
+    if refused.wait(PROGRESS_SECONDS) == 0 or f"on node {second.number}: mirrorlogctl status" not in refused.stderr():
+        raise CheckError(f"{first.name} is not referred to {second.name}: {refused.stderr()}")
+    if not (advice := re.search(r"mirrorlogctl replace .* --wipe$", status["help"])):
+        raise CheckError(f"the status does not advise a replacement: {status}")
+    second.shell(f"{BUILD}/{advice[0]}")
+    mirror.good_wait(daemons[second])
+    mirror.activate(first)
+    write(first, mirror)
+    mirror.deactivate(first, second)
+    if differing := mirror.differing_regions():
+        raise CheckError(f"the legs differ in regions {differing}")
     check_daemons(daemons.values())
