@@ -7,10 +7,10 @@
 
 #include "daemon/core/commands.h"
 #include "daemon/core/internal.h"
-#include "daemon/core/mirror/metadata/cleared.h"
-#include "daemon/core/mirror/metadata/disks.h"
-#include "daemon/core/mirror/requests.h"
-#include "daemon/core/mirror/upkeep/upkeep.h"
+#include "daemon/core/managed/metadata/cleared.h"
+#include "daemon/core/managed/metadata/disks.h"
+#include "daemon/core/managed/requests.h"
+#include "daemon/core/managed/upkeep/upkeep.h"
 #include "daemon/core/probes.h"
 
 #define DEFAULT(value, otherwise) ((value) == 0 ? (otherwise) : (value))

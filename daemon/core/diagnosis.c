@@ -6,12 +6,12 @@
 #include <string.h>
 
 #include "common/shell_word.h"
-#include "daemon/core/mirror/legs/rules.h"
-#include "daemon/core/mirror/metadata/change.h"
-#include "daemon/core/mirror/metadata/disks.h"
-#include "daemon/core/mirror/metadata/nodes.h"
-#include "daemon/core/mirror/metadata/superblock.h"
-#include "daemon/core/mirror/metadata/unreadable.h"
+#include "daemon/core/managed/legs/rules.h"
+#include "daemon/core/managed/metadata/change.h"
+#include "daemon/core/managed/metadata/disks.h"
+#include "daemon/core/managed/metadata/nodes.h"
+#include "daemon/core/managed/metadata/superblock.h"
+#include "daemon/core/managed/metadata/unreadable.h"
 
 /* Metadata I/O that takes longer is worth a sentence. */
 #define LONG_NS CORE_NS_PER_S

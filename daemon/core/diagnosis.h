@@ -3,7 +3,7 @@
 #ifndef DAEMON_CORE_DIAGNOSIS_H
 #define DAEMON_CORE_DIAGNOSIS_H
 
-#include "daemon/core/mirror/mirror.h"
+#include "daemon/core/managed/mirror.h"
 #include "daemon/core/status.h"
 
 /* Fills in `status->trouble`. The other fields of `status` must be set, except for its state. */

@@ -4,7 +4,7 @@
 #define DAEMON_CORE_INTERNAL_H
 
 #include "daemon/core/host.h"
-#include "daemon/core/mirror/mirror.h"
+#include "daemon/core/managed/mirror.h"
 #include "daemon/core/report.h"
 
 struct core {

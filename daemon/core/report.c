@@ -3,10 +3,10 @@
 
 #include <string.h>
 
-#include "daemon/core/mirror/legs/survivor.h"
-#include "daemon/core/mirror/metadata/admission.h"
-#include "daemon/core/mirror/metadata/regions.h"
-#include "daemon/core/mirror/upkeep/upkeep.h"
+#include "daemon/core/managed/legs/survivor.h"
+#include "daemon/core/managed/metadata/admission.h"
+#include "daemon/core/managed/metadata/regions.h"
+#include "daemon/core/managed/upkeep/upkeep.h"
 
 /* Marks alone are told so often at most: nobody waits for them ... */
 #define MARKS_PAUSE_NS (100 * NS_PER_MS)

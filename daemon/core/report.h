@@ -10,7 +10,7 @@
 
 #include "common/bytes.h"
 #include "daemon/core/host.h"
-#include "daemon/core/mirror/mirror.h"
+#include "daemon/core/managed/mirror.h"
 
 struct report {
 	bool under_way;

@@ -7,11 +7,11 @@
 
 #include "daemon/core/diagnosis.h"
 #include "daemon/core/internal.h"
-#include "daemon/core/mirror/metadata/degraded.h"
-#include "daemon/core/mirror/metadata/disks.h"
-#include "daemon/core/mirror/metadata/nodes.h"
-#include "daemon/core/mirror/upkeep/claim.h"
-#include "daemon/core/mirror/upkeep/upkeep.h"
+#include "daemon/core/managed/metadata/degraded.h"
+#include "daemon/core/managed/metadata/disks.h"
+#include "daemon/core/managed/metadata/nodes.h"
+#include "daemon/core/managed/upkeep/claim.h"
+#include "daemon/core/managed/upkeep/upkeep.h"
 
 /* --- one mirror --- */
 

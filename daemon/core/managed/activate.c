@@ -1,0 +1,633 @@
+/* SPDX-License-Identifier: GPL-2.0-or-later */
+#include "daemon/core/managed/activate.h"
+
+#include <errno.h>
+#include <syslog.h>
+
+#include "daemon/core/managed/legs/rules.h"
+#include "daemon/core/managed/lifecycle.h"
+#include "daemon/core/managed/metadata/admission.h"
+#include "daemon/core/managed/metadata/change.h"
+#include "daemon/core/managed/metadata/cleared.h"
+#include "daemon/core/managed/metadata/degraded.h"
+#include "daemon/core/managed/metadata/disks.h"
+#include "daemon/core/managed/metadata/heartbeat.h"
+#include "daemon/core/managed/metadata/nodes.h"
+#include "daemon/core/managed/metadata/screening.h"
+#include "daemon/core/managed/metadata/search.h"
+#include "daemon/core/managed/metadata/superblock.h"
+#include "daemon/core/managed/metadata/unreadable.h"
+#include "daemon/core/managed/requests.h"
+#include "daemon/core/managed/rival.h"
+
+#define RETRY_NS   CORE_NS_PER_S	/* until a refused mirror with inherited devices is tried again */
+#define MISSING_NS (5 * CORE_NS_PER_S)	/* other nodes have noticed by then that they have lost a disk, too */
+#define GIVE_UP_NS (15 * CORE_NS_PER_S) /* a new activation waits this long for a disk that accepts writes */
+
+static bool may_begin(struct mirror *mirror)
+{
+	const struct host *host = mirror->context.host;
+
+	if (!host->quorate)
+		return lifecycle_wait(mirror, WAIT_QUORUM, "waiting for quorum");
+	if (!host->fence_held)
+		return lifecycle_wait(
+		    mirror, WAIT_FENCING,
+		    "waiting for DLM, which tells the other nodes when this one has been fenced");
+	return true;
+}
+
+/* An inherited mirror is retried and never refused: it has devices, or other nodes may be waiting for its slot. */
+static void refuse(struct mirror *mirror, const char *why)
+{
+	const struct context *context = &mirror->context;
+
+	if (context_devices_exist(context) ||
+	    (context->inherited && context_phase(context) == PHASE_FINDING)) {
+		(void)lifecycle_wait(mirror, WAIT_OTHER, "%s", why);
+		devices_stop_inherited(mirror->devices);
+		mirror->lifecycle.retry_ns = context->host->now_ns + RETRY_NS;
+		return;
+	}
+	effect_log(&context->host->effects, LOG_WARNING, "%s was not activated: %s", context->name, why);
+	lifecycle_answer(mirror, -EINVAL, why);
+	lifecycle_end(mirror);
+}
+
+/* --- commands --- */
+
+static bool allow_degraded(struct mirror *mirror, uint64_t command)
+{
+	const struct context *context = &mirror->context;
+	bool may_be_lost = !nodes_others_are_running(context);
+	enum phase phase = context_phase(context);
+
+	if (phase > PHASE_SURVEYING || (phase == PHASE_SETTLING && nodes_others_can_serve(context)))
+		return false;
+	lifecycle_answer(mirror, -ECANCELED, "this command was superseded by `activate --degraded`");
+	degraded_allow(context, true);
+	mirror->lifecycle.command = command;
+	search_hurry(context);
+	if (phase == PHASE_LOADING)
+		return true;
+	search_close_broken(context);
+	if (may_be_lost && context->label.generation > 0)
+		superblock_supersede_lost(context);
+	return true;
+}
+
+bool activate_again(struct mirror *mirror, bool degraded, uint64_t command)
+{
+	if (degraded && allow_degraded(mirror, command))
+		return true;
+	if (context_phase(&mirror->context) > PHASE_HOLDING)
+		return false;
+	lifecycle_answer(mirror, -ECANCELED, "this command was superseded by another `activate`");
+	mirror->lifecycle.command = command;
+	if (devices_damage(mirror->devices) != NULL)
+		devices_restore(mirror->devices);
+	return true;
+}
+
+/* --- finding --- */
+
+/* No disk is read before the activation can begin, because it could change, or be reused, during that wait. */
+static bool find(struct mirror *mirror)
+{
+	const struct context *context = &mirror->context;
+
+	if (!context->inherited && !may_begin(mirror))
+		return false;
+	return search_start(context, context_is_identified(context) ? "" : context->name);
+}
+
+bool activate_found(struct mirror *mirror, const struct found_disk *disks, size_t count)
+{
+	const struct context *context = &mirror->context;
+	bool is_first = !context_is_identified(context);
+	const char *refusal, *clash = is_first ? rival_has_disks(mirror, disks, count) : NULL;
+
+	if (clash != NULL) {
+		refuse(mirror, clash);
+		return false;
+	}
+	refusal = search_choose(context, disks, count);
+	if (screening_is_pending(context))
+		return true;
+	if (is_first && context_is_identified(context))
+		clash = rival_has_name(mirror);
+	if (clash != NULL || refusal != NULL) {
+		refuse(mirror, clash != NULL ? clash : refusal);
+		return true;
+	}
+	degraded_note_generation(context);
+	failed_disk_found(&mirror->failed_disk, context, disks, count);
+	heartbeat_remember(context, true);
+	mirror->lifecycle.headers_ticket = peers_ask(context->peers);
+	bitmaps_begin(&mirror->lifecycle.own_bitmaps, context->node);
+	(void)lifecycle_move(mirror, PHASE_LOADING);
+	return true;
+}
+
+/* --- loading --- */
+
+/* Another machine that uses the mirror under this node's ID, or under any ID if this node has no cluster. */
+static node_id_t foreign_user(const struct context *context)
+{
+	const struct core_config *config = &context->host->config;
+
+	for (node_id_t node = 1; node <= context->label.areas; node++) {
+		const struct area_header *header = &context->peers->headers[node - 1];
+
+		/* The devices show that the slot is this machine's. */
+		if (node == context->node && context_devices_exist(context) &&
+		    peers_unreadable(context->peers, node))
+			continue;
+		if ((node == context->node || config->alone) && peers_bar(context->peers, node) &&
+		    header->machine != config->machine &&
+		    !host_knows_dead(context->host, node, header->machine, header->boot))
+			return node;
+	}
+	return NODE_NONE;
+}
+
+static const char *foreign_user_text(const struct context *context, node_id_t node)
+{
+	if (peers_unreadable(context->peers, node))
+		return effect_text(
+		    &context->host->effects,
+		    "the slot header of node %u is damaged or needs a newer release. Next, if no other "
+		    "machine has %s active with that node ID: mirrorlogctl confirm-dead %u",
+		    node, context->name, node);
+	return effect_text(
+	    &context->host->effects,
+	    "another machine uses %s as node %u. If it is running, both need the same corosync.conf, with a "
+	    "nodeid for each. If it is dead: mirrorlogctl confirm-dead %u",
+	    context->name, node, node);
+}
+
+static void refuse_foreign_user(struct mirror *mirror, node_id_t node)
+{
+	const struct context *context = &mirror->context;
+	const struct area_header *header = &context->peers->headers[node - 1];
+
+	host_suspect(context->host, node, header->machine, header->boot);
+	mirror->lifecycle.headers_ticket = peers_ask(context->peers);
+	refuse(mirror, foreign_user_text(context, node));
+}
+
+static void search_again(struct mirror *mirror)
+{
+	admission_reset(&mirror->context);
+	(void)lifecycle_move(mirror, PHASE_FINDING);
+}
+
+/* No read of the slots can end if the only disk that has them was rejected. The next search gives the reason. */
+static bool abandon_slot_read(struct mirror *mirror)
+{
+	const struct context *context = &mirror->context;
+
+	if (disks_read_handle(context) != 0 ||
+	    disks_get(context, context->label.source)->rejected == DISK_INTACT ||
+	    !heartbeat_is_settled(context))
+		return false;
+	search_again(mirror);
+	return true;
+}
+
+/* Returns false while this node must not write to the disks. The activation may then have ended, or begun again. */
+static bool is_admitted(struct mirror *mirror)
+{
+	const struct context *context = &mirror->context;
+	const char *waits_for;
+
+	switch (admission_request(context, &waits_for)) {
+	case ADMISSION_GRANTED: return true;
+	case ADMISSION_PENDING:
+		if (waits_for == NULL)
+			return lifecycle_wait(mirror, WAIT_NONE, "%s", "");
+		return lifecycle_wait(mirror, WAIT_OTHER, "%s", waits_for);
+	case ADMISSION_REJECTED: search_again(mirror); return false;
+	case ADMISSION_TWIN:
+		refuse(mirror,
+		       effect_text(&context->host->effects,
+				   "another host with this machine ID has %s active. Next: deactivate "
+				   "it there. To share it, give each host its own /etc/machine-id, "
+				   "and join them in one cluster",
+				   context->name));
+		return false;
+	}
+	return false;
+}
+
+/* The inherited devices belong to an incarnation of this boot that no other node has recovered. */
+static bool incarnation_continues(const struct context *context, const struct area_header *header)
+{
+	const struct core_config *config = &context->host->config;
+
+	return context_devices_exist(context) && !peers_unreadable(context->peers, context->node) &&
+	       header->state == AREA_IN_USE && header->machine == config->machine &&
+	       header->boot == config->boot && !peers_adopted(context->peers, context->node);
+}
+
+static bool take_over_slot(struct mirror *mirror)
+{
+	const struct context *context = &mirror->context;
+	struct bitmaps *own = &mirror->lifecycle.own_bitmaps;
+	struct area_header header = context->peers->headers[context->node - 1];
+
+	header.lock = (struct window){0};
+	/* The node that has recovered this slot has resynced these regions, or has them in its own slot. */
+	if (header.state == AREA_LEFT && peers_adopted(context->peers, context->node))
+		region_set_clear(&own->dirt);
+	if (context_devices_exist(context))
+		region_set_copy(&table_holder(tables_inherited(mirror->tables))->regions, &own->marks);
+	area_load(context->area, context_regions(context), &header, &own->marks, &own->dirt);
+	reconnect_load(mirror->reconnect);
+	/* Only the previous daemon knew whether the last writes have failed, and which bits it had cleared recently. */
+	if (!mirror->lifecycle.handed_over || !incarnation_continues(context, &header))
+		area_add_dirt(context->area, &context->area->marks);
+	unreadable_reclaim(context);
+	if (context->inherited)
+		cleared_inherit(context, incarnation_continues(context, &header) ? header.life : 0);
+	mirror->lifecycle.slot_generation = context->label.generation;
+	if (incarnation_continues(context, &header))
+		return lifecycle_move(mirror, PHASE_SURVEYING);
+	/* The devices of an incarnation that is over must not write before the new one begins. */
+	return lifecycle_move(mirror, context_devices_exist(context) ? PHASE_HOLDING : PHASE_SETTLING);
+}
+
+static bool load(struct mirror *mirror)
+{
+	const struct context *context = &mirror->context;
+	struct lifecycle *lifecycle = &mirror->lifecycle;
+	node_id_t foreign;
+
+	/* I/O waits and no slot can be read, but a disk that was missing may be back. */
+	if (context_devices_exist(context) && disks_lack_data(context) && search_advance(context))
+		return true;
+	if (!context_is_due(context, lifecycle->retry_ns) ||
+	    !peers_answered(context->peers, lifecycle->headers_ticket))
+		return abandon_slot_read(mirror);
+	foreign = foreign_user(context);
+	if (foreign != NODE_NONE) {
+		refuse_foreign_user(mirror, foreign);
+		return context_phase(context) == PHASE_ENDED;
+	}
+	if (!is_admitted(mirror))
+		return context_phase(context) != PHASE_LOADING;
+	if (!bitmaps_advance(&lifecycle->own_bitmaps, context->host, &context->label,
+			     disks_read_handle(context), disks_read_token(context, FOR_OWN_BITMAPS))) {
+		context_wake(context, lifecycle->own_bitmaps.retry_ns);
+		return abandon_slot_read(mirror);
+	}
+	return take_over_slot(mirror);
+}
+
+/* --- settling --- */
+
+static bool waits_for_degraded(struct mirror *mirror)
+{
+	const char *why = degraded_obstacle(&mirror->context);
+
+	if (why != NULL)
+		(void)lifecycle_wait(mirror, WAIT_OTHER, "%s", why);
+	return why != NULL;
+}
+
+static bool others_fail_the_disk_too(const struct context *context)
+{
+	for (node_id_t node = 1; node <= AREAS_MAX; node++) {
+		const struct said_mirror *said = context_said(context, node);
+
+		if (said != NULL && said->said.wish.wanted && said->said.wish.state == LEG_OUT &&
+		    !disks_works(context, said->said.wish.leg))
+			return true;
+	}
+	return false;
+}
+
+/* A node that has used the mirror keeps waiting for the disk. A new activation ends. */
+static bool refuse_degraded(struct mirror *mirror, const char *why)
+{
+	lifecycle_answer(mirror, -EBUSY, why);
+	degraded_allow(&mirror->context, false);
+	if (!context_is_in_use(&mirror->context))
+		(void)lifecycle_move(mirror, PHASE_LEAVING);
+	return false;
+}
+
+/* A disk that other nodes use, or have used since the command, is not lost, whatever the administrator says. */
+static bool disk_is_lost(struct mirror *mirror)
+{
+	const struct context *context = &mirror->context;
+	node_id_t unreachable = nodes_unreachable(context, 1);
+
+	if (degraded_has_lapsed(context))
+		return refuse_degraded(mirror,
+				       "quorum was lost while the command waited, so other nodes may have "
+				       "written to the missing disk. Next: mirrorlogctl scan");
+	if (!nodes_others_are_running(context) && waits_for_degraded(mirror))
+		return false;
+	if (unreachable != NODE_NONE)
+		return lifecycle_wait(
+		    mirror, WAIT_OTHER,
+		    "waiting until the daemon of node %u is back, or that node is dead. Next, on node "
+		    "%u: systemctl start mirrorlogd. Only if it is off, here: mirrorlogctl confirm-dead %u",
+		    unreachable, unreachable, unreachable);
+	if (!replica_is_complete(&context->host->replica))
+		return lifecycle_wait(mirror, WAIT_OTHER, "waiting until all daemons have joined");
+	if (!nodes_others_are_running(context) && degraded_is_overtaken(context))
+		return refuse_degraded(mirror,
+				       "another node has just used the disk that this one cannot "
+				       "reach, and has left newer data on it. Next: mirrorlogctl scan");
+	if (!nodes_others_are_running(context))
+		superblock_supersede_lost(context);
+	if (!nodes_others_are_running(context) || context_is_in_use(context) ||
+	    others_fail_the_disk_too(context))
+		return true;
+	if (mirror->lifecycle.poll_ns == 0)
+		mirror->lifecycle.poll_ns = context->host->now_ns + MISSING_NS;
+	if (!context_is_due(context, mirror->lifecycle.poll_ns))
+		return lifecycle_wait(
+		    mirror, WAIT_OTHER,
+		    "checking whether other nodes can reach the disk that this one cannot reach");
+	return refuse_degraded(
+	    mirror, "other nodes use the disk that this one cannot reach. Next: mirrorlogctl scan");
+}
+
+/* What an administrator can do about a disk that this node lacks. */
+static const char *missing_disk_advice(const struct context *context)
+{
+	if (!degraded_is_possible(context) || disks_lack_data(context))
+		return "Next: check its cables and paths, then: mirrorlogctl scan";
+	return effect_text(&context->host->effects, "If it is lost: mirrorlogctl activate %s --degraded%s",
+			   context->name,
+			   context_label_is_old(context) ? ", which discards the newer data" : "");
+}
+
+static bool wait_for_missing_disk(struct mirror *mirror)
+{
+	const struct context *context = &mirror->context;
+	const char *which = context_label_is_old(context) ? " that has newer data" : "";
+
+	if (nodes_others_are_running(context))
+		which = " that other nodes use and this one cannot reach";
+	return lifecycle_wait(mirror, WAIT_OTHER, "waiting for a disk%s. %s", which,
+			      missing_disk_advice(context));
+}
+
+/* The legs may differ wherever the previous incarnation has left a write-intent bit. */
+static bool begin_incarnation(struct mirror *mirror)
+{
+	const struct context *context = &mirror->context;
+	struct area *area = context->area;
+
+	area_add_dirt(area, &area->marks);
+	if (reconnect_is_interrupted(mirror->reconnect))
+		area_add_all_dirt(area, context_regions(context));
+	area->header.state = AREA_IN_USE;
+	area->header.machine = context->host->config.machine;
+	area->header.boot = context->host->config.boot;
+	area->header.life = host_random(context->host);
+	area->header.lock = (struct window){0};
+	area->header.replied = 0;
+	lifecycle_store_header(mirror);
+	mirror->context.slot_claimed = true;
+	return lifecycle_move(mirror, PHASE_ENTERING);
+}
+
+static bool settle(struct mirror *mirror)
+{
+	const struct context *context = &mirror->context;
+	bool degraded = degraded_is_allowed(context);
+	/* Other nodes go by the incarnation that they have read, so its range lock must be gone before the next one begins. */
+	bool disks_are_ready = disks_all_work(context) &&
+			       range_lock_is_durable(copier_parts(mirror->copier)->lock);
+
+	if (!may_begin(mirror))
+		return false;
+	if (degraded && !disks_all_work(context) && !disk_is_lost(mirror))
+		return context_phase(context) == PHASE_LEAVING;
+	if (context_is_in_use(context) &&
+	    (context_label_is_old(context) ||
+	     (!disks_are_ready && (!degraded || nodes_others_are_running(context)))))
+		return wait_for_missing_disk(mirror);
+	return begin_incarnation(mirror);
+}
+
+/* --- entering --- */
+
+/*
+ * Leg changes do not wait for a node whose slot is not on the disks yet. So a disk that it has opened may have left the mirror,
+ * and hold other data by now. The node reads the newer superblock before it writes.
+ */
+bool activate_defers_slot(const struct mirror *mirror)
+{
+	const struct context *context = &mirror->context;
+
+	return context_phase(context) <= PHASE_ENTERING && !context->inherited &&
+	       context->area->round_ns == 0 && context_label_is_old(context) &&
+	       (!degraded_is_allowed(context) || nodes_others_are_running(context));
+}
+
+static bool wait_for_failing_disk(struct mirror *mirror)
+{
+	const struct context *context = &mirror->context;
+	unsigned leg = context->label.legs[0].state == LEG_OUT || disks_works(context, 0);
+	const char *path = disks_get(context, leg)->path;
+	enum misfit misfit = disks_get(context, leg)->fit.misfit;
+	node_id_t late = rules_late_node(context);
+
+	if (misfit != MISFIT_NONE)
+		return lifecycle_wait(mirror, WAIT_OTHER, "leg %u (%s): %s. Next: %s", leg, path,
+				      misfit_cause(misfit), misfit_remedy(misfit));
+	if (late != NODE_NONE && late != context->node && disks_works(context, 1 - context->label.note.leg))
+		return lifecycle_wait(
+		    mirror, WAIT_OTHER,
+		    "waiting for node %u to acknowledge a leg change (leg %u %s). Next, on node %u: "
+		    "mirrorlogctl status",
+		    late, context->label.note.leg, leg_change_name(context->label.note.state), late);
+	return lifecycle_wait(mirror, WAIT_OTHER, "leg %u (%s) cannot be read or written. %s", leg,
+			      *path == '\0' ? "missing" : path, missing_disk_advice(context));
+}
+
+/* Other nodes may be waiting for this one. A new incarnation has not written yet, so it can broadcast that it has stopped. */
+static bool step_back_if_isolated(struct mirror *mirror)
+{
+	if (mirror->lifecycle.slot_version == 0 || degraded_is_allowed(&mirror->context) ||
+	    !isolation_is_lasting(mirror->isolation))
+		return false;
+	return lifecycle_move(mirror, PHASE_SETTLING);
+}
+
+/* Two nodes were told at the same time to give up opposite disks. */
+static bool yield_to_rival(struct mirror *mirror)
+{
+	const struct context *context = &mirror->context;
+	node_id_t winner = degraded_winner(context);
+
+	if (winner == NODE_NONE || superblock_is_writing(context))
+		return false;
+	lifecycle_answer(
+	    mirror, -EBUSY,
+	    effect_text(&context->host->effects,
+			"node %u uses the disk that this node cannot reach. Next: mirrorlogctl scan",
+			winner));
+	degraded_allow(context, false);
+	return lifecycle_move(mirror, PHASE_SETTLING);
+}
+
+static bool enter(struct mirror *mirror)
+{
+	const struct context *context = &mirror->context;
+
+	if (yield_to_rival(mirror))
+		return true;
+	if (waits_for_degraded(mirror))
+		return false;
+	/* The other nodes know of this one by now, so a leg that does not take the header is failed meanwhile. */
+	if (!area_is_durable(context->area, mirror->lifecycle.slot_version)) {
+		if (step_back_if_isolated(mirror))
+			return true;
+		if (!disks_all_work(context))
+			return wait_for_failing_disk(mirror);
+		return lifecycle_wait(mirror, WAIT_OTHER,
+				      "waiting until this node's slot header is written to each disk");
+	}
+	/* They may know of a newer superblock that this node's disks do not show. */
+	if (!lifecycle_group_is_complete(context))
+		return lifecycle_wait(mirror, WAIT_OTHER, "waiting until all daemons have joined");
+	mirror->lifecycle.headers_ticket = peers_ask(context->peers);
+	mirror->lifecycle.superblock_ticket = superblock_read(context);
+	/* The old write-intent bits are in the resync bitmap by now. Queued writes set theirs again. */
+	region_set_clear(&table_holder(tables_inherited(mirror->tables))->regions);
+	linger_restart(mirror->linger);
+	requests_restart(mirror);
+	return lifecycle_move(mirror, PHASE_SURVEYING);
+}
+
+/* --- surveying --- */
+
+/* Every open disk has passed the heartbeat check, and a new incarnation has begun with its two heartbeats. */
+static bool disks_are_proven(struct mirror *mirror)
+{
+	const struct context *context = &mirror->context;
+
+	if (disks_data_is_rejected(context))
+		return lifecycle_wait(mirror, WAIT_OTHER, "%s",
+				      screening_refusal(context, context->label.source, false));
+	for (unsigned leg = 0; leg < LEGS; leg++)
+		if (context->label.legs[leg].state != LEG_OUT && disks_works(context, leg) &&
+		    !heartbeat_is_verified(context, leg))
+			return false;
+	return mirror->lifecycle.slot_version == 0 || heartbeat_is_settled(context);
+}
+
+/* A disk that a newer superblock has brought in may have an old copy of this node's slot (hazard M11), so it is written again. */
+static bool become_active(struct mirror *mirror)
+{
+	const struct context *context = &mirror->context;
+	struct lifecycle *lifecycle = &mirror->lifecycle;
+
+	if (superblock_newer(context) != NULL)
+		return false; /* legs/follow.c switches to it first */
+	if (!disks_are_proven(mirror))
+		return false;
+	if (waits_for_degraded(mirror))
+		return false;
+	if (lifecycle->slot_version == 0 || lifecycle->slot_generation == context->label.generation) {
+		degraded_allow(context, false);
+		return lifecycle_move(mirror, PHASE_ACTIVE);
+	}
+	lifecycle->slot_generation = context->label.generation;
+	area_rewrite(context->area, context_regions(context));
+	lifecycle->slot_version = area_hurry(context->area);
+	return lifecycle_move(mirror, PHASE_ENTERING);
+}
+
+/* From now on each leg change waits for this node, and every earlier one is in a superblock on at least one disk. */
+static bool survey(struct mirror *mirror)
+{
+	const struct context *context = &mirror->context;
+	struct lifecycle *lifecycle = &mirror->lifecycle;
+
+	if (step_back_if_isolated(mirror))
+		return true;
+	if (!peers_answered(context->peers, lifecycle->headers_ticket))
+		return false;
+	switch (superblock_read_result(context, lifecycle->superblock_ticket)) {
+	case SUPERBLOCK_PENDING: return false;
+	case SUPERBLOCK_KNOWN: return become_active(mirror);
+	case SUPERBLOCK_UNKNOWN: break;
+	}
+	if (context->host->now_ns >= lifecycle->poll_ns) {
+		lifecycle->poll_ns = context->host->now_ns + LIFECYCLE_POLL_NS;
+		lifecycle->superblock_ticket = superblock_read(context);
+	}
+	context_wake(context, lifecycle->poll_ns);
+	return wait_for_failing_disk(mirror);
+}
+
+/* The kernel may not know that an array has write-protected a disk, so only the failed writes show it. */
+static bool give_up_if_unwritable(struct mirror *mirror)
+{
+	const struct context *context = &mirror->context;
+	struct lifecycle *lifecycle = &mirror->lifecycle;
+
+	if (lifecycle->command == 0 || context->inherited || context_devices_exist(context) ||
+	    !context->slot_claimed || area_is_durable(context->area, lifecycle->slot_version) ||
+	    !disks_lack_data(context))
+		return false;
+	if (lifecycle->give_up_ns == 0)
+		lifecycle->give_up_ns = context->host->now_ns + GIVE_UP_NS;
+	if (!context_is_due(context, lifecycle->give_up_ns))
+		return false;
+	lifecycle_answer(
+	    mirror, -EIO,
+	    effect_text(&context->host->effects,
+			"writes to leg %u of %s (%s) fail, and no other leg can take over. Check its "
+			"write protection, reservations and paths. Next: dmesg",
+			context->label.source, context->name,
+			disks_get(context, context->label.source)->path));
+	lifecycle_begin_removal(mirror);
+	return true;
+}
+
+bool activate_advance(struct mirror *mirror)
+{
+	for (unsigned leg = 0; leg < LEGS; leg++)
+		if (disks_get(&mirror->context, leg)->rejected != DISK_INTACT)
+			devices_stop_inherited(mirror->devices);
+	if (give_up_if_unwritable(mirror))
+		return true;
+	switch (context_phase(&mirror->context)) {
+	case PHASE_FINDING: return find(mirror);
+	case PHASE_LOADING: return load(mirror);
+	case PHASE_SETTLING: return settle(mirror);
+	case PHASE_ENTERING: return enter(mirror);
+	default: return survey(mirror);
+	}
+}
+
+/* A suspended mirror stays in PHASE_SETTLING, where other nodes know that it has stopped. */
+bool activate_halt(struct mirror *mirror)
+{
+	const struct context *context = &mirror->context;
+	const char *why = effect_text(&context->host->effects, LABEL_NEWER_TEXT, context->newer_disk);
+
+	if (context_phase(context) <= PHASE_LOADING) {
+		refuse(mirror, why);
+		return context_phase(context) == PHASE_ENDED;
+	}
+	lifecycle_answer(mirror, -EINVAL, why);
+	if (context_is_active(context)) {
+		change_end(context, why);
+		return lifecycle_move(mirror, PHASE_HOLDING);
+	}
+	devices_stop_inherited(mirror->devices);
+	/* Without a new incarnation the inherited devices are not suspended, and this node must not claim to have stopped. */
+	if (context_phase(context) == PHASE_SETTLING || mirror->lifecycle.slot_version == 0)
+		return lifecycle_wait(mirror, WAIT_OTHER, "%s", why);
+	return lifecycle_move(mirror, PHASE_SETTLING);
+}

@@ -1,0 +1,27 @@
+/* SPDX-License-Identifier: GPL-2.0-or-later */
+/* The phases before the mirror is active: finding, loading, settling, entering and surveying. */
+#ifndef DAEMON_CORE_MIRROR_ACTIVATE_H
+#define DAEMON_CORE_MIRROR_ACTIVATE_H
+
+#include "daemon/core/managed/mirror.h"
+
+/* Take the next step of one of these phases. */
+bool activate_advance(struct mirror *mirror);
+
+/* The search for the disks has ended. */
+/* Returns false if the caller must close the disks. */
+bool activate_found(struct mirror *mirror, const struct found_disk *disks, size_t count);
+
+/*
+ * Let `command` wait for the activation in place of an earlier one. With `degraded` it continues without a disk that is missing
+ * or fails. Returns false if the mirror is being deactivated.
+ */
+bool activate_again(struct mirror *mirror, bool degraded, uint64_t command);
+
+/* A disk needs a newer release. Refuse the activation, or suspend the mirror for good. */
+bool activate_halt(struct mirror *mirror);
+
+/* True while an activation must not write this node's slot, because its superblock is outdated. */
+bool activate_defers_slot(const struct mirror *mirror);
+
+#endif

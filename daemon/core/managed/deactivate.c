@@ -1,0 +1,183 @@
+/* SPDX-License-Identifier: GPL-2.0-or-later */
+#include "daemon/core/managed/deactivate.h"
+
+#include <errno.h>
+
+#include "daemon/core/managed/lifecycle.h"
+#include "daemon/core/managed/metadata/change.h"
+#include "daemon/core/managed/metadata/disks.h"
+#include "daemon/core/managed/metadata/heartbeat.h"
+#include "daemon/core/managed/metadata/nodes.h"
+#include "daemon/core/managed/metadata/search.h"
+#include "daemon/core/managed/metadata/superblock.h"
+
+#define DEACTIVATED "the mirror was deactivated"
+
+#define RELEASE_NS                                                                                           \
+	(5 * CORE_NS_PER_S) /* the command waits this long for a disk that can record the deactivation */
+
+/*
+ * An inherited slot must be read first, because other nodes wait until it is released. A node without a cluster skips that if it
+ * cannot read it.
+ */
+static bool activation_can_be_cancelled(const struct mirror *mirror)
+{
+	const struct context *context = &mirror->context;
+	bool abandons_slot = context->host->config.alone && mirror->lifecycle.wait_reason != WAIT_NONE;
+
+	return context_phase(context) <= PHASE_ACTIVE && !context_devices_exist(context) &&
+	       (!context->inherited || context_is_in_use(context) || abandons_slot);
+}
+
+static bool io_has_stopped(const struct context *context)
+{
+	enum phase phase = context_phase(context);
+
+	return context_devices_exist(context) &&
+	       (phase == PHASE_SETTLING ||
+		(context_is_in_use(context) && phase <= PHASE_HOLDING && disks_data_is_rejected(context)));
+}
+
+const char *deactivate_start(struct mirror *mirror, uint64_t command)
+{
+	const struct context *context = &mirror->context;
+	struct lifecycle *lifecycle = &mirror->lifecycle;
+
+	if (!activation_can_be_cancelled(mirror) && !io_has_stopped(context)) {
+		if (!context_is_active(context))
+			return lifecycle->wait_reason != WAIT_NONE
+				   ? lifecycle->wait_text
+				   : "the mirror is already being activated or deactivated";
+		if (context->label.note.wanted)
+			return "a leg change is in progress; try again when it has finished";
+	}
+	lifecycle_answer(mirror, -ECANCELED, DEACTIVATED);
+	lifecycle->command = command;
+	/* A slot that is not in use yet needs no release. */
+	if (context_is_in_use(context))
+		lifecycle_begin_removal(mirror);
+	else
+		(void)lifecycle_move(mirror, PHASE_LEAVING);
+	return NULL;
+}
+
+static bool remove_devices(struct mirror *mirror)
+{
+	const struct context *context = &mirror->context;
+	struct devices *devices = mirror->devices;
+
+	if (devices_applying(devices) != NULL)
+		return false;
+	if (devices_error(devices) != 0 && devices_last_plan(devices)->remove &&
+	    context_devices_exist(context)) {
+		lifecycle_answer(mirror, devices_error(devices), devices_error_text(devices));
+		devices_cancel_removal(devices);
+		return lifecycle_move(mirror, context->devices.now == DEVICES_SUSPENDED ? PHASE_HOLDING
+											: PHASE_ACTIVE);
+	}
+	if (context->devices.now != DEVICES_REMOVED)
+		return false;
+	mirror->lifecycle.headers_ticket = peers_ask(context->peers);
+	mirror->lifecycle.retry_ns = context->host->now_ns + RELEASE_NS;
+	return lifecycle_move(mirror, PHASE_DROPPING);
+}
+
+static bool release_slot(struct mirror *mirror)
+{
+	const struct context *context = &mirror->context;
+	struct area *area = context->area;
+	bool was_released = area->header.state != AREA_IN_USE;
+
+	area->header.state = region_set_is_empty(&area->dirt) && !area->header.reconnect_open ? AREA_EMPTY
+											      : AREA_LEFT;
+	/* Other nodes recover each incarnation once, and may have recovered this one already. */
+	if (nodes_self_is_declared_dead(context) || was_released)
+		area->header.life = host_random(context->host);
+	lifecycle_store_header(mirror);
+	return lifecycle_move(mirror, PHASE_LEAVING);
+}
+
+/*
+ * Write-intent bits are cleared only after a flush, even in regions that are also in the resync bitmap. The node that resyncs them
+ * could not flush this node's writes (hazard B7, write caches).
+ */
+static bool drop_marks(struct mirror *mirror)
+{
+	const struct context *context = &mirror->context;
+	struct area *area = context->area;
+
+	/* No disk is left that could record the deactivation, so the slot stays as after a crash. */
+	if (disks_data_is_rejected(context) && copier_is_idle(mirror->copier)) {
+		mirror->lifecycle.slot_version = 0;
+		return lifecycle_move(mirror, PHASE_LEAVING);
+	}
+	if (disks_lack_data(context))
+		search_close_broken(context);
+	if (linger_needs_resync(mirror->linger))
+		area_add_dirt(area, &area->marks);
+	/* This node has stopped, and the others know it. The command need not wait for the disk to come back. */
+	if (isolation_is_lasting(mirror->isolation))
+		lifecycle_answer(mirror, 0, "");
+	if (!region_set_is_empty(&area->marks) || !copier_is_idle(mirror->copier) ||
+	    !disks_all_work(context) || !slot_recovery_is_idle(mirror->recovery) ||
+	    !linger_is_idle(mirror->linger) ||
+	    !peers_answered(context->peers, mirror->lifecycle.headers_ticket))
+		return false;
+	/* Leg changes do not wait for a released slot, and a late superblock could undo them (hazard M14). */
+	return !superblock_is_writing(context) && release_slot(mirror);
+}
+
+static bool leave(struct mirror *mirror)
+{
+	const struct context *context = &mirror->context;
+	struct lifecycle *lifecycle = &mirror->lifecycle;
+	const struct area *area = context->area;
+
+	if (disks_data_is_rejected(context))
+		lifecycle->slot_version = 0;
+	/* No write may land after the next activation has read the slot. */
+	if (area->in_round || superblock_is_writing(context) ||
+	    (lifecycle->slot_version > 0 &&
+	     (!area_is_durable(area, lifecycle->slot_version) || !area_is_durable(area, area->dirt_version))))
+		return false;
+	/* A disk has failed since the release. Other nodes may have recovered the slot without the new regions. */
+	if (lifecycle->slot_version > 0 && area->dirt_version > lifecycle->slot_version)
+		return lifecycle_move(mirror, PHASE_DROPPING);
+	heartbeat_stop(context);
+	return lifecycle_move(mirror, PHASE_STOPPING);
+}
+
+static bool stop(struct mirror *mirror)
+{
+	if (!heartbeat_is_settled(&mirror->context))
+		return false;
+	grow_cancel(mirror->grow, DEACTIVATED);
+	change_end(&mirror->context, DEACTIVATED);
+	lifecycle_answer(mirror, 0, "");
+	lifecycle_end(mirror);
+	return true;
+}
+
+/* The devices are gone, and the slot is released when a disk takes writes again. A fenced node may never see that. */
+static void answer_without_disks(struct mirror *mirror)
+{
+	const struct context *context = &mirror->context;
+
+	if (context->devices.now == DEVICES_REMOVED &&
+	    (disks_lack_data(context) || disks_has_conflict(context, 0) || disks_has_conflict(context, 1)) &&
+	    context_is_due(context, mirror->lifecycle.retry_ns))
+		lifecycle_answer(mirror, 0, "");
+}
+
+bool deactivate_advance(struct mirror *mirror)
+{
+	if (context_phase(&mirror->context) > PHASE_REMOVING)
+		answer_without_disks(mirror);
+	switch (context_phase(&mirror->context)) {
+	case PHASE_REMOVING: return remove_devices(mirror);
+	case PHASE_DROPPING: return drop_marks(mirror);
+	case PHASE_LEAVING: return leave(mirror);
+	case PHASE_STOPPING: return stop(mirror);
+	default: return false;
+	}
+}

@@ -1,0 +1,14 @@
+/* SPDX-License-Identifier: GPL-2.0-or-later */
+/* The phases after the mirror was active: removing, dropping, leaving and stopping. */
+#ifndef DAEMON_CORE_MIRROR_DEACTIVATE_H
+#define DAEMON_CORE_MIRROR_DEACTIVATE_H
+
+#include "daemon/core/managed/mirror.h"
+
+/* Returns NULL if `command` will be answered, or why it is refused. */
+const char *deactivate_start(struct mirror *mirror, uint64_t command);
+
+/* Take the next step of one of these phases. */
+bool deactivate_advance(struct mirror *mirror);
+
+#endif

@@ -1,0 +1,527 @@
+/* SPDX-License-Identifier: GPL-2.0-or-later */
+#include "daemon/core/managed/dm/devices.h"
+
+#include <errno.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+#include <syslog.h>
+
+#include "common/memory.h"
+#include "daemon/core/managed/dm/plan.h"
+#include "daemon/core/managed/metadata/disks.h"
+
+#define RETRY_NS CORE_NS_PER_S
+
+/* NAME gets 1 s to drain, and twice as long after each failure. All I/O waits meanwhile, so a longer pause follows (hazard S4). */
+#define RESTACK_MAX_S	     16
+#define RESTACK_PAUSE_FACTOR 4
+
+/* A plan that succeeds leads to one of these from any state. */
+#define TO_KNOWN (TO(DEVICES_LIVE) | TO(DEVICES_SUSPENDED) | TO(DEVICES_REMOVED))
+
+static const struct machine_state DEVICE_STATES[] = {
+    [DEVICES_NONE] = {"absent", TO(DEVICES_UNVERIFIED) | TO_KNOWN},
+    [DEVICES_UNVERIFIED] = {"unverified", TO_KNOWN},
+    [DEVICES_LIVE] = {"live", TO(DEVICES_UNVERIFIED) | TO_KNOWN},
+    [DEVICES_SUSPENDED] = {"suspended", TO(DEVICES_UNVERIFIED) | TO_KNOWN},
+    [DEVICES_REMOVED] = {"removed", TO(DEVICES_NONE) | TO_KNOWN},
+};
+
+enum process_state { PROCESS_IDLE, PROCESS_APPLYING, PROCESS_BACKING_OFF };
+
+static const struct machine_state PROCESS_STATES[] = {
+    [PROCESS_IDLE] = {"idle", TO(PROCESS_APPLYING)},
+    [PROCESS_APPLYING] = {"applying", TO(PROCESS_IDLE) | TO(PROCESS_BACKING_OFF)},
+    [PROCESS_BACKING_OFF] = {"backing off", TO(PROCESS_APPLYING) | TO(PROCESS_IDLE)},
+};
+
+struct devices {
+	struct context *context;
+	struct yield *yield;
+	struct tables *tables;
+	struct reconnect *reconnect;
+
+	struct machine process;
+	struct table_plan applied, plan;
+	struct table_plan stacked; /* whose legs have given NAME its limits */
+	bool reload, fail_queued;
+	bool undrained; /* NAME may still have writes that it has accepted without their FUA flag */
+	enum { STOP_NOT_NEEDED, STOP_PENDING, STOP_DONE } stop;
+	unsigned restack_s;
+	uint64_t retry_ns, reloaded_ns, restack_ns, urgent_restack_ns;
+	uint64_t restack_begun_ns, drained_ns;
+	int error;
+	char error_text[256];
+	struct device_damage damage;
+
+	struct mirror_health health;
+	uint64_t health_requests, health_replies, removal_ticket;
+	uint64_t errors_ns;
+};
+
+struct devices *dm_devices_new(struct context *context, struct yield *yield, struct tables *tables,
+			       struct reconnect *reconnect, bool exist)
+{
+	struct devices *devices = memory_new(sizeof(*devices));
+
+	devices->context = context;
+	devices->yield = yield;
+	devices->tables = tables;
+	devices->reconnect = reconnect;
+	devices->process.states = PROCESS_STATES;
+	devices->restack_s = 1;
+	context->devices = (struct machine){.states = DEVICE_STATES,
+					    .now = exist ? DEVICES_UNVERIFIED : DEVICES_NONE};
+	return devices;
+}
+
+void dm_devices_free(struct devices *devices)
+{
+	free(devices);
+}
+
+static void move_devices(struct devices *devices, enum devices_state next)
+{
+	context_move(devices->context, &devices->context->devices, "devices", next);
+}
+
+static void move_process(struct devices *devices, enum process_state next)
+{
+	context_move(devices->context, &devices->process, "table process", next);
+}
+
+/* --- state --- */
+
+static bool is_applying(const struct devices *devices)
+{
+	return devices->process.now == PROCESS_APPLYING;
+}
+
+/* NAME may have the size or the limits of other legs (hazard S6). */
+static bool top_is_stale(const struct devices *devices)
+{
+	return devices->context->devices.now == DEVICES_LIVE &&
+	       (devices->undrained || !plans_have_same_legs(&devices->applied, &devices->stacked));
+}
+
+/* A leg that is in sync must get flushes. So the proposal waits for NAME, which cannot be reloaded over a suspended leg. */
+static bool proposal_waits_for_top(const struct devices *devices)
+{
+	const struct leg_change *proposal = &devices->context->label.note;
+
+	return proposal->wanted && proposal->state == LEG_GOOD && top_is_stale(devices);
+}
+
+static bool make_plan(const struct devices *devices, struct table_plan *ret_plan)
+{
+	const struct context *context = devices->context;
+
+	if (!plan_make(context, &devices->applied, devices->error != 0, ret_plan))
+		return false;
+	if (proposal_waits_for_top(devices) && !disks_is_rejected(context, context->label.note.leg))
+		ret_plan->legs[context->label.note.leg].suspended = false;
+	return !ret_plan->remove || devices_health_is_known(devices, devices->removal_ticket);
+}
+
+bool devices_are_current(const struct devices *devices)
+{
+	struct table_plan plan;
+
+	return !is_applying(devices) && !devices->reload && !top_is_stale(devices) &&
+	       context_devices_are_known(devices->context) && make_plan(devices, &plan) &&
+	       plans_are_equal(&plan, &devices->applied);
+}
+
+bool devices_are_quiesced(const struct devices *devices)
+{
+	return !is_applying(devices) && (!context_devices_exist(devices->context) ||
+					 devices->context->devices.now == DEVICES_SUSPENDED);
+}
+
+bool devices_leg_is_quiesced(const struct devices *devices, unsigned leg)
+{
+	if (devices_are_quiesced(devices))
+		return true;
+	return !is_applying(devices) && !proposal_waits_for_top(devices) &&
+	       plan_matches_leg(devices->context, &devices->applied, leg) &&
+	       devices->applied.legs[leg].suspended;
+}
+
+const struct table_plan *devices_applying(const struct devices *devices)
+{
+	return is_applying(devices) ? &devices->plan : NULL;
+}
+
+const struct table_plan *devices_last_plan(const struct devices *devices)
+{
+	return &devices->plan;
+}
+
+bool devices_are_suspending(const struct devices *devices)
+{
+	return is_applying(devices) && (devices->plan.replace || devices->plan.suspended);
+}
+
+int devices_error(const struct devices *devices)
+{
+	return devices->error;
+}
+
+const char *devices_error_text(const struct devices *devices)
+{
+	return devices->error_text;
+}
+
+/* --- changes --- */
+
+void devices_reload(struct devices *devices, bool fail_queued)
+{
+	devices->reload = true;
+	devices->fail_queued |= fail_queued;
+}
+
+bool devices_reload_is_pending(const struct devices *devices)
+{
+	return devices->reload;
+}
+
+uint64_t devices_reloaded_ns(const struct devices *devices)
+{
+	return devices->reloaded_ns;
+}
+
+uint64_t devices_drained_ns(const struct devices *devices)
+{
+	return devices->drained_ns;
+}
+
+void devices_stop_inherited(struct devices *devices)
+{
+	if (devices->stop == STOP_NOT_NEEDED && context_devices_exist(devices->context))
+		devices->stop = STOP_PENDING;
+}
+
+void devices_appeared(struct devices *devices)
+{
+	move_devices(devices,
+		     context_devices_are_known(devices->context) ? DEVICES_LIVE : DEVICES_UNVERIFIED);
+}
+
+void devices_prepare_removal(struct devices *devices)
+{
+	devices->removal_ticket = devices_request_health(devices);
+}
+
+void devices_cancel_removal(struct devices *devices)
+{
+	/* After any other error, some of the devices may be gone. */
+	devices->reload |= devices->error != -EBUSY;
+	devices->error = 0;
+	devices->error_text[0] = '\0';
+	move_process(devices, PROCESS_IDLE);
+}
+
+/* A reload waits for all writes, and those in a leg that stays suspended never end. Any inherited leg may be suspended. */
+static bool may_reload(const struct devices *devices, const struct table_plan *plan)
+{
+	for (unsigned leg = 0; leg < LEGS; leg++)
+		if (plan->legs[leg].suspended &&
+		    (devices->applied.legs[leg].suspended || !context_devices_are_known(devices->context)))
+			return false;
+	return !plan->suspended;
+}
+
+/* A mirror table keeps the errors that it has seen on its legs, so it is reloaded when a leg has changed. */
+static bool needs_reload(const struct devices *devices, const struct table_plan *plan)
+{
+	unsigned state = devices->context->devices.now;
+
+	if (!may_reload(devices, plan))
+		return false;
+	return devices->reload || state == DEVICES_SUSPENDED ||
+	       (state == DEVICES_LIVE && !plans_have_same_legs(plan, &devices->applied));
+}
+
+static bool is_backing_off(const struct devices *devices)
+{
+	return devices->process.now == PROCESS_BACKING_OFF &&
+	       !context_is_due(devices->context, devices->retry_ns);
+}
+
+static bool apply(struct devices *devices, const struct table_plan *plan)
+{
+	const struct context *context = devices->context;
+	struct table_plan *copy = effect_memory(&context->host->effects, sizeof(*copy));
+
+	devices->plan = *copy = *plan;
+	move_process(devices, PROCESS_APPLYING);
+	effect_add(&context->host->effects, EFFECT_TABLES, disks_token(context, FOR_TABLES))->tables = copy;
+	return true;
+}
+
+static bool stop_legs(struct devices *devices)
+{
+	struct table_plan plan = {.mirror = devices->context->id, .stop = true};
+
+	memcpy(plan.name, devices->context->name, sizeof(plan.name));
+	return devices->stop == STOP_PENDING && devices->context->devices.now == DEVICES_UNVERIFIED &&
+	       !is_backing_off(devices) && apply(devices, &plan);
+}
+
+/* The suspend of NAME waits for all writes, like that of a mirror. Failing a leg is more urgent. */
+static bool may_restack(const struct devices *devices, const struct table_plan *next)
+{
+	const struct context *context = devices->context;
+	/* Writes on the other nodes wait for a proposal, so it shortens the pause. */
+	uint64_t due_ns = proposal_waits_for_top(devices) ? devices->urgent_restack_ns : devices->restack_ns;
+
+	for (unsigned leg = 0; leg < LEGS; leg++)
+		if (devices->applied.legs[leg].suspended || disks_is_rejected(context, leg))
+			return false;
+	return context_is_active(context) && !next->replace &&
+	       !(context->label.note.wanted && context->label.note.state == LEG_OUT) &&
+	       context_is_due(context, due_ns);
+}
+
+static bool restack(struct devices *devices)
+{
+	struct table_plan plan = devices->applied;
+
+	plan.replace = plan.fail_held = false;
+	plan.restack_s = devices->restack_s;
+	devices->restack_begun_ns = devices->context->host->now_ns;
+	return apply(devices, &plan);
+}
+
+bool devices_advance(struct devices *devices)
+{
+	const struct context *context = devices->context;
+	struct table_plan plan;
+
+	if (is_applying(devices))
+		return false;
+	if (!make_plan(devices, &plan))
+		return stop_legs(devices);
+	if (context_devices_exist(context) && context_is_active(context) &&
+	    (yield_needs_reload(devices->yield) || reconnect_needs_reload(devices->reconnect)))
+		devices_reload(devices, false);
+	plan.replace = needs_reload(devices, &plan);
+	if (top_is_stale(devices) && may_restack(devices, &plan))
+		return restack(devices);
+	if (context_devices_are_known(context) && !plan.replace && plans_are_equal(&plan, &devices->applied))
+		return false;
+	if (is_backing_off(devices))
+		return false;
+	plan.fail_held = plan.replace && devices->fail_queued;
+	if (plan.replace) {
+		yield_reload_begins(devices->yield);
+		reconnect_reload_begins(devices->reconnect);
+	}
+	/* The errors of an inherited table must show even if its reload takes long. */
+	if (context->devices.now == DEVICES_UNVERIFIED && devices->health_requests == 0)
+		(void)devices_request_health(devices);
+	devices->stop = STOP_DONE; /* this plan says which legs run */
+	return apply(devices, &plan);
+}
+
+static void plan_failed(struct devices *devices, const char *text)
+{
+	const struct context *context = devices->context;
+
+	if (strcmp(text, devices->error_text) != 0)
+		log_mirror(context, LOG_ERR, "%s", text);
+	(void)snprintf(devices->error_text, sizeof(devices->error_text), "%s", text);
+	devices->retry_ns = context->host->now_ns + RETRY_NS;
+	move_process(devices, PROCESS_BACKING_OFF);
+	if (devices->plan.remove)
+		return;
+	/* The table process may have changed some of the devices, so all are replaced, like inherited ones. */
+	devices->applied = devices->stacked = (struct table_plan){.remove = false};
+	move_devices(devices, context_devices_exist(context) ? DEVICES_UNVERIFIED : DEVICES_NONE);
+	devices->reload = true;
+}
+
+static void plan_succeeded(struct devices *devices)
+{
+	const struct table_plan *plan = &devices->plan;
+
+	devices->error_text[0] = '\0';
+	move_process(devices, PROCESS_IDLE);
+	if (plan->stop) {
+		devices->stop = STOP_DONE;
+		return;
+	}
+	devices->applied = *plan;
+	if (!context_devices_exist(devices->context))
+		devices->stacked = *plan;
+	if (plan->remove)
+		move_devices(devices, DEVICES_REMOVED);
+	else
+		move_devices(devices, plan->suspended ? DEVICES_SUSPENDED : DEVICES_LIVE);
+	if (plan->replace) {
+		devices->reload = devices->fail_queued = false;
+		devices->reloaded_ns = devices->context->host->now_ns;
+		devices->health = (struct mirror_health){0};
+	}
+	if (plan->replace || plan->remove) {
+		tables_destroy(devices->tables, tables_inherited(devices->tables));
+		reconnect_check(devices->reconnect);
+	}
+	if (!plan->remove)
+		(void)devices_request_health(devices);
+}
+
+/* After an error NAME continues with its old table, and the devices below are as they were. */
+static void restack_ended(struct devices *devices, int error, const char *text)
+{
+	move_process(devices, PROCESS_IDLE);
+	if (error == 0) {
+		devices->undrained = plan_rebuilds_a_leg(&devices->plan) &&
+				     !plans_have_same_legs(&devices->plan, &devices->stacked);
+		devices->stacked = devices->plan;
+		devices->drained_ns = devices->restack_begun_ns;
+		devices->restack_s = 1;
+		return;
+	}
+	log_mirror(devices->context, LOG_NOTICE, "%s", text);
+	devices->urgent_restack_ns = devices->context->host->now_ns + RETRY_NS;
+	devices->restack_ns = devices->context->host->now_ns +
+			      RESTACK_PAUSE_FACTOR * CORE_NS_PER_S * devices->restack_s;
+	if (devices->restack_s < RESTACK_MAX_S)
+		devices->restack_s *= 2;
+}
+
+void devices_applied(struct devices *devices, int error, const char *text)
+{
+	if (devices->plan.restack_s > 0) {
+		restack_ended(devices, error, text);
+		return;
+	}
+	devices->error = error;
+	if (devices->plan.fail_held)
+		devices->errors_ns = devices->context->host->now_ns;
+	if (error != 0)
+		plan_failed(devices, text);
+	else
+		plan_succeeded(devices);
+}
+
+/* --- changes by other programs --- */
+
+/* The tables are known only between two plans, and after one that has succeeded. NAME exists throughout. */
+void devices_inspect(struct devices *devices, const struct event *result, inspect_fn *inspect)
+{
+	const struct context *context = devices->context;
+	struct table_plan plan = {.mirror = context->id};
+
+	memcpy(plan.name, context->name, sizeof(plan.name));
+	if (!context_is_active(context) || !context_devices_exist(context)) {
+		devices->damage.kind = DAMAGE_NONE;
+		return;
+	}
+	if (result != NULL && result->tables.error == 0)
+		plan = devices->plan;
+	else if (!is_applying(devices) && context_devices_are_known(context))
+		plan = devices->applied;
+	else if (devices->damage.kind != DAMAGE_NONE)
+		return;
+	devices->damage = inspect(&plan);
+}
+
+const struct device_damage *devices_damage(const struct devices *devices)
+{
+	return devices->damage.kind == DAMAGE_NONE ? NULL : &devices->damage;
+}
+
+const char *devices_damage_text(const struct devices *devices)
+{
+	static const char *const TEXTS[] = {
+	    [DAMAGE_NONE] = "is intact",
+	    [DAMAGE_REMOVED] = "was removed by another program",
+	    [DAMAGE_RENAMED] = "was renamed by another program",
+	    [DAMAGE_DISPLACED] = "is now the name of a device that does not belong to this mirror",
+	    [DAMAGE_TABLE] = "has a table that another program has loaded",
+	    [DAMAGE_NODE] = "is missing in /dev/mapper",
+	};
+
+	return TEXTS[devices->damage.kind];
+}
+
+void devices_restore(struct devices *devices)
+{
+	devices->reload = devices->undrained = true;
+	devices->restack_ns = 0;
+}
+
+/* --- the status of the legs --- */
+
+uint64_t devices_request_health(struct devices *devices)
+{
+	const struct context *context = devices->context;
+
+	effect_add(&context->host->effects, EFFECT_HEALTH, disks_token(context, FOR_HEALTH))
+	    ->health = context->name;
+	return ++devices->health_requests;
+}
+
+bool devices_health_is_known(const struct devices *devices, uint64_t ticket)
+{
+	return devices->health_replies >= ticket;
+}
+
+/* The kernel retries a read on a leg without errors, but only one that is in sync can complete it. */
+static bool has_usable_leg(const struct devices *devices)
+{
+	for (unsigned leg = 0; leg < LEGS; leg++)
+		if (devices->health.legs[leg] == 'A' && (devices->context->label.generation == 0 ||
+							 devices->context->label.legs[leg].state == LEG_GOOD))
+			return true;
+	return false;
+}
+
+/* The last status of a table that is ending counts, too. */
+void devices_health_arrived(struct devices *devices, const struct mirror_health *letters, bool requested)
+{
+	devices->health = *letters;
+	devices->health_replies += requested;
+	if ((letters->legs[0] != 0 && !has_usable_leg(devices)) || devices_reads_fail(devices))
+		devices->errors_ns = devices->context->host->now_ns;
+	for (unsigned leg = 0; leg < LEGS; leg++)
+		if (devices_leg_fails_writes(devices, leg))
+			disks_fail_data_write(devices->context, leg,
+					      letters->legs[leg] == 'D' ? "a write failed"
+									: "a cache flush failed");
+}
+
+char devices_health(const struct devices *devices, unsigned leg)
+{
+	return devices->health.legs[leg];
+}
+
+bool devices_reads_are_diverted(const struct devices *devices)
+{
+	return devices->health.reader[0] == 'R';
+}
+
+bool devices_reads_fail(const struct devices *devices)
+{
+	return devices->health.reader[1] == 'R';
+}
+
+bool devices_leg_fails_writes(const struct devices *devices, unsigned leg)
+{
+	char letter = devices->health.legs[leg];
+
+	return devices->context->label.legs[leg].state != LEG_OUT && (letter == 'D' || letter == 'F');
+}
+
+uint64_t devices_errors_ns(const struct devices *devices, uint64_t now_ns)
+{
+	for (unsigned leg = 0; leg < LEGS; leg++)
+		if (devices->health.legs[leg] != 'R' && devices->health.legs[leg] != 'D' &&
+		    devices->health.legs[leg] != 'F')
+			return devices->errors_ns;
+	/* The kernel reports only the first error of each leg, and fails reads until the table is reloaded. */
+	return now_ns;
+}

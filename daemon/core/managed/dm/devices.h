@@ -1,0 +1,102 @@
+/* SPDX-License-Identifier: GPL-2.0-or-later */
+/*
+ * Applies the plan for the mirror's device-mapper devices, and tracks the leg status that the kernel reports.
+ *
+ * The mirror's table is reloaded when a leg has changed, when it has seen an error (hazards K1, K5 and K9), and when its active
+ * regions block a resync.
+ */
+#ifndef DAEMON_CORE_MIRROR_DM_DEVICES_H
+#define DAEMON_CORE_MIRROR_DM_DEVICES_H
+
+#include "daemon/core/device_damage.h"
+#include "daemon/core/managed/dm/reconnect.h"
+
+/* `exist` if a previous daemon has left devices. */
+struct devices *dm_devices_new(struct context *context, struct yield *yield, struct tables *tables,
+			       struct reconnect *reconnect, bool exist);
+void dm_devices_free(struct devices *devices);
+
+/* --- state --- */
+
+/* The devices match the plan, and no change is pending. */
+bool devices_are_current(const struct devices *devices);
+
+/* No application can write: the mirror is suspended or has no devices. */
+bool devices_are_quiesced(const struct devices *devices);
+
+/* The leg has the table of the current superblock, and gets no writes until the next plan. */
+bool devices_leg_is_quiesced(const struct devices *devices, unsigned leg);
+
+/* The plan that the table process is working on; NULL if it is not running. */
+const struct table_plan *devices_applying(const struct devices *devices);
+
+/* The last plan that was handed to the table process. */
+const struct table_plan *devices_last_plan(const struct devices *devices);
+
+/* This daemon is suspending the mirror, to reload it or to hold its I/O. */
+bool devices_are_suspending(const struct devices *devices);
+
+/* The result of the last change: 0, or a negative errno and its message. */
+int devices_error(const struct devices *devices);
+const char *devices_error_text(const struct devices *devices);
+
+/* --- changes --- */
+
+/* Reload the mirror's table. With `fail_queued`, the writes that the old table has queued fail. */
+void devices_reload(struct devices *devices, bool fail_queued);
+bool devices_reload_is_pending(const struct devices *devices);
+uint64_t devices_reloaded_ns(const struct devices *devices);
+
+/* All I/O that NAME had received before this time has completed. */
+uint64_t devices_drained_ns(const struct devices *devices);
+
+/* Reads do not wait for the daemon. So if it cannot vouch for the disks of inherited devices, it suspends their legs. */
+void devices_stop_inherited(struct devices *devices);
+
+/* A table process of the previous daemon has created the devices only now. */
+void devices_appeared(struct devices *devices);
+
+/* Read the status before the devices are removed, because the table may know of a failed flush. */
+void devices_prepare_removal(struct devices *devices);
+
+/* The devices could not be removed, and stay in use. Forget that error. */
+void devices_cancel_removal(struct devices *devices);
+
+bool devices_advance(struct devices *devices);
+void devices_applied(struct devices *devices, int error, const char *text);
+
+/* --- changes by other programs --- */
+
+/* `result` is the EVENT_TABLES that is about to arrive, or NULL. */
+void devices_inspect(struct devices *devices, const struct event *result, inspect_fn *inspect);
+
+/* What the last inspection has found; NULL if nothing. The text follows the name of the device in a sentence. */
+const struct device_damage *devices_damage(const struct devices *devices);
+const char *devices_damage_text(const struct devices *devices);
+
+/* Give every device its name and a new table, and create those that are missing. */
+void devices_restore(struct devices *devices);
+
+/* --- the status of the legs --- */
+
+/* Returns the ticket for devices_health_is_known(). */
+uint64_t devices_request_health(struct devices *devices);
+bool devices_health_is_known(const struct devices *devices, uint64_t ticket);
+void devices_health_arrived(struct devices *devices, const struct mirror_health *letters, bool requested);
+
+/* The letter of `dmsetup status`: A is alive, R a failed read, D a failed write, F a failed flush; 0 if it is not known. */
+char devices_health(const struct devices *devices, unsigned leg);
+
+/* After a read error on the source, all reads take the slow way through the logged mirror. */
+bool devices_reads_are_diverted(const struct devices *devices);
+
+/* That way has failed too, so all reads fail. */
+bool devices_reads_fail(const struct devices *devices);
+
+/* The leg is not out, and a write or flush of the kernel has failed on it. */
+bool devices_leg_fails_writes(const struct devices *devices, unsigned leg);
+
+/* When the kernel last returned errors to applications; 0 if it never has. */
+uint64_t devices_errors_ns(const struct devices *devices, uint64_t now_ns);
+
+#endif

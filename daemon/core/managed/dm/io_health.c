@@ -1,0 +1,127 @@
+/* SPDX-License-Identifier: GPL-2.0-or-later */
+#include "daemon/core/managed/dm/io_health.h"
+
+#include <stdlib.h>
+
+#include "common/memory.h"
+#include "daemon/core/managed/metadata/disks.h"
+#include "daemon/core/managed/metadata/heartbeat.h"
+#include "daemon/core/managed/metadata/superblock.h"
+
+struct io_health {
+	const struct context *context;
+	const struct devices *devices;
+	struct io_wait mirror, legs[LEGS];
+	bool suspending; /* by this daemon, and the kernel has not resumed it yet */
+};
+
+struct io_health *io_health_new(const struct context *context, const struct devices *devices)
+{
+	struct io_health *health = memory_new(sizeof(*health));
+
+	health->context = context;
+	health->devices = devices;
+	return health;
+}
+
+void io_health_free(struct io_health *health)
+{
+	free(health);
+}
+
+static uint64_t longer(uint64_t a_ns, uint64_t b_ns)
+{
+	return a_ns > b_ns ? a_ns : b_ns;
+}
+
+static uint64_t age_ns(uint64_t since_ns, uint64_t now_ns)
+{
+	return now_ns > since_ns ? now_ns - since_ns : 0;
+}
+
+/* --- events --- */
+
+void io_health_sample(struct io_health *health, uint64_t now_ns, const struct io_sample *sample)
+{
+	struct io_counters counters = sample->mirror;
+
+	/* Held writes leave the statistics before the kernel reports the device as suspended. */
+	counters.suspended |= health->suspending && devices_applying(health->devices) != NULL;
+	io_wait_limit(&health->mirror, devices_drained_ns(health->devices));
+	io_wait_update(&health->mirror, now_ns, &counters);
+	for (unsigned leg = 0; leg < LEGS; leg++) {
+		/* The daemon suspends a leg device for a leg change, which is no fault of its disk. */
+		counters = sample->legs[leg];
+		counters.suspended = false;
+		io_wait_update(&health->legs[leg], now_ns, &counters);
+	}
+}
+
+void io_health_note_requeue(struct io_health *health, bool is_ending)
+{
+	health->mirror.requeued = true;
+	health->suspending = is_ending;
+}
+
+bool io_health_is_suspended(const struct io_health *health)
+{
+	return health->mirror.blocked;
+}
+
+/* --- errors --- */
+
+bool io_health_leg_has_errors(const struct io_health *health, unsigned leg)
+{
+	const struct context *context = health->context;
+
+	return context_is_active(context) && context->label.legs[leg].state != LEG_OUT &&
+	       (!disks_works(context, leg) || devices_leg_fails_writes(health->devices, leg));
+}
+
+bool io_health_is_failing(const struct io_health *health, uint64_t now_ns)
+{
+	const struct table_plan *plan = devices_applying(health->devices);
+	uint64_t errors_ns = devices_errors_ns(health->devices, now_ns);
+
+	if ((errors_ns != 0 && now_ns < errors_ns + IO_OUTAGE_NS) || (plan != NULL && plan->fail_held))
+		return true;
+	for (unsigned leg = 0; leg < LEGS; leg++)
+		if (health->context->label.legs[leg].state == LEG_GOOD &&
+		    !io_health_leg_has_errors(health, leg))
+			return false;
+	return context_is_active(health->context);
+}
+
+/* --- waits --- */
+
+uint64_t io_health_leg_wait_ns(const struct io_health *health, unsigned leg, uint64_t now_ns)
+{
+	const struct context *context = health->context;
+	const struct area *area = context->area;
+	uint64_t wait_ns = io_wait_ns(&health->legs[leg]);
+	uint64_t heartbeat_ns = heartbeat_pending_ns(context, leg), begun_ns;
+
+	if (context->label.legs[leg].state == LEG_OUT)
+		return 0;
+	/* The heartbeat also finds a disk that hangs while no application uses it. */
+	if (heartbeat_ns > 0)
+		wait_ns = longer(wait_ns, heartbeat_ns + age_ns(context->host->now_ns, now_ns));
+	if (superblock_read_is_pending(context, leg, &begun_ns))
+		wait_ns = longer(wait_ns, age_ns(begun_ns, now_ns));
+	/* A write to both disks has one completion, so it does not tell which of them hangs. */
+	if (area->in_round && area->round_disks[leg] != 0 && area->round_disks[1 - leg] == 0)
+		wait_ns = longer(wait_ns, age_ns(area->round_ns, now_ns));
+	return wait_ns;
+}
+
+uint64_t io_health_wait_ns(const struct io_health *health, uint64_t now_ns)
+{
+	const struct area *area = health->context->area;
+	uint64_t wait_ns = io_wait_ns(&health->mirror);
+
+	if (area->in_round)
+		wait_ns = longer(wait_ns, age_ns(area->round_ns, now_ns));
+	for (unsigned leg = 0; leg < LEGS; leg++)
+		wait_ns = longer(wait_ns, io_health_leg_wait_ns(health, leg, now_ns));
+	return wait_ns;
+}

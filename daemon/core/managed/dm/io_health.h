@@ -1,0 +1,32 @@
+/* SPDX-License-Identifier: GPL-2.0-or-later */
+/* What applications on this node experience with a mirror, and which leg causes it. It only feeds the status. */
+#ifndef DAEMON_CORE_MIRROR_DM_IO_HEALTH_H
+#define DAEMON_CORE_MIRROR_DM_IO_HEALTH_H
+
+#include "daemon/core/io_wait.h"
+#include "daemon/core/managed/dm/devices.h"
+
+struct io_health *io_health_new(const struct context *context, const struct devices *devices);
+void io_health_free(struct io_health *health);
+
+void io_health_sample(struct io_health *health, uint64_t now_ns, const struct io_sample *sample);
+
+/* The kernel suspends or resumes a table, or repeats RESUME in a reconnect. `is_ending`: this daemon is suspending it. */
+void io_health_note_requeue(struct io_health *health, bool is_ending);
+
+/* The last sample showed the mirror's device as suspended. */
+bool io_health_is_suspended(const struct io_health *health);
+
+/* True if applications got errors in the last 10 seconds, or if no leg that has the data works. */
+bool io_health_is_failing(const struct io_health *health, uint64_t now_ns);
+
+/* The longest wait of an application's I/O, or of the daemon's I/O on a leg in use. */
+uint64_t io_health_wait_ns(const struct io_health *health, uint64_t now_ns);
+
+/* For how long the leg's disk is known not to have answered. 0 for a leg that is out. */
+uint64_t io_health_leg_wait_ns(const struct io_health *health, unsigned leg, uint64_t now_ns);
+
+/* True if the leg is not out, and I/O on it has failed on this node. */
+bool io_health_leg_has_errors(const struct io_health *health, unsigned leg);
+
+#endif

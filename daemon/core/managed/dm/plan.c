@@ -1,0 +1,151 @@
+/* SPDX-License-Identifier: GPL-2.0-or-later */
+#include "daemon/core/managed/dm/plan.h"
+
+#include <string.h>
+
+#include "daemon/core/managed/metadata/degraded.h"
+#include "daemon/core/managed/metadata/disks.h"
+#include "daemon/core/managed/metadata/nodes.h"
+
+bool plan_matches_leg(const struct context *context, const struct table_plan *applied, unsigned leg)
+{
+	return context_devices_are_known(context) &&
+	       applied->legs[leg].state == context->label.legs[leg].state;
+}
+
+/*
+ * The leg of a proposal is suspended. Before it joins or becomes in sync, it gets the table of the current superblock, and the
+ * mirror is reloaded (hazards K5 and K9).
+ *
+ * A failing leg is suspended with the table that it has, because the kernel loads none for a dead disk. But inherited devices may
+ * have the tables of a much older superblock, so this daemon first tries to replace those.
+ */
+static bool suspends_leg(const struct context *context, const struct table_plan *applied, bool last_failed,
+			 unsigned leg)
+{
+	const struct leg_change *proposal = &context->label.note;
+
+	if (disks_is_rejected(context, leg))
+		return true;
+	if (!proposal->wanted || proposal->leg != leg)
+		return false;
+	return plan_matches_leg(context, applied, leg) ||
+	       (proposal->state == LEG_OUT &&
+		(context_devices_are_known(context) || last_failed || disks_get(context, leg)->handle == 0));
+}
+
+/*
+ * New devices wait for the newest superblock, and for the end of a leg change. So do suspended ones, which would write before
+ * their leg is suspended, and inherited ones whose daemon had acknowledged the proposal.
+ */
+static bool waits_for_superblock(const struct context *context)
+{
+	bool acknowledged = context->area->header.replied == context->label.generation;
+
+	return (!context_devices_exist(context) || context->devices.now == DEVICES_SUSPENDED ||
+		(!context_devices_are_known(context) && acknowledged)) &&
+	       (context->label.note.wanted || context_label_is_old(context));
+}
+
+/* After the mirror has grown, this node may still see its disks with the previous size. */
+static uint64_t usable_bytes(const struct context *context)
+{
+	uint64_t size_bytes = context->label.size_bytes;
+
+	for (unsigned leg = 0; leg < LEGS; leg++)
+		if (disks_is_too_small(context, leg)) {
+			uint64_t room_bytes = fit_room_bytes(&context->label,
+							     &disks_get(context, leg)->traits);
+
+			size_bytes = room_bytes < size_bytes ? room_bytes : size_bytes;
+		}
+	return size_bytes;
+}
+
+/*
+ * The mirror cannot be suspended while a leg holds I/O, and other nodes may already continue without that leg. So its queued
+ * writes still go to its disk, but reads go to the surviving leg.
+ */
+static void drain_leg(struct table_plan *plan, unsigned leg)
+{
+	plan->legs[leg].state = LEG_BUILDING;
+	plan->source = 1 - leg;
+}
+
+/* Nobody writes without the leg any more. The kernel may be unable to open the other disk for a new table. */
+static bool leg_stays_current(const struct context *context)
+{
+	return !nodes_others_can_serve(context) &&
+	       (degraded_is_allowed(context) || nodes_stopped_one_would_lead(context));
+}
+
+/* A missing leg can be suspended and then failed, but it gets no other table. */
+static bool disks_are_available(const struct context *context, const struct table_plan *plan)
+{
+	for (unsigned leg = 0; leg < LEGS; leg++)
+		if (plan->legs[leg].state != LEG_OUT && !plan->legs[leg].suspended &&
+		    (disks_get(context, leg)->handle == 0 || !disks_get(context, leg)->mapped))
+			return false;
+	return true;
+}
+
+bool plan_make(const struct context *context, const struct table_plan *applied, bool last_failed,
+	       struct table_plan *ret_plan)
+{
+	const struct label *label = &context->label;
+	enum phase phase = context_phase(context);
+	bool rejected = disks_is_rejected(context, 0) || disks_is_rejected(context, 1);
+
+	memset(ret_plan, 0, sizeof(*ret_plan));
+	memcpy(ret_plan->name, context->name, sizeof(ret_plan->name));
+	ret_plan->mirror = context->id;
+	ret_plan->remove = phase == PHASE_REMOVING;
+	if (ret_plan->remove)
+		return true;
+	if (phase != PHASE_ACTIVE && phase != PHASE_HOLDING)
+		return false;
+	if ((phase == PHASE_HOLDING && !context_devices_exist(context)) ||
+	    (phase == PHASE_ACTIVE && waits_for_superblock(context)))
+		return false;
+	/* Suspending the mirror would release the reads that wait in a rejected leg. */
+	if (rejected && (!context_devices_exist(context) || applied->suspended))
+		return false;
+	ret_plan->source = label->source;
+	ret_plan->suspended = phase == PHASE_HOLDING && !rejected;
+	ret_plan->size_bytes = usable_bytes(context);
+	ret_plan->region_bytes = label->region_bytes;
+	ret_plan->data_offset_bytes = label->data_offset_bytes;
+	for (unsigned leg = 0; leg < LEGS; leg++) {
+		ret_plan->legs[leg].state = label->legs[leg].state;
+		ret_plan->legs[leg].suspended = !ret_plan->suspended &&
+						suspends_leg(context, applied, last_failed, leg);
+		if (label->legs[leg].state != LEG_OUT) {
+			ret_plan->legs[leg].major = disks_get(context, leg)->major;
+			ret_plan->legs[leg].minor = disks_get(context, leg)->minor;
+		}
+	}
+	if (ret_plan->suspended && label->note.wanted && label->note.state == LEG_OUT &&
+	    !leg_stays_current(context))
+		drain_leg(ret_plan, label->note.leg);
+	return disks_are_available(context, ret_plan);
+}
+
+bool plan_rebuilds_a_leg(const struct table_plan *plan)
+{
+	return plan->legs[0].state == LEG_BUILDING || plan->legs[1].state == LEG_BUILDING;
+}
+
+bool plans_have_same_legs(const struct table_plan *a, const struct table_plan *b)
+{
+	for (unsigned leg = 0; leg < LEGS; leg++)
+		if (a->legs[leg].state != b->legs[leg].state || a->legs[leg].major != b->legs[leg].major ||
+		    a->legs[leg].minor != b->legs[leg].minor)
+			return false;
+	return a->source == b->source && a->size_bytes == b->size_bytes;
+}
+
+bool plans_are_equal(const struct table_plan *a, const struct table_plan *b)
+{
+	return plans_have_same_legs(a, b) && a->remove == b->remove && a->suspended == b->suspended &&
+	       a->legs[0].suspended == b->legs[0].suspended && a->legs[1].suspended == b->legs[1].suspended;
+}

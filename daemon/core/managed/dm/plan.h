@@ -1,0 +1,26 @@
+/* SPDX-License-Identifier: GPL-2.0-or-later */
+/* Derives the device-mapper tables that the mirror should have from the superblock and the activation phase. */
+#ifndef DAEMON_CORE_MIRROR_DM_PLAN_H
+#define DAEMON_CORE_MIRROR_DM_PLAN_H
+
+#include "daemon/core/managed/metadata/context.h"
+#include "protocol/table_plan.h"
+
+/*
+ * `applied` is the last plan that succeeded, and is all zero unless the devices are known. `last_failed` if the last attempt to
+ * apply one has failed. Returns false if the devices must not be changed in the current state.
+ */
+bool plan_make(const struct context *context, const struct table_plan *applied, bool last_failed,
+	       struct table_plan *ret_plan);
+
+/* The leg's device has the table that belongs to its state in the superblock. */
+bool plan_matches_leg(const struct context *context, const struct table_plan *applied, unsigned leg);
+
+bool plan_rebuilds_a_leg(const struct table_plan *plan);
+
+/* The mirror's own table is the same in both. */
+bool plans_have_same_legs(const struct table_plan *a, const struct table_plan *b);
+
+bool plans_are_equal(const struct table_plan *a, const struct table_plan *b);
+
+#endif

@@ -1,0 +1,183 @@
+/* SPDX-License-Identifier: GPL-2.0-or-later */
+#include "daemon/core/managed/dm/reconnect.h"
+
+#include <stdlib.h>
+#include <syslog.h>
+
+#include "common/memory.h"
+#include "daemon/core/managed/metadata/change.h"
+#include "daemon/core/managed/metadata/disks.h"
+
+#define HELPER_NS (2 * CORE_NS_PER_S)  /* a table helper that is not blocked has suspended a leg by then */
+#define RESUME_NS (30 * CORE_NS_PER_S) /* a kernel that reconnects has sent RESUME by then */
+
+enum reconnect_state { RECONNECT_CLOSED, RECONNECT_PERSISTING, RECONNECT_OPEN, RECONNECT_INTERRUPTED };
+
+static const struct machine_state STATES[] = {
+    [RECONNECT_CLOSED] = {"closed", TO(RECONNECT_PERSISTING) | TO(RECONNECT_INTERRUPTED)},
+    [RECONNECT_PERSISTING] = {"persisting",
+			      TO(RECONNECT_OPEN) | TO(RECONNECT_CLOSED) | TO(RECONNECT_INTERRUPTED)},
+    [RECONNECT_OPEN] = {"open", TO(RECONNECT_PERSISTING) | TO(RECONNECT_CLOSED) | TO(RECONNECT_INTERRUPTED)},
+    [RECONNECT_INTERRUPTED] = {"interrupted", TO(RECONNECT_CLOSED)},
+};
+
+struct reconnect {
+	const struct context *context;
+	const struct tables *tables;
+	struct machine state;
+	bool distrusted;	   /* since the last repair */
+	bool owes_reload;	   /* none has begun since the table was last distrusted */
+	uint64_t distrust_version; /* of the slot header that records it; 0 until the slot has been read */
+};
+
+struct reconnect *reconnect_new(const struct context *context, const struct tables *tables)
+{
+	struct reconnect *reconnect = memory_new(sizeof(*reconnect));
+
+	*reconnect = (struct reconnect){.context = context, .tables = tables, .state.states = STATES};
+	return reconnect;
+}
+
+void reconnect_free(struct reconnect *reconnect)
+{
+	free(reconnect);
+}
+
+static void move(struct reconnect *reconnect, enum reconnect_state next)
+{
+	context_move(reconnect->context, &reconnect->state, "reconnect", next);
+}
+
+static void store_flag(const struct reconnect *reconnect)
+{
+	struct area *area = reconnect->context->area;
+
+	area->header.reconnect_open = reconnect->state.now != RECONNECT_CLOSED;
+	area_header_changed(area);
+}
+
+static void store_distrust(struct reconnect *reconnect)
+{
+	move(reconnect, RECONNECT_INTERRUPTED);
+	store_flag(reconnect);
+	reconnect->distrust_version = area_hurry(reconnect->context->area);
+}
+
+void reconnect_load(struct reconnect *reconnect)
+{
+	move(reconnect,
+	     reconnect->context->area->header.reconnect_open ? RECONNECT_INTERRUPTED : RECONNECT_CLOSED);
+	if (reconnect->distrusted)
+		store_distrust(reconnect);
+}
+
+void reconnect_distrust(struct reconnect *reconnect)
+{
+	const struct context *context = reconnect->context;
+
+	reconnect->owes_reload = true;
+	if (reconnect->distrusted)
+		return;
+	reconnect->distrusted = true;
+	log_mirror(context, LOG_ERR,
+		   "writes may have reached only the source leg, because log requests of the kernel may have "
+		   "failed. The table is reloaded, and the other leg is rebuilt");
+	if (context_phase(context) > PHASE_LOADING)
+		store_distrust(reconnect);
+}
+
+bool reconnect_distrust_is_stored(const struct reconnect *reconnect)
+{
+	return !reconnect->distrusted ||
+	       (reconnect->distrust_version != 0 &&
+		area_is_durable(reconnect->context->area, reconnect->distrust_version));
+}
+
+static bool leg_is_leaving(const struct context *context)
+{
+	const struct leg_change *proposal = &context->label.note;
+
+	return proposal->wanted && proposal->state == LEG_OUT && disks_can_serve(context);
+}
+
+/* All nodes read the surviving leg by now, and the leader does not fail the source while the flag is set there. */
+static bool flag_is_stored(const struct context *context, uint64_t version)
+{
+	return area_is_durable(context->area, version) ||
+	       (leg_is_leaving(context) &&
+		context->area->header_stored[1 - context->label.note.leg] >= version);
+}
+
+/* The flag is stored, and an earlier CTR has been answered under it. */
+static bool awaits_resume(const struct reconnect *reconnect)
+{
+	return reconnect->state.now != RECONNECT_CLOSED &&
+	       tables_reconnected_ns(reconnect->tables) != NEVER_NS;
+}
+
+bool reconnect_begin(struct reconnect *reconnect, struct table *table, bool helper_runs, uint64_t *version)
+{
+	const struct context *context = reconnect->context;
+
+	/* The kernel repeats CTR if the reply came too late. The flag for that reply stays until the helper is done, and keeps the
+	 * source from being failed. So waiting for a failed disk would never end. */
+	if (!disks_all_work(context) && helper_runs && awaits_resume(reconnect)) {
+		table_reconnect_begin(table);
+		return true;
+	}
+	/* The leg is failed first, unless that waits for the table helper, which may be waiting for this reconnect. */
+	if (!disks_all_work(context) && !(helper_runs && leg_is_leaving(context) &&
+					  context_is_due(context, change_proposal_ns(context) + HELPER_NS))) {
+		*version = 0;
+		reconnect_check(reconnect);
+		return false;
+	}
+	/* No table owes a RESUME for this request yet, so the end of another table may have cleared the flag meanwhile. */
+	if (*version == 0 || reconnect->state.now == RECONNECT_CLOSED) {
+		if (!reconnect_is_interrupted(reconnect))
+			move(reconnect, RECONNECT_PERSISTING);
+		store_flag(reconnect);
+		*version = area_hurry(context->area);
+	}
+	if (!flag_is_stored(context, *version))
+		return false;
+	if (reconnect->state.now == RECONNECT_PERSISTING)
+		move(reconnect, RECONNECT_OPEN);
+	table_reconnect_begin(table);
+	return true;
+}
+
+void reconnect_check(struct reconnect *reconnect)
+{
+	if (reconnect->state.now == RECONNECT_CLOSED || reconnect_is_interrupted(reconnect) ||
+	    tables_reconnected_ns(reconnect->tables) != NEVER_NS)
+		return;
+	move(reconnect, RECONNECT_CLOSED);
+	store_flag(reconnect);
+}
+
+bool reconnect_needs_reload(const struct reconnect *reconnect)
+{
+	uint64_t reconnected_ns = tables_reconnected_ns(reconnect->tables);
+
+	if (reconnect->owes_reload)
+		return true;
+	return reconnected_ns != NEVER_NS && context_is_due(reconnect->context, reconnected_ns + RESUME_NS);
+}
+
+void reconnect_reload_begins(struct reconnect *reconnect)
+{
+	reconnect->owes_reload = false;
+}
+
+bool reconnect_is_interrupted(const struct reconnect *reconnect)
+{
+	return reconnect->state.now == RECONNECT_INTERRUPTED;
+}
+
+void reconnect_repaired(struct reconnect *reconnect)
+{
+	reconnect->distrusted = false;
+	move(reconnect, RECONNECT_CLOSED);
+	store_flag(reconnect);
+}

@@ -1,0 +1,41 @@
+/* SPDX-License-Identifier: GPL-2.0-or-later */
+/*
+ * A kernel that found no daemon repeats CTR and RESUME for its table. Between the two it may write to one leg without a
+ * write-intent bit (hazard K2, log reconnect). The slot header records that interval, and only this module changes that flag.
+ * A request that fails in the kernel has the same effect (hazard K21), and so counts as an interrupted reconnect.
+ */
+#ifndef DAEMON_CORE_MIRROR_DM_RECONNECT_H
+#define DAEMON_CORE_MIRROR_DM_RECONNECT_H
+
+#include "daemon/core/managed/dm/table.h"
+
+struct reconnect *reconnect_new(const struct context *context, const struct tables *tables);
+void reconnect_free(struct reconnect *reconnect);
+
+/* This node has read its slot header. A flag that is set there means that a daemon ended during a reconnect. */
+void reconnect_load(struct reconnect *reconnect);
+
+/* Make the flag durable; returns true when CTR may be answered. `*version` belongs to the request, and begins as 0. */
+bool reconnect_begin(struct reconnect *reconnect, struct table *table, bool helper_runs, uint64_t *version);
+
+/* Clear the flag if no table owes a RESUME any more. */
+void reconnect_check(struct reconnect *reconnect);
+
+/* Requests of a table may have failed. Set the flag, as soon as the slot has been read. */
+void reconnect_distrust(struct reconnect *reconnect);
+bool reconnect_distrust_is_stored(const struct reconnect *reconnect);
+
+/*
+ * The kernel repeats an unanswered CTR after 15 s, but sends only one RESUME (hazard B12). Only a reload ends that reconnect. A
+ * distrusted table keeps writing to one leg, or holding all writes, until a reload that begins after the failure.
+ */
+bool reconnect_needs_reload(const struct reconnect *reconnect);
+void reconnect_reload_begins(struct reconnect *reconnect);
+
+/* A previous daemon left the flag set, or a table was distrusted, so the other leg needs a rebuild. */
+bool reconnect_is_interrupted(const struct reconnect *reconnect);
+
+/* That rebuild has begun. */
+void reconnect_repaired(struct reconnect *reconnect);
+
+#endif

@@ -1,0 +1,209 @@
+/* SPDX-License-Identifier: GPL-2.0-or-later */
+#include "daemon/core/managed/dm/table.h"
+
+#include <stdlib.h>
+
+#include "common/memory.h"
+
+enum table_state { TABLE_CONSTRUCTED, TABLE_LIVE, TABLE_SUSPENDING, TABLE_SUSPENDED };
+
+/* Only a suspend by this daemon counts. A table that another program suspends stays live. */
+static const struct machine_state STATES[] = {
+    [TABLE_CONSTRUCTED] = {"constructed", TO(TABLE_LIVE) | TO(TABLE_SUSPENDING)},
+    [TABLE_LIVE] = {"live", TO(TABLE_SUSPENDING)},
+    [TABLE_SUSPENDING] = {"suspending", TO(TABLE_SUSPENDED) | TO(TABLE_LIVE)},
+    [TABLE_SUSPENDED] = {"suspended", TO(TABLE_SUSPENDING) | TO(TABLE_LIVE)},
+};
+
+struct table {
+	LIST_ENTRY(table) entry;
+	const struct context *context;
+	luid_t luid;
+	uint64_t regions; /* 0 for the inherited table */
+	struct machine state;
+	bool without_errors;
+	unsigned resumes_owed;
+	uint64_t reconnected_ns;
+	unsigned sync_count_requests, status_requests;
+	struct holder holder;
+};
+
+struct tables {
+	const struct context *context;
+	struct active *active;
+	struct writes *writes;
+	LIST_HEAD(, table) constructed;
+	struct table inherited;
+};
+
+static void table_init(struct tables *tables, struct table *table, enum table_state state)
+{
+	*table = (struct table){.context = tables->context, .state = {.states = STATES, .now = state}};
+	active_add_holder(tables->active, &table->holder);
+}
+
+struct tables *kernel_tables_new(const struct context *context, struct active *active, struct writes *writes)
+{
+	struct tables *tables = memory_new(sizeof(*tables));
+
+	tables->context = context;
+	tables->active = active;
+	tables->writes = writes;
+	table_init(tables, &tables->inherited, TABLE_LIVE);
+	return tables;
+}
+
+void kernel_tables_free(struct tables *tables)
+{
+	struct table *table = LIST_FIRST(&tables->constructed), *next;
+
+	for (; table != NULL; table = next) {
+		next = LIST_NEXT(table, entry);
+		active_remove_holder(&table->holder);
+		free(table);
+	}
+	active_remove_holder(&tables->inherited.holder);
+	free(tables);
+}
+
+struct table *tables_find(struct tables *tables, luid_t luid)
+{
+	struct table *table;
+
+	LIST_FOREACH (table, &tables->constructed, entry)
+		if (table->luid == luid)
+			return table;
+	return &tables->inherited;
+}
+
+struct table *tables_inherited(struct tables *tables)
+{
+	return &tables->inherited;
+}
+
+static void move(struct table *table, enum table_state next)
+{
+	context_move(table->context, &table->state, "kernel table", next);
+}
+
+/* The table helper is about to wait for reads that need the kernel's thread, before that table hears of a suspend (hazard S1). */
+static void end_live_tables(struct tables *tables)
+{
+	struct table *table;
+
+	LIST_FOREACH (table, &tables->constructed, entry)
+		if (table->state.now == TABLE_LIVE)
+			move(table, TABLE_SUSPENDING);
+	if (tables->inherited.state.now == TABLE_LIVE && tables->context->devices.now == DEVICES_UNVERIFIED)
+		move(&tables->inherited, TABLE_SUSPENDING);
+}
+
+void tables_construct(struct tables *tables, luid_t luid, uint64_t regions)
+{
+	struct table *table = tables_find(tables, luid);
+
+	end_live_tables(tables);
+	if (table != &tables->inherited)
+		tables_destroy(tables, table);
+	table = memory_new(sizeof(*table));
+	table_init(tables, table, TABLE_CONSTRUCTED);
+	table->luid = luid;
+	table->regions = regions;
+	LIST_INSERT_HEAD(&tables->constructed, table, entry);
+}
+
+void tables_destroy(struct tables *tables, struct table *table)
+{
+	if (!table->without_errors)
+		area_add_dirt(tables->context->area, &table->holder.regions);
+	writes_release_all(tables->writes, &table->holder);
+	active_remove_holder(&table->holder);
+	if (table == &tables->inherited) {
+		table_init(tables, table, TABLE_LIVE);
+		return;
+	}
+	LIST_REMOVE(table, entry);
+	free(table);
+}
+
+struct holder *table_holder(struct table *table)
+{
+	return &table->holder;
+}
+
+/* --- the sync count --- */
+
+/* Each status request comes with a request for the count, so the kernel's own request is the one in excess. */
+bool table_awaits_sync_count(const struct table *table)
+{
+	return table->state.now == TABLE_CONSTRUCTED && table->sync_count_requests <= table->status_requests;
+}
+
+/*
+ * The full count makes the kernel read from any leg and forget a leg failure (hazard K3), so only a table that is not live yet
+ * gets it. The mirror may have grown since the table was constructed.
+ */
+uint64_t table_sync_count(struct table *table)
+{
+	table->sync_count_requests++;
+	return table->regions - (table->regions > 0 && table->state.now != TABLE_CONSTRUCTED);
+}
+
+void table_note_status_request(struct table *table)
+{
+	table->status_requests++;
+}
+
+/* --- suspend and resume --- */
+
+/* A reconnect repeats RESUME even during a suspend, so RESUME does not end one. */
+void table_resume(struct table *table)
+{
+	if (table->state.now == TABLE_CONSTRUCTED)
+		move(table, TABLE_LIVE);
+}
+
+void table_presuspend(struct table *table, bool by_daemon)
+{
+	if (by_daemon)
+		move(table, TABLE_SUSPENDING);
+	else if (table_is_ending(table))
+		move(table, TABLE_LIVE);
+}
+
+void table_postsuspend(struct table *table, bool without_errors)
+{
+	table->without_errors = without_errors;
+	move(table, TABLE_SUSPENDED);
+}
+
+bool table_is_ending(const struct table *table)
+{
+	return table->state.now == TABLE_SUSPENDING || table->state.now == TABLE_SUSPENDED;
+}
+
+/* --- reconnects --- */
+
+void table_reconnect_begin(struct table *table)
+{
+	table->resumes_owed++;
+	table->reconnected_ns = table->context->host->now_ns;
+}
+
+bool table_reconnect_resume(struct table *table)
+{
+	if (table->resumes_owed == 0)
+		return false;
+	return --table->resumes_owed == 0;
+}
+
+uint64_t tables_reconnected_ns(const struct tables *tables)
+{
+	uint64_t oldest_ns = tables->inherited.resumes_owed > 0 ? tables->inherited.reconnected_ns : NEVER_NS;
+	const struct table *table;
+
+	LIST_FOREACH (table, &tables->constructed, entry)
+		if (table->resumes_owed > 0 && table->reconnected_ns < oldest_ns)
+			oldest_ns = table->reconnected_ns;
+	return oldest_ns;
+}

@@ -1,0 +1,95 @@
+/* SPDX-License-Identifier: GPL-2.0-or-later */
+#include "daemon/core/managed/intent/active.h"
+
+#include <stdlib.h>
+
+#include "common/memory.h"
+#include "daemon/core/managed/metadata/regions.h"
+
+struct active {
+	LIST_HEAD(, holder) holders;
+	struct pending_writes writes;
+};
+
+struct active *active_new(void)
+{
+	struct active *active = memory_new(sizeof(*active));
+
+	TAILQ_INIT(&active->writes);
+	return active;
+}
+
+void active_free(struct active *active)
+{
+	free(active);
+}
+
+void active_add_holder(struct active *active, struct holder *holder)
+{
+	LIST_INSERT_HEAD(&active->holders, holder, entry);
+}
+
+void active_remove_holder(struct holder *holder)
+{
+	LIST_REMOVE(holder, entry);
+	region_set_fini(&holder->regions);
+}
+
+void active_add_write(struct active *active, struct pending_write *write)
+{
+	TAILQ_INSERT_TAIL(&active->writes, write, entry);
+}
+
+void active_remove_write(struct active *active, struct pending_write *write)
+{
+	TAILQ_REMOVE(&active->writes, write, entry);
+}
+
+struct pending_writes *active_writes(struct active *active)
+{
+	return &active->writes;
+}
+
+static bool write_has_marked(const struct pending_write *write, region_t region)
+{
+	if (write->stage.now == WRITE_ARRIVED)
+		return false;
+	for (size_t i = 0; i < ulog_region_count(write->request); i++)
+		if (ulog_region(write->request, i) == region)
+			return true;
+	return window_contains(write->ahead, region) || region_set_contains(&write->widened, region);
+}
+
+bool active_contains(const struct active *active, region_t region)
+{
+	const struct pending_write *write;
+	const struct holder *holder;
+
+	LIST_FOREACH (holder, &active->holders, entry)
+		if (region_set_contains(&holder->regions, region))
+			return true;
+	TAILQ_FOREACH (write, &active->writes, entry)
+		if (write_has_marked(write, region))
+			return true;
+	return false;
+}
+
+void active_among(const struct active *active, const struct region_set *regions,
+		  struct region_set *ret_active)
+{
+	const struct pending_write *write;
+	const struct holder *holder;
+
+	region_set_clear(ret_active);
+	LIST_FOREACH (holder, &active->holders, entry)
+		region_set_union_with(ret_active, &holder->regions);
+	TAILQ_FOREACH (write, &active->writes, entry) {
+		if (write->stage.now == WRITE_ARRIVED)
+			continue;
+		for (size_t i = 0; i < ulog_region_count(write->request); i++)
+			region_set_add(ret_active, (region_t)ulog_region(write->request, i));
+		region_set_add_range(ret_active, write->ahead.first, window_limit(write->ahead));
+		region_set_union_with(ret_active, &write->widened);
+	}
+	region_set_intersect(ret_active, regions);
+}

@@ -1,0 +1,215 @@
+/* SPDX-License-Identifier: GPL-2.0-or-later */
+#include "daemon/core/managed/intent/extents.h"
+
+#include <stdlib.h>
+
+#include "common/memory.h"
+#include "daemon/core/managed/metadata/regions.h"
+
+#define EXTENT_BYTES (UINT64_C(64) << 20)
+#define EXTENTS_MIN  64 /* in a mirror */
+
+#define IDLE_NS	 (30 * CORE_NS_PER_S) /* an extent is given up after one to two such periods without a write */
+#define PAUSE_NS CORE_NS_PER_S	      /* without any write, after which a resync gets all extents */
+
+/* Widening ends at a lower rate than it begins, or the last extents of a working set would never be marked. */
+#define HYSTERESIS 8
+
+/* A new mark stalls all writes of the node. So at each multiple of this rate, twice as many extents are marked at once. */
+#define SPAN_STEP_FACTOR   4
+#define SPAN_DOUBLINGS_MAX 4
+
+/* Slow disks limit the rate of new marks. So a mark counts once more for each such time that it took, up to a limit. */
+#define SLOW_MARK_NS	 (8 * NS_PER_MS)
+#define SLOW_MARK_MISSES 6
+
+struct extents {
+	const struct context *context;
+	const struct yield *yield;
+
+	uint32_t size; /* in regions; 0 until the first is needed. It stays when the mirror grows */
+
+	uint64_t second_ns, misses; /* the current second of the count */
+	uint64_t previous_misses;
+	bool misses_are_frequent;
+	uint64_t written_ns;
+
+	struct region_set recent, older; /* numbers of extents */
+	uint64_t period_ns;		 /* when `recent` began */
+};
+
+struct extents *extents_new(const struct context *context, const struct yield *yield)
+{
+	struct extents *extents = memory_new(sizeof(*extents));
+
+	extents->context = context;
+	extents->yield = yield;
+	return extents;
+}
+
+void extents_forget(struct extents *extents)
+{
+	region_set_clear(&extents->recent);
+	region_set_clear(&extents->older);
+}
+
+void extents_free(struct extents *extents)
+{
+	region_set_fini(&extents->recent);
+	region_set_fini(&extents->older);
+	free(extents);
+}
+
+static bool are_none(const struct extents *extents)
+{
+	return region_set_is_empty(&extents->recent) && region_set_is_empty(&extents->older);
+}
+
+/* --- geometry --- */
+
+static uint32_t extent_regions(const struct context *context)
+{
+	uint64_t regions = EXTENT_BYTES / context->label.region_bytes;
+
+	if (context->host->config.extent_regions != 0)
+		return context->host->config.extent_regions;
+	while (regions > 1 && regions * EXTENTS_MIN > context_regions(context))
+		regions /= 2;
+	return regions == 0 ? 1 : (uint32_t)regions;
+}
+
+static struct window aligned_window(const struct extents *extents, uint64_t region, uint64_t size)
+{
+	uint64_t first = region - region % size, end = first + size;
+
+	if (end > context_regions(extents->context))
+		end = context_regions(extents->context);
+	return (struct window){.first = (region_t)first, .count = (uint32_t)(end - first)};
+}
+
+static struct window extents_window(const struct extents *extents, region_t region)
+{
+	return aligned_window(extents, region, extents->size);
+}
+
+static uint64_t span_regions(const struct extents *extents)
+{
+	uint64_t misses = extents->misses > extents->previous_misses ? extents->misses
+								     : extents->previous_misses;
+	uint64_t doublings = misses / SPAN_STEP_FACTOR / extents->context->host->config.widening_misses;
+
+	return (uint64_t)extents->size << (doublings < SPAN_DOUBLINGS_MAX ? doublings : SPAN_DOUBLINGS_MAX);
+}
+
+static bool is_in_use(const struct extents *extents, region_t region)
+{
+	return extents->size != 0 && (region_set_contains(&extents->recent, region / extents->size) ||
+				      region_set_contains(&extents->older, region / extents->size));
+}
+
+/* --- widening --- */
+
+static void count_misses(struct extents *extents, size_t count)
+{
+	const struct host *host = extents->context->host;
+	uint64_t seconds = (host->now_ns - extents->second_ns) / CORE_NS_PER_S;
+
+	if (seconds > 0) {
+		if (extents->misses * HYSTERESIS < host->config.widening_misses * seconds)
+			extents->misses_are_frequent = false;
+		extents->second_ns = host->now_ns;
+		extents->previous_misses = extents->misses / seconds;
+		extents->misses = 0;
+	}
+	extents->misses += count;
+	extents->misses_are_frequent |= extents->misses >= host->config.widening_misses;
+}
+
+void extents_note_misses(struct extents *extents, size_t count)
+{
+	count_misses(extents, count);
+	if (extents->misses_are_frequent && extents->size == 0)
+		extents->size = extent_regions(extents->context);
+}
+
+void extents_note_wait(struct extents *extents, uint64_t waited_ns)
+{
+	uint64_t count = waited_ns / SLOW_MARK_NS;
+
+	extents_note_misses(extents, count < SLOW_MARK_MISSES ? count : SLOW_MARK_MISSES);
+}
+
+/* A leg that is out would have to be given all marked regions when it returns. */
+static bool a_leg_is_out(const struct context *context)
+{
+	return context->label.legs[0].state == LEG_OUT || context->label.legs[1].state == LEG_OUT;
+}
+
+struct window extents_span(const struct extents *extents, region_t region)
+{
+	const struct context *context = extents->context;
+	uint64_t limit = context->host->config.linger_regions;
+	struct window span;
+
+	if (extents->size <= 1 || a_leg_is_out(context))
+		return (struct window){0};
+	if (is_in_use(extents, region))
+		span = extents_window(extents, region);
+	else if (extents->misses_are_frequent)
+		span = aligned_window(extents, region, span_regions(extents));
+	else
+		return (struct window){0};
+	return limit != 0 && region_set_count(&context->area->marks) + span.count > limit ? (struct window){0}
+											  : span;
+}
+
+void extents_add(struct extents *extents, struct window span)
+{
+	if (are_none(extents))
+		extents->period_ns = extents->context->host->now_ns;
+	extents->written_ns = extents->context->host->now_ns;
+	region_set_add_range(&extents->recent, span.first / extents->size,
+			     (window_limit(span) - 1) / extents->size + 1);
+}
+
+bool extents_touch(struct extents *extents, region_t region)
+{
+	region_t number;
+
+	if (extents->size == 0)
+		return false;
+	extents->written_ns = extents->context->host->now_ns;
+	number = region / extents->size;
+	if (region_set_remove(&extents->older, number))
+		region_set_add(&extents->recent, number);
+	return region_set_contains(&extents->recent, number);
+}
+
+/* --- giving up --- */
+
+static bool resync_goes_first(const struct extents *extents)
+{
+	return yield_is_requested(extents->yield) &&
+	       context_is_due(extents->context, extents->written_ns + PAUSE_NS);
+}
+
+static void take_older(struct extents *extents, struct region_set *regions)
+{
+	region_set_subtract(&extents->older, &extents->recent);
+	for (region_t number = 0; region_set_next(&extents->older, number, &number); number++) {
+		struct window window = extents_window(extents, number * extents->size);
+
+		region_set_add_range(regions, window.first, window_limit(window));
+	}
+	region_set_move(&extents->older, &extents->recent);
+	extents->period_ns = extents->context->host->now_ns;
+}
+
+void extents_take_due(struct extents *extents, struct region_set *regions)
+{
+	const struct context *context = extents->context;
+
+	while (!are_none(extents) &&
+	       (resync_goes_first(extents) || context_is_due(context, extents->period_ns + IDLE_NS)))
+		take_older(extents, regions);
+}

@@ -1,0 +1,306 @@
+/* SPDX-License-Identifier: GPL-2.0-or-later */
+#include "daemon/core/managed/intent/linger.h"
+
+#include <stdlib.h>
+
+#include "common/memory.h"
+#include "daemon/core/backoff.h"
+#include "daemon/core/managed/metadata/cleared.h"
+#include "daemon/core/managed/metadata/flush.h"
+#include "daemon/core/managed/metadata/nodes.h"
+#include "daemon/core/managed/metadata/regions.h"
+
+#define RETRY_NS (100 * NS_PER_MS)
+
+/* Lingering regions are resynced after a crash, which should take no longer than this. */
+#define RESYNC_S 30
+
+/* A bit is cleared after one to two such periods without a write. */
+#define GENERATION_NS (30 * CORE_NS_PER_S)
+
+#define ASSUMED_BYTES_PER_S (UINT64_C(256) << 20)
+
+enum clearing_state { CLEARING_IDLE, CLEARING_FLUSHING, CLEARING_CONFIRMING };
+
+static const struct machine_state STATES[] = {
+    [CLEARING_IDLE] = {"idle", TO(CLEARING_FLUSHING)},
+    [CLEARING_FLUSHING] = {"flushing", TO(CLEARING_CONFIRMING) | TO(CLEARING_IDLE)},
+    [CLEARING_CONFIRMING] = {"checking that this node was not declared dead", TO(CLEARING_IDLE)},
+};
+
+struct linger {
+	const struct context *context;
+	const struct active *active;
+	struct yield *yield;
+	struct extents *extents;
+	uint64_t resync_bytes_per_s;
+
+	struct region_set checked;
+	struct region_set recent, older; /* two generations of idle regions; some may be active again */
+	uint64_t recent_count, generation_ns;
+
+	struct machine state;
+	struct region_set clearing;
+	uint64_t ticket, retry_ns, failing_since_ns;
+};
+
+struct linger *linger_new(const struct context *context, const struct active *active, struct yield *yield,
+			  struct extents *extents)
+{
+	struct linger *linger = memory_new(sizeof(*linger));
+
+	linger->context = context;
+	linger->active = active;
+	linger->yield = yield;
+	linger->extents = extents;
+	linger->resync_bytes_per_s = ASSUMED_BYTES_PER_S;
+	linger->state.states = STATES;
+	return linger;
+}
+
+void linger_free(struct linger *linger)
+{
+	region_set_fini(&linger->checked);
+	region_set_fini(&linger->recent);
+	region_set_fini(&linger->older);
+	region_set_fini(&linger->clearing);
+	free(linger);
+}
+
+/* --- lingering regions --- */
+
+void linger_begin(struct linger *linger, region_t region)
+{
+	if (extents_touch(linger->extents, region))
+		return;
+	if (region_set_add(&linger->recent, region) && linger->recent_count < UINT64_MAX)
+		linger->recent_count++;
+}
+
+void linger_end(struct linger *linger, region_t region)
+{
+	region_set_remove(&linger->clearing, region);
+}
+
+static void remove_window(struct region_set *regions, struct window window)
+{
+	region_set_remove_range(regions, window.first, window_limit(window));
+}
+
+/* Resync keeps the regions that it has locked or requested. */
+static void remove_resync_windows(const struct context *context, struct region_set *regions)
+{
+	remove_window(regions, context->area->header.lock);
+	for (node_id_t node = 1; node <= context->label.areas; node++) {
+		const struct said_mirror *said = context_said(context, node);
+
+		if (said == NULL)
+			continue;
+		remove_window(regions, said->said.lock);
+		remove_window(regions, said->said.wanted);
+	}
+}
+
+void linger_widen(struct linger *linger, struct window span, struct region_set *marked)
+{
+	struct region_set regions = window_regions(span);
+
+	remove_resync_windows(linger->context, &regions);
+	for (uint64_t first = 0, end = 0; region_set_next_run(&regions, end, &first, &end);)
+		area_mark_all(linger->context->area,
+			      (struct window){.first = (region_t)first, .count = (uint32_t)(end - first)});
+	region_set_subtract(&linger->clearing, &regions);
+	remove_window(&linger->recent, span);
+	remove_window(&linger->older, span);
+	extents_add(linger->extents, span);
+	region_set_union_with(marked, &regions);
+	region_set_fini(&regions);
+}
+
+void linger_add_written(const struct linger *linger, struct region_set *regions)
+{
+	struct region_set active = REGION_SET_EMPTY;
+
+	active_among(linger->active, &linger->context->area->marks, &active);
+	region_set_union_with(regions, &active);
+	region_set_union_with(regions, &linger->recent);
+	region_set_union_with(regions, &linger->older);
+	region_set_fini(&active);
+}
+
+void linger_set_all_checked(struct linger *linger, struct window window)
+{
+	region_set_add_range(&linger->checked, window.first, window_limit(window));
+}
+
+void linger_set_checked(struct linger *linger, region_t region)
+{
+	region_set_add(&linger->checked, region);
+}
+
+bool linger_is_checked(const struct linger *linger, region_t region)
+{
+	return region_set_contains(&linger->checked, region);
+}
+
+void linger_restart(struct linger *linger)
+{
+	extents_forget(linger->extents);
+	region_set_clear(&linger->checked);
+	region_set_clear(&linger->recent);
+	region_set_copy(&linger->older, &linger->context->area->marks);
+	linger->recent_count = UINT64_MAX; /* over the limit, so that `older` is cleared */
+}
+
+void linger_set_resync_speed(struct linger *linger, uint64_t bytes_per_s)
+{
+	linger->resync_bytes_per_s = bytes_per_s;
+}
+
+/* Each of the two generations gets half of the resync time. */
+static uint64_t generation_limit(const struct linger *linger)
+{
+	const struct context *context = linger->context;
+	uint64_t limit = context->host->config.linger_regions;
+
+	return limit != 0 ? limit : linger->resync_bytes_per_s * RESYNC_S / 2 / context->label.region_bytes;
+}
+
+static bool is_over_limit(const struct linger *linger)
+{
+	return linger->recent_count > generation_limit(linger);
+}
+
+static bool generation_is_old(const struct linger *linger)
+{
+	return (!region_set_is_empty(&linger->recent) || !region_set_is_empty(&linger->older)) &&
+	       context_is_due(linger->context, linger->generation_ns + GENERATION_NS);
+}
+
+bool linger_is_due(const struct linger *linger)
+{
+	return yield_is_requested(linger->yield) || is_over_limit(linger);
+}
+
+/* --- clearing --- */
+
+bool linger_needs_resync(const struct linger *linger)
+{
+	const struct context *context = linger->context;
+
+	return context->label.legs[0].state == LEG_OUT || context->label.legs[1].state == LEG_OUT ||
+	       nodes_self_is_declared_dead(context);
+}
+
+bool linger_is_idle(const struct linger *linger)
+{
+	return linger->state.now == CLEARING_IDLE;
+}
+
+static bool may_clear(const struct linger *linger)
+{
+	const struct context *context = linger->context;
+	const struct area *area = context->area;
+
+	return (context_is_active(context) || context_phase(context) == PHASE_DROPPING) &&
+	       disks_read_handle(context) != 0 && !context->label.note.wanted &&
+	       area_is_durable(area, area->dirt_version) &&
+	       (!linger_needs_resync(linger) || region_set_is_subset(&area->marks, &area->dirt));
+}
+
+/* All bits at deactivation. Otherwise those in the way of a resync and those of extents that are given up, or else the older
+ * generation if it is old or there are too many. */
+static void choose_regions(struct linger *linger)
+{
+	struct region_set active = REGION_SET_EMPTY;
+
+	if (!context_is_active(linger->context))
+		region_set_copy(&linger->clearing, &linger->context->area->marks);
+	extents_take_due(linger->extents, &linger->clearing);
+	region_set_intersect(&linger->clearing, &linger->context->area->marks);
+	yield_add_marks(linger->yield, &linger->clearing);
+	if (region_set_is_empty(&linger->clearing) && (is_over_limit(linger) || generation_is_old(linger))) {
+		linger->generation_ns = linger->context->host->now_ns;
+		region_set_subtract(&linger->older, &linger->recent);
+		region_set_move(&linger->clearing, &linger->older);
+		region_set_move(&linger->older, &linger->recent);
+		/* The extents of a previous daemon arrive all at once, and must not stay until the next generation is full. */
+		linger->recent_count = linger->context->inherited &&
+					       region_set_count(&linger->older) > 2 * generation_limit(linger)
+					   ? UINT64_MAX
+					   : 0;
+	}
+	if (region_set_is_empty(&linger->clearing))
+		return;
+	active_among(linger->active, &linger->clearing, &active);
+	region_set_subtract(&linger->clearing, &active);
+	region_set_fini(&active);
+}
+
+static bool clearing_begin(struct linger *linger)
+{
+	if (!may_clear(linger) || !context_is_due(linger->context, linger->retry_ns))
+		return false;
+	choose_regions(linger);
+	if (region_set_is_empty(&linger->clearing))
+		return false;
+	flush_begin(linger->context, FOR_CLEARING_FLUSH);
+	machine_move(&linger->state, CLEARING_FLUSHING);
+	return true;
+}
+
+static void clearing_abort(struct linger *linger)
+{
+	region_set_union_with(&linger->recent, &linger->clearing);
+	linger->recent_count = region_set_count(&linger->recent);
+	region_set_clear(&linger->clearing);
+	machine_move(&linger->state, CLEARING_IDLE);
+}
+
+void linger_flushed(struct linger *linger, bool success)
+{
+	if (success) {
+		linger->failing_since_ns = 0;
+		linger->ticket = peers_ask(linger->context->peers);
+		machine_move(&linger->state, CLEARING_CONFIRMING);
+		return;
+	}
+	/* The bits stay although the regions are in the resync bitmap by now. Another node may resync them, and its flush does
+	 * not cover this node's writes (hazard B7, write caches). */
+	clearing_abort(linger);
+	linger->retry_ns = backoff_next_ns(&linger->failing_since_ns, linger->context->host->now_ns,
+					   RETRY_NS);
+}
+
+static bool clearing_finish(struct linger *linger)
+{
+	const struct context *context = linger->context;
+
+	if (!peers_answered(context->peers, linger->ticket) || flush_any_is_pending(context))
+		return false;
+	if (!may_clear(linger)) {
+		clearing_abort(linger);
+		return true;
+	}
+	machine_move(&linger->state, CLEARING_IDLE);
+	area_unmark(context->area, &linger->clearing);
+	cleared_add(context, &linger->clearing);
+	region_set_subtract(&linger->checked, &linger->clearing);
+	region_set_subtract(&linger->recent, &linger->clearing);
+	if (linger->recent_count != UINT64_MAX)
+		linger->recent_count = region_set_count(&linger->recent);
+	region_set_subtract(&linger->older, &linger->clearing);
+	yield_cleared(linger->yield, &linger->clearing);
+	region_set_clear(&linger->clearing);
+	return true;
+}
+
+bool linger_advance(struct linger *linger)
+{
+	yield_update(linger->yield);
+	switch (linger->state.now) {
+	case CLEARING_IDLE: return clearing_begin(linger);
+	case CLEARING_CONFIRMING: return clearing_finish(linger);
+	default: return false;
+	}
+}

@@ -1,0 +1,58 @@
+/* SPDX-License-Identifier: GPL-2.0-or-later */
+/*
+ * Clears the write-intent bits of idle regions.
+ *
+ * A bit lingers after the last write, so that the next write to its region costs no metadata I/O. It is cleared when it is old,
+ * when too many linger, when its extent is given up, when a resync needs the region, or at deactivation. That takes a flush of the
+ * legs that began while the region was idle, and a durable resync bitmap.
+ */
+#ifndef DAEMON_CORE_MIRROR_INTENT_LINGER_H
+#define DAEMON_CORE_MIRROR_INTENT_LINGER_H
+
+#include "daemon/core/managed/intent/extents.h"
+
+struct linger *linger_new(const struct context *context, const struct active *active, struct yield *yield,
+			  struct extents *extents);
+void linger_free(struct linger *linger);
+
+/* The region is no longer active. */
+void linger_begin(struct linger *linger, region_t region);
+
+/* The region is written again. */
+void linger_end(struct linger *linger, region_t region);
+
+/* Mark the extents of `span` except where resync works, and add those regions to `marked`. The bits of an extent linger together. */
+void linger_widen(struct linger *linger, struct window span, struct region_set *marked);
+
+/* Add the marked regions that were written lately, or are being written, without the rest of their extents. */
+void linger_add_written(const struct linger *linger, struct region_set *regions);
+
+/* The region's bit is durable, and the range locks were read since. Until the bit is cleared, writes there need no I/O. */
+void linger_set_checked(struct linger *linger, region_t region);
+void linger_set_all_checked(struct linger *linger, struct window window);
+bool linger_is_checked(const struct linger *linger, region_t region);
+
+/*
+ * A new incarnation begins. The bits of the previous one stay until this node has flushed its disks: another node may resync
+ * those regions, and its flush does not cover this node's writes (hazard B7, write caches).
+ */
+void linger_restart(struct linger *linger);
+
+/* The measured resync speed determines how many bits may linger. */
+void linger_set_resync_speed(struct linger *linger, uint64_t bytes_per_s);
+
+/*
+ * The legs may differ in lingering regions, because a leg is out, or because a node that has declared this one dead has resynced
+ * there. A bit is then cleared only if its region is also in the resync bitmap.
+ */
+bool linger_needs_resync(const struct linger *linger);
+
+/* False if linger_advance() has nothing to clear for certain. */
+bool linger_is_due(const struct linger *linger);
+
+bool linger_is_idle(const struct linger *linger);
+
+bool linger_advance(struct linger *linger);
+void linger_flushed(struct linger *linger, bool success);
+
+#endif

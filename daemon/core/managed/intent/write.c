@@ -1,0 +1,304 @@
+/* SPDX-License-Identifier: GPL-2.0-or-later */
+#include "daemon/core/managed/intent/write.h"
+
+#include <stdlib.h>
+
+#include "common/memory.h"
+#include "daemon/core/backoff.h"
+#include "daemon/core/managed/metadata/nodes.h"
+#include "daemon/core/managed/metadata/regions.h"
+
+#define LOCK_POLL_NS (5 * NS_PER_MS)
+#define AHEAD_MAX    16
+
+static const struct machine_state STAGES[] = {
+    [WRITE_ARRIVED] = {"arrived", TO(WRITE_ARRIVED) | TO(WRITE_MARKED)},
+    [WRITE_MARKED] = {"setting its bits", TO(WRITE_ARRIVED) | TO(WRITE_CHECKING)},
+    [WRITE_CHECKING] = {"reading the range locks", TO(WRITE_ARRIVED) | TO(WRITE_MARKED) | TO(WRITE_BLOCKED)},
+    [WRITE_BLOCKED] = {"blocked", TO(WRITE_ARRIVED) | TO(WRITE_CHECKING)},
+};
+
+struct writes {
+	const struct context *context;
+	struct active *active;
+	const struct yield *yield;
+	struct linger *linger;
+	struct extents *extents;
+	uint64_t sequential; /* the region after the last one that was marked */
+	uint32_t ahead;	     /* how many regions were marked ahead of the last write */
+};
+
+struct writes *writes_new(const struct context *context, struct active *active, const struct yield *yield,
+			  struct linger *linger, struct extents *extents)
+{
+	struct writes *writes = memory_new(sizeof(*writes));
+
+	*writes = (struct writes){.context = context,
+				  .active = active,
+				  .yield = yield,
+				  .linger = linger,
+				  .extents = extents};
+	return writes;
+}
+
+void writes_free(struct writes *writes)
+{
+	free(writes);
+}
+
+void write_init(struct pending_write *write, const struct ulog_request *request)
+{
+	*write = (struct pending_write){.request = request, .stage.states = STAGES};
+}
+
+void write_fini(struct pending_write *write)
+{
+	region_set_fini(&write->widened);
+}
+
+static size_t region_count(const struct pending_write *write)
+{
+	return ulog_region_count(write->request);
+}
+
+static region_t region_of(const struct pending_write *write, size_t index)
+{
+	return (region_t)ulog_region(write->request, index);
+}
+
+/* --- setting the bits --- */
+
+/* This node resyncs the region itself, or has just yielded it. */
+static bool is_closed(const struct writes *writes, region_t region)
+{
+	return window_contains(writes->context->area->header.lock, region) ||
+	       yield_blocks(writes->yield, region);
+}
+
+static bool any_is_closed(const struct writes *writes, const struct pending_write *write)
+{
+	for (size_t i = 0; i < region_count(write); i++)
+		if (is_closed(writes, region_of(write, i)))
+			return true;
+	return false;
+}
+
+static size_t count_unchecked(const struct writes *writes, const struct pending_write *write)
+{
+	size_t count = 0;
+
+	for (size_t i = 0; i < region_count(write); i++)
+		count += !linger_is_checked(writes->linger, region_of(write, i));
+	return count;
+}
+
+static void mark(struct writes *writes, region_t region)
+{
+	area_mark(writes->context->area, region);
+	linger_end(writes->linger, region);
+}
+
+/* A sequential writer gets more regions in advance each time. */
+static void mark_ahead(struct writes *writes, struct pending_write *write)
+{
+	region_t first = region_of(write, 0), last = first;
+	struct window *ahead = &write->ahead;
+
+	for (size_t i = 1; i < region_count(write); i++) {
+		first = region_of(write, i) < first ? region_of(write, i) : first;
+		last = region_of(write, i) > last ? region_of(write, i) : last;
+	}
+	writes->ahead = first == writes->sequential ? 2 * writes->ahead + 1 : 0;
+	if (writes->ahead > AHEAD_MAX)
+		writes->ahead = AHEAD_MAX;
+	writes->sequential = (uint64_t)last + 1;
+	*ahead = (struct window){.first = last + 1};
+	for (; ahead->count < writes->ahead && writes->sequential < context_regions(writes->context) &&
+	       !is_closed(writes, (region_t)writes->sequential);
+	     ahead->count++)
+		mark(writes, (region_t)writes->sequential++);
+}
+
+static void mark_extents(struct writes *writes, struct pending_write *write)
+{
+	for (size_t i = 0; i < region_count(write); i++) {
+		region_t region = region_of(write, i);
+		struct window span;
+
+		if (linger_is_checked(writes->linger, region) || region_set_contains(&write->widened, region))
+			continue;
+		span = extents_span(writes->extents, region);
+		if (span.count > 0)
+			linger_widen(writes->linger, span, &write->widened);
+	}
+}
+
+static void mark_all(struct writes *writes, struct pending_write *write, size_t unchecked)
+{
+	struct area *area = writes->context->area;
+
+	for (size_t i = 0; i < region_count(write); i++)
+		mark(writes, region_of(write, i));
+	extents_note_misses(writes->extents, unchecked);
+	mark_extents(writes, write);
+	if (region_set_is_empty(&write->widened))
+		mark_ahead(writes, write);
+	write->marked_ns = writes->context->host->now_ns;
+	write->version = area_hurry(area);
+	area->wants_headers = true;
+	machine_move(&write->stage, WRITE_MARKED);
+}
+
+/* --- checking the range locks --- */
+
+static void read_locks(struct writes *writes, struct pending_write *write)
+{
+	write->ticket = peers_ask(writes->context->peers);
+	machine_move(&write->stage, WRITE_CHECKING);
+}
+
+void writes_headers_read(struct writes *writes)
+{
+	struct pending_write *write;
+
+	TAILQ_FOREACH (write, active_writes(writes->active), entry)
+		if (write->stage.now == WRITE_MARKED &&
+		    area_is_durable(writes->context->area, write->version)) {
+			write->ticket = 0;
+			machine_move(&write->stage, WRITE_CHECKING);
+		}
+}
+
+void write_recheck(struct pending_write *write)
+{
+	if (write->stage.now == WRITE_CHECKING)
+		machine_move(&write->stage, WRITE_MARKED);
+}
+
+static node_id_t locked_by(const struct writes *writes, region_t region)
+{
+	return nodes_locking(writes->context, (struct window){.first = region, .count = 1});
+}
+
+/* The back-off begins again when the blocking node broadcasts a change of its slot, which is on the disks soon afterwards. */
+static bool poll_is_due(const struct writes *writes, struct pending_write *write)
+{
+	const struct said_mirror *said = context_said(writes->context, write->blocked_by);
+
+	if (said == NULL || said->said.stamp == write->blocker_version)
+		return context_is_due(writes->context, write->retry_ns);
+	write->blocker_version = said->said.stamp;
+	write->blocked_since_ns = 0;
+	return true;
+}
+
+static bool is_blocked(struct writes *writes, struct pending_write *write)
+{
+	node_id_t node = NODE_NONE;
+
+	for (size_t i = 0; i < region_count(write) && node == NODE_NONE; i++)
+		node = locked_by(writes, region_of(write, i));
+	if (node == NODE_NONE)
+		return false;
+	write->blocked_by = node;
+	write->retry_ns = backoff_next_ns(&write->blocked_since_ns, writes->context->host->now_ns,
+					  LOCK_POLL_NS);
+	context_wake(writes->context, write->retry_ns);
+	machine_move(&write->stage, WRITE_BLOCKED);
+	return true;
+}
+
+/* --- admitting and releasing --- */
+
+/* The extent may have been given up while the write waited. Its regions were active then, and so are still marked. */
+static void hold_extents(struct writes *writes, const struct pending_write *write)
+{
+	for (uint64_t first = 0, end = 0; region_set_next_run(&write->widened, end, &first, &end);) {
+		struct window run = {.first = (region_t)first, .count = (uint32_t)(end - first)};
+
+		extents_add(writes->extents, run);
+		if (nodes_locking(writes->context, run) == NODE_NONE)
+			linger_set_all_checked(writes->linger, run);
+	}
+}
+
+static void hold_all(struct writes *writes, const struct pending_write *write, struct holder *holder)
+{
+	for (size_t i = 0; i < region_count(write); i++) {
+		region_t region = region_of(write, i);
+
+		linger_set_checked(writes->linger, region);
+		region_set_add(&holder->regions, region);
+		linger_end(writes->linger, region);
+	}
+	for (uint32_t i = 0; i < write->ahead.count; i++) {
+		region_t region = write->ahead.first + i;
+
+		if (locked_by(writes, region) == NODE_NONE)
+			linger_set_checked(writes->linger, region);
+		linger_begin(writes->linger, region);
+	}
+}
+
+bool write_admit(struct writes *writes, struct pending_write *write, struct holder *holder)
+{
+	const struct context *context = writes->context;
+
+	if (write->stage.now == WRITE_ARRIVED) {
+		size_t unchecked = count_unchecked(writes, write);
+
+		write->ahead.count = 0;
+		region_set_clear(&write->widened);
+		if (any_is_closed(writes, write))
+			return false;
+		if (unchecked > 0)
+			mark_all(writes, write, unchecked);
+	}
+	if (write->stage.now == WRITE_MARKED) {
+		if (!area_is_durable(context->area, write->version))
+			return false;
+		read_locks(writes, write);
+	}
+	if (write->stage.now == WRITE_BLOCKED) {
+		if (!poll_is_due(writes, write))
+			return false;
+		read_locks(writes, write);
+	}
+	if (write->stage.now == WRITE_CHECKING) {
+		if (!peers_answered(context->peers, write->ticket))
+			return false;
+		if (is_blocked(writes, write))
+			return false;
+		if (write->blocked_by == NODE_NONE)
+			extents_note_wait(writes->extents, context->host->now_ns - write->marked_ns);
+	}
+	hold_all(writes, write, holder);
+	hold_extents(writes, write);
+	return true;
+}
+
+void writes_restart(struct writes *writes)
+{
+	struct pending_write *write;
+
+	TAILQ_FOREACH (write, active_writes(writes->active), entry)
+		machine_move(&write->stage, WRITE_ARRIVED);
+}
+
+void writes_release(struct writes *writes, struct holder *holder, region_t region)
+{
+	if (region_set_remove(&holder->regions, region) && !active_contains(writes->active, region))
+		linger_begin(writes->linger, region);
+}
+
+void writes_release_all(struct writes *writes, struct holder *holder)
+{
+	struct region_set released = REGION_SET_EMPTY;
+
+	region_set_move(&released, &holder->regions);
+	for (uint64_t first = 0, end = 0; region_set_next_run(&released, end, &first, &end);)
+		for (uint64_t region = first; region < end; region++)
+			if (!active_contains(writes->active, (region_t)region))
+				linger_begin(writes->linger, (region_t)region);
+	region_set_fini(&released);
+}

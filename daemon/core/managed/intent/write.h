@@ -1,0 +1,34 @@
+/* SPDX-License-Identifier: GPL-2.0-or-later */
+/*
+ * Admits writes. The write-intent bits become durable first, and then the range locks of other nodes are read. Resync takes the
+ * opposite order (resync/range_lock.c), so at least one of the two sees the other.
+ */
+#ifndef DAEMON_CORE_MIRROR_INTENT_WRITE_H
+#define DAEMON_CORE_MIRROR_INTENT_WRITE_H
+
+#include "daemon/core/managed/intent/linger.h"
+
+struct writes *writes_new(const struct context *context, struct active *active, const struct yield *yield,
+			  struct linger *linger, struct extents *extents);
+void writes_free(struct writes *writes);
+
+void write_init(struct pending_write *write, const struct ulog_request *request);
+void write_fini(struct pending_write *write);
+
+/* Take the next step. Returns true when the kernel may write; `holder` then has the regions. */
+bool write_admit(struct writes *writes, struct pending_write *write, struct holder *holder);
+
+/* Discard the range locks that the write has asked for, because the disk that they come from may be out. */
+void write_recheck(struct pending_write *write);
+
+/* The slot headers were read right after a write of this node's slot. */
+void writes_headers_read(struct writes *writes);
+
+/* A new incarnation begins, so pending writes must set their bits again. */
+void writes_restart(struct writes *writes);
+
+/* The holder's writes to that region, or to all of its regions, have completed. */
+void writes_release(struct writes *writes, struct holder *holder, region_t region);
+void writes_release_all(struct writes *writes, struct holder *holder);
+
+#endif

@@ -1,0 +1,36 @@
+/* SPDX-License-Identifier: GPL-2.0-or-later */
+/*
+ * Serves the yield requests of nodes whose resync is blocked by this node's write-intent bits.
+ *
+ * A request for several windows only asks to clear the idle bits there. A request for a single window is urgent: new writes
+ * there wait for a moment, and a region that stays active forces a table reload.
+ */
+#ifndef DAEMON_CORE_MIRROR_INTENT_YIELD_H
+#define DAEMON_CORE_MIRROR_INTENT_YIELD_H
+
+#include "daemon/core/managed/intent/active.h"
+
+struct yield *yield_new(const struct context *context, const struct active *active);
+void yield_free(struct yield *yield);
+
+/* Take over the requests that the nodes, this one included, broadcast now. */
+void yield_update(struct yield *yield);
+
+bool yield_is_requested(const struct yield *yield);
+
+/* Add this node's write-intent bits in the requested windows to `regions`. */
+void yield_add_marks(const struct yield *yield, struct region_set *regions);
+
+/* These write-intent bits were cleared. Resync goes first in each window that has become free. */
+void yield_cleared(struct yield *yield, const struct region_set *regions);
+
+/* True while a new write to the region must wait. */
+bool yield_blocks(const struct yield *yield, region_t region);
+
+/* True if a region has stayed active in an urgent window for so long that only a table reload will release it. */
+bool yield_needs_reload(struct yield *yield);
+
+/* Keep new writes out of the urgent windows until the bits that the reload releases are cleared. */
+void yield_reload_begins(struct yield *yield);
+
+#endif

@@ -1,0 +1,168 @@
+/* SPDX-License-Identifier: GPL-2.0-or-later */
+#include "daemon/core/managed/legs/blocker.h"
+
+#include <stdlib.h>
+#include <syslog.h>
+
+#include "common/memory.h"
+#include "daemon/core/managed/legs/leader.h"
+#include "daemon/core/managed/legs/rules.h"
+#include "daemon/core/managed/metadata/change.h"
+#include "daemon/core/managed/metadata/disks.h"
+#include "daemon/core/managed/metadata/heartbeat.h"
+#include "daemon/core/managed/metadata/nodes.h"
+
+/* Requests are spread out, so that each is judged by the votes that the previous one has left. */
+#define RANK_NS	 CORE_NS_PER_S
+#define PAUSE_NS (30 * CORE_NS_PER_S)
+
+struct blocker {
+	const struct context *context;
+	node_id_t node;
+	uint64_t since_ns, view_ticket;
+	uint64_t heartbeats[LEGS]; /* that node's counts at that time */
+};
+
+struct blocker *blocker_new(const struct context *context)
+{
+	struct blocker *blocker = memory_new(sizeof(*blocker));
+
+	blocker->context = context;
+	return blocker;
+}
+
+void blocker_free(struct blocker *blocker)
+{
+	free(blocker);
+}
+
+/* --- who blocks --- */
+
+/* The leader waits for every member's report. */
+static node_id_t leader_or_its_blocker(const struct context *context)
+{
+	for (node_id_t node = 1; node <= AREAS_MAX; node++) {
+		const struct said_node *said = &context->host->replica.nodes[node - 1];
+
+		if (said->member && !said->complete)
+			return said->unsupported ? NODE_NONE : node;
+	}
+	return nodes_leader(context);
+}
+
+/* Only a node that has done its own part blames another. */
+static node_id_t leg_change_blocker(const struct context *context)
+{
+	const struct leg_change *proposal = &context->label.note;
+
+	if (!proposal->wanted)
+		return change_failure_is_pending(context) && (rules_failure_request(context, 0) != NULL ||
+							      rules_failure_request(context, 1) != NULL)
+			   ? leader_or_its_blocker(context)
+			   : NODE_NONE;
+	/* The leader aborts any other proposal that is not acknowledged. */
+	if (proposal->state != LEG_OUT)
+		return leader_or_its_blocker(context);
+	if (!rules_has_acknowledged(context, context->node))
+		return NODE_NONE;
+	return rules_missing_node(context) != NODE_NONE ? rules_missing_node(context)
+							: leader_or_its_blocker(context);
+}
+
+static uint64_t heartbeat_count(const struct context *context, node_id_t node, unsigned leg)
+{
+	const struct heartbeats *disk = heartbeat_disk(context, leg);
+
+	return disk == NULL ? 0 : disk->nodes[node - 1].newest.count;
+}
+
+/* Without heartbeats, as from release 938b367, a slow copy could not be told from a stuck one. */
+static bool lock_blocks(const struct context *context, node_id_t node)
+{
+	return node != NODE_NONE && context->peers->headers[node - 1].lock.count > 0 &&
+	       peers_bar(context->peers, node) && !nodes_is_finished(context, node) &&
+	       heartbeat_count(context, node, context->label.source) > 0;
+}
+
+static bool heartbeats_have_advanced(const struct blocker *blocker)
+{
+	const struct context *context = blocker->context;
+
+	for (unsigned leg = 0; leg < LEGS; leg++)
+		if (context->label.legs[leg].state != LEG_OUT &&
+		    heartbeat_count(context, blocker->node, leg) == blocker->heartbeats[leg])
+			return false;
+	return true;
+}
+
+/* The same disk may keep the other node waiting. */
+static bool own_disk_hangs(const struct context *context)
+{
+	const struct leg_change *proposal = &context->label.note;
+
+	for (unsigned leg = 0; leg < LEGS; leg++)
+		if (context->label.legs[leg].state != LEG_OUT &&
+		    !(proposal->wanted && proposal->leg == leg) && disks_works(context, leg) &&
+		    heartbeat_pending_ns(context, leg) > PAUSE_NS / 2)
+			return true;
+	return false;
+}
+
+/* --- fencing it --- */
+
+static void restart(struct blocker *blocker, node_id_t node)
+{
+	blocker->node = node;
+	blocker->since_ns = blocker->context->host->now_ns;
+	blocker->view_ticket = 0;
+	for (unsigned leg = 0; leg < LEGS && node != NODE_NONE; leg++)
+		blocker->heartbeats[leg] = heartbeat_count(blocker->context, node, leg);
+}
+
+static uint64_t due_ns(const struct blocker *blocker)
+{
+	const struct context *context = blocker->context;
+	uint64_t at_ns = blocker->since_ns + context->host->config.fence_timeout_ns;
+
+	for (node_id_t node = 1; node < context->node; node++)
+		at_ns += node != blocker->node && context_said(context, node) != NULL ? RANK_NS : 0;
+	return at_ns > context->host->expel_ns ? at_ns : context->host->expel_ns;
+}
+
+static void expel(struct blocker *blocker, const char *what)
+{
+	const struct context *context = blocker->context;
+	struct host *host = context->host;
+
+	log_mirror(context, LOG_ERR, "writes have waited for node %u for %llu s, because it %s",
+		   blocker->node, (unsigned long long)((host->now_ns - blocker->since_ns) / CORE_NS_PER_S),
+		   what);
+	effect_add(&host->effects, EFFECT_EXPEL, 0)->fence.node = blocker->node;
+	host->expel_ns = host->now_ns + PAUSE_NS;
+	restart(blocker, blocker->node);
+}
+
+void blocker_advance(struct blocker *blocker, node_id_t locked_by)
+{
+	const struct context *context = blocker->context;
+	node_id_t node = leg_change_blocker(context);
+	bool by_lock = node == NODE_NONE && lock_blocks(context, locked_by);
+
+	if (by_lock)
+		node = locked_by;
+	/* An unreadable header does not show whether its node uses the mirror. */
+	if (node == NODE_NONE || node == context->node || peers_unreadable(context->peers, node) ||
+	    context->host->config.fence_timeout_ns == NEVER_NS || !context->host->quorate ||
+	    !context_is_active(context) || !leg_leader_is_eligible(context) || own_disk_hangs(context)) {
+		blocker->node = NODE_NONE;
+		return;
+	}
+	if (node != blocker->node || (by_lock && heartbeats_have_advanced(blocker)))
+		restart(blocker, node);
+	if (!context_is_due(context, due_ns(blocker)))
+		return;
+	if (blocker->view_ticket == 0)
+		blocker->view_ticket = nodes_check_view(context);
+	if (nodes_view_is_checked(context, blocker->view_ticket))
+		expel(blocker, by_lock ? "does not finish resyncing a window" : "holds up a leg change");
+}

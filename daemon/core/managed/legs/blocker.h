@@ -1,0 +1,18 @@
+/* SPDX-License-Identifier: GPL-2.0-or-later */
+/*
+ * Has a node fenced that keeps this node's writes waiting for too long.
+ *
+ * This is only a request. As always, the node counts as dead when its DLM lock is free.
+ */
+#ifndef DAEMON_CORE_MIRROR_LEGS_BLOCKER_H
+#define DAEMON_CORE_MIRROR_LEGS_BLOCKER_H
+
+#include "daemon/core/managed/metadata/context.h"
+
+struct blocker *blocker_new(const struct context *context);
+void blocker_free(struct blocker *blocker);
+
+/* `locked_by` is the node whose range lock has blocked the oldest waiting write, or NODE_NONE. */
+void blocker_advance(struct blocker *blocker, node_id_t locked_by);
+
+#endif

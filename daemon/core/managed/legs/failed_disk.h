@@ -1,0 +1,24 @@
+/* SPDX-License-Identifier: GPL-2.0-or-later */
+/*
+ * Looks for the disk of a failed leg that this daemon has not seen fail, as after `activate --degraded`. That disk may have been
+ * modified independently, and then needs `replace` instead of `re-add`. The result affects only the status.
+ */
+#ifndef DAEMON_CORE_MIRROR_LEGS_FAILED_DISK_H
+#define DAEMON_CORE_MIRROR_LEGS_FAILED_DISK_H
+
+#include "daemon/core/managed/metadata/context.h"
+
+struct failed_disk {
+	bool has_seen_both_legs; /* in use, since the mirror has become active */
+	uint64_t next_ns;	 /* of the next search; NEVER_NS while one runs */
+	char diverged
+	    [128]; /* the path of the disk, if the last search has found it in split brain; otherwise empty */
+};
+
+void failed_disk_advance(struct failed_disk *failed, const struct context *context);
+
+/* A search has ended, either of this module or of the activation. */
+void failed_disk_found(struct failed_disk *failed, const struct context *context,
+		       const struct found_disk *disks, size_t count);
+
+#endif

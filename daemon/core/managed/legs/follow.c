@@ -1,0 +1,151 @@
+/* SPDX-License-Identifier: GPL-2.0-or-later */
+#include "daemon/core/managed/legs/follow.h"
+
+#include <stdlib.h>
+#include <syslog.h>
+
+#include "common/memory.h"
+#include "daemon/core/backoff.h"
+#include "daemon/core/managed/legs/rules.h"
+#include "daemon/core/managed/metadata/change.h"
+#include "daemon/core/managed/metadata/disks.h"
+#include "daemon/core/managed/metadata/nodes.h"
+#include "daemon/core/managed/metadata/search.h"
+#include "daemon/core/managed/metadata/superblock.h"
+
+#define POLL_NS (20 * NS_PER_MS)
+
+struct follow {
+	struct context *context;
+	uint64_t poll_ns, polling_since_ns, headers_ticket;
+	uint64_t announced; /* the newest generation of the cluster at the last poll */
+};
+
+struct follow *follow_new(struct context *context)
+{
+	struct follow *follow = memory_new(sizeof(*follow));
+
+	follow->context = context;
+	return follow;
+}
+
+void follow_free(struct follow *follow)
+{
+	free(follow);
+}
+
+void follow_poll(struct follow *follow)
+{
+	const struct context *context = follow->context;
+
+	if (!context->label.note.wanted && !context_label_is_old(context))
+		return;
+	if (context_needs_upgrade(context))
+		return; /* no superblock can end this wait */
+	if (follow->announced != context->said->generation) {
+		follow->announced = context->said->generation;
+		follow->polling_since_ns = 0;
+		if (follow->poll_ns > context->host->now_ns + POLL_NS)
+			follow->poll_ns = context->host->now_ns;
+	}
+	if (context->host->now_ns >= follow->poll_ns) {
+		if (context_label_is_old(context) || nodes_leader(context) != context->node)
+			(void)superblock_read(context);
+		if (context->label.note.wanted)
+			(void)peers_ask(context->peers);
+		follow->poll_ns = backoff_next_ns(&follow->polling_since_ns, context->host->now_ns, POLL_NS);
+	}
+	context_wake(context, follow->poll_ns);
+}
+
+bool follow_has_read_headers(const struct follow *follow)
+{
+	return peers_answered(follow->context->peers, follow->headers_ticket);
+}
+
+/* End this node's request after a commit or an abort. `late` had not acknowledged. */
+static void proposal_ended(const struct context *context, node_id_t late)
+{
+	const struct leg_change *request = change_request(context);
+	const char *why = "the nodes have not agreed in time; try again";
+
+	if (late != NODE_NONE)
+		why = effect_text(&context->host->effects,
+				  "node %u has not agreed in time to a leg change (leg %u %s). Check that it "
+				  "sees the disk. There: mirrorlogctl scan",
+				  late, request->leg, leg_change_name(request->state));
+	change_end(context, why);
+}
+
+static node_id_t requesting_node(const struct context *context, const struct leg_change *change)
+{
+	for (node_id_t node = 1; node <= AREAS_MAX; node++) {
+		const struct said_mirror *said = context_said(context, node);
+
+		if (said != NULL && said->said.wish.wanted && said->said.wish.leg == change->leg &&
+		    said->said.wish.state == change->state)
+			return node;
+	}
+	return NODE_NONE;
+}
+
+/* Called before the switch to `next`. */
+static void leg_changed(const struct context *context, const struct label *next, unsigned leg)
+{
+	enum leg_state state = next->legs[leg].state;
+
+	disks_set_broken_until(context, leg, 0);
+	/* This node saw an abort and has written since, and then a delayed commit has landed (hazard M14). */
+	if (state == LEG_BUILDING && context->area->header.replied != context->label.generation)
+		area_add_dirt(context->area, &context->area->marks);
+	if (state != LEG_OUT)
+		disks_set_failure(context, leg, NULL);
+	log_mirror(context, LOG_DEBUG, "leg %u is %s (generation %llu)", leg, leg_state_name(state),
+		   (unsigned long long)next->generation);
+}
+
+/* The slot was loaded under the previous size, perhaps without the disk that has the grow. Its bits beyond that are unknown. */
+static void schedule_unread_regions(const struct context *context, const struct label *next)
+{
+	struct region_set unread = REGION_SET_EMPTY;
+
+	region_set_add_range(&unread, context_regions(context), label_regions(next));
+	area_add_dirt(context->area, &unread);
+	region_set_fini(&unread);
+}
+
+static void switch_to(struct follow *follow, const struct label *next)
+{
+	struct context *context = follow->context;
+	bool ends = context->label.note.wanted && !next->note.wanted;
+	node_id_t late = ends ? rules_missing_node(context) : NODE_NONE;
+
+	for (unsigned leg = 0; leg < LEGS; leg++)
+		if (next->legs[leg].state != context->label.legs[leg].state ||
+		    !uuid_equal(&next->legs[leg].disk, &context->label.legs[leg].disk))
+			leg_changed(context, next, leg);
+	if (context_phase(context) < PHASE_ACTIVE && next->size_bytes > context->label.size_bytes)
+		schedule_unread_regions(context, next);
+	if (next->note.wanted)
+		change_note_proposal(context);
+	if (next->note.wanted && next->note.state == LEG_OUT)
+		disks_set_failed_by(context, next->note.leg, requesting_node(context, &next->note));
+	context->label = *next;
+	if (ends)
+		proposal_ended(context, late);
+	search_close_unneeded(context);
+	follow->headers_ticket = next->note.wanted ? peers_ask(context->peers) : 0;
+	follow->poll_ns = context->host->now_ns + POLL_NS;
+	follow->polling_since_ns = 0;
+	area_retry_soon(context->area, context->host);
+	search_hurry(context);
+}
+
+bool follow_advance(struct follow *follow)
+{
+	const struct label *newer = superblock_newer(follow->context);
+
+	if (newer != NULL)
+		switch_to(follow, newer);
+	return newer != NULL;
+}

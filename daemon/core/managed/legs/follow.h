@@ -1,0 +1,20 @@
+/* SPDX-License-Identifier: GPL-2.0-or-later */
+/* Keeps the superblock of an activated mirror current. */
+#ifndef DAEMON_CORE_MIRROR_LEGS_FOLLOW_H
+#define DAEMON_CORE_MIRROR_LEGS_FOLLOW_H
+
+#include "daemon/core/managed/metadata/context.h"
+
+struct follow *follow_new(struct context *context);
+void follow_free(struct follow *follow);
+
+/* Read the superblocks and slot headers repeatedly while a proposal is open or this node's superblock is outdated. */
+void follow_poll(struct follow *follow);
+
+/* Switch to a newer superblock if one was read or written. */
+bool follow_advance(struct follow *follow);
+
+/* The slot headers were read since the switch to the current proposal. */
+bool follow_has_read_headers(const struct follow *follow);
+
+#endif

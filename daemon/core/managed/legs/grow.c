@@ -1,0 +1,185 @@
+/* SPDX-License-Identifier: GPL-2.0-or-later */
+#include "daemon/core/managed/legs/grow.h"
+
+#include <errno.h>
+#include <stdlib.h>
+
+#include "common/memory.h"
+#include "daemon/core/managed/metadata/disks.h"
+#include "daemon/core/managed/metadata/search.h"
+
+enum grow_state { GROW_IDLE, GROW_RESCANNING, GROW_REQUESTED, GROW_RELOADING };
+
+/* The leader enters GROW_REQUESTED from any state when another node requests a larger size. */
+static const struct machine_state STATES[] = {
+    [GROW_IDLE] = {"idle", TO(GROW_RESCANNING) | TO(GROW_REQUESTED)},
+    [GROW_RESCANNING] = {"rescanning", TO(GROW_IDLE) | TO(GROW_REQUESTED)},
+    [GROW_REQUESTED] = {"requested", TO(GROW_IDLE) | TO(GROW_RELOADING)},
+    [GROW_RELOADING] = {"reloading", TO(GROW_IDLE) | TO(GROW_REQUESTED)},
+};
+
+struct grow {
+	const struct context *context;
+	const struct devices *devices;
+	struct copier *copier;
+	struct machine state;
+	uint64_t command;
+	uint64_t wanted_bytes; /* by that command; 0: as much as fits */
+	uint64_t regions;      /* the new size */
+	uint64_t slot_version; /* with the new regions in the resync bitmap; 0: not added */
+};
+
+struct grow *grow_new(const struct context *context, const struct devices *devices, struct copier *copier)
+{
+	struct grow *grow = memory_new(sizeof(*grow));
+
+	*grow = (struct grow){.context = context,
+			      .devices = devices,
+			      .copier = copier,
+			      .state.states = STATES};
+	return grow;
+}
+
+void grow_free(struct grow *grow)
+{
+	free(grow);
+}
+
+static void move(struct grow *grow, enum grow_state next)
+{
+	context_move(grow->context, &grow->state, "grow", next);
+	copier_inhibit(grow->copier, next != GROW_IDLE);
+}
+
+static void end(struct grow *grow, int error, const char *text)
+{
+	effect_answer(&grow->context->host->effects, &grow->command, error, text);
+	grow->regions = grow->slot_version = 0;
+	move(grow, GROW_IDLE);
+}
+
+const char *grow_start(struct grow *grow, uint64_t size_bytes, uint64_t command)
+{
+	const struct context *context = grow->context;
+
+	if (grow->command != 0)
+		return "the mirror is growing already";
+	if (!context_is_active(context) || context->label.note.wanted || !context_legs_are_in_sync(context) ||
+	    !region_set_is_empty(&context->area->dirt))
+		return "a mirror can grow only while both legs are good and no region needs resync";
+	if (size_bytes != 0 && size_bytes <= context->label.size_bytes)
+		return "--size must be larger than the mirror, which cannot shrink";
+	if (size_bytes % context->label.region_bytes != 0)
+		return "--size must be a multiple of the region size, which `mirrorlogctl examine` shows";
+	grow->command = command;
+	grow->wanted_bytes = size_bytes;
+	search_rescan(context);
+	if (grow->state.now == GROW_IDLE)
+		move(grow, GROW_RESCANNING);
+	return NULL;
+}
+
+void grow_cancel(struct grow *grow, const char *why)
+{
+	end(grow, -ECANCELED, why);
+}
+
+/* The size is rounded down to whole regions, because only their number is broadcast. */
+static void measure(struct grow *grow)
+{
+	const struct context *context = grow->context;
+	uint64_t first_bytes = disks_get(context, 0)->traits.size_bytes,
+		 second_bytes = disks_get(context, 1)->traits.size_bytes;
+	uint64_t disk_bytes = first_bytes < second_bytes ? first_bytes : second_bytes;
+	struct label next = context->label;
+	uint64_t needed_bytes = next.data_offset_bytes + (grow->wanted_bytes == 0
+							      ? fit_default_bytes(&next, disk_bytes)
+							      : grow->wanted_bytes);
+	int error = label_resize(&next, needed_bytes);
+	uint64_t regions = next.size_bytes / next.region_bytes;
+
+	if (disks_get(context, 0)->fit.misfit != MISFIT_NONE ||
+	    disks_get(context, 1)->fit.misfit != MISFIT_NONE) {
+		end(grow, -EINVAL, "a disk no longer fits the mirror. Next: mirrorlogctl status");
+	} else if (needed_bytes > disk_bytes) {
+		end(grow, -ENOSPC, "the disks are too small for that size, as far as this node sees");
+	} else if (error == -EFBIG) {
+		end(grow, error,
+		    "the bitmaps on the disks are too small for a mirror of that size: create a new mirror");
+	} else if (error != 0 || regions * next.region_bytes <= context->label.size_bytes) {
+		end(grow, -ENOSPC,
+		    "the disks are not larger than the mirror and the unused MiB at their end, as far as "
+		    "this node sees");
+	} else {
+		grow->regions = regions;
+		move(grow, GROW_REQUESTED);
+	}
+}
+
+static bool tails_are_clear(const struct context *context)
+{
+	return fit_tail_is_clear(&context->label, disks_get(context, 0)->traits.size_bytes) &&
+	       fit_tail_is_clear(&context->label, disks_get(context, 1)->traits.size_bytes);
+}
+
+bool grow_advance(struct grow *grow)
+{
+	const struct label *label = &grow->context->label;
+
+	if (grow->state.now == GROW_RESCANNING && !search_rescan_is_pending(grow->context)) {
+		measure(grow);
+		return true;
+	}
+	if (grow->state.now == GROW_REQUESTED && label->size_bytes >= grow->regions * label->region_bytes)
+		move(grow, GROW_RELOADING);
+	/* The administrator can use the new size on this node as soon as the command returns. */
+	if (grow->state.now != GROW_RELOADING || !devices_are_current(grow->devices))
+		return false;
+	end(grow, 0, tails_are_clear(grow->context) ? "" : "warning: " FIT_TAIL_WARNING);
+	return true;
+}
+
+uint64_t grow_regions(const struct grow *grow)
+{
+	uint64_t regions = context_regions(grow->context);
+
+	return grow->regions > regions ? grow->regions : regions;
+}
+
+/* The leader schedules the new regions itself, because the requesting node may die first. Returns true when that is durable. */
+static bool schedule_new_regions(struct grow *grow, uint64_t regions)
+{
+	const struct context *context = grow->context;
+
+	if (grow->slot_version == 0 || grow->regions < regions) {
+		struct region_set added = REGION_SET_EMPTY;
+
+		region_set_add_range(&added, context->label.size_bytes / context->label.region_bytes,
+				     regions);
+		area_add_dirt(context->area, &added);
+		region_set_fini(&added);
+		grow->regions = regions;
+		grow->slot_version = area_hurry(context->area);
+		move(grow, GROW_REQUESTED);
+	}
+	return area_is_durable(context->area, grow->slot_version);
+}
+
+bool grow_prepare_superblock(struct grow *grow, struct label *ret_label)
+{
+	const struct context *context = grow->context;
+
+	for (node_id_t node = 1; node <= AREAS_MAX; node++) {
+		const struct said_mirror *said = context_said(context, node);
+
+		if (said == NULL || said->said.generation != context->label.generation ||
+		    said->said.regions <= context_regions(context))
+			continue;
+		if (!schedule_new_regions(grow, said->said.regions))
+			return false;
+		*ret_label = context->label;
+		ret_label->size_bytes = said->said.regions * context->label.region_bytes;
+		return true;
+	}
+	return false;
+}

@@ -1,0 +1,28 @@
+/* SPDX-License-Identifier: GPL-2.0-or-later */
+/*
+ * Grows the mirror to the size of its disks.
+ *
+ * The node that got the command measures the disks and broadcasts the new number of regions. The leader makes the new regions
+ * durable in its resync bitmap, and then writes a superblock with the new size.
+ */
+#ifndef DAEMON_CORE_MIRROR_LEGS_GROW_H
+#define DAEMON_CORE_MIRROR_LEGS_GROW_H
+
+#include "daemon/core/managed/resync/copier.h"
+
+struct grow *grow_new(const struct context *context, const struct devices *devices, struct copier *copier);
+void grow_free(struct grow *grow);
+
+/* Returns NULL if `command` will be answered, or why it is refused. */
+const char *grow_start(struct grow *grow, uint64_t size_bytes, uint64_t command);
+void grow_cancel(struct grow *grow, const char *why);
+
+bool grow_advance(struct grow *grow);
+
+/* The number of regions that this node broadcasts. */
+uint64_t grow_regions(const struct grow *grow);
+
+/* For the leader: true if a node has requested a larger size, and `ret_label` may be written now. */
+bool grow_prepare_superblock(struct grow *grow, struct label *ret_label);
+
+#endif

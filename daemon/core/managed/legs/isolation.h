@@ -1,0 +1,28 @@
+/* SPDX-License-Identifier: GPL-2.0-or-later */
+/* 
+ * Decides what a node does that cannot take part in a leg change because it cannot reach a disk.
+ *
+ * No leg changes without the consent of an active node, so that node knows that its legs are current. To stop is to consent to
+ * every change, and gives up that knowledge. So the node stops only for a member that can go on, and otherwise waits.
+ */
+#ifndef DAEMON_CORE_MIRROR_LEGS_ISOLATION_H
+#define DAEMON_CORE_MIRROR_LEGS_ISOLATION_H
+
+#include "daemon/core/managed/resync/copier.h"
+
+struct isolation *isolation_new(const struct context *context, const struct copier *copier);
+void isolation_free(struct isolation *isolation);
+
+/* For several seconds this node has not reached the surviving leg, the current superblock, or its own range lock. */
+bool isolation_is_lasting(struct isolation *isolation);
+
+/* The result of the last such call. */
+bool isolation_was_lasting(const struct isolation *isolation);
+
+/* For an active node: it is isolated, and another one gains if it stops. */
+bool isolation_must_stop(struct isolation *isolation);
+
+/* For an active node: forget a newer superblock that it cannot read, if all nodes that used it are dead. */
+bool isolation_forget_superblock(struct isolation *isolation);
+
+#endif

@@ -1,0 +1,218 @@
+/* SPDX-License-Identifier: GPL-2.0-or-later */
+#include "daemon/core/managed/legs/participant.h"
+
+#include <stdlib.h>
+#include <syslog.h>
+
+#include "common/memory.h"
+#include "daemon/core/managed/legs/rules.h"
+#include "daemon/core/managed/metadata/fitting.h"
+#include "daemon/core/managed/metadata/flush.h"
+#include "daemon/core/managed/metadata/heartbeat.h"
+#include "daemon/core/managed/metadata/nodes.h"
+#include "daemon/core/managed/metadata/search.h"
+#include "daemon/core/managed/metadata/superblock.h"
+
+enum participant_state {
+	PARTICIPANT_IDLE,
+	PARTICIPANT_QUIESCING,
+	PARTICIPANT_FLUSHING,
+	PARTICIPANT_PERSISTING,
+	PARTICIPANT_ACKNOWLEDGED,
+};
+
+#define TO_RESTART (TO(PARTICIPANT_IDLE) | TO(PARTICIPANT_QUIESCING))
+
+static const struct machine_state STATES[] = {
+    [PARTICIPANT_IDLE] = {"idle", TO_RESTART},
+    [PARTICIPANT_QUIESCING] = {"quiescing",
+			       TO_RESTART | TO(PARTICIPANT_FLUSHING) | TO(PARTICIPANT_PERSISTING)},
+    [PARTICIPANT_FLUSHING] = {"flushing", TO_RESTART | TO(PARTICIPANT_PERSISTING)},
+    [PARTICIPANT_PERSISTING] = {"persisting", TO_RESTART | TO(PARTICIPANT_ACKNOWLEDGED)},
+    [PARTICIPANT_ACKNOWLEDGED] = {"acknowledged", TO_RESTART},
+};
+
+struct participant {
+	const struct context *context;
+	const struct devices *devices;
+	const struct copier *copier;
+	const struct slot_recovery *recovery;
+
+	struct machine state;
+	uint64_t generation; /* that the state belongs to */
+	uint64_t flush_generation;
+	bool flushed;
+	uint64_t slot_version; /* must be durable before the acknowledgement */
+};
+
+struct participant *participant_new(const struct context *context, const struct devices *devices,
+				    const struct copier *copier, const struct slot_recovery *recovery)
+{
+	struct participant *participant = memory_new(sizeof(*participant));
+
+	*participant = (struct participant){.context = context,
+					    .devices = devices,
+					    .copier = copier,
+					    .recovery = recovery,
+					    .state.states = STATES};
+	return participant;
+}
+
+void participant_free(struct participant *participant)
+{
+	free(participant);
+}
+
+static void move(struct participant *participant, enum participant_state next)
+{
+	context_move(participant->context, &participant->state, "leg change participant", next);
+}
+
+/* --- quiescing --- */
+
+static bool joining_disk_is_ready(const struct context *context)
+{
+	const struct label *label = &context->label;
+	unsigned leg = label->note.leg;
+
+	return !search_disk_is_missing(context, leg) && heartbeat_is_verified(context, leg) &&
+	       fitting_check(context, &label->note.disk, &disks_get(context, leg)->traits).misfit ==
+		   MISFIT_NONE;
+}
+
+static bool rebuild_is_complete(const struct participant *participant)
+{
+	return region_set_is_empty(&participant->context->area->dirt) &&
+	       slot_recovery_is_idle(participant->recovery);
+}
+
+/* A node that is writing a superblock does not know yet which one is current. */
+static bool is_quiesced(const struct participant *participant)
+{
+	const struct context *context = participant->context;
+	const struct leg_change *proposal = &context->label.note;
+
+	if (superblock_is_writing(context))
+		return false;
+	if (!devices_leg_is_quiesced(participant->devices, proposal->leg))
+		return false;
+	if (copier_is_writing(participant->copier))
+		return false;
+	if (proposal->state == LEG_BUILDING)
+		return joining_disk_is_ready(context);
+	return proposal->state != LEG_GOOD || rebuild_is_complete(participant);
+}
+
+/* --- flushing --- */
+
+/*
+ * Completed writes may still be in a disk's cache: those of a resync whose regions pass to another node (hazard B7), and those of
+ * applications if the table passed no flushes on while the leg was out (hazard K9).
+ */
+static bool disks_are_flushed(struct participant *participant)
+{
+	const struct context *context = participant->context;
+
+	if (context->label.note.state == LEG_OUT || participant->flushed)
+		return true;
+	/* A failing source cannot be flushed. Everything that it may have lost is already in the resync bitmap. */
+	if (context->label.note.state == LEG_BUILDING && !disks_works(context, context->label.source))
+		return true;
+	if (flush_is_pending(context, FOR_LEG_FLUSH) || !disks_all_work(context))
+		return false;
+	flush_begin(context, FOR_LEG_FLUSH);
+	participant->flush_generation = context->label.generation;
+	if (participant->state.now == PARTICIPANT_QUIESCING)
+		move(participant, PARTICIPANT_FLUSHING);
+	return false;
+}
+
+void participant_flushed(struct participant *participant, bool success)
+{
+	if (participant->flush_generation != participant->generation)
+		return;
+	participant->flushed = success;
+	if (participant->state.now == PARTICIPANT_FLUSHING)
+		move(participant, PARTICIPANT_QUIESCING);
+}
+
+/* --- persisting --- */
+
+static bool keeps_its_resync_bitmap(const struct context *context, node_id_t node)
+{
+	return peers_bar(context->peers, node) && !nodes_is_finished(context, node) &&
+	       !nodes_is_recovered(context, node);
+}
+
+/*
+ * A returning disk lacks what this node has written since it failed. A new disk lacks everything (hazard R7): the proposer
+ * schedules all regions and acknowledges, and the other nodes then drop their own, so that one node does the whole rebuild. If
+ * the proposer is gone, each node schedules all regions. Returns false until the proposer has acknowledged.
+ */
+static bool schedule_rebuild(const struct context *context)
+{
+	node_id_t proposer = label_writer(context->label.generation);
+
+	if (!rules_is_new_disk(context, &context->label.note)) {
+		area_add_dirt(context->area, &context->area->marks);
+		return true;
+	}
+	if (proposer != context->node && keeps_its_resync_bitmap(context, proposer)) {
+		if (!rules_has_acknowledged(context, proposer))
+			return false;
+		area_leave_dirt(context->area, context_regions(context));
+		return true;
+	}
+	area_add_all_dirt(context->area, context_regions(context));
+	return true;
+}
+
+static bool prepare_slot(struct participant *participant)
+{
+	const struct context *context = participant->context;
+	enum leg_state proposed = context->label.note.state;
+
+	if (proposed == LEG_BUILDING && !schedule_rebuild(context))
+		return false;
+	/* The leg's copy of this slot may date from before it failed (hazard M11). */
+	if (proposed == LEG_GOOD)
+		area_rewrite(context->area, context_regions(context));
+	participant->slot_version = proposed == LEG_OUT ? 0 : area_hurry(context->area);
+	move(participant, PARTICIPANT_PERSISTING);
+	return true;
+}
+
+static void acknowledge(struct participant *participant)
+{
+	const struct context *context = participant->context;
+	const struct leg_change *proposal = &context->label.note;
+
+	log_mirror(context, LOG_DEBUG, "acknowledging the leg change: leg %u %s", proposal->leg,
+		   leg_change_name(proposal->state));
+	context->area->header.replied = context->label.generation;
+	area_header_changed(context->area);
+	move(participant, PARTICIPANT_ACKNOWLEDGED);
+}
+
+bool participant_advance(struct participant *participant)
+{
+	const struct context *context = participant->context;
+
+	if (participant->generation != context->label.generation) {
+		participant->generation = context->label.generation;
+		participant->flushed = false;
+		move(participant, context->label.note.wanted ? PARTICIPANT_QUIESCING : PARTICIPANT_IDLE);
+	}
+	/* The slot header decides: a previous daemon may have acknowledged, and a new incarnation must acknowledge again. */
+	if (participant->state.now == PARTICIPANT_IDLE ||
+	    context->area->header.replied == context->label.generation)
+		return false;
+	if (!is_quiesced(participant) || !disks_are_flushed(participant))
+		return false;
+	if (participant->state.now < PARTICIPANT_PERSISTING && !prepare_slot(participant))
+		return false;
+	if (!area_is_durable(context->area, participant->slot_version))
+		return false;
+	acknowledge(participant);
+	return true;
+}

@@ -1,0 +1,22 @@
+/* SPDX-License-Identifier: GPL-2.0-or-later */
+/*
+ * A node's part in the two-phase commit that changes a leg (hazards M8 to M13).
+ *
+ * When the superblock has a proposal, the node suspends that leg, flushes the disks, brings its slot in order, and acknowledges
+ * in its slot header. So no write completes under a superblock that other nodes do not know yet. The disks are authoritative:
+ * the state machine restarts with each generation, and every precondition is checked again before the acknowledgement.
+ */
+#ifndef DAEMON_CORE_MIRROR_LEGS_PARTICIPANT_H
+#define DAEMON_CORE_MIRROR_LEGS_PARTICIPANT_H
+
+#include "daemon/core/managed/resync/copier.h"
+#include "daemon/core/managed/resync/slot_recovery.h"
+
+struct participant *participant_new(const struct context *context, const struct devices *devices,
+				    const struct copier *copier, const struct slot_recovery *recovery);
+void participant_free(struct participant *participant);
+
+bool participant_advance(struct participant *participant);
+void participant_flushed(struct participant *participant, bool success);
+
+#endif

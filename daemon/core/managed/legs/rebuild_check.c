@@ -1,0 +1,152 @@
+/* SPDX-License-Identifier: GPL-2.0-or-later */
+#include "daemon/core/managed/legs/rebuild_check.h"
+
+#include <stdlib.h>
+
+#include "common/memory.h"
+#include "daemon/core/managed/legs/rules.h"
+#include "daemon/core/managed/metadata/bitmaps.h"
+#include "daemon/core/managed/metadata/disks.h"
+#include "daemon/core/managed/metadata/nodes.h"
+#include "daemon/core/managed/metadata/search.h"
+
+#define INTERVAL_NS CORE_NS_PER_S
+/* After a proposal that was not acknowledged. It doubles with each. */
+#define PAUSE_NS     (10 * CORE_NS_PER_S)
+#define PAUSE_MAX_NS (160 * CORE_NS_PER_S)
+
+enum check_state { CHECK_IDLE, CHECK_READING_HEADERS, CHECK_READING_BITMAPS };
+
+/* The headers come first. Regions that move from a dead node's slot to another are then seen in one of the two. */
+static const struct machine_state STATES[] = {
+    [CHECK_IDLE] = {"idle", TO(CHECK_READING_HEADERS)},
+    [CHECK_READING_HEADERS] = {"reading the slot headers", TO(CHECK_IDLE) | TO(CHECK_READING_BITMAPS)},
+    [CHECK_READING_BITMAPS] = {"reading the bitmaps", TO(CHECK_IDLE)},
+};
+
+struct rebuild_check {
+	const struct context *context;
+	struct machine state;
+	uint64_t generation; /* under which the check began */
+	uint64_t ticket, next_ns, pause_ns;
+	struct bitmaps bitmaps; /* of one node after the other */
+};
+
+struct rebuild_check *rebuild_check_new(const struct context *context)
+{
+	struct rebuild_check *check = memory_new(sizeof(*check));
+
+	check->context = context;
+	check->state.states = STATES;
+	return check;
+}
+
+void rebuild_check_free(struct rebuild_check *check)
+{
+	bitmaps_fini(&check->bitmaps);
+	free(check);
+}
+
+void rebuild_check_bitmaps_read(struct rebuild_check *check, const uint8_t *bytes, size_t size)
+{
+	bitmaps_take(&check->bitmaps, check->context->host, &check->context->label, bytes, size);
+}
+
+uint64_t rebuild_check_retry_ns(const struct rebuild_check *check)
+{
+	return check->bitmaps.retry_ns;
+}
+
+void rebuild_check_back_off(struct rebuild_check *check)
+{
+	check->pause_ns = check->pause_ns == 0 ? PAUSE_NS : 2 * check->pause_ns;
+	if (check->pause_ns > PAUSE_MAX_NS)
+		check->pause_ns = PAUSE_MAX_NS;
+	check->next_ns = check->context->host->now_ns + check->pause_ns;
+}
+
+void rebuild_check_reset(struct rebuild_check *check)
+{
+	check->pause_ns = check->next_ns = 0;
+}
+
+static enum rebuild_result move(struct rebuild_check *check, enum check_state next)
+{
+	context_move(check->context, &check->state, "rebuild check", next);
+	return REBUILD_STEPPED;
+}
+
+/* A member whose incarnation has not reached this leg could not store its vote there either. */
+static bool is_stored_member(const struct context *context, node_id_t node)
+{
+	const struct said_mirror *said = context_said(context, node);
+
+	return said != NULL && said->said.life == context->peers->headers[node - 1].life;
+}
+
+/* Every slot is empty, recovered, or that of a member that still writes. */
+static bool all_slots_are_accounted_for(const struct context *context)
+{
+	for (node_id_t node = 1; node <= context->label.areas; node++) {
+		const struct area_header *header = &context->peers->headers[node - 1];
+
+		if (header->state == AREA_EMPTY || peers_adopted(context->peers, node))
+			continue;
+		if (header->state == AREA_LEFT || !is_stored_member(context, node) ||
+		    nodes_is_finished(context, node))
+			return false;
+	}
+	return !peers_reconnect_open(context->peers);
+}
+
+static enum rebuild_result begin(struct rebuild_check *check, const struct leg_change *change)
+{
+	const struct context *context = check->context;
+
+	if (rules_resync_is_pending(context) || search_disk_is_missing(context, change->leg) ||
+	    !rules_allow(context, change) || !context_is_due(context, check->next_ns))
+		return REBUILD_WAITING;
+	check->generation = context->label.generation;
+	check->next_ns = context->host->now_ns + INTERVAL_NS;
+	check->ticket = peers_ask(context->peers);
+	bitmaps_begin(&check->bitmaps, 1);
+	return move(check, CHECK_READING_HEADERS);
+}
+
+static enum rebuild_result read_bitmaps(struct rebuild_check *check)
+{
+	const struct context *context = check->context;
+	node_id_t node = check->bitmaps.node;
+
+	if (!all_slots_are_accounted_for(context))
+		return move(check, CHECK_IDLE);
+	if (peers_bar(context->peers, node)) {
+		if (!bitmaps_advance(&check->bitmaps, context->host, &context->label,
+				     disks_read_handle(context),
+				     disks_read_token(context, FOR_REBUILD_CHECK)))
+			return REBUILD_WAITING;
+		if (!region_set_is_empty(&check->bitmaps.dirt))
+			return move(check, CHECK_IDLE);
+	}
+	if (node < context->label.areas) {
+		bitmaps_begin(&check->bitmaps, node + 1);
+		return REBUILD_STEPPED;
+	}
+	(void)move(check, CHECK_IDLE);
+	/* Regions may have moved from a slot that was still to be read to one that was read already. */
+	return rules_resync_is_pending(context) ? REBUILD_WAITING : REBUILD_COMPLETE;
+}
+
+enum rebuild_result rebuild_check_advance(struct rebuild_check *check, const struct leg_change *change)
+{
+	if (check->bitmaps.reading)
+		return REBUILD_WAITING;
+	if (check->generation != check->context->label.generation)
+		(void)move(check, CHECK_IDLE);
+	if (check->state.now == CHECK_IDLE)
+		return begin(check, change);
+	if (!peers_answered(check->context->peers, check->ticket))
+		return REBUILD_WAITING;
+	(void)move(check, CHECK_READING_BITMAPS);
+	return read_bitmaps(check);
+}

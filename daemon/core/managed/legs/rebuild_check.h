@@ -1,0 +1,29 @@
+/* SPDX-License-Identifier: GPL-2.0-or-later */
+/* The leader's check that a rebuild is complete: no slot on the disks has a region left to resync. */
+#ifndef DAEMON_CORE_MIRROR_LEGS_REBUILD_CHECK_H
+#define DAEMON_CORE_MIRROR_LEGS_REBUILD_CHECK_H
+
+#include "daemon/core/managed/metadata/context.h"
+
+struct rebuild_check *rebuild_check_new(const struct context *context);
+void rebuild_check_free(struct rebuild_check *check);
+
+enum rebuild_result {
+	REBUILD_WAITING,
+	REBUILD_STEPPED, /* call again */
+	REBUILD_COMPLETE,
+};
+
+/* `change` would make the rebuilding leg in sync. */
+enum rebuild_result rebuild_check_advance(struct rebuild_check *check, const struct leg_change *change);
+
+/* A node has not acknowledged the result. Writes wait during each proposal, so the checks become rarer until a reset. */
+void rebuild_check_back_off(struct rebuild_check *check);
+void rebuild_check_reset(struct rebuild_check *check);
+
+void rebuild_check_bitmaps_read(struct rebuild_check *check, const uint8_t *bytes, size_t size);
+
+/* When to read again after an error. */
+uint64_t rebuild_check_retry_ns(const struct rebuild_check *check);
+
+#endif

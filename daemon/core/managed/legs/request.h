@@ -1,0 +1,15 @@
+/* SPDX-License-Identifier: GPL-2.0-or-later */
+/* An administrator's request for a leg change. */
+#ifndef DAEMON_CORE_MIRROR_LEGS_REQUEST_H
+#define DAEMON_CORE_MIRROR_LEGS_REQUEST_H
+
+#include "daemon/core/managed/metadata/context.h"
+
+/* Returns NULL if `command` will be answered when the change is committed or aborted, or why it is refused. */
+const char *leg_request_start(const struct context *context, const struct leg_change *change, bool automatic,
+			      uint64_t command);
+
+/* Withdraw this node's request if it has become impossible or unsafe. */
+void leg_request_check(const struct context *context);
+
+#endif

@@ -1,0 +1,119 @@
+/* SPDX-License-Identifier: GPL-2.0-or-later */
+#include "daemon/core/managed/legs/rules.h"
+
+#include "daemon/core/managed/metadata/change.h"
+#include "daemon/core/managed/metadata/nodes.h"
+
+#define LATE_NS CORE_NS_PER_S
+
+bool rules_is_new_disk(const struct context *context, const struct leg_change *change)
+{
+	return !uuid_equal(&change->disk, &context->label.legs[change->leg].disk);
+}
+
+bool rules_allow(const struct context *context, const struct leg_change *change)
+{
+	const struct label *label = &context->label;
+	enum leg_state state = label->legs[change->leg].state;
+	bool same_disk = !rules_is_new_disk(context, change);
+
+	/* The other leg must have all data. During a log reconnect only the source has (hazard K2). */
+	if (!change->wanted || label->legs[1 - change->leg].state != LEG_GOOD ||
+	    (change->leg == label->source && peers_reconnect_open(context->peers)))
+		return false;
+	switch (change->state) {
+	case LEG_OUT: return state != LEG_OUT && same_disk;
+	case LEG_BUILDING: return state == LEG_OUT || (state == LEG_GOOD && same_disk);
+	case LEG_GOOD: return state == LEG_BUILDING && same_disk;
+	case LEG_STATES_END: break;
+	}
+	return false;
+}
+
+const struct leg_change *rules_request_of(const struct context *context, node_id_t node)
+{
+	const struct said_mirror *said = context_said(context, node);
+
+	if (said == NULL || said->said.generation != context->label.generation ||
+	    !rules_allow(context, &said->said.wish))
+		return NULL;
+	return &said->said.wish;
+}
+
+const struct leg_change *rules_failure_request(const struct context *context, unsigned leg)
+{
+	for (node_id_t node = 1; node <= AREAS_MAX; node++) {
+		const struct leg_change *request = rules_request_of(context, node);
+
+		if (request != NULL && request->state == LEG_OUT && request->leg == leg)
+			return request;
+	}
+	return NULL;
+}
+
+enum failure_cause rules_failure_cause(const struct context *context, unsigned leg)
+{
+	enum failure_cause cause = CAUSE_NONE;
+
+	for (node_id_t node = 1; node <= AREAS_MAX; node++) {
+		const struct said_mirror *said = context_said(context, node);
+
+		if (said != NULL && said->upkeep.causes[leg] > cause)
+			cause = said->upkeep.causes[leg];
+	}
+	return cause;
+}
+
+const struct record_upkeep *rules_upkeep_request(const struct context *context)
+{
+	for (node_id_t node = 1; node <= AREAS_MAX; node++) {
+		const struct said_mirror *said = context_said(context, node);
+
+		if (said != NULL && said->upkeep.generation == context->label.generation)
+			return &said->upkeep;
+	}
+	return NULL;
+}
+
+bool rules_resync_is_pending(const struct context *context)
+{
+	for (node_id_t node = 1; node <= AREAS_MAX; node++) {
+		const struct said_mirror *said = context_said(context, node);
+
+		if (said != NULL && !region_set_is_empty(&said->dirt))
+			return true;
+	}
+	return !region_set_is_empty(&context->area->dirt);
+}
+
+bool rules_has_acknowledged(const struct context *context, node_id_t node)
+{
+	return peers_bar(context->peers, node) &&
+	       context->peers->headers[node - 1].replied == context->label.generation;
+}
+
+/*
+ * Nodes that are dead or have stopped need not acknowledge, except that a leg becomes in sync only after their slots were
+ * recovered. A disk joins only if this node has acknowledged too, so that some resync bitmap covers all that the disk lacks.
+ */
+node_id_t rules_missing_node(const struct context *context)
+{
+	enum leg_state proposed = context->label.note.state;
+
+	for (node_id_t node = 1; node <= context->label.areas; node++)
+		if (peers_bar(context->peers, node) && !rules_has_acknowledged(context, node) &&
+		    (proposed == LEG_GOOD || !nodes_is_finished(context, node)))
+			return node;
+	return proposed == LEG_BUILDING && !rules_has_acknowledged(context, context->node) ? context->node
+											   : NODE_NONE;
+}
+
+bool rules_proposal_is_late(const struct context *context)
+{
+	return context->label.note.wanted && context->host->now_ns >= change_proposal_ns(context) + LATE_NS;
+}
+
+node_id_t rules_late_node(const struct context *context)
+{
+	return rules_proposal_is_late(context) ? rules_missing_node(context) : NODE_NONE;
+}

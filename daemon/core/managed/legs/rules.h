@@ -1,0 +1,40 @@
+/* SPDX-License-Identifier: GPL-2.0-or-later */
+/* Which leg changes are possible, and who has acknowledged the current proposal. */
+#ifndef DAEMON_CORE_MIRROR_LEGS_RULES_H
+#define DAEMON_CORE_MIRROR_LEGS_RULES_H
+
+#include "daemon/core/managed/metadata/context.h"
+
+/* The superblock names another disk for that leg. */
+bool rules_is_new_disk(const struct context *context, const struct leg_change *change);
+
+bool rules_allow(const struct context *context, const struct leg_change *change);
+
+/* The node's request, if it was made under the current superblock and is possible; otherwise NULL. */
+const struct leg_change *rules_request_of(const struct context *context, node_id_t node);
+
+/* Such a request of any member to fail the leg. */
+const struct leg_change *rules_failure_request(const struct context *context, unsigned leg);
+
+/* Why the members request to fail the leg. An administrator takes precedence; release 938b367 gives no cause. */
+enum failure_cause rules_failure_cause(const struct context *context, unsigned leg);
+
+/* A member's request to record settings or a verify in the next superblock; NULL if there is none. */
+const struct record_upkeep *rules_upkeep_request(const struct context *context);
+
+/* This node or another member has regions in its resync bitmap. */
+bool rules_resync_is_pending(const struct context *context);
+
+/* The node's slot header acknowledges the current proposal. */
+bool rules_has_acknowledged(const struct context *context, node_id_t node);
+
+/* A node whose acknowledgement the proposal still needs; NODE_NONE if it can be committed. */
+node_id_t rules_missing_node(const struct context *context);
+
+/* The proposal has been open for so long that some node is slow. */
+bool rules_proposal_is_late(const struct context *context);
+
+/* That node; NODE_NONE if no proposal is late. */
+node_id_t rules_late_node(const struct context *context);
+
+#endif

@@ -1,0 +1,166 @@
+/* SPDX-License-Identifier: GPL-2.0-or-later */
+#include "daemon/core/managed/legs/survivor.h"
+
+#include <stdlib.h>
+
+#include "common/memory.h"
+#include "daemon/core/managed/legs/rules.h"
+#include "daemon/core/managed/metadata/change.h"
+#include "daemon/core/managed/metadata/disks.h"
+#include "daemon/core/managed/metadata/flush.h"
+#include "daemon/core/managed/metadata/heartbeat.h"
+
+#define PATIENCE_NS (5 * CORE_NS_PER_S) /* with a node that is stuck, or whose check hangs */
+
+enum check_state { CHECK_NONE, CHECK_FLUSHING, CHECK_READING, CHECK_PASSED };
+
+static const struct machine_state STATES[] = {
+    [CHECK_NONE] = {"none", TO(CHECK_FLUSHING)},
+    [CHECK_FLUSHING] = {"flushing", TO(CHECK_NONE) | TO(CHECK_READING)},
+    [CHECK_READING] = {"reading", TO(CHECK_NONE) | TO(CHECK_PASSED)},
+    [CHECK_PASSED] = {"passed", TO(CHECK_NONE)},
+};
+
+struct survivor {
+	const struct context *context;
+	uint64_t generation;   /* that the rest belongs to */
+	uint64_t requested_ns; /* since when a failure has been requested; 0: none is */
+	struct machine checks[LEGS];
+};
+
+struct survivor *survivor_new(const struct context *context)
+{
+	struct survivor *survivor = memory_new(sizeof(*survivor));
+
+	survivor->context = context;
+	for (unsigned leg = 0; leg < LEGS; leg++)
+		survivor->checks[leg].states = STATES;
+	return survivor;
+}
+
+void survivor_free(struct survivor *survivor)
+{
+	free(survivor);
+}
+
+/* --- checking --- */
+
+static bool move(struct survivor *survivor, unsigned leg, enum check_state next)
+{
+	bool changes = survivor->checks[leg].now != next;
+
+	context_move(survivor->context, &survivor->checks[leg], "check of the surviving leg", next);
+	return changes;
+}
+
+static bool is_needed(const struct context *context, unsigned leg)
+{
+	return !(context->label.note.wanted && context->label.note.state == LEG_OUT) &&
+	       context_legs_are_in_sync(context) && rules_failure_request(context, 1 - leg) != NULL;
+}
+
+static bool check_advance(struct survivor *survivor, unsigned leg, bool needed)
+{
+	const struct context *context = survivor->context;
+	enum purpose purpose = leg == 0 ? FOR_SURVIVOR_FLUSH_0 : FOR_SURVIVOR_FLUSH_1;
+
+	if (!needed || !disks_works(context, leg))
+		return move(survivor, leg, CHECK_NONE);
+	if (survivor->checks[leg].now == CHECK_NONE && !flush_is_pending(context, purpose)) {
+		flush_begin_leg(context, purpose, leg);
+		/* The kernel does not pass a flush on to a disk without a write cache. */
+		heartbeat_verify(context, leg);
+		return move(survivor, leg, CHECK_FLUSHING);
+	}
+	return survivor->checks[leg].now == CHECK_READING && heartbeat_is_verified(context, leg) &&
+	       move(survivor, leg, CHECK_PASSED);
+}
+
+bool survivor_advance(struct survivor *survivor)
+{
+	const struct context *context = survivor->context;
+	bool applies = survivor->generation == context->label.generation &&
+		       change_failure_is_pending(context);
+	bool needed[LEGS] = {applies && is_needed(context, 0), applies && is_needed(context, 1)};
+	bool stepped = survivor->generation != context->label.generation;
+
+	survivor->generation = context->label.generation;
+	if (!needed[0] && !needed[1])
+		survivor->requested_ns = 0;
+	else if (survivor->requested_ns == 0)
+		survivor->requested_ns = context->host->now_ns;
+	for (unsigned leg = 0; leg < LEGS; leg++)
+		stepped |= check_advance(survivor, leg, needed[leg]);
+	return stepped;
+}
+
+void survivor_flushed(struct survivor *survivor, unsigned leg, bool success)
+{
+	if (survivor->checks[leg].now == CHECK_FLUSHING)
+		(void)move(survivor, leg, success ? CHECK_READING : CHECK_NONE);
+}
+
+struct record_survivor survivor_record(const struct survivor *survivor)
+{
+	struct record_survivor record = {.mirror = survivor->context->id, .generation = survivor->generation};
+
+	for (unsigned leg = 0; leg < LEGS; leg++)
+		record.works[leg] = survivor->checks[leg].now == CHECK_PASSED;
+	return record;
+}
+
+static bool works_on(const struct context *context, const struct said_mirror *said, unsigned leg)
+{
+	return said != NULL && said->survivor.generation == context->label.generation &&
+	       said->survivor.works[leg];
+}
+
+bool survivor_is_reported(const struct survivor *survivor)
+{
+	const struct context *context = survivor->context;
+	const struct said_mirror *said = context_said(context, context->node);
+
+	/* The group ignores the record until it has this node's MIRROR record. */
+	for (unsigned leg = 0; leg < LEGS && said != NULL; leg++)
+		if ((survivor->checks[leg].now == CHECK_PASSED) != works_on(context, said, leg))
+			return false;
+	return true;
+}
+
+/* --- choosing --- */
+
+/* A node that cannot lead under this superblock reaches neither leg, or has just failed to write to one. */
+static bool check_is_expected(const struct context *context, node_id_t node, unsigned leg)
+{
+	const struct said_mirror *said = context_said(context, node);
+	const struct leg_change *request = rules_request_of(context, node);
+
+	if (said == NULL || said->said.role <= MEMBER_STOPPED_CAN_LEAD ||
+	    (context->host->replica.nodes[node - 1].features.compatible & FEATURE_SURVIVOR) == 0)
+		return false;
+	if (said->said.role == MEMBER_FOLLOWS && said->said.generation == context->label.generation)
+		return false;
+	return !works_on(context, said, leg) &&
+	       !(request != NULL && request->state == LEG_OUT && request->leg == leg);
+}
+
+const struct leg_change *survivor_choose_failure(const struct survivor *survivor)
+{
+	const struct context *context = survivor->context;
+	const struct leg_change *failures[LEGS] = {rules_failure_request(context, 0),
+						   rules_failure_request(context, 1)};
+	unsigned votes[LEGS] = {0};
+
+	for (node_id_t node = 1; node <= AREAS_MAX && survivor->requested_ns != 0; node++)
+		for (unsigned leg = 0; leg < LEGS; leg++) {
+			if (failures[1 - leg] != NULL && check_is_expected(context, node, leg) &&
+			    !context_is_due(context, survivor->requested_ns + PATIENCE_NS))
+				return NULL;
+			votes[leg] += works_on(context, context_said(context, node), leg);
+		}
+	if (failures[0] == NULL || failures[1] == NULL)
+		return failures[failures[0] == NULL];
+	if (votes[0] != votes[1])
+		return failures[votes[0] > votes[1]];
+	return failures[disks_works(context, 0)];
+}

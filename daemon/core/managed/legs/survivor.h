@@ -1,0 +1,26 @@
+/* SPDX-License-Identifier: GPL-2.0-or-later */
+/*
+ * Chooses the leg to keep when a failure is requested and both legs are in sync.
+ *
+ * A proposal to fail a leg is final, so each node first flushes and reads the other leg, and broadcasts that it works. A node on
+ * which it does not requests the opposite failure. The leader keeps the leg that works on more nodes.
+ */
+#ifndef DAEMON_CORE_MIRROR_LEGS_SURVIVOR_H
+#define DAEMON_CORE_MIRROR_LEGS_SURVIVOR_H
+
+#include "daemon/core/managed/metadata/context.h"
+
+struct survivor *survivor_new(const struct context *context);
+void survivor_free(struct survivor *survivor);
+
+bool survivor_advance(struct survivor *survivor);
+void survivor_flushed(struct survivor *survivor, unsigned leg, bool success);
+
+/* What the group should know of this node's checks, and whether it does. */
+struct record_survivor survivor_record(const struct survivor *survivor);
+bool survivor_is_reported(const struct survivor *survivor);
+
+/* For the leader: the failure to propose; NULL if none is requested, or if checks are still expected. */
+const struct leg_change *survivor_choose_failure(const struct survivor *survivor);
+
+#endif

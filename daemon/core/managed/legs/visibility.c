@@ -1,0 +1,312 @@
+/* SPDX-License-Identifier: GPL-2.0-or-later */
+#include "daemon/core/managed/legs/visibility.h"
+
+#include <errno.h>
+#include <stdlib.h>
+
+#include "common/memory.h"
+#include "daemon/core/managed/metadata/disks.h"
+#include "daemon/core/managed/metadata/fitting.h"
+#include "daemon/core/managed/metadata/nodes.h"
+
+/* A search waits up to 10 s for disks that hang, and 2 s for udev. */
+#define TIMEOUT_NS (15 * CORE_NS_PER_S)
+
+/* One search can miss a disk that responds slowly, or that another program has opened for a moment. */
+#define SEARCHES_MAX 3
+#define RETRY_NS     CORE_NS_PER_S
+
+struct visibility {
+	const struct context *context;
+
+	/* The check that an administrator, or a probe, has asked for on this node. */
+	uint64_t command; /* 0: none */
+	enum visibility_probe probe;
+	uint64_t request, deadline_ns;
+	struct uuid disk;
+
+	/* The last request, of any node, for which this node has begun a search. */
+	uint64_t served;
+	struct uuid served_disk;
+	bool searching;
+	unsigned searches; /* that have ended */
+	uint64_t retry_ns;
+	enum misfit result; /* of the last one */
+};
+
+struct visibility *visibility_new(const struct context *context)
+{
+	struct visibility *visibility = memory_new(sizeof(*visibility));
+
+	visibility->context = context;
+	return visibility;
+}
+
+void visibility_free(struct visibility *visibility)
+{
+	free(visibility);
+}
+
+static bool is_asking(const struct visibility *visibility)
+{
+	return visibility->command != 0 || visibility->probe == PROBE_PENDING;
+}
+
+/* --- replying --- */
+
+/* Concurrent requests are served one at a time, in the order of the node IDs. NULL: there is none. */
+static const struct record_visibility *current_request(const struct context *context)
+{
+	uint32_t requests = context->said->visibility_requests;
+
+	return requests == 0 ? NULL
+			     : &context_said(context, (node_id_t)__builtin_ctz(requests) + 1)->visibility;
+}
+
+static bool result_is_final(const struct visibility *visibility)
+{
+	return visibility->searches == SEARCHES_MAX ||
+	       (visibility->searches > 0 && visibility->result == MISFIT_NONE);
+}
+
+/* The search is separate from that for missing legs, so its result cannot affect the mirror. */
+static bool search_begin(struct visibility *visibility)
+{
+	const struct context *context = visibility->context;
+	const struct record_visibility *request = current_request(context);
+	struct effect *effect;
+
+	if (request == NULL || visibility->searching)
+		return false;
+	if (visibility->served != request->request) {
+		visibility->served = request->request;
+		visibility->served_disk = request->disk;
+		visibility->searches = 0;
+		visibility->retry_ns = 0;
+	}
+	if (result_is_final(visibility))
+		return false;
+	if (context->host->now_ns < visibility->retry_ns) {
+		context_wake(context, visibility->retry_ns);
+		return false;
+	}
+	visibility->searching = true;
+	effect = effect_add(&context->host->effects, EFFECT_FIND, disks_token(context, FOR_VISIBILITY));
+	effect->find.mirror = context->id;
+	effect->find.name = "";
+	return true;
+}
+
+void visibility_found(struct visibility *visibility, const struct found_disk *disks, size_t count)
+{
+	const struct context *context = visibility->context;
+
+	visibility->searching = false;
+	visibility->searches++;
+	visibility->retry_ns = context->host->now_ns + RETRY_NS;
+	visibility->result = MISFIT_MISSING;
+	for (size_t i = 0; i < count; i++) {
+		struct label label;
+
+		if (label_decode(disks[i].label, &label) != LABEL_GOOD ||
+		    !uuid_equal(&label.legs[label.self].disk, &visibility->served_disk))
+			continue;
+		visibility->result = visibility->result != MISFIT_MISSING
+					 ? MISFIT_DUPLICATE
+					 : fitting_check(context, &visibility->served_disk, &disks[i].traits)
+					       .misfit;
+	}
+}
+
+struct record_visibility visibility_record(const struct visibility *visibility)
+{
+	const struct context *context = visibility->context;
+	const struct record_visibility *request = current_request(context);
+	struct record_visibility record = {.mirror = context->id};
+
+	if (is_asking(visibility)) {
+		record.request = visibility->request;
+		record.disk = visibility->disk;
+	}
+	if (request != NULL && request->request == visibility->served && result_is_final(visibility)) {
+		record.reply = visibility->served;
+		record.result = visibility->result;
+	}
+	return record;
+}
+
+bool visibility_is_reported(const struct visibility *visibility)
+{
+	const struct context *context = visibility->context;
+	const struct said_mirror *said = context_said(context, context->node);
+	struct record_visibility record = visibility_record(visibility);
+
+	/* The group ignores the record until it has this node's MIRROR record. */
+	return said == NULL ||
+	       (record.request == said->visibility.request && record.reply == said->visibility.reply);
+}
+
+/* --- asking --- */
+
+static void check_begin(struct visibility *visibility, const struct uuid *disk)
+{
+	visibility->request = host_random(visibility->context->host);
+	visibility->disk = *disk;
+	visibility->deadline_ns = visibility->context->host->now_ns + TIMEOUT_NS;
+}
+
+const char *visibility_ask(struct visibility *visibility, const struct uuid *disk, uint64_t command)
+{
+	const struct context *context = visibility->context;
+
+	if (!context_is_active(context))
+		return "the mirror is not active on this node. Next: mirrorlogctl status";
+	if (!context->host->quorate)
+		return "without quorum no leg can be changed";
+	if (visibility->command != 0)
+		return "another disk is being checked. Repeat the command";
+	visibility->command = command;
+	visibility->probe = PROBE_NONE;
+	check_begin(visibility, disk);
+	return NULL;
+}
+
+bool visibility_probe(struct visibility *visibility, const struct uuid *disk)
+{
+	if (is_asking(visibility) || current_request(visibility->context) != NULL)
+		return false;
+	visibility->probe = PROBE_PENDING;
+	check_begin(visibility, disk);
+	return true;
+}
+
+enum visibility_probe visibility_take_probe(struct visibility *visibility)
+{
+	enum visibility_probe probe = visibility->probe;
+
+	if (probe != PROBE_PENDING)
+		visibility->probe = PROBE_NONE;
+	return probe;
+}
+
+void visibility_end(struct visibility *visibility)
+{
+	effect_answer(&visibility->context->host->effects, &visibility->command, -ECANCELED,
+		      "the mirror was deactivated");
+}
+
+/* A node that has stopped using the mirror does not have to acknowledge a leg change. */
+static bool needs_disk(const struct context *context, node_id_t node)
+{
+	return context_said(context, node) != NULL && !nodes_has_stopped(context, node);
+}
+
+static bool can_reply(const struct context *context, node_id_t node)
+{
+	return (context->host->replica.nodes[node - 1].features.compatible & FEATURE_VISIBILITY) != 0;
+}
+
+static bool has_replied(const struct visibility *visibility, node_id_t node)
+{
+	return context_said(visibility->context, node)->visibility.reply == visibility->request;
+}
+
+static bool all_have_replied(const struct visibility *visibility)
+{
+	const struct context *context = visibility->context;
+
+	for (node_id_t node = 1; node <= AREAS_MAX; node++)
+		if (needs_disk(context, node) && can_reply(context, node) && !has_replied(visibility, node))
+			return false;
+	return replica_is_complete(&context->host->replica);
+}
+
+/* What is wrong on a node, and the command that helps there. */
+struct obstacle {
+	const char *problem, *remedy;
+};
+
+static struct obstacle obstacle_on(const struct visibility *visibility, node_id_t node)
+{
+	const struct context *context = visibility->context;
+	static const char *const problems[MISFITS_END] = {
+	    [MISFIT_MISSING] = "does not see the disk, or cannot open it",
+	    [MISFIT_TOO_SMALL] = "sees the disk with too small a size",
+	    [MISFIT_DUPLICATE] = "sees the disk twice",
+	    [MISFIT_READ_ONLY] = "sees the disk write-protected",
+	    [MISFIT_SECTOR_SIZE] = "sees the disk with too large sectors",
+	    [MISFIT_HELD] = "has the disk in an md array",
+	    [MISFIT_OVERWRITTEN] = "sees data of another program on the disk",
+	};
+	enum misfit result;
+
+	if (!needs_disk(context, node) || !can_reply(context, node))
+		return (struct obstacle){NULL, NULL};
+	if (!has_replied(visibility, node))
+		return (struct obstacle){"has not replied in time", "journalctl -u mirrorlogd"};
+	result = context_said(context, node)->visibility.result;
+	return (struct obstacle){problems[result], misfit_remedy(result)};
+}
+
+/* Names every node with an obstacle, and the remedy for the first one. NULL: the disk can join. */
+static const char *refusal(const struct visibility *visibility)
+{
+	const struct context *context = visibility->context;
+	struct effect_list *effects = &context->host->effects;
+	const char *problems = NULL, *next = NULL;
+
+	for (node_id_t node = 1; node <= AREAS_MAX; node++) {
+		struct obstacle obstacle = obstacle_on(visibility, node);
+
+		if (obstacle.problem == NULL)
+			continue;
+		if (problems == NULL) {
+			problems = effect_text(effects, "node %u %s", node, obstacle.problem);
+			next = effect_text(effects, "Next, on node %u: %s", node, obstacle.remedy);
+		} else {
+			problems = effect_text(effects, "%s; node %u %s", problems, node, obstacle.problem);
+		}
+	}
+	if (problems != NULL)
+		return effect_text(effects, "%s. %s", problems, next);
+	if (!replica_is_complete(&context->host->replica))
+		return "the nodes have not replied in time. Next: mirrorlogctl status";
+	return NULL;
+}
+
+static const char *unchecked_note(const struct context *context)
+{
+	for (node_id_t node = 1; node <= AREAS_MAX; node++)
+		if (needs_disk(context, node) && !can_reply(context, node))
+			return effect_text(
+			    &context->host->effects,
+			    "node %u runs an older release, which cannot report whether it sees "
+			    "the disk",
+			    node);
+	return "";
+}
+
+static bool check_finish(struct visibility *visibility)
+{
+	const struct context *context = visibility->context;
+	const char *why;
+
+	if (!is_asking(visibility))
+		return false;
+	if (!all_have_replied(visibility) && context->host->now_ns < visibility->deadline_ns) {
+		context_wake(context, visibility->deadline_ns);
+		return false;
+	}
+	why = refusal(visibility);
+	if (visibility->probe == PROBE_PENDING)
+		visibility->probe = why == NULL ? PROBE_SEEN : PROBE_NOT_SEEN;
+	effect_answer(&context->host->effects, &visibility->command, why != NULL ? -ENODEV : 0,
+		      why != NULL ? why : unchecked_note(context));
+	return true;
+}
+
+bool visibility_advance(struct visibility *visibility)
+{
+	return check_finish(visibility) ||
+	       (context_is_in_use(visibility->context) && search_begin(visibility));
+}

@@ -1,0 +1,41 @@
+/* SPDX-License-Identifier: GPL-2.0-or-later */
+/*
+ * The visibility check: can every node that uses the mirror open a disk that is about to join it?
+ *
+ * A leg change suspends writes until all nodes have acknowledged it, which a node without the disk never does. So
+ * mirrorlogctl asks first. This node broadcasts a request, and each node searches its disks and broadcasts the result.
+ * The check is advisory. It changes no state of the mirror, and a leg change makes all of its own checks again.
+ */
+#ifndef DAEMON_CORE_MIRROR_LEGS_VISIBILITY_H
+#define DAEMON_CORE_MIRROR_LEGS_VISIBILITY_H
+
+#include "daemon/core/managed/metadata/context.h"
+
+struct visibility *visibility_new(const struct context *context);
+void visibility_free(struct visibility *visibility);
+
+/* Start a check for an administrator. Returns NULL if the command will be answered, or why it is refused. */
+const char *visibility_ask(struct visibility *visibility, const struct uuid *disk, uint64_t command);
+
+/* Start the same check without a command. It yields to those of administrators; returns false while one is in progress. */
+bool visibility_probe(struct visibility *visibility, const struct uuid *disk);
+
+/* Returns a result only once. */
+enum visibility_probe { PROBE_NONE, PROBE_PENDING, PROBE_SEEN, PROBE_NOT_SEEN };
+enum visibility_probe visibility_take_probe(struct visibility *visibility);
+
+bool visibility_advance(struct visibility *visibility);
+
+/* The search for a request has ended. The caller closes the disks. */
+void visibility_found(struct visibility *visibility, const struct found_disk *disks, size_t count);
+
+/* This node's request and reply, as the group should know them. */
+struct record_visibility visibility_record(const struct visibility *visibility);
+
+/* True if the group knows them. */
+bool visibility_is_reported(const struct visibility *visibility);
+
+/* Fail a command that still waits, because the mirror is deactivated. */
+void visibility_end(struct visibility *visibility);
+
+#endif

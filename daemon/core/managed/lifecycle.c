@@ -1,0 +1,88 @@
+/* SPDX-License-Identifier: GPL-2.0-or-later */
+#include "daemon/core/managed/lifecycle.h"
+
+#include <stdarg.h>
+#include <stdio.h>
+#include <syslog.h>
+
+#include "daemon/core/managed/metadata/heartbeat.h"
+
+/* The names appear in the status. */
+static const struct machine_state PHASES[] = {
+    [PHASE_FINDING] = {"looking for its disks", TO(PHASE_LOADING) | TO(PHASE_LEAVING) | TO(PHASE_ENDED)},
+    [PHASE_LOADING] = {"reading this node's bitmaps", TO(PHASE_FINDING) | TO(PHASE_HOLDING) |
+							  TO(PHASE_SETTLING) | TO(PHASE_SURVEYING) |
+							  TO(PHASE_LEAVING) | TO(PHASE_ENDED)},
+    [PHASE_SETTLING] = {"recording the regions to resync",
+			TO(PHASE_ENTERING) | TO(PHASE_REMOVING) | TO(PHASE_LEAVING)},
+    [PHASE_ENTERING] = {"announcing the activation to the other nodes",
+			TO(PHASE_SETTLING) | TO(PHASE_SURVEYING) | TO(PHASE_REMOVING)},
+    [PHASE_SURVEYING] = {"reading the other nodes' bitmaps",
+			 TO(PHASE_ACTIVE) | TO(PHASE_ENTERING) | TO(PHASE_SETTLING) | TO(PHASE_REMOVING)},
+    [PHASE_ACTIVE] = {"active", TO(PHASE_HOLDING) | TO(PHASE_REMOVING)},
+    [PHASE_HOLDING] = {"suspending I/O to reactivate the mirror", TO(PHASE_SETTLING) | TO(PHASE_REMOVING)},
+    [PHASE_REMOVING] = {"removing its devices", TO(PHASE_DROPPING) | TO(PHASE_ACTIVE) | TO(PHASE_HOLDING)},
+    [PHASE_DROPPING] = {"clearing its write-intent bitmap", TO(PHASE_LEAVING)},
+    [PHASE_LEAVING] = {"announcing the deactivation to the other nodes",
+		       TO(PHASE_STOPPING) | TO(PHASE_DROPPING)},
+    [PHASE_STOPPING] = {"writing its last heartbeats", TO(PHASE_ENDED)},
+    [PHASE_ENDED] = {"inactive", 0},
+};
+
+void lifecycle_init(struct mirror *mirror)
+{
+	mirror->context.phase = (struct machine){.states = PHASES, .now = PHASE_FINDING};
+}
+
+bool lifecycle_move(struct mirror *mirror, enum phase next)
+{
+	machine_move(&mirror->context.phase, next);
+	mirror->lifecycle.wait_reason = WAIT_NONE;
+	mirror->lifecycle.wait_text[0] = '\0';
+	log_mirror(&mirror->context, LOG_DEBUG, "%s", machine_name(&mirror->context.phase));
+	return true;
+}
+
+bool lifecycle_wait(struct mirror *mirror, enum wait_reason reason, const char *format, ...)
+{
+	va_list arguments;
+
+	mirror->lifecycle.wait_reason = reason;
+	va_start(arguments, format);
+	(void)vsnprintf(mirror->lifecycle.wait_text, sizeof(mirror->lifecycle.wait_text), format, arguments);
+	va_end(arguments);
+	return false;
+}
+
+void lifecycle_answer(struct mirror *mirror, int error, const char *text)
+{
+	effect_answer(&mirror->context.host->effects, &mirror->lifecycle.command, error, text);
+}
+
+void lifecycle_store_header(struct mirror *mirror)
+{
+	area_header_changed(&mirror->area);
+	mirror->lifecycle.slot_version = area_hurry(&mirror->area);
+}
+
+void lifecycle_begin_removal(struct mirror *mirror)
+{
+	devices_prepare_removal(mirror->devices);
+	(void)lifecycle_move(mirror, PHASE_REMOVING);
+}
+
+void lifecycle_end(struct mirror *mirror)
+{
+	visibility_end(mirror->visibility);
+	heartbeat_remember(&mirror->context, false);
+	(void)lifecycle_move(mirror, PHASE_ENDED);
+}
+
+bool lifecycle_group_is_complete(const struct context *context)
+{
+	for (node_id_t node = 1; node <= AREAS_MAX; node++)
+		if (node != context->node && context_said(context, node) != NULL &&
+		    context_said(context, node)->said.stamp == 0)
+			return false;
+	return replica_is_complete(&context->host->replica);
+}

@@ -1,0 +1,34 @@
+/* SPDX-License-Identifier: GPL-2.0-or-later */
+/* The phases of a mirror on this node, and what activate.c, serve.c and deactivate.c share. */
+#ifndef DAEMON_CORE_MIRROR_LIFECYCLE_H
+#define DAEMON_CORE_MIRROR_LIFECYCLE_H
+
+#include "daemon/core/managed/private.h"
+
+#define LIFECYCLE_POLL_NS                                                                                    \
+	CORE_NS_PER_S /* between reads while a node is unreachable or a disk does not answer */
+
+void lifecycle_init(struct mirror *mirror);
+
+/* Enter the next phase. Always returns true (progress). */
+bool lifecycle_move(struct mirror *mirror, enum phase next);
+
+/* Record why the phase cannot end, for the status. Always returns false (no progress). */
+bool lifecycle_wait(struct mirror *mirror, enum wait_reason reason, const char *format, ...)
+    __attribute__((format(printf, 3, 4)));
+
+/* Answer the command that waits, if there is one. */
+void lifecycle_answer(struct mirror *mirror, int error, const char *text);
+
+/* Write the slot header, and remember the version that must become durable. */
+void lifecycle_store_header(struct mirror *mirror);
+
+void lifecycle_begin_removal(struct mirror *mirror);
+
+/* The mirror can be freed after this. */
+void lifecycle_end(struct mirror *mirror);
+
+/* Every member has broadcast its whole state, so each slot recovery that it has recorded is on the disks (report.c). */
+bool lifecycle_group_is_complete(const struct context *context);
+
+#endif

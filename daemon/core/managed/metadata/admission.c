@@ -1,0 +1,294 @@
+/* SPDX-License-Identifier: GPL-2.0-or-later */
+#include "daemon/core/managed/metadata/admission.h"
+
+#include <stdlib.h>
+
+#include "common/memory.h"
+#include "daemon/core/managed/metadata/disks.h"
+#include "daemon/core/managed/metadata/heartbeat.h"
+
+#define PATIENCE_NS   (HEARTBEAT_INTERVAL_S * CORE_NS_PER_S) /* with one slow node or disk among several */
+#define WATCH_NS      (HEARTBEAT_WATCH_S * CORE_NS_PER_S)
+#define WATCH_POLL_NS (500 * NS_PER_MS)
+#define CATCH_UP_NS   (5 * CORE_NS_PER_S) /* a newer superblock that was not read by then is out of reach */
+
+enum admission_state { NOT_BEGUN, CHALLENGING, VERIFYING, ADMITTED };
+
+static const struct machine_state STATES[] = {
+    [NOT_BEGUN] = {"not begun", TO(CHALLENGING) | TO(VERIFYING)},
+    [CHALLENGING] = {"waiting for the active nodes", TO(VERIFYING)},
+    [VERIFYING] = {"verifying the disks", TO(VERIFYING) | TO(ADMITTED)},
+    [ADMITTED] = {"admitted", 0},
+};
+
+struct admission {
+	struct machine state;
+	uint64_t challenge;
+	uint64_t begun_ns, verify_ns;
+	bool vouched; /* an admitted node has answered, so nobody else has this node's id */
+	bool had_disk[LEGS];
+	uint64_t counts_before[LEGS]; /* see watched_counts() */
+
+	/* As an admitted node: the challenges that `round` of heartbeats is for, and those that were answered. */
+	uint64_t answering, round, round_ns, answered;
+	struct heartbeat_receipt receipts[LEGS];
+};
+
+struct admission *admission_new(void)
+{
+	struct admission *admission = memory_new(sizeof(*admission));
+
+	admission->state.states = STATES;
+	return admission;
+}
+
+void admission_free(struct admission *admission)
+{
+	free(admission);
+}
+
+void admission_reset(const struct context *context)
+{
+	if (context->admission->state.now != ADMITTED)
+		*context->admission = (struct admission){.state.states = STATES};
+}
+
+struct record_heartbeat admission_record(const struct context *context)
+{
+	const struct admission *admission = context->admission;
+	struct record_heartbeat record = {.mirror = context->id, .role = HEARTBEAT_INACTIVE};
+
+	if (admission->state.now == ADMITTED) {
+		record.role = HEARTBEAT_ADMITTED;
+		record.challenge = admission->answered;
+		for (unsigned leg = 0; leg < LEGS; leg++)
+			record.receipts[leg] = admission->receipts[leg];
+	} else if (admission->challenge != 0) {
+		record.role = HEARTBEAT_JOINING;
+		record.challenge = admission->challenge;
+	}
+	return record;
+}
+
+/* --- the challenge --- */
+
+/* One number for the challenges of all joining nodes; 0 if there is none. */
+static uint64_t open_challenges(const struct context *context)
+{
+	uint64_t sum = 0;
+
+	for (unsigned i = 0; i < AREAS_MAX; i++)
+		if (context->said->heartbeats[i].said.role == HEARTBEAT_JOINING)
+			sum ^= context->said->heartbeats[i].said.challenge;
+	return sum;
+}
+
+/* No heartbeat is written under an outdated superblock, so an answer would prove nothing yet. */
+static bool is_catching_up(const struct context *context)
+{
+	uint64_t end_ns = context->admission->round_ns + CATCH_UP_NS;
+
+	if (!context_label_is_old(context))
+		return false;
+	context_wake(context, end_ns);
+	return context->host->now_ns < end_ns;
+}
+
+bool admission_advance(const struct context *context)
+{
+	struct admission *admission = context->admission;
+	uint64_t challenges;
+
+	if (admission->state.now != ADMITTED)
+		return false;
+	/* A new view gets current receipts: nodes that were apart may have used different disks. */
+	if (context->said->heartbeats[context->node - 1].said.role == HEARTBEAT_INACTIVE)
+		heartbeat_receipts(context, admission->receipts);
+	challenges = open_challenges(context);
+	if (challenges != 0 && challenges != admission->answering) {
+		admission->answering = challenges;
+		admission->round = heartbeat_hurry(context);
+		admission->round_ns = context->host->now_ns;
+		return true;
+	}
+	if (admission->answered != admission->answering &&
+	    heartbeat_round_is_over(context, admission->round) && !is_catching_up(context)) {
+		admission->answered = admission->answering;
+		heartbeat_receipts(context, admission->receipts);
+	}
+	return false;
+}
+
+/* The node whose answer or admission comes first; NODE_NONE if there is none. One answer is proof enough. */
+static node_id_t awaited_node(const struct context *context)
+{
+	const struct said_heartbeat *nodes = context->said->heartbeats;
+	uint64_t own_arrival = nodes[context->node - 1].arrival;
+	uint64_t challenges = open_challenges(context),
+		 patience_ns = context->admission->begun_ns + PATIENCE_NS;
+	node_id_t late = NODE_NONE;
+	bool answered = false;
+
+	for (node_id_t node = 1; node <= AREAS_MAX; node++) {
+		const struct said_heartbeat *other = &nodes[node - 1];
+
+		if (other->said.role == HEARTBEAT_JOINING && other->arrival < own_arrival)
+			return node;
+		if (other->said.role == HEARTBEAT_ADMITTED && other->said.challenge == challenges)
+			answered = true;
+		else if (other->said.role == HEARTBEAT_ADMITTED)
+			late = node;
+	}
+	context->admission->vouched = answered;
+	context_wake(context, patience_ns);
+	return answered && context->host->now_ns >= patience_ns ? NODE_NONE : late;
+}
+
+static bool challenge_is_answered(const struct context *context, const char **ret_waits_for)
+{
+	const struct record_heartbeat *own = &context->said->heartbeats[context->node - 1].said;
+	node_id_t node;
+
+	if (own->role != HEARTBEAT_JOINING || own->challenge != context->admission->challenge ||
+	    !replica_is_complete(&context->host->replica)) {
+		*ret_waits_for = "waiting until all daemons have joined";
+		return false;
+	}
+	node = awaited_node(context);
+	if (node != NODE_NONE)
+		*ret_waits_for = effect_text(&context->host->effects,
+					     "waiting for node %u to confirm that it uses the same disks",
+					     node);
+	return node == NODE_NONE;
+}
+
+/* --- the watch for a twin --- */
+
+static bool is_watched(const struct context *context, node_id_t node)
+{
+	return !context->inherited && (node == context->node || context->host->config.alone);
+}
+
+/* The sum of the counts of the watched nodes; 0 if the disk is not open. */
+static uint64_t watched_counts(const struct context *context, unsigned leg)
+{
+	const struct heartbeats *disk = heartbeat_disk(context, leg);
+	uint64_t sum = 0;
+
+	for (node_id_t node = 1; disk != NULL && node <= context->label.areas; node++)
+		sum += is_watched(context, node) ? disk->nodes[node - 1].newest.count : 0;
+	return sum;
+}
+
+static bool twin_is_seen(const struct context *context)
+{
+	for (unsigned leg = 0; leg < LEGS; leg++)
+		if ((disks_get(context, leg)->rejected == DISK_CONTENDED && !context->inherited) ||
+		    (heartbeat_is_verified(context, leg) &&
+		     watched_counts(context, leg) > context->admission->counts_before[leg]))
+			return true;
+	return false;
+}
+
+/* A watched node did not deactivate the mirror, and no read has begun yet that is late enough to prove it dead. */
+static bool twin_is_possible(const struct context *context)
+{
+	const struct admission *admission = context->admission;
+
+	if (admission->vouched || admission->verify_ns >= admission->begun_ns + WATCH_NS)
+		return false;
+	for (unsigned leg = 0; leg < LEGS; leg++) {
+		const struct heartbeats *disk = heartbeat_disk(context, leg);
+
+		for (node_id_t node = 1; disk != NULL && node <= context->label.areas; node++)
+			if (is_watched(context, node) && disk->nodes[node - 1].newest.active)
+				return true;
+	}
+	return false;
+}
+
+/* --- verifying --- */
+
+static void verify_begin(const struct context *context)
+{
+	context->admission->verify_ns = context->host->now_ns;
+	for (unsigned leg = 0; leg < LEGS; leg++) {
+		/* A fresh clone has passed the checks before the challenge. */
+		if (!context_devices_exist(context))
+			disks_set_mapped(context, leg, false);
+		heartbeat_verify(context, leg);
+	}
+	machine_move(&context->admission->state, VERIFYING);
+}
+
+/* A disk that fails or hangs is left unverified, so that this node can take part in failing its leg. It is not used. */
+static bool verify_is_over(const struct context *context)
+{
+	uint64_t patience_ns = context->admission->verify_ns + PATIENCE_NS;
+	unsigned verified = 0, pending = 0;
+
+	for (unsigned leg = 0; leg < LEGS; leg++)
+		if (heartbeat_is_verified(context, leg))
+			verified++;
+		else
+			pending += disks_works(context, leg);
+	context_wake(context, patience_ns);
+	return pending == 0 || (verified > 0 && context->host->now_ns >= patience_ns);
+}
+
+static bool disk_was_rejected(const struct context *context)
+{
+	for (unsigned leg = 0; leg < LEGS; leg++)
+		if (context->admission->had_disk[leg] && disks_get(context, leg)->rejected != DISK_INTACT)
+			return true;
+	return false;
+}
+
+static void begin(const struct context *context)
+{
+	struct admission *admission = context->admission;
+
+	admission->begun_ns = context->host->now_ns;
+	for (unsigned leg = 0; leg < LEGS; leg++) {
+		admission->had_disk[leg] = heartbeat_disk(context, leg) != NULL;
+		admission->counts_before[leg] = watched_counts(context, leg);
+	}
+	/* Devices that exist were admitted under a previous daemon, and must not wait for the cluster. */
+	if (context_devices_exist(context)) {
+		verify_begin(context);
+		return;
+	}
+	admission->challenge = host_random(context->host);
+	machine_move(&admission->state, CHALLENGING);
+}
+
+enum admission_result admission_request(const struct context *context, const char **ret_waits_for)
+{
+	struct admission *admission = context->admission;
+
+	*ret_waits_for = NULL;
+	if (admission->state.now == ADMITTED)
+		return ADMISSION_GRANTED;
+	if (admission->state.now == NOT_BEGUN)
+		begin(context);
+	if (twin_is_seen(context))
+		return ADMISSION_TWIN;
+	if (disk_was_rejected(context))
+		return ADMISSION_REJECTED;
+	if (admission->state.now == CHALLENGING && challenge_is_answered(context, ret_waits_for))
+		verify_begin(context);
+	if (admission->state.now != VERIFYING || !verify_is_over(context))
+		return ADMISSION_PENDING;
+	if (twin_is_possible(context)) {
+		*ret_waits_for =
+		    "this node did not deactivate the mirror last time: checking for a few seconds "
+		    "that no other host uses it under the same identity";
+		if (context->host->now_ns >= admission->verify_ns + WATCH_POLL_NS)
+			verify_begin(context);
+		context_wake(context, admission->verify_ns + WATCH_POLL_NS);
+		return ADMISSION_PENDING;
+	}
+	machine_move(&admission->state, ADMITTED);
+	heartbeat_start(context);
+	return ADMISSION_GRANTED;
+}

@@ -1,0 +1,33 @@
+/* SPDX-License-Identifier: GPL-2.0-or-later */
+/*
+ * Before a node writes to the disks of a mirror, it makes sure that they are the disks of the active nodes and not clones, and
+ * that no other host uses them under its identity. See "Joining an active mirror" in protocol/HEARTBEAT.
+ */
+#ifndef DAEMON_CORE_MIRROR_METADATA_ADMISSION_H
+#define DAEMON_CORE_MIRROR_METADATA_ADMISSION_H
+
+#include "daemon/core/managed/metadata/context.h"
+
+struct admission *admission_new(void);
+void admission_free(struct admission *admission);
+
+/* Forget an admission that is in progress, because the disks are chosen again. One that was granted remains. */
+void admission_reset(const struct context *context);
+
+enum admission_result {
+	ADMISSION_PENDING,
+	ADMISSION_GRANTED,  /* heartbeats have started */
+	ADMISSION_REJECTED, /* a disk is not what it seemed */
+	ADMISSION_TWIN,	    /* another host with this machine id has the mirror active */
+};
+
+/* Begin or continue. With ADMISSION_PENDING, `ret_waits_for` is a text for the status, or NULL. */
+enum admission_result admission_request(const struct context *context, const char **ret_waits_for);
+
+/* Answer the challenges of joining nodes. */
+bool admission_advance(const struct context *context);
+
+/* What this node broadcasts. */
+struct record_heartbeat admission_record(const struct context *context);
+
+#endif

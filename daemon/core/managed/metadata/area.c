@@ -1,0 +1,308 @@
+/* SPDX-License-Identifier: GPL-2.0-or-later */
+#include "daemon/core/managed/metadata/area.h"
+
+#include <assert.h>
+#include <string.h>
+
+#include "daemon/core/backoff.h"
+#include "daemon/core/managed/metadata/peers.h"
+
+#define RETRY_NS (100 * NS_PER_MS)
+
+static void blocks_fini(struct area_blocks *blocks)
+{
+	region_set_fini(&blocks->marks);
+	region_set_fini(&blocks->dirt);
+	blocks->header = false;
+}
+
+void area_fini(struct area *area)
+{
+	region_set_fini(&area->marks);
+	region_set_fini(&area->dirt);
+	region_set_fini(&area->copied);
+	blocks_fini(&area->changed);
+	blocks_fini(&area->missed);
+	blocks_fini(&area->writing);
+}
+
+/* --- changes --- */
+
+static void blocks_add(struct region_set *blocks, uint64_t first, uint64_t end)
+{
+	region_set_add_range(blocks, first / REGIONS_IN_BLOCK, (end - 1) / REGIONS_IN_BLOCK + 1);
+}
+
+static void blocks_add_set(struct region_set *blocks, const struct region_set *regions)
+{
+	for (uint64_t first = 0, end = 0; region_set_next_run(regions, end, &first, &end);)
+		blocks_add(blocks, first, end);
+}
+
+void area_mark(struct area *area, region_t region)
+{
+	if (!region_set_add(&area->marks, region))
+		return;
+	blocks_add(&area->changed.marks, region, (uint64_t)region + 1);
+	area->version++;
+	area->urgent = true;
+}
+
+void area_mark_all(struct area *area, struct window window)
+{
+	uint64_t end = (uint64_t)window.first + window.count;
+
+	if (region_set_count_range(&area->marks, window.first, end) == window.count)
+		return;
+	region_set_add_range(&area->marks, window.first, end);
+	blocks_add(&area->changed.marks, window.first, end);
+	area->version++;
+	area->urgent = true;
+}
+
+void area_unmark(struct area *area, const struct region_set *regions)
+{
+	region_set_subtract(&area->marks, regions);
+	blocks_add_set(&area->changed.marks, regions);
+	area->version++;
+	area->urgent = true;
+}
+
+static uint64_t window_end(struct window window)
+{
+	return (uint64_t)window.first + window.count;
+}
+
+void area_add_dirt(struct area *area, const struct region_set *regions)
+{
+	struct window lock = area->header.lock;
+
+	area->dirty_again |= region_set_count_range(regions, lock.first, window_end(lock)) > 0;
+	region_set_subtract(&area->copied, regions);
+	if (region_set_is_subset(regions, &area->dirt))
+		return;
+	region_set_union_with(&area->dirt, regions);
+	blocks_add_set(&area->changed.dirt, regions);
+	area->dirt_version = ++area->version;
+	area->urgent = true;
+}
+
+void area_add_all_dirt(struct area *area, uint64_t regions)
+{
+	struct region_set all = REGION_SET_EMPTY;
+
+	region_set_add_range(&all, 0, regions);
+	area_add_dirt(area, &all);
+	region_set_fini(&all);
+}
+
+void area_lock(struct area *area, struct window window)
+{
+	area->header.lock = window;
+	area->dirty_again = false;
+	area_header_changed(area);
+}
+
+void area_note_copied(struct area *area)
+{
+	struct window lock = area->header.lock;
+
+	if (!area->dirty_again)
+		region_set_add_range(&area->copied, lock.first, window_end(lock));
+}
+
+void area_forget_copied(struct area *area)
+{
+	region_set_clear(&area->copied);
+	area->dirty_again = true;
+}
+
+void area_clean_copied(struct area *area)
+{
+	region_set_subtract(&area->dirt, &area->copied);
+	blocks_add_set(&area->changed.dirt, &area->copied);
+	region_set_clear(&area->copied);
+	area->version++;
+	area->urgent = true;
+}
+
+void area_leave_dirt(struct area *area, uint64_t regions)
+{
+	blocks_add_set(&area->changed.dirt, &area->dirt);
+	region_set_remove_range(&area->dirt, 0, regions);
+	area->version++;
+	area->urgent = true;
+}
+
+void area_header_changed(struct area *area)
+{
+	area->changed.header = true;
+	area->version++;
+	area->urgent = true;
+}
+
+uint64_t area_new_version(struct area *area)
+{
+	area->version++;
+	return area_hurry(area);
+}
+
+void area_rewrite(struct area *area, uint64_t regions)
+{
+	blocks_add(&area->changed.marks, 0, regions);
+	blocks_add(&area->changed.dirt, 0, regions);
+	area_header_changed(area);
+}
+
+void area_load(struct area *area, uint64_t regions, const struct area_header *header,
+	       struct region_set *marks, struct region_set *dirt)
+{
+	area->header = *header;
+	for (unsigned leg = 0; leg < LEGS; leg++)
+		area->life_stored[leg] = header->life;
+	region_set_move(&area->marks, marks);
+	region_set_move(&area->dirt, dirt);
+	area_rewrite(area, regions);
+	area->dirt_version = area->version;
+}
+
+uint64_t area_hurry(struct area *area)
+{
+	area->urgent = true;
+	return area->version;
+}
+
+bool area_is_durable(const struct area *area, uint64_t version)
+{
+	return area->durable >= version;
+}
+
+/* --- rounds --- */
+
+static bool blocks_are_empty(const struct area_blocks *blocks)
+{
+	return !blocks->header && region_set_is_empty(&blocks->marks) && region_set_is_empty(&blocks->dirt);
+}
+
+/* Move up to `room` blocks from one set to the other. Returns how many. */
+static unsigned blocks_take(struct region_set *from, struct region_set *to, unsigned room)
+{
+	region_t block = 0;
+	unsigned taken = 0;
+
+	for (; taken < room && region_set_first(from, &block); taken++) {
+		region_set_remove(from, block);
+		region_set_add(to, block);
+	}
+	return taken;
+}
+
+static void blocks_return(const struct area_blocks *from, struct area_blocks *to)
+{
+	to->header |= from->header;
+	region_set_union_with(&to->marks, &from->marks);
+	region_set_union_with(&to->dirt, &from->dirt);
+}
+
+struct round {
+	struct extent *extents;
+	uint8_t *data;
+	size_t count;
+};
+
+static uint8_t *round_block(struct round *round, uint64_t offset_bytes)
+{
+	round->extents[round->count] = (struct extent){.offset_bytes = offset_bytes,
+						       .size_bytes = BLOCK_BYTES};
+	return round->data + round->count++ * BLOCK_BYTES;
+}
+
+static void round_bitmap(struct round *round, const struct region_set *blocks,
+			 const struct region_set *regions, uint64_t offset_bytes)
+{
+	for (region_t block = 0; region_set_next(blocks, block, &block); block++)
+		area_bits_encode(regions, block,
+				 round_block(round, offset_bytes + (uint64_t)block * BLOCK_BYTES));
+}
+
+bool area_write(struct area *area, struct host *host, const struct label *label, const uint32_t disks[LEGS],
+		uint32_t read_disk, uint64_t token)
+{
+	struct area_blocks *from = blocks_are_empty(&area->changed) ? &area->missed : &area->changed;
+	unsigned room = host->config.round_blocks, taken = 0;
+	node_id_t node = host->config.node;
+	struct round round = {0};
+	struct effect *effect;
+
+	if (area->in_round || !area->urgent || host->now_ns < area->retry_ns || (disks[0] | disks[1]) == 0)
+		return false;
+	if (from->header) {
+		area->writing.header = true;
+		area->header_version = area->version;
+		area->header_life = area->header.life;
+		from->header = false;
+		taken = 1;
+	}
+	taken += blocks_take(&from->dirt, &area->writing.dirt, room - taken);
+	taken += blocks_take(&from->marks, &area->writing.marks, room - taken);
+	area->urgent = !blocks_are_empty(&area->changed) || !blocks_are_empty(&area->missed);
+	area->round_version = area->urgent ? area->durable : area->version;
+	if (taken == 0) {
+		area->durable = area->version;
+		return true;
+	}
+	round.extents = effect_memory(&host->effects, taken * sizeof(*round.extents));
+	round.data = effect_memory(&host->effects, (size_t)taken * BLOCK_BYTES);
+	if (area->writing.header)
+		area_header_encode(&area->header, node, round_block(&round, label_header_offset(node)));
+	round_bitmap(&round, &area->writing.dirt, &area->dirt, label_dirt_offset(label, node));
+	round_bitmap(&round, &area->writing.marks, &area->marks, label_marks_offset(label, node));
+	assert(round.count == taken);
+
+	area->in_round = true;
+	area->round_ns = host->now_ns;
+	host->area_writes++;
+	effect = effect_add(&host->effects, EFFECT_WRITE, token);
+	memcpy(area->round_disks, disks, sizeof(area->round_disks));
+	memcpy(effect->disks, disks, sizeof(effect->disks));
+	effect->io.extents = round.extents;
+	effect->io.count = round.count;
+	effect->io.data = round.data;
+	if (area->wants_headers && read_disk != 0 && (disks[0] == read_disk || disks[1] == read_disk)) {
+		effect->io.after = peers_extent(label->areas);
+		effect->io.after_disk = disks[0] == read_disk ? 0 : 1;
+		host->header_reads++;
+	}
+	area->wants_headers = false;
+	return false;
+}
+
+void area_leg_written(struct area *area, unsigned leg)
+{
+	if (!area->writing.header)
+		return;
+	area->header_stored[leg] = area->header_version;
+	area->life_stored[leg] = area->header_life;
+}
+
+void area_written(struct area *area, const struct host *host, bool reached, bool durable)
+{
+	area->in_round = false;
+	area->tried_ns = area->round_ns;
+	if (durable) {
+		area->durable = area->round_version;
+		area->failing_since_ns = 0;
+	} else {
+		blocks_return(&area->writing, reached ? &area->missed : &area->changed);
+		area->urgent = true;
+		area->retry_ns = backoff_next_ns(&area->failing_since_ns, host->now_ns, RETRY_NS);
+	}
+	blocks_fini(&area->writing);
+}
+
+void area_retry_soon(struct area *area, const struct host *host)
+{
+	area->failing_since_ns = 0;
+	if (area->retry_ns > host->now_ns + RETRY_NS)
+		area->retry_ns = host->now_ns;
+}

@@ -1,0 +1,77 @@
+/* SPDX-License-Identifier: GPL-2.0-or-later */
+#include "daemon/core/managed/metadata/bitmaps.h"
+
+#include <assert.h>
+
+#include "daemon/core/backoff.h"
+
+#define BLOCKS_AT_A_TIME 256
+#define RETRY_NS	 (100 * NS_PER_MS)
+
+void bitmaps_begin(struct bitmaps *bitmaps, node_id_t node)
+{
+	assert(!bitmaps->reading);
+	bitmaps_fini(bitmaps);
+	bitmaps->node = node;
+	bitmaps->next = 0;
+	bitmaps->retry_ns = bitmaps->failing_since_ns = 0;
+}
+
+void bitmaps_fini(struct bitmaps *bitmaps)
+{
+	region_set_fini(&bitmaps->marks);
+	region_set_fini(&bitmaps->dirt);
+}
+
+static uint64_t blocks_needed(const struct label *label)
+{
+	return (label_regions(label) + REGIONS_IN_BLOCK - 1) / REGIONS_IN_BLOCK;
+}
+
+static uint64_t blocks_at_once(const struct bitmaps *bitmaps, const struct label *label)
+{
+	uint64_t left = blocks_needed(label) - bitmaps->next;
+
+	return left < BLOCKS_AT_A_TIME ? left : BLOCKS_AT_A_TIME;
+}
+
+bool bitmaps_advance(struct bitmaps *bitmaps, struct host *host, const struct label *label, uint32_t disk,
+		     uint64_t token)
+{
+	uint32_t size_bytes = (uint32_t)blocks_at_once(bitmaps, label) * BLOCK_BYTES;
+	struct extent *extents;
+	struct effect *effect;
+
+	if (size_bytes == 0)
+		return true;
+	if (bitmaps->reading || disk == 0 || host->now_ns < bitmaps->retry_ns)
+		return false;
+	bitmaps->reading = true;
+	extents = effect_memory(&host->effects, 2 * sizeof(*extents));
+	extents[0].offset_bytes = label_marks_offset(label, bitmaps->node) + bitmaps->next * BLOCK_BYTES;
+	extents[1].offset_bytes = label_dirt_offset(label, bitmaps->node) + bitmaps->next * BLOCK_BYTES;
+	extents[0].size_bytes = extents[1].size_bytes = size_bytes;
+	effect = effect_add(&host->effects, EFFECT_READ, token);
+	effect->disks[0] = disk;
+	effect->io.extents = extents;
+	effect->io.count = 2;
+	return false;
+}
+
+void bitmaps_take(struct bitmaps *bitmaps, const struct host *host, const struct label *label,
+		  const uint8_t *bytes, size_t size)
+{
+	uint64_t blocks = blocks_at_once(bitmaps, label), regions = label_regions(label);
+
+	bitmaps->reading = false;
+	if (bytes == NULL || size != 2 * blocks * BLOCK_BYTES) {
+		bitmaps->retry_ns = backoff_next_ns(&bitmaps->failing_since_ns, host->now_ns, RETRY_NS);
+		return;
+	}
+	for (uint64_t i = 0; i < blocks; i++) {
+		area_bits_decode(bytes + i * BLOCK_BYTES, bitmaps->next + i, regions, &bitmaps->marks);
+		area_bits_decode(bytes + (blocks + i) * BLOCK_BYTES, bitmaps->next + i, regions,
+				 &bitmaps->dirt);
+	}
+	bitmaps->next += blocks;
+}

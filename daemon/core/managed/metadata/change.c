@@ -1,0 +1,103 @@
+/* SPDX-License-Identifier: GPL-2.0-or-later */
+#include "daemon/core/managed/metadata/change.h"
+
+#include <errno.h>
+#include <stdlib.h>
+
+#include "common/memory.h"
+
+struct change {
+	struct leg_change request;
+	uint64_t command; /* 0: none */
+	uint64_t proposal_ns;
+};
+
+struct change *change_new(void)
+{
+	return memory_new(sizeof(struct change));
+}
+
+void change_free(struct change *change)
+{
+	free(change);
+}
+
+const struct leg_change *change_request(const struct context *context)
+{
+	return &context->change->request;
+}
+
+void change_set(const struct context *context, const struct leg_change *request)
+{
+	context->change->request = *request;
+}
+
+void change_set_command(const struct context *context, uint64_t command)
+{
+	context->change->command = command;
+}
+
+bool change_has_command(const struct context *context)
+{
+	return context->change->command != 0;
+}
+
+static bool has_happened(const struct label *label, const struct leg_change *request)
+{
+	enum leg_state state = label->legs[request->leg].state;
+
+	/* The rebuild of a small mirror can be over before this node reads the superblock. */
+	return uuid_equal(&label->legs[request->leg].disk, &request->disk) &&
+	       (state == request->state || (state == LEG_GOOD && request->state == LEG_BUILDING));
+}
+
+void change_end(const struct context *context, const char *why)
+{
+	struct change *change = context->change;
+	bool done = has_happened(&context->label, &change->request);
+
+	change->request.wanted = false;
+	effect_answer(&context->host->effects, &change->command, done ? 0 : -EAGAIN, done ? "" : why);
+}
+
+bool change_request_rebuild(const struct context *context)
+{
+	unsigned other = 1 - context->label.source;
+
+	if (context->label.legs[other].state != LEG_GOOD)
+		return true;
+	if (!context->change->request.wanted)
+		context->change->request = (struct leg_change){.wanted = true,
+							       .leg = other,
+							       .state = LEG_BUILDING,
+							       .disk = context->label.legs[other].disk};
+	return false;
+}
+
+static bool is_failure(const struct leg_change *change)
+{
+	return change->wanted && change->state == LEG_OUT;
+}
+
+bool change_failure_is_pending(const struct context *context)
+{
+	/* A request under another superblock may be impossible under this one. */
+	for (node_id_t node = 1; node <= AREAS_MAX; node++) {
+		const struct said_mirror *said = context_said(context, node);
+
+		if (said != NULL && said->said.generation == context->label.generation &&
+		    is_failure(&said->said.wish))
+			return true;
+	}
+	return is_failure(&context->change->request) || is_failure(&context->label.note);
+}
+
+void change_note_proposal(const struct context *context)
+{
+	context->change->proposal_ns = context->host->now_ns;
+}
+
+uint64_t change_proposal_ns(const struct context *context)
+{
+	return context->change->proposal_ns;
+}

@@ -1,0 +1,37 @@
+/* SPDX-License-Identifier: GPL-2.0-or-later */
+/* This node's request for a leg change. It is broadcast, and the leader (legs/leader.c) turns it into a proposal. */
+#ifndef DAEMON_CORE_MIRROR_METADATA_CHANGE_H
+#define DAEMON_CORE_MIRROR_METADATA_CHANGE_H
+
+#include "daemon/core/managed/metadata/context.h"
+
+struct change *change_new(void);
+void change_free(struct change *change);
+
+/* `wanted` is false if there is no request. */
+const struct leg_change *change_request(const struct context *context);
+
+/* Replace the request. A command that waits for the previous one now waits for this one. */
+void change_set(const struct context *context, const struct leg_change *request);
+
+/* An administrator's command waits for the request. */
+void change_set_command(const struct context *context, uint64_t command);
+bool change_has_command(const struct context *context);
+
+/* Withdraw the request. Its command succeeds if the change has happened, and otherwise fails with `why`. */
+void change_end(const struct context *context, const char *why);
+
+/*
+ * A kernel may have written to the source alone, so request a rebuild of the other leg. The caller has made all regions durable
+ * in its resync bitmap. Returns true once that leg is no longer in sync.
+ */
+bool change_request_rebuild(const struct context *context);
+
+/* Some node has requested, or the leader has proposed, to fail a leg. */
+bool change_failure_is_pending(const struct context *context);
+
+/* When this node first saw the proposal in its superblock. */
+void change_note_proposal(const struct context *context);
+uint64_t change_proposal_ns(const struct context *context);
+
+#endif

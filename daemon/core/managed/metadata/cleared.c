@@ -1,0 +1,101 @@
+/* SPDX-License-Identifier: GPL-2.0-or-later */
+#include "daemon/core/managed/metadata/cleared.h"
+
+#include <stdlib.h>
+
+#include "common/memory.h"
+#include "daemon/core/managed/metadata/regions.h"
+
+/* Every node knows of a disk failure within this time. */
+#define PERIOD_NS (60 * CORE_NS_PER_S)
+
+struct cleared {
+	struct aging_set regions;
+	struct region_set noted;    /* by the previous daemon */
+	uint64_t noted_incarnation; /* 0: there is no note */
+};
+
+struct cleared *cleared_new(void)
+{
+	return memory_new(sizeof(struct cleared));
+}
+
+void cleared_free(struct cleared *cleared)
+{
+	aging_set_fini(&cleared->regions);
+	region_set_fini(&cleared->noted);
+	free(cleared);
+}
+
+/* A previous daemon's table can still report a failed flush, so nothing ages until that table is replaced. */
+static bool may_age(const struct context *context)
+{
+	return context_devices_are_known(context);
+}
+
+void cleared_add(const struct context *context, const struct region_set *regions)
+{
+	struct aging_set *set = &context->cleared->regions;
+
+	if (may_age(context)) {
+		aging_set_expire(set, context->host->now_ns, PERIOD_NS);
+		aging_set_rotate(set, context->host->now_ns, PERIOD_NS);
+	}
+	region_set_union_with(&set->current, regions);
+}
+
+void cleared_write_note(const struct context *context, struct bytes_writer *writer)
+{
+	const struct aging_set *set = &context->cleared->regions;
+	struct aging_set recent = {.begun_ns = set->begun_ns};
+
+	region_set_copy(&recent.current, &set->current);
+	region_set_copy(&recent.previous, &set->previous);
+	aging_set_expire(&recent, context->host->now_ns, PERIOD_NS);
+	region_set_union_with(&recent.current, &recent.previous);
+	bytes_write_u64(writer, context->area->header.life);
+	region_set_serialize(&recent.current, writer);
+	aging_set_fini(&recent);
+}
+
+void cleared_read_note(const struct context *context, struct handover_note note)
+{
+	struct cleared *cleared = context->cleared;
+	struct bytes_reader reader;
+	uint64_t incarnation;
+
+	if (note.size == 0)
+		return;
+	bytes_reader_init(&reader, note.bytes, note.size);
+	incarnation = bytes_read_u64(&reader);
+	if (region_set_deserialize(&cleared->noted, &reader, UINT32_MAX) == 0 &&
+	    bytes_reader_left(&reader) == 0)
+		cleared->noted_incarnation = incarnation;
+}
+
+/* No daemon could learn of a failure meanwhile, so the regions get a whole period again. */
+void cleared_inherit(const struct context *context, uint64_t incarnation)
+{
+	struct cleared *cleared = context->cleared;
+	struct aging_set *set = &cleared->regions;
+
+	region_set_truncate(&cleared->noted, context_regions(context));
+	if (incarnation != 0 && incarnation == cleared->noted_incarnation)
+		region_set_union_with(&set->previous, &cleared->noted);
+	else
+		region_set_add_range(&set->previous, 0, context_regions(context));
+	region_set_clear(&cleared->noted);
+	cleared->noted_incarnation = 0;
+	set->begun_ns = context->host->now_ns;
+}
+
+void cleared_invalidate(const struct context *context)
+{
+	struct aging_set *set = &context->cleared->regions;
+
+	if (may_age(context))
+		aging_set_expire(set, context->host->now_ns, PERIOD_NS);
+	area_add_dirt(context->area, &context->area->marks);
+	area_add_dirt(context->area, &set->current);
+	area_add_dirt(context->area, &set->previous);
+}

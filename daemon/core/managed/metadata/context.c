@@ -1,0 +1,95 @@
+/* SPDX-License-Identifier: GPL-2.0-or-later */
+#include "daemon/core/managed/metadata/context.h"
+
+#include <stdarg.h>
+#include <stdio.h>
+#include <syslog.h>
+
+/* A write should seldom meet the resync window, because it delays all other writes of its node (hazard R10). */
+#define WINDOWS_MIN 256
+
+#define LOG_LINE_BYTES 1024
+
+void context_identify(struct context *context, const struct uuid *id)
+{
+	struct said_by_all *previous = context->said;
+
+	/* Acquire before releasing, so that the state survives if the UUID is the same. */
+	context->said = replica_mirror(&context->host->replica, id);
+	context->peers->said = context->said;
+	if (previous != NULL)
+		replica_mirror_end(previous);
+	context->id = *id;
+	uuid_format(id, context->id_text);
+}
+
+void context_wake(const struct context *context, uint64_t at_ns)
+{
+	if (at_ns > context->host->now_ns && at_ns < *context->wake_ns)
+		*context->wake_ns = at_ns;
+}
+
+bool context_is_due(const struct context *context, uint64_t at_ns)
+{
+	context_wake(context, at_ns);
+	return context->host->now_ns >= at_ns;
+}
+
+void log_mirror(const struct context *context, int priority, const char *format, ...)
+{
+	char text[LOG_LINE_BYTES];
+	va_list arguments;
+
+	va_start(arguments, format);
+	(void)vsnprintf(text, sizeof(text), format, arguments);
+	va_end(arguments);
+	effect_log(&context->host->effects, priority, "%s: %s", context->name, text);
+}
+
+void context_move(const struct context *context, struct machine *machine, const char *title, unsigned next)
+{
+	if (machine->now == next)
+		return;
+	machine_move(machine, next);
+	log_mirror(context, LOG_DEBUG, "%s -> %s", title, machine_name(machine));
+}
+
+bool context_is_in_use(const struct context *context)
+{
+	enum phase phase = context_phase(context);
+
+	return phase < PHASE_STOPPING && (phase >= PHASE_SURVEYING || context->slot_claimed ||
+					  (context->inherited && context->area->version > 0));
+}
+
+bool context_devices_exist(const struct context *context)
+{
+	return context->devices.now != DEVICES_NONE && context->devices.now != DEVICES_REMOVED;
+}
+
+bool context_devices_are_known(const struct context *context)
+{
+	return context->devices.now != DEVICES_NONE && context->devices.now != DEVICES_UNVERIFIED;
+}
+
+bool context_legs_are_in_sync(const struct context *context)
+{
+	return context->label.legs[0].state == LEG_GOOD && context->label.legs[1].state == LEG_GOOD;
+}
+
+uint64_t context_regions(const struct context *context)
+{
+	return label_regions(&context->label);
+}
+
+uint32_t context_window_regions(const struct context *context)
+{
+	uint64_t regions = context->host->config.window_bytes / context->label.region_bytes;
+
+	if (regions > context_regions(context) / WINDOWS_MIN)
+		regions = context_regions(context) / WINDOWS_MIN;
+	/* The window's write-intent bits must lie in at most two blocks. */
+	if (regions > (uint64_t)REGIONS_IN_BLOCK)
+		regions = (uint64_t)REGIONS_IN_BLOCK;
+	return regions == 0 ? 1 : (uint32_t)regions;
+}

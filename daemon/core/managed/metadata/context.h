@@ -1,0 +1,147 @@
+/* SPDX-License-Identifier: GPL-2.0-or-later */
+/*
+ * The facts that all modules of one mirror share.
+ *
+ * Modules receive a const pointer. Only the owner of a fact, named beside it, has a pointer through which it can change it.
+ * The modules of this folder take the context as their handle, and find their private state in it.
+ */
+#ifndef DAEMON_CORE_MIRROR_METADATA_CONTEXT_H
+#define DAEMON_CORE_MIRROR_METADATA_CONTEXT_H
+
+#include "daemon/core/machine.h"
+#include "daemon/core/managed/metadata/area.h"
+#include "daemon/core/managed/metadata/peers.h"
+
+/* The activation of the mirror on this node. The order is significant. */
+enum phase {
+	PHASE_FINDING,	 /* searching for the disks */
+	PHASE_LOADING,	 /* reading this node's slot */
+	PHASE_SETTLING,	 /* scheduling resync for the previous incarnation's write-intent bits */
+	PHASE_ENTERING,	 /* writing the slot header of a new incarnation */
+	PHASE_SURVEYING, /* reading the other slot headers and the superblocks after that */
+	PHASE_ACTIVE,
+	PHASE_HOLDING,	/* suspending the mirror, to continue with a new incarnation */
+	PHASE_REMOVING, /* removing the devices */
+	PHASE_DROPPING, /* clearing the write-intent bits */
+	PHASE_LEAVING,	/* writing the slot header that releases the slot */
+	PHASE_STOPPING, /* writing the last two heartbeats; the mirror is no longer in use */
+	PHASE_ENDED,
+};
+
+/* The mirror's device-mapper devices on this node. */
+enum devices_state {
+	DEVICES_NONE,	    /* not created yet, or creating them has failed */
+	DEVICES_UNVERIFIED, /* they exist with unknown tables: inherited, or after a failed change */
+	DEVICES_LIVE,
+	DEVICES_SUSPENDED,
+	DEVICES_REMOVED,
+};
+
+struct context {
+	struct host *host;
+	node_id_t node;	    /* this node */
+	uint32_t number;    /* identifies the mirror in I/O tokens, and is never reused */
+	bool inherited;	    /* from a previous daemon */
+	bool leg_ran[LEGS]; /* under that daemon; see struct standing_mirror */
+	uint64_t *wake_ns;
+
+	/* Owner: search.c. */
+	char name[MIRROR_NAME_BYTES];
+	struct uuid id;
+	char id_text[UUID_TEXT_BYTES]; /* the UUID in the kernel's table */
+	struct said_by_all *said;      /* the replicated state of this mirror */
+
+	/* The superblock that this node uses; generation 0 until the disks are found. Owners: search.c, then legs/follow.c. */
+	struct label label;
+	/* Path of a disk whose superblock needs a newer release; empty if none was seen. Owner: superblock.c. */
+	char newer_disk[128];
+
+	/* Owner: lifecycle.c. */
+	struct machine phase;
+	bool slot_claimed; /* an incarnation has begun to write its slot header */
+
+	/* Owner: dm/devices.c. */
+	struct machine devices;
+
+	struct area *area;   /* this node's slot */
+	struct peers *peers; /* the slot headers of all nodes */
+
+	struct cleared *cleared;
+	struct disks *disks;
+	struct flush *flush;
+	struct change *change;
+	struct heartbeat_writer *heartbeat;
+	struct admission *admission;
+	struct screening *screening;
+	struct degraded *degraded;
+	struct unreadable *unreadable;
+	struct superblock *superblock;
+	struct search *search;
+};
+
+/* Change the UUID, and with it the replicated state. */
+void context_identify(struct context *context, const struct uuid *id);
+
+/* Step the mirror again at that time, if it is in the future. */
+void context_wake(const struct context *context, uint64_t at_ns);
+
+/* True once that time has come. Until then it arms the timer. */
+bool context_is_due(const struct context *context, uint64_t at_ns);
+
+/* Log with the mirror's name in front. */
+void log_mirror(const struct context *context, int priority, const char *format, ...)
+    __attribute__((format(printf, 3, 4)));
+
+/* Move a state machine, and log the transition for debugging. Does nothing if it is in that state. */
+void context_move(const struct context *context, struct machine *machine, const char *title, unsigned next);
+
+/* A node's broadcast state for this mirror; NULL if it does not use the mirror. */
+static inline const struct said_mirror *context_said(const struct context *context, node_id_t node)
+{
+	return context->said->nodes[node - 1];
+}
+
+static inline enum phase context_phase(const struct context *context)
+{
+	return (enum phase)context->phase.now;
+}
+
+/* False until the first search has ended. `name` is then what the command gave, which may be a UUID. */
+static inline bool context_is_identified(const struct context *context)
+{
+	return !uuid_is_zero(&context->id);
+}
+
+/* The mirror serves applications. */
+static inline bool context_is_active(const struct context *context)
+{
+	return context_phase(context) == PHASE_ACTIVE;
+}
+
+/* Other nodes must take this one into account: its slot is in use, or it is between two incarnations. */
+bool context_is_in_use(const struct context *context);
+
+bool context_devices_exist(const struct context *context);
+
+/* This daemon has set up or removed the devices, so it knows their tables. */
+bool context_devices_are_known(const struct context *context);
+
+static inline bool context_needs_upgrade(const struct context *context)
+{
+	return context->newer_disk[0] != '\0';
+}
+
+/* Another node uses a newer superblock, or did before it left the group; or a disk has one that needs a newer release. */
+static inline bool context_label_is_old(const struct context *context)
+{
+	return context->said->generation > context->label.generation || context_needs_upgrade(context);
+}
+
+bool context_legs_are_in_sync(const struct context *context);
+
+uint64_t context_regions(const struct context *context);
+
+/* The basic size of a resync window. */
+uint32_t context_window_regions(const struct context *context);
+
+#endif

@@ -1,0 +1,266 @@
+/* SPDX-License-Identifier: GPL-2.0-or-later */
+#include "daemon/core/managed/metadata/degraded.h"
+
+#include <stdlib.h>
+
+#include "common/memory.h"
+#include "daemon/core/probes.h"
+#include "daemon/core/managed/metadata/disks.h"
+#include "daemon/core/managed/metadata/nodes.h"
+
+#define PROBE_NS (2 * CORE_NS_PER_S) /* DLM has answered by then if the node is idle */
+/* A daemon of release 938b367 sends no STANDING record. It gets this long after joining to report its mirrors. */
+#define LEGACY_LOAD_NS (10 * CORE_NS_PER_S)
+/* Every change of the ring suspends quorum for a moment (hazard A5). */
+#define QUORUM_GAP_NS CORE_NS_PER_S
+
+struct degraded {
+	bool allowed;
+	uint64_t generation; /* the newest that was known at the command; 0 until the disks are found */
+	uint64_t lapses_ns;  /* unless quorum returns before; 0 while there is quorum */
+	bool lapsed;
+	struct departure {
+		uint64_t life, view_ticket;
+	} departures[AREAS_MAX]; /* see watch_departure() */
+};
+
+struct degraded *degraded_new(void)
+{
+	return memory_new(sizeof(struct degraded));
+}
+
+void degraded_free(struct degraded *degraded)
+{
+	free(degraded);
+}
+
+void degraded_allow(const struct context *context, bool allowed)
+{
+	*context->degraded = (struct degraded){.allowed = allowed};
+	degraded_note_generation(context);
+}
+
+void degraded_note_generation(const struct context *context)
+{
+	uint64_t own = context->label.generation;
+
+	if (context->degraded->generation == 0 && own != 0)
+		context->degraded->generation = context->said->generation > own ? context->said->generation
+										: own;
+}
+
+bool degraded_is_overtaken(const struct context *context)
+{
+	return context_label_is_old(context) && context->said->generation > context->degraded->generation;
+}
+
+bool degraded_has_lapsed(const struct context *context)
+{
+	return context->degraded->lapsed;
+}
+
+bool degraded_is_allowed(const struct context *context)
+{
+	return context->degraded->allowed;
+}
+
+bool degraded_is_possible(const struct context *context)
+{
+	return context->host->quorate && !degraded_is_allowed(context) && !nodes_others_are_running(context);
+}
+
+static bool gives_up_disk(const struct context *context)
+{
+	return degraded_is_allowed(context) && !context->host->config.alone &&
+	       context->label.generation != 0 && !disks_all_work(context);
+}
+
+static bool is_absent(const struct context *context, node_id_t node)
+{
+	const struct host *host = context->host;
+
+	return node != host->config.node && !replica_is_member(&host->replica, node) &&
+	       !host->probes[node - 1].idle;
+}
+
+static bool is_blocked(const struct record_standing *standing, const struct uuid *id)
+{
+	for (unsigned i = 0; i < standing->blocked_count && i < STANDING_BLOCKED_MAX; i++)
+		if (uuid_equal(&standing->blocked[i], id))
+			return true;
+	return standing->blocked_count > STANDING_BLOCKED_MAX;
+}
+
+/* A restarted daemon joins the group before it has taken over the devices that its kernel is writing to. */
+static bool may_have_unreported_devices(const struct context *context, node_id_t node)
+{
+	const struct host *host = context->host;
+	const struct said_node *said = &host->replica.nodes[node - 1];
+
+	if (node == host->config.node || !said->member || context_said(context, node) != NULL)
+		return false;
+	if (said->features.compatible == 0)
+		return host->now_ns < host->probes[node - 1].joined_ns + LEGACY_LOAD_NS;
+	/* A blocked node may lack the same disk. If its header is on this one, the leg change waits for its reply. */
+	return said->standing.loading ||
+	       (is_blocked(&said->standing, &context->id) &&
+		!(peers_bar(context->peers, node) && context->peers->headers[node - 1].boot == said->boot));
+}
+
+static node_id_t find_node(const struct context *context, bool (*matches)(const struct context *, node_id_t))
+{
+	for (node_id_t node = 1; node <= context->label.areas; node++)
+		if (matches(context, node))
+			return node;
+	return NODE_NONE;
+}
+
+static void watch_quorum(const struct context *context)
+{
+	struct degraded *degraded = context->degraded;
+	const struct host *host = context->host;
+
+	degraded->lapsed |= degraded->lapses_ns != 0 && host->now_ns >= degraded->lapses_ns;
+	if (host->quorate)
+		degraded->lapses_ns = 0;
+	else if (degraded->lapses_ns == 0)
+		degraded->lapses_ns = host->now_ns + QUORUM_GAP_NS;
+}
+
+/* The member has neither the mirror nor its devices, and is not joining it. */
+static bool has_left_mirror(const struct context *context, node_id_t node)
+{
+	const struct said_node *said = &context->host->replica.nodes[node - 1];
+
+	return node != context->node && replica_is_complete(&context->host->replica) && said->member &&
+	       said->features.compatible != 0 && said->mirror_count < SAID_MIRRORS_MAX &&
+	       said->heartbeat_count < SAID_MIRRORS_MAX && context_said(context, node) == NULL &&
+	       context->said->heartbeats[node - 1].said.role == HEARTBEAT_INACTIVE &&
+	       !said->standing.loading && !is_blocked(&said->standing, &context->id);
+}
+
+/*
+ * A node that deactivates the mirror after it has failed this disk leaves its slot here in use, and will never acknowledge. A node
+ * writes its slot only after its challenge was delivered. So if it has left in a view that was checked after its header was read,
+ * the incarnation in that header is over.
+ */
+static void watch_departure(const struct context *context, node_id_t node)
+{
+	struct departure *departure = &context->degraded->departures[node - 1];
+	uint64_t life = context->peers->headers[node - 1].life;
+
+	/* A view check reports the mirror as in use, which it is only once the incarnation has begun. */
+	if (context_phase(context) < PHASE_ENTERING || !peers_bar(context->peers, node) ||
+	    peers_unreadable(context->peers, node) || !has_left_mirror(context, node))
+		return;
+	if (departure->life != life)
+		*departure = (struct departure){.life = life, .view_ticket = nodes_check_view(context)};
+	else if (nodes_view_is_checked(context, departure->view_ticket))
+		context->peers->ended[node - 1] = life;
+}
+
+void degraded_advance(const struct context *context)
+{
+	struct host *host = context->host;
+
+	if (!gives_up_disk(context))
+		return;
+	watch_quorum(context);
+	for (node_id_t node = 1; node <= context->label.areas; node++) {
+		watch_departure(context, node);
+		if (is_absent(context, node)) {
+			probes_start(host, node);
+			context_wake(context, host->probes[node - 1].started_ns + PROBE_NS);
+		} else if (may_have_unreported_devices(context, node)) {
+			context_wake(context, host->probes[node - 1].joined_ns + LEGACY_LOAD_NS);
+		}
+	}
+}
+
+bool degraded_awaits(const struct context *context, node_id_t node)
+{
+	const struct host *host = context->host;
+
+	return gives_up_disk(context) && node <= context->label.areas && probes_is_pending(host, node) &&
+	       host->now_ns >= host->probes[node - 1].started_ns + PROBE_NS;
+}
+
+static bool all_are_accounted_for(const struct context *context)
+{
+	return replica_is_complete(&context->host->replica) && find_node(context, is_absent) == NODE_NONE &&
+	       find_node(context, may_have_unreported_devices) == NODE_NONE;
+}
+
+const char *degraded_obstacle(const struct context *context)
+{
+	struct effect_list *effects = &context->host->effects;
+	node_id_t node;
+
+	if (!gives_up_disk(context) || all_are_accounted_for(context))
+		return NULL;
+	if (!context->host->quorate)
+		return "waiting for quorum";
+	node = find_node(context, degraded_awaits);
+	if (node != NODE_NONE)
+		return effect_text(
+		    effects,
+		    "waiting for node %u, which may be using the missing disk. Next, on node %u: "
+		    "systemctl start mirrorlogd. Only if that node is off or has no active mirror, "
+		    "here: mirrorlogctl confirm-dead %u",
+		    node, node, node);
+	node = find_node(context, may_have_unreported_devices);
+	if (node != NODE_NONE)
+		return effect_text(
+		    effects,
+		    "waiting until the daemon of node %u has taken over its mirrors. Next, on node "
+		    "%u: mirrorlogctl status",
+		    node, node);
+	return "checking whether another node is using the missing disk";
+}
+
+/* The leg that a member wants to take out; LEGS if there is none, or if the member has stopped. */
+static unsigned leg_given_up_by(const struct context *context, node_id_t node)
+{
+	const struct said_mirror *said = context_said(context, node);
+
+	if (said == NULL || said->said.role == MEMBER_STOPPED || !said->said.wish.wanted ||
+	    said->said.wish.state != LEG_OUT)
+		return LEGS;
+	return said->said.wish.leg;
+}
+
+static bool is_rival(const struct context *context, node_id_t node)
+{
+	unsigned leg = leg_given_up_by(context, node);
+
+	return node != context->node && leg != LEGS && disks_works(context, leg);
+}
+
+/* Of two opposite requests the later one in the total order always sees the earlier one. */
+bool degraded_may_lead(const struct context *context)
+{
+	const struct said_mirror *own;
+
+	if (!gives_up_disk(context))
+		return true;
+	own = context_said(context, context->node);
+	return own != NULL && own->said.wish.wanted && all_are_accounted_for(context) &&
+	       find_node(context, is_rival) == NODE_NONE;
+}
+
+/* Only the node whose request came first can have written a superblock, so the higher generation wins. */
+static bool is_winner(const struct context *context, node_id_t node)
+{
+	uint64_t generation;
+
+	if (!is_rival(context, node))
+		return false;
+	generation = context_said(context, node)->said.generation;
+	return generation > context->label.generation ||
+	       (generation == context->label.generation && node < context->node);
+}
+
+node_id_t degraded_winner(const struct context *context)
+{
+	return gives_up_disk(context) ? find_node(context, is_winner) : NODE_NONE;
+}

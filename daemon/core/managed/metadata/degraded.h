@@ -1,0 +1,48 @@
+/* SPDX-License-Identifier: GPL-2.0-or-later */
+/*
+ * Split-brain prevention for `activate --degraded` (hazard A11, a user of the missing disk; protocol/model/degraded.pml).
+ *
+ * A leg change waits for the nodes whose headers are on the leader's disk. A node that was activated with only the other
+ * disk has no header there. So a node that gives up a disk during activation relies on the group and on fencing instead.
+ * None of this restricts a node that has all its disks or is already active.
+ */
+#ifndef DAEMON_CORE_MIRROR_METADATA_DEGRADED_H
+#define DAEMON_CORE_MIRROR_METADATA_DEGRADED_H
+
+#include "daemon/core/managed/metadata/context.h"
+
+struct degraded *degraded_new(void);
+void degraded_free(struct degraded *degraded);
+
+/* Whether the administrator lets this activation continue with one leg. */
+void degraded_allow(const struct context *context, bool allowed);
+bool degraded_is_allowed(const struct context *context);
+
+/* The command would be accepted now, if a leg that is in sync works. Only then may a message advise it. */
+bool degraded_is_possible(const struct context *context);
+
+/* Call when the disks were found. The command discards no superblock that is written after this. */
+void degraded_note_generation(const struct context *context);
+
+/* Since the command, another node has written a superblock that this node cannot read. */
+bool degraded_is_overtaken(const struct context *context);
+
+/* Since the command, this node was without quorum, and may have missed such a superblock. */
+bool degraded_has_lapsed(const struct context *context);
+
+/* Probe the nodes outside the group. Call before the queries below. */
+void degraded_advance(const struct context *context);
+
+/* NULL, or a text for the status while a node that does not report this mirror may be using the missing disk. */
+const char *degraded_obstacle(const struct context *context);
+
+/* True if this node is waiting for that absent node, and `confirm-dead` would end the wait. */
+bool degraded_awaits(const struct context *context, node_id_t node);
+
+/* False while this node must not write a superblock, because another node may continue with the missing disk. */
+bool degraded_may_lead(const struct context *context);
+
+/* A member that wants to give up this node's disk and takes precedence; NODE_NONE if there is none. */
+node_id_t degraded_winner(const struct context *context);
+
+#endif

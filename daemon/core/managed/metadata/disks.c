@@ -1,0 +1,311 @@
+/* SPDX-License-Identifier: GPL-2.0-or-later */
+#include "daemon/core/managed/metadata/disks.h"
+
+#include <stdio.h>
+#include <stdlib.h>
+#include <syslog.h>
+
+#include "common/memory.h"
+#include "daemon/core/managed/metadata/cleared.h"
+
+#define BROKEN_NS (10 * CORE_NS_PER_S) /* a disk counts as failed for this long after an error */
+
+#define HANDLE_MASK 0xffffffu /* the part of a handle that fits into a token */
+
+struct disks {
+	struct leg_disk legs[LEGS];
+};
+
+struct disks *disks_new(void)
+{
+	return memory_new(sizeof(struct disks));
+}
+
+void disks_free(struct disks *disks)
+{
+	free(disks);
+}
+
+static struct leg_disk *disk_of(const struct context *context, unsigned leg)
+{
+	return &context->disks->legs[leg];
+}
+
+const struct leg_disk *disks_get(const struct context *context, unsigned leg)
+{
+	return disk_of(context, leg);
+}
+
+/* --- opening and closing --- */
+
+void disks_assign(const struct context *context, unsigned leg, const struct found_disk *found,
+		  const struct uuid *id, enum disk_fault_kind fault, struct fit fit)
+{
+	struct leg_disk *disk = disk_of(context, leg);
+	bool same = uuid_equal(&disk->id, id);
+	bool opens = fault == DISK_INTACT && (fit.misfit == MISFIT_NONE || found->in_mirror);
+
+	*disk = (struct leg_disk){.conflict_since_ns = same ? disk->conflict_since_ns : 0,
+				  .conflict_ns = same ? disk->conflict_ns : 0,
+				  .handle = opens ? found->disk : 0,
+				  .major = found->major,
+				  .minor = found->minor,
+				  .id = *id,
+				  .failure = fault == DISK_INTACT ? NULL : disk_fault_text(fault),
+				  .rejected = fault,
+				  .mapped = found->in_mirror};
+	(void)snprintf(disk->path, sizeof(disk->path), "%s", found->path);
+	(void)snprintf(disk->wwid, sizeof(disk->wwid), "%s", found->wwid == NULL ? "" : found->wwid);
+	disks_update(context, leg, &found->traits, fault == DISK_INTACT ? fit : (struct fit){0});
+}
+
+void disks_close_leg(const struct context *context, unsigned leg)
+{
+	struct leg_disk *disk = disk_of(context, leg);
+
+	if (disk->handle != 0)
+		effect_add(&context->host->effects, EFFECT_CLOSE, 0)->disks[0] = disk->handle;
+	disk->handle = 0;
+}
+
+void disks_update(const struct context *context, unsigned leg, const struct disk_traits *traits,
+		  struct fit fit)
+{
+	struct leg_disk *disk = disk_of(context, leg);
+
+	if (disk->fit.misfit != MISFIT_NONE)
+		return;
+	disk->traits = *traits;
+	disk->fit = fit;
+	if (fit.misfit != MISFIT_NONE && disk->handle != 0)
+		disks_fail(context, leg, misfit_cause(fit.misfit));
+	if (fit.misfit != MISFIT_NONE)
+		disk->failure = misfit_cause(fit.misfit);
+}
+
+void disks_forget_misfit(const struct context *context, unsigned leg)
+{
+	disk_of(context, leg)->fit = (struct fit){.misfit = MISFIT_NONE};
+}
+
+void disks_set_mapped(const struct context *context, unsigned leg, bool mapped)
+{
+	disk_of(context, leg)->mapped = mapped;
+}
+
+void disks_forget_name(const struct context *context, unsigned leg)
+{
+	struct leg_disk *disk = disk_of(context, leg);
+
+	disk->path[0] = disk->wwid[0] = '\0';
+}
+
+void disks_forget_stale_paths(const struct context *context, disk_is_gone_fn *is_gone)
+{
+	for (unsigned leg = 0; leg < LEGS; leg++) {
+		struct leg_disk *disk = disk_of(context, leg);
+
+		/* The kernel does not reuse the name of a device that is open. */
+		if (disk->handle == 0 && disk->path[0] != '\0' &&
+		    is_gone(disk->path, disk->major, disk->minor, disk->wwid))
+			disk->path[0] = '\0';
+	}
+}
+
+/* --- errors --- */
+
+bool disks_works(const struct context *context, unsigned leg)
+{
+	const struct leg_disk *disk = disk_of(context, leg);
+
+	return disk->handle != 0 && disk->fit.misfit == MISFIT_NONE &&
+	       context->host->now_ns >= disk->broken_until_ns;
+}
+
+bool disks_all_work(const struct context *context)
+{
+	for (unsigned leg = 0; leg < LEGS; leg++)
+		if (context->label.legs[leg].state != LEG_OUT && !disks_works(context, leg))
+			return false;
+	return true;
+}
+
+bool disks_lack_data(const struct context *context)
+{
+	for (unsigned leg = 0; leg < LEGS; leg++)
+		if (context->label.legs[leg].state == LEG_GOOD && disks_works(context, leg))
+			return false;
+	return true;
+}
+
+bool disks_is_too_small(const struct context *context, unsigned leg)
+{
+	const struct leg_disk *disk = disk_of(context, leg);
+	const struct label *label = &context->label;
+
+	return label->legs[leg].state != LEG_OUT && disk->handle != 0 &&
+	       disk->fit.misfit != MISFIT_TOO_SMALL &&
+	       fit_room_bytes(label, &disk->traits) < label->size_bytes;
+}
+
+bool disks_is_rejected(const struct context *context, unsigned leg)
+{
+	const struct leg_disk *disk = disk_of(context, leg);
+
+	return disk->rejected != DISK_INTACT && disk->mapped && context->label.legs[leg].state != LEG_OUT &&
+	       uuid_equal(&disk->id, &context->label.legs[leg].disk);
+}
+
+bool disks_data_is_rejected(const struct context *context)
+{
+	for (unsigned leg = 0; leg < LEGS; leg++)
+		if (context->label.legs[leg].state == LEG_GOOD && !disks_is_rejected(context, leg))
+			return false;
+	return true;
+}
+
+static void record_failure(const struct context *context, unsigned leg, const char *what)
+{
+	struct leg_disk *disk = disk_of(context, leg);
+
+	if (disk->failure == NULL) {
+		log_mirror(context, LOG_ERR, "leg %u (%s): %s", leg, disk->path, what);
+		disk->failure = what;
+	}
+	cleared_invalidate(context);
+}
+
+void disks_fail(const struct context *context, unsigned leg, const char *what)
+{
+	struct leg_disk *disk = disk_of(context, leg), *other = disk_of(context, 1 - leg);
+
+	if (context->label.legs[leg].state == LEG_OUT)
+		return;
+	record_failure(context, leg, what);
+	disk->broken_until_ns = context->host->now_ns + BROKEN_NS;
+	/* If both have failed, neither must seem to work only because it was not tried again. */
+	if (other->broken_until_ns > context->host->now_ns)
+		other->broken_until_ns = disk->broken_until_ns;
+}
+
+bool disks_has_conflict(const struct context *context, unsigned leg)
+{
+	const struct leg_disk *disk = disk_of(context, leg);
+
+	return disk->conflict_ns != 0 && context->host->now_ns < disk->conflict_ns + BROKEN_NS;
+}
+
+void disks_note_conflict(const struct context *context, unsigned leg)
+{
+	struct leg_disk *disk = disk_of(context, leg);
+
+	if (context->label.legs[leg].state == LEG_OUT)
+		return;
+	disk->failure = "reservation conflict: this node is fenced, or its key is not registered";
+	if (!disks_has_conflict(context, leg)) {
+		disk->conflict_since_ns = context->host->now_ns;
+		log_mirror(context, LOG_ERR, "leg %u (%s): %s", leg, disk->path, disk->failure);
+	}
+	disk->conflict_ns = context->host->now_ns;
+}
+
+void disks_fail_data_write(const struct context *context, unsigned leg, const char *what)
+{
+	if (context->label.legs[leg].state != LEG_GOOD || context->label.legs[1 - leg].state == LEG_GOOD) {
+		disks_fail(context, leg, what);
+		return;
+	}
+	record_failure(context, leg, what);
+	(void)peers_ask(context->peers);
+}
+
+void disks_reject(const struct context *context, unsigned leg, enum disk_fault_kind kind)
+{
+	struct leg_disk *disk = disk_of(context, leg);
+
+	disk->rejected = kind;
+	disk->failure = disk_fault_text(kind);
+	log_mirror(context, LOG_ERR, "leg %u (%s) is no longer used: %s. Next: mirrorlogctl status", leg,
+		   disk->path, disk->failure);
+}
+
+void disks_set_broken_until(const struct context *context, unsigned leg, uint64_t until_ns)
+{
+	disk_of(context, leg)->broken_until_ns = until_ns;
+}
+
+void disks_set_failure(const struct context *context, unsigned leg, const char *what)
+{
+	disk_of(context, leg)->failure = what;
+}
+
+void disks_set_failed_by(const struct context *context, unsigned leg, node_id_t node)
+{
+	disk_of(context, leg)->failed_by = node;
+}
+
+/* --- where metadata I/O goes --- */
+
+/* After a commit that this node has yet to read, other nodes no longer write their slots to the leg of the proposal. */
+static bool is_readable(const struct context *context, unsigned leg)
+{
+	const struct leg_change *proposal = &context->label.note;
+
+	return context->label.legs[leg].state == LEG_GOOD && disks_works(context, leg) &&
+	       !(proposal->wanted && proposal->leg == leg && proposal->state != LEG_GOOD);
+}
+
+bool disks_can_serve(const struct context *context)
+{
+	return is_readable(context, 0) || is_readable(context, 1);
+}
+
+static unsigned leg_to_read(const struct context *context)
+{
+	unsigned source = context->label.source, other = 1 - source;
+
+	return !is_readable(context, source) && is_readable(context, other) ? other : source;
+}
+
+uint32_t disks_read_handle(const struct context *context)
+{
+	return disk_of(context, leg_to_read(context))->handle;
+}
+
+void disks_in_use(const struct context *context, uint32_t ret_handles[LEGS])
+{
+	for (unsigned leg = 0; leg < LEGS; leg++)
+		ret_handles[leg] = context->label.legs[leg].state == LEG_OUT ? 0
+									     : disk_of(context, leg)->handle;
+}
+
+void disks_for_slot(const struct context *context, uint32_t ret_handles[LEGS])
+{
+	disks_in_use(context, ret_handles);
+	for (unsigned leg = 0; leg < LEGS; leg++)
+		if (!disk_of(context, leg)->mapped)
+			ret_handles[leg] = 0;
+}
+
+/* --- tokens --- */
+
+uint64_t disks_leg_token(const struct context *context, enum purpose purpose, unsigned leg)
+{
+	return (uint64_t)context->number << 32 | (disk_of(context, leg)->handle & HANDLE_MASK) << 8 |
+	       leg << 7 | purpose;
+}
+
+uint64_t disks_token(const struct context *context, enum purpose purpose)
+{
+	return disks_leg_token(context, purpose, 0);
+}
+
+uint64_t disks_read_token(const struct context *context, enum purpose purpose)
+{
+	return disks_leg_token(context, purpose, leg_to_read(context));
+}
+
+bool disks_token_is_current(const struct context *context, uint64_t token)
+{
+	return token == disks_leg_token(context, TOKEN_PURPOSE(token), TOKEN_LEG(token));
+}

@@ -1,0 +1,148 @@
+/* SPDX-License-Identifier: GPL-2.0-or-later */
+/* The open disk of each leg and its error state, and the tokens of the mirror's I/O. */
+#ifndef DAEMON_CORE_MIRROR_METADATA_DISKS_H
+#define DAEMON_CORE_MIRROR_METADATA_DISKS_H
+
+#include "common/disk_name.h"
+#include "daemon/core/managed/metadata/context.h"
+
+struct leg_disk {
+	uint32_t handle; /* 0: not open */
+	uint32_t major, minor;
+	struct disk_traits traits; /* at the last search */
+	struct fit fit;		   /* a misfit stays until the disk is opened again */
+	struct uuid id;
+	char path[128];		  /* empty: not known, or the device is gone */
+	char wwid[WWID_BYTES];	  /* empty: not known, or the disk has none */
+	uint64_t broken_until_ns; /* I/O has failed on it recently */
+	uint64_t conflict_since_ns,
+	    conflict_ns;	       /* the first and last of a series of reservation conflicts; 0: none */
+	const char *failure;	       /* the first one since the leg was last in use; NULL: none */
+	enum disk_fault_kind rejected; /* by the heartbeat check */
+	bool mapped; /* the kernel may use it: it has passed that check, or a leg device already had it */
+	node_id_t failed_by; /* the node that has requested to fail the leg; NODE_NONE: not known */
+};
+
+struct disks *disks_new(void);
+void disks_free(struct disks *disks);
+
+const struct leg_disk *disks_get(const struct context *context, unsigned leg);
+
+/* --- opening and closing --- */
+
+/* Record a disk that a search has found. One with a fault stays closed, and so does a misfit that is not mapped. */
+void disks_assign(const struct context *context, unsigned leg, const struct found_disk *found,
+		  const struct uuid *id, enum disk_fault_kind fault, struct fit fit);
+void disks_close_leg(const struct context *context, unsigned leg);
+
+/* A search has found the open disk again. A misfit fails it. */
+void disks_update(const struct context *context, unsigned leg, const struct disk_traits *traits,
+		  struct fit fit);
+
+void disks_forget_misfit(const struct context *context, unsigned leg);
+
+void disks_set_mapped(const struct context *context, unsigned leg, bool mapped);
+
+/* The recorded disk is not the leg's, so messages must not name it. */
+void disks_forget_name(const struct context *context, unsigned leg);
+
+/* See core_forget_stale_paths(). */
+void disks_forget_stale_paths(const struct context *context, disk_is_gone_fn *is_gone);
+
+/* --- errors --- */
+
+/* The disk is open and fits, and nothing has failed on it recently. */
+bool disks_works(const struct context *context, unsigned leg);
+
+/* That is so for every leg that is not out. */
+bool disks_all_work(const struct context *context);
+
+/* No in-sync leg works, so none can be failed. */
+bool disks_lack_data(const struct context *context);
+
+/* Some in-sync leg works, and no proposal takes it away. */
+bool disks_can_serve(const struct context *context);
+
+/* The disk has recently refused I/O of this node because of a persistent reservation. */
+bool disks_has_conflict(const struct context *context, unsigned leg);
+
+/* The mirror has grown, and the last search found the disk with a previous size. */
+bool disks_is_too_small(const struct context *context, unsigned leg);
+
+/* The kernel may have the leg's disk, which was rejected. The leg stays suspended until it is out. */
+bool disks_is_rejected(const struct context *context, unsigned leg);
+
+/* That is so for every in-sync leg, so I/O has stopped for good. */
+bool disks_data_is_rejected(const struct context *context);
+
+/* I/O has failed on the leg. `what` must be a static text. */
+void disks_fail(const struct context *context, unsigned leg, const char *what);
+
+/* Call it before disks_fail() if the error was a reservation conflict. */
+void disks_note_conflict(const struct context *context, unsigned leg);
+
+/* A write of the kernel has failed. The last in-sync leg may still take other writes, as a thin LUN with a full pool does, so a
+ * read decides whether it works. */
+void disks_fail_data_write(const struct context *context, unsigned leg, const char *what);
+
+void disks_reject(const struct context *context, unsigned leg, enum disk_fault_kind kind);
+
+/* The disk counts as failed until then; 0 forgets its recent errors. */
+void disks_set_broken_until(const struct context *context, unsigned leg, uint64_t until_ns);
+
+/* Only for the status. */
+void disks_set_failure(const struct context *context, unsigned leg, const char *what);
+void disks_set_failed_by(const struct context *context, unsigned leg, node_id_t node);
+
+/* --- where metadata I/O goes --- */
+
+/* The source, or the other in-sync leg if the source does not work or is about to be failed. */
+uint32_t disks_read_handle(const struct context *context);
+
+/* 0 for a leg that is out or missing. */
+void disks_in_use(const struct context *context, uint32_t ret_handles[LEGS]);
+
+/* Those of them that have passed the heartbeat check. The slot is not durable until the others have, too. */
+void disks_for_slot(const struct context *context, uint32_t ret_handles[LEGS]);
+
+/* --- tokens --- */
+
+enum purpose {
+	FOR_SEARCH = 1,
+	FOR_SLOT_WRITE,
+	FOR_HEADERS,
+	FOR_OWN_BITMAPS,
+	FOR_RECOVERY,
+	FOR_REBUILD_CHECK,
+	FOR_LEG_FLUSH,
+	FOR_HEARTBEAT, /* the write of a heartbeat or superblock */
+	FOR_HEARTBEATS,
+	FOR_SUPERBLOCKS,
+	FOR_TABLES,
+	FOR_HEALTH,
+	FOR_CLEARING_FLUSH,
+	FOR_RANGE_LOCK,
+	FOR_COPY,
+	FOR_COPY_FLUSH,
+	FOR_VISIBILITY,
+	FOR_SURVIVOR_FLUSH_0,
+	FOR_SURVIVOR_FLUSH_1,
+	FOR_HEAL,
+	FOR_SPARES,
+	FOR_FAILED_DISK,
+};
+
+#define TOKEN_MIRROR(token)  ((token) >> 32)
+#define TOKEN_LEG(token)     ((unsigned)((token) >> 7 & 1))
+#define TOKEN_PURPOSE(token) ((enum purpose)((token)&127))
+
+uint64_t disks_token(const struct context *context, enum purpose purpose);
+
+/* For I/O on that leg's disk, or on disks_read_handle(). */
+uint64_t disks_leg_token(const struct context *context, enum purpose purpose, unsigned leg);
+uint64_t disks_read_token(const struct context *context, enum purpose purpose);
+
+/* False if the token's leg has another disk by now. A disk that hung can complete its reads that late. */
+bool disks_token_is_current(const struct context *context, uint64_t token);
+
+#endif

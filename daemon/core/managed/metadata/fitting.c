@@ -1,0 +1,125 @@
+/* SPDX-License-Identifier: GPL-2.0-or-later */
+#include "daemon/core/managed/metadata/fitting.h"
+
+#include "common/shell_word.h"
+#include "daemon/core/managed/metadata/degraded.h"
+#include "daemon/core/managed/metadata/disks.h"
+#include "daemon/core/managed/metadata/selection.h"
+
+struct fit fitting_check(const struct context *context, const struct uuid *id,
+			 const struct disk_traits *traits)
+{
+	const struct label *label = &context->label;
+	unsigned partner = uuid_equal(id, &label->legs[label->source].disk) ? 1 - label->source
+									    : label->source;
+	const struct leg_disk *other = disks_get(context, partner);
+
+	return fit_check(label, traits, uuid_equal(id, &label->legs[1 - partner].disk) ? FIT_MEMBER : FIT_NEW,
+			 other->handle != 0 ? other->traits.sector_bytes : 0);
+}
+
+struct fit fitting_check_chosen(const struct context *context, const struct labelled *disk,
+				const struct labelled *other)
+{
+	return fit_check(&context->label, &disk->disk->traits, FIT_MEMBER,
+			 other != NULL ? other->disk->traits.sector_bytes : 0);
+}
+
+struct fit fitting_recheck(const struct context *context, const struct labelled *disk)
+{
+	unsigned leg = disk->label.self;
+	const struct leg_disk *open = disks_get(context, leg);
+	const struct uuid *id = &disk->label.legs[leg].disk;
+	struct disk_traits traits = disk->disk->traits;
+	struct fit fit;
+
+	if (open->handle == 0 || !uuid_equal(id, &open->id) || open->major != disk->disk->major ||
+	    open->minor != disk->disk->minor)
+		return fitting_check(context, id, &traits);
+	/* The mirror may have grown during the activation. Its devices get the size that the disk had then. */
+	if (traits.mapped_bytes == 0 && open->fit.misfit == MISFIT_NONE)
+		traits.mapped_bytes = fit_room_bytes(&context->label, &open->traits);
+	fit = fitting_check(context, id, &traits);
+	disks_update(context, leg, &disk->disk->traits, fit);
+	return fit;
+}
+
+/* --- at activation --- */
+
+static bool is_refused(const struct context *context, unsigned leg)
+{
+	const struct leg_disk *disk = disks_get(context, leg);
+
+	return context->label.legs[leg].state != LEG_OUT && disk->handle == 0 &&
+	       disk->fit.misfit != MISFIT_NONE;
+}
+
+static const char *describe(const struct context *context, unsigned leg)
+{
+	const struct leg_disk *disk = disks_get(context, leg);
+	char name[DISK_NAME_BYTES], text[FIT_TEXT_BYTES];
+
+	return effect_text(&context->host->effects, "leg %u of %s, %s, %s", leg, context->name,
+			   disk_name_text((struct disk_name){disk->path, disk->wwid}, name),
+			   fit_text(disk->fit, &context->label, &disk->traits, text));
+}
+
+static const char *next_step(const struct context *context, unsigned leg)
+{
+	const struct leg_disk *disk = disks_get(context, leg);
+	struct effect_list *effects = &context->host->effects;
+	bool has_other = context->label.legs[1 - leg].state == LEG_GOOD && disks_works(context, 1 - leg) &&
+			 !context->label.note.wanted;
+
+	/* md may have written to this leg alone. */
+	if (disk->fit.misfit == MISFIT_HELD)
+		return effect_text(effects,
+				   "Next: mdadm --stop %s, exclude the disk in mdadm.conf, and repeat the "
+				   "command. Then: mirrorlogctl verify %s",
+				   shell_word(disk->traits.holder, "ARRAY").text, context->name);
+	/* A disk that other nodes use is never given up. */
+	if (!has_other || !degraded_is_possible(context))
+		return effect_text(effects, "Next: %s%s, and repeat the command",
+				   misfit_remedy(disk->fit.misfit),
+				   disk->fit.misfit == MISFIT_TOO_SMALL ? ", or restore its size" : "");
+	return effect_text(
+	    effects,
+	    "To keep it, %s. Next, to continue on the other leg: mirrorlogctl activate %s --degraded",
+	    misfit_remedy(disk->fit.misfit), context->name);
+}
+
+const char *fitting_refusal(const struct context *context)
+{
+	struct effect_list *effects = &context->host->effects;
+
+	if (is_refused(context, 0) && is_refused(context, 1))
+		return effect_text(effects, "%s; %s. %s", describe(context, 0), describe(context, 1),
+				   next_step(context, context->label.source));
+	for (unsigned leg = 0; leg < LEGS; leg++)
+		if (is_refused(context, leg) &&
+		    (!disks_works(context, 1 - leg) || selection_check_missing(context, leg, false) != NULL))
+			return effect_text(effects, "%s. %s", describe(context, leg),
+					   next_step(context, leg));
+	return NULL;
+}
+
+/* --- a disk that has lost its end --- */
+
+bool fitting_advance(const struct context *context)
+{
+	const struct label *label = &context->label;
+	unsigned leg = 1 - label->source;
+	const struct leg_disk *disk = disks_get(context, leg);
+	struct region_set lost = REGION_SET_EMPTY;
+
+	if (disk->fit.misfit != MISFIT_TOO_SMALL || label->legs[leg].state != LEG_OUT ||
+	    !context_is_active(context))
+		return false;
+	region_set_add_range(&lost, fit_room_bytes(label, &disk->traits) / label->region_bytes,
+			     label_regions(label));
+	area_add_dirt(context->area, &lost);
+	(void)area_hurry(context->area);
+	region_set_fini(&lost);
+	disks_forget_misfit(context, leg);
+	return true;
+}

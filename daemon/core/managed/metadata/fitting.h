@@ -1,0 +1,28 @@
+/* SPDX-License-Identifier: GPL-2.0-or-later */
+/*
+ * Applies the check of protocol/fit.h to the disks that searches find. A disk that does not fit is not opened. If it is in use
+ * already, it counts as failed, so the other leg takes over and the device never shrinks.
+ */
+#ifndef DAEMON_CORE_MIRROR_METADATA_FITTING_H
+#define DAEMON_CORE_MIRROR_METADATA_FITTING_H
+
+#include "daemon/core/managed/metadata/screening.h"
+
+/* For the disk with that UUID, beside the disks that are open. */
+struct fit fitting_check(const struct context *context, const struct uuid *id,
+			 const struct disk_traits *traits);
+
+/* For a leg at activation. `other` is the disk of the other leg, or NULL. */
+struct fit fitting_check_chosen(const struct context *context, const struct labelled *disk,
+				const struct labelled *other);
+
+/* For a disk that a search has found while the mirror is in use. If it is an open one, that is updated. */
+struct fit fitting_recheck(const struct context *context, const struct labelled *disk);
+
+/* Why the mirror is not activated with the disks just assigned, or NULL. The text lives as long as the effects of this step. */
+const char *fitting_refusal(const struct context *context);
+
+/* Once a leg that was too small is out, schedule the regions beyond its end, so that a re-add copies them. */
+bool fitting_advance(const struct context *context);
+
+#endif

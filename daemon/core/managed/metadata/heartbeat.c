@@ -1,0 +1,613 @@
+/* SPDX-License-Identifier: GPL-2.0-or-later */
+#include "daemon/core/managed/metadata/heartbeat.h"
+
+#include <errno.h>
+#include <stdlib.h>
+#include <string.h>
+
+#include "common/memory.h"
+#include "daemon/core/managed/metadata/disks.h"
+
+#define INTERVAL_NS (HEARTBEAT_INTERVAL_S * CORE_NS_PER_S)
+
+enum label_job { LABEL_JOB_NONE, LABEL_JOB_QUEUED, LABEL_JOB_WRITING, LABEL_JOB_ENDED };
+
+/* What this node knows of its own heartbeats on one disk. It outlasts closing and reopening that disk. */
+struct own_history {
+	bool known;		/* `last` was read or acknowledged */
+	struct heartbeat last;	/* the next count follows this one, also after a failed write */
+	struct heartbeat tried; /* the newest write, which may have landed without an acknowledgement */
+	unsigned acknowledged;	/* writes of this daemon, up to LABELS_OF_NODE */
+	uint64_t base;		/* of the disk's superblock when `last` was last found there */
+};
+
+struct leg_cycle {
+	bool open;
+	struct heartbeats disk;
+	struct own_history own;
+	struct heartbeat_receipt inherited;
+	uint64_t generation_seen;    /* the disk has had this superblock */
+	struct disk_fault suspected; /* by the previous read */
+
+	bool reading;
+	uint64_t write_token; /* of the write in flight; 0: none */
+	uint64_t begun_ns, retry_ns;
+	uint64_t reads_begun, read_passed, read_required; /* numbers of reads */
+	uint64_t round_writing, round_ended;
+
+	enum label_job label_job;
+	int label_error;
+	uint64_t label_offset_bytes;
+	uint8_t label_block[BLOCK_BYTES];
+};
+
+struct heartbeat_writer {
+	enum { WRITER_NEW, WRITER_RUNNING, WRITER_STOPPED } state;
+	uint64_t round, round_ns;
+	unsigned rounds_owed; /* of the two at the start or stop */
+	uint64_t owed_round;  /* the one of them that is in progress */
+	struct leg_cycle legs[LEGS];
+};
+
+struct heartbeat_writer *heartbeat_new(void)
+{
+	return memory_new(sizeof(struct heartbeat_writer));
+}
+
+void heartbeat_free(struct heartbeat_writer *writer)
+{
+	free(writer);
+}
+
+/* --- receipts --- */
+
+void heartbeat_inherit(const struct context *context, const struct heartbeat_receipt receipts[LEGS])
+{
+	for (unsigned leg = 0; leg < LEGS; leg++)
+		context->heartbeat->legs[leg].inherited = receipts[leg];
+}
+
+void heartbeat_receipts(const struct context *context, struct heartbeat_receipt ret_receipts[LEGS])
+{
+	for (unsigned leg = 0; leg < LEGS; leg++) {
+		const struct leg_cycle *cycle = &context->heartbeat->legs[leg];
+
+		ret_receipts[leg] = cycle->inherited;
+		if (cycle->own.acknowledged > 0)
+			ret_receipts[leg] = (struct heartbeat_receipt){.disk = cycle->own.last.disk,
+								       .number = cycle->own.last.count};
+	}
+}
+
+void heartbeat_remember(const struct context *context, bool in_use)
+{
+	struct effect *effect = effect_add(&context->host->effects, EFFECT_REMEMBER, 0);
+
+	effect->remember.mirror = context->id;
+	effect->remember.name = effect_text(&context->host->effects, "%s", context->name);
+	effect->remember.in_use = in_use;
+	heartbeat_receipts(context, effect->remember.receipts);
+}
+
+/* --- disks --- */
+
+static void label_job_fail(struct leg_cycle *cycle, enum label_job stage)
+{
+	if (cycle->label_job != stage)
+		return;
+	cycle->label_job = LABEL_JOB_ENDED;
+	cycle->label_error = -EIO;
+}
+
+void heartbeat_disk_opened(const struct context *context, unsigned leg, const struct label *label,
+			   const uint8_t bytes[LABEL_BYTES])
+{
+	struct leg_cycle *cycle = &context->heartbeat->legs[leg];
+
+	/* A write that hangs on the same disk must still end before the next one begins (hazard R8). */
+	if (!uuid_equal(&cycle->disk.disk, &label->legs[label->self].disk)) {
+		cycle->own = (struct own_history){0};
+		cycle->write_token = 0;
+		label_job_fail(cycle, LABEL_JOB_WRITING);
+	}
+	heartbeats_init(&cycle->disk, label, bytes);
+	cycle->open = true;
+	cycle->generation_seen = cycle->disk.generation;
+	cycle->suspected.kind = DISK_INTACT;
+	heartbeat_verify(context, leg);
+}
+
+void heartbeat_disk_closed(const struct context *context, unsigned leg)
+{
+	struct leg_cycle *cycle = &context->heartbeat->legs[leg];
+
+	cycle->open = cycle->reading = false;
+	label_job_fail(cycle, LABEL_JOB_QUEUED);
+}
+
+const struct heartbeats *heartbeat_disk(const struct context *context, unsigned leg)
+{
+	const struct leg_cycle *cycle = &context->heartbeat->legs[leg];
+
+	return cycle->open ? &cycle->disk : NULL;
+}
+
+void heartbeat_verify(const struct context *context, unsigned leg)
+{
+	struct leg_cycle *cycle = &context->heartbeat->legs[leg];
+
+	cycle->read_required = cycle->reads_begun + 1;
+}
+
+bool heartbeat_is_verified(const struct context *context, unsigned leg)
+{
+	const struct leg_cycle *cycle = &context->heartbeat->legs[leg];
+
+	return cycle->open && cycle->read_passed >= cycle->read_required;
+}
+
+uint64_t heartbeat_pending_ns(const struct context *context, unsigned leg)
+{
+	const struct leg_cycle *cycle = &context->heartbeat->legs[leg];
+
+	return cycle->open && (cycle->reading || cycle->write_token != 0)
+		   ? context->host->now_ns - cycle->begun_ns + 1
+		   : 0;
+}
+
+bool heartbeat_is_writing(const struct context *context, unsigned leg)
+{
+	return context->heartbeat->legs[leg].write_token != 0;
+}
+
+/* --- rounds --- */
+
+static bool is_out_or_leaving(const struct label *label, unsigned leg)
+{
+	return label->legs[leg].state == LEG_OUT ||
+	       (label->note.wanted && label->note.leg == leg && label->note.state == LEG_OUT);
+}
+
+/* A disk that has left the mirror, perhaps by a superblock that this node has yet to read, may be prepared for other use. */
+static bool takes_heartbeats(const struct context *context, unsigned leg)
+{
+	return context->heartbeat->legs[leg].open && disks_works(context, leg) &&
+	       !is_out_or_leaving(&context->label, leg) && !context_label_is_old(context);
+}
+
+static bool awaits_round(const struct context *context, unsigned leg, uint64_t round)
+{
+	return context->heartbeat->legs[leg].round_ended < round && takes_heartbeats(context, leg);
+}
+
+uint64_t heartbeat_hurry(const struct context *context)
+{
+	context->heartbeat->round_ns = context->host->now_ns;
+	return ++context->heartbeat->round;
+}
+
+bool heartbeat_round_is_over(const struct context *context, uint64_t round)
+{
+	return !awaits_round(context, 0, round) && !awaits_round(context, 1, round);
+}
+
+static void owe_two_rounds(const struct context *context)
+{
+	context->heartbeat->rounds_owed = 2;
+	context->heartbeat->owed_round = heartbeat_hurry(context);
+}
+
+void heartbeat_start(const struct context *context)
+{
+	context->heartbeat->state = WRITER_RUNNING;
+	owe_two_rounds(context);
+}
+
+void heartbeat_stop(const struct context *context)
+{
+	if (context->heartbeat->state != WRITER_RUNNING)
+		return;
+	context->heartbeat->state = WRITER_STOPPED;
+	owe_two_rounds(context);
+}
+
+bool heartbeat_is_settled(const struct context *context)
+{
+	const struct heartbeat_writer *writer = context->heartbeat;
+
+	return writer->rounds_owed == 0 && writer->legs[0].write_token == 0 &&
+	       writer->legs[1].write_token == 0;
+}
+
+/* A leg that takes no heartbeats during a leg change is still in use, so its check continues. */
+static void begin_periodic_round(const struct context *context)
+{
+	(void)heartbeat_hurry(context);
+	for (unsigned leg = 0; leg < LEGS; leg++)
+		if (context_is_active(context) && disks_works(context, leg) &&
+		    !takes_heartbeats(context, leg))
+			heartbeat_verify(context, leg);
+}
+
+static bool rounds_advance(const struct context *context)
+{
+	struct heartbeat_writer *writer = context->heartbeat;
+
+	if (writer->rounds_owed > 0 && heartbeat_round_is_over(context, writer->owed_round)) {
+		if (--writer->rounds_owed > 0)
+			writer->owed_round = heartbeat_hurry(context);
+		return true;
+	}
+	if (writer->state != WRITER_RUNNING)
+		return false;
+	if (context->host->now_ns >= writer->round_ns + INTERVAL_NS)
+		begin_periodic_round(context);
+	context_wake(context, writer->round_ns + INTERVAL_NS);
+	return false;
+}
+
+/* --- step 1: read --- */
+
+static bool node_has_blocks(const struct context *context, node_id_t node)
+{
+	for (unsigned leg = 0; leg < LEGS; leg++) {
+		const struct heartbeat_history *history = &context->heartbeat->legs[leg].disk.nodes[node - 1];
+
+		if (history->stored > 0 || history->generation > 0)
+			return true;
+	}
+	return node == context->node || peers_bar(context->peers, node) ||
+	       context->said->heartbeats[node - 1].said.role != HEARTBEAT_INACTIVE;
+}
+
+static bool read_is_due(const struct context *context, unsigned leg)
+{
+	const struct leg_cycle *cycle = &context->heartbeat->legs[leg];
+
+	if (!cycle->open || cycle->reading || cycle->write_token != 0)
+		return false;
+	if (cycle->label_job == LABEL_JOB_QUEUED || cycle->read_required > cycle->reads_begun ||
+	    awaits_round(context, leg, context->heartbeat->round))
+		return true;
+	if (cycle->read_passed >= cycle->read_required || !disks_works(context, leg))
+		return false;
+	context_wake(context, cycle->retry_ns);
+	return context->host->now_ns >= cycle->retry_ns;
+}
+
+static void read_begin(const struct context *context, unsigned leg)
+{
+	struct leg_cycle *cycle = &context->heartbeat->legs[leg];
+	struct extent *extent = effect_memory(&context->host->effects, sizeof(*extent));
+	struct effect *effect = effect_add(&context->host->effects, EFFECT_READ,
+					   disks_leg_token(context, FOR_HEARTBEATS, leg));
+	node_id_t nodes = context->label.areas;
+
+	/* Only a read of all blocks confirms a fault: the newest superblock may be in those of an unknown node. */
+	while (cycle->suspected.kind == DISK_INTACT && !node_has_blocks(context, nodes))
+		nodes--;
+	extent->size_bytes = (uint32_t)(nodes * HEARTBEAT_NODE_BYTES);
+	effect->disks[0] = disks_get(context, leg)->handle;
+	effect->io.extents = extent;
+	effect->io.count = 1;
+	cycle->reading = true;
+	cycle->reads_begun++;
+	cycle->begun_ns = context->host->now_ns;
+}
+
+bool heartbeat_advance(const struct context *context)
+{
+	if (rounds_advance(context))
+		return true;
+	for (unsigned leg = 0; leg < LEGS; leg++)
+		if (read_is_due(context, leg))
+			read_begin(context, leg);
+	return false;
+}
+
+/* --- step 2: check --- */
+
+static enum disk_fault_kind judge_inherited(const struct context *context, const struct leg_cycle *cycle)
+{
+	node_id_t node = context->node;
+	const struct heartbeat_history *found = &cycle->disk.nodes[node - 1];
+
+	if (heartbeats_lack_count(&cycle->disk, node, &cycle->inherited))
+		return DISK_STALE;
+	return uuid_equal(&cycle->inherited.disk, &cycle->disk.disk) &&
+		       found->newest.count >= cycle->inherited.number &&
+		       found->newest.boot != context->host->config.boot
+		   ? DISK_CONTENDED
+		   : DISK_INTACT;
+}
+
+static enum disk_fault_kind judge_own(const struct context *context, const struct leg_cycle *cycle)
+{
+	const struct heartbeat_history *found = &cycle->disk.nodes[context->node - 1];
+	const struct own_history *own = &cycle->own;
+	const struct heartbeat *expected = found->newest.count == own->tried.count ? &own->tried : &own->last;
+
+	if (found->newest.count < own->last.count || found->stored < own->acknowledged)
+		return DISK_STALE;
+	if (found->stored > 0 &&
+	    (found->newest.count != expected->count || found->newest.boot != expected->boot))
+		return DISK_CONTENDED;
+	return DISK_INTACT;
+}
+
+/*
+ * `re-add` of release 938b367 has erased the heartbeats, and the superblock that admits the disk is not on it yet. That command
+ * keeps the generation, so heartbeats_were_erased() cannot tell yet if the disk had failed during its rebuild.
+ */
+static bool awaits_superblock(const struct context *context, unsigned leg)
+{
+	const struct heartbeats *disk = &context->heartbeat->legs[leg].disk;
+
+	for (unsigned i = 0; i < AREAS_MAX; i++)
+		if (disk->nodes[i].stored == LABELS_OF_NODE)
+			return false;
+	return context->label.legs[leg].state != LEG_GOOD && disk->rebuilding &&
+	       disk->generation < context->label.generation;
+}
+
+/* By the receipts on the other leg, in the run directory and from other nodes. */
+static struct disk_fault judge_by_receipts(const struct context *context, unsigned leg)
+{
+	const struct leg_cycle *cycle = &context->heartbeat->legs[leg];
+	const struct heartbeats *witness = context->label.legs[1 - leg].state == LEG_OUT
+					       ? NULL
+					       : heartbeat_disk(context, 1 - leg);
+	struct disk_fault fault = heartbeats_judge(&cycle->disk, witness);
+	enum disk_fault_kind inherited = cycle->own.known ? DISK_INTACT : judge_inherited(context, cycle);
+
+	if (fault.kind == DISK_INTACT && inherited != DISK_INTACT)
+		return heartbeats_fault(&cycle->disk, inherited, context->node);
+	for (node_id_t node = 1; node <= context->label.areas && fault.kind == DISK_INTACT; node++)
+		if (heartbeats_lack_count(&cycle->disk, node,
+					  &context->said->heartbeats[node - 1].said.receipts[leg]))
+			fault = heartbeats_fault(&cycle->disk, DISK_STALE, node);
+	return fault;
+}
+
+static struct disk_fault judge(const struct context *context, unsigned leg)
+{
+	const struct leg_cycle *cycle = &context->heartbeat->legs[leg];
+	enum disk_fault_kind own = cycle->own.known ? judge_own(context, cycle) : DISK_INTACT;
+
+	if (cycle->disk.generation < cycle->generation_seen)
+		own = DISK_STALE;
+	if (cycle->disk.fault.kind == DISK_INTACT && own != DISK_INTACT)
+		return heartbeats_fault(&cycle->disk, own, context->node);
+	return awaits_superblock(context, leg) ? cycle->disk.fault : judge_by_receipts(context, leg);
+}
+
+/* As with receipts, only a newer superblock excuses erased heartbeats. It must also be newer than this node's last check. */
+static void forget_erased(const struct context *context, struct leg_cycle *cycle, unsigned leg)
+{
+	bool renewed = heartbeats_base(&cycle->disk) > cycle->own.base &&
+		       heartbeats_were_erased(&cycle->disk, context->node, cycle->own.last.count);
+
+	if (renewed || (is_out_or_leaving(&context->label, leg) && awaits_superblock(context, leg)))
+		cycle->own = (struct own_history){0};
+}
+
+static void reject_leg(const struct context *context, unsigned leg, enum disk_fault_kind kind)
+{
+	if (disks_get(context, leg)->handle == 0)
+		return;
+	disks_reject(context, leg, kind);
+	heartbeat_disk_closed(context, leg);
+}
+
+static void reject(const struct context *context, unsigned leg, enum disk_fault_kind kind)
+{
+	reject_leg(context, leg, kind);
+	/* Two hosts must not each continue on one leg. */
+	if (kind == DISK_CONTENDED)
+		reject_leg(context, 1 - leg, kind);
+	/* The other leg must keep the last receipt. */
+	if (context->heartbeat->state == WRITER_RUNNING)
+		(void)heartbeat_hurry(context);
+}
+
+static bool check(const struct context *context, unsigned leg)
+{
+	struct leg_cycle *cycle = &context->heartbeat->legs[leg];
+	struct disk_fault fault;
+
+	forget_erased(context, cycle, leg);
+	fault = judge(context, leg);
+	if (fault.kind != DISK_INTACT && disk_faults_are_equal(&fault, &cycle->suspected))
+		reject(context, leg, fault.kind);
+	cycle->suspected = fault;
+	if (fault.kind != DISK_INTACT) {
+		heartbeat_verify(context, leg);
+		return false;
+	}
+	if (!cycle->own.known)
+		cycle->own = (struct own_history){.known = true,
+						  .last = cycle->disk.nodes[context->node - 1].newest};
+	cycle->own.base = heartbeats_base(&cycle->disk);
+	cycle->generation_seen = cycle->disk.generation;
+	cycle->read_passed = cycle->reads_begun;
+	if (heartbeat_is_verified(context, leg))
+		disks_set_mapped(context, leg, true);
+	return true;
+}
+
+/* --- step 3: write --- */
+
+/* Returns the data of the write, a copy of `block`. */
+static uint8_t *write_begin(const struct context *context, unsigned leg, uint64_t offset_bytes,
+			    const uint8_t *block)
+{
+	struct leg_cycle *cycle = &context->heartbeat->legs[leg];
+	uint8_t *data = memcpy(effect_memory(&context->host->effects, BLOCK_BYTES), block, BLOCK_BYTES);
+	struct extent *extent = effect_memory(&context->host->effects, sizeof(*extent));
+	struct effect *effect;
+
+	cycle->write_token = disks_leg_token(context, FOR_HEARTBEAT, leg);
+	cycle->begun_ns = context->host->now_ns;
+	*extent = (struct extent){.offset_bytes = offset_bytes, .size_bytes = BLOCK_BYTES};
+	effect = effect_add(&context->host->effects, EFFECT_WRITE, cycle->write_token);
+	effect->disks[0] = disks_get(context, leg)->handle;
+	effect->io.extents = extent;
+	effect->io.count = 1;
+	effect->io.data = data;
+	return data;
+}
+
+static void write_label(const struct context *context, unsigned leg, const uint8_t *bytes)
+{
+	struct leg_cycle *cycle = &context->heartbeat->legs[leg];
+	uint8_t *data = write_begin(context, leg, cycle->label_offset_bytes, cycle->label_block);
+
+	memcpy(data + HEARTBEAT_OFFSET, bytes + cycle->label_offset_bytes + HEARTBEAT_OFFSET, SECTOR_BYTES);
+	cycle->label_job = LABEL_JOB_WRITING;
+}
+
+/* The first count on a joining disk derives from the superblock that admits it. */
+static bool awaits_first_count(const struct context *context, const struct leg_cycle *cycle)
+{
+	return cycle->own.last.count == 0 && cycle->disk.rebuilding &&
+	       cycle->disk.generation < context->label.generation;
+}
+
+/*
+ * A superblock that lands just after a rollback or overwrite restores the heartbeat in its block. So that must be the older of
+ * two, and the loss of the newer one shows what has happened.
+ */
+static bool label_awaits_heartbeat(const struct context *context, unsigned leg)
+{
+	const struct leg_cycle *cycle = &context->heartbeat->legs[leg];
+	const struct heartbeat_history *found = &cycle->disk.nodes[context->node - 1];
+
+	if (context->heartbeat->state != WRITER_RUNNING || !takes_heartbeats(context, leg) ||
+	    awaits_first_count(context, cycle))
+		return false;
+	if (found->stored < LABELS_OF_NODE)
+		return true;
+	return heartbeat_block_offset(context->node, found->newest.count) == cycle->label_offset_bytes;
+}
+
+static void write_heartbeat(const struct context *context, unsigned leg, const uint8_t *bytes)
+{
+	struct heartbeat_writer *writer = context->heartbeat;
+	struct leg_cycle *cycle = &writer->legs[leg];
+	const struct own_history *other = &writer->legs[1 - leg].own;
+	struct heartbeat next = cycle->own.last;
+	uint64_t offset_bytes;
+
+	if (awaits_first_count(context, cycle)) {
+		cycle->round_ended = writer->round;
+		return;
+	}
+	if (next.count == 0)
+		next.count = next.shared = heartbeats_base(&cycle->disk);
+	next.disk = cycle->disk.disk;
+	next.count++;
+	next.shared += other->known && takes_heartbeats(context, 1 - leg);
+	if (other->acknowledged > 0)
+		next.other = (struct heartbeat_receipt){.disk = other->last.disk,
+							.number = other->last.shared};
+	next.boot = context->host->config.boot;
+	next.active = writer->state == WRITER_RUNNING;
+	offset_bytes = heartbeat_block_offset(context->node, next.count);
+	heartbeat_encode(&next, context->node, write_begin(context, leg, offset_bytes, bytes + offset_bytes));
+	cycle->own.tried = next;
+	cycle->round_writing = writer->round;
+}
+
+void heartbeat_read_ended(const struct context *context, unsigned leg, const uint8_t *bytes, size_t size)
+{
+	struct leg_cycle *cycle = &context->heartbeat->legs[leg];
+
+	if (!cycle->reading)
+		return;
+	cycle->reading = false;
+	if (bytes == NULL) {
+		cycle->retry_ns = context->host->now_ns + INTERVAL_NS;
+		cycle->round_ended = context->heartbeat->round;
+		label_job_fail(cycle, LABEL_JOB_QUEUED);
+		return;
+	}
+	heartbeats_update(&cycle->disk, bytes, (node_id_t)(size / HEARTBEAT_NODE_BYTES));
+	if (!check(context, leg))
+		return;
+	if (cycle->label_job == LABEL_JOB_QUEUED && !label_awaits_heartbeat(context, leg))
+		write_label(context, leg, bytes);
+	else if (cycle->label_job == LABEL_JOB_QUEUED ||
+		 awaits_round(context, leg, context->heartbeat->round))
+		write_heartbeat(context, leg, bytes);
+}
+
+void heartbeat_write_ended(const struct context *context, uint64_t token, int error)
+{
+	unsigned leg = TOKEN_LEG(token);
+	struct leg_cycle *cycle = &context->heartbeat->legs[leg];
+
+	if (token != cycle->write_token)
+		return;
+	cycle->write_token = 0;
+	if (cycle->label_job == LABEL_JOB_WRITING) {
+		cycle->label_job = LABEL_JOB_ENDED;
+		cycle->label_error = error;
+		return;
+	}
+	cycle->round_ended = cycle->round_writing;
+	if (error != 0) {
+		if (token == disks_leg_token(context, FOR_HEARTBEAT, leg))
+			disks_fail(context, leg, "its metadata could not be written");
+		return;
+	}
+	cycle->own.last = cycle->own.tried;
+	cycle->own.acknowledged += cycle->own.acknowledged < LABELS_OF_NODE;
+	heartbeat_remember(context, true);
+}
+
+/* --- superblocks --- */
+
+void heartbeat_write_label(const struct context *context, unsigned leg, uint64_t offset_bytes,
+			   const uint8_t block[BLOCK_BYTES])
+{
+	struct leg_cycle *cycle = &context->heartbeat->legs[leg];
+
+	assert(cycle->open && cycle->label_job == LABEL_JOB_NONE);
+	cycle->label_job = LABEL_JOB_QUEUED;
+	cycle->label_offset_bytes = offset_bytes;
+	memcpy(cycle->label_block, block, BLOCK_BYTES);
+}
+
+void heartbeat_withdraw_label(const struct context *context, unsigned leg)
+{
+	struct leg_cycle *cycle = &context->heartbeat->legs[leg];
+	uint64_t pending_ns = heartbeat_pending_ns(context, leg);
+
+	if (cycle->label_job != LABEL_JOB_QUEUED)
+		return;
+	if (pending_ns < INTERVAL_NS)
+		context_wake(context, context->host->now_ns + INTERVAL_NS - pending_ns);
+	else
+		label_job_fail(cycle, LABEL_JOB_QUEUED);
+}
+
+bool heartbeat_cancel_label(const struct context *context, unsigned leg)
+{
+	struct leg_cycle *cycle = &context->heartbeat->legs[leg];
+
+	if (cycle->label_job != LABEL_JOB_QUEUED)
+		return false;
+	cycle->label_job = LABEL_JOB_NONE;
+	return true;
+}
+
+bool heartbeat_take_label_result(const struct context *context, unsigned leg, int *ret_error)
+{
+	struct leg_cycle *cycle = &context->heartbeat->legs[leg];
+
+	if (cycle->label_job != LABEL_JOB_ENDED)
+		return false;
+	cycle->label_job = LABEL_JOB_NONE;
+	*ret_error = cycle->label_error;
+	return true;
+}

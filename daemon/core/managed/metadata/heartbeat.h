@@ -1,0 +1,80 @@
+/* SPDX-License-Identifier: GPL-2.0-or-later */
+/*
+ * Writes this node's heartbeats, and rejects a disk that fails their check (protocol/HEARTBEAT).
+ *
+ * Each leg runs its own cycle of read, check, write, because one disk may hang. Superblocks share their blocks with the
+ * heartbeats, so they are written through the same cycle.
+ */
+#ifndef DAEMON_CORE_MIRROR_METADATA_HEARTBEAT_H
+#define DAEMON_CORE_MIRROR_METADATA_HEARTBEAT_H
+
+#include "daemon/core/managed/metadata/context.h"
+
+struct heartbeat_writer *heartbeat_new(void);
+void heartbeat_free(struct heartbeat_writer *writer);
+
+/* The receipts of the previous daemon of this boot. */
+void heartbeat_inherit(const struct context *context, const struct heartbeat_receipt receipts[LEGS]);
+
+/* The last count that each leg's disk has acknowledged to this node. */
+void heartbeat_receipts(const struct context *context, struct heartbeat_receipt ret_receipts[LEGS]);
+
+/* Record in the run directory that the mirror is in use, with these receipts, or that it no longer is. */
+void heartbeat_remember(const struct context *context, bool in_use);
+
+/* --- disks --- */
+
+void heartbeat_disk_opened(const struct context *context, unsigned leg, const struct label *label,
+			   const uint8_t bytes[LABEL_BYTES]);
+void heartbeat_disk_closed(const struct context *context, unsigned leg);
+
+/* The leg's disk as it was last read; NULL if it is not open. */
+const struct heartbeats *heartbeat_disk(const struct context *context, unsigned leg);
+
+/* Check the disk now. It is unverified until a read that begins after this call has passed. */
+void heartbeat_verify(const struct context *context, unsigned leg);
+bool heartbeat_is_verified(const struct context *context, unsigned leg);
+
+/* For how long the disk has not answered a read or write; 0 only if none is pending. */
+uint64_t heartbeat_pending_ns(const struct context *context, unsigned leg);
+
+/* A write is in flight, even if its disk was closed since. */
+bool heartbeat_is_writing(const struct context *context, unsigned leg);
+
+/* --- heartbeats --- */
+
+/* Begin or end with two heartbeats in a row. The second carries the receipts for the first. */
+void heartbeat_start(const struct context *context);
+void heartbeat_stop(const struct context *context);
+
+/* Those two were attempted on each leg that takes heartbeats, and no write is in flight. */
+bool heartbeat_is_settled(const struct context *context);
+
+/* Write a heartbeat now. Returns the number of its round. */
+uint64_t heartbeat_hurry(const struct context *context);
+
+/* Each leg that takes heartbeats has had that round. */
+bool heartbeat_round_is_over(const struct context *context, uint64_t round);
+
+/* --- superblocks --- */
+
+/* Write one of this node's superblock blocks, keeping its heartbeat. One at a time for each leg. */
+void heartbeat_write_label(const struct context *context, unsigned leg, uint64_t offset_bytes,
+			   const uint8_t block[BLOCK_BYTES]);
+
+/* Let that write fail if it has not begun, because the disk has not answered for a whole interval. */
+void heartbeat_withdraw_label(const struct context *context, unsigned leg);
+
+/* Drop that write without a result. Returns false if it has begun. */
+bool heartbeat_cancel_label(const struct context *context, unsigned leg);
+
+/* True, once, when that write has ended. `ret_error` is then 0 or a negative errno. */
+bool heartbeat_take_label_result(const struct context *context, unsigned leg, int *ret_error);
+
+/* --- events --- */
+
+bool heartbeat_advance(const struct context *context);
+void heartbeat_read_ended(const struct context *context, unsigned leg, const uint8_t *bytes, size_t size);
+void heartbeat_write_ended(const struct context *context, uint64_t token, int error);
+
+#endif

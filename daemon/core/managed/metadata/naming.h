@@ -1,0 +1,18 @@
+/* SPDX-License-Identifier: GPL-2.0-or-later */
+/* The name of a mirror at activation. Two mirrors can share a name, and the disks of one mirror can disagree after a rename. */
+#ifndef DAEMON_CORE_MIRROR_METADATA_NAMING_H
+#define DAEMON_CORE_MIRROR_METADATA_NAMING_H
+
+#include "daemon/core/managed/metadata/screening.h"
+
+/* NULL if all disks belong to one mirror. Otherwise the refusal, which lives as long as the effects of this step. */
+const char *naming_ambiguity(const struct context *context, const struct labelled *disks, unsigned count);
+
+/*
+ * The name among the superblocks with the generation of `chosen`: the one that the command gave, or else that on the source. A
+ * rename keeps the generation, so these differ if it has not reached both disks.
+ */
+const char *naming_choose(const struct context *context, const struct label *chosen,
+			  const struct labelled *disks, unsigned count);
+
+#endif

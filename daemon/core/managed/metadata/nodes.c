@@ -1,0 +1,167 @@
+/* SPDX-License-Identifier: GPL-2.0-or-later */
+#include "daemon/core/managed/metadata/nodes.h"
+
+#include "daemon/core/managed/metadata/regions.h"
+
+node_id_t nodes_leader(const struct context *context)
+{
+	node_id_t fallback = NODE_NONE;
+
+	for (node_id_t node = 1; node <= AREAS_MAX; node++) {
+		const struct said_mirror *said = context_said(context, node);
+
+		if (said != NULL && said->said.role == MEMBER_CAN_LEAD)
+			return node;
+		if (said != NULL && said->said.role == MEMBER_STOPPED_CAN_LEAD && fallback == NODE_NONE)
+			fallback = node;
+	}
+	return fallback;
+}
+
+bool nodes_is_dead(const struct context *context, node_id_t node)
+{
+	const struct area_header *header = &context->peers->headers[node - 1];
+
+	return !peers_awaits_rewrite(context->peers, node) &&
+	       (host_knows_dead(context->host, node, header->machine, header->boot) ||
+		(header->life != 0 && context->peers->ended[node - 1] == header->life));
+}
+
+static bool is_unreachable(const struct context *context, node_id_t node)
+{
+	const struct area_header *header = &context->peers->headers[node - 1];
+	const struct said_node *said = &context->host->replica.nodes[node - 1];
+	bool is_member = said->member && (said->boot == 0 || said->boot == header->boot ||
+					  peers_awaits_rewrite(context->peers, node));
+
+	return node != context->node && peers_bar(context->peers, node) && !is_member &&
+	       !host_knows_dead(context->host, node, header->machine, header->boot);
+}
+
+node_id_t nodes_unreachable(const struct context *context, node_id_t first)
+{
+	for (node_id_t node = first; node <= context->label.areas; node++)
+		if (is_unreachable(context, node))
+			return node;
+	return NODE_NONE;
+}
+
+static bool names_life(const struct said_mirror *said, uint64_t life)
+{
+	return said->said.life == life ||
+	       (life != 0 && (said->ended.lives[0] == life || said->ended.lives[1] == life));
+}
+
+bool nodes_has_stopped(const struct context *context, node_id_t node)
+{
+	const struct said_mirror *said = context_said(context, node);
+
+	return said != NULL && said->said.role <= MEMBER_STOPPED_CAN_LEAD &&
+	       names_life(said, context->peers->headers[node - 1].life);
+}
+
+bool nodes_is_finished(const struct context *context, node_id_t node)
+{
+	return nodes_has_stopped(context, node) || nodes_is_dead(context, node);
+}
+
+bool nodes_is_recovered(const struct context *context, node_id_t node)
+{
+	return peers_adopted(context->peers, node) ||
+	       context->area->header.adopted[node - 1] == context->peers->headers[node - 1].life;
+}
+
+bool nodes_self_is_declared_dead(const struct context *context)
+{
+	const struct peers *peers = context->peers;
+	node_id_t node = context->node;
+
+	/* Other nodes know an unreadable header only by its hash. */
+	return peers_adopted_life(peers, node, context->area->header.life) ||
+	       (peers_unreadable(peers, node) &&
+		peers_adopted_life(peers, node, peers->headers[node - 1].life));
+}
+
+bool nodes_others_are_present(const struct context *context)
+{
+	for (node_id_t node = 1; node <= AREAS_MAX; node++)
+		if (node != context->node && context_said(context, node) != NULL)
+			return true;
+	return false;
+}
+
+bool nodes_others_are_running(const struct context *context)
+{
+	for (node_id_t node = 1; node <= AREAS_MAX; node++) {
+		const struct said_mirror *said = context_said(context, node);
+
+		if (node != context->node && said != NULL && said->said.role > MEMBER_STOPPED_CAN_LEAD)
+			return true;
+	}
+	return false;
+}
+
+bool nodes_others_can_serve(const struct context *context)
+{
+	for (node_id_t node = 1; node <= AREAS_MAX; node++) {
+		const struct said_mirror *said = context_said(context, node);
+
+		if (node != context->node && said != NULL && said->said.role == MEMBER_CAN_LEAD &&
+		    said->said.generation >= context->said->generation)
+			return true;
+	}
+	return false;
+}
+
+bool nodes_stopped_one_would_lead(const struct context *context)
+{
+	for (node_id_t node = 1; node <= AREAS_MAX; node++) {
+		const struct said_mirror *said = context_said(context, node);
+
+		if (said != NULL && said->said.role == MEMBER_STOPPED_CAN_LEAD)
+			return true;
+	}
+	return false;
+}
+
+uint64_t nodes_check_view(const struct context *context)
+{
+	return area_new_version(context->area);
+}
+
+bool nodes_view_is_checked(const struct context *context, uint64_t ticket)
+{
+	const struct said_mirror *own = context_said(context, context->node);
+
+	return own != NULL && own->said.stamp >= ticket;
+}
+
+node_id_t nodes_locking(const struct context *context, struct window window)
+{
+	for (node_id_t node = 1; node <= AREAS_MAX; node++)
+		if (windows_overlap(context->peers->headers[node - 1].lock, window) &&
+		    node != context->node && peers_bar(context->peers, node) &&
+		    !nodes_has_stopped(context, node))
+			return node;
+	return NODE_NONE;
+}
+
+const struct region_set *nodes_marks(const struct context *context, node_id_t node)
+{
+	const struct said_mirror *said = context_said(context, node);
+
+	if (node == context->node)
+		return &context->area->marks;
+	return said == NULL || nodes_has_stopped(context, node) ? NULL : &said->marks;
+}
+
+node_id_t nodes_marking(const struct context *context, struct window window)
+{
+	for (node_id_t node = 1; node <= AREAS_MAX; node++) {
+		const struct region_set *marks = nodes_marks(context, node);
+
+		if (marks != NULL && window_meets(window, marks))
+			return node;
+	}
+	return NODE_NONE;
+}

@@ -1,0 +1,122 @@
+/* SPDX-License-Identifier: GPL-2.0-or-later */
+#include "daemon/core/managed/metadata/peers.h"
+
+#include <string.h>
+
+#include "daemon/core/backoff.h"
+
+#define RETRY_NS (100 * NS_PER_MS)
+
+uint64_t peers_ask(struct peers *peers)
+{
+	peers->wanted = peers->begun + 1;
+	return peers->wanted;
+}
+
+bool peers_answered(const struct peers *peers, uint64_t ticket)
+{
+	return peers->finished >= ticket;
+}
+
+struct extent peers_extent(uint32_t areas)
+{
+	return (struct extent){.offset_bytes = label_header_offset(1), .size_bytes = areas * BLOCK_BYTES};
+}
+
+void peers_read(struct peers *peers, struct host *host, uint32_t areas, unsigned leg, uint32_t disk,
+		uint64_t token)
+{
+	struct extent *extent;
+	struct effect *effect;
+
+	if (peers->reading[leg] != 0 || peers->wanted <= peers->finished || host->now_ns < peers->retry_ns ||
+	    disk == 0)
+		return;
+	peers->reading[leg] = ++peers->begun;
+	host->header_reads++;
+	extent = effect_memory(&host->effects, sizeof(*extent));
+	*extent = peers_extent(areas);
+	effect = effect_add(&host->effects, EFFECT_READ, token);
+	effect->disks[0] = disk;
+	effect->io.extents = extent;
+	effect->io.count = 1;
+}
+
+void peers_update(struct peers *peers, const uint8_t *bytes, size_t size)
+{
+	node_id_t areas = (node_id_t)(size / BLOCK_BYTES);
+	bool changed = false;
+
+	for (node_id_t node = 1; node <= areas; node++, bytes += BLOCK_BYTES) {
+		if (memcmp(peers->sectors[node - 1], bytes, sizeof(peers->sectors[0])) == 0)
+			continue;
+		memcpy(peers->sectors[node - 1], bytes, sizeof(peers->sectors[0]));
+		peers->unreadable &= ~(UINT32_C(1) << (node - 1));
+		if (area_header_decode(bytes, node, &peers->headers[node - 1]) != 0)
+			peers->unreadable |= UINT32_C(1) << (node - 1);
+		changed = true;
+	}
+	for (node_id_t node = 1; changed && node <= AREAS_MAX; node++)
+		peers->adopted[node - 1] = peers_adopted_life(peers, node, peers->headers[node - 1].life);
+}
+
+void peers_take(struct peers *peers, const struct host *host, unsigned leg, const uint8_t *bytes, size_t size)
+{
+	uint64_t number = peers->reading[leg];
+
+	peers->reading[leg] = 0;
+	/* What was read from the other leg meanwhile is newer. */
+	if (number <= peers->finished)
+		return;
+	if (bytes == NULL || size < BLOCK_BYTES) {
+		/* The questions stay open: the next read answers them. */
+		peers->wanted = peers->begun + 1;
+		peers->retry_ns = backoff_next_ns(&peers->failing_since_ns, host->now_ns, RETRY_NS);
+		return;
+	}
+	peers_update(peers, bytes, size);
+	peers->finished = number;
+	peers->failing_since_ns = 0;
+}
+
+void peers_forget_read(struct peers *peers, unsigned leg)
+{
+	peers->reading[leg] = 0;
+}
+
+bool peers_unreadable(const struct peers *peers, node_id_t node)
+{
+	return (peers->unreadable >> (node - 1) & 1) != 0;
+}
+
+bool peers_awaits_rewrite(const struct peers *peers, node_id_t node)
+{
+	return peers_unreadable(peers, node) && peers->said->nodes[node - 1] != NULL;
+}
+
+bool peers_adopted_life(const struct peers *peers, node_id_t node, uint64_t life)
+{
+	for (unsigned i = 0; i < AREAS_MAX; i++)
+		if (i + 1 != node && peers->headers[i].adopted[node - 1] == life && life != 0)
+			return true;
+	return false;
+}
+
+bool peers_adopted(const struct peers *peers, node_id_t node)
+{
+	/* The same damage may have been recovered before. */
+	return peers->adopted[node - 1] && !peers_awaits_rewrite(peers, node);
+}
+
+bool peers_bar(const struct peers *peers, node_id_t node)
+{
+	return peers->headers[node - 1].state == AREA_IN_USE && !peers_adopted(peers, node);
+}
+
+bool peers_reconnect_open(const struct peers *peers)
+{
+	for (node_id_t node = 1; node <= AREAS_MAX; node++)
+		if (peers->headers[node - 1].reconnect_open && !peers->adopted[node - 1])
+			return true;
+	return false;
+}

@@ -1,0 +1,264 @@
+/* SPDX-License-Identifier: GPL-2.0-or-later */
+#include "daemon/core/managed/metadata/screening.h"
+
+#include <stdlib.h>
+#include <syslog.h>
+
+#include "common/memory.h"
+#include "common/shell_word.h"
+#include "daemon/core/managed/metadata/degraded.h"
+#include "daemon/core/managed/metadata/disks.h"
+#include "daemon/core/managed/metadata/nodes.h"
+
+struct screening {
+	struct suspect {
+		uint32_t major, minor;
+		struct disk_fault fault;
+	} suspects[FOUND_MAX]; /* of the previous search */
+	unsigned suspect_count;
+	bool pending;
+	unsigned copies; /* that the previous search has warned of */
+};
+
+struct screening *screening_new(void)
+{
+	return memory_new(sizeof(struct screening));
+}
+
+void screening_free(struct screening *screening)
+{
+	free(screening);
+}
+
+static const struct uuid *disk_id(const struct labelled *disk)
+{
+	return &disk->label.legs[disk->label.self].disk;
+}
+
+static bool is_device_of(const struct labelled *disk, const struct leg_disk *leg)
+{
+	return disk->disk->major == leg->major && disk->disk->minor == leg->minor;
+}
+
+/* --- spares --- */
+
+static bool names(const struct label *label, const struct uuid *disk)
+{
+	return !label->upkeep.is_spare &&
+	       (uuid_equal(&label->legs[0].disk, disk) || uuid_equal(&label->legs[1].disk, disk) ||
+		(label->note.wanted && uuid_equal(&label->note.disk, disk)));
+}
+
+/* Such a disk must not count, for example as a duplicate that prevents the activation. */
+static bool is_unused_spare(const struct context *context, const struct labelled *disk,
+			    const struct found_disk *found, size_t found_count)
+{
+	struct label label;
+
+	if (!disk->label.upkeep.is_spare || names(&context->label, disk_id(disk)))
+		return false;
+	for (size_t i = 0; i < found_count; i++)
+		if (label_decode(found[i].label, &label) == LABEL_GOOD && names(&label, disk_id(disk)))
+			return false;
+	return true;
+}
+
+/* --- copies --- */
+
+static bool is_in_use(const struct context *context, const struct labelled *disk)
+{
+	const struct leg_disk *leg = disks_get(context, disk->label.self);
+
+	return disk->disk->in_mirror ||
+	       (leg->handle != 0 && is_device_of(disk, leg) && context_is_in_use(context));
+}
+
+static const struct labelled *original_in_use(const struct context *context, const struct labelled *disk,
+					      const struct labelled *disks, unsigned count)
+{
+	for (unsigned i = 0; i < count && !is_in_use(context, disk); i++)
+		if (uuid_equal(disk_id(&disks[i]), disk_id(disk)) && is_in_use(context, &disks[i]))
+			return &disks[i];
+	return NULL;
+}
+
+/* A disk that the kernel may have used is never taken again. Another device may still be the right one for an unused disk. */
+static enum disk_fault_kind earlier_fault(const struct context *context, const struct labelled *disk)
+{
+	const struct leg_disk *leg = disks_get(context, disk->label.self);
+
+	return uuid_equal(&leg->id, disk_id(disk)) &&
+		       (leg->mapped ||
+			(is_device_of(disk, leg) && context->label.legs[disk->label.self].state != LEG_OUT))
+		   ? leg->rejected
+		   : DISK_INTACT;
+}
+
+/* --- bystanders --- */
+
+/* An active node takes part in every leg change, so the disks that it uses name all others that count. */
+static bool is_serving(const struct context *context, const struct labelled *disks, unsigned count)
+{
+	uint64_t generation = 0;
+	bool runs = false;
+
+	if (context_phase(context) != PHASE_FINDING)
+		return context_is_active(context) && !context_label_is_old(context) &&
+		       !disks_lack_data(context);
+	for (unsigned i = 0; i < count; i++) {
+		if (!disks[i].disk->in_mirror)
+			continue;
+		runs |= context->leg_ran[disks[i].label.self];
+		if (disks[i].label.generation > generation)
+			generation = disks[i].label.generation;
+	}
+	return runs && context->said->generation <= generation;
+}
+
+static bool needs(const struct label *label, const struct labelled *disk)
+{
+	unsigned leg = disk->label.self;
+
+	return (label->legs[leg].state != LEG_OUT && uuid_equal(&label->legs[leg].disk, disk_id(disk))) ||
+	       (label->note.wanted && uuid_equal(&label->note.disk, disk_id(disk)));
+}
+
+static bool is_needed(const struct context *context, const struct labelled *disk,
+		      const struct labelled *disks, unsigned count)
+{
+	if (context_phase(context) != PHASE_FINDING)
+		return needs(&context->label, disk);
+	for (unsigned i = 0; i < count; i++)
+		if (disks[i].disk->in_mirror && needs(&disks[i].label, disk))
+			return true;
+	return disk->disk->in_mirror;
+}
+
+unsigned screening_decode(const struct context *context, const struct found_disk *found, size_t found_count,
+			  struct labelled ret_disks[FOUND_MAX])
+{
+	struct labelled *all = memory_new((found_count + 1) * sizeof(*all));
+	unsigned count = 0, kept = 0, copies = 0;
+	bool serves;
+
+	for (size_t i = 0; i < found_count; i++) {
+		all[count].disk = &found[i];
+		count += label_decode(found[i].label, &all[count].label) == LABEL_GOOD &&
+			 !is_unused_spare(context, &all[count], found, found_count);
+	}
+	serves = is_serving(context, all, count);
+	for (unsigned i = 0; i < count; i++) {
+		const struct labelled *original = original_in_use(context, &all[i], all, count);
+
+		all[i].fault = earlier_fault(context, &all[i]);
+		if (original == NULL && kept < FOUND_MAX &&
+		    (!serves || is_needed(context, &all[i], all, count)))
+			ret_disks[kept++] = all[i];
+		else if (original != NULL && copies++ >= context->screening->copies)
+			effect_log(
+			    &context->host->effects, LOG_WARNING,
+			    "%s: %s has the same superblock as %s, which stays in use. If it is a snapshot, "
+			    "hide it from the cluster nodes",
+			    context->name, all[i].disk->path, original->disk->path);
+	}
+	context->screening->copies = copies;
+	free(all);
+	return kept;
+}
+
+/* --- heartbeats --- */
+
+/* An administrator may have given up a disk in favour of an older one. Its receipts must not reject that one. */
+static bool is_witness(const struct labelled *disk, const struct label *newest)
+{
+	unsigned leg = disk->label.self;
+
+	return newest->legs[leg].state != LEG_OUT && uuid_equal(&newest->legs[leg].disk, disk_id(disk));
+}
+
+static bool was_suspected(const struct screening *screening, const struct suspect *suspect)
+{
+	for (unsigned i = 0; i < screening->suspect_count; i++)
+		if (screening->suspects[i].major == suspect->major &&
+		    screening->suspects[i].minor == suspect->minor &&
+		    disk_faults_are_equal(&screening->suspects[i].fault, &suspect->fault))
+			return true;
+	return false;
+}
+
+void screening_suspect(const struct labelled *disks, unsigned count, struct disk_fault ret_faults[FOUND_MAX])
+{
+	struct heartbeats *heartbeats = memory_new((count + 1) * sizeof(*heartbeats));
+	const struct label *newest = NULL;
+
+	for (unsigned i = 0; i < count; i++) {
+		heartbeats_init(&heartbeats[i], &disks[i].label, disks[i].disk->label);
+		if (newest == NULL || disks[i].label.generation > newest->generation)
+			newest = &disks[i].label;
+	}
+	for (unsigned i = 0; i < count; i++) {
+		ret_faults[i] = heartbeats[i].fault;
+		for (unsigned j = 0; j < count && ret_faults[i].kind == DISK_INTACT; j++)
+			if (is_witness(&disks[j], newest))
+				ret_faults[i] = heartbeats_judge(&heartbeats[i], &heartbeats[j]);
+	}
+	free(heartbeats);
+}
+
+bool screening_judge(const struct context *context, struct labelled *disks, unsigned count)
+{
+	struct screening *screening = context->screening, next = {.copies = screening->copies};
+	struct disk_fault faults[FOUND_MAX];
+
+	screening_suspect(disks, count, faults);
+	for (unsigned i = 0; i < count; i++) {
+		struct suspect suspect = {.major = disks[i].disk->major,
+					  .minor = disks[i].disk->minor,
+					  .fault = faults[i]};
+
+		if (suspect.fault.kind == DISK_INTACT)
+			continue;
+		next.suspects[next.suspect_count++] = suspect;
+		if (was_suspected(screening, &suspect))
+			disks[i].fault = suspect.fault.kind;
+		/* One repetition is enough: a disk that still changes is in use, and admission checks it again. */
+		else if (!screening->pending)
+			next.pending = true;
+	}
+	*screening = next;
+	return !screening->pending;
+}
+
+bool screening_is_pending(const struct context *context)
+{
+	return context->screening->pending;
+}
+
+const char *screening_refusal(const struct context *context, unsigned leg, bool other_leg_suffices)
+{
+	const struct leg_disk *disk = disks_get(context, leg);
+	struct effect_list *effects = &context->host->effects;
+	const char *next;
+
+	if (disk->rejected == DISK_CONTENDED)
+		next = "Next: reboot this node, and keep the other host off these disks";
+	else if (nodes_others_are_present(context))
+		next = "Next, here and on an active node, compare: lsblk -o NAME,WWN";
+	else if (other_leg_suffices)
+		next = degraded_is_possible(context)
+			   ? effect_text(effects,
+					 "Next, to use the other leg: mirrorlogctl activate %s --degraded",
+					 context->name)
+			   : "The other leg can be used alone once there is quorum";
+	else if (context->inherited)
+		next = "No other disk is complete. Next: bring back the right disk, or reboot this node";
+	else
+		next = effect_text(
+		    effects, "No other disk is complete. Next, to accept this one%s: mirrorlogctl keep %s %s",
+		    context_is_in_use(context)
+			? effect_text(effects, ": mirrorlogctl deactivate %s, and then", context->name)
+			: "",
+		    context->name, shell_word(disk->path, "DISK").text);
+	return effect_text(effects, "leg %u of %s (%s) is refused: %s. %s", leg, context->name, disk->path,
+			   disk_fault_text(disk->rejected), next);
+}

@@ -1,0 +1,38 @@
+/* SPDX-License-Identifier: GPL-2.0-or-later */
+/* Sorts out the disks of a search before legs are chosen: copies of a disk in use, and disks that their heartbeats reject. */
+#ifndef DAEMON_CORE_MIRROR_METADATA_SCREENING_H
+#define DAEMON_CORE_MIRROR_METADATA_SCREENING_H
+
+#include "daemon/core/managed/metadata/context.h"
+
+#define FOUND_MAX 16
+
+struct labelled {
+	const struct found_disk *disk;
+	struct label label;
+	enum disk_fault_kind fault;
+};
+
+struct screening *screening_new(void);
+void screening_free(struct screening *screening);
+
+/*
+ * Decode the superblocks, leave out unused spares and copies of a disk in use, and give a disk that was rejected before its fault.
+ * While this node serves the mirror, also leave out every disk that the mirror does not need. Returns how many remain.
+ */
+unsigned screening_decode(const struct context *context, const struct found_disk *found, size_t found_count,
+			  struct labelled ret_disks[FOUND_MAX]);
+
+/* The faults that this one search shows. They are not confirmed: a read may have overlapped a write. */
+void screening_suspect(const struct labelled *disks, unsigned count, struct disk_fault ret_faults[FOUND_MAX]);
+
+/* Judge the disks by each other's heartbeats. False: a fault needs to be confirmed by another search. */
+bool screening_judge(const struct context *context, struct labelled *disks, unsigned count);
+
+/* The last search awaits that confirmation. */
+bool screening_is_pending(const struct context *context);
+
+/* Why the mirror is not activated with a leg's rejected disk. The text lives as long as the effects of this step. */
+const char *screening_refusal(const struct context *context, unsigned leg, bool other_leg_suffices);
+
+#endif

@@ -1,0 +1,338 @@
+/* SPDX-License-Identifier: GPL-2.0-or-later */
+#include "daemon/core/managed/metadata/search.h"
+
+#include <stdio.h>
+#include <stdlib.h>
+#include <syslog.h>
+
+#include "common/memory.h"
+#include "daemon/core/managed/metadata/change.h"
+#include "daemon/core/managed/metadata/disks.h"
+#include "daemon/core/managed/metadata/fitting.h"
+#include "daemon/core/managed/metadata/heartbeat.h"
+#include "daemon/core/managed/metadata/naming.h"
+#include "daemon/core/managed/metadata/selection.h"
+#include "daemon/core/managed/metadata/superblock.h"
+
+#define PAUSE_NS     CORE_NS_PER_S /* doubles after each search */
+#define PAUSE_MAX_NS (30 * CORE_NS_PER_S)
+
+struct search {
+	struct context *context;
+	bool running, rescan;
+	uint64_t next_ns, pause_ns;
+};
+
+struct search *search_new(struct context *context)
+{
+	struct search *search = memory_new(sizeof(*search));
+
+	search->context = context;
+	return search;
+}
+
+void search_free(struct search *search)
+{
+	free(search);
+}
+
+/* --- opening and closing --- */
+
+/* The disk that the leg should have now. Returns false if it needs none. */
+static bool needed_disk(const struct context *context, unsigned leg, struct uuid *ret_id)
+{
+	const struct leg_change *proposal = &context->label.note;
+
+	if (proposal->wanted && proposal->leg == leg && proposal->state == LEG_BUILDING)
+		*ret_id = proposal->disk;
+	else if (context->label.legs[leg].state != LEG_OUT)
+		*ret_id = context->label.legs[leg].disk;
+	else
+		return false;
+	return true;
+}
+
+static bool is_needed(const struct context *context, unsigned leg, const struct uuid *disk)
+{
+	struct uuid id;
+
+	return needed_disk(context, leg, &id) && uuid_equal(&id, disk);
+}
+
+bool search_disk_is_missing(const struct context *context, unsigned leg)
+{
+	const struct leg_disk *disk = disks_get(context, leg);
+	struct uuid id;
+
+	return needed_disk(context, leg, &id) && (disk->handle == 0 || !uuid_equal(&id, &disk->id));
+}
+
+static void close_leg(const struct context *context, unsigned leg)
+{
+	disks_close_leg(context, leg);
+	heartbeat_disk_closed(context, leg);
+	superblock_forget_read(context, leg);
+	peers_forget_read(context->peers, leg);
+}
+
+static void open_leg(const struct context *context, const struct labelled *disk, struct fit fit)
+{
+	unsigned leg = disk->label.self;
+
+	close_leg(context, leg);
+	disks_assign(context, leg, disk->disk, &disk->label.legs[leg].disk, disk->fault, fit);
+	if (disks_get(context, leg)->handle != 0)
+		heartbeat_disk_opened(context, leg, &disk->label, disk->disk->label);
+}
+
+void search_close_unneeded(const struct context *context)
+{
+	for (unsigned leg = 0; leg < LEGS; leg++) {
+		const struct uuid *id = &disks_get(context, leg)->id;
+
+		if (is_needed(context, leg, id))
+			continue;
+		close_leg(context, leg);
+		/* A replaced disk, or a replacement that has not joined, must not be shown as the leg. */
+		if (!uuid_equal(id, &context->label.legs[leg].disk))
+			disks_forget_name(context, leg);
+	}
+}
+
+void search_close_broken(const struct context *context)
+{
+	for (unsigned leg = 0; leg < LEGS; leg++)
+		if (!disks_works(context, leg))
+			close_leg(context, leg);
+}
+
+void search_close_rejected(const struct context *context)
+{
+	for (unsigned leg = 0; leg < LEGS; leg++)
+		if (disks_get(context, leg)->rejected != DISK_INTACT && disks_get(context, leg)->handle != 0)
+			close_leg(context, leg);
+}
+
+void search_close_all(const struct context *context)
+{
+	for (unsigned leg = 0; leg < LEGS; leg++)
+		close_leg(context, leg);
+}
+
+static void close_unused(const struct context *context, const struct found_disk *found, size_t count)
+{
+	for (size_t i = 0; i < count; i++)
+		if (found[i].disk != 0 && found[i].disk != disks_get(context, 0)->handle &&
+		    found[i].disk != disks_get(context, 1)->handle)
+			effect_add(&context->host->effects, EFFECT_CLOSE, 0)->disks[0] = found[i].disk;
+}
+
+/* --- when to search --- */
+
+bool search_start(const struct context *context, const char *name)
+{
+	struct search *search = context->search;
+	struct effect *effect;
+
+	if (search->running || !context_is_due(context, search->next_ns))
+		return false;
+	search->running = true;
+	effect = effect_add(&context->host->effects, EFFECT_FIND, disks_token(context, FOR_SEARCH));
+	effect->find.mirror = context->id;
+	effect->find.name = name;
+	return true;
+}
+
+static void back_off(struct search *search)
+{
+	search->running = search->rescan = false;
+	search->pause_ns = search->pause_ns == 0 ? PAUSE_NS : 2 * search->pause_ns;
+	if (search->pause_ns > PAUSE_MAX_NS)
+		search->pause_ns = PAUSE_MAX_NS;
+	search->next_ns = search->context->host->now_ns + search->pause_ns;
+}
+
+void search_hurry(const struct context *context)
+{
+	context->search->next_ns = context->search->pause_ns = 0;
+}
+
+void search_rescan(const struct context *context)
+{
+	context->search->rescan = true;
+	search_hurry(context);
+}
+
+bool search_rescan_is_pending(const struct context *context)
+{
+	return context->search->rescan;
+}
+
+bool search_is_pending(const struct context *context, unsigned leg)
+{
+	return context->search->running ||
+	       (disks_get(context, leg)->handle == 0 && context->search->pause_ns == 0);
+}
+
+/* --- at activation --- */
+
+static const char *open_legs(const struct context *context, const struct labelled *disks, unsigned count)
+{
+	const struct labelled *chosen[LEGS] = {NULL};
+	const char *refusal;
+
+	for (unsigned leg = 0; leg < LEGS; leg++) {
+		disks_forget_misfit(context, leg);
+		if (context->label.legs[leg].state != LEG_OUT)
+			chosen[leg] = selection_leg_disk(context, leg, disks, count);
+	}
+	for (unsigned leg = 0; leg < LEGS; leg++)
+		if (chosen[leg] != NULL)
+			open_leg(context, chosen[leg],
+				 fitting_check_chosen(context, chosen[leg], chosen[1 - leg]));
+	refusal = fitting_refusal(context);
+	for (unsigned leg = 0; leg < LEGS && refusal == NULL; leg++) {
+		if (context->label.legs[leg].state == LEG_OUT || disks_get(context, leg)->handle != 0 ||
+		    disks_get(context, leg)->fit.misfit != MISFIT_NONE)
+			continue;
+		if (chosen[leg] != NULL && chosen[1 - leg] != NULL &&
+		    disks_get(context, 1 - leg)->handle == 0)
+			refusal = screening_refusal(context, context->label.source, false);
+		else
+			refusal = selection_check_missing(context, leg, chosen[leg] != NULL);
+	}
+	return refusal;
+}
+
+static const char *choose(struct context *context, const struct found_disk *found, size_t found_count)
+{
+	struct labelled disks[FOUND_MAX];
+	unsigned count = screening_decode(context, found, found_count, disks);
+	bool is_first = !context_is_identified(context);
+	const struct label *label;
+	const char *refusal;
+
+	if (!screening_judge(context, disks, count))
+		return "reading its disks again";
+	refusal = selection_check_format(context, found, found_count);
+	if (refusal == NULL)
+		refusal = naming_ambiguity(context, disks, count);
+	if (refusal != NULL)
+		return refusal;
+	refusal = selection_choose_superblock(context, disks, count, &label);
+	if (refusal != NULL)
+		return refusal;
+	context_identify(context, &label->mirror);
+	context->label = *label;
+	change_note_proposal(context);
+	(void)snprintf(context->label.name, sizeof(context->label.name), "%s",
+		       naming_choose(context, label, disks, count));
+	refusal = open_legs(context, disks, count);
+	/* A refusal repeats a UUID that the command gave, because the name may be ambiguous. Devices never change their name. */
+	if (refusal == NULL && is_first)
+		(void)snprintf(context->name, sizeof(context->name), "%s", context->label.name);
+	return refusal;
+}
+
+const char *search_choose(const struct context *context, const struct found_disk *found, size_t count)
+{
+	const char *refusal;
+
+	search_close_all(context); /* an earlier search may have gone by an outdated superblock */
+	refusal = choose(context->search->context, found, count);
+	back_off(context->search);
+	if (refusal == NULL || screening_is_pending(context))
+		search_hurry(context);
+	close_unused(context, found, count);
+	return refusal;
+}
+
+/* --- while the mirror is in use --- */
+
+/* A failed disk may be back as another device. It is needed if no leg has the data, or if this node has stopped without it. */
+static bool needs_failed_disk(const struct context *context)
+{
+	return disks_lack_data(context) || (!context_is_active(context) && !disks_all_work(context));
+}
+
+bool search_advance(const struct context *context)
+{
+	if (!search_disk_is_missing(context, 0) && !search_disk_is_missing(context, 1) &&
+	    !disks_is_too_small(context, 0) && !disks_is_too_small(context, 1) && !context->search->rescan &&
+	    !needs_failed_disk(context))
+		return false;
+	return search_start(context, "");
+}
+
+/*
+ * As at activation, the superblock of a disk with a fault proves no split brain. A disk that the mirror does not need is only
+ * skipped in this search, so its fault needs no confirmation. The others get the full check when they are opened.
+ */
+static void skip_faulty_bystanders(const struct context *context, struct labelled *disks, unsigned count)
+{
+	struct disk_fault faults[FOUND_MAX];
+
+	screening_suspect(disks, count, faults);
+	for (unsigned i = 0; i < count; i++) {
+		const struct label *label = &disks[i].label;
+
+		if (disks[i].fault == DISK_INTACT && label->generation <= context->label.generation &&
+		    !is_needed(context, label->self, &label->legs[label->self].disk))
+			disks[i].fault = faults[i].kind;
+	}
+}
+
+/* A disk that has failed may have lost data. It keeps its error so that its leg is failed, unless no other leg has the data. */
+static void reopen_leg(const struct context *context, const struct labelled *disk, struct fit fit,
+		       bool forgives)
+{
+	unsigned leg = disk->label.self;
+	uint64_t broken_until_ns = forgives ? 0 : disks_get(context, leg)->broken_until_ns;
+
+	/* The leg keeps an open disk, which may still serve reads. */
+	if (fit.misfit != MISFIT_NONE && disks_get(context, leg)->handle != 0)
+		return;
+	open_leg(context, disk, fit);
+	disks_set_broken_until(context, leg, broken_until_ns);
+}
+
+void search_ended(const struct context *context, const struct found_disk *found, size_t found_count)
+{
+	struct labelled disks[FOUND_MAX];
+	unsigned count = screening_decode(context, found, found_count, disks);
+	bool retries_failed = needs_failed_disk(context), forgives = disks_lack_data(context);
+	const char *conflict;
+
+	skip_faulty_bystanders(context, disks, count);
+	/* Nodes could open different copies of a disk, or mix two histories of the mirror. */
+	conflict = selection_conflict(context, disks, count);
+	if (conflict != NULL)
+		log_mirror(context, LOG_ERR, "%s", conflict);
+	back_off(context->search);
+	for (size_t i = 0; i < found_count; i++) {
+		(void)superblock_detect_newer_format(context, found[i].path, found[i].label,
+						     (size_t)LABEL_BYTES);
+		superblock_outrank(context, found[i].label);
+	}
+	for (unsigned i = 0; i < count; i++) {
+		const struct label *label = &disks[i].label;
+		unsigned leg = label->self;
+		struct fit fit;
+
+		if (disks[i].fault != DISK_INTACT)
+			continue;
+		fit = fitting_recheck(context, &disks[i]);
+		if (conflict != NULL)
+			continue;
+		/* A disk that was missing may know of a leg change that this node has missed. */
+		superblock_learn(context, label);
+		if (((retries_failed && !disks_works(context, leg)) ||
+		     search_disk_is_missing(context, leg)) &&
+		    is_needed(context, leg, &label->legs[leg].disk)) {
+			reopen_leg(context, &disks[i], fit, forgives);
+			if (!retries_failed && fit.misfit == MISFIT_NONE)
+				context->search->pause_ns = 0;
+		}
+	}
+	close_unused(context, found, found_count);
+}

@@ -1,0 +1,42 @@
+/* SPDX-License-Identifier: GPL-2.0-or-later */
+/* Searches for the mirror's disks, and opens and closes them. A search reads all disks of the host, so it backs off. */
+#ifndef DAEMON_CORE_MIRROR_METADATA_SEARCH_H
+#define DAEMON_CORE_MIRROR_METADATA_SEARCH_H
+
+#include "daemon/core/managed/metadata/context.h"
+
+struct search *search_new(struct context *context);
+void search_free(struct search *search);
+
+/* Search by `name`, which may be a UUID, or by the mirror's known UUID if that is empty, when the next search is due. */
+bool search_start(const struct context *context, const char *name);
+
+/* Something has changed, so the next search is due now. */
+void search_hurry(const struct context *context);
+
+/* Search once more, to read the sizes of the disks. */
+void search_rescan(const struct context *context);
+bool search_rescan_is_pending(const struct context *context);
+
+/*
+ * A search for an activation has ended. Choose the superblock and open the disks. Returns NULL, or why not; that text lives as
+ * long as the effects of this step.
+ */
+const char *search_choose(const struct context *context, const struct found_disk *found, size_t count);
+
+/* For a mirror in use: search for disks that are missing, have failed, or may have grown. */
+bool search_advance(const struct context *context);
+void search_ended(const struct context *context, const struct found_disk *found, size_t count);
+
+/* The leg needs a disk that is not open. */
+bool search_disk_is_missing(const struct context *context, unsigned leg);
+
+/* A search is running, or none has looked for the leg's disk since the last change. */
+bool search_is_pending(const struct context *context, unsigned leg);
+
+void search_close_unneeded(const struct context *context);
+void search_close_broken(const struct context *context);
+void search_close_rejected(const struct context *context);
+void search_close_all(const struct context *context);
+
+#endif

@@ -1,0 +1,211 @@
+/* SPDX-License-Identifier: GPL-2.0-or-later */
+#include "daemon/core/managed/metadata/selection.h"
+
+#include "common/disk_name.h"
+#include "daemon/core/managed/metadata/degraded.h"
+#include "daemon/core/managed/metadata/disks.h"
+#include "daemon/core/managed/metadata/nodes.h"
+
+static const struct uuid *own_id(const struct labelled *disk)
+{
+	return &disk->label.legs[disk->label.self].disk;
+}
+
+static bool are_intact(const struct labelled *a, const struct labelled *b)
+{
+	return a->fault == DISK_INTACT && b->fault == DISK_INTACT;
+}
+
+static struct disk_name name_of(const struct labelled *disk)
+{
+	return (struct disk_name){.path = disk->disk->path, .wwid = disk->disk->wwid};
+}
+
+static const char *find_duplicate(const struct context *context, const struct labelled *disks, unsigned count)
+{
+	for (unsigned i = 0; i < count; i++)
+		for (unsigned j = i + 1; j < count; j++)
+			if (are_intact(&disks[i], &disks[j]) &&
+			    uuid_equal(own_id(&disks[i]), own_id(&disks[j])))
+				return disk_duplicate_advice(name_of(&disks[i]), name_of(&disks[j]),
+							     effect_memory(&context->host->effects,
+									   DISK_ADVICE_BYTES));
+	return NULL;
+}
+
+/* A member that uses the mirror, which this node may know only by name so far; NODE_NONE if there is none. */
+static node_id_t other_user(const struct context *context, const struct uuid *mirror)
+{
+	struct said_by_all *said = replica_mirror(&context->host->replica, mirror);
+	node_id_t user = NODE_NONE;
+
+	for (node_id_t node = AREAS_MAX; node >= 1; node--)
+		if (node != context->node && said->nodes[node - 1] != NULL &&
+		    said->nodes[node - 1]->said.role > MEMBER_STOPPED_CAN_LEAD)
+			user = node;
+	replica_mirror_end(said);
+	return user;
+}
+
+/* `keep` is refused while any node has the mirror. */
+static const char *split_brain_advice(const struct context *context, const struct label *label)
+{
+	struct effect_list *effects = &context->host->effects;
+	node_id_t user = other_user(context, &label->mirror);
+
+	if (user != NODE_NONE)
+		return effect_text(
+		    effects,
+		    "Node %u uses one of them, and the other must be rebuilt with `replace --wipe`. "
+		    "Next, on node %u: mirrorlogctl status",
+		    user, user);
+	if (context->inherited || context_is_in_use(context))
+		return "Next: hide the disk whose data is not needed from this node";
+	return effect_text(effects,
+			   "Next, for the disk whose data you want to keep: mirrorlogctl keep %s DISK",
+			   context->name);
+}
+
+/* Only an administrator can tell which of the two has the data to keep (hazard R6, split brain). */
+static const char *find_split_brain(const struct context *context, const struct labelled *disks,
+				    unsigned count)
+{
+	for (unsigned i = 0; i < count; i++)
+		for (unsigned j = i + 1; j < count; j++)
+			if (are_intact(&disks[i], &disks[j]) &&
+			    labels_contradict(&disks[i].label, &disks[j].label))
+				return effect_text(&context->host->effects,
+						   "split brain: %s and %s were modified independently, and "
+						   "each records the other as out. %s",
+						   disks[i].disk->path, disks[j].disk->path,
+						   split_brain_advice(context, &disks[i].label));
+	return NULL;
+}
+
+const char *selection_conflict(const struct context *context, const struct labelled *disks, unsigned count)
+{
+	const char *duplicate = find_duplicate(context, disks, count);
+
+	return duplicate != NULL ? duplicate : find_split_brain(context, disks, count);
+}
+
+const char *selection_check_format(const struct context *context, const struct found_disk *found,
+				   size_t count)
+{
+	struct label label;
+
+	for (size_t i = 0; i < count; i++)
+		if (label_decode(found[i].label, &label) == LABEL_NEWER)
+			return effect_text(&context->host->effects, LABEL_NEWER_TEXT, found[i].path);
+	return NULL;
+}
+
+/* A disk with a fault may date from a time when the other leg was out. Its superblock counts only if none is newer. */
+static const struct label *best_superblock(const struct labelled *disks, unsigned count)
+{
+	const struct label *best = NULL;
+	uint64_t newest = 0;
+
+	for (unsigned i = 0; i < count; i++)
+		if (disks[i].label.generation > newest)
+			newest = disks[i].label.generation;
+	for (unsigned i = 0; i < count; i++)
+		if ((disks[i].fault == DISK_INTACT || disks[i].label.generation == newest) &&
+		    (best == NULL || label_counts_more(&disks[i].label, best)))
+			best = &disks[i].label;
+	return best;
+}
+
+const char *selection_choose_superblock(const struct context *context, const struct labelled *disks,
+					unsigned count, const struct label **ret_label)
+{
+	const struct label *best = best_superblock(disks, count);
+	struct effect_list *effects = &context->host->effects;
+	const char *conflict;
+
+	*ret_label = best;
+	if (best == NULL)
+		return effect_text(effects,
+				   "no disk of this node belongs to a mirror %s. Next: mirrorlogctl scan",
+				   context->name);
+	conflict = selection_conflict(context, disks, count);
+	if (conflict != NULL)
+		return conflict;
+	if (context->node > best->areas)
+		return effect_text(
+		    effects,
+		    "%s was created for nodes 1 to %u, and this is node %u. Give this node a nodeid in that "
+		    "range in corosync.conf. For more nodes, create a new mirror and copy the data to it",
+		    context->name, best->areas, context->node);
+	return NULL;
+}
+
+const struct labelled *selection_leg_disk(const struct context *context, unsigned leg,
+					  const struct labelled *disks, unsigned count)
+{
+	const struct labelled *found = NULL;
+
+	for (unsigned i = 0; i < count; i++)
+		if (disks[i].label.self == leg &&
+		    uuid_equal(own_id(&disks[i]), &context->label.legs[leg].disk) &&
+		    (found == NULL || found->fault != DISK_INTACT))
+			found = &disks[i];
+	return found;
+}
+
+/*
+ * Another node uses this superblock, so the missing disk has no newer one. That node may be deactivating the mirror, and waiting
+ * for this one to acknowledge the disk's failure.
+ */
+static bool superblock_is_confirmed(const struct context *context)
+{
+	for (node_id_t node = 1; node <= AREAS_MAX; node++) {
+		const struct said_mirror *said = context_said(context, node);
+
+		if (said != NULL && said->said.generation == context->label.generation &&
+		    (said->said.role == MEMBER_CAN_LEAD || said->said.role == MEMBER_STOPPED_CAN_LEAD))
+			return true;
+	}
+	return false;
+}
+
+/*
+ * No leg changes without the consent of an active node, which suspends that leg or the whole mirror before it consents. So the leg
+ * that its kernel still uses has all data, whatever the missing disk records.
+ */
+static bool devices_confirm_leg(const struct context *context, unsigned leg)
+{
+	return context->leg_ran[leg] && disks_get(context, leg)->mapped;
+}
+
+const char *selection_check_missing(const struct context *context, unsigned leg, bool rejected)
+{
+	const struct label *label = &context->label;
+	const struct leg_change *proposal = &label->note;
+	bool other_suffices = label->legs[1 - leg].state == LEG_GOOD &&
+			      !(proposal->wanted && proposal->leg == 1 - leg && proposal->state != LEG_GOOD);
+	char id[UUID_TEXT_BYTES];
+
+	if (other_suffices &&
+	    (degraded_is_allowed(context) || (context->inherited && superblock_is_confirmed(context)) ||
+	     (!rejected && devices_confirm_leg(context, 1 - leg))))
+		return NULL;
+	if (rejected)
+		return screening_refusal(context, leg, other_suffices);
+	uuid_format(&label->legs[leg].disk, id);
+	if (!other_suffices)
+		return effect_text(&context->host->effects,
+				   "leg %u of %s is missing (disk %s), and has the only complete data. Next, "
+				   "on each node: mirrorlogctl scan",
+				   leg, context->name, id);
+	if (!degraded_is_possible(context))
+		return effect_text(
+		    &context->host->effects,
+		    "leg %u of %s is missing (disk %s)%s. Next, on each node: mirrorlogctl scan", leg,
+		    context->name, id, nodes_others_are_running(context) ? ", and other nodes use it" : "");
+	return effect_text(
+	    &context->host->effects,
+	    "leg %u of %s is missing (disk %s). Next, on each node: mirrorlogctl scan. If it is lost: "
+	    "mirrorlogctl activate %s --degraded, which discards any writes that only the missing disk has",
+	    leg, context->name, id, context->name);
+}

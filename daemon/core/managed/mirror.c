@@ -1,0 +1,748 @@
+/* SPDX-License-Identifier: GPL-2.0-or-later */
+#include "daemon/core/managed/mirror.h"
+
+#include <errno.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+#include <syslog.h>
+
+#include "common/memory.h"
+#include "daemon/core/managed/activate.h"
+#include "daemon/core/managed/deactivate.h"
+#include "daemon/core/managed/legs/request.h"
+#include "daemon/core/managed/lifecycle.h"
+#include "daemon/core/managed/metadata/admission.h"
+#include "daemon/core/managed/metadata/change.h"
+#include "daemon/core/managed/metadata/cleared.h"
+#include "daemon/core/managed/metadata/degraded.h"
+#include "daemon/core/managed/metadata/fitting.h"
+#include "daemon/core/managed/metadata/flush.h"
+#include "daemon/core/managed/metadata/heartbeat.h"
+#include "daemon/core/managed/metadata/nodes.h"
+#include "daemon/core/managed/metadata/screening.h"
+#include "daemon/core/managed/metadata/search.h"
+#include "daemon/core/managed/metadata/superblock.h"
+#include "daemon/core/managed/metadata/unreadable.h"
+#include "daemon/core/managed/requests.h"
+#include "daemon/core/managed/serve.h"
+
+/* No chain of steps without waiting is longer. */
+#define STEPS_MAX 10000
+
+/* --- creating and finding mirrors --- */
+
+static void create_metadata(struct context *context)
+{
+	context->cleared = cleared_new();
+	context->disks = disks_new();
+	context->flush = flush_new();
+	context->change = change_new();
+	context->heartbeat = heartbeat_new();
+	context->admission = admission_new();
+	context->screening = screening_new();
+	context->degraded = degraded_new();
+	context->unreadable = unreadable_new();
+	context->superblock = superblock_new(context);
+	context->search = search_new(context);
+}
+
+static void create_modules(struct mirror *mirror, bool devices_exist)
+{
+	struct context *context = &mirror->context;
+
+	mirror->active = active_new();
+	mirror->yield = yield_new(context, mirror->active);
+	mirror->extents = extents_new(context, mirror->yield);
+	mirror->linger = linger_new(context, mirror->active, mirror->yield, mirror->extents);
+	mirror->writes = writes_new(context, mirror->active, mirror->yield, mirror->linger, mirror->extents);
+
+	mirror->tables = kernel_tables_new(context, mirror->active, mirror->writes);
+	mirror->reconnect = reconnect_new(context, mirror->tables);
+	mirror->devices = dm_devices_new(context, mirror->yield, mirror->tables, mirror->reconnect,
+					 devices_exist);
+	mirror->io_health = io_health_new(context, mirror->devices);
+
+	mirror->copier = copier_new(context, mirror->linger, mirror->devices);
+	mirror->recovery = slot_recovery_new(context);
+
+	mirror->failure = failure_new(context, mirror->devices, copier_parts(mirror->copier)->read_repair);
+	mirror->follow = follow_new(context);
+	mirror->participant = participant_new(context, mirror->devices, mirror->copier, mirror->recovery);
+	mirror->rebuild_check = rebuild_check_new(context);
+	mirror->grow = grow_new(context, mirror->devices, mirror->copier);
+	mirror->survivor = survivor_new(context);
+	mirror->leader = leg_leader_new(context, mirror->follow, mirror->grow, mirror->rebuild_check,
+					mirror->survivor);
+	mirror->blocker = blocker_new(context);
+	mirror->hang = hang_new(context);
+	mirror->isolation = isolation_new(context, mirror->copier);
+	mirror->visibility = visibility_new(context);
+
+	upkeep_init(&mirror->upkeep, context, copier_parts(mirror->copier)->verify, mirror->visibility);
+
+	mirror->requests = requests_new();
+}
+
+static struct mirror *create(struct host *host, uint32_t number, const char *name, bool devices_exist)
+{
+	struct mirror *mirror = memory_new(sizeof(*mirror));
+	struct context *context = &mirror->context;
+
+	context->host = host;
+	context->node = host->config.node;
+	context->number = number;
+	context->wake_ns = &mirror->wake_ns;
+	context->area = &mirror->area;
+	context->peers = &mirror->peers;
+	(void)snprintf(context->name, sizeof(context->name), "%s", name);
+	lifecycle_init(mirror);
+	create_metadata(context);
+	create_modules(mirror, devices_exist);
+	return mirror;
+}
+
+void mirror_activate(struct mirror_list *list, struct host *host, uint32_t number,
+		     const struct command *command, uint64_t token)
+{
+	struct mirror *mirror = create(host, number, command->name, false);
+
+	mirror->list = list;
+	context_identify(&mirror->context, &(struct uuid){0}); /* until its disks are found */
+	degraded_allow(&mirror->context, command->degraded);
+	mirror->lifecycle.command = token;
+	(void)activate_advance(mirror);
+	LIST_INSERT_HEAD(list, mirror, entry);
+}
+
+void mirror_inherit(struct mirror_list *list, struct host *host, uint32_t number,
+		    const struct standing_mirror *standing)
+{
+	struct mirror *mirror = create(host, number, standing->name, standing->stands);
+
+	mirror->list = list;
+	context_identify(&mirror->context, &standing->mirror);
+	mirror->context.inherited = true;
+	memcpy(mirror->context.leg_ran, standing->leg_runs, sizeof(standing->leg_runs));
+	mirror->lifecycle.handed_over = standing->handed_over;
+	cleared_read_note(&mirror->context, standing->note);
+	heartbeat_inherit(&mirror->context, standing->receipts);
+	/* The slot may still be in use, and leg changes would wait for it. */
+	if (!standing->stands)
+		log_mirror(&mirror->context, LOG_NOTICE,
+			   "the previous daemon exited while activating or deactivating this mirror. "
+			   "Activating it again");
+	/* The table may have been made for other legs (hazards K5 and K9). */
+	devices_reload(mirror->devices, false);
+	(void)activate_advance(mirror);
+	LIST_INSERT_HEAD(list, mirror, entry);
+}
+
+static void free_modules(struct mirror *mirror)
+{
+	requests_free(mirror);
+	upkeep_fini(&mirror->upkeep);
+	visibility_free(mirror->visibility);
+	isolation_free(mirror->isolation);
+	hang_free(mirror->hang);
+	blocker_free(mirror->blocker);
+	leg_leader_free(mirror->leader);
+	survivor_free(mirror->survivor);
+	grow_free(mirror->grow);
+	rebuild_check_free(mirror->rebuild_check);
+	participant_free(mirror->participant);
+	follow_free(mirror->follow);
+	failure_free(mirror->failure);
+	slot_recovery_free(mirror->recovery);
+	copier_free(mirror->copier);
+	io_health_free(mirror->io_health);
+	dm_devices_free(mirror->devices);
+	reconnect_free(mirror->reconnect);
+	kernel_tables_free(mirror->tables);
+	writes_free(mirror->writes);
+	linger_free(mirror->linger);
+	extents_free(mirror->extents);
+	yield_free(mirror->yield);
+	active_free(mirror->active);
+}
+
+static void free_metadata(struct context *context)
+{
+	search_free(context->search);
+	superblock_free(context->superblock);
+	unreadable_free(context->unreadable);
+	degraded_free(context->degraded);
+	screening_free(context->screening);
+	admission_free(context->admission);
+	heartbeat_free(context->heartbeat);
+	change_free(context->change);
+	flush_free(context->flush);
+	disks_free(context->disks);
+	cleared_free(context->cleared);
+	area_fini(context->area);
+	replica_mirror_end(context->said);
+}
+
+void mirror_free(struct mirror *mirror)
+{
+	LIST_REMOVE(mirror, entry);
+	search_close_all(&mirror->context);
+	bitmaps_fini(&mirror->lifecycle.own_bitmaps);
+	free_modules(mirror);
+	free_metadata(&mirror->context);
+	free(mirror);
+}
+
+struct mirror *mirror_next(const struct mirror *mirror)
+{
+	return LIST_NEXT(mirror, entry);
+}
+
+struct mirror *mirror_by_name(const struct mirror_list *list, const char *name)
+{
+	struct mirror *mirror, *searching = NULL;
+	struct uuid id;
+
+	LIST_FOREACH (mirror, list, entry) {
+		if (strcmp(mirror->context.name, name) != 0)
+			continue;
+		if (context_is_identified(&mirror->context))
+			return mirror;
+		searching = mirror;
+	}
+	if (uuid_from_text(name, &id) && !uuid_is_zero(&id))
+		mirror = mirror_by_id(list, &id);
+	return mirror != NULL ? mirror : searching;
+}
+
+struct mirror *mirror_by_id(const struct mirror_list *list, const struct uuid *id)
+{
+	struct mirror *mirror;
+
+	LIST_FOREACH (mirror, list, entry)
+		if (uuid_equal(&mirror->context.id, id))
+			break;
+	return mirror;
+}
+
+struct mirror *mirror_by_token(const struct mirror_list *list, uint64_t token)
+{
+	struct mirror *mirror;
+
+	LIST_FOREACH (mirror, list, entry)
+		if (mirror->context.number == TOKEN_MIRROR(token))
+			break;
+	return mirror;
+}
+
+struct mirror *mirror_by_log(struct mirror_list *list, const char *id_text)
+{
+	struct mirror *mirror;
+
+	LIST_FOREACH (mirror, list, entry)
+		if (strcmp(mirror->context.id_text, id_text) == 0)
+			break;
+	if (mirror != NULL && mirror != LIST_FIRST(list)) {
+		LIST_REMOVE(mirror, entry);
+		LIST_INSERT_HEAD(list, mirror, entry);
+	}
+	return mirror;
+}
+
+/* --- stepping --- */
+
+/* Any phase may have to wait until an unreachable node has acknowledged a leg change, or is dead. */
+static void watch_unreachable_nodes(const struct context *context)
+{
+	for (node_id_t node = nodes_unreachable(context, 1); node != NODE_NONE;
+	     node = nodes_unreachable(context, node + 1))
+		host_watch(context->host, node, context->peers->headers[node - 1].machine,
+			   context->peers->headers[node - 1].boot);
+}
+
+static bool resume_deferred_command(struct mirror *mirror)
+{
+	uint64_t token = mirror->lifecycle.deferred_token;
+	const char *refusal;
+
+	if (token == 0 || context_phase(&mirror->context) == PHASE_HOLDING)
+		return false;
+	mirror->lifecycle.deferred_token = 0;
+	refusal = mirror_handle_command(mirror, &mirror->lifecycle.deferred, token);
+	if (refusal != NULL)
+		effect_answer(&mirror->context.host->effects, &token, -EBUSY, refusal);
+	return true;
+}
+
+static void note_if_stranded(struct mirror *mirror)
+{
+	const struct context *context = &mirror->context;
+
+	if (context_phase(context) != PHASE_SETTLING || !context_devices_exist(context) ||
+	    !nodes_others_can_serve(context))
+		mirror->lifecycle.stranded_ns = 0;
+	else if (mirror->lifecycle.stranded_ns == 0)
+		mirror->lifecycle.stranded_ns = context->host->now_ns;
+}
+
+static bool step_lifecycle(struct mirror *mirror)
+{
+	const struct context *context = &mirror->context;
+	enum phase phase = context_phase(context);
+
+	if (resume_deferred_command(mirror))
+		return true;
+	note_if_stranded(mirror);
+	if (context_needs_upgrade(context) && phase <= PHASE_ACTIVE)
+		return activate_halt(mirror);
+	unreadable_advance(context);
+	watch_unreachable_nodes(context);
+	degraded_advance(context);
+	if (phase < PHASE_ACTIVE)
+		return activate_advance(mirror);
+	return phase <= PHASE_HOLDING ? serve_advance(mirror) : deactivate_advance(mirror);
+}
+
+/* The superblock is brought up to date, and its disks are opened, before this node acknowledges or leads under it. */
+static bool step_legs(struct mirror *mirror)
+{
+	const struct context *context = &mirror->context;
+
+	if (!context_is_in_use(context))
+		return false;
+	follow_poll(mirror->follow);
+	context_wake(context, superblock_blocked_until_ns(context));
+	context_wake(context, rebuild_check_retry_ns(mirror->rebuild_check));
+	if (change_failure_is_pending(context))
+		cleared_invalidate(context);
+	leg_request_check(context);
+	failed_disk_advance(&mirror->failed_disk, context);
+	failure_request_change(mirror->failure);
+	blocker_advance(mirror->blocker, mirror_requests(mirror).blocked_by);
+	return superblock_advance(context) || follow_advance(mirror->follow) || search_advance(context) ||
+	       failure_handle_errors(mirror->failure, mirror_requests(mirror).count > 0) ||
+	       participant_advance(mirror->participant) || survivor_advance(mirror->survivor) ||
+	       leg_leader_advance(mirror->leader);
+}
+
+static bool step_slot_io(struct mirror *mirror)
+{
+	const struct context *context = &mirror->context;
+	uint32_t disks[LEGS];
+	uint64_t token;
+
+	disks_for_slot(context, disks);
+	if (!activate_defers_slot(mirror) &&
+	    area_write(context->area, context->host, &context->label, disks, disks_read_handle(context),
+		       disks_token(context, FOR_SLOT_WRITE)))
+		return true;
+	token = disks_read_token(context, FOR_HEADERS);
+	peers_read(context->peers, context->host, context->label.areas, TOKEN_LEG(token),
+		   disks_read_handle(context), token);
+	context_wake(context, context->area->retry_ns);
+	context_wake(context, context->peers->retry_ns);
+	context_wake(context, superblock_blocked_until_ns(context));
+	for (unsigned leg = 0; leg < LEGS; leg++)
+		context_wake(context, disks_get(context, leg)->broken_until_ns);
+	return false;
+}
+
+/*
+ * The first module that can take a step takes it, and the next round begins at the top. So requests of the kernel come first,
+ * and every module sees the effects of those before it. The slot is written last, so that one write carries all changes.
+ */
+static bool step(struct mirror *mirror)
+{
+	const struct context *context = &mirror->context;
+
+	if (requests_advance(mirror) || upkeep_advance(&mirror->upkeep) || step_lifecycle(mirror) ||
+	    step_legs(mirror) || grow_advance(mirror->grow) || devices_advance(mirror->devices) ||
+	    linger_advance(mirror->linger) || copier_advance(mirror->copier) ||
+	    slot_recovery_advance(mirror->recovery))
+		return true;
+	if (context->label.generation == 0)
+		return false;
+	if (fitting_advance(context) || admission_advance(context) || heartbeat_advance(context) ||
+	    visibility_advance(mirror->visibility))
+		return true;
+	return context_phase(context) != PHASE_STOPPING && step_slot_io(mirror);
+}
+
+void mirror_advance(struct mirror *mirror)
+{
+	unsigned steps = 0;
+
+	mirror->wake_ns = NEVER_NS;
+	while (context_phase(&mirror->context) != PHASE_ENDED && step(mirror)) {
+		steps++;
+		assert(steps < STEPS_MAX);
+	}
+	/* After the steps, which begin the I/O that it watches. */
+	if (context_phase(&mirror->context) != PHASE_ENDED && mirror->context.label.generation != 0)
+		hang_advance(mirror->hang);
+}
+
+uint64_t mirror_wake_ns(const struct mirror *mirror)
+{
+	return mirror->wake_ns;
+}
+
+void mirror_wake_now(struct mirror *mirror)
+{
+	mirror->wake_ns = 0;
+}
+
+/* --- I/O completions --- */
+
+static void slot_written(struct mirror *mirror, const struct event *event)
+{
+	const struct context *context = &mirror->context;
+	struct area *area = context->area;
+	bool reached = false, durable = true;
+
+	for (unsigned leg = 0; leg < LEGS; leg++) {
+		bool written = area->round_disks[leg] != 0 && event->io.errors[leg] == 0;
+
+		if (context->label.legs[leg].state == LEG_OUT)
+			continue;
+		if (area->round_disks[leg] != 0 && !written)
+			disks_fail(context, leg, "its metadata could not be written");
+		if (written)
+			area_leg_written(area, leg);
+		reached |= written && context->label.legs[leg].state == LEG_GOOD;
+		durable &= written;
+	}
+	area_written(area, context->host, reached, durable);
+	if (event->io.bytes != NULL) {
+		peers_update(context->peers, event->io.bytes, event->io.size);
+		writes_headers_read(mirror->writes);
+	}
+}
+
+/* The metadata that a read has returned; NULL after an error. Bad sectors are tolerated only if no other leg could take over. */
+static const uint8_t *bytes_read(const struct context *context, const struct event *event)
+{
+	if (event->io.errors[0] == 0 &&
+	    !(event->io.salvaged && context->label.legs[1 - TOKEN_LEG(event->token)].state == LEG_GOOD))
+		return event->io.bytes;
+	if (disks_token_is_current(context, event->token))
+		disks_fail(context, TOKEN_LEG(event->token), "its metadata could not be read");
+	return NULL;
+}
+
+/* The same for the superblock area. Nothing on a disk in a newer format is interpreted. */
+static const uint8_t *superblocks_read(const struct context *context, const struct event *event)
+{
+	const char *path = disks_get(context, TOKEN_LEG(event->token))->path;
+	const uint8_t *bytes = bytes_read(context, event);
+
+	return bytes != NULL && superblock_detect_newer_format(context, path, bytes, event->io.size) ? NULL
+												     : bytes;
+}
+
+/* The errors of a copy are not by leg. The release of its range lock shows a conflict, too. */
+static void note_conflicts(const struct context *context, const struct event *event)
+{
+	enum purpose purpose = TOKEN_PURPOSE(event->token);
+
+	if (purpose == FOR_SLOT_WRITE || flush_is_pending(context, purpose)) {
+		for (unsigned leg = 0; leg < LEGS; leg++)
+			if (event->io.errors[leg] == -EBADE)
+				disks_note_conflict(context, leg);
+	} else if (purpose != FOR_COPY && event->io.errors[0] == -EBADE &&
+		   disks_token_is_current(context, event->token)) {
+		disks_note_conflict(context, TOKEN_LEG(event->token));
+	}
+}
+
+void mirror_handle_io(struct mirror *mirror, const struct event *event)
+{
+	const struct context *context = &mirror->context;
+	enum purpose purpose = TOKEN_PURPOSE(event->token);
+	bool is_current = disks_token_is_current(context, event->token);
+	unsigned leg = TOKEN_LEG(event->token);
+	const int *errors = event->io.errors;
+	size_t size = event->io.size;
+
+	note_conflicts(context, event);
+	switch (purpose) {
+	case FOR_SLOT_WRITE: slot_written(mirror, event); break;
+	case FOR_HEADERS:
+		if (is_current)
+			peers_take(context->peers, context->host, leg, bytes_read(context, event), size);
+		break;
+	case FOR_OWN_BITMAPS:
+		bitmaps_take(&mirror->lifecycle.own_bitmaps, context->host, &context->label,
+			     bytes_read(context, event), size);
+		break;
+	case FOR_RECOVERY:
+		slot_recovery_bitmaps_read(mirror->recovery, bytes_read(context, event), size);
+		break;
+	case FOR_REBUILD_CHECK:
+		rebuild_check_bitmaps_read(mirror->rebuild_check, bytes_read(context, event), size);
+		break;
+	case FOR_HEARTBEAT: heartbeat_write_ended(context, event->token, errors[0]); break;
+	case FOR_HEARTBEATS:
+		if (is_current)
+			heartbeat_read_ended(context, leg, superblocks_read(context, event), size);
+		search_close_rejected(context);
+		break;
+	case FOR_SUPERBLOCKS:
+		if (is_current)
+			superblock_read_ended(context, leg, superblocks_read(context, event), size);
+		break;
+	case FOR_CLEARING_FLUSH: linger_flushed(mirror->linger, flush_ended(context, purpose, errors)); break;
+	case FOR_LEG_FLUSH:
+		participant_flushed(mirror->participant, flush_ended(context, purpose, errors));
+		break;
+	case FOR_SURVIVOR_FLUSH_0:
+	case FOR_SURVIVOR_FLUSH_1:
+		survivor_flushed(mirror->survivor, purpose == FOR_SURVIVOR_FLUSH_1,
+				 flush_ended(context, purpose, errors));
+		break;
+	case FOR_COPY_FLUSH: copier_flushed(mirror->copier, flush_ended(context, purpose, errors)); break;
+	case FOR_RANGE_LOCK: copier_slots_read(mirror->copier, bytes_read(context, event), size); break;
+	case FOR_COPY: copier_copied(mirror->copier, event); break;
+	default: break;
+	}
+}
+
+/* --- other events --- */
+
+bool mirror_handle_request(struct mirror *mirror, const struct ulog_request *request)
+{
+	return requests_submit(mirror, request);
+}
+
+void mirror_handle_tables(struct mirror *mirror, const struct event *event)
+{
+	devices_applied(mirror->devices, event->tables.error, event->tables.text);
+}
+
+void mirror_distrust_tables(struct mirror *mirror)
+{
+	if (context_devices_exist(&mirror->context) || devices_applying(mirror->devices) != NULL)
+		reconnect_distrust(mirror->reconnect);
+}
+
+bool mirror_distrust_is_stored(const struct mirror *mirror)
+{
+	return reconnect_distrust_is_stored(mirror->reconnect);
+}
+
+void mirror_handle_health(struct mirror *mirror, const struct event *event)
+{
+	devices_health_arrived(mirror->devices, &event->health.letters, event->token != 0);
+}
+
+void mirror_handle_healed(struct mirror *mirror, const struct event *event)
+{
+	heal_ended(mirror->upkeep.heal, event->healed.error, event->healed.text);
+}
+
+bool mirror_handle_found(struct mirror *mirror, const struct event *event)
+{
+	spares_found(mirror->upkeep.spares, event);
+	if (TOKEN_PURPOSE(event->token) == FOR_SPARES)
+		return false;
+	if (TOKEN_PURPOSE(event->token) == FOR_VISIBILITY) {
+		visibility_found(mirror->visibility, event->found.disks, event->found.count);
+		return false;
+	}
+	if (TOKEN_PURPOSE(event->token) == FOR_FAILED_DISK) {
+		failed_disk_found(&mirror->failed_disk, &mirror->context, event->found.disks,
+				  event->found.count);
+		return false;
+	}
+	if (context_phase(&mirror->context) == PHASE_FINDING)
+		return activate_found(mirror, event->found.disks, event->found.count);
+	search_ended(&mirror->context, event->found.disks, event->found.count);
+	return true;
+}
+
+const char *mirror_handle_command(struct mirror *mirror, const struct command *command, uint64_t token)
+{
+	if (mirror_is_isolated(mirror) && (command->type == COMMAND_DEACTIVATE ||
+					   (command->type == COMMAND_ACTIVATE && command->degraded))) {
+		mirror->lifecycle.deferred = (struct command){.type = command->type,
+							      .degraded = command->degraded};
+		mirror->lifecycle.deferred_token = token;
+		degraded_allow(&mirror->context,
+			       command->degraded && !nodes_others_can_serve(&mirror->context));
+		(void)serve_stop(mirror);
+		return NULL;
+	}
+	switch (command->type) {
+	case COMMAND_ACTIVATE:
+		return activate_again(mirror, command->degraded, token) ? NULL : "it is being deactivated";
+	case COMMAND_DEACTIVATE: return deactivate_start(mirror, token);
+	case COMMAND_VERIFY: return scrub_start(mirror->upkeep.scrub, command, token);
+	case COMMAND_VERIFY_CANCEL: return scrub_cancel(mirror->upkeep.scrub, token);
+	case COMMAND_DIFFERENCES: return scrub_list_differences(mirror->upkeep.scrub, token);
+	case COMMAND_SET: return settings_start(mirror->upkeep.settings, command, token);
+	case COMMAND_SPARE_ADDED:
+	case COMMAND_SPARE_REMOVED:
+		spares_hurry(mirror->upkeep.spares);
+		return settings_start(mirror->upkeep.settings, command, token);
+	case COMMAND_CHANGE_LEG:
+		if (!context_is_active(&mirror->context))
+			return "it is not active here";
+		return leg_request_start(&mirror->context, &command->change, command->automatic, token);
+	case COMMAND_GROW: return grow_start(mirror->grow, command->size_bytes, token);
+	case COMMAND_CHECK_DISK: return visibility_ask(mirror->visibility, &command->change.disk, token);
+	default: return "no such command";
+	}
+}
+
+void mirror_inspect_devices(struct mirror *mirror, const struct event *result, inspect_fn *inspect)
+{
+	devices_inspect(mirror->devices, result, inspect);
+}
+
+void mirror_handle_sample(struct mirror *mirror, uint64_t now_ns, const struct io_sample *sample)
+{
+	io_health_sample(mirror->io_health, now_ns, sample);
+}
+
+/* --- for the status and the broadcasts --- */
+
+const struct context *mirror_context(const struct mirror *mirror)
+{
+	return &mirror->context;
+}
+
+const struct devices *mirror_devices(const struct mirror *mirror)
+{
+	return mirror->devices;
+}
+
+const struct io_health *mirror_io_health(const struct mirror *mirror)
+{
+	return mirror->io_health;
+}
+
+const struct copier *mirror_copier(const struct mirror *mirror)
+{
+	return mirror->copier;
+}
+
+const struct survivor *mirror_survivor(const struct mirror *mirror)
+{
+	return mirror->survivor;
+}
+
+const struct upkeep_parts *mirror_upkeep(const struct mirror *mirror)
+{
+	return &mirror->upkeep;
+}
+
+const char *mirror_diverged_disk(const struct mirror *mirror)
+{
+	return mirror->failed_disk.diverged;
+}
+
+bool mirror_is_isolated(const struct mirror *mirror)
+{
+	return context_is_active(&mirror->context) && isolation_was_lasting(mirror->isolation);
+}
+
+uint64_t mirror_stranded_since_ns(const struct mirror *mirror)
+{
+	return mirror->lifecycle.stranded_ns;
+}
+
+enum wait_reason mirror_wait_reason(const struct mirror *mirror)
+{
+	return mirror->lifecycle.wait_reason;
+}
+
+const char *mirror_wait_text(const struct mirror *mirror)
+{
+	return mirror->lifecycle.wait_text;
+}
+
+/* An error that this daemon has not seen yet stays in the status of the table, unless that is being replaced. */
+bool mirror_can_hand_over(const struct mirror *mirror)
+{
+	const struct context *context = &mirror->context;
+
+	return context_is_active(context) && devices_are_current(mirror->devices) &&
+	       disks_all_work(context) && !flush_any_is_pending(context) &&
+	       area_is_durable(context->area, context->area->dirt_version);
+}
+
+struct request_summary mirror_requests(const struct mirror *mirror)
+{
+	return requests_summary(mirror->requests);
+}
+
+static enum member_role role_by_phase(const struct mirror *mirror)
+{
+	const struct context *context = &mirror->context;
+
+	/* This incarnation neither writes nor resyncs, and never will again. Isolated nodes stop for one that would lead. */
+	if (context_phase(context) == PHASE_SETTLING)
+		return degraded_is_allowed(context) && nodes_others_are_running(context) &&
+			       !nodes_others_can_serve(context)
+			   ? MEMBER_STOPPED_CAN_LEAD
+			   : MEMBER_STOPPED;
+	/* A deactivation that lacks a disk may take long, or wait until that leg is out. See role() for the superblock. */
+	if (context_phase(context) >= PHASE_DROPPING && copier_is_idle(mirror->copier) &&
+	    !disks_all_work(context) && !superblock_may_appear(context))
+		return leg_leader_is_eligible(context) ? MEMBER_STOPPED_CAN_LEAD : MEMBER_STOPPED;
+	return leg_leader_is_eligible(context) ? MEMBER_CAN_LEAD : MEMBER_FOLLOWS;
+}
+
+/* The others commit without a node that has stopped, and a late superblock of that node could then undo their commit. */
+static enum member_role role(const struct mirror *mirror)
+{
+	enum member_role role = role_by_phase(mirror);
+
+	return role == MEMBER_STOPPED && superblock_may_appear(&mirror->context) ? MEMBER_FOLLOWS : role;
+}
+
+/* A node that has tried to continue may have stored its latest incarnation on only one leg, or on none. */
+struct record_ended mirror_ended_record(const struct mirror *mirror)
+{
+	const struct context *context = &mirror->context;
+	struct record_ended record = {.mirror = context->id};
+
+	for (unsigned leg = 0; leg < LEGS && context_phase(context) == PHASE_SETTLING; leg++)
+		if (context->label.legs[leg].state == LEG_GOOD &&
+		    context->area->life_stored[leg] != context->area->header.life)
+			record.lives[leg] = context->area->life_stored[leg];
+	return record;
+}
+
+struct record_mirror mirror_record(const struct mirror *mirror)
+{
+	const struct context *context = &mirror->context;
+	struct record_mirror record = {
+	    .mirror = context->id,
+	    .life = context->area->header.life,
+	    .regions = grow_regions(mirror->grow),
+	    .generation = context->label.generation,
+	    .lock = context->area->header.lock,
+	    .wanted = schedule_yield_request(copier_parts(mirror->copier)->schedule),
+	    .role = role(mirror),
+	};
+
+	if (change_request(context)->wanted)
+		record.wish = *change_request(context);
+	return record;
+}
+
+bool mirror_is_recording_recovery(const struct mirror *mirror)
+{
+	return slot_recovery_is_recording(mirror->recovery) && disks_all_work(&mirror->context);
+}
+
+struct record_visibility mirror_visibility_record(const struct mirror *mirror)
+{
+	return visibility_record(mirror->visibility);
+}
+
+bool mirror_visibility_is_reported(const struct mirror *mirror)
+{
+	return visibility_is_reported(mirror->visibility);
+}

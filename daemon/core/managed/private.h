@@ -1,0 +1,79 @@
+/* SPDX-License-Identifier: GPL-2.0-or-later */
+/* The parts of a mirror. Only the files directly in this folder include this header. */
+#ifndef DAEMON_CORE_MIRROR_PRIVATE_H
+#define DAEMON_CORE_MIRROR_PRIVATE_H
+
+#include "daemon/core/managed/legs/blocker.h"
+#include "daemon/core/managed/legs/failed_disk.h"
+#include "daemon/core/managed/legs/failure.h"
+#include "daemon/core/managed/legs/hang.h"
+#include "daemon/core/managed/legs/isolation.h"
+#include "daemon/core/managed/legs/leader.h"
+#include "daemon/core/managed/legs/participant.h"
+#include "daemon/core/managed/legs/survivor.h"
+#include "daemon/core/managed/legs/visibility.h"
+#include "daemon/core/managed/metadata/bitmaps.h"
+#include "daemon/core/managed/mirror.h"
+#include "daemon/core/managed/upkeep/upkeep.h"
+
+/* Shared by lifecycle.c, activate.c, serve.c and deactivate.c, which each handle some of the phases. */
+struct lifecycle {
+	uint64_t command; /* that waits for the activation or deactivation; 0: none */
+	enum wait_reason wait_reason;
+	char wait_text[512];
+
+	bool handed_over; /* see core_hand_over() */
+	struct bitmaps own_bitmaps;
+	uint64_t headers_ticket, superblock_ticket;
+	uint64_t
+	    slot_version; /* that must become durable; 0: the incarnation was inherited, or its slot is abandoned */
+	uint64_t slot_generation; /* of the superblock under which the whole slot was written */
+	uint64_t retry_ns, poll_ns, give_up_ns;
+	uint64_t deferred_token; /* of a command that waits until this node has stopped; 0: none */
+	struct command deferred;
+	uint64_t stranded_ns; /* since when this node has been stopped while another serves; 0: it is not */
+	unsigned members;     /* that used the mirror at the last poll; 0: some user was not a member */
+};
+
+struct mirror {
+	LIST_ENTRY(mirror) entry;
+	const struct mirror_list *list;
+	uint64_t wake_ns;
+	struct context context;
+	struct area area;
+	struct peers peers;
+
+	struct active *active;
+	struct yield *yield;
+	struct extents *extents;
+	struct linger *linger;
+	struct writes *writes;
+
+	struct tables *tables;
+	struct reconnect *reconnect;
+	struct devices *devices;
+	struct io_health *io_health;
+
+	struct copier *copier;
+	struct slot_recovery *recovery;
+
+	struct failure *failure;
+	struct follow *follow;
+	struct participant *participant;
+	struct rebuild_check *rebuild_check;
+	struct grow *grow;
+	struct leader *leader;
+	struct survivor *survivor;
+	struct blocker *blocker;
+	struct hang *hang;
+	struct isolation *isolation;
+	struct visibility *visibility;
+	struct failed_disk failed_disk;
+
+	struct upkeep_parts upkeep;
+
+	struct requests *requests;
+	struct lifecycle lifecycle;
+};
+
+#endif

@@ -1,0 +1,130 @@
+/* SPDX-License-Identifier: GPL-2.0-or-later */
+#include "daemon/core/managed/resync/bad_blocks.h"
+
+#include <stdlib.h>
+#include <syslog.h>
+
+#include "common/memory.h"
+#include "daemon/core/managed/metadata/disks.h"
+#include "daemon/core/managed/metadata/nodes.h"
+#include "daemon/core/managed/metadata/regions.h"
+
+/* Lost regions that nobody has written to are retried together, so the pause grows with their number. */
+#define RETRY_NS      (30 * CORE_NS_PER_S)
+#define RETRY_EACH_NS (5 * CORE_NS_PER_S)
+#define RETRY_MAX_NS  (600 * CORE_NS_PER_S)
+
+#define WRITTEN_NS (5 * CORE_NS_PER_S) /* a region may be written all the time, but never in its bad block */
+
+struct bad_blocks {
+	const struct context *context;
+	struct region_set regions;
+	struct region_set lost; /* left alone until `retry_ns` */
+	uint64_t retry_ns, written_retry_ns;
+	uint64_t lost_bytes; /* offset on the disk; 0: nothing is lost */
+};
+
+struct bad_blocks *bad_blocks_new(const struct context *context)
+{
+	struct bad_blocks *bad = memory_new(sizeof(*bad));
+
+	bad->context = context;
+	return bad;
+}
+
+void bad_blocks_free(struct bad_blocks *bad)
+{
+	region_set_fini(&bad->regions);
+	region_set_fini(&bad->lost);
+	free(bad);
+}
+
+bool bad_blocks_meet(const struct bad_blocks *bad, struct window window)
+{
+	return window_meets(window, &bad->regions);
+}
+
+void bad_blocks_add(struct bad_blocks *bad, struct window window)
+{
+	region_set_add_range(&bad->regions, window.first, window_limit(window));
+}
+
+void bad_blocks_remove(struct bad_blocks *bad, struct window window)
+{
+	region_set_remove_range(&bad->regions, window.first, window_limit(window));
+}
+
+void bad_blocks_reset(struct bad_blocks *bad)
+{
+	bad->lost_bytes = 0;
+	region_set_clear(&bad->regions);
+	region_set_clear(&bad->lost);
+}
+
+bool bad_blocks_lost(const struct bad_blocks *bad, uint64_t *ret_offset_bytes)
+{
+	*ret_offset_bytes = bad->lost_bytes - bad->context->label.data_offset_bytes;
+	return bad->lost_bytes != 0;
+}
+
+static struct window region_at(const struct bad_blocks *bad, uint64_t disk_offset_bytes)
+{
+	const struct label *label = &bad->context->label;
+
+	if (disk_offset_bytes == 0)
+		return (struct window){0};
+	return (struct window){.first = (region_t)((disk_offset_bytes - label->data_offset_bytes) /
+						   label->region_bytes),
+			       .count = 1};
+}
+
+static uint64_t pause_ns(const struct bad_blocks *bad)
+{
+	uint64_t others = region_set_count(&bad->lost) - 1;
+
+	return others < (RETRY_MAX_NS - RETRY_NS) / RETRY_EACH_NS ? RETRY_NS + others * RETRY_EACH_NS
+								  : RETRY_MAX_NS;
+}
+
+struct window bad_blocks_add_lost(struct bad_blocks *bad, struct window window, unsigned leg,
+				  uint64_t disk_offset_bytes)
+{
+	if (windows_overlap(window, region_at(bad, disk_offset_bytes)))
+		window = region_at(bad, disk_offset_bytes);
+	bad_blocks_add(bad, window);
+	region_set_add_range(&bad->lost, window.first, window_limit(window));
+	bad->retry_ns = bad->context->host->now_ns + pause_ns(bad);
+	bad->written_retry_ns = bad->context->host->now_ns + WRITTEN_NS;
+	if (bad->lost_bytes != 0)
+		return window;
+	bad->lost_bytes = disk_offset_bytes;
+	log_mirror(
+	    bad->context, LOG_ERR,
+	    "regions %u to %u cannot be read from %s, and no other leg has them. Next: mirrorlogctl status",
+	    window.first, window.first + window.count - 1, disks_get(bad->context, leg)->path);
+	return window;
+}
+
+const struct region_set *bad_blocks_postponed(const struct bad_blocks *bad)
+{
+	return &bad->lost;
+}
+
+void bad_blocks_were_read(struct bad_blocks *bad, struct window window)
+{
+	if (windows_overlap(window, region_at(bad, bad->lost_bytes)))
+		bad->lost_bytes = 0;
+}
+
+void bad_blocks_watch_writers(struct bad_blocks *bad)
+{
+	if (bad->lost_bytes != 0 && nodes_marking(bad->context, region_at(bad, bad->lost_bytes)) != NODE_NONE)
+		bad->lost_bytes = 0;
+	if (region_set_is_empty(&bad->lost) || !context_is_due(bad->context, bad->written_retry_ns))
+		return;
+	if (context_is_due(bad->context, bad->retry_ns))
+		region_set_clear(&bad->lost);
+	for (node_id_t node = 1; node <= AREAS_MAX; node++)
+		if (nodes_marks(bad->context, node) != NULL)
+			region_set_subtract(&bad->lost, nodes_marks(bad->context, node));
+}

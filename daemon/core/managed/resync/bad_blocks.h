@@ -1,0 +1,37 @@
+/* SPDX-License-Identifier: GPL-2.0-or-later */
+/* The regions that a copy could not read. */
+#ifndef DAEMON_CORE_MIRROR_RESYNC_BAD_BLOCKS_H
+#define DAEMON_CORE_MIRROR_RESYNC_BAD_BLOCKS_H
+
+#include "daemon/core/managed/metadata/context.h"
+
+struct bad_blocks *bad_blocks_new(const struct context *context);
+void bad_blocks_free(struct bad_blocks *bad);
+
+bool bad_blocks_meet(const struct bad_blocks *bad, struct window window);
+void bad_blocks_add(struct bad_blocks *bad, struct window window);
+void bad_blocks_remove(struct bad_blocks *bad, struct window window);
+
+/* Another node or another disk may take over from here. */
+void bad_blocks_reset(struct bad_blocks *bad);
+
+/*
+ * The window cannot be read from that leg, and no other leg has it. `disk_offset_bytes` is the first unreadable place, and
+ * only its region is postponed. If it is 0, the place is not known, and the whole window is. Returns what is postponed.
+ */
+struct window bad_blocks_add_lost(struct bad_blocks *bad, struct window window, unsigned leg,
+				  uint64_t disk_offset_bytes);
+
+/* The regions that are not to be tried now. */
+const struct region_set *bad_blocks_postponed(const struct bad_blocks *bad);
+
+/* The first lost place, as an offset in the mirror. Returns false if there is none. */
+bool bad_blocks_lost(const struct bad_blocks *bad, uint64_t *ret_offset_bytes);
+
+/* The window was read without an error. */
+void bad_blocks_were_read(struct bad_blocks *bad, struct window window);
+
+/* Retry what an application may have overwritten soon, and the rest after a while. */
+void bad_blocks_watch_writers(struct bad_blocks *bad);
+
+#endif

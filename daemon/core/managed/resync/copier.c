@@ -1,0 +1,279 @@
+/* SPDX-License-Identifier: GPL-2.0-or-later */
+#include "daemon/core/managed/resync/copier.h"
+
+#include <stdlib.h>
+
+#include "common/memory.h"
+#include "daemon/core/managed/metadata/change.h"
+#include "daemon/core/managed/metadata/flush.h"
+#include "daemon/core/managed/metadata/nodes.h"
+
+#define JOBS 3
+
+enum copier_state { COPIER_IDLE, COPIER_LOCKING, COPIER_COPYING, COPIER_FLUSHING, COPIER_CONFIRMING };
+
+static const struct machine_state STATES[] = {
+    [COPIER_IDLE] = {"idle", TO(COPIER_LOCKING) | TO(COPIER_FLUSHING)},
+    [COPIER_LOCKING] = {"locking", TO(COPIER_COPYING) | TO(COPIER_IDLE)},
+    [COPIER_COPYING] = {"copying", TO(COPIER_FLUSHING) | TO(COPIER_CONFIRMING) | TO(COPIER_IDLE)},
+    [COPIER_FLUSHING] = {"flushing", TO(COPIER_CONFIRMING) | TO(COPIER_IDLE)},
+    [COPIER_CONFIRMING] = {"checking that this node was not declared dead", TO(COPIER_IDLE)},
+};
+
+struct copier {
+	const struct context *context;
+	struct copier_parts parts;
+	struct job *jobs[JOBS]; /* by priority */
+	bool inhibited;
+
+	struct machine state;
+	struct job *job;
+	struct window window;
+	uint64_t ticket;
+};
+
+struct copier *copier_new(const struct context *context, struct linger *linger, struct devices *devices)
+{
+	struct copier *copier = memory_new(sizeof(*copier));
+	struct copier_parts *parts = &copier->parts;
+
+	copier->context = context;
+	copier->state.states = STATES;
+	parts->schedule = schedule_new(context, linger);
+	parts->lock = range_lock_new(context, parts->schedule);
+	parts->bad = bad_blocks_new(context);
+	parts->read_repair = read_repair_new(context, linger, devices, parts->schedule, parts->bad);
+	parts->resync = resync_job_new(context, parts->schedule, parts->bad, parts->read_repair);
+	parts->verify = verify_new(context, parts->schedule, parts->bad, parts->read_repair);
+	copier->jobs[0] = read_repair_job(parts->read_repair);
+	copier->jobs[1] = resync_job(parts->resync);
+	copier->jobs[2] = verify_job(parts->verify);
+	return copier;
+}
+
+void copier_free(struct copier *copier)
+{
+	verify_free(copier->parts.verify);
+	resync_job_free(copier->parts.resync);
+	read_repair_free(copier->parts.read_repair);
+	bad_blocks_free(copier->parts.bad);
+	range_lock_free(copier->parts.lock);
+	schedule_free(copier->parts.schedule);
+	free(copier);
+}
+
+const struct copier_parts *copier_parts(const struct copier *copier)
+{
+	return &copier->parts;
+}
+
+void copier_inhibit(struct copier *copier, bool inhibited)
+{
+	copier->inhibited = inhibited;
+}
+
+bool copier_is_idle(const struct copier *copier)
+{
+	return copier->state.now == COPIER_IDLE;
+}
+
+bool copier_is_writing(const struct copier *copier)
+{
+	return copier->state.now == COPIER_COPYING || copier->state.now == COPIER_FLUSHING;
+}
+
+static bool leg_is_usable(const struct context *context, unsigned leg)
+{
+	return context->label.legs[leg].state != LEG_OUT && !disks_is_too_small(context, leg) &&
+	       disks_works(context, leg);
+}
+
+static bool may_copy(const struct copier *copier)
+{
+	const struct context *context = copier->context;
+
+	return context_is_active(context) && !context->label.note.wanted && !copier->inhibited &&
+	       leg_is_usable(context, 0) && leg_is_usable(context, 1) &&
+	       !change_failure_is_pending(context) && replica_is_complete(&context->host->replica) &&
+	       !nodes_self_is_declared_dead(context) && !context->area->header.reconnect_open;
+}
+
+static bool job_may_continue(const struct copier *copier)
+{
+	return may_copy(copier) &&
+	       (!copier->job->reads_other_leg || context_legs_are_in_sync(copier->context));
+}
+
+static bool unlock(struct copier *copier)
+{
+	range_lock_release(copier->parts.lock);
+	machine_move(&copier->state, COPIER_IDLE);
+	return true;
+}
+
+/* The source is flushed too. What was read may have been only in its cache, and a power cut would leave it on the other disk
+ * alone (hazard B7, write caches). */
+static void flush(struct copier *copier)
+{
+	flush_begin(copier->context, FOR_COPY_FLUSH);
+	machine_move(&copier->state, COPIER_FLUSHING);
+}
+
+static void confirm(struct copier *copier)
+{
+	copier->ticket = peers_ask(copier->context->peers);
+	machine_move(&copier->state, COPIER_CONFIRMING);
+}
+
+/* --- choosing a window --- */
+
+static struct job *first_job_with_work(const struct copier *copier)
+{
+	for (unsigned i = 0; i < JOBS; i++)
+		if (copier->jobs[i]->has_work(copier->jobs[i]))
+			return copier->jobs[i];
+	return NULL;
+}
+
+static struct window choose_window(struct copier *copier)
+{
+	schedule_watch_writers(copier->parts.schedule);
+	read_repair_check_legs(copier->parts.read_repair);
+	copier->job = first_job_with_work(copier);
+	return copier->job == NULL ? (struct window){0} : copier->job->choose(copier->job);
+}
+
+static bool begin(struct copier *copier)
+{
+	const struct copier_parts *parts = &copier->parts;
+	uint64_t start_ns = schedule_start_ns(parts->schedule, range_lock_is_incoherent(parts->lock));
+	bool due = copier->context->host->now_ns >= start_ns, allowed = may_copy(copier);
+
+	if (!allowed)
+		bad_blocks_reset(parts->bad);
+	if (!allowed || first_job_with_work(copier) == NULL) {
+		schedule_withdraw_yield(parts->schedule);
+		return false;
+	}
+	copier->window = due ? choose_window(copier) : (struct window){0};
+	if (resync_needs_flush(parts->resync,
+			       copier->window.count > 0 && copier->job == resync_job(parts->resync))) {
+		copier->job = resync_job(parts->resync);
+		resync_flush_begins(parts->resync);
+		schedule_start_clock(parts->schedule);
+		flush(copier);
+		return true;
+	}
+	if (!due) {
+		schedule_wait(parts->schedule, start_ns);
+		return false;
+	}
+	if (copier->window.count == 0) {
+		schedule_wait_for_writers(parts->schedule);
+		return false;
+	}
+	schedule_start_clock(parts->schedule);
+	range_lock_acquire(parts->lock, copier->window, copier->job->reads_other_leg);
+	machine_move(&copier->state, COPIER_LOCKING);
+	return true;
+}
+
+/* --- copying it --- */
+
+static void copy(struct copier *copier)
+{
+	const struct context *context = copier->context;
+	const struct label *label = &context->label;
+	struct effect *effect = effect_add(&context->host->effects, EFFECT_COPY,
+					   disks_token(context, FOR_COPY));
+	unsigned from = copier->job->reads_other_leg ? 1 - label->source : label->source;
+	uint64_t offset = (uint64_t)copier->window.first * label->region_bytes;
+	uint64_t size = (uint64_t)copier->window.count * label->region_bytes;
+
+	if (size > label->size_bytes - offset)
+		size = label->size_bytes - offset;
+	effect->disks[0] = disks_get(context, from)->handle;
+	effect->disks[1] = disks_get(context, 1 - from)->handle;
+	effect->copy.kind = copier->job->kind;
+	effect->copy.offset_bytes = label->data_offset_bytes + offset;
+	effect->copy.size_bytes = size;
+	if (windows_overlap(copier->window, schedule_yield_request(copier->parts.schedule)))
+		schedule_renew_yield(copier->parts.schedule);
+	machine_move(&copier->state, COPIER_COPYING);
+}
+
+static void follow_lock(struct copier *copier)
+{
+	if (range_lock_is_granted(copier->parts.lock))
+		copy(copier);
+	else if (range_lock_is_free(copier->parts.lock))
+		machine_move(&copier->state, COPIER_IDLE);
+}
+
+void copier_slots_read(struct copier *copier, const uint8_t *bytes, size_t size)
+{
+	range_lock_slots_read(copier->parts.lock, job_may_continue(copier), bytes, size);
+	follow_lock(copier);
+}
+
+void copier_copied(struct copier *copier, const struct event *event)
+{
+	struct job *job = copier->job;
+
+	if (event->io.errors[0] != 0 || event->io.errors[1] != 0) {
+		job->failed(job, copier->window, event);
+		schedule_skip(copier->parts.schedule, copier->window);
+		(void)unlock(copier);
+		return;
+	}
+	schedule_note_skipped(copier->parts.schedule, event->io.skipped_bytes);
+	bad_blocks_were_read(copier->parts.bad, copier->window);
+	switch (job->copied(job, copier->window, event->io.different_bytes)) {
+	case JOB_UNLOCK: (void)unlock(copier); break;
+	case JOB_FLUSH: flush(copier); break;
+	case JOB_CONFIRM: confirm(copier); break;
+	}
+}
+
+void copier_flushed(struct copier *copier, bool success)
+{
+	if (copier->job == resync_job(copier->parts.resync))
+		schedule_count_flush(copier->parts.schedule);
+	if (success) {
+		confirm(copier);
+		return;
+	}
+	/* The next flush may succeed although this one has lost data. */
+	area_forget_copied(copier->context->area);
+	(void)unlock(copier);
+}
+
+static bool finish(struct copier *copier)
+{
+	/* A disk may have lost the copy, or the incarnation must end although its disks do not answer. The bits stay set. */
+	if (!may_copy(copier))
+		return unlock(copier);
+	if (!peers_answered(copier->context->peers, copier->ticket))
+		return false;
+	return copier->job->finish(copier->job, copier->window) && unlock(copier);
+}
+
+bool copier_advance(struct copier *copier)
+{
+	struct area *area = copier->context->area;
+
+	bad_blocks_watch_writers(copier->parts.bad);
+	/* A disk that has failed may come back without the contents of its write cache. */
+	if ((!copier_is_idle(copier) || !region_set_is_empty(&area->copied)) && !may_copy(copier))
+		area_forget_copied(area);
+	switch (copier->state.now) {
+	case COPIER_IDLE: return begin(copier);
+	case COPIER_LOCKING:
+		if (!range_lock_advance(copier->parts.lock, job_may_continue(copier)))
+			return false;
+		follow_lock(copier);
+		return true;
+	case COPIER_CONFIRMING: return finish(copier);
+	default: return false; /* I/O is in flight */
+	}
+}

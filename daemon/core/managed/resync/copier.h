@@ -1,0 +1,43 @@
+/* SPDX-License-Identifier: GPL-2.0-or-later */
+/*
+ * Runs the three jobs that copy between the legs, one window at a time: lock, copy, flush, confirm, unlock.
+ *
+ * Read repair comes first, because resync could not read those blocks. Verify comes last.
+ */
+#ifndef DAEMON_CORE_MIRROR_RESYNC_COPIER_H
+#define DAEMON_CORE_MIRROR_RESYNC_COPIER_H
+
+#include "daemon/core/managed/resync/range_lock.h"
+#include "daemon/core/managed/resync/resync.h"
+#include "daemon/core/managed/resync/verify.h"
+
+/* The modules that the copier owns. */
+struct copier_parts {
+	struct schedule *schedule;
+	struct range_lock *lock;
+	struct bad_blocks *bad;
+	struct read_repair *read_repair;
+	struct resync *resync;
+	struct verify *verify;
+};
+
+struct copier *copier_new(const struct context *context, struct linger *linger, struct devices *devices);
+void copier_free(struct copier *copier);
+
+const struct copier_parts *copier_parts(const struct copier *copier);
+
+/* No window is copied while the mirror grows. */
+void copier_inhibit(struct copier *copier, bool inhibited);
+
+/* Nothing is locked and nothing is in flight. */
+bool copier_is_idle(const struct copier *copier);
+
+/* A copy or its flush is in flight. */
+bool copier_is_writing(const struct copier *copier);
+
+bool copier_advance(struct copier *copier);
+void copier_slots_read(struct copier *copier, const uint8_t *bytes, size_t size);
+void copier_copied(struct copier *copier, const struct event *event);
+void copier_flushed(struct copier *copier, bool success);
+
+#endif

@@ -1,0 +1,53 @@
+/* SPDX-License-Identifier: GPL-2.0-or-later */
+#include "daemon/core/managed/resync/findings.h"
+
+#include "daemon/core/managed/metadata/regions.h"
+
+void findings_fini(struct findings *findings)
+{
+	region_set_fini(&findings->located);
+}
+
+uint64_t findings_count(const struct findings *findings)
+{
+	uint64_t located = region_set_count(&findings->located);
+
+	return located > findings->recorded ? located : findings->recorded;
+}
+
+void findings_update(struct findings *findings, struct window window, bool is_faulty)
+{
+	if (is_faulty)
+		region_set_add_range(&findings->located, window.first, window_limit(window));
+	else
+		region_set_remove_range(&findings->located, window.first, window_limit(window));
+}
+
+void findings_complete(struct findings *findings)
+{
+	findings->recorded = 0;
+}
+
+void findings_adopt(struct findings *findings, uint64_t count, bool keep_located)
+{
+	findings->recorded = count;
+	if (!keep_located)
+		region_set_clear(&findings->located);
+}
+
+static void drop_regions(struct findings *findings, const struct region_set *regions, uint64_t all)
+{
+	region_set_subtract(&findings->located, regions);
+	if (region_set_count(regions) >= all)
+		findings->recorded = 0;
+}
+
+void findings_drop_resynced(struct findings *findings, const struct context *context)
+{
+	if (findings_count(findings) == 0)
+		return;
+	drop_regions(findings, &context->area->dirt, context_regions(context));
+	for (node_id_t node = 1; node <= AREAS_MAX; node++)
+		if (node != context->node && context_said(context, node) != NULL)
+			drop_regions(findings, &context_said(context, node)->dirt, context_regions(context));
+}

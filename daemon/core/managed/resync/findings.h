@@ -1,0 +1,35 @@
+/* SPDX-License-Identifier: GPL-2.0-or-later */
+/*
+ * The regions in which a verify has found a fault that is not repaired yet.
+ *
+ * The superblock records only how many there are. The daemon that ran the verify also knows where they are, and so notices when
+ * one of them is repaired.
+ */
+#ifndef DAEMON_CORE_MIRROR_RESYNC_FINDINGS_H
+#define DAEMON_CORE_MIRROR_RESYNC_FINDINGS_H
+
+#include "daemon/core/managed/metadata/context.h"
+
+/* Begins as zeroes. */
+struct findings {
+	struct region_set located;
+	uint64_t
+	    recorded; /* by a verify whose regions this daemon does not know; they may be among `located` */
+};
+
+void findings_fini(struct findings *findings);
+uint64_t findings_count(const struct findings *findings);
+
+/* The window was compared. */
+void findings_update(struct findings *findings, struct window window, bool is_faulty);
+
+/* This daemon has compared all regions. */
+void findings_complete(struct findings *findings);
+
+/* Take the count from the superblock. A verify that is running here needs `keep_located`. */
+void findings_adopt(struct findings *findings, uint64_t count, bool keep_located);
+
+/* Forget the regions that are in a resync bitmap, because they will be overwritten. */
+void findings_drop_resynced(struct findings *findings, const struct context *context);
+
+#endif

@@ -1,0 +1,285 @@
+/* SPDX-License-Identifier: GPL-2.0-or-later */
+#include "daemon/core/managed/resync/range_lock.h"
+
+#include <stdlib.h>
+#include <syslog.h>
+
+#include "common/memory.h"
+#include "daemon/core/managed/metadata/disks.h"
+#include "daemon/core/managed/metadata/heartbeat.h"
+#include "daemon/core/managed/metadata/nodes.h"
+#include "daemon/core/managed/metadata/regions.h"
+
+#define ERROR_RETRY_NS (50 * NS_PER_MS)
+#define RIVAL_WAIT_NS  (20 * NS_PER_MS) /* for another node's lock */
+#define RIVAL_WAITS    5		/* then this node moves on */
+
+/* Broadcasts are not delivered while corosync forms a ring, which takes 7 s by default. */
+#define COHERENCE_NS (10 * CORE_NS_PER_S)
+
+enum lock_state { LOCK_FREE, LOCK_PERSISTING, LOCK_CHECKING, LOCK_WAITING, LOCK_VERIFYING, LOCK_GRANTED };
+
+static const struct machine_state STATES[] = {
+    [LOCK_FREE] = {"free", TO(LOCK_FREE) | TO(LOCK_PERSISTING)},
+    [LOCK_PERSISTING] = {"persisting", TO(LOCK_FREE) | TO(LOCK_CHECKING)},
+    [LOCK_CHECKING] = {"reading the other slots",
+		       TO(LOCK_FREE) | TO(LOCK_CHECKING) | TO(LOCK_WAITING) | TO(LOCK_VERIFYING)},
+    [LOCK_WAITING] = {"waiting for another lock", TO(LOCK_CHECKING)},
+    [LOCK_VERIFYING] = {"checking the heartbeats", TO(LOCK_FREE) | TO(LOCK_GRANTED)},
+    [LOCK_GRANTED] = {"granted", TO(LOCK_FREE)},
+};
+
+struct range_lock {
+	const struct context *context;
+	struct schedule *schedule;
+	struct machine state;
+	struct window window;
+	bool reads_other_leg;
+	uint64_t version;    /* of the slot */
+	uint32_t nodes_read; /* whose write-intent bits are being read, one bit each */
+	unsigned rival_waits;
+
+	bool incoherent;
+	uint64_t suspect_stamp; /* of the broadcast whose bits are missing on the disk; 0: none */
+	uint64_t suspect_ns;
+};
+
+struct range_lock *range_lock_new(const struct context *context, struct schedule *schedule)
+{
+	struct range_lock *lock = memory_new(sizeof(*lock));
+
+	*lock = (struct range_lock){.context = context, .schedule = schedule, .state.states = STATES};
+	return lock;
+}
+
+void range_lock_free(struct range_lock *lock)
+{
+	free(lock);
+}
+
+bool range_lock_is_granted(const struct range_lock *lock)
+{
+	return lock->state.now == LOCK_GRANTED;
+}
+
+bool range_lock_is_free(const struct range_lock *lock)
+{
+	return lock->state.now == LOCK_FREE;
+}
+
+bool range_lock_is_durable(const struct range_lock *lock)
+{
+	return area_is_durable(lock->context->area, lock->version);
+}
+
+bool range_lock_is_incoherent(const struct range_lock *lock)
+{
+	return lock->incoherent;
+}
+
+static void store(struct range_lock *lock, struct window window)
+{
+	area_lock(lock->context->area, window);
+	lock->version = area_hurry(lock->context->area);
+}
+
+void range_lock_acquire(struct range_lock *lock, struct window window, bool reads_other_leg)
+{
+	lock->window = window;
+	lock->reads_other_leg = reads_other_leg;
+	lock->rival_waits = 0;
+	store(lock, window);
+	machine_move(&lock->state, LOCK_PERSISTING);
+}
+
+void range_lock_release(struct range_lock *lock)
+{
+	store(lock, (struct window){0});
+	machine_move(&lock->state, LOCK_FREE);
+}
+
+static unsigned leg_to_read(const struct range_lock *lock)
+{
+	return lock->reads_other_leg ? 1 - lock->context->label.source : lock->context->label.source;
+}
+
+/* --- reading the other slots --- */
+
+/* According to the slot headers that were read last. */
+static uint32_t other_nodes_in_use(const struct context *context)
+{
+	uint32_t nodes = 0;
+
+	for (node_id_t node = 1; node <= context->label.areas; node++)
+		if (node != context->node && peers_bar(context->peers, node))
+			nodes |= UINT32_C(1) << (node - 1);
+	return nodes;
+}
+
+/* The blocks of a node's write-intent bitmap that cover the window. */
+static struct extent marks_extent(const struct range_lock *lock, node_id_t node)
+{
+	uint32_t block = lock->window.first / REGIONS_IN_BLOCK;
+	uint32_t blocks = (lock->window.first + lock->window.count - 1) / REGIONS_IN_BLOCK - block + 1;
+
+	return (struct extent){.offset_bytes = label_marks_offset(&lock->context->label, node) +
+					       (uint64_t)block * BLOCK_BYTES,
+			       .size_bytes = blocks * BLOCK_BYTES};
+}
+
+/* The headers are read before the bitmaps. */
+static void read_slots(struct range_lock *lock)
+{
+	const struct context *context = lock->context;
+	struct extent *extents = effect_memory(&context->host->effects, (1 + AREAS_MAX) * sizeof(*extents));
+	struct effect *effect = effect_add(&context->host->effects, EFFECT_READ,
+					   disks_read_token(context, FOR_RANGE_LOCK));
+
+	lock->nodes_read = other_nodes_in_use(context);
+	extents[0] = peers_extent(context->label.areas);
+	effect->io.count = 1;
+	for (node_id_t node = 1; node <= context->label.areas; node++)
+		if (lock->nodes_read >> (node - 1) & 1)
+			extents[effect->io.count++] = marks_extent(lock, node);
+	effect->disks[0] = disks_read_handle(context);
+	effect->io.extents = extents;
+	heartbeat_verify(context, leg_to_read(lock));
+	machine_move(&lock->state, LOCK_CHECKING);
+}
+
+/* A node with a write-intent bit in the window on the disk, preferably one outside the group; NODE_NONE if there is none. */
+static node_id_t writer_on_disk(const struct range_lock *lock, const uint8_t *bytes)
+{
+	const struct context *context = lock->context;
+	uint32_t block = lock->window.first / REGIONS_IN_BLOCK;
+	node_id_t found = NODE_NONE;
+
+	for (node_id_t node = 1; node <= context->label.areas; node++) {
+		struct region_set marks = REGION_SET_EMPTY;
+		bool marked;
+
+		if (!(lock->nodes_read >> (node - 1) & 1))
+			continue;
+		for (size_t i = 0; i < marks_extent(lock, node).size_bytes / BLOCK_BYTES;
+		     i++, bytes += BLOCK_BYTES)
+			area_bits_decode(bytes, block + i, context_regions(context), &marks);
+		marked = peers_bar(context->peers, node) && !nodes_has_stopped(context, node) &&
+			 window_meets(lock->window, &marks);
+		region_set_fini(&marks);
+		if (marked && (found == NODE_NONE || context_said(context, node) == NULL))
+			found = node;
+	}
+	return found;
+}
+
+/* --- conflicts --- */
+
+/*
+ * If a member has long been broadcasting a bit that the disk does not show, this node does not see that member's writes. A new
+ * broadcast restarts the clock, because the member may just have been slow.
+ */
+static void check_coherence(struct range_lock *lock, node_id_t on_disk, node_id_t broadcast)
+{
+	const struct context *context = lock->context;
+	bool missing = on_disk == NODE_NONE && broadcast != context->node;
+	uint64_t stamp = missing ? context_said(context, broadcast)->said.stamp : 0;
+	bool incoherent;
+
+	if (stamp != lock->suspect_stamp)
+		lock->suspect_ns = context->host->now_ns;
+	incoherent = stamp != 0 && context->host->now_ns >= lock->suspect_ns + COHERENCE_NS;
+	if (incoherent && !lock->incoherent)
+		log_mirror(context, LOG_ERR,
+			   "node %u has written metadata to the disks that this node does not see there. "
+			   "Resync has stopped",
+			   broadcast);
+	lock->incoherent = incoherent;
+	lock->suspect_stamp = stamp;
+	schedule_renew_yield(lock->schedule);
+}
+
+static void give_way_to_writer(struct range_lock *lock, node_id_t on_disk, node_id_t broadcast)
+{
+	bool overdue = schedule_yield_is_overdue(lock->schedule);
+
+	/* Other nodes would yield in vain while a node outside the group has bits there. */
+	if (on_disk == NODE_NONE || context_said(lock->context, on_disk) != NULL)
+		schedule_request_yield(lock->schedule, lock->window.first);
+	else if (windows_overlap(lock->window, schedule_yield_request(lock->schedule)))
+		schedule_withdraw_yield(lock->schedule);
+	if (overdue)
+		check_coherence(lock, on_disk, broadcast);
+	schedule_window_was_busy(lock->schedule, lock->window);
+	range_lock_release(lock);
+}
+
+/* Of two nodes with overlapping locks, the one with the higher ID moves on at once, and the other after a few attempts. */
+static void give_way_to_rival(struct range_lock *lock, node_id_t rival)
+{
+	if (lock->context->node > rival || ++lock->rival_waits > RIVAL_WAITS ||
+	    schedule_is_blocked(lock->schedule)) {
+		schedule_window_was_busy(lock->schedule, lock->window);
+		range_lock_release(lock);
+		return;
+	}
+	schedule_delay(lock->schedule, RIVAL_WAIT_NS);
+	machine_move(&lock->state, LOCK_WAITING);
+}
+
+void range_lock_slots_read(struct range_lock *lock, bool allowed, const uint8_t *bytes, size_t size)
+{
+	const struct context *context = lock->context;
+	size_t headers = peers_extent(context->label.areas).size_bytes;
+	node_id_t on_disk, broadcast, rival;
+
+	if (bytes == NULL || size < headers || !allowed) {
+		schedule_delay(lock->schedule, ERROR_RETRY_NS);
+		range_lock_release(lock);
+		return;
+	}
+	peers_update(context->peers, bytes, headers);
+	if ((other_nodes_in_use(context) & ~lock->nodes_read) != 0) {
+		read_slots(lock); /* a node has joined, and its bitmap was not read */
+		return;
+	}
+	on_disk = writer_on_disk(lock, bytes + headers);
+	broadcast = nodes_marking(context, lock->window);
+	rival = nodes_locking(context, lock->window);
+	if (on_disk != NODE_NONE || broadcast != NODE_NONE) {
+		give_way_to_writer(lock, on_disk, broadcast);
+	} else if (rival != NODE_NONE) {
+		give_way_to_rival(lock, rival);
+	} else if (nodes_self_is_declared_dead(context)) {
+		range_lock_release(lock);
+	} else {
+		lock->incoherent = false;
+		schedule_window_was_free(lock->schedule);
+		machine_move(&lock->state, LOCK_VERIFYING);
+	}
+}
+
+bool range_lock_advance(struct range_lock *lock, bool allowed)
+{
+	if (!allowed && (lock->state.now == LOCK_PERSISTING || lock->state.now == LOCK_VERIFYING)) {
+		range_lock_release(lock);
+		return true;
+	}
+	switch (lock->state.now) {
+	case LOCK_PERSISTING:
+		if (!range_lock_is_durable(lock))
+			return false;
+		read_slots(lock);
+		return true;
+	case LOCK_WAITING:
+		if (!context_is_due(lock->context, schedule_retry_ns(lock->schedule)))
+			return false;
+		read_slots(lock);
+		return true;
+	case LOCK_VERIFYING:
+		if (!heartbeat_is_verified(lock->context, leg_to_read(lock)))
+			return false;
+		machine_move(&lock->state, LOCK_GRANTED);
+		return true;
+	default: return false;
+	}
+}

@@ -1,0 +1,39 @@
+/* SPDX-License-Identifier: GPL-2.0-or-later */
+/*
+ * The resync range lock, which keeps writes of all nodes out of the window that is copied.
+ *
+ * The lock becomes durable in this node's slot header first, and then the write-intent bits of the other nodes are read from
+ * the disk. It is granted only if there are none. Writes take the opposite order (intent/write.c).
+ */
+#ifndef DAEMON_CORE_MIRROR_RESYNC_RANGE_LOCK_H
+#define DAEMON_CORE_MIRROR_RESYNC_RANGE_LOCK_H
+
+#include "daemon/core/managed/resync/schedule.h"
+
+struct range_lock *range_lock_new(const struct context *context, struct schedule *schedule);
+void range_lock_free(struct range_lock *lock);
+
+/* Begin to lock a window that will be read from the source, or from the other leg. */
+void range_lock_acquire(struct range_lock *lock, struct window window, bool reads_other_leg);
+
+/* Take the next step of the acquisition. `allowed` is false when it must be given up. */
+bool range_lock_advance(struct range_lock *lock, bool allowed);
+
+/* The read of the other nodes' slots has ended, with an error if `bytes` is NULL. */
+void range_lock_slots_read(struct range_lock *lock, bool allowed, const uint8_t *bytes, size_t size);
+
+/* No node writes to the window, and the disk to read has passed its heartbeat check. */
+bool range_lock_is_granted(const struct range_lock *lock);
+
+/* Neither granted nor being acquired. */
+bool range_lock_is_free(const struct range_lock *lock);
+
+void range_lock_release(struct range_lock *lock);
+
+/* The last acquisition or release is on all legs. */
+bool range_lock_is_durable(const struct range_lock *lock);
+
+/* The disks do not show write-intent bits that another node has broadcast long ago. */
+bool range_lock_is_incoherent(const struct range_lock *lock);
+
+#endif

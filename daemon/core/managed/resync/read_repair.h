@@ -1,0 +1,37 @@
+/* SPDX-License-Identifier: GPL-2.0-or-later */
+/* Rewrites the blocks that the source cannot read from the other leg. */
+#ifndef DAEMON_CORE_MIRROR_RESYNC_READ_REPAIR_H
+#define DAEMON_CORE_MIRROR_RESYNC_READ_REPAIR_H
+
+#include "daemon/core/managed/dm/devices.h"
+#include "daemon/core/managed/resync/bad_blocks.h"
+#include "daemon/core/managed/resync/schedule.h"
+#include "daemon/core/managed/resync/job.h"
+
+struct read_repair *read_repair_new(const struct context *context, const struct linger *linger,
+				    struct devices *devices, struct schedule *schedule,
+				    struct bad_blocks *bad);
+void read_repair_free(struct read_repair *repair);
+
+struct job *read_repair_job(struct read_repair *repair);
+
+/* The kernel reads from that region. */
+void read_repair_note_read(struct read_repair *repair, region_t region);
+
+/*
+ * The kernel could not read from the source, and does not report where. Repair all regions that it has read recently, and then
+ * reload the table. Does nothing if no other leg has the data.
+ */
+void read_repair_request(struct read_repair *repair);
+
+/* Drop all repairs unless both legs are in sync. */
+void read_repair_check_legs(struct read_repair *repair);
+
+/* A copy from the source has failed. Fails the disk at fault, or schedules a repair. */
+void read_repair_source_copy_failed(struct read_repair *repair, struct window window,
+				    const struct event *event);
+
+/* The last repair of the region has found a block, at that offset in the mirror, that the other leg cannot read either. */
+bool read_repair_has_failed(const struct read_repair *repair, region_t region, uint64_t *ret_offset_bytes);
+
+#endif

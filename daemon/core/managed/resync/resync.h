@@ -1,0 +1,23 @@
+/* SPDX-License-Identifier: GPL-2.0-or-later */
+/*
+ * Copies the regions of this node's resync bitmap from the source to the other leg.
+ *
+ * Each window is unlocked right after its copy. Its bits are cleared later, after a flush that covers several windows.
+ */
+#ifndef DAEMON_CORE_MIRROR_RESYNC_RESYNC_H
+#define DAEMON_CORE_MIRROR_RESYNC_RESYNC_H
+
+#include "daemon/core/managed/resync/read_repair.h"
+
+struct resync *resync_job_new(const struct context *context, struct schedule *schedule,
+			      struct bad_blocks *bad, struct read_repair *repair);
+void resync_job_free(struct resync *resync);
+
+/* Its finish() follows the flush, and ignores the window. */
+struct job *resync_job(struct resync *resync);
+
+/* True if copied windows must be flushed now. `continues` if the next window is another one of this job. */
+bool resync_needs_flush(const struct resync *resync, bool continues);
+void resync_flush_begins(struct resync *resync);
+
+#endif

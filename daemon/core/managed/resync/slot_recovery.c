@@ -1,0 +1,248 @@
+/* SPDX-License-Identifier: GPL-2.0-or-later */
+#include "daemon/core/managed/resync/slot_recovery.h"
+
+#include <stdlib.h>
+#include <syslog.h>
+
+#include "common/memory.h"
+#include "daemon/core/managed/metadata/bitmaps.h"
+#include "daemon/core/managed/metadata/change.h"
+#include "daemon/core/managed/metadata/disks.h"
+#include "daemon/core/managed/metadata/nodes.h"
+#include "daemon/core/managed/metadata/superblock.h"
+
+/* The lowest active node recovers a slot. Each other one waits this long for every active node below it. */
+#define RANK_NS (5 * CORE_NS_PER_S)
+
+/*
+ * Nodes that activate the mirror together do not know of each other yet, and would resync the same regions twice. So each waits
+ * this long for every lower node ID, but only for a released slot: that of a dead node may hold a range lock.
+ */
+#define TURN_NS (100 * NS_PER_MS)
+
+enum recovery_state {
+	RECOVERY_IDLE,
+	RECOVERY_CHECKING,
+	RECOVERY_SIZING,
+	RECOVERY_READING,
+	RECOVERY_STORING,
+	RECOVERY_RECORDING
+};
+
+static const struct machine_state STATES[] = {
+    [RECOVERY_IDLE] = {"idle", TO(RECOVERY_CHECKING)},
+    [RECOVERY_CHECKING] = {"reading the slot header", TO(RECOVERY_IDLE) | TO(RECOVERY_SIZING)},
+    [RECOVERY_SIZING] = {"reading the superblocks", TO(RECOVERY_IDLE) | TO(RECOVERY_READING)},
+    [RECOVERY_READING] = {"reading the bitmaps", TO(RECOVERY_IDLE) | TO(RECOVERY_STORING)},
+    [RECOVERY_STORING] = {"storing the regions", TO(RECOVERY_IDLE) | TO(RECOVERY_RECORDING)},
+    [RECOVERY_RECORDING] = {"recording the incarnation", TO(RECOVERY_IDLE)},
+};
+
+struct slot_recovery {
+	const struct context *context;
+	struct machine state;
+	node_id_t node;
+	uint64_t incarnation;
+	struct bitmaps bitmaps;
+	uint64_t ticket, version;
+	uint64_t abandoned_ns[AREAS_MAX]; /* since when each slot has needed recovery; 0: it does not */
+};
+
+struct slot_recovery *slot_recovery_new(const struct context *context)
+{
+	struct slot_recovery *recovery = memory_new(sizeof(*recovery));
+
+	recovery->context = context;
+	recovery->state.states = STATES;
+	return recovery;
+}
+
+void slot_recovery_free(struct slot_recovery *recovery)
+{
+	bitmaps_fini(&recovery->bitmaps);
+	free(recovery);
+}
+
+bool slot_recovery_is_idle(const struct slot_recovery *recovery)
+{
+	return recovery->state.now == RECOVERY_IDLE;
+}
+
+bool slot_recovery_is_recording(const struct slot_recovery *recovery)
+{
+	return recovery->state.now == RECOVERY_RECORDING;
+}
+
+static bool move(struct slot_recovery *recovery, enum recovery_state next)
+{
+	context_move(recovery->context, &recovery->state, "slot recovery", next);
+	return true;
+}
+
+/* --- choosing a slot --- */
+
+static bool is_abandoned(const struct context *context, node_id_t node)
+{
+	const struct area_header *header = &context->peers->headers[node - 1];
+
+	if (node == context->node || header->state == AREA_EMPTY || nodes_is_recovered(context, node))
+		return false;
+	return header->state == AREA_LEFT || nodes_is_dead(context, node);
+}
+
+static unsigned active_nodes_below(const struct context *context)
+{
+	unsigned count = 0;
+
+	for (node_id_t node = 1; node < context->node; node++)
+		count += context_said(context, node) != NULL;
+	return count;
+}
+
+static node_id_t choose_node(struct slot_recovery *recovery)
+{
+	const struct context *context = recovery->context;
+
+	for (node_id_t node = 1; node <= context->label.areas; node++) {
+		uint64_t *abandoned_ns = &recovery->abandoned_ns[node - 1], due_ns;
+
+		if (!is_abandoned(context, node)) {
+			*abandoned_ns = 0;
+			continue;
+		}
+		if (*abandoned_ns == 0)
+			*abandoned_ns = context->host->now_ns;
+		due_ns = *abandoned_ns + active_nodes_below(context) * RANK_NS;
+		if (context->peers->headers[node - 1].state == AREA_LEFT)
+			due_ns += (context->node - 1) * TURN_NS;
+		if (context_is_due(context, due_ns))
+			return node;
+	}
+	return NODE_NONE;
+}
+
+/*
+ * Not while a leg is proposed as in sync, because the nodes have already checked that it lacks nothing. And not on a node that
+ * sees only a part of a disk, because it could not resync the rest.
+ */
+static bool may_recover(const struct context *context)
+{
+	const struct leg_change *proposal = &context->label.note;
+
+	return context_is_active(context) && context->host->quorate && !disks_is_too_small(context, 0) &&
+	       !disks_is_too_small(context, 1) && !(proposal->wanted && proposal->state == LEG_GOOD) &&
+	       replica_is_complete(&context->host->replica);
+}
+
+static bool begin(struct slot_recovery *recovery)
+{
+	if (!may_recover(recovery->context))
+		return false;
+	recovery->node = choose_node(recovery);
+	if (recovery->node == NODE_NONE)
+		return false;
+	recovery->ticket = peers_ask(recovery->context->peers);
+	return move(recovery, RECOVERY_CHECKING);
+}
+
+/* --- recovering it --- */
+
+/* A header that was read after the node's death is its last one. Another node may have recovered the slot meanwhile. */
+static bool check_header(struct slot_recovery *recovery)
+{
+	const struct context *context = recovery->context;
+
+	if (!peers_answered(context->peers, recovery->ticket))
+		return false;
+	if (!is_abandoned(context, recovery->node))
+		return move(recovery, RECOVERY_IDLE);
+	recovery->incarnation = context->peers->headers[recovery->node - 1].life;
+	recovery->ticket = superblock_read(context);
+	return move(recovery, RECOVERY_SIZING);
+}
+
+/* The node may have known a larger mirror, and its bits beyond this node's size would be lost. */
+static bool check_size(struct slot_recovery *recovery)
+{
+	if (superblock_read_result(recovery->context, recovery->ticket) == SUPERBLOCK_PENDING ||
+	    superblock_has_grown(recovery->context))
+		return false;
+	bitmaps_begin(&recovery->bitmaps, recovery->node);
+	return move(recovery, RECOVERY_READING);
+}
+
+/* Its kernel may have written to one leg without a write-intent bit (hazard K2, log reconnect). */
+static bool died_in_reconnect(const struct slot_recovery *recovery)
+{
+	const struct area_header *header = &recovery->context->peers->headers[recovery->node - 1];
+
+	return header->reconnect_open && header->life == recovery->incarnation;
+}
+
+void slot_recovery_bitmaps_read(struct slot_recovery *recovery, const uint8_t *bytes, size_t size)
+{
+	bitmaps_take(&recovery->bitmaps, recovery->context->host, &recovery->context->label, bytes, size);
+}
+
+static bool read_bitmaps(struct slot_recovery *recovery)
+{
+	const struct context *context = recovery->context;
+	struct bitmaps *bitmaps = &recovery->bitmaps;
+
+	if (!bitmaps_advance(bitmaps, context->host, &context->label, disks_read_handle(context),
+			     disks_read_token(context, FOR_RECOVERY))) {
+		context_wake(context, bitmaps->retry_ns);
+		return false;
+	}
+	/* Damage to the header may extend to the bitmaps, and may hide an open reconnect. */
+	if (died_in_reconnect(recovery) || peers_unreadable(context->peers, recovery->node))
+		region_set_add_range(&bitmaps->dirt, 0, context_regions(context));
+	region_set_union_with(&bitmaps->dirt, &bitmaps->marks);
+	area_add_dirt(context->area, &bitmaps->dirt);
+	recovery->version = area_hurry(context->area);
+	return move(recovery, RECOVERY_STORING);
+}
+
+/* A node that has come back meanwhile has already read the headers, so its slot must not be recovered any more. */
+static bool record(struct slot_recovery *recovery)
+{
+	const struct context *context = recovery->context;
+
+	if (!may_recover(context) || !is_abandoned(context, recovery->node))
+		return move(recovery, RECOVERY_IDLE);
+	if (!area_is_durable(context->area, recovery->version) ||
+	    (died_in_reconnect(recovery) && !change_request_rebuild(context)))
+		return false;
+	log_mirror(context, LOG_NOTICE, "recovered the slot of node %u; regions to resync: %llu",
+		   recovery->node, (unsigned long long)region_set_count(&recovery->bitmaps.dirt));
+	context->area->header.adopted[recovery->node - 1] = recovery->incarnation;
+	area_header_changed(context->area);
+	recovery->version = area_hurry(context->area);
+	return move(recovery, RECOVERY_RECORDING);
+}
+
+static bool finish(struct slot_recovery *recovery)
+{
+	if (!area_is_durable(recovery->context->area, recovery->version))
+		return false;
+	/* This node, like the others, goes by the headers on the disks. */
+	(void)peers_ask(recovery->context->peers);
+	bitmaps_fini(&recovery->bitmaps);
+	return move(recovery, RECOVERY_IDLE);
+}
+
+bool slot_recovery_advance(struct slot_recovery *recovery)
+{
+	/* An incarnation must be able to end although its disks do not answer. */
+	if (!context_is_active(recovery->context) && !recovery->bitmaps.reading &&
+	    !slot_recovery_is_idle(recovery))
+		return move(recovery, RECOVERY_IDLE);
+	switch (recovery->state.now) {
+	case RECOVERY_IDLE: return begin(recovery);
+	case RECOVERY_CHECKING: return check_header(recovery);
+	case RECOVERY_SIZING: return check_size(recovery);
+	case RECOVERY_READING: return read_bitmaps(recovery);
+	case RECOVERY_STORING: return record(recovery);
+	default: return finish(recovery);
+	}
+}

@@ -1,0 +1,24 @@
+/* SPDX-License-Identifier: GPL-2.0-or-later */
+/*
+ * Recovers the slot of a node that is dead, or that has deactivated the mirror with regions left to resync.
+ *
+ * Its write-intent and resync bitmaps first become durable in this node's resync bitmap. Then this node's slot header records
+ * the recovered incarnation. No node ever writes to the slot of another.
+ */
+#ifndef DAEMON_CORE_MIRROR_RESYNC_SLOT_RECOVERY_H
+#define DAEMON_CORE_MIRROR_RESYNC_SLOT_RECOVERY_H
+
+#include "daemon/core/managed/metadata/context.h"
+
+struct slot_recovery *slot_recovery_new(const struct context *context);
+void slot_recovery_free(struct slot_recovery *recovery);
+
+bool slot_recovery_is_idle(const struct slot_recovery *recovery);
+
+/* The slot header that records a recovery is not durable yet. */
+bool slot_recovery_is_recording(const struct slot_recovery *recovery);
+
+bool slot_recovery_advance(struct slot_recovery *recovery);
+void slot_recovery_bitmaps_read(struct slot_recovery *recovery, const uint8_t *bytes, size_t size);
+
+#endif

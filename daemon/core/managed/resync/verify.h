@@ -1,0 +1,40 @@
+/* SPDX-License-Identifier: GPL-2.0-or-later */
+/* Compares the legs from beginning to end, for `mirrorlogctl verify`. */
+#ifndef DAEMON_CORE_MIRROR_RESYNC_VERIFY_H
+#define DAEMON_CORE_MIRROR_RESYNC_VERIFY_H
+
+#include "daemon/core/managed/resync/findings.h"
+#include "daemon/core/managed/resync/read_repair.h"
+
+struct verify_progress {
+	bool running;
+	uint64_t verified_regions, different_regions;
+	uint64_t unreadable_regions; /* on both legs, so they were not compared */
+	uint64_t unreadable_bytes;   /* where the first such block is in the mirror */
+};
+
+struct verify *verify_new(const struct context *context, struct schedule *schedule, struct bad_blocks *bad,
+			  struct read_repair *read_repair);
+void verify_free(struct verify *verify);
+
+struct job *verify_job(struct verify *verify);
+
+/* With `repair`, regions that differ are resynced. */
+void verify_start(struct verify *verify, bool repair);
+
+/* A run that is held makes no progress. Returns true if this is a change. */
+bool verify_hold(struct verify *verify, bool is_held);
+void verify_stop(struct verify *verify);
+
+/* Of the current or the last run. */
+const struct verify_progress *verify_progress(const struct verify *verify);
+const struct region_set *verify_differences(const struct verify *verify);
+const struct region_set *verify_unreadable(const struct verify *verify);
+
+/* What all runs have found, and is not repaired yet. */
+struct verify_findings {
+	struct findings different, unreadable;
+};
+struct verify_findings *verify_findings(struct verify *verify);
+
+#endif

@@ -1,0 +1,141 @@
+/* SPDX-License-Identifier: GPL-2.0-or-later */
+#include "daemon/core/managed/serve.h"
+
+#include <errno.h>
+#include <syslog.h>
+
+#include "daemon/core/managed/lifecycle.h"
+#include "daemon/core/managed/metadata/change.h"
+#include "daemon/core/managed/metadata/nodes.h"
+#include "daemon/core/managed/metadata/superblock.h"
+
+#define IDLE_POLL_NS (30 * CORE_NS_PER_S)
+
+/* How many nodes use the mirror; 0 unless all of them are members. */
+static unsigned count_members(const struct context *context)
+{
+	unsigned count = 0;
+
+	if (nodes_unreachable(context, 1) != NODE_NONE || !lifecycle_group_is_complete(context))
+		return 0;
+	for (node_id_t node = 1; node <= AREAS_MAX; node++)
+		count += context_said(context, node) != NULL;
+	return count;
+}
+
+/* A slot write goes to both disks at once, so only a read shows which of them hangs. */
+static bool slot_write_hangs(const struct context *context)
+{
+	return context->area->in_round &&
+	       context_is_due(context, context->area->round_ns + LIFECYCLE_POLL_NS);
+}
+
+/*
+ * The slot headers show whether a slot was recovered during a partition, this node's included, and whether a node has left regions
+ * to resync. They are read once more when all nodes are together again, because all their writes have landed by then.
+ */
+static void poll_metadata(struct mirror *mirror)
+{
+	const struct context *context = &mirror->context;
+	struct lifecycle *lifecycle = &mirror->lifecycle;
+	unsigned members = count_members(context);
+	bool often = members == 0 || slot_write_hangs(context);
+	uint64_t now_ns = context->host->now_ns;
+
+	if (members != lifecycle->members || now_ns >= lifecycle->poll_ns ||
+	    (often && now_ns + LIFECYCLE_POLL_NS < lifecycle->poll_ns)) {
+		lifecycle->poll_ns = now_ns + (often ? LIFECYCLE_POLL_NS : IDLE_POLL_NS);
+		(void)peers_ask(context->peers);
+		(void)superblock_read(context);
+	}
+	lifecycle->members = members;
+	context_wake(context, lifecycle->poll_ns);
+}
+
+/* The kernel may have written to the source alone. The flag is cleared once its table is gone and the other leg is rebuilding. */
+static bool repair_interrupted_reconnect(struct mirror *mirror)
+{
+	const struct context *context = &mirror->context;
+
+	if (!reconnect_is_interrupted(mirror->reconnect))
+		return false;
+	area_add_all_dirt(context->area, context_regions(context));
+	if (!area_is_durable(context->area, context->area->dirt_version))
+		return false;
+	/* This node may have acknowledged the end of a rebuild before the failure. */
+	if (reconnect_needs_reload(mirror->reconnect) ||
+	    (context->label.note.wanted && context->label.note.state == LEG_GOOD))
+		return false;
+	if (!devices_are_current(mirror->devices) || !change_request_rebuild(context))
+		return false;
+	reconnect_repaired(mirror->reconnect);
+	return true;
+}
+
+bool serve_stop(struct mirror *mirror)
+{
+	const struct context *context = &mirror->context;
+
+	log_mirror(context, LOG_ERR,
+		   "this node cannot take part in a leg change, because a disk is missing or does "
+		   "not answer. I/O is suspended until it can. Next: mirrorlogctl status");
+	change_end(context, "a disk is missing here, or does not answer. Next: mirrorlogctl status");
+	return lifecycle_move(mirror, PHASE_HOLDING);
+}
+
+/* `activate` succeeds only if the devices are there. */
+static void answer_activation(struct mirror *mirror)
+{
+	const struct devices *devices = mirror->devices;
+	const struct device_damage *damage = devices_damage(devices);
+
+	if (damage == NULL && devices_are_current(devices))
+		lifecycle_answer(mirror, 0, "");
+	else if (damage != NULL && devices_error(devices) != 0)
+		lifecycle_answer(mirror, devices_error(devices), devices_error_text(devices));
+	else if (damage != NULL && devices_are_current(devices))
+		lifecycle_answer(mirror, -EEXIST,
+				 effect_text(&mirror->context.host->effects,
+					     "%s %s. Next: mirrorlogctl status", damage->device,
+					     devices_damage_text(devices)));
+}
+
+static bool serve(struct mirror *mirror)
+{
+	const struct context *context = &mirror->context;
+	struct devices *devices = mirror->devices;
+
+	poll_metadata(mirror);
+	if (nodes_self_is_declared_dead(context)) {
+		log_mirror(context, LOG_ERR,
+			   "other nodes declared this node dead, and are resyncing the regions that it was "
+			   "writing. I/O is suspended until the mirror reactivates automatically");
+		return lifecycle_move(mirror, PHASE_HOLDING);
+	}
+	if (isolation_must_stop(mirror->isolation))
+		return serve_stop(mirror);
+	if (isolation_forget_superblock(mirror->isolation))
+		return true;
+	if (mirror->lifecycle.command != 0)
+		answer_activation(mirror);
+	if (mirror->lifecycle.command != 0 && devices_error(devices) != 0 &&
+	    !context_devices_exist(context)) {
+		lifecycle_answer(mirror, devices_error(devices), devices_error_text(devices));
+		lifecycle_begin_removal(mirror);
+		return true;
+	}
+	return repair_interrupted_reconnect(mirror);
+}
+
+static bool hold(struct mirror *mirror)
+{
+	if (!devices_are_quiesced(mirror->devices) || !copier_is_idle(mirror->copier) ||
+	    !slot_recovery_is_idle(mirror->recovery))
+		return false;
+	return lifecycle_move(mirror, PHASE_SETTLING);
+}
+
+bool serve_advance(struct mirror *mirror)
+{
+	return context_is_active(&mirror->context) ? serve(mirror) : hold(mirror);
+}

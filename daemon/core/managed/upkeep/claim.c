@@ -1,0 +1,55 @@
+/* SPDX-License-Identifier: GPL-2.0-or-later */
+#include "daemon/core/managed/upkeep/claim.h"
+
+node_id_t claim_older_node(const struct host *host, node_id_t first)
+{
+	for (node_id_t node = first; node <= AREAS_MAX; node++) {
+		const struct said_node *said = &host->replica.nodes[node - 1];
+
+		if (said->member && said->boot != 0 && (said->features.compatible & FEATURE_UPKEEP) == 0)
+			return node;
+	}
+	return NODE_NONE;
+}
+
+const char *claim_refusal(const struct context *context)
+{
+	node_id_t older = claim_older_node(context->host, 1);
+
+	if (!context_is_active(context))
+		return "the mirror is not active on this node. Next: mirrorlogctl status";
+	if (!context->host->quorate)
+		return "this needs quorum. Next: mirrorlogctl status";
+	if (older != NODE_NONE)
+		return effect_text(
+		    &context->host->effects,
+		    "the daemon of node %u is too old for this. Next: upgrade mirrorlogd there", older);
+	return NULL;
+}
+
+node_id_t claim_other_node(const struct context *context, enum upkeep_task task)
+{
+	for (node_id_t node = 1; node <= AREAS_MAX; node++) {
+		const struct said_mirror *said = context_said(context, node);
+
+		if (node != context->node && said != NULL && said->upkeep.claims[task])
+			return node;
+	}
+	return NODE_NONE;
+}
+
+bool claim_is_delivered(const struct context *context, enum upkeep_task task)
+{
+	const struct said_mirror *own = context_said(context, context->node);
+
+	return own != NULL && own->upkeep.claims[task];
+}
+
+enum claim_verdict claim_judge(const struct context *context, enum upkeep_task task)
+{
+	if (claim_other_node(context, task) != NODE_NONE)
+		return CLAIM_LOST;
+	return claim_is_delivered(context, task) && replica_is_complete(&context->host->replica)
+		   ? CLAIM_WON
+		   : CLAIM_PENDING;
+}

@@ -1,0 +1,23 @@
+/* SPDX-License-Identifier: GPL-2.0-or-later */
+/* Lets one node of the cluster run a task. A node broadcasts its claim, and the total order decides (protocol/model/claim.pml). */
+#ifndef DAEMON_CORE_MIRROR_UPKEEP_CLAIM_H
+#define DAEMON_CORE_MIRROR_UPKEEP_CLAIM_H
+
+#include "daemon/core/managed/metadata/context.h"
+
+/* Why this node can neither claim a task nor have the superblock updated now; NULL if it can. */
+const char *claim_refusal(const struct context *context);
+
+/* The first member that does not know UPKEEP records, from `first` on; NODE_NONE if there is none. */
+node_id_t claim_older_node(const struct host *host, node_id_t first);
+
+/* Another member that claims the task; NODE_NONE if there is none. */
+node_id_t claim_other_node(const struct context *context, enum upkeep_task task);
+
+/* The group has a claim of this node. A new one must wait until that is gone, because its withdrawal may be in flight. */
+bool claim_is_delivered(const struct context *context, enum upkeep_task task);
+
+enum claim_verdict { CLAIM_PENDING, CLAIM_WON, CLAIM_LOST };
+enum claim_verdict claim_judge(const struct context *context, enum upkeep_task task);
+
+#endif

@@ -1,0 +1,240 @@
+/* SPDX-License-Identifier: GPL-2.0-or-later */
+#include "daemon/core/managed/upkeep/heal.h"
+
+#include <stdlib.h>
+#include <syslog.h>
+
+#include "common/memory.h"
+#include "daemon/core/managed/metadata/change.h"
+#include "daemon/core/managed/metadata/disks.h"
+#include "daemon/core/managed/metadata/nodes.h"
+#include "daemon/core/managed/upkeep/claim.h"
+
+/* Each probe reads the start of all disks on all nodes. */
+#define PROBES_PER_DELAY 8
+#define PROBE_MIN_NS	 CORE_NS_PER_S
+#define PROBE_MAX_NS	 (30 * CORE_NS_PER_S)
+
+/* Doubles after each attempt, because an aborted leg change holds up writes. */
+#define RETRY_MIN_NS (15 * CORE_NS_PER_S)
+#define RETRY_MAX_NS (600 * CORE_NS_PER_S)
+
+/* An attempt that hangs keeps its claim, and so blocks all others. */
+#define ATTEMPT_NS (300 * CORE_NS_PER_S)
+
+enum heal_state { HEAL_IDLE, HEAL_CLAIMING, HEAL_RUNNING, HEAL_STOPPING };
+
+static const struct machine_state STATES[] = {
+    [HEAL_IDLE] = {"idle", TO(HEAL_CLAIMING)},
+    [HEAL_CLAIMING] = {"claiming", TO(HEAL_RUNNING) | TO(HEAL_IDLE)},
+    [HEAL_RUNNING] = {"running", TO(HEAL_STOPPING) | TO(HEAL_IDLE)},
+    [HEAL_STOPPING] = {"stopping", TO(HEAL_IDLE)},
+};
+
+/* The time for which one leg is out. */
+struct outage {
+	uint64_t since_s;  /* as in the superblock */
+	uint64_t begun_ns; /* when this daemon learnt of it; 0: there is none */
+	uint64_t seen_ns;  /* all probes since then have found the disk; 0: the last one has not */
+	uint64_t probe_ns; /* when the next one is due */
+	bool is_steady;	   /* the last probe came a whole delay after seen_ns */
+	uint64_t retry_ns[HEAL_METHODS_END], pause_ns[HEAL_METHODS_END];
+};
+
+struct heal {
+	const struct context *context;
+	struct visibility *visibility;
+	struct machine state;
+	enum heal_method method;
+	uint64_t token, deadline_ns;
+	struct outage outage;
+};
+
+struct heal *heal_new(const struct context *context, struct visibility *visibility)
+{
+	struct heal *heal = memory_new(sizeof(*heal));
+
+	*heal = (struct heal){.context = context, .visibility = visibility, .state.states = STATES};
+	return heal;
+}
+
+void heal_free(struct heal *heal)
+{
+	free(heal);
+}
+
+bool heal_claims(const struct heal *heal)
+{
+	return heal->state.now != HEAL_IDLE;
+}
+
+static bool move(struct heal *heal, enum heal_state next)
+{
+	context_move(heal->context, &heal->state, "healing", next);
+	return true;
+}
+
+/* The source is always in sync. */
+static unsigned failed_leg(const struct context *context)
+{
+	return 1 - context->label.source;
+}
+
+static void follow_outage(struct heal *heal)
+{
+	const struct label *label = &heal->context->label;
+	unsigned leg = failed_leg(heal->context);
+
+	if (label->legs[leg].state != LEG_OUT || !label->upkeep.failed_by_error)
+		heal->outage.begun_ns = 0;
+	else if (heal->outage.begun_ns == 0 || heal->outage.since_s != label->legs[leg].since_s)
+		heal->outage = (struct outage){.since_s = label->legs[leg].since_s,
+					       .begun_ns = heal->context->host->now_ns};
+}
+
+/* A node that is unreachable may still be healing. */
+static bool may_heal(const struct heal *heal)
+{
+	const struct context *context = heal->context;
+
+	return heal->outage.begun_ns != 0 && upkeep_heals(&context->label.upkeep) &&
+	       claim_refusal(context) == NULL && nodes_leader(context) == context->node &&
+	       nodes_unreachable(context, 1) == NODE_NONE && !context_label_is_old(context) &&
+	       !context->label.note.wanted && !change_request(context)->wanted && disks_all_work(context);
+}
+
+/* --- when --- */
+
+static void forget_probes(struct heal *heal)
+{
+	heal->outage.seen_ns = 0;
+	heal->outage.is_steady = false;
+	(void)visibility_take_probe(heal->visibility);
+}
+
+static void take_probe(struct heal *heal, bool is_seen, uint64_t delay_ns)
+{
+	struct outage *outage = &heal->outage;
+	uint64_t now_ns = heal->context->host->now_ns, pause_ns = delay_ns / PROBES_PER_DELAY;
+
+	if (!is_seen || outage->seen_ns == 0)
+		outage->seen_ns = is_seen ? now_ns : 0;
+	outage->is_steady = is_seen && now_ns >= outage->seen_ns + delay_ns;
+	if (pause_ns < PROBE_MIN_NS)
+		pause_ns = PROBE_MIN_NS;
+	outage->probe_ns = now_ns + (pause_ns < PROBE_MAX_NS ? pause_ns : PROBE_MAX_NS);
+}
+
+/* Returns true if a probe has begun. */
+static bool probe(struct heal *heal)
+{
+	const struct context *context = heal->context;
+	uint64_t delay_ns = upkeep_re_add_delay_s(&context->label.upkeep) * CORE_NS_PER_S;
+	enum visibility_probe result = visibility_take_probe(heal->visibility);
+
+	if (delay_ns == 0) {
+		forget_probes(heal);
+		return false;
+	}
+	if (result == PROBE_SEEN || result == PROBE_NOT_SEEN)
+		take_probe(heal, result == PROBE_SEEN, delay_ns);
+	return context_is_due(context, heal->outage.probe_ns) &&
+	       context_is_due(context, heal->outage.retry_ns[HEAL_RE_ADD]) &&
+	       visibility_probe(heal->visibility, &context->label.legs[failed_leg(context)].disk);
+}
+
+static bool is_due(const struct heal *heal, enum heal_method method)
+{
+	const struct context *context = heal->context;
+	const struct upkeep_settings *settings = &context->label.upkeep.settings;
+
+	if (method == HEAL_RE_ADD)
+		return settings->re_add_after_s != 0 && heal->outage.is_steady;
+	return settings->spare_after_s != 0 &&
+	       context_is_due(context, heal->outage.begun_ns + settings->spare_after_s * CORE_NS_PER_S) &&
+	       context_is_due(context, heal->outage.retry_ns[HEAL_SPARE]);
+}
+
+static bool watch(struct heal *heal)
+{
+	const struct context *context = heal->context;
+
+	if (!may_heal(heal)) {
+		forget_probes(heal);
+		return false;
+	}
+	if (claim_other_node(context, TASK_HEAL) != NODE_NONE || claim_is_delivered(context, TASK_HEAL))
+		return false;
+	if (probe(heal))
+		return true;
+	for (heal->method = HEAL_RE_ADD; heal->method < HEAL_METHODS_END; heal->method++)
+		if (is_due(heal, heal->method))
+			return move(heal, HEAL_CLAIMING);
+	return false;
+}
+
+/* --- one attempt --- */
+
+static bool start(struct heal *heal)
+{
+	const struct context *context = heal->context;
+	enum claim_verdict verdict = claim_judge(context, TASK_HEAL);
+	struct effect *effect;
+
+	if (verdict == CLAIM_LOST || !may_heal(heal) || !is_due(heal, heal->method))
+		return move(heal, HEAL_IDLE);
+	if (verdict == CLAIM_PENDING)
+		return false;
+	log_mirror(context, LOG_NOTICE,
+		   heal->method == HEAL_RE_ADD ? "all nodes reach the disk of leg %u again: re-adding it"
+					       : "leg %u is still out: replacing it with a spare",
+		   failed_leg(context));
+	heal->token = disks_token(context, FOR_HEAL);
+	heal->deadline_ns = context->host->now_ns + ATTEMPT_NS;
+	effect = effect_add(&context->host->effects, EFFECT_HEAL, heal->token);
+	effect->heal.name = context->name;
+	effect->heal.leg = failed_leg(context);
+	effect->heal.method = heal->method;
+	return move(heal, HEAL_RUNNING);
+}
+
+/* Without quorum or the mirror, other nodes may soon stop honouring this node's claim. */
+static bool stop_if_needed(struct heal *heal)
+{
+	const struct context *context = heal->context;
+
+	if (context_is_active(context) && context->host->quorate &&
+	    !context_is_due(context, heal->deadline_ns))
+		return false;
+	(void)effect_add(&context->host->effects, EFFECT_HEAL_STOP, heal->token);
+	return move(heal, HEAL_STOPPING);
+}
+
+void heal_ended(struct heal *heal, int error, const char *text)
+{
+	uint64_t *pause_ns = &heal->outage.pause_ns[heal->method];
+
+	*pause_ns = *pause_ns == 0 ? RETRY_MIN_NS : 2 * *pause_ns;
+	if (*pause_ns > RETRY_MAX_NS)
+		*pause_ns = RETRY_MAX_NS;
+	heal->outage.retry_ns[heal->method] = heal->context->host->now_ns + *pause_ns;
+	if (heal->method == HEAL_RE_ADD)
+		forget_probes(heal);
+	if (error != 0)
+		log_mirror(heal->context, LOG_WARNING,
+			   "the automatic %s has failed, and is not repeated for %llu s: %s",
+			   heal->method == HEAL_RE_ADD ? "re-add" : "replacement",
+			   (unsigned long long)(*pause_ns / CORE_NS_PER_S), text);
+	(void)move(heal, HEAL_IDLE);
+}
+
+bool heal_advance(struct heal *heal)
+{
+	follow_outage(heal);
+	switch (heal->state.now) {
+	case HEAL_IDLE: return watch(heal);
+	case HEAL_CLAIMING: return start(heal);
+	case HEAL_RUNNING: return stop_if_needed(heal);
+	default: return false;
+	}
+}

@@ -1,0 +1,405 @@
+/* SPDX-License-Identifier: GPL-2.0-or-later */
+#include "daemon/core/managed/upkeep/scrub.h"
+
+#include <errno.h>
+#include <inttypes.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <syslog.h>
+
+#include "common/memory.h"
+#include "daemon/core/managed/upkeep/claim.h"
+#include "protocol/control.h"
+
+/* For the leader to record a result, and for other nodes to cancel. */
+#define PATIENCE_NS (5 * CORE_NS_PER_S)
+
+/* Without any progress, a scheduled run stops waiting for a resync, and any run ends. */
+#define RESYNC_STALL_NS (60 * CORE_NS_PER_S)
+#define STALL_NS	(300 * CORE_NS_PER_S)
+
+#define RANGE_TEXT_BYTES (44 + sizeof(CONTROL_UNREADABLE))
+
+enum scrub_state { SCRUB_IDLE, SCRUB_WAITING, SCRUB_CLAIMING, SCRUB_RUNNING, SCRUB_RECORDING };
+
+static const struct machine_state STATES[] = {
+    [SCRUB_IDLE] = {"idle", TO(SCRUB_WAITING) | TO(SCRUB_RUNNING)},
+    [SCRUB_WAITING] = {"waiting to claim", TO(SCRUB_CLAIMING) | TO(SCRUB_IDLE)},
+    [SCRUB_CLAIMING] = {"claiming", TO(SCRUB_RUNNING) | TO(SCRUB_IDLE)},
+    [SCRUB_RUNNING] = {"running", TO(SCRUB_RECORDING) | TO(SCRUB_IDLE)},
+    [SCRUB_RECORDING] = {"recording", TO(SCRUB_IDLE)},
+};
+
+struct scrub {
+	const struct context *context;
+	struct verify *verify;
+	struct machine state;
+	uint64_t command, deadline_ns;
+	bool repair;
+	uint64_t age_s;				  /* of a scheduled run; otherwise 0 */
+	uint64_t verified_regions, dirty_regions; /* when they last changed: */
+	uint64_t verified_ns, resynced_ns;
+	bool has_stalled;
+
+	uint64_t cancel_command, cancel_deadline_ns;
+
+	struct verify_result last; /* of this daemon */
+	bool is_unrecorded;
+	struct verify_result seen; /* in the superblock */
+};
+
+struct scrub *scrub_new(const struct context *context, struct verify *verify)
+{
+	struct scrub *scrub = memory_new(sizeof(*scrub));
+
+	*scrub = (struct scrub){.context = context, .verify = verify, .state.states = STATES};
+	return scrub;
+}
+
+void scrub_free(struct scrub *scrub)
+{
+	free(scrub);
+}
+
+static bool move(struct scrub *scrub, enum scrub_state next)
+{
+	context_move(scrub->context, &scrub->state, "verify", next);
+	return true;
+}
+
+static bool end(struct scrub *scrub, int error, const char *text)
+{
+	effect_answer(&scrub->context->host->effects, &scrub->command, error, text);
+	return move(scrub, SCRUB_IDLE);
+}
+
+bool scrub_claims(const struct scrub *scrub)
+{
+	return scrub->state.now >= SCRUB_CLAIMING;
+}
+
+bool scrub_cancels(const struct scrub *scrub)
+{
+	return scrub->cancel_command != 0;
+}
+
+/* --- the result --- */
+
+static uint64_t lower(uint64_t a, uint64_t b)
+{
+	return a < b ? a : b;
+}
+
+/* A count that has fallen since it was recorded is recorded again. */
+struct verify_result scrub_result(const struct scrub *scrub)
+{
+	const struct verify_findings *findings = verify_findings(scrub->verify);
+	struct verify_result result = scrub->is_unrecorded ? scrub->last
+							   : scrub->context->label.upkeep.verify;
+
+	result.mismatched_regions = lower(result.mismatched_regions, findings_count(&findings->different));
+	result.unreadable_regions = lower(result.unreadable_regions, findings_count(&findings->unreadable));
+	return result;
+}
+
+static void follow_count(const struct scrub *scrub, struct findings *findings, uint64_t count,
+			 bool is_new_run)
+{
+	if (is_new_run || count < findings_count(findings))
+		findings_adopt(findings, count, verify_progress(scrub->verify)->running);
+}
+
+/* The counts follow the superblock, unless this node knows more. */
+static void follow_superblock(struct scrub *scrub)
+{
+	const struct verify_result *recorded = &scrub->context->label.upkeep.verify;
+	struct verify_findings *findings = verify_findings(scrub->verify);
+	bool has_changed = !verify_results_are_equal(recorded, &scrub->seen);
+	bool is_own = verify_runs_are_equal(recorded, &scrub->last);
+	bool is_new_run = !is_own && !verify_runs_are_equal(recorded, &scrub->seen);
+
+	scrub->seen = *recorded;
+	if (is_own || (is_new_run && recorded->ended_s > scrub->last.ended_s))
+		scrub->is_unrecorded = false;
+	if (has_changed && !scrub->is_unrecorded) {
+		follow_count(scrub, &findings->different, recorded->mismatched_regions, is_new_run);
+		follow_count(scrub, &findings->unreadable, recorded->unreadable_regions, is_new_run);
+	}
+	findings_drop_resynced(&findings->different, scrub->context);
+}
+
+static bool finish(struct scrub *scrub, enum verify_outcome outcome)
+{
+	const struct context *context = scrub->context;
+	bool is_complete = outcome == VERIFY_COMPLETE || outcome == VERIFY_REPAIRED;
+
+	verify_stop(scrub->verify);
+	if (!is_complete)
+		log_mirror(context, LOG_NOTICE, "the verify was %s", verify_outcome_name(outcome));
+	scrub->last = (struct verify_result){
+	    .outcome = outcome,
+	    .ended_s = context->host->wall_s,
+	    .different_regions = verify_progress(scrub->verify)->different_regions,
+	    .complete_s = is_complete ? context->host->wall_s : scrub_result(scrub).complete_s,
+	    .mismatched_regions = findings_count(&verify_findings(scrub->verify)->different),
+	    .unreadable_regions = findings_count(&verify_findings(scrub->verify)->unreadable)};
+	scrub->is_unrecorded = true;
+	scrub->deadline_ns = context->host->now_ns + PATIENCE_NS;
+	return move(scrub, SCRUB_RECORDING);
+}
+
+static const char *summary(const struct scrub *scrub)
+{
+	const struct verify_progress *progress = verify_progress(scrub->verify);
+	struct effect_list *effects = &scrub->context->host->effects;
+	const char *text = effect_text(effects, "%" PRIu64 " of %" PRIu64 " regions are different",
+				       progress->different_regions, progress->verified_regions);
+
+	if (progress->unreadable_regions == 0)
+		return text;
+	return effect_text(effects,
+			   "%s, and %" PRIu64 " " CONTROL_UNREADABLE
+			   " on both legs, first at offset %" PRIu64,
+			   text, progress->unreadable_regions, progress->unreadable_bytes);
+}
+
+/* The request stays after the answer, until a leader has recorded it. */
+static bool await_record(struct scrub *scrub)
+{
+	const struct context *context = scrub->context;
+
+	if (scrub->is_unrecorded && claim_refusal(context) == NULL &&
+	    !context_is_due(context, scrub->deadline_ns))
+		return false;
+	if (scrub->last.outcome == VERIFY_CANCELLED)
+		return end(scrub, -ECANCELED, CONTROL_CANCELLED);
+	if (scrub->has_stalled)
+		return end(scrub, -ETIMEDOUT,
+			   "the verify has made no progress for 5 minutes. Next: mirrorlogctl status");
+	if (scrub->last.outcome == VERIFY_INTERRUPTED)
+		return end(scrub, -ECANCELED, "a leg is not good any more");
+	return end(scrub, 0, summary(scrub));
+}
+
+/* --- starting --- */
+
+/* A clock that was far ahead must not put off all further runs. */
+static bool is_recent(const struct scrub *scrub, uint64_t at_s)
+{
+	uint64_t now_s = scrub->context->host->wall_s;
+
+	return at_s != 0 && (at_s > now_s ? at_s - now_s : now_s - at_s) < scrub->age_s;
+}
+
+/* Why no scheduled run is due; NULL if one is. */
+static const char *reason_to_skip(const struct scrub *scrub)
+{
+	const struct verify_result last = scrub_result(scrub);
+
+	if (!context_legs_are_in_sync(scrub->context))
+		return CONTROL_SKIPPED "only two good legs can be compared";
+	if (claim_other_node(scrub->context, TASK_VERIFY) != NODE_NONE)
+		return CONTROL_SKIPPED "another node is comparing the legs";
+	if (is_recent(scrub, last.complete_s))
+		return CONTROL_SKIPPED "the legs were compared recently";
+	if (last.outcome == VERIFY_CANCELLED && is_recent(scrub, last.ended_s))
+		return CONTROL_SKIPPED "the last verify was cancelled recently";
+	return NULL;
+}
+
+static bool run(struct scrub *scrub)
+{
+	verify_start(scrub->verify, scrub->repair);
+	scrub->verified_ns = scrub->resynced_ns = scrub->context->host->now_ns;
+	scrub->has_stalled = false;
+	return move(scrub, SCRUB_RUNNING);
+}
+
+const char *scrub_start(struct scrub *scrub, const struct command *command, uint64_t token)
+{
+	const struct context *context = scrub->context;
+	const char *refusal = command->age_s == 0 ? NULL : claim_refusal(context);
+
+	if (refusal != NULL)
+		return refusal;
+	if (scrub->state.now != SCRUB_IDLE && command->age_s == 0)
+		return "the legs are being compared already";
+	if (scrub->state.now != SCRUB_IDLE) {
+		effect_answer(&context->host->effects, &token, 0,
+			      CONTROL_SKIPPED "the legs are being compared already");
+		return NULL;
+	}
+	if (command->age_s == 0 && (!context_is_active(context) || !context_legs_are_in_sync(context)))
+		return "only two good legs can be compared";
+	scrub->command = token;
+	scrub->repair = command->repair;
+	scrub->age_s = (uint64_t)command->age_s;
+	(void)(scrub->age_s == 0 ? run(scrub) : move(scrub, SCRUB_WAITING));
+	return NULL;
+}
+
+/* A node keeps its claim until its result is recorded, so the winner finds that result in the newest superblock. */
+static bool claim(struct scrub *scrub)
+{
+	const struct context *context = scrub->context;
+	const char *refusal = claim_refusal(context), *reason = reason_to_skip(scrub);
+
+	if (refusal != NULL)
+		return end(scrub, -EBUSY, refusal);
+	if (reason != NULL)
+		return end(scrub, 0, reason);
+	if (scrub->state.now == SCRUB_WAITING)
+		return !claim_is_delivered(context, TASK_VERIFY) && move(scrub, SCRUB_CLAIMING);
+	return claim_judge(context, TASK_VERIFY) == CLAIM_WON && !context_label_is_old(context) && run(scrub);
+}
+
+/* --- running and cancelling --- */
+
+static bool is_cancelled(const struct scrub *scrub)
+{
+	for (node_id_t node = 1; node <= AREAS_MAX; node++) {
+		const struct said_mirror *said = context_said(scrub->context, node);
+
+		if (node != scrub->context->node && said != NULL && said->upkeep.cancels_verify)
+			return true;
+	}
+	return scrub_cancels(scrub);
+}
+
+/* A pause is the administrator's choice, and counts as progress. */
+static void note_progress(struct scrub *scrub)
+{
+	const struct context *context = scrub->context;
+	uint64_t verified = verify_progress(scrub->verify)->verified_regions;
+	uint64_t dirty = region_set_count(&context->area->dirt);
+
+	for (node_id_t node = 1; node <= AREAS_MAX; node++)
+		if (context_said(context, node) != NULL)
+			dirty += region_set_count(&context_said(context, node)->dirt);
+	if (dirty != scrub->dirty_regions || context->host->copying.paused)
+		scrub->verified_ns = scrub->resynced_ns = context->host->now_ns;
+	if (verified != scrub->verified_regions)
+		scrub->verified_ns = context->host->now_ns;
+	scrub->verified_regions = verified;
+	scrub->dirty_regions = dirty;
+}
+
+/* A rate limit adds the pause after one window. */
+static bool is_overdue(const struct context *context, uint64_t due_ns)
+{
+	uint64_t rate = context->host->copying.rate_bytes;
+	uint64_t window_bytes = (uint64_t)context_window_regions(context) * context->label.region_bytes;
+
+	return context_is_due(context, due_ns + (rate == 0 ? 0 : window_bytes / rate * CORE_NS_PER_S));
+}
+
+static bool watch(struct scrub *scrub)
+{
+	const struct context *context = scrub->context;
+	bool awaits_resync;
+
+	if (!verify_progress(scrub->verify)->running)
+		return finish(scrub, scrub->repair ? VERIFY_REPAIRED : VERIFY_COMPLETE);
+	if (!context_legs_are_in_sync(context))
+		return finish(scrub, VERIFY_INTERRUPTED);
+	if (is_cancelled(scrub))
+		return finish(scrub, VERIFY_CANCELLED);
+	note_progress(scrub);
+	scrub->has_stalled = is_overdue(context, scrub->verified_ns + STALL_NS);
+	if (scrub->has_stalled)
+		return finish(scrub, VERIFY_INTERRUPTED);
+	/* Regions that await a resync would raise a false alarm, and nobody watches a scheduled run. */
+	awaits_resync = scrub->dirty_regions > 0 &&
+			!is_overdue(context, scrub->resynced_ns + RESYNC_STALL_NS);
+	return verify_hold(scrub->verify,
+			   scrub->age_s != 0 && (context->host->copying.paused || awaits_resync));
+}
+
+const char *scrub_cancel(struct scrub *scrub, uint64_t token)
+{
+	const struct context *context = scrub->context;
+	const char *refusal = scrub->state.now == SCRUB_RUNNING ? NULL : claim_refusal(context);
+
+	if (refusal != NULL)
+		return refusal;
+	if (scrub_cancels(scrub))
+		return "the verify is being cancelled already";
+	if (!scrub_claims(scrub) && claim_other_node(context, TASK_VERIFY) == NODE_NONE) {
+		effect_answer(&context->host->effects, &token, 0, "no verify is running");
+		return NULL;
+	}
+	scrub->cancel_command = token;
+	scrub->cancel_deadline_ns = context->host->now_ns + 2 * PATIENCE_NS;
+	return NULL;
+}
+
+static bool await_cancellation(struct scrub *scrub)
+{
+	const struct context *context = scrub->context;
+
+	if (!scrub_cancels(scrub))
+		return false;
+	if (!scrub_claims(scrub) && claim_other_node(context, TASK_VERIFY) == NODE_NONE &&
+	    (!context->host->quorate || replica_is_complete(&context->host->replica)))
+		effect_answer(&context->host->effects, &scrub->cancel_command, 0, "");
+	else if (!context_is_active(context) || context_is_due(context, scrub->cancel_deadline_ns))
+		effect_answer(&context->host->effects, &scrub->cancel_command, -EAGAIN,
+			      "the verify has not ended in time. Next: mirrorlogctl status");
+	return !scrub_cancels(scrub);
+}
+
+bool scrub_advance(struct scrub *scrub)
+{
+	follow_superblock(scrub);
+	if (await_cancellation(scrub))
+		return true;
+	if (scrub->state.now == SCRUB_RUNNING && context_phase(scrub->context) >= PHASE_DROPPING) {
+		verify_stop(scrub->verify);
+		return end(scrub, -ECANCELED, "the mirror was deactivated");
+	}
+	switch (scrub->state.now) {
+	case SCRUB_WAITING:
+	case SCRUB_CLAIMING: return claim(scrub);
+	case SCRUB_RUNNING: return watch(scrub);
+	case SCRUB_RECORDING: return await_record(scrub);
+	default: return false;
+	}
+}
+
+/* --- the differences --- */
+
+struct listing {
+	char *text;
+	size_t used;
+	unsigned ranges;
+};
+
+static void list_ranges(const struct label *label, const struct region_set *regions, const char *suffix,
+			struct listing *listing)
+{
+	uint64_t first = 0, limit = 0;
+
+	for (; listing->ranges < CONTROL_RANGES_MAX && region_set_next_run(regions, limit, &first, &limit);
+	     listing->ranges++) {
+		uint64_t offset_bytes = first * label->region_bytes;
+		uint64_t end_bytes = limit * label->region_bytes;
+
+		if (end_bytes > label->size_bytes)
+			end_bytes = label->size_bytes;
+		listing->used += (size_t)snprintf(listing->text + listing->used, RANGE_TEXT_BYTES,
+						  "%" PRIu64 " %" PRIu64 "%s\n", offset_bytes,
+						  end_bytes - offset_bytes, suffix);
+	}
+}
+
+const char *scrub_list_differences(const struct scrub *scrub, uint64_t token)
+{
+	const struct context *context = scrub->context;
+	struct listing listing = {
+	    .text = effect_memory(&context->host->effects, CONTROL_RANGES_MAX * RANGE_TEXT_BYTES)};
+
+	list_ranges(&context->label, verify_unreadable(scrub->verify), " " CONTROL_UNREADABLE, &listing);
+	list_ranges(&context->label, verify_differences(scrub->verify), "", &listing);
+	effect_answer(&context->host->effects, &token, 0, listing.text);
+	return NULL;
+}

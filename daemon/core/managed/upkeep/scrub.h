@@ -1,0 +1,27 @@
+/* SPDX-License-Identifier: GPL-2.0-or-later */
+/*
+ * The commands around a verify. A run is announced to the group, so that a scheduled one takes place once and any node can cancel
+ * it. Its result goes into the superblock.
+ */
+#ifndef DAEMON_CORE_MIRROR_UPKEEP_SCRUB_H
+#define DAEMON_CORE_MIRROR_UPKEEP_SCRUB_H
+
+#include "daemon/core/managed/resync/verify.h"
+
+struct scrub *scrub_new(const struct context *context, struct verify *verify);
+void scrub_free(struct scrub *scrub);
+
+/* These return NULL if the command is or will be answered, or why it is refused. */
+const char *scrub_start(struct scrub *scrub, const struct command *command, uint64_t token);
+const char *scrub_cancel(struct scrub *scrub, uint64_t token);
+const char *scrub_list_differences(const struct scrub *scrub, uint64_t token);
+
+bool scrub_claims(const struct scrub *scrub);
+bool scrub_cancels(const struct scrub *scrub);
+
+/* The last result, which the superblock may not have yet. */
+struct verify_result scrub_result(const struct scrub *scrub);
+
+bool scrub_advance(struct scrub *scrub);
+
+#endif

@@ -1,0 +1,92 @@
+/* SPDX-License-Identifier: GPL-2.0-or-later */
+#include "daemon/core/managed/upkeep/settings.h"
+
+#include <errno.h>
+#include <stdlib.h>
+
+#include "common/memory.h"
+#include "daemon/core/managed/upkeep/claim.h"
+
+#define TIMEOUT_NS (15 * CORE_NS_PER_S)
+
+struct settings {
+	const struct context *context;
+	uint64_t command; /* 0: none */
+	uint64_t deadline_ns;
+	int32_t spare_after_s, re_add_after_s, spares;
+};
+
+struct settings *settings_new(const struct context *context)
+{
+	struct settings *settings = memory_new(sizeof(*settings));
+
+	settings->context = context;
+	return settings;
+}
+
+void settings_free(struct settings *settings)
+{
+	free(settings);
+}
+
+bool settings_count_spares(const struct context *context)
+{
+	return replica_all_support(&context->host->replica,
+				   (struct features){.compatible = FEATURE_SPARE_COUNT});
+}
+
+static int32_t spares_after(const struct context *context, enum command_type type)
+{
+	int32_t spares = context->label.upkeep.settings.spares;
+
+	if (type == COMMAND_SPARE_ADDED && spares < UINT8_MAX)
+		return spares + 1;
+	return type == COMMAND_SPARE_REMOVED && spares > 0 ? spares - 1 : SETTING_UNCHANGED;
+}
+
+const char *settings_start(struct settings *settings, const struct command *command, uint64_t token)
+{
+	const char *refusal = claim_refusal(settings->context);
+
+	if (refusal != NULL)
+		return refusal;
+	if (settings->command != 0)
+		return "the settings are being changed already. Repeat the command";
+	settings->command = token;
+	settings->deadline_ns = settings->context->host->now_ns + TIMEOUT_NS;
+	settings->spare_after_s = command->type == COMMAND_SET ? command->spare_after_s : SETTING_UNCHANGED;
+	settings->re_add_after_s = command->type == COMMAND_SET ? command->re_add_after_s : SETTING_UNCHANGED;
+	settings->spares = spares_after(settings->context, command->type);
+	return NULL;
+}
+
+struct upkeep_settings settings_wanted(const struct settings *settings)
+{
+	struct upkeep_settings wanted = settings->context->label.upkeep.settings;
+
+	if (settings->command != 0 && settings->spare_after_s != SETTING_UNCHANGED)
+		wanted.spare_after_s = (uint32_t)settings->spare_after_s;
+	if (settings->command != 0 && settings->re_add_after_s != SETTING_UNCHANGED)
+		wanted.re_add_after_s = (uint32_t)settings->re_add_after_s;
+	if (settings->command != 0 && settings->spares != SETTING_UNCHANGED &&
+	    settings_count_spares(settings->context))
+		wanted.spares = (uint8_t)settings->spares;
+	return wanted;
+}
+
+bool settings_advance(struct settings *settings)
+{
+	const struct context *context = settings->context;
+	struct upkeep_settings wanted;
+
+	if (settings->command == 0)
+		return false;
+	wanted = settings_wanted(settings);
+	if (!context_label_is_old(context) &&
+	    upkeep_settings_are_equal(&wanted, &context->label.upkeep.settings))
+		effect_answer(&context->host->effects, &settings->command, 0, "");
+	else if (!context_is_active(context) || context_is_due(context, settings->deadline_ns))
+		effect_answer(&context->host->effects, &settings->command, -EAGAIN,
+			      "the settings were not recorded in time. Next: mirrorlogctl status");
+	return settings->command == 0;
+}

@@ -1,0 +1,22 @@
+/* SPDX-License-Identifier: GPL-2.0-or-later */
+/* `mirrorlogctl set`: waits until the leader has recorded the new settings in a superblock. */
+#ifndef DAEMON_CORE_MIRROR_UPKEEP_SETTINGS_H
+#define DAEMON_CORE_MIRROR_UPKEEP_SETTINGS_H
+
+#include "daemon/core/managed/metadata/context.h"
+
+struct settings *settings_new(const struct context *context);
+void settings_free(struct settings *settings);
+
+/* Returns NULL if the command will be answered, or why it is refused. */
+const char *settings_start(struct settings *settings, const struct command *command, uint64_t token);
+
+/* What the superblock should record. */
+struct upkeep_settings settings_wanted(const struct settings *settings);
+
+/* True if every possible leader records the number of spares. */
+bool settings_count_spares(const struct context *context);
+
+bool settings_advance(struct settings *settings);
+
+#endif

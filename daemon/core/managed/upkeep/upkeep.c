@@ -1,0 +1,75 @@
+/* SPDX-License-Identifier: GPL-2.0-or-later */
+#include "daemon/core/managed/upkeep/upkeep.h"
+
+#include "daemon/core/managed/metadata/change.h"
+
+void upkeep_init(struct upkeep_parts *parts, const struct context *context, struct verify *verify,
+		 struct visibility *visibility)
+{
+	parts->context = context;
+	parts->settings = settings_new(context);
+	parts->scrub = scrub_new(context, verify);
+	parts->heal = heal_new(context, visibility);
+	parts->spares = spares_new(context);
+}
+
+void upkeep_fini(struct upkeep_parts *parts)
+{
+	spares_free(parts->spares);
+	heal_free(parts->heal);
+	scrub_free(parts->scrub);
+	settings_free(parts->settings);
+}
+
+bool upkeep_advance(const struct upkeep_parts *parts)
+{
+	return settings_advance(parts->settings) || scrub_advance(parts->scrub) ||
+	       heal_advance(parts->heal) || spares_advance(parts->spares);
+}
+
+struct record_upkeep upkeep_record(const struct upkeep_parts *parts)
+{
+	const struct context *context = parts->context;
+	const struct leg_change *request = change_request(context);
+	struct upkeep_settings settings = settings_wanted(parts->settings);
+	const struct verify_result verify = scrub_result(parts->scrub);
+	struct record_upkeep record =
+	    {.mirror = context->id,
+	     .claims = {[TASK_HEAL] = heal_claims(parts->heal), [TASK_VERIFY] = scrub_claims(parts->scrub)},
+	     .cancels_verify = scrub_cancels(parts->scrub)};
+
+	if (spares_steady(parts->spares) > settings.spares && settings_count_spares(context))
+		settings.spares = spares_steady(parts->spares);
+	if (request->wanted && request->state == LEG_OUT)
+		record.causes[request->leg] = change_has_command(context) ? CAUSE_ADMINISTRATOR : CAUSE_ERROR;
+	if (!upkeep_settings_are_equal(&settings, &context->label.upkeep.settings) ||
+	    !verify_results_are_equal(&verify, &context->label.upkeep.verify)) {
+		record.generation = context->label.generation;
+		record.settings = settings;
+		record.verify = verify;
+	}
+	return record;
+}
+
+static bool records_are_equal(const struct record_upkeep *a, const struct record_upkeep *b)
+{
+	return a->claims[TASK_HEAL] == b->claims[TASK_HEAL] &&
+	       a->claims[TASK_VERIFY] == b->claims[TASK_VERIFY] && a->cancels_verify == b->cancels_verify &&
+	       a->causes[0] == b->causes[0] && a->causes[1] == b->causes[1] &&
+	       a->generation == b->generation && upkeep_settings_are_equal(&a->settings, &b->settings) &&
+	       verify_results_are_equal(&a->verify, &b->verify);
+}
+
+bool upkeep_is_reported(const struct upkeep_parts *parts)
+{
+	const struct context *context = parts->context;
+	const struct said_mirror *said = context_is_in_use(context) ? context_said(context, context->node)
+								    : NULL;
+	struct record_upkeep record;
+
+	/* The group ignores the record until it has this node's MIRROR record. */
+	if (said == NULL)
+		return true;
+	record = upkeep_record(parts);
+	return records_are_equal(&record, &said->upkeep);
+}

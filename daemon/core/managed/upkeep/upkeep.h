@@ -1,0 +1,30 @@
+/* SPDX-License-Identifier: GPL-2.0-or-later */
+/* Owns the modules of this folder, and makes the UPKEEP record that describes them. */
+#ifndef DAEMON_CORE_MIRROR_UPKEEP_UPKEEP_H
+#define DAEMON_CORE_MIRROR_UPKEEP_UPKEEP_H
+
+#include "daemon/core/managed/upkeep/heal.h"
+#include "daemon/core/managed/upkeep/scrub.h"
+#include "daemon/core/managed/upkeep/settings.h"
+#include "daemon/core/managed/upkeep/spares.h"
+
+struct upkeep_parts {
+	const struct context *context;
+	struct settings *settings;
+	struct scrub *scrub;
+	struct heal *heal;
+	struct spares *spares;
+};
+
+void upkeep_init(struct upkeep_parts *parts, const struct context *context, struct verify *verify,
+		 struct visibility *visibility);
+void upkeep_fini(struct upkeep_parts *parts);
+
+bool upkeep_advance(const struct upkeep_parts *parts);
+
+struct record_upkeep upkeep_record(const struct upkeep_parts *parts);
+
+/* True if the group has that record. */
+bool upkeep_is_reported(const struct upkeep_parts *parts);
+
+#endif
