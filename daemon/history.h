@@ -7,7 +7,7 @@
 #ifndef DAEMON_HISTORY_H
 #define DAEMON_HISTORY_H
 
-#include "daemon/core/status.h"
+#include "daemon/core/managed/status.h"
 
 struct history;
 

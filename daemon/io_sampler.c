@@ -6,7 +6,7 @@
 #include <unistd.h>
 
 #include "daemon/core/external/io_samples.h"
-#include "daemon/core/io_samples.h"
+#include "daemon/core/managed/io_samples.h"
 #include "daemon/port/disk/crew.h"
 #include "daemon/port/disk/io_stats.h"
 #include "daemon/tables/table_lines.h"

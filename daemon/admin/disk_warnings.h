@@ -3,7 +3,7 @@
 #ifndef DAEMON_ADMIN_DISK_WARNINGS_H
 #define DAEMON_ADMIN_DISK_WARNINGS_H
 
-#include "daemon/core/status.h"
+#include "daemon/core/managed/status.h"
 
 struct disk_warnings;
 

@@ -8,7 +8,7 @@
 
 #include <json-c/json.h>
 
-#include "daemon/core/status.h"
+#include "daemon/core/managed/status.h"
 
 struct listener_watch;
 

@@ -7,7 +7,7 @@
 #define TESTS_UNIT_SMALL_CLUSTER_H
 
 #include "daemon/core/core.h"
-#include "daemon/core/status.h"
+#include "daemon/core/managed/status.h"
 #include "protocol/area.h"
 #include "tests/unit/unit.h"
 

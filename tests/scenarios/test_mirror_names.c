@@ -3,7 +3,7 @@
 #include <errno.h>
 #include <stdio.h>
 
-#include "daemon/core/status.h"
+#include "daemon/core/managed/status.h"
 #include "tests/scenarios/shared_steps.h"
 
 #define OWN	"00000000-1111-1111-1111-111111111111"

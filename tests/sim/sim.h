@@ -15,7 +15,7 @@
 #include <sys/queue.h>
 
 #include "daemon/core/core.h"
-#include "daemon/core/status.h"
+#include "daemon/core/managed/status.h"
 #include "protocol/area.h"
 #include "protocol/label.h"
 #include "protocol/table_plan.h"

@@ -4,7 +4,7 @@
 
 #include <errno.h>
 
-#include "daemon/core/replica.h"
+#include "daemon/core/managed/replica.h"
 #include "protocol/frame.h"
 #include "protocol/frame_extension.h"
 

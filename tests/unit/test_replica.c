@@ -2,7 +2,7 @@
 /* A member that sends more than anybody could mean. */
 #include "tests/unit/unit.h"
 
-#include "daemon/core/replica.h"
+#include "daemon/core/managed/replica.h"
 
 #define MEMBER 3
 #define MANY   (3 * SAID_MIRRORS_MAX)

@@ -8,7 +8,7 @@
 #ifndef DAEMON_PORT_CONTROL_H
 #define DAEMON_PORT_CONTROL_H
 
-#include "daemon/core/status.h"
+#include "daemon/core/managed/status.h"
 #include "daemon/port/port.h"
 #include "protocol/control.h"
 

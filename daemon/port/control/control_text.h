@@ -5,7 +5,7 @@
 
 #include <json-c/json.h>
 
-#include "daemon/core/status.h"
+#include "daemon/core/managed/status.h"
 
 /* Grows when a member changes its meaning or goes; new members do not count. */
 #define STATUS_SCHEMA 1

@@ -9,7 +9,7 @@
 #ifndef DAEMON_CORE_MIRROR_METADATA_AREA_H
 #define DAEMON_CORE_MIRROR_METADATA_AREA_H
 
-#include "daemon/core/host.h"
+#include "daemon/core/managed/host.h"
 
 /* Blocks of an area, by their number in each bitmap. */
 struct area_blocks {

@@ -6,7 +6,7 @@
 #ifndef DAEMON_CORE_MIRROR_METADATA_BITMAPS_H
 #define DAEMON_CORE_MIRROR_METADATA_BITMAPS_H
 
-#include "daemon/core/host.h"
+#include "daemon/core/managed/host.h"
 
 struct bitmaps {
 	node_id_t node;

@@ -7,7 +7,7 @@
 #define DAEMON_CORE_MIRROR_UPKEEP_SPARES_H
 
 #include "daemon/core/managed/metadata/context.h"
-#include "daemon/core/status.h"
+#include "daemon/core/managed/status.h"
 
 struct spares *spares_new(const struct context *context);
 void spares_free(struct spares *spares);

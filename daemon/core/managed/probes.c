@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
-#include "daemon/core/probes.h"
+#include "daemon/core/managed/probes.h"
 
 static void add_effect(struct host *host, enum effect_type type, node_id_t node)
 {

@@ -6,7 +6,7 @@
 #include "common/duration.h"
 #include "daemon/core/core.h"
 #include "daemon/core/effects.h"
-#include "daemon/core/replica.h"
+#include "daemon/core/managed/replica.h"
 
 #define NEVER_NS UINT64_MAX
 

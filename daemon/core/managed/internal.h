@@ -3,9 +3,9 @@
 #ifndef DAEMON_CORE_INTERNAL_H
 #define DAEMON_CORE_INTERNAL_H
 
-#include "daemon/core/host.h"
+#include "daemon/core/managed/host.h"
 #include "daemon/core/managed/mirror.h"
-#include "daemon/core/report.h"
+#include "daemon/core/managed/report.h"
 
 struct core {
 	struct host host;

@@ -4,7 +4,7 @@
 #define DAEMON_CORE_DIAGNOSIS_H
 
 #include "daemon/core/managed/mirror.h"
-#include "daemon/core/status.h"
+#include "daemon/core/managed/status.h"
 
 /* Fills in `status->trouble`. The other fields of `status` must be set, except for its state. */
 void diagnose_mirror(const struct mirror *mirror, uint64_t now_ns, struct status_mirror *status);

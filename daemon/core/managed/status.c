@@ -1,12 +1,12 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
-#include "daemon/core/status.h"
+#include "daemon/core/managed/status.h"
 
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 
-#include "daemon/core/diagnosis.h"
-#include "daemon/core/internal.h"
+#include "daemon/core/managed/diagnosis.h"
+#include "daemon/core/managed/internal.h"
 #include "daemon/core/managed/metadata/degraded.h"
 #include "daemon/core/managed/metadata/disks.h"
 #include "daemon/core/managed/metadata/nodes.h"

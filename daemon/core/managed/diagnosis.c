@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
-#include "daemon/core/diagnosis.h"
+#include "daemon/core/managed/diagnosis.h"
 
 #include <stdarg.h>
 #include <stdio.h>

@@ -9,7 +9,7 @@
 #ifndef DAEMON_CORE_PROBES_H
 #define DAEMON_CORE_PROBES_H
 
-#include "daemon/core/host.h"
+#include "daemon/core/managed/host.h"
 
 /* Does nothing without quorum, for a member, or if the node is being probed or known to be idle. */
 void probes_start(struct host *host, node_id_t node);

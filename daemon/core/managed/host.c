@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
-#include "daemon/core/host.h"
+#include "daemon/core/managed/host.h"
 
 #include <string.h>
 

@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
-#include "daemon/core/io_samples.h"
+#include "daemon/core/managed/io_samples.h"
 
-#include "daemon/core/internal.h"
+#include "daemon/core/managed/internal.h"
 
 size_t core_list_sampled(const struct core *core, struct uuid *ret_mirrors, size_t room)
 {

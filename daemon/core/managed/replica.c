@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
-#include "daemon/core/replica.h"
+#include "daemon/core/managed/replica.h"
 
 #include <stdlib.h>
 #include <string.h>

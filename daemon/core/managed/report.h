@@ -9,7 +9,7 @@
 #define DAEMON_CORE_REPORT_H
 
 #include "common/bytes.h"
-#include "daemon/core/host.h"
+#include "daemon/core/managed/host.h"
 #include "daemon/core/managed/mirror.h"
 
 struct report {

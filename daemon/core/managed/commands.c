@@ -1,11 +1,11 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
-#include "daemon/core/commands.h"
+#include "daemon/core/managed/commands.h"
 
 #include <errno.h>
 #include <stdio.h>
 
-#include "daemon/core/internal.h"
-#include "daemon/core/probes.h"
+#include "daemon/core/managed/internal.h"
+#include "daemon/core/managed/probes.h"
 
 static void answer(struct core *core, uint64_t token, int error, const char *text)
 {

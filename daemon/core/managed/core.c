@@ -5,13 +5,13 @@
 #include <stdlib.h>
 #include <syslog.h>
 
-#include "daemon/core/commands.h"
-#include "daemon/core/internal.h"
+#include "daemon/core/managed/commands.h"
+#include "daemon/core/managed/internal.h"
 #include "daemon/core/managed/metadata/cleared.h"
 #include "daemon/core/managed/metadata/disks.h"
 #include "daemon/core/managed/requests.h"
 #include "daemon/core/managed/upkeep/upkeep.h"
-#include "daemon/core/probes.h"
+#include "daemon/core/managed/probes.h"
 
 #define DEFAULT(value, otherwise) ((value) == 0 ? (otherwise) : (value))
 

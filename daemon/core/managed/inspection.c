@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
-#include "daemon/core/inspection.h"
+#include "daemon/core/managed/inspection.h"
 
-#include "daemon/core/internal.h"
+#include "daemon/core/managed/internal.h"
 
 void core_inspect_devices(struct core *core, const struct event *next, inspect_fn *inspect)
 {
