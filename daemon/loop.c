@@ -13,16 +13,16 @@
 #include <time.h>
 #include <unistd.h>
 
-#include "daemon/admin/commands.h"
-#include "daemon/admin/disk_warnings.h"
-#include "daemon/admin/listener_watch.h"
-#include "daemon/admin/monitor.h"
+#include "daemon/status/commands.h"
+#include "daemon/status/disk_warnings.h"
+#include "daemon/status/listener_watch.h"
+#include "daemon/status/monitor.h"
 #include "daemon/core/external/status.h"
 #include "daemon/core/managed/inspection.h"
 #include "daemon/core/managed/status.h"
 #include "daemon/device_inspector.h"
 #include "daemon/external_loop.h"
-#include "daemon/history.h"
+#include "daemon/status/history.h"
 #include "daemon/io_sampler.h"
 #include "daemon/port/control/control.h"
 #include "daemon/port/control/healer.h"

@@ -9,7 +9,7 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
-#include "daemon/admin/listener_watch.h"
+#include "daemon/status/listener_watch.h"
 #include "daemon/port/kernel/subscribers.h"
 
 #define BOOT	  7

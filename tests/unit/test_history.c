@@ -6,7 +6,7 @@
 #include <stdlib.h>
 #include <syslog.h>
 
-#include "daemon/history.h"
+#include "daemon/status/history.h"
 
 #define START_S 1000000
 

@@ -1,12 +1,12 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
-#include "daemon/admin/monitor.h"
+#include "daemon/status/monitor.h"
 
 #include <stdio.h>
 #include <stdlib.h>
 
 #include "common/memory.h"
-#include "daemon/admin/log_history.h"
-#include "daemon/admin/status_json.h"
+#include "daemon/status/log_history.h"
+#include "daemon/status/status_json.h"
 #include "daemon/port/control/deprecated.h"
 
 struct monitor {

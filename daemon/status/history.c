@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
-#include "daemon/history.h"
+#include "daemon/status/history.h"
 
 #include <stdarg.h>
 #include <stdio.h>

@@ -6,7 +6,7 @@
 #include <json-c/json.h>
 
 #include "daemon/core/external/status.h"
-#include "daemon/history.h"
+#include "daemon/status/history.h"
 #include "daemon/port/cluster/cluster.h"
 #include "daemon/port/kernel/netlink.h"
 

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
-#include "daemon/admin/log_history.h"
+#include "daemon/status/log_history.h"
 
 #include <stdio.h>
 #include <stdlib.h>

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
-#include "daemon/admin/diagnosis.h"
+#include "daemon/status/diagnosis.h"
 
 #include <inttypes.h>
 #include <stdarg.h>

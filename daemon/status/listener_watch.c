@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
-#include "daemon/admin/listener_watch.h"
+#include "daemon/status/listener_watch.h"
 
 #include <inttypes.h>
 #include <sched.h>

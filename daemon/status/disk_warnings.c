@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
-#include "daemon/admin/disk_warnings.h"
+#include "daemon/status/disk_warnings.h"
 
 #include <stdio.h>
 #include <stdlib.h>

@@ -6,8 +6,8 @@
 #ifndef DAEMON_ADMIN_LOG_HISTORY_H
 #define DAEMON_ADMIN_LOG_HISTORY_H
 
-#include "daemon/admin/diagnosis.h"
-#include "daemon/history.h"
+#include "daemon/status/diagnosis.h"
+#include "daemon/status/history.h"
 
 struct log_history;
 

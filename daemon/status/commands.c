@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
-#include "daemon/admin/commands.h"
+#include "daemon/status/commands.h"
 
 #include <errno.h>
 #include <inttypes.h>
