@@ -13,7 +13,7 @@
 #include <time.h>
 #include <unistd.h>
 
-#include "daemon/status/commands.h"
+#include "daemon/external_commands.h"
 #include "daemon/status/disk_warnings.h"
 #include "daemon/status/listener_watch.h"
 #include "daemon/status/monitor.h"

@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 /* The commands of mirrorlogctl for external tables. */
-#ifndef DAEMON_ADMIN_COMMANDS_H
-#define DAEMON_ADMIN_COMMANDS_H
+#ifndef DAEMON_EXTERNAL_COMMANDS_H
+#define DAEMON_EXTERNAL_COMMANDS_H
 
 #include "daemon/core/external/status.h"
 #include "daemon/port/control/control.h"

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
-#include "daemon/status/commands.h"
+#include "daemon/external_commands.h"
 
 #include <errno.h>
 #include <inttypes.h>
