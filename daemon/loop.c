@@ -4,30 +4,24 @@
 #include <assert.h>
 #include <errno.h>
 #include <fcntl.h>
-#include <limits.h>
 #include <signal.h>
-#include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 #include <sys/timerfd.h>
 #include <time.h>
 #include <unistd.h>
 
-#include "daemon/external_commands.h"
-#include "daemon/status/disk_warnings.h"
-#include "daemon/status/listener_watch.h"
-#include "daemon/status/monitor.h"
 #include "daemon/core/external/status.h"
 #include "daemon/core/managed/inspection.h"
 #include "daemon/core/managed/status.h"
 #include "daemon/device_inspector.h"
+#include "daemon/external_commands.h"
 #include "daemon/external_loop.h"
-#include "daemon/status/history.h"
 #include "daemon/io_sampler.h"
+#include "daemon/node_id.h"
 #include "daemon/port/control/control.h"
 #include "daemon/port/control/healer.h"
 #include "daemon/port/disk/disks.h"
-#include "daemon/port/disk/traits.h"
 #include "daemon/port/dm/health.h"
 #include "daemon/port/dm/queueing.h"
 #include "daemon/port/dm/tables.h"
@@ -36,15 +30,10 @@
 #include "daemon/port/system/log.h"
 #include "daemon/port/system/open_mirrors.h"
 #include "daemon/port/system/service_manager.h"
-#include "daemon/port/system/sysfs.h"
+#include "daemon/status/collector.h"
+#include "daemon/status/listener_watch.h"
 
-/* Between questions for the node id: the first answer comes at once where corosync runs. */
-#define NODE_WAIT_MIN_NS (5 * CORE_NS_PER_S / 1000)
-#define NODE_WAIT_MAX_NS CORE_NS_PER_S
-/* Corosync that runs has answered by then. */
-#define NODE_RECALL_NS (50 * CORE_NS_PER_S / 1000)
-
-/* Between looks at the status; see history.h. */
+/* Between looks at the status; see collector_poll(). */
 #define LOOK_NS CORE_NS_PER_S
 
 /* After a signal, the daemon exits at the first event or look after this time. */
@@ -60,12 +49,10 @@ struct loop {
 	bool stepping;		/* inside core_step() and its effects; no event may come */
 	enum loop_end end;
 	uint64_t stop_ns; /* 0: no signal has come */
-	uint64_t node_wait_ns;
+	struct node_id_search node_search;
 	int timer_fd;
 	uint64_t timer_ns; /* what the timer is set to; UINT64_MAX: nothing */
-	struct history *history;
-	struct monitor *monitor;
-	struct disk_warnings *disk_warnings;
+	struct collector *collector;
 	qb_loop_timer_handle look_timer;
 	struct control *control;
 	struct netlink *netlink;
@@ -168,59 +155,44 @@ static bool has_real_devices(const struct loop *loop)
 
 /* --- the status --- */
 
-/* What the core cannot know: why the daemon is not serving yet, and DLM. */
-static void explain_ports(const struct loop *loop, struct core_status *status)
+static struct external_status *on_external_status(void *context)
 {
-	struct status_trouble *trouble = &status->trouble;
-	const char *fencing;
+	const struct loop *loop = context;
 
-	status->starting = !loop->mirrors_are_known;
-	if (loop->core == NULL) {
-		status_explain(trouble, REASON_COROSYNC, "waiting for corosync");
-		status_help(trouble, "systemctl start corosync");
-	} else if (status->starting) {
-		status_explain(trouble, REASON_TABLES, "waiting for device-mapper");
-		status_help(trouble, "dmsetup version");
-	} else if (trouble->reason == REASON_NONE &&
-		   (fencing = cluster_fencing_trouble(loop->cluster)) != NULL) {
-		status_explain(trouble, REASON_FENCING, "%s", fencing);
-	}
-	listener_watch_explain(loop->listeners, clock_ns(CLOCK_BOOTTIME), trouble);
+	return external_loop_status(loop->external);
 }
 
-/* Tell the service manager what this daemon does. */
-static void status_tell(const struct core_status *status, const char *external_trouble)
+static struct status_source status_source(struct loop *loop)
 {
-	char text[STATUS_TEXT_BYTES + MIRROR_NAME_BYTES + 4];
-
-	(void)snprintf(text, sizeof(text), "%s",
-		       status->trouble.reason != REASON_NONE ? status->trouble.text
-		       : *external_trouble != '\0'	     ? external_trouble
-							     : "serving");
-	for (size_t i = 0; i < status->mirror_count && status->trouble.reason == REASON_NONE; i++)
-		if (status->mirrors[i].trouble.reason != REASON_NONE)
-			(void)snprintf(text, sizeof(text), "%s: %s", status->mirrors[i].name,
-				       status->mirrors[i].trouble.text);
-	service_manager_set_status(text);
+	return (struct status_source){.core = loop->core,
+				      .serving = loop->mirrors_are_known,
+				      .inspect_fn = has_real_devices(loop) ? inspect_devices : NULL,
+				      .external_fn = on_external_status,
+				      .context = loop,
+				      .cluster = loop->cluster,
+				      .netlink = loop->netlink,
+				      .listeners = loop->listeners,
+				      .node = loop->core_config.node,
+				      .fencing = loop->options->fencing,
+				      .boot = loop->core_config.boot,
+				      .now_ns = clock_ns(CLOCK_BOOTTIME),
+				      .wall_s = clock_ns(CLOCK_REALTIME) / CORE_NS_PER_S};
 }
 
-/* `status` is NULL for the periodic look. */
+static struct core_status *on_status(void *context)
+{
+	struct loop *loop = context;
+	const struct status_source source = status_source(loop);
+
+	return collector_status(loop->collector, &source);
+}
+
 static void on_status_extend(void *context, struct json_object *status)
 {
 	struct loop *loop = context;
-	struct external_status *external = external_loop_status(loop->external);
-	const struct monitor_input input = {.external = external,
-					    .node = loop->core_config.node,
-					    .fencing = loop->options->fencing,
-					    .boot = loop->core_config.boot,
-					    .netlink = netlink_count(loop->netlink),
-					    .now_ns = clock_ns(CLOCK_BOOTTIME),
-					    .wall_s = clock_ns(CLOCK_REALTIME) / CORE_NS_PER_S};
+	const struct status_source source = status_source(loop);
 
-	monitor_update(loop->monitor, &input, status);
-	if (status != NULL)
-		listener_watch_add_json(loop->listeners, status);
-	external_status_free(external);
+	collector_extend(loop->collector, &source, status);
 }
 
 static int on_external_command(void *context, const struct control_request *request,
@@ -236,55 +208,19 @@ static int on_external_command(void *context, const struct control_request *requ
 	return error;
 }
 
-static struct core_status *on_status(void *context)
-{
-	struct loop *loop = context;
-	struct core_status *status;
-
-	if (loop->mirrors_are_known) {
-		core_forget_stale_paths(loop->core, sysfs_disk_is_gone);
-		if (loop->mirrors_are_known && has_real_devices(loop))
-			core_inspect_devices(loop->core, NULL, inspect_devices);
-		core_refresh_spares(loop->core, sysfs_disk_is_gone, traits_refresh);
-	}
-	status = loop->mirrors_are_known ? core_status_new(loop->core, clock_ns(CLOCK_BOOTTIME))
-					 : calloc(1, sizeof(*status));
-	if (status == NULL)
-		return NULL;
-	if (status->trouble.reason != REASON_NONE) {
-		struct external_status *external = external_loop_status(loop->external);
-
-		monitor_correct_node(status, external);
-		external_status_free(external);
-	}
-	explain_ports(loop, status);
-	disk_warnings_add(loop->disk_warnings, status);
-	history_look(loop->history, status, clock_ns(CLOCK_BOOTTIME),
-		     clock_ns(CLOCK_REALTIME) / CORE_NS_PER_S);
-	return status;
-}
-
 static void look(void *context)
 {
 	struct loop *loop = context;
-	struct core_status *status;
+	struct status_source source;
 
 	listener_watch_poll(loop->listeners);
 	check_failed_requests(loop);
 	acknowledge_failed_requests(loop);
-	status = on_status(loop);
-	on_status_extend(loop, NULL);
-	if (status != NULL)
-		status_tell(status, monitor_summary(loop->monitor));
-	core_status_free(status);
+	source = status_source(loop);
+	collector_poll(loop->collector, &source);
 	stop_if_due(loop);
 	if (qb_loop_timer_add(loop->qb, QB_LOOP_LOW, LOOK_NS, loop, look, &loop->look_timer) != 0)
 		abort(); /* out of memory; see port_alloc() */
-}
-
-static void log_line(int priority, const char *line)
-{
-	log_write(priority, "%s", line);
 }
 
 static void warn_of_kernel_defects(void)
@@ -482,57 +418,13 @@ static int serve(struct loop *loop)
 	return 0;
 }
 
-/* Mirrors that stand do not wait for corosync: a daemon that starts while that is away is the node that the former one was. */
-static void node_path(const struct loop *loop, char ret_path[PATH_MAX])
-{
-	(void)snprintf(ret_path, PATH_MAX, "%s/node", loop->options->run_dir);
-}
-
-static void node_remember(const struct loop *loop)
-{
-	char path[PATH_MAX];
-	FILE *file;
-
-	node_path(loop, path);
-	file = fopen(path, "we");
-	if (file == NULL || fprintf(file, "%u\n", loop->core_config.node) < 0)
-		log_write(LOG_WARNING, "%s: %s", path, strerror(errno));
-	if (file != NULL)
-		(void)fclose(file);
-}
-
-static bool node_recall(struct loop *loop)
-{
-	char path[PATH_MAX];
-	FILE *file;
-	bool known;
-
-	node_path(loop, path);
-	file = fopen(path, "re");
-	if (file == NULL)
-		return false;
-	known = fscanf(file, "%u", &loop->core_config.node) == 1 && loop->core_config.node != NODE_NONE;
-	(void)fclose(file);
-	return known;
-}
-
-static void node_ask(void *context)
+static void on_node_id(void *context, int error, node_id_t node)
 {
 	struct loop *loop = context;
-	qb_loop_timer_handle timer;
-	bool corosync = loop->options->cluster == CLUSTER_COROSYNC;
-	int error = cluster_node_id_poll(corosync, &loop->core_config.node);
 
-	if (error == 0 && corosync)
-		node_remember(loop);
-	if (error == 0 || (error == -ENOTCONN && loop->node_wait_ns > NODE_RECALL_NS && node_recall(loop))) {
+	if (error == 0) {
+		loop->core_config.node = node;
 		error = serve(loop);
-	} else if (error == -ENOTCONN) {
-		error = qb_loop_timer_add(loop->qb, QB_LOOP_MED, loop->node_wait_ns, loop, node_ask, &timer);
-		if (loop->node_wait_ns < NODE_WAIT_MAX_NS)
-			loop->node_wait_ns *= 2;
-	} else if (error == -EOPNOTSUPP) {
-		log_write(LOG_ERR, "--cluster=corosync is not built in, only --cluster=none");
 	}
 	if (error == 0)
 		return;
@@ -656,10 +548,7 @@ int loop_open(const struct options *options, const struct core_config *config, s
 
 	loop->options = options;
 	loop->core_config = *config;
-	loop->node_wait_ns = NODE_WAIT_MIN_NS;
-	loop->history = history_new(log_line);
-	loop->monitor = monitor_new(log_line);
-	loop->disk_warnings = disk_warnings_new();
+	loop->collector = collector_new();
 	loop->timer_fd = loop->kernel_log_fd = -1;
 	loop->qb = qb_loop_create();
 	loop->config = (struct port_config){.loop = loop->qb,
@@ -689,7 +578,11 @@ int loop_open(const struct options *options, const struct core_config *config, s
 enum loop_end loop_run(struct loop *loop)
 {
 	service_manager_start_watchdog(loop->qb);
-	node_ask(loop);
+	loop->node_search = (struct node_id_search){.loop = loop->qb,
+						    .options = loop->options,
+						    .done_fn = on_node_id,
+						    .context = loop};
+	node_id_find(&loop->node_search);
 	look(loop);
 	if (loop->end != LOOP_GAVE_UP)
 		qb_loop_run(loop->qb);
@@ -725,9 +618,7 @@ void loop_close(struct loop *loop)
 		close(loop->timer_fd);
 	}
 	core_free(loop->core);
-	history_free(loop->history);
-	monitor_free(loop->monitor);
-	disk_warnings_free(loop->disk_warnings);
+	collector_free(loop->collector);
 	if (loop->qb != NULL)
 		qb_loop_destroy(loop->qb);
 	free(loop);

@@ -1,0 +1,81 @@
+/* SPDX-License-Identifier: GPL-2.0-or-later */
+#include "daemon/node_id.h"
+
+#include <errno.h>
+#include <limits.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+
+#include "daemon/port/cluster/cluster.h"
+#include "daemon/port/system/log.h"
+
+/* Between requests for the node ID. If corosync runs, the first reply comes at once. */
+#define WAIT_MIN_NS (5 * CORE_NS_PER_S / 1000)
+#define WAIT_MAX_NS CORE_NS_PER_S
+/* A running corosync has replied by then. */
+#define RECALL_NS (50 * CORE_NS_PER_S / 1000)
+
+/* Active mirrors must not wait for corosync: a daemon that starts while it is down uses the previous daemon's ID. */
+static void node_path(const char *run_dir, char ret_path[PATH_MAX])
+{
+	(void)snprintf(ret_path, PATH_MAX, "%s/node", run_dir);
+}
+
+static void remember(const char *run_dir, node_id_t node)
+{
+	char path[PATH_MAX];
+	FILE *file;
+
+	node_path(run_dir, path);
+	file = fopen(path, "we");
+	if (file == NULL || fprintf(file, "%u\n", node) < 0)
+		log_write(LOG_WARNING, "%s: %s", path, strerror(errno));
+	if (file != NULL)
+		(void)fclose(file);
+}
+
+static bool recall(const char *run_dir, node_id_t *ret_node)
+{
+	char path[PATH_MAX], line[32];
+	FILE *file;
+
+	node_path(run_dir, path);
+	file = fopen(path, "re");
+	if (file == NULL)
+		return false;
+	*ret_node = fgets(line, sizeof(line), file) == NULL ? NODE_NONE : (node_id_t)strtoul(line, NULL, 10);
+	(void)fclose(file);
+	return *ret_node != NODE_NONE;
+}
+
+static void ask(void *context)
+{
+	struct node_id_search *search = context;
+	const char *run_dir = search->options->run_dir;
+	bool corosync = search->options->cluster == CLUSTER_COROSYNC;
+	node_id_t node = NODE_NONE;
+	int error = cluster_node_id_poll(corosync, &node);
+	qb_loop_timer_handle timer;
+
+	if (error == 0 && corosync) {
+		remember(run_dir, node);
+	} else if (error == -ENOTCONN && search->wait_ns > RECALL_NS && recall(run_dir, &node)) {
+		error = 0;
+	} else if (error == -ENOTCONN) {
+		error = qb_loop_timer_add(search->loop, QB_LOOP_MED, search->wait_ns, search, ask, &timer);
+		if (search->wait_ns < WAIT_MAX_NS)
+			search->wait_ns *= 2;
+		if (error == 0)
+			return;
+	} else if (error == -EOPNOTSUPP) {
+		log_write(LOG_ERR, "--cluster=corosync is not built in, only --cluster=none");
+	}
+	search->done_fn(search->context, error, node);
+}
+
+void node_id_find(struct node_id_search *search)
+{
+	search->wait_ns = WAIT_MIN_NS;
+	ask(search);
+}

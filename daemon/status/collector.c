@@ -1,0 +1,135 @@
+/* SPDX-License-Identifier: GPL-2.0-or-later */
+#include "daemon/status/collector.h"
+
+#include <stdio.h>
+#include <stdlib.h>
+
+#include "common/memory.h"
+#include "daemon/core/managed/inspection.h"
+#include "daemon/port/disk/traits.h"
+#include "daemon/port/system/log.h"
+#include "daemon/port/system/service_manager.h"
+#include "daemon/port/system/sysfs.h"
+#include "daemon/status/disk_warnings.h"
+#include "daemon/status/monitor.h"
+
+struct collector {
+	struct history *history;
+	struct monitor *monitor;
+	struct disk_warnings *disk_warnings;
+};
+
+static void log_line(int priority, const char *line)
+{
+	log_write(priority, "%s", line);
+}
+
+struct collector *collector_new(void)
+{
+	struct collector *collector = memory_new(sizeof(*collector));
+
+	collector->history = history_new(log_line);
+	collector->monitor = monitor_new(log_line);
+	collector->disk_warnings = disk_warnings_new();
+	return collector;
+}
+
+void collector_free(struct collector *collector)
+{
+	if (collector == NULL)
+		return;
+	history_free(collector->history);
+	monitor_free(collector->monitor);
+	disk_warnings_free(collector->disk_warnings);
+	free(collector);
+}
+
+/* What the core cannot know: why the daemon is not serving yet, and DLM. */
+static void explain_ports(const struct status_source *source, struct core_status *status)
+{
+	struct status_trouble *trouble = &status->trouble;
+	const char *fencing = NULL;
+
+	status->starting = !source->serving;
+	if (source->serving && trouble->reason == REASON_NONE)
+		fencing = cluster_fencing_trouble(source->cluster);
+	if (source->core == NULL) {
+		status_explain(trouble, REASON_COROSYNC, "waiting for corosync");
+		status_help(trouble, "systemctl start corosync");
+	} else if (status->starting) {
+		status_explain(trouble, REASON_TABLES, "waiting for device-mapper");
+		status_help(trouble, "dmsetup version");
+	} else if (fencing != NULL) {
+		status_explain(trouble, REASON_FENCING, "%s", fencing);
+	}
+	listener_watch_explain(source->listeners, source->now_ns, trouble);
+}
+
+struct core_status *collector_status(struct collector *collector, const struct status_source *source)
+{
+	struct core_status *status;
+
+	if (source->serving) {
+		core_forget_stale_paths(source->core, sysfs_disk_is_gone);
+		if (source->inspect_fn != NULL)
+			core_inspect_devices(source->core, NULL, source->inspect_fn);
+		core_refresh_spares(source->core, sysfs_disk_is_gone, traits_refresh);
+	}
+	status = source->serving ? core_status_new(source->core, source->now_ns) : calloc(1, sizeof(*status));
+	if (status == NULL)
+		return NULL;
+	if (status->trouble.reason != REASON_NONE) {
+		struct external_status *external = source->external_fn(source->context);
+
+		monitor_correct_node(status, external);
+		external_status_free(external);
+	}
+	explain_ports(source, status);
+	disk_warnings_add(collector->disk_warnings, status);
+	history_look(collector->history, status, source->now_ns, source->wall_s);
+	return status;
+}
+
+/* `status` is NULL for the periodic update. */
+void collector_extend(struct collector *collector, const struct status_source *source,
+		      struct json_object *status)
+{
+	struct external_status *external = source->external_fn(source->context);
+	const struct monitor_input input = {.external = external,
+					    .node = source->node,
+					    .fencing = source->fencing,
+					    .boot = source->boot,
+					    .netlink = netlink_count(source->netlink),
+					    .now_ns = source->now_ns,
+					    .wall_s = source->wall_s};
+
+	monitor_update(collector->monitor, &input, status);
+	if (status != NULL)
+		listener_watch_add_json(source->listeners, status);
+	external_status_free(external);
+}
+
+static void tell_service_manager(const struct core_status *status, const char *external_trouble)
+{
+	char text[STATUS_TEXT_BYTES + MIRROR_NAME_BYTES + 4];
+
+	(void)snprintf(text, sizeof(text), "%s",
+		       status->trouble.reason != REASON_NONE ? status->trouble.text
+		       : *external_trouble != '\0'	     ? external_trouble
+							     : "serving");
+	for (size_t i = 0; i < status->mirror_count && status->trouble.reason == REASON_NONE; i++)
+		if (status->mirrors[i].trouble.reason != REASON_NONE)
+			(void)snprintf(text, sizeof(text), "%s: %s", status->mirrors[i].name,
+				       status->mirrors[i].trouble.text);
+	service_manager_set_status(text);
+}
+
+void collector_poll(struct collector *collector, const struct status_source *source)
+{
+	struct core_status *status = collector_status(collector, source);
+
+	collector_extend(collector, source, NULL);
+	if (status != NULL)
+		tell_service_manager(status, monitor_summary(collector->monitor));
+	core_status_free(status);
+}

@@ -1,0 +1,43 @@
+/* SPDX-License-Identifier: GPL-2.0-or-later */
+/* Collects the status of the running daemon from both cores and the ports. */
+#ifndef DAEMON_STATUS_COLLECTOR_H
+#define DAEMON_STATUS_COLLECTOR_H
+
+#include "daemon/core/device_damage.h"
+#include "daemon/core/external/status.h"
+#include "daemon/port/cluster/cluster.h"
+#include "daemon/port/kernel/netlink.h"
+#include "daemon/status/listener_watch.h"
+
+struct collector;
+
+/* The parts of the daemon at one moment. All are borrowed. */
+struct status_source {
+	struct core *core;	/* NULL until the node ID is known */
+	bool serving;		/* the cores know which mirrors and tables exist */
+	inspect_fn *inspect_fn; /* NULL with a fake kernel */
+	/* Returns a new status of the external tables, or NULL while the daemon is starting. */
+	struct external_status *(*external_fn)(void *context);
+	void *context;
+	struct cluster *cluster;
+	struct netlink *netlink;
+	struct listener_watch *listeners;
+	node_id_t node;
+	enum fencing fencing;
+	uint64_t boot, now_ns, wall_s;
+};
+
+struct collector *collector_new(void);
+void collector_free(struct collector *collector); /* NULL is allowed */
+
+/* The status of the node and its managed mirrors, for core_status_free(). NULL when memory is short. */
+struct core_status *collector_status(struct collector *collector, const struct status_source *source);
+
+/* Add the external tables and the listeners to the JSON form of that status. */
+void collector_extend(struct collector *collector, const struct status_source *source,
+		      struct json_object *status);
+
+/* Call once a second: logs the problems that last, and updates the status line of the service manager. */
+void collector_poll(struct collector *collector, const struct status_source *source);
+
+#endif
