@@ -187,12 +187,13 @@ static struct core_status *on_status(void *context)
 	return collector_status(loop->collector, &source);
 }
 
-static void on_status_extend(void *context, struct json_object *status)
+static struct json_object *on_status_json(void *context, const struct core_status *status,
+					  uint64_t clients_dropped)
 {
 	struct loop *loop = context;
 	const struct status_source source = status_source(loop);
 
-	collector_extend(loop->collector, &source, status);
+	return collector_json(loop->collector, &source, status, clients_dropped);
 }
 
 static int on_external_command(void *context, const struct control_request *request,
@@ -541,7 +542,7 @@ static int opened(const char *what, int error)
 int loop_open(const struct options *options, const struct core_config *config, struct loop **ret_loop)
 {
 	const struct control_source source = {.status_new = on_status,
-					      .status_extend = on_status_extend,
+					      .status_json = on_status_json,
 					      .external_command = on_external_command};
 	struct loop *loop = port_alloc(sizeof(*loop));
 	int error;

@@ -6,6 +6,8 @@
 
 #include "common/memory.h"
 #include "daemon/core/managed/inspection.h"
+#include "daemon/port/control/control_text.h"
+#include "daemon/port/control/json_add.h"
 #include "daemon/port/disk/traits.h"
 #include "daemon/port/system/log.h"
 #include "daemon/port/system/service_manager.h"
@@ -91,8 +93,8 @@ struct core_status *collector_status(struct collector *collector, const struct s
 }
 
 /* `status` is NULL for the periodic update. */
-void collector_extend(struct collector *collector, const struct status_source *source,
-		      struct json_object *status)
+static void update_external(struct collector *collector, const struct status_source *source,
+			    struct json_object *status)
 {
 	struct external_status *external = source->external_fn(source->context);
 	const struct monitor_input input = {.external = external,
@@ -104,9 +106,18 @@ void collector_extend(struct collector *collector, const struct status_source *s
 					    .wall_s = source->wall_s};
 
 	monitor_update(collector->monitor, &input, status);
-	if (status != NULL)
-		listener_watch_add_json(source->listeners, status);
 	external_status_free(external);
+}
+
+struct json_object *collector_json(struct collector *collector, const struct status_source *source,
+				   const struct core_status *status, uint64_t clients_dropped)
+{
+	struct json_object *object = control_status_json(status);
+
+	number_add(json_object_object_get(object, "counters"), "control_clients_dropped", clients_dropped);
+	update_external(collector, source, object);
+	listener_watch_add_json(source->listeners, object);
+	return object;
 }
 
 static void tell_service_manager(const struct core_status *status, const char *external_trouble)
@@ -128,7 +139,7 @@ void collector_poll(struct collector *collector, const struct status_source *sou
 {
 	struct core_status *status = collector_status(collector, source);
 
-	collector_extend(collector, source, NULL);
+	update_external(collector, source, NULL);
 	if (status != NULL)
 		tell_service_manager(status, monitor_summary(collector->monitor));
 	core_status_free(status);

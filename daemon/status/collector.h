@@ -33,9 +33,9 @@ void collector_free(struct collector *collector); /* NULL is allowed */
 /* The status of the node and its managed mirrors, for core_status_free(). NULL when memory is short. */
 struct core_status *collector_status(struct collector *collector, const struct status_source *source);
 
-/* Add the external tables and the listeners to the JSON form of that status. */
-void collector_extend(struct collector *collector, const struct status_source *source,
-		      struct json_object *status);
+/* That status as a new JSON object, with the external tables, the listeners and the control socket's counter. */
+struct json_object *collector_json(struct collector *collector, const struct status_source *source,
+				   const struct core_status *status, uint64_t clients_dropped);
 
 /* Call once a second: logs the problems that last, and updates the status line of the service manager. */
 void collector_poll(struct collector *collector, const struct status_source *source);

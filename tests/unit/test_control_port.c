@@ -79,10 +79,16 @@ static struct core_status *on_status(void *context)
 	return status;
 }
 
-static void on_status_extend(void *context, struct json_object *status)
+static struct json_object *on_status_json(void *context, const struct core_status *status,
+					  uint64_t clients_dropped)
 {
+	struct json_object *object = control_status_json(status);
+
 	(void)context;
-	json_object_object_add(status, "logs", json_object_new_array());
+	json_object_object_add(json_object_object_get(object, "counters"), "control_clients_dropped",
+			       json_object_new_uint64(clients_dropped));
+	json_object_object_add(object, "logs", json_object_new_array());
+	return object;
 }
 
 static int on_external_command(void *context, const struct control_request *request,
@@ -98,7 +104,7 @@ static int on_external_command(void *context, const struct control_request *requ
 static int set_up(void **state)
 {
 	const struct control_source source = {.status_new = on_status,
-					      .status_extend = on_status_extend,
+					      .status_json = on_status_json,
 					      .external_command = on_external_command};
 	struct fixture *fixture = calloc(1, sizeof(*fixture));
 	struct port_config config;

@@ -15,8 +15,6 @@
 #include <json-c/json.h>
 
 #include "common/duration.h"
-#include "daemon/port/control/control_text.h"
-#include "daemon/port/control/json_add.h"
 #include "daemon/port/control/json_add.h"
 #include "daemon/port/system/log.h"
 #include "protocol/control.h"
@@ -95,12 +93,8 @@ static struct json_object *answer_result(int error, const char *text)
 
 static struct json_object *answer_status(const struct control *control, const struct core_status *status)
 {
-	struct json_object *object = control_status_json(status);
-
-	number_add(json_object_object_get(object, "counters"), "control_clients_dropped",
-		   control->clients_dropped);
-	control->source.status_extend(control->config.sink.context, object);
-	return answer_ok("status", object);
+	return answer_ok("status", control->source.status_json(control->config.sink.context, status,
+							       control->clients_dropped));
 }
 
 /* --- commands for the cores --- */

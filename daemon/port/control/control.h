@@ -22,8 +22,9 @@ struct json_object;
 /* Where answers come from. Called from the loop; `context` is that of config->sink. NULL: memory is short. */
 struct control_source {
 	struct core_status *(*status_new)(void *context);
-	/* Add the members for external tables to the result of control_status_json(). */
-	void (*status_extend)(void *context, struct json_object *status);
+	/* The whole status as a new JSON object. `status` is a result of status_new(). */
+	struct json_object *(*status_json)(void *context, const struct core_status *status,
+					   uint64_t clients_dropped);
 	/* Carry out confirm-dead, fail-kept or a repair command for external tables, at once. Returns 0 or a negative
 	 * errno, and a text for the user, which may be empty. */
 	int (*external_command)(void *context, const struct control_request *request,
