@@ -1,11 +1,11 @@
 # SPDX-License-Identifier: GPL-2.0-or-later
 say_sources = files('say.c')
-watch_sources = files('check.c', 'events.c', 'external.c', 'log_metrics.c', 'members.c', 'metrics.c', 'progress.c', 'status_text.c', 'table.c')
+watch_sources = files('check.c', 'events.c', 'external.c', 'members.c', 'metrics.c', 'progress.c', 'status_text.c', 'table.c')
 metadata_sources = files('disk.c', 'metadata.c', 'probe.c')
 command_sources = files('connection.c', 'create.c', 'destroy.c', 'disk_faults.c', 'examination.c', 'examine.c', 'identify.c', 'inactive.c', 'keep.c', 'legs.c', 'mirrorlogctl.c',
   'name.c', 'rename.c',
   'new_disk.c', 'observe.c', 're_add.c', 'repair.c', 'replace.c', 'request.c', 'scan.c', 'set.c', 'spare.c', 'verify.c', 'wait.c')
 mirrorlogctl = executable('mirrorlogctl', command_sources, metadata_sources, watch_sources, say_sources,
-  dependencies: [disk_scan_dep, control_dep, recorder_dep, deprecated_dep, blkid_dep],
+  dependencies: [disk_scan_dep, control_dep, recorder_dep, blkid_dep],
   install: true,
   install_dir: get_option('sbindir'))

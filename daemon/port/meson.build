@@ -11,10 +11,6 @@ disk_scan_dep = declare_dependency(link_with: disk_scan_lib, dependencies: disk_
 recorder_lib = static_library('recorder', files('system/recorder.c'), include_directories: root_include)
 recorder_dep = declare_dependency(link_with: recorder_lib)
 
-# Deprecated names: the daemon adds the JSON keys, mirrorlogctl prints the metrics.
-deprecated_lib = static_library('deprecated', files('control/deprecated.c'), dependencies: json_dep, include_directories: root_include)
-deprecated_dep = declare_dependency(link_with: deprecated_lib, dependencies: json_dep)
-
 # One file a library; each is built only where its library is.
 port_sources = files(
   'cluster/cluster.c',
@@ -23,6 +19,7 @@ port_sources = files(
   'cluster/external_cluster.c',
   'control/control.c',
   'control/control_text.c',
+  'control/deprecated.c',
   'control/healer.c',
   'disk/copy.c',
   'disk/crew.c',
@@ -57,7 +54,7 @@ port_sources = files(
   'system/syslog_socket.c',
   'system/table_files.c',
 )
-port_deps = [core_dep, recorder_dep, deprecated_dep, disk_scan_dep, control_dep, qb_dep, nl_dep, json_dep, devmapper_dep, blkid_dep, threads_dep]
+port_deps = [core_dep, recorder_dep, disk_scan_dep, control_dep, qb_dep, nl_dep, json_dep, devmapper_dep, blkid_dep, threads_dep]
 if have_corosync
   port_sources += files('cluster/corosync_handles.c', 'cluster/cpg.c', 'cluster/node_list.c', 'cluster/quorum.c', 'cluster/totem.c')
   port_deps += [cpg_dep, cmap_dep, quorum_dep, corosync_common_dep]

@@ -35,7 +35,7 @@ test('options', executable('test_options', 'test_options.c', '../../daemon/optio
   include_directories: root_include), suite: 'unit', protocol: 'exitcode')
 if build_daemon
   test('status_text', executable('test_status_text', 'test_status_text.c', watch_sources, say_sources,
-    dependencies: [common_dep, deprecated_dep, cmocka_dep]), suite: 'unit', protocol: 'exitcode')
+    dependencies: [common_dep, json_dep, cmocka_dep]), suite: 'unit', protocol: 'exitcode')
   test('history', executable('test_history', 'test_history.c', history_sources, dependencies: [core_dep, cmocka_dep],
     include_directories: root_include), suite: 'unit', protocol: 'exitcode')
   monitored_node_lib = static_library('monitored_node', 'monitored_node.c', watch_sources, say_sources,

@@ -6,20 +6,6 @@
 
 #include "daemon/port/control/json_add.h"
 
-const struct metric deprecated_node_metrics[] = {
-    {"nodes", "gauge", "/nodes", "Deprecated: nodes that run a daemon or are waited for."},
-    {"records_dropped_total", "counter", "/queues/records_dropped", "Deprecated: always 0."},
-    {"backlog_bytes", "gauge", "/queues/backlog_bytes", "Deprecated: always 0."},
-    {"backlog_overflows_total", "counter", "/queues/backlog_overflows", "Deprecated: always 0."},
-    {NULL, NULL, NULL, NULL},
-};
-
-const struct metric deprecated_log_metrics[] = {
-    {"log_ghost_regions", "gauge", "/ghost_regions", "Deprecated: use mirrorlogd_log_repair_regions."},
-    {"log_failed_regions", "gauge", "/failed_regions", "Deprecated: use mirrorlogd_log_blocked_regions."},
-    {NULL, NULL, NULL, NULL},
-};
-
 static struct json_object *get(struct json_object *object, const char *key)
 {
 	return json_object_object_get(object, key);
