@@ -18,8 +18,6 @@ port_sources = files(
   'cluster/connector.c',
   'cluster/external_cluster.c',
   'control/control.c',
-  'control/control_text.c',
-  'control/deprecated.c',
   'control/healer.c',
   'disk/copy.c',
   'disk/crew.c',

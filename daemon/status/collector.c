@@ -6,14 +6,14 @@
 
 #include "common/memory.h"
 #include "daemon/core/managed/inspection.h"
-#include "daemon/port/control/control_text.h"
+#include "daemon/status/managed_json.h"
 #include "daemon/port/control/json_add.h"
 #include "daemon/port/disk/traits.h"
 #include "daemon/port/system/log.h"
 #include "daemon/port/system/service_manager.h"
 #include "daemon/port/system/sysfs.h"
-#include "daemon/status/disk_warnings.h"
-#include "daemon/status/monitor.h"
+#include "daemon/status/managed_disk_warnings.h"
+#include "daemon/status/external_monitor.h"
 
 struct collector {
 	struct history *history;

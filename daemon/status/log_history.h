@@ -6,7 +6,7 @@
 #ifndef DAEMON_ADMIN_LOG_HISTORY_H
 #define DAEMON_ADMIN_LOG_HISTORY_H
 
-#include "daemon/status/diagnosis.h"
+#include "daemon/status/external_diagnosis.h"
 #include "daemon/status/history.h"
 
 struct log_history;

@@ -24,9 +24,9 @@ foreach name : ['health', 'tables']
   test(name, executable('test_port_' + name, 'test_@0@.c'.format(name), table_helper_sources, dependencies: port_test_dep),
     suite: 'unit', protocol: 'exitcode', timeout: 120)
 endforeach
-test('listeners', executable('test_port_listeners', 'test_listeners.c', dependencies: [admin_dep, port_test_dep]),
+test('listeners', executable('test_port_listeners', 'test_listeners.c', dependencies: [status_dep, port_test_dep]),
   suite: 'unit', protocol: 'exitcode', timeout: 120)
-test('platform', executable('test_port_platform', 'test_platform.c', dependencies: [admin_dep, port_test_dep]),
+test('platform', executable('test_port_platform', 'test_platform.c', dependencies: [status_dep, port_test_dep]),
   suite: 'unit', protocol: 'exitcode', timeout: 120)
 if have_dlm
   test('dlm', executable('test_port_dlm', 'test_dlm.c', dependencies: [port_test_dep, dlm_dep, dlmcontrol_dep]),

@@ -12,7 +12,7 @@
 #include <sys/sysmacros.h>
 #include <unistd.h>
 
-#include "daemon/status/disk_warnings.h"
+#include "daemon/status/managed_disk_warnings.h"
 #include "daemon/port/disk/disks.h"
 #include "daemon/port/system/kernel_defects.h"
 #include "daemon/port/system/sysfs.h"

@@ -45,6 +45,6 @@ foreach name : [
     suite: 'unit', protocol: 'exitcode')
 endforeach
 if build_daemon
-  test('readme', executable('test_readme', 'test_readme.c', watch_sources, say_sources, dependencies: [scenario_dep, port_dep]),
+  test('readme', executable('test_readme', 'test_readme.c', watch_sources, say_sources, dependencies: [scenario_dep, status_dep]),
     args: files('../../README'), suite: 'unit', protocol: 'exitcode')
 endif

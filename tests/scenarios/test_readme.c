@@ -7,7 +7,7 @@
 #include <stdlib.h>
 
 #include "daemon/ctl/status_text.h"
-#include "daemon/port/control/control_text.h"
+#include "daemon/status/managed_json.h"
 
 static char readme[65536];
 

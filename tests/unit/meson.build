@@ -36,17 +36,19 @@ test('options', executable('test_options', 'test_options.c', '../../daemon/optio
 if build_daemon
   test('status_text', executable('test_status_text', 'test_status_text.c', watch_sources, say_sources,
     dependencies: [common_dep, json_dep, cmocka_dep]), suite: 'unit', protocol: 'exitcode')
-  test('history', executable('test_history', 'test_history.c', history_sources, dependencies: [core_dep, cmocka_dep],
+  test('history', executable('test_history', 'test_history.c', dependencies: [status_dep, cmocka_dep],
     include_directories: root_include), suite: 'unit', protocol: 'exitcode')
   monitored_node_lib = static_library('monitored_node', 'monitored_node.c', watch_sources, say_sources,
-    dependencies: [admin_dep, cmocka_dep])
+    dependencies: [status_dep, cmocka_dep])
   foreach name : ['monitor', 'released_names']
     test(name, executable('test_' + name, 'test_@0@.c'.format(name), link_with: monitored_node_lib,
-      dependencies: [admin_dep, cmocka_dep]), suite: 'unit', protocol: 'exitcode')
+      dependencies: [status_dep, cmocka_dep]), suite: 'unit', protocol: 'exitcode')
   endforeach
   test('metadata', executable('test_metadata', 'test_metadata.c', metadata_sources, say_sources,
     dependencies: [disk_scan_dep, blkid_dep, cmocka_dep]), suite: 'unit', protocol: 'exitcode')
-  foreach name : ['cluster_none', 'control_port', 'log', 'syslog_socket']
+  test('control_port', executable('test_control_port', 'test_control_port.c', dependencies: [status_dep, cmocka_dep]),
+    suite: 'unit', protocol: 'exitcode')
+  foreach name : ['cluster_none', 'log', 'syslog_socket']
     test(name, executable('test_' + name, 'test_@0@.c'.format(name), dependencies: [port_dep, cmocka_dep],
       include_directories: root_include), suite: 'unit', protocol: 'exitcode')
   endforeach

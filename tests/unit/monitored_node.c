@@ -7,7 +7,7 @@
 #include <stdlib.h>
 
 #include "daemon/ctl/status_text.h"
-#include "daemon/port/control/control_text.h"
+#include "daemon/status/managed_json.h"
 
 #define NOON 1766059200 /* 2025-12-18 12:00 UTC */
 

@@ -11,7 +11,7 @@
 #include <unistd.h>
 
 #include "daemon/port/control/control.h"
-#include "daemon/port/control/control_text.h"
+#include "daemon/status/managed_json.h"
 #include "protocol/control.h"
 
 #define PATIENCE_NS  UINT64_C(30000000000)

@@ -4,7 +4,7 @@
 
 #include <stdio.h>
 
-#include "daemon/status/diagnosis.h"
+#include "daemon/status/external_diagnosis.h"
 #include "tests/unit/monitored_node.h"
 
 #define NODE_LINE "node 1, quorate; daemons run on nodes 1 2\n"

@@ -2,7 +2,7 @@
 # The simulator for external tables; see README.
 external_world_lib = static_library('external_world',
   'check.c', 'corosync.c', 'daemon.c', 'dlm.c', 'faults.c', 'host.c', 'io.c', 'lasting.c', 'lines.c', 'monitoring.c', 'owner.c',
-  'run.c', 'socket.c', 'storage.c', 'users.c', 'world.c', '../../../daemon/status/diagnosis.c',
+  'run.c', 'socket.c', 'storage.c', 'users.c', 'world.c', '../../../daemon/status/external_diagnosis.c',
   dependencies: [core_dep, kernel_model_dep])
 external_world_dep = declare_dependency(link_with: [external_world_lib, sim_shared_lib],
   dependencies: [core_dep, kernel_model_dep])

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
-#include "daemon/status/disk_warnings.h"
+#include "daemon/status/managed_disk_warnings.h"
 
 #include <stdio.h>
 #include <stdlib.h>

@@ -5,7 +5,7 @@
 
 #include <json-c/json.h>
 
-#include "daemon/status/diagnosis.h"
+#include "daemon/status/external_diagnosis.h"
 #include "daemon/port/kernel/netlink.h"
 
 /* Extend the result of control_status_json(), and give it an empty array "logs". */

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
-#include "daemon/port/control/deprecated.h"
+#include "daemon/status/external_deprecated.h"
 
 #include <stdlib.h>
 #include <string.h>

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
-#include "daemon/status/status_json.h"
+#include "daemon/status/external_json.h"
 
 #include "common/duration.h"
 #include "daemon/port/control/json_add.h"

@@ -1,13 +1,13 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
-#include "daemon/status/monitor.h"
+#include "daemon/status/external_monitor.h"
 
 #include <stdio.h>
 #include <stdlib.h>
 
 #include "common/memory.h"
 #include "daemon/status/log_history.h"
-#include "daemon/status/status_json.h"
-#include "daemon/port/control/deprecated.h"
+#include "daemon/status/external_json.h"
+#include "daemon/status/external_deprecated.h"
 
 struct monitor {
 	struct log_history *history;

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
-#include "daemon/port/control/control_text.h"
+#include "daemon/status/managed_json.h"
 
 #include <stdio.h>
 

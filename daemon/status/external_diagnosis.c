@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
-#include "daemon/status/diagnosis.h"
+#include "daemon/status/external_diagnosis.h"
 
 #include <inttypes.h>
 #include <stdarg.h>

@@ -1,0 +1,14 @@
+# SPDX-License-Identifier: GPL-2.0-or-later
+status_lib = static_library('status',
+  'collector.c',
+  'external_deprecated.c',
+  'external_diagnosis.c',
+  'external_json.c',
+  'external_monitor.c',
+  'history.c',
+  'listener_watch.c',
+  'log_history.c',
+  'managed_disk_warnings.c',
+  'managed_json.c',
+  dependencies: port_dep)
+status_dep = declare_dependency(link_with: status_lib, dependencies: port_dep)
