@@ -6,19 +6,19 @@
 
 #include "common/memory.h"
 #include "daemon/core/managed/inspection.h"
-#include "daemon/status/managed_json.h"
 #include "daemon/port/control/json_add.h"
 #include "daemon/port/disk/traits.h"
 #include "daemon/port/system/log.h"
 #include "daemon/port/system/service_manager.h"
 #include "daemon/port/system/sysfs.h"
-#include "daemon/status/managed_disk_warnings.h"
 #include "daemon/status/external_monitor.h"
+#include "daemon/status/managed_disk_warnings.h"
+#include "daemon/status/managed_json.h"
 
 struct collector {
 	struct history *history;
-	struct monitor *monitor;
 	struct disk_warnings *disk_warnings;
+	char external_summary[MONITOR_SUMMARY_BYTES];
 };
 
 static void log_line(int priority, const char *line)
@@ -31,7 +31,6 @@ struct collector *collector_new(void)
 	struct collector *collector = memory_new(sizeof(*collector));
 
 	collector->history = history_new(log_line);
-	collector->monitor = monitor_new(log_line);
 	collector->disk_warnings = disk_warnings_new();
 	return collector;
 }
@@ -41,7 +40,6 @@ void collector_free(struct collector *collector)
 	if (collector == NULL)
 		return;
 	history_free(collector->history);
-	monitor_free(collector->monitor);
 	disk_warnings_free(collector->disk_warnings);
 	free(collector);
 }
@@ -88,7 +86,7 @@ struct core_status *collector_status(struct collector *collector, const struct s
 	}
 	explain_ports(source, status);
 	disk_warnings_add(collector->disk_warnings, status);
-	history_look(collector->history, status, source->now_ns, source->wall_s);
+	history_update_managed(collector->history, status, source->now_ns, source->wall_s);
 	return status;
 }
 
@@ -105,14 +103,14 @@ static void update_external(struct collector *collector, const struct status_sou
 					    .now_ns = source->now_ns,
 					    .wall_s = source->wall_s};
 
-	monitor_update(collector->monitor, &input, status);
+	monitor_update(collector->history, &input, status, collector->external_summary);
 	external_status_free(external);
 }
 
 struct json_object *collector_json(struct collector *collector, const struct status_source *source,
 				   const struct core_status *status, uint64_t clients_dropped)
 {
-	struct json_object *object = control_status_json(status);
+	struct json_object *object = managed_status_json(status);
 
 	number_add(json_object_object_get(object, "counters"), "control_clients_dropped", clients_dropped);
 	update_external(collector, source, object);
@@ -141,6 +139,6 @@ void collector_poll(struct collector *collector, const struct status_source *sou
 
 	update_external(collector, source, NULL);
 	if (status != NULL)
-		tell_service_manager(status, monitor_summary(collector->monitor));
+		tell_service_manager(status, collector->external_summary);
 	core_status_free(status);
 }

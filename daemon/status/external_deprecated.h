@@ -3,8 +3,8 @@
  * JSON keys of release 9b1b5da for mechanisms that no longer exist. Each one is derived from the
  * current members of the status. mirrorlogctl(8) lists them under DEPRECATED NAMES.
  */
-#ifndef DAEMON_PORT_DEPRECATED_H
-#define DAEMON_PORT_DEPRECATED_H
+#ifndef DAEMON_STATUS_EXTERNAL_DEPRECATED_H
+#define DAEMON_STATUS_EXTERNAL_DEPRECATED_H
 
 #include <json-c/json.h>
 

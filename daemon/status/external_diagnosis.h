@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 /* Explains the state of an external log to the administrator. The result depends only on the arguments. */
-#ifndef DAEMON_ADMIN_DIAGNOSIS_H
-#define DAEMON_ADMIN_DIAGNOSIS_H
+#ifndef DAEMON_STATUS_EXTERNAL_DIAGNOSIS_H
+#define DAEMON_STATUS_EXTERNAL_DIAGNOSIS_H
 
 #include "common/printable.h"
 #include "daemon/core/external/status.h"
@@ -31,7 +31,7 @@ struct diagnosis {
 	char help[DIAGNOSIS_HELP_BYTES];	   /* empty if no action is needed */
 	uint64_t wait_ns;			   /* of the oldest waiting request or I/O */
 	const struct external_table_status *table; /* whose legs are reported; borrowed from the log */
-	/* Filled in by log_history_update(). */
+	/* Filled in by history_update_external(). */
 	uint64_t since_s, copy_bytes_per_s;
 };
 

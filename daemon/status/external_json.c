@@ -3,6 +3,7 @@
 
 #include "common/duration.h"
 #include "daemon/port/control/json_add.h"
+#include "daemon/status/problem.h"
 #include "protocol/fields.h"
 
 static struct json_object *object_append(struct json_object *array)
@@ -119,8 +120,8 @@ static void add_regions(struct json_object *object, const struct external_log_st
 	number_add(object, "repair_rate", log->repair_rate_bytes);
 }
 
-void status_json_add_log(struct json_object *status, const struct external_log_status *log,
-			 const struct diagnosis *diagnosis)
+void external_json_add_log(struct json_object *status, const struct external_log_status *log,
+			   const struct diagnosis *diagnosis)
 {
 	struct json_object *object = object_append(json_object_object_get(status, "logs"));
 	char device[32] = "";
@@ -130,11 +131,7 @@ void status_json_add_log(struct json_object *status, const struct external_log_s
 	text_add(object, "uuid", log->uuid);
 	text_add(object, "name", diagnosis->name);
 	text_add(object, "state", diagnosis->state);
-	text_add(object, "reason", diagnosis->reason);
-	node_add(object, "waits_for_node", diagnosis->node);
-	number_add(object, "since_s", diagnosis->since_s);
-	text_add(object, "text", diagnosis->text);
-	text_add(object, "help", diagnosis->help);
+	problem_add(object, external_problem(diagnosis));
 	number_add(object, "oldest_wait_ms", diagnosis->wait_ns / NS_PER_MS);
 	add_legs(object, diagnosis->table);
 	flag_add(object, "disk", log->disk);
@@ -173,8 +170,8 @@ static void add_counters(struct json_object *status, const struct external_statu
 	json_object_object_add(status, "queues", queues);
 }
 
-void status_json_add_node(struct json_object *status, const struct external_status *external,
-			  const struct netlink_counts *netlink, uint64_t boot)
+void external_json_add_node(struct json_object *status, const struct external_status *external,
+			    const struct netlink_counts *netlink, uint64_t boot)
 {
 	struct json_object *group = json_object_new_object();
 

@@ -1,19 +1,19 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 /* The members of the JSON status that describe external tables. mirrorlogctl(8) documents them. */
-#ifndef DAEMON_ADMIN_STATUS_JSON_H
-#define DAEMON_ADMIN_STATUS_JSON_H
+#ifndef DAEMON_STATUS_EXTERNAL_JSON_H
+#define DAEMON_STATUS_EXTERNAL_JSON_H
 
 #include <json-c/json.h>
 
-#include "daemon/status/external_diagnosis.h"
 #include "daemon/port/kernel/netlink.h"
+#include "daemon/status/external_diagnosis.h"
 
-/* Extend the result of control_status_json(), and give it an empty array "logs". */
-void status_json_add_node(struct json_object *status, const struct external_status *external,
-			  const struct netlink_counts *netlink, uint64_t boot);
+/* Extend the result of managed_status_json(), and give it an empty array "logs". */
+void external_json_add_node(struct json_object *status, const struct external_status *external,
+			    const struct netlink_counts *netlink, uint64_t boot);
 
 /* Append a log to that array. */
-void status_json_add_log(struct json_object *status, const struct external_log_status *log,
-			 const struct diagnosis *diagnosis);
+void external_json_add_log(struct json_object *status, const struct external_log_status *log,
+			   const struct diagnosis *diagnosis);
 
 #endif

@@ -2,44 +2,21 @@
 #include "daemon/status/external_monitor.h"
 
 #include <stdio.h>
-#include <stdlib.h>
 
-#include "common/memory.h"
-#include "daemon/status/log_history.h"
-#include "daemon/status/external_json.h"
 #include "daemon/status/external_deprecated.h"
+#include "daemon/status/external_json.h"
 
-struct monitor {
-	struct log_history *history;
-	char summary[MONITOR_SUMMARY_BYTES];
-};
-
-struct monitor *monitor_new(history_say_fn *say_fn)
-{
-	struct monitor *monitor = memory_new(sizeof(*monitor));
-
-	monitor->history = log_history_new(say_fn);
-	return monitor;
-}
-
-void monitor_free(struct monitor *monitor)
-{
-	if (monitor == NULL)
-		return;
-	log_history_free(monitor->history);
-	free(monitor);
-}
-
-static void set_summary(struct monitor *monitor, const struct diagnosis *diagnosis)
+static void summarize(const struct diagnosis *diagnosis, char ret_summary[MONITOR_SUMMARY_BYTES])
 {
 	char line[DIAGNOSIS_NAME_BYTES + DIAGNOSIS_TEXT_BYTES + 2];
 
 	(void)snprintf(line, sizeof(line), "%s: %s",
 		       diagnosis->name[0] == '\0' ? "new table" : diagnosis->name, diagnosis->text);
-	(void)printable(line, monitor->summary, sizeof(monitor->summary)); /* cuts between characters */
+	(void)printable(line, ret_summary, MONITOR_SUMMARY_BYTES); /* cuts between characters */
 }
 
-void monitor_update(struct monitor *monitor, const struct monitor_input *input, struct json_object *status)
+void monitor_update(struct history *history, const struct monitor_input *input, struct json_object *status,
+		    char ret_summary[MONITOR_SUMMARY_BYTES])
 {
 	static const struct external_status starting;
 	const struct external_status *external = input->external == NULL ? &starting : input->external;
@@ -48,9 +25,9 @@ void monitor_update(struct monitor *monitor, const struct monitor_input *input, 
 					    .connected = external->connected,
 					    .repair_paused = external->repair_paused};
 
-	monitor->summary[0] = '\0';
+	ret_summary[0] = '\0';
 	if (status != NULL)
-		status_json_add_node(status, external, &input->netlink, input->boot);
+		external_json_add_node(status, external, &input->netlink, input->boot);
 	for (size_t i = 0; i < external->log_count; i++) {
 		const struct external_log_status *log = &external->logs[i];
 		struct diagnosis diagnosis;
@@ -59,20 +36,15 @@ void monitor_update(struct monitor *monitor, const struct monitor_input *input, 
 		if (log->table_count == 0)
 			continue;
 		diagnose(&node, log, &diagnosis);
-		log_history_update(monitor->history, log, &diagnosis, input->now_ns, input->wall_s);
+		history_update_external(history, log, &diagnosis, input->now_ns, input->wall_s);
 		if (diagnosis.help[0] != '\0')
-			set_summary(monitor, &diagnosis);
+			summarize(&diagnosis, ret_summary);
 		if (status != NULL)
-			status_json_add_log(status, log, &diagnosis);
+			external_json_add_log(status, log, &diagnosis);
 	}
-	log_history_prune(monitor->history);
+	history_prune_external(history);
 	if (status != NULL)
 		deprecated_keys_add(status);
-}
-
-const char *monitor_summary(const struct monitor *monitor)
-{
-	return monitor->summary;
 }
 
 static bool has_tables(const struct external_status *external)

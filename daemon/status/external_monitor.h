@@ -1,18 +1,16 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 /* Reports the state of external tables: in the JSON status, in the daemon's log and to the service manager. */
-#ifndef DAEMON_ADMIN_MONITOR_H
-#define DAEMON_ADMIN_MONITOR_H
+#ifndef DAEMON_STATUS_EXTERNAL_MONITOR_H
+#define DAEMON_STATUS_EXTERNAL_MONITOR_H
 
 #include <json-c/json.h>
 
 #include "daemon/core/external/status.h"
-#include "daemon/status/history.h"
 #include "daemon/port/cluster/cluster.h"
 #include "daemon/port/kernel/netlink.h"
+#include "daemon/status/history.h"
 
 #define MONITOR_SUMMARY_BYTES 320
-
-struct monitor;
 
 /* The daemon at one moment. */
 struct monitor_input {
@@ -24,15 +22,12 @@ struct monitor_input {
 	uint64_t now_ns, wall_s;
 };
 
-struct monitor *monitor_new(history_say_fn *say_fn);
-void monitor_free(struct monitor *monitor); /* NULL is allowed */
-
-/* Call once a second, and for each status request. Extends `status`, the result of control_status_json(), unless it
- * is NULL. */
-void monitor_update(struct monitor *monitor, const struct monitor_input *input, struct json_object *status);
-
-/* "NAME: problem" for a log that needed attention at the last update; otherwise empty. */
-const char *monitor_summary(const struct monitor *monitor);
+/*
+ * Diagnose each log and update the history. Extends `status`, the result of managed_status_json(), unless it is NULL.
+ * `ret_summary` becomes "NAME: problem" for a log that needs attention; otherwise empty.
+ */
+void monitor_update(struct history *history, const struct monitor_input *input, struct json_object *status,
+		    char ret_summary[MONITOR_SUMMARY_BYTES]);
 
 /* Correct a node's problem, which the core for managed mirrors describes only from its own view: it never counts a
  * node with an ID above AREAS_MAX as connected, and it reports that writes continue without quorum. */

@@ -10,41 +10,49 @@
 
 #include "common/duration.h"
 #include "common/memory.h"
+#include "daemon/status/problem.h"
+#include "protocol/fields.h"
 
-#define LINE_BYTES 480
+#define MANAGED_LINE_BYTES  480
+#define EXTERNAL_LINE_BYTES (DIAGNOSIS_NAME_BYTES + DIAGNOSIS_TEXT_BYTES + DIAGNOSIS_HELP_BYTES + 64)
 
-/* What is over within this time is everyday business, and not worth a line. */
-#define PATIENCE_NS	 (5 * CORE_NS_PER_S)
-#define LONG_PATIENCE_NS (30 * CORE_NS_PER_S) /* with what is under way */
+/* How long a problem must last to be logged. Shorter ones are part of normal operation. */
+#define DELAY_NS      (5 * CORE_NS_PER_S)
+#define LONG_DELAY_NS (30 * CORE_NS_PER_S) /* for operations in progress */
+#define NEVER	      UINT64_MAX
 
-/* A write that waits for so long is an outage for whoever wrote. */
+/* A write that waits this long is an outage for the application. */
 #define WAIT_NS (10 * CORE_NS_PER_S)
 
-/* The rate of copying is taken over one to two of these. */
-#define RATE_NS (10 * CORE_NS_PER_S)
+/* The resync rate is averaged over one to two of these periods. */
+#define RATE_PERIOD_NS (10 * CORE_NS_PER_S)
 
-/* How much was to be copied at some time; at_ns 0: nothing. */
+/* The progress of a resync. `done` grows by one with each region; only its differences have a meaning. */
 struct sample {
-	uint64_t at_ns, dirty_regions;
+	uint64_t at_ns, done;
 };
 
-/* The course of things for one mirror, or for the node. */
-struct course {
-	LIST_ENTRY(course) entry;
-	char name[MIRROR_NAME_BYTES]; /* empty: the node */
-	bool seen;		      /* in this look */
-	enum status_reason reason;
+struct record {
+	LIST_ENTRY(record) entry;
+	bool external;
+	char key[LOG_UUID_BYTES];	 /* a mirror's name or a log's UUID; empty for the node */
+	char name[DIAGNOSIS_NAME_BYTES]; /* that log lines begin with */
+	bool updated;
+	const char *reason;
 	uint64_t since_ns, since_s;
-	bool told;	      /* the log says so */
-	uint64_t out_since_s; /* a leg is out, and the log says so; 0: no */
-	struct sample copying, former, latest;
-	bool copying_told;
-	uint64_t longest_wait_ns; /* that the log knows of; 0: none */
+	bool logged;
+	uint64_t resync_since_ns; /* 0: no resync is being measured */
+	struct sample older, newer;
+	/* Only for managed mirrors: what else has been logged, and has not ended yet. */
+	bool resync_logged;
+	uint64_t out_since_s;	  /* a leg is out; 0: none is */
+	uint64_t longest_wait_ns; /* I/O waits; 0: none does */
 };
 
 struct history {
 	history_say_fn *say_fn;
-	LIST_HEAD(, course) courses;
+	LIST_HEAD(, record) records;
+	uint64_t now_ns, wall_s; /* of the current update */
 };
 
 struct history *history_new(history_say_fn *say_fn)
@@ -52,235 +60,267 @@ struct history *history_new(history_say_fn *say_fn)
 	struct history *history = memory_new(sizeof(*history));
 
 	history->say_fn = say_fn;
-	LIST_INIT(&history->courses);
+	LIST_INIT(&history->records);
 	return history;
-}
-
-static void course_free(struct course *course)
-{
-	LIST_REMOVE(course, entry);
-	free(course);
 }
 
 void history_free(struct history *history)
 {
 	if (history == NULL)
 		return;
-	while (!LIST_EMPTY(&history->courses))
-		course_free(LIST_FIRST(&history->courses));
+	for (struct record *record = LIST_FIRST(&history->records), *next; record != NULL; record = next) {
+		next = LIST_NEXT(record, entry);
+		free(record);
+	}
 	free(history);
 }
 
-static struct course *course_of(struct history *history, const char *name)
+/* Find or add a record, and keep it from being pruned. */
+static struct record *touch(struct history *history, bool external, const char *key, const char *name)
 {
-	struct course *course;
+	struct record *record;
 
-	LIST_FOREACH (course, &history->courses, entry)
-		if (strcmp(course->name, name) == 0)
-			return course;
-	course = memory_new(sizeof(*course));
-	(void)snprintf(course->name, sizeof(course->name), "%s", name);
-	LIST_INSERT_HEAD(&history->courses, course, entry);
-	return course;
+	LIST_FOREACH (record, &history->records, entry)
+		if (record->external == external && strcmp(record->key, key) == 0)
+			break;
+	if (record == NULL) {
+		record = memory_new(sizeof(*record));
+		record->external = external;
+		record->reason = "";
+		(void)snprintf(record->key, sizeof(record->key), "%s", key);
+		LIST_INSERT_HEAD(&history->records, record, entry);
+	}
+	(void)snprintf(record->name, sizeof(record->name), "%s", name);
+	record->updated = true;
+	return record;
 }
 
-/* --- the log --- */
-
-static void say(const struct history *history, const struct course *course, int priority, const char *format,
-		...) __attribute__((format(printf, 4, 5)));
-
-static void say(const struct history *history, const struct course *course, int priority, const char *format,
-		...)
+static void prune(struct history *history, bool external)
 {
-	char line[LINE_BYTES];
-	va_list arguments;
-	int size = 0;
+	for (struct record *record = LIST_FIRST(&history->records), *next; record != NULL; record = next) {
+		next = LIST_NEXT(record, entry);
+		if (record->external != external)
+			continue;
+		if (record->updated) {
+			record->updated = false;
+		} else {
+			LIST_REMOVE(record, entry);
+			free(record);
+		}
+	}
+}
 
-	if (course->name[0] != '\0')
-		size = snprintf(line, sizeof(line), "%s: ", course->name);
+/* --- problems --- */
+
+__attribute__((format(printf, 4, 5))) static void
+say(const struct history *history, const struct record *record, int priority, const char *format, ...)
+{
+	size_t size_bytes = record->external ? EXTERNAL_LINE_BYTES : MANAGED_LINE_BYTES;
+	char line[EXTERNAL_LINE_BYTES];
+	va_list arguments;
+	int used = 0;
+
+	if (record->external || record->name[0] != '\0')
+		used = snprintf(line, sizeof(line), "%s: ", record->name);
 	va_start(arguments, format);
-	(void)vsnprintf(line + size, sizeof(line) - (size_t)size, format, arguments);
+	(void)vsnprintf(line + used, size_bytes - (size_t)used, format, arguments);
 	va_end(arguments);
 	history->say_fn(priority, line);
 }
 
-static const char *lasted(uint64_t from_ns, uint64_t to_ns, char ret_text[DURATION_TEXT_BYTES])
+static void log_begin(const struct history *history, const struct record *record, struct problem problem)
 {
-	return duration_text((to_ns - from_ns) / CORE_NS_PER_S, ret_text);
+	say(history, record, LOG_WARNING, "%s: %s%s%s", problem.reason, problem.text,
+	    problem.help[0] == '\0' ? "" : ". Next: ", problem.help);
 }
 
-/* --- troubles --- */
-
-/* Copying goes its way without help, and a leg that is out is followed by itself. */
-static bool is_trouble(enum status_reason reason)
-{
-	return reason != REASON_NONE && reason != REASON_COPYING && reason != REASON_WRITERS &&
-	       reason != REASON_LEG_OUT;
-}
-
-static void trouble_begins(const struct history *history, const struct course *course,
-			   const struct status_trouble *trouble)
-{
-	say(history, course, LOG_WARNING, "%s: %s%s%s", status_reason_name(trouble->reason), trouble->text,
-	    trouble->help[0] == '\0' ? "" : ". Next: ", trouble->help);
-}
-
-static void trouble_ends(const struct history *history, const struct course *course,
-			 enum status_reason reason, uint64_t since_s, uint64_t wall_s)
+static void log_end(const struct history *history, const struct record *record, const char *reason,
+		    uint64_t lasted_s)
 {
 	char text[DURATION_TEXT_BYTES];
 
-	say(history, course, LOG_NOTICE, "%s: solved after %s", status_reason_name(reason),
-	    duration_text(wall_s < since_s ? 0 : wall_s - since_s, text));
+	say(history, record, LOG_NOTICE, "%s: solved after %s", reason, duration_text(lasted_s, text));
 }
 
-static uint64_t patience_ns(enum status_reason reason)
+/* Problems of managed mirrors are timed by the wall clock, because they may be older than the daemon. */
+static uint64_t seconds_since(const struct history *history, uint64_t since_s)
+{
+	return history->wall_s < since_s ? 0 : history->wall_s - since_s;
+}
+
+/* Log the problem once it has lasted for `delay_ns`, and the end of the previous one. Returns its `since_s`. */
+static uint64_t follow_problem(const struct history *history, struct record *record, struct problem problem,
+			       uint64_t delay_ns)
+{
+	if (strcmp(record->reason, problem.reason) != 0) {
+		if (record->logged && record->external)
+			log_end(history, record, record->reason,
+				(history->now_ns - record->since_ns) / CORE_NS_PER_S);
+		else if (record->logged && delay_ns == NEVER)
+			log_end(history, record, record->reason, seconds_since(history, record->since_s));
+		else if (record->logged) /* the new reason may only hide the previous one */
+			say(history, record, LOG_NOTICE, "%s: the reason is now %s", record->reason,
+			    problem.reason);
+		record->reason = problem.reason;
+		record->since_ns = history->now_ns;
+		record->since_s = problem.since_s == 0 ? history->wall_s : problem.since_s;
+		record->logged = false;
+	}
+	if (!record->logged && history->now_ns - record->since_ns >= delay_ns) {
+		record->logged = true;
+		log_begin(history, record, problem);
+	}
+	return strcmp(problem.reason, "none") == 0 ? problem.since_s : record->since_s;
+}
+
+/* --- the resync rate --- */
+
+/* Bytes per second, by all nodes. */
+static uint64_t measure_rate(const struct history *history, struct record *record, uint64_t done,
+			     uint64_t region_bytes)
+{
+	const struct sample now = {.at_ns = history->now_ns, .done = done};
+
+	if (record->resync_since_ns == 0) {
+		record->resync_since_ns = now.at_ns;
+		record->older = record->newer = now;
+	}
+	if (now.at_ns - record->newer.at_ns >= RATE_PERIOD_NS) {
+		record->older = record->newer;
+		record->newer = now;
+	}
+	if (now.at_ns == record->older.at_ns || done < record->older.done)
+		return 0;
+	return (uint64_t)((unsigned __int128)(done - record->older.done) * region_bytes * CORE_NS_PER_S /
+			  (now.at_ns - record->older.at_ns));
+}
+
+/* --- the node and managed mirrors --- */
+
+/* Resync needs no help, and follow_leg_out() logs a leg that is out. */
+static uint64_t managed_delay_ns(enum status_reason reason)
 {
 	switch (reason) {
+	case REASON_NONE:
+	case REASON_COPYING:
+	case REASON_WRITERS:
+	case REASON_LEG_OUT: return NEVER;
 	case REASON_JOINING:
-	case REASON_LEG_CHANGE: return LONG_PATIENCE_NS;
-	default: return PATIENCE_NS;
+	case REASON_LEG_CHANGE: return LONG_DELAY_NS;
+	default: return DELAY_NS;
 	}
 }
 
-static void trouble_follow(const struct history *history, struct course *course,
-			   struct status_trouble *trouble, uint64_t now_ns, uint64_t wall_s)
+static void follow_trouble(const struct history *history, struct record *record,
+			   struct status_trouble *trouble)
 {
-	if (course->reason != trouble->reason) {
-		/* The new reason may only hide the previous one. */
-		if (course->told && is_trouble(trouble->reason))
-			say(history, course, LOG_NOTICE, "%s: the reason is now %s",
-			    status_reason_name(course->reason), status_reason_name(trouble->reason));
-		else if (course->told)
-			trouble_ends(history, course, course->reason, course->since_s, wall_s);
-		course->reason = trouble->reason;
-		course->since_ns = now_ns;
-		course->since_s = trouble->since_s == 0 ? wall_s : trouble->since_s;
-		course->told = false;
-	}
-	if (trouble->reason != REASON_NONE)
-		trouble->since_s = course->since_s;
-	if (course->told || !is_trouble(trouble->reason) ||
-	    now_ns < course->since_ns + patience_ns(trouble->reason))
-		return;
-	course->told = true;
-	trouble_begins(history, course, trouble);
+	trouble->since_s = follow_problem(history, record, managed_problem(trouble),
+					  managed_delay_ns(trouble->reason));
 }
 
-/* Other troubles may hide this one in the status, but do not end it. */
-static void leg_out_follow(const struct history *history, struct course *course,
-			   const struct status_mirror *mirror, uint64_t wall_s)
+/* Other problems may hide this one in the status, but do not end it. */
+static void follow_leg_out(const struct history *history, struct record *record,
+			   const struct status_mirror *mirror)
 {
 	bool out = mirror->legs[0].state == LEG_OUT || mirror->legs[1].state == LEG_OUT;
 
-	if (!out && course->out_since_s > 0)
-		trouble_ends(history, course, REASON_LEG_OUT, course->out_since_s, wall_s);
-	if (!out)
-		course->out_since_s = 0;
-	if (mirror->trouble.reason != REASON_LEG_OUT || course->out_since_s > 0)
+	if (!out && record->out_since_s > 0) {
+		log_end(history, record, status_reason_name(REASON_LEG_OUT),
+			seconds_since(history, record->out_since_s));
+		record->out_since_s = 0;
+	}
+	if (mirror->trouble.reason != REASON_LEG_OUT || record->out_since_s > 0)
 		return;
-	course->out_since_s = mirror->trouble.since_s;
-	trouble_begins(history, course, &mirror->trouble);
+	record->out_since_s = mirror->trouble.since_s;
+	log_begin(history, record, managed_problem(&mirror->trouble));
 }
 
-/* --- writes that wait --- */
-
-static void wait_follow(const struct history *history, struct course *course,
+static void follow_wait(const struct history *history, struct record *record,
 			const struct status_mirror *mirror)
 {
 	char text[DURATION_TEXT_BYTES];
 
-	/* While the mirror is activated again the kernel holds all writes, and asks for nothing. */
-	if (!mirror->active && course->longest_wait_ns > 0)
+	/* While the mirror is reactivated, the kernel holds all writes and sends no requests. */
+	if (!mirror->active && record->longest_wait_ns > 0)
 		return;
 	if (mirror->oldest_wait_ns < WAIT_NS) {
-		if (course->longest_wait_ns > 0)
-			say(history, course, LOG_NOTICE, "I/O continues after %s",
-			    lasted(0, course->longest_wait_ns, text));
-		course->longest_wait_ns = 0;
+		if (record->longest_wait_ns > 0)
+			say(history, record, LOG_NOTICE, "I/O continues after %s",
+			    duration_text(record->longest_wait_ns / CORE_NS_PER_S, text));
+		record->longest_wait_ns = 0;
 		return;
 	}
-	if (course->longest_wait_ns == 0)
-		say(history, course, LOG_ERR, "I/O of this node has waited for %s%s%s",
-		    lasted(0, mirror->oldest_wait_ns, text), mirror->trouble.text[0] == '\0' ? "" : ": ",
-		    mirror->trouble.text);
-	course->longest_wait_ns = mirror->oldest_wait_ns;
+	if (record->longest_wait_ns == 0)
+		say(history, record, LOG_ERR, "I/O of this node has waited for %s%s%s",
+		    duration_text(mirror->oldest_wait_ns / CORE_NS_PER_S, text),
+		    mirror->trouble.text[0] == '\0' ? "" : ": ", mirror->trouble.text);
+	record->longest_wait_ns = mirror->oldest_wait_ns;
 }
 
-/* --- copying --- */
-
-/* A new disk is not good when everything is copied, but a little later. */
-static void copying_end(const struct history *history, struct course *course,
-			const struct status_mirror *mirror, uint64_t now_ns)
+/* The state decides, because a new leg becomes good a little after its last region has been copied. */
+static void follow_resync(const struct history *history, struct record *record, struct status_mirror *mirror)
 {
 	char text[DURATION_TEXT_BYTES];
 
-	if (course->copying_told && mirror->state == MIRROR_GOOD)
-		say(history, course, LOG_NOTICE, "both legs are identical, after %s",
-		    lasted(course->copying.at_ns, now_ns, text));
-	course->copying = (struct sample){.at_ns = 0};
-	course->copying_told = false;
-}
-
-/* All nodes copy, so the rate is that at which the rest becomes less. */
-static void copying_follow(const struct history *history, struct course *course, struct status_mirror *mirror,
-			   uint64_t now_ns)
-{
-	const struct sample now = {.at_ns = now_ns, .dirty_regions = mirror->dirty_regions};
-
 	if (mirror->state != MIRROR_COPYING) {
-		copying_end(history, course, mirror, now_ns);
+		if (record->resync_logged && mirror->state == MIRROR_GOOD)
+			say(history, record, LOG_NOTICE, "both legs are identical, after %s",
+			    duration_text((history->now_ns - record->resync_since_ns) / CORE_NS_PER_S, text));
+		record->resync_since_ns = 0;
+		record->resync_logged = false;
 		return;
 	}
-	if (course->copying.at_ns == 0)
-		course->copying = course->former = course->latest = now;
-	if (now_ns >= course->latest.at_ns + RATE_NS) {
-		course->former = course->latest;
-		course->latest = now;
-	}
-	if (now_ns > course->former.at_ns && now.dirty_regions < course->former.dirty_regions)
-		mirror->copy_bytes_per_s = (uint64_t)((unsigned __int128)(course->former.dirty_regions -
-									  now.dirty_regions) *
-						      mirror->region_bytes * CORE_NS_PER_S /
-						      (now_ns - course->former.at_ns));
-	if (course->copying_told || now_ns < course->copying.at_ns + PATIENCE_NS ||
+	mirror->copy_bytes_per_s = measure_rate(history, record, UINT64_MAX - mirror->dirty_regions,
+						mirror->region_bytes);
+	if (record->resync_logged || history->now_ns - record->resync_since_ns < DELAY_NS ||
 	    mirror->trouble.reason != REASON_COPYING)
 		return;
-	course->copying_told = true;
-	say(history, course, LOG_NOTICE, "copying: %s", mirror->trouble.text);
+	record->resync_logged = true;
+	say(history, record, LOG_NOTICE, "copying: %s", mirror->trouble.text);
 }
 
-/* --- all --- */
-
-/* A mirror that was deactivated has no troubles any more. */
-static void forget_unseen(struct history *history)
+void history_update_managed(struct history *history, struct core_status *status, uint64_t now_ns,
+			    uint64_t wall_s)
 {
-	struct course *course = LIST_FIRST(&history->courses), *next;
-
-	for (; course != NULL; course = next) {
-		next = LIST_NEXT(course, entry);
-		if (!course->seen)
-			course_free(course);
-		else
-			course->seen = false;
-	}
-}
-
-void history_look(struct history *history, struct core_status *status, uint64_t now_ns, uint64_t wall_s)
-{
-	struct course *course = course_of(history, "");
-
-	course->seen = true;
-	trouble_follow(history, course, &status->trouble, now_ns, wall_s);
+	history->now_ns = now_ns;
+	history->wall_s = wall_s;
+	follow_trouble(history, touch(history, false, "", ""), &status->trouble);
 	for (size_t i = 0; i < status->mirror_count; i++) {
 		struct status_mirror *mirror = &status->mirrors[i];
+		struct record *record = touch(history, false, mirror->name, mirror->name);
 
-		course = course_of(history, mirror->name);
-		course->seen = true;
-		trouble_follow(history, course, &mirror->trouble, now_ns, wall_s);
-		leg_out_follow(history, course, mirror, wall_s);
-		wait_follow(history, course, mirror);
-		copying_follow(history, course, mirror, now_ns);
+		follow_trouble(history, record, &mirror->trouble);
+		follow_leg_out(history, record, mirror);
+		follow_wait(history, record, mirror);
+		follow_resync(history, record, mirror);
 	}
-	forget_unseen(history);
+	prune(history, false);
+}
+
+/* --- external logs --- */
+
+void history_update_external(struct history *history, const struct external_log_status *log,
+			     struct diagnosis *diagnosis, uint64_t now_ns, uint64_t wall_s)
+{
+	char uuid[DIAGNOSIS_NAME_BYTES];
+	const char *name = diagnosis->name[0] != '\0' ? diagnosis->name
+						      : printable(log->uuid, uuid, sizeof(uuid));
+	struct record *record = touch(history, true, log->uuid, name);
+	bool resyncing = log->known && log->synced_regions != log->regions;
+
+	history->now_ns = now_ns;
+	history->wall_s = wall_s;
+	diagnosis->since_s = follow_problem(history, record, external_problem(diagnosis),
+					    diagnosis->help[0] == '\0' ? NEVER : DELAY_NS);
+	/* The measurement also starts again when more regions need a resync. */
+	if (!resyncing || log->synced_regions < record->newer.done)
+		record->resync_since_ns = 0;
+	if (resyncing)
+		diagnosis->copy_bytes_per_s = measure_rate(history, record, log->synced_regions,
+							   (uint64_t)log->region_sectors * SECTOR_BYTES);
+}
+
+void history_prune_external(struct history *history)
+{
+	prune(history, true);
 }

@@ -1,25 +1,34 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 /*
- * What one look at the status cannot tell: since when something is wrong, and how fast copying gets on.
+ * Follows the node, its managed mirrors and its external logs over time: since when a problem has lasted, and how fast
+ * resync proceeds. A problem that lasts gets one line in the daemon's log, and another when it ends.
  *
- * The log gets a line when a trouble has lasted for a while, with what it is and what helps, and one when it is over.
+ * Update it once a second, and before a status is shown. `now_ns` never goes back; `wall_s` is for people.
  */
-#ifndef DAEMON_HISTORY_H
-#define DAEMON_HISTORY_H
+#ifndef DAEMON_STATUS_HISTORY_H
+#define DAEMON_STATUS_HISTORY_H
 
 #include "daemon/core/managed/status.h"
+#include "daemon/status/external_diagnosis.h"
 
 struct history;
 
 /* Takes a line for the log; `priority` as in syslog(3). */
 typedef void history_say_fn(int priority, const char *line);
 
-/* Ends the process when there is no memory, as history_look() does. */
+/* This and the updates end the process when there is no memory. */
 struct history *history_new(history_say_fn *say_fn);
 void history_free(struct history *history); /* NULL is allowed */
 
-/* Look at the status: once a second, and before anybody gets it. Fills in `since_s` of each trouble and
- * `copy_bytes_per_s` of each mirror. `now_ns` never goes back, `wall_s` is for people. */
-void history_look(struct history *history, struct core_status *status, uint64_t now_ns, uint64_t wall_s);
+/* Record the node and all its managed mirrors, and fill in their `since_s` and `copy_bytes_per_s`. */
+void history_update_managed(struct history *history, struct core_status *status, uint64_t now_ns,
+			    uint64_t wall_s);
+
+/* The same for one external log. */
+void history_update_external(struct history *history, const struct external_log_status *log,
+			     struct diagnosis *diagnosis, uint64_t now_ns, uint64_t wall_s);
+
+/* Forget the external logs that were not updated since the previous call. */
+void history_prune_external(struct history *history);
 
 #endif

@@ -3,8 +3,8 @@
  * Watches for other listeners on the netlink group of the log, and for the requests that they make fail (hazard K21). A listener
  * alone is only reported. Failed requests also make the daemon distrust the kernel's tables.
  */
-#ifndef DAEMON_ADMIN_LISTENER_WATCH_H
-#define DAEMON_ADMIN_LISTENER_WATCH_H
+#ifndef DAEMON_STATUS_LISTENER_WATCH_H
+#define DAEMON_STATUS_LISTENER_WATCH_H
 
 #include <json-c/json.h>
 

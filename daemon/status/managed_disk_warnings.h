@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 /* Problems of managed mirrors that only sysfs shows: a leg on a bare multipath path, and flushes that are dropped. */
-#ifndef DAEMON_ADMIN_DISK_WARNINGS_H
-#define DAEMON_ADMIN_DISK_WARNINGS_H
+#ifndef DAEMON_STATUS_MANAGED_DISK_WARNINGS_H
+#define DAEMON_STATUS_MANAGED_DISK_WARNINGS_H
 
 #include "daemon/core/managed/status.h"
 

@@ -5,6 +5,7 @@
 
 #include "common/duration.h"
 #include "daemon/port/control/json_add.h"
+#include "daemon/status/problem.h"
 
 static void uuid_add(struct json_object *object, const char *key, const struct uuid *uuid)
 {
@@ -12,16 +13,6 @@ static void uuid_add(struct json_object *object, const char *key, const struct u
 
 	uuid_format(uuid, text);
 	text_add(object, key, text);
-}
-
-/* The members are those of the mirror or the node that has the trouble. */
-static void trouble_add(struct json_object *object, const struct status_trouble *trouble)
-{
-	text_add(object, "reason", status_reason_name(trouble->reason));
-	node_add(object, "waits_for_node", trouble->node);
-	number_add(object, "since_s", trouble->since_s);
-	text_add(object, "text", trouble->text);
-	text_add(object, "help", trouble->help);
 }
 
 /* --- mirrors --- */
@@ -80,7 +71,7 @@ static struct json_object *mirror_json(const struct status_mirror *mirror)
 	uuid_add(object, "uuid", &mirror->mirror);
 	text_add(object, "state", mirror_state_name(mirror->state));
 	flag_add(object, "active", mirror->active);
-	trouble_add(object, &mirror->trouble);
+	problem_add(object, managed_problem(&mirror->trouble));
 	number_add(object, "size_bytes", mirror->size_bytes);
 	number_add(object, "region_bytes", mirror->region_bytes);
 	number_add(object, "regions", mirror->regions);
@@ -128,7 +119,7 @@ static struct json_object *counters_json(const struct core_status *status)
 	return object;
 }
 
-struct json_object *control_status_json(const struct core_status *status)
+struct json_object *managed_status_json(const struct core_status *status)
 {
 	struct json_object *object = json_object_new_object(), *mirrors = json_object_new_array();
 
@@ -139,7 +130,7 @@ struct json_object *control_status_json(const struct core_status *status)
 	flag_add(object, "alone", status->alone);
 	flag_add(object, "connected", status->connected);
 	flag_add(object, "quorate", status->quorate);
-	trouble_add(object, &status->trouble);
+	problem_add(object, managed_problem(&status->trouble));
 	nodes_add(object, "members", status->members, status->member_count);
 	nodes_add(object, "silent_nodes", status->silent, status->silent_count);
 	nodes_add(object, "older_nodes", status->older, status->older_count);

@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 /* The status of a core as JSON: what `mirrorlogctl status --json` prints. */
-#ifndef DAEMON_PORT_CONTROL_TEXT_H
-#define DAEMON_PORT_CONTROL_TEXT_H
+#ifndef DAEMON_STATUS_MANAGED_JSON_H
+#define DAEMON_STATUS_MANAGED_JSON_H
 
 #include <json-c/json.h>
 
@@ -14,6 +14,6 @@
  * The members are named as in status.h. Text that improves has a stable word beside it: "reason" beside "text" and
  * "help". Node ids that may be NODE_NONE are null then. The caller frees the object with json_object_put().
  */
-struct json_object *control_status_json(const struct core_status *status);
+struct json_object *managed_status_json(const struct core_status *status);
 
 #endif

@@ -7,7 +7,6 @@ status_lib = static_library('status',
   'external_monitor.c',
   'history.c',
   'listener_watch.c',
-  'log_history.c',
   'managed_disk_warnings.c',
   'managed_json.c',
   dependencies: port_dep)

@@ -23,7 +23,7 @@ static void assert_in_readme(struct small_cluster *cluster, const char *path)
 
 	mirror->size_bytes = UINT64_C(1) << 40;
 	(void)snprintf(mirror->legs[1].path, sizeof(mirror->legs[1].path), "%s", path);
-	object = control_status_json(status);
+	object = managed_status_json(status);
 	status_text_print(out, object, (time_t)mirror->trouble.since_s + 3600);
 	assert_int_equal(fclose(out), 0);
 	rest = text;

@@ -51,7 +51,7 @@ int node_set_up(void **state)
 	    .tables = {{.luid = 1, .name = "m", .state = "resumed", .membership = "member", .leg_count = 2},
 		       {.luid = 2, .state = "constructed", .membership = "idle"}},
 	    .members = {{.node = 1, .tables = 1}, {.node = 2, .tables = 1}},
-	    .monitor = monitor_new(on_line),
+	    .history = history_new(on_line),
 	};
 	*state = node;
 	return 0;
@@ -61,7 +61,7 @@ int node_tear_down(void **state)
 {
 	struct monitored_node *node = *state;
 
-	monitor_free(node->monitor);
+	history_free(node->history);
 	json_object_put(node->status);
 	json_object_put(node->events.seen);
 	return 0;
@@ -80,8 +80,8 @@ struct json_object *node_look(struct monitored_node *node)
 
 	node->seconds++;
 	monitor_correct_node(&node->managed, &node->external);
-	sent = control_status_json(&node->managed);
-	monitor_update(node->monitor, &input, sent);
+	sent = managed_status_json(&node->managed);
+	monitor_update(node->history, &input, sent, node->summary);
 	json_object_put(node->status);
 	json_tokener_set_flags(tokener, JSON_TOKENER_STRICT | JSON_TOKENER_VALIDATE_UTF8);
 	node->status = json_tokener_parse_ex(tokener, json_object_to_json_string(sent), -1);

@@ -3,8 +3,8 @@
 #ifndef TESTS_UNIT_MONITORED_NODE_H
 #define TESTS_UNIT_MONITORED_NODE_H
 
-#include "daemon/status/external_monitor.h"
 #include "daemon/ctl/watch.h"
+#include "daemon/status/external_monitor.h"
 
 #define PRINTED_BYTES 32768
 
@@ -16,7 +16,8 @@ struct monitored_node {
 	struct external_table_status tables[2];
 	struct external_member_status members[2];
 	enum fencing fencing;
-	struct monitor *monitor;
+	struct history *history;
+	char summary[MONITOR_SUMMARY_BYTES];
 	struct events events;
 	unsigned seconds;
 	struct json_object *status; /* of the last look */

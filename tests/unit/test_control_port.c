@@ -82,7 +82,7 @@ static struct core_status *on_status(void *context)
 static struct json_object *on_status_json(void *context, const struct core_status *status,
 					  uint64_t clients_dropped)
 {
-	struct json_object *object = control_status_json(status);
+	struct json_object *object = managed_status_json(status);
 
 	(void)context;
 	json_object_object_add(json_object_object_get(object, "counters"), "control_clients_dropped",
@@ -573,7 +573,7 @@ static void all_of_a_mirror_is_told(void **state)
 	    .active_count = 2,
 	};
 	const struct core_status status = {.node = 1, .mirrors = &mirror, .mirror_count = 1};
-	struct json_object *object = control_status_json(&status), *mirrors, *told, *legs, *leg;
+	struct json_object *object = managed_status_json(&status), *mirrors, *told, *legs, *leg;
 
 	(void)state;
 	assert_true(json_object_object_get_ex(object, "mirrors", &mirrors));

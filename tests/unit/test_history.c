@@ -52,7 +52,7 @@ static void assert_said(unsigned seconds, const char *expected)
 		now_s++;
 		mirror.trouble.since_s = mirror.trouble.reason == REASON_LEG_OUT ? START_S - 100 : 0;
 		mirror.copy_bytes_per_s = 0;
-		history_look(history, &status, (100 + now_s) * CORE_NS_PER_S, START_S + now_s);
+		history_update_managed(history, &status, (100 + now_s) * CORE_NS_PER_S, START_S + now_s);
 	}
 	assert_string_equal(said, expected);
 }
@@ -171,6 +171,29 @@ static void mirror_that_goes(void **state)
 	assert_said(2, "warning data: leg-out: leg 1 is out\n");
 }
 
+/* The two kinds are updated at different times, and a log's UUID may equal the name of a mirror. */
+static void managed_mirror_and_external_log_have_separate_records(void **state)
+{
+	const struct external_log_status log = {.uuid = "data"};
+	const struct diagnosis quorum = {.reason = "quorum", .text = "no quorum", .help = "wait"};
+	struct diagnosis diagnosis = quorum;
+
+	(void)state;
+	trouble(REASON_FENCING, "node 3 does not answer", "");
+	history_update_external(history, &log, &diagnosis, 100 * CORE_NS_PER_S, START_S);
+	history_prune_external(history);
+	assert_said(6, "warning data: fencing: node 3 does not answer\n");
+	said[0] = '\0';
+	diagnosis = quorum;
+	history_update_external(history, &log, &diagnosis, 106 * CORE_NS_PER_S, START_S + 6);
+	assert_string_equal(said, "warning data: quorum: no quorum. Next: wait\n");
+	assert_int_equal(diagnosis.since_s, START_S);
+	history_prune_external(history);
+	history_prune_external(history);
+	assert_said(6, "");
+	assert_int_equal(mirror.trouble.since_s, START_S + 1);
+}
+
 #define STORY(name) cmocka_unit_test_setup_teardown(name, set_up, tear_down)
 
 int main(void)
@@ -183,6 +206,7 @@ int main(void)
 	    STORY(writes_that_wait),
 	    STORY(copying_has_a_rate),
 	    STORY(mirror_that_goes),
+	    STORY(managed_mirror_and_external_log_have_separate_records),
 	};
 
 	return cmocka_run_group_tests(tests, NULL, NULL);

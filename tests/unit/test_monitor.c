@@ -193,14 +193,14 @@ static void lasting_problem_is_logged_once_and_so_is_its_end(void **state)
 		(void)node_look(node);
 		assert_int_equal(node->logged[0] != '\0', i >= 5);
 	}
-	assert_contains(monitor_summary(node->monitor), "m: this node is not connected");
+	assert_contains(node->summary, "m: this node is not connected");
 	set_wait(&node->tables[0], EXTERNAL_WAIT_NONE, 0);
 	(void)node_look(node);
 	assert_string_equal(
 	    node->logged,
 	    "m: corosync: this node is not connected to corosync. Resumes and writes to unmarked "
 	    "regions wait. Next: systemctl status corosync\nm: corosync: solved after 20 s\n");
-	assert_string_equal(monitor_summary(node->monitor), "");
+	assert_string_equal(node->summary, "");
 }
 
 static void resync_shows_progress_and_is_healthy(void **state)
