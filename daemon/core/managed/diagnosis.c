@@ -439,9 +439,7 @@ static node_id_t unready_node(const struct context *context)
 		const struct said_mirror *said = context_said(context, node);
 
 		if (node != context->node && peers_bar(context->peers, node) &&
-		    !nodes_is_finished(context, node) &&
-		    (said == NULL || (said->said.role == MEMBER_FOLLOWS &&
-				      said->said.generation == context->label.generation)))
+		    !nodes_is_finished(context, node) && (said == NULL || said->said.role == MEMBER_FOLLOWS))
 			return node;
 	}
 	return NODE_NONE;
