@@ -459,12 +459,14 @@ static void check_io(struct sim *sim, const struct disk_io *io)
 static uint64_t io_latency(struct sim *sim)
 {
 	return sim_latency(sim, sim_chance(sim, 2) ? 20 * MS : 200 * US) +
-	       (sim_below(sim, 1000) == 1 ? sim_between(sim, MS, 10 * SECOND) : 0);
+	       (sim_below(sim, 1000) == 1 && !sim->is_trial ? sim_between(sim, MS, 10 * SECOND) : 0);
 }
 
 static void note_delay(struct sim *sim, unsigned node, uint64_t delay_ns)
 {
 	wrong_disk_io_delayed(sim, node, delay_ns);
+	if (delay_ns > SECOND)
+		request_rate_note_slow_io(sim, node, delay_ns);
 	if (delay_ns > SECOND && sim->nodes[node].hung_until_ns < sim->now_ns + delay_ns)
 		sim->nodes[node].hung_until_ns = sim->now_ns + delay_ns;
 }
@@ -897,6 +899,7 @@ void disk_find_event(struct sim *sim, struct sim_event *event)
 							!strcmp(search->name, sim->mirrors[0].name));
 		struct label label;
 
+		request_rate_note_search(sim, event->node, disk);
 		if (disk->hung_until_ns == NEVER && disk_hangs(sim, disk, event->node)) {
 			delay_ns = 10 * SECOND; /* FIND_WAIT_S */
 			continue;

@@ -14,8 +14,28 @@ void request_rate_note_change(struct sim *sim, unsigned node)
 	if (node == 0)
 		sim->changed_ns = sim->now_ns;
 	for (unsigned i = 1; i <= sim->node_count; i++)
-		if (node == 0 || node == i)
+		if ((node == 0 || node == i) && sim->nodes[i].changed_ns < sim->now_ns)
 			sim->nodes[i].changed_ns = sim->now_ns;
+}
+
+/* The node may learn of a change only when this I/O ends. */
+void request_rate_note_slow_io(struct sim *sim, unsigned node, uint64_t delay_ns)
+{
+	if (sim->nodes[node].changed_ns < sim->now_ns + delay_ns)
+		sim->nodes[node].changed_ns = sim->now_ns + delay_ns;
+}
+
+/* Searches back off, so a node may learn of a repair much later. */
+void request_rate_note_search(struct sim *sim, unsigned node, struct sim_disk *disk)
+{
+	uint32_t bit = UINT32_C(1) << node;
+
+	if (disk_is_broken(disk, node) || disk_hangs(sim, disk, node) || disk->bad_bytes) {
+		disk->missed_by |= bit;
+	} else if (disk->missed_by & bit) {
+		disk->missed_by &= ~bit;
+		request_rate_note_change(sim, node);
+	}
 }
 
 void request_rate_count(struct sim *sim, unsigned number, unsigned mirror)

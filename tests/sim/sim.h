@@ -110,6 +110,7 @@ struct sim_disk {
 	size_t metadata_bytes;
 	struct block blocks[SIM_WATCHED][SIM_BLOCKS];
 	uint32_t broken, unflushable; /* nodes (by bit) whose I/O, whose flushes fail */
+	uint32_t missed_by;	      /* nodes (by bit) whose last search could not read it */
 	bool troubled;		      /* has failed in any way */
 	bool forgetful;		      /* says so once, and has lost what was in its cache */
 	bool cache;
@@ -616,6 +617,8 @@ void advice_look(struct sim *sim);
 
 /* request_rate.c */
 void request_rate_note_change(struct sim *sim, unsigned node); /* 0: for all nodes */
+void request_rate_note_slow_io(struct sim *sim, unsigned node, uint64_t delay_ns);
+void request_rate_note_search(struct sim *sim, unsigned node, struct sim_disk *disk);
 void request_rate_count(struct sim *sim, unsigned node, unsigned mirror);
 
 /* monitoring.c */
