@@ -80,7 +80,7 @@ static bool has_own_table(const struct table_plan *plan, const struct mapping de
 	}
 }
 
-/* Release 938b367 accepted the name "control", which never has a node of its own. */
+/* Release 0.2 accepted the name "control", which never has a node of its own. */
 static bool has_node(const struct mapping *top)
 {
 	char path[DM_NAME_LEN + 16];

@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 /*
- * Feature flags (protocol/FORMATS). All formats share these bits. Release 938b367 has none.
+ * Feature flags (protocol/FORMATS). All formats share these bits. Release 0.2 has none.
  */
 #ifndef PROTOCOL_FEATURE_FLAGS_H
 #define PROTOCOL_FEATURE_FLAGS_H

@@ -175,7 +175,7 @@ static void read_standing(struct bytes_reader *reader, struct record *record)
 		read_uuid(reader, &standing->blocked[i]);
 }
 
-/* Release c47bc63 rejects results above MISFIT_DUPLICATE, so those follow a "missing" in a byte of their own. */
+/* Release 0.3 rejects results above MISFIT_DUPLICATE, so those follow a "missing" in a byte of their own. */
 static void write_visibility(struct bytes_writer *writer, const struct record *record)
 {
 	write_uuid(writer, &record->visibility.mirror);

@@ -91,7 +91,7 @@ static bool is_first(uint64_t count)
 }
 
 /*
- * Only a node's first heartbeat has no predecessor. A superblock in the heartbeat's own block is no excuse: release 938b367 would
+ * Only a node's first heartbeat has no predecessor. A superblock in the heartbeat's own block is no excuse: release 0.2 would
  * have erased that heartbeat too, so both have landed after a rollback.
  */
 static bool lacks_predecessor(const struct heartbeats *heartbeats, node_id_t node, const uint8_t *bytes)
@@ -191,7 +191,7 @@ struct disk_fault heartbeats_fault(const struct heartbeats *heartbeats, enum dis
 }
 
 /*
- * Release 938b367 erases heartbeats when it writes a superblock, and when it prepares a disk for re-add. The superblock that it
+ * Release 0.2 erases heartbeats when it writes a superblock, and when it prepares a disk for re-add. The superblock that it
  * leaves proves that the disk is newer than every count up to its base.
  */
 bool heartbeats_were_erased(const struct heartbeats *heartbeats, node_id_t node, uint64_t count)

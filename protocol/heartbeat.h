@@ -86,7 +86,7 @@ uint64_t heartbeats_base(const struct heartbeats *heartbeats);
 struct disk_fault heartbeats_fault(const struct heartbeats *heartbeats, enum disk_fault_kind kind,
 				   node_id_t node);
 
-/* True if a program of release 938b367 may have erased the node's heartbeat with this count. */
+/* True if a program of release 0.2 may have erased the node's heartbeat with this count. */
 bool heartbeats_were_erased(const struct heartbeats *heartbeats, node_id_t node, uint64_t count);
 
 /* True if the receipt is for this disk, and the node's `count` there is lower. */

@@ -391,7 +391,7 @@ enum label_verdict label_decode(const uint8_t bytes[LABEL_BYTES], struct label *
 	}
 	if (newest.generation == 0)
 		return verdict;
-	/* Release 938b367 and a torn write drop the record. Its other fields describe only their own superblock. */
+	/* Release 0.2 and a torn write drop the record. Its other fields describe only their own superblock. */
 	if (uuid_equal(&recorded.mirror, &newest.mirror)) {
 		newest.upkeep.settings = recorded.upkeep.settings;
 		newest.upkeep.verify = recorded.upkeep.verify;

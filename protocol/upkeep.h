@@ -51,7 +51,7 @@ void write_upkeep_settings(struct bytes_writer *writer, const struct upkeep_sett
 void read_upkeep_settings(struct bytes_reader *reader, struct upkeep_settings *ret_settings);
 void write_verify_result(struct bytes_writer *writer, const struct verify_result *result);
 void read_verify_result(struct bytes_reader *reader, struct verify_result *ret_result);
-/* The unreadable regions and the number of spares end a record, because release c47bc63 has neither. Final zeroes are left out. */
+/* The unreadable regions and the number of spares end a record, because release 0.3 has neither. Final zeroes are left out. */
 void write_upkeep_additions(struct bytes_writer *writer, const struct upkeep_settings *settings,
 			    const struct verify_result *result);
 void read_upkeep_additions(struct bytes_reader *reader, struct upkeep_settings *ret_settings,

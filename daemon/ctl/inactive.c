@@ -105,7 +105,7 @@ static bool add_users(const struct labelled_disk *disk, uint32_t *users, uint32_
 }
 
 /*
- * A node can use the mirror without writing heartbeats: it runs release 938b367, its daemon has died, or it has rejected its
+ * A node can use the mirror without writing heartbeats: it runs release 0.2, its daemon has died, or it has rejected its
  * disks. Then only its slot shows it. The slots of a snapshot are out of date, so the disks with the newest superblock decide.
  * Each activation of an inactive mirror writes a superblock, so if all users have left one such disk, the mirror is inactive.
  */

@@ -67,7 +67,7 @@ bool new_disk_prepare(const struct arguments *arguments, const struct found_disk
 				  good->traits.sector_bytes) &&
 			would_be_flushed(&disk, good, good->label.name) && disk_wipe(&disk);
 
-	/* mirrorlogctl of release 938b367 takes the signature for foreign data, so its mirrors stay without one. */
+	/* mirrorlogctl of release 0.2 takes the signature for foreign data, so its mirrors stay without one. */
 	disk.has_signature = good->has_signature;
 	label.upkeep.is_spare = as_spare || (retry && is_spare(before));
 	/* The old superblock of an unused disk is overwritten in place, so that a spare has one at all times. */

@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 /*
- * JSON keys of release 9b1b5da for mechanisms that no longer exist. Each one is derived from the
+ * JSON keys of release 0.1 for mechanisms that no longer exist. Each one is derived from the
  * current members of the status. mirrorlogctl(8) lists them under DEPRECATED NAMES.
  */
 #ifndef DAEMON_STATUS_EXTERNAL_DEPRECATED_H

@@ -244,7 +244,7 @@ int device_remove(const char *name, bool deferred)
 
 	if (deferred ? !dm_task_deferred_remove(task) : !dm_task_retry_remove(task))
 		abort(); /* these only set flags */
-	/* Release 938b367 accepted the name "control". Without udev, libdevmapper would unlink its own control node. */
+	/* Release 0.2 accepted the name "control". Without udev, libdevmapper would unlink its own control node. */
 	task_set_udev_flags(task, strcmp(name, "control") == 0 ? DM_UDEV_DISABLE_LIBRARY_FALLBACK : 0);
 	error = task_run(task);
 	if (error == -ENXIO)

@@ -13,7 +13,7 @@
  *   NAME-zero             swallows writes; exists while a leg is out
  *   NAME:anchor           linear LOOP: the second target of NAME:logged; see cache_anchor.h
  *
- * Release 938b367 has neither NAME:read nor NAME:logged: there NAME itself is the logged mirror.
+ * Release 0.2 has neither NAME:read nor NAME:logged: there NAME itself is the logged mirror.
  */
 #ifndef DAEMON_TABLE_LINES_H
 #define DAEMON_TABLE_LINES_H

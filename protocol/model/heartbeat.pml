@@ -5,7 +5,7 @@
  * The legs are symmetric, so each has one role here. The subject holds the nodes' counts; a snapshot of it is taken at any moment,
  * and is restored at any later moment or given to a joining node. The witness holds the receipts for the subject. Reading each
  * block, checking, writing and acknowledging are separate steps. Nodes crash, the power fails, and a failed write may have
- * reached the disk or only its volatile cache. Leg changes and release 938b367 are left to the simulator and the unit tests.
+ * reached the disk or only its volatile cache. Leg changes and release 0.2 are left to the simulator and the unit tests.
  *
  * 1. A disk that was neither rolled back nor cloned is never rejected.
  * 2. Two nodes never use different disks as the subject.

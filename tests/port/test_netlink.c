@@ -560,7 +560,7 @@ static void the_keeper_has_the_socket_in_use(void **state)
 	close(new);
 }
 
-/* Release 938b367 opens its socket without libnl. It is used as it is, and never blocks for long. */
+/* Release 0.2 opens its socket without libnl. It is used as it is, and never blocks for long. */
 static void socket_opened_without_libnl_is_inherited(void **state)
 {
 	const struct sockaddr_nl group = {.nl_family = AF_NETLINK, .nl_groups = 1u << (CN_IDX_DM - 1)};

@@ -106,7 +106,7 @@ static void empty_or_truncated_note_stands_for_all_regions(void **state)
 	}
 }
 
-/* Release 938b367 does not remove the note. */
+/* Release 0.2 does not remove the note. */
 static void note_of_an_earlier_activation_stands_for_all_regions(void **state)
 {
 	struct small_cluster *cluster = cluster_with_cleared_mark();

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
-/* `re-add` of release 938b367 erases the heartbeats of a returning disk. That is no fault, but any other erasure is. */
+/* `re-add` of release 0.2 erases the heartbeats of a returning disk. That is no fault, but any other erasure is. */
 #include "protocol/heartbeat.h"
 #include "tests/scenarios/small_cluster.h"
 

@@ -98,7 +98,7 @@ static void label_renew(struct sim_disk *disk, const struct label *mirror, uint6
 	disk_write_label(disk, &label);
 }
 
-/* `re-add` keeps the heartbeats. That of release 938b367 erases them, which some runs without wrong disks imitate. */
+/* `re-add` keeps the heartbeats. That of release 0.2 erases them, which some runs without wrong disks imitate. */
 static void label_return(const struct sim *sim, struct sim_disk *disk, const struct label *mirror,
 			 uint64_t generation, unsigned leg)
 {

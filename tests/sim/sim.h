@@ -121,7 +121,7 @@ struct sim_disk {
 	uint64_t bad_bytes;	   /* the metadata block there cannot be read until it is written; 0: none */
 	bool wrong;		   /* rolled back, overwritten or a clone */
 	unsigned wrong_leg;	   /* that it was then */
-	bool old_re_add; /* its last `re-add` was that of release 938b367, which erases the heartbeats */
+	bool old_re_add; /* its last `re-add` was that of release 0.2, which erases the heartbeats */
 	uint64_t written_generation; /* of the last superblock that a story has seen */
 	/* The metadata decoded, see check.c. */
 	bool label_known;
@@ -227,7 +227,7 @@ struct healer_run {
 /* The devices of one mirror on one node, and the helper that changes them. */
 struct sim_device {
 	int number, reader, logged, legs[LEGS]; /* devices of the kernel model, -1: none */
-	uint64_t old_daemon;	 /* whose helpers build the single device of release 938b367; 0: none */
+	uint64_t old_daemon;	 /* whose helpers build the single device of release 0.2; 0: none */
 	uint64_t built_by;	 /* the last daemon to see a table helper of its own end */
 	uint64_t false_drain_ns; /* that daemon has no top device to reload, but its core believes so */
 	unsigned bios;

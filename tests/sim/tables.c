@@ -125,7 +125,7 @@ static enum result leg_remove(const struct work *work, unsigned leg)
 
 enum layer { TOP, READER, LOGGED };
 
-/* A helper of release 938b367 puts the logged table into the top device, and knows no others. */
+/* A helper of release 0.2 puts the logged table into the top device, and knows no others. */
 static bool is_old(const struct work *work)
 {
 	return work->helper->daemon == work->device->old_daemon;

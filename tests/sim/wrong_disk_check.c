@@ -37,7 +37,7 @@ static bool is_about_replaced_wrong_disk(struct sim *sim, unsigned number, const
 	return false;
 }
 
-/* A known limit: a node may reject a disk as stale after the `re-add` of release 938b367, but only before it is in sync. */
+/* A known limit: a node may reject a disk as stale after the `re-add` of release 0.2, but only before it is in sync. */
 static bool is_about_old_re_add(struct sim *sim, const char *text)
 {
 	const char *leg = strstr(text, "leg ");

@@ -154,7 +154,7 @@ static void an_extension_is_no_sign_of_an_overwritten_disk(void **state)
 	assert_int_equal(heartbeats.fault.kind, DISK_INTACT);
 }
 
-/* The cause of a failure must not pass to a superblock in which release 938b367 records another one. */
+/* The cause of a failure must not pass to a superblock in which release 0.2 records another one. */
 static void settings_and_last_verify_outlast_a_superblock_without_them(void **state)
 {
 	static uint8_t disk[LABEL_BYTES];

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
-/* Extension records of frame format 2 (protocol/FORMATS), as later releases send them and as 938b367 reads them. */
+/* Extension records of frame format 2 (protocol/FORMATS), as later releases send them and as release 0.2 reads them. */
 #include "tests/unit/unit.h"
 
 #include <errno.h>
@@ -175,7 +175,7 @@ static void feature_needs_support_of_every_member(void **state)
 
 	(void)state;
 	announce(1, both);
-	frame_put(&frame, &NODE); /* release 938b367 sends no FEATURES */
+	frame_put(&frame, &NODE); /* release 0.2 sends no FEATURES */
 	deliver(2);
 	assert_true(replica_all_support(&replica, (struct features){0}));
 	assert_false(replica_all_support(&replica, (struct features){.compatible = 1}));
@@ -322,7 +322,7 @@ static void upkeep_record_survives_round_trip(void **state)
 	expect_end(&reader);
 }
 
-/* Release 938b367 reads the frame as GONE records. One with the UUID would tell it that the mirror was deactivated. */
+/* Release 0.2 reads the frame as GONE records. One with the UUID would tell it that the mirror was deactivated. */
 static void uuid_in_payload_yields_no_gone_record_for_it(void **state)
 {
 	(void)state;

@@ -32,7 +32,7 @@ static void put(struct image *image, const struct heartbeat *heartbeat)
 	heartbeat_encode(heartbeat, NODE, image->bytes + heartbeat_block_offset(NODE, heartbeat->count));
 }
 
-/* As release 938b367 does it: the heartbeat in that block is erased. */
+/* As release 0.2 does it: the heartbeat in that block is erased. */
 static void write_label(struct image *image)
 {
 	label_encode(&image->label,
@@ -269,7 +269,7 @@ static void heartbeat_that_lands_after_a_rollback_leaves_a_gap(void **state)
 	assert_int_equal(read_image(&legs[0]).fault.kind, DISK_STALE);
 }
 
-/* The write keeps the heartbeat that was in its block, which tells it from a write of release 938b367. */
+/* The write keeps the heartbeat that was in its block, which tells it from a write of release 0.2. */
 static void superblock_that_lands_after_a_rollback_excuses_nothing(void **state)
 {
 	size_t offset;
@@ -322,7 +322,7 @@ static void disk_with_writes_that_the_source_lost_may_not_return(void **state)
 	assert_int_equal(judge_returning(1), DISK_STALE);
 }
 
-/* --- release 938b367 --- */
+/* --- release 0.2 --- */
 
 static void newer_superblock_excuses_erased_heartbeats(void **state)
 {

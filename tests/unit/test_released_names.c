@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
-/* Every JSON key and metric name of the releases 9b1b5da and 938b367. Never remove an entry from these lists. */
+/* Every JSON key and metric name of the releases 0.1 and 0.2. Never remove an entry from these lists. */
 #include "tests/unit/unit.h"
 
 #include <stdio.h>
@@ -11,7 +11,7 @@
 static const struct {
 	const char *pointer, *keys;
 } released_keys[] = {
-    /* 9b1b5da */
+    /* 0.1 */
     {"", "version:s node:n boot_id:s connected:b quorate:b active:b ready:b epoch:n digest:s waits_for:s "
 	 "requests:n "
 	 "messages_sent:n messages_delivered:n device_writes:n device_write_bytes:n repair_paused:b queues:o "
@@ -24,7 +24,7 @@ static const struct {
      "repaired_regions:n repair_rate:n writer:n recoverer:n waiting_requests:n digest:s waits_for:s "
      "members:a"},
     {"/logs/0/members/0", "node:n state:s instances:n resumed:n marks:n"},
-    /* 938b367 */
+    /* 0.2 */
     {"", "schema:n version:s node:n starting:b alone:b connected:b quorate:b reason:s waits_for_node:n "
 	 "since_s:n text:s "
 	 "help:s members:a silent_nodes:a copy_paused:b copy_rate_bytes:n counters:o mirrors:a"},
@@ -41,7 +41,7 @@ static const struct {
 static const struct {
 	const char *labels, *names;
 } released_metrics[] = {
-    /* 9b1b5da */
+    /* 0.1 */
     {" ",
      "connected quorate ready repair_paused nodes logs requests_total messages_sent_total "
      "messages_delivered_total "
@@ -52,7 +52,7 @@ static const struct {
      "log_regions log_synced_regions log_unsynced_regions log_ghost_regions log_failed_regions "
      "log_held_regions log_lingering_regions log_repair_rate_bytes log_repaired_regions_total "
      "log_waiting_requests log_device_dead"},
-    /* 938b367 */
+    /* 0.2 */
     {" ", "up ready quorate copy_paused"},
     {"{version=\"", "info"},
     {"{mirror=\"data\"} ", "size_bytes out_of_sync_bytes oldest_wait_seconds resynced_bytes_total"},
@@ -146,7 +146,7 @@ static void deprecated_names_have_current_values(void **state)
 	assert_string_equal(node_member(node, "/active"), "false");
 	node->external.checkpointed = false;
 	assert_string_equal(node_member(node, "/ready"), "false");
-	assert_contains(node_metrics(node), "\nmirrorlogd_ready 1\n"); /* the meaning of 938b367 */
+	assert_contains(node_metrics(node), "\nmirrorlogd_ready 1\n"); /* the meaning of 0.2 */
 }
 
 #define WITH_NODE(name) cmocka_unit_test_setup_teardown(name, set_up, node_tear_down)

@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: GPL-2.0-or-later
-"""A cluster under load that starts with release 938b367, and whose nodes are upgraded one by one."""
+"""A cluster under load that starts with release 0.2, and whose nodes are upgraded one by one."""
 
 import filecmp
 import os

@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: GPL-2.0-or-later
-"""Compatibility with release 938b367: its disks, a rolling upgrade, and the output of its commands."""
+"""Compatibility with release 0.2: its disks, a rolling upgrade, and the output of its commands."""
 
 import os
 
@@ -113,7 +113,7 @@ def open_all_disks(lab, node_count):
 
 @test
 def release_disks(lab):
-    """Disks that 938b367 left clean, degraded, rebuilding or crashed open with all data."""
+    """Disks that release 0.2 left clean, degraded, rebuilding or crashed open with all data."""
     open_all_disks(lab, 1)
 
 
@@ -177,7 +177,7 @@ def finish(busy):
 
 @test
 def release_upgrade(lab):
-    """A rolling upgrade from 938b367 under load, with DLM. Meanwhile a leg fails and is replaced, and an old node dies."""
+    """A rolling upgrade from release 0.2 under load, with DLM. Meanwhile a leg fails and is replaced, and an old node dies."""
     busy = Mixed(lab, release_dir(lab))
     first, second, third = busy.nodes
     busy.upgrade_by_reload(first)
@@ -219,7 +219,7 @@ def release_upgrade_reversed(lab):
 
 @test
 def release_commands(lab):
-    """Each pairing of the old and new tool and daemon gives the exit statuses, JSON keys and metrics of 938b367."""
+    """Each pairing of the old and new tool and daemon gives the exit statuses, JSON keys and metrics of release 0.2."""
     busy = Mixed(lab, release_dir(lab), node_count=1)
     node = busy.nodes[0]
     busy.end()

@@ -193,6 +193,6 @@ def cloned_hosts(lab):
 
 @test
 def release_snapshot(lab):
-    """Release 938b367 creates the mirror. After an upgrade, a leg that is rolled back to that time is refused."""
+    """Release 0.2 creates the mirror. After an upgrade, a leg that is rolled back to that time is refused."""
     busy = Mixed(lab, release_dir(lab), node_count=1, leg_mib=16)
     roll_back_inactive(busy, busy.upgrade_by_reload)

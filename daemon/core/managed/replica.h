@@ -53,7 +53,7 @@ struct said_node {
 	bool member;
 	bool complete;		  /* has said everything in this view */
 	uint64_t machine, boot;	  /* 0: not said yet */
-	struct features features; /* none: release 938b367, or no NODE record yet */
+	struct features features; /* none: release 0.2, or no NODE record yet */
 	bool unsupported;	  /* has sent a required record of an unknown type: never complete */
 	LIST_HEAD(, said_mirror) mirrors;
 	LIST_HEAD(, dead_boot) dead;

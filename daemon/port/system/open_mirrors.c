@@ -42,7 +42,7 @@ void open_mirror_note(const char *run_dir, const struct open_mirror *mirror)
 		close(fd);
 }
 
-/* The files of release 938b367 are empty. */
+/* The files of release 0.2 are empty. */
 static void receipts_read(const char *run_dir, struct open_mirror *mirror)
 {
 	char path[PATH_MAX];

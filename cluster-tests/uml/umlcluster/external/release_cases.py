@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: GPL-2.0-or-later
-"""What release 9b1b5da stored is served today. The release is built from the history of this repository."""
+"""What release 0.1 stored is served today. The release is built from the history of this repository."""
 
 from ..daemon import RUN_DIR
 from ..lab import wait_until

@@ -66,7 +66,7 @@ SYNC = Suite("external_sync", "External tables on one node: resync, status, and 
 RELOAD = Suite("external_reload", "External tables on one node: reloads, suspends, and tables that are refused.")
 FAULTS = Suite("external_faults", "External tables on one node: the daemon, a leg or the log device fails.")
 ALONE = Suite("external_alone", "External tables with --cluster=none.", cluster_kind="none")
-RELEASE = Suite("external_release", "A log device that release 9b1b5da left dirty is resynced.", cluster_kind="none")
+RELEASE = Suite("external_release", "A log device that release 0.1 left dirty is resynced.", cluster_kind="none")
 LVM = Suite("external_lvm", "The operations of LVM 2.02 on one node, replayed with dmsetup.")
 LVM_CLUSTER = Suite("external_lvm_cluster", "The operations of LVM 2.02 on three nodes.", node_count=3, fencing="dlm")
 DLM = Suite("external_dlm", "External tables on three nodes with DLM: daemons restart, nodes are fenced.",

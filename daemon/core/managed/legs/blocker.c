@@ -76,7 +76,7 @@ static uint64_t heartbeat_count(const struct context *context, node_id_t node, u
 	return disk == NULL ? 0 : disk->nodes[node - 1].newest.count;
 }
 
-/* Without heartbeats, as from release 938b367, a slow copy could not be told from a stuck one. */
+/* Without heartbeats, as from release 0.2, a slow copy could not be told from a stuck one. */
 static bool lock_blocks(const struct context *context, node_id_t node)
 {
 	return node != NODE_NONE && context->peers->headers[node - 1].lock.count > 0 &&

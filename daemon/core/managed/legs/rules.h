@@ -16,7 +16,7 @@ const struct leg_change *rules_request_of(const struct context *context, node_id
 /* Such a request of any member to fail the leg. */
 const struct leg_change *rules_failure_request(const struct context *context, unsigned leg);
 
-/* Why the members request to fail the leg. An administrator takes precedence; release 938b367 gives no cause. */
+/* Why the members request to fail the leg. An administrator takes precedence; release 0.2 gives no cause. */
 enum failure_cause rules_failure_cause(const struct context *context, unsigned leg);
 
 /* A member's request to record settings or a verify in the next superblock; NULL if there is none. */

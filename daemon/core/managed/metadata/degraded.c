@@ -9,7 +9,7 @@
 #include "daemon/core/managed/metadata/nodes.h"
 
 #define PROBE_NS (2 * CORE_NS_PER_S) /* DLM has answered by then if the node is idle */
-/* A daemon of release 938b367 sends no STANDING record. It gets this long after joining to report its mirrors. */
+/* A daemon of release 0.2 sends no STANDING record. It gets this long after joining to report its mirrors. */
 #define LEGACY_LOAD_NS (10 * CORE_NS_PER_S)
 /* Every change of the ring suspends quorum for a moment (hazard A5). */
 #define QUORUM_GAP_NS CORE_NS_PER_S

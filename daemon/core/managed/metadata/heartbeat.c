@@ -336,7 +336,7 @@ static enum disk_fault_kind judge_own(const struct context *context, const struc
 }
 
 /*
- * `re-add` of release 938b367 has erased the heartbeats, and the superblock that admits the disk is not on it yet. That command
+ * `re-add` of release 0.2 has erased the heartbeats, and the superblock that admits the disk is not on it yet. That command
  * keeps the generation, so heartbeats_were_erased() cannot tell yet if the disk had failed during its rebuild.
  */
 static bool awaits_superblock(const struct context *context, unsigned leg)
