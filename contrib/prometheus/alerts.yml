@@ -165,6 +165,20 @@ groups:
           summary: "Mirror {{ $labels.mirror }} has never had a complete verify"
           description: "Check the timer with systemctl list-timers. Next: mirrorlogctl verify {{ $labels.mirror }}"
 
+      # Only the newest verify of all nodes counts. This covers what MirrorlogMismatch forgets when the daemon restarts.
+      - alert: MirrorlogVerifyFoundDifferences
+        expr: |
+          mirrorlogd_last_verify_different_regions > 0
+            and mirrorlogd_last_verify_timestamp_seconds
+              == ignoring (instance) group_left max without (instance) (mirrorlogd_last_verify_timestamp_seconds)
+            unless ignoring (instance) (mirrorlogd_mismatched_regions > 0 or mirrorlogd_verifying == 1)
+        for: 1h
+        labels:
+          severity: warning
+        annotations:
+          summary: "The last verify of mirror {{ $labels.mirror }} found {{ $value }} differing regions"
+          description: "A repair, or a verify that finds none, ends this alert. Next: mirrorlogctl verify {{ $labels.mirror }} --repair"
+
       - alert: MirrorlogUnreadable
         expr: mirrorlogd_unreadable_regions > 0
         for: 5m
