@@ -3,15 +3,16 @@
 
 import struct
 
-from . import checks
-from .busy import Busy
-from .cluster import Cluster
-from .guest import BUILD, MODULE_ROOT, SHARE
-from .lab import test, wait_until
+from umlcluster import checks
+from umlcluster.busy import Busy
+from umlcluster.cluster import Cluster
+from umlcluster.guest import BUILD, MODULE_ROOT, SHARE
+from umlcluster.lab import test, wait_until
+from umlcluster.load import PROGRESS_SECONDS
+from umlcluster.mirror import SECTOR_BYTES
+from umlcluster.writer import BLOCK_BYTES
+
 from .leg_tests import device_sysfs, leg_state_wait
-from .load import PROGRESS_SECONDS
-from .mirror import SECTOR_BYTES
-from .writer import BLOCK_BYTES
 
 LOG_FUA_FLAG = 2  # of dm-log-writes
 

@@ -4,13 +4,13 @@
 import re
 import signal
 
-from .checks import CheckError, check_daemons
-from .daemon import daemons_start
-from .external.dlm import dlm_start
-from .guest import BUILD
-from .lab import test, wait_until
-from .load import PROGRESS_SECONDS
-from .mirror import Mirror
+from umlcluster.checks import CheckError, check_daemons
+from umlcluster.daemon import daemons_start
+from umlcluster.external.dlm import dlm_start
+from umlcluster.guest import BUILD
+from umlcluster.lab import test, wait_until
+from umlcluster.load import PROGRESS_SECONDS
+from umlcluster.mirror import Mirror
 
 
 def start_degraded(node, mirror):

@@ -4,13 +4,13 @@
 import re
 import struct
 
-from .cluster import Cluster
-from .daemon import daemons_start
-from .external.expect import expect_equal
-from .guest import MODULE_ROOT
-from .lab import test
-from .mirror import COPY_SECONDS, SECTOR_BYTES, Mirror
-from .outage import CTL
+from umlcluster.cluster import Cluster
+from umlcluster.daemon import daemons_start
+from umlcluster.external.expect import expect_equal
+from umlcluster.guest import MODULE_ROOT
+from umlcluster.lab import test
+from umlcluster.mirror import COPY_SECONDS, SECTOR_BYTES, Mirror
+from umlcluster.outage import CTL
 
 MIB = 1 << 20
 DISK_MIB = 16

@@ -1,11 +1,11 @@
 # SPDX-License-Identifier: GPL-2.0-or-later
 """A device that has nothing to do with any mirror, and never answers."""
 
-from .daemon import RUN_DIR, daemons_start
-from .external.expect import expect_equal
-from .guest import BUILD
-from .lab import test, wait_until
-from .mirror import Mirror
+from umlcluster.daemon import RUN_DIR, daemons_start
+from umlcluster.external.expect import expect_equal
+from umlcluster.guest import BUILD
+from umlcluster.lab import test, wait_until
+from umlcluster.mirror import Mirror
 
 CTL = f"{BUILD}/mirrorlogctl"
 NAMED = "/dev/mapper/stuck does not answer"

@@ -4,15 +4,15 @@
 import signal
 import time
 
-from . import checks
-from .alerts import LONG_MINUTES, expect_alerts, expect_no_alerts
-from .busy import DISK_BROKEN, Busy, busy_test
-from .cluster import on_each
-from .guest import BUILD
-from .lab import test, wait_until
-from .load import PROGRESS_SECONDS
-from .outage import CHECK_CRITICAL, CHECK_OK, CHECK_WARNING, CTL, Outage, expect_check, expect_metrics
-from .writer import BLOCK_BYTES
+from umlcluster import checks
+from umlcluster.alerts import LONG_MINUTES, expect_alerts, expect_no_alerts
+from umlcluster.busy import DISK_BROKEN, Busy, busy_test
+from umlcluster.cluster import on_each
+from umlcluster.guest import BUILD
+from umlcluster.lab import test, wait_until
+from umlcluster.load import PROGRESS_SECONDS
+from umlcluster.outage import CHECK_CRITICAL, CHECK_OK, CHECK_WARNING, CTL, Outage, expect_check, expect_metrics
+from umlcluster.writer import BLOCK_BYTES
 
 RATE_SECONDS = 3
 BAD_READS = 3

@@ -6,15 +6,16 @@ import signal
 import time
 from collections.abc import Iterator
 
-from .busy import Busy
-from .daemon import Daemon
-from .external.expect import expect, expect_equal
-from .external.mirror import ExternalMirror
+from umlcluster.busy import Busy
+from umlcluster.daemon import Daemon
+from umlcluster.external.expect import expect, expect_equal
+from umlcluster.external.mirror import ExternalMirror
+from umlcluster.external.testbed import Testbed
+from umlcluster.guest import BUILD
+from umlcluster.lab import Lab, test, wait_until
+from umlcluster.node import Command, Node
+
 from .external.suites import ALONE, QUORUM
-from .external.testbed import Testbed
-from .guest import BUILD
-from .lab import Lab, test, wait_until
-from .node import Command, Node
 
 REQUESTS_FAIL = r"Unable to send log request|Userspace log server|Error creating mirror dirty log|log \w+ failed"
 

@@ -4,13 +4,13 @@
 import json
 import signal
 
-from .alerts import expect_alerts, expect_no_alerts
-from .daemon import Daemon
-from .external.expect import expect_equal
-from .lab import test, wait_until
-from .load import PROGRESS_SECONDS
-from .mirror import Mirror
-from .outage import CHECK_CRITICAL, CHECK_OK, CHECK_WARNING, CTL, expect_check, expect_metrics
+from umlcluster.alerts import expect_alerts, expect_no_alerts
+from umlcluster.daemon import Daemon
+from umlcluster.external.expect import expect_equal
+from umlcluster.lab import test, wait_until
+from umlcluster.load import PROGRESS_SECONDS
+from umlcluster.mirror import Mirror
+from umlcluster.outage import CHECK_CRITICAL, CHECK_OK, CHECK_WARNING, CTL, expect_check, expect_metrics
 
 FAILED = 'failed{mirror="data"}'
 REMOVE_ALL = "dmsetup remove data data:read data:logged data-leg0 data-leg1"

@@ -5,13 +5,13 @@ import json
 import os
 import shutil
 
-from .daemon import Daemon, daemons_start
-from .external.expect import expect_equal
-from .guest import BUILD
-from .lab import test
-from .mirror import Mirror
-from .mixed import COMMIT
-from .release import build_release
+from umlcluster.daemon import Daemon, daemons_start
+from umlcluster.external.expect import expect_equal
+from umlcluster.guest import BUILD
+from umlcluster.lab import test
+from umlcluster.mirror import Mirror
+from umlcluster.mixed import COMMIT
+from umlcluster.release import build_release
 
 CTL = f"{BUILD}/mirrorlogctl"
 RELEASES = (COMMIT, "c47bc63")

@@ -1,12 +1,12 @@
 # SPDX-License-Identifier: GPL-2.0-or-later
 """A mirror that starts on one disk."""
 
-from .cluster import on_each
-from .daemon import daemons_start
-from .external.expect import expect_equal
-from .guest import BUILD
-from .lab import test
-from .mirror import COPY_SECONDS, Mirror
+from umlcluster.cluster import on_each
+from umlcluster.daemon import daemons_start
+from umlcluster.external.expect import expect_equal
+from umlcluster.guest import BUILD
+from umlcluster.lab import test
+from umlcluster.mirror import COPY_SECONDS, Mirror
 
 MIB = 1 << 20
 TIMED_OUT = 5  # the exit status of `mirrorlogctl wait --timeout`

@@ -3,11 +3,11 @@
 
 import time
 
-from . import checks, recipe
-from .busy import DISK_BROKEN
-from .cluster import on_each
-from .lab import test, wait_until
-from .pacemaker import CHANGE_SECONDS, STORAGE, Managed
+from umlcluster import checks, recipe
+from umlcluster.busy import DISK_BROKEN
+from umlcluster.cluster import on_each
+from umlcluster.lab import test, wait_until
+from umlcluster.pacemaker import CHANGE_SECONDS, STORAGE, Managed
 
 # What a write may wait when a disk dies, on three slow nodes that must agree.
 FAILOVER_SECONDS = 20.0

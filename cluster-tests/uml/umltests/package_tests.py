@@ -6,13 +6,13 @@ import os
 import re
 import time
 
-from .busy import Busy
-from .checks import CheckError
-from .daemon import Daemon
-from .lab import test, wait_until
-from .load import WriterLoad
-from .mirror import Mirror
-from .sandbox import command_run
+from umlcluster.busy import Busy
+from umlcluster.checks import CheckError
+from umlcluster.daemon import Daemon
+from umlcluster.lab import test, wait_until
+from umlcluster.load import WriterLoad
+from umlcluster.mirror import Mirror
+from umlcluster.sandbox import command_run
 
 PACKAGE = os.path.join(os.path.dirname(os.path.abspath(__file__)), "../../../contrib/package")
 DPKG = ("dpkg", "--no-triggers")  # those of other packages only cost time

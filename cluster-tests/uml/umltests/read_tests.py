@@ -3,12 +3,13 @@
 
 import signal
 
-from . import checks
-from .busy import DISK_BROKEN, Busy
-from .lab import test, wait_until
+from umlcluster import checks
+from umlcluster.busy import DISK_BROKEN, Busy
+from umlcluster.lab import test, wait_until
+from umlcluster.load import PROGRESS_SECONDS
+from umlcluster.writer import BLOCK_BYTES
+
 from .leg_tests import block_read, device_sysfs, disk_returns, leg_state_wait
-from .load import PROGRESS_SECONDS
-from .writer import BLOCK_BYTES
 
 READ_MIB = 8
 # Without read-ahead each request has one page.

@@ -3,16 +3,17 @@
 
 import os
 
-from . import checks, release_output
-from .cluster import on_each
-from .daemon import RUN_DIR
-from .lab import test, wait_until
+from umlcluster import checks, release_output
+from umlcluster.cluster import on_each
+from umlcluster.daemon import RUN_DIR
+from umlcluster.lab import test, wait_until
+from umlcluster.mirror import SECTOR_BYTES
+from umlcluster.mixed import NEW, OLD, Mixed, release_dir
+from umlcluster.torn import check_torn, start_torn_writes
+from umlcluster.writer import BLOCK_BYTES
+
 from .leg_tests import disk_fails, disk_returns, leg_state_wait
-from .mirror import SECTOR_BYTES
-from .mixed import NEW, OLD, Mixed, release_dir
-from .torn import check_torn, start_torn_writes
 from .upkeep_tests import expect_refusal
-from .writer import BLOCK_BYTES
 
 EXTERNAL_SECTORS = 2048
 EXTERNAL_OFFSETS = (16384, 20480)  # of its legs on the unused disk, in sectors

@@ -4,9 +4,10 @@
 import signal
 import time
 
-from . import checks
-from .busy import Busy
-from .cluster import on_each
+from umlcluster import checks
+from umlcluster.busy import Busy
+from umlcluster.cluster import on_each
+
 from .leg_tests import disk_fails, site_fails
 from .start_tests import GOES_OUT, RETURNS, power_cut_at
 

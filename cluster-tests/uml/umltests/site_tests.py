@@ -4,12 +4,13 @@
 import signal
 import time
 
-from . import checks
-from .busy import DISK_BROKEN, Busy
-from .cluster import on_each
-from .external.dlm import dlm_start
-from .fencing import PowerSwitch
-from .lab import test, wait_until
+from umlcluster import checks
+from umlcluster.busy import DISK_BROKEN, Busy
+from umlcluster.cluster import on_each
+from umlcluster.external.dlm import dlm_start
+from umlcluster.fencing import PowerSwitch
+from umlcluster.lab import test, wait_until
+
 from .leg_tests import disk_returns, leg_state_wait
 
 FENCE_TIMEOUT_SECONDS = 60

@@ -3,12 +3,12 @@
 
 import shutil
 
-from . import checks
-from .busy import Busy
-from .guest import BUILD
-from .lab import test, wait_until
-from .load import PROGRESS_SECONDS
-from .metadata import IN_USE
+from umlcluster import checks
+from umlcluster.busy import Busy
+from umlcluster.guest import BUILD
+from umlcluster.lab import test, wait_until
+from umlcluster.load import PROGRESS_SECONDS
+from umlcluster.metadata import IN_USE
 
 
 def activate(busy, *options):

@@ -4,13 +4,13 @@
 import signal
 import time
 
-from . import checks
-from .busy import Busy, busy_test
-from .cluster import on_each
-from .lab import test, wait_until
-from .load import PROGRESS_SECONDS
-from .outage import CTL
-from .torn import check_torn, start_torn_writes
+from umlcluster import checks
+from umlcluster.busy import Busy, busy_test
+from umlcluster.cluster import on_each
+from umlcluster.lab import test, wait_until
+from umlcluster.load import PROGRESS_SECONDS
+from umlcluster.outage import CTL
+from umlcluster.torn import check_torn, start_torn_writes
 
 LEG_DELAY_MS = 20
 

@@ -1,12 +1,12 @@
 # SPDX-License-Identifier: GPL-2.0-or-later
 """Rebuilds onto volumes of dm-thin."""
 
-from .checks import CheckError
-from .daemon import Daemon, daemons_start
-from .external.expect import expect_equal
-from .guest import MODULE_ROOT
-from .lab import test, wait_until
-from .mirror import CHUNK_KIB, COPY_SECONDS, SECTOR_BYTES, Mirror
+from umlcluster.checks import CheckError
+from umlcluster.daemon import Daemon, daemons_start
+from umlcluster.external.expect import expect_equal
+from umlcluster.guest import MODULE_ROOT
+from umlcluster.lab import test, wait_until
+from umlcluster.mirror import CHUNK_KIB, COPY_SECONDS, SECTOR_BYTES, Mirror
 
 MIB = 1 << 20
 MIB_SECTORS = MIB // SECTOR_BYTES

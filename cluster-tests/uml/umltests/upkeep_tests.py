@@ -6,14 +6,15 @@ import pathlib
 import re
 import time
 
-from .busy import DISK_BROKEN, Busy, busy_test
-from .cluster import on_each
-from .external.expect import expect_equal
-from .guest import BUILD
-from .lab import test, wait_until
+from umlcluster.busy import DISK_BROKEN, Busy, busy_test
+from umlcluster.cluster import on_each
+from umlcluster.external.expect import expect_equal
+from umlcluster.guest import BUILD
+from umlcluster.lab import test, wait_until
+from umlcluster.mirror import COPY_SECONDS
+from umlcluster.writer import BLOCK_BYTES
+
 from .leg_tests import disk_fails, leg_state_wait
-from .mirror import COPY_SECONDS
-from .writer import BLOCK_BYTES
 
 UNIT = pathlib.Path(__file__).resolve().parents[3] / "contrib/systemd/mirrorlog-verify.service.in"
 QUIET_SECONDS = 3  # in which something must not happen that would be due after one

@@ -4,16 +4,17 @@
 import pathlib
 import signal
 
-from . import checks
-from .busy import DISK_BROKEN, Busy
-from .daemon import daemons_start
-from .guest import BUILD
-from .lab import test, wait_until
+from umlcluster import checks
+from umlcluster.busy import DISK_BROKEN, Busy
+from umlcluster.daemon import daemons_start
+from umlcluster.guest import BUILD
+from umlcluster.lab import test, wait_until
+from umlcluster.load import PROGRESS_SECONDS
+from umlcluster.metadata import BLOCK_BYTES
+from umlcluster.mirror import Mirror
+from umlcluster.mixed import Mixed, release_dir
+
 from .leg_tests import leg_state_wait
-from .load import PROGRESS_SECONDS
-from .metadata import BLOCK_BYTES
-from .mirror import Mirror
-from .mixed import Mixed, release_dir
 
 STALE = "lacks acknowledged writes"
 

@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: GPL-2.0-or-later
-"""Tests of external tables: mirror tables that dmsetup or LVM loads, and whose log the daemon serves.
+"""The harness for external tables: mirror tables that dmsetup or LVM loads, and whose log the daemon serves.
 
-Reading order: suites (one boot each, with many cases), testbed, volume, table, mirror, then the *_cases modules.
+Reading order: testbed, volume, table, mirror. The tests are in umltests/external.
 """

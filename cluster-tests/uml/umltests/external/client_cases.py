@@ -3,11 +3,12 @@
 
 import os
 
-from ..sandbox import command_run
-from .expect import expect_equal
-from .mirror import ExternalMirror
+from umlcluster.external.expect import expect_equal
+from umlcluster.external.mirror import ExternalMirror
+from umlcluster.external.table import REGION_SECTORS
+from umlcluster.sandbox import command_run
+
 from .suites import RELOAD
-from .table import REGION_SECTORS
 
 SOURCE = os.path.join(os.path.dirname(os.path.abspath(__file__)), "../../tree-mirror.c")
 

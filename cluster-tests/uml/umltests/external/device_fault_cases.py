@@ -1,11 +1,12 @@
 # SPDX-License-Identifier: GPL-2.0-or-later
 """A leg or the log device fails, and the owner loads a new table."""
 
-from ..alerts import expect_alerts, expect_no_alerts
-from ..lab import wait_until
-from ..outage import CHECK_CRITICAL, Outage, expect_check, expect_metrics
-from .expect import expect, expect_blocked, expect_equal
-from .mirror import ExternalMirror
+from umlcluster.alerts import expect_alerts, expect_no_alerts
+from umlcluster.external.expect import expect, expect_blocked, expect_equal
+from umlcluster.external.mirror import ExternalMirror
+from umlcluster.lab import wait_until
+from umlcluster.outage import CHECK_CRITICAL, Outage, expect_check, expect_metrics
+
 from .suites import ALONE, DLM, FAULTS
 
 LOG_FAILED = r"I/O error|Userspace log server error"

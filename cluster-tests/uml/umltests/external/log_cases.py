@@ -1,9 +1,10 @@
 # SPDX-License-Identifier: GPL-2.0-or-later
 """The log device: marks precede writes, and the daemon, the kernel's `disk` log and LVM read each other's format."""
 
-from . import log_device
-from .expect import expect, expect_blocked, expect_equal
-from .mirror import ExternalMirror
+from umlcluster.external import log_device
+from umlcluster.external.expect import expect, expect_blocked, expect_equal
+from umlcluster.external.mirror import ExternalMirror
+
 from .suites import ALONE, SYNC
 
 REGIONS = 128

@@ -3,15 +3,16 @@
 
 import dataclasses
 
-from ..cluster import on_each
-from ..lab import wait_until
-from . import log_device
-from .content import Content
+from umlcluster.cluster import on_each
+from umlcluster.external import log_device
+from umlcluster.external.content import Content
+from umlcluster.external.expect import expect, expect_equal
+from umlcluster.external.mirror import ExternalMirror
+from umlcluster.external.table import REGION_BYTES, REGION_SECTORS, Device, Table
+from umlcluster.lab import wait_until
+
 from .device_fault_cases import LEG_FAILED, LOG_FAILED
-from .expect import expect, expect_equal
-from .mirror import ExternalMirror
 from .suites import ALONE, LVM, LVM_CLUSTER
-from .table import REGION_BYTES, REGION_SECTORS, Device, Table
 
 REGIONS = 32
 SECTORS = REGIONS * REGION_SECTORS

@@ -4,13 +4,14 @@
 import pathlib
 import re
 
-from ..cluster import on_each
-from ..guest import BUILD
-from ..lab import wait_until
-from .expect import expect, expect_equal, expect_failure
-from .mirror import ExternalMirror
+from umlcluster.cluster import on_each
+from umlcluster.external.expect import expect, expect_equal, expect_failure
+from umlcluster.external.mirror import ExternalMirror
+from umlcluster.external.volume import SECTOR_BYTES, VOLUME_BYTES
+from umlcluster.guest import BUILD
+from umlcluster.lab import wait_until
+
 from .suites import ALONE, QUORUM
-from .volume import SECTOR_BYTES, VOLUME_BYTES
 
 CONTRIB = pathlib.Path(__file__).resolve().parents[4] / "contrib"
 WRITE = "dd if=/dev/urandom of=/dev/mapper/m bs=4k count=1 oflag=direct conv=notrunc,nocreat status=none"

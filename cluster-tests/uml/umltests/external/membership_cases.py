@@ -1,10 +1,11 @@
 # SPDX-License-Identifier: GPL-2.0-or-later
 """Nodes die or lose quorum. The others wait for fencing, and then resync what the dead node was writing."""
 
-from ..alerts import expect_alerts
-from ..lab import wait_until
-from .expect import expect, expect_blocked, expect_equal, expect_failure
-from .mirror import SLOW_LEG_MS, SLOW_REGIONS, ExternalMirror
+from umlcluster.alerts import expect_alerts
+from umlcluster.external.expect import expect, expect_blocked, expect_equal, expect_failure
+from umlcluster.external.mirror import SLOW_LEG_MS, SLOW_REGIONS, ExternalMirror
+from umlcluster.lab import wait_until
+
 from .restart_cases import REQUEST_REPEATED
 from .suites import ASSUME, DLM, QUORUM
 

@@ -1,7 +1,8 @@
 # SPDX-License-Identifier: GPL-2.0-or-later
 """The daemon finds a table among devices with unusual names, and does not keep the mirror open."""
 
-from .mirror import SLOW_REGIONS, ExternalMirror
+from umlcluster.external.mirror import SLOW_REGIONS, ExternalMirror
+
 from .restart_cases import restart_daemons
 from .suites import FAULTS
 

@@ -3,11 +3,12 @@
 
 import re
 
-from ..mirror import Mirror
-from .expect import expect, expect_equal, expect_failure
-from .mirror import ExternalMirror
+from umlcluster.external.expect import expect, expect_equal, expect_failure
+from umlcluster.external.mirror import ExternalMirror
+from umlcluster.external.table import REGION_SECTORS
+from umlcluster.mirror import Mirror
+
 from .suites import ALONE, RELOAD
-from .table import REGION_SECTORS
 
 # The log arguments of each bad table, and a pattern for its cause.
 BAD_ARGUMENTS = {

@@ -1,11 +1,12 @@
 # SPDX-License-Identifier: GPL-2.0-or-later
 """What release 0.1 stored is served today. The release is built from the history of this repository."""
 
-from ..daemon import RUN_DIR
-from ..lab import wait_until
-from ..release import build_release
-from .expect import expect, expect_equal
-from .mirror import ExternalMirror
+from umlcluster.daemon import RUN_DIR
+from umlcluster.external.expect import expect, expect_equal
+from umlcluster.external.mirror import ExternalMirror
+from umlcluster.lab import wait_until
+from umlcluster.release import build_release
+
 from .suites import RELEASE
 
 COMMIT = "9b1b5daa7378cc04ccde96357619a017c1dbabd8"

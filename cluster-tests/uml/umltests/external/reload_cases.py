@@ -1,11 +1,12 @@
 # SPDX-License-Identifier: GPL-2.0-or-later
 """Tables that are replaced, suspended and resumed while they are written."""
 
-from .content import Content
-from .expect import expect, expect_blocked, expect_equal
-from .mirror import SLOW_REGIONS, ExternalMirror
+from umlcluster.external.content import Content
+from umlcluster.external.expect import expect, expect_blocked, expect_equal
+from umlcluster.external.mirror import SLOW_REGIONS, ExternalMirror
+from umlcluster.external.table import REGION_SECTORS
+
 from .suites import ALONE, QUORUM, RELOAD
-from .table import REGION_SECTORS
 
 
 @RELOAD.case()

@@ -3,13 +3,14 @@
 
 import signal
 
-from .. import checks
-from ..alerts import expect_alerts
-from ..lab import wait_until
-from ..load import WriterLoad
-from ..mirror import Mirror
-from .content import THINK_MS
-from .mirror import SLOW_REGIONS, ExternalMirror
+from umlcluster import checks
+from umlcluster.alerts import expect_alerts
+from umlcluster.external.content import THINK_MS
+from umlcluster.external.mirror import SLOW_REGIONS, ExternalMirror
+from umlcluster.lab import wait_until
+from umlcluster.load import WriterLoad
+from umlcluster.mirror import Mirror
+
 from .suites import ALONE, DLM, FAULTS, QUORUM
 
 REQUEST_REPEATED = r"Request timed out: .* retrying"

@@ -5,9 +5,9 @@ import os
 import time
 import traceback
 
-from ..checks import CheckError
-from ..lab import test
-from .testbed import Testbed
+from umlcluster.checks import CheckError
+from umlcluster.external.testbed import Testbed
+from umlcluster.lab import test
 
 
 class Suite:

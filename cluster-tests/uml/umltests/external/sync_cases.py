@@ -1,11 +1,12 @@
 # SPDX-License-Identifier: GPL-2.0-or-later
 """The initial resync, the flags that control it, and what dmsetup reports."""
 
-from ..lab import wait_until
-from .expect import expect, expect_equal, expect_failure
-from .mirror import SLOW_LEG_MS, SLOW_REGIONS, ExternalMirror
+from umlcluster.external.expect import expect, expect_equal, expect_failure
+from umlcluster.external.mirror import SLOW_LEG_MS, SLOW_REGIONS, ExternalMirror
+from umlcluster.external.table import REGION_SECTORS
+from umlcluster.lab import wait_until
+
 from .suites import ALONE, SYNC
-from .table import REGION_SECTORS
 
 
 @SYNC.case("core", "disk")
