@@ -12,18 +12,8 @@
 #include "daemon/core/managed/deactivate.h"
 #include "daemon/core/managed/legs/request.h"
 #include "daemon/core/managed/lifecycle.h"
-#include "daemon/core/managed/metadata/admission.h"
-#include "daemon/core/managed/metadata/change.h"
-#include "daemon/core/managed/metadata/cleared.h"
-#include "daemon/core/managed/metadata/degraded.h"
 #include "daemon/core/managed/metadata/fitting.h"
-#include "daemon/core/managed/metadata/flush.h"
-#include "daemon/core/managed/metadata/heartbeat.h"
 #include "daemon/core/managed/metadata/nodes.h"
-#include "daemon/core/managed/metadata/screening.h"
-#include "daemon/core/managed/metadata/search.h"
-#include "daemon/core/managed/metadata/superblock.h"
-#include "daemon/core/managed/metadata/unreadable.h"
 #include "daemon/core/managed/requests.h"
 #include "daemon/core/managed/serve.h"
 
@@ -32,19 +22,26 @@
 
 /* --- creating and finding mirrors --- */
 
-static void create_metadata(struct context *context)
+static void create_metadata(struct mirror *mirror)
 {
-	context->cleared = cleared_new();
-	context->disks = disks_new();
-	context->flush = flush_new();
-	context->change = change_new();
-	context->heartbeat = heartbeat_new();
-	context->admission = admission_new();
-	context->screening = screening_new();
-	context->degraded = degraded_new();
-	context->unreadable = unreadable_new();
-	context->superblock = superblock_new(context);
-	context->search = search_new(context);
+	struct context *context = &mirror->context;
+
+	context->area = &mirror->area;
+	context->peers = &mirror->peers;
+	context->cleared = &mirror->cleared;
+	context->disks = &mirror->disks;
+	context->flush = &mirror->flush;
+	context->change = &mirror->change;
+	context->heartbeat = &mirror->heartbeat;
+	context->admission = &mirror->admission;
+	admission_init(&mirror->admission);
+	context->screening = &mirror->screening;
+	context->degraded = &mirror->degraded;
+	context->unreadable = &mirror->unreadable;
+	context->superblock = &mirror->superblock;
+	superblock_init(&mirror->superblock, context);
+	context->search = &mirror->search;
+	mirror->search = (struct search){.context = context};
 }
 
 static void create_modules(struct mirror *mirror, bool devices_exist)
@@ -93,11 +90,9 @@ static struct mirror *create(struct host *host, uint32_t number, const char *nam
 	context->node = host->config.node;
 	context->number = number;
 	context->wake_ns = &mirror->wake_ns;
-	context->area = &mirror->area;
-	context->peers = &mirror->peers;
 	(void)snprintf(context->name, sizeof(context->name), "%s", name);
 	lifecycle_init(mirror);
-	create_metadata(context);
+	create_metadata(mirror);
 	create_modules(mirror, devices_exist);
 	return mirror;
 }
@@ -166,30 +161,15 @@ static void free_modules(struct mirror *mirror)
 	active_free(mirror->active);
 }
 
-static void free_metadata(struct context *context)
-{
-	search_free(context->search);
-	superblock_free(context->superblock);
-	unreadable_free(context->unreadable);
-	degraded_free(context->degraded);
-	screening_free(context->screening);
-	admission_free(context->admission);
-	heartbeat_free(context->heartbeat);
-	change_free(context->change);
-	flush_free(context->flush);
-	disks_free(context->disks);
-	cleared_free(context->cleared);
-	area_fini(context->area);
-	replica_mirror_end(context->said);
-}
-
 void mirror_free(struct mirror *mirror)
 {
 	LIST_REMOVE(mirror, entry);
 	search_close_all(&mirror->context);
 	bitmaps_fini(&mirror->lifecycle.own_bitmaps);
 	free_modules(mirror);
-	free_metadata(&mirror->context);
+	cleared_fini(&mirror->cleared);
+	area_fini(&mirror->area);
+	replica_mirror_end(mirror->context.said);
 	free(mirror);
 }
 

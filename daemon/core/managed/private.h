@@ -12,7 +12,18 @@
 #include "daemon/core/managed/legs/participant.h"
 #include "daemon/core/managed/legs/survivor.h"
 #include "daemon/core/managed/legs/visibility.h"
+#include "daemon/core/managed/metadata/admission.h"
 #include "daemon/core/managed/metadata/bitmaps.h"
+#include "daemon/core/managed/metadata/change.h"
+#include "daemon/core/managed/metadata/cleared.h"
+#include "daemon/core/managed/metadata/degraded.h"
+#include "daemon/core/managed/metadata/disks.h"
+#include "daemon/core/managed/metadata/flush.h"
+#include "daemon/core/managed/metadata/heartbeat.h"
+#include "daemon/core/managed/metadata/screening.h"
+#include "daemon/core/managed/metadata/search.h"
+#include "daemon/core/managed/metadata/superblock.h"
+#include "daemon/core/managed/metadata/unreadable.h"
 #include "daemon/core/managed/mirror.h"
 #include "daemon/core/managed/upkeep/upkeep.h"
 
@@ -40,8 +51,21 @@ struct mirror {
 	const struct mirror_list *list;
 	uint64_t wake_ns;
 	struct context context;
+
+	/* Reached through the context, whose pointers let the modules of metadata/ change their own state. */
 	struct area area;
 	struct peers peers;
+	struct cleared cleared;
+	struct disks disks;
+	struct flush flush;
+	struct change change;
+	struct heartbeat_writer heartbeat;
+	struct admission admission;
+	struct screening screening;
+	struct degraded degraded;
+	struct unreadable unreadable;
+	struct superblock superblock;
+	struct search search;
 
 	struct active *active;
 	struct yield *yield;

@@ -1,9 +1,6 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 #include "daemon/core/managed/metadata/admission.h"
 
-#include <stdlib.h>
-
-#include "common/memory.h"
 #include "daemon/core/managed/metadata/disks.h"
 #include "daemon/core/managed/metadata/heartbeat.h"
 
@@ -21,30 +18,9 @@ static const struct machine_state STATES[] = {
     [ADMITTED] = {"admitted", 0},
 };
 
-struct admission {
-	struct machine state;
-	uint64_t challenge;
-	uint64_t begun_ns, verify_ns;
-	bool vouched; /* an admitted node has answered, so nobody else has this node's id */
-	bool had_disk[LEGS];
-	uint64_t counts_before[LEGS]; /* see watched_counts() */
-
-	/* As an admitted node: the challenges that `round` of heartbeats is for, and those that were answered. */
-	uint64_t answering, round, round_ns, answered;
-	struct heartbeat_receipt receipts[LEGS];
-};
-
-struct admission *admission_new(void)
+void admission_init(struct admission *admission)
 {
-	struct admission *admission = memory_new(sizeof(*admission));
-
 	admission->state.states = STATES;
-	return admission;
-}
-
-void admission_free(struct admission *admission)
-{
-	free(admission);
 }
 
 void admission_reset(const struct context *context)

@@ -8,8 +8,20 @@
 
 #include "daemon/core/managed/metadata/context.h"
 
-struct admission *admission_new(void);
-void admission_free(struct admission *admission);
+struct admission {
+	struct machine state;
+	uint64_t challenge;
+	uint64_t begun_ns, verify_ns;
+	bool vouched; /* an admitted node has answered, so nobody else has this node's id */
+	bool had_disk[LEGS];
+	uint64_t counts_before[LEGS]; /* see watched_counts() */
+
+	/* As an admitted node: the challenges that `round` of heartbeats is for, and those that were answered. */
+	uint64_t answering, round, round_ns, answered;
+	struct heartbeat_receipt receipts[LEGS];
+};
+
+void admission_init(struct admission *admission);
 
 /* Forget an admission that is in progress, because the disks are chosen again. One that was granted remains. */
 void admission_reset(const struct context *context);

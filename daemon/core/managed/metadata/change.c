@@ -2,25 +2,6 @@
 #include "daemon/core/managed/metadata/change.h"
 
 #include <errno.h>
-#include <stdlib.h>
-
-#include "common/memory.h"
-
-struct change {
-	struct leg_change request;
-	uint64_t command; /* 0: none */
-	uint64_t proposal_ns;
-};
-
-struct change *change_new(void)
-{
-	return memory_new(sizeof(struct change));
-}
-
-void change_free(struct change *change)
-{
-	free(change);
-}
 
 const struct leg_change *change_request(const struct context *context)
 {

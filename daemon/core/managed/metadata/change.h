@@ -5,8 +5,11 @@
 
 #include "daemon/core/managed/metadata/context.h"
 
-struct change *change_new(void);
-void change_free(struct change *change);
+struct change {
+	struct leg_change request;
+	uint64_t command; /* 0: none */
+	uint64_t proposal_ns;
+};
 
 /* `wanted` is false if there is no request. */
 const struct leg_change *change_request(const struct context *context);

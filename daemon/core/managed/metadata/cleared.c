@@ -1,30 +1,13 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 #include "daemon/core/managed/metadata/cleared.h"
 
-#include <stdlib.h>
-
-#include "common/memory.h"
-#include "daemon/core/managed/metadata/regions.h"
-
 /* Every node knows of a disk failure within this time. */
 #define PERIOD_NS (60 * CORE_NS_PER_S)
 
-struct cleared {
-	struct aging_set regions;
-	struct region_set noted;    /* by the previous daemon */
-	uint64_t noted_incarnation; /* 0: there is no note */
-};
-
-struct cleared *cleared_new(void)
-{
-	return memory_new(sizeof(struct cleared));
-}
-
-void cleared_free(struct cleared *cleared)
+void cleared_fini(struct cleared *cleared)
 {
 	aging_set_fini(&cleared->regions);
 	region_set_fini(&cleared->noted);
-	free(cleared);
 }
 
 /* A previous daemon's table can still report a failed flush, so nothing ages until that table is replaced. */

@@ -9,9 +9,15 @@
 #define DAEMON_CORE_MIRROR_METADATA_CLEARED_H
 
 #include "daemon/core/managed/metadata/context.h"
+#include "daemon/core/managed/metadata/regions.h"
 
-struct cleared *cleared_new(void);
-void cleared_free(struct cleared *cleared);
+struct cleared {
+	struct aging_set regions;
+	struct region_set noted;    /* by the previous daemon */
+	uint64_t noted_incarnation; /* 0: there is no note */
+};
+
+void cleared_fini(struct cleared *cleared);
 
 void cleared_add(const struct context *context, const struct region_set *regions);
 

@@ -1,9 +1,6 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 #include "daemon/core/managed/metadata/degraded.h"
 
-#include <stdlib.h>
-
-#include "common/memory.h"
 #include "daemon/core/managed/probes.h"
 #include "daemon/core/managed/metadata/disks.h"
 #include "daemon/core/managed/metadata/nodes.h"
@@ -13,26 +10,6 @@
 #define LEGACY_LOAD_NS (10 * CORE_NS_PER_S)
 /* Every change of the ring suspends quorum for a moment (hazard A5). */
 #define QUORUM_GAP_NS CORE_NS_PER_S
-
-struct degraded {
-	bool allowed;
-	uint64_t generation; /* the newest that was known at the command; 0 until the disks are found */
-	uint64_t lapses_ns;  /* unless quorum returns before; 0 while there is quorum */
-	bool lapsed;
-	struct departure {
-		uint64_t life, view_ticket;
-	} departures[AREAS_MAX]; /* see watch_departure() */
-};
-
-struct degraded *degraded_new(void)
-{
-	return memory_new(sizeof(struct degraded));
-}
-
-void degraded_free(struct degraded *degraded)
-{
-	free(degraded);
-}
 
 void degraded_allow(const struct context *context, bool allowed)
 {

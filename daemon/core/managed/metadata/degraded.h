@@ -11,8 +11,15 @@
 
 #include "daemon/core/managed/metadata/context.h"
 
-struct degraded *degraded_new(void);
-void degraded_free(struct degraded *degraded);
+struct degraded {
+	bool allowed;
+	uint64_t generation; /* the newest that was known at the command; 0 until the disks are found */
+	uint64_t lapses_ns;  /* unless quorum returns before; 0 while there is quorum */
+	bool lapsed;
+	struct departure {
+		uint64_t life, view_ticket;
+	} departures[AREAS_MAX]; /* see watch_departure() */
+};
 
 /* Whether the administrator lets this activation continue with one leg. */
 void degraded_allow(const struct context *context, bool allowed);

@@ -2,29 +2,13 @@
 #include "daemon/core/managed/metadata/disks.h"
 
 #include <stdio.h>
-#include <stdlib.h>
 #include <syslog.h>
 
-#include "common/memory.h"
 #include "daemon/core/managed/metadata/cleared.h"
 
 #define BROKEN_NS (10 * CORE_NS_PER_S) /* a disk counts as failed for this long after an error */
 
 #define HANDLE_MASK 0xffffffu /* the part of a handle that fits into a token */
-
-struct disks {
-	struct leg_disk legs[LEGS];
-};
-
-struct disks *disks_new(void)
-{
-	return memory_new(sizeof(struct disks));
-}
-
-void disks_free(struct disks *disks)
-{
-	free(disks);
-}
 
 static struct leg_disk *disk_of(const struct context *context, unsigned leg)
 {

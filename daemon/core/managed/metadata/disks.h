@@ -23,8 +23,9 @@ struct leg_disk {
 	node_id_t failed_by; /* the node that has requested to fail the leg; NODE_NONE: not known */
 };
 
-struct disks *disks_new(void);
-void disks_free(struct disks *disks);
+struct disks {
+	struct leg_disk legs[LEGS];
+};
 
 const struct leg_disk *disks_get(const struct context *context, unsigned leg);
 

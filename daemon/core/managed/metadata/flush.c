@@ -1,24 +1,6 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 #include "daemon/core/managed/metadata/flush.h"
 
-#include <stdlib.h>
-
-#include "common/memory.h"
-
-struct flush {
-	uint32_t pending; /* one bit for each purpose */
-};
-
-struct flush *flush_new(void)
-{
-	return memory_new(sizeof(struct flush));
-}
-
-void flush_free(struct flush *flush)
-{
-	free(flush);
-}
-
 static struct effect *add_flush(const struct context *context, enum purpose purpose)
 {
 	assert(!flush_is_pending(context, purpose));

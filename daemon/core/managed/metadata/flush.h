@@ -5,8 +5,9 @@
 
 #include "daemon/core/managed/metadata/disks.h"
 
-struct flush *flush_new(void);
-void flush_free(struct flush *flush);
+struct flush {
+	uint32_t pending; /* one bit for each purpose */
+};
 
 /* Flush every leg that is not out. At most one flush for each purpose is in flight. */
 void flush_begin(const struct context *context, enum purpose purpose);

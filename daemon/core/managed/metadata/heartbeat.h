@@ -10,8 +10,44 @@
 
 #include "daemon/core/managed/metadata/context.h"
 
-struct heartbeat_writer *heartbeat_new(void);
-void heartbeat_free(struct heartbeat_writer *writer);
+enum label_job { LABEL_JOB_NONE, LABEL_JOB_QUEUED, LABEL_JOB_WRITING, LABEL_JOB_ENDED };
+
+/* What this node knows of its own heartbeats on one disk. It outlasts closing and reopening that disk. */
+struct own_history {
+	bool known;		/* `last` was read or acknowledged */
+	struct heartbeat last;	/* the next count follows this one, also after a failed write */
+	struct heartbeat tried; /* the newest write, which may have landed without an acknowledgement */
+	unsigned acknowledged;	/* writes of this daemon, up to LABELS_OF_NODE */
+	uint64_t base;		/* of the disk's superblock when `last` was last found there */
+};
+
+struct leg_cycle {
+	bool open;
+	struct heartbeats disk;
+	struct own_history own;
+	struct heartbeat_receipt inherited;
+	uint64_t generation_seen;    /* the disk has had this superblock */
+	struct disk_fault suspected; /* by the previous read */
+
+	bool reading;
+	uint64_t write_token; /* of the write in flight; 0: none */
+	uint64_t begun_ns, retry_ns;
+	uint64_t reads_begun, read_passed, read_required; /* numbers of reads */
+	uint64_t round_writing, round_ended;
+
+	enum label_job label_job;
+	int label_error;
+	uint64_t label_offset_bytes;
+	uint8_t label_block[BLOCK_BYTES];
+};
+
+struct heartbeat_writer {
+	enum { WRITER_NEW, WRITER_RUNNING, WRITER_STOPPED } state;
+	uint64_t round, round_ns;
+	unsigned rounds_owed; /* of the two at the start or stop */
+	uint64_t owed_round;  /* the one of them that is in progress */
+	struct leg_cycle legs[LEGS];
+};
 
 /* The receipts of the previous daemon of this boot. */
 void heartbeat_inherit(const struct context *context, const struct heartbeat_receipt receipts[LEGS]);

@@ -10,26 +10,6 @@
 #include "daemon/core/managed/metadata/disks.h"
 #include "daemon/core/managed/metadata/nodes.h"
 
-struct screening {
-	struct suspect {
-		uint32_t major, minor;
-		struct disk_fault fault;
-	} suspects[FOUND_MAX]; /* of the previous search */
-	unsigned suspect_count;
-	bool pending;
-	unsigned copies; /* that the previous search has warned of */
-};
-
-struct screening *screening_new(void)
-{
-	return memory_new(sizeof(struct screening));
-}
-
-void screening_free(struct screening *screening)
-{
-	free(screening);
-}
-
 static const struct uuid *disk_id(const struct labelled *disk)
 {
 	return &disk->label.legs[disk->label.self].disk;
@@ -176,7 +156,7 @@ static bool is_witness(const struct labelled *disk, const struct label *newest)
 	return newest->legs[leg].state != LEG_OUT && uuid_equal(&newest->legs[leg].disk, disk_id(disk));
 }
 
-static bool was_suspected(const struct screening *screening, const struct suspect *suspect)
+static bool was_suspected(const struct screening *screening, const struct suspect_disk *suspect)
 {
 	for (unsigned i = 0; i < screening->suspect_count; i++)
 		if (screening->suspects[i].major == suspect->major &&
@@ -212,9 +192,9 @@ bool screening_judge(const struct context *context, struct labelled *disks, unsi
 
 	screening_suspect(disks, count, faults);
 	for (unsigned i = 0; i < count; i++) {
-		struct suspect suspect = {.major = disks[i].disk->major,
-					  .minor = disks[i].disk->minor,
-					  .fault = faults[i]};
+		struct suspect_disk suspect = {.major = disks[i].disk->major,
+					       .minor = disks[i].disk->minor,
+					       .fault = faults[i]};
 
 		if (suspect.fault.kind == DISK_INTACT)
 			continue;

@@ -13,8 +13,15 @@ struct labelled {
 	enum disk_fault_kind fault;
 };
 
-struct screening *screening_new(void);
-void screening_free(struct screening *screening);
+struct screening {
+	struct suspect_disk {
+		uint32_t major, minor;
+		struct disk_fault fault;
+	} suspects[FOUND_MAX]; /* of the previous search */
+	unsigned suspect_count;
+	bool pending;
+	unsigned copies; /* that the previous search has warned of */
+};
 
 /*
  * Decode the superblocks, leave out unused spares and copies of a disk in use, and give a disk that was rejected before its fault.

@@ -2,10 +2,8 @@
 #include "daemon/core/managed/metadata/search.h"
 
 #include <stdio.h>
-#include <stdlib.h>
 #include <syslog.h>
 
-#include "common/memory.h"
 #include "daemon/core/managed/metadata/change.h"
 #include "daemon/core/managed/metadata/disks.h"
 #include "daemon/core/managed/metadata/fitting.h"
@@ -16,25 +14,6 @@
 
 #define PAUSE_NS     CORE_NS_PER_S /* doubles after each search */
 #define PAUSE_MAX_NS (30 * CORE_NS_PER_S)
-
-struct search {
-	struct context *context;
-	bool running, rescan;
-	uint64_t next_ns, pause_ns;
-};
-
-struct search *search_new(struct context *context)
-{
-	struct search *search = memory_new(sizeof(*search));
-
-	search->context = context;
-	return search;
-}
-
-void search_free(struct search *search)
-{
-	free(search);
-}
 
 /* --- opening and closing --- */
 

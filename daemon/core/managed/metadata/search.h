@@ -5,8 +5,11 @@
 
 #include "daemon/core/managed/metadata/context.h"
 
-struct search *search_new(struct context *context);
-void search_free(struct search *search);
+struct search {
+	struct context *context;
+	bool running, rescan;
+	uint64_t next_ns, pause_ns;
+};
 
 /* Search by `name`, which may be a UUID, or by the mirror's known UUID if that is empty, when the next search is due. */
 bool search_start(const struct context *context, const char *name);

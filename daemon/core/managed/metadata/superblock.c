@@ -2,10 +2,8 @@
 #include "daemon/core/managed/metadata/superblock.h"
 
 #include <stdio.h>
-#include <stdlib.h>
 #include <syslog.h>
 
-#include "common/memory.h"
 #include "daemon/core/managed/metadata/disks.h"
 #include "daemon/core/managed/metadata/heartbeat.h"
 
@@ -28,39 +26,10 @@ static const struct machine_state STATES[] = {
     [SUPERBLOCK_WRITING_OTHER] = {"writing the other leg", TO(SUPERBLOCK_IDLE)},
 };
 
-/* Each disk is read by itself, because one may hang. */
-struct leg_read {
-	uint64_t begun, ended; /* tickets */
-	uint64_t begun_ns;
-	bool failed;
-};
-
-struct superblock {
-	struct context *context;
-	struct label newest;	     /* that was read or written */
-	uint64_t highest_generation; /* on any disk, also of superblocks that do not take precedence */
-	uint64_t last_ticket;
-	struct leg_read reads[LEGS];
-
-	struct machine state;
-	struct label next;
-	unsigned survivor; /* the leg on which `next` must be durable */
-	uint64_t ticket;
-	uint64_t own_generation, blocked_until_ns;
-};
-
-struct superblock *superblock_new(struct context *context)
+void superblock_init(struct superblock *superblock, struct context *context)
 {
-	struct superblock *superblock = memory_new(sizeof(*superblock));
-
 	superblock->context = context;
 	superblock->state.states = STATES;
-	return superblock;
-}
-
-void superblock_free(struct superblock *superblock)
-{
-	free(superblock);
 }
 
 /* --- reading --- */

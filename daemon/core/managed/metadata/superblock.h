@@ -10,8 +10,28 @@
 
 #include "daemon/core/managed/metadata/context.h"
 
-struct superblock *superblock_new(struct context *context);
-void superblock_free(struct superblock *superblock);
+/* Each disk is read by itself, because one may hang. */
+struct leg_read {
+	uint64_t begun, ended; /* tickets */
+	uint64_t begun_ns;
+	bool failed;
+};
+
+struct superblock {
+	struct context *context;
+	struct label newest;	     /* that was read or written */
+	uint64_t highest_generation; /* on any disk, also of superblocks that do not take precedence */
+	uint64_t last_ticket;
+	struct leg_read reads[LEGS];
+
+	struct machine state;
+	struct label next;
+	unsigned survivor; /* the leg on which `next` must be durable */
+	uint64_t ticket;
+	uint64_t own_generation, blocked_until_ns;
+};
+
+void superblock_init(struct superblock *superblock, struct context *context);
 
 /* --- reading --- */
 

@@ -1,26 +1,9 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 #include "daemon/core/managed/metadata/unreadable.h"
 
-#include <stdlib.h>
 #include <syslog.h>
 
-#include "common/memory.h"
-
 #define REREAD_NS CORE_NS_PER_S
-
-struct unreadable {
-	uint64_t reread_ns;
-};
-
-struct unreadable *unreadable_new(void)
-{
-	return memory_new(sizeof(struct unreadable));
-}
-
-void unreadable_free(struct unreadable *unreadable)
-{
-	free(unreadable);
-}
 
 node_id_t unreadable_node(const struct context *context)
 {

@@ -8,8 +8,9 @@
 
 #include "daemon/core/managed/metadata/context.h"
 
-struct unreadable *unreadable_new(void);
-void unreadable_free(struct unreadable *unreadable);
+struct unreadable {
+	uint64_t reread_ns;
+};
 
 /* Another node whose unreadable header locks the mirror; NODE_NONE if there is none. */
 node_id_t unreadable_node(const struct context *context);
