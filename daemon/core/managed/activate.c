@@ -502,7 +502,7 @@ static bool enter(struct mirror *mirror)
 	mirror->lifecycle.superblock_ticket = superblock_read(context);
 	/* The old write-intent bits are in the resync bitmap by now. Queued writes set theirs again. */
 	region_set_clear(&table_holder(tables_inherited(mirror->tables))->regions);
-	linger_restart(mirror->linger);
+	linger_restart(&mirror->linger);
 	requests_restart(mirror);
 	return lifecycle_move(mirror, PHASE_SURVEYING);
 }

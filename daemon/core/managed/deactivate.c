@@ -113,14 +113,14 @@ static bool drop_marks(struct mirror *mirror)
 	}
 	if (disks_lack_data(context))
 		search_close_broken(context);
-	if (linger_needs_resync(mirror->linger))
+	if (linger_needs_resync(&mirror->linger))
 		area_add_dirt(area, &area->marks);
 	/* This node has stopped, and the others know it. The command need not wait for the disk to come back. */
 	if (isolation_is_lasting(mirror->isolation))
 		lifecycle_answer(mirror, 0, "");
 	if (!region_set_is_empty(&area->marks) || !copier_is_idle(mirror->copier) ||
 	    !disks_all_work(context) || !slot_recovery_is_idle(mirror->recovery) ||
-	    !linger_is_idle(mirror->linger) ||
+	    !linger_is_idle(&mirror->linger) ||
 	    !peers_answered(context->peers, mirror->lifecycle.headers_ticket))
 		return false;
 	/* Leg changes do not wait for a released slot, and a late superblock could undo them (hazard M14). */

@@ -48,19 +48,23 @@ static void create_modules(struct mirror *mirror, bool devices_exist)
 {
 	struct context *context = &mirror->context;
 
-	mirror->active = active_new();
-	mirror->yield = yield_new(context, mirror->active);
-	mirror->extents = extents_new(context, mirror->yield);
-	mirror->linger = linger_new(context, mirror->active, mirror->yield, mirror->extents);
-	mirror->writes = writes_new(context, mirror->active, mirror->yield, mirror->linger, mirror->extents);
+	active_init(&mirror->active);
+	mirror->yield = (struct yield){.context = context, .active = &mirror->active};
+	mirror->extents = (struct extents){.context = context, .yield = &mirror->yield};
+	linger_init(&mirror->linger, context, &mirror->active, &mirror->yield, &mirror->extents);
+	mirror->writes = (struct writes){.context = context,
+					 .active = &mirror->active,
+					 .yield = &mirror->yield,
+					 .linger = &mirror->linger,
+					 .extents = &mirror->extents};
 
-	mirror->tables = kernel_tables_new(context, mirror->active, mirror->writes);
+	mirror->tables = kernel_tables_new(context, &mirror->active, &mirror->writes);
 	mirror->reconnect = reconnect_new(context, mirror->tables);
-	mirror->devices = dm_devices_new(context, mirror->yield, mirror->tables, mirror->reconnect,
+	mirror->devices = dm_devices_new(context, &mirror->yield, mirror->tables, mirror->reconnect,
 					 devices_exist);
 	mirror->io_health = io_health_new(context, mirror->devices);
 
-	mirror->copier = copier_new(context, mirror->linger, mirror->devices);
+	mirror->copier = copier_new(context, &mirror->linger, mirror->devices);
 	mirror->recovery = slot_recovery_new(context);
 
 	mirror->failure = failure_new(context, mirror->devices, copier_parts(mirror->copier)->read_repair);
@@ -154,11 +158,8 @@ static void free_modules(struct mirror *mirror)
 	dm_devices_free(mirror->devices);
 	reconnect_free(mirror->reconnect);
 	kernel_tables_free(mirror->tables);
-	writes_free(mirror->writes);
-	linger_free(mirror->linger);
-	extents_free(mirror->extents);
-	yield_free(mirror->yield);
-	active_free(mirror->active);
+	linger_fini(&mirror->linger);
+	extents_fini(&mirror->extents);
 }
 
 void mirror_free(struct mirror *mirror)
@@ -337,7 +338,7 @@ static bool step(struct mirror *mirror)
 
 	if (requests_advance(mirror) || upkeep_advance(&mirror->upkeep) || step_lifecycle(mirror) ||
 	    step_legs(mirror) || grow_advance(mirror->grow) || devices_advance(mirror->devices) ||
-	    linger_advance(mirror->linger) || copier_advance(mirror->copier) ||
+	    linger_advance(&mirror->linger) || copier_advance(mirror->copier) ||
 	    slot_recovery_advance(mirror->recovery))
 		return true;
 	if (context->label.generation == 0)
@@ -395,7 +396,7 @@ static void slot_written(struct mirror *mirror, const struct event *event)
 	area_written(area, context->host, reached, durable);
 	if (event->io.bytes != NULL) {
 		peers_update(context->peers, event->io.bytes, event->io.size);
-		writes_headers_read(mirror->writes);
+		writes_headers_read(&mirror->writes);
 	}
 }
 
@@ -471,7 +472,9 @@ void mirror_handle_io(struct mirror *mirror, const struct event *event)
 		if (is_current)
 			superblock_read_ended(context, leg, superblocks_read(context, event), size);
 		break;
-	case FOR_CLEARING_FLUSH: linger_flushed(mirror->linger, flush_ended(context, purpose, errors)); break;
+	case FOR_CLEARING_FLUSH:
+		linger_flushed(&mirror->linger, flush_ended(context, purpose, errors));
+		break;
 	case FOR_LEG_FLUSH:
 		participant_flushed(mirror->participant, flush_ended(context, purpose, errors));
 		break;

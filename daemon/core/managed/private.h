@@ -67,11 +67,11 @@ struct mirror {
 	struct superblock superblock;
 	struct search search;
 
-	struct active *active;
-	struct yield *yield;
-	struct extents *extents;
-	struct linger *linger;
-	struct writes *writes;
+	struct active active;
+	struct yield yield;
+	struct extents extents;
+	struct linger linger;
+	struct writes writes;
 
 	struct tables *tables;
 	struct reconnect *reconnect;

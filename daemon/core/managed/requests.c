@@ -276,7 +276,7 @@ static bool handle_write(struct mirror *mirror, struct queued_request *queued, s
 		write_recheck(&queued->write);
 		return false;
 	}
-	return write_admit(mirror->writes, &queued->write, table_holder(table)) &&
+	return write_admit(&mirror->writes, &queued->write, table_holder(table)) &&
 	       reply(mirror, &queued->request, 0);
 }
 
@@ -285,7 +285,7 @@ static bool handle_write(struct mirror *mirror, struct queued_request *queued, s
 static bool handle_clear(struct mirror *mirror, const struct ulog_request *request, struct table *table)
 {
 	for (size_t i = 0; !table_is_ending(table) && i < ulog_region_count(request); i++)
-		writes_release(mirror->writes, table_holder(table), (region_t)ulog_region(request, i));
+		writes_release(&mirror->writes, table_holder(table), (region_t)ulog_region(request, i));
 	return reply(mirror, request, 0);
 }
 
@@ -429,13 +429,13 @@ static void enqueue(struct mirror *mirror, struct queued_request *tried)
 	queued->request.data = queued->data;
 	queued->write.request = &queued->request;
 	TAILQ_INSERT_TAIL(&requests->queue, queued, entry);
-	active_add_write(mirror->active, &queued->write);
+	active_add_write(&mirror->active, &queued->write);
 	requests->count++;
 }
 
 static void dequeue(struct mirror *mirror, struct queued_request *queued)
 {
-	active_remove_write(mirror->active, &queued->write);
+	active_remove_write(&mirror->active, &queued->write);
 	TAILQ_REMOVE(&mirror->requests->queue, queued, entry);
 	mirror->requests->count--;
 	write_fini(&queued->write);
@@ -488,7 +488,7 @@ bool requests_submit(struct mirror *mirror, const struct ulog_request *request)
 	}
 	write_fini(&first.write);
 	return request->type == ULOG_IN_SYNC || request->type == ULOG_FLUSH ||
-	       (request->type == ULOG_CLEAR_REGION && !linger_is_due(mirror->linger));
+	       (request->type == ULOG_CLEAR_REGION && !linger_is_due(&mirror->linger));
 }
 
 static void log_if_slow(const struct context *context, const struct queued_request *queued)
@@ -527,7 +527,7 @@ void requests_restart(struct mirror *mirror)
 {
 	struct queued_request *queued;
 
-	writes_restart(mirror->writes);
+	writes_restart(&mirror->writes);
 	TAILQ_FOREACH (queued, &mirror->requests->queue, entry)
 		queued->reconnect_version = 0;
 }

@@ -1,27 +1,11 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 #include "daemon/core/managed/intent/active.h"
 
-#include <stdlib.h>
-
-#include "common/memory.h"
 #include "daemon/core/managed/metadata/regions.h"
 
-struct active {
-	LIST_HEAD(, holder) holders;
-	struct pending_writes writes;
-};
-
-struct active *active_new(void)
+void active_init(struct active *active)
 {
-	struct active *active = memory_new(sizeof(*active));
-
 	TAILQ_INIT(&active->writes);
-	return active;
-}
-
-void active_free(struct active *active)
-{
-	free(active);
 }
 
 void active_add_holder(struct active *active, struct holder *holder)

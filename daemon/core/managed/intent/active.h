@@ -37,8 +37,12 @@ struct pending_write {
 
 TAILQ_HEAD(pending_writes, pending_write);
 
-struct active *active_new(void);
-void active_free(struct active *active);
+struct active {
+	LIST_HEAD(, holder) holders;
+	struct pending_writes writes;
+};
+
+void active_init(struct active *active);
 
 /* Holders and writes belong to the caller, and must not move while they are registered. */
 void active_add_holder(struct active *active, struct holder *holder);

@@ -1,9 +1,6 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 #include "daemon/core/managed/intent/extents.h"
 
-#include <stdlib.h>
-
-#include "common/memory.h"
 #include "daemon/core/managed/metadata/regions.h"
 
 #define EXTENT_BYTES (UINT64_C(64) << 20)
@@ -23,41 +20,16 @@
 #define SLOW_MARK_NS	 (8 * NS_PER_MS)
 #define SLOW_MARK_MISSES 6
 
-struct extents {
-	const struct context *context;
-	const struct yield *yield;
-
-	uint32_t size; /* in regions; 0 until the first is needed. It stays when the mirror grows */
-
-	uint64_t second_ns, misses; /* the current second of the count */
-	uint64_t previous_misses;
-	bool misses_are_frequent;
-	uint64_t written_ns;
-
-	struct region_set recent, older; /* numbers of extents */
-	uint64_t period_ns;		 /* when `recent` began */
-};
-
-struct extents *extents_new(const struct context *context, const struct yield *yield)
-{
-	struct extents *extents = memory_new(sizeof(*extents));
-
-	extents->context = context;
-	extents->yield = yield;
-	return extents;
-}
-
 void extents_forget(struct extents *extents)
 {
 	region_set_clear(&extents->recent);
 	region_set_clear(&extents->older);
 }
 
-void extents_free(struct extents *extents)
+void extents_fini(struct extents *extents)
 {
 	region_set_fini(&extents->recent);
 	region_set_fini(&extents->older);
-	free(extents);
 }
 
 static bool are_none(const struct extents *extents)

@@ -11,8 +11,22 @@
 
 #include "daemon/core/managed/intent/yield.h"
 
-struct extents *extents_new(const struct context *context, const struct yield *yield);
-void extents_free(struct extents *extents);
+struct extents {
+	const struct context *context;
+	const struct yield *yield;
+
+	uint32_t size; /* in regions; 0 until the first is needed. It stays when the mirror grows */
+
+	uint64_t second_ns, misses; /* the current second of the count */
+	uint64_t previous_misses;
+	bool misses_are_frequent;
+	uint64_t written_ns;
+
+	struct region_set recent, older; /* numbers of extents */
+	uint64_t period_ns;		 /* when `recent` began */
+};
+
+void extents_fini(struct extents *extents);
 
 /* That many regions need a new mark. */
 void extents_note_misses(struct extents *extents, size_t count);

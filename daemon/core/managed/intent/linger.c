@@ -1,9 +1,6 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 #include "daemon/core/managed/intent/linger.h"
 
-#include <stdlib.h>
-
-#include "common/memory.h"
 #include "daemon/core/backoff.h"
 #include "daemon/core/managed/metadata/cleared.h"
 #include "daemon/core/managed/metadata/flush.h"
@@ -28,43 +25,23 @@ static const struct machine_state STATES[] = {
     [CLEARING_CONFIRMING] = {"checking that this node was not declared dead", TO(CLEARING_IDLE)},
 };
 
-struct linger {
-	const struct context *context;
-	const struct active *active;
-	struct yield *yield;
-	struct extents *extents;
-	uint64_t resync_bytes_per_s;
-
-	struct region_set checked;
-	struct region_set recent, older; /* two generations of idle regions; some may be active again */
-	uint64_t recent_count, generation_ns;
-
-	struct machine state;
-	struct region_set clearing;
-	uint64_t ticket, retry_ns, failing_since_ns;
-};
-
-struct linger *linger_new(const struct context *context, const struct active *active, struct yield *yield,
-			  struct extents *extents)
+void linger_init(struct linger *linger, const struct context *context, const struct active *active,
+		 struct yield *yield, struct extents *extents)
 {
-	struct linger *linger = memory_new(sizeof(*linger));
-
 	linger->context = context;
 	linger->active = active;
 	linger->yield = yield;
 	linger->extents = extents;
 	linger->resync_bytes_per_s = ASSUMED_BYTES_PER_S;
 	linger->state.states = STATES;
-	return linger;
 }
 
-void linger_free(struct linger *linger)
+void linger_fini(struct linger *linger)
 {
 	region_set_fini(&linger->checked);
 	region_set_fini(&linger->recent);
 	region_set_fini(&linger->older);
 	region_set_fini(&linger->clearing);
-	free(linger);
 }
 
 /* --- lingering regions --- */

@@ -11,9 +11,25 @@
 
 #include "daemon/core/managed/intent/extents.h"
 
-struct linger *linger_new(const struct context *context, const struct active *active, struct yield *yield,
-			  struct extents *extents);
-void linger_free(struct linger *linger);
+struct linger {
+	const struct context *context;
+	const struct active *active;
+	struct yield *yield;
+	struct extents *extents;
+	uint64_t resync_bytes_per_s;
+
+	struct region_set checked;
+	struct region_set recent, older; /* two generations of idle regions; some may be active again */
+	uint64_t recent_count, generation_ns;
+
+	struct machine state;
+	struct region_set clearing;
+	uint64_t ticket, retry_ns, failing_since_ns;
+};
+
+void linger_init(struct linger *linger, const struct context *context, const struct active *active,
+		 struct yield *yield, struct extents *extents);
+void linger_fini(struct linger *linger);
 
 /* The region is no longer active. */
 void linger_begin(struct linger *linger, region_t region);

@@ -1,9 +1,6 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 #include "daemon/core/managed/intent/write.h"
 
-#include <stdlib.h>
-
-#include "common/memory.h"
 #include "daemon/core/backoff.h"
 #include "daemon/core/managed/metadata/nodes.h"
 #include "daemon/core/managed/metadata/regions.h"
@@ -17,34 +14,6 @@ static const struct machine_state STAGES[] = {
     [WRITE_CHECKING] = {"reading the range locks", TO(WRITE_ARRIVED) | TO(WRITE_MARKED) | TO(WRITE_BLOCKED)},
     [WRITE_BLOCKED] = {"blocked", TO(WRITE_ARRIVED) | TO(WRITE_CHECKING)},
 };
-
-struct writes {
-	const struct context *context;
-	struct active *active;
-	const struct yield *yield;
-	struct linger *linger;
-	struct extents *extents;
-	uint64_t sequential; /* the region after the last one that was marked */
-	uint32_t ahead;	     /* how many regions were marked ahead of the last write */
-};
-
-struct writes *writes_new(const struct context *context, struct active *active, const struct yield *yield,
-			  struct linger *linger, struct extents *extents)
-{
-	struct writes *writes = memory_new(sizeof(*writes));
-
-	*writes = (struct writes){.context = context,
-				  .active = active,
-				  .yield = yield,
-				  .linger = linger,
-				  .extents = extents};
-	return writes;
-}
-
-void writes_free(struct writes *writes)
-{
-	free(writes);
-}
 
 void write_init(struct pending_write *write, const struct ulog_request *request)
 {

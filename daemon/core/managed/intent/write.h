@@ -8,9 +8,15 @@
 
 #include "daemon/core/managed/intent/linger.h"
 
-struct writes *writes_new(const struct context *context, struct active *active, const struct yield *yield,
-			  struct linger *linger, struct extents *extents);
-void writes_free(struct writes *writes);
+struct writes {
+	const struct context *context;
+	struct active *active;
+	const struct yield *yield;
+	struct linger *linger;
+	struct extents *extents;
+	uint64_t sequential; /* the region after the last one that was marked */
+	uint32_t ahead;	     /* how many regions were marked ahead of the last write */
+};
 
 void write_init(struct pending_write *write, const struct ulog_request *request);
 void write_fini(struct pending_write *write);

@@ -1,41 +1,11 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 #include "daemon/core/managed/intent/yield.h"
 
-#include <stdlib.h>
-
-#include "common/memory.h"
 #include "daemon/core/managed/metadata/regions.h"
 
 #define YIELD_NS  (250 * NS_PER_MS) /* resync goes first for this long after the bits were cleared */
 #define ACTIVE_NS (500 * NS_PER_MS) /* a region may stay active for this long before the table is reloaded */
 #define RELOAD_NS (2 * CORE_NS_PER_S) /* new writes wait for this long for that reload */
-
-struct yield_request {
-	struct window window;
-	uint64_t active_ns; /* since when a region there has been active without a pause; 0: none is */
-	uint64_t until_ns;
-};
-
-struct yield {
-	const struct context *context;
-	const struct active *active;
-	struct yield_request requests[AREAS_MAX]; /* node id - 1 */
-	unsigned request_count;			  /* those with a window; every write asks */
-};
-
-struct yield *yield_new(const struct context *context, const struct active *active)
-{
-	struct yield *yield = memory_new(sizeof(*yield));
-
-	yield->context = context;
-	yield->active = active;
-	return yield;
-}
-
-void yield_free(struct yield *yield)
-{
-	free(yield);
-}
 
 void yield_update(struct yield *yield)
 {

@@ -10,8 +10,18 @@
 
 #include "daemon/core/managed/intent/active.h"
 
-struct yield *yield_new(const struct context *context, const struct active *active);
-void yield_free(struct yield *yield);
+struct yield_request {
+	struct window window;
+	uint64_t active_ns; /* since when a region there has been active without a pause; 0: none is */
+	uint64_t until_ns;
+};
+
+struct yield {
+	const struct context *context;
+	const struct active *active;
+	struct yield_request requests[AREAS_MAX]; /* node id - 1 */
+	unsigned request_count;			  /* those with a window; every write asks */
+};
 
 /* Take over the requests that the nodes, this one included, broadcast now. */
 void yield_update(struct yield *yield);
