@@ -45,7 +45,7 @@ static void refuse(struct mirror *mirror, const char *why)
 	if (context_devices_exist(context) ||
 	    (context->inherited && context_phase(context) == PHASE_FINDING)) {
 		(void)lifecycle_wait(mirror, WAIT_OTHER, "%s", why);
-		devices_stop_inherited(mirror->devices);
+		devices_stop_inherited(&mirror->devices);
 		mirror->lifecycle.retry_ns = context->host->now_ns + RETRY_NS;
 		return;
 	}
@@ -84,8 +84,8 @@ bool activate_again(struct mirror *mirror, bool degraded, uint64_t command)
 		return false;
 	lifecycle_answer(mirror, -ECANCELED, "this command was superseded by another `activate`");
 	mirror->lifecycle.command = command;
-	if (devices_damage(mirror->devices) != NULL)
-		devices_restore(mirror->devices);
+	if (devices_damage(&mirror->devices) != NULL)
+		devices_restore(&mirror->devices);
 	return true;
 }
 
@@ -241,9 +241,9 @@ static bool take_over_slot(struct mirror *mirror)
 	if (header.state == AREA_LEFT && peers_adopted(context->peers, context->node))
 		region_set_clear(&own->dirt);
 	if (context_devices_exist(context))
-		region_set_copy(&table_holder(tables_inherited(mirror->tables))->regions, &own->marks);
+		region_set_copy(&table_holder(tables_inherited(&mirror->tables))->regions, &own->marks);
 	area_load(context->area, context_regions(context), &header, &own->marks, &own->dirt);
-	reconnect_load(mirror->reconnect);
+	reconnect_load(&mirror->reconnect);
 	/* Only the previous daemon knew whether the last writes have failed, and which bits it had cleared recently. */
 	if (!mirror->lifecycle.handed_over || !incarnation_continues(context, &header))
 		area_add_dirt(context->area, &context->area->marks);
@@ -384,7 +384,7 @@ static bool begin_incarnation(struct mirror *mirror)
 	struct area *area = context->area;
 
 	area_add_dirt(area, &area->marks);
-	if (reconnect_is_interrupted(mirror->reconnect))
+	if (reconnect_is_interrupted(&mirror->reconnect))
 		area_add_all_dirt(area, context_regions(context));
 	area->header.state = AREA_IN_USE;
 	area->header.machine = context->host->config.machine;
@@ -501,7 +501,7 @@ static bool enter(struct mirror *mirror)
 	mirror->lifecycle.headers_ticket = peers_ask(context->peers);
 	mirror->lifecycle.superblock_ticket = superblock_read(context);
 	/* The old write-intent bits are in the resync bitmap by now. Queued writes set theirs again. */
-	region_set_clear(&table_holder(tables_inherited(mirror->tables))->regions);
+	region_set_clear(&table_holder(tables_inherited(&mirror->tables))->regions);
 	linger_restart(&mirror->linger);
 	requests_restart(mirror);
 	return lifecycle_move(mirror, PHASE_SURVEYING);
@@ -598,7 +598,7 @@ bool activate_advance(struct mirror *mirror)
 {
 	for (unsigned leg = 0; leg < LEGS; leg++)
 		if (disks_get(&mirror->context, leg)->rejected != DISK_INTACT)
-			devices_stop_inherited(mirror->devices);
+			devices_stop_inherited(&mirror->devices);
 	if (give_up_if_unwritable(mirror))
 		return true;
 	switch (context_phase(&mirror->context)) {
@@ -625,7 +625,7 @@ bool activate_halt(struct mirror *mirror)
 		change_end(context, why);
 		return lifecycle_move(mirror, PHASE_HOLDING);
 	}
-	devices_stop_inherited(mirror->devices);
+	devices_stop_inherited(&mirror->devices);
 	/* Without a new incarnation the inherited devices are not suspended, and this node must not claim to have stopped. */
 	if (context_phase(context) == PHASE_SETTLING || mirror->lifecycle.slot_version == 0)
 		return lifecycle_wait(mirror, WAIT_OTHER, "%s", why);

@@ -64,7 +64,7 @@ const char *deactivate_start(struct mirror *mirror, uint64_t command)
 static bool remove_devices(struct mirror *mirror)
 {
 	const struct context *context = &mirror->context;
-	struct devices *devices = mirror->devices;
+	struct devices *devices = &mirror->devices;
 
 	if (devices_applying(devices) != NULL)
 		return false;

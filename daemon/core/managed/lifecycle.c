@@ -67,7 +67,7 @@ void lifecycle_store_header(struct mirror *mirror)
 
 void lifecycle_begin_removal(struct mirror *mirror)
 {
-	devices_prepare_removal(mirror->devices);
+	devices_prepare_removal(&mirror->devices);
 	(void)lifecycle_move(mirror, PHASE_REMOVING);
 }
 

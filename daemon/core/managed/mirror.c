@@ -58,20 +58,20 @@ static void create_modules(struct mirror *mirror, bool devices_exist)
 					 .linger = &mirror->linger,
 					 .extents = &mirror->extents};
 
-	mirror->tables = kernel_tables_new(context, &mirror->active, &mirror->writes);
-	mirror->reconnect = reconnect_new(context, mirror->tables);
-	mirror->devices = dm_devices_new(context, &mirror->yield, mirror->tables, mirror->reconnect,
-					 devices_exist);
-	mirror->io_health = io_health_new(context, mirror->devices);
+	kernel_tables_init(&mirror->tables, context, &mirror->active, &mirror->writes);
+	reconnect_init(&mirror->reconnect, context, &mirror->tables);
+	dm_devices_init(&mirror->devices, context, &mirror->yield, &mirror->tables, &mirror->reconnect,
+			devices_exist);
+	mirror->io_health = (struct io_health){.context = context, .devices = &mirror->devices};
 
-	mirror->copier = copier_new(context, &mirror->linger, mirror->devices);
+	mirror->copier = copier_new(context, &mirror->linger, &mirror->devices);
 	mirror->recovery = slot_recovery_new(context);
 
-	mirror->failure = failure_new(context, mirror->devices, copier_parts(mirror->copier)->read_repair);
+	mirror->failure = failure_new(context, &mirror->devices, copier_parts(mirror->copier)->read_repair);
 	mirror->follow = follow_new(context);
-	mirror->participant = participant_new(context, mirror->devices, mirror->copier, mirror->recovery);
+	mirror->participant = participant_new(context, &mirror->devices, mirror->copier, mirror->recovery);
 	mirror->rebuild_check = rebuild_check_new(context);
-	mirror->grow = grow_new(context, mirror->devices, mirror->copier);
+	mirror->grow = grow_new(context, &mirror->devices, mirror->copier);
 	mirror->survivor = survivor_new(context);
 	mirror->leader = leg_leader_new(context, mirror->follow, mirror->grow, mirror->rebuild_check,
 					mirror->survivor);
@@ -132,7 +132,7 @@ void mirror_inherit(struct mirror_list *list, struct host *host, uint32_t number
 			   "the previous daemon exited while activating or deactivating this mirror. "
 			   "Activating it again");
 	/* The table may have been made for other legs (hazards K5 and K9). */
-	devices_reload(mirror->devices, false);
+	devices_reload(&mirror->devices, false);
 	(void)activate_advance(mirror);
 	LIST_INSERT_HEAD(list, mirror, entry);
 }
@@ -154,10 +154,7 @@ static void free_modules(struct mirror *mirror)
 	failure_free(mirror->failure);
 	slot_recovery_free(mirror->recovery);
 	copier_free(mirror->copier);
-	io_health_free(mirror->io_health);
-	dm_devices_free(mirror->devices);
-	reconnect_free(mirror->reconnect);
-	kernel_tables_free(mirror->tables);
+	kernel_tables_fini(&mirror->tables);
 	linger_fini(&mirror->linger);
 	extents_fini(&mirror->extents);
 }
@@ -337,7 +334,7 @@ static bool step(struct mirror *mirror)
 	const struct context *context = &mirror->context;
 
 	if (requests_advance(mirror) || upkeep_advance(&mirror->upkeep) || step_lifecycle(mirror) ||
-	    step_legs(mirror) || grow_advance(mirror->grow) || devices_advance(mirror->devices) ||
+	    step_legs(mirror) || grow_advance(mirror->grow) || devices_advance(&mirror->devices) ||
 	    linger_advance(&mirror->linger) || copier_advance(mirror->copier) ||
 	    slot_recovery_advance(mirror->recovery))
 		return true;
@@ -499,23 +496,23 @@ bool mirror_handle_request(struct mirror *mirror, const struct ulog_request *req
 
 void mirror_handle_tables(struct mirror *mirror, const struct event *event)
 {
-	devices_applied(mirror->devices, event->tables.error, event->tables.text);
+	devices_applied(&mirror->devices, event->tables.error, event->tables.text);
 }
 
 void mirror_distrust_tables(struct mirror *mirror)
 {
-	if (context_devices_exist(&mirror->context) || devices_applying(mirror->devices) != NULL)
-		reconnect_distrust(mirror->reconnect);
+	if (context_devices_exist(&mirror->context) || devices_applying(&mirror->devices) != NULL)
+		reconnect_distrust(&mirror->reconnect);
 }
 
 bool mirror_distrust_is_stored(const struct mirror *mirror)
 {
-	return reconnect_distrust_is_stored(mirror->reconnect);
+	return reconnect_distrust_is_stored(&mirror->reconnect);
 }
 
 void mirror_handle_health(struct mirror *mirror, const struct event *event)
 {
-	devices_health_arrived(mirror->devices, &event->health.letters, event->token != 0);
+	devices_health_arrived(&mirror->devices, &event->health.letters, event->token != 0);
 }
 
 void mirror_handle_healed(struct mirror *mirror, const struct event *event)
@@ -579,12 +576,12 @@ const char *mirror_handle_command(struct mirror *mirror, const struct command *c
 
 void mirror_inspect_devices(struct mirror *mirror, const struct event *result, inspect_fn *inspect)
 {
-	devices_inspect(mirror->devices, result, inspect);
+	devices_inspect(&mirror->devices, result, inspect);
 }
 
 void mirror_handle_sample(struct mirror *mirror, uint64_t now_ns, const struct io_sample *sample)
 {
-	io_health_sample(mirror->io_health, now_ns, sample);
+	io_health_sample(&mirror->io_health, now_ns, sample);
 }
 
 /* --- for the status and the broadcasts --- */
@@ -596,12 +593,12 @@ const struct context *mirror_context(const struct mirror *mirror)
 
 const struct devices *mirror_devices(const struct mirror *mirror)
 {
-	return mirror->devices;
+	return &mirror->devices;
 }
 
 const struct io_health *mirror_io_health(const struct mirror *mirror)
 {
-	return mirror->io_health;
+	return &mirror->io_health;
 }
 
 const struct copier *mirror_copier(const struct mirror *mirror)
@@ -649,7 +646,7 @@ bool mirror_can_hand_over(const struct mirror *mirror)
 {
 	const struct context *context = &mirror->context;
 
-	return context_is_active(context) && devices_are_current(mirror->devices) &&
+	return context_is_active(context) && devices_are_current(&mirror->devices) &&
 	       disks_all_work(context) && !flush_any_is_pending(context) &&
 	       area_is_durable(context->area, context->area->dirt_version);
 }

@@ -73,10 +73,10 @@ struct mirror {
 	struct linger linger;
 	struct writes writes;
 
-	struct tables *tables;
-	struct reconnect *reconnect;
-	struct devices *devices;
-	struct io_health *io_health;
+	struct tables tables;
+	struct reconnect reconnect;
+	struct devices devices;
+	struct io_health io_health;
 
 	struct copier *copier;
 	struct slot_recovery *recovery;

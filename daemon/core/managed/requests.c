@@ -109,7 +109,7 @@ static bool construct(struct mirror *mirror, const struct ulog_request *request,
 	char device[32];
 
 	if ((size_bytes != context->label.size_bytes &&
-	     size_bytes != devices_last_plan(mirror->devices)->size_bytes) ||
+	     size_bytes != devices_last_plan(&mirror->devices)->size_bytes) ||
 	    arguments->region_size_sectors != region_sectors(context)) {
 		log_mirror(context, LOG_ERR,
 			   "a table was refused, because it does not match the superblocks on its disks; use "
@@ -118,19 +118,19 @@ static bool construct(struct mirror *mirror, const struct ulog_request *request,
 		return reply(mirror, request, -EINVAL);
 	}
 	/* The table process of a previous daemon may still be running, with an outdated plan. */
-	if (devices_applying(mirror->devices) == NULL) {
+	if (devices_applying(&mirror->devices) == NULL) {
 		log_mirror(context, LOG_NOTICE,
 			   "a table was refused, because this daemon did not load it; use `mirrorlogctl "
 			   "activate %s`",
 			   context->name);
 		return reply(mirror, request, -ESTALE);
 	}
-	tables_construct(mirror->tables, request->luid,
+	tables_construct(&mirror->tables, request->luid,
 			 (size_bytes + context->label.region_bytes - 1) / context->label.region_bytes);
 	/* The kernel takes held writes out of its statistics before it sends PRESUSPEND. */
 	if (context_devices_exist(context))
-		io_health_note_requeue(mirror->io_health, true);
-	reconnect_check(mirror->reconnect); /* a table with the same LUID may have ended */
+		io_health_note_requeue(&mirror->io_health, true);
+	reconnect_check(&mirror->reconnect); /* a table with the same LUID may have ended */
 	/* The kernel holds the device in this reply open for as long as the table exists. */
 	(void)snprintf(device, sizeof(device), "%u:%u", source->major, source->minor);
 	return reply_text(mirror, request, device);
@@ -155,7 +155,7 @@ static bool handle_ctr(struct mirror *mirror, struct queued_request *queued, str
 	}
 	if (!reconnects)
 		return construct(mirror, request, &arguments);
-	return reconnect_begin(mirror->reconnect, table, devices_applying(mirror->devices) != NULL,
+	return reconnect_begin(&mirror->reconnect, table, devices_applying(&mirror->devices) != NULL,
 			       &queued->reconnect_version) &&
 	       reply(mirror, request, 0);
 }
@@ -168,30 +168,30 @@ static bool handle_resume(struct mirror *mirror, const struct queued_request *qu
 		return false;
 	/* A previous daemon has accepted this table, and its table process resumes it only now. Like any new devices, it waits for
 	 * the end of a leg change. It is then reloaded. */
-	if (table == tables_inherited(mirror->tables) && !context_devices_exist(context) &&
-	    devices_applying(mirror->devices) == NULL) {
+	if (table == tables_inherited(&mirror->tables) && !context_devices_exist(context) &&
+	    devices_applying(&mirror->devices) == NULL) {
 		if (context->label.note.wanted)
 			return false;
-		devices_appeared(mirror->devices);
+		devices_appeared(&mirror->devices);
 	}
 	if (table_reconnect_resume(table))
-		reconnect_check(mirror->reconnect);
+		reconnect_check(&mirror->reconnect);
 	table_resume(table);
-	io_health_note_requeue(mirror->io_health, table_is_ending(table));
+	io_health_note_requeue(&mirror->io_health, table_is_ending(table));
 	return reply(mirror, &queued->request, 0);
 }
 
 static bool handle_presuspend(struct mirror *mirror, const struct ulog_request *request, struct table *table)
 {
-	table_presuspend(table, devices_are_suspending(mirror->devices));
-	io_health_note_requeue(mirror->io_health, table_is_ending(table));
+	table_presuspend(table, devices_are_suspending(&mirror->devices));
+	io_health_note_requeue(&mirror->io_health, table_is_ending(table));
 	return reply(mirror, request, 0);
 }
 
 /* All I/O of the table has ended. Whoever suspends it, this may be the last chance to read its status. */
 static bool handle_postsuspend(struct mirror *mirror, struct queued_request *queued, struct table *table)
 {
-	struct devices *devices = mirror->devices;
+	struct devices *devices = &mirror->devices;
 
 	if (queued->health_ticket == 0)
 		queued->health_ticket = devices_request_health(devices);
@@ -201,15 +201,15 @@ static bool handle_postsuspend(struct mirror *mirror, struct queued_request *que
 		table_postsuspend(table,
 				  devices_health(devices, 0) == 'A' && devices_health(devices, 1) == 'A');
 	/* PRESUSPEND may have gone to the previous daemon, and RESUME is lost if the log is not connected. */
-	io_health_note_requeue(mirror->io_health, table_is_ending(table));
+	io_health_note_requeue(&mirror->io_health, table_is_ending(table));
 	return reply(mirror, &queued->request, 0);
 }
 
 static bool handle_dtr(struct mirror *mirror, const struct ulog_request *request, struct table *table)
 {
-	if (table != tables_inherited(mirror->tables)) {
-		tables_destroy(mirror->tables, table);
-		reconnect_check(mirror->reconnect);
+	if (table != tables_inherited(&mirror->tables)) {
+		tables_destroy(&mirror->tables, table);
+		reconnect_check(&mirror->reconnect);
 	}
 	return reply(mirror, request, 0);
 }
@@ -234,7 +234,7 @@ static bool handle_status(struct mirror *mirror, const struct ulog_request *requ
 static bool error_reaches_writer(const struct mirror *mirror)
 {
 	for (unsigned leg = 0; leg < LEGS; leg++) {
-		char health = devices_health(mirror->devices, leg);
+		char health = devices_health(&mirror->devices, leg);
 
 		if (mirror->context.label.legs[leg].state == LEG_GOOD && (health == 0 || health == 'A'))
 			return false;
@@ -256,11 +256,11 @@ static bool defers_write(const struct mirror *mirror, const struct table *table)
 }
 
 /* This daemon's table helper waits for the previous daemon's, which may be waiting for this request (hazard S1). */
-static bool may_block_previous_helper(const struct mirror *mirror, const struct queued_request *queued,
+static bool may_block_previous_helper(struct mirror *mirror, const struct queued_request *queued,
 				      const struct table *table)
 {
-	return table == tables_inherited(mirror->tables) && !table_is_ending(table) &&
-	       devices_applying(mirror->devices) != NULL &&
+	return table == tables_inherited(&mirror->tables) && !table_is_ending(table) &&
+	       devices_applying(&mirror->devices) != NULL &&
 	       context_is_due(&mirror->context, queued->arrived_ns + BLOCKING_NS);
 }
 
@@ -305,7 +305,7 @@ static bool handle_in_sync(struct mirror *mirror, const struct ulog_request *req
 	read_repair_note_read(copier_parts(mirror->copier)->read_repair, first_region(request));
 	(void)reply_number(mirror, request, 1);
 	effects->items[effects->count - 1]
-	    .reply.request_follows = !devices_reads_are_diverted(mirror->devices);
+	    .reply.request_follows = !devices_reads_are_diverted(&mirror->devices);
 	return true;
 }
 
@@ -369,7 +369,7 @@ static bool dispatch(struct mirror *mirror, struct queued_request *queued)
 {
 	const struct context *context = &mirror->context;
 	const struct ulog_request *request = &queued->request;
-	struct table *table = tables_find(mirror->tables, request->luid);
+	struct table *table = tables_find(&mirror->tables, request->luid);
 
 	if (!may_reply(context, request, table))
 		return false;

@@ -57,18 +57,18 @@ static bool repair_interrupted_reconnect(struct mirror *mirror)
 {
 	const struct context *context = &mirror->context;
 
-	if (!reconnect_is_interrupted(mirror->reconnect))
+	if (!reconnect_is_interrupted(&mirror->reconnect))
 		return false;
 	area_add_all_dirt(context->area, context_regions(context));
 	if (!area_is_durable(context->area, context->area->dirt_version))
 		return false;
 	/* This node may have acknowledged the end of a rebuild before the failure. */
-	if (reconnect_needs_reload(mirror->reconnect) ||
+	if (reconnect_needs_reload(&mirror->reconnect) ||
 	    (context->label.note.wanted && context->label.note.state == LEG_GOOD))
 		return false;
-	if (!devices_are_current(mirror->devices) || !change_request_rebuild(context))
+	if (!devices_are_current(&mirror->devices) || !change_request_rebuild(context))
 		return false;
-	reconnect_repaired(mirror->reconnect);
+	reconnect_repaired(&mirror->reconnect);
 	return true;
 }
 
@@ -86,7 +86,7 @@ bool serve_stop(struct mirror *mirror)
 /* `activate` succeeds only if the devices are there. */
 static void answer_activation(struct mirror *mirror)
 {
-	const struct devices *devices = mirror->devices;
+	const struct devices *devices = &mirror->devices;
 	const struct device_damage *damage = devices_damage(devices);
 
 	if (damage == NULL && devices_are_current(devices))
@@ -103,7 +103,7 @@ static void answer_activation(struct mirror *mirror)
 static bool serve(struct mirror *mirror)
 {
 	const struct context *context = &mirror->context;
-	struct devices *devices = mirror->devices;
+	struct devices *devices = &mirror->devices;
 
 	poll_metadata(mirror);
 	if (nodes_self_is_declared_dead(context)) {
@@ -129,7 +129,7 @@ static bool serve(struct mirror *mirror)
 
 static bool hold(struct mirror *mirror)
 {
-	if (!devices_are_quiesced(mirror->devices) || !copier_is_idle(mirror->copier) ||
+	if (!devices_are_quiesced(&mirror->devices) || !copier_is_idle(mirror->copier) ||
 	    !slot_recovery_is_idle(mirror->recovery))
 		return false;
 	return lifecycle_move(mirror, PHASE_SETTLING);

@@ -3,11 +3,9 @@
 
 #include <errno.h>
 #include <stdio.h>
-#include <stdlib.h>
 #include <string.h>
 #include <syslog.h>
 
-#include "common/memory.h"
 #include "daemon/core/managed/dm/plan.h"
 #include "daemon/core/managed/metadata/disks.h"
 
@@ -36,35 +34,9 @@ static const struct machine_state PROCESS_STATES[] = {
     [PROCESS_BACKING_OFF] = {"backing off", TO(PROCESS_APPLYING) | TO(PROCESS_IDLE)},
 };
 
-struct devices {
-	struct context *context;
-	struct yield *yield;
-	struct tables *tables;
-	struct reconnect *reconnect;
-
-	struct machine process;
-	struct table_plan applied, plan;
-	struct table_plan stacked; /* whose legs have given NAME its limits */
-	bool reload, fail_queued;
-	bool undrained; /* NAME may still have writes that it has accepted without their FUA flag */
-	enum { STOP_NOT_NEEDED, STOP_PENDING, STOP_DONE } stop;
-	unsigned restack_s;
-	uint64_t retry_ns, reloaded_ns, restack_ns, urgent_restack_ns;
-	uint64_t restack_begun_ns, drained_ns;
-	int error;
-	char error_text[256];
-	struct device_damage damage;
-
-	struct mirror_health health;
-	uint64_t health_requests, health_replies, removal_ticket;
-	uint64_t errors_ns;
-};
-
-struct devices *dm_devices_new(struct context *context, struct yield *yield, struct tables *tables,
-			       struct reconnect *reconnect, bool exist)
+void dm_devices_init(struct devices *devices, struct context *context, struct yield *yield,
+		     struct tables *tables, struct reconnect *reconnect, bool exist)
 {
-	struct devices *devices = memory_new(sizeof(*devices));
-
 	devices->context = context;
 	devices->yield = yield;
 	devices->tables = tables;
@@ -73,12 +45,6 @@ struct devices *dm_devices_new(struct context *context, struct yield *yield, str
 	devices->restack_s = 1;
 	context->devices = (struct machine){.states = DEVICE_STATES,
 					    .now = exist ? DEVICES_UNVERIFIED : DEVICES_NONE};
-	return devices;
-}
-
-void dm_devices_free(struct devices *devices)
-{
-	free(devices);
 }
 
 static void move_devices(struct devices *devices, enum devices_state next)

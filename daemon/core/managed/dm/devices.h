@@ -11,10 +11,33 @@
 #include "daemon/core/device_damage.h"
 #include "daemon/core/managed/dm/reconnect.h"
 
+struct devices {
+	struct context *context;
+	struct yield *yield;
+	struct tables *tables;
+	struct reconnect *reconnect;
+
+	struct machine process;
+	struct table_plan applied, plan;
+	struct table_plan stacked; /* whose legs have given NAME its limits */
+	bool reload, fail_queued;
+	bool undrained; /* NAME may still have writes that it has accepted without their FUA flag */
+	enum { STOP_NOT_NEEDED, STOP_PENDING, STOP_DONE } stop;
+	unsigned restack_s;
+	uint64_t retry_ns, reloaded_ns, restack_ns, urgent_restack_ns;
+	uint64_t restack_begun_ns, drained_ns;
+	int error;
+	char error_text[256];
+	struct device_damage damage;
+
+	struct mirror_health health;
+	uint64_t health_requests, health_replies, removal_ticket;
+	uint64_t errors_ns;
+};
+
 /* `exist` if a previous daemon has left devices. */
-struct devices *dm_devices_new(struct context *context, struct yield *yield, struct tables *tables,
-			       struct reconnect *reconnect, bool exist);
-void dm_devices_free(struct devices *devices);
+void dm_devices_init(struct devices *devices, struct context *context, struct yield *yield,
+		     struct tables *tables, struct reconnect *reconnect, bool exist);
 
 /* --- state --- */
 

@@ -1,33 +1,9 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 #include "daemon/core/managed/dm/io_health.h"
 
-#include <stdlib.h>
-
-#include "common/memory.h"
 #include "daemon/core/managed/metadata/disks.h"
 #include "daemon/core/managed/metadata/heartbeat.h"
 #include "daemon/core/managed/metadata/superblock.h"
-
-struct io_health {
-	const struct context *context;
-	const struct devices *devices;
-	struct io_wait mirror, legs[LEGS];
-	bool suspending; /* by this daemon, and the kernel has not resumed it yet */
-};
-
-struct io_health *io_health_new(const struct context *context, const struct devices *devices)
-{
-	struct io_health *health = memory_new(sizeof(*health));
-
-	health->context = context;
-	health->devices = devices;
-	return health;
-}
-
-void io_health_free(struct io_health *health)
-{
-	free(health);
-}
 
 static uint64_t longer(uint64_t a_ns, uint64_t b_ns)
 {

@@ -6,8 +6,12 @@
 #include "daemon/core/io_wait.h"
 #include "daemon/core/managed/dm/devices.h"
 
-struct io_health *io_health_new(const struct context *context, const struct devices *devices);
-void io_health_free(struct io_health *health);
+struct io_health {
+	const struct context *context;
+	const struct devices *devices;
+	struct io_wait mirror, legs[LEGS];
+	bool suspending; /* by this daemon, and the kernel has not resumed it yet */
+};
 
 void io_health_sample(struct io_health *health, uint64_t now_ns, const struct io_sample *sample);
 

@@ -1,10 +1,8 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 #include "daemon/core/managed/dm/reconnect.h"
 
-#include <stdlib.h>
 #include <syslog.h>
 
-#include "common/memory.h"
 #include "daemon/core/managed/metadata/change.h"
 #include "daemon/core/managed/metadata/disks.h"
 
@@ -21,26 +19,9 @@ static const struct machine_state STATES[] = {
     [RECONNECT_INTERRUPTED] = {"interrupted", TO(RECONNECT_CLOSED)},
 };
 
-struct reconnect {
-	const struct context *context;
-	const struct tables *tables;
-	struct machine state;
-	bool distrusted;	   /* since the last repair */
-	bool owes_reload;	   /* none has begun since the table was last distrusted */
-	uint64_t distrust_version; /* of the slot header that records it; 0 until the slot has been read */
-};
-
-struct reconnect *reconnect_new(const struct context *context, const struct tables *tables)
+void reconnect_init(struct reconnect *reconnect, const struct context *context, const struct tables *tables)
 {
-	struct reconnect *reconnect = memory_new(sizeof(*reconnect));
-
 	*reconnect = (struct reconnect){.context = context, .tables = tables, .state.states = STATES};
-	return reconnect;
-}
-
-void reconnect_free(struct reconnect *reconnect)
-{
-	free(reconnect);
 }
 
 static void move(struct reconnect *reconnect, enum reconnect_state next)

@@ -9,8 +9,16 @@
 
 #include "daemon/core/managed/dm/table.h"
 
-struct reconnect *reconnect_new(const struct context *context, const struct tables *tables);
-void reconnect_free(struct reconnect *reconnect);
+struct reconnect {
+	const struct context *context;
+	const struct tables *tables;
+	struct machine state;
+	bool distrusted;	   /* since the last repair */
+	bool owes_reload;	   /* none has begun since the table was last distrusted */
+	uint64_t distrust_version; /* of the slot header that records it; 0 until the slot has been read */
+};
+
+void reconnect_init(struct reconnect *reconnect, const struct context *context, const struct tables *tables);
 
 /* This node has read its slot header. A flag that is set there means that a daemon ended during a reconnect. */
 void reconnect_load(struct reconnect *reconnect);

@@ -15,45 +15,22 @@ static const struct machine_state STATES[] = {
     [TABLE_SUSPENDED] = {"suspended", TO(TABLE_SUSPENDING) | TO(TABLE_LIVE)},
 };
 
-struct table {
-	LIST_ENTRY(table) entry;
-	const struct context *context;
-	luid_t luid;
-	uint64_t regions; /* 0 for the inherited table */
-	struct machine state;
-	bool without_errors;
-	unsigned resumes_owed;
-	uint64_t reconnected_ns;
-	unsigned sync_count_requests, status_requests;
-	struct holder holder;
-};
-
-struct tables {
-	const struct context *context;
-	struct active *active;
-	struct writes *writes;
-	LIST_HEAD(, table) constructed;
-	struct table inherited;
-};
-
 static void table_init(struct tables *tables, struct table *table, enum table_state state)
 {
 	*table = (struct table){.context = tables->context, .state = {.states = STATES, .now = state}};
 	active_add_holder(tables->active, &table->holder);
 }
 
-struct tables *kernel_tables_new(const struct context *context, struct active *active, struct writes *writes)
+void kernel_tables_init(struct tables *tables, const struct context *context, struct active *active,
+			struct writes *writes)
 {
-	struct tables *tables = memory_new(sizeof(*tables));
-
 	tables->context = context;
 	tables->active = active;
 	tables->writes = writes;
 	table_init(tables, &tables->inherited, TABLE_LIVE);
-	return tables;
 }
 
-void kernel_tables_free(struct tables *tables)
+void kernel_tables_fini(struct tables *tables)
 {
 	struct table *table = LIST_FIRST(&tables->constructed), *next;
 
@@ -63,7 +40,6 @@ void kernel_tables_free(struct tables *tables)
 		free(table);
 	}
 	active_remove_holder(&tables->inherited.holder);
-	free(tables);
 }
 
 struct table *tables_find(struct tables *tables, luid_t luid)

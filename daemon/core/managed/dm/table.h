@@ -10,10 +10,30 @@
 
 #include "daemon/core/managed/intent/write.h"
 
-struct table;
+struct table {
+	LIST_ENTRY(table) entry;
+	const struct context *context;
+	luid_t luid;
+	uint64_t regions; /* 0 for the inherited table */
+	struct machine state;
+	bool without_errors;
+	unsigned resumes_owed;
+	uint64_t reconnected_ns;
+	unsigned sync_count_requests, status_requests;
+	struct holder holder;
+};
 
-struct tables *kernel_tables_new(const struct context *context, struct active *active, struct writes *writes);
-void kernel_tables_free(struct tables *tables);
+struct tables {
+	const struct context *context;
+	struct active *active;
+	struct writes *writes;
+	LIST_HEAD(, table) constructed;
+	struct table inherited;
+};
+
+void kernel_tables_init(struct tables *tables, const struct context *context, struct active *active,
+			struct writes *writes);
+void kernel_tables_fini(struct tables *tables);
 
 /* Returns the inherited table for an unknown LUID. */
 struct table *tables_find(struct tables *tables, luid_t luid);
