@@ -402,8 +402,7 @@ static bool settle(struct mirror *mirror)
 	const struct context *context = &mirror->context;
 	bool degraded = degraded_is_allowed(context);
 	/* Other nodes go by the incarnation that they have read, so its range lock must be gone before the next one begins. */
-	bool disks_are_ready = disks_all_work(context) &&
-			       range_lock_is_durable(copier_parts(mirror->copier)->lock);
+	bool disks_are_ready = disks_all_work(context) && range_lock_is_durable(&mirror->copier.lock);
 
 	if (!may_begin(mirror))
 		return false;

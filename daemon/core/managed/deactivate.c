@@ -107,7 +107,7 @@ static bool drop_marks(struct mirror *mirror)
 	struct area *area = context->area;
 
 	/* No disk is left that could record the deactivation, so the slot stays as after a crash. */
-	if (disks_data_is_rejected(context) && copier_is_idle(mirror->copier)) {
+	if (disks_data_is_rejected(context) && copier_is_idle(&mirror->copier)) {
 		mirror->lifecycle.slot_version = 0;
 		return lifecycle_move(mirror, PHASE_LEAVING);
 	}
@@ -118,8 +118,8 @@ static bool drop_marks(struct mirror *mirror)
 	/* This node has stopped, and the others know it. The command need not wait for the disk to come back. */
 	if (isolation_is_lasting(mirror->isolation))
 		lifecycle_answer(mirror, 0, "");
-	if (!region_set_is_empty(&area->marks) || !copier_is_idle(mirror->copier) ||
-	    !disks_all_work(context) || !slot_recovery_is_idle(mirror->recovery) ||
+	if (!region_set_is_empty(&area->marks) || !copier_is_idle(&mirror->copier) ||
+	    !disks_all_work(context) || !slot_recovery_is_idle(&mirror->recovery) ||
 	    !linger_is_idle(&mirror->linger) ||
 	    !peers_answered(context->peers, mirror->lifecycle.headers_ticket))
 		return false;

@@ -541,13 +541,13 @@ static bool explain_copying(const struct mirror *mirror, uint64_t dirty_regions,
 			    struct status_trouble *trouble)
 {
 	const struct context *context = mirror_context(mirror);
-	const struct copier_parts *copier = copier_parts(mirror_copier(mirror));
+	const struct copier *copier = mirror_copier(mirror);
 
 	if (dirty_regions == 0)
 		return false;
 	if (!replica_is_complete(&context->host->replica)) {
 		status_explain(trouble, REASON_COROSYNC, "resync waits until all daemons have joined");
-	} else if (range_lock_is_incoherent(copier->lock)) {
+	} else if (range_lock_is_incoherent(&copier->lock)) {
 		status_explain(trouble, REASON_INCOHERENT,
 			       "this node does not read from the disks what other nodes have written to "
 			       "them. Resync has stopped");
@@ -558,11 +558,11 @@ static bool explain_copying(const struct mirror *mirror, uint64_t dirty_regions,
 		status_explain(trouble, REASON_PAUSED, "an administrator has paused resync");
 		status_help(trouble, "mirrorlogctl copy resume");
 	} else if (copier_is_idle(mirror_copier(mirror)) &&
-		   schedule_yield_request(copier->schedule).count > 0) {
+		   schedule_yield_request(&copier->schedule).count > 0) {
 		status_explain(
 		    trouble, REASON_WRITERS,
 		    "resync waits for a pause in the writes to the window that starts at region %u",
-		    schedule_yield_request(copier->schedule).first);
+		    schedule_yield_request(&copier->schedule).first);
 	} else {
 		status_explain(trouble, REASON_COPYING, "%llu of %llu regions remain to be resynced",
 			       (unsigned long long)dirty_regions,
@@ -578,7 +578,7 @@ static bool explain_unreadable(const struct mirror *mirror, struct status_troubl
 	uint64_t offset_bytes;
 	char name[LEG_NAME_BYTES];
 
-	if (!bad_blocks_lost(copier_parts(mirror_copier(mirror))->bad, &offset_bytes))
+	if (!bad_blocks_lost(&mirror_copier(mirror)->bad, &offset_bytes))
 		return false;
 	block = offset_bytes / BLOCK_BYTES;
 	status_explain(trouble, REASON_DISK,

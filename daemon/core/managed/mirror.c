@@ -64,23 +64,23 @@ static void create_modules(struct mirror *mirror, bool devices_exist)
 			devices_exist);
 	mirror->io_health = (struct io_health){.context = context, .devices = &mirror->devices};
 
-	mirror->copier = copier_new(context, &mirror->linger, &mirror->devices);
-	mirror->recovery = slot_recovery_new(context);
+	copier_init(&mirror->copier, context, &mirror->linger, &mirror->devices);
+	slot_recovery_init(&mirror->recovery, context);
 
-	mirror->failure = failure_new(context, &mirror->devices, copier_parts(mirror->copier)->read_repair);
+	mirror->failure = failure_new(context, &mirror->devices, &mirror->copier.read_repair);
 	mirror->follow = follow_new(context);
-	mirror->participant = participant_new(context, &mirror->devices, mirror->copier, mirror->recovery);
+	mirror->participant = participant_new(context, &mirror->devices, &mirror->copier, &mirror->recovery);
 	mirror->rebuild_check = rebuild_check_new(context);
-	mirror->grow = grow_new(context, &mirror->devices, mirror->copier);
+	mirror->grow = grow_new(context, &mirror->devices, &mirror->copier);
 	mirror->survivor = survivor_new(context);
 	mirror->leader = leg_leader_new(context, mirror->follow, mirror->grow, mirror->rebuild_check,
 					mirror->survivor);
 	mirror->blocker = blocker_new(context);
 	mirror->hang = hang_new(context);
-	mirror->isolation = isolation_new(context, mirror->copier);
+	mirror->isolation = isolation_new(context, &mirror->copier);
 	mirror->visibility = visibility_new(context);
 
-	upkeep_init(&mirror->upkeep, context, copier_parts(mirror->copier)->verify, mirror->visibility);
+	upkeep_init(&mirror->upkeep, context, &mirror->copier.verify, mirror->visibility);
 
 	mirror->requests = requests_new();
 }
@@ -152,8 +152,8 @@ static void free_modules(struct mirror *mirror)
 	participant_free(mirror->participant);
 	follow_free(mirror->follow);
 	failure_free(mirror->failure);
-	slot_recovery_free(mirror->recovery);
-	copier_free(mirror->copier);
+	slot_recovery_fini(&mirror->recovery);
+	copier_fini(&mirror->copier);
 	kernel_tables_fini(&mirror->tables);
 	linger_fini(&mirror->linger);
 	extents_fini(&mirror->extents);
@@ -335,8 +335,8 @@ static bool step(struct mirror *mirror)
 
 	if (requests_advance(mirror) || upkeep_advance(&mirror->upkeep) || step_lifecycle(mirror) ||
 	    step_legs(mirror) || grow_advance(mirror->grow) || devices_advance(&mirror->devices) ||
-	    linger_advance(&mirror->linger) || copier_advance(mirror->copier) ||
-	    slot_recovery_advance(mirror->recovery))
+	    linger_advance(&mirror->linger) || copier_advance(&mirror->copier) ||
+	    slot_recovery_advance(&mirror->recovery))
 		return true;
 	if (context->label.generation == 0)
 		return false;
@@ -454,7 +454,7 @@ void mirror_handle_io(struct mirror *mirror, const struct event *event)
 			     bytes_read(context, event), size);
 		break;
 	case FOR_RECOVERY:
-		slot_recovery_bitmaps_read(mirror->recovery, bytes_read(context, event), size);
+		slot_recovery_bitmaps_read(&mirror->recovery, bytes_read(context, event), size);
 		break;
 	case FOR_REBUILD_CHECK:
 		rebuild_check_bitmaps_read(mirror->rebuild_check, bytes_read(context, event), size);
@@ -480,9 +480,9 @@ void mirror_handle_io(struct mirror *mirror, const struct event *event)
 		survivor_flushed(mirror->survivor, purpose == FOR_SURVIVOR_FLUSH_1,
 				 flush_ended(context, purpose, errors));
 		break;
-	case FOR_COPY_FLUSH: copier_flushed(mirror->copier, flush_ended(context, purpose, errors)); break;
-	case FOR_RANGE_LOCK: copier_slots_read(mirror->copier, bytes_read(context, event), size); break;
-	case FOR_COPY: copier_copied(mirror->copier, event); break;
+	case FOR_COPY_FLUSH: copier_flushed(&mirror->copier, flush_ended(context, purpose, errors)); break;
+	case FOR_RANGE_LOCK: copier_slots_read(&mirror->copier, bytes_read(context, event), size); break;
+	case FOR_COPY: copier_copied(&mirror->copier, event); break;
 	default: break;
 	}
 }
@@ -603,7 +603,7 @@ const struct io_health *mirror_io_health(const struct mirror *mirror)
 
 const struct copier *mirror_copier(const struct mirror *mirror)
 {
-	return mirror->copier;
+	return &mirror->copier;
 }
 
 const struct survivor *mirror_survivor(const struct mirror *mirror)
@@ -667,7 +667,7 @@ static enum member_role role_by_phase(const struct mirror *mirror)
 			   ? MEMBER_STOPPED_CAN_LEAD
 			   : MEMBER_STOPPED;
 	/* A deactivation that lacks a disk may take long, or wait until that leg is out. See role() for the superblock. */
-	if (context_phase(context) >= PHASE_DROPPING && copier_is_idle(mirror->copier) &&
+	if (context_phase(context) >= PHASE_DROPPING && copier_is_idle(&mirror->copier) &&
 	    !disks_all_work(context) && !superblock_may_appear(context))
 		return leg_leader_is_eligible(context) ? MEMBER_STOPPED_CAN_LEAD : MEMBER_STOPPED;
 	return leg_leader_is_eligible(context) ? MEMBER_CAN_LEAD : MEMBER_FOLLOWS;
@@ -703,7 +703,7 @@ struct record_mirror mirror_record(const struct mirror *mirror)
 	    .regions = grow_regions(mirror->grow),
 	    .generation = context->label.generation,
 	    .lock = context->area->header.lock,
-	    .wanted = schedule_yield_request(copier_parts(mirror->copier)->schedule),
+	    .wanted = schedule_yield_request(&mirror->copier.schedule),
 	    .role = role(mirror),
 	};
 
@@ -714,7 +714,7 @@ struct record_mirror mirror_record(const struct mirror *mirror)
 
 bool mirror_is_recording_recovery(const struct mirror *mirror)
 {
-	return slot_recovery_is_recording(mirror->recovery) && disks_all_work(&mirror->context);
+	return slot_recovery_is_recording(&mirror->recovery) && disks_all_work(&mirror->context);
 }
 
 struct record_visibility mirror_visibility_record(const struct mirror *mirror)

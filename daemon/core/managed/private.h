@@ -78,8 +78,8 @@ struct mirror {
 	struct devices devices;
 	struct io_health io_health;
 
-	struct copier *copier;
-	struct slot_recovery *recovery;
+	struct copier copier;
+	struct slot_recovery recovery;
 
 	struct failure *failure;
 	struct follow *follow;

@@ -302,7 +302,7 @@ static bool handle_in_sync(struct mirror *mirror, const struct ulog_request *req
 {
 	struct effect_list *effects = &mirror->context.host->effects;
 
-	read_repair_note_read(copier_parts(mirror->copier)->read_repair, first_region(request));
+	read_repair_note_read(&mirror->copier.read_repair, first_region(request));
 	(void)reply_number(mirror, request, 1);
 	effects->items[effects->count - 1]
 	    .reply.request_follows = !devices_reads_are_diverted(&mirror->devices);

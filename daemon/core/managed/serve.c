@@ -129,8 +129,8 @@ static bool serve(struct mirror *mirror)
 
 static bool hold(struct mirror *mirror)
 {
-	if (!devices_are_quiesced(&mirror->devices) || !copier_is_idle(mirror->copier) ||
-	    !slot_recovery_is_idle(mirror->recovery))
+	if (!devices_are_quiesced(&mirror->devices) || !copier_is_idle(&mirror->copier) ||
+	    !slot_recovery_is_idle(&mirror->recovery))
 		return false;
 	return lifecycle_move(mirror, PHASE_SETTLING);
 }

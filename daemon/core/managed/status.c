@@ -142,8 +142,8 @@ static enum mirror_state state_of(const struct mirror *mirror, const struct stat
 static void fill_mirror(const struct mirror *mirror, uint64_t now_ns, struct status_mirror *status)
 {
 	const struct context *context = mirror_context(mirror);
-	const struct copier_parts *copier = copier_parts(mirror_copier(mirror));
-	const struct verify_progress *progress = verify_progress(copier->verify);
+	const struct copier *copier = mirror_copier(mirror);
+	const struct verify_progress *progress = verify_progress(&copier->verify);
 
 	(void)snprintf(status->name, sizeof(status->name), "%s", context->name);
 	status->mirror = context->id;
@@ -155,12 +155,12 @@ static void fill_mirror(const struct mirror *mirror, uint64_t now_ns, struct sta
 		status->generation = context->label.generation;
 		fill_legs(mirror, status);
 	}
-	status->copied_bytes = schedule_copied_bytes(copier->schedule);
+	status->copied_bytes = schedule_copied_bytes(&copier->schedule);
 	status->verifying = progress->running;
 	status->verified_regions = progress->verified_regions;
 	status->different_regions = progress->different_regions;
-	status->mismatched_regions = findings_count(&verify_findings(copier->verify)->different);
-	status->unreadable_regions = findings_count(&verify_findings(copier->verify)->unreadable);
+	status->mismatched_regions = findings_count(&copier->verify.findings.different);
+	status->unreadable_regions = findings_count(&copier->verify.findings.unreadable);
 	status->verifying_node = progress->running ? context->node : claim_other_node(context, TASK_VERIFY);
 	status->upkeep = context->label.upkeep;
 	status->upkeep.verify = scrub_result(mirror_upkeep(mirror)->scrub);

@@ -37,7 +37,7 @@ static bool blocks_others(const struct isolation *isolation)
 	const struct context *context = isolation->context;
 	const struct leg_change *proposal = &context->label.note;
 	bool unlock_is_pending = copier_is_idle(isolation->copier) &&
-				 !range_lock_is_durable(copier_parts(isolation->copier)->lock);
+				 !range_lock_is_durable(&isolation->copier->lock);
 
 	return !disks_works(context, proposal->wanted ? 1 - proposal->leg : context->label.source) &&
 	       (proposal->wanted || unlock_is_pending) && nodes_others_are_present(context);

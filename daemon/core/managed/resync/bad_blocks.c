@@ -1,10 +1,8 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 #include "daemon/core/managed/resync/bad_blocks.h"
 
-#include <stdlib.h>
 #include <syslog.h>
 
-#include "common/memory.h"
 #include "daemon/core/managed/metadata/disks.h"
 #include "daemon/core/managed/metadata/nodes.h"
 #include "daemon/core/managed/metadata/regions.h"
@@ -16,27 +14,10 @@
 
 #define WRITTEN_NS (5 * CORE_NS_PER_S) /* a region may be written all the time, but never in its bad block */
 
-struct bad_blocks {
-	const struct context *context;
-	struct region_set regions;
-	struct region_set lost; /* left alone until `retry_ns` */
-	uint64_t retry_ns, written_retry_ns;
-	uint64_t lost_bytes; /* offset on the disk; 0: nothing is lost */
-};
-
-struct bad_blocks *bad_blocks_new(const struct context *context)
-{
-	struct bad_blocks *bad = memory_new(sizeof(*bad));
-
-	bad->context = context;
-	return bad;
-}
-
-void bad_blocks_free(struct bad_blocks *bad)
+void bad_blocks_fini(struct bad_blocks *bad)
 {
 	region_set_fini(&bad->regions);
 	region_set_fini(&bad->lost);
-	free(bad);
 }
 
 bool bad_blocks_meet(const struct bad_blocks *bad, struct window window)

@@ -5,8 +5,15 @@
 
 #include "daemon/core/managed/metadata/context.h"
 
-struct bad_blocks *bad_blocks_new(const struct context *context);
-void bad_blocks_free(struct bad_blocks *bad);
+struct bad_blocks {
+	const struct context *context;
+	struct region_set regions;
+	struct region_set lost; /* left alone until `retry_ns` */
+	uint64_t retry_ns, written_retry_ns;
+	uint64_t lost_bytes; /* offset on the disk; 0: nothing is lost */
+};
+
+void bad_blocks_fini(struct bad_blocks *bad);
 
 bool bad_blocks_meet(const struct bad_blocks *bad, struct window window);
 void bad_blocks_add(struct bad_blocks *bad, struct window window);

@@ -1,14 +1,9 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 #include "daemon/core/managed/resync/copier.h"
 
-#include <stdlib.h>
-
-#include "common/memory.h"
 #include "daemon/core/managed/metadata/change.h"
 #include "daemon/core/managed/metadata/flush.h"
 #include "daemon/core/managed/metadata/nodes.h"
-
-#define JOBS 3
 
 enum copier_state { COPIER_IDLE, COPIER_LOCKING, COPIER_COPYING, COPIER_FLUSHING, COPIER_CONFIRMING };
 
@@ -20,51 +15,27 @@ static const struct machine_state STATES[] = {
     [COPIER_CONFIRMING] = {"checking that this node was not declared dead", TO(COPIER_IDLE)},
 };
 
-struct copier {
-	const struct context *context;
-	struct copier_parts parts;
-	struct job *jobs[JOBS]; /* by priority */
-	bool inhibited;
-
-	struct machine state;
-	struct job *job;
-	struct window window;
-	uint64_t ticket;
-};
-
-struct copier *copier_new(const struct context *context, struct linger *linger, struct devices *devices)
+void copier_init(struct copier *copier, const struct context *context, struct linger *linger,
+		 struct devices *devices)
 {
-	struct copier *copier = memory_new(sizeof(*copier));
-	struct copier_parts *parts = &copier->parts;
-
 	copier->context = context;
 	copier->state.states = STATES;
-	parts->schedule = schedule_new(context, linger);
-	parts->lock = range_lock_new(context, parts->schedule);
-	parts->bad = bad_blocks_new(context);
-	parts->read_repair = read_repair_new(context, linger, devices, parts->schedule, parts->bad);
-	parts->resync = resync_job_new(context, parts->schedule, parts->bad, parts->read_repair);
-	parts->verify = verify_new(context, parts->schedule, parts->bad, parts->read_repair);
-	copier->jobs[0] = read_repair_job(parts->read_repair);
-	copier->jobs[1] = resync_job(parts->resync);
-	copier->jobs[2] = verify_job(parts->verify);
-	return copier;
+	copier->schedule = (struct schedule){.context = context, .linger = linger};
+	range_lock_init(&copier->lock, context, &copier->schedule);
+	copier->bad = (struct bad_blocks){.context = context};
+	read_repair_init(&copier->read_repair, context, linger, devices, &copier->schedule, &copier->bad);
+	resync_job_init(&copier->resync, context, &copier->schedule, &copier->bad, &copier->read_repair);
+	verify_init(&copier->verify, context, &copier->schedule, &copier->bad, &copier->read_repair);
+	copier->jobs[0] = &copier->read_repair.job;
+	copier->jobs[1] = &copier->resync.job;
+	copier->jobs[2] = &copier->verify.job;
 }
 
-void copier_free(struct copier *copier)
+void copier_fini(struct copier *copier)
 {
-	verify_free(copier->parts.verify);
-	resync_job_free(copier->parts.resync);
-	read_repair_free(copier->parts.read_repair);
-	bad_blocks_free(copier->parts.bad);
-	range_lock_free(copier->parts.lock);
-	schedule_free(copier->parts.schedule);
-	free(copier);
-}
-
-const struct copier_parts *copier_parts(const struct copier *copier)
-{
-	return &copier->parts;
+	verify_fini(&copier->verify);
+	read_repair_fini(&copier->read_repair);
+	bad_blocks_fini(&copier->bad);
 }
 
 void copier_inhibit(struct copier *copier, bool inhibited)
@@ -106,7 +77,7 @@ static bool job_may_continue(const struct copier *copier)
 
 static bool unlock(struct copier *copier)
 {
-	range_lock_release(copier->parts.lock);
+	range_lock_release(&copier->lock);
 	machine_move(&copier->state, COPIER_IDLE);
 	return true;
 }
@@ -129,7 +100,7 @@ static void confirm(struct copier *copier)
 
 static struct job *first_job_with_work(const struct copier *copier)
 {
-	for (unsigned i = 0; i < JOBS; i++)
+	for (unsigned i = 0; i < COPIER_JOBS; i++)
 		if (copier->jobs[i]->has_work(copier->jobs[i]))
 			return copier->jobs[i];
 	return NULL;
@@ -137,43 +108,42 @@ static struct job *first_job_with_work(const struct copier *copier)
 
 static struct window choose_window(struct copier *copier)
 {
-	schedule_watch_writers(copier->parts.schedule);
-	read_repair_check_legs(copier->parts.read_repair);
+	schedule_watch_writers(&copier->schedule);
+	read_repair_check_legs(&copier->read_repair);
 	copier->job = first_job_with_work(copier);
 	return copier->job == NULL ? (struct window){0} : copier->job->choose(copier->job);
 }
 
 static bool begin(struct copier *copier)
 {
-	const struct copier_parts *parts = &copier->parts;
-	uint64_t start_ns = schedule_start_ns(parts->schedule, range_lock_is_incoherent(parts->lock));
+	uint64_t start_ns = schedule_start_ns(&copier->schedule, range_lock_is_incoherent(&copier->lock));
 	bool due = copier->context->host->now_ns >= start_ns, allowed = may_copy(copier);
 
 	if (!allowed)
-		bad_blocks_reset(parts->bad);
+		bad_blocks_reset(&copier->bad);
 	if (!allowed || first_job_with_work(copier) == NULL) {
-		schedule_withdraw_yield(parts->schedule);
+		schedule_withdraw_yield(&copier->schedule);
 		return false;
 	}
 	copier->window = due ? choose_window(copier) : (struct window){0};
-	if (resync_needs_flush(parts->resync,
-			       copier->window.count > 0 && copier->job == resync_job(parts->resync))) {
-		copier->job = resync_job(parts->resync);
-		resync_flush_begins(parts->resync);
-		schedule_start_clock(parts->schedule);
+	if (resync_needs_flush(&copier->resync,
+			       copier->window.count > 0 && copier->job == &copier->resync.job)) {
+		copier->job = &copier->resync.job;
+		resync_flush_begins(&copier->resync);
+		schedule_start_clock(&copier->schedule);
 		flush(copier);
 		return true;
 	}
 	if (!due) {
-		schedule_wait(parts->schedule, start_ns);
+		schedule_wait(&copier->schedule, start_ns);
 		return false;
 	}
 	if (copier->window.count == 0) {
-		schedule_wait_for_writers(parts->schedule);
+		schedule_wait_for_writers(&copier->schedule);
 		return false;
 	}
-	schedule_start_clock(parts->schedule);
-	range_lock_acquire(parts->lock, copier->window, copier->job->reads_other_leg);
+	schedule_start_clock(&copier->schedule);
+	range_lock_acquire(&copier->lock, copier->window, copier->job->reads_other_leg);
 	machine_move(&copier->state, COPIER_LOCKING);
 	return true;
 }
@@ -197,22 +167,22 @@ static void copy(struct copier *copier)
 	effect->copy.kind = copier->job->kind;
 	effect->copy.offset_bytes = label->data_offset_bytes + offset;
 	effect->copy.size_bytes = size;
-	if (windows_overlap(copier->window, schedule_yield_request(copier->parts.schedule)))
-		schedule_renew_yield(copier->parts.schedule);
+	if (windows_overlap(copier->window, schedule_yield_request(&copier->schedule)))
+		schedule_renew_yield(&copier->schedule);
 	machine_move(&copier->state, COPIER_COPYING);
 }
 
 static void follow_lock(struct copier *copier)
 {
-	if (range_lock_is_granted(copier->parts.lock))
+	if (range_lock_is_granted(&copier->lock))
 		copy(copier);
-	else if (range_lock_is_free(copier->parts.lock))
+	else if (range_lock_is_free(&copier->lock))
 		machine_move(&copier->state, COPIER_IDLE);
 }
 
 void copier_slots_read(struct copier *copier, const uint8_t *bytes, size_t size)
 {
-	range_lock_slots_read(copier->parts.lock, job_may_continue(copier), bytes, size);
+	range_lock_slots_read(&copier->lock, job_may_continue(copier), bytes, size);
 	follow_lock(copier);
 }
 
@@ -222,12 +192,12 @@ void copier_copied(struct copier *copier, const struct event *event)
 
 	if (event->io.errors[0] != 0 || event->io.errors[1] != 0) {
 		job->failed(job, copier->window, event);
-		schedule_skip(copier->parts.schedule, copier->window);
+		schedule_skip(&copier->schedule, copier->window);
 		(void)unlock(copier);
 		return;
 	}
-	schedule_note_skipped(copier->parts.schedule, event->io.skipped_bytes);
-	bad_blocks_were_read(copier->parts.bad, copier->window);
+	schedule_note_skipped(&copier->schedule, event->io.skipped_bytes);
+	bad_blocks_were_read(&copier->bad, copier->window);
 	switch (job->copied(job, copier->window, event->io.different_bytes)) {
 	case JOB_UNLOCK: (void)unlock(copier); break;
 	case JOB_FLUSH: flush(copier); break;
@@ -237,8 +207,8 @@ void copier_copied(struct copier *copier, const struct event *event)
 
 void copier_flushed(struct copier *copier, bool success)
 {
-	if (copier->job == resync_job(copier->parts.resync))
-		schedule_count_flush(copier->parts.schedule);
+	if (copier->job == &copier->resync.job)
+		schedule_count_flush(&copier->schedule);
 	if (success) {
 		confirm(copier);
 		return;
@@ -262,14 +232,14 @@ bool copier_advance(struct copier *copier)
 {
 	struct area *area = copier->context->area;
 
-	bad_blocks_watch_writers(copier->parts.bad);
+	bad_blocks_watch_writers(&copier->bad);
 	/* A disk that has failed may come back without the contents of its write cache. */
 	if ((!copier_is_idle(copier) || !region_set_is_empty(&area->copied)) && !may_copy(copier))
 		area_forget_copied(area);
 	switch (copier->state.now) {
 	case COPIER_IDLE: return begin(copier);
 	case COPIER_LOCKING:
-		if (!range_lock_advance(copier->parts.lock, job_may_continue(copier)))
+		if (!range_lock_advance(&copier->lock, job_may_continue(copier)))
 			return false;
 		follow_lock(copier);
 		return true;

@@ -11,20 +11,31 @@
 #include "daemon/core/managed/resync/resync.h"
 #include "daemon/core/managed/resync/verify.h"
 
-/* The modules that the copier owns. */
-struct copier_parts {
-	struct schedule *schedule;
-	struct range_lock *lock;
-	struct bad_blocks *bad;
-	struct read_repair *read_repair;
-	struct resync *resync;
-	struct verify *verify;
+#define COPIER_JOBS 3
+
+struct copier {
+	const struct context *context;
+
+	/* The modules that the copier owns. Others may pass them to their functions. */
+	struct schedule schedule;
+	struct range_lock lock;
+	struct bad_blocks bad;
+	struct read_repair read_repair;
+	struct resync resync;
+	struct verify verify;
+
+	struct job *jobs[COPIER_JOBS]; /* by priority */
+	bool inhibited;
+
+	struct machine state;
+	struct job *job;
+	struct window window;
+	uint64_t ticket;
 };
 
-struct copier *copier_new(const struct context *context, struct linger *linger, struct devices *devices);
-void copier_free(struct copier *copier);
-
-const struct copier_parts *copier_parts(const struct copier *copier);
+void copier_init(struct copier *copier, const struct context *context, struct linger *linger,
+		 struct devices *devices);
+void copier_fini(struct copier *copier);
 
 /* No window is copied while the mirror grows. */
 void copier_inhibit(struct copier *copier, bool inhibited);

@@ -1,10 +1,8 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 #include "daemon/core/managed/resync/range_lock.h"
 
-#include <stdlib.h>
 #include <syslog.h>
 
-#include "common/memory.h"
 #include "daemon/core/managed/metadata/disks.h"
 #include "daemon/core/managed/metadata/heartbeat.h"
 #include "daemon/core/managed/metadata/nodes.h"
@@ -29,32 +27,9 @@ static const struct machine_state STATES[] = {
     [LOCK_GRANTED] = {"granted", TO(LOCK_FREE)},
 };
 
-struct range_lock {
-	const struct context *context;
-	struct schedule *schedule;
-	struct machine state;
-	struct window window;
-	bool reads_other_leg;
-	uint64_t version;    /* of the slot */
-	uint32_t nodes_read; /* whose write-intent bits are being read, one bit each */
-	unsigned rival_waits;
-
-	bool incoherent;
-	uint64_t suspect_stamp; /* of the broadcast whose bits are missing on the disk; 0: none */
-	uint64_t suspect_ns;
-};
-
-struct range_lock *range_lock_new(const struct context *context, struct schedule *schedule)
+void range_lock_init(struct range_lock *lock, const struct context *context, struct schedule *schedule)
 {
-	struct range_lock *lock = memory_new(sizeof(*lock));
-
 	*lock = (struct range_lock){.context = context, .schedule = schedule, .state.states = STATES};
-	return lock;
-}
-
-void range_lock_free(struct range_lock *lock)
-{
-	free(lock);
 }
 
 bool range_lock_is_granted(const struct range_lock *lock)

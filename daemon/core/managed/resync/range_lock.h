@@ -10,8 +10,22 @@
 
 #include "daemon/core/managed/resync/schedule.h"
 
-struct range_lock *range_lock_new(const struct context *context, struct schedule *schedule);
-void range_lock_free(struct range_lock *lock);
+struct range_lock {
+	const struct context *context;
+	struct schedule *schedule;
+	struct machine state;
+	struct window window;
+	bool reads_other_leg;
+	uint64_t version;    /* of the slot */
+	uint32_t nodes_read; /* whose write-intent bits are being read, one bit each */
+	unsigned rival_waits;
+
+	bool incoherent;
+	uint64_t suspect_stamp; /* of the broadcast whose bits are missing on the disk; 0: none */
+	uint64_t suspect_ns;
+};
+
+void range_lock_init(struct range_lock *lock, const struct context *context, struct schedule *schedule);
 
 /* Begin to lock a window that will be read from the source, or from the other leg. */
 void range_lock_acquire(struct range_lock *lock, struct window window, bool reads_other_leg);

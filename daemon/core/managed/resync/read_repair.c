@@ -1,29 +1,12 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 #include "daemon/core/managed/resync/read_repair.h"
 
-#include <stdlib.h>
 #include <syslog.h>
 
-#include "common/memory.h"
 #include "daemon/core/managed/metadata/disks.h"
-#include "daemon/core/managed/metadata/regions.h"
 
 #define READS_NS    (60 * CORE_NS_PER_S) /* a disk may retry for half a minute before it reports an error */
 #define INTERVAL_NS (10 * CORE_NS_PER_S) /* between repairs, because each reload pauses writes */
-
-struct read_repair {
-	struct job job;
-	const struct context *context;
-	const struct linger *linger;
-	struct devices *devices;
-	struct schedule *schedule;
-	struct bad_blocks *bad;
-	struct aging_set reads;
-	struct region_set pending;
-	uint64_t next_request_ns;
-	struct window lost;  /* of the last repair that has failed */
-	uint64_t lost_bytes; /* offset on the disk; 0: not known */
-};
 
 void read_repair_note_read(struct read_repair *repair, region_t region)
 {
@@ -138,12 +121,9 @@ static void failed(struct job *job, struct window window, const struct event *ev
 	(void)finish(job, dropped);
 }
 
-struct read_repair *read_repair_new(const struct context *context, const struct linger *linger,
-				    struct devices *devices, struct schedule *schedule,
-				    struct bad_blocks *bad)
+void read_repair_init(struct read_repair *repair, const struct context *context, const struct linger *linger,
+		      struct devices *devices, struct schedule *schedule, struct bad_blocks *bad)
 {
-	struct read_repair *repair = memory_new(sizeof(*repair));
-
 	repair->job = (struct job){.kind = COPY_UNREADABLE,
 				   .reads_other_leg = true,
 				   .has_work = has_work,
@@ -156,17 +136,10 @@ struct read_repair *read_repair_new(const struct context *context, const struct 
 	repair->devices = devices;
 	repair->schedule = schedule;
 	repair->bad = bad;
-	return repair;
 }
 
-void read_repair_free(struct read_repair *repair)
+void read_repair_fini(struct read_repair *repair)
 {
 	aging_set_fini(&repair->reads);
 	region_set_fini(&repair->pending);
-	free(repair);
-}
-
-struct job *read_repair_job(struct read_repair *repair)
-{
-	return &repair->job;
 }

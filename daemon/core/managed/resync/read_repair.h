@@ -4,16 +4,28 @@
 #define DAEMON_CORE_MIRROR_RESYNC_READ_REPAIR_H
 
 #include "daemon/core/managed/dm/devices.h"
+#include "daemon/core/managed/metadata/regions.h"
 #include "daemon/core/managed/resync/bad_blocks.h"
 #include "daemon/core/managed/resync/schedule.h"
 #include "daemon/core/managed/resync/job.h"
 
-struct read_repair *read_repair_new(const struct context *context, const struct linger *linger,
-				    struct devices *devices, struct schedule *schedule,
-				    struct bad_blocks *bad);
-void read_repair_free(struct read_repair *repair);
+struct read_repair {
+	struct job job;
+	const struct context *context;
+	const struct linger *linger;
+	struct devices *devices;
+	struct schedule *schedule;
+	struct bad_blocks *bad;
+	struct aging_set reads;
+	struct region_set pending;
+	uint64_t next_request_ns;
+	struct window lost;  /* of the last repair that has failed */
+	uint64_t lost_bytes; /* offset on the disk; 0: not known */
+};
 
-struct job *read_repair_job(struct read_repair *repair);
+void read_repair_init(struct read_repair *repair, const struct context *context, const struct linger *linger,
+		      struct devices *devices, struct schedule *schedule, struct bad_blocks *bad);
+void read_repair_fini(struct read_repair *repair);
 
 /* The kernel reads from that region. */
 void read_repair_note_read(struct read_repair *repair, region_t region);

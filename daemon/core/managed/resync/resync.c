@@ -1,22 +1,10 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 #include "daemon/core/managed/resync/resync.h"
 
-#include <stdlib.h>
-
-#include "common/memory.h"
 #include "daemon/core/managed/metadata/cleared.h"
 #include "daemon/core/managed/metadata/flush.h"
 
 #define FLUSH_WINDOWS 8
-
-struct resync {
-	struct job job;
-	const struct context *context;
-	struct schedule *schedule;
-	struct bad_blocks *bad;
-	struct read_repair *repair;
-	unsigned unflushed_windows;
-};
 
 bool resync_needs_flush(const struct resync *resync, bool continues)
 {
@@ -94,11 +82,9 @@ static bool finish(struct job *job, struct window window)
 	return true;
 }
 
-struct resync *resync_job_new(const struct context *context, struct schedule *schedule,
-			      struct bad_blocks *bad, struct read_repair *repair)
+void resync_job_init(struct resync *resync, const struct context *context, struct schedule *schedule,
+		     struct bad_blocks *bad, struct read_repair *repair)
 {
-	struct resync *resync = memory_new(sizeof(*resync));
-
 	resync->job = (struct job){.kind = COPY_ALL,
 				   .has_work = has_work,
 				   .choose = choose,
@@ -109,15 +95,4 @@ struct resync *resync_job_new(const struct context *context, struct schedule *sc
 	resync->schedule = schedule;
 	resync->bad = bad;
 	resync->repair = repair;
-	return resync;
-}
-
-void resync_job_free(struct resync *resync)
-{
-	free(resync);
-}
-
-struct job *resync_job(struct resync *resync)
-{
-	return &resync->job;
 }

@@ -9,12 +9,17 @@
 
 #include "daemon/core/managed/resync/read_repair.h"
 
-struct resync *resync_job_new(const struct context *context, struct schedule *schedule,
-			      struct bad_blocks *bad, struct read_repair *repair);
-void resync_job_free(struct resync *resync);
+struct resync {
+	struct job job;
+	const struct context *context;
+	struct schedule *schedule;
+	struct bad_blocks *bad;
+	struct read_repair *repair;
+	unsigned unflushed_windows;
+};
 
-/* Its finish() follows the flush, and ignores the window. */
-struct job *resync_job(struct resync *resync);
+void resync_job_init(struct resync *resync, const struct context *context, struct schedule *schedule,
+		     struct bad_blocks *bad, struct read_repair *repair);
 
 /* True if copied windows must be flushed now. `continues` if the next window is another one of this job. */
 bool resync_needs_flush(const struct resync *resync, bool continues);

@@ -1,9 +1,6 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 #include "daemon/core/managed/resync/schedule.h"
 
-#include <stdlib.h>
-
-#include "common/memory.h"
 #include "daemon/core/managed/metadata/nodes.h"
 #include "daemon/core/managed/metadata/regions.h"
 
@@ -26,42 +23,6 @@
 #define BLOCKED_NS	(5 * CORE_NS_PER_S) /* an attempt takes about five requests */
 
 #define SPEED_SAMPLE_BYTES (UINT64_C(64) << 20) /* the measured speed counts after this much */
-
-struct schedule {
-	const struct context *context;
-	struct linger *linger;
-
-	region_t cursor;
-	unsigned doublings;
-	uint64_t marked_regions; /* of all nodes, when the last window was chosen */
-	uint64_t small_until_ns;
-
-	struct window yield;
-	uint64_t yield_begun_ns, yield_renewed_ns, rest_until_ns;
-
-	unsigned busy_windows; /* in a row */
-	node_id_t unreachable; /* the first such node when a window was last busy */
-	uint64_t retry_ns;
-	uint64_t rate_bytes, rate_until_ns; /* the rate limit, and the pause that it demands */
-
-	uint64_t clock_ns, copied_bytes;
-	uint64_t skipped_bytes;		     /* of the last window */
-	uint64_t measured_bytes, copying_ns; /* of the windows that were mostly written */
-};
-
-struct schedule *schedule_new(const struct context *context, struct linger *linger)
-{
-	struct schedule *schedule = memory_new(sizeof(*schedule));
-
-	schedule->context = context;
-	schedule->linger = linger;
-	return schedule;
-}
-
-void schedule_free(struct schedule *schedule)
-{
-	free(schedule);
-}
 
 static uint64_t now_ns(const struct schedule *schedule)
 {

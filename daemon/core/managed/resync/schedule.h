@@ -9,8 +9,27 @@
 
 #include "daemon/core/managed/intent/linger.h"
 
-struct schedule *schedule_new(const struct context *context, struct linger *linger);
-void schedule_free(struct schedule *schedule);
+struct schedule {
+	const struct context *context;
+	struct linger *linger;
+
+	region_t cursor;
+	unsigned doublings;
+	uint64_t marked_regions; /* of all nodes, when the last window was chosen */
+	uint64_t small_until_ns;
+
+	struct window yield;
+	uint64_t yield_begun_ns, yield_renewed_ns, rest_until_ns;
+
+	unsigned busy_windows; /* in a row */
+	node_id_t unreachable; /* the first such node when a window was last busy */
+	uint64_t retry_ns;
+	uint64_t rate_bytes, rate_until_ns; /* the rate limit, and the pause that it demands */
+
+	uint64_t clock_ns, copied_bytes;
+	uint64_t skipped_bytes;		     /* of the last window */
+	uint64_t measured_bytes, copying_ns; /* of the windows that were mostly written */
+};
 
 /* --- where --- */
 

@@ -1,11 +1,8 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 #include "daemon/core/managed/resync/slot_recovery.h"
 
-#include <stdlib.h>
 #include <syslog.h>
 
-#include "common/memory.h"
-#include "daemon/core/managed/metadata/bitmaps.h"
 #include "daemon/core/managed/metadata/change.h"
 #include "daemon/core/managed/metadata/disks.h"
 #include "daemon/core/managed/metadata/nodes.h"
@@ -38,29 +35,15 @@ static const struct machine_state STATES[] = {
     [RECOVERY_RECORDING] = {"recording the incarnation", TO(RECOVERY_IDLE)},
 };
 
-struct slot_recovery {
-	const struct context *context;
-	struct machine state;
-	node_id_t node;
-	uint64_t incarnation;
-	struct bitmaps bitmaps;
-	uint64_t ticket, version;
-	uint64_t abandoned_ns[AREAS_MAX]; /* since when each slot has needed recovery; 0: it does not */
-};
-
-struct slot_recovery *slot_recovery_new(const struct context *context)
+void slot_recovery_init(struct slot_recovery *recovery, const struct context *context)
 {
-	struct slot_recovery *recovery = memory_new(sizeof(*recovery));
-
 	recovery->context = context;
 	recovery->state.states = STATES;
-	return recovery;
 }
 
-void slot_recovery_free(struct slot_recovery *recovery)
+void slot_recovery_fini(struct slot_recovery *recovery)
 {
 	bitmaps_fini(&recovery->bitmaps);
-	free(recovery);
 }
 
 bool slot_recovery_is_idle(const struct slot_recovery *recovery)

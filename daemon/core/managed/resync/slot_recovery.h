@@ -8,10 +8,21 @@
 #ifndef DAEMON_CORE_MIRROR_RESYNC_SLOT_RECOVERY_H
 #define DAEMON_CORE_MIRROR_RESYNC_SLOT_RECOVERY_H
 
+#include "daemon/core/managed/metadata/bitmaps.h"
 #include "daemon/core/managed/metadata/context.h"
 
-struct slot_recovery *slot_recovery_new(const struct context *context);
-void slot_recovery_free(struct slot_recovery *recovery);
+struct slot_recovery {
+	const struct context *context;
+	struct machine state;
+	node_id_t node;
+	uint64_t incarnation;
+	struct bitmaps bitmaps;
+	uint64_t ticket, version;
+	uint64_t abandoned_ns[AREAS_MAX]; /* since when each slot has needed recovery; 0: it does not */
+};
+
+void slot_recovery_init(struct slot_recovery *recovery, const struct context *context);
+void slot_recovery_fini(struct slot_recovery *recovery);
 
 bool slot_recovery_is_idle(const struct slot_recovery *recovery);
 

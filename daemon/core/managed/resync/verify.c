@@ -1,27 +1,9 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 #include "daemon/core/managed/resync/verify.h"
 
-#include <stdlib.h>
 #include <syslog.h>
 
-#include "common/memory.h"
 #include "daemon/core/managed/metadata/regions.h"
-
-struct verify {
-	struct job job;
-	const struct context *context;
-	struct schedule *schedule;
-	struct bad_blocks *bad;
-	struct read_repair *read_repair;
-
-	struct verify_progress progress;
-	struct region_set differences, unreadable;
-	bool repair, is_held;
-	uint64_t single_until; /* regions before this one are compared one by one, to count the differences */
-	bool awaits_repair;    /* of the next region */
-
-	struct verify_findings findings;
-};
 
 void verify_start(struct verify *verify, bool repair)
 {
@@ -180,11 +162,9 @@ static void failed(struct job *job, struct window window, const struct event *ev
 	}
 }
 
-struct verify *verify_new(const struct context *context, struct schedule *schedule, struct bad_blocks *bad,
-			  struct read_repair *read_repair)
+void verify_init(struct verify *verify, const struct context *context, struct schedule *schedule,
+		 struct bad_blocks *bad, struct read_repair *read_repair)
 {
-	struct verify *verify = memory_new(sizeof(*verify));
-
 	verify->job = (struct job){.kind = COPY_COMPARE,
 				   .has_work = has_work,
 				   .choose = choose,
@@ -195,19 +175,12 @@ struct verify *verify_new(const struct context *context, struct schedule *schedu
 	verify->schedule = schedule;
 	verify->bad = bad;
 	verify->read_repair = read_repair;
-	return verify;
 }
 
-void verify_free(struct verify *verify)
+void verify_fini(struct verify *verify)
 {
 	region_set_fini(&verify->differences);
 	region_set_fini(&verify->unreadable);
 	findings_fini(&verify->findings.different);
 	findings_fini(&verify->findings.unreadable);
-	free(verify);
-}
-
-struct job *verify_job(struct verify *verify)
-{
-	return &verify->job;
 }

@@ -13,11 +13,30 @@ struct verify_progress {
 	uint64_t unreadable_bytes;   /* where the first such block is in the mirror */
 };
 
-struct verify *verify_new(const struct context *context, struct schedule *schedule, struct bad_blocks *bad,
-			  struct read_repair *read_repair);
-void verify_free(struct verify *verify);
+/* What all runs have found, and is not repaired yet. */
+struct verify_findings {
+	struct findings different, unreadable;
+};
 
-struct job *verify_job(struct verify *verify);
+struct verify {
+	struct job job;
+	const struct context *context;
+	struct schedule *schedule;
+	struct bad_blocks *bad;
+	struct read_repair *read_repair;
+
+	struct verify_progress progress;
+	struct region_set differences, unreadable;
+	bool repair, is_held;
+	uint64_t single_until; /* regions before this one are compared one by one, to count the differences */
+	bool awaits_repair;    /* of the next region */
+
+	struct verify_findings findings;
+};
+
+void verify_init(struct verify *verify, const struct context *context, struct schedule *schedule,
+		 struct bad_blocks *bad, struct read_repair *read_repair);
+void verify_fini(struct verify *verify);
 
 /* With `repair`, regions that differ are resynced. */
 void verify_start(struct verify *verify, bool repair);
@@ -31,10 +50,6 @@ const struct verify_progress *verify_progress(const struct verify *verify);
 const struct region_set *verify_differences(const struct verify *verify);
 const struct region_set *verify_unreadable(const struct verify *verify);
 
-/* What all runs have found, and is not repaired yet. */
-struct verify_findings {
-	struct findings different, unreadable;
-};
 struct verify_findings *verify_findings(struct verify *verify);
 
 #endif
