@@ -455,7 +455,7 @@ static bool wait_for_failing_disk(struct mirror *mirror)
 static bool step_back_if_isolated(struct mirror *mirror)
 {
 	if (mirror->lifecycle.slot_version == 0 || degraded_is_allowed(&mirror->context) ||
-	    !isolation_is_lasting(mirror->isolation))
+	    !isolation_is_lasting(&mirror->isolation))
 		return false;
 	return lifecycle_move(mirror, PHASE_SETTLING);
 }

@@ -116,7 +116,7 @@ static bool drop_marks(struct mirror *mirror)
 	if (linger_needs_resync(&mirror->linger))
 		area_add_dirt(area, &area->marks);
 	/* This node has stopped, and the others know it. The command need not wait for the disk to come back. */
-	if (isolation_is_lasting(mirror->isolation))
+	if (isolation_is_lasting(&mirror->isolation))
 		lifecycle_answer(mirror, 0, "");
 	if (!region_set_is_empty(&area->marks) || !copier_is_idle(&mirror->copier) ||
 	    !disks_all_work(context) || !slot_recovery_is_idle(&mirror->recovery) ||
@@ -151,7 +151,7 @@ static bool stop(struct mirror *mirror)
 {
 	if (!heartbeat_is_settled(&mirror->context))
 		return false;
-	grow_cancel(mirror->grow, DEACTIVATED);
+	grow_cancel(&mirror->grow, DEACTIVATED);
 	change_end(&mirror->context, DEACTIVATED);
 	lifecycle_answer(mirror, 0, "");
 	lifecycle_end(mirror);

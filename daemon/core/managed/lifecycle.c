@@ -73,7 +73,7 @@ void lifecycle_begin_removal(struct mirror *mirror)
 
 void lifecycle_end(struct mirror *mirror)
 {
-	visibility_end(mirror->visibility);
+	visibility_end(&mirror->visibility);
 	heartbeat_remember(&mirror->context, false);
 	(void)lifecycle_move(mirror, PHASE_ENDED);
 }

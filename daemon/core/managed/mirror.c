@@ -67,22 +67,24 @@ static void create_modules(struct mirror *mirror, bool devices_exist)
 	copier_init(&mirror->copier, context, &mirror->linger, &mirror->devices);
 	slot_recovery_init(&mirror->recovery, context);
 
-	mirror->failure = failure_new(context, &mirror->devices, &mirror->copier.read_repair);
-	mirror->follow = follow_new(context);
-	mirror->participant = participant_new(context, &mirror->devices, &mirror->copier, &mirror->recovery);
-	mirror->rebuild_check = rebuild_check_new(context);
-	mirror->grow = grow_new(context, &mirror->devices, &mirror->copier);
-	mirror->survivor = survivor_new(context);
-	mirror->leader = leg_leader_new(context, mirror->follow, mirror->grow, mirror->rebuild_check,
-					mirror->survivor);
-	mirror->blocker = blocker_new(context);
-	mirror->hang = hang_new(context);
-	mirror->isolation = isolation_new(context, &mirror->copier);
-	mirror->visibility = visibility_new(context);
+	mirror->failure = (struct failure){.context = context,
+					   .devices = &mirror->devices,
+					   .read_repair = &mirror->copier.read_repair};
+	mirror->follow = (struct follow){.context = context};
+	participant_init(&mirror->participant, context, &mirror->devices, &mirror->copier, &mirror->recovery);
+	rebuild_check_init(&mirror->rebuild_check, context);
+	grow_init(&mirror->grow, context, &mirror->devices, &mirror->copier);
+	survivor_init(&mirror->survivor, context);
+	leg_leader_init(&mirror->leader, context, &mirror->follow, &mirror->grow, &mirror->rebuild_check,
+			&mirror->survivor);
+	mirror->blocker = (struct blocker){.context = context};
+	mirror->hang = (struct hang){.context = context};
+	mirror->isolation = (struct isolation){.context = context, .copier = &mirror->copier};
+	mirror->visibility = (struct visibility){.context = context};
 
-	upkeep_init(&mirror->upkeep, context, &mirror->copier.verify, mirror->visibility);
+	upkeep_init(&mirror->upkeep, context, &mirror->copier.verify, &mirror->visibility);
 
-	mirror->requests = requests_new();
+	TAILQ_INIT(&mirror->requests.queue);
 }
 
 static struct mirror *create(struct host *host, uint32_t number, const char *name, bool devices_exist)
@@ -139,19 +141,9 @@ void mirror_inherit(struct mirror_list *list, struct host *host, uint32_t number
 
 static void free_modules(struct mirror *mirror)
 {
-	requests_free(mirror);
+	requests_fini(mirror);
 	upkeep_fini(&mirror->upkeep);
-	visibility_free(mirror->visibility);
-	isolation_free(mirror->isolation);
-	hang_free(mirror->hang);
-	blocker_free(mirror->blocker);
-	leg_leader_free(mirror->leader);
-	survivor_free(mirror->survivor);
-	grow_free(mirror->grow);
-	rebuild_check_free(mirror->rebuild_check);
-	participant_free(mirror->participant);
-	follow_free(mirror->follow);
-	failure_free(mirror->failure);
+	rebuild_check_fini(&mirror->rebuild_check);
 	slot_recovery_fini(&mirror->recovery);
 	copier_fini(&mirror->copier);
 	kernel_tables_fini(&mirror->tables);
@@ -288,19 +280,19 @@ static bool step_legs(struct mirror *mirror)
 
 	if (!context_is_in_use(context))
 		return false;
-	follow_poll(mirror->follow);
+	follow_poll(&mirror->follow);
 	context_wake(context, superblock_blocked_until_ns(context));
-	context_wake(context, rebuild_check_retry_ns(mirror->rebuild_check));
+	context_wake(context, rebuild_check_retry_ns(&mirror->rebuild_check));
 	if (change_failure_is_pending(context))
 		cleared_invalidate(context);
 	leg_request_check(context);
 	failed_disk_advance(&mirror->failed_disk, context);
-	failure_request_change(mirror->failure);
-	blocker_advance(mirror->blocker, mirror_requests(mirror).blocked_by);
-	return superblock_advance(context) || follow_advance(mirror->follow) || search_advance(context) ||
-	       failure_handle_errors(mirror->failure, mirror_requests(mirror).count > 0) ||
-	       participant_advance(mirror->participant) || survivor_advance(mirror->survivor) ||
-	       leg_leader_advance(mirror->leader);
+	failure_request_change(&mirror->failure);
+	blocker_advance(&mirror->blocker, mirror_requests(mirror).blocked_by);
+	return superblock_advance(context) || follow_advance(&mirror->follow) || search_advance(context) ||
+	       failure_handle_errors(&mirror->failure, mirror_requests(mirror).count > 0) ||
+	       participant_advance(&mirror->participant) || survivor_advance(&mirror->survivor) ||
+	       leg_leader_advance(&mirror->leader);
 }
 
 static bool step_slot_io(struct mirror *mirror)
@@ -334,14 +326,14 @@ static bool step(struct mirror *mirror)
 	const struct context *context = &mirror->context;
 
 	if (requests_advance(mirror) || upkeep_advance(&mirror->upkeep) || step_lifecycle(mirror) ||
-	    step_legs(mirror) || grow_advance(mirror->grow) || devices_advance(&mirror->devices) ||
+	    step_legs(mirror) || grow_advance(&mirror->grow) || devices_advance(&mirror->devices) ||
 	    linger_advance(&mirror->linger) || copier_advance(&mirror->copier) ||
 	    slot_recovery_advance(&mirror->recovery))
 		return true;
 	if (context->label.generation == 0)
 		return false;
 	if (fitting_advance(context) || admission_advance(context) || heartbeat_advance(context) ||
-	    visibility_advance(mirror->visibility))
+	    visibility_advance(&mirror->visibility))
 		return true;
 	return context_phase(context) != PHASE_STOPPING && step_slot_io(mirror);
 }
@@ -357,7 +349,7 @@ void mirror_advance(struct mirror *mirror)
 	}
 	/* After the steps, which begin the I/O that it watches. */
 	if (context_phase(&mirror->context) != PHASE_ENDED && mirror->context.label.generation != 0)
-		hang_advance(mirror->hang);
+		hang_advance(&mirror->hang);
 }
 
 uint64_t mirror_wake_ns(const struct mirror *mirror)
@@ -457,7 +449,7 @@ void mirror_handle_io(struct mirror *mirror, const struct event *event)
 		slot_recovery_bitmaps_read(&mirror->recovery, bytes_read(context, event), size);
 		break;
 	case FOR_REBUILD_CHECK:
-		rebuild_check_bitmaps_read(mirror->rebuild_check, bytes_read(context, event), size);
+		rebuild_check_bitmaps_read(&mirror->rebuild_check, bytes_read(context, event), size);
 		break;
 	case FOR_HEARTBEAT: heartbeat_write_ended(context, event->token, errors[0]); break;
 	case FOR_HEARTBEATS:
@@ -473,11 +465,11 @@ void mirror_handle_io(struct mirror *mirror, const struct event *event)
 		linger_flushed(&mirror->linger, flush_ended(context, purpose, errors));
 		break;
 	case FOR_LEG_FLUSH:
-		participant_flushed(mirror->participant, flush_ended(context, purpose, errors));
+		participant_flushed(&mirror->participant, flush_ended(context, purpose, errors));
 		break;
 	case FOR_SURVIVOR_FLUSH_0:
 	case FOR_SURVIVOR_FLUSH_1:
-		survivor_flushed(mirror->survivor, purpose == FOR_SURVIVOR_FLUSH_1,
+		survivor_flushed(&mirror->survivor, purpose == FOR_SURVIVOR_FLUSH_1,
 				 flush_ended(context, purpose, errors));
 		break;
 	case FOR_COPY_FLUSH: copier_flushed(&mirror->copier, flush_ended(context, purpose, errors)); break;
@@ -526,7 +518,7 @@ bool mirror_handle_found(struct mirror *mirror, const struct event *event)
 	if (TOKEN_PURPOSE(event->token) == FOR_SPARES)
 		return false;
 	if (TOKEN_PURPOSE(event->token) == FOR_VISIBILITY) {
-		visibility_found(mirror->visibility, event->found.disks, event->found.count);
+		visibility_found(&mirror->visibility, event->found.disks, event->found.count);
 		return false;
 	}
 	if (TOKEN_PURPOSE(event->token) == FOR_FAILED_DISK) {
@@ -568,8 +560,8 @@ const char *mirror_handle_command(struct mirror *mirror, const struct command *c
 		if (!context_is_active(&mirror->context))
 			return "it is not active here";
 		return leg_request_start(&mirror->context, &command->change, command->automatic, token);
-	case COMMAND_GROW: return grow_start(mirror->grow, command->size_bytes, token);
-	case COMMAND_CHECK_DISK: return visibility_ask(mirror->visibility, &command->change.disk, token);
+	case COMMAND_GROW: return grow_start(&mirror->grow, command->size_bytes, token);
+	case COMMAND_CHECK_DISK: return visibility_ask(&mirror->visibility, &command->change.disk, token);
 	default: return "no such command";
 	}
 }
@@ -608,7 +600,7 @@ const struct copier *mirror_copier(const struct mirror *mirror)
 
 const struct survivor *mirror_survivor(const struct mirror *mirror)
 {
-	return mirror->survivor;
+	return &mirror->survivor;
 }
 
 const struct upkeep_parts *mirror_upkeep(const struct mirror *mirror)
@@ -623,7 +615,7 @@ const char *mirror_diverged_disk(const struct mirror *mirror)
 
 bool mirror_is_isolated(const struct mirror *mirror)
 {
-	return context_is_active(&mirror->context) && isolation_was_lasting(mirror->isolation);
+	return context_is_active(&mirror->context) && isolation_was_lasting(&mirror->isolation);
 }
 
 uint64_t mirror_stranded_since_ns(const struct mirror *mirror)
@@ -653,7 +645,7 @@ bool mirror_can_hand_over(const struct mirror *mirror)
 
 struct request_summary mirror_requests(const struct mirror *mirror)
 {
-	return requests_summary(mirror->requests);
+	return requests_summary(&mirror->requests);
 }
 
 static enum member_role role_by_phase(const struct mirror *mirror)
@@ -700,7 +692,7 @@ struct record_mirror mirror_record(const struct mirror *mirror)
 	struct record_mirror record = {
 	    .mirror = context->id,
 	    .life = context->area->header.life,
-	    .regions = grow_regions(mirror->grow),
+	    .regions = grow_regions(&mirror->grow),
 	    .generation = context->label.generation,
 	    .lock = context->area->header.lock,
 	    .wanted = schedule_yield_request(&mirror->copier.schedule),
@@ -719,10 +711,10 @@ bool mirror_is_recording_recovery(const struct mirror *mirror)
 
 struct record_visibility mirror_visibility_record(const struct mirror *mirror)
 {
-	return visibility_record(mirror->visibility);
+	return visibility_record(&mirror->visibility);
 }
 
 bool mirror_visibility_is_reported(const struct mirror *mirror)
 {
-	return visibility_is_reported(mirror->visibility);
+	return visibility_is_reported(&mirror->visibility);
 }

@@ -25,6 +25,7 @@
 #include "daemon/core/managed/metadata/superblock.h"
 #include "daemon/core/managed/metadata/unreadable.h"
 #include "daemon/core/managed/mirror.h"
+#include "daemon/core/managed/requests.h"
 #include "daemon/core/managed/upkeep/upkeep.h"
 
 /* Shared by lifecycle.c, activate.c, serve.c and deactivate.c, which each handle some of the phases. */
@@ -81,22 +82,22 @@ struct mirror {
 	struct copier copier;
 	struct slot_recovery recovery;
 
-	struct failure *failure;
-	struct follow *follow;
-	struct participant *participant;
-	struct rebuild_check *rebuild_check;
-	struct grow *grow;
-	struct leader *leader;
-	struct survivor *survivor;
-	struct blocker *blocker;
-	struct hang *hang;
-	struct isolation *isolation;
-	struct visibility *visibility;
+	struct failure failure;
+	struct follow follow;
+	struct participant participant;
+	struct rebuild_check rebuild_check;
+	struct grow grow;
+	struct leader leader;
+	struct survivor survivor;
+	struct blocker blocker;
+	struct hang hang;
+	struct isolation isolation;
+	struct visibility visibility;
 	struct failed_disk failed_disk;
 
 	struct upkeep_parts upkeep;
 
-	struct requests *requests;
+	struct requests requests;
 	struct lifecycle lifecycle;
 };
 

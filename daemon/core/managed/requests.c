@@ -30,11 +30,6 @@ struct queued_request {
 	uint8_t data[];
 };
 
-struct requests {
-	TAILQ_HEAD(, queued_request) queue;
-	unsigned count;
-};
-
 /* --- replies --- */
 
 static void reply_data(struct host *host, const struct ulog_request *request, int error, const void *data,
@@ -403,18 +398,10 @@ static bool dispatch(struct mirror *mirror, struct queued_request *queued)
 
 /* --- the queue --- */
 
-struct requests *requests_new(void)
-{
-	struct requests *requests = memory_new(sizeof(*requests));
-
-	TAILQ_INIT(&requests->queue);
-	return requests;
-}
-
 /* Beyond the limit the request is dropped, and the kernel repeats it. A reconnect has more room, because others may wait for it. */
 static void enqueue(struct mirror *mirror, struct queued_request *tried)
 {
-	struct requests *requests = mirror->requests;
+	struct requests *requests = &mirror->requests;
 	unsigned room = mirror->context.host->config.waiting_max * (tried->request.type == ULOG_CTR ? 2 : 1);
 	struct queued_request *queued;
 
@@ -436,21 +423,20 @@ static void enqueue(struct mirror *mirror, struct queued_request *tried)
 static void dequeue(struct mirror *mirror, struct queued_request *queued)
 {
 	active_remove_write(&mirror->active, &queued->write);
-	TAILQ_REMOVE(&mirror->requests->queue, queued, entry);
-	mirror->requests->count--;
+	TAILQ_REMOVE(&mirror->requests.queue, queued, entry);
+	mirror->requests.count--;
 	write_fini(&queued->write);
 	free(queued);
 }
 
-void requests_free(struct mirror *mirror)
+void requests_fini(struct mirror *mirror)
 {
-	struct queued_request *queued = TAILQ_FIRST(&mirror->requests->queue), *next;
+	struct queued_request *queued = TAILQ_FIRST(&mirror->requests.queue), *next;
 
 	for (; queued != NULL; queued = next) {
 		next = TAILQ_NEXT(queued, entry);
 		dequeue(mirror, queued);
 	}
-	free(mirror->requests);
 }
 
 /*
@@ -462,7 +448,7 @@ static bool merge_repeated(struct mirror *mirror, const struct ulog_request *req
 	uint64_t now_ns = mirror->context.host->now_ns;
 	struct queued_request *queued;
 
-	TAILQ_FOREACH (queued, &mirror->requests->queue, entry)
+	TAILQ_FOREACH (queued, &mirror->requests.queue, entry)
 		if (now_ns >= queued->repeated_ns + REPEAT_NS && queued->request.luid == request->luid &&
 		    queued->request.type == request->type &&
 		    queued->request.data_bytes == request->data_bytes &&
@@ -509,7 +495,7 @@ static void log_if_slow(const struct context *context, const struct queued_reque
 
 bool requests_advance(struct mirror *mirror)
 {
-	struct queued_request *queued = TAILQ_FIRST(&mirror->requests->queue), *next;
+	struct queued_request *queued = TAILQ_FIRST(&mirror->requests.queue), *next;
 	bool answered = false;
 
 	for (; queued != NULL; queued = next) {
@@ -528,7 +514,7 @@ void requests_restart(struct mirror *mirror)
 	struct queued_request *queued;
 
 	writes_restart(&mirror->writes);
-	TAILQ_FOREACH (queued, &mirror->requests->queue, entry)
+	TAILQ_FOREACH (queued, &mirror->requests.queue, entry)
 		queued->reconnect_version = 0;
 }
 

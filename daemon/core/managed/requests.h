@@ -5,8 +5,12 @@
 
 #include "daemon/core/managed/mirror.h"
 
-struct requests *requests_new(void);
-void requests_free(struct mirror *mirror);
+struct requests {
+	TAILQ_HEAD(, queued_request) queue;
+	unsigned count;
+};
+
+void requests_fini(struct mirror *mirror);
 
 /* Returns true if the request was answered, and nothing else can have changed. */
 bool requests_submit(struct mirror *mirror, const struct ulog_request *request);

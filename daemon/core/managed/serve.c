@@ -112,9 +112,9 @@ static bool serve(struct mirror *mirror)
 			   "writing. I/O is suspended until the mirror reactivates automatically");
 		return lifecycle_move(mirror, PHASE_HOLDING);
 	}
-	if (isolation_must_stop(mirror->isolation))
+	if (isolation_must_stop(&mirror->isolation))
 		return serve_stop(mirror);
-	if (isolation_forget_superblock(mirror->isolation))
+	if (isolation_forget_superblock(&mirror->isolation))
 		return true;
 	if (mirror->lifecycle.command != 0)
 		answer_activation(mirror);

@@ -1,10 +1,8 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 #include "daemon/core/managed/legs/blocker.h"
 
-#include <stdlib.h>
 #include <syslog.h>
 
-#include "common/memory.h"
 #include "daemon/core/managed/legs/leader.h"
 #include "daemon/core/managed/legs/rules.h"
 #include "daemon/core/managed/metadata/change.h"
@@ -15,26 +13,6 @@
 /* Requests are spread out, so that each is judged by the votes that the previous one has left. */
 #define RANK_NS	 CORE_NS_PER_S
 #define PAUSE_NS (30 * CORE_NS_PER_S)
-
-struct blocker {
-	const struct context *context;
-	node_id_t node;
-	uint64_t since_ns, view_ticket;
-	uint64_t heartbeats[LEGS]; /* that node's counts at that time */
-};
-
-struct blocker *blocker_new(const struct context *context)
-{
-	struct blocker *blocker = memory_new(sizeof(*blocker));
-
-	blocker->context = context;
-	return blocker;
-}
-
-void blocker_free(struct blocker *blocker)
-{
-	free(blocker);
-}
 
 /* --- who blocks --- */
 

@@ -9,8 +9,12 @@
 
 #include "daemon/core/managed/metadata/context.h"
 
-struct blocker *blocker_new(const struct context *context);
-void blocker_free(struct blocker *blocker);
+struct blocker {
+	const struct context *context;
+	node_id_t node;
+	uint64_t since_ns, view_ticket;
+	uint64_t heartbeats[LEGS]; /* that node's counts at that time */
+};
 
 /* `locked_by` is the node whose range lock has blocked the oldest waiting write, or NODE_NONE. */
 void blocker_advance(struct blocker *blocker, node_id_t locked_by);

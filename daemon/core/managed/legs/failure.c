@@ -1,9 +1,6 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 #include "daemon/core/managed/legs/failure.h"
 
-#include <stdlib.h>
-
-#include "common/memory.h"
 #include "daemon/core/managed/legs/rules.h"
 #include "daemon/core/managed/metadata/change.h"
 #include "daemon/core/managed/metadata/disks.h"
@@ -17,28 +14,6 @@
 #define PROBE_NS	   (2 * CORE_NS_PER_S) /* a failed leg stays while a read of the other one is younger */
 #define CONFLICT_NS                                                                                          \
 	(30 * CORE_NS_PER_S) /* until a leg with a reservation conflict is failed like any other */
-
-struct failure {
-	const struct context *context;
-	struct devices *devices;
-	struct read_repair *read_repair;
-	uint64_t probe_ns[LEGS]; /* see may_be_fenced(); 0: not begun */
-	bool has_read_error;	 /* at the previous look */
-};
-
-struct failure *failure_new(const struct context *context, struct devices *devices,
-			    struct read_repair *read_repair)
-{
-	struct failure *failure = memory_new(sizeof(*failure));
-
-	*failure = (struct failure){.context = context, .devices = devices, .read_repair = read_repair};
-	return failure;
-}
-
-void failure_free(struct failure *failure)
-{
-	free(failure);
-}
 
 /* --- failing a leg --- */
 

@@ -6,9 +6,13 @@
 #include "daemon/core/managed/dm/devices.h"
 #include "daemon/core/managed/resync/read_repair.h"
 
-struct failure *failure_new(const struct context *context, struct devices *devices,
-			    struct read_repair *read_repair);
-void failure_free(struct failure *failure);
+struct failure {
+	const struct context *context;
+	struct devices *devices;
+	struct read_repair *read_repair;
+	uint64_t probe_ns[LEGS]; /* see may_be_fenced(); 0: not begun */
+	bool has_read_error;	 /* at the previous look */
+};
 
 /* Request to fail a leg that does not work here, if the other one does. This replaces any other request. */
 void failure_request_change(struct failure *failure);

@@ -1,10 +1,8 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 #include "daemon/core/managed/legs/follow.h"
 
-#include <stdlib.h>
 #include <syslog.h>
 
-#include "common/memory.h"
 #include "daemon/core/backoff.h"
 #include "daemon/core/managed/legs/rules.h"
 #include "daemon/core/managed/metadata/change.h"
@@ -14,25 +12,6 @@
 #include "daemon/core/managed/metadata/superblock.h"
 
 #define POLL_NS (20 * NS_PER_MS)
-
-struct follow {
-	struct context *context;
-	uint64_t poll_ns, polling_since_ns, headers_ticket;
-	uint64_t announced; /* the newest generation of the cluster at the last poll */
-};
-
-struct follow *follow_new(struct context *context)
-{
-	struct follow *follow = memory_new(sizeof(*follow));
-
-	follow->context = context;
-	return follow;
-}
-
-void follow_free(struct follow *follow)
-{
-	free(follow);
-}
 
 void follow_poll(struct follow *follow)
 {

@@ -5,8 +5,11 @@
 
 #include "daemon/core/managed/metadata/context.h"
 
-struct follow *follow_new(struct context *context);
-void follow_free(struct follow *follow);
+struct follow {
+	struct context *context;
+	uint64_t poll_ns, polling_since_ns, headers_ticket;
+	uint64_t announced; /* the newest generation of the cluster at the last poll */
+};
 
 /* Read the superblocks and slot headers repeatedly while a proposal is open or this node's superblock is outdated. */
 void follow_poll(struct follow *follow);

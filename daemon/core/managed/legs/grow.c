@@ -2,9 +2,7 @@
 #include "daemon/core/managed/legs/grow.h"
 
 #include <errno.h>
-#include <stdlib.h>
 
-#include "common/memory.h"
 #include "daemon/core/managed/metadata/disks.h"
 #include "daemon/core/managed/metadata/search.h"
 
@@ -18,31 +16,13 @@ static const struct machine_state STATES[] = {
     [GROW_RELOADING] = {"reloading", TO(GROW_IDLE) | TO(GROW_REQUESTED)},
 };
 
-struct grow {
-	const struct context *context;
-	const struct devices *devices;
-	struct copier *copier;
-	struct machine state;
-	uint64_t command;
-	uint64_t wanted_bytes; /* by that command; 0: as much as fits */
-	uint64_t regions;      /* the new size */
-	uint64_t slot_version; /* with the new regions in the resync bitmap; 0: not added */
-};
-
-struct grow *grow_new(const struct context *context, const struct devices *devices, struct copier *copier)
+void grow_init(struct grow *grow, const struct context *context, const struct devices *devices,
+	       struct copier *copier)
 {
-	struct grow *grow = memory_new(sizeof(*grow));
-
 	*grow = (struct grow){.context = context,
 			      .devices = devices,
 			      .copier = copier,
 			      .state.states = STATES};
-	return grow;
-}
-
-void grow_free(struct grow *grow)
-{
-	free(grow);
 }
 
 static void move(struct grow *grow, enum grow_state next)

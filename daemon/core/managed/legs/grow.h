@@ -10,8 +10,19 @@
 
 #include "daemon/core/managed/resync/copier.h"
 
-struct grow *grow_new(const struct context *context, const struct devices *devices, struct copier *copier);
-void grow_free(struct grow *grow);
+struct grow {
+	const struct context *context;
+	const struct devices *devices;
+	struct copier *copier;
+	struct machine state;
+	uint64_t command;
+	uint64_t wanted_bytes; /* by that command; 0: as much as fits */
+	uint64_t regions;      /* the new size */
+	uint64_t slot_version; /* with the new regions in the resync bitmap; 0: not added */
+};
+
+void grow_init(struct grow *grow, const struct context *context, const struct devices *devices,
+	       struct copier *copier);
 
 /* Returns NULL if `command` will be answered, or why it is refused. */
 const char *grow_start(struct grow *grow, uint64_t size_bytes, uint64_t command);

@@ -1,42 +1,11 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 #include "daemon/core/managed/legs/hang.h"
 
-#include <stdlib.h>
-
-#include "common/memory.h"
 #include "daemon/core/managed/metadata/disks.h"
 #include "daemon/core/managed/metadata/heartbeat.h"
 
 #define REPEAT_NS (1250 * NS_PER_MS)
 #define ANSWER_NS (3 * CORE_NS_PER_S) /* a disk whose I/O has been pending for longer may hang, too */
-
-enum suspicion {
-	SUSPICION_NONE,
-	SUSPICION_PENDING, /* its I/O is pending, and the other leg answers */
-	SUSPICION_FAILING,
-	SUSPICION_OUT,
-};
-
-struct hang {
-	const struct context *context;
-	struct suspect {
-		enum suspicion suspicion;
-		uint64_t due_ns;
-	} legs[LEGS];
-};
-
-struct hang *hang_new(const struct context *context)
-{
-	struct hang *hang = memory_new(sizeof(*hang));
-
-	hang->context = context;
-	return hang;
-}
-
-void hang_free(struct hang *hang)
-{
-	free(hang);
-}
 
 static bool can_take_over(const struct context *context, unsigned leg)
 {

@@ -10,8 +10,20 @@
 
 #include "daemon/core/managed/metadata/context.h"
 
-struct hang *hang_new(const struct context *context);
-void hang_free(struct hang *hang);
+enum suspicion {
+	SUSPICION_NONE,
+	SUSPICION_PENDING, /* its I/O is pending, and the other leg answers */
+	SUSPICION_FAILING,
+	SUSPICION_OUT,
+};
+
+struct hang {
+	const struct context *context;
+	struct suspect {
+		enum suspicion suspicion;
+		uint64_t due_ns;
+	} legs[LEGS];
+};
 
 void hang_advance(struct hang *hang);
 

@@ -1,35 +1,13 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 #include "daemon/core/managed/legs/isolation.h"
 
-#include <stdlib.h>
 #include <syslog.h>
 
-#include "common/memory.h"
 #include "daemon/core/managed/metadata/disks.h"
 #include "daemon/core/managed/metadata/nodes.h"
 #include "daemon/core/managed/metadata/superblock.h"
 
 #define LASTING_NS (5 * CORE_NS_PER_S)
-
-struct isolation {
-	const struct context *context;
-	const struct copier *copier;
-	uint64_t since_ns;    /* 0: not isolated */
-	uint64_t view_ticket; /* 0: none */
-};
-
-struct isolation *isolation_new(const struct context *context, const struct copier *copier)
-{
-	struct isolation *isolation = memory_new(sizeof(*isolation));
-
-	*isolation = (struct isolation){.context = context, .copier = copier};
-	return isolation;
-}
-
-void isolation_free(struct isolation *isolation)
-{
-	free(isolation);
-}
 
 /* Other nodes wait for this node's acknowledgement or unlock, on a leg that it cannot write to. */
 static bool blocks_others(const struct isolation *isolation)

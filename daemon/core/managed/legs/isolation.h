@@ -10,8 +10,12 @@
 
 #include "daemon/core/managed/resync/copier.h"
 
-struct isolation *isolation_new(const struct context *context, const struct copier *copier);
-void isolation_free(struct isolation *isolation);
+struct isolation {
+	const struct context *context;
+	const struct copier *copier;
+	uint64_t since_ns;    /* 0: not isolated */
+	uint64_t view_ticket; /* 0: none */
+};
 
 /* For several seconds this node has not reached the surviving leg, the current superblock, or its own range lock. */
 bool isolation_is_lasting(struct isolation *isolation);

@@ -1,10 +1,8 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 #include "daemon/core/managed/legs/leader.h"
 
-#include <stdlib.h>
 #include <syslog.h>
 
-#include "common/memory.h"
 #include "daemon/core/managed/legs/rules.h"
 #include "daemon/core/managed/metadata/change.h"
 #include "daemon/core/managed/metadata/degraded.h"
@@ -43,32 +41,15 @@ static const struct machine_state STATES[] = {
     [LEADER_ABORTING] = {"aborting", TO_CURRENT},
 };
 
-struct leader {
-	const struct context *context;
-	const struct follow *follow;
-	struct grow *grow;
-	struct rebuild_check *check;
-	const struct survivor *survivor;
-	struct machine state;
-};
-
-struct leader *leg_leader_new(const struct context *context, const struct follow *follow, struct grow *grow,
-			      struct rebuild_check *check, const struct survivor *survivor)
+void leg_leader_init(struct leader *leader, const struct context *context, const struct follow *follow,
+		     struct grow *grow, struct rebuild_check *check, const struct survivor *survivor)
 {
-	struct leader *leader = memory_new(sizeof(*leader));
-
 	*leader = (struct leader){.context = context,
 				  .follow = follow,
 				  .grow = grow,
 				  .check = check,
 				  .survivor = survivor,
 				  .state.states = STATES};
-	return leader;
-}
-
-void leg_leader_free(struct leader *leader)
-{
-	free(leader);
 }
 
 /* Other nodes no longer wait for this one, unless they use a disk that has refused the release (hazard M14). */

@@ -13,9 +13,17 @@
 #include "daemon/core/managed/legs/rebuild_check.h"
 #include "daemon/core/managed/legs/survivor.h"
 
-struct leader *leg_leader_new(const struct context *context, const struct follow *follow, struct grow *grow,
-			      struct rebuild_check *check, const struct survivor *survivor);
-void leg_leader_free(struct leader *leader);
+struct leader {
+	const struct context *context;
+	const struct follow *follow;
+	struct grow *grow;
+	struct rebuild_check *check;
+	const struct survivor *survivor;
+	struct machine state;
+};
+
+void leg_leader_init(struct leader *leader, const struct context *context, const struct follow *follow,
+		     struct grow *grow, struct rebuild_check *check, const struct survivor *survivor);
 
 /* This node could lead, if it is the lowest that can. */
 bool leg_leader_is_eligible(const struct context *context);

@@ -1,10 +1,8 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 #include "daemon/core/managed/legs/participant.h"
 
-#include <stdlib.h>
 #include <syslog.h>
 
-#include "common/memory.h"
 #include "daemon/core/managed/legs/rules.h"
 #include "daemon/core/managed/metadata/fitting.h"
 #include "daemon/core/managed/metadata/flush.h"
@@ -32,35 +30,15 @@ static const struct machine_state STATES[] = {
     [PARTICIPANT_ACKNOWLEDGED] = {"acknowledged", TO_RESTART},
 };
 
-struct participant {
-	const struct context *context;
-	const struct devices *devices;
-	const struct copier *copier;
-	const struct slot_recovery *recovery;
-
-	struct machine state;
-	uint64_t generation; /* that the state belongs to */
-	uint64_t flush_generation;
-	bool flushed;
-	uint64_t slot_version; /* must be durable before the acknowledgement */
-};
-
-struct participant *participant_new(const struct context *context, const struct devices *devices,
-				    const struct copier *copier, const struct slot_recovery *recovery)
+void participant_init(struct participant *participant, const struct context *context,
+		      const struct devices *devices, const struct copier *copier,
+		      const struct slot_recovery *recovery)
 {
-	struct participant *participant = memory_new(sizeof(*participant));
-
 	*participant = (struct participant){.context = context,
 					    .devices = devices,
 					    .copier = copier,
 					    .recovery = recovery,
 					    .state.states = STATES};
-	return participant;
-}
-
-void participant_free(struct participant *participant)
-{
-	free(participant);
 }
 
 static void move(struct participant *participant, enum participant_state next)

@@ -12,9 +12,22 @@
 #include "daemon/core/managed/resync/copier.h"
 #include "daemon/core/managed/resync/slot_recovery.h"
 
-struct participant *participant_new(const struct context *context, const struct devices *devices,
-				    const struct copier *copier, const struct slot_recovery *recovery);
-void participant_free(struct participant *participant);
+struct participant {
+	const struct context *context;
+	const struct devices *devices;
+	const struct copier *copier;
+	const struct slot_recovery *recovery;
+
+	struct machine state;
+	uint64_t generation; /* that the state belongs to */
+	uint64_t flush_generation;
+	bool flushed;
+	uint64_t slot_version; /* must be durable before the acknowledgement */
+};
+
+void participant_init(struct participant *participant, const struct context *context,
+		      const struct devices *devices, const struct copier *copier,
+		      const struct slot_recovery *recovery);
 
 bool participant_advance(struct participant *participant);
 void participant_flushed(struct participant *participant, bool success);

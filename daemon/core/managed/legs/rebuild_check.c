@@ -1,11 +1,7 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 #include "daemon/core/managed/legs/rebuild_check.h"
 
-#include <stdlib.h>
-
-#include "common/memory.h"
 #include "daemon/core/managed/legs/rules.h"
-#include "daemon/core/managed/metadata/bitmaps.h"
 #include "daemon/core/managed/metadata/disks.h"
 #include "daemon/core/managed/metadata/nodes.h"
 #include "daemon/core/managed/metadata/search.h"
@@ -24,27 +20,15 @@ static const struct machine_state STATES[] = {
     [CHECK_READING_BITMAPS] = {"reading the bitmaps", TO(CHECK_IDLE)},
 };
 
-struct rebuild_check {
-	const struct context *context;
-	struct machine state;
-	uint64_t generation; /* under which the check began */
-	uint64_t ticket, next_ns, pause_ns;
-	struct bitmaps bitmaps; /* of one node after the other */
-};
-
-struct rebuild_check *rebuild_check_new(const struct context *context)
+void rebuild_check_init(struct rebuild_check *check, const struct context *context)
 {
-	struct rebuild_check *check = memory_new(sizeof(*check));
-
 	check->context = context;
 	check->state.states = STATES;
-	return check;
 }
 
-void rebuild_check_free(struct rebuild_check *check)
+void rebuild_check_fini(struct rebuild_check *check)
 {
 	bitmaps_fini(&check->bitmaps);
-	free(check);
 }
 
 void rebuild_check_bitmaps_read(struct rebuild_check *check, const uint8_t *bytes, size_t size)

@@ -3,10 +3,19 @@
 #ifndef DAEMON_CORE_MIRROR_LEGS_REBUILD_CHECK_H
 #define DAEMON_CORE_MIRROR_LEGS_REBUILD_CHECK_H
 
+#include "daemon/core/managed/metadata/bitmaps.h"
 #include "daemon/core/managed/metadata/context.h"
 
-struct rebuild_check *rebuild_check_new(const struct context *context);
-void rebuild_check_free(struct rebuild_check *check);
+struct rebuild_check {
+	const struct context *context;
+	struct machine state;
+	uint64_t generation; /* under which the check began */
+	uint64_t ticket, next_ns, pause_ns;
+	struct bitmaps bitmaps; /* of one node after the other */
+};
+
+void rebuild_check_init(struct rebuild_check *check, const struct context *context);
+void rebuild_check_fini(struct rebuild_check *check);
 
 enum rebuild_result {
 	REBUILD_WAITING,

@@ -1,9 +1,6 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 #include "daemon/core/managed/legs/survivor.h"
 
-#include <stdlib.h>
-
-#include "common/memory.h"
 #include "daemon/core/managed/legs/rules.h"
 #include "daemon/core/managed/metadata/change.h"
 #include "daemon/core/managed/metadata/disks.h"
@@ -21,26 +18,11 @@ static const struct machine_state STATES[] = {
     [CHECK_PASSED] = {"passed", TO(CHECK_NONE)},
 };
 
-struct survivor {
-	const struct context *context;
-	uint64_t generation;   /* that the rest belongs to */
-	uint64_t requested_ns; /* since when a failure has been requested; 0: none is */
-	struct machine checks[LEGS];
-};
-
-struct survivor *survivor_new(const struct context *context)
+void survivor_init(struct survivor *survivor, const struct context *context)
 {
-	struct survivor *survivor = memory_new(sizeof(*survivor));
-
 	survivor->context = context;
 	for (unsigned leg = 0; leg < LEGS; leg++)
 		survivor->checks[leg].states = STATES;
-	return survivor;
-}
-
-void survivor_free(struct survivor *survivor)
-{
-	free(survivor);
 }
 
 /* --- checking --- */

@@ -10,8 +10,14 @@
 
 #include "daemon/core/managed/metadata/context.h"
 
-struct survivor *survivor_new(const struct context *context);
-void survivor_free(struct survivor *survivor);
+struct survivor {
+	const struct context *context;
+	uint64_t generation;   /* that the rest belongs to */
+	uint64_t requested_ns; /* since when a failure has been requested; 0: none is */
+	struct machine checks[LEGS];
+};
+
+void survivor_init(struct survivor *survivor, const struct context *context);
 
 bool survivor_advance(struct survivor *survivor);
 void survivor_flushed(struct survivor *survivor, unsigned leg, bool success);

@@ -2,9 +2,7 @@
 #include "daemon/core/managed/legs/visibility.h"
 
 #include <errno.h>
-#include <stdlib.h>
 
-#include "common/memory.h"
 #include "daemon/core/managed/metadata/disks.h"
 #include "daemon/core/managed/metadata/fitting.h"
 #include "daemon/core/managed/metadata/nodes.h"
@@ -15,37 +13,6 @@
 /* One search can miss a disk that responds slowly, or that another program has opened for a moment. */
 #define SEARCHES_MAX 3
 #define RETRY_NS     CORE_NS_PER_S
-
-struct visibility {
-	const struct context *context;
-
-	/* The check that an administrator, or a probe, has asked for on this node. */
-	uint64_t command; /* 0: none */
-	enum visibility_probe probe;
-	uint64_t request, deadline_ns;
-	struct uuid disk;
-
-	/* The last request, of any node, for which this node has begun a search. */
-	uint64_t served;
-	struct uuid served_disk;
-	bool searching;
-	unsigned searches; /* that have ended */
-	uint64_t retry_ns;
-	enum misfit result; /* of the last one */
-};
-
-struct visibility *visibility_new(const struct context *context)
-{
-	struct visibility *visibility = memory_new(sizeof(*visibility));
-
-	visibility->context = context;
-	return visibility;
-}
-
-void visibility_free(struct visibility *visibility)
-{
-	free(visibility);
-}
 
 static bool is_asking(const struct visibility *visibility)
 {

@@ -11,8 +11,26 @@
 
 #include "daemon/core/managed/metadata/context.h"
 
-struct visibility *visibility_new(const struct context *context);
-void visibility_free(struct visibility *visibility);
+/* Returns a result only once. */
+enum visibility_probe { PROBE_NONE, PROBE_PENDING, PROBE_SEEN, PROBE_NOT_SEEN };
+
+struct visibility {
+	const struct context *context;
+
+	/* The check that an administrator, or a probe, has asked for on this node. */
+	uint64_t command; /* 0: none */
+	enum visibility_probe probe;
+	uint64_t request, deadline_ns;
+	struct uuid disk;
+
+	/* The last request, of any node, for which this node has begun a search. */
+	uint64_t served;
+	struct uuid served_disk;
+	bool searching;
+	unsigned searches; /* that have ended */
+	uint64_t retry_ns;
+	enum misfit result; /* of the last one */
+};
 
 /* Start a check for an administrator. Returns NULL if the command will be answered, or why it is refused. */
 const char *visibility_ask(struct visibility *visibility, const struct uuid *disk, uint64_t command);
@@ -20,8 +38,6 @@ const char *visibility_ask(struct visibility *visibility, const struct uuid *dis
 /* Start the same check without a command. It yields to those of administrators; returns false while one is in progress. */
 bool visibility_probe(struct visibility *visibility, const struct uuid *disk);
 
-/* Returns a result only once. */
-enum visibility_probe { PROBE_NONE, PROBE_PENDING, PROBE_SEEN, PROBE_NOT_SEEN };
 enum visibility_probe visibility_take_probe(struct visibility *visibility);
 
 bool visibility_advance(struct visibility *visibility);
