@@ -16,20 +16,25 @@
 #include "daemon/core/managed/status.h"
 #include "daemon/device_inspector.h"
 #include "daemon/external_commands.h"
-#include "daemon/external_loop.h"
 #include "daemon/io_sampler.h"
 #include "daemon/node_id.h"
+#include "daemon/port/cluster/cluster.h"
 #include "daemon/port/control/control.h"
 #include "daemon/port/control/healer.h"
 #include "daemon/port/disk/disks.h"
+#include "daemon/port/disk/external_disks.h"
 #include "daemon/port/dm/health.h"
 #include "daemon/port/dm/queueing.h"
 #include "daemon/port/dm/tables.h"
+#include "daemon/port/dm/target_list.h"
+#include "daemon/port/dm/wake.h"
 #include "daemon/port/kernel/netlink.h"
+#include "daemon/port/system/device.h"
 #include "daemon/port/system/kernel_defects.h"
 #include "daemon/port/system/log.h"
 #include "daemon/port/system/open_mirrors.h"
 #include "daemon/port/system/service_manager.h"
+#include "daemon/port/system/table_files.h"
 #include "daemon/status/collector.h"
 #include "daemon/status/listener_watch.h"
 
@@ -62,7 +67,16 @@ struct loop {
 	struct health *health;
 	struct queueing *queueing;
 	struct healer *healer;
-	struct external_loop *external;
+	struct {
+		struct external *core;
+		bool started;		   /* EVENT_START was posted */
+		struct port_config config; /* its sink leads to this core */
+		struct cluster *cluster;
+		struct external_disks *disks;
+		struct table_files *files;
+		struct target_list *targets;
+		struct wakes *wakes;
+	} external;
 	struct io_sampler *io_sampler;
 	struct listener_watch *listeners; /* NULL until the daemon serves, and with a fake kernel */
 	int kernel_log_fd;		  /* owned by `listeners`; negative: none */
@@ -89,14 +103,29 @@ static void stop_if_due(struct loop *loop)
 		qb_loop_stop(loop->qb);
 }
 
+/* The timer is set only for an earlier deadline, and may expire too early. A deadline that recedes with each
+ * request therefore costs no system call per request. */
+static void timer_arm(struct loop *loop, uint64_t due_ns)
+{
+	struct itimerspec when = {.it_value = {.tv_sec = (time_t)(due_ns / CORE_NS_PER_S),
+					       .tv_nsec = (long)(due_ns % CORE_NS_PER_S)}};
+
+	if (due_ns >= loop->timer_ns)
+		return;
+	loop->timer_ns = due_ns;
+	if (due_ns == 0)
+		when.it_value.tv_nsec = 1; /* 0 would disarm it */
+	if (timerfd_settime(loop->timer_fd, TFD_TIMER_ABSTIME, &when, NULL) != 0)
+		abort(); /* impossible with these arguments */
+}
+
 /* --- requests that fail in the kernel (hazard K21) --- */
 
 static void check_failed_requests(struct loop *loop)
 {
 	if (!listener_watch_check(loop->listeners, clock_ns(CLOCK_BOOTTIME)))
 		return;
-	external_distrust(external_loop_core(loop->external), clock_ns(CLOCK_BOOTTIME));
-	external_loop_rearm(loop->external);
+	event_sink_post(&loop->external.config.sink, &(struct event){.type = EVENT_DISTRUST});
 	event_sink_post(&loop->config.sink, &(struct event){.type = EVENT_DISTRUST});
 }
 
@@ -155,11 +184,19 @@ static bool has_real_devices(const struct loop *loop)
 
 /* --- the status --- */
 
+/* With the names that the devices have now: the owner may rename them. NULL until the daemon serves. */
 static struct external_status *on_external_status(void *context)
 {
 	const struct loop *loop = context;
+	struct external_status *status;
 
-	return external_loop_status(loop->external);
+	if (!loop->external.started)
+		return NULL;
+	status = external_status_new(loop->external.core, clock_ns(CLOCK_BOOTTIME));
+	for (struct external_log_status *log = status->logs; log < status->logs + status->log_count; log++)
+		for (size_t i = 0; i < log->table_count; i++)
+			device_update_name(&loop->config, log->tables[i].device, log->tables[i].name);
+	return status;
 }
 
 static struct status_source status_source(struct loop *loop)
@@ -200,12 +237,11 @@ static int on_external_command(void *context, const struct control_request *requ
 			       char ret_text[CONTROL_TEXT_BYTES])
 {
 	struct loop *loop = context;
-	struct external_status *status = external_loop_status(loop->external);
-	int error = admin_command(external_loop_core(loop->external), status, clock_ns(CLOCK_BOOTTIME),
-				  request, ret_text);
+	struct external_status *status = on_external_status(loop);
+	int error = admin_command(loop->external.core, status, clock_ns(CLOCK_BOOTTIME), request, ret_text);
 
 	external_status_free(status);
-	external_loop_rearm(loop->external);
+	timer_arm(loop, external_deadline_ns(loop->external.core));
 	return error;
 }
 
@@ -244,12 +280,27 @@ static void start_sampling(struct loop *loop)
 	if (!has_real_devices(loop))
 		return;
 	watch_listeners(loop);
-	error = io_sampler_open(loop->qb, loop->core, external_loop_core(loop->external), &loop->io_sampler);
+	error = io_sampler_open(loop->qb, loop->core, loop->external.core, &loop->io_sampler);
 	if (error != 0)
 		log_write(
 		    LOG_ERR,
 		    "cannot sample I/O statistics: %s. The status will not show I/O that waits in the kernel",
 		    strerror(-error));
+}
+
+/* Restore the tables of the previous daemon. `listing` is the table helper's answer to "standing". */
+static void start_external(struct loop *loop, const char *listing)
+{
+	struct external_start start = {.requests_lost = netlink_missed_requests(loop->netlink)};
+	struct external_file *files = table_files_load(loop->external.files, &start.file_count);
+	struct mirror_target *targets = target_list_parse(listing, &start.target_count);
+
+	start.files = files;
+	start.targets = targets;
+	event_sink_post(&loop->external.config.sink, &(struct event){.type = EVENT_START, .start = &start});
+	loop->external.started = true;
+	free(targets);
+	free(files);
 }
 
 /* The kernel's requests wait until the core knows which mirrors stand. */
@@ -258,7 +309,7 @@ static void on_mirrors_known(struct loop *loop, const char *listing)
 	const struct options *options = loop->options;
 	int error;
 
-	external_loop_start(loop->external, listing);
+	start_external(loop, listing);
 	start_sampling(loop);
 	error = netlink_listen(loop->netlink);
 	loop->mirrors_are_known = true;
@@ -278,7 +329,8 @@ static void on_mirrors_known(struct loop *loop, const char *listing)
 
 /* --- events and effects --- */
 
-static void perform(struct loop *loop, const struct effect *effect)
+/* Each core has its own group and lock, and so its own `cluster`. */
+static void perform(struct loop *loop, struct cluster *cluster, const struct effect *effect)
 {
 	switch (effect->type) {
 	case EFFECT_REPLY: netlink_reply(loop->netlink, effect); break;
@@ -287,7 +339,7 @@ static void perform(struct loop *loop, const struct effect *effect)
 	case EFFECT_FENCE_HOLD:
 	case EFFECT_FENCE_RELEASE:
 	case EFFECT_FENCE_WATCH:
-	case EFFECT_FENCE_UNWATCH: cluster_perform(loop->cluster, effect); break;
+	case EFFECT_FENCE_UNWATCH: cluster_perform(cluster, effect); break;
 	case EFFECT_FIND:
 	case EFFECT_REMEMBER:
 	case EFFECT_CLOSE:
@@ -302,31 +354,28 @@ static void perform(struct loop *loop, const struct effect *effect)
 	case EFFECT_HEAL_STOP: healer_perform(loop->healer, effect); break;
 	case EFFECT_LOG: log_write(effect->log.priority, "%s", effect->log.text); break;
 	case EFFECT_ANSWER: control_answer(loop->control, effect); break;
+	case EFFECT_LIST_TARGETS: target_list_request(loop->external.targets); break;
+	case EFFECT_WAKE: wakes_request(loop->external.wakes, effect->wake); break;
+	case EFFECT_FILE_REMOVE: table_files_remove(loop->external.files, effect->token); break;
+	case EFFECT_INSPECT:
+	case EFFECT_TABLE_IO: external_disks_perform(loop->external.disks, effect); break;
 	}
 }
 
-static void timer_set(struct loop *loop)
+static void external_post(void *context, const struct event *event)
 {
-	uint64_t due_ns = core_deadline_ns(loop->core);
-	struct itimerspec when = {0};
+	struct loop *loop = context;
+	struct event stamped = *event;
 
-	if (due_ns == loop->timer_ns)
-		return;
-	loop->timer_ns = due_ns;
-	if (due_ns != UINT64_MAX) {
-		when.it_value.tv_sec = (time_t)(due_ns / CORE_NS_PER_S);
-		/* Zero would stop the timer. */
-		when.it_value.tv_nsec = due_ns == 0 ? 1 : (long)(due_ns % CORE_NS_PER_S);
-	}
-	if (timerfd_settime(loop->timer_fd, TFD_TIMER_ABSTIME, &when, NULL) != 0)
-		abort(); /* impossible with these arguments */
+	stamped.now_ns = clock_ns(CLOCK_BOOTTIME);
+	external_step(loop->external.core, &stamped);
+	timer_arm(loop, external_deadline_ns(loop->external.core));
 }
 
 /* A table stays with the core that constructed it, even if a managed mirror with its UUID is activated later. */
 static bool is_external(const struct loop *loop, const struct ulog_request *request)
 {
-	return external_owns(external_loop_core(loop->external), request) ||
-	       !core_serves(loop->core, request->uuid);
+	return external_owns(loop->external.core, request) || !core_serves(loop->core, request->uuid);
 }
 
 static void event_post(void *context, const struct event *event)
@@ -339,7 +388,7 @@ static void event_post(void *context, const struct event *event)
 	if (may_end_a_table(event))
 		check_failed_requests(loop);
 	if (event->type == EVENT_KERNEL && is_external(loop, &event->kernel)) {
-		external_loop_request(loop->external, &event->kernel);
+		external_post(loop, event);
 		return;
 	}
 	if (has_real_devices(loop))
@@ -349,9 +398,9 @@ static void event_post(void *context, const struct event *event)
 	stamped.wall_s = (uint64_t)time(NULL);
 	core_step(loop->core, &stamped, &effects);
 	for (size_t i = 0; i < effects.count; i++)
-		perform(loop, &effects.items[i]);
+		perform(loop, loop->cluster, &effects.items[i]);
 	loop->stepping = false;
-	timer_set(loop);
+	timer_arm(loop, core_deadline_ns(loop->core));
 	stop_if_due(loop);
 	if (event->type == EVENT_STANDING)
 		on_mirrors_known(loop, event->standing.listing);
@@ -361,14 +410,49 @@ static int32_t on_timer(int32_t fd, int32_t revents, void *data)
 {
 	const struct event event = {.type = EVENT_TIMER};
 	struct loop *loop = data;
-	uint64_t times;
+	uint64_t times, now_ns;
 
 	(void)revents;
 	if (read(fd, &times, sizeof(times)) != (ssize_t)sizeof(times))
 		return 0;
 	loop->timer_ns = UINT64_MAX;
-	event_post(loop, &event);
+	now_ns = clock_ns(CLOCK_BOOTTIME);
+	if (core_deadline_ns(loop->core) <= now_ns)
+		event_post(loop, &event);
+	if (external_deadline_ns(loop->external.core) <= now_ns)
+		external_post(loop, &event);
+	timer_arm(loop, core_deadline_ns(loop->core));
+	timer_arm(loop, external_deadline_ns(loop->external.core));
 	return 0;
+}
+
+/* --- struct external_host --- */
+
+static void host_perform(void *context, const struct effect *effect)
+{
+	struct loop *loop = context;
+
+	perform(loop, loop->external.cluster, effect);
+}
+
+static void *host_file_create(void *context, uint64_t table, size_t size_bytes)
+{
+	const struct loop *loop = context;
+
+	return table_files_create(loop->external.files, table, size_bytes);
+}
+
+static bool host_reads_in_flight(void *context, struct device_id device)
+{
+	const struct loop *loop = context;
+
+	return device_has_reads_in_flight(&loop->config, device);
+}
+
+static int host_resolve_path(void *context, const char *path, struct device_id *ret_device)
+{
+	(void)context;
+	return device_resolve(path, ret_device);
 }
 
 /* --- start --- */
@@ -378,18 +462,43 @@ static void on_refused(void *context)
 	give_up(context);
 }
 
-static int serve_external(struct loop *loop)
+static struct external *external_create(struct loop *loop)
 {
-	const struct external_loop_config config = {.options = loop->options,
-						    .ports = &loop->config,
-						    .node = loop->core_config.node,
-						    .seed = ~loop->core_config.seed,
-						    .daemon = disks_daemon(loop->disks),
-						    .netlink = loop->netlink,
-						    .managed_cluster = loop->cluster,
-						    .refused_fn = on_refused};
+	static const enum external_fencing fencing[] = {[FENCING_DLM] = EXTERNAL_FENCING_DLM,
+							[FENCING_NONE] = EXTERNAL_FENCING_MANUAL,
+							[FENCING_ASSUME] = EXTERNAL_FENCING_ASSUME};
+	const struct options *options = loop->options;
+	const struct external_config config = {
+	    .node = loop->core_config.node,
+	    .seed = ~loop->core_config.seed,
+	    .fencing = options->cluster == CLUSTER_NONE ? EXTERNAL_FENCING_ASSUME : fencing[options->fencing],
+	    .linger_ns = options->linger_ns,
+	    .linger_regions = options->linger_regions,
+	    .repair_rate_bytes = options->repair_rate_bytes,
+	};
+	const struct external_host host = {.context = loop,
+					   .perform = host_perform,
+					   .file_create = host_file_create,
+					   .reads_in_flight = host_reads_in_flight,
+					   .resolve_path = host_resolve_path};
 
-	return external_loop_open(&config, &loop->external);
+	return external_new(&config, &host);
+}
+
+/* `cluster` is the configuration of the group for managed mirrors. */
+static int serve_external(struct loop *loop, struct cluster_config cluster)
+{
+	struct port_config *config = &loop->external.config;
+	int error;
+
+	*config = loop->config;
+	config->sink.post = external_post;
+	cluster.managed = loop->cluster;
+	loop->external.files = table_files_new(config->run_dir);
+	loop->external.targets = target_list_new(config);
+	loop->external.wakes = wakes_new(config);
+	error = external_disks_new(config, disks_daemon(loop->disks), &loop->external.disks);
+	return error == 0 ? cluster_open(config, &cluster, &loop->external.cluster) : error;
 }
 
 static int serve(struct loop *loop)
@@ -404,6 +513,7 @@ static int serve(struct loop *loop)
 	loop->core = core_new(&loop->core_config);
 	if (loop->core == NULL)
 		return -ENOMEM;
+	loop->external.core = external_create(loop);
 	error = disks_open(&loop->config, &loop->disks);
 	if (error != 0)
 		return error;
@@ -412,7 +522,7 @@ static int serve(struct loop *loop)
 	loop->healer = healer_new(&loop->config);
 	error = cluster_open(&loop->config, &cluster, &loop->cluster);
 	if (error == 0)
-		error = serve_external(loop);
+		error = serve_external(loop, cluster);
 	if (error != 0)
 		return error;
 	loop->health = health_new(&loop->config);
@@ -470,8 +580,7 @@ static bool mirrors_leave(struct loop *loop)
 /* The same for external tables. */
 static bool external_tables_leave(const struct loop *loop)
 {
-	const struct external *external = external_loop_core(loop->external);
-	size_t count = external != NULL ? external_table_count(external) : 0;
+	size_t count = loop->external.started ? external_table_count(loop->external.core) : 0;
 
 	if (count > 0 && loop->end != LOOP_RELOADS)
 		log_write(
@@ -591,6 +700,20 @@ enum loop_end loop_run(struct loop *loop)
 	return loop->end;
 }
 
+/* The table files stay. */
+static void close_external(struct loop *loop)
+{
+	/* A single node has nobody to tell, and its group takes only one frame at a time. */
+	if (loop->external.started && loop->options->cluster == CLUSTER_COROSYNC)
+		external_post(loop, &(struct event){.type = EVENT_EXIT});
+	cluster_close(loop->external.cluster);
+	external_disks_free(loop->external.disks);
+	wakes_free(loop->external.wakes);
+	target_list_free(loop->external.targets);
+	external_free(loop->external.core);
+	table_files_free(loop->external.files);
+}
+
 void loop_close(struct loop *loop)
 {
 	bool keep_socket;
@@ -605,7 +728,7 @@ void loop_close(struct loop *loop)
 	listener_watch_free(loop->listeners);
 	/* First the ports that ask for something, last those that do it. */
 	io_sampler_close(loop->io_sampler);
-	external_loop_close(loop->external);
+	close_external(loop);
 	netlink_close(loop->netlink, keep_socket);
 	healer_free(loop->healer);
 	control_close(loop->control);

@@ -44,6 +44,14 @@ struct core_config {
 	uint32_t waiting_max;	   /* requests of the kernel that may wait, for each mirror */
 };
 
+/* Of the core for external tables; see external/external.h. */
+struct external_start;
+struct external_inspection;
+struct external_io_request;
+struct external_io_result;
+struct mirror_target;
+struct target_layout;
+
 /* --- events --- */
 
 enum event_type {
@@ -61,6 +69,14 @@ enum event_type {
 	EVENT_COMMAND,	  /* an administrator's command; EFFECT_ANSWER answers */
 	EVENT_TIMER,	  /* core_deadline_ns() has passed */
 	EVENT_DISTRUST, /* requests have failed in the kernel, so any table may have written to one leg (hazard K21) */
+
+	/* For external tables only. */
+	EVENT_START, /* once, before any EVENT_KERNEL: what the previous daemon has left. Cluster events may come earlier */
+	EVENT_EXIT, /* the last event. A daemon without tables tells the group, so that nobody waits for its node */
+	EVENT_NODE_LIST, /* corosync's node list, whenever it was read. No leader acts before the first */
+	EVENT_TARGETS,	 /* answers EFFECT_LIST_TARGETS */
+	EVENT_INSPECTED, /* answers EFFECT_INSPECT */
+	EVENT_TABLE_IO,	 /* answers EFFECT_TABLE_IO */
 };
 
 /* What a daemon leaves to the next one at an orderly exit. Only the core interprets it. Borrowed; empty from older releases. */
@@ -185,6 +201,18 @@ struct event {
 			struct mirror_health letters;
 		} health;
 		struct command command;
+		const struct external_start *start;
+		struct {
+			const node_id_t *nodes;
+			size_t count;
+		} node_list;
+		/* Of active and inactive tables, without those of managed mirrors. */
+		struct {
+			const struct mirror_target *items;
+			size_t count;
+		} targets;
+		const struct external_inspection *inspected;
+		const struct external_io_result *table_io;
 	};
 };
 
@@ -214,6 +242,13 @@ enum effect_type {
 	EFFECT_HEAL_STOP, /* end the one with this token early */
 	EFFECT_LOG,	  /* a line for the log of the daemon */
 	EFFECT_ANSWER,	  /* to EVENT_COMMAND, with its token */
+
+	/* For external tables only. A token is the ID that the core gave to a table, and is never 0. */
+	EFFECT_LIST_TARGETS, /* list the `mirror userspace` targets of all devices, until that succeeds. One at a time */
+	EFFECT_WAKE, /* make the kernel ask for resync work, by a read that may block indefinitely. No answer */
+	EFFECT_FILE_REMOVE, /* unmap and delete the table file. No answer */
+	EFFECT_INSPECT,	    /* examine a prospective log device without writing to it */
+	EFFECT_TABLE_IO,    /* an operation on the legs or the log device of a table */
 };
 
 enum copy_kind {
@@ -294,6 +329,12 @@ struct effect {
 			int error;	  /* 0 or a negative errno */
 			const char *text; /* for the administrator; may be empty */
 		} answer;
+		const struct target_layout *wake;
+		struct {
+			uint32_t major, minor;
+			bool read_content; /* unless the device is suspended */
+		} inspect;
+		const struct external_io_request *table_io;
 	};
 };
 

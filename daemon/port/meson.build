@@ -16,7 +16,6 @@ port_sources = files(
   'cluster/cluster.c',
   'cluster/cluster_none.c',
   'cluster/connector.c',
-  'cluster/external_cluster.c',
   'control/control.c',
   'control/healer.c',
   'disk/copy.c',

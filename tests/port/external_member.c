@@ -9,12 +9,13 @@
 #include <stdlib.h>
 #include <unistd.h>
 
-#include "daemon/port/cluster/external_cluster.h"
+#include "daemon/port/cluster/cluster.h"
+#include "daemon/port/cluster/node_list.h"
 #include "daemon/port/system/log.h"
 
 static FILE *output; /* the log takes standard output for itself */
 static qb_loop_t *loop;
-static struct external_cluster *cluster;
+static struct cluster *cluster;
 static node_id_t listed[NODE_LIST_MAX];
 static size_t listed_count;
 
@@ -26,28 +27,37 @@ static void print_nodes(const char *title, const node_id_t *nodes, size_t count)
 	fputc('\n', output);
 }
 
-static void on_nodes(void *context, const node_id_t *nodes, size_t count)
+static void on_nodes(const node_id_t *nodes, size_t count)
 {
-	(void)context;
 	print_nodes("nodes", nodes, count);
 	for (listed_count = 0; listed_count < count; listed_count++)
 		listed[listed_count] = nodes[listed_count];
 }
 
+static void probe_listed(enum effect_type type, uint64_t serial)
+{
+	for (size_t i = 0; i < listed_count; i++)
+		cluster_perform(cluster,
+				&(struct effect){.type = type, .fence = {.node = listed[i], .boot = serial}});
+}
+
 static void on_event(void *context, const struct event *event)
 {
+	static uint64_t views;
+
 	(void)context;
-	if (event->type == EVENT_DELIVER) {
+	if (event->type == EVENT_NODE_LIST) {
+		on_nodes(event->node_list.nodes, event->node_list.count);
+	} else if (event->type == EVENT_DELIVER) {
 		fprintf(output, "frame %u %.*s\n", event->deliver.node, (int)event->deliver.size,
 			event->deliver.bytes);
 	} else if (event->type == EVENT_NODE_DEAD) {
 		fprintf(output, "idle %u\n", event->node_dead.node);
 	} else if (event->type == EVENT_VIEW) {
 		print_nodes("view", event->view.members, event->view.count);
-		external_cluster_cancel_probes(cluster);
+		probe_listed(EFFECT_FENCE_UNWATCH, views);
 		/* A probe of a member never completes, since that node is in the ring. */
-		for (size_t i = 0; i < listed_count; i++)
-			external_cluster_probe(cluster, listed[i]);
+		probe_listed(EFFECT_FENCE_WATCH, ++views);
 	}
 }
 
@@ -93,11 +103,11 @@ int main(void)
 		return EXIT_FAILURE;
 	config.managed = managed;
 	ports.sink.post = on_event;
-	if (external_cluster_open(&ports, &config, on_nodes, &cluster) != 0)
+	if (cluster_open(&ports, &config, &cluster) != 0)
 		return EXIT_FAILURE;
 	qb_loop_run(loop);
-	external_cluster_send(cluster, (const uint8_t *)"exit", 4);
-	external_cluster_close(cluster);
+	cluster_perform(cluster, &(struct effect){.type = EFFECT_SEND, .send = {(const uint8_t *)"exit", 4}});
+	cluster_close(cluster);
 	cluster_close(managed);
 	qb_loop_destroy(loop);
 	log_stop();

@@ -15,6 +15,7 @@
 #include <unistd.h>
 
 #include "daemon/port/system/deferred.h"
+#include "protocol/mirror_target.h"
 
 /* --- events --- */
 
@@ -84,9 +85,21 @@ static void copy_borrowed(struct seen_event *seen)
 		if (event->command.name != NULL)
 			event->command.name = copy_text(seen, event->command.name);
 		break;
+	case EVENT_NODE_LIST:
+		event->node_list.nodes = copy(seen, event->node_list.nodes,
+					      event->node_list.count * sizeof(node_id_t));
+		break;
+	case EVENT_TARGETS:
+		event->targets.items = copy(seen, event->targets.items,
+					    event->targets.count * sizeof(struct mirror_target));
+		break;
+	case EVENT_START:
+	case EVENT_INSPECTED:
+	case EVENT_TABLE_IO: fail_msg("event %d needs a sink of its own", event->type); break;
 	case EVENT_NODE_DEAD:
 	case EVENT_DISTRUST:
 	case EVENT_FENCE_HELD:
+	case EVENT_EXIT:
 	case EVENT_TIMER: break;
 	}
 }

@@ -34,33 +34,45 @@ static struct {
 
 static struct external_disks *disks;
 
-static void on_io_done(void *context, uint64_t table, const struct external_io_result *result)
+static void on_event(void *context, const struct event *event)
 {
-	last.table = table;
-	last.result = *result;
-	if (result->bytes != NULL)
-		memcpy(last.bytes, result->bytes, sizeof(last.bytes));
+	last.table = event->token;
+	if (event->type == EVENT_TABLE_IO) {
+		last.result = *event->table_io;
+		if (last.result.bytes != NULL)
+			memcpy(last.bytes, last.result.bytes, sizeof(last.bytes));
+	} else {
+		assert_int_equal(event->type, EVENT_INSPECTED);
+		last.inspection = *event->inspected;
+		(void)snprintf(last.content, sizeof(last.content), "%s",
+			       last.inspection.content ? last.inspection.content : "");
+	}
 	port_test_called(context);
 }
 
-static void on_inspected(void *context, uint64_t table, const struct external_inspection *inspection)
+#define START(table, ...)                                                                                    \
+	external_disks_perform(disks,                                                                        \
+			       &(struct effect){.type = EFFECT_TABLE_IO,                                     \
+						.token = (table),                                            \
+						.table_io = &(struct external_io_request){__VA_ARGS__}})
+
+static void start_inspect(uint64_t table, struct device_id device, bool read_content)
 {
-	last.table = table;
-	last.inspection = *inspection;
-	(void)snprintf(last.content, sizeof(last.content), "%s",
-		       inspection->content ? inspection->content : "");
-	port_test_called(context);
+	external_disks_perform(disks,
+			       &(struct effect){.type = EFFECT_INSPECT,
+						.token = table,
+						.inspect = {device.major, device.minor, read_content}});
 }
 
 static int setup(void **state)
 {
-	struct external_disks_calls calls = {.inspected = on_inspected, .io_done = on_io_done};
 	struct port_test *test;
 
 	(void)port_test_setup(state);
-	calls.context = test = *state;
+	test = *state;
+	test->config.sink.post = on_event;
 	test->config.disks_dir = test->dir;
-	return external_disks_new(&test->config, DAEMON, &calls, &disks);
+	return external_disks_new(&test->config, DAEMON, &disks);
 }
 
 static int teardown(void **state)
@@ -119,13 +131,13 @@ static void expect(struct port_test *test, uint64_t table, enum external_io kind
 
 static void open_table(struct port_test *test, const struct target_layout *target)
 {
-	external_disks_open(disks, TABLE, target, &log_device);
+	START(TABLE, .kind = EXTERNAL_IO_OPEN, .target = target, .log_device = &log_device);
 	expect(test, TABLE, EXTERNAL_IO_OPEN, 0);
 }
 
 static void close_table(struct port_test *test)
 {
-	external_disks_close(disks, TABLE);
+	START(TABLE, .kind = EXTERNAL_IO_CLOSE);
 	expect(test, TABLE, EXTERNAL_IO_CLOSE, 0);
 }
 
@@ -148,19 +160,19 @@ static void extents_are_written_and_nothing_else(void **state)
 		data[i] = (uint8_t)(i % 251 + 1);
 	open_table(test, &target);
 	assert_int_equal(last.result.block_bytes, 512);
-	external_disks_write_log(disks, TABLE, &large, 1, data);
+	START(TABLE, .kind = EXTERNAL_IO_WRITE_LOG, .extents = &large, .extent_count = 1, .data = data);
 	expect(test, TABLE, EXTERNAL_IO_WRITE_LOG, 0);
-	external_disks_write_log(disks, TABLE, small, 2, data);
+	START(TABLE, .kind = EXTERNAL_IO_WRITE_LOG, .extents = small, .extent_count = 2, .data = data);
 	expect(test, TABLE, EXTERNAL_IO_WRITE_LOG, 0);
 	log = device_get(test, LOG_MINOR);
 	assert_memory_equal(log + 512, data, 512);
 	assert_memory_equal(log + 2048, data + 512, 1024);
 	assert_memory_equal(log + MIB, data, MIB);
 	assert_true(is_zero(log, 512) && is_zero(log + 1024, 1024) && is_zero(log + 3072, MIB - 3072));
-	external_disks_read_log(disks, TABLE, sizeof(last.bytes));
+	START(TABLE, .kind = EXTERNAL_IO_READ_LOG, .size_bytes = sizeof(last.bytes));
 	expect(test, TABLE, EXTERNAL_IO_READ_LOG, 0);
 	assert_memory_equal(last.bytes, log, sizeof(last.bytes));
-	external_disks_read_log(disks, TABLE, 2 * DEVICE_BYTES);
+	START(TABLE, .kind = EXTERNAL_IO_READ_LOG, .size_bytes = 2 * DEVICE_BYTES);
 	expect(test, TABLE, EXTERNAL_IO_READ_LOG, -EIO);
 	assert_null(last.result.bytes);
 	close_table(test);
@@ -179,9 +191,9 @@ static void copy_reaches_every_leg_at_its_offset(void **state)
 		source[i] = (uint8_t)(i % 251 + 1);
 	device_put(test, 0, 0, source, sizeof(source));
 	open_table(test, &target);
-	external_disks_copy(disks, TABLE, OFFSET, SIZE);
+	START(TABLE, .kind = EXTERNAL_IO_COPY, .offset_bytes = OFFSET, .size_bytes = SIZE);
 	expect(test, TABLE, EXTERNAL_IO_COPY, 0);
-	external_disks_flush(disks, TABLE, EXTERNAL_IO_FLUSH_COPIES);
+	START(TABLE, .kind = EXTERNAL_IO_FLUSH_COPIES);
 	expect(test, TABLE, EXTERNAL_IO_FLUSH_COPIES, 0);
 	for (unsigned leg = 1; leg < TARGET_LEGS_MAX; leg++) {
 		const uint8_t *bytes = device_get(test, leg);
@@ -192,7 +204,7 @@ static void copy_reaches_every_leg_at_its_offset(void **state)
 			    is_zero(bytes + start + SIZE, DEVICE_BYTES - start - SIZE));
 	}
 	assert_memory_equal(device_get(test, 0), source, sizeof(source));
-	external_disks_copy(disks, TABLE, 2 * MIB, 3 * MIB);
+	START(TABLE, .kind = EXTERNAL_IO_COPY, .offset_bytes = 2 * MIB, .size_bytes = 3 * MIB);
 	expect(test, TABLE, EXTERNAL_IO_COPY, -EIO);
 	close_table(test);
 }
@@ -205,22 +217,24 @@ static void missing_devices_fail_only_their_operations(void **state)
 
 	assert_int_equal(unlink(device_path(test, 2)), 0);
 	open_table(test, &target);
-	external_disks_copy(disks, TABLE, 0, 4096);
+	START(TABLE, .kind = EXTERNAL_IO_COPY, .offset_bytes = 0, .size_bytes = 4096);
 	expect(test, TABLE, EXTERNAL_IO_COPY, -ENOENT);
-	external_disks_flush(disks, TABLE, EXTERNAL_IO_FLUSH_WRITES);
+	START(TABLE, .kind = EXTERNAL_IO_FLUSH_WRITES);
 	expect(test, TABLE, EXTERNAL_IO_FLUSH_WRITES, -ENOENT);
-	external_disks_write_log(disks, TABLE, &extent, 1, last.bytes);
+	START(TABLE, .kind = EXTERNAL_IO_WRITE_LOG, .extents = &extent, .extent_count = 1,
+	      .data = last.bytes);
 	expect(test, TABLE, EXTERNAL_IO_WRITE_LOG, 0);
 	close_table(test);
 
 	target.leg_count = 2;
 	assert_int_equal(unlink(device_path(test, LOG_MINOR)), 0);
 	open_table(test, &target);
-	external_disks_read_log(disks, TABLE, 4096);
+	START(TABLE, .kind = EXTERNAL_IO_READ_LOG, .size_bytes = 4096);
 	expect(test, TABLE, EXTERNAL_IO_READ_LOG, -ENOENT);
-	external_disks_write_log(disks, TABLE, &extent, 1, last.bytes);
+	START(TABLE, .kind = EXTERNAL_IO_WRITE_LOG, .extents = &extent, .extent_count = 1,
+	      .data = last.bytes);
 	expect(test, TABLE, EXTERNAL_IO_WRITE_LOG, -ENOENT);
-	external_disks_copy(disks, TABLE, 0, 4096);
+	START(TABLE, .kind = EXTERNAL_IO_COPY, .offset_bytes = 0, .size_bytes = 4096);
 	expect(test, TABLE, EXTERNAL_IO_COPY, 0);
 	close_table(test);
 }
@@ -235,10 +249,10 @@ static void legs_are_opened_for_writing_only_to_copy(void **state)
 	assert_true(inotify_add_watch(watch.fd, device_path(test, 1), IN_CLOSE_WRITE) >= 0);
 	for (int copies = 0; copies <= 1; copies++) {
 		open_table(test, &target);
-		external_disks_flush(disks, TABLE, EXTERNAL_IO_FLUSH_WRITES);
+		START(TABLE, .kind = EXTERNAL_IO_FLUSH_WRITES);
 		expect(test, TABLE, EXTERNAL_IO_FLUSH_WRITES, 0);
 		if (copies) {
-			external_disks_copy(disks, TABLE, 0, 4096);
+			START(TABLE, .kind = EXTERNAL_IO_COPY, .offset_bytes = 0, .size_bytes = 4096);
 			expect(test, TABLE, EXTERNAL_IO_COPY, 0);
 		}
 		close_table(test);
@@ -264,7 +278,7 @@ static void open_waits_for_a_killed_daemons_io(void **state)
 		unsigned calls = test->calls;
 
 		assert_true(fd >= 0);
-		external_disks_open(disks, TABLE, &target, &log_device);
+		START(TABLE, .kind = EXTERNAL_IO_OPEN, .target = &target, .log_device = &log_device);
 		port_test_run_for(test, 40);
 		assert_int_equal(test->calls, calls);
 		close(fd);
@@ -284,13 +298,13 @@ static void hung_device_delays_no_other_table(void **state)
 
 	hung.legs[1].device.minor = 30;
 	assert_int_equal(mkfifo(device_path(test, 30), 0600), 0);
-	external_disks_open(disks, TABLE + 1, &hung, NULL);
-	external_disks_inspect(disks, TABLE + 2, hung.legs[1].device, true);
-	external_disks_inspect(disks, TABLE, log_device, true);
+	START(TABLE + 1, .kind = EXTERNAL_IO_OPEN, .target = &hung, .log_device = NULL);
+	start_inspect(TABLE + 2, hung.legs[1].device, true);
+	start_inspect(TABLE, log_device, true);
 	port_test_run_calls(test, 1);
 	assert_int_equal(last.table, TABLE);
 	open_table(test, &target);
-	external_disks_copy(disks, TABLE, 0, 4096);
+	START(TABLE, .kind = EXTERNAL_IO_COPY, .offset_bytes = 0, .size_bytes = 4096);
 	expect(test, TABLE, EXTERNAL_IO_COPY, 0);
 	close_table(test);
 	writer = open(device_path(test, 30), O_RDWR | O_CLOEXEC);
@@ -302,7 +316,7 @@ static void hung_device_delays_no_other_table(void **state)
 
 static const char *inspect(struct port_test *test, bool read_content)
 {
-	external_disks_inspect(disks, TABLE, log_device, read_content);
+	start_inspect(TABLE, log_device, read_content);
 	port_test_run_calls(test, test->calls + 1);
 	assert_int_equal(last.inspection.content == NULL, last.content[0] == '\0');
 	return last.content;

@@ -36,14 +36,6 @@ static void set_helper(struct port_test *test, const char *commands)
 
 /* --- listing --- */
 
-static void on_listed(void *context, const struct mirror_target *targets, size_t count)
-{
-	assert_int_equal(count, 1);
-	assert_string_equal(targets->uuid, "id");
-	assert_string_equal(targets->constructor, "8 clustered-core 8");
-	port_test_called(context);
-}
-
 static void listing_is_retried_until_it_succeeds(void **state)
 {
 	struct port_test *test = *state;
@@ -51,11 +43,17 @@ static void listing_is_retried_until_it_succeeds(void **state)
 
 	port_test_write(test, "listing", LISTING, strlen(LISTING));
 	set_helper(test, "if mkdir failed; then echo error 5 no luck; else cat listing; fi");
-	list = target_list_new(&test->config, on_listed, test);
-	for (unsigned calls = 1; calls <= 2; calls++) {
+	list = target_list_new(&test->config);
+	for (size_t i = 0; i < 2; i++) {
+		const struct event *event = &test->events[i].event;
+
 		target_list_request(list);
-		assert_int_equal(test->calls, calls - 1);
-		port_test_run_calls(test, calls);
+		assert_int_equal(test->event_count, i);
+		port_test_run(test, i + 1);
+		assert_int_equal(event->type, EVENT_TARGETS);
+		assert_int_equal(event->targets.count, 1);
+		assert_string_equal(event->targets.items->uuid, "id");
+		assert_string_equal(event->targets.items->constructor, "8 clustered-core 8");
 	}
 	target_list_free(list);
 }

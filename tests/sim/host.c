@@ -383,6 +383,7 @@ static void perform(struct sim *sim, struct sim_node *node, const struct effect 
 		story(sim, node->id, "log: %s", effect->log.text);
 		break;
 	case EFFECT_ANSWER: admin_answer(sim, node->id, effect); break;
+	default: abort(); /* an effect for external tables */
 	}
 }
 

@@ -31,6 +31,7 @@ struct assumption {
 
 struct cluster {
 	struct port_config config;
+	struct cluster *managed; /* as in struct cluster_config */
 	enum fence_lock lock;
 	bool assume_dead;
 	LIST_HEAD(, assumption) assumptions;
@@ -38,9 +39,10 @@ struct cluster {
 	size_t listed_count;		 /* 0: not known */
 	struct cluster_none *none;
 	uint64_t hold_token; /* of the EFFECT_FENCE_HOLD that on_hold() answers */
-	struct deferred hold_call, ring_call;
+	struct deferred hold_call, ring_call, node_list_call;
 #ifdef HAVE_COROSYNC
 	struct cpg_port *cpg;
+	struct node_list *node_list;
 #endif
 #ifdef HAVE_DLM
 	struct dlm_port *dlm;
@@ -169,13 +171,6 @@ static void on_ring(void *data)
 	}
 }
 
-void cluster_set_node_list(struct cluster *cluster, const node_id_t *nodes, size_t count)
-{
-	memcpy(cluster->listed, nodes, count * sizeof(*nodes));
-	cluster->listed_count = count;
-	on_ring(cluster);
-}
-
 static void watch(struct cluster *cluster, const struct effect *effect)
 {
 	struct assumption *assumption = port_alloc(sizeof(*assumption));
@@ -260,16 +255,6 @@ void cluster_perform(struct cluster *cluster, const struct effect *effect)
 	fence_without_dlm(cluster, effect);
 }
 
-void cluster_flush(struct cluster *cluster)
-{
-#ifdef HAVE_COROSYNC
-	if (cluster->cpg != NULL)
-		cpg_port_flush(cluster->cpg);
-#else
-	(void)cluster;
-#endif
-}
-
 const char *cluster_fencing_trouble(const struct cluster *cluster)
 {
 #ifdef HAVE_DLM
@@ -283,7 +268,29 @@ const char *cluster_fencing_trouble(const struct cluster *cluster)
 
 /* --- opening and closing --- */
 
+static void post_node_list(const struct cluster *cluster, const node_id_t *nodes, size_t count)
+{
+	event_sink_post(&cluster->config.sink,
+			&(struct event){.type = EVENT_NODE_LIST, .node_list = {nodes, count}});
+}
+
+static void post_single_node(void *data)
+{
+	post_node_list(data, &(node_id_t){CLUSTER_NONE_NODE}, 1);
+}
+
 #ifdef HAVE_COROSYNC
+/* The group of managed mirrors needs the list for its probes. */
+static void on_node_list(void *data, const node_id_t *nodes, size_t count)
+{
+	const struct cluster *cluster = data;
+
+	memcpy(cluster->managed->listed, nodes, count * sizeof(*nodes));
+	cluster->managed->listed_count = count;
+	on_ring(cluster->managed);
+	post_node_list(cluster, nodes, count);
+}
+
 static void on_quorum(void *data, bool quorate)
 {
 #ifdef HAVE_DLM
@@ -321,7 +328,11 @@ static int corosync_open(struct cluster *cluster, const struct cluster_config *c
 		error = -EOPNOTSUPP;
 #endif
 	}
-	return error == 0 ? cpg_port_open(&cluster->config, &cpg_config, &cluster->cpg) : error;
+	if (error == 0)
+		error = cpg_port_open(&cluster->config, &cpg_config, &cluster->cpg);
+	if (error == 0 && cluster->managed != NULL)
+		error = node_list_open(cluster->config.loop, on_node_list, cluster, &cluster->node_list);
+	return error;
 }
 #endif
 
@@ -332,6 +343,7 @@ int cluster_open(const struct port_config *config, const struct cluster_config *
 	int error = -EOPNOTSUPP;
 
 	cluster->config = *config;
+	cluster->managed = cluster_config->managed;
 	cluster->lock = cluster_config->managed != NULL ? FENCE_LOCK_EXTERNAL : FENCE_LOCK_MANAGED;
 	cluster->assume_dead = cluster_config->fencing == FENCING_ASSUME;
 	LIST_INIT(&cluster->assumptions);
@@ -348,6 +360,9 @@ int cluster_open(const struct port_config *config, const struct cluster_config *
 		cluster_close(cluster);
 		return error;
 	}
+	if (cluster->none != NULL && cluster->managed != NULL)
+		deferred_schedule(&cluster->node_list_call, config->loop, QB_LOOP_HIGH, post_single_node,
+				  cluster);
 	*ret_cluster = cluster;
 	return 0;
 }
@@ -360,13 +375,17 @@ void cluster_close(struct cluster *cluster)
 		return;
 	deferred_cancel(&cluster->hold_call);
 	deferred_cancel(&cluster->ring_call);
+	deferred_cancel(&cluster->node_list_call);
 	while ((assumption = LIST_FIRST(&cluster->assumptions)) != NULL) {
 		LIST_REMOVE(assumption, entry);
 		free(assumption);
 	}
 	cluster_none_close(cluster->none);
 #ifdef HAVE_COROSYNC
+	if (cluster->cpg != NULL && cluster->managed != NULL)
+		cpg_port_flush(cluster->cpg);
 	cpg_port_close(cluster->cpg);
+	node_list_close(cluster->node_list);
 #endif
 #ifdef HAVE_DLM
 	if (cluster->lock == FENCE_LOCK_MANAGED)

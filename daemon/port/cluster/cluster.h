@@ -36,7 +36,8 @@ struct cluster_config {
 	 * this node is in the cluster. The log says so. */
 	void (*refused_fn)(void *context);
 	/* NULL for the group of managed mirrors. Otherwise this is the group for external tables, which has its own
-	 * views, frames and lock. It borrows the DLM lockspace of `managed`, and must be closed first. */
+	 * views, frames and lock, and also posts EVENT_NODE_LIST. It borrows the DLM lockspace of `managed`, and must be
+	 * closed first. */
 	struct cluster *managed;
 };
 
@@ -57,16 +58,10 @@ int cluster_open(const struct port_config *config, const struct cluster_config *
  * in corosync's node list nor in its ring. */
 void cluster_perform(struct cluster *cluster, const struct effect *effect);
 
-/* Pass on what node_list.h reports. May post events. */
-void cluster_set_node_list(struct cluster *cluster, const node_id_t *nodes, size_t count);
-
-/* Before closing: if corosync has not accepted the last frame yet, retry for up to a second. */
-void cluster_flush(struct cluster *cluster);
-
 /* What fencing waits for, a static sentence for the status; NULL: nothing. */
 const char *cluster_fencing_trouble(const struct cluster *cluster);
 
-/* Waits some seconds at most. NULL is allowed. */
+/* Waits some seconds at most. The group for external tables first hands its last frame to corosync. NULL is allowed. */
 void cluster_close(struct cluster *cluster);
 
 #endif

@@ -87,7 +87,6 @@ struct inspect_job {
 
 struct external_disks {
 	struct port_config config;
-	struct external_disks_calls calls;
 	uint64_t daemon;
 	uint32_t next_lock_number;
 	struct worker_hub *hub;
@@ -332,12 +331,12 @@ static void log_device_errors(struct table *table)
 	}
 }
 
-/* The callback may start the same operation again, so this one is cleaned up first. */
+/* The event may start the same operation again, so this one is cleaned up first. */
 static void operation_finish(struct job *job)
 {
 	struct operation *operation = (struct operation *)job;
 	struct table *table = operation->table;
-	const struct external_disks_calls *calls = &table->disks->calls;
+	const struct event_sink *sink = &table->disks->config.sink;
 	struct external_io_result result = {.kind = operation->kind,
 					    .error = atomic_load(&operation->error),
 					    .block_bytes = 512};
@@ -359,7 +358,7 @@ static void operation_finish(struct job *job)
 			(void)crew_stop(table->crew, 0);
 		table_free(table);
 	}
-	calls->io_done(calls->context, id, &result);
+	event_sink_post(sink, &(struct event){.type = EVENT_TABLE_IO, .token = id, .table_io = &result});
 	free(read_bytes);
 }
 
@@ -400,8 +399,8 @@ static void table_add_device(struct table *table, struct device_id id, uint64_t 
 	};
 }
 
-void external_disks_open(struct external_disks *disks, uint64_t id, const struct target_layout *target,
-			 const struct device_id *log)
+static void start_open(struct external_disks *disks, uint64_t id, const struct target_layout *target,
+		       const struct device_id *log)
 {
 	struct table *table = port_alloc(sizeof(*table));
 	int error = crew_start(disks->hub, "external table", FIRST_THREADS, &table->crew);
@@ -425,23 +424,9 @@ void external_disks_open(struct external_disks *disks, uint64_t id, const struct
 	operation_start(table, EXTERNAL_IO_OPEN, 1, run_open);
 }
 
-void external_disks_close(struct external_disks *disks, uint64_t id)
+static void start_write_log(struct table *table, const struct extent *extents, size_t count,
+			    const uint8_t *data)
 {
-	operation_start(table_find(disks, id), EXTERNAL_IO_CLOSE, 1, run_close);
-}
-
-void external_disks_read_log(struct external_disks *disks, uint64_t id, size_t size_bytes)
-{
-	struct table *table = table_find(disks, id);
-
-	table->read_size_bytes = size_bytes;
-	operation_start(table, EXTERNAL_IO_READ_LOG, 1, run_read_log);
-}
-
-void external_disks_write_log(struct external_disks *disks, uint64_t id, const struct extent *extents,
-			      size_t count, const uint8_t *data)
-{
-	struct table *table = table_find(disks, id);
 	size_t data_bytes = 0, all_bytes;
 
 	for (size_t i = 0; i < count; i++)
@@ -457,21 +442,31 @@ void external_disks_write_log(struct external_disks *disks, uint64_t id, const s
 	operation_start(table, EXTERNAL_IO_WRITE_LOG, 1, run_write_log);
 }
 
-void external_disks_copy(struct external_disks *disks, uint64_t id, uint64_t offset_bytes,
-			 uint64_t size_bytes)
+static void start_io(struct external_disks *disks, uint64_t id, const struct external_io_request *request)
 {
-	struct table *table = table_find(disks, id);
+	struct table *table = request->kind == EXTERNAL_IO_OPEN ? NULL : table_find(disks, id);
 
-	atomic_store(&table->copy_next_bytes, offset_bytes);
-	table->copy_end_bytes = offset_bytes + size_bytes;
-	operation_start(table, EXTERNAL_IO_COPY, 1, run_copy);
-}
-
-void external_disks_flush(struct external_disks *disks, uint64_t id, enum external_io kind)
-{
-	struct table *table = table_find(disks, id);
-
-	operation_start(table, kind, table->leg_count, run_flush);
+	switch (request->kind) {
+	case EXTERNAL_IO_OPEN: start_open(disks, id, request->target, request->log_device); break;
+	case EXTERNAL_IO_CLOSE: operation_start(table, request->kind, 1, run_close); break;
+	case EXTERNAL_IO_READ_LOG:
+		table->read_size_bytes = (size_t)request->size_bytes;
+		operation_start(table, request->kind, 1, run_read_log);
+		break;
+	case EXTERNAL_IO_WRITE_LOG:
+		start_write_log(table, request->extents, request->extent_count, request->data);
+		break;
+	case EXTERNAL_IO_COPY:
+		atomic_store(&table->copy_next_bytes, request->offset_bytes);
+		table->copy_end_bytes = request->offset_bytes + request->size_bytes;
+		operation_start(table, request->kind, 1, run_copy);
+		break;
+	case EXTERNAL_IO_FLUSH_WRITES:
+	case EXTERNAL_IO_FLUSH_COPIES:
+		operation_start(table, request->kind, table->leg_count, run_flush);
+		break;
+	case EXTERNAL_IO_KINDS: abort();
+	}
 }
 
 /* --- inspection --- */
@@ -486,22 +481,23 @@ static void run_inspect(struct job *job)
 static void inspect_finish(struct job *job)
 {
 	struct inspect_job *inspect = (struct inspect_job *)job;
-	const struct external_disks_calls *calls = &inspect->disks->calls;
+	const struct event event = {.type = EVENT_INSPECTED,
+				    .token = inspect->table,
+				    .inspected = &inspect->inspection.result};
 
-	calls->inspected(calls->context, inspect->table, &inspect->inspection.result);
+	event_sink_post(&inspect->disks->config.sink, &event);
 	free(inspect);
 }
 
-void external_disks_inspect(struct external_disks *disks, uint64_t table, struct device_id device,
-			    bool read_content)
+static void start_inspect(struct external_disks *disks, const struct effect *effect)
 {
 	struct inspect_job *inspect = port_alloc(sizeof(*inspect));
 
 	*inspect = (struct inspect_job){.job = {.run_fn = run_inspect, .finish_fn = inspect_finish},
 					.disks = disks,
-					.table = table,
-					.device = device,
-					.read_content = read_content};
+					.table = effect->token,
+					.device = {effect->inspect.major, effect->inspect.minor},
+					.read_content = effect->inspect.read_content};
 	if (disks->inspectors == NULL)
 		inspect->inspection.result.error = crew_start(disks->hub, "inspect log", 1,
 							      &disks->inspectors);
@@ -511,10 +507,17 @@ void external_disks_inspect(struct external_disks *disks, uint64_t table, struct
 		worker_hub_post(disks->hub, &inspect->job);
 }
 
+void external_disks_perform(struct external_disks *disks, const struct effect *effect)
+{
+	if (effect->type == EFFECT_INSPECT)
+		start_inspect(disks, effect);
+	else
+		start_io(disks, effect->token, effect->table_io);
+}
+
 /* --- start and exit --- */
 
-int external_disks_new(const struct port_config *config, uint64_t daemon,
-		       const struct external_disks_calls *calls, struct external_disks **ret_disks)
+int external_disks_new(const struct port_config *config, uint64_t daemon, struct external_disks **ret_disks)
 {
 	struct external_disks *disks = port_alloc(sizeof(*disks));
 	int error = worker_hub_open(config->loop, &disks->hub);
@@ -524,7 +527,6 @@ int external_disks_new(const struct port_config *config, uint64_t daemon,
 		return error;
 	}
 	disks->config = *config;
-	disks->calls = *calls;
 	disks->daemon = daemon;
 	LIST_INIT(&disks->tables);
 	*ret_disks = disks;

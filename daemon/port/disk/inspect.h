@@ -13,7 +13,7 @@ struct inspection {
 	char text[INSPECT_CONTENT_BYTES];
 };
 
-/* As inspect() of struct external_ports, but it blocks for as long as the device does. Any thread. */
+/* Does the work of EFFECT_INSPECT, and blocks for as long as the device does. Any thread. */
 void inspect_device(const struct port_config *config, struct device_id device, bool read_content,
 		    struct inspection *ret_inspection);
 

@@ -12,8 +12,6 @@
 
 struct target_list {
 	struct port_config config;
-	target_list_fn *listed_fn;
-	void *context;
 	struct helper *helper; /* NULL: not running */
 	bool failed;	       /* the last attempt; if no helper runs, the timer is armed */
 	qb_loop_timer_handle retry_timer;
@@ -66,7 +64,8 @@ static void on_answer(void *context, const char *answer)
 	}
 	list->failed = false;
 	targets = target_list_parse(answer, &count);
-	list->listed_fn(list->context, targets, count);
+	event_sink_post(&list->config.sink,
+			&(struct event){.type = EVENT_TARGETS, .targets = {targets, count}});
 	free(targets);
 }
 
@@ -81,12 +80,11 @@ void target_list_request(struct target_list *list)
 	list->helper = helper_run(&list->config, &request);
 }
 
-struct target_list *target_list_new(const struct port_config *config, target_list_fn *listed_fn,
-				    void *context)
+struct target_list *target_list_new(const struct port_config *config)
 {
 	struct target_list *list = port_alloc(sizeof(*list));
 
-	*list = (struct target_list){.config = *config, .listed_fn = listed_fn, .context = context};
+	list->config = *config;
 	return list;
 }
 

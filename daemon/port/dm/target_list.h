@@ -6,15 +6,11 @@
 #include "daemon/port/port.h"
 #include "protocol/mirror_target.h"
 
-typedef void target_list_fn(void *context, const struct mirror_target *targets, size_t count);
-
 struct target_list;
 
-struct target_list *target_list_new(const struct port_config *config, target_list_fn *listed_fn,
-				    void *context);
+struct target_list *target_list_new(const struct port_config *config);
 
-/* Start a listing, which is retried once a second until it succeeds. The loop then calls listed_fn, which may
- * start the next one. */
+/* EFFECT_LIST_TARGETS. A listing that fails is retried once a second. */
 void target_list_request(struct target_list *list);
 
 /* NULL is allowed. */

@@ -16,7 +16,7 @@ struct table_files *table_files_new(const char *run_dir);
 /* Map the files that a previous daemon left. The caller frees the returned array; the mappings stay. */
 struct external_file *table_files_load(struct table_files *files, size_t *ret_count);
 
-/* As file_create() and file_remove() of struct external_ports. */
+/* As file_create() of struct external_host, and EFFECT_FILE_REMOVE. */
 void *table_files_create(struct table_files *files, uint64_t table, size_t size_bytes);
 void table_files_remove(struct table_files *files, uint64_t table);
 
