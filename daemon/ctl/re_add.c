@@ -68,6 +68,20 @@ static bool may_return(const struct labelled_disk *disk, const struct labelled_d
 	return verdict.fault.kind == DISK_INTACT;
 }
 
+/* Nothing records that a failed disk was too small, and once it is enlarged again its lost end looks like data. */
+static bool still_fits(const struct labelled_disk *disk, const struct labelled_disk *source)
+{
+	const struct label *mirror = &source->label;
+	bool fits = disk_fits(disk->path, &disk->traits, mirror, FIT_MEMBER, source->traits.sector_bytes);
+
+	if (fit_room_bytes(mirror, &disk->traits) < mirror->size_bytes)
+		(void)
+		    complain("if it was shrunk, it has lost its end. Enlarge it, and then instead of re-add: "
+			     "mirrorlogctl replace %s %u %s --wipe",
+			     mirror->name, disk->label.self, shell_word(disk->path, "DISK").text);
+	return fits;
+}
+
 /* The heartbeats stay, or the disk would look stale. The slots are cleared last, when no superblock calls the disk good. */
 static bool write_returning(const struct disk *disk, const struct label *label)
 {
@@ -125,8 +139,7 @@ static enum exit_status re_add(const struct arguments *arguments, const struct f
 		    "this node cannot read leg %u of %s, which is the source. Next: mirrorlogctl status",
 		    1 - leg, arguments->words[0]);
 	disk = find_returning(arguments, found, &legs[leg]);
-	if (disk == NULL || !may_return(disk, source) ||
-	    !disk_fits(disk->path, &disk->traits, &source->label, FIT_MEMBER, source->traits.sector_bytes))
+	if (disk == NULL || !may_return(disk, source) || !still_fits(disk, source))
 		return STATUS_FAILED;
 	status = leg_check_visibility(arguments, name_of_disk(disk), &legs[leg].disk);
 	if (status != STATUS_GOOD)

@@ -70,6 +70,7 @@ static const char *next_step(const struct context *context, unsigned leg)
 	struct effect_list *effects = &context->host->effects;
 	bool has_other = context->label.legs[1 - leg].state == LEG_GOOD && disks_works(context, 1 - leg) &&
 			 !context->label.note.wanted;
+	const char *remedy = misfit_remedy(disk->fit.misfit);
 
 	/* md may have written to this leg alone. */
 	if (disk->fit.misfit == MISFIT_HELD)
@@ -77,15 +78,16 @@ static const char *next_step(const struct context *context, unsigned leg)
 				   "Next: mdadm --stop %s, exclude the disk in mdadm.conf, and repeat the "
 				   "command. Then: mirrorlogctl verify %s",
 				   shell_word(disk->traits.holder, "ARRAY").text, context->name);
+	if (disk->fit.misfit == MISFIT_TOO_SMALL && context->label.legs[1 - leg].state == LEG_GOOD)
+		remedy =
+		    "rescan it (if it was shrunk, its end is lost: enlarge it only after its leg is out)";
 	/* A disk that other nodes use is never given up. */
 	if (!has_other || !degraded_is_possible(context))
-		return effect_text(effects, "Next: %s%s, and repeat the command",
-				   misfit_remedy(disk->fit.misfit),
-				   disk->fit.misfit == MISFIT_TOO_SMALL ? ", or restore its size" : "");
+		return effect_text(effects, "Next: %s, and repeat the command", remedy);
 	return effect_text(
 	    effects,
-	    "To keep it, %s. Next, to continue on the other leg: mirrorlogctl activate %s --degraded",
-	    misfit_remedy(disk->fit.misfit), context->name);
+	    "To keep it, %s. Next, to continue on the other leg: mirrorlogctl activate %s --degraded", remedy,
+	    context->name);
 }
 
 const char *fitting_refusal(const struct context *context)
