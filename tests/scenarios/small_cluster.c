@@ -1221,6 +1221,12 @@ luid_t table_of(struct small_cluster *cluster, node_id_t node)
 	return node_of(cluster, node)->devices[0].luid;
 }
 
+void devices_are_suspended(struct small_cluster *cluster, node_id_t node)
+{
+	for (unsigned leg = 0; leg < LEGS; leg++)
+		node_of(cluster, node)->devices[0].suspended[leg] = true;
+}
+
 bool leg_is_suspended(struct small_cluster *cluster, node_id_t node, unsigned leg)
 {
 	return node_of(cluster, node)->devices[0].suspended[leg];

@@ -151,6 +151,8 @@ void write_fails(struct small_cluster *cluster, node_id_t node,
 unsigned errors_of_writers(struct small_cluster *cluster, node_id_t node);
 
 luid_t table_of(struct small_cluster *cluster, node_id_t node); /* the one that its mirror has now */
+void devices_are_suspended(struct small_cluster *cluster,
+			   node_id_t node); /* by a helper, until its next plan */
 bool leg_is_suspended(struct small_cluster *cluster, node_id_t node, unsigned leg);
 
 /* Let that time pass, in small steps, or until nothing is to be done. */

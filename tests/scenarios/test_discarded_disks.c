@@ -217,6 +217,36 @@ static void restart_beside_a_discarded_disk_keeps_serving(void **state)
 	}
 }
 
+static void surviving_disk_returns_beside_a_discarded_one(void **state)
+{
+	struct small_cluster *cluster = cluster_beside_discarded_disk(3600);
+
+	(void)state;
+	leg_fails(cluster, 1, NODE_NONE, true);
+	pass_ms(cluster, 5000);
+	leg_gets_other_name(cluster, 1);
+	leg_fails(cluster, 1, NODE_NONE, false);
+	pass_ms(cluster, 40000);
+	writes(cluster, 2, 7);
+	assert_true(marked_on_disk(cluster, 1, 2, 7));
+	cluster_free(cluster);
+}
+
+/* A reload suspends the devices for a moment, so the next daemon cannot see that they were running. */
+static void restart_during_a_reload_beside_a_discarded_disk_keeps_serving(void **state)
+{
+	struct small_cluster *cluster = cluster_beside_discarded_disk(-3600);
+
+	(void)state;
+	node_kill_daemon(cluster, 2);
+	devices_are_suspended(cluster, 2);
+	node_start(cluster, 2, false);
+	pass_ms(cluster, 1000);
+	writes(cluster, 2, 7);
+	assert_true(marked_on_disk(cluster, 1, 2, 7));
+	cluster_free(cluster);
+}
+
 static void both_nodes_advise_to_replace_a_discarded_disk(void **state)
 {
 	struct small_cluster *cluster = cluster_beside_discarded_disk(0);
@@ -296,6 +326,8 @@ int main(void)
 	    cmocka_unit_test(stalled_activation_does_not_write_to_a_disk_that_has_left),
 	    cmocka_unit_test(degraded_activation_does_not_wait_for_a_node_that_has_left),
 	    cmocka_unit_test(restart_beside_a_discarded_disk_keeps_serving),
+	    cmocka_unit_test(surviving_disk_returns_beside_a_discarded_one),
+	    cmocka_unit_test(restart_during_a_reload_beside_a_discarded_disk_keeps_serving),
 	    cmocka_unit_test(both_nodes_advise_to_replace_a_discarded_disk),
 	    cmocka_unit_test(discarded_disk_does_not_block_a_new_one),
 	    cmocka_unit_test(restart_beside_two_copies_of_a_failed_disk_keeps_serving),

@@ -76,23 +76,29 @@ static enum disk_fault_kind earlier_fault(const struct context *context, const s
 
 /* --- bystanders --- */
 
-/* An active node takes part in every leg change, so the disks that it uses name all others that count. */
-static bool is_serving(const struct context *context, const struct labelled *disks, unsigned count)
+/*
+ * The highest generation that a disk may have and still be ignored, if the mirror does not need it. An active node takes part in
+ * every leg change, so it ignores all such disks. Other nodes with devices ignore those that are older than their own.
+ */
+static uint64_t ignored_generations(const struct context *context, const struct labelled *disks,
+				    unsigned count)
 {
-	uint64_t generation = 0;
-	bool runs = false;
+	bool is_starting = context_phase(context) == PHASE_FINDING;
+	uint64_t generation = is_starting ? 0 : context->label.generation;
+	bool serves = context_is_active(context);
 
-	if (context_phase(context) != PHASE_FINDING)
-		return context_is_active(context) && !context_label_is_old(context) &&
-		       !disks_lack_data(context);
-	for (unsigned i = 0; i < count; i++) {
+	if (!context_devices_exist(context) && !serves)
+		return 0;
+	for (unsigned i = 0; i < count && is_starting; i++) {
 		if (!disks[i].disk->in_mirror)
 			continue;
-		runs |= context->leg_ran[disks[i].label.self];
+		serves |= context->leg_ran[disks[i].label.self];
 		if (disks[i].label.generation > generation)
 			generation = disks[i].label.generation;
 	}
-	return runs && context->said->generation <= generation;
+	if (context->said->generation > generation)
+		return 0;
+	return serves ? UINT64_MAX : generation;
 }
 
 static bool needs(const struct label *label, const struct labelled *disk)
@@ -119,20 +125,20 @@ unsigned screening_decode(const struct context *context, const struct found_disk
 {
 	struct labelled *all = memory_new((found_count + 1) * sizeof(*all));
 	unsigned count = 0, kept = 0, copies = 0;
-	bool serves;
+	uint64_t ignored;
 
 	for (size_t i = 0; i < found_count; i++) {
 		all[count].disk = &found[i];
 		count += label_decode(found[i].label, &all[count].label) == LABEL_GOOD &&
 			 !is_unused_spare(context, &all[count], found, found_count);
 	}
-	serves = is_serving(context, all, count);
+	ignored = ignored_generations(context, all, count);
 	for (unsigned i = 0; i < count; i++) {
 		const struct labelled *original = original_in_use(context, &all[i], all, count);
 
 		all[i].fault = earlier_fault(context, &all[i]);
 		if (original == NULL && kept < FOUND_MAX &&
-		    (!serves || is_needed(context, &all[i], all, count)))
+		    (all[i].label.generation > ignored || is_needed(context, &all[i], all, count)))
 			ret_disks[kept++] = all[i];
 		else if (original != NULL && copies++ >= context->screening->copies)
 			effect_log(
