@@ -2,13 +2,13 @@
 #include "daemon/io_sampler.h"
 
 #include <stdlib.h>
-#include <time.h>
 #include <unistd.h>
 
 #include "daemon/core/external/io_samples.h"
 #include "daemon/core/managed/io_samples.h"
 #include "daemon/port/disk/crew.h"
 #include "daemon/port/disk/io_stats.h"
+#include "daemon/port/system/clock.h"
 #include "daemon/tables/table_lines.h"
 
 #define EXIT_TIMEOUT_S 1
@@ -59,7 +59,6 @@ static void run_round(struct job *job)
 {
 	struct io_sampler *sampler = (struct io_sampler *)job;
 	int control_fd = io_stats_open();
-	struct timespec now;
 
 	for (size_t i = 0; i < sampler->mirror_count; i++)
 		sample_mirror(control_fd, &sampler->mirrors[i], &sampler->samples[i]);
@@ -68,8 +67,7 @@ static void run_round(struct job *job)
 			     &sampler->samples[sampler->mirror_count + i]);
 	if (control_fd >= 0)
 		close(control_fd);
-	(void)clock_gettime(CLOCK_BOOTTIME, &now);
-	sampler->sampled_ns = (uint64_t)now.tv_sec * CORE_NS_PER_S + (uint64_t)now.tv_nsec;
+	sampler->sampled_ns = clock_ns(CLOCK_BOOTTIME);
 }
 
 /* --- in the loop --- */

@@ -29,6 +29,7 @@
 #include "daemon/port/dm/target_list.h"
 #include "daemon/port/dm/wake.h"
 #include "daemon/port/kernel/netlink.h"
+#include "daemon/port/system/clock.h"
 #include "daemon/port/system/device.h"
 #include "daemon/port/system/kernel_defects.h"
 #include "daemon/port/system/log.h"
@@ -81,14 +82,6 @@ struct loop {
 	struct listener_watch *listeners; /* NULL until the daemon serves, and with a fake kernel */
 	int kernel_log_fd;		  /* owned by `listeners`; negative: none */
 };
-
-static uint64_t clock_ns(clockid_t clock)
-{
-	struct timespec now;
-
-	(void)clock_gettime(clock, &now);
-	return (uint64_t)now.tv_sec * CORE_NS_PER_S + (uint64_t)now.tv_nsec;
-}
 
 static void give_up(struct loop *loop)
 {

@@ -3,12 +3,12 @@
 
 #include <inttypes.h>
 #include <stdio.h>
-#include <time.h>
 #include <unistd.h>
 
 #include "common/duration.h"
 #include "daemon/ctl/members.h"
 #include "daemon/ctl/say.h"
+#include "daemon/port/system/clock.h"
 
 #define BAR	   "##############################"
 #define BAR_WIDTH  ((int)sizeof(BAR) - 1)
@@ -29,10 +29,7 @@ const char *progress_text(uint64_t done, uint64_t regions, unsigned __int128 lef
 
 int64_t progress_clock_ms(void)
 {
-	struct timespec now;
-
-	(void)clock_gettime(CLOCK_MONOTONIC, &now);
-	return (int64_t)now.tv_sec * 1000 + now.tv_nsec / 1000000;
+	return (int64_t)(clock_ns(CLOCK_MONOTONIC) / NS_PER_MS);
 }
 
 bool progress_bar_is_visible(void)

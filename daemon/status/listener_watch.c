@@ -5,7 +5,6 @@
 #include <sched.h>
 #include <stdio.h>
 #include <stdlib.h>
-#include <time.h>
 
 #include "common/memory.h"
 #include "common/printable.h"
@@ -13,6 +12,7 @@
 #include "daemon/port/kernel/send_failures.h"
 #include "daemon/port/kernel/subscribers.h"
 #include "daemon/port/port.h"
+#include "daemon/port/system/clock.h"
 #include "daemon/port/system/log.h"
 
 /* A failure stays in the status for long enough that a monitoring system sees it, however short the resync is. */
@@ -52,12 +52,10 @@ struct listener_watch *listener_watch_new(const struct listener_watch_config *co
 
 void listener_watch_free(struct listener_watch *watch)
 {
-	struct timespec deadline;
+	struct timespec deadline = clock_deadline(CLOCK_REALTIME, NS_PER_S);
 
 	if (watch == NULL)
 		return;
-	(void)clock_gettime(CLOCK_REALTIME, &deadline);
-	deadline.tv_sec++;
 	/* A search that takes longer keeps its memory until the process ends. */
 	if (watch->running != NULL && pthread_timedjoin_np(watch->running->thread, NULL, &deadline) == 0)
 		free(watch->running);

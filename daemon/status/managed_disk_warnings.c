@@ -5,12 +5,12 @@
 #include <stdlib.h>
 #include <sys/queue.h>
 #include <sys/sysmacros.h>
-#include <time.h>
 
 #include "common/memory.h"
 #include "common/printable.h"
 #include "daemon/port/disk/holders.h"
 #include "daemon/port/port.h"
+#include "daemon/port/system/clock.h"
 #include "daemon/port/system/sysfs.h"
 
 #define NAME_BYTES 128
@@ -43,10 +43,8 @@ struct disk_warnings *disk_warnings_new(void)
 
 void disk_warnings_free(struct disk_warnings *warnings)
 {
-	struct timespec deadline;
+	struct timespec deadline = clock_deadline(CLOCK_REALTIME, NS_PER_S);
 
-	(void)clock_gettime(CLOCK_REALTIME, &deadline);
-	deadline.tv_sec++;
 	while (warnings != NULL && !SLIST_EMPTY(&warnings->checks)) {
 		struct flush_check *check = SLIST_FIRST(&warnings->checks);
 

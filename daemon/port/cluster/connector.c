@@ -6,10 +6,10 @@
 #include <stdint.h>
 #include <stdlib.h>
 #include <sys/eventfd.h>
-#include <time.h>
 #include <unistd.h>
 
 #include "daemon/port/port.h"
+#include "daemon/port/system/clock.h"
 #include "daemon/port/system/log.h"
 
 #define INTERVAL_S	1
@@ -24,15 +24,6 @@ struct connector {
 	pthread_cond_t changed;
 	bool connect_wanted, stop, ended;
 };
-
-static struct timespec deadline_in(time_t seconds)
-{
-	struct timespec deadline;
-
-	(void)clock_gettime(CLOCK_MONOTONIC, &deadline);
-	deadline.tv_sec += seconds;
-	return deadline;
-}
 
 /* --- the thread --- */
 
@@ -53,7 +44,7 @@ static bool wait_for_wish(struct connector *connector)
 /* Returns false when the thread has to end. */
 static bool pause_between_attempts(struct connector *connector)
 {
-	struct timespec deadline = deadline_in(INTERVAL_S);
+	struct timespec deadline = clock_deadline(CLOCK_MONOTONIC, INTERVAL_S * NS_PER_S);
 	bool stop;
 
 	pthread_mutex_lock(&connector->mutex);
@@ -163,7 +154,7 @@ void connector_restart(struct connector *connector)
 
 bool connector_free(struct connector *connector)
 {
-	struct timespec deadline = deadline_in(FREE_PATIENCE_S);
+	struct timespec deadline = clock_deadline(CLOCK_MONOTONIC, FREE_PATIENCE_S * NS_PER_S);
 	bool ended;
 
 	if (connector == NULL)

@@ -11,12 +11,12 @@
 #include <string.h>
 #include <sys/eventfd.h>
 #include <sys/queue.h>
-#include <time.h>
 #include <unistd.h>
 
 #include <libdlm.h>
 
 #include "daemon/port/cluster/dlm_join.h"
+#include "daemon/port/system/clock.h"
 #include "daemon/port/system/log.h"
 
 #define NAME_BYTES	 32 /* DLM_RESNAME_MAXLEN is 64 */
@@ -474,24 +474,10 @@ static void unshare_descriptors(struct dlm_lockspace *space)
 	(void)close_range((unsigned)high + 1, ~0U, 0);
 }
 
-static struct timespec deadline_in(unsigned ms)
-{
-	struct timespec deadline;
-
-	(void)clock_gettime(CLOCK_MONOTONIC, &deadline);
-	deadline.tv_sec += ms / 1000;
-	deadline.tv_nsec += (long)(ms % 1000) * 1000000;
-	if (deadline.tv_nsec >= 1000000000) {
-		deadline.tv_sec++;
-		deadline.tv_nsec -= 1000000000;
-	}
-	return deadline;
-}
-
 /* Ends early if quorum differs from `quorate`. Returns false when the thread has to end. */
 static bool pause_between_attempts(struct dlm_lockspace *space, bool quorate)
 {
-	struct timespec deadline = deadline_in(RETRY_MS);
+	struct timespec deadline = clock_deadline(CLOCK_MONOTONIC, RETRY_MS * NS_PER_MS);
 	bool stop;
 
 	pthread_mutex_lock(&space->mutex);
@@ -742,7 +728,9 @@ static struct dlm_lockspace *lockspace_alloc(const struct port_config *config, n
 /* Returns false when the thread hangs in a stopped lockspace. */
 static bool thread_stop(struct dlm_lockspace *space, bool leaving)
 {
-	struct timespec deadline = deadline_in(leaving ? LEAVE_TIMEOUT_MS : CLOSE_TIMEOUT_MS);
+	struct timespec deadline = clock_deadline(CLOCK_MONOTONIC,
+						  (leaving ? LEAVE_TIMEOUT_MS : CLOSE_TIMEOUT_MS) *
+						      NS_PER_MS);
 	bool ended;
 
 	pthread_mutex_lock(&space->mutex);

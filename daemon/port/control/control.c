@@ -9,13 +9,13 @@
 #include <sys/socket.h>
 #include <sys/stat.h>
 #include <sys/un.h>
-#include <time.h>
 #include <unistd.h>
 
 #include <json-c/json.h>
 
 #include "common/duration.h"
 #include "daemon/port/control/json_add.h"
+#include "daemon/port/system/clock.h"
 #include "daemon/port/system/log.h"
 #include "protocol/control.h"
 
@@ -217,14 +217,6 @@ static void client_timeout(void *data)
 
 static int32_t client_event(int32_t fd, int32_t revents, void *data);
 
-static time_t now_s(void)
-{
-	struct timespec now;
-
-	(void)clock_gettime(CLOCK_MONOTONIC, &now);
-	return now.tv_sec;
-}
-
 /* Choose what the client is waited for, and for how long. */
 static void client_watch(struct client *client)
 {
@@ -234,7 +226,7 @@ static void client_watch(struct client *client)
 	/* While the core works on a command only a hang-up counts. */
 	int events = client->token != 0 ? 0 : more ? POLLOUT : POLLIN;
 
-	client->active_s = now_s();
+	client->active_s = clock_s(CLOCK_MONOTONIC);
 	(void)qb_loop_poll_mod(loop, QB_LOOP_LOW, client->fd, events, client, client_event);
 	if (client->discard)
 		return;
@@ -378,7 +370,7 @@ static bool is_silent(const struct client *client)
 {
 	char byte;
 
-	return client->token == 0 && now_s() - client->active_s >= SILENCE_S &&
+	return client->token == 0 && clock_s(CLOCK_MONOTONIC) - client->active_s >= SILENCE_S &&
 	       recv(client->fd, &byte, 1, MSG_PEEK | MSG_DONTWAIT) < 0;
 }
 

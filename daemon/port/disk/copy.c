@@ -3,10 +3,10 @@
 
 #include <errno.h>
 #include <string.h>
-#include <time.h>
 #include <unistd.h>
 
 #include "daemon/port/system/block_device.h"
+#include "daemon/port/system/clock.h"
 #include "protocol/salvage.h"
 
 /* Blocks are compared, and written, as a whole. Smaller ones would not do for what cannot be read: many disks have
@@ -137,18 +137,10 @@ static void zeroes_skip(const struct copy *copy, struct piece *piece)
  * for a piece has failed. */
 #define PATIENCE_S 5
 
-static time_t now_s(void)
-{
-	struct timespec now;
-
-	(void)clock_gettime(CLOCK_MONOTONIC, &now);
-	return now.tv_sec;
-}
-
 /* Read the target. Blocks that cannot be read are wanted. */
 static int target_read(const struct copy *copy, struct piece *piece)
 {
-	time_t end_s = now_s() + PATIENCE_S;
+	time_t end_s = clock_s(CLOCK_MONOTONIC) + PATIENCE_S;
 	int fd = copy->fds[COPY_TARGET];
 	int error = block_device_read(fd, piece->target, piece->size_bytes, piece->offset_bytes);
 
@@ -159,7 +151,7 @@ static int target_read(const struct copy *copy, struct piece *piece)
 					  smaller(BLOCK_BYTES, piece->size_bytes - at),
 					  piece->offset_bytes + at);
 		piece->wanted[at / BLOCK_BYTES] = error_is_unreadable(error);
-		if (error != 0 && (!error_is_unreadable(error) || now_s() > end_s))
+		if (error != 0 && (!error_is_unreadable(error) || clock_s(CLOCK_MONOTONIC) > end_s))
 			return error;
 	}
 	return 0;

@@ -7,10 +7,10 @@
 #include <sched.h>
 #include <stdio.h>
 #include <stdlib.h>
-#include <time.h>
 #include <unistd.h>
 
 #include "daemon/port/port.h"
+#include "daemon/port/system/clock.h"
 
 STAILQ_HEAD(job_list, job);
 
@@ -166,11 +166,9 @@ void crew_submit(struct crew *crew, struct job *job)
 
 bool crew_stop(struct crew *crew, unsigned timeout_s)
 {
-	struct timespec end;
+	struct timespec end = clock_deadline(CLOCK_MONOTONIC, timeout_s * NS_PER_S);
 	bool ended;
 
-	clock_gettime(CLOCK_MONOTONIC, &end);
-	end.tv_sec += timeout_s;
 	pthread_mutex_lock(&crew->lock);
 	crew->stopping = true;
 	pthread_cond_broadcast(&crew->submitted);

@@ -11,11 +11,11 @@
 #include <string.h>
 #include <sys/queue.h>
 #include <sys/sysmacros.h>
-#include <time.h>
 #include <unistd.h>
 
 #include "daemon/port/disk/traits.h"
 #include "daemon/port/system/block_device.h"
+#include "daemon/port/system/clock.h"
 #include "daemon/port/system/multipath_map.h"
 #include "daemon/port/system/sysfs.h"
 #include "protocol/signature.h"
@@ -489,25 +489,16 @@ static bool all_are_done(const struct scan *scan)
 	return true;
 }
 
-static struct timespec time_in(unsigned seconds)
-{
-	struct timespec time;
-
-	clock_gettime(CLOCK_MONOTONIC, &time);
-	time.tv_sec += seconds;
-	return time;
-}
-
 /* Call it under the lock. */
 static void readers_wait(const struct scan *scan, const struct find_request *request)
 {
-	struct timespec end = time_in(FIND_WAIT_S);
+	struct timespec end = clock_deadline(CLOCK_MONOTONIC, FIND_WAIT_S * NS_PER_S);
 	bool found = false;
 
 	while (!all_are_done(scan)) {
 		if (!found && one_is_complete(scan, request)) {
 			found = true;
-			end = time_in(FIND_REST_S);
+			end = clock_deadline(CLOCK_MONOTONIC, FIND_REST_S * NS_PER_S);
 		}
 		if (pthread_cond_clockwait(&one_done, &lock, CLOCK_MONOTONIC, &end) == ETIMEDOUT)
 			return;

@@ -11,6 +11,7 @@
 #include "daemon/port/disk/called.h"
 #include "daemon/port/disk/disks_private.h"
 #include "daemon/port/disk/udev_state.h"
+#include "daemon/port/system/clock.h"
 #include "daemon/port/system/kernel_defects.h"
 #include "daemon/port/system/log.h"
 #include "daemon/port/system/sysfs.h"
@@ -278,24 +279,16 @@ static void disks_open_all(struct search *search)
 
 static void scan_begin(struct disks *disks);
 
-static time_t now_s(void)
-{
-	struct timespec now;
-
-	(void)clock_gettime(CLOCK_MONOTONIC, &now);
-	return now.tv_sec;
-}
-
 static void scan_run(struct job *job)
 {
 	struct label_scan *scan = (struct label_scan *)job;
-	time_t begin_s = now_s();
+	time_t begin_s = clock_s(CLOCK_MONOTONIC);
 	bool hangs = false;
 
 	scan->error = find_labels(&scan->request, &scan->labelled, &scan->count);
 	for (size_t i = 0; i < scan->count; i++)
 		hangs |= scan->labelled[i].error == -ETIMEDOUT;
-	scan->is_short = hangs && now_s() - begin_s < FIND_WAIT_S;
+	scan->is_short = hangs && clock_s(CLOCK_MONOTONIC) - begin_s < FIND_WAIT_S;
 }
 
 /* The scan ended early for the sake of others, and a disk that it has left out may belong to this mirror. */

@@ -9,10 +9,10 @@
 #include <string.h>
 #include <sys/queue.h>
 #include <sys/utsname.h>
-#include <time.h>
 #include <unistd.h>
 
 #include "daemon/port/dm/helper.h"
+#include "daemon/port/system/clock.h"
 #include "daemon/port/system/log.h"
 
 struct tables {
@@ -27,16 +27,8 @@ struct table_job {
 	uint64_t token;
 	struct helper *helper;
 	char name[MIRROR_NAME_BYTES];
-	struct timespec since;
+	uint64_t since_ns;
 };
-
-static long milliseconds_since(const struct timespec *since)
-{
-	struct timespec now;
-
-	(void)clock_gettime(CLOCK_MONOTONIC, &now);
-	return (now.tv_sec - since->tv_sec) * 1000 + (now.tv_nsec - since->tv_nsec) / 1000000;
-}
 
 bool kernel_delay_is_broken(const char *release)
 {
@@ -85,7 +77,8 @@ static void job_answered(void *context, const char *answer)
 	snprintf(line, sizeof(line), "%.*s", (int)strcspn(text, "\n"), text);
 	event.tables.text = line;
 	log_write(LOG_DEBUG, "%s: the devices in /dev/mapper were changed in %ld ms%s%s", job->name,
-		  milliseconds_since(&job->since), *line == '\0' ? "" : ": ", line);
+		  (long)((clock_ns(CLOCK_MONOTONIC) - job->since_ns) / NS_PER_MS), *line == '\0' ? "" : ": ",
+		  line);
 	job_free(job);
 	event_sink_post(&sink, &event);
 }
@@ -114,7 +107,7 @@ void tables_perform(struct tables *tables, const struct effect *effect)
 	job->tables = tables;
 	job->token = effect->token;
 	(void)snprintf(job->name, sizeof(job->name), "%s", effect->tables->name);
-	(void)clock_gettime(CLOCK_MONOTONIC, &job->since);
+	job->since_ns = clock_ns(CLOCK_MONOTONIC);
 	LIST_INSERT_HEAD(&tables->jobs, job, entry);
 	/* Without a lock file the helper changes nothing and says so. */
 	job->helper = helper_run(&tables->config, &request);

@@ -1,5 +1,6 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 #include "common/printable.h"
+#include "daemon/port/system/clock.h"
 #include "daemon/port/system/log.h"
 
 #include <errno.h>
@@ -10,7 +11,6 @@
 #include <stdarg.h>
 #include <stdio.h>
 #include <string.h>
-#include <time.h>
 #include <unistd.h>
 
 #include <qb/qblog.h>
@@ -128,8 +128,7 @@ static void stderr_stop(void)
 		return;
 	close(stderr_lines.pipe_fd);
 	stderr_lines.pipe_fd = -1;
-	(void)clock_gettime(CLOCK_REALTIME, &end);
-	end.tv_sec += STDERR_PATIENCE_S;
+	end = clock_deadline(CLOCK_REALTIME, STDERR_PATIENCE_S * NS_PER_S);
 	if (pthread_timedjoin_np(stderr_lines.thread, NULL, &end) != 0)
 		(void)pthread_detach(stderr_lines.thread);
 }

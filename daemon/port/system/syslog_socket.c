@@ -11,6 +11,8 @@
 #include <syslog.h>
 #include <unistd.h>
 
+#include "daemon/port/system/clock.h"
+
 #define DATAGRAM_BYTES 700
 #define RETRY_S	       1
 
@@ -30,14 +32,13 @@ void syslog_socket_close(struct syslog_socket *log)
 static bool connected(struct syslog_socket *log, const char *path)
 {
 	struct sockaddr_un address = {.sun_family = AF_UNIX};
-	struct timespec now;
+	time_t now_s = clock_s(CLOCK_MONOTONIC);
 
-	(void)clock_gettime(CLOCK_MONOTONIC, &now);
 	if (log->fd >= 0)
 		return true;
-	if (now.tv_sec < log->connect_at)
+	if (now_s < log->connect_at)
 		return false;
-	log->connect_at = now.tv_sec + RETRY_S;
+	log->connect_at = now_s + RETRY_S;
 	(void)snprintf(address.sun_path, sizeof(address.sun_path), "%s", path);
 	log->fd = socket(AF_UNIX, SOCK_DGRAM | SOCK_CLOEXEC | SOCK_NONBLOCK, 0);
 	if (log->fd >= 0 && connect(log->fd, (const struct sockaddr *)&address, sizeof(address)) != 0)
