@@ -7,12 +7,13 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "daemon/core/backoff.h"
 #include "daemon/port/cluster/cluster.h"
 #include "daemon/port/system/log.h"
 
 /* Between requests for the node ID. If corosync runs, the first reply comes at once. */
 #define WAIT_MIN_NS (5 * CORE_NS_PER_S / 1000)
-#define WAIT_MAX_NS CORE_NS_PER_S
+#define WAIT_MAX_NS (256 * WAIT_MIN_NS)
 /* A running corosync has replied by then. */
 #define RECALL_NS (50 * CORE_NS_PER_S / 1000)
 
@@ -64,8 +65,7 @@ static void ask(void *context)
 		error = 0;
 	} else if (error == -ENOTCONN) {
 		error = qb_loop_timer_add(search->loop, QB_LOOP_MED, search->wait_ns, search, ask, &timer);
-		if (search->wait_ns < WAIT_MAX_NS)
-			search->wait_ns *= 2;
+		search->wait_ns = backoff_double(search->wait_ns, WAIT_MIN_NS, WAIT_MAX_NS);
 		if (error == 0)
 			return;
 	} else if (error == -EOPNOTSUPP) {

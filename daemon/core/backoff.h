@@ -23,4 +23,12 @@ static inline uint64_t backoff_next_ns(uint64_t *since_ns, uint64_t now_ns, uint
 	return now_ns + (pause_ns < BACKOFF_MAX_NS ? pause_ns : BACKOFF_MAX_NS);
 }
 
+/* The pause after `previous`, which is 0 before the first one. All values have the same unit. */
+static inline uint64_t backoff_double(uint64_t previous, uint64_t first, uint64_t max)
+{
+	uint64_t pause = previous == 0 ? first : 2 * previous;
+
+	return pause < max ? pause : max;
+}
+
 #endif

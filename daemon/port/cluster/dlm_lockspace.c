@@ -15,6 +15,7 @@
 
 #include <libdlm.h>
 
+#include "daemon/core/backoff.h"
 #include "daemon/port/cluster/dlm_join.h"
 #include "daemon/port/system/clock.h"
 #include "daemon/port/system/log.h"
@@ -215,8 +216,7 @@ static void hold_back_off(struct hold *hold)
 {
 	if (hold->backoff_ms < hold->space->retry_ms)
 		hold->space->retry_ms = hold->backoff_ms;
-	if (hold->backoff_ms < RETRY_MS)
-		hold->backoff_ms *= 2;
+	hold->backoff_ms = (int)backoff_double(hold->backoff_ms, FIRST_BACKOFF_MS, RETRY_MS);
 }
 
 /* The AST of a lock or an unlock. */

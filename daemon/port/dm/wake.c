@@ -11,13 +11,14 @@
 #include <sys/queue.h>
 #include <unistd.h>
 
+#include "daemon/core/backoff.h"
 #include "daemon/port/dm/helper.h"
 #include "daemon/port/system/block_device.h"
 #include "daemon/port/system/device.h"
 
 /* Delay before the next attempt, while the mirror is suspended or no helper can be started. */
 #define RETRY_MIN_NS (CORE_NS_PER_S / 500)
-#define RETRY_MAX_NS (CORE_NS_PER_S / 4)
+#define RETRY_MAX_NS (128 * RETRY_MIN_NS)
 
 /* A resync needs a wake-up for each claim, and starting a process can take as long as a claim lasts. So the
  * helper waits this long for the next request. */
@@ -59,8 +60,7 @@ static void wake_later(struct wake *wake)
 	if (qb_loop_timer_add(wake->wakes->config.loop, QB_LOOP_MED, wake->retry_ns, wake, wake_start,
 			      &wake->timer) != 0)
 		abort(); /* out of memory, as in port_alloc() */
-	if (wake->retry_ns < RETRY_MAX_NS)
-		wake->retry_ns *= 2;
+	wake->retry_ns = backoff_double(wake->retry_ns, RETRY_MIN_NS, RETRY_MAX_NS);
 }
 
 /* A request is left if it came as the helper ended, or if the helper could not serve it. */

@@ -6,6 +6,7 @@
 #include <string.h>
 #include <syslog.h>
 
+#include "daemon/core/backoff.h"
 #include "daemon/core/managed/dm/plan.h"
 #include "daemon/core/managed/metadata/disks.h"
 
@@ -354,8 +355,7 @@ static void restack_ended(struct devices *devices, int error, const char *text)
 	devices->urgent_restack_ns = devices->context->host->now_ns + RETRY_NS;
 	devices->restack_ns = devices->context->host->now_ns +
 			      RESTACK_PAUSE_FACTOR * CORE_NS_PER_S * devices->restack_s;
-	if (devices->restack_s < RESTACK_MAX_S)
-		devices->restack_s *= 2;
+	devices->restack_s = (unsigned)backoff_double(devices->restack_s, 1, RESTACK_MAX_S);
 }
 
 void devices_applied(struct devices *devices, int error, const char *text)

@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 #include "daemon/core/managed/legs/rebuild_check.h"
 
+#include "daemon/core/backoff.h"
 #include "daemon/core/managed/legs/rules.h"
 #include "daemon/core/managed/metadata/disks.h"
 #include "daemon/core/managed/metadata/nodes.h"
@@ -43,9 +44,7 @@ uint64_t rebuild_check_retry_ns(const struct rebuild_check *check)
 
 void rebuild_check_back_off(struct rebuild_check *check)
 {
-	check->pause_ns = check->pause_ns == 0 ? PAUSE_NS : 2 * check->pause_ns;
-	if (check->pause_ns > PAUSE_MAX_NS)
-		check->pause_ns = PAUSE_MAX_NS;
+	check->pause_ns = backoff_double(check->pause_ns, PAUSE_NS, PAUSE_MAX_NS);
 	check->next_ns = check->context->host->now_ns + check->pause_ns;
 }
 

@@ -4,6 +4,7 @@
 #include <stdio.h>
 #include <syslog.h>
 
+#include "daemon/core/backoff.h"
 #include "daemon/core/managed/metadata/change.h"
 #include "daemon/core/managed/metadata/disks.h"
 #include "daemon/core/managed/metadata/fitting.h"
@@ -125,9 +126,7 @@ bool search_start(const struct context *context, const char *name)
 static void back_off(struct search *search)
 {
 	search->running = search->rescan = false;
-	search->pause_ns = search->pause_ns == 0 ? PAUSE_NS : 2 * search->pause_ns;
-	if (search->pause_ns > PAUSE_MAX_NS)
-		search->pause_ns = PAUSE_MAX_NS;
+	search->pause_ns = backoff_double(search->pause_ns, PAUSE_NS, PAUSE_MAX_NS);
 	search->next_ns = search->context->host->now_ns + search->pause_ns;
 }
 

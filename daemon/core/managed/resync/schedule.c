@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 #include "daemon/core/managed/resync/schedule.h"
 
+#include "daemon/core/backoff.h"
 #include "daemon/core/managed/metadata/nodes.h"
 #include "daemon/core/managed/metadata/regions.h"
 
@@ -18,7 +19,7 @@
 
 #define WRITERS_POLL_NS (50 * NS_PER_MS)
 #define BUSY_NS		(5 * NS_PER_MS)
-#define BUSY_DOUBLINGS	8
+#define BUSY_MAX_NS	(1280 * NS_PER_MS)
 #define BLOCKED_WINDOWS 16		    /* in a row */
 #define BLOCKED_NS	(5 * CORE_NS_PER_S) /* an attempt takes about five requests */
 
@@ -224,7 +225,7 @@ uint64_t schedule_start_ns(struct schedule *schedule, bool incoherent)
 	/* The node that has probably blocked the windows is back, or dead. */
 	if (schedule_is_blocked(schedule) &&
 	    schedule->unreachable != nodes_unreachable(schedule->context, 1)) {
-		schedule->busy_windows = 0;
+		schedule_window_was_free(schedule);
 		schedule->retry_ns = 0;
 	}
 	/* A pause ends with the rate limit that caused it. */
@@ -263,12 +264,10 @@ void schedule_wait_for_writers(struct schedule *schedule)
 
 void schedule_window_was_busy(struct schedule *schedule, struct window window)
 {
-	unsigned doublings = schedule->busy_windows < BUSY_DOUBLINGS ? schedule->busy_windows
-								     : BUSY_DOUBLINGS;
-
+	schedule->busy_pause_ns = backoff_double(schedule->busy_pause_ns, BUSY_NS, BUSY_MAX_NS);
 	shrink_windows(schedule);
 	schedule_skip(schedule, window);
-	schedule_delay(schedule, schedule_is_blocked(schedule) ? BLOCKED_NS : BUSY_NS << doublings);
+	schedule_delay(schedule, schedule_is_blocked(schedule) ? BLOCKED_NS : schedule->busy_pause_ns);
 	schedule->busy_windows += !schedule_is_blocked(schedule);
 	schedule->unreachable = nodes_unreachable(schedule->context, 1);
 }
@@ -281,6 +280,7 @@ bool schedule_is_blocked(const struct schedule *schedule)
 void schedule_window_was_free(struct schedule *schedule)
 {
 	schedule->busy_windows = 0;
+	schedule->busy_pause_ns = 0;
 }
 
 /* --- accounting --- */

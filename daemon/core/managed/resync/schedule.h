@@ -21,8 +21,9 @@ struct schedule {
 	struct window yield;
 	uint64_t yield_begun_ns, yield_renewed_ns, rest_until_ns;
 
-	unsigned busy_windows; /* in a row */
-	node_id_t unreachable; /* the first such node when a window was last busy */
+	unsigned busy_windows;	/* in a row */
+	uint64_t busy_pause_ns; /* after the last of them */
+	node_id_t unreachable;	/* the first such node when a window was last busy */
 	uint64_t retry_ns;
 	uint64_t rate_bytes, rate_until_ns; /* the rate limit, and the pause that it demands */
 

@@ -5,6 +5,7 @@
 #include <syslog.h>
 
 #include "common/memory.h"
+#include "daemon/core/backoff.h"
 #include "daemon/core/managed/metadata/change.h"
 #include "daemon/core/managed/metadata/disks.h"
 #include "daemon/core/managed/metadata/nodes.h"
@@ -214,9 +215,7 @@ void heal_ended(struct heal *heal, int error, const char *text)
 {
 	uint64_t *pause_ns = &heal->outage.pause_ns[heal->method];
 
-	*pause_ns = *pause_ns == 0 ? RETRY_MIN_NS : 2 * *pause_ns;
-	if (*pause_ns > RETRY_MAX_NS)
-		*pause_ns = RETRY_MAX_NS;
+	*pause_ns = backoff_double(*pause_ns, RETRY_MIN_NS, RETRY_MAX_NS);
 	heal->outage.retry_ns[heal->method] = heal->context->host->now_ns + *pause_ns;
 	if (heal->method == HEAL_RE_ADD)
 		forget_probes(heal);
