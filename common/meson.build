@@ -1,5 +1,6 @@
 # SPDX-License-Identifier: GPL-2.0-or-later
 common_sources = files(
+  'aging_set.c',
   'bitmap.c',
   'bytes.c', 'duration.c',
   'disk_name.c',

@@ -9,7 +9,6 @@ core_sources = files(
   'managed/metadata/peers.c',
   'managed/metadata/area.c',
   'managed/metadata/bitmaps.c',
-  'managed/metadata/regions.c',
   'managed/metadata/context.c',
   'managed/metadata/nodes.c',
   'managed/metadata/cleared.c',

@@ -5,7 +5,6 @@
 
 #include "daemon/core/managed/legs/survivor.h"
 #include "daemon/core/managed/metadata/admission.h"
-#include "daemon/core/managed/metadata/regions.h"
 #include "daemon/core/managed/upkeep/upkeep.h"
 
 /* Marks alone are told so often at most: nobody waits for them ... */

@@ -1,8 +1,6 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 #include "daemon/core/managed/intent/active.h"
 
-#include "daemon/core/managed/metadata/regions.h"
-
 void active_init(struct active *active)
 {
 	TAILQ_INIT(&active->writes);

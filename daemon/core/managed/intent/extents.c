@@ -1,8 +1,6 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 #include "daemon/core/managed/intent/extents.h"
 
-#include "daemon/core/managed/metadata/regions.h"
-
 #define EXTENT_BYTES (UINT64_C(64) << 20)
 #define EXTENTS_MIN  64 /* in a mirror */
 
@@ -22,19 +20,12 @@
 
 void extents_forget(struct extents *extents)
 {
-	region_set_clear(&extents->recent);
-	region_set_clear(&extents->older);
+	aging_set_clear(&extents->used);
 }
 
 void extents_fini(struct extents *extents)
 {
-	region_set_fini(&extents->recent);
-	region_set_fini(&extents->older);
-}
-
-static bool are_none(const struct extents *extents)
-{
-	return region_set_is_empty(&extents->recent) && region_set_is_empty(&extents->older);
+	aging_set_fini(&extents->used);
 }
 
 /* --- geometry --- */
@@ -75,8 +66,7 @@ static uint64_t span_regions(const struct extents *extents)
 
 static bool is_in_use(const struct extents *extents, region_t region)
 {
-	return extents->size != 0 && (region_set_contains(&extents->recent, region / extents->size) ||
-				      region_set_contains(&extents->older, region / extents->size));
+	return extents->size != 0 && aging_set_contains(&extents->used, region / extents->size);
 }
 
 /* --- widening --- */
@@ -137,10 +127,10 @@ struct window extents_span(const struct extents *extents, region_t region)
 
 void extents_add(struct extents *extents, struct window span)
 {
-	if (are_none(extents))
-		extents->period_ns = extents->context->host->now_ns;
+	if (aging_set_is_empty(&extents->used))
+		extents->used.begun_ns = extents->context->host->now_ns;
 	extents->written_ns = extents->context->host->now_ns;
-	region_set_add_range(&extents->recent, span.first / extents->size,
+	region_set_add_range(&extents->used.current, span.first / extents->size,
 			     (window_limit(span) - 1) / extents->size + 1);
 }
 
@@ -152,9 +142,9 @@ bool extents_touch(struct extents *extents, region_t region)
 		return false;
 	extents->written_ns = extents->context->host->now_ns;
 	number = region / extents->size;
-	if (region_set_remove(&extents->older, number))
-		region_set_add(&extents->recent, number);
-	return region_set_contains(&extents->recent, number);
+	if (region_set_remove(&extents->used.previous, number))
+		region_set_add(&extents->used.current, number);
+	return region_set_contains(&extents->used.current, number);
 }
 
 /* --- giving up --- */
@@ -167,21 +157,22 @@ static bool resync_goes_first(const struct extents *extents)
 
 static void take_older(struct extents *extents, struct region_set *regions)
 {
-	region_set_subtract(&extents->older, &extents->recent);
-	for (region_t number = 0; region_set_next(&extents->older, number, &number); number++) {
+	struct region_set retired = REGION_SET_EMPTY;
+
+	aging_set_retire(&extents->used, extents->context->host->now_ns, &retired);
+	for (region_t number = 0; region_set_next(&retired, number, &number); number++) {
 		struct window window = extents_window(extents, number * extents->size);
 
 		region_set_add_range(regions, window.first, window_limit(window));
 	}
-	region_set_move(&extents->older, &extents->recent);
-	extents->period_ns = extents->context->host->now_ns;
+	region_set_fini(&retired);
 }
 
 void extents_take_due(struct extents *extents, struct region_set *regions)
 {
 	const struct context *context = extents->context;
 
-	while (!are_none(extents) &&
-	       (resync_goes_first(extents) || context_is_due(context, extents->period_ns + IDLE_NS)))
+	while (!aging_set_is_empty(&extents->used) &&
+	       (resync_goes_first(extents) || context_is_due(context, extents->used.begun_ns + IDLE_NS)))
 		take_older(extents, regions);
 }

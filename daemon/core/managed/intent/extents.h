@@ -9,6 +9,7 @@
 #ifndef DAEMON_CORE_MIRROR_INTENT_EXTENTS_H
 #define DAEMON_CORE_MIRROR_INTENT_EXTENTS_H
 
+#include "common/aging_set.h"
 #include "daemon/core/managed/intent/yield.h"
 
 struct extents {
@@ -22,8 +23,7 @@ struct extents {
 	bool misses_are_frequent;
 	uint64_t written_ns;
 
-	struct region_set recent, older; /* numbers of extents */
-	uint64_t period_ns;		 /* when `recent` began */
+	struct aging_set used; /* numbers of extents */
 };
 
 void extents_fini(struct extents *extents);

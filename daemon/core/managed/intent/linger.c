@@ -5,7 +5,6 @@
 #include "daemon/core/managed/metadata/cleared.h"
 #include "daemon/core/managed/metadata/flush.h"
 #include "daemon/core/managed/metadata/nodes.h"
-#include "daemon/core/managed/metadata/regions.h"
 
 #define RETRY_NS (100 * NS_PER_MS)
 
@@ -39,8 +38,7 @@ void linger_init(struct linger *linger, const struct context *context, const str
 void linger_fini(struct linger *linger)
 {
 	region_set_fini(&linger->checked);
-	region_set_fini(&linger->recent);
-	region_set_fini(&linger->older);
+	aging_set_fini(&linger->idle);
 	region_set_fini(&linger->clearing);
 }
 
@@ -50,7 +48,7 @@ void linger_begin(struct linger *linger, region_t region)
 {
 	if (extents_touch(linger->extents, region))
 		return;
-	if (region_set_add(&linger->recent, region) && linger->recent_count < UINT64_MAX)
+	if (region_set_add(&linger->idle.current, region) && linger->recent_count < UINT64_MAX)
 		linger->recent_count++;
 }
 
@@ -87,8 +85,8 @@ void linger_widen(struct linger *linger, struct window span, struct region_set *
 		area_mark_all(linger->context->area,
 			      (struct window){.first = (region_t)first, .count = (uint32_t)(end - first)});
 	region_set_subtract(&linger->clearing, &regions);
-	remove_window(&linger->recent, span);
-	remove_window(&linger->older, span);
+	remove_window(&linger->idle.current, span);
+	remove_window(&linger->idle.previous, span);
 	extents_add(linger->extents, span);
 	region_set_union_with(marked, &regions);
 	region_set_fini(&regions);
@@ -100,8 +98,7 @@ void linger_add_written(const struct linger *linger, struct region_set *regions)
 
 	active_among(linger->active, &linger->context->area->marks, &active);
 	region_set_union_with(regions, &active);
-	region_set_union_with(regions, &linger->recent);
-	region_set_union_with(regions, &linger->older);
+	aging_set_collect(&linger->idle, regions);
 	region_set_fini(&active);
 }
 
@@ -124,9 +121,9 @@ void linger_restart(struct linger *linger)
 {
 	extents_forget(linger->extents);
 	region_set_clear(&linger->checked);
-	region_set_clear(&linger->recent);
-	region_set_copy(&linger->older, &linger->context->area->marks);
-	linger->recent_count = UINT64_MAX; /* over the limit, so that `older` is cleared */
+	region_set_clear(&linger->idle.current);
+	region_set_copy(&linger->idle.previous, &linger->context->area->marks);
+	linger->recent_count = UINT64_MAX; /* over the limit, so that the previous generation is cleared */
 }
 
 void linger_set_resync_speed(struct linger *linger, uint64_t bytes_per_s)
@@ -150,8 +147,8 @@ static bool is_over_limit(const struct linger *linger)
 
 static bool generation_is_old(const struct linger *linger)
 {
-	return (!region_set_is_empty(&linger->recent) || !region_set_is_empty(&linger->older)) &&
-	       context_is_due(linger->context, linger->generation_ns + GENERATION_NS);
+	return !aging_set_is_empty(&linger->idle) &&
+	       context_is_due(linger->context, linger->idle.begun_ns + GENERATION_NS);
 }
 
 bool linger_is_due(const struct linger *linger)
@@ -197,13 +194,11 @@ static void choose_regions(struct linger *linger)
 	region_set_intersect(&linger->clearing, &linger->context->area->marks);
 	yield_add_marks(linger->yield, &linger->clearing);
 	if (region_set_is_empty(&linger->clearing) && (is_over_limit(linger) || generation_is_old(linger))) {
-		linger->generation_ns = linger->context->host->now_ns;
-		region_set_subtract(&linger->older, &linger->recent);
-		region_set_move(&linger->clearing, &linger->older);
-		region_set_move(&linger->older, &linger->recent);
+		aging_set_retire(&linger->idle, linger->context->host->now_ns, &linger->clearing);
 		/* The extents of a previous daemon arrive all at once, and must not stay until the next generation is full. */
 		linger->recent_count = linger->context->inherited &&
-					       region_set_count(&linger->older) > 2 * generation_limit(linger)
+					       region_set_count(&linger->idle.previous) >
+						   2 * generation_limit(linger)
 					   ? UINT64_MAX
 					   : 0;
 	}
@@ -228,8 +223,8 @@ static bool clearing_begin(struct linger *linger)
 
 static void clearing_abort(struct linger *linger)
 {
-	region_set_union_with(&linger->recent, &linger->clearing);
-	linger->recent_count = region_set_count(&linger->recent);
+	region_set_union_with(&linger->idle.current, &linger->clearing);
+	linger->recent_count = region_set_count(&linger->idle.current);
 	region_set_clear(&linger->clearing);
 	machine_move(&linger->state, CLEARING_IDLE);
 }
@@ -263,10 +258,10 @@ static bool clearing_finish(struct linger *linger)
 	area_unmark(context->area, &linger->clearing);
 	cleared_add(context, &linger->clearing);
 	region_set_subtract(&linger->checked, &linger->clearing);
-	region_set_subtract(&linger->recent, &linger->clearing);
+	region_set_subtract(&linger->idle.current, &linger->clearing);
 	if (linger->recent_count != UINT64_MAX)
-		linger->recent_count = region_set_count(&linger->recent);
-	region_set_subtract(&linger->older, &linger->clearing);
+		linger->recent_count = region_set_count(&linger->idle.current);
+	region_set_subtract(&linger->idle.previous, &linger->clearing);
 	yield_cleared(linger->yield, &linger->clearing);
 	region_set_clear(&linger->clearing);
 	return true;

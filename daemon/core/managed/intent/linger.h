@@ -9,6 +9,7 @@
 #ifndef DAEMON_CORE_MIRROR_INTENT_LINGER_H
 #define DAEMON_CORE_MIRROR_INTENT_LINGER_H
 
+#include "common/aging_set.h"
 #include "daemon/core/managed/intent/extents.h"
 
 struct linger {
@@ -19,8 +20,8 @@ struct linger {
 	uint64_t resync_bytes_per_s;
 
 	struct region_set checked;
-	struct region_set recent, older; /* two generations of idle regions; some may be active again */
-	uint64_t recent_count, generation_ns;
+	struct aging_set idle; /* some of these regions may be active again */
+	uint64_t recent_count; /* in its current generation */
 
 	struct machine state;
 	struct region_set clearing;

@@ -3,7 +3,6 @@
 
 #include "daemon/core/backoff.h"
 #include "daemon/core/managed/metadata/nodes.h"
-#include "daemon/core/managed/metadata/regions.h"
 
 #define LOCK_POLL_NS (5 * NS_PER_MS)
 #define AHEAD_MAX    16

@@ -1,8 +1,6 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 #include "daemon/core/managed/intent/yield.h"
 
-#include "daemon/core/managed/metadata/regions.h"
-
 #define YIELD_NS  (250 * NS_PER_MS) /* resync goes first for this long after the bits were cleared */
 #define ACTIVE_NS (500 * NS_PER_MS) /* a region may stay active for this long before the table is reloaded */
 #define RELOAD_NS (2 * CORE_NS_PER_S) /* new writes wait for this long for that reload */

@@ -8,8 +8,8 @@
 #ifndef DAEMON_CORE_MIRROR_METADATA_CLEARED_H
 #define DAEMON_CORE_MIRROR_METADATA_CLEARED_H
 
+#include "common/aging_set.h"
 #include "daemon/core/managed/metadata/context.h"
-#include "daemon/core/managed/metadata/regions.h"
 
 struct cleared {
 	struct aging_set regions;

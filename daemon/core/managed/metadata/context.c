@@ -93,3 +93,19 @@ uint32_t context_window_regions(const struct context *context)
 		regions = (uint64_t)REGIONS_IN_BLOCK;
 	return regions == 0 ? 1 : (uint32_t)regions;
 }
+
+struct region_set window_regions(struct window window)
+{
+	struct region_set regions = REGION_SET_EMPTY;
+
+	region_set_add_range(&regions, window.first, window_limit(window));
+	return regions;
+}
+
+bool window_meets(struct window window, const struct region_set *set)
+{
+	region_t region;
+
+	return window.count > 0 && region_set_next(set, window.first, &region) &&
+	       window_contains(window, region);
+}

@@ -144,4 +144,18 @@ uint64_t context_regions(const struct context *context);
 /* The basic size of a resync window. */
 uint32_t context_window_regions(const struct context *context);
 
+/* --- windows --- */
+
+/* The region after the last one. */
+static inline uint64_t window_limit(struct window window)
+{
+	return (uint64_t)window.first + window.count;
+}
+
+/* The caller frees the result with region_set_fini(). */
+struct region_set window_regions(struct window window);
+
+/* True if `set` has a region in the window. */
+bool window_meets(struct window window, const struct region_set *set);
+
 #endif

@@ -1,8 +1,6 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 #include "daemon/core/managed/metadata/nodes.h"
 
-#include "daemon/core/managed/metadata/regions.h"
-
 node_id_t nodes_leader(const struct context *context)
 {
 	node_id_t fallback = NODE_NONE;

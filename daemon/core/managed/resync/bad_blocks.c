@@ -5,7 +5,6 @@
 
 #include "daemon/core/managed/metadata/disks.h"
 #include "daemon/core/managed/metadata/nodes.h"
-#include "daemon/core/managed/metadata/regions.h"
 
 /* Lost regions that nobody has written to are retried together, so the pause grows with their number. */
 #define RETRY_NS      (30 * CORE_NS_PER_S)

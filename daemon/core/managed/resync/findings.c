@@ -1,8 +1,6 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 #include "daemon/core/managed/resync/findings.h"
 
-#include "daemon/core/managed/metadata/regions.h"
-
 void findings_fini(struct findings *findings)
 {
 	region_set_fini(&findings->located);

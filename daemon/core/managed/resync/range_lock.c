@@ -6,7 +6,6 @@
 #include "daemon/core/managed/metadata/disks.h"
 #include "daemon/core/managed/metadata/heartbeat.h"
 #include "daemon/core/managed/metadata/nodes.h"
-#include "daemon/core/managed/metadata/regions.h"
 
 #define ERROR_RETRY_NS (50 * NS_PER_MS)
 #define RIVAL_WAIT_NS  (20 * NS_PER_MS) /* for another node's lock */

@@ -22,8 +22,7 @@ void read_repair_request(struct read_repair *repair)
 	    !context_is_due(context, repair->next_request_ns))
 		return;
 	repair->next_request_ns = context->host->now_ns + INTERVAL_NS;
-	region_set_union_with(&repair->pending, &repair->reads.current);
-	region_set_union_with(&repair->pending, &repair->reads.previous);
+	aging_set_collect(&repair->reads, &repair->pending);
 	/* The kernel does not ask about reads in regions with writes in flight. All marks would be too many (hazard C3). */
 	linger_add_written(repair->linger, &repair->pending);
 }

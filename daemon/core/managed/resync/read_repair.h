@@ -3,8 +3,8 @@
 #ifndef DAEMON_CORE_MIRROR_RESYNC_READ_REPAIR_H
 #define DAEMON_CORE_MIRROR_RESYNC_READ_REPAIR_H
 
+#include "common/aging_set.h"
 #include "daemon/core/managed/dm/devices.h"
-#include "daemon/core/managed/metadata/regions.h"
 #include "daemon/core/managed/resync/bad_blocks.h"
 #include "daemon/core/managed/resync/schedule.h"
 #include "daemon/core/managed/resync/job.h"

@@ -3,7 +3,6 @@
 
 #include "daemon/core/backoff.h"
 #include "daemon/core/managed/metadata/nodes.h"
-#include "daemon/core/managed/metadata/regions.h"
 
 #define SEARCH_REGIONS ((uint64_t)REGIONS_IN_BLOCK) /* examined at a time for a free window */
 

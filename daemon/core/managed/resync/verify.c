@@ -3,8 +3,6 @@
 
 #include <syslog.h>
 
-#include "daemon/core/managed/metadata/regions.h"
-
 void verify_start(struct verify *verify, bool repair)
 {
 	verify->progress = (struct verify_progress){.running = true};
