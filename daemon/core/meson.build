@@ -33,6 +33,7 @@ core_sources = files(
   'managed/dm/table.c',
   'managed/dm/reconnect.c',
   'managed/dm/plan.c',
+  'managed/dm/top.c',
   'managed/dm/devices.c',
   'managed/dm/io_health.c',
   'managed/resync/schedule.c',

@@ -6,15 +6,9 @@
 #include <string.h>
 #include <syslog.h>
 
-#include "daemon/core/backoff.h"
-#include "daemon/core/managed/dm/plan.h"
 #include "daemon/core/managed/metadata/disks.h"
 
 #define RETRY_NS CORE_NS_PER_S
-
-/* NAME gets 1 s to drain, and twice as long after each failure. All I/O waits meanwhile, so a longer pause follows (hazard S4). */
-#define RESTACK_MAX_S	     16
-#define RESTACK_PAUSE_FACTOR 4
 
 /* A plan that succeeds leads to one of these from any state. */
 #define TO_KNOWN (TO(DEVICES_LIVE) | TO(DEVICES_SUSPENDED) | TO(DEVICES_REMOVED))
@@ -43,7 +37,7 @@ void dm_devices_init(struct devices *devices, struct context *context, struct yi
 	devices->tables = tables;
 	devices->reconnect = reconnect;
 	devices->process.states = PROCESS_STATES;
-	devices->restack_s = 1;
+	top_init(&devices->top, context, &devices->applied);
 	context->devices = (struct machine){.states = DEVICE_STATES,
 					    .now = exist ? DEVICES_UNVERIFIED : DEVICES_NONE};
 }
@@ -65,28 +59,13 @@ static bool is_applying(const struct devices *devices)
 	return devices->process.now == PROCESS_APPLYING;
 }
 
-/* NAME may have the size or the limits of other legs (hazard S6). */
-static bool top_is_stale(const struct devices *devices)
-{
-	return devices->context->devices.now == DEVICES_LIVE &&
-	       (devices->undrained || !plans_have_same_legs(&devices->applied, &devices->stacked));
-}
-
-/* A leg that is in sync must get flushes. So the proposal waits for NAME, which cannot be reloaded over a suspended leg. */
-static bool proposal_waits_for_top(const struct devices *devices)
-{
-	const struct leg_change *proposal = &devices->context->label.note;
-
-	return proposal->wanted && proposal->state == LEG_GOOD && top_is_stale(devices);
-}
-
 static bool make_plan(const struct devices *devices, struct table_plan *ret_plan)
 {
 	const struct context *context = devices->context;
 
 	if (!plan_make(context, &devices->applied, devices->error != 0, ret_plan))
 		return false;
-	if (proposal_waits_for_top(devices) && !disks_is_rejected(context, context->label.note.leg))
+	if (top_delays_proposal(&devices->top) && !disks_is_rejected(context, context->label.note.leg))
 		ret_plan->legs[context->label.note.leg].suspended = false;
 	return !ret_plan->remove || devices_health_is_known(devices, devices->removal_ticket);
 }
@@ -95,7 +74,7 @@ bool devices_are_current(const struct devices *devices)
 {
 	struct table_plan plan;
 
-	return !is_applying(devices) && !devices->reload && !top_is_stale(devices) &&
+	return !is_applying(devices) && !devices->reload && !top_is_stale(&devices->top) &&
 	       context_devices_are_known(devices->context) && make_plan(devices, &plan) &&
 	       plans_are_equal(&plan, &devices->applied);
 }
@@ -110,7 +89,7 @@ bool devices_leg_is_quiesced(const struct devices *devices, unsigned leg)
 {
 	if (devices_are_quiesced(devices))
 		return true;
-	return !is_applying(devices) && !proposal_waits_for_top(devices) &&
+	return !is_applying(devices) && !top_delays_proposal(&devices->top) &&
 	       plan_matches_leg(devices->context, &devices->applied, leg) &&
 	       devices->applied.legs[leg].suspended;
 }
@@ -156,11 +135,6 @@ bool devices_reload_is_pending(const struct devices *devices)
 uint64_t devices_reloaded_ns(const struct devices *devices)
 {
 	return devices->reloaded_ns;
-}
-
-uint64_t devices_drained_ns(const struct devices *devices)
-{
-	return devices->drained_ns;
 }
 
 void devices_stop_inherited(struct devices *devices)
@@ -236,31 +210,6 @@ static bool stop_legs(struct devices *devices)
 	       !is_backing_off(devices) && apply(devices, &plan);
 }
 
-/* The suspend of NAME waits for all writes, like that of a mirror. Failing a leg is more urgent. */
-static bool may_restack(const struct devices *devices, const struct table_plan *next)
-{
-	const struct context *context = devices->context;
-	/* Writes on the other nodes wait for a proposal, so it shortens the pause. */
-	uint64_t due_ns = proposal_waits_for_top(devices) ? devices->urgent_restack_ns : devices->restack_ns;
-
-	for (unsigned leg = 0; leg < LEGS; leg++)
-		if (devices->applied.legs[leg].suspended || disks_is_rejected(context, leg))
-			return false;
-	return context_is_active(context) && !next->replace &&
-	       !(context->label.note.wanted && context->label.note.state == LEG_OUT) &&
-	       context_is_due(context, due_ns);
-}
-
-static bool restack(struct devices *devices)
-{
-	struct table_plan plan = devices->applied;
-
-	plan.replace = plan.fail_held = false;
-	plan.restack_s = devices->restack_s;
-	devices->restack_begun_ns = devices->context->host->now_ns;
-	return apply(devices, &plan);
-}
-
 bool devices_advance(struct devices *devices)
 {
 	const struct context *context = devices->context;
@@ -274,8 +223,10 @@ bool devices_advance(struct devices *devices)
 	    (yield_needs_reload(devices->yield) || reconnect_needs_reload(devices->reconnect)))
 		devices_reload(devices, false);
 	plan.replace = needs_reload(devices, &plan);
-	if (top_is_stale(devices) && may_restack(devices, &plan))
-		return restack(devices);
+	if (top_is_stale(&devices->top) && top_may_restack(&devices->top, &plan)) {
+		plan = top_restack_begin(&devices->top);
+		return apply(devices, &plan);
+	}
 	if (context_devices_are_known(context) && !plan.replace && plans_are_equal(&plan, &devices->applied))
 		return false;
 	if (is_backing_off(devices))
@@ -304,7 +255,8 @@ static void plan_failed(struct devices *devices, const char *text)
 	if (devices->plan.remove)
 		return;
 	/* The table process may have changed some of the devices, so all are replaced, like inherited ones. */
-	devices->applied = devices->stacked = (struct table_plan){.remove = false};
+	devices->applied = (struct table_plan){.remove = false};
+	top_adopt_legs(&devices->top);
 	move_devices(devices, context_devices_exist(context) ? DEVICES_UNVERIFIED : DEVICES_NONE);
 	devices->reload = true;
 }
@@ -321,7 +273,7 @@ static void plan_succeeded(struct devices *devices)
 	}
 	devices->applied = *plan;
 	if (!context_devices_exist(devices->context))
-		devices->stacked = *plan;
+		top_adopt_legs(&devices->top);
 	if (plan->remove)
 		move_devices(devices, DEVICES_REMOVED);
 	else
@@ -339,29 +291,11 @@ static void plan_succeeded(struct devices *devices)
 		(void)devices_request_health(devices);
 }
 
-/* After an error NAME continues with its old table, and the devices below are as they were. */
-static void restack_ended(struct devices *devices, int error, const char *text)
-{
-	move_process(devices, PROCESS_IDLE);
-	if (error == 0) {
-		devices->undrained = plan_rebuilds_a_leg(&devices->plan) &&
-				     !plans_have_same_legs(&devices->plan, &devices->stacked);
-		devices->stacked = devices->plan;
-		devices->drained_ns = devices->restack_begun_ns;
-		devices->restack_s = 1;
-		return;
-	}
-	log_mirror(devices->context, LOG_NOTICE, "%s", text);
-	devices->urgent_restack_ns = devices->context->host->now_ns + RETRY_NS;
-	devices->restack_ns = devices->context->host->now_ns +
-			      RESTACK_PAUSE_FACTOR * CORE_NS_PER_S * devices->restack_s;
-	devices->restack_s = (unsigned)backoff_double(devices->restack_s, 1, RESTACK_MAX_S);
-}
-
 void devices_applied(struct devices *devices, int error, const char *text)
 {
 	if (devices->plan.restack_s > 0) {
-		restack_ended(devices, error, text);
+		move_process(devices, PROCESS_IDLE);
+		top_restack_ended(&devices->top, &devices->plan, error, text);
 		return;
 	}
 	devices->error = error;
@@ -416,8 +350,8 @@ const char *devices_damage_text(const struct devices *devices)
 
 void devices_restore(struct devices *devices)
 {
-	devices->reload = devices->undrained = true;
-	devices->restack_ns = 0;
+	devices->reload = true;
+	top_invalidate(&devices->top);
 }
 
 /* --- the status of the legs --- */

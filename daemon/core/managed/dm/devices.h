@@ -10,6 +10,7 @@
 
 #include "daemon/core/device_damage.h"
 #include "daemon/core/managed/dm/reconnect.h"
+#include "daemon/core/managed/dm/top.h"
 
 struct devices {
 	struct context *context;
@@ -19,13 +20,10 @@ struct devices {
 
 	struct machine process;
 	struct table_plan applied, plan;
-	struct table_plan stacked; /* whose legs have given NAME its limits */
+	struct top top;
 	bool reload, fail_queued;
-	bool undrained; /* NAME may still have writes that it has accepted without their FUA flag */
 	enum { STOP_NOT_NEEDED, STOP_PENDING, STOP_DONE } stop;
-	unsigned restack_s;
-	uint64_t retry_ns, reloaded_ns, restack_ns, urgent_restack_ns;
-	uint64_t restack_begun_ns, drained_ns;
+	uint64_t retry_ns, reloaded_ns;
 	int error;
 	char error_text[256];
 	struct device_damage damage;
@@ -69,9 +67,6 @@ const char *devices_error_text(const struct devices *devices);
 void devices_reload(struct devices *devices, bool fail_queued);
 bool devices_reload_is_pending(const struct devices *devices);
 uint64_t devices_reloaded_ns(const struct devices *devices);
-
-/* All I/O that NAME had received before this time has completed. */
-uint64_t devices_drained_ns(const struct devices *devices);
 
 /* Reads do not wait for the daemon. So if it cannot vouch for the disks of inherited devices, it suspends their legs. */
 void devices_stop_inherited(struct devices *devices);

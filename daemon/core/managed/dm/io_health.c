@@ -23,7 +23,7 @@ void io_health_sample(struct io_health *health, uint64_t now_ns, const struct io
 
 	/* Held writes leave the statistics before the kernel reports the device as suspended. */
 	counters.suspended |= health->suspending && devices_applying(health->devices) != NULL;
-	io_wait_limit(&health->mirror, devices_drained_ns(health->devices));
+	io_wait_limit(&health->mirror, top_drained_ns(&health->devices->top));
 	io_wait_update(&health->mirror, now_ns, &counters);
 	for (unsigned leg = 0; leg < LEGS; leg++) {
 		/* The daemon suspends a leg device for a leg change, which is no fault of its disk. */

@@ -1,0 +1,88 @@
+/* SPDX-License-Identifier: GPL-2.0-or-later */
+#include "daemon/core/managed/dm/top.h"
+
+#include <syslog.h>
+
+#include "daemon/core/backoff.h"
+#include "daemon/core/managed/metadata/disks.h"
+
+/* NAME gets 1 s to drain, and twice as long after each failure. All I/O waits meanwhile, so a longer pause follows (hazard S4). */
+#define RESTACK_MAX_S	     16
+#define RESTACK_PAUSE_FACTOR 4
+#define URGENT_PAUSE_NS	     CORE_NS_PER_S
+
+void top_init(struct top *top, const struct context *context, const struct table_plan *applied)
+{
+	*top = (struct top){.context = context, .applied = applied, .restack_s = 1};
+}
+
+void top_adopt_legs(struct top *top)
+{
+	top->stacked = *top->applied;
+}
+
+void top_invalidate(struct top *top)
+{
+	top->undrained = true;
+	top->restack_ns = 0;
+}
+
+bool top_is_stale(const struct top *top)
+{
+	return top->context->devices.now == DEVICES_LIVE &&
+	       (top->undrained || !plans_have_same_legs(top->applied, &top->stacked));
+}
+
+/* A leg that is in sync must get flushes. So the proposal waits for NAME, which cannot be reloaded over a suspended leg. */
+bool top_delays_proposal(const struct top *top)
+{
+	const struct leg_change *proposal = &top->context->label.note;
+
+	return proposal->wanted && proposal->state == LEG_GOOD && top_is_stale(top);
+}
+
+/* The suspend of NAME waits for all writes, like that of a mirror. Failing a leg is more urgent. */
+bool top_may_restack(const struct top *top, const struct table_plan *next)
+{
+	const struct context *context = top->context;
+	/* Writes on the other nodes wait for a proposal, so it shortens the pause. */
+	uint64_t due_ns = top_delays_proposal(top) ? top->urgent_restack_ns : top->restack_ns;
+
+	for (unsigned leg = 0; leg < LEGS; leg++)
+		if (top->applied->legs[leg].suspended || disks_is_rejected(context, leg))
+			return false;
+	return context_is_active(context) && !next->replace &&
+	       !(context->label.note.wanted && context->label.note.state == LEG_OUT) &&
+	       context_is_due(context, due_ns);
+}
+
+struct table_plan top_restack_begin(struct top *top)
+{
+	struct table_plan plan = *top->applied;
+
+	plan.replace = plan.fail_held = false;
+	plan.restack_s = top->restack_s;
+	top->restack_begun_ns = top->context->host->now_ns;
+	return plan;
+}
+
+/* After an error NAME continues with its old table, and the devices below are as they were. */
+void top_restack_ended(struct top *top, const struct table_plan *plan, int error, const char *text)
+{
+	if (error == 0) {
+		top->undrained = plan_rebuilds_a_leg(plan) && !plans_have_same_legs(plan, &top->stacked);
+		top->stacked = *plan;
+		top->drained_ns = top->restack_begun_ns;
+		top->restack_s = 1;
+		return;
+	}
+	log_mirror(top->context, LOG_NOTICE, "%s", text);
+	top->urgent_restack_ns = top->context->host->now_ns + URGENT_PAUSE_NS;
+	top->restack_ns = top->context->host->now_ns + RESTACK_PAUSE_FACTOR * CORE_NS_PER_S * top->restack_s;
+	top->restack_s = (unsigned)backoff_double(top->restack_s, 1, RESTACK_MAX_S);
+}
+
+uint64_t top_drained_ns(const struct top *top)
+{
+	return top->drained_ns;
+}
