@@ -15,6 +15,7 @@ core_sources = files(
   'managed/metadata/disks.c',
   'managed/metadata/flush.c',
   'managed/metadata/change.c',
+  'managed/metadata/superblock_write.c',
   'managed/metadata/heartbeat.c',
   'managed/metadata/admission.c',
   'managed/metadata/degraded.c',

@@ -32,6 +32,7 @@ static void create_metadata(struct mirror *mirror)
 	context->disks = &mirror->disks;
 	context->flush = &mirror->flush;
 	context->change = &mirror->change;
+	context->superblock_writes = mirror->superblock_writes;
 	context->heartbeat = &mirror->heartbeat;
 	context->admission = &mirror->admission;
 	admission_init(&mirror->admission);

@@ -23,6 +23,7 @@
 #include "daemon/core/managed/metadata/screening.h"
 #include "daemon/core/managed/metadata/search.h"
 #include "daemon/core/managed/metadata/superblock.h"
+#include "daemon/core/managed/metadata/superblock_write.h"
 #include "daemon/core/managed/metadata/unreadable.h"
 #include "daemon/core/managed/mirror.h"
 #include "daemon/core/managed/requests.h"
@@ -60,6 +61,7 @@ struct mirror {
 	struct disks disks;
 	struct flush flush;
 	struct change change;
+	struct superblock_write superblock_writes[LEGS];
 	struct heartbeat_writer heartbeat;
 	struct admission admission;
 	struct screening screening;

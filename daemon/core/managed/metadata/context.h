@@ -70,6 +70,7 @@ struct context {
 	struct disks *disks;
 	struct flush *flush;
 	struct change *change;
+	struct superblock_write *superblock_writes; /* by leg */
 	struct heartbeat_writer *heartbeat;
 	struct admission *admission;
 	struct screening *screening;

@@ -5,6 +5,7 @@
 #include <string.h>
 
 #include "daemon/core/managed/metadata/disks.h"
+#include "daemon/core/managed/metadata/superblock_write.h"
 
 #define INTERVAL_NS (HEARTBEAT_INTERVAL_S * CORE_NS_PER_S)
 
@@ -40,14 +41,6 @@ void heartbeat_remember(const struct context *context, bool in_use)
 
 /* --- disks --- */
 
-static void label_job_fail(struct leg_cycle *cycle, enum label_job stage)
-{
-	if (cycle->label_job != stage)
-		return;
-	cycle->label_job = LABEL_JOB_ENDED;
-	cycle->label_error = -EIO;
-}
-
 void heartbeat_disk_opened(const struct context *context, unsigned leg, const struct label *label,
 			   const uint8_t bytes[LABEL_BYTES])
 {
@@ -57,7 +50,7 @@ void heartbeat_disk_opened(const struct context *context, unsigned leg, const st
 	if (!uuid_equal(&cycle->disk.disk, &label->legs[label->self].disk)) {
 		cycle->own = (struct own_history){0};
 		cycle->write_token = 0;
-		label_job_fail(cycle, LABEL_JOB_WRITING);
+		(void)superblock_write_ended(context, leg, -EIO);
 	}
 	heartbeats_init(&cycle->disk, label, bytes);
 	cycle->open = true;
@@ -71,7 +64,7 @@ void heartbeat_disk_closed(const struct context *context, unsigned leg)
 	struct leg_cycle *cycle = &context->heartbeat->legs[leg];
 
 	cycle->open = cycle->reading = false;
-	label_job_fail(cycle, LABEL_JOB_QUEUED);
+	superblock_write_fail_queued(context, leg);
 }
 
 const struct heartbeats *heartbeat_disk(const struct context *context, unsigned leg)
@@ -215,7 +208,7 @@ static bool read_is_due(const struct context *context, unsigned leg)
 
 	if (!cycle->open || cycle->reading || cycle->write_token != 0)
 		return false;
-	if (cycle->label_job == LABEL_JOB_QUEUED || cycle->read_required > cycle->reads_begun ||
+	if (superblock_write_is_queued(context, leg) || cycle->read_required > cycle->reads_begun ||
 	    awaits_round(context, leg, context->heartbeat->round))
 		return true;
 	if (cycle->read_passed >= cycle->read_required || !disks_works(context, leg))
@@ -406,15 +399,6 @@ static uint8_t *write_begin(const struct context *context, unsigned leg, uint64_
 	return data;
 }
 
-static void write_label(const struct context *context, unsigned leg, const uint8_t *bytes)
-{
-	struct leg_cycle *cycle = &context->heartbeat->legs[leg];
-	uint8_t *data = write_begin(context, leg, cycle->label_offset_bytes, cycle->label_block);
-
-	memcpy(data + HEARTBEAT_OFFSET, bytes + cycle->label_offset_bytes + HEARTBEAT_OFFSET, SECTOR_BYTES);
-	cycle->label_job = LABEL_JOB_WRITING;
-}
-
 /* The first count on a joining disk derives from the superblock that admits it. */
 static bool awaits_first_count(const struct context *context, const struct leg_cycle *cycle)
 {
@@ -436,7 +420,8 @@ static bool label_awaits_heartbeat(const struct context *context, unsigned leg)
 		return false;
 	if (found->stored < LABELS_OF_NODE)
 		return true;
-	return heartbeat_block_offset(context->node, found->newest.count) == cycle->label_offset_bytes;
+	return heartbeat_block_offset(context->node, found->newest.count) ==
+	       superblock_write_offset(context, leg);
 }
 
 static void write_heartbeat(const struct context *context, unsigned leg, const uint8_t *bytes)
@@ -477,15 +462,16 @@ void heartbeat_read_ended(const struct context *context, unsigned leg, const uin
 	if (bytes == NULL) {
 		cycle->retry_ns = context->host->now_ns + INTERVAL_NS;
 		cycle->round_ended = context->heartbeat->round;
-		label_job_fail(cycle, LABEL_JOB_QUEUED);
+		superblock_write_fail_queued(context, leg);
 		return;
 	}
 	heartbeats_update(&cycle->disk, bytes, (node_id_t)(size / HEARTBEAT_NODE_BYTES));
 	if (!check(context, leg))
 		return;
-	if (cycle->label_job == LABEL_JOB_QUEUED && !label_awaits_heartbeat(context, leg))
-		write_label(context, leg, bytes);
-	else if (cycle->label_job == LABEL_JOB_QUEUED ||
+	if (superblock_write_is_queued(context, leg) && !label_awaits_heartbeat(context, leg))
+		(void)write_begin(context, leg, superblock_write_offset(context, leg),
+				  superblock_write_begin(context, leg, bytes));
+	else if (superblock_write_is_queued(context, leg) ||
 		 awaits_round(context, leg, context->heartbeat->round))
 		write_heartbeat(context, leg, bytes);
 }
@@ -498,11 +484,8 @@ void heartbeat_write_ended(const struct context *context, uint64_t token, int er
 	if (token != cycle->write_token)
 		return;
 	cycle->write_token = 0;
-	if (cycle->label_job == LABEL_JOB_WRITING) {
-		cycle->label_job = LABEL_JOB_ENDED;
-		cycle->label_error = error;
+	if (superblock_write_ended(context, leg, error))
 		return;
-	}
 	cycle->round_ended = cycle->round_writing;
 	if (error != 0) {
 		if (token == disks_leg_token(context, FOR_HEARTBEAT, leg))
@@ -512,51 +495,4 @@ void heartbeat_write_ended(const struct context *context, uint64_t token, int er
 	cycle->own.last = cycle->own.tried;
 	cycle->own.acknowledged += cycle->own.acknowledged < LABELS_OF_NODE;
 	heartbeat_remember(context, true);
-}
-
-/* --- superblocks --- */
-
-void heartbeat_write_label(const struct context *context, unsigned leg, uint64_t offset_bytes,
-			   const uint8_t block[BLOCK_BYTES])
-{
-	struct leg_cycle *cycle = &context->heartbeat->legs[leg];
-
-	assert(cycle->open && cycle->label_job == LABEL_JOB_NONE);
-	cycle->label_job = LABEL_JOB_QUEUED;
-	cycle->label_offset_bytes = offset_bytes;
-	memcpy(cycle->label_block, block, BLOCK_BYTES);
-}
-
-void heartbeat_withdraw_label(const struct context *context, unsigned leg)
-{
-	struct leg_cycle *cycle = &context->heartbeat->legs[leg];
-	uint64_t pending_ns = heartbeat_pending_ns(context, leg);
-
-	if (cycle->label_job != LABEL_JOB_QUEUED)
-		return;
-	if (pending_ns < INTERVAL_NS)
-		context_wake(context, context->host->now_ns + INTERVAL_NS - pending_ns);
-	else
-		label_job_fail(cycle, LABEL_JOB_QUEUED);
-}
-
-bool heartbeat_cancel_label(const struct context *context, unsigned leg)
-{
-	struct leg_cycle *cycle = &context->heartbeat->legs[leg];
-
-	if (cycle->label_job != LABEL_JOB_QUEUED)
-		return false;
-	cycle->label_job = LABEL_JOB_NONE;
-	return true;
-}
-
-bool heartbeat_take_label_result(const struct context *context, unsigned leg, int *ret_error)
-{
-	struct leg_cycle *cycle = &context->heartbeat->legs[leg];
-
-	if (cycle->label_job != LABEL_JOB_ENDED)
-		return false;
-	cycle->label_job = LABEL_JOB_NONE;
-	*ret_error = cycle->label_error;
-	return true;
 }

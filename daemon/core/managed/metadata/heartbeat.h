@@ -3,14 +3,12 @@
  * Writes this node's heartbeats, and rejects a disk that fails their check (protocol/HEARTBEAT).
  *
  * Each leg runs its own cycle of read, check, write, because one disk may hang. Superblocks share their blocks with the
- * heartbeats, so they are written through the same cycle.
+ * heartbeats, so the same cycle carries out the requests of superblock_write.h.
  */
 #ifndef DAEMON_CORE_MIRROR_METADATA_HEARTBEAT_H
 #define DAEMON_CORE_MIRROR_METADATA_HEARTBEAT_H
 
 #include "daemon/core/managed/metadata/context.h"
-
-enum label_job { LABEL_JOB_NONE, LABEL_JOB_QUEUED, LABEL_JOB_WRITING, LABEL_JOB_ENDED };
 
 /* What this node knows of its own heartbeats on one disk. It outlasts closing and reopening that disk. */
 struct own_history {
@@ -34,11 +32,6 @@ struct leg_cycle {
 	uint64_t begun_ns, retry_ns;
 	uint64_t reads_begun, read_passed, read_required; /* numbers of reads */
 	uint64_t round_writing, round_ended;
-
-	enum label_job label_job;
-	int label_error;
-	uint64_t label_offset_bytes;
-	uint8_t label_block[BLOCK_BYTES];
 };
 
 struct heartbeat_writer {
@@ -91,21 +84,6 @@ uint64_t heartbeat_hurry(const struct context *context);
 
 /* Each leg that takes heartbeats has had that round. */
 bool heartbeat_round_is_over(const struct context *context, uint64_t round);
-
-/* --- superblocks --- */
-
-/* Write one of this node's superblock blocks, keeping its heartbeat. One at a time for each leg. */
-void heartbeat_write_label(const struct context *context, unsigned leg, uint64_t offset_bytes,
-			   const uint8_t block[BLOCK_BYTES]);
-
-/* Let that write fail if it has not begun, because the disk has not answered for a whole interval. */
-void heartbeat_withdraw_label(const struct context *context, unsigned leg);
-
-/* Drop that write without a result. Returns false if it has begun. */
-bool heartbeat_cancel_label(const struct context *context, unsigned leg);
-
-/* True, once, when that write has ended. `ret_error` is then 0 or a negative errno. */
-bool heartbeat_take_label_result(const struct context *context, unsigned leg, int *ret_error);
 
 /* --- events --- */
 

@@ -6,6 +6,7 @@
 
 #include "daemon/core/managed/metadata/disks.h"
 #include "daemon/core/managed/metadata/heartbeat.h"
+#include "daemon/core/managed/metadata/superblock_write.h"
 
 #define BLOCKED_NS (10 * CORE_NS_PER_S)
 #define HANG_NS	   (2 * CORE_NS_PER_S) /* a read that takes longer counts as failed */
@@ -224,7 +225,7 @@ bool superblock_cancel(const struct context *context)
 	const struct superblock *superblock = context->superblock;
 
 	if (!superblock_may_appear(context) || (superblock->state.now == SUPERBLOCK_WRITING_SURVIVOR &&
-						!heartbeat_cancel_label(context, superblock->survivor)))
+						!superblock_write_cancel(context, superblock->survivor)))
 		return false;
 	move(context, SUPERBLOCK_IDLE);
 	return true;
@@ -290,7 +291,8 @@ static bool write_leg(const struct context *context, unsigned leg)
 		return false;
 	next->self = leg;
 	label_encode(next, block);
-	heartbeat_write_label(context, leg, (uint64_t)label_block(next->generation) * BLOCK_BYTES, block);
+	assert(heartbeat_disk(context, leg) != NULL);
+	superblock_write_queue(context, leg, (uint64_t)label_block(next->generation) * BLOCK_BYTES, block);
 	return true;
 }
 
@@ -356,9 +358,10 @@ bool superblock_advance(const struct context *context)
 
 	/* A disk that hangs must not delay the proposal to fail it. */
 	if (proposal->wanted && proposal->state == LEG_OUT)
-		heartbeat_withdraw_label(context, proposal->leg);
+		superblock_write_withdraw(context, proposal->leg,
+					  heartbeat_pending_ns(context, proposal->leg));
 	for (unsigned leg = 0; leg < LEGS; leg++)
-		if (heartbeat_take_label_result(context, leg, &error)) {
+		if (superblock_write_take_result(context, leg, &error)) {
 			write_ended(context, leg, error);
 			return true;
 		}
