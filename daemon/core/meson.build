@@ -49,6 +49,7 @@ core_sources = files(
   'managed/legs/rules.c',
   'managed/legs/request.c',
   'managed/legs/failure.c',
+  'managed/legs/error_reload.c',
   'managed/legs/follow.c',
   'managed/legs/participant.c',
   'managed/legs/rebuild_check.c',

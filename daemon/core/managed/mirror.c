@@ -68,9 +68,10 @@ static void create_modules(struct mirror *mirror, bool devices_exist)
 	copier_init(&mirror->copier, context, &mirror->linger, &mirror->devices);
 	slot_recovery_init(&mirror->recovery, context);
 
-	mirror->failure = (struct failure){.context = context,
-					   .devices = &mirror->devices,
-					   .read_repair = &mirror->copier.read_repair};
+	mirror->failure = (struct failure){.context = context, .devices = &mirror->devices};
+	mirror->error_reload = (struct error_reload){.context = context,
+						     .devices = &mirror->devices,
+						     .read_repair = &mirror->copier.read_repair};
 	mirror->follow = (struct follow){.context = context};
 	participant_init(&mirror->participant, context, &mirror->devices, &mirror->copier, &mirror->recovery);
 	rebuild_check_init(&mirror->rebuild_check, context);
@@ -291,7 +292,7 @@ static bool step_legs(struct mirror *mirror)
 	failure_request_change(&mirror->failure);
 	blocker_advance(&mirror->blocker, mirror_requests(mirror).blocked_by);
 	return superblock_advance(context) || follow_advance(&mirror->follow) || search_advance(context) ||
-	       failure_handle_errors(&mirror->failure, mirror_requests(mirror).count > 0) ||
+	       error_reload_advance(&mirror->error_reload, mirror_requests(mirror).count > 0) ||
 	       participant_advance(&mirror->participant) || survivor_advance(&mirror->survivor) ||
 	       leg_leader_advance(&mirror->leader);
 }

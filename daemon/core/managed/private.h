@@ -4,6 +4,7 @@
 #define DAEMON_CORE_MIRROR_PRIVATE_H
 
 #include "daemon/core/managed/legs/blocker.h"
+#include "daemon/core/managed/legs/error_reload.h"
 #include "daemon/core/managed/legs/failed_disk.h"
 #include "daemon/core/managed/legs/failure.h"
 #include "daemon/core/managed/legs/hang.h"
@@ -85,6 +86,7 @@ struct mirror {
 	struct slot_recovery recovery;
 
 	struct failure failure;
+	struct error_reload error_reload;
 	struct follow follow;
 	struct participant participant;
 	struct rebuild_check rebuild_check;

@@ -1,0 +1,80 @@
+/* SPDX-License-Identifier: GPL-2.0-or-later */
+#include "daemon/core/managed/legs/error_reload.h"
+
+#include "daemon/core/managed/metadata/disks.h"
+
+#define FAIL_RELOAD_NS	   CORE_NS_PER_S	/* between reloads while all I/O fails */
+#define SECTOR_RELOAD_NS   (50 * NS_PER_MS)	/* between reloads after a sector that is bad on both legs */
+#define DIVERTED_RELOAD_NS (10 * CORE_NS_PER_S) /* between reloads after errors that a retry has cured */
+
+/* No disk stores the write-intent bits, or returns the range locks. */
+static bool metadata_io_fails(const struct context *context)
+{
+	return context->host->now_ns < context->area->retry_ns ||
+	       context->host->now_ns < context->peers->retry_ns;
+}
+
+/* The kernel queues a failed write until the table is reloaded, even if the disk works again. */
+static bool all_in_sync_legs_fail(const struct error_reload *reload)
+{
+	const struct context *context = reload->context;
+
+	for (unsigned leg = 0; leg < LEGS; leg++)
+		if (context->label.legs[leg].state == LEG_GOOD && disks_works(context, leg) &&
+		    !devices_leg_fails_writes(reload->devices, leg))
+			return false;
+	return true;
+}
+
+/* A reload that is in progress discards the status, so a new error counts even then. */
+static bool request_read_repair(struct error_reload *reload)
+{
+	const struct devices *devices = reload->devices;
+	bool had_error = reload->has_read_error;
+
+	reload->has_read_error = devices_health(devices, 0) == 'R' || devices_health(devices, 1) == 'R';
+	if (reload->has_read_error && !reload->context->label.note.wanted &&
+	    (!had_error || (devices_applying(devices) == NULL && !devices_reload_is_pending(devices))))
+		read_repair_request(reload->read_repair);
+	return reload->has_read_error;
+}
+
+static bool can_read(const struct error_reload *reload)
+{
+	for (unsigned leg = 0; leg < LEGS; leg++)
+		if (reload->context->label.legs[leg].state == LEG_GOOD &&
+		    devices_health(reload->devices, leg) != 'R')
+			return !devices_reads_fail(reload->devices);
+	return false;
+}
+
+/*
+ * The last in-sync leg cannot be failed. A reload returns the errors to its writers, and lets other writes continue (hazard K7).
+ * Once every in-sync leg has had a read error, the kernel stops reading until a reload (hazard K1), and no longer queues a write
+ * that fails on the other leg. A read that succeeded when it was retried leaves nothing to repair, but all reads diverted (S3).
+ */
+bool error_reload_advance(struct error_reload *reload, bool requests_wait)
+{
+	const struct context *context = reload->context;
+	struct devices *devices = reload->devices;
+	bool writes_fail = requests_wait && metadata_io_fails(context);
+	bool repairs = request_read_repair(reload);
+	uint64_t pause_ns;
+
+	if (!context_devices_exist(context) || devices_applying(devices) != NULL ||
+	    devices_reload_is_pending(devices) || context->label.note.wanted)
+		return false;
+	for (unsigned leg = 0; leg < LEGS; leg++)
+		writes_fail |= devices_leg_fails_writes(devices, leg);
+	writes_fail &= all_in_sync_legs_fail(reload);
+	if (writes_fail || !can_read(reload))
+		pause_ns = !writes_fail && disks_all_work(context) ? SECTOR_RELOAD_NS : FAIL_RELOAD_NS;
+	else if (devices_reads_are_diverted(devices) && !repairs)
+		pause_ns = DIVERTED_RELOAD_NS;
+	else
+		return false;
+	if (!context_is_due(context, devices_reloaded_ns(devices) + pause_ns))
+		return false;
+	devices_reload(devices, writes_fail);
+	return true;
+}
