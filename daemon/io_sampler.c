@@ -5,7 +5,7 @@
 #include <unistd.h>
 
 #include "daemon/core/external/io_samples.h"
-#include "daemon/core/managed/io_samples.h"
+#include "daemon/core/managed/status.h"
 #include "daemon/port/disk/crew.h"
 #include "daemon/port/disk/io_stats.h"
 #include "daemon/port/system/clock.h"

@@ -12,7 +12,6 @@
 #include <unistd.h>
 
 #include "daemon/core/external/status.h"
-#include "daemon/core/managed/inspection.h"
 #include "daemon/core/managed/status.h"
 #include "daemon/device_inspector.h"
 #include "daemon/external_commands.h"

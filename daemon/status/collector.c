@@ -5,7 +5,7 @@
 #include <stdlib.h>
 
 #include "common/memory.h"
-#include "daemon/core/managed/inspection.h"
+#include "daemon/core/managed/status.h"
 #include "daemon/port/control/json_add.h"
 #include "daemon/port/disk/traits.h"
 #include "daemon/port/system/log.h"

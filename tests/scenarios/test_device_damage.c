@@ -2,7 +2,7 @@
 /* Another program has removed a device of the mirror. */
 #include <errno.h>
 
-#include "daemon/core/managed/inspection.h"
+#include "daemon/core/managed/status.h"
 #include "tests/scenarios/disk_incidents.h"
 
 static struct device_damage removed(const struct table_plan *plan)

@@ -2,7 +2,7 @@
 /* The status of a managed mirror whose I/O waits or fails, whose disk is rejected, or whose legs differ. */
 #include <string.h>
 
-#include "daemon/core/managed/io_samples.h"
+#include "daemon/core/managed/status.h"
 #include "tests/scenarios/disk_incidents.h"
 
 #define PERIOD_MS 500

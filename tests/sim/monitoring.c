@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 /* Gives the cores samples of the I/O statistics, and checks guarantee 8: the status shows what users experience. */
-#include "daemon/core/managed/io_samples.h"
+#include "daemon/core/managed/status.h"
 #include "tests/sim/sim.h"
 
 static uint64_t later(uint64_t a_ns, uint64_t b_ns)

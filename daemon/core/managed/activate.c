@@ -2,6 +2,7 @@
 #include "daemon/core/managed/activate.h"
 
 #include <errno.h>
+#include <string.h>
 #include <syslog.h>
 
 #include "daemon/core/managed/legs/rules.h"
@@ -18,7 +19,6 @@
 #include "daemon/core/managed/metadata/superblock.h"
 #include "daemon/core/managed/metadata/unreadable.h"
 #include "daemon/core/managed/requests.h"
-#include "daemon/core/managed/rival.h"
 
 #define RETRY_NS   CORE_NS_PER_S	/* until a refused mirror with inherited devices is tried again */
 #define MISSING_NS (5 * CORE_NS_PER_S)	/* other nodes have noticed by then that they have lost a disk, too */
@@ -99,6 +99,46 @@ static bool find(struct mirror *mirror)
 	if (!context->inherited && !may_begin(mirror))
 		return false;
 	return search_start(context, context_is_identified(context) ? "" : context->name);
+}
+
+/*
+ * The UUIDs and names of this node's mirrors are unique. A command gives only one of the two, so a clash shows when the disks have
+ * been found. Before the mirror has a UUID: returns a refusal if these disks belong to a mirror that this node has already.
+ */
+static const char *rival_has_disks(const struct mirror *mirror, const struct found_disk *disks, size_t count)
+{
+	for (size_t i = 0; i < count; i++) {
+		const struct mirror *rival;
+		struct label label;
+
+		if (label_decode(disks[i].label, &label) != LABEL_GOOD)
+			continue;
+		rival = mirror_by_id(mirror->list, &label.mirror);
+		if (rival != NULL)
+			return effect_text(
+			    &mirror->context.host->effects,
+			    "another command has activated this mirror as %s. Next: mirrorlogctl "
+			    "status %s",
+			    rival->context.name, rival->context.name);
+	}
+	return NULL;
+}
+
+/* After the mirror has got its superblock: returns a refusal if another one has the name in it. */
+static const char *rival_has_name(const struct mirror *mirror)
+{
+	const struct context *context = &mirror->context;
+	const struct mirror *rival;
+
+	MIRROR_FOREACH (rival, mirror->list)
+		if (rival != mirror && context_is_identified(&rival->context) &&
+		    strcmp(rival->context.name, context->label.name) == 0)
+			return effect_text(
+			    &context->host->effects,
+			    "its name %s belongs to the mirror %s on this node. Next: mirrorlogctl "
+			    "rename %s NEWNAME",
+			    context->label.name, rival->context.id_text, context->id_text);
+	return NULL;
 }
 
 bool activate_found(struct mirror *mirror, const struct found_disk *disks, size_t count)

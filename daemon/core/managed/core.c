@@ -10,6 +10,7 @@
 #include "daemon/core/managed/metadata/cleared.h"
 #include "daemon/core/managed/metadata/disks.h"
 #include "daemon/core/managed/requests.h"
+#include "daemon/core/managed/status.h"
 #include "daemon/core/managed/upkeep/upkeep.h"
 #include "daemon/core/managed/probes.h"
 
@@ -403,4 +404,43 @@ bool core_distrust_is_stored(const struct core *core)
 uint64_t core_deadline_ns(const struct core *core)
 {
 	return core->wake_ns < core->report_ns ? core->wake_ns : core->report_ns;
+}
+
+/* --- observations, which have no effects --- */
+
+size_t core_list_sampled(const struct core *core, struct uuid *ret_mirrors, size_t room)
+{
+	const struct mirror *mirror;
+	size_t count = 0;
+
+	MIRROR_FOREACH (mirror, &core->mirrors) {
+		if (count < room)
+			ret_mirrors[count] = mirror_context(mirror)->id;
+		count++;
+	}
+	return count;
+}
+
+void core_take_sample(struct core *core, uint64_t now_ns, const struct uuid *id,
+		      const struct io_sample *sample)
+{
+	struct mirror *mirror;
+
+	MIRROR_FOREACH (mirror, &core->mirrors)
+		if (uuid_equal(&mirror_context(mirror)->id, id))
+			mirror_handle_sample(mirror, now_ns, sample);
+}
+
+void core_inspect_devices(struct core *core, const struct event *next, inspect_fn *inspect)
+{
+	struct mirror *mirror;
+
+	if (next == NULL || (next->type == EVENT_COMMAND && next->command.type == COMMAND_ACTIVATE)) {
+		MIRROR_FOREACH (mirror, &core->mirrors)
+			mirror_inspect_devices(mirror, NULL, inspect);
+	} else if (next->type == EVENT_TABLES) {
+		mirror = mirror_by_token(&core->mirrors, next->token);
+		if (mirror != NULL)
+			mirror_inspect_devices(mirror, next, inspect);
+	}
 }

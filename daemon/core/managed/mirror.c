@@ -30,7 +30,6 @@ static void create_metadata(struct mirror *mirror)
 	context->peers = &mirror->peers;
 	context->cleared = &mirror->cleared;
 	context->disks = &mirror->disks;
-	context->flush = &mirror->flush;
 	context->change = &mirror->change;
 	context->superblock_writes = mirror->superblock_writes;
 	context->heartbeat = &mirror->heartbeat;
@@ -417,7 +416,7 @@ static void note_conflicts(const struct context *context, const struct event *ev
 {
 	enum purpose purpose = TOKEN_PURPOSE(event->token);
 
-	if (purpose == FOR_SLOT_WRITE || flush_is_pending(context, purpose)) {
+	if (purpose == FOR_SLOT_WRITE || disks_flush_is_pending(context, purpose)) {
 		for (unsigned leg = 0; leg < LEGS; leg++)
 			if (event->io.errors[leg] == -EBADE)
 				disks_note_conflict(context, leg);
@@ -464,17 +463,19 @@ void mirror_handle_io(struct mirror *mirror, const struct event *event)
 			superblock_read_ended(context, leg, superblocks_read(context, event), size);
 		break;
 	case FOR_CLEARING_FLUSH:
-		linger_flushed(&mirror->linger, flush_ended(context, purpose, errors));
+		linger_flushed(&mirror->linger, disks_flush_ended(context, purpose, errors));
 		break;
 	case FOR_LEG_FLUSH:
-		participant_flushed(&mirror->participant, flush_ended(context, purpose, errors));
+		participant_flushed(&mirror->participant, disks_flush_ended(context, purpose, errors));
 		break;
 	case FOR_SURVIVOR_FLUSH_0:
 	case FOR_SURVIVOR_FLUSH_1:
 		survivor_flushed(&mirror->survivor, purpose == FOR_SURVIVOR_FLUSH_1,
-				 flush_ended(context, purpose, errors));
+				 disks_flush_ended(context, purpose, errors));
 		break;
-	case FOR_COPY_FLUSH: copier_flushed(&mirror->copier, flush_ended(context, purpose, errors)); break;
+	case FOR_COPY_FLUSH:
+		copier_flushed(&mirror->copier, disks_flush_ended(context, purpose, errors));
+		break;
 	case FOR_RANGE_LOCK: copier_slots_read(&mirror->copier, bytes_read(context, event), size); break;
 	case FOR_COPY: copier_copied(&mirror->copier, event); break;
 	default: break;
@@ -641,7 +642,7 @@ bool mirror_can_hand_over(const struct mirror *mirror)
 	const struct context *context = &mirror->context;
 
 	return context_is_active(context) && devices_are_current(&mirror->devices) &&
-	       disks_all_work(context) && !flush_any_is_pending(context) &&
+	       disks_all_work(context) && !disks_flush_any_is_pending(context) &&
 	       area_is_durable(context->area, context->area->dirt_version);
 }
 

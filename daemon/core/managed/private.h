@@ -19,7 +19,6 @@
 #include "daemon/core/managed/metadata/cleared.h"
 #include "daemon/core/managed/metadata/degraded.h"
 #include "daemon/core/managed/metadata/disks.h"
-#include "daemon/core/managed/metadata/flush.h"
 #include "daemon/core/managed/metadata/heartbeat.h"
 #include "daemon/core/managed/metadata/screening.h"
 #include "daemon/core/managed/metadata/search.h"
@@ -60,7 +59,6 @@ struct mirror {
 	struct peers peers;
 	struct cleared cleared;
 	struct disks disks;
-	struct flush flush;
 	struct change change;
 	struct superblock_write superblock_writes[LEGS];
 	struct heartbeat_writer heartbeat;

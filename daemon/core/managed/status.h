@@ -5,6 +5,8 @@
 
 #include "common/disk_name.h"
 #include "daemon/core/core.h"
+#include "daemon/core/device_damage.h"
+#include "daemon/core/io_wait.h"
 
 #define STATUS_TEXT_BYTES 512
 
@@ -135,5 +137,20 @@ void status_help(struct status_trouble *trouble, const char *format, ...)
 const char *mirror_state_name(enum mirror_state state);	   /* "joining", "good", "copying", ... */
 const char *status_reason_name(enum status_reason reason); /* "none", "corosync", "quorum", ... */
 const char *leg_fault_name(enum leg_fault fault);
+
+/* --- observations that the status reports. They have no effects. --- */
+
+/* Stores up to `room` of the mirrors on this node, and returns how many there are. */
+size_t core_list_sampled(const struct core *core, struct uuid *ret_mirrors, size_t room);
+
+/* A sample of the kernel's I/O statistics, whose legs are the leg devices. A mirror that the core does not have is ignored. */
+void core_take_sample(struct core *core, uint64_t now_ns, const struct uuid *id,
+		      const struct io_sample *sample);
+
+/*
+ * Lets the core learn that another program has removed, renamed or changed a device of a mirror. Call before each event, and with
+ * NULL before reading the status. Few events need an inspection.
+ */
+void core_inspect_devices(struct core *core, const struct event *next, inspect_fn *inspect);
 
 #endif

@@ -3,7 +3,7 @@
 
 #include "daemon/core/backoff.h"
 #include "daemon/core/managed/metadata/cleared.h"
-#include "daemon/core/managed/metadata/flush.h"
+#include "daemon/core/managed/metadata/disks.h"
 #include "daemon/core/managed/metadata/nodes.h"
 
 #define RETRY_NS (100 * NS_PER_MS)
@@ -216,7 +216,7 @@ static bool clearing_begin(struct linger *linger)
 	choose_regions(linger);
 	if (region_set_is_empty(&linger->clearing))
 		return false;
-	flush_begin(linger->context, FOR_CLEARING_FLUSH);
+	disks_flush_begin(linger->context, FOR_CLEARING_FLUSH);
 	machine_move(&linger->state, CLEARING_FLUSHING);
 	return true;
 }
@@ -248,7 +248,7 @@ static bool clearing_finish(struct linger *linger)
 {
 	const struct context *context = linger->context;
 
-	if (!peers_answered(context->peers, linger->ticket) || flush_any_is_pending(context))
+	if (!peers_answered(context->peers, linger->ticket) || disks_flush_any_is_pending(context))
 		return false;
 	if (!may_clear(linger)) {
 		clearing_abort(linger);

@@ -4,8 +4,8 @@
 #include <syslog.h>
 
 #include "daemon/core/managed/legs/rules.h"
+#include "daemon/core/managed/metadata/disks.h"
 #include "daemon/core/managed/metadata/fitting.h"
-#include "daemon/core/managed/metadata/flush.h"
 #include "daemon/core/managed/metadata/heartbeat.h"
 #include "daemon/core/managed/metadata/nodes.h"
 #include "daemon/core/managed/metadata/search.h"
@@ -96,9 +96,9 @@ static bool disks_are_flushed(struct participant *participant)
 	/* A failing source cannot be flushed. Everything that it may have lost is already in the resync bitmap. */
 	if (context->label.note.state == LEG_BUILDING && !disks_works(context, context->label.source))
 		return true;
-	if (flush_is_pending(context, FOR_LEG_FLUSH) || !disks_all_work(context))
+	if (disks_flush_is_pending(context, FOR_LEG_FLUSH) || !disks_all_work(context))
 		return false;
-	flush_begin(context, FOR_LEG_FLUSH);
+	disks_flush_begin(context, FOR_LEG_FLUSH);
 	participant->flush_generation = context->label.generation;
 	if (participant->state.now == PARTICIPANT_QUIESCING)
 		move(participant, PARTICIPANT_FLUSHING);

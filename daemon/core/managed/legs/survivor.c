@@ -4,7 +4,6 @@
 #include "daemon/core/managed/legs/rules.h"
 #include "daemon/core/managed/metadata/change.h"
 #include "daemon/core/managed/metadata/disks.h"
-#include "daemon/core/managed/metadata/flush.h"
 #include "daemon/core/managed/metadata/heartbeat.h"
 
 #define PATIENCE_NS (5 * CORE_NS_PER_S) /* with a node that is stuck, or whose check hangs */
@@ -48,8 +47,8 @@ static bool check_advance(struct survivor *survivor, unsigned leg, bool needed)
 
 	if (!needed || !disks_works(context, leg))
 		return move(survivor, leg, CHECK_NONE);
-	if (survivor->checks[leg].now == CHECK_NONE && !flush_is_pending(context, purpose)) {
-		flush_begin_leg(context, purpose, leg);
+	if (survivor->checks[leg].now == CHECK_NONE && !disks_flush_is_pending(context, purpose)) {
+		disks_flush_begin_leg(context, purpose, leg);
 		/* The kernel does not pass a flush on to a disk without a write cache. */
 		heartbeat_verify(context, leg);
 		return move(survivor, leg, CHECK_FLUSHING);

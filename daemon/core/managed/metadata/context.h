@@ -68,7 +68,6 @@ struct context {
 
 	struct cleared *cleared;
 	struct disks *disks;
-	struct flush *flush;
 	struct change *change;
 	struct superblock_write *superblock_writes; /* by leg */
 	struct heartbeat_writer *heartbeat;

@@ -293,3 +293,41 @@ bool disks_token_is_current(const struct context *context, uint64_t token)
 {
 	return token == disks_leg_token(context, TOKEN_PURPOSE(token), TOKEN_LEG(token));
 }
+
+/* --- flushes --- */
+
+static struct effect *add_flush(const struct context *context, enum purpose purpose)
+{
+	assert(!disks_flush_is_pending(context, purpose));
+	context->disks->flushing |= UINT32_C(1) << purpose;
+	return effect_add(&context->host->effects, EFFECT_FLUSH, disks_token(context, purpose));
+}
+
+void disks_flush_begin(const struct context *context, enum purpose purpose)
+{
+	disks_in_use(context, add_flush(context, purpose)->disks);
+}
+
+void disks_flush_begin_leg(const struct context *context, enum purpose purpose, unsigned leg)
+{
+	add_flush(context, purpose)->disks[leg] = disks_get(context, leg)->handle;
+}
+
+bool disks_flush_ended(const struct context *context, enum purpose purpose, const int errors[LEGS])
+{
+	context->disks->flushing &= ~(UINT32_C(1) << purpose);
+	for (unsigned leg = 0; leg < LEGS; leg++)
+		if (errors[leg] != 0)
+			disks_fail(context, leg, "its write cache could not be flushed");
+	return errors[0] == 0 && errors[1] == 0;
+}
+
+bool disks_flush_is_pending(const struct context *context, enum purpose purpose)
+{
+	return (context->disks->flushing >> purpose & 1) != 0;
+}
+
+bool disks_flush_any_is_pending(const struct context *context)
+{
+	return context->disks->flushing != 0;
+}

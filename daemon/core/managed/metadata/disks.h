@@ -25,6 +25,7 @@ struct leg_disk {
 
 struct disks {
 	struct leg_disk legs[LEGS];
+	uint32_t flushing; /* one bit for each purpose */
 };
 
 const struct leg_disk *disks_get(const struct context *context, unsigned leg);
@@ -145,5 +146,24 @@ uint64_t disks_read_token(const struct context *context, enum purpose purpose);
 
 /* False if the token's leg has another disk by now. A disk that hung can complete its reads that late. */
 bool disks_token_is_current(const struct context *context, uint64_t token);
+
+/* --- flushes of the write caches --- */
+
+/* Flush every leg that is not out. At most one flush for each purpose is in flight. */
+void disks_flush_begin(const struct context *context, enum purpose purpose);
+
+/* The same for one leg, whose disk must be open. */
+void disks_flush_begin_leg(const struct context *context, enum purpose purpose, unsigned leg);
+
+/* Records the failures. Returns true if there was none. */
+bool disks_flush_ended(const struct context *context, enum purpose purpose, const int errors[LEGS]);
+
+bool disks_flush_is_pending(const struct context *context, enum purpose purpose);
+
+/*
+ * A disk reports a lost cache only once, perhaps to a flush that has not completed yet. So no bit is cleared while any flush is
+ * pending, even after another one has succeeded.
+ */
+bool disks_flush_any_is_pending(const struct context *context);
 
 #endif

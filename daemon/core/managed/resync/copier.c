@@ -2,7 +2,7 @@
 #include "daemon/core/managed/resync/copier.h"
 
 #include "daemon/core/managed/metadata/change.h"
-#include "daemon/core/managed/metadata/flush.h"
+#include "daemon/core/managed/metadata/disks.h"
 #include "daemon/core/managed/metadata/nodes.h"
 
 enum copier_state { COPIER_IDLE, COPIER_LOCKING, COPIER_COPYING, COPIER_FLUSHING, COPIER_CONFIRMING };
@@ -86,7 +86,7 @@ static bool unlock(struct copier *copier)
  * alone (hazard B7, write caches). */
 static void flush(struct copier *copier)
 {
-	flush_begin(copier->context, FOR_COPY_FLUSH);
+	disks_flush_begin(copier->context, FOR_COPY_FLUSH);
 	machine_move(&copier->state, COPIER_FLUSHING);
 }
 

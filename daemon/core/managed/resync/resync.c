@@ -2,7 +2,7 @@
 #include "daemon/core/managed/resync/resync.h"
 
 #include "daemon/core/managed/metadata/cleared.h"
-#include "daemon/core/managed/metadata/flush.h"
+#include "daemon/core/managed/metadata/disks.h"
 
 #define FLUSH_WINDOWS 8
 
@@ -75,7 +75,7 @@ static bool finish(struct job *job, struct window window)
 	const struct context *context = ((struct resync *)job)->context;
 
 	(void)window;
-	if (flush_any_is_pending(context))
+	if (disks_flush_any_is_pending(context))
 		return false;
 	cleared_add(context, &context->area->copied);
 	area_clean_copied(context->area);
