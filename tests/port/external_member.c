@@ -96,8 +96,11 @@ int main(void)
 	if (output == NULL || setvbuf(output, NULL, _IOLBF, 0) != 0 || log_start(true) != 0 ||
 	    qb_loop_signal_add(loop, QB_LOOP_HIGH, SIGTERM, NULL, on_signal, &handle) != 0)
 		return EXIT_FAILURE;
-	while (cluster_node_id(true, &config.node) == -ENOTCONN)
+	for (int polls = 0; cluster_node_id(true, &config.node) == -ENOTCONN; polls++) {
+		if (polls == 3000)
+			return EXIT_FAILURE;
 		(void)usleep(20000);
+	}
 	print_nodes("self", &config.node, 1);
 	if (cluster_open(&ports, &config, &managed) != 0)
 		return EXIT_FAILURE;

@@ -533,8 +533,10 @@ static void release_takes_back_an_answer(void **state)
 	struct dlm_port *port = port_in_lockspace(test);
 
 	perform(port, EFFECT_FENCE_HOLD, 0);
-	while (dlm.lock_count == 0)
+	for (int polls = 0; dlm.lock_count == 0; polls++) {
+		assert_true(polls < 400);
 		(void)nanosleep(&pause, NULL);
+	}
 	(void)nanosleep(&pause, NULL);
 	perform(port, EFFECT_FENCE_RELEASE, 0);
 	port_test_run_for(test, 50);

@@ -11,6 +11,8 @@
 #include "daemon/port/dm/tables.h"
 #include "daemon/tables/table_lines.h"
 
+#define WAIT_FOR_GO "n=6000; until [ -e go ]; do [ $((n -= 1)) -gt 0 ] || exit 1; sleep 0.01; done"
+
 #define MIB (UINT64_C(1) << 20)
 
 /* Legs 0 and 1 on the disks 8:0 and 8:16; both are good, and leg 0 is the source. */
@@ -325,7 +327,7 @@ static void test_slow_mirror_delays_no_other(void **state)
 	struct port_test *test = *state;
 	struct tables *tables;
 
-	helper_is(test, "if grep -q 'name slow'; then until [ -e go ]; do sleep 0.01; done; fi; echo ok");
+	helper_is(test, "if grep -q 'name slow'; then " WAIT_FOR_GO "; fi; echo ok");
 	tables = tables_new(&test->config);
 	make(tables, "slow", 1);
 	make(tables, "quick", 2);
@@ -343,13 +345,14 @@ static void test_helper_survives_the_daemon(void **state)
 	struct port_test *test = *state;
 	struct tables *tables;
 
-	helper_is(test,
-		  "flock 3; if mkdir first; then until [ -e go ]; do sleep 0.01; done; touch done; echo ok\n"
-		  "elif [ -e done ]; then echo ok; fi");
+	helper_is(test, "flock 3; if mkdir first; then " WAIT_FOR_GO "; touch done; echo ok\n"
+			"elif [ -e done ]; then echo ok; fi");
 	tables = tables_new(&test->config);
 	make(tables, "data", 1);
-	while (access(port_test_path(test, "first"), F_OK) != 0)
+	for (int polls = 0; access(port_test_path(test, "first"), F_OK) != 0; polls++) {
+		assert_true(polls < 20000);
 		usleep(1000);
+	}
 	tables_free(tables);
 
 	tables = tables_new(&test->config);

@@ -67,7 +67,9 @@ static struct wakes *blocked_wakes(struct port_test *test)
 {
 	port_test_write(test, "blocked", "", 0);
 	port_test_write(test, "reads", "", 0);
-	set_helper(test, TAKE_REQUESTS "; echo $* >>reads; while [ -e blocked ]; do sleep 0.01; done");
+	set_helper(
+	    test, TAKE_REQUESTS
+	    "; echo $* >>reads; n=6000; while [ -e blocked ] && [ $((n -= 1)) -gt 0 ]; do sleep 0.01; done");
 	return wakes_new(&test->config);
 }
 
