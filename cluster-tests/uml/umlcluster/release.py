@@ -1,13 +1,17 @@
 # SPDX-License-Identifier: GPL-2.0-or-later
 """Builds a release from the history of this repository."""
 
+import fcntl
+import hashlib
 import os
+import pathlib
 import shutil
 import tempfile
 
 from .sandbox import command_run
 
 ROOT = os.path.normpath(os.path.join(os.path.dirname(os.path.abspath(__file__)), "../../.."))
+CACHE = os.path.join(ROOT, "build/releases")
 PROGRAMS = ("daemon/mirrorlogd", "daemon/ctl/mirrorlogctl")
 # The releases call dlmc_dump_config() with one argument. dlm 4.3 added an output parameter, which an older library ignores.
 DLM_CONTROL_HEADER = """
@@ -20,6 +24,23 @@ int controld_dump_config(char *options, int *ret_status) __asm__("dlmc_dump_conf
 
 
 def build_release(commit, destination):
+    """Copies the release's programs there. They are built once, and again when this file or the host's packages change."""
+    inputs = pathlib.Path(__file__).read_bytes() + command_run("dpkg-query", "--show").encode()
+    built = os.path.join(CACHE, f"{commit}-{hashlib.sha256(inputs).hexdigest()[:8]}")
+    os.makedirs(CACHE, exist_ok=True)
+    with open(os.path.join(CACHE, f"{commit}.lock"), "w", encoding="ascii") as lock:
+        fcntl.flock(lock, fcntl.LOCK_EX)  # the holder's commands have a timeout
+        if not os.path.isdir(built):
+            incomplete = os.path.join(CACHE, f"{commit}.incomplete")
+            shutil.rmtree(incomplete, ignore_errors=True)
+            os.mkdir(incomplete)
+            _compile(commit, incomplete)
+            os.rename(incomplete, built)
+    for program in os.listdir(built):
+        shutil.copy2(os.path.join(built, program), destination)
+
+
+def _compile(commit, destination):
     with tempfile.TemporaryDirectory(dir=destination) as source:
         archive, build = os.path.join(source, "source.tar"), os.path.join(source, "build")
         command_run("git", "-C", ROOT, "archive", f"--output={archive}", commit)

@@ -122,8 +122,10 @@ class Packaged(Busy):
 def packages_build(lab, directory):
     """Builds the package as old.deb, and a newer version of it as newer.deb."""
     built = lab.directory("package")
-    command_run(PACKAGE, built)
-    old = next(path for path in glob.glob(f"{built}/*.deb") if "dbgsym" not in path)
+    old = lab.options.package
+    if not old:
+        command_run(PACKAGE, built)
+        old = next(path for path in glob.glob(f"{built}/*.deb") if "dbgsym" not in path)
     command_run("dpkg-deb", "--raw-extract", old, f"{built}/newer")
     with open(f"{built}/newer/DEBIAN/control", "r+", encoding="utf-8") as file:
         text = re.sub(r"^(Version: .*)$", r"\1.1", file.read(), flags=re.MULTILINE)
