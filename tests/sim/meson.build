@@ -5,14 +5,28 @@ simulate = executable('simulate',
   'admin.c', 'advice.c', 'availability.c', 'lasting.c', 'check.c', 'disk.c', 'fault.c', 'group.c', 'healer.c', 'host.c', 'main.c', 'script.c', 'sim.c', 'tables.c', 'users.c',
   'monitoring.c', 'request_rate.c', 'wrong_disk.c', 'wrong_disk_check.c',
   link_with: sim_shared_lib, dependencies: [core_dep, kernel_model_dep], include_directories: root_include)
+# Name, number of seeds, options. The first fifth of the seeds is in the suite sim, the others are in sim-rest.
+seed_runs = [
+  ['mixed faults', 500, ['--faults=all']],
+  ['faults that are held', 300, ['--hold', '--steps=5000']],
+  ['one leg at first', 200, ['--one-leg', '--faults=all']],
+  ['no loop driver', 200, ['--no-loop', '--faults=all']],
+  ['growth', 200, ['--reserve', '--faults=all']],
+]
 foreach faults : ['none', 'kill', 'pause', 'node', 'partition', 'corosync', 'power', 'disk', 'sector,disk,node', 'socket,kill',
     'metadata,node', 'table,disk,life', 'hang', 'life', 'clone,life', 'rollback,life', 'overwrite,life']
-  test('simulate ' + faults, simulate, args: ['--seeds=1..200', '--faults=' + faults, '--jobs=2'], suite: 'sim',
-    timeout: 300)
+  seed_runs += [[faults, 200, ['--faults=' + faults]]]
 endforeach
 foreach kind : ['site', 'site-skew', 'site-late', 'site-queue', 'site-restart', 'storage', 'array-queue', 'blink', 'stuck',
     'survivor-lost']
-  test('simulate lasting ' + kind, simulate, args: ['--seeds=1..50', '--lasting=' + kind, '--jobs=2'], suite: 'sim', timeout: 300)
+  seed_runs += [['lasting ' + kind, 50, ['--lasting=' + kind]]]
+endforeach
+foreach run : seed_runs
+  foreach suite, seeds : {'sim': [1, run[1] / 5], 'sim-rest': [run[1] / 5 + 1, run[1]]}
+    range = '@0@..@1@'.format(seeds[0], seeds[1])
+    test('simulate @0@ @1@'.format(run[0], range), simulate, args: ['--seeds=' + range, '--jobs=2'] + run[2], suite: suite,
+      timeout: 600)
+  endforeach
 endforeach
 # Orders of events that the first seeds do not have: two leaders at once, and a leader that stops.
 foreach run : [['site-late', '5893'], ['blink', '5748'], ['blink', '5050']]
@@ -20,14 +34,6 @@ foreach run : [['site-late', '5893'], ['blink', '5748'], ['blink', '5050']]
 endforeach
 test('simulate a torn read of the superblock', simulate, args: ['--seed=10206142'], suite: 'sim')
 test('stories of lasting faults', find_program('stories/check'), args: [simulate], suite: 'sim', timeout: 120)
-test('simulate mixed faults', simulate, args: ['--seeds=1..500', '--faults=all', '--jobs=2'], suite: 'sim', timeout: 600)
-test('simulate faults that are held', simulate, args: ['--seeds=1..300', '--hold', '--steps=5000', '--jobs=2'], suite: 'sim',
-  timeout: 300)
-test('simulate one leg at first', simulate, args: ['--seeds=1..200', '--one-leg', '--faults=all', '--jobs=2'], suite: 'sim',
-  timeout: 300)
-test('simulate no loop driver', simulate, args: ['--seeds=1..200', '--no-loop', '--faults=all', '--jobs=2'], suite: 'sim',
-  timeout: 300)
-test('simulate growth', simulate, args: ['--seeds=1..200', '--reserve', '--faults=all', '--jobs=2'], suite: 'sim', timeout: 300)
 test('a seed replays to the byte', find_program('replay'), args: [simulate], suite: 'sim', timeout: 120)
 test('golden traces', find_program('golden/check'), args: [simulate], suite: 'sim', timeout: 60)
 test('deliberate faults fit the tree', find_program('mutants/run'), args: ['--fit'], suite: 'unit')

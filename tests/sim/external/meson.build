@@ -8,12 +8,18 @@ external_world_dep = declare_dependency(link_with: [external_world_lib, sim_shar
   dependencies: [core_dep, kernel_model_dep])
 
 simulate_external = executable('simulate-external', 'main.c', dependencies: external_world_dep)
-test('external tables: all faults', simulate_external, args: ['--seeds=1..1500'], suite: 'sim', timeout: 300)
+# Divided between the suites as in ../meson.build.
+seed_runs = [['all faults', 1500, []], ['lasting faults', 200, ['--lasting']]]
 foreach faults : ['none', 'kill,slow', 'node,partition,power', 'leg,flush,log', 'socket,files']
-  test('external tables: ' + faults, simulate_external, args: ['--seeds=1..200', '--faults=' + faults], suite: 'sim',
-    timeout: 120)
+  seed_runs += [[faults, 200, ['--faults=' + faults]]]
 endforeach
-test('external tables: lasting faults', simulate_external, args: ['--seeds=1..200', '--lasting'], suite: 'sim', timeout: 300)
+foreach run : seed_runs
+  foreach suite, seeds : {'sim': [1, run[1] / 5], 'sim-rest': [run[1] / 5 + 1, run[1]]}
+    range = '@0@..@1@'.format(seeds[0], seeds[1])
+    test('external tables: @0@ @1@'.format(run[0], range), simulate_external, args: ['--seeds=' + range] + run[2], suite: suite,
+      timeout: 300)
+  endforeach
+endforeach
 test('external tables: a seed replays', find_program('../replay'), args: [simulate_external], suite: 'sim', timeout: 120)
 test('external mutants fit the tree', find_program('mutants/run'), args: ['--fit'], suite: 'unit')
 
