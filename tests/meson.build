@@ -1,6 +1,7 @@
 # SPDX-License-Identifier: GPL-2.0-or-later
-# Suites: unit (seconds), sim (the simulator, seeded), fuzz (bounded runs of the fuzzers over their corpus).
+# Suites: unit (seconds), sim and sim-rest (the simulator's first and further seeds), fuzz (bounded runs of the fuzzers over their corpus).
 # A unit test that takes long, or needs corosync, Pacemaker or promtool, is also in the suite slow, which `tests/run --quick` omits.
+# One that runs nothing compiled is also in the suite source, which is not repeated with sanitizers.
 cmocka_dep = dependency('cmocka', required: get_option('tests'))
 build_tests = get_option('tests').allowed() and cmocka_dep.found()
 build_fuzzers = get_option('fuzzers').allowed()
@@ -12,20 +13,20 @@ if build_fuzzers and cc.get_id() != 'clang'
 endif
 
 if build_tests
-  test('layers', find_program('lint/layers'), args: [meson.project_source_root()], suite: 'unit')
-  test('hazards', find_program('lint/hazards'), args: [meson.project_source_root()], suite: 'unit')
-  test('manual', find_program('lint/manual'), args: [meson.project_source_root()], suite: 'unit')
-  test('format', find_program('lint/format'), args: [meson.project_source_root()], suite: 'unit')
+  test('layers', find_program('lint/layers'), args: [meson.project_source_root()], suite: ['unit', 'source'])
+  test('hazards', find_program('lint/hazards'), args: [meson.project_source_root()], suite: ['unit', 'source'])
+  test('manual', find_program('lint/manual'), args: [meson.project_source_root()], suite: ['unit', 'source'])
+  test('format', find_program('lint/format'), args: [meson.project_source_root()], suite: ['unit', 'source'])
   pure_libs = [common_lib, protocol_lib, core_lib]
   if json_dep.found()
     pure_libs += control_lib
   endif
   test('symbols', find_program('lint/symbols'), args: pure_libs, suite: 'unit')
-  test('demo', find_program('cli/demo'), suite: 'unit')
-  test('forks', find_program('forks'), suite: 'unit')
-  test('completion', find_program('cli/completion'), suite: 'unit')
-  test('alerts', find_program('cli/alerts'), suite: ['unit', 'slow'], timeout: 120)
-  test('recipes', find_program('cli/recipes'), suite: ['unit', 'slow'], timeout: 300)
+  test('demo', find_program('cli/demo'), suite: ['unit', 'source'])
+  test('forks', find_program('forks'), suite: ['unit', 'source'])
+  test('completion', find_program('cli/completion'), suite: ['unit', 'source'])
+  test('alerts', find_program('cli/alerts'), suite: ['unit', 'slow', 'source'], timeout: 120)
+  test('recipes', find_program('cli/recipes'), suite: ['unit', 'slow', 'source'], timeout: 300)
   subdir('unit')
   subdir('scenarios')
   subdir('released')

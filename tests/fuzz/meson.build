@@ -4,7 +4,7 @@ fuzz_compile_args = ['-fsanitize=fuzzer-no-link,address,undefined', '-fno-saniti
   '-fno-omit-frame-pointer']
 fuzz_link_args = ['-fsanitize=fuzzer,address,undefined']
 fuzz_deps = [roaring_dep, uuid_dep, xxhash_dep]
-fuzz_sources = [common_sources, protocol_sources, core_sources]
+fuzz_sources = [common_sources, protocol_sources]
 
 fuzzers = ['area', 'constructor', 'extension', 'external_frame', 'frame', 'heartbeat', 'label', 'mirror_target',
   'region_set', 'table_plan', 'ulog']
@@ -15,6 +15,12 @@ if json_dep.found()
 endif
 
 fuzz_lib = static_library('fuzzed', fuzz_sources,
+  include_directories: root_include,
+  c_args: fuzz_compile_args,
+  override_options: ['optimization=2'],
+  dependencies: fuzz_deps)
+# The fuzzers reach little of the core, so it is optimized only if the rest of the build is.
+fuzz_core_lib = static_library('fuzzed_core', core_sources,
   include_directories: root_include,
   c_args: fuzz_compile_args,
   dependencies: fuzz_deps)
@@ -29,7 +35,7 @@ foreach name : fuzzers
     include_directories: root_include,
     c_args: fuzz_compile_args,
     link_args: fuzz_link_args,
-    link_with: fuzz_lib,
+    link_with: [fuzz_core_lib, fuzz_lib],
     dependencies: fuzz_deps)
   test('fuzz_' + name, find_program('run'),
     args: ['5', meson.project_build_root(), name],
