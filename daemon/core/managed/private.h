@@ -1,5 +1,10 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
-/* The parts of a mirror. Only the files directly in this folder include this header. */
+/*
+ * The parts of a mirror. Only the files directly in this folder include this header.
+ *
+ * The state of each module is embedded here and begins as zeroes. mirror.c connects the modules. After that, only a module's own
+ * file uses its fields; tests/lint/layers checks that.
+ */
 #ifndef DAEMON_CORE_MIRROR_PRIVATE_H
 #define DAEMON_CORE_MIRROR_PRIVATE_H
 

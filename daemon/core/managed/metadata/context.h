@@ -3,7 +3,7 @@
  * The facts that all modules of one mirror share.
  *
  * Modules receive a const pointer. Only the owner of a fact, named beside it, has a pointer through which it can change it.
- * The modules of this folder take the context as their handle, and find their private state in it.
+ * The modules of this folder take the context as their handle, and reach their private state through it.
  */
 #ifndef DAEMON_CORE_MIRROR_METADATA_CONTEXT_H
 #define DAEMON_CORE_MIRROR_METADATA_CONTEXT_H
