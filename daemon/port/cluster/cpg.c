@@ -40,6 +40,19 @@ struct nodes {
 	size_t count;
 };
 
+enum connection_state {
+	CONNECTION_NONE, /* the connector's thread is at work, or this daemon was refused before it joined */
+	CONNECTION_OPEN, /* `fd` is in the loop */
+	CONNECTION_BROKEN, /* until connection_lose() */
+};
+
+/* The delivery timer runs in all states but the first. */
+enum frame_state {
+	FRAME_NONE, /* it was delivered, or lost with its view or the connection */
+	FRAME_OFFERED,
+	FRAME_RETRYING, /* corosync could not take it, and the retry timer runs */
+};
+
 struct cpg_port {
 	struct port_config config;
 	struct cpg_port_config cpg_config;
@@ -48,8 +61,9 @@ struct cpg_port {
 	struct quorum_port *quorum;
 	cpg_handle_t handle;
 	int fd;
-	bool polled; /* `fd` is in the loop */
-	bool in_dispatch, broken, refused;
+	enum connection_state connection;
+	bool in_dispatch;
+	bool refused;	      /* another daemon of this node is in the group; final */
 	bool waiting_said;    /* the connector's thread has logged what it waits for */
 	uint64_t delivery_ns; /* set by the connector's thread for each connection */
 
@@ -65,9 +79,9 @@ struct cpg_port {
 
 	/* The frame that the core sent last, with its head. */
 	uint8_t *frame;
-	size_t frame_bytes; /* 0: it was delivered, or lost with its view */
+	size_t frame_bytes;
 	uint64_t frame_number;
-	bool retry_armed, delivery_armed;
+	enum frame_state frame_state;
 	qb_loop_timer_handle retry_timer, delivery_timer;
 	struct deferred break_call;
 };
@@ -102,14 +116,25 @@ static bool nodes_equal(const struct nodes *a, const struct nodes *b)
 
 /* --- the connection breaks --- */
 
+static void retry_cancel(struct cpg_port *cpg)
+{
+	if (cpg->frame_state != FRAME_RETRYING)
+		return;
+	(void)qb_loop_timer_del(cpg->config.loop, cpg->retry_timer);
+	cpg->frame_state = FRAME_OFFERED;
+}
+
 static void frame_forget(struct cpg_port *cpg)
 {
-	if (cpg->retry_armed)
-		(void)qb_loop_timer_del(cpg->config.loop, cpg->retry_timer);
-	if (cpg->delivery_armed)
+	retry_cancel(cpg);
+	if (cpg->frame_state == FRAME_OFFERED)
 		(void)qb_loop_timer_del(cpg->config.loop, cpg->delivery_timer);
-	cpg->retry_armed = cpg->delivery_armed = false;
-	cpg->frame_bytes = 0;
+	cpg->frame_state = FRAME_NONE;
+}
+
+static bool is_broken(const struct cpg_port *cpg)
+{
+	return cpg->connection == CONNECTION_BROKEN;
 }
 
 static void view_post(struct cpg_port *cpg, const struct nodes *nodes, bool quorate)
@@ -141,9 +166,9 @@ static void group_forget(struct cpg_port *cpg)
 
 static void connection_lose(struct cpg_port *cpg)
 {
-	if (cpg->polled)
-		(void)qb_loop_poll_del(cpg->config.loop, cpg->fd);
-	cpg->polled = cpg->broken = false;
+	/* Fails without harm if on_connected() could not add it. */
+	(void)qb_loop_poll_del(cpg->config.loop, cpg->fd);
+	cpg->connection = CONNECTION_NONE;
 	connector_restart(cpg->connector);
 	group_forget(cpg);
 }
@@ -152,16 +177,16 @@ static void on_connection_broken(void *data)
 {
 	struct cpg_port *cpg = data;
 
-	if (cpg->broken)
+	if (is_broken(cpg))
 		connection_lose(cpg);
 }
 
 /* Give the connection up, soon: neither inside a callback of libcpg nor inside an effect of the core. */
 static void connection_break(struct cpg_port *cpg, const char *why)
 {
-	if (cpg->broken)
+	if (is_broken(cpg))
 		return;
-	cpg->broken = true;
+	cpg->connection = CONNECTION_BROKEN;
 	log_write(LOG_WARNING, "the connection to corosync has ended (%s): connecting again", why);
 	if (!cpg->in_dispatch)
 		deferred_schedule(&cpg->break_call, cpg->config.loop, QB_LOOP_HIGH, on_connection_broken,
@@ -176,18 +201,16 @@ static void on_not_delivered(void *data)
 {
 	struct cpg_port *cpg = data;
 
-	cpg->delivery_armed = false;
+	retry_cancel(cpg);
+	cpg->frame_state = FRAME_NONE;
 	connection_break(cpg, "a message was not delivered");
 }
 
 static void timer_arm(struct cpg_port *cpg, uint64_t after_ns, qb_loop_timer_dispatch_fn expired_fn,
-		      bool *armed, qb_loop_timer_handle *timer)
+		      qb_loop_timer_handle *timer)
 {
-	if (*armed)
-		return;
 	if (qb_loop_timer_add(cpg->config.loop, QB_LOOP_HIGH, after_ns, cpg, expired_fn, timer) != 0)
 		abort(); /* out of memory, as in port_alloc() */
-	*armed = true;
 }
 
 static void frame_offer(struct cpg_port *cpg)
@@ -197,31 +220,34 @@ static void frame_offer(struct cpg_port *cpg)
 
 	bytes_put_u64(cpg->frame, cpg->view);
 	error = cpg_mcast_joined(cpg->handle, CPG_TYPE_AGREED, &vector, 1);
-	if (error == CS_ERR_TRY_AGAIN || error == CS_ERR_INTERRUPT)
-		timer_arm(cpg, RETRY_NS, on_retry, &cpg->retry_armed, &cpg->retry_timer);
-	else if (error != CS_OK)
+	if (error == CS_ERR_TRY_AGAIN || error == CS_ERR_INTERRUPT) {
+		cpg->frame_state = FRAME_RETRYING;
+		timer_arm(cpg, RETRY_NS, on_retry, &cpg->retry_timer);
+	} else if (error != CS_OK) {
 		connection_break(cpg, cs_strerror(error));
+	}
 }
 
 static void on_retry(void *data)
 {
 	struct cpg_port *cpg = data;
 
-	cpg->retry_armed = false;
-	if (!cpg->broken)
+	cpg->frame_state = FRAME_OFFERED;
+	if (!is_broken(cpg))
 		frame_offer(cpg);
 }
 
 void cpg_port_send(struct cpg_port *cpg, const struct effect *effect)
 {
 	assert(effect->type == EFFECT_SEND && effect->send.size <= FRAME_BYTES_MAX);
-	if (cpg->view == 0 || cpg->broken)
+	if (cpg->view == 0 || is_broken(cpg))
 		return;
 	frame_forget(cpg);
 	bytes_put_u64(cpg->frame + sizeof(uint64_t), ++cpg->frame_number);
 	memcpy(cpg->frame + HEAD_BYTES, effect->send.bytes, effect->send.size);
 	cpg->frame_bytes = HEAD_BYTES + effect->send.size;
-	timer_arm(cpg, cpg->delivery_ns, on_not_delivered, &cpg->delivery_armed, &cpg->delivery_timer);
+	cpg->frame_state = FRAME_OFFERED;
+	timer_arm(cpg, cpg->delivery_ns, on_not_delivered, &cpg->delivery_timer);
 	frame_offer(cpg);
 }
 
@@ -229,7 +255,7 @@ void cpg_port_flush(struct cpg_port *cpg)
 {
 	const struct timespec pause = {.tv_nsec = RETRY_NS};
 
-	for (int i = 0; i < FLUSH_TRIES && cpg->retry_armed; i++) {
+	for (int i = 0; i < FLUSH_TRIES && cpg->frame_state == FRAME_RETRYING; i++) {
 		(void)nanosleep(&pause, NULL);
 		(void)qb_loop_timer_del(cpg->config.loop, cpg->retry_timer);
 		on_retry(cpg);
@@ -254,7 +280,7 @@ static void on_deliver(cpg_handle_t handle, const struct cpg_name *group, uint32
 	struct event event = {.type = EVENT_DELIVER};
 
 	(void)group, (void)pid;
-	if (cpg->broken || cpg->refused || size < HEAD_BYTES)
+	if (is_broken(cpg) || cpg->refused || size < HEAD_BYTES)
 		return;
 	/* All members ignore a message of a former view (hazard R1, it acts in the next one). */
 	if (bytes_get_u64(bytes) != cpg->view)
@@ -326,7 +352,7 @@ static void view_rename(struct cpg_port *cpg)
 	if (name == cpg->view)
 		return;
 	cpg->view = name;
-	if (cpg->frame_bytes > 0 && !cpg->retry_armed)
+	if (cpg->frame_state == FRAME_OFFERED)
 		frame_offer(cpg);
 }
 
@@ -375,7 +401,7 @@ static void on_ring(cpg_handle_t handle, struct cpg_ring_id ring, uint32_t membe
 {
 	struct cpg_port *cpg = port_of(handle);
 
-	if (cpg->broken || cpg->refused)
+	if (is_broken(cpg) || cpg->refused)
 		return;
 	cpg->ring = (struct ring){.seq = ring.seq, .representative = ring.nodeid};
 	cpg->ring_members.count = 0;
@@ -442,7 +468,7 @@ static void on_confchg(cpg_handle_t handle, const struct cpg_name *group, const 
 	uint32_t rival;
 
 	(void)group;
-	if (cpg->broken || cpg->refused)
+	if (is_broken(cpg) || cpg->refused)
 		return;
 	first = cpg->members.count == 0;
 	rival = rival_find(cpg, first ? members : joined, first ? member_count : joined_count);
@@ -595,14 +621,14 @@ static int32_t on_readable(int32_t fd, int32_t revents, void *data)
 
 	(void)fd;
 	cpg->in_dispatch = true;
-	for (int i = 0; i < DISPATCH_MAX && error == CS_OK && !cpg->broken && !cpg->refused; i++)
+	for (int i = 0; i < DISPATCH_MAX && error == CS_OK && !is_broken(cpg) && !cpg->refused; i++)
 		error = cpg_dispatch(cpg->handle, CS_DISPATCH_ONE_NONBLOCKING);
 	if (error != CS_OK && error != CS_ERR_TRY_AGAIN && error != CS_ERR_INTERRUPT)
 		connection_break(cpg, cs_strerror(error));
 	if ((revents & (POLLHUP | POLLERR | POLLNVAL)) != 0)
 		connection_break(cpg, "the connection was closed");
 	cpg->in_dispatch = false;
-	if (cpg->broken)
+	if (is_broken(cpg))
 		connection_lose(cpg);
 	return 0;
 }
@@ -616,9 +642,8 @@ static void on_connected(void *context)
 		return;
 	}
 	log_write(LOG_DEBUG, "connected to corosync as node %u", cpg->cpg_config.node);
-	cpg->polled = qb_loop_poll_add(cpg->config.loop, QB_LOOP_HIGH, cpg->fd, POLLIN, cpg, on_readable) ==
-		      0;
-	if (!cpg->polled)
+	cpg->connection = CONNECTION_OPEN;
+	if (qb_loop_poll_add(cpg->config.loop, QB_LOOP_HIGH, cpg->fd, POLLIN, cpg, on_readable) != 0)
 		connection_break(cpg, "no memory for the connection");
 }
 
@@ -672,7 +697,7 @@ void cpg_port_close(struct cpg_port *cpg)
 {
 	if (cpg == NULL)
 		return;
-	if (cpg->polled)
+	if (cpg->connection != CONNECTION_NONE)
 		(void)qb_loop_poll_del(cpg->config.loop, cpg->fd);
 	frame_forget(cpg);
 	deferred_cancel(&cpg->break_call);
