@@ -166,18 +166,21 @@ static void confirm_dead(struct advice *advice)
 		give(advice, (struct command){.type = COMMAND_CONFIRM_DEAD, .node = node});
 }
 
-/* The advice is for a disk that is good again, or for a new one. */
+/* The advice is for a disk that is good again, or for a new one. So the array of the failed legs is repaired first. */
 static void rebuild(struct advice *advice)
 {
 	struct sim *sim = advice->sim;
 	const struct label *label = truth_label(sim, advice->mirror);
 	unsigned leg = 1 - label->source;
 
-	for (unsigned i = 1 + advice->mirror * 3; i <= 3 + advice->mirror * 3; i++)
-		if (&sim->disks[i] != truth_disk(sim, advice->mirror, label->source)) {
+	for (unsigned i = 1; i <= sim->mirror_count * 3; i++) {
+		unsigned mirror = sim->disks[i].mirror;
+
+		if (&sim->disks[i] != truth_disk(sim, mirror, truth_label(sim, mirror)->source)) {
 			sim->disks[i].hung = sim->disks[i].flush_fails_once = 0;
 			fault_disk(sim, i, 0);
 		}
+	}
 	if (strncmp(advice->command, "re-add", strlen("re-add")) == 0)
 		admin_change(sim, advice->node, advice->mirror, leg, LEG_BUILDING);
 	else
