@@ -162,7 +162,7 @@ static void settings_and_last_verify_outlast_a_superblock_without_them(void **st
 	uint8_t *block = disk + (size_t)label_block(newer.generation) * BLOCK_BYTES;
 
 	(void)state;
-	older.upkeep = (struct upkeep){.settings = {600, 30},
+	older.upkeep = (struct upkeep){.settings = {.spare_after_s = 600, .re_add_after_s = 30},
 				       .verify = {VERIFY_REPAIRED, 5, 6, 7, 8, 9},
 				       .failed_by_error = true,
 				       .recent_failures = 3,
