@@ -2,6 +2,7 @@
 #include "protocol/control.h"
 
 #include <errno.h>
+#include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 
@@ -11,243 +12,122 @@
 
 /* --- members --- */
 
-static const char *name_take(struct json_object *value, struct control_request *request)
-{
-	const char *text = json_object_get_string(value);
-	size_t size = (size_t)json_object_get_string_len(value);
-
-	/* A NUL inside the text would hide the rest of it. */
-	if (!json_object_is_type(value, json_type_string) || strlen(text) != size ||
-	    !mirror_name_is_valid(text))
-		return "\"name\" must be the name of a mirror";
-	memcpy(request->name, text, size + 1);
-	return NULL;
-}
-
-static const char *degraded_take(struct json_object *value, struct control_request *request)
-{
-	request->degraded = json_object_get_boolean(value);
-	return json_object_is_type(value, json_type_boolean) ? NULL : "\"degraded\" must be true or false";
-}
-
-static const char *repair_take(struct json_object *value, struct control_request *request)
-{
-	request->repair = json_object_get_boolean(value);
-	return json_object_is_type(value, json_type_boolean) ? NULL : "\"repair\" must be true or false";
-}
-
-static const char *leg_take(struct json_object *value, struct control_request *request)
-{
-	int64_t number = json_object_get_int64(value);
-
-	if (!json_object_is_type(value, json_type_int) || number < 0 || number >= LEGS)
-		return "\"leg\" must be 0 or 1";
-	request->change.leg = (unsigned)number;
-	return NULL;
-}
-
-static const char *state_take(struct json_object *value, struct control_request *request)
-{
-	const char *word = json_object_get_string(value);
-
-	/* No command makes a leg good: the daemons do, after everything was copied. */
-	for (unsigned state = LEG_BUILDING; state <= LEG_OUT; state++) {
-		if (json_object_is_type(value, json_type_string) &&
-		    strcmp(word, leg_state_name((enum leg_state)state)) == 0) {
-			request->change.state = (enum leg_state)state;
-			return NULL;
-		}
-	}
-	return "\"state\" must be \"building\" or \"out\"";
-}
-
-static const char *disk_take(struct json_object *value, struct control_request *request)
-{
-	if (!json_object_is_type(value, json_type_string) ||
-	    !uuid_from_text(json_object_get_string(value), &request->change.disk) ||
-	    uuid_is_zero(&request->change.disk))
-		return "\"disk\" must be the UUID of a disk";
-	return NULL;
-}
-
-static const char *rate_take(struct json_object *value, struct control_request *request)
-{
-	int64_t number = json_object_get_int64(value);
-
-	/* json-c gives the greatest number it has for one that is greater. */
-	if (!json_object_is_type(value, json_type_int) || number < 0 || number > RATE_MAX)
-		return "\"rate\" must be bytes a second, 0 to 2^60";
-	request->rate_bytes = (uint64_t)number;
-	return NULL;
-}
-
-static const char *size_take(struct json_object *value, struct control_request *request)
-{
-	int64_t number = json_object_get_int64(value);
-
-	if (!json_object_is_type(value, json_type_int) || number < 1 || number > RATE_MAX)
-		return "\"size\" must be bytes, 1 to 2^60";
-	request->size_bytes = (uint64_t)number;
-	return NULL;
-}
-
-static bool seconds_take(struct json_object *value, int32_t least, int32_t *ret_seconds)
-{
-	*ret_seconds = json_object_get_int(value);
-	return json_object_is_type(value, json_type_int) && *ret_seconds >= least &&
-	       *ret_seconds <= UPKEEP_DELAY_MAX_S;
-}
-
-static const char *age_take(struct json_object *value, struct control_request *request)
-{
-	return seconds_take(value, 1, &request->age_s) ? NULL : "\"age\" must be seconds, from 1 to a year";
-}
-
-static const char *spare_after_take(struct json_object *value, struct control_request *request)
-{
-	return seconds_take(value, SETTING_UNCHANGED, &request->spare_after_s)
-		   ? NULL
-		   : "\"spare_after\" must be seconds up to a year, or -1";
-}
-
-static const char *re_add_after_take(struct json_object *value, struct control_request *request)
-{
-	return seconds_take(value, SETTING_UNCHANGED, &request->re_add_after_s)
-		   ? NULL
-		   : "\"re_add_after\" must be seconds up to a year, or -1";
-}
-
-static const char *node_take(struct json_object *value, struct control_request *request)
-{
-	int64_t number = json_object_get_int64(value);
-
-	if (!json_object_is_type(value, json_type_int) || number < 1 || number > UINT32_MAX)
-		return "\"node\" must be a node id, 1 to 4294967295";
-	request->node = (node_id_t)number;
-	return NULL;
-}
-
-static const char *uuid_take(struct json_object *value, struct control_request *request)
-{
-	const char *text = json_object_get_string(value);
-	size_t size = (size_t)json_object_get_string_len(value);
-
-	if (!json_object_is_type(value, json_type_string) || size == 0 || size >= sizeof(request->uuid) ||
-	    strlen(text) != size)
-		return "\"uuid\" must be the UUID of a log";
-	(void)printable(text, request->uuid, sizeof(request->uuid));
-	return NULL;
-}
-
-static struct json_object *name_put(const struct control_request *request)
-{
-	return json_object_new_string(request->name);
-}
-
-static struct json_object *degraded_put(const struct control_request *request)
-{
-	return json_object_new_boolean(request->degraded);
-}
-
-static struct json_object *repair_put(const struct control_request *request)
-{
-	return json_object_new_boolean(request->repair);
-}
-
-static struct json_object *leg_put(const struct control_request *request)
-{
-	return json_object_new_int64(request->change.leg);
-}
-
-static struct json_object *state_put(const struct control_request *request)
-{
-	return json_object_new_string(leg_state_name(request->change.state));
-}
-
-static struct json_object *disk_put(const struct control_request *request)
-{
-	char text[UUID_TEXT_BYTES];
-
-	uuid_format(&request->change.disk, text);
-	return json_object_new_string(text);
-}
-
-static struct json_object *rate_put(const struct control_request *request)
-{
-	return json_object_new_uint64(request->rate_bytes);
-}
-
-static struct json_object *size_put(const struct control_request *request)
-{
-	return json_object_new_uint64(request->size_bytes);
-}
-
-static struct json_object *age_put(const struct control_request *request)
-{
-	return json_object_new_int(request->age_s);
-}
-
-static struct json_object *spare_after_put(const struct control_request *request)
-{
-	return json_object_new_int(request->spare_after_s);
-}
-
-static struct json_object *re_add_after_put(const struct control_request *request)
-{
-	return json_object_new_int(request->re_add_after_s);
-}
-
-static struct json_object *node_put(const struct control_request *request)
-{
-	return json_object_new_int64(request->node);
-}
-
-static struct json_object *uuid_put(const struct control_request *request)
-{
-	return json_object_new_string(request->uuid);
-}
-
 enum {
-	NAME = 1,
-	DEGRADED = 2,
-	REPAIR = 4,
-	LEG = 8,
-	STATE = 16,
-	DISK = 32,
-	RATE = 64,
-	NODE = 128,
-	UUID = 256,
-	SIZE = 512,
-	AGE = 1024,
-	SPARE_AFTER = 2048,
-	RE_ADD_AFTER = 4096
+	NAME = 1 << 0,
+	DEGRADED = 1 << 1,
+	REPAIR = 1 << 2,
+	LEG = 1 << 3,
+	STATE = 1 << 4,
+	DISK = 1 << 5,
+	RATE = 1 << 6,
+	NODE = 1 << 7,
+	UUID = 1 << 8,
+	SIZE = 1 << 9,
+	AGE = 1 << 10,
+	FIRST_SETTING = 1 << 11 /* one bit for each setting, by number */
 };
-#define OPTIONAL (DEGRADED | REPAIR | UUID)
+#define SETTINGS_BELOW(number) ((FIRST_SETTING << (number)) - FIRST_SETTING)
+#define FURTHER_SETTINGS       (SETTINGS_BELOW(SETTINGS_KNOWN) & ~SETTINGS_BELOW(SETTINGS_FIXED))
+#define OPTIONAL	       (DEGRADED | REPAIR | UUID | FURTHER_SETTINGS)
 
-struct member {
+#define UNCHANGED (-1) /* as the value of a setting */
+
+enum member_kind { AS_FLAG, AS_32_BITS, AS_64_BITS, AS_NAME, AS_STATE, AS_DISK, AS_LOG };
+
+#define FIELD(name) offsetof(struct control_request, name)
+
+static const struct member {
 	const char *key;
 	unsigned bit;
-	const char *(*take)(struct json_object *value,
-			    struct control_request *request); /* returns what is wrong */
-	struct json_object *(*put)(const struct control_request *request);
-};
-
-static const struct member members[] = {
-    {"name", NAME, name_take, name_put},
-    {"degraded", DEGRADED, degraded_take, degraded_put},
-    {"repair", REPAIR, repair_take, repair_put},
-    {"leg", LEG, leg_take, leg_put},
-    {"state", STATE, state_take, state_put},
-    {"disk", DISK, disk_take, disk_put},
-    {"rate", RATE, rate_take, rate_put},
-    {"node", NODE, node_take, node_put},
-    {"uuid", UUID, uuid_take, uuid_put},
-    {"size", SIZE, size_take, size_put},
-    {"age", AGE, age_take, age_put},
-    {"spare_after", SPARE_AFTER, spare_after_take, spare_after_put},
-    {"re_add_after", RE_ADD_AFTER, re_add_after_take, re_add_after_put},
+	enum member_kind kind;
+	size_t offset;
+	int64_t least, most; /* of a number */
+	const char *refusal;
+} members[] = {
+    {"name", NAME, AS_NAME, FIELD(name), 0, 0, "\"name\" must be the name of a mirror"},
+    {"degraded", DEGRADED, AS_FLAG, FIELD(degraded), 0, 0, "\"degraded\" must be true or false"},
+    {"repair", REPAIR, AS_FLAG, FIELD(repair), 0, 0, "\"repair\" must be true or false"},
+    {"leg", LEG, AS_32_BITS, FIELD(change.leg), 0, LEGS - 1, "\"leg\" must be 0 or 1"},
+    {"state", STATE, AS_STATE, FIELD(change.state), 0, 0, "\"state\" must be \"building\" or \"out\""},
+    {"disk", DISK, AS_DISK, FIELD(change.disk), 0, 0, "\"disk\" must be the UUID of a disk"},
+    {"rate", RATE, AS_64_BITS, FIELD(rate_bytes), 0, RATE_MAX, "\"rate\" must be bytes a second, 0 to 2^60"},
+    {"node", NODE, AS_32_BITS, FIELD(node), 1, UINT32_MAX, "\"node\" must be a node id, 1 to 4294967295"},
+    {"uuid", UUID, AS_LOG, FIELD(uuid), 0, 0, "\"uuid\" must be the UUID of a log"},
+    {"size", SIZE, AS_64_BITS, FIELD(size_bytes), 1, RATE_MAX, "\"size\" must be bytes, 1 to 2^60"},
+    {"age", AGE, AS_32_BITS, FIELD(age_s), 1, SETTING_TIME_MAX_S,
+     "\"age\" must be seconds, from 1 to a year"},
 };
 #define MEMBERS (sizeof(members) / sizeof(members[0]))
+
+/* json-c gives the greatest number it has for one that is greater. */
+static bool is_in_range(struct json_object *value, int64_t least, int64_t most)
+{
+	int64_t number = json_object_get_int64(value);
+
+	return json_object_is_type(value, json_type_int) && number >= least && number <= most;
+}
+
+/* Empty unless the value is a text without a NUL, which would hide the rest of it. */
+static const char *text_of(struct json_object *value)
+{
+	const char *text = json_object_is_type(value, json_type_string) ? json_object_get_string(value) : "";
+
+	return strlen(text) == (size_t)json_object_get_string_len(value) ? text : "";
+}
+
+/* After a failure the field has no defined value. */
+static bool value_take(const struct member *member, struct json_object *value,
+		       struct control_request *request)
+{
+	void *field = (char *)request + member->offset;
+	const char *text = text_of(value);
+
+	switch (member->kind) {
+	case AS_FLAG:
+		*(bool *)field = json_object_get_boolean(value);
+		return json_object_is_type(value, json_type_boolean);
+	case AS_32_BITS: *(uint32_t *)field = (uint32_t)json_object_get_int64(value); break;
+	case AS_64_BITS: *(uint64_t *)field = (uint64_t)json_object_get_int64(value); break;
+	case AS_NAME:
+		(void)snprintf(field, sizeof(request->name), "%s", text);
+		return mirror_name_is_valid(text);
+	case AS_STATE:
+		/* No command makes a leg good: the daemons do, after everything was copied. */
+		request->change.state = strcmp(text, leg_state_name(LEG_OUT)) == 0 ? LEG_OUT : LEG_BUILDING;
+		return strcmp(text, leg_state_name(request->change.state)) == 0;
+	case AS_DISK: return uuid_from_text(text, field) && !uuid_is_zero(field);
+	case AS_LOG:
+		(void)printable(text, field, sizeof(request->uuid));
+		return text[0] != '\0' && strlen(text) < sizeof(request->uuid);
+	}
+	return is_in_range(value, member->least, member->most);
+}
+
+static struct json_object *value_put(const struct member *member, const struct control_request *request)
+{
+	const void *field = (const char *)request + member->offset;
+	char text[UUID_TEXT_BYTES];
+
+	switch (member->kind) {
+	case AS_FLAG: return json_object_new_boolean(*(const bool *)field);
+	case AS_32_BITS: return json_object_new_uint64(*(const uint32_t *)field);
+	case AS_64_BITS: return json_object_new_uint64(*(const uint64_t *)field);
+	case AS_STATE: return json_object_new_string(leg_state_name(request->change.state));
+	case AS_DISK: uuid_format(field, text); return json_object_new_string(text);
+	case AS_NAME:
+	case AS_LOG: break;
+	}
+	return json_object_new_string(field);
+}
+
+static const char *setting_take(unsigned number, struct json_object *value, struct settings_change *change)
+{
+	if (!is_in_range(value, UNCHANGED, setting_table[number].max))
+		return setting_table[number].refusal;
+	if (json_object_get_int64(value) != UNCHANGED)
+		settings_change_set(change, number, (uint32_t)json_object_get_int64(value));
+	return NULL;
+}
 
 /* --- commands --- */
 
@@ -275,7 +155,7 @@ static const struct {
     [CONTROL_VERIFY_DUE] = {"verify-due", NAME | REPAIR | AGE},
     [CONTROL_VERIFY_CANCEL] = {"verify-cancel", NAME},
     [CONTROL_DIFFERENCES] = {"differences", NAME},
-    [CONTROL_SET] = {"set", NAME | SPARE_AFTER | RE_ADD_AFTER},
+    [CONTROL_SET] = {"set", NAME | SETTINGS_BELOW(SETTINGS_KNOWN)},
     [CONTROL_SPARE_ADDED] = {"spare-added", NAME},
     [CONTROL_SPARE_REMOVED] = {"spare-removed", NAME},
 };
@@ -301,10 +181,16 @@ static const char *member_take(const char *key, struct json_object *value, struc
 	for (size_t i = 0; i < MEMBERS; i++) {
 		if (strcmp(key, members[i].key) == 0) {
 			*present |= members[i].bit;
-			return members[i].take(value, request);
+			return value_take(&members[i], value, request) ? NULL : members[i].refusal;
 		}
 	}
-	return "unknown member";
+	for (unsigned number = 0; number < SETTINGS_KNOWN; number++) {
+		if (strcmp(key, setting_table[number].member) == 0) {
+			*present |= (unsigned)FIRST_SETTING << number;
+			return setting_take(number, value, &request->settings);
+		}
+	}
+	return CONTROL_UNKNOWN_MEMBER;
 }
 
 /* Returns what is wrong, or NULL. */
@@ -444,6 +330,19 @@ static bool member_add(struct json_object *object, const char *key, struct json_
 	return false;
 }
 
+/* An older daemon requires the first settings, and refuses one that it does not know. */
+static bool settings_add(struct json_object *object, const struct settings_change *change)
+{
+	for (unsigned number = 0; number < SETTINGS_KNOWN; number++) {
+		int64_t value = change->given[number] ? (int64_t)change->values[number] : UNCHANGED;
+
+		if ((number < SETTINGS_FIXED || value != UNCHANGED) &&
+		    !member_add(object, setting_table[number].member, json_object_new_int64(value)))
+			return false;
+	}
+	return true;
+}
+
 char *control_encode(const struct control_request *request)
 {
 	struct json_object *object = json_object_new_object();
@@ -459,7 +358,9 @@ char *control_encode(const struct control_request *request)
 	good = member_add(object, "command", json_object_new_string(commands[request->type].word));
 	for (size_t i = 0; i < MEMBERS; i++)
 		if ((present & members[i].bit) != 0)
-			good = good && member_add(object, members[i].key, members[i].put(request));
+			good = good && member_add(object, members[i].key, value_put(&members[i], request));
+	if (request->type == CONTROL_SET)
+		good = good && settings_add(object, &request->settings);
 	if (good)
 		text = json_object_to_json_string_ext(object, JSON_C_TO_STRING_PLAIN);
 	line = text == NULL ? NULL : strdup(text);

@@ -15,7 +15,8 @@
  *   differences                  "name": its text has a line "OFFSET LENGTH", in bytes, for each range that this node's
  *                                last verify found different, but at most CONTROL_RANGES_MAX. Unreadable ranges come first,
  *                                with CONTROL_UNREADABLE as a third word. The text of that verify has the word, too
- *   set                          "name", "spare_after" and "re_add_after": seconds, 0 for off, or -1 for no change
+ *   set                          "name", "spare_after" and "re_add_after": seconds, 0 for off, or -1 for no change.
+ *                                The further members of settings.h are optional
  *   spare-added, spare-removed   "name": the mirror has one spare more, or one fewer
  *   copy-rate                    "rate": bytes a second for each mirror, 0 for no limit
  *   confirm-dead                 "node": NUMBER
@@ -45,8 +46,9 @@
 /* Name of the socket in the run directory. */
 #define CONTROL_SOCKET_NAME "control.sock"
 
-/* The error for a command that the daemon does not know. It is the same in all releases. */
+/* The errors for a command or member that the daemon does not know. They are the same in all releases. */
 #define CONTROL_UNKNOWN_COMMAND "unknown command"
+#define CONTROL_UNKNOWN_MEMBER	"unknown member"
 
 #define CONTROL_SKIPPED	   "skipped: "
 #define CONTROL_CANCELLED  "the verify was cancelled"
@@ -87,7 +89,8 @@ struct control_request {
 	bool degraded, repair;
 	struct leg_change change; /* `wanted` is set with CHANGE_LEG and HEAL_LEG */
 	uint64_t rate_bytes, size_bytes;
-	int32_t age_s, spare_after_s, re_add_after_s;
+	int32_t age_s;
+	struct settings_change settings;
 	node_id_t node;
 	char uuid[PRINTABLE_BYTES(LOG_UUID_BYTES)]; /* as printable() returns it; empty: all logs */
 };

@@ -229,9 +229,7 @@ static void write_upkeep_record(struct bytes_writer *writer, const struct record
 	for (unsigned leg = 0; leg < LEGS; leg++)
 		bytes_write_u8(writer, (uint8_t)upkeep->causes[leg]);
 	bytes_write_u64(writer, upkeep->generation);
-	write_upkeep_settings(writer, &upkeep->settings);
-	write_verify_result(writer, &upkeep->verify);
-	write_upkeep_additions(writer, &upkeep->settings, &upkeep->verify);
+	write_upkeep_request(writer, &upkeep->settings, &upkeep->verify);
 }
 
 static void read_upkeep_record(struct bytes_reader *reader, struct record *record)
@@ -245,9 +243,7 @@ static void read_upkeep_record(struct bytes_reader *reader, struct record *recor
 	for (unsigned leg = 0; leg < LEGS; leg++)
 		upkeep->causes[leg] = (enum failure_cause)read_below(reader, CAUSES_END);
 	upkeep->generation = bytes_read_u64(reader);
-	read_upkeep_settings(reader, &upkeep->settings);
-	read_verify_result(reader, &upkeep->verify);
-	read_upkeep_additions(reader, &upkeep->settings, &upkeep->verify);
+	read_upkeep_request(reader, &upkeep->settings, &upkeep->verify);
 }
 
 static void write_ended(struct bytes_writer *writer, const struct record *record)

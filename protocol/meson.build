@@ -14,6 +14,7 @@ protocol_sources = files(
   'log_device.c',
   'mirror_target.c',
   'salvage.c',
+  'settings.c',
   'signature.c',
   'table_plan.c',
   'ulog.c',

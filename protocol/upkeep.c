@@ -1,24 +1,18 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 #include "protocol/upkeep.h"
 
+#include <string.h>
+
 #include "protocol/fields.h"
 
 #define BACK_OFF_MAX_S (24 * 3600)
 
-void write_upkeep_settings(struct bytes_writer *writer, const struct upkeep_settings *settings)
+/* Other fields follow this part in a superblock, so it cannot grow. */
+static void write_fixed_part(struct bytes_writer *writer, const struct upkeep_settings *settings,
+			     const struct verify_result *result)
 {
-	bytes_write_u32(writer, settings->spare_after_s);
-	bytes_write_u32(writer, settings->re_add_after_s);
-}
-
-void read_upkeep_settings(struct bytes_reader *reader, struct upkeep_settings *ret_settings)
-{
-	ret_settings->spare_after_s = bytes_read_u32(reader);
-	ret_settings->re_add_after_s = bytes_read_u32(reader);
-}
-
-void write_verify_result(struct bytes_writer *writer, const struct verify_result *result)
-{
+	for (unsigned number = 0; number < SETTINGS_FIXED; number++)
+		bytes_write_u32(writer, settings->values[number]);
 	bytes_write_u8(writer, (uint8_t)result->outcome);
 	bytes_write_u64(writer, result->ended_s);
 	bytes_write_u64(writer, result->different_regions);
@@ -26,8 +20,12 @@ void write_verify_result(struct bytes_writer *writer, const struct verify_result
 	bytes_write_u64(writer, result->mismatched_regions);
 }
 
-void read_verify_result(struct bytes_reader *reader, struct verify_result *ret_result)
+static void read_fixed_part(struct bytes_reader *reader, struct upkeep_settings *ret_settings,
+			    struct verify_result *ret_result)
 {
+	*ret_settings = (struct upkeep_settings){.spares = 0};
+	for (unsigned number = 0; number < SETTINGS_FIXED; number++)
+		ret_settings->values[number] = bytes_read_u32(reader);
 	ret_result->outcome = (enum verify_outcome)read_below(reader, VERIFY_OUTCOMES_END);
 	ret_result->ended_s = bytes_read_u64(reader);
 	ret_result->different_regions = bytes_read_u64(reader);
@@ -35,48 +33,72 @@ void read_verify_result(struct bytes_reader *reader, struct verify_result *ret_r
 	ret_result->mismatched_regions = bytes_read_u64(reader);
 }
 
-void write_upkeep_additions(struct bytes_writer *writer, const struct upkeep_settings *settings,
+/* These fields end a record, because release 0.3 has none of them. Final zeroes are left out. */
+static void write_additions(struct bytes_writer *writer, const struct upkeep_settings *settings,
 			    const struct verify_result *result)
 {
-	if (result->unreadable_regions != 0 || settings->spares != 0)
+	uint8_t further = SETTINGS_MAX - SETTINGS_FIXED;
+
+	while (further > 0 && settings->values[SETTINGS_FIXED + further - 1] == 0)
+		further--;
+	if (further != 0 || settings->spares != 0 || result->unreadable_regions != 0)
 		bytes_write_u64(writer, result->unreadable_regions);
-	if (settings->spares != 0)
+	if (further != 0 || settings->spares != 0)
 		bytes_write_u8(writer, settings->spares);
+	if (further != 0)
+		bytes_write_u8(writer, further);
+	for (unsigned i = 0; i < further; i++)
+		bytes_write_u32(writer, settings->values[SETTINGS_FIXED + i]);
 }
 
-void read_upkeep_additions(struct bytes_reader *reader, struct upkeep_settings *ret_settings,
-			   struct verify_result *ret_result)
+static void read_additions(struct bytes_reader *reader, struct upkeep_settings *settings,
+			   struct verify_result *result)
 {
 	size_t left = bytes_reader_left(reader);
+	unsigned further;
 
-	ret_result->unreadable_regions = left >= sizeof(uint64_t) ? bytes_read_u64(reader) : 0;
-	ret_settings->spares = left > sizeof(uint64_t) ? bytes_read_u8(reader) : 0;
+	result->unreadable_regions = left >= sizeof(uint64_t) ? bytes_read_u64(reader) : 0;
+	settings->spares = left > sizeof(uint64_t) ? bytes_read_u8(reader) : 0;
+	further = left > sizeof(uint64_t) + 1 ? bytes_read_u8(reader) : 0;
+	for (unsigned i = 0; i < further && SETTINGS_FIXED + i < SETTINGS_MAX; i++)
+		settings->values[SETTINGS_FIXED + i] = bytes_read_u32(reader);
+}
+
+void write_upkeep_request(struct bytes_writer *writer, const struct upkeep_settings *settings,
+			  const struct verify_result *result)
+{
+	write_fixed_part(writer, settings, result);
+	write_additions(writer, settings, result);
+}
+
+void read_upkeep_request(struct bytes_reader *reader, struct upkeep_settings *ret_settings,
+			 struct verify_result *ret_result)
+{
+	read_fixed_part(reader, ret_settings, ret_result);
+	read_additions(reader, ret_settings, ret_result);
 }
 
 void write_upkeep(struct bytes_writer *writer, const struct upkeep *upkeep)
 {
-	write_upkeep_settings(writer, &upkeep->settings);
-	write_verify_result(writer, &upkeep->verify);
+	write_fixed_part(writer, &upkeep->settings, &upkeep->verify);
 	write_bool(writer, upkeep->failed_by_error);
 	bytes_write_u8(writer, upkeep->recent_failures);
 	write_bool(writer, upkeep->is_spare);
-	write_upkeep_additions(writer, &upkeep->settings, &upkeep->verify);
+	write_additions(writer, &upkeep->settings, &upkeep->verify);
 }
 
 void read_upkeep(struct bytes_reader *reader, struct upkeep *ret_upkeep)
 {
-	read_upkeep_settings(reader, &ret_upkeep->settings);
-	read_verify_result(reader, &ret_upkeep->verify);
+	read_fixed_part(reader, &ret_upkeep->settings, &ret_upkeep->verify);
 	ret_upkeep->failed_by_error = read_bool(reader);
 	ret_upkeep->recent_failures = bytes_read_u8(reader);
 	ret_upkeep->is_spare = read_bool(reader);
-	read_upkeep_additions(reader, &ret_upkeep->settings, &ret_upkeep->verify);
+	read_additions(reader, &ret_upkeep->settings, &ret_upkeep->verify);
 }
 
 bool upkeep_settings_are_equal(const struct upkeep_settings *a, const struct upkeep_settings *b)
 {
-	return a->spare_after_s == b->spare_after_s && a->re_add_after_s == b->re_add_after_s &&
-	       a->spares == b->spares;
+	return memcmp(a->values, b->values, sizeof(a->values)) == 0 && a->spares == b->spares;
 }
 
 bool verify_runs_are_equal(const struct verify_result *a, const struct verify_result *b)
@@ -93,13 +115,13 @@ bool verify_results_are_equal(const struct verify_result *a, const struct verify
 
 bool upkeep_heals(const struct upkeep *upkeep)
 {
-	return upkeep->failed_by_error &&
-	       (upkeep->settings.spare_after_s != 0 || upkeep->settings.re_add_after_s != 0);
+	return upkeep->failed_by_error && (upkeep->settings.values[SETTING_SPARE_AFTER] != 0 ||
+					   upkeep->settings.values[SETTING_RE_ADD_AFTER] != 0);
 }
 
 uint32_t upkeep_re_add_delay_s(const struct upkeep *upkeep)
 {
-	uint32_t delay_s = upkeep->settings.re_add_after_s;
+	uint32_t delay_s = upkeep->settings.values[SETTING_RE_ADD_AFTER];
 
 	for (unsigned failures = 1; failures < upkeep->recent_failures && delay_s < BACK_OFF_MAX_S;
 	     failures++)

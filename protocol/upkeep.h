@@ -9,15 +9,12 @@
 #include <stdbool.h>
 #include <stdint.h>
 #include "common/bytes.h"
+#include "protocol/settings.h"
 
-#define UPKEEP_DELAY_MAX_S (366 * 24 * 3600)
-#define SETTING_UNCHANGED  (-1) /* in a command */
-
-/* 0: off. */
 struct upkeep_settings {
-	uint32_t spare_after_s;	 /* that a leg is out */
-	uint32_t re_add_after_s; /* that all nodes have reached its disk again */
-	uint8_t spares;		 /* that every node should see */
+	uint32_t
+	    values[SETTINGS_MAX]; /* by number, including those that only a later release knows; 0: off */
+	uint8_t spares;		  /* that every node should see */
 };
 
 /* The words (verify_outcome_name()) never change. */
@@ -47,15 +44,13 @@ struct upkeep {
 	bool is_spare;		 /* this disk has not joined the mirror, and waits to replace a leg */
 };
 
-void write_upkeep_settings(struct bytes_writer *writer, const struct upkeep_settings *settings);
-void read_upkeep_settings(struct bytes_reader *reader, struct upkeep_settings *ret_settings);
-void write_verify_result(struct bytes_writer *writer, const struct verify_result *result);
-void read_verify_result(struct bytes_reader *reader, struct verify_result *ret_result);
-/* The unreadable regions and the number of spares end a record, because release 0.3 has neither. Final zeroes are left out. */
-void write_upkeep_additions(struct bytes_writer *writer, const struct upkeep_settings *settings,
-			    const struct verify_result *result);
-void read_upkeep_additions(struct bytes_reader *reader, struct upkeep_settings *ret_settings,
-			   struct verify_result *ret_result);
+/* The UPKEEP record of a frame ends with these. */
+void write_upkeep_request(struct bytes_writer *writer, const struct upkeep_settings *settings,
+			  const struct verify_result *result);
+void read_upkeep_request(struct bytes_reader *reader, struct upkeep_settings *ret_settings,
+			 struct verify_result *ret_result);
+
+/* The UPKEEP record of a superblock. */
 void write_upkeep(struct bytes_writer *writer, const struct upkeep *upkeep);
 void read_upkeep(struct bytes_reader *reader, struct upkeep *ret_upkeep);
 

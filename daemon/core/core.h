@@ -120,7 +120,7 @@ enum command_type {
 	COMMAND_CHECK_DISK,    /* name, change.disk: can all nodes that use the mirror open that disk? */
 	COMMAND_VERIFY_CANCEL, /* name: on all nodes */
 	COMMAND_DIFFERENCES,   /* name: list what the last verify of this node found */
-	COMMAND_SET,	       /* name, spare_after_s, re_add_after_s */
+	COMMAND_SET,	       /* name, settings */
 	COMMAND_SPARE_ADDED,   /* name: expect one spare more */
 	COMMAND_SPARE_REMOVED,
 };
@@ -131,7 +131,7 @@ struct command {
 	bool degraded, repair;
 	bool automatic; /* it comes from EFFECT_HEAL */
 	int32_t age_s;	/* run only if no node has within this time; 0: run in any case */
-	int32_t spare_after_s, re_add_after_s; /* or SETTING_UNCHANGED */
+	struct settings_change settings;
 	struct leg_change change;
 	uint64_t rate_bytes; /* a second, for each mirror; 0: no limit */
 	uint64_t size_bytes; /* 0: as much as the smaller disk has room for */

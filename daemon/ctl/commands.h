@@ -19,11 +19,11 @@ struct arguments {
 	const char *identity; /* NAME for the disks: the UUID if the daemon was asked and has it (name.h) */
 	const char *legs[LEGS];
 	unsigned leg_count;
-	uint64_t size_bytes;		       /* 0: not given */
-	int32_t timeout_s;		       /* -1: not given */
-	int32_t age_s;			       /* 0: not given */
-	int32_t spare_after_s, re_add_after_s; /* 0: off; SETTING_UNCHANGED: not given */
-	uint32_t region_bytes, nodes;	       /* 0: not given */
+	uint64_t size_bytes; /* 0: not given */
+	int32_t timeout_s;   /* -1: not given */
+	int32_t age_s;	     /* 0: not given */
+	struct settings_change settings;
+	uint32_t region_bytes, nodes; /* 0: not given */
 	bool json, degraded, repair, wipe, assume_clean, all, force, assume_inactive, fail_on_mismatch;
 	bool automatic, cancel, list;
 };

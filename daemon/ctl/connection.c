@@ -251,7 +251,8 @@ struct answer daemon_ask(const char *run_dir, const struct control_request *requ
 
 void answer_complain(const struct answer *answer)
 {
-	if (answer->status == STATUS_FAILED && strcmp(answer->error, CONTROL_UNKNOWN_COMMAND) == 0)
+	if (answer->status == STATUS_FAILED && (strcmp(answer->error, CONTROL_UNKNOWN_COMMAND) == 0 ||
+						strcmp(answer->error, CONTROL_UNKNOWN_MEMBER) == 0))
 		(void)complain("the running mirrorlogd is too old for this command. Next: restart it");
 	else if (answer->status != STATUS_GOOD)
 		(void)complain("%s", answer->error);

@@ -6,15 +6,16 @@
 #include "common/types.h"
 #include "daemon/ctl/members.h"
 #include "daemon/ctl/watch.h"
+#include "protocol/settings.h"
 
-/* A change of one of these is an event. Counters change all the time. */
+/* A change of one of these, or of a setting, is an event. Counters change all the time. */
 static const char *const node_members[] = {"connected",	      "quorate",       "reason",
 					   "members",	      "silent_nodes",  "copy_paused",
 					   "copy_rate_bytes", "repair_paused", NULL};
-static const char *const mirror_members[] = {
-    "uuid",	   "state",	    "active",	      "reason",	   "waits_for_node",	 "legs",
-    "size_bytes",  "verifying",	    "active_nodes",   "io_errors", "mismatched_regions", "unreadable_regions",
-    "last_verify", "spare_after_s", "re_add_after_s", NULL};
+static const char *const mirror_members[] =
+    {"uuid",	    "state",	 "active",	 "reason",    "waits_for_node",	    "legs",
+     "size_bytes",  "verifying", "active_nodes", "io_errors", "mismatched_regions", "unreadable_regions",
+     "last_verify", NULL};
 static const char *const log_members[] = {"name",	"state",  "reason",	  "waits_for_node", "health",
 					  "size_bytes", "leader", "active_nodes", "repair_rate",    NULL};
 
@@ -44,6 +45,8 @@ static struct json_object *values_of(struct json_object *object, const char *con
 
 	for (; *keys != NULL; keys++)
 		json_object_array_add(values, json_object_get(member(object, *keys)));
+	for (unsigned number = 0; number < SETTINGS_KNOWN; number++)
+		json_object_array_add(values, json_object_get(member(object, setting_table[number].key)));
 	return values;
 }
 

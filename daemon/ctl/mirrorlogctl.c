@@ -2,6 +2,7 @@
 /* The command line of mirrorlogctl. */
 #include <errno.h>
 #include <getopt.h>
+#include <stddef.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -13,7 +14,7 @@
 #include "daemon/ctl/name.h"
 #include "daemon/ctl/watch.h"
 
-static const char help[] =
+static const char help_before_settings[] =
     "Usage: mirrorlogctl COMMAND [ARGUMENT]... [OPTION]...\n"
     "Create, activate and repair mirrors of two disks that a cluster shares.\n"
     "An existing mirror's NAME can also be given as its UUID, or as /dev/mapper/NAME.\n"
@@ -52,9 +53,8 @@ static const char help[] =
     "  spare add NAME DISK [--wipe]        reserve a disk to replace a leg that fails\n"
     "  spare use NAME                      replace the leg that is out with a spare now\n"
     "      --automatic                     with re-add too: only if that leg had an error\n"
-    "  set NAME [--json]                   show or change the mirror's settings\n"
-    "      --spare-after TIME|off          use a spare when a leg has been out for so long\n"
-    "      --re-add-after TIME|off         re-add a disk that all nodes have reached so long\n"
+    "  set NAME [--json]                   show or change the mirror's settings\n";
+static const char help_after_settings[] =
     "  grow NAME [--size SIZE]             extend the mirror to that size, or that of its disks\n"
     "  verify NAME | --all [--json]        compare the legs\n"
     "      --repair                        resync the differences\n"
@@ -88,62 +88,32 @@ static const char help[] =
     "\n"
     "Exit status: 0 success, 1 error, 2 wrong usage, 3 no daemon answers. `check` has its own.\n";
 
+static void help_print(void)
+{
+	fputs(help_before_settings, stdout);
+	for (const struct setting *setting = setting_table; setting < setting_table + SETTINGS_KNOWN;
+	     setting++) {
+		char synopsis[64];
+
+		(void)snprintf(synopsis, sizeof(synopsis), "--%s %s|off", setting->option, setting->argument);
+		printf("      %-31s %s\n", synopsis, setting->help);
+	}
+	fputs(help_after_settings, stdout);
+}
+
 /* --- options --- */
 
-enum {
-	RUN_DIR = 1,
-	JSON = 2,
-	DEGRADED = 4,
-	REPAIR = 8,
-	WIPE = 16,
-	ASSUME_CLEAN = 32,
-	LEG = 64,
-	REGION_SIZE = 128,
-	NODES = 256,
-	DISKS_DIR = 512,
-	ALL = 1024,
-	FORCE = 2048,
-	ASSUME_INACTIVE = 4096,
-	FAIL_ON_MISMATCH = 8192,
-	SIZE = 16384,
-	TIMEOUT = 1 << 15,
-	AUTOMATIC = 1 << 16,
-	CANCEL = 1 << 17,
-	LIST = 1 << 18,
-	OLDER_THAN = 1 << 19,
-	SPARE_AFTER = 1 << 20,
-	RE_ADD_AFTER = 1 << 21
-};
-#define ANYWHERE (RUN_DIR | DISKS_DIR)
+static enum exit_status run_dir_take(const char *path, struct arguments *arguments)
+{
+	arguments->run_dir = path;
+	return STATUS_GOOD;
+}
 
-/* The value that getopt_long() returns is the option's bit. */
-static const struct option options[] = {
-    {"run-dir", required_argument, NULL, RUN_DIR},
-    {"json", no_argument, NULL, JSON},
-    {"degraded", no_argument, NULL, DEGRADED},
-    {"repair", no_argument, NULL, REPAIR},
-    {"fail-on-mismatch", no_argument, NULL, FAIL_ON_MISMATCH},
-    {"wipe", no_argument, NULL, WIPE},
-    {"assume-clean", no_argument, NULL, ASSUME_CLEAN},
-    {"leg", required_argument, NULL, LEG},
-    {"region-size", required_argument, NULL, REGION_SIZE},
-    {"nodes", required_argument, NULL, NODES},
-    {"size", required_argument, NULL, SIZE},
-    {"timeout", required_argument, NULL, TIMEOUT},
-    {"automatic", no_argument, NULL, AUTOMATIC},
-    {"cancel", no_argument, NULL, CANCEL},
-    {"list", no_argument, NULL, LIST},
-    {"older-than", required_argument, NULL, OLDER_THAN},
-    {"spare-after", required_argument, NULL, SPARE_AFTER},
-    {"re-add-after", required_argument, NULL, RE_ADD_AFTER},
-    {"all", no_argument, NULL, ALL},
-    {"force", no_argument, NULL, FORCE},
-    {"assume-inactive", no_argument, NULL, ASSUME_INACTIVE},
-    {"disks-dir", required_argument, NULL, DISKS_DIR}, /* for tests */
-    {"help", no_argument, NULL, 'h'},
-    {"version", no_argument, NULL, 'V'},
-    {NULL, 0, NULL, 0},
-};
+static enum exit_status disks_dir_take(const char *path, struct arguments *arguments)
+{
+	arguments->disks_dir = path;
+	return STATUS_GOOD;
+}
 
 static enum exit_status leg_take(const char *disk, struct arguments *arguments)
 {
@@ -194,48 +164,90 @@ static enum exit_status timeout_take(const char *text, struct arguments *argumen
 	return STATUS_GOOD;
 }
 
-static enum exit_status delay_take(const char *option, const char *text, bool may_be_off,
-				   int32_t *ret_seconds)
-{
-	uint64_t seconds = 0;
+#define TIME_RULE "must be a time from 1s to 366d, as in 90s, 10m, 2h or 25d"
 
-	if (!(may_be_off && strcmp(text, "off") == 0) &&
-	    (!duration_parse(text, &seconds) || seconds == 0 || seconds > UPKEEP_DELAY_MAX_S))
-		return complain_usage("%s %s: must be a time from 1s to 366d, as in 90s, 10m, 2h or 25d%s",
-				      option, text, may_be_off ? ", or off" : "");
-	*ret_seconds = (int32_t)seconds;
+static bool time_parse(const char *text, uint64_t *ret_seconds)
+{
+	return duration_parse(text, ret_seconds) && *ret_seconds > 0 && *ret_seconds <= SETTING_TIME_MAX_S;
+}
+
+static enum exit_status age_take(const char *text, struct arguments *arguments)
+{
+	uint64_t seconds;
+
+	if (!time_parse(text, &seconds))
+		return complain_usage("--older-than %s: " TIME_RULE, text);
+	arguments->age_s = (int32_t)seconds;
 	return STATUS_GOOD;
 }
 
-static enum exit_status option_take(int option, struct arguments *arguments)
+static enum exit_status setting_take(unsigned number, const char *text, struct settings_change *change)
 {
-	switch (option) {
-	case RUN_DIR: arguments->run_dir = optarg; return STATUS_GOOD;
-	case DISKS_DIR: arguments->disks_dir = optarg; return STATUS_GOOD;
-	case JSON: arguments->json = true; return STATUS_GOOD;
-	case DEGRADED: arguments->degraded = true; return STATUS_GOOD;
-	case REPAIR: arguments->repair = true; return STATUS_GOOD;
-	case FAIL_ON_MISMATCH: arguments->fail_on_mismatch = true; return STATUS_GOOD;
-	case WIPE: arguments->wipe = true; return STATUS_GOOD;
-	case ALL: arguments->all = true; return STATUS_GOOD;
-	case ASSUME_CLEAN: arguments->assume_clean = true; return STATUS_GOOD;
-	case FORCE: arguments->force = true; return STATUS_GOOD;
-	case ASSUME_INACTIVE: arguments->assume_inactive = true; return STATUS_GOOD;
-	case AUTOMATIC: arguments->automatic = true; return STATUS_GOOD;
-	case CANCEL: arguments->cancel = true; return STATUS_GOOD;
-	case LIST: arguments->list = true; return STATUS_GOOD;
-	case OLDER_THAN: return delay_take("--older-than", optarg, false, &arguments->age_s);
-	case SPARE_AFTER: return delay_take("--spare-after", optarg, true, &arguments->spare_after_s);
-	case RE_ADD_AFTER: return delay_take("--re-add-after", optarg, true, &arguments->re_add_after_s);
-	case LEG: return leg_take(optarg, arguments);
-	case REGION_SIZE: return region_size_take(optarg, arguments);
-	case SIZE: return size_take(optarg, arguments);
-	case TIMEOUT: return timeout_take(optarg, arguments);
-	case NODES: return nodes_take(optarg, arguments);
-	default:
-		fprintf(stderr, "Try `mirrorlogctl --help'.\n");
-		return STATUS_USAGE; /* getopt_long() has said why */
-	}
+	const struct setting *setting = &setting_table[number];
+	uint64_t seconds;
+	int64_t value;
+
+	if (strcmp(text, "off") == 0)
+		settings_change_set(change, number, 0);
+	else if (setting->is_time && time_parse(text, &seconds))
+		settings_change_set(change, number, (uint32_t)seconds);
+	else if (setting->is_time)
+		return complain_usage("--%s %s: " TIME_RULE ", or off", setting->option, text);
+	else if (rate_parse(text, &value) && value > 0 && value <= setting->max)
+		settings_change_set(change, number, (uint32_t)value);
+	else
+		return complain_usage("--%s %s: must be 1 to %u, or off", setting->option, text,
+				      setting->max);
+	return STATUS_GOOD;
+}
+
+#define FLAG(field) .flag_offset = offsetof(struct arguments, field)
+
+/* A command accepts the options that its usage names. Those of the settings follow these in the numbering. */
+static const struct command_option {
+	const char *name;
+	enum exit_status (*take_fn)(const char *text, struct arguments *arguments); /* NULL: it is a flag */
+	size_t flag_offset;
+	bool anywhere; /* every command accepts it */
+} options[] = {
+    {"run-dir", .take_fn = run_dir_take, .anywhere = true},
+    {"json", FLAG(json)},
+    {"degraded", FLAG(degraded)},
+    {"repair", FLAG(repair)},
+    {"fail-on-mismatch", FLAG(fail_on_mismatch)},
+    {"wipe", FLAG(wipe)},
+    {"assume-clean", FLAG(assume_clean)},
+    {"leg", .take_fn = leg_take},
+    {"region-size", .take_fn = region_size_take},
+    {"nodes", .take_fn = nodes_take},
+    {"size", .take_fn = size_take},
+    {"timeout", .take_fn = timeout_take},
+    {"automatic", FLAG(automatic)},
+    {"cancel", FLAG(cancel)},
+    {"list", FLAG(list)},
+    {"older-than", .take_fn = age_take},
+    {"all", FLAG(all)},
+    {"force", FLAG(force)},
+    {"assume-inactive", FLAG(assume_inactive)},
+    {"disks-dir", .take_fn = disks_dir_take, .anywhere = true}, /* for tests */
+};
+#define FIRST_SETTING (sizeof(options) / sizeof(options[0]))
+#define OPTIONS	      (FIRST_SETTING + SETTINGS_KNOWN)
+#define OPTION_BASE   256 /* getopt_long() returns this plus the number, which no short option can equal */
+
+static const char *option_name(size_t number)
+{
+	return number < FIRST_SETTING ? options[number].name : setting_table[number - FIRST_SETTING].option;
+}
+
+static enum exit_status option_take(size_t number, struct arguments *arguments)
+{
+	if (number >= FIRST_SETTING)
+		return setting_take((unsigned)(number - FIRST_SETTING), optarg, &arguments->settings);
+	if (options[number].take_fn != NULL)
+		return options[number].take_fn(optarg, arguments);
+	*(bool *)((char *)arguments + options[number].flag_offset) = true;
+	return STATUS_GOOD;
 }
 
 /* --- commands --- */
@@ -244,47 +256,45 @@ struct command {
 	const char *word;
 	command_fn *run_fn;
 	enum name_kind name_kind;
-	unsigned options; /* that it knows */
-	int least, most;  /* words after it */
+	int least, most; /* words after it */
 	const char *usage;
 };
 
+#define SETTING_USAGE(constant, number, option, argument, ...) "[--" option " " argument "|off] "
+
 static const struct command commands[] = {
-    {"create", command_create, NAME_NONE, WIPE | ASSUME_CLEAN | LEG | REGION_SIZE | NODES | SIZE, 1, 1,
+    {"create", command_create, NAME_NONE, 1, 1,
      "NAME --leg DISK --leg DISK [--wipe] [--assume-clean] [--region-size SIZE] [--nodes N] [--size SIZE]"},
-    {"destroy", command_destroy, NAME_ON_DISKS, 0, 1, 1, "NAME"},
-    {"rename", command_rename, NAME_ON_DISKS, ASSUME_INACTIVE, 2, 2, "NAME NEWNAME [--assume-inactive]"},
-    {"scan", command_scan, NAME_NONE, 0, 0, 0, ""},
-    {"examine", command_examine, NAME_NONE, JSON, 1, 1, "DISK [--json]"},
-    {"keep", command_keep, NAME_ON_DISKS, FORCE | ASSUME_INACTIVE, 2, 2,
-     "NAME DISK [--force] [--assume-inactive]"},
-    {"identify", command_identify, NAME_NONE, 0, 1, 1, "DISK"},
-    {"activate", command_activate, NAME_ON_DISKS, DEGRADED, 1, 1, "NAME [--degraded]"},
-    {"deactivate", command_deactivate, NAME_ACTIVE, ALL, 0, 1, "NAME | --all"},
-    {"fail", command_fail, NAME_LEGS, 0, 2, 2, "NAME DISK"},
-    {"re-add", command_re_add, NAME_LEGS, AUTOMATIC, 2, 2, "NAME DISK"},
-    {"replace", command_replace, NAME_LEGS, WIPE, 3, 3, "NAME OLD NEW [--wipe]"},
-    {"add", command_add, NAME_LEGS, WIPE, 2, 2, "NAME DISK [--wipe]"},
-    {"grow", command_grow, NAME_ACTIVE, SIZE, 1, 1, "NAME [--size SIZE]"},
-    {"spare add", command_spare_add_or_use, NAME_LEGS, WIPE, 2, 2, "NAME DISK [--wipe]"},
-    {"spare remove", command_spare_remove, NAME_ON_DISKS, 0, 2, 2, "NAME DISK"},
-    {"spare list", command_spare_list, NAME_ON_DISKS, JSON, 0, 1, "[NAME] [--json]"},
-    {"spare use", command_spare_add_or_use, NAME_LEGS, AUTOMATIC, 1, 1, "NAME"},
-    {"set", command_set, NAME_ACTIVE, SPARE_AFTER | RE_ADD_AFTER | JSON, 1, 1,
-     "NAME [--spare-after TIME|off] [--re-add-after TIME|off] [--json]"},
-    {"verify", command_verify, NAME_ACTIVE,
-     REPAIR | FAIL_ON_MISMATCH | ALL | LIST | JSON | OLDER_THAN | CANCEL, 0, 1,
+    {"destroy", command_destroy, NAME_ON_DISKS, 1, 1, "NAME"},
+    {"rename", command_rename, NAME_ON_DISKS, 2, 2, "NAME NEWNAME [--assume-inactive]"},
+    {"scan", command_scan, NAME_NONE, 0, 0, ""},
+    {"examine", command_examine, NAME_NONE, 1, 1, "DISK [--json]"},
+    {"keep", command_keep, NAME_ON_DISKS, 2, 2, "NAME DISK [--force] [--assume-inactive]"},
+    {"identify", command_identify, NAME_NONE, 1, 1, "DISK"},
+    {"activate", command_activate, NAME_ON_DISKS, 1, 1, "NAME [--degraded]"},
+    {"deactivate", command_deactivate, NAME_ACTIVE, 0, 1, "NAME | --all"},
+    {"fail", command_fail, NAME_LEGS, 2, 2, "NAME DISK"},
+    {"re-add", command_re_add, NAME_LEGS, 2, 2, "NAME DISK [--automatic]"},
+    {"replace", command_replace, NAME_LEGS, 3, 3, "NAME OLD NEW [--wipe]"},
+    {"add", command_add, NAME_LEGS, 2, 2, "NAME DISK [--wipe]"},
+    {"grow", command_grow, NAME_ACTIVE, 1, 1, "NAME [--size SIZE]"},
+    {"spare add", command_spare_add_or_use, NAME_LEGS, 2, 2, "NAME DISK [--wipe]"},
+    {"spare remove", command_spare_remove, NAME_ON_DISKS, 2, 2, "NAME DISK"},
+    {"spare list", command_spare_list, NAME_ON_DISKS, 0, 1, "[NAME] [--json]"},
+    {"spare use", command_spare_add_or_use, NAME_LEGS, 1, 1, "NAME [--automatic]"},
+    {"set", command_set, NAME_ACTIVE, 1, 1, "NAME " SETTINGS(SETTING_USAGE) "[--json]"},
+    {"verify", command_verify, NAME_ACTIVE, 0, 1,
      "NAME | --all [--repair] [--fail-on-mismatch] [--list] [--json] [--older-than TIME] [--cancel]"},
-    {"copy", command_copy, NAME_NONE, 0, 1, 2, "pause | resume | rate RATE"},
-    {"confirm-dead", command_confirm_dead, NAME_NONE, 0, 1, 1, "NODE"},
-    {"repair", command_repair, NAME_EXTERNAL, ALL, 1, 3, "pause | resume | throttle UUID|--all RATE"},
-    {"fail-kept", command_fail_kept, NAME_EXTERNAL, 0, 0, 1, "[UUID]"},
-    {"status", command_status, NAME_WATCHED, JSON, 0, 1, "[NAME] [--json]"},
-    {"check", command_check, NAME_WATCHED, 0, 0, 1, "[NAME]"},
-    {"wait", command_wait, NAME_ACTIVE, TIMEOUT, 1, 1, "NAME [--timeout SECONDS]"},
-    {"events", command_events, NAME_NONE, 0, 0, 0, ""},
-    {"metrics", command_metrics, NAME_NONE, 0, 0, 0, ""},
-    {"dump", command_dump, NAME_NONE, 0, 0, 0, ""},
+    {"copy", command_copy, NAME_NONE, 1, 2, "pause | resume | rate RATE"},
+    {"confirm-dead", command_confirm_dead, NAME_NONE, 1, 1, "NODE"},
+    {"repair", command_repair, NAME_EXTERNAL, 1, 3, "pause | resume | throttle UUID|--all RATE"},
+    {"fail-kept", command_fail_kept, NAME_EXTERNAL, 0, 1, "[UUID]"},
+    {"status", command_status, NAME_WATCHED, 0, 1, "[NAME] [--json]"},
+    {"check", command_check, NAME_WATCHED, 0, 1, "[NAME]"},
+    {"wait", command_wait, NAME_ACTIVE, 1, 1, "NAME [--timeout SECONDS]"},
+    {"events", command_events, NAME_NONE, 0, 0, ""},
+    {"metrics", command_metrics, NAME_NONE, 0, 0, ""},
+    {"dump", command_dump, NAME_NONE, 0, 0, ""},
 };
 
 /* Some commands have two words. `ret_used` says how many. */
@@ -309,12 +319,21 @@ static enum exit_status usage_print(const struct command *command)
 	return STATUS_USAGE;
 }
 
-static enum exit_status options_check(const struct command *command, unsigned given)
+static bool usage_names(const char *usage, const char *option)
 {
-	for (const struct option *option = options; option->name != NULL; option++) {
-		if ((given & (unsigned)option->val & ~(command->options | ANYWHERE)) == 0)
+	for (const char *at = strstr(usage, "--"); at != NULL; at = strstr(at + 2, "--"))
+		if (strcspn(at + 2, " ]") == strlen(option) && strncmp(at + 2, option, strlen(option)) == 0)
+			return true;
+	return false;
+}
+
+static enum exit_status options_check(const struct command *command, const bool given[OPTIONS])
+{
+	for (size_t number = 0; number < OPTIONS; number++) {
+		if (!given[number] || (number < FIRST_SETTING && options[number].anywhere) ||
+		    usage_names(command->usage, option_name(number)))
 			continue;
-		(void)complain("%s has no option --%s", command->word, option->name);
+		(void)complain("%s has no option --%s", command->word, option_name(number));
 		return usage_print(command);
 	}
 	return STATUS_GOOD;
@@ -372,20 +391,33 @@ static enum exit_status run(const struct command *command, const struct argument
 static enum exit_status command_line_read(int argc, char *argv[], struct arguments *arguments,
 					  const struct command **ret_command)
 {
+	struct option known[OPTIONS + 3] = {[OPTIONS] = {"help", no_argument, NULL, 'h'},
+					    {"version", no_argument, NULL, 'V'}};
+	bool given[OPTIONS] = {false};
 	const struct command *command;
 	enum exit_status status;
-	unsigned given = 0;
 	int option, used;
 
-	while ((option = getopt_long(argc, argv, "hV", options, NULL)) != -1) {
-		if (option == 'h' || option == 'V') {
-			fputs(option == 'h' ? help : "mirrorlogctl " MIRRORLOGD_VERSION "\n", stdout);
-			return STATUS_GOOD;
-		}
-		status = option_take(option, arguments);
+	for (size_t number = 0; number < OPTIONS; number++) {
+		bool is_flag = number < FIRST_SETTING && options[number].take_fn == NULL;
+
+		known[number] = (struct option){option_name(number),
+						is_flag ? no_argument : required_argument, NULL,
+						OPTION_BASE + (int)number};
+	}
+	while ((option = getopt_long(argc, argv, "hV", known, NULL)) >= OPTION_BASE) {
+		status = option_take((size_t)option - OPTION_BASE, arguments);
 		if (status != STATUS_GOOD)
 			return status;
-		given |= (unsigned)option;
+		given[option - OPTION_BASE] = true;
+	}
+	switch (option) {
+	case -1: break;
+	case 'h': help_print(); return STATUS_GOOD;
+	case 'V': puts("mirrorlogctl " MIRRORLOGD_VERSION); return STATUS_GOOD;
+	default:
+		fprintf(stderr, "Try `mirrorlogctl --help'.\n");
+		return STATUS_USAGE; /* getopt_long() has said why */
 	}
 	if (optind == argc)
 		return complain_usage("a command is missing");
@@ -414,10 +446,7 @@ static bool command_is(const char *word, int argc, char *argv[])
 int main(int argc, char *argv[])
 {
 	bool checks = command_is("check", argc, argv); /* getopt_long() moves the words */
-	struct arguments arguments = {.run_dir = "/run/mirrorlogd",
-				      .timeout_s = -1,
-				      .spare_after_s = SETTING_UNCHANGED,
-				      .re_add_after_s = SETTING_UNCHANGED};
+	struct arguments arguments = {.run_dir = "/run/mirrorlogd", .timeout_s = -1};
 	const struct command *command = NULL;
 	enum exit_status status = command_line_read(argc, argv, &arguments, &command);
 

@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 #include "daemon/ctl/set.h"
 
+#include <inttypes.h>
 #include <stdio.h>
 
 #include "common/duration.h"
@@ -8,11 +9,9 @@
 #include "daemon/ctl/members.h"
 #include "daemon/port/control/json_add.h"
 
-enum exit_status set_request(const struct arguments *arguments, int32_t spare_after_s, int32_t re_add_after_s)
+enum exit_status set_request(const struct arguments *arguments, const struct settings_change *change)
 {
-	struct control_request request = {.type = CONTROL_SET,
-					  .spare_after_s = spare_after_s,
-					  .re_add_after_s = re_add_after_s};
+	struct control_request request = {.type = CONTROL_SET, .settings = *change};
 	enum exit_status status;
 
 	(void)snprintf(request.name, sizeof(request.name), "%s", arguments->words[0]);
@@ -36,28 +35,28 @@ void set_count_spare(const struct arguments *arguments, const char *name, bool a
 	json_object_put(answer.object);
 }
 
-static void print_setting(const char *name, uint64_t seconds)
+static void print_as_text(struct json_object *mirror)
 {
-	char text[DURATION_TEXT_BYTES];
+	for (const struct setting *setting = setting_table; setting < setting_table + SETTINGS_KNOWN;
+	     setting++) {
+		uint64_t value = member_number(mirror, setting->key);
+		char text[DURATION_TEXT_BYTES];
 
-	printf("%s: %s\n", name, seconds == 0 ? "off" : duration_text(seconds, text));
+		if (value == 0 || setting->is_time)
+			printf("%s: %s\n", setting->option, value == 0 ? "off" : duration_text(value, text));
+		else
+			printf("%s: %" PRIu64 "\n", setting->option, value);
+	}
 }
 
-static void print_settings(struct json_object *mirror, bool json)
+static void print_as_json(struct json_object *mirror)
 {
-	uint64_t spare_after_s = member_number(mirror, "spare_after_s");
-	uint64_t re_add_after_s = member_number(mirror, "re_add_after_s");
-	struct json_object *object;
+	struct json_object *object = json_object_new_object();
 
-	if (!json) {
-		print_setting("spare-after", spare_after_s);
-		print_setting("re-add-after", re_add_after_s);
-		return;
-	}
-	object = json_object_new_object();
 	text_add(object, "name", member_text(mirror, "name"));
-	number_add(object, "spare_after_s", spare_after_s);
-	number_add(object, "re_add_after_s", re_add_after_s);
+	for (const struct setting *setting = setting_table; setting < setting_table + SETTINGS_KNOWN;
+	     setting++)
+		number_add(object, setting->key, member_number(mirror, setting->key));
 	puts(json_object_to_json_string_ext(object, JSON_C_TO_STRING_PLAIN));
 	json_object_put(object);
 }
@@ -66,17 +65,21 @@ enum exit_status command_set(const struct arguments *arguments)
 {
 	struct json_object *mirror;
 	enum exit_status status = daemon_mirror(arguments->run_dir, arguments->words[0], &mirror);
+	bool changes = false;
 
-	if (status == STATUS_GOOD && (arguments->spare_after_s != SETTING_UNCHANGED ||
-				      arguments->re_add_after_s != SETTING_UNCHANGED)) {
+	for (unsigned number = 0; number < SETTINGS_KNOWN; number++)
+		changes |= arguments->settings.given[number];
+	if (status == STATUS_GOOD && changes) {
 		json_object_put(mirror);
 		mirror = NULL;
-		status = set_request(arguments, arguments->spare_after_s, arguments->re_add_after_s);
+		status = set_request(arguments, &arguments->settings);
 		if (status == STATUS_GOOD)
 			status = daemon_mirror(arguments->run_dir, arguments->words[0], &mirror);
 	}
-	if (status == STATUS_GOOD)
-		print_settings(mirror, arguments->json);
+	if (status == STATUS_GOOD && arguments->json)
+		print_as_json(mirror);
+	else if (status == STATUS_GOOD)
+		print_as_text(mirror);
 	json_object_put(mirror);
 	return status;
 }

@@ -32,6 +32,7 @@ static enum exit_status add_to(const struct arguments *arguments, const struct f
 	const char *name = arguments->words[0], *path = arguments->words[1];
 	const struct labelled_disk *good = leg_source_for(name, legs, legs[0].state == LEG_GOOD ? 1 : 0);
 	uint64_t after_s = member_number(mirror, "spare_after_s");
+	struct settings_change change = {.given = {false}};
 	char text[DURATION_TEXT_BYTES];
 	enum exit_status status;
 	struct uuid uuid;
@@ -39,7 +40,7 @@ static enum exit_status add_to(const struct arguments *arguments, const struct f
 	if (is_waiting(found, metadata_disk(found, path), arguments->identity))
 		return complain("%s is a spare of %s already", path, name);
 	/* This changes nothing, but is refused without quorum and if a daemon is too old. */
-	status = good == NULL ? STATUS_FAILED : set_request(arguments, SETTING_UNCHANGED, SETTING_UNCHANGED);
+	status = good == NULL ? STATUS_FAILED : set_request(arguments, &change);
 	if (status != STATUS_GOOD)
 		return status;
 	if (!new_disk_prepare(arguments, found, good, path, true, &uuid))
@@ -49,7 +50,8 @@ static enum exit_status add_to(const struct arguments *arguments, const struct f
 		set_count_spare(arguments, good->label.name, true);
 	if (status == STATUS_GOOD && after_s == 0) {
 		after_s = SPARE_AFTER_DEFAULT_S;
-		status = set_request(arguments, SPARE_AFTER_DEFAULT_S, SETTING_UNCHANGED);
+		settings_change_set(&change, SETTING_SPARE_AFTER, SPARE_AFTER_DEFAULT_S);
+		status = set_request(arguments, &change);
 	}
 	if (status != STATUS_GOOD)
 		return status;
@@ -219,7 +221,8 @@ static struct json_object *describe_spares(const struct found_disks *found, cons
 		number_add(spare, "size_bytes", disk->traits.size_bytes);
 		text_add(spare, "state", misfit_name(misfit_of(found, disk)));
 		number_add(spare, "spare_after_s",
-			   metadata_newest(found, &disk->label.mirror)->label.upkeep.settings.spare_after_s);
+			   metadata_newest(found, &disk->label.mirror)
+			       ->label.upkeep.settings.values[SETTING_SPARE_AFTER]);
 		json_object_array_add(spares, spare);
 	}
 	return all;

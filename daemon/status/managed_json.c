@@ -56,9 +56,9 @@ static void upkeep_add(struct json_object *object, const struct upkeep *upkeep)
 	number_add(verify, "repaired_regions", found - remaining);
 	number_add(verify, "complete_s", upkeep->verify.complete_s);
 	json_object_object_add(object, "last_verify", verify);
-	number_add(object, "spare_after_s", upkeep->settings.spare_after_s);
+	for (unsigned number = 0; number < SETTINGS_KNOWN; number++)
+		number_add(object, setting_table[number].key, upkeep->settings.values[number]);
 	number_add(object, "expected_spares", upkeep->settings.spares);
-	number_add(object, "re_add_after_s", upkeep->settings.re_add_after_s);
 	number_add(object, "re_add_delay_s", upkeep_re_add_delay_s(upkeep));
 	flag_add(object, "failed_by_error", upkeep->failed_by_error);
 }

@@ -1068,7 +1068,12 @@ void heal_ends(struct small_cluster *cluster, node_id_t node, int error)
 
 void node_is_older(struct small_cluster *cluster, node_id_t node)
 {
-	const struct record record = {.type = RECORD_FEATURES, .features.compatible = FEATURE_EXTENSIONS};
+	node_announces(cluster, node, FEATURE_EXTENSIONS);
+}
+
+void node_announces(struct small_cluster *cluster, node_id_t node, uint64_t compatible_features)
+{
+	const struct record record = {.type = RECORD_FEATURES, .features.compatible = compatible_features};
 	struct bytes_writer writer;
 
 	bytes_writer_init(&writer);

@@ -78,6 +78,7 @@ void heal_ends(struct small_cluster *cluster, node_id_t node, int error);
 
 /* Until the next view, the others believe that its daemon lacks the later features. */
 void node_is_older(struct small_cluster *cluster, node_id_t node);
+void node_announces(struct small_cluster *cluster, node_id_t node, uint64_t compatible_features);
 
 /* Take a leg out, or let it join: as a command, and told to node 1, which succeeds. */
 struct command leg_command(unsigned leg, enum leg_state state, const struct uuid *disk);

@@ -2,17 +2,19 @@
 /* When, and on which node, a failed leg is re-added or replaced by a spare without an administrator. */
 #include <errno.h>
 
+#include "protocol/feature_flags.h"
 #include "tests/scenarios/disk_incidents.h"
 
-static struct command set_command(int32_t spare_after_s, int32_t re_add_after_s)
+static struct command set_command(uint32_t spare_after_s, uint32_t re_add_after_s)
 {
-	return (struct command){.type = COMMAND_SET,
-				.name = MIRROR,
-				.spare_after_s = spare_after_s,
-				.re_add_after_s = re_add_after_s};
+	struct command set = {.type = COMMAND_SET, .name = MIRROR};
+
+	settings_change_set(&set.settings, SETTING_SPARE_AFTER, spare_after_s);
+	settings_change_set(&set.settings, SETTING_RE_ADD_AFTER, re_add_after_s);
+	return set;
 }
 
-static struct small_cluster *cluster_with(int32_t spare_after_s, int32_t re_add_after_s)
+static struct small_cluster *cluster_with(uint32_t spare_after_s, uint32_t re_add_after_s)
 {
 	const struct command set = set_command(spare_after_s, re_add_after_s);
 	struct small_cluster *cluster = cluster_active_on(3);
@@ -58,15 +60,18 @@ static void nothing_is_healed_by_default(void **state)
 
 static void settings_are_on_both_disks_and_change_one_by_one(void **state)
 {
-	const struct command set = set_command(SETTING_UNCHANGED, 0);
+	const struct command set = {.type = COMMAND_SET,
+				    .name = MIRROR,
+				    .settings.given[SETTING_RE_ADD_AFTER] = true};
 	struct small_cluster *cluster = cluster_with(600, 30);
 
 	(void)state;
 	for (unsigned leg = 0; leg < LEGS; leg++)
-		assert_int_equal(label_on_disk(cluster, leg).upkeep.settings.re_add_after_s, 30);
+		assert_int_equal(label_on_disk(cluster, leg).upkeep.settings.values[SETTING_RE_ADD_AFTER],
+				 30);
 	assert_int_equal(command(cluster, 3, &set, NULL), 0);
-	assert_int_equal(label_on_disk(cluster, 1).upkeep.settings.re_add_after_s, 0);
-	assert_int_equal(label_on_disk(cluster, 1).upkeep.settings.spare_after_s, 600);
+	assert_int_equal(label_on_disk(cluster, 1).upkeep.settings.values[SETTING_RE_ADD_AFTER], 0);
+	assert_int_equal(label_on_disk(cluster, 1).upkeep.settings.values[SETTING_SPARE_AFTER], 600);
 	cluster_free(cluster);
 }
 
@@ -238,7 +243,36 @@ static void older_daemon_prevents_settings_and_healing(void **state)
 	disk_fails_for(cluster, NODE_NONE);
 	pass_ms(cluster, 30000);
 	assert_int_equal(attempts(cluster), 0);
-	assert_int_equal(label_on_disk(cluster, 0).upkeep.settings.spare_after_s, 1);
+	assert_int_equal(label_on_disk(cluster, 0).upkeep.settings.values[SETTING_SPARE_AFTER], 1);
+	cluster_free(cluster);
+}
+
+static void further_setting_needs_all_nodes_and_outlasts_those_that_lack_it(void **state)
+{
+	const unsigned number = SETTINGS_MAX - 1;
+	const uint64_t later = FEATURES_COMPATIBLE | FEATURE_SETTING(number);
+	struct command further = {.type = COMMAND_SET, .name = MIRROR};
+	const struct command known = set_command(5, 5);
+	struct small_cluster *cluster = cluster_with(600, 30);
+	const char *text;
+
+	(void)state;
+	settings_change_set(&further.settings, number, 77);
+	node_announces(cluster, 1, later);
+	node_announces(cluster, 2, later);
+	assert_int_equal(command(cluster, 2, &further, &text), -EBUSY);
+	assert_contains(text, "too old for this setting");
+	assert_int_equal(label_on_disk(cluster, 0).upkeep.settings.values[number], 0);
+
+	node_announces(cluster, 3, later);
+	assert_int_equal(command(cluster, 2, &further, NULL), 0);
+	assert_int_equal(label_on_disk(cluster, 0).upkeep.settings.values[SETTING_SPARE_AFTER], 600);
+
+	for (node_id_t node = 1; node <= 3; node++)
+		node_announces(cluster, node, FEATURES_COMPATIBLE);
+	assert_int_equal(command(cluster, 3, &known, NULL), 0);
+	for (unsigned leg = 0; leg < LEGS; leg++)
+		assert_int_equal(label_on_disk(cluster, leg).upkeep.settings.values[number], 77);
 	cluster_free(cluster);
 }
 
@@ -269,6 +303,7 @@ int main(void)
 	    cmocka_unit_test(next_leader_waits_until_the_healing_node_is_fenced),
 	    cmocka_unit_test(new_leader_honours_the_claim_of_the_previous_one),
 	    cmocka_unit_test(deactivation_stops_an_attempt),
+	    cmocka_unit_test(further_setting_needs_all_nodes_and_outlasts_those_that_lack_it),
 	    cmocka_unit_test(attempt_that_hangs_is_stopped),
 	    cmocka_unit_test(unused_spare_that_is_seen_twice_does_not_prevent_the_activation),
 	    cmocka_unit_test(older_daemon_prevents_settings_and_healing),

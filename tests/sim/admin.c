@@ -277,7 +277,7 @@ static void mend_leg(struct sim *sim, unsigned number, unsigned mirror)
 	const struct label *label = truth_label(sim, mirror);
 
 	/* The daemons must then complete the mirror by themselves (guarantee 6). */
-	if (label->upkeep.failed_by_error && label->upkeep.settings.spare_after_s != 0)
+	if (label->upkeep.failed_by_error && label->upkeep.settings.values[SETTING_SPARE_AFTER] != 0)
 		return;
 	for (unsigned leg = 0; leg < LEGS; leg++) {
 		if (label->legs[leg].state != LEG_OUT || label->note.wanted || !disks_are_well(sim, mirror) ||
@@ -303,10 +303,11 @@ static struct command verify_command(struct sim *sim)
 
 static void enable_healing(struct sim *sim, unsigned number, unsigned mirror)
 {
-	admin_command(sim, number, mirror,
-		      (struct command){.type = COMMAND_SET,
-				       .spare_after_s = (int32_t)sim_between(sim, 1, 20),
-				       .re_add_after_s = (int32_t)sim_below(sim, 4)});
+	struct command set = {.type = COMMAND_SET};
+
+	settings_change_set(&set.settings, SETTING_SPARE_AFTER, (uint32_t)sim_between(sim, 1, 20));
+	settings_change_set(&set.settings, SETTING_RE_ADD_AFTER, (uint32_t)sim_below(sim, 4));
+	admin_command(sim, number, mirror, set);
 }
 
 static void grow(struct sim *sim, unsigned number, unsigned mirror, const struct status_mirror *known)
@@ -408,7 +409,7 @@ void admin_event(struct sim *sim, unsigned number)
 				admin_command(sim, number, mirror,
 					      (struct command){.type = COMMAND_ACTIVATE, .degraded = true});
 		} else if (known->active && healer_is_enabled(sim) && !sim->settling &&
-			   known->upkeep.settings.spare_after_s == 0) {
+			   known->upkeep.settings.values[SETTING_SPARE_AFTER] == 0) {
 			enable_healing(sim, number, mirror);
 		} else if (known->active) {
 			mend_leg(sim, number, mirror);

@@ -19,7 +19,7 @@ unit_tests = {
   'ulog': protocol_dep,
 }
 if json_dep.found()
-  unit_tests += {'control': control_dep}
+  unit_tests += {'control': control_dep, 'settings': control_dep}
 endif
 foreach name, dep : unit_tests
   test(name, executable('test_' + name, 'test_@0@.c'.format(name), dependencies: [dep, cmocka_dep]),
@@ -35,7 +35,7 @@ test('options', executable('test_options', 'test_options.c', '../../daemon/optio
   include_directories: root_include), suite: 'unit', protocol: 'exitcode')
 if build_daemon
   test('status_text', executable('test_status_text', 'test_status_text.c', watch_sources, say_sources,
-    dependencies: [common_dep, json_dep, cmocka_dep]), suite: 'unit', protocol: 'exitcode')
+    dependencies: [protocol_dep, json_dep, cmocka_dep]), suite: 'unit', protocol: 'exitcode')
   test('history', executable('test_history', 'test_history.c', dependencies: [status_dep, cmocka_dep],
     include_directories: root_include), suite: 'unit', protocol: 'exitcode')
   monitored_node_lib = static_library('monitored_node', 'monitored_node.c', watch_sources, say_sources,

@@ -74,12 +74,12 @@ static void every_request_survives_encoding(void **state)
 	    {.type = CONTROL_HEAL_LEG,
 	     .name = "data",
 	     .change = {.wanted = true, .leg = 1, .state = LEG_BUILDING, .disk = {{9}}}},
-	    {.type = CONTROL_VERIFY_DUE, .name = "data", .repair = true, .age_s = UPKEEP_DELAY_MAX_S},
+	    {.type = CONTROL_VERIFY_DUE, .name = "data", .repair = true, .age_s = SETTING_TIME_MAX_S},
 	    {.type = CONTROL_VERIFY_CANCEL, .name = "data"},
 	    {.type = CONTROL_DIFFERENCES, .name = "data"},
 	    {.type = CONTROL_SPARE_ADDED, .name = "data"},
 	    {.type = CONTROL_SPARE_REMOVED, .name = "data"},
-	    {.type = CONTROL_SET, .name = "data", .spare_after_s = 600, .re_add_after_s = SETTING_UNCHANGED},
+	    {.type = CONTROL_SET, .name = "data", .settings = {.given = {true}, .values = {600}}},
 	};
 	bool seen[CONTROL_REQUEST_END] = {false};
 
@@ -101,8 +101,10 @@ static void every_request_survives_encoding(void **state)
 		assert_true(uuid_equal(&back.change.disk, &requests[i].change.disk));
 		assert_int_equal(back.rate_bytes, requests[i].rate_bytes);
 		assert_int_equal(back.age_s, requests[i].age_s);
-		assert_int_equal(back.spare_after_s, requests[i].spare_after_s);
-		assert_int_equal(back.re_add_after_s, requests[i].re_add_after_s);
+		assert_memory_equal(back.settings.given, requests[i].settings.given,
+				    sizeof(back.settings.given));
+		assert_memory_equal(back.settings.values, requests[i].settings.values,
+				    sizeof(back.settings.values));
 		assert_int_equal(back.node, requests[i].node);
 		assert_string_equal(back.uuid, requests[i].uuid);
 		seen[back.type] = true;

@@ -162,7 +162,7 @@ static void settings_and_last_verify_outlast_a_superblock_without_them(void **st
 	uint8_t *block = disk + (size_t)label_block(newer.generation) * BLOCK_BYTES;
 
 	(void)state;
-	older.upkeep = (struct upkeep){.settings = {.spare_after_s = 600, .re_add_after_s = 30},
+	older.upkeep = (struct upkeep){.settings.values = {600, 30, [SETTINGS_MAX - 1] = 1},
 				       .verify = {VERIFY_REPAIRED, 5, 6, 7, 8, 9},
 				       .failed_by_error = true,
 				       .recent_failures = 3,
@@ -174,7 +174,7 @@ static void settings_and_last_verify_outlast_a_superblock_without_them(void **st
 
 	label_encode(&newer, block);
 	assert_int_equal(label_decode(disk, &found), LABEL_GOOD);
-	assert_int_equal(found.upkeep.settings.spare_after_s, 0);
+	assert_int_equal(found.upkeep.settings.values[SETTING_SPARE_AFTER], 0);
 	memset(block + SECTOR_BYTES, 0, SECTOR_BYTES);
 	assert_int_equal(label_decode(disk, &found), LABEL_GOOD);
 	assert_true(upkeep_settings_are_equal(&found.upkeep.settings, &older.upkeep.settings));
@@ -184,12 +184,12 @@ static void settings_and_last_verify_outlast_a_superblock_without_them(void **st
 
 static void back_off_ends_at_a_day_or_at_a_longer_setting(void **state)
 {
-	struct upkeep upkeep = {.settings.re_add_after_s = 1, .recent_failures = UINT8_MAX};
+	struct upkeep upkeep = {.settings.values[SETTING_RE_ADD_AFTER] = 1, .recent_failures = UINT8_MAX};
 
 	(void)state;
 	assert_int_equal(upkeep_re_add_delay_s(&upkeep), 86400);
-	upkeep.settings.re_add_after_s = UPKEEP_DELAY_MAX_S;
-	assert_int_equal(upkeep_re_add_delay_s(&upkeep), UPKEEP_DELAY_MAX_S);
+	upkeep.settings.values[SETTING_RE_ADD_AFTER] = SETTING_TIME_MAX_S;
+	assert_int_equal(upkeep_re_add_delay_s(&upkeep), SETTING_TIME_MAX_S);
 }
 
 int main(void)

@@ -303,7 +303,7 @@ static void upkeep_record_survives_round_trip(void **state)
 					   .claims[TASK_VERIFY] = true,
 					   .causes = {CAUSE_ERROR, CAUSE_ADMINISTRATOR},
 					   .generation = UINT64_C(0x100000041),
-					   .settings = {.spare_after_s = 600, .re_add_after_s = 30},
+					   .settings.values = {600, 30},
 					   .verify = {VERIFY_CANCELLED, 5, 6, 7, 8, 0}};
 
 	(void)state;

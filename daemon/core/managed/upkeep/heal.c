@@ -150,9 +150,10 @@ static bool is_due(const struct heal *heal, enum heal_method method)
 	const struct upkeep_settings *settings = &context->label.upkeep.settings;
 
 	if (method == HEAL_RE_ADD)
-		return settings->re_add_after_s != 0 && heal->outage.is_steady;
-	return settings->spare_after_s != 0 &&
-	       context_is_due(context, heal->outage.begun_ns + settings->spare_after_s * CORE_NS_PER_S) &&
+		return settings->values[SETTING_RE_ADD_AFTER] != 0 && heal->outage.is_steady;
+	return settings->values[SETTING_SPARE_AFTER] != 0 &&
+	       context_is_due(context, heal->outage.begun_ns +
+					   settings->values[SETTING_SPARE_AFTER] * CORE_NS_PER_S) &&
 	       context_is_due(context, heal->outage.retry_ns[HEAL_SPARE]);
 }
 

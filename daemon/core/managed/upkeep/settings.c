@@ -7,13 +7,15 @@
 #include "common/memory.h"
 #include "daemon/core/managed/upkeep/claim.h"
 
-#define TIMEOUT_NS (15 * CORE_NS_PER_S)
+#define TIMEOUT_NS	 (15 * CORE_NS_PER_S)
+#define SPARES_UNCHANGED (-1)
 
 struct settings {
 	const struct context *context;
 	uint64_t command; /* 0: none */
 	uint64_t deadline_ns;
-	int32_t spare_after_s, re_add_after_s, spares;
+	struct settings_change change;
+	int32_t spares;
 };
 
 struct settings *settings_new(const struct context *context)
@@ -41,7 +43,18 @@ static int32_t spares_after(const struct context *context, enum command_type typ
 
 	if (type == COMMAND_SPARE_ADDED && spares < UINT8_MAX)
 		return spares + 1;
-	return type == COMMAND_SPARE_REMOVED && spares > 0 ? spares - 1 : SETTING_UNCHANGED;
+	return type == COMMAND_SPARE_REMOVED && spares > 0 ? spares - 1 : SPARES_UNCHANGED;
+}
+
+/* An older daemon would not act on a setting that it does not know, and as the leader it may not even record it. */
+static bool all_nodes_know(const struct context *context, const struct settings_change *change)
+{
+	struct features needed = {.compatible = 0};
+
+	for (unsigned number = SETTINGS_FIXED; number < SETTINGS_MAX; number++)
+		if (change->given[number])
+			needed.compatible |= FEATURE_SETTING(number);
+	return needed.compatible == 0 || replica_all_support(&context->host->replica, needed);
 }
 
 const char *settings_start(struct settings *settings, const struct command *command, uint64_t token)
@@ -50,12 +63,14 @@ const char *settings_start(struct settings *settings, const struct command *comm
 
 	if (refusal != NULL)
 		return refusal;
+	if (!all_nodes_know(settings->context, &command->settings))
+		return "the daemon of another node is too old for this setting. Next: upgrade mirrorlogd on "
+		       "all nodes";
 	if (settings->command != 0)
 		return "the settings are being changed already. Repeat the command";
 	settings->command = token;
 	settings->deadline_ns = settings->context->host->now_ns + TIMEOUT_NS;
-	settings->spare_after_s = command->type == COMMAND_SET ? command->spare_after_s : SETTING_UNCHANGED;
-	settings->re_add_after_s = command->type == COMMAND_SET ? command->re_add_after_s : SETTING_UNCHANGED;
+	settings->change = command->settings;
 	settings->spares = spares_after(settings->context, command->type);
 	return NULL;
 }
@@ -64,12 +79,12 @@ struct upkeep_settings settings_wanted(const struct settings *settings)
 {
 	struct upkeep_settings wanted = settings->context->label.upkeep.settings;
 
-	if (settings->command != 0 && settings->spare_after_s != SETTING_UNCHANGED)
-		wanted.spare_after_s = (uint32_t)settings->spare_after_s;
-	if (settings->command != 0 && settings->re_add_after_s != SETTING_UNCHANGED)
-		wanted.re_add_after_s = (uint32_t)settings->re_add_after_s;
-	if (settings->command != 0 && settings->spares != SETTING_UNCHANGED &&
-	    settings_count_spares(settings->context))
+	if (settings->command == 0)
+		return wanted;
+	for (unsigned number = 0; number < SETTINGS_MAX; number++)
+		if (settings->change.given[number])
+			wanted.values[number] = settings->change.values[number];
+	if (settings->spares != SPARES_UNCHANGED && settings_count_spares(settings->context))
 		wanted.spares = (uint8_t)settings->spares;
 	return wanted;
 }
@@ -85,7 +100,8 @@ bool settings_advance(struct settings *settings)
 	if (!context_label_is_old(context) &&
 	    upkeep_settings_are_equal(&wanted, &context->label.upkeep.settings))
 		effect_answer(&context->host->effects, &settings->command, 0, "");
-	else if (!context_is_active(context) || context_is_due(context, settings->deadline_ns))
+	else if (!context_is_active(context) || !all_nodes_know(context, &settings->change) ||
+		 context_is_due(context, settings->deadline_ns))
 		effect_answer(&context->host->effects, &settings->command, -EAGAIN,
 			      "the settings were not recorded in time. Next: mirrorlogctl status");
 	return settings->command == 0;

@@ -1,0 +1,57 @@
+/* SPDX-License-Identifier: GPL-2.0-or-later */
+/*
+ * The per-mirror settings of `mirrorlogctl set`. The option, its usage, help and completion, the control request, the status
+ * JSON and the disk and wire encodings all follow from SETTINGS. To add a setting:
+ *
+ *   1. Add a row with the next number. Never change or reuse a number: it is the setting's place in the formats.
+ *   2. Read label.upkeep.settings.values[SETTING_...] in the logic, and test that. 0 is off, and must be safe at any time.
+ *   3. Describe the option and its JSON key in mirrorlogctl(8); tests/lint/manual checks that.
+ */
+#ifndef PROTOCOL_SETTINGS_H
+#define PROTOCOL_SETTINGS_H
+
+#include <stdbool.h>
+#include <stdint.h>
+
+/* ROW(constant, number, option, name of its argument, SETTING_TIME(member) or SETTING_NUMBER(member, maximum), help) */
+#define SETTINGS(ROW)                                                                                        \
+	ROW(SETTING_SPARE_AFTER, 0, "spare-after", "TIME", SETTING_TIME("spare_after"),                      \
+	    "use a spare when a leg has been out for so long")                                               \
+	ROW(SETTING_RE_ADD_AFTER, 1, "re-add-after", "TIME", SETTING_TIME("re_add_after"),                   \
+	    "re-add a disk that all nodes have reached so long")
+
+#define SETTINGS_MAX   16 /* numbers that the formats have room for */
+#define SETTINGS_FIXED 2  /* the first ones are in every record and request, and have no feature flag */
+
+#define SETTING_TIME_MAX_S (366 * 24 * 3600)
+
+#define SETTING_CONSTANT(constant, number, ...) constant = (number),
+enum { SETTINGS(SETTING_CONSTANT) };
+
+/* A duplicate number or a gap makes the initializer of `setting_table` fail to compile. */
+#define SETTING_PLACE(constant, ...) constant##_PLACE,
+enum { SETTINGS(SETTING_PLACE) SETTINGS_KNOWN };
+
+struct setting {
+	const char *option, *argument, *help; /* of mirrorlogctl */
+	const char *member, *refusal;	      /* in a control request, and the error for a bad value there */
+	const char *key;		      /* in JSON output */
+	bool is_time;			      /* in seconds */
+	uint32_t max;
+};
+
+extern const struct setting setting_table[SETTINGS_KNOWN];
+
+/* What a command changes. All zero: nothing. */
+struct settings_change {
+	bool given[SETTINGS_MAX];
+	uint32_t values[SETTINGS_MAX];
+};
+
+static inline void settings_change_set(struct settings_change *change, unsigned number, uint32_t value)
+{
+	change->given[number] = true;
+	change->values[number] = value;
+}
+
+#endif
