@@ -69,6 +69,22 @@ bool label_counts_more(const struct label *a, const struct label *b)
 	return calls_out(a, b) != calls_out(b, a) ? calls_out(a, b) : a->generation > b->generation;
 }
 
+/* A disk with a fault may date from a time when the other leg was out. Its superblock counts only if none is newer. */
+size_t label_select(const struct label_candidate *candidates, size_t count)
+{
+	uint64_t newest = 0;
+	size_t best = count;
+
+	for (size_t i = 0; i < count; i++)
+		if (candidates[i].label->generation > newest)
+			newest = candidates[i].label->generation;
+	for (size_t i = 0; i < count; i++)
+		if ((!candidates[i].has_fault || candidates[i].label->generation == newest) &&
+		    (best == count || label_counts_more(candidates[i].label, candidates[best].label)))
+			best = i;
+	return best;
+}
+
 uint64_t label_regions(const struct label *label)
 {
 	return divide_up(label->size_bytes, label->region_bytes);
@@ -355,14 +371,14 @@ enum label_verdict label_decode_block(const uint8_t block[BLOCK_BYTES], struct l
 	return LABEL_NEWER;
 }
 
-/* A mirror never shrinks. But a leader that has not heard of a grow can write a later superblock with the previous size. */
-static void keep_size(struct label *newest, const struct label *largest)
+void label_keep_size(struct label *label, const struct label *other)
 {
-	struct label grown = *newest;
+	struct label grown = *label;
 
-	grown.size_bytes = largest->size_bytes;
-	if (uuid_equal(&largest->mirror, &newest->mirror) && sizes_are_valid(&grown))
-		*newest = grown;
+	grown.size_bytes = other->size_bytes;
+	if (other->size_bytes > label->size_bytes && uuid_equal(&other->mirror, &label->mirror) &&
+	    sizes_are_valid(&grown))
+		*label = grown;
 }
 
 enum label_verdict label_decode(const uint8_t bytes[LABEL_BYTES], struct label *ret_label)
@@ -397,7 +413,7 @@ enum label_verdict label_decode(const uint8_t bytes[LABEL_BYTES], struct label *
 		newest.upkeep.verify = recorded.upkeep.verify;
 		newest.sector_bytes = recorded.sector_bytes;
 	}
-	keep_size(&newest, &largest);
+	label_keep_size(&newest, &largest);
 	*ret_label = newest;
 	return LABEL_GOOD;
 }

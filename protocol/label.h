@@ -110,6 +110,18 @@ uint64_t label_regions(const struct label *label);
  * whatever the clocks were. */
 bool label_counts_more(const struct label *a, const struct label *b);
 
+struct label_candidate {
+	const struct label *label;
+	bool has_fault; /* by its heartbeats, the disk was rolled back or overwritten */
+};
+
+/* The index of the superblock that takes precedence among the disks of one mirror; `count` if there is none. */
+size_t label_select(const struct label_candidate *candidates, size_t count);
+
+/* Take over the size of `other` if that is a larger one of the same mirror. A mirror never shrinks, but a leader that has not
+ * heard of a grow can write a later superblock with the previous size. */
+void label_keep_size(struct label *label, const struct label *other);
+
 /* True when one disk was written without the other, and the other one went on, too. */
 bool labels_contradict(const struct label *a, const struct label *b);
 

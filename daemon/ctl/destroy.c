@@ -40,7 +40,7 @@ static bool disks_clear(const struct found_disks *found, const struct disk *disk
 static bool mirror_destroy(const struct arguments *arguments, const struct found_disks *found,
 			   const struct mirror_disks *mirror)
 {
-	const struct label *label = &mirror->newest->label;
+	const struct label *label = &mirror->current->label;
 	struct disk *disks = calloc(found->count, sizeof(*disks));
 	bool good;
 
@@ -49,9 +49,9 @@ static bool mirror_destroy(const struct arguments *arguments, const struct found
 	for (size_t i = 0; i < found->count; i++)
 		disks[i].fd = -1;
 	/* First who uses it: a disk in use has a less helpful reason. */
-	good = metadata_disk_is_free(found, mirror->newest->path) &&
+	good = metadata_disk_is_free(found, mirror->current->path) &&
 	       disks_claim(arguments, found, label, disks) &&
-	       metadata_is_unused(found, disks[mirror->newest - found->items].fd, mirror->newest) &&
+	       metadata_is_unused(found, disks[mirror->current - found->items].fd, mirror->current) &&
 	       disks_clear(found, disks);
 	for (size_t i = 0; i < found->count; i++)
 		disk_close(&disks[i]);
@@ -59,7 +59,7 @@ static bool mirror_destroy(const struct arguments *arguments, const struct found
 	for (unsigned leg = 0; leg < LEGS && good; leg++)
 		if (mirror->legs[leg] == NULL && !uuid_is_zero(&label->legs[leg].disk))
 			(void)complain("leg %u is missing. If its disk comes back: mirrorlogctl destroy %s",
-				       leg, metadata_word(found, mirror->newest).text);
+				       leg, metadata_word(found, mirror->current).text);
 	return good;
 }
 

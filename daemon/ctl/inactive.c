@@ -106,12 +106,12 @@ static bool add_users(const struct labelled_disk *disk, uint32_t *users, uint32_
 
 /*
  * A node can use the mirror without writing heartbeats: it runs release 0.2, its daemon has died, or it has rejected its
- * disks. Then only its slot shows it. The slots of a snapshot are out of date, so the disks with the newest superblock decide.
+ * disks. Then only its slot shows it. The slots of a snapshot are out of date, so the disks with the current superblock decide.
  * Each activation of an inactive mirror writes a superblock, so if all users have left one such disk, the mirror is inactive.
  */
 bool slots_are_free(const struct found_disks *found, const struct labelled_disk *kept)
 {
-	uint64_t generation = metadata_newest(found, &kept->label.mirror)->label.generation;
+	uint64_t generation = metadata_current(found, &kept->label.mirror)->label.generation;
 	const struct mirror_word word = metadata_word(found, kept);
 	char nodes[AREAS_MAX * 4] = "";
 	uint32_t users = 0, gone = 0;

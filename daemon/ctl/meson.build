@@ -1,8 +1,8 @@
 # SPDX-License-Identifier: GPL-2.0-or-later
 say_sources = files('say.c')
 watch_sources = files('check.c', 'events.c', 'external.c', 'members.c', 'metrics.c', 'progress.c', 'status_text.c', 'table.c')
-metadata_sources = files('disk.c', 'metadata.c', 'probe.c')
-command_sources = files('connection.c', 'create.c', 'destroy.c', 'disk_faults.c', 'examination.c', 'examine.c', 'identify.c', 'inactive.c', 'keep.c', 'legs.c', 'mirrorlogctl.c',
+metadata_sources = files('disk.c', 'disk_faults.c', 'metadata.c', 'probe.c')
+command_sources = files('connection.c', 'create.c', 'destroy.c', 'examination.c', 'examine.c', 'identify.c', 'inactive.c', 'keep.c', 'legs.c', 'mirrorlogctl.c',
   'name.c', 'rename.c',
   'new_disk.c', 'observe.c', 're_add.c', 'repair.c', 'replace.c', 'request.c', 'scan.c', 'set.c', 'spare.c', 'verify.c', 'wait.c')
 mirrorlogctl = executable('mirrorlogctl', command_sources, metadata_sources, watch_sources, say_sources,

@@ -11,7 +11,9 @@
 #include <sys/sysmacros.h>
 #include <unistd.h>
 
+#include "common/memory.h"
 #include "common/shell_word.h"
+#include "daemon/ctl/disk_faults.h"
 #include "daemon/ctl/probe.h"
 #include "daemon/ctl/say.h"
 #include "daemon/port/disk/called.h"
@@ -133,16 +135,47 @@ const struct labelled_disk *metadata_newest(const struct found_disks *found, con
 	return newest;
 }
 
-bool metadata_has_joined(const struct found_disks *found, const struct labelled_disk *disk)
+static const struct labelled_disk *select_disk(const struct found_disks *found, const struct uuid *mirror,
+					       bool reads_heartbeats)
 {
-	const struct labelled_disk *newest = metadata_newest(found, &disk->label.mirror);
-	const struct label *label = &newest->label;
+	struct label_candidate *candidates = memory_new((found->count + 1) * sizeof(*candidates));
+	const struct labelled_disk *end = found->items + found->count, *selected = NULL;
+	struct disk_verdict verdict;
+	size_t count = 0, best;
 
-	return !is_spare(newest) && (uuid_equal(&label->legs[disk->label.self].disk, leg_uuid(disk)) ||
-				     (label->note.wanted && uuid_equal(&label->note.disk, leg_uuid(disk))));
+	for (const struct labelled_disk *disk = found->items; disk < end; disk++)
+		if (is_leg(disk) && uuid_equal(&disk->label.mirror, mirror))
+			candidates[count++] = (struct label_candidate){&disk->label,
+								       reads_heartbeats &&
+									   disk_faults_judge(found, disk,
+											     &verdict) &&
+									   verdict.fault.kind != DISK_INTACT};
+	best = label_select(candidates, count);
+	for (const struct labelled_disk *disk = found->items; disk < end && best < count; disk++)
+		if (&disk->label == candidates[best].label)
+			selected = disk;
+	free(candidates);
+	return selected;
 }
 
-static const struct labelled_disk *newest_called(const struct found_disks *found, const char *name)
+/* A fault cannot disqualify the highest generation, so the disks are read again only if that loses. */
+const struct labelled_disk *metadata_current(const struct found_disks *found, const struct uuid *mirror)
+{
+	const struct labelled_disk *disk = select_disk(found, mirror, false);
+
+	return disk == metadata_newest(found, mirror) ? disk : select_disk(found, mirror, true);
+}
+
+bool metadata_has_joined(const struct found_disks *found, const struct labelled_disk *disk)
+{
+	const struct labelled_disk *current = metadata_current(found, &disk->label.mirror);
+	const struct label *label = &current->label;
+
+	return !is_spare(current) && (uuid_equal(&label->legs[disk->label.self].disk, leg_uuid(disk)) ||
+				      (label->note.wanted && uuid_equal(&label->note.disk, leg_uuid(disk))));
+}
+
+static const struct labelled_disk *current_called(const struct found_disks *found, const char *name)
 {
 	const struct labelled_disk *first = NULL;
 
@@ -165,21 +198,21 @@ static const struct labelled_disk *newest_called(const struct found_disks *found
 	}
 	if (first == NULL)
 		(void)complain("no disk of this node belongs to a mirror %s. Next: mirrorlogctl scan", name);
-	return first == NULL ? NULL : metadata_newest(found, &first->label.mirror);
+	return first == NULL ? NULL : metadata_current(found, &first->label.mirror);
 }
 
 bool metadata_mirror(const struct found_disks *found, const char *name, struct mirror_disks *ret_mirror)
 {
 	*ret_mirror = (struct mirror_disks){
-	    .newest = metadata_is_supported(found, name) ? newest_called(found, name) : NULL};
-	if (ret_mirror->newest == NULL)
+	    .current = metadata_is_supported(found, name) ? current_called(found, name) : NULL};
+	if (ret_mirror->current == NULL)
 		return false;
 	for (size_t i = 0; i < found->count; i++) {
 		const struct labelled_disk *disk = &found->items[i];
-		const struct label *label = &disk->label, *newest = &ret_mirror->newest->label;
+		const struct label *label = &disk->label, *current = &ret_mirror->current->label;
 
-		if (!is_leg(disk) || !uuid_equal(&label->mirror, &newest->mirror) ||
-		    !uuid_equal(&label->legs[label->self].disk, &newest->legs[label->self].disk))
+		if (!is_leg(disk) || !uuid_equal(&label->mirror, &current->mirror) ||
+		    !uuid_equal(&label->legs[label->self].disk, &current->legs[label->self].disk))
 			continue;
 		if (ret_mirror->legs[label->self] != NULL) {
 			char advice[DISK_ADVICE_BYTES];
@@ -278,20 +311,20 @@ bool metadata_is_unused(const struct found_disks *found, int fd, const struct la
 
 static bool leg_is_free(const struct found_disks *found, const struct labelled_disk *disk)
 {
-	const struct labelled_disk *newest = metadata_newest(found, &disk->label.mirror);
+	const struct labelled_disk *current = metadata_current(found, &disk->label.mirror);
 	bool is_free;
 	int fd, error;
 
 	/* A disk that is out, or was replaced, still says what was true when it went. */
-	if (newest->label.legs[disk->label.self].state == LEG_OUT ||
-	    !uuid_equal(&newest->label.legs[disk->label.self].disk, leg_uuid(disk)))
+	if (current->label.legs[disk->label.self].state == LEG_OUT ||
+	    !uuid_equal(&current->label.legs[disk->label.self].disk, leg_uuid(disk)))
 		return true;
-	error = find_open(newest, O_RDONLY, NULL, &fd);
+	error = find_open(current, O_RDONLY, NULL, &fd);
 	if (error != 0) {
-		(void)complain("%s: %s", newest->path, strerror(-error));
+		(void)complain("%s: %s", current->path, strerror(-error));
 		return false;
 	}
-	is_free = metadata_is_unused(found, fd, newest);
+	is_free = metadata_is_unused(found, fd, current);
 	close(fd);
 	return is_free;
 }

@@ -56,14 +56,16 @@ struct mirror_word metadata_word(const struct found_disks *found, const struct l
 /* A disk of this mirror with the highest generation; NULL if it has no disk. */
 const struct labelled_disk *metadata_newest(const struct found_disks *found, const struct uuid *mirror);
 
-/* The newest superblock of the disk's mirror names it, as a leg or in a proposal. */
+/* The disk whose superblock takes precedence, as in the daemon (label_select()); NULL if the mirror has no disk. */
+const struct labelled_disk *metadata_current(const struct found_disks *found, const struct uuid *mirror);
+
+/* The current superblock of the disk's mirror names it, as a leg or in a proposal. */
 bool metadata_has_joined(const struct found_disks *found, const struct labelled_disk *disk);
 
 /* The labels of one mirror. */
 struct mirror_disks {
-	const struct labelled_disk
-	    *newest; /* its label has the highest generation: it tells the state of both legs */
-	const struct labelled_disk *legs[LEGS]; /* the disks that `newest` names; NULL: missing */
+	const struct labelled_disk *current;	/* metadata_current(): it tells the state of both legs */
+	const struct labelled_disk *legs[LEGS]; /* the disks that `current` names; NULL: missing */
 };
 
 /* False, with a complaint, when there is no mirror of that name, more than one, or a disk and its copy. */

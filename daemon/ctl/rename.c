@@ -139,7 +139,7 @@ static bool write_all(const struct targets *targets, const char *name)
 
 static void print_result(const struct mirror_disks *mirror, const char *name)
 {
-	const struct label *label = &mirror->newest->label;
+	const struct label *label = &mirror->current->label;
 	char uuid[UUID_TEXT_BYTES];
 
 	uuid_format(&label->mirror, uuid);
@@ -184,9 +184,9 @@ enum exit_status command_rename(const struct arguments *arguments)
 	if (!name_is_usable(name) || !metadata_find(arguments, &found))
 		return STATUS_FAILED;
 	good = metadata_mirror(&found, arguments->words[0], &mirror) &&
-	       new_name_is_free(&found, mirror.newest, name) &&
-	       is_inactive_here(arguments, &found, mirror.newest) &&
-	       rename_mirror(arguments, &found, mirror.newest);
+	       new_name_is_free(&found, mirror.current, name) &&
+	       is_inactive_here(arguments, &found, mirror.current) &&
+	       rename_mirror(arguments, &found, mirror.current);
 	if (good)
 		print_result(&mirror, name);
 	find_free(found.items, found.count);

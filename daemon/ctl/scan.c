@@ -17,17 +17,6 @@ static bool is_of(const struct labelled_disk *disk, const struct label *mirror)
 	return is_leg(disk) && uuid_equal(&disk->label.mirror, &mirror->mirror);
 }
 
-/* Of each mirror one disk with the highest generation speaks for all. */
-static bool is_speaker(const struct found_disks *found, const struct labelled_disk *disk)
-{
-	for (const struct labelled_disk *other = found->items; other < found->items + found->count; other++)
-		if (is_of(other, &disk->label) &&
-		    (other->label.generation > disk->label.generation ||
-		     (other->label.generation == disk->label.generation && other < disk)))
-			return false;
-	return is_leg(disk);
-}
-
 /* --- what is wrong with a mirror --- */
 
 /* Compare two disks of one mirror. */
@@ -182,7 +171,8 @@ enum exit_status command_scan(const struct arguments *arguments)
 	if (!metadata_find_quietly(arguments, &found))
 		return STATUS_FAILED;
 	for (size_t i = 0; i < found.count; i++) {
-		if (!is_speaker(&found, &found.items[i]))
+		if (!is_leg(&found.items[i]) ||
+		    metadata_current(&found, &found.items[i].label.mirror) != &found.items[i])
 			continue;
 		if (table.count == 0) {
 			table_row(&table);

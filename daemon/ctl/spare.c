@@ -190,7 +190,7 @@ enum exit_status command_spare_remove(const struct arguments *arguments)
 /* The mirror may have grown since the spare was added. */
 static enum misfit misfit_of(const struct found_disks *found, const struct labelled_disk *spare)
 {
-	const struct label *label = &metadata_newest(found, &spare->label.mirror)->label;
+	const struct label *label = &metadata_current(found, &spare->label.mirror)->label;
 	uint32_t source_sector_bytes = 0;
 	struct disk_verdict verdict;
 
@@ -221,7 +221,7 @@ static struct json_object *describe_spares(const struct found_disks *found, cons
 		number_add(spare, "size_bytes", disk->traits.size_bytes);
 		text_add(spare, "state", misfit_name(misfit_of(found, disk)));
 		number_add(spare, "spare_after_s",
-			   metadata_newest(found, &disk->label.mirror)
+			   metadata_current(found, &disk->label.mirror)
 			       ->label.upkeep.settings.values[SETTING_SPARE_AFTER]);
 		json_object_array_add(spares, spare);
 	}

@@ -100,20 +100,15 @@ const char *selection_check_format(const struct context *context, const struct f
 	return NULL;
 }
 
-/* A disk with a fault may date from a time when the other leg was out. Its superblock counts only if none is newer. */
 static const struct label *best_superblock(const struct labelled *disks, unsigned count)
 {
-	const struct label *best = NULL;
-	uint64_t newest = 0;
+	struct label_candidate candidates[FOUND_MAX];
 
+	if (count == 0)
+		return NULL;
 	for (unsigned i = 0; i < count; i++)
-		if (disks[i].label.generation > newest)
-			newest = disks[i].label.generation;
-	for (unsigned i = 0; i < count; i++)
-		if ((disks[i].fault == DISK_INTACT || disks[i].label.generation == newest) &&
-		    (best == NULL || label_counts_more(&disks[i].label, best)))
-			best = &disks[i].label;
-	return best;
+		candidates[i] = (struct label_candidate){&disks[i].label, disks[i].fault != DISK_INTACT};
+	return &disks[label_select(candidates, count)].label;
 }
 
 const char *selection_choose_superblock(const struct context *context, const struct labelled *disks,

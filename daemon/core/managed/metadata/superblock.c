@@ -53,15 +53,13 @@ static void keep_if_newest(struct superblock *superblock, const struct label *la
 {
 	const struct label *current = &superblock->context->label;
 	struct label *newest = &superblock->newest;
-	uint64_t size_bytes = label->size_bytes;
+	const struct label previous = *newest;
 
-	if (size_bytes < current->size_bytes)
-		size_bytes = current->size_bytes;
-	if (size_bytes < newest->size_bytes && uuid_equal(&newest->mirror, &label->mirror))
-		size_bytes = newest->size_bytes;
 	if (label->generation > newest->generation || completes(label, newest))
 		*newest = *label;
-	newest->size_bytes = size_bytes;
+	label_keep_size(newest, &previous);
+	label_keep_size(newest, label);
+	label_keep_size(newest, current);
 }
 
 /* The next superblock that this node writes gets a higher generation. */
