@@ -21,7 +21,8 @@ if build_tests
   if json_dep.found()
     pure_libs += control_lib
   endif
-  test('symbols', find_program('lint/symbols'), args: pure_libs, suite: 'unit')
+  # Needs an optimized build: others keep the unused variables of CRoaring's header.
+  test('symbols', find_program('lint/symbols'), args: pure_libs, suite: ['unit', 'source'])
   test('demo', find_program('cli/demo'), suite: ['unit', 'source'])
   test('forks', find_program('forks'), suite: ['unit', 'source'])
   test('completion', find_program('cli/completion'), suite: ['unit', 'source'])
