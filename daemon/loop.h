@@ -4,7 +4,7 @@
 #ifndef DAEMON_LOOP_H
 #define DAEMON_LOOP_H
 
-#include "daemon/core/core.h"
+#include "daemon/core/managed/core.h"
 #include "daemon/options.h"
 
 struct loop;

@@ -1,12 +1,10 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 /*
- * The state machine of one node: all mirrors, no I/O.
+ * The interface between the cores and the ports: events go in, effects come out. There is one core for managed mirrors
+ * (managed/core.h) and one for external tables (external/external.h). Unless stated otherwise, an effect with a token
+ * has one answering event, which brings the token back, also when it fails.
  *
- * core_step() takes one event and returns the ordered list of what has to be done. The caller (daemon/loop.c, or the
- * simulator) carries the effects out in that order. An effect with a token has one answering event, which brings the
- * token back, also when it fails.
- *
- * The core has no clock (each event brings the time), no random numbers but those it derives from `seed`, no file-scope
+ * A core has no clock (each event brings the time), no random numbers but those it derives from `seed`, no file-scope
  * state, and calls no library of the cluster. The same events in the same order give the same effects, byte for byte.
  */
 #ifndef DAEMON_CORE_CORE_H
@@ -24,25 +22,6 @@
 #include "protocol/ulog.h"
 
 #define CORE_NS_PER_S UINT64_C(1000000000)
-
-/* What a core is told once. A limit of 0 means the default. */
-struct core_config {
-	node_id_t node;	  /* own node id, not NODE_NONE */
-	uint64_t machine; /* which computer this is: differs between machines, stays the same across boots */
-	uint64_t boot;	  /* differs after each boot of the machine, never 0 */
-	uint64_t seed;	  /* differs after each start of a daemon: lives of mirrors are drawn from it */
-	bool alone;	  /* --cluster=none: no other machine may use a mirror that this one uses */
-
-	uint32_t linger_regions;   /* cleared marks that a mirror keeps (as many as are copied in 15 s) */
-	uint32_t extent_regions;   /* that a busy writer marks at once */
-	uint32_t widening_misses;  /* new marks in one second that make a writer busy */
-	uint64_t window_bytes;	   /* most that is locked and copied at a time */
-	uint32_t frame_bytes;	   /* most of a frame to the group */
-	uint32_t round_blocks;	   /* most blocks of an area that are written at a time */
-	uint64_t hang_timeout_ns;  /* until the queued I/O of a disk is failed; UINT64_MAX: never */
-	uint64_t fence_timeout_ns; /* until a node that blocks the others is fenced; UINT64_MAX: never */
-	uint32_t waiting_max;	   /* requests of the kernel that may wait, for each mirror */
-};
 
 /* Of the core for external tables; see external/external.h. */
 struct external_start;
@@ -67,7 +46,7 @@ enum event_type {
 	EVENT_HEALTH,	  /* answers EFFECT_HEALTH; and by itself (token 0) after each device-mapper event */
 	EVENT_HEALED,	  /* answers EFFECT_HEAL, also after EFFECT_HEAL_STOP */
 	EVENT_COMMAND,	  /* an administrator's command; EFFECT_ANSWER answers */
-	EVENT_TIMER,	  /* core_deadline_ns() has passed */
+	EVENT_TIMER,	  /* the core's deadline has passed */
 	EVENT_DISTRUST, /* requests have failed in the kernel, so any table may have written to one leg (hazard K21) */
 
 	/* For external tables only. */
@@ -337,52 +316,5 @@ struct effect {
 		const struct external_io_request *table_io;
 	};
 };
-
-/* Effects of one step, in order. All memory belongs to the core and is valid until the next call of core_step(). */
-struct effects {
-	const struct effect *items;
-	size_t count;
-};
-
-struct core;
-
-/* Returns NULL when memory is short. The caller owns the core and frees it with core_free(). */
-struct core *core_new(const struct core_config *config);
-void core_free(struct core *core);
-
-/* Never fails, never blocks. What `event` points to is borrowed for the call. */
-void core_step(struct core *core, const struct event *event, struct effects *ret_effects);
-
-/* True if a managed mirror has the log with this UUID. */
-bool core_serves(struct core *core, const char *uuid);
-
-/* True if `path` no longer leads to the disk that had this device number and WWID. */
-typedef bool disk_is_gone_fn(const char *path, uint32_t major, uint32_t minor, const char *wwid);
-
-/* Forget the paths of closed disks that are gone, because other disks may get them. This affects only messages and the status. */
-void core_forget_stale_paths(struct core *core, disk_is_gone_fn *is_gone);
-
-/* Update what can be read of that device without I/O. */
-typedef void traits_refresh_fn(uint32_t major, uint32_t minor, struct disk_traits *traits);
-
-/* Bring the spares of the last search up to date. This affects only the status, and when the next search is due. */
-void core_refresh_spares(struct core *core, disk_is_gone_fn *is_gone, traits_refresh_fn *refresh);
-
-typedef void hand_over_fn(void *context, const struct uuid *mirror, struct handover_note note);
-
-/*
- * Call after the last event. Names each mirror whose disks record all that this daemon knows of differences between the legs, so
- * that the next daemon need not resync its marked regions (hazard C2). Only that daemon may be told so.
- */
-void core_hand_over(const struct core *core, hand_over_fn *each, void *context);
-
-/* True while a flush, a metadata write or a table change keeps a healthy mirror from being handed over. */
-bool core_hand_over_is_pending(const struct core *core);
-
-/* True if the disks of all mirrors record the last EVENT_DISTRUST. Until then the next daemon must get that event too. */
-bool core_distrust_is_stored(const struct core *core);
-
-/* When EVENT_TIMER is due at the latest; UINT64_MAX: never. */
-uint64_t core_deadline_ns(const struct core *core);
 
 #endif

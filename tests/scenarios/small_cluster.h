@@ -6,7 +6,7 @@
 #ifndef TESTS_UNIT_SMALL_CLUSTER_H
 #define TESTS_UNIT_SMALL_CLUSTER_H
 
-#include "daemon/core/core.h"
+#include "daemon/core/managed/core.h"
 #include "daemon/core/managed/status.h"
 #include "protocol/area.h"
 #include "tests/unit/unit.h"

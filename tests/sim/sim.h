@@ -14,7 +14,7 @@
 #include <stdint.h>
 #include <sys/queue.h>
 
-#include "daemon/core/core.h"
+#include "daemon/core/managed/core.h"
 #include "daemon/core/managed/status.h"
 #include "protocol/area.h"
 #include "protocol/label.h"

@@ -3,7 +3,7 @@
 #ifndef DAEMON_CORE_COMMANDS_H
 #define DAEMON_CORE_COMMANDS_H
 
-#include "daemon/core/core.h"
+#include "daemon/core/managed/core.h"
 
 /* Each EVENT_COMMAND gets exactly one answer, now or later. */
 void commands_handle(struct core *core, const struct event *event);

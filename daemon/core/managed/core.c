@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
-#include "daemon/core/core.h"
+#include "daemon/core/managed/core.h"
 
 #include <errno.h>
 #include <stdlib.h>

@@ -4,7 +4,7 @@
 #define DAEMON_CORE_HOST_H
 
 #include "common/duration.h"
-#include "daemon/core/core.h"
+#include "daemon/core/managed/core.h"
 #include "daemon/core/effects.h"
 #include "daemon/core/managed/replica.h"
 

@@ -4,7 +4,7 @@
 #define DAEMON_CORE_STATUS_H
 
 #include "common/disk_name.h"
-#include "daemon/core/core.h"
+#include "daemon/core/managed/core.h"
 #include "daemon/core/device_damage.h"
 #include "daemon/core/io_wait.h"
 
