@@ -3,7 +3,7 @@
 #ifndef DAEMON_DEVICE_INSPECTOR_H
 #define DAEMON_DEVICE_INSPECTOR_H
 
-#include "daemon/core/device_damage.h"
+#include "daemon/core/managed/device_damage.h"
 
 /*
  * An inspect_fn. A table is recognized by the devices that it maps, because reading the table of a mirror would wait for this

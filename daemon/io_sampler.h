@@ -4,6 +4,7 @@
 #define DAEMON_IO_SAMPLER_H
 
 #include "daemon/core/external/external.h"
+#include "daemon/core/managed/core.h"
 #include "daemon/port/port.h"
 
 struct io_sampler;

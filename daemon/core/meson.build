@@ -2,7 +2,7 @@
 # In the order of the layers: each file calls only those above it in this list.
 core_sources = files(
   'io_wait.c',
-  'effects.c',
+  'managed/effects.c',
   'managed/replica.c',
   'managed/host.c',
   'managed/probes.c',

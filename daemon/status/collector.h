@@ -3,7 +3,8 @@
 #ifndef DAEMON_STATUS_COLLECTOR_H
 #define DAEMON_STATUS_COLLECTOR_H
 
-#include "daemon/core/device_damage.h"
+#include "daemon/core/managed/core.h"
+#include "daemon/core/managed/device_damage.h"
 #include "daemon/core/external/status.h"
 #include "daemon/port/cluster/cluster.h"
 #include "daemon/port/kernel/netlink.h"

@@ -5,7 +5,7 @@
 
 #include "common/duration.h"
 #include "daemon/core/managed/core.h"
-#include "daemon/core/effects.h"
+#include "daemon/core/managed/effects.h"
 #include "daemon/core/managed/replica.h"
 
 #define NEVER_NS UINT64_MAX

@@ -5,7 +5,7 @@
 
 #include "common/disk_name.h"
 #include "daemon/core/managed/core.h"
-#include "daemon/core/device_damage.h"
+#include "daemon/core/managed/device_damage.h"
 #include "daemon/core/io_wait.h"
 
 #define STATUS_TEXT_BYTES 512

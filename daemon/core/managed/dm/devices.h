@@ -8,7 +8,7 @@
 #ifndef DAEMON_CORE_MIRROR_DM_DEVICES_H
 #define DAEMON_CORE_MIRROR_DM_DEVICES_H
 
-#include "daemon/core/device_damage.h"
+#include "daemon/core/managed/device_damage.h"
 #include "daemon/core/managed/dm/reconnect.h"
 #include "daemon/core/managed/dm/top.h"
 

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
-#include "daemon/core/effects.h"
+#include "daemon/core/managed/effects.h"
 
 #include <stdarg.h>
 #include <stdio.h>
