@@ -11,6 +11,8 @@
 /* Unused by default, so that a signature at the end of the mirror's content (md 0.90 and 1.0, GPT, ZFS) is not at the end of a disk. */
 #define FIT_TAIL_BYTES (UINT64_C(1) << 20)
 
+#define FIT_NOT_ENLARGED                                                                                     \
+	"the disks are not larger than the mirror and the unused MiB at their end, as far as this node sees"
 #define FIT_TAIL_WARNING                                                                                     \
 	"the mirror's data reach into the last MiB of a disk, so mdadm and others may take a signature "     \
 	"inside the mirror for one of that disk"

@@ -10,7 +10,9 @@
 #include "daemon/ctl/commands.h"
 #include "daemon/ctl/connection.h"
 #include "daemon/ctl/external.h"
+#include "daemon/ctl/legs.h"
 #include "daemon/ctl/members.h"
+#include "protocol/fit.h"
 
 static enum exit_status ask(const struct arguments *arguments, const struct control_request *request)
 {
@@ -88,9 +90,37 @@ enum exit_status command_deactivate(const struct arguments *arguments)
 	return left < 0 ? complain("mirrorlogd is still starting") : status;
 }
 
+/* A daemon before release 0.4 would take the unused MiB of a new mirror's disks for an enlargement. */
+static enum exit_status grow_if_enlarged(const struct arguments *arguments, const struct found_disks *found)
+{
+	struct json_object *mirror;
+	struct leg legs[LEGS];
+	enum exit_status status = legs_ask(arguments, found, legs, &mirror);
+
+	json_object_put(mirror);
+	for (unsigned leg = 0; leg < LEGS && status == STATUS_GOOD; leg++) {
+		const struct labelled_disk *disk = legs[leg].in_use;
+
+		if (disk != NULL &&
+		    fit_default_bytes(&disk->label, disk->traits.size_bytes) <= disk->label.size_bytes)
+			status = complain(FIT_NOT_ENLARGED);
+	}
+	return status == STATUS_GOOD ? ask_about_mirror(arguments, CONTROL_GROW) : status;
+}
+
 enum exit_status command_grow(const struct arguments *arguments)
 {
-	return ask_about_mirror(arguments, arguments->size_bytes == 0 ? CONTROL_GROW : CONTROL_GROW_TO);
+	struct answer answer;
+	bool is_older;
+
+	if (arguments->size_bytes != 0)
+		return ask_about_mirror(arguments, CONTROL_GROW_TO);
+	answer = daemon_status(arguments->run_dir);
+	is_older = strcmp(member_text(answer.object, "version"), "0.1.0") == 0 &&
+		   status_mirror(answer.object, arguments->words[0]) != NULL;
+	json_object_put(answer.object);
+	return is_older ? legs_with_disks(arguments, grow_if_enlarged)
+			: ask_about_mirror(arguments, CONTROL_GROW);
 }
 
 enum exit_status command_copy(const struct arguments *arguments)

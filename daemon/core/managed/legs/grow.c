@@ -87,9 +87,7 @@ static void measure(struct grow *grow)
 		end(grow, error,
 		    "the bitmaps on the disks are too small for a mirror of that size: create a new mirror");
 	} else if (error != 0 || regions * next.region_bytes <= context->label.size_bytes) {
-		end(grow, -ENOSPC,
-		    "the disks are not larger than the mirror and the unused MiB at their end, as far as "
-		    "this node sees");
+		end(grow, -ENOSPC, FIT_NOT_ENLARGED);
 	} else {
 		grow->regions = regions;
 		move(grow, GROW_REQUESTED);
