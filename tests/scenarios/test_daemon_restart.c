@@ -218,6 +218,7 @@ static void writes_go_on_after_an_upgrade_though_a_disk_has_died_unnoticed(void 
 	writes(cluster, 1, 5);
 	leg_fails(cluster, 1, NODE_NONE, true);
 	pass_ms(cluster, 60000);
+	assert_int_equal(label_on_disk(cluster, 0).legs[1].state, LEG_OUT);
 	node_kill_daemon(cluster, 1);
 	node_start(cluster, 1, false);
 	pass_ms(cluster, 60000);

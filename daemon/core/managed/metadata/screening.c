@@ -78,7 +78,8 @@ static enum disk_fault_kind earlier_fault(const struct context *context, const s
 
 /*
  * The highest generation that a disk may have and still be ignored, if the mirror does not need it. An active node takes part in
- * every leg change, so it ignores all such disks. Other nodes with devices ignore those that are older than their own.
+ * every leg change, so it ignores all such disks. Any other node that has selected a superblock, or has inherited
+ * devices, ignores those that are not newer than its own.
  */
 static uint64_t ignored_generations(const struct context *context, const struct labelled *disks,
 				    unsigned count)
@@ -87,18 +88,14 @@ static uint64_t ignored_generations(const struct context *context, const struct 
 	uint64_t generation = is_starting ? 0 : context->label.generation;
 	bool serves = context_is_active(context);
 
-	if (!context_devices_exist(context) && !serves)
-		return 0;
 	for (unsigned i = 0; i < count && is_starting; i++) {
-		if (!disks[i].disk->in_mirror)
+		if (!disks[i].disk->in_mirror || !context_devices_exist(context))
 			continue;
 		serves |= context->leg_ran[disks[i].label.self];
 		if (disks[i].label.generation > generation)
 			generation = disks[i].label.generation;
 	}
-	if (context->said->generation > generation)
-		return 0;
-	return serves ? UINT64_MAX : generation;
+	return serves && context->said->generation <= generation ? UINT64_MAX : generation;
 }
 
 static bool needs(const struct label *label, const struct labelled *disk)
@@ -172,7 +169,9 @@ static bool was_suspected(const struct screening *screening, const struct suspec
 	return false;
 }
 
-void screening_suspect(const struct labelled *disks, unsigned count, struct disk_fault ret_faults[FOUND_MAX])
+/* The faults that this one search shows. They are not confirmed: a read may have overlapped a write. */
+static void screening_suspect(const struct labelled *disks, unsigned count,
+			      struct disk_fault ret_faults[FOUND_MAX])
 {
 	struct heartbeats *heartbeats = memory_new((count + 1) * sizeof(*heartbeats));
 	const struct label *newest = NULL;

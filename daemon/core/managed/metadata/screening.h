@@ -30,9 +30,6 @@ struct screening {
 unsigned screening_decode(const struct context *context, const struct found_disk *found, size_t found_count,
 			  struct labelled ret_disks[FOUND_MAX]);
 
-/* The faults that this one search shows. They are not confirmed: a read may have overlapped a write. */
-void screening_suspect(const struct labelled *disks, unsigned count, struct disk_fault ret_faults[FOUND_MAX]);
-
 /* Judge the disks by each other's heartbeats. False: a fault needs to be confirmed by another search. */
 bool screening_judge(const struct context *context, struct labelled *disks, unsigned count);
 

@@ -242,24 +242,6 @@ bool search_advance(const struct context *context)
 	return search_start(context, "");
 }
 
-/*
- * As at activation, the superblock of a disk with a fault proves no split brain. A disk that the mirror does not need is only
- * skipped in this search, so its fault needs no confirmation. The others get the full check when they are opened.
- */
-static void skip_faulty_bystanders(const struct context *context, struct labelled *disks, unsigned count)
-{
-	struct disk_fault faults[FOUND_MAX];
-
-	screening_suspect(disks, count, faults);
-	for (unsigned i = 0; i < count; i++) {
-		const struct label *label = &disks[i].label;
-
-		if (disks[i].fault == DISK_INTACT && label->generation <= context->label.generation &&
-		    !is_needed(context, label->self, &label->legs[label->self].disk))
-			disks[i].fault = faults[i].kind;
-	}
-}
-
 /* A disk that has failed may have lost data. It keeps its error so that its leg is failed, unless no other leg has the data. */
 static void reopen_leg(const struct context *context, const struct labelled *disk, struct fit fit,
 		       bool forgives)
@@ -281,7 +263,6 @@ void search_ended(const struct context *context, const struct found_disk *found,
 	bool retries_failed = needs_failed_disk(context), forgives = disks_lack_data(context);
 	const char *conflict;
 
-	skip_faulty_bystanders(context, disks, count);
 	/* Nodes could open different copies of a disk, or mix two histories of the mirror. */
 	conflict = selection_conflict(context, disks, count);
 	if (conflict != NULL)
