@@ -55,18 +55,14 @@ def facts_of(line, command):
     return facts
 
 
-def record(busy, version, has_room=False):
-    """Returns [(command line, facts)]. No mirror exists before or after.
-
-    has_room: the tool leaves the last MiB of the disks unused, and the daemon can grow the mirror into it."""
+def record(busy, version):
+    """Returns [(command line, facts)]. No mirror exists before or after."""
     node, mirror = busy.nodes[0], busy.mirror
     devices = {disk: mirror.disk_device(disk) for disk in ("leg0", "leg1", "spare")}
     found = []
 
     def run(lines):
         for line in lines:
-            if has_room and line == "grow data":
-                node.run(f"{version}/mirrorlogctl", *line.split())
             found.append((line, facts_of(line, node.start(f"{version}/mirrorlogctl", *line.format(**devices).split()))))
 
     for lines, state, reason in LIFE:

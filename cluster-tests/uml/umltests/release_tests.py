@@ -226,7 +226,7 @@ def release_commands(lab):
     busy.end()
     busy.mirror.tell(node, "destroy", "data")
     released = release_output.record(busy, OLD)
-    release_output.compare("new tool, old daemon", released, release_output.record(busy, NEW, has_room=True))
+    release_output.compare("new tool, old daemon", released, release_output.record(busy, NEW))
     upgrade_offline(busy)
     busy.expect_versions(NEW)
     release_output.compare("old tool, new daemon", released, release_output.record(busy, OLD))
