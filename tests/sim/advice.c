@@ -172,6 +172,7 @@ static void rebuild(struct advice *advice)
 	struct sim *sim = advice->sim;
 	const struct label *label = truth_label(sim, advice->mirror);
 	unsigned leg = 1 - label->source;
+	const struct sim_disk *failed = truth_disk(sim, advice->mirror, leg);
 
 	for (unsigned i = 1; i <= sim->mirror_count * 3; i++) {
 		unsigned mirror = sim->disks[i].mirror;
@@ -181,10 +182,12 @@ static void rebuild(struct advice *advice)
 			fault_disk(sim, i, 0);
 		}
 	}
-	if (strncmp(advice->command, "re-add", strlen("re-add")) == 0)
+	if (strncmp(advice->command, "re-add", strlen("re-add")) != 0)
+		admin_replace(sim, advice->node, advice->mirror, leg);
+	else if (failed != NULL && !failed->wrong)
 		admin_change(sim, advice->node, advice->mirror, leg, LEG_BUILDING);
 	else
-		admin_replace(sim, advice->node, advice->mirror, leg);
+		return; /* it was overwritten, rolled back or reused, so it is not good again */
 	expect_accepted(advice);
 }
 
