@@ -96,8 +96,8 @@ bool peers_awaits_rewrite(const struct peers *peers, node_id_t node)
 
 bool peers_adopted_life(const struct peers *peers, node_id_t node, uint64_t life)
 {
-	for (unsigned i = 0; i < AREAS_MAX; i++)
-		if (i + 1 != node && peers->headers[i].adopted[node - 1] == life && life != 0)
+	for (unsigned i = 0; i < AREAS_MAX && life != 0; i++)
+		if (i + 1 != node && peers->headers[i].adopted[node - 1] == life)
 			return true;
 	return false;
 }
