@@ -109,9 +109,9 @@ static bool add_users(const struct labelled_disk *disk, uint32_t *users, uint32_
  * disks. Then only its slot shows it. The slots of a snapshot are out of date, so the disks with the current superblock decide.
  * Each activation of an inactive mirror writes a superblock, so if all users have left one such disk, the mirror is inactive.
  */
-bool slots_are_free(const struct found_disks *found, const struct labelled_disk *kept)
+static bool slots_are_free_under(const struct found_disks *found, const struct labelled_disk *kept,
+				 uint64_t generation)
 {
-	uint64_t generation = metadata_current(found, &kept->label.mirror)->label.generation;
 	const struct mirror_word word = metadata_word(found, kept);
 	char nodes[AREAS_MAX * 4] = "";
 	uint32_t users = 0, gone = 0;
@@ -134,4 +134,14 @@ bool slots_are_free(const struct found_disks *found, const struct labelled_disk 
 	    "%s active, add --assume-inactive",
 	    word.text, nodes, word.text, word.text);
 	return false;
+}
+
+/* A snapshot without heartbeats can take precedence over the disks in use, so the newest superblock must agree. */
+bool slots_are_free(const struct found_disks *found, const struct labelled_disk *kept)
+{
+	uint64_t current = metadata_current(found, &kept->label.mirror)->label.generation;
+	uint64_t newest = metadata_newest(found, &kept->label.mirror)->label.generation;
+
+	return slots_are_free_under(found, kept, current) &&
+	       (newest == current || slots_are_free_under(found, kept, newest));
 }

@@ -135,21 +135,25 @@ const struct labelled_disk *metadata_newest(const struct found_disks *found, con
 	return newest;
 }
 
+static bool is_suspect(const struct found_disks *found, const struct labelled_disk *disk)
+{
+	struct disk_verdict verdict;
+
+	return !disk_faults_judge(found, disk, &verdict) || verdict.fault.kind != DISK_INTACT;
+}
+
 static const struct labelled_disk *select_disk(const struct found_disks *found, const struct uuid *mirror,
 					       bool reads_heartbeats)
 {
 	struct label_candidate *candidates = memory_new((found->count + 1) * sizeof(*candidates));
 	const struct labelled_disk *end = found->items + found->count, *selected = NULL;
-	struct disk_verdict verdict;
 	size_t count = 0, best;
 
 	for (const struct labelled_disk *disk = found->items; disk < end; disk++)
 		if (is_leg(disk) && uuid_equal(&disk->label.mirror, mirror))
 			candidates[count++] = (struct label_candidate){&disk->label,
 								       reads_heartbeats &&
-									   disk_faults_judge(found, disk,
-											     &verdict) &&
-									   verdict.fault.kind != DISK_INTACT};
+									   is_suspect(found, disk)};
 	best = label_select(candidates, count);
 	for (const struct labelled_disk *disk = found->items; disk < end && best < count; disk++)
 		if (&disk->label == candidates[best].label)
@@ -309,9 +313,9 @@ bool metadata_is_unused(const struct found_disks *found, int fd, const struct la
 	return nodes[0] == '\0';
 }
 
-static bool leg_is_free(const struct found_disks *found, const struct labelled_disk *disk)
+static bool leg_is_free_by(const struct found_disks *found, const struct labelled_disk *disk,
+			   const struct labelled_disk *current)
 {
-	const struct labelled_disk *current = metadata_current(found, &disk->label.mirror);
 	bool is_free;
 	int fd, error;
 
@@ -327,6 +331,16 @@ static bool leg_is_free(const struct found_disks *found, const struct labelled_d
 	is_free = metadata_is_unused(found, fd, current);
 	close(fd);
 	return is_free;
+}
+
+/* A snapshot without heartbeats can take precedence over the disks in use, so the newest superblock must agree. */
+static bool leg_is_free(const struct found_disks *found, const struct labelled_disk *disk)
+{
+	const struct labelled_disk *current = metadata_current(found, &disk->label.mirror);
+	const struct labelled_disk *newest = metadata_newest(found, &disk->label.mirror);
+
+	return leg_is_free_by(found, disk, current) &&
+	       (newest == current || leg_is_free_by(found, disk, newest));
 }
 
 /* True for a disk and its own partition, and for a device on top of the disk. */
