@@ -12,7 +12,7 @@
 #include "common/bytes.h"
 #include "common/region_set.h"
 #include "common/types.h"
-#include "protocol/label.h"
+#include "protocol/superblock.h"
 
 enum area_state {
 	AREA_EMPTY,  /* never used, or left with neither marks nor dirt: nothing to take over */

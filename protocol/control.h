@@ -38,7 +38,7 @@
 
 #include "common/printable.h"
 #include "common/types.h"
-#include "protocol/label.h"
+#include "protocol/superblock.h"
 
 #define CONTROL_LINE_MAX  ((size_t)64 * 1024)
 #define CONTROL_DEPTH_MAX 4

@@ -6,7 +6,7 @@
 #ifndef PROTOCOL_FIT_H
 #define PROTOCOL_FIT_H
 
-#include "protocol/label.h"
+#include "protocol/superblock.h"
 
 /* Unused by default, so that a signature at the end of the mirror's content (md 0.90 and 1.0, GPT, ZFS) is not at the end of a disk. */
 #define FIT_TAIL_BYTES (UINT64_C(1) << 20)

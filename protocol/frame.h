@@ -17,7 +17,7 @@
 #include "protocol/area.h"
 #include "protocol/feature_flags.h"
 #include "protocol/heartbeat.h"
-#include "protocol/label.h"
+#include "protocol/superblock.h"
 
 #define FRAME_VERSION	2
 #define FRAME_BYTES_MAX ((size_t)512 * 1024)

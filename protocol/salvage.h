@@ -10,7 +10,7 @@
 #ifndef PROTOCOL_SALVAGE_H
 #define PROTOCOL_SALVAGE_H
 
-#include "protocol/label.h"
+#include "protocol/superblock.h"
 
 /* Reads one block. Returns 0 or a negative errno. */
 typedef int salvage_read_fn(void *context, uint64_t offset_bytes, uint8_t *ret_block);

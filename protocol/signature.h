@@ -17,7 +17,7 @@
 #ifndef PROTOCOL_SIGNATURE_H
 #define PROTOCOL_SIGNATURE_H
 
-#include "protocol/label.h"
+#include "protocol/superblock.h"
 
 /* Sector 4 of the last superblock block, which belongs to node 32. */
 #define SIGNATURE_BLOCK_OFFSET ((uint64_t)(LABELS_MAX - 1) * BLOCK_BYTES)

@@ -12,7 +12,7 @@
 #include <stdbool.h>
 #include <stddef.h>
 
-#include "protocol/label.h"
+#include "protocol/superblock.h"
 
 /* Suffixes of the two internal devices that have mirror targets. No mirror or logical volume has a colon in its name. */
 #define LOGGED_SUFFIX ":logged"

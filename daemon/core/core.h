@@ -17,7 +17,7 @@
 #include "common/types.h"
 #include "protocol/fit.h"
 #include "protocol/heartbeat.h"
-#include "protocol/label.h"
+#include "protocol/superblock.h"
 #include "protocol/table_plan.h"
 #include "protocol/ulog.h"
 

@@ -17,7 +17,7 @@
 #include "daemon/port/disk/traits.h"
 #include "daemon/port/system/block_device.h"
 #include "daemon/port/system/sysfs.h"
-#include "protocol/label.h"
+#include "protocol/superblock.h"
 #include "protocol/signature.h"
 
 #define MIB ((size_t)1 << 20)

@@ -10,7 +10,7 @@
 #include "daemon/ctl/disk.h"
 #include "daemon/port/disk/find.h"
 #include "protocol/area.h"
-#include "protocol/label.h"
+#include "protocol/superblock.h"
 
 /* --- finding --- */
 

@@ -10,7 +10,7 @@
 #include "daemon/ctl/say.h"
 #include "daemon/ctl/table.h"
 #include "protocol/fields.h"
-#include "protocol/label.h"
+#include "protocol/superblock.h"
 
 #define CELL_BYTES   1024
 #define WAIT_LONG_MS 5000 /* a wait that is worth a line */

@@ -5,7 +5,7 @@
 
 #include "common/bytes.h"
 #include "protocol/fields.h"
-#include "protocol/label.h"
+#include "protocol/superblock.h"
 
 /* What was read is written as it was, and every part of the disk lies within it. */
 static void check_good(const uint8_t bytes[LABEL_BYTES], const struct label *label)

@@ -17,7 +17,7 @@
 #include "daemon/core/managed/core.h"
 #include "daemon/core/managed/status.h"
 #include "protocol/area.h"
-#include "protocol/label.h"
+#include "protocol/superblock.h"
 #include "protocol/table_plan.h"
 #include "tests/model/kernel.h"
 #include "tests/sim/io_sampling.h"

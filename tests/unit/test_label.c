@@ -5,7 +5,7 @@
 #include <xxhash.h>
 
 #include "common/bytes.h"
-#include "protocol/label.h"
+#include "protocol/superblock.h"
 
 #define MIB (UINT64_C(1) << 20)
 #define GIB (UINT64_C(1) << 30)

@@ -10,7 +10,7 @@
 
 #include "daemon/port/system/block_device.h"
 #include "daemon/port/system/device.h"
-#include "protocol/label.h"
+#include "protocol/superblock.h"
 #include "protocol/log_device.h"
 
 /* Returns true if the device has a log header. Only an unknown version is described. */

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
-#include "protocol/label.h"
+#include "protocol/superblock.h"
 
 #include <assert.h>
 #include <errno.h>

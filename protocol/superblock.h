@@ -13,8 +13,8 @@
  * A block has 4096 bytes. A label or a header lies in the first 512 of them, which a disk writes as a whole or not at
  * all. The next 512 hold its extension (extension.h).
  */
-#ifndef PROTOCOL_LABEL_H
-#define PROTOCOL_LABEL_H
+#ifndef PROTOCOL_SUPERBLOCK_H
+#define PROTOCOL_SUPERBLOCK_H
 
 #include <stdbool.h>
 #include <stddef.h>
