@@ -33,7 +33,7 @@ static void encode_sector(const struct area_header *header, node_id_t node, uint
 	bytes_write_u64(&writer, header->life);
 	write_window(&writer, header->lock);
 	write_bool(&writer, header->reconnect_open);
-	bytes_write_u64(&writer, header->replied);
+	bytes_write_u64(&writer, header->vote);
 	for (unsigned i = 0; i < AREAS_MAX; i++)
 		bytes_write_u64(&writer, header->adopted[i]);
 	assert(!writer.failed);
@@ -54,7 +54,7 @@ static void read_fields(struct bytes_reader *reader, struct area_header *header)
 	header->life = bytes_read_u64(reader);
 	read_window(reader, &header->lock);
 	header->reconnect_open = read_bool(reader);
-	header->replied = bytes_read_u64(reader);
+	header->vote = bytes_read_u64(reader);
 	for (unsigned i = 0; i < AREAS_MAX; i++)
 		header->adopted[i] = bytes_read_u64(reader);
 }

@@ -6,7 +6,7 @@
 #include "common/size_text.h"
 
 /* Users of the mirror depend on its sector size, which is the larger one of its legs. Its releases did not record that. */
-static uint32_t sector_limit(const struct label *mirror, enum fit_role role, uint32_t partner_bytes)
+static uint32_t sector_limit(const struct superblock *mirror, enum fit_role role, uint32_t partner_bytes)
 {
 	uint32_t limit = role == FIT_MEMBER && mirror->sector_bytes > partner_bytes ? mirror->sector_bytes
 										    : partner_bytes;
@@ -18,7 +18,7 @@ static uint32_t sector_limit(const struct label *mirror, enum fit_role role, uin
 	return limit;
 }
 
-struct fit fit_check(const struct label *mirror, const struct disk_traits *disk, enum fit_role role,
+struct fit fit_check(const struct superblock *mirror, const struct disk_traits *disk, enum fit_role role,
 		     uint32_t partner_sector_bytes)
 {
 	bool is_mapped = disk->mapped_bytes != 0;
@@ -41,19 +41,19 @@ static uint64_t bytes_after(uint64_t disk_bytes, uint64_t offset_bytes)
 	return disk_bytes > offset_bytes ? (disk_bytes - offset_bytes) / BLOCK_BYTES * BLOCK_BYTES : 0;
 }
 
-uint64_t fit_room_bytes(const struct label *mirror, const struct disk_traits *disk)
+uint64_t fit_room_bytes(const struct superblock *mirror, const struct disk_traits *disk)
 {
 	return disk->size_bytes >= mirror->data_offset_bytes + mirror->size_bytes
 		   ? mirror->size_bytes
 		   : bytes_after(disk->size_bytes, mirror->data_offset_bytes);
 }
 
-uint64_t fit_default_bytes(const struct label *mirror, uint64_t disk_bytes)
+uint64_t fit_default_bytes(const struct superblock *mirror, uint64_t disk_bytes)
 {
 	return bytes_after(disk_bytes, mirror->data_offset_bytes + FIT_TAIL_BYTES);
 }
 
-bool fit_tail_is_clear(const struct label *mirror, uint64_t disk_bytes)
+bool fit_tail_is_clear(const struct superblock *mirror, uint64_t disk_bytes)
 {
 	return disk_bytes >= mirror->data_offset_bytes + mirror->size_bytes + FIT_TAIL_BYTES;
 }
@@ -96,7 +96,7 @@ const char *misfit_remedy(enum misfit misfit)
 	return WORDS[misfit].remedy;
 }
 
-const char *fit_text(struct fit fit, const struct label *mirror, const struct disk_traits *disk,
+const char *fit_text(struct fit fit, const struct superblock *mirror, const struct disk_traits *disk,
 		     char ret_text[FIT_TEXT_BYTES])
 {
 	unsigned long long has = fit.has_bytes, limit = fit.limit_bytes;

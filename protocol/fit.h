@@ -57,24 +57,24 @@ struct fit {
  * `partner_sector_bytes` is the sector size of the other leg, or 0 if there is none. A disk that is mapped need only hold the
  * mapped part, because a node may see the new size of a disk later than the grow.
  */
-struct fit fit_check(const struct label *mirror, const struct disk_traits *disk, enum fit_role role,
+struct fit fit_check(const struct superblock *mirror, const struct disk_traits *disk, enum fit_role role,
 		     uint32_t partner_sector_bytes);
 
 /* How much of the mirror's data the disk has room for, in whole blocks unless that is all of it. */
-uint64_t fit_room_bytes(const struct label *mirror, const struct disk_traits *disk);
+uint64_t fit_room_bytes(const struct superblock *mirror, const struct disk_traits *disk);
 
 /* The size that a mirror gets on disks of `disk_bytes` unless an administrator names one. */
-uint64_t fit_default_bytes(const struct label *mirror, uint64_t disk_bytes);
+uint64_t fit_default_bytes(const struct superblock *mirror, uint64_t disk_bytes);
 
 /* The mirror's data end at least FIT_TAIL_BYTES before the disk does. */
-bool fit_tail_is_clear(const struct label *mirror, uint64_t disk_bytes);
+bool fit_tail_is_clear(const struct superblock *mirror, uint64_t disk_bytes);
 
 const char *misfit_name(enum misfit misfit);   /* "ready", "missing", "too-small", ... */
 const char *misfit_cause(enum misfit misfit);  /* "the disk is too small" */
 const char *misfit_remedy(enum misfit misfit); /* for the same disk, on the node that sees the misfit */
 
 /* The cause with its figures, to follow the name of the disk: "is too small: it has ...". Returns `ret_text`. */
-const char *fit_text(struct fit fit, const struct label *mirror, const struct disk_traits *disk,
+const char *fit_text(struct fit fit, const struct superblock *mirror, const struct disk_traits *disk,
 		     char ret_text[FIT_TEXT_BYTES]);
 
 #endif

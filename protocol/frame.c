@@ -40,7 +40,7 @@ static void write_mirror(struct bytes_writer *writer, const struct record_mirror
 	bytes_write_u64(writer, mirror->generation);
 	write_window(writer, mirror->lock);
 	write_window(writer, mirror->wanted);
-	write_leg_change(writer, &mirror->wish);
+	write_leg_change(writer, &mirror->request);
 	bytes_write_u8(writer, (uint8_t)mirror->role);
 	bytes_write_u64(writer, mirror->stamp);
 }
@@ -55,7 +55,7 @@ static void read_mirror(struct bytes_reader *reader, struct record_mirror *ret_m
 	ret_mirror->generation = bytes_read_u64(reader);
 	read_window(reader, &ret_mirror->lock);
 	read_window(reader, &ret_mirror->wanted);
-	read_leg_change(reader, &ret_mirror->wish);
+	read_leg_change(reader, &ret_mirror->request);
 	ret_mirror->role = (enum member_role)read_below(reader, MEMBER_ROLES_END);
 	ret_mirror->stamp = bytes_read_u64(reader);
 }

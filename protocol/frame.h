@@ -62,8 +62,8 @@ struct record_mirror {
 	uint64_t regions;
 	uint64_t generation; /* of the label that the sender goes by */
 	struct window lock;
-	struct window wanted;	/* please drop your marks there: the sender wants to copy */
-	struct leg_change wish; /* the sender has seen a leg fail, or an administrator asks for a change */
+	struct window wanted;	   /* please drop your marks there: the sender wants to copy */
+	struct leg_change request; /* the sender has seen a leg fail, or an administrator asks for a change */
 	enum member_role role;
 	uint64_t stamp; /* version of the sender's area that marks and dirt were told of; 0: not all yet */
 };

@@ -28,7 +28,7 @@ void read_receipt(struct bytes_reader *reader, struct heartbeat_receipt *ret_rec
 
 uint64_t heartbeat_block_offset(node_id_t node, uint64_t count)
 {
-	return (node - 1) * HEARTBEAT_NODE_BYTES + count % LABELS_OF_NODE * BLOCK_BYTES;
+	return (node - 1) * HEARTBEAT_NODE_BYTES + count % BLOCKS_PER_NODE * BLOCK_BYTES;
 }
 
 void heartbeat_encode(const struct heartbeat *heartbeat, node_id_t node, uint8_t block[BLOCK_BYTES])
@@ -77,7 +77,8 @@ static bool has_foreign_sector(const uint8_t *block)
 	return false;
 }
 
-static void note_label(struct heartbeat_history *history, const struct uuid *disk, const struct label *label)
+static void note_label(struct heartbeat_history *history, const struct uuid *disk,
+		       const struct superblock *label)
 {
 	if (label->generation <= history->generation || !uuid_equal(&label->legs[label->self].disk, disk))
 		return;
@@ -97,22 +98,24 @@ static bool is_first(uint64_t count)
 static bool lacks_predecessor(const struct heartbeats *heartbeats, node_id_t node, const uint8_t *bytes)
 {
 	uint64_t count = heartbeats->nodes[node - 1].newest.count;
-	struct label label;
+	struct superblock label;
 
 	if (heartbeats->nodes[node - 1].stored != 1 || is_first(count))
 		return false;
 	return !heartbeats_were_erased(heartbeats, node, count) ||
-	       (label_decode_block(bytes + heartbeat_block_offset(node, count), &label) == LABEL_GOOD &&
+	       (superblock_decode_block(bytes + heartbeat_block_offset(node, count), &label) ==
+		    SUPERBLOCK_GOOD &&
 		label.generation == heartbeats->generation);
 }
 
 /* `replace` or `create` has given the device to another disk. */
 static bool is_reassigned(const struct heartbeats *heartbeats, const uint8_t *bytes)
 {
-	struct label label;
+	struct superblock label;
 
 	return heartbeats->generation == 0 &&
-	       label_decode_block(bytes + (size_t)label_block(1) * BLOCK_BYTES, &label) == LABEL_GOOD &&
+	       superblock_decode_block(bytes + (size_t)superblock_block(1) * BLOCK_BYTES, &label) ==
+		   SUPERBLOCK_GOOD &&
 	       !uuid_equal(&label.legs[label.self].disk, &heartbeats->disk);
 }
 
@@ -124,11 +127,11 @@ static enum disk_fault_kind decode_node(struct heartbeats *heartbeats, node_id_t
 	*history = (struct heartbeat_history){.signature = XXH3_64bits(bytes, HEARTBEAT_NODE_BYTES)};
 	for (const uint8_t *block = bytes; block < bytes + HEARTBEAT_NODE_BYTES; block += BLOCK_BYTES) {
 		struct heartbeat heartbeat;
-		struct label label;
+		struct superblock label;
 
 		if (has_foreign_sector(block))
 			return DISK_OVERWRITTEN;
-		if (label_decode_block(block, &label) == LABEL_GOOD)
+		if (superblock_decode_block(block, &label) == SUPERBLOCK_GOOD)
 			note_label(history, &heartbeats->disk, &label);
 		if (!heartbeat_decode(block, node, &heartbeat))
 			continue;
@@ -168,8 +171,8 @@ void heartbeats_update(struct heartbeats *heartbeats, const uint8_t *bytes, node
 			heartbeats->fault = heartbeats_fault(heartbeats, DISK_STALE, node);
 }
 
-void heartbeats_init(struct heartbeats *heartbeats, const struct label *label,
-		     const uint8_t bytes[LABEL_BYTES])
+void heartbeats_init(struct heartbeats *heartbeats, const struct superblock *label,
+		     const uint8_t bytes[SUPERBLOCK_AREA_BYTES])
 {
 	*heartbeats = (struct heartbeats){.disk = label->legs[label->self].disk};
 	heartbeats_update(heartbeats, bytes, label->areas);
@@ -178,7 +181,7 @@ void heartbeats_init(struct heartbeats *heartbeats, const struct label *label,
 /* Re-add keeps the generation and sets `rebuilding`, so that superblock is newer than the in-sync one of the same generation. */
 uint64_t heartbeats_base(const struct heartbeats *heartbeats)
 {
-	return label_written_s(heartbeats->generation) * BASE_STEP +
+	return superblock_written_s(heartbeats->generation) * BASE_STEP +
 	       (heartbeats->rebuilding ? BASE_STEP / 2 : 0);
 }
 
@@ -198,7 +201,7 @@ bool heartbeats_were_erased(const struct heartbeats *heartbeats, node_id_t node,
 {
 	const struct heartbeat_history *history = &heartbeats->nodes[node - 1];
 
-	return history->stored < LABELS_OF_NODE && !is_first(history->newest.count) &&
+	return history->stored < BLOCKS_PER_NODE && !is_first(history->newest.count) &&
 	       count <= heartbeats_base(heartbeats);
 }
 

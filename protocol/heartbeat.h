@@ -13,8 +13,8 @@
 #define HEARTBEAT_INTERVAL_S 2
 #define HEARTBEAT_WATCH_S    (2 * HEARTBEAT_INTERVAL_S + 1) /* an active node writes one within this time */
 
-#define HEARTBEAT_OFFSET     (BLOCK_BYTES - SECTOR_BYTES)	    /* within a block */
-#define HEARTBEAT_NODE_BYTES ((size_t)LABELS_OF_NODE * BLOCK_BYTES) /* the blocks of one node */
+#define HEARTBEAT_OFFSET     (BLOCK_BYTES - SECTOR_BYTES)	     /* within a block */
+#define HEARTBEAT_NODE_BYTES ((size_t)BLOCKS_PER_NODE * BLOCK_BYTES) /* the blocks of one node */
 
 /* A write that a disk has acknowledged. */
 struct heartbeat_receipt {
@@ -74,8 +74,8 @@ uint64_t heartbeat_block_offset(node_id_t node, uint64_t count);
 void heartbeat_encode(const struct heartbeat *heartbeat, node_id_t node, uint8_t block[BLOCK_BYTES]);
 
 /* Begin with the whole superblock area of a disk, whose newest superblock is `label`. */
-void heartbeats_init(struct heartbeats *heartbeats, const struct label *label,
-		     const uint8_t bytes[LABEL_BYTES]);
+void heartbeats_init(struct heartbeats *heartbeats, const struct superblock *label,
+		     const uint8_t bytes[SUPERBLOCK_AREA_BYTES]);
 
 /* Update with a later read of the blocks of nodes 1 to `nodes`. */
 void heartbeats_update(struct heartbeats *heartbeats, const uint8_t *bytes, node_id_t nodes);

@@ -35,9 +35,9 @@ static bool fails_alone(const struct reader *reader, uint64_t block)
 static bool was_never_written(const struct reader *reader, uint64_t block)
 {
 	static const uint8_t zeroes[BLOCK_BYTES];
-	node_id_t node = (node_id_t)(block / LABELS_OF_NODE + 1);
+	node_id_t node = (node_id_t)(block / BLOCKS_PER_NODE + 1);
 
-	return node != 1 && read_scratch(reader, label_header_offset(node) / BLOCK_BYTES) == 0 &&
+	return node != 1 && read_scratch(reader, superblock_header_offset(node) / BLOCK_BYTES) == 0 &&
 	       memcmp(reader->scratch, zeroes, BLOCK_BYTES) == 0;
 }
 
@@ -54,9 +54,9 @@ int salvage_read(salvage_read_fn *read_fn, void *context, uint64_t offset_bytes,
 		if (error == 0)
 			continue;
 		if (!error_is_unreadable(error) || ++bad > BAD_BLOCKS_MAX || !fails_alone(&reader, block) ||
-		    (block < LABELS_MAX && !was_never_written(&reader, block)))
+		    (block < SUPERBLOCKS_MAX && !was_never_written(&reader, block)))
 			return error;
-		memset(ret_bytes + at, block < LABELS_MAX ? 0 : 0xff, BLOCK_BYTES);
+		memset(ret_bytes + at, block < SUPERBLOCKS_MAX ? 0 : 0xff, BLOCK_BYTES);
 	}
 	return 0;
 }

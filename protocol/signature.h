@@ -20,7 +20,7 @@
 #include "protocol/superblock.h"
 
 /* Sector 4 of the last superblock block, which belongs to node 32. */
-#define SIGNATURE_BLOCK_OFFSET ((uint64_t)(LABELS_MAX - 1) * BLOCK_BYTES)
+#define SIGNATURE_BLOCK_OFFSET ((uint64_t)(SUPERBLOCKS_MAX - 1) * BLOCK_BYTES)
 #define SIGNATURE_IN_BLOCK     2048
 #define SIGNATURE_OFFSET       (SIGNATURE_BLOCK_OFFSET + SIGNATURE_IN_BLOCK)
 

@@ -7,8 +7,9 @@
 
 #include "protocol/extension.h"
 
-#define LABEL_TITLE   "mirrorlogd label"
-#define LABEL_VERSION 1 /* title, version, mirror, name and checksum have the same place in each version */
+#define SUPERBLOCK_TITLE "mirrorlogd label"
+#define SUPERBLOCK_VERSION                                                                                   \
+	1 /* title, version, mirror, name and checksum have the same place in each version */
 
 #define MIB	   (UINT64_C(1) << 20)
 #define DATA_ALIGN MIB
@@ -39,38 +40,38 @@ bool mirror_name_is_valid(const char *name)
  * The disk of `b` has rejoined since `a` recorded it as failed, and the disk of `a` was replaced. Only a rollback leaves such
  * a superblock behind. In a split brain, the disk of `b` was in sync before the failure that `a` records, and has stayed so.
  */
-static bool is_superseded(const struct label *a, const struct label *b)
+static bool is_superseded(const struct superblock *a, const struct superblock *b)
 {
 	return !uuid_equal(&b->legs[a->self].disk, &a->legs[a->self].disk) && b->generation > a->generation &&
 	       b->legs[b->self].since_s >= a->legs[b->self].since_s;
 }
 
 /* `a` calls the disk of `b` out. */
-static bool calls_out(const struct label *a, const struct label *b)
+static bool calls_out(const struct superblock *a, const struct superblock *b)
 {
 	return a->self != b->self && a->legs[b->self].state == LEG_OUT &&
 	       uuid_equal(&a->legs[b->self].disk, &b->legs[b->self].disk) && !is_superseded(a, b);
 }
 
 /* `a` calls the disk of `b` out, which does not use that of `a` either. */
-static bool went_apart(const struct label *a, const struct label *b)
+static bool went_apart(const struct superblock *a, const struct superblock *b)
 {
 	return calls_out(a, b) && (b->legs[a->self].state == LEG_OUT ||
 				   !uuid_equal(&b->legs[a->self].disk, &a->legs[a->self].disk));
 }
 
-bool labels_contradict(const struct label *a, const struct label *b)
+bool superblocks_diverge(const struct superblock *a, const struct superblock *b)
 {
 	return went_apart(a, b) || went_apart(b, a);
 }
 
-bool label_counts_more(const struct label *a, const struct label *b)
+bool superblock_counts_more(const struct superblock *a, const struct superblock *b)
 {
 	return calls_out(a, b) != calls_out(b, a) ? calls_out(a, b) : a->generation > b->generation;
 }
 
 /* A disk with a fault may date from a time when the other leg was out. Its superblock counts only if none is newer. */
-size_t label_select(const struct label_candidate *candidates, size_t count)
+size_t superblock_select(const struct superblock_candidate *candidates, size_t count)
 {
 	uint64_t newest = 0;
 	size_t best = count;
@@ -80,23 +81,23 @@ size_t label_select(const struct label_candidate *candidates, size_t count)
 			newest = candidates[i].label->generation;
 	for (size_t i = 0; i < count; i++)
 		if ((!candidates[i].has_fault || candidates[i].label->generation == newest) &&
-		    (best == count || label_counts_more(candidates[i].label, candidates[best].label)))
+		    (best == count || superblock_counts_more(candidates[i].label, candidates[best].label)))
 			best = i;
 	return best;
 }
 
-uint64_t label_regions(const struct label *label)
+uint64_t superblock_regions(const struct superblock *label)
 {
 	return divide_up(label->size_bytes, label->region_bytes);
 }
 
-uint64_t label_header_offset(node_id_t node)
+uint64_t superblock_header_offset(node_id_t node)
 {
 	assert(node >= 1 && node <= AREAS_MAX);
 	return (HEADERS_BLOCK + (uint64_t)node - 1) * BLOCK_BYTES;
 }
 
-uint64_t label_marks_offset(const struct label *label, node_id_t node)
+uint64_t superblock_marks_offset(const struct superblock *label, node_id_t node)
 {
 	assert(node >= 1 && node <= label->areas);
 	uint64_t bitmaps_before = 2 * ((uint64_t)node - 1);
@@ -104,14 +105,14 @@ uint64_t label_marks_offset(const struct label *label, node_id_t node)
 	return (HEADERS_BLOCK + label->areas + bitmaps_before * label->bitmap_blocks) * BLOCK_BYTES;
 }
 
-uint64_t label_dirt_offset(const struct label *label, node_id_t node)
+uint64_t superblock_dirt_offset(const struct superblock *label, node_id_t node)
 {
-	return label_marks_offset(label, node) + (uint64_t)label->bitmap_blocks * BLOCK_BYTES;
+	return superblock_marks_offset(label, node) + (uint64_t)label->bitmap_blocks * BLOCK_BYTES;
 }
 
-static uint64_t metadata_bytes(const struct label *label)
+static uint64_t metadata_bytes(const struct superblock *label)
 {
-	return label_dirt_offset(label, label->areas) + (uint64_t)label->bitmap_blocks * BLOCK_BYTES;
+	return superblock_dirt_offset(label, label->areas) + (uint64_t)label->bitmap_blocks * BLOCK_BYTES;
 }
 
 static bool region_bytes_are_valid(uint32_t bytes)
@@ -129,14 +130,14 @@ static uint32_t choose_region_bytes(uint64_t disk_bytes)
 }
 
 /* Most regions that the bitmaps have room for. */
-static uint64_t regions_room(const struct label *label)
+static uint64_t regions_room(const struct superblock *label)
 {
 	uint64_t bits = (uint64_t)label->bitmap_blocks * REGIONS_IN_BLOCK;
 
 	return bits < LOG_REGIONS_MAX ? bits : LOG_REGIONS_MAX;
 }
 
-int label_resize(struct label *label, uint64_t disk_bytes)
+int superblock_resize(struct superblock *label, uint64_t disk_bytes)
 {
 	if (disk_bytes < label->data_offset_bytes + BLOCK_BYTES)
 		return -ENOSPC;
@@ -148,7 +149,7 @@ int label_resize(struct label *label, uint64_t disk_bytes)
 	return 0;
 }
 
-int label_lay_out(struct label *label, uint64_t disk_bytes)
+int superblock_lay_out(struct superblock *label, uint64_t disk_bytes)
 {
 	if (label->region_bytes == 0)
 		label->region_bytes = choose_region_bytes(disk_bytes);
@@ -162,7 +163,7 @@ int label_lay_out(struct label *label, uint64_t disk_bytes)
 		regions = LOG_REGIONS_MAX / GROWTH;
 	label->bitmap_blocks = (uint32_t)divide_up(regions * GROWTH, REGIONS_IN_BLOCK);
 	label->data_offset_bytes = divide_up(metadata_bytes(label), DATA_ALIGN) * DATA_ALIGN;
-	return label_resize(label, disk_bytes);
+	return superblock_resize(label, disk_bytes);
 }
 
 /* --- the label itself --- */
@@ -170,29 +171,29 @@ int label_lay_out(struct label *label, uint64_t disk_bytes)
 /* A generation is a count, and the node that wrote it. */
 #define WRITERS 64
 
-uint64_t label_generation_after(uint64_t generation, uint64_t wall_s, node_id_t node)
+uint64_t superblock_generation_after(uint64_t generation, uint64_t wall_s, node_id_t node)
 {
 	uint64_t count = generation / WRITERS + 1;
 
 	/* An even number further, or this label would overwrite the one before. */
 	if (count < wall_s)
-		count += (wall_s - count) / LABELS_OF_NODE * LABELS_OF_NODE;
+		count += (wall_s - count) / BLOCKS_PER_NODE * BLOCKS_PER_NODE;
 	return count * WRITERS + node;
 }
 
-node_id_t label_writer(uint64_t generation)
+node_id_t superblock_writer(uint64_t generation)
 {
 	return (node_id_t)(generation % WRITERS);
 }
 
-uint64_t label_written_s(uint64_t generation)
+uint64_t superblock_written_s(uint64_t generation)
 {
 	return generation / WRITERS;
 }
 
-unsigned label_block(uint64_t generation)
+unsigned superblock_block(uint64_t generation)
 {
-	return LABELS_OF_NODE * (label_writer(generation) - 1) + generation / WRITERS % LABELS_OF_NODE;
+	return BLOCKS_PER_NODE * (superblock_writer(generation) - 1) + generation / WRITERS % BLOCKS_PER_NODE;
 }
 
 /* A leg that gets writes has a disk. */
@@ -201,9 +202,9 @@ static bool leg_is_valid(enum leg_state state, const struct uuid *disk)
 	return state == LEG_OUT || (state < LEG_STATES_END && !uuid_is_zero(disk));
 }
 
-static bool legs_are_valid(const struct label *label)
+static bool legs_are_valid(const struct superblock *label)
 {
-	const struct leg_change *note = &label->note;
+	const struct leg_change *note = &label->proposal;
 
 	for (unsigned leg = 0; leg < LEGS; leg++) {
 		if (!leg_is_valid(label->legs[leg].state, &label->legs[leg].disk))
@@ -214,33 +215,33 @@ static bool legs_are_valid(const struct label *label)
 	       (!note->wanted || (note->leg < LEGS && leg_is_valid(note->state, &note->disk)));
 }
 
-static bool sizes_are_valid(const struct label *label)
+static bool sizes_are_valid(const struct superblock *label)
 {
 	if (!region_bytes_are_valid(label->region_bytes) || label->areas < 1 || label->areas > AREAS_MAX ||
 	    label->bitmap_blocks > BITMAP_BLOCKS_MAX || label->size_bytes == 0 ||
 	    label->size_bytes % 512 != 0 || label->data_offset_bytes % BLOCK_BYTES != 0)
 		return false;
-	return label_regions(label) <= regions_room(label) &&
+	return superblock_regions(label) <= regions_room(label) &&
 	       metadata_bytes(label) <= label->data_offset_bytes && label->size_bytes <= INT64_MAX &&
 	       label->data_offset_bytes <= INT64_MAX - label->size_bytes;
 }
 
-static bool label_is_valid(const struct label *label)
+static bool label_is_valid(const struct superblock *label)
 {
-	node_id_t writer = label_writer(label->generation);
+	node_id_t writer = superblock_writer(label->generation);
 
 	return mirror_name_is_valid(label->name) && !uuid_is_zero(&label->mirror) && writer >= 1 &&
 	       writer <= AREAS_MAX && legs_are_valid(label) && sizes_are_valid(label);
 }
 
-static void encode_sector(const struct label *label, uint8_t ret_block[BLOCK_BYTES])
+static void encode_sector(const struct superblock *label, uint8_t ret_block[BLOCK_BYTES])
 {
 	size_t name_bytes = strlen(label->name);
 	struct bytes_writer writer;
 
 	assert(label_is_valid(label)); /* or no program could read it again */
-	sector_begin(&writer, ret_block, LABEL_TITLE);
-	bytes_write_u32(&writer, LABEL_VERSION);
+	sector_begin(&writer, ret_block, SUPERBLOCK_TITLE);
+	bytes_write_u32(&writer, SUPERBLOCK_VERSION);
 	write_uuid(&writer, &label->mirror);
 	bytes_write_span(&writer, label->name, name_bytes);
 	bytes_write_zeroes(&writer, MIRROR_NAME_BYTES - name_bytes);
@@ -257,12 +258,12 @@ static void encode_sector(const struct label *label, uint8_t ret_block[BLOCK_BYT
 		bytes_write_u8(&writer, (uint8_t)label->legs[leg].state);
 		bytes_write_u64(&writer, label->legs[leg].since_s);
 	}
-	write_leg_change(&writer, &label->note);
+	write_leg_change(&writer, &label->proposal);
 	assert(!writer.failed);
 	sector_seal(ret_block);
 }
 
-void label_encode(const struct label *label, uint8_t ret_block[BLOCK_BYTES])
+void superblock_encode(const struct superblock *label, uint8_t ret_block[BLOCK_BYTES])
 {
 	struct extension extension = EXTENSION_OWN;
 	uint8_t record[SECTOR_BYTES], payload[SECTOR_BYTES];
@@ -313,7 +314,7 @@ static uint32_t decode_sector_bytes(const uint8_t *block)
 	return bytes >= SECTOR_BYTES && bytes <= BLOCK_BYTES && (bytes & (bytes - 1)) == 0 ? bytes : 0;
 }
 
-static void read_fields(struct bytes_reader *reader, struct label *label)
+static void read_fields(struct bytes_reader *reader, struct superblock *label)
 {
 	read_uuid(reader, &label->mirror);
 	const uint8_t *name = bytes_read_span(reader, MIRROR_NAME_BYTES);
@@ -333,11 +334,11 @@ static void read_fields(struct bytes_reader *reader, struct label *label)
 		label->legs[leg].state = (enum leg_state)bytes_read_u8(reader);
 		label->legs[leg].since_s = bytes_read_u64(reader);
 	}
-	read_leg_change(reader, &label->note);
+	read_leg_change(reader, &label->proposal);
 }
 
 /* True if this release would have written the same sector 0, including the version and the unused bytes. */
-static bool is_own_encoding(const struct label *label, const uint8_t *block)
+static bool is_own_encoding(const struct superblock *label, const uint8_t *block)
 {
 	uint8_t again[BLOCK_BYTES];
 
@@ -345,15 +346,16 @@ static bool is_own_encoding(const struct label *label, const uint8_t *block)
 	return memcmp(again, block, SECTOR_BYTES) == 0;
 }
 
-enum label_verdict label_decode_block(const uint8_t block[BLOCK_BYTES], struct label *ret_label)
+enum superblock_verdict superblock_decode_block(const uint8_t block[BLOCK_BYTES],
+						struct superblock *ret_label)
 {
 	struct bytes_reader reader;
 
-	if (!sector_has_title(block, LABEL_TITLE))
-		return LABEL_NONE;
-	if (!sector_open(&reader, block, LABEL_TITLE))
-		return LABEL_BROKEN;
-	struct label label = {.generation = 0};
+	if (!sector_has_title(block, SUPERBLOCK_TITLE))
+		return SUPERBLOCK_NONE;
+	if (!sector_open(&reader, block, SUPERBLOCK_TITLE))
+		return SUPERBLOCK_BROKEN;
+	struct superblock label = {.generation = 0};
 
 	(void)bytes_read_u32(&reader); /* the version */
 	read_fields(&reader, &label);
@@ -362,18 +364,18 @@ enum label_verdict label_decode_block(const uint8_t block[BLOCK_BYTES], struct l
 		(void)decode_upkeep(block, &label.upkeep);
 		label.sector_bytes = decode_sector_bytes(block);
 		*ret_label = label;
-		return LABEL_GOOD;
+		return SUPERBLOCK_GOOD;
 	}
 	/* The checksum is correct, so this is no damage: a program has written it on purpose. */
-	*ret_label = (struct label){.mirror = label.mirror};
+	*ret_label = (struct superblock){.mirror = label.mirror};
 	if (mirror_name_is_valid(label.name))
 		memcpy(ret_label->name, label.name, sizeof(label.name));
-	return LABEL_NEWER;
+	return SUPERBLOCK_NEWER;
 }
 
-void label_keep_size(struct label *label, const struct label *other)
+void superblock_keep_size(struct superblock *label, const struct superblock *other)
 {
-	struct label grown = *label;
+	struct superblock grown = *label;
 
 	grown.size_bytes = other->size_bytes;
 	if (other->size_bytes > label->size_bytes && uuid_equal(&other->mirror, &label->mirror) &&
@@ -381,29 +383,31 @@ void label_keep_size(struct label *label, const struct label *other)
 		*label = grown;
 }
 
-enum label_verdict label_decode(const uint8_t bytes[LABEL_BYTES], struct label *ret_label)
+enum superblock_verdict superblock_decode(const uint8_t bytes[SUPERBLOCK_AREA_BYTES],
+					  struct superblock *ret_label)
 {
-	enum label_verdict verdict = LABEL_NONE;
-	struct label label, newest = {.generation = 0}, recorded = {.generation = 0};
-	struct label largest = {.size_bytes = 0};
+	enum superblock_verdict verdict = SUPERBLOCK_NONE;
+	struct superblock label, newest = {.generation = 0}, recorded = {.generation = 0};
+	struct superblock largest = {.size_bytes = 0};
 
-	for (const uint8_t *block = bytes; block < bytes + (size_t)LABEL_BYTES; block += BLOCK_BYTES) {
-		enum label_verdict found = label_decode_block(block, &label);
+	for (const uint8_t *block = bytes; block < bytes + (size_t)SUPERBLOCK_AREA_BYTES;
+	     block += BLOCK_BYTES) {
+		enum superblock_verdict found = superblock_decode_block(block, &label);
 
 		/* A newer program was here: the labels that this one can read may be older than what counts. */
-		if (found == LABEL_NEWER) {
+		if (found == SUPERBLOCK_NEWER) {
 			*ret_label = label;
-			return LABEL_NEWER;
+			return SUPERBLOCK_NEWER;
 		}
-		if (found == LABEL_GOOD && label.generation > newest.generation)
+		if (found == SUPERBLOCK_GOOD && label.generation > newest.generation)
 			newest = label;
-		if (found == LABEL_GOOD && label.size_bytes > largest.size_bytes)
+		if (found == SUPERBLOCK_GOOD && label.size_bytes > largest.size_bytes)
 			largest = label;
-		if (found == LABEL_GOOD && label.generation > recorded.generation &&
+		if (found == SUPERBLOCK_GOOD && label.generation > recorded.generation &&
 		    decode_upkeep(block, &label.upkeep))
 			recorded = label;
-		if (found == LABEL_BROKEN)
-			verdict = LABEL_BROKEN;
+		if (found == SUPERBLOCK_BROKEN)
+			verdict = SUPERBLOCK_BROKEN;
 	}
 	if (newest.generation == 0)
 		return verdict;
@@ -413,7 +417,7 @@ enum label_verdict label_decode(const uint8_t bytes[LABEL_BYTES], struct label *
 		newest.upkeep.verify = recorded.upkeep.verify;
 		newest.sector_bytes = recorded.sector_bytes;
 	}
-	label_keep_size(&newest, &largest);
+	superblock_keep_size(&newest, &largest);
 	*ret_label = newest;
-	return LABEL_GOOD;
+	return SUPERBLOCK_GOOD;
 }

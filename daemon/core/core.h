@@ -82,7 +82,7 @@ struct found_disk {
 	struct disk_traits traits;
 	const char *path;     /* for people; borrowed */
 	const char *wwid;     /* likewise; empty or NULL: it has none */
-	const uint8_t *label; /* its first LABEL_BYTES; borrowed */
+	const uint8_t *label; /* its first SUPERBLOCK_AREA_BYTES; borrowed */
 	bool in_mirror;	      /* a leg device of this host maps it */
 };
 

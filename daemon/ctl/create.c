@@ -115,13 +115,14 @@ static const struct disk *smaller_disk(const struct new_disks *disks)
 			     disks->items[1].traits.size_bytes < disks->items[0].traits.size_bytes];
 }
 
-static bool label_make(const struct arguments *arguments, const struct new_disks *disks, struct label *label)
+static bool label_make(const struct arguments *arguments, const struct new_disks *disks,
+		       struct superblock *label)
 {
 	const struct disk *smaller = smaller_disk(disks);
 	char size[SIZE_TEXT_BYTES], needed[SIZE_TEXT_BYTES];
 	int error;
 
-	*label = (struct label){
+	*label = (struct superblock){
 	    .mirror = random_uuid(),
 	    .generation = 1,
 	    .region_bytes = arguments->region_bytes,
@@ -140,7 +141,7 @@ static bool label_make(const struct arguments *arguments, const struct new_disks
 		label->legs[1].since_s = label->legs[0].since_s;
 	}
 	/* Whole blocks, because one of the disks may know no smaller ones. */
-	error = label_lay_out(label, smaller->traits.size_bytes / BLOCK_BYTES * BLOCK_BYTES);
+	error = superblock_lay_out(label, smaller->traits.size_bytes / BLOCK_BYTES * BLOCK_BYTES);
 	if (error == -ENOSPC)
 		(void)complain("%s is too small: it has %s, and the metadata alone needs %s", smaller->path,
 			       size_text(smaller->traits.size_bytes, size),
@@ -152,7 +153,8 @@ static bool label_make(const struct arguments *arguments, const struct new_disks
 }
 
 /* The layout is that of the whole disks, so the mirror can grow into the rest later. */
-static bool label_limit(const struct arguments *arguments, const struct new_disks *disks, struct label *label)
+static bool label_limit(const struct arguments *arguments, const struct new_disks *disks,
+			struct superblock *label)
 {
 	uint64_t default_bytes = fit_default_bytes(label, smaller_disk(disks)->traits.size_bytes);
 	char size[SIZE_TEXT_BYTES];
@@ -169,7 +171,7 @@ static bool label_limit(const struct arguments *arguments, const struct new_disk
 	return true;
 }
 
-static bool disks_fit(const struct new_disks *disks, const struct label *label)
+static bool disks_fit(const struct new_disks *disks, const struct superblock *label)
 {
 	bool good = true;
 
@@ -180,7 +182,7 @@ static bool disks_fit(const struct new_disks *disks, const struct label *label)
 }
 
 /* Add the regions in which something was wiped on one disk: the other may have something else there. */
-static void wiped_add(const struct disk *disk, const struct label *label, struct region_set *dirt)
+static void wiped_add(const struct disk *disk, const struct superblock *label, struct region_set *dirt)
 {
 	for (uint64_t first, end = 0; region_set_next_run(&disk->wiped, end, &first, &end);) {
 		uint64_t from = first * MIB, to = end * MIB;
@@ -195,7 +197,7 @@ static void wiped_add(const struct disk *disk, const struct label *label, struct
 }
 
 /* Where the legs may differ is what node 1 has left: the first node that is active copies it. */
-static bool area_write(const struct disk *disk, const struct label *label, const struct region_set *dirt)
+static bool area_write(const struct disk *disk, const struct superblock *label, const struct region_set *dirt)
 {
 	struct area_header header = {.state = AREA_LEFT};
 	uint8_t *block = disk_buffer(BLOCK_BYTES);
@@ -205,24 +207,26 @@ static bool area_write(const struct disk *disk, const struct label *label, const
 		free(block);
 		return true; /* zeroes are an empty area */
 	}
-	for (uint64_t i = 0; i * REGIONS_IN_BLOCK < label_regions(label) && good; i++) {
+	for (uint64_t i = 0; i * REGIONS_IN_BLOCK < superblock_regions(label) && good; i++) {
 		area_bits_encode(dirt, i, block);
-		good = disk_write(disk, block, BLOCK_BYTES, label_dirt_offset(label, 1) + i * BLOCK_BYTES);
+		good = disk_write(disk, block, BLOCK_BYTES,
+				  superblock_dirt_offset(label, 1) + i * BLOCK_BYTES);
 	}
 	while (header.life == 0)
 		random_bytes(&header.life, sizeof(header.life));
 	area_header_encode(&header, 1, block);
-	good = good && disk_write(disk, block, BLOCK_BYTES, label_header_offset(1));
+	good = good && disk_write(disk, block, BLOCK_BYTES, superblock_header_offset(1));
 	free(block);
 	return good && disk_flush(disk);
 }
 
-static struct disk_range data_range(const struct label *label)
+static struct disk_range data_range(const struct superblock *label)
 {
 	return (struct disk_range){label->data_offset_bytes, label->size_bytes};
 }
 
-static bool areas_write(const struct arguments *arguments, struct new_disks *disks, const struct label *label)
+static bool areas_write(const struct arguments *arguments, struct new_disks *disks,
+			const struct superblock *label)
 {
 	struct region_set dirt = REGION_SET_EMPTY;
 	bool good = true;
@@ -233,10 +237,10 @@ static bool areas_write(const struct arguments *arguments, struct new_disks *dis
 		       metadata_clear_label(&disks->items[leg]) &&
 		       metadata_clear_areas(&disks->items[leg], label);
 	if (disks->count == LEGS && !arguments->assume_clean)
-		region_set_add_range(&dirt, 0, label_regions(label));
+		region_set_add_range(&dirt, 0, superblock_regions(label));
 	for (unsigned leg = 0; leg < LEGS && disks->count == LEGS; leg++)
 		wiped_add(&disks->items[leg], label, &dirt);
-	region_set_truncate(&dirt, label_regions(label));
+	region_set_truncate(&dirt, superblock_regions(label));
 	for (unsigned leg = 0; leg < disks->count; leg++)
 		good = good && area_write(&disks->items[leg], label, &dirt);
 	region_set_fini(&dirt);
@@ -246,9 +250,10 @@ static bool areas_write(const struct arguments *arguments, struct new_disks *dis
 /* What was written to one disk is on the other: two paths lead to it that nothing else gave away. */
 static bool is_second_path(const struct disk *disk)
 {
-	uint8_t *bytes = disk_buffer(LABEL_BYTES);
-	struct label label;
-	bool second = disk_read(disk, bytes, LABEL_BYTES, 0) && label_decode(bytes, &label) != LABEL_NONE;
+	uint8_t *bytes = disk_buffer(SUPERBLOCK_AREA_BYTES);
+	struct superblock label;
+	bool second = disk_read(disk, bytes, SUPERBLOCK_AREA_BYTES, 0) &&
+		      superblock_decode(bytes, &label) != SUPERBLOCK_NONE;
 
 	free(bytes);
 	return second;
@@ -256,7 +261,7 @@ static bool is_second_path(const struct disk *disk)
 
 /* A disk that is being built is of no use alone, so its label comes first: a crash before the second one leaves nothing
  * that could be activated. */
-static bool labels_write(struct new_disks *disks, struct label *label)
+static bool labels_write(struct new_disks *disks, struct superblock *label)
 {
 	disks->items[0].has_signature = disks->items[1].has_signature = true;
 	if (disks->count < LEGS)
@@ -276,13 +281,13 @@ static bool labels_write(struct new_disks *disks, struct label *label)
 
 /* --- the command --- */
 
-static void made_print(const struct label *label)
+static void made_print(const struct superblock *label)
 {
 	char size[SIZE_TEXT_BYTES], region[SIZE_TEXT_BYTES];
 
 	printf(
 	    "%s: %s in %llu regions of %s, for nodes 1 to %u\nNext, on each node: mirrorlogctl activate %s\n",
-	    label->name, size_text(label->size_bytes, size), (unsigned long long)label_regions(label),
+	    label->name, size_text(label->size_bytes, size), (unsigned long long)superblock_regions(label),
 	    size_text(label->region_bytes, region), label->areas, label->name);
 	if (label->legs[1].state == LEG_OUT)
 		printf("It has no redundancy until: mirrorlogctl add %s DISK\n", label->name);
@@ -305,7 +310,7 @@ static void warn_of_sector_sizes(const struct disk *disks, unsigned count)
 }
 
 /* Without --wipe, the data of a destroyed mirror become those of the new one. */
-static void warn_of_former_content(const struct disk *source, const struct label *label)
+static void warn_of_former_content(const struct disk *source, const struct superblock *label)
 {
 	char content[DISK_TEXT_BYTES];
 
@@ -317,7 +322,7 @@ static void warn_of_former_content(const struct disk *source, const struct label
 }
 
 /* Search as the daemon will. Returns false, with the advice, if a leg shows up on two devices. */
-static bool can_be_activated(const struct arguments *arguments, const struct label *label)
+static bool can_be_activated(const struct arguments *arguments, const struct superblock *label)
 {
 	char uuid[UUID_TEXT_BYTES];
 	struct mirror_disks mirror;
@@ -336,7 +341,7 @@ enum exit_status command_create(const struct arguments *arguments)
 {
 	struct new_disks disks = {.items = {{.fd = -1}, {.fd = -1}}};
 	unsigned missing = (unsigned)is_missing(arguments->legs[0]) + is_missing(arguments->legs[1]);
-	struct label label;
+	struct superblock label;
 	bool good;
 
 	if (missing == LEGS)

@@ -8,7 +8,7 @@
 /* Open all disks of the mirror, those that were replaced, too: disks[i] is found->items[i]. One that has got another use since
  * is left alone. */
 static bool disks_claim(const struct arguments *arguments, const struct found_disks *found,
-			const struct label *mirror, struct disk *disks)
+			const struct superblock *mirror, struct disk *disks)
 {
 	for (size_t i = 0; i < found->count; i++) {
 		const struct labelled_disk *disk = &found->items[i];
@@ -40,7 +40,7 @@ static bool disks_clear(const struct found_disks *found, const struct disk *disk
 static bool mirror_destroy(const struct arguments *arguments, const struct found_disks *found,
 			   const struct mirror_disks *mirror)
 {
-	const struct label *label = &mirror->current->label;
+	const struct superblock *label = &mirror->current->label;
 	struct disk *disks = calloc(found->count, sizeof(*disks));
 	bool good;
 

@@ -84,21 +84,21 @@ static void content_add(char content[DISK_TEXT_BYTES], const char *text)
 }
 
 /* Returns whether there is a label. */
-static bool content_of_label(struct disk *disk, const uint8_t bytes[LABEL_BYTES])
+static bool content_of_label(struct disk *disk, const uint8_t bytes[SUPERBLOCK_AREA_BYTES])
 {
 	char text[MIRROR_NAME_BYTES + 64];
-	struct label label;
+	struct superblock label;
 
-	switch (label_decode(bytes, &label)) {
-	case LABEL_NONE: return false;
-	case LABEL_GOOD:
+	switch (superblock_decode(bytes, &label)) {
+	case SUPERBLOCK_NONE: return false;
+	case SUPERBLOCK_GOOD:
 		if (label.upkeep.is_spare)
 			(void)snprintf(text, sizeof(text), "a spare of the mirror %s", label.name);
 		else
 			(void)snprintf(text, sizeof(text), "leg %u of the mirror %s", label.self, label.name);
 		break;
-	case LABEL_BROKEN: (void)snprintf(text, sizeof(text), "a damaged superblock of a mirror"); break;
-	case LABEL_NEWER:
+	case SUPERBLOCK_BROKEN: (void)snprintf(text, sizeof(text), "a damaged superblock of a mirror"); break;
+	case SUPERBLOCK_NEWER:
 		(void)snprintf(text, sizeof(text), "a leg of a mirror that needs a newer mirrorlogd");
 		break;
 	}
@@ -178,7 +178,7 @@ static bool content_of_signatures(struct disk *disk, bool has_label)
 	if (probe == NULL)
 		return false;
 	while (blkid_do_probe(probe) == 0) {
-		if ((has_label && probe_offset(probe) >= LABEL_BYTES) ||
+		if ((has_label && probe_offset(probe) >= SUPERBLOCK_AREA_BYTES) ||
 		    (disk->has_signature && probe_offset(probe) == SIGNATURE_OFFSET))
 			continue;
 		disk->reused = has_label;
@@ -219,7 +219,8 @@ static bool content_look(struct disk *disk)
 		return true;
 	start = disk_buffer(size);
 	good = disk_read(disk, start, size, 0);
-	disk->has_signature = good && size >= LABEL_BYTES && signature_is_sector(start + SIGNATURE_OFFSET);
+	disk->has_signature = good && size >= SUPERBLOCK_AREA_BYTES &&
+			      signature_is_sector(start + SIGNATURE_OFFSET);
 	good = good && content_of_signatures(disk, content_of_label(disk, start));
 	if (good && disk->content[0] == '\0' && !is_zero(start, size))
 		content_add(disk->content, "data of an unknown kind");
@@ -270,7 +271,7 @@ bool disk_claim(struct disk *disk)
 	return open_with(disk, O_RDWR | O_EXCL);
 }
 
-bool disk_fits(const char *path, const struct disk_traits *traits, const struct label *mirror,
+bool disk_fits(const char *path, const struct disk_traits *traits, const struct superblock *mirror,
 	       enum fit_role role, uint32_t partner_sector_bytes)
 {
 	struct fit fit = fit_check(mirror, traits, role, partner_sector_bytes);

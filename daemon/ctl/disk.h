@@ -43,7 +43,7 @@ bool disks_are_one(const struct disk *a, const struct disk *b);
 bool disk_claim(struct disk *disk);
 
 /* The check of protocol/fit.h. */
-bool disk_fits(const char *path, const struct disk_traits *traits, const struct label *mirror,
+bool disk_fits(const char *path, const struct disk_traits *traits, const struct superblock *mirror,
 	       enum fit_role role, uint32_t partner_sector_bytes);
 
 /* False, with a complaint, when the disk holds something and nobody has said `wipe`. */

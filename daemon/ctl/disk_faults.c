@@ -23,8 +23,8 @@ bool disk_faults_read(const struct labelled_disk *disk, uint8_t *ret_bytes, size
 
 static bool read_heartbeats(const struct labelled_disk *disk, struct heartbeats *ret_heartbeats)
 {
-	uint8_t *bytes = disk_buffer((size_t)LABEL_BYTES);
-	bool good = disk_faults_read(disk, bytes, (size_t)LABEL_BYTES);
+	uint8_t *bytes = disk_buffer((size_t)SUPERBLOCK_AREA_BYTES);
+	bool good = disk_faults_read(disk, bytes, (size_t)SUPERBLOCK_AREA_BYTES);
 
 	if (good)
 		heartbeats_init(ret_heartbeats, &disk->label, bytes);
@@ -81,7 +81,7 @@ bool disk_faults_judge(const struct found_disks *found, const struct labelled_di
 		       struct disk_verdict *ret_verdict)
 {
 	const struct labelled_disk *newest = metadata_newest(found, &disk->label.mirror);
-	const struct label *label = newest != NULL ? &newest->label : &disk->label;
+	const struct superblock *label = newest != NULL ? &newest->label : &disk->label;
 	unsigned other = 1 - disk->label.self;
 
 	if (!judge_until_stable(judge_by_witness, disk, NULL, ret_verdict))

@@ -33,7 +33,7 @@ static const char *fault_keyword(enum disk_fault_kind kind)
 	return "none";
 }
 
-static void add_legs(struct json_object *legs, const struct label *label)
+static void add_legs(struct json_object *legs, const struct superblock *label)
 {
 	for (unsigned number = 0; number < LEGS; number++) {
 		struct json_object *leg = append_object(legs);
@@ -84,7 +84,7 @@ static void add_heartbeats(struct json_object *heartbeats, const struct examinat
 
 static struct json_object *mirror_json(const struct examination *examination)
 {
-	const struct label *label = &examination->label;
+	const struct superblock *label = &examination->label;
 	struct json_object *object = json_object_new_object();
 
 	text_add(object, "name", label->name);

@@ -6,7 +6,7 @@
 #include "daemon/ctl/disk_faults.h"
 
 struct examination {
-	struct label label;
+	struct superblock label;
 	struct heartbeats heartbeats;
 	enum disk_fault_kind fault;
 	struct examined_slot {

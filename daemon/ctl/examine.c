@@ -22,18 +22,18 @@ static const char *time_text(uint64_t time_s, char ret_text[32])
 
 /* --- the label --- */
 
-static void note_print(const struct label *label)
+static void note_print(const struct superblock *label)
 {
 	char disk[UUID_TEXT_BYTES];
 
-	if (!label->note.wanted)
+	if (!label->proposal.wanted)
 		return;
-	uuid_format(&label->note.disk, disk);
+	uuid_format(&label->proposal.disk, disk);
 	printf("a leg change (leg %u %s, with disk %s) waits for all nodes to acknowledge it\n",
-	       label->note.leg, leg_change_name(label->note.state), disk);
+	       label->proposal.leg, leg_change_name(label->proposal.state), disk);
 }
 
-static void legs_print(const struct label *label)
+static void legs_print(const struct superblock *label)
 {
 	struct table table = TABLE_EMPTY;
 	char disk[UUID_TEXT_BYTES], since[32];
@@ -52,7 +52,7 @@ static void legs_print(const struct label *label)
 	table_print(&table, stdout);
 }
 
-static void label_print(const struct disk *disk, const struct label *label)
+static void label_print(const struct disk *disk, const struct superblock *label)
 {
 	char uuid[UUID_TEXT_BYTES], size[SIZE_TEXT_BYTES], region[SIZE_TEXT_BYTES];
 
@@ -61,7 +61,7 @@ static void label_print(const struct disk *disk, const struct label *label)
 	       label->generation);
 	printf("mirror: %s\n", uuid);
 	printf("size: %s in %" PRIu64 " regions of %s, from byte %" PRIu64 " of the disk\n",
-	       size_text(label->size_bytes, size), label_regions(label),
+	       size_text(label->size_bytes, size), superblock_regions(label),
 	       size_text(label->region_bytes, region), label->data_offset_bytes);
 	note_print(label);
 	putchar('\n');
@@ -71,10 +71,10 @@ static void label_print(const struct disk *disk, const struct label *label)
 /* --- the areas --- */
 
 /* How many regions a bitmap has. */
-static bool bitmap_count(const struct disk *disk, const struct label *label, uint64_t offset,
+static bool bitmap_count(const struct disk *disk, const struct superblock *label, uint64_t offset,
 			 uint64_t *ret_count)
 {
-	uint64_t regions = label_regions(label);
+	uint64_t regions = superblock_regions(label);
 	struct region_set set = REGION_SET_EMPTY;
 	uint8_t *block = disk_buffer(BLOCK_BYTES);
 	bool good = true;
@@ -103,7 +103,7 @@ static const char *use_text(const struct area_header headers[AREAS_MAX], node_id
 
 static bool read_slots(const struct disk *disk, struct examination *examination)
 {
-	const struct label *label = &examination->label;
+	const struct superblock *label = &examination->label;
 	struct area_header headers[AREAS_MAX];
 	bool good = metadata_read_headers(disk->fd, disk->path, label, headers);
 
@@ -115,10 +115,10 @@ static bool read_slots(const struct disk *disk, struct examination *examination)
 		slot->state = use_text(headers, node);
 		slot->reconnect_open = headers[node - 1].reconnect_open;
 		slot->locked = headers[node - 1].lock.count;
-		if (slot->locked > label_regions(label)) /* an unreadable header */
-			slot->locked = label_regions(label);
-		good = bitmap_count(disk, label, label_marks_offset(label, node), &slot->marked) &&
-		       bitmap_count(disk, label, label_dirt_offset(label, node), &slot->dirty);
+		if (slot->locked > superblock_regions(label)) /* an unreadable header */
+			slot->locked = superblock_regions(label);
+		good = bitmap_count(disk, label, superblock_marks_offset(label, node), &slot->marked) &&
+		       bitmap_count(disk, label, superblock_dirt_offset(label, node), &slot->dirty);
 	}
 	return good;
 }
@@ -210,10 +210,10 @@ static void print_text(const struct disk *disk, const struct examination *examin
 
 static bool examine(const struct arguments *arguments, struct disk *disk)
 {
-	uint8_t *bytes = disk_buffer(LABEL_BYTES);
+	uint8_t *bytes = disk_buffer(SUPERBLOCK_AREA_BYTES);
 	struct examination examination = {.fault = DISK_INTACT};
-	bool good = disk_read(disk, bytes, LABEL_BYTES, 0);
-	bool labelled = good && label_decode(bytes, &examination.label) == LABEL_GOOD;
+	bool good = disk_read(disk, bytes, SUPERBLOCK_AREA_BYTES, 0);
+	bool labelled = good && superblock_decode(bytes, &examination.label) == SUPERBLOCK_GOOD;
 
 	if (labelled) {
 		heartbeats_init(&examination.heartbeats, &examination.label, bytes);

@@ -11,7 +11,7 @@
 #include "daemon/port/system/block_device.h"
 
 /* Reads past the page cache, which does not know what other nodes have written. */
-static int read_label(const char *path, struct label *ret_label, enum label_verdict *ret_verdict)
+static int read_label(const char *path, struct superblock *ret_label, enum superblock_verdict *ret_verdict)
 {
 	int fd = open(path, O_RDONLY | O_DIRECT | O_NONBLOCK | O_CLOEXEC);
 	uint8_t *bytes;
@@ -19,10 +19,10 @@ static int read_label(const char *path, struct label *ret_label, enum label_verd
 
 	if (fd < 0)
 		return -errno;
-	bytes = block_device_buffer(LABEL_BYTES);
-	error = bytes == NULL ? -ENOMEM : block_device_read(fd, bytes, LABEL_BYTES, 0);
+	bytes = block_device_buffer(SUPERBLOCK_AREA_BYTES);
+	error = bytes == NULL ? -ENOMEM : block_device_read(fd, bytes, SUPERBLOCK_AREA_BYTES, 0);
 	if (error == 0)
-		*ret_verdict = label_decode(bytes, ret_label);
+		*ret_verdict = superblock_decode(bytes, ret_label);
 	free(bytes);
 	close(fd);
 	return error;
@@ -31,16 +31,16 @@ static int read_label(const char *path, struct label *ret_label, enum label_verd
 enum exit_status command_identify(const struct arguments *arguments)
 {
 	char mirror[UUID_TEXT_BYTES], disk[UUID_TEXT_BYTES];
-	enum label_verdict verdict = LABEL_NONE;
-	struct label label;
+	enum superblock_verdict verdict = SUPERBLOCK_NONE;
+	struct superblock label;
 	int error = read_label(arguments->words[0], &label, &verdict);
 
 	if (error != 0)
 		return complain("%s: %s", arguments->words[0], strerror(-error));
-	if (verdict == LABEL_NONE)
+	if (verdict == SUPERBLOCK_NONE)
 		return STATUS_FAILED;
 	puts("MIRRORLOG_MEMBER=1");
-	if (verdict != LABEL_GOOD)
+	if (verdict != SUPERBLOCK_GOOD)
 		return STATUS_GOOD;
 	uuid_format(&label.mirror, mirror);
 	uuid_format(&label.legs[label.self].disk, disk);

@@ -39,7 +39,7 @@ bool is_inactive_here(const struct arguments *arguments, const struct found_disk
 /* The superblock area and the slot headers. */
 static size_t watched_bytes(const struct labelled_disk *disk)
 {
-	return (size_t)label_header_offset(disk->label.areas) + BLOCK_BYTES;
+	return (size_t)superblock_header_offset(disk->label.areas) + BLOCK_BYTES;
 }
 
 /* Sectors of other programs are ignored: a file system that has overwritten the other leg may still be mounted. */
@@ -94,7 +94,7 @@ static bool add_users(const struct labelled_disk *disk, uint32_t *users, uint32_
 	bool good = disk_faults_read(disk, bytes, watched_bytes(disk));
 
 	for (node_id_t node = 1; node <= disk->label.areas && good; node++)
-		(void)area_header_decode(bytes + label_header_offset(node), node, &headers[node - 1]);
+		(void)area_header_decode(bytes + superblock_header_offset(node), node, &headers[node - 1]);
 	free(bytes);
 	for (node_id_t node = 1; node <= disk->label.areas; node++)
 		if (metadata_in_use(headers, node))

@@ -11,8 +11,8 @@
 
 static bool is_complete(const struct labelled_disk *disk)
 {
-	const struct label *label = &disk->label;
-	const struct leg_change *note = &label->note;
+	const struct superblock *label = &disk->label;
+	const struct leg_change *note = &label->proposal;
 
 	if (is_spare(disk))
 		(void)complain("%s is a spare, and has no data. Next: mirrorlogctl scan", disk->path);
@@ -67,19 +67,19 @@ static bool print_consequences(const struct found_disks *found, const struct lab
  * Both legs get new UUIDs. All other disks, with their superblocks and receipts, then count as replaced, even if they record
  * the kept disk as failed. The generation follows the clock, which also puts it above those of disks that are not visible.
  */
-static struct label next_label(const struct found_disks *found, const struct labelled_disk *kept)
+static struct superblock next_label(const struct found_disks *found, const struct labelled_disk *kept)
 {
-	struct label label = kept->label;
+	struct superblock label = kept->label;
 	uint64_t now_s = (uint64_t)time(NULL);
 
 	label.generation = metadata_newest(found, &label.mirror)->label.generation;
 	/* A torn write must not destroy the superblock that this one replaces. */
 	do {
-		label.generation = label_generation_after(label.generation, now_s, 1);
-	} while (label_block(label.generation) == label_block(kept->label.generation));
+		label.generation = superblock_generation_after(label.generation, now_s, 1);
+	} while (superblock_block(label.generation) == superblock_block(kept->label.generation));
 	label.source = label.self;
 	label.upkeep.failed_by_error = false;
-	label.note = (struct leg_change){.wanted = false};
+	label.proposal = (struct leg_change){.wanted = false};
 	for (unsigned leg = 0; leg < LEGS; leg++) {
 		label.legs[leg].disk = random_uuid();
 		label.legs[leg].state = leg == label.self ? LEG_GOOD : LEG_OUT;
@@ -93,7 +93,7 @@ static struct label next_label(const struct found_disks *found, const struct lab
  * power cut, remaining heartbeats name the old UUID, so the disk is rejected until the command is repeated. The bitmaps are not
  * needed, because the other leg can only be rebuilt in full.
  */
-static bool write_metadata(const struct disk *disk, const struct label *label)
+static bool write_metadata(const struct disk *disk, const struct superblock *label)
 {
 	return metadata_write_label(disk, label) && metadata_clear_areas(disk, label) &&
 	       metadata_reset_label(disk, label, NULL);
@@ -102,7 +102,7 @@ static bool write_metadata(const struct disk *disk, const struct label *label)
 static bool keep_claimed(const struct arguments *arguments, const struct found_disks *found,
 			 const struct labelled_disk *kept, const struct disk *disk)
 {
-	struct label label;
+	struct superblock label;
 
 	if (!print_consequences(found, kept))
 		return false;

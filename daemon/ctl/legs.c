@@ -205,15 +205,15 @@ enum exit_status leg_build(const struct arguments *arguments, unsigned leg, cons
 	return status;
 }
 
-struct label leg_joining_label(const struct label *mirror, uint64_t generation, unsigned leg,
-			       const struct uuid *uuid)
+struct superblock leg_joining_label(const struct superblock *mirror, uint64_t generation, unsigned leg,
+				    const struct uuid *uuid)
 {
-	struct label label = *mirror;
+	struct superblock label = *mirror;
 
 	label.generation = generation;
 	label.self = leg;
 	label.source = 1 - leg;
-	label.note = (struct leg_change){.wanted = false};
+	label.proposal = (struct leg_change){.wanted = false};
 	label.upkeep = (struct upkeep){.is_spare = false};
 	label.legs[1 - leg].state = LEG_GOOD;
 	label.legs[leg].state = LEG_BUILDING;

@@ -45,8 +45,8 @@ enum exit_status leg_check_visibility(const struct arguments *arguments, struct 
 
 /* The label of a disk that joins the mirror says that it is not complete: if the other disk is lost, nobody takes it for
  * a good one. */
-struct label leg_joining_label(const struct label *mirror, uint64_t generation, unsigned leg,
-			       const struct uuid *uuid);
+struct superblock leg_joining_label(const struct superblock *mirror, uint64_t generation, unsigned leg,
+				    const struct uuid *uuid);
 
 /* True if the disk has a write cache, and a device on top of the mirror on this node drops flushes. */
 bool leg_would_miss_flushes(dev_t disk, const char *name);

@@ -50,7 +50,7 @@ bool metadata_find(const struct arguments *arguments, struct found_disks *ret_fo
 
 bool is_leg(const struct labelled_disk *disk)
 {
-	return disk->error == 0 && disk->verdict == LABEL_GOOD;
+	return disk->error == 0 && disk->verdict == SUPERBLOCK_GOOD;
 }
 
 bool is_spare(const struct labelled_disk *disk)
@@ -108,14 +108,14 @@ struct mirror_word metadata_word(const struct found_disks *found, const struct l
 
 static bool is_newer(const struct labelled_disk *disk)
 {
-	return disk->error == 0 && disk->verdict == LABEL_NEWER;
+	return disk->error == 0 && disk->verdict == SUPERBLOCK_NEWER;
 }
 
 bool metadata_is_supported(const struct found_disks *found, const char *name)
 {
 	for (const struct labelled_disk *disk = found->items; disk < found->items + found->count; disk++)
 		if (is_newer(disk) && metadata_selects(found, disk, name)) {
-			(void)complain(LABEL_NEWER_TEXT, disk->path);
+			(void)complain(SUPERBLOCK_NEWER_TEXT, disk->path);
 			return false;
 		}
 	return true;
@@ -145,16 +145,16 @@ static bool is_suspect(const struct found_disks *found, const struct labelled_di
 static const struct labelled_disk *select_disk(const struct found_disks *found, const struct uuid *mirror,
 					       bool reads_heartbeats)
 {
-	struct label_candidate *candidates = memory_new((found->count + 1) * sizeof(*candidates));
+	struct superblock_candidate *candidates = memory_new((found->count + 1) * sizeof(*candidates));
 	const struct labelled_disk *end = found->items + found->count, *selected = NULL;
 	size_t count = 0, best;
 
 	for (const struct labelled_disk *disk = found->items; disk < end; disk++)
 		if (is_leg(disk) && uuid_equal(&disk->label.mirror, mirror))
-			candidates[count++] = (struct label_candidate){&disk->label,
-								       reads_heartbeats &&
-									   is_suspect(found, disk)};
-	best = label_select(candidates, count);
+			candidates[count++] = (struct superblock_candidate){&disk->label,
+									    reads_heartbeats &&
+										is_suspect(found, disk)};
+	best = superblock_select(candidates, count);
 	for (const struct labelled_disk *disk = found->items; disk < end && best < count; disk++)
 		if (&disk->label == candidates[best].label)
 			selected = disk;
@@ -173,10 +173,11 @@ const struct labelled_disk *metadata_current(const struct found_disks *found, co
 bool metadata_has_joined(const struct found_disks *found, const struct labelled_disk *disk)
 {
 	const struct labelled_disk *current = metadata_current(found, &disk->label.mirror);
-	const struct label *label = &current->label;
+	const struct superblock *label = &current->label;
 
-	return !is_spare(current) && (uuid_equal(&label->legs[disk->label.self].disk, leg_uuid(disk)) ||
-				      (label->note.wanted && uuid_equal(&label->note.disk, leg_uuid(disk))));
+	return !is_spare(current) &&
+	       (uuid_equal(&label->legs[disk->label.self].disk, leg_uuid(disk)) ||
+		(label->proposal.wanted && uuid_equal(&label->proposal.disk, leg_uuid(disk))));
 }
 
 static const struct labelled_disk *current_called(const struct found_disks *found, const char *name)
@@ -213,7 +214,7 @@ bool metadata_mirror(const struct found_disks *found, const char *name, struct m
 		return false;
 	for (size_t i = 0; i < found->count; i++) {
 		const struct labelled_disk *disk = &found->items[i];
-		const struct label *label = &disk->label, *current = &ret_mirror->current->label;
+		const struct superblock *label = &disk->label, *current = &ret_mirror->current->label;
 
 		if (!is_leg(disk) || !uuid_equal(&label->mirror, &current->mirror) ||
 		    !uuid_equal(&label->legs[label->self].disk, &current->legs[label->self].disk))
@@ -233,12 +234,12 @@ bool metadata_mirror(const struct found_disks *found, const char *name, struct m
 
 /* --- reading --- */
 
-bool metadata_read_headers(int fd, const char *path, const struct label *label,
+bool metadata_read_headers(int fd, const char *path, const struct superblock *label,
 			   struct area_header ret_headers[AREAS_MAX])
 {
 	size_t size = (size_t)label->areas * BLOCK_BYTES;
 	uint8_t *blocks = disk_buffer(size);
-	int error = block_device_read(fd, blocks, size, label_header_offset(1));
+	int error = block_device_read(fd, blocks, size, superblock_header_offset(1));
 
 	memset(ret_headers, 0, AREAS_MAX * sizeof(*ret_headers));
 	/* A header that cannot be read is in use by somebody. */
@@ -296,7 +297,7 @@ static void complain_of_use(const struct found_disks *found, const struct labell
 
 bool metadata_is_unused(const struct found_disks *found, int fd, const struct labelled_disk *disk)
 {
-	const struct label *label = &disk->label;
+	const struct superblock *label = &disk->label;
 	struct area_header headers[AREAS_MAX];
 	char nodes[AREAS_MAX * 4] = "";
 
@@ -388,11 +389,11 @@ bool metadata_disk_is_no_spare(const struct found_disks *found, const char *path
 
 bool metadata_is_unchanged(const struct disk *disk, const struct labelled_disk *found)
 {
-	uint8_t *bytes = disk_buffer(LABEL_BYTES);
-	bool is_read = disk_read(disk, bytes, (size_t)LABEL_BYTES, 0), is_unchanged;
-	struct label label;
+	uint8_t *bytes = disk_buffer(SUPERBLOCK_AREA_BYTES);
+	bool is_read = disk_read(disk, bytes, (size_t)SUPERBLOCK_AREA_BYTES, 0), is_unchanged;
+	struct superblock label;
 
-	is_unchanged = is_read && label_decode(bytes, &label) == LABEL_GOOD &&
+	is_unchanged = is_read && superblock_decode(bytes, &label) == SUPERBLOCK_GOOD &&
 		       label.generation == found->label.generation &&
 		       uuid_equal(&label.legs[label.self].disk, leg_uuid(found));
 	free(bytes);
@@ -415,45 +416,48 @@ static bool write_signature(const struct disk *disk, const struct uuid *mirror)
 	return good;
 }
 
-bool metadata_write_label(const struct disk *disk, const struct label *label)
+bool metadata_write_label(const struct disk *disk, const struct superblock *label)
 {
 	uint8_t *block = disk_buffer(BLOCK_BYTES);
 	bool good;
 
-	label_encode(label, block);
-	good = disk_write(disk, block, BLOCK_BYTES, (uint64_t)label_block(label->generation) * BLOCK_BYTES) &&
+	superblock_encode(label, block);
+	good = disk_write(disk, block, BLOCK_BYTES,
+			  (uint64_t)superblock_block(label->generation) * BLOCK_BYTES) &&
 	       (!disk->has_signature || write_signature(disk, &label->mirror)) && disk_flush(disk);
 	free(block);
 	return good;
 }
 
-bool metadata_reset_label(const struct disk *disk, const struct label *label, const uint8_t *heartbeats)
+bool metadata_reset_label(const struct disk *disk, const struct superblock *label, const uint8_t *heartbeats)
 {
-	uint64_t offset = (uint64_t)label_block(label->generation) * BLOCK_BYTES;
-	uint8_t *bytes = disk_buffer(LABEL_BYTES);
+	uint64_t offset = (uint64_t)superblock_block(label->generation) * BLOCK_BYTES;
+	uint8_t *bytes = disk_buffer(SUPERBLOCK_AREA_BYTES);
 	bool good;
 
-	label_encode(label, bytes + offset);
-	for (size_t at = HEARTBEAT_OFFSET; heartbeats != NULL && at < LABEL_BYTES; at += BLOCK_BYTES)
+	superblock_encode(label, bytes + offset);
+	for (size_t at = HEARTBEAT_OFFSET; heartbeats != NULL && at < SUPERBLOCK_AREA_BYTES;
+	     at += BLOCK_BYTES)
 		memcpy(bytes + at, heartbeats + at, SECTOR_BYTES);
 	if (disk->has_signature)
 		signature_encode(&label->mirror, bytes + SIGNATURE_OFFSET);
 	/* The new superblock is durable before the old ones go, so the disk always has one. */
 	good = disk_write(disk, bytes + offset, BLOCK_BYTES, offset) && disk_flush(disk) &&
-	       disk_write(disk, bytes, LABEL_BYTES, 0) && disk_flush(disk);
+	       disk_write(disk, bytes, SUPERBLOCK_AREA_BYTES, 0) && disk_flush(disk);
 	free(bytes);
 	return good;
 }
 
-bool metadata_clear_areas(const struct disk *disk, const struct label *label)
+bool metadata_clear_areas(const struct disk *disk, const struct superblock *label)
 {
-	return disk_write_zeroes(disk, LABEL_BYTES, label->data_offset_bytes - LABEL_BYTES) &&
+	return disk_write_zeroes(disk, SUPERBLOCK_AREA_BYTES,
+				 label->data_offset_bytes - SUPERBLOCK_AREA_BYTES) &&
 	       disk_flush(disk);
 }
 
 bool metadata_clear_label(const struct disk *disk)
 {
-	return disk_write_zeroes(disk, 0, LABEL_BYTES) && disk_flush(disk);
+	return disk_write_zeroes(disk, 0, SUPERBLOCK_AREA_BYTES) && disk_flush(disk);
 }
 
 void random_bytes(void *bytes, size_t size)

@@ -56,7 +56,7 @@ struct mirror_word metadata_word(const struct found_disks *found, const struct l
 /* A disk of this mirror with the highest generation; NULL if it has no disk. */
 const struct labelled_disk *metadata_newest(const struct found_disks *found, const struct uuid *mirror);
 
-/* The disk whose superblock takes precedence, as in the daemon (label_select()); NULL if the mirror has no disk. */
+/* The disk whose superblock takes precedence, as in the daemon (superblock_select()); NULL if the mirror has no disk. */
 const struct labelled_disk *metadata_current(const struct found_disks *found, const struct uuid *mirror);
 
 /* The current superblock of the disk's mirror names it, as a leg or in a proposal. */
@@ -74,7 +74,7 @@ bool metadata_mirror(const struct found_disks *found, const char *name, struct m
 /* --- reading --- */
 
 /* Read the headers of all areas: ret_headers[NODE - 1]. */
-bool metadata_read_headers(int fd, const char *path, const struct label *label,
+bool metadata_read_headers(int fd, const char *path, const struct superblock *label,
 			   struct area_header ret_headers[AREAS_MAX]);
 
 /* The mirror is active on that node, or the node died and nobody has taken over what it left. */
@@ -95,13 +95,13 @@ bool metadata_is_unchanged(const struct disk *disk, const struct labelled_disk *
 /* --- writing --- */
 
 /* Also writes the member signature, if disk->has_signature is set. */
-bool metadata_write_label(const struct disk *disk, const struct label *label);
+bool metadata_write_label(const struct disk *disk, const struct superblock *label);
 
 /* Make this the only superblock. The heartbeat sectors come from `heartbeats`, a copy of the superblock area; NULL clears them. */
-bool metadata_reset_label(const struct disk *disk, const struct label *label, const uint8_t *heartbeats);
+bool metadata_reset_label(const struct disk *disk, const struct superblock *label, const uint8_t *heartbeats);
 
 /* Clear everything but the label. */
-bool metadata_clear_areas(const struct disk *disk, const struct label *label);
+bool metadata_clear_areas(const struct disk *disk, const struct superblock *label);
 
 bool metadata_clear_label(const struct disk *disk);
 

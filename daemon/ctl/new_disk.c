@@ -40,12 +40,12 @@ static bool would_be_flushed(const struct disk *disk, const struct labelled_disk
 	return true;
 }
 
-bool new_disk_is_unused(const struct labelled_disk *disk, const struct label *mirror)
+bool new_disk_is_unused(const struct labelled_disk *disk, const struct superblock *mirror)
 {
 	return disk != NULL && is_leg(disk) && uuid_equal(&disk->label.mirror, &mirror->mirror) &&
 	       disk->label.generation == 1 && disk->label.legs[disk->label.self].state == LEG_BUILDING &&
 	       !uuid_equal(leg_uuid(disk), &mirror->legs[disk->label.self].disk) &&
-	       !(mirror->note.wanted && uuid_equal(leg_uuid(disk), &mirror->note.disk));
+	       !(mirror->proposal.wanted && uuid_equal(leg_uuid(disk), &mirror->proposal.disk));
 }
 
 bool new_disk_prepare(const struct arguments *arguments, const struct found_disks *found,
@@ -55,7 +55,7 @@ bool new_disk_prepare(const struct arguments *arguments, const struct found_disk
 	const struct labelled_disk *before = metadata_disk(found, path);
 	bool retry = new_disk_is_unused(before, &good->label);
 	const struct uuid uuid = random_uuid();
-	struct label label = leg_joining_label(&good->label, 1, 1 - good->label.self, &uuid);
+	struct superblock label = leg_joining_label(&good->label, 1, 1 - good->label.self, &uuid);
 	struct disk disk;
 	bool prepared = disk_look(&disk, path, arguments->disks_dir != NULL) &&
 			is_another_disk(arguments, found, &disk, good) &&
@@ -85,9 +85,10 @@ bool new_disk_prepare(const struct arguments *arguments, const struct found_disk
 
 static bool has_superblock_of(const struct disk *disk, const struct uuid *uuid)
 {
-	uint8_t *bytes = disk_buffer(LABEL_BYTES);
-	struct label label;
-	bool has = disk_read(disk, bytes, LABEL_BYTES, 0) && label_decode(bytes, &label) == LABEL_GOOD &&
+	uint8_t *bytes = disk_buffer(SUPERBLOCK_AREA_BYTES);
+	struct superblock label;
+	bool has = disk_read(disk, bytes, SUPERBLOCK_AREA_BYTES, 0) &&
+		   superblock_decode(bytes, &label) == SUPERBLOCK_GOOD &&
 		   uuid_equal(&label.legs[label.self].disk, uuid);
 
 	free(bytes);

@@ -6,7 +6,7 @@
 #include "daemon/ctl/legs.h"
 
 /* A disk that never joined the mirror has only the superblock that new_disk_prepare() wrote, and no data. */
-bool new_disk_is_unused(const struct labelled_disk *disk, const struct label *mirror);
+bool new_disk_is_unused(const struct labelled_disk *disk, const struct superblock *mirror);
 
 /*
  * Check that the disk suits the mirror of `good`, and give it a superblock as that disk's partner under a new UUID. A spare stays

@@ -48,7 +48,7 @@ static bool may_return(const struct labelled_disk *disk, const struct labelled_d
 	unsigned leg = disk->label.self;
 	struct disk_verdict verdict;
 
-	if (labels_contradict(&disk->label, &source->label)) {
+	if (superblocks_diverge(&disk->label, &source->label)) {
 		(void)complain("split brain: %s was modified without the other disk. If its data is not "
 			       "needed: mirrorlogctl replace %s %u %s --wipe",
 			       disk->path, name, leg, shell_word(disk->path, "DISK").text);
@@ -71,7 +71,7 @@ static bool may_return(const struct labelled_disk *disk, const struct labelled_d
 /* Nothing records that a failed disk was too small, and once it is enlarged again its lost end looks like data. */
 static bool still_fits(const struct labelled_disk *disk, const struct labelled_disk *source)
 {
-	const struct label *mirror = &source->label;
+	const struct superblock *mirror = &source->label;
 	bool fits = disk_fits(disk->path, &disk->traits, mirror, FIT_MEMBER, source->traits.sector_bytes);
 
 	if (fit_room_bytes(mirror, &disk->traits) < mirror->size_bytes)
@@ -83,22 +83,22 @@ static bool still_fits(const struct labelled_disk *disk, const struct labelled_d
 }
 
 /* The heartbeats stay, or the disk would look stale. The slots are cleared last, when no superblock calls the disk good. */
-static bool write_returning(const struct disk *disk, const struct label *label)
+static bool write_returning(const struct disk *disk, const struct superblock *label)
 {
-	uint8_t *before = disk_buffer(LABEL_BYTES);
-	bool good = disk_read(disk, before, LABEL_BYTES, 0) && metadata_reset_label(disk, label, before) &&
-		    metadata_clear_areas(disk, label);
+	uint8_t *before = disk_buffer(SUPERBLOCK_AREA_BYTES);
+	bool good = disk_read(disk, before, SUPERBLOCK_AREA_BYTES, 0) &&
+		    metadata_reset_label(disk, label, before) && metadata_clear_areas(disk, label);
 
 	free(before);
 	return good;
 }
 
 static bool disk_renew(const struct arguments *arguments, const struct labelled_disk *labelled,
-		       const struct label *mirror)
+		       const struct superblock *mirror)
 {
 	/* Still older than the good disk, and newer than a disk that had left the mirror before this one. */
-	struct label label = leg_joining_label(mirror, labelled->label.generation, labelled->label.self,
-					       leg_uuid(labelled));
+	struct superblock label = leg_joining_label(mirror, labelled->label.generation, labelled->label.self,
+						    leg_uuid(labelled));
 	struct disk disk;
 	bool good = disk_look(&disk, labelled->path, arguments->disks_dir != NULL) && disk_claim(&disk) &&
 		    metadata_is_unchanged(&disk, labelled);

@@ -39,7 +39,7 @@ static bool new_name_is_free(const struct found_disks *found, const struct label
 
 static size_t metadata_bytes(const struct target *target)
 {
-	return (size_t)label_header_offset(target->found->label.areas) + BLOCK_BYTES;
+	return (size_t)superblock_header_offset(target->found->label.areas) + BLOCK_BYTES;
 }
 
 static bool is_as_expected(const struct target *target)
@@ -95,7 +95,7 @@ static bool claim_all(const struct arguments *arguments, const struct found_disk
 	size_t others;
 
 	for (const struct labelled_disk *disk = found->items; disk < end; disk++)
-		if (is_same_mirror(disk, newest) && label_counts_more(&disk->label, &last->label))
+		if (is_same_mirror(disk, newest) && superblock_counts_more(&disk->label, &last->label))
 			last = disk;
 	for (const struct labelled_disk *disk = found->items; disk < end; disk++)
 		if (is_same_mirror(disk, newest) && disk != last && !claim(arguments, disk, targets))
@@ -109,15 +109,16 @@ static bool claim_all(const struct arguments *arguments, const struct found_disk
 /* The superblock and its extension are replaced in place. The heartbeat and the member signature in that block stay. */
 static bool write_name(struct target *target, const char *name)
 {
-	struct label label = target->found->label, stored;
+	struct superblock label = target->found->label, stored;
 	uint8_t encoded[BLOCK_BYTES];
 
 	(void)snprintf(label.name, sizeof(label.name), "%s", name);
-	label_encode(&label, encoded);
-	for (size_t at = 0; at < (size_t)LABEL_BYTES; at += BLOCK_BYTES) {
+	superblock_encode(&label, encoded);
+	for (size_t at = 0; at < (size_t)SUPERBLOCK_AREA_BYTES; at += BLOCK_BYTES) {
 		uint8_t *block = target->expected + at;
 
-		if (label_decode_block(block, &stored) != LABEL_GOOD || stored.generation != label.generation)
+		if (superblock_decode_block(block, &stored) != SUPERBLOCK_GOOD ||
+		    stored.generation != label.generation)
 			continue;
 		memcpy(block, encoded, (size_t)2 * SECTOR_BYTES);
 		if (!disk_write(&target->disk, block, BLOCK_BYTES, at))
@@ -139,7 +140,7 @@ static bool write_all(const struct targets *targets, const char *name)
 
 static void print_result(const struct mirror_disks *mirror, const char *name)
 {
-	const struct label *label = &mirror->current->label;
+	const struct superblock *label = &mirror->current->label;
 	char uuid[UUID_TEXT_BYTES];
 
 	uuid_format(&label->mirror, uuid);

@@ -12,7 +12,7 @@
 #include "daemon/ctl/table.h"
 #include "daemon/port/disk/udev_state.h"
 
-static bool is_of(const struct labelled_disk *disk, const struct label *mirror)
+static bool is_of(const struct labelled_disk *disk, const struct superblock *mirror)
 {
 	return is_leg(disk) && uuid_equal(&disk->label.mirror, &mirror->mirror);
 }
@@ -27,7 +27,7 @@ static void pair_note(struct table *table, const struct found_disks *found, cons
 
 	if (uuid_equal(leg_uuid(a), leg_uuid(b)))
 		table_note(table, "%s", disk_duplicate_advice(name_of_disk(a), name_of_disk(b), advice));
-	else if (labels_contradict(&a->label, &b->label))
+	else if (superblocks_diverge(&a->label, &b->label))
 		table_note(
 		    table,
 		    "split brain: %s and %s were modified independently, and each records the other as out. "
@@ -45,7 +45,7 @@ static void fault_note(struct table *table, const struct found_disks *found, con
 			   disk_fault_text(verdict.fault.kind));
 }
 
-static void name_notes(struct table *table, const struct found_disks *found, const struct label *label)
+static void name_notes(struct table *table, const struct found_disks *found, const struct superblock *label)
 {
 	bool is_shared = false, is_active = false;
 	char uuid[UUID_TEXT_BYTES];
@@ -67,13 +67,13 @@ static void name_notes(struct table *table, const struct found_disks *found, con
 		    uuid);
 }
 
-static void mirror_notes(struct table *table, const struct found_disks *found, const struct label *label)
+static void mirror_notes(struct table *table, const struct found_disks *found, const struct superblock *label)
 {
 	const struct labelled_disk *end = found->items + found->count;
 
-	if (label->note.wanted)
+	if (label->proposal.wanted)
 		table_note(table, "a leg change (leg %u %s) waits for all nodes to acknowledge it",
-			   label->note.leg, leg_change_name(label->note.state));
+			   label->proposal.leg, leg_change_name(label->proposal.state));
 	for (const struct labelled_disk *a = found->items; a < end; a++) {
 		if (is_of(a, label))
 			fault_note(table, found, a);
@@ -91,7 +91,7 @@ static bool is_unused_spare(const struct found_disks *found, const struct labell
 	return is_spare(disk) && !metadata_has_joined(found, disk);
 }
 
-static void disk_add(struct table *table, const struct labelled_disk *disk, const struct label *speaker,
+static void disk_add(struct table *table, const struct labelled_disk *disk, const struct superblock *speaker,
 		     bool spare)
 {
 	unsigned leg = disk->label.self;
@@ -115,7 +115,7 @@ static void disk_add(struct table *table, const struct labelled_disk *disk, cons
 		table_cell(table, "%s", disk->wwid);
 }
 
-static void mirror_add(struct table *table, const struct found_disks *found, const struct label *speaker)
+static void mirror_add(struct table *table, const struct found_disks *found, const struct superblock *speaker)
 {
 	for (unsigned leg = 0; leg < LEGS; leg++) {
 		bool missing = true;
@@ -146,9 +146,9 @@ static void unreadable_add(struct table *table, const struct labelled_disk *disk
 		table_note(table, "%s " METADATA_NO_ANSWER, disk->path);
 	else if (disk->error != 0)
 		table_note(table, "%s cannot be read: %s", disk->path, strerror(-disk->error));
-	else if (disk->verdict == LABEL_BROKEN)
+	else if (disk->verdict == SUPERBLOCK_BROKEN)
 		table_note(table, "%s has a damaged superblock", disk->path);
-	else if (disk->verdict == LABEL_NEWER)
+	else if (disk->verdict == SUPERBLOCK_NEWER)
 		table_note(table, "%s belongs to a mirror that needs a newer mirrorlogd", disk->path);
 }
 

@@ -69,7 +69,7 @@ static bool has_split_brain(const struct found_disks *found, const struct labell
 {
 	for (const struct labelled_disk *disk = found->items; disk < found->items + found->count; disk++)
 		if (is_leg(disk) && uuid_equal(&disk->label.mirror, &good->label.mirror) &&
-		    labels_contradict(&disk->label, &good->label)) {
+		    superblocks_diverge(&disk->label, &good->label)) {
 			(void)complain(
 			    "split brain: %s was modified without the other disk. If its data is not "
 			    "needed: mirrorlogctl replace %s %u %s --wipe",
@@ -190,7 +190,7 @@ enum exit_status command_spare_remove(const struct arguments *arguments)
 /* The mirror may have grown since the spare was added. */
 static enum misfit misfit_of(const struct found_disks *found, const struct labelled_disk *spare)
 {
-	const struct label *label = &metadata_current(found, &spare->label.mirror)->label;
+	const struct superblock *label = &metadata_current(found, &spare->label.mirror)->label;
 	uint32_t source_sector_bytes = 0;
 	struct disk_verdict verdict;
 

@@ -25,9 +25,10 @@ static void fill_disk(const uint8_t *data, size_t size, uint8_t *bytes)
 }
 
 /* A decoded heartbeat survives encoding, and satisfies its own receipt. */
-static void check_round_trip(const struct label *label, node_id_t node, const struct heartbeat *heartbeat)
+static void check_round_trip(const struct superblock *label, node_id_t node,
+			     const struct heartbeat *heartbeat)
 {
-	static uint8_t bytes[LABEL_BYTES];
+	static uint8_t bytes[SUPERBLOCK_AREA_BYTES];
 	const struct heartbeat_receipt receipt = {.disk = heartbeat->disk, .number = heartbeat->count};
 	struct heartbeat previous = *heartbeat;
 	struct heartbeats heartbeats;
@@ -48,12 +49,12 @@ static void check_round_trip(const struct label *label, node_id_t node, const st
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
 {
-	static uint8_t bytes[LABEL_BYTES];
-	struct label label = {.name = "data",
-			      .mirror = {{9}},
-			      .generation = 129,
-			      .source = 1,
-			      .areas = NODES};
+	static uint8_t bytes[SUPERBLOCK_AREA_BYTES];
+	struct superblock label = {.name = "data",
+				   .mirror = {{9}},
+				   .generation = 129,
+				   .source = 1,
+				   .areas = NODES};
 	struct heartbeats first, second;
 
 	if (size == 0)
@@ -61,9 +62,9 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
 	label.legs[0].state = data[0] % 2 == 0 ? LEG_BUILDING : LEG_GOOD;
 	label.legs[0].disk.bytes[0] = 1;
 	label.legs[1].disk.bytes[0] = 2;
-	FUZZ_CHECK(label_lay_out(&label, UINT64_C(1) << 30) == 0);
+	FUZZ_CHECK(superblock_lay_out(&label, UINT64_C(1) << 30) == 0);
 	memset(bytes, 0, NODES * HEARTBEAT_NODE_BYTES);
-	label_encode(&label, bytes);
+	superblock_encode(&label, bytes);
 	fill_disk(data + 1, size - 1, bytes);
 	heartbeats_init(&first, &label, bytes);
 	/* A second read of an unchanged disk confirms the first. */
@@ -77,7 +78,7 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
 		FUZZ_CHECK(heartbeats_judge_returning(&first, &second).kind != DISK_INTACT);
 	}
 	for (node_id_t node = 1; node <= NODES; node++) {
-		FUZZ_CHECK(first.nodes[node - 1].stored <= LABELS_OF_NODE);
+		FUZZ_CHECK(first.nodes[node - 1].stored <= BLOCKS_PER_NODE);
 		if (first.nodes[node - 1].newest.count > 0)
 			check_round_trip(&label, node, &first.nodes[node - 1].newest);
 	}

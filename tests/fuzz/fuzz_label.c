@@ -8,7 +8,7 @@
 #include "protocol/superblock.h"
 
 /* What was read is written as it was, and every part of the disk lies within it. */
-static void check_good(const uint8_t bytes[LABEL_BYTES], const struct label *label)
+static void check_good(const uint8_t bytes[SUPERBLOCK_AREA_BYTES], const struct superblock *label)
 {
 	uint8_t block[BLOCK_BYTES];
 	uint64_t last_bitmap;
@@ -17,16 +17,16 @@ static void check_good(const uint8_t bytes[LABEL_BYTES], const struct label *lab
 	FUZZ_CHECK(mirror_name_is_valid(label->name));
 	FUZZ_CHECK(label->self < LEGS && label->source < LEGS);
 	FUZZ_CHECK(label->legs[label->source].state == LEG_GOOD);
-	FUZZ_CHECK(label_regions(label) >= 1 && label_regions(label) <= LOG_REGIONS_MAX);
-	FUZZ_CHECK(label_regions(label) <= (uint64_t)label->bitmap_blocks * REGIONS_IN_BLOCK);
-	last_bitmap = label_dirt_offset(label, label->areas);
+	FUZZ_CHECK(superblock_regions(label) >= 1 && superblock_regions(label) <= LOG_REGIONS_MAX);
+	FUZZ_CHECK(superblock_regions(label) <= (uint64_t)label->bitmap_blocks * REGIONS_IN_BLOCK);
+	last_bitmap = superblock_dirt_offset(label, label->areas);
 	FUZZ_CHECK(last_bitmap + (uint64_t)label->bitmap_blocks * BLOCK_BYTES <= label->data_offset_bytes);
 	for (const uint8_t *from = bytes; from < bytes + 2 * BLOCK_BYTES; from += BLOCK_BYTES) {
-		struct label single;
+		struct superblock single;
 
-		if (label_decode_block(from, &single) != LABEL_GOOD)
+		if (superblock_decode_block(from, &single) != SUPERBLOCK_GOOD)
 			continue;
-		label_encode(&single, block);
+		superblock_encode(&single, block);
 		FUZZ_CHECK(memcmp(block, from, SECTOR_BYTES) == 0);
 		FUZZ_CHECK(single.generation <= label->generation);
 		is_found |= single.generation == label->generation && single.size_bytes <= label->size_bytes;
@@ -36,8 +36,8 @@ static void check_good(const uint8_t bytes[LABEL_BYTES], const struct label *lab
 
 static void check_disk(uint8_t flags, const uint8_t *data, size_t size)
 {
-	static uint8_t bytes[LABEL_BYTES];
-	struct label label;
+	static uint8_t bytes[SUPERBLOCK_AREA_BYTES];
+	struct superblock label;
 
 	memset(bytes, 0, sizeof(bytes));
 	for (unsigned copy = 0; copy < 2; copy++) {
@@ -50,14 +50,14 @@ static void check_disk(uint8_t flags, const uint8_t *data, size_t size)
 		if (flags & 1 << copy)
 			sector_seal(block);
 	}
-	if (label_decode(bytes, &label) == LABEL_GOOD)
+	if (superblock_decode(bytes, &label) == SUPERBLOCK_GOOD)
 		check_good(bytes, &label);
 }
 
 static void check_lay_out(const uint8_t *data, size_t size)
 {
-	struct label label = {.name = "data", .generation = 2, .mirror = {{1}}}, again;
-	static uint8_t bytes[LABEL_BYTES];
+	struct superblock label = {.name = "data", .generation = 2, .mirror = {{1}}}, again;
+	static uint8_t bytes[SUPERBLOCK_AREA_BYTES];
 	struct bytes_reader reader;
 
 	bytes_reader_init(&reader, data, size);
@@ -67,14 +67,14 @@ static void check_lay_out(const uint8_t *data, size_t size)
 	label.areas = bytes_read_u8(&reader);
 	label.legs[0].disk.bytes[0] = 1;
 	label.legs[1].disk.bytes[0] = 2;
-	if (disk_bytes > INT64_MAX || label_lay_out(&label, disk_bytes) != 0)
+	if (disk_bytes > INT64_MAX || superblock_lay_out(&label, disk_bytes) != 0)
 		return;
 	FUZZ_CHECK(label.data_offset_bytes + label.size_bytes <= disk_bytes);
 	FUZZ_CHECK(label.data_offset_bytes + label.size_bytes > disk_bytes - 512);
-	if (grown_bytes <= INT64_MAX && label_resize(&label, grown_bytes) == 0)
+	if (grown_bytes <= INT64_MAX && superblock_resize(&label, grown_bytes) == 0)
 		FUZZ_CHECK(label.data_offset_bytes + label.size_bytes <= grown_bytes);
-	label_encode(&label, bytes);
-	FUZZ_CHECK(label_decode(bytes, &again) == LABEL_GOOD);
+	superblock_encode(&label, bytes);
+	FUZZ_CHECK(superblock_decode(bytes, &again) == SUPERBLOCK_GOOD);
 	check_good(bytes, &again);
 }
 

@@ -27,13 +27,13 @@ static void write_seed(const char *name, const void *bytes, size_t size)
 	}
 }
 
-static struct label make_label(void)
+static struct superblock make_label(void)
 {
-	struct label label = {.name = "data", .generation = 2, .mirror = {{1}}, .areas = 3};
+	struct superblock label = {.name = "data", .generation = 2, .mirror = {{1}}, .areas = 3};
 
 	label.legs[0].disk.bytes[0] = 1;
 	label.legs[1].disk.bytes[0] = 2;
-	FUZZ_CHECK(label_lay_out(&label, UINT64_C(10) << 30) == 0);
+	FUZZ_CHECK(superblock_lay_out(&label, UINT64_C(10) << 30) == 0);
 	return label;
 }
 
@@ -42,14 +42,14 @@ static void write_labels(void)
 	static const uint8_t lay_out[1 + 8 + 8 + 4 + 1] = {0, 0,   0, 0, 64, 0, 0, 0, 0,  0, 0,
 							   0, 128, 0, 0, 0,  0, 0, 0, 16, 0, 3};
 	uint8_t bytes[1 + 2 * BLOCK_BYTES] = {3};
-	struct label label = make_label();
+	struct superblock label = make_label();
 
-	label_encode(&label, bytes + 1);
+	superblock_encode(&label, bytes + 1);
 	write_seed("one-copy", bytes, 1 + SECTOR_BYTES);
 	label.generation++;
 	label.legs[1].state = LEG_BUILDING;
-	label.note = (struct leg_change){.wanted = true, .leg = 1, .state = LEG_OUT};
-	label_encode(&label, bytes + 1 + SECTOR_BYTES);
+	label.proposal = (struct leg_change){.wanted = true, .leg = 1, .state = LEG_OUT};
+	superblock_encode(&label, bytes + 1 + SECTOR_BYTES);
 	write_seed("two-copies", bytes, 1 + 2 * SECTOR_BYTES);
 	bytes[1 + SECTOR_BYTES + 300] = 1;
 	write_seed("unknown-field", bytes, 1 + 2 * SECTOR_BYTES);
@@ -73,7 +73,7 @@ static void write_frames(void)
 {
 	struct record records[] = {
 	    {.type = RECORD_NODE, .node = {.machine = 1, .boot = 2}},
-	    {.type = RECORD_MIRROR, .mirror = {.regions = 1000, .lock = {1, 2}, .wish = {.wanted = true}}},
+	    {.type = RECORD_MIRROR, .mirror = {.regions = 1000, .lock = {1, 2}, .request = {.wanted = true}}},
 	    {.type = RECORD_GONE},
 	    {.type = RECORD_MARKS},
 	    {.type = RECORD_DIRT},

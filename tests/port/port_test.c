@@ -54,7 +54,7 @@ static void copy_found(struct seen_event *seen, struct event *event)
 	for (size_t i = 0; i < count; i++) {
 		disks[i].path = copy_text(seen, disks[i].path);
 		disks[i].wwid = copy_text(seen, disks[i].wwid);
-		disks[i].label = copy(seen, disks[i].label, LABEL_BYTES);
+		disks[i].label = copy(seen, disks[i].label, SUPERBLOCK_AREA_BYTES);
 	}
 	event->found.disks = disks;
 }

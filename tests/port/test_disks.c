@@ -44,25 +44,25 @@ static struct uuid uuid_of(uint8_t byte)
 	return uuid;
 }
 
-static struct label label_of(const char *name, uint8_t mirror, unsigned leg)
+static struct superblock label_of(const char *name, uint8_t mirror, unsigned leg)
 {
-	struct label label = {.mirror = uuid_of(mirror), .generation = 1, .areas = 4, .self = leg};
+	struct superblock label = {.mirror = uuid_of(mirror), .generation = 1, .areas = 4, .self = leg};
 
 	snprintf(label.name, sizeof(label.name), "%s", name);
 	label.legs[0].disk = uuid_of((uint8_t)(mirror + 1));
 	label.legs[1].disk = uuid_of((uint8_t)(mirror + 2));
-	assert_int_equal(label_lay_out(&label, DISK_BYTES), 0);
+	assert_int_equal(superblock_lay_out(&label, DISK_BYTES), 0);
 	return label;
 }
 
-static void label_write(const char *path, const struct label *label)
+static void label_write(const char *path, const struct superblock *label)
 {
 	uint8_t block[BLOCK_BYTES];
 	int fd = open(path, O_RDWR | O_CREAT | O_CLOEXEC, 0600);
 
 	assert_true(fd >= 0);
-	label_encode(label, block);
-	assert_int_equal(pwrite(fd, block, sizeof(block), label_block(label->generation) * BLOCK_BYTES),
+	superblock_encode(label, block);
+	assert_int_equal(pwrite(fd, block, sizeof(block), superblock_block(label->generation) * BLOCK_BYTES),
 			 sizeof(block));
 	close(fd);
 }
@@ -79,7 +79,7 @@ static const char *disk_path(const struct lab *lab, const char *name)
 
 static void make_disk(const struct lab *lab, const char *name, const char *mirror, uint8_t uuid, unsigned leg)
 {
-	struct label label = label_of(mirror, uuid, leg);
+	struct superblock label = label_of(mirror, uuid, leg);
 
 	label_write(disk_path(lab, name), &label);
 	assert_int_equal(truncate(disk_path(lab, name), DISK_BYTES), 0);
@@ -149,10 +149,10 @@ static void close_disk(struct lab *lab, uint32_t disk)
 /* The disk that a leg has, of those found. */
 static const struct found_disk *leg_of(const struct event *found, unsigned leg)
 {
-	struct label label;
+	struct superblock label;
 
 	for (size_t i = 0; i < found->found.count; i++) {
-		assert_int_equal(label_decode(found->found.disks[i].label, &label), LABEL_GOOD);
+		assert_int_equal(superblock_decode(found->found.disks[i].label, &label), SUPERBLOCK_GOOD);
 		if (label.self == leg)
 			return &found->found.disks[i];
 	}
@@ -283,7 +283,7 @@ static void test_find_clones(void **state)
 
 	make_disk(lab, "c", "data", 0x10, 1);
 	assert_int_equal(find(lab, "data")->found.count, 3);
-	write_file(disk_path(lab, "c"), label_block(1) * BLOCK_BYTES + 20, &byte, 1);
+	write_file(disk_path(lab, "c"), superblock_block(1) * BLOCK_BYTES + 20, &byte, 1);
 	assert_int_equal(find(lab, "data")->found.count, 2);
 }
 
@@ -291,7 +291,7 @@ static void test_find_clones(void **state)
 static void test_find_newer_format(void **state)
 {
 	struct lab *lab = *state;
-	uint64_t offset = (uint64_t)label_block(1) * BLOCK_BYTES;
+	uint64_t offset = (uint64_t)superblock_block(1) * BLOCK_BYTES;
 	uint8_t sector[SECTOR_BYTES];
 
 	read_file(disk_path(lab, "b"), offset, sector, sizeof(sector));
@@ -378,11 +378,11 @@ static void test_find_many_at_once(void **state)
 static void test_find_waits_for_a_former_daemon(void **state)
 {
 	struct lab *lab = *state;
-	struct label newer = label_of("data", 0x10, 1);
+	struct superblock newer = label_of("data", 0x10, 1);
 	const char *path = port_test_path(lab->test, "io.0:2.00000000000000aa.7");
 	int fd = open(path, O_RDWR | O_CREAT | O_CLOEXEC, 0600);
 	const struct event *found;
-	struct label label;
+	struct superblock label;
 
 	assert_true(fd >= 0);
 	assert_int_equal(flock(fd, LOCK_EX), 0);
@@ -399,7 +399,7 @@ static void test_find_waits_for_a_former_daemon(void **state)
 	close(fd);
 	lab->token--;
 	found = answer(lab, EVENT_FOUND);
-	assert_int_equal(label_decode(leg_of(found, 1)->label, &label), LABEL_GOOD);
+	assert_int_equal(superblock_decode(leg_of(found, 1)->label, &label), SUPERBLOCK_GOOD);
 	assert_int_equal(label.generation, 2);
 	assert_int_equal(access(path, F_OK), -1); /* removed */
 }
@@ -633,8 +633,8 @@ static void fill_disks(struct lab *lab)
 {
 	fill(source, sizeof(source), 1);
 	fill(target, sizeof(target), 2);
-	read_file(disk_path(lab, "a"), 0, source, LABEL_BYTES);
-	read_file(disk_path(lab, "b"), 0, target, LABEL_BYTES);
+	read_file(disk_path(lab, "a"), 0, source, SUPERBLOCK_AREA_BYTES);
+	read_file(disk_path(lab, "b"), 0, target, SUPERBLOCK_AREA_BYTES);
 	write_file(disk_path(lab, "a"), 0, source, sizeof(source));
 	write_file(disk_path(lab, "b"), 0, target, sizeof(target));
 }

@@ -378,19 +378,19 @@ static void partition_table_is_recognised(void **state)
 
 static void label_in_the_last_block_is_recognised(void **state)
 {
-	struct label label = {.mirror = {{1}},
-			      .name = "data",
-			      .legs = {{.disk = {{2}}}, {.disk = {{3}}}},
-			      .areas = AREAS_MAX,
-			      .generation = label_generation_after(0, 1, AREAS_MAX)};
+	struct superblock label = {.mirror = {{1}},
+				   .name = "data",
+				   .legs = {{.disk = {{2}}}, {.disk = {{3}}}},
+				   .areas = AREAS_MAX,
+				   .generation = superblock_generation_after(0, 1, AREAS_MAX)};
 	struct port_test *test = *state;
 	uint8_t block[BLOCK_BYTES];
 
-	assert_int_equal(label_lay_out(&label, 1024 * MIB), 0);
-	label_encode(&label, block);
-	device_put(test, LOG_MINOR, LABEL_BYTES - BLOCK_BYTES, block, sizeof(block));
+	assert_int_equal(superblock_lay_out(&label, 1024 * MIB), 0);
+	superblock_encode(&label, block);
+	device_put(test, LOG_MINOR, SUPERBLOCK_AREA_BYTES - BLOCK_BYTES, block, sizeof(block));
 	assert_string_equal(inspect(test, true), "a leg of the managed mirror data");
-	device_put(test, LOG_MINOR, LABEL_BYTES - BLOCK_BYTES + 100, "damage", 6);
+	device_put(test, LOG_MINOR, SUPERBLOCK_AREA_BYTES - BLOCK_BYTES + 100, "damage", 6);
 	assert_string_equal(inspect(test, true), "a leg of a managed mirror");
 }
 

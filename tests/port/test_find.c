@@ -99,7 +99,7 @@ static void assert_found(const char *path, bool in_mirror)
 	assert_int_equal(count, path == NULL ? 0 : 1);
 	if (path != NULL) {
 		assert_int_equal(disks[0].error, 0);
-		assert_int_equal(disks[0].verdict, LABEL_GOOD);
+		assert_int_equal(disks[0].verdict, SUPERBLOCK_GOOD);
 		assert_string_equal(disks[0].path, path);
 		assert_int_equal(disks[0].major, with_label.major);
 		assert_int_equal(disks[0].minor, with_label.minor);
@@ -257,15 +257,15 @@ static int host_end(void **state)
 
 static void label_write(const struct loop_device *device)
 {
-	struct label label = {.name = "data", .generation = 1, .areas = 1};
+	struct superblock label = {.name = "data", .generation = 1, .areas = 1};
 	uint8_t block[BLOCK_BYTES];
 
 	memset(label.mirror.bytes, 1, sizeof(label.mirror.bytes));
 	memset(label.legs[0].disk.bytes, 2, sizeof(label.legs[0].disk.bytes));
 	memset(label.legs[1].disk.bytes, 3, sizeof(label.legs[1].disk.bytes));
-	assert_int_equal(label_lay_out(&label, DISK_BYTES), 0);
-	label_encode(&label, block);
-	assert_int_equal(pwrite(device->fd, block, sizeof(block), label_block(1) * BLOCK_BYTES),
+	assert_int_equal(superblock_lay_out(&label, DISK_BYTES), 0);
+	superblock_encode(&label, block);
+	assert_int_equal(pwrite(device->fd, block, sizeof(block), superblock_block(1) * BLOCK_BYTES),
 			 sizeof(block));
 	assert_int_equal(fsync(device->fd), 0);
 }

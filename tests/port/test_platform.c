@@ -23,7 +23,7 @@
 #define UNCLAIMED  "E:DM_MULTIPATH_DEVICE_PATH=0\n"
 
 static struct loop_device disk;
-static struct label label = {.generation = 1, .areas = 1};
+static struct superblock label = {.generation = 1, .areas = 1};
 
 /* Creates the directories too. */
 static void write_file(const char *dir, const char *name, const char *text)
@@ -55,9 +55,9 @@ static int disk_setup(void **state)
 	memset(label.mirror.bytes, 0x71, sizeof(label.mirror.bytes));
 	memset(label.legs[0].disk.bytes, 0x72, sizeof(label.legs[0].disk.bytes));
 	memset(label.legs[1].disk.bytes, 0x73, sizeof(label.legs[1].disk.bytes));
-	assert_int_equal(label_lay_out(&label, DISK_BYTES), 0);
-	label_encode(&label, block);
-	assert_int_equal(pwrite(disk.fd, block, sizeof(block), (off_t)label_block(1) * BLOCK_BYTES),
+	assert_int_equal(superblock_lay_out(&label, DISK_BYTES), 0);
+	superblock_encode(&label, block);
+	assert_int_equal(pwrite(disk.fd, block, sizeof(block), (off_t)superblock_block(1) * BLOCK_BYTES),
 			 sizeof(block));
 	assert_int_equal(fsync(disk.fd), 0);
 	assert_int_equal(mount("none", "/run", "tmpfs", 0, NULL), 0);

@@ -9,14 +9,14 @@
 
 static void print_superblock(const uint8_t *bytes)
 {
-	struct label label;
-	enum label_verdict verdict = label_decode(bytes, &label);
+	struct superblock label;
+	enum superblock_verdict verdict = superblock_decode(bytes, &label);
 
-	if (verdict == LABEL_GOOD)
+	if (verdict == SUPERBLOCK_GOOD)
 		printf("%s, generation %" PRIu64 ", leg 1 %s\n", label.name, label.generation,
 		       leg_state_name(label.legs[1].state));
 	else
-		puts(verdict == LABEL_NEWER ? "newer" : "invalid");
+		puts(verdict == SUPERBLOCK_NEWER ? "newer" : "invalid");
 }
 
 static void print_header(const uint8_t *bytes)
@@ -46,7 +46,7 @@ static void print_frame(const uint8_t *bytes, size_t size)
 
 int main(int argc, char **argv)
 {
-	static uint8_t bytes[LABEL_BYTES];
+	static uint8_t bytes[SUPERBLOCK_AREA_BYTES];
 	size_t size = fread(bytes, 1, sizeof(bytes), stdin);
 
 	if (argc != 2)

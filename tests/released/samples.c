@@ -14,24 +14,24 @@ static const struct extension later = {.features.compatible = UINT64_MAX,
 				       .records = records,
 				       .records_bytes = sizeof(records)};
 static const struct uuid mirror = {{1, [6] = 0x40}};
-static uint8_t bytes[LABEL_BYTES];
+static uint8_t bytes[SUPERBLOCK_AREA_BYTES];
 
 /* Two superblocks, of which the second fails leg 1, with a heartbeat and the member signature. */
 static size_t superblocks(const char *name)
 {
-	struct label label = {.name = "data",
-			      .generation = 1,
-			      .mirror = mirror,
-			      .areas = 3,
-			      .legs = {{.disk = {{2}}}, {.disk = {{3}}}}};
+	struct superblock label = {.name = "data",
+				   .generation = 1,
+				   .mirror = mirror,
+				   .areas = 3,
+				   .legs = {{.disk = {{2}}}, {.disk = {{3}}}}};
 	uint8_t *second = bytes + BLOCK_BYTES;
 
-	if (label_lay_out(&label, UINT64_C(1) << 30) != 0)
+	if (superblock_lay_out(&label, UINT64_C(1) << 30) != 0)
 		return 0;
-	label_encode(&label, bytes);
+	superblock_encode(&label, bytes);
 	label.generation = 65;
 	label.legs[1].state = LEG_OUT;
-	label_encode(&label, second);
+	superblock_encode(&label, second);
 	heartbeat_encode(&(struct heartbeat){.disk = {{2}}, .count = 1}, 1, second);
 	signature_encode(&mirror, bytes + SIGNATURE_OFFSET);
 	if (strstr(name, "-later") != NULL)

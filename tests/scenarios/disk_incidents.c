@@ -27,7 +27,7 @@ void node_crashes(struct small_cluster *cluster, node_id_t node)
 
 void fail_leg(struct small_cluster *cluster, unsigned leg)
 {
-	struct label label = label_on_disk(cluster, 1 - leg);
+	struct superblock label = label_on_disk(cluster, 1 - leg);
 
 	leg_changes(cluster, leg, LEG_OUT, &label.legs[leg].disk);
 }
@@ -40,7 +40,7 @@ static void await_rebuild(struct small_cluster *cluster)
 
 void re_add_leg(struct small_cluster *cluster, unsigned leg)
 {
-	struct label label = label_on_disk(cluster, 1 - leg);
+	struct superblock label = label_on_disk(cluster, 1 - leg);
 
 	leg_changes(cluster, leg, LEG_BUILDING, &label.legs[leg].disk);
 	await_rebuild(cluster);
@@ -48,7 +48,7 @@ void re_add_leg(struct small_cluster *cluster, unsigned leg)
 
 void begin_replacement(struct small_cluster *cluster, unsigned leg)
 {
-	struct label label = label_on_disk(cluster, 1 - leg);
+	struct superblock label = label_on_disk(cluster, 1 - leg);
 	uint8_t *metadata = metadata_on_disk(cluster, leg);
 
 	memset(metadata, 0, label.data_offset_bytes);
@@ -56,7 +56,7 @@ void begin_replacement(struct small_cluster *cluster, unsigned leg)
 	label.legs[leg].state = LEG_BUILDING;
 	label.self = leg;
 	label.generation = 1;
-	label_encode(&label, metadata + (size_t)label_block(1) * BLOCK_BYTES);
+	superblock_encode(&label, metadata + (size_t)superblock_block(1) * BLOCK_BYTES);
 	leg_changes(cluster, leg, LEG_BUILDING, &label.legs[leg].disk);
 }
 
@@ -68,7 +68,7 @@ void replace_leg(struct small_cluster *cluster, unsigned leg)
 
 struct heartbeats heartbeats_on_disk(struct small_cluster *cluster, unsigned leg)
 {
-	struct label label = label_on_disk(cluster, leg);
+	struct superblock label = label_on_disk(cluster, leg);
 	struct heartbeats heartbeats;
 
 	heartbeats_init(&heartbeats, &label, metadata_on_disk(cluster, leg));

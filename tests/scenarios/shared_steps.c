@@ -54,17 +54,17 @@ struct small_cluster *cluster_that_copies(const region_t *regions, size_t count)
 	return cluster;
 }
 
-uint8_t *disk_start(struct small_cluster *cluster, unsigned leg, const struct label *label)
+uint8_t *disk_start(struct small_cluster *cluster, unsigned leg, const struct superblock *label)
 {
 	return data_on_disk(cluster, leg, 0) - label->data_offset_bytes;
 }
 
-void disk_gets_another_use(struct small_cluster *cluster, unsigned leg, const struct label *label)
+void disk_gets_another_use(struct small_cluster *cluster, unsigned leg, const struct superblock *label)
 {
 	memset(disk_start(cluster, leg, label), 0xee, label->data_offset_bytes);
 }
 
-void disk_was_left_alone(struct small_cluster *cluster, unsigned leg, const struct label *label)
+void disk_was_left_alone(struct small_cluster *cluster, unsigned leg, const struct superblock *label)
 {
 	for (size_t i = 0; i < label->data_offset_bytes; i++)
 		assert_int_equal(disk_start(cluster, leg, label)[i], 0xee);

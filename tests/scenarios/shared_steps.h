@@ -15,11 +15,11 @@ const char *refusal(struct small_cluster *cluster, node_id_t node);
 /* Three nodes; node 3 dies, and node 1 begins to copy what it had marked. */
 struct small_cluster *cluster_that_copies(const region_t *regions, size_t count);
 
-uint8_t *disk_start(struct small_cluster *cluster, unsigned leg, const struct label *label);
+uint8_t *disk_start(struct small_cluster *cluster, unsigned leg, const struct superblock *label);
 
 /* `mirrorlogctl destroy`, and then perhaps `create` with other regions. */
-void disk_gets_another_use(struct small_cluster *cluster, unsigned leg, const struct label *label);
+void disk_gets_another_use(struct small_cluster *cluster, unsigned leg, const struct superblock *label);
 
-void disk_was_left_alone(struct small_cluster *cluster, unsigned leg, const struct label *label);
+void disk_was_left_alone(struct small_cluster *cluster, unsigned leg, const struct superblock *label);
 
 #endif

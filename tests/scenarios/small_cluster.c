@@ -72,7 +72,7 @@ struct node {
 };
 
 struct mirror {
-	struct label label; /* as it was made */
+	struct superblock label; /* as it was made */
 	uint8_t *disks[LEGS];
 	uint64_t bad[LEGS]; /* offset of a block that fails; 0: none */
 	size_t disk_bytes;
@@ -260,10 +260,11 @@ static void do_read(struct small_cluster *cluster, node_id_t node, const struct 
 		memcpy(to, disk_of(cluster, effect->disks[0]) + effect->io.extents[i].offset_bytes,
 		       effect->io.extents[i].size_bytes);
 	if (cluster->reads_wait[(effect->disks[0] - 1) % LEGS] ||
-	    (effect->io.extents[0].offset_bytes == label_header_offset(1) && cluster->headers_wait == node))
+	    (effect->io.extents[0].offset_bytes == superblock_header_offset(1) &&
+	     cluster->headers_wait == node))
 		answer_later(cluster, &cluster->headers);
 	else if (effect->io.extents[0].offset_bytes == 0 &&
-		 (size == LABEL_BYTES ? cluster->labels_wait : cluster->heartbeats_wait) == node)
+		 (size == SUPERBLOCK_AREA_BYTES ? cluster->labels_wait : cluster->heartbeats_wait) == node)
 		answer_later(cluster, &cluster->labels);
 }
 
@@ -271,7 +272,7 @@ static bool writes_superblock(struct small_cluster *cluster, const struct effect
 {
 	uint64_t offset_bytes = effect->io.extents[0].offset_bytes;
 
-	return offset_bytes < (uint64_t)LABEL_BYTES &&
+	return offset_bytes < (uint64_t)SUPERBLOCK_AREA_BYTES &&
 	       memcmp(disk_of(cluster, effect->disks[0]) + offset_bytes, effect->io.data, SECTOR_BYTES) != 0;
 }
 
@@ -394,7 +395,7 @@ void disk_changes(struct small_cluster *cluster, unsigned leg, node_id_t node, s
 
 void snapshot_becomes_spare(struct small_cluster *cluster, unsigned leg, struct disk_change change)
 {
-	struct label label = label_on_disk(cluster, leg);
+	struct superblock label = label_on_disk(cluster, leg);
 
 	label.generation = 1;
 	label.source = 1 - leg;
@@ -403,8 +404,8 @@ void snapshot_becomes_spare(struct small_cluster *cluster, unsigned leg, struct 
 	label.upkeep = (struct upkeep){.is_spare = true};
 	if (cluster->snapshots[leg] == NULL)
 		snapshot_take(cluster, leg);
-	memset(cluster->snapshots[leg], 0, (size_t)LABEL_BYTES);
-	label_encode(&label, cluster->snapshots[leg]);
+	memset(cluster->snapshots[leg], 0, (size_t)SUPERBLOCK_AREA_BYTES);
+	superblock_encode(&label, cluster->snapshots[leg]);
 	cluster->snapshot_changes[leg] = change;
 	cluster->snapshot_visible[leg] = true;
 }
@@ -423,10 +424,10 @@ static struct found_disk found_snapshot(const struct small_cluster *cluster, uns
 static bool is_foreign(const uint8_t *disk, const struct effect *effect)
 {
 	struct uuid wanted = effect->find.mirror;
-	struct label label;
+	struct superblock label;
 
 	return (effect->find.name[0] == '\0' || uuid_from_text(effect->find.name, &wanted)) &&
-	       label_decode(disk, &label) == LABEL_GOOD && !uuid_equal(&label.mirror, &wanted);
+	       superblock_decode(disk, &label) == SUPERBLOCK_GOOD && !uuid_equal(&label.mirror, &wanted);
 }
 
 static void do_find(struct small_cluster *cluster, node_id_t node, const struct effect *effect)
@@ -463,7 +464,7 @@ static void do_find(struct small_cluster *cluster, node_id_t node, const struct 
 }
 
 #define CONSTRUCTOR_BYTES 64
-static void constructor_write(const struct label *label, char ret_line[CONSTRUCTOR_BYTES])
+static void constructor_write(const struct superblock *label, char ret_line[CONSTRUCTOR_BYTES])
 {
 	(void)snprintf(ret_line, CONSTRUCTOR_BYTES, "%llu clustered-core %u",
 		       (unsigned long long)label->size_bytes / 512, label->region_bytes / 512);
@@ -942,7 +943,7 @@ static bool is_in_use(const struct mirror *mirror, node_id_t node, uint64_t boot
 {
 	struct area_header header;
 
-	return area_header_decode(mirror->disks[0] + label_header_offset(node), node, &header) == 0 &&
+	return area_header_decode(mirror->disks[0] + superblock_header_offset(node), node, &header) == 0 &&
 	       header.state == AREA_IN_USE && header.boot == boot;
 }
 
@@ -1329,8 +1330,8 @@ struct area_header header_on_disk(const struct small_cluster *cluster, unsigned 
 {
 	struct area_header header;
 
-	assert_int_equal(area_header_decode(cluster->mirrors[0].disks[leg] + label_header_offset(node), node,
-					    &header),
+	assert_int_equal(area_header_decode(cluster->mirrors[0].disks[leg] + superblock_header_offset(node),
+					    node, &header),
 			 0);
 	return header;
 }
@@ -1343,22 +1344,22 @@ static bool bit_on_disk(const uint8_t *bitmap, region_t region)
 bool marked_on_disk(const struct small_cluster *cluster, unsigned leg, node_id_t node, region_t region)
 {
 	return bit_on_disk(cluster->mirrors[0].disks[leg] +
-			       label_marks_offset(&cluster->mirrors[0].label, node),
+			       superblock_marks_offset(&cluster->mirrors[0].label, node),
 			   region);
 }
 
 bool dirty_on_disk(const struct small_cluster *cluster, unsigned leg, node_id_t node, region_t region)
 {
 	return bit_on_disk(cluster->mirrors[0].disks[leg] +
-			       label_dirt_offset(&cluster->mirrors[0].label, node),
+			       superblock_dirt_offset(&cluster->mirrors[0].label, node),
 			   region);
 }
 
-struct label label_on_disk(const struct small_cluster *cluster, unsigned leg)
+struct superblock label_on_disk(const struct small_cluster *cluster, unsigned leg)
 {
-	struct label label;
+	struct superblock label;
 
-	assert_int_equal(label_decode(cluster->mirrors[0].disks[leg], &label), LABEL_GOOD);
+	assert_int_equal(superblock_decode(cluster->mirrors[0].disks[leg], &label), SUPERBLOCK_GOOD);
 	return label;
 }
 
@@ -1431,19 +1432,19 @@ static uint8_t *disk_new(size_t size)
 	return disk;
 }
 
-static void label_make(struct label *label, unsigned number, const struct cluster_shape *shape)
+static void label_make(struct superblock *label, unsigned number, const struct cluster_shape *shape)
 {
-	*label = (struct label){.generation = 1,
-				.areas = shape->nodes + 1,
-				.region_bytes = REGION_BYTES,
-				.sector_bytes = SECTOR_BYTES};
+	*label = (struct superblock){.generation = 1,
+				     .areas = shape->nodes + 1,
+				     .region_bytes = REGION_BYTES,
+				     .sector_bytes = SECTOR_BYTES};
 	memset(label->mirror.bytes, 0x11, 16);
 	memcpy(label->mirror.bytes, &number, sizeof(number));
 	(void)snprintf(label->name, sizeof(label->name), number == 0 ? MIRROR : MIRROR "%u", number);
 	for (unsigned leg = 0; leg < LEGS; leg++)
 		memset(label->legs[leg].disk.bytes, 0x22 + (int)leg, 16);
 	label->legs[1].state = shape->clean ? LEG_GOOD : LEG_BUILDING;
-	assert_int_equal(label_lay_out(label, 2 * shape->regions * REGION_BYTES), 0);
+	assert_int_equal(superblock_lay_out(label, 2 * shape->regions * REGION_BYTES), 0);
 	label->size_bytes = shape->regions * REGION_BYTES;
 }
 
@@ -1452,7 +1453,7 @@ static void mirror_make(struct mirror *mirror, unsigned number, const struct clu
 {
 	struct area_header header = {.state = shape->clean ? AREA_EMPTY : AREA_LEFT, .life = 77};
 	struct region_set all = REGION_SET_EMPTY;
-	struct label *label = &mirror->label;
+	struct superblock *label = &mirror->label;
 
 	label_make(label, number, shape);
 	mirror->disk_bytes = label->data_offset_bytes + label->size_bytes;
@@ -1460,12 +1461,12 @@ static void mirror_make(struct mirror *mirror, unsigned number, const struct clu
 	for (unsigned leg = 0; leg < LEGS; leg++) {
 		uint8_t *disk = mirror->disks[leg] = disk_new(mirror_room(mirror, shape));
 
-		area_header_encode(&header, 1, disk + label_header_offset(1));
+		area_header_encode(&header, 1, disk + superblock_header_offset(1));
 		for (uint64_t block = 0; !shape->clean && block * REGIONS_IN_BLOCK < shape->regions; block++)
 			area_bits_encode(&all, block,
-					 disk + label_dirt_offset(label, 1) + block * BLOCK_BYTES);
+					 disk + superblock_dirt_offset(label, 1) + block * BLOCK_BYTES);
 		label->self = leg;
-		label_encode(label, disk + (size_t)label_block(1) * BLOCK_BYTES);
+		superblock_encode(label, disk + (size_t)superblock_block(1) * BLOCK_BYTES);
 	}
 	region_set_fini(&all);
 }

@@ -163,7 +163,7 @@ void pass_ms(struct small_cluster *cluster, uint64_t ms);
 struct area_header header_on_disk(const struct small_cluster *cluster, unsigned leg, node_id_t node);
 bool marked_on_disk(const struct small_cluster *cluster, unsigned leg, node_id_t node, region_t region);
 bool dirty_on_disk(const struct small_cluster *cluster, unsigned leg, node_id_t node, region_t region);
-struct label label_on_disk(const struct small_cluster *cluster, unsigned leg);
+struct superblock label_on_disk(const struct small_cluster *cluster, unsigned leg);
 uint8_t *metadata_on_disk(struct small_cluster *cluster, unsigned leg);
 uint8_t *data_on_disk(struct small_cluster *cluster, unsigned leg, region_t region);
 

@@ -59,7 +59,7 @@ static void each_node_says_who_knows_why_a_leg_is_out(void **state)
 static void a_refusal_names_the_disk_and_the_next_command(void **state)
 {
 	struct small_cluster *cluster = cluster_new(true);
-	struct label label = label_on_disk(cluster, 0);
+	struct superblock label = label_on_disk(cluster, 0);
 	char id[UUID_TEXT_BYTES], expected[256];
 
 	(void)state;
@@ -112,7 +112,7 @@ static void the_disk_that_hangs_is_told_from_the_good_one(void **state)
 static void nobody_is_told_to_overwrite_what_was_restored(void **state)
 {
 	struct small_cluster *cluster = cluster_new(false);
-	const struct label label = label_on_disk(cluster, 0);
+	const struct superblock label = label_on_disk(cluster, 0);
 	struct core_status *status;
 
 	(void)state;
@@ -183,7 +183,7 @@ static void nobody_is_told_to_go_on_with_an_old_disk(void **state)
 static void who_adds_a_disk_again_is_told_that_the_other_one_is_gone(void **state)
 {
 	struct small_cluster *cluster = cluster_new(true);
-	const struct label label = label_on_disk(cluster, 0);
+	const struct superblock label = label_on_disk(cluster, 0);
 	const struct command back = leg_command(0, LEG_BUILDING, &label.legs[0].disk);
 
 	(void)state;
@@ -206,7 +206,7 @@ static void what_was_restored_long_ago_is_not_to_be_overwritten(void **state)
 					    .clean = true,
 					    .linger_regions = 1};
 	struct small_cluster *cluster = cluster_new_of(&shape);
-	const struct label label = label_on_disk(cluster, 0);
+	const struct superblock label = label_on_disk(cluster, 0);
 	struct core_status *status;
 
 	(void)state;
@@ -244,7 +244,7 @@ static void what_was_restored_while_a_disk_is_built_is_not_to_be_overwritten(voi
 					    .linger_regions = 1};
 	const struct command pause = {.type = COMMAND_COPY_PAUSE};
 	struct small_cluster *cluster = cluster_new_of(&shape);
-	const struct label label = label_on_disk(cluster, 0);
+	const struct superblock label = label_on_disk(cluster, 0);
 	struct core_status *status;
 
 	(void)state;
@@ -273,7 +273,7 @@ static void what_was_restored_while_a_disk_is_built_is_not_to_be_overwritten(voi
 static void who_waits_for_a_node_without_its_disk_is_told_to_reboot_it(void **state)
 {
 	struct small_cluster *cluster = cluster_new(true);
-	const struct label label = label_on_disk(cluster, 0);
+	const struct superblock label = label_on_disk(cluster, 0);
 	const struct command out = leg_command(1, LEG_OUT, &label.legs[1].disk);
 	struct core_status *status;
 
@@ -285,7 +285,7 @@ static void who_waits_for_a_node_without_its_disk_is_told_to_reboot_it(void **st
 	command_begins(cluster, 1, &out);
 	node_start(cluster, 2, false);
 	pass_ms(cluster, 60000);
-	assert_true(label_on_disk(cluster, 0).note.wanted);
+	assert_true(label_on_disk(cluster, 0).proposal.wanted);
 	status = status_of(cluster, 1);
 	assert_string_equal(
 	    status->mirrors[0].trouble.help,
@@ -296,7 +296,7 @@ static void who_waits_for_a_node_without_its_disk_is_told_to_reboot_it(void **st
 	node_is_dead(cluster, 2);
 	writes(cluster, 1, 5);
 	pass_ms(cluster, 1000);
-	assert_false(label_on_disk(cluster, 0).note.wanted);
+	assert_false(label_on_disk(cluster, 0).proposal.wanted);
 	cluster_free(cluster);
 }
 
@@ -334,7 +334,7 @@ static void only_the_hanging_map_is_told_to_fail_its_io(void **state)
 static void the_last_leg_is_not_told_to_fail_its_io(void **state)
 {
 	struct small_cluster *cluster = cluster_on_multipath();
-	const struct label label = label_on_disk(cluster, 0);
+	const struct superblock label = label_on_disk(cluster, 0);
 
 	(void)state;
 	leg_changes(cluster, 0, LEG_OUT, &label.legs[0].disk);
@@ -347,7 +347,7 @@ static void the_last_leg_is_not_told_to_fail_its_io(void **state)
 static void no_rebuild_is_advised_without_quorum(void **state)
 {
 	struct small_cluster *cluster = cluster_new(true);
-	const struct label label = label_on_disk(cluster, 0);
+	const struct superblock label = label_on_disk(cluster, 0);
 
 	(void)state;
 	activate(cluster, 1);

@@ -25,10 +25,10 @@ static void a_new_daemon_goes_on_with_the_life_of_its_node(void **state)
 /* Change a mark on one disk only, as a daemon does that is killed in the middle. */
 static void mark_changes(struct small_cluster *cluster, unsigned leg, node_id_t node, region_t region)
 {
-	struct label label = label_on_disk(cluster, leg);
+	struct superblock label = label_on_disk(cluster, leg);
 	uint8_t *disk = data_on_disk(cluster, leg, 0) - label.data_offset_bytes;
 
-	disk[label_marks_offset(&label, node) + region / 8] ^= (uint8_t)(1u << region % 8);
+	disk[superblock_marks_offset(&label, node) + region / 8] ^= (uint8_t)(1u << region % 8);
 }
 
 /* A daemon is killed while it writes a mark, or clears it: one disk has it, the other one has not. */
@@ -57,7 +57,7 @@ static void old_marks_stay_until_their_dirt_is_on_both_disks(void **state)
 {
 	const struct command begin = {.type = COMMAND_ACTIVATE, .name = MIRROR};
 	struct small_cluster *cluster = cluster_new(true);
-	struct label label = label_on_disk(cluster, 0);
+	struct superblock label = label_on_disk(cluster, 0);
 
 	(void)state;
 	activate(cluster, 1);
@@ -66,7 +66,7 @@ static void old_marks_stay_until_their_dirt_is_on_both_disks(void **state)
 	memset(data_on_disk(cluster, 0, 9), 0xcd, 50); /* the write has reached one leg */
 	node_kill_daemon(cluster, 3);
 	node_kill_daemon(cluster, 1);
-	block_is_bad(cluster, 1, label_dirt_offset(&label, 1));
+	block_is_bad(cluster, 1, superblock_dirt_offset(&label, 1));
 	node_start(cluster, 1, true);
 	command_begins(cluster, 1, &begin);
 	pass_ms(cluster, 1000);
@@ -199,12 +199,12 @@ static void a_new_daemon_puts_its_devices_right_before_it_agrees(void **state)
 	leg_fails(cluster, 1, 1, true);
 	(void)ask(cluster, 1, ULOG_FLUSH, 5);
 	pass_ms(cluster, 1000);
-	assert_true(label_on_disk(cluster, 0).note.wanted);
+	assert_true(label_on_disk(cluster, 0).proposal.wanted);
 	before = work_of(cluster);
 	node_start(cluster, 2, false);
 	pass_ms(cluster, 1000);
 	assert_int_equal(work_of(cluster).effects[EFFECT_TABLES] - before.effects[EFFECT_TABLES], 2);
-	assert_int_equal(header_on_disk(cluster, 0, 2).replied, label_on_disk(cluster, 0).generation);
+	assert_int_equal(header_on_disk(cluster, 0, 2).vote, label_on_disk(cluster, 0).generation);
 	cluster_free(cluster);
 }
 
@@ -294,7 +294,7 @@ static void a_daemon_that_cannot_read_its_slot_looks_for_the_other_disk(void **s
 	activate(cluster, 2);
 	node_kill_daemon(cluster, 1);
 	leg_fails(cluster, 0, 1, true);
-	block_is_bad(cluster, 1, label_header_offset(1));
+	block_is_bad(cluster, 1, superblock_header_offset(1));
 	node_start(cluster, 1, false);
 	pass_ms(cluster, 1000);
 	leg_fails(cluster, 1, 1, true);

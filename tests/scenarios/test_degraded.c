@@ -249,7 +249,7 @@ static void reports_loading_until_the_devices_are_listed(void **state)
 static void is_refused_if_the_disk_got_newer_data_while_it_waited(void **state)
 {
 	struct small_cluster *cluster = cluster_new(true);
-	const struct label label = label_on_disk(cluster, 0);
+	const struct superblock label = label_on_disk(cluster, 0);
 
 	(void)state;
 	activate(cluster, 1);

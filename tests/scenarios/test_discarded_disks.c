@@ -169,7 +169,7 @@ static void assert_advice(struct small_cluster *cluster, node_id_t node, const c
 /* The tool of `replace --wipe` runs on node 2. */
 static void replace_leg_0_from_node_2(struct small_cluster *cluster)
 {
-	struct label label = label_on_disk(cluster, 1);
+	struct superblock label = label_on_disk(cluster, 1);
 	struct command change;
 
 	memset(metadata_on_disk(cluster, 0), 0, label.data_offset_bytes);
@@ -177,7 +177,7 @@ static void replace_leg_0_from_node_2(struct small_cluster *cluster)
 	label.legs[0].state = LEG_BUILDING;
 	label.self = 0;
 	label.generation = 1;
-	label_encode(&label, metadata_on_disk(cluster, 0) + (size_t)label_block(1) * BLOCK_BYTES);
+	superblock_encode(&label, metadata_on_disk(cluster, 0) + (size_t)superblock_block(1) * BLOCK_BYTES);
 	change = leg_command(0, LEG_BUILDING, &label.legs[0].disk);
 	assert_int_equal(command(cluster, 2, &change, NULL), 0);
 	pass_ms(cluster, 30000);
@@ -293,18 +293,18 @@ static void restart_beside_two_copies_of_a_failed_disk_keeps_serving(void **stat
 static void restart_beside_a_kept_snapshot_keeps_its_own_disks(void **state)
 {
 	struct small_cluster *cluster = cluster_active_on(1);
-	struct label label = label_on_disk(cluster, 0);
-	uint8_t *metadata = metadata_on_disk(cluster, 0), original[LABEL_BYTES];
+	struct superblock label = label_on_disk(cluster, 0);
+	uint8_t *metadata = metadata_on_disk(cluster, 0), original[SUPERBLOCK_AREA_BYTES];
 
 	(void)state;
 	memcpy(original, metadata, sizeof(original));
 	memset(metadata, 0, sizeof(original));
-	label.generation = label_generation_after(label.generation, label_written_s(label.generation) + 3600,
-						  1);
+	label.generation = superblock_generation_after(label.generation,
+						       superblock_written_s(label.generation) + 3600, 1);
 	label.legs[0].disk.bytes[0]++;
 	label.legs[1].disk.bytes[0]++;
 	label.legs[1].state = LEG_OUT;
-	label_encode(&label, metadata + (size_t)label_block(label.generation) * BLOCK_BYTES);
+	superblock_encode(&label, metadata + (size_t)superblock_block(label.generation) * BLOCK_BYTES);
 	set_leg_0_aside(cluster);
 	memcpy(metadata, original, sizeof(original));
 	node_kill_daemon(cluster, 1);

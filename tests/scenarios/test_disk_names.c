@@ -31,7 +31,7 @@ static const char *refusal_of_duplicate(struct small_cluster *cluster)
 	const struct command activation = {.type = COMMAND_ACTIVATE, .name = MIRROR};
 	const char *text = "";
 
-	memcpy(metadata_of(cluster, 1), metadata_of(cluster, 0), LABEL_BYTES);
+	memcpy(metadata_of(cluster, 1), metadata_of(cluster, 0), SUPERBLOCK_AREA_BYTES);
 	assert_int_equal(command(cluster, 1, &activation, &text), -EINVAL);
 	return text;
 }
@@ -63,7 +63,7 @@ static void copy_is_named_with_its_wwid(void **state)
 
 static void fail_leg_1(struct small_cluster *cluster)
 {
-	struct label label = label_on_disk(cluster, 0);
+	struct superblock label = label_on_disk(cluster, 0);
 
 	leg_changes(cluster, 1, LEG_OUT, &label.legs[1].disk);
 	pass_ms(cluster, 1000);
@@ -106,7 +106,7 @@ static void failed_leg_loses_its_path_with_the_device(void **state)
 static void replacement_that_did_not_join_is_not_shown_as_the_leg(void **state)
 {
 	struct small_cluster *cluster = *state;
-	struct label label = label_on_disk(cluster, 1);
+	struct superblock label = label_on_disk(cluster, 1);
 	uint8_t *metadata = metadata_of(cluster, 1);
 	struct command replacement;
 
@@ -117,7 +117,7 @@ static void replacement_that_did_not_join_is_not_shown_as_the_leg(void **state)
 	memset(label.legs[1].disk.bytes, 0x77, sizeof(label.legs[1].disk.bytes));
 	label.generation = 1;
 	label.legs[1].state = LEG_BUILDING;
-	label_encode(&label, metadata + (size_t)label_block(1) * BLOCK_BYTES);
+	superblock_encode(&label, metadata + (size_t)superblock_block(1) * BLOCK_BYTES);
 	leg_has_wwid(cluster, 1, "naa.c");
 	leg_fails(cluster, 1, 2, true);
 

@@ -92,7 +92,7 @@ static void option_limits_the_extents(void **state)
 static void degraded_mirror_keeps_single_marks(void **state)
 {
 	struct small_cluster *cluster = cluster_with(0);
-	const struct label label = label_on_disk(cluster, 0);
+	const struct superblock label = label_on_disk(cluster, 0);
 
 	(void)state;
 	leg_changes(cluster, 1, LEG_OUT, &label.legs[1].disk);

@@ -68,7 +68,7 @@ static void disks_that_both_fail_a_flush_are_made_equal(void **state)
 static void each_node_flushes_what_it_has_written_before_a_leg_joins_and_becomes_good(void **state)
 {
 	struct small_cluster *cluster = cluster_new(true);
-	struct label label = label_on_disk(cluster, 0);
+	struct superblock label = label_on_disk(cluster, 0);
 	uint64_t flushes;
 
 	(void)state;
@@ -137,7 +137,7 @@ static void what_was_copied_to_a_disk_that_fails_stays_dirty(void **state)
 
 static void leg_returns(struct small_cluster *cluster)
 {
-	const struct label label = label_on_disk(cluster, 0);
+	const struct superblock label = label_on_disk(cluster, 0);
 	const struct command back = leg_command(1, LEG_BUILDING, &label.legs[1].disk);
 
 	assert_int_equal(label_on_disk(cluster, 0).legs[1].state, LEG_OUT);
@@ -236,7 +236,7 @@ static void what_a_disk_has_lost_is_copied_though_the_daemon_was_replaced(void *
 static void what_a_disk_has_lost_is_copied_though_its_writer_leaves(void **state)
 {
 	struct small_cluster *cluster = cluster_new(true);
-	const struct label label = label_on_disk(cluster, 0);
+	const struct superblock label = label_on_disk(cluster, 0);
 	const struct command back = leg_command(1, LEG_BUILDING, &label.legs[1].disk);
 
 	(void)state;
@@ -245,7 +245,7 @@ static void what_a_disk_has_lost_is_copied_though_its_writer_leaves(void **state
 	writes(cluster, 2, 9);
 	memset(data_on_disk(cluster, 0, 9), 0xcd, 50); /* the other disk had it in its cache only */
 	(void)ask(cluster, 2, ULOG_CLEAR_REGION, 9);
-	block_is_bad(cluster, 1, label_header_offset(2));
+	block_is_bad(cluster, 1, superblock_header_offset(2));
 	deactivate(cluster, 2);
 	pass_ms(cluster, 1000);
 	assert_int_equal(label_on_disk(cluster, 0).legs[1].state, LEG_OUT);
@@ -263,7 +263,7 @@ static void what_a_disk_has_lost_is_copied_though_its_writer_has_left_dirt(void 
 {
 	const struct command pause = {.type = COMMAND_COPY_PAUSE}, resume = {.type = COMMAND_COPY_RESUME};
 	struct small_cluster *cluster = cluster_new(true);
-	const struct label label = label_on_disk(cluster, 0);
+	const struct superblock label = label_on_disk(cluster, 0);
 	const struct command back = {
 	    .type = COMMAND_CHANGE_LEG,
 	    .name = MIRROR,
@@ -283,7 +283,7 @@ static void what_a_disk_has_lost_is_copied_though_its_writer_has_left_dirt(void 
 	writes(cluster, 2, 9);
 	memset(data_on_disk(cluster, 0, 9), 0xcd, 50); /* the other disk had it in its cache only */
 	(void)ask(cluster, 2, ULOG_CLEAR_REGION, 9);
-	block_is_bad(cluster, 1, label_header_offset(2));
+	block_is_bad(cluster, 1, superblock_header_offset(2));
 	deactivate(cluster, 2);
 	pass_ms(cluster, 1000);
 	assert_int_equal(label_on_disk(cluster, 0).legs[1].state, LEG_OUT);

@@ -8,7 +8,7 @@ static void a_mirror_grows_with_its_disks_while_it_is_used(void **state)
 {
 	const struct command grow = {.type = COMMAND_GROW, .name = MIRROR};
 	struct small_cluster *cluster = cluster_new(true);
-	struct label label;
+	struct superblock label;
 	const char *text;
 	uint64_t answers;
 
@@ -28,7 +28,7 @@ static void a_mirror_grows_with_its_disks_while_it_is_used(void **state)
 	assert_int_equal(work_of(cluster).effects[EFFECT_ANSWER], answers + 1);
 	pass_ms(cluster, 3000);
 	label = label_on_disk(cluster, 1);
-	assert_int_equal(label_regions(&label), 2 * CLUSTER_REGIONS);
+	assert_int_equal(superblock_regions(&label), 2 * CLUSTER_REGIONS);
 	assert_int_equal(data_on_disk(cluster, 1, 2 * CLUSTER_REGIONS - 1)[0], 0xab);
 	writes(cluster, 1, 2 * CLUSTER_REGIONS - 1);
 	cluster_free(cluster);

@@ -105,7 +105,7 @@ static void failed_attempts_are_repeated_less_and_less_often(void **state)
 static void leg_that_an_administrator_failed_is_left_alone(void **state)
 {
 	struct small_cluster *cluster = cluster_with(1, 1);
-	const struct label label = label_on_disk(cluster, 0);
+	const struct superblock label = label_on_disk(cluster, 0);
 	struct command fail = leg_command(1, LEG_OUT, &label.legs[1].disk);
 	struct command re_add = leg_command(1, LEG_BUILDING, &label.legs[1].disk);
 	const char *text;
@@ -208,7 +208,7 @@ static void deactivation_stops_an_attempt(void **state)
 static void unused_spare_that_is_seen_twice_does_not_prevent_the_activation(void **state)
 {
 	struct small_cluster *cluster = cluster_new(true);
-	struct label spare = label_on_disk(cluster, 0);
+	struct superblock spare = label_on_disk(cluster, 0);
 
 	(void)state;
 	spare.self = 1;
@@ -217,10 +217,10 @@ static void unused_spare_that_is_seen_twice_does_not_prevent_the_activation(void
 	spare.upkeep.is_spare = true;
 	for (unsigned leg = 0; leg < LEGS; leg++) {
 		uint8_t *metadata = metadata_on_disk(cluster, leg), block[BLOCK_BYTES];
-		size_t offset = (size_t)label_block(spare.generation) * BLOCK_BYTES;
+		size_t offset = (size_t)superblock_block(spare.generation) * BLOCK_BYTES;
 
 		memcpy(block, metadata + offset, BLOCK_BYTES);
-		label_encode(&spare, metadata + offset);
+		superblock_encode(&spare, metadata + offset);
 		snapshot_take(cluster, leg);
 		snapshot_appears(cluster, leg);
 		memcpy(metadata + offset, block, BLOCK_BYTES);

@@ -19,7 +19,7 @@ static struct status_mirror mirror_status(struct small_cluster *cluster, node_id
 /* The kernel of node 1 shows these statistics for that long. */
 static void sample_for(struct small_cluster *cluster, const struct io_sample *sample, uint64_t ms)
 {
-	const struct label label = label_on_disk(cluster, 0);
+	const struct superblock label = label_on_disk(cluster, 0);
 
 	for (uint64_t passed_ms = 0; passed_ms < ms; passed_ms += PERIOD_MS) {
 		pass_ms(cluster, PERIOD_MS);
@@ -175,7 +175,7 @@ static void last_leg_that_is_gone_is_a_failure_without_any_write(void **state)
 static void source_that_is_lost_during_a_leg_change_is_named(void **state)
 {
 	struct small_cluster *cluster = cluster_active_on(1);
-	const struct label label = label_on_disk(cluster, 0);
+	const struct superblock label = label_on_disk(cluster, 0);
 	const struct command re_add = leg_command(1, LEG_BUILDING, &label.legs[1].disk);
 
 	(void)state;
@@ -187,7 +187,7 @@ static void source_that_is_lost_during_a_leg_change_is_named(void **state)
 	tables_wait(cluster, true);
 	copies_wait(cluster, false);
 	pass_ms(cluster, 3000);
-	assert_true(label_on_disk(cluster, 1).note.wanted);
+	assert_true(label_on_disk(cluster, 1).proposal.wanted);
 	leg_fails(cluster, 0, NODE_NONE, true);
 	tables_wait(cluster, false);
 	pass_ms(cluster, 5000);

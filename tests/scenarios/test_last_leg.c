@@ -52,7 +52,7 @@ static void a_node_that_loses_the_source_of_a_copy_gets_errors(void **state)
 static void reads_go_on_after_an_error_of_the_last_disk(void **state)
 {
 	struct small_cluster *cluster = cluster_new(true);
-	const struct label label = label_on_disk(cluster, 0);
+	const struct superblock label = label_on_disk(cluster, 0);
 	luid_t table;
 
 	(void)state;
@@ -74,7 +74,7 @@ static void reads_go_on_after_an_error_of_the_last_disk(void **state)
 static void writes_go_on_though_a_sector_of_the_last_disk_is_bad(void **state)
 {
 	struct small_cluster *cluster = cluster_new(true);
-	const struct label label = label_on_disk(cluster, 0);
+	const struct superblock label = label_on_disk(cluster, 0);
 	luid_t table;
 
 	(void)state;
@@ -146,7 +146,7 @@ static void a_write_that_both_disks_refuse_ends(void **state)
 static void a_write_that_the_last_disk_refuses_costs_no_other(void **state)
 {
 	struct small_cluster *cluster = cluster_new(true);
-	const struct label label = label_on_disk(cluster, 0);
+	const struct superblock label = label_on_disk(cluster, 0);
 	luid_t table;
 
 	(void)state;

@@ -130,7 +130,7 @@ static void the_source_goes_out_after_a_copy_from_it_has_ended(void **state)
 static void what_users_have_read_does_not_vanish_in_a_copy(void **state)
 {
 	struct small_cluster *cluster = cluster_new(true);
-	struct label label = label_on_disk(cluster, 0);
+	struct superblock label = label_on_disk(cluster, 0);
 	uint8_t byte;
 
 	(void)state;
@@ -200,7 +200,7 @@ static void the_source_stays_while_the_other_leg_lacks_something(void **state)
 static void a_node_that_nobody_knows_of_reads_no_leg_that_is_out(void **state)
 {
 	struct small_cluster *cluster = cluster_new(true);
-	struct label label = label_on_disk(cluster, 0);
+	struct superblock label = label_on_disk(cluster, 0);
 	uint64_t life;
 
 	(void)state;
@@ -251,7 +251,7 @@ static void a_leader_whose_life_was_taken_over_takes_a_failed_leg_out(void **sta
 static void nothing_is_wanted_while_a_leg_is_out(void **state)
 {
 	struct small_cluster *cluster = cluster_new(false);
-	struct label label = label_on_disk(cluster, 0);
+	struct superblock label = label_on_disk(cluster, 0);
 	uint64_t tables;
 
 	(void)state;
@@ -312,7 +312,7 @@ static void an_idle_mirror_keeps_both_disks_when_both_were_away(void **state)
 	for (unsigned leg = 0; leg < LEGS; leg++) {
 		assert_int_equal(label_on_disk(cluster, leg).legs[0].state, LEG_GOOD);
 		assert_int_equal(label_on_disk(cluster, leg).legs[1].state, LEG_GOOD);
-		assert_false(label_on_disk(cluster, leg).note.wanted);
+		assert_false(label_on_disk(cluster, leg).proposal.wanted);
 	}
 	cluster_free(cluster);
 }
@@ -338,7 +338,7 @@ static void an_idle_node_that_loses_both_disks_takes_none_from_the_others(void *
 static void a_disk_that_is_taken_out_a_while_after_an_upgrade_is_not_copied_as_a_whole(void **state)
 {
 	struct small_cluster *cluster = cluster_new(true);
-	const struct label label = label_on_disk(cluster, 0);
+	const struct superblock label = label_on_disk(cluster, 0);
 
 	(void)state;
 	activate(cluster, 1);
@@ -355,7 +355,7 @@ static void a_disk_that_is_taken_out_a_while_after_an_upgrade_is_not_copied_as_a
 static void a_node_that_loses_one_disk_after_the_other_goes_on(void **state)
 {
 	struct small_cluster *cluster = cluster_new(true);
-	const struct label label = label_on_disk(cluster, 0);
+	const struct superblock label = label_on_disk(cluster, 0);
 	const struct command back = leg_command(1, LEG_BUILDING, &label.legs[1].disk);
 
 	(void)state;
@@ -436,7 +436,7 @@ static void no_disk_is_given_up_without_quorum(void **state)
 static void a_source_that_answers_no_read_can_be_taken_out(void **state)
 {
 	struct small_cluster *cluster = cluster_new(true);
-	const struct label label = label_on_disk(cluster, 0);
+	const struct superblock label = label_on_disk(cluster, 0);
 
 	(void)state;
 	activate(cluster, 1);
@@ -463,7 +463,7 @@ static struct small_cluster *cluster_led_by_node_2(void)
 static void a_leader_that_has_stopped_does_not_undo_a_failure(void **state)
 {
 	struct small_cluster *cluster = cluster_led_by_node_2();
-	struct label label = label_on_disk(cluster, 0);
+	struct superblock label = label_on_disk(cluster, 0);
 	const struct command fail = leg_command(1, LEG_OUT, &label.legs[1].disk);
 
 	(void)state;
@@ -482,7 +482,7 @@ static void a_leader_that_has_stopped_does_not_undo_a_failure(void **state)
 static void a_failure_waits_for_a_superblock_that_is_in_flight(void **state)
 {
 	struct small_cluster *cluster = cluster_led_by_node_2();
-	struct label label = label_on_disk(cluster, 0);
+	struct superblock label = label_on_disk(cluster, 0);
 	const struct command fail = leg_command(1, LEG_OUT, &label.legs[1].disk);
 
 	(void)state;
@@ -490,7 +490,7 @@ static void a_failure_waits_for_a_superblock_that_is_in_flight(void **state)
 	command_begins(cluster, 2, &fail);
 	members_are(cluster, 7);
 	pass_ms(cluster, 20000);
-	assert_true(label_on_disk(cluster, 0).note.wanted);
+	assert_true(label_on_disk(cluster, 0).proposal.wanted);
 	writes_wait(cluster, false);
 	pass_ms(cluster, 20000);
 	assert_int_equal(label_on_disk(cluster, 0).legs[1].state, LEG_OUT);

@@ -5,7 +5,7 @@
 /* Takes leg 1 out, and prepares a blank disk in its place as `mirrorlogctl replace` does. Returns the disk's UUID. */
 static struct uuid prepare_replacement(struct small_cluster *cluster)
 {
-	struct label label = label_on_disk(cluster, 1);
+	struct superblock label = label_on_disk(cluster, 1);
 	uint8_t *disk = data_on_disk(cluster, 1, 0) - label.data_offset_bytes;
 
 	leg_changes(cluster, 1, LEG_OUT, &label.legs[1].disk);
@@ -14,7 +14,7 @@ static struct uuid prepare_replacement(struct small_cluster *cluster)
 	memset(label.legs[1].disk.bytes, 0x77, sizeof(label.legs[1].disk.bytes));
 	label.generation = 1;
 	label.legs[1].state = LEG_BUILDING;
-	label_encode(&label, disk + label_block(1) * BLOCK_BYTES);
+	superblock_encode(&label, disk + superblock_block(1) * BLOCK_BYTES);
 	return label.legs[1].disk;
 }
 
@@ -46,7 +46,7 @@ static void new_disk_is_rebuilt_if_the_leader_deactivates_and_the_proposer_dies(
 	searches_wait(cluster, true); /* a node acknowledges only after it has found the disk */
 	command_begins(cluster, 1, &replacement);
 	pass_ms(cluster, 100);
-	assert_true(label_on_disk(cluster, 0).note.wanted);
+	assert_true(label_on_disk(cluster, 0).proposal.wanted);
 	node_kill_daemon(cluster, 1);
 	node_is_dead(cluster, 1);
 	pass_ms(cluster, 1000);

@@ -37,7 +37,7 @@ static void a_leg_that_comes_back_gets_what_it_lacks(void **state)
 static void a_complete_leg_waits_quietly_for_a_node_without_disks(void **state)
 {
 	struct small_cluster *cluster = cluster_new(true);
-	struct label label = label_on_disk(cluster, 0);
+	struct superblock label = label_on_disk(cluster, 0);
 	uint64_t generation;
 
 	(void)state;
@@ -64,7 +64,7 @@ static void a_complete_leg_waits_quietly_for_a_node_without_disks(void **state)
 static struct small_cluster *cluster_with_half_stored_incarnation(void)
 {
 	struct small_cluster *cluster = cluster_new(true);
-	struct label label = label_on_disk(cluster, 0);
+	struct superblock label = label_on_disk(cluster, 0);
 
 	activate(cluster, 1);
 	activate(cluster, 2);
@@ -106,7 +106,7 @@ static void a_stop_counts_although_the_source_has_an_earlier_incarnation(void **
 static void a_node_that_does_not_vote_is_asked_less_and_less_often(void **state)
 {
 	struct small_cluster *cluster = cluster_new(true);
-	struct label label = label_on_disk(cluster, 0);
+	struct superblock label = label_on_disk(cluster, 0);
 	unsigned held_s = 0;
 
 	(void)state;
@@ -121,7 +121,7 @@ static void a_node_that_does_not_vote_is_asked_less_and_less_often(void **state)
 	copies_wait(cluster, false);
 	for (unsigned second = 0; second < 300; second++) {
 		pass_ms(cluster, 1000);
-		held_s += label_on_disk(cluster, 0).note.wanted;
+		held_s += label_on_disk(cluster, 0).proposal.wanted;
 	}
 	assert_in_range(held_s, 45, 55); /* five proposals of 10 s */
 	writes_wait(cluster, false);
@@ -135,7 +135,7 @@ static void a_node_that_does_not_vote_is_asked_less_and_less_often(void **state)
 static void a_suspended_mirror_goes_on_when_a_leg_has_joined(void **state)
 {
 	struct small_cluster *cluster = cluster_new(true);
-	struct label label = label_on_disk(cluster, 0);
+	struct superblock label = label_on_disk(cluster, 0);
 	const struct command back = leg_command(1, LEG_BUILDING, &label.legs[1].disk);
 
 	(void)state;
@@ -150,7 +150,7 @@ static void a_suspended_mirror_goes_on_when_a_leg_has_joined(void **state)
 	command_begins(cluster, 1, &back);
 	members_are(cluster, 7);
 	pass_ms(cluster, 1000);
-	assert_int_equal(header_on_disk(cluster, 0, 2).replied, label_on_disk(cluster, 0).generation);
+	assert_int_equal(header_on_disk(cluster, 0, 2).vote, label_on_disk(cluster, 0).generation);
 	assert_int_equal(ask(cluster, 2, ULOG_FLUSH, 9).error, -EIO);
 	tables_wait(cluster, false);
 	pass_ms(cluster, 1000);
@@ -165,7 +165,7 @@ static void a_leg_returns_when_no_node_is_silent(void **state)
 			       .name = MIRROR,
 			       .change = {.wanted = true, .leg = 1, .state = LEG_BUILDING}};
 	struct small_cluster *cluster = cluster_new(true);
-	struct label label = label_on_disk(cluster, 0);
+	struct superblock label = label_on_disk(cluster, 0);
 
 	(void)state;
 	activate(cluster, 1);
@@ -176,7 +176,7 @@ static void a_leg_returns_when_no_node_is_silent(void **state)
 	back.change.disk = label.legs[1].disk;
 	command_begins(cluster, 1, &back);
 	pass_ms(cluster, 100);
-	assert_false(label_on_disk(cluster, 0).note.wanted);
+	assert_false(label_on_disk(cluster, 0).proposal.wanted);
 	node_is_dead(cluster, 2);
 	pass_ms(cluster, 3000);
 	assert_int_equal(label_on_disk(cluster, 0).legs[1].state, LEG_GOOD);
@@ -187,7 +187,7 @@ static void a_leg_returns_when_no_node_is_silent(void **state)
 static void a_leg_lacks_what_a_dead_node_was_writing(void **state)
 {
 	struct small_cluster *cluster = cluster_new(true);
-	struct label label = label_on_disk(cluster, 0);
+	struct superblock label = label_on_disk(cluster, 0);
 
 	(void)state;
 	activate(cluster, 1);
@@ -203,7 +203,7 @@ static void a_leg_lacks_what_a_dead_node_was_writing(void **state)
 	node_hangs(cluster, 3);
 	copies_wait(cluster, false);
 	pass_ms(cluster, 2000);
-	assert_true(label_on_disk(cluster, 0).note.wanted);
+	assert_true(label_on_disk(cluster, 0).proposal.wanted);
 	copies_wait(cluster, true);
 	node_kill_daemon(cluster, 3);
 	node_is_dead(cluster, 3);
@@ -225,7 +225,7 @@ static void a_returning_leg_gets_more_regions_than_may_linger(void **state)
 					    .clean = true,
 					    .linger_regions = 4};
 	struct small_cluster *cluster = cluster_new_of(&shape);
-	struct label label = label_on_disk(cluster, 0);
+	struct superblock label = label_on_disk(cluster, 0);
 
 	(void)state;
 	activate(cluster, 1);
@@ -249,7 +249,7 @@ static void a_returning_leg_gets_more_regions_than_may_linger(void **state)
 static void a_mirror_learns_what_a_leg_is_before_that_becomes_good(void **state)
 {
 	struct small_cluster *cluster = cluster_new(true);
-	struct label label = label_on_disk(cluster, 0);
+	struct superblock label = label_on_disk(cluster, 0);
 	const struct command back = leg_command(1, LEG_BUILDING, &label.legs[1].disk);
 	struct work before;
 	luid_t table;
@@ -260,11 +260,11 @@ static void a_mirror_learns_what_a_leg_is_before_that_becomes_good(void **state)
 	leg_changes(cluster, 1, LEG_OUT, &label.legs[1].disk);
 	pass_ms(cluster, 1000);
 	command_begins(cluster, 1, &back);
-	while (header_on_disk(cluster, 0, 2).replied != label_on_disk(cluster, 0).generation)
+	while (header_on_disk(cluster, 0, 2).vote != label_on_disk(cluster, 0).generation)
 		pass_ms(cluster, 1);
 	labels_wait(cluster, 2);
 	pass_ms(cluster, 1500);
-	assert_int_equal(label_on_disk(cluster, 0).note.state, LEG_GOOD);
+	assert_int_equal(label_on_disk(cluster, 0).proposal.state, LEG_GOOD);
 	before = work_of(cluster);
 	table = table_of(cluster, 2);
 	labels_wait(cluster, NODE_NONE);
@@ -344,7 +344,7 @@ static void a_leg_is_built_anew_though_the_source_has_failed(void **state)
 static void a_disk_that_returns_as_another_device_is_used_again(void **state)
 {
 	struct small_cluster *cluster = cluster_new(true);
-	struct label label = label_on_disk(cluster, 0);
+	struct superblock label = label_on_disk(cluster, 0);
 
 	(void)state;
 	activate(cluster, 1);
@@ -375,7 +375,7 @@ static void a_disk_that_returns_as_another_device_is_used_again(void **state)
 static void what_is_written_without_a_disk_stays(bool returns)
 {
 	struct small_cluster *cluster = cluster_new(true);
-	struct label label = label_on_disk(cluster, 0);
+	struct superblock label = label_on_disk(cluster, 0);
 	const struct command back = {
 	    .type = COMMAND_CHANGE_LEG,
 	    .name = MIRROR,
@@ -389,7 +389,7 @@ static void what_is_written_without_a_disk_stays(bool returns)
 	writes_wait_from_superblock(cluster, 1);
 	leg_fails(cluster, 1, 1, true);
 	health_is(cluster, 1, "AD");
-	assert_true(label_on_disk(cluster, 0).note.wanted);
+	assert_true(label_on_disk(cluster, 0).proposal.wanted);
 	leg_fails(cluster, 0, NODE_NONE, true);
 	node_kill_daemon(cluster, 1);
 	node_is_dead(cluster, 1);
@@ -433,7 +433,7 @@ static void what_is_written_without_a_disk_stays_when_it_returns(void **state)
 static void a_disk_that_returns_does_not_count_before_it_is_complete(void **state)
 {
 	struct small_cluster *cluster = cluster_new(true);
-	const struct label label = label_on_disk(cluster, 0);
+	const struct superblock label = label_on_disk(cluster, 0);
 	const struct command back = leg_command(0, LEG_BUILDING, &label.legs[0].disk);
 
 	(void)state;
@@ -497,7 +497,7 @@ static void a_source_that_returns_as_another_device_is_used_again(void **state)
 static void a_disk_that_dies_while_it_joins_goes_out(void **state)
 {
 	struct small_cluster *cluster = cluster_new(true);
-	struct label label = label_on_disk(cluster, 0);
+	struct superblock label = label_on_disk(cluster, 0);
 	const struct command back = leg_command(1, LEG_BUILDING, &label.legs[1].disk);
 
 	(void)state;
@@ -506,7 +506,7 @@ static void a_disk_that_dies_while_it_joins_goes_out(void **state)
 	leg_changes(cluster, 1, LEG_OUT, &label.legs[1].disk);
 	pass_ms(cluster, 1000);
 	command_begins(cluster, 1, &back);
-	while (header_on_disk(cluster, 0, 2).replied != label_on_disk(cluster, 0).generation)
+	while (header_on_disk(cluster, 0, 2).vote != label_on_disk(cluster, 0).generation)
 		pass_ms(cluster, 1);
 	labels_wait(cluster, 2);
 	while (label_on_disk(cluster, 0).legs[1].state != LEG_BUILDING)

@@ -7,14 +7,14 @@
 /* As `mirrorlogctl replace` prepares a disk. */
 static struct uuid disk_is_new(struct small_cluster *cluster, unsigned leg)
 {
-	struct label label = label_on_disk(cluster, leg);
+	struct superblock label = label_on_disk(cluster, leg);
 	uint8_t *disk = data_on_disk(cluster, leg, 0) - label.data_offset_bytes;
 
 	memset(disk, 0, label.data_offset_bytes);
 	memset(label.legs[leg].disk.bytes, 0x77, sizeof(label.legs[leg].disk.bytes));
 	label.generation = 1;
 	label.legs[leg].state = LEG_BUILDING;
-	label_encode(&label, disk + label_block(1) * BLOCK_BYTES);
+	superblock_encode(&label, disk + superblock_block(1) * BLOCK_BYTES);
 	return label.legs[leg].disk;
 }
 
@@ -26,7 +26,7 @@ static void a_replacement_that_was_given_up_can_be_tried_again(void **state)
 				  .change = {.wanted = true, .leg = 1, .state = LEG_BUILDING}};
 	const char *text;
 	struct small_cluster *cluster = cluster_new(true);
-	struct label label = label_on_disk(cluster, 0);
+	struct superblock label = label_on_disk(cluster, 0);
 	struct uuid disk;
 
 	(void)state;
@@ -44,7 +44,7 @@ static void a_replacement_that_was_given_up_can_be_tried_again(void **state)
 	assert_int_equal(label_on_disk(cluster, 0).legs[1].state, LEG_OUT);
 	assert_memory_equal(&label_on_disk(cluster, 1).legs[1].disk, &disk, sizeof(disk));
 	pass_ms(cluster, 1000);
-	assert_false(label_on_disk(cluster, 0).note.wanted);
+	assert_false(label_on_disk(cluster, 0).proposal.wanted);
 	leg_fails(cluster, 1, 2, false);
 	leg_changes(cluster, 1, LEG_BUILDING, &disk);
 	pass_ms(cluster, 12000);
@@ -57,7 +57,7 @@ static void a_replacement_that_was_given_up_can_be_tried_again(void **state)
 static void a_leader_that_aborts_a_replacement_schedules_all_regions(void **state)
 {
 	struct small_cluster *cluster = cluster_new(true);
-	struct label label = label_on_disk(cluster, 0);
+	struct superblock label = label_on_disk(cluster, 0);
 	struct command change = leg_command(1, LEG_OUT, &label.legs[1].disk);
 
 	(void)state;
@@ -73,7 +73,7 @@ static void a_leader_that_aborts_a_replacement_schedules_all_regions(void **stat
 	command_begins(cluster, 1, &(struct command){.type = COMMAND_ACTIVATE, .name = MIRROR});
 	pass_ms(cluster, 15000);
 	label = label_on_disk(cluster, 0);
-	assert_false(label.note.wanted);
+	assert_false(label.proposal.wanted);
 	assert_int_equal(label.legs[1].state, LEG_OUT);
 	assert_true(dirty_on_disk(cluster, 0, 1, 5));
 	cluster_free(cluster);
@@ -83,7 +83,7 @@ static void a_leader_that_aborts_a_replacement_schedules_all_regions(void **stat
 static void a_new_disk_is_copied_by_one_node(void **state)
 {
 	struct small_cluster *cluster = cluster_new(true);
-	struct label label = label_on_disk(cluster, 0);
+	struct superblock label = label_on_disk(cluster, 0);
 	unsigned copiers = 0;
 
 	(void)state;
@@ -106,7 +106,7 @@ static void a_new_disk_is_copied_by_one_node(void **state)
 static void a_new_disk_is_not_taken_for_the_one_that_hung(void **state)
 {
 	struct small_cluster *cluster = cluster_new(true);
-	struct label label = label_on_disk(cluster, 0);
+	struct superblock label = label_on_disk(cluster, 0);
 	struct core_status *status;
 
 	(void)state;
@@ -131,7 +131,7 @@ static void a_new_disk_is_not_taken_for_the_one_that_hung(void **state)
 static struct small_cluster *cluster_without_leg_1(struct uuid *ret_disk)
 {
 	struct small_cluster *cluster = cluster_new(true);
-	struct label label = label_on_disk(cluster, 0);
+	struct superblock label = label_on_disk(cluster, 0);
 
 	activate(cluster, 1);
 	activate(cluster, 2);
@@ -289,7 +289,7 @@ static void what_is_new_is_copied_though_the_node_that_asked_is_dead(void **stat
 {
 	const struct command grow = {.type = COMMAND_GROW, .name = MIRROR};
 	struct small_cluster *cluster = cluster_new(true);
-	struct label label;
+	struct superblock label;
 
 	(void)state;
 	activate(cluster, 1);
@@ -306,7 +306,7 @@ static void what_is_new_is_copied_though_the_node_that_asked_is_dead(void **stat
 	writes_wait(cluster, false);
 	pass_ms(cluster, 60000);
 	label = label_on_disk(cluster, 1);
-	assert_int_equal(label_regions(&label), 2 * CLUSTER_REGIONS);
+	assert_int_equal(superblock_regions(&label), 2 * CLUSTER_REGIONS);
 	assert_int_equal(*data_on_disk(cluster, 1, 2 * CLUSTER_REGIONS - 1), 0xab);
 	cluster_free(cluster);
 }

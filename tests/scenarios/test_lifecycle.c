@@ -121,9 +121,9 @@ static void a_node_begins_though_its_marks_cannot_be_read_from_one_leg(void **st
 	(void)state;
 	for (unsigned leg = 0; leg < LEGS; leg++) {
 		struct small_cluster *cluster = cluster_new(true);
-		struct label label = label_on_disk(cluster, leg);
+		struct superblock label = label_on_disk(cluster, leg);
 
-		block_is_bad(cluster, leg, label_marks_offset(&label, 1));
+		block_is_bad(cluster, leg, superblock_marks_offset(&label, 1));
 		activate(cluster, 1);
 		(void)ask(cluster, 1, ULOG_FLUSH, 5);
 		pass_ms(cluster, 1000); /* that leg goes out */
@@ -185,7 +185,7 @@ static void a_mirror_that_is_destroyed_meanwhile_is_not_activated(void **state)
 {
 	const struct command begin = {.type = COMMAND_ACTIVATE, .name = MIRROR};
 	struct small_cluster *cluster = cluster_new(true);
-	struct label label = label_on_disk(cluster, 0);
+	struct superblock label = label_on_disk(cluster, 0);
 
 	(void)state;
 	members_are(cluster, 1 | 2);

@@ -121,7 +121,7 @@ static void a_node_that_has_waited_for_quorum_begins_with_the_disk_that_is_left(
 {
 	const struct command begin = {.type = COMMAND_ACTIVATE, .name = MIRROR};
 	struct small_cluster *cluster = cluster_new(true);
-	struct label label = label_on_disk(cluster, 0);
+	struct superblock label = label_on_disk(cluster, 0);
 
 	(void)state;
 	activate(cluster, 1);
@@ -144,7 +144,7 @@ static void a_node_that_has_waited_for_quorum_begins_with_the_disk_that_is_left(
 static void nobody_writes_to_a_disk_that_was_given_up(void **state)
 {
 	struct small_cluster *cluster = cluster_new(true);
-	struct label label = label_on_disk(cluster, 0);
+	struct superblock label = label_on_disk(cluster, 0);
 
 	(void)state;
 	activate(cluster, 1);
@@ -296,7 +296,7 @@ static void a_node_that_begins_without_the_disk_that_stays_holds_up_nobody(void 
 	leg_fails(cluster, 0, 2, true);
 	assert_false(ask(cluster, 2, ULOG_FLUSH, 5).given);
 	pass_ms(cluster, 5100); /* the leader waits for node 3 to check the surviving leg */
-	assert_true(label_on_disk(cluster, 1).note.wanted);
+	assert_true(label_on_disk(cluster, 1).proposal.wanted);
 	leg_fails(cluster, 1, 3, true);
 	writes_wait(cluster, false);
 	tables_wait(cluster, false);

@@ -25,15 +25,15 @@ static int tear_down(void **state)
 	return 0;
 }
 
-static void store(struct small_cluster *cluster, const struct label *label)
+static void store(struct small_cluster *cluster, const struct superblock *label)
 {
-	label_encode(label, metadata_on_disk(cluster, label->self) +
-				(size_t)label_block(label->generation) * BLOCK_BYTES);
+	superblock_encode(label, metadata_on_disk(cluster, label->self) +
+				     (size_t)superblock_block(label->generation) * BLOCK_BYTES);
 }
 
 static void disk_is_renamed(struct small_cluster *cluster, unsigned leg, const char *name)
 {
-	struct label label = label_on_disk(cluster, leg);
+	struct superblock label = label_on_disk(cluster, leg);
 
 	(void)snprintf(label.name, sizeof(label.name), "%s", name);
 	store(cluster, &label);
@@ -42,8 +42,8 @@ static void disk_is_renamed(struct small_cluster *cluster, unsigned leg, const c
 /* Leg 0 of another mirror with the same name. It is visible after snapshot_appears(). */
 static void foreign_disk_is_made(struct small_cluster *cluster)
 {
-	const struct label own = label_on_disk(cluster, 0);
-	struct label foreign = own;
+	const struct superblock own = label_on_disk(cluster, 0);
+	struct superblock foreign = own;
 
 	assert_true(uuid_from_text(FOREIGN, &foreign.mirror));
 	foreign.legs[0].disk.bytes[0] ^= 0x80;

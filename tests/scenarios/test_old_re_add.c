@@ -13,7 +13,7 @@ static uint8_t *metadata_of(struct small_cluster *cluster, unsigned leg)
 /* Leaves only one superblock on the disk of leg 1. */
 static void prepare_disk(struct small_cluster *cluster, uint64_t generation, const struct uuid *disk)
 {
-	struct label label = label_on_disk(cluster, 0);
+	struct superblock label = label_on_disk(cluster, 0);
 	uint8_t *metadata = metadata_of(cluster, 1);
 
 	memset(metadata, 0, label.data_offset_bytes);
@@ -21,7 +21,7 @@ static void prepare_disk(struct small_cluster *cluster, uint64_t generation, con
 	label.self = 1;
 	label.legs[1].disk = *disk;
 	label.legs[1].state = LEG_BUILDING;
-	label_encode(&label, metadata + (size_t)label_block(generation) * BLOCK_BYTES);
+	superblock_encode(&label, metadata + (size_t)superblock_block(generation) * BLOCK_BYTES);
 }
 
 static void fail_and_re_add(struct small_cluster *cluster)
@@ -119,7 +119,7 @@ static void erasure_without_a_new_superblock_is_a_fault(void **state)
 	pass_ms(cluster, 2 * ROUND_MS);
 	activate(cluster, 1);
 	pass_ms(cluster, 2 * ROUND_MS);
-	assert_int_equal(label_writer(label_on_disk(cluster, 1).generation), 1);
+	assert_int_equal(superblock_writer(label_on_disk(cluster, 1).generation), 1);
 	memset(metadata_of(cluster, 1) + HEARTBEAT_NODE_BYTES, 0, HEARTBEAT_NODE_BYTES);
 	pass_ms(cluster, 2 * ROUND_MS);
 	assert_true(has_rejected(cluster, 2, DISK_STALE));
@@ -145,15 +145,15 @@ static void superblock_may_move_to_the_blocks_of_an_unknown_node(void **state)
 {
 	struct small_cluster *cluster = cluster_new(true);
 	uint8_t *metadata = metadata_of(cluster, 1);
-	struct label label;
+	struct superblock label;
 
 	(void)state;
 	activate(cluster, 1);
 	pass_ms(cluster, 2 * ROUND_MS);
 	label = label_on_disk(cluster, 1);
-	for (size_t block = 0; block < LABELS_OF_NODE; block++)
+	for (size_t block = 0; block < BLOCKS_PER_NODE; block++)
 		memset(metadata + block * BLOCK_BYTES, 0, HEARTBEAT_OFFSET);
-	label_encode(&label, metadata + HEARTBEAT_NODE_BYTES);
+	superblock_encode(&label, metadata + HEARTBEAT_NODE_BYTES);
 	expect_leg_returns(cluster);
 }
 

@@ -156,7 +156,7 @@ static void leg_is_not_in_sync_while_the_top_device_is_stale(void **state)
 	stuck_helper_ends(cluster, 1, -EINTR);
 	restack_is_stuck(cluster, false);
 	pass_ms(cluster, 900);
-	assert_int_equal(label_on_disk(cluster, 0).note.state, LEG_GOOD);
+	assert_int_equal(label_on_disk(cluster, 0).proposal.state, LEG_GOOD);
 	assert_int_equal(label_on_disk(cluster, 0).legs[1].state, LEG_BUILDING);
 	assert_false(last_plan_of(cluster, 1).legs[1].suspended);
 	pass_ms(cluster, 2000);

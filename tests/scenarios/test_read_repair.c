@@ -27,7 +27,7 @@ static void what_cannot_be_read_is_mended_once(void **state)
 static void what_no_disk_can_read_is_named(void **state)
 {
 	struct small_cluster *cluster = cluster_new(false);
-	struct label label = label_on_disk(cluster, 0);
+	struct superblock label = label_on_disk(cluster, 0);
 	struct core_status *status;
 
 	(void)state;
@@ -92,7 +92,7 @@ static void reads_go_on_though_no_disk_can_read_a_place(void **state)
 	(void)state;
 	for (unsigned clean = 0; clean < 2; clean++) {
 		struct small_cluster *cluster = cluster_new(clean);
-		const struct label label = label_on_disk(cluster, 0);
+		const struct superblock label = label_on_disk(cluster, 0);
 		luid_t table;
 
 		for (unsigned leg = 0; leg < LEGS; leg++)
@@ -112,7 +112,7 @@ static void reads_go_on_though_no_disk_can_read_a_place(void **state)
 static void a_disk_that_cannot_be_mended_goes_out(void **state)
 {
 	struct small_cluster *cluster = cluster_new(true);
-	const struct label label = label_on_disk(cluster, 0);
+	const struct superblock label = label_on_disk(cluster, 0);
 	struct work before;
 
 	(void)state;
@@ -171,7 +171,7 @@ static void a_sector_is_mended_where_somebody_writes_all_the_time(void **state)
 static void one_place_that_is_lost_does_not_keep_others_from_being_mended(void **state)
 {
 	struct small_cluster *cluster = cluster_new(true);
-	const struct label label = label_on_disk(cluster, 0);
+	const struct superblock label = label_on_disk(cluster, 0);
 	luid_t table;
 
 	(void)state;

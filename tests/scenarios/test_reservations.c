@@ -18,9 +18,9 @@ static struct small_cluster *cluster_with_revoked_key(unsigned leg)
 static void assert_both_legs_in_sync(const struct small_cluster *cluster)
 {
 	for (unsigned leg = 0; leg < LEGS; leg++) {
-		struct label label = label_on_disk(cluster, leg);
+		struct superblock label = label_on_disk(cluster, leg);
 
-		assert_false(label.note.wanted);
+		assert_false(label.proposal.wanted);
 		assert_int_equal(label.legs[0].state, LEG_GOOD);
 		assert_int_equal(label.legs[1].state, LEG_GOOD);
 	}

@@ -75,7 +75,7 @@ static void a_bad_sector_keeps_few_regions_from_being_copied(void **state)
 {
 	const struct cluster_shape shape = {.nodes = 1, .mirrors = 1, .regions = 1100};
 	struct small_cluster *cluster = cluster_new_of(&shape);
-	const struct label label = label_on_disk(cluster, 0);
+	const struct superblock label = label_on_disk(cluster, 0);
 	unsigned dirty = 0;
 
 	(void)state;
@@ -142,7 +142,7 @@ static enum status_reason reason_of(struct small_cluster *cluster, node_id_t nod
 static void disks_that_do_not_show_what_others_write_are_noticed(void **state)
 {
 	struct small_cluster *cluster = cluster_new(false);
-	struct label label = label_on_disk(cluster, 0);
+	struct superblock label = label_on_disk(cluster, 0);
 
 	(void)state;
 	copies_wait(cluster, true);
@@ -153,7 +153,7 @@ static void disks_that_do_not_show_what_others_write_are_noticed(void **state)
 	node_hangs(cluster, 2);
 	for (unsigned leg = 0; leg < LEGS; leg++)
 		memset(data_on_disk(cluster, leg, 0) - label.data_offset_bytes +
-			   label_marks_offset(&label, 2),
+			   superblock_marks_offset(&label, 2),
 		       0, BLOCK_BYTES);
 	copies_wait(cluster, false);
 	pass_ms(cluster,
@@ -290,7 +290,7 @@ static void windows_are_small_again_once_a_disk_is_slow(void **state)
 static void the_rest_is_copied_at_once_though_a_place_cannot_be_read(void **state)
 {
 	struct small_cluster *cluster = cluster_new(false);
-	const struct label label = label_on_disk(cluster, 0);
+	const struct superblock label = label_on_disk(cluster, 0);
 
 	(void)state;
 	block_is_bad(cluster, 0, label.data_offset_bytes + 7 * REGION_BYTES);

@@ -176,7 +176,7 @@ static void what_a_dead_node_has_left_is_copied_though_its_header_is_damaged(voi
 {
 	const struct command confirm = {.type = COMMAND_CONFIRM_DEAD, .node = 2};
 	struct small_cluster *cluster = cluster_new(true);
-	struct label label = label_on_disk(cluster, 0);
+	struct superblock label = label_on_disk(cluster, 0);
 
 	(void)state;
 	activate(cluster, 1);
@@ -184,7 +184,7 @@ static void what_a_dead_node_has_left_is_copied_though_its_header_is_damaged(voi
 	writes(cluster, 2, 9);
 	memset(data_on_disk(cluster, 0, 9), 0xcd, 50); /* the write has reached one leg */
 	for (unsigned leg = 0; leg < LEGS; leg++)
-		data_on_disk(cluster, leg, 0)[label_header_offset(2) - label.data_offset_bytes]++;
+		data_on_disk(cluster, leg, 0)[superblock_header_offset(2) - label.data_offset_bytes]++;
 	node_kill_daemon(cluster, 2);
 	pass_ms(cluster, 2000);
 	assert_int_equal(command(cluster, 1, &confirm, NULL), 0);
@@ -208,7 +208,7 @@ static void an_adopter_that_loses_a_disk_holds_up_nobody(void **state)
 	activate(cluster, 3);
 	node_kill_daemon(cluster, 2);
 	node_kill_daemon(cluster, 3);
-	block_is_bad(cluster, 1, label_header_offset(1));
+	block_is_bad(cluster, 1, superblock_header_offset(1));
 	node_is_dead(cluster, 3);
 	node_start(cluster, 2, false);
 	pass_ms(cluster, 3000);
@@ -271,7 +271,7 @@ static void a_header_can_be_damaged_twice(void **state)
 {
 	const struct command confirm = {.type = COMMAND_CONFIRM_DEAD, .node = 2};
 	struct small_cluster *cluster = cluster_new(true);
-	struct label label = label_on_disk(cluster, 0);
+	struct superblock label = label_on_disk(cluster, 0);
 
 	(void)state;
 	activate(cluster, 1);
@@ -280,7 +280,8 @@ static void a_header_can_be_damaged_twice(void **state)
 		writes(cluster, 2, region);
 		memset(data_on_disk(cluster, 0, region), 0xcd, 50); /* the write has reached one leg */
 		for (unsigned leg = 0; leg < LEGS; leg++)
-			data_on_disk(cluster, leg, 0)[label_header_offset(2) - label.data_offset_bytes]++;
+			data_on_disk(cluster, leg,
+				     0)[superblock_header_offset(2) - label.data_offset_bytes]++;
 		node_kill_daemon(cluster, 2);
 		pass_ms(cluster, 2000);
 		(void)command(cluster, 1, &confirm, NULL);

@@ -9,12 +9,12 @@ static void labels_that_call_each_other_out_are_refused(void **state)
 
 	(void)state;
 	for (unsigned leg = 0; leg < LEGS; leg++) {
-		struct label label = label_on_disk(cluster, leg);
+		struct superblock label = label_on_disk(cluster, leg);
 		uint8_t *disk = data_on_disk(cluster, leg, 0) - label.data_offset_bytes;
 
 		label.legs[1 - leg].state = LEG_OUT;
 		label.source = leg;
-		label_encode(&label, disk + (size_t)label_block(label.generation) * BLOCK_BYTES);
+		superblock_encode(&label, disk + (size_t)superblock_block(label.generation) * BLOCK_BYTES);
 	}
 	assert_string_equal(
 	    refusal(cluster, 1),
@@ -39,7 +39,7 @@ static void a_node_that_begins_with_an_old_label_is_known_on_both_disks(void **s
 {
 	const struct command begin = {.type = COMMAND_ACTIVATE, .name = MIRROR};
 	struct small_cluster *cluster = cluster_new(true);
-	struct label label = label_on_disk(cluster, 0);
+	struct superblock label = label_on_disk(cluster, 0);
 
 	(void)state;
 	activate(cluster, 1);
@@ -143,10 +143,10 @@ static void the_disk_that_was_used_last_counts(void **state)
 
 static uint8_t *label_block_on_disk(struct small_cluster *cluster, unsigned leg, uint64_t generation)
 {
-	struct label label = label_on_disk(cluster, leg);
+	struct superblock label = label_on_disk(cluster, leg);
 
 	return data_on_disk(cluster, leg, 0) - label.data_offset_bytes +
-	       (size_t)label_block(generation) * BLOCK_BYTES;
+	       (size_t)superblock_block(generation) * BLOCK_BYTES;
 }
 
 /* All have agreed that leg 1 returns, and the label of node 2 that says so is long on its way to the disk. Meanwhile node 1 begins,
@@ -154,7 +154,7 @@ static uint8_t *label_block_on_disk(struct small_cluster *cluster, unsigned leg,
 static void late_superblock_lands(struct small_cluster *cluster)
 {
 	const struct command begin = {.type = COMMAND_ACTIVATE, .name = MIRROR};
-	struct label label = label_on_disk(cluster, 0);
+	struct superblock label = label_on_disk(cluster, 0);
 	const struct command out = leg_command(1, LEG_OUT, &label.legs[1].disk),
 			     back = leg_command(1, LEG_BUILDING, &label.legs[1].disk);
 	uint8_t before[BLOCK_BYTES], late[BLOCK_BYTES], *block;
@@ -167,8 +167,8 @@ static void late_superblock_lands(struct small_cluster *cluster)
 	pass_ms(cluster, 100);
 	tables_wait(cluster, false);
 	label = label_on_disk(cluster, 0);
-	assert_int_equal(header_on_disk(cluster, 0, 2).replied, label.generation);
-	block = label_block_on_disk(cluster, 0, label_generation_after(label.generation, 0, 2));
+	assert_int_equal(header_on_disk(cluster, 0, 2).vote, label.generation);
+	block = label_block_on_disk(cluster, 0, superblock_generation_after(label.generation, 0, 2));
 	memcpy(before, block, BLOCK_BYTES);
 	writes_wait_from_superblock(cluster, 2);
 	pass_ms(cluster, 300);
@@ -180,7 +180,7 @@ static void late_superblock_lands(struct small_cluster *cluster)
 	command_begins(cluster, 1, &begin);
 	members_are(cluster, 7);
 	pass_ms(cluster, 11000);
-	assert_false(label_on_disk(cluster, 0).note.wanted);
+	assert_false(label_on_disk(cluster, 0).proposal.wanted);
 	writes(cluster, 1, 5);
 	*data_on_disk(cluster, 0, 5) = 0xcd;
 	(void)ask(cluster, 1, ULOG_CLEAR_REGION, 5);
@@ -193,7 +193,7 @@ static void late_superblock_lands(struct small_cluster *cluster)
 static void a_label_that_lands_late_does_not_count(void **state)
 {
 	struct small_cluster *cluster = cluster_new(true);
-	const struct label label = label_on_disk(cluster, 0);
+	const struct superblock label = label_on_disk(cluster, 0);
 
 	(void)state;
 	late_superblock_lands(cluster);
@@ -223,12 +223,12 @@ static void a_label_that_is_there_in_spite_of_an_error_is_not_taken_for_the_next
 	leg_fails(cluster, 0, 2, true);
 	leg_fails(cluster, 1, 3, true);
 	writes_end_in_errors(cluster);
-	assert_true(label_on_disk(cluster, 1).note.wanted);
+	assert_true(label_on_disk(cluster, 1).proposal.wanted);
 	pass_ms(cluster, 1000);
 	leg_fails(cluster, 0, 2, false);
 	leg_fails(cluster, 1, 3, false);
 	pass_ms(cluster, 20000);
-	assert_false(label_on_disk(cluster, 1).note.wanted);
+	assert_false(label_on_disk(cluster, 1).proposal.wanted);
 	cluster_free(cluster);
 }
 
@@ -238,7 +238,7 @@ static void a_good_leg_says_so_though_the_leader_was_killed(void **state)
 {
 	const struct command degraded = {.type = COMMAND_ACTIVATE, .name = MIRROR, .degraded = true};
 	struct small_cluster *cluster = cluster_new(true);
-	struct label label = label_on_disk(cluster, 0);
+	struct superblock label = label_on_disk(cluster, 0);
 	const struct command back = leg_command(1, LEG_BUILDING, &label.legs[1].disk);
 
 	(void)state;
@@ -247,7 +247,8 @@ static void a_good_leg_says_so_though_the_leader_was_killed(void **state)
 	leg_changes(cluster, 1, LEG_OUT, &label.legs[1].disk);
 	writes(cluster, 1, 3);
 	command_begins(cluster, 1, &back);
-	while (!label_on_disk(cluster, 0).note.wanted || label_on_disk(cluster, 0).note.state != LEG_GOOD)
+	while (!label_on_disk(cluster, 0).proposal.wanted ||
+	       label_on_disk(cluster, 0).proposal.state != LEG_GOOD)
 		pass_ms(cluster, 1);
 	writes_wait_from_superblock(cluster, 1);
 	pass_ms(cluster, 1000);
@@ -327,7 +328,7 @@ static void what_was_written_without_a_disk_stays_though_a_clock_was_wrong(void 
 	leg_fails(cluster, 0, 2, true);
 	(void)ask(cluster, 1, ULOG_FLUSH, 5);
 	pass_ms(cluster, 1000);
-	assert_true(label_on_disk(cluster, 0).note.wanted);
+	assert_true(label_on_disk(cluster, 0).proposal.wanted);
 	node_kill_daemon(cluster, 1);
 	leg_fails(cluster, 0, NODE_NONE, true);
 	node_is_dead(cluster, 1);
@@ -362,7 +363,7 @@ static void no_write_is_granted_under_an_outdated_superblock(void **state)
 	leg_fails(cluster, 1, 2, true);
 	(void)ask(cluster, 1, ULOG_FLUSH, 9);
 	pass_ms(cluster, 100);
-	assert_true(label_on_disk(cluster, 1).note.wanted);
+	assert_true(label_on_disk(cluster, 1).proposal.wanted);
 	assert_false(ask(cluster, 2, ULOG_FLUSH, 10).given);
 	cluster_free(cluster);
 }
@@ -413,7 +414,7 @@ static void no_table_is_made_under_an_outdated_superblock(void **state)
 	assert_int_equal(header_on_disk(cluster, 0, 3).state, AREA_IN_USE);
 	deactivate(cluster, 1);
 	pass_ms(cluster, 200);
-	assert_int_equal(label_writer(label_on_disk(cluster, 0).generation), 2);
+	assert_int_equal(superblock_writer(label_on_disk(cluster, 0).generation), 2);
 	tables = work_of(cluster).effects[EFFECT_TABLES];
 	labels_come(cluster);
 	assert_int_equal(work_of(cluster).effects[EFFECT_TABLES], tables);

@@ -60,7 +60,7 @@ static void assert_write_was_granted(struct small_cluster *cluster, node_id_t no
 
 static uint8_t *header_of(struct small_cluster *cluster, node_id_t node)
 {
-	return metadata_on_disk(cluster, 0) + label_header_offset(node);
+	return metadata_on_disk(cluster, 0) + superblock_header_offset(node);
 }
 
 static void damage_header(struct small_cluster *cluster, node_id_t node)
@@ -252,15 +252,15 @@ static void a_restarted_daemon_reclaims_its_unreadable_slot(void **state)
 /* Adds a superblock with an incompatible feature, as `writer` would. */
 static void write_newer(struct small_cluster *cluster, unsigned leg, node_id_t writer, bool same_mirror)
 {
-	struct label label = label_on_disk(cluster, leg);
+	struct superblock label = label_on_disk(cluster, leg);
 	uint8_t block[BLOCK_BYTES];
 
-	label.generation = label_generation_after(label.generation, 0, writer);
+	label.generation = superblock_generation_after(label.generation, 0, writer);
 	label.mirror.bytes[15] ^= !same_mirror;
-	label_encode(&label, block);
+	superblock_encode(&label, block);
 	extension_sector_encode(&(struct extension){.features.incompatible = 1}, block);
-	memcpy(metadata_on_disk(cluster, leg) + (size_t)label_block(label.generation) * BLOCK_BYTES, block,
-	       (size_t)2 * SECTOR_BYTES);
+	memcpy(metadata_on_disk(cluster, leg) + (size_t)superblock_block(label.generation) * BLOCK_BYTES,
+	       block, (size_t)2 * SECTOR_BYTES);
 }
 
 static void assert_stopped(struct small_cluster *cluster, node_id_t node)
@@ -301,7 +301,7 @@ static void a_newer_superblock_ends_an_activation_in_progress(void **state)
 
 static void a_newer_superblock_stops_an_active_mirror_within_one_heartbeat(void **state)
 {
-	static uint8_t before[LEGS][LABEL_BYTES];
+	static uint8_t before[LEGS][SUPERBLOCK_AREA_BYTES];
 	struct small_cluster *cluster = cluster_with_active(2);
 
 	(void)state;
@@ -329,7 +329,7 @@ static void a_newer_superblock_stops_an_active_mirror_within_one_heartbeat(void 
 static void the_leader_writes_no_superblock_beside_a_newer_one(void **state)
 {
 	struct small_cluster *cluster = cluster_with_active(1);
-	struct label label = label_on_disk(cluster, 0);
+	struct superblock label = label_on_disk(cluster, 0);
 	struct command fail = leg_command(1, LEG_OUT, &label.legs[1].disk);
 
 	(void)state;

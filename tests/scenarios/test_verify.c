@@ -94,7 +94,7 @@ static void source_stays_after_a_verify(bool left)
 	const struct command pause = {.type = COMMAND_COPY_PAUSE};
 	const struct command verify = {.type = COMMAND_VERIFY, .name = MIRROR, .repair = true};
 	struct small_cluster *cluster = cluster_new(true);
-	struct label label = label_on_disk(cluster, 0);
+	struct superblock label = label_on_disk(cluster, 0);
 	const struct command fail = leg_command(0, LEG_OUT, &label.legs[0].disk);
 
 	activate(cluster, 1);

@@ -147,13 +147,13 @@ static void writes_next_to_an_unreadable_block_do_not_make_resync_spin(void **st
 static void slot_recovery_backs_off_from_an_unreadable_bitmap(void **state)
 {
 	struct small_cluster *cluster = cluster_active_on(3);
-	const struct label label = label_on_disk(cluster, 0);
+	const struct superblock label = label_on_disk(cluster, 0);
 
 	(void)state;
 	fail_leg(cluster, 1);
 	pass_ms(cluster, 1000);
 	writes(cluster, 3, BAD);
-	block_is_bad(cluster, 0, label_marks_offset(&label, 3));
+	block_is_bad(cluster, 0, superblock_marks_offset(&label, 3));
 	node_kill_daemon(cluster, 3);
 	node_is_dead(cluster, 3);
 	pass_ms(cluster, 10000);

@@ -9,7 +9,7 @@
 static int set_up(void **state)
 {
 	struct small_cluster *cluster = cluster_new(true);
-	struct label label = label_on_disk(cluster, 0);
+	struct superblock label = label_on_disk(cluster, 0);
 
 	activate(cluster, 1);
 	activate(cluster, 2);
@@ -45,7 +45,7 @@ static void expect_answer(struct small_cluster *cluster, node_id_t node, int err
 static void invisible_disk_is_refused_without_suspending_writes(void **state)
 {
 	struct small_cluster *cluster = *state;
-	struct label before = label_on_disk(cluster, 0);
+	struct superblock before = label_on_disk(cluster, 0);
 	uint64_t tables = work_of(cluster).effects[EFFECT_TABLES];
 
 	leg_fails(cluster, 1, 2, true);

@@ -198,7 +198,7 @@ static void old_headers_hide_no_lock(void **state)
 static void a_good_leg_has_the_marks_of_now(void **state)
 {
 	struct small_cluster *cluster = cluster_new(true);
-	struct label label = label_on_disk(cluster, 0);
+	struct superblock label = label_on_disk(cluster, 0);
 
 	(void)state;
 	activate(cluster, 1);
@@ -257,7 +257,7 @@ static void old_headers_hide_no_lock_while_a_label_is_read(void **state)
 static void a_node_that_has_stopped_takes_no_time_from_writes(void **state)
 {
 	struct small_cluster *cluster = cluster_new(true);
-	const struct label label = label_on_disk(cluster, 0);
+	const struct superblock label = label_on_disk(cluster, 0);
 	const struct command back = leg_command(1, LEG_BUILDING, &label.legs[1].disk);
 	struct work before;
 

@@ -196,14 +196,14 @@ static void rejection_leaves_a_receipt_on_the_other_leg(void **state)
 static void leg_is_still_checked_while_it_is_being_failed(void **state)
 {
 	struct small_cluster *cluster = cluster_active_on(2);
-	const struct label label = label_on_disk(cluster, 1);
+	const struct superblock label = label_on_disk(cluster, 1);
 	const struct command failure = leg_command(1, LEG_OUT, &label.legs[1].disk);
 
 	(void)state;
 	node_hangs(cluster, 2);
 	command_begins(cluster, 1, &failure);
 	pass_ms(cluster, 6000); /* the leader waits 5 s for node 2 to check the surviving leg */
-	assert_true(label_on_disk(cluster, 0).note.wanted);
+	assert_true(label_on_disk(cluster, 0).proposal.wanted);
 	*unused_sector(cluster, 1) = 1;
 	await_next_check(cluster);
 	(void)ask(cluster, 1, ULOG_FLUSH, 5);
@@ -262,10 +262,10 @@ static void run_directory_exposes_a_rollback_during_a_daemon_restart(void **stat
 static void older_superblock_exposes_a_rollback(void **state)
 {
 	struct small_cluster *cluster = cluster_active_on(1);
-	struct label label = label_on_disk(cluster, 0);
+	struct superblock label = label_on_disk(cluster, 0);
 
 	(void)state;
-	memset(metadata_on_disk(cluster, 0) + (size_t)label_block(label.generation) * BLOCK_BYTES, 0,
+	memset(metadata_on_disk(cluster, 0) + (size_t)superblock_block(label.generation) * BLOCK_BYTES, 0,
 	       SECTOR_BYTES);
 	await_next_check(cluster);
 	assert_leg_rejected(cluster, 1, 0, DISK_STALE);
@@ -405,7 +405,7 @@ static void rejected_disk_is_not_reopened(void **state)
 static void rejected_disk_is_not_re_added(void **state)
 {
 	struct small_cluster *cluster = cluster_active_on(1);
-	const struct label label = label_on_disk(cluster, 0);
+	const struct superblock label = label_on_disk(cluster, 0);
 	const struct command re_add = leg_command(0, LEG_BUILDING, &label.legs[0].disk);
 	const char *text;
 
@@ -462,11 +462,11 @@ static void superblock_waits_for_both_heartbeats(void **state)
 	(void)state;
 	copies_wait(cluster, true);
 	begin_replacement(cluster, 1);
-	assert_true(heartbeats_on_disk(cluster, 1).nodes[1].stored < LABELS_OF_NODE);
+	assert_true(heartbeats_on_disk(cluster, 1).nodes[1].stored < BLOCKS_PER_NODE);
 	node_crashes(cluster, 1);
 	pass_ms(cluster, FAILOVER_MS);
-	assert_int_equal(label_writer(label_on_disk(cluster, 1).generation), 2);
-	assert_int_equal(heartbeats_on_disk(cluster, 1).nodes[1].stored, LABELS_OF_NODE);
+	assert_int_equal(superblock_writer(label_on_disk(cluster, 1).generation), 2);
+	assert_int_equal(heartbeats_on_disk(cluster, 1).nodes[1].stored, BLOCKS_PER_NODE);
 	cluster_free(cluster);
 }
 
@@ -474,9 +474,9 @@ static void superblock_waits_for_both_heartbeats(void **state)
 static void superblock_avoids_the_block_of_the_newest_heartbeat(void **state)
 {
 	(void)state;
-	for (unsigned turn = 0; turn < LABELS_OF_NODE; turn++) {
+	for (unsigned turn = 0; turn < BLOCKS_PER_NODE; turn++) {
 		struct small_cluster *cluster = cluster_active_on(1);
-		struct label label;
+		struct superblock label;
 		uint64_t count;
 
 		pass_ms(cluster, turn * INTERVAL_MS);
@@ -484,7 +484,7 @@ static void superblock_avoids_the_block_of_the_newest_heartbeat(void **state)
 		label = label_on_disk(cluster, 0);
 		count = heartbeats_on_disk(cluster, 0).nodes[0].newest.count;
 		assert_int_not_equal(heartbeat_block_offset(1, count),
-				     (uint64_t)label_block(label.generation) * BLOCK_BYTES);
+				     (uint64_t)superblock_block(label.generation) * BLOCK_BYTES);
 		cluster_free(cluster);
 	}
 }

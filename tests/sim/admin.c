@@ -84,14 +84,15 @@ static enum command_type first_command(const struct sim *sim, enum leg_state sta
 }
 
 /* The tool clears the areas, and writes a label that says: not complete, before the daemons hear of the disk. */
-static void label_renew(struct sim_disk *disk, const struct label *mirror, uint64_t generation, unsigned leg)
+static void label_renew(struct sim_disk *disk, const struct superblock *mirror, uint64_t generation,
+			unsigned leg)
 {
-	struct label label = *mirror;
+	struct superblock label = *mirror;
 
 	label.generation = generation;
 	label.self = leg;
 	label.source = 1 - leg;
-	label.note.wanted = false;
+	label.proposal.wanted = false;
 	label.legs[leg].disk = disk->uuid;
 	label.legs[leg].state = LEG_BUILDING;
 	disk_clear_metadata(disk);
@@ -99,15 +100,15 @@ static void label_renew(struct sim_disk *disk, const struct label *mirror, uint6
 }
 
 /* `re-add` keeps the heartbeats. That of release 0.2 erases them, which some runs without wrong disks imitate. */
-static void label_return(const struct sim *sim, struct sim_disk *disk, const struct label *mirror,
+static void label_return(const struct sim *sim, struct sim_disk *disk, const struct superblock *mirror,
 			 uint64_t generation, unsigned leg)
 {
 	bool erases = sim->options.seed % 4 == 3 && !(sim->options.faults & WRONG_DISK_FAULTS);
-	uint8_t *before = memcpy(sim_alloc(LABEL_BYTES), disk->metadata, LABEL_BYTES);
+	uint8_t *before = memcpy(sim_alloc(SUPERBLOCK_AREA_BYTES), disk->metadata, SUPERBLOCK_AREA_BYTES);
 
 	label_renew(disk, mirror, generation, leg);
 	disk->old_re_add = erases;
-	for (size_t at = HEARTBEAT_OFFSET; at < LABEL_BYTES && !erases; at += BLOCK_BYTES)
+	for (size_t at = HEARTBEAT_OFFSET; at < SUPERBLOCK_AREA_BYTES && !erases; at += BLOCK_BYTES)
 		memcpy(disk->metadata + at, before + at, BLOCK_BYTES - HEARTBEAT_OFFSET);
 	free(before);
 }
@@ -117,10 +118,10 @@ static bool may_return(struct sim *sim, unsigned mirror, unsigned leg)
 {
 	const struct sim_disk *disks[] = {truth_disk(sim, mirror, leg), truth_disk(sim, mirror, 1 - leg)};
 	struct heartbeats found[2];
-	struct label label;
+	struct superblock label;
 
 	for (unsigned i = 0; i < 2; i++) {
-		if (!disks[i] || label_decode(disks[i]->metadata, &label) != LABEL_GOOD)
+		if (!disks[i] || superblock_decode(disks[i]->metadata, &label) != SUPERBLOCK_GOOD)
 			return false;
 		heartbeats_init(&found[i], &label, disks[i]->metadata);
 	}
@@ -133,12 +134,12 @@ static bool may_return(struct sim *sim, unsigned mirror, unsigned leg)
 
 static bool prepare_returning(struct sim *sim, unsigned mirror, unsigned leg)
 {
-	const struct label *label = truth_label(sim, mirror);
+	const struct superblock *label = truth_label(sim, mirror);
 	struct sim_disk *disk = truth_disk(sim, mirror, leg);
-	struct label old;
+	struct superblock old;
 
-	if (!disk || disk->broken || label->legs[leg].state != LEG_OUT || label->note.wanted ||
-	    label_decode(disk->metadata, &old) != LABEL_GOOD)
+	if (!disk || disk->broken || label->legs[leg].state != LEG_OUT || label->proposal.wanted ||
+	    superblock_decode(disk->metadata, &old) != SUPERBLOCK_GOOD)
 		return false;
 	label_return(sim, disk, label, old.generation, leg);
 	return true;
@@ -146,7 +147,7 @@ static bool prepare_returning(struct sim *sim, unsigned mirror, unsigned leg)
 
 void admin_change(struct sim *sim, unsigned node, unsigned mirror, unsigned leg, enum leg_state state)
 {
-	const struct label *label = truth_label(sim, mirror);
+	const struct superblock *label = truth_label(sim, mirror);
 
 	if (state == LEG_BUILDING)
 		(void)prepare_returning(sim, mirror, leg);
@@ -176,15 +177,16 @@ static const struct sim_disk *prepare_replacement(struct sim *sim, unsigned node
 						  unsigned leg, bool is_spare)
 {
 	struct sim_disk *disks = &sim->disks[1 + mirror * 3], *spare = NULL;
-	struct label label = *truth_label(sim, mirror);
+	struct superblock label = *truth_label(sim, mirror);
 
 	for (unsigned i = 0; i < 3; i++)
 		if (&disks[i] != truth_disk(sim, mirror, 0) && &disks[i] != truth_disk(sim, mirror, 1) &&
 		    !disks[i].broken && !has_pending_write(sim, &disks[i]))
 			spare = &disks[i];
-	if (!spare || label.legs[leg].state != LEG_OUT || label.note.wanted)
+	if (!spare || label.legs[leg].state != LEG_OUT || label.proposal.wanted)
 		return NULL;
-	sim->mirrors[mirror].reused |= label_decode(spare->metadata, &(struct label){0}) == LABEL_GOOD;
+	sim->mirrors[mirror].reused |= superblock_decode(spare->metadata, &(struct superblock){0}) ==
+				       SUPERBLOCK_GOOD;
 	disk_blank(sim, spare);
 	label.upkeep = (struct upkeep){.is_spare = is_spare};
 	label_renew(spare, &label, 1, leg);
@@ -239,7 +241,7 @@ void admin_replace(struct sim *sim, unsigned node, unsigned mirror, unsigned leg
  * so the other one must have everything. */
 static bool is_degraded(struct sim *sim, unsigned number, unsigned mirror)
 {
-	const struct label *label = truth_label(sim, mirror);
+	const struct superblock *label = truth_label(sim, mirror);
 	unsigned lost = 0, good = 0;
 
 	for (unsigned leg = 0; leg < LEGS; leg++) {
@@ -274,13 +276,14 @@ static bool disks_are_well(struct sim *sim, unsigned mirror)
 
 static void mend_leg(struct sim *sim, unsigned number, unsigned mirror)
 {
-	const struct label *label = truth_label(sim, mirror);
+	const struct superblock *label = truth_label(sim, mirror);
 
 	/* The daemons must then complete the mirror by themselves (guarantee 6). */
 	if (label->upkeep.failed_by_error && label->upkeep.settings.values[SETTING_SPARE_AFTER] != 0)
 		return;
 	for (unsigned leg = 0; leg < LEGS; leg++) {
-		if (label->legs[leg].state != LEG_OUT || label->note.wanted || !disks_are_well(sim, mirror) ||
+		if (label->legs[leg].state != LEG_OUT || label->proposal.wanted ||
+		    !disks_are_well(sim, mirror) ||
 		    (!sim->settling && !sim_chance(sim, sim->restless ? 80 : 20)))
 			continue;
 		if (sim_chance(sim, sim->restless ? 70 : 30) || !may_return(sim, mirror, leg))

@@ -170,7 +170,7 @@ static void confirm_dead(struct advice *advice)
 static void rebuild(struct advice *advice)
 {
 	struct sim *sim = advice->sim;
-	const struct label *label = truth_label(sim, advice->mirror);
+	const struct superblock *label = truth_label(sim, advice->mirror);
 	unsigned leg = 1 - label->source;
 	const struct sim_disk *failed = truth_disk(sim, advice->mirror, leg);
 

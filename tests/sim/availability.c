@@ -21,11 +21,12 @@ static bool reaches(const struct sim *sim, const struct sim_disk *disk, unsigned
 /* The leg is in sync, and no proposal takes it away. */
 static bool reaches_complete_leg(struct sim *sim, unsigned node, unsigned mirror)
 {
-	const struct label *label = truth_label(sim, mirror);
+	const struct superblock *label = truth_label(sim, mirror);
 
 	for (unsigned leg = 0; leg < LEGS; leg++)
 		if (label->legs[leg].state == LEG_GOOD &&
-		    !(label->note.wanted && label->note.leg == leg && label->note.state != LEG_GOOD) &&
+		    !(label->proposal.wanted && label->proposal.leg == leg &&
+		      label->proposal.state != LEG_GOOD) &&
 		    reaches(sim, truth_disk(sim, mirror, leg), node))
 			return true;
 	return false;
@@ -64,7 +65,7 @@ static bool has_only_rebuilding_disk(struct sim *sim, unsigned node, unsigned mi
 {
 	for (unsigned leg = 0; leg < LEGS; leg++) {
 		struct sim_disk *disk = truth_disk(sim, mirror, leg);
-		const struct label *label = reaches(sim, disk, node) ? disk_label(disk) : NULL;
+		const struct superblock *label = reaches(sim, disk, node) ? disk_label(disk) : NULL;
 
 		if (label && label->legs[leg].state == LEG_BUILDING &&
 		    !reaches(sim, truth_disk(sim, mirror, 1 - leg), node))
@@ -121,7 +122,7 @@ static const char *obstacle(struct sim *sim, unsigned number, unsigned mirror)
 			return "has I/O that waits";
 	if (node->devices[mirror].error_ns && node->devices[mirror].error_ns + QUIET_NS > sim->now_ns)
 		return "gets errors";
-	return status_of(sim, number, mirror).active && !truth_label(sim, mirror)->note.wanted
+	return status_of(sim, number, mirror).active && !truth_label(sim, mirror)->proposal.wanted
 		   ? NULL
 		   : "does not serve";
 }

@@ -30,12 +30,12 @@ static bool is_mistaken(const struct sim *sim)
 
 void check_written(struct sim *sim, struct sim_disk *disk, const struct disk_io *io)
 {
-	const uint64_t headers = label_header_offset(1),
-		       headers_end = label_header_offset(AREAS_MAX) + BLOCK_BYTES;
+	const uint64_t headers = superblock_header_offset(1),
+		       headers_end = superblock_header_offset(AREAS_MAX) + BLOCK_BYTES;
 
 	sim->mirrors[disk->mirror].touched = true;
 	for (size_t i = 0; i < io->extent_count; i++) {
-		if (io->extents[i].offset_bytes < LABEL_BYTES)
+		if (io->extents[i].offset_bytes < SUPERBLOCK_AREA_BYTES)
 			disk->label_known = false;
 		if (io->extents[i].offset_bytes < headers_end &&
 		    io->extents[i].offset_bytes + io->extents[i].size_bytes > headers)
@@ -43,31 +43,31 @@ void check_written(struct sim *sim, struct sim_disk *disk, const struct disk_io 
 	}
 }
 
-const struct label *disk_label(struct sim_disk *disk)
+const struct superblock *disk_label(struct sim_disk *disk)
 {
 	if (!disk->label_known) {
-		disk->verdict = label_decode(disk->metadata, &disk->label);
+		disk->verdict = superblock_decode(disk->metadata, &disk->label);
 		disk->label_known = true;
 	}
-	return disk->verdict == LABEL_GOOD &&
+	return disk->verdict == SUPERBLOCK_GOOD &&
 		       uuid_equal(&disk->label.legs[disk->label.self].disk, &disk->uuid)
 		   ? &disk->label
 		   : NULL;
 }
 
 /* With skewed clocks, a failed disk can have the highest generation. */
-static bool takes_precedence(const struct sim *sim, const struct label *a, const struct label *b)
+static bool takes_precedence(const struct sim *sim, const struct superblock *a, const struct superblock *b)
 {
 	return sim->options.faults & WRONG_DISK_FAULTS ? a->generation > b->generation
-						       : label_counts_more(a, b);
+						       : superblock_counts_more(a, b);
 }
 
-const struct label *truth_label(struct sim *sim, unsigned mirror)
+const struct superblock *truth_label(struct sim *sim, unsigned mirror)
 {
-	const struct label *best = NULL;
+	const struct superblock *best = NULL;
 
 	for (unsigned i = 1 + mirror * 3; i <= 3 + mirror * 3; i++) {
-		const struct label *label = disk_label(&sim->disks[i]);
+		const struct superblock *label = disk_label(&sim->disks[i]);
 
 		if (label && (!best || takes_precedence(sim, label, best)))
 			best = label;
@@ -79,7 +79,7 @@ const struct label *truth_label(struct sim *sim, unsigned mirror)
 
 struct sim_disk *truth_disk(struct sim *sim, unsigned mirror, unsigned leg)
 {
-	const struct label *label = truth_label(sim, mirror);
+	const struct superblock *label = truth_label(sim, mirror);
 
 	for (unsigned i = 1 + mirror * 3; i <= 3 + mirror * 3; i++)
 		if (uuid_equal(&sim->disks[i].uuid, &label->legs[leg].disk))
@@ -92,7 +92,7 @@ static const struct area_header *header_of(struct sim_disk *disk, node_id_t node
 	struct area_header *header = &disk->headers[node - 1];
 
 	if (!(disk->headers_known >> (node - 1) & 1))
-		(void)area_header_decode(disk->metadata + label_header_offset(node), node, header);
+		(void)area_header_decode(disk->metadata + superblock_header_offset(node), node, header);
 	disk->headers_known |= UINT32_C(1) << (node - 1);
 	return header;
 }
@@ -101,7 +101,7 @@ static const struct area_header *header_of(struct sim_disk *disk, node_id_t node
 struct truth {
 	struct sim *sim;
 	struct sim_mirror *mirror;
-	const struct label *label;
+	const struct superblock *label;
 	struct sim_disk *disks[LEGS];
 };
 
@@ -166,8 +166,8 @@ static bool is_covered_on(const struct truth *truth, struct sim_disk *disk, regi
 		    is_adopted_on(disk, truth->label->areas, node, header->life))
 			continue;
 		if (header->reconnect_open ||
-		    bit_stands(truth->sim, disk, label_marks_offset(truth->label, node), region) ||
-		    bit_stands(truth->sim, disk, label_dirt_offset(truth->label, node), region))
+		    bit_stands(truth->sim, disk, superblock_marks_offset(truth->label, node), region) ||
+		    bit_stands(truth->sim, disk, superblock_dirt_offset(truth->label, node), region))
 			return true;
 	}
 	return false;
@@ -176,7 +176,7 @@ static bool is_covered_on(const struct truth *truth, struct sim_disk *disk, regi
 /* False if a grow has reached only the other disk. Without that one, the mirror has its previous size. */
 static bool has_region(struct sim_disk *disk, region_t region)
 {
-	return disk_label(disk) == NULL || region < label_regions(disk_label(disk));
+	return disk_label(disk) == NULL || region < superblock_regions(disk_label(disk));
 }
 
 /* The next activation, or an adopter, would find this region and copy it, whichever good leg is lost. */
@@ -268,7 +268,7 @@ static void check_mirror(struct sim *sim, unsigned number)
 
 	lost_update(sim, &truth, number);
 	for (unsigned watched = 0; watched < truth.mirror->watched_count; watched++) {
-		if (truth.mirror->watched[watched] >= label_regions(truth.label))
+		if (truth.mirror->watched[watched] >= superblock_regions(truth.label))
 			break;
 		for (unsigned leg = 0; leg < LEGS; leg++)
 			if (truth.label->legs[leg].state == LEG_GOOD && truth.disks[leg] &&
@@ -358,7 +358,7 @@ static bool is_excused(const struct truth *truth, const struct sim_node *node, c
 /* Guarantee 9 applies instead. */
 static bool leg_change_is_due(const struct sim *sim, const struct truth *truth, unsigned mirror)
 {
-	return truth->label->note.wanted || disks_fail(sim, mirror);
+	return truth->label->proposal.wanted || disks_fail(sim, mirror);
 }
 
 static void check_waits(struct sim *sim, unsigned mirror)
@@ -400,7 +400,7 @@ static const char *node_trouble(const struct sim *sim, const struct sim_node *no
 
 static bool has_dirt(const struct truth *truth, const struct sim_disk *disk, node_id_t node)
 {
-	const uint8_t *bytes = disk->metadata + label_dirt_offset(truth->label, node);
+	const uint8_t *bytes = disk->metadata + superblock_dirt_offset(truth->label, node);
 
 	for (uint64_t i = 0; i < (truth->mirror->regions + 7) / 8; i++)
 		if (bytes[i])
@@ -410,10 +410,10 @@ static bool has_dirt(const struct truth *truth, const struct sim_disk *disk, nod
 
 static const char *mirror_trouble(const struct truth *truth)
 {
-	if (truth->label->note.wanted || truth->label->legs[0].state != LEG_GOOD ||
+	if (truth->label->proposal.wanted || truth->label->legs[0].state != LEG_GOOD ||
 	    truth->label->legs[1].state != LEG_GOOD)
 		return "has a leg that is not good";
-	if (label_regions(truth->label) < truth->mirror->regions)
+	if (superblock_regions(truth->label) < truth->mirror->regions)
 		return "has not grown to its full size";
 	if (!truth->disks[0] || !truth->disks[1])
 		return "still uses a wrong disk";
@@ -525,15 +525,15 @@ static const char *bits_text(const struct sim_disk *disk, uint64_t bitmap, uint6
 static void dump_disk(struct sim *sim, struct sim_disk *disk)
 {
 	char marks[64], dirt[64];
-	const struct label *label = disk_label(disk);
+	const struct superblock *label = disk_label(disk);
 
 	if (!label)
 		return;
 	sim_trace(sim, 0, "disk %u: generation %llu, leg %u, source %u, %s %s%s%s", disk->number,
 		  (unsigned long long)label->generation, label->self, label->source,
 		  leg_state_name(label->legs[0].state), leg_state_name(label->legs[1].state),
-		  label->note.wanted ? ", wanted: " : "",
-		  label->note.wanted ? leg_state_name(label->note.state) : "");
+		  label->proposal.wanted ? ", wanted: " : "",
+		  label->proposal.wanted ? leg_state_name(label->proposal.state) : "");
 	for (node_id_t node = 1; node <= label->areas; node++) {
 		const struct area_header *header = header_of(disk, node);
 
@@ -541,10 +541,11 @@ static void dump_disk(struct sim *sim, struct sim_disk *disk)
 			  "disk %u area %u: state %d life %llx lock %u+%u%s replied %llu marks %s dirt %s",
 			  disk->number, node, header->state, (unsigned long long)header->life,
 			  header->lock.first, header->lock.count,
-			  header->reconnect_open ? " reconnect open" : "",
-			  (unsigned long long)header->replied,
-			  bits_text(disk, label_marks_offset(label, node), label_regions(label), marks),
-			  bits_text(disk, label_dirt_offset(label, node), label_regions(label), dirt));
+			  header->reconnect_open ? " reconnect open" : "", (unsigned long long)header->vote,
+			  bits_text(disk, superblock_marks_offset(label, node), superblock_regions(label),
+				    marks),
+			  bits_text(disk, superblock_dirt_offset(label, node), superblock_regions(label),
+				    dirt));
 	}
 }
 

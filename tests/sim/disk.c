@@ -25,10 +25,10 @@ static void random_uuid(struct sim *sim, struct uuid *ret_uuid)
 	memcpy(ret_uuid->bytes, &number, sizeof(number));
 }
 
-void disk_write_label(struct sim_disk *disk, const struct label *label)
+void disk_write_label(struct sim_disk *disk, const struct superblock *label)
 {
-	memset(disk->metadata, 0, LABEL_BYTES);
-	label_encode(label, disk->metadata + label_block(label->generation) * BLOCK_BYTES);
+	memset(disk->metadata, 0, SUPERBLOCK_AREA_BYTES);
+	superblock_encode(label, disk->metadata + superblock_block(label->generation) * BLOCK_BYTES);
 	disk->label_known = false;
 }
 
@@ -60,11 +60,12 @@ static void write_first_area(struct sim *sim, struct sim_disk *disk, const struc
 	struct region_set all = REGION_SET_EMPTY;
 
 	(void)sim;
-	region_set_add_range(&all, 0, label_regions(&mirror->label));
-	area_header_encode(&header, 1, disk->metadata + label_header_offset(1));
+	region_set_add_range(&all, 0, superblock_regions(&mirror->label));
+	area_header_encode(&header, 1, disk->metadata + superblock_header_offset(1));
 	for (uint64_t i = 0; i * REGIONS_IN_BLOCK < mirror->regions; i++)
 		area_bits_encode(&all, i,
-				 disk->metadata + label_dirt_offset(&mirror->label, 1) + i * BLOCK_BYTES);
+				 disk->metadata + superblock_dirt_offset(&mirror->label, 1) +
+				     i * BLOCK_BYTES);
 	region_set_fini(&all);
 }
 
@@ -91,7 +92,7 @@ static void choose_watched(struct sim *sim, struct sim_mirror *mirror)
 
 static void lay_out(struct sim *sim, struct sim_mirror *mirror, unsigned number)
 {
-	struct label *label = &mirror->label;
+	struct superblock *label = &mirror->label;
 
 	mirror->regions = sim_between(sim, 2, sim_chance(sim, 80) ? SIM_WATCHED : 200);
 	if (sim_chance(sim, 3))
@@ -99,13 +100,13 @@ static void lay_out(struct sim *sim, struct sim_mirror *mirror, unsigned number)
 	if (sim->options.small || sim->options.script)
 		mirror->regions = sim->options.small ? 2 : 4;
 	snprintf(mirror->name, sizeof(mirror->name), "mirror%u", number);
-	*label = (struct label){.generation = 1, .region_bytes = REGION_BYTES, .areas = sim->node_count};
+	*label = (struct superblock){.generation = 1, .region_bytes = REGION_BYTES, .areas = sim->node_count};
 	snprintf(label->name, sizeof(label->name), "%s", mirror->name);
 	random_uuid(sim, &label->mirror);
 	uint64_t data_bytes = mirror->regions * REGION_BYTES;
-	if (label_lay_out(label, 64 * 1024 * 1024 + data_bytes) ||
-	    label_resize(label, label->data_offset_bytes + data_bytes) ||
-	    label_regions(label) != mirror->regions)
+	if (superblock_lay_out(label, 64 * 1024 * 1024 + data_bytes) ||
+	    superblock_resize(label, label->data_offset_bytes + data_bytes) ||
+	    superblock_regions(label) != mirror->regions)
 		sim_fail(sim, 0, "no room for %llu regions", (unsigned long long)mirror->regions);
 	if (sim->options.reserve)
 		label->size_bytes = mirror->regions / 2 * REGION_BYTES;
@@ -124,7 +125,7 @@ static void mirror_create(struct sim *sim, unsigned number)
 		disks[i].number = 1 + number * 3 + i;
 		disks[i].mirror = number;
 		disks[i].cache = sim_chance(sim, 70);
-		disks[i].metadata_bytes = label_dirt_offset(&mirror->label, mirror->label.areas) +
+		disks[i].metadata_bytes = superblock_dirt_offset(&mirror->label, mirror->label.areas) +
 					  (size_t)mirror->label.bitmap_blocks * BLOCK_BYTES;
 		disks[i].metadata = sim_alloc(disks[i].metadata_bytes);
 		disk_blank(sim, &disks[i]);
@@ -156,7 +157,7 @@ static void mirror_create(struct sim *sim, unsigned number)
 								     .last = value};
 		/* Behind the end of the mirror the disks differ, and either content may be read once it has grown. */
 		if (watched < mirror->watched_count &&
-		    mirror->watched[watched] >= label_regions(&mirror->label)) {
+		    mirror->watched[watched] >= superblock_regions(&mirror->label)) {
 			disks[1].blocks[watched][block] = (struct block){0};
 			mirror->expected[watched][block] = (struct expected){.last = value};
 		}
@@ -230,9 +231,9 @@ static void block_write(struct sim *sim, struct sim_disk *disk, struct block *bl
 /* The source is spared, and the leg that takes its place: where it has lost something the other leg cannot tell. */
 static bool flush_loses(struct sim *sim, const struct sim_disk *disk, unsigned node)
 {
-	const struct label *label = truth_label(sim, disk->mirror);
-	bool source_leaves = (label->note.wanted && label->note.state == LEG_OUT &&
-			      label->note.leg == label->source) ||
+	const struct superblock *label = truth_label(sim, disk->mirror);
+	bool source_leaves = (label->proposal.wanted && label->proposal.state == LEG_OUT &&
+			      label->proposal.leg == label->source) ||
 			     sim->mirrors[disk->mirror].source_failed_under == label->generation;
 
 	return disk->forgetful && !disk_is_broken(disk, node) && disk->unflushable >> node & 1 &&
@@ -485,7 +486,7 @@ static void io_plan(struct sim *sim, struct disk_io *io, unsigned disk, uint64_t
 static void copy_begin(struct sim *sim, struct disk_io *io, const struct effect *effect)
 {
 	struct sim_mirror *mirror = &sim->mirrors[io->mirror];
-	const struct label *label = &mirror->label;
+	const struct superblock *label = &mirror->label;
 
 	io->kind = effect->copy.kind;
 	io->first_byte = effect->copy.offset_bytes;
@@ -527,12 +528,12 @@ static void copy_count(struct sim *sim, const struct disk_io *io, int change)
 /* A heartbeat shares its block with a superblock, and leaves that unchanged. */
 static bool writes_superblock(const struct disk_io *io, unsigned which)
 {
-	struct label label;
+	struct superblock label;
 
-	return io->type == EFFECT_WRITE && io->extents[0].offset_bytes < LABEL_BYTES &&
+	return io->type == EFFECT_WRITE && io->extents[0].offset_bytes < SUPERBLOCK_AREA_BYTES &&
 	       memcmp(io->bytes, io->disks[which]->metadata + io->extents[0].offset_bytes, SECTOR_BYTES) !=
 		   0 &&
-	       label_decode_block(io->bytes, &label) == LABEL_GOOD;
+	       superblock_decode_block(io->bytes, &label) == SUPERBLOCK_GOOD;
 }
 
 void disk_daemon_io(struct sim *sim, unsigned node, const struct effect *effect)
@@ -610,7 +611,7 @@ static void heads_read(uint8_t *to, const uint8_t *from, uint32_t size)
 
 static bool is_heartbeat_read(const struct extent *extent)
 {
-	return extent->offset_bytes == 0 && extent->size_bytes < LABEL_BYTES;
+	return extent->offset_bytes == 0 && extent->size_bytes < SUPERBLOCK_AREA_BYTES;
 }
 
 /* Move sectors between the disk and the memory of the daemon: all, or each by chance. */
@@ -630,7 +631,7 @@ static void sectors_move(struct sim *sim, struct disk_io *io, unsigned which, bo
 			if (!all && !sim_chance(sim, 50))
 				continue;
 			if (io->type == EFFECT_READ && all &&
-			    io->extents[i].offset_bytes <= label_header_offset(1) &&
+			    io->extents[i].offset_bytes <= superblock_header_offset(1) &&
 			    !is_heartbeat_read(&io->extents[i]))
 				heads_read(bytes, sectors, piece);
 			else if (io->type == EFFECT_READ)
@@ -890,23 +891,25 @@ void disk_find_event(struct sim *sim, struct sim_event *event)
 		event->data = NULL;
 		return;
 	}
-	input = host_input(EVENT_FOUND, search->token, SIM_DISKS * (sizeof(*found) + LABEL_BYTES));
+	input = host_input(EVENT_FOUND, search->token, SIM_DISKS * (sizeof(*found) + SUPERBLOCK_AREA_BYTES));
 	found = (struct found_disk *)input->more;
 	labels = (uint8_t *)(found + SIM_DISKS);
 	input->event.found.disks = found;
 	for (unsigned i = 1; i <= sim->mirror_count * 3; i++) {
 		struct sim_disk *disk = wrong_disk_seen(sim, event->node, &sim->disks[i],
 							!strcmp(search->name, sim->mirrors[0].name));
-		struct label label;
+		struct superblock label;
 
 		request_rate_note_search(sim, event->node, disk);
 		if (disk->hung_until_ns == NEVER && disk_hangs(sim, disk, event->node)) {
 			delay_ns = 10 * SECOND; /* FIND_WAIT_S */
 			continue;
 		}
-		if (disk->bad_bytes && salvage(disk, (struct extent){.size_bytes = LABEL_BYTES}, labels))
+		if (disk->bad_bytes &&
+		    salvage(disk, (struct extent){.size_bytes = SUPERBLOCK_AREA_BYTES}, labels))
 			continue;
-		if (disk_is_broken(disk, event->node) || label_decode(disk->metadata, &label) != LABEL_GOOD ||
+		if (disk_is_broken(disk, event->node) ||
+		    superblock_decode(disk->metadata, &label) != SUPERBLOCK_GOOD ||
 		    (search->name[0] ? strcmp(search->name, label.name) != 0
 				     : !uuid_equal(&search->mirror, &label.mirror)))
 			continue;
@@ -918,8 +921,9 @@ void disk_find_event(struct sim *sim, struct sim_event *event)
 								    sim->mirrors[disk->mirror].regions *
 									REGION_BYTES,
 					       .path = "/dev/disk",
-					       .label = memcpy(labels, disk->metadata, LABEL_BYTES)};
-		labels += LABEL_BYTES;
+					       .label = memcpy(labels, disk->metadata,
+							       SUPERBLOCK_AREA_BYTES)};
+		labels += SUPERBLOCK_AREA_BYTES;
 		input->event.found.count++;
 	}
 	host_post(sim, event->node, input, NULL, delay_ns);

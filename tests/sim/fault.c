@@ -223,7 +223,7 @@ static void sector_break(struct sim *sim)
 	unsigned mirror = (unsigned)sim_below(sim, sim->mirror_count), leg = (unsigned)sim_below(sim, LEGS);
 	unsigned watched = (unsigned)sim_below(sim, sim->mirrors[mirror].watched_count);
 	struct sim_disk *disk = truth_disk(sim, mirror, leg), *other = truth_disk(sim, mirror, 1 - leg);
-	const struct label *label = truth_label(sim, mirror);
+	const struct superblock *label = truth_label(sim, mirror);
 
 	if (!disk || !other || label->legs[0].state != LEG_GOOD || label->legs[1].state != LEG_GOOD ||
 	    other->blocks[watched][0].unreadable || fault_must_stay(sim, disk))
@@ -243,7 +243,8 @@ static void metadata_break(struct sim *sim)
 	if (fault_must_stay(sim, disk) || disk->bad_bytes)
 		return;
 	disk->bad_bytes = sim_chance(sim, 20)
-			      ? sim_between(sim, (uint64_t)LABELS_OF_NODE * 24, LABELS_MAX - 1) * BLOCK_BYTES
+			      ? sim_between(sim, (uint64_t)BLOCKS_PER_NODE * 24, SUPERBLOCKS_MAX - 1) *
+				    BLOCK_BYTES
 			      : sim_between(sim, HEADERS_BLOCK, disk->metadata_bytes / BLOCK_BYTES - 1) *
 				    BLOCK_BYTES;
 	disk->troubled = true;

@@ -132,9 +132,9 @@ void story_record(struct sim *sim, unsigned node, const struct record *record)
 	case RECORD_MIRROR:
 		window_text(record->mirror.lock, "locked", lock);
 		window_text(record->mirror.wanted, "please leave", wanted);
-		if (lock[0] || wanted[0] || record->mirror.wish.wanted)
+		if (lock[0] || wanted[0] || record->mirror.request.wanted)
 			story(sim, node, "tells all:%s%s%s", lock, wanted,
-			      record->mirror.wish.wanted ? " a leg is to change" : "");
+			      record->mirror.request.wanted ? " a leg is to change" : "");
 		break;
 	case RECORD_MARKS:
 	case RECORD_DIRT:
@@ -175,7 +175,7 @@ static void header_text(const uint8_t *block, node_id_t node, char text[128])
 	window_text(header.lock, "lock", lock);
 	used = (size_t)snprintf(text, 128, "header: %s%s%s%s%s", states[header.state], lock[0] ? "," : "",
 				lock, header.reconnect_open ? ", reconnect open" : "",
-				header.replied ? ", has replied" : "");
+				header.vote ? ", has replied" : "");
 	for (unsigned i = 0; i < AREAS_MAX && used < 100; i++)
 		if (header.adopted[i])
 			used += (size_t)snprintf(text + used, 128 - used, ", adopted node %u", i + 1);
@@ -183,40 +183,41 @@ static void header_text(const uint8_t *block, node_id_t node, char text[128])
 
 static void label_text(const uint8_t *block, char text[128])
 {
-	struct label label;
+	struct superblock label;
 	char note[48] = "";
 
-	if (label_decode_block(block, &label) != LABEL_GOOD)
+	if (superblock_decode_block(block, &label) != SUPERBLOCK_GOOD)
 		abort();
-	if (label.note.wanted)
-		snprintf(note, sizeof(note), "; note: leg %u is to be %s", label.note.leg,
-			 leg_state_name(label.note.state));
+	if (label.proposal.wanted)
+		snprintf(note, sizeof(note), "; note: leg %u is to be %s", label.proposal.leg,
+			 leg_state_name(label.proposal.state));
 	snprintf(text, 128, "label %" PRIu64 ": leg 0 %s, leg 1 %s%s", label.generation,
 		 leg_state_name(label.legs[0].state), leg_state_name(label.legs[1].state), note);
 }
 
 /* What a block of metadata is, and of what it tells. */
-static void block_text(const struct label *label, uint64_t offset, const uint8_t *block, char text[128])
+static void block_text(const struct superblock *label, uint64_t offset, const uint8_t *block, char text[128])
 {
 	struct region_set regions = REGION_SET_EMPTY;
-	uint64_t headers = label_header_offset(1), size = (uint64_t)label->bitmap_blocks * BLOCK_BYTES;
+	uint64_t headers = superblock_header_offset(1), size = (uint64_t)label->bitmap_blocks * BLOCK_BYTES;
 	char names[64];
 
-	if (offset < LABEL_BYTES) {
+	if (offset < SUPERBLOCK_AREA_BYTES) {
 		label_text(block, text);
 		return;
 	}
-	if (offset < label_marks_offset(label, 1)) {
+	if (offset < superblock_marks_offset(label, 1)) {
 		header_text(block, (node_id_t)((offset - headers) / BLOCK_BYTES + 1), text);
 		return;
 	}
 	for (node_id_t node = 1; node <= label->areas; node++)
 		for (unsigned i = 0; i < 2; i++) {
-			uint64_t first = i ? label_dirt_offset(label, node) : label_marks_offset(label, node);
+			uint64_t first = i ? superblock_dirt_offset(label, node)
+					   : superblock_marks_offset(label, node);
 
 			if (offset < first || offset >= first + size)
 				continue;
-			area_bits_decode(block, (offset - first) / BLOCK_BYTES, label_regions(label),
+			area_bits_decode(block, (offset - first) / BLOCK_BYTES, superblock_regions(label),
 					 &regions);
 			snprintf(text, 128, "%s: %s", i ? "dirt" : "marks", script_set_text(&regions, names));
 		}
@@ -226,12 +227,12 @@ static void block_text(const struct label *label, uint64_t offset, const uint8_t
 /* Heartbeats recur every 2 s and would bury the story. A write that brings a new superblock is not one. */
 static bool is_heartbeat(const struct disk_io *io)
 {
-	struct label label;
+	struct superblock label;
 
-	if (io->extent_count == 0 || io->extents[0].offset_bytes >= (uint64_t)LABEL_BYTES ||
-	    io->size == LABEL_BYTES)
+	if (io->extent_count == 0 || io->extents[0].offset_bytes >= (uint64_t)SUPERBLOCK_AREA_BYTES ||
+	    io->size == SUPERBLOCK_AREA_BYTES)
 		return false;
-	if (io->type == EFFECT_READ || label_decode_block(io->bytes, &label) != LABEL_GOOD ||
+	if (io->type == EFFECT_READ || superblock_decode_block(io->bytes, &label) != SUPERBLOCK_GOOD ||
 	    label.generation == 1 || label.generation <= io->disks[0]->written_generation)
 		return true;
 	io->disks[0]->written_generation = label.generation;
@@ -240,7 +241,7 @@ static bool is_heartbeat(const struct disk_io *io)
 
 void story_io(struct sim *sim, const struct disk_io *io)
 {
-	const struct label *label = &sim->mirrors[io->mirror].label;
+	const struct superblock *label = &sim->mirrors[io->mirror].label;
 	const uint8_t *bytes = io->bytes;
 	char text[128];
 
@@ -265,11 +266,11 @@ void story_io(struct sim *sim, const struct disk_io *io)
 		      last, io->disks[0]->number, io->disks[1]->number);
 	} else if (io->type == EFFECT_FLUSH) {
 		story(sim, io->node, "flushes %s", where);
-	} else if (io->type == EFFECT_READ && io->size == LABEL_BYTES) {
+	} else if (io->type == EFFECT_READ && io->size == SUPERBLOCK_AREA_BYTES) {
 		story(sim, io->node, "reads the label of disk %u", io->disks[0]->number);
 	} else if (io->type == EFFECT_READ) {
 		story(sim, io->node, "reads %s",
-		      io->extents[0].offset_bytes >= label_marks_offset(label, 1)
+		      io->extents[0].offset_bytes >= superblock_marks_offset(label, 1)
 			  ? "bitmaps"
 			  : "the headers of all nodes");
 	} else {
@@ -388,7 +389,7 @@ static bool cluster_event(struct sim *sim, const char *verb, unsigned first, uns
 	} else if (!strcmp(verb, "expect-stopped")) {
 		availability_expect_stopped(sim, nodes_of(first), 0);
 	} else if (!strcmp(verb, "expect-one-history")) {
-		if (labels_contradict(disk_label(&sim->disks[1]), disk_label(&sim->disks[2])))
+		if (superblocks_diverge(disk_label(&sim->disks[1]), disk_label(&sim->disks[2])))
 			sim_fail(sim, 3, "split brain");
 	} else if (!strcmp(verb, "expect-out")) {
 		if (truth_label(sim, 0)->legs[first].state != LEG_OUT)

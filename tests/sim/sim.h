@@ -126,8 +126,8 @@ struct sim_disk {
 	/* The metadata decoded, see check.c. */
 	bool label_known;
 	uint32_t headers_known; /* by bit */
-	enum label_verdict verdict;
-	struct label label;
+	enum superblock_verdict verdict;
+	struct superblock label;
 	struct area_header headers[AREAS_MAX];
 };
 
@@ -180,8 +180,8 @@ struct expected {
 
 struct sim_mirror {
 	char name[MIRROR_NAME_BYTES];
-	struct label label; /* as it was created */
-	uint64_t regions;   /* that its disks have room for */
+	struct superblock label; /* as it was created */
+	uint64_t regions;	 /* that its disks have room for */
 	unsigned watched_count;
 	region_t watched[SIM_WATCHED]; /* ascending */
 	struct expected expected[SIM_WATCHED][SIM_BLOCKS];
@@ -523,7 +523,7 @@ void host_kernel_run(struct sim *sim, const struct sim_event *event);
 /* disk.c */
 void disk_setup(struct sim *sim);
 void disk_free(struct sim *sim);
-void disk_write_label(struct sim_disk *disk, const struct label *label);
+void disk_write_label(struct sim_disk *disk, const struct superblock *label);
 void disk_clear_metadata(struct sim_disk *disk);
 void disk_blank(struct sim *sim, struct sim_disk *disk);
 int disk_watched(const struct sim_mirror *mirror, region_t region); /* -1: not watched */
@@ -640,9 +640,9 @@ void wrong_disk_copy_begins(struct sim *sim, unsigned node, const struct sim_dis
 void wrong_disk_data_written(struct sim *sim, unsigned node, const struct sim_disk *disk);
 
 /* check.c */
-const struct label *disk_label(struct sim_disk *disk); /* NULL: it has none */
+const struct superblock *disk_label(struct sim_disk *disk); /* NULL: it has none */
 /* The label that counts: of the highest generation on any disk of the mirror. NULL: there is none. */
-const struct label *truth_label(struct sim *sim, unsigned mirror);
+const struct superblock *truth_label(struct sim *sim, unsigned mirror);
 /* The disk of a leg as that label has it, NULL when there is none. */
 struct sim_disk *truth_disk(struct sim *sim, unsigned mirror, unsigned leg);
 void check_written(struct sim *sim, struct sim_disk *disk, const struct disk_io *io);

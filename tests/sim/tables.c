@@ -535,7 +535,7 @@ bool tables_have_region(const struct sim *sim, unsigned number, unsigned mirror,
 	struct kernel_device info;
 	int writer;
 
-	if (region < label_regions(&sim->mirrors[mirror].label))
+	if (region < superblock_regions(&sim->mirrors[mirror].label))
 		return true;
 	writer = writer_of(node, &node->devices[mirror]);
 	return writer >= 0 && kernel_device_info(node->kernel, (unsigned)writer, &info) == 0 && info.live &&

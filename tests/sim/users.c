@@ -165,12 +165,13 @@ static bool is_stray(const struct sim_node *node, const struct kernel_output *ou
 /* So does a node that stops while the source is being failed: the others may already write without that disk. */
 static bool is_draining_source(struct sim *sim, unsigned node, unsigned mirror, const struct sim_disk *source)
 {
-	const struct label *label = truth_label(sim, mirror);
+	const struct superblock *label = truth_label(sim, mirror);
 	int leg = sim->nodes[node].devices[mirror].legs[label->source];
 	struct kernel_device info;
 
-	return label->note.wanted && label->note.state == LEG_OUT && label->note.leg == label->source &&
-	       leg >= 0 && !kernel_device_info(sim->nodes[node].kernel, (unsigned)leg, &info) &&
+	return label->proposal.wanted && label->proposal.state == LEG_OUT &&
+	       label->proposal.leg == label->source && leg >= 0 &&
+	       !kernel_device_info(sim->nodes[node].kernel, (unsigned)leg, &info) &&
 	       info.linear.writes == source->number && info.linear.reads != source->number;
 }
 

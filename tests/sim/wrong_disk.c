@@ -46,20 +46,21 @@ static uint32_t nodes_in_use(const struct sim *sim)
 /* Both legs are in sync, and neither disk has ever failed. */
 static bool is_steady(struct sim *sim)
 {
-	const struct label *label = truth_label(sim, 0);
+	const struct superblock *label = truth_label(sim, 0);
 
 	for (unsigned leg = 0; leg < LEGS; leg++)
 		if (label->legs[leg].state != LEG_GOOD || truth_disk(sim, 0, leg)->troubled)
 			return false;
-	return !label->note.wanted;
+	return !label->proposal.wanted;
 }
 
 static bool other_leg_is_complete(struct sim *sim)
 {
-	const struct label *label = truth_label(sim, 0);
+	const struct superblock *label = truth_label(sim, 0);
 	unsigned other = 1 - sim->incident.leg;
 
-	return label->legs[other].state == LEG_GOOD && !(label->note.wanted && label->note.leg == other) &&
+	return label->legs[other].state == LEG_GOOD &&
+	       !(label->proposal.wanted && label->proposal.leg == other) &&
 	       truth_disk(sim, 0, other)->broken == 0;
 }
 
@@ -114,10 +115,10 @@ static bool has_receipt(struct sim *sim)
 	const struct sim_disk *disks[] = {&sim->disks[SIM_SNAPSHOT],
 					  truth_disk(sim, 0, 1 - sim->incident.leg)};
 	struct heartbeats found[2];
-	struct label label;
+	struct superblock label;
 
 	for (unsigned i = 0; i < 2; i++) {
-		if (label_decode(disks[i]->metadata, &label) != LABEL_GOOD)
+		if (superblock_decode(disks[i]->metadata, &label) != SUPERBLOCK_GOOD)
 			return false;
 		heartbeats_init(&found[i], &label, disks[i]->metadata);
 	}
@@ -149,7 +150,7 @@ static bool heartbeat_is_in_flight(const struct sim *sim)
 
 	TAILQ_FOREACH (io, &sim->ios, link)
 		if (io->type == EFFECT_WRITE && io->disks[0] == sim->incident.disk &&
-		    io->extents[0].offset_bytes < (uint64_t)LABEL_BYTES)
+		    io->extents[0].offset_bytes < (uint64_t)SUPERBLOCK_AREA_BYTES)
 			return true;
 	return false;
 }

@@ -20,7 +20,7 @@ static struct area_header header_in_use(void)
 	    .life = 0x3333,
 	    .lock = {.first = 100, .count = 20},
 	    .reconnect_open = true,
-	    .replied = 9,
+	    .vote = 9,
 	};
 
 	header.adopted[0] = 0x4444;
@@ -37,7 +37,7 @@ static void assert_headers_equal(const struct area_header *a, const struct area_
 	assert_int_equal(a->lock.first, b->lock.first);
 	assert_int_equal(a->lock.count, b->lock.count);
 	assert_int_equal(a->reconnect_open, b->reconnect_open);
-	assert_true(a->replied == b->replied);
+	assert_true(a->vote == b->vote);
 	assert_memory_equal(a->adopted, b->adopted, sizeof(a->adopted));
 }
 

@@ -18,13 +18,13 @@ static const struct extension incompatible = {.features.incompatible = UINT64_C(
 static const struct extension malformed = {.records = records, .records_bytes = sizeof(records) - 1};
 static const struct area_header header = {.state = AREA_IN_USE, .life = 5, .lock = {.first = 1, .count = 2}};
 
-static struct label label_of(uint64_t generation)
+static struct superblock label_of(uint64_t generation)
 {
-	struct label label = {.name = "data", .generation = generation, .mirror = {{9}}, .areas = 3};
+	struct superblock label = {.name = "data", .generation = generation, .mirror = {{9}}, .areas = 3};
 
 	label.legs[0].disk.bytes[0] = 1;
 	label.legs[1].disk.bytes[0] = 2;
-	assert_int_equal(label_lay_out(&label, UINT64_C(1) << 30), 0);
+	assert_int_equal(superblock_lay_out(&label, UINT64_C(1) << 30), 0);
 	return label;
 }
 
@@ -48,15 +48,15 @@ static void assert_own_extension(const uint8_t *block, bool is_superblock)
 
 static void compatible_flags_and_records_are_skipped_and_not_rewritten(void **state)
 {
-	struct label label = label_of(1);
+	struct superblock label = label_of(1);
 	struct area_header found;
 	uint8_t block[BLOCK_BYTES];
 
 	(void)state;
-	label_encode(&label, block);
+	superblock_encode(&label, block);
 	extension_sector_encode(&compatible, block);
-	assert_int_equal(label_decode_block(block, &label), LABEL_GOOD);
-	label_encode(&label, block);
+	assert_int_equal(superblock_decode_block(block, &label), SUPERBLOCK_GOOD);
+	superblock_encode(&label, block);
 	assert_own_extension(block, true);
 
 	area_header_encode(&header, NODE, block);
@@ -85,27 +85,27 @@ static void an_unsupported_extension_makes_the_header_lock_everything(void **sta
 
 static void assert_newer(const uint8_t *disk)
 {
-	struct label label;
+	struct superblock label;
 
-	assert_int_equal(label_decode(disk, &label), LABEL_NEWER);
+	assert_int_equal(superblock_decode(disk, &label), SUPERBLOCK_NEWER);
 	assert_string_equal(label.name, "data");
 	assert_int_equal(label.mirror.bytes[0], 9);
 }
 
 static void an_unsupported_superblock_never_selects_an_older_one(void **state)
 {
-	static uint8_t disk[LABEL_BYTES];
-	struct label older = label_of(1), newer = label_of(65);
+	static uint8_t disk[SUPERBLOCK_AREA_BYTES];
+	struct superblock older = label_of(1), newer = label_of(65);
 	uint8_t *block = disk + BLOCK_BYTES;
 
 	(void)state;
-	label_encode(&older, disk);
-	label_encode(&newer, block);
+	superblock_encode(&older, disk);
+	superblock_encode(&newer, block);
 	extension_sector_encode(&incompatible, block);
 	assert_newer(disk);
 	extension_sector_encode(&malformed, block);
 	assert_newer(disk);
-	label_encode(&newer, block);
+	superblock_encode(&newer, block);
 	block[300] = 1;
 	sector_seal(block);
 	assert_newer(disk);
@@ -113,42 +113,42 @@ static void an_unsupported_superblock_never_selects_an_older_one(void **state)
 
 static void an_invalid_name_is_not_passed_on(void **state)
 {
-	struct label label = label_of(1);
+	struct superblock label = label_of(1);
 	uint8_t block[BLOCK_BYTES];
 
 	(void)state;
-	label_encode(&label, block);
+	superblock_encode(&label, block);
 	memset(block + 36, '\n', MIRROR_NAME_BYTES);
 	sector_seal(block);
-	assert_int_equal(label_decode_block(block, &label), LABEL_NEWER);
+	assert_int_equal(superblock_decode_block(block, &label), SUPERBLOCK_NEWER);
 	assert_string_equal(label.name, "");
 }
 
 static void a_stale_or_damaged_extension_is_ignored(void **state)
 {
-	struct label older = label_of(1), newer = label_of(129), found;
+	struct superblock older = label_of(1), newer = label_of(129), found;
 	uint8_t block[BLOCK_BYTES], next[BLOCK_BYTES];
 
 	(void)state;
-	label_encode(&older, block);
+	superblock_encode(&older, block);
 	extension_sector_encode(&incompatible, block);
 	block[SECTOR_BYTES + 100] ^= 1;
-	assert_int_equal(label_decode_block(block, &found), LABEL_GOOD);
+	assert_int_equal(superblock_decode_block(block, &found), SUPERBLOCK_GOOD);
 	block[SECTOR_BYTES + 100] ^= 1;
-	label_encode(&newer, next);
+	superblock_encode(&newer, next);
 	memcpy(block, next, SECTOR_BYTES); /* only sector 0 of the write has landed */
-	assert_int_equal(label_decode_block(block, &found), LABEL_GOOD);
+	assert_int_equal(superblock_decode_block(block, &found), SUPERBLOCK_GOOD);
 	assert_int_equal(found.generation, 129);
 }
 
 static void an_extension_is_no_sign_of_an_overwritten_disk(void **state)
 {
-	static uint8_t disk[LABEL_BYTES];
-	struct label label = label_of(1);
+	static uint8_t disk[SUPERBLOCK_AREA_BYTES];
+	struct superblock label = label_of(1);
 	struct heartbeats heartbeats;
 
 	(void)state;
-	label_encode(&label, disk);
+	superblock_encode(&label, disk);
 	extension_sector_encode(&compatible, disk);
 	heartbeats_init(&heartbeats, &label, disk);
 	assert_int_equal(heartbeats.fault.kind, DISK_INTACT);
@@ -157,9 +157,9 @@ static void an_extension_is_no_sign_of_an_overwritten_disk(void **state)
 /* The cause of a failure must not pass to a superblock in which release 0.2 records another one. */
 static void settings_and_last_verify_outlast_a_superblock_without_them(void **state)
 {
-	static uint8_t disk[LABEL_BYTES];
-	struct label older = label_of(1), newer = label_of(66), found;
-	uint8_t *block = disk + (size_t)label_block(newer.generation) * BLOCK_BYTES;
+	static uint8_t disk[SUPERBLOCK_AREA_BYTES];
+	struct superblock older = label_of(1), newer = label_of(66), found;
+	uint8_t *block = disk + (size_t)superblock_block(newer.generation) * BLOCK_BYTES;
 
 	(void)state;
 	older.upkeep = (struct upkeep){.settings.values = {600, 30, [SETTINGS_MAX - 1] = 1},
@@ -167,16 +167,16 @@ static void settings_and_last_verify_outlast_a_superblock_without_them(void **st
 				       .failed_by_error = true,
 				       .recent_failures = 3,
 				       .is_spare = true};
-	label_encode(&older, disk);
-	assert_int_equal(label_decode(disk, &found), LABEL_GOOD);
+	superblock_encode(&older, disk);
+	assert_int_equal(superblock_decode(disk, &found), SUPERBLOCK_GOOD);
 	assert_true(found.upkeep.failed_by_error && found.upkeep.is_spare);
 	assert_int_equal(upkeep_re_add_delay_s(&found.upkeep), 120);
 
-	label_encode(&newer, block);
-	assert_int_equal(label_decode(disk, &found), LABEL_GOOD);
+	superblock_encode(&newer, block);
+	assert_int_equal(superblock_decode(disk, &found), SUPERBLOCK_GOOD);
 	assert_int_equal(found.upkeep.settings.values[SETTING_SPARE_AFTER], 0);
 	memset(block + SECTOR_BYTES, 0, SECTOR_BYTES);
-	assert_int_equal(label_decode(disk, &found), LABEL_GOOD);
+	assert_int_equal(superblock_decode(disk, &found), SUPERBLOCK_GOOD);
 	assert_true(upkeep_settings_are_equal(&found.upkeep.settings, &older.upkeep.settings));
 	assert_true(verify_results_are_equal(&found.upkeep.verify, &older.upkeep.verify));
 	assert_false(found.upkeep.failed_by_error || found.upkeep.is_spare);

@@ -90,7 +90,7 @@ static void test_node_says_everything(void **state)
 		 .generation = UINT64_MAX,
 		 .lock = {.first = 10, .count = 2},
 		 .wanted = {.first = 20, .count = 3},
-		 .wish = {.wanted = true, .leg = 1, .state = LEG_OUT, .disk = uuid_of(0x11)},
+		 .request = {.wanted = true, .leg = 1, .state = LEG_OUT, .disk = uuid_of(0x11)},
 		 .role = MEMBER_CAN_LEAD,
 		 .stamp = 8,
 	     }};
@@ -115,9 +115,9 @@ static void test_node_says_everything(void **state)
 	assert_true(record.mirror.generation == UINT64_MAX);
 	assert_true(record.mirror.lock.first == 10 && record.mirror.lock.count == 2);
 	assert_true(record.mirror.wanted.first == 20 && record.mirror.wanted.count == 3);
-	assert_true(record.mirror.wish.wanted && record.mirror.wish.leg == 1);
-	assert_int_equal(record.mirror.wish.state, LEG_OUT);
-	assert_true(uuid_equal(&record.mirror.wish.disk, &mirror.mirror.wish.disk));
+	assert_true(record.mirror.request.wanted && record.mirror.request.leg == 1);
+	assert_int_equal(record.mirror.request.state, LEG_OUT);
+	assert_true(uuid_equal(&record.mirror.request.disk, &mirror.mirror.request.disk));
 	assert_int_equal(record.mirror.role, MEMBER_CAN_LEAD);
 	assert_true(record.mirror.stamp == 8);
 
@@ -177,10 +177,10 @@ static void test_equal_records_have_equal_bytes(void **state)
 	struct bytes_writer other;
 
 	same.mirror.lock.first = 5;
-	same.mirror.wish = (struct leg_change){.wanted = false,
-					       .leg = 1,
-					       .state = LEG_OUT,
-					       .disk = uuid_of(2)};
+	same.mirror.request = (struct leg_change){.wanted = false,
+						  .leg = 1,
+						  .state = LEG_OUT,
+						  .disk = uuid_of(2)};
 	frame_put(&sent, &record);
 	bytes_writer_init(&other);
 	frame_begin(&other);

@@ -8,8 +8,8 @@
 #define WALL_S 1800000000
 
 struct image {
-	struct label label;
-	uint8_t bytes[LABEL_BYTES];
+	struct superblock label;
+	uint8_t bytes[SUPERBLOCK_AREA_BYTES];
 };
 
 static struct image legs[LEGS], snapshot;
@@ -35,13 +35,13 @@ static void put(struct image *image, const struct heartbeat *heartbeat)
 /* As release 0.2 does it: the heartbeat in that block is erased. */
 static void write_label(struct image *image)
 {
-	label_encode(&image->label,
-		     image->bytes + (size_t)label_block(image->label.generation) * BLOCK_BYTES);
+	superblock_encode(&image->label,
+			  image->bytes + (size_t)superblock_block(image->label.generation) * BLOCK_BYTES);
 }
 
 static void write_newer_label(struct image *image, uint64_t wall_s)
 {
-	image->label.generation = label_generation_after(image->label.generation, wall_s, NODE);
+	image->label.generation = superblock_generation_after(image->label.generation, wall_s, NODE);
 	write_label(image);
 }
 
@@ -97,13 +97,13 @@ static enum disk_fault_kind judge_returning(unsigned leg)
 /* A mirror as `create` leaves it: leg 1 is still to be rebuilt. */
 static int create_mirror(void **state)
 {
-	struct label label = {.name = "data", .generation = 1, .mirror = {{9}}, .areas = 3};
+	struct superblock label = {.name = "data", .generation = 1, .mirror = {{9}}, .areas = 3};
 
 	(void)state;
 	label.legs[0].disk.bytes[0] = 1;
 	label.legs[1].disk.bytes[0] = 2;
 	label.legs[1].state = LEG_BUILDING;
-	assert_int_equal(label_lay_out(&label, UINT64_C(1) << 30), 0);
+	assert_int_equal(superblock_lay_out(&label, UINT64_C(1) << 30), 0);
 	memset(legs, 0, sizeof(legs));
 	for (unsigned leg = 0; leg < LEGS; leg++) {
 		legs[leg].label = label;
@@ -150,12 +150,12 @@ static void fields_are_at_the_specified_offsets(void **state)
 
 static void heartbeats_leave_the_superblock_valid(void **state)
 {
-	struct label label;
+	struct superblock label;
 
 	(void)state;
-	assert_int_equal(label_decode(legs[0].bytes, &label), LABEL_GOOD);
+	assert_int_equal(superblock_decode(legs[0].bytes, &label), SUPERBLOCK_GOOD);
 	assert_int_equal(label.generation, legs[0].label.generation);
-	assert_int_equal(label_writer(label.generation), NODE);
+	assert_int_equal(superblock_writer(label.generation), NODE);
 	assert_int_equal(read_image(&legs[0]).nodes[NODE - 1].stored, 2);
 }
 
@@ -277,9 +277,9 @@ static void superblock_that_lands_after_a_rollback_excuses_nothing(void **state)
 	(void)state;
 	snapshot = legs[0];
 	beat_both(3);
-	legs[0].label.generation = label_generation_after(1, WALL_S, NODE);
-	offset = (size_t)label_block(legs[0].label.generation) * BLOCK_BYTES;
-	label_encode(&legs[0].label, snapshot.bytes + offset);
+	legs[0].label.generation = superblock_generation_after(1, WALL_S, NODE);
+	offset = (size_t)superblock_block(legs[0].label.generation) * BLOCK_BYTES;
+	superblock_encode(&legs[0].label, snapshot.bytes + offset);
 	memcpy(snapshot.bytes + offset + HEARTBEAT_OFFSET, legs[0].bytes + offset + HEARTBEAT_OFFSET,
 	       SECTOR_BYTES);
 	legs[0] = snapshot;
@@ -327,9 +327,9 @@ static void disk_with_writes_that_the_source_lost_may_not_return(void **state)
 static void newer_superblock_excuses_erased_heartbeats(void **state)
 {
 	(void)state;
-	for (unsigned erased = 1; erased <= LABELS_OF_NODE; erased++) {
+	for (unsigned erased = 1; erased <= BLOCKS_PER_NODE; erased++) {
 		write_newer_label(&legs[0], WALL_S);
-		assert_int_equal(read_image(&legs[0]).nodes[NODE - 1].stored, LABELS_OF_NODE - erased);
+		assert_int_equal(read_image(&legs[0]).nodes[NODE - 1].stored, BLOCKS_PER_NODE - erased);
 		assert_int_equal(judge(0), DISK_INTACT);
 	}
 }

@@ -20,31 +20,31 @@ static struct uuid uuid_of(uint8_t byte)
 }
 
 /* A mirror of two good legs of 100 GiB, as leg 0 has it. */
-static struct label new_label(void)
+static struct superblock new_label(void)
 {
-	struct label label = {.name = "data", .generation = 7, .areas = 3, .region_bytes = 2 * MIB};
+	struct superblock label = {.name = "data", .generation = 7, .areas = 3, .region_bytes = 2 * MIB};
 
 	label.mirror = uuid_of(0xaa);
 	label.legs[0].disk = uuid_of(0x10);
 	label.legs[1].disk = uuid_of(0x11);
-	assert_int_equal(label_lay_out(&label, 100 * GIB), 0);
+	assert_int_equal(superblock_lay_out(&label, 100 * GIB), 0);
 	return label;
 }
 
 /* --- a disk --- */
 
 struct disk {
-	uint8_t bytes[LABEL_BYTES];
+	uint8_t bytes[SUPERBLOCK_AREA_BYTES];
 };
 
-static uint8_t *block_of(struct disk *disk, const struct label *label)
+static uint8_t *block_of(struct disk *disk, const struct superblock *label)
 {
-	return disk->bytes + label_block(label->generation) * BLOCK_BYTES;
+	return disk->bytes + superblock_block(label->generation) * BLOCK_BYTES;
 }
 
-static void write_label(struct disk *disk, const struct label *label)
+static void write_label(struct disk *disk, const struct superblock *label)
 {
-	label_encode(label, block_of(disk, label));
+	superblock_encode(label, block_of(disk, label));
 }
 
 static void fix_checksum(uint8_t *block)
@@ -52,12 +52,12 @@ static void fix_checksum(uint8_t *block)
 	bytes_put_u64(block + 504, XXH3_64bits(block, 504));
 }
 
-static void assert_disk_says(const struct disk *disk, const struct label *expected)
+static void assert_disk_says(const struct disk *disk, const struct superblock *expected)
 {
-	struct label label;
+	struct superblock label;
 
 	memset(&label, 0, sizeof(label));
-	assert_int_equal(label_decode(disk->bytes, &label), LABEL_GOOD);
+	assert_int_equal(superblock_decode(disk->bytes, &label), SUPERBLOCK_GOOD);
 	assert_true(label.generation == expected->generation);
 	assert_string_equal(label.name, expected->name);
 	assert_true(uuid_equal(&label.mirror, &expected->mirror));
@@ -68,10 +68,10 @@ static void assert_disk_says(const struct disk *disk, const struct label *expect
 		assert_int_equal(label.legs[leg].state, expected->legs[leg].state);
 		assert_true(label.legs[leg].since_s == expected->legs[leg].since_s);
 	}
-	assert_int_equal(label.note.wanted, expected->note.wanted);
-	assert_int_equal(label.note.leg, expected->note.leg);
-	assert_int_equal(label.note.state, expected->note.state);
-	assert_true(uuid_equal(&label.note.disk, &expected->note.disk));
+	assert_int_equal(label.proposal.wanted, expected->proposal.wanted);
+	assert_int_equal(label.proposal.leg, expected->proposal.leg);
+	assert_int_equal(label.proposal.state, expected->proposal.state);
+	assert_true(uuid_equal(&label.proposal.disk, &expected->proposal.disk));
 	assert_true(label.size_bytes == expected->size_bytes);
 	assert_int_equal(label.region_bytes, expected->region_bytes);
 	assert_int_equal(label.areas, expected->areas);
@@ -79,12 +79,12 @@ static void assert_disk_says(const struct disk *disk, const struct label *expect
 	assert_true(label.data_offset_bytes == expected->data_offset_bytes);
 }
 
-static void assert_verdict(const struct disk *disk, enum label_verdict expected)
+static void assert_verdict(const struct disk *disk, enum superblock_verdict expected)
 {
-	struct label label = {.generation = 4711};
+	struct superblock label = {.generation = 4711};
 
-	assert_int_equal(label_decode(disk->bytes, &label), expected);
-	assert_true(label.generation == (expected == LABEL_NEWER ? 0 : 4711));
+	assert_int_equal(superblock_decode(disk->bytes, &label), expected);
+	assert_true(label.generation == (expected == SUPERBLOCK_NEWER ? 0 : 4711));
 }
 
 /* --- reading and writing --- */
@@ -93,20 +93,20 @@ static void test_disk_keeps_label(void **state)
 {
 	(void)state;
 	struct disk disk = {{0}};
-	struct label label = new_label();
+	struct superblock label = new_label();
 
 	write_label(&disk, &label);
 	assert_disk_says(&disk, &label);
 
 	/* The other leg has failed and is to be replaced by another disk. */
-	label.generation = label_generation_after(label.generation, 0, 2);
+	label.generation = superblock_generation_after(label.generation, 0, 2);
 	label.self = label.source = 1;
 	label.legs[0].state = LEG_OUT;
 	label.legs[0].since_s = 1700000000;
-	label.note = (struct leg_change){.wanted = true,
-					 .leg = 0,
-					 .state = LEG_BUILDING,
-					 .disk = uuid_of(0x12)};
+	label.proposal = (struct leg_change){.wanted = true,
+					     .leg = 0,
+					     .state = LEG_BUILDING,
+					     .disk = uuid_of(0x12)};
 	memset(label.name, 'x', MIRROR_NAME_BYTES - 1);
 	write_label(&disk, &label);
 	assert_disk_says(&disk, &label);
@@ -116,7 +116,7 @@ static void test_disk_keeps_label(void **state)
 static void test_format(void **state)
 {
 	(void)state;
-	struct label label = {
+	struct superblock label = {
 	    .name = "data",
 	    .generation = 0x0102030405060708,
 	    .self = 1,
@@ -125,7 +125,7 @@ static void test_format(void **state)
 	    .areas = 3,
 	    .bitmap_blocks = 1,
 	    .data_offset_bytes = 0x100000,
-	    .note = {.wanted = true, .leg = 1, .state = LEG_OUT},
+	    .proposal = {.wanted = true, .leg = 1, .state = LEG_OUT},
 	};
 	static const char expected[] = "mirrorlogd label\1\0\0\0"
 				       "\xaa\xaa\xaa\xaa\xaa\xaa\xaa\xaa\xaa\xaa\xaa\xaa\xaa\xaa\xaa\xaa"
@@ -149,7 +149,7 @@ static void test_format(void **state)
 	label.legs[1].disk = uuid_of(0x11);
 	label.legs[1].state = LEG_BUILDING;
 	label.legs[1].since_s = 5;
-	label_encode(&label, block);
+	superblock_encode(&label, block);
 	assert_memory_equal(block, expected, size);
 	assert_memory_equal(block + size, rest, 504 - size);
 	assert_true(bytes_get_u64(block + 504) == XXH3_64bits(block, 504));
@@ -160,13 +160,16 @@ static void test_format(void **state)
 static void test_equal_labels_have_equal_bytes(void **state)
 {
 	(void)state;
-	struct label label = new_label(), same = label;
+	struct superblock label = new_label(), same = label;
 	uint8_t bytes[BLOCK_BYTES], same_bytes[BLOCK_BYTES];
 
-	same.note = (struct leg_change){.wanted = false, .leg = 1, .state = LEG_OUT, .disk = uuid_of(0x99)};
+	same.proposal = (struct leg_change){.wanted = false,
+					    .leg = 1,
+					    .state = LEG_OUT,
+					    .disk = uuid_of(0x99)};
 	memset(same.name + strlen(same.name) + 1, 'x', 10);
-	label_encode(&label, bytes);
-	label_encode(&same, same_bytes);
+	superblock_encode(&label, bytes);
+	superblock_encode(&same, same_bytes);
 	assert_memory_equal(bytes, same_bytes, BLOCK_BYTES);
 }
 
@@ -177,9 +180,9 @@ static void test_torn_write(void **state)
 {
 	(void)state;
 	struct disk disk = {{0}};
-	struct label former = new_label(), next = former;
+	struct superblock former = new_label(), next = former;
 
-	next.generation = label_generation_after(next.generation, 0, 1);
+	next.generation = superblock_generation_after(next.generation, 0, 1);
 	next.legs[1].state = LEG_BUILDING;
 	write_label(&disk, &former);
 	write_label(&disk, &next);
@@ -187,18 +190,19 @@ static void test_torn_write(void **state)
 	block_of(&disk, &next)[200] ^= 1;
 	assert_disk_says(&disk, &former);
 	block_of(&disk, &former)[200] ^= 1;
-	assert_verdict(&disk, LABEL_BROKEN);
+	assert_verdict(&disk, SUPERBLOCK_BROKEN);
 }
 
 /* A node that was slow writes the label that it had in hand, when another one has written a newer one. */
 static void test_late_write(void **state)
 {
 	(void)state;
-	struct label former = new_label(), late = former, newer = former;
+	struct superblock former = new_label(), late = former, newer = former;
 	struct disk disk = {{0}};
 
-	late.generation = label_generation_after(former.generation, 0, 2);
-	newer.generation = label_generation_after(label_generation_after(former.generation, 0, 1), 0, 1);
+	late.generation = superblock_generation_after(former.generation, 0, 2);
+	newer.generation = superblock_generation_after(superblock_generation_after(former.generation, 0, 1),
+						       0, 1);
 	write_label(&disk, &former);
 	write_label(&disk, &newer);
 	write_label(&disk, &late);
@@ -210,19 +214,19 @@ static void test_late_write(void **state)
 static void test_size_never_decreases(void **state)
 {
 	static struct disk disk;
-	struct label grown = new_label(), later = grown, found;
+	struct superblock grown = new_label(), later = grown, found;
 
 	(void)state;
-	assert_int_equal(label_resize(&grown, 150 * GIB), 0);
-	later.generation = label_generation_after(grown.generation, 0, 2);
+	assert_int_equal(superblock_resize(&grown, 150 * GIB), 0);
+	later.generation = superblock_generation_after(grown.generation, 0, 2);
 	write_label(&disk, &grown);
 	write_label(&disk, &later);
-	assert_int_equal(label_decode(disk.bytes, &found), LABEL_GOOD);
+	assert_int_equal(superblock_decode(disk.bytes, &found), SUPERBLOCK_GOOD);
 	assert_int_equal(found.generation, later.generation);
 	assert_int_equal(found.size_bytes, grown.size_bytes);
 	later.mirror = uuid_of(0xbb);
 	write_label(&disk, &later);
-	assert_int_equal(label_decode(disk.bytes, &found), LABEL_GOOD);
+	assert_int_equal(superblock_decode(disk.bytes, &found), SUPERBLOCK_GOOD);
 	assert_int_equal(found.size_bytes, later.size_bytes);
 }
 
@@ -232,13 +236,13 @@ static void test_next_generation(void **state)
 	uint64_t former = 1;
 
 	for (node_id_t node = 1; node <= AREAS_MAX; node++) {
-		uint64_t next = label_generation_after(former, 0, node),
-			 after = label_generation_after(next, 0, node);
+		uint64_t next = superblock_generation_after(former, 0, node),
+			 after = superblock_generation_after(next, 0, node);
 
 		assert_true(next > former && after > next);
-		assert_int_equal(label_block(next) / LABELS_OF_NODE, node - 1);
-		assert_int_equal(label_block(after) / LABELS_OF_NODE, node - 1);
-		assert_int_not_equal(label_block(after), label_block(next));
+		assert_int_equal(superblock_block(next) / BLOCKS_PER_NODE, node - 1);
+		assert_int_equal(superblock_block(after) / BLOCKS_PER_NODE, node - 1);
+		assert_int_not_equal(superblock_block(after), superblock_block(next));
 		former = next;
 	}
 }
@@ -250,14 +254,14 @@ static void test_generation_by_the_clock(void **state)
 	uint64_t former = 1;
 
 	for (uint64_t now_s = 1700000000; now_s < 1700000010; now_s++) {
-		uint64_t next = label_generation_after(former, now_s, 1);
+		uint64_t next = superblock_generation_after(former, now_s, 1);
 
 		assert_true(next > former);
-		assert_true(next > label_generation_after(1, now_s - 3, 2));
-		assert_int_not_equal(label_block(next), label_block(former));
+		assert_true(next > superblock_generation_after(1, now_s - 3, 2));
+		assert_int_not_equal(superblock_block(next), superblock_block(former));
 		former = next;
 	}
-	assert_true(label_generation_after(former, 0, 1) > former);
+	assert_true(superblock_generation_after(former, 0, 1) > former);
 }
 
 /* What follows the first 512 bytes of a block may be torn. */
@@ -265,7 +269,7 @@ static void test_rest_of_block_does_not_matter(void **state)
 {
 	(void)state;
 	struct disk disk = {{0}};
-	struct label label = new_label();
+	struct superblock label = new_label();
 
 	write_label(&disk, &label);
 	memset(disk.bytes + 512, 0xff, BLOCK_BYTES - 512);
@@ -280,23 +284,23 @@ static void test_disks_without_label(void **state)
 	(void)state;
 	struct disk disk = {{0}};
 
-	assert_verdict(&disk, LABEL_NONE);
+	assert_verdict(&disk, SUPERBLOCK_NONE);
 	memset(disk.bytes, 0xff, sizeof(disk.bytes));
-	assert_verdict(&disk, LABEL_NONE);
+	assert_verdict(&disk, SUPERBLOCK_NONE);
 }
 
 /* A label with one field changed, and a checksum that fits. */
-static enum label_verdict decode_changed(size_t offset, size_t size, uint64_t value)
+static enum superblock_verdict decode_changed(size_t offset, size_t size, uint64_t value)
 {
 	struct disk disk = {{0}};
-	struct label label = new_label();
+	struct superblock label = new_label();
 	uint8_t *block = block_of(&disk, &label), bytes[16] = {0};
 
 	write_label(&disk, &label);
 	bytes_put_u64(bytes, value);
 	memcpy(block + offset, bytes, size);
 	fix_checksum(block);
-	return label_decode(disk.bytes, &label);
+	return superblock_decode(disk.bytes, &label);
 }
 
 static void test_fields_out_of_range(void **state)
@@ -346,7 +350,7 @@ static void test_fields_out_of_range(void **state)
 	};
 
 	for (size_t i = 0; i < sizeof(bad) / sizeof(bad[0]); i++)
-		assert_int_equal(decode_changed(bad[i].offset, bad[i].size, bad[i].value), LABEL_NEWER);
+		assert_int_equal(decode_changed(bad[i].offset, bad[i].size, bad[i].value), SUPERBLOCK_NEWER);
 }
 
 /* As much as fits exactly: the bitmaps of this label have 13 blocks, its metadata has 64 + 3 + 3 * 2 * 13. */
@@ -356,14 +360,15 @@ static void test_fields_at_the_end_of_their_range(void **state)
 	const uint64_t metadata_bytes = 145 * BLOCK_BYTES, size_bytes = 13 * REGIONS_IN_BLOCK * 2 * MIB;
 
 	assert_int_equal(new_label().bitmap_blocks, 13);
-	assert_int_equal(decode_changed(116, 8, metadata_bytes), LABEL_GOOD);
-	assert_int_equal(decode_changed(116, 8, metadata_bytes - BLOCK_BYTES), LABEL_NEWER);
-	assert_int_equal(decode_changed(108, 8, size_bytes), LABEL_GOOD);
-	assert_int_equal(decode_changed(108, 8, size_bytes + 512), LABEL_NEWER);
-	assert_int_equal(decode_changed(100, 8, UINT64_MAX - 63 + AREAS_MAX), LABEL_GOOD); /* generation */
-	assert_int_equal(decode_changed(108, 8, 512), LABEL_GOOD);			   /* size */
-	assert_int_equal(decode_changed(128, 4, 1), LABEL_GOOD);			   /* areas */
-	assert_int_equal(decode_changed(155, 8, UINT64_MAX), LABEL_GOOD);		   /* since */
+	assert_int_equal(decode_changed(116, 8, metadata_bytes), SUPERBLOCK_GOOD);
+	assert_int_equal(decode_changed(116, 8, metadata_bytes - BLOCK_BYTES), SUPERBLOCK_NEWER);
+	assert_int_equal(decode_changed(108, 8, size_bytes), SUPERBLOCK_GOOD);
+	assert_int_equal(decode_changed(108, 8, size_bytes + 512), SUPERBLOCK_NEWER);
+	assert_int_equal(decode_changed(100, 8, UINT64_MAX - 63 + AREAS_MAX),
+			 SUPERBLOCK_GOOD);				       /* generation */
+	assert_int_equal(decode_changed(108, 8, 512), SUPERBLOCK_GOOD);	       /* size */
+	assert_int_equal(decode_changed(128, 4, 1), SUPERBLOCK_GOOD);	       /* areas */
+	assert_int_equal(decode_changed(155, 8, UINT64_MAX), SUPERBLOCK_GOOD); /* since */
 }
 
 /* Both legs would be written to the same disk. */
@@ -371,13 +376,13 @@ static void test_legs_on_one_disk(void **state)
 {
 	(void)state;
 	struct disk disk = {{0}};
-	struct label label = new_label();
+	struct superblock label = new_label();
 	uint8_t *block = block_of(&disk, &label);
 
 	write_label(&disk, &label);
 	memcpy(block + 163, block + 138, 16);
 	fix_checksum(block);
-	assert_verdict(&disk, LABEL_NEWER);
+	assert_verdict(&disk, SUPERBLOCK_NEWER);
 }
 
 /* After a newer program has written a label, the copy that this program can read may be the older one. */
@@ -385,76 +390,76 @@ static void test_label_of_newer_version(void **state)
 {
 	(void)state;
 	struct disk disk = {{0}};
-	struct label label = new_label(), newer = label;
+	struct superblock label = new_label(), newer = label;
 
-	newer.generation = label_generation_after(newer.generation, 0, 1);
+	newer.generation = superblock_generation_after(newer.generation, 0, 1);
 	write_label(&disk, &label);
 	write_label(&disk, &newer);
 	block_of(&disk, &newer)[16]++;
 	assert_disk_says(&disk, &label); /* torn: no version can read it */
 	fix_checksum(block_of(&disk, &newer));
-	assert_verdict(&disk, LABEL_NEWER);
+	assert_verdict(&disk, SUPERBLOCK_NEWER);
 }
 
 /* --- where everything lies --- */
 
 /* Each part begins where the one before ends. */
-static void assert_parts_in_order(const struct label *label)
+static void assert_parts_in_order(const struct superblock *label)
 {
 	uint64_t bitmap_bytes = (uint64_t)label->bitmap_blocks * BLOCK_BYTES;
-	uint64_t end = LABEL_BYTES;
+	uint64_t end = SUPERBLOCK_AREA_BYTES;
 
 	for (node_id_t node = 1; node <= label->areas; node++) {
-		assert_true(label_header_offset(node) >= end);
-		end = label_header_offset(node) + BLOCK_BYTES;
+		assert_true(superblock_header_offset(node) >= end);
+		end = superblock_header_offset(node) + BLOCK_BYTES;
 	}
 	for (node_id_t node = 1; node <= label->areas; node++) {
-		assert_true(label_marks_offset(label, node) == end);
-		assert_true(label_dirt_offset(label, node) == end + bitmap_bytes);
+		assert_true(superblock_marks_offset(label, node) == end);
+		assert_true(superblock_dirt_offset(label, node) == end + bitmap_bytes);
 		end += 2 * bitmap_bytes;
 	}
 	assert_true(label->data_offset_bytes >= end && label->data_offset_bytes % MIB == 0);
-	assert_true(label_regions(label) <= bitmap_bytes * 8);
+	assert_true(superblock_regions(label) <= bitmap_bytes * 8);
 }
 
-static struct label lay_out(uint64_t disk_bytes, uint32_t region_bytes, uint32_t areas)
+static struct superblock lay_out(uint64_t disk_bytes, uint32_t region_bytes, uint32_t areas)
 {
-	struct label label = new_label();
+	struct superblock label = new_label();
 	uint8_t block[BLOCK_BYTES];
 
 	label.region_bytes = region_bytes;
 	label.areas = areas;
-	assert_int_equal(label_lay_out(&label, disk_bytes), 0);
+	assert_int_equal(superblock_lay_out(&label, disk_bytes), 0);
 	assert_parts_in_order(&label);
 	assert_true(label.data_offset_bytes + label.size_bytes <= disk_bytes);
-	label_encode(&label, block); /* does not end the process */
+	superblock_encode(&label, block); /* does not end the process */
 	return label;
 }
 
 static void test_lay_out(void **state)
 {
 	(void)state;
-	struct label label = lay_out(10 * GIB, 0, 32);
+	struct superblock label = lay_out(10 * GIB, 0, 32);
 
 	assert_int_equal(label.region_bytes, 512 << 10);
 	assert_true(label.data_offset_bytes == 2 * MIB);
 	assert_true(label.size_bytes == 10 * GIB - 2 * MIB);
-	assert_true(label_regions(&label) == 20 * 1024 - 4);
+	assert_true(superblock_regions(&label) == 20 * 1024 - 4);
 
 	label = lay_out(100 * TIB, 0, 1); /* 4 million regions at most */
 	assert_int_equal(label.region_bytes, 32 << 20);
-	assert_true(label_regions(&label) == 100 * 32 * 1024);
+	assert_true(superblock_regions(&label) == 100 * 32 * 1024);
 
 	label = lay_out(8000 * TIB, 0, 32); /* but none is larger than 1 GiB */
 	assert_int_equal(label.region_bytes, 1 << 30);
-	assert_true(label_regions(&label) == 8000 * 1024);
+	assert_true(superblock_regions(&label) == 8000 * 1024);
 
 	label = lay_out(16 * TIB - 4096, 4096, 32); /* as many regions as there can be */
 	assert_int_equal(label.region_bytes, 4096);
 
 	label = lay_out(MIB + 4096, 0, 1); /* the smallest disk */
 	assert_true(label.size_bytes == 4096);
-	assert_true(label_regions(&label) == 1);
+	assert_true(superblock_regions(&label) == 1);
 	label = lay_out(MIB + 4096 + 1023, 0, 1);
 	assert_true(label.size_bytes == 4096 + 512);
 }
@@ -479,8 +484,8 @@ static void test_lay_out_refused(void **state)
 	};
 
 	for (size_t i = 0; i < sizeof(bad) / sizeof(bad[0]); i++) {
-		struct label label = {.region_bytes = bad[i].region_bytes, .areas = bad[i].areas};
-		assert_int_equal(label_lay_out(&label, bad[i].disk_bytes), bad[i].error);
+		struct superblock label = {.region_bytes = bad[i].region_bytes, .areas = bad[i].areas};
+		assert_int_equal(superblock_lay_out(&label, bad[i].disk_bytes), bad[i].error);
 	}
 }
 
@@ -488,19 +493,19 @@ static void test_lay_out_refused(void **state)
 static void test_resize(void **state)
 {
 	(void)state;
-	struct label label = lay_out(10 * GIB, 0, 3), former = label;
+	struct superblock label = lay_out(10 * GIB, 0, 3), former = label;
 
-	assert_int_equal(label_resize(&label, 80 * GIB), 0);
+	assert_int_equal(superblock_resize(&label, 80 * GIB), 0);
 	assert_true(label.size_bytes == 80 * GIB - label.data_offset_bytes);
-	assert_int_equal(label_resize(&label, label.data_offset_bytes + 80 * GIB),
+	assert_int_equal(superblock_resize(&label, label.data_offset_bytes + 80 * GIB),
 			 0); /* all that the bitmaps have */
 	assert_int_equal(label.region_bytes, former.region_bytes);
 	assert_true(label.data_offset_bytes == former.data_offset_bytes);
 	assert_parts_in_order(&label);
 
 	former = label;
-	assert_int_equal(label_resize(&label, label.data_offset_bytes + 80 * GIB + 512), -EFBIG);
-	assert_int_equal(label_resize(&label, MIB), -ENOSPC);
+	assert_int_equal(superblock_resize(&label, label.data_offset_bytes + 80 * GIB + 512), -EFBIG);
+	assert_int_equal(superblock_resize(&label, MIB), -ENOSPC);
 	assert_true(label.size_bytes == former.size_bytes);
 }
 

@@ -21,7 +21,7 @@ static int read_block(void *context, uint64_t offset_bytes, uint8_t *ret_block)
 {
 	const struct disk *disk = context;
 	bool unused = disk->unused_slot != NODE_NONE &&
-		      offset_bytes == label_header_offset(disk->unused_slot);
+		      offset_bytes == superblock_header_offset(disk->unused_slot);
 
 	if (offset_bytes / BLOCK_BYTES - disk->first_bad < disk->bad_count)
 		return disk->error;
@@ -67,12 +67,12 @@ static void other_failures_are_not_salvaged(void **state)
 
 static void bad_superblock_block_is_ignored_only_for_an_unused_slot(void **state)
 {
-	struct disk disk = {.first_bad = LABELS_OF_NODE, .bad_count = 1, .error = -EIO};
+	struct disk disk = {.first_bad = BLOCKS_PER_NODE, .bad_count = 1, .error = -EIO};
 
 	(void)state;
-	assert_int_equal(salvage(disk, LABELS_OF_NODE), -EIO);
+	assert_int_equal(salvage(disk, BLOCKS_PER_NODE), -EIO);
 	disk.unused_slot = 2;
-	assert_int_equal(salvage(disk, LABELS_OF_NODE), 0);
+	assert_int_equal(salvage(disk, BLOCKS_PER_NODE), 0);
 	assert_block_is(0, 0);
 	assert_block_is(1, CONTENT);
 	assert_int_equal(salvage((struct disk){.bad_count = 1, .error = -EIO, .unused_slot = 1}, 0), -EIO);

@@ -71,7 +71,7 @@ static bool allow_degraded(struct mirror *mirror, uint64_t command)
 	if (phase == PHASE_LOADING)
 		return true;
 	search_close_broken(context);
-	if (may_be_lost && context->label.generation > 0)
+	if (may_be_lost && context->superblock.generation > 0)
 		superblock_supersede_lost(context);
 	return true;
 }
@@ -109,9 +109,9 @@ static const char *rival_has_disks(const struct mirror *mirror, const struct fou
 {
 	for (size_t i = 0; i < count; i++) {
 		const struct mirror *rival;
-		struct label label;
+		struct superblock label;
 
-		if (label_decode(disks[i].label, &label) != LABEL_GOOD)
+		if (superblock_decode(disks[i].label, &label) != SUPERBLOCK_GOOD)
 			continue;
 		rival = mirror_by_id(mirror->list, &label.mirror);
 		if (rival != NULL)
@@ -132,12 +132,12 @@ static const char *rival_has_name(const struct mirror *mirror)
 
 	MIRROR_FOREACH (rival, mirror->list)
 		if (rival != mirror && context_is_identified(&rival->context) &&
-		    strcmp(rival->context.name, context->label.name) == 0)
+		    strcmp(rival->context.name, context->superblock.name) == 0)
 			return effect_text(
 			    &context->host->effects,
 			    "its name %s belongs to the mirror %s on this node. Next: mirrorlogctl "
 			    "rename %s NEWNAME",
-			    context->label.name, rival->context.id_text, context->id_text);
+			    context->superblock.name, rival->context.id_text, context->id_text);
 	return NULL;
 }
 
@@ -176,7 +176,7 @@ static node_id_t foreign_user(const struct context *context)
 {
 	const struct core_config *config = &context->host->config;
 
-	for (node_id_t node = 1; node <= context->label.areas; node++) {
+	for (node_id_t node = 1; node <= context->superblock.areas; node++) {
 		const struct area_header *header = &context->peers->headers[node - 1];
 
 		/* The devices show that the slot is this machine's. */
@@ -228,7 +228,7 @@ static bool abandon_slot_read(struct mirror *mirror)
 	const struct context *context = &mirror->context;
 
 	if (disks_read_handle(context) != 0 ||
-	    disks_get(context, context->label.source)->rejected == DISK_INTACT ||
+	    disks_get(context, context->superblock.source)->rejected == DISK_INTACT ||
 	    !heartbeat_is_settled(context))
 		return false;
 	search_again(mirror);
@@ -290,7 +290,7 @@ static bool take_over_slot(struct mirror *mirror)
 	unreadable_reclaim(context);
 	if (context->inherited)
 		cleared_inherit(context, incarnation_continues(context, &header) ? header.life : 0);
-	mirror->lifecycle.slot_generation = context->label.generation;
+	mirror->lifecycle.slot_generation = context->superblock.generation;
 	if (incarnation_continues(context, &header))
 		return lifecycle_move(mirror, PHASE_SURVEYING);
 	/* The devices of an incarnation that is over must not write before the new one begins. */
@@ -316,7 +316,7 @@ static bool load(struct mirror *mirror)
 	}
 	if (!is_admitted(mirror))
 		return context_phase(context) != PHASE_LOADING;
-	if (!bitmaps_advance(&lifecycle->own_bitmaps, context->host, &context->label,
+	if (!bitmaps_advance(&lifecycle->own_bitmaps, context->host, &context->superblock,
 			     disks_read_handle(context), disks_read_token(context, FOR_OWN_BITMAPS))) {
 		context_wake(context, lifecycle->own_bitmaps.retry_ns);
 		return abandon_slot_read(mirror);
@@ -340,8 +340,8 @@ static bool others_fail_the_disk_too(const struct context *context)
 	for (node_id_t node = 1; node <= AREAS_MAX; node++) {
 		const struct said_mirror *said = context_said(context, node);
 
-		if (said != NULL && said->said.wish.wanted && said->said.wish.state == LEG_OUT &&
-		    !disks_works(context, said->said.wish.leg))
+		if (said != NULL && said->said.request.wanted && said->said.request.state == LEG_OUT &&
+		    !disks_works(context, said->said.request.leg))
 			return true;
 	}
 	return false;
@@ -403,13 +403,13 @@ static const char *missing_disk_advice(const struct context *context)
 		return "Next: check its cables and paths, then: mirrorlogctl scan";
 	return effect_text(&context->host->effects, "If it is lost: mirrorlogctl activate %s --degraded%s",
 			   context->name,
-			   context_label_is_old(context) ? ", which discards the newer data" : "");
+			   context_superblock_is_old(context) ? ", which discards the newer data" : "");
 }
 
 static bool wait_for_missing_disk(struct mirror *mirror)
 {
 	const struct context *context = &mirror->context;
-	const char *which = context_label_is_old(context) ? " that has newer data" : "";
+	const char *which = context_superblock_is_old(context) ? " that has newer data" : "";
 
 	if (nodes_others_are_running(context))
 		which = " that other nodes use and this one cannot reach";
@@ -431,7 +431,7 @@ static bool begin_incarnation(struct mirror *mirror)
 	area->header.boot = context->host->config.boot;
 	area->header.life = host_random(context->host);
 	area->header.lock = (struct window){0};
-	area->header.replied = 0;
+	area->header.vote = 0;
 	lifecycle_store_header(mirror);
 	mirror->context.slot_claimed = true;
 	return lifecycle_move(mirror, PHASE_ENTERING);
@@ -449,7 +449,7 @@ static bool settle(struct mirror *mirror)
 	if (degraded && !disks_all_work(context) && !disk_is_lost(mirror))
 		return context_phase(context) == PHASE_LEAVING;
 	if (context_is_in_use(context) &&
-	    (context_label_is_old(context) ||
+	    (context_superblock_is_old(context) ||
 	     (!disks_are_ready && (!degraded || nodes_others_are_running(context)))))
 		return wait_for_missing_disk(mirror);
 	return begin_incarnation(mirror);
@@ -466,14 +466,14 @@ bool activate_defers_slot(const struct mirror *mirror)
 	const struct context *context = &mirror->context;
 
 	return context_phase(context) <= PHASE_ENTERING && !context->inherited &&
-	       context->area->round_ns == 0 && context_label_is_old(context) &&
+	       context->area->round_ns == 0 && context_superblock_is_old(context) &&
 	       (!degraded_is_allowed(context) || nodes_others_are_running(context));
 }
 
 static bool wait_for_failing_disk(struct mirror *mirror)
 {
 	const struct context *context = &mirror->context;
-	unsigned leg = context->label.legs[0].state == LEG_OUT || disks_works(context, 0);
+	unsigned leg = context->superblock.legs[0].state == LEG_OUT || disks_works(context, 0);
 	const char *path = disks_get(context, leg)->path;
 	enum misfit misfit = disks_get(context, leg)->fit.misfit;
 	node_id_t late = rules_late_node(context);
@@ -481,12 +481,14 @@ static bool wait_for_failing_disk(struct mirror *mirror)
 	if (misfit != MISFIT_NONE)
 		return lifecycle_wait(mirror, WAIT_OTHER, "leg %u (%s): %s. Next: %s", leg, path,
 				      misfit_cause(misfit), misfit_remedy(misfit));
-	if (late != NODE_NONE && late != context->node && disks_works(context, 1 - context->label.note.leg))
+	if (late != NODE_NONE && late != context->node &&
+	    disks_works(context, 1 - context->superblock.proposal.leg))
 		return lifecycle_wait(
 		    mirror, WAIT_OTHER,
 		    "waiting for node %u to acknowledge a leg change (leg %u %s). Next, on node %u: "
 		    "mirrorlogctl status",
-		    late, context->label.note.leg, leg_change_name(context->label.note.state), late);
+		    late, context->superblock.proposal.leg,
+		    leg_change_name(context->superblock.proposal.state), late);
 	return lifecycle_wait(mirror, WAIT_OTHER, "leg %u (%s) cannot be read or written. %s", leg,
 			      *path == '\0' ? "missing" : path, missing_disk_advice(context));
 }
@@ -555,9 +557,9 @@ static bool disks_are_proven(struct mirror *mirror)
 
 	if (disks_data_is_rejected(context))
 		return lifecycle_wait(mirror, WAIT_OTHER, "%s",
-				      screening_refusal(context, context->label.source, false));
+				      screening_refusal(context, context->superblock.source, false));
 	for (unsigned leg = 0; leg < LEGS; leg++)
-		if (context->label.legs[leg].state != LEG_OUT && disks_works(context, leg) &&
+		if (context->superblock.legs[leg].state != LEG_OUT && disks_works(context, leg) &&
 		    !heartbeat_is_verified(context, leg))
 			return false;
 	return mirror->lifecycle.slot_version == 0 || heartbeat_is_settled(context);
@@ -575,11 +577,11 @@ static bool become_active(struct mirror *mirror)
 		return false;
 	if (waits_for_degraded(mirror))
 		return false;
-	if (lifecycle->slot_version == 0 || lifecycle->slot_generation == context->label.generation) {
+	if (lifecycle->slot_version == 0 || lifecycle->slot_generation == context->superblock.generation) {
 		degraded_allow(context, false);
 		return lifecycle_move(mirror, PHASE_ACTIVE);
 	}
-	lifecycle->slot_generation = context->label.generation;
+	lifecycle->slot_generation = context->superblock.generation;
 	area_rewrite(context->area, context_regions(context));
 	lifecycle->slot_version = area_hurry(context->area);
 	return lifecycle_move(mirror, PHASE_ENTERING);
@@ -627,8 +629,8 @@ static bool give_up_if_unwritable(struct mirror *mirror)
 	    effect_text(&context->host->effects,
 			"writes to leg %u of %s (%s) fail, and no other leg can take over. Check its "
 			"write protection, reservations and paths. Next: dmesg",
-			context->label.source, context->name,
-			disks_get(context, context->label.source)->path));
+			context->superblock.source, context->name,
+			disks_get(context, context->superblock.source)->path));
 	lifecycle_begin_removal(mirror);
 	return true;
 }
@@ -653,7 +655,7 @@ bool activate_advance(struct mirror *mirror)
 bool activate_halt(struct mirror *mirror)
 {
 	const struct context *context = &mirror->context;
-	const char *why = effect_text(&context->host->effects, LABEL_NEWER_TEXT, context->newer_disk);
+	const char *why = effect_text(&context->host->effects, SUPERBLOCK_NEWER_TEXT, context->newer_disk);
 
 	if (context_phase(context) <= PHASE_LOADING) {
 		refuse(mirror, why);

@@ -48,7 +48,7 @@ const char *deactivate_start(struct mirror *mirror, uint64_t command)
 			return lifecycle->wait_reason != WAIT_NONE
 				   ? lifecycle->wait_text
 				   : "the mirror is already being activated or deactivated";
-		if (context->label.note.wanted)
+		if (context->superblock.proposal.wanted)
 			return "a leg change is in progress; try again when it has finished";
 	}
 	lifecycle_answer(mirror, -ECANCELED, DEACTIVATED);

@@ -118,8 +118,8 @@ static bool leg_change_is_due(const struct mirror *mirror)
 {
 	const struct context *context = mirror_context(mirror);
 
-	return context->label.note.wanted || context_label_is_old(context) || !disks_all_work(context) ||
-	       change_failure_is_pending(context);
+	return context->superblock.proposal.wanted || context_superblock_is_old(context) ||
+	       !disks_all_work(context) || change_failure_is_pending(context);
 }
 
 /* A node that is cut off cannot tell whether the others are: then its own state is the trouble, not theirs. */
@@ -142,11 +142,12 @@ static bool explain_group(const struct mirror *mirror, struct status_trouble *tr
 		return true;
 	}
 	trouble->node = node;
-	if (context->label.note.wanted)
+	if (context->superblock.proposal.wanted)
 		status_explain(trouble, REASON_FENCING,
 			       "node %u is unreachable and may still be writing. Writes and a leg change "
 			       "(leg %u %s) wait until it is back or fenced",
-			       node, context->label.note.leg, leg_change_name(context->label.note.state));
+			       node, context->superblock.proposal.leg,
+			       leg_change_name(context->superblock.proposal.state));
 	else
 		status_explain(trouble, REASON_FENCING,
 			       "node %u is unreachable and may still be writing. The regions that it was "
@@ -166,7 +167,7 @@ static bool explain_conflict(const struct mirror *mirror, struct status_trouble 
 	char name[LEG_NAME_BYTES];
 
 	for (unsigned leg = 0; leg < LEGS; leg++) {
-		if (context->label.legs[leg].state == LEG_OUT || !disks_has_conflict(context, leg))
+		if (context->superblock.legs[leg].state == LEG_OUT || !disks_has_conflict(context, leg))
 			continue;
 		status_explain(trouble, REASON_FENCING,
 			       "this node is fenced, or its key is not registered: %s reports a reservation "
@@ -182,7 +183,7 @@ static bool explain_conflict(const struct mirror *mirror, struct status_trouble 
 static bool explain_isolation(const struct mirror *mirror, struct status_trouble *trouble)
 {
 	const struct context *context = mirror_context(mirror);
-	const struct leg_change *note = &context->label.note;
+	const struct leg_change *note = &context->superblock.proposal;
 	unsigned missing = note->wanted ? 1 - note->leg : disks_works(context, 0);
 	char name[LEG_NAME_BYTES];
 
@@ -191,7 +192,7 @@ static bool explain_isolation(const struct mirror *mirror, struct status_trouble
 	status_explain(trouble, REASON_DISK,
 		       "a leg change needs %s, which no node can reach. Writes wait until it is back",
 		       leg_name(mirror, missing, name));
-	if (context->host->quorate && context->label.legs[1 - missing].state == LEG_GOOD &&
+	if (context->host->quorate && context->superblock.legs[1 - missing].state == LEG_GOOD &&
 	    disks_works(context, 1 - missing))
 		status_help(trouble,
 			    "check its paths. If it is lost: mirrorlogctl activate %s --degraded, which "
@@ -210,7 +211,7 @@ static bool explain_damage(const struct mirror *mirror, struct status_trouble *t
 	const struct devices *devices = mirror_devices(mirror);
 	const struct device_damage *damage = devices_damage(devices);
 
-	if (damage == NULL || context->label.note.wanted || !disks_all_work(context) ||
+	if (damage == NULL || context->superblock.proposal.wanted || !disks_all_work(context) ||
 	    (devices_error(devices) != 0 && damage->kind != DAMAGE_DISPLACED))
 		return false;
 	status_explain(trouble, REASON_DEVICES, "%s %s", damage->device, devices_damage_text(devices));
@@ -223,7 +224,7 @@ static bool explain_damage(const struct mirror *mirror, struct status_trouble *t
 static bool explain_leg_change(const struct mirror *mirror, struct status_trouble *trouble)
 {
 	const struct context *context = mirror_context(mirror);
-	const struct leg_change *note = &context->label.note;
+	const struct leg_change *note = &context->superblock.proposal;
 
 	/* The disk that this node lacks explains more than the acknowledgement that it cannot give. */
 	if (!note->wanted || !disks_works(context, 1 - note->leg))
@@ -255,7 +256,7 @@ static void help_hanging_disk(const struct mirror *mirror, unsigned leg, bool ot
 	const char *path = disks_get(context, leg)->path;
 	struct shell_word map;
 
-	if (!other_answers || context->label.legs[1 - leg].state != LEG_GOOD ||
+	if (!other_answers || context->superblock.legs[1 - leg].state != LEG_GOOD ||
 	    !disks_works(context, 1 - leg) || strncmp(path, MAPPER, strlen(MAPPER)) != 0) {
 		status_help(trouble, "dmesg, and restore the paths to the disk");
 		return;
@@ -292,7 +293,7 @@ static bool explain_hanging_read(const struct mirror *mirror, uint64_t now_ns, s
 	for (unsigned leg = 0; leg < LEGS; leg++) {
 		uint64_t begun_ns;
 
-		if (context->label.legs[leg].state == LEG_OUT ||
+		if (context->superblock.legs[leg].state == LEG_OUT ||
 		    !superblock_read_is_pending(context, leg, &begun_ns) || now_ns < begun_ns + LONG_NS)
 			continue;
 		status_explain(trouble, REASON_DISK, "%s has not answered a read for %llu s",
@@ -331,13 +332,13 @@ static bool explain_hanging_disk(const struct mirror *mirror, uint64_t now_ns, s
 static bool explain_rejected_data(const struct mirror *mirror, struct status_trouble *trouble)
 {
 	const struct context *context = mirror_context(mirror);
-	const struct leg_disk *disk = disks_get(context, context->label.source);
+	const struct leg_disk *disk = disks_get(context, context->superblock.source);
 	char name[LEG_NAME_BYTES];
 
 	if (!disks_data_is_rejected(context))
 		return false;
 	status_explain(trouble, REASON_DISK, "%s is rejected: %s. No usable leg is left, so I/O has stopped",
-		       leg_name(mirror, context->label.source, name), disk_fault_text(disk->rejected));
+		       leg_name(mirror, context->superblock.source, name), disk_fault_text(disk->rejected));
 	if (disk->rejected == DISK_CONTENDED)
 		status_help(trouble, "reboot this node, and keep the other host off these disks");
 	else
@@ -388,10 +389,10 @@ static bool explain_misfit(const struct mirror *mirror, struct status_trouble *t
 	for (unsigned leg = 0; leg < LEGS; leg++) {
 		const struct leg_disk *disk = disks_get(context, leg);
 
-		if (context->label.legs[leg].state == LEG_OUT || disk->fit.misfit == MISFIT_NONE)
+		if (context->superblock.legs[leg].state == LEG_OUT || disk->fit.misfit == MISFIT_NONE)
 			continue;
 		status_explain(trouble, REASON_DISK, "%s %s", leg_name(mirror, leg, name),
-			       fit_text(disk->fit, &context->label, &disk->traits, text));
+			       fit_text(disk->fit, &context->superblock, &disk->traits, text));
 		status_help(trouble, "%s", misfit_remedy(disk->fit.misfit));
 		return true;
 	}
@@ -404,7 +405,7 @@ static bool explain_disk(const struct mirror *mirror, struct status_trouble *tro
 	char name[LEG_NAME_BYTES];
 
 	for (unsigned leg = 0; leg < LEGS; leg++) {
-		if (context->label.legs[leg].state == LEG_OUT || disks_works(context, leg))
+		if (context->superblock.legs[leg].state == LEG_OUT || disks_works(context, leg))
 			continue;
 		status_explain(trouble, REASON_DISK, "this node cannot reach %s",
 			       leg_name(mirror, leg, name));
@@ -421,7 +422,7 @@ static void why_out(const struct mirror *mirror, unsigned leg, char ret_why[160]
 	const struct leg_disk *disk = disks_get(context, leg);
 
 	ret_why[0] = '\0';
-	if (uuid_is_zero(&context->label.legs[leg].disk))
+	if (uuid_is_zero(&context->superblock.legs[leg].disk))
 		(void)snprintf(ret_why, 160, ": it has no disk yet");
 	else if (*mirror_diverged_disk(mirror) != '\0')
 		(void)snprintf(ret_why, 160, ": split brain, its disk was modified independently");
@@ -435,7 +436,7 @@ static void why_out(const struct mirror *mirror, unsigned leg, char ret_why[160]
 /* A node whose acknowledgement a joining disk needs, and which cannot give it; NODE_NONE if there is none. */
 static node_id_t unready_node(const struct context *context)
 {
-	for (node_id_t node = 1; node <= context->label.areas; node++) {
+	for (node_id_t node = 1; node <= context->superblock.areas; node++) {
 		const struct said_mirror *said = context_said(context, node);
 
 		if (node != context->node && peers_bar(context->peers, node) &&
@@ -458,7 +459,7 @@ static void help_out(const struct mirror *mirror, unsigned leg, struct status_tr
 			    "a rebuild needs node %u, which is not serving the mirror. On node %u: "
 			    "mirrorlogctl status",
 			    unready_node(context), unready_node(context));
-	else if (uuid_is_zero(&context->label.legs[leg].disk))
+	else if (uuid_is_zero(&context->superblock.legs[leg].disk))
 		status_help(trouble, "mirrorlogctl add %s NEWDISK", context->name);
 	else if (*mirror_diverged_disk(mirror) != '\0')
 		status_help(trouble,
@@ -487,10 +488,10 @@ static bool explain_out(const struct mirror *mirror, struct status_trouble *trou
 	char name[LEG_NAME_BYTES], why[160];
 
 	for (unsigned leg = 0; leg < LEGS; leg++) {
-		if (context->label.legs[leg].state != LEG_OUT)
+		if (context->superblock.legs[leg].state != LEG_OUT)
 			continue;
 		why_out(mirror, leg, why);
-		trouble->since_s = context->label.legs[leg].since_s;
+		trouble->since_s = context->superblock.legs[leg].since_s;
 		status_explain(trouble, REASON_LEG_OUT, "%s is out%s. I/O continues on %s",
 			       leg_name(mirror, leg, name), why, disks_get(context, 1 - leg)->path);
 		help_out(mirror, leg, trouble);
@@ -584,7 +585,7 @@ static bool explain_unreadable(const struct mirror *mirror, struct status_troubl
 	status_explain(trouble, REASON_DISK,
 		       "%s cannot read block %llu of the mirror (%u bytes each), and no other disk has it. "
 		       "Resync continues with the other blocks",
-		       leg_name(mirror, context->label.source, name), block, BLOCK_BYTES);
+		       leg_name(mirror, context->superblock.source, name), block, BLOCK_BYTES);
 	status_help(
 	    trouble,
 	    "restore the file that is there, or write zeroes: dd if=/dev/zero of=/dev/mapper/%s bs=%u "
@@ -596,7 +597,7 @@ static bool explain_unreadable(const struct mirror *mirror, struct status_troubl
 static bool explain_errors(const struct mirror *mirror, struct status_mirror *status)
 {
 	const struct context *context = mirror_context(mirror);
-	unsigned leg = context->label.source;
+	unsigned leg = context->superblock.source;
 	char name[LEG_NAME_BYTES];
 
 	if (!status->io_errors)
@@ -638,7 +639,7 @@ static bool explain_building(const struct mirror *mirror, struct status_trouble 
 	const struct context *context = mirror_context(mirror);
 
 	for (unsigned leg = 0; leg < LEGS; leg++) {
-		if (context->label.legs[leg].state != LEG_BUILDING)
+		if (context->superblock.legs[leg].state != LEG_BUILDING)
 			continue;
 		status_explain(trouble, REASON_LEG_CHANGE, "leg %u is rebuilt, and is about to become good",
 			       leg);

@@ -38,8 +38,8 @@ static void create_metadata(struct mirror *mirror)
 	context->screening = &mirror->screening;
 	context->degraded = &mirror->degraded;
 	context->unreadable = &mirror->unreadable;
-	context->superblock = &mirror->superblock;
-	superblock_init(&mirror->superblock, context);
+	context->reader = &mirror->reader;
+	superblock_init(&mirror->reader, context);
 	context->search = &mirror->search;
 	mirror->search = (struct search){.context = context};
 }
@@ -304,11 +304,11 @@ static bool step_slot_io(struct mirror *mirror)
 
 	disks_for_slot(context, disks);
 	if (!activate_defers_slot(mirror) &&
-	    area_write(context->area, context->host, &context->label, disks, disks_read_handle(context),
+	    area_write(context->area, context->host, &context->superblock, disks, disks_read_handle(context),
 		       disks_token(context, FOR_SLOT_WRITE)))
 		return true;
 	token = disks_read_token(context, FOR_HEADERS);
-	peers_read(context->peers, context->host, context->label.areas, TOKEN_LEG(token),
+	peers_read(context->peers, context->host, context->superblock.areas, TOKEN_LEG(token),
 		   disks_read_handle(context), token);
 	context_wake(context, context->area->retry_ns);
 	context_wake(context, context->peers->retry_ns);
@@ -331,7 +331,7 @@ static bool step(struct mirror *mirror)
 	    linger_advance(&mirror->linger) || copier_advance(&mirror->copier) ||
 	    slot_recovery_advance(&mirror->recovery))
 		return true;
-	if (context->label.generation == 0)
+	if (context->superblock.generation == 0)
 		return false;
 	if (fitting_advance(context) || admission_advance(context) || heartbeat_advance(context) ||
 	    visibility_advance(&mirror->visibility))
@@ -349,7 +349,7 @@ void mirror_advance(struct mirror *mirror)
 		assert(steps < STEPS_MAX);
 	}
 	/* After the steps, which begin the I/O that it watches. */
-	if (context_phase(&mirror->context) != PHASE_ENDED && mirror->context.label.generation != 0)
+	if (context_phase(&mirror->context) != PHASE_ENDED && mirror->context.superblock.generation != 0)
 		hang_advance(&mirror->hang);
 }
 
@@ -374,13 +374,13 @@ static void slot_written(struct mirror *mirror, const struct event *event)
 	for (unsigned leg = 0; leg < LEGS; leg++) {
 		bool written = area->round_disks[leg] != 0 && event->io.errors[leg] == 0;
 
-		if (context->label.legs[leg].state == LEG_OUT)
+		if (context->superblock.legs[leg].state == LEG_OUT)
 			continue;
 		if (area->round_disks[leg] != 0 && !written)
 			disks_fail(context, leg, "its metadata could not be written");
 		if (written)
 			area_leg_written(area, leg);
-		reached |= written && context->label.legs[leg].state == LEG_GOOD;
+		reached |= written && context->superblock.legs[leg].state == LEG_GOOD;
 		durable &= written;
 	}
 	area_written(area, context->host, reached, durable);
@@ -394,7 +394,7 @@ static void slot_written(struct mirror *mirror, const struct event *event)
 static const uint8_t *bytes_read(const struct context *context, const struct event *event)
 {
 	if (event->io.errors[0] == 0 &&
-	    !(event->io.salvaged && context->label.legs[1 - TOKEN_LEG(event->token)].state == LEG_GOOD))
+	    !(event->io.salvaged && context->superblock.legs[1 - TOKEN_LEG(event->token)].state == LEG_GOOD))
 		return event->io.bytes;
 	if (disks_token_is_current(context, event->token))
 		disks_fail(context, TOKEN_LEG(event->token), "its metadata could not be read");
@@ -443,7 +443,7 @@ void mirror_handle_io(struct mirror *mirror, const struct event *event)
 			peers_take(context->peers, context->host, leg, bytes_read(context, event), size);
 		break;
 	case FOR_OWN_BITMAPS:
-		bitmaps_take(&mirror->lifecycle.own_bitmaps, context->host, &context->label,
+		bitmaps_take(&mirror->lifecycle.own_bitmaps, context->host, &context->superblock,
 			     bytes_read(context, event), size);
 		break;
 	case FOR_RECOVERY:
@@ -683,7 +683,7 @@ struct record_ended mirror_ended_record(const struct mirror *mirror)
 	struct record_ended record = {.mirror = context->id};
 
 	for (unsigned leg = 0; leg < LEGS && context_phase(context) == PHASE_SETTLING; leg++)
-		if (context->label.legs[leg].state == LEG_GOOD &&
+		if (context->superblock.legs[leg].state == LEG_GOOD &&
 		    context->area->life_stored[leg] != context->area->header.life)
 			record.lives[leg] = context->area->life_stored[leg];
 	return record;
@@ -696,14 +696,14 @@ struct record_mirror mirror_record(const struct mirror *mirror)
 	    .mirror = context->id,
 	    .life = context->area->header.life,
 	    .regions = grow_regions(&mirror->grow),
-	    .generation = context->label.generation,
+	    .generation = context->superblock.generation,
 	    .lock = context->area->header.lock,
 	    .wanted = schedule_yield_request(&mirror->copier.schedule),
 	    .role = role(mirror),
 	};
 
 	if (change_request(context)->wanted)
-		record.wish = *change_request(context);
+		record.request = *change_request(context);
 	return record;
 }
 

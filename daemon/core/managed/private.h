@@ -71,7 +71,7 @@ struct mirror {
 	struct screening screening;
 	struct degraded degraded;
 	struct unreadable unreadable;
-	struct superblock superblock;
+	struct superblock_reader reader;
 	struct search search;
 
 	struct active active;

@@ -69,7 +69,7 @@ static bool records_are_equal(const struct record_mirror *a, const struct record
 {
 	return a->life == b->life && a->regions == b->regions && a->generation == b->generation &&
 	       a->role == b->role && windows_are_equal(a->wanted, b->wanted) &&
-	       wishes_are_equal(&a->wish, &b->wish);
+	       wishes_are_equal(&a->request, &b->request);
 }
 
 /* Say how `truth` differs from what was `said`. True: all of it. */

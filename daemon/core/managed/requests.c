@@ -91,7 +91,7 @@ void requests_refuse(struct host *host, const struct ulog_request *request, int 
 
 static uint32_t region_sectors(const struct context *context)
 {
-	return context->label.region_bytes / SECTOR_BYTES;
+	return context->superblock.region_bytes / SECTOR_BYTES;
 }
 
 /* Only a table that this daemon has planned is accepted. */
@@ -99,11 +99,11 @@ static bool construct(struct mirror *mirror, const struct ulog_request *request,
 		      const struct constructor *arguments)
 {
 	const struct context *context = &mirror->context;
-	const struct leg_disk *source = disks_get(context, context->label.source);
+	const struct leg_disk *source = disks_get(context, context->superblock.source);
 	uint64_t size_bytes = arguments->length_sectors * SECTOR_BYTES;
 	char device[32];
 
-	if ((size_bytes != context->label.size_bytes &&
+	if ((size_bytes != context->superblock.size_bytes &&
 	     size_bytes != devices_last_plan(&mirror->devices)->size_bytes) ||
 	    arguments->region_size_sectors != region_sectors(context)) {
 		log_mirror(context, LOG_ERR,
@@ -121,7 +121,8 @@ static bool construct(struct mirror *mirror, const struct ulog_request *request,
 		return reply(mirror, request, -ESTALE);
 	}
 	tables_construct(&mirror->tables, request->luid,
-			 (size_bytes + context->label.region_bytes - 1) / context->label.region_bytes);
+			 (size_bytes + context->superblock.region_bytes - 1) /
+			     context->superblock.region_bytes);
 	/* The kernel takes held writes out of its statistics before it sends PRESUSPEND. */
 	if (context_devices_exist(context))
 		io_health_note_requeue(&mirror->io_health, true);
@@ -165,7 +166,7 @@ static bool handle_resume(struct mirror *mirror, const struct queued_request *qu
 	 * the end of a leg change. It is then reloaded. */
 	if (table == tables_inherited(&mirror->tables) && !context_devices_exist(context) &&
 	    devices_applying(&mirror->devices) == NULL) {
-		if (context->label.note.wanted)
+		if (context->superblock.proposal.wanted)
 			return false;
 		devices_appeared(&mirror->devices);
 	}
@@ -231,7 +232,7 @@ static bool error_reaches_writer(const struct mirror *mirror)
 	for (unsigned leg = 0; leg < LEGS; leg++) {
 		char health = devices_health(&mirror->devices, leg);
 
-		if (mirror->context.label.legs[leg].state == LEG_GOOD && (health == 0 || health == 'A'))
+		if (mirror->context.superblock.legs[leg].state == LEG_GOOD && (health == 0 || health == 'A'))
 			return false;
 	}
 	return true;
@@ -267,7 +268,7 @@ static bool handle_write(struct mirror *mirror, struct queued_request *queued, s
 	if (defers_write(mirror, table))
 		return reply(mirror, &queued->request, queued->request.type == ULOG_FLUSH ? -EIO : 0);
 	/* Other nodes may have continued with the other disk. */
-	if (context_label_is_old(&mirror->context)) {
+	if (context_superblock_is_old(&mirror->context)) {
 		write_recheck(&queued->write);
 		return false;
 	}
@@ -343,9 +344,9 @@ static bool may_reply(const struct context *context, const struct ulog_request *
 	case ULOG_PRESUSPEND:
 	case ULOG_POSTSUSPEND:
 	case ULOG_STATUS_INFO:
-	case ULOG_GET_SYNC_COUNT: return context->label.generation > 0;
+	case ULOG_GET_SYNC_COUNT: return context->superblock.generation > 0;
 	/* A suspend waits for the kernel's thread, and that for its reply. */
-	default: return context->label.generation > 0 && table_is_ending(table);
+	default: return context->superblock.generation > 0 && table_is_ending(table);
 	}
 }
 

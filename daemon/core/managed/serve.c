@@ -64,7 +64,7 @@ static bool repair_interrupted_reconnect(struct mirror *mirror)
 		return false;
 	/* This node may have acknowledged the end of a rebuild before the failure. */
 	if (reconnect_needs_reload(&mirror->reconnect) ||
-	    (context->label.note.wanted && context->label.note.state == LEG_GOOD))
+	    (context->superblock.proposal.wanted && context->superblock.proposal.state == LEG_GOOD))
 		return false;
 	if (!devices_are_current(&mirror->devices) || !change_request_rebuild(context))
 		return false;

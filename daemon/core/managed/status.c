@@ -69,7 +69,7 @@ static void count_regions(const struct mirror *mirror, struct status_mirror *sta
 static enum leg_fault leg_fault_of(const struct mirror *mirror, unsigned leg, uint64_t wait_ns)
 {
 	const struct context *context = mirror_context(mirror);
-	const struct leg_change *note = &context->label.note;
+	const struct leg_change *note = &context->superblock.proposal;
 
 	if (disks_is_rejected(context, leg))
 		return LEG_FAULT_REJECTED;
@@ -113,10 +113,10 @@ static void fill_legs(const struct mirror *mirror, struct status_mirror *status)
 			ret->major = disk->major;
 			ret->minor = disk->minor;
 		}
-		ret->disk = context->label.legs[leg].disk;
-		ret->state = context->label.legs[leg].state;
-		ret->since_s = context->label.legs[leg].since_s;
-		ret->source = context->label.source == leg;
+		ret->disk = context->superblock.legs[leg].disk;
+		ret->state = context->superblock.legs[leg].state;
+		ret->since_s = context->superblock.legs[leg].since_s;
+		ret->source = context->superblock.source == leg;
 	}
 }
 
@@ -132,7 +132,7 @@ static enum mirror_state state_of(const struct mirror *mirror, const struct stat
 	if (!context_is_active(context) || devices_error(mirror_devices(mirror)) != 0 ||
 	    devices_damage(mirror_devices(mirror)) != NULL)
 		return MIRROR_FAILED;
-	if (context->label.legs[0].state == LEG_OUT || context->label.legs[1].state == LEG_OUT)
+	if (context->superblock.legs[0].state == LEG_OUT || context->superblock.legs[1].state == LEG_OUT)
 		return MIRROR_DEGRADED;
 	return status->dirty_regions == 0 && context_legs_are_in_sync(context) && reason != REASON_FENCING
 		   ? MIRROR_GOOD
@@ -148,11 +148,11 @@ static void fill_mirror(const struct mirror *mirror, uint64_t now_ns, struct sta
 	(void)snprintf(status->name, sizeof(status->name), "%s", context->name);
 	status->mirror = context->id;
 	status->active = context_is_active(context);
-	if (context->label.generation > 0) {
-		status->size_bytes = context->label.size_bytes;
+	if (context->superblock.generation > 0) {
+		status->size_bytes = context->superblock.size_bytes;
 		status->regions = context_regions(context);
-		status->region_bytes = context->label.region_bytes;
-		status->generation = context->label.generation;
+		status->region_bytes = context->superblock.region_bytes;
+		status->generation = context->superblock.generation;
 		fill_legs(mirror, status);
 	}
 	status->copied_bytes = schedule_copied_bytes(&copier->schedule);
@@ -162,7 +162,7 @@ static void fill_mirror(const struct mirror *mirror, uint64_t now_ns, struct sta
 	status->mismatched_regions = findings_count(&copier->verify.findings.different);
 	status->unreadable_regions = findings_count(&copier->verify.findings.unreadable);
 	status->verifying_node = progress->running ? context->node : claim_other_node(context, TASK_VERIFY);
-	status->upkeep = context->label.upkeep;
+	status->upkeep = context->superblock.upkeep;
 	status->upkeep.verify = scrub_result(mirror_upkeep(mirror)->scrub);
 	spares_describe(mirror_upkeep(mirror)->spares, &status->spares);
 	count_regions(mirror, status);

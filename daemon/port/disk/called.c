@@ -10,9 +10,9 @@ static bool is_outdated(const struct find_wanted *wanted, const struct labelled_
 			const struct labelled_disk *disks, size_t count)
 {
 	for (const struct labelled_disk *other = disks; other < disks + count; other++)
-		if (disk->verdict == LABEL_GOOD && other->verdict == LABEL_GOOD &&
+		if (disk->verdict == SUPERBLOCK_GOOD && other->verdict == SUPERBLOCK_GOOD &&
 		    is_of(other, &disk->label.mirror) && !find_matches(wanted, other) &&
-		    label_counts_more(&other->label, &disk->label))
+		    superblock_counts_more(&other->label, &disk->label))
 			return true;
 	return false;
 }

@@ -24,7 +24,7 @@ static struct disk_set *set_find(const struct disks *disks, const struct uuid *m
 	return NULL;
 }
 
-static struct disk_set *set_new(struct disks *disks, const struct label *label)
+static struct disk_set *set_new(struct disks *disks, const struct superblock *label)
 {
 	struct disk_set *set = port_alloc(sizeof(*set));
 

@@ -164,7 +164,7 @@ static bool is_md_with_end_superblock(const char *device)
  * The md superblock of that member lies within the mirror's data. So it belongs to an array inside the mirror, and the member
  * is the leg. If the mirror was created on the array, its data end before that superblock, or do not fit on one member.
  */
-static bool md_is_inside_mirror(const char *array, const char *member, const struct label *label)
+static bool md_is_inside_mirror(const char *array, const char *member, const struct superblock *label)
 {
 	uint64_t end_bytes = label->data_offset_bytes + label->size_bytes;
 	char attribute[NAME_MAX + 16];
@@ -174,7 +174,7 @@ static bool md_is_inside_mirror(const char *array, const char *member, const str
 	       device_number(member, "size") * SECTOR_BYTES >= end_bytes;
 }
 
-static bool is_md_on_leg(const char *device, const struct label *label)
+static bool is_md_on_leg(const char *device, const struct superblock *label)
 {
 	DIR *dir = is_md_with_end_superblock(device) ? folder_open(device, "slaves") : NULL;
 	const char *member;
@@ -190,7 +190,7 @@ static bool is_md_on_leg(const char *device, const struct label *label)
 /* Such an array and its members are all read, and the superblock tells which of them is the leg. */
 static bool is_other_layer(const char *device, const struct labelled_disk *disk)
 {
-	bool is_good = disk->error == 0 && disk->verdict == LABEL_GOOD;
+	bool is_good = disk->error == 0 && disk->verdict == SUPERBLOCK_GOOD;
 
 	if (disk->traits.holder[0] != '\0')
 		return !is_good ||
@@ -282,7 +282,7 @@ static struct scan *scan_new(const struct find_request *request, struct dirent *
 		struct labelled_disk *disk = &scan->readers[scan->count].disk;
 		const char *name = names[i]->d_name;
 
-		disk->verdict = LABEL_NONE;
+		disk->verdict = SUPERBLOCK_NONE;
 		snprintf(scan->readers[scan->count].device, NAME_MAX + 1, "%s",
 			 request->disks_dir != NULL ? "" : name);
 		if (request->disks_dir != NULL ? file_look(request->disks_dir, name, (uint32_t)i + 1, disk)
@@ -337,18 +337,18 @@ static int label_read(struct labelled_disk *disk, int fd)
 	int error = traits_read(fd, &disk->traits);
 	uint8_t *buffer;
 
-	if (error != 0 || disk->traits.size_bytes < LABEL_BYTES)
+	if (error != 0 || disk->traits.size_bytes < SUPERBLOCK_AREA_BYTES)
 		return error;
-	buffer = block_device_buffer(LABEL_BYTES);
+	buffer = block_device_buffer(SUPERBLOCK_AREA_BYTES);
 	if (buffer == NULL)
 		return -ENOMEM;
-	error = block_device_read_metadata(fd, buffer, (size_t)LABEL_BYTES, 0, &(bool){false});
+	error = block_device_read_metadata(fd, buffer, (size_t)SUPERBLOCK_AREA_BYTES, 0, &(bool){false});
 	if (error == 0)
-		disk->verdict = label_decode(buffer, &disk->label);
+		disk->verdict = superblock_decode(buffer, &disk->label);
 	disk->has_signature = error == 0 && signature_is_sector(buffer + SIGNATURE_OFFSET);
-	if (disk->verdict != LABEL_NONE && disk->major != 0)
+	if (disk->verdict != SUPERBLOCK_NONE && disk->major != 0)
 		sysfs_wwid(makedev(disk->major, disk->minor), disk->wwid);
-	if (disk->verdict == LABEL_GOOD || disk->verdict == LABEL_NEWER)
+	if (disk->verdict == SUPERBLOCK_GOOD || disk->verdict == SUPERBLOCK_NEWER)
 		disk->bytes = buffer;
 	else
 		free(buffer);
@@ -378,7 +378,7 @@ static void *reader_main(void *argument)
 	disk->error = is_gone(error) ? 0 : error;
 	if (reader->device[0] != '\0' && is_other_layer(reader->device, disk)) {
 		disk->error = 0;
-		disk->verdict = LABEL_NONE;
+		disk->verdict = SUPERBLOCK_NONE;
 	}
 	pthread_mutex_lock(&lock);
 	reader->done = true;
@@ -438,7 +438,7 @@ bool find_matches(const struct find_wanted *wanted, const struct labelled_disk *
 {
 	struct uuid mirror = wanted->mirror;
 
-	if (disk->error != 0 || (disk->verdict != LABEL_GOOD && disk->verdict != LABEL_NEWER))
+	if (disk->error != 0 || (disk->verdict != SUPERBLOCK_GOOD && disk->verdict != SUPERBLOCK_NEWER))
 		return false;
 	if (wanted->name[0] != '\0' && strcmp(wanted->name, disk->label.name) == 0)
 		return true;
@@ -449,7 +449,7 @@ bool find_matches(const struct find_wanted *wanted, const struct labelled_disk *
 /* One that is out has no disk while the devices of an active mirror say so too. */
 static void leg_note(const struct find_wanted *wanted, const struct labelled_disk *disk, bool found[LEGS])
 {
-	if (!find_matches(wanted, disk) || disk->verdict != LABEL_GOOD || disk->label.upkeep.is_spare)
+	if (!find_matches(wanted, disk) || disk->verdict != SUPERBLOCK_GOOD || disk->label.upkeep.is_spare)
 		return;
 	found[disk->label.self] = true;
 	for (unsigned leg = 0; leg < LEGS; leg++)
@@ -520,9 +520,9 @@ static size_t scan_collect(struct scan *scan, const struct find_request *request
 			disk->minor = reader->disk.minor;
 			memcpy(disk->path, reader->disk.path, sizeof(disk->path));
 			disk->error = -ETIMEDOUT;
-			disk->verdict = LABEL_NONE;
+			disk->verdict = SUPERBLOCK_NONE;
 			count++;
-		} else if (reader->disk.error != 0 || reader->disk.verdict != LABEL_NONE) {
+		} else if (reader->disk.error != 0 || reader->disk.verdict != SUPERBLOCK_NONE) {
 			*disk = reader->disk;
 			disk->bytes = NULL;
 			if (request->wanted_count > 0) {

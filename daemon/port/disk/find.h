@@ -53,9 +53,9 @@ struct labelled_disk {
 	bool in_mirror;	       /* devices of an active mirror stand on it */
 	int error; /* 0, -ETIMEDOUT (it does not answer), or another negative errno: there is no label then */
 	struct disk_traits traits;
-	enum label_verdict verdict;
-	struct label label; /* as label_decode() sets it */
-	uint8_t *bytes;	    /* the first LABEL_BYTES, if any mirror is looked for */
+	enum superblock_verdict verdict;
+	struct superblock label; /* as superblock_decode() sets it */
+	uint8_t *bytes;		 /* the first SUPERBLOCK_AREA_BYTES, if any mirror is looked for */
 };
 
 /*

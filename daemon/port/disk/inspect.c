@@ -24,16 +24,16 @@ static bool find_log_header(const uint8_t *start, char *ret_text)
 	return header != LOG_HEADER_NONE;
 }
 
-static bool find_label(const uint8_t start[LABEL_BYTES], char *ret_text)
+static bool find_label(const uint8_t start[SUPERBLOCK_AREA_BYTES], char *ret_text)
 {
-	struct label label;
-	enum label_verdict verdict = label_decode(start, &label);
+	struct superblock label;
+	enum superblock_verdict verdict = superblock_decode(start, &label);
 
-	if (verdict == LABEL_GOOD)
+	if (verdict == SUPERBLOCK_GOOD)
 		(void)snprintf(ret_text, INSPECT_CONTENT_BYTES, "a leg of the managed mirror %s", label.name);
-	else if (verdict != LABEL_NONE)
+	else if (verdict != SUPERBLOCK_NONE)
 		(void)snprintf(ret_text, INSPECT_CONTENT_BYTES, "a leg of a managed mirror");
-	return verdict != LABEL_NONE;
+	return verdict != SUPERBLOCK_NONE;
 }
 
 /* The first signature is enough, so this does not use the probe that rejects ambiguous results. */
@@ -75,13 +75,14 @@ static void find_signature(const struct port_config *config, struct device_id de
 static bool examine_start(int fd, struct inspection *inspection)
 {
 	const struct external_inspection *result = &inspection->result;
-	size_t size_bytes = result->size_bytes < LABEL_BYTES ? (size_t)result->size_bytes : LABEL_BYTES;
-	uint8_t *start = block_device_buffer(LABEL_BYTES);
+	size_t size_bytes = result->size_bytes < SUPERBLOCK_AREA_BYTES ? (size_t)result->size_bytes
+								       : SUPERBLOCK_AREA_BYTES;
+	uint8_t *start = block_device_buffer(SUPERBLOCK_AREA_BYTES);
 	bool found;
 
 	if (start == NULL)
 		abort(); /* out of memory, as in port_alloc() */
-	memset(start, 0, LABEL_BYTES);
+	memset(start, 0, SUPERBLOCK_AREA_BYTES);
 	/* After a read error, whatever was read is examined: this can only refuse more. */
 	(void)block_device_read(fd, start, result->block_bytes, 0);
 	found = find_log_header(start, inspection->text);

@@ -176,9 +176,9 @@ static void trouble_log(const struct labelled_disk *disk)
 			  disk->path);
 	else if (disk->error != 0)
 		log_write(LOG_WARNING, "%s cannot be read: %s", disk->path, strerror(-disk->error));
-	else if (disk->verdict == LABEL_BROKEN)
+	else if (disk->verdict == SUPERBLOCK_BROKEN)
 		log_write(LOG_WARNING, "%s has a damaged superblock of a mirror", disk->path);
-	else if (disk->verdict == LABEL_NEWER)
+	else if (disk->verdict == SUPERBLOCK_NEWER)
 		log_write(LOG_WARNING,
 			  "%s has a superblock that was written by a newer version of mirrorlogd",
 			  disk->path);
@@ -194,7 +194,7 @@ static void troubles_log(const struct label_scan *scan)
 		const struct labelled_disk *disk = &scan->labelled[i];
 		const uint32_t trouble[] = {disk->major, disk->minor, (uint32_t)disk->error, disk->verdict};
 
-		if (disk->verdict != LABEL_GOOD)
+		if (disk->verdict != SUPERBLOCK_GOOD)
 			hash = XXH3_64bits_withSeed(trouble, sizeof(trouble), hash);
 	}
 	for (size_t i = 0; i < scan->count && hash != scan->disks->told_hash; i++)
@@ -331,8 +331,8 @@ static void matches_take(struct search *search, const struct label_scan *scan)
 		if (!called_selects(&search->wanted, &scan->labelled[i], scan->labelled, scan->count))
 			continue;
 		*own = scan->labelled[i];
-		own->bytes = port_alloc(LABEL_BYTES);
-		memcpy(own->bytes, scan->labelled[i].bytes, LABEL_BYTES);
+		own->bytes = port_alloc(SUPERBLOCK_AREA_BYTES);
+		memcpy(own->bytes, scan->labelled[i].bytes, SUPERBLOCK_AREA_BYTES);
 		search->count++;
 	}
 	search->stage = SEARCH_OPENS;

@@ -65,8 +65,9 @@ static bool make_plan(const struct devices *devices, struct table_plan *ret_plan
 
 	if (!plan_make(context, &devices->applied, devices->error != 0, ret_plan))
 		return false;
-	if (top_delays_proposal(&devices->top) && !disks_is_rejected(context, context->label.note.leg))
-		ret_plan->legs[context->label.note.leg].suspended = false;
+	if (top_delays_proposal(&devices->top) &&
+	    !disks_is_rejected(context, context->superblock.proposal.leg))
+		ret_plan->legs[context->superblock.proposal.leg].suspended = false;
 	return !ret_plan->remove || devices_health_is_known(devices, devices->removal_ticket);
 }
 
@@ -374,8 +375,9 @@ bool devices_health_is_known(const struct devices *devices, uint64_t ticket)
 static bool has_usable_leg(const struct devices *devices)
 {
 	for (unsigned leg = 0; leg < LEGS; leg++)
-		if (devices->health.legs[leg] == 'A' && (devices->context->label.generation == 0 ||
-							 devices->context->label.legs[leg].state == LEG_GOOD))
+		if (devices->health.legs[leg] == 'A' &&
+		    (devices->context->superblock.generation == 0 ||
+		     devices->context->superblock.legs[leg].state == LEG_GOOD))
 			return true;
 	return false;
 }
@@ -413,7 +415,7 @@ bool devices_leg_fails_writes(const struct devices *devices, unsigned leg)
 {
 	char letter = devices->health.legs[leg];
 
-	return devices->context->label.legs[leg].state != LEG_OUT && (letter == 'D' || letter == 'F');
+	return devices->context->superblock.legs[leg].state != LEG_OUT && (letter == 'D' || letter == 'F');
 }
 
 uint64_t devices_errors_ns(const struct devices *devices, uint64_t now_ns)

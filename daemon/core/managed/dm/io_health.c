@@ -50,7 +50,7 @@ bool io_health_leg_has_errors(const struct io_health *health, unsigned leg)
 {
 	const struct context *context = health->context;
 
-	return context_is_active(context) && context->label.legs[leg].state != LEG_OUT &&
+	return context_is_active(context) && context->superblock.legs[leg].state != LEG_OUT &&
 	       (!disks_works(context, leg) || devices_leg_fails_writes(health->devices, leg));
 }
 
@@ -62,7 +62,7 @@ bool io_health_is_failing(const struct io_health *health, uint64_t now_ns)
 	if ((errors_ns != 0 && now_ns < errors_ns + IO_OUTAGE_NS) || (plan != NULL && plan->fail_held))
 		return true;
 	for (unsigned leg = 0; leg < LEGS; leg++)
-		if (health->context->label.legs[leg].state == LEG_GOOD &&
+		if (health->context->superblock.legs[leg].state == LEG_GOOD &&
 		    !io_health_leg_has_errors(health, leg))
 			return false;
 	return context_is_active(health->context);
@@ -77,7 +77,7 @@ uint64_t io_health_leg_wait_ns(const struct io_health *health, unsigned leg, uin
 	uint64_t wait_ns = io_wait_ns(&health->legs[leg]);
 	uint64_t heartbeat_ns = heartbeat_pending_ns(context, leg), begun_ns;
 
-	if (context->label.legs[leg].state == LEG_OUT)
+	if (context->superblock.legs[leg].state == LEG_OUT)
 		return 0;
 	/* The heartbeat also finds a disk that hangs while no application uses it. */
 	if (heartbeat_ns > 0)

@@ -10,7 +10,7 @@
 bool plan_matches_leg(const struct context *context, const struct table_plan *applied, unsigned leg)
 {
 	return context_devices_are_known(context) &&
-	       applied->legs[leg].state == context->label.legs[leg].state;
+	       applied->legs[leg].state == context->superblock.legs[leg].state;
 }
 
 /*
@@ -23,7 +23,7 @@ bool plan_matches_leg(const struct context *context, const struct table_plan *ap
 static bool suspends_leg(const struct context *context, const struct table_plan *applied, bool last_failed,
 			 unsigned leg)
 {
-	const struct leg_change *proposal = &context->label.note;
+	const struct leg_change *proposal = &context->superblock.proposal;
 
 	if (disks_is_rejected(context, leg))
 		return true;
@@ -40,21 +40,21 @@ static bool suspends_leg(const struct context *context, const struct table_plan 
  */
 static bool waits_for_superblock(const struct context *context)
 {
-	bool acknowledged = context->area->header.replied == context->label.generation;
+	bool acknowledged = context->area->header.vote == context->superblock.generation;
 
 	return (!context_devices_exist(context) || context->devices.now == DEVICES_SUSPENDED ||
 		(!context_devices_are_known(context) && acknowledged)) &&
-	       (context->label.note.wanted || context_label_is_old(context));
+	       (context->superblock.proposal.wanted || context_superblock_is_old(context));
 }
 
 /* After the mirror has grown, this node may still see its disks with the previous size. */
 static uint64_t usable_bytes(const struct context *context)
 {
-	uint64_t size_bytes = context->label.size_bytes;
+	uint64_t size_bytes = context->superblock.size_bytes;
 
 	for (unsigned leg = 0; leg < LEGS; leg++)
 		if (disks_is_too_small(context, leg)) {
-			uint64_t room_bytes = fit_room_bytes(&context->label,
+			uint64_t room_bytes = fit_room_bytes(&context->superblock,
 							     &disks_get(context, leg)->traits);
 
 			size_bytes = room_bytes < size_bytes ? room_bytes : size_bytes;
@@ -92,7 +92,7 @@ static bool disks_are_available(const struct context *context, const struct tabl
 bool plan_make(const struct context *context, const struct table_plan *applied, bool last_failed,
 	       struct table_plan *ret_plan)
 {
-	const struct label *label = &context->label;
+	const struct superblock *label = &context->superblock;
 	enum phase phase = context_phase(context);
 	bool rejected = disks_is_rejected(context, 0) || disks_is_rejected(context, 1);
 
@@ -124,9 +124,9 @@ bool plan_make(const struct context *context, const struct table_plan *applied, 
 			ret_plan->legs[leg].minor = disks_get(context, leg)->minor;
 		}
 	}
-	if (ret_plan->suspended && label->note.wanted && label->note.state == LEG_OUT &&
+	if (ret_plan->suspended && label->proposal.wanted && label->proposal.state == LEG_OUT &&
 	    !leg_stays_current(context))
-		drain_leg(ret_plan, label->note.leg);
+		drain_leg(ret_plan, label->proposal.leg);
 	return disks_are_available(context, ret_plan);
 }
 

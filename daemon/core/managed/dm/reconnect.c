@@ -76,7 +76,7 @@ bool reconnect_distrust_is_stored(const struct reconnect *reconnect)
 
 static bool leg_is_leaving(const struct context *context)
 {
-	const struct leg_change *proposal = &context->label.note;
+	const struct leg_change *proposal = &context->superblock.proposal;
 
 	return proposal->wanted && proposal->state == LEG_OUT && disks_can_serve(context);
 }
@@ -86,7 +86,7 @@ static bool flag_is_stored(const struct context *context, uint64_t version)
 {
 	return area_is_durable(context->area, version) ||
 	       (leg_is_leaving(context) &&
-		context->area->header_stored[1 - context->label.note.leg] >= version);
+		context->area->header_stored[1 - context->superblock.proposal.leg] >= version);
 }
 
 /* The flag is stored, and an earlier CTR has been answered under it. */

@@ -36,7 +36,7 @@ bool top_is_stale(const struct top *top)
 /* A leg that is in sync must get flushes. So the proposal waits for NAME, which cannot be reloaded over a suspended leg. */
 bool top_delays_proposal(const struct top *top)
 {
-	const struct leg_change *proposal = &top->context->label.note;
+	const struct leg_change *proposal = &top->context->superblock.proposal;
 
 	return proposal->wanted && proposal->state == LEG_GOOD && top_is_stale(top);
 }
@@ -52,7 +52,7 @@ bool top_may_restack(const struct top *top, const struct table_plan *next)
 		if (top->applied->legs[leg].suspended || disks_is_rejected(context, leg))
 			return false;
 	return context_is_active(context) && !next->replace &&
-	       !(context->label.note.wanted && context->label.note.state == LEG_OUT) &&
+	       !(context->superblock.proposal.wanted && context->superblock.proposal.state == LEG_OUT) &&
 	       context_is_due(context, due_ns);
 }
 

@@ -32,7 +32,7 @@ void extents_fini(struct extents *extents)
 
 static uint32_t extent_regions(const struct context *context)
 {
-	uint64_t regions = EXTENT_BYTES / context->label.region_bytes;
+	uint64_t regions = EXTENT_BYTES / context->superblock.region_bytes;
 
 	if (context->host->config.extent_regions != 0)
 		return context->host->config.extent_regions;
@@ -104,7 +104,7 @@ void extents_note_wait(struct extents *extents, uint64_t waited_ns)
 /* A leg that is out would have to be given all marked regions when it returns. */
 static bool a_leg_is_out(const struct context *context)
 {
-	return context->label.legs[0].state == LEG_OUT || context->label.legs[1].state == LEG_OUT;
+	return context->superblock.legs[0].state == LEG_OUT || context->superblock.legs[1].state == LEG_OUT;
 }
 
 struct window extents_span(const struct extents *extents, region_t region)

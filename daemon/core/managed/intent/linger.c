@@ -66,7 +66,7 @@ static void remove_window(struct region_set *regions, struct window window)
 static void remove_resync_windows(const struct context *context, struct region_set *regions)
 {
 	remove_window(regions, context->area->header.lock);
-	for (node_id_t node = 1; node <= context->label.areas; node++) {
+	for (node_id_t node = 1; node <= context->superblock.areas; node++) {
 		const struct said_mirror *said = context_said(context, node);
 
 		if (said == NULL)
@@ -137,7 +137,8 @@ static uint64_t generation_limit(const struct linger *linger)
 	const struct context *context = linger->context;
 	uint64_t limit = context->host->config.linger_regions;
 
-	return limit != 0 ? limit : linger->resync_bytes_per_s * RESYNC_S / 2 / context->label.region_bytes;
+	return limit != 0 ? limit
+			  : linger->resync_bytes_per_s * RESYNC_S / 2 / context->superblock.region_bytes;
 }
 
 static bool is_over_limit(const struct linger *linger)
@@ -162,7 +163,7 @@ bool linger_needs_resync(const struct linger *linger)
 {
 	const struct context *context = linger->context;
 
-	return context->label.legs[0].state == LEG_OUT || context->label.legs[1].state == LEG_OUT ||
+	return context->superblock.legs[0].state == LEG_OUT || context->superblock.legs[1].state == LEG_OUT ||
 	       nodes_self_is_declared_dead(context);
 }
 
@@ -177,7 +178,7 @@ static bool may_clear(const struct linger *linger)
 	const struct area *area = context->area;
 
 	return (context_is_active(context) || context_phase(context) == PHASE_DROPPING) &&
-	       disks_read_handle(context) != 0 && !context->label.note.wanted &&
+	       disks_read_handle(context) != 0 && !context->superblock.proposal.wanted &&
 	       area_is_durable(area, area->dirt_version) &&
 	       (!linger_needs_resync(linger) || region_set_is_subset(&area->marks, &area->dirt));
 }

@@ -31,7 +31,7 @@ static node_id_t leader_or_its_blocker(const struct context *context)
 /* Only a node that has done its own part blames another. */
 static node_id_t leg_change_blocker(const struct context *context)
 {
-	const struct leg_change *proposal = &context->label.note;
+	const struct leg_change *proposal = &context->superblock.proposal;
 
 	if (!proposal->wanted)
 		return change_failure_is_pending(context) && (rules_failure_request(context, 0) != NULL ||
@@ -59,7 +59,7 @@ static bool lock_blocks(const struct context *context, node_id_t node)
 {
 	return node != NODE_NONE && context->peers->headers[node - 1].lock.count > 0 &&
 	       peers_bar(context->peers, node) && !nodes_is_finished(context, node) &&
-	       heartbeat_count(context, node, context->label.source) > 0;
+	       heartbeat_count(context, node, context->superblock.source) > 0;
 }
 
 static bool heartbeats_have_advanced(const struct blocker *blocker)
@@ -67,7 +67,7 @@ static bool heartbeats_have_advanced(const struct blocker *blocker)
 	const struct context *context = blocker->context;
 
 	for (unsigned leg = 0; leg < LEGS; leg++)
-		if (context->label.legs[leg].state != LEG_OUT &&
+		if (context->superblock.legs[leg].state != LEG_OUT &&
 		    heartbeat_count(context, blocker->node, leg) == blocker->heartbeats[leg])
 			return false;
 	return true;
@@ -76,10 +76,10 @@ static bool heartbeats_have_advanced(const struct blocker *blocker)
 /* The same disk may keep the other node waiting. */
 static bool own_disk_hangs(const struct context *context)
 {
-	const struct leg_change *proposal = &context->label.note;
+	const struct leg_change *proposal = &context->superblock.proposal;
 
 	for (unsigned leg = 0; leg < LEGS; leg++)
-		if (context->label.legs[leg].state != LEG_OUT &&
+		if (context->superblock.legs[leg].state != LEG_OUT &&
 		    !(proposal->wanted && proposal->leg == leg) && disks_works(context, leg) &&
 		    heartbeat_pending_ns(context, leg) > PAUSE_NS / 2)
 			return true;

@@ -20,7 +20,7 @@ static bool all_in_sync_legs_fail(const struct error_reload *reload)
 	const struct context *context = reload->context;
 
 	for (unsigned leg = 0; leg < LEGS; leg++)
-		if (context->label.legs[leg].state == LEG_GOOD && disks_works(context, leg) &&
+		if (context->superblock.legs[leg].state == LEG_GOOD && disks_works(context, leg) &&
 		    !devices_leg_fails_writes(reload->devices, leg))
 			return false;
 	return true;
@@ -33,7 +33,7 @@ static bool request_read_repair(struct error_reload *reload)
 	bool had_error = reload->has_read_error;
 
 	reload->has_read_error = devices_health(devices, 0) == 'R' || devices_health(devices, 1) == 'R';
-	if (reload->has_read_error && !reload->context->label.note.wanted &&
+	if (reload->has_read_error && !reload->context->superblock.proposal.wanted &&
 	    (!had_error || (devices_applying(devices) == NULL && !devices_reload_is_pending(devices))))
 		read_repair_request(reload->read_repair);
 	return reload->has_read_error;
@@ -42,7 +42,7 @@ static bool request_read_repair(struct error_reload *reload)
 static bool can_read(const struct error_reload *reload)
 {
 	for (unsigned leg = 0; leg < LEGS; leg++)
-		if (reload->context->label.legs[leg].state == LEG_GOOD &&
+		if (reload->context->superblock.legs[leg].state == LEG_GOOD &&
 		    devices_health(reload->devices, leg) != 'R')
 			return !devices_reads_fail(reload->devices);
 	return false;
@@ -62,7 +62,7 @@ bool error_reload_advance(struct error_reload *reload, bool requests_wait)
 	uint64_t pause_ns;
 
 	if (!context_devices_exist(context) || devices_applying(devices) != NULL ||
-	    devices_reload_is_pending(devices) || context->label.note.wanted)
+	    devices_reload_is_pending(devices) || context->superblock.proposal.wanted)
 		return false;
 	for (unsigned leg = 0; leg < LEGS; leg++)
 		writes_fail |= devices_leg_fails_writes(devices, leg);

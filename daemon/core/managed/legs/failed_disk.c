@@ -9,15 +9,15 @@
 
 static unsigned other_leg(const struct context *context)
 {
-	return 1 - context->label.source;
+	return 1 - context->superblock.source;
 }
 
 /* Only a disk that this daemon saw leave cannot have been used alone. */
 static bool is_unknown(const struct failed_disk *failed, const struct context *context)
 {
-	const struct uuid *disk = &context->label.legs[other_leg(context)].disk;
+	const struct uuid *disk = &context->superblock.legs[other_leg(context)].disk;
 
-	return context->label.legs[other_leg(context)].state == LEG_OUT && !uuid_is_zero(disk) &&
+	return context->superblock.legs[other_leg(context)].state == LEG_OUT && !uuid_is_zero(disk) &&
 	       !failed->has_seen_both_legs;
 }
 
@@ -29,7 +29,7 @@ void failed_disk_advance(struct failed_disk *failed, const struct context *conte
 		failed->has_seen_both_legs = false;
 		return;
 	}
-	failed->has_seen_both_legs |= context->label.legs[other_leg(context)].state != LEG_OUT;
+	failed->has_seen_both_legs |= context->superblock.legs[other_leg(context)].state != LEG_OUT;
 	if (!is_unknown(failed, context)) {
 		failed->diverged[0] = '\0';
 		return;
@@ -45,14 +45,15 @@ void failed_disk_advance(struct failed_disk *failed, const struct context *conte
 void failed_disk_found(struct failed_disk *failed, const struct context *context,
 		       const struct found_disk *disks, size_t count)
 {
-	struct label own = context->label, label;
+	struct superblock own = context->superblock, label;
 
 	own.self = own.source;
 	failed->next_ns = context->host->now_ns + PAUSE_NS;
 	failed->diverged[0] = '\0';
 	for (size_t i = 0; i < count; i++)
-		if (label_decode(disks[i].label, &label) == LABEL_GOOD && label.self == other_leg(context) &&
+		if (superblock_decode(disks[i].label, &label) == SUPERBLOCK_GOOD &&
+		    label.self == other_leg(context) &&
 		    uuid_equal(&label.legs[label.self].disk, &own.legs[label.self].disk) &&
-		    labels_contradict(&label, &own))
+		    superblocks_diverge(&label, &own))
 			(void)snprintf(failed->diverged, sizeof(failed->diverged), "%s", disks[i].path);
 }

@@ -18,7 +18,7 @@ static bool leg_has_failed(const struct failure *failure, unsigned leg)
 	const struct context *context = failure->context;
 	bool status_counts = context->devices.now != DEVICES_SUSPENDED;
 
-	return context->label.legs[leg].state != LEG_OUT &&
+	return context->superblock.legs[leg].state != LEG_OUT &&
 	       (!search_is_pending(context, leg) || disks_is_rejected(context, leg)) &&
 	       (!disks_works(context, leg) ||
 		(status_counts && devices_leg_fails_writes(failure->devices, leg)));
@@ -66,7 +66,7 @@ void failure_request_change(struct failure *failure)
 		const struct leg_change out = {.wanted = true,
 					       .leg = leg,
 					       .state = LEG_OUT,
-					       .disk = context->label.legs[leg].disk};
+					       .disk = context->superblock.legs[leg].disk};
 
 		if (!leg_has_failed(failure, leg)) {
 			failure->probe_ns[leg] = 0;

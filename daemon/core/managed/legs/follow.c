@@ -17,7 +17,7 @@ void follow_poll(struct follow *follow)
 {
 	const struct context *context = follow->context;
 
-	if (!context->label.note.wanted && !context_label_is_old(context))
+	if (!context->superblock.proposal.wanted && !context_superblock_is_old(context))
 		return;
 	if (context_needs_upgrade(context))
 		return; /* no superblock can end this wait */
@@ -28,9 +28,9 @@ void follow_poll(struct follow *follow)
 			follow->poll_ns = context->host->now_ns;
 	}
 	if (context->host->now_ns >= follow->poll_ns) {
-		if (context_label_is_old(context) || nodes_leader(context) != context->node)
+		if (context_superblock_is_old(context) || nodes_leader(context) != context->node)
 			(void)superblock_read(context);
-		if (context->label.note.wanted)
+		if (context->superblock.proposal.wanted)
 			(void)peers_ask(context->peers);
 		follow->poll_ns = backoff_next_ns(&follow->polling_since_ns, context->host->now_ns, POLL_NS);
 	}
@@ -61,21 +61,21 @@ static node_id_t requesting_node(const struct context *context, const struct leg
 	for (node_id_t node = 1; node <= AREAS_MAX; node++) {
 		const struct said_mirror *said = context_said(context, node);
 
-		if (said != NULL && said->said.wish.wanted && said->said.wish.leg == change->leg &&
-		    said->said.wish.state == change->state)
+		if (said != NULL && said->said.request.wanted && said->said.request.leg == change->leg &&
+		    said->said.request.state == change->state)
 			return node;
 	}
 	return NODE_NONE;
 }
 
 /* Called before the switch to `next`. */
-static void leg_changed(const struct context *context, const struct label *next, unsigned leg)
+static void leg_changed(const struct context *context, const struct superblock *next, unsigned leg)
 {
 	enum leg_state state = next->legs[leg].state;
 
 	disks_set_broken_until(context, leg, 0);
 	/* This node saw an abort and has written since, and then a delayed commit has landed (hazard M14). */
-	if (state == LEG_BUILDING && context->area->header.replied != context->label.generation)
+	if (state == LEG_BUILDING && context->area->header.vote != context->superblock.generation)
 		area_add_dirt(context->area, &context->area->marks);
 	if (state != LEG_OUT)
 		disks_set_failure(context, leg, NULL);
@@ -84,36 +84,36 @@ static void leg_changed(const struct context *context, const struct label *next,
 }
 
 /* The slot was loaded under the previous size, perhaps without the disk that has the grow. Its bits beyond that are unknown. */
-static void schedule_unread_regions(const struct context *context, const struct label *next)
+static void schedule_unread_regions(const struct context *context, const struct superblock *next)
 {
 	struct region_set unread = REGION_SET_EMPTY;
 
-	region_set_add_range(&unread, context_regions(context), label_regions(next));
+	region_set_add_range(&unread, context_regions(context), superblock_regions(next));
 	area_add_dirt(context->area, &unread);
 	region_set_fini(&unread);
 }
 
-static void switch_to(struct follow *follow, const struct label *next)
+static void switch_to(struct follow *follow, const struct superblock *next)
 {
 	struct context *context = follow->context;
-	bool ends = context->label.note.wanted && !next->note.wanted;
+	bool ends = context->superblock.proposal.wanted && !next->proposal.wanted;
 	node_id_t late = ends ? rules_missing_node(context) : NODE_NONE;
 
 	for (unsigned leg = 0; leg < LEGS; leg++)
-		if (next->legs[leg].state != context->label.legs[leg].state ||
-		    !uuid_equal(&next->legs[leg].disk, &context->label.legs[leg].disk))
+		if (next->legs[leg].state != context->superblock.legs[leg].state ||
+		    !uuid_equal(&next->legs[leg].disk, &context->superblock.legs[leg].disk))
 			leg_changed(context, next, leg);
-	if (context_phase(context) < PHASE_ACTIVE && next->size_bytes > context->label.size_bytes)
+	if (context_phase(context) < PHASE_ACTIVE && next->size_bytes > context->superblock.size_bytes)
 		schedule_unread_regions(context, next);
-	if (next->note.wanted)
+	if (next->proposal.wanted)
 		change_note_proposal(context);
-	if (next->note.wanted && next->note.state == LEG_OUT)
-		disks_set_failed_by(context, next->note.leg, requesting_node(context, &next->note));
-	context->label = *next;
+	if (next->proposal.wanted && next->proposal.state == LEG_OUT)
+		disks_set_failed_by(context, next->proposal.leg, requesting_node(context, &next->proposal));
+	context->superblock = *next;
 	if (ends)
 		proposal_ended(context, late);
 	search_close_unneeded(context);
-	follow->headers_ticket = next->note.wanted ? peers_ask(context->peers) : 0;
+	follow->headers_ticket = next->proposal.wanted ? peers_ask(context->peers) : 0;
 	follow->poll_ns = context->host->now_ns + POLL_NS;
 	follow->polling_since_ns = 0;
 	area_retry_soon(context->area, context->host);
@@ -122,7 +122,7 @@ static void switch_to(struct follow *follow, const struct label *next)
 
 bool follow_advance(struct follow *follow)
 {
-	const struct label *newer = superblock_newer(follow->context);
+	const struct superblock *newer = superblock_newer(follow->context);
 
 	if (newer != NULL)
 		switch_to(follow, newer);

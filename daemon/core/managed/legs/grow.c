@@ -44,12 +44,12 @@ const char *grow_start(struct grow *grow, uint64_t size_bytes, uint64_t command)
 
 	if (grow->command != 0)
 		return "the mirror is growing already";
-	if (!context_is_active(context) || context->label.note.wanted || !context_legs_are_in_sync(context) ||
-	    !region_set_is_empty(&context->area->dirt))
+	if (!context_is_active(context) || context->superblock.proposal.wanted ||
+	    !context_legs_are_in_sync(context) || !region_set_is_empty(&context->area->dirt))
 		return "a mirror can grow only while both legs are good and no region needs resync";
-	if (size_bytes != 0 && size_bytes <= context->label.size_bytes)
+	if (size_bytes != 0 && size_bytes <= context->superblock.size_bytes)
 		return "--size must be larger than the mirror, which cannot shrink";
-	if (size_bytes % context->label.region_bytes != 0)
+	if (size_bytes % context->superblock.region_bytes != 0)
 		return "--size must be a multiple of the region size, which `mirrorlogctl examine` shows";
 	grow->command = command;
 	grow->wanted_bytes = size_bytes;
@@ -71,11 +71,11 @@ static void measure(struct grow *grow)
 	uint64_t first_bytes = disks_get(context, 0)->traits.size_bytes,
 		 second_bytes = disks_get(context, 1)->traits.size_bytes;
 	uint64_t disk_bytes = first_bytes < second_bytes ? first_bytes : second_bytes;
-	struct label next = context->label;
+	struct superblock next = context->superblock;
 	uint64_t needed_bytes = next.data_offset_bytes + (grow->wanted_bytes == 0
 							      ? fit_default_bytes(&next, disk_bytes)
 							      : grow->wanted_bytes);
-	int error = label_resize(&next, needed_bytes);
+	int error = superblock_resize(&next, needed_bytes);
 	uint64_t regions = next.size_bytes / next.region_bytes;
 
 	if (disks_get(context, 0)->fit.misfit != MISFIT_NONE ||
@@ -86,7 +86,7 @@ static void measure(struct grow *grow)
 	} else if (error == -EFBIG) {
 		end(grow, error,
 		    "the bitmaps on the disks are too small for a mirror of that size: create a new mirror");
-	} else if (error != 0 || regions * next.region_bytes <= context->label.size_bytes) {
+	} else if (error != 0 || regions * next.region_bytes <= context->superblock.size_bytes) {
 		end(grow, -ENOSPC, FIT_NOT_ENLARGED);
 	} else {
 		grow->regions = regions;
@@ -96,13 +96,13 @@ static void measure(struct grow *grow)
 
 static bool tails_are_clear(const struct context *context)
 {
-	return fit_tail_is_clear(&context->label, disks_get(context, 0)->traits.size_bytes) &&
-	       fit_tail_is_clear(&context->label, disks_get(context, 1)->traits.size_bytes);
+	return fit_tail_is_clear(&context->superblock, disks_get(context, 0)->traits.size_bytes) &&
+	       fit_tail_is_clear(&context->superblock, disks_get(context, 1)->traits.size_bytes);
 }
 
 bool grow_advance(struct grow *grow)
 {
-	const struct label *label = &grow->context->label;
+	const struct superblock *label = &grow->context->superblock;
 
 	if (grow->state.now == GROW_RESCANNING && !search_rescan_is_pending(grow->context)) {
 		measure(grow);
@@ -132,7 +132,8 @@ static bool schedule_new_regions(struct grow *grow, uint64_t regions)
 	if (grow->slot_version == 0 || grow->regions < regions) {
 		struct region_set added = REGION_SET_EMPTY;
 
-		region_set_add_range(&added, context->label.size_bytes / context->label.region_bytes,
+		region_set_add_range(&added,
+				     context->superblock.size_bytes / context->superblock.region_bytes,
 				     regions);
 		area_add_dirt(context->area, &added);
 		region_set_fini(&added);
@@ -143,20 +144,20 @@ static bool schedule_new_regions(struct grow *grow, uint64_t regions)
 	return area_is_durable(context->area, grow->slot_version);
 }
 
-bool grow_prepare_superblock(struct grow *grow, struct label *ret_label)
+bool grow_prepare_superblock(struct grow *grow, struct superblock *ret_label)
 {
 	const struct context *context = grow->context;
 
 	for (node_id_t node = 1; node <= AREAS_MAX; node++) {
 		const struct said_mirror *said = context_said(context, node);
 
-		if (said == NULL || said->said.generation != context->label.generation ||
+		if (said == NULL || said->said.generation != context->superblock.generation ||
 		    said->said.regions <= context_regions(context))
 			continue;
 		if (!schedule_new_regions(grow, said->said.regions))
 			return false;
-		*ret_label = context->label;
-		ret_label->size_bytes = said->said.regions * context->label.region_bytes;
+		*ret_label = context->superblock;
+		ret_label->size_bytes = said->said.regions * context->superblock.region_bytes;
 		return true;
 	}
 	return false;

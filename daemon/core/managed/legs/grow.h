@@ -34,6 +34,6 @@ bool grow_advance(struct grow *grow);
 uint64_t grow_regions(const struct grow *grow);
 
 /* For the leader: true if a node has requested a larger size, and `ret_label` may be written now. */
-bool grow_prepare_superblock(struct grow *grow, struct label *ret_label);
+bool grow_prepare_superblock(struct grow *grow, struct superblock *ret_label);
 
 #endif

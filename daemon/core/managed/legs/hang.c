@@ -9,7 +9,7 @@
 
 static bool can_take_over(const struct context *context, unsigned leg)
 {
-	return context->host->quorate && context->label.legs[leg].state == LEG_GOOD &&
+	return context->host->quorate && context->superblock.legs[leg].state == LEG_GOOD &&
 	       disks_works(context, leg) && heartbeat_pending_ns(context, leg) < ANSWER_NS;
 }
 
@@ -22,9 +22,9 @@ static bool write_is_pending(const struct context *context, unsigned leg)
 
 static enum suspicion suspicion_of(const struct context *context, unsigned leg)
 {
-	const struct leg_change *proposal = &context->label.note;
+	const struct leg_change *proposal = &context->superblock.proposal;
 
-	if (context->label.legs[leg].state == LEG_OUT)
+	if (context->superblock.legs[leg].state == LEG_OUT)
 		return write_is_pending(context, leg) ? SUSPICION_OUT : SUSPICION_NONE;
 	if (disks_get(context, leg)->handle == 0 || !can_take_over(context, 1 - leg))
 		return SUSPICION_NONE;
@@ -51,7 +51,7 @@ static void watch_leg(const struct context *context, unsigned leg, struct suspec
 
 	if (suspicion != suspect->suspicion) {
 		/* Reads that hang on a closed disk would keep the next daemon waiting (hazard R2). */
-		if (suspect->suspicion == SUSPICION_FAILING && context->label.legs[leg].state == LEG_OUT)
+		if (suspect->suspicion == SUSPICION_FAILING && context->superblock.legs[leg].state == LEG_OUT)
 			fail_queued(context, leg);
 		suspect->suspicion = suspicion;
 		/* If both disks hung, this one gets some time to return after the other. */

@@ -13,18 +13,18 @@
 static bool blocks_others(const struct isolation *isolation)
 {
 	const struct context *context = isolation->context;
-	const struct leg_change *proposal = &context->label.note;
+	const struct leg_change *proposal = &context->superblock.proposal;
 	bool unlock_is_pending = copier_is_idle(isolation->copier) &&
 				 !range_lock_is_durable(&isolation->copier->lock);
 
-	return !disks_works(context, proposal->wanted ? 1 - proposal->leg : context->label.source) &&
+	return !disks_works(context, proposal->wanted ? 1 - proposal->leg : context->superblock.source) &&
 	       (proposal->wanted || unlock_is_pending) && nodes_others_are_present(context);
 }
 
 /* Others can read a superblock before its writer is done with a disk that hangs. Each new leader would then stop in turn. */
 static bool misses_superblock(const struct context *context)
 {
-	return context_label_is_old(context) && !superblock_newest_is_half_written(context);
+	return context_superblock_is_old(context) && !superblock_newest_is_half_written(context);
 }
 
 bool isolation_is_lasting(struct isolation *isolation)
@@ -65,7 +65,7 @@ static bool member_uses_newer_superblock(const struct context *context)
 	for (node_id_t node = 1; node <= AREAS_MAX; node++) {
 		const struct said_mirror *said = context_said(context, node);
 
-		if (said != NULL && said->said.generation > context->label.generation)
+		if (said != NULL && said->said.generation > context->superblock.generation)
 			return true;
 	}
 	return false;
@@ -76,9 +76,9 @@ bool isolation_forget_superblock(struct isolation *isolation)
 {
 	const struct context *context = isolation->context;
 
-	if (!isolation_was_lasting(isolation) || !context_label_is_old(context) || !context->host->quorate ||
-	    !replica_is_complete(&context->host->replica) || nodes_unreachable(context, 1) != NODE_NONE ||
-	    member_uses_newer_superblock(context))
+	if (!isolation_was_lasting(isolation) || !context_superblock_is_old(context) ||
+	    !context->host->quorate || !replica_is_complete(&context->host->replica) ||
+	    nodes_unreachable(context, 1) != NODE_NONE || member_uses_newer_superblock(context))
 		return false;
 	log_mirror(context, LOG_NOTICE,
 		   "a leg change was begun on a disk that this node cannot reach, by nodes that are gone. It "

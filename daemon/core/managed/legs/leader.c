@@ -61,7 +61,7 @@ static bool has_released_slot(const struct context *context)
 bool leg_leader_is_eligible(const struct context *context)
 {
 	return context->host->now_ns >= superblock_blocked_until_ns(context) && !has_released_slot(context) &&
-	       !context_label_is_old(context) && degraded_may_lead(context) &&
+	       !context_superblock_is_old(context) && degraded_may_lead(context) &&
 	       (disks_can_serve(context) || degraded_is_allowed(context) ||
 		!nodes_others_are_present(context));
 }
@@ -73,7 +73,7 @@ static void move(struct leader *leader, enum leader_state next)
 
 /* --- writing superblocks --- */
 
-static bool write_superblock(struct leader *leader, enum leader_state state, const struct label *next)
+static bool write_superblock(struct leader *leader, enum leader_state state, const struct superblock *next)
 {
 	move(leader, state);
 	superblock_write(leader->context, next);
@@ -82,11 +82,11 @@ static bool write_superblock(struct leader *leader, enum leader_state state, con
 
 static bool propose(struct leader *leader, const struct leg_change *change)
 {
-	struct label next = leader->context->label;
+	struct superblock next = leader->context->superblock;
 
 	log_mirror(leader->context, LOG_DEBUG, "proposing a leg change: leg %u %s", change->leg,
 		   leg_change_name(change->state));
-	next.note = *change;
+	next.proposal = *change;
 	if (change->state == LEG_OUT)
 		next.upkeep.failed_by_error = rules_failure_cause(leader->context, change->leg) ==
 					      CAUSE_ERROR;
@@ -95,12 +95,12 @@ static bool propose(struct leader *leader, const struct leg_change *change)
 
 static void update_upkeep(const struct context *context, struct upkeep *upkeep)
 {
-	const struct leg_change *proposal = &context->label.note;
+	const struct leg_change *proposal = &context->superblock.proposal;
 
 	if (proposal->state != LEG_OUT || rules_failure_cause(context, proposal->leg) == CAUSE_ADMINISTRATOR)
 		upkeep->failed_by_error = false;
 	if (proposal->state == LEG_OUT &&
-	    context->host->wall_s >= context->label.legs[proposal->leg].since_s + STABLE_S)
+	    context->host->wall_s >= context->superblock.legs[proposal->leg].since_s + STABLE_S)
 		upkeep->recent_failures = 0;
 	if (upkeep->failed_by_error && upkeep->recent_failures < UINT8_MAX)
 		upkeep->recent_failures++;
@@ -113,15 +113,15 @@ static void update_upkeep(const struct context *context, struct upkeep *upkeep)
 static bool commit(struct leader *leader)
 {
 	const struct context *context = leader->context;
-	const struct leg_change *proposal = &context->label.note;
-	struct label next = context->label;
+	const struct leg_change *proposal = &context->superblock.proposal;
+	struct superblock next = context->superblock;
 
 	next.legs[proposal->leg].state = proposal->state;
 	next.legs[proposal->leg].disk = proposal->disk;
 	next.legs[proposal->leg].since_s = context->host->wall_s;
 	if (next.legs[next.source].state != LEG_GOOD)
 		next.source = 1 - next.source;
-	next.note.wanted = false;
+	next.proposal.wanted = false;
 	update_upkeep(context, &next.upkeep);
 	rebuild_check_reset(leader->check);
 	return write_superblock(leader, LEADER_COMMITTING, &next);
@@ -133,7 +133,7 @@ static bool commit(struct leader *leader)
  */
 static bool old_disk_is_covered(const struct context *context)
 {
-	if (!rules_is_new_disk(context, &context->label.note))
+	if (!rules_is_new_disk(context, &context->superblock.proposal))
 		return true;
 	area_add_all_dirt(context->area, context_regions(context));
 	return area_is_durable(context->area, context->area->dirt_version);
@@ -141,17 +141,17 @@ static bool old_disk_is_covered(const struct context *context)
 
 static bool abort_proposal(struct leader *leader, node_id_t missing)
 {
-	struct label next = leader->context->label;
+	struct superblock next = leader->context->superblock;
 
 	if (!old_disk_is_covered(leader->context))
 		return false;
 	if (missing != NODE_NONE)
 		log_mirror(leader->context, LOG_DEBUG,
 			   "node %u has not yet acknowledged the leg change: leg %u %s", missing,
-			   next.note.leg, leg_change_name(next.note.state));
-	if (next.note.state == LEG_OUT)
+			   next.proposal.leg, leg_change_name(next.proposal.state));
+	if (next.proposal.state == LEG_OUT)
 		next.upkeep.failed_by_error = false;
-	next.note.wanted = false;
+	next.proposal.wanted = false;
 	return write_superblock(leader, LEADER_ABORTING, &next);
 }
 
@@ -174,7 +174,7 @@ static const struct leg_change *next_request(const struct leader *leader, bool o
 /* The surviving leg may already have the commit, so only `activate --degraded` can give it up. */
 static const struct leg_change *opposite_failure(const struct context *context)
 {
-	unsigned survivor = 1 - context->label.note.leg;
+	unsigned survivor = 1 - context->superblock.proposal.leg;
 
 	return degraded_is_allowed(context) && context_phase(context) == PHASE_ENTERING &&
 		       !disks_works(context, survivor) && !nodes_others_are_running(context)
@@ -197,7 +197,7 @@ static bool wait_for_reconnect(struct leader *leader)
 static bool collect(struct leader *leader)
 {
 	const struct context *context = leader->context;
-	bool is_failure = context->label.note.state == LEG_OUT;
+	bool is_failure = context->superblock.proposal.state == LEG_OUT;
 	const struct leg_change *urgent = is_failure ? opposite_failure(context) : next_request(leader, true);
 	node_id_t missing;
 
@@ -205,7 +205,7 @@ static bool collect(struct leader *leader)
 		return propose(leader, urgent);
 	if (!follow_has_read_headers(leader->follow))
 		return false;
-	if (is_failure && context->label.note.leg == context->label.source &&
+	if (is_failure && context->superblock.proposal.leg == context->superblock.source &&
 	    peers_reconnect_open(context->peers))
 		return wait_for_reconnect(leader);
 	missing = rules_missing_node(context);
@@ -217,7 +217,7 @@ static bool collect(struct leader *leader)
 		return abort_proposal(leader, missing);
 	if (context->host->now_ns < change_proposal_ns(context) + ABORT_NS)
 		return false;
-	if (context->label.note.state == LEG_GOOD)
+	if (context->superblock.proposal.state == LEG_GOOD)
 		rebuild_check_back_off(leader->check);
 	return abort_proposal(leader, missing);
 }
@@ -227,7 +227,7 @@ static bool check_rebuild(struct leader *leader, unsigned leg)
 	const struct leg_change in_sync = {.wanted = true,
 					   .leg = leg,
 					   .state = LEG_GOOD,
-					   .disk = leader->context->label.legs[leg].disk};
+					   .disk = leader->context->superblock.legs[leg].disk};
 	enum rebuild_result result = rebuild_check_advance(leader->check, &in_sync);
 
 	return result == REBUILD_COMPLETE ? propose(leader, &in_sync) : result == REBUILD_STEPPED;
@@ -242,7 +242,7 @@ static bool superblock_is_inherited(const struct context *context)
 	return !superblock_is_own(context) && context_is_active(context);
 }
 
-static bool prepare_upkeep(const struct context *context, struct label *next)
+static bool prepare_upkeep(const struct context *context, struct superblock *next)
 {
 	const struct record_upkeep *request = rules_upkeep_request(context);
 
@@ -256,7 +256,7 @@ static bool prepare_upkeep(const struct context *context, struct label *next)
 static bool start_work(struct leader *leader)
 {
 	const struct context *context = leader->context;
-	struct label next = context->label;
+	struct superblock next = context->superblock;
 	const struct leg_change *request;
 
 	/* A disk that does not work is failed first. */
@@ -269,7 +269,7 @@ static bool start_work(struct leader *leader)
 	if (request != NULL)
 		return propose(leader, request);
 	for (unsigned leg = 0; leg < LEGS; leg++)
-		if (context->label.legs[leg].state == LEG_BUILDING)
+		if (context->superblock.legs[leg].state == LEG_BUILDING)
 			return check_rebuild(leader, leg);
 	return false;
 }
@@ -298,6 +298,6 @@ bool leg_leader_advance(struct leader *leader)
 		move(leader, LEADER_FOLLOWER);
 		return false;
 	}
-	move(leader, context->label.note.wanted ? LEADER_COLLECTING : LEADER_IDLE);
+	move(leader, context->superblock.proposal.wanted ? LEADER_COLLECTING : LEADER_IDLE);
 	return leader->state.now == LEADER_COLLECTING ? collect(leader) : start_work(leader);
 }

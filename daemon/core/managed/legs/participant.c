@@ -50,11 +50,11 @@ static void move(struct participant *participant, enum participant_state next)
 
 static bool joining_disk_is_ready(const struct context *context)
 {
-	const struct label *label = &context->label;
-	unsigned leg = label->note.leg;
+	const struct superblock *label = &context->superblock;
+	unsigned leg = label->proposal.leg;
 
 	return !search_disk_is_missing(context, leg) && heartbeat_is_verified(context, leg) &&
-	       fitting_check(context, &label->note.disk, &disks_get(context, leg)->traits).misfit ==
+	       fitting_check(context, &label->proposal.disk, &disks_get(context, leg)->traits).misfit ==
 		   MISFIT_NONE;
 }
 
@@ -68,7 +68,7 @@ static bool rebuild_is_complete(const struct participant *participant)
 static bool is_quiesced(const struct participant *participant)
 {
 	const struct context *context = participant->context;
-	const struct leg_change *proposal = &context->label.note;
+	const struct leg_change *proposal = &context->superblock.proposal;
 
 	if (superblock_is_writing(context))
 		return false;
@@ -91,15 +91,16 @@ static bool disks_are_flushed(struct participant *participant)
 {
 	const struct context *context = participant->context;
 
-	if (context->label.note.state == LEG_OUT || participant->flushed)
+	if (context->superblock.proposal.state == LEG_OUT || participant->flushed)
 		return true;
 	/* A failing source cannot be flushed. Everything that it may have lost is already in the resync bitmap. */
-	if (context->label.note.state == LEG_BUILDING && !disks_works(context, context->label.source))
+	if (context->superblock.proposal.state == LEG_BUILDING &&
+	    !disks_works(context, context->superblock.source))
 		return true;
 	if (disks_flush_is_pending(context, FOR_LEG_FLUSH) || !disks_all_work(context))
 		return false;
 	disks_flush_begin(context, FOR_LEG_FLUSH);
-	participant->flush_generation = context->label.generation;
+	participant->flush_generation = context->superblock.generation;
 	if (participant->state.now == PARTICIPANT_QUIESCING)
 		move(participant, PARTICIPANT_FLUSHING);
 	return false;
@@ -129,9 +130,9 @@ static bool keeps_its_resync_bitmap(const struct context *context, node_id_t nod
  */
 static bool schedule_rebuild(const struct context *context)
 {
-	node_id_t proposer = label_writer(context->label.generation);
+	node_id_t proposer = superblock_writer(context->superblock.generation);
 
-	if (!rules_is_new_disk(context, &context->label.note)) {
+	if (!rules_is_new_disk(context, &context->superblock.proposal)) {
 		area_add_dirt(context->area, &context->area->marks);
 		return true;
 	}
@@ -148,7 +149,7 @@ static bool schedule_rebuild(const struct context *context)
 static bool prepare_slot(struct participant *participant)
 {
 	const struct context *context = participant->context;
-	enum leg_state proposed = context->label.note.state;
+	enum leg_state proposed = context->superblock.proposal.state;
 
 	if (proposed == LEG_BUILDING && !schedule_rebuild(context))
 		return false;
@@ -163,11 +164,11 @@ static bool prepare_slot(struct participant *participant)
 static void acknowledge(struct participant *participant)
 {
 	const struct context *context = participant->context;
-	const struct leg_change *proposal = &context->label.note;
+	const struct leg_change *proposal = &context->superblock.proposal;
 
 	log_mirror(context, LOG_DEBUG, "acknowledging the leg change: leg %u %s", proposal->leg,
 		   leg_change_name(proposal->state));
-	context->area->header.replied = context->label.generation;
+	context->area->header.vote = context->superblock.generation;
 	area_header_changed(context->area);
 	move(participant, PARTICIPANT_ACKNOWLEDGED);
 }
@@ -176,14 +177,15 @@ bool participant_advance(struct participant *participant)
 {
 	const struct context *context = participant->context;
 
-	if (participant->generation != context->label.generation) {
-		participant->generation = context->label.generation;
+	if (participant->generation != context->superblock.generation) {
+		participant->generation = context->superblock.generation;
 		participant->flushed = false;
-		move(participant, context->label.note.wanted ? PARTICIPANT_QUIESCING : PARTICIPANT_IDLE);
+		move(participant,
+		     context->superblock.proposal.wanted ? PARTICIPANT_QUIESCING : PARTICIPANT_IDLE);
 	}
 	/* The slot header decides: a previous daemon may have acknowledged, and a new incarnation must acknowledge again. */
 	if (participant->state.now == PARTICIPANT_IDLE ||
-	    context->area->header.replied == context->label.generation)
+	    context->area->header.vote == context->superblock.generation)
 		return false;
 	if (!is_quiesced(participant) || !disks_are_flushed(participant))
 		return false;

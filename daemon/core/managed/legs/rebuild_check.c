@@ -34,7 +34,7 @@ void rebuild_check_fini(struct rebuild_check *check)
 
 void rebuild_check_bitmaps_read(struct rebuild_check *check, const uint8_t *bytes, size_t size)
 {
-	bitmaps_take(&check->bitmaps, check->context->host, &check->context->label, bytes, size);
+	bitmaps_take(&check->bitmaps, check->context->host, &check->context->superblock, bytes, size);
 }
 
 uint64_t rebuild_check_retry_ns(const struct rebuild_check *check)
@@ -70,7 +70,7 @@ static bool is_stored_member(const struct context *context, node_id_t node)
 /* Every slot is empty, recovered, or that of a member that still writes. */
 static bool all_slots_are_accounted_for(const struct context *context)
 {
-	for (node_id_t node = 1; node <= context->label.areas; node++) {
+	for (node_id_t node = 1; node <= context->superblock.areas; node++) {
 		const struct area_header *header = &context->peers->headers[node - 1];
 
 		if (header->state == AREA_EMPTY || peers_adopted(context->peers, node))
@@ -89,7 +89,7 @@ static enum rebuild_result begin(struct rebuild_check *check, const struct leg_c
 	if (rules_resync_is_pending(context) || search_disk_is_missing(context, change->leg) ||
 	    !rules_allow(context, change) || !context_is_due(context, check->next_ns))
 		return REBUILD_WAITING;
-	check->generation = context->label.generation;
+	check->generation = context->superblock.generation;
 	check->next_ns = context->host->now_ns + INTERVAL_NS;
 	check->ticket = peers_ask(context->peers);
 	bitmaps_begin(&check->bitmaps, 1);
@@ -104,14 +104,14 @@ static enum rebuild_result read_bitmaps(struct rebuild_check *check)
 	if (!all_slots_are_accounted_for(context))
 		return move(check, CHECK_IDLE);
 	if (peers_bar(context->peers, node)) {
-		if (!bitmaps_advance(&check->bitmaps, context->host, &context->label,
+		if (!bitmaps_advance(&check->bitmaps, context->host, &context->superblock,
 				     disks_read_handle(context),
 				     disks_read_token(context, FOR_REBUILD_CHECK)))
 			return REBUILD_WAITING;
 		if (!region_set_is_empty(&check->bitmaps.dirt))
 			return move(check, CHECK_IDLE);
 	}
-	if (node < context->label.areas) {
+	if (node < context->superblock.areas) {
 		bitmaps_begin(&check->bitmaps, node + 1);
 		return REBUILD_STEPPED;
 	}
@@ -124,7 +124,7 @@ enum rebuild_result rebuild_check_advance(struct rebuild_check *check, const str
 {
 	if (check->bitmaps.reading)
 		return REBUILD_WAITING;
-	if (check->generation != check->context->label.generation)
+	if (check->generation != check->context->superblock.generation)
 		(void)move(check, CHECK_IDLE);
 	if (check->state.now == CHECK_IDLE)
 		return begin(check, change);

@@ -11,8 +11,8 @@ static bool other_leg_is_failing(const struct context *context, unsigned leg)
 	for (node_id_t node = 1; node <= AREAS_MAX; node++) {
 		const struct said_mirror *said = context_said(context, node);
 
-		if (said != NULL && said->said.wish.wanted && said->said.wish.state == LEG_OUT &&
-		    said->said.wish.leg != leg)
+		if (said != NULL && said->said.request.wanted && said->said.request.state == LEG_OUT &&
+		    said->said.request.leg != leg)
 			return true;
 	}
 	return false;
@@ -21,7 +21,7 @@ static bool other_leg_is_failing(const struct context *context, unsigned leg)
 /* A node has deactivated the mirror with regions left to resync. */
 static bool slot_awaits_recovery(const struct context *context)
 {
-	for (node_id_t node = 1; node <= context->label.areas; node++)
+	for (node_id_t node = 1; node <= context->superblock.areas; node++)
 		if (context->peers->headers[node - 1].state == AREA_LEFT &&
 		    !nodes_is_recovered(context, node))
 			return true;
@@ -31,7 +31,7 @@ static bool slot_awaits_recovery(const struct context *context)
 /* Failing a source that works could lose data that the other leg lacks. */
 static bool source_is_needed(const struct context *context, const struct leg_change *change)
 {
-	return change->state == LEG_OUT && change->leg == context->label.source &&
+	return change->state == LEG_OUT && change->leg == context->superblock.source &&
 	       disks_works(context, change->leg) &&
 	       (other_leg_is_failing(context, change->leg) || slot_awaits_recovery(context) ||
 		nodes_unreachable(context, 1) != NODE_NONE);
@@ -48,14 +48,14 @@ static const char *source_is_needed_text(const struct context *context, const st
 static const char *refusal(const struct context *context, const struct leg_change *change)
 {
 	const struct leg_disk *disk = disks_get(context, change->leg);
-	enum leg_state state = context->label.legs[change->leg].state;
+	enum leg_state state = context->superblock.legs[change->leg].state;
 	struct effect_list *effects = &context->host->effects;
 
 	if (!context->host->quorate)
 		return "without quorum no leg can be changed";
-	if (context->label.note.wanted || change_request(context)->wanted)
+	if (context->superblock.proposal.wanted || change_request(context)->wanted)
 		return effect_text(effects, "another leg change of %s is in progress", context->name);
-	if (change->state == LEG_OUT && state == LEG_OUT && upkeep_heals(&context->label.upkeep))
+	if (change->state == LEG_OUT && state == LEG_OUT && upkeep_heals(&context->superblock.upkeep))
 		return effect_text(
 		    effects,
 		    "that leg is out already, and will be healed. To keep it out: mirrorlogctl set %s "
@@ -74,8 +74,9 @@ static const char *refusal(const struct context *context, const struct leg_chang
 	if (!rules_allow(context, change))
 		return effect_text(effects, "leg %u of %s is %s: leg %u is the only good one",
 				   1 - change->leg, context->name,
-				   leg_state_name(context->label.legs[1 - change->leg].state), change->leg);
-	if (change->state == LEG_OUT && change->leg == context->label.source &&
+				   leg_state_name(context->superblock.legs[1 - change->leg].state),
+				   change->leg);
+	if (change->state == LEG_OUT && change->leg == context->superblock.source &&
 	    (source_is_needed(context, change) || rules_resync_is_pending(context)))
 		return source_is_needed_text(context, change);
 	return NULL;
@@ -88,7 +89,7 @@ const char *leg_request_start(const struct context *context, const struct leg_ch
 
 	if (why != NULL)
 		return why;
-	if (automatic && !context->label.upkeep.failed_by_error)
+	if (automatic && !context->superblock.upkeep.failed_by_error)
 		return "an administrator has failed that leg, so it is left alone";
 	if (change->state == LEG_OUT)
 		disks_set_failure(context, change->leg, "an administrator took it out");
@@ -104,7 +105,7 @@ void leg_request_check(const struct context *context)
 	if (request->wanted && !rules_allow(context, request))
 		change_end(context,
 			   "the requested leg change is no longer possible. Next: mirrorlogctl status");
-	if (!request->wanted || !change_has_command(context) || context->label.note.wanted)
+	if (!request->wanted || !change_has_command(context) || context->superblock.proposal.wanted)
 		return;
 	if (request->state == LEG_OUT && disks_works(context, request->leg) &&
 	    other_leg_is_failing(context, request->leg))

@@ -8,12 +8,12 @@
 
 bool rules_is_new_disk(const struct context *context, const struct leg_change *change)
 {
-	return !uuid_equal(&change->disk, &context->label.legs[change->leg].disk);
+	return !uuid_equal(&change->disk, &context->superblock.legs[change->leg].disk);
 }
 
 bool rules_allow(const struct context *context, const struct leg_change *change)
 {
-	const struct label *label = &context->label;
+	const struct superblock *label = &context->superblock;
 	enum leg_state state = label->legs[change->leg].state;
 	bool same_disk = !rules_is_new_disk(context, change);
 
@@ -34,10 +34,10 @@ const struct leg_change *rules_request_of(const struct context *context, node_id
 {
 	const struct said_mirror *said = context_said(context, node);
 
-	if (said == NULL || said->said.generation != context->label.generation ||
-	    !rules_allow(context, &said->said.wish))
+	if (said == NULL || said->said.generation != context->superblock.generation ||
+	    !rules_allow(context, &said->said.request))
 		return NULL;
-	return &said->said.wish;
+	return &said->said.request;
 }
 
 const struct leg_change *rules_failure_request(const struct context *context, unsigned leg)
@@ -69,7 +69,7 @@ const struct record_upkeep *rules_upkeep_request(const struct context *context)
 	for (node_id_t node = 1; node <= AREAS_MAX; node++) {
 		const struct said_mirror *said = context_said(context, node);
 
-		if (said != NULL && said->upkeep.generation == context->label.generation)
+		if (said != NULL && said->upkeep.generation == context->superblock.generation)
 			return &said->upkeep;
 	}
 	return NULL;
@@ -89,7 +89,7 @@ bool rules_resync_is_pending(const struct context *context)
 bool rules_has_acknowledged(const struct context *context, node_id_t node)
 {
 	return peers_bar(context->peers, node) &&
-	       context->peers->headers[node - 1].replied == context->label.generation;
+	       context->peers->headers[node - 1].vote == context->superblock.generation;
 }
 
 /*
@@ -98,9 +98,9 @@ bool rules_has_acknowledged(const struct context *context, node_id_t node)
  */
 node_id_t rules_missing_node(const struct context *context)
 {
-	enum leg_state proposed = context->label.note.state;
+	enum leg_state proposed = context->superblock.proposal.state;
 
-	for (node_id_t node = 1; node <= context->label.areas; node++)
+	for (node_id_t node = 1; node <= context->superblock.areas; node++)
 		if (peers_bar(context->peers, node) && !rules_has_acknowledged(context, node) &&
 		    (proposed == LEG_GOOD || !nodes_is_finished(context, node)))
 			return node;
@@ -110,7 +110,8 @@ node_id_t rules_missing_node(const struct context *context)
 
 bool rules_proposal_is_late(const struct context *context)
 {
-	return context->label.note.wanted && context->host->now_ns >= change_proposal_ns(context) + LATE_NS;
+	return context->superblock.proposal.wanted &&
+	       context->host->now_ns >= change_proposal_ns(context) + LATE_NS;
 }
 
 node_id_t rules_late_node(const struct context *context)

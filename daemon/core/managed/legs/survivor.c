@@ -36,7 +36,7 @@ static bool move(struct survivor *survivor, unsigned leg, enum check_state next)
 
 static bool is_needed(const struct context *context, unsigned leg)
 {
-	return !(context->label.note.wanted && context->label.note.state == LEG_OUT) &&
+	return !(context->superblock.proposal.wanted && context->superblock.proposal.state == LEG_OUT) &&
 	       context_legs_are_in_sync(context) && rules_failure_request(context, 1 - leg) != NULL;
 }
 
@@ -60,12 +60,12 @@ static bool check_advance(struct survivor *survivor, unsigned leg, bool needed)
 bool survivor_advance(struct survivor *survivor)
 {
 	const struct context *context = survivor->context;
-	bool applies = survivor->generation == context->label.generation &&
+	bool applies = survivor->generation == context->superblock.generation &&
 		       change_failure_is_pending(context);
 	bool needed[LEGS] = {applies && is_needed(context, 0), applies && is_needed(context, 1)};
-	bool stepped = survivor->generation != context->label.generation;
+	bool stepped = survivor->generation != context->superblock.generation;
 
-	survivor->generation = context->label.generation;
+	survivor->generation = context->superblock.generation;
 	if (!needed[0] && !needed[1])
 		survivor->requested_ns = 0;
 	else if (survivor->requested_ns == 0)
@@ -92,7 +92,7 @@ struct record_survivor survivor_record(const struct survivor *survivor)
 
 static bool works_on(const struct context *context, const struct said_mirror *said, unsigned leg)
 {
-	return said != NULL && said->survivor.generation == context->label.generation &&
+	return said != NULL && said->survivor.generation == context->superblock.generation &&
 	       said->survivor.works[leg];
 }
 
@@ -119,7 +119,7 @@ static bool check_is_expected(const struct context *context, node_id_t node, uns
 	if (said == NULL || said->said.role <= MEMBER_STOPPED_CAN_LEAD ||
 	    (context->host->replica.nodes[node - 1].features.compatible & FEATURE_SURVIVOR) == 0)
 		return false;
-	if (said->said.role == MEMBER_FOLLOWS && said->said.generation == context->label.generation)
+	if (said->said.role == MEMBER_FOLLOWS && said->said.generation == context->superblock.generation)
 		return false;
 	return !works_on(context, said, leg) &&
 	       !(request != NULL && request->state == LEG_OUT && request->leg == leg);

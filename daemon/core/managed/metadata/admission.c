@@ -64,7 +64,7 @@ static bool is_catching_up(const struct context *context)
 {
 	uint64_t end_ns = context->admission->round_ns + CATCH_UP_NS;
 
-	if (!context_label_is_old(context))
+	if (!context_superblock_is_old(context))
 		return false;
 	context_wake(context, end_ns);
 	return context->host->now_ns < end_ns;
@@ -151,7 +151,7 @@ static uint64_t watched_counts(const struct context *context, unsigned leg)
 	const struct heartbeats *disk = heartbeat_disk(context, leg);
 	uint64_t sum = 0;
 
-	for (node_id_t node = 1; disk != NULL && node <= context->label.areas; node++)
+	for (node_id_t node = 1; disk != NULL && node <= context->superblock.areas; node++)
 		sum += is_watched(context, node) ? disk->nodes[node - 1].newest.count : 0;
 	return sum;
 }
@@ -176,7 +176,7 @@ static bool twin_is_possible(const struct context *context)
 	for (unsigned leg = 0; leg < LEGS; leg++) {
 		const struct heartbeats *disk = heartbeat_disk(context, leg);
 
-		for (node_id_t node = 1; disk != NULL && node <= context->label.areas; node++)
+		for (node_id_t node = 1; disk != NULL && node <= context->superblock.areas; node++)
 			if (is_watched(context, node) && disk->nodes[node - 1].newest.active)
 				return true;
 	}

@@ -225,8 +225,8 @@ static void round_bitmap(struct round *round, const struct region_set *blocks,
 				 round_block(round, offset_bytes + (uint64_t)block * BLOCK_BYTES));
 }
 
-bool area_write(struct area *area, struct host *host, const struct label *label, const uint32_t disks[LEGS],
-		uint32_t read_disk, uint64_t token)
+bool area_write(struct area *area, struct host *host, const struct superblock *label,
+		const uint32_t disks[LEGS], uint32_t read_disk, uint64_t token)
 {
 	struct area_blocks *from = blocks_are_empty(&area->changed) ? &area->missed : &area->changed;
 	unsigned room = host->config.round_blocks, taken = 0;
@@ -254,9 +254,9 @@ bool area_write(struct area *area, struct host *host, const struct label *label,
 	round.extents = effect_memory(&host->effects, taken * sizeof(*round.extents));
 	round.data = effect_memory(&host->effects, (size_t)taken * BLOCK_BYTES);
 	if (area->writing.header)
-		area_header_encode(&area->header, node, round_block(&round, label_header_offset(node)));
-	round_bitmap(&round, &area->writing.dirt, &area->dirt, label_dirt_offset(label, node));
-	round_bitmap(&round, &area->writing.marks, &area->marks, label_marks_offset(label, node));
+		area_header_encode(&area->header, node, round_block(&round, superblock_header_offset(node)));
+	round_bitmap(&round, &area->writing.dirt, &area->dirt, superblock_dirt_offset(label, node));
+	round_bitmap(&round, &area->writing.marks, &area->marks, superblock_marks_offset(label, node));
 	assert(round.count == taken);
 
 	area->in_round = true;

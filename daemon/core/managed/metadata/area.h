@@ -87,8 +87,8 @@ bool area_is_durable(const struct area *area, uint64_t version);
 
 /* Begin a round if one is needed and none is under way. True: all is durable without one. The headers of all nodes are read
  * after it, from `read_disk`, if a write wants them; the next round waits for that, too. */
-bool area_write(struct area *area, struct host *host, const struct label *label, const uint32_t disks[LEGS],
-		uint32_t read_disk, uint64_t token);
+bool area_write(struct area *area, struct host *host, const struct superblock *label,
+		const uint32_t disks[LEGS], uint32_t read_disk, uint64_t token);
 
 /* This leg has accepted the round. Call it before area_written(). */
 void area_leg_written(struct area *area, unsigned leg);

@@ -23,20 +23,20 @@ void bitmaps_fini(struct bitmaps *bitmaps)
 	region_set_fini(&bitmaps->dirt);
 }
 
-static uint64_t blocks_needed(const struct label *label)
+static uint64_t blocks_needed(const struct superblock *label)
 {
-	return (label_regions(label) + REGIONS_IN_BLOCK - 1) / REGIONS_IN_BLOCK;
+	return (superblock_regions(label) + REGIONS_IN_BLOCK - 1) / REGIONS_IN_BLOCK;
 }
 
-static uint64_t blocks_at_once(const struct bitmaps *bitmaps, const struct label *label)
+static uint64_t blocks_at_once(const struct bitmaps *bitmaps, const struct superblock *label)
 {
 	uint64_t left = blocks_needed(label) - bitmaps->next;
 
 	return left < BLOCKS_AT_A_TIME ? left : BLOCKS_AT_A_TIME;
 }
 
-bool bitmaps_advance(struct bitmaps *bitmaps, struct host *host, const struct label *label, uint32_t disk,
-		     uint64_t token)
+bool bitmaps_advance(struct bitmaps *bitmaps, struct host *host, const struct superblock *label,
+		     uint32_t disk, uint64_t token)
 {
 	uint32_t size_bytes = (uint32_t)blocks_at_once(bitmaps, label) * BLOCK_BYTES;
 	struct extent *extents;
@@ -48,8 +48,8 @@ bool bitmaps_advance(struct bitmaps *bitmaps, struct host *host, const struct la
 		return false;
 	bitmaps->reading = true;
 	extents = effect_memory(&host->effects, 2 * sizeof(*extents));
-	extents[0].offset_bytes = label_marks_offset(label, bitmaps->node) + bitmaps->next * BLOCK_BYTES;
-	extents[1].offset_bytes = label_dirt_offset(label, bitmaps->node) + bitmaps->next * BLOCK_BYTES;
+	extents[0].offset_bytes = superblock_marks_offset(label, bitmaps->node) + bitmaps->next * BLOCK_BYTES;
+	extents[1].offset_bytes = superblock_dirt_offset(label, bitmaps->node) + bitmaps->next * BLOCK_BYTES;
 	extents[0].size_bytes = extents[1].size_bytes = size_bytes;
 	effect = effect_add(&host->effects, EFFECT_READ, token);
 	effect->disks[0] = disk;
@@ -58,10 +58,10 @@ bool bitmaps_advance(struct bitmaps *bitmaps, struct host *host, const struct la
 	return false;
 }
 
-void bitmaps_take(struct bitmaps *bitmaps, const struct host *host, const struct label *label,
+void bitmaps_take(struct bitmaps *bitmaps, const struct host *host, const struct superblock *label,
 		  const uint8_t *bytes, size_t size)
 {
-	uint64_t blocks = blocks_at_once(bitmaps, label), regions = label_regions(label);
+	uint64_t blocks = blocks_at_once(bitmaps, label), regions = superblock_regions(label);
 
 	bitmaps->reading = false;
 	if (bytes == NULL || size != 2 * blocks * BLOCK_BYTES) {

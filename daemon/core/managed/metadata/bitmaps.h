@@ -21,11 +21,11 @@ void bitmaps_begin(struct bitmaps *bitmaps, node_id_t node);
 void bitmaps_fini(struct bitmaps *bitmaps);
 
 /* Ask for the next blocks, unless that is under way. True: everything was read. */
-bool bitmaps_advance(struct bitmaps *bitmaps, struct host *host, const struct label *label, uint32_t disk,
-		     uint64_t token);
+bool bitmaps_advance(struct bitmaps *bitmaps, struct host *host, const struct superblock *label,
+		     uint32_t disk, uint64_t token);
 
 /* An answer has come; after an error (`bytes` is NULL) the same blocks are asked for again, in a while. */
-void bitmaps_take(struct bitmaps *bitmaps, const struct host *host, const struct label *label,
+void bitmaps_take(struct bitmaps *bitmaps, const struct host *host, const struct superblock *label,
 		  const uint8_t *bytes, size_t size);
 
 #endif

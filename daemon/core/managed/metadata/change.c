@@ -23,7 +23,7 @@ bool change_has_command(const struct context *context)
 	return context->change->command != 0;
 }
 
-static bool has_happened(const struct label *label, const struct leg_change *request)
+static bool has_happened(const struct superblock *label, const struct leg_change *request)
 {
 	enum leg_state state = label->legs[request->leg].state;
 
@@ -35,7 +35,7 @@ static bool has_happened(const struct label *label, const struct leg_change *req
 void change_end(const struct context *context, const char *why)
 {
 	struct change *change = context->change;
-	bool done = has_happened(&context->label, &change->request);
+	bool done = has_happened(&context->superblock, &change->request);
 
 	change->request.wanted = false;
 	effect_answer(&context->host->effects, &change->command, done ? 0 : -EAGAIN, done ? "" : why);
@@ -43,15 +43,15 @@ void change_end(const struct context *context, const char *why)
 
 bool change_request_rebuild(const struct context *context)
 {
-	unsigned other = 1 - context->label.source;
+	unsigned other = 1 - context->superblock.source;
 
-	if (context->label.legs[other].state != LEG_GOOD)
+	if (context->superblock.legs[other].state != LEG_GOOD)
 		return true;
 	if (!context->change->request.wanted)
 		context->change->request = (struct leg_change){.wanted = true,
 							       .leg = other,
 							       .state = LEG_BUILDING,
-							       .disk = context->label.legs[other].disk};
+							       .disk = context->superblock.legs[other].disk};
 	return false;
 }
 
@@ -66,11 +66,11 @@ bool change_failure_is_pending(const struct context *context)
 	for (node_id_t node = 1; node <= AREAS_MAX; node++) {
 		const struct said_mirror *said = context_said(context, node);
 
-		if (said != NULL && said->said.generation == context->label.generation &&
-		    is_failure(&said->said.wish))
+		if (said != NULL && said->said.generation == context->superblock.generation &&
+		    is_failure(&said->said.request))
 			return true;
 	}
-	return is_failure(&context->change->request) || is_failure(&context->label.note);
+	return is_failure(&context->change->request) || is_failure(&context->superblock.proposal);
 }
 
 void change_note_proposal(const struct context *context)

@@ -74,17 +74,17 @@ bool context_devices_are_known(const struct context *context)
 
 bool context_legs_are_in_sync(const struct context *context)
 {
-	return context->label.legs[0].state == LEG_GOOD && context->label.legs[1].state == LEG_GOOD;
+	return context->superblock.legs[0].state == LEG_GOOD && context->superblock.legs[1].state == LEG_GOOD;
 }
 
 uint64_t context_regions(const struct context *context)
 {
-	return label_regions(&context->label);
+	return superblock_regions(&context->superblock);
 }
 
 uint32_t context_window_regions(const struct context *context)
 {
-	uint64_t regions = context->host->config.window_bytes / context->label.region_bytes;
+	uint64_t regions = context->host->config.window_bytes / context->superblock.region_bytes;
 
 	if (regions > context_regions(context) / WINDOWS_MIN)
 		regions = context_regions(context) / WINDOWS_MIN;

@@ -52,7 +52,7 @@ struct context {
 	struct said_by_all *said;      /* the replicated state of this mirror */
 
 	/* The superblock that this node uses; generation 0 until the disks are found. Owners: search.c, then legs/follow.c. */
-	struct label label;
+	struct superblock superblock;
 	/* Path of a disk whose superblock needs a newer release; empty if none was seen. Owner: superblock.c. */
 	char newer_disk[128];
 
@@ -75,7 +75,7 @@ struct context {
 	struct screening *screening;
 	struct degraded *degraded;
 	struct unreadable *unreadable;
-	struct superblock *superblock;
+	struct superblock_reader *reader;
 	struct search *search;
 };
 
@@ -132,9 +132,9 @@ static inline bool context_needs_upgrade(const struct context *context)
 }
 
 /* Another node uses a newer superblock, or did before it left the group; or a disk has one that needs a newer release. */
-static inline bool context_label_is_old(const struct context *context)
+static inline bool context_superblock_is_old(const struct context *context)
 {
-	return context->said->generation > context->label.generation || context_needs_upgrade(context);
+	return context->said->generation > context->superblock.generation || context_needs_upgrade(context);
 }
 
 bool context_legs_are_in_sync(const struct context *context);

@@ -19,7 +19,7 @@ void degraded_allow(const struct context *context, bool allowed)
 
 void degraded_note_generation(const struct context *context)
 {
-	uint64_t own = context->label.generation;
+	uint64_t own = context->superblock.generation;
 
 	if (context->degraded->generation == 0 && own != 0)
 		context->degraded->generation = context->said->generation > own ? context->said->generation
@@ -28,7 +28,8 @@ void degraded_note_generation(const struct context *context)
 
 bool degraded_is_overtaken(const struct context *context)
 {
-	return context_label_is_old(context) && context->said->generation > context->degraded->generation;
+	return context_superblock_is_old(context) &&
+	       context->said->generation > context->degraded->generation;
 }
 
 bool degraded_has_lapsed(const struct context *context)
@@ -49,7 +50,7 @@ bool degraded_is_possible(const struct context *context)
 static bool gives_up_disk(const struct context *context)
 {
 	return degraded_is_allowed(context) && !context->host->config.alone &&
-	       context->label.generation != 0 && !disks_all_work(context);
+	       context->superblock.generation != 0 && !disks_all_work(context);
 }
 
 static bool is_absent(const struct context *context, node_id_t node)
@@ -86,7 +87,7 @@ static bool may_have_unreported_devices(const struct context *context, node_id_t
 
 static node_id_t find_node(const struct context *context, bool (*matches)(const struct context *, node_id_t))
 {
-	for (node_id_t node = 1; node <= context->label.areas; node++)
+	for (node_id_t node = 1; node <= context->superblock.areas; node++)
 		if (matches(context, node))
 			return node;
 	return NODE_NONE;
@@ -143,7 +144,7 @@ void degraded_advance(const struct context *context)
 	if (!gives_up_disk(context))
 		return;
 	watch_quorum(context);
-	for (node_id_t node = 1; node <= context->label.areas; node++) {
+	for (node_id_t node = 1; node <= context->superblock.areas; node++) {
 		watch_departure(context, node);
 		if (is_absent(context, node)) {
 			probes_start(host, node);
@@ -158,7 +159,7 @@ bool degraded_awaits(const struct context *context, node_id_t node)
 {
 	const struct host *host = context->host;
 
-	return gives_up_disk(context) && node <= context->label.areas && probes_is_pending(host, node) &&
+	return gives_up_disk(context) && node <= context->superblock.areas && probes_is_pending(host, node) &&
 	       host->now_ns >= host->probes[node - 1].started_ns + PROBE_NS;
 }
 
@@ -200,10 +201,10 @@ static unsigned leg_given_up_by(const struct context *context, node_id_t node)
 {
 	const struct said_mirror *said = context_said(context, node);
 
-	if (said == NULL || said->said.role == MEMBER_STOPPED || !said->said.wish.wanted ||
-	    said->said.wish.state != LEG_OUT)
+	if (said == NULL || said->said.role == MEMBER_STOPPED || !said->said.request.wanted ||
+	    said->said.request.state != LEG_OUT)
 		return LEGS;
-	return said->said.wish.leg;
+	return said->said.request.leg;
 }
 
 static bool is_rival(const struct context *context, node_id_t node)
@@ -221,7 +222,7 @@ bool degraded_may_lead(const struct context *context)
 	if (!gives_up_disk(context))
 		return true;
 	own = context_said(context, context->node);
-	return own != NULL && own->said.wish.wanted && all_are_accounted_for(context) &&
+	return own != NULL && own->said.request.wanted && all_are_accounted_for(context) &&
 	       find_node(context, is_rival) == NODE_NONE;
 }
 
@@ -233,8 +234,8 @@ static bool is_winner(const struct context *context, node_id_t node)
 	if (!is_rival(context, node))
 		return false;
 	generation = context_said(context, node)->said.generation;
-	return generation > context->label.generation ||
-	       (generation == context->label.generation && node < context->node);
+	return generation > context->superblock.generation ||
+	       (generation == context->superblock.generation && node < context->node);
 }
 
 node_id_t degraded_winner(const struct context *context)

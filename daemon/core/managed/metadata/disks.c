@@ -109,7 +109,7 @@ bool disks_works(const struct context *context, unsigned leg)
 bool disks_all_work(const struct context *context)
 {
 	for (unsigned leg = 0; leg < LEGS; leg++)
-		if (context->label.legs[leg].state != LEG_OUT && !disks_works(context, leg))
+		if (context->superblock.legs[leg].state != LEG_OUT && !disks_works(context, leg))
 			return false;
 	return true;
 }
@@ -117,7 +117,7 @@ bool disks_all_work(const struct context *context)
 bool disks_lack_data(const struct context *context)
 {
 	for (unsigned leg = 0; leg < LEGS; leg++)
-		if (context->label.legs[leg].state == LEG_GOOD && disks_works(context, leg))
+		if (context->superblock.legs[leg].state == LEG_GOOD && disks_works(context, leg))
 			return false;
 	return true;
 }
@@ -125,7 +125,7 @@ bool disks_lack_data(const struct context *context)
 bool disks_is_too_small(const struct context *context, unsigned leg)
 {
 	const struct leg_disk *disk = disk_of(context, leg);
-	const struct label *label = &context->label;
+	const struct superblock *label = &context->superblock;
 
 	return label->legs[leg].state != LEG_OUT && disk->handle != 0 &&
 	       disk->fit.misfit != MISFIT_TOO_SMALL &&
@@ -136,14 +136,15 @@ bool disks_is_rejected(const struct context *context, unsigned leg)
 {
 	const struct leg_disk *disk = disk_of(context, leg);
 
-	return disk->rejected != DISK_INTACT && disk->mapped && context->label.legs[leg].state != LEG_OUT &&
-	       uuid_equal(&disk->id, &context->label.legs[leg].disk);
+	return disk->rejected != DISK_INTACT && disk->mapped &&
+	       context->superblock.legs[leg].state != LEG_OUT &&
+	       uuid_equal(&disk->id, &context->superblock.legs[leg].disk);
 }
 
 bool disks_data_is_rejected(const struct context *context)
 {
 	for (unsigned leg = 0; leg < LEGS; leg++)
-		if (context->label.legs[leg].state == LEG_GOOD && !disks_is_rejected(context, leg))
+		if (context->superblock.legs[leg].state == LEG_GOOD && !disks_is_rejected(context, leg))
 			return false;
 	return true;
 }
@@ -163,7 +164,7 @@ void disks_fail(const struct context *context, unsigned leg, const char *what)
 {
 	struct leg_disk *disk = disk_of(context, leg), *other = disk_of(context, 1 - leg);
 
-	if (context->label.legs[leg].state == LEG_OUT)
+	if (context->superblock.legs[leg].state == LEG_OUT)
 		return;
 	record_failure(context, leg, what);
 	disk->broken_until_ns = context->host->now_ns + BROKEN_NS;
@@ -183,7 +184,7 @@ void disks_note_conflict(const struct context *context, unsigned leg)
 {
 	struct leg_disk *disk = disk_of(context, leg);
 
-	if (context->label.legs[leg].state == LEG_OUT)
+	if (context->superblock.legs[leg].state == LEG_OUT)
 		return;
 	disk->failure = "reservation conflict: this node is fenced, or its key is not registered";
 	if (!disks_has_conflict(context, leg)) {
@@ -195,7 +196,8 @@ void disks_note_conflict(const struct context *context, unsigned leg)
 
 void disks_fail_data_write(const struct context *context, unsigned leg, const char *what)
 {
-	if (context->label.legs[leg].state != LEG_GOOD || context->label.legs[1 - leg].state == LEG_GOOD) {
+	if (context->superblock.legs[leg].state != LEG_GOOD ||
+	    context->superblock.legs[1 - leg].state == LEG_GOOD) {
 		disks_fail(context, leg, what);
 		return;
 	}
@@ -233,9 +235,9 @@ void disks_set_failed_by(const struct context *context, unsigned leg, node_id_t 
 /* After a commit that this node has yet to read, other nodes no longer write their slots to the leg of the proposal. */
 static bool is_readable(const struct context *context, unsigned leg)
 {
-	const struct leg_change *proposal = &context->label.note;
+	const struct leg_change *proposal = &context->superblock.proposal;
 
-	return context->label.legs[leg].state == LEG_GOOD && disks_works(context, leg) &&
+	return context->superblock.legs[leg].state == LEG_GOOD && disks_works(context, leg) &&
 	       !(proposal->wanted && proposal->leg == leg && proposal->state != LEG_GOOD);
 }
 
@@ -246,7 +248,7 @@ bool disks_can_serve(const struct context *context)
 
 static unsigned leg_to_read(const struct context *context)
 {
-	unsigned source = context->label.source, other = 1 - source;
+	unsigned source = context->superblock.source, other = 1 - source;
 
 	return !is_readable(context, source) && is_readable(context, other) ? other : source;
 }
@@ -259,8 +261,9 @@ uint32_t disks_read_handle(const struct context *context)
 void disks_in_use(const struct context *context, uint32_t ret_handles[LEGS])
 {
 	for (unsigned leg = 0; leg < LEGS; leg++)
-		ret_handles[leg] = context->label.legs[leg].state == LEG_OUT ? 0
-									     : disk_of(context, leg)->handle;
+		ret_handles[leg] = context->superblock.legs[leg].state == LEG_OUT
+				       ? 0
+				       : disk_of(context, leg)->handle;
 }
 
 void disks_for_slot(const struct context *context, uint32_t ret_handles[LEGS])

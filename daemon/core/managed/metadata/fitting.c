@@ -9,7 +9,7 @@
 struct fit fitting_check(const struct context *context, const struct uuid *id,
 			 const struct disk_traits *traits)
 {
-	const struct label *label = &context->label;
+	const struct superblock *label = &context->superblock;
 	unsigned partner = uuid_equal(id, &label->legs[label->source].disk) ? 1 - label->source
 									    : label->source;
 	const struct leg_disk *other = disks_get(context, partner);
@@ -21,7 +21,7 @@ struct fit fitting_check(const struct context *context, const struct uuid *id,
 struct fit fitting_check_chosen(const struct context *context, const struct labelled *disk,
 				const struct labelled *other)
 {
-	return fit_check(&context->label, &disk->disk->traits, FIT_MEMBER,
+	return fit_check(&context->superblock, &disk->disk->traits, FIT_MEMBER,
 			 other != NULL ? other->disk->traits.sector_bytes : 0);
 }
 
@@ -38,7 +38,7 @@ struct fit fitting_recheck(const struct context *context, const struct labelled 
 		return fitting_check(context, id, &traits);
 	/* The mirror may have grown during the activation. Its devices get the size that the disk had then. */
 	if (traits.mapped_bytes == 0 && open->fit.misfit == MISFIT_NONE)
-		traits.mapped_bytes = fit_room_bytes(&context->label, &open->traits);
+		traits.mapped_bytes = fit_room_bytes(&context->superblock, &open->traits);
 	fit = fitting_check(context, id, &traits);
 	disks_update(context, leg, &disk->disk->traits, fit);
 	return fit;
@@ -50,7 +50,7 @@ static bool is_refused(const struct context *context, unsigned leg)
 {
 	const struct leg_disk *disk = disks_get(context, leg);
 
-	return context->label.legs[leg].state != LEG_OUT && disk->handle == 0 &&
+	return context->superblock.legs[leg].state != LEG_OUT && disk->handle == 0 &&
 	       disk->fit.misfit != MISFIT_NONE;
 }
 
@@ -61,15 +61,15 @@ static const char *describe(const struct context *context, unsigned leg)
 
 	return effect_text(&context->host->effects, "leg %u of %s, %s, %s", leg, context->name,
 			   disk_name_text((struct disk_name){disk->path, disk->wwid}, name),
-			   fit_text(disk->fit, &context->label, &disk->traits, text));
+			   fit_text(disk->fit, &context->superblock, &disk->traits, text));
 }
 
 static const char *next_step(const struct context *context, unsigned leg)
 {
 	const struct leg_disk *disk = disks_get(context, leg);
 	struct effect_list *effects = &context->host->effects;
-	bool has_other = context->label.legs[1 - leg].state == LEG_GOOD && disks_works(context, 1 - leg) &&
-			 !context->label.note.wanted;
+	bool has_other = context->superblock.legs[1 - leg].state == LEG_GOOD &&
+			 disks_works(context, 1 - leg) && !context->superblock.proposal.wanted;
 	const char *remedy = misfit_remedy(disk->fit.misfit);
 
 	/* md may have written to this leg alone. */
@@ -78,7 +78,7 @@ static const char *next_step(const struct context *context, unsigned leg)
 				   "Next: mdadm --stop %s, exclude the disk in mdadm.conf, and repeat the "
 				   "command. Then: mirrorlogctl verify %s",
 				   shell_word(disk->traits.holder, "ARRAY").text, context->name);
-	if (disk->fit.misfit == MISFIT_TOO_SMALL && context->label.legs[1 - leg].state == LEG_GOOD)
+	if (disk->fit.misfit == MISFIT_TOO_SMALL && context->superblock.legs[1 - leg].state == LEG_GOOD)
 		remedy =
 		    "rescan it (if it was shrunk, its end is lost: enlarge it only after its leg is out)";
 	/* A disk that other nodes use is never given up. */
@@ -96,7 +96,7 @@ const char *fitting_refusal(const struct context *context)
 
 	if (is_refused(context, 0) && is_refused(context, 1))
 		return effect_text(effects, "%s; %s. %s", describe(context, 0), describe(context, 1),
-				   next_step(context, context->label.source));
+				   next_step(context, context->superblock.source));
 	for (unsigned leg = 0; leg < LEGS; leg++)
 		if (is_refused(context, leg) &&
 		    (!disks_works(context, 1 - leg) || selection_check_missing(context, leg, false) != NULL))
@@ -109,7 +109,7 @@ const char *fitting_refusal(const struct context *context)
 
 bool fitting_advance(const struct context *context)
 {
-	const struct label *label = &context->label;
+	const struct superblock *label = &context->superblock;
 	unsigned leg = 1 - label->source;
 	const struct leg_disk *disk = disks_get(context, leg);
 	struct region_set lost = REGION_SET_EMPTY;
@@ -118,7 +118,7 @@ bool fitting_advance(const struct context *context)
 	    !context_is_active(context))
 		return false;
 	region_set_add_range(&lost, fit_room_bytes(label, &disk->traits) / label->region_bytes,
-			     label_regions(label));
+			     superblock_regions(label));
 	area_add_dirt(context->area, &lost);
 	(void)area_hurry(context->area);
 	region_set_fini(&lost);

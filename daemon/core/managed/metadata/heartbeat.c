@@ -41,8 +41,8 @@ void heartbeat_remember(const struct context *context, bool in_use)
 
 /* --- disks --- */
 
-void heartbeat_disk_opened(const struct context *context, unsigned leg, const struct label *label,
-			   const uint8_t bytes[LABEL_BYTES])
+void heartbeat_disk_opened(const struct context *context, unsigned leg, const struct superblock *label,
+			   const uint8_t bytes[SUPERBLOCK_AREA_BYTES])
 {
 	struct leg_cycle *cycle = &context->heartbeat->legs[leg];
 
@@ -104,17 +104,17 @@ bool heartbeat_is_writing(const struct context *context, unsigned leg)
 
 /* --- rounds --- */
 
-static bool is_out_or_leaving(const struct label *label, unsigned leg)
+static bool is_out_or_leaving(const struct superblock *label, unsigned leg)
 {
 	return label->legs[leg].state == LEG_OUT ||
-	       (label->note.wanted && label->note.leg == leg && label->note.state == LEG_OUT);
+	       (label->proposal.wanted && label->proposal.leg == leg && label->proposal.state == LEG_OUT);
 }
 
 /* A disk that has left the mirror, perhaps by a superblock that this node has yet to read, may be prepared for other use. */
 static bool takes_heartbeats(const struct context *context, unsigned leg)
 {
 	return context->heartbeat->legs[leg].open && disks_works(context, leg) &&
-	       !is_out_or_leaving(&context->label, leg) && !context_label_is_old(context);
+	       !is_out_or_leaving(&context->superblock, leg) && !context_superblock_is_old(context);
 }
 
 static bool awaits_round(const struct context *context, unsigned leg, uint64_t round)
@@ -223,7 +223,7 @@ static void read_begin(const struct context *context, unsigned leg)
 	struct extent *extent = effect_memory(&context->host->effects, sizeof(*extent));
 	struct effect *effect = effect_add(&context->host->effects, EFFECT_READ,
 					   disks_leg_token(context, FOR_HEARTBEATS, leg));
-	node_id_t nodes = context->label.areas;
+	node_id_t nodes = context->superblock.areas;
 
 	/* Only a read of all blocks confirms a fault: the newest superblock may be in those of an unknown node. */
 	while (cycle->suspected.kind == DISK_INTACT && !node_has_blocks(context, nodes))
@@ -286,17 +286,17 @@ static bool awaits_superblock(const struct context *context, unsigned leg)
 	const struct heartbeats *disk = &context->heartbeat->legs[leg].disk;
 
 	for (unsigned i = 0; i < AREAS_MAX; i++)
-		if (disk->nodes[i].stored == LABELS_OF_NODE)
+		if (disk->nodes[i].stored == BLOCKS_PER_NODE)
 			return false;
-	return context->label.legs[leg].state != LEG_GOOD && disk->rebuilding &&
-	       disk->generation < context->label.generation;
+	return context->superblock.legs[leg].state != LEG_GOOD && disk->rebuilding &&
+	       disk->generation < context->superblock.generation;
 }
 
 /* By the receipts on the other leg, in the run directory and from other nodes. */
 static struct disk_fault judge_by_receipts(const struct context *context, unsigned leg)
 {
 	const struct leg_cycle *cycle = &context->heartbeat->legs[leg];
-	const struct heartbeats *witness = context->label.legs[1 - leg].state == LEG_OUT
+	const struct heartbeats *witness = context->superblock.legs[1 - leg].state == LEG_OUT
 					       ? NULL
 					       : heartbeat_disk(context, 1 - leg);
 	struct disk_fault fault = heartbeats_judge(&cycle->disk, witness);
@@ -304,7 +304,7 @@ static struct disk_fault judge_by_receipts(const struct context *context, unsign
 
 	if (fault.kind == DISK_INTACT && inherited != DISK_INTACT)
 		return heartbeats_fault(&cycle->disk, inherited, context->node);
-	for (node_id_t node = 1; node <= context->label.areas && fault.kind == DISK_INTACT; node++)
+	for (node_id_t node = 1; node <= context->superblock.areas && fault.kind == DISK_INTACT; node++)
 		if (heartbeats_lack_count(&cycle->disk, node,
 					  &context->said->heartbeats[node - 1].said.receipts[leg]))
 			fault = heartbeats_fault(&cycle->disk, DISK_STALE, node);
@@ -329,7 +329,7 @@ static void forget_erased(const struct context *context, struct leg_cycle *cycle
 	bool renewed = heartbeats_base(&cycle->disk) > cycle->own.base &&
 		       heartbeats_were_erased(&cycle->disk, context->node, cycle->own.last.count);
 
-	if (renewed || (is_out_or_leaving(&context->label, leg) && awaits_superblock(context, leg)))
+	if (renewed || (is_out_or_leaving(&context->superblock, leg) && awaits_superblock(context, leg)))
 		cycle->own = (struct own_history){0};
 }
 
@@ -403,7 +403,7 @@ static uint8_t *write_begin(const struct context *context, unsigned leg, uint64_
 static bool awaits_first_count(const struct context *context, const struct leg_cycle *cycle)
 {
 	return cycle->own.last.count == 0 && cycle->disk.rebuilding &&
-	       cycle->disk.generation < context->label.generation;
+	       cycle->disk.generation < context->superblock.generation;
 }
 
 /*
@@ -418,7 +418,7 @@ static bool label_awaits_heartbeat(const struct context *context, unsigned leg)
 	if (context->heartbeat->state != WRITER_RUNNING || !takes_heartbeats(context, leg) ||
 	    awaits_first_count(context, cycle))
 		return false;
-	if (found->stored < LABELS_OF_NODE)
+	if (found->stored < BLOCKS_PER_NODE)
 		return true;
 	return heartbeat_block_offset(context->node, found->newest.count) ==
 	       superblock_write_offset(context, leg);
@@ -493,6 +493,6 @@ void heartbeat_write_ended(const struct context *context, uint64_t token, int er
 		return;
 	}
 	cycle->own.last = cycle->own.tried;
-	cycle->own.acknowledged += cycle->own.acknowledged < LABELS_OF_NODE;
+	cycle->own.acknowledged += cycle->own.acknowledged < BLOCKS_PER_NODE;
 	heartbeat_remember(context, true);
 }

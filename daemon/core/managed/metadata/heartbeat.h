@@ -15,7 +15,7 @@ struct own_history {
 	bool known;		/* `last` was read or acknowledged */
 	struct heartbeat last;	/* the next count follows this one, also after a failed write */
 	struct heartbeat tried; /* the newest write, which may have landed without an acknowledgement */
-	unsigned acknowledged;	/* writes of this daemon, up to LABELS_OF_NODE */
+	unsigned acknowledged;	/* writes of this daemon, up to BLOCKS_PER_NODE */
 	uint64_t base;		/* of the disk's superblock when `last` was last found there */
 };
 
@@ -53,8 +53,8 @@ void heartbeat_remember(const struct context *context, bool in_use);
 
 /* --- disks --- */
 
-void heartbeat_disk_opened(const struct context *context, unsigned leg, const struct label *label,
-			   const uint8_t bytes[LABEL_BYTES]);
+void heartbeat_disk_opened(const struct context *context, unsigned leg, const struct superblock *label,
+			   const uint8_t bytes[SUPERBLOCK_AREA_BYTES]);
 void heartbeat_disk_closed(const struct context *context, unsigned leg);
 
 /* The leg's disk as it was last read; NULL if it is not open. */

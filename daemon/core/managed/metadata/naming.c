@@ -42,13 +42,13 @@ const char *naming_ambiguity(const struct context *context, const struct labelle
 	    context->name, best_id, best->disk->path, other_id, other->disk->path, best_id);
 }
 
-const char *naming_choose(const struct context *context, const struct label *chosen,
+const char *naming_choose(const struct context *context, const struct superblock *chosen,
 			  const struct labelled *disks, unsigned count)
 {
 	const char *name = chosen->name;
 
 	for (unsigned i = 0; i < count; i++) {
-		const struct label *label = &disks[i].label;
+		const struct superblock *label = &disks[i].label;
 
 		if (label->generation != chosen->generation)
 			continue;

@@ -12,7 +12,7 @@ const char *naming_ambiguity(const struct context *context, const struct labelle
  * The name among the superblocks with the generation of `chosen`: the one that the command gave, or else that on the source. A
  * rename keeps the generation, so these differ if it has not reached both disks.
  */
-const char *naming_choose(const struct context *context, const struct label *chosen,
+const char *naming_choose(const struct context *context, const struct superblock *chosen,
 			  const struct labelled *disks, unsigned count);
 
 #endif

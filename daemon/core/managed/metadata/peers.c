@@ -20,7 +20,8 @@ bool peers_answered(const struct peers *peers, uint64_t ticket)
 
 struct extent peers_extent(uint32_t areas)
 {
-	return (struct extent){.offset_bytes = label_header_offset(1), .size_bytes = areas * BLOCK_BYTES};
+	return (struct extent){.offset_bytes = superblock_header_offset(1),
+			       .size_bytes = areas * BLOCK_BYTES};
 }
 
 void peers_read(struct peers *peers, struct host *host, uint32_t areas, unsigned leg, uint32_t disk,

@@ -22,23 +22,24 @@ static bool is_device_of(const struct labelled *disk, const struct leg_disk *leg
 
 /* --- spares --- */
 
-static bool names(const struct label *label, const struct uuid *disk)
+static bool names(const struct superblock *label, const struct uuid *disk)
 {
 	return !label->upkeep.is_spare &&
 	       (uuid_equal(&label->legs[0].disk, disk) || uuid_equal(&label->legs[1].disk, disk) ||
-		(label->note.wanted && uuid_equal(&label->note.disk, disk)));
+		(label->proposal.wanted && uuid_equal(&label->proposal.disk, disk)));
 }
 
 /* Such a disk must not count, for example as a duplicate that prevents the activation. */
 static bool is_unused_spare(const struct context *context, const struct labelled *disk,
 			    const struct found_disk *found, size_t found_count)
 {
-	struct label label;
+	struct superblock label;
 
-	if (!disk->label.upkeep.is_spare || names(&context->label, disk_id(disk)))
+	if (!disk->label.upkeep.is_spare || names(&context->superblock, disk_id(disk)))
 		return false;
 	for (size_t i = 0; i < found_count; i++)
-		if (label_decode(found[i].label, &label) == LABEL_GOOD && names(&label, disk_id(disk)))
+		if (superblock_decode(found[i].label, &label) == SUPERBLOCK_GOOD &&
+		    names(&label, disk_id(disk)))
 			return false;
 	return true;
 }
@@ -68,8 +69,8 @@ static enum disk_fault_kind earlier_fault(const struct context *context, const s
 	const struct leg_disk *leg = disks_get(context, disk->label.self);
 
 	return uuid_equal(&leg->id, disk_id(disk)) &&
-		       (leg->mapped ||
-			(is_device_of(disk, leg) && context->label.legs[disk->label.self].state != LEG_OUT))
+		       (leg->mapped || (is_device_of(disk, leg) &&
+					context->superblock.legs[disk->label.self].state != LEG_OUT))
 		   ? leg->rejected
 		   : DISK_INTACT;
 }
@@ -85,7 +86,7 @@ static uint64_t ignored_generations(const struct context *context, const struct 
 				    unsigned count)
 {
 	bool is_starting = context_phase(context) == PHASE_FINDING;
-	uint64_t generation = is_starting ? 0 : context->label.generation;
+	uint64_t generation = is_starting ? 0 : context->superblock.generation;
 	bool serves = context_is_active(context);
 
 	for (unsigned i = 0; i < count && is_starting; i++) {
@@ -98,19 +99,19 @@ static uint64_t ignored_generations(const struct context *context, const struct 
 	return serves && context->said->generation <= generation ? UINT64_MAX : generation;
 }
 
-static bool needs(const struct label *label, const struct labelled *disk)
+static bool needs(const struct superblock *label, const struct labelled *disk)
 {
 	unsigned leg = disk->label.self;
 
 	return (label->legs[leg].state != LEG_OUT && uuid_equal(&label->legs[leg].disk, disk_id(disk))) ||
-	       (label->note.wanted && uuid_equal(&label->note.disk, disk_id(disk)));
+	       (label->proposal.wanted && uuid_equal(&label->proposal.disk, disk_id(disk)));
 }
 
 static bool is_needed(const struct context *context, const struct labelled *disk,
 		      const struct labelled *disks, unsigned count)
 {
 	if (context_phase(context) != PHASE_FINDING)
-		return needs(&context->label, disk);
+		return needs(&context->superblock, disk);
 	for (unsigned i = 0; i < count; i++)
 		if (disks[i].disk->in_mirror && needs(&disks[i].label, disk))
 			return true;
@@ -126,7 +127,7 @@ unsigned screening_decode(const struct context *context, const struct found_disk
 
 	for (size_t i = 0; i < found_count; i++) {
 		all[count].disk = &found[i];
-		count += label_decode(found[i].label, &all[count].label) == LABEL_GOOD &&
+		count += superblock_decode(found[i].label, &all[count].label) == SUPERBLOCK_GOOD &&
 			 !is_unused_spare(context, &all[count], found, found_count);
 	}
 	ignored = ignored_generations(context, all, count);
@@ -152,7 +153,7 @@ unsigned screening_decode(const struct context *context, const struct found_disk
 /* --- heartbeats --- */
 
 /* An administrator may have given up a disk in favour of an older one. Its receipts must not reject that one. */
-static bool is_witness(const struct labelled *disk, const struct label *newest)
+static bool is_witness(const struct labelled *disk, const struct superblock *newest)
 {
 	unsigned leg = disk->label.self;
 
@@ -174,7 +175,7 @@ static void screening_suspect(const struct labelled *disks, unsigned count,
 			      struct disk_fault ret_faults[FOUND_MAX])
 {
 	struct heartbeats *heartbeats = memory_new((count + 1) * sizeof(*heartbeats));
-	const struct label *newest = NULL;
+	const struct superblock *newest = NULL;
 
 	for (unsigned i = 0; i < count; i++) {
 		heartbeats_init(&heartbeats[i], &disks[i].label, disks[i].disk->label);

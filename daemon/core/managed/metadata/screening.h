@@ -9,7 +9,7 @@
 
 struct labelled {
 	const struct found_disk *disk;
-	struct label label;
+	struct superblock label;
 	enum disk_fault_kind fault;
 };
 

@@ -21,12 +21,12 @@
 /* The disk that the leg should have now. Returns false if it needs none. */
 static bool needed_disk(const struct context *context, unsigned leg, struct uuid *ret_id)
 {
-	const struct leg_change *proposal = &context->label.note;
+	const struct leg_change *proposal = &context->superblock.proposal;
 
 	if (proposal->wanted && proposal->leg == leg && proposal->state == LEG_BUILDING)
 		*ret_id = proposal->disk;
-	else if (context->label.legs[leg].state != LEG_OUT)
-		*ret_id = context->label.legs[leg].disk;
+	else if (context->superblock.legs[leg].state != LEG_OUT)
+		*ret_id = context->superblock.legs[leg].disk;
 	else
 		return false;
 	return true;
@@ -74,7 +74,7 @@ void search_close_unneeded(const struct context *context)
 			continue;
 		close_leg(context, leg);
 		/* A replaced disk, or a replacement that has not joined, must not be shown as the leg. */
-		if (!uuid_equal(id, &context->label.legs[leg].disk))
+		if (!uuid_equal(id, &context->superblock.legs[leg].disk))
 			disks_forget_name(context, leg);
 	}
 }
@@ -161,7 +161,7 @@ static const char *open_legs(const struct context *context, const struct labelle
 
 	for (unsigned leg = 0; leg < LEGS; leg++) {
 		disks_forget_misfit(context, leg);
-		if (context->label.legs[leg].state != LEG_OUT)
+		if (context->superblock.legs[leg].state != LEG_OUT)
 			chosen[leg] = selection_leg_disk(context, leg, disks, count);
 	}
 	for (unsigned leg = 0; leg < LEGS; leg++)
@@ -170,12 +170,12 @@ static const char *open_legs(const struct context *context, const struct labelle
 				 fitting_check_chosen(context, chosen[leg], chosen[1 - leg]));
 	refusal = fitting_refusal(context);
 	for (unsigned leg = 0; leg < LEGS && refusal == NULL; leg++) {
-		if (context->label.legs[leg].state == LEG_OUT || disks_get(context, leg)->handle != 0 ||
+		if (context->superblock.legs[leg].state == LEG_OUT || disks_get(context, leg)->handle != 0 ||
 		    disks_get(context, leg)->fit.misfit != MISFIT_NONE)
 			continue;
 		if (chosen[leg] != NULL && chosen[1 - leg] != NULL &&
 		    disks_get(context, 1 - leg)->handle == 0)
-			refusal = screening_refusal(context, context->label.source, false);
+			refusal = screening_refusal(context, context->superblock.source, false);
 		else
 			refusal = selection_check_missing(context, leg, chosen[leg] != NULL);
 	}
@@ -187,7 +187,7 @@ static const char *choose(struct context *context, const struct found_disk *foun
 	struct labelled disks[FOUND_MAX];
 	unsigned count = screening_decode(context, found, found_count, disks);
 	bool is_first = !context_is_identified(context);
-	const struct label *label;
+	const struct superblock *label;
 	const char *refusal;
 
 	if (!screening_judge(context, disks, count))
@@ -201,14 +201,14 @@ static const char *choose(struct context *context, const struct found_disk *foun
 	if (refusal != NULL)
 		return refusal;
 	context_identify(context, &label->mirror);
-	context->label = *label;
+	context->superblock = *label;
 	change_note_proposal(context);
-	(void)snprintf(context->label.name, sizeof(context->label.name), "%s",
+	(void)snprintf(context->superblock.name, sizeof(context->superblock.name), "%s",
 		       naming_choose(context, label, disks, count));
 	refusal = open_legs(context, disks, count);
 	/* A refusal repeats a UUID that the command gave, because the name may be ambiguous. Devices never change their name. */
 	if (refusal == NULL && is_first)
-		(void)snprintf(context->name, sizeof(context->name), "%s", context->label.name);
+		(void)snprintf(context->name, sizeof(context->name), "%s", context->superblock.name);
 	return refusal;
 }
 
@@ -270,11 +270,11 @@ void search_ended(const struct context *context, const struct found_disk *found,
 	back_off(context->search);
 	for (size_t i = 0; i < found_count; i++) {
 		(void)superblock_detect_newer_format(context, found[i].path, found[i].label,
-						     (size_t)LABEL_BYTES);
+						     (size_t)SUPERBLOCK_AREA_BYTES);
 		superblock_outrank(context, found[i].label);
 	}
 	for (unsigned i = 0; i < count; i++) {
-		const struct label *label = &disks[i].label;
+		const struct superblock *label = &disks[i].label;
 		unsigned leg = label->self;
 		struct fit fit;
 

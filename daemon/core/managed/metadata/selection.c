@@ -48,7 +48,7 @@ static node_id_t other_user(const struct context *context, const struct uuid *mi
 }
 
 /* `keep` is refused while any node has the mirror. */
-static const char *split_brain_advice(const struct context *context, const struct label *label)
+static const char *split_brain_advice(const struct context *context, const struct superblock *label)
 {
 	struct effect_list *effects = &context->host->effects;
 	node_id_t user = other_user(context, &label->mirror);
@@ -73,7 +73,7 @@ static const char *find_split_brain(const struct context *context, const struct 
 	for (unsigned i = 0; i < count; i++)
 		for (unsigned j = i + 1; j < count; j++)
 			if (are_intact(&disks[i], &disks[j]) &&
-			    labels_contradict(&disks[i].label, &disks[j].label))
+			    superblocks_diverge(&disks[i].label, &disks[j].label))
 				return effect_text(&context->host->effects,
 						   "split brain: %s and %s were modified independently, and "
 						   "each records the other as out. %s",
@@ -92,29 +92,29 @@ const char *selection_conflict(const struct context *context, const struct label
 const char *selection_check_format(const struct context *context, const struct found_disk *found,
 				   size_t count)
 {
-	struct label label;
+	struct superblock label;
 
 	for (size_t i = 0; i < count; i++)
-		if (label_decode(found[i].label, &label) == LABEL_NEWER)
-			return effect_text(&context->host->effects, LABEL_NEWER_TEXT, found[i].path);
+		if (superblock_decode(found[i].label, &label) == SUPERBLOCK_NEWER)
+			return effect_text(&context->host->effects, SUPERBLOCK_NEWER_TEXT, found[i].path);
 	return NULL;
 }
 
-static const struct label *best_superblock(const struct labelled *disks, unsigned count)
+static const struct superblock *best_superblock(const struct labelled *disks, unsigned count)
 {
-	struct label_candidate candidates[FOUND_MAX];
+	struct superblock_candidate candidates[FOUND_MAX];
 
 	if (count == 0)
 		return NULL;
 	for (unsigned i = 0; i < count; i++)
-		candidates[i] = (struct label_candidate){&disks[i].label, disks[i].fault != DISK_INTACT};
-	return &disks[label_select(candidates, count)].label;
+		candidates[i] = (struct superblock_candidate){&disks[i].label, disks[i].fault != DISK_INTACT};
+	return &disks[superblock_select(candidates, count)].label;
 }
 
 const char *selection_choose_superblock(const struct context *context, const struct labelled *disks,
-					unsigned count, const struct label **ret_label)
+					unsigned count, const struct superblock **ret_label)
 {
-	const struct label *best = best_superblock(disks, count);
+	const struct superblock *best = best_superblock(disks, count);
 	struct effect_list *effects = &context->host->effects;
 	const char *conflict;
 
@@ -142,7 +142,7 @@ const struct labelled *selection_leg_disk(const struct context *context, unsigne
 
 	for (unsigned i = 0; i < count; i++)
 		if (disks[i].label.self == leg &&
-		    uuid_equal(own_id(&disks[i]), &context->label.legs[leg].disk) &&
+		    uuid_equal(own_id(&disks[i]), &context->superblock.legs[leg].disk) &&
 		    (found == NULL || found->fault != DISK_INTACT))
 			found = &disks[i];
 	return found;
@@ -157,7 +157,7 @@ static bool superblock_is_confirmed(const struct context *context)
 	for (node_id_t node = 1; node <= AREAS_MAX; node++) {
 		const struct said_mirror *said = context_said(context, node);
 
-		if (said != NULL && said->said.generation == context->label.generation &&
+		if (said != NULL && said->said.generation == context->superblock.generation &&
 		    (said->said.role == MEMBER_CAN_LEAD || said->said.role == MEMBER_STOPPED_CAN_LEAD))
 			return true;
 	}
@@ -175,8 +175,8 @@ static bool devices_confirm_leg(const struct context *context, unsigned leg)
 
 const char *selection_check_missing(const struct context *context, unsigned leg, bool rejected)
 {
-	const struct label *label = &context->label;
-	const struct leg_change *proposal = &label->note;
+	const struct superblock *label = &context->superblock;
+	const struct leg_change *proposal = &label->proposal;
 	bool other_suffices = label->legs[1 - leg].state == LEG_GOOD &&
 			      !(proposal->wanted && proposal->leg == 1 - leg && proposal->state != LEG_GOOD);
 	char id[UUID_TEXT_BYTES];

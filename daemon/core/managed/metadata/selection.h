@@ -10,7 +10,7 @@
 
 /* Returns NULL and the superblock that takes precedence, or why the mirror cannot be activated from these disks. */
 const char *selection_choose_superblock(const struct context *context, const struct labelled *disks,
-					unsigned count, const struct label **ret_label);
+					unsigned count, const struct superblock **ret_label);
 
 /* Returns NULL, or why no disk may be used: one needs a newer release, and the superblock of the other may be outdated. */
 const char *selection_check_format(const struct context *context, const struct found_disk *found,

@@ -27,7 +27,7 @@ static const struct machine_state STATES[] = {
     [SUPERBLOCK_WRITING_OTHER] = {"writing the other leg", TO(SUPERBLOCK_IDLE)},
 };
 
-void superblock_init(struct superblock *superblock, struct context *context)
+void superblock_init(struct superblock_reader *superblock, struct context *context)
 {
 	superblock->context = context;
 	superblock->state.states = STATES;
@@ -36,88 +36,87 @@ void superblock_init(struct superblock *superblock, struct context *context)
 /* --- reading --- */
 
 /* A read that overlaps the write of a superblock can lack its extension, which records that a leg has failed with an error. */
-static bool completes(const struct label *label, const struct label *copy)
+static bool completes(const struct superblock *label, const struct superblock *copy)
 {
 	return label->generation == copy->generation && label->upkeep.failed_by_error &&
 	       !copy->upkeep.failed_by_error;
 }
 
-/* Two disks can show one generation with different sizes (label_decode()), and the larger one counts. */
-static bool is_newer(const struct label *label, const struct label *than)
+/* Two disks can show one generation with different sizes (superblock_decode()), and the larger one counts. */
+static bool is_newer(const struct superblock *label, const struct superblock *than)
 {
 	return label->generation > than->generation || completes(label, than) ||
 	       (label->generation == than->generation && label->size_bytes > than->size_bytes);
 }
 
-static void keep_if_newest(struct superblock *superblock, const struct label *label)
+static void keep_if_newest(struct superblock_reader *superblock, const struct superblock *label)
 {
-	const struct label *current = &superblock->context->label;
-	struct label *newest = &superblock->newest;
-	const struct label previous = *newest;
+	const struct superblock *current = &superblock->context->superblock;
+	struct superblock *newest = &superblock->newest;
+	const struct superblock previous = *newest;
 
 	if (label->generation > newest->generation || completes(label, newest))
 		*newest = *label;
-	label_keep_size(newest, &previous);
-	label_keep_size(newest, label);
-	label_keep_size(newest, current);
+	superblock_keep_size(newest, &previous);
+	superblock_keep_size(newest, label);
+	superblock_keep_size(newest, current);
 }
 
 /* The next superblock that this node writes gets a higher generation. */
-static void supersede(struct superblock *superblock, uint64_t generation)
+static void supersede(struct superblock_reader *superblock, uint64_t generation)
 {
 	if (generation > superblock->highest_generation)
 		superblock->highest_generation = generation;
 }
 
 /* A failed disk may have the highest generation, which would take precedence again after a re-add. */
-void superblock_learn(const struct context *context, const struct label *label)
+void superblock_learn(const struct context *context, const struct superblock *label)
 {
 	if (!uuid_equal(&label->mirror, &context->id))
 		return;
-	supersede(context->superblock, label->generation);
-	if (label_counts_more(label, &context->label) ||
-	    (label->generation == context->label.generation && is_newer(label, &context->label)))
-		keep_if_newest(context->superblock, label);
+	supersede(context->reader, label->generation);
+	if (superblock_counts_more(label, &context->superblock) ||
+	    (label->generation == context->superblock.generation && is_newer(label, &context->superblock)))
+		keep_if_newest(context->reader, label);
 }
 
 void superblock_outrank(const struct context *context, const uint8_t *bytes)
 {
-	struct label label;
+	struct superblock label;
 
-	if (label_decode(bytes, &label) == LABEL_GOOD && uuid_equal(&label.mirror, &context->id))
-		supersede(context->superblock, label.generation);
+	if (superblock_decode(bytes, &label) == SUPERBLOCK_GOOD && uuid_equal(&label.mirror, &context->id))
+		supersede(context->reader, label.generation);
 }
 
-const struct label *superblock_newer(const struct context *context)
+const struct superblock *superblock_newer(const struct context *context)
 {
-	const struct superblock *superblock = context->superblock;
+	const struct superblock_reader *superblock = context->reader;
 
 	/* One that is older than the superblock being written must wait for the outcome of that write. */
 	if (superblock_is_writing(context) && superblock->newest.generation <= superblock->next.generation)
 		return NULL;
-	return is_newer(&superblock->newest, &context->label) ? &superblock->newest : NULL;
+	return is_newer(&superblock->newest, &context->superblock) ? &superblock->newest : NULL;
 }
 
 bool superblock_has_grown(const struct context *context)
 {
-	const struct label *newest = &context->superblock->newest;
+	const struct superblock *newest = &context->reader->newest;
 
-	return is_newer(newest, &context->label) && newest->size_bytes > context->label.size_bytes;
+	return is_newer(newest, &context->superblock) && newest->size_bytes > context->superblock.size_bytes;
 }
 
 bool superblock_detect_newer_format(const struct context *context, const char *path, const uint8_t *bytes,
 				    size_t size)
 {
-	struct label label;
+	struct superblock label;
 
 	for (size_t at = 0; at + BLOCK_BYTES <= size; at += BLOCK_BYTES) {
-		if (label_decode_block(bytes + at, &label) != LABEL_NEWER ||
+		if (superblock_decode_block(bytes + at, &label) != SUPERBLOCK_NEWER ||
 		    !uuid_equal(&label.mirror, &context->id))
 			continue;
 		if (!context_needs_upgrade(context))
-			log_mirror(context, LOG_ERR, "I/O is suspended: " LABEL_NEWER_TEXT, path);
-		(void)snprintf(context->superblock->context->newer_disk, sizeof(context->newer_disk), "%s",
-			       path);
+			log_mirror(context, LOG_ERR, "I/O is suspended: " SUPERBLOCK_NEWER_TEXT, path);
+		(void)snprintf(context->reader->context->newer_disk, sizeof(context->newer_disk), "%s", path);
 		return true;
 	}
 	return false;
@@ -125,7 +124,7 @@ bool superblock_detect_newer_format(const struct context *context, const char *p
 
 bool superblock_read_is_pending(const struct context *context, unsigned leg, uint64_t *ret_begun_ns)
 {
-	const struct leg_read *read = &context->superblock->reads[leg];
+	const struct leg_read *read = &context->reader->reads[leg];
 
 	*ret_begun_ns = read->begun_ns;
 	return read->begun > read->ended;
@@ -133,7 +132,7 @@ bool superblock_read_is_pending(const struct context *context, unsigned leg, uin
 
 static void begin_reads(const struct context *context)
 {
-	struct superblock *superblock = context->superblock;
+	struct superblock_reader *superblock = context->reader;
 
 	for (unsigned leg = 0; leg < LEGS; leg++) {
 		struct leg_read *read = &superblock->reads[leg];
@@ -146,7 +145,7 @@ static void begin_reads(const struct context *context)
 		read->begun = superblock->last_ticket;
 		read->begun_ns = context->host->now_ns;
 		extent = effect_memory(&context->host->effects, sizeof(*extent));
-		extent->size_bytes = LABEL_BYTES;
+		extent->size_bytes = SUPERBLOCK_AREA_BYTES;
 		effect = effect_add(&context->host->effects, EFFECT_READ,
 				    disks_leg_token(context, FOR_SUPERBLOCKS, leg));
 		effect->disks[0] = disks_get(context, leg)->handle;
@@ -157,14 +156,14 @@ static void begin_reads(const struct context *context)
 
 uint64_t superblock_read(const struct context *context)
 {
-	context->superblock->last_ticket++;
+	context->reader->last_ticket++;
 	begin_reads(context);
-	return context->superblock->last_ticket;
+	return context->reader->last_ticket;
 }
 
 void superblock_forget_read(const struct context *context, unsigned leg)
 {
-	struct leg_read *read = &context->superblock->reads[leg];
+	struct leg_read *read = &context->reader->reads[leg];
 
 	read->begun = read->ended;
 	read->begun_ns = context->host->now_ns;
@@ -175,14 +174,14 @@ enum superblock_result superblock_read_result(const struct context *context, uin
 	enum superblock_result result = SUPERBLOCK_KNOWN;
 
 	for (unsigned leg = 0; leg < LEGS && ticket > 0; leg++) {
-		const struct leg_read *read = &context->superblock->reads[leg];
+		const struct leg_read *read = &context->reader->reads[leg];
 		bool ended = read->ended >= ticket;
 
 		if (disks_get(context, leg)->handle == 0)
 			continue;
 		if (!ended && !context_is_due(context, read->begun_ns + HANG_NS))
 			return SUPERBLOCK_PENDING;
-		if ((!ended || read->failed) && context->label.legs[leg].state != LEG_OUT)
+		if ((!ended || read->failed) && context->superblock.legs[leg].state != LEG_OUT)
 			result = SUPERBLOCK_UNKNOWN;
 	}
 	return result;
@@ -190,12 +189,12 @@ enum superblock_result superblock_read_result(const struct context *context, uin
 
 void superblock_read_ended(const struct context *context, unsigned leg, const uint8_t *bytes, size_t size)
 {
-	struct leg_read *read = &context->superblock->reads[leg];
-	struct label label;
+	struct leg_read *read = &context->reader->reads[leg];
+	struct superblock label;
 
 	read->ended = read->begun;
-	read->failed = bytes == NULL || size < (size_t)LABEL_BYTES;
-	if (!read->failed && label_decode(bytes, &label) == LABEL_GOOD)
+	read->failed = bytes == NULL || size < (size_t)SUPERBLOCK_AREA_BYTES;
+	if (!read->failed && superblock_decode(bytes, &label) == SUPERBLOCK_GOOD)
 		superblock_learn(context, &label);
 }
 
@@ -203,24 +202,24 @@ void superblock_read_ended(const struct context *context, unsigned leg, const ui
 
 static void move(const struct context *context, enum write_state next)
 {
-	context_move(context, &context->superblock->state, "superblock write", next);
+	context_move(context, &context->reader->state, "superblock write", next);
 }
 
 bool superblock_is_writing(const struct context *context)
 {
-	return context->superblock->state.now != SUPERBLOCK_IDLE;
+	return context->reader->state.now != SUPERBLOCK_IDLE;
 }
 
 bool superblock_may_appear(const struct context *context)
 {
-	unsigned state = context->superblock->state.now;
+	unsigned state = context->reader->state.now;
 
 	return state == SUPERBLOCK_READING || state == SUPERBLOCK_WRITING_SURVIVOR;
 }
 
 bool superblock_cancel(const struct context *context)
 {
-	const struct superblock *superblock = context->superblock;
+	const struct superblock_reader *superblock = context->reader;
 
 	if (!superblock_may_appear(context) || (superblock->state.now == SUPERBLOCK_WRITING_SURVIVOR &&
 						!superblock_write_cancel(context, superblock->survivor)))
@@ -231,7 +230,7 @@ bool superblock_cancel(const struct context *context)
 
 bool superblock_newest_is_half_written(const struct context *context)
 {
-	const struct superblock *superblock = context->superblock;
+	const struct superblock_reader *superblock = context->reader;
 
 	return superblock->state.now == SUPERBLOCK_WRITING_OTHER && !context_needs_upgrade(context) &&
 	       context->said->generation == superblock->next.generation;
@@ -239,41 +238,41 @@ bool superblock_newest_is_half_written(const struct context *context)
 
 bool superblock_is_own(const struct context *context)
 {
-	return context->superblock->own_generation == context->label.generation;
+	return context->reader->own_generation == context->superblock.generation;
 }
 
 uint64_t superblock_blocked_until_ns(const struct context *context)
 {
-	return context->superblock->blocked_until_ns;
+	return context->reader->blocked_until_ns;
 }
 
 void superblock_supersede_lost(const struct context *context)
 {
-	if (!context_label_is_old(context))
+	if (!context_superblock_is_old(context))
 		return;
-	supersede(context->superblock, context->said->generation);
-	context->said->generation = context->label.generation;
+	supersede(context->reader, context->said->generation);
+	context->said->generation = context->superblock.generation;
 }
 
 /* The leg that the change leaves alone, which is in sync. */
-static unsigned surviving_leg(const struct label *current, const struct label *next)
+static unsigned surviving_leg(const struct superblock *current, const struct superblock *next)
 {
-	if (!next->note.wanted && !current->note.wanted)
+	if (!next->proposal.wanted && !current->proposal.wanted)
 		return current->source;
-	return 1 - (next->note.wanted ? next->note.leg : current->note.leg);
+	return 1 - (next->proposal.wanted ? next->proposal.leg : current->proposal.leg);
 }
 
-void superblock_write(const struct context *context, const struct label *next)
+void superblock_write(const struct context *context, const struct superblock *next)
 {
-	struct superblock *superblock = context->superblock;
-	uint64_t wall_s = label_written_s(superblock->highest_generation) + LABELS_OF_NODE;
+	struct superblock_reader *superblock = context->reader;
+	uint64_t wall_s = superblock_written_s(superblock->highest_generation) + BLOCKS_PER_NODE;
 
 	if (wall_s < context->host->wall_s)
 		wall_s = context->host->wall_s;
 	superblock->next = *next;
-	superblock->survivor = surviving_leg(&context->label, next);
-	superblock->next.generation = label_generation_after(context->label.generation, wall_s,
-							     context->node);
+	superblock->survivor = surviving_leg(&context->superblock, next);
+	superblock->next.generation = superblock_generation_after(context->superblock.generation, wall_s,
+								  context->node);
 	superblock->ticket = superblock_read(context);
 	move(context, SUPERBLOCK_READING);
 }
@@ -282,21 +281,22 @@ void superblock_write(const struct context *context, const struct label *next)
 static bool write_leg(const struct context *context, unsigned leg)
 {
 	const struct leg_disk *disk = disks_get(context, leg);
-	struct label *next = &context->superblock->next;
+	struct superblock *next = &context->reader->next;
 	uint8_t block[BLOCK_BYTES];
 
 	if (disk->handle == 0 || !uuid_equal(&disk->id, &next->legs[leg].disk))
 		return false;
 	next->self = leg;
-	label_encode(next, block);
+	superblock_encode(next, block);
 	assert(heartbeat_disk(context, leg) != NULL);
-	superblock_write_queue(context, leg, (uint64_t)label_block(next->generation) * BLOCK_BYTES, block);
+	superblock_write_queue(context, leg, (uint64_t)superblock_block(next->generation) * BLOCK_BYTES,
+			       block);
 	return true;
 }
 
 static void let_others_lead(const struct context *context)
 {
-	context->superblock->blocked_until_ns = context->host->now_ns + BLOCKED_NS;
+	context->reader->blocked_until_ns = context->host->now_ns + BLOCKED_NS;
 }
 
 /*
@@ -305,9 +305,9 @@ static void let_others_lead(const struct context *context)
  */
 static bool reads_ended(const struct context *context)
 {
-	struct superblock *superblock = context->superblock;
+	struct superblock_reader *superblock = context->reader;
 	enum superblock_result result = superblock_read_result(context, superblock->ticket);
-	bool is_current = !is_newer(&superblock->newest, &context->label);
+	bool is_current = !is_newer(&superblock->newest, &context->superblock);
 
 	if (result == SUPERBLOCK_PENDING)
 		return false;
@@ -325,7 +325,7 @@ static bool reads_ended(const struct context *context)
 
 static void write_ended(const struct context *context, unsigned leg, int error)
 {
-	struct superblock *superblock = context->superblock;
+	struct superblock_reader *superblock = context->reader;
 	bool is_survivor = superblock->state.now == SUPERBLOCK_WRITING_SURVIVOR;
 
 	if (error != 0)
@@ -334,7 +334,7 @@ static void write_ended(const struct context *context, unsigned leg, int error)
 		/* The write may have landed all the same, so its generation is never used again. */
 		supersede(superblock, superblock->next.generation);
 		/* Without a leg change either leg could have been the survivor, and this node now fails this one. */
-		if (superblock->next.note.wanted || context->label.note.wanted)
+		if (superblock->next.proposal.wanted || context->superblock.proposal.wanted)
 			let_others_lead(context);
 		move(context, SUPERBLOCK_IDLE);
 		return;
@@ -351,7 +351,7 @@ static void write_ended(const struct context *context, unsigned leg, int error)
 
 bool superblock_advance(const struct context *context)
 {
-	const struct leg_change *proposal = &context->superblock->next.note;
+	const struct leg_change *proposal = &context->reader->next.proposal;
 	int error;
 
 	/* A disk that hangs must not delay the proposal to fail it. */
@@ -364,5 +364,5 @@ bool superblock_advance(const struct context *context)
 			return true;
 		}
 	begin_reads(context);
-	return context->superblock->state.now == SUPERBLOCK_READING && reads_ended(context);
+	return context->reader->state.now == SUPERBLOCK_READING && reads_ended(context);
 }

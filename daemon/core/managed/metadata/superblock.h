@@ -17,21 +17,21 @@ struct leg_read {
 	bool failed;
 };
 
-struct superblock {
+struct superblock_reader {
 	struct context *context;
-	struct label newest;	     /* that was read or written */
+	struct superblock newest;    /* that was read or written */
 	uint64_t highest_generation; /* on any disk, also of superblocks that do not take precedence */
 	uint64_t last_ticket;
 	struct leg_read reads[LEGS];
 
 	struct machine state;
-	struct label next;
+	struct superblock next;
 	unsigned survivor; /* the leg on which `next` must be durable */
 	uint64_t ticket;
 	uint64_t own_generation, blocked_until_ns;
 };
 
-void superblock_init(struct superblock *superblock, struct context *context);
+void superblock_init(struct superblock_reader *superblock, struct context *context);
 
 /* --- reading --- */
 
@@ -57,13 +57,13 @@ void superblock_read_ended(const struct context *context, unsigned leg, const ui
 void superblock_forget_read(const struct context *context, unsigned leg);
 
 /* A disk has this superblock. Keep it if it takes precedence over the current one. */
-void superblock_learn(const struct context *context, const struct label *label);
+void superblock_learn(const struct context *context, const struct superblock *label);
 
 /* A disk has this superblock area. Whether or not that counts, the next superblock gets a higher generation. */
 void superblock_outrank(const struct context *context, const uint8_t *bytes);
 
 /* A superblock that is newer than the one in the context; NULL if there is none. */
-const struct label *superblock_newer(const struct context *context);
+const struct superblock *superblock_newer(const struct context *context);
 
 /* A superblock that was read has a larger size than the one in the context. */
 bool superblock_has_grown(const struct context *context);
@@ -78,7 +78,7 @@ bool superblock_detect_newer_format(const struct context *context, const char *p
 /* --- writing --- */
 
 /* Write the successor of the current superblock, unless a newer one is found first. */
-void superblock_write(const struct context *context, const struct label *next);
+void superblock_write(const struct context *context, const struct superblock *next);
 
 /* Until the write has ended, this node does not know which superblock is current. */
 bool superblock_is_writing(const struct context *context);

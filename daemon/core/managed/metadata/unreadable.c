@@ -9,7 +9,7 @@ node_id_t unreadable_node(const struct context *context)
 {
 	const struct peers *peers = context->peers;
 
-	for (node_id_t node = 1; node <= context->label.areas; node++)
+	for (node_id_t node = 1; node <= context->superblock.areas; node++)
 		if (node != context->node && peers_unreadable(peers, node) && peers_bar(peers, node))
 			return node;
 	return NODE_NONE;

@@ -43,13 +43,13 @@ void bad_blocks_reset(struct bad_blocks *bad)
 
 bool bad_blocks_lost(const struct bad_blocks *bad, uint64_t *ret_offset_bytes)
 {
-	*ret_offset_bytes = bad->lost_bytes - bad->context->label.data_offset_bytes;
+	*ret_offset_bytes = bad->lost_bytes - bad->context->superblock.data_offset_bytes;
 	return bad->lost_bytes != 0;
 }
 
 static struct window region_at(const struct bad_blocks *bad, uint64_t disk_offset_bytes)
 {
-	const struct label *label = &bad->context->label;
+	const struct superblock *label = &bad->context->superblock;
 
 	if (disk_offset_bytes == 0)
 		return (struct window){0};

@@ -55,7 +55,7 @@ bool copier_is_writing(const struct copier *copier)
 
 static bool leg_is_usable(const struct context *context, unsigned leg)
 {
-	return context->label.legs[leg].state != LEG_OUT && !disks_is_too_small(context, leg) &&
+	return context->superblock.legs[leg].state != LEG_OUT && !disks_is_too_small(context, leg) &&
 	       disks_works(context, leg);
 }
 
@@ -63,7 +63,7 @@ static bool may_copy(const struct copier *copier)
 {
 	const struct context *context = copier->context;
 
-	return context_is_active(context) && !context->label.note.wanted && !copier->inhibited &&
+	return context_is_active(context) && !context->superblock.proposal.wanted && !copier->inhibited &&
 	       leg_is_usable(context, 0) && leg_is_usable(context, 1) &&
 	       !change_failure_is_pending(context) && replica_is_complete(&context->host->replica) &&
 	       !nodes_self_is_declared_dead(context) && !context->area->header.reconnect_open;
@@ -153,7 +153,7 @@ static bool begin(struct copier *copier)
 static void copy(struct copier *copier)
 {
 	const struct context *context = copier->context;
-	const struct label *label = &context->label;
+	const struct superblock *label = &context->superblock;
 	struct effect *effect = effect_add(&context->host->effects, EFFECT_COPY,
 					   disks_token(context, FOR_COPY));
 	unsigned from = copier->job->reads_other_leg ? 1 - label->source : label->source;

@@ -74,7 +74,8 @@ void range_lock_release(struct range_lock *lock)
 
 static unsigned leg_to_read(const struct range_lock *lock)
 {
-	return lock->reads_other_leg ? 1 - lock->context->label.source : lock->context->label.source;
+	return lock->reads_other_leg ? 1 - lock->context->superblock.source
+				     : lock->context->superblock.source;
 }
 
 /* --- reading the other slots --- */
@@ -84,7 +85,7 @@ static uint32_t other_nodes_in_use(const struct context *context)
 {
 	uint32_t nodes = 0;
 
-	for (node_id_t node = 1; node <= context->label.areas; node++)
+	for (node_id_t node = 1; node <= context->superblock.areas; node++)
 		if (node != context->node && peers_bar(context->peers, node))
 			nodes |= UINT32_C(1) << (node - 1);
 	return nodes;
@@ -96,7 +97,7 @@ static struct extent marks_extent(const struct range_lock *lock, node_id_t node)
 	uint32_t block = lock->window.first / REGIONS_IN_BLOCK;
 	uint32_t blocks = (lock->window.first + lock->window.count - 1) / REGIONS_IN_BLOCK - block + 1;
 
-	return (struct extent){.offset_bytes = label_marks_offset(&lock->context->label, node) +
+	return (struct extent){.offset_bytes = superblock_marks_offset(&lock->context->superblock, node) +
 					       (uint64_t)block * BLOCK_BYTES,
 			       .size_bytes = blocks * BLOCK_BYTES};
 }
@@ -110,9 +111,9 @@ static void read_slots(struct range_lock *lock)
 					   disks_read_token(context, FOR_RANGE_LOCK));
 
 	lock->nodes_read = other_nodes_in_use(context);
-	extents[0] = peers_extent(context->label.areas);
+	extents[0] = peers_extent(context->superblock.areas);
 	effect->io.count = 1;
-	for (node_id_t node = 1; node <= context->label.areas; node++)
+	for (node_id_t node = 1; node <= context->superblock.areas; node++)
 		if (lock->nodes_read >> (node - 1) & 1)
 			extents[effect->io.count++] = marks_extent(lock, node);
 	effect->disks[0] = disks_read_handle(context);
@@ -128,7 +129,7 @@ static node_id_t writer_on_disk(const struct range_lock *lock, const uint8_t *by
 	uint32_t block = lock->window.first / REGIONS_IN_BLOCK;
 	node_id_t found = NODE_NONE;
 
-	for (node_id_t node = 1; node <= context->label.areas; node++) {
+	for (node_id_t node = 1; node <= context->superblock.areas; node++) {
 		struct region_set marks = REGION_SET_EMPTY;
 		bool marked;
 
@@ -203,7 +204,7 @@ static void give_way_to_rival(struct range_lock *lock, node_id_t rival)
 void range_lock_slots_read(struct range_lock *lock, bool allowed, const uint8_t *bytes, size_t size)
 {
 	const struct context *context = lock->context;
-	size_t headers = peers_extent(context->label.areas).size_bytes;
+	size_t headers = peers_extent(context->superblock.areas).size_bytes;
 	node_id_t on_disk, broadcast, rival;
 
 	if (bytes == NULL || size < headers || !allowed) {

@@ -37,11 +37,11 @@ void read_repair_source_copy_failed(struct read_repair *repair, struct window wi
 				    const struct event *event)
 {
 	const struct context *context = repair->context;
-	unsigned source = context->label.source;
+	unsigned source = context->superblock.source;
 
 	if (event->io.errors[1] != 0) {
 		disks_fail(context, 1 - source, "a write failed during resync");
-	} else if (context->label.legs[1 - source].state != LEG_GOOD) {
+	} else if (context->superblock.legs[1 - source].state != LEG_GOOD) {
 		(void)bad_blocks_add_lost(repair->bad, window, source, event->io.unreadable_bytes);
 	} else if (bad_blocks_meet(repair->bad, window)) {
 		disks_fail(context, source, "a block is still unreadable after read repair");
@@ -54,7 +54,7 @@ void read_repair_source_copy_failed(struct read_repair *repair, struct window wi
 
 bool read_repair_has_failed(const struct read_repair *repair, region_t region, uint64_t *ret_offset_bytes)
 {
-	const struct label *label = &repair->context->label;
+	const struct superblock *label = &repair->context->superblock;
 
 	*ret_offset_bytes = repair->lost_bytes != 0 ? repair->lost_bytes - label->data_offset_bytes
 						    : (uint64_t)region * label->region_bytes;
@@ -85,7 +85,7 @@ static enum job_step copied(struct job *job, struct window window, uint64_t rewr
 		log_mirror(context, LOG_WARNING,
 			   "%s could not read %llu bytes. They were rewritten from the other leg. Next: "
 			   "smartctl -a, to check whether the disk is wearing out",
-			   disks_get(context, context->label.source)->path,
+			   disks_get(context, context->superblock.source)->path,
 			   (unsigned long long)rewritten_bytes);
 	return JOB_FLUSH;
 }
@@ -105,7 +105,7 @@ static bool finish(struct job *job, struct window window)
 static void failed(struct job *job, struct window window, const struct event *event)
 {
 	struct read_repair *repair = (struct read_repair *)job;
-	unsigned source = repair->context->label.source;
+	unsigned source = repair->context->superblock.source;
 	struct window dropped = window;
 
 	if (event->io.errors[1] != 0) {

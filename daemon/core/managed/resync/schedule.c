@@ -299,7 +299,7 @@ static void count_time(struct schedule *schedule)
 
 static uint64_t window_bytes(const struct schedule *schedule, struct window window)
 {
-	return (uint64_t)window.count * schedule->context->label.region_bytes;
+	return (uint64_t)window.count * schedule->context->superblock.region_bytes;
 }
 
 void schedule_limit_rate(struct schedule *schedule, struct window window)

@@ -86,7 +86,7 @@ static node_id_t choose_node(struct slot_recovery *recovery)
 {
 	const struct context *context = recovery->context;
 
-	for (node_id_t node = 1; node <= context->label.areas; node++) {
+	for (node_id_t node = 1; node <= context->superblock.areas; node++) {
 		uint64_t *abandoned_ns = &recovery->abandoned_ns[node - 1], due_ns;
 
 		if (!is_abandoned(context, node)) {
@@ -110,7 +110,7 @@ static node_id_t choose_node(struct slot_recovery *recovery)
  */
 static bool may_recover(const struct context *context)
 {
-	const struct leg_change *proposal = &context->label.note;
+	const struct leg_change *proposal = &context->superblock.proposal;
 
 	return context_is_active(context) && context->host->quorate && !disks_is_too_small(context, 0) &&
 	       !disks_is_too_small(context, 1) && !(proposal->wanted && proposal->state == LEG_GOOD) &&
@@ -164,7 +164,8 @@ static bool died_in_reconnect(const struct slot_recovery *recovery)
 
 void slot_recovery_bitmaps_read(struct slot_recovery *recovery, const uint8_t *bytes, size_t size)
 {
-	bitmaps_take(&recovery->bitmaps, recovery->context->host, &recovery->context->label, bytes, size);
+	bitmaps_take(&recovery->bitmaps, recovery->context->host, &recovery->context->superblock, bytes,
+		     size);
 }
 
 static bool read_bitmaps(struct slot_recovery *recovery)
@@ -172,7 +173,7 @@ static bool read_bitmaps(struct slot_recovery *recovery)
 	const struct context *context = recovery->context;
 	struct bitmaps *bitmaps = &recovery->bitmaps;
 
-	if (!bitmaps_advance(bitmaps, context->host, &context->label, disks_read_handle(context),
+	if (!bitmaps_advance(bitmaps, context->host, &context->superblock, disks_read_handle(context),
 			     disks_read_token(context, FOR_RECOVERY))) {
 		context_wake(context, bitmaps->retry_ns);
 		return false;

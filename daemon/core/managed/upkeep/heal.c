@@ -78,12 +78,12 @@ static bool move(struct heal *heal, enum heal_state next)
 /* The source is always in sync. */
 static unsigned failed_leg(const struct context *context)
 {
-	return 1 - context->label.source;
+	return 1 - context->superblock.source;
 }
 
 static void follow_outage(struct heal *heal)
 {
-	const struct label *label = &heal->context->label;
+	const struct superblock *label = &heal->context->superblock;
 	unsigned leg = failed_leg(heal->context);
 
 	if (label->legs[leg].state != LEG_OUT || !label->upkeep.failed_by_error)
@@ -98,10 +98,11 @@ static bool may_heal(const struct heal *heal)
 {
 	const struct context *context = heal->context;
 
-	return heal->outage.begun_ns != 0 && upkeep_heals(&context->label.upkeep) &&
+	return heal->outage.begun_ns != 0 && upkeep_heals(&context->superblock.upkeep) &&
 	       claim_refusal(context) == NULL && nodes_leader(context) == context->node &&
-	       nodes_unreachable(context, 1) == NODE_NONE && !context_label_is_old(context) &&
-	       !context->label.note.wanted && !change_request(context)->wanted && disks_all_work(context);
+	       nodes_unreachable(context, 1) == NODE_NONE && !context_superblock_is_old(context) &&
+	       !context->superblock.proposal.wanted && !change_request(context)->wanted &&
+	       disks_all_work(context);
 }
 
 /* --- when --- */
@@ -130,7 +131,7 @@ static void take_probe(struct heal *heal, bool is_seen, uint64_t delay_ns)
 static bool probe(struct heal *heal)
 {
 	const struct context *context = heal->context;
-	uint64_t delay_ns = upkeep_re_add_delay_s(&context->label.upkeep) * CORE_NS_PER_S;
+	uint64_t delay_ns = upkeep_re_add_delay_s(&context->superblock.upkeep) * CORE_NS_PER_S;
 	enum visibility_probe result = visibility_take_probe(heal->visibility);
 
 	if (delay_ns == 0) {
@@ -141,13 +142,13 @@ static bool probe(struct heal *heal)
 		take_probe(heal, result == PROBE_SEEN, delay_ns);
 	return context_is_due(context, heal->outage.probe_ns) &&
 	       context_is_due(context, heal->outage.retry_ns[HEAL_RE_ADD]) &&
-	       visibility_probe(heal->visibility, &context->label.legs[failed_leg(context)].disk);
+	       visibility_probe(heal->visibility, &context->superblock.legs[failed_leg(context)].disk);
 }
 
 static bool is_due(const struct heal *heal, enum heal_method method)
 {
 	const struct context *context = heal->context;
-	const struct upkeep_settings *settings = &context->label.upkeep.settings;
+	const struct upkeep_settings *settings = &context->superblock.upkeep.settings;
 
 	if (method == HEAL_RE_ADD)
 		return settings->values[SETTING_RE_ADD_AFTER] != 0 && heal->outage.is_steady;

@@ -95,7 +95,7 @@ struct verify_result scrub_result(const struct scrub *scrub)
 {
 	const struct verify_findings *findings = verify_findings(scrub->verify);
 	struct verify_result result = scrub->is_unrecorded ? scrub->last
-							   : scrub->context->label.upkeep.verify;
+							   : scrub->context->superblock.upkeep.verify;
 
 	result.mismatched_regions = lower(result.mismatched_regions, findings_count(&findings->different));
 	result.unreadable_regions = lower(result.unreadable_regions, findings_count(&findings->unreadable));
@@ -112,7 +112,7 @@ static void follow_count(const struct scrub *scrub, struct findings *findings, u
 /* The counts follow the superblock, unless this node knows more. */
 static void follow_superblock(struct scrub *scrub)
 {
-	const struct verify_result *recorded = &scrub->context->label.upkeep.verify;
+	const struct verify_result *recorded = &scrub->context->superblock.upkeep.verify;
 	struct verify_findings *findings = verify_findings(scrub->verify);
 	bool has_changed = !verify_results_are_equal(recorded, &scrub->seen);
 	bool is_own = verify_runs_are_equal(recorded, &scrub->last);
@@ -250,7 +250,8 @@ static bool claim(struct scrub *scrub)
 		return end(scrub, 0, reason);
 	if (scrub->state.now == SCRUB_WAITING)
 		return !claim_is_delivered(context, TASK_VERIFY) && move(scrub, SCRUB_CLAIMING);
-	return claim_judge(context, TASK_VERIFY) == CLAIM_WON && !context_label_is_old(context) && run(scrub);
+	return claim_judge(context, TASK_VERIFY) == CLAIM_WON && !context_superblock_is_old(context) &&
+	       run(scrub);
 }
 
 /* --- running and cancelling --- */
@@ -288,7 +289,7 @@ static void note_progress(struct scrub *scrub)
 static bool is_overdue(const struct context *context, uint64_t due_ns)
 {
 	uint64_t rate = context->host->copying.rate_bytes;
-	uint64_t window_bytes = (uint64_t)context_window_regions(context) * context->label.region_bytes;
+	uint64_t window_bytes = (uint64_t)context_window_regions(context) * context->superblock.region_bytes;
 
 	return context_is_due(context, due_ns + (rate == 0 ? 0 : window_bytes / rate * CORE_NS_PER_S));
 }
@@ -374,7 +375,7 @@ struct listing {
 	unsigned ranges;
 };
 
-static void list_ranges(const struct label *label, const struct region_set *regions, const char *suffix,
+static void list_ranges(const struct superblock *label, const struct region_set *regions, const char *suffix,
 			struct listing *listing)
 {
 	uint64_t first = 0, limit = 0;
@@ -398,8 +399,8 @@ const char *scrub_list_differences(const struct scrub *scrub, uint64_t token)
 	struct listing listing = {
 	    .text = effect_memory(&context->host->effects, CONTROL_RANGES_MAX * RANGE_TEXT_BYTES)};
 
-	list_ranges(&context->label, verify_unreadable(scrub->verify), " " CONTROL_UNREADABLE, &listing);
-	list_ranges(&context->label, verify_differences(scrub->verify), "", &listing);
+	list_ranges(&context->superblock, verify_unreadable(scrub->verify), " " CONTROL_UNREADABLE, &listing);
+	list_ranges(&context->superblock, verify_differences(scrub->verify), "", &listing);
 	effect_answer(&context->host->effects, &token, 0, listing.text);
 	return NULL;
 }

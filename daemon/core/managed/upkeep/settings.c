@@ -39,7 +39,7 @@ bool settings_count_spares(const struct context *context)
 
 static int32_t spares_after(const struct context *context, enum command_type type)
 {
-	int32_t spares = context->label.upkeep.settings.spares;
+	int32_t spares = context->superblock.upkeep.settings.spares;
 
 	if (type == COMMAND_SPARE_ADDED && spares < UINT8_MAX)
 		return spares + 1;
@@ -77,7 +77,7 @@ const char *settings_start(struct settings *settings, const struct command *comm
 
 struct upkeep_settings settings_wanted(const struct settings *settings)
 {
-	struct upkeep_settings wanted = settings->context->label.upkeep.settings;
+	struct upkeep_settings wanted = settings->context->superblock.upkeep.settings;
 
 	if (settings->command == 0)
 		return wanted;
@@ -97,8 +97,8 @@ bool settings_advance(struct settings *settings)
 	if (settings->command == 0)
 		return false;
 	wanted = settings_wanted(settings);
-	if (!context_label_is_old(context) &&
-	    upkeep_settings_are_equal(&wanted, &context->label.upkeep.settings))
+	if (!context_superblock_is_old(context) &&
+	    upkeep_settings_are_equal(&wanted, &context->superblock.upkeep.settings))
 		effect_answer(&context->host->effects, &settings->command, 0, "");
 	else if (!context_is_active(context) || !all_nodes_know(context, &settings->change) ||
 		 context_is_due(context, settings->deadline_ns))

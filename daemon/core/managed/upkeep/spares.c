@@ -56,7 +56,7 @@ void spares_free(struct spares *spares)
 bool spares_advance(struct spares *spares)
 {
 	const struct context *context = spares->context;
-	uint8_t expected = context->label.upkeep.settings.spares;
+	uint8_t expected = context->superblock.upkeep.settings.spares;
 	struct effect *effect;
 
 	if (spares->searching || !context_is_active(context) || (spares->count == 0 && expected == 0) ||
@@ -64,7 +64,7 @@ bool spares_advance(struct spares *spares)
 		return false;
 	spares->searching = true;
 	spares->hurried = false;
-	spares->generation = context->label.generation;
+	spares->generation = context->superblock.generation;
 	spares->expected = expected;
 	spares->steady = 0;
 	effect = effect_add(&context->host->effects, EFFECT_FIND, disks_token(context, FOR_SPARES));
@@ -79,7 +79,7 @@ void spares_hurry(struct spares *spares)
 	spares->generation = 0;
 }
 
-static bool is_overwritten(const struct label *label, const struct found_disk *disk)
+static bool is_overwritten(const struct superblock *label, const struct found_disk *disk)
 {
 	struct heartbeats *heartbeats = memory_new(sizeof(*heartbeats));
 	bool overwritten;
@@ -90,7 +90,7 @@ static bool is_overwritten(const struct label *label, const struct found_disk *d
 	return overwritten;
 }
 
-static void add(struct spares *spares, const struct label *label, const struct found_disk *disk)
+static void add(struct spares *spares, const struct superblock *label, const struct found_disk *disk)
 {
 	struct spare *spare = &spares->items[spares->count];
 
@@ -116,7 +116,7 @@ static bool has_joined(const struct context *context, const struct spare *spare)
 	for (unsigned leg = 0; leg < LEGS; leg++) {
 		const struct leg_disk *disk = disks_get(context, leg);
 
-		if (uuid_equal(&context->label.legs[leg].disk, &spare->id) ||
+		if (uuid_equal(&context->superblock.legs[leg].disk, &spare->id) ||
 		    (disk->handle != 0 && disk->major == spare->major && disk->minor == spare->minor))
 			return true;
 	}
@@ -147,14 +147,14 @@ void spares_found(struct spares *spares, const struct event *event)
 	const struct context *context = spares->context;
 	struct spare *previous = spares->items;
 	size_t previous_count = spares->count;
-	struct label label;
+	struct superblock label;
 
 	spares->items = memory_new((event->found.count + 1) * sizeof(*spares->items));
 	spares->count = 0;
 	for (size_t i = 0; i < event->found.count; i++)
-		if (label_decode(event->found.disks[i].label, &label) == LABEL_GOOD &&
+		if (superblock_decode(event->found.disks[i].label, &label) == SUPERBLOCK_GOOD &&
 		    label.upkeep.is_spare &&
-		    (context->label.generation == 0 || uuid_equal(&label.mirror, &context->id)))
+		    (context->superblock.generation == 0 || uuid_equal(&label.mirror, &context->id)))
 			add(spares, &label, &event->found.disks[i]);
 	keep_ages(spares, previous, previous_count);
 	free(previous);
@@ -165,7 +165,7 @@ void spares_found(struct spares *spares, const struct event *event)
 
 uint8_t spares_steady(const struct spares *spares)
 {
-	return spares->generation == spares->context->label.generation ? spares->steady : 0;
+	return spares->generation == spares->context->superblock.generation ? spares->steady : 0;
 }
 
 void spares_refresh(struct spares *spares, disk_is_gone_fn *is_gone, traits_refresh_fn *refresh)
@@ -198,7 +198,7 @@ static void explain(const struct context *context, const struct spare *spare, st
 
 	(void)snprintf(status->text, sizeof(status->text), "the spare %.240s %s",
 		       disk_name_text((struct disk_name){spare->path, spare->wwid}, name),
-		       fit_text(fit, &context->label, &spare->traits, text));
+		       fit_text(fit, &context->superblock, &spare->traits, text));
 	/* `spare remove` writes to the disk, so it helps only if that can be written. */
 	if (fit.misfit == MISFIT_TOO_SMALL || fit.misfit == MISFIT_SECTOR_SIZE)
 		(void)snprintf(status->help, sizeof(status->help),
@@ -213,7 +213,7 @@ static void explain(const struct context *context, const struct spare *spare, st
 void spares_describe(const struct spares *spares, struct status_spares *ret_status)
 {
 	const struct context *context = spares->context;
-	unsigned expected = context->label.upkeep.settings.spares, seen;
+	unsigned expected = context->superblock.upkeep.settings.spares, seen;
 
 	*ret_status = (struct status_spares){.usable = 0};
 	if (!context_is_active(context))

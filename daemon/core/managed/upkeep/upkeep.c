@@ -42,9 +42,9 @@ struct record_upkeep upkeep_record(const struct upkeep_parts *parts)
 		settings.spares = spares_steady(parts->spares);
 	if (request->wanted && request->state == LEG_OUT)
 		record.causes[request->leg] = change_has_command(context) ? CAUSE_ADMINISTRATOR : CAUSE_ERROR;
-	if (!upkeep_settings_are_equal(&settings, &context->label.upkeep.settings) ||
-	    !verify_results_are_equal(&verify, &context->label.upkeep.verify)) {
-		record.generation = context->label.generation;
+	if (!upkeep_settings_are_equal(&settings, &context->superblock.upkeep.settings) ||
+	    !verify_results_are_equal(&verify, &context->superblock.upkeep.verify)) {
+		record.generation = context->superblock.generation;
 		record.settings = settings;
 		record.verify = verify;
 	}
