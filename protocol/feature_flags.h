@@ -25,13 +25,15 @@ struct features {
 #define FEATURE_UPKEEP (UINT64_C(1) << 3)
 /* Compatible: both kinds of UPKEEP record keep the number of spares. */
 #define FEATURE_SPARE_COUNT (UINT64_C(1) << 4)
+/* Compatible: the program reads superblocks of version 2, and the daemon leads and votes by ballots. */
+#define FEATURE_BALLOTS (UINT64_C(1) << 5)
 /* Compatible: the daemon acts on the setting with this number, which is SETTINGS_FIXED or higher. */
 #define FEATURE_SETTING(number) (UINT64_C(1) << (32 + (number)))
 #define FEATURES_OF_SETTINGS	(FEATURE_SETTING(SETTINGS_KNOWN) - FEATURE_SETTING(SETTINGS_FIXED))
 
 #define FEATURES_COMPATIBLE                                                                                  \
 	(FEATURE_EXTENSIONS | FEATURE_VISIBILITY | FEATURE_SURVIVOR | FEATURE_UPKEEP | FEATURE_SPARE_COUNT | \
-	 FEATURES_OF_SETTINGS)
+	 FEATURE_BALLOTS | FEATURES_OF_SETTINGS)
 #define FEATURES_INCOMPATIBLE UINT64_C(0)
 #define FEATURES_SUPPORTED    ((struct features){FEATURES_COMPATIBLE, FEATURES_INCOMPATIBLE})
 

@@ -7,6 +7,7 @@
 #include <xxhash.h>
 
 #include "protocol/signature.h"
+#include "protocol/superblock_v1.h"
 
 #define HEARTBEAT_TITLE "mirrorlogd beat "
 #define TITLE_PREFIX	"mirrorlogd" /* of every sector in the superblock area, also those of later formats */
@@ -83,6 +84,7 @@ static void note_label(struct heartbeat_history *history, const struct uuid *dis
 	if (label->generation <= history->generation || !uuid_equal(&label->legs[label->self].disk, disk))
 		return;
 	history->generation = label->generation;
+	history->era = superblock_era(label);
 	history->rebuilding = label->legs[label->self].state == LEG_BUILDING;
 }
 
@@ -157,11 +159,12 @@ void heartbeats_update(struct heartbeats *heartbeats, const uint8_t *bytes, node
 		if (kind != DISK_INTACT && heartbeats->fault.kind == DISK_INTACT)
 			heartbeats->fault = heartbeats_fault(heartbeats, kind, node);
 	}
-	heartbeats->generation = 0;
+	heartbeats->generation = heartbeats->era = 0;
 	heartbeats->rebuilding = false;
 	for (unsigned i = 0; i < AREAS_MAX; i++)
 		if (heartbeats->nodes[i].generation > heartbeats->generation) {
 			heartbeats->generation = heartbeats->nodes[i].generation;
+			heartbeats->era = heartbeats->nodes[i].era;
 			heartbeats->rebuilding = heartbeats->nodes[i].rebuilding;
 		}
 	if (is_reassigned(heartbeats, bytes))
@@ -178,11 +181,16 @@ void heartbeats_init(struct heartbeats *heartbeats, const struct superblock *lab
 	heartbeats_update(heartbeats, bytes, label->areas);
 }
 
-/* Re-add keeps the generation and sets `rebuilding`, so that superblock is newer than the in-sync one of the same generation. */
+uint64_t heartbeat_era_base(uint64_t era)
+{
+	return era * BASE_STEP;
+}
+
+/* The re-add of release 0.2 keeps the generation and sets `rebuilding`, so that superblock is the newer one of its generation. */
 uint64_t heartbeats_base(const struct heartbeats *heartbeats)
 {
-	return superblock_written_s(heartbeats->generation) * BASE_STEP +
-	       (heartbeats->rebuilding ? BASE_STEP / 2 : 0);
+	return heartbeat_era_base(heartbeats->era) +
+	       (heartbeats->rebuilding && !generation_has_epoch(heartbeats->generation) ? BASE_STEP / 2 : 0);
 }
 
 struct disk_fault heartbeats_fault(const struct heartbeats *heartbeats, enum disk_fault_kind kind,

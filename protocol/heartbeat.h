@@ -53,6 +53,7 @@ struct disk_fault {
 struct heartbeats {
 	struct uuid disk;
 	uint64_t generation;	 /* of the newest superblock that was read from this disk */
+	uint64_t era;		 /* of that superblock */
 	bool rebuilding;	 /* that superblock gives this disk the state `building` */
 	struct disk_fault fault; /* what the disk shows by itself */
 	struct heartbeat_history {
@@ -60,6 +61,7 @@ struct heartbeats {
 		unsigned stored;	 /* 0 to 2 */
 		uint64_t signature;
 		uint64_t generation; /* of the newer superblock in the node's blocks; 0: none */
+		uint64_t era;
 		bool rebuilding;
 	} nodes[AREAS_MAX];
 };
@@ -82,6 +84,7 @@ void heartbeats_update(struct heartbeats *heartbeats, const uint8_t *bytes, node
 
 /* The count that precedes a node's first heartbeat on this disk. */
 uint64_t heartbeats_base(const struct heartbeats *heartbeats);
+uint64_t heartbeat_era_base(uint64_t era);
 
 struct disk_fault heartbeats_fault(const struct heartbeats *heartbeats, enum disk_fault_kind kind,
 				   node_id_t node);

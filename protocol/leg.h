@@ -7,7 +7,29 @@
 
 #include "common/uuid.h"
 
-#define LEGS 2
+#define LEGS	 2
+#define LEGS_MAX 4 /* that the disk format has room for */
+
+/* One bit for each leg. */
+typedef unsigned leg_set_t;
+
+#define ALL_LEGS ((leg_set_t)((1u << LEGS) - 1))
+
+static inline leg_set_t leg_bit(unsigned leg)
+{
+	return 1u << leg;
+}
+
+static inline bool leg_set_has(leg_set_t legs, unsigned leg)
+{
+	return (legs & leg_bit(leg)) != 0;
+}
+
+/* The lowest leg of a set that is not empty. */
+static inline unsigned leg_set_first(leg_set_t legs)
+{
+	return (unsigned)__builtin_ctz(legs);
+}
 
 enum leg_state {
 	LEG_GOOD,     /* in sync: has every acknowledged write */

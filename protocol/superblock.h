@@ -1,17 +1,9 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 /*
- * The label: what a disk says of the mirror it belongs to, and where everything lies on it.
+ * The superblock: the mirror that a disk belongs to, the state of its legs, and where everything lies (protocol/FORMATS).
  *
- *   block 0 ..            two labels of each node, the last ones that it has written; the highest generation counts
- *   block 64 ..           one header for each area (area.h)
- *   then for each area    a bitmap of marks, a bitmap of dirt
- *   data_offset_bytes ..  the data of the mirror
- *
- * Each block of labels and areas has one node that writes it. So a write that was under way for long, perhaps of a leader
- * whom the others gave up, never lands on what another node has written since.
- *
- * A block has 4096 bytes. A label or a header lies in the first 512 of them, which a disk writes as a whole or not at
- * all. The next 512 hold its extension (extension.h).
+ * Each block of the superblock area and of a slot has one node that writes it. So a write that was in flight for long, perhaps of a
+ * leader whom the others gave up, never lands on what another node has written since.
  */
 #ifndef PROTOCOL_SUPERBLOCK_H
 #define PROTOCOL_SUPERBLOCK_H
@@ -23,6 +15,7 @@
 #include "common/types.h"
 #include "common/uuid.h"
 #include "protocol/fields.h"
+#include "protocol/generation.h"
 #include "protocol/leg.h"
 #include "protocol/upkeep.h"
 
@@ -40,37 +33,45 @@
 struct superblock {
 	struct uuid mirror;
 	char name[MIRROR_NAME_BYTES]; /* /dev/mapper/NAME */
-	uint64_t generation; /* from 1; grows with each write of a label (superblock_generation_after()) */
-	unsigned self;	     /* the leg that this disk is */
-	unsigned source;     /* the leg that is read, and copied from; always good */
+	uint64_t generation;	      /* from 1. It also determines the format version */
+	unsigned self;		      /* the leg that this disk is */
+	unsigned source;	      /* the leg that is read, and copied from; always in sync */
 	struct {
 		struct uuid disk;
 		enum leg_state state;
-		uint64_t since_s; /* when it got this state, seconds since 1970 */
+		uint64_t since_s;     /* when it got this state, in seconds since 1970; for people */
+		uint64_t since_epoch; /* the first epoch with this state; 0 if it dates from version 1 */
 	} legs[LEGS];
-	/* The leg note: a change that all nodes in use are asked to agree to. */
-	struct leg_change proposal;
-	uint64_t size_bytes; /* of the mirror; a multiple of 512 */
+	struct leg_change proposal; /* that the participants are asked to vote for */
+	uint64_t size_bytes;	    /* of the mirror; a multiple of 512 */
 	uint32_t region_bytes;
 	uint32_t areas; /* nodes 1 .. areas may use this mirror */
 	uint32_t bitmap_blocks;
 	uint64_t data_offset_bytes;
 	uint32_t sector_bytes; /* the larger one of the disks at creation; 0: not recorded */
 	struct upkeep upkeep;
+
+	/* Only in version 2. */
+	uint64_t heartbeat_era; /* fixed at the conversion; see superblock_era() */
+	uint64_t reservation;	/* the request of the node that may prepare a disk; 0: none */
 };
 
-/* Encode into one block, of the node that writes it (superblock_block()). */
-void superblock_encode(const struct superblock *label, uint8_t ret_block[BLOCK_BYTES]);
+/* --- encoding (superblock_codec.c) --- */
 
-/* The generation of the next label, when `node` writes it. No two nodes write the same one, so whoever agrees to a leg note can name
- * it by its generation. It grows with the clock, too: a node that sees only one disk cannot read the generation on the other
- * (hazard M14). */
-uint64_t superblock_generation_after(uint64_t generation, uint64_t wall_s, node_id_t node);
-node_id_t superblock_writer(uint64_t generation); /* the node that has written the label of this generation */
-uint64_t superblock_written_s(uint64_t generation); /* when, by the clock that was furthest ahead */
+/* Encode into sectors 0 and 1 of a block, and zero the rest. */
+void superblock_encode(const struct superblock *superblock, uint8_t ret_block[BLOCK_BYTES]);
 
-/* Where a label of this generation is written. The one before stands elsewhere, in case the power fails meanwhile. */
-unsigned superblock_block(uint64_t generation);
+/* A ballot has chosen the superblock of the next epoch. That counts only once it is published. */
+struct accept_record {
+	uint64_t ballot;	/* its generation; 0: there is no record */
+	struct superblock next; /* its `proposal` is the leg change that it carries out */
+};
+
+#define ACCEPT_OFFSET ((size_t)2 * SECTOR_BYTES) /* within a block */
+
+/* Changes only that sector of the block. */
+void accept_encode(const struct accept_record *accepted, uint8_t block[BLOCK_BYTES]);
+bool accept_decode(const uint8_t block[BLOCK_BYTES], struct accept_record *ret_accepted);
 
 enum superblock_verdict {
 	SUPERBLOCK_GOOD,
@@ -88,10 +89,19 @@ enum superblock_verdict {
 enum superblock_verdict superblock_decode_block(const uint8_t block[BLOCK_BYTES],
 						struct superblock *ret_label);
 
-/* Decode the one that counts of all that a disk has. One block with SUPERBLOCK_NEWER decides for the whole disk. If it has no UPKEEP
- * record, the settings and the last verify are those of the newest one that has. The size is the largest of all. */
+/* Add what the extension of a version 1 block records. Returns false if it lacks a well-formed UPKEEP record. */
+bool superblock_decode_v1_records(const uint8_t block[BLOCK_BYTES], struct superblock *superblock);
+
+/* --- the superblock area of a disk (selection.c) --- */
+
+/*
+ * What a node is to follow: the newest epoch, with the highest ballot in it that changes a leg. One block with SUPERBLOCK_NEWER
+ * decides for the whole disk. For version 1 see superblock_v1_complete().
+ */
 enum superblock_verdict superblock_decode(const uint8_t bytes[SUPERBLOCK_AREA_BYTES],
-					  struct superblock *ret_label);
+					  struct superblock *ret_superblock);
+
+/* --- geometry --- */
 
 /*
  * Work out sizes and offsets for disks of `disk_bytes` (the smaller one), and set size_bytes, bitmap_blocks
@@ -108,24 +118,7 @@ int superblock_resize(struct superblock *label, uint64_t disk_bytes);
 
 uint64_t superblock_regions(const struct superblock *label);
 
-/* The newer one counts. But a disk that is out gets no labels any more: what it says counts less than the label that calls it out,
- * whatever the clocks were. */
-bool superblock_counts_more(const struct superblock *a, const struct superblock *b);
-
-struct superblock_candidate {
-	const struct superblock *label;
-	bool has_fault; /* by its heartbeats, the disk was rolled back or overwritten */
-};
-
-/* The index of the superblock that takes precedence among the disks of one mirror; `count` if there is none. */
-size_t superblock_select(const struct superblock_candidate *candidates, size_t count);
-
-/* Take over the size of `other` if that is a larger one of the same mirror. A mirror never shrinks, but a leader that has not
- * heard of a grow can write a later superblock with the previous size. */
-void superblock_keep_size(struct superblock *label, const struct superblock *other);
-
-/* True when one disk was written without the other, and the other one went on, too. */
-bool superblocks_diverge(const struct superblock *a, const struct superblock *b);
+bool superblock_sizes_are_valid(const struct superblock *superblock);
 
 /* Offsets on the disk, in bytes; node 1 .. areas. */
 uint64_t superblock_header_offset(node_id_t node);
@@ -134,5 +127,18 @@ uint64_t superblock_dirt_offset(const struct superblock *label, node_id_t node);
 
 /* True for 1 to 63 characters of A-Z a-z 0-9 + - . _ that do not begin with - or . */
 bool mirror_name_is_valid(const char *name);
+
+/* --- sets of legs --- */
+
+leg_set_t superblock_in_sync(const struct superblock *superblock);
+
+/* The legs that are in sync or rebuilding. */
+leg_set_t superblock_members(const struct superblock *superblock);
+
+/* The legs that are in sync both before and after the change, which need not be wanted. */
+leg_set_t superblock_kept(const struct superblock *superblock, const struct leg_change *change);
+
+/* The superblock as its epoch began, without any proposal. */
+struct superblock superblock_decided(const struct superblock *superblock);
 
 #endif

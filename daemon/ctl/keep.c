@@ -6,6 +6,7 @@
 #include "daemon/ctl/commands.h"
 #include "daemon/ctl/disk_faults.h"
 #include "daemon/ctl/inactive.h"
+#include "protocol/superblock_v1.h"
 
 /* --- the disk --- */
 

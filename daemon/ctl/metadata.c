@@ -20,7 +20,9 @@
 #include "daemon/port/system/block_device.h"
 #include "daemon/port/system/sysfs.h"
 #include "protocol/heartbeat.h"
+#include "protocol/selection.h"
 #include "protocol/signature.h"
+#include "protocol/superblock_v1.h"
 
 /* --- finding --- */
 
@@ -156,7 +158,7 @@ static const struct labelled_disk *select_disk(const struct found_disks *found, 
 										is_suspect(found, disk)};
 	best = superblock_select(candidates, count);
 	for (const struct labelled_disk *disk = found->items; disk < end && best < count; disk++)
-		if (&disk->label == candidates[best].label)
+		if (&disk->label == candidates[best].superblock)
 			selected = disk;
 	free(candidates);
 	return selected;

@@ -7,6 +7,7 @@
 #include "common/shell_word.h"
 #include "daemon/ctl/disk_faults.h"
 #include "daemon/ctl/legs.h"
+#include "protocol/selection.h"
 
 /* Refuses a disk that is visible together with its copy: one node might use the disk, and another the copy. */
 static const struct labelled_disk *find_returning(const struct arguments *arguments,

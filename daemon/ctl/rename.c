@@ -11,6 +11,7 @@
 
 #include "daemon/ctl/inactive.h"
 #include "daemon/ctl/name.h"
+#include "protocol/selection.h"
 
 /* A disk of the mirror. Failed and replaced disks and spares are renamed too, so that they do not keep the old name taken. */
 struct target {

@@ -11,6 +11,7 @@
 #include "daemon/ctl/metadata.h"
 #include "daemon/ctl/table.h"
 #include "daemon/port/disk/udev_state.h"
+#include "protocol/selection.h"
 
 static bool is_of(const struct labelled_disk *disk, const struct superblock *mirror)
 {

@@ -13,6 +13,7 @@
 #include "daemon/ctl/set.h"
 #include "daemon/ctl/table.h"
 #include "daemon/port/control/json_add.h"
+#include "protocol/selection.h"
 
 /* Longer than the restart of an array controller or a switch. */
 #define SPARE_AFTER_DEFAULT_S 600

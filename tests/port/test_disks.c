@@ -20,6 +20,7 @@
 
 #include "daemon/port/disk/disks.h"
 #include "daemon/port/system/open_mirrors.h"
+#include "protocol/superblock_v1.h"
 
 #define MIB UINT64_C(1048576)
 

@@ -16,6 +16,7 @@
 #include "daemon/port/disk/disks.h"
 #include "daemon/port/system/kernel_defects.h"
 #include "daemon/port/system/sysfs.h"
+#include "protocol/superblock_v1.h"
 
 #define DISK_BYTES (UINT64_C(4) << 20)
 #define PATH_BYTES 128

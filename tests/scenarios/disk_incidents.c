@@ -1,5 +1,6 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 #include "tests/scenarios/disk_incidents.h"
+#include "protocol/superblock_v1.h"
 
 #include <string.h>
 

@@ -10,6 +10,7 @@
 
 #include "common/memory.h"
 #include "protocol/frame.h"
+#include "protocol/superblock_v1.h"
 
 #define MS	   UINT64_C(1000000)
 #define STEP_NS	   MS

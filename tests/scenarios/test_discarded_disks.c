@@ -3,6 +3,7 @@
 #include <string.h>
 
 #include "tests/scenarios/disk_incidents.h"
+#include "protocol/superblock_v1.h"
 
 /* The old disk of leg 0 remains visible. The leg's device is then free to stand for a new disk. */
 static void set_leg_0_aside(struct small_cluster *cluster)
@@ -299,8 +300,7 @@ static void restart_beside_a_kept_snapshot_keeps_its_own_disks(void **state)
 	(void)state;
 	memcpy(original, metadata, sizeof(original));
 	memset(metadata, 0, sizeof(original));
-	label.generation = superblock_generation_after(label.generation,
-						       superblock_written_s(label.generation) + 3600, 1);
+	label.generation = superblock_generation_after(label.generation, superblock_era(&label) + 3600, 1);
 	label.legs[0].disk.bytes[0]++;
 	label.legs[1].disk.bytes[0]++;
 	label.legs[1].state = LEG_OUT;

@@ -3,6 +3,7 @@
 #include <errno.h>
 
 #include "tests/scenarios/small_cluster.h"
+#include "protocol/superblock_v1.h"
 
 static int set_up(void **state)
 {

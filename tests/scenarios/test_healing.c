@@ -4,6 +4,7 @@
 
 #include "protocol/feature_flags.h"
 #include "tests/scenarios/disk_incidents.h"
+#include "protocol/superblock_v1.h"
 
 static struct command set_command(uint32_t spare_after_s, uint32_t re_add_after_s)
 {

@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 /* A leg is rebuilt on a new disk, also while nodes fail or leave. */
 #include "tests/scenarios/small_cluster.h"
+#include "protocol/superblock_v1.h"
 
 #include <errno.h>
 

@@ -5,6 +5,7 @@
 
 #include "daemon/core/managed/status.h"
 #include "tests/scenarios/shared_steps.h"
+#include "protocol/superblock_v1.h"
 
 #define OWN	"00000000-1111-1111-1111-111111111111"
 #define SECOND	"01000000-1111-1111-1111-111111111111"

@@ -2,6 +2,7 @@
 /* `re-add` of release 0.2 erases the heartbeats of a returning disk. That is no fault, but any other erasure is. */
 #include "protocol/heartbeat.h"
 #include "tests/scenarios/small_cluster.h"
+#include "protocol/superblock_v1.h"
 
 #define ROUND_MS (HEARTBEAT_INTERVAL_S * UINT64_C(1000))
 
@@ -119,7 +120,7 @@ static void erasure_without_a_new_superblock_is_a_fault(void **state)
 	pass_ms(cluster, 2 * ROUND_MS);
 	activate(cluster, 1);
 	pass_ms(cluster, 2 * ROUND_MS);
-	assert_int_equal(superblock_writer(label_on_disk(cluster, 1).generation), 1);
+	assert_int_equal(generation_node(label_on_disk(cluster, 1).generation), 1);
 	memset(metadata_of(cluster, 1) + HEARTBEAT_NODE_BYTES, 0, HEARTBEAT_NODE_BYTES);
 	pass_ms(cluster, 2 * ROUND_MS);
 	assert_true(has_rejected(cluster, 2, DISK_STALE));

@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 /* Which superblock takes precedence: split brain, late writes, stale reads and wrong clocks. */
 #include "tests/scenarios/shared_steps.h"
+#include "protocol/superblock_v1.h"
 
 /* Each disk was written without the other one: after that nobody but an administrator can choose. */
 static void labels_that_call_each_other_out_are_refused(void **state)
@@ -414,7 +415,7 @@ static void no_table_is_made_under_an_outdated_superblock(void **state)
 	assert_int_equal(header_on_disk(cluster, 0, 3).state, AREA_IN_USE);
 	deactivate(cluster, 1);
 	pass_ms(cluster, 200);
-	assert_int_equal(superblock_writer(label_on_disk(cluster, 0).generation), 2);
+	assert_int_equal(generation_node(label_on_disk(cluster, 0).generation), 2);
 	tables = work_of(cluster).effects[EFFECT_TABLES];
 	labels_come(cluster);
 	assert_int_equal(work_of(cluster).effects[EFFECT_TABLES], tables);

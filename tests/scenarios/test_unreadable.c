@@ -5,6 +5,7 @@
 
 #include "protocol/extension.h"
 #include "protocol/fields.h"
+#include "protocol/superblock_v1.h"
 #include "tests/scenarios/small_cluster.h"
 
 static const struct command activation = {.type = COMMAND_ACTIVATE, .name = MIRROR};

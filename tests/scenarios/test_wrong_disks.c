@@ -4,6 +4,7 @@
 #include <string.h>
 
 #include "tests/scenarios/disk_incidents.h"
+#include "protocol/superblock_v1.h"
 
 #define FAILOVER_MS 200 /* from the rejection until the leg is out */
 
@@ -465,7 +466,7 @@ static void superblock_waits_for_both_heartbeats(void **state)
 	assert_true(heartbeats_on_disk(cluster, 1).nodes[1].stored < BLOCKS_PER_NODE);
 	node_crashes(cluster, 1);
 	pass_ms(cluster, FAILOVER_MS);
-	assert_int_equal(superblock_writer(label_on_disk(cluster, 1).generation), 2);
+	assert_int_equal(generation_node(label_on_disk(cluster, 1).generation), 2);
 	assert_int_equal(heartbeats_on_disk(cluster, 1).nodes[1].stored, BLOCKS_PER_NODE);
 	cluster_free(cluster);
 }

@@ -19,6 +19,7 @@
 #include "protocol/frame.h"
 #include "tests/sim/script.h"
 #include "tests/sim/sim.h"
+#include "protocol/selection.h"
 
 /* A live node that is confirmed dead may see and do anything until it notices; only what is left at the end counts. */
 static bool is_mistaken(const struct sim *sim)

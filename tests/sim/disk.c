@@ -11,6 +11,7 @@
 #include "protocol/salvage.h"
 #include "tests/sim/script.h"
 #include "tests/sim/sim.h"
+#include "protocol/superblock_v1.h"
 
 #define SECTOR_BYTES 512
 #define REGION_BYTES 4096

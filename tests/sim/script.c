@@ -9,6 +9,7 @@
 #include <string.h>
 
 #include "tests/sim/sim.h"
+#include "protocol/selection.h"
 
 /* --- what is told --- */
 

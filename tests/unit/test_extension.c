@@ -7,6 +7,7 @@
 #include "protocol/extension.h"
 #include "protocol/fields.h"
 #include "protocol/heartbeat.h"
+#include "protocol/superblock_v1.h"
 
 #define NODE 2
 

@@ -3,6 +3,7 @@
 #include "tests/unit/unit.h"
 
 #include "protocol/heartbeat.h"
+#include "protocol/superblock_v1.h"
 
 #define NODE   2
 #define WALL_S 1800000000
@@ -155,7 +156,7 @@ static void heartbeats_leave_the_superblock_valid(void **state)
 	(void)state;
 	assert_int_equal(superblock_decode(legs[0].bytes, &label), SUPERBLOCK_GOOD);
 	assert_int_equal(label.generation, legs[0].label.generation);
-	assert_int_equal(superblock_writer(label.generation), NODE);
+	assert_int_equal(generation_node(label.generation), NODE);
 	assert_int_equal(read_image(&legs[0]).nodes[NODE - 1].stored, 2);
 }
 

@@ -6,6 +6,7 @@
 
 #include "common/bytes.h"
 #include "protocol/superblock.h"
+#include "protocol/superblock_v1.h"
 
 #define MIB (UINT64_C(1) << 20)
 #define GIB (UINT64_C(1) << 30)

@@ -4,6 +4,7 @@
 #include <stdio.h>
 
 #include "daemon/core/managed/metadata/disks.h"
+#include "protocol/selection.h"
 
 #define PAUSE_NS (30 * CORE_NS_PER_S) /* a search reads all disks of the host */
 

@@ -130,7 +130,7 @@ static bool keeps_its_resync_bitmap(const struct context *context, node_id_t nod
  */
 static bool schedule_rebuild(const struct context *context)
 {
-	node_id_t proposer = superblock_writer(context->superblock.generation);
+	node_id_t proposer = generation_node(context->superblock.generation);
 
 	if (!rules_is_new_disk(context, &context->superblock.proposal)) {
 		area_add_dirt(context->area, &context->area->marks);

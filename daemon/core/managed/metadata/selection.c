@@ -5,6 +5,7 @@
 #include "daemon/core/managed/metadata/degraded.h"
 #include "daemon/core/managed/metadata/disks.h"
 #include "daemon/core/managed/metadata/nodes.h"
+#include "protocol/selection.h"
 
 static const struct uuid *own_id(const struct labelled *disk)
 {

@@ -7,6 +7,8 @@
 #include "daemon/core/managed/metadata/disks.h"
 #include "daemon/core/managed/metadata/heartbeat.h"
 #include "daemon/core/managed/metadata/superblock_write.h"
+#include "protocol/selection.h"
+#include "protocol/superblock_v1.h"
 
 #define BLOCKED_NS (10 * CORE_NS_PER_S)
 #define HANG_NS	   (2 * CORE_NS_PER_S) /* a read that takes longer counts as failed */
@@ -57,9 +59,9 @@ static void keep_if_newest(struct superblock_reader *superblock, const struct su
 
 	if (label->generation > newest->generation || completes(label, newest))
 		*newest = *label;
-	superblock_keep_size(newest, &previous);
-	superblock_keep_size(newest, label);
-	superblock_keep_size(newest, current);
+	(void)superblock_v1_amend(newest, &previous);
+	(void)superblock_v1_amend(newest, label);
+	(void)superblock_v1_amend(newest, current);
 }
 
 /* The next superblock that this node writes gets a higher generation. */
@@ -265,7 +267,7 @@ static unsigned surviving_leg(const struct superblock *current, const struct sup
 void superblock_write(const struct context *context, const struct superblock *next)
 {
 	struct superblock_reader *superblock = context->reader;
-	uint64_t wall_s = superblock_written_s(superblock->highest_generation) + BLOCKS_PER_NODE;
+	uint64_t wall_s = superblock->highest_generation / GENERATION_NODES + BLOCKS_PER_NODE;
 
 	if (wall_s < context->host->wall_s)
 		wall_s = context->host->wall_s;

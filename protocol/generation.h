@@ -1,0 +1,82 @@
+/* SPDX-License-Identifier: GPL-2.0-or-later */
+/*
+ * A generation orders the superblocks of a mirror (protocol/FORMATS).
+ *
+ * In version 2 it is an epoch, followed by the round, the kept legs and the leader of a ballot. These three are zero in the
+ * superblock that a ballot has decided. In version 1 it is a count and the node that wrote it, and lies below all epochs.
+ */
+#ifndef PROTOCOL_GENERATION_H
+#define PROTOCOL_GENERATION_H
+
+#include <stdbool.h>
+#include <stdint.h>
+
+#include "common/types.h"
+#include "protocol/leg.h"
+
+#define GENERATION_NODES       UINT64_C(64)
+#define GENERATION_ROUND       (GENERATION_NODES << LEGS_MAX)
+#define GENERATION_ROUNDS      (UINT64_C(1) << 20)
+#define GENERATION_EPOCH       (GENERATION_ROUND * GENERATION_ROUNDS)
+#define GENERATION_FIRST_EPOCH (UINT64_C(1) << 48)
+#define GENERATION_END	       (UINT64_C(1) << 62)
+
+/* An administrator's choice of a disk skips so many epochs, or rounds, to outrank the disks that it gives up. */
+#define DEGRADED_EPOCHS (UINT64_C(1) << 12)
+#define DEGRADED_ROUNDS (UINT64_C(1) << 10)
+#define KEEP_EPOCHS	(UINT64_C(1) << 18)
+
+static inline bool generation_has_epoch(uint64_t generation)
+{
+	return generation >= GENERATION_FIRST_EPOCH;
+}
+
+/* The format version of a superblock with this generation. */
+static inline unsigned generation_version(uint64_t generation)
+{
+	return generation_has_epoch(generation) ? 2 : 1;
+}
+
+/* Counted from 1; 0 in version 1. */
+static inline uint64_t generation_epoch(uint64_t generation)
+{
+	return generation_has_epoch(generation) ? (generation - GENERATION_FIRST_EPOCH) / GENERATION_EPOCH + 1
+						: 0;
+}
+
+/* The generation with which the epoch began. Each one of version 1 stands by itself. */
+static inline uint64_t generation_decided(uint64_t generation)
+{
+	return generation_has_epoch(generation) ? generation - generation % GENERATION_EPOCH : generation;
+}
+
+/* The same for the epoch in which the next ballot takes place. After version 1 that is the first. */
+static inline uint64_t generation_base(uint64_t generation)
+{
+	return generation_has_epoch(generation) ? generation_decided(generation) : GENERATION_FIRST_EPOCH;
+}
+
+static inline uint64_t generation_round(uint64_t generation)
+{
+	return generation_has_epoch(generation) ? generation % GENERATION_EPOCH / GENERATION_ROUND : 0;
+}
+
+/* For a ballot. */
+static inline leg_set_t generation_kept(uint64_t generation)
+{
+	return (leg_set_t)(generation % GENERATION_ROUND / GENERATION_NODES);
+}
+
+/* The leader of a ballot, or the writer in version 1. */
+static inline node_id_t generation_node(uint64_t generation)
+{
+	return (node_id_t)(generation % GENERATION_NODES);
+}
+
+static inline uint64_t generation_of_ballot(uint64_t current, uint64_t round, leg_set_t kept,
+					    node_id_t leader)
+{
+	return generation_base(current) + round * GENERATION_ROUND + kept * GENERATION_NODES + leader;
+}
+
+#endif

@@ -1,0 +1,34 @@
+/* SPDX-License-Identifier: GPL-2.0-or-later */
+/* Which superblock counts, on one disk and among the disks of a mirror. The daemon and mirrorlogctl both decide by this. */
+#ifndef PROTOCOL_SELECTION_H
+#define PROTOCOL_SELECTION_H
+
+#include "protocol/superblock.h"
+
+/* The ballots in the newest epoch of one disk. */
+struct ballots {
+	uint64_t highest;	       /* generation of any superblock or accept record */
+	leg_set_t kept;		       /* by every one of them */
+	struct accept_record accepted; /* the highest */
+};
+
+/* As superblock_decode(). With SUPERBLOCK_GOOD it also returns the ballots. In version 1, a proposal stands for one. */
+enum superblock_verdict superblock_decode_ballots(const uint8_t bytes[SUPERBLOCK_AREA_BYTES],
+						  struct superblock *ret_superblock,
+						  struct ballots *ret_ballots);
+
+/* The higher generation counts. But a superblock of version 1 counts more than that of a disk which it records as failed. */
+bool superblock_counts_more(const struct superblock *a, const struct superblock *b);
+
+struct superblock_candidate {
+	const struct superblock *superblock;
+	bool has_fault; /* by its heartbeats, the disk was rolled back or overwritten */
+};
+
+/* The index of the superblock that takes precedence among the disks of one mirror; `count` if there is none. */
+size_t superblock_select(const struct superblock_candidate *candidates, size_t count);
+
+/* Split brain: each could be activated without any disk of the other, and neither is a part of the other's history. */
+bool superblocks_diverge(const struct superblock *a, const struct superblock *b);
+
+#endif

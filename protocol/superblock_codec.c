@@ -1,0 +1,291 @@
+/* SPDX-License-Identifier: GPL-2.0-or-later */
+/* Encodes one superblock or accept record. Version 2 appends its fields to those of version 1, within the same sector. */
+#include "protocol/superblock.h"
+
+#include <assert.h>
+#include <string.h>
+
+#include "protocol/extension.h"
+#include "protocol/fields.h"
+
+/* Title, version, mirror, name and checksum have the same place in each version. */
+#define SUPERBLOCK_TITLE "mirrorlogd label"
+#define ACCEPT_TITLE	 "mirrorlogd acpt "
+
+#define LEG_BYTES 25
+
+/* --- validity --- */
+
+/* A leg that gets writes has a disk. */
+static bool leg_is_valid(enum leg_state state, const struct uuid *disk)
+{
+	return state == LEG_OUT || (state < LEG_STATES_END && !uuid_is_zero(disk));
+}
+
+static bool legs_are_valid(const struct superblock *superblock)
+{
+	const struct leg_change *proposal = &superblock->proposal;
+
+	for (unsigned leg = 0; leg < LEGS; leg++) {
+		if (!leg_is_valid(superblock->legs[leg].state, &superblock->legs[leg].disk))
+			return false;
+		for (unsigned earlier = 0; earlier < leg; earlier++)
+			if (uuid_equal(&superblock->legs[earlier].disk, &superblock->legs[leg].disk))
+				return false;
+	}
+	return superblock->self < LEGS && superblock->source < LEGS &&
+	       superblock->legs[superblock->source].state == LEG_GOOD &&
+	       (!proposal->wanted ||
+		(proposal->leg < LEGS && leg_is_valid(proposal->state, &proposal->disk)));
+}
+
+static bool names_node(uint64_t generation)
+{
+	return generation_node(generation) >= 1 && generation_node(generation) <= AREAS_MAX;
+}
+
+static bool is_ballot(uint64_t generation)
+{
+	return generation_round(generation) > 0 && names_node(generation) &&
+	       generation_kept(generation) != 0 && (generation_kept(generation) & ~ALL_LEGS) == 0;
+}
+
+/* `ballot` is that of an accept record, or 0. */
+static bool generation_is_valid(const struct superblock *superblock, unsigned version, uint64_t ballot)
+{
+	uint64_t generation = superblock->generation;
+	bool is_decided = generation == generation_decided(generation);
+
+	if (version == 1)
+		return ballot == 0 && names_node(generation);
+	if (version != 2 || !generation_has_epoch(generation) || generation >= GENERATION_END)
+		return false;
+	if (ballot != 0)
+		return is_decided && is_ballot(ballot) && ballot < generation;
+	return is_decided ? !superblock->proposal.wanted : is_ballot(generation);
+}
+
+static bool is_valid(const struct superblock *superblock, unsigned version, uint64_t ballot)
+{
+	return mirror_name_is_valid(superblock->name) && !uuid_is_zero(&superblock->mirror) &&
+	       generation_is_valid(superblock, version, ballot) && legs_are_valid(superblock) &&
+	       superblock_sizes_are_valid(superblock);
+}
+
+static uint32_t valid_sector_bytes(uint32_t bytes)
+{
+	return bytes >= SECTOR_BYTES && bytes <= BLOCK_BYTES && (bytes & (bytes - 1)) == 0 ? bytes : 0;
+}
+
+/* --- writing --- */
+
+static void write_common_fields(struct bytes_writer *writer, const struct superblock *superblock)
+{
+	size_t name_bytes = strlen(superblock->name);
+
+	write_uuid(writer, &superblock->mirror);
+	bytes_write_span(writer, superblock->name, name_bytes);
+	bytes_write_zeroes(writer, MIRROR_NAME_BYTES - name_bytes);
+	bytes_write_u64(writer, superblock->generation);
+	bytes_write_u64(writer, superblock->size_bytes);
+	bytes_write_u64(writer, superblock->data_offset_bytes);
+	bytes_write_u32(writer, superblock->region_bytes);
+	bytes_write_u32(writer, superblock->areas);
+	bytes_write_u32(writer, superblock->bitmap_blocks);
+	bytes_write_u8(writer, (uint8_t)superblock->self);
+	bytes_write_u8(writer, (uint8_t)superblock->source);
+	for (unsigned leg = 0; leg < LEGS; leg++) {
+		write_uuid(writer, &superblock->legs[leg].disk);
+		bytes_write_u8(writer, (uint8_t)superblock->legs[leg].state);
+		bytes_write_u64(writer, superblock->legs[leg].since_s);
+	}
+	write_leg_change(writer, &superblock->proposal);
+}
+
+static void write_v2_fields(struct bytes_writer *writer, const struct superblock *superblock, uint64_t ballot)
+{
+	bytes_write_u64(writer, FEATURES_INCOMPATIBLE);
+	bytes_write_u8(writer, LEGS);
+	bytes_write_zeroes(writer, (size_t)(LEGS_MAX - LEGS) * LEG_BYTES);
+	for (unsigned leg = 0; leg < LEGS; leg++)
+		bytes_write_u64(writer, superblock->legs[leg].since_epoch);
+	bytes_write_zeroes(writer, (LEGS_MAX - LEGS) * sizeof(uint64_t));
+	bytes_write_u64(writer, ballot);
+	bytes_write_u64(writer, superblock->heartbeat_era);
+	bytes_write_u64(writer, superblock->reservation);
+	bytes_write_u32(writer, superblock->sector_bytes);
+	write_upkeep(writer, &superblock->upkeep);
+}
+
+static void encode_sector(const struct superblock *superblock, unsigned version, uint64_t ballot,
+			  uint8_t ret_block[BLOCK_BYTES])
+{
+	struct bytes_writer writer;
+
+	assert(is_valid(superblock, version, ballot)); /* or no program could read it again */
+	sector_begin(&writer, ret_block, ballot != 0 ? ACCEPT_TITLE : SUPERBLOCK_TITLE);
+	bytes_write_u32(&writer, version);
+	write_common_fields(&writer, superblock);
+	if (version == 2)
+		write_v2_fields(&writer, superblock, ballot);
+	assert(!writer.failed);
+	sector_seal(ret_block);
+}
+
+static void write_v1_records(struct bytes_writer *records, const struct superblock *superblock)
+{
+	uint8_t payload[SECTOR_BYTES];
+	struct bytes_writer upkeep;
+
+	bytes_writer_init_borrowed(&upkeep, payload, sizeof(payload));
+	write_upkeep(&upkeep, &superblock->upkeep);
+	bytes_write_u16(records, EXTENSION_UPKEEP);
+	bytes_write_u16(records, (uint16_t)upkeep.size);
+	bytes_write_span(records, payload, upkeep.size);
+	if (superblock->sector_bytes != 0) {
+		bytes_write_u16(records, EXTENSION_SECTOR_SIZE);
+		bytes_write_u16(records, sizeof(superblock->sector_bytes));
+		bytes_write_u32(records, superblock->sector_bytes);
+	}
+}
+
+void superblock_encode(const struct superblock *superblock, uint8_t ret_block[BLOCK_BYTES])
+{
+	unsigned version = generation_version(superblock->generation);
+	struct extension extension = EXTENSION_OWN;
+	uint8_t records[SECTOR_BYTES];
+	struct bytes_writer writer;
+
+	bytes_writer_init_borrowed(&writer, records, sizeof(records));
+	if (version == 1)
+		write_v1_records(&writer, superblock);
+	extension.records = records;
+	extension.records_bytes = (uint16_t)writer.size;
+	encode_sector(superblock, version, 0, ret_block);
+	extension_sector_encode(&extension, ret_block);
+}
+
+void accept_encode(const struct accept_record *accepted, uint8_t block[BLOCK_BYTES])
+{
+	uint8_t sector[BLOCK_BYTES];
+
+	encode_sector(&accepted->next, 2, accepted->ballot, sector);
+	memcpy(block + ACCEPT_OFFSET, sector, SECTOR_BYTES);
+}
+
+/* --- reading --- */
+
+static void read_common_fields(struct bytes_reader *reader, struct superblock *superblock)
+{
+	const uint8_t *name;
+
+	read_uuid(reader, &superblock->mirror);
+	name = bytes_read_span(reader, MIRROR_NAME_BYTES);
+	if (name != NULL)
+		memcpy(superblock->name, name, MIRROR_NAME_BYTES);
+	superblock->generation = bytes_read_u64(reader);
+	superblock->size_bytes = bytes_read_u64(reader);
+	superblock->data_offset_bytes = bytes_read_u64(reader);
+	superblock->region_bytes = bytes_read_u32(reader);
+	superblock->areas = bytes_read_u32(reader);
+	superblock->bitmap_blocks = bytes_read_u32(reader);
+	superblock->self = bytes_read_u8(reader);
+	superblock->source = bytes_read_u8(reader);
+	for (unsigned leg = 0; leg < LEGS; leg++) {
+		read_uuid(reader, &superblock->legs[leg].disk);
+		superblock->legs[leg].state = (enum leg_state)bytes_read_u8(reader);
+		superblock->legs[leg].since_s = bytes_read_u64(reader);
+	}
+	read_leg_change(reader, &superblock->proposal);
+}
+
+/* The skipped fields are constant in this release, and decode_sector() compares them. */
+static void read_v2_fields(struct bytes_reader *reader, struct accept_record *record)
+{
+	struct superblock *superblock = &record->next;
+
+	(void)bytes_read_span(reader, sizeof(uint64_t) + 1 + (size_t)(LEGS_MAX - LEGS) * LEG_BYTES);
+	for (unsigned leg = 0; leg < LEGS; leg++)
+		superblock->legs[leg].since_epoch = bytes_read_u64(reader);
+	(void)bytes_read_span(reader, (LEGS_MAX - LEGS) * sizeof(uint64_t));
+	record->ballot = bytes_read_u64(reader);
+	superblock->heartbeat_era = bytes_read_u64(reader);
+	superblock->reservation = bytes_read_u64(reader);
+	superblock->sector_bytes = valid_sector_bytes(bytes_read_u32(reader));
+	read_upkeep(reader, &superblock->upkeep);
+}
+
+/* Returns the version; 0 unless this release would have written the same sector, including the title and the unused bytes. */
+static unsigned decode_sector(struct bytes_reader *reader, const uint8_t *sector,
+			      struct accept_record *ret_record)
+{
+	unsigned version = bytes_read_u32(reader);
+	uint8_t again[BLOCK_BYTES];
+
+	*ret_record = (struct accept_record){.ballot = 0};
+	read_common_fields(reader, &ret_record->next);
+	if (version == 2)
+		read_v2_fields(reader, ret_record);
+	if (reader->failed || !is_valid(&ret_record->next, version, ret_record->ballot))
+		return 0;
+	encode_sector(&ret_record->next, version, ret_record->ballot, again);
+	return memcmp(again, sector, SECTOR_BYTES) == 0 ? version : 0;
+}
+
+bool superblock_decode_v1_records(const uint8_t block[BLOCK_BYTES], struct superblock *superblock)
+{
+	struct upkeep upkeep = {.is_spare = false};
+	struct bytes_reader payload;
+
+	if (extension_sector_find(block, EXTENSION_SECTOR_SIZE, &payload))
+		superblock->sector_bytes = valid_sector_bytes(bytes_read_u32(&payload));
+	if (!extension_sector_find(block, EXTENSION_UPKEEP, &payload))
+		return false;
+	read_upkeep(&payload, &upkeep);
+	if (!payload.failed)
+		superblock->upkeep = upkeep;
+	return !payload.failed;
+}
+
+/* With --degraded, an older daemon outbids the generations that it has heard of, even one with an epoch. It must stay below these. */
+static uint64_t below_epochs(uint64_t generation)
+{
+	return generation_has_epoch(generation)
+		   ? GENERATION_FIRST_EPOCH / 2 + generation % (GENERATION_FIRST_EPOCH / 2)
+		   : generation;
+}
+
+enum superblock_verdict superblock_decode_block(const uint8_t block[BLOCK_BYTES],
+						struct superblock *ret_superblock)
+{
+	struct accept_record record;
+	struct bytes_reader reader;
+	unsigned version;
+
+	if (!sector_has_title(block, SUPERBLOCK_TITLE))
+		return SUPERBLOCK_NONE;
+	if (!sector_open(&reader, block, SUPERBLOCK_TITLE))
+		return SUPERBLOCK_BROKEN;
+	version = decode_sector(&reader, block, &record);
+	/* The checksum is correct, so this is no damage: a program has written it on purpose. */
+	if (version == 0 || !extension_sector_accept(block)) {
+		*ret_superblock = (struct superblock){.mirror = record.next.mirror};
+		if (mirror_name_is_valid(record.next.name))
+			memcpy(ret_superblock->name, record.next.name, sizeof(record.next.name));
+		return SUPERBLOCK_NEWER;
+	}
+	*ret_superblock = record.next;
+	if (version == 1) {
+		ret_superblock->generation = below_epochs(ret_superblock->generation);
+		(void)superblock_decode_v1_records(block, ret_superblock);
+	}
+	return SUPERBLOCK_GOOD;
+}
+
+bool accept_decode(const uint8_t block[BLOCK_BYTES], struct accept_record *ret_accepted)
+{
+	struct bytes_reader reader;
+
+	return sector_open(&reader, block + ACCEPT_OFFSET, ACCEPT_TITLE) &&
+	       decode_sector(&reader, block + ACCEPT_OFFSET, ret_accepted) != 0;
+}
