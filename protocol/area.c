@@ -69,6 +69,7 @@ static bool decode_header(const uint8_t *block, node_id_t node, struct area_head
 	read_fields(&reader, ret_header);
 	if (reader.failed || !header_is_valid(ret_header))
 		return false;
+	ret_header->is_older = (extension_sector_features(block).compatible & FEATURE_BALLOTS) == 0;
 	/* What else is in the sector must be what this program writes there. */
 	encode_sector(ret_header, node, again);
 	return memcmp(again, block, SECTOR_BYTES) == 0 && extension_sector_accept(block);

@@ -37,6 +37,7 @@ struct area_header {
 	uint64_t vote;	     /* generation of the last leg note that this node has agreed to */
 	/* Lives that this node has adopted: adopted[NODE - 1], 0 for none. */
 	uint64_t adopted[AREAS_MAX];
+	bool is_older; /* only decoded: a program without FEATURE_BALLOTS has written it */
 };
 
 void area_header_encode(const struct area_header *header, node_id_t node, uint8_t ret_block[BLOCK_BYTES]);

@@ -75,6 +75,16 @@ bool extension_sector_accept(const uint8_t *block)
 	return !open_sector(&reader, block) || extension_accept(&reader);
 }
 
+struct features extension_sector_features(const uint8_t *block)
+{
+	struct extension extension = {.records = NULL};
+	struct bytes_reader reader;
+
+	if (open_sector(&reader, block))
+		extension_read(&reader, &extension);
+	return extension.features;
+}
+
 bool extension_sector_find(const uint8_t *block, uint16_t type, struct bytes_reader *ret_payload)
 {
 	struct bytes_reader reader, records;

@@ -44,6 +44,9 @@ void extension_sector_encode(const struct extension *extension, uint8_t *block);
 /* False if sector 1 is intact, belongs to this sector 0, and has an extension that is malformed or not supported. */
 bool extension_sector_accept(const uint8_t *block);
 
+/* The flags in sector 1; none if it is not intact. */
+struct features extension_sector_features(const uint8_t *block);
+
 /* Opens the payload of a record in an accepted sector 1. False if there is none of that type. */
 bool extension_sector_find(const uint8_t *block, uint16_t type, struct bytes_reader *ret_payload);
 

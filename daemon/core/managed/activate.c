@@ -14,6 +14,7 @@
 #include "daemon/core/managed/metadata/disks.h"
 #include "daemon/core/managed/metadata/heartbeat.h"
 #include "daemon/core/managed/metadata/nodes.h"
+#include "daemon/core/managed/metadata/pledge.h"
 #include "daemon/core/managed/metadata/screening.h"
 #include "daemon/core/managed/metadata/search.h"
 #include "daemon/core/managed/metadata/superblock.h"
@@ -59,7 +60,6 @@ static void refuse(struct mirror *mirror, const char *why)
 static bool allow_degraded(struct mirror *mirror, uint64_t command)
 {
 	const struct context *context = &mirror->context;
-	bool may_be_lost = !nodes_others_are_running(context);
 	enum phase phase = context_phase(context);
 
 	if (phase > PHASE_SURVEYING || (phase == PHASE_SETTLING && nodes_others_can_serve(context)))
@@ -68,11 +68,8 @@ static bool allow_degraded(struct mirror *mirror, uint64_t command)
 	degraded_allow(context, true);
 	mirror->lifecycle.command = command;
 	search_hurry(context);
-	if (phase == PHASE_LOADING)
-		return true;
-	search_close_broken(context);
-	if (may_be_lost && context->superblock.generation > 0)
-		superblock_supersede_lost(context);
+	if (phase != PHASE_LOADING)
+		search_close_broken(context);
 	return true;
 }
 
@@ -291,8 +288,10 @@ static bool take_over_slot(struct mirror *mirror)
 	if (context->inherited)
 		cleared_inherit(context, incarnation_continues(context, &header) ? header.life : 0);
 	mirror->lifecycle.slot_generation = context->superblock.generation;
-	if (incarnation_continues(context, &header))
+	if (incarnation_continues(context, &header)) {
+		pledge_inherit(context, context->legs_ran);
 		return lifecycle_move(mirror, PHASE_SURVEYING);
+	}
 	/* The devices of an incarnation that is over must not write before the new one begins. */
 	return lifecycle_move(mirror, context_devices_exist(context) ? PHASE_HOLDING : PHASE_SETTLING);
 }
@@ -381,8 +380,6 @@ static bool disk_is_lost(struct mirror *mirror)
 		return refuse_degraded(mirror,
 				       "another node has just used the disk that this one cannot "
 				       "reach, and has left newer data on it. Next: mirrorlogctl scan");
-	if (!nodes_others_are_running(context))
-		superblock_supersede_lost(context);
 	if (!nodes_others_are_running(context) || context_is_in_use(context) ||
 	    others_fail_the_disk_too(context))
 		return true;
@@ -432,6 +429,7 @@ static bool begin_incarnation(struct mirror *mirror)
 	area->header.life = host_random(context->host);
 	area->header.lock = (struct window){0};
 	area->header.vote = 0;
+	pledge_reset(context);
 	lifecycle_store_header(mirror);
 	mirror->context.slot_claimed = true;
 	return lifecycle_move(mirror, PHASE_ENTERING);
@@ -481,8 +479,7 @@ static bool wait_for_failing_disk(struct mirror *mirror)
 	if (misfit != MISFIT_NONE)
 		return lifecycle_wait(mirror, WAIT_OTHER, "leg %u (%s): %s. Next: %s", leg, path,
 				      misfit_cause(misfit), misfit_remedy(misfit));
-	if (late != NODE_NONE && late != context->node &&
-	    disks_works(context, 1 - context->superblock.proposal.leg))
+	if (late != NODE_NONE && late != context->node && disks_can_serve(context))
 		return lifecycle_wait(
 		    mirror, WAIT_OTHER,
 		    "waiting for node %u to acknowledge a leg change (leg %u %s). Next, on node %u: "
@@ -508,7 +505,7 @@ static bool yield_to_rival(struct mirror *mirror)
 	const struct context *context = &mirror->context;
 	node_id_t winner = degraded_winner(context);
 
-	if (winner == NODE_NONE || superblock_is_writing(context))
+	if (winner == NODE_NONE || !ballot_is_idle(&mirror->ballot))
 		return false;
 	lifecycle_answer(
 	    mirror, -EBUSY,
@@ -577,8 +574,9 @@ static bool become_active(struct mirror *mirror)
 		return false;
 	if (waits_for_degraded(mirror))
 		return false;
-	if (lifecycle->slot_version == 0 || lifecycle->slot_generation == context->superblock.generation) {
+	if (lifecycle->slot_version == 0 || context_shares_epoch(context, lifecycle->slot_generation)) {
 		degraded_allow(context, false);
+		mirror->context.participates = true;
 		return lifecycle_move(mirror, PHASE_ACTIVE);
 	}
 	lifecycle->slot_generation = context->superblock.generation;
@@ -597,10 +595,12 @@ static bool survey(struct mirror *mirror)
 		return true;
 	if (!peers_answered(context->peers, lifecycle->headers_ticket))
 		return false;
-	switch (superblock_read_result(context, lifecycle->superblock_ticket)) {
+	switch (superblock_read_result(context, lifecycle->superblock_ticket,
+				       superblock_members(&context->superblock))) {
 	case SUPERBLOCK_PENDING: return false;
 	case SUPERBLOCK_KNOWN: return become_active(mirror);
-	case SUPERBLOCK_UNKNOWN: break;
+	case SUPERBLOCK_LATE:
+	case SUPERBLOCK_FAILED: break;
 	}
 	if (context->host->now_ns >= lifecycle->poll_ns) {
 		lifecycle->poll_ns = context->host->now_ns + LIFECYCLE_POLL_NS;

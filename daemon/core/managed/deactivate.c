@@ -9,7 +9,6 @@
 #include "daemon/core/managed/metadata/heartbeat.h"
 #include "daemon/core/managed/metadata/nodes.h"
 #include "daemon/core/managed/metadata/search.h"
-#include "daemon/core/managed/metadata/superblock.h"
 
 #define DEACTIVATED "the mirror was deactivated"
 
@@ -82,6 +81,21 @@ static bool remove_devices(struct mirror *mirror)
 	return lifecycle_move(mirror, PHASE_DROPPING);
 }
 
+/* No node can fail the leg that this one lacks. So its slot is released on the others, and stays in use there (departure.h). */
+static bool leaves_disk_behind(const struct mirror *mirror)
+{
+	const struct context *context = &mirror->context;
+
+	return !context->participates && !disks_all_work(context) && !disks_lack_data(context) &&
+	       !nodes_others_are_running(context) && context_is_due(context, mirror->lifecycle.retry_ns);
+}
+
+static bool slot_is_stored(const struct mirror *mirror, uint64_t version)
+{
+	return area_is_durable(&mirror->area, version) ||
+	       (mirror->area.reached >= version && leaves_disk_behind(mirror));
+}
+
 static bool release_slot(struct mirror *mirror)
 {
 	const struct context *context = &mirror->context;
@@ -115,16 +129,21 @@ static bool drop_marks(struct mirror *mirror)
 		search_close_broken(context);
 	if (linger_needs_resync(&mirror->linger))
 		area_add_dirt(area, &area->marks);
-	/* This node has stopped, and the others know it. The command need not wait for the disk to come back. */
-	if (isolation_is_lasting(&mirror->isolation))
+	/* This node stops, and tells the others. The command need not wait for the disk to come back. */
+	if (isolation_is_lasting(&mirror->isolation)) {
+		mirror->context.participates = false;
 		lifecycle_answer(mirror, 0, "");
-	if (!region_set_is_empty(&area->marks) || !copier_is_idle(&mirror->copier) ||
-	    !disks_all_work(context) || !slot_recovery_is_idle(&mirror->recovery) ||
-	    !linger_is_idle(&mirror->linger) ||
-	    !peers_answered(context->peers, mirror->lifecycle.headers_ticket))
+	}
+	if (!copier_is_idle(&mirror->copier) || !slot_recovery_is_idle(&mirror->recovery) ||
+	    !ballot_is_idle(&mirror->ballot))
 		return false;
-	/* Leg changes do not wait for a released slot, and a late superblock could undo them (hazard M14). */
-	return !superblock_is_writing(context) && release_slot(mirror);
+	if (leaves_disk_behind(mirror)) {
+		area_add_dirt(area, &area->marks);
+		return release_slot(mirror);
+	}
+	return region_set_is_empty(&area->marks) && disks_all_work(context) &&
+	       linger_is_idle(&mirror->linger) &&
+	       peers_answered(context->peers, mirror->lifecycle.headers_ticket) && release_slot(mirror);
 }
 
 static bool leave(struct mirror *mirror)
@@ -136,9 +155,9 @@ static bool leave(struct mirror *mirror)
 	if (disks_data_is_rejected(context))
 		lifecycle->slot_version = 0;
 	/* No write may land after the next activation has read the slot. */
-	if (area->in_round || superblock_is_writing(context) ||
-	    (lifecycle->slot_version > 0 &&
-	     (!area_is_durable(area, lifecycle->slot_version) || !area_is_durable(area, area->dirt_version))))
+	if (area->in_round ||
+	    (lifecycle->slot_version > 0 && (!slot_is_stored(mirror, lifecycle->slot_version) ||
+					     !slot_is_stored(mirror, area->dirt_version))))
 		return false;
 	/* A disk has failed since the release. Other nodes may have recovered the slot without the new regions. */
 	if (lifecycle->slot_version > 0 && area->dirt_version > lifecycle->slot_version)

@@ -37,6 +37,8 @@ void lifecycle_init(struct mirror *mirror)
 bool lifecycle_move(struct mirror *mirror, enum phase next)
 {
 	machine_move(&mirror->context.phase, next);
+	mirror->context.participates &= next == PHASE_ACTIVE || next == PHASE_REMOVING ||
+					next == PHASE_DROPPING;
 	mirror->lifecycle.wait_reason = WAIT_NONE;
 	mirror->lifecycle.wait_text[0] = '\0';
 	log_mirror(&mirror->context, LOG_DEBUG, "%s", machine_name(&mirror->context.phase));

@@ -31,15 +31,18 @@ static void create_metadata(struct mirror *mirror)
 	context->cleared = &mirror->cleared;
 	context->disks = &mirror->disks;
 	context->change = &mirror->change;
-	context->superblock_writes = mirror->superblock_writes;
+	context->pledge = &mirror->pledge;
+	pledge_reset(context);
+	context->own_blocks = mirror->own_blocks;
 	context->heartbeat = &mirror->heartbeat;
 	context->admission = &mirror->admission;
 	admission_init(&mirror->admission);
 	context->screening = &mirror->screening;
+	context->departures = mirror->departures;
 	context->degraded = &mirror->degraded;
 	context->unreadable = &mirror->unreadable;
 	context->reader = &mirror->reader;
-	superblock_init(&mirror->reader, context);
+	mirror->reader.context = context;
 	context->search = &mirror->search;
 	mirror->search = (struct search){.context = context};
 }
@@ -76,8 +79,12 @@ static void create_modules(struct mirror *mirror, bool devices_exist)
 	rebuild_check_init(&mirror->rebuild_check, context);
 	grow_init(&mirror->grow, context, &mirror->devices, &mirror->copier);
 	survivor_init(&mirror->survivor, context);
-	leg_leader_init(&mirror->leader, context, &mirror->follow, &mirror->grow, &mirror->rebuild_check,
-			&mirror->survivor);
+	ballot_init(&mirror->ballot, context);
+	mirror->leader = (struct leader){.context = context,
+					 .ballot = &mirror->ballot,
+					 .grow = &mirror->grow,
+					 .check = &mirror->rebuild_check,
+					 .survivor = &mirror->survivor};
 	mirror->blocker = (struct blocker){.context = context};
 	mirror->hang = (struct hang){.context = context};
 	mirror->isolation = (struct isolation){.context = context, .copier = &mirror->copier};
@@ -125,7 +132,8 @@ void mirror_inherit(struct mirror_list *list, struct host *host, uint32_t number
 	mirror->list = list;
 	context_identify(&mirror->context, &standing->mirror);
 	mirror->context.inherited = true;
-	memcpy(mirror->context.leg_ran, standing->leg_runs, sizeof(standing->leg_runs));
+	for (unsigned leg = 0; leg < LEGS; leg++)
+		mirror->context.legs_ran |= standing->leg_runs[leg] ? leg_bit(leg) : 0;
 	mirror->lifecycle.handed_over = standing->handed_over;
 	cleared_read_note(&mirror->context, standing->note);
 	heartbeat_inherit(&mirror->context, standing->receipts);
@@ -268,6 +276,7 @@ static bool step_lifecycle(struct mirror *mirror)
 		return activate_halt(mirror);
 	unreadable_advance(context);
 	watch_unreachable_nodes(context);
+	departure_advance(context);
 	degraded_advance(context);
 	if (phase < PHASE_ACTIVE)
 		return activate_advance(mirror);
@@ -282,7 +291,8 @@ static bool step_legs(struct mirror *mirror)
 	if (!context_is_in_use(context))
 		return false;
 	follow_poll(&mirror->follow);
-	context_wake(context, superblock_blocked_until_ns(context));
+	superblock_advance(context);
+	context_wake(context, ballot_blocked_until_ns(&mirror->ballot));
 	context_wake(context, rebuild_check_retry_ns(&mirror->rebuild_check));
 	if (change_failure_is_pending(context))
 		cleared_invalidate(context);
@@ -290,7 +300,7 @@ static bool step_legs(struct mirror *mirror)
 	failed_disk_advance(&mirror->failed_disk, context);
 	failure_request_change(&mirror->failure);
 	blocker_advance(&mirror->blocker, mirror_requests(mirror).blocked_by);
-	return superblock_advance(context) || follow_advance(&mirror->follow) || search_advance(context) ||
+	return follow_advance(&mirror->follow) || search_advance(context) ||
 	       error_reload_advance(&mirror->error_reload, mirror_requests(mirror).count > 0) ||
 	       participant_advance(&mirror->participant) || survivor_advance(&mirror->survivor) ||
 	       leg_leader_advance(&mirror->leader);
@@ -312,7 +322,6 @@ static bool step_slot_io(struct mirror *mirror)
 		   disks_read_handle(context), token);
 	context_wake(context, context->area->retry_ns);
 	context_wake(context, context->peers->retry_ns);
-	context_wake(context, superblock_blocked_until_ns(context));
 	for (unsigned leg = 0; leg < LEGS; leg++)
 		context_wake(context, disks_get(context, leg)->broken_until_ns);
 	return false;
@@ -385,7 +394,7 @@ static void slot_written(struct mirror *mirror, const struct event *event)
 	}
 	area_written(area, context->host, reached, durable);
 	if (event->io.bytes != NULL) {
-		peers_update(context->peers, event->io.bytes, event->io.size);
+		peers_update(context->peers, area->after_leg, event->io.bytes, event->io.size);
 		writes_headers_read(&mirror->writes);
 	}
 }
@@ -651,7 +660,7 @@ struct request_summary mirror_requests(const struct mirror *mirror)
 	return requests_summary(&mirror->requests);
 }
 
-static enum member_role role_by_phase(const struct mirror *mirror)
+static enum member_role role(const struct mirror *mirror)
 {
 	const struct context *context = &mirror->context;
 
@@ -661,19 +670,11 @@ static enum member_role role_by_phase(const struct mirror *mirror)
 			       !nodes_others_can_serve(context)
 			   ? MEMBER_STOPPED_CAN_LEAD
 			   : MEMBER_STOPPED;
-	/* A deactivation that lacks a disk may take long, or wait until that leg is out. See role() for the superblock. */
-	if (context_phase(context) >= PHASE_DROPPING && copier_is_idle(&mirror->copier) &&
-	    !disks_all_work(context) && !superblock_may_appear(context))
-		return leg_leader_is_eligible(context) ? MEMBER_STOPPED_CAN_LEAD : MEMBER_STOPPED;
-	return leg_leader_is_eligible(context) ? MEMBER_CAN_LEAD : MEMBER_FOLLOWS;
-}
-
-/* The others commit without a node that has stopped, and a late superblock of that node could then undo their commit. */
-static enum member_role role(const struct mirror *mirror)
-{
-	enum member_role role = role_by_phase(mirror);
-
-	return role == MEMBER_STOPPED && superblock_may_appear(&mirror->context) ? MEMBER_FOLLOWS : role;
+	/* A deactivation that lacks a disk may take long. */
+	if (context_phase(context) >= PHASE_DROPPING && !context->participates &&
+	    copier_is_idle(&mirror->copier) && !disks_all_work(context))
+		return MEMBER_STOPPED;
+	return leg_leader_is_eligible(&mirror->leader) ? MEMBER_CAN_LEAD : MEMBER_FOLLOWS;
 }
 
 /* A node that has tried to continue may have stored its latest incarnation on only one leg, or on none. */

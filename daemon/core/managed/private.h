@@ -12,6 +12,7 @@
 #include "daemon/core/managed/legs/error_reload.h"
 #include "daemon/core/managed/legs/failed_disk.h"
 #include "daemon/core/managed/legs/failure.h"
+#include "daemon/core/managed/legs/follow.h"
 #include "daemon/core/managed/legs/hang.h"
 #include "daemon/core/managed/legs/isolation.h"
 #include "daemon/core/managed/legs/leader.h"
@@ -23,12 +24,14 @@
 #include "daemon/core/managed/metadata/change.h"
 #include "daemon/core/managed/metadata/cleared.h"
 #include "daemon/core/managed/metadata/degraded.h"
+#include "daemon/core/managed/metadata/departure.h"
 #include "daemon/core/managed/metadata/disks.h"
 #include "daemon/core/managed/metadata/heartbeat.h"
+#include "daemon/core/managed/metadata/own_blocks.h"
+#include "daemon/core/managed/metadata/pledge.h"
 #include "daemon/core/managed/metadata/screening.h"
 #include "daemon/core/managed/metadata/search.h"
 #include "daemon/core/managed/metadata/superblock.h"
-#include "daemon/core/managed/metadata/superblock_write.h"
 #include "daemon/core/managed/metadata/unreadable.h"
 #include "daemon/core/managed/mirror.h"
 #include "daemon/core/managed/requests.h"
@@ -65,10 +68,12 @@ struct mirror {
 	struct cleared cleared;
 	struct disks disks;
 	struct change change;
-	struct superblock_write superblock_writes[LEGS];
+	struct pledge pledge;
+	struct own_blocks own_blocks[LEGS];
 	struct heartbeat_writer heartbeat;
 	struct admission admission;
 	struct screening screening;
+	struct departure departures[AREAS_MAX];
 	struct degraded degraded;
 	struct unreadable unreadable;
 	struct superblock_reader reader;
@@ -94,6 +99,7 @@ struct mirror {
 	struct participant participant;
 	struct rebuild_check rebuild_check;
 	struct grow grow;
+	struct ballot ballot;
 	struct leader leader;
 	struct survivor survivor;
 	struct blocker blocker;

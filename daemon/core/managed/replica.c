@@ -135,8 +135,8 @@ static void apply_mirror(struct replica *replica, node_id_t sender, const struct
 		node->mirror_count++;
 	}
 	mirror->said = *said;
-	if (said->generation > mirror->all->generation)
-		mirror->all->generation = said->generation;
+	if (generation_decided(said->generation) > mirror->all->generation)
+		mirror->all->generation = generation_decided(said->generation);
 	region_set_truncate(&mirror->marks, said->regions);
 	region_set_truncate(&mirror->dirt, said->regions);
 }

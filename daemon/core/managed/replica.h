@@ -36,7 +36,7 @@ struct said_by_all {
 	struct uuid mirror;
 	struct said_mirror *nodes[AREAS_MAX]; /* node id - 1; NULL: has it not active */
 	unsigned users;			      /* of them, and this daemon's own mirror */
-	uint64_t generation;		      /* of the newest label that anybody has gone by */
+	uint64_t generation;		      /* with which the latest epoch that anybody has used began */
 	struct said_heartbeat
 	    heartbeats[AREAS_MAX]; /* node id - 1; each one that is not inactive is a user */
 	uint64_t arrivals;

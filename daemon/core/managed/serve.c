@@ -114,8 +114,6 @@ static bool serve(struct mirror *mirror)
 	}
 	if (isolation_must_stop(&mirror->isolation))
 		return serve_stop(mirror);
-	if (isolation_forget_superblock(&mirror->isolation))
-		return true;
 	if (mirror->lifecycle.command != 0)
 		answer_activation(mirror);
 	if (mirror->lifecycle.command != 0 && devices_error(devices) != 0 &&

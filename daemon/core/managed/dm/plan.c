@@ -6,6 +6,7 @@
 #include "daemon/core/managed/metadata/degraded.h"
 #include "daemon/core/managed/metadata/disks.h"
 #include "daemon/core/managed/metadata/nodes.h"
+#include "daemon/core/managed/metadata/pledge.h"
 
 bool plan_matches_leg(const struct context *context, const struct table_plan *applied, unsigned leg)
 {
@@ -27,7 +28,10 @@ static bool suspends_leg(const struct context *context, const struct table_plan 
 
 	if (disks_is_rejected(context, leg))
 		return true;
-	if (!proposal->wanted || proposal->leg != leg)
+	/* This node may have voted to give it up in this epoch. */
+	if (proposal->wanted && proposal->leg != leg)
+		return !leg_set_has(pledge_legs(context), leg) && context_legs_are_in_sync(context);
+	if (!proposal->wanted)
 		return false;
 	return plan_matches_leg(context, applied, leg) ||
 	       (proposal->state == LEG_OUT &&

@@ -3,7 +3,7 @@
 
 #include <syslog.h>
 
-#include "daemon/core/managed/legs/leader.h"
+#include "daemon/core/managed/legs/conversion.h"
 #include "daemon/core/managed/legs/rules.h"
 #include "daemon/core/managed/metadata/change.h"
 #include "daemon/core/managed/metadata/disks.h"
@@ -25,7 +25,10 @@ static node_id_t leader_or_its_blocker(const struct context *context)
 		if (said->member && !said->complete)
 			return said->unsupported ? NODE_NONE : node;
 	}
-	return nodes_leader(context);
+	/* An older daemon that cannot lead keeps the others from leading. */
+	return conversion_obstacle(context) != NODE_NONE && !conversion_yields_lead(context)
+		   ? conversion_obstacle(context)
+		   : nodes_leader(context);
 }
 
 /* Only a node that has done its own part blames another. */
@@ -86,6 +89,11 @@ static bool own_disk_hangs(const struct context *context)
 	return false;
 }
 
+static bool can_go_on(const struct context *context)
+{
+	return context_is_active(context) && disks_can_serve(context) && !nodes_are_ahead(context);
+}
+
 /* --- fencing it --- */
 
 static void restart(struct blocker *blocker, node_id_t node)
@@ -131,7 +139,7 @@ void blocker_advance(struct blocker *blocker, node_id_t locked_by)
 	/* An unreadable header does not show whether its node uses the mirror. */
 	if (node == NODE_NONE || node == context->node || peers_unreadable(context->peers, node) ||
 	    context->host->config.fence_timeout_ns == NEVER_NS || !context->host->quorate ||
-	    !context_is_active(context) || !leg_leader_is_eligible(context) || own_disk_hangs(context)) {
+	    !can_go_on(context) || own_disk_hangs(context)) {
 		blocker->node = NODE_NONE;
 		return;
 	}

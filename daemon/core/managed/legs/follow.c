@@ -8,38 +8,45 @@
 #include "daemon/core/managed/metadata/change.h"
 #include "daemon/core/managed/metadata/disks.h"
 #include "daemon/core/managed/metadata/nodes.h"
+#include "daemon/core/managed/metadata/pledge.h"
 #include "daemon/core/managed/metadata/search.h"
 #include "daemon/core/managed/metadata/superblock.h"
 
 #define POLL_NS (20 * NS_PER_MS)
 
+/* The highest generation that another node is known to follow. */
+static uint64_t announced_generation(const struct context *context)
+{
+	uint64_t ballot = nodes_highest_ballot(context, MEMBER_STOPPED);
+
+	return context_superblock_is_old(context) && context->said->generation > ballot
+		   ? context->said->generation
+		   : ballot;
+}
+
 void follow_poll(struct follow *follow)
 {
 	const struct context *context = follow->context;
+	uint64_t announced = announced_generation(context);
 
-	if (!context->superblock.proposal.wanted && !context_superblock_is_old(context))
+	/* No superblock can end the wait for an upgrade. */
+	if ((!context->superblock.proposal.wanted && announced <= context->superblock.generation) ||
+	    context_needs_upgrade(context))
 		return;
-	if (context_needs_upgrade(context))
-		return; /* no superblock can end this wait */
-	if (follow->announced != context->said->generation) {
-		follow->announced = context->said->generation;
+	if (follow->announced != announced) {
+		follow->announced = announced;
 		follow->polling_since_ns = 0;
 		if (follow->poll_ns > context->host->now_ns + POLL_NS)
 			follow->poll_ns = context->host->now_ns;
 	}
 	if (context->host->now_ns >= follow->poll_ns) {
-		if (context_superblock_is_old(context) || nodes_leader(context) != context->node)
+		if (announced > context->superblock.generation || nodes_leader(context) != context->node)
 			(void)superblock_read(context);
 		if (context->superblock.proposal.wanted)
 			(void)peers_ask(context->peers);
 		follow->poll_ns = backoff_next_ns(&follow->polling_since_ns, context->host->now_ns, POLL_NS);
 	}
 	context_wake(context, follow->poll_ns);
-}
-
-bool follow_has_read_headers(const struct follow *follow)
-{
-	return peers_answered(follow->context->peers, follow->headers_ticket);
 }
 
 /* End this node's request after a commit or an abort. `late` had not acknowledged. */
@@ -74,9 +81,6 @@ static void leg_changed(const struct context *context, const struct superblock *
 	enum leg_state state = next->legs[leg].state;
 
 	disks_set_broken_until(context, leg, 0);
-	/* This node saw an abort and has written since, and then a delayed commit has landed (hazard M14). */
-	if (state == LEG_BUILDING && context->area->header.vote != context->superblock.generation)
-		area_add_dirt(context->area, &context->area->marks);
 	if (state != LEG_OUT)
 		disks_set_failure(context, leg, NULL);
 	log_mirror(context, LOG_DEBUG, "leg %u is %s (generation %llu)", leg, leg_state_name(state),
@@ -109,11 +113,14 @@ static void switch_to(struct follow *follow, const struct superblock *next)
 		change_note_proposal(context);
 	if (next->proposal.wanted && next->proposal.state == LEG_OUT)
 		disks_set_failed_by(context, next->proposal.leg, requesting_node(context, &next->proposal));
+	pledge_follow(context, next);
 	context->superblock = *next;
+	superblock_followed(context);
 	if (ends)
 		proposal_ended(context, late);
 	search_close_unneeded(context);
-	follow->headers_ticket = next->proposal.wanted ? peers_ask(context->peers) : 0;
+	if (next->proposal.wanted)
+		(void)peers_ask(context->peers);
 	follow->poll_ns = context->host->now_ns + POLL_NS;
 	follow->polling_since_ns = 0;
 	area_retry_soon(context->area, context->host);
@@ -122,8 +129,13 @@ static void switch_to(struct follow *follow, const struct superblock *next)
 
 bool follow_advance(struct follow *follow)
 {
-	const struct superblock *newer = superblock_newer(follow->context);
+	const struct context *context = follow->context;
+	const struct superblock *newer = superblock_newer(context);
+	leg_set_t members = superblock_members(&context->superblock);
 
+	if (newer == NULL && context->participates && context->pledge->proven != ALL_LEGS &&
+	    (members & ~disks_open(context)) == 0)
+		pledge_learn(context, superblock_ballots(context, members).kept);
 	if (newer != NULL)
 		switch_to(follow, newer);
 	return newer != NULL;

@@ -7,7 +7,7 @@
 
 struct follow {
 	struct context *context;
-	uint64_t poll_ns, polling_since_ns, headers_ticket;
+	uint64_t poll_ns, polling_since_ns;
 	uint64_t announced; /* the newest generation of the cluster at the last poll */
 };
 
@@ -16,8 +16,5 @@ void follow_poll(struct follow *follow);
 
 /* Switch to a newer superblock if one was read or written. */
 bool follow_advance(struct follow *follow);
-
-/* The slot headers were read since the switch to the current proposal. */
-bool follow_has_read_headers(const struct follow *follow);
 
 #endif

@@ -124,11 +124,13 @@ uint64_t grow_regions(const struct grow *grow)
 	return grow->regions > regions ? grow->regions : regions;
 }
 
-/* The leader schedules the new regions itself, because the requesting node may die first. Returns true when that is durable. */
-static bool schedule_new_regions(struct grow *grow, uint64_t regions)
+/* The leader schedules the new regions itself, because any other node may die first. */
+bool grow_is_scheduled(struct grow *grow, uint64_t regions)
 {
 	const struct context *context = grow->context;
 
+	if (regions <= context_regions(context))
+		return true;
 	if (grow->slot_version == 0 || grow->regions < regions) {
 		struct region_set added = REGION_SET_EMPTY;
 
@@ -141,23 +143,20 @@ static bool schedule_new_regions(struct grow *grow, uint64_t regions)
 		grow->slot_version = area_hurry(context->area);
 		move(grow, GROW_REQUESTED);
 	}
-	return area_is_durable(context->area, grow->slot_version);
+	/* A ballot to fail a leg may have to complete a grow first. */
+	return area_is_durable(context->area, grow->slot_version) ||
+	       (context->superblock.proposal.wanted && context->area->reached >= grow->slot_version);
 }
 
-bool grow_prepare_superblock(struct grow *grow, struct superblock *ret_label)
+bool grow_prepare_superblock(const struct context *context, struct superblock *next)
 {
-	const struct context *context = grow->context;
-
 	for (node_id_t node = 1; node <= AREAS_MAX; node++) {
 		const struct said_mirror *said = context_said(context, node);
 
 		if (said == NULL || said->said.generation != context->superblock.generation ||
 		    said->said.regions <= context_regions(context))
 			continue;
-		if (!schedule_new_regions(grow, said->said.regions))
-			return false;
-		*ret_label = context->superblock;
-		ret_label->size_bytes = said->said.regions * context->superblock.region_bytes;
+		next->size_bytes = said->said.regions * context->superblock.region_bytes;
 		return true;
 	}
 	return false;

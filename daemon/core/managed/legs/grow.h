@@ -3,7 +3,7 @@
  * Grows the mirror to the size of its disks.
  *
  * The node that got the command measures the disks and broadcasts the new number of regions. The leader makes the new regions
- * durable in its resync bitmap, and then writes a superblock with the new size.
+ * durable in its resync bitmap, and then decides on the new size.
  */
 #ifndef DAEMON_CORE_MIRROR_LEGS_GROW_H
 #define DAEMON_CORE_MIRROR_LEGS_GROW_H
@@ -33,7 +33,10 @@ bool grow_advance(struct grow *grow);
 /* The number of regions that this node broadcasts. */
 uint64_t grow_regions(const struct grow *grow);
 
-/* For the leader: true if a node has requested a larger size, and `ret_label` may be written now. */
-bool grow_prepare_superblock(struct grow *grow, struct superblock *ret_label);
+/* For the leader: true if a node has requested a larger size, which `next` then gets. */
+bool grow_prepare_superblock(const struct context *context, struct superblock *next);
+
+/* Add the regions up to that number to the resync bitmap. Returns true when a ballot may decide on that size. */
+bool grow_is_scheduled(struct grow *grow, uint64_t regions);
 
 #endif

@@ -1,11 +1,8 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 #include "daemon/core/managed/legs/isolation.h"
 
-#include <syslog.h>
-
 #include "daemon/core/managed/metadata/disks.h"
 #include "daemon/core/managed/metadata/nodes.h"
-#include "daemon/core/managed/metadata/superblock.h"
 
 #define LASTING_NS (5 * CORE_NS_PER_S)
 
@@ -17,21 +14,16 @@ static bool blocks_others(const struct isolation *isolation)
 	bool unlock_is_pending = copier_is_idle(isolation->copier) &&
 				 !range_lock_is_durable(&isolation->copier->lock);
 
-	return !disks_works(context, proposal->wanted ? 1 - proposal->leg : context->superblock.source) &&
-	       (proposal->wanted || unlock_is_pending) && nodes_others_are_present(context);
-}
-
-/* Others can read a superblock before its writer is done with a disk that hangs. Each new leader would then stop in turn. */
-static bool misses_superblock(const struct context *context)
-{
-	return context_superblock_is_old(context) && !superblock_newest_is_half_written(context);
+	return (proposal->wanted ? !disks_can_serve(context)
+				 : unlock_is_pending && !disks_works(context, context->superblock.source)) &&
+	       nodes_others_are_present(context);
 }
 
 bool isolation_is_lasting(struct isolation *isolation)
 {
 	const struct context *context = isolation->context;
 
-	if (!misses_superblock(context) && !blocks_others(isolation)) {
+	if (!nodes_are_ahead(context) && !blocks_others(isolation)) {
 		isolation->since_ns = isolation->view_ticket = 0;
 		return false;
 	}
@@ -58,31 +50,4 @@ bool isolation_must_stop(struct isolation *isolation)
 	if (isolation->view_ticket == 0)
 		isolation->view_ticket = nodes_check_view(context);
 	return nodes_view_is_checked(context, isolation->view_ticket);
-}
-
-static bool member_uses_newer_superblock(const struct context *context)
-{
-	for (node_id_t node = 1; node <= AREAS_MAX; node++) {
-		const struct said_mirror *said = context_said(context, node);
-
-		if (said != NULL && said->said.generation > context->superblock.generation)
-			return true;
-	}
-	return false;
-}
-
-/* This is the same as if the broadcast of that generation had been lost. */
-bool isolation_forget_superblock(struct isolation *isolation)
-{
-	const struct context *context = isolation->context;
-
-	if (!isolation_was_lasting(isolation) || !context_superblock_is_old(context) ||
-	    !context->host->quorate || !replica_is_complete(&context->host->replica) ||
-	    nodes_unreachable(context, 1) != NODE_NONE || member_uses_newer_superblock(context))
-		return false;
-	log_mirror(context, LOG_NOTICE,
-		   "a leg change was begun on a disk that this node cannot reach, by nodes that are gone. It "
-		   "is ignored");
-	superblock_supersede_lost(context);
-	return true;
 }

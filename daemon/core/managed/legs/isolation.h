@@ -17,7 +17,7 @@ struct isolation {
 	uint64_t view_ticket; /* 0: none */
 };
 
-/* For several seconds this node has not reached the surviving leg, the current superblock, or its own range lock. */
+/* For several seconds this node has not reached a kept leg, the current superblock, or its own range lock. */
 bool isolation_is_lasting(struct isolation *isolation);
 
 /* The result of the last such call. */
@@ -25,8 +25,5 @@ bool isolation_was_lasting(const struct isolation *isolation);
 
 /* For an active node: it is isolated, and another one gains if it stops. */
 bool isolation_must_stop(struct isolation *isolation);
-
-/* For an active node: forget a newer superblock that it cannot read, if all nodes that used it are dead. */
-bool isolation_forget_superblock(struct isolation *isolation);
 
 #endif

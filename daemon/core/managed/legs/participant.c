@@ -8,8 +8,9 @@
 #include "daemon/core/managed/metadata/fitting.h"
 #include "daemon/core/managed/metadata/heartbeat.h"
 #include "daemon/core/managed/metadata/nodes.h"
+#include "daemon/core/managed/metadata/own_blocks.h"
+#include "daemon/core/managed/metadata/pledge.h"
 #include "daemon/core/managed/metadata/search.h"
-#include "daemon/core/managed/metadata/superblock.h"
 
 enum participant_state {
 	PARTICIPANT_IDLE,
@@ -64,13 +65,18 @@ static bool rebuild_is_complete(const struct participant *participant)
 	       slot_recovery_is_idle(participant->recovery);
 }
 
-/* A node that is writing a superblock does not know yet which one is current. */
+static leg_set_t kept_legs(const struct context *context)
+{
+	return superblock_kept(&context->superblock, &context->superblock.proposal);
+}
+
+/* A leader votes only once its proposal is stored, so slot headers that show its vote were read after that. */
 static bool is_quiesced(const struct participant *participant)
 {
 	const struct context *context = participant->context;
 	const struct leg_change *proposal = &context->superblock.proposal;
 
-	if (superblock_is_writing(context))
+	if ((own_blocks_legs(context, STORE_PENDING) & kept_legs(context)) != 0)
 		return false;
 	if (!devices_leg_is_quiesced(participant->devices, proposal->leg))
 		return false;
@@ -85,21 +91,25 @@ static bool is_quiesced(const struct participant *participant)
 
 /*
  * Completed writes may still be in a disk's cache: those of a resync whose regions pass to another node (hazard B7), and those of
- * applications if the table passed no flushes on while the leg was out (hazard K9).
+ * applications if the table passed no flushes on while the leg was out (hazard K9). And a leg is given up only when
+ * the kept legs are known not to have lost their caches.
  */
 static bool disks_are_flushed(struct participant *participant)
 {
 	const struct context *context = participant->context;
+	leg_set_t legs = context->superblock.proposal.state == LEG_OUT
+			     ? kept_legs(context)
+			     : superblock_members(&context->superblock);
 
-	if (context->superblock.proposal.state == LEG_OUT || participant->flushed)
+	if (participant->flushed)
 		return true;
 	/* A failing source cannot be flushed. Everything that it may have lost is already in the resync bitmap. */
 	if (context->superblock.proposal.state == LEG_BUILDING &&
 	    !disks_works(context, context->superblock.source))
 		return true;
-	if (disks_flush_is_pending(context, FOR_LEG_FLUSH) || !disks_all_work(context))
+	if (disks_flush_is_pending(context, FOR_LEG_FLUSH) || (legs & ~disks_working(context)) != 0)
 		return false;
-	disks_flush_begin(context, FOR_LEG_FLUSH);
+	disks_flush_begin_legs(context, FOR_LEG_FLUSH, legs);
 	participant->flush_generation = context->superblock.generation;
 	if (participant->state.now == PARTICIPANT_QUIESCING)
 		move(participant, PARTICIPANT_FLUSHING);
@@ -168,6 +178,7 @@ static void acknowledge(struct participant *participant)
 
 	log_mirror(context, LOG_DEBUG, "acknowledging the leg change: leg %u %s", proposal->leg,
 		   leg_change_name(proposal->state));
+	pledge_vote(context, kept_legs(context));
 	context->area->header.vote = context->superblock.generation;
 	area_header_changed(context->area);
 	move(participant, PARTICIPANT_ACKNOWLEDGED);

@@ -1,10 +1,10 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 /*
- * A node's part in the two-phase commit that changes a leg (hazards M8 to M13).
+ * A node's vote for a leg change (hazards M8 to M13).
  *
- * When the superblock has a proposal, the node suspends that leg, flushes the disks, brings its slot in order, and acknowledges
- * in its slot header. So no write completes under a superblock that other nodes do not know yet. The disks are authoritative:
- * the state machine restarts with each generation, and every precondition is checked again before the acknowledgement.
+ * When the superblock has a proposal, the node suspends that leg, flushes the disks, brings its slot in order, and votes in its
+ * slot header. It then completes no write until the epoch has ended. The disks are authoritative: the state machine restarts with
+ * each ballot, and every precondition is checked again before the vote.
  */
 #ifndef DAEMON_CORE_MIRROR_LEGS_PARTICIPANT_H
 #define DAEMON_CORE_MIRROR_LEGS_PARTICIPANT_H

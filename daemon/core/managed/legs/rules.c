@@ -17,8 +17,8 @@ bool rules_allow(const struct context *context, const struct leg_change *change)
 	enum leg_state state = label->legs[change->leg].state;
 	bool same_disk = !rules_is_new_disk(context, change);
 
-	/* The other leg must have all data. During a log reconnect only the source has (hazard K2). */
-	if (!change->wanted || label->legs[1 - change->leg].state != LEG_GOOD ||
+	/* A kept leg must have all data. During a log reconnect only the source has (hazard K2). */
+	if (!change->wanted || superblock_kept(label, change) == 0 ||
 	    (change->leg == label->source && peers_reconnect_open(context->peers)))
 		return false;
 	switch (change->state) {
@@ -34,7 +34,7 @@ const struct leg_change *rules_request_of(const struct context *context, node_id
 {
 	const struct said_mirror *said = context_said(context, node);
 
-	if (said == NULL || said->said.generation != context->superblock.generation ||
+	if (said == NULL || !context_shares_epoch(context, said->said.generation) ||
 	    !rules_allow(context, &said->said.request))
 		return NULL;
 	return &said->said.request;
@@ -94,18 +94,18 @@ bool rules_has_acknowledged(const struct context *context, node_id_t node)
 
 /*
  * Nodes that are dead or have stopped need not acknowledge, except that a leg becomes in sync only after their slots were
- * recovered. A disk joins only if this node has acknowledged too, so that some resync bitmap covers all that the disk lacks.
+ * recovered. The leader always votes itself: that binds it, and some resync bitmap then covers all that a joining disk lacks.
  */
 node_id_t rules_missing_node(const struct context *context)
 {
 	enum leg_state proposed = context->superblock.proposal.state;
+	node_id_t leader = generation_node(context->superblock.generation);
 
 	for (node_id_t node = 1; node <= context->superblock.areas; node++)
 		if (peers_bar(context->peers, node) && !rules_has_acknowledged(context, node) &&
 		    (proposed == LEG_GOOD || !nodes_is_finished(context, node)))
 			return node;
-	return proposed == LEG_BUILDING && !rules_has_acknowledged(context, context->node) ? context->node
-											   : NODE_NONE;
+	return leader == context->node && !rules_has_acknowledged(context, leader) ? leader : NODE_NONE;
 }
 
 bool rules_proposal_is_late(const struct context *context)

@@ -10,7 +10,7 @@ bool rules_is_new_disk(const struct context *context, const struct leg_change *c
 
 bool rules_allow(const struct context *context, const struct leg_change *change);
 
-/* The node's request, if it was made under the current superblock and is possible; otherwise NULL. */
+/* The node's request, if it was made in the current epoch and is possible; otherwise NULL. */
 const struct leg_change *rules_request_of(const struct context *context, node_id_t node);
 
 /* Such a request of any member to fail the leg. */

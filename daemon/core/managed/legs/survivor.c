@@ -48,7 +48,7 @@ static bool check_advance(struct survivor *survivor, unsigned leg, bool needed)
 	if (!needed || !disks_works(context, leg))
 		return move(survivor, leg, CHECK_NONE);
 	if (survivor->checks[leg].now == CHECK_NONE && !disks_flush_is_pending(context, purpose)) {
-		disks_flush_begin_leg(context, purpose, leg);
+		disks_flush_begin_legs(context, purpose, leg_bit(leg));
 		/* The kernel does not pass a flush on to a disk without a write cache. */
 		heartbeat_verify(context, leg);
 		return move(survivor, leg, CHECK_FLUSHING);

@@ -2,7 +2,7 @@
 /*
  * Chooses the leg to keep when a failure is requested and both legs are in sync.
  *
- * A proposal to fail a leg is final, so each node first flushes and reads the other leg, and broadcasts that it works. A node on
+ * A vote to fail a leg is binding, so as a hint each node first flushes and reads the other leg, and broadcasts that it works. A node on
  * which it does not requests the opposite failure. The leader keeps the leg that works on more nodes.
  */
 #ifndef DAEMON_CORE_MIRROR_LEGS_SURVIVOR_H

@@ -247,8 +247,9 @@ bool area_write(struct area *area, struct host *host, const struct superblock *l
 	taken += blocks_take(&from->marks, &area->writing.marks, room - taken);
 	area->urgent = !blocks_are_empty(&area->changed) || !blocks_are_empty(&area->missed);
 	area->round_version = area->urgent ? area->durable : area->version;
+	area->round_reaches = blocks_are_empty(&area->changed) ? area->version : area->reached;
 	if (taken == 0) {
-		area->durable = area->version;
+		area->durable = area->reached = area->version;
 		return true;
 	}
 	round.extents = effect_memory(&host->effects, taken * sizeof(*round.extents));
@@ -270,7 +271,7 @@ bool area_write(struct area *area, struct host *host, const struct superblock *l
 	effect->io.data = round.data;
 	if (area->wants_headers && read_disk != 0 && (disks[0] == read_disk || disks[1] == read_disk)) {
 		effect->io.after = peers_extent(label->areas);
-		effect->io.after_disk = disks[0] == read_disk ? 0 : 1;
+		effect->io.after_disk = area->after_leg = disks[0] == read_disk ? 0 : 1;
 		host->header_reads++;
 	}
 	area->wants_headers = false;
@@ -289,6 +290,8 @@ void area_written(struct area *area, const struct host *host, bool reached, bool
 {
 	area->in_round = false;
 	area->tried_ns = area->round_ns;
+	if (reached)
+		area->reached = area->round_reaches;
 	if (durable) {
 		area->durable = area->round_version;
 		area->failing_since_ns = 0;

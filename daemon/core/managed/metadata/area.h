@@ -24,6 +24,7 @@ struct area {
 
 	uint64_t version;      /* grows with each change */
 	uint64_t durable;      /* all changes up to this version are on every leg that is not out */
+	uint64_t reached;      /* ... and up to this one on a leg in sync */
 	uint64_t dirt_version; /* of the last addition to the dirt */
 	bool dirty_again;      /* dirt was added in the locked window */
 	bool wants_headers;    /* a write waits for the next round, and then for the headers of all nodes */
@@ -35,6 +36,8 @@ struct area {
 	bool in_round;
 	uint32_t round_disks[LEGS];
 	uint64_t round_version;		     /* becomes durable with the round */
+	uint64_t round_reaches;		     /* likewise for `reached` */
+	unsigned after_leg;		     /* from which the headers are read after it */
 	uint64_t round_ns;		     /* when it began */
 	uint64_t tried_ns;		     /* when the last round that has ended began */
 	uint64_t header_version;	     /* when the header was last taken for a round */

@@ -62,11 +62,11 @@ static bool is_failure(const struct leg_change *change)
 
 bool change_failure_is_pending(const struct context *context)
 {
-	/* A request under another superblock may be impossible under this one. */
+	/* A request of another epoch may be impossible in this one. */
 	for (node_id_t node = 1; node <= AREAS_MAX; node++) {
 		const struct said_mirror *said = context_said(context, node);
 
-		if (said != NULL && said->said.generation == context->superblock.generation &&
+		if (said != NULL && context_shares_epoch(context, said->said.generation) &&
 		    is_failure(&said->said.request))
 			return true;
 	}

@@ -72,9 +72,22 @@ bool context_devices_are_known(const struct context *context)
 	return context->devices.now != DEVICES_NONE && context->devices.now != DEVICES_UNVERIFIED;
 }
 
+bool context_superblock_is_old(const struct context *context)
+{
+	uint64_t own = context->superblock.generation;
+
+	if (context->said->generation <= own || context_needs_upgrade(context))
+		return context_needs_upgrade(context);
+	for (node_id_t node = 1; node <= AREAS_MAX; node++)
+		if (context_said(context, node) != NULL &&
+		    generation_decided(context_said(context, node)->said.generation) > own)
+			return true;
+	return !context->participates;
+}
+
 bool context_legs_are_in_sync(const struct context *context)
 {
-	return context->superblock.legs[0].state == LEG_GOOD && context->superblock.legs[1].state == LEG_GOOD;
+	return superblock_in_sync(&context->superblock) == ALL_LEGS;
 }
 
 uint64_t context_regions(const struct context *context)

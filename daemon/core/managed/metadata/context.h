@@ -42,7 +42,7 @@ struct context {
 	node_id_t node;	    /* this node */
 	uint32_t number;    /* identifies the mirror in I/O tokens, and is never reused */
 	bool inherited;	    /* from a previous daemon */
-	bool leg_ran[LEGS]; /* under that daemon; see struct standing_mirror */
+	leg_set_t legs_ran; /* under that daemon; see struct standing_mirror */
 	uint64_t *wake_ns;
 
 	/* Owner: search.c. */
@@ -59,6 +59,8 @@ struct context {
 	/* Owner: lifecycle.c. */
 	struct machine phase;
 	bool slot_claimed; /* an incarnation has begun to write its slot header */
+	/* No leg has changed, or will, without this node's vote: it was activated, and has neither stopped nor released its slot. */
+	bool participates;
 
 	/* Owner: dm/devices.c. */
 	struct machine devices;
@@ -69,10 +71,12 @@ struct context {
 	struct cleared *cleared;
 	struct disks *disks;
 	struct change *change;
-	struct superblock_write *superblock_writes; /* by leg */
+	struct pledge *pledge;
+	struct own_blocks *own_blocks; /* by leg */
 	struct heartbeat_writer *heartbeat;
 	struct admission *admission;
 	struct screening *screening;
+	struct departure *departures; /* by node ID - 1 */
 	struct degraded *degraded;
 	struct unreadable *unreadable;
 	struct superblock_reader *reader;
@@ -131,10 +135,16 @@ static inline bool context_needs_upgrade(const struct context *context)
 	return context->newer_disk[0] != '\0';
 }
 
-/* Another node uses a newer superblock, or did before it left the group; or a disk has one that needs a newer release. */
-static inline bool context_superblock_is_old(const struct context *context)
+/*
+ * Another node uses a later epoch, or a disk has a superblock that needs a newer release. Unless this node participates, the same
+ * holds for a node that has left the group since.
+ */
+bool context_superblock_is_old(const struct context *context);
+
+/* The generation belongs to this node's epoch. In version 1 it must be the same. */
+static inline bool context_shares_epoch(const struct context *context, uint64_t generation)
 {
-	return context->said->generation > context->superblock.generation || context_needs_upgrade(context);
+	return generation_decided(generation) == generation_decided(context->superblock.generation);
 }
 
 bool context_legs_are_in_sync(const struct context *context);

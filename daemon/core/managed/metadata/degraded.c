@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 #include "daemon/core/managed/metadata/degraded.h"
 
+#include "daemon/core/managed/metadata/departure.h"
 #include "daemon/core/managed/probes.h"
 #include "daemon/core/managed/metadata/disks.h"
 #include "daemon/core/managed/metadata/nodes.h"
@@ -42,6 +43,11 @@ bool degraded_is_allowed(const struct context *context)
 	return context->degraded->allowed;
 }
 
+bool degraded_forces(const struct context *context)
+{
+	return degraded_is_allowed(context) && !context->participates && !disks_all_work(context);
+}
+
 bool degraded_is_possible(const struct context *context)
 {
 	return context->host->quorate && !degraded_is_allowed(context) && !nodes_others_are_running(context);
@@ -61,14 +67,6 @@ static bool is_absent(const struct context *context, node_id_t node)
 	       !host->probes[node - 1].idle;
 }
 
-static bool is_blocked(const struct record_standing *standing, const struct uuid *id)
-{
-	for (unsigned i = 0; i < standing->blocked_count && i < STANDING_BLOCKED_MAX; i++)
-		if (uuid_equal(&standing->blocked[i], id))
-			return true;
-	return standing->blocked_count > STANDING_BLOCKED_MAX;
-}
-
 /* A restarted daemon joins the group before it has taken over the devices that its kernel is writing to. */
 static bool may_have_unreported_devices(const struct context *context, node_id_t node)
 {
@@ -81,7 +79,7 @@ static bool may_have_unreported_devices(const struct context *context, node_id_t
 		return host->now_ns < host->probes[node - 1].joined_ns + LEGACY_LOAD_NS;
 	/* A blocked node may lack the same disk. If its header is on this one, the leg change waits for its reply. */
 	return said->standing.loading ||
-	       (is_blocked(&said->standing, &context->id) &&
+	       (departure_is_blocked(&said->standing, &context->id) &&
 		!(peers_bar(context->peers, node) && context->peers->headers[node - 1].boot == said->boot));
 }
 
@@ -105,38 +103,6 @@ static void watch_quorum(const struct context *context)
 		degraded->lapses_ns = host->now_ns + QUORUM_GAP_NS;
 }
 
-/* The member has neither the mirror nor its devices, and is not joining it. */
-static bool has_left_mirror(const struct context *context, node_id_t node)
-{
-	const struct said_node *said = &context->host->replica.nodes[node - 1];
-
-	return node != context->node && replica_is_complete(&context->host->replica) && said->member &&
-	       said->features.compatible != 0 && said->mirror_count < SAID_MIRRORS_MAX &&
-	       said->heartbeat_count < SAID_MIRRORS_MAX && context_said(context, node) == NULL &&
-	       context->said->heartbeats[node - 1].said.role == HEARTBEAT_INACTIVE &&
-	       !said->standing.loading && !is_blocked(&said->standing, &context->id);
-}
-
-/*
- * A node that deactivates the mirror after it has failed this disk leaves its slot here in use, and will never acknowledge. A node
- * writes its slot only after its challenge was delivered. So if it has left in a view that was checked after its header was read,
- * the incarnation in that header is over.
- */
-static void watch_departure(const struct context *context, node_id_t node)
-{
-	struct departure *departure = &context->degraded->departures[node - 1];
-	uint64_t life = context->peers->headers[node - 1].life;
-
-	/* A view check reports the mirror as in use, which it is only once the incarnation has begun. */
-	if (context_phase(context) < PHASE_ENTERING || !peers_bar(context->peers, node) ||
-	    peers_unreadable(context->peers, node) || !has_left_mirror(context, node))
-		return;
-	if (departure->life != life)
-		*departure = (struct departure){.life = life, .view_ticket = nodes_check_view(context)};
-	else if (nodes_view_is_checked(context, departure->view_ticket))
-		context->peers->ended[node - 1] = life;
-}
-
 void degraded_advance(const struct context *context)
 {
 	struct host *host = context->host;
@@ -144,8 +110,11 @@ void degraded_advance(const struct context *context)
 	if (!gives_up_disk(context))
 		return;
 	watch_quorum(context);
+	/* The command discards the epochs that only the missing disk has. */
+	if (!nodes_others_are_running(context) && !degraded_is_overtaken(context) &&
+	    context_superblock_is_old(context))
+		context->said->generation = generation_decided(context->superblock.generation);
 	for (node_id_t node = 1; node <= context->superblock.areas; node++) {
-		watch_departure(context, node);
 		if (is_absent(context, node)) {
 			probes_start(host, node);
 			context_wake(context, host->probes[node - 1].started_ns + PROBE_NS);

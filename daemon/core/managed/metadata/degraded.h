@@ -16,14 +16,14 @@ struct degraded {
 	uint64_t generation; /* the newest that was known at the command; 0 until the disks are found */
 	uint64_t lapses_ns;  /* unless quorum returns before; 0 while there is quorum */
 	bool lapsed;
-	struct departure {
-		uint64_t life, view_ticket;
-	} departures[AREAS_MAX]; /* see watch_departure() */
 };
 
 /* Whether the administrator lets this activation continue with one leg. */
 void degraded_allow(const struct context *context, bool allowed);
 bool degraded_is_allowed(const struct context *context);
+
+/* This node may give up the disks that do not work, without knowing what they record. */
+bool degraded_forces(const struct context *context);
 
 /* The command would be accepted now, if a leg that is in sync works. Only then may a message advise it. */
 bool degraded_is_possible(const struct context *context);

@@ -5,6 +5,7 @@
 #include <syslog.h>
 
 #include "daemon/core/managed/metadata/cleared.h"
+#include "daemon/core/managed/metadata/pledge.h"
 
 #define BROKEN_NS (10 * CORE_NS_PER_S) /* a disk counts as failed for this long after an error */
 
@@ -106,6 +107,24 @@ bool disks_works(const struct context *context, unsigned leg)
 	       context->host->now_ns >= disk->broken_until_ns;
 }
 
+leg_set_t disks_working(const struct context *context)
+{
+	leg_set_t legs = 0;
+
+	for (unsigned leg = 0; leg < LEGS; leg++)
+		legs |= disks_works(context, leg) ? leg_bit(leg) : 0;
+	return legs;
+}
+
+leg_set_t disks_open(const struct context *context)
+{
+	leg_set_t legs = 0;
+
+	for (unsigned leg = 0; leg < LEGS; leg++)
+		legs |= disk_of(context, leg)->handle != 0 ? leg_bit(leg) : 0;
+	return legs;
+}
+
 bool disks_all_work(const struct context *context)
 {
 	for (unsigned leg = 0; leg < LEGS; leg++)
@@ -116,10 +135,7 @@ bool disks_all_work(const struct context *context)
 
 bool disks_lack_data(const struct context *context)
 {
-	for (unsigned leg = 0; leg < LEGS; leg++)
-		if (context->superblock.legs[leg].state == LEG_GOOD && disks_works(context, leg))
-			return false;
-	return true;
+	return (superblock_in_sync(&context->superblock) & disks_working(context)) == 0;
 }
 
 bool disks_is_too_small(const struct context *context, unsigned leg)
@@ -232,25 +248,24 @@ void disks_set_failed_by(const struct context *context, unsigned leg, node_id_t 
 
 /* --- where metadata I/O goes --- */
 
-/* After a commit that this node has yet to read, other nodes no longer write their slots to the leg of the proposal. */
-static bool is_readable(const struct context *context, unsigned leg)
+/* After a decision that this node has yet to read, other nodes write their slots only to the kept legs. */
+leg_set_t disks_serving(const struct context *context)
 {
-	const struct leg_change *proposal = &context->superblock.proposal;
-
-	return context->superblock.legs[leg].state == LEG_GOOD && disks_works(context, leg) &&
-	       !(proposal->wanted && proposal->leg == leg && proposal->state != LEG_GOOD);
+	return superblock_kept(&context->superblock, &context->superblock.proposal) & context->pledge->voted &
+	       disks_working(context);
 }
 
 bool disks_can_serve(const struct context *context)
 {
-	return is_readable(context, 0) || is_readable(context, 1);
+	return disks_serving(context) != 0;
 }
 
 static unsigned leg_to_read(const struct context *context)
 {
-	unsigned source = context->superblock.source, other = 1 - source;
+	leg_set_t legs = disks_serving(context);
 
-	return !is_readable(context, source) && is_readable(context, other) ? other : source;
+	return legs == 0 || leg_set_has(legs, context->superblock.source) ? context->superblock.source
+									  : leg_set_first(legs);
 }
 
 uint32_t disks_read_handle(const struct context *context)
@@ -311,9 +326,12 @@ void disks_flush_begin(const struct context *context, enum purpose purpose)
 	disks_in_use(context, add_flush(context, purpose)->disks);
 }
 
-void disks_flush_begin_leg(const struct context *context, enum purpose purpose, unsigned leg)
+void disks_flush_begin_legs(const struct context *context, enum purpose purpose, leg_set_t legs)
 {
-	add_flush(context, purpose)->disks[leg] = disks_get(context, leg)->handle;
+	struct effect *effect = add_flush(context, purpose);
+
+	for (unsigned leg = 0; leg < LEGS; leg++)
+		effect->disks[leg] = leg_set_has(legs, leg) ? disks_get(context, leg)->handle : 0;
 }
 
 bool disks_flush_ended(const struct context *context, enum purpose purpose, const int errors[LEGS])

@@ -56,13 +56,17 @@ void disks_forget_stale_paths(const struct context *context, disk_is_gone_fn *is
 /* The disk is open and fits, and nothing has failed on it recently. */
 bool disks_works(const struct context *context, unsigned leg);
 
-/* That is so for every leg that is not out. */
+leg_set_t disks_working(const struct context *context);
+leg_set_t disks_open(const struct context *context);
+
+/* Every leg that is not out works. */
 bool disks_all_work(const struct context *context);
 
 /* No in-sync leg works, so none can be failed. */
 bool disks_lack_data(const struct context *context);
 
-/* Some in-sync leg works, and no proposal takes it away. */
+/* The in-sync legs that work, and that neither the proposal nor a vote of this node takes away; and whether there is one. */
+leg_set_t disks_serving(const struct context *context);
 bool disks_can_serve(const struct context *context);
 
 /* The disk has recently refused I/O of this node because of a persistent reservation. */
@@ -152,8 +156,8 @@ bool disks_token_is_current(const struct context *context, uint64_t token);
 /* Flush every leg that is not out. At most one flush for each purpose is in flight. */
 void disks_flush_begin(const struct context *context, enum purpose purpose);
 
-/* The same for one leg, whose disk must be open. */
-void disks_flush_begin_leg(const struct context *context, enum purpose purpose, unsigned leg);
+/* The same for these legs, whose disks must be open. */
+void disks_flush_begin_legs(const struct context *context, enum purpose purpose, leg_set_t legs);
 
 /* Records the failures. Returns true if there was none. */
 bool disks_flush_ended(const struct context *context, enum purpose purpose, const int errors[LEGS]);

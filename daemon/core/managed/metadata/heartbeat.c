@@ -5,7 +5,7 @@
 #include <string.h>
 
 #include "daemon/core/managed/metadata/disks.h"
-#include "daemon/core/managed/metadata/superblock_write.h"
+#include "daemon/core/managed/metadata/own_blocks.h"
 
 #define INTERVAL_NS (HEARTBEAT_INTERVAL_S * CORE_NS_PER_S)
 
@@ -50,7 +50,6 @@ void heartbeat_disk_opened(const struct context *context, unsigned leg, const st
 	if (!uuid_equal(&cycle->disk.disk, &label->legs[label->self].disk)) {
 		cycle->own = (struct own_history){0};
 		cycle->write_token = 0;
-		(void)superblock_write_ended(context, leg, -EIO);
 	}
 	heartbeats_init(&cycle->disk, label, bytes);
 	cycle->open = true;
@@ -64,7 +63,7 @@ void heartbeat_disk_closed(const struct context *context, unsigned leg)
 	struct leg_cycle *cycle = &context->heartbeat->legs[leg];
 
 	cycle->open = cycle->reading = false;
-	superblock_write_fail_queued(context, leg);
+	own_blocks_write_ended(context, leg, -EIO);
 }
 
 const struct heartbeats *heartbeat_disk(const struct context *context, unsigned leg)
@@ -202,13 +201,18 @@ static bool node_has_blocks(const struct context *context, node_id_t node)
 	       context->said->heartbeats[node - 1].said.role != HEARTBEAT_INACTIVE;
 }
 
+static bool has_record(const struct context *context, unsigned leg)
+{
+	return context->own_blocks[leg].state == STORE_PENDING;
+}
+
 static bool read_is_due(const struct context *context, unsigned leg)
 {
 	const struct leg_cycle *cycle = &context->heartbeat->legs[leg];
 
 	if (!cycle->open || cycle->reading || cycle->write_token != 0)
 		return false;
-	if (superblock_write_is_queued(context, leg) || cycle->read_required > cycle->reads_begun ||
+	if (has_record(context, leg) || cycle->read_required > cycle->reads_begun ||
 	    awaits_round(context, leg, context->heartbeat->round))
 		return true;
 	if (cycle->read_passed >= cycle->read_required || !disks_works(context, leg))
@@ -379,12 +383,12 @@ static bool check(const struct context *context, unsigned leg)
 
 /* --- step 3: write --- */
 
-/* Returns the data of the write, a copy of `block`. */
-static uint8_t *write_begin(const struct context *context, unsigned leg, uint64_t offset_bytes,
-			    const uint8_t *block)
+/* Returns the block to be written. `bytes` is the superblock area as it was just read. */
+static uint8_t *write_begin(const struct context *context, unsigned leg, const uint8_t *bytes,
+			    uint64_t offset_bytes)
 {
 	struct leg_cycle *cycle = &context->heartbeat->legs[leg];
-	uint8_t *data = memcpy(effect_memory(&context->host->effects, BLOCK_BYTES), block, BLOCK_BYTES);
+	uint8_t *data = effect_memory(&context->host->effects, BLOCK_BYTES);
 	struct extent *extent = effect_memory(&context->host->effects, sizeof(*extent));
 	struct effect *effect;
 
@@ -396,32 +400,26 @@ static uint8_t *write_begin(const struct context *context, unsigned leg, uint64_
 	effect->io.extents = extent;
 	effect->io.count = 1;
 	effect->io.data = data;
+	own_blocks_write_begins(context, leg, bytes, offset_bytes, data);
 	return data;
 }
 
-/* The first count on a joining disk derives from the superblock that admits it. */
-static bool awaits_first_count(const struct context *context, const struct leg_cycle *cycle)
+/* In version 1, the first count on a joining disk derives from the superblock that admits it. */
+static bool awaits_first_count(const struct context *context, unsigned leg)
 {
-	return cycle->own.last.count == 0 && cycle->disk.rebuilding &&
+	const struct leg_cycle *cycle = &context->heartbeat->legs[leg];
+
+	return !generation_has_epoch(context->superblock.generation) && !has_record(context, leg) &&
+	       cycle->own.last.count == 0 && cycle->disk.rebuilding &&
 	       cycle->disk.generation < context->superblock.generation;
 }
 
-/*
- * A superblock that lands just after a rollback or overwrite restores the heartbeat in its block. So that must be the older of
- * two, and the loss of the newer one shows what has happened.
- */
-static bool label_awaits_heartbeat(const struct context *context, unsigned leg)
+/* No superblock that the disk will get may excuse the loss of this node's heartbeats (heartbeats_were_erased()). */
+static uint64_t first_base(const struct context *context, const struct leg_cycle *cycle)
 {
-	const struct leg_cycle *cycle = &context->heartbeat->legs[leg];
-	const struct heartbeat_history *found = &cycle->disk.nodes[context->node - 1];
+	uint64_t own = heartbeat_era_base(context->superblock.heartbeat_era);
 
-	if (context->heartbeat->state != WRITER_RUNNING || !takes_heartbeats(context, leg) ||
-	    awaits_first_count(context, cycle))
-		return false;
-	if (found->stored < BLOCKS_PER_NODE)
-		return true;
-	return heartbeat_block_offset(context->node, found->newest.count) ==
-	       superblock_write_offset(context, leg);
+	return own > heartbeats_base(&cycle->disk) ? own : heartbeats_base(&cycle->disk);
 }
 
 static void write_heartbeat(const struct context *context, unsigned leg, const uint8_t *bytes)
@@ -432,12 +430,12 @@ static void write_heartbeat(const struct context *context, unsigned leg, const u
 	struct heartbeat next = cycle->own.last;
 	uint64_t offset_bytes;
 
-	if (awaits_first_count(context, cycle)) {
+	if (awaits_first_count(context, leg)) {
 		cycle->round_ended = writer->round;
 		return;
 	}
 	if (next.count == 0)
-		next.count = next.shared = heartbeats_base(&cycle->disk);
+		next.count = next.shared = first_base(context, cycle);
 	next.disk = cycle->disk.disk;
 	next.count++;
 	next.shared += other->known && takes_heartbeats(context, 1 - leg);
@@ -447,7 +445,7 @@ static void write_heartbeat(const struct context *context, unsigned leg, const u
 	next.boot = context->host->config.boot;
 	next.active = writer->state == WRITER_RUNNING;
 	offset_bytes = heartbeat_block_offset(context->node, next.count);
-	heartbeat_encode(&next, context->node, write_begin(context, leg, offset_bytes, bytes + offset_bytes));
+	heartbeat_encode(&next, context->node, write_begin(context, leg, bytes, offset_bytes));
 	cycle->own.tried = next;
 	cycle->round_writing = writer->round;
 }
@@ -462,17 +460,13 @@ void heartbeat_read_ended(const struct context *context, unsigned leg, const uin
 	if (bytes == NULL) {
 		cycle->retry_ns = context->host->now_ns + INTERVAL_NS;
 		cycle->round_ended = context->heartbeat->round;
-		superblock_write_fail_queued(context, leg);
+		own_blocks_write_ended(context, leg, -EIO);
 		return;
 	}
 	heartbeats_update(&cycle->disk, bytes, (node_id_t)(size / HEARTBEAT_NODE_BYTES));
 	if (!check(context, leg))
 		return;
-	if (superblock_write_is_queued(context, leg) && !label_awaits_heartbeat(context, leg))
-		(void)write_begin(context, leg, superblock_write_offset(context, leg),
-				  superblock_write_begin(context, leg, bytes));
-	else if (superblock_write_is_queued(context, leg) ||
-		 awaits_round(context, leg, context->heartbeat->round))
+	if (has_record(context, leg) || awaits_round(context, leg, context->heartbeat->round))
 		write_heartbeat(context, leg, bytes);
 }
 
@@ -484,8 +478,7 @@ void heartbeat_write_ended(const struct context *context, uint64_t token, int er
 	if (token != cycle->write_token)
 		return;
 	cycle->write_token = 0;
-	if (superblock_write_ended(context, leg, error))
-		return;
+	own_blocks_write_ended(context, leg, error);
 	cycle->round_ended = cycle->round_writing;
 	if (error != 0) {
 		if (token == disks_leg_token(context, FOR_HEARTBEAT, leg))

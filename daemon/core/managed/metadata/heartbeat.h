@@ -3,7 +3,7 @@
  * Writes this node's heartbeats, and rejects a disk that fails their check (protocol/HEARTBEAT).
  *
  * Each leg runs its own cycle of read, check, write, because one disk may hang. Superblocks share their blocks with the
- * heartbeats, so the same cycle carries out the requests of superblock_write.h.
+ * heartbeats, so the same cycle stores the records of own_blocks.h.
  */
 #ifndef DAEMON_CORE_MIRROR_METADATA_HEARTBEAT_H
 #define DAEMON_CORE_MIRROR_METADATA_HEARTBEAT_H

@@ -50,7 +50,7 @@ const char *naming_choose(const struct context *context, const struct superblock
 	for (unsigned i = 0; i < count; i++) {
 		const struct superblock *label = &disks[i].label;
 
-		if (label->generation != chosen->generation)
+		if (generation_decided(label->generation) != generation_decided(chosen->generation))
 			continue;
 		if (strcmp(label->name, context->name) == 0)
 			return label->name;

@@ -3,17 +3,34 @@
 
 node_id_t nodes_leader(const struct context *context)
 {
-	node_id_t fallback = NODE_NONE;
-
 	for (node_id_t node = 1; node <= AREAS_MAX; node++) {
 		const struct said_mirror *said = context_said(context, node);
 
 		if (said != NULL && said->said.role == MEMBER_CAN_LEAD)
 			return node;
-		if (said != NULL && said->said.role == MEMBER_STOPPED_CAN_LEAD && fallback == NODE_NONE)
-			fallback = node;
 	}
-	return fallback;
+	return NODE_NONE;
+}
+
+uint64_t nodes_highest_ballot(const struct context *context, enum member_role least)
+{
+	uint64_t highest = 0;
+
+	for (node_id_t node = 1; node <= AREAS_MAX; node++) {
+		const struct said_mirror *said = context_said(context, node);
+
+		if (said != NULL && said->said.role >= least && said->said.generation > highest &&
+		    generation_decided(said->said.generation) ==
+			generation_base(context->superblock.generation))
+			highest = said->said.generation;
+	}
+	return highest;
+}
+
+bool nodes_are_ahead(const struct context *context)
+{
+	return context_superblock_is_old(context) ||
+	       nodes_highest_ballot(context, MEMBER_CAN_LEAD) > context->superblock.generation;
 }
 
 bool nodes_is_dead(const struct context *context, node_id_t node)

@@ -8,6 +8,12 @@
 /* The lowest member that can lead a leg change; NODE_NONE if there is none. */
 node_id_t nodes_leader(const struct context *context);
 
+/* The highest generation of this epoch that a member with at least that role follows; 0 if there is none. */
+uint64_t nodes_highest_ballot(const struct context *context, enum member_role least);
+
+/* This node's superblock is old, or a member that can lead follows a later proposal. */
+bool nodes_are_ahead(const struct context *context);
+
 /* The boot in the node's slot header is known to be dead, or its incarnation to be over. */
 bool nodes_is_dead(const struct context *context, node_id_t node);
 
@@ -38,7 +44,7 @@ bool nodes_others_are_running(const struct context *context);
 /* Such a member uses the newest superblock, and reaches a leg that has all data. */
 bool nodes_others_can_serve(const struct context *context);
 
-/* A member that is deactivating the mirror, or that was told to give up a disk, waits to lead a leg change. */
+/* A stopped member waits to lead a leg change, because it was told to give up a disk. */
 bool nodes_stopped_one_would_lead(const struct context *context);
 
 /*

@@ -43,11 +43,12 @@ void peers_read(struct peers *peers, struct host *host, uint32_t areas, unsigned
 	effect->io.count = 1;
 }
 
-void peers_update(struct peers *peers, const uint8_t *bytes, size_t size)
+void peers_update(struct peers *peers, unsigned leg, const uint8_t *bytes, size_t size)
 {
 	node_id_t areas = (node_id_t)(size / BLOCK_BYTES);
 	bool changed = false;
 
+	peers->leg = leg;
 	for (node_id_t node = 1; node <= areas; node++, bytes += BLOCK_BYTES) {
 		if (memcmp(peers->sectors[node - 1], bytes, sizeof(peers->sectors[0])) == 0)
 			continue;
@@ -75,7 +76,7 @@ void peers_take(struct peers *peers, const struct host *host, unsigned leg, cons
 		peers->retry_ns = backoff_next_ns(&peers->failing_since_ns, host->now_ns, RETRY_NS);
 		return;
 	}
-	peers_update(peers, bytes, size);
+	peers_update(peers, leg, bytes, size);
 	peers->finished = number;
 	peers->failing_since_ns = 0;
 }

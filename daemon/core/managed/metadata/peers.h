@@ -13,9 +13,10 @@
 
 struct peers {
 	struct area_header headers[AREAS_MAX]; /* node id - 1 */
+	unsigned leg;			       /* from which they were read */
 	bool adopted[AREAS_MAX];	       /* the life in that header was adopted */
 	uint64_t
-	    ended[AREAS_MAX]; /* a life that is over, although its node runs; 0: none. Owner: degraded.c */
+	    ended[AREAS_MAX]; /* a life that is over, although its node runs; 0: none. Owner: departure.c */
 	uint32_t unreadable;  /* bit NODE - 1: that header does not decode (unreadable.h) */
 	const struct said_by_all *said; /* the mirror's */
 	/* What these were decoded from. Most reads find nothing new. */
@@ -36,7 +37,7 @@ void peers_read(struct peers *peers, struct host *host, uint32_t areas, unsigned
 		uint64_t token);
 
 /* Take over headers that were read with something else. */
-void peers_update(struct peers *peers, const uint8_t *bytes, size_t size);
+void peers_update(struct peers *peers, unsigned leg, const uint8_t *bytes, size_t size);
 
 /* The read from that leg has ended, with an error if `bytes` is NULL. */
 void peers_take(struct peers *peers, const struct host *host, unsigned leg, const uint8_t *bytes,

@@ -92,7 +92,7 @@ static uint64_t ignored_generations(const struct context *context, const struct 
 	for (unsigned i = 0; i < count && is_starting; i++) {
 		if (!disks[i].disk->in_mirror || !context_devices_exist(context))
 			continue;
-		serves |= context->leg_ran[disks[i].label.self];
+		serves |= leg_set_has(context->legs_ran, disks[i].label.self);
 		if (disks[i].label.generation > generation)
 			generation = disks[i].label.generation;
 	}

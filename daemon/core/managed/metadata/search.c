@@ -61,8 +61,10 @@ static void open_leg(const struct context *context, const struct labelled *disk,
 
 	close_leg(context, leg);
 	disks_assign(context, leg, disk->disk, &disk->label.legs[leg].disk, disk->fault, fit);
-	if (disks_get(context, leg)->handle != 0)
-		heartbeat_disk_opened(context, leg, &disk->label, disk->disk->label);
+	if (disks_get(context, leg)->handle == 0)
+		return;
+	heartbeat_disk_opened(context, leg, &disk->label, disk->disk->label);
+	superblock_disk_opened(context, leg, disk->disk->label);
 }
 
 void search_close_unneeded(const struct context *context)
@@ -268,11 +270,9 @@ void search_ended(const struct context *context, const struct found_disk *found,
 	if (conflict != NULL)
 		log_mirror(context, LOG_ERR, "%s", conflict);
 	back_off(context->search);
-	for (size_t i = 0; i < found_count; i++) {
+	for (size_t i = 0; i < found_count; i++)
 		(void)superblock_detect_newer_format(context, found[i].path, found[i].label,
 						     (size_t)SUPERBLOCK_AREA_BYTES);
-		superblock_outrank(context, found[i].label);
-	}
 	for (unsigned i = 0; i < count; i++) {
 		const struct superblock *label = &disks[i].label;
 		unsigned leg = label->self;

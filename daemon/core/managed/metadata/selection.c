@@ -158,7 +158,7 @@ static bool superblock_is_confirmed(const struct context *context)
 	for (node_id_t node = 1; node <= AREAS_MAX; node++) {
 		const struct said_mirror *said = context_said(context, node);
 
-		if (said != NULL && said->said.generation == context->superblock.generation &&
+		if (said != NULL && context_shares_epoch(context, said->said.generation) &&
 		    (said->said.role == MEMBER_CAN_LEAD || said->said.role == MEMBER_STOPPED_CAN_LEAD))
 			return true;
 	}
@@ -171,20 +171,19 @@ static bool superblock_is_confirmed(const struct context *context)
  */
 static bool devices_confirm_leg(const struct context *context, unsigned leg)
 {
-	return context->leg_ran[leg] && disks_get(context, leg)->mapped;
+	return leg_set_has(context->legs_ran, leg) && disks_get(context, leg)->mapped;
 }
 
 const char *selection_check_missing(const struct context *context, unsigned leg, bool rejected)
 {
 	const struct superblock *label = &context->superblock;
-	const struct leg_change *proposal = &label->proposal;
-	bool other_suffices = label->legs[1 - leg].state == LEG_GOOD &&
-			      !(proposal->wanted && proposal->leg == 1 - leg && proposal->state != LEG_GOOD);
+	leg_set_t others = superblock_kept(label, &label->proposal) & ~leg_bit(leg);
+	bool other_suffices = others != 0;
 	char id[UUID_TEXT_BYTES];
 
 	if (other_suffices &&
 	    (degraded_is_allowed(context) || (context->inherited && superblock_is_confirmed(context)) ||
-	     (!rejected && devices_confirm_leg(context, 1 - leg))))
+	     (!rejected && devices_confirm_leg(context, leg_set_first(others)))))
 		return NULL;
 	if (rejected)
 		return screening_refusal(context, leg, other_suffices);

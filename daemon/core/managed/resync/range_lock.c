@@ -110,6 +110,7 @@ static void read_slots(struct range_lock *lock)
 	struct effect *effect = effect_add(&context->host->effects, EFFECT_READ,
 					   disks_read_token(context, FOR_RANGE_LOCK));
 
+	lock->read_leg = TOKEN_LEG(effect->token);
 	lock->nodes_read = other_nodes_in_use(context);
 	extents[0] = peers_extent(context->superblock.areas);
 	effect->io.count = 1;
@@ -212,7 +213,7 @@ void range_lock_slots_read(struct range_lock *lock, bool allowed, const uint8_t 
 		range_lock_release(lock);
 		return;
 	}
-	peers_update(context->peers, bytes, headers);
+	peers_update(context->peers, lock->read_leg, bytes, headers);
 	if ((other_nodes_in_use(context) & ~lock->nodes_read) != 0) {
 		read_slots(lock); /* a node has joined, and its bitmap was not read */
 		return;

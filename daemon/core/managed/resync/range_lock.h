@@ -18,6 +18,7 @@ struct range_lock {
 	bool reads_other_leg;
 	uint64_t version;    /* of the slot */
 	uint32_t nodes_read; /* whose write-intent bits are being read, one bit each */
+	unsigned read_leg;   /* from which they are read */
 	unsigned rival_waits;
 
 	bool incoherent;

@@ -147,7 +147,7 @@ static bool check_header(struct slot_recovery *recovery)
 /* The node may have known a larger mirror, and its bits beyond this node's size would be lost. */
 static bool check_size(struct slot_recovery *recovery)
 {
-	if (superblock_read_result(recovery->context, recovery->ticket) == SUPERBLOCK_PENDING ||
+	if (superblock_read_result(recovery->context, recovery->ticket, ALL_LEGS) == SUPERBLOCK_PENDING ||
 	    superblock_has_grown(recovery->context))
 		return false;
 	bitmaps_begin(&recovery->bitmaps, recovery->node);

@@ -1,0 +1,390 @@
+/* SPDX-License-Identifier: GPL-2.0-or-later */
+#include "daemon/core/managed/legs/ballot.h"
+
+#include "daemon/core/managed/metadata/degraded.h"
+#include "daemon/core/managed/metadata/disks.h"
+#include "daemon/core/managed/metadata/heartbeat.h"
+#include "daemon/core/managed/metadata/nodes.h"
+#include "daemon/core/managed/metadata/own_blocks.h"
+#include "daemon/core/managed/metadata/pledge.h"
+#include "daemon/core/managed/metadata/superblock.h"
+#include "protocol/superblock_v1.h"
+
+#define BLOCKED_NS (10 * CORE_NS_PER_S)
+#define DUEL_NS	   (20 * NS_PER_MS) /* for each node ID, so that two leaders do not outbid each other in step */
+
+enum ballot_state {
+	BALLOT_IDLE,
+	BALLOT_READING,
+	BALLOT_PROPOSING,
+	BALLOT_CHECKING,
+	BALLOT_COLLECTING,
+	BALLOT_SURVEYING,
+	BALLOT_ACCEPTING,
+	BALLOT_CONFIRMING,
+	BALLOT_PUBLISHING,
+};
+
+static const struct machine_state STATES[] = {
+    [BALLOT_IDLE] = {"idle", TO(BALLOT_READING)},
+    [BALLOT_READING] = {"reading", TO(BALLOT_IDLE) | TO(BALLOT_PROPOSING)},
+    [BALLOT_PROPOSING] = {"proposing", TO(BALLOT_IDLE) | TO(BALLOT_CHECKING)},
+    [BALLOT_CHECKING] = {"checking", TO(BALLOT_IDLE) | TO(BALLOT_COLLECTING)},
+    [BALLOT_COLLECTING] = {"collecting", TO(BALLOT_IDLE) | TO(BALLOT_SURVEYING) | TO(BALLOT_ACCEPTING)},
+    [BALLOT_SURVEYING] = {"surveying", TO(BALLOT_IDLE) | TO(BALLOT_ACCEPTING)},
+    [BALLOT_ACCEPTING] = {"accepting", TO(BALLOT_IDLE) | TO(BALLOT_CONFIRMING)},
+    [BALLOT_CONFIRMING] = {"confirming", TO(BALLOT_IDLE) | TO(BALLOT_PUBLISHING)},
+    [BALLOT_PUBLISHING] = {"publishing", TO(BALLOT_IDLE)},
+};
+
+void ballot_init(struct ballot *ballot, const struct context *context)
+{
+	*ballot = (struct ballot){.context = context, .state.states = STATES};
+}
+
+static bool move(struct ballot *ballot, enum ballot_state next)
+{
+	context_move(ballot->context, &ballot->state, "ballot", next);
+	return true;
+}
+
+static bool read_and_move(struct ballot *ballot, enum ballot_state next)
+{
+	ballot->read_ticket = superblock_read(ballot->context);
+	return move(ballot, next);
+}
+
+/* --- ending early --- */
+
+static bool lose(struct ballot *ballot)
+{
+	ballot->retry_ns = ballot->context->host->now_ns + ballot->context->node * DUEL_NS;
+	return move(ballot, BALLOT_IDLE);
+}
+
+/* Without a leg change, this node requests to fail the disk instead. */
+static bool fail(struct ballot *ballot)
+{
+	if (ballot->wanted.proposal.wanted)
+		ballot->blocked_until_ns = ballot->context->host->now_ns + BLOCKED_NS;
+	return lose(ballot);
+}
+
+void ballot_abandon(struct ballot *ballot)
+{
+	if (ballot->state.now != BALLOT_PUBLISHING)
+		(void)move(ballot, BALLOT_IDLE);
+}
+
+/* Voters follow the highest proposal, so one that a member has announced ends this ballot, too. */
+static bool is_outranked(const struct ballot *ballot)
+{
+	const struct context *context = ballot->context;
+
+	if (ballot->state.now == BALLOT_READING)
+		return context->superblock.generation != ballot->basis;
+	return context->superblock.generation > ballot->generation ||
+	       superblock_ballots(context, ballot->kept).highest > ballot->generation ||
+	       nodes_highest_ballot(context, MEMBER_STOPPED) > ballot->generation;
+}
+
+/* --- beginning --- */
+
+/* Any other ballot shares a leg with one that keeps them all. */
+static bool needs_pledge(const struct context *context, leg_set_t kept)
+{
+	return kept != superblock_in_sync(&context->superblock);
+}
+
+bool ballot_is_possible(const struct ballot *ballot, leg_set_t kept)
+{
+	const struct context *context = ballot->context;
+
+	if (kept == 0 || (kept & ~disks_working(context)) != 0)
+		return false;
+	if (!needs_pledge(context, kept) || degraded_forces(context))
+		return true;
+	if (context->participates)
+		return (kept & pledge_legs(context)) != 0;
+	return (kept & context->pledge->voted) != 0 &&
+	       (superblock_members(&context->superblock) & ~disks_open(context)) == 0;
+}
+
+bool ballot_begin(struct ballot *ballot, const struct superblock *wanted)
+{
+	const struct context *context = ballot->context;
+	leg_set_t kept = superblock_kept(&context->superblock, &wanted->proposal);
+
+	if (ballot->state.now == BALLOT_PUBLISHING || !ballot_is_possible(ballot, kept) ||
+	    !context_is_due(context, ballot->retry_ns))
+		return false;
+	ballot_abandon(ballot);
+	ballot->basis = context->superblock.generation;
+	ballot->kept = kept;
+	ballot->is_forced = needs_pledge(context, kept) && degraded_forces(context);
+	ballot->wanted = *wanted;
+	return read_and_move(ballot, BALLOT_READING);
+}
+
+/* --- reading --- */
+
+/* Decisions may have been taken without the vote of a node that does not participate, and only the other legs can show that. */
+static bool needs_survey(const struct ballot *ballot)
+{
+	return !ballot->context->participates && !ballot->is_forced &&
+	       needs_pledge(ballot->context, ballot->kept);
+}
+
+static bool survey_admits(const struct ballot *ballot)
+{
+	const struct context *context = ballot->context;
+	struct ballots ballots = superblock_ballots(context, superblock_members(&context->superblock));
+
+	return (ballots.kept & context->pledge->voted & ballot->kept) != 0;
+}
+
+/* A kept leg is awaited for as long as it takes. */
+static enum superblock_result read_result(const struct ballot *ballot, bool surveys)
+{
+	const struct context *context = ballot->context;
+	enum superblock_result result = superblock_read_result(context, ballot->read_ticket, ballot->kept);
+
+	if (result == SUPERBLOCK_KNOWN && surveys) {
+		result = superblock_read_result(context, ballot->read_ticket,
+						superblock_members(&context->superblock));
+		if (result == SUPERBLOCK_LATE || (result == SUPERBLOCK_KNOWN && !survey_admits(ballot)))
+			return SUPERBLOCK_FAILED;
+	}
+	return result == SUPERBLOCK_LATE || superblock_newer(context) != NULL ? SUPERBLOCK_PENDING : result;
+}
+
+/* --- proposing --- */
+
+static uint64_t next_round(const struct ballot *ballot)
+{
+	const struct context *context = ballot->context;
+	const uint64_t known[] = {ballot->generation, context->superblock.generation,
+				  superblock_ballots(context, disks_open(context)).highest,
+				  nodes_highest_ballot(context, MEMBER_STOPPED)};
+	uint64_t round = ballot->is_forced ? DEGRADED_ROUNDS : 1;
+
+	for (size_t i = 0; i < sizeof(known) / sizeof(known[0]); i++)
+		if (generation_decided(known[i]) == generation_base(ballot->basis) &&
+		    generation_round(known[i]) >= round)
+			round = generation_round(known[i]) + 1;
+	return round;
+}
+
+static struct superblock proposal_of(const struct ballot *ballot)
+{
+	struct superblock proposal = superblock_converted(&ballot->context->superblock);
+
+	proposal.generation = ballot->generation;
+	proposal.proposal = ballot->wanted.proposal;
+	if (proposal.proposal.wanted && proposal.proposal.state == LEG_OUT)
+		proposal.upkeep.failed_by_error = ballot->wanted.upkeep.failed_by_error;
+	return proposal;
+}
+
+/* Returns the legs whose open disk is the one that the superblock names. */
+static leg_set_t store(const struct context *context, leg_set_t legs, const struct superblock *superblock)
+{
+	for (unsigned leg = 0; leg < LEGS; leg++)
+		if (heartbeat_disk(context, leg) == NULL ||
+		    !uuid_equal(&disks_get(context, leg)->id, &superblock->legs[leg].disk))
+			legs &= ~leg_bit(leg);
+		else if (leg_set_has(legs, leg))
+			own_blocks_store(context, leg, superblock);
+	return legs;
+}
+
+static bool propose(struct ballot *ballot)
+{
+	const struct context *context = ballot->context;
+	uint64_t round = next_round(ballot);
+	struct superblock proposal;
+
+	if (round >= GENERATION_ROUNDS)
+		return fail(ballot);
+	ballot->generation = generation_of_ballot(ballot->basis, round, ballot->kept, context->node);
+	proposal = proposal_of(ballot);
+	return store(context, ballot->kept, &proposal) == ballot->kept ? move(ballot, BALLOT_PROPOSING)
+								       : fail(ballot);
+}
+
+/* A disk that leaves then shows that it may be out of date. It may hang, so it is not awaited. */
+static bool proposed(struct ballot *ballot)
+{
+	const struct context *context = ballot->context;
+	struct superblock proposal = proposal_of(ballot);
+
+	if (proposal.proposal.wanted) {
+		(void)store(context, superblock_members(&proposal) & ~ballot->kept, &proposal);
+		superblock_learn(context, &proposal);
+		ballot->headers_ticket = peers_ask(context->peers);
+	}
+	return read_and_move(ballot, BALLOT_CHECKING);
+}
+
+static bool collect(struct ballot *ballot)
+{
+	ballot->accepted = superblock_ballots(ballot->context, ballot->kept).accepted;
+	/* An administrator can choose a disk whose failure was accepted. */
+	if (ballot->is_forced && (ballot->kept & ~superblock_in_sync(&ballot->accepted.next)) != 0)
+		ballot->accepted.ballot = 0;
+	return move(ballot, BALLOT_COLLECTING);
+}
+
+/* --- deciding --- */
+
+static bool accept(struct ballot *ballot)
+{
+	const struct context *context = ballot->context;
+
+	if ((ballot->kept & ~disks_open(context)) != 0)
+		return fail(ballot);
+	for (unsigned leg = 0; leg < LEGS; leg++)
+		if (leg_set_has(ballot->kept, leg))
+			own_blocks_store_accept(context, leg, &ballot->accepted);
+	return move(ballot, BALLOT_ACCEPTING);
+}
+
+void ballot_accept(struct ballot *ballot, const struct superblock *next)
+{
+	ballot->accepted.next = *next;
+	ballot->accepted.ballot = ballot->generation;
+	(void)(needs_survey(ballot) ? read_and_move(ballot, BALLOT_SURVEYING) : accept(ballot));
+}
+
+/*
+ * An adopted value may keep in sync a leg that this ballot has not used. Its disk then shows nothing of the decision, so no node may
+ * resume it. The next epoch therefore begins with the same proposal.
+ */
+static bool publish(struct ballot *ballot)
+{
+	const struct leg_change *change = &ballot->wanted.proposal;
+	struct superblock *next = &ballot->accepted.next;
+	leg_set_t legs = superblock_members(next);
+
+	next->proposal = (struct leg_change){.wanted = false};
+	if (change->wanted && change->state != LEG_GOOD && next->legs[change->leg].state == LEG_GOOD) {
+		next->proposal = *change;
+		next->upkeep.failed_by_error = ballot->wanted.upkeep.failed_by_error;
+		legs = superblock_kept(next, change);
+		next->generation = ballot->generation = generation_of_ballot(next->generation, 1, legs,
+									     ballot->context->node);
+	}
+	ballot->kept = store(ballot->context, legs, next);
+	return move(ballot, BALLOT_PUBLISHING);
+}
+
+/* One member is enough. Any later ballot would adopt the accept record, and ballot_spread() makes up for a write that fails. */
+static bool await_publication(struct ballot *ballot)
+{
+	const struct context *context = ballot->context;
+	const struct superblock *next = &ballot->accepted.next;
+
+	if ((own_blocks_legs(context, STORE_DONE) & ballot->kept) != 0) {
+		superblock_learn(context, next);
+		return move(ballot, BALLOT_IDLE);
+	}
+	if (context->superblock.generation >= next->generation)
+		return move(ballot, BALLOT_IDLE);
+	return (own_blocks_legs(context, STORE_PENDING) & ballot->kept) == 0 && fail(ballot);
+}
+
+void ballot_spread(const struct ballot *ballot)
+{
+	const struct context *context = ballot->context;
+	uint64_t generation = generation_decided(context->superblock.generation);
+
+	for (unsigned leg = 0; leg < LEGS && generation_has_epoch(generation); leg++) {
+		const struct heartbeats *disk = heartbeat_disk(context, leg);
+		struct superblock decided;
+
+		if (disk == NULL || disk->generation >= generation || !disks_works(context, leg) ||
+		    leg_set_has(own_blocks_legs(context, STORE_PENDING), leg))
+			continue;
+		decided = superblock_decided(&context->superblock);
+		(void)store(context, superblock_members(&decided) & leg_bit(leg), &decided);
+	}
+}
+
+/* --- steps --- */
+
+static bool after_read(struct ballot *ballot, bool surveys, bool (*step)(struct ballot *ballot))
+{
+	enum superblock_result result = read_result(ballot, surveys);
+
+	return result != SUPERBLOCK_PENDING && (result == SUPERBLOCK_KNOWN ? step(ballot) : fail(ballot));
+}
+
+static bool after_store(struct ballot *ballot, bool (*step)(struct ballot *ballot))
+{
+	if ((own_blocks_legs(ballot->context, STORE_FAILED) & ballot->kept) != 0)
+		return fail(ballot);
+	return (ballot->kept & ~own_blocks_legs(ballot->context, STORE_DONE)) == 0 && step(ballot);
+}
+
+static bool confirm(struct ballot *ballot)
+{
+	return read_and_move(ballot, BALLOT_CONFIRMING);
+}
+
+bool ballot_advance(struct ballot *ballot)
+{
+	if (ballot->state.now == BALLOT_IDLE)
+		return false;
+	if (ballot->state.now == BALLOT_PUBLISHING)
+		return await_publication(ballot);
+	if (is_outranked(ballot))
+		return ballot->state.now == BALLOT_READING ? move(ballot, BALLOT_IDLE) : lose(ballot);
+	switch (ballot->state.now) {
+	case BALLOT_READING: return after_read(ballot, needs_survey(ballot), propose);
+	case BALLOT_PROPOSING: return after_store(ballot, proposed);
+	case BALLOT_CHECKING: return after_read(ballot, false, collect);
+	case BALLOT_SURVEYING: return after_read(ballot, true, accept);
+	case BALLOT_ACCEPTING: return after_store(ballot, confirm);
+	case BALLOT_CONFIRMING: return after_read(ballot, false, publish);
+	default: return false;
+	}
+}
+
+/* --- for the leader --- */
+
+bool ballot_is_idle(const struct ballot *ballot)
+{
+	return ballot->state.now == BALLOT_IDLE;
+}
+
+const struct superblock *ballot_wanted(const struct ballot *ballot)
+{
+	return ballot_is_idle(ballot) ? NULL : &ballot->wanted;
+}
+
+bool ballot_is_collecting(const struct ballot *ballot)
+{
+	const struct context *context = ballot->context;
+
+	if (ballot->state.now != BALLOT_COLLECTING)
+		return false;
+	return !ballot->wanted.proposal.wanted || (context->superblock.generation == ballot->generation &&
+						   peers_answered(context->peers, ballot->headers_ticket) &&
+						   leg_set_has(ballot->kept, context->peers->leg));
+}
+
+const struct superblock *ballot_adopted(const struct ballot *ballot)
+{
+	return ballot->accepted.ballot != 0 ? &ballot->accepted.next : NULL;
+}
+
+uint64_t ballot_next_generation(const struct ballot *ballot)
+{
+	return generation_decided(ballot->generation) +
+	       (ballot->is_forced ? DEGRADED_EPOCHS : 1) * GENERATION_EPOCH;
+}
+
+uint64_t ballot_blocked_until_ns(const struct ballot *ballot)
+{
+	return ballot->blocked_until_ns;
+}

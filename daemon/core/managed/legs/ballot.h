@@ -1,0 +1,61 @@
+/* SPDX-License-Identifier: GPL-2.0-or-later */
+/*
+ * Decides the next epoch by a Disk Paxos ballot on the kept legs (protocol/README, "Leg changes"; protocol/model/leg_sets.pml).
+ *
+ * A ballot is safe whoever runs it, and may be abandoned at any step. leader.c chooses when to run one, and counts the votes.
+ */
+#ifndef DAEMON_CORE_MIRROR_LEGS_BALLOT_H
+#define DAEMON_CORE_MIRROR_LEGS_BALLOT_H
+
+#include "daemon/core/managed/metadata/context.h"
+
+struct ballot {
+	const struct context *context;
+	struct machine state;
+	uint64_t basis;	     /* the generation that this node followed when the ballot began */
+	uint64_t generation; /* of the last ballot, so that no number is used twice */
+	leg_set_t kept;
+	bool is_forced;		  /* by `activate --degraded` */
+	struct superblock wanted; /* the next one; its `proposal` is not carried out yet */
+	struct accept_record accepted;
+	uint64_t read_ticket, headers_ticket;
+	uint64_t retry_ns, blocked_until_ns;
+};
+
+void ballot_init(struct ballot *ballot, const struct context *context);
+
+/* A ballot with these kept legs can succeed, as far as this node knows. */
+bool ballot_is_possible(const struct ballot *ballot, leg_set_t kept);
+
+/* `wanted` is the current superblock with a leg change as its `proposal`, or with other values. Returns false if it must wait. */
+bool ballot_begin(struct ballot *ballot, const struct superblock *wanted);
+
+bool ballot_is_idle(const struct ballot *ballot);
+
+/* The `wanted` of the ballot in progress; NULL if there is none. */
+const struct superblock *ballot_wanted(const struct ballot *ballot);
+
+/* The proposal is stored. If it needs votes, the slot headers were read from a kept leg since then. */
+bool ballot_is_collecting(const struct ballot *ballot);
+
+/* What an earlier ballot may have decided, which this one must then decide too; NULL if it is free to choose. */
+const struct superblock *ballot_adopted(const struct ballot *ballot);
+
+/* The generation with which the next epoch begins, if the ballot is free to choose. */
+uint64_t ballot_next_generation(const struct ballot *ballot);
+
+/* The votes are complete. `next` begins the next epoch. */
+void ballot_accept(struct ballot *ballot, const struct superblock *next);
+
+/* Does nothing to a ballot that has decided. */
+void ballot_abandon(struct ballot *ballot);
+
+/* After a leg change has failed on a disk, other nodes lead until then. */
+uint64_t ballot_blocked_until_ns(const struct ballot *ballot);
+
+/* Copy the current epoch to the members that lack it. */
+void ballot_spread(const struct ballot *ballot);
+
+bool ballot_advance(struct ballot *ballot);
+
+#endif

@@ -1,0 +1,50 @@
+/* SPDX-License-Identifier: GPL-2.0-or-later */
+#include "daemon/core/managed/legs/conversion.h"
+
+#include "daemon/core/managed/metadata/nodes.h"
+
+static bool is_converted(const struct context *context)
+{
+	return generation_has_epoch(context->superblock.generation);
+}
+
+static bool has_ballots(const struct context *context, node_id_t node)
+{
+	return (context->host->replica.nodes[node - 1].features.compatible & FEATURE_BALLOTS) != 0;
+}
+
+bool conversion_yields_lead(const struct context *context)
+{
+	for (node_id_t node = 1; node <= AREAS_MAX && !is_converted(context); node++) {
+		const struct said_mirror *said = context_said(context, node);
+
+		if (said != NULL && !has_ballots(context, node) &&
+		    (said->said.role == MEMBER_CAN_LEAD || said->said.role == MEMBER_STOPPED_CAN_LEAD))
+			return true;
+	}
+	return false;
+}
+
+node_id_t conversion_obstacle(const struct context *context)
+{
+	for (node_id_t node = 1; node <= AREAS_MAX && !is_converted(context); node++) {
+		const struct said_mirror *said = context_said(context, node);
+
+		if (!has_ballots(context, node) &&
+		    ((said != NULL && said->said.role != MEMBER_STOPPED) ||
+		     (peers_bar(context->peers, node) && !nodes_is_finished(context, node))))
+			return node;
+	}
+	return NODE_NONE;
+}
+
+/* A node that has used the mirror under an older daemon may be rebooting, and still have that release. */
+bool conversion_is_due(const struct context *context)
+{
+	if (is_converted(context))
+		return false;
+	for (node_id_t node = 1; node <= context->superblock.areas; node++)
+		if (context->peers->headers[node - 1].is_older)
+			return false;
+	return replica_all_support(&context->host->replica, (struct features){.compatible = FEATURE_BALLOTS});
+}

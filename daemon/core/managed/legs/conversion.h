@@ -1,0 +1,20 @@
+/* SPDX-License-Identifier: GPL-2.0-or-later */
+/*
+ * When a mirror with superblocks of version 1 gets its first ballot, which converts it. Older daemons cannot use it after that.
+ * Until then this daemon votes when one of them leads, and writes no superblock.
+ */
+#ifndef DAEMON_CORE_MIRROR_LEGS_CONVERSION_H
+#define DAEMON_CORE_MIRROR_LEGS_CONVERSION_H
+
+#include "daemon/core/managed/metadata/context.h"
+
+/* A member with an older daemon leads this mirror, or would. */
+bool conversion_yields_lead(const struct context *context);
+
+/* A node that may be running the mirror under an older daemon, so that no ballot may begin; NODE_NONE if there is none. */
+node_id_t conversion_obstacle(const struct context *context);
+
+/* Nothing shows an older daemon in the cluster, so the mirror is converted although no superblock has to be written. */
+bool conversion_is_due(const struct context *context);
+
+#endif

@@ -1,0 +1,59 @@
+/* SPDX-License-Identifier: GPL-2.0-or-later */
+#include "daemon/core/managed/metadata/departure.h"
+
+#include "daemon/core/managed/metadata/nodes.h"
+
+#define RELEASE_NS (CORE_NS_PER_S / 2) /* a slot that was released is read as such by then */
+
+bool departure_is_blocked(const struct record_standing *standing, const struct uuid *mirror)
+{
+	for (unsigned i = 0; i < standing->blocked_count && i < STANDING_BLOCKED_MAX; i++)
+		if (uuid_equal(&standing->blocked[i], mirror))
+			return true;
+	return standing->blocked_count > STANDING_BLOCKED_MAX;
+}
+
+/* The member has neither the mirror nor its devices, and is not joining it. */
+static bool has_left_mirror(const struct context *context, node_id_t node)
+{
+	const struct said_node *said = &context->host->replica.nodes[node - 1];
+
+	return said->member && context_said(context, node) == NULL && node != context->node &&
+	       said->features.compatible != 0 && said->mirror_count < SAID_MIRRORS_MAX &&
+	       said->heartbeat_count < SAID_MIRRORS_MAX &&
+	       context->said->heartbeats[node - 1].said.role == HEARTBEAT_INACTIVE &&
+	       !said->standing.loading && !departure_is_blocked(&said->standing, &context->id) &&
+	       replica_is_complete(&context->host->replica);
+}
+
+/*
+ * A node writes its slot only after its challenge was delivered. So if it has left in a view that was checked after its header was
+ * read, the incarnation in that header is over.
+ */
+static void watch_node(const struct context *context, node_id_t node)
+{
+	struct departure *departure = &context->departures[node - 1];
+	uint64_t incarnation = context->peers->headers[node - 1].life;
+
+	if (!has_left_mirror(context, node) || !peers_bar(context->peers, node) ||
+	    peers_unreadable(context->peers, node))
+		return;
+	if (departure->incarnation != incarnation)
+		*departure = (struct departure){.incarnation = incarnation,
+						.since_ns = context->host->now_ns};
+	if (!context_is_due(context, departure->since_ns + RELEASE_NS))
+		return;
+	if (departure->view_ticket == 0)
+		departure->view_ticket = nodes_check_view(context);
+	if (nodes_view_is_checked(context, departure->view_ticket))
+		context->peers->ended[node - 1] = incarnation;
+}
+
+void departure_advance(const struct context *context)
+{
+	/* A view check reports the mirror as in use, which it is only once the incarnation has begun. */
+	if (context_phase(context) < PHASE_ENTERING || !context_is_in_use(context))
+		return;
+	for (node_id_t node = 1; node <= context->superblock.areas; node++)
+		watch_node(context, node);
+}

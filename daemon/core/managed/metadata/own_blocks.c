@@ -1,0 +1,86 @@
+/* SPDX-License-Identifier: GPL-2.0-or-later */
+#include "daemon/core/managed/metadata/own_blocks.h"
+
+#include <string.h>
+
+static uint8_t *replace(const struct context *context, unsigned leg)
+{
+	context->own_blocks[leg] = (struct own_blocks){.state = STORE_PENDING};
+	return context->own_blocks[leg].block;
+}
+
+void own_blocks_store(const struct context *context, unsigned leg, const struct superblock *superblock)
+{
+	struct superblock copy = *superblock;
+
+	copy.self = leg;
+	superblock_encode(&copy, replace(context, leg));
+}
+
+void own_blocks_store_accept(const struct context *context, unsigned leg,
+			     const struct accept_record *accepted)
+{
+	struct accept_record copy = *accepted;
+
+	copy.next.self = leg;
+	accept_encode(&copy, replace(context, leg));
+}
+
+leg_set_t own_blocks_legs(const struct context *context, enum store_state state)
+{
+	leg_set_t legs = 0;
+
+	for (unsigned leg = 0; leg < LEGS; leg++)
+		legs |= context->own_blocks[leg].state == state ? leg_bit(leg) : 0;
+	return legs;
+}
+
+/* A superblock of version 1 stays in the block that its generation gives it, so it counts as none. */
+static uint64_t generation_in(const uint8_t *block)
+{
+	struct superblock superblock;
+
+	return superblock_decode_block(block, &superblock) == SUPERBLOCK_GOOD &&
+		       generation_has_epoch(superblock.generation)
+		   ? superblock.generation
+		   : 0;
+}
+
+static uint64_t ballot_in(const uint8_t *block)
+{
+	struct accept_record accepted;
+
+	return accept_decode(block, &accepted) ? accepted.ballot : 0;
+}
+
+static void take_newer_records(uint8_t *block, const uint8_t *from)
+{
+	if (memcmp(block, from, ACCEPT_OFFSET) != 0 && generation_in(from) > generation_in(block))
+		memcpy(block, from, ACCEPT_OFFSET);
+	if (memcmp(block + ACCEPT_OFFSET, from + ACCEPT_OFFSET, SECTOR_BYTES) != 0 &&
+	    ballot_in(from) > ballot_in(block))
+		memcpy(block + ACCEPT_OFFSET, from + ACCEPT_OFFSET, SECTOR_BYTES);
+}
+
+void own_blocks_write_begins(const struct context *context, unsigned leg, const uint8_t *bytes,
+			     uint64_t offset_bytes, uint8_t ret_block[BLOCK_BYTES])
+{
+	struct own_blocks *own = &context->own_blocks[leg];
+
+	memcpy(ret_block, bytes + offset_bytes, BLOCK_BYTES);
+	take_newer_records(ret_block, bytes + (offset_bytes ^ BLOCK_BYTES));
+	own->in_flight = own->state == STORE_PENDING;
+	if (own->in_flight)
+		take_newer_records(ret_block, own->block);
+}
+
+void own_blocks_write_ended(const struct context *context, unsigned leg, int error)
+{
+	struct own_blocks *own = &context->own_blocks[leg];
+
+	if (own->state == STORE_PENDING && error != 0)
+		own->state = STORE_FAILED;
+	else if (own->in_flight && ++own->copies == BLOCKS_PER_NODE)
+		own->state = STORE_DONE;
+	own->in_flight = false;
+}

@@ -1,0 +1,40 @@
+/* SPDX-License-Identifier: GPL-2.0-or-later */
+/*
+ * The superblock and the accept record in this node's two blocks of each leg.
+ *
+ * These blocks are written in turn, each time with a heartbeat and after a check of the disk (heartbeat.h). Every write carries
+ * this node's newest records. A record is stored once both blocks have it, so that one unreadable block hides nothing that counts.
+ */
+#ifndef DAEMON_CORE_MIRROR_METADATA_OWN_BLOCKS_H
+#define DAEMON_CORE_MIRROR_METADATA_OWN_BLOCKS_H
+
+#include "daemon/core/managed/metadata/context.h"
+
+enum store_state { STORE_NONE, STORE_PENDING, STORE_DONE, STORE_FAILED };
+
+/* The last record that was to be stored on one leg. */
+struct own_blocks {
+	enum store_state state;
+	unsigned copies;
+	bool in_flight;
+	uint8_t block[BLOCK_BYTES]; /* has only that record */
+};
+
+/* Each replaces a record that is still pending. The superblock is encoded for that leg, whose disk must be open. */
+void own_blocks_store(const struct context *context, unsigned leg, const struct superblock *superblock);
+void own_blocks_store_accept(const struct context *context, unsigned leg,
+			     const struct accept_record *accepted);
+
+/* The legs whose last record is in that state. */
+leg_set_t own_blocks_legs(const struct context *context, enum store_state state);
+
+/* --- for heartbeat.c --- */
+
+/* `bytes` is the superblock area as it was just read. Returns what to write at `offset_bytes`, except for the heartbeat. */
+void own_blocks_write_begins(const struct context *context, unsigned leg, const uint8_t *bytes,
+			     uint64_t offset_bytes, uint8_t ret_block[BLOCK_BYTES]);
+
+/* An error also stands for a disk that could not be read, or was closed. */
+void own_blocks_write_ended(const struct context *context, unsigned leg, int error);
+
+#endif

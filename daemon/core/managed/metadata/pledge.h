@@ -1,0 +1,39 @@
+/* SPDX-License-Identifier: GPL-2.0-or-later */
+/*
+ * Votes are binding: all proposals for which a node votes in one epoch must share a kept leg. Ballots on disjoint legs cannot see
+ * each other, and this is what connects them (protocol/README, "Leg changes").
+ *
+ * The pledge is not stored, because the slot header with a vote may be on the very disk that a restarted daemon lacks. A node learns
+ * it from the open ballots on all members. Until then it has only the kernel's evidence: a voter keeps the other legs suspended.
+ */
+#ifndef DAEMON_CORE_MIRROR_METADATA_PLEDGE_H
+#define DAEMON_CORE_MIRROR_METADATA_PLEDGE_H
+
+#include "daemon/core/managed/metadata/context.h"
+
+struct pledge {
+	leg_set_t voted;  /* kept by every vote that this daemon knows of */
+	leg_set_t proven; /* kept by every vote that it may not know of */
+};
+
+/* This node may have voted for anything. That holds for a new daemon, and a new incarnation is bound in the same way. */
+void pledge_reset(const struct context *context);
+
+/* The kernel has kept running these legs under the previous daemon. */
+void pledge_inherit(const struct context *context, leg_set_t running);
+
+/* All members have been read since this incarnation's slot was on them. `kept` is by all of their open ballots. */
+void pledge_learn(const struct context *context, leg_set_t kept);
+
+void pledge_vote(const struct context *context, leg_set_t kept);
+
+/* Call before the switch to a newer superblock. The pledge ends with its epoch. */
+void pledge_follow(const struct context *context, const struct superblock *next);
+
+/* False if `next` has a proposal that contradicts a vote of this node. */
+bool pledge_admits(const struct context *context, const struct superblock *next);
+
+/* No ballot without these legs can have had this node's vote. */
+leg_set_t pledge_legs(const struct context *context);
+
+#endif
