@@ -89,7 +89,7 @@ static void label_renew(struct sim_disk *disk, const struct superblock *mirror, 
 {
 	struct superblock label = *mirror;
 
-	label.generation = generation;
+	label.generation = generation_decided(generation);
 	label.self = leg;
 	label.source = 1 - leg;
 	label.proposal.wanted = false;

@@ -29,7 +29,11 @@ static void random_uuid(struct sim *sim, struct uuid *ret_uuid)
 void disk_write_label(struct sim_disk *disk, const struct superblock *label)
 {
 	memset(disk->metadata, 0, SUPERBLOCK_AREA_BYTES);
-	superblock_encode(label, disk->metadata + superblock_block(label->generation) * BLOCK_BYTES);
+	if (generation_has_epoch(label->generation))
+		for (size_t block = 0; block < BLOCKS_PER_NODE; block++)
+			superblock_encode(label, disk->metadata + block * BLOCK_BYTES);
+	else
+		superblock_encode(label, disk->metadata + superblock_block(label->generation) * BLOCK_BYTES);
 	disk->label_known = false;
 }
 

@@ -107,7 +107,7 @@ bool ballot_is_possible(const struct ballot *ballot, leg_set_t kept)
 	if (context->participates)
 		return (kept & pledge_legs(context)) != 0;
 	return (kept & context->pledge->voted) != 0 &&
-	       (superblock_members(&context->superblock) & ~disks_open(context)) == 0;
+	       (superblock_members(&context->superblock) & ~disks_present(context)) == 0;
 }
 
 bool ballot_begin(struct ballot *ballot, const struct superblock *wanted)
@@ -164,7 +164,7 @@ static uint64_t next_round(const struct ballot *ballot)
 {
 	const struct context *context = ballot->context;
 	const uint64_t known[] = {ballot->generation, context->superblock.generation,
-				  superblock_ballots(context, disks_open(context)).highest,
+				  superblock_ballots(context, disks_present(context)).highest,
 				  nodes_highest_ballot(context, MEMBER_STOPPED)};
 	uint64_t round = ballot->is_forced ? DEGRADED_ROUNDS : 1;
 
@@ -241,7 +241,7 @@ static bool accept(struct ballot *ballot)
 {
 	const struct context *context = ballot->context;
 
-	if ((ballot->kept & ~disks_open(context)) != 0)
+	if ((ballot->kept & ~disks_present(context)) != 0)
 		return fail(ballot);
 	for (unsigned leg = 0; leg < LEGS; leg++)
 		if (leg_set_has(ballot->kept, leg))

@@ -134,7 +134,7 @@ bool follow_advance(struct follow *follow)
 	leg_set_t members = superblock_members(&context->superblock);
 
 	if (newer == NULL && context->participates && context->pledge->proven != ALL_LEGS &&
-	    (members & ~disks_open(context)) == 0)
+	    (members & ~disks_present(context)) == 0)
 		pledge_learn(context, superblock_ballots(context, members).kept);
 	if (newer != NULL)
 		switch_to(follow, newer);

@@ -116,7 +116,7 @@ leg_set_t disks_working(const struct context *context)
 	return legs;
 }
 
-leg_set_t disks_open(const struct context *context)
+leg_set_t disks_present(const struct context *context)
 {
 	leg_set_t legs = 0;
 

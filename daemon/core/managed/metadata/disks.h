@@ -57,7 +57,7 @@ void disks_forget_stale_paths(const struct context *context, disk_is_gone_fn *is
 bool disks_works(const struct context *context, unsigned leg);
 
 leg_set_t disks_working(const struct context *context);
-leg_set_t disks_open(const struct context *context);
+leg_set_t disks_present(const struct context *context); /* open */
 
 /* Every leg that is not out works. */
 bool disks_all_work(const struct context *context);
