@@ -123,6 +123,8 @@ bool ballot_begin(struct ballot *ballot, const struct superblock *wanted)
 	ballot->kept = kept;
 	ballot->is_forced = needs_pledge(context, kept) && degraded_forces(context);
 	ballot->wanted = *wanted;
+	if (ballot->is_forced)
+		pledge_reset(context);
 	return read_and_move(ballot, BALLOT_READING);
 }
 

@@ -188,7 +188,9 @@ bool participant_advance(struct participant *participant)
 {
 	const struct context *context = participant->context;
 
-	if (participant->generation != context->superblock.generation) {
+	if (participant->generation != context->superblock.generation ||
+	    participant->incarnation != context->area->header.life) {
+		participant->incarnation = context->area->header.life;
 		participant->generation = context->superblock.generation;
 		participant->flushed = false;
 		move(participant,

@@ -19,7 +19,7 @@ struct participant {
 	const struct slot_recovery *recovery;
 
 	struct machine state;
-	uint64_t generation; /* that the state belongs to */
+	uint64_t generation, incarnation; /* that the state belongs to */
 	uint64_t flush_generation;
 	bool flushed;
 	uint64_t slot_version; /* must be durable before the acknowledgement */
