@@ -6,8 +6,8 @@ fuzz_link_args = ['-fsanitize=fuzzer,address,undefined']
 fuzz_deps = [roaring_dep, uuid_dep, xxhash_dep]
 fuzz_sources = [common_sources, protocol_sources]
 
-fuzzers = ['area', 'constructor', 'extension', 'external_frame', 'frame', 'heartbeat', 'label', 'mirror_target',
-  'region_set', 'table_plan', 'ulog']
+fuzzers = ['area', 'constructor', 'extension', 'external_frame', 'frame', 'heartbeat', 'mirror_target',
+  'region_set', 'superblock', 'table_plan', 'ulog']
 if json_dep.found()
   fuzzers += 'control'
   fuzz_deps += json_dep

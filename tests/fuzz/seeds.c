@@ -192,8 +192,8 @@ int main(int argc, char **argv)
 	    {"external_frame", write_external_frames},
 	    {"frame", write_frames},
 	    {"heartbeat", write_heartbeats},
-	    {"label", write_labels},
 	    {"region_set", write_region_sets},
+	    {"superblock", write_labels},
 	    {"table_plan", write_table_plans},
 	};
 

@@ -7,7 +7,6 @@ unit_tests = {
   'external_frame': protocol_dep,
   'frame': protocol_dep,
   'heartbeat': protocol_dep,
-  'label': protocol_dep,
   'log_device': protocol_dep,
   'mirror_target': protocol_dep,
   'printable': common_dep,
@@ -15,6 +14,7 @@ unit_tests = {
   'region_set': common_dep,
   'salvage': protocol_dep,
   'shell_word': common_dep,
+  'superblock_format': protocol_dep,
   'table_plan': protocol_dep,
   'ulog': protocol_dep,
 }

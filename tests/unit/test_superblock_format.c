@@ -596,5 +596,5 @@ int main(void)
 	    cmocka_unit_test(test_state_names),
 	};
 
-	return cmocka_run_group_tests_name("label", tests, NULL, NULL);
+	return cmocka_run_group_tests_name("superblock_format", tests, NULL, NULL);
 }
