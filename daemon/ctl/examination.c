@@ -92,6 +92,8 @@ static struct json_object *mirror_json(const struct examination *examination)
 	number_add(object, "leg", label->self);
 	flag_add(object, "spare", label->upkeep.is_spare);
 	number_add(object, "generation", label->generation);
+	number_add(object, "format_version", generation_version(label->generation));
+	number_add(object, "epoch", generation_epoch(label->generation));
 	number_add(object, "size_bytes", label->size_bytes);
 	number_add(object, "region_bytes", label->region_bytes);
 	number_add(object, "data_offset_bytes", label->data_offset_bytes);

@@ -60,6 +60,10 @@ static void label_print(const struct disk *disk, const struct superblock *label)
 	printf("%s: leg %u of the mirror %s, generation %" PRIu64 "\n", disk->path, label->self, label->name,
 	       label->generation);
 	printf("mirror: %s\n", uuid);
+	printf("format: %u", generation_version(label->generation));
+	if (generation_has_epoch(label->generation))
+		printf(", epoch %" PRIu64, generation_epoch(label->generation));
+	putchar('\n');
 	printf("size: %s in %" PRIu64 " regions of %s, from byte %" PRIu64 " of the disk\n",
 	       size_text(label->size_bytes, size), superblock_regions(label),
 	       size_text(label->region_bytes, region), label->data_offset_bytes);

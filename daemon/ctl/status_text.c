@@ -264,7 +264,18 @@ static void crash_note(struct table *table, struct json_object *mirror)
 		table_note(table, "a crash of this node would resync %s", size_text(bytes, size));
 }
 
-/* This is the last note, because the resource agent takes the first one for the reason of a state. */
+/* This note and the next come last, because the resource agent takes the first one for the reason of a state. */
+static void format_note(struct table *table, struct json_object *mirror)
+{
+	uint64_t version = member_number(mirror, "format_version");
+
+	if (version == 1)
+		table_note(table, "format 1");
+	else if (version > 1)
+		table_note(table, "format %" PRIu64 ", epoch %" PRIu64, version,
+			   member_number(mirror, "epoch"));
+}
+
 static void wwid_note(struct table *table, struct json_object *mirror)
 {
 	struct json_object *legs = member(mirror, "legs");
@@ -304,6 +315,7 @@ static void mirror_add(struct table *table, struct json_object *mirror, struct j
 	spare_notes(table, mirror);
 	verify_note(table, mirror);
 	crash_note(table, mirror);
+	format_note(table, mirror);
 	wwid_note(table, mirror);
 }
 

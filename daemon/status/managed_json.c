@@ -6,6 +6,7 @@
 #include "common/duration.h"
 #include "daemon/port/control/json_add.h"
 #include "daemon/status/problem.h"
+#include "protocol/generation.h"
 
 static void uuid_add(struct json_object *object, const char *key, const struct uuid *uuid)
 {
@@ -98,6 +99,9 @@ static struct json_object *mirror_json(const struct status_mirror *mirror)
 	number_add(object, "stranded_s", mirror->stranded_ns / CORE_NS_PER_S);
 	leg_waits_add(object, mirror);
 	number_add(object, "generation", mirror->generation);
+	number_add(object, "format_version",
+		   mirror->generation == 0 ? 0 : generation_version(mirror->generation));
+	number_add(object, "epoch", generation_epoch(mirror->generation));
 	for (unsigned i = 0; i < LEGS; i++)
 		json_object_array_add(legs, leg_json(&mirror->legs[i]));
 	json_object_object_add(object, "legs", legs);
