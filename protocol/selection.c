@@ -154,3 +154,13 @@ size_t superblock_select(const struct superblock_candidate *candidates, size_t c
 			best = i;
 	return best;
 }
+
+uint64_t superblock_returning_generation(const struct superblock *returning, const struct superblock *source)
+{
+	uint64_t generation = generation_decided(returning->generation), era = superblock_era(source);
+
+	if (!generation_has_epoch(generation) || generation < generation_decided(source->generation))
+		return generation;
+	/* A conversion reached only this disk, and an older daemon then failed it. The era exceeds that count by one at most. */
+	return (era > 2 ? era - 2 : 0) * GENERATION_NODES + 1;
+}

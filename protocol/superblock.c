@@ -121,6 +121,17 @@ bool superblock_sizes_are_valid(const struct superblock *label)
 	       label->data_offset_bytes <= INT64_MAX - label->size_bytes;
 }
 
+bool superblock_take_size(struct superblock *superblock, const struct superblock *other)
+{
+	struct superblock grown = *superblock;
+
+	grown.size_bytes = other->size_bytes;
+	if (other->size_bytes <= superblock->size_bytes || !superblock_sizes_are_valid(&grown))
+		return false;
+	*superblock = grown;
+	return true;
+}
+
 /* --- sets of legs --- */
 
 static leg_set_t legs_in_state(const struct superblock *superblock, enum leg_state state)

@@ -120,6 +120,9 @@ uint64_t superblock_regions(const struct superblock *label);
 
 bool superblock_sizes_are_valid(const struct superblock *superblock);
 
+/* Take the size of `other` if that is larger and fits the bitmaps. Returns true if it does. */
+bool superblock_take_size(struct superblock *superblock, const struct superblock *other);
+
 /* Offsets on the disk, in bytes; node 1 .. areas. */
 uint64_t superblock_header_offset(node_id_t node);
 uint64_t superblock_marks_offset(const struct superblock *label, node_id_t node);

@@ -17,17 +17,6 @@ unsigned superblock_block(uint64_t generation)
 	       generation / GENERATION_NODES % BLOCKS_PER_NODE;
 }
 
-static bool takes_size(struct superblock *superblock, const struct superblock *other)
-{
-	struct superblock grown = *superblock;
-
-	grown.size_bytes = other->size_bytes;
-	if (other->size_bytes <= superblock->size_bytes || !superblock_sizes_are_valid(&grown))
-		return false;
-	*superblock = grown;
-	return true;
-}
-
 void superblock_v1_complete(struct superblock *newest, const uint8_t bytes[SUPERBLOCK_AREA_BYTES])
 {
 	uint64_t recorded = 0;
@@ -39,7 +28,7 @@ void superblock_v1_complete(struct superblock *newest, const uint8_t bytes[SUPER
 		if (superblock_decode_block(block, &other) != SUPERBLOCK_GOOD ||
 		    !uuid_equal(&other.mirror, &newest->mirror))
 			continue;
-		(void)takes_size(newest, &other);
+		(void)superblock_take_size(newest, &other);
 		if (other.generation <= recorded || !superblock_decode_v1_records(block, &other))
 			continue;
 		/* Release 0.2 and a torn write drop the record. Its other fields describe only their own superblock. */
@@ -60,7 +49,7 @@ bool superblock_v1_amend(struct superblock *superblock, const struct superblock 
 		return false;
 	if (was_torn)
 		superblock->upkeep = other->upkeep;
-	return takes_size(superblock, other) || was_torn;
+	return superblock_take_size(superblock, other) || was_torn;
 }
 
 uint64_t superblock_era(const struct superblock *superblock)

@@ -6,6 +6,7 @@
 #include <string.h>
 #include <unistd.h>
 
+#include "common/memory.h"
 #include "daemon/ctl/connection.h"
 #include "daemon/ctl/disk_faults.h"
 #include "daemon/ctl/members.h"
@@ -86,43 +87,67 @@ bool nobody_writes(const struct found_disks *found, const struct labelled_disk *
 	return good;
 }
 
-/* Adds bit NODE - 1 to `users` if that slot is in use or damaged, and to `gone` if the node has left or was recovered. */
-static bool add_users(const struct labelled_disk *disk, uint32_t *users, uint32_t *gone)
+static bool read_headers(const struct labelled_disk *disk, struct area_header ret_headers[AREAS_MAX])
 {
-	struct area_header headers[AREAS_MAX] = {{.state = AREA_EMPTY}};
 	uint8_t *bytes = disk_buffer(watched_bytes(disk));
 	bool good = disk_faults_read(disk, bytes, watched_bytes(disk));
 
 	for (node_id_t node = 1; node <= disk->label.areas && good; node++)
-		(void)area_header_decode(bytes + superblock_header_offset(node), node, &headers[node - 1]);
+		(void)area_header_decode(bytes + superblock_header_offset(node), node,
+					 &ret_headers[node - 1]);
 	free(bytes);
-	for (node_id_t node = 1; node <= disk->label.areas; node++)
-		if (metadata_in_use(headers, node))
-			*users |= UINT32_C(1) << (node - 1);
-		else if (headers[node - 1].life != 0)
-			*gone |= UINT32_C(1) << (node - 1);
+	return good;
+}
+
+struct slot_headers {
+	struct area_header nodes[AREAS_MAX];
+};
+
+/* One of the disks shows that this incarnation has left, or was recovered. */
+static bool has_ended(const struct slot_headers *disks, size_t count, node_id_t node, uint64_t incarnation)
+{
+	for (size_t i = 0; i < count; i++)
+		if (incarnation != 0 && disks[i].nodes[node - 1].life == incarnation &&
+		    !metadata_in_use(disks[i].nodes, node))
+			return true;
+	return false;
+}
+
+/* Sets bit NODE - 1 if that slot is in use or damaged on a disk with this epoch, or with this generation of version 1. */
+static bool find_users(const struct found_disks *found, const struct labelled_disk *kept, uint64_t decided,
+		       uint32_t *ret_users)
+{
+	struct slot_headers *disks = memory_new(found->count * sizeof(*disks));
+	bool good = true;
+
+	*ret_users = 0;
+	for (size_t i = 0; i < found->count && good; i++)
+		if (is_same_mirror(&found->items[i], kept) &&
+		    generation_decided(found->items[i].label.generation) == decided)
+			good = read_headers(&found->items[i], disks[i].nodes);
+	for (size_t i = 0; i < found->count; i++)
+		for (node_id_t node = 1; node <= AREAS_MAX; node++)
+			if (metadata_in_use(disks[i].nodes, node) &&
+			    !has_ended(disks, found->count, node, disks[i].nodes[node - 1].life))
+				*ret_users |= UINT32_C(1) << (node - 1);
+	free(disks);
 	return good;
 }
 
 /*
  * A node can use the mirror without writing heartbeats: it runs release 0.2, its daemon has died, or it has rejected its
- * disks. Then only its slot shows it. The slots of a snapshot are out of date, so the disks with the current superblock decide.
- * Each activation of an inactive mirror writes a superblock, so if all users have left one such disk, the mirror is inactive.
+ * disks. Then only its slot shows it. The disks with the current superblock decide. A snapshot can be among them, so an
+ * earlier incarnation that has ended there proves nothing.
  */
 static bool slots_are_free_under(const struct found_disks *found, const struct labelled_disk *kept,
 				 uint64_t generation)
 {
 	const struct mirror_word word = metadata_word(found, kept);
 	char nodes[AREAS_MAX * 4] = "";
-	uint32_t users = 0, gone = 0;
+	uint32_t users;
 
-	for (const struct labelled_disk *disk = found->items; disk < found->items + found->count; disk++) {
-		if (!is_same_mirror(disk, kept) || disk->label.generation != generation)
-			continue;
-		if (!add_users(disk, &users, &gone))
-			return false;
-	}
-	users &= ~gone;
+	if (!find_users(found, kept, generation_decided(generation), &users))
+		return false;
 	if (users == 0)
 		return true;
 	for (node_id_t node = 1; node <= AREAS_MAX; node++)

@@ -1,11 +1,13 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 /* mirrorlogctl keep: the administrator declares the data of one disk to be the mirror's. */
 #include <stdio.h>
+#include <stdlib.h>
 #include <time.h>
 
 #include "daemon/ctl/commands.h"
 #include "daemon/ctl/disk_faults.h"
 #include "daemon/ctl/inactive.h"
+#include "protocol/selection.h"
 #include "protocol/superblock_v1.h"
 
 /* --- the disk --- */
@@ -45,6 +47,24 @@ static const struct labelled_disk *find_kept(const struct arguments *arguments,
 
 /* --- the change --- */
 
+static bool is_visible(const struct found_disks *found, const struct uuid *uuid)
+{
+	for (const struct labelled_disk *disk = found->items; disk < found->items + found->count; disk++)
+		if (is_leg(disk) && uuid_equal(leg_uuid(disk), uuid))
+			return true;
+	return false;
+}
+
+/* Only version 2 outranks a disk that was converted, and a disk that is not visible may have been. */
+static bool needs_epoch(const struct found_disks *found, const struct labelled_disk *kept)
+{
+	for (unsigned leg = 0; leg < LEGS; leg++)
+		if (!uuid_is_zero(&kept->label.legs[leg].disk) &&
+		    !is_visible(found, &kept->label.legs[leg].disk))
+			return true;
+	return generation_has_epoch(metadata_newest(found, &kept->label.mirror)->label.generation);
+}
+
 static bool print_consequences(const struct found_disks *found, const struct labelled_disk *kept)
 {
 	struct disk_verdict verdict;
@@ -61,32 +81,62 @@ static bool print_consequences(const struct found_disks *found, const struct lab
 		if (disk != kept && is_same_mirror(disk, kept) && !is_spare(disk))
 			printf("%s (leg %u) will no longer belong to the mirror.\n", disk->path,
 			       disk->label.self);
+	if (needs_epoch(found, kept) && !generation_has_epoch(kept->label.generation))
+		printf("%s will be converted to format 2, which releases up to 0.3 cannot use.\n",
+		       kept->path);
 	return true;
+}
+
+/* The clock, or the skipped epochs, also put the result above the generations of disks that are not visible. */
+static uint64_t next_generation(const struct found_disks *found, const struct labelled_disk *kept,
+				uint64_t now_s)
+{
+	uint64_t generation = metadata_newest(found, &kept->label.mirror)->label.generation;
+
+	if (needs_epoch(found, kept))
+		return generation_base(generation) + KEEP_EPOCHS * GENERATION_EPOCH;
+	/* A torn write must not destroy the superblock that this one replaces. */
+	do {
+		generation = superblock_generation_after(generation, now_s, 1);
+	} while (superblock_block(generation) == superblock_block(kept->label.generation));
+	return generation;
 }
 
 /*
  * Both legs get new UUIDs. All other disks, with their superblocks and receipts, then count as replaced, even if they record
- * the kept disk as failed. The generation follows the clock, which also puts it above those of disks that are not visible.
+ * the kept disk as failed.
  */
 static struct superblock next_label(const struct found_disks *found, const struct labelled_disk *kept)
 {
-	struct superblock label = kept->label;
+	struct superblock label = superblock_converted(&kept->label);
 	uint64_t now_s = (uint64_t)time(NULL);
 
-	label.generation = metadata_newest(found, &label.mirror)->label.generation;
-	/* A torn write must not destroy the superblock that this one replaces. */
-	do {
-		label.generation = superblock_generation_after(label.generation, now_s, 1);
-	} while (superblock_block(label.generation) == superblock_block(kept->label.generation));
+	label.generation = next_generation(found, kept, now_s);
+	label.reservation = 0;
 	label.source = label.self;
 	label.upkeep.failed_by_error = false;
-	label.proposal = (struct leg_change){.wanted = false};
 	for (unsigned leg = 0; leg < LEGS; leg++) {
 		label.legs[leg].disk = random_uuid();
 		label.legs[leg].state = leg == label.self ? LEG_GOOD : LEG_OUT;
 		label.legs[leg].since_s = now_s;
+		label.legs[leg].since_epoch = generation_epoch(label.generation);
 	}
 	return label;
+}
+
+/* A grow counts once it is published on one leg, so this disk may have only its accept record. */
+static bool take_accepted_size(const struct disk *disk, struct superblock *superblock)
+{
+	uint8_t *bytes = disk_buffer(SUPERBLOCK_AREA_BYTES);
+	bool good = disk_read(disk, bytes, (size_t)SUPERBLOCK_AREA_BYTES, 0);
+	struct superblock stored;
+	struct ballots ballots;
+
+	if (good && superblock_decode_ballots(bytes, &stored, &ballots) == SUPERBLOCK_GOOD &&
+	    fit_room_bytes(&ballots.accepted.next, &disk->traits) == ballots.accepted.next.size_bytes)
+		(void)superblock_take_size(superblock, &ballots.accepted.next);
+	free(bytes);
+	return good;
 }
 
 /*
@@ -114,7 +164,14 @@ static bool keep_claimed(const struct arguments *arguments, const struct found_d
 	if (!nobody_writes(found, kept) || (!arguments->assume_inactive && !slots_are_free(found, kept)))
 		return false;
 	label = next_label(found, kept);
-	if (!write_metadata(disk, &label))
+	if (label.generation >= GENERATION_END) {
+		(void)complain(
+		    "%s has used up its epochs, and nothing was changed. To copy its data, see RESCUE in "
+		    "mirrorlog(7)",
+		    label.name);
+		return false;
+	}
+	if (!take_accepted_size(disk, &label) || !write_metadata(disk, &label))
 		return false;
 	printf("Next, on each node: mirrorlogctl activate %s. Then on one: mirrorlogctl replace %s %u DISK "
 	       "--wipe\n",

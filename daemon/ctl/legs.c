@@ -219,6 +219,8 @@ struct superblock leg_joining_label(const struct superblock *mirror, uint64_t ge
 	label.legs[leg].state = LEG_BUILDING;
 	label.legs[leg].disk = *uuid;
 	label.legs[leg].since_s = (uint64_t)time(NULL);
+	label.legs[leg].since_epoch = generation_epoch(generation);
+	label.reservation = 0;
 	return label;
 }
 

@@ -418,14 +418,21 @@ static bool write_signature(const struct disk *disk, const struct uuid *mirror)
 	return good;
 }
 
+/* mirrorlogctl writes as node 1. In version 1 the generation selects the block. */
+static uint64_t offset_of(const struct superblock *superblock)
+{
+	return generation_has_epoch(superblock->generation)
+		   ? 0
+		   : (uint64_t)superblock_block(superblock->generation) * BLOCK_BYTES;
+}
+
 bool metadata_write_label(const struct disk *disk, const struct superblock *label)
 {
 	uint8_t *block = disk_buffer(BLOCK_BYTES);
 	bool good;
 
 	superblock_encode(label, block);
-	good = disk_write(disk, block, BLOCK_BYTES,
-			  (uint64_t)superblock_block(label->generation) * BLOCK_BYTES) &&
+	good = disk_write(disk, block, BLOCK_BYTES, offset_of(label)) &&
 	       (!disk->has_signature || write_signature(disk, &label->mirror)) && disk_flush(disk);
 	free(block);
 	return good;
@@ -433,11 +440,13 @@ bool metadata_write_label(const struct disk *disk, const struct superblock *labe
 
 bool metadata_reset_label(const struct disk *disk, const struct superblock *label, const uint8_t *heartbeats)
 {
-	uint64_t offset = (uint64_t)superblock_block(label->generation) * BLOCK_BYTES;
+	uint64_t offset = offset_of(label);
 	uint8_t *bytes = disk_buffer(SUPERBLOCK_AREA_BYTES);
 	bool good;
 
 	superblock_encode(label, bytes + offset);
+	if (generation_has_epoch(label->generation))
+		superblock_encode(label, bytes + offset + BLOCK_BYTES);
 	for (size_t at = HEARTBEAT_OFFSET; heartbeats != NULL && at < SUPERBLOCK_AREA_BYTES;
 	     at += BLOCK_BYTES)
 		memcpy(bytes + at, heartbeats + at, SECTOR_BYTES);

@@ -97,7 +97,8 @@ bool metadata_is_unchanged(const struct disk *disk, const struct labelled_disk *
 /* Also writes the member signature, if disk->has_signature is set. */
 bool metadata_write_label(const struct disk *disk, const struct superblock *label);
 
-/* Make this the only superblock. The heartbeat sectors come from `heartbeats`, a copy of the superblock area; NULL clears them. */
+/* Make this the only superblock; one of version 2 goes into both blocks of node 1. The heartbeat sectors come from `heartbeats`, a
+ * copy of the superblock area; NULL clears them. */
 bool metadata_reset_label(const struct disk *disk, const struct superblock *label, const uint8_t *heartbeats);
 
 /* Clear everything but the label. */

@@ -97,9 +97,9 @@ static bool write_returning(const struct disk *disk, const struct superblock *la
 static bool disk_renew(const struct arguments *arguments, const struct labelled_disk *labelled,
 		       const struct superblock *mirror)
 {
-	/* Still older than the good disk, and newer than a disk that had left the mirror before this one. */
-	struct superblock label = leg_joining_label(mirror, labelled->label.generation, labelled->label.self,
-						    leg_uuid(labelled));
+	struct superblock label = leg_joining_label(mirror,
+						    superblock_returning_generation(&labelled->label, mirror),
+						    labelled->label.self, leg_uuid(labelled));
 	struct disk disk;
 	bool good = disk_look(&disk, labelled->path, arguments->disks_dir != NULL) && disk_claim(&disk) &&
 		    metadata_is_unchanged(&disk, labelled);

@@ -2,8 +2,8 @@
 /*
  * mirrorlogctl rename: change the name of an inactive mirror.
  *
- * Only the name in each disk's newest superblock changes. A new generation could make a disk outrank a more recent one that is
- * not visible, and would excuse missing heartbeats.
+ * Only the name in the existing records changes. A new generation could make a disk outrank a more recent one that is not visible,
+ * and would excuse missing heartbeats.
  */
 #include <stdio.h>
 #include <stdlib.h>
@@ -11,7 +11,6 @@
 
 #include "daemon/ctl/inactive.h"
 #include "daemon/ctl/name.h"
-#include "protocol/selection.h"
 
 /* A disk of the mirror. Failed and replaced disks and spares are renamed too, so that they do not keep the old name taken. */
 struct target {
@@ -90,16 +89,12 @@ static bool claim(const struct arguments *arguments, const struct labelled_disk 
 
 /* The superblock that takes precedence comes last, so the old name works until the command has ended. */
 static bool claim_all(const struct arguments *arguments, const struct found_disks *found,
-		      const struct labelled_disk *newest, struct targets *targets)
+		      const struct labelled_disk *last, struct targets *targets)
 {
-	const struct labelled_disk *end = found->items + found->count, *last = newest;
 	size_t others;
 
-	for (const struct labelled_disk *disk = found->items; disk < end; disk++)
-		if (is_same_mirror(disk, newest) && superblock_counts_more(&disk->label, &last->label))
-			last = disk;
-	for (const struct labelled_disk *disk = found->items; disk < end; disk++)
-		if (is_same_mirror(disk, newest) && disk != last && !claim(arguments, disk, targets))
+	for (const struct labelled_disk *disk = found->items; disk < found->items + found->count; disk++)
+		if (is_same_mirror(disk, last) && disk != last && !claim(arguments, disk, targets))
 			return false;
 	others = targets->count;
 	return claim(arguments, last, targets) && targets->count > others;
@@ -107,25 +102,63 @@ static bool claim_all(const struct arguments *arguments, const struct found_disk
 
 /* --- writing --- */
 
-/* The superblock and its extension are replaced in place. The heartbeat and the member signature in that block stay. */
+/*
+ * In version 2 a daemon falls back on other copies and completes open ballots, so every record gets the name. In version 1 only
+ * the newest superblock does. The heartbeat and the member signature in the block stay.
+ */
+static bool rename_block(struct target *target, size_t at, const char *name)
+{
+	const struct superblock *newest = &target->found->label;
+	uint8_t *block = target->expected + at, encoded[BLOCK_BYTES];
+	struct accept_record accepted;
+	struct superblock stored;
+	bool is_changed = false;
+
+	if (superblock_decode_block(block, &stored) == SUPERBLOCK_GOOD &&
+	    uuid_equal(&stored.mirror, &newest->mirror) &&
+	    (generation_has_epoch(stored.generation) || stored.generation == newest->generation)) {
+		if (!generation_has_epoch(stored.generation))
+			stored = *newest; /* with what older superblocks have added to it */
+		(void)snprintf(stored.name, sizeof(stored.name), "%s", name);
+		superblock_encode(&stored, encoded);
+		memcpy(block, encoded, ACCEPT_OFFSET);
+		is_changed = true;
+	}
+	if (accept_decode(block, &accepted) && uuid_equal(&accepted.next.mirror, &newest->mirror)) {
+		(void)snprintf(accepted.next.name, sizeof(accepted.next.name), "%s", name);
+		accept_encode(&accepted, block);
+		is_changed = true;
+	}
+	return !is_changed || disk_write(&target->disk, block, BLOCK_BYTES, at);
+}
+
+/* Readers take the name from the first block with the highest generation. */
+static size_t deciding_offset(const uint8_t bytes[SUPERBLOCK_AREA_BYTES])
+{
+	uint64_t highest = 0;
+	size_t offset = 0;
+
+	for (size_t at = 0; at < (size_t)SUPERBLOCK_AREA_BYTES; at += BLOCK_BYTES) {
+		struct superblock stored;
+
+		if (superblock_decode_block(bytes + at, &stored) == SUPERBLOCK_GOOD &&
+		    stored.generation > highest) {
+			highest = stored.generation;
+			offset = at;
+		}
+	}
+	return offset;
+}
+
+/* The disk shows the new name only when no copy has the old one. */
 static bool write_name(struct target *target, const char *name)
 {
-	struct superblock label = target->found->label, stored;
-	uint8_t encoded[BLOCK_BYTES];
+	size_t last = deciding_offset(target->expected);
 
-	(void)snprintf(label.name, sizeof(label.name), "%s", name);
-	superblock_encode(&label, encoded);
-	for (size_t at = 0; at < (size_t)SUPERBLOCK_AREA_BYTES; at += BLOCK_BYTES) {
-		uint8_t *block = target->expected + at;
-
-		if (superblock_decode_block(block, &stored) != SUPERBLOCK_GOOD ||
-		    stored.generation != label.generation)
-			continue;
-		memcpy(block, encoded, (size_t)2 * SECTOR_BYTES);
-		if (!disk_write(&target->disk, block, BLOCK_BYTES, at))
+	for (size_t at = 0; at < (size_t)SUPERBLOCK_AREA_BYTES; at += BLOCK_BYTES)
+		if (at != last && !rename_block(target, at, name))
 			return false;
-	}
-	return disk_flush(&target->disk);
+	return disk_flush(&target->disk) && rename_block(target, last, name) && disk_flush(&target->disk);
 }
 
 /* A node that activates the mirror writes heartbeats and its slot header first, which the comparisons notice. */
