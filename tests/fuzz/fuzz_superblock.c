@@ -1,11 +1,14 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
-/* First byte 0: a disk of any size is laid out. Else the first sectors of both labels of a node; bits 0
- * and 1 of that byte say which of them get a checksum that fits, which a fuzzer would never find. */
+/* First byte 0: a disk of any size is laid out. Else the first sectors of both blocks of a node follow, and then their accept records.
+ * Bits 0 to 3 of that byte say which of them get a checksum that fits, which a fuzzer would never find. */
 #include "tests/fuzz/fuzz.h"
 
 #include "common/bytes.h"
 #include "protocol/fields.h"
-#include "protocol/superblock.h"
+#include "protocol/selection.h"
+
+#define VERSION_AT    16
+#define GENERATION_AT 100
 
 /* What was read is written as it was, and every part of the disk lies within it. */
 static void check_good(const uint8_t bytes[SUPERBLOCK_AREA_BYTES], const struct superblock *label)
@@ -27,21 +30,48 @@ static void check_good(const uint8_t bytes[SUPERBLOCK_AREA_BYTES], const struct 
 		if (superblock_decode_block(from, &single) != SUPERBLOCK_GOOD)
 			continue;
 		superblock_encode(&single, block);
-		FUZZ_CHECK(memcmp(block, from, SECTOR_BYTES) == 0);
-		FUZZ_CHECK(single.generation <= label->generation);
-		is_found |= single.generation == label->generation && single.size_bytes <= label->size_bytes;
+		if (single.generation == bytes_get_u64(from + GENERATION_AT))
+			FUZZ_CHECK(memcmp(block, from, SECTOR_BYTES) == 0);
+		else /* version 1 is moved below the epochs */
+			FUZZ_CHECK(from[VERSION_AT] == 1 &&
+				   generation_has_epoch(bytes_get_u64(from + GENERATION_AT)));
+		FUZZ_CHECK(from[VERSION_AT] == generation_version(single.generation));
+		FUZZ_CHECK(generation_decided(single.generation) <= generation_decided(label->generation));
+		is_found |= generation_decided(single.generation) == generation_decided(label->generation) &&
+			    single.size_bytes <= label->size_bytes;
 	}
 	FUZZ_CHECK(is_found);
+}
+
+/* What a node follows can be written again, and no ballot belongs to another epoch. */
+static void check_ballots(const struct superblock *followed, const struct ballots *ballots)
+{
+	struct superblock first = superblock_converted(followed);
+	uint8_t block[BLOCK_BYTES];
+	struct accept_record again;
+
+	superblock_encode(followed, block);
+	superblock_encode(&first, block);
+	FUZZ_CHECK(ballots->highest >= followed->generation && ballots->highest >= ballots->accepted.ballot);
+	FUZZ_CHECK(generation_decided(ballots->highest) == generation_decided(followed->generation));
+	FUZZ_CHECK(!superblock_counts_more(followed, followed) && !superblocks_diverge(followed, followed));
+	if (ballots->accepted.ballot == 0)
+		return;
+	FUZZ_CHECK(generation_decided(ballots->accepted.ballot) == generation_decided(followed->generation));
+	FUZZ_CHECK((ballots->kept & ~generation_kept(ballots->accepted.ballot)) == 0);
+	accept_encode(&ballots->accepted, block);
+	FUZZ_CHECK(accept_decode(block, &again) && again.ballot == ballots->accepted.ballot);
 }
 
 static void check_disk(uint8_t flags, const uint8_t *data, size_t size)
 {
 	static uint8_t bytes[SUPERBLOCK_AREA_BYTES];
 	struct superblock label;
+	struct ballots ballots;
 
 	memset(bytes, 0, sizeof(bytes));
-	for (unsigned copy = 0; copy < 2; copy++) {
-		uint8_t *block = bytes + copy * BLOCK_BYTES;
+	for (unsigned copy = 0; copy < 4; copy++) {
+		uint8_t *block = bytes + copy % 2 * BLOCK_BYTES + copy / 2 * ACCEPT_OFFSET;
 		size_t part = size < SECTOR_BYTES ? size : SECTOR_BYTES;
 
 		memcpy(block, data, part);
@@ -50,8 +80,10 @@ static void check_disk(uint8_t flags, const uint8_t *data, size_t size)
 		if (flags & 1 << copy)
 			sector_seal(block);
 	}
-	if (superblock_decode(bytes, &label) == SUPERBLOCK_GOOD)
-		check_good(bytes, &label);
+	if (superblock_decode_ballots(bytes, &label, &ballots) != SUPERBLOCK_GOOD)
+		return;
+	check_good(bytes, &label);
+	check_ballots(&label, &ballots);
 }
 
 static void check_lay_out(const uint8_t *data, size_t size)

@@ -11,6 +11,7 @@
 #include "protocol/frame.h"
 #include "protocol/heartbeat.h"
 #include "protocol/table_plan.h"
+#include "tests/unit/superblock_samples.h"
 
 static const char *directory;
 
@@ -37,6 +38,23 @@ static struct superblock make_label(void)
 	return label;
 }
 
+/* Two ballots, of which the lower one has an accept record. */
+static void write_ballots(void)
+{
+	struct superblock current = sample_superblock(epoch(4));
+	struct superblock low = sample_proposal(&current, 1, 1, 1), high = sample_proposal(&current, 2, 1, 0);
+	struct accept_record accepted = {low.generation, sample_failed(epoch(5), 0, 1)};
+	uint8_t bytes[1 + 2 * BLOCK_BYTES] = {15};
+
+	superblock_encode(&current, bytes + 1);
+	write_seed("decided", bytes, 1 + SECTOR_BYTES);
+	superblock_encode(&low, bytes + 1);
+	superblock_encode(&high, bytes + 1 + SECTOR_BYTES);
+	accepted.next.proposal = low.proposal;
+	accept_encode(&accepted, bytes + 1);
+	write_seed("ballots", bytes, 1 + 4 * SECTOR_BYTES);
+}
+
 static void write_labels(void)
 {
 	static const uint8_t lay_out[1 + 8 + 8 + 4 + 1] = {0, 0,   0, 0, 64, 0, 0, 0, 0,  0, 0,
@@ -54,6 +72,7 @@ static void write_labels(void)
 	bytes[1 + SECTOR_BYTES + 300] = 1;
 	write_seed("unknown-field", bytes, 1 + 2 * SECTOR_BYTES);
 	write_seed("lay-out", lay_out, sizeof(lay_out));
+	write_ballots();
 }
 
 static void write_areas(void)

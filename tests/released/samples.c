@@ -8,6 +8,7 @@
 #include "protocol/frame.h"
 #include "protocol/heartbeat.h"
 #include "protocol/signature.h"
+#include "protocol/superblock_v1.h"
 
 static const uint8_t records[] = {7, 0, 2, 0, 'h', 'i'};
 static const struct extension later = {.features.compatible = UINT64_MAX,
@@ -37,9 +38,19 @@ static size_t superblocks(const char *name)
 	if (strstr(name, "-later") != NULL)
 		extension_sector_encode(&later, second);
 	if (strstr(name, "-incompatible") != NULL) {
-		bytes_put_u32(second + SECTOR_TITLE_BYTES, 2);
+		bytes_put_u32(second + SECTOR_TITLE_BYTES, 3);
 		sector_seal(second);
 		extension_sector_encode(&(struct extension){.features.incompatible = 1}, second);
+	}
+	if (strstr(name, "-converting") != NULL) {
+		label = superblock_converted(&label);
+		label.generation = generation_of_ballot(label.generation, 1, leg_bit(0), 3);
+		superblock_encode(&label, bytes + 2 * HEARTBEAT_NODE_BYTES);
+	}
+	if (strstr(name, "-converted") != NULL) {
+		label = superblock_converted(&label);
+		superblock_encode(&label, bytes);
+		superblock_encode(&label, second);
 	}
 	return sizeof(bytes);
 }

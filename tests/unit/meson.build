@@ -13,8 +13,10 @@ unit_tests = {
   'rate': common_dep,
   'region_set': common_dep,
   'salvage': protocol_dep,
+  'selection': protocol_dep,
   'shell_word': common_dep,
   'superblock_format': protocol_dep,
+  'superblock_v2': protocol_dep,
   'table_plan': protocol_dep,
   'ulog': protocol_dep,
 }

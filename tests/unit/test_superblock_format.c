@@ -119,7 +119,7 @@ static void test_format(void **state)
 	(void)state;
 	struct superblock label = {
 	    .name = "data",
-	    .generation = 0x0102030405060708,
+	    .generation = 0x030405060708,
 	    .self = 1,
 	    .size_bytes = 0x40000000,
 	    .region_bytes = 0x80000,
@@ -132,7 +132,7 @@ static void test_format(void **state)
 				       "\xaa\xaa\xaa\xaa\xaa\xaa\xaa\xaa\xaa\xaa\xaa\xaa\xaa\xaa\xaa\xaa"
 				       "data\0\0\0\0\0\0\0\0\0\0\0\0\0\0\0\0\0\0\0\0\0\0\0\0\0\0\0\0"
 				       "\0\0\0\0\0\0\0\0\0\0\0\0\0\0\0\0\0\0\0\0\0\0\0\0\0\0\0\0\0\0\0\0"
-				       "\x08\x07\x06\x05\x04\x03\x02\x01"
+				       "\x08\x07\x06\x05\x04\x03\0\0"
 				       "\0\0\0\x40\0\0\0\0"
 				       "\0\0\x10\0\0\0\0\0"
 				       "\0\0\x08\0\3\0\0\0\1\0\0\0"

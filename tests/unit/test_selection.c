@@ -1,0 +1,268 @@
+/* SPDX-License-Identifier: GPL-2.0-or-later */
+/* Which superblock counts: among the ballots on one disk, and among the disks of a mirror. */
+#include "tests/unit/unit.h"
+
+#include "protocol/selection.h"
+#include "protocol/superblock_v1.h"
+#include "tests/unit/superblock_samples.h"
+
+static uint8_t area[SUPERBLOCK_AREA_BYTES];
+
+static int clear_area(void **state)
+{
+	(void)state;
+	memset(area, 0, sizeof(area));
+	return 0;
+}
+
+static uint8_t *block_of(node_id_t node, unsigned copy)
+{
+	return area + ((node - 1) * BLOCKS_PER_NODE + copy) * BLOCK_BYTES;
+}
+
+static struct superblock decode(struct ballots *ret_ballots)
+{
+	struct superblock found;
+
+	assert_int_equal(superblock_decode_ballots(area, &found, ret_ballots), SUPERBLOCK_GOOD);
+	return found;
+}
+
+/* --- one disk --- */
+
+static void test_decided_epoch_has_no_ballots(void **state)
+{
+	struct superblock before = sample_superblock(epoch(4)), after = sample_failed(epoch(5), 0, 1);
+	struct superblock proposal = sample_proposal(&before, 9, 1, 1);
+	struct ballots ballots;
+
+	(void)state;
+	superblock_encode(&proposal, block_of(1, 0));
+	accept_encode(&(struct accept_record){proposal.generation, after}, block_of(1, 0));
+	superblock_encode(&after, block_of(2, 1));
+	assert_int_equal(decode(&ballots).generation, epoch(5));
+	assert_false(decode(&ballots).proposal.wanted);
+	assert_int_equal(ballots.highest, epoch(5));
+	assert_int_equal(ballots.kept, ALL_LEGS);
+	assert_int_equal(ballots.accepted.ballot, 0);
+}
+
+static void test_accept_record_is_followed_as_a_proposal(void **state)
+{
+	struct superblock before = sample_superblock(epoch(4)), after = sample_failed(epoch(5), 0, 1), found;
+	struct superblock proposal = sample_proposal(&before, 1, 2, 1);
+	struct ballots ballots;
+
+	(void)state;
+	after.proposal = proposal.proposal;
+	superblock_encode(&proposal, block_of(2, 0));
+	accept_encode(&(struct accept_record){proposal.generation, after}, block_of(2, 0));
+	found = decode(&ballots);
+	assert_int_equal(found.generation, proposal.generation);
+	assert_int_equal(found.legs[1].state, LEG_GOOD);
+	assert_true(found.proposal.wanted && found.proposal.leg == 1);
+	assert_int_equal(ballots.kept, leg_bit(0));
+	assert_int_equal(ballots.accepted.ballot, proposal.generation);
+	assert_int_equal(ballots.accepted.next.legs[1].state, LEG_OUT);
+}
+
+static void test_highest_ballot_is_followed_and_all_narrow_the_kept_legs(void **state)
+{
+	struct superblock before = sample_superblock(epoch(4));
+	struct superblock low = sample_proposal(&before, 1, 3, 1), high = sample_proposal(&before, 2, 1, 0);
+	struct ballots ballots;
+
+	(void)state;
+	superblock_encode(&low, block_of(3, 0));
+	superblock_encode(&high, block_of(1, 0));
+	assert_int_equal(decode(&ballots).generation, high.generation);
+	assert_int_equal(decode(&ballots).proposal.leg, 0);
+	assert_int_equal(ballots.kept, 0);
+}
+
+static void test_ballot_without_a_leg_change_hides_no_proposal(void **state)
+{
+	struct superblock before = sample_superblock(epoch(4)), plain = before;
+	struct superblock proposal = sample_proposal(&before, 1, 3, 1);
+	struct ballots ballots;
+
+	(void)state;
+	plain.generation = generation_of_ballot(before.generation, 2, ALL_LEGS, 1);
+	superblock_encode(&plain, block_of(1, 0));
+	assert_int_equal(decode(&ballots).generation, epoch(4));
+	assert_int_equal(ballots.highest, plain.generation);
+	superblock_encode(&proposal, block_of(3, 0));
+	assert_int_equal(decode(&ballots).generation, proposal.generation);
+	assert_int_equal(ballots.highest, plain.generation);
+	assert_int_equal(ballots.kept, leg_bit(0));
+}
+
+static void test_highest_accept_record_of_the_epoch_counts(void **state)
+{
+	struct superblock before = sample_superblock(epoch(4)), plain = before;
+	struct accept_record accepted = {.next = sample_superblock(epoch(5))};
+	struct ballots ballots;
+
+	(void)state;
+	for (node_id_t node = 1; node <= 3; node++) {
+		accepted.ballot = plain.generation = generation_of_ballot(before.generation,
+									  node == 2 ? 7 : 1, ALL_LEGS, node);
+		accepted.next.reservation = node;
+		if (node == 3)
+			accepted.ballot = generation_of_ballot(epoch(3), 50, ALL_LEGS, node);
+		superblock_encode(&plain, block_of(node, 0));
+		accept_encode(&accepted, block_of(node, 0));
+	}
+	assert_int_equal(decode(&ballots).reservation, 0);
+	assert_int_equal(ballots.accepted.next.reservation, 2);
+}
+
+static void test_version_1_proposal_counts_as_a_ballot(void **state)
+{
+	struct superblock old = sample_superblock(V1_GENERATION);
+	struct ballots ballots;
+
+	(void)state;
+	old.proposal = (struct leg_change){.wanted = true, .leg = 0, .state = LEG_OUT};
+	superblock_encode(&old, block_of(1, 0));
+	assert_true(decode(&ballots).proposal.wanted);
+	assert_int_equal(ballots.kept, leg_bit(1));
+}
+
+static void test_conversion_outranks_version_1_on_the_same_disk(void **state)
+{
+	struct superblock old = sample_superblock(V1_GENERATION), first = superblock_converted(&old);
+	struct ballots ballots;
+
+	(void)state;
+	superblock_encode(&old, block_of(2, 0));
+	/* An older daemon has outbid a generation that it heard of. */
+	bytes_put_u64(block_of(2, 0) + 100, epoch(9) + 2);
+	sector_seal(block_of(2, 0));
+	assert_false(generation_has_epoch(decode(&ballots).generation));
+	superblock_encode(&first, block_of(1, 0));
+	assert_int_equal(decode(&ballots).generation, epoch(1));
+}
+
+/* --- several disks --- */
+
+static struct superblock on_leg(struct superblock superblock, unsigned leg)
+{
+	superblock.self = leg;
+	return superblock;
+}
+
+static void assert_precedes(struct superblock winner, struct superblock loser)
+{
+	struct superblock_candidate one[] = {{&winner, false}, {&loser, false}}, other[] = {one[1], one[0]};
+
+	assert_true(superblock_counts_more(&winner, &loser));
+	assert_false(superblock_counts_more(&loser, &winner));
+	assert_int_equal(superblock_select(one, 2), 0);
+	assert_int_equal(superblock_select(other, 2), 1);
+	assert_false(superblocks_diverge(&winner, &loser) || superblocks_diverge(&loser, &winner));
+}
+
+static void test_higher_generation_takes_precedence(void **state)
+{
+	struct superblock before = sample_superblock(epoch(4));
+
+	(void)state;
+	assert_precedes(before, on_leg(sample_superblock(V1_GENERATION), 1));
+	assert_precedes(sample_proposal(&before, 1, 1, 1), on_leg(before, 1));
+	assert_precedes(sample_failed(epoch(5), 0, 1),
+			on_leg(sample_proposal(&before, GENERATION_ROUNDS - 1, 32, 0), 1));
+	/* Leg 0 is a snapshot from a time when leg 1 was out. */
+	assert_precedes(on_leg(sample_superblock(epoch(7)), 1), sample_failed(epoch(5), 0, 1));
+	assert_int_equal(superblock_select(NULL, 0), 0);
+}
+
+static void test_version_1_overrules_the_disk_that_it_has_failed(void **state)
+{
+	(void)state;
+	assert_precedes(sample_failed(V1_GENERATION, 0, 1), on_leg(sample_superblock(V1_GENERATION + 64), 1));
+	/* The conversion had reached only the failed disk. */
+	assert_precedes(sample_failed(V1_GENERATION, 0, 1), on_leg(sample_superblock(epoch(1)), 1));
+}
+
+static void test_disk_with_a_fault_overrules_nothing(void **state)
+{
+	struct superblock snapshot = sample_failed(V1_GENERATION, 0, 1),
+			  current = on_leg(sample_superblock(epoch(2)), 1);
+
+	(void)state;
+	assert_int_equal(superblock_select((struct superblock_candidate[]){{&snapshot, true},
+									   {&current, false}},
+					   2),
+			 1);
+	assert_int_equal(superblock_select((struct superblock_candidate[]){{&snapshot, true},
+									   {&current, true}},
+					   2),
+			 1);
+}
+
+static void test_split_brain_in_any_versions(void **state)
+{
+	const uint64_t generations[] = {V1_GENERATION, epoch(2), epoch(2 + DEGRADED_EPOCHS)};
+
+	(void)state;
+	for (size_t i = 0; i < 3; i++)
+		for (size_t j = 0; j < 3; j++) {
+			struct superblock a = sample_failed(generations[i], 0, 1),
+					  b = sample_failed(generations[j], 1, 0);
+
+			assert_true(superblocks_diverge(&a, &b));
+		}
+}
+
+/* Leg 0 was activated alone, and its disk was then replaced in the history of leg 1. */
+static void test_split_brain_outlasts_a_replacement(void **state)
+{
+	struct superblock alone = sample_failed(epoch(3), 0, 1),
+			  other = on_leg(sample_superblock(epoch(6)), 1);
+
+	(void)state;
+	other.legs[0].disk.bytes[0] = 0x77;
+	other.legs[1].since_epoch = 2;
+	assert_true(superblocks_diverge(&alone, &other) && superblocks_diverge(&other, &alone));
+	/* If leg 1 has rejoined since, the first superblock is only a snapshot from its own history. */
+	other.legs[1].since_epoch = 4;
+	assert_precedes(other, alone);
+}
+
+static void test_returning_disk_stays_below_the_source(void **state)
+{
+	struct superblock before = sample_superblock(epoch(4)), old = sample_superblock(V1_GENERATION);
+	struct superblock source = sample_failed(epoch(5), 0, 1),
+			  proposal = sample_proposal(&before, 3, 2, 1);
+	struct superblock first = superblock_converted(&old),
+			  old_source = sample_failed(V1_GENERATION + 64, 0, 1);
+
+	(void)state;
+	assert_int_equal(superblock_returning_generation(&proposal, &source), epoch(4));
+	assert_int_equal(superblock_returning_generation(&old, &source), V1_GENERATION);
+	assert_true(superblock_returning_generation(&first, &old_source) < old_source.generation);
+	source = superblock_converted(&old_source);
+	assert_true(superblock_returning_generation(&first, &source) < old_source.generation);
+}
+
+int main(void)
+{
+	const struct CMUnitTest tests[] = {
+	    cmocka_unit_test_setup(test_decided_epoch_has_no_ballots, clear_area),
+	    cmocka_unit_test_setup(test_accept_record_is_followed_as_a_proposal, clear_area),
+	    cmocka_unit_test_setup(test_highest_ballot_is_followed_and_all_narrow_the_kept_legs, clear_area),
+	    cmocka_unit_test_setup(test_ballot_without_a_leg_change_hides_no_proposal, clear_area),
+	    cmocka_unit_test_setup(test_highest_accept_record_of_the_epoch_counts, clear_area),
+	    cmocka_unit_test_setup(test_version_1_proposal_counts_as_a_ballot, clear_area),
+	    cmocka_unit_test_setup(test_conversion_outranks_version_1_on_the_same_disk, clear_area),
+	    cmocka_unit_test(test_higher_generation_takes_precedence),
+	    cmocka_unit_test(test_version_1_overrules_the_disk_that_it_has_failed),
+	    cmocka_unit_test(test_disk_with_a_fault_overrules_nothing),
+	    cmocka_unit_test(test_split_brain_in_any_versions),
+	    cmocka_unit_test(test_split_brain_outlasts_a_replacement),
+	    cmocka_unit_test(test_returning_disk_stays_below_the_source),
+	};
+
+	return cmocka_run_group_tests_name("selection", tests, NULL, NULL);
+}
