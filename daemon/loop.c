@@ -334,6 +334,7 @@ static void perform(struct loop *loop, struct cluster *cluster, const struct eff
 	case EFFECT_FENCE_UNWATCH: cluster_perform(cluster, effect); break;
 	case EFFECT_FIND:
 	case EFFECT_REMEMBER:
+	case EFFECT_CHECK_IDLE:
 	case EFFECT_CLOSE:
 	case EFFECT_READ:
 	case EFFECT_WRITE:

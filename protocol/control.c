@@ -158,6 +158,8 @@ static const struct {
     [CONTROL_SET] = {"set", NAME | SETTINGS_BELOW(SETTINGS_KNOWN)},
     [CONTROL_SPARE_ADDED] = {"spare-added", NAME},
     [CONTROL_SPARE_REMOVED] = {"spare-removed", NAME},
+    [CONTROL_RESERVE] = {"reserve", NAME},
+    [CONTROL_RESERVE_IF_POSSIBLE] = {"reserve-if-possible", NAME},
 };
 
 static const char *command_take(struct json_object *value, struct control_request *request)

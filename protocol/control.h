@@ -18,6 +18,10 @@
  *   set                          "name", "spare_after" and "re_add_after": seconds, 0 for off, or -1 for no change.
  *                                The further members of settings.h are optional
  *   spare-added, spare-removed   "name": the mirror has one spare more, or one fewer
+ *   reserve                      "name": succeeds when the sender, which holds the lock of tool_lock.h, may write to disks that
+ *                                are not members. Its text is a number with one bit for each leg that was a member then, or empty
+ *   reserve-if-possible          as reserve, with a UUID. Where the mirror is inactive or lacks quorum, it succeeds unless another
+ *                                node wants or has the reservation
  *   copy-rate                    "rate": bytes a second for each mirror, 0 for no limit
  *   confirm-dead                 "node": NUMBER
  *   fail-kept                    "uuid": TEXT, the UUID or device name of an external log (default: all logs)
@@ -79,6 +83,8 @@ enum control_request_type {
 	CONTROL_SET,
 	CONTROL_SPARE_ADDED,
 	CONTROL_SPARE_REMOVED,
+	CONTROL_RESERVE,
+	CONTROL_RESERVE_IF_POSSIBLE,
 	CONTROL_REQUEST_END
 };
 

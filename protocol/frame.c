@@ -260,6 +260,40 @@ static void read_ended(struct bytes_reader *reader, struct record *record)
 		record->ended.lives[leg] = bytes_read_u64(reader);
 }
 
+static void write_reservation(struct bytes_writer *writer, const struct record *record)
+{
+	write_uuid(writer, &record->reservation.mirror);
+	bytes_write_u64(writer, record->reservation.request);
+	bytes_write_u64(writer, record->reservation.drain);
+	bytes_write_u64(writer, record->reservation.generation);
+}
+
+static void read_reservation(struct bytes_reader *reader, struct record *record)
+{
+	read_uuid(reader, &record->reservation.mirror);
+	record->reservation.request = bytes_read_u64(reader);
+	record->reservation.drain = bytes_read_u64(reader);
+	record->reservation.generation = bytes_read_u64(reader);
+}
+
+static void write_drained(struct bytes_writer *writer, const struct record *record)
+{
+	write_uuid(writer, &record->drained.mirror);
+	bytes_write_u64(writer, record->drained.drain);
+	bytes_write_u8(writer, (uint8_t)record->drained.state);
+}
+
+/* A later release may have further reasons to wait. */
+static void read_drained(struct bytes_reader *reader, struct record *record)
+{
+	uint8_t state;
+
+	read_uuid(reader, &record->drained.mirror);
+	record->drained.drain = bytes_read_u64(reader);
+	state = bytes_read_u8(reader);
+	record->drained.state = state < DRAIN_STATES_END ? (enum drain_state)state : DRAIN_UNKNOWN;
+}
+
 /* A reader ignores the bytes that `read` leaves, so a later release can append fields. */
 static const struct extension_type {
 	const char *name;
@@ -275,6 +309,8 @@ static const struct extension_type {
     [RECORD_SURVIVOR] = {"SURVIVOR", 5, 0, write_survivor, read_survivor},
     [RECORD_UPKEEP] = {"UPKEEP", 6, 0, write_upkeep_record, read_upkeep_record},
     [RECORD_ENDED] = {"ENDED", 7, 0, write_ended, read_ended},
+    [RECORD_RESERVATION] = {"RESERVATION", 8, 0, write_reservation, read_reservation},
+    [RECORD_DRAINED] = {"DRAINED", 9, 0, write_drained, read_drained},
 };
 
 static void write_extension(struct bytes_writer *writer, const struct record *record)

@@ -39,6 +39,8 @@ enum record_type {
 	RECORD_SURVIVOR,    /* the legs that the sender has checked since a request to fail the other one */
 	RECORD_UPKEEP,	    /* the sender's automatic tasks, and what it wants the superblock to record */
 	RECORD_ENDED,	    /* earlier incarnations of the sender that its slot header may still show */
+	RECORD_RESERVATION, /* the sender's mirrorlogctl wants to prepare a disk, or may */
+	RECORD_DRAINED,	    /* whether the sender can still write to a disk that is not a member */
 	RECORD_UNSUPPORTED, /* only read: a required extension record that this release does not know */
 	RECORD_END
 };
@@ -145,6 +147,32 @@ struct record_ended {
 	uint64_t lives[LEGS]; /* 0: none */
 };
 
+/* Replaces the sender's previous record for this mirror. */
+struct record_reservation {
+	struct uuid mirror;
+	uint64_t
+	    request; /* a random number; 0: none. The sender holds the reservation if the superblock has it */
+	uint64_t drain;	     /* a random number that each member answers with DRAINED; 0: none */
+	uint64_t generation; /* of the superblock whose members are exempt from the drain */
+};
+
+enum drain_state {
+	DRAIN_UNKNOWN,
+	DRAIN_DONE,
+	DRAIN_SUPERBLOCK, /* the sender uses an older superblock, or a disk is about to join */
+	DRAIN_TABLES,
+	DRAIN_IO, /* of its daemon, or of a previous one */
+	DRAIN_TOOL,
+	DRAIN_STATES_END
+};
+
+/* Replaces the sender's previous record for this drain. */
+struct record_drained {
+	struct uuid mirror;
+	uint64_t drain;
+	enum drain_state state;
+};
+
 struct record {
 	enum record_type type;
 	union {
@@ -162,6 +190,8 @@ struct record {
 		struct record_survivor survivor;
 		struct record_upkeep upkeep;
 		struct record_ended ended;
+		struct record_reservation reservation;
+		struct record_drained drained;
 		uint16_t unsupported; /* the type number on the wire */
 	};
 };

@@ -45,8 +45,9 @@ enum event_type {
 	EVENT_TABLES,	  /* answers EFFECT_TABLES */
 	EVENT_HEALTH,	  /* answers EFFECT_HEALTH; and by itself (token 0) after each device-mapper event */
 	EVENT_HEALED,	  /* answers EFFECT_HEAL, also after EFFECT_HEAL_STOP */
-	EVENT_COMMAND,	  /* an administrator's command; EFFECT_ANSWER answers */
-	EVENT_TIMER,	  /* the core's deadline has passed */
+	EVENT_IDLE_CHECKED, /* answers EFFECT_CHECK_IDLE */
+	EVENT_COMMAND,	    /* an administrator's command; EFFECT_ANSWER answers */
+	EVENT_TIMER,	    /* the core's deadline has passed */
 	EVENT_DISTRUST, /* requests have failed in the kernel, so any table may have written to one leg (hazard K21) */
 
 	/* For external tables only. */
@@ -102,6 +103,8 @@ enum command_type {
 	COMMAND_SET,	       /* name, settings */
 	COMMAND_SPARE_ADDED,   /* name: expect one spare more */
 	COMMAND_SPARE_REMOVED,
+	COMMAND_RESERVE, /* name; see protocol/control.h */
+	COMMAND_RESERVE_IF_POSSIBLE,
 };
 
 struct command {
@@ -179,6 +182,11 @@ struct event {
 			const char *name;
 			struct mirror_health letters;
 		} health;
+		struct {
+			bool
+			    has_io; /* in flight: to a disk after its EFFECT_CLOSE, or from a former daemon */
+			bool tool_runs; /* a mirrorlogctl of this node has the mirror's lock */
+		} idle;
 		struct command command;
 		const struct external_start *start;
 		struct {
@@ -218,9 +226,10 @@ enum effect_type {
 	EFFECT_FAIL_QUEUED, /* if the disk is a multipath map without paths, fail the I/O that it has queued. No answer */
 	EFFECT_EXPEL, /* have fence.node fenced, unless fencing does not work or quorum would be lost. No answer */
 	EFFECT_HEAL, /* prepare a disk for a failed leg, and command the leg change. One at a time for a mirror */
-	EFFECT_HEAL_STOP, /* end the one with this token early */
-	EFFECT_LOG,	  /* a line for the log of the daemon */
-	EFFECT_ANSWER,	  /* to EVENT_COMMAND, with its token */
+	EFFECT_HEAL_STOP,  /* end the one with this token early */
+	EFFECT_CHECK_IDLE, /* what else on this node may write to disks of idle_mirror? */
+	EFFECT_LOG,	   /* a line for the log of the daemon */
+	EFFECT_ANSWER,	   /* to EVENT_COMMAND, with its token */
 
 	/* For external tables only. A token is the ID that the core gave to a table, and is never 0. */
 	EFFECT_LIST_TARGETS, /* list the `mirror userspace` targets of all devices, until that succeeds. One at a time */
@@ -299,6 +308,7 @@ struct effect {
 			enum heal_method method;
 		} heal;
 		const struct table_plan *tables;
+		struct uuid idle_mirror;
 		const char *health; /* name of the mirror */
 		struct {
 			int priority; /* LOG_ERR .. LOG_DEBUG of syslog(3) */

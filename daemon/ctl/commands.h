@@ -26,6 +26,7 @@ struct arguments {
 	uint32_t region_bytes, nodes; /* 0: not given */
 	bool json, degraded, repair, wipe, assume_clean, all, force, assume_inactive, fail_on_mismatch;
 	bool automatic, cancel, list;
+	leg_set_t undrained; /* the legs that were members when the command got its reservation (reserve.h) */
 };
 
 typedef enum exit_status command_fn(const struct arguments *arguments);

@@ -11,6 +11,7 @@
 #include "common/shell_word.h"
 #include "daemon/ctl/connection.h"
 #include "daemon/ctl/members.h"
+#include "daemon/ctl/reserve.h"
 #include "daemon/port/disk/holders.h"
 #include "daemon/port/system/sysfs.h"
 
@@ -101,8 +102,11 @@ enum exit_status legs_ask(const struct arguments *arguments, const struct found_
 		return complain("%s is not active on this node: %s", name, member_text(*ret_mirror, "text"));
 	if (arguments->automatic && !member_flag(*ret_mirror, "failed_by_error"))
 		return complain("%s has no leg that has failed with an error, so it is left alone", name);
-	for (unsigned leg = 0; leg < LEGS; leg++)
+	for (unsigned leg = 0; leg < LEGS; leg++) {
 		ret_legs[leg] = leg_take(*ret_mirror, found, leg);
+		if (ret_legs[leg].state == LEG_OUT && leg_set_has(arguments->undrained, leg))
+			return complain("leg %u of %s has just failed. Repeat the command", leg, name);
+	}
 	return STATUS_GOOD;
 }
 
@@ -247,6 +251,14 @@ enum exit_status legs_with_disks(const struct arguments *arguments, disks_comman
 								    : STATUS_FAILED;
 	find_free(found.items, found.count);
 	return status;
+}
+
+enum exit_status legs_with_reservation(const struct arguments *arguments, disks_command_fn *run_fn)
+{
+	struct arguments reserved = *arguments;
+	enum exit_status status = reserve(&reserved);
+
+	return status == STATUS_GOOD ? legs_with_disks(&reserved, run_fn) : status;
 }
 
 static enum exit_status fail(const struct arguments *arguments, const struct found_disks *found)

@@ -152,5 +152,5 @@ static enum exit_status re_add(const struct arguments *arguments, const struct f
 
 enum exit_status command_re_add(const struct arguments *arguments)
 {
-	return legs_with_disks(arguments, re_add);
+	return legs_with_reservation(arguments, re_add);
 }

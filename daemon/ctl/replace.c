@@ -4,6 +4,7 @@
 
 #include "common/shell_word.h"
 #include "daemon/ctl/new_disk.h"
+#include "daemon/ctl/reserve.h"
 
 static enum exit_status rebuild_on(const struct arguments *arguments, const struct found_disks *found,
 				   const struct leg legs[LEGS], unsigned leg, const char *path)
@@ -19,7 +20,11 @@ static enum exit_status rebuild_on(const struct arguments *arguments, const stru
 		status = leg_request(arguments, leg, LEG_OUT, &legs[leg].disk);
 	if (status != STATUS_GOOD)
 		return status;
-	status = new_disk_build(arguments, metadata_disk(found, path), leg, &uuid);
+	/* A late error of the previous disk would fail the new one. */
+	if (legs[leg].state != LEG_OUT)
+		status = reserve_again(arguments);
+	if (status == STATUS_GOOD)
+		status = new_disk_build(arguments, metadata_disk(found, path), leg, &uuid);
 	if (status != STATUS_GOOD && legs[leg].state != LEG_OUT)
 		(void)complain(
 		    "leg %u is out now. To continue with its previous disk: mirrorlogctl re-add %s %u", leg,
@@ -55,10 +60,10 @@ static enum exit_status add(const struct arguments *arguments, const struct foun
 
 enum exit_status command_replace(const struct arguments *arguments)
 {
-	return legs_with_disks(arguments, replace);
+	return legs_with_reservation(arguments, replace);
 }
 
 enum exit_status command_add(const struct arguments *arguments)
 {
-	return legs_with_disks(arguments, add);
+	return legs_with_reservation(arguments, add);
 }

@@ -10,6 +10,7 @@
 #include "daemon/ctl/external.h"
 #include "daemon/ctl/members.h"
 #include "daemon/ctl/new_disk.h"
+#include "daemon/ctl/reserve.h"
 #include "daemon/ctl/set.h"
 #include "daemon/ctl/table.h"
 #include "daemon/port/control/json_add.h"
@@ -125,7 +126,7 @@ static enum exit_status with_legs(const struct arguments *arguments, const struc
 
 enum exit_status command_spare_add_or_use(const struct arguments *arguments)
 {
-	return legs_with_disks(arguments, with_legs);
+	return legs_with_reservation(arguments, with_legs);
 }
 
 /* --- remove and list, which need no daemon --- */
@@ -159,16 +160,21 @@ static enum exit_status remove_missing(const struct arguments *arguments, const 
 	return status;
 }
 
-static enum exit_status remove_spare(const struct arguments *arguments, const struct found_disks *found)
+static enum exit_status complain_no_spare(const struct arguments *arguments)
+{
+	return refuse_external(arguments) ? STATUS_FAILED
+					  : complain("%s is not a spare of %s. Next: mirrorlogctl spare list",
+						     arguments->words[1], arguments->words[0]);
+}
+
+static enum exit_status erase_spare(const struct arguments *arguments, const struct found_disks *found)
 {
 	const char *name = arguments->words[0], *path = arguments->words[1];
 	struct disk disk;
 	bool good;
 
 	if (!is_waiting(found, metadata_disk(found, path), name))
-		return refuse_external(arguments)
-			   ? STATUS_FAILED
-			   : complain("%s is not a spare of %s. Next: mirrorlogctl spare list", path, name);
+		return complain_no_spare(arguments);
 	good = disk_look(&disk, path, arguments->disks_dir != NULL) && disk_claim(&disk) &&
 	       metadata_is_unchanged(&disk, metadata_disk(found, path));
 	if (good && disk.reused) {
@@ -180,6 +186,18 @@ static enum exit_status remove_spare(const struct arguments *arguments, const st
 	if (good)
 		set_count_spare(arguments, metadata_disk(found, path)->label.name, false);
 	return good ? STATUS_GOOD : STATUS_FAILED;
+}
+
+/* The first search only tells the mirror's UUID, because another node may take the spare until this one has the reservation. */
+static enum exit_status remove_spare(const struct arguments *arguments, const struct found_disks *found)
+{
+	const struct labelled_disk *spare = metadata_disk(found, arguments->words[1]);
+	enum exit_status status;
+
+	if (!is_waiting(found, spare, arguments->words[0]))
+		return complain_no_spare(arguments);
+	status = reserve_if_possible(arguments, &spare->label.mirror);
+	return status == STATUS_GOOD ? legs_with_disks(arguments, erase_spare) : status;
 }
 
 enum exit_status command_spare_remove(const struct arguments *arguments)

@@ -100,6 +100,7 @@ static void copy_borrowed(struct seen_event *seen)
 	case EVENT_DISTRUST:
 	case EVENT_FENCE_HELD:
 	case EVENT_EXIT:
+	case EVENT_IDLE_CHECKED:
 	case EVENT_TIMER: break;
 	}
 }

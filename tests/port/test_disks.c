@@ -14,12 +14,14 @@
 #include <sys/file.h>
 #include <sys/ioctl.h>
 #include <sys/mount.h>
+#include <sys/prctl.h>
 #include <sys/stat.h>
 #include <sys/wait.h>
 #include <unistd.h>
 
 #include "daemon/port/disk/disks.h"
 #include "daemon/port/system/open_mirrors.h"
+#include "daemon/port/system/tool_lock.h"
 #include "protocol/superblock_v1.h"
 
 #define MIB UINT64_C(1048576)
@@ -581,6 +583,86 @@ static void test_close_during_writes(void **state)
 	wait_until_closed(disk_path(lab, "b"));
 }
 
+/* --- EFFECT_CHECK_IDLE --- */
+
+static struct effect idle_effect(uint8_t mirror)
+{
+	return (struct effect){.type = EFFECT_CHECK_IDLE, .idle_mirror = uuid_of(mirror)};
+}
+
+static const struct event *check_idle(struct lab *lab, uint8_t mirror)
+{
+	ask(lab, idle_effect(mirror));
+	return answer(lab, EVENT_IDLE_CHECKED);
+}
+
+/* A request counts until the loop has answered it. */
+static bool flush_is_reported(struct lab *lab, bool closes, uint8_t mirror)
+{
+	size_t count = lab->test->event_count;
+	const struct event *event;
+
+	ask(lab, (struct effect){.type = EFFECT_FLUSH, .disks = {lab->b}});
+	if (closes)
+		close_disk(lab, lab->b);
+	ask(lab, idle_effect(mirror));
+	port_test_run(lab->test, count + 2);
+	event = &lab->test->events[count + (lab->test->events[count].event.type == EVENT_IO)].event;
+	assert_int_equal(event->type, EVENT_IDLE_CHECKED);
+	return event->idle.has_io;
+}
+
+static void test_idle_check_sees_io_to_closed_disks(void **state)
+{
+	struct lab *lab = *state;
+
+	open_mirror(lab);
+	assert_false(flush_is_reported(lab, false, 0x10));
+	assert_true(flush_is_reported(lab, true, 0x10));
+	assert_false(check_idle(lab, 0x10)->idle.has_io);
+	open_mirror(lab);
+	assert_false(flush_is_reported(lab, true, 0x20));
+}
+
+static void test_idle_check_sees_a_former_daemon(void **state)
+{
+	struct lab *lab = *state;
+	struct disks *former = lab->disks;
+
+	open_mirror(lab);
+	assert_int_equal(disks_open(&lab->test->config, &lab->disks), 0);
+	assert_true(check_idle(lab, 0x10)->idle.has_io);
+	assert_false(check_idle(lab, 0x20)->idle.has_io);
+	disks_close(former);
+	/* The threads release their descriptors only after they can be joined. */
+	for (unsigned i = 0; i < 100 && check_idle(lab, 0x10)->idle.has_io; i++)
+		port_test_run_for(lab->test, 20);
+	assert_false(check_idle(lab, 0x10)->idle.has_io);
+}
+
+static void test_idle_check_sees_a_tool_until_it_exits(void **state)
+{
+	struct lab *lab = *state;
+	const struct uuid mirror = uuid_of(0x10);
+	int status;
+	pid_t tool;
+
+	assert_false(check_idle(lab, 0x10)->idle.tool_runs);
+	tool = fork();
+	assert_true(tool >= 0);
+	if (tool == 0) {
+		(void)prctl(PR_SET_PDEATHSIG, SIGKILL);
+		_exit(tool_lock_take(lab->test->config.run_dir, &mirror) == 0 ? raise(SIGSTOP) : 1);
+	}
+	assert_true(waitpid(tool, &status, WUNTRACED) == tool && WIFSTOPPED(status));
+	assert_true(check_idle(lab, 0x10)->idle.tool_runs);
+	assert_false(check_idle(lab, 0x20)->idle.tool_runs);
+	assert_int_equal(tool_lock_take(lab->test->config.run_dir, &mirror), -EAGAIN);
+	assert_int_equal(kill(tool, SIGKILL), 0);
+	assert_int_equal(waitpid(tool, &status, 0), tool);
+	assert_false(check_idle(lab, 0x10)->idle.tool_runs);
+}
+
 /* A loop device that becomes read-only: an error for each disk. */
 static void test_errors_of_one_disk(void **state)
 {
@@ -952,6 +1034,9 @@ int main(int argc, char *argv[])
 	    TEST(test_write_to_one_disk),
 	    TEST(test_many_effects),
 	    TEST(test_close_during_writes),
+	    TEST(test_idle_check_sees_io_to_closed_disks),
+	    TEST(test_idle_check_sees_a_former_daemon),
+	    TEST(test_idle_check_sees_a_tool_until_it_exits),
 	    TEST(test_errors_of_one_disk),
 	    TEST(test_copy_all),
 	    TEST(test_copy_compare),

@@ -11,7 +11,7 @@ foreach name : [
     'degraded',
     'device_damage',
     'discarded_disks',
-    'disk_names',
+    'disk_names', 'disk_reservation',
     'extents', 'flush_failure',
     'failed_requests',
     'fit',

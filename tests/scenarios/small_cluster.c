@@ -70,6 +70,7 @@ struct node {
 	char last_error[512];
 	struct heal_attempt heal;
 	uint64_t heal_token;
+	bool has_late_io, tool_runs;
 };
 
 struct mirror {
@@ -682,6 +683,25 @@ static void do_watch(struct small_cluster *cluster, node_id_t node, const struct
 	dead_tell(cluster, node, effect->fence.node);
 }
 
+static void do_check_idle(struct small_cluster *cluster, node_id_t node, const struct effect *effect)
+{
+	struct event *event = event_add(cluster, node, EVENT_IDLE_CHECKED, 0);
+
+	event->token = effect->token;
+	event->idle.has_io = node_of(cluster, node)->has_late_io;
+	event->idle.tool_runs = node_of(cluster, node)->tool_runs;
+}
+
+void former_disk_has_io(struct small_cluster *cluster, node_id_t node, bool has)
+{
+	node_of(cluster, node)->has_late_io = has;
+}
+
+void tool_runs(struct small_cluster *cluster, node_id_t node, bool runs)
+{
+	node_of(cluster, node)->tool_runs = runs;
+}
+
 static void perform(struct small_cluster *cluster, node_id_t node, const struct effect *effect)
 {
 	switch (effect->type) {
@@ -713,6 +733,7 @@ static void perform(struct small_cluster *cluster, node_id_t node, const struct 
 		node_of(cluster, node)->heal = (struct heal_attempt){true, effect->heal.method};
 		node_of(cluster, node)->heal_token = effect->token;
 		break;
+	case EFFECT_CHECK_IDLE: do_check_idle(cluster, node, effect); break;
 	case EFFECT_FAIL_QUEUED:
 	case EFFECT_EXPEL: break; /* see work_of() */
 	case EFFECT_ANSWER: do_answer(node_of(cluster, node), effect); break;

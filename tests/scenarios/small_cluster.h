@@ -76,6 +76,10 @@ struct heal_attempt {
 struct heal_attempt heal_of(struct small_cluster *cluster, node_id_t node);
 void heal_ends(struct small_cluster *cluster, node_id_t node, int error);
 
+/* What EFFECT_CHECK_IDLE finds on that node. */
+void former_disk_has_io(struct small_cluster *cluster, node_id_t node, bool has);
+void tool_runs(struct small_cluster *cluster, node_id_t node, bool runs);
+
 /* Until the next view, the others believe that its daemon lacks the later features. */
 void node_is_older(struct small_cluster *cluster, node_id_t node);
 void node_announces(struct small_cluster *cluster, node_id_t node, uint64_t compatible_features);

@@ -277,6 +277,44 @@ static void ended_record_survives_round_trip(void **state)
 	expect_end(&reader);
 }
 
+static void reservation_record_survives_round_trip(void **state)
+{
+	const struct record_reservation sent = {.mirror = MIRROR,
+						.request = 7,
+						.drain = 8,
+						.generation = GENERATION_FIRST_EPOCH};
+
+	(void)state;
+	frame_put(&frame, &(struct record){.type = RECORD_RESERVATION, .reservation = sent});
+	/* Type 8, optional, 40 bytes. */
+	assert_memory_equal(frame.bytes + FRAME_HEADER_BYTES, "\x03mirrorlogd\x08\0\0\0\x28\0", GONE_BYTES);
+	struct frame_reader reader = open_frame();
+	struct record_reservation received = expect_record(&reader, RECORD_RESERVATION).reservation;
+
+	assert_memory_equal(&received, &sent, sizeof(sent));
+	expect_end(&reader);
+}
+
+static void unknown_drain_state_reads_as_no_reply(void **state)
+{
+	struct record record = {.type = RECORD_DRAINED,
+				.drained = {.mirror = MIRROR, .drain = 8, .state = DRAIN_DONE}};
+
+	(void)state;
+	frame_put(&frame, &record);
+	/* Type 9, optional, 25 bytes. */
+	assert_memory_equal(frame.bytes + FRAME_HEADER_BYTES, "\x03mirrorlogd\x09\0\0\0\x19\0", GONE_BYTES);
+	record.drained.state = DRAIN_STATES_END;
+	frame_put(&frame, &record);
+	struct frame_reader reader = open_frame();
+	struct record_drained received = expect_record(&reader, RECORD_DRAINED).drained;
+
+	assert_int_equal(received.drain, 8);
+	assert_int_equal(received.state, DRAIN_DONE);
+	assert_int_equal(expect_record(&reader, RECORD_DRAINED).drained.state, DRAIN_UNKNOWN);
+	expect_end(&reader);
+}
+
 static void survivor_record_survives_round_trip(void **state)
 {
 	const struct record_survivor sent = {.mirror = MIRROR,
@@ -359,6 +397,8 @@ int main(void)
 	    TEST(visibility_record_survives_round_trip),
 	    TEST(later_visibility_results_read_as_missing_in_the_released_field),
 	    TEST(ended_record_survives_round_trip),
+	    TEST(reservation_record_survives_round_trip),
+	    TEST(unknown_drain_state_reads_as_no_reply),
 	    TEST(survivor_record_survives_round_trip),
 	    TEST(upkeep_record_survives_round_trip),
 	    TEST(uuid_in_payload_yields_no_gone_record_for_it),

@@ -5,6 +5,7 @@
 #include <stdio.h>
 
 #include "daemon/core/managed/internal.h"
+#include "daemon/core/managed/legs/reservation.h"
 #include "daemon/core/managed/probes.h"
 
 static void answer(struct core *core, uint64_t token, int error, const char *text)
@@ -87,6 +88,27 @@ static void confirm_dead(struct core *core, const struct event *event)
 	}
 }
 
+/*
+ * A node that cannot get the reservation checks that no other has it. The sender already has its lock, so a reservation that this
+ * node does not know yet waits for it.
+ */
+static void reserve_if_possible(struct core *core, const struct event *event)
+{
+	struct mirror *mirror = mirror_by_name(&core->mirrors, event->command.name);
+	node_id_t node = NODE_NONE;
+	struct uuid id;
+
+	if (mirror != NULL && mirror_handle_command(mirror, &event->command, event->token) == NULL)
+		return;
+	if (uuid_from_text(event->command.name, &id))
+		node = replica_reserving_node(&core->host.replica, &id);
+	if (node == NODE_NONE)
+		answer(core, event->token, 0, "");
+	else
+		answer(core, event->token, -EBUSY,
+		       effect_text(&core->host.effects, RESERVATION_HELD_TEXT, node));
+}
+
 void commands_handle(struct core *core, const struct event *event)
 {
 	const struct command *command = &event->command;
@@ -99,6 +121,7 @@ void commands_handle(struct core *core, const struct event *event)
 	case COMMAND_COPY_RESUME:
 	case COMMAND_COPY_RATE: set_resync_limits(core, event); return;
 	case COMMAND_CONFIRM_DEAD: confirm_dead(core, event); return;
+	case COMMAND_RESERVE_IF_POSSIBLE: reserve_if_possible(core, event); return;
 	default: break;
 	}
 	mirror = mirror_by_name(&core->mirrors, command->name);

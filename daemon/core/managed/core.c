@@ -46,6 +46,7 @@ void core_free(struct core *core)
 	while (!LIST_EMPTY(&core->mirrors))
 		mirror_free(LIST_FIRST(&core->mirrors));
 	report_fini(&core->report);
+	drains_fini(&core->drains);
 	replica_fini(&core->host.replica);
 	effects_fini(&core->host.effects);
 	free(core);
@@ -217,6 +218,18 @@ static void on_healed(struct core *core, const struct event *event)
 	advance(core, mirror);
 }
 
+static void on_idle_checked(struct core *core, const struct event *event)
+{
+	struct mirror *mirror = mirror_by_token(&core->mirrors, event->token);
+
+	if (mirror == NULL) {
+		drains_checked(&core->drains, &core->host, &core->mirrors, event);
+		return;
+	}
+	mirror_handle_idle(mirror, event);
+	advance(core, mirror);
+}
+
 /* --- the group --- */
 
 static void on_view(struct core *core, const struct event *event)
@@ -249,6 +262,8 @@ static const struct uuid *record_mirror(const struct record *record)
 	case RECORD_SURVIVOR: return &record->survivor.mirror;
 	case RECORD_UPKEEP: return &record->upkeep.mirror;
 	case RECORD_ENDED: return &record->ended.mirror;
+	case RECORD_RESERVATION: return &record->reservation.mirror;
+	case RECORD_DRAINED: return &record->drained.mirror;
 	case RECORD_MARKS:
 	case RECORD_DIRT: return &record->regions.mirror;
 	default: return NULL;
@@ -315,6 +330,7 @@ static bool handle(struct core *core, const struct event *event)
 	case EVENT_TABLES: on_tables(core, event); return false;
 	case EVENT_HEALTH: on_health(core, event); return false;
 	case EVENT_HEALED: on_healed(core, event); return false;
+	case EVENT_IDLE_CHECKED: on_idle_checked(core, event); return false;
 	case EVENT_TIMER: due_advance(core); return false;
 	case EVENT_STANDING: on_standing(core, event); break;
 	case EVENT_DISTRUST: on_distrust(core); break;
@@ -339,8 +355,12 @@ void core_step(struct core *core, const struct event *event, struct effects *ret
 	core->host.now_ns = event->now_ns;
 	core->host.wall_s = event->wall_s;
 	if (!handle(core, event)) {
+		uint64_t drain_ns = drains_advance(&core->drains, &core->host, &core->mirrors);
+
 		fence_hold(core);
-		core->report_ns = report_advance(&core->report, &core->host, &core->mirrors);
+		core->report_ns = report_advance(&core->report, &core->host, &core->mirrors, &core->drains);
+		if (drain_ns < core->report_ns)
+			core->report_ns = drain_ns;
 	}
 	ret_effects->items = core->host.effects.items;
 	ret_effects->count = core->host.effects.count;

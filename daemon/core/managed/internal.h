@@ -3,6 +3,7 @@
 #ifndef DAEMON_CORE_INTERNAL_H
 #define DAEMON_CORE_INTERNAL_H
 
+#include "daemon/core/managed/drain.h"
 #include "daemon/core/managed/host.h"
 #include "daemon/core/managed/mirror.h"
 #include "daemon/core/managed/report.h"
@@ -12,6 +13,7 @@ struct core {
 	struct mirror_list mirrors;
 	uint32_t mirror_number; /* of the newest one */
 	bool fencing;		/* EFFECT_FENCE_HOLD stands */
+	struct drains drains;
 	struct report report;
 	uint64_t report_ns; /* when there may be something to say */
 	uint64_t wake_ns;   /* no mirror has something to do before */

@@ -89,6 +89,7 @@ static void create_modules(struct mirror *mirror, bool devices_exist)
 	mirror->hang = (struct hang){.context = context};
 	mirror->isolation = (struct isolation){.context = context, .copier = &mirror->copier};
 	mirror->visibility = (struct visibility){.context = context};
+	mirror->reservation = (struct reservation){.context = context, .devices = &mirror->devices};
 
 	upkeep_init(&mirror->upkeep, context, &mirror->copier.verify, &mirror->visibility);
 
@@ -335,8 +336,9 @@ static bool step(struct mirror *mirror)
 {
 	const struct context *context = &mirror->context;
 
-	if (requests_advance(mirror) || upkeep_advance(&mirror->upkeep) || step_lifecycle(mirror) ||
-	    step_legs(mirror) || grow_advance(&mirror->grow) || devices_advance(&mirror->devices) ||
+	if (requests_advance(mirror) || upkeep_advance(&mirror->upkeep) ||
+	    reservation_advance(&mirror->reservation) || step_lifecycle(mirror) || step_legs(mirror) ||
+	    grow_advance(&mirror->grow) || devices_advance(&mirror->devices) ||
 	    linger_advance(&mirror->linger) || copier_advance(&mirror->copier) ||
 	    slot_recovery_advance(&mirror->recovery))
 		return true;
@@ -524,6 +526,11 @@ void mirror_handle_healed(struct mirror *mirror, const struct event *event)
 	heal_ended(mirror->upkeep.heal, event->healed.error, event->healed.text);
 }
 
+void mirror_handle_idle(struct mirror *mirror, const struct event *event)
+{
+	reservation_polled(&mirror->reservation, event->idle.tool_runs);
+}
+
 bool mirror_handle_found(struct mirror *mirror, const struct event *event)
 {
 	spares_found(mirror->upkeep.spares, event);
@@ -573,6 +580,8 @@ const char *mirror_handle_command(struct mirror *mirror, const struct command *c
 			return "it is not active here";
 		return leg_request_start(&mirror->context, &command->change, command->automatic, token);
 	case COMMAND_GROW: return grow_start(&mirror->grow, command->size_bytes, token);
+	case COMMAND_RESERVE:
+	case COMMAND_RESERVE_IF_POSSIBLE: return reservation_start(&mirror->reservation, token);
 	case COMMAND_CHECK_DISK: return visibility_ask(&mirror->visibility, &command->change.disk, token);
 	default: return "no such command";
 	}
@@ -613,6 +622,11 @@ const struct copier *mirror_copier(const struct mirror *mirror)
 const struct survivor *mirror_survivor(const struct mirror *mirror)
 {
 	return &mirror->survivor;
+}
+
+const struct reservation *mirror_reservation(const struct mirror *mirror)
+{
+	return &mirror->reservation;
 }
 
 const struct upkeep_parts *mirror_upkeep(const struct mirror *mirror)

@@ -48,6 +48,7 @@ void mirror_handle_io(struct mirror *mirror, const struct event *event);
 void mirror_handle_tables(struct mirror *mirror, const struct event *event);
 void mirror_handle_health(struct mirror *mirror, const struct event *event);
 void mirror_handle_healed(struct mirror *mirror, const struct event *event);
+void mirror_handle_idle(struct mirror *mirror, const struct event *event);
 
 /* See EVENT_DISTRUST and core_distrust_is_stored(). */
 void mirror_distrust_tables(struct mirror *mirror);
@@ -79,6 +80,7 @@ const struct io_health *mirror_io_health(const struct mirror *mirror);
 const struct copier *mirror_copier(const struct mirror *mirror);
 
 const struct survivor *mirror_survivor(const struct mirror *mirror);
+const struct reservation *mirror_reservation(const struct mirror *mirror);
 const struct upkeep_parts *mirror_upkeep(const struct mirror *mirror);
 
 /* The path of the failed leg's disk if that was modified independently; otherwise empty. */

@@ -17,6 +17,7 @@
 #include "daemon/core/managed/legs/isolation.h"
 #include "daemon/core/managed/legs/leader.h"
 #include "daemon/core/managed/legs/participant.h"
+#include "daemon/core/managed/legs/reservation.h"
 #include "daemon/core/managed/legs/survivor.h"
 #include "daemon/core/managed/legs/visibility.h"
 #include "daemon/core/managed/metadata/admission.h"
@@ -106,6 +107,7 @@ struct mirror {
 	struct hang hang;
 	struct isolation isolation;
 	struct visibility visibility;
+	struct reservation reservation;
 	struct failed_disk failed_disk;
 
 	struct upkeep_parts upkeep;

@@ -18,6 +18,8 @@ static void said_mirror_free(struct said_node *node, struct said_mirror *mirror)
 {
 	LIST_REMOVE(mirror, entry);
 	node->mirror_count--;
+	if (mirror->reservation.drain != 0)
+		LIST_REMOVE(mirror, draining_entry);
 	mirror->all->nodes[mirror->node - 1] = NULL;
 	mirror->all->visibility_requests &= ~(UINT32_C(1) << (mirror->node - 1));
 	replica_mirror_end(mirror->all);
@@ -207,6 +209,41 @@ static void apply_upkeep(struct replica *replica, node_id_t sender, const struct
 		mirror->upkeep = *said;
 }
 
+static void apply_reservation(struct replica *replica, node_id_t sender,
+			      const struct record_reservation *said)
+{
+	struct said_mirror *mirror = said_by(replica, sender, &said->mirror);
+
+	if (mirror == NULL)
+		return;
+	if (mirror->reservation.drain != 0)
+		LIST_REMOVE(mirror, draining_entry);
+	if (said->drain != 0)
+		LIST_INSERT_HEAD(&replica->draining, mirror, draining_entry);
+	if (said->drain != mirror->reservation.drain)
+		memset(mirror->drained, 0, sizeof(mirror->drained));
+	mirror->reservation = *said;
+}
+
+struct said_mirror *replica_drain_holder(const struct replica *replica, const struct record_drained *reply)
+{
+	struct said_mirror *mirror;
+
+	LIST_FOREACH (mirror, &replica->draining, draining_entry)
+		if (mirror->reservation.drain == reply->drain &&
+		    uuid_equal(&mirror->reservation.mirror, &reply->mirror))
+			break;
+	return mirror;
+}
+
+static void apply_drained(struct replica *replica, node_id_t sender, const struct record_drained *said)
+{
+	struct said_mirror *holder = replica_drain_holder(replica, said);
+
+	if (holder != NULL)
+		holder->drained[sender - 1] = said->state;
+}
+
 static bool node_says_dead(const struct said_node *said, node_id_t node, uint64_t boot)
 {
 	const struct dead_boot *dead;
@@ -272,6 +309,8 @@ void replica_apply(struct replica *replica, node_id_t sender, const struct recor
 	case RECORD_SURVIVOR: apply_survivor(replica, sender, &record->survivor); break;
 	case RECORD_UPKEEP: apply_upkeep(replica, sender, &record->upkeep); break;
 	case RECORD_ENDED: apply_ended(replica, sender, &record->ended); break;
+	case RECORD_RESERVATION: apply_reservation(replica, sender, &record->reservation); break;
+	case RECORD_DRAINED: apply_drained(replica, sender, &record->drained); break;
 	case RECORD_UNSUPPORTED: node->unsupported = true; break;
 	case RECORD_END: break;
 	}
@@ -316,6 +355,16 @@ void replica_members(const struct replica *replica, struct record_complete *ret_
 	for (node_id_t node = 1; node <= AREAS_MAX; node++)
 		if (replica_is_member(replica, node))
 			ret_members->members[ret_members->count++] = node;
+}
+
+node_id_t replica_reserving_node(const struct replica *replica, const struct uuid *mirror)
+{
+	const struct said_by_all *all = mirror_find(replica, mirror);
+
+	for (node_id_t node = 1; all != NULL && node <= AREAS_MAX; node++)
+		if (all->nodes[node - 1] != NULL && all->nodes[node - 1]->reservation.request != 0)
+			return node;
+	return NODE_NONE;
 }
 
 bool replica_says_dead(const struct replica *replica, node_id_t node, uint64_t boot)

@@ -22,6 +22,9 @@ struct said_mirror {
 	struct record_survivor survivor;
 	struct record_upkeep upkeep;
 	struct record_ended ended;
+	struct record_reservation reservation;
+	enum drain_state drained[AREAS_MAX];	/* node id - 1: the replies to its drain */
+	LIST_ENTRY(said_mirror) draining_entry; /* while it has one */
 	struct region_set marks, dirt;
 };
 
@@ -65,6 +68,7 @@ struct said_node {
 struct replica {
 	struct said_node nodes[AREAS_MAX]; /* node id - 1 */
 	LIST_HEAD(, said_by_all) mirrors;
+	LIST_HEAD(, said_mirror) draining;
 };
 
 void replica_fini(struct replica *replica);
@@ -95,6 +99,12 @@ bool replica_all_support(const struct replica *replica, struct features features
 
 /* The members as RECORD_COMPLETE lists them. */
 void replica_members(const struct replica *replica, struct record_complete *ret_members);
+
+/* The report with the drain that `reply` answers; NULL if that is over. */
+struct said_mirror *replica_drain_holder(const struct replica *replica, const struct record_drained *reply);
+
+/* A member that wants or holds the reservation of that mirror; NODE_NONE if there is none. */
+node_id_t replica_reserving_node(const struct replica *replica, const struct uuid *mirror);
 
 /* True when a member says that this boot is dead. */
 bool replica_says_dead(const struct replica *replica, node_id_t node, uint64_t boot);

@@ -3,6 +3,7 @@
 
 #include <string.h>
 
+#include "daemon/core/managed/legs/reservation.h"
 #include "daemon/core/managed/legs/survivor.h"
 #include "daemon/core/managed/metadata/admission.h"
 #include "daemon/core/managed/upkeep/upkeep.h"
@@ -227,9 +228,32 @@ static void put_disk_checks(struct frame *frame, const struct mirror *mirror)
 	if (!frame->full && !mirror_visibility_is_reported(mirror))
 		put_urgent(frame, &(struct record){.type = RECORD_VISIBILITY,
 						   .visibility = mirror_visibility_record(mirror)});
+	if (!frame->full && !reservation_is_reported(mirror_reservation(mirror)))
+		put_urgent(frame,
+			   &(struct record){.type = RECORD_RESERVATION,
+					    .reservation = reservation_record(mirror_reservation(mirror))});
 	if (!frame->full && !survivor_is_reported(mirror_survivor(mirror)))
 		put_urgent(frame, &(struct record){.type = RECORD_SURVIVOR,
 						   .survivor = survivor_record(mirror_survivor(mirror))});
+}
+
+static bool drains_are_reported(const struct host *host, const struct drains *drains)
+{
+	const struct drain *drain;
+
+	LIST_FOREACH (drain, &drains->list, entry)
+		if (!drain_is_reported(drain, host))
+			return false;
+	return true;
+}
+
+static void put_drains(struct frame *frame, const struct drains *drains)
+{
+	const struct drain *drain;
+
+	LIST_FOREACH (drain, &drains->list, entry)
+		if (!frame->full && !drain_is_reported(drain, frame->host))
+			put_urgent(frame, &(struct record){.type = RECORD_DRAINED, .drained = drain->reply});
 }
 
 static bool all_is_said(const struct host *host, const struct mirror_list *mirrors)
@@ -242,7 +266,8 @@ static bool all_is_said(const struct host *host, const struct mirror_list *mirro
 		if (context_is_in_use(mirror_context(mirror)) &&
 		    (said == NULL || (said->said.stamp == 0 && !mirror_is_recording_recovery(mirror))))
 			return false;
-		if (!heartbeat_is_said(mirror) || !upkeep_is_reported(mirror_upkeep(mirror)))
+		if (!heartbeat_is_said(mirror) || !upkeep_is_reported(mirror_upkeep(mirror)) ||
+		    !reservation_is_reported(mirror_reservation(mirror)))
 			return false;
 	}
 	return true;
@@ -358,13 +383,15 @@ void report_check(struct report *report, const struct mirror *mirror)
 	if (!records_are_equal(&truth, &said->said) || !dirt_is_said(mirror, said) ||
 	    has_left_wanted(mirror, said) || !heartbeat_is_said(mirror) ||
 	    !mirror_visibility_is_reported(mirror) || !survivor_is_reported(mirror_survivor(mirror)) ||
-	    !upkeep_is_reported(mirror_upkeep(mirror)) || !ended_is_said(mirror, said))
+	    !upkeep_is_reported(mirror_upkeep(mirror)) || !ended_is_said(mirror, said) ||
+	    !reservation_is_reported(mirror_reservation(mirror)))
 		report->due_ns = 0;
 	else if (!regions_are_said(mirror, said) && regions_ns < report->due_ns)
 		report->due_ns = regions_ns;
 }
 
-uint64_t report_advance(struct report *report, struct host *host, struct mirror_list *mirrors)
+uint64_t report_advance(struct report *report, struct host *host, struct mirror_list *mirrors,
+			const struct drains *drains)
 {
 	struct frame frame = {.host = host,
 			      .writer = &report->frame,
@@ -375,10 +402,11 @@ uint64_t report_advance(struct report *report, struct host *host, struct mirror_
 
 	if (report->under_way || !replica_is_member(&host->replica, host->config.node))
 		return NEVER_NS;
-	if (host->now_ns < report->due_ns)
+	if (host->now_ns < report->due_ns && drains_are_reported(host, drains))
 		return report->due_ns;
 	frame_begin(&report->frame);
 	put_all(&frame, replica_node(&host->replica, host->config.node), mirrors);
+	put_drains(&frame, drains);
 	report->due_ns = frame.has_rest ? frame.regions_ns : NEVER_NS;
 	if (frame.records == 0)
 		return report->due_ns;

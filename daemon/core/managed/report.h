@@ -10,7 +10,7 @@
 
 #include "common/bytes.h"
 #include "daemon/core/managed/host.h"
-#include "daemon/core/managed/mirror.h"
+#include "daemon/core/managed/drain.h"
 
 struct report {
 	bool under_way;
@@ -29,6 +29,7 @@ void report_restart(struct report *report);
 void report_check(struct report *report, const struct mirror *mirror);
 
 /* Send a frame if there is something to say. Returns when to look again; NEVER_NS: after the next event. */
-uint64_t report_advance(struct report *report, struct host *host, struct mirror_list *mirrors);
+uint64_t report_advance(struct report *report, struct host *host, struct mirror_list *mirrors,
+			const struct drains *drains);
 
 #endif

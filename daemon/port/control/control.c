@@ -118,6 +118,8 @@ static const enum command_type command_types[CONTROL_REQUEST_END] = {
     [CONTROL_SET] = COMMAND_SET,
     [CONTROL_SPARE_ADDED] = COMMAND_SPARE_ADDED,
     [CONTROL_SPARE_REMOVED] = COMMAND_SPARE_REMOVED,
+    [CONTROL_RESERVE] = COMMAND_RESERVE,
+    [CONTROL_RESERVE_IF_POSSIBLE] = COMMAND_RESERVE_IF_POSSIBLE,
 };
 
 /* The core answers within this call, or much later: control_answer(). */

@@ -115,7 +115,8 @@ struct io_lock disk_lock(const struct disks *disks, const struct labelled_disk *
 				.daemon = disks->daemon,
 				.major = labelled->major,
 				.minor = labelled->minor,
-				.number = number};
+				.number = number,
+				.mirror = labelled->label.mirror};
 }
 
 struct disk *disk_open(struct disks *disks, const struct labelled_disk *labelled, struct search *search,

@@ -13,6 +13,7 @@
 #include "daemon/port/disk/disks_private.h"
 #include "daemon/port/system/block_device.h"
 #include "daemon/port/system/log.h"
+#include "daemon/port/system/tool_lock.h"
 
 /* A mirror gets memory for so many requests at a time. The first ones come with its activation: later a mark that waits
  * for its write must not wait for memory. */
@@ -318,11 +319,46 @@ static void remember(const struct disks *disks, const struct effect *effect)
 		open_mirror_forget(disks->config.run_dir, &mirror);
 }
 
+struct idle_check {
+	struct job job;
+	struct disks *disks;
+	struct event event;
+};
+
+static void idle_check_done(struct job *job)
+{
+	struct idle_check *check = (struct idle_check *)job;
+
+	event_sink_post(&check->disks->config.sink, &check->event);
+	free(check);
+}
+
+static void check_idle(struct disks *disks, const struct effect *effect)
+{
+	const struct io_lock lock = {.run_dir = disks->config.run_dir,
+				     .daemon = disks->daemon,
+				     .mirror = effect->idle_mirror};
+	struct idle_check *check = port_alloc(sizeof(*check));
+	const struct disk *disk;
+
+	check->job.finish_fn = idle_check_done;
+	check->disks = disks;
+	check->event = (struct event){.type = EVENT_IDLE_CHECKED,
+				      .token = effect->token,
+				      .idle = {.has_io = io_lock_mirror_is_foreign(&lock),
+					       .tool_runs = tool_lock_is_held(lock.run_dir, &lock.mirror)}};
+	LIST_FOREACH (disk, &disks->list, entry)
+		if (disk->closed && disk->users > 0 && uuid_equal(&disk->set->mirror, &lock.mirror))
+			check->event.idle.has_io = true;
+	worker_hub_post(disks->hub, &check->job);
+}
+
 void disks_perform(struct disks *disks, const struct effect *effect)
 {
 	switch (effect->type) {
 	case EFFECT_FIND: search_begin(disks, effect); break;
 	case EFFECT_REMEMBER: remember(disks, effect); break;
+	case EFFECT_CHECK_IDLE: check_idle(disks, effect); break;
 	case EFFECT_CLOSE: disk_close(disk_find(disks, effect->disks[0])); break;
 	case EFFECT_READ:
 	case EFFECT_WRITE:
@@ -363,10 +399,10 @@ uint64_t disks_daemon(const struct disks *disks)
 	return disks->daemon;
 }
 
-/* Of what the loop has not finished only requests are in no list. */
+/* Of what the loop has not finished only requests and checks are in no list. */
 static void job_discard(struct job *job)
 {
-	if (job->finish_fn == request_done)
+	if (job->finish_fn == request_done || job->finish_fn == idle_check_done)
 		free(job);
 }
 

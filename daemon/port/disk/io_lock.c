@@ -4,6 +4,7 @@
 #include <dirent.h>
 #include <errno.h>
 #include <fcntl.h>
+#include <fnmatch.h>
 #include <inttypes.h>
 #include <limits.h>
 #include <stdio.h>
@@ -13,14 +14,14 @@
 
 #define NAME_BYTES 80
 
-#define DISK_FORMAT   "io.%" PRIu32 ":%" PRIu32 "."
-#define DAEMON_FORMAT DISK_FORMAT "%016" PRIx64 "."
-
 static int lock_path(const struct io_lock *lock, char ret_path[PATH_MAX])
 {
-	int length = snprintf(ret_path, PATH_MAX, "%s/" DAEMON_FORMAT "%" PRIu32, lock->run_dir, lock->major,
-			      lock->minor, lock->daemon, lock->number);
+	char mirror[UUID_TEXT_BYTES];
+	int length;
 
+	uuid_format(&lock->mirror, mirror);
+	length = snprintf(ret_path, PATH_MAX, "%s/io.%" PRIu32 ":%" PRIu32 ".%016" PRIx64 ".%" PRIu32 ".%s",
+			  lock->run_dir, lock->major, lock->minor, lock->daemon, lock->number, mirror);
 	return length < PATH_MAX ? 0 : -ENAMETOOLONG;
 }
 
@@ -67,21 +68,37 @@ static bool is_held(int dir_fd, const char *name)
 	return held;
 }
 
-bool io_lock_is_foreign(const struct io_lock *lock)
+/* Looks at the files whose names match the pattern of fnmatch(3). */
+static bool any_is_foreign(const struct io_lock *lock, const char *pattern)
 {
-	char disk[NAME_BYTES], own[NAME_BYTES];
+	char own[NAME_BYTES];
 	const struct dirent *entry;
 	bool held = false;
 	DIR *dir = opendir(lock->run_dir);
 
 	if (dir == NULL)
 		return errno != ENOENT;
-	snprintf(disk, sizeof(disk), DISK_FORMAT, lock->major, lock->minor);
-	snprintf(own, sizeof(own), DAEMON_FORMAT, lock->major, lock->minor, lock->daemon);
+	snprintf(own, sizeof(own), ".%016" PRIx64 ".", lock->daemon);
 	while ((entry = readdir(dir)) != NULL)
-		if (strncmp(entry->d_name, disk, strlen(disk)) == 0 &&
-		    strncmp(entry->d_name, own, strlen(own)) != 0)
+		if (fnmatch(pattern, entry->d_name, 0) == 0 && strstr(entry->d_name, own) == NULL)
 			held |= is_held(dirfd(dir), entry->d_name);
 	closedir(dir);
 	return held;
+}
+
+bool io_lock_is_foreign(const struct io_lock *lock)
+{
+	char pattern[NAME_BYTES];
+
+	snprintf(pattern, sizeof(pattern), "io.%" PRIu32 ":%" PRIu32 ".*", lock->major, lock->minor);
+	return any_is_foreign(lock, pattern);
+}
+
+bool io_lock_mirror_is_foreign(const struct io_lock *lock)
+{
+	char mirror[UUID_TEXT_BYTES], pattern[NAME_BYTES];
+
+	uuid_format(&lock->mirror, mirror);
+	snprintf(pattern, sizeof(pattern), "io.*.%s", mirror);
+	return any_is_foreign(lock, pattern);
 }

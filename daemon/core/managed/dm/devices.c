@@ -95,6 +95,28 @@ bool devices_leg_is_quiesced(const struct devices *devices, unsigned leg)
 	       devices->applied.legs[leg].suspended;
 }
 
+static bool maps_only_members(const struct context *context, const struct table_plan *plan)
+{
+	for (unsigned leg = 0; leg < LEGS && !plan->remove; leg++)
+		if (plan->legs[leg].state != LEG_OUT &&
+		    (context->superblock.legs[leg].state == LEG_OUT ||
+		     plan->legs[leg].major != disks_get(context, leg)->major ||
+		     plan->legs[leg].minor != disks_get(context, leg)->minor ||
+		     !uuid_equal(&disks_get(context, leg)->id, &context->superblock.legs[leg].disk)))
+			return false;
+	return true;
+}
+
+bool devices_map_only_members(const struct devices *devices)
+{
+	const struct context *context = devices->context;
+
+	if (is_applying(devices) && !maps_only_members(context, &devices->plan))
+		return false;
+	return !context_devices_exist(context) ||
+	       (context_devices_are_known(context) && maps_only_members(context, &devices->applied));
+}
+
 const struct table_plan *devices_applying(const struct devices *devices)
 {
 	return is_applying(devices) ? &devices->plan : NULL;

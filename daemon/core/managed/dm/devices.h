@@ -48,6 +48,9 @@ bool devices_are_quiesced(const struct devices *devices);
 /* The leg has the table of the current superblock, and gets no writes until the next plan. */
 bool devices_leg_is_quiesced(const struct devices *devices, unsigned leg);
 
+/* No table, present or being loaded, has a disk that is not a member. */
+bool devices_map_only_members(const struct devices *devices);
+
 /* The plan that the table process is working on; NULL if it is not running. */
 const struct table_plan *devices_applying(const struct devices *devices);
 

@@ -4,6 +4,7 @@
 #include <syslog.h>
 
 #include "daemon/core/managed/legs/conversion.h"
+#include "daemon/core/managed/legs/reservation.h"
 #include "daemon/core/managed/legs/rules.h"
 #include "daemon/core/managed/metadata/change.h"
 #include "daemon/core/managed/metadata/degraded.h"
@@ -160,7 +161,8 @@ static bool prepare_update(struct leader *leader, struct superblock *next)
 	const struct context *context = leader->context;
 
 	return grow_prepare_superblock(context, next) || prepare_upkeep(context, next) ||
-	       conversion_is_due(context) || superblock_is_unfinished(context);
+	       reservation_prepare_superblock(context, next) || conversion_is_due(context) ||
+	       superblock_is_unfinished(context);
 }
 
 static bool start_work(struct leader *leader)

@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 #include "daemon/core/managed/legs/request.h"
 
+#include "daemon/core/managed/legs/reservation.h"
 #include "daemon/core/managed/legs/rules.h"
 #include "daemon/core/managed/metadata/change.h"
 #include "daemon/core/managed/metadata/disks.h"
@@ -105,6 +106,9 @@ void leg_request_check(const struct context *context)
 	if (request->wanted && !rules_allow(context, request))
 		change_end(context,
 			   "the requested leg change is no longer possible. Next: mirrorlogctl status");
+	if (!reservation_allows(context, context->node, request) && !context->superblock.proposal.wanted)
+		change_end(context, effect_text(&context->host->effects, RESERVATION_HELD_TEXT,
+						reservation_holder(context)));
 	if (!request->wanted || !change_has_command(context) || context->superblock.proposal.wanted)
 		return;
 	if (request->state == LEG_OUT && disks_works(context, request->leg) &&

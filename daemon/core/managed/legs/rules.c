@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 #include "daemon/core/managed/legs/rules.h"
 
+#include "daemon/core/managed/legs/reservation.h"
 #include "daemon/core/managed/metadata/change.h"
 #include "daemon/core/managed/metadata/nodes.h"
 
@@ -35,7 +36,8 @@ const struct leg_change *rules_request_of(const struct context *context, node_id
 	const struct said_mirror *said = context_said(context, node);
 
 	if (said == NULL || !context_shares_epoch(context, said->said.generation) ||
-	    !rules_allow(context, &said->said.request))
+	    !rules_allow(context, &said->said.request) ||
+	    !reservation_allows(context, node, &said->said.request))
 		return NULL;
 	return &said->said.request;
 }

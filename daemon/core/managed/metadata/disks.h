@@ -136,6 +136,7 @@ enum purpose {
 	FOR_HEAL,
 	FOR_SPARES,
 	FOR_FAILED_DISK,
+	FOR_RESERVATION,
 };
 
 #define TOKEN_MIRROR(token)  ((token) >> 32)

@@ -1,0 +1,112 @@
+/* SPDX-License-Identifier: GPL-2.0-or-later */
+#include "daemon/core/managed/drain.h"
+
+#include <stdlib.h>
+
+#include "common/memory.h"
+#include "daemon/core/backoff.h"
+#include "daemon/core/managed/legs/reservation.h"
+
+#define POLL_NS (20 * NS_PER_MS)
+
+static void drain_free(struct drain *drain)
+{
+	LIST_REMOVE(drain, entry);
+	free(drain);
+}
+
+void drains_fini(struct drains *drains)
+{
+	for (struct drain *drain = LIST_FIRST(&drains->list), *next; drain != NULL; drain = next) {
+		next = LIST_NEXT(drain, entry);
+		drain_free(drain);
+	}
+}
+
+static void add_if_new(struct drains *drains, const struct record_reservation *request)
+{
+	struct drain *drain;
+
+	LIST_FOREACH (drain, &drains->list, entry)
+		if (drain->reply.drain == request->drain &&
+		    uuid_equal(&drain->reply.mirror, &request->mirror))
+			return;
+	drain = memory_new(sizeof(*drain));
+	drain->reply = (struct record_drained){.mirror = request->mirror, .drain = request->drain};
+	drain->generation = request->generation;
+	LIST_INSERT_HEAD(&drains->list, drain, entry);
+}
+
+/* The I/O in flight is checked last, when no more can begin. */
+static uint64_t advance(struct drains *drains, struct drain *drain, struct host *host,
+			const struct mirror_list *mirrors)
+{
+	const struct mirror *mirror = mirror_by_id(mirrors, &drain->reply.mirror);
+	enum drain_state state = host->knows_standing ? DRAIN_DONE : DRAIN_TABLES;
+
+	if (drain->reply.state == DRAIN_DONE || drain->token != 0)
+		return NEVER_NS;
+	if (mirror != NULL)
+		state = reservation_drain_state(mirror_reservation(mirror), drain->generation);
+	if (state != DRAIN_DONE) {
+		drain->reply.state = state;
+		return NEVER_NS;
+	}
+	if (host->now_ns < drain->poll_ns)
+		return drain->poll_ns;
+	drain->token = drains->last_token = drains->last_token % UINT32_MAX + 1;
+	effect_add(&host->effects, EFFECT_CHECK_IDLE, drain->token)->idle_mirror = drain->reply.mirror;
+	return NEVER_NS;
+}
+
+uint64_t drains_advance(struct drains *drains, struct host *host, const struct mirror_list *mirrors)
+{
+	uint64_t wake_ns = NEVER_NS;
+	const struct said_mirror *said;
+
+	LIST_FOREACH (said, &host->replica.draining, draining_entry)
+		add_if_new(drains, &said->reservation);
+	for (struct drain *drain = LIST_FIRST(&drains->list), *next; drain != NULL; drain = next) {
+		uint64_t due_ns = NEVER_NS;
+
+		next = LIST_NEXT(drain, entry);
+		if (replica_drain_holder(&host->replica, &drain->reply) == NULL)
+			drain_free(drain);
+		else
+			due_ns = advance(drains, drain, host, mirrors);
+		if (due_ns < wake_ns)
+			wake_ns = due_ns;
+	}
+	return wake_ns;
+}
+
+void drains_checked(struct drains *drains, const struct host *host, const struct mirror_list *mirrors,
+		    const struct event *event)
+{
+	const struct mirror *mirror;
+	struct drain *drain;
+
+	LIST_FOREACH (drain, &drains->list, entry)
+		if (drain->token == event->token)
+			break;
+	if (drain == NULL)
+		return;
+	mirror = mirror_by_id(mirrors, &drain->reply.mirror);
+	drain->token = 0;
+	drain->poll_ns = backoff_next_ns(&drain->polling_since_ns, host->now_ns, POLL_NS);
+	if (event->idle.has_io)
+		drain->reply.state = DRAIN_IO;
+	else if (event->idle.tool_runs &&
+		 (mirror == NULL || !reservation_is_awaited(mirror_reservation(mirror))))
+		drain->reply.state = DRAIN_TOOL;
+	else
+		drain->reply.state = DRAIN_DONE;
+}
+
+bool drain_is_reported(const struct drain *drain, const struct host *host)
+{
+	const struct said_mirror *holder = replica_drain_holder(&host->replica, &drain->reply);
+
+	return holder == NULL || !replica_is_member(&host->replica, host->config.node) ||
+	       holder->drained[host->config.node - 1] == drain->reply.state;
+}

@@ -1,0 +1,260 @@
+/* SPDX-License-Identifier: GPL-2.0-or-later */
+#include "daemon/core/managed/legs/reservation.h"
+
+#include <errno.h>
+
+#include "daemon/core/backoff.h"
+#include "daemon/core/managed/metadata/change.h"
+#include "daemon/core/managed/metadata/disks.h"
+#include "daemon/core/managed/metadata/nodes.h"
+
+#define TIMEOUT_NS (30 * CORE_NS_PER_S)
+#define POLL_NS	   (20 * NS_PER_MS)
+
+static bool brings_in_disk(const struct context *context, const struct leg_change *change)
+{
+	return change->wanted && change->state == LEG_BUILDING &&
+	       context->superblock.legs[change->leg].state == LEG_OUT;
+}
+
+/* --- for the leader --- */
+
+static uint64_t request_of(const struct context *context, node_id_t node)
+{
+	return context_said(context, node) == NULL ? 0 : context_said(context, node)->reservation.request;
+}
+
+node_id_t reservation_holder(const struct context *context)
+{
+	for (node_id_t node = 1; node <= AREAS_MAX && context->superblock.reservation != 0; node++)
+		if (request_of(context, node) == context->superblock.reservation)
+			return node;
+	return NODE_NONE;
+}
+
+bool reservation_allows(const struct context *context, node_id_t node, const struct leg_change *change)
+{
+	return !brings_in_disk(context, change) || reservation_holder(context) == NODE_NONE ||
+	       reservation_holder(context) == node;
+}
+
+bool reservation_prepare_superblock(const struct context *context, struct superblock *next)
+{
+	if (reservation_holder(context) != NODE_NONE)
+		return false;
+	for (node_id_t node = 1; node <= AREAS_MAX; node++)
+		if (request_of(context, node) != 0) {
+			next->reservation = request_of(context, node);
+			return true;
+		}
+	return false;
+}
+
+/* --- what a command waits for --- */
+
+static bool is_held(const struct reservation *reservation)
+{
+	return reservation->record.request == reservation->context->superblock.reservation;
+}
+
+/* Such a daemon cannot use a mirror of version 2, and prevents every ballot in one of version 1. */
+static bool is_older_member(const struct context *context, node_id_t node)
+{
+	const struct said_node *said = &context->host->replica.nodes[node - 1];
+
+	return said->member && said->complete && (said->features.compatible & FEATURE_BALLOTS) == 0;
+}
+
+static bool ballot_is_impossible(const struct context *context)
+{
+	for (node_id_t node = 1; node <= AREAS_MAX; node++)
+		if (is_older_member(context, node))
+			return !generation_has_epoch(context->superblock.generation);
+	return false;
+}
+
+static enum drain_state drain_state_of(const struct reservation *reservation, node_id_t node)
+{
+	const struct context *context = reservation->context;
+	const struct said_mirror *own = context_said(context, context->node);
+
+	if (!replica_is_member(&context->host->replica, node) || is_older_member(context, node))
+		return DRAIN_DONE;
+	return own != NULL && own->reservation.drain == reservation->record.drain ? own->drained[node - 1]
+										  : DRAIN_UNKNOWN;
+}
+
+static const char *waits_for_node(const struct context *context, node_id_t node, const char *what,
+				  const char *remedy)
+{
+	return effect_text(&context->host->effects, "node %u %s. Next, on node %u: %s", node, what, node,
+			   remedy);
+}
+
+static const char *waits_for_drain(const struct context *context, node_id_t node, enum drain_state state)
+{
+	switch (state) {
+	case DRAIN_SUPERBLOCK:
+		return waits_for_node(context, node, "has not completed the last leg change",
+				      "mirrorlogctl status");
+	case DRAIN_TABLES:
+		return waits_for_node(context, node, "may still have a former disk in its tables",
+				      "mirrorlogctl status");
+	case DRAIN_IO:
+		return waits_for_node(context, node, "still has I/O in flight to a former disk",
+				      "restore that disk's paths, or make its I/O fail");
+	case DRAIN_TOOL:
+		return waits_for_node(context, node, "runs a mirrorlogctl that is preparing a disk",
+				      "ps -fC mirrorlogctl");
+	default: return waits_for_node(context, node, "has not replied", "journalctl -u mirrorlogd");
+	}
+}
+
+/* NULL if mirrorlogctl may write now. */
+static const char *obstacle(const struct reservation *reservation)
+{
+	const struct context *context = reservation->context;
+	node_id_t holder = reservation_holder(context), unreachable = nodes_unreachable(context, 1);
+
+	if (!context->host->quorate)
+		return "this node has no quorum. Next: mirrorlogctl status";
+	if (holder != NODE_NONE && holder != context->node)
+		return waits_for_drain(context, holder, DRAIN_TOOL);
+	if (unreachable != NODE_NONE)
+		return waits_for_node(context, unreachable, "is unreachable, and not known to be dead",
+				      "systemctl start mirrorlogd");
+	if (reservation->record.drain == 0 || context_superblock_is_old(context) ||
+	    !replica_is_complete(&context->host->replica) ||
+	    !peers_answered(context->peers, reservation->headers_ticket))
+		return "the reservation was not recorded in time. Next: mirrorlogctl status";
+	for (node_id_t node = 1; node <= AREAS_MAX; node++)
+		if (drain_state_of(reservation, node) != DRAIN_DONE)
+			return waits_for_drain(context, node, drain_state_of(reservation, node));
+	return NULL;
+}
+
+/* --- for mirrorlogctl on this node --- */
+
+static bool answer(struct reservation *reservation, int error, const char *text)
+{
+	effect_answer(&reservation->context->host->effects, &reservation->command, error, text);
+	reservation->record.drain = reservation->record.generation = 0;
+	reservation->poll_ns = reservation->polling_since_ns = 0;
+	return true;
+}
+
+const char *reservation_start(struct reservation *reservation, uint64_t command)
+{
+	const struct context *context = reservation->context;
+
+	if (!context_is_active(context))
+		return "the mirror is not active on this node. Next: mirrorlogctl status";
+	if (!context->host->quorate)
+		return "without quorum no leg can be changed";
+	/* Only the process that has the lock sends this command, so the sender of an earlier one has exited. */
+	(void)answer(reservation, -ECANCELED, "this command was superseded by another one");
+	if (reservation->record.request == 0)
+		reservation->record.request = host_random(context->host);
+	if (reservation->poll == POLL_PENDING)
+		reservation->poll = POLL_OBSOLETE;
+	reservation->command = command;
+	reservation->deadline_ns = context->host->now_ns + TIMEOUT_NS;
+	return NULL;
+}
+
+bool reservation_is_awaited(const struct reservation *reservation)
+{
+	return reservation->command != 0;
+}
+
+/* A drain covers the disks that are not members in its epoch, so each new epoch restarts it. */
+static bool restart_drain(struct reservation *reservation)
+{
+	const struct context *context = reservation->context;
+	uint64_t generation = is_held(reservation) ? generation_decided(context->superblock.generation) : 0;
+
+	if (generation == reservation->record.generation)
+		return false;
+	reservation->record.generation = generation;
+	reservation->record.drain = generation == 0 ? 0 : host_random(context->host);
+	reservation->headers_ticket = peers_ask(context->peers);
+	return true;
+}
+
+static bool serve_command(struct reservation *reservation)
+{
+	const struct context *context = reservation->context;
+	const char *why;
+
+	if (!context_is_active(context))
+		return answer(reservation, -ECANCELED,
+			      "the mirror is no longer active on this node. Next: mirrorlogctl status");
+	if (ballot_is_impossible(context))
+		return answer(reservation, 0, "");
+	if (restart_drain(reservation))
+		return true;
+	why = obstacle(reservation);
+	if (why == NULL)
+		return answer(reservation, 0,
+			      effect_text(&context->host->effects, "%u",
+					  superblock_members(&context->superblock)));
+	return context_is_due(context, reservation->deadline_ns) && answer(reservation, -EBUSY, why);
+}
+
+bool reservation_advance(struct reservation *reservation)
+{
+	const struct context *context = reservation->context;
+
+	if (reservation->command != 0)
+		return serve_command(reservation);
+	if (!is_held(reservation))
+		reservation->record.request = 0;
+	if (reservation->record.request == 0 || reservation->poll != POLL_NONE ||
+	    !context_is_due(context, reservation->poll_ns))
+		return false;
+	reservation->poll = POLL_PENDING;
+	effect_add(&context->host->effects, EFFECT_CHECK_IDLE, disks_token(context, FOR_RESERVATION))
+	    ->idle_mirror = context->id;
+	return true;
+}
+
+void reservation_polled(struct reservation *reservation, bool tool_runs)
+{
+	if (reservation->poll == POLL_PENDING && !tool_runs)
+		reservation->record.request = 0;
+	reservation->poll = POLL_NONE;
+	reservation->poll_ns = backoff_next_ns(&reservation->polling_since_ns,
+					       reservation->context->host->now_ns, POLL_NS);
+}
+
+struct record_reservation reservation_record(const struct reservation *reservation)
+{
+	struct record_reservation record = reservation->record;
+
+	record.mirror = reservation->context->id;
+	return record;
+}
+
+bool reservation_is_reported(const struct reservation *reservation)
+{
+	const struct context *context = reservation->context;
+	const struct said_mirror *said = context_is_in_use(context) ? context_said(context, context->node)
+								    : NULL;
+
+	/* The group ignores the record until it has this node's MIRROR record. */
+	return said == NULL || (said->reservation.request == reservation->record.request &&
+				said->reservation.drain == reservation->record.drain);
+}
+
+/* --- for a drain --- */
+
+enum drain_state reservation_drain_state(const struct reservation *reservation, uint64_t generation)
+{
+	const struct context *context = reservation->context;
+
+	/* The request of a mirrorlogctl outlives that process. */
+	if (context->superblock.generation < generation || brings_in_disk(context, change_request(context)) ||
+	    brings_in_disk(context, &context->superblock.proposal))
+		return DRAIN_SUPERBLOCK;
+	return devices_map_only_members(reservation->devices) ? DRAIN_DONE : DRAIN_TABLES;
+}

@@ -1,0 +1,62 @@
+/* SPDX-License-Identifier: GPL-2.0-or-later */
+/*
+ * The reservation: the right of one node's mirrorlogctl to write to the mirror's disks that are not members.
+ *
+ * The node broadcasts a request, and a ballot records it in the superblock. The node then starts a drain (../drain.h), and
+ * answers mirrorlogctl when all members of the group have completed it and no node is unreachable. It withdraws the request when
+ * that process has exited.
+ */
+#ifndef DAEMON_CORE_MIRROR_LEGS_RESERVATION_H
+#define DAEMON_CORE_MIRROR_LEGS_RESERVATION_H
+
+#include "daemon/core/managed/dm/devices.h"
+
+/* With the ID of the node. */
+#define RESERVATION_HELD_TEXT "node %u runs a mirrorlogctl that is preparing a disk. Repeat the command"
+
+struct reservation {
+	const struct context *context;
+	const struct devices *devices;
+	struct record_reservation record;
+
+	uint64_t command; /* that waits for the reservation; 0: none */
+	uint64_t deadline_ns, headers_ticket;
+
+	/* The poll for the exit of mirrorlogctl. Another command makes its result obsolete. */
+	enum { POLL_NONE, POLL_PENDING, POLL_OBSOLETE } poll;
+	uint64_t poll_ns, polling_since_ns;
+};
+
+/* --- for the leader --- */
+
+/* The member that holds the reservation; NODE_NONE if there is none. */
+node_id_t reservation_holder(const struct context *context);
+
+/* False if the node's request would bring in a disk while another node may write to it. */
+bool reservation_allows(const struct context *context, node_id_t node, const struct leg_change *change);
+
+/* Returns true if `next` gives the reservation to a node that waits for it. */
+bool reservation_prepare_superblock(const struct context *context, struct superblock *next);
+
+/* --- for mirrorlogctl on this node --- */
+
+/* Returns NULL if the command will be answered, or why it is refused. A holder keeps its reservation, and drains again. */
+const char *reservation_start(struct reservation *reservation, uint64_t command);
+
+/* The mirrorlogctl that has the lock on this node waits for its reservation, so it does not write. */
+bool reservation_is_awaited(const struct reservation *reservation);
+
+bool reservation_advance(struct reservation *reservation);
+void reservation_polled(struct reservation *reservation, bool tool_runs);
+
+struct record_reservation reservation_record(const struct reservation *reservation);
+
+/* True if the group has that record. */
+bool reservation_is_reported(const struct reservation *reservation);
+
+/* --- for a drain --- */
+
+/* DRAIN_DONE if this node will start no more I/O to a disk that is not a member at that generation. */
+enum drain_state reservation_drain_state(const struct reservation *reservation, uint64_t generation);
+
+#endif

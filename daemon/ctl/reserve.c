@@ -1,0 +1,86 @@
+/* SPDX-License-Identifier: GPL-2.0-or-later */
+#include "daemon/ctl/reserve.h"
+
+#include <errno.h>
+#include <poll.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+
+#include "daemon/ctl/connection.h"
+#include "daemon/ctl/members.h"
+#include "daemon/ctl/progress.h"
+#include "daemon/port/system/tool_lock.h"
+
+#define LOCK_WAIT_MS 30000
+#define LOCK_POLL_MS 20
+
+static enum exit_status take_lock(const struct arguments *arguments, const struct uuid *mirror)
+{
+	int64_t end_ms = progress_clock_ms() + LOCK_WAIT_MS;
+	int error;
+
+	while ((error = tool_lock_take(arguments->run_dir, mirror)) == -EAGAIN &&
+	       progress_clock_ms() < end_ms)
+		(void)poll(NULL, 0, LOCK_POLL_MS);
+	if (error == -EAGAIN)
+		return complain("another mirrorlogctl on this node is still preparing a disk of %s. Next: ps "
+				"-fC mirrorlogctl",
+				arguments->words[0]);
+	/* Without a run directory there is no daemon either. */
+	if (error != 0 && error != -ENOENT)
+		return complain("cannot take a lock in %s: %s", arguments->run_dir, strerror(-error));
+	return STATUS_GOOD;
+}
+
+/* Returns the status, and in `ret_members` the legs whose disks were not drained. */
+static enum exit_status ask(const struct arguments *arguments, enum control_request_type type,
+			    const char *name, leg_set_t *ret_members)
+{
+	struct control_request request = {.type = type};
+	struct answer answer;
+
+	(void)snprintf(request.name, sizeof(request.name), "%s", name);
+	answer = daemon_ask(arguments->run_dir, &request);
+	*ret_members = (leg_set_t)strtoul(member_text(answer.object, "text"), NULL, 10);
+	json_object_put(answer.object);
+	/* The running daemon may be older than this program. */
+	if (answer.status == STATUS_FAILED && strcmp(answer.error, CONTROL_UNKNOWN_COMMAND) == 0)
+		return STATUS_GOOD;
+	if (answer.status == STATUS_NO_DAEMON && type == CONTROL_RESERVE_IF_POSSIBLE)
+		return STATUS_GOOD;
+	if (answer.status != STATUS_GOOD)
+		(void)complain("cannot reserve a disk of %s: %s", arguments->words[0], answer.error);
+	return answer.status;
+}
+
+enum exit_status reserve(struct arguments *arguments)
+{
+	const char *name = arguments->words[0];
+	struct json_object *mirror;
+	enum exit_status status = daemon_mirror(arguments->run_dir, name, &mirror);
+	struct uuid id;
+
+	if (status == STATUS_GOOD &&
+	    (member_number(mirror, "regions") == 0 || !uuid_from_text(member_text(mirror, "uuid"), &id)))
+		status = complain("%s is not active on this node: %s", name, member_text(mirror, "text"));
+	else if (status == STATUS_GOOD)
+		status = take_lock(arguments, &id);
+	json_object_put(mirror);
+	return status == STATUS_GOOD ? ask(arguments, CONTROL_RESERVE, name, &arguments->undrained) : status;
+}
+
+enum exit_status reserve_again(const struct arguments *arguments)
+{
+	return ask(arguments, CONTROL_RESERVE, arguments->words[0], &(leg_set_t){0});
+}
+
+enum exit_status reserve_if_possible(const struct arguments *arguments, const struct uuid *mirror)
+{
+	enum exit_status status = take_lock(arguments, mirror);
+	char name[UUID_TEXT_BYTES];
+
+	uuid_format(mirror, name);
+	return status == STATUS_GOOD ? ask(arguments, CONTROL_RESERVE_IF_POSSIBLE, name, &(leg_set_t){0})
+				     : status;
+}

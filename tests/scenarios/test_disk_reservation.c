@@ -1,0 +1,283 @@
+/* SPDX-License-Identifier: GPL-2.0-or-later */
+/* The reservation that mirrorlogctl needs before it writes to a disk that is not a member. */
+#include <errno.h>
+
+#include "protocol/feature_flags.h"
+#include "tests/scenarios/small_cluster.h"
+
+static const struct command RESERVE = {.type = COMMAND_RESERVE, .name = MIRROR};
+
+static struct uuid failed_disk(const struct small_cluster *cluster)
+{
+	return label_on_disk(cluster, 0).legs[1].disk;
+}
+
+/* The mirror is active on nodes 1 and 2, and leg 1 is out. */
+static int set_up(void **state)
+{
+	struct small_cluster *cluster = cluster_new(true);
+	const struct uuid disk = failed_disk(cluster);
+
+	activate(cluster, 1);
+	activate(cluster, 2);
+	leg_changes(cluster, 1, LEG_OUT, &disk);
+	pass_ms(cluster, 1000);
+	*state = cluster;
+	return 0;
+}
+
+static int tear_down(void **state)
+{
+	cluster_free(*state);
+	return 0;
+}
+
+static void reserve_begins(struct small_cluster *cluster, node_id_t node)
+{
+	tool_runs(cluster, node, true);
+	command_begins(cluster, node, &RESERVE);
+}
+
+/* The answer has a bit for each member, which is leg 0. */
+static void expect_granted(struct small_cluster *cluster, node_id_t node)
+{
+	const char *text = "";
+
+	assert_int_equal(command_ends(cluster, node, &text), 0);
+	assert_string_equal(text, "1");
+}
+
+static void reserve(struct small_cluster *cluster, node_id_t node)
+{
+	reserve_begins(cluster, node);
+	expect_granted(cluster, node);
+}
+
+static void expect_text(const char *text, const char *expected)
+{
+	if (strstr(text, expected) == NULL)
+		fail_msg("\"%s\" lacks \"%s\"", text, expected);
+}
+
+static void expect_timeout(struct small_cluster *cluster, node_id_t node, const char *expected)
+{
+	const char *text = "";
+
+	reserve_begins(cluster, node);
+	pass_ms(cluster, 29000);
+	assert_int_equal(command_ends(cluster, node, &text), -EBUSY);
+	expect_text(text, expected);
+	tool_runs(cluster, node, false);
+}
+
+static int request_join(struct small_cluster *cluster, node_id_t node, const char **ret_text)
+{
+	const struct uuid disk = failed_disk(cluster);
+	const struct command join = leg_command(1, LEG_BUILDING, &disk);
+
+	return command(cluster, node, &join, ret_text);
+}
+
+static void reservation_is_decided_without_suspending_writes(void **state)
+{
+	struct small_cluster *cluster = *state;
+	uint64_t tables = work_of(cluster).effects[EFFECT_TABLES];
+
+	assert_int_equal(label_on_disk(cluster, 0).reservation, 0);
+	reserve(cluster, 2);
+	assert_int_not_equal(label_on_disk(cluster, 0).reservation, 0);
+	assert_int_equal(work_of(cluster).effects[EFFECT_TABLES], tables);
+	assert_int_equal(request_join(cluster, 2, NULL), 0);
+}
+
+static void io_to_a_former_disk_delays_the_command_until_it_ends(void **state)
+{
+	former_disk_has_io(*state, 2, true);
+	expect_timeout(*state, 1, "node 2 still has I/O in flight to a former disk");
+	reserve_begins(*state, 1);
+	pass_ms(*state, 5000);
+	former_disk_has_io(*state, 2, false);
+	expect_granted(*state, 1);
+}
+
+static void io_of_a_node_that_has_deactivated_counts(void **state)
+{
+	former_disk_has_io(*state, 2, true);
+	deactivate(*state, 2);
+	expect_timeout(*state, 1, "node 2 still has I/O in flight");
+}
+
+static void holder_drains_again_without_another_ballot(void **state)
+{
+	uint64_t generation;
+
+	reserve(*state, 1);
+	generation = label_on_disk(*state, 0).generation;
+	former_disk_has_io(*state, 1, true);
+	expect_timeout(*state, 1, "node 1 still has I/O in flight");
+	assert_int_equal(label_on_disk(*state, 0).generation, generation);
+}
+
+static void table_that_still_maps_the_disk_delays_the_command(void **state)
+{
+	struct small_cluster *cluster = cluster_new(true);
+	const struct uuid disk = failed_disk(cluster);
+	const struct command fail = leg_command(1, LEG_OUT, &disk);
+
+	(void)state;
+	activate(cluster, 1);
+	activate(cluster, 2);
+	/* The table helper gets stuck after the votes. */
+	headers_wait(cluster, 1);
+	command_begins(cluster, 1, &fail);
+	pass_ms(cluster, 1000);
+	assert_true(leg_is_suspended(cluster, 2, 1));
+	helper_gets_stuck(cluster);
+	headers_wait(cluster, NODE_NONE);
+	headers_come(cluster);
+	assert_int_equal(command_ends(cluster, 1, NULL), 0);
+	expect_timeout(cluster, 1, "may still have a former disk in its tables");
+	cluster_free(cluster);
+}
+
+static void node_that_cannot_read_the_decision_delays_the_command(void **state)
+{
+	labels_wait(*state, 2);
+	heartbeats_wait(*state, 2);
+	expect_timeout(*state, 1, "node 2 has not completed the last leg change");
+}
+
+static void second_tool_waits_until_the_first_has_exited(void **state)
+{
+	reserve(*state, 2);
+	expect_timeout(*state, 1, "node 2 runs a mirrorlogctl");
+	reserve_begins(*state, 1);
+	pass_ms(*state, 5000);
+	assert_int_equal(request_join(*state, 2, NULL), 0);
+	tool_runs(*state, 2, false);
+	assert_int_equal(command_ends(*state, 1, NULL), 0);
+	assert_string_equal(last_answer_of(*state, 1), "3");
+}
+
+static void tools_that_wait_do_not_block_each_other(void **state)
+{
+	reserve_begins(*state, 1);
+	reserve_begins(*state, 2);
+	expect_granted(*state, 1);
+	tool_runs(*state, 1, false);
+	expect_granted(*state, 2);
+}
+
+static void tool_counts_after_its_daemon_has_restarted(void **state)
+{
+	reserve(*state, 2);
+	node_kill_daemon(*state, 2);
+	node_start(*state, 2, false);
+	pass_ms(*state, 1000);
+	expect_timeout(*state, 1, "node 2 runs a mirrorlogctl");
+	tool_runs(*state, 2, false);
+	reserve(*state, 1);
+}
+
+static void tool_counts_after_its_node_has_deactivated(void **state)
+{
+	reserve(*state, 2);
+	deactivate(*state, 2);
+	expect_timeout(*state, 1, "node 2 runs a mirrorlogctl");
+}
+
+static void unreachable_node_delays_the_command_and_a_dead_one_does_not(void **state)
+{
+	reserve(*state, 2);
+	node_kill_daemon(*state, 2);
+	expect_timeout(*state, 1, "node 2 is unreachable");
+	node_is_dead(*state, 2);
+	reserve(*state, 1);
+}
+
+static void no_disk_joins_while_another_node_has_the_reservation(void **state)
+{
+	const char *text = "";
+
+	reserve(*state, 2);
+	assert_int_not_equal(request_join(*state, 1, &text), 0);
+	expect_text(text, "node 2 runs a mirrorlogctl");
+	pass_ms(*state, 1000);
+	assert_int_equal(label_on_disk(*state, 0).legs[1].state, LEG_OUT);
+	tool_runs(*state, 2, false);
+	pass_ms(*state, 1000);
+	assert_int_equal(request_join(*state, 1, NULL), 0);
+}
+
+static void node_without_the_mirror_learns_of_a_reservation(void **state)
+{
+	const struct superblock superblock = label_on_disk(*state, 0);
+	char id[UUID_TEXT_BYTES];
+	const struct command check = {.type = COMMAND_RESERVE_IF_POSSIBLE, .name = id};
+	const char *text = "";
+
+	uuid_format(&superblock.mirror, id);
+	assert_int_equal(command(*state, 3, &check, NULL), 0);
+	reserve(*state, 1);
+	assert_int_equal(command(*state, 3, &check, &text), -EBUSY);
+	expect_text(text, "node 1 runs a mirrorlogctl");
+}
+
+static void deactivation_ends_the_wait(void **state)
+{
+	former_disk_has_io(*state, 1, true);
+	reserve_begins(*state, 2);
+	pass_ms(*state, 1000);
+	command_begins(*state, 2, &(struct command){.type = COMMAND_DEACTIVATE, .name = MIRROR});
+	pass_ms(*state, 1000);
+	former_disk_has_io(*state, 1, false);
+	tool_runs(*state, 2, false);
+	reserve(*state, 1);
+}
+
+static void older_member_does_not_delay_a_mirror_of_version_2(void **state)
+{
+	node_announces(*state, 3, FEATURES_COMPATIBLE & ~FEATURE_BALLOTS);
+	former_disk_has_io(*state, 3, true);
+	reserve(*state, 1);
+}
+
+static void version_1_with_an_older_member_is_answered_at_once(void **state)
+{
+	struct small_cluster *cluster = cluster_new(true);
+	const char *text = "?";
+
+	(void)state;
+	node_announces(cluster, 3, FEATURES_COMPATIBLE & ~FEATURE_BALLOTS);
+	activate(cluster, 1);
+	assert_int_equal(command(cluster, 1, &RESERVE, &text), 0);
+	assert_string_equal(text, "");
+	assert_int_equal(generation_version(label_on_disk(cluster, 0).generation), 1);
+	cluster_free(cluster);
+}
+
+#define TEST(function) cmocka_unit_test_setup_teardown(function, set_up, tear_down)
+
+int main(void)
+{
+	const struct CMUnitTest tests[] = {
+	    TEST(reservation_is_decided_without_suspending_writes),
+	    TEST(io_to_a_former_disk_delays_the_command_until_it_ends),
+	    TEST(io_of_a_node_that_has_deactivated_counts),
+	    TEST(holder_drains_again_without_another_ballot),
+	    cmocka_unit_test(table_that_still_maps_the_disk_delays_the_command),
+	    TEST(node_that_cannot_read_the_decision_delays_the_command),
+	    TEST(second_tool_waits_until_the_first_has_exited),
+	    TEST(tools_that_wait_do_not_block_each_other),
+	    TEST(tool_counts_after_its_daemon_has_restarted),
+	    TEST(tool_counts_after_its_node_has_deactivated),
+	    TEST(unreachable_node_delays_the_command_and_a_dead_one_does_not),
+	    TEST(no_disk_joins_while_another_node_has_the_reservation),
+	    TEST(node_without_the_mirror_learns_of_a_reservation),
+	    TEST(deactivation_ends_the_wait),
+	    TEST(older_member_does_not_delay_a_mirror_of_version_2),
+	    cmocka_unit_test(version_1_with_an_older_member_is_answered_at_once),
+	};
+
+	return cmocka_run_group_tests(tests, NULL, NULL);
+}
