@@ -11,6 +11,7 @@ AREAS_MAX = 32
 LABEL = struct.Struct("<16sI16s64sQQQIIIBB" + 2 * "16sBQ" + "BBB16s")
 HEADER = struct.Struct(f"<16sIBQQQIIBQ{AREAS_MAX}Q")
 LEG_STATES = ("good", "building", "out")
+FIRST_EPOCH, EPOCH, ROUND = 1 << 48, 1 << 30, 1 << 10  # in the generations of version 2
 EMPTY, IN_USE, LEFT = range(3)
 
 
@@ -37,6 +38,16 @@ class Label:
         self.disks = [fields[10], fields[13]]
         self.states = [LEG_STATES[fields[11]], LEG_STATES[fields[14]]]
         self.note = LEG_STATES[fields[18]] if fields[16] else None  # what a leg is about to become
+
+    @property
+    def epoch(self):
+        """0 in version 1."""
+        return (self.generation - FIRST_EPOCH) // EPOCH + 1 if self.generation >= FIRST_EPOCH else 0
+
+    @property
+    def round(self):
+        """0 unless a ballot is open."""
+        return self.generation % EPOCH // ROUND if self.epoch else 0
 
     @property
     def region_count(self):

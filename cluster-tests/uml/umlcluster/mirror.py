@@ -109,6 +109,11 @@ class Mirror:
             f"{start} {end - start} delay {number} {start} 0 {number} {start} {write_ms} {number} {start} {delay}"
             for start, end, write_ms in parts))  # fmt: skip
 
+    def disk_slow(self, node, disk, write_ms):
+        """Writes take that long, until disk_mend(). Reads and flushes do not."""
+        size, number = self.cluster.disk_bytes(disk) // SECTOR_BYTES, Cluster.disk_number(disk)
+        self._disk_replace(node, disk, f"0 {size} delay {number} 0 0 {number} 0 {write_ms} {number} 0 0")
+
     def disk_hang(self, node, disk):
         """Requests to that disk do not end, until disk_mend()."""
         node.run("dmsetup", "suspend", "--noflush", "--nolockfs", f"disk-{disk}")
@@ -260,6 +265,17 @@ class Mirror:
         """The newest label, and all areas beside it."""
         labels, newest = self._labels()
         return metadata.areas_read(self.cluster.disk_path(next(disk for disk, label in labels.items() if label is newest)))
+
+    def converted_wait(self):
+        """Waits until each leg that has not failed has a superblock of version 2."""
+        deadline = time.monotonic() + COPY_SECONDS
+        while True:
+            labels, _ = self._labels()
+            if all(labels[disk].epoch for disk in self.legs()):
+                return
+            if time.monotonic() > deadline:
+                raise TimeoutError(f"not converted: { {disk: hex(label.generation) for disk, label in labels.items()} }")
+            time.sleep(POLL_SECONDS)
 
     def good_disks(self):
         return [disk for disk, state in self.legs().items() if state == "good"]

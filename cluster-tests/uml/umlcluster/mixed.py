@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: GPL-2.0-or-later
-"""A cluster under load that starts with release 0.2, and whose nodes are upgraded one by one."""
+"""A cluster under load that starts with an earlier release, and whose nodes are upgraded one by one."""
 
 import filecmp
 import os
@@ -19,7 +19,8 @@ from .status_watch import PROGRAM as STATUS_WATCH
 from .torn import check_torn, start_torn_writes
 from .writer import PROGRAM as WRITER
 
-COMMIT = "938b367e6add0aed8115df893195e182db1d0d65"
+RELEASE_0_2 = "938b367e6add0aed8115df893195e182db1d0d65"
+RELEASE_0_3 = "c47bc63d0c83e94e0a2c66e2c74acb4409e9621a"
 # A node has both versions. BUILD, from where the harness runs all programs, becomes the node's own installation.
 NEW = "/run/versions"
 OLD = f"{NEW}/release"
@@ -31,10 +32,10 @@ cp {NEW}/{WRITER} {NEW}/{STATUS_WATCH} {BUILD}
 """
 
 
-def release_dir(lab):
+def release_dir(lab, commit=RELEASE_0_2):
     """Builds the release; returns the directory of its programs."""
     directory = lab.directory("release")
-    build_release(COMMIT, directory)
+    build_release(commit, directory)
     return directory
 
 
@@ -79,7 +80,7 @@ class Mixed(Busy):
     def _upgraded(self, node, how, since):
         wait_until(f"{node.name} runs the new daemon", lambda: self.runs(node, NEW))
         self.daemons[node].ready_wait()
-        wait_until(f"{node.name} has converted the mirror", lambda: " delay " in node.run("dmsetup", "table", self.mirror.name))
+        wait_until(f"{node.name} has taken over the mirror", lambda: " delay " in node.run("dmsetup", "table", self.mirror.name))
         self.in_time(f"{how} of {node.name}", since)
 
     def upgrade_by_reload(self, node):

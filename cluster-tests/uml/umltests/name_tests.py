@@ -10,11 +10,11 @@ from umlcluster.external.expect import expect_equal
 from umlcluster.guest import BUILD
 from umlcluster.lab import test
 from umlcluster.mirror import Mirror
-from umlcluster.mixed import COMMIT
+from umlcluster.mixed import RELEASE_0_2, RELEASE_0_3
 from umlcluster.release import build_release
 
 CTL = f"{BUILD}/mirrorlogctl"
-RELEASES = (COMMIT, "c47bc63")
+RELEASES = (RELEASE_0_2, RELEASE_0_3)
 FILL = "dd if=/dev/urandom of=/dev/mapper/data bs=1M count=1 iflag=fullblock oflag=direct conv=fsync"
 
 
@@ -103,12 +103,17 @@ def release_opens_renamed(lab):
     directories = {commit: lab.directory("release") for commit in RELEASES}
     for commit, directory in directories.items():
         build_release(commit, directory)
-    node, daemon, mirror = lone_mirror(lab)
-    written, previous = checksum(node, "data"), "data"
-    mirror.deactivate(node)
-    daemon.stop()
+    # No daemon of this release runs, because it would convert the mirror.
+    mirror = Mirror(lab.cluster(1, corosync=False, leg_mib=16))
+    node, previous = mirror.cluster.nodes[0], "data"
+    mirror.create(node, "--assume-clean")
+    node.shell("dd if=/dev/urandom of=/run/data bs=1M count=1 iflag=fullblock")
+    for disk in "leg0", "leg1":
+        node.run("dd", "if=/run/data", f"of={mirror.disk_device(disk)}", "bs=1M", "oflag=direct,seek_bytes",
+                 f"seek={mirror.label.data_offset_bytes}")  # fmt: skip
+    written = node.shell("cksum </run/data")
     for commit, directory in directories.items():
-        name = f"for-{commit}"
+        name = f"for-{commit[:7]}"
         shutil.copytree(directory, os.path.join(mirror.cluster.work_dir, "programs", commit))
         mirror.tell(node, "rename", previous, name)
         daemon = Daemon(node, cluster_kind="none", fencing="none")

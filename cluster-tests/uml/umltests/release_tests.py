@@ -1,20 +1,26 @@
 # SPDX-License-Identifier: GPL-2.0-or-later
-"""Compatibility with release 0.2: its disks, a rolling upgrade, and the output of its commands."""
+"""Compatibility with releases 0.2 and 0.3: their disks, a rolling upgrade, and the output of commands."""
 
 import os
+import time
 
 from umlcluster import checks, release_output
 from umlcluster.cluster import on_each
 from umlcluster.daemon import RUN_DIR
+from umlcluster.external.expect import expect_equal
+from umlcluster.guest import BUILD
 from umlcluster.lab import test, wait_until
+from umlcluster.metadata import HEADERS_BLOCK
 from umlcluster.mirror import SECTOR_BYTES
-from umlcluster.mixed import NEW, OLD, Mixed, release_dir
+from umlcluster.mixed import NEW, OLD, RELEASE_0_2, RELEASE_0_3, Mixed, release_dir
 from umlcluster.torn import check_torn, start_torn_writes
 from umlcluster.writer import BLOCK_BYTES
 
 from .leg_tests import disk_fails, disk_returns, leg_state_wait
+from .start_tests import GOES_OUT
 from .upkeep_tests import expect_refusal
 
+SLOW_MS = 700
 EXTERNAL_SECTORS = 2048
 EXTERNAL_OFFSETS = (16384, 20480)  # of its legs on the unused disk, in sectors
 
@@ -57,6 +63,27 @@ def leave_crashed(busy):
     return {"leg0": "good", "leg1": "good"}
 
 
+def leave_failing_a_leg(busy, step):
+    """The disks are slow, so that the power fails before the next step of the leg change."""
+    mirror = busy.mirror
+    busy.load.stop(busy.nodes)
+    for disk in "leg0", "leg1":
+        on_each(lambda node, disk=disk: mirror.disk_slow(node, disk, SLOW_MS), busy.nodes)
+    busy.nodes[0].start(f"{BUILD}/mirrorlogctl", "fail", "data", "1")
+    wait_until(step, lambda: GOES_OUT[step](1, *mirror.newest_areas()), poll_seconds=0.01)
+    busy.power_cut()
+    expect_equal("the open proposal", mirror.newest_areas()[0].note, "out")
+    return {"leg0": "good", "leg1": "good"}
+
+
+def leave_proposed(busy):
+    return leave_failing_a_leg(busy, "a leg is to go out")
+
+
+def leave_voted(busy):
+    return leave_failing_a_leg(busy, "all nodes have agreed")
+
+
 def upgrade_offline(busy):
     """The new daemons get nothing from the old ones but the disks."""
     if not busy.alive:
@@ -95,17 +122,25 @@ def open_disks(lab, release, node_count, leave):
     busy.expect_versions(*[NEW] * node_count)
     mirror.activate(*busy.nodes)
     check_content(busy, busy.nodes[-1], legs)
+    mirror.converted_wait()
+    converted = mirror.newest_areas()[0]
+    expect_equal("the place of the data", (converted.data_offset_bytes, converted.size_bytes),
+                 (label.data_offset_bytes, label.size_bytes))  # fmt: skip
+    if leave is leave_clean:
+        expect_equal("bytes resynced", sum(daemon.mirror_status("data")["copied_bytes"] for daemon in busy.daemons.values()), 0)
     busy.write(*busy.nodes)
     if leave is leave_degraded:
         leg_state_wait(busy, 0, "out")
         disk_returns(busy, busy.nodes, "leg0")
+    elif leave in (leave_proposed, leave_voted) and converted.states[1] == "out":
+        disk_returns(busy, busy.nodes, "leg1")
     busy.end()
     busy.cluster.close()
 
 
-def open_all_disks(lab, node_count):
-    release = release_dir(lab)
-    for leave in (leave_clean, leave_degraded, leave_rebuilding, leave_crashed):
+def open_all_disks(lab, node_count, commit):
+    release = release_dir(lab, commit)
+    for leave in (leave_clean, leave_degraded, leave_rebuilding, leave_crashed, leave_proposed, leave_voted):
         try:
             open_disks(lab, release, node_count, leave)
         except checks.CheckError as error:
@@ -114,14 +149,26 @@ def open_all_disks(lab, node_count):
 
 @test
 def release_disks(lab):
-    """Disks that release 0.2 left clean, degraded, rebuilding or crashed open with all data."""
-    open_all_disks(lab, 1)
+    """Disks that release 0.2 left clean, degraded, rebuilding, crashed or in a leg change are converted with all data."""
+    open_all_disks(lab, 1, RELEASE_0_2)
 
 
 @test
 def release_disks_cluster(lab):
     """The same with three nodes."""
-    open_all_disks(lab, 3)
+    open_all_disks(lab, 3, RELEASE_0_2)
+
+
+@test
+def release_0_3_disks(lab):
+    """Disks that release 0.3 left clean, degraded, rebuilding, crashed or in a leg change are converted with all data."""
+    open_all_disks(lab, 1, RELEASE_0_3)
+
+
+@test
+def release_0_3_disks_cluster(lab):
+    """The same with three nodes."""
+    open_all_disks(lab, 3, RELEASE_0_3)
 
 
 # --- rolling upgrade -----------------------------------------------------------------------------------------------------
@@ -169,37 +216,73 @@ def expect_upkeep_refused(busy, reasons):
         raise checks.CheckError("a spare that was refused has been written to")
 
 
+def expect_not_converted(busy):
+    expect_equal("the epoch while an older daemon runs", busy.mirror.newest_areas()[0].epoch, 0)
+
+
+def expect_older_daemon_refuses(busy, node):
+    """The node is downgraded after the conversion, and then upgraded again."""
+
+    def written():
+        """Its blocks of the superblock area and its slot header."""
+        blocks = (2 * node.number - 2, 2 * node.number - 1, HEADERS_BLOCK + node.number - 1)
+        return [disk_read(busy, disk, block * BLOCK_BYTES, BLOCK_BYTES) for disk in busy.mirror.legs() for block in blocks]
+
+    def restart(version):
+        busy.daemons[node].stop()
+        busy.install(node, version)
+        busy.daemons_start([node])
+
+    busy.deactivate(node)
+    restart(OLD)
+    before = written()
+    # Release 0.2 refers to `scan`, which gives the reason.
+    reason = "needs a newer release" if "spare add" in busy.mirror.tell(node, "--help") else "Next: mirrorlogctl scan"
+    expect_refusal(node, reason, "activate", "data")
+    expect_refusal(node, reason, "activate", "data", "--degraded")
+    expect_equal("scan asks for an upgrade", "newer mirrorlogd" in busy.mirror.tell(node, "scan"), True)
+    node.shell(f"test ! -e {busy.mirror.device}")
+    expect_equal("the older daemon has written nothing", written() == before, True)
+    busy.load.progress_wait(busy.others(node))
+    restart(NEW)
+    busy.activate(node)
+
+
 def finish(busy):
     busy.expect_versions(NEW, NEW, NEW)
+    busy.good_wait()
+    busy.mirror.converted_wait()
     use_external_table(busy, busy.nodes)
     busy.end()
     busy.expect_fenced()
 
 
-@test
-def release_upgrade(lab):
-    """A rolling upgrade from release 0.2 under load, with DLM. Meanwhile a leg fails and is replaced, and an old node dies."""
-    busy = Mixed(lab, release_dir(lab))
+def upgrade_in_order(lab, commit):
+    busy = Mixed(lab, release_dir(lab, commit))
     first, second, third = busy.nodes
     busy.upgrade_by_reload(first)
     # The new tool commands an old daemon, which must start its table helper although its file was replaced.
     busy.install(second, NEW)
     busy.expect_versions(NEW, OLD, OLD)
-    expect_upkeep_refused(busy, {first: "node 2 is too old", second: "mirrorlogd is too old"})
+    if commit == RELEASE_0_2:
+        expect_upkeep_refused(busy, {first: "node 2 is too old", second: "mirrorlogd is too old"})
     fail_and_replace(busy, by=second)
     busy.lose(third)
     busy.come_back(third)
     busy.upgrade_by_restart(second)
     busy.expect_versions(NEW, NEW, OLD)
     use_external_table(busy, [first, second])
+    expect_not_converted(busy)
+    since = time.time()
     busy.upgrade_by_reload(third)
+    busy.mirror.converted_wait()
+    busy.in_time("the conversion", since)
+    expect_older_daemon_refuses(busy, third)
     finish(busy)
 
 
-@test
-def release_upgrade_reversed(lab):
-    """The other roles: the last node is upgraded first, replaces a leg and dies; the others are upgraded during a rebuild."""
-    busy = Mixed(lab, release_dir(lab))
+def upgrade_reversed(lab, commit):
+    busy = Mixed(lab, release_dir(lab, commit))
     first, second, third = busy.nodes
     busy.upgrade_by_restart(third)
     busy.expect_versions(OLD, OLD, NEW)
@@ -212,10 +295,35 @@ def release_upgrade_reversed(lab):
     busy.mirror.tell(first, "copy", "rate", "16K")
     busy.mirror.tell(first, "replace", "data", str(leg), busy.mirror.disk_device(busy.mirror.spare_disk()), "--wipe")
     busy.upgrade_by_reload(second)
+    expect_not_converted(busy)
     busy.upgrade_by_reload(first)
     leg_state_wait(busy, leg, "building")
     busy.mirror.tell(first, "copy", "rate", "0")
     finish(busy)
+
+
+@test
+def release_upgrade(lab):
+    """A rolling upgrade from release 0.2 under load, with DLM. Meanwhile a leg fails and is replaced, and an old node dies."""
+    upgrade_in_order(lab, RELEASE_0_2)
+
+
+@test
+def release_upgrade_reversed(lab):
+    """The other roles: the last node is upgraded first, replaces a leg and dies; the others are upgraded during a rebuild."""
+    upgrade_reversed(lab, RELEASE_0_2)
+
+
+@test
+def release_0_3_upgrade(lab):
+    """As release_upgrade, from release 0.3."""
+    upgrade_in_order(lab, RELEASE_0_3)
+
+
+@test
+def release_0_3_upgrade_reversed(lab):
+    """As release_upgrade_reversed, from release 0.3."""
+    upgrade_reversed(lab, RELEASE_0_3)
 
 
 @test
@@ -229,6 +337,6 @@ def release_commands(lab):
     release_output.compare("new tool, old daemon", released, release_output.record(busy, NEW))
     upgrade_offline(busy)
     busy.expect_versions(NEW)
-    release_output.compare("old tool, new daemon", released, release_output.record(busy, OLD))
+    release_output.compare("old tool, new daemon", released, release_output.record(busy, OLD, NEW))
     release_output.compare("new tool, new daemon", released, release_output.record(busy, NEW))
     lab.note(f"{len(released)} commands, {sum(len(facts) for _, facts in released)} facts")
