@@ -5,7 +5,6 @@
 
 #include "daemon/core/managed/status.h"
 #include "tests/scenarios/shared_steps.h"
-#include "protocol/superblock_v1.h"
 
 #define OWN	"00000000-1111-1111-1111-111111111111"
 #define SECOND	"01000000-1111-1111-1111-111111111111"
@@ -26,10 +25,17 @@ static int tear_down(void **state)
 	return 0;
 }
 
+/* Replaces every copy of the superblock that has this generation. */
 static void store(struct small_cluster *cluster, const struct superblock *label)
 {
-	superblock_encode(label, metadata_on_disk(cluster, label->self) +
-				     (size_t)superblock_block(label->generation) * BLOCK_BYTES);
+	uint8_t *metadata = metadata_on_disk(cluster, label->self), encoded[BLOCK_BYTES];
+	struct superblock stored;
+
+	superblock_encode(label, encoded);
+	for (size_t at = 0; at < (size_t)SUPERBLOCK_AREA_BYTES; at += BLOCK_BYTES)
+		if (superblock_decode_block(metadata + at, &stored) == SUPERBLOCK_GOOD &&
+		    stored.generation == label->generation)
+			memcpy(metadata + at, encoded, ACCEPT_OFFSET);
 }
 
 static void disk_is_renamed(struct small_cluster *cluster, unsigned leg, const char *name)

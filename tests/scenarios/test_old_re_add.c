@@ -1,10 +1,12 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 /* `re-add` of release 0.2 erases the heartbeats of a returning disk. That is no fault, but any other erasure is. */
 #include "protocol/heartbeat.h"
-#include "tests/scenarios/small_cluster.h"
+#include "protocol/feature_flags.h"
 #include "protocol/superblock_v1.h"
+#include "tests/scenarios/small_cluster.h"
 
-#define ROUND_MS (HEARTBEAT_INTERVAL_S * UINT64_C(1000))
+#define ROUND_MS   (HEARTBEAT_INTERVAL_S * UINT64_C(1000))
+#define OLD_LEADER 3 /* a member whose superblocks the test writes, as release 0.2 would */
 
 static uint8_t *metadata_of(struct small_cluster *cluster, unsigned leg)
 {
@@ -25,14 +27,46 @@ static void prepare_disk(struct small_cluster *cluster, uint64_t generation, con
 	superblock_encode(&label, metadata + (size_t)superblock_block(generation) * BLOCK_BYTES);
 }
 
-static void fail_and_re_add(struct small_cluster *cluster)
+/* The whole block is replaced, with the heartbeat in it. */
+static void old_leader_writes(struct small_cluster *cluster, struct superblock *label, leg_set_t legs)
+{
+	label->generation = superblock_generation_after(label->generation, 0, OLD_LEADER);
+	for (label->self = 0; label->self < LEGS; label->self++)
+		if (leg_set_has(legs, label->self))
+			superblock_encode(label,
+					  metadata_of(cluster, label->self) +
+					      (size_t)superblock_block(label->generation) * BLOCK_BYTES);
+	pass_ms(cluster, 2 * ROUND_MS);
+}
+
+static void old_leader_changes_leg_1(struct small_cluster *cluster, enum leg_state state)
+{
+	struct superblock label = label_on_disk(cluster, 0);
+
+	assert_int_equal(generation_version(label.generation), 1);
+	label.proposal = (struct leg_change){.wanted = true,
+					     .leg = 1,
+					     .state = state,
+					     .disk = label.legs[1].disk};
+	old_leader_writes(cluster, &label, state == LEG_GOOD ? ALL_LEGS : leg_bit(0));
+	assert_int_equal(header_on_disk(cluster, 0, 1).vote, label.generation);
+	label.proposal = (struct leg_change){.wanted = false};
+	label.legs[1].state = state;
+	old_leader_writes(cluster, &label, superblock_members(&label));
+}
+
+static void old_tool_re_adds(struct small_cluster *cluster)
 {
 	const struct uuid disk = label_on_disk(cluster, 0).legs[1].disk;
 
-	leg_changes(cluster, 1, LEG_OUT, &disk);
-	pass_ms(cluster, 100);
 	prepare_disk(cluster, label_on_disk(cluster, 1).generation, &disk);
-	leg_changes(cluster, 1, LEG_BUILDING, &disk);
+	old_leader_changes_leg_1(cluster, LEG_BUILDING);
+}
+
+static void fail_and_re_add(struct small_cluster *cluster)
+{
+	old_leader_changes_leg_1(cluster, LEG_OUT);
+	old_tool_re_adds(cluster);
 }
 
 static bool has_rejected(struct small_cluster *cluster, node_id_t node, enum disk_fault_kind kind)
@@ -40,29 +74,55 @@ static bool has_rejected(struct small_cluster *cluster, node_id_t node, enum dis
 	return strstr(last_error_of(cluster, node), disk_fault_text(kind)) != NULL;
 }
 
-static struct small_cluster *two_active_nodes(bool clean)
+/* The others yield the lead to it, so the mirror keeps version 1. */
+static struct small_cluster *with_old_leader(bool clean)
 {
 	struct small_cluster *cluster = cluster_new(clean);
 
 	copies_wait(cluster, !clean);
+	node_is_older(cluster,
+		      1); /* or the old leader, which is of this release until it hangs, would convert */
+	node_is_older(cluster, OLD_LEADER);
+	activate(cluster, OLD_LEADER);
+	node_hangs(cluster, OLD_LEADER);
+	node_announces(cluster, 1, FEATURES_COMPATIBLE);
+	for (unsigned leg = 0; leg < LEGS; leg++)
+		memset(metadata_of(cluster, leg) + (OLD_LEADER - 1) * HEARTBEAT_NODE_BYTES, 0,
+		       HEARTBEAT_NODE_BYTES);
+	return cluster;
+}
+
+static struct small_cluster *activate_two(struct small_cluster *cluster)
+{
 	activate(cluster, 1);
 	activate(cluster, 2);
 	pass_ms(cluster, 2 * ROUND_MS);
 	return cluster;
 }
 
-static void expect_leg_returns(struct small_cluster *cluster)
+static void expect_no_rejection(struct small_cluster *cluster)
 {
 	pass_ms(cluster, 5 * ROUND_MS);
 	assert_int_equal(label_on_disk(cluster, 0).legs[1].state, LEG_GOOD);
 	for (node_id_t node = 1; node <= CLUSTER_NODES; node++)
 		assert_false(has_rejected(cluster, node, DISK_STALE));
+}
+
+/* The old leader then dies, and the others complete the rebuild in version 2. */
+static void expect_leg_returns(struct small_cluster *cluster)
+{
+	pass_ms(cluster, 5 * ROUND_MS);
+	assert_int_equal(generation_version(label_on_disk(cluster, 0).generation), 1);
+	members_are(cluster, 1 << 0 | 1 << 1);
+	node_is_dead(cluster, OLD_LEADER);
+	expect_no_rejection(cluster);
+	assert_int_equal(generation_version(label_on_disk(cluster, 1).generation), 2);
 	cluster_free(cluster);
 }
 
 static void erased_disk_returns(void **state)
 {
-	struct small_cluster *cluster = two_active_nodes(true);
+	struct small_cluster *cluster = activate_two(with_old_leader(true));
 
 	(void)state;
 	fail_and_re_add(cluster);
@@ -72,26 +132,25 @@ static void erased_disk_returns(void **state)
 /* The disk misses the proposal to fail it, so the tool's superblock has the generation and state of the previous one. */
 static void erased_disk_returns_after_it_failed_during_its_rebuild(void **state)
 {
-	struct small_cluster *cluster = two_active_nodes(false);
-	const struct uuid disk = label_on_disk(cluster, 0).legs[1].disk;
+	struct small_cluster *cluster = with_old_leader(true);
 
 	(void)state;
-	activate(cluster, 3); /* its first count derives from the newest superblock */
-	leg_fails(cluster, 1, NODE_NONE, true);
+	copies_wait(cluster, true);
+	activate(cluster, 1);
+	fail_and_re_add(cluster);
+	activate(cluster, 2); /* its first count derives from the newest superblock */
+	pass_ms(cluster, 2 * ROUND_MS);
+	old_leader_changes_leg_1(cluster, LEG_OUT);
 	copies_wait(cluster, false);
 	copies_end(cluster);
-	pass_ms(cluster, 3 * ROUND_MS);
-	assert_int_equal(label_on_disk(cluster, 0).legs[1].state, LEG_OUT);
-	leg_fails(cluster, 1, NODE_NONE, false);
-	prepare_disk(cluster, label_on_disk(cluster, 1).generation, &disk);
-	leg_changes(cluster, 1, LEG_BUILDING, &disk);
+	old_tool_re_adds(cluster);
 	expect_leg_returns(cluster);
 }
 
 /* Node 2 is taken for dead while its reads hang. The next one shows the erased disk before node 2 knows of a leg change. */
 static void erased_disk_is_accepted_by_a_node_that_missed_both_changes(void **state)
 {
-	struct small_cluster *cluster = two_active_nodes(true);
+	struct small_cluster *cluster = activate_two(with_old_leader(true));
 
 	(void)state;
 	labels_wait(cluster, 2);
@@ -110,20 +169,34 @@ static void erased_disk_is_accepted_by_a_node_that_missed_both_changes(void **st
 	expect_leg_returns(cluster);
 }
 
-/* The newest superblock, in the blocks of node 1, is newer than the first heartbeat of node 2, but node 2 has seen it before. */
+static void expect_erasure_is_a_fault(struct small_cluster *cluster)
+{
+	memset(metadata_of(cluster, 1) + HEARTBEAT_NODE_BYTES, 0, HEARTBEAT_NODE_BYTES);
+	pass_ms(cluster, 2 * ROUND_MS);
+	assert_true(has_rejected(cluster, 2, DISK_STALE));
+}
+
+/* The newest superblock is newer than the first heartbeat of node 2, but node 2 has seen it before. */
 static void erasure_without_a_new_superblock_is_a_fault(void **state)
 {
-	struct small_cluster *cluster = cluster_new(true);
+	struct small_cluster *cluster = with_old_leader(true);
+	struct superblock label = label_on_disk(cluster, 0);
 
 	(void)state;
 	activate(cluster, 2);
 	pass_ms(cluster, 2 * ROUND_MS);
-	activate(cluster, 1);
-	pass_ms(cluster, 2 * ROUND_MS);
-	assert_int_equal(generation_node(label_on_disk(cluster, 1).generation), 1);
-	memset(metadata_of(cluster, 1) + HEARTBEAT_NODE_BYTES, 0, HEARTBEAT_NODE_BYTES);
-	pass_ms(cluster, 2 * ROUND_MS);
-	assert_true(has_rejected(cluster, 2, DISK_STALE));
+	old_leader_writes(cluster, &label, ALL_LEGS);
+	expect_erasure_is_a_fault(cluster);
+	cluster_free(cluster);
+}
+
+static void erasure_after_the_conversion_is_a_fault(void **state)
+{
+	struct small_cluster *cluster = activate_two(cluster_new(true));
+
+	(void)state;
+	assert_int_equal(generation_version(label_on_disk(cluster, 1).generation), 2);
+	expect_erasure_is_a_fault(cluster);
 	assert_int_equal(label_on_disk(cluster, 0).legs[1].state, LEG_OUT);
 	cluster_free(cluster);
 }
@@ -131,7 +204,7 @@ static void erasure_without_a_new_superblock_is_a_fault(void **state)
 /* As after `replace --wipe` with the same device, for a node that has missed the leg's failure. */
 static void reused_device_is_not_called_stale(void **state)
 {
-	struct small_cluster *cluster = two_active_nodes(true);
+	struct small_cluster *cluster = activate_two(cluster_new(true));
 
 	(void)state;
 	prepare_disk(cluster, 1, &(struct uuid){{0x77}});
@@ -155,7 +228,8 @@ static void superblock_may_move_to_the_blocks_of_an_unknown_node(void **state)
 	for (size_t block = 0; block < BLOCKS_PER_NODE; block++)
 		memset(metadata + block * BLOCK_BYTES, 0, HEARTBEAT_OFFSET);
 	superblock_encode(&label, metadata + HEARTBEAT_NODE_BYTES);
-	expect_leg_returns(cluster);
+	expect_no_rejection(cluster);
+	cluster_free(cluster);
 }
 
 int main(void)
@@ -165,6 +239,7 @@ int main(void)
 	    cmocka_unit_test(erased_disk_returns_after_it_failed_during_its_rebuild),
 	    cmocka_unit_test(erased_disk_is_accepted_by_a_node_that_missed_both_changes),
 	    cmocka_unit_test(erasure_without_a_new_superblock_is_a_fault),
+	    cmocka_unit_test(erasure_after_the_conversion_is_a_fault),
 	    cmocka_unit_test(reused_device_is_not_called_stale),
 	    cmocka_unit_test(superblock_may_move_to_the_blocks_of_an_unknown_node),
 	};
