@@ -35,6 +35,7 @@ uint64_t admin_command(struct sim *sim, unsigned number, unsigned mirror, struct
 	node->commands[i].type = command.type;
 	node->commands[i].mirror = mirror;
 	node->commands[i].change = command.change;
+	node->commands[i].degraded = command.degraded;
 	command.name = sim->mirrors[mirror].name;
 	sim_trace(sim, number, "command: %s %s", names[command.type], command.name);
 	input = host_input(EVENT_COMMAND, node->commands[i].token, 0);
@@ -151,8 +152,6 @@ void admin_change(struct sim *sim, unsigned node, unsigned mirror, unsigned leg,
 
 	if (state == LEG_BUILDING)
 		(void)prepare_returning(sim, mirror, leg);
-	if (state == LEG_OUT && leg == label->source)
-		sim->mirrors[mirror].source_failed_under = label->generation;
 	admin_command(sim, node, mirror,
 		      (struct command){.type = first_command(sim, state),
 				       .change = {.wanted = true,

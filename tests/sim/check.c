@@ -19,7 +19,6 @@
 #include "protocol/frame.h"
 #include "tests/sim/script.h"
 #include "tests/sim/sim.h"
-#include "protocol/selection.h"
 
 /* A live node that is confirmed dead may see and do anything until it notices; only what is left at the end counts. */
 static bool is_mistaken(const struct sim *sim)
@@ -36,59 +35,15 @@ void check_written(struct sim *sim, struct sim_disk *disk, const struct disk_io 
 
 	sim->mirrors[disk->mirror].touched = true;
 	for (size_t i = 0; i < io->extent_count; i++) {
-		if (io->extents[i].offset_bytes < SUPERBLOCK_AREA_BYTES)
-			disk->label_known = false;
-		if (io->extents[i].offset_bytes < headers_end &&
-		    io->extents[i].offset_bytes + io->extents[i].size_bytes > headers)
-			disk->headers_known = 0;
+		if (io->extents[i].offset_bytes >= headers_end ||
+		    io->extents[i].offset_bytes + io->extents[i].size_bytes <= headers)
+			continue;
+		disk->headers_known = 0;
+		cache_vote_lands(sim, disk, io->node);
 	}
 }
 
-const struct superblock *disk_label(struct sim_disk *disk)
-{
-	if (!disk->label_known) {
-		disk->verdict = superblock_decode(disk->metadata, &disk->label);
-		disk->label_known = true;
-	}
-	return disk->verdict == SUPERBLOCK_GOOD &&
-		       uuid_equal(&disk->label.legs[disk->label.self].disk, &disk->uuid)
-		   ? &disk->label
-		   : NULL;
-}
-
-/* With skewed clocks, a failed disk can have the highest generation. */
-static bool takes_precedence(const struct sim *sim, const struct superblock *a, const struct superblock *b)
-{
-	return sim->options.faults & WRONG_DISK_FAULTS ? a->generation > b->generation
-						       : superblock_counts_more(a, b);
-}
-
-const struct superblock *truth_label(struct sim *sim, unsigned mirror)
-{
-	const struct superblock *best = NULL;
-
-	for (unsigned i = 1 + mirror * 3; i <= 3 + mirror * 3; i++) {
-		const struct superblock *label = disk_label(&sim->disks[i]);
-
-		if (label && (!best || takes_precedence(sim, label, best)))
-			best = label;
-	}
-	if (!best)
-		sim_fail(sim, 3, "%s has no label any more", sim->mirrors[mirror].name);
-	return best;
-}
-
-struct sim_disk *truth_disk(struct sim *sim, unsigned mirror, unsigned leg)
-{
-	const struct superblock *label = truth_label(sim, mirror);
-
-	for (unsigned i = 1 + mirror * 3; i <= 3 + mirror * 3; i++)
-		if (uuid_equal(&sim->disks[i].uuid, &label->legs[leg].disk))
-			return &sim->disks[i];
-	return NULL;
-}
-
-static const struct area_header *header_of(struct sim_disk *disk, node_id_t node)
+const struct area_header *disk_header(struct sim_disk *disk, node_id_t node)
 {
 	struct area_header *header = &disk->headers[node - 1];
 
@@ -122,7 +77,7 @@ static struct truth truth_of(struct sim *sim, unsigned mirror)
 static bool is_adopted_on(struct sim_disk *disk, unsigned areas, node_id_t node, uint64_t life)
 {
 	for (node_id_t other = 1; other <= areas; other++)
-		if (other != node && header_of(disk, other)->adopted[node - 1] == life)
+		if (other != node && disk_header(disk, other)->adopted[node - 1] == life)
 			return true;
 	return false;
 }
@@ -161,7 +116,7 @@ static bool bit_stands(const struct sim *sim, const struct sim_disk *disk, uint6
 static bool is_covered_on(const struct truth *truth, struct sim_disk *disk, region_t region)
 {
 	for (node_id_t node = 1; node <= truth->label->areas; node++) {
-		const struct area_header *header = header_of(disk, node);
+		const struct area_header *header = disk_header(disk, node);
 
 		if (header->state == AREA_EMPTY ||
 		    is_adopted_on(disk, truth->label->areas, node, header->life))
@@ -197,9 +152,16 @@ static bool is_reconnect_open(const struct truth *truth)
 {
 	for (unsigned leg = 0; leg < LEGS; leg++)
 		for (node_id_t node = 1; truth->disks[leg] && node <= truth->label->areas; node++)
-			if (header_of(truth->disks[leg], node)->reconnect_open)
+			if (disk_header(truth->disks[leg], node)->reconnect_open)
 				return true;
 	return false;
+}
+
+bool check_reconnect_is_open(struct sim *sim, unsigned mirror)
+{
+	const struct truth truth = truth_of(sim, mirror);
+
+	return is_reconnect_open(&truth);
 }
 
 static bool may_differ(const struct truth *truth, unsigned watched)
@@ -215,19 +177,21 @@ static bool may_differ(const struct truth *truth, unsigned watched)
 	return false;
 }
 
-static void check_good_leg(const struct truth *truth, unsigned leg, unsigned watched)
+/* cache.c judges the blocks that were lost with a cache. */
+static void check_in_sync(const struct truth *truth, const struct sim_disk *disk, unsigned watched,
+			  const char *role)
 {
 	for (unsigned i = 0; i < SIM_BLOCKS; i++) {
 		const struct expected *expected = &truth->mirror->expected[watched][i];
-		const struct block *block = &truth->disks[leg]->blocks[watched][i];
+		const struct block *block = &disk->blocks[watched][i];
 
 		if (expected->discarded || block->lost ||
 		    (block->value >= expected->acknowledged && block->durable >= expected->flushed))
 			continue;
 		sim_fail(truth->sim, 3,
-			 "%s region %u: disk %u, a good leg, has %llu (durable %llu); acknowledged was %llu, "
+			 "%s region %u: disk %u, %s, has %llu (durable %llu); acknowledged was %llu, "
 			 "flushed %llu",
-			 truth->mirror->name, truth->mirror->watched[watched], truth->disks[leg]->number,
+			 truth->mirror->name, truth->mirror->watched[watched], disk->number, role,
 			 (unsigned long long)block->value, (unsigned long long)block->durable,
 			 (unsigned long long)expected->acknowledged, (unsigned long long)expected->flushed);
 	}
@@ -249,34 +213,33 @@ static _Noreturn void fail_uncovered(const struct truth *truth, unsigned watched
 		 truth->mirror->watched[watched], text);
 }
 
-/* What a good leg has lost is known to nobody for a moment. Once it was out it must have everything before it is good. */
-static void lost_update(struct sim *sim, const struct truth *truth, unsigned number)
-{
-	for (unsigned leg = 0; leg < LEGS; leg++) {
-		struct sim_disk *disk = truth->label->legs[leg].state == LEG_GOOD
-					    ? NULL
-					    : truth_disk(sim, number, leg);
-
-		for (unsigned i = 0; disk && i < SIM_WATCHED * SIM_BLOCKS; i++)
-			disk->blocks[i / SIM_BLOCKS][i % SIM_BLOCKS].lost = false;
-	}
-}
-
 static void check_mirror(struct sim *sim, unsigned number)
 {
+	truth_judge(sim, number);
+	cache_judge(sim, number);
+
 	const struct truth truth = truth_of(sim, number);
 	bool source_only = is_mistaken(sim) || is_reconnect_open(&truth);
 
-	lost_update(sim, &truth, number);
 	for (unsigned watched = 0; watched < truth.mirror->watched_count; watched++) {
-		if (truth.mirror->watched[watched] >= superblock_regions(truth.label))
+		region_t region = truth.mirror->watched[watched];
+
+		if (region >= superblock_regions(truth.label))
 			break;
 		for (unsigned leg = 0; leg < LEGS; leg++)
 			if (truth.label->legs[leg].state == LEG_GOOD && truth.disks[leg] &&
 			    (!source_only || leg == truth.label->source))
-				check_good_leg(&truth, leg, watched);
+				check_in_sync(&truth, truth.disks[leg], watched, "a good leg");
+		for (struct sim_disk *disk = &sim->disks[1 + number * 3]; disk <= &sim->disks[3 + number * 3];
+		     disk++) {
+			bool is_good_leg = disk_label(disk) && disk == truth.disks[disk->label.self] &&
+					   truth.label->legs[disk->label.self].state == LEG_GOOD;
+
+			if (region < disk->relied_regions && !is_good_leg)
+				check_in_sync(&truth, disk, watched, "in sync for a subset of the disks");
+		}
 		if (truth.disks[0] && truth.disks[1] && !is_mistaken(sim) && may_differ(&truth, watched) &&
-		    !is_covered(&truth, truth.mirror->watched[watched]))
+		    !is_covered(&truth, region))
 			fail_uncovered(&truth, watched);
 	}
 }
@@ -297,7 +260,7 @@ void check_one_leg(struct sim *sim, unsigned node, unsigned mirror, region_t reg
 	const struct truth truth = truth_of(sim, mirror);
 
 	for (unsigned leg = 0; leg < LEGS; leg++)
-		if (truth.disks[leg] && header_of(truth.disks[leg], node)->reconnect_open)
+		if (truth.disks[leg] && disk_header(truth.disks[leg], node)->reconnect_open)
 			return;
 	sim_fail(sim, 1, "node %u writes region %u of %s to one leg, unmarked", node, region,
 		 truth.mirror->name);
@@ -334,7 +297,7 @@ static bool is_locked(const struct truth *truth, region_t region)
 {
 	for (unsigned leg = 0; leg < LEGS; leg++)
 		for (node_id_t node = 1; truth->disks[leg] && node <= truth->label->areas; node++)
-			if (window_contains(header_of(truth->disks[leg], node)->lock, region))
+			if (window_contains(disk_header(truth->disks[leg], node)->lock, region))
 				return true;
 	return false;
 }
@@ -409,6 +372,11 @@ static bool has_dirt(const struct truth *truth, const struct sim_disk *disk, nod
 	return false;
 }
 
+static bool is_lost_unnoticed(const struct sim_disk *disk, unsigned watched, unsigned block)
+{
+	return disk->blocks[watched][block].lost && disk->loss.excuse != NULL;
+}
+
 static const char *mirror_trouble(const struct truth *truth)
 {
 	if (truth->label->proposal.wanted || truth->label->legs[0].state != LEG_GOOD ||
@@ -420,7 +388,7 @@ static const char *mirror_trouble(const struct truth *truth)
 		return "still uses a wrong disk";
 	for (unsigned leg = 0; leg < LEGS; leg++)
 		for (node_id_t node = 1; node <= truth->label->areas; node++) {
-			const struct area_header *header = header_of(truth->disks[leg], node);
+			const struct area_header *header = disk_header(truth->disks[leg], node);
 
 			if (header->state == AREA_EMPTY || is_adopted(truth, node, header->life))
 				continue;
@@ -431,6 +399,8 @@ static const char *mirror_trouble(const struct truth *truth)
 	for (unsigned watched = 0; watched < truth->mirror->watched_count; watched++)
 		for (unsigned i = 0; i < SIM_BLOCKS; i++)
 			if (!truth->mirror->expected[watched][i].discarded &&
+			    !is_lost_unnoticed(truth->disks[0], watched, i) &&
+			    !is_lost_unnoticed(truth->disks[1], watched, i) &&
 			    truth->disks[0]->blocks[watched][i].value !=
 				truth->disks[1]->blocks[watched][i].value)
 				return "has legs that differ";
@@ -530,13 +500,15 @@ static void dump_disk(struct sim *sim, struct sim_disk *disk)
 
 	if (!label)
 		return;
-	sim_trace(sim, 0, "disk %u: generation %llu, leg %u, source %u, %s %s%s%s", disk->number,
-		  (unsigned long long)label->generation, label->self, label->source,
+	sim_trace(sim, 0, "disk %u: generation %llu (epoch %llu round %llu), leg %u, source %u, %s %s%s%s",
+		  disk->number, (unsigned long long)label->generation,
+		  (unsigned long long)generation_epoch(label->generation),
+		  (unsigned long long)generation_round(label->generation), label->self, label->source,
 		  leg_state_name(label->legs[0].state), leg_state_name(label->legs[1].state),
 		  label->proposal.wanted ? ", wanted: " : "",
 		  label->proposal.wanted ? leg_state_name(label->proposal.state) : "");
 	for (node_id_t node = 1; node <= label->areas; node++) {
-		const struct area_header *header = header_of(disk, node);
+		const struct area_header *header = disk_header(disk, node);
 
 		sim_trace(sim, 0,
 			  "disk %u area %u: state %d life %llx lock %u+%u%s replied %llu marks %s dirt %s",

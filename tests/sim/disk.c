@@ -13,8 +13,9 @@
 #include "tests/sim/sim.h"
 #include "protocol/superblock_v1.h"
 
-#define SECTOR_BYTES 512
-#define REGION_BYTES 4096
+#define SECTOR_BYTES  512
+#define REGION_BYTES  4096
+#define RECORDS_BYTES (ACCEPT_OFFSET + SECTOR_BYTES) /* a superblock, its extension and an accept record */
 
 /* --- what is on the disks at first: `mirrorlogctl create` --- */
 
@@ -224,7 +225,7 @@ static void block_write(struct sim *sim, struct sim_disk *disk, struct block *bl
 			unsigned node, bool durable)
 {
 	block->value = value;
-	block->unreadable = false;
+	block->unreadable = block->skipped_by_vote = false;
 	block->cached = disk->cache && !durable ? block->cached | UINT32_C(1) << node : 0;
 	if (!block->cached) {
 		block->durable = value;
@@ -233,36 +234,34 @@ static void block_write(struct sim *sim, struct sim_disk *disk, struct block *bl
 	sim->mirrors[disk->mirror].touched = true;
 }
 
-/* The source is spared, and the leg that takes its place: where it has lost something the other leg cannot tell. */
-static bool flush_loses(struct sim *sim, const struct sim_disk *disk, unsigned node)
+static int note_error(struct sim *sim, struct sim_disk *disk, unsigned node, int error)
 {
-	const struct superblock *label = truth_label(sim, disk->mirror);
-	bool source_leaves = (label->proposal.wanted && label->proposal.state == LEG_OUT &&
-			      label->proposal.leg == label->source) ||
-			     sim->mirrors[disk->mirror].source_failed_under == label->generation;
-
-	return disk->forgetful && !disk_is_broken(disk, node) && disk->unflushable >> node & 1 &&
-	       (sim->options.script ||
-		(!source_leaves && disk != truth_disk(sim, disk->mirror, label->source)));
+	if (error != 0)
+		disk->error_ns[node] = sim->now_ns;
+	return error;
 }
 
 /* Returns 0 or -EIO: what the cache had may be lost then. */
 static int disk_flush(struct sim *sim, struct sim_disk *disk, unsigned node)
 {
 	bool fails = disk_is_broken(disk, node) || disk->unflushable >> node & 1;
-	bool loses = flush_loses(sim, disk, node);
+	bool loses = disk->forgetful && !disk_is_broken(disk, node) && disk->unflushable >> node & 1;
 
 	fails |= disk->flush_fails_once >> node & 1;
 	disk->flush_fails_once &= ~(UINT32_C(1) << node);
-	if (loses)
+	if (fails)
+		disk->flush_error_ns = sim->now_ns;
+	if (loses) {
 		disk->unflushable &= ~(UINT32_C(1) << node);
+		cache_lost(sim, disk, node);
+	}
 	for (unsigned i = 0; i < SIM_WATCHED * SIM_BLOCKS; i++) {
 		struct block *block = &disk->blocks[i / SIM_BLOCKS][i % SIM_BLOCKS];
 
 		if (!(block->cached >> node & 1))
 			continue;
 		if (loses) {
-			block->lost = block->value != block->durable;
+			block->lost |= block->value != block->durable;
 			block->value = block->durable;
 			block->cached = 0;
 		}
@@ -270,10 +269,10 @@ static int disk_flush(struct sim *sim, struct sim_disk *disk, unsigned node)
 			continue;
 		block->durable = block->value;
 		block->cached = 0;
-		block->lost = false;
+		block->lost = block->skipped_by_vote = false;
 	}
 	sim->mirrors[disk->mirror].touched = true;
-	return fails ? -EIO : 0;
+	return note_error(sim, disk, node, fails ? -EIO : 0);
 }
 
 /* --- I/O of the kernel --- */
@@ -323,10 +322,11 @@ static int kernel_io_do(struct sim *sim, unsigned node, const struct kernel_io *
 		return disk_flush(sim, disk, node);
 	block = &disk->blocks[io->watched][io->leg.block];
 	if (disk_is_broken(disk, node) || (io->type == KERNEL_LEG_READ && block->unreadable))
-		return -EIO;
+		return note_error(sim, disk, node, -EIO);
 	switch (io->type) {
 	case KERNEL_LEG_READ:
-		sim->mirrors[io->mirror].expected[io->watched][io->leg.block].misread |= disk->wrong;
+		sim->mirrors[io->mirror].expected[io->watched][io->leg.block].misread |= disk->wrong ||
+											 block->lost;
 		*ret_value = block->value;
 		break;
 	case KERNEL_LEG_WRITE:
@@ -372,12 +372,12 @@ uint64_t disk_hangs_until_ns(const struct sim *sim, const struct sim_event *even
 	return disk->hung_until_ns < look_ns ? disk->hung_until_ns : look_ns;
 }
 
-/* As daemon/tables/multipath.c: every disk that hangs is a map without paths. */
+/* As daemon/tables/multipath.c: a multipath map that hangs has no paths. */
 void disk_fail_queued(struct sim *sim, unsigned node, unsigned number)
 {
 	struct sim_disk *disk = &sim->disks[number];
 
-	if (!disk_hangs(sim, disk, node))
+	if (!disk_hangs(sim, disk, node) || disk->no_multipath)
 		return;
 	sim_trace(sim, node, "disk %u fails what it has queued", number);
 	story(sim, node, "disk %u fails what it has queued", number);
@@ -530,15 +530,51 @@ static void copy_count(struct sim *sim, const struct disk_io *io, int change)
 	}
 }
 
-/* A heartbeat shares its block with a superblock, and leaves that unchanged. */
+static bool changes_records(const uint8_t *block, const struct sim_disk *disk, uint64_t offset_bytes)
+{
+	return offset_bytes < SUPERBLOCK_AREA_BYTES &&
+	       memcmp(block, disk->metadata + offset_bytes, RECORDS_BYTES) != 0;
+}
+
+/* A heartbeat shares its block with a superblock and an accept record, and may leave those unchanged. */
 static bool writes_superblock(const struct disk_io *io, unsigned which)
 {
-	struct superblock label;
+	return io->type == EFFECT_WRITE &&
+	       changes_records(io->bytes, io->disks[which], io->extents[0].offset_bytes);
+}
 
-	return io->type == EFFECT_WRITE && io->extents[0].offset_bytes < SUPERBLOCK_AREA_BYTES &&
-	       memcmp(io->bytes, io->disks[which]->metadata + io->extents[0].offset_bytes, SECTOR_BYTES) !=
-		   0 &&
-	       superblock_decode_block(io->bytes, &label) == SUPERBLOCK_GOOD;
+static void trace_records(struct sim *sim, const struct disk_io *io, unsigned which, const char *verb)
+{
+	struct superblock written = {.generation = 0};
+	struct accept_record accepted;
+
+	if (!sim->options.trace)
+		return;
+	(void)superblock_decode_block(io->bytes, &written);
+	if (!accept_decode(io->bytes, &accepted))
+		accepted = (struct accept_record){.ballot = 0};
+	sim_trace(
+	    sim, io->node,
+	    "superblock %s disk %u block %llu: %llu (epoch %llu round %llu), %s %s, leg %u %s; accepted in "
+	    "epoch %llu round %llu",
+	    verb, io->disks[which]->number, (unsigned long long)io->extents[0].offset_bytes / BLOCK_BYTES,
+	    (unsigned long long)written.generation, (unsigned long long)generation_epoch(written.generation),
+	    (unsigned long long)generation_round(written.generation), leg_state_name(written.legs[0].state),
+	    leg_state_name(written.legs[1].state), written.proposal.leg,
+	    written.proposal.wanted ? leg_change_name(written.proposal.state) : "stays",
+	    (unsigned long long)generation_epoch(accepted.ballot),
+	    (unsigned long long)generation_round(accepted.ballot));
+}
+
+static uint64_t write_begin(struct sim *sim, const struct disk_io *io, unsigned which, uint64_t delay_ns)
+{
+	bool is_superblock = writes_superblock(io, which);
+
+	if (is_superblock) {
+		trace_records(sim, io, which, "leaves for");
+		truth_write_begins(sim, io->node, io->mirror, io->bytes);
+	}
+	return fault_aim(sim, io->node, io->disks[which], is_superblock, delay_ns);
 }
 
 void disk_daemon_io(struct sim *sim, unsigned node, const struct effect *effect)
@@ -596,10 +632,8 @@ void disk_daemon_io(struct sim *sim, unsigned node, const struct effect *effect)
 
 		if (!io->disks[i] || (i && io->type == EFFECT_READ))
 			continue;
-		if (sim->nodes[node].slow_superblock_ns && writes_superblock(io, i)) {
-			delay_ns = sim->nodes[node].slow_superblock_ns;
-			sim->nodes[node].slow_superblock_ns = 0;
-		}
+		if (io->type == EFFECT_WRITE)
+			delay_ns = write_begin(sim, io, i, delay_ns);
 		io->waiting++;
 		if (io->type != EFFECT_FLUSH && sim_chance(sim, 20))
 			io_plan(sim, io, i, sim_below(sim, delay_ns), false);
@@ -607,16 +641,43 @@ void disk_daemon_io(struct sim *sim, unsigned node, const struct effect *effect)
 	}
 }
 
-/* Labels and headers have two sectors in a block, with their extension, and are read all the time. */
-static void heads_read(uint8_t *to, const uint8_t *from, uint32_t size)
+/* Superblocks and headers are read all the time, and the sectors between their records and a heartbeat are unused. */
+static void heads_read(uint8_t *to, const uint8_t *from)
 {
-	for (uint32_t at = 0; at < size; at += BLOCK_BYTES)
-		memcpy(to + at, from + at, (size_t)2 * SECTOR_BYTES);
+	memcpy(to, from, RECORDS_BYTES);
+	memcpy(to + HEARTBEAT_OFFSET, from + HEARTBEAT_OFFSET, SECTOR_BYTES);
 }
 
 static bool is_heartbeat_read(const struct extent *extent)
 {
-	return extent->offset_bytes == 0 && extent->size_bytes < SUPERBLOCK_AREA_BYTES;
+	return extent->offset_bytes < SUPERBLOCK_AREA_BYTES && extent->size_bytes < SUPERBLOCK_AREA_BYTES;
+}
+
+/* Move the sectors of one block between the disk and the memory of the daemon, each by chance. */
+static void block_tear(struct sim *sim, uint8_t *to, const uint8_t *from)
+{
+	for (uint32_t at = 0; at < BLOCK_BYTES; at += SECTOR_BYTES)
+		if (sim_chance(sim, 50))
+			memcpy(to + at, from + at, SECTOR_BYTES);
+}
+
+static void block_land(struct sim *sim, const struct disk_io *io, unsigned which, const uint8_t *block,
+		       uint64_t offset_bytes, bool all)
+{
+	struct sim_disk *disk = io->disks[which];
+	bool changes = changes_records(block, disk, offset_bytes);
+
+	if (all)
+		memcpy(disk->metadata + offset_bytes, block, BLOCK_BYTES);
+	else
+		block_tear(sim, disk->metadata + offset_bytes, block);
+	if (!changes)
+		return;
+	trace_records(sim, io, which, all ? "lands on" : "lands in part on");
+	disk->label_known = false;
+	request_rate_note_change(sim, 0);
+	if (memcmp(block, disk->metadata + offset_bytes, SECTOR_BYTES) == 0)
+		truth_write_lands(sim, io->node, io->mirror, block);
 }
 
 /* Move sectors between the disk and the memory of the daemon: all, or each by chance. */
@@ -625,26 +686,20 @@ static void sectors_move(struct sim *sim, struct disk_io *io, unsigned which, bo
 	struct sim_disk *disk = io->disks[which];
 	uint8_t *bytes = io->bytes;
 
-	if (writes_superblock(io, which))
-		request_rate_note_change(sim, 0);
-	for (size_t i = 0; i < io->extent_count; i++) {
-		uint32_t size = io->extents[i].size_bytes, piece = all ? size : SECTOR_BYTES;
+	for (const struct extent *extent = io->extents; extent < io->extents + io->extent_count; extent++)
+		for (uint32_t at = 0; at < extent->size_bytes; at += BLOCK_BYTES, bytes += BLOCK_BYTES) {
+			const uint8_t *block = disk->metadata + extent->offset_bytes + at;
 
-		for (uint32_t at = 0; at < size; at += piece, bytes += piece) {
-			uint8_t *sectors = disk->metadata + io->extents[i].offset_bytes + at;
-
-			if (!all && !sim_chance(sim, 50))
-				continue;
-			if (io->type == EFFECT_READ && all &&
-			    io->extents[i].offset_bytes <= superblock_header_offset(1) &&
-			    !is_heartbeat_read(&io->extents[i]))
-				heads_read(bytes, sectors, piece);
-			else if (io->type == EFFECT_READ)
-				memcpy(bytes, sectors, piece);
+			if (io->type == EFFECT_WRITE)
+				block_land(sim, io, which, bytes, extent->offset_bytes + at, all);
+			else if (!all)
+				block_tear(sim, bytes, block);
+			else if (extent->offset_bytes <= superblock_header_offset(1) &&
+				 !is_heartbeat_read(extent))
+				heads_read(bytes, block);
 			else
-				memcpy(sectors, bytes, piece);
+				memcpy(bytes, block, BLOCK_BYTES);
 		}
-	}
 	if (io->type == EFFECT_WRITE)
 		check_written(sim, disk, io);
 }
@@ -679,6 +734,9 @@ static void after_begin(struct sim *sim, struct disk_io *io)
 static void io_end(struct sim *sim, struct disk_io *io)
 {
 	story_io(sim, io);
+	for (unsigned i = 0; i < LEGS; i++)
+		if (io->disks[i])
+			(void)note_error(sim, io->disks[i], io->node, io->errors[i]);
 	if (io->type == EFFECT_COPY && !io->errors[0] && !io->errors[1])
 		request_rate_note_change(sim, io->node);
 	if (io->type == EFFECT_WRITE && io->after.size_bytes && !io->errors[0] && !io->errors[1]) {
@@ -741,6 +799,8 @@ static bool copy_step(struct sim *sim, struct disk_io *io)
 				    ? -EIO
 				    : 0;
 		io->value = source->value;
+		if (source->lost)
+			cache_lost_block_copied(sim, io->disks[0], io->node);
 		io->has_value = true;
 		return !io->errors[0];
 	}
@@ -906,6 +966,7 @@ void disk_find_event(struct sim *sim, struct sim_event *event)
 		struct superblock label;
 
 		request_rate_note_search(sim, event->node, disk);
+		(void)note_error(sim, disk, event->node, disk->missed_by >> event->node & 1 ? -EIO : 0);
 		if (disk->hung_until_ns == NEVER && disk_hangs(sim, disk, event->node)) {
 			delay_ns = 10 * SECOND; /* FIND_WAIT_S */
 			continue;

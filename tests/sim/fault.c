@@ -6,24 +6,30 @@
 #include "tests/sim/script.h"
 #include "tests/sim/sim.h"
 
-static const char *const names[FAULT_KINDS] = {"kill",	    "pause", "node",	"partition", "corosync",
-					       "power",	    "disk",  "sector",	"metadata",  "table",
-					       "socket",    "life",  "mistake", "rollback",  "clone",
-					       "overwrite", "hang"};
+static const char *const names[FAULT_KINDS] = {"kill",	   "pause", "node",    "partition", "corosync",
+					       "power",	   "disk",  "sector",  "metadata",  "hang",
+					       "slow",	   "clock", "cache",   "ballot",    "table",
+					       "socket",   "life",  "mistake", "rollback",  "clone",
+					       "overwrite"};
 
 #define PATHS_LOST_NS (240 * SECOND)
+#define HOUR_S	      3600
+#define YEAR_S	      (INT64_C(365) * 24 * HOUR_S)
 
-/* fault_do() does not choose these. */
-#define MODES                                                                                                \
-	(1u << FAULT_TABLE | 1u << FAULT_SOCKET | 1u << FAULT_LIFE | 1u << FAULT_MISTAKE |                   \
-	 WRONG_DISK_FAULTS | 1u << FAULT_HANG)
+/* The kinds that strike at one moment. The others are modes of a run. */
+#define EVENTS ((1u << FAULT_BALLOT) - 1)
+
+static bool is_enabled(const struct sim *sim, enum fault_kind kind)
+{
+	return (sim->options.faults >> kind & 1) != 0;
+}
 
 const char *fault_name(enum fault_kind kind)
 {
 	return names[kind];
 }
 
-/* "kill,node", "all" (but mistakes, wrong disks and hangs), "none". */
+/* "kill,node", "all" (but mistakes and wrong disks), "none". */
 int fault_parse(const char *list, uint32_t *ret_mask)
 {
 	*ret_mask = 0;
@@ -53,12 +59,25 @@ static void next_fault(struct sim *sim)
 	sim_plan(sim, SIM_FAULT, 0, sim_between(sim, 5 * MS, sim_chance(sim, 30) ? 200 * MS : 8 * SECOND));
 }
 
+static void clock_step(struct sim *sim, unsigned node)
+{
+	int64_t range_s = sim_chance(sim, 50) ? 10 : sim_chance(sim, 70) ? HOUR_S : 50 * YEAR_S;
+
+	sim->nodes[node].clock_skew_s = (int64_t)sim_below(sim, 2 * (uint64_t)range_s) - range_s;
+	sim_trace(sim, node, "the clock is off by %lld s", (long long)sim->nodes[node].clock_skew_s);
+}
+
 void fault_start(struct sim *sim)
 {
-	if (sim->options.faults & ~MODES)
+	static const unsigned aim_percents[] = {0, 3, 10, 30};
+
+	if (sim->options.faults & EVENTS)
 		sim_plan(sim, SIM_FAULT, 0, sim_between(sim, SECOND, 12 * SECOND));
-	if (sim->options.faults >> FAULT_HANG & 1)
-		sim_plan(sim, SIM_DISK_HANG, 0, sim_between(sim, 100 * MS, 4 * SECOND));
+	if (is_enabled(sim, FAULT_BALLOT))
+		sim->aim_percent = aim_percents[sim_below(sim, sizeof(aim_percents) / sizeof(*aim_percents))];
+	for (unsigned node = 1; node <= sim->node_count && is_enabled(sim, FAULT_CLOCK); node++)
+		if (sim_chance(sim, 60))
+			clock_step(sim, node);
 }
 
 /* --- daemons, nodes, the network --- */
@@ -147,74 +166,88 @@ void fault_hang(struct sim *sim, unsigned number, uint32_t nodes)
 {
 	sim->disks[number].hung = nodes;
 	sim->disks[number].hung_until_ns = NEVER;
+	sim->disks[number].no_multipath = false;
 	sim_trace(sim, 0, "disk %u hangs (nodes %x)", number, nodes >> 1);
 }
 
-/* A disk has lost something, or is about to: a mirror does not bear that its other disk fails meanwhile. */
+/* Nothing is promised once a wrong disk is the only one left. */
 bool fault_must_stay(const struct sim *sim, const struct sim_disk *disk)
 {
-	for (unsigned i = 1; i <= sim->mirror_count * 3; i++) {
-		const struct sim_disk *other = &sim->disks[i];
+	const struct sim_disk *other = sim->incident.disk;
 
-		if (other != disk && other->mirror == disk->mirror &&
-		    ((other->wrong && other == sim->incident.disk) ||
-		     (other->forgetful && other->unflushable) || disk_has_lost(other)))
-			return true;
-	}
-	return false;
+	return other != NULL && other != disk && other->mirror == disk->mirror && other->wrong;
 }
 
-/* What an earlier fault of the other disk has left, the kernel may know alone. */
-static bool is_first_trouble(const struct sim *sim, const struct sim_disk *disk)
+static uint32_t choose_nodes(struct sim *sim, unsigned node)
 {
-	for (unsigned i = 1; i <= sim->mirror_count * 3; i++)
-		if (&sim->disks[i] != disk && sim->disks[i].mirror == disk->mirror && sim->disks[i].troubled)
-			return false;
-	return true;
-}
-
-static void disk_break(struct sim *sim, unsigned node)
-{
-	unsigned number = (unsigned)sim_between(sim, 1, sim->mirror_count * 3);
 	uint32_t nodes = sim_chance(sim, 40) ? UINT32_MAX : UINT32_C(1) << node;
 
-	if (fault_must_stay(sim, &sim->disks[number]))
-		return;
-	if (sim_chance(sim, 30))
-		nodes |= (uint32_t)sim_random(sim); /* a site */
-	if (sim_chance(sim, 10)) {
-		sim->disks[number].flush_fails_once = nodes;
-		sim->disks[number].troubled = true;
-		sim_trace(sim, 0, "the next flush of disk %u fails (nodes %x)", number, nodes >> 1);
-	} else if (sim_chance(sim, 20)) {
-		sim->disks[number].unflushable = nodes;
-		sim->disks[number].troubled = true;
-		sim->disks[number].forgetful = is_first_trouble(sim, &sim->disks[number]) &&
-					       sim_chance(sim, 50);
-		sim_trace(sim, 0, "disk %u cannot be flushed (nodes %x)", number, nodes >> 1);
-	} else {
-		fault_disk(sim, number, nodes);
-	}
+	return sim_chance(sim, 30) ? nodes | (uint32_t)sim_random(sim) : nodes; /* a site */
+}
+
+static void mend_later(struct sim *sim, const struct sim_disk *disk)
+{
 	sim_plan(sim, SIM_DISK_MEND, 0,
 		 sim_chance(sim, 70) ? sim_between(sim, 10 * MS, 5 * SECOND)
 				     : sim_between(sim, 5 * SECOND, 60 * SECOND))
-	    ->a = number;
+	    ->a = disk->number;
+}
+
+static void flushes_break(struct sim *sim, struct sim_disk *disk, uint32_t nodes, bool loses_cache)
+{
+	disk->unflushable = nodes;
+	disk->troubled = true;
+	disk->forgetful = loses_cache;
+	sim_trace(sim, 0, "disk %u %s (nodes %x)", disk->number,
+		  loses_cache ? "will lose its cache" : "cannot be flushed", nodes >> 1);
+}
+
+static void disk_break(struct sim *sim, unsigned node, struct sim_disk *disk, bool loses_cache)
+{
+	uint32_t nodes = choose_nodes(sim, node);
+
+	if (fault_must_stay(sim, disk))
+		return;
+	if (loses_cache || sim_chance(sim, 10)) {
+		flushes_break(sim, disk, nodes, loses_cache);
+	} else if (sim_chance(sim, 10)) {
+		disk->flush_fails_once = nodes;
+		disk->troubled = true;
+		sim_trace(sim, 0, "the next flush of disk %u fails (nodes %x)", disk->number, nodes >> 1);
+	} else {
+		fault_disk(sim, disk->number, nodes);
+	}
+	mend_later(sim, disk);
 }
 
 /* The hang ends without an error, as when the paths of a queueing multipath map return. */
-static void disk_hang(struct sim *sim)
+static void disk_hang(struct sim *sim, unsigned node, struct sim_disk *disk)
 {
-	struct sim_disk *disk = &sim->disks[sim_between(sim, 1, sim->mirror_count * 3)];
 	uint64_t duration_ns = sim_between(sim, SECOND, 25 * SECOND);
 
-	if (sim->settling)
+	if (disk->hung_until_ns > sim->now_ns || fault_must_stay(sim, disk))
 		return;
-	disk->hung = sim_chance(sim, 40) ? UINT32_MAX : UINT32_C(1) << sim_between(sim, 1, sim->node_count);
+	disk->hung = choose_nodes(sim, node);
 	disk->hung_until_ns = sim->now_ns + duration_ns;
+	disk->no_multipath = sim_chance(sim, 40);
 	sim->mirrors[disk->mirror].fault_ns = sim->now_ns;
-	sim_trace(sim, 0, "disk %u hangs for %.3f s (nodes %x)", disk->number, (double)duration_ns / 1e9,
-		  disk->hung >> 1);
-	sim_plan(sim, SIM_DISK_HANG, 0, duration_ns + sim_between(sim, 2 * SECOND, 6 * SECOND));
+	sim_trace(sim, 0, "disk %u hangs for %.3f s (nodes %x)%s", disk->number, (double)duration_ns / 1e9,
+		  disk->hung >> 1, disk->no_multipath ? ", without multipath" : "");
+}
+
+static uint64_t slow_ns(struct sim *sim)
+{
+	return sim_between(sim, 100 * MS, sim_chance(sim, 50) ? 3 * SECOND : 30 * SECOND);
+}
+
+static void writes_slow_down(struct sim *sim, unsigned node)
+{
+	uint32_t nodes = choose_nodes(sim, node);
+
+	for (struct sim_node *slow = &sim->nodes[1]; slow <= &sim->nodes[sim->node_count]; slow++)
+		if (nodes >> slow->id & 1)
+			*(sim_chance(sim, 70) ? &slow->slow_superblock_ns
+					      : &slow->slow_metadata_ns) = slow_ns(sim);
 }
 
 /* One of the legs only: what neither has is lost. */
@@ -254,17 +287,25 @@ static void metadata_break(struct sim *sim)
 
 /* --- events --- */
 
-static void fault_do(struct sim *sim)
+static enum fault_kind choose_kind(struct sim *sim, uint32_t kinds)
 {
-	unsigned node = (unsigned)sim_between(sim, 1, sim->node_count), kind;
+	unsigned kind;
 
-	if (sim->settling)
-		return;
-	next_fault(sim);
 	do
-		kind = (unsigned)sim_below(sim, FAULT_ROLLBACK);
-	while (!((sim->options.faults & ~MODES) >> kind & 1));
-	switch ((enum fault_kind)kind) {
+		kind = (unsigned)sim_below(sim, FAULT_KINDS);
+	while (!(kinds >> kind & 1));
+	return (enum fault_kind)kind;
+}
+
+static void partition(struct sim *sim, uint32_t nodes)
+{
+	fault_split(sim, nodes);
+	sim_plan(sim, SIM_HEAL, 0, sim_between(sim, 100 * MS, 40 * SECOND));
+}
+
+static void strike(struct sim *sim, enum fault_kind kind, unsigned node, struct sim_disk *disk)
+{
+	switch (kind) {
 	case FAULT_KILL:
 		for (uint64_t times = sim_chance(sim, 20) ? sim->node_count : 1; times; times--) {
 			daemon_kill(sim, node);
@@ -278,20 +319,149 @@ static void fault_do(struct sim *sim)
 		else
 			node_kill(sim, node);
 		break;
-	case FAULT_PARTITION:
-		fault_split(sim, (uint32_t)sim_random(sim));
-		sim_plan(sim, SIM_HEAL, 0, sim_between(sim, 100 * MS, 40 * SECOND));
-		break;
+	case FAULT_PARTITION: partition(sim, (uint32_t)sim_random(sim)); break;
 	case FAULT_COROSYNC: corosync_restart(sim, node); break;
 	case FAULT_POWER:
 		if (sim_chance(sim, 30))
 			fault_power_cut(sim);
 		break;
-	case FAULT_DISK: disk_break(sim, node); break;
+	case FAULT_DISK: disk_break(sim, node, disk, false); break;
 	case FAULT_SECTOR: sector_break(sim); break;
 	case FAULT_METADATA: metadata_break(sim); break;
+	case FAULT_HANG: disk_hang(sim, node, disk); break;
+	case FAULT_SLOW: writes_slow_down(sim, node); break;
+	case FAULT_CLOCK: clock_step(sim, node); break;
+	case FAULT_CACHE: disk_break(sim, node, disk, true); break;
 	default: break;
 	}
+}
+
+/* --- faults that are aimed at a leg change --- */
+
+/* Those of the run, or all if it has no others. `life` stands for a command. */
+static uint32_t aimed_kinds(const struct sim *sim)
+{
+	const uint32_t kinds = EVENTS & ~(1u << FAULT_SECTOR | 1u << FAULT_METADATA | 1u << FAULT_CLOCK);
+
+	return (sim->options.faults & kinds ? sim->options.faults & kinds : kinds) |
+	       (sim->options.faults & 1u << FAULT_LIFE);
+}
+
+static void aim(struct sim *sim, enum fault_kind kind, unsigned node, const struct sim_disk *disk,
+		uint64_t delay_ns)
+{
+	struct sim_event *event = sim_plan(sim, SIM_AIMED_FAULT, node, delay_ns);
+
+	event->a = kind;
+	event->b = disk->number;
+}
+
+/* A further fault follows closely, on this node or another. */
+static void aim_again(struct sim *sim, unsigned node, const struct sim_disk *disk)
+{
+	if (sim->aim_percent != 0 && sim_chance(sim, 60))
+		aim(sim, choose_kind(sim, aimed_kinds(sim)),
+		    sim_chance(sim, 60) ? node : (unsigned)sim_between(sim, 1, sim->node_count), disk,
+		    sim_below(sim, sim_chance(sim, 60) ? 5 * MS : 2 * SECOND));
+}
+
+/* Some nodes lose one leg, and all others the other leg. */
+static void storage_split(struct sim *sim, unsigned node, unsigned mirror)
+{
+	uint32_t nodes = UINT32_C(1) << node | (sim_chance(sim, 50) ? (uint32_t)sim_random(sim) : 0);
+
+	for (unsigned i = 0, first = (unsigned)sim_below(sim, LEGS); i < LEGS; i++, nodes = ~nodes) {
+		const struct sim_disk *disk = truth_disk(sim, mirror, (first + i) % LEGS);
+
+		if (disk == NULL || fault_must_stay(sim, disk))
+			continue;
+		fault_disk(sim, disk->number, nodes);
+		mend_later(sim, disk);
+	}
+}
+
+static void give_command(struct sim *sim, unsigned node, unsigned mirror)
+{
+	unsigned leg = (unsigned)sim_below(sim, LEGS);
+	const struct sim_disk *disk = truth_disk(sim, mirror, leg);
+	struct sim_device *device = &sim->nodes[node].devices[mirror];
+
+	if (!sim->nodes[node].core || device->number < 0)
+		return;
+	if (sim_chance(sim, 50)) {
+		device->closed = true;
+		if (device->bios == 0)
+			admin_command(sim, node, mirror, (struct command){.type = COMMAND_DEACTIVATE});
+	} else if (disk != NULL && !fault_must_stay(sim, disk)) {
+		admin_change(sim, node, mirror, leg, LEG_OUT);
+	}
+}
+
+/* The node loses its role at once. A fault of a disk hits the one that it writes to, or any leg. */
+static void strike_aimed(struct sim *sim, enum fault_kind kind, unsigned node, struct sim_disk *disk)
+{
+	struct sim_disk *leg = truth_disk(sim, disk->mirror, (unsigned)sim_below(sim, LEGS));
+
+	if (sim->settling)
+		return;
+	sim_trace(sim, node, "aimed fault: %s", fault_name(kind));
+	if (kind == FAULT_NODE)
+		node_kill(sim, node);
+	else if (kind == FAULT_POWER)
+		fault_power_cut(sim);
+	else if (kind == FAULT_PARTITION)
+		partition(sim, UINT32_C(1) << node);
+	else if (kind == FAULT_LIFE)
+		give_command(sim, node, disk->mirror);
+	else if (kind == FAULT_DISK && sim_chance(sim, 30))
+		storage_split(sim, node, disk->mirror);
+	else
+		strike(sim, kind, node, leg != NULL && sim_chance(sim, 50) ? leg : disk);
+	aim_again(sim, node, disk);
+}
+
+static uint64_t take_ns(uint64_t *pending_ns)
+{
+	uint64_t ns = *pending_ns;
+
+	*pending_ns = 0;
+	return ns;
+}
+
+/* Superblocks and accept records are the steps of a ballot, and the other writes during a proposal are mostly votes. */
+uint64_t fault_aim(struct sim *sim, unsigned number, const struct sim_disk *disk, bool is_superblock,
+		   uint64_t delay_ns)
+{
+	struct sim_node *node = &sim->nodes[number];
+	enum fault_kind kind;
+
+	if (sim->settling || sim->is_trial || (sim->hold_until_ns != 0 && sim->now_ns >= sim->hold_from_ns))
+		return delay_ns;
+	delay_ns += take_ns(&node->slow_metadata_ns) +
+		    (is_superblock ? take_ns(&node->slow_superblock_ns) : 0);
+	if (sim->aim_percent == 0 || !sim_chance(sim, sim->aim_percent) ||
+	    !(is_superblock || (truth_label(sim, disk->mirror)->proposal.wanted && sim_chance(sim, 20))))
+		return delay_ns;
+	kind = choose_kind(sim, aimed_kinds(sim));
+	/* A write that is late matters most if its node is replaced meanwhile. */
+	if (kind == FAULT_SLOW || (aimed_kinds(sim) >> FAULT_SLOW & 1 && sim_chance(sim, 30)))
+		delay_ns += slow_ns(sim);
+	if (kind == FAULT_SLOW)
+		return delay_ns;
+	aim(sim, kind, number, disk, sim_below(sim, 2 * (delay_ns < SECOND ? delay_ns : SECOND)));
+	return delay_ns;
+}
+
+static void fault_do(struct sim *sim)
+{
+	unsigned node = (unsigned)sim_between(sim, 1, sim->node_count);
+	struct sim_disk *disk = &sim->disks[sim_between(sim, 1, (uint64_t)sim->mirror_count * 3)];
+
+	if (sim->settling)
+		return;
+	next_fault(sim);
+	strike(sim, choose_kind(sim, sim->options.faults & EVENTS), node, disk);
+	aim_again(sim, node, disk);
 }
 
 void fault_event(struct sim *sim, const struct sim_event *event)
@@ -310,7 +480,9 @@ void fault_event(struct sim *sim, const struct sim_event *event)
 		if (node->up && node->life == event->a && !node->corosync_up)
 			group_start(sim, event->node);
 		break;
-	case SIM_DISK_HANG: disk_hang(sim); break;
+	case SIM_AIMED_FAULT:
+		strike_aimed(sim, (enum fault_kind)event->a, event->node, &sim->disks[event->b]);
+		break;
 	case SIM_DISK_QUEUES: sim->disks[event->a].unqueued &= ~(UINT32_C(1) << event->node); break;
 	case SIM_DISK_MEND: fault_disk(sim, (unsigned)event->a, 0); break;
 	default: break;

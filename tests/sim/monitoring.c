@@ -64,10 +64,10 @@ static struct status_mirror status_of(const struct sim *sim, const struct sim_no
 
 static bool has_hung_lately(const struct sim *sim, const struct uuid *disk, uint64_t at_ns)
 {
-	for (unsigned i = 1; i <= SIM_DISKS; i++)
+	for (unsigned i = 1; i <= sim->mirror_count * 3; i++)
 		if (uuid_equal(&sim->disks[i].uuid, disk))
 			return sim->disks[i].hung_until_ns > at_ns - SECOND;
-	return true; /* it has been prepared for another use since */
+	return true; /* the daemon does not know it yet, or it has been prepared for another use since */
 }
 
 /* Even without faults a disk may take several seconds, and other waits can add to that. */

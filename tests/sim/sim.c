@@ -211,7 +211,7 @@ static void dispatch(struct sim *sim, struct sim_event *event)
 	case SIM_SPLIT:
 	case SIM_HEAL:
 	case SIM_COROSYNC_START:
-	case SIM_DISK_HANG:
+	case SIM_AIMED_FAULT:
 	case SIM_DISK_QUEUES:
 	case SIM_DISK_MEND: fault_event(sim, event); break;
 	case SIM_SCRIPT: script_event(sim, event); break;
@@ -224,7 +224,7 @@ static void dispatch(struct sim *sim, struct sim_event *event)
 
 static bool is_fault_or_repair(enum sim_event_type type)
 {
-	return type == SIM_FAULT || type == SIM_DISK_HANG || type == SIM_DISK_MEND || type == SIM_SCRIPT ||
+	return type == SIM_FAULT || type == SIM_AIMED_FAULT || type == SIM_DISK_MEND || type == SIM_SCRIPT ||
 	       type == SIM_LASTING;
 }
 
@@ -314,15 +314,13 @@ static void setup(struct sim *sim)
 	if (sim->options.script)
 		script_setup(sim);
 	disk_setup(sim);
+	fault_start(sim);
 	for (unsigned node = 1; node <= sim->node_count; node++) {
 		sim->nodes[node].id = node;
-		if (sim_chance(sim, 20))
-			sim->nodes[node].clock_skew_s = (int64_t)sim_below(sim, 7200) - 3600;
 		TAILQ_INIT(&sim->nodes[node].requests);
 		if (!sim->options.script)
 			host_boot(sim, node);
 	}
-	fault_start(sim);
 	sim_plan(sim, SIM_LOOK, 0, SECOND);
 }
 

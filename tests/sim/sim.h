@@ -34,6 +34,7 @@
 #define SIM_QUESTIONS 16
 #define SIM_DISCARDED (UINT64_C(1) << 63) /* in the value of a block */
 #define SIM_COMMANDS  8
+#define SIM_EPOCHS    64 /* whose superblocks are remembered */
 
 #define US     UINT64_C(1000)
 #define MS     UINT64_C(1000000)
@@ -67,7 +68,7 @@ enum sim_event_type {
 	SIM_DISK_MEND,
 	SIM_SCRIPT,
 	SIM_LOOK, /* once a second: does somebody wait too long, is all well? */
-	SIM_DISK_HANG,
+	SIM_AIMED_FAULT,
 	SIM_DISK_QUEUES, /* a multipath map queues again */
 	SIM_LASTING,
 	SIM_HEALER, /* the mirrorlogctl of a daemon has found its disks */
@@ -99,7 +100,16 @@ struct block {
 	uint64_t durable; /* what is left when power fails */
 	uint32_t cached;  /* nodes (by bit) whose flush makes `value` durable (hazard B7); 0: it is */
 	bool unreadable;
-	bool lost; /* a write that the leg lacks since a flush failed */
+	bool skipped_by_vote; /* its writer has voted to keep only this leg, without flushing it */
+	bool lost;	      /* a write that the leg lacks since a flush failed */
+};
+
+/* cache.c */
+struct cache_loss {
+	unsigned witness; /* the node whose flush has failed */
+	uint64_t daemon;  /* the one that can know */
+	uint64_t at_ns;
+	const char *excuse; /* why the writes may be gone from all legs; NULL: they must not */
 };
 
 struct sim_disk {
@@ -114,17 +124,25 @@ struct sim_disk {
 	bool troubled;		      /* has failed in any way */
 	bool forgetful;		      /* says so once, and has lost what was in its cache */
 	bool cache;
-	uint32_t hung;		   /* nodes (by bit) whose I/O waits ... */
-	uint64_t hung_until_ns;	   /* ... until then */
-	uint32_t unqueued;	   /* nodes (by bit) whose multipath map fails what would wait */
-	uint32_t flush_fails_once; /* nodes (by bit) */
-	uint64_t bad_bytes;	   /* the metadata block there cannot be read until it is written; 0: none */
-	bool wrong;		   /* rolled back, overwritten or a clone */
-	unsigned wrong_leg;	   /* that it was then */
-	bool old_re_add; /* its last `re-add` was that of release 0.2, which erases the heartbeats */
+	struct cache_loss loss;
+	uint64_t error_ns[SIM_NODES + 1]; /* when each node last got an error from it; 0: never */
+	uint64_t flush_error_ns;	  /* when a flush of any node last failed */
+	bool no_multipath;		  /* nothing makes its hanging I/O fail */
+	uint32_t hung;			  /* nodes (by bit) whose I/O waits ... */
+	uint64_t hung_until_ns;		  /* ... until then */
+	uint32_t unqueued;		  /* nodes (by bit) whose multipath map fails what would wait */
+	uint32_t flush_fails_once;	  /* nodes (by bit) */
+	uint64_t bad_bytes; /* the metadata block there cannot be read until it is written; 0: none */
+	bool wrong;	    /* rolled back, overwritten or a clone */
+	unsigned wrong_leg; /* that it was then */
+	bool old_re_add;    /* its last `re-add` was that of release 0.2, which erases the heartbeats */
 	uint64_t written_generation; /* of the last superblock that a story has seen */
-	/* The metadata decoded, see check.c. */
-	bool label_known;
+	/* truth.c */
+	uint64_t given_up_under; /* generation with which `activate --degraded` fails it; 0: none does */
+	uint64_t relied_regions; /* in which some subset of the disks calls it in sync */
+	/* The metadata decoded. */
+	bool label_known, label_judged;
+	leg_set_t kept;		/* by all open ballots */
 	uint32_t headers_known; /* by bit */
 	enum superblock_verdict verdict;
 	struct superblock label;
@@ -173,9 +191,16 @@ struct expected {
 	uint64_t written_ns;   /* ... and when that was done */
 	bool discarded;	       /* anything may be read (hazard B15) */
 	bool forfeit;	       /* copied from a wrong disk before its detection: stays `discarded` */
-	bool misread;	       /* a read in progress was served by a wrong disk */
+	bool misread;	       /* a read in progress was served by a wrong disk, or found a lost block */
 	bool locked;	       /* a user writes */
 	unsigned readers;
+};
+
+/* The first superblock of an epoch that has reached a disk. */
+struct published {
+	uint64_t epoch;
+	unsigned node;
+	uint8_t sector[512];
 };
 
 struct sim_mirror {
@@ -187,10 +212,10 @@ struct sim_mirror {
 	struct expected expected[SIM_WATCHED][SIM_BLOCKS];
 	unsigned writes[SIM_WATCHED]; /* in flight to some disk */
 	unsigned copies[SIM_WATCHED];
-	bool reused;		      /* `replace` has wiped one of its former disks */
-	uint64_t source_failed_under; /* generation at the last `mirrorlogctl fail` of the source */
-	bool touched;		      /* something on its disks has changed since the last check */
-	uint64_t fault_ns;	      /* when a disk was not well, or a leg change was under way */
+	bool reused; /* `replace` has wiped one of its former disks */
+	struct published published[SIM_EPOCHS];
+	bool touched;	   /* something on its disks has changed since the last check */
+	uint64_t fault_ns; /* when a disk was not well, or a leg change was under way */
 };
 
 /* --- a node --- */
@@ -286,6 +311,7 @@ struct sim_node {
 	bool removal_fails; /* once, after the first leg device is gone */
 	int64_t clock_skew_s;
 	uint64_t slow_superblock_ns; /* its next write of a superblock takes this long; 0: it is not slow */
+	uint64_t slow_metadata_ns;   /* the same for any metadata */
 	uint64_t pace_ns;
 	uint64_t changed_ns; /* request_rate.c */
 	/* daemon */
@@ -305,6 +331,7 @@ struct sim_node {
 		uint64_t token; /* 0: unused */
 		enum command_type type;
 		struct leg_change change;
+		bool degraded;
 		unsigned mirror;
 	} commands[SIM_COMMANDS]; /* of administrators, not answered yet */
 	struct admin_reply reply;
@@ -366,6 +393,11 @@ enum fault_kind {
 	FAULT_DISK,	 /* a disk fails, on one node or on all */
 	FAULT_SECTOR,	 /* a block cannot be read */
 	FAULT_METADATA,	 /* a block of the metadata cannot be read */
+	FAULT_HANG,	 /* a disk does not answer for a while, on one node or on all */
+	FAULT_SLOW,	 /* a write of metadata takes seconds */
+	FAULT_CLOCK,	 /* a clock steps */
+	FAULT_CACHE,	 /* a disk loses its write cache */
+	FAULT_BALLOT,	 /* no event: the other faults are aimed at the writes of a leg change */
 	FAULT_TABLE,	 /* no event: operations of the table helper fail */
 	FAULT_SOCKET,	 /* no event: the netlink socket dies with the daemon */
 	FAULT_LIFE,	 /* no event: administrators deactivate, fail, replace, verify */
@@ -374,7 +406,6 @@ enum fault_kind {
 	FAULT_ROLLBACK,
 	FAULT_CLONE,
 	FAULT_OVERWRITE,
-	FAULT_HANG, /* a disk does not answer for a while, on one node or on all */
 	FAULT_KINDS
 };
 
@@ -446,6 +477,7 @@ struct sim {
 	bool reform_planned, two_node, fencing, socket_kept, alone;
 	uint64_t fence_delay_ns;
 	uint64_t token_ns;	 /* corosync takes this much longer than 2 s to notice a loss */
+	unsigned aim_percent;	 /* of the writes of a leg change that a fault is aimed at */
 	bool opens_fail;	 /* no disk that fails can be opened for a table */
 	uint64_t users_until_ns; /* they go on until then, although the faults have stopped */
 	struct lasting lasting;
@@ -588,6 +620,9 @@ void healer_answer(struct sim *sim, unsigned node, const struct effect *effect);
 /* fault.c */
 void fault_start(struct sim *sim);
 void fault_event(struct sim *sim, const struct sim_event *event);
+/* A write of metadata begins, and takes `delay_ns`. Returns what it takes with the faults that are aimed at it. */
+uint64_t fault_aim(struct sim *sim, unsigned node, const struct sim_disk *disk, bool is_superblock,
+		   uint64_t delay_ns);
 void fault_break_legs(struct sim *sim); /* some of them, for some nodes, without a repair */
 void fault_end(struct sim *sim);
 const char *fault_name(enum fault_kind kind);
@@ -639,12 +674,27 @@ void wrong_disk_used(struct sim *sim, unsigned node, const struct sim_disk *disk
 void wrong_disk_copy_begins(struct sim *sim, unsigned node, const struct sim_disk *source);
 void wrong_disk_data_written(struct sim *sim, unsigned node, const struct sim_disk *disk);
 
-/* check.c */
+/* cache.c */
+void cache_lost(struct sim *sim, struct sim_disk *disk, unsigned witness); /* before its blocks are marked */
+void cache_lost_block_copied(struct sim *sim, struct sim_disk *disk, unsigned node);
+void cache_vote_lands(struct sim *sim, struct sim_disk *disk, unsigned node);
+void cache_judge(struct sim *sim, unsigned mirror);
+
+/* truth.c */
 const struct superblock *disk_label(struct sim_disk *disk); /* NULL: it has none */
-/* The label that counts: of the highest generation on any disk of the mirror. NULL: there is none. */
+/* The superblock that counts among all disks of the mirror. */
 const struct superblock *truth_label(struct sim *sim, unsigned mirror);
 /* The disk of a leg as that label has it, NULL when there is none. */
 struct sim_disk *truth_disk(struct sim *sim, unsigned mirror, unsigned leg);
+leg_set_t truth_kept(struct sim *sim, unsigned mirror); /* the legs in sync that every open ballot keeps */
+void truth_judge(struct sim *sim, unsigned mirror);
+/* A daemon writes a block of the superblock area that changes more than its heartbeat. */
+void truth_write_begins(struct sim *sim, unsigned node, unsigned mirror, const uint8_t block[BLOCK_BYTES]);
+void truth_write_lands(struct sim *sim, unsigned node, unsigned mirror, const uint8_t block[BLOCK_BYTES]);
+
+/* check.c */
+const struct area_header *disk_header(struct sim_disk *disk, node_id_t node);
+bool check_reconnect_is_open(struct sim *sim, unsigned mirror);
 void check_written(struct sim *sim, struct sim_disk *disk, const struct disk_io *io);
 void check_step(struct sim *sim);
 void check_look(struct sim *sim);

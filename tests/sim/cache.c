@@ -1,0 +1,169 @@
+/* SPDX-License-Identifier: GPL-2.0-or-later */
+/*
+ * A disk that loses its write cache. It reports that once, by failing a flush of one node: the witness. Until its leg has been
+ * failed, the disk lacks those writes and returns older data. Another leg in sync must keep them, unless no protocol could know
+ * or achieve that; find_excuse() has those cases.
+ */
+#include "tests/sim/sim.h"
+
+/* A daemon remembers the regions that an error may concern for at most this long (hazard K6). */
+#define ERROR_NS (120 * SECOND)
+
+void cache_lost(struct sim *sim, struct sim_disk *disk, unsigned witness)
+{
+	const struct sim_node *node = &sim->nodes[witness];
+
+	sim_trace(sim, witness, "disk %u has lost its cache", disk->number);
+	disk->loss = (struct cache_loss){.witness = witness,
+					 .daemon = node->daemon + (node->core == NULL),
+					 .at_ns = sim->now_ns,
+					 .excuse = disk_has_lost(disk) ? disk->loss.excuse : NULL};
+}
+
+/* A vote promises that this leg has the node's writes, so they must be durable by then. */
+void cache_vote_lands(struct sim *sim, struct sim_disk *disk, unsigned node)
+{
+	const struct superblock *superblock = disk_label(disk);
+
+	if (superblock == NULL || !superblock->proposal.wanted || superblock->proposal.state != LEG_OUT ||
+	    superblock->proposal.leg == superblock->self || superblock_in_sync(superblock) != ALL_LEGS ||
+	    disk_header(disk, node)->vote != superblock->generation)
+		return;
+	for (unsigned i = 0; i < SIM_WATCHED * SIM_BLOCKS; i++) {
+		struct block *block = &disk->blocks[i / SIM_BLOCKS][i % SIM_BLOCKS];
+		const struct expected *expected = &sim->mirrors[disk->mirror]
+						       .expected[i / SIM_BLOCKS][i % SIM_BLOCKS];
+
+		block->skipped_by_vote |= block->cached != UINT32_MAX && block->cached >> node & 1 &&
+					  expected->writer == node && block->value == expected->acknowledged;
+	}
+}
+
+static bool was_skipped_by_vote(const struct sim_disk *disk)
+{
+	for (unsigned i = 0; i < SIM_WATCHED * SIM_BLOCKS; i++) {
+		const struct block *block = &disk->blocks[i / SIM_BLOCKS][i % SIM_BLOCKS];
+
+		if (block->lost && block->skipped_by_vote)
+			return true;
+	}
+	return false;
+}
+
+static bool has_voted_to_keep(struct sim *sim, struct sim_disk *disk, unsigned other_leg)
+{
+	const struct superblock *truth = truth_label(sim, disk->mirror);
+
+	return !leg_set_has(truth_kept(sim, disk->mirror), other_leg) &&
+	       disk_header(disk, disk->loss.witness)->vote >= generation_decided(truth->generation);
+}
+
+static bool has_failed_too(const struct sim_disk *other, const struct cache_loss *loss)
+{
+	return (other->flush_error_ns != 0 && other->flush_error_ns + ERROR_NS > loss->at_ns) ||
+	       (other->error_ns[loss->witness] != 0 &&
+		other->error_ns[loss->witness] + ERROR_NS > loss->at_ns);
+}
+
+static const char *find_excuse(struct sim *sim, struct sim_disk *disk)
+{
+	bool is_new = disk->loss.at_ns == sim->now_ns && !was_skipped_by_vote(disk);
+	const struct superblock *truth = truth_label(sim, disk->mirror);
+	unsigned other_leg = disk == truth_disk(sim, disk->mirror, 0);
+	const struct sim_disk *other = truth_disk(sim, disk->mirror, other_leg);
+
+	if (is_new && (other == NULL || truth->legs[other_leg].state != LEG_GOOD))
+		return "it is the only leg in sync";
+	if (is_new && has_voted_to_keep(sim, disk, other_leg))
+		return "the witness has already voted to keep only this leg";
+	if (other == NULL || other->wrong || other->given_up_under)
+		return "the other disk is lost";
+	if (other_leg != truth->source && check_reconnect_is_open(sim, disk->mirror))
+		return "only the source is reliable after a reconnect";
+	if (sim->nodes[disk->loss.witness].daemon > disk->loss.daemon)
+		return "the daemon of the witness has died";
+	if (has_failed_too(other, &disk->loss))
+		return "the other disk has failed too";
+	return NULL;
+}
+
+static void excuse(struct sim *sim, struct sim_disk *disk, const char *why)
+{
+	if (disk->loss.excuse != NULL || why == NULL)
+		return;
+	disk->loss.excuse = why;
+	sim_trace(sim, 0, "what disk %u has lost may be gone: %s", disk->number, why);
+}
+
+void cache_lost_block_copied(struct sim *sim, struct sim_disk *disk, unsigned node)
+{
+	if (node != disk->loss.witness && !truth_label(sim, disk->mirror)->proposal.wanted)
+		excuse(sim, disk, "another node resyncs from it before any proposal");
+}
+
+static bool has_write(const struct block *block, const struct expected *expected)
+{
+	return block->value >= expected->acknowledged && (block->value & SIM_DISCARDED) == 0;
+}
+
+static bool is_kept_elsewhere(struct sim *sim, const struct sim_disk *disk, unsigned watched, unsigned block)
+{
+	const struct superblock *truth = truth_label(sim, disk->mirror);
+
+	for (unsigned leg = 0; leg < LEGS; leg++) {
+		const struct sim_disk *other = truth_disk(sim, disk->mirror, leg);
+
+		if (other != NULL && other != disk && truth->legs[leg].state == LEG_GOOD &&
+		    has_write(&other->blocks[watched][block],
+			      &sim->mirrors[disk->mirror].expected[watched][block]))
+			return true;
+	}
+	return false;
+}
+
+static void judge_block(struct sim *sim, const struct sim_disk *disk, unsigned watched, unsigned block)
+{
+	struct sim_mirror *mirror = &sim->mirrors[disk->mirror];
+	struct expected *expected = &mirror->expected[watched][block];
+
+	if (!disk->blocks[watched][block].lost || expected->discarded ||
+	    has_write(&disk->blocks[watched][block], expected) ||
+	    is_kept_elsewhere(sim, disk, watched, block))
+		return;
+	if (disk->loss.excuse == NULL)
+		sim_fail(
+		    sim, 3,
+		    "%s region %u: disk %u has lost %llu with its cache, as node %u was told, and no leg in "
+		    "sync has it any more",
+		    mirror->name, mirror->watched[watched], disk->number,
+		    (unsigned long long)expected->acknowledged, disk->loss.witness);
+	expected->discarded = true;
+	expected->flushed = 0;
+}
+
+/* Once a leg is no longer in sync, it must get everything before it is again. */
+static void forget_losses(struct sim_disk *disk)
+{
+	for (unsigned i = 0; i < SIM_WATCHED * SIM_BLOCKS; i++)
+		disk->blocks[i / SIM_BLOCKS][i % SIM_BLOCKS]
+		    .lost = disk->blocks[i / SIM_BLOCKS][i % SIM_BLOCKS].skipped_by_vote = false;
+}
+
+void cache_judge(struct sim *sim, unsigned mirror)
+{
+	const struct superblock *truth = truth_label(sim, mirror);
+
+	for (unsigned leg = 0; leg < LEGS; leg++) {
+		struct sim_disk *disk = truth_disk(sim, mirror, leg);
+
+		if (disk == NULL || !disk_has_lost(disk))
+			continue;
+		if (truth->legs[leg].state != LEG_GOOD) {
+			forget_losses(disk);
+			continue;
+		}
+		excuse(sim, disk, find_excuse(sim, disk));
+		for (unsigned i = 0; i < SIM_WATCHED * SIM_BLOCKS; i++)
+			judge_block(sim, disk, i / SIM_BLOCKS, i % SIM_BLOCKS);
+	}
+}

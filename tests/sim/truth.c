@@ -1,0 +1,288 @@
+/* SPDX-License-Identifier: GPL-2.0-or-later */
+/*
+ * What the superblocks on the disks say, by the simulator's own rules. Any subset of the disks may be all that the next
+ * activation finds, so each subset is judged: check.c compares every disk that one of them calls in sync with the record of
+ * acknowledged writes. A set of disks has one bit for each disk number.
+ */
+#include <string.h>
+
+#include "protocol/selection.h"
+#include "tests/sim/sim.h"
+
+#define DISKS_OF_MIRROR 3
+
+static unsigned first_disk(unsigned mirror)
+{
+	return 1 + mirror * DISKS_OF_MIRROR;
+}
+
+static uint32_t disk_bit(const struct sim_disk *disk)
+{
+	return UINT32_C(1) << disk->number;
+}
+
+/* --- one disk --- */
+
+const struct superblock *disk_label(struct sim_disk *disk)
+{
+	if (!disk->label_known) {
+		struct ballots ballots = {.kept = ALL_LEGS};
+
+		disk->verdict = superblock_decode_ballots(disk->metadata, &disk->label, &ballots);
+		disk->kept = ballots.kept;
+		disk->label_known = true;
+		disk->label_judged = false;
+	}
+	return disk->verdict == SUPERBLOCK_GOOD &&
+		       uuid_equal(&disk->label.legs[disk->label.self].disk, &disk->uuid)
+		   ? &disk->label
+		   : NULL;
+}
+
+static struct sim_disk *disk_of_leg(struct sim *sim, unsigned mirror, const struct superblock *superblock,
+				    unsigned leg)
+{
+	for (unsigned i = first_disk(mirror); i < first_disk(mirror + 1); i++)
+		if (uuid_equal(&sim->disks[i].uuid, &superblock->legs[leg].disk))
+			return &sim->disks[i];
+	return NULL;
+}
+
+/* --- selection --- */
+
+static bool records_as_failed(const struct superblock *a, const struct superblock *b)
+{
+	return a->self != b->self && a->legs[b->self].state == LEG_OUT &&
+	       uuid_equal(&a->legs[b->self].disk, &b->legs[b->self].disk);
+}
+
+/* Generations of version 1 follow the clock, so there a failed disk can have the highest. */
+static bool is_overruled(struct sim *sim, uint32_t disks, const struct superblock *superblock)
+{
+	for (unsigned i = 1; i <= SIM_DISKS; i++) {
+		const struct superblock *other = disks >> i & 1 ? disk_label(&sim->disks[i]) : NULL;
+
+		if (other != NULL && !generation_has_epoch(other->generation) && !sim->disks[i].wrong &&
+		    !sim->disks[i].given_up_under && records_as_failed(other, superblock) &&
+		    !records_as_failed(superblock, other))
+			return true;
+	}
+	return false;
+}
+
+static const struct superblock *select_among(struct sim *sim, uint32_t disks)
+{
+	const struct superblock *best = NULL;
+
+	for (unsigned i = 1; i <= SIM_DISKS; i++) {
+		const struct superblock *superblock = disks >> i & 1 ? disk_label(&sim->disks[i]) : NULL;
+
+		if (superblock != NULL && (best == NULL || superblock->generation > best->generation) &&
+		    !is_overruled(sim, disks, superblock))
+			best = superblock;
+	}
+	return best;
+}
+
+const struct superblock *truth_label(struct sim *sim, unsigned mirror)
+{
+	const struct superblock *best = select_among(sim, ((1u << DISKS_OF_MIRROR) - 1)
+							      << first_disk(mirror));
+
+	if (best == NULL)
+		sim_fail(sim, 3, "%s has no superblock any more", sim->mirrors[mirror].name);
+	return best;
+}
+
+struct sim_disk *truth_disk(struct sim *sim, unsigned mirror, unsigned leg)
+{
+	return disk_of_leg(sim, mirror, truth_label(sim, mirror), leg);
+}
+
+leg_set_t truth_kept(struct sim *sim, unsigned mirror)
+{
+	const struct superblock *truth = truth_label(sim, mirror);
+	leg_set_t kept = superblock_in_sync(truth);
+
+	for (unsigned i = first_disk(mirror); i < first_disk(mirror + 1); i++)
+		if (disk_label(&sim->disks[i]) != NULL &&
+		    generation_decided(sim->disks[i].label.generation) ==
+			generation_decided(truth->generation))
+			kept &= sim->disks[i].kept;
+	return kept;
+}
+
+/* --- every subset --- */
+
+/* An activation without --degraded needs the disks of all members. Returns those, or 0 if the subset lacks one. */
+static uint32_t disks_to_activate(struct sim *sim, unsigned mirror, uint32_t disks,
+				  const struct superblock *selected)
+{
+	uint32_t members = 0;
+
+	for (unsigned leg = 0; leg < LEGS; leg++) {
+		const struct sim_disk *disk = disk_of_leg(sim, mirror, selected, leg);
+
+		if (selected->legs[leg].state == LEG_OUT)
+			continue;
+		if (disk == NULL || (disks & disk_bit(disk)) == 0)
+			return 0;
+		members |= disk_bit(disk);
+	}
+	return members;
+}
+
+static void compare_selection(struct sim *sim, uint32_t disks, const struct superblock *selected)
+{
+	struct superblock_candidate candidates[DISKS_OF_MIRROR];
+	const struct superblock *chosen;
+	size_t count = 0;
+
+	for (unsigned i = 1; i <= SIM_DISKS; i++)
+		if (disks >> i & 1)
+			candidates[count++] = (struct superblock_candidate){
+			    .superblock = &sim->disks[i].label};
+	chosen = candidates[superblock_select(candidates, count)].superblock;
+	if (chosen->generation != selected->generation)
+		sim_fail(sim, 3, "%s: among disks %#x, superblock_select() takes generation %llu, not %llu",
+			 selected->name, disks, (unsigned long long)chosen->generation,
+			 (unsigned long long)selected->generation);
+}
+
+static void rely_on_selection(struct sim *sim, unsigned mirror, const struct superblock *selected)
+{
+	for (unsigned leg = 0; leg < LEGS; leg++) {
+		struct sim_disk *disk = disk_of_leg(sim, mirror, selected, leg);
+
+		if (selected->legs[leg].state != LEG_GOOD)
+			continue;
+		if (disk->relied_regions < superblock_regions(selected))
+			disk->relied_regions = superblock_regions(selected);
+	}
+}
+
+/* Each disk could be activated alone, and records the other as failed. */
+static bool exclude_each_other(const struct superblock *a, const struct superblock *b)
+{
+	return superblock_members(a) == leg_bit(a->self) && superblock_members(b) == leg_bit(b->self) &&
+	       records_as_failed(a, b) && records_as_failed(b, a);
+}
+
+static void compare_divergence(struct sim *sim, struct sim_disk *a, struct sim_disk *b)
+{
+	bool diverge = superblocks_diverge(&a->label, &b->label);
+
+	if (diverge ? !a->given_up_under && !b->given_up_under : exclude_each_other(&a->label, &b->label))
+		sim_fail(sim, 3, "%s: superblocks_diverge() %s a split brain of disks %u and %u",
+			 a->label.name, diverge ? "imagines" : "misses", a->number, b->number);
+}
+
+static void judge_subsets(struct sim *sim, unsigned mirror, uint32_t intact, uint32_t given_up)
+{
+	uint32_t activations[1u << DISKS_OF_MIRROR];
+	unsigned count = 0;
+
+	for (uint32_t disks = intact & ~given_up; disks != 0; disks = (disks - 1) & intact & ~given_up) {
+		const struct superblock *selected = select_among(sim, disks);
+		uint32_t members = selected == NULL ? 0 : disks_to_activate(sim, mirror, disks, selected);
+
+		if (members == 0)
+			continue;
+		for (unsigned i = 0; i < count; i++)
+			if ((activations[i] & members) == 0)
+				sim_fail(
+				    sim, 3,
+				    "%s: split brain without --degraded: disks %#x and disks %#x can each be "
+				    "activated",
+				    selected->name, activations[i], members);
+		activations[count++] = members;
+		compare_selection(sim, disks, selected);
+		rely_on_selection(sim, mirror, selected);
+	}
+	for (unsigned a = first_disk(mirror); a < first_disk(mirror + 1); a++)
+		for (unsigned b = a + 1; b < first_disk(mirror + 1); b++)
+			if (intact >> a & 1 && intact >> b & 1)
+				compare_divergence(sim, &sim->disks[a], &sim->disks[b]);
+}
+
+/* The disk has been prepared again, or the ballot that was to give it up has ended otherwise. */
+static bool has_rejoined(const struct sim_disk *disk)
+{
+	return disk->label.legs[disk->label.self].state == LEG_BUILDING ||
+	       (disk->label.generation > disk->given_up_under && !disk->label.proposal.wanted &&
+		superblock_members(&disk->label) == ALL_LEGS);
+}
+
+void truth_judge(struct sim *sim, unsigned mirror)
+{
+	uint32_t intact = 0, given_up = 0;
+	bool changed = false;
+
+	for (unsigned i = first_disk(mirror); i < first_disk(mirror + 1); i++) {
+		struct sim_disk *disk = &sim->disks[i];
+
+		if (disk_label(disk) != NULL && !disk->wrong)
+			intact |= disk_bit(disk);
+		if (!disk->label_judged && (disk_label(disk) == NULL || has_rejoined(disk)))
+			disk->given_up_under = 0;
+		given_up |= disk->given_up_under ? disk_bit(disk) : 0;
+		changed |= !disk->label_judged;
+		disk->label_judged = true;
+	}
+	if (!changed)
+		return;
+	for (unsigned i = first_disk(mirror); i < first_disk(mirror + 1); i++)
+		sim->disks[i].relied_regions = 0;
+	if ((sim->options.faults >> FAULT_MISTAKE & 1) == 0)
+		judge_subsets(sim, mirror, intact, given_up);
+}
+
+/* --- what daemons write --- */
+
+static bool runs_degraded(const struct sim_node *node, unsigned mirror)
+{
+	for (unsigned i = 0; i < SIM_COMMANDS; i++)
+		if (node->commands[i].token != 0 && node->commands[i].mirror == mirror &&
+		    node->commands[i].degraded)
+			return true;
+	return false;
+}
+
+/* `activate --degraded` gives up a disk that the node's superblock fails, or proposes to fail. */
+void truth_write_begins(struct sim *sim, unsigned node, unsigned mirror, const uint8_t block[BLOCK_BYTES])
+{
+	struct superblock written;
+
+	if (!runs_degraded(&sim->nodes[node], mirror) ||
+	    superblock_decode_block(block, &written) != SUPERBLOCK_GOOD || !written.proposal.wanted ||
+	    written.proposal.state != LEG_OUT || generation_node(written.generation) != node)
+		return;
+	struct sim_disk *disk = disk_of_leg(sim, mirror, &written, written.proposal.leg);
+
+	if (disk != NULL && disk->given_up_under < written.generation)
+		disk->given_up_under = written.generation;
+}
+
+/* An epoch has one superblock, whoever publishes it. */
+void truth_write_lands(struct sim *sim, unsigned node, unsigned mirror, const uint8_t block[BLOCK_BYTES])
+{
+	uint8_t canonical[BLOCK_BYTES];
+	struct superblock written;
+
+	if (superblock_decode_block(block, &written) != SUPERBLOCK_GOOD ||
+	    !generation_has_epoch(written.generation) || generation_round(written.generation) != 0 ||
+	    sim->options.faults & (WRONG_DISK_FAULTS | 1u << FAULT_MISTAKE))
+		return;
+	uint64_t epoch = generation_epoch(written.generation);
+	struct published *first = &sim->mirrors[mirror].published[epoch % SIM_EPOCHS];
+
+	written.self = 0;
+	superblock_encode(&written, canonical);
+	if (first->epoch == epoch && memcmp(first->sector, canonical, sizeof(first->sector)) != 0)
+		sim_fail(sim, 3, "%s: nodes %u and %u publish different superblocks for epoch %llu",
+			 written.name, first->node, node, (unsigned long long)epoch);
+	if (first->epoch >= epoch)
+		return;
+	*first = (struct published){.epoch = epoch, .node = node};
+	memcpy(first->sector, canonical, sizeof(first->sector));
+}
