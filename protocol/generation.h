@@ -21,9 +21,8 @@
 #define GENERATION_FIRST_EPOCH (UINT64_C(1) << 48)
 #define GENERATION_END	       (UINT64_C(1) << 62)
 
-/* An administrator's choice of a disk skips so many epochs, or rounds, to outrank the disks that it gives up. */
+/* An administrator's choice of a disk skips so many epochs, to outrank the disks that it gives up. */
 #define DEGRADED_EPOCHS (UINT64_C(1) << 12)
-#define DEGRADED_ROUNDS (UINT64_C(1) << 10)
 #define KEEP_EPOCHS	(UINT64_C(1) << 18)
 
 static inline bool generation_has_epoch(uint64_t generation)
@@ -59,6 +58,12 @@ static inline uint64_t generation_base(uint64_t generation)
 static inline uint64_t generation_round(uint64_t generation)
 {
 	return generation_has_epoch(generation) ? generation % GENERATION_EPOCH / GENERATION_ROUND : 0;
+}
+
+/* A ballot of `activate --degraded` has an even round, and any other one an odd round. */
+static inline bool generation_round_is_forced(uint64_t round)
+{
+	return round != 0 && round % 2 == 0;
 }
 
 /* For a ballot. */

@@ -13,6 +13,8 @@ static void add_ballot(struct superblock *superblock, struct ballots *ballots, u
 	    generation_round(ballot) == 0)
 		return;
 	ballots->kept &= generation_kept(ballot);
+	if (generation_round_is_forced(generation_round(ballot)))
+		ballots->forcers |= UINT32_C(1) << (generation_node(ballot) - 1);
 	if (ballot > ballots->highest)
 		ballots->highest = ballot;
 	if (!change->proposal.wanted || ballot <= superblock->generation)

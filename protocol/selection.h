@@ -9,6 +9,7 @@
 struct ballots {
 	uint64_t highest;	       /* generation of any superblock or accept record */
 	leg_set_t kept;		       /* by every one of them */
+	uint32_t forcers;	       /* bit NODE - 1: that node has led one for `activate --degraded` */
 	struct accept_record accepted; /* the highest */
 };
 

@@ -95,6 +95,7 @@ struct small_cluster {
 	uint64_t stuck_token;	   /* of its plan */
 	node_id_t heartbeats_wait; /* the reads of that node */
 	node_id_t headers_wait, labels_wait, node_superblock_waits, node_writes_wait; /* of that node */
+	bool only_decision_waits;
 	TAILQ_HEAD(event_queue, waiting_event)
 	events, copies, writes, headers, labels, flushes, tables, searches;
 	struct work work;
@@ -270,12 +271,16 @@ static void do_read(struct small_cluster *cluster, node_id_t node, const struct 
 		answer_later(cluster, &cluster->labels);
 }
 
+/* A heartbeat repeats the newest superblock of its writer, which is not new then. */
 static bool writes_superblock(struct small_cluster *cluster, const struct effect *effect)
 {
-	uint64_t offset_bytes = effect->io.extents[0].offset_bytes;
+	struct superblock written, stored;
 
-	return offset_bytes < (uint64_t)SUPERBLOCK_AREA_BYTES &&
-	       memcmp(disk_of(cluster, effect->disks[0]) + offset_bytes, effect->io.data, SECTOR_BYTES) != 0;
+	return effect->io.extents[0].offset_bytes < (uint64_t)SUPERBLOCK_AREA_BYTES &&
+	       superblock_decode_block(effect->io.data, &written) == SUPERBLOCK_GOOD &&
+	       superblock_decode(disk_of(cluster, effect->disks[0]), &stored) == SUPERBLOCK_GOOD &&
+	       written.generation > stored.generation &&
+	       (!cluster->only_decision_waits || generation_round(written.generation) == 0);
 }
 
 static void do_write(struct small_cluster *cluster, node_id_t node, const struct effect *effect)
@@ -920,6 +925,13 @@ void writes_end_in_errors(struct small_cluster *cluster)
 void writes_wait_from_superblock(struct small_cluster *cluster, node_id_t node)
 {
 	cluster->node_superblock_waits = node;
+	cluster->only_decision_waits = false;
+}
+
+void writes_wait_from_decision(struct small_cluster *cluster, node_id_t node)
+{
+	cluster->node_superblock_waits = node;
+	cluster->only_decision_waits = true;
 }
 
 void writes_of_node_wait(struct small_cluster *cluster, node_id_t node)

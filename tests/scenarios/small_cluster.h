@@ -190,6 +190,7 @@ void writes_wait(struct small_cluster *cluster, bool wait);
 void writes_of_node_wait(struct small_cluster *cluster, node_id_t node); /* only what that node writes */
 /* The same from the node's next superblock on, so the heartbeats before that one complete. */
 void writes_wait_from_superblock(struct small_cluster *cluster, node_id_t node);
+void writes_wait_from_decision(struct small_cluster *cluster, node_id_t node); /* that begins an epoch */
 void writes_end_in_errors(struct small_cluster
 			      *cluster); /* those that wait, on their first disk, and yet it has them */
 

@@ -300,11 +300,11 @@ static void restart_beside_a_kept_snapshot_keeps_its_own_disks(void **state)
 	(void)state;
 	memcpy(original, metadata, sizeof(original));
 	memset(metadata, 0, sizeof(original));
-	label.generation = superblock_generation_after(label.generation, superblock_era(&label) + 3600, 1);
+	label.generation += KEEP_EPOCHS * GENERATION_EPOCH;
 	label.legs[0].disk.bytes[0]++;
 	label.legs[1].disk.bytes[0]++;
 	label.legs[1].state = LEG_OUT;
-	superblock_encode(&label, metadata + (size_t)superblock_block(label.generation) * BLOCK_BYTES);
+	superblock_encode(&label, metadata);
 	set_leg_0_aside(cluster);
 	memcpy(metadata, original, sizeof(original));
 	node_kill_daemon(cluster, 1);

@@ -74,7 +74,7 @@ static void a_slot_is_recovered_with_the_regions_that_its_node_has_added(void **
 	activate(cluster, 2);
 	assert_int_equal(command(cluster, 1, &pause, NULL), 0);
 	disks_grow(cluster);
-	writes_wait_from_superblock(cluster, 1);
+	writes_wait_from_decision(cluster, 1);
 	command_begins(cluster, 1, &grow);
 	pass_ms(cluster, 100);
 	assert_true(label_on_disk(cluster, 0).size_bytes > CLUSTER_REGIONS * REGION_BYTES);
@@ -117,7 +117,7 @@ static void a_disk_that_fails_while_the_mirror_grows_goes_out(void **state)
 	activate(cluster, 1);
 	activate(cluster, 2);
 	disks_grow(cluster);
-	writes_wait_from_superblock(cluster, 1);
+	writes_wait_from_decision(cluster, 1);
 	command_begins(cluster, 2, &grow);
 	pass_ms(cluster, 100);
 	leg_fails(cluster, 0, NODE_NONE, true);

@@ -297,7 +297,7 @@ static void what_is_new_is_copied_though_the_node_that_asked_is_dead(void **stat
 	activate(cluster, 2);
 	disks_grow(cluster);
 	*data_on_disk(cluster, 0, 2 * CLUSTER_REGIONS - 1) = 0xab;
-	writes_wait_from_superblock(cluster, 1);
+	writes_wait_from_decision(cluster, 1);
 	command_begins(cluster, 2, &grow);
 	pass_ms(cluster, 100);
 	node_kill_daemon(cluster, 2);

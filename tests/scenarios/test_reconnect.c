@@ -112,7 +112,7 @@ static void repeated_ctr_is_answered_while_the_source_has_failed(void **state)
 	table_begins_to_reconnect(cluster, 1); /* the kernel no longer waits for this reply */
 	pass_ms(cluster, 15000);
 	assert_true(header_on_disk(cluster, 1, 1).reconnect_open);
-	assert_false(label_on_disk(cluster, 1).proposal.wanted);
+	assert_int_equal(label_on_disk(cluster, 1).legs[0].state, LEG_GOOD);
 	table_begins_to_reconnect(cluster, 1);
 	assert_true(answer_of(cluster, 1).given);
 	assert_true(ask(cluster, 1, ULOG_RESUME, 0).given);

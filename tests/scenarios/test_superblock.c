@@ -118,6 +118,7 @@ static void the_disk_that_was_used_last_counts(void **state)
 	const struct command begin = {.type = COMMAND_ACTIVATE, .name = MIRROR};
 	const struct command degraded = {.type = COMMAND_ACTIVATE, .name = MIRROR, .degraded = true};
 	struct small_cluster *cluster = cluster_new(true);
+	const char *text;
 	luid_t former;
 
 	(void)state;
@@ -135,70 +136,74 @@ static void the_disk_that_was_used_last_counts(void **state)
 	activate(cluster, 1);
 	writes(cluster, 1, 5);
 	former = table_of(cluster, 2);
-	command_begins(cluster, 2, &begin);
-	pass_ms(cluster, 10000);
+	assert_int_not_equal(command(cluster, 2, &begin, &text), 0);
+	assert_non_null(strstr(text, "split brain: node 1 uses another disk"));
 	assert_int_equal(table_of(cluster, 2), former);
 	writes(cluster, 1, 6);
 	cluster_free(cluster);
 }
 
-static uint8_t *label_block_on_disk(struct small_cluster *cluster, unsigned leg, uint64_t generation)
+/* Exchanges the superblocks in the blocks of that node for those in `blocks`. */
+static void exchange(struct small_cluster *cluster, node_id_t node,
+		     uint8_t blocks[LEGS][HEARTBEAT_NODE_BYTES])
 {
-	struct superblock label = label_on_disk(cluster, leg);
+	for (unsigned leg = 0; leg < LEGS; leg++) {
+		uint8_t *own = metadata_on_disk(cluster, leg) + (node - 1) * HEARTBEAT_NODE_BYTES;
 
-	return data_on_disk(cluster, leg, 0) - label.data_offset_bytes +
-	       (size_t)superblock_block(generation) * BLOCK_BYTES;
+		for (size_t at = 0; at < HEARTBEAT_NODE_BYTES; at += BLOCK_BYTES) {
+			uint8_t written[ACCEPT_OFFSET];
+
+			memcpy(written, own + at, ACCEPT_OFFSET);
+			memcpy(own + at, blocks[leg] + at, ACCEPT_OFFSET);
+			memcpy(blocks[leg] + at, written, ACCEPT_OFFSET);
+		}
+	}
 }
 
-/* All have agreed that leg 1 returns, and the label of node 2 that says so is long on its way to the disk. Meanwhile node 1 begins,
- * leads, does not see that leg, and gives the change up. */
-static void late_superblock_lands(struct small_cluster *cluster)
+/* Node 2 has decided that leg 1 returns, but its write of that decision is slow. Meanwhile node 1 leads, and does not see the leg. */
+static void a_late_decision_is_the_one_that_the_next_leader_adopts(void **state)
 {
 	const struct command begin = {.type = COMMAND_ACTIVATE, .name = MIRROR};
-	struct superblock label = label_on_disk(cluster, 0);
+	struct small_cluster *cluster = cluster_new(true);
+	const struct superblock label = label_on_disk(cluster, 0);
 	const struct command out = leg_command(1, LEG_OUT, &label.legs[1].disk),
 			     back = leg_command(1, LEG_BUILDING, &label.legs[1].disk);
-	uint8_t before[BLOCK_BYTES], late[BLOCK_BYTES], *block;
+	uint8_t blocks[LEGS][HEARTBEAT_NODE_BYTES];
+	uint64_t late;
 
+	(void)state;
+	clock_is_ahead(cluster, 2, 3600);
 	activate(cluster, 2);
 	assert_int_equal(command(cluster, 2, &out, NULL), 0);
 	pass_ms(cluster, 1000);
 	tables_wait(cluster, true);
 	command_begins(cluster, 2, &back);
 	pass_ms(cluster, 100);
+	for (unsigned leg = 0; leg < LEGS; leg++)
+		memcpy(blocks[leg], metadata_on_disk(cluster, leg) + HEARTBEAT_NODE_BYTES,
+		       HEARTBEAT_NODE_BYTES);
+	writes_wait_from_decision(cluster, 2);
 	tables_wait(cluster, false);
-	label = label_on_disk(cluster, 0);
-	assert_int_equal(header_on_disk(cluster, 0, 2).vote, label.generation);
-	block = label_block_on_disk(cluster, 0, superblock_generation_after(label.generation, 0, 2));
-	memcpy(before, block, BLOCK_BYTES);
-	writes_wait_from_superblock(cluster, 2);
-	pass_ms(cluster, 300);
+	pass_ms(cluster, 10);
+	late = label_on_disk(cluster, 0).generation;
 	assert_int_equal(label_on_disk(cluster, 0).legs[1].state, LEG_BUILDING);
-	memcpy(late, block, BLOCK_BYTES);
-	memcpy(block, before, BLOCK_BYTES); /* it is still on the way */
+	exchange(cluster, 2, blocks);
+	assert_true(label_on_disk(cluster, 0).proposal.wanted);
 	leg_fails(cluster, 1, 1, true);
 	members_are(cluster, 5); /* node 2 cannot answer a challenge while its write hangs */
 	command_begins(cluster, 1, &begin);
 	members_are(cluster, 7);
 	pass_ms(cluster, 11000);
-	assert_false(label_on_disk(cluster, 0).proposal.wanted);
+	assert_true(label_on_disk(cluster, 0).generation >= late);
+	assert_int_equal(label_on_disk(cluster, 0).legs[1].state, LEG_BUILDING);
+	exchange(cluster, 2, blocks);
+	writes_wait(cluster, false);
+	pass_ms(cluster, 20000);
 	writes(cluster, 1, 5);
 	*data_on_disk(cluster, 0, 5) = 0xcd;
 	(void)ask(cluster, 1, ULOG_CLEAR_REGION, 5);
-	leg_fails(cluster, 1, 1, false);
-	memcpy(block, late, BLOCK_BYTES);
-	writes_wait(cluster, false);
-	pass_ms(cluster, 20000);
-}
-
-static void a_label_that_lands_late_does_not_count(void **state)
-{
-	struct small_cluster *cluster = cluster_new(true);
-	const struct superblock label = label_on_disk(cluster, 0);
-
-	(void)state;
-	late_superblock_lands(cluster);
 	assert_int_equal(label_on_disk(cluster, 0).legs[1].state, LEG_OUT);
+	leg_fails(cluster, 1, 1, false);
 	leg_changes(cluster, 1, LEG_BUILDING, &label.legs[1].disk);
 	pass_ms(cluster, 5000);
 	assert_int_equal(label_on_disk(cluster, 0).legs[1].state, LEG_GOOD);
@@ -206,30 +211,34 @@ static void a_label_that_lands_late_does_not_count(void **state)
 	cluster_free(cluster);
 }
 
-/* Node 2 leads from now on, and hears that its label could not be written to leg 0. Yet it is there, and node 3 sees no other leg when
- * node 2 asks on that one whether leg 0 may go out. */
-static void a_label_that_is_there_in_spite_of_an_error_is_not_taken_for_the_next(void **state)
+static void begin_new_epoch(struct small_cluster *cluster, node_id_t node)
+{
+	struct command set = {.type = COMMAND_SET, .name = MIRROR};
+
+	settings_change_set(&set.settings, SETTING_SPARE_AFTER, 3600);
+	command_begins(cluster, node, &set);
+}
+
+/* Node 2 leads, and hears that its proposal could not be written. Yet it is there. */
+static void a_superblock_that_has_landed_in_spite_of_an_error_is_outranked(void **state)
 {
 	struct small_cluster *cluster = cluster_new(true);
-	uint64_t generation;
 
 	(void)state;
-	for (node_id_t node = 1; node <= CLUSTER_NODES; node++)
-		activate(cluster, node);
+	activate(cluster, 2);
+	activate(cluster, 3);
 	pass_ms(cluster, 1000);
-	generation = label_on_disk(cluster, 0).generation;
 	writes_wait_from_superblock(cluster, 2);
-	deactivate(cluster, 1);
-	assert_true(label_on_disk(cluster, 0).generation > generation);
+	begin_new_epoch(cluster, 2);
 	leg_fails(cluster, 0, 2, true);
 	leg_fails(cluster, 1, 3, true);
 	writes_end_in_errors(cluster);
-	assert_true(label_on_disk(cluster, 1).proposal.wanted);
 	pass_ms(cluster, 1000);
 	leg_fails(cluster, 0, 2, false);
 	leg_fails(cluster, 1, 3, false);
-	pass_ms(cluster, 20000);
-	assert_false(label_on_disk(cluster, 1).proposal.wanted);
+	pass_ms(cluster, 60000);
+	writes(cluster, 2, 5);
+	writes(cluster, 3, 6);
 	cluster_free(cluster);
 }
 
@@ -251,7 +260,7 @@ static void a_good_leg_says_so_though_the_leader_was_killed(void **state)
 	while (!label_on_disk(cluster, 0).proposal.wanted ||
 	       label_on_disk(cluster, 0).proposal.state != LEG_GOOD)
 		pass_ms(cluster, 1);
-	writes_wait_from_superblock(cluster, 1);
+	writes_wait_from_decision(cluster, 1);
 	pass_ms(cluster, 1000);
 	assert_int_equal(label_on_disk(cluster, 0).legs[1].state, LEG_GOOD);
 	node_kill_daemon(cluster, 1);
@@ -268,19 +277,6 @@ static void a_good_leg_says_so_though_the_leader_was_killed(void **state)
 	cluster_free(cluster);
 }
 
-/* As before, but the clock of node 2 was an hour ahead: its label counts when it lands after all. */
-static void a_label_that_lands_late_loses_nothing_though_a_clock_was_wrong(void **state)
-{
-	struct small_cluster *cluster = cluster_new(true);
-
-	(void)state;
-	clock_is_ahead(cluster, 2, 3600);
-	late_superblock_lands(cluster);
-	assert_int_equal(label_on_disk(cluster, 0).legs[1].state, LEG_GOOD);
-	assert_int_equal(*data_on_disk(cluster, 1, 5), 0xcd);
-	cluster_free(cluster);
-}
-
 /* Nodes 1 and 2 each lose the other one's disk, node 1 goes on, and then its room is lost. Its clock was an hour ahead. */
 static void a_mirror_goes_on_though_the_clock_of_a_lost_node_was_wrong(void **state)
 {
@@ -293,9 +289,12 @@ static void a_mirror_goes_on_though_the_clock_of_a_lost_node_was_wrong(void **st
 	activate(cluster, 2);
 	activate(cluster, 3);
 	leg_fails(cluster, 1, 1, true);
+	tables_wait(cluster, true);
+	(void)ask(cluster, 1, ULOG_FLUSH, 5);
+	pass_ms(cluster, 100);
 	leg_fails(cluster, 0, 2, true);
 	leg_fails(cluster, 0, 3, true);
-	(void)ask(cluster, 1, ULOG_FLUSH, 5);
+	tables_wait(cluster, false);
 	pass_ms(cluster, 20000);
 	assert_true(answer_of(cluster, 1).given);
 	node_kill_daemon(cluster, 1);
@@ -360,11 +359,9 @@ static void no_write_is_granted_under_an_outdated_superblock(void **state)
 	activate(cluster, 1);
 	activate(cluster, 2);
 	writes(cluster, 2, 10);
-	leg_fails(cluster, 0, 1, true);
-	leg_fails(cluster, 1, 2, true);
-	(void)ask(cluster, 1, ULOG_FLUSH, 9);
+	labels_wait(cluster, 2);
+	begin_new_epoch(cluster, 1);
 	pass_ms(cluster, 100);
-	assert_true(label_on_disk(cluster, 1).proposal.wanted);
 	assert_false(ask(cluster, 2, ULOG_FLUSH, 10).given);
 	cluster_free(cluster);
 }
@@ -399,12 +396,12 @@ static void a_node_that_was_told_too_much_goes_by_the_label_of_the_others(void *
 	cluster_free(cluster);
 }
 
-/* A new leader writes a superblock after node 3 has read the previous one, and before that read completes. */
+/* An epoch begins after node 3 has read the previous one, and before that read completes. */
 static void no_table_is_made_under_an_outdated_superblock(void **state)
 {
 	const struct command begin = {.type = COMMAND_ACTIVATE, .name = MIRROR};
 	struct small_cluster *cluster = cluster_new(true);
-	uint64_t tables;
+	uint64_t tables, generation;
 
 	(void)state;
 	activate(cluster, 1);
@@ -413,9 +410,10 @@ static void no_table_is_made_under_an_outdated_superblock(void **state)
 	command_begins(cluster, 3, &begin);
 	pass_ms(cluster, 200);
 	assert_int_equal(header_on_disk(cluster, 0, 3).state, AREA_IN_USE);
-	deactivate(cluster, 1);
+	generation = label_on_disk(cluster, 0).generation;
+	begin_new_epoch(cluster, 1);
 	pass_ms(cluster, 200);
-	assert_int_equal(generation_node(label_on_disk(cluster, 0).generation), 2);
+	assert_true(label_on_disk(cluster, 0).generation > generation);
 	tables = work_of(cluster).effects[EFFECT_TABLES];
 	labels_come(cluster);
 	assert_int_equal(work_of(cluster).effects[EFFECT_TABLES], tables);
@@ -434,10 +432,9 @@ int main(void)
 	    cmocka_unit_test(a_node_that_begins_in_another_part_of_the_cluster_knows_which_leg_is_out),
 	    cmocka_unit_test(activation_waits_until_the_labels_are_read_again),
 	    cmocka_unit_test(the_disk_that_was_used_last_counts),
-	    cmocka_unit_test(a_label_that_lands_late_does_not_count),
-	    cmocka_unit_test(a_label_that_is_there_in_spite_of_an_error_is_not_taken_for_the_next),
+	    cmocka_unit_test(a_late_decision_is_the_one_that_the_next_leader_adopts),
+	    cmocka_unit_test(a_superblock_that_has_landed_in_spite_of_an_error_is_outranked),
 	    cmocka_unit_test(a_good_leg_says_so_though_the_leader_was_killed),
-	    cmocka_unit_test(a_label_that_lands_late_loses_nothing_though_a_clock_was_wrong),
 	    cmocka_unit_test(a_mirror_goes_on_though_the_clock_of_a_lost_node_was_wrong),
 	    cmocka_unit_test(what_was_written_without_a_disk_stays_though_a_clock_was_wrong),
 	    cmocka_unit_test(no_table_is_made_under_an_outdated_superblock),

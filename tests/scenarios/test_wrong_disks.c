@@ -263,11 +263,16 @@ static void run_directory_exposes_a_rollback_during_a_daemon_restart(void **stat
 static void older_superblock_exposes_a_rollback(void **state)
 {
 	struct small_cluster *cluster = cluster_active_on(1);
-	struct superblock label = label_on_disk(cluster, 0);
+	struct superblock earlier = label_on_disk(cluster, 0);
 
 	(void)state;
-	memset(metadata_on_disk(cluster, 0) + (size_t)superblock_block(label.generation) * BLOCK_BYTES, 0,
-	       SECTOR_BYTES);
+	earlier.generation -= GENERATION_EPOCH;
+	for (size_t block = 0; block < BLOCKS_PER_NODE; block++) {
+		uint8_t encoded[BLOCK_BYTES];
+
+		superblock_encode(&earlier, encoded);
+		memcpy(metadata_on_disk(cluster, 0) + block * BLOCK_BYTES, encoded, ACCEPT_OFFSET);
+	}
 	await_next_check(cluster);
 	assert_leg_rejected(cluster, 1, 0, DISK_STALE);
 	cluster_free(cluster);
@@ -455,39 +460,30 @@ static void new_disk_has_receipts_once_it_is_in_sync(void **state)
 	cluster_free(cluster);
 }
 
-/* A superblock beside a lone first heartbeat is also what remains if the disk is zeroed just before that write. */
-static void superblock_waits_for_both_heartbeats(void **state)
+/* One unreadable block must hide no decision, and a write that lands after a rollback must leave a gap. */
+static void each_record_is_in_both_blocks_beside_consecutive_heartbeats(void **state)
 {
-	struct small_cluster *cluster = degraded_cluster(2);
+	struct small_cluster *cluster = cluster_active_on(1);
+	uint64_t before = heartbeats_on_disk(cluster, 0).nodes[0].newest.count;
+	struct heartbeats after;
 
 	(void)state;
-	copies_wait(cluster, true);
-	begin_replacement(cluster, 1);
-	assert_true(heartbeats_on_disk(cluster, 1).nodes[1].stored < BLOCKS_PER_NODE);
-	node_crashes(cluster, 1);
-	pass_ms(cluster, FAILOVER_MS);
-	assert_int_equal(generation_node(label_on_disk(cluster, 1).generation), 2);
-	assert_int_equal(heartbeats_on_disk(cluster, 1).nodes[1].stored, BLOCKS_PER_NODE);
-	cluster_free(cluster);
-}
-
-/* Otherwise it would restore that heartbeat after a rollback. Each turn changes which block has it. */
-static void superblock_avoids_the_block_of_the_newest_heartbeat(void **state)
-{
-	(void)state;
-	for (unsigned turn = 0; turn < BLOCKS_PER_NODE; turn++) {
-		struct small_cluster *cluster = cluster_active_on(1);
+	fail_leg(cluster, 1);
+	for (size_t block = 0; block < BLOCKS_PER_NODE; block++) {
+		struct accept_record accepted;
 		struct superblock label;
-		uint64_t count;
 
-		pass_ms(cluster, turn * INTERVAL_MS);
-		fail_leg(cluster, 1);
-		label = label_on_disk(cluster, 0);
-		count = heartbeats_on_disk(cluster, 0).nodes[0].newest.count;
-		assert_int_not_equal(heartbeat_block_offset(1, count),
-				     (uint64_t)superblock_block(label.generation) * BLOCK_BYTES);
-		cluster_free(cluster);
+		assert_int_equal(superblock_decode_block(metadata_on_disk(cluster, 0) + block * BLOCK_BYTES,
+							 &label),
+				 SUPERBLOCK_GOOD);
+		assert_int_equal(label.legs[1].state, LEG_OUT);
+		assert_true(accept_decode(metadata_on_disk(cluster, 0) + block * BLOCK_BYTES, &accepted));
+		assert_int_equal(accepted.next.generation, label.generation);
 	}
+	after = heartbeats_on_disk(cluster, 0);
+	assert_int_equal(after.fault.kind, DISK_INTACT);
+	assert_true(after.nodes[0].newest.count >= before + 3 * BLOCKS_PER_NODE);
+	cluster_free(cluster);
 }
 
 int main(void)
@@ -518,8 +514,7 @@ int main(void)
 	    cmocka_unit_test(rejected_disk_is_not_re_added),
 	    cmocka_unit_test(visible_snapshot_does_not_displace_a_disk_in_use),
 	    cmocka_unit_test(new_disk_has_receipts_once_it_is_in_sync),
-	    cmocka_unit_test(superblock_waits_for_both_heartbeats),
-	    cmocka_unit_test(superblock_avoids_the_block_of_the_newest_heartbeat),
+	    cmocka_unit_test(each_record_is_in_both_blocks_beside_consecutive_heartbeats),
 	};
 
 	return cmocka_run_group_tests(tests, NULL, NULL);

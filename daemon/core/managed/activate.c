@@ -245,6 +245,14 @@ static bool is_admitted(struct mirror *mirror)
 			return lifecycle_wait(mirror, WAIT_NONE, "%s", "");
 		return lifecycle_wait(mirror, WAIT_OTHER, "%s", waits_for);
 	case ADMISSION_REJECTED: search_again(mirror); return false;
+	case ADMISSION_DIVERGED:
+		refuse(mirror, effect_text(&context->host->effects,
+					   "split brain: node %u uses another disk of %s, which this node "
+					   "cannot reach. Next, on "
+					   "node %u: mirrorlogctl status",
+					   admission_diverged_node(context), context->name,
+					   admission_diverged_node(context)));
+		return false;
 	case ADMISSION_TWIN:
 		refuse(mirror,
 		       effect_text(&context->host->effects,
@@ -455,19 +463,6 @@ static bool settle(struct mirror *mirror)
 
 /* --- entering --- */
 
-/*
- * Leg changes do not wait for a node whose slot is not on the disks yet. So a disk that it has opened may have left the mirror,
- * and hold other data by now. The node reads the newer superblock before it writes.
- */
-bool activate_defers_slot(const struct mirror *mirror)
-{
-	const struct context *context = &mirror->context;
-
-	return context_phase(context) <= PHASE_ENTERING && !context->inherited &&
-	       context->area->round_ns == 0 && context_superblock_is_old(context) &&
-	       (!degraded_is_allowed(context) || nodes_others_are_running(context));
-}
-
 static bool wait_for_failing_disk(struct mirror *mirror)
 {
 	const struct context *context = &mirror->context;
@@ -562,6 +557,30 @@ static bool disks_are_proven(struct mirror *mirror)
 	return mirror->lifecycle.slot_version == 0 || heartbeat_is_settled(context);
 }
 
+/* The disks are read again after the other command is over, because its decision may have landed last. */
+static bool waits_for_rival(struct mirror *mirror)
+{
+	const struct context *context = &mirror->context;
+	struct lifecycle *lifecycle = &mirror->lifecycle;
+	node_id_t rival = degraded_rival(context, superblock_forcers(context));
+
+	if (lifecycle->slot_version == 0 ||
+	    (rival == NODE_NONE && lifecycle->rereads == superblock_forcers(context)))
+		return false;
+	if (rival == NODE_NONE) {
+		lifecycle->rereads = superblock_forcers(context);
+		lifecycle->superblock_ticket = superblock_read(context);
+		return true;
+	}
+	lifecycle->rereads = 0;
+	(void)lifecycle_wait(
+	    mirror, WAIT_OTHER,
+	    "waiting for node %u, which has begun to give up a disk of this mirror. Next, on node %u: "
+	    "mirrorlogctl status. Only if it is off, here: mirrorlogctl confirm-dead %u",
+	    rival, rival, rival);
+	return true;
+}
+
 /* A disk that a newer superblock has brought in may have an old copy of this node's slot (hazard M11), so it is written again. */
 static bool become_active(struct mirror *mirror)
 {
@@ -572,10 +591,9 @@ static bool become_active(struct mirror *mirror)
 		return false; /* legs/follow.c switches to it first */
 	if (!disks_are_proven(mirror))
 		return false;
-	if (waits_for_degraded(mirror))
+	if (waits_for_degraded(mirror) || waits_for_rival(mirror))
 		return false;
 	if (lifecycle->slot_version == 0 || context_shares_epoch(context, lifecycle->slot_generation)) {
-		degraded_allow(context, false);
 		mirror->context.participates = true;
 		return lifecycle_move(mirror, PHASE_ACTIVE);
 	}

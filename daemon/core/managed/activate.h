@@ -21,7 +21,4 @@ bool activate_again(struct mirror *mirror, bool degraded, uint64_t command);
 /* A disk needs a newer release. Refuse the activation, or suspend the mirror for good. */
 bool activate_halt(struct mirror *mirror);
 
-/* True while an activation must not write this node's slot, because its superblock is outdated. */
-bool activate_defers_slot(const struct mirror *mirror);
-
 #endif

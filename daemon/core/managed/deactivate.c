@@ -93,7 +93,8 @@ static bool leaves_disk_behind(const struct mirror *mirror)
 static bool slot_is_stored(const struct mirror *mirror, uint64_t version)
 {
 	return area_is_durable(&mirror->area, version) ||
-	       (mirror->area.reached >= version && leaves_disk_behind(mirror));
+	       (leaves_disk_behind(mirror) &&
+		(mirror->area.reached >= version || context_superblock_is_old(&mirror->context)));
 }
 
 static bool release_slot(struct mirror *mirror)

@@ -307,6 +307,17 @@ static bool step_legs(struct mirror *mirror)
 	       leg_leader_advance(&mirror->leader);
 }
 
+/*
+ * Leg changes do not wait for a node that does not participate. So a disk that it has open may have left the mirror, and hold other
+ * data by now. The node reads the newer superblock before it writes. One that is stopping must first release its range lock.
+ */
+static bool defers_slot(const struct context *context)
+{
+	return !context->participates && context_superblock_is_old(context) &&
+	       !context_needs_upgrade(context) && context_phase(context) != PHASE_HOLDING &&
+	       context_phase(context) != PHASE_REMOVING;
+}
+
 static bool step_slot_io(struct mirror *mirror)
 {
 	const struct context *context = &mirror->context;
@@ -314,7 +325,7 @@ static bool step_slot_io(struct mirror *mirror)
 	uint64_t token;
 
 	disks_for_slot(context, disks);
-	if (!activate_defers_slot(mirror) &&
+	if (!defers_slot(context) &&
 	    area_write(context->area, context->host, &context->superblock, disks, disks_read_handle(context),
 		       disks_token(context, FOR_SLOT_WRITE)))
 		return true;
@@ -686,7 +697,7 @@ static enum member_role role(const struct mirror *mirror)
 			   : MEMBER_STOPPED;
 	/* A deactivation that lacks a disk may take long. */
 	if (context_phase(context) >= PHASE_DROPPING && !context->participates &&
-	    copier_is_idle(&mirror->copier) && !disks_all_work(context))
+	    copier_is_idle(&mirror->copier) && ballot_is_idle(&mirror->ballot) && !disks_all_work(context))
 		return MEMBER_STOPPED;
 	return leg_leader_is_eligible(&mirror->leader) ? MEMBER_CAN_LEAD : MEMBER_FOLLOWS;
 }

@@ -304,6 +304,10 @@ static void put_standing(struct frame *frame, const struct said_node *own, const
 	if (frame->full && (said->loading || said->blocked_count > 0))
 		return;
 	MIRROR_FOREACH (mirror, mirrors) {
+		/* A write of the previous daemon may be in flight until the first search has ended. */
+		truth->loading |= mirror_context(mirror)->inherited &&
+				  mirror_context(mirror)->superblock.generation == 0 &&
+				  mirror_wait_reason(mirror) == WAIT_NONE;
 		if (!context_devices_exist(mirror_context(mirror)) ||
 		    context_is_in_use(mirror_context(mirror)))
 			continue;

@@ -7,6 +7,7 @@
 #include "daemon/core/managed/metadata/disks.h"
 #include "daemon/core/managed/metadata/nodes.h"
 #include "daemon/core/managed/metadata/pledge.h"
+#include "daemon/core/managed/metadata/superblock.h"
 
 bool plan_matches_leg(const struct context *context, const struct table_plan *applied, unsigned leg)
 {
@@ -41,14 +42,21 @@ static bool suspends_leg(const struct context *context, const struct table_plan 
 /*
  * New devices wait for the newest superblock, and for the end of a leg change. So do suspended ones, which would write before
  * their leg is suspended, and inherited ones whose daemon had acknowledged the proposal.
+ *
+ * No leg resumes before its disk shows the epoch. A restarted daemon that has only that disk could decide the previous one again.
  */
-static bool waits_for_superblock(const struct context *context)
+static bool waits_for_superblock(const struct context *context, const struct table_plan *applied)
 {
 	bool acknowledged = context->area->header.vote == context->superblock.generation;
+	bool is_down = !context_devices_exist(context) || context->devices.now == DEVICES_SUSPENDED;
+	bool is_paused = is_down || !context_devices_are_known(context);
 
-	return (!context_devices_exist(context) || context->devices.now == DEVICES_SUSPENDED ||
-		(!context_devices_are_known(context) && acknowledged)) &&
-	       (context->superblock.proposal.wanted || context_superblock_is_old(context));
+	if ((is_down || (is_paused && acknowledged)) &&
+	    (context->superblock.proposal.wanted || context_superblock_is_old(context)))
+		return true;
+	for (unsigned leg = 0; leg < LEGS; leg++)
+		is_paused |= applied->legs[leg].suspended;
+	return is_paused && !context->superblock.proposal.wanted && !superblock_is_spread(context);
 }
 
 /* After the mirror has grown, this node may still see its disks with the previous size. */
@@ -109,7 +117,7 @@ bool plan_make(const struct context *context, const struct table_plan *applied, 
 	if (phase != PHASE_ACTIVE && phase != PHASE_HOLDING)
 		return false;
 	if ((phase == PHASE_HOLDING && !context_devices_exist(context)) ||
-	    (phase == PHASE_ACTIVE && waits_for_superblock(context)))
+	    (phase == PHASE_ACTIVE && waits_for_superblock(context, applied)))
 		return false;
 	/* Suspending the mirror would release the reads that wait in a rejected leg. */
 	if (rejected && (!context_devices_exist(context) || applied->suspended))

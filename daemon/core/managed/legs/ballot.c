@@ -56,10 +56,18 @@ static bool read_and_move(struct ballot *ballot, enum ballot_state next)
 
 /* --- ending early --- */
 
+/* A proposal that is still to be written would only disturb the next ballot. */
+static bool end(struct ballot *ballot)
+{
+	if (ballot->state.now == BALLOT_PROPOSING)
+		own_blocks_cancel(ballot->context, ballot->kept);
+	return move(ballot, BALLOT_IDLE);
+}
+
 static bool lose(struct ballot *ballot)
 {
 	ballot->retry_ns = ballot->context->host->now_ns + ballot->context->node * DUEL_NS;
-	return move(ballot, BALLOT_IDLE);
+	return end(ballot);
 }
 
 /* Without a leg change, this node requests to fail the disk instead. */
@@ -73,7 +81,7 @@ static bool fail(struct ballot *ballot)
 void ballot_abandon(struct ballot *ballot)
 {
 	if (ballot->state.now != BALLOT_PUBLISHING)
-		(void)move(ballot, BALLOT_IDLE);
+		(void)end(ballot);
 }
 
 /* Voters follow the highest proposal, so one that a member has announced ends this ballot, too. */
@@ -96,18 +104,19 @@ static bool needs_pledge(const struct context *context, leg_set_t kept)
 	return kept != superblock_in_sync(&context->superblock);
 }
 
-bool ballot_is_possible(const struct ballot *ballot, leg_set_t kept)
+static bool may_keep(const struct context *context, leg_set_t kept)
 {
-	const struct context *context = ballot->context;
-
-	if (kept == 0 || (kept & ~disks_working(context)) != 0)
-		return false;
 	if (!needs_pledge(context, kept) || degraded_forces(context))
-		return true;
+		return kept != 0;
 	if (context->participates)
 		return (kept & pledge_legs(context)) != 0;
 	return (kept & context->pledge->voted) != 0 &&
 	       (superblock_members(&context->superblock) & ~disks_present(context)) == 0;
+}
+
+bool ballot_is_possible(const struct ballot *ballot, leg_set_t kept)
+{
+	return (kept & ~disks_working(ballot->context)) == 0 && may_keep(ballot->context, kept);
 }
 
 bool ballot_begin(struct ballot *ballot, const struct superblock *wanted)
@@ -115,14 +124,15 @@ bool ballot_begin(struct ballot *ballot, const struct superblock *wanted)
 	const struct context *context = ballot->context;
 	leg_set_t kept = superblock_kept(&context->superblock, &wanted->proposal);
 
-	if (ballot->state.now == BALLOT_PUBLISHING || !ballot_is_possible(ballot, kept) ||
-	    !context_is_due(context, ballot->retry_ns))
+	if (ballot->state.now == BALLOT_PUBLISHING || !context_is_due(context, ballot->retry_ns))
 		return false;
 	ballot_abandon(ballot);
+	ballot->wanted = *wanted;
+	if (!may_keep(context, kept))
+		return fail(ballot);
 	ballot->basis = context->superblock.generation;
 	ballot->kept = kept;
 	ballot->is_forced = needs_pledge(context, kept) && degraded_forces(context);
-	ballot->wanted = *wanted;
 	if (ballot->is_forced)
 		pledge_reset(context);
 	return read_and_move(ballot, BALLOT_READING);
@@ -168,13 +178,13 @@ static uint64_t next_round(const struct ballot *ballot)
 	const uint64_t known[] = {ballot->generation, context->superblock.generation,
 				  superblock_ballots(context, disks_present(context)).highest,
 				  nodes_highest_ballot(context, MEMBER_STOPPED)};
-	uint64_t round = ballot->is_forced ? DEGRADED_ROUNDS : 1;
+	uint64_t round = 1;
 
 	for (size_t i = 0; i < sizeof(known) / sizeof(known[0]); i++)
 		if (generation_decided(known[i]) == generation_base(ballot->basis) &&
 		    generation_round(known[i]) >= round)
 			round = generation_round(known[i]) + 1;
-	return round;
+	return round + (generation_round_is_forced(round) != ballot->is_forced);
 }
 
 static struct superblock proposal_of(const struct ballot *ballot)
@@ -228,12 +238,15 @@ static bool proposed(struct ballot *ballot)
 	return read_and_move(ballot, BALLOT_CHECKING);
 }
 
+/* The disks that an administrator gives up may have decided otherwise, so no earlier choice of legs is adopted then. */
 static bool collect(struct ballot *ballot)
 {
 	ballot->accepted = superblock_ballots(ballot->context, ballot->kept).accepted;
-	/* An administrator can choose a disk whose failure was accepted. */
-	if (ballot->is_forced && (ballot->kept & ~superblock_in_sync(&ballot->accepted.next)) != 0)
+	if (ballot->is_forced && ballot->accepted.ballot != 0) {
+		ballot->wanted.size_bytes = ballot->accepted.next.size_bytes;
+		ballot->wanted.upkeep.settings = ballot->accepted.next.upkeep.settings;
 		ballot->accepted.ballot = 0;
+	}
 	return move(ballot, BALLOT_COLLECTING);
 }
 
@@ -258,29 +271,16 @@ void ballot_accept(struct ballot *ballot, const struct superblock *next)
 	(void)(needs_survey(ballot) ? read_and_move(ballot, BALLOT_SURVEYING) : accept(ballot));
 }
 
-/*
- * An adopted value may keep in sync a leg that this ballot has not used. Its disk then shows nothing of the decision, so no node may
- * resume it. The next epoch therefore begins with the same proposal.
- */
 static bool publish(struct ballot *ballot)
 {
-	const struct leg_change *change = &ballot->wanted.proposal;
 	struct superblock *next = &ballot->accepted.next;
-	leg_set_t legs = superblock_members(next);
 
 	next->proposal = (struct leg_change){.wanted = false};
-	if (change->wanted && change->state != LEG_GOOD && next->legs[change->leg].state == LEG_GOOD) {
-		next->proposal = *change;
-		next->upkeep.failed_by_error = ballot->wanted.upkeep.failed_by_error;
-		legs = superblock_kept(next, change);
-		next->generation = ballot->generation = generation_of_ballot(next->generation, 1, legs,
-									     ballot->context->node);
-	}
-	ballot->kept = store(ballot->context, legs, next);
+	ballot->kept = store(ballot->context, superblock_members(next), next);
 	return move(ballot, BALLOT_PUBLISHING);
 }
 
-/* One member is enough. Any later ballot would adopt the accept record, and ballot_spread() makes up for a write that fails. */
+/* One member is enough to enter the epoch. Devices resume only when each leg in sync has it; see ballot_spread(). */
 static bool await_publication(struct ballot *ballot)
 {
 	const struct context *context = ballot->context;
@@ -339,8 +339,11 @@ bool ballot_advance(struct ballot *ballot)
 		return false;
 	if (ballot->state.now == BALLOT_PUBLISHING)
 		return await_publication(ballot);
-	if (is_outranked(ballot))
+	if (is_outranked(ballot) || (ballot->is_forced && !degraded_forces(ballot->context)))
 		return ballot->state.now == BALLOT_READING ? move(ballot, BALLOT_IDLE) : lose(ballot);
+	/* This node may have voted, or learnt of a vote, since the ballot began. */
+	if (ballot->state.now <= BALLOT_SURVEYING && !may_keep(ballot->context, ballot->kept))
+		return lose(ballot);
 	switch (ballot->state.now) {
 	case BALLOT_READING: return after_read(ballot, needs_survey(ballot), propose);
 	case BALLOT_PROPOSING: return after_store(ballot, proposed);

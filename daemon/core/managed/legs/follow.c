@@ -28,10 +28,10 @@ void follow_poll(struct follow *follow)
 {
 	const struct context *context = follow->context;
 	uint64_t announced = announced_generation(context);
+	bool is_behind = announced > context->superblock.generation || !superblock_is_spread(context);
 
 	/* No superblock can end the wait for an upgrade. */
-	if ((!context->superblock.proposal.wanted && announced <= context->superblock.generation) ||
-	    context_needs_upgrade(context))
+	if ((!context->superblock.proposal.wanted && !is_behind) || context_needs_upgrade(context))
 		return;
 	if (follow->announced != announced) {
 		follow->announced = announced;
@@ -40,7 +40,7 @@ void follow_poll(struct follow *follow)
 			follow->poll_ns = context->host->now_ns;
 	}
 	if (context->host->now_ns >= follow->poll_ns) {
-		if (announced > context->superblock.generation || nodes_leader(context) != context->node)
+		if (is_behind || nodes_leader(context) != context->node)
 			(void)superblock_read(context);
 		if (context->superblock.proposal.wanted)
 			(void)peers_ask(context->peers);
@@ -109,8 +109,7 @@ static void switch_to(struct follow *follow, const struct superblock *next)
 			leg_changed(context, next, leg);
 	if (context_phase(context) < PHASE_ACTIVE && next->size_bytes > context->superblock.size_bytes)
 		schedule_unread_regions(context, next);
-	if (next->proposal.wanted)
-		change_note_proposal(context);
+	change_note_proposal(context);
 	if (next->proposal.wanted && next->proposal.state == LEG_OUT)
 		disks_set_failed_by(context, next->proposal.leg, requesting_node(context, &next->proposal));
 	pledge_follow(context, next);

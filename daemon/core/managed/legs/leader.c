@@ -19,6 +19,9 @@
 /* A proposal that no node can lead any more is replaced after this time. */
 #define ORPHAN_NS (5 * CORE_NS_PER_S)
 
+/* After this time, any participant copies the epoch to a leg in sync that lacks it. */
+#define SPREAD_NS CORE_NS_PER_S
+
 /* A leg that fails sooner than this after its last change is flapping. */
 #define STABLE_S 3600
 
@@ -32,7 +35,9 @@ static bool may_lead(const struct leader *leader)
 
 	return (context->participates || phase == PHASE_ENTERING || phase == PHASE_SURVEYING) &&
 	       context->host->now_ns >= ballot_blocked_until_ns(leader->ballot) &&
-	       !nodes_are_ahead(context) && degraded_may_lead(context) && !conversion_yields_lead(context);
+	       !nodes_are_ahead(context) && degraded_may_lead(context) && !conversion_yields_lead(context) &&
+	       (context->participates || degraded_forces(context) ||
+		degraded_rival(context, superblock_forcers(context)) == NODE_NONE);
 }
 
 bool leg_leader_is_eligible(const struct leader *leader)
@@ -40,10 +45,14 @@ bool leg_leader_is_eligible(const struct leader *leader)
 	const struct context *context = leader->context;
 	leg_set_t in_sync = superblock_in_sync(&context->superblock);
 
-	return may_lead(leader) &&
-	       (ballot_is_possible(leader->ballot, in_sync) ||
-		ballot_is_possible(leader->ballot, degraded_forces(context) ? in_sync & disks_working(context)
-									    : disks_serving(context)));
+	/* `activate --degraded` leaves the lead to a node that needs no such command. */
+	if (degraded_forces(context))
+		return may_lead(leader) && !disks_lack_data(context) &&
+		       (nodes_leader(context) == NODE_NONE || nodes_leader(context) == context->node);
+	/* A node that is alone tries its disks even after an error. */
+	return may_lead(leader) && (ballot_is_possible(leader->ballot, in_sync) ||
+				    ballot_is_possible(leader->ballot, disks_serving(context)) ||
+				    !nodes_others_are_present(context));
 }
 
 /* No node reaches the legs that the proposal keeps. One that has not voted for it can still keep the others. */
@@ -100,7 +109,8 @@ static bool abort_proposal(struct leader *leader, node_id_t missing)
 	const struct leg_change *open = &context->superblock.proposal;
 	struct superblock wanted = superblock_converted(&context->superblock);
 
-	if (!ballot_begin(leader->ballot, &wanted))
+	if (!ballot_is_possible(leader->ballot, superblock_in_sync(&wanted)) ||
+	    !ballot_begin(leader->ballot, &wanted))
 		return false;
 	if (missing != NODE_NONE)
 		log_mirror(context, LOG_DEBUG, "node %u has not yet acknowledged the leg change: leg %u %s",
@@ -300,6 +310,10 @@ bool leg_leader_advance(struct leader *leader)
 
 	if (!is_leader(leader)) {
 		ballot_abandon(leader->ballot);
+		if (context->participates && ballot_is_idle(leader->ballot) &&
+		    !superblock_is_spread(context) &&
+		    context_is_due(context, change_proposal_ns(context) + SPREAD_NS))
+			ballot_spread(leader->ballot);
 		return ballot_advance(leader->ballot);
 	}
 	if (ballot_advance(leader->ballot))

@@ -76,7 +76,8 @@ static bool is_quiesced(const struct participant *participant)
 	const struct context *context = participant->context;
 	const struct leg_change *proposal = &context->superblock.proposal;
 
-	if ((own_blocks_legs(context, STORE_PENDING) & kept_legs(context)) != 0)
+	if (generation_node(context->superblock.generation) == context->node &&
+	    (own_blocks_legs(context, STORE_PENDING) & kept_legs(context)) != 0)
 		return false;
 	if (!devices_leg_is_quiesced(participant->devices, proposal->leg))
 		return false;

@@ -138,6 +138,33 @@ static bool challenge_is_answered(const struct context *context, const char **re
 	return node == NODE_NONE;
 }
 
+/* After `activate --degraded`, a disk can have a later epoch than the disks that the running nodes use. */
+static bool uses_other_disks(const struct context *context, node_id_t node)
+{
+	const struct record_heartbeat *answer = &context->said->heartbeats[node - 1].said;
+	const struct said_mirror *said = context_said(context, node);
+	bool has_receipt = false;
+
+	if (said == NULL || said->said.role <= MEMBER_STOPPED_CAN_LEAD ||
+	    said->said.generation >= context->superblock.generation)
+		return false;
+	for (unsigned leg = 0; leg < LEGS; leg++) {
+		if (context->superblock.legs[leg].state != LEG_OUT &&
+		    uuid_equal(&answer->receipts[leg].disk, &context->superblock.legs[leg].disk))
+			return false;
+		has_receipt |= !uuid_is_zero(&answer->receipts[leg].disk);
+	}
+	return has_receipt;
+}
+
+node_id_t admission_diverged_node(const struct context *context)
+{
+	for (node_id_t node = 1; node <= AREAS_MAX; node++)
+		if (node != context->node && uses_other_disks(context, node))
+			return node;
+	return NODE_NONE;
+}
+
 /* --- the watch for a twin --- */
 
 static bool is_watched(const struct context *context, node_id_t node)
@@ -255,6 +282,8 @@ enum admission_result admission_request(const struct context *context, const cha
 		verify_begin(context);
 	if (admission->state.now != VERIFYING || !verify_is_over(context))
 		return ADMISSION_PENDING;
+	if (!context_devices_exist(context) && admission_diverged_node(context) != NODE_NONE)
+		return ADMISSION_DIVERGED;
 	if (twin_is_possible(context)) {
 		*ret_waits_for =
 		    "this node did not deactivate the mirror last time: checking for a few seconds "

@@ -30,11 +30,15 @@ enum admission_result {
 	ADMISSION_PENDING,
 	ADMISSION_GRANTED,  /* heartbeats have started */
 	ADMISSION_REJECTED, /* a disk is not what it seemed */
+	ADMISSION_DIVERGED, /* see admission_diverged_node() */
 	ADMISSION_TWIN,	    /* another host with this machine id has the mirror active */
 };
 
 /* Begin or continue. With ADMISSION_PENDING, `ret_waits_for` is a text for the status, or NULL. */
 enum admission_result admission_request(const struct context *context, const char **ret_waits_for);
+
+/* A running node that uses none of the disks of this node's superblock; NODE_NONE if there is none. */
+node_id_t admission_diverged_node(const struct context *context);
 
 /* Answer the challenges of joining nodes. */
 bool admission_advance(const struct context *context);

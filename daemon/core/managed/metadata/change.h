@@ -33,7 +33,7 @@ bool change_request_rebuild(const struct context *context);
 /* Some node has requested, or the leader has proposed, to fail a leg. */
 bool change_failure_is_pending(const struct context *context);
 
-/* When this node first saw the proposal in its superblock. */
+/* When this node switched to its superblock, and so first saw any proposal in it. */
 void change_note_proposal(const struct context *context);
 uint64_t change_proposal_ns(const struct context *context);
 

@@ -45,7 +45,7 @@ bool degraded_is_allowed(const struct context *context)
 
 bool degraded_forces(const struct context *context)
 {
-	return degraded_is_allowed(context) && !context->participates && !disks_all_work(context);
+	return degraded_is_allowed(context) && !disks_all_work(context);
 }
 
 bool degraded_is_possible(const struct context *context)
@@ -107,6 +107,8 @@ void degraded_advance(const struct context *context)
 {
 	struct host *host = context->host;
 
+	if (context_is_active(context) && degraded_is_allowed(context) && disks_all_work(context))
+		degraded_allow(context, false);
 	if (!gives_up_disk(context))
 		return;
 	watch_quorum(context);
@@ -128,7 +130,8 @@ bool degraded_awaits(const struct context *context, node_id_t node)
 {
 	const struct host *host = context->host;
 
-	return gives_up_disk(context) && node <= context->superblock.areas && probes_is_pending(host, node) &&
+	return (gives_up_disk(context) || (context->degraded->rival == node && !context->participates)) &&
+	       node <= context->superblock.areas && probes_is_pending(host, node) &&
 	       host->now_ns >= host->probes[node - 1].started_ns + PROBE_NS;
 }
 
@@ -174,6 +177,22 @@ static unsigned leg_given_up_by(const struct context *context, node_id_t node)
 	    said->said.request.state != LEG_OUT)
 		return LEGS;
 	return said->said.request.leg;
+}
+
+node_id_t degraded_rival(const struct context *context, uint32_t forcers)
+{
+	struct host *host = context->host;
+
+	for (node_id_t node = 1; node <= AREAS_MAX && forcers != 0 && !host->config.alone; node++) {
+		if (node == context->node || (forcers >> (node - 1) & 1) == 0)
+			continue;
+		if (is_absent(context, node))
+			probes_start(host, node);
+		if (is_absent(context, node) || !replica_is_complete(&host->replica) ||
+		    host->replica.nodes[node - 1].standing.loading || leg_given_up_by(context, node) != LEGS)
+			return context->degraded->rival = node;
+	}
+	return context->degraded->rival = NODE_NONE;
 }
 
 static bool is_rival(const struct context *context, node_id_t node)

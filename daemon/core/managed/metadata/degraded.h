@@ -4,7 +4,7 @@
  *
  * A leg change waits for the nodes whose headers are on the leader's disk. A node that was activated with only the other
  * disk has no header there. So a node that gives up a disk during activation relies on the group and on fencing instead.
- * None of this restricts a node that has all its disks or is already active.
+ * The command lasts until the mirror is active without that disk.
  */
 #ifndef DAEMON_CORE_MIRROR_METADATA_DEGRADED_H
 #define DAEMON_CORE_MIRROR_METADATA_DEGRADED_H
@@ -16,6 +16,7 @@ struct degraded {
 	uint64_t generation; /* the newest that was known at the command; 0 until the disks are found */
 	uint64_t lapses_ns;  /* unless quorum returns before; 0 while there is quorum */
 	bool lapsed;
+	node_id_t rival; /* the last result of degraded_rival() */
 };
 
 /* Whether the administrator lets this activation continue with one leg. */
@@ -48,6 +49,12 @@ bool degraded_awaits(const struct context *context, node_id_t node);
 
 /* False while this node must not write a superblock, because another node may continue with the missing disk. */
 bool degraded_may_lead(const struct context *context);
+
+/*
+ * One of `forcers` whose command may still publish its decision, which would ignore this node; NODE_NONE if there is none. It
+ * probes those outside the group.
+ */
+node_id_t degraded_rival(const struct context *context, uint32_t forcers);
 
 /* A member that wants to give up this node's disk and takes precedence; NODE_NONE if there is none. */
 node_id_t degraded_winner(const struct context *context);

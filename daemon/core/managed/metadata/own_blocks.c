@@ -26,6 +26,15 @@ void own_blocks_store_accept(const struct context *context, unsigned leg,
 	accept_encode(&copy, replace(context, leg));
 }
 
+void own_blocks_cancel(const struct context *context, leg_set_t legs)
+{
+	for (unsigned leg = 0; leg < LEGS; leg++)
+		if (leg_set_has(legs, leg)) {
+			context->own_blocks[leg].state = STORE_NONE;
+			context->own_blocks[leg].in_flight = false;
+		}
+}
+
 leg_set_t own_blocks_legs(const struct context *context, enum store_state state)
 {
 	leg_set_t legs = 0;

@@ -25,6 +25,9 @@ void own_blocks_store(const struct context *context, unsigned leg, const struct 
 void own_blocks_store_accept(const struct context *context, unsigned leg,
 			     const struct accept_record *accepted);
 
+/* Write no further copy of the records for these legs. */
+void own_blocks_cancel(const struct context *context, leg_set_t legs);
+
 /* The legs whose last record is in that state. */
 leg_set_t own_blocks_legs(const struct context *context, enum store_state state);
 

@@ -40,6 +40,9 @@ bool pledge_admits(const struct context *context, const struct superblock *next)
 {
 	leg_set_t kept = superblock_kept(next, &next->proposal);
 
+	/* The decision of `activate --degraded` ignores earlier ones, which a participant may yet act on. It stops instead. */
+	if (generation_round_is_forced(generation_round(next->generation)))
+		return generation_node(next->generation) == context->node;
 	return !continues_epoch(context, next) || kept == superblock_in_sync(next) ||
 	       (kept & context->pledge->voted) != 0;
 }

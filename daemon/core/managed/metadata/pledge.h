@@ -30,7 +30,7 @@ void pledge_vote(const struct context *context, leg_set_t kept);
 /* Call before the switch to a newer superblock. The pledge ends with its epoch. */
 void pledge_follow(const struct context *context, const struct superblock *next);
 
-/* False if `next` has a proposal that contradicts a vote of this node. */
+/* For a participant: false if `next` has a proposal that it must not vote for. */
 bool pledge_admits(const struct context *context, const struct superblock *next);
 
 /* No ballot without these legs can have had this node's vote. */

@@ -5,6 +5,7 @@
 #include <syslog.h>
 
 #include "daemon/core/managed/metadata/disks.h"
+#include "daemon/core/managed/metadata/heartbeat.h"
 #include "daemon/core/managed/metadata/pledge.h"
 #include "protocol/superblock_v1.h"
 
@@ -79,6 +80,31 @@ bool superblock_is_unfinished(const struct context *context)
 		    context->superblock.legs[leg].state == LEG_GOOD)
 			return true;
 	return false;
+}
+
+uint32_t superblock_forcers(const struct context *context)
+{
+	uint32_t nodes = 0;
+
+	for (unsigned leg = 0; leg < LEGS; leg++)
+		if (context->superblock.legs[leg].state != LEG_OUT && disks_get(context, leg)->handle != 0)
+			nodes |= context->reader->reads[leg].ballots.forcers;
+	return nodes;
+}
+
+bool superblock_is_spread(const struct context *context)
+{
+	uint64_t generation = generation_decided(context->superblock.generation);
+
+	for (unsigned leg = 0; leg < LEGS && generation_has_epoch(generation); leg++) {
+		const struct heartbeats *disk = heartbeat_disk(context, leg);
+
+		if (context->superblock.legs[leg].state == LEG_GOOD &&
+		    context->reader->reads[leg].ballots.highest < generation &&
+		    (disk == NULL || disk->generation < generation))
+			return false;
+	}
+	return true;
 }
 
 /* --- reads --- */

@@ -48,6 +48,12 @@ struct ballots superblock_ballots(const struct context *context, leg_set_t legs)
 /* A leg in sync has an accept record of this node's epoch. */
 bool superblock_is_unfinished(const struct context *context);
 
+/* The nodes, by bit, that have a ballot of `activate --degraded` in the newest epoch of some member. */
+uint32_t superblock_forcers(const struct context *context);
+
+/* Each leg in sync is known to have this node's epoch. */
+bool superblock_is_spread(const struct context *context);
+
 /* True if a read from the leg's disk is in flight; it began at `ret_begun_ns`. */
 bool superblock_read_is_pending(const struct context *context, unsigned leg, uint64_t *ret_begun_ns);
 
