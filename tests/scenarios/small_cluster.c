@@ -1108,12 +1108,17 @@ void node_is_older(struct small_cluster *cluster, node_id_t node)
 
 void node_announces(struct small_cluster *cluster, node_id_t node, uint64_t compatible_features)
 {
-	const struct record record = {.type = RECORD_FEATURES, .features.compatible = compatible_features};
+	node_sends(cluster, node,
+		   &(struct record){.type = RECORD_FEATURES, .features.compatible = compatible_features});
+}
+
+void node_sends(struct small_cluster *cluster, node_id_t node, const struct record *record)
+{
 	struct bytes_writer writer;
 
 	bytes_writer_init(&writer);
 	frame_begin(&writer);
-	frame_put(&writer, &record);
+	frame_put(&writer, record);
 	do_send(cluster, node, &(struct effect){.send = {writer.bytes, bytes_writer_size(&writer)}});
 	bytes_writer_fini(&writer);
 	run(cluster);

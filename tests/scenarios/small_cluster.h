@@ -9,6 +9,7 @@
 #include "daemon/core/managed/core.h"
 #include "daemon/core/managed/status.h"
 #include "protocol/area.h"
+#include "protocol/frame.h"
 #include "tests/unit/unit.h"
 
 #define CLUSTER_NODES	3
@@ -83,6 +84,7 @@ void tool_runs(struct small_cluster *cluster, node_id_t node, bool runs);
 /* Until the next view, the others believe that its daemon lacks the later features. */
 void node_is_older(struct small_cluster *cluster, node_id_t node);
 void node_announces(struct small_cluster *cluster, node_id_t node, uint64_t compatible_features);
+void node_sends(struct small_cluster *cluster, node_id_t node, const struct record *record);
 
 /* Take a leg out, or let it join: as a command, and told to node 1, which succeeds. */
 struct command leg_command(unsigned leg, enum leg_state state, const struct uuid *disk);

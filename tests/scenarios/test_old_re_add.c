@@ -36,6 +36,14 @@ static void old_leader_writes(struct small_cluster *cluster, struct superblock *
 			superblock_encode(label,
 					  metadata_of(cluster, label->self) +
 					      (size_t)superblock_block(label->generation) * BLOCK_BYTES);
+	node_sends(cluster, OLD_LEADER,
+		   &(struct record){.type = RECORD_MIRROR,
+				    .mirror = {.mirror = label->mirror,
+					       .life = header_on_disk(cluster, 0, OLD_LEADER).life,
+					       .regions = superblock_regions(label),
+					       .generation = label->generation,
+					       .role = MEMBER_CAN_LEAD,
+					       .stamp = 1}});
 	pass_ms(cluster, 2 * ROUND_MS);
 }
 
@@ -82,9 +90,12 @@ static struct small_cluster *with_old_leader(bool clean)
 	copies_wait(cluster, !clean);
 	node_is_older(cluster,
 		      1); /* or the old leader, which is of this release until it hangs, would convert */
-	node_is_older(cluster, OLD_LEADER);
 	activate(cluster, OLD_LEADER);
 	node_hangs(cluster, OLD_LEADER);
+	node_is_older(cluster, OLD_LEADER);
+	node_sends(cluster, OLD_LEADER,
+		   &(struct record){.type = RECORD_HEARTBEAT,
+				    .heartbeat.mirror = label_on_disk(cluster, 0).mirror});
 	node_announces(cluster, 1, FEATURES_COMPATIBLE);
 	for (unsigned leg = 0; leg < LEGS; leg++)
 		memset(metadata_of(cluster, leg) + (OLD_LEADER - 1) * HEARTBEAT_NODE_BYTES, 0,
