@@ -51,10 +51,12 @@ enum superblock_verdict superblock_decode_ballots(const uint8_t bytes[SUPERBLOCK
 {
 	enum superblock_verdict verdict = SUPERBLOCK_NONE;
 	struct superblock superblock, newest = {.generation = 0};
+	uint64_t stored = 0, previous = 0;
 
 	for (const uint8_t *block = bytes; block < bytes + (size_t)SUPERBLOCK_AREA_BYTES;
 	     block += BLOCK_BYTES) {
 		enum superblock_verdict found = superblock_decode_block(block, &superblock);
+		uint64_t generation;
 
 		/* A newer program was here, so the superblocks that this one can read may be out of date. */
 		if (found == SUPERBLOCK_NEWER) {
@@ -65,10 +67,15 @@ enum superblock_verdict superblock_decode_ballots(const uint8_t bytes[SUPERBLOCK
 			newest = superblock;
 		if (found == SUPERBLOCK_BROKEN)
 			verdict = SUPERBLOCK_BROKEN;
+		generation = found == SUPERBLOCK_GOOD ? superblock.generation : 0;
+		if ((block - bytes) / BLOCK_BYTES % BLOCKS_PER_NODE != 0 && generation > stored &&
+		    previous > stored)
+			stored = generation < previous ? generation : previous;
+		previous = generation;
 	}
 	if (newest.generation == 0)
 		return verdict;
-	*ret_ballots = (struct ballots){.highest = newest.generation, .kept = ALL_LEGS};
+	*ret_ballots = (struct ballots){.highest = newest.generation, .stored = stored, .kept = ALL_LEGS};
 	*ret_superblock = newest;
 	if (!generation_has_epoch(newest.generation)) {
 		superblock_v1_complete(ret_superblock, bytes);

@@ -8,6 +8,7 @@
 /* The ballots in the newest epoch of one disk. */
 struct ballots {
 	uint64_t highest;	       /* generation of any superblock or accept record */
+	uint64_t stored;	       /* the highest generation that both blocks of one node have reached */
 	leg_set_t kept;		       /* by every one of them */
 	uint32_t forcers;	       /* bit NODE - 1: that node has led one for `activate --degraded` */
 	struct accept_record accepted; /* the highest */

@@ -184,7 +184,7 @@ static void a_late_decision_is_the_one_that_the_next_leader_adopts(void **state)
 		       HEARTBEAT_NODE_BYTES);
 	writes_wait_from_decision(cluster, 2);
 	tables_wait(cluster, false);
-	pass_ms(cluster, 10);
+	pass_ms(cluster, 300);
 	late = label_on_disk(cluster, 0).generation;
 	assert_int_equal(label_on_disk(cluster, 0).legs[1].state, LEG_BUILDING);
 	exchange(cluster, 2, blocks);

@@ -34,6 +34,10 @@ static bool suspends_leg(const struct context *context, const struct table_plan 
 		return !leg_set_has(pledge_legs(context), leg) && context_legs_are_in_sync(context);
 	if (!proposal->wanted)
 		return false;
+	/* The source cannot leave during a log reconnect (hazard K2), and only a reload may end that. So this node does not vote yet. */
+	if (leg == context->superblock.source && context->area->header.reconnect_open &&
+	    leg_set_has(pledge_legs(context), leg))
+		return false;
 	return plan_matches_leg(context, applied, leg) ||
 	       (proposal->state == LEG_OUT &&
 		(context_devices_are_known(context) || last_failed || disks_get(context, leg)->handle == 0));

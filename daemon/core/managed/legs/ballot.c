@@ -298,18 +298,14 @@ static bool await_publication(struct ballot *ballot)
 void ballot_spread(const struct ballot *ballot)
 {
 	const struct context *context = ballot->context;
-	uint64_t generation = generation_decided(context->superblock.generation);
+	leg_set_t legs = superblock_lacking(context) & superblock_members(&context->superblock);
+	struct superblock decided;
 
-	for (unsigned leg = 0; leg < LEGS && generation_has_epoch(generation); leg++) {
-		const struct heartbeats *disk = heartbeat_disk(context, leg);
-		struct superblock decided;
-
-		if (disk == NULL || disk->generation >= generation || !disks_works(context, leg) ||
-		    leg_set_has(own_blocks_legs(context, STORE_PENDING), leg))
-			continue;
-		decided = superblock_decided(&context->superblock);
-		(void)store(context, superblock_members(&decided) & leg_bit(leg), &decided);
-	}
+	if (legs == 0)
+		return;
+	decided = superblock_decided(&context->superblock);
+	(void)store(context, legs & disks_working(context) & ~own_blocks_legs(context, STORE_PENDING),
+		    &decided);
 }
 
 /* --- steps --- */

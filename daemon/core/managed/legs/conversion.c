@@ -18,7 +18,7 @@ bool conversion_yields_lead(const struct context *context)
 	for (node_id_t node = 1; node <= AREAS_MAX && !is_converted(context); node++) {
 		const struct said_mirror *said = context_said(context, node);
 
-		if (said != NULL && !has_ballots(context, node) &&
+		if (node != context->node && said != NULL && !has_ballots(context, node) &&
 		    (said->said.role == MEMBER_CAN_LEAD || said->said.role == MEMBER_STOPPED_CAN_LEAD))
 			return true;
 	}

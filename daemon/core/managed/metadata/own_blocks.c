@@ -3,9 +3,11 @@
 
 #include <string.h>
 
-static uint8_t *replace(const struct context *context, unsigned leg)
+static uint8_t *replace(const struct context *context, unsigned leg, uint64_t generation)
 {
-	context->own_blocks[leg] = (struct own_blocks){.state = STORE_PENDING};
+	context->own_blocks[leg] = (struct own_blocks){.state = STORE_PENDING,
+						       .generation = generation,
+						       .stored = context->own_blocks[leg].stored};
 	return context->own_blocks[leg].block;
 }
 
@@ -14,7 +16,7 @@ void own_blocks_store(const struct context *context, unsigned leg, const struct 
 	struct superblock copy = *superblock;
 
 	copy.self = leg;
-	superblock_encode(&copy, replace(context, leg));
+	superblock_encode(&copy, replace(context, leg, copy.generation));
 }
 
 void own_blocks_store_accept(const struct context *context, unsigned leg,
@@ -23,7 +25,7 @@ void own_blocks_store_accept(const struct context *context, unsigned leg,
 	struct accept_record copy = *accepted;
 
 	copy.next.self = leg;
-	accept_encode(&copy, replace(context, leg));
+	accept_encode(&copy, replace(context, leg, copy.ballot));
 }
 
 void own_blocks_cancel(const struct context *context, leg_set_t legs)
@@ -92,4 +94,6 @@ void own_blocks_write_ended(const struct context *context, unsigned leg, int err
 	else if (own->in_flight && ++own->copies == BLOCKS_PER_NODE)
 		own->state = STORE_DONE;
 	own->in_flight = false;
+	if (error != 0 || own->state == STORE_DONE)
+		own->stored = error != 0 ? 0 : own->generation;
 }

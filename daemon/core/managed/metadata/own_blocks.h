@@ -15,6 +15,7 @@ enum store_state { STORE_NONE, STORE_PENDING, STORE_DONE, STORE_FAILED };
 /* The last record that was to be stored on one leg. */
 struct own_blocks {
 	enum store_state state;
+	uint64_t generation, stored; /* of that record, and of the last one that this disk has stored */
 	unsigned copies;
 	bool in_flight;
 	uint8_t block[BLOCK_BYTES]; /* has only that record */

@@ -5,7 +5,7 @@
 #include <syslog.h>
 
 #include "daemon/core/managed/metadata/disks.h"
-#include "daemon/core/managed/metadata/heartbeat.h"
+#include "daemon/core/managed/metadata/own_blocks.h"
 #include "daemon/core/managed/metadata/pledge.h"
 #include "protocol/superblock_v1.h"
 
@@ -92,19 +92,21 @@ uint32_t superblock_forcers(const struct context *context)
 	return nodes;
 }
 
-bool superblock_is_spread(const struct context *context)
+leg_set_t superblock_lacking(const struct context *context)
 {
 	uint64_t generation = generation_decided(context->superblock.generation);
+	leg_set_t legs = 0;
 
-	for (unsigned leg = 0; leg < LEGS && generation_has_epoch(generation); leg++) {
-		const struct heartbeats *disk = heartbeat_disk(context, leg);
+	for (unsigned leg = 0; leg < LEGS && generation_has_epoch(generation); leg++)
+		if (context->reader->reads[leg].ballots.stored < generation &&
+		    context->own_blocks[leg].stored < generation)
+			legs |= leg_bit(leg);
+	return legs;
+}
 
-		if (context->superblock.legs[leg].state == LEG_GOOD &&
-		    context->reader->reads[leg].ballots.highest < generation &&
-		    (disk == NULL || disk->generation < generation))
-			return false;
-	}
-	return true;
+bool superblock_is_spread(const struct context *context)
+{
+	return (superblock_lacking(context) & superblock_in_sync(&context->superblock)) == 0;
 }
 
 /* --- reads --- */
@@ -221,7 +223,8 @@ void superblock_disk_opened(const struct context *context, unsigned leg, const u
 
 	/* A search may have read the disk before an earlier read of this module did. */
 	if (superblock_decode_ballots(bytes, &found, &ballots) == SUPERBLOCK_GOOD &&
-	    (ballots.highest > read->ballots.highest || !uuid_equal(&found.legs[leg].disk, &read->disk)))
+	    (ballots.highest > read->ballots.highest || ballots.stored > read->ballots.stored ||
+	     !uuid_equal(&found.legs[leg].disk, &read->disk)))
 		read->ballots = ballots;
 	read->disk = disks_get(context, leg)->id;
 }

@@ -51,7 +51,8 @@ bool superblock_is_unfinished(const struct context *context);
 /* The nodes, by bit, that have a ballot of `activate --degraded` in the newest epoch of some member. */
 uint32_t superblock_forcers(const struct context *context);
 
-/* Each leg in sync is known to have this node's epoch. */
+/* The legs on which this node's epoch is not known to be stored; and whether none of them is in sync. */
+leg_set_t superblock_lacking(const struct context *context);
 bool superblock_is_spread(const struct context *context);
 
 /* True if a read from the leg's disk is in flight; it began at `ret_begun_ns`. */
