@@ -43,7 +43,8 @@ void request_rate_count(struct sim *sim, unsigned number, unsigned mirror)
 	struct sim_node *node = &sim->nodes[number];
 	struct sim_device *device = &node->devices[mirror];
 
-	if (sim->now_ns < node->changed_ns + CALM_NS)
+	/* A daemon that stood still learns of changes only afterwards. */
+	if (sim->now_ns < node->changed_ns + CALM_NS || sim->now_ns < node->paused_until_ns + CALM_NS)
 		return;
 	if (sim->now_ns >= device->window_ns + WINDOW_S * SECOND) {
 		device->window_ns = sim->now_ns;

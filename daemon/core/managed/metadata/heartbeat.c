@@ -53,7 +53,7 @@ void heartbeat_disk_opened(const struct context *context, unsigned leg, const st
 	}
 	heartbeats_init(&cycle->disk, label, bytes);
 	cycle->open = true;
-	cycle->generation_seen = cycle->disk.generation;
+	cycle->generation_seen = generation_decided(cycle->disk.generation);
 	cycle->suspected.kind = DISK_INTACT;
 	heartbeat_verify(context, leg);
 }
@@ -374,7 +374,7 @@ static bool check(const struct context *context, unsigned leg)
 		cycle->own = (struct own_history){.known = true,
 						  .last = cycle->disk.nodes[context->node - 1].newest};
 	cycle->own.base = heartbeats_base(&cycle->disk);
-	cycle->generation_seen = cycle->disk.generation;
+	cycle->generation_seen = generation_decided(cycle->disk.generation);
 	cycle->read_passed = cycle->reads_begun;
 	if (heartbeat_is_verified(context, leg))
 		disks_set_mapped(context, leg, true);

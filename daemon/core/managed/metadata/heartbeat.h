@@ -24,7 +24,7 @@ struct leg_cycle {
 	struct heartbeats disk;
 	struct own_history own;
 	struct heartbeat_receipt inherited;
-	uint64_t generation_seen;    /* the disk has had this superblock */
+	uint64_t generation_seen;    /* the disk has had this epoch; `re-add` removes its ballots */
 	struct disk_fault suspected; /* by the previous read */
 
 	bool reading;
