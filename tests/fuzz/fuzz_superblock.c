@@ -6,6 +6,7 @@
 #include "common/bytes.h"
 #include "protocol/fields.h"
 #include "protocol/selection.h"
+#include "protocol/superblock_v1.h"
 
 #define VERSION_AT    16
 #define GENERATION_AT 100
