@@ -18,10 +18,10 @@ static bool is_asked(const struct sim_node *node, unsigned mirror)
 
 uint64_t admin_command(struct sim *sim, unsigned number, unsigned mirror, struct command command)
 {
-	static const char *const names[] = {"activate",	    "deactivate", "change leg",	   "verify",
-					    "grow",	    "pause",	  "resume",	   "rate",
-					    "confirm dead", "check disk", "cancel verify", "differences",
-					    "set"};
+	static const char *const names[] = {"activate",	    "deactivate",  "change leg",    "verify",
+					    "grow",	    "pause",	   "resume",	    "rate",
+					    "confirm dead", "check disk",  "cancel verify", "differences",
+					    "set",	    "spare added", "spare removed", "reserve"};
 	struct sim_node *node = &sim->nodes[number];
 	struct input *input;
 	unsigned i = 0;
@@ -34,7 +34,6 @@ uint64_t admin_command(struct sim *sim, unsigned number, unsigned mirror, struct
 	node->reply = (struct admin_reply){.awaited = node->commands[i].token};
 	node->commands[i].type = command.type;
 	node->commands[i].mirror = mirror;
-	node->commands[i].change = command.change;
 	node->commands[i].degraded = command.degraded;
 	command.name = sim->mirrors[mirror].name;
 	sim_trace(sim, number, "command: %s %s", names[command.type], command.name);
@@ -69,169 +68,28 @@ void admin_answer(struct sim *sim, unsigned number, const struct effect *effect)
 		snprintf(node->reply.text, sizeof(node->reply.text), "%s", effect->answer.text);
 	}
 	node->commands[i].token = 0;
-	healer_answer(sim, number, effect);
-	if (node->commands[i].type == COMMAND_CHECK_DISK && !effect->answer.error)
-		admin_command(sim, number, node->commands[i].mirror,
-			      (struct command){.type = COMMAND_CHANGE_LEG,
-					       .change = node->commands[i].change});
-}
-
-/* mirrorlogctl checks that all nodes see a disk before it joins. Most runs omit that, because safety must not depend on it. */
-static enum command_type first_command(const struct sim *sim, enum leg_state state)
-{
-	bool checks = state == LEG_BUILDING && !sim->options.script && sim->options.seed % 8 == 3;
-
-	return checks ? COMMAND_CHECK_DISK : COMMAND_CHANGE_LEG;
-}
-
-/* The tool clears the areas, and writes a label that says: not complete, before the daemons hear of the disk. */
-static void label_renew(struct sim_disk *disk, const struct superblock *mirror, uint64_t generation,
-			unsigned leg)
-{
-	struct superblock label = *mirror;
-
-	label.generation = generation_decided(generation);
-	label.self = leg;
-	label.source = 1 - leg;
-	label.proposal.wanted = false;
-	label.legs[leg].disk = disk->uuid;
-	label.legs[leg].state = LEG_BUILDING;
-	disk_clear_metadata(disk);
-	disk_write_label(disk, &label);
-}
-
-/* `re-add` keeps the heartbeats. That of release 0.2 erases them, which some runs without wrong disks imitate. */
-static void label_return(const struct sim *sim, struct sim_disk *disk, const struct superblock *mirror,
-			 uint64_t generation, unsigned leg)
-{
-	bool erases = sim->options.seed % 4 == 3 && !(sim->options.faults & WRONG_DISK_FAULTS);
-	uint8_t *before = memcpy(sim_alloc(SUPERBLOCK_AREA_BYTES), disk->metadata, SUPERBLOCK_AREA_BYTES);
-
-	label_renew(disk, mirror, generation, leg);
-	disk->old_re_add = erases;
-	for (size_t at = HEARTBEAT_OFFSET; at < SUPERBLOCK_AREA_BYTES && !erases; at += BLOCK_BYTES)
-		memcpy(disk->metadata + at, before + at, BLOCK_BYTES - HEARTBEAT_OFFSET);
-	free(before);
-}
-
-/* The check of `re-add`. If it refuses the disk, its advice is `replace`. */
-static bool may_return(struct sim *sim, unsigned mirror, unsigned leg)
-{
-	const struct sim_disk *disks[] = {truth_disk(sim, mirror, leg), truth_disk(sim, mirror, 1 - leg)};
-	struct heartbeats found[2];
-	struct superblock label;
-
-	for (unsigned i = 0; i < 2; i++) {
-		if (!disks[i] || superblock_decode(disks[i]->metadata, &label) != SUPERBLOCK_GOOD)
-			return false;
-		heartbeats_init(&found[i], &label, disks[i]->metadata);
-	}
-	if (heartbeats_judge_returning(&found[0], &found[1]).kind == DISK_INTACT)
-		return true;
-	if (!disks[0]->wrong && sim->options.seed % 4 != 3)
-		sim_fail(sim, 7, "re-add refuses disk %u, which is healthy", disks[0]->number);
-	return false;
-}
-
-static bool prepare_returning(struct sim *sim, unsigned mirror, unsigned leg)
-{
-	const struct superblock *label = truth_label(sim, mirror);
-	struct sim_disk *disk = truth_disk(sim, mirror, leg);
-	struct superblock old;
-
-	if (!disk || disk->broken || label->legs[leg].state != LEG_OUT || label->proposal.wanted ||
-	    superblock_decode(disk->metadata, &old) != SUPERBLOCK_GOOD)
-		return false;
-	label_return(sim, disk, label, old.generation, leg);
-	return true;
+	tool_answer(sim, number, node->commands[i].mirror, effect);
 }
 
 void admin_change(struct sim *sim, unsigned node, unsigned mirror, unsigned leg, enum leg_state state)
 {
 	const struct superblock *label = truth_label(sim, mirror);
 
-	if (state == LEG_BUILDING)
-		(void)prepare_returning(sim, mirror, leg);
+	if (state == LEG_BUILDING) {
+		(void)tool_start(sim, node, mirror, leg, true, 0);
+		return;
+	}
 	admin_command(sim, node, mirror,
-		      (struct command){.type = first_command(sim, state),
+		      (struct command){.type = COMMAND_CHANGE_LEG,
 				       .change = {.wanted = true,
 						  .leg = leg,
 						  .state = state,
 						  .disk = label->legs[leg].disk}});
 }
 
-/* mirrorlogd(8) warns against reusing such a disk. */
-static bool has_pending_write(const struct sim *sim, const struct sim_disk *disk)
-{
-	const struct disk_io *io;
-
-	TAILQ_FOREACH (io, &sim->ios, link)
-		if (io->type == EFFECT_WRITE && (io->disks[0] == disk || io->disks[1] == disk))
-			return true;
-	return false;
-}
-
-/* `mirrorlogctl replace`: the disk gets a label of this leg before the daemons hear of it. */
-static const struct sim_disk *prepare_replacement(struct sim *sim, unsigned node, unsigned mirror,
-						  unsigned leg, bool is_spare)
-{
-	struct sim_disk *disks = &sim->disks[1 + mirror * 3], *spare = NULL;
-	struct superblock label = *truth_label(sim, mirror);
-
-	for (unsigned i = 0; i < 3; i++)
-		if (&disks[i] != truth_disk(sim, mirror, 0) && &disks[i] != truth_disk(sim, mirror, 1) &&
-		    !disks[i].broken && !has_pending_write(sim, &disks[i]))
-			spare = &disks[i];
-	if (!spare || label.legs[leg].state != LEG_OUT || label.proposal.wanted)
-		return NULL;
-	sim->mirrors[mirror].reused |= superblock_decode(spare->metadata, &(struct superblock){0}) ==
-				       SUPERBLOCK_GOOD;
-	disk_blank(sim, spare);
-	label.upkeep = (struct upkeep){.is_spare = is_spare};
-	label_renew(spare, &label, 1, leg);
-	sim_trace(sim, 0, "disk %u is to replace leg %u of %s", spare->number, leg,
-		  sim->mirrors[mirror].name);
-	/* Others see it later. */
-	if (sim->options.faults >> FAULT_DISK & 1 && !sim->settling && sim_chance(sim, 40)) {
-		fault_disk(sim, spare->number, (uint32_t)sim_random(sim) & ~(UINT32_C(1) << node));
-		sim_plan(sim, SIM_DISK_MEND, 0, sim_between(sim, 10 * MS, 15 * SECOND))->a = spare->number;
-	}
-	return spare;
-}
-
-uint64_t admin_heal(struct sim *sim, unsigned node, unsigned mirror, unsigned leg, enum heal_method method)
-{
-	const struct sim_disk *disk = NULL;
-
-	if (!truth_label(sim, mirror)->upkeep.failed_by_error)
-		return 0;
-	if (method == HEAL_SPARE)
-		disk = prepare_replacement(sim, node, mirror, leg, true);
-	else if (may_return(sim, mirror, leg) && prepare_returning(sim, mirror, leg))
-		disk = truth_disk(sim, mirror, leg);
-	if (!disk)
-		return 0;
-	return admin_command(sim, node, mirror,
-			     (struct command){.type = COMMAND_CHANGE_LEG,
-					      .automatic = true,
-					      .change = {.wanted = true,
-							 .leg = leg,
-							 .state = LEG_BUILDING,
-							 .disk = disk->uuid}});
-}
-
 void admin_replace(struct sim *sim, unsigned node, unsigned mirror, unsigned leg)
 {
-	const struct sim_disk *spare = prepare_replacement(sim, node, mirror, leg, false);
-
-	if (!spare)
-		return;
-	admin_command(sim, node, mirror,
-		      (struct command){.type = first_command(sim, LEG_BUILDING),
-				       .change = {.wanted = true,
-						  .leg = leg,
-						  .state = LEG_BUILDING,
-						  .disk = spare->uuid}});
+	(void)tool_start(sim, node, mirror, leg, false, 0);
 }
 
 /* --- what an administrator does --- */
@@ -273,19 +131,18 @@ static bool disks_are_well(struct sim *sim, unsigned mirror)
 	return true;
 }
 
-static void mend_leg(struct sim *sim, unsigned number, unsigned mirror)
+static void mend_leg(struct sim *sim, unsigned number, unsigned mirror, const struct status_mirror *known)
 {
-	const struct superblock *label = truth_label(sim, mirror);
-
-	/* The daemons must then complete the mirror by themselves (guarantee 6). */
-	if (label->upkeep.failed_by_error && label->upkeep.settings.values[SETTING_SPARE_AFTER] != 0)
+	/* The daemons must then complete the mirror by themselves (guarantee 6), but an administrator may race them. */
+	if (known->upkeep.failed_by_error && known->upkeep.settings.values[SETTING_SPARE_AFTER] != 0 &&
+	    (sim->settling || !sim_chance(sim, 30)))
 		return;
 	for (unsigned leg = 0; leg < LEGS; leg++) {
-		if (label->legs[leg].state != LEG_OUT || label->proposal.wanted ||
-		    !disks_are_well(sim, mirror) ||
+		if (known->legs[leg].state != LEG_OUT ||
+		    (!disks_are_well(sim, mirror) && !sim_chance(sim, 20)) ||
 		    (!sim->settling && !sim_chance(sim, sim->restless ? 80 : 20)))
 			continue;
-		if (sim_chance(sim, sim->restless ? 70 : 30) || !may_return(sim, mirror, leg))
+		if (sim_chance(sim, sim->restless ? 70 : 30))
 			admin_replace(sim, number, mirror, leg);
 		else
 			admin_change(sim, number, mirror, leg, LEG_BUILDING);
@@ -414,7 +271,7 @@ void admin_event(struct sim *sim, unsigned number)
 			   known->upkeep.settings.values[SETTING_SPARE_AFTER] == 0) {
 			enable_healing(sim, number, mirror);
 		} else if (known->active) {
-			mend_leg(sim, number, mirror);
+			mend_leg(sim, number, mirror, known);
 			grow(sim, number, mirror, known);
 			live(sim, number, mirror);
 		}

@@ -587,6 +587,7 @@ void disk_daemon_io(struct sim *sim, unsigned node, const struct effect *effect)
 	for (unsigned i = 0; i < LEGS; i++)
 		if (effect->disks[i]) {
 			io->disks[i] = open_find(sim, node, effect->disks[i])->disk;
+			io->handles[i] = effect->disks[i];
 			io->mirror = io->disks[i]->mirror;
 		}
 	if ((!io->disks[0] && !io->disks[1]) ||

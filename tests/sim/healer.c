@@ -23,7 +23,9 @@ static void check_start(struct sim *sim, unsigned number, unsigned mirror)
 	if ((sim->options.faults & ~harmless) == 0)
 		sim_fail(sim, 10, "node %u heals a leg that only an administrator can have failed", number);
 	for (unsigned other = 1; other <= sim->node_count; other++)
-		if (is_running(&sim->nodes[other], mirror) && (sim->options.faults >> FAULT_MISTAKE & 1) == 0)
+		if (is_running(&sim->nodes[other], mirror) &&
+		    !sim->nodes[other].devices[mirror].healer.killed &&
+		    (sim->options.faults >> FAULT_MISTAKE & 1) == 0)
 			sim_fail(sim, 10, "nodes %u and %u heal %s at once", other, number,
 				 sim->mirrors[mirror].name);
 }
@@ -53,34 +55,38 @@ static void end(struct sim *sim, unsigned number, unsigned mirror, int error)
 	input->event.healed.error = error;
 	input->event.healed.text = error != 0 ? "mirrorlogctl says no" : "";
 	host_post(sim, number, input, NULL, sim_latency(sim, 100 * US));
-	healer->token = healer->command = 0;
+	healer->token = 0;
 }
 
 void healer_stop(struct sim *sim, unsigned number, uint64_t token)
 {
-	for (unsigned mirror = 0; mirror < sim->mirror_count; mirror++)
-		if (is_running(&sim->nodes[number], mirror) &&
-		    sim->nodes[number].devices[mirror].healer.token == token)
+	for (unsigned mirror = 0; mirror < sim->mirror_count; mirror++) {
+		struct sim_device *device = &sim->nodes[number].devices[mirror];
+
+		if (!is_running(&sim->nodes[number], mirror) || device->healer.token != token)
+			continue;
+		device->healer.killed = true;
+		if (device->tool.healer == device->healer.serial)
+			tool_kill(sim, number, mirror);
+		else
 			end(sim, number, mirror, -EIO);
+	}
 }
 
 void healer_event(struct sim *sim, const struct sim_event *event)
 {
 	unsigned mirror = (unsigned)event->a;
 	struct sim_node *node = &sim->nodes[event->node];
-	struct healer_run *healer = &node->devices[mirror].healer;
+	const struct healer_run *healer = &node->devices[mirror].healer;
 
-	if (!is_running(node, mirror) || healer->serial != event->b)
-		return;
-	healer->command = admin_heal(sim, event->node, mirror, healer->leg, healer->method);
-	if (healer->command == 0)
+	if (is_running(node, mirror) && healer->serial == event->b &&
+	    !tool_start(sim, event->node, mirror, healer->leg, healer->method == HEAL_RE_ADD, healer->serial))
 		end(sim, event->node, mirror, -EIO);
 }
 
-void healer_answer(struct sim *sim, unsigned number, const struct effect *effect)
+void healer_tool_ended(struct sim *sim, unsigned number, unsigned mirror, uint64_t serial, int error)
 {
-	for (unsigned mirror = 0; mirror < sim->mirror_count; mirror++)
-		if (is_running(&sim->nodes[number], mirror) &&
-		    sim->nodes[number].devices[mirror].healer.command == effect->token)
-			end(sim, number, mirror, effect->answer.error);
+	if (is_running(&sim->nodes[number], mirror) &&
+	    sim->nodes[number].devices[mirror].healer.serial == serial)
+		end(sim, number, mirror, error);
 }

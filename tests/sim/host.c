@@ -79,10 +79,13 @@ static void request_free(struct sim_node *node, struct request *request)
 static void trace_input(struct sim *sim, unsigned node, const struct event *event)
 {
 	static const char *const names[] = {
-	    [EVENT_STANDING] = "standing", [EVENT_KERNEL] = "kernel",	    [EVENT_VIEW] = "view",
-	    [EVENT_DELIVER] = "deliver",   [EVENT_NODE_DEAD] = "node dead", [EVENT_FENCE_HELD] = "fence held",
-	    [EVENT_FOUND] = "found",	   [EVENT_IO] = "I/O done",	    [EVENT_TABLES] = "tables",
-	    [EVENT_HEALTH] = "health",	   [EVENT_COMMAND] = "command",	    [EVENT_TIMER] = "timer",
+	    [EVENT_STANDING] = "standing",   [EVENT_KERNEL] = "kernel",
+	    [EVENT_VIEW] = "view",	     [EVENT_DELIVER] = "deliver",
+	    [EVENT_NODE_DEAD] = "node dead", [EVENT_FENCE_HELD] = "fence held",
+	    [EVENT_FOUND] = "found",	     [EVENT_IO] = "I/O done",
+	    [EVENT_TABLES] = "tables",	     [EVENT_HEALTH] = "health",
+	    [EVENT_COMMAND] = "command",     [EVENT_TIMER] = "timer",
+	    [EVENT_HEALED] = "healed",	     [EVENT_IDLE_CHECKED] = "idle checked",
 	};
 	const struct ulog_request *ulog = &event->kernel;
 
@@ -377,6 +380,7 @@ static void perform(struct sim *sim, struct sim_node *node, const struct effect 
 	case EFFECT_EXPEL: group_expel(sim, node->id, effect->fence.node); break;
 	case EFFECT_HEAL: healer_start(sim, node->id, effect); break;
 	case EFFECT_HEAL_STOP: healer_stop(sim, node->id, effect->token); break;
+	case EFFECT_CHECK_IDLE: tool_check_idle(sim, node->id, effect); break;
 	case EFFECT_LOG:
 		wrong_disk_message(sim, node->id, effect->log.text);
 		sim_trace(sim, node->id, "| %s", effect->log.text);

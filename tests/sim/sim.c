@@ -118,6 +118,7 @@ static uint64_t event_life(const struct sim *sim, enum sim_event_type type, unsi
 	case SIM_LEG:
 	case SIM_IO:
 	case SIM_HELPER:
+	case SIM_TOOL:
 	case SIM_ADMIN:
 	case SIM_USER:
 	case SIM_NODE_DIE: return sim->nodes[node].life;
@@ -217,6 +218,7 @@ static void dispatch(struct sim *sim, struct sim_event *event)
 	case SIM_SCRIPT: script_event(sim, event); break;
 	case SIM_LASTING: lasting_event(sim, event); break;
 	case SIM_HEALER: healer_event(sim, event); break;
+	case SIM_TOOL: tool_event(sim, event); break;
 	case SIM_LOOK: check_look(sim); break;
 	case SIM_EVENT_TYPES: abort();
 	}

@@ -71,7 +71,8 @@ enum sim_event_type {
 	SIM_AIMED_FAULT,
 	SIM_DISK_QUEUES, /* a multipath map queues again */
 	SIM_LASTING,
-	SIM_HEALER, /* the mirrorlogctl of a daemon has found its disks */
+	SIM_HEALER, /* the mirrorlogctl of a daemon starts */
+	SIM_TOOL,   /* a mirrorlogctl takes its next step */
 	SIM_EVENT_TYPES
 };
 
@@ -157,6 +158,7 @@ struct disk_io {
 	enum effect_type type;
 	uint64_t token;
 	struct sim_disk *disks[LEGS];
+	uint32_t handles[LEGS];
 	int errors[LEGS];
 	unsigned waiting;	    /* disks that have not answered */
 	unsigned early_parts[LEGS]; /* that are planned before the last one */
@@ -244,9 +246,25 @@ struct user_bio {
 struct healer_run {
 	uint64_t token; /* of EFFECT_HEAL; 0: none runs */
 	uint64_t daemon, serial;
-	uint64_t command; /* whose answer it waits for */
 	unsigned leg;
 	enum heal_method method;
+	bool killed;
+};
+
+/* tool.c */
+enum tool_step { TOOL_READS, TOOL_WIPES, TOOL_CLEARS_SLOTS, TOOL_WRITES_LABEL, TOOL_REQUESTS };
+
+struct tool {
+	uint64_t serial; /* 0: none runs */
+	uint64_t healer; /* the serial of the healer_run that has started it; 0: an administrator has */
+	unsigned node, mirror, leg;
+	bool re_adds, killed;
+	enum tool_step step;
+	enum command_type asked;
+	uint64_t command, daemon; /* whose answer it waits for; 0: none */
+	leg_set_t undrained;
+	struct sim_disk *disk;
+	struct superblock label; /* for that disk */
 };
 
 /* The devices of one mirror on one node, and the helper that changes them. */
@@ -273,6 +291,7 @@ struct sim_device {
 	bool watched, asking;
 	uint64_t health_channel_ns; /* no answer is older than the one before; see daemon/port/dm/health.c */
 	struct healer_run healer;
+	struct tool tool;
 	uint64_t window_ns; /* request_rate.c */
 	unsigned window_requests;
 };
@@ -330,7 +349,6 @@ struct sim_node {
 	struct {
 		uint64_t token; /* 0: unused */
 		enum command_type type;
-		struct leg_change change;
 		bool degraded;
 		unsigned mirror;
 	} commands[SIM_COMMANDS]; /* of administrators, not answered yet */
@@ -604,9 +622,8 @@ uint64_t users_value(unsigned watched, unsigned block, uint64_t number);
 /* admin.c */
 void admin_event(struct sim *sim, unsigned node);
 void admin_answer(struct sim *sim, unsigned node, const struct effect *effect);
-/* These return the token of the command; 0 if none was given. */
+/* Returns the token of the command; 0 if none was given. */
 uint64_t admin_command(struct sim *sim, unsigned node, unsigned mirror, struct command command);
-uint64_t admin_heal(struct sim *sim, unsigned node, unsigned mirror, unsigned leg, enum heal_method method);
 void admin_change(struct sim *sim, unsigned node, unsigned mirror, unsigned leg, enum leg_state state);
 void admin_replace(struct sim *sim, unsigned node, unsigned mirror, unsigned leg);
 
@@ -615,7 +632,15 @@ bool healer_is_enabled(const struct sim *sim);
 void healer_start(struct sim *sim, unsigned node, const struct effect *effect);
 void healer_stop(struct sim *sim, unsigned node, uint64_t token);
 void healer_event(struct sim *sim, const struct sim_event *event);
-void healer_answer(struct sim *sim, unsigned node, const struct effect *effect);
+void healer_tool_ended(struct sim *sim, unsigned node, unsigned mirror, uint64_t serial, int error);
+
+/* tool.c */
+/* Returns false if another one runs for that mirror on the node. */
+bool tool_start(struct sim *sim, unsigned node, unsigned mirror, unsigned leg, bool re_adds, uint64_t healer);
+void tool_kill(struct sim *sim, unsigned node, unsigned mirror);
+void tool_event(struct sim *sim, const struct sim_event *event);
+void tool_answer(struct sim *sim, unsigned node, unsigned mirror, const struct effect *effect);
+void tool_check_idle(struct sim *sim, unsigned node, const struct effect *effect);
 
 /* fault.c */
 void fault_start(struct sim *sim);

@@ -1,0 +1,373 @@
+/* SPDX-License-Identifier: GPL-2.0-or-later */
+/*
+ * The mirrorlogctl that prepares a disk: `re-add`, `replace` and `spare use`. It acts on what its node can read, and writes in
+ * steps. A write can be slow or hang, and lands also when the process has been killed meanwhile.
+ *
+ * Guarantee 13: it never writes to a member, nor to a disk to which a node with the mirror has I/O in flight.
+ */
+#include <errno.h>
+#include <stdlib.h>
+#include <string.h>
+
+#include "protocol/selection.h"
+#include "tests/sim/sim.h"
+
+#define AWAITS_TOOL UINT64_MAX /* in place of the token of a command */
+
+static struct tool *tool_of(struct sim *sim, unsigned node, unsigned mirror)
+{
+	return &sim->nodes[node].devices[mirror].tool;
+}
+
+/* It exits when the daemon ends before it has answered. */
+static bool is_running(struct sim *sim, unsigned node, unsigned mirror)
+{
+	const struct tool *tool = tool_of(sim, node, mirror);
+
+	return tool->serial != 0 && (tool->command == 0 || tool->daemon == sim->nodes[node].daemon);
+}
+
+static bool is_calm(const struct sim *sim)
+{
+	return sim->settling || sim->is_trial;
+}
+
+static void end(struct sim *sim, struct tool *tool, int error)
+{
+	sim_trace(sim, tool->node, "mirrorlogctl exits: %d", error);
+	if (sim->nodes[tool->node].reply.awaited == AWAITS_TOOL)
+		sim->nodes[tool->node].reply = (struct admin_reply){0};
+	if (tool->healer != 0)
+		healer_tool_ended(sim, tool->node, tool->mirror, tool->healer, error);
+	tool->serial = 0;
+}
+
+static void ask(struct sim *sim, struct tool *tool, enum command_type type)
+{
+	struct command command = {.type = type, .automatic = tool->healer != 0};
+
+	if (type != COMMAND_RESERVE)
+		command.change = (struct leg_change){.wanted = true,
+						     .leg = tool->label.self,
+						     .state = LEG_BUILDING,
+						     .disk = tool->label.legs[tool->label.self].disk};
+	tool->asked = type;
+	tool->daemon = sim->nodes[tool->node].daemon;
+	tool->command = admin_command(sim, tool->node, tool->mirror, command);
+	if (tool->command == 0)
+		end(sim, tool, -EIO);
+}
+
+static void plan(struct sim *sim, struct tool *tool, uint64_t delay_ns)
+{
+	struct sim_event *event = sim_plan(sim, SIM_TOOL, tool->node, delay_ns);
+
+	event->a = tool->mirror;
+	event->b = tool->serial;
+}
+
+static void plan_step(struct sim *sim, struct tool *tool, enum tool_step step)
+{
+	const uint32_t kills = 1u << FAULT_KILL | 1u << FAULT_LIFE;
+
+	tool->step = step;
+	tool->killed = !is_calm(sim) && (sim->options.faults & kills) != 0 && sim_chance(sim, 5);
+	plan(sim, tool,
+	     !is_calm(sim) && sim_chance(sim, 15) ? sim_between(sim, MS, 5 * SECOND) : sim_latency(sim, MS));
+}
+
+/* --- reading --- */
+
+static bool is_reachable(const struct sim *sim, const struct tool *tool, const struct sim_disk *disk)
+{
+	return !disk_is_broken(disk, tool->node) && !disk_hangs(sim, disk, tool->node);
+}
+
+static struct sim_disk *find_disk(struct sim *sim, const struct tool *tool, const struct uuid *id,
+				  struct superblock *ret_label)
+{
+	for (unsigned i = 1 + tool->mirror * 3; i <= 3 + tool->mirror * 3; i++)
+		if (is_reachable(sim, tool, &sim->disks[i]) &&
+		    superblock_decode(sim->disks[i].metadata, ret_label) == SUPERBLOCK_GOOD &&
+		    uuid_equal(&ret_label->legs[ret_label->self].disk, id))
+			return &sim->disks[i];
+	return NULL;
+}
+
+static bool read_status(struct sim *sim, const struct tool *tool, struct status_mirror *ret_status)
+{
+	struct core *core = sim->nodes[tool->node].core;
+	struct core_status *status = core == NULL ? NULL : core_status_new(core, sim->now_ns);
+	bool found = false;
+
+	for (size_t i = 0; status != NULL && i < status->mirror_count && !found; i++) {
+		*ret_status = status->mirrors[i];
+		found = strcmp(ret_status->name, sim->mirrors[tool->mirror].name) == 0 &&
+			ret_status->regions > 0;
+	}
+	core_status_free(status);
+	return found;
+}
+
+/* `re-add` of release 0.2 erases the heartbeats, which some runs without wrong disks imitate. */
+static bool erases_heartbeats(const struct sim *sim)
+{
+	return sim->options.seed % 4 == 3 && !(sim->options.faults & WRONG_DISK_FAULTS);
+}
+
+static bool may_return(struct sim *sim, const struct sim_disk *returning, const struct sim_disk *source)
+{
+	const struct sim_disk *disks[] = {returning, source};
+	struct heartbeats found[2];
+	struct superblock label;
+
+	for (unsigned i = 0; i < 2; i++) {
+		(void)superblock_decode(disks[i]->metadata, &label);
+		heartbeats_init(&found[i], &label, disks[i]->metadata);
+	}
+	if (heartbeats_judge_returning(&found[0], &found[1]).kind == DISK_INTACT)
+		return true;
+	if (!returning->wrong && !source->wrong && !erases_heartbeats(sim))
+		sim_fail(sim, 7, "re-add refuses disk %u, which is healthy", returning->number);
+	return false;
+}
+
+/* A spare is the disk that belongs to neither leg. An administrator also wipes the failed one. */
+static struct sim_disk *choose_new_disk(struct sim *sim, const struct tool *tool,
+					const struct sim_disk *source, struct sim_disk *failed)
+{
+	if (failed != NULL && tool->healer == 0 && !is_calm(sim) && sim_chance(sim, 40))
+		return failed;
+	for (unsigned i = 1 + tool->mirror * 3; i <= 3 + tool->mirror * 3; i++)
+		if (&sim->disks[i] != source && &sim->disks[i] != failed &&
+		    is_reachable(sim, tool, &sim->disks[i]))
+			return &sim->disks[i];
+	return NULL;
+}
+
+/* The superblock says that the disk is not complete. */
+static void make_label(struct tool *tool, uint64_t generation)
+{
+	struct superblock *label = &tool->label;
+
+	label->generation = generation;
+	label->self = tool->leg;
+	label->source = 1 - tool->leg;
+	label->proposal = (struct leg_change){.wanted = false};
+	label->upkeep = (struct upkeep){.is_spare = !tool->re_adds && tool->healer != 0};
+	label->legs[tool->leg].state = LEG_BUILDING;
+	label->legs[tool->leg].since_epoch = generation_epoch(generation);
+	label->reservation = 0;
+}
+
+/* Returns false if the command is refused. */
+static bool choose_disk(struct sim *sim, struct tool *tool)
+{
+	struct status_mirror status;
+	struct superblock old;
+	struct sim_disk *source, *failed;
+
+	if (!read_status(sim, tool, &status) || status.legs[tool->leg].state != LEG_OUT ||
+	    leg_set_has(tool->undrained, tool->leg) || (tool->healer != 0 && !status.upkeep.failed_by_error))
+		return false;
+	source = find_disk(sim, tool, &status.legs[1 - tool->leg].disk, &tool->label);
+	failed = find_disk(sim, tool, &status.legs[tool->leg].disk, &old);
+	if (source == NULL)
+		return false;
+	if (tool->re_adds && failed != NULL && may_return(sim, failed, source)) {
+		tool->disk = failed;
+		make_label(tool, superblock_returning_generation(&old, &tool->label));
+		tool->label.legs[tool->leg].disk = status.legs[tool->leg].disk;
+		return true;
+	}
+	/* The refusal of `re-add` advises `replace`. */
+	if (tool->re_adds && tool->healer != 0)
+		return false;
+	tool->re_adds = false;
+	tool->disk = choose_new_disk(sim, tool, source, failed);
+	make_label(tool, 1);
+	return tool->disk != NULL;
+}
+
+/* --- writing --- */
+
+static void check_write_is_safe(struct sim *sim, const struct tool *tool)
+{
+	const struct superblock *label = truth_label(sim, tool->mirror);
+	const struct disk_io *io;
+
+	if (sim->options.faults >> FAULT_MISTAKE & 1)
+		return;
+	for (unsigned leg = 0; leg < LEGS; leg++)
+		if (label->legs[leg].state != LEG_OUT &&
+		    uuid_equal(&label->legs[leg].disk, &tool->disk->uuid))
+			sim_fail(sim, 13, "mirrorlogctl on node %u writes to disk %u, which is leg %u",
+				 tool->node, tool->disk->number, leg);
+	TAILQ_FOREACH (io, &sim->ios, link)
+		if (io->type != EFFECT_READ && (io->disks[0] == tool->disk || io->disks[1] == tool->disk) &&
+		    sim->nodes[io->node].devices[tool->mirror].remembered)
+			sim_fail(sim, 13, "mirrorlogctl on node %u writes to disk %u under I/O of node %u",
+				 tool->node, tool->disk->number, io->node);
+}
+
+static void wipe(struct sim *sim, struct tool *tool)
+{
+	sim->mirrors[tool->mirror].reused |= superblock_decode(tool->disk->metadata,
+							       &(struct superblock){0}) == SUPERBLOCK_GOOD;
+	disk_blank(sim, tool->disk);
+	tool->label.legs[tool->leg].disk = tool->disk->uuid;
+}
+
+static void clear_slots(struct sim_disk *disk)
+{
+	uint8_t *before = memcpy(sim_alloc(SUPERBLOCK_AREA_BYTES), disk->metadata, SUPERBLOCK_AREA_BYTES);
+
+	disk_clear_metadata(disk);
+	memcpy(disk->metadata, before, SUPERBLOCK_AREA_BYTES);
+	free(before);
+}
+
+static void write_label(struct sim *sim, struct tool *tool)
+{
+	struct sim_disk *disk = tool->disk;
+	uint8_t *before = memcpy(sim_alloc(SUPERBLOCK_AREA_BYTES), disk->metadata, SUPERBLOCK_AREA_BYTES);
+
+	disk->uuid = tool->label.legs[tool->leg].disk;
+	disk->old_re_add = tool->re_adds && erases_heartbeats(sim);
+	disk_write_label(disk, &tool->label);
+	for (size_t at = HEARTBEAT_OFFSET; at < SUPERBLOCK_AREA_BYTES && tool->re_adds && !disk->old_re_add;
+	     at += BLOCK_BYTES)
+		memcpy(disk->metadata + at, before + at, BLOCK_BYTES - HEARTBEAT_OFFSET);
+	free(before);
+}
+
+/* Returns the next step. A returning disk gets its superblock first, and a new one last. */
+static enum tool_step land(struct sim *sim, struct tool *tool)
+{
+	check_write_is_safe(sim, tool);
+	sim_trace(sim, tool->node, "mirrorlogctl: step %d on disk %u for leg %u", tool->step,
+		  tool->disk->number, tool->leg);
+	sim->mirrors[tool->mirror].touched = true;
+	switch (tool->step) {
+	case TOOL_WIPES: wipe(sim, tool); return TOOL_CLEARS_SLOTS;
+	case TOOL_CLEARS_SLOTS:
+		clear_slots(tool->disk);
+		return tool->re_adds ? TOOL_REQUESTS : TOOL_WRITES_LABEL;
+	default: write_label(sim, tool); return tool->re_adds ? TOOL_CLEARS_SLOTS : TOOL_REQUESTS;
+	}
+}
+
+/* Most runs omit the check that all nodes see the disk, because safety must not depend on it. */
+static void request_change(struct sim *sim, struct tool *tool)
+{
+	/* Others see a new disk later. */
+	if (!tool->re_adds && sim->options.faults >> FAULT_DISK & 1 && !is_calm(sim) && sim_chance(sim, 40)) {
+		fault_disk(sim, tool->disk->number, (uint32_t)sim_random(sim) & ~(UINT32_C(1) << tool->node));
+		sim_plan(sim, SIM_DISK_MEND, 0, sim_between(sim, 10 * MS, 15 * SECOND))->a = tool->disk
+												 ->number;
+	}
+	ask(sim, tool,
+	    !sim->options.script && sim->options.seed % 8 == 3 ? COMMAND_CHECK_DISK : COMMAND_CHANGE_LEG);
+}
+
+void tool_event(struct sim *sim, const struct sim_event *event)
+{
+	struct tool *tool = tool_of(sim, event->node, (unsigned)event->a);
+	bool writes = tool->step != TOOL_READS && tool->step != TOOL_REQUESTS;
+
+	if (tool->serial != event->b)
+		return;
+	if (writes && disk_hangs(sim, tool->disk, tool->node)) {
+		plan(sim, tool, 250 * MS);
+	} else if (writes && !disk_is_broken(tool->disk, tool->node)) {
+		enum tool_step next = land(sim, tool);
+
+		if (tool->killed)
+			end(sim, tool, -EINTR);
+		else
+			plan_step(sim, tool, next);
+	} else if (!tool->killed && tool->step == TOOL_REQUESTS) {
+		request_change(sim, tool);
+	} else if (!tool->killed && !writes && choose_disk(sim, tool)) {
+		plan_step(sim, tool, tool->re_adds ? TOOL_WRITES_LABEL : TOOL_WIPES);
+	} else {
+		end(sim, tool, -EIO);
+	}
+}
+
+/* --- the process --- */
+
+bool tool_start(struct sim *sim, unsigned node, unsigned mirror, unsigned leg, bool re_adds, uint64_t healer)
+{
+	struct tool *tool = tool_of(sim, node, mirror);
+
+	/* Another one has the lock. */
+	if (is_running(sim, node, mirror))
+		return false;
+	*tool = (struct tool){.serial = sim_number(sim),
+			      .node = node,
+			      .mirror = mirror,
+			      .leg = leg,
+			      .re_adds = re_adds,
+			      .healer = healer};
+	ask(sim, tool, COMMAND_RESERVE);
+	return true;
+}
+
+/* The daemon continues with a command whose sender has exited. */
+void tool_kill(struct sim *sim, unsigned node, unsigned mirror)
+{
+	struct tool *tool = tool_of(sim, node, mirror);
+
+	tool->killed = true;
+	if (tool->command != 0)
+		end(sim, tool, -EINTR);
+}
+
+void tool_answer(struct sim *sim, unsigned node, unsigned mirror, const struct effect *effect)
+{
+	struct tool *tool = tool_of(sim, node, mirror);
+
+	if (tool->serial == 0 || tool->command != effect->token)
+		return;
+	tool->command = 0;
+	if (effect->answer.error != 0 || tool->asked == COMMAND_CHANGE_LEG) {
+		end(sim, tool, effect->answer.error);
+	} else if (tool->asked == COMMAND_CHECK_DISK) {
+		ask(sim, tool, COMMAND_CHANGE_LEG);
+	} else {
+		tool->undrained = (leg_set_t)strtoul(effect->answer.text, NULL, 10);
+		if (sim->nodes[node].reply.awaited == 0)
+			sim->nodes[node].reply.awaited = AWAITS_TOOL;
+		plan_step(sim, tool, TOOL_READS);
+	}
+}
+
+/* --- EFFECT_CHECK_IDLE, as in daemon/port/disk/disks.c --- */
+
+static bool is_closed(const struct sim_node *node, uint32_t handle)
+{
+	for (unsigned i = 0; i < SIM_HANDLES; i++)
+		if (node->open[i].handle == handle)
+			return false;
+	return handle != 0;
+}
+
+void tool_check_idle(struct sim *sim, unsigned number, const struct effect *effect)
+{
+	const struct sim_node *node = &sim->nodes[number];
+	struct input *input = host_input(EVENT_IDLE_CHECKED, effect->token, 0);
+	const struct disk_io *io;
+	unsigned mirror = 0;
+
+	while (mirror + 1 < sim->mirror_count &&
+	       !uuid_equal(&sim->mirrors[mirror].label.mirror, &effect->idle_mirror))
+		mirror++;
+	input->event.idle.has_io = false;
+	input->event.idle.tool_runs = is_running(sim, number, mirror);
+	TAILQ_FOREACH (io, &sim->ios, link)
+		if (io->node == number && io->mirror == mirror &&
+		    (is_closed(node, io->handles[0]) || is_closed(node, io->handles[1])))
+			input->event.idle.has_io = true;
+	host_post(sim, number, input, NULL, sim_latency(sim, 100 * US));
+}
