@@ -140,6 +140,38 @@ static void table_that_still_maps_the_disk_delays_the_command(void **state)
 	cluster_free(cluster);
 }
 
+static void leg_that_fails_during_the_wait_is_drained_too(void **state)
+{
+	struct small_cluster *cluster = cluster_new(true);
+	const struct uuid disk = failed_disk(cluster);
+	const char *text = "";
+
+	(void)state;
+	activate(cluster, 1);
+	activate(cluster, 2);
+	tool_runs(cluster, 3, true);
+	reserve_begins(cluster, 2);
+	pass_ms(cluster, 1000);
+	former_disk_has_io(cluster, 1, true);
+	leg_changes(cluster, 1, LEG_OUT, &disk);
+	tool_runs(cluster, 3, false);
+	pass_ms(cluster, 20000);
+	assert_int_equal(command_ends(cluster, 2, &text), -EBUSY);
+	expect_text(text, "node 1 still has I/O in flight");
+	cluster_free(cluster);
+}
+
+static void request_of_a_killed_tool_delays_the_next_tool(void **state)
+{
+	const struct uuid disk = failed_disk(*state);
+	const struct command join = leg_command(1, LEG_BUILDING, &disk);
+
+	reserve(*state, 2);
+	writes_of_node_wait(*state, 1);
+	command_begins(*state, 2, &join);
+	expect_timeout(*state, 2, "has not completed the last leg change");
+}
+
 static void node_that_cannot_read_the_decision_delays_the_command(void **state)
 {
 	labels_wait(*state, 2);
@@ -266,6 +298,8 @@ int main(void)
 	    TEST(io_of_a_node_that_has_deactivated_counts),
 	    TEST(holder_drains_again_without_another_ballot),
 	    cmocka_unit_test(table_that_still_maps_the_disk_delays_the_command),
+	    cmocka_unit_test(leg_that_fails_during_the_wait_is_drained_too),
+	    TEST(request_of_a_killed_tool_delays_the_next_tool),
 	    TEST(node_that_cannot_read_the_decision_delays_the_command),
 	    TEST(second_tool_waits_until_the_first_has_exited),
 	    TEST(tools_that_wait_do_not_block_each_other),
