@@ -6,6 +6,7 @@
 
 #include <xxhash.h>
 
+#include "protocol/salvage.h"
 #include "protocol/signature.h"
 #include "protocol/superblock_v1.h"
 
@@ -78,14 +79,18 @@ static bool has_foreign_sector(const uint8_t *block)
 	return false;
 }
 
-static void note_label(struct heartbeat_history *history, const struct uuid *disk,
-		       const struct superblock *label)
+/* Returns the generation, or 0 if the superblock is that of another disk. */
+static uint64_t note_label(struct heartbeat_history *history, const struct uuid *disk,
+			   const struct superblock *label)
 {
-	if (label->generation <= history->generation || !uuid_equal(&label->legs[label->self].disk, disk))
-		return;
-	history->generation = label->generation;
-	history->era = superblock_era(label);
-	history->rebuilding = label->legs[label->self].state == LEG_BUILDING;
+	if (!uuid_equal(&label->legs[label->self].disk, disk))
+		return 0;
+	if (label->generation > history->generation) {
+		history->generation = label->generation;
+		history->era = superblock_era(label);
+		history->rebuilding = label->legs[label->self].state == LEG_BUILDING;
+	}
+	return label->generation;
 }
 
 static bool is_first(uint64_t count)
@@ -102,7 +107,7 @@ static bool lacks_predecessor(const struct heartbeats *heartbeats, node_id_t nod
 	uint64_t count = heartbeats->nodes[node - 1].newest.count;
 	struct superblock label;
 
-	if (heartbeats->nodes[node - 1].stored != 1 || is_first(count))
+	if (heartbeats->nodes[node - 1].stored != 1 || heartbeats->nodes[node - 1].hidden || is_first(count))
 		return false;
 	return !heartbeats_were_erased(heartbeats, node, count) ||
 	       (superblock_decode_block(bytes + heartbeat_block_offset(node, count), &label) ==
@@ -125,16 +130,21 @@ static enum disk_fault_kind decode_node(struct heartbeats *heartbeats, node_id_t
 {
 	struct heartbeat_history *history = &heartbeats->nodes[node - 1];
 	enum disk_fault_kind kind = DISK_INTACT;
+	uint64_t lowest = UINT64_MAX;
 
 	*history = (struct heartbeat_history){.signature = XXH3_64bits(bytes, HEARTBEAT_NODE_BYTES)};
 	for (const uint8_t *block = bytes; block < bytes + HEARTBEAT_NODE_BYTES; block += BLOCK_BYTES) {
 		struct heartbeat heartbeat;
 		struct superblock label;
+		uint64_t generation = 0;
 
 		if (has_foreign_sector(block))
 			return DISK_OVERWRITTEN;
 		if (superblock_decode_block(block, &label) == SUPERBLOCK_GOOD)
-			note_label(history, &heartbeats->disk, &label);
+			generation = note_label(history, &heartbeats->disk, &label);
+		if (generation < lowest)
+			lowest = generation;
+		history->has_marker |= salvage_is_marker(block + HEARTBEAT_OFFSET);
 		if (!heartbeat_decode(block, node, &heartbeat))
 			continue;
 		if (!uuid_equal(&heartbeat.disk, &heartbeats->disk))
@@ -146,6 +156,11 @@ static enum disk_fault_kind decode_node(struct heartbeats *heartbeats, node_id_t
 		if (history->stored++ == 0 || heartbeat.count > history->newest.count)
 			history->newest = heartbeat;
 	}
+	history->hidden = salvage_is_marker(bytes + heartbeat_block_offset(1, history->newest.count + 1) +
+					    HEARTBEAT_OFFSET);
+	/* A block is not salvaged while it can hide the newest superblock of version 1. */
+	history->lasting_generation = generation_has_epoch(history->generation) ? lowest
+										: history->generation;
 	return kind;
 }
 
@@ -213,16 +228,49 @@ bool heartbeats_were_erased(const struct heartbeats *heartbeats, node_id_t node,
 	       count <= heartbeats_base(heartbeats);
 }
 
+uint64_t heartbeats_lasting_generation(const struct heartbeats *heartbeats)
+{
+	uint64_t generation = 0;
+
+	for (unsigned i = 0; i < AREAS_MAX; i++)
+		if (heartbeats->nodes[i].lasting_generation > generation)
+			generation = heartbeats->nodes[i].lasting_generation;
+	return generation;
+}
+
+bool heartbeats_may_hide(const struct heartbeat_history *history, uint64_t count)
+{
+	return history->hidden &&
+	       (history->stored == 0 ? is_first(count) : count == history->newest.count + 1);
+}
+
+/* `shared` begins at the base of the counts, and each heartbeat advances it by at most one. */
+static bool may_hide_shared(const struct heartbeat_history *history, uint64_t shared)
+{
+	return history->hidden && (history->stored == 0 ? is_first(shared) || is_first(shared + 1)
+							: shared == history->newest.shared + 1);
+}
+
 static bool exceeds(const struct heartbeat_receipt *receipt, const struct heartbeats *heartbeats,
 		    uint64_t number)
 {
 	return uuid_equal(&receipt->disk, &heartbeats->disk) && receipt->number > number;
 }
 
+static bool lack_shared(const struct heartbeats *heartbeats, node_id_t node,
+			const struct heartbeat_receipt *receipt)
+{
+	const struct heartbeat_history *history = &heartbeats->nodes[node - 1];
+
+	return exceeds(receipt, heartbeats, history->newest.shared) &&
+	       !may_hide_shared(history, receipt->number);
+}
+
 bool heartbeats_lack_count(const struct heartbeats *heartbeats, node_id_t node,
 			   const struct heartbeat_receipt *receipt)
 {
 	return exceeds(receipt, heartbeats, heartbeats->nodes[node - 1].newest.count) &&
+	       !heartbeats_may_hide(&heartbeats->nodes[node - 1], receipt->number) &&
 	       !heartbeats_were_erased(heartbeats, node, receipt->number);
 }
 
@@ -233,7 +281,7 @@ struct disk_fault heartbeats_judge(const struct heartbeats *subject, const struc
 	for (node_id_t node = 1; node <= AREAS_MAX; node++) {
 		const struct heartbeat_receipt *receipt = &witness->nodes[node - 1].newest.other;
 
-		if (exceeds(receipt, subject, subject->nodes[node - 1].newest.shared) &&
+		if (lack_shared(subject, node, receipt) &&
 		    !heartbeats_were_erased(subject, node, receipt->number))
 			return heartbeats_fault(subject, DISK_STALE, node);
 	}
@@ -245,8 +293,7 @@ struct disk_fault heartbeats_judge_returning(const struct heartbeats *returning,
 {
 	/* The source has had new superblocks since the disk failed, so these prove nothing here. */
 	for (node_id_t node = 1; node <= AREAS_MAX; node++)
-		if (exceeds(&returning->nodes[node - 1].newest.other, source,
-			    source->nodes[node - 1].newest.shared))
+		if (lack_shared(source, node, &returning->nodes[node - 1].newest.other))
 			return heartbeats_fault(returning, DISK_STALE, node);
 	return heartbeats_judge(returning, source);
 }

@@ -59,8 +59,11 @@ struct heartbeats {
 	struct heartbeat_history {
 		struct heartbeat newest; /* all zero if there is none */
 		unsigned stored;	 /* 0 to 2 */
+		bool has_marker;	 /* a block was unreadable (salvage.h) */
+		bool hidden;		 /* it follows `newest`, and so may have had the next heartbeat */
 		uint64_t signature;
-		uint64_t generation; /* of the newer superblock in the node's blocks; 0: none */
+		uint64_t lasting_generation; /* that remains if either block becomes unreadable */
+		uint64_t generation;	     /* of the newer superblock in the node's blocks; 0: none */
 		uint64_t era;
 		bool rebuilding;
 	} nodes[AREAS_MAX];
@@ -91,6 +94,12 @@ struct disk_fault heartbeats_fault(const struct heartbeats *heartbeats, enum dis
 
 /* True if a program of release 0.2 may have erased the node's heartbeat with this count. */
 bool heartbeats_were_erased(const struct heartbeats *heartbeats, node_id_t node, uint64_t count);
+
+/* The disk will show this generation or a higher one from now on, even if a block becomes unreadable and is rewritten. */
+uint64_t heartbeats_lasting_generation(const struct heartbeats *heartbeats);
+
+/* True if an unreadable block may have had the node's heartbeat with this count. */
+bool heartbeats_may_hide(const struct heartbeat_history *history, uint64_t count);
 
 /* True if the receipt is for this disk, and the node's `count` there is lower. */
 bool heartbeats_lack_count(const struct heartbeats *heartbeats, node_id_t node,

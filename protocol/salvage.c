@@ -4,7 +4,12 @@
 #include <errno.h>
 #include <string.h>
 
+#include <xxhash.h>
+
+#include "protocol/heartbeat.h"
+
 #define BAD_BLOCKS_MAX 2 /* each may take the disk many seconds */
+#define MARKER_TITLE   "mirrorlogd lost "
 
 struct reader {
 	salvage_read_fn *read_fn;
@@ -15,6 +20,20 @@ struct reader {
 bool error_is_unreadable(int error)
 {
 	return error == -EIO || error == -ENODATA || error == -EILSEQ;
+}
+
+bool salvage_is_marker(const uint8_t sector[SECTOR_BYTES])
+{
+	return memcmp(sector, MARKER_TITLE, SECTOR_TITLE_BYTES) == 0;
+}
+
+static void put_marker(uint8_t ret_block[BLOCK_BYTES], size_t offset_bytes, uint64_t identity)
+{
+	static const uint8_t title[] = MARKER_TITLE;
+
+	memset(ret_block, 0, BLOCK_BYTES);
+	memcpy(ret_block + offset_bytes, title, SECTOR_TITLE_BYTES);
+	bytes_put_u64(ret_block + offset_bytes + SECTOR_TITLE_BYTES, identity);
 }
 
 static int read_scratch(const struct reader *reader, uint64_t block)
@@ -41,6 +60,65 @@ static bool was_never_written(const struct reader *reader, uint64_t block)
 	       memcmp(reader->scratch, zeroes, BLOCK_BYTES) == 0;
 }
 
+/* Any readable superblock of at least that version. */
+static bool find_superblock(const struct reader *reader, uint64_t bad_block, unsigned version,
+			    struct superblock *ret_superblock)
+{
+	unsigned bad = 0;
+
+	for (uint64_t block = 0; block < SUPERBLOCKS_MAX && bad < BAD_BLOCKS_MAX; block++) {
+		if (block == bad_block)
+			continue;
+		if (read_scratch(reader, block) != 0)
+			bad++;
+		else if (superblock_decode_block(reader->scratch, ret_superblock) == SUPERBLOCK_GOOD &&
+			 generation_version(ret_superblock->generation) >= version)
+			return true;
+	}
+	return false;
+}
+
+static bool replace_superblock(const struct reader *reader, uint64_t block, uint8_t *ret_block)
+{
+	struct superblock superblock;
+
+	_Static_assert(BLOCKS_PER_NODE == 2, "a block has one sibling");
+	put_marker(ret_block, HEARTBEAT_OFFSET, 0);
+	return read_scratch(reader, block ^ 1) == 0 &&
+	       find_superblock(reader, block, was_never_written(reader, block) ? 1 : 2, &superblock);
+}
+
+/*
+ * Other nodes know such a header by its bytes, and record its recovery under them. That must not count if the owner uses the slot
+ * again and the block fails once more. So the marker depends on the owner's heartbeats, which each activation advances.
+ */
+static bool replace_header(const struct reader *reader, node_id_t node, uint8_t *ret_block)
+{
+	uint64_t identity = 0;
+
+	for (uint64_t count = 0; count < BLOCKS_PER_NODE; count++) {
+		if (read_scratch(reader, heartbeat_block_offset(node, count) / BLOCK_BYTES) != 0)
+			return false;
+		identity = XXH3_64bits_withSeed(reader->scratch + HEARTBEAT_OFFSET, SECTOR_BYTES, identity);
+	}
+	put_marker(ret_block, 0, identity);
+	return true;
+}
+
+static bool replace(const struct reader *reader, uint64_t block, uint8_t *ret_block)
+{
+	struct superblock superblock;
+
+	if (block < SUPERBLOCKS_MAX)
+		return replace_superblock(reader, block, ret_block);
+	if (!find_superblock(reader, block, 1, &superblock))
+		return false;
+	if (block < HEADERS_BLOCK + superblock.areas)
+		return replace_header(reader, (node_id_t)(block - HEADERS_BLOCK + 1), ret_block);
+	memset(ret_block, 0xff, BLOCK_BYTES);
+	return true;
+}
+
 int salvage_read(salvage_read_fn *read_fn, void *context, uint64_t offset_bytes, size_t size_bytes,
 		 uint8_t *ret_bytes, uint8_t *scratch)
 {
@@ -54,9 +132,8 @@ int salvage_read(salvage_read_fn *read_fn, void *context, uint64_t offset_bytes,
 		if (error == 0)
 			continue;
 		if (!error_is_unreadable(error) || ++bad > BAD_BLOCKS_MAX || !fails_alone(&reader, block) ||
-		    (block < SUPERBLOCKS_MAX && !was_never_written(&reader, block)))
+		    !replace(&reader, block, ret_bytes + at))
 			return error;
-		memset(ret_bytes + at, block < SUPERBLOCKS_MAX ? 0 : 0xff, BLOCK_BYTES);
 	}
 	return 0;
 }

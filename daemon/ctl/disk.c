@@ -218,7 +218,7 @@ static bool content_look(struct disk *disk)
 	if (size == 0)
 		return true;
 	start = disk_buffer(size);
-	good = disk_read(disk, start, size, 0);
+	good = disk_read_metadata(disk, start, size, 0);
 	disk->has_signature = good && size >= SUPERBLOCK_AREA_BYTES &&
 			      signature_is_sector(start + SIGNATURE_OFFSET);
 	good = good && content_of_signatures(disk, content_of_label(disk, start));
@@ -349,6 +349,11 @@ static bool io_good(const struct disk *disk, const char *what, int error)
 bool disk_read(const struct disk *disk, void *bytes, size_t size, uint64_t offset)
 {
 	return io_good(disk, "read", block_device_read(disk->fd, bytes, size, offset));
+}
+
+bool disk_read_metadata(const struct disk *disk, void *bytes, size_t size, uint64_t offset)
+{
+	return io_good(disk, "read", block_device_read_metadata(disk->fd, bytes, size, offset, NULL));
 }
 
 bool disk_write(const struct disk *disk, const void *bytes, size_t size, uint64_t offset)

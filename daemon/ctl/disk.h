@@ -65,6 +65,10 @@ bool disk_describe_range(const struct disk *disk, struct disk_range range, char 
 void *disk_buffer(size_t size);
 
 bool disk_read(const struct disk *disk, void *bytes, size_t size, uint64_t offset);
+
+/* As block_device_read_metadata(): on a disk of a mirror it replaces unreadable blocks. */
+bool disk_read_metadata(const struct disk *disk, void *bytes, size_t size, uint64_t offset);
+
 bool disk_write(const struct disk *disk, const void *bytes, size_t size, uint64_t offset);
 bool disk_write_zeroes(const struct disk *disk, uint64_t offset, uint64_t size);
 bool disk_flush(const struct disk *disk);

@@ -84,7 +84,7 @@ static bool bitmap_count(const struct disk *disk, const struct superblock *label
 	bool good = true;
 
 	for (uint64_t i = 0; i * REGIONS_IN_BLOCK < regions && good; i++) {
-		good = disk_read(disk, block, BLOCK_BYTES, offset + i * BLOCK_BYTES);
+		good = disk_read_metadata(disk, block, BLOCK_BYTES, offset + i * BLOCK_BYTES);
 		if (good)
 			area_bits_decode(block, i, regions, &set);
 	}
@@ -191,6 +191,11 @@ static void print_heartbeats(const struct disk *disk, const struct examination *
 	}
 	if (table.count == 1)
 		table_note(&table, "no node has written a heartbeat");
+	for (node_id_t node = 1; node <= AREAS_MAX; node++)
+		if (examination->heartbeats.nodes[node - 1].has_marker)
+			table_note(&table,
+				   "a superblock block of node %u is unreadable, or was before a re-add",
+				   node);
 	if (examination->fault != DISK_INTACT)
 		table_note(&table, "%s: %s. See SNAPSHOTS in mirrorlog(7)", disk->path,
 			   disk_fault_text(examination->fault));
@@ -216,7 +221,7 @@ static bool examine(const struct arguments *arguments, struct disk *disk)
 {
 	uint8_t *bytes = disk_buffer(SUPERBLOCK_AREA_BYTES);
 	struct examination examination = {.fault = DISK_INTACT};
-	bool good = disk_read(disk, bytes, SUPERBLOCK_AREA_BYTES, 0);
+	bool good = disk_read_metadata(disk, bytes, SUPERBLOCK_AREA_BYTES, 0);
 	bool labelled = good && superblock_decode(bytes, &examination.label) == SUPERBLOCK_GOOD;
 
 	if (labelled) {

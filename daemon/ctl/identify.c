@@ -20,7 +20,8 @@ static int read_label(const char *path, struct superblock *ret_label, enum super
 	if (fd < 0)
 		return -errno;
 	bytes = block_device_buffer(SUPERBLOCK_AREA_BYTES);
-	error = bytes == NULL ? -ENOMEM : block_device_read(fd, bytes, SUPERBLOCK_AREA_BYTES, 0);
+	error = bytes == NULL ? -ENOMEM
+			      : block_device_read_metadata(fd, bytes, SUPERBLOCK_AREA_BYTES, 0, NULL);
 	if (error == 0)
 		*ret_verdict = superblock_decode(bytes, ret_label);
 	free(bytes);

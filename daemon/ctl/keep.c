@@ -128,7 +128,7 @@ static struct superblock next_label(const struct found_disks *found, const struc
 static bool take_accepted_size(const struct disk *disk, struct superblock *superblock)
 {
 	uint8_t *bytes = disk_buffer(SUPERBLOCK_AREA_BYTES);
-	bool good = disk_read(disk, bytes, (size_t)SUPERBLOCK_AREA_BYTES, 0);
+	bool good = disk_read_metadata(disk, bytes, (size_t)SUPERBLOCK_AREA_BYTES, 0);
 	struct superblock stored;
 	struct ballots ballots;
 

@@ -241,7 +241,7 @@ bool metadata_read_headers(int fd, const char *path, const struct superblock *la
 {
 	size_t size = (size_t)label->areas * BLOCK_BYTES;
 	uint8_t *blocks = disk_buffer(size);
-	int error = block_device_read(fd, blocks, size, superblock_header_offset(1));
+	int error = block_device_read_metadata(fd, blocks, size, superblock_header_offset(1), NULL);
 
 	memset(ret_headers, 0, AREAS_MAX * sizeof(*ret_headers));
 	/* A header that cannot be read is in use by somebody. */
@@ -392,7 +392,7 @@ bool metadata_disk_is_no_spare(const struct found_disks *found, const char *path
 bool metadata_is_unchanged(const struct disk *disk, const struct labelled_disk *found)
 {
 	uint8_t *bytes = disk_buffer(SUPERBLOCK_AREA_BYTES);
-	bool is_read = disk_read(disk, bytes, (size_t)SUPERBLOCK_AREA_BYTES, 0), is_unchanged;
+	bool is_read = disk_read_metadata(disk, bytes, (size_t)SUPERBLOCK_AREA_BYTES, 0), is_unchanged;
 	struct superblock label;
 
 	is_unchanged = is_read && superblock_decode(bytes, &label) == SUPERBLOCK_GOOD &&

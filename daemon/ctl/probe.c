@@ -193,7 +193,8 @@ static int read_start(const void *context, void **ret_bytes, size_t *ret_size)
 		return error;
 	*ret_size = request->size;
 	*ret_bytes = block_device_buffer(request->size);
-	error = *ret_bytes == NULL ? -ENOMEM : block_device_read(fd, *ret_bytes, request->size, 0);
+	error = *ret_bytes == NULL ? -ENOMEM
+				   : block_device_read_metadata(fd, *ret_bytes, request->size, 0, NULL);
 	close(fd);
 	return error;
 }

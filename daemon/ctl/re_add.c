@@ -87,7 +87,7 @@ static bool still_fits(const struct labelled_disk *disk, const struct labelled_d
 static bool write_returning(const struct disk *disk, const struct superblock *label)
 {
 	uint8_t *before = disk_buffer(SUPERBLOCK_AREA_BYTES);
-	bool good = disk_read(disk, before, SUPERBLOCK_AREA_BYTES, 0) &&
+	bool good = disk_read_metadata(disk, before, SUPERBLOCK_AREA_BYTES, 0) &&
 		    metadata_reset_label(disk, label, before) && metadata_clear_areas(disk, label);
 
 	free(before);

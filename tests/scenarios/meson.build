@@ -6,6 +6,7 @@ scenario_dep = declare_dependency(link_with: scenario_lib, dependencies: [core_d
 foreach name : [
     'admission',
     'advice',
+    'bad_sectors',
     'daemon_restart',
     'deadlines',
     'degraded',

@@ -10,6 +10,7 @@
 
 #include "common/memory.h"
 #include "protocol/frame.h"
+#include "protocol/salvage.h"
 #include "protocol/superblock_v1.h"
 
 #define MS	   UINT64_C(1000000)
@@ -77,6 +78,11 @@ struct mirror {
 	struct superblock label; /* as it was made */
 	uint8_t *disks[LEGS];
 	uint64_t bad[LEGS]; /* offset of a block that fails; 0: none */
+	struct medium {
+		const uint8_t *disk; /* NULL: all blocks are readable */
+		uint64_t unreadable_bytes;
+		uint8_t found[SUPERBLOCK_AREA_BYTES]; /* by the last search */
+	} media[LEGS];
 	size_t disk_bytes;
 };
 
@@ -242,6 +248,60 @@ static bool is_readable(const struct small_cluster *cluster, const struct effect
 	return true;
 }
 
+/* NULL unless the extent has an unreadable block. */
+static struct medium *medium_met(struct small_cluster *cluster, uint32_t disk, const struct extent *extent)
+{
+	struct medium *medium = &cluster->mirrors[0].media[(disk - 1) % LEGS];
+
+	return medium->disk == disk_of(cluster, disk) &&
+		       medium->unreadable_bytes - extent->offset_bytes < extent->size_bytes
+		   ? medium
+		   : NULL;
+}
+
+static int medium_read(void *context, uint64_t offset_bytes, uint8_t *ret_block)
+{
+	const struct medium *medium = context;
+
+	if (offset_bytes == medium->unreadable_bytes)
+		return -ENODATA;
+	memcpy(ret_block, medium->disk + offset_bytes, BLOCK_BYTES);
+	return 0;
+}
+
+static int salvage(struct medium *medium, const struct extent *extent, uint8_t *ret_bytes)
+{
+	uint8_t scratch[BLOCK_BYTES];
+
+	return salvage_read(medium_read, medium, extent->offset_bytes, extent->size_bytes, ret_bytes,
+			    scratch);
+}
+
+static void salvage_extents(struct small_cluster *cluster, const struct effect *effect, struct event *event)
+{
+	uint8_t *to = event_bytes(cluster);
+
+	for (size_t i = 0; i < effect->io.count; to += effect->io.extents[i++].size_bytes) {
+		struct medium *medium = medium_met(cluster, effect->disks[0], &effect->io.extents[i]);
+
+		if (medium == NULL)
+			continue;
+		event->io.salvaged = true;
+		event->io.errors[0] = salvage(medium, &effect->io.extents[i], to);
+	}
+}
+
+/* The superblock area as a search reads it; NULL if it cannot. */
+static const uint8_t *search_reads(struct small_cluster *cluster, unsigned mirror, unsigned leg)
+{
+	const struct extent area = {.size_bytes = SUPERBLOCK_AREA_BYTES};
+	struct medium *medium = medium_met(cluster, disk_number(cluster, mirror, leg), &area);
+
+	if (medium == NULL)
+		return cluster->mirrors[mirror].disks[leg];
+	return salvage(medium, &area, medium->found) == 0 ? medium->found : NULL;
+}
+
 static void do_read(struct small_cluster *cluster, node_id_t node, const struct effect *effect)
 {
 	size_t size = 0;
@@ -262,6 +322,7 @@ static void do_read(struct small_cluster *cluster, node_id_t node, const struct 
 	for (size_t i = 0; i < effect->io.count; to += effect->io.extents[i++].size_bytes)
 		memcpy(to, disk_of(cluster, effect->disks[0]) + effect->io.extents[i].offset_bytes,
 		       effect->io.extents[i].size_bytes);
+	salvage_extents(cluster, effect, event);
 	if (cluster->reads_wait[(effect->disks[0] - 1) % LEGS] ||
 	    (effect->io.extents[0].offset_bytes == superblock_header_offset(1) &&
 	     cluster->headers_wait == node))
@@ -314,6 +375,8 @@ static void do_write(struct small_cluster *cluster, node_id_t node, const struct
 			const struct extent *extent = &effect->io.extents[e];
 
 			cluster->work.io_bytes += extent->size_bytes;
+			if (medium_met(cluster, effect->disks[i], extent) != NULL)
+				block_becomes_readable(cluster, (effect->disks[i] - 1) % LEGS);
 			if (extent_works(cluster, effect->disks[i], extent))
 				memcpy(disk_of(cluster, effect->disks[i]) + extent->offset_bytes, from,
 				       extent->size_bytes);
@@ -322,6 +385,7 @@ static void do_write(struct small_cluster *cluster, node_id_t node, const struct
 		}
 	}
 	if (after->size_bytes > 0 &&
+	    medium_met(cluster, effect->disks[effect->io.after_disk], after) == NULL &&
 	    leg_works(cluster, node_of(cluster, node), effect->disks[effect->io.after_disk])) {
 		event->io.bytes = memcpy(event_bytes(cluster),
 					 disk_of(cluster, effect->disks[effect->io.after_disk]) +
@@ -452,7 +516,8 @@ static void do_find(struct small_cluster *cluster, node_id_t node, const struct 
 	for (unsigned leg = 0; leg < LEGS; leg++)
 		if (node_of(cluster, node)->sees_clone[leg])
 			disks[event->found.count++] = found_snapshot(cluster, leg, disk_minor(cluster, leg));
-		else if (!node_of(cluster, node)->leg_fails[leg])
+		else if (!node_of(cluster, node)->leg_fails[leg] &&
+			 search_reads(cluster, mirror, leg) != NULL)
 			disks[event->found.count++] = (struct found_disk){
 			    .disk = disk_number(cluster, mirror, leg),
 			    .major = 8,
@@ -462,7 +527,7 @@ static void do_find(struct small_cluster *cluster, node_id_t node, const struct 
 				    : leg == 0			? "/dev/sda"
 								: "/dev/sdb",
 			    .wwid = cluster->wwids[leg],
-			    .label = cluster->mirrors[mirror].disks[leg],
+			    .label = search_reads(cluster, mirror, leg),
 			    .in_mirror = devices->stand && devices->disks[leg] == disk_minor(cluster, leg)};
 	for (size_t i = 0; i < event->found.count; i++)
 		disks[i].traits.mapped_bytes = disks[i].in_mirror ? devices->mapped_bytes : 0;
@@ -1259,6 +1324,22 @@ void leg_has_wwid(struct small_cluster *cluster, unsigned leg, const char *wwid)
 void block_is_bad(struct small_cluster *cluster, unsigned leg, uint64_t offset_bytes)
 {
 	cluster->mirrors[0].bad[leg] = offset_bytes;
+}
+
+void block_becomes_unreadable(struct small_cluster *cluster, unsigned leg, uint64_t offset_bytes)
+{
+	cluster->mirrors[0].media[leg].disk = cluster->mirrors[0].disks[leg];
+	cluster->mirrors[0].media[leg].unreadable_bytes = offset_bytes;
+}
+
+bool has_unreadable_block(const struct small_cluster *cluster, unsigned leg)
+{
+	return cluster->mirrors[0].media[leg].disk != NULL;
+}
+
+void block_becomes_readable(struct small_cluster *cluster, unsigned leg)
+{
+	cluster->mirrors[0].media[leg].disk = NULL;
 }
 
 luid_t table_of(struct small_cluster *cluster, node_id_t node)

@@ -136,6 +136,10 @@ void snapshot_becomes_spare(struct small_cluster *cluster, unsigned leg, struct 
 void disks_grow(struct small_cluster *cluster);
 void block_is_bad(struct small_cluster *cluster, unsigned leg,
 		  uint64_t offset_bytes); /* it alone fails, for all; 0: none does */
+/* Reads of that metadata block fail until it is written, and are salvaged as by the port. */
+void block_becomes_unreadable(struct small_cluster *cluster, unsigned leg, uint64_t offset_bytes);
+bool has_unreadable_block(const struct small_cluster *cluster, unsigned leg);
+void block_becomes_readable(struct small_cluster *cluster, unsigned leg);
 void mirror_is_open(struct small_cluster *cluster, node_id_t node, bool open); /* somebody uses its device */
 void health_is(struct small_cluster *cluster, node_id_t node, const char *letters);
 /* The same without an event, as for errors from before the daemon started. */

@@ -5,7 +5,7 @@
 
 #include "protocol/extension.h"
 #include "protocol/fields.h"
-#include "protocol/superblock_v1.h"
+#include "protocol/heartbeat.h"
 #include "tests/scenarios/small_cluster.h"
 
 static const struct command activation = {.type = COMMAND_ACTIVATE, .name = MIRROR};
@@ -134,7 +134,7 @@ static void a_torn_read_has_no_lasting_effect(void **state)
 	cluster_free(cluster);
 }
 
-/* Node 3 is a member that does not use the mirror, and node 4 does not exist. */
+/* Node 3 is a member whose older daemon does not tell whether it uses the mirror, and node 4 does not exist. */
 static void the_advised_command_recovers_an_unused_slot_and_resyncs_everything(void **state)
 {
 	static const char *const advice[] = {"no /dev/mapper/data: mirrorlogctl confirm-dead 3",
@@ -144,6 +144,7 @@ static void the_advised_command_recovers_an_unused_slot_and_resyncs_everything(v
 	for (node_id_t node = 3; node <= 4; node++) {
 		struct small_cluster *cluster = cluster_with_active(2);
 
+		node_announces(cluster, 3, 0);
 		data_on_disk(cluster, 0, CLUSTER_REGIONS - 1)[0] = 7;
 		damage_header(cluster, node);
 		assert_write_waits(cluster, 1, 5);
@@ -162,6 +163,7 @@ static void the_slot_of_a_node_that_announces_the_mirror_is_not_recovered(void *
 	struct small_cluster *cluster = cluster_with_active(1);
 
 	(void)state;
+	node_announces(cluster, 2, 0);
 	damage_header(cluster, 2);
 	assert_write_waits(cluster, 1, 5);
 	headers_wait(cluster, 1);
@@ -184,8 +186,8 @@ static void damage_that_was_recovered_before_locks_again(void **state)
 	(void)state;
 	damage_header(cluster, 2);
 	assert_write_waits(cluster, 1, 5);
-	confirm_dead(cluster, 1, 2);
 	pass_ms(cluster, 5000);
+	assert_write_was_granted(cluster, 1);
 	activate(cluster, 2);
 	node_hangs(cluster, 2);
 	damage_header(cluster, 2);
@@ -256,12 +258,11 @@ static void write_newer(struct small_cluster *cluster, unsigned leg, node_id_t w
 	struct superblock label = label_on_disk(cluster, leg);
 	uint8_t block[BLOCK_BYTES];
 
-	label.generation = superblock_generation_after(label.generation, 0, writer);
 	label.mirror.bytes[15] ^= !same_mirror;
 	superblock_encode(&label, block);
 	extension_sector_encode(&(struct extension){.features.incompatible = 1}, block);
-	memcpy(metadata_on_disk(cluster, leg) + (size_t)superblock_block(label.generation) * BLOCK_BYTES,
-	       block, (size_t)2 * SECTOR_BYTES);
+	memcpy(metadata_on_disk(cluster, leg) + heartbeat_block_offset(writer, 0), block,
+	       (size_t)2 * SECTOR_BYTES);
 }
 
 static void assert_stopped(struct small_cluster *cluster, node_id_t node)
@@ -326,12 +327,12 @@ static void a_newer_superblock_stops_an_active_mirror_within_one_heartbeat(void 
 	cluster_free(cluster);
 }
 
-/* Heartbeats do not read the blocks of node 4. */
+/* Heartbeats do not read the blocks of node 4. A ballot begins with a read of the legs that it keeps. */
 static void the_leader_writes_no_superblock_beside_a_newer_one(void **state)
 {
 	struct small_cluster *cluster = cluster_with_active(1);
 	struct superblock label = label_on_disk(cluster, 0);
-	struct command fail = leg_command(1, LEG_OUT, &label.legs[1].disk);
+	struct command fail = leg_command(0, LEG_OUT, &label.legs[0].disk);
 
 	(void)state;
 	write_newer(cluster, 1, 4, true);

@@ -305,7 +305,7 @@ static bool is_locked(const struct truth *truth, region_t region)
 static bool disks_fail(const struct sim *sim, unsigned mirror)
 {
 	for (unsigned i = 1 + mirror * 3; i <= 3 + mirror * 3; i++)
-		if (sim->disks[i].broken || sim->disks[i].unflushable || sim->disks[i].bad_bytes ||
+		if (sim->disks[i].broken || sim->disks[i].unflushable || sim->disks[i].has_bad_block ||
 		    sim->disks[i].hung_until_ns > sim->now_ns)
 			return true;
 	return false;

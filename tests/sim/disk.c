@@ -43,7 +43,7 @@ void disk_clear_metadata(struct sim_disk *disk)
 	memset(disk->metadata, 0, disk->metadata_bytes);
 	disk->label_known = false;
 	disk->headers_known = 0;
-	disk->bad_bytes = 0;
+	disk->has_bad_block = false;
 }
 
 /* A disk that nobody has used: any content, no label. */
@@ -820,11 +820,17 @@ static bool copy_step(struct sim *sim, struct disk_io *io)
 	return true;
 }
 
+void disk_break_block(struct sim_disk *disk, uint64_t block)
+{
+	disk->has_bad_block = disk->troubled = true;
+	disk->bad_bytes = block * BLOCK_BYTES;
+}
+
 static int read_block(void *context, uint64_t offset_bytes, uint8_t *ret_block)
 {
 	const struct sim_disk *disk = context;
 
-	if (offset_bytes == disk->bad_bytes)
+	if (disk->has_bad_block && offset_bytes == disk->bad_bytes)
 		return -ENODATA;
 	if (offset_bytes < disk->metadata_bytes)
 		memcpy(ret_block, disk->metadata + offset_bytes, BLOCK_BYTES);
@@ -847,11 +853,11 @@ static int meet_bad_block(struct sim_disk *disk, struct disk_io *io)
 	int error = 0;
 
 	for (size_t i = 0; i < io->extent_count && !error; bytes += io->extents[i++].size_bytes) {
-		if (!disk->bad_bytes ||
+		if (!disk->has_bad_block ||
 		    disk->bad_bytes - io->extents[i].offset_bytes >= io->extents[i].size_bytes)
 			continue;
 		if (io->type == EFFECT_WRITE) {
-			disk->bad_bytes = 0;
+			disk->has_bad_block = false;
 			break;
 		}
 		error = io->reads_after ? -ENODATA : salvage(disk, io->extents[i], bytes);
@@ -972,11 +978,12 @@ void disk_find_event(struct sim *sim, struct sim_event *event)
 			delay_ns = 10 * SECOND; /* FIND_WAIT_S */
 			continue;
 		}
-		if (disk->bad_bytes &&
-		    salvage(disk, (struct extent){.size_bytes = SUPERBLOCK_AREA_BYTES}, labels))
+		if (!disk->has_bad_block)
+			memcpy(labels, disk->metadata, SUPERBLOCK_AREA_BYTES);
+		else if (salvage(disk, (struct extent){.size_bytes = SUPERBLOCK_AREA_BYTES}, labels))
 			continue;
 		if (disk_is_broken(disk, event->node) ||
-		    superblock_decode(disk->metadata, &label) != SUPERBLOCK_GOOD ||
+		    superblock_decode(labels, &label) != SUPERBLOCK_GOOD ||
 		    (search->name[0] ? strcmp(search->name, label.name) != 0
 				     : !uuid_equal(&search->mirror, &label.mirror)))
 			continue;
@@ -988,8 +995,7 @@ void disk_find_event(struct sim *sim, struct sim_event *event)
 								    sim->mirrors[disk->mirror].regions *
 									REGION_BYTES,
 					       .path = "/dev/disk",
-					       .label = memcpy(labels, disk->metadata,
-							       SUPERBLOCK_AREA_BYTES)};
+					       .label = labels};
 		labels += SUPERBLOCK_AREA_BYTES;
 		input->event.found.count++;
 	}

@@ -268,19 +268,25 @@ static void sector_break(struct sim *sim)
 		  sim->mirrors[mirror].watched[watched]);
 }
 
-/* Any block but those of the superblocks: mirrorlogd(8) lists them as a limit. */
+/* Most blocks are never read, so those that the nodes use are chosen more often. */
+static uint64_t metadata_block(struct sim *sim, const struct sim_disk *disk)
+{
+	if (sim_chance(sim, 35))
+		return sim_below(sim, (uint64_t)BLOCKS_PER_NODE * sim->node_count);
+	if (sim_chance(sim, 40))
+		return HEADERS_BLOCK + sim_below(sim, sim->node_count);
+	if (sim_chance(sim, 20))
+		return sim_below(sim, SUPERBLOCKS_MAX);
+	return sim_between(sim, HEADERS_BLOCK, disk->metadata_bytes / BLOCK_BYTES - 1);
+}
+
 static void metadata_break(struct sim *sim)
 {
 	struct sim_disk *disk = &sim->disks[sim_between(sim, 1, (uint64_t)sim->mirror_count * 3)];
 
-	if (fault_must_stay(sim, disk) || disk->bad_bytes)
+	if (fault_must_stay(sim, disk) || disk->has_bad_block)
 		return;
-	disk->bad_bytes = sim_chance(sim, 20)
-			      ? sim_between(sim, (uint64_t)BLOCKS_PER_NODE * 24, SUPERBLOCKS_MAX - 1) *
-				    BLOCK_BYTES
-			      : sim_between(sim, HEADERS_BLOCK, disk->metadata_bytes / BLOCK_BYTES - 1) *
-				    BLOCK_BYTES;
-	disk->troubled = true;
+	disk_break_block(disk, metadata_block(sim, disk));
 	sim_trace(sim, 0, "disk %u: metadata block %llu cannot be read", disk->number,
 		  (unsigned long long)disk->bad_bytes / BLOCK_BYTES);
 }
@@ -520,6 +526,28 @@ void fault_break_legs(struct sim *sim)
 		}
 }
 
+/* Version 1 stores a superblock only once, so the block may really have the newest one: mirrorlogd(8) lists that as a limit. */
+static bool may_hide_version_1(const struct sim_disk *disk)
+{
+	static const uint8_t zeroes[BLOCK_BYTES];
+	uint64_t bad = disk->bad_bytes / BLOCK_BYTES;
+	node_id_t owner = (node_id_t)(bad / BLOCKS_PER_NODE + 1);
+	struct superblock superblock;
+
+	if (bad >= SUPERBLOCKS_MAX ||
+	    (owner != 1 &&
+	     (superblock_header_offset(owner) >= disk->metadata_bytes ||
+	      memcmp(disk->metadata + superblock_header_offset(owner), zeroes, BLOCK_BYTES) == 0)))
+		return false;
+	for (uint64_t block = 0; block < SUPERBLOCKS_MAX; block++)
+		if (block != bad &&
+		    superblock_decode_block(disk->metadata + block * BLOCK_BYTES, &superblock) ==
+			SUPERBLOCK_GOOD &&
+		    generation_has_epoch(superblock.generation))
+			return false;
+	return true;
+}
+
 /* What is planned to come back still does, at its time. */
 void fault_end(struct sim *sim)
 {
@@ -534,7 +562,7 @@ void fault_end(struct sim *sim)
 	/* What a leg alone has, and cannot read, nobody could ever copy. */
 	for (unsigned i = 1; i <= sim->mirror_count * 3; i++) {
 		fault_disk(sim, i, 0);
-		sim->disks[i].bad_bytes = 0;
+		sim->disks[i].has_bad_block &= !may_hide_version_1(&sim->disks[i]);
 		for (unsigned k = 0; k < SIM_WATCHED * SIM_BLOCKS; k++)
 			sim->disks[i].blocks[k / SIM_BLOCKS][k % SIM_BLOCKS].unreadable = false;
 	}

@@ -30,7 +30,7 @@ void request_rate_note_search(struct sim *sim, unsigned node, struct sim_disk *d
 {
 	uint32_t bit = UINT32_C(1) << node;
 
-	if (disk_is_broken(disk, node) || disk_hangs(sim, disk, node) || disk->bad_bytes) {
+	if (disk_is_broken(disk, node) || disk_hangs(sim, disk, node) || disk->has_bad_block) {
 		disk->missed_by |= bit;
 	} else if (disk->missed_by & bit) {
 		disk->missed_by &= ~bit;

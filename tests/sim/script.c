@@ -359,7 +359,7 @@ static bool disk_event(struct sim *sim, const char *verb, unsigned number, unsig
 	} else if (!strcmp(verb, "disk-hangs")) {
 		fault_hang(sim, number, nodes_of(argument));
 	} else if (!strcmp(verb, "bad-metadata-block")) {
-		disk->bad_bytes = (uint64_t)argument * BLOCK_BYTES;
+		disk_break_block(disk, argument);
 	} else if (!strcmp(verb, "has-cache")) {
 		disk->cache = true;
 	} else if (!strcmp(verb, "loses-cache")) {

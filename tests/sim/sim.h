@@ -133,7 +133,8 @@ struct sim_disk {
 	uint64_t hung_until_ns;		  /* ... until then */
 	uint32_t unqueued;		  /* nodes (by bit) whose multipath map fails what would wait */
 	uint32_t flush_fails_once;	  /* nodes (by bit) */
-	uint64_t bad_bytes; /* the metadata block there cannot be read until it is written; 0: none */
+	bool has_bad_block; /* the metadata block at `bad_bytes` cannot be read until it is written */
+	uint64_t bad_bytes;
 	bool wrong;	    /* rolled back, overwritten or a clone */
 	unsigned wrong_leg; /* that it was then */
 	bool old_re_add;    /* its last `re-add` was that of release 0.2, which erases the heartbeats */
@@ -574,6 +575,7 @@ void host_kernel_run(struct sim *sim, const struct sim_event *event);
 void disk_setup(struct sim *sim);
 void disk_free(struct sim *sim);
 void disk_write_label(struct sim_disk *disk, const struct superblock *label);
+void disk_break_block(struct sim_disk *disk, uint64_t block);
 void disk_clear_metadata(struct sim_disk *disk);
 void disk_blank(struct sim *sim, struct sim_disk *disk);
 int disk_watched(const struct sim_mirror *mirror, region_t region); /* -1: not watched */

@@ -5,36 +5,66 @@
 #include <errno.h>
 #include <string.h>
 
+#include "protocol/heartbeat.h"
 #include "protocol/salvage.h"
 
+#define AREAS	4
+#define BLOCKS	128
+#define BITMAP	100 /* a block of one */
 #define CONTENT 0x5a
 
-struct disk {
-	uint64_t first_bad, bad_count; /* in blocks */
-	int error;
-	node_id_t unused_slot; /* its header is all zeroes */
-};
+static struct {
+	uint8_t blocks[BLOCKS][BLOCK_BYTES];
+	int errors[BLOCKS];
+} disk;
 
-static uint8_t bytes[4][BLOCK_BYTES];
+static struct superblock superblock;
+static uint8_t bytes[BLOCKS][BLOCK_BYTES];
 
 static int read_block(void *context, uint64_t offset_bytes, uint8_t *ret_block)
 {
-	const struct disk *disk = context;
-	bool unused = disk->unused_slot != NODE_NONE &&
-		      offset_bytes == superblock_header_offset(disk->unused_slot);
-
-	if (offset_bytes / BLOCK_BYTES - disk->first_bad < disk->bad_count)
-		return disk->error;
-	memset(ret_block, unused ? 0 : CONTENT, BLOCK_BYTES);
-	return 0;
+	(void)context;
+	assert_true(offset_bytes < sizeof(disk.blocks));
+	memcpy(ret_block, disk.blocks[offset_bytes / BLOCK_BYTES], BLOCK_BYTES);
+	return disk.errors[offset_bytes / BLOCK_BYTES];
 }
 
-static int salvage(struct disk disk, uint64_t first_block)
+static int salvage(void)
 {
 	uint8_t scratch[BLOCK_BYTES];
 
-	return salvage_read(read_block, &disk, first_block * BLOCK_BYTES, sizeof(bytes), (uint8_t *)bytes,
-			    scratch);
+	return salvage_read(read_block, NULL, 0, sizeof(bytes), (uint8_t *)bytes, scratch);
+}
+
+/* Node 1 has written the superblock, and node 2 has used the disk, too. */
+static void format(uint64_t generation)
+{
+	memset(&disk, 0, sizeof(disk));
+	superblock = (struct superblock){.mirror.bytes = {1},
+					 .name = "data",
+					 .generation = generation,
+					 .legs = {{.disk.bytes = {2}, .state = LEG_GOOD},
+						  {.disk.bytes = {3}, .state = LEG_GOOD}},
+					 .areas = AREAS};
+	assert_int_equal(superblock_lay_out(&superblock, UINT64_C(1) << 30), 0);
+	for (unsigned block = 0; block < BLOCKS_PER_NODE; block++)
+		superblock_encode(&superblock, disk.blocks[block]);
+	area_header_encode(&(struct area_header){.state = AREA_LEFT, .life = 1}, 2,
+			   disk.blocks[HEADERS_BLOCK + 1]);
+	memset(disk.blocks[BITMAP - 1], CONTENT, (size_t)3 * BLOCK_BYTES);
+}
+
+/* Node 2 writes the heartbeats up to that number, counted from its first. Returns the count of the last. */
+static uint64_t beat(uint64_t number)
+{
+	struct heartbeat heartbeat = {.disk = superblock.legs[0].disk};
+
+	for (uint64_t i = 1; i <= number; i++) {
+		heartbeat.count = heartbeat.shared = heartbeat_era_base(1) + i;
+		heartbeat_encode(&heartbeat, 2,
+				 disk.blocks[heartbeat_block_offset(2, heartbeat.count) / BLOCK_BYTES]);
+	}
+	return heartbeat.count;
 }
 
 static void assert_block_is(unsigned block, int value)
@@ -48,34 +78,134 @@ static void assert_block_is(unsigned block, int value)
 static void bad_bitmap_block_sets_all_regions(void **state)
 {
 	(void)state;
-	assert_int_equal(salvage((struct disk){.first_bad = 1001, .bad_count = 1, .error = -ENODATA}, 1000),
-			 0);
-	assert_block_is(0, CONTENT);
-	assert_block_is(1, 0xff);
-	assert_block_is(2, CONTENT);
+	format(1);
+	disk.errors[BITMAP] = -ENODATA;
+	assert_int_equal(salvage(), 0);
+	assert_block_is(BITMAP - 1, CONTENT);
+	assert_block_is(BITMAP, 0xff);
+	assert_block_is(BITMAP + 1, CONTENT);
+	disk.errors[BITMAP] = 0;
+	disk.errors[HEADERS_BLOCK + AREAS] = -ENODATA;
+	assert_int_equal(salvage(), 0);
+	assert_block_is(HEADERS_BLOCK + AREAS, 0xff);
 }
 
 static void other_failures_are_not_salvaged(void **state)
 {
 	(void)state;
-	assert_int_equal(salvage((struct disk){.first_bad = 1000, .bad_count = 3, .error = -EIO}, 1000),
-			 -EIO);
-	assert_int_equal(salvage((struct disk){.first_bad = 1000, .bad_count = 1, .error = -EBADE}, 1000),
-			 -EBADE);
-	assert_int_equal(salvage((struct disk){.bad_count = UINT64_MAX, .error = -EIO}, 1000), -EIO);
+	format(GENERATION_FIRST_EPOCH);
+	disk.errors[BITMAP] = -EBADE;
+	assert_int_equal(salvage(), -EBADE);
+	disk.errors[BITMAP] = disk.errors[BITMAP + 1] = disk.errors[BITMAP + 2] = -EIO;
+	assert_int_equal(salvage(), -EIO);
+	for (unsigned block = 0; block < BLOCKS; block++)
+		disk.errors[block] = -EIO;
+	assert_int_equal(salvage(), -EIO);
 }
 
-static void bad_superblock_block_is_ignored_only_for_an_unused_slot(void **state)
+static void a_disk_without_a_superblock_is_not_salvaged(void **state)
 {
-	struct disk disk = {.first_bad = BLOCKS_PER_NODE, .bad_count = 1, .error = -EIO};
+	(void)state;
+	for (unsigned block = 0; block < BLOCKS; block++) {
+		memset(&disk, 0, sizeof(disk));
+		disk.errors[block] = -EIO;
+		assert_int_equal(salvage(), -EIO);
+	}
+}
+
+static void version_1_tolerates_only_the_superblock_blocks_of_an_unused_slot(void **state)
+{
+	(void)state;
+	for (unsigned block = 0; block < SUPERBLOCKS_MAX; block++) {
+		format(1);
+		disk.errors[block] = -EIO;
+		assert_int_equal(salvage(), block < 2 * BLOCKS_PER_NODE ? -EIO : 0);
+	}
+}
+
+static void version_2_tolerates_one_block_of_a_node_but_not_both(void **state)
+{
+	struct superblock found;
 
 	(void)state;
-	assert_int_equal(salvage(disk, BLOCKS_PER_NODE), -EIO);
-	disk.unused_slot = 2;
-	assert_int_equal(salvage(disk, BLOCKS_PER_NODE), 0);
-	assert_block_is(0, 0);
-	assert_block_is(1, CONTENT);
-	assert_int_equal(salvage((struct disk){.bad_count = 1, .error = -EIO, .unused_slot = 1}, 0), -EIO);
+	for (unsigned block = 0; block < SUPERBLOCKS_MAX; block++) {
+		format(GENERATION_FIRST_EPOCH);
+		disk.errors[block] = -EIO;
+		assert_int_equal(salvage(), 0);
+		assert_int_equal(superblock_decode((uint8_t *)bytes, &found), SUPERBLOCK_GOOD);
+		assert_int_equal(found.generation, GENERATION_FIRST_EPOCH);
+		disk.errors[block ^ 1] = -EIO;
+		assert_int_equal(salvage(), -EIO);
+	}
+}
+
+static uint64_t incarnation_of_unreadable_header(void)
+{
+	struct area_header header;
+
+	disk.errors[HEADERS_BLOCK + 1] = -EIO;
+	assert_int_equal(salvage(), 0);
+	assert_int_equal(area_header_decode(bytes[HEADERS_BLOCK + 1], 2, &header), -EBADMSG);
+	return header.life;
+}
+
+static void an_unreadable_header_changes_only_when_its_owner_uses_the_disk(void **state)
+{
+	uint64_t first;
+
+	(void)state;
+	format(GENERATION_FIRST_EPOCH);
+	(void)beat(2);
+	first = incarnation_of_unreadable_header();
+	assert_int_equal(incarnation_of_unreadable_header(), first);
+	(void)beat(3);
+	assert_int_not_equal(incarnation_of_unreadable_header(), first);
+}
+
+/* Both kinds of receipt must give the same verdict. */
+static bool satisfies_receipt(uint64_t number)
+{
+	const struct heartbeat_receipt receipt = {.disk = superblock.legs[0].disk, .number = number};
+	struct heartbeats heartbeats, witness = {.nodes[1].newest.other = receipt};
+	bool intact;
+
+	assert_int_equal(salvage(), 0);
+	heartbeats_init(&heartbeats, &superblock, (uint8_t *)bytes);
+	assert_int_equal(heartbeats.fault.kind, DISK_INTACT);
+	intact = heartbeats_judge(&heartbeats, &witness).kind == DISK_INTACT;
+	assert_int_equal(heartbeats_judge_returning(&witness, &heartbeats).kind == DISK_INTACT, intact);
+	assert_int_equal(heartbeats_lack_count(&heartbeats, 2, &receipt), !intact);
+	return intact;
+}
+
+static void an_unreadable_block_hides_one_heartbeat_and_no_more(void **state)
+{
+	(void)state;
+	for (uint64_t number = 1; number <= 4; number++) {
+		uint64_t count;
+
+		format(GENERATION_FIRST_EPOCH);
+		count = beat(number);
+		assert_false(satisfies_receipt(count + 1));
+		disk.errors[heartbeat_block_offset(2, count) / BLOCK_BYTES] = -EIO;
+		assert_true(satisfies_receipt(count));
+		assert_false(satisfies_receipt(count + 1));
+	}
+}
+
+static void a_superblock_lasts_once_both_blocks_have_it(void **state)
+{
+	struct heartbeats heartbeats;
+
+	(void)state;
+	format(GENERATION_FIRST_EPOCH);
+	superblock.generation += GENERATION_EPOCH;
+	for (unsigned block = 0; block < BLOCKS_PER_NODE; block++) {
+		superblock_encode(&superblock, disk.blocks[block]);
+		heartbeats_init(&heartbeats, &superblock, (uint8_t *)disk.blocks);
+		assert_int_equal(heartbeats_lasting_generation(&heartbeats),
+				 block == 0 ? GENERATION_FIRST_EPOCH : superblock.generation);
+	}
 }
 
 int main(void)
@@ -83,7 +213,12 @@ int main(void)
 	const struct CMUnitTest tests[] = {
 	    cmocka_unit_test(bad_bitmap_block_sets_all_regions),
 	    cmocka_unit_test(other_failures_are_not_salvaged),
-	    cmocka_unit_test(bad_superblock_block_is_ignored_only_for_an_unused_slot),
+	    cmocka_unit_test(a_disk_without_a_superblock_is_not_salvaged),
+	    cmocka_unit_test(version_1_tolerates_only_the_superblock_blocks_of_an_unused_slot),
+	    cmocka_unit_test(version_2_tolerates_one_block_of_a_node_but_not_both),
+	    cmocka_unit_test(an_unreadable_header_changes_only_when_its_owner_uses_the_disk),
+	    cmocka_unit_test(an_unreadable_block_hides_one_heartbeat_and_no_more),
+	    cmocka_unit_test(a_superblock_lasts_once_both_blocks_have_it),
 	};
 
 	return cmocka_run_group_tests(tests, NULL, NULL);

@@ -181,7 +181,7 @@ static node_id_t foreign_user(const struct context *context)
 		    peers_unreadable(context->peers, node))
 			continue;
 		if ((node == context->node || config->alone) && peers_bar(context->peers, node) &&
-		    header->machine != config->machine &&
+		    !unreadable_is_left_to_admission(context, node) && header->machine != config->machine &&
 		    !host_knows_dead(context->host, node, header->machine, header->boot))
 			return node;
 	}
@@ -323,6 +323,8 @@ static bool load(struct mirror *mirror)
 	}
 	if (!is_admitted(mirror))
 		return context_phase(context) != PHASE_LOADING;
+	if (unreadable_awaits_heartbeats(context))
+		return false;
 	if (!bitmaps_advance(&lifecycle->own_bitmaps, context->host, &context->superblock,
 			     disks_read_handle(context), disks_read_token(context, FOR_OWN_BITMAPS))) {
 		context_wake(context, lifecycle->own_bitmaps.retry_ns);

@@ -102,6 +102,9 @@ static bool explain_unreadable_header(const struct mirror *mirror, struct status
 		status_help(trouble,
 			    "wait 30 s for node %u to rewrite it. Then there: mirrorlogctl deactivate %s",
 			    node, context->name);
+	else if (context->peers->has_left[node - 1])
+		status_help(trouble,
+			    "wait until an active node has recovered the slot, then: mirrorlogctl status");
 	else if (replica_is_member(&context->host->replica, node))
 		status_help(trouble, "if node %u has no /dev/mapper/%s: mirrorlogctl confirm-dead %u", node,
 			    context->name, node);

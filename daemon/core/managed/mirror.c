@@ -167,6 +167,7 @@ void mirror_free(struct mirror *mirror)
 	search_close_all(&mirror->context);
 	bitmaps_fini(&mirror->lifecycle.own_bitmaps);
 	free_modules(mirror);
+	unreadable_fini(&mirror->unreadable);
 	cleared_fini(&mirror->cleared);
 	area_fini(&mirror->area);
 	replica_mirror_end(mirror->context.said);
@@ -412,22 +413,11 @@ static void slot_written(struct mirror *mirror, const struct event *event)
 	}
 }
 
-/* The metadata that a read has returned; NULL after an error. Bad sectors are tolerated only if no other leg could take over. */
-static const uint8_t *bytes_read(const struct context *context, const struct event *event)
-{
-	if (event->io.errors[0] == 0 &&
-	    !(event->io.salvaged && context->superblock.legs[1 - TOKEN_LEG(event->token)].state == LEG_GOOD))
-		return event->io.bytes;
-	if (disks_token_is_current(context, event->token))
-		disks_fail(context, TOKEN_LEG(event->token), "its metadata could not be read");
-	return NULL;
-}
-
-/* The same for the superblock area. Nothing on a disk in a newer format is interpreted. */
+/* Nothing on a disk in a newer format is interpreted. */
 static const uint8_t *superblocks_read(const struct context *context, const struct event *event)
 {
 	const char *path = disks_get(context, TOKEN_LEG(event->token))->path;
-	const uint8_t *bytes = bytes_read(context, event);
+	const uint8_t *bytes = unreadable_filter(context, event);
 
 	return bytes != NULL && superblock_detect_newer_format(context, path, bytes, event->io.size) ? NULL
 												     : bytes;
@@ -462,18 +452,20 @@ void mirror_handle_io(struct mirror *mirror, const struct event *event)
 	case FOR_SLOT_WRITE: slot_written(mirror, event); break;
 	case FOR_HEADERS:
 		if (is_current)
-			peers_take(context->peers, context->host, leg, bytes_read(context, event), size);
+			peers_take(context->peers, context->host, leg, unreadable_filter(context, event),
+				   size);
 		break;
 	case FOR_OWN_BITMAPS:
 		bitmaps_take(&mirror->lifecycle.own_bitmaps, context->host, &context->superblock,
-			     bytes_read(context, event), size);
+			     unreadable_filter(context, event), size);
 		break;
 	case FOR_RECOVERY:
-		slot_recovery_bitmaps_read(&mirror->recovery, bytes_read(context, event), size);
+		slot_recovery_bitmaps_read(&mirror->recovery, unreadable_filter(context, event), size);
 		break;
 	case FOR_REBUILD_CHECK:
-		rebuild_check_bitmaps_read(&mirror->rebuild_check, bytes_read(context, event), size);
+		rebuild_check_bitmaps_read(&mirror->rebuild_check, unreadable_filter(context, event), size);
 		break;
+	case FOR_BITMAP_CHECK: unreadable_bitmaps_read(context, event); break;
 	case FOR_HEARTBEAT: heartbeat_write_ended(context, event->token, errors[0]); break;
 	case FOR_HEARTBEATS:
 		if (is_current)
@@ -498,7 +490,9 @@ void mirror_handle_io(struct mirror *mirror, const struct event *event)
 	case FOR_COPY_FLUSH:
 		copier_flushed(&mirror->copier, disks_flush_ended(context, purpose, errors));
 		break;
-	case FOR_RANGE_LOCK: copier_slots_read(&mirror->copier, bytes_read(context, event), size); break;
+	case FOR_RANGE_LOCK:
+		copier_slots_read(&mirror->copier, unreadable_filter(context, event), size);
+		break;
 	case FOR_COPY: copier_copied(&mirror->copier, event); break;
 	default: break;
 	}

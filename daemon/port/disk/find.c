@@ -342,7 +342,7 @@ static int label_read(struct labelled_disk *disk, int fd)
 	buffer = block_device_buffer(SUPERBLOCK_AREA_BYTES);
 	if (buffer == NULL)
 		return -ENOMEM;
-	error = block_device_read_metadata(fd, buffer, (size_t)SUPERBLOCK_AREA_BYTES, 0, &(bool){false});
+	error = block_device_read_metadata(fd, buffer, (size_t)SUPERBLOCK_AREA_BYTES, 0, NULL);
 	if (error == 0)
 		disk->verdict = superblock_decode(buffer, &disk->label);
 	disk->has_signature = error == 0 && signature_is_sector(buffer + SIGNATURE_OFFSET);

@@ -142,7 +142,8 @@ int block_device_read_metadata(int fd, void *bytes, size_t size_bytes, uint64_t 
 		return error;
 	error = salvage_read(read_block, &fd, offset_bytes, size_bytes, bytes, scratch);
 	free(scratch);
-	*ret_salvaged |= error == 0;
+	if (error == 0 && ret_salvaged != NULL)
+		*ret_salvaged = true;
 	return error;
 }
 

@@ -173,13 +173,15 @@ static bool is_watched(const struct context *context, node_id_t node)
 }
 
 /* The sum of the counts of the watched nodes; 0 if the disk is not open. */
-static uint64_t watched_counts(const struct context *context, unsigned leg)
+static uint64_t watched_counts(const struct context *context, unsigned leg, bool adds_hidden)
 {
 	const struct heartbeats *disk = heartbeat_disk(context, leg);
 	uint64_t sum = 0;
 
 	for (node_id_t node = 1; disk != NULL && node <= context->superblock.areas; node++)
-		sum += is_watched(context, node) ? disk->nodes[node - 1].newest.count : 0;
+		if (is_watched(context, node))
+			sum += disk->nodes[node - 1].newest.count +
+			       (adds_hidden && disk->nodes[node - 1].hidden);
 	return sum;
 }
 
@@ -188,7 +190,7 @@ static bool twin_is_seen(const struct context *context)
 	for (unsigned leg = 0; leg < LEGS; leg++)
 		if ((disks_get(context, leg)->rejected == DISK_CONTENDED && !context->inherited) ||
 		    (heartbeat_is_verified(context, leg) &&
-		     watched_counts(context, leg) > context->admission->counts_before[leg]))
+		     watched_counts(context, leg, false) > context->admission->counts_before[leg]))
 			return true;
 	return false;
 }
@@ -254,7 +256,7 @@ static void begin(const struct context *context)
 	admission->begun_ns = context->host->now_ns;
 	for (unsigned leg = 0; leg < LEGS; leg++) {
 		admission->had_disk[leg] = heartbeat_disk(context, leg) != NULL;
-		admission->counts_before[leg] = watched_counts(context, leg);
+		admission->counts_before[leg] = watched_counts(context, leg, true);
 	}
 	/* Devices that exist were admitted under a previous daemon, and must not wait for the cluster. */
 	if (context_devices_exist(context)) {

@@ -28,15 +28,18 @@ static bool has_left_mirror(const struct context *context, node_id_t node)
 
 /*
  * A node writes its slot only after its challenge was delivered. So if it has left in a view that was checked after its header was
- * read, the incarnation in that header is over.
+ * read, the incarnation in that header is over. That also holds for a header that cannot be read, whatever it contains.
  */
 static void watch_node(const struct context *context, node_id_t node)
 {
 	struct departure *departure = &context->departures[node - 1];
 	uint64_t incarnation = context->peers->headers[node - 1].life;
 
-	if (!has_left_mirror(context, node) || !peers_bar(context->peers, node) ||
-	    peers_unreadable(context->peers, node))
+	context->peers->has_left[node - 1] = peers_bar(context->peers, node) &&
+					     has_left_mirror(context, node);
+	/* A view check reports the mirror as in use, which it is only once the incarnation has begun. */
+	if (!context->peers->has_left[node - 1] || context_phase(context) < PHASE_ENTERING ||
+	    !context_is_in_use(context))
 		return;
 	if (departure->incarnation != incarnation)
 		*departure = (struct departure){.incarnation = incarnation,
@@ -51,9 +54,6 @@ static void watch_node(const struct context *context, node_id_t node)
 
 void departure_advance(const struct context *context)
 {
-	/* A view check reports the mirror as in use, which it is only once the incarnation has begun. */
-	if (context_phase(context) < PHASE_ENTERING || !context_is_in_use(context))
-		return;
 	for (node_id_t node = 1; node <= context->superblock.areas; node++)
 		watch_node(context, node);
 }

@@ -260,10 +260,27 @@ bool disks_can_serve(const struct context *context)
 	return disks_serving(context) != 0;
 }
 
-static unsigned leg_to_read(const struct context *context)
+static leg_set_t legs_without_bad_slot(const struct context *context)
 {
 	leg_set_t legs = disks_serving(context);
 
+	for (unsigned leg = 0; leg < LEGS && !context_is_active(context); leg++)
+		legs &= disk_of(context, leg)->has_bad_slot ? ~leg_bit(leg) : ALL_LEGS;
+	return legs;
+}
+
+bool disks_avoid_slots(const struct context *context, unsigned leg)
+{
+	disk_of(context, leg)->has_bad_slot = true;
+	return legs_without_bad_slot(context) != 0;
+}
+
+static unsigned leg_to_read(const struct context *context)
+{
+	leg_set_t legs = legs_without_bad_slot(context);
+
+	if (legs == 0)
+		legs = disks_serving(context);
 	return legs == 0 || leg_set_has(legs, context->superblock.source) ? context->superblock.source
 									  : leg_set_first(legs);
 }

@@ -20,6 +20,7 @@ struct leg_disk {
 	const char *failure;	       /* the first one since the leg was last in use; NULL: none */
 	enum disk_fault_kind rejected; /* by the heartbeat check */
 	bool mapped; /* the kernel may use it: it has passed that check, or a leg device already had it */
+	bool has_bad_slot;   /* a block of its slots was unreadable while the mirror was not active */
 	node_id_t failed_by; /* the node that has requested to fail the leg; NODE_NONE: not known */
 };
 
@@ -105,6 +106,9 @@ void disks_set_failed_by(const struct context *context, unsigned leg, node_id_t 
 /* The source, or the other in-sync leg if the source does not work or is about to be failed. */
 uint32_t disks_read_handle(const struct context *context);
 
+/* Until the mirror is active, prefer the slots of other legs. Returns false if none is any better. */
+bool disks_avoid_slots(const struct context *context, unsigned leg);
+
 /* 0 for a leg that is out or missing. */
 void disks_in_use(const struct context *context, uint32_t ret_handles[LEGS]);
 
@@ -137,6 +141,7 @@ enum purpose {
 	FOR_SPARES,
 	FOR_FAILED_DISK,
 	FOR_RESERVATION,
+	FOR_BITMAP_CHECK,
 };
 
 #define TOKEN_MIRROR(token)  ((token) >> 32)

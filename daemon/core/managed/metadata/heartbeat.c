@@ -53,7 +53,7 @@ void heartbeat_disk_opened(const struct context *context, unsigned leg, const st
 	}
 	heartbeats_init(&cycle->disk, label, bytes);
 	cycle->open = true;
-	cycle->generation_seen = generation_decided(cycle->disk.generation);
+	cycle->generation_seen = generation_decided(heartbeats_lasting_generation(&cycle->disk));
 	cycle->suspected.kind = DISK_INTACT;
 	heartbeat_verify(context, leg);
 }
@@ -273,7 +273,9 @@ static enum disk_fault_kind judge_own(const struct context *context, const struc
 	const struct own_history *own = &cycle->own;
 	const struct heartbeat *expected = found->newest.count == own->tried.count ? &own->tried : &own->last;
 
-	if (found->newest.count < own->last.count || found->stored < own->acknowledged)
+	if (heartbeats_may_hide(found, own->last.count))
+		return DISK_INTACT;
+	if (found->newest.count < own->last.count || found->stored + found->hidden < own->acknowledged)
 		return DISK_STALE;
 	if (found->stored > 0 &&
 	    (found->newest.count != expected->count || found->newest.boot != expected->boot))
@@ -359,6 +361,7 @@ static void reject(const struct context *context, unsigned leg, enum disk_fault_
 static bool check(const struct context *context, unsigned leg)
 {
 	struct leg_cycle *cycle = &context->heartbeat->legs[leg];
+	const struct heartbeat_history *found = &cycle->disk.nodes[context->node - 1];
 	struct disk_fault fault;
 
 	forget_erased(context, cycle, leg);
@@ -370,11 +373,11 @@ static bool check(const struct context *context, unsigned leg)
 		heartbeat_verify(context, leg);
 		return false;
 	}
+	/* Until it is overwritten, a hidden heartbeat may be read after all. */
 	if (!cycle->own.known)
-		cycle->own = (struct own_history){.known = true,
-						  .last = cycle->disk.nodes[context->node - 1].newest};
+		cycle->own = (struct own_history){.known = !found->hidden, .last = found->newest};
 	cycle->own.base = heartbeats_base(&cycle->disk);
-	cycle->generation_seen = generation_decided(cycle->disk.generation);
+	cycle->generation_seen = generation_decided(heartbeats_lasting_generation(&cycle->disk));
 	cycle->read_passed = cycle->reads_begun;
 	if (heartbeat_is_verified(context, leg))
 		disks_set_mapped(context, leg, true);
@@ -438,7 +441,8 @@ static void write_heartbeat(const struct context *context, unsigned leg, const u
 		next.count = next.shared = first_base(context, cycle);
 	next.disk = cycle->disk.disk;
 	next.count++;
-	next.shared += other->known && takes_heartbeats(context, 1 - leg);
+	/* The other leg may have a receipt for the hidden heartbeat that this one replaces. */
+	next.shared += !cycle->own.known || (other->known && takes_heartbeats(context, 1 - leg));
 	if (other->acknowledged > 0)
 		next.other = (struct heartbeat_receipt){.disk = other->last.disk,
 							.number = other->last.shared};
@@ -447,6 +451,7 @@ static void write_heartbeat(const struct context *context, unsigned leg, const u
 	offset_bytes = heartbeat_block_offset(context->node, next.count);
 	heartbeat_encode(&next, context->node, write_begin(context, leg, bytes, offset_bytes));
 	cycle->own.tried = next;
+	cycle->own.known = true;
 	cycle->round_writing = writer->round;
 }
 

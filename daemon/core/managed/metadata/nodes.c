@@ -46,8 +46,10 @@ static bool is_unreachable(const struct context *context, node_id_t node)
 {
 	const struct area_header *header = &context->peers->headers[node - 1];
 	const struct said_node *said = &context->host->replica.nodes[node - 1];
-	bool is_member = said->member && (said->boot == 0 || said->boot == header->boot ||
-					  peers_awaits_rewrite(context->peers, node));
+	bool is_member = said->member &&
+			 (said->boot == 0 || said->boot == header->boot ||
+			  peers_awaits_rewrite(context->peers, node) ||
+			  (peers_unreadable(context->peers, node) && context->peers->has_left[node - 1]));
 
 	return node != context->node && peers_bar(context->peers, node) && !is_member &&
 	       !host_knows_dead(context->host, node, header->machine, header->boot);

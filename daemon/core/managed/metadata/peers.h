@@ -17,7 +17,9 @@ struct peers {
 	bool adopted[AREAS_MAX];	       /* the life in that header was adopted */
 	uint64_t
 	    ended[AREAS_MAX]; /* a life that is over, although its node runs; 0: none. Owner: departure.c */
-	uint32_t unreadable;  /* bit NODE - 1: that header does not decode (unreadable.h) */
+	bool
+	    has_left[AREAS_MAX]; /* the slot is in use, but that member does not use the mirror. Same owner */
+	uint32_t unreadable;	 /* bit NODE - 1: that header does not decode (unreadable.h) */
 	const struct said_by_all *said; /* the mirror's */
 	/* What these were decoded from. Most reads find nothing new. */
 	uint8_t sectors[AREAS_MAX][2 * SECTOR_BYTES];

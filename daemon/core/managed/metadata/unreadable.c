@@ -3,7 +3,74 @@
 
 #include <syslog.h>
 
+#include "daemon/core/managed/metadata/disks.h"
+#include "daemon/core/managed/metadata/heartbeat.h"
+#include "protocol/salvage.h"
+
 #define REREAD_NS CORE_NS_PER_S
+#define CHECK_NS  (30 * CORE_NS_PER_S)
+
+void unreadable_fini(struct unreadable *unreadable)
+{
+	bitmaps_fini(&unreadable->own);
+}
+
+/* --- salvaged reads --- */
+
+/* The owner of each unreadable block is running, so its next two heartbeats rewrite the block. */
+static bool heartbeats_will_repair(const struct context *context, const struct event *event)
+{
+	for (size_t block = 0; block < event->io.size / BLOCK_BYTES; block++) {
+		const struct said_mirror *owner = context_said(context,
+							       (node_id_t)(block / BLOCKS_PER_NODE + 1));
+
+		if (owner == NULL &&
+		    salvage_is_marker(event->io.bytes + block * BLOCK_BYTES + HEARTBEAT_OFFSET))
+			return false;
+	}
+	return true;
+}
+
+/*
+ * An active node fails the leg if another one can serve, so that `re-add` rewrites all its metadata. A node that is not active may
+ * be unable to fail a leg. It reads the slots from another one, and takes the superblock area as it is.
+ */
+const uint8_t *unreadable_filter(const struct context *context, const struct event *event)
+{
+	enum purpose purpose = TOKEN_PURPOSE(event->token);
+	bool is_slot = purpose != FOR_HEARTBEATS && purpose != FOR_SUPERBLOCKS;
+	unsigned leg = TOKEN_LEG(event->token);
+
+	if (event->io.errors[0] == 0 && !event->io.salvaged)
+		return event->io.bytes;
+	if (!disks_token_is_current(context, event->token))
+		return NULL;
+	if (event->io.errors[0] == 0 && !context_is_active(context))
+		return is_slot && disks_avoid_slots(context, leg) ? NULL : event->io.bytes;
+	if (event->io.errors[0] == 0 && ((disks_serving(context) & ~leg_bit(leg)) == 0 ||
+					 (!is_slot && heartbeats_will_repair(context, event))))
+		return event->io.bytes;
+	disks_fail(context, leg, "its metadata could not be read");
+	return NULL;
+}
+
+/*
+ * In version 1, a superblock block is salvaged only as long as the slot header is blank. And a header that fails again must get
+ * another marker than before.
+ */
+bool unreadable_awaits_heartbeats(const struct context *context)
+{
+	bool has_marker = salvage_is_marker(context->peers->sectors[context->node - 1]);
+
+	for (unsigned leg = 0; leg < LEGS; leg++) {
+		const struct heartbeats *disk = heartbeat_disk(context, leg);
+
+		has_marker |= disk != NULL && disk->nodes[context->node - 1].has_marker;
+	}
+	return has_marker && !heartbeat_is_settled(context);
+}
+
+/* --- slot headers --- */
 
 node_id_t unreadable_node(const struct context *context)
 {
@@ -13,6 +80,25 @@ node_id_t unreadable_node(const struct context *context)
 		if (node != context->node && peers_unreadable(peers, node) && peers_bar(peers, node))
 			return node;
 	return NODE_NONE;
+}
+
+static bool has_not_deactivated(const struct context *context, node_id_t node)
+{
+	for (unsigned leg = 0; leg < LEGS; leg++) {
+		const struct heartbeats *disk = heartbeat_disk(context, leg);
+
+		if (disk != NULL && disk->nodes[node - 1].newest.active)
+			return true;
+	}
+	return false;
+}
+
+/* Without a cluster, the slot of another node that has crashed needs `confirm-dead`, as it would if it were readable. */
+bool unreadable_is_left_to_admission(const struct context *context, node_id_t node)
+{
+	return salvage_is_marker(context->peers->sectors[node - 1]) &&
+	       (node == context->node ||
+		(context->host->config.alone && !has_not_deactivated(context, node)));
 }
 
 void unreadable_reclaim(const struct context *context)
@@ -28,13 +114,16 @@ void unreadable_reclaim(const struct context *context)
 		area_add_all_dirt(context->area, context_regions(context));
 }
 
-void unreadable_advance(const struct context *context)
+static void watch_headers(const struct context *context)
 {
 	struct host *host = context->host;
 	bool own;
 
 	if (context->peers->unreadable == 0)
 		return;
+	for (node_id_t node = 1; node <= context->superblock.areas && context_is_in_use(context); node++)
+		if (node != context->node && unreadable_is_left_to_admission(context, node))
+			host_set_dead(host, node, context->peers->headers[node - 1].boot);
 	own = peers_unreadable(context->peers, host->config.node) && context_is_active(context);
 	if (!own && unreadable_node(context) == NODE_NONE)
 		return;
@@ -49,4 +138,46 @@ void unreadable_advance(const struct context *context)
 		}
 	}
 	context_wake(context, context->unreadable->reread_ns);
+}
+
+/* --- bitmaps --- */
+
+/* To other nodes an unreadable block has all regions set, so a rebuild would never complete. Only its owner can rewrite it. */
+static void check_bitmaps(const struct context *context)
+{
+	struct unreadable *unreadable = context->unreadable;
+	const struct superblock *superblock = &context->superblock;
+
+	if (unreadable->own.reading)
+		return;
+	if (!context_is_active(context) || superblock_members(superblock) == superblock_in_sync(superblock)) {
+		unreadable->check_ns = 0;
+		return;
+	}
+	if (unreadable->check_ns == 0 ||
+	    (context_is_due(context, unreadable->check_ns) &&
+	     bitmaps_advance(&unreadable->own, context->host, superblock, disks_read_handle(context),
+			     disks_read_token(context, FOR_BITMAP_CHECK)))) {
+		bitmaps_begin(&unreadable->own, context->node);
+		unreadable->check_ns = context->host->now_ns + CHECK_NS;
+	}
+	context_wake(context, unreadable->check_ns);
+	context_wake(context, unreadable->own.retry_ns);
+}
+
+void unreadable_bitmaps_read(const struct context *context, const struct event *event)
+{
+	const uint8_t *bytes = unreadable_filter(context, event);
+
+	bitmaps_take(&context->unreadable->own, context->host, &context->superblock, bytes, event->io.size);
+	if (bytes == NULL || !event->io.salvaged || !context_is_active(context))
+		return;
+	log_mirror(context, LOG_WARNING, "a block of this node's bitmaps is unreadable, and is rewritten");
+	area_rewrite(context->area, context_regions(context));
+}
+
+void unreadable_advance(const struct context *context)
+{
+	watch_headers(context);
+	check_bitmaps(context);
 }

@@ -1,0 +1,375 @@
+/* SPDX-License-Identifier: GPL-2.0-or-later */
+/* A metadata block that a disk cannot read does not stop the mirror, and its owner rewrites it. */
+#include <string.h>
+
+#include "tests/scenarios/disk_incidents.h"
+#include "tests/scenarios/shared_steps.h"
+
+#define RECOVERY_MS 45000 /* an idle node reads its header every 30 s */
+#define BLOCK_KINDS 5	  /* of each node */
+
+static uint64_t block_of(struct small_cluster *cluster, node_id_t node, unsigned kind)
+{
+	const struct superblock superblock = label_on_disk(cluster, 0);
+	const uint64_t offsets[BLOCK_KINDS] = {heartbeat_block_offset(node, 0),
+					       heartbeat_block_offset(node, 1),
+					       superblock_header_offset(node),
+					       superblock_marks_offset(&superblock, node),
+					       superblock_dirt_offset(&superblock, node)};
+
+	return offsets[kind];
+}
+
+static uint64_t newest_heartbeat_block(struct small_cluster *cluster, unsigned leg, node_id_t node)
+{
+	return heartbeat_block_offset(node, heartbeats_on_disk(cluster, leg).nodes[node - 1].newest.count);
+}
+
+static uint64_t copied_bytes(struct small_cluster *cluster, node_id_t node)
+{
+	struct core_status *status = status_of(cluster, node);
+	uint64_t bytes = status->mirrors[0].copied_bytes;
+
+	core_status_free(status);
+	return bytes;
+}
+
+static void assert_write_is_granted(struct small_cluster *cluster, node_id_t node, region_t region)
+{
+	if (!ask(cluster, node, ULOG_FLUSH, region).given)
+		pass_ms(cluster, RECOVERY_MS);
+	assert_true(answer_of(cluster, node).given);
+	assert_int_equal(answer_of(cluster, node).error, 0);
+}
+
+static void restart_daemon(struct small_cluster *cluster, node_id_t node)
+{
+	node_kill_daemon(cluster, node);
+	node_start(cluster, node, false);
+	pass_ms(cluster, 1000);
+}
+
+/* Node 2 keeps running, and node 3 has left the mirror. */
+static struct small_cluster *cluster_with_history(bool is_degraded)
+{
+	struct small_cluster *cluster = cluster_active_on(3);
+
+	if (is_degraded)
+		fail_leg(cluster, 1);
+	pass_ms(cluster, 1000);
+	writes(cluster, 3, 9);
+	deactivate(cluster, 3);
+	pass_ms(cluster, 1000);
+	return cluster;
+}
+
+enum start { AFTER_DEACTIVATION, AFTER_CRASH, AFTER_DAEMON_RESTART };
+
+static void start_with_unreadable_block(enum start start, bool is_degraded, unsigned leg, node_id_t owner,
+					unsigned kind)
+{
+	struct small_cluster *cluster = cluster_with_history(is_degraded);
+
+	if (start == AFTER_DEACTIVATION) {
+		deactivate(cluster, 1);
+	} else if (start == AFTER_CRASH) {
+		writes(cluster, 2, 7);
+		node_kill_daemon(cluster, 1);
+		node_crashes(cluster, 2);
+		node_is_dead(cluster, 1);
+		node_start(cluster, 1, true);
+	}
+	block_becomes_unreadable(cluster, leg, block_of(cluster, owner, kind));
+	if (start == AFTER_DAEMON_RESTART)
+		restart_daemon(cluster, 1);
+	else
+		activate(cluster, 1);
+	pass_ms(cluster, 2 * INTERVAL_MS);
+	assert_write_is_granted(cluster, 1, 5);
+	if (owner == 1 && start != AFTER_DAEMON_RESTART)
+		assert_false(has_unreadable_block(cluster, leg));
+	cluster_free(cluster);
+}
+
+static void start_with_each_block(enum start start)
+{
+	for (node_id_t owner = 1; owner <= CLUSTER_NODES; owner++)
+		for (unsigned kind = 0; kind < BLOCK_KINDS; kind++) {
+			start_with_unreadable_block(start, false, 0, owner, kind);
+			start_with_unreadable_block(start, false, 1, owner, kind);
+			start_with_unreadable_block(start, true, 0, owner, kind);
+		}
+}
+
+static void a_node_joins_whichever_block_is_unreadable(void **state)
+{
+	(void)state;
+	start_with_each_block(AFTER_DEACTIVATION);
+}
+
+static void a_crashed_cluster_activates_whichever_block_is_unreadable(void **state)
+{
+	(void)state;
+	start_with_each_block(AFTER_CRASH);
+}
+
+static void a_restarted_daemon_continues_whichever_block_is_unreadable(void **state)
+{
+	(void)state;
+	start_with_each_block(AFTER_DAEMON_RESTART);
+}
+
+static void activation_repairs_the_own_blocks_without_a_resync(void **state)
+{
+	(void)state;
+	for (unsigned kind = 0; kind < BLOCK_KINDS; kind++) {
+		struct small_cluster *cluster = cluster_active_on(1);
+
+		deactivate(cluster, 1);
+		block_becomes_unreadable(cluster, 0, block_of(cluster, 1, kind));
+		activate(cluster, 1);
+		pass_ms(cluster, RECOVERY_MS);
+		assert_false(has_unreadable_block(cluster, 0));
+		assert_both_legs_in_sync(cluster);
+		assert_int_equal(copied_bytes(cluster, 1), 0);
+		assert_false(heartbeats_on_disk(cluster, 0).nodes[0].has_marker);
+		cluster_free(cluster);
+	}
+}
+
+static void a_new_mirror_activates_with_an_unreadable_block_of_this_node(void **state)
+{
+	(void)state;
+	for (unsigned kind = 0; kind < BLOCK_KINDS; kind++) {
+		struct small_cluster *cluster = cluster_new(true);
+
+		block_becomes_unreadable(cluster, 0, block_of(cluster, 2, kind));
+		activate(cluster, 2);
+		pass_ms(cluster, 2 * INTERVAL_MS);
+		assert_false(has_unreadable_block(cluster, 0));
+		assert_both_legs_in_sync(cluster);
+		cluster_free(cluster);
+	}
+}
+
+/* --- superblock blocks --- */
+
+static void a_running_node_repairs_its_newest_heartbeat_and_the_leg_stays(void **state)
+{
+	struct small_cluster *cluster = cluster_active_on(2);
+
+	(void)state;
+	block_becomes_unreadable(cluster, 0, newest_heartbeat_block(cluster, 0, 2));
+	pass_ms(cluster, 3 * INTERVAL_MS);
+	assert_false(has_unreadable_block(cluster, 0));
+	assert_both_legs_in_sync(cluster);
+	cluster_free(cluster);
+}
+
+static void a_block_that_nobody_will_rewrite_fails_its_leg(void **state)
+{
+	struct small_cluster *cluster = cluster_with_history(false);
+
+	(void)state;
+	block_becomes_unreadable(cluster, 1, block_of(cluster, 3, 0));
+	pass_ms(cluster, 3 * INTERVAL_MS);
+	assert_int_equal(label_on_disk(cluster, 0).legs[1].state, LEG_OUT);
+	cluster_free(cluster);
+}
+
+static void a_bad_block_on_each_leg_fails_only_one(void **state)
+{
+	struct small_cluster *cluster = cluster_with_history(false);
+
+	(void)state;
+	block_becomes_unreadable(cluster, 0, block_of(cluster, 3, 0));
+	block_becomes_unreadable(cluster, 1, block_of(cluster, 3, 1));
+	pass_ms(cluster, RECOVERY_MS);
+	writes(cluster, 1, 5);
+	writes(cluster, 2, 6);
+	cluster_free(cluster);
+}
+
+static void a_rollback_is_detected_beside_an_unreadable_block(void **state)
+{
+	struct small_cluster *cluster = cluster_active_on(1);
+
+	(void)state;
+	snapshot_take(cluster, 1);
+	pass_ms(cluster, 2 * INTERVAL_MS);
+	snapshot_restore(cluster, 1);
+	block_becomes_unreadable(cluster, 1, newest_heartbeat_block(cluster, 1, 1) ^ BLOCK_BYTES);
+	pass_ms(cluster, 2 * INTERVAL_MS);
+	assert_leg_rejected(cluster, 1, 1, DISK_STALE);
+	cluster_free(cluster);
+}
+
+/* A worn sector may succeed at the next attempt, here during the watch for a twin. */
+static void a_heartbeat_that_is_read_after_all_is_not_taken_for_a_twin(void **state)
+{
+	struct small_cluster *cluster = cluster_active_on(1);
+
+	(void)state;
+	node_crashes(cluster, 1);
+	block_becomes_unreadable(cluster, 0, newest_heartbeat_block(cluster, 0, 1));
+	command_begins(cluster, 1, &ACTIVATION);
+	pass_ms(cluster, 1000);
+	block_becomes_readable(cluster, 0);
+	assert_int_equal(command_ends(cluster, 1, NULL), 0);
+	assert_both_legs_in_sync(cluster);
+	cluster_free(cluster);
+}
+
+/* The failed leg keeps its last receipt, and re-add compares that with the source. */
+static void a_rewritten_heartbeat_satisfies_the_receipts_for_the_hidden_one(void **state)
+{
+	struct small_cluster *cluster = cluster_active_on(1);
+	uint64_t hidden;
+
+	(void)state;
+	hidden = heartbeats_on_disk(cluster, 0).nodes[0].newest.shared;
+	node_crashes(cluster, 1);
+	block_becomes_unreadable(cluster, 0, newest_heartbeat_block(cluster, 0, 1));
+	leg_fails(cluster, 1, NODE_NONE, true);
+	assert_int_equal(command(cluster, 1, &DEGRADED_ACTIVATION, NULL), 0);
+	assert_int_equal(heartbeats_on_disk(cluster, 0).nodes[0].newest.shared, hidden);
+	cluster_free(cluster);
+}
+
+/* Node 3 has died after the first of its two writes. */
+static void the_loss_of_a_superblock_that_only_one_block_had_is_no_rollback(void **state)
+{
+	struct small_cluster *cluster = cluster_with_history(true);
+	struct superblock next = label_on_disk(cluster, 0);
+	uint64_t offset_bytes = block_of(cluster, 3, 0);
+	uint8_t block[BLOCK_BYTES];
+
+	(void)state;
+	next.generation += GENERATION_EPOCH;
+	superblock_encode(&next, block);
+	memcpy(metadata_on_disk(cluster, 0) + offset_bytes, block, (size_t)2 * SECTOR_BYTES);
+	pass_ms(cluster, INTERVAL_MS);
+	block_becomes_unreadable(cluster, 0, offset_bytes);
+	pass_ms(cluster, 2 * INTERVAL_MS);
+	assert_false(leg_is_suspended(cluster, 1, 0));
+	writes(cluster, 1, 5);
+	cluster_free(cluster);
+}
+
+/* --- slot headers --- */
+
+static void a_twin_is_noticed_although_the_header_is_unreadable(void **state)
+{
+	struct small_cluster *cluster = cluster_active_on(1);
+	const char *text;
+
+	(void)state;
+	fail_leg(cluster, 1);
+	node_crashes(cluster, 1);
+	block_becomes_unreadable(cluster, 0, superblock_header_offset(1));
+	command_begins(cluster, 1, &ACTIVATION);
+	pass_ms(cluster, INTERVAL_MS);
+	twin_writes_heartbeat(cluster, 0, 1);
+	assert_int_not_equal(command_ends(cluster, 1, &text), 0);
+	assert_contains(text, "another host");
+	assert_true(has_unreadable_block(cluster, 0));
+	cluster_free(cluster);
+}
+
+static void a_header_that_fails_again_locks_again(void **state)
+{
+	struct small_cluster *cluster = cluster_with_history(true);
+
+	(void)state;
+	block_becomes_unreadable(cluster, 0, superblock_header_offset(3));
+	assert_write_is_granted(cluster, 1, 5);
+	activate(cluster, 3);
+	node_kill_daemon(cluster, 3);
+	block_becomes_unreadable(cluster, 0, superblock_header_offset(3));
+	assert_false(ask(cluster, 1, ULOG_FLUSH, 40).given);
+	pass_ms(cluster, RECOVERY_MS);
+	assert_false(answer_of(cluster, 1).given);
+	node_start(cluster, 3, false);
+	pass_ms(cluster, RECOVERY_MS);
+	assert_true(answer_of(cluster, 1).given);
+	cluster_free(cluster);
+}
+
+static void degraded_activation_does_not_wait_for_an_idle_member(void **state)
+{
+	struct small_cluster *cluster = cluster_active_on(1);
+
+	(void)state;
+	deactivate(cluster, 1);
+	leg_fails(cluster, 1, NODE_NONE, true);
+	block_becomes_unreadable(cluster, 0, superblock_header_offset(2));
+	assert_int_equal(command(cluster, 1, &DEGRADED_ACTIVATION, NULL), 0);
+	assert_write_is_granted(cluster, 1, 5);
+	cluster_free(cluster);
+}
+
+static void a_lone_node_recovers_the_unreadable_header_of_an_unused_slot(void **state)
+{
+	struct small_cluster *cluster = cluster_new_of(&(struct cluster_shape){.nodes = 1,
+									       .mirrors = 1,
+									       .regions = CLUSTER_REGIONS,
+									       .clean = true,
+									       .alone = true});
+
+	(void)state;
+	activate(cluster, 1);
+	fail_leg(cluster, 1);
+	deactivate(cluster, 1);
+	block_becomes_unreadable(cluster, 0, superblock_header_offset(2));
+	activate(cluster, 1);
+	assert_write_is_granted(cluster, 1, 5);
+	cluster_free(cluster);
+}
+
+/* --- rebuilds --- */
+
+static void a_rebuild_completes_whichever_block_of_the_source_is_unreadable(void **state)
+{
+	(void)state;
+	for (node_id_t owner = 1; owner <= CLUSTER_NODES; owner++)
+		for (unsigned kind = 0; kind < BLOCK_KINDS; kind++) {
+			struct small_cluster *cluster = cluster_with_history(true);
+			struct superblock superblock = label_on_disk(cluster, 0);
+
+			data_on_disk(cluster, 0, 5)[0] = 7;
+			writes(cluster, 1, 5);
+			clears(cluster, 1, 5);
+			block_becomes_unreadable(cluster, 0, block_of(cluster, owner, kind));
+			pass_ms(cluster, RECOVERY_MS);
+			leg_changes(cluster, 1, LEG_BUILDING, &superblock.legs[1].disk);
+			pass_ms(cluster, UINT64_C(2) * RECOVERY_MS);
+			assert_int_equal(label_on_disk(cluster, 1).legs[1].state, LEG_GOOD);
+			assert_int_equal(data_on_disk(cluster, 1, 5)[0], 7);
+			cluster_free(cluster);
+		}
+}
+
+int main(void)
+{
+	const struct CMUnitTest tests[] = {
+	    cmocka_unit_test(a_node_joins_whichever_block_is_unreadable),
+	    cmocka_unit_test(a_crashed_cluster_activates_whichever_block_is_unreadable),
+	    cmocka_unit_test(a_restarted_daemon_continues_whichever_block_is_unreadable),
+	    cmocka_unit_test(activation_repairs_the_own_blocks_without_a_resync),
+	    cmocka_unit_test(a_new_mirror_activates_with_an_unreadable_block_of_this_node),
+	    cmocka_unit_test(a_running_node_repairs_its_newest_heartbeat_and_the_leg_stays),
+	    cmocka_unit_test(a_block_that_nobody_will_rewrite_fails_its_leg),
+	    cmocka_unit_test(a_bad_block_on_each_leg_fails_only_one),
+	    cmocka_unit_test(a_rollback_is_detected_beside_an_unreadable_block),
+	    cmocka_unit_test(a_heartbeat_that_is_read_after_all_is_not_taken_for_a_twin),
+	    cmocka_unit_test(a_rewritten_heartbeat_satisfies_the_receipts_for_the_hidden_one),
+	    cmocka_unit_test(the_loss_of_a_superblock_that_only_one_block_had_is_no_rollback),
+	    cmocka_unit_test(a_twin_is_noticed_although_the_header_is_unreadable),
+	    cmocka_unit_test(a_header_that_fails_again_locks_again),
+	    cmocka_unit_test(degraded_activation_does_not_wait_for_an_idle_member),
+	    cmocka_unit_test(a_lone_node_recovers_the_unreadable_header_of_an_unused_slot),
+	    cmocka_unit_test(a_rebuild_completes_whichever_block_of_the_source_is_unreadable),
+	};
+
+	return cmocka_run_group_tests(tests, NULL, NULL);
+}
