@@ -236,10 +236,12 @@ def expect_older_daemon_refuses(busy, node):
     busy.deactivate(node)
     restart(OLD)
     before = written()
-    # Release 0.2 refers to `scan`, which gives the reason.
-    reason = "needs a newer release" if "spare add" in busy.mirror.tell(node, "--help") else "Next: mirrorlogctl scan"
+    # Release 0.2 refers to `scan`, which gives the reason. With --degraded it would use a replaced disk that still has version 1.
+    fails_safe = "spare add" in busy.mirror.tell(node, "--help")
+    reason = "needs a newer release" if fails_safe else "mirrorlogctl scan"
     expect_refusal(node, reason, "activate", "data")
-    expect_refusal(node, reason, "activate", "data", "--degraded")
+    if fails_safe or busy.mirror.leg_disks() == ["leg0", "leg1"]:
+        expect_refusal(node, reason, "activate", "data", "--degraded")
     expect_equal("scan asks for an upgrade", "newer mirrorlogd" in busy.mirror.tell(node, "scan"), True)
     node.shell(f"test ! -e {busy.mirror.device}")
     expect_equal("the older daemon has written nothing", written() == before, True)
