@@ -14,22 +14,29 @@
 
 static bool reaches(const struct sim *sim, const struct sim_disk *disk, unsigned node)
 {
-	return disk && !disk->wrong && !disk_is_broken(disk, node) &&
+	return disk && !disk->wrong && !disk_is_broken(disk, node) && !(disk->unflushable >> node & 1) &&
 	       !(disk->hung >> node & 1 && disk->hung_until_ns > sim->now_ns);
 }
 
-/* The leg is in sync, and no proposal takes it away. */
-static bool reaches_complete_leg(struct sim *sim, unsigned node, unsigned mirror)
+static leg_set_t reached_legs(struct sim *sim, unsigned node, unsigned mirror)
 {
-	const struct superblock *label = truth_label(sim, mirror);
+	leg_set_t legs = 0;
 
 	for (unsigned leg = 0; leg < LEGS; leg++)
-		if (label->legs[leg].state == LEG_GOOD &&
-		    !(label->proposal.wanted && label->proposal.leg == leg &&
-		      label->proposal.state != LEG_GOOD) &&
-		    reaches(sim, truth_disk(sim, mirror, leg), node))
-			return true;
-	return false;
+		legs |= reaches(sim, truth_disk(sim, mirror, leg), node) ? leg_bit(leg) : 0;
+	return legs;
+}
+
+static bool reaches_all_members(struct sim *sim, unsigned node, unsigned mirror)
+{
+	return (superblock_members(truth_label(sim, mirror)) & ~reached_legs(sim, node, mirror)) == 0;
+}
+
+/* The leg is in sync, and no proposal takes it away. Among all members, some leg is complete whatever is proposed. */
+static bool reaches_complete_leg(struct sim *sim, unsigned node, unsigned mirror)
+{
+	return (truth_kept(sim, mirror) & reached_legs(sim, node, mirror)) != 0 ||
+	       reaches_all_members(sim, node, mirror);
 }
 
 static bool runs(const struct sim *sim, const struct sim_node *node)
@@ -74,24 +81,67 @@ static bool has_only_rebuilding_disk(struct sim *sim, unsigned node, unsigned mi
 	return false;
 }
 
-/* A node that has stopped, or whose new daemon cannot vouch for its disk, needs an administrator. The status must say so. */
+/* A node suspends a leg before it votes against it, and all legs when it stops. So a leg that runs has every write. */
+static bool runs_leg(const struct sim *sim, unsigned node, unsigned mirror, unsigned leg)
+{
+	const struct sim_device *device = &sim->nodes[node].devices[mirror];
+	struct kernel_device info;
+
+	return device->number >= 0 && device->legs[leg] >= 0 &&
+	       !kernel_device_info(sim->nodes[node].kernel, (unsigned)device->legs[leg], &info) &&
+	       info.live && !info.suspended && info.linear.reads == info.linear.writes;
+}
+
+/* This node lacks a disk, and none of its group can know that the remaining legs have all data. */
+static bool lacks_proof(struct sim *sim, unsigned node, unsigned mirror)
+{
+	for (unsigned other = 1; other <= sim->node_count; other++) {
+		leg_set_t legs = truth_kept(sim, mirror) & reached_legs(sim, node, mirror) &
+				 reached_legs(sim, other, mirror);
+
+		for (unsigned leg = 0; leg < LEGS; leg++)
+			if (sim->nodes[node].group >> other & 1 && runs(sim, &sim->nodes[other]) &&
+			    leg_set_has(legs, leg) && runs_leg(sim, other, mirror, leg))
+				return false;
+	}
+	return !reaches_all_members(sim, node, mirror);
+}
+
+static bool waits_for_fencing_by_hand(const struct sim *sim, unsigned node)
+{
+	return !sim->fencing && (unsigned)__builtin_popcount(sim->nodes[node].group) < sim->node_count;
+}
+
+/* The simulator's state decides. Where an administrator is needed, the status must also name a command. */
 static bool is_exception(struct sim *sim, unsigned node, unsigned mirror)
 {
-	struct status_mirror status = status_of(sim, node, mirror);
 	unsigned blockers = count_blockers(sim, mirror);
+	struct status_mirror status;
 
-	if (strstr(status.trouble.text, "--degraded") || strstr(status.trouble.help, "--degraded"))
+	if (blockers > 0 && !group_can_expel(sim, node, blockers))
 		return true;
-	if (!sim->fencing && strstr(status.trouble.help, "confirm-dead"))
-		return true;
-	if (has_only_rebuilding_disk(sim, node, mirror) && strstr(status.trouble.help, "mirrorlogctl scan"))
-		return true;
-	return blockers > 0 && !group_can_expel(sim, node, blockers);
+	if (!lacks_proof(sim, node, mirror) && !waits_for_fencing_by_hand(sim, node) &&
+	    !has_only_rebuilding_disk(sim, node, mirror))
+		return false;
+	status = status_of(sim, node, mirror);
+	return strstr(status.trouble.text, "mirrorlogctl") || strstr(status.trouble.help, "mirrorlogctl");
+}
+
+/* The bound counts from the last fault. A slow write is one until it lands, and so is a hang that nothing can end. */
+static bool faults_have_ended(const struct sim *sim, unsigned mirror)
+{
+	for (unsigned i = 1; i <= sim->node_count; i++)
+		if (sim->nodes[i].hung_until_ns > sim->now_ns)
+			return false;
+	for (unsigned i = 1 + mirror * 3; i <= 3 + mirror * 3; i++)
+		if (sim->disks[i].no_multipath && sim->disks[i].hung_until_ns > sim->now_ns)
+			return false;
+	return sim->settling || sim_is_holding(sim);
 }
 
 void availability_look(struct sim *sim, unsigned mirror)
 {
-	for (unsigned number = 1; number <= sim->node_count && sim->settling; number++) {
+	for (unsigned number = 1; number <= sim->node_count && faults_have_ended(sim, mirror); number++) {
 		struct sim_node *node = &sim->nodes[number];
 
 		if (!runs(sim, node) || !node->ring || !node->ring->quorate ||

@@ -159,7 +159,9 @@ void cache_judge(struct sim *sim, unsigned mirror)
 		if (disk == NULL || !disk_has_lost(disk))
 			continue;
 		if (truth->legs[leg].state != LEG_GOOD) {
-			forget_losses(disk);
+			/* A promotion that is open may already be decided. */
+			if (truth->legs[leg].state == LEG_OUT || !truth->proposal.wanted)
+				forget_losses(disk);
 			continue;
 		}
 		excuse(sim, disk, find_excuse(sim, disk));

@@ -217,6 +217,8 @@ static void check_mirror(struct sim *sim, unsigned number)
 {
 	truth_judge(sim, number);
 	cache_judge(sim, number);
+	if (truth_kept(sim, number) == ALL_LEGS)
+		sim->mirrors[number].in_sync_ns = sim->now_ns;
 
 	const struct truth truth = truth_of(sim, number);
 	bool source_only = is_mistaken(sim) || is_reconnect_open(&truth);
@@ -290,7 +292,7 @@ void check_write(struct sim *sim, unsigned node, unsigned mirror, unsigned watch
 
 /* --- guarantee 5 --- */
 
-#define CALM_NS	    (30 * SECOND) /* after a fault of a disk, or the start of a daemon */
+#define CALM_NS	    (3 * SECOND) /* after a fault of a disk, or the start of a daemon */
 #define WAIT_MAX_NS (20 * SECOND)
 
 static bool is_locked(const struct truth *truth, region_t region)
@@ -302,34 +304,34 @@ static bool is_locked(const struct truth *truth, region_t region)
 	return false;
 }
 
-static bool disks_fail(const struct sim *sim, unsigned mirror)
+/* Nodes are missing, so that a leg change that is due cannot begin. */
+static bool is_cluster_incomplete(const struct sim *sim, const struct sim_node *node)
 {
-	for (unsigned i = 1 + mirror * 3; i <= 3 + mirror * 3; i++)
-		if (sim->disks[i].broken || sim->disks[i].unflushable || sim->disks[i].has_bad_block ||
-		    sim->disks[i].hung_until_ns > sim->now_ns)
+	for (unsigned i = 1; i <= sim->node_count; i++)
+		if (!(node->group >> i & 1) || disturbance_of_daemon(&sim->nodes[i], sim->now_ns))
 			return true;
 	return false;
 }
 
 static bool is_excused(const struct truth *truth, const struct sim_node *node, const struct user_bio *bio)
 {
-	return !node->core || node->started_ns + CALM_NS > truth->sim->now_ns ||
-	       node->paused_until_ns + CALM_NS > truth->sim->now_ns ||
-	       truth->mirror->fault_ns + CALM_NS > truth->sim->now_ns ||
-	       is_locked(truth, truth->mirror->watched[bio->watched]);
-}
+	struct sim *sim = truth->sim;
+	uint64_t lately_ns = sim_before(sim->now_ns, CALM_NS);
 
-/* Guarantee 9 applies instead. */
-static bool leg_change_is_due(const struct sim *sim, const struct truth *truth, unsigned mirror)
-{
-	return truth->label->proposal.wanted || disks_fail(sim, mirror);
+	return disturbance_of_daemon(node, lately_ns) || truth->mirror->fault_ns >= lately_ns ||
+	       disturbance_of_mirror(sim, bio->mirror, node->id, lately_ns) ||
+	       (is_cluster_incomplete(sim, node) &&
+		(disturbance_of_mirror(sim, bio->mirror, node->id, sim_before(bio->served_ns, CALM_NS)) ||
+		 truth->mirror->fault_ns >= sim_before(bio->served_ns, CALM_NS))) ||
+	       is_locked(truth, truth->mirror->watched[bio->watched]);
 }
 
 static void check_waits(struct sim *sim, unsigned mirror)
 {
 	struct truth truth = truth_of(sim, mirror);
 
-	if (leg_change_is_due(sim, &truth, mirror))
+	/* Guarantee 9 applies instead. */
+	if (truth.label->proposal.wanted)
 		truth.mirror->fault_ns = sim->now_ns;
 	for (unsigned number = 1; number <= sim->node_count; number++)
 		for (unsigned i = 0; i < SIM_BIOS; i++) {

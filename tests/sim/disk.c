@@ -177,6 +177,7 @@ void disk_setup(struct sim *sim)
 				: (unsigned)sim_between(sim, 1, SIM_MIRRORS);
 	for (unsigned i = 0; i < sim->mirror_count; i++) {
 		mirror_create(sim, i);
+		inherited_setup(sim, i);
 		uint64_t least = sim->mirrors[i].regions / 64 * REGION_BYTES;
 		/* A large mirror in tiny windows takes for ever. */
 		if (sim->limits.window_bytes && sim->limits.window_bytes < least)
@@ -354,10 +355,10 @@ bool disk_hangs(const struct sim *sim, const struct sim_disk *disk, unsigned nod
 }
 
 /* The hang may end early, by EFFECT_FAIL_QUEUED. */
-uint64_t disk_hangs_until_ns(const struct sim *sim, const struct sim_event *event)
+uint64_t disk_hangs_until_ns(struct sim *sim, const struct sim_event *event)
 {
 	const struct disk_io *io = (const struct disk_io *)(uintptr_t)event->a;
-	const struct sim_disk *disk = NULL;
+	struct sim_disk *disk = NULL;
 	uint64_t look_ns = sim->now_ns - sim->now_ns % (250 * MS) + 250 * MS;
 
 	if (event->type == SIM_LEG)
@@ -369,7 +370,10 @@ uint64_t disk_hangs_until_ns(const struct sim *sim, const struct sim_event *even
 		return look_ns;
 	if (!disk || !disk_hangs(sim, disk, event->node))
 		return 0;
-	return disk->hung_until_ns < look_ns ? disk->hung_until_ns : look_ns;
+	disk->hang_ns[event->node] = disk->hung_until_ns < look_ns ? disk->hung_until_ns : look_ns;
+	if (disk->hang_ns[event->node] == disk->hung_until_ns)
+		request_rate_note_change(sim, 0);
+	return disk->hang_ns[event->node];
 }
 
 /* As daemon/tables/multipath.c: a multipath map that hangs has no paths. */

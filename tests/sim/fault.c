@@ -158,7 +158,6 @@ void fault_disk(struct sim *sim, unsigned number, uint32_t nodes)
 	disk_cache_left(disk, nodes);
 	if (!nodes)
 		disk->unflushable = disk->flush_fails_once = 0;
-	sim->mirrors[disk->mirror].fault_ns = sim->now_ns;
 	sim_trace(sim, 0, nodes ? "disk %u fails (nodes %x)" : "disk %u is well again", number, nodes >> 1);
 }
 
@@ -230,7 +229,6 @@ static void disk_hang(struct sim *sim, unsigned node, struct sim_disk *disk)
 	disk->hung = choose_nodes(sim, node);
 	disk->hung_until_ns = sim->now_ns + duration_ns;
 	disk->no_multipath = sim_chance(sim, 40);
-	sim->mirrors[disk->mirror].fault_ns = sim->now_ns;
 	sim_trace(sim, 0, "disk %u hangs for %.3f s (nodes %x)%s", disk->number, (double)duration_ns / 1e9,
 		  disk->hung >> 1, disk->no_multipath ? ", without multipath" : "");
 }
@@ -441,7 +439,7 @@ uint64_t fault_aim(struct sim *sim, unsigned number, const struct sim_disk *disk
 	struct sim_node *node = &sim->nodes[number];
 	enum fault_kind kind;
 
-	if (sim->settling || sim->is_trial || (sim->hold_until_ns != 0 && sim->now_ns >= sim->hold_from_ns))
+	if (sim->settling || sim->is_trial || sim_is_holding(sim))
 		return delay_ns;
 	delay_ns += take_ns(&node->slow_metadata_ns) +
 		    (is_superblock ? take_ns(&node->slow_superblock_ns) : 0);

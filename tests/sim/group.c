@@ -501,6 +501,8 @@ void group_fence(struct sim *sim, const struct sim_event *event)
 	group_watches_check(sim);
 }
 
+#define EXPULSION_NS (60 * SECOND) /* a node that no fault has touched for so long blocks nobody */
+
 bool group_can_expel(const struct sim *sim, unsigned node, unsigned count)
 {
 	const struct ring *ring = sim->nodes[node].ring;
@@ -515,8 +517,8 @@ void group_expel(struct sim *sim, unsigned node, unsigned target)
 	if (!group_can_expel(sim, node, 1) || !(sim->nodes[node].ring->nodes & bit(target)) ||
 	    !sim->nodes[target].corosync_up)
 		return;
-	if (!(sim->options.faults & ~(1u << FAULT_LIFE)) && !sim->options.script &&
-	    !(sim->lasting.far & bit(target)))
+	if (!disturbance_of_node(sim, target, sim_before(sim->now_ns, EXPULSION_NS)) &&
+	    (sim->options.faults >> FAULT_MISTAKE & 1) == 0)
 		sim_fail(sim, 9, "node %u expels node %u, which is healthy", node, target);
 	sim_trace(sim, target, "is expelled by node %u", node);
 	story(sim, target, "is removed from the cluster");

@@ -15,12 +15,21 @@ static bool is_running(const struct sim_node *node, unsigned mirror)
 	       node->devices[mirror].healer.daemon == node->daemon;
 }
 
+/* Some node has had trouble with a disk of the mirror since shortly before its legs were last in sync. */
+static bool may_have_failed_by_error(struct sim *sim, unsigned mirror)
+{
+	uint64_t since_ns = sim_before(sim->mirrors[mirror].in_sync_ns, 120 * SECOND);
+
+	for (unsigned i = 1 + mirror * 3; i <= 3 + mirror * 3; i++)
+		for (unsigned node = 1; node <= sim->node_count; node++)
+			if (disturbance_of_disk(sim, &sim->disks[i], node, since_ns))
+				return true;
+	return mirror == 0 && (sim->options.faults & WRONG_DISK_FAULTS) != 0;
+}
+
 static void check_start(struct sim *sim, unsigned number, unsigned mirror)
 {
-	const uint32_t harmless = 1u << FAULT_LIFE | 1u << FAULT_KILL | 1u << FAULT_PAUSE |
-				  1u << FAULT_COROSYNC;
-
-	if ((sim->options.faults & ~harmless) == 0)
+	if (!may_have_failed_by_error(sim, mirror))
 		sim_fail(sim, 10, "node %u heals a leg that only an administrator can have failed", number);
 	for (unsigned other = 1; other <= sim->node_count; other++)
 		if (is_running(&sim->nodes[other], mirror) &&

@@ -82,8 +82,9 @@ static bool has_long_wait(const struct sim_node *node, unsigned mirror, uint64_t
 static void check_status(struct sim *sim, const struct sim_node *node, unsigned mirror, uint64_t at_ns)
 {
 	const char *outage = find_outage(node, mirror, at_ns);
-	bool is_healthy = !(sim->options.faults & ~(1u << FAULT_LIFE)) && !sim->options.script &&
-			  sim->lasting.stage == LASTING_AWAITED;
+	/* A status is expensive, and a false alarm lasts. */
+	bool is_healthy = at_ns % (2 * SECOND) < SECOND / 2 &&
+			  !disturbance_of_node(sim, node->id, sim_before(at_ns, 2 * IO_OUTAGE_NS));
 	struct status_mirror status;
 
 	if (!outage && !is_healthy)

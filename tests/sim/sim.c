@@ -237,11 +237,21 @@ static bool waits_for_daemon(const struct sim *sim, const struct sim_event *even
 	       sim->nodes[event->node].paused_until_ns > sim->now_ns;
 }
 
+uint64_t sim_before(uint64_t at_ns, uint64_t ns)
+{
+	return at_ns > ns ? at_ns - ns : 1;
+}
+
+bool sim_is_holding(const struct sim *sim)
+{
+	return sim->now_ns >= sim->hold_from_ns && sim->now_ns < sim->hold_until_ns;
+}
+
 static bool is_held(const struct sim *sim, const struct sim_event *event)
 {
 	enum sim_event_type type = event->type;
 
-	if (sim->now_ns < sim->hold_from_ns || sim->now_ns >= sim->hold_until_ns)
+	if (!sim_is_holding(sim))
 		return false;
 	/* A node's own writes would hide its other requests from request_rate.c, so the users pause in half of the runs. */
 	return is_fault_or_repair(type) || type == SIM_ADMIN || type == SIM_NODE_BOOT ||

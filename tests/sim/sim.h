@@ -127,6 +127,7 @@ struct sim_disk {
 	bool cache;
 	struct cache_loss loss;
 	uint64_t error_ns[SIM_NODES + 1]; /* when each node last got an error from it; 0: never */
+	uint64_t hang_ns[SIM_NODES + 1];  /* until when a request of each node last hung on it */
 	uint64_t flush_error_ns;	  /* when a flush of any node last failed */
 	bool no_multipath;		  /* nothing makes its hanging I/O fail */
 	uint32_t hung;			  /* nodes (by bit) whose I/O waits ... */
@@ -217,8 +218,9 @@ struct sim_mirror {
 	unsigned copies[SIM_WATCHED];
 	bool reused; /* `replace` has wiped one of its former disks */
 	struct published published[SIM_EPOCHS];
-	bool touched;	   /* something on its disks has changed since the last check */
-	uint64_t fault_ns; /* when a disk was not well, or a leg change was under way */
+	bool touched;	     /* something on its disks has changed since the last check */
+	uint64_t in_sync_ns; /* when all legs were last in sync, without a proposal */
+	uint64_t fault_ns;   /* when a disk was not well, or a leg change was under way */
 };
 
 /* --- a node --- */
@@ -239,6 +241,7 @@ struct user_bio {
 	bool fua;
 	uint64_t visible_ns;	      /* from when the status must count its wait */
 	uint64_t begun_ns, waited_ns; /* while nothing excuses it */
+	uint64_t served_ns;	      /* of its device when it began */
 	uint64_t stalled_ns;	      /* while guarantee 9 applies */
 	unsigned blockers;	      /* the most nodes that were stuck at once while it stalled */
 };
@@ -282,6 +285,7 @@ struct sim_device {
 	struct heartbeat_receipt receipts[LEGS]; /* that it has remembered */
 	bool closed;				 /* users have left it: it is to be deactivated */
 	uint64_t error_ns;			 /* when a user last got an error */
+	uint64_t served_ns;			 /* when a write last succeeded */
 	unsigned refusals;			 /* of the last commands to activate it */
 	uint64_t rest_until_ns;			 /* it stays inactive */
 	struct helper *helpers; /* the first one is at work, the others wait until it has ended */
@@ -332,6 +336,7 @@ struct sim_node {
 	int64_t clock_skew_s;
 	uint64_t slow_superblock_ns; /* its next write of a superblock takes this long; 0: it is not slow */
 	uint64_t slow_metadata_ns;   /* the same for any metadata */
+	uint64_t table_error_ns;     /* when a step of its table helper last failed by a fault */
 	uint64_t pace_ns;
 	uint64_t changed_ns; /* request_rate.c */
 	/* daemon */
@@ -532,6 +537,8 @@ void sim_trace(struct sim *sim, unsigned node, const char *format, ...) __attrib
 /* Guarantee 0: the contract of core.h, or the simulator itself. */
 _Noreturn void sim_fail(struct sim *sim, int guarantee, const char *format, ...)
     __attribute__((format(printf, 3, 4)));
+uint64_t sim_before(uint64_t at_ns, uint64_t ns); /* at least 1 */
+bool sim_is_holding(const struct sim *sim);
 void sim_step(struct sim *sim); /* the next event */
 /* Returns true when no guarantee broke; else sim->failure_* say which. */
 bool sim_run(const struct sim_options *options, struct sim *sim);
@@ -582,8 +589,7 @@ int disk_watched(const struct sim_mirror *mirror, region_t region); /* -1: not w
 bool disk_is_broken(const struct sim_disk *disk, unsigned node);
 bool disk_has_lost(const struct sim_disk *disk); /* see struct block */
 void disk_kernel_io(struct sim *sim, unsigned node, const struct kernel_output *out);
-uint64_t disk_hangs_until_ns(const struct sim *sim,
-			     const struct sim_event *event); /* at least; 0: it does not */
+uint64_t disk_hangs_until_ns(struct sim *sim, const struct sim_event *event); /* at least; 0: it does not */
 bool disk_hangs(const struct sim *sim, const struct sim_disk *disk, unsigned node);
 void disk_fail_queued(struct sim *sim, unsigned node, unsigned number);
 void disk_kernel_land(struct sim *sim, const struct sim_event *event);
@@ -700,6 +706,16 @@ void wrong_disk_count_time(struct sim *sim);
 void wrong_disk_used(struct sim *sim, unsigned node, const struct sim_disk *disk, const char *how);
 void wrong_disk_copy_begins(struct sim *sim, unsigned node, const struct sim_disk *source);
 void wrong_disk_data_written(struct sim *sim, unsigned node, const struct sim_disk *disk);
+
+/* inherited.c */
+void inherited_setup(struct sim *sim, unsigned mirror); /* after it was created */
+
+/* disturbance.c; `since_ns` is not 0 */
+bool disturbance_of_disk(const struct sim *sim, const struct sim_disk *disk, unsigned node,
+			 uint64_t since_ns);
+bool disturbance_of_mirror(struct sim *sim, unsigned mirror, unsigned node, uint64_t since_ns);
+bool disturbance_of_daemon(const struct sim_node *node, uint64_t since_ns);
+bool disturbance_of_node(struct sim *sim, unsigned node, uint64_t since_ns);
 
 /* cache.c */
 void cache_lost(struct sim *sim, struct sim_disk *disk, unsigned witness); /* before its blocks are marked */

@@ -38,8 +38,10 @@ static enum result command(const struct work *work, int device, enum kernel_comm
 
 	/* As when memory is short, or another program has the device open. */
 	if (work->sim->options.faults >> FAULT_TABLE & 1 && !work->sim->settling &&
-	    (type == KERNEL_LOAD || type == KERNEL_REMOVE) && sim_chance(work->sim, 2))
+	    (type == KERNEL_LOAD || type == KERNEL_REMOVE) && sim_chance(work->sim, 2)) {
+		work->node->table_error_ns = work->sim->now_ns;
 		return STEP_FAILED;
+	}
 	error = kernel_command(work->node->kernel, (unsigned)device, type, table, id);
 	if (error)
 		return error == -EBUSY ? STEP_AGAIN : STEP_FAILED;

@@ -263,20 +263,22 @@ void truth_write_begins(struct sim *sim, unsigned node, unsigned mirror, const u
 		disk->given_up_under = written.generation;
 }
 
-/* An epoch has one superblock, whoever publishes it. */
+/* An epoch has one superblock, whoever publishes it or proposes in it. The first epoch is not decided by a ballot. */
 void truth_write_lands(struct sim *sim, unsigned node, unsigned mirror, const uint8_t block[BLOCK_BYTES])
 {
 	uint8_t canonical[BLOCK_BYTES];
 	struct superblock written;
 
 	if (superblock_decode_block(block, &written) != SUPERBLOCK_GOOD ||
-	    !generation_has_epoch(written.generation) || generation_round(written.generation) != 0 ||
+	    generation_epoch(written.generation) <= 1 ||
 	    sim->options.faults & (WRONG_DISK_FAULTS | 1u << FAULT_MISTAKE))
 		return;
 	uint64_t epoch = generation_epoch(written.generation);
 	struct published *first = &sim->mirrors[mirror].published[epoch % SIM_EPOCHS];
 
+	written = superblock_decided(&written);
 	written.self = 0;
+	written.upkeep.failed_by_error = false; /* a proposal has its own */
 	superblock_encode(&written, canonical);
 	if (first->epoch == epoch && memcmp(first->sector, canonical, sizeof(first->sector)) != 0)
 		sim_fail(sim, 3, "%s: nodes %u and %u publish different superblocks for epoch %llu",

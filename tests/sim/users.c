@@ -5,7 +5,8 @@
 #include "tests/sim/script.h"
 #include "tests/sim/sim.h"
 
-#define SLOTS (SIM_WATCHED * SIM_BLOCKS)
+#define SLOTS	      (SIM_WATCHED * SIM_BLOCKS)
+#define REMEMBERED_NS (30 * SECOND)
 
 uint64_t users_value(unsigned watched, unsigned block, uint64_t number)
 {
@@ -74,6 +75,7 @@ bool users_io(struct sim *sim, unsigned number, unsigned mirror, unsigned watche
 				 .block = block,
 				 .fua = submit.fua,
 				 .visible_ns = sim->now_ns,
+				 .served_ns = device->served_ns,
 				 .begun_ns = sim->now_ns};
 	if (type != KERNEL_FLUSH)
 		expect_begin(expected, bio);
@@ -130,6 +132,7 @@ static void written(struct sim *sim, unsigned node, const struct user_bio *bio)
 	struct expected *expected = bio_expected(sim, bio);
 
 	expected->acknowledged = expected->seen = bio->id;
+	sim->nodes[node].devices[bio->mirror].served_ns = sim->now_ns;
 	expected->writer = node;
 	expected->written_ns = sim->now_ns;
 	expected->discarded = expected->forfeit;
@@ -204,13 +207,31 @@ static void was_read(struct sim *sim, unsigned node, const struct user_bio *bio,
 	expected->seen_on = source;
 }
 
+/* The kernel remembers an error of a leg until its table is replaced, and the daemon until it has checked the disk again. */
+static bool has_failed_for(const struct sim_disk *disk, unsigned node, const struct user_bio *bio)
+{
+	return disk_is_broken(disk, node) ||
+	       disk->error_ns[node] >= sim_before(bio->served_ns, REMEMBERED_NS);
+}
+
+/* A write or a flush may fail only if every leg in sync has failed for this node; a read or a discard, if any disk has. */
 static void check_error(struct sim *sim, unsigned node, const struct user_bio *bio)
 {
+	bool any = false, all = true;
+
+	if (bio->mirror == 0 && sim->options.faults & WRONG_DISK_FAULTS)
+		return;
 	for (unsigned i = 1 + bio->mirror * 3; i <= 3 + bio->mirror * 3; i++)
-		if (sim->disks[i].troubled || sim->options.faults & WRONG_DISK_FAULTS)
-			return;
-	sim_fail(sim, 9, "node %u: request %llu fails, although no disk has", node,
-		 (unsigned long long)bio->id);
+		any |= has_failed_for(&sim->disks[i], node, bio);
+	for (unsigned leg = 0; leg < LEGS; leg++) {
+		const struct sim_disk *disk = truth_disk(sim, bio->mirror, leg);
+
+		if (leg_set_has(truth_kept(sim, bio->mirror), leg))
+			all &= has_failed_for(disk, node, bio);
+	}
+	if (!any || (!all && (bio->type == KERNEL_WRITE || bio->type == KERNEL_FLUSH)))
+		sim_fail(sim, 9, "node %u: request %llu fails, although %s has failed for this node", node,
+			 (unsigned long long)bio->id, any ? "not every leg in sync" : "no disk");
 }
 
 void users_bio_done(struct sim *sim, unsigned number, const struct kernel_output *out)
