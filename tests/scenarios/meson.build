@@ -7,6 +7,7 @@ foreach name : [
     'admission',
     'advice',
     'bad_sectors',
+    'ballots',
     'daemon_restart',
     'deadlines',
     'degraded',

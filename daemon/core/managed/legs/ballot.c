@@ -344,6 +344,7 @@ bool ballot_advance(struct ballot *ballot)
 	case BALLOT_READING: return after_read(ballot, needs_survey(ballot), propose);
 	case BALLOT_PROPOSING: return after_store(ballot, proposed);
 	case BALLOT_CHECKING: return after_read(ballot, false, collect);
+	case BALLOT_COLLECTING: return !ballot_is_possible(ballot, ballot->kept) && lose(ballot);
 	case BALLOT_SURVEYING: return after_read(ballot, true, accept);
 	case BALLOT_ACCEPTING: return after_store(ballot, confirm);
 	case BALLOT_CONFIRMING: return after_read(ballot, false, publish);

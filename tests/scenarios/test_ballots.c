@@ -1,0 +1,460 @@
+/* SPDX-License-Identifier: GPL-2.0-or-later */
+/* The rules of epochs and ballots. Node 3 is in the group, but only the test writes its blocks. */
+#include "protocol/feature_flags.h"
+#include "protocol/heartbeat.h"
+#include "tests/scenarios/shared_steps.h"
+
+#define GHOST	    3
+#define GHOST_ROUND 101
+#define GHOST_VALUE 4242 /* of a setting */
+
+static const struct command BEGIN = {.type = COMMAND_ACTIVATE, .name = MIRROR};
+static const struct command DEGRADED = {.type = COMMAND_ACTIVATE, .name = MIRROR, .degraded = true};
+
+static struct small_cluster *cluster_of(node_id_t active)
+{
+	struct small_cluster *cluster = cluster_new(true);
+
+	for (node_id_t node = 1; node <= active; node++)
+		activate(cluster, node);
+	pass_ms(cluster, 1000);
+	return cluster;
+}
+
+static struct leg_change failure_of(struct small_cluster *cluster, unsigned leg)
+{
+	return (struct leg_change){.wanted = true,
+				   .leg = leg,
+				   .state = LEG_OUT,
+				   .disk = label_on_disk(cluster, leg).legs[leg].disk};
+}
+
+static void begin_failure(struct small_cluster *cluster, node_id_t node, unsigned leg)
+{
+	const struct command fail = {.type = COMMAND_CHANGE_LEG,
+				     .name = MIRROR,
+				     .change = failure_of(cluster, leg)};
+
+	command_begins(cluster, node, &fail);
+}
+
+static enum leg_state state_on(struct small_cluster *cluster, unsigned disk, unsigned leg)
+{
+	return label_on_disk(cluster, disk).legs[leg].state;
+}
+
+static uint32_t setting_on(struct small_cluster *cluster, unsigned disk)
+{
+	return label_on_disk(cluster, disk).upkeep.settings.values[SETTING_RE_ADD_AFTER];
+}
+
+/* `accepted` may be NULL. */
+static void ghost_writes(struct small_cluster *cluster, unsigned leg, struct superblock superblock,
+			 const struct accept_record *accepted)
+{
+	superblock.self = leg;
+	for (size_t i = 0; i < BLOCKS_PER_NODE; i++) {
+		uint8_t *block = metadata_on_disk(cluster, leg) + (GHOST - 1) * HEARTBEAT_NODE_BYTES +
+				 i * BLOCK_BYTES;
+
+		superblock_encode(&superblock, block);
+		if (accepted != NULL)
+			accept_encode(accepted, block);
+	}
+}
+
+static struct superblock ghost_proposal(struct small_cluster *cluster, unsigned leg, uint64_t round,
+					struct leg_change change)
+{
+	const struct superblock current = label_on_disk(cluster, leg);
+	struct superblock proposal = superblock_decided(&current);
+
+	proposal.proposal = change;
+	proposal.generation = generation_of_ballot(current.generation, round,
+						   superblock_kept(&current, &change), GHOST);
+	return proposal;
+}
+
+/* A ballot that changes only a setting has got as far as its accept record on that leg. Returns its decision. */
+static struct superblock ghost_accepts_setting(struct small_cluster *cluster, unsigned leg)
+{
+	struct superblock proposal = ghost_proposal(cluster, leg, GHOST_ROUND,
+						    (struct leg_change){.wanted = false});
+	struct accept_record accepted = {.ballot = proposal.generation,
+					 .next = superblock_decided(&proposal)};
+
+	accepted.next.generation += GENERATION_EPOCH;
+	accepted.next.upkeep.settings.values[SETTING_RE_ADD_AFTER] = GHOST_VALUE;
+	ghost_writes(cluster, leg, proposal, &accepted);
+	return accepted.next;
+}
+
+/* --- a ballot --- */
+
+static void an_accept_record_on_any_kept_leg_is_adopted(void **state)
+{
+	(void)state;
+	for (unsigned leg = 0; leg < LEGS; leg++) {
+		struct small_cluster *cluster = cluster_of(1);
+		struct command set = {.type = COMMAND_SET, .name = MIRROR};
+
+		(void)ghost_accepts_setting(cluster, leg);
+		settings_change_set(&set.settings, SETTING_SPARE_AFTER, 60);
+		writes_wait_from_decision(cluster, 1);
+		command_begins(cluster, 1, &set);
+		assert_int_equal(setting_on(cluster, 0), GHOST_VALUE);
+		writes_wait(cluster, false);
+		assert_int_equal(command_ends(cluster, 1, NULL), 0);
+		cluster_free(cluster);
+	}
+}
+
+static void a_higher_ballot_during_the_accept_record_ends_this_one(void **state)
+{
+	struct small_cluster *cluster = cluster_of(1);
+
+	(void)state;
+	tables_wait(cluster, true);
+	begin_failure(cluster, 1, 1);
+	pass_ms(cluster, 100);
+	heartbeats_wait(cluster, 1); /* each record is written after such a read */
+	tables_wait(cluster, false);
+	pass_ms(cluster, 300);
+	(void)ghost_accepts_setting(cluster, 0);
+	heartbeats_wait(cluster, NODE_NONE);
+	labels_come(cluster);
+	pass_ms(cluster, 5000);
+	assert_int_equal(setting_on(cluster, 0), GHOST_VALUE);
+	writes(cluster, 1, 5);
+	cluster_free(cluster);
+}
+
+static void a_ballot_outbids_those_on_the_disks(void **state)
+{
+	struct small_cluster *cluster = cluster_of(1);
+
+	(void)state;
+	ghost_writes(cluster, 0,
+		     ghost_proposal(cluster, 0, GHOST_ROUND, (struct leg_change){.wanted = false}), NULL);
+	begin_failure(cluster, 1, 1);
+	pass_ms(cluster, 500);
+	assert_int_equal(state_on(cluster, 0, 1), LEG_OUT);
+	cluster_free(cluster);
+}
+
+static void a_leg_resumes_only_when_its_disk_has_the_epoch(void **state)
+{
+	struct small_cluster *cluster = cluster_of(2);
+
+	(void)state;
+	node_hangs(cluster, 1);
+	ghost_writes(cluster, 0, ghost_proposal(cluster, 0, 1, failure_of(cluster, 1)), NULL);
+	pass_ms(cluster, 31000);
+	assert_true(leg_is_suspended(cluster, 2, 1));
+	heartbeats_wait(cluster, 2);
+	ghost_writes(cluster, 0, ghost_accepts_setting(cluster, 0), NULL);
+	pass_ms(cluster, 4000);
+	assert_true(leg_is_suspended(cluster, 2, 1));
+	heartbeats_wait(cluster, NODE_NONE);
+	labels_come(cluster);
+	pass_ms(cluster, 2000);
+	assert_int_equal(setting_on(cluster, 1), GHOST_VALUE);
+	assert_false(leg_is_suspended(cluster, 2, 1));
+	cluster_free(cluster);
+}
+
+/* --- votes --- */
+
+static void a_vote_to_fail_a_leg_waits_for_a_flush_of_the_kept_one(void **state)
+{
+	struct small_cluster *cluster = cluster_of(2);
+
+	(void)state;
+	flushes_wait(cluster, true);
+	begin_failure(cluster, 1, 1);
+	pass_ms(cluster, 20000);
+	assert_true(label_on_disk(cluster, 0).proposal.wanted);
+	flushes_wait(cluster, false);
+	flushes_end(cluster);
+	pass_ms(cluster, 3000);
+	assert_int_equal(state_on(cluster, 0, 1), LEG_OUT);
+	cluster_free(cluster);
+}
+
+static void a_commanded_failure_is_aborted_if_the_kept_leg_loses_its_cache(void **state)
+{
+	struct small_cluster *cluster = cluster_of(2);
+
+	(void)state;
+	tables_wait(cluster, true);
+	begin_failure(cluster, 1, 1);
+	pass_ms(cluster, 100);
+	flush_fails(cluster, 2, 0);
+	tables_wait(cluster, false);
+	pass_ms(cluster, 30000);
+	assert_int_equal(state_on(cluster, 1, 1), LEG_GOOD);
+	assert_int_equal(state_on(cluster, 1, 0), LEG_OUT);
+	cluster_free(cluster);
+}
+
+/* Node 2 has voted to fail leg 1. Then the leader and leg 0 are lost. */
+static struct small_cluster *voted_and_alone(void)
+{
+	struct small_cluster *cluster = cluster_of(2);
+
+	tables_wait(cluster, true);
+	begin_failure(cluster, 1, 1);
+	pass_ms(cluster, 100);
+	node_kill_daemon(cluster, 1);
+	tables_wait(cluster, false);
+	pass_ms(cluster, 100);
+	assert_int_equal(header_on_disk(cluster, 0, 2).vote, label_on_disk(cluster, 0).generation);
+	leg_fails(cluster, 0, NODE_NONE, true);
+	node_is_dead(cluster, 1);
+	return cluster;
+}
+
+static void a_voter_does_not_keep_the_leg_that_it_has_given_up(void **state)
+{
+	struct small_cluster *cluster = voted_and_alone();
+
+	(void)state;
+	pass_ms(cluster, 120000);
+	assert_int_equal(state_on(cluster, 1, 0), LEG_GOOD);
+	assert_true(leg_is_suspended(cluster, 2, 1));
+	cluster_free(cluster);
+}
+
+static void a_node_that_has_not_voted_can_still_keep_that_leg(void **state)
+{
+	struct small_cluster *cluster = cluster_of(2);
+
+	(void)state;
+	tables_wait(cluster, true);
+	begin_failure(cluster, 1, 1);
+	pass_ms(cluster, 100);
+	node_kill_daemon(cluster, 1);
+	node_is_dead(cluster, 1);
+	leg_fails(cluster, 0, NODE_NONE, true);
+	flush_fails(cluster, 2, 0);
+	tables_wait(cluster, false);
+	pass_ms(cluster, 30000);
+	assert_int_equal(state_on(cluster, 1, 0), LEG_OUT);
+	writes(cluster, 2, 5);
+	cluster_free(cluster);
+}
+
+/* The ballot was open before node 1 activated, so it may have been decided without that node. */
+static void an_activation_is_bound_by_open_ballots(void **state)
+{
+	struct small_cluster *cluster = cluster_of(1);
+
+	(void)state;
+	deactivate(cluster, 1);
+	ghost_writes(cluster, 0, ghost_proposal(cluster, 0, 1, failure_of(cluster, 1)), NULL);
+	flushes_wait(cluster, true);
+	command_begins(cluster, 1, &BEGIN);
+	pass_ms(cluster, 1000);
+	leg_fails(cluster, 0, NODE_NONE, true);
+	flush_fails(cluster, 1, 0);
+	heartbeats_wait(cluster, 1);
+	pass_ms(cluster, 100);
+	heartbeats_wait(cluster, NODE_NONE);
+	labels_come(cluster);
+	pass_ms(cluster, 60000);
+	assert_int_equal(label_on_disk(cluster, 1).proposal.leg, 1);
+	cluster_free(cluster);
+}
+
+/* --- who leads --- */
+
+static void a_node_that_has_stopped_does_not_lead(void **state)
+{
+	struct small_cluster *cluster = cluster_of(2);
+
+	(void)state;
+	leg_fails(cluster, 1, 1, true);
+	leg_fails(cluster, 0, 2, true);
+	(void)ask(cluster, 1, ULOG_FLUSH, 5);
+	pass_ms(cluster, 20000);
+	assert_int_equal(state_on(cluster, 0, 1), LEG_OUT);
+	node_kill_daemon(cluster, 1);
+	node_is_dead(cluster, 1);
+	pass_ms(cluster, 120000);
+	assert_false(label_on_disk(cluster, 1).proposal.wanted);
+	assert_int_equal(state_on(cluster, 1, 0), LEG_GOOD);
+	cluster_free(cluster);
+}
+
+/* Disk 0 takes no writes, and shows that a ballot may have decided against leg 1. */
+static void an_activating_node_fails_a_leg_only_if_no_ballot_there_objects(void **state)
+{
+	(void)state;
+	for (unsigned objects = 0; objects <= 1; objects++) {
+		struct small_cluster *cluster = cluster_of(1);
+
+		deactivate(cluster, 1);
+		if (objects)
+			ghost_writes(cluster, 0, ghost_proposal(cluster, 0, 1, failure_of(cluster, 1)), NULL);
+		disk_changes(cluster, 0, NODE_NONE, (struct disk_change){.refuses_writes = true});
+		command_begins(cluster, 1, &BEGIN);
+		pass_ms(cluster, 60000);
+		assert_int_equal(state_on(cluster, 1, 0), objects ? LEG_GOOD : LEG_OUT);
+		cluster_free(cluster);
+	}
+}
+
+/* --- activate --degraded --- */
+
+static void a_degraded_activation_outranks_later_epochs_and_adopts_no_legs(void **state)
+{
+	struct small_cluster *cluster = cluster_of(1);
+	struct superblock later;
+
+	(void)state;
+	deactivate(cluster, 1);
+	later = ghost_accepts_setting(cluster, 0);
+	later.generation += 10 * GENERATION_EPOCH;
+	ghost_writes(cluster, 1, later, NULL);
+	leg_fails(cluster, 1, NODE_NONE, true);
+	writes_wait_from_decision(cluster, 1);
+	command_begins(cluster, 1, &DEGRADED);
+	pass_ms(cluster, 3000);
+	assert_int_equal(state_on(cluster, 0, 1), LEG_OUT);
+	assert_true(label_on_disk(cluster, 0).generation > later.generation);
+	assert_int_equal(setting_on(cluster, 0), GHOST_VALUE);
+	writes_wait(cluster, false);
+	assert_int_equal(command_ends(cluster, 1, NULL), 0);
+	cluster_free(cluster);
+}
+
+static void a_participant_does_not_vote_for_a_degraded_activation(void **state)
+{
+	struct small_cluster *cluster = cluster_of(2);
+	struct superblock forced = ghost_proposal(cluster, 0, 2, failure_of(cluster, 1));
+
+	(void)state;
+	node_hangs(cluster, 1);
+	ghost_writes(cluster, 0, forced, NULL);
+	pass_ms(cluster, 40000);
+	assert_int_not_equal(header_on_disk(cluster, 0, 2).vote, forced.generation);
+	cluster_free(cluster);
+}
+
+/* Its ballot is in an epoch that the other disk has left behind. */
+static void an_activation_waits_for_an_absent_node_that_gives_up_a_disk(void **state)
+{
+	struct small_cluster *cluster = cluster_new_of(&(struct cluster_shape){
+	    .nodes = CLUSTER_NODES, .mirrors = 2, .regions = CLUSTER_REGIONS, .clean = true});
+	luid_t former = table_of(cluster, 2);
+
+	(void)state;
+	activate(cluster, 1);
+	deactivate(cluster, 1);
+	activate_mirror(cluster, GHOST, 1); /* so that it holds its lock */
+	ghost_writes(cluster, 1, ghost_proposal(cluster, 1, 2, failure_of(cluster, 0)), NULL);
+	ghost_writes(cluster, 0, ghost_accepts_setting(cluster, 0), NULL);
+	node_kill_daemon(cluster, GHOST);
+	command_begins(cluster, 2, &BEGIN);
+	pass_ms(cluster, 20000);
+	assert_int_equal(table_of(cluster, 2), former);
+	node_is_dead(cluster, GHOST);
+	pass_ms(cluster, 5000);
+	writes(cluster, 2, 5);
+	cluster_free(cluster);
+}
+
+/* --- deactivation --- */
+
+static void a_stopped_node_leaves_without_the_disk_that_it_lacks(void **state)
+{
+	const struct command end = {.type = COMMAND_DEACTIVATE, .name = MIRROR};
+	struct small_cluster *cluster = cluster_of(2);
+	struct core_status *status;
+
+	(void)state;
+	leg_fails(cluster, 1, 1, true);
+	leg_fails(cluster, 0, 2, true);
+	(void)ask(cluster, 1, ULOG_FLUSH, 5);
+	pass_ms(cluster, 20000);
+	node_kill_daemon(cluster, 1);
+	node_is_dead(cluster, 1);
+	assert_int_equal(command(cluster, 2, &end, NULL), 0);
+	pass_ms(cluster, 20000);
+	status = status_of(cluster, 2);
+	assert_int_equal(status->mirror_count, 0);
+	core_status_free(status);
+	cluster_free(cluster);
+}
+
+/* --- conversion --- */
+
+static unsigned version_on_disks(struct small_cluster *cluster)
+{
+	assert_int_equal(generation_version(label_on_disk(cluster, 0).generation),
+			 generation_version(label_on_disk(cluster, 1).generation));
+	return generation_version(label_on_disk(cluster, 0).generation);
+}
+
+static void an_older_member_defers_the_conversion_until_a_leg_changes(void **state)
+{
+	struct small_cluster *cluster = cluster_new(true);
+
+	(void)state;
+	node_is_older(cluster, GHOST);
+	activate(cluster, 1);
+	pass_ms(cluster, 60000);
+	assert_int_equal(version_on_disks(cluster), 1);
+	begin_failure(cluster, 1, 1);
+	assert_int_equal(command_ends(cluster, 1, NULL), 0);
+	assert_int_equal(generation_version(label_on_disk(cluster, 0).generation), 2);
+	cluster_free(cluster);
+}
+
+static void no_ballot_begins_while_an_older_daemon_runs_the_mirror(void **state)
+{
+	struct small_cluster *cluster = cluster_new(true);
+
+	(void)state;
+	node_is_older(cluster, GHOST);
+	activate(cluster, 1);
+	activate(cluster, 2);
+	leg_fails(cluster, 0, 2, true);
+	leg_fails(cluster, 1, 2, true);
+	pass_ms(cluster, 3000);
+	node_is_older(cluster, 2);
+	node_hangs(cluster, 2); /* with the report that it cannot lead */
+	begin_failure(cluster, 1, 1);
+	pass_ms(cluster, 20000);
+	assert_int_equal(version_on_disks(cluster), 1);
+	node_kill_daemon(cluster, 2);
+	node_is_dead(cluster, 2);
+	pass_ms(cluster, 20000);
+	assert_int_equal(generation_version(label_on_disk(cluster, 0).generation), 2);
+	cluster_free(cluster);
+}
+
+int main(void)
+{
+	const struct CMUnitTest tests[] = {
+	    cmocka_unit_test(an_accept_record_on_any_kept_leg_is_adopted),
+	    cmocka_unit_test(a_higher_ballot_during_the_accept_record_ends_this_one),
+	    cmocka_unit_test(a_ballot_outbids_those_on_the_disks),
+	    cmocka_unit_test(a_leg_resumes_only_when_its_disk_has_the_epoch),
+	    cmocka_unit_test(a_vote_to_fail_a_leg_waits_for_a_flush_of_the_kept_one),
+	    cmocka_unit_test(a_commanded_failure_is_aborted_if_the_kept_leg_loses_its_cache),
+	    cmocka_unit_test(a_voter_does_not_keep_the_leg_that_it_has_given_up),
+	    cmocka_unit_test(a_node_that_has_not_voted_can_still_keep_that_leg),
+	    cmocka_unit_test(an_activation_is_bound_by_open_ballots),
+	    cmocka_unit_test(a_node_that_has_stopped_does_not_lead),
+	    cmocka_unit_test(an_activating_node_fails_a_leg_only_if_no_ballot_there_objects),
+	    cmocka_unit_test(a_degraded_activation_outranks_later_epochs_and_adopts_no_legs),
+	    cmocka_unit_test(a_participant_does_not_vote_for_a_degraded_activation),
+	    cmocka_unit_test(an_activation_waits_for_an_absent_node_that_gives_up_a_disk),
+	    cmocka_unit_test(a_stopped_node_leaves_without_the_disk_that_it_lacks),
+	    cmocka_unit_test(an_older_member_defers_the_conversion_until_a_leg_changes),
+	    cmocka_unit_test(no_ballot_begins_while_an_older_daemon_runs_the_mirror),
+	};
+
+	return cmocka_run_group_tests(tests, NULL, NULL);
+}
