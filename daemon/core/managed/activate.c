@@ -440,6 +440,8 @@ static bool begin_incarnation(struct mirror *mirror)
 	area->header.lock = (struct window){0};
 	area->header.vote = 0;
 	pledge_reset(context);
+	/* Without its pledge this node may follow a proposal that it had to ignore, and needs time to read that. */
+	mirror->isolation.since_ns = 0;
 	lifecycle_store_header(mirror);
 	mirror->context.slot_claimed = true;
 	return lifecycle_move(mirror, PHASE_ENTERING);
