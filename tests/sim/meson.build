@@ -12,6 +12,7 @@ seed_runs = [
   ['faults that are held', 300, ['--hold', '--steps=5000']],
   ['one leg at first', 200, ['--one-leg', '--faults=all']],
   ['no loop driver', 200, ['--no-loop', '--faults=all']],
+  ['dense ballots', 300, ['--small', '--nodes=2..4', '--steps=10000', '--faults=ballot,slow,disk,life,kill,cache,hang,partition']],
   ['growth', 200, ['--reserve', '--faults=all']],
 ]
 foreach faults : ['none', 'kill', 'pause', 'node', 'partition', 'corosync', 'power', 'disk', 'sector,disk,node', 'socket,kill',
