@@ -50,7 +50,7 @@ void disk_clear_metadata(struct sim_disk *disk)
 void disk_blank(struct sim *sim, struct sim_disk *disk)
 {
 	disk_clear_metadata(disk);
-	disk->wrong = disk->old_re_add = false;
+	disk->wrong = false;
 	random_uuid(sim, &disk->uuid);
 	for (unsigned i = 0; i < SIM_WATCHED; i++)
 		for (unsigned block = 0; block < SIM_BLOCKS; block++) {

@@ -136,9 +136,8 @@ struct sim_disk {
 	uint32_t flush_fails_once;	  /* nodes (by bit) */
 	bool has_bad_block; /* the metadata block at `bad_bytes` cannot be read until it is written */
 	uint64_t bad_bytes;
-	bool wrong;	    /* rolled back, overwritten or a clone */
-	unsigned wrong_leg; /* that it was then */
-	bool old_re_add;    /* its last `re-add` was that of release 0.2, which erases the heartbeats */
+	bool wrong;		     /* rolled back, overwritten or a clone */
+	unsigned wrong_leg;	     /* that it was then */
 	uint64_t written_generation; /* of the last superblock that a story has seen */
 	/* truth.c */
 	uint64_t given_up_under; /* generation with which `activate --degraded` fails it; 0: none does */

@@ -109,12 +109,6 @@ static bool read_status(struct sim *sim, const struct tool *tool, struct status_
 	return found;
 }
 
-/* `re-add` of release 0.2 erases the heartbeats, which some runs without wrong disks imitate. */
-static bool erases_heartbeats(const struct sim *sim)
-{
-	return sim->options.seed % 4 == 3 && !(sim->options.faults & WRONG_DISK_FAULTS);
-}
-
 static bool may_return(struct sim *sim, const struct sim_disk *returning, const struct sim_disk *source)
 {
 	const struct sim_disk *disks[] = {returning, source};
@@ -127,7 +121,7 @@ static bool may_return(struct sim *sim, const struct sim_disk *returning, const 
 	}
 	if (heartbeats_judge_returning(&found[0], &found[1]).kind == DISK_INTACT)
 		return true;
-	if (!returning->wrong && !source->wrong && !erases_heartbeats(sim))
+	if (!returning->wrong && !source->wrong)
 		sim_fail(sim, 7, "re-add refuses disk %u, which is healthy", returning->number);
 	return false;
 }
@@ -227,16 +221,14 @@ static void clear_slots(struct sim_disk *disk)
 	free(before);
 }
 
-static void write_label(struct sim *sim, struct tool *tool)
+static void write_label(struct tool *tool)
 {
 	struct sim_disk *disk = tool->disk;
 	uint8_t *before = memcpy(sim_alloc(SUPERBLOCK_AREA_BYTES), disk->metadata, SUPERBLOCK_AREA_BYTES);
 
 	disk->uuid = tool->label.legs[tool->leg].disk;
-	disk->old_re_add = tool->re_adds && erases_heartbeats(sim);
 	disk_write_label(disk, &tool->label);
-	for (size_t at = HEARTBEAT_OFFSET; at < SUPERBLOCK_AREA_BYTES && tool->re_adds && !disk->old_re_add;
-	     at += BLOCK_BYTES)
+	for (size_t at = HEARTBEAT_OFFSET; at < SUPERBLOCK_AREA_BYTES && tool->re_adds; at += BLOCK_BYTES)
 		memcpy(disk->metadata + at, before + at, BLOCK_BYTES - HEARTBEAT_OFFSET);
 	free(before);
 }
@@ -253,7 +245,7 @@ static enum tool_step land(struct sim *sim, struct tool *tool)
 	case TOOL_CLEARS_SLOTS:
 		clear_slots(tool->disk);
 		return tool->re_adds ? TOOL_REQUESTS : TOOL_WRITES_LABEL;
-	default: write_label(sim, tool); return tool->re_adds ? TOOL_CLEARS_SLOTS : TOOL_REQUESTS;
+	default: write_label(tool); return tool->re_adds ? TOOL_CLEARS_SLOTS : TOOL_REQUESTS;
 	}
 }
 

@@ -37,29 +37,12 @@ static bool is_about_replaced_wrong_disk(struct sim *sim, unsigned number, const
 	return false;
 }
 
-/* A known limit: a node may reject a disk as stale after the `re-add` of release 0.2, but only before it is in sync. */
-static bool is_about_old_re_add(struct sim *sim, const char *text)
-{
-	const char *leg = strstr(text, "leg ");
-	unsigned number = leg != NULL && leg[strlen("leg ")] == '1';
-
-	for (unsigned i = 0; i < sim->mirror_count && leg != NULL; i++) {
-		const struct sim_disk *disk = truth_disk(sim, i, number);
-
-		if (strstr(text, sim->mirrors[i].name) != NULL && disk != NULL && disk->old_re_add)
-			return truth_label(sim, i)->legs[number].state != LEG_GOOD &&
-			       strstr(text, disk_fault_text(DISK_STALE)) != NULL;
-	}
-	return false;
-}
-
 void wrong_disk_message(struct sim *sim, unsigned node, const char *text)
 {
 	struct incident *incident = &sim->incident;
 	const char *leg = strstr(text, "leg ");
 
-	if (is_about_reused_disk(sim, text) || is_about_replaced_wrong_disk(sim, node, text) ||
-	    is_about_old_re_add(sim, text))
+	if (is_about_reused_disk(sim, text) || is_about_replaced_wrong_disk(sim, node, text))
 		return;
 	if (strstr(text, disk_fault_text(DISK_STALE)) == NULL &&
 	    strstr(text, disk_fault_text(DISK_REASSIGNED)) == NULL &&
