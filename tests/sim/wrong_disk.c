@@ -247,12 +247,22 @@ static void follow_clone(struct sim *sim)
 
 	incident->unanswered |= !can_answer(sim, incident->peer, incident->joiner) ||
 				joiner->view != incident->view || !is_steady(sim);
-	if (sim->now_ns < incident->due_ns || (joiner->up && joiner->devices[0].remembered))
+	/* Once the leg has failed, the node can activate the mirror without it. */
+	if (sim->now_ns < incident->due_ns || (joiner->up && joiner->devices[0].remembered &&
+					       truth_label(sim, 0)->legs[incident->leg].state != LEG_OUT))
 		return;
 	for (unsigned i = 0; i < SIM_COMMANDS; i++)
 		if (joiner->commands[i].token != 0)
 			return;
 	end_incident(sim);
+}
+
+/* The incident may have destroyed the only copy of the decision that brings the disk in. */
+static bool is_joining(struct sim *sim, const struct sim_disk *disk)
+{
+	const struct leg_change *proposal = &truth_label(sim, 0)->proposal;
+
+	return proposal->wanted && uuid_equal(&proposal->disk, &disk->uuid);
 }
 
 static void follow_wrong_leg(struct sim *sim)
@@ -261,7 +271,7 @@ static void follow_wrong_leg(struct sim *sim)
 
 	incident->old_nodes &= nodes_in_use(sim);
 	wrong_disk_count_time(sim);
-	if (truth_disk(sim, 0, incident->leg) != incident->disk) {
+	if (truth_disk(sim, 0, incident->leg) != incident->disk && !is_joining(sim, incident->disk)) {
 		end_incident(sim);
 	} else if (!other_leg_is_complete(sim)) {
 		sim_trace(sim, 0, "no intact leg has all data: nothing more is promised");
