@@ -29,11 +29,12 @@ bool salvage_is_marker(const uint8_t sector[SECTOR_BYTES])
 
 static void put_marker(uint8_t ret_block[BLOCK_BYTES], size_t offset_bytes, uint64_t identity)
 {
-	static const uint8_t title[] = MARKER_TITLE;
+	struct bytes_writer writer;
 
 	memset(ret_block, 0, BLOCK_BYTES);
-	memcpy(ret_block + offset_bytes, title, SECTOR_TITLE_BYTES);
-	bytes_put_u64(ret_block + offset_bytes + SECTOR_TITLE_BYTES, identity);
+	bytes_writer_init_borrowed(&writer, ret_block + offset_bytes, SECTOR_BYTES);
+	bytes_write_span(&writer, MARKER_TITLE, SECTOR_TITLE_BYTES);
+	bytes_write_u64(&writer, identity);
 }
 
 static int read_scratch(const struct reader *reader, uint64_t block)

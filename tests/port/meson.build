@@ -11,6 +11,7 @@ foreach name : [
     'find',
     'netlink',
     'process',
+    'salvaged_reads',
     'table_files',
     'targets',
     'worker',

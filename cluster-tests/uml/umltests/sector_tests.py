@@ -14,7 +14,8 @@ UNUSED_HEADER = HEADERS_BLOCK + 1
 
 
 def is_readable(node: Node, mirror: Mirror, disk: str, block: int) -> bool:
-    command = node.start("dd", f"if={mirror.disk_device(disk)}", "of=/dev/null", "bs=4k", f"skip={block}", "count=1", "iflag=direct")
+    device = mirror.disk_device(disk)
+    command = node.start("dd", f"if={device}", "of=/dev/null", "bs=4k", f"skip={block}", "count=1", "iflag=direct")
     return command.wait(60) == 0
 
 
