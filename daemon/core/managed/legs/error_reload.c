@@ -64,6 +64,9 @@ bool error_reload_advance(struct error_reload *reload, bool requests_wait)
 	if (!context_devices_exist(context) || devices_applying(devices) != NULL ||
 	    devices_reload_is_pending(devices) || context->superblock.proposal.wanted)
 		return false;
+	/* A suspended table reports errors that may be over. It is replaced when it resumes, and its writes are tried again. */
+	if (context->devices.now == DEVICES_SUSPENDED)
+		return false;
 	for (unsigned leg = 0; leg < LEGS; leg++)
 		writes_fail |= devices_leg_fails_writes(devices, leg);
 	writes_fail &= all_in_sync_legs_fail(reload);
