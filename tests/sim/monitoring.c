@@ -79,6 +79,25 @@ static bool has_long_wait(const struct sim_node *node, unsigned mirror, uint64_t
 	return false;
 }
 
+/*
+ * A leg change also holds up the log request of a write that has already failed. It puts off the reload, too, without which the
+ * kernel keeps failing writes for an error that is over.
+ */
+static bool is_false_alarm(struct sim *sim, const struct sim_node *node, unsigned mirror,
+			   const struct status_mirror *status, uint64_t at_ns)
+{
+	const struct sim_device *device = &node->devices[mirror];
+	uint64_t lately_ns = sim_before(at_ns, 2 * IO_OUTAGE_NS);
+	bool is_changing = truth_label(sim, mirror)->proposal.wanted;
+
+	if (status->oldest_wait_ns >= IO_OUTAGE_NS && !has_long_wait(node, mirror, at_ns) &&
+	    !(is_changing && kernel_requests_waiting(node->kernel) > 0))
+		return true;
+	return status->io_errors && device->error_ns < lately_ns &&
+	       !(is_changing &&
+		 disturbance_of_mirror(sim, mirror, node->id, sim_before(device->served_ns, 0)));
+}
+
 static void check_status(struct sim *sim, const struct sim_node *node, unsigned mirror, uint64_t at_ns)
 {
 	const char *outage = find_outage(node, mirror, at_ns);
@@ -94,8 +113,7 @@ static void check_status(struct sim *sim, const struct sim_node *node, unsigned 
 		sim_fail(sim, 8, "node %u: I/O on %s %s, but the status is %s, %s", node->id,
 			 sim->mirrors[mirror].name, outage, mirror_state_name(status.state),
 			 status_reason_name(status.trouble.reason));
-	if (!outage && ((status.oldest_wait_ns >= IO_OUTAGE_NS && !has_long_wait(node, mirror, at_ns)) ||
-			status.io_errors))
+	if (!outage && is_false_alarm(sim, node, mirror, &status, at_ns))
 		sim_fail(sim, 8, "node %u: false alarm for %s: %s", node->id, status.name,
 			 status.trouble.text);
 	for (unsigned leg = 0; leg < LEGS; leg++)
