@@ -344,8 +344,10 @@ static void a_participant_does_not_vote_for_a_degraded_activation(void **state)
 /* Its ballot is in an epoch that the other disk has left behind. */
 static void an_activation_waits_for_an_absent_node_that_gives_up_a_disk(void **state)
 {
-	struct small_cluster *cluster = cluster_new_of(&(struct cluster_shape){
-	    .nodes = CLUSTER_NODES, .mirrors = 2, .regions = CLUSTER_REGIONS, .clean = true});
+	struct small_cluster *cluster = cluster_new_of(&(struct cluster_shape){.nodes = CLUSTER_NODES,
+									       .mirrors = 2,
+									       .regions = CLUSTER_REGIONS,
+									       .clean = true});
 	luid_t former = table_of(cluster, 2);
 
 	(void)state;
@@ -434,6 +436,35 @@ static void no_ballot_begins_while_an_older_daemon_runs_the_mirror(void **state)
 	cluster_free(cluster);
 }
 
+/* The older leader could return and commit with that vote, and the first record of version 2 would hide the commit. */
+static void a_vote_for_an_older_leader_is_withdrawn_before_the_first_ballot(void **state)
+{
+	struct small_cluster *cluster = cluster_new(true);
+	struct superblock proposal;
+
+	(void)state;
+	node_is_older(cluster, GHOST);
+	activate(cluster, 1);
+	activate(cluster, 2);
+	node_is_older(cluster, 1);
+	node_hangs(cluster, 1);
+	proposal = label_on_disk(cluster, 0);
+	proposal.generation += GENERATION_NODES;
+	proposal.proposal = failure_of(cluster, 1);
+	ghost_writes(cluster, 0, proposal, NULL);
+	pass_ms(cluster, 31000);
+	assert_int_equal(header_on_disk(cluster, 0, 2).vote, proposal.generation);
+	writes_wait_from_superblock(cluster, 2);
+	node_kill_daemon(cluster, 1);
+	node_is_dead(cluster, 1);
+	pass_ms(cluster, 1000);
+	assert_int_equal(header_on_disk(cluster, 0, 2).vote, 0);
+	writes_wait(cluster, false);
+	pass_ms(cluster, 5000);
+	assert_int_equal(state_on(cluster, 0, 1), LEG_OUT);
+	cluster_free(cluster);
+}
+
 int main(void)
 {
 	const struct CMUnitTest tests[] = {
@@ -454,6 +485,7 @@ int main(void)
 	    cmocka_unit_test(a_stopped_node_leaves_without_the_disk_that_it_lacks),
 	    cmocka_unit_test(an_older_member_defers_the_conversion_until_a_leg_changes),
 	    cmocka_unit_test(no_ballot_begins_while_an_older_daemon_runs_the_mirror),
+	    cmocka_unit_test(a_vote_for_an_older_leader_is_withdrawn_before_the_first_ballot),
 	};
 
 	return cmocka_run_group_tests(tests, NULL, NULL);

@@ -459,7 +459,7 @@ static bool settle(struct mirror *mirror)
 	if (degraded && !disks_all_work(context) && !disk_is_lost(mirror))
 		return context_phase(context) == PHASE_LEAVING;
 	if (context_is_in_use(context) &&
-	    (context_superblock_is_old(context) ||
+	    (context_superblock_is_old(context) || (!degraded && isolation_is_lasting(&mirror->isolation)) ||
 	     (!disks_are_ready && (!degraded || nodes_others_are_running(context)))))
 		return wait_for_missing_disk(mirror);
 	return begin_incarnation(mirror);

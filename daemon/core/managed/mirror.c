@@ -10,6 +10,7 @@
 #include "common/memory.h"
 #include "daemon/core/managed/activate.h"
 #include "daemon/core/managed/deactivate.h"
+#include "daemon/core/managed/legs/conversion.h"
 #include "daemon/core/managed/legs/request.h"
 #include "daemon/core/managed/lifecycle.h"
 #include "daemon/core/managed/metadata/fitting.h"
@@ -75,7 +76,8 @@ static void create_modules(struct mirror *mirror, bool devices_exist)
 						     .devices = &mirror->devices,
 						     .read_repair = &mirror->copier.read_repair};
 	mirror->follow = (struct follow){.context = context};
-	participant_init(&mirror->participant, context, &mirror->devices, &mirror->copier, &mirror->recovery);
+	participant_init(&mirror->participant, context, &mirror->devices, &mirror->copier, &mirror->recovery,
+			 &mirror->ballot);
 	rebuild_check_init(&mirror->rebuild_check, context);
 	grow_init(&mirror->grow, context, &mirror->devices, &mirror->copier);
 	survivor_init(&mirror->survivor, context);
@@ -314,7 +316,8 @@ static bool step_legs(struct mirror *mirror)
  */
 static bool defers_slot(const struct context *context)
 {
-	return !context->participates && context_superblock_is_old(context) &&
+	return !context->participates &&
+	       (context_superblock_is_old(context) || conversion_is_writing(context)) &&
 	       !context_needs_upgrade(context) && context_phase(context) != PHASE_HOLDING &&
 	       context_phase(context) != PHASE_REMOVING;
 }
@@ -683,6 +686,8 @@ static enum member_role role(const struct mirror *mirror)
 {
 	const struct context *context = &mirror->context;
 
+	if (!context->participates && conversion_is_writing(context))
+		return leg_leader_is_eligible(&mirror->leader) ? MEMBER_CAN_LEAD : MEMBER_FOLLOWS;
 	/* This incarnation neither writes nor resyncs, and never will again. Isolated nodes stop for one that would lead. */
 	if (context_phase(context) == PHASE_SETTLING)
 		return degraded_is_allowed(context) && nodes_others_are_running(context) &&

@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 #include "daemon/core/managed/legs/ballot.h"
 
+#include "daemon/core/managed/legs/conversion.h"
 #include "daemon/core/managed/metadata/degraded.h"
 #include "daemon/core/managed/metadata/disks.h"
 #include "daemon/core/managed/metadata/heartbeat.h"
@@ -15,6 +16,7 @@
 
 enum ballot_state {
 	BALLOT_IDLE,
+	BALLOT_WITHDRAWING,
 	BALLOT_READING,
 	BALLOT_PROPOSING,
 	BALLOT_CHECKING,
@@ -26,7 +28,8 @@ enum ballot_state {
 };
 
 static const struct machine_state STATES[] = {
-    [BALLOT_IDLE] = {"idle", TO(BALLOT_READING)},
+    [BALLOT_IDLE] = {"idle", TO(BALLOT_WITHDRAWING) | TO(BALLOT_READING)},
+    [BALLOT_WITHDRAWING] = {"withdrawing a vote", TO(BALLOT_IDLE) | TO(BALLOT_READING)},
     [BALLOT_READING] = {"reading", TO(BALLOT_IDLE) | TO(BALLOT_PROPOSING)},
     [BALLOT_PROPOSING] = {"proposing", TO(BALLOT_IDLE) | TO(BALLOT_CHECKING)},
     [BALLOT_CHECKING] = {"checking", TO(BALLOT_IDLE) | TO(BALLOT_COLLECTING)},
@@ -89,7 +92,7 @@ static bool is_outranked(const struct ballot *ballot)
 {
 	const struct context *context = ballot->context;
 
-	if (ballot->state.now == BALLOT_READING)
+	if (ballot->state.now <= BALLOT_READING)
 		return context->superblock.generation != ballot->basis;
 	return context->superblock.generation > ballot->generation ||
 	       superblock_ballots(context, ballot->kept).highest > ballot->generation ||
@@ -135,7 +138,27 @@ bool ballot_begin(struct ballot *ballot, const struct superblock *wanted)
 	ballot->is_forced = needs_pledge(context, kept) && degraded_forces(context);
 	if (ballot->is_forced)
 		pledge_reset(context);
-	return read_and_move(ballot, BALLOT_READING);
+	ballot->slot_version = conversion_withdraw_vote(context);
+	ballot->headers_ticket = 0;
+	return ballot->slot_version != 0 ? move(ballot, BALLOT_WITHDRAWING)
+					 : read_and_move(ballot, BALLOT_READING);
+}
+
+/* An older daemon that has counted the vote has its slot in use by now. The leader ends the ballot when it sees that. */
+static bool await_withdrawal(struct ballot *ballot)
+{
+	const struct context *context = ballot->context;
+
+	if (!ballot_is_possible(ballot, ballot->kept))
+		return lose(ballot);
+	for (unsigned leg = 0; leg < LEGS; leg++)
+		if (leg_set_has(ballot->kept, leg) &&
+		    context->area->header_stored[leg] < ballot->slot_version)
+			return false;
+	if (ballot->headers_ticket == 0)
+		ballot->headers_ticket = peers_ask(context->peers);
+	return peers_answered(context->peers, ballot->headers_ticket) &&
+	       read_and_move(ballot, BALLOT_READING);
 }
 
 /* --- reading --- */
@@ -336,11 +359,12 @@ bool ballot_advance(struct ballot *ballot)
 	if (ballot->state.now == BALLOT_PUBLISHING)
 		return await_publication(ballot);
 	if (is_outranked(ballot) || (ballot->is_forced && !degraded_forces(ballot->context)))
-		return ballot->state.now == BALLOT_READING ? move(ballot, BALLOT_IDLE) : lose(ballot);
+		return ballot->state.now <= BALLOT_READING ? move(ballot, BALLOT_IDLE) : lose(ballot);
 	/* This node may have voted, or learnt of a vote, since the ballot began. */
 	if (ballot->state.now <= BALLOT_SURVEYING && !may_keep(ballot->context, ballot->kept))
 		return lose(ballot);
 	switch (ballot->state.now) {
+	case BALLOT_WITHDRAWING: return await_withdrawal(ballot);
 	case BALLOT_READING: return after_read(ballot, needs_survey(ballot), propose);
 	case BALLOT_PROPOSING: return after_store(ballot, proposed);
 	case BALLOT_CHECKING: return after_read(ballot, false, collect);

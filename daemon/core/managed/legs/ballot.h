@@ -18,7 +18,7 @@ struct ballot {
 	bool is_forced;		  /* by `activate --degraded` */
 	struct superblock wanted; /* the next one; its `proposal` is not carried out yet */
 	struct accept_record accepted;
-	uint64_t read_ticket, headers_ticket;
+	uint64_t read_ticket, headers_ticket, slot_version;
 	uint64_t retry_ns, blocked_until_ns;
 };
 

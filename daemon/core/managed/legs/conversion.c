@@ -2,6 +2,7 @@
 #include "daemon/core/managed/legs/conversion.h"
 
 #include "daemon/core/managed/metadata/nodes.h"
+#include "daemon/core/managed/metadata/own_blocks.h"
 
 static bool is_converted(const struct context *context)
 {
@@ -47,4 +48,21 @@ bool conversion_is_due(const struct context *context)
 		if (context->peers->headers[node - 1].is_older)
 			return false;
 	return replica_all_support(&context->host->replica, (struct features){.compatible = FEATURE_BALLOTS});
+}
+
+bool conversion_is_writing(const struct context *context)
+{
+	for (unsigned leg = 0; leg < LEGS && !is_converted(context); leg++)
+		if (context->own_blocks[leg].is_writing)
+			return true;
+	return false;
+}
+
+uint64_t conversion_withdraw_vote(const struct context *context)
+{
+	if (is_converted(context) || !context->superblock.proposal.wanted)
+		return 0;
+	context->area->header.vote = 0;
+	area_header_changed(context->area);
+	return area_hurry(context->area);
 }

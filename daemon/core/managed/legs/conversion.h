@@ -17,4 +17,13 @@ node_id_t conversion_obstacle(const struct context *context);
 /* Nothing shows an older daemon in the cluster, so the mirror is converted although no superblock has to be written. */
 bool conversion_is_due(const struct context *context);
 
+/*
+ * The first record of version 2 is in flight. It would hide what an older daemon commits meanwhile, so this node must remain one
+ * whose vote that daemon needs and does not get.
+ */
+bool conversion_is_writing(const struct context *context);
+
+/* For the same reason, before a ballot. Returns the slot version that has withdrawn a vote for an older leader; 0 after conversion. */
+uint64_t conversion_withdraw_vote(const struct context *context);
+
 #endif

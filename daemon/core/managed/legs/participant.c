@@ -3,6 +3,7 @@
 
 #include <syslog.h>
 
+#include "daemon/core/managed/legs/conversion.h"
 #include "daemon/core/managed/legs/rules.h"
 #include "daemon/core/managed/metadata/disks.h"
 #include "daemon/core/managed/metadata/fitting.h"
@@ -33,12 +34,13 @@ static const struct machine_state STATES[] = {
 
 void participant_init(struct participant *participant, const struct context *context,
 		      const struct devices *devices, const struct copier *copier,
-		      const struct slot_recovery *recovery)
+		      const struct slot_recovery *recovery, const struct ballot *ballot)
 {
 	*participant = (struct participant){.context = context,
 					    .devices = devices,
 					    .copier = copier,
 					    .recovery = recovery,
+					    .ballot = ballot,
 					    .state.states = STATES};
 }
 
@@ -78,6 +80,9 @@ static bool is_quiesced(const struct participant *participant)
 
 	if (generation_node(context->superblock.generation) == context->node &&
 	    (own_blocks_legs(context, STORE_PENDING) & kept_legs(context)) != 0)
+		return false;
+	if (!generation_has_epoch(context->superblock.generation) &&
+	    (!ballot_is_idle(participant->ballot) || conversion_is_writing(context)))
 		return false;
 	if (!devices_leg_is_quiesced(participant->devices, proposal->leg))
 		return false;

@@ -9,6 +9,7 @@
 #ifndef DAEMON_CORE_MIRROR_LEGS_PARTICIPANT_H
 #define DAEMON_CORE_MIRROR_LEGS_PARTICIPANT_H
 
+#include "daemon/core/managed/legs/ballot.h"
 #include "daemon/core/managed/resync/copier.h"
 #include "daemon/core/managed/resync/slot_recovery.h"
 
@@ -17,6 +18,7 @@ struct participant {
 	const struct devices *devices;
 	const struct copier *copier;
 	const struct slot_recovery *recovery;
+	const struct ballot *ballot;
 
 	struct machine state;
 	uint64_t generation, incarnation; /* that the state belongs to */
@@ -27,7 +29,7 @@ struct participant {
 
 void participant_init(struct participant *participant, const struct context *context,
 		      const struct devices *devices, const struct copier *copier,
-		      const struct slot_recovery *recovery);
+		      const struct slot_recovery *recovery, const struct ballot *ballot);
 
 bool participant_advance(struct participant *participant);
 void participant_flushed(struct participant *participant, bool success);

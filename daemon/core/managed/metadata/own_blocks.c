@@ -5,10 +5,13 @@
 
 static uint8_t *replace(const struct context *context, unsigned leg, uint64_t generation)
 {
-	context->own_blocks[leg] = (struct own_blocks){.state = STORE_PENDING,
-						       .generation = generation,
-						       .stored = context->own_blocks[leg].stored};
-	return context->own_blocks[leg].block;
+	struct own_blocks *own = &context->own_blocks[leg];
+
+	*own = (struct own_blocks){.state = STORE_PENDING,
+				   .generation = generation,
+				   .stored = own->stored,
+				   .is_writing = own->is_writing};
+	return own->block;
 }
 
 void own_blocks_store(const struct context *context, unsigned leg, const struct superblock *superblock)
@@ -80,7 +83,7 @@ void own_blocks_write_begins(const struct context *context, unsigned leg, const 
 
 	memcpy(ret_block, bytes + offset_bytes, BLOCK_BYTES);
 	take_newer_records(ret_block, bytes + (offset_bytes ^ BLOCK_BYTES));
-	own->in_flight = own->state == STORE_PENDING;
+	own->in_flight = own->is_writing = own->state == STORE_PENDING;
 	if (own->in_flight)
 		take_newer_records(ret_block, own->block);
 }
@@ -93,7 +96,7 @@ void own_blocks_write_ended(const struct context *context, unsigned leg, int err
 		own->state = STORE_FAILED;
 	else if (own->in_flight && ++own->copies == BLOCKS_PER_NODE)
 		own->state = STORE_DONE;
-	own->in_flight = false;
+	own->in_flight = own->is_writing = false;
 	if (error != 0 || own->state == STORE_DONE)
 		own->stored = error != 0 ? 0 : own->generation;
 }

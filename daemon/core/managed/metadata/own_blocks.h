@@ -17,7 +17,8 @@ struct own_blocks {
 	enum store_state state;
 	uint64_t generation, stored; /* of that record, and of the last one that this disk has stored */
 	unsigned copies;
-	bool in_flight;
+	bool in_flight;		    /* this record */
+	bool is_writing;	    /* this or an earlier one */
 	uint8_t block[BLOCK_BYTES]; /* has only that record */
 };
 
