@@ -284,6 +284,24 @@ static void is_refused_if_quorum_was_lost_while_it_waited(void **state)
 	cluster_free(cluster);
 }
 
+static void is_refused_if_quorum_was_lost_before_its_ballot(void **state)
+{
+	struct small_cluster *cluster = cluster_new(true);
+
+	(void)state;
+	leg_fails(cluster, 0, 2, true);
+	writes_of_node_wait(cluster, 2);
+	command_begins(cluster, 2, &degraded);
+	members_are(cluster, 5);
+	pass_ms(cluster, 5000);
+	writes_wait(cluster, false);
+	members_are(cluster, 7);
+	pass_ms(cluster, 20000);
+	assert_int_equal(label_on_disk(cluster, 1).legs[0].state, LEG_GOOD);
+	assert_non_null(strstr(last_answer_of(cluster, 2), "quorum was lost"));
+	cluster_free(cluster);
+}
+
 int main(void)
 {
 	const struct CMUnitTest tests[] = {
@@ -300,6 +318,7 @@ int main(void)
 	    cmocka_unit_test(an_accepted_command_waits_for_a_rival_that_leaves),
 	    cmocka_unit_test(is_refused_if_the_disk_got_newer_data_while_it_waited),
 	    cmocka_unit_test(is_refused_if_quorum_was_lost_while_it_waited),
+	    cmocka_unit_test(is_refused_if_quorum_was_lost_before_its_ballot),
 	};
 
 	return cmocka_run_group_tests(tests, NULL, NULL);

@@ -372,10 +372,6 @@ static bool disk_is_lost(struct mirror *mirror)
 	const struct context *context = &mirror->context;
 	node_id_t unreachable = nodes_unreachable(context, 1);
 
-	if (degraded_has_lapsed(context))
-		return refuse_degraded(mirror,
-				       "quorum was lost while the command waited, so other nodes may have "
-				       "written to the missing disk. Next: mirrorlogctl scan");
 	if (!nodes_others_are_running(context) && waits_for_degraded(mirror))
 		return false;
 	if (unreachable != NODE_NONE)
@@ -657,12 +653,28 @@ static bool give_up_if_unwritable(struct mirror *mirror)
 	return true;
 }
 
+/* The administrator's word covers only what had happened by then. */
+static bool refuse_if_lapsed(struct mirror *mirror)
+{
+	const struct context *context = &mirror->context;
+
+	if (!degraded_forces(context) || !degraded_has_lapsed(context) || !context->host->quorate ||
+	    context_phase(context) < PHASE_SETTLING || !ballot_is_idle(&mirror->ballot))
+		return false;
+	(void)refuse_degraded(mirror, "quorum was lost while the command waited, so other nodes may have "
+				      "written to the missing disk. Next: mirrorlogctl scan");
+	if (mirror->lifecycle.slot_version != 0 &&
+	    (context_phase(context) == PHASE_ENTERING || context_phase(context) == PHASE_SURVEYING))
+		(void)lifecycle_move(mirror, PHASE_SETTLING);
+	return true;
+}
+
 bool activate_advance(struct mirror *mirror)
 {
 	for (unsigned leg = 0; leg < LEGS; leg++)
 		if (disks_get(&mirror->context, leg)->rejected != DISK_INTACT)
 			devices_stop_inherited(&mirror->devices);
-	if (give_up_if_unwritable(mirror))
+	if (give_up_if_unwritable(mirror) || refuse_if_lapsed(mirror))
 		return true;
 	switch (context_phase(&mirror->context)) {
 	case PHASE_FINDING: return find(mirror);

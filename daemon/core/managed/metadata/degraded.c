@@ -210,8 +210,8 @@ bool degraded_may_lead(const struct context *context)
 	if (!gives_up_disk(context))
 		return true;
 	own = context_said(context, context->node);
-	return own != NULL && own->said.request.wanted && all_are_accounted_for(context) &&
-	       find_node(context, is_rival) == NODE_NONE;
+	return !degraded_has_lapsed(context) && own != NULL && own->said.request.wanted &&
+	       all_are_accounted_for(context) && find_node(context, is_rival) == NODE_NONE;
 }
 
 /* Only the node whose request came first can have written a superblock, so the higher generation wins. */
