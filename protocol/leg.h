@@ -46,6 +46,11 @@ struct leg_change {
 	struct uuid disk; /* the disk that the leg has after the change */
 };
 
+static inline bool leg_change_is_failure(const struct leg_change *change)
+{
+	return change->wanted && change->state == LEG_OUT;
+}
+
 const char *leg_state_name(enum leg_state state); /* "good", "building", "out" */
 const char *leg_change_name(enum leg_state next); /* "becomes good", "joins", "goes out" */
 

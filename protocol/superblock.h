@@ -24,7 +24,7 @@
 
 #define BLOCKS_PER_NODE	      2
 #define SUPERBLOCKS_MAX	      (BLOCKS_PER_NODE * AREAS_MAX)
-#define SUPERBLOCK_AREA_BYTES (SUPERBLOCKS_MAX * BLOCK_BYTES) /* of all labels */
+#define SUPERBLOCK_AREA_BYTES (SUPERBLOCKS_MAX * BLOCK_BYTES) /* of all superblocks */
 #define HEADERS_BLOCK	      SUPERBLOCKS_MAX		      /* first block of the headers */
 #define REGIONS_IN_BLOCK      (BLOCK_BYTES * 8)		      /* of a bitmap */
 
@@ -75,8 +75,8 @@ bool accept_decode(const uint8_t block[BLOCK_BYTES], struct accept_record *ret_a
 
 enum superblock_verdict {
 	SUPERBLOCK_GOOD,
-	SUPERBLOCK_NONE,   /* no block begins as a label does */
-	SUPERBLOCK_BROKEN, /* there was a label; no block has a correct checksum */
+	SUPERBLOCK_NONE,   /* no block begins as a superblock does */
+	SUPERBLOCK_BROKEN, /* there was a superblock; no block has a correct checksum */
 	SUPERBLOCK_NEWER, /* intact, but with a version, value or incompatible feature that this program does not know */
 };
 
@@ -84,10 +84,10 @@ enum superblock_verdict {
 #define SUPERBLOCK_NEWER_TEXT                                                                                \
 	"%s has a superblock that needs a newer release. Next: upgrade mirrorlogd on this node"
 
-/* Decode one block. With SUPERBLOCK_GOOD all fields of `ret_label` are in their ranges. With SUPERBLOCK_NEWER it has only `mirror` and `name`,
+/* Decode one block. With SUPERBLOCK_GOOD all fields of `ret_superblock` are in their ranges. With SUPERBLOCK_NEWER it has only `mirror` and `name`,
  * which may be empty. Otherwise it is unchanged. */
 enum superblock_verdict superblock_decode_block(const uint8_t block[BLOCK_BYTES],
-						struct superblock *ret_label);
+						struct superblock *ret_superblock);
 
 /* Add what the extension of a version 1 block records. Returns false if it lacks a well-formed UPKEEP record. */
 bool superblock_decode_v1_records(const uint8_t block[BLOCK_BYTES], struct superblock *superblock);
@@ -110,13 +110,13 @@ enum superblock_verdict superblock_decode(const uint8_t bytes[SUPERBLOCK_AREA_BY
  * too small; -EINVAL: region_bytes is no power of two from 4 KiB to 1 GiB, too small for this disk, or areas
  * is not 1 .. AREAS_MAX.
  */
-int superblock_lay_out(struct superblock *label, uint64_t disk_bytes);
+int superblock_lay_out(struct superblock *superblock, uint64_t disk_bytes);
 
 /* Set size_bytes to what disks of `disk_bytes` (the smaller one) have room for; nothing else moves.
  * Returns 0; -ENOSPC: too small for any data; -EFBIG: the bitmaps have no room for so many regions. */
-int superblock_resize(struct superblock *label, uint64_t disk_bytes);
+int superblock_resize(struct superblock *superblock, uint64_t disk_bytes);
 
-uint64_t superblock_regions(const struct superblock *label);
+uint64_t superblock_regions(const struct superblock *superblock);
 
 bool superblock_sizes_are_valid(const struct superblock *superblock);
 
@@ -125,8 +125,8 @@ bool superblock_take_size(struct superblock *superblock, const struct superblock
 
 /* Offsets on the disk, in bytes; node 1 .. areas. */
 uint64_t superblock_header_offset(node_id_t node);
-uint64_t superblock_marks_offset(const struct superblock *label, node_id_t node);
-uint64_t superblock_dirt_offset(const struct superblock *label, node_id_t node);
+uint64_t superblock_marks_offset(const struct superblock *superblock, node_id_t node);
+uint64_t superblock_dirt_offset(const struct superblock *superblock, node_id_t node);
 
 /* True for 1 to 63 characters of A-Z a-z 0-9 + - . _ that do not begin with - or . */
 bool mirror_name_is_valid(const char *name);

@@ -29,6 +29,9 @@ static bool legs_are_valid(const struct superblock *superblock)
 	for (unsigned leg = 0; leg < LEGS; leg++) {
 		if (!leg_is_valid(superblock->legs[leg].state, &superblock->legs[leg].disk))
 			return false;
+		if (proposal->wanted && proposal->leg != leg &&
+		    uuid_equal(&proposal->disk, &superblock->legs[leg].disk))
+			return false;
 		for (unsigned earlier = 0; earlier < leg; earlier++)
 			if (uuid_equal(&superblock->legs[earlier].disk, &superblock->legs[leg].disk))
 				return false;

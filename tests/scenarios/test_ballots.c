@@ -197,6 +197,24 @@ static void a_commanded_failure_is_aborted_if_the_kept_leg_loses_its_cache(void 
 	cluster_free(cluster);
 }
 
+static void an_abort_does_not_wait_for_the_hanging_leg_that_was_to_fail(void **state)
+{
+	struct small_cluster *cluster = cluster_of(2);
+
+	(void)state;
+	tables_wait(cluster, true);
+	begin_failure(cluster, 1, 1);
+	pass_ms(cluster, 100);
+	reads_wait(cluster, 1, true);
+	flush_fails(cluster, 2, 0);
+	tables_wait(cluster, false);
+	pass_ms(cluster, 60000);
+	assert_int_equal(state_on(cluster, 0, 1), LEG_OUT);
+	writes(cluster, 1, 5);
+	reads_wait(cluster, 1, false);
+	cluster_free(cluster);
+}
+
 /* Node 2 has voted to fail leg 1. Then the leader and leg 0 are lost. */
 static struct small_cluster *voted_and_alone(void)
 {
@@ -302,6 +320,43 @@ static void an_activating_node_fails_a_leg_only_if_no_ballot_there_objects(void 
 		assert_int_equal(state_on(cluster, 1, 0), objects ? LEG_GOOD : LEG_OUT);
 		cluster_free(cluster);
 	}
+}
+
+static void a_stuck_activation_does_not_take_the_lead(void **state)
+{
+	struct small_cluster *cluster = cluster_new(true);
+	struct command set = {.type = COMMAND_SET, .name = MIRROR};
+
+	(void)state;
+	activate(cluster, 2);
+	pass_ms(cluster, 1000);
+	labels_wait(cluster, 1);
+	command_begins(cluster, 1, &BEGIN);
+	pass_ms(cluster, 1000);
+	settings_change_set(&set.settings, SETTING_RE_ADD_AFTER, GHOST_VALUE);
+	assert_int_equal(command(cluster, 2, &set, NULL), 0);
+	assert_int_equal(setting_on(cluster, 0), GHOST_VALUE);
+	labels_wait(cluster, NODE_NONE);
+	labels_come(cluster);
+	cluster_free(cluster);
+}
+
+static void the_last_epoch_is_served_and_not_changed(void **state)
+{
+	struct small_cluster *cluster = cluster_of(1);
+	struct superblock last = label_on_disk(cluster, 0);
+
+	(void)state;
+	deactivate(cluster, 1);
+	last.generation = GENERATION_END - GENERATION_EPOCH;
+	for (unsigned leg = 0; leg < LEGS; leg++)
+		ghost_writes(cluster, leg, last, NULL);
+	activate(cluster, 1);
+	begin_failure(cluster, 1, 1);
+	pass_ms(cluster, 1000);
+	assert_contains(last_error_of(cluster, 1), "last possible generation");
+	assert_int_equal(label_on_disk(cluster, 0).generation, last.generation);
+	cluster_free(cluster);
 }
 
 /* --- activate --degraded --- */
@@ -474,11 +529,14 @@ int main(void)
 	    cmocka_unit_test(a_leg_resumes_only_when_its_disk_has_the_epoch),
 	    cmocka_unit_test(a_vote_to_fail_a_leg_waits_for_a_flush_of_the_kept_one),
 	    cmocka_unit_test(a_commanded_failure_is_aborted_if_the_kept_leg_loses_its_cache),
+	    cmocka_unit_test(an_abort_does_not_wait_for_the_hanging_leg_that_was_to_fail),
 	    cmocka_unit_test(a_voter_does_not_keep_the_leg_that_it_has_given_up),
 	    cmocka_unit_test(a_node_that_has_not_voted_can_still_keep_that_leg),
 	    cmocka_unit_test(an_activation_is_bound_by_open_ballots),
 	    cmocka_unit_test(a_node_that_has_stopped_does_not_lead),
 	    cmocka_unit_test(an_activating_node_fails_a_leg_only_if_no_ballot_there_objects),
+	    cmocka_unit_test(a_stuck_activation_does_not_take_the_lead),
+	    cmocka_unit_test(the_last_epoch_is_served_and_not_changed),
 	    cmocka_unit_test(a_degraded_activation_outranks_later_epochs_and_adopts_no_legs),
 	    cmocka_unit_test(a_participant_does_not_vote_for_a_degraded_activation),
 	    cmocka_unit_test(an_activation_waits_for_an_absent_node_that_gives_up_a_disk),

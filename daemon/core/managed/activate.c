@@ -437,7 +437,6 @@ static bool begin_incarnation(struct mirror *mirror)
 	area->header.vote = 0;
 	pledge_reset(context);
 	/* Without its pledge this node may follow a proposal that it had to ignore, and needs time to read that. */
-	mirror->isolation.since_ns = 0;
 	lifecycle_store_header(mirror);
 	mirror->context.slot_claimed = true;
 	return lifecycle_move(mirror, PHASE_ENTERING);
@@ -671,9 +670,6 @@ static bool refuse_if_lapsed(struct mirror *mirror)
 
 bool activate_advance(struct mirror *mirror)
 {
-	for (unsigned leg = 0; leg < LEGS; leg++)
-		if (disks_get(&mirror->context, leg)->rejected != DISK_INTACT)
-			devices_stop_inherited(&mirror->devices);
 	if (give_up_if_unwritable(mirror) || refuse_if_lapsed(mirror))
 		return true;
 	switch (context_phase(&mirror->context)) {

@@ -282,6 +282,9 @@ static bool step_lifecycle(struct mirror *mirror)
 	watch_unreachable_nodes(context);
 	departure_advance(context);
 	degraded_advance(context);
+	for (unsigned leg = 0; leg < LEGS && phase <= PHASE_ACTIVE; leg++)
+		if (disks_get(context, leg)->rejected != DISK_INTACT)
+			devices_stop_inherited(&mirror->devices);
 	if (phase < PHASE_ACTIVE)
 		return activate_advance(mirror);
 	return phase <= PHASE_HOLDING ? serve_advance(mirror) : deactivate_advance(mirror);

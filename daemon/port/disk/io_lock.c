@@ -80,7 +80,7 @@ static bool any_is_foreign(const struct io_lock *lock, const char *pattern)
 		return errno != ENOENT;
 	snprintf(own, sizeof(own), ".%016" PRIx64 ".", lock->daemon);
 	while ((entry = readdir(dir)) != NULL)
-		if (fnmatch(pattern, entry->d_name, 0) == 0 && strstr(entry->d_name, own) == NULL)
+		if (fnmatch(pattern, entry->d_name, FNM_EXTMATCH) == 0 && strstr(entry->d_name, own) == NULL)
 			held |= is_held(dirfd(dir), entry->d_name);
 	closedir(dir);
 	return held;
@@ -100,5 +100,6 @@ bool io_lock_mirror_is_foreign(const struct io_lock *lock)
 
 	uuid_format(&lock->mirror, mirror);
 	snprintf(pattern, sizeof(pattern), "io.*.%s", mirror);
-	return any_is_foreign(lock, pattern);
+	/* The files of releases 0.2 and 0.3 name no mirror, and so have no hyphen. */
+	return any_is_foreign(lock, pattern) || any_is_foreign(lock, "io.+([!-])");
 }

@@ -105,6 +105,21 @@ static bool disks_are_available(const struct context *context, const struct tabl
 	return true;
 }
 
+/* While the tables may not change, a rejected leg is still suspended. */
+static bool stop_rejected_legs(const struct context *context, const struct table_plan *applied,
+			       struct table_plan *ret_plan)
+{
+	if (!context_devices_are_known(context) || !context_devices_exist(context) || applied->suspended ||
+	    applied->remove)
+		return false;
+	*ret_plan = *applied;
+	ret_plan->replace = ret_plan->fail_held = false;
+	for (unsigned leg = 0; leg < LEGS; leg++)
+		ret_plan->legs[leg].suspended |= disks_is_rejected(context, leg) &&
+						 applied->legs[leg].state != LEG_OUT;
+	return !plans_are_equal(ret_plan, applied);
+}
+
 bool plan_make(const struct context *context, const struct table_plan *applied, bool last_failed,
 	       struct table_plan *ret_plan)
 {
@@ -120,9 +135,10 @@ bool plan_make(const struct context *context, const struct table_plan *applied, 
 		return true;
 	if (phase != PHASE_ACTIVE && phase != PHASE_HOLDING)
 		return false;
-	if ((phase == PHASE_HOLDING && !context_devices_exist(context)) ||
-	    (phase == PHASE_ACTIVE && waits_for_superblock(context, applied)))
+	if (phase == PHASE_HOLDING && !context_devices_exist(context))
 		return false;
+	if (phase == PHASE_ACTIVE && waits_for_superblock(context, applied))
+		return rejected && stop_rejected_legs(context, applied, ret_plan);
 	/* Suspending the mirror would release the reads that wait in a rejected leg. */
 	if (rejected && (!context_devices_exist(context) || applied->suspended))
 		return false;

@@ -1,6 +1,8 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 #include "daemon/core/managed/legs/ballot.h"
 
+#include <syslog.h>
+
 #include "daemon/core/managed/legs/conversion.h"
 #include "daemon/core/managed/metadata/degraded.h"
 #include "daemon/core/managed/metadata/disks.h"
@@ -239,8 +241,13 @@ static bool propose(struct ballot *ballot)
 	uint64_t round = next_round(ballot);
 	struct superblock proposal;
 
-	if (round >= GENERATION_ROUNDS)
-		return fail(ballot);
+	if (round >= GENERATION_ROUNDS ||
+	    ballot->basis + 2 * DEGRADED_EPOCHS * GENERATION_EPOCH >= GENERATION_END) {
+		log_mirror(context, LOG_ERR,
+			   "its superblock has the last possible generation, so nothing can be changed");
+		ballot->blocked_until_ns = context->host->now_ns + BLOCKED_NS;
+		return lose(ballot);
+	}
 	ballot->generation = generation_of_ballot(ballot->basis, round, ballot->kept, context->node);
 	proposal = proposal_of(ballot);
 	return store(context, ballot->kept, &proposal) == ballot->kept ? move(ballot, BALLOT_PROPOSING)
@@ -368,7 +375,9 @@ bool ballot_advance(struct ballot *ballot)
 	case BALLOT_READING: return after_read(ballot, needs_survey(ballot), propose);
 	case BALLOT_PROPOSING: return after_store(ballot, proposed);
 	case BALLOT_CHECKING: return after_read(ballot, false, collect);
-	case BALLOT_COLLECTING: return !ballot_is_possible(ballot, ballot->kept) && lose(ballot);
+	case BALLOT_COLLECTING:
+		return leg_change_is_failure(&ballot->wanted.proposal) &&
+		       !ballot_is_possible(ballot, ballot->kept) && lose(ballot);
 	case BALLOT_SURVEYING: return after_read(ballot, true, accept);
 	case BALLOT_ACCEPTING: return after_store(ballot, confirm);
 	case BALLOT_CONFIRMING: return after_read(ballot, false, publish);

@@ -25,10 +25,9 @@ static node_id_t leader_or_its_blocker(const struct context *context)
 		if (said->member && !said->complete)
 			return said->unsupported ? NODE_NONE : node;
 	}
-	/* An older daemon that cannot lead keeps the others from leading. */
-	return conversion_obstacle(context) != NODE_NONE && !conversion_yields_lead(context)
-		   ? conversion_obstacle(context)
-		   : nodes_leader(context);
+	/* An older daemon leads, or keeps the others from leading. */
+	return conversion_obstacle(context) != NODE_NONE ? conversion_obstacle(context)
+							 : nodes_leader(context);
 }
 
 /* Only a node that has done its own part blames another. */
@@ -37,8 +36,7 @@ static node_id_t leg_change_blocker(const struct context *context)
 	const struct leg_change *proposal = &context->superblock.proposal;
 
 	if (!proposal->wanted)
-		return change_failure_is_pending(context) && (rules_failure_request(context, 0) != NULL ||
-							      rules_failure_request(context, 1) != NULL)
+		return change_failure_is_pending(context) && rules_failing_legs(context) != 0
 			   ? leader_or_its_blocker(context)
 			   : NODE_NONE;
 	/* The leader aborts any other proposal that is not acknowledged. */

@@ -3,6 +3,7 @@
 
 #include "daemon/core/managed/metadata/nodes.h"
 #include "daemon/core/managed/metadata/own_blocks.h"
+#include "daemon/core/managed/metadata/superblock.h"
 
 static bool is_converted(const struct context *context)
 {
@@ -11,6 +12,8 @@ static bool is_converted(const struct context *context)
 
 static bool has_ballots(const struct context *context, node_id_t node)
 {
+	if (!replica_is_member(&context->host->replica, node) && node <= context->superblock.areas)
+		return !context->peers->headers[node - 1].is_older && !peers_unreadable(context->peers, node);
 	return (context->host->replica.nodes[node - 1].features.compatible & FEATURE_BALLOTS) != 0;
 }
 
@@ -53,7 +56,11 @@ bool conversion_is_due(const struct context *context)
 bool conversion_is_writing(const struct context *context)
 {
 	for (unsigned leg = 0; leg < LEGS && !is_converted(context); leg++)
-		if (context->own_blocks[leg].is_writing)
+		if (context->own_blocks[leg].is_writing ||
+		    (context->own_blocks[leg].read_ticket != 0 &&
+		     (superblock_newer(context) != NULL ||
+		      superblock_read_result(context, context->own_blocks[leg].read_ticket, leg_bit(leg)) ==
+			  SUPERBLOCK_PENDING)))
 			return true;
 	return false;
 }

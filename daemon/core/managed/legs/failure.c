@@ -8,7 +8,7 @@
 #include "daemon/core/managed/metadata/search.h"
 #include "daemon/core/managed/metadata/superblock.h"
 
-#define PROBE_NS (2 * CORE_NS_PER_S) /* a failed leg stays while a read of the other one is younger */
+#define PROBE_NS (2 * CORE_NS_PER_S) /* a failed leg stays while a read of the kept ones is younger */
 #define CONFLICT_NS                                                                                          \
 	(30 * CORE_NS_PER_S) /* until a leg with a reservation conflict is failed like any other */
 
@@ -37,6 +37,14 @@ static bool leg_is_being_probed(const struct context *context, unsigned leg)
 	       !context_is_due(context, begun_ns + PROBE_NS);
 }
 
+static bool all_are_being_probed(const struct context *context, leg_set_t legs)
+{
+	for (unsigned leg = 0; leg < LEGS; leg++)
+		if (leg_set_has(legs, leg) && !leg_is_being_probed(context, leg))
+			return false;
+	return true;
+}
+
 /*
  * A fence agent revokes this node's reservations one disk after the other, and the first must not be failed meanwhile. The kernel
  * does not say why a write has failed, so the daemon writes its slot header to find out.
@@ -61,19 +69,23 @@ void failure_request_change(struct failure *failure)
 {
 	const struct context *context = failure->context;
 	const struct leg_change *request = change_request(context);
+	leg_set_t failed = 0, kept;
 
+	for (unsigned leg = 0; leg < LEGS; leg++)
+		failed |= leg_has_failed(failure, leg) ? leg_bit(leg) : 0;
 	for (unsigned leg = 0; leg < LEGS; leg++) {
 		const struct leg_change out = {.wanted = true,
 					       .leg = leg,
 					       .state = LEG_OUT,
 					       .disk = context->superblock.legs[leg].disk};
 
-		if (!leg_has_failed(failure, leg)) {
+		if (!leg_set_has(failed, leg)) {
 			failure->probe_ns[leg] = 0;
 			continue;
 		}
-		if (leg_has_failed(failure, 1 - leg) || !rules_allow(context, &out) ||
-		    may_be_fenced(failure, leg) || leg_is_being_probed(context, 1 - leg))
+		kept = superblock_kept(&context->superblock, &out) & ~failed;
+		if (kept == 0 || !rules_allow(context, &out) || may_be_fenced(failure, leg) ||
+		    all_are_being_probed(context, kept))
 			continue;
 		if (request->wanted && (request->leg != leg || request->state != LEG_OUT))
 			change_end(context,

@@ -7,10 +7,15 @@
 #define REPEAT_NS (1250 * NS_PER_MS)
 #define ANSWER_NS (3 * CORE_NS_PER_S) /* a disk whose I/O has been pending for longer may hang, too */
 
-static bool can_take_over(const struct context *context, unsigned leg)
+static bool can_do_without(const struct context *context, unsigned suspect)
 {
-	return context->host->quorate && context->superblock.legs[leg].state == LEG_GOOD &&
-	       disks_works(context, leg) && heartbeat_pending_ns(context, leg) < ANSWER_NS;
+	leg_set_t others = superblock_in_sync(&context->superblock) & ~leg_bit(suspect);
+
+	for (unsigned leg = 0; leg < LEGS && context->host->quorate; leg++)
+		if (leg_set_has(others, leg) && disks_works(context, leg) &&
+		    heartbeat_pending_ns(context, leg) < ANSWER_NS)
+			return true;
+	return false;
 }
 
 /* These writes hold up all later ones of their kind. */
@@ -26,7 +31,7 @@ static enum suspicion suspicion_of(const struct context *context, unsigned leg)
 
 	if (context->superblock.legs[leg].state == LEG_OUT)
 		return write_is_pending(context, leg) ? SUSPICION_OUT : SUSPICION_NONE;
-	if (disks_get(context, leg)->handle == 0 || !can_take_over(context, 1 - leg))
+	if (disks_get(context, leg)->handle == 0 || !can_do_without(context, leg))
 		return SUSPICION_NONE;
 	if (!disks_works(context, leg) ||
 	    (proposal->wanted && proposal->leg == leg && proposal->state == LEG_OUT))

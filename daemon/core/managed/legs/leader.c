@@ -9,6 +9,7 @@
 #include "daemon/core/managed/metadata/change.h"
 #include "daemon/core/managed/metadata/degraded.h"
 #include "daemon/core/managed/metadata/disks.h"
+#include "daemon/core/managed/metadata/heartbeat.h"
 #include "daemon/core/managed/metadata/nodes.h"
 #include "daemon/core/managed/metadata/superblock.h"
 #include "protocol/superblock_v1.h"
@@ -19,21 +20,28 @@
 /* A proposal that no node can lead any more is replaced after this time. */
 #define ORPHAN_NS (5 * CORE_NS_PER_S)
 
-/* After this time, any participant copies the epoch to a leg in sync that lacks it. */
+/* After this time, any node copies the epoch to a leg in sync that lacks it. */
 #define SPREAD_NS CORE_NS_PER_S
+
+/* A disk whose I/O has been pending for this long may hang. */
+#define HANG_NS (2 * CORE_NS_PER_S)
 
 /* A leg that fails sooner than this after its last change is flapping. */
 #define STABLE_S 3600
 
 /* --- who leads --- */
 
+static bool is_entering(const struct context *context)
+{
+	return context_phase(context) == PHASE_ENTERING || context_phase(context) == PHASE_SURVEYING;
+}
+
 /* A node that has reported a stop or released its slot has no say. */
 static bool may_lead(const struct leader *leader)
 {
 	const struct context *context = leader->context;
-	enum phase phase = context_phase(context);
 
-	return (context->participates || phase == PHASE_ENTERING || phase == PHASE_SURVEYING) &&
+	return (context->participates || is_entering(context)) &&
 	       context->host->now_ns >= ballot_blocked_until_ns(leader->ballot) &&
 	       !nodes_are_ahead(context) && degraded_may_lead(context) && !conversion_yields_lead(context) &&
 	       (context->participates || degraded_forces(context) ||
@@ -49,6 +57,8 @@ bool leg_leader_is_eligible(const struct leader *leader)
 	if (degraded_forces(context))
 		return may_lead(leader) && !disks_lack_data(context) &&
 		       (nodes_leader(context) == NODE_NONE || nodes_leader(context) == context->node);
+	if (!context->participates && !change_failure_is_pending(context))
+		return false;
 	/* A node that is alone tries its disks even after an error. */
 	return may_lead(leader) && (ballot_is_possible(leader->ballot, in_sync) ||
 				    ballot_is_possible(leader->ballot, disks_serving(context)) ||
@@ -76,11 +86,6 @@ static bool is_leader(const struct leader *leader)
 
 /* --- beginning a ballot --- */
 
-static bool is_failure(const struct leg_change *change)
-{
-	return change->wanted && change->state == LEG_OUT;
-}
-
 static bool propose(struct leader *leader, const struct leg_change *change)
 {
 	const struct context *context = leader->context;
@@ -90,9 +95,9 @@ static bool propose(struct leader *leader, const struct leg_change *change)
 
 	wanted.proposal = *change;
 	/* The node that knew the cause may have died with the previous leader. */
-	if (is_failure(change))
+	if (leg_change_is_failure(change))
 		wanted.upkeep.failed_by_error = cause == CAUSE_ERROR ||
-						(cause == CAUSE_NONE && is_failure(open) &&
+						(cause == CAUSE_NONE && leg_change_is_failure(open) &&
 						 open->leg == change->leg &&
 						 context->superblock.upkeep.failed_by_error);
 	if (!ballot_begin(leader->ballot, &wanted))
@@ -102,6 +107,17 @@ static bool propose(struct leader *leader, const struct leg_change *change)
 	return true;
 }
 
+/* An abort keeps all legs, so it would wait for the very disk that is to be failed. */
+static bool abort_would_hang(const struct context *context)
+{
+	const struct leg_change *open = &context->superblock.proposal;
+	uint64_t begun_ns;
+
+	return leg_change_is_failure(open) && (heartbeat_pending_ns(context, open->leg) >= HANG_NS ||
+					       (superblock_read_is_pending(context, open->leg, &begun_ns) &&
+						context_is_due(context, begun_ns + HANG_NS)));
+}
+
 /* Ends the epoch without a change, unless an earlier ballot may have decided one. */
 static bool abort_proposal(struct leader *leader, node_id_t missing)
 {
@@ -109,21 +125,13 @@ static bool abort_proposal(struct leader *leader, node_id_t missing)
 	const struct leg_change *open = &context->superblock.proposal;
 	struct superblock wanted = superblock_converted(&context->superblock);
 
-	if (!ballot_is_possible(leader->ballot, superblock_in_sync(&wanted)) ||
+	if (!ballot_is_possible(leader->ballot, superblock_in_sync(&wanted)) || abort_would_hang(context) ||
 	    !ballot_begin(leader->ballot, &wanted))
 		return false;
 	if (missing != NODE_NONE)
 		log_mirror(context, LOG_DEBUG, "node %u has not yet acknowledged the leg change: leg %u %s",
 			   missing, open->leg, leg_change_name(open->state));
 	return true;
-}
-
-static bool failure_is_requested(const struct context *context, leg_set_t legs)
-{
-	for (unsigned leg = 0; leg < LEGS; leg++)
-		if (leg_set_has(legs, leg) && rules_failure_request(context, leg) != NULL)
-			return true;
-	return false;
 }
 
 /* The proposal of another ballot is open. It is run again if this node can; otherwise it is aborted or replaced. */
@@ -134,7 +142,7 @@ static bool take_over(struct leader *leader)
 	leg_set_t in_sync = superblock_in_sync(&context->superblock);
 
 	if (ballot_is_possible(leader->ballot, superblock_kept(&context->superblock, open)))
-		return (context->participates || is_failure(open)) && propose(leader, open);
+		return (context->participates || leg_change_is_failure(open)) && propose(leader, open);
 	if (ballot_is_possible(leader->ballot, in_sync))
 		return abort_proposal(leader, NODE_NONE);
 	for (unsigned leg = 0; leg < LEGS; leg++)
@@ -265,7 +273,7 @@ static bool collect_failure(struct leader *leader)
 	if (rules_missing_node(context) == NODE_NONE)
 		return decide(leader);
 	return rules_failure_cause(context, proposal->leg) == CAUSE_ADMINISTRATOR &&
-	       failure_is_requested(context, superblock_kept(&context->superblock, proposal)) &&
+	       (rules_failing_legs(context) & superblock_kept(&context->superblock, proposal)) != 0 &&
 	       abort_proposal(leader, NODE_NONE);
 }
 
@@ -277,7 +285,7 @@ static bool collect(struct leader *leader)
 
 	if (!change->wanted)
 		return decide(leader);
-	if (is_failure(change))
+	if (leg_change_is_failure(change))
 		return collect_failure(leader);
 	missing = rules_missing_node(context);
 	if (missing == NODE_NONE)
@@ -298,9 +306,17 @@ static const struct leg_change *urgent_failure(const struct leader *leader)
 	const struct context *context = leader->context;
 	const struct superblock *wanted = ballot_wanted(leader->ballot);
 
-	if ((wanted != NULL && is_failure(&wanted->proposal)) || is_failure(&context->superblock.proposal))
+	if ((wanted != NULL && leg_change_is_failure(&wanted->proposal)) ||
+	    leg_change_is_failure(&context->superblock.proposal))
 		return NULL;
 	return survivor_choose_failure(leader->survivor);
+}
+
+/* An activating node may be the only one that has read the epoch, from a disk that has died since. */
+static bool may_spread(const struct context *context)
+{
+	return context->participates ||
+	       (is_entering(context) && !degraded_is_allowed(context) && !context_superblock_is_old(context));
 }
 
 bool leg_leader_advance(struct leader *leader)
@@ -308,12 +324,11 @@ bool leg_leader_advance(struct leader *leader)
 	const struct context *context = leader->context;
 	const struct leg_change *failure;
 
+	if (!superblock_is_spread(context) && ballot_is_idle(leader->ballot) && may_spread(context) &&
+	    context_is_due(context, change_proposal_ns(context) + SPREAD_NS))
+		ballot_spread(leader->ballot);
 	if (!is_leader(leader)) {
 		ballot_abandon(leader->ballot);
-		if (context->participates && ballot_is_idle(leader->ballot) &&
-		    !superblock_is_spread(context) &&
-		    context_is_due(context, change_proposal_ns(context) + SPREAD_NS))
-			ballot_spread(leader->ballot);
 		return ballot_advance(leader->ballot);
 	}
 	if (ballot_advance(leader->ballot))
@@ -321,11 +336,14 @@ bool leg_leader_advance(struct leader *leader)
 	failure = change_failure_is_pending(context) ? urgent_failure(leader) : NULL;
 	if (failure != NULL && propose(leader, failure))
 		return true;
+	if (!ballot_is_idle(leader->ballot) && !ballot_wanted(leader->ballot)->proposal.wanted &&
+	    abort_would_hang(context))
+		ballot_abandon(leader->ballot);
 	if (!ballot_is_idle(leader->ballot))
 		return ballot_is_collecting(leader->ballot) && collect(leader);
 	if (context->superblock.proposal.wanted)
 		return take_over(leader);
-	if (!context->participates || failure_is_requested(context, ALL_LEGS))
+	if (!context->participates || rules_failing_legs(context) != 0)
 		return false;
 	ballot_spread(leader->ballot);
 	return start_work(leader);

@@ -53,11 +53,11 @@ static void move(struct participant *participant, enum participant_state next)
 
 static bool joining_disk_is_ready(const struct context *context)
 {
-	const struct superblock *label = &context->superblock;
-	unsigned leg = label->proposal.leg;
+	const struct superblock *superblock = &context->superblock;
+	unsigned leg = superblock->proposal.leg;
 
 	return !search_disk_is_missing(context, leg) && heartbeat_is_verified(context, leg) &&
-	       fitting_check(context, &label->proposal.disk, &disks_get(context, leg)->traits).misfit ==
+	       fitting_check(context, &superblock->proposal.disk, &disks_get(context, leg)->traits).misfit ==
 		   MISFIT_NONE;
 }
 

@@ -38,12 +38,18 @@ static bool source_is_needed(const struct context *context, const struct leg_cha
 		nodes_unreachable(context, 1) != NODE_NONE);
 }
 
+/* For messages. */
+static unsigned first_besides(unsigned leg)
+{
+	return leg_set_first(ALL_LEGS & ~leg_bit(leg));
+}
+
 static const char *source_is_needed_text(const struct context *context, const struct leg_change *change)
 {
 	return effect_text(&context->host->effects,
 			   "leg %u of %s may be incomplete, because regions remain to be resynced. Next: "
 			   "mirrorlogctl status",
-			   1 - change->leg, context->name);
+			   first_besides(change->leg), context->name);
 }
 
 static const char *refusal(const struct context *context, const struct leg_change *change)
@@ -74,8 +80,8 @@ static const char *refusal(const struct context *context, const struct leg_chang
 		    change->leg, disk_fault_text(disk->rejected), context->name, change->leg);
 	if (!rules_allow(context, change))
 		return effect_text(effects, "leg %u of %s is %s: leg %u is the only good one",
-				   1 - change->leg, context->name,
-				   leg_state_name(context->superblock.legs[1 - change->leg].state),
+				   first_besides(change->leg), context->name,
+				   leg_state_name(context->superblock.legs[first_besides(change->leg)].state),
 				   change->leg);
 	if (change->state == LEG_OUT && change->leg == context->superblock.source &&
 	    (source_is_needed(context, change) || rules_resync_is_pending(context)))

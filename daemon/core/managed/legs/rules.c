@@ -14,14 +14,17 @@ bool rules_is_new_disk(const struct context *context, const struct leg_change *c
 
 bool rules_allow(const struct context *context, const struct leg_change *change)
 {
-	const struct superblock *label = &context->superblock;
-	enum leg_state state = label->legs[change->leg].state;
+	const struct superblock *superblock = &context->superblock;
+	enum leg_state state = superblock->legs[change->leg].state;
 	bool same_disk = !rules_is_new_disk(context, change);
 
 	/* A kept leg must have all data. During a log reconnect only the source has (hazard K2). */
-	if (!change->wanted || superblock_kept(label, change) == 0 ||
-	    (change->leg == label->source && peers_reconnect_open(context->peers)))
+	if (!change->wanted || superblock_kept(superblock, change) == 0 ||
+	    (change->leg == superblock->source && peers_reconnect_open(context->peers)))
 		return false;
+	for (unsigned leg = 0; leg < LEGS; leg++)
+		if (leg != change->leg && uuid_equal(&change->disk, &superblock->legs[leg].disk))
+			return false;
 	switch (change->state) {
 	case LEG_OUT: return state != LEG_OUT && same_disk;
 	case LEG_BUILDING: return state == LEG_OUT || (state == LEG_GOOD && same_disk);
@@ -51,6 +54,15 @@ const struct leg_change *rules_failure_request(const struct context *context, un
 			return request;
 	}
 	return NULL;
+}
+
+leg_set_t rules_failing_legs(const struct context *context)
+{
+	leg_set_t legs = 0;
+
+	for (unsigned leg = 0; leg < LEGS; leg++)
+		legs |= rules_failure_request(context, leg) != NULL ? leg_bit(leg) : 0;
+	return legs;
 }
 
 enum failure_cause rules_failure_cause(const struct context *context, unsigned leg)

@@ -16,6 +16,9 @@ const struct leg_change *rules_request_of(const struct context *context, node_id
 /* Such a request of any member to fail the leg. */
 const struct leg_change *rules_failure_request(const struct context *context, unsigned leg);
 
+/* The legs that have such a request. */
+leg_set_t rules_failing_legs(const struct context *context);
+
 /* Why the members request to fail the leg. An administrator takes precedence; release 0.2 gives no cause. */
 enum failure_cause rules_failure_cause(const struct context *context, unsigned leg);
 

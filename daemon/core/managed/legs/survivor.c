@@ -34,10 +34,17 @@ static bool move(struct survivor *survivor, unsigned leg, enum check_state next)
 	return changes;
 }
 
-static bool is_needed(const struct context *context, unsigned leg)
+/* The legs in sync that a requested failure would keep, unless it is proposed already or gives up no complete copy. */
+static leg_set_t legs_to_check(const struct context *context)
 {
-	return !(context->superblock.proposal.wanted && context->superblock.proposal.state == LEG_OUT) &&
-	       context_legs_are_in_sync(context) && rules_failure_request(context, 1 - leg) != NULL;
+	leg_set_t in_sync = superblock_in_sync(&context->superblock), legs = 0;
+
+	if (!change_failure_is_pending(context) || leg_change_is_failure(&context->superblock.proposal))
+		return 0;
+	for (unsigned leg = 0; leg < LEGS; leg++)
+		if (leg_set_has(in_sync, leg) && rules_failure_request(context, leg) != NULL)
+			legs |= in_sync & ~leg_bit(leg);
+	return legs;
 }
 
 static bool check_advance(struct survivor *survivor, unsigned leg, bool needed)
@@ -60,18 +67,16 @@ static bool check_advance(struct survivor *survivor, unsigned leg, bool needed)
 bool survivor_advance(struct survivor *survivor)
 {
 	const struct context *context = survivor->context;
-	bool applies = survivor->generation == context->superblock.generation &&
-		       change_failure_is_pending(context);
-	bool needed[LEGS] = {applies && is_needed(context, 0), applies && is_needed(context, 1)};
 	bool stepped = survivor->generation != context->superblock.generation;
+	leg_set_t needed = stepped ? 0 : legs_to_check(context);
 
 	survivor->generation = context->superblock.generation;
-	if (!needed[0] && !needed[1])
+	if (needed == 0)
 		survivor->requested_ns = 0;
 	else if (survivor->requested_ns == 0)
 		survivor->requested_ns = context->host->now_ns;
 	for (unsigned leg = 0; leg < LEGS; leg++)
-		stepped |= check_advance(survivor, leg, needed[leg]);
+		stepped |= check_advance(survivor, leg, leg_set_has(needed, leg));
 	return stepped;
 }
 
@@ -125,23 +130,24 @@ static bool check_is_expected(const struct context *context, node_id_t node, uns
 	       !(request != NULL && request->state == LEG_OUT && request->leg == leg);
 }
 
+/* Of several legs, the one that works on the fewest nodes is failed. In a tie, it is one that does not work here. */
 const struct leg_change *survivor_choose_failure(const struct survivor *survivor)
 {
 	const struct context *context = survivor->context;
-	const struct leg_change *failures[LEGS] = {rules_failure_request(context, 0),
-						   rules_failure_request(context, 1)};
-	unsigned votes[LEGS] = {0};
+	leg_set_t failing = rules_failing_legs(context);
+	unsigned votes[LEGS] = {0}, worst = LEGS;
 
 	for (node_id_t node = 1; node <= AREAS_MAX && survivor->requested_ns != 0; node++)
 		for (unsigned leg = 0; leg < LEGS; leg++) {
-			if (failures[1 - leg] != NULL && check_is_expected(context, node, leg) &&
+			if ((failing & ~leg_bit(leg)) != 0 && check_is_expected(context, node, leg) &&
 			    !context_is_due(context, survivor->requested_ns + PATIENCE_NS))
 				return NULL;
 			votes[leg] += works_on(context, context_said(context, node), leg);
 		}
-	if (failures[0] == NULL || failures[1] == NULL)
-		return failures[failures[0] == NULL];
-	if (votes[0] != votes[1])
-		return failures[votes[0] > votes[1]];
-	return failures[disks_works(context, 0)];
+	for (unsigned leg = 0; leg < LEGS; leg++)
+		if (leg_set_has(failing, leg) &&
+		    (worst == LEGS || votes[leg] < votes[worst] ||
+		     (votes[leg] == votes[worst] && disks_works(context, worst))))
+			worst = leg;
+	return worst == LEGS ? NULL : rules_failure_request(context, worst);
 }

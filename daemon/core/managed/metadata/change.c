@@ -55,11 +55,6 @@ bool change_request_rebuild(const struct context *context)
 	return false;
 }
 
-static bool is_failure(const struct leg_change *change)
-{
-	return change->wanted && change->state == LEG_OUT;
-}
-
 bool change_failure_is_pending(const struct context *context)
 {
 	/* A request of another epoch may be impossible in this one. */
@@ -67,10 +62,11 @@ bool change_failure_is_pending(const struct context *context)
 		const struct said_mirror *said = context_said(context, node);
 
 		if (said != NULL && context_shares_epoch(context, said->said.generation) &&
-		    is_failure(&said->said.request))
+		    leg_change_is_failure(&said->said.request))
 			return true;
 	}
-	return is_failure(&context->change->request) || is_failure(&context->superblock.proposal);
+	return leg_change_is_failure(&context->change->request) ||
+	       leg_change_is_failure(&context->superblock.proposal);
 }
 
 void change_note_proposal(const struct context *context)

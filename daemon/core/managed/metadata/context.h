@@ -59,7 +59,7 @@ struct context {
 	/* Owner: lifecycle.c. */
 	struct machine phase;
 	bool slot_claimed; /* an incarnation has begun to write its slot header */
-	/* No leg has changed, or will, without this node's vote: it was activated, and has neither stopped nor released its slot. */
+	/* No leg will change without this node's vote: it was activated, and has neither stopped nor released its slot. */
 	bool participates;
 
 	/* Owner: dm/devices.c. */

@@ -3,6 +3,8 @@
 
 #include <string.h>
 
+#include "daemon/core/managed/metadata/superblock.h"
+
 static uint8_t *replace(const struct context *context, unsigned leg, uint64_t generation)
 {
 	struct own_blocks *own = &context->own_blocks[leg];
@@ -10,7 +12,8 @@ static uint8_t *replace(const struct context *context, unsigned leg, uint64_t ge
 	*own = (struct own_blocks){.state = STORE_PENDING,
 				   .generation = generation,
 				   .stored = own->stored,
-				   .is_writing = own->is_writing};
+				   .is_writing = own->is_writing,
+				   .read_ticket = own->read_ticket};
 	return own->block;
 }
 
@@ -96,6 +99,8 @@ void own_blocks_write_ended(const struct context *context, unsigned leg, int err
 		own->state = STORE_FAILED;
 	else if (own->in_flight && ++own->copies == BLOCKS_PER_NODE)
 		own->state = STORE_DONE;
+	if (own->is_writing && !generation_has_epoch(context->superblock.generation))
+		own->read_ticket = superblock_read(context);
 	own->in_flight = own->is_writing = false;
 	if (error != 0 || own->state == STORE_DONE)
 		own->stored = error != 0 ? 0 : own->generation;

@@ -19,6 +19,7 @@ struct own_blocks {
 	unsigned copies;
 	bool in_flight;		    /* this record */
 	bool is_writing;	    /* this or an earlier one */
+	uint64_t read_ticket;	    /* shows whether a record that was to convert the mirror has landed */
 	uint8_t block[BLOCK_BYTES]; /* has only that record */
 };
 

@@ -114,11 +114,11 @@ bool superblock_is_spread(const struct context *context)
 bool superblock_detect_newer_format(const struct context *context, const char *path, const uint8_t *bytes,
 				    size_t size)
 {
-	struct superblock label;
+	struct superblock superblock;
 
 	for (size_t at = 0; at + BLOCK_BYTES <= size; at += BLOCK_BYTES) {
-		if (superblock_decode_block(bytes + at, &label) != SUPERBLOCK_NEWER ||
-		    !uuid_equal(&label.mirror, &context->id))
+		if (superblock_decode_block(bytes + at, &superblock) != SUPERBLOCK_NEWER ||
+		    !uuid_equal(&superblock.mirror, &context->id))
 			continue;
 		if (!context_needs_upgrade(context))
 			log_mirror(context, LOG_ERR, "I/O is suspended: " SUPERBLOCK_NEWER_TEXT, path);
