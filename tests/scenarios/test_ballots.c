@@ -2,6 +2,7 @@
 /* The rules of epochs and ballots. Node 3 is in the group, but only the test writes its blocks. */
 #include "protocol/feature_flags.h"
 #include "protocol/heartbeat.h"
+#include "tests/scenarios/disk_incidents.h"
 #include "tests/scenarios/shared_steps.h"
 
 #define GHOST	    3

@@ -88,9 +88,18 @@ static void drain_leg(struct table_plan *plan, unsigned leg)
 	plan->source = 1 - leg;
 }
 
-/* Nobody writes without the leg any more. The kernel may be unable to open the other disk for a new table. */
+/*
+ * Nobody writes without the leg: all have stopped, or a later ballot keeps it, whose leader knows that the proposal was not decided.
+ * The kernel may be unable to open the other disk for a new table.
+ */
 static bool leg_stays_current(const struct context *context)
 {
+	uint64_t ballot = nodes_highest_ballot(context, MEMBER_CAN_LEAD);
+
+	if (ballot > context->superblock.generation && context_shares_epoch(context, ballot) &&
+	    !generation_round_is_forced(generation_round(ballot)) &&
+	    leg_set_has(generation_kept(ballot), context->superblock.proposal.leg))
+		return true;
 	return !nodes_others_can_serve(context) &&
 	       (degraded_is_allowed(context) || nodes_stopped_one_would_lead(context));
 }

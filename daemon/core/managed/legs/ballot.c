@@ -254,6 +254,18 @@ static bool propose(struct ballot *ballot)
 								       : fail(ballot);
 }
 
+/* Without an earlier heartbeat, a record could make a disk that was just overwritten look intact. */
+static leg_set_t legs_with_history(const struct context *context)
+{
+	leg_set_t legs = 0;
+
+	for (unsigned leg = 0; leg < LEGS; leg++)
+		if (heartbeat_disk(context, leg) != NULL &&
+		    heartbeat_disk(context, leg)->nodes[context->node - 1].newest.count > 0)
+			legs |= leg_bit(leg);
+	return legs;
+}
+
 /* A disk that leaves then shows that it may be out of date. It may hang, so it is not awaited. */
 static bool proposed(struct ballot *ballot)
 {
@@ -261,7 +273,9 @@ static bool proposed(struct ballot *ballot)
 	struct superblock proposal = proposal_of(ballot);
 
 	if (proposal.proposal.wanted) {
-		(void)store(context, superblock_members(&proposal) & ~ballot->kept, &proposal);
+		(void)store(context,
+			    superblock_members(&proposal) & ~ballot->kept & legs_with_history(context),
+			    &proposal);
 		superblock_learn(context, &proposal);
 		ballot->headers_ticket = peers_ask(context->peers);
 	}
