@@ -68,10 +68,13 @@ static void rolled_back_disk_does_not_block_activation_after_its_replacement(voi
 static void overwritten_disk_does_not_block_its_replacement(void **state)
 {
 	struct small_cluster *cluster = cluster_active_on(2);
+	struct command set = {.type = COMMAND_SET, .name = MIRROR};
 
 	(void)state;
 	fail_leg(cluster, 1);
 	deactivate(cluster, 1);
+	settings_change_set(&set.settings, SETTING_SPARE_AFTER, 4242);
+	assert_int_equal(command(cluster, 2, &set, NULL), 0);
 	pass_ms(cluster, INTERVAL_MS);
 	activate(cluster, 1);
 	re_add_leg(cluster, 1);

@@ -43,7 +43,7 @@ static void create_metadata(struct mirror *mirror)
 	context->degraded = &mirror->degraded;
 	context->unreadable = &mirror->unreadable;
 	context->reader = &mirror->reader;
-	mirror->reader.context = context;
+	superblock_init(&mirror->reader, context);
 	context->search = &mirror->search;
 	mirror->search = (struct search){.context = context};
 }

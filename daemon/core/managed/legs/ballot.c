@@ -115,7 +115,7 @@ static bool may_keep(const struct context *context, leg_set_t kept)
 		return kept != 0;
 	if (context->participates)
 		return (kept & pledge_legs(context)) != 0;
-	return (kept & context->pledge->voted) != 0 &&
+	return (kept & pledge_voted(context)) != 0 &&
 	       (superblock_members(&context->superblock) & ~disks_present(context)) == 0;
 }
 
@@ -177,7 +177,7 @@ static bool survey_admits(const struct ballot *ballot)
 	const struct context *context = ballot->context;
 	struct ballots ballots = superblock_ballots(context, superblock_members(&context->superblock));
 
-	return (ballots.kept & context->pledge->voted & ballot->kept) != 0;
+	return (ballots.kept & pledge_voted(context) & ballot->kept) != 0;
 }
 
 /* A kept leg is awaited for as long as it takes. */

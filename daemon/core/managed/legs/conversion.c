@@ -56,11 +56,7 @@ bool conversion_is_due(const struct context *context)
 bool conversion_is_writing(const struct context *context)
 {
 	for (unsigned leg = 0; leg < LEGS && !is_converted(context); leg++)
-		if (context->own_blocks[leg].is_writing ||
-		    (context->own_blocks[leg].read_ticket != 0 &&
-		     (superblock_newer(context) != NULL ||
-		      superblock_read_result(context, context->own_blocks[leg].read_ticket, leg_bit(leg)) ==
-			  SUPERBLOCK_PENDING)))
+		if (own_blocks_is_writing(context, leg) || !superblock_is_read_back(context, leg))
 			return true;
 	return false;
 }

@@ -132,7 +132,7 @@ bool follow_advance(struct follow *follow)
 	const struct superblock *newer = superblock_newer(context);
 	leg_set_t members = superblock_members(&context->superblock);
 
-	if (newer == NULL && context->participates && context->pledge->proven != ALL_LEGS &&
+	if (newer == NULL && context->participates && !pledge_is_known(context) &&
 	    (members & ~disks_present(context)) == 0)
 		pledge_learn(context, superblock_ballots(context, members).kept);
 	if (newer != NULL)

@@ -251,7 +251,7 @@ void disks_set_failed_by(const struct context *context, unsigned leg, node_id_t 
 /* After a decision that this node has yet to read, other nodes write their slots only to the kept legs. */
 leg_set_t disks_serving(const struct context *context)
 {
-	return superblock_kept(&context->superblock, &context->superblock.proposal) & context->pledge->voted &
+	return superblock_kept(&context->superblock, &context->superblock.proposal) & pledge_voted(context) &
 	       disks_working(context);
 }
 

@@ -203,7 +203,7 @@ static bool node_has_blocks(const struct context *context, node_id_t node)
 
 static bool has_record(const struct context *context, unsigned leg)
 {
-	return context->own_blocks[leg].state == STORE_PENDING;
+	return leg_set_has(own_blocks_legs(context, STORE_PENDING), leg);
 }
 
 static bool read_is_due(const struct context *context, unsigned leg)

@@ -3,8 +3,6 @@
 
 #include <string.h>
 
-#include "daemon/core/managed/metadata/superblock.h"
-
 static uint8_t *replace(const struct context *context, unsigned leg, uint64_t generation)
 {
 	struct own_blocks *own = &context->own_blocks[leg];
@@ -13,7 +11,7 @@ static uint8_t *replace(const struct context *context, unsigned leg, uint64_t ge
 				   .generation = generation,
 				   .stored = own->stored,
 				   .is_writing = own->is_writing,
-				   .read_ticket = own->read_ticket};
+				   .writes = own->writes};
 	return own->block;
 }
 
@@ -50,6 +48,21 @@ leg_set_t own_blocks_legs(const struct context *context, enum store_state state)
 	for (unsigned leg = 0; leg < LEGS; leg++)
 		legs |= context->own_blocks[leg].state == state ? leg_bit(leg) : 0;
 	return legs;
+}
+
+uint64_t own_blocks_stored(const struct context *context, unsigned leg)
+{
+	return context->own_blocks[leg].stored;
+}
+
+bool own_blocks_is_writing(const struct context *context, unsigned leg)
+{
+	return context->own_blocks[leg].is_writing;
+}
+
+uint64_t own_blocks_writes(const struct context *context, unsigned leg)
+{
+	return context->own_blocks[leg].writes;
 }
 
 /* A superblock of version 1 stays in the block that its generation gives it, so it counts as none. */
@@ -99,8 +112,7 @@ void own_blocks_write_ended(const struct context *context, unsigned leg, int err
 		own->state = STORE_FAILED;
 	else if (own->in_flight && ++own->copies == BLOCKS_PER_NODE)
 		own->state = STORE_DONE;
-	if (own->is_writing && !generation_has_epoch(context->superblock.generation))
-		own->read_ticket = superblock_read(context);
+	own->writes += own->is_writing;
 	own->in_flight = own->is_writing = false;
 	if (error != 0 || own->state == STORE_DONE)
 		own->stored = error != 0 ? 0 : own->generation;

@@ -51,3 +51,13 @@ leg_set_t pledge_legs(const struct context *context)
 {
 	return context->pledge->voted & context->pledge->proven;
 }
+
+leg_set_t pledge_voted(const struct context *context)
+{
+	return context->pledge->voted;
+}
+
+bool pledge_is_known(const struct context *context)
+{
+	return context->pledge->proven == ALL_LEGS;
+}

@@ -36,4 +36,10 @@ bool pledge_admits(const struct context *context, const struct superblock *next)
 /* No ballot without these legs can have had this node's vote. */
 leg_set_t pledge_legs(const struct context *context);
 
+/* The same by the votes that this daemon knows of. */
+leg_set_t pledge_voted(const struct context *context);
+
+/* It knows of all. */
+bool pledge_is_known(const struct context *context);
+
 #endif

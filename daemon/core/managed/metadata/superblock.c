@@ -11,6 +11,11 @@
 
 #define HANG_NS (2 * CORE_NS_PER_S)
 
+void superblock_init(struct superblock_reader *reader, struct context *context)
+{
+	reader->context = context;
+}
+
 /* --- the newest superblock --- */
 
 void superblock_learn(const struct context *context, const struct superblock *found)
@@ -99,7 +104,7 @@ leg_set_t superblock_lacking(const struct context *context)
 
 	for (unsigned leg = 0; leg < LEGS && generation_has_epoch(generation); leg++)
 		if (context->reader->reads[leg].ballots.stored < generation &&
-		    context->own_blocks[leg].stored < generation)
+		    own_blocks_stored(context, leg) < generation)
 			legs |= leg_bit(leg);
 	return legs;
 }
@@ -145,6 +150,11 @@ void superblock_advance(const struct context *context)
 		struct extent *extent;
 		struct effect *effect;
 
+		if (!generation_has_epoch(context->superblock.generation) &&
+		    read->own_writes != own_blocks_writes(context, leg)) {
+			read->own_writes = own_blocks_writes(context, leg);
+			read->read_back = ++reader->last_ticket;
+		}
 		if (disks_get(context, leg)->handle == 0 || read->begun == reader->last_ticket ||
 		    read->begun > read->ended)
 			continue;
@@ -197,6 +207,15 @@ enum superblock_result superblock_read_result(const struct context *context, uin
 		worst = result > worst ? result : worst;
 	}
 	return worst;
+}
+
+bool superblock_is_read_back(const struct context *context, unsigned leg)
+{
+	const struct leg_read *read = &context->reader->reads[leg];
+
+	return own_blocks_writes(context, leg) == 0 || !context_is_in_use(context) ||
+	       (read->own_writes == own_blocks_writes(context, leg) && superblock_newer(context) == NULL &&
+		leg_result(context, read->read_back, leg) != SUPERBLOCK_PENDING);
 }
 
 void superblock_read_ended(const struct context *context, unsigned leg, const uint8_t *bytes, size_t size)
