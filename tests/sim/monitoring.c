@@ -93,7 +93,7 @@ static bool is_false_alarm(struct sim *sim, const struct sim_node *node, unsigne
 	if (status->oldest_wait_ns >= IO_OUTAGE_NS && !has_long_wait(node, mirror, at_ns) &&
 	    !(is_changing && kernel_requests_waiting(node->kernel) > 0))
 		return true;
-	return status->io_errors && device->error_ns < lately_ns &&
+	return status->io_errors && device->error_ns < lately_ns && device->reported_error_ns < lately_ns &&
 	       !(is_changing &&
 		 disturbance_of_mirror(sim, mirror, node->id, sim_before(device->served_ns, 0)));
 }
@@ -136,6 +136,15 @@ void monitoring_advance(struct sim *sim, uint64_t until_ns)
 				take_sample(sim, node, i, at_ns);
 				check_status(sim, node, i, at_ns);
 			}
+}
+
+/* The kernel does not say when a leg had its error, or whether a user got it. */
+void monitoring_health(struct sim *sim, struct sim_node *node, const struct event *event)
+{
+	for (unsigned leg = 0; leg < LEGS; leg++)
+		if (event->health.letters.legs[leg] != 0 && event->health.letters.legs[leg] != 'A')
+			node->devices[sim_mirror_named(sim, event->health.name)]
+			    .reported_error_ns = sim->now_ns;
 }
 
 static bool was_read_directly(const struct sim_node *node, const struct kernel_output *out)

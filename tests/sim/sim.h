@@ -285,10 +285,11 @@ struct sim_device {
 	bool closed;				 /* users have left it: it is to be deactivated */
 	uint64_t error_ns;			 /* when a user last got an error */
 	uint64_t served_ns;			 /* when a write last succeeded */
-	unsigned refusals;			 /* of the last commands to activate it */
-	uint64_t rest_until_ns;			 /* it stays inactive */
-	struct helper *helpers; /* the first one is at work, the others wait until it has ended */
-	uint64_t command;	/* of the helper, 0: none */
+	uint64_t reported_error_ns; /* when the status of its table last showed the daemon an error */
+	unsigned refusals;	    /* of the last commands to activate it */
+	uint64_t rest_until_ns;	    /* it stays inactive */
+	struct helper *helpers;	    /* the first one is at work, the others wait until it has ended */
+	uint64_t command;	    /* of the helper, 0: none */
 	/* Questions for the status, the first one under way. 0: nobody has asked, but something has happened. */
 	uint64_t health[SIM_QUESTIONS];
 	unsigned health_count;
@@ -690,6 +691,7 @@ void request_rate_count(struct sim *sim, unsigned node, unsigned mirror);
 
 /* monitoring.c */
 void monitoring_advance(struct sim *sim, uint64_t until_ns); /* before each event */
+void monitoring_health(struct sim *sim, struct sim_node *node, const struct event *event);
 void monitoring_bio_done(const struct sim *sim, struct sim_node *node, const struct user_bio *ended,
 			 const struct kernel_output *out);
 
