@@ -88,7 +88,8 @@ static bool is_false_alarm(struct sim *sim, const struct sim_node *node, unsigne
 {
 	const struct sim_device *device = &node->devices[mirror];
 	uint64_t lately_ns = sim_before(at_ns, 2 * IO_OUTAGE_NS);
-	bool is_changing = truth_label(sim, mirror)->proposal.wanted;
+	bool is_changing = sim->mirrors[mirror].fault_ns + 2 * SECOND > at_ns ||
+			   truth_label(sim, mirror)->proposal.wanted;
 
 	if (status->oldest_wait_ns >= IO_OUTAGE_NS && !has_long_wait(node, mirror, at_ns) &&
 	    !(is_changing && kernel_requests_waiting(node->kernel) > 0))
