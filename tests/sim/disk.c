@@ -886,6 +886,7 @@ void disk_io_event(struct sim *sim, const struct sim_event *event)
 		return;
 	}
 	io->early_parts[event->b] -= !event->c;
+	io->answered[event->b] = event->c;
 	if (io->type == EFFECT_FLUSH)
 		io->errors[event->b] = disk_flush(sim, disk, io->node);
 	else if (!disk_is_broken(disk, io->node))

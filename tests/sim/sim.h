@@ -161,7 +161,8 @@ struct disk_io {
 	struct sim_disk *disks[LEGS];
 	uint32_t handles[LEGS];
 	int errors[LEGS];
-	unsigned waiting;	    /* disks that have not answered */
+	unsigned waiting; /* disks that have not answered */
+	bool answered[LEGS];
 	unsigned early_parts[LEGS]; /* that are planned before the last one */
 	struct extent *extents;
 	size_t extent_count;

@@ -199,6 +199,7 @@ static void check_write_is_safe(struct sim *sim, const struct tool *tool)
 				 tool->node, tool->disk->number, leg);
 	TAILQ_FOREACH (io, &sim->ios, link)
 		if (io->type != EFFECT_READ && (io->disks[0] == tool->disk || io->disks[1] == tool->disk) &&
+		    !io->answered[io->disks[1] == tool->disk] &&
 		    sim->nodes[io->node].devices[tool->mirror].remembered)
 			sim_fail(sim, 13, "mirrorlogctl on node %u writes to disk %u under I/O of node %u",
 				 tool->node, tool->disk->number, io->node);
