@@ -198,6 +198,26 @@ static void a_commanded_failure_is_aborted_if_the_kept_leg_loses_its_cache(void 
 	cluster_free(cluster);
 }
 
+/* Only node 1 has lost leg 1, which has all that node 2 has written. */
+static void a_node_that_knows_of_a_lost_cache_has_the_other_leg_kept(void **state)
+{
+	struct small_cluster *cluster = cluster_of(2);
+
+	(void)state;
+	tables_wait(cluster, true);
+	leg_fails(cluster, 1, 1, true);
+	(void)ask(cluster, 1, ULOG_FLUSH, 5);
+	pass_ms(cluster, 500);
+	assert_true(label_on_disk(cluster, 0).proposal.wanted);
+	flush_fails(cluster, 2, 0);
+	tables_wait(cluster, false);
+	pass_ms(cluster, 30000);
+	assert_int_equal(state_on(cluster, 0, 1), LEG_GOOD);
+	assert_int_equal(state_on(cluster, 1, 0), LEG_OUT);
+	writes(cluster, 2, 7);
+	cluster_free(cluster);
+}
+
 static void an_abort_does_not_wait_for_the_hanging_leg_that_was_to_fail(void **state)
 {
 	struct small_cluster *cluster = cluster_of(2);
@@ -530,6 +550,7 @@ int main(void)
 	    cmocka_unit_test(a_leg_resumes_only_when_its_disk_has_the_epoch),
 	    cmocka_unit_test(a_vote_to_fail_a_leg_waits_for_a_flush_of_the_kept_one),
 	    cmocka_unit_test(a_commanded_failure_is_aborted_if_the_kept_leg_loses_its_cache),
+	    cmocka_unit_test(a_node_that_knows_of_a_lost_cache_has_the_other_leg_kept),
 	    cmocka_unit_test(an_abort_does_not_wait_for_the_hanging_leg_that_was_to_fail),
 	    cmocka_unit_test(a_voter_does_not_keep_the_leg_that_it_has_given_up),
 	    cmocka_unit_test(a_node_that_has_not_voted_can_still_keep_that_leg),

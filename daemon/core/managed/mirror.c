@@ -89,7 +89,9 @@ static void create_modules(struct mirror *mirror, bool devices_exist)
 					 .survivor = &mirror->survivor};
 	mirror->blocker = (struct blocker){.context = context};
 	mirror->hang = (struct hang){.context = context};
-	mirror->isolation = (struct isolation){.context = context, .copier = &mirror->copier};
+	mirror->isolation = (struct isolation){.context = context,
+					       .copier = &mirror->copier,
+					       .ballot = &mirror->ballot};
 	mirror->visibility = (struct visibility){.context = context};
 	mirror->reservation = (struct reservation){.context = context, .devices = &mirror->devices};
 

@@ -73,6 +73,8 @@ void failure_request_change(struct failure *failure)
 
 	for (unsigned leg = 0; leg < LEGS; leg++)
 		failed |= leg_has_failed(failure, leg) ? leg_bit(leg) : 0;
+	if (failed == 0 && disks_leg_without_cache(context) < LEGS)
+		failed = leg_bit(disks_leg_without_cache(context));
 	for (unsigned leg = 0; leg < LEGS; leg++) {
 		const struct leg_change out = {.wanted = true,
 					       .leg = leg,

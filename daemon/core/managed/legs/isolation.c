@@ -16,7 +16,7 @@ static bool blocks_others(const struct isolation *isolation)
 
 	return (proposal->wanted ? !disks_can_serve(context)
 				 : unlock_is_pending && !disks_works(context, context->superblock.source)) &&
-	       nodes_others_are_present(context);
+	       nodes_others_are_present(context) && !participant_objection(context, isolation->ballot).wanted;
 }
 
 bool isolation_is_lasting(struct isolation *isolation)

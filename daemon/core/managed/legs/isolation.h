@@ -8,11 +8,12 @@
 #ifndef DAEMON_CORE_MIRROR_LEGS_ISOLATION_H
 #define DAEMON_CORE_MIRROR_LEGS_ISOLATION_H
 
-#include "daemon/core/managed/resync/copier.h"
+#include "daemon/core/managed/legs/participant.h"
 
 struct isolation {
 	const struct context *context;
 	const struct copier *copier;
+	const struct ballot *ballot;
 	uint64_t since_ns;    /* 0: not isolated */
 	uint64_t view_ticket; /* 0: none */
 };

@@ -4,12 +4,12 @@
 #include <syslog.h>
 
 #include "daemon/core/managed/legs/conversion.h"
+#include "daemon/core/managed/legs/participant.h"
 #include "daemon/core/managed/legs/reservation.h"
 #include "daemon/core/managed/legs/rules.h"
 #include "daemon/core/managed/metadata/change.h"
 #include "daemon/core/managed/metadata/degraded.h"
 #include "daemon/core/managed/metadata/disks.h"
-#include "daemon/core/managed/metadata/heartbeat.h"
 #include "daemon/core/managed/metadata/nodes.h"
 #include "daemon/core/managed/metadata/superblock.h"
 #include "protocol/superblock_v1.h"
@@ -22,6 +22,8 @@
 
 /* After this time, any node copies the epoch to a leg in sync that lacks it. */
 #define SPREAD_NS CORE_NS_PER_S
+
+#define OBJECT_NS (2 * CORE_NS_PER_S)
 
 /* A disk whose I/O has been pending for this long may hang. */
 #define HANG_NS (2 * CORE_NS_PER_S)
@@ -74,13 +76,23 @@ static bool proposal_is_orphaned(const struct leader *leader)
 	       may_lead(leader) && context_is_due(context, change_proposal_ns(context) + ORPHAN_NS);
 }
 
+/* The leader first gets some time to abort its proposal, which stops no node. */
+static bool objects(const struct leader *leader)
+{
+	const struct context *context = leader->context;
+	struct leg_change objection = participant_objection(context, leader->ballot);
+
+	return objection.wanted && may_lead(leader) &&
+	       context_is_due(context, disks_get(context, objection.leg)->flush_error_ns + OBJECT_NS);
+}
+
 static bool is_leader(const struct leader *leader)
 {
 	const struct context *context = leader->context;
 
 	return context->host->quorate &&
-	       (nodes_leader(context) == context->node ? leg_leader_is_eligible(leader)
-						       : proposal_is_orphaned(leader)) &&
+	       (objects(leader) || (nodes_leader(context) == context->node ? leg_leader_is_eligible(leader)
+									   : proposal_is_orphaned(leader))) &&
 	       replica_is_complete(&context->host->replica) && conversion_obstacle(context) == NODE_NONE;
 }
 
@@ -111,11 +123,8 @@ static bool propose(struct leader *leader, const struct leg_change *change)
 static bool abort_would_hang(const struct context *context)
 {
 	const struct leg_change *open = &context->superblock.proposal;
-	uint64_t begun_ns;
 
-	return leg_change_is_failure(open) && (heartbeat_pending_ns(context, open->leg) >= HANG_NS ||
-					       (superblock_read_is_pending(context, open->leg, &begun_ns) &&
-						context_is_due(context, begun_ns + HANG_NS)));
+	return leg_change_is_failure(open) && rules_leg_hangs(context, open->leg, HANG_NS);
 }
 
 /* Ends the epoch without a change, unless an earlier ballot may have decided one. */
@@ -140,7 +149,10 @@ static bool take_over(struct leader *leader)
 	const struct context *context = leader->context;
 	const struct leg_change *open = &context->superblock.proposal;
 	leg_set_t in_sync = superblock_in_sync(&context->superblock);
+	struct leg_change objection = participant_objection(context, leader->ballot);
 
+	if (objection.wanted)
+		return propose(leader, &objection);
 	if (ballot_is_possible(leader->ballot, superblock_kept(&context->superblock, open)))
 		return (context->participates || leg_change_is_failure(open)) && propose(leader, open);
 	if (ballot_is_possible(leader->ballot, in_sync))
@@ -336,6 +348,8 @@ bool leg_leader_advance(struct leader *leader)
 	failure = change_failure_is_pending(context) ? urgent_failure(leader) : NULL;
 	if (failure != NULL && propose(leader, failure))
 		return true;
+	if (ballot_is_collecting(leader->ballot) && objects(leader))
+		ballot_abandon(leader->ballot);
 	if (!ballot_is_idle(leader->ballot) && !ballot_wanted(leader->ballot)->proposal.wanted &&
 	    abort_would_hang(context))
 		ballot_abandon(leader->ballot);

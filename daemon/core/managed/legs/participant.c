@@ -13,6 +13,8 @@
 #include "daemon/core/managed/metadata/pledge.h"
 #include "daemon/core/managed/metadata/search.h"
 
+#define HANG_NS (30 * CORE_NS_PER_S) /* a disk that is silent for this long has failed, too */
+
 enum participant_state {
 	PARTICIPANT_IDLE,
 	PARTICIPANT_QUIESCING,
@@ -122,6 +124,23 @@ static bool disks_are_flushed(struct participant *participant)
 	return false;
 }
 
+struct leg_change participant_objection(const struct context *context, const struct ballot *ballot)
+{
+	const struct superblock *superblock = &context->superblock;
+	struct leg_change failure = {.leg = disks_leg_without_cache(context), .state = LEG_OUT};
+
+	if (failure.leg == LEGS || !leg_change_is_failure(&superblock->proposal) ||
+	    kept_legs(context) != leg_bit(failure.leg) || !context->participates ||
+	    conversion_obstacle(context) != NODE_NONE)
+		return failure;
+	failure.wanted = true;
+	failure.disk = superblock->legs[failure.leg].disk;
+	failure.wanted = !rules_leg_hangs(context, superblock->proposal.leg, HANG_NS) &&
+			 rules_allow(context, &failure) &&
+			 ballot_is_possible(ballot, superblock_kept(superblock, &failure));
+	return failure;
+}
+
 void participant_flushed(struct participant *participant, bool success)
 {
 	if (participant->flush_generation != participant->generation)
@@ -206,7 +225,8 @@ bool participant_advance(struct participant *participant)
 	if (participant->state.now == PARTICIPANT_IDLE ||
 	    context->area->header.vote == context->superblock.generation)
 		return false;
-	if (!is_quiesced(participant) || !disks_are_flushed(participant))
+	if (!is_quiesced(participant) || participant_objection(context, participant->ballot).wanted ||
+	    !disks_are_flushed(participant))
 		return false;
 	if (participant->state.now < PARTICIPANT_PERSISTING && !prepare_slot(participant))
 		return false;

@@ -31,6 +31,12 @@ void participant_init(struct participant *participant, const struct context *con
 		      const struct devices *devices, const struct copier *copier,
 		      const struct slot_recovery *recovery, const struct ballot *ballot);
 
+/*
+ * The proposal would keep only a leg that has lost its cache, and this node can lead the opposite one. It then neither votes nor
+ * stops. Returns the failure of that leg, or no change.
+ */
+struct leg_change participant_objection(const struct context *context, const struct ballot *ballot);
+
 bool participant_advance(struct participant *participant);
 void participant_flushed(struct participant *participant, bool success);
 

@@ -3,7 +3,9 @@
 
 #include "daemon/core/managed/legs/reservation.h"
 #include "daemon/core/managed/metadata/change.h"
+#include "daemon/core/managed/metadata/heartbeat.h"
 #include "daemon/core/managed/metadata/nodes.h"
+#include "daemon/core/managed/metadata/superblock.h"
 
 #define LATE_NS CORE_NS_PER_S
 
@@ -120,6 +122,15 @@ node_id_t rules_missing_node(const struct context *context)
 		    (proposed == LEG_GOOD || !nodes_is_finished(context, node)))
 			return node;
 	return leader == context->node && !rules_has_acknowledged(context, leader) ? leader : NODE_NONE;
+}
+
+bool rules_leg_hangs(const struct context *context, unsigned leg, uint64_t for_ns)
+{
+	uint64_t begun_ns;
+
+	return heartbeat_pending_ns(context, leg) >= for_ns ||
+	       (superblock_read_is_pending(context, leg, &begun_ns) &&
+		context_is_due(context, begun_ns + for_ns));
 }
 
 bool rules_proposal_is_late(const struct context *context)

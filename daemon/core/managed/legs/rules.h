@@ -40,4 +40,7 @@ bool rules_proposal_is_late(const struct context *context);
 /* That node; NODE_NONE if no proposal is late. */
 node_id_t rules_late_node(const struct context *context);
 
+/* Metadata I/O to the leg's disk has been pending for that long. */
+bool rules_leg_hangs(const struct context *context, unsigned leg, uint64_t for_ns);
+
 #endif

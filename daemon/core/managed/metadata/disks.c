@@ -32,6 +32,7 @@ void disks_assign(const struct context *context, unsigned leg, const struct foun
 
 	*disk = (struct leg_disk){.conflict_since_ns = same ? disk->conflict_since_ns : 0,
 				  .conflict_ns = same ? disk->conflict_ns : 0,
+				  .flush_error_ns = same ? disk->flush_error_ns : 0,
 				  .handle = opens ? found->disk : 0,
 				  .major = found->major,
 				  .minor = found->minor,
@@ -178,15 +179,54 @@ static void record_failure(const struct context *context, unsigned leg, const ch
 
 void disks_fail(const struct context *context, unsigned leg, const char *what)
 {
-	struct leg_disk *disk = disk_of(context, leg), *other = disk_of(context, 1 - leg);
+	uint64_t now_ns = context->host->now_ns;
 
 	if (context->superblock.legs[leg].state == LEG_OUT)
 		return;
 	record_failure(context, leg, what);
-	disk->broken_until_ns = context->host->now_ns + BROKEN_NS;
-	/* If both have failed, neither must seem to work only because it was not tried again. */
-	if (other->broken_until_ns > context->host->now_ns)
-		other->broken_until_ns = disk->broken_until_ns;
+	disk_of(context, leg)->answers = false;
+	for (unsigned each = 0; each < LEGS; each++) {
+		struct leg_disk *disk = disk_of(context, each);
+
+		/* If several have failed, none must seem to work only because it was not tried again. */
+		if (each == leg || disk->broken_until_ns > now_ns)
+			disk->broken_until_ns = now_ns + BROKEN_NS;
+		if (each != leg)
+			disk->flush_error_ns = 0;
+	}
+}
+
+void disks_fail_flush(const struct context *context, unsigned leg, const char *what)
+{
+	struct leg_disk *disk = disk_of(context, leg);
+	leg_set_t others = superblock_in_sync(&context->superblock) & ~leg_bit(leg);
+	bool answers = disk->answers && disk->flush_error_ns != 0;
+
+	disks_fail(context, leg, what);
+	disk->answers = answers;
+	if (disk->flush_error_ns == 0 && context->superblock.legs[leg].state == LEG_GOOD &&
+	    (others & disks_working(context)) != 0)
+		disk->flush_error_ns = context->host->now_ns;
+}
+
+void disks_note_read(const struct context *context, unsigned leg, uint64_t begun_ns)
+{
+	disk_of(context, leg)->answers |= begun_ns >= disk_of(context, leg)->flush_error_ns;
+}
+
+void disks_forget_flush_errors(const struct context *context)
+{
+	for (unsigned leg = 0; leg < LEGS; leg++)
+		disk_of(context, leg)->flush_error_ns = 0;
+}
+
+unsigned disks_leg_without_cache(const struct context *context)
+{
+	unsigned leg = 0;
+
+	while (leg < LEGS && !(disk_of(context, leg)->flush_error_ns != 0 && disk_of(context, leg)->answers))
+		leg++;
+	return leg;
 }
 
 bool disks_has_conflict(const struct context *context, unsigned leg)
@@ -213,7 +253,7 @@ void disks_note_conflict(const struct context *context, unsigned leg)
 void disks_fail_data_write(const struct context *context, unsigned leg, const char *what)
 {
 	if (context->superblock.legs[leg].state != LEG_GOOD ||
-	    context->superblock.legs[1 - leg].state == LEG_GOOD) {
+	    (superblock_in_sync(&context->superblock) & ~leg_bit(leg)) != 0) {
 		disks_fail(context, leg, what);
 		return;
 	}
@@ -356,7 +396,7 @@ bool disks_flush_ended(const struct context *context, enum purpose purpose, cons
 	context->disks->flushing &= ~(UINT32_C(1) << purpose);
 	for (unsigned leg = 0; leg < LEGS; leg++)
 		if (errors[leg] != 0)
-			disks_fail(context, leg, "its write cache could not be flushed");
+			disks_fail_flush(context, leg, "its write cache could not be flushed");
 	return errors[0] == 0 && errors[1] == 0;
 }
 

@@ -231,6 +231,7 @@ void superblock_read_ended(const struct context *context, unsigned leg, const ui
 	if (read->failed)
 		return;
 	read->ballots = ballots;
+	disks_note_read(context, leg, read->begun_ns);
 	superblock_learn(context, &found);
 }
 
