@@ -9,6 +9,7 @@ foreach name : [
     'external_cluster',
     'external_disks',
     'find',
+    'io_lock',
     'netlink',
     'process',
     'salvaged_reads',

@@ -22,6 +22,14 @@ struct small_cluster *killed_while_it_activates(void)
 	return cluster;
 }
 
+void epoch_ends(struct small_cluster *cluster, node_id_t node)
+{
+	struct command set = {.type = COMMAND_SET, .name = MIRROR};
+
+	settings_change_set(&set.settings, SETTING_RE_ADD_AFTER, 4242);
+	assert_int_equal(command(cluster, node, &set, NULL), 0);
+}
+
 const char *refusal(struct small_cluster *cluster, node_id_t node)
 {
 	const struct command begin = {.type = COMMAND_ACTIVATE, .name = MIRROR};

@@ -22,4 +22,7 @@ void disk_gets_another_use(struct small_cluster *cluster, unsigned leg, const st
 
 void disk_was_left_alone(struct small_cluster *cluster, unsigned leg, const struct superblock *label);
 
+/* The node changes a setting, which needs no votes. Once in a test. */
+void epoch_ends(struct small_cluster *cluster, node_id_t node);
+
 #endif

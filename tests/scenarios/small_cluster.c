@@ -72,6 +72,7 @@ struct node {
 	struct heal_attempt heal;
 	uint64_t heal_token;
 	bool has_late_io, tool_runs;
+	enum member_role role;
 };
 
 struct mirror {
@@ -650,8 +651,28 @@ static bool are_together(const struct small_cluster *cluster, node_id_t a, node_
 	return a == b || ((cluster->members >> (a - 1) & 1) != 0 && (cluster->members >> (b - 1) & 1) != 0);
 }
 
+static void note_role(struct node *node, const struct effect *effect)
+{
+	struct frame_reader reader;
+	struct record record;
+
+	if (frame_open(&reader, effect->send.bytes, effect->send.size) != 0)
+		return;
+	while (frame_next(&reader, &record) == 1) {
+		if (record.type == RECORD_MIRROR)
+			node->role = record.mirror.role;
+		record_fini(&record);
+	}
+}
+
+enum member_role role_of(struct small_cluster *cluster, node_id_t node)
+{
+	return node_of(cluster, node)->role;
+}
+
 static void do_send(struct small_cluster *cluster, node_id_t sender, const struct effect *effect)
 {
+	note_role(node_of(cluster, sender), effect);
 	for (node_id_t node = 1; node <= cluster->shape.nodes; node++) {
 		struct event *event;
 

@@ -232,6 +232,8 @@ void labels_come(struct small_cluster *cluster);
 const char *last_error_of(struct small_cluster *cluster, node_id_t node);  /* that its daemon has logged */
 const char *last_answer_of(struct small_cluster *cluster, node_id_t node); /* to a command */
 
+enum member_role role_of(struct small_cluster *cluster, node_id_t node); /* that it has broadcast last */
+
 uint64_t cluster_now_ns(const struct small_cluster *cluster);
 struct core *core_of(struct small_cluster *cluster, node_id_t node);
 struct core_status *status_of(struct small_cluster *cluster, node_id_t node); /* see core_status_new() */

@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 /* Joining a mirror, as in protocol/HEARTBEAT: the challenge, the watch for a twin, and disks that are not checked yet. */
 #include "tests/scenarios/disk_incidents.h"
+#include "tests/scenarios/shared_steps.h"
 
 #define WATCH_MS  (UINT64_C(1000) * HEARTBEAT_WATCH_S)
 #define MOMENT_MS 100
@@ -65,16 +66,18 @@ static void answer_waits_for_a_slow_disk(void **state)
 	cluster_free(cluster);
 }
 
-/* Node 2 has taken over as the leader and left. Node 3 has yet to read the superblock that node 2 wrote. */
+/* Node 1 has changed a setting and left. Node 2 has announced that superblock, and node 3 has yet to read it. */
 static void answer_waits_for_the_current_superblock(void **state)
 {
 	struct small_cluster *cluster = cluster_active_on(3);
 
 	(void)state;
 	labels_wait(cluster, 3);
+	epoch_ends(cluster, 1);
 	deactivate(cluster, 1);
-	deactivate(cluster, 2);
+	node_hangs(cluster, 2);
 	show_fresh_clone(cluster, 0, 1);
+	show_fresh_clone(cluster, 1, 1);
 	command_begins(cluster, 1, &ACTIVATION);
 	pass_ms(cluster, MOMENT_MS);
 	labels_wait(cluster, NODE_NONE);

@@ -164,6 +164,48 @@ static void a_leg_resumes_only_when_its_disk_has_the_epoch(void **state)
 	cluster_free(cluster);
 }
 
+static void a_rejected_leg_is_suspended_while_the_other_lacks_the_epoch(void **state)
+{
+	struct small_cluster *cluster = cluster_of(2);
+
+	(void)state;
+	node_hangs(cluster, 1);
+	ghost_writes(cluster, 0, ghost_proposal(cluster, 0, 1, failure_of(cluster, 1)), NULL);
+	pass_ms(cluster, 31000);
+	leg_fails(cluster, 1, 2, true);
+	ghost_writes(cluster, 0, ghost_accepts_setting(cluster, 0), NULL);
+	pass_ms(cluster, 4000);
+	snapshot_take(cluster, 0);
+	pass_ms(cluster, 2 * INTERVAL_MS);
+	assert_false(leg_is_suspended(cluster, 2, 0));
+	snapshot_restore(cluster, 0);
+	pass_ms(cluster, 2 * INTERVAL_MS);
+	assert_true(leg_is_suspended(cluster, 2, 0));
+	assert_true(leg_is_suspended(cluster, 2, 1));
+	cluster_free(cluster);
+}
+
+/* Only node 2 has read the decision when its disk dies. Node 1 cannot fail that disk from the previous epoch. */
+static void an_activating_node_spreads_the_epoch_of_a_dead_disk(void **state)
+{
+	struct small_cluster *cluster = cluster_of(1);
+
+	(void)state;
+	(void)ghost_accepts_setting(cluster, 1);
+	ghost_writes(cluster, 0, ghost_accepts_setting(cluster, 0), NULL);
+	leg_fails(cluster, 0, 1, true);
+	headers_wait(cluster, 2);
+	command_begins(cluster, 2, &BEGIN);
+	leg_fails(cluster, 0, 2, true);
+	headers_wait(cluster, NODE_NONE);
+	headers_come(cluster);
+	pass_ms(cluster, 60000);
+	assert_int_equal(setting_on(cluster, 1), GHOST_VALUE);
+	assert_int_equal(state_on(cluster, 1, 0), LEG_OUT);
+	writes(cluster, 1, 5);
+	cluster_free(cluster);
+}
+
 /* --- votes --- */
 
 static void a_vote_to_fail_a_leg_waits_for_a_flush_of_the_kept_one(void **state)
@@ -179,6 +221,21 @@ static void a_vote_to_fail_a_leg_waits_for_a_flush_of_the_kept_one(void **state)
 	flushes_end(cluster);
 	pass_ms(cluster, 3000);
 	assert_int_equal(state_on(cluster, 0, 1), LEG_OUT);
+	cluster_free(cluster);
+}
+
+static void a_vote_waits_until_the_leg_is_suspended(void **state)
+{
+	struct small_cluster *cluster = cluster_of(2);
+
+	(void)state;
+	tables_wait(cluster, true);
+	begin_failure(cluster, 1, 1);
+	pass_ms(cluster, 1000);
+	assert_true(label_on_disk(cluster, 0).proposal.wanted);
+	assert_int_not_equal(header_on_disk(cluster, 0, 2).vote, label_on_disk(cluster, 0).generation);
+	tables_wait(cluster, false);
+	assert_int_equal(command_ends(cluster, 1, NULL), 0);
 	cluster_free(cluster);
 }
 
@@ -264,21 +321,50 @@ static void a_voter_does_not_keep_the_leg_that_it_has_given_up(void **state)
 	cluster_free(cluster);
 }
 
+/* A node that is alone leads in any case. Of two, neither can lead the open proposal. */
 static void a_node_that_has_not_voted_can_still_keep_that_leg(void **state)
 {
-	struct small_cluster *cluster = cluster_of(2);
+	(void)state;
+	for (node_id_t active = 2; active <= 3; active++) {
+		struct small_cluster *cluster = cluster_of(active);
+
+		tables_wait(cluster, true);
+		begin_failure(cluster, 1, 1);
+		pass_ms(cluster, 100);
+		node_kill_daemon(cluster, 1);
+		node_is_dead(cluster, 1);
+		leg_fails(cluster, 0, NODE_NONE, true);
+		for (node_id_t node = 2; node <= active; node++)
+			flush_fails(cluster, node, 0);
+		tables_wait(cluster, false);
+		pass_ms(cluster, 30000);
+		assert_int_equal(state_on(cluster, 1, 0), LEG_OUT);
+		writes(cluster, 2, 5);
+		cluster_free(cluster);
+	}
+}
+
+/* Nodes 1 and 2 have voted to fail leg 0 when disk 1 dies. They stop for node 3, with a table that needs no read of that disk. */
+static void a_voter_stops_with_the_leg_that_a_later_ballot_keeps(void **state)
+{
+	struct small_cluster *cluster = cluster_of(3);
 
 	(void)state;
-	tables_wait(cluster, true);
-	begin_failure(cluster, 1, 1);
+	labels_wait(cluster, 3);
+	begin_failure(cluster, 1, 0);
 	pass_ms(cluster, 100);
-	node_kill_daemon(cluster, 1);
-	node_is_dead(cluster, 1);
-	leg_fails(cluster, 0, NODE_NONE, true);
-	flush_fails(cluster, 2, 0);
+	assert_int_equal(header_on_disk(cluster, 1, 2).vote, label_on_disk(cluster, 1).generation);
+	leg_fails(cluster, 1, NODE_NONE, true);
+	flush_fails(cluster, 3, 1);
+	tables_wait(cluster, true);
+	labels_wait(cluster, NODE_NONE);
+	labels_come(cluster);
+	pass_ms(cluster, 30000);
+	assert_true(last_plan_of(cluster, 2).suspended);
+	assert_int_equal(last_plan_of(cluster, 2).legs[0].state, LEG_GOOD);
 	tables_wait(cluster, false);
 	pass_ms(cluster, 30000);
-	assert_int_equal(state_on(cluster, 1, 0), LEG_OUT);
+	assert_int_equal(state_on(cluster, 0, 1), LEG_OUT);
 	writes(cluster, 2, 5);
 	cluster_free(cluster);
 }
@@ -339,6 +425,8 @@ static void an_activating_node_fails_a_leg_only_if_no_ballot_there_objects(void 
 		command_begins(cluster, 1, &BEGIN);
 		pass_ms(cluster, 60000);
 		assert_int_equal(state_on(cluster, 1, 0), objects ? LEG_GOOD : LEG_OUT);
+		assert_false(label_on_disk(cluster, 1).proposal.wanted &&
+			     label_on_disk(cluster, 1).proposal.leg == 0);
 		cluster_free(cluster);
 	}
 }
@@ -442,6 +530,30 @@ static void an_activation_waits_for_an_absent_node_that_gives_up_a_disk(void **s
 	cluster_free(cluster);
 }
 
+/* Node 1 has only disk 0. Node 2 has only disk 1, which was activated alone and so has the later epoch. */
+static void an_activation_is_refused_beside_a_node_that_uses_the_other_disk(void **state)
+{
+	struct small_cluster *cluster = cluster_of(1);
+
+	(void)state;
+	leg_fails(cluster, 1, 1, true);
+	leg_fails(cluster, 0, 2, true);
+	fail_leg(cluster, 1);
+	deactivate(cluster, 1);
+	assert_int_equal(command(cluster, 2, &DEGRADED, NULL), 0);
+	deactivate(cluster, 2);
+	node_kill_daemon(cluster, 2); /* the daemons forget the later epoch */
+	node_crashes(cluster, 1);
+	node_crashes(cluster, 3);
+	node_start(cluster, 2, true);
+	activate(cluster, 1);
+	assert_activation_refused(cluster, 2, "split brain: node 1 uses another disk");
+	assert_int_equal(header_on_disk(cluster, 1, 2).state, AREA_EMPTY);
+	pass_ms(cluster, 10000);
+	writes(cluster, 1, 5);
+	cluster_free(cluster);
+}
+
 /* --- deactivation --- */
 
 static void a_stopped_node_leaves_without_the_disk_that_it_lacks(void **state)
@@ -541,6 +653,121 @@ static void a_vote_for_an_older_leader_is_withdrawn_before_the_first_ballot(void
 	cluster_free(cluster);
 }
 
+/* Node 1 has begun the first ballot. Its write has not reached the disk when node 2 turns out to be older, and takes the lead. */
+static struct small_cluster *first_record_in_flight(void)
+{
+	struct small_cluster *cluster = cluster_new(true);
+	uint8_t blocks[HEARTBEAT_NODE_BYTES];
+
+	node_is_older(cluster, GHOST);
+	activate(cluster, 1);
+	activate(cluster, 2);
+	pass_ms(cluster, 1000);
+	memcpy(blocks, metadata_on_disk(cluster, 0), sizeof(blocks));
+	writes_wait_from_superblock(cluster, 1);
+	begin_failure(cluster, 1, 1);
+	assert_int_equal(generation_version(label_on_disk(cluster, 0).generation), 2);
+	memcpy(metadata_on_disk(cluster, 0), blocks, sizeof(blocks));
+	node_is_older(cluster, 2);
+	return cluster;
+}
+
+/* Returns its generation. */
+static uint64_t older_leader_proposes(struct small_cluster *cluster)
+{
+	struct superblock proposal = label_on_disk(cluster, 0);
+
+	proposal.generation += GENERATION_NODES;
+	proposal.proposal = failure_of(cluster, 1);
+	ghost_writes(cluster, 0, proposal, NULL);
+	return proposal.generation;
+}
+
+/* In each of these cases the older leader could commit, and the late record would hide that. */
+static void no_vote_under_version_1_while_the_first_record_is_in_flight(void **state)
+{
+	struct small_cluster *cluster = first_record_in_flight();
+	uint64_t proposal = older_leader_proposes(cluster);
+
+	(void)state;
+	pass_ms(cluster, 31000);
+	assert_true(leg_is_suspended(cluster, 1, 1));
+	assert_int_not_equal(header_on_disk(cluster, 0, 1).vote, proposal);
+	writes_wait(cluster, false);
+	pass_ms(cluster, 1000);
+	assert_int_equal(header_on_disk(cluster, 0, 1).vote, proposal);
+	cluster_free(cluster);
+}
+
+static void no_slot_is_released_while_the_first_record_is_in_flight(void **state)
+{
+	const struct command end = {.type = COMMAND_DEACTIVATE, .name = MIRROR};
+	struct small_cluster *cluster = first_record_in_flight();
+
+	(void)state;
+	command_begins(cluster, 1, &end);
+	pass_ms(cluster, 1000);
+	assert_int_equal(header_on_disk(cluster, 0, 1).state, AREA_IN_USE);
+	writes_wait(cluster, false);
+	assert_int_equal(command_ends(cluster, 1, NULL), 0);
+	assert_int_equal(header_on_disk(cluster, 0, 1).state, AREA_EMPTY);
+	cluster_free(cluster);
+}
+
+static void no_stop_is_reported_while_the_first_record_is_in_flight(void **state)
+{
+	struct small_cluster *cluster = first_record_in_flight();
+
+	(void)state;
+	(void)older_leader_proposes(cluster);
+	pass_ms(cluster, 31000);
+	leg_fails(cluster, 0, 1, true);
+	pass_ms(cluster, 30000);
+	assert_true(last_plan_of(cluster, 1).suspended);
+	assert_int_equal(role_of(cluster, 1), MEMBER_FOLLOWS);
+	writes_wait(cluster, false);
+	pass_ms(cluster, 5000);
+	assert_int_equal(role_of(cluster, 1), MEMBER_STOPPED);
+	cluster_free(cluster);
+}
+
+/* Releases without ballots do not announce them in the extension of their slot headers. */
+static void header_becomes_older(struct small_cluster *cluster, node_id_t node)
+{
+	for (unsigned leg = 0; leg < LEGS; leg++) {
+		const struct area_header header = header_on_disk(cluster, leg, node);
+		uint8_t *block = metadata_on_disk(cluster, leg) + superblock_header_offset(node);
+
+		area_header_encode(&header, node, block);
+		memset(block + SECTOR_BYTES, 0, SECTOR_BYTES);
+	}
+}
+
+/* The unused slot of an older daemon defers the conversion. Node 2 is cut off, and votes through the disk unless it is older. */
+static void the_slot_header_tells_whether_a_non_member_has_ballots(void **state)
+{
+	(void)state;
+	for (unsigned is_older = 0; is_older <= 1; is_older++) {
+		struct small_cluster *cluster = cluster_new(true);
+
+		header_becomes_older(cluster, GHOST);
+		activate(cluster, 1);
+		activate(cluster, 2);
+		members_are(cluster, 5);
+		if (is_older) {
+			node_hangs(cluster, 2);
+			header_becomes_older(cluster, 2);
+		}
+		pass_ms(cluster, 3000);
+		assert_int_equal(version_on_disks(cluster), 1);
+		begin_failure(cluster, 1, 1);
+		pass_ms(cluster, 10000);
+		assert_int_equal(generation_version(label_on_disk(cluster, 0).generation), is_older ? 1 : 2);
+		assert_int_equal(state_on(cluster, 0, 1), is_older ? LEG_GOOD : LEG_OUT);
+		cluster_free(cluster);
+	}
+}
+
 int main(void)
 {
 	const struct CMUnitTest tests[] = {
@@ -548,12 +775,16 @@ int main(void)
 	    cmocka_unit_test(a_higher_ballot_during_the_accept_record_ends_this_one),
 	    cmocka_unit_test(a_ballot_outbids_those_on_the_disks),
 	    cmocka_unit_test(a_leg_resumes_only_when_its_disk_has_the_epoch),
+	    cmocka_unit_test(a_rejected_leg_is_suspended_while_the_other_lacks_the_epoch),
+	    cmocka_unit_test(an_activating_node_spreads_the_epoch_of_a_dead_disk),
 	    cmocka_unit_test(a_vote_to_fail_a_leg_waits_for_a_flush_of_the_kept_one),
+	    cmocka_unit_test(a_vote_waits_until_the_leg_is_suspended),
 	    cmocka_unit_test(a_commanded_failure_is_aborted_if_the_kept_leg_loses_its_cache),
 	    cmocka_unit_test(a_node_that_knows_of_a_lost_cache_has_the_other_leg_kept),
 	    cmocka_unit_test(an_abort_does_not_wait_for_the_hanging_leg_that_was_to_fail),
 	    cmocka_unit_test(a_voter_does_not_keep_the_leg_that_it_has_given_up),
 	    cmocka_unit_test(a_node_that_has_not_voted_can_still_keep_that_leg),
+	    cmocka_unit_test(a_voter_stops_with_the_leg_that_a_later_ballot_keeps),
 	    cmocka_unit_test(an_activation_is_bound_by_open_ballots),
 	    cmocka_unit_test(a_node_that_has_stopped_does_not_lead),
 	    cmocka_unit_test(an_activating_node_fails_a_leg_only_if_no_ballot_there_objects),
@@ -562,10 +793,15 @@ int main(void)
 	    cmocka_unit_test(a_degraded_activation_outranks_later_epochs_and_adopts_no_legs),
 	    cmocka_unit_test(a_participant_does_not_vote_for_a_degraded_activation),
 	    cmocka_unit_test(an_activation_waits_for_an_absent_node_that_gives_up_a_disk),
+	    cmocka_unit_test(an_activation_is_refused_beside_a_node_that_uses_the_other_disk),
 	    cmocka_unit_test(a_stopped_node_leaves_without_the_disk_that_it_lacks),
 	    cmocka_unit_test(an_older_member_defers_the_conversion_until_a_leg_changes),
 	    cmocka_unit_test(no_ballot_begins_while_an_older_daemon_runs_the_mirror),
 	    cmocka_unit_test(a_vote_for_an_older_leader_is_withdrawn_before_the_first_ballot),
+	    cmocka_unit_test(no_vote_under_version_1_while_the_first_record_is_in_flight),
+	    cmocka_unit_test(no_slot_is_released_while_the_first_record_is_in_flight),
+	    cmocka_unit_test(no_stop_is_reported_while_the_first_record_is_in_flight),
+	    cmocka_unit_test(the_slot_header_tells_whether_a_non_member_has_ballots),
 	};
 
 	return cmocka_run_group_tests(tests, NULL, NULL);

@@ -315,6 +315,30 @@ static void a_disk_that_cannot_be_flushed_when_the_leader_leaves_goes_out(void *
 	cluster_free(cluster);
 }
 
+/* The failure is put off while a read of the other disk is in flight, and the search ends first. */
+static void a_disk_that_cannot_be_flushed_goes_out_though_it_is_opened_anew(void **state)
+{
+	const struct command end = {.type = COMMAND_DEACTIVATE, .name = MIRROR};
+	struct small_cluster *cluster = cluster_new(true);
+
+	(void)state;
+	activate(cluster, 1);
+	pass_ms(cluster, 1000);
+	labels_wait(cluster, 1);
+	activate(cluster, 2);
+	writes(cluster, 1, 5);
+	clears(cluster, 1, 5);
+	flush_fails(cluster, 1, 0);
+	command_begins(cluster, 1, &end);
+	pass_ms(cluster, 100);
+	labels_wait(cluster, NODE_NONE);
+	labels_come(cluster);
+	assert_int_equal(command_ends(cluster, 1, NULL), 0);
+	pass_ms(cluster, 1000);
+	assert_int_equal(label_on_disk(cluster, 1).legs[0].state, LEG_OUT);
+	cluster_free(cluster);
+}
+
 int main(void)
 {
 	const struct CMUnitTest tests[] = {
@@ -331,6 +355,7 @@ int main(void)
 	    cmocka_unit_test(what_a_disk_has_lost_is_copied_though_its_writer_leaves),
 	    cmocka_unit_test(what_a_disk_has_lost_is_copied_though_its_writer_has_left_dirt),
 	    cmocka_unit_test(a_disk_that_cannot_be_flushed_when_the_leader_leaves_goes_out),
+	    cmocka_unit_test(a_disk_that_cannot_be_flushed_goes_out_though_it_is_opened_anew),
 	};
 
 	return cmocka_run_group_tests(tests, NULL, NULL);

@@ -272,6 +272,22 @@ static void nothing_is_wanted_while_a_leg_is_out(void **state)
 	cluster_free(cluster);
 }
 
+static void the_last_leg_in_sync_cannot_be_failed(void **state)
+{
+	struct small_cluster *cluster = cluster_new(true);
+	const struct superblock superblock = label_on_disk(cluster, 0);
+	const struct command fail = leg_command(0, LEG_OUT, &superblock.legs[0].disk);
+	const char *text;
+
+	(void)state;
+	activate(cluster, 1);
+	leg_changes(cluster, 1, LEG_OUT, &superblock.legs[1].disk);
+	assert_int_not_equal(command(cluster, 1, &fail, &text), 0);
+	assert_non_null(strstr(text, "leg 0 is the only good one"));
+	writes(cluster, 1, 5);
+	cluster_free(cluster);
+}
+
 /* The kernel of node 2 found no daemon, and introduces its table again. The next daemon cannot note that on the source, which has
  * failed. The table cannot be replaced before it has its answer. */
 static void a_source_that_fails_goes_out_while_a_table_reconnects(void **state)
@@ -512,6 +528,7 @@ int main(void)
 	    cmocka_unit_test(a_node_that_nobody_knows_of_reads_no_leg_that_is_out),
 	    cmocka_unit_test(a_leader_whose_life_was_taken_over_takes_a_failed_leg_out),
 	    cmocka_unit_test(nothing_is_wanted_while_a_leg_is_out),
+	    cmocka_unit_test(the_last_leg_in_sync_cannot_be_failed),
 	    cmocka_unit_test(a_source_that_fails_goes_out_while_a_table_reconnects),
 	    cmocka_unit_test(an_idle_mirror_keeps_both_disks_when_both_were_away),
 	    cmocka_unit_test(an_idle_node_that_loses_both_disks_takes_none_from_the_others),

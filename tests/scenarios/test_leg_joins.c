@@ -61,6 +61,50 @@ static void new_disk_is_rebuilt_if_the_leader_deactivates_and_the_proposer_dies(
 	cluster_free(cluster);
 }
 
+/* Node 2 has taken node 1 for dead, recovered its slot and left. Node 1 leads while it deactivates: no slot awaits a vote. */
+static void new_disk_is_rebuilt_if_the_slot_of_the_leader_was_recovered(void **state)
+{
+	const struct command deactivation = {.type = COMMAND_DEACTIVATE, .name = MIRROR};
+	struct small_cluster *cluster = cluster_new(true);
+	struct command replacement;
+	struct uuid disk;
+
+	(void)state;
+	memset(data_on_disk(cluster, 0, 3), 0xee, REGION_BYTES);
+	memset(data_on_disk(cluster, 1, 3), 0xee, REGION_BYTES);
+	activate(cluster, 1);
+	activate(cluster, 2);
+	disk = prepare_replacement(cluster);
+	replacement = leg_command(1, LEG_BUILDING, &disk);
+
+	headers_wait(cluster, 1);
+	members_are(cluster, 6);
+	node_is_dead(cluster, 1);
+	pass_ms(cluster, 1000);
+	deactivate(cluster, 2);
+	members_are(cluster, 7);
+	tables_wait(cluster, true);
+	labels_wait(cluster, 1);
+	command_begins(cluster, 1, &replacement);
+	command_begins(cluster, 1, &deactivation);
+	headers_wait(cluster, NODE_NONE);
+	headers_come(cluster);
+	labels_wait(cluster, NODE_NONE);
+	labels_come(cluster);
+	assert_true(label_on_disk(cluster, 0).proposal.wanted);
+	pass_ms(cluster, 1000);
+	tables_wait(cluster, false);
+	pass_ms(cluster, 15000);
+
+	activate(cluster, 3);
+	if (label_on_disk(cluster, 0).legs[1].state == LEG_OUT)
+		assert_int_equal(command(cluster, 3, &replacement, NULL), 0);
+	pass_ms(cluster, 5000);
+	assert_int_equal(label_on_disk(cluster, 0).legs[1].state, LEG_GOOD);
+	assert_int_equal(data_on_disk(cluster, 1, 3)[0], 0xee);
+	cluster_free(cluster);
+}
+
 /*
  * Node 2 reads the superblock, and the whole replacement happens before it first writes its slot, to leg 0 only. Unless it
  * writes the slot to the new disk too, a node that loses leg 0 does not know that node 2 uses the mirror, and fails that leg
@@ -111,6 +155,7 @@ int main(void)
 {
 	const struct CMUnitTest tests[] = {
 	    cmocka_unit_test(new_disk_is_rebuilt_if_the_leader_deactivates_and_the_proposer_dies),
+	    cmocka_unit_test(new_disk_is_rebuilt_if_the_slot_of_the_leader_was_recovered),
 	    cmocka_unit_test(slot_is_written_to_a_disk_that_joined_during_activation),
 	};
 

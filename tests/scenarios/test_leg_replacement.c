@@ -192,6 +192,54 @@ static void a_new_disk_is_copied_though_the_leader_dies_before_it_has_agreed(voi
 	leader_dies(1);
 }
 
+/* Node 2 is too slow to take over, so node 3 votes in the ballot of the dead leader. */
+static void a_rebuild_is_not_left_to_a_dead_leader(void **state)
+{
+	struct uuid disk;
+	struct small_cluster *cluster = cluster_without_leg_1(&disk);
+
+	(void)state;
+	activate(cluster, 3);
+	leg_fails(cluster, 1, 3, true);
+	replacement_begins(cluster, 1, &disk);
+	node_hangs(cluster, 2);
+	node_kill_daemon(cluster, 1);
+	node_is_dead(cluster, 1);
+	leg_fails(cluster, 1, 3, false);
+	pass_ms(cluster, 5000);
+	assert_int_equal(header_on_disk(cluster, 0, 3).vote, label_on_disk(cluster, 0).generation);
+	assert_true(dirty_on_disk(cluster, 0, 3, 3));
+	cluster_free(cluster);
+}
+
+/* The leader never sees the new disk, and so schedules nothing. Only node 2 knows what the former disk lacks. */
+static void the_former_disk_is_resynced_after_an_aborted_replacement(void **state)
+{
+	struct small_cluster *cluster = cluster_new(true);
+	const struct uuid former = label_on_disk(cluster, 0).legs[1].disk;
+	struct uuid disk;
+
+	(void)state;
+	activate(cluster, 1);
+	leg_changes(cluster, 1, LEG_OUT, &former);
+	deactivate(cluster, 1);
+	activate(cluster, 2);
+	writes(cluster, 2, 3);
+	*data_on_disk(cluster, 0, 3) = 0xee;
+	deactivate(cluster, 2);
+	activate(cluster, 2);
+	activate(cluster, 1);
+	snapshot_take(cluster, 1);
+	disk = disk_is_new(cluster, 1);
+	leg_fails(cluster, 1, 1, true);
+	replacement_asked(cluster, 2, &disk);
+	assert_int_equal(command_ends(cluster, 2, NULL), -EAGAIN);
+	snapshot_restore(cluster, 1);
+	leg_fails(cluster, 1, 1, false);
+	leg_changes(cluster, 1, LEG_BUILDING, &former);
+	new_disk_has_everything_when_it_is_good(cluster);
+}
+
 static void a_new_disk_is_copied_after_a_power_cut(void **state)
 {
 	const struct command begin = {.type = COMMAND_ACTIVATE, .name = MIRROR};
@@ -321,6 +369,8 @@ int main(void)
 	    cmocka_unit_test(a_new_disk_is_not_taken_for_the_one_that_hung),
 	    cmocka_unit_test(a_new_disk_is_copied_though_the_leader_dies),
 	    cmocka_unit_test(a_new_disk_is_copied_though_the_leader_dies_before_it_has_agreed),
+	    cmocka_unit_test(a_rebuild_is_not_left_to_a_dead_leader),
+	    cmocka_unit_test(the_former_disk_is_resynced_after_an_aborted_replacement),
 	    cmocka_unit_test(a_new_disk_is_copied_after_a_power_cut),
 	    cmocka_unit_test(a_new_disk_is_copied_though_the_leader_has_left_and_returned),
 	    cmocka_unit_test(a_node_without_the_good_leg_does_not_hold_up_a_new_disk),

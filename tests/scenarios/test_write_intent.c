@@ -214,7 +214,7 @@ static void a_good_leg_has_the_marks_of_now(void **state)
 	cluster_free(cluster);
 }
 
-/* Node 2 copies region 5 when node 1 begins, and leads: its label is newer than the one that node 3 has read. Node 3 has seen the lock
+/* Node 2 copies region 5 when it changes a setting: its label is newer than the one that node 3 has read. Node 3 has seen the lock
  * of node 2, and waits for that label. Meanwhile headers arrive that were read before. */
 static void old_headers_hide_no_lock_while_a_label_is_read(void **state)
 {
@@ -238,7 +238,7 @@ static void old_headers_hide_no_lock_while_a_label_is_read(void **state)
 	labels_wait(cluster, 3);
 	writes_of_node_wait(cluster, 3);
 	assert_false(ask(cluster, 3, ULOG_FLUSH, 5).given);
-	activate(cluster, 1);
+	epoch_ends(cluster, 2);
 	writes_wait(cluster, false);
 	headers_come(cluster);
 	labels_wait(cluster, NODE_NONE);

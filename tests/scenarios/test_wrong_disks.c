@@ -74,6 +74,23 @@ static void superblock_of_a_rolled_back_leg_does_not_fail_the_intact_one(void **
 	cluster_free(cluster);
 }
 
+/* The receipts on the other leg tell the two apart, so they are not refused as duplicates. */
+static void outdated_snapshot_does_not_prevent_the_activation(void **state)
+{
+	struct small_cluster *cluster = cluster_active_on(1);
+
+	(void)state;
+	snapshot_take(cluster, 0);
+	pass_ms(cluster, 2 * INTERVAL_MS);
+	deactivate(cluster, 1);
+	snapshot_appears(cluster, 0);
+	activate(cluster, 1);
+	writes(cluster, 1, 5);
+	assert_true(marked_on_disk(cluster, 0, 1, 5));
+	assert_both_legs_in_sync(cluster);
+	cluster_free(cluster);
+}
+
 /* The administrator has continued with the older disk. The newer one returns, and must not be re-added either. */
 static void receipts_of_a_failed_leg_do_not_reject_the_leg_in_use(void **state)
 {
@@ -491,6 +508,7 @@ int main(void)
 	const struct CMUnitTest tests[] = {
 	    cmocka_unit_test(rolled_back_leg_is_refused_at_activation),
 	    cmocka_unit_test(superblock_of_a_rolled_back_leg_does_not_fail_the_intact_one),
+	    cmocka_unit_test(outdated_snapshot_does_not_prevent_the_activation),
 	    cmocka_unit_test(receipts_of_a_failed_leg_do_not_reject_the_leg_in_use),
 	    cmocka_unit_test(deactivation_leaves_no_detection_window),
 	    cmocka_unit_test(activation_leaves_a_receipt_before_the_first_write),

@@ -1,0 +1,59 @@
+/* SPDX-License-Identifier: GPL-2.0-or-later */
+/* Which lock files show that another daemon may still have I/O in flight to the disks of a mirror. */
+#include "tests/port/port_test.h"
+
+#include <fcntl.h>
+#include <sys/file.h>
+#include <unistd.h>
+
+#include "daemon/port/disk/io_lock.h"
+
+static struct io_lock lock_of(const struct port_test *test, uint64_t daemon, uint8_t mirror)
+{
+	return (struct io_lock){.run_dir = test->dir,
+				.daemon = daemon,
+				.major = 8,
+				.minor = 16,
+				.mirror = {{mirror}}};
+}
+
+static void only_another_daemon_with_the_same_mirror_counts(void **state)
+{
+	const struct io_lock own = lock_of(*state, 1, 1);
+	const struct io_lock others[] = {lock_of(*state, 1, 1), lock_of(*state, 2, 2), lock_of(*state, 2, 1)};
+
+	for (size_t i = 0; i < sizeof(others) / sizeof(others[0]); i++) {
+		int fd = io_lock_take(&others[i]);
+
+		assert_true(fd >= 0);
+		assert_int_equal(io_lock_mirror_is_foreign(&own), i == 2);
+		io_lock_give(&others[i], fd);
+	}
+}
+
+/* Releases 0.2 and 0.3 name no mirror in their files. */
+static void a_file_of_an_older_release_counts_while_it_is_held(void **state)
+{
+	const struct io_lock own = lock_of(*state, 1, 1);
+	const char *path = port_test_path(*state, "io.8:32.00000000000000ab.3");
+	int fd = open(path, O_RDWR | O_CREAT | O_CLOEXEC, 0600);
+
+	assert_true(fd >= 0);
+	assert_int_equal(flock(fd, LOCK_EX | LOCK_NB), 0);
+	assert_true(io_lock_mirror_is_foreign(&own));
+	close(fd);
+	assert_false(io_lock_mirror_is_foreign(&own));
+	assert_int_equal(access(path, F_OK), -1);
+}
+
+int main(void)
+{
+	const struct CMUnitTest tests[] = {
+	    cmocka_unit_test_setup_teardown(only_another_daemon_with_the_same_mirror_counts, port_test_setup,
+					    port_test_teardown),
+	    cmocka_unit_test_setup_teardown(a_file_of_an_older_release_counts_while_it_is_held,
+					    port_test_setup, port_test_teardown),
+	};
+
+	return cmocka_run_group_tests(tests, NULL, NULL);
+}
