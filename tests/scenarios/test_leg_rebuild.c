@@ -276,7 +276,7 @@ static void a_mirror_learns_what_a_leg_is_before_that_becomes_good(void **state)
 	cluster_free(cluster);
 }
 
-/* Each time all disks of the host are read. */
+/* Each time all disks of the host are read. But I/O waits, so the pauses stay short. */
 static void a_missing_disk_is_looked_for_more_and_more_rarely(void **state)
 {
 	struct small_cluster *cluster = cluster_new(true);
@@ -290,11 +290,11 @@ static void a_missing_disk_is_looked_for_more_and_more_rarely(void **state)
 	node_start(cluster, 1, false);
 	before = work_of(cluster);
 	pass_ms(cluster, 600000);
-	assert_in_range(work_of(cluster).effects[EFFECT_FIND] - before.effects[EFFECT_FIND], 19, 25);
+	assert_in_range(work_of(cluster).effects[EFFECT_FIND] - before.effects[EFFECT_FIND], 74, 80);
 	assert_false(ask(cluster, 1, ULOG_FLUSH, 5).given);
 	leg_fails(cluster, 0, NODE_NONE, false);
 	leg_fails(cluster, 1, NODE_NONE, false);
-	pass_ms(cluster, 31000);
+	pass_ms(cluster, 9000);
 	assert_true(answer_of(cluster, 1).given);
 	cluster_free(cluster);
 }

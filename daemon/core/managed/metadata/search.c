@@ -13,8 +13,9 @@
 #include "daemon/core/managed/metadata/selection.h"
 #include "daemon/core/managed/metadata/superblock.h"
 
-#define PAUSE_NS     CORE_NS_PER_S /* doubles after each search */
-#define PAUSE_MAX_NS (30 * CORE_NS_PER_S)
+#define PAUSE_NS	CORE_NS_PER_S /* doubles after each search */
+#define PAUSE_MAX_NS	(30 * CORE_NS_PER_S)
+#define PAUSE_URGENT_NS (8 * CORE_NS_PER_S) /* the limit while I/O waits for a disk, or fails */
 
 /* --- opening and closing --- */
 
@@ -127,9 +128,14 @@ bool search_start(const struct context *context, const char *name)
 
 static void back_off(struct search *search)
 {
+	const struct context *context = search->context;
+	bool is_urgent = context_devices_exist(context) &&
+			 (!context_is_active(context) || disks_lack_data(context));
+
 	search->running = search->rescan = false;
-	search->pause_ns = backoff_double(search->pause_ns, PAUSE_NS, PAUSE_MAX_NS);
-	search->next_ns = search->context->host->now_ns + search->pause_ns;
+	search->pause_ns = backoff_double(search->pause_ns, PAUSE_NS,
+					  is_urgent ? PAUSE_URGENT_NS : PAUSE_MAX_NS);
+	search->next_ns = context->host->now_ns + search->pause_ns;
 }
 
 void search_hurry(const struct context *context)
