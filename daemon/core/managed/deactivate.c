@@ -90,6 +90,15 @@ static bool leaves_disk_behind(const struct mirror *mirror)
 	       !nodes_others_are_running(context) && context_is_due(context, mirror->lifecycle.retry_ns);
 }
 
+/* No bit is cleared during a proposal, and only a participant can end that. The marks then stay in the released slot. */
+static bool leaves_proposal_behind(const struct mirror *mirror)
+{
+	const struct context *context = &mirror->context;
+
+	return !context->participates && context->superblock.proposal.wanted && disks_all_work(context) &&
+	       nodes_leader(context) == NODE_NONE && context_is_due(context, mirror->lifecycle.retry_ns);
+}
+
 static bool slot_is_stored(const struct mirror *mirror, uint64_t version)
 {
 	return area_is_durable(&mirror->area, version) ||
@@ -138,7 +147,7 @@ static bool drop_marks(struct mirror *mirror)
 	if (!copier_is_idle(&mirror->copier) || !slot_recovery_is_idle(&mirror->recovery) ||
 	    !ballot_is_idle(&mirror->ballot))
 		return false;
-	if (leaves_disk_behind(mirror)) {
+	if (leaves_disk_behind(mirror) || leaves_proposal_behind(mirror)) {
 		area_add_dirt(area, &area->marks);
 		return release_slot(mirror);
 	}
