@@ -462,6 +462,23 @@ static bool settle(struct mirror *mirror)
 
 /* --- entering --- */
 
+/* Only a participant can fail a leg that cannot be read, and a rejected disk does not return. So the command need not wait. */
+static bool wait_for_rejected_disk(struct mirror *mirror, unsigned leg)
+{
+	const struct context *context = &mirror->context;
+	struct lifecycle *lifecycle = &mirror->lifecycle;
+
+	(void)lifecycle_wait(mirror, WAIT_OTHER, "leg %u (%s) is refused: %s. %s", leg,
+			     disks_get(context, leg)->path,
+			     disk_fault_text(disks_get(context, leg)->rejected),
+			     missing_disk_advice(context));
+	if (lifecycle->give_up_ns == 0)
+		lifecycle->give_up_ns = context->host->now_ns + GIVE_UP_NS;
+	if (!degraded_is_allowed(context) && context_is_due(context, lifecycle->give_up_ns))
+		lifecycle_answer(mirror, -EIO, lifecycle->wait_text);
+	return false;
+}
+
 static bool wait_for_failing_disk(struct mirror *mirror)
 {
 	const struct context *context = &mirror->context;
@@ -480,6 +497,8 @@ static bool wait_for_failing_disk(struct mirror *mirror)
 		    "mirrorlogctl status",
 		    late, context->superblock.proposal.leg,
 		    leg_change_name(context->superblock.proposal.state), late);
+	if (disks_is_rejected(context, leg))
+		return wait_for_rejected_disk(mirror, leg);
 	return lifecycle_wait(mirror, WAIT_OTHER, "leg %u (%s) cannot be read or written. %s", leg,
 			      *path == '\0' ? "missing" : path, missing_disk_advice(context));
 }
