@@ -157,6 +157,9 @@ struct event {
 			bool probe;    /* as in the effect */
 		} node_dead;
 		struct {
+			bool in_dlm; /* so probes tell which nodes have mirrors; otherwise there is no lock */
+		} fence_held;
+		struct {
 			const struct found_disk *disks;
 			size_t count;
 		} found;

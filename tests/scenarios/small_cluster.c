@@ -800,7 +800,7 @@ static void perform(struct small_cluster *cluster, node_id_t node, const struct 
 	case EFFECT_SEND: do_send(cluster, node, effect); break;
 	case EFFECT_FENCE_HOLD:
 		set_lock(cluster, node, true);
-		(void)event_add(cluster, node, EVENT_FENCE_HELD, 0);
+		event_add(cluster, node, EVENT_FENCE_HELD, 0)->fence_held.in_dlm = !cluster->shape.alone;
 		break;
 	case EFFECT_FENCE_RELEASE: set_lock(cluster, node, false); break;
 	case EFFECT_FENCE_WATCH:

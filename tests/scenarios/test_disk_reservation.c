@@ -227,6 +227,18 @@ static void unreachable_node_delays_the_command_and_a_dead_one_does_not(void **s
 	reserve(*state, 1);
 }
 
+static void absent_node_counts_before_its_slot_header_is_written(void **state)
+{
+	headers_wait(*state, 3);
+	command_begins(*state, 3, &(struct command){.type = COMMAND_ACTIVATE, .name = MIRROR});
+	pass_ms(*state, 1000);
+	node_kill_daemon(*state, 3);
+	assert_int_not_equal(header_on_disk(*state, 0, 3).state, AREA_IN_USE);
+	expect_timeout(*state, 1, "node 3 is unreachable");
+	node_is_dead(*state, 3);
+	reserve(*state, 1);
+}
+
 static void no_disk_joins_while_another_node_has_the_reservation(void **state)
 {
 	const char *text = "";
@@ -306,6 +318,7 @@ int main(void)
 	    TEST(tool_counts_after_its_daemon_has_restarted),
 	    TEST(tool_counts_after_its_node_has_deactivated),
 	    TEST(unreachable_node_delays_the_command_and_a_dead_one_does_not),
+	    TEST(absent_node_counts_before_its_slot_header_is_written),
 	    TEST(no_disk_joins_while_another_node_has_the_reservation),
 	    TEST(node_without_the_mirror_learns_of_a_reservation),
 	    TEST(deactivation_ends_the_wait),

@@ -742,6 +742,8 @@ static void io_end(struct sim *sim, struct disk_io *io)
 	for (unsigned i = 0; i < LEGS; i++)
 		if (io->disks[i])
 			(void)note_error(sim, io->disks[i], io->node, io->errors[i]);
+	if (io->salvaged && io->type == EFFECT_READ)
+		io->disks[0]->salvaged_ns = sim->now_ns;
 	if (io->type == EFFECT_COPY && !io->errors[0] && !io->errors[1])
 		request_rate_note_change(sim, io->node);
 	if (io->type == EFFECT_WRITE && io->after.size_bytes && !io->errors[0] && !io->errors[1]) {

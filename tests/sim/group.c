@@ -572,11 +572,15 @@ static bool lockspace_runs(const struct sim_node *self)
 /* Without DLM there is no lock to wait for. */
 static void check_hold(struct sim *sim, struct sim_node *self)
 {
+	struct input *input;
+
 	if (!self->lock_wanted || (sim->fencing && !sim->alone && !lockspace_runs(self)))
 		return;
 	self->lock_wanted = false;
 	self->lock_boot = self->boot;
-	host_post(sim, self->id, host_input(EVENT_FENCE_HELD, 0, 0), NULL, sim_latency(sim, 5 * MS));
+	input = host_input(EVENT_FENCE_HELD, 0, 0);
+	input->event.fence_held.in_dlm = sim->fencing && !sim->alone;
+	host_post(sim, self->id, input, NULL, sim_latency(sim, 5 * MS));
 }
 
 /* Corosync's node list rules out unused IDs. Other nodes take DLM, or an administrator. */

@@ -22,7 +22,8 @@ static bool may_have_failed_by_error(struct sim *sim, unsigned mirror)
 
 	for (unsigned i = 1 + mirror * 3; i <= 3 + mirror * 3; i++)
 		for (unsigned node = 1; node <= sim->node_count; node++)
-			if (disturbance_of_disk(sim, &sim->disks[i], node, since_ns))
+			if (disturbance_of_disk(sim, &sim->disks[i], node, since_ns) ||
+			    sim->disks[i].salvaged_ns > since_ns)
 				return true;
 	return mirror == 0 && (sim->options.faults & WRONG_DISK_FAULTS) != 0;
 }

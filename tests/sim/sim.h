@@ -134,6 +134,7 @@ struct sim_disk {
 	uint64_t hung_until_ns;		  /* ... until then */
 	uint32_t unqueued;		  /* nodes (by bit) whose multipath map fails what would wait */
 	uint32_t flush_fails_once;	  /* nodes (by bit) */
+	uint64_t salvaged_ns;		  /* when a read of a daemon last met an unreadable metadata block */
 	bool has_bad_block; /* the metadata block at `bad_bytes` cannot be read until it is written */
 	uint64_t bad_bytes;
 	bool wrong;		     /* rolled back, overwritten or a clone */
@@ -267,6 +268,7 @@ struct tool {
 	enum command_type asked;
 	uint64_t command, daemon; /* whose answer it waits for; 0: none */
 	leg_set_t undrained;
+	uint32_t unseen; /* bit (node): nothing could show its activation when the reservation was granted */
 	struct sim_disk *disk;
 	struct superblock label; /* for that disk */
 };

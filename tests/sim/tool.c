@@ -200,7 +200,7 @@ static void check_write_is_safe(struct sim *sim, const struct tool *tool)
 	TAILQ_FOREACH (io, &sim->ios, link)
 		if (io->type != EFFECT_READ && (io->disks[0] == tool->disk || io->disks[1] == tool->disk) &&
 		    !io->answered[io->disks[1] == tool->disk] &&
-		    sim->nodes[io->node].devices[tool->mirror].remembered)
+		    sim->nodes[io->node].devices[tool->mirror].remembered && !(tool->unseen >> io->node & 1))
 			sim_fail(sim, 13, "mirrorlogctl on node %u writes to disk %u under I/O of node %u",
 				 tool->node, tool->disk->number, io->node);
 }
@@ -317,6 +317,24 @@ void tool_kill(struct sim *sim, unsigned node, unsigned mirror)
 		end(sim, tool, -EINTR);
 }
 
+/* Without DLM, a node outside the group looks like one that is off, until its slot header is on every leg in sync. */
+static uint32_t unseen_nodes(struct sim *sim, const struct tool *tool)
+{
+	const struct superblock *label = truth_label(sim, tool->mirror);
+	uint32_t nodes = 0;
+
+	for (unsigned leg = 0; leg < LEGS && !sim->fencing; leg++) {
+		struct sim_disk *disk = truth_disk(sim, tool->mirror, leg);
+
+		for (unsigned node = 1;
+		     node <= sim->node_count && disk != NULL && label->legs[leg].state == LEG_GOOD; node++)
+			if (disk_header(disk, node)->state != AREA_IN_USE ||
+			    disk_header(disk, node)->boot != sim->nodes[node].boot)
+				nodes |= UINT32_C(1) << node;
+	}
+	return nodes & ~sim->nodes[tool->node].group;
+}
+
 void tool_answer(struct sim *sim, unsigned node, unsigned mirror, const struct effect *effect)
 {
 	struct tool *tool = tool_of(sim, node, mirror);
@@ -330,6 +348,7 @@ void tool_answer(struct sim *sim, unsigned node, unsigned mirror, const struct e
 		ask(sim, tool, COMMAND_CHANGE_LEG);
 	} else {
 		tool->undrained = (leg_set_t)strtoul(effect->answer.text, NULL, 10);
+		tool->unseen = unseen_nodes(sim, tool);
 		if (sim->nodes[node].reply.awaited == 0)
 			sim->nodes[node].reply.awaited = AWAITS_TOOL;
 		plan_step(sim, tool, TOOL_READS);

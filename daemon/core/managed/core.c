@@ -341,7 +341,10 @@ static bool handle(struct core *core, const struct event *event)
 		due_advance(core);
 		return false;
 	case EVENT_NODE_DEAD: on_node_dead(core, event); break;
-	case EVENT_FENCE_HELD: core->host.fence_held = true; break;
+	case EVENT_FENCE_HELD:
+		core->host.fence_held = true;
+		core->host.has_dlm = event->fence_held.in_dlm;
+		break;
 	case EVENT_COMMAND: commands_handle(core, event); break;
 	default: abort(); /* an event for external tables */
 	}

@@ -39,6 +39,7 @@ struct host {
 	struct record_copying copying; /* limits that count: the newest that anybody has said */
 
 	bool fence_held;   /* others can learn of this node's death (hazard A9) */
+	bool has_dlm;	   /* a probe of an idle node ends without an administrator */
 	uint64_t expel_ns; /* no further node is expelled before then */
 	struct fence_watch watches[FENCE_WATCHES_MAX];
 	unsigned watch_count;

@@ -7,6 +7,7 @@
 #include "daemon/core/managed/metadata/change.h"
 #include "daemon/core/managed/metadata/disks.h"
 #include "daemon/core/managed/metadata/nodes.h"
+#include "daemon/core/managed/probes.h"
 
 #define TIMEOUT_NS (30 * CORE_NS_PER_S)
 #define POLL_NS	   (20 * NS_PER_MS)
@@ -110,6 +111,18 @@ static const char *waits_for_drain(const struct context *context, node_id_t node
 	}
 }
 
+/*
+ * The first writes of an activation may be in flight before any member's disk shows that node. Only its DLM lock does, which it
+ * has taken before.
+ */
+static bool may_be_activating(const struct context *context, node_id_t node)
+{
+	const struct host *host = context->host;
+
+	return host->has_dlm && node != context->node && !replica_is_member(&host->replica, node) &&
+	       !host->probes[node - 1].idle;
+}
+
 /* NULL if mirrorlogctl may write now. */
 static const char *obstacle(const struct reservation *reservation)
 {
@@ -120,6 +133,9 @@ static const char *obstacle(const struct reservation *reservation)
 		return "this node has no quorum. Next: mirrorlogctl status";
 	if (holder != NODE_NONE && holder != context->node)
 		return waits_for_drain(context, holder, DRAIN_TOOL);
+	for (node_id_t node = 1; node <= context->superblock.areas && unreachable == NODE_NONE; node++)
+		if (may_be_activating(context, node))
+			unreachable = node;
 	if (unreachable != NODE_NONE)
 		return waits_for_node(context, unreachable, "is unreachable, and not known to be dead",
 				      "systemctl start mirrorlogd");
@@ -193,6 +209,9 @@ static bool serve_command(struct reservation *reservation)
 		return answer(reservation, 0, "");
 	if (restart_drain(reservation))
 		return true;
+	for (node_id_t node = 1; node <= context->superblock.areas; node++)
+		if (may_be_activating(context, node))
+			probes_start(context->host, node);
 	why = obstacle(reservation);
 	if (why == NULL)
 		return answer(reservation, 0,
