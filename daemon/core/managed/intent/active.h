@@ -30,9 +30,10 @@ struct pending_write {
 	uint64_t version, ticket; /* of the slot write and the header read that it waits for */
 	uint64_t marked_ns, retry_ns, blocked_since_ns;
 	node_id_t blocked_by;
-	uint64_t blocker_version;  /* of that node's slot, as it has broadcast it */
-	struct window ahead;	   /* marked with it, for sequential writes that follow */
-	struct region_set widened; /* likewise, the extents of its regions */
+	uint64_t blocker_version;   /* of that node's slot, as it has broadcast it */
+	struct window blocker_lock; /* likewise */
+	struct window ahead;	    /* marked with it, for sequential writes that follow */
+	struct region_set widened;  /* likewise, the extents of its regions */
 };
 
 TAILQ_HEAD(pending_writes, pending_write);

@@ -148,7 +148,7 @@ static node_id_t locked_by(const struct writes *writes, region_t region)
 	return nodes_locking(writes->context, (struct window){.first = region, .count = 1});
 }
 
-/* The back-off begins again when the blocking node broadcasts a change of its slot, which is on the disks soon afterwards. */
+/* The back-off begins again when the blocking node broadcasts a change of its lock, which is on the disks soon afterwards. */
 static bool poll_is_due(const struct writes *writes, struct pending_write *write)
 {
 	const struct said_mirror *said = context_said(writes->context, write->blocked_by);
@@ -156,7 +156,10 @@ static bool poll_is_due(const struct writes *writes, struct pending_write *write
 	if (said == NULL || said->said.stamp == write->blocker_version)
 		return context_is_due(writes->context, write->retry_ns);
 	write->blocker_version = said->said.stamp;
-	write->blocked_since_ns = 0;
+	if (said->said.lock.first != write->blocker_lock.first ||
+	    said->said.lock.count != write->blocker_lock.count)
+		write->blocked_since_ns = 0;
+	write->blocker_lock = said->said.lock;
 	return true;
 }
 
