@@ -13,8 +13,11 @@ static bool blocks_others(const struct isolation *isolation)
 	const struct leg_change *proposal = &context->superblock.proposal;
 	bool unlock_is_pending = copier_is_idle(isolation->copier) &&
 				 !range_lock_is_durable(&isolation->copier->lock);
+	/* Open ballots may leave a node that has just activated without a leg to keep. Another stop would change nothing. */
+	bool has_done_all = disks_all_work(context) &&
+			    context->area->header.vote == context->superblock.generation;
 
-	return (proposal->wanted ? !disks_can_serve(context)
+	return (proposal->wanted ? !disks_can_serve(context) && !has_done_all
 				 : unlock_is_pending && !disks_works(context, context->superblock.source)) &&
 	       nodes_others_are_present(context) && !participant_objection(context, isolation->ballot).wanted;
 }
