@@ -177,6 +177,27 @@ static void a_block_that_nobody_will_rewrite_fails_its_leg(void **state)
 	cluster_free(cluster);
 }
 
+static void a_leg_with_a_bad_block_stays_if_the_other_one_fails(void **state)
+{
+	struct small_cluster *cluster = cluster_with_history(false);
+
+	(void)state;
+	node_hangs(cluster, 1); /* the leader */
+	block_becomes_unreadable(cluster, 0, block_of(cluster, 3, 0));
+	pass_ms(cluster, 3 * INTERVAL_MS);
+	assert_non_null(strstr(last_error_of(cluster, 2), "could not be read"));
+	leg_fails(cluster, 1, NODE_NONE, true);
+	assert_false(ask(cluster, 2, ULOG_FLUSH, 5).given);
+	pass_ms(cluster, 100);
+	assert_false(last_plan_of(cluster, 2).fail_held);
+	node_is_dead(cluster, 1);
+	members_are(cluster, 6);
+	pass_ms(cluster, RECOVERY_MS);
+	assert_int_equal(label_on_disk(cluster, 0).legs[1].state, LEG_OUT);
+	writes(cluster, 2, 6);
+	cluster_free(cluster);
+}
+
 static void a_bad_block_on_each_leg_fails_only_one(void **state)
 {
 	struct small_cluster *cluster = cluster_with_history(false);
@@ -359,6 +380,7 @@ int main(void)
 	    cmocka_unit_test(a_new_mirror_activates_with_an_unreadable_block_of_this_node),
 	    cmocka_unit_test(a_running_node_repairs_its_newest_heartbeat_and_the_leg_stays),
 	    cmocka_unit_test(a_block_that_nobody_will_rewrite_fails_its_leg),
+	    cmocka_unit_test(a_leg_with_a_bad_block_stays_if_the_other_one_fails),
 	    cmocka_unit_test(a_bad_block_on_each_leg_fails_only_one),
 	    cmocka_unit_test(a_rollback_is_detected_beside_an_unreadable_block),
 	    cmocka_unit_test(a_heartbeat_that_is_read_after_all_is_not_taken_for_a_twin),

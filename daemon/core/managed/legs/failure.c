@@ -72,6 +72,9 @@ void failure_request_change(struct failure *failure)
 	leg_set_t failed = 0, kept;
 
 	for (unsigned leg = 0; leg < LEGS; leg++)
+		if (context->superblock.legs[leg].state == LEG_GOOD && leg_has_failed(failure, 1 - leg))
+			disks_take_back(context, leg);
+	for (unsigned leg = 0; leg < LEGS; leg++)
 		failed |= leg_has_failed(failure, leg) ? leg_bit(leg) : 0;
 	if (failed == 0 && disks_leg_without_cache(context) < LEGS)
 		failed = leg_bit(disks_leg_without_cache(context));

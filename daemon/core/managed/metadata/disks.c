@@ -185,6 +185,7 @@ void disks_fail(const struct context *context, unsigned leg, const char *what)
 		return;
 	record_failure(context, leg, what);
 	disk_of(context, leg)->answers = false;
+	disk_of(context, leg)->is_given_up = false;
 	for (unsigned each = 0; each < LEGS; each++) {
 		struct leg_disk *disk = disk_of(context, each);
 
@@ -227,6 +228,20 @@ unsigned disks_leg_without_cache(const struct context *context)
 	while (leg < LEGS && !(disk_of(context, leg)->flush_error_ns != 0 && disk_of(context, leg)->answers))
 		leg++;
 	return leg;
+}
+
+void disks_give_up(const struct context *context, unsigned leg, const char *what)
+{
+	bool is_usable = disks_works(context, leg) || disk_of(context, leg)->is_given_up;
+
+	disks_fail(context, leg, what);
+	disk_of(context, leg)->is_given_up = is_usable;
+}
+
+void disks_take_back(const struct context *context, unsigned leg)
+{
+	if (disk_of(context, leg)->is_given_up)
+		disk_of(context, leg)->broken_until_ns = 0;
 }
 
 bool disks_has_conflict(const struct context *context, unsigned leg)

@@ -22,6 +22,7 @@ struct leg_disk {
 	const char *failure;	 /* the first one since the leg was last in use; NULL: none */
 	enum disk_fault_kind rejected; /* by the heartbeat check */
 	bool mapped; /* the kernel may use it: it has passed that check, or a leg device already had it */
+	bool is_given_up;    /* it counts as failed only because of an unreadable block */
 	bool has_bad_slot;   /* a block of its slots was unreadable while the mirror was not active */
 	node_id_t failed_by; /* the node that has requested to fail the leg; NODE_NONE: not known */
 };
@@ -97,6 +98,10 @@ void disks_fail_data_write(const struct context *context, unsigned leg, const ch
 void disks_reject(const struct context *context, unsigned leg, enum disk_fault_kind kind);
 
 /* The disk counts as failed until then; 0 forgets its recent errors. */
+/* Fail a disk that works except for an unreadable block; and take that back, because no other leg is left. */
+void disks_give_up(const struct context *context, unsigned leg, const char *what);
+void disks_take_back(const struct context *context, unsigned leg);
+
 void disks_set_broken_until(const struct context *context, unsigned leg, uint64_t until_ns);
 
 /* Only for the status. */

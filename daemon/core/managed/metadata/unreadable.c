@@ -50,7 +50,8 @@ const uint8_t *unreadable_filter(const struct context *context, const struct eve
 	if (event->io.errors[0] == 0 && ((disks_serving(context) & ~leg_bit(leg)) == 0 ||
 					 (!is_slot && heartbeats_will_repair(context, event))))
 		return event->io.bytes;
-	disks_fail(context, leg, "its metadata could not be read");
+	(event->io.errors[0] == 0 ? disks_give_up : disks_fail)(context, leg,
+								"its metadata could not be read");
 	return NULL;
 }
 
