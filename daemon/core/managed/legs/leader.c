@@ -50,6 +50,16 @@ static bool may_lead(const struct leader *leader)
 		degraded_rival(context, superblock_forcers(context)) == NODE_NONE);
 }
 
+/* Each new round costs the votes so far, and the time that a blocking node has been given. */
+static bool another_leads_proposal(const struct context *context)
+{
+	node_id_t node = generation_node(context->superblock.generation);
+
+	return context->superblock.proposal.wanted && node != NODE_NONE && node != context->node &&
+	       context_said(context, node) != NULL &&
+	       context_said(context, node)->said.role == MEMBER_CAN_LEAD;
+}
+
 bool leg_leader_is_eligible(const struct leader *leader)
 {
 	const struct context *context = leader->context;
@@ -59,7 +69,8 @@ bool leg_leader_is_eligible(const struct leader *leader)
 	if (degraded_forces(context))
 		return may_lead(leader) && !disks_lack_data(context) &&
 		       (nodes_leader(context) == NODE_NONE || nodes_leader(context) == context->node);
-	if (!context->participates && !change_failure_is_pending(context))
+	if (!context->participates &&
+	    (!change_failure_is_pending(context) || another_leads_proposal(context)))
 		return false;
 	/* A node that is alone tries its disks even after an error. */
 	return may_lead(leader) && (ballot_is_possible(leader->ballot, in_sync) ||
