@@ -134,8 +134,10 @@ void blocker_advance(struct blocker *blocker, node_id_t locked_by)
 
 	if (by_lock)
 		node = locked_by;
-	/* An unreadable header does not show whether its node uses the mirror. */
-	if (node == NODE_NONE || node == context->node || peers_unreadable(context->peers, node) ||
+	/* An unreadable header does not show whether its node uses the mirror, but an announcement does. */
+	if (node == NODE_NONE || node == context->node ||
+	    (peers_unreadable(context->peers, node) &&
+	     (by_lock || !peers_awaits_rewrite(context->peers, node))) ||
 	    context->host->config.fence_timeout_ns == NEVER_NS || !context->host->quorate ||
 	    !can_go_on(context) || own_disk_hangs(context)) {
 		blocker->node = NODE_NONE;
