@@ -79,6 +79,23 @@ static bool find_superblock(const struct reader *reader, uint64_t bad_block, uns
 	return false;
 }
 
+/* In version 1, a leader that is still activating may have decided a proposal before its first slot header was written. */
+static bool may_hide_decision(const struct reader *reader, uint64_t bad_block)
+{
+	struct superblock newest = {.generation = 0}, superblock;
+
+	for (uint64_t block = 0; block < SUPERBLOCKS_MAX; block++) {
+		if (block == bad_block)
+			continue;
+		if (read_scratch(reader, block) != 0)
+			return true;
+		if (superblock_decode_block(reader->scratch, &superblock) == SUPERBLOCK_GOOD &&
+		    superblock.generation > newest.generation)
+			newest = superblock;
+	}
+	return newest.generation == 0 || newest.proposal.wanted;
+}
+
 static bool replace_superblock(const struct reader *reader, uint64_t block, uint8_t *ret_block)
 {
 	struct superblock superblock;
@@ -86,7 +103,8 @@ static bool replace_superblock(const struct reader *reader, uint64_t block, uint
 	_Static_assert(BLOCKS_PER_NODE == 2, "a block has one sibling");
 	put_marker(ret_block, HEARTBEAT_OFFSET, 0);
 	return read_scratch(reader, block ^ 1) == 0 &&
-	       find_superblock(reader, block, was_never_written(reader, block) ? 1 : 2, &superblock);
+	       (find_superblock(reader, block, 2, &superblock) ||
+		(was_never_written(reader, block) && !may_hide_decision(reader, block)));
 }
 
 /*

@@ -530,20 +530,20 @@ static bool may_hide_version_1(const struct sim_disk *disk)
 	static const uint8_t zeroes[BLOCK_BYTES];
 	uint64_t bad = disk->bad_bytes / BLOCK_BYTES;
 	node_id_t owner = (node_id_t)(bad / BLOCKS_PER_NODE + 1);
-	struct superblock superblock;
+	struct superblock superblock, newest = {.generation = 0};
 
-	if (bad >= SUPERBLOCKS_MAX ||
-	    (owner != 1 &&
-	     (superblock_header_offset(owner) >= disk->metadata_bytes ||
-	      memcmp(disk->metadata + superblock_header_offset(owner), zeroes, BLOCK_BYTES) == 0)))
+	if (bad >= SUPERBLOCKS_MAX)
 		return false;
 	for (uint64_t block = 0; block < SUPERBLOCKS_MAX; block++)
 		if (block != bad &&
 		    superblock_decode_block(disk->metadata + block * BLOCK_BYTES, &superblock) ==
 			SUPERBLOCK_GOOD &&
-		    generation_has_epoch(superblock.generation))
-			return false;
-	return true;
+		    superblock.generation > newest.generation)
+			newest = superblock;
+	return !generation_has_epoch(newest.generation) &&
+	       (owner == 1 || newest.generation == 0 || newest.proposal.wanted ||
+		(superblock_header_offset(owner) < disk->metadata_bytes &&
+		 memcmp(disk->metadata + superblock_header_offset(owner), zeroes, BLOCK_BYTES) != 0));
 }
 
 /* What is planned to come back still does, at its time. */

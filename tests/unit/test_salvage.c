@@ -7,6 +7,7 @@
 
 #include "protocol/heartbeat.h"
 #include "protocol/salvage.h"
+#include "protocol/superblock_v1.h"
 
 #define AREAS	4
 #define BLOCKS	128
@@ -123,6 +124,20 @@ static void version_1_tolerates_only_the_superblock_blocks_of_an_unused_slot(voi
 	}
 }
 
+static void version_1_tolerates_no_superblock_block_while_a_proposal_is_open(void **state)
+{
+	(void)state;
+	format(1);
+	superblock.generation = superblock_generation_after(1, 0, 2);
+	superblock.proposal = (struct leg_change){.wanted = true,
+						  .leg = 1,
+						  .state = LEG_OUT,
+						  .disk = superblock.legs[1].disk};
+	superblock_encode(&superblock, disk.blocks[superblock_block(superblock.generation)]);
+	disk.errors[7] = -EIO;
+	assert_int_equal(salvage(), -EIO);
+}
+
 static void version_2_tolerates_one_block_of_a_node_but_not_both(void **state)
 {
 	struct superblock found;
@@ -215,6 +230,7 @@ int main(void)
 	    cmocka_unit_test(other_failures_are_not_salvaged),
 	    cmocka_unit_test(a_disk_without_a_superblock_is_not_salvaged),
 	    cmocka_unit_test(version_1_tolerates_only_the_superblock_blocks_of_an_unused_slot),
+	    cmocka_unit_test(version_1_tolerates_no_superblock_block_while_a_proposal_is_open),
 	    cmocka_unit_test(version_2_tolerates_one_block_of_a_node_but_not_both),
 	    cmocka_unit_test(an_unreadable_header_changes_only_when_its_owner_uses_the_disk),
 	    cmocka_unit_test(an_unreadable_block_hides_one_heartbeat_and_no_more),
