@@ -141,7 +141,7 @@ static void judge_block(struct sim *sim, const struct sim_disk *disk, unsigned w
 	expected->flushed = 0;
 }
 
-/* Once a leg is no longer in sync, it must get everything before it is again. */
+/* A leg that has failed must get everything before it is in sync again. */
 static void forget_losses(struct sim_disk *disk)
 {
 	for (unsigned i = 0; i < SIM_WATCHED * SIM_BLOCKS; i++)
@@ -158,10 +158,21 @@ void cache_judge(struct sim *sim, unsigned mirror)
 
 		if (disk == NULL || !disk_has_lost(disk))
 			continue;
-		if (truth->legs[leg].state != LEG_GOOD) {
+		if (truth->legs[leg].state == LEG_OUT) {
+			forget_losses(disk);
+			continue;
+		}
+		if (truth->legs[leg].state == LEG_BUILDING) {
 			/* A promotion that is open may already be decided. */
-			if (truth->legs[leg].state == LEG_OUT || !truth->proposal.wanted)
-				forget_losses(disk);
+			if (disk->loss.at_ns == sim->now_ns)
+				disk->loss.while_rebuilding = !truth->proposal.wanted;
+			continue;
+		}
+		/* The witness must have had those blocks copied again before its vote, so check.c judges them like any others. */
+		if (disk->loss.while_rebuilding &&
+		    sim->nodes[disk->loss.witness].daemon == disk->loss.daemon &&
+		    sim->nodes[disk->loss.witness].core != NULL) {
+			forget_losses(disk);
 			continue;
 		}
 		excuse(sim, disk, find_excuse(sim, disk));

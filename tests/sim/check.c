@@ -229,7 +229,7 @@ static void check_mirror(struct sim *sim, unsigned number)
 		if (region >= superblock_regions(truth.label))
 			break;
 		for (unsigned leg = 0; leg < LEGS; leg++)
-			if (truth.label->legs[leg].state == LEG_GOOD && truth.disks[leg] &&
+			if (truth_is_in_sync(truth.label, leg, truth.disks[leg]) &&
 			    (!source_only || leg == truth.label->source))
 				check_in_sync(&truth, truth.disks[leg], watched, "a good leg");
 		for (struct sim_disk *disk = &sim->disks[1 + number * 3]; disk <= &sim->disks[3 + number * 3];

@@ -671,6 +671,9 @@ static void block_land(struct sim *sim, const struct disk_io *io, unsigned which
 {
 	struct sim_disk *disk = io->disks[which];
 	bool changes = changes_records(block, disk, offset_bytes);
+	/* A heartbeat repeats the superblock of the sibling block, which may be the one that mirrorlogctl has prepared. */
+	bool is_repeated = changes &&
+			   memcmp(block, disk->metadata + (offset_bytes ^ BLOCK_BYTES), SECTOR_BYTES) == 0;
 
 	if (all)
 		memcpy(disk->metadata + offset_bytes, block, BLOCK_BYTES);
@@ -681,7 +684,7 @@ static void block_land(struct sim *sim, const struct disk_io *io, unsigned which
 	trace_records(sim, io, which, all ? "lands on" : "lands in part on");
 	disk->label_known = false;
 	request_rate_note_change(sim, 0);
-	if (memcmp(block, disk->metadata + offset_bytes, SECTOR_BYTES) == 0)
+	if (!is_repeated && memcmp(block, disk->metadata + offset_bytes, SECTOR_BYTES) == 0)
 		truth_write_lands(sim, io->node, io->mirror, block);
 }
 

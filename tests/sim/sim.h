@@ -110,6 +110,7 @@ struct cache_loss {
 	unsigned witness; /* the node whose flush has failed */
 	uint64_t daemon;  /* the one that can know */
 	uint64_t at_ns;
+	bool while_rebuilding;
 	const char *excuse; /* why the writes may be gone from all legs; NULL: they must not */
 };
 
@@ -146,6 +147,7 @@ struct sim_disk {
 	/* The metadata decoded. */
 	bool label_known, label_judged;
 	leg_set_t kept;		/* by all open ballots */
+	uint64_t failed_in;	/* the last epoch that a daemon has published with this disk as failed */
 	uint32_t headers_known; /* by bit */
 	enum superblock_verdict verdict;
 	struct superblock label;
@@ -733,6 +735,7 @@ const struct superblock *disk_label(struct sim_disk *disk); /* NULL: it has none
 const struct superblock *truth_label(struct sim *sim, unsigned mirror);
 /* The disk of a leg as that label has it, NULL when there is none. */
 struct sim_disk *truth_disk(struct sim *sim, unsigned mirror, unsigned leg);
+bool truth_is_in_sync(const struct superblock *selected, unsigned leg, const struct sim_disk *disk);
 leg_set_t truth_kept(struct sim *sim, unsigned mirror); /* the legs in sync that every open ballot keeps */
 void truth_judge(struct sim *sim, unsigned mirror);
 /* A daemon writes a block of the superblock area that changes more than its heartbeat. */

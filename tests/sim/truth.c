@@ -149,12 +149,20 @@ static void compare_selection(struct sim *sim, uint32_t disks, const struct supe
 			 (unsigned long long)selected->generation);
 }
 
+/* The only copy of a decision can become unreadable. Any later ballot must adopt it, or truth_write_lands() fails. */
+bool truth_is_in_sync(const struct superblock *selected, unsigned leg, const struct sim_disk *disk)
+{
+	return selected->legs[leg].state == LEG_GOOD && disk != NULL &&
+	       !(leg_change_is_failure(&selected->proposal) && selected->proposal.leg == leg &&
+		 disk->failed_in == generation_epoch(selected->generation) + 1);
+}
+
 static void rely_on_selection(struct sim *sim, unsigned mirror, const struct superblock *selected)
 {
 	for (unsigned leg = 0; leg < LEGS; leg++) {
 		struct sim_disk *disk = disk_of_leg(sim, mirror, selected, leg);
 
-		if (selected->legs[leg].state != LEG_GOOD)
+		if (!truth_is_in_sync(selected, leg, disk))
 			continue;
 		if (disk->relied_regions < superblock_regions(selected))
 			disk->relied_regions = superblock_regions(selected);
@@ -286,5 +294,8 @@ void truth_write_lands(struct sim *sim, unsigned node, unsigned mirror, const ui
 	if (first->epoch >= epoch)
 		return;
 	*first = (struct published){.epoch = epoch, .node = node};
+	for (unsigned leg = 0; leg < LEGS; leg++)
+		if (written.legs[leg].state == LEG_OUT && disk_of_leg(sim, mirror, &written, leg) != NULL)
+			disk_of_leg(sim, mirror, &written, leg)->failed_in = epoch;
 	memcpy(first->sector, canonical, sizeof(first->sector));
 }
