@@ -513,6 +513,34 @@ static void a_failure_waits_for_a_superblock_that_is_in_flight(void **state)
 	cluster_free(cluster);
 }
 
+static void a_leader_whose_slot_was_recovered_loses_a_disk_while_it_deactivates(void **state)
+{
+	const struct command deactivation = {.type = COMMAND_DEACTIVATE, .name = MIRROR};
+	struct small_cluster *cluster = cluster_new(true);
+
+	(void)state;
+	activate(cluster, 1);
+	activate(cluster, 2);
+	headers_wait(cluster, 1);
+	members_are(cluster, 6);
+	node_is_dead(cluster, 1);
+	pass_ms(cluster, 1000);
+	members_are(cluster, 7);
+	tables_wait(cluster, true);
+	command_begins(cluster, 1, &deactivation);
+	headers_wait(cluster, NODE_NONE);
+	headers_come(cluster);
+	leg_fails(cluster, 1, NODE_NONE, true);
+	(void)ask(cluster, 2, ULOG_FLUSH, 5);
+	pass_ms(cluster, 100);
+	tables_wait(cluster, false);
+	pass_ms(cluster, 120000);
+	assert_int_equal(label_on_disk(cluster, 0).legs[1].state, LEG_OUT);
+	assert_true(answer_of(cluster, 2).given);
+	assert_int_equal(command_ends(cluster, 1, NULL), 0);
+	cluster_free(cluster);
+}
+
 int main(void)
 {
 	const struct CMUnitTest tests[] = {
@@ -539,6 +567,7 @@ int main(void)
 	    cmocka_unit_test(a_source_that_answers_no_read_can_be_taken_out),
 	    cmocka_unit_test(a_leader_that_has_stopped_does_not_undo_a_failure),
 	    cmocka_unit_test(a_failure_waits_for_a_superblock_that_is_in_flight),
+	    cmocka_unit_test(a_leader_whose_slot_was_recovered_loses_a_disk_while_it_deactivates),
 	};
 
 	return cmocka_run_group_tests(tests, NULL, NULL);

@@ -61,7 +61,7 @@ static void new_disk_is_rebuilt_if_the_leader_deactivates_and_the_proposer_dies(
 	cluster_free(cluster);
 }
 
-/* Node 2 has taken node 1 for dead, recovered its slot and left. Node 1 leads while it deactivates: no slot awaits a vote. */
+/* Node 2 has taken node 1 for dead, recovered its slot and left. If node 1 led while it deactivates, no slot would await a vote. */
 static void new_disk_is_rebuilt_if_the_slot_of_the_leader_was_recovered(void **state)
 {
 	const struct command deactivation = {.type = COMMAND_DEACTIVATE, .name = MIRROR};
@@ -91,7 +91,6 @@ static void new_disk_is_rebuilt_if_the_slot_of_the_leader_was_recovered(void **s
 	headers_come(cluster);
 	labels_wait(cluster, NODE_NONE);
 	labels_come(cluster);
-	assert_true(label_on_disk(cluster, 0).proposal.wanted);
 	pass_ms(cluster, 1000);
 	tables_wait(cluster, false);
 	pass_ms(cluster, 15000);

@@ -38,7 +38,7 @@ static bool is_entering(const struct context *context)
 	return context_phase(context) == PHASE_ENTERING || context_phase(context) == PHASE_SURVEYING;
 }
 
-/* A node that has reported a stop or released its slot has no say. */
+/* A node that has reported a stop, or whose slot was released or recovered, has no say. */
 static bool may_lead(const struct leader *leader)
 {
 	const struct context *context = leader->context;
@@ -46,6 +46,7 @@ static bool may_lead(const struct leader *leader)
 	return (context->participates || is_entering(context)) &&
 	       context->host->now_ns >= ballot_blocked_until_ns(leader->ballot) &&
 	       !nodes_are_ahead(context) && degraded_may_lead(context) && !conversion_yields_lead(context) &&
+	       !nodes_self_is_declared_dead(context) &&
 	       (context->participates || degraded_forces(context) ||
 		degraded_rival(context, superblock_forcers(context)) == NODE_NONE);
 }
