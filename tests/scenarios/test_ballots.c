@@ -275,6 +275,45 @@ static void a_node_that_knows_of_a_lost_cache_has_the_other_leg_kept(void **stat
 	cluster_free(cluster);
 }
 
+static void a_failed_write_counts_as_the_report_of_a_lost_cache(void **state)
+{
+	struct small_cluster *cluster = cluster_of(2);
+
+	(void)state;
+	tables_wait(cluster, true);
+	leg_fails(cluster, 1, 1, true);
+	(void)ask(cluster, 1, ULOG_FLUSH, 5);
+	pass_ms(cluster, 500);
+	assert_true(label_on_disk(cluster, 0).proposal.wanted);
+	health_is(cluster, 2, "DA");
+	tables_wait(cluster, false);
+	pass_ms(cluster, 30000);
+	assert_int_equal(state_on(cluster, 0, 1), LEG_GOOD);
+	assert_int_equal(state_on(cluster, 1, 0), LEG_OUT);
+	cluster_free(cluster);
+}
+
+/* Each node votes for its own ballot while the other one is cut off. Node 2 has the higher one when they meet. */
+static void a_node_that_knows_of_a_lost_cache_outbids_the_opposite_ballot(void **state)
+{
+	struct small_cluster *cluster = cluster_of(2);
+
+	(void)state;
+	members_are(cluster, 5);
+	leg_fails(cluster, 1, 2, true);
+	health_is(cluster, 1, "DA");
+	pass_ms(cluster, 3000);
+	assert_int_equal(generation_kept(header_on_disk(cluster, 1, 1).vote), leg_bit(1));
+	members_are(cluster, 6);
+	pass_ms(cluster, 20000);
+	assert_int_equal(generation_kept(header_on_disk(cluster, 0, 2).vote), leg_bit(0));
+	members_are(cluster, 7);
+	pass_ms(cluster, 30000);
+	assert_int_equal(state_on(cluster, 0, 1), LEG_GOOD);
+	assert_int_equal(state_on(cluster, 1, 0), LEG_OUT);
+	cluster_free(cluster);
+}
+
 static void an_abort_does_not_wait_for_the_hanging_leg_that_was_to_fail(void **state)
 {
 	struct small_cluster *cluster = cluster_of(2);
@@ -781,6 +820,8 @@ int main(void)
 	    cmocka_unit_test(a_vote_waits_until_the_leg_is_suspended),
 	    cmocka_unit_test(a_commanded_failure_is_aborted_if_the_kept_leg_loses_its_cache),
 	    cmocka_unit_test(a_node_that_knows_of_a_lost_cache_has_the_other_leg_kept),
+	    cmocka_unit_test(a_failed_write_counts_as_the_report_of_a_lost_cache),
+	    cmocka_unit_test(a_node_that_knows_of_a_lost_cache_outbids_the_opposite_ballot),
 	    cmocka_unit_test(an_abort_does_not_wait_for_the_hanging_leg_that_was_to_fail),
 	    cmocka_unit_test(a_voter_does_not_keep_the_leg_that_it_has_given_up),
 	    cmocka_unit_test(a_node_that_has_not_voted_can_still_keep_that_leg),

@@ -408,7 +408,7 @@ static void slot_written(struct mirror *mirror, const struct event *event)
 		if (context->superblock.legs[leg].state == LEG_OUT)
 			continue;
 		if (area->round_disks[leg] != 0 && !written)
-			disks_fail(context, leg, "its metadata could not be written");
+			disks_fail_write(context, leg, "its metadata could not be written");
 		if (written)
 			area_leg_written(area, leg);
 		reached |= written && context->superblock.legs[leg].state == LEG_GOOD;

@@ -412,10 +412,7 @@ void devices_health_arrived(struct devices *devices, const struct mirror_health 
 	if ((letters->legs[0] != 0 && !has_usable_leg(devices)) || devices_reads_fail(devices))
 		devices->errors_ns = devices->context->host->now_ns;
 	for (unsigned leg = 0; leg < LEGS; leg++)
-		if (letters->legs[leg] == 'F' && devices_leg_fails_writes(devices, leg) &&
-		    context_legs_are_in_sync(devices->context))
-			disks_fail_flush(devices->context, leg, "a cache flush failed");
-		else if (devices_leg_fails_writes(devices, leg))
+		if (devices_leg_fails_writes(devices, leg))
 			disks_fail_data_write(devices->context, leg,
 					      letters->legs[leg] == 'D' ? "a write failed"
 									: "a cache flush failed");

@@ -81,7 +81,7 @@ static void leg_changed(const struct context *context, const struct superblock *
 	enum leg_state state = next->legs[leg].state;
 
 	disks_set_broken_until(context, leg, 0);
-	disks_forget_flush_errors(context);
+	disks_forget_write_errors(context);
 	if (state != LEG_OUT)
 		disks_set_failure(context, leg, NULL);
 	log_mirror(context, LOG_DEBUG, "leg %u is %s (generation %llu)", leg, leg_state_name(state),

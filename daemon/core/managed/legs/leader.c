@@ -25,6 +25,9 @@
 
 #define OBJECT_NS (2 * CORE_NS_PER_S)
 
+/* In one epoch. The rival may have an objection of its own, and one of the two must stop. */
+#define OUTBIDS_MAX 3
+
 /* A disk whose I/O has been pending for this long may hang. */
 #define HANG_NS (2 * CORE_NS_PER_S)
 
@@ -38,14 +41,30 @@ static bool is_entering(const struct context *context)
 	return context_phase(context) == PHASE_ENTERING || context_phase(context) == PHASE_SURVEYING;
 }
 
+static unsigned outbids(const struct leader *leader)
+{
+	return context_shares_epoch(leader->context, leader->outbid) ? leader->outbids : 0;
+}
+
+/* Of two nodes that have voted for opposite failures, the one with the lower ballot stops, unless it objects. */
+static bool is_behind(const struct leader *leader)
+{
+	const struct context *context = leader->context;
+
+	return nodes_are_ahead(context) &&
+	       (context_superblock_is_old(context) ||
+		!participant_objection(context, leader->ballot).wanted ||
+		(outbids(leader) >= OUTBIDS_MAX && ballot_is_idle(leader->ballot)));
+}
+
 /* A node that has reported a stop, or whose slot was released or recovered, has no say. */
 static bool may_lead(const struct leader *leader)
 {
 	const struct context *context = leader->context;
 
 	return (context->participates || is_entering(context)) &&
-	       context->host->now_ns >= ballot_blocked_until_ns(leader->ballot) &&
-	       !nodes_are_ahead(context) && degraded_may_lead(context) && !conversion_yields_lead(context) &&
+	       context->host->now_ns >= ballot_blocked_until_ns(leader->ballot) && !is_behind(leader) &&
+	       degraded_may_lead(context) && !conversion_yields_lead(context) &&
 	       !nodes_self_is_declared_dead(context) &&
 	       (context->participates || degraded_forces(context) ||
 		degraded_rival(context, superblock_forcers(context)) == NODE_NONE);
@@ -95,7 +114,7 @@ static bool objects(const struct leader *leader)
 	struct leg_change objection = participant_objection(context, leader->ballot);
 
 	return objection.wanted && may_lead(leader) &&
-	       context_is_due(context, disks_get(context, objection.leg)->flush_error_ns + OBJECT_NS);
+	       context_is_due(context, disks_get(context, objection.leg)->write_error_ns + OBJECT_NS);
 }
 
 static bool is_leader(const struct leader *leader)
@@ -126,6 +145,10 @@ static bool propose(struct leader *leader, const struct leg_change *change)
 						 context->superblock.upkeep.failed_by_error);
 	if (!ballot_begin(leader->ballot, &wanted))
 		return false;
+	if (nodes_are_ahead(context)) {
+		leader->outbids = outbids(leader) + 1;
+		leader->outbid = context->superblock.generation;
+	}
 	log_mirror(context, LOG_DEBUG, "proposing a leg change: leg %u %s", change->leg,
 		   leg_change_name(change->state));
 	return true;

@@ -124,20 +124,33 @@ static bool disks_are_flushed(struct participant *participant)
 	return false;
 }
 
+/* This node follows that ballot, or cannot because it has voted for the opposite one. */
+static bool ballot_keeps_only(const struct context *context, unsigned leg)
+{
+	uint64_t rival = nodes_highest_ballot(context, MEMBER_CAN_LEAD);
+
+	if (!leg_change_is_failure(&context->superblock.proposal))
+		return false;
+	return kept_legs(context) == leg_bit(leg) ||
+	       (rival > context->superblock.generation && generation_kept(rival) == leg_bit(leg) &&
+		!leg_set_has(pledge_voted(context), leg));
+}
+
 struct leg_change participant_objection(const struct context *context, const struct ballot *ballot)
 {
 	const struct superblock *superblock = &context->superblock;
 	struct leg_change failure = {.leg = disks_leg_without_cache(context), .state = LEG_OUT};
+	leg_set_t kept;
 
-	if (failure.leg == LEGS || !leg_change_is_failure(&superblock->proposal) ||
-	    kept_legs(context) != leg_bit(failure.leg) || !context->participates ||
+	if (failure.leg == LEGS || !ballot_keeps_only(context, failure.leg) || !context->participates ||
 	    conversion_obstacle(context) != NODE_NONE)
 		return failure;
 	failure.wanted = true;
 	failure.disk = superblock->legs[failure.leg].disk;
-	failure.wanted = !rules_leg_hangs(context, superblock->proposal.leg, HANG_NS) &&
-			 rules_allow(context, &failure) &&
-			 ballot_is_possible(ballot, superblock_kept(superblock, &failure));
+	kept = superblock_kept(superblock, &failure);
+	failure.wanted = rules_allow(context, &failure) && ballot_is_possible(ballot, kept);
+	for (unsigned leg = 0; leg < LEGS; leg++)
+		failure.wanted &= !leg_set_has(kept, leg) || !rules_leg_hangs(context, leg, HANG_NS);
 	return failure;
 }
 

@@ -32,7 +32,7 @@ void disks_assign(const struct context *context, unsigned leg, const struct foun
 
 	*disk = (struct leg_disk){.conflict_since_ns = same ? disk->conflict_since_ns : 0,
 				  .conflict_ns = same ? disk->conflict_ns : 0,
-				  .flush_error_ns = same ? disk->flush_error_ns : 0,
+				  .write_error_ns = same ? disk->write_error_ns : 0,
 				  .handle = opens ? found->disk : 0,
 				  .major = found->major,
 				  .minor = found->minor,
@@ -193,39 +193,39 @@ void disks_fail(const struct context *context, unsigned leg, const char *what)
 		if (each == leg || disk->broken_until_ns > now_ns)
 			disk->broken_until_ns = now_ns + BROKEN_NS;
 		if (each != leg)
-			disk->flush_error_ns = 0;
+			disk->write_error_ns = 0;
 	}
 }
 
-void disks_fail_flush(const struct context *context, unsigned leg, const char *what)
+void disks_fail_write(const struct context *context, unsigned leg, const char *what)
 {
 	struct leg_disk *disk = disk_of(context, leg);
 	leg_set_t others = superblock_in_sync(&context->superblock) & ~leg_bit(leg);
-	bool answers = disk->answers && disk->flush_error_ns != 0;
+	bool answers = disk->answers && disk->write_error_ns != 0;
 
 	disks_fail(context, leg, what);
 	disk->answers = answers;
-	if (disk->flush_error_ns == 0 && context->superblock.legs[leg].state == LEG_GOOD &&
+	if (disk->write_error_ns == 0 && context->superblock.legs[leg].state == LEG_GOOD &&
 	    (others & disks_working(context)) != 0)
-		disk->flush_error_ns = context->host->now_ns;
+		disk->write_error_ns = context->host->now_ns;
 }
 
 void disks_note_read(const struct context *context, unsigned leg, uint64_t begun_ns)
 {
-	disk_of(context, leg)->answers |= begun_ns >= disk_of(context, leg)->flush_error_ns;
+	disk_of(context, leg)->answers |= begun_ns >= disk_of(context, leg)->write_error_ns;
 }
 
-void disks_forget_flush_errors(const struct context *context)
+void disks_forget_write_errors(const struct context *context)
 {
 	for (unsigned leg = 0; leg < LEGS; leg++)
-		disk_of(context, leg)->flush_error_ns = 0;
+		disk_of(context, leg)->write_error_ns = 0;
 }
 
 unsigned disks_leg_without_cache(const struct context *context)
 {
 	unsigned leg = 0;
 
-	while (leg < LEGS && !(disk_of(context, leg)->flush_error_ns != 0 && disk_of(context, leg)->answers))
+	while (leg < LEGS && !(disk_of(context, leg)->write_error_ns != 0 && disk_of(context, leg)->answers))
 		leg++;
 	return leg;
 }
@@ -269,7 +269,7 @@ void disks_fail_data_write(const struct context *context, unsigned leg, const ch
 {
 	if (context->superblock.legs[leg].state != LEG_GOOD ||
 	    (superblock_in_sync(&context->superblock) & ~leg_bit(leg)) != 0) {
-		disks_fail(context, leg, what);
+		disks_fail_write(context, leg, what);
 		return;
 	}
 	record_failure(context, leg, what);
@@ -411,7 +411,7 @@ bool disks_flush_ended(const struct context *context, enum purpose purpose, cons
 	context->disks->flushing &= ~(UINT32_C(1) << purpose);
 	for (unsigned leg = 0; leg < LEGS; leg++)
 		if (errors[leg] != 0)
-			disks_fail_flush(context, leg, "its write cache could not be flushed");
+			disks_fail_write(context, leg, "its write cache could not be flushed");
 	return errors[0] == 0 && errors[1] == 0;
 }
 

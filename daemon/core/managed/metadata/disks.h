@@ -17,7 +17,7 @@ struct leg_disk {
 	uint64_t broken_until_ns; /* I/O has failed on it recently */
 	uint64_t conflict_since_ns,
 	    conflict_ns;	 /* the first and last of a series of reservation conflicts; 0: none */
-	uint64_t flush_error_ns; /* since the last leg change, and while no other disk has failed; 0: none */
+	uint64_t write_error_ns; /* since the last leg change, and while no other disk has failed; 0: none */
 	bool answers;		 /* a read has succeeded since then, and since any other error */
 	const char *failure;	 /* the first one since the leg was last in use; NULL: none */
 	enum disk_fault_kind rejected; /* by the heartbeat check */
@@ -108,10 +108,10 @@ void disks_set_broken_until(const struct context *context, unsigned leg, uint64_
 void disks_set_failure(const struct context *context, unsigned leg, const char *what);
 void disks_set_failed_by(const struct context *context, unsigned leg, node_id_t node);
 
-/* A disk that fails a flush and then answers again has probably lost its cache, and not just its path (hazard K6). */
-void disks_fail_flush(const struct context *context, unsigned leg, const char *what);
+/* Also for a flush, which FUA includes. If the disk then answers reads, it may have lost its cache and not its path (hazard K6). */
+void disks_fail_write(const struct context *context, unsigned leg, const char *what);
 void disks_note_read(const struct context *context, unsigned leg, uint64_t begun_ns);
-void disks_forget_flush_errors(const struct context *context);
+void disks_forget_write_errors(const struct context *context);
 
 /* The leg that has, while all others work; LEGS if there is none. */
 unsigned disks_leg_without_cache(const struct context *context);

@@ -487,7 +487,7 @@ void heartbeat_write_ended(const struct context *context, uint64_t token, int er
 	cycle->round_ended = cycle->round_writing;
 	if (error != 0) {
 		if (token == disks_leg_token(context, FOR_HEARTBEAT, leg))
-			disks_fail(context, leg, "its metadata could not be written");
+			disks_fail_write(context, leg, "its metadata could not be written");
 		return;
 	}
 	cycle->own.last = cycle->own.tried;
