@@ -25,6 +25,7 @@
 
 #include "daemon/port/cluster/dlm.h"
 #include "daemon/port/cluster/dlm_lockspace.h"
+#include "daemon/port/system/clock.h"
 
 #define NODE	   2 /* own node id */
 #define BOOT	   77
@@ -617,6 +618,22 @@ static void granted_lock_is_a_death(void **state)
 	dlm_port_close(port);
 }
 
+/* Also while the retries for this node's own lock are frequent. */
+static void lock_of_a_node_that_has_just_left_is_not_requested(void **state)
+{
+	struct port_test *test = *state;
+	struct dlm_port *port = port_in_lockspace(test);
+	uint64_t left_ns = clock_ns(CLOCK_MONOTONIC);
+
+	dlm.collisions = 3;
+	perform(port, EFFECT_FENCE_WATCH, 9);
+	perform(port, EFFECT_FENCE_HOLD, 0);
+	port_test_run(test, 2);
+	assert_int_equal(test->events[1].event.type, EVENT_NODE_DEAD);
+	assert_true(clock_ns(CLOCK_MONOTONIC) - left_ns >= NS_PER_S);
+	dlm_port_close(port);
+}
+
 /* The next dlm_controld may run without fencing, and let DLM grant the locks of nodes that live. */
 static void death_counts_only_while_dlm_controld_runs(void **state)
 {
@@ -628,6 +645,9 @@ static void death_counts_only_while_dlm_controld_runs(void **state)
 	wait_for_trouble(test, port, "does not run");
 	controld_start(NO_FENCING);
 	wait_for_trouble(test, port, "enable_fencing=1");
+	for (int i = 0; i < POLLS_MAX && dlm.lock_count == 0; i++)
+		port_test_run_for(test, POLL_MS);
+	port_test_run_for(test, 50);
 	assert_true(dlm.lock_count > 0);
 	assert_int_equal(test->event_count, 0);
 	dlm.options = FENCING;
@@ -841,6 +861,8 @@ int main(void)
 	    cmocka_unit_test_setup_teardown(lockspace_with_the_lock_of_a_former_daemon_stays, setup,
 					    teardown),
 	    cmocka_unit_test_setup_teardown(granted_lock_is_a_death, setup, teardown),
+	    cmocka_unit_test_setup_teardown(lock_of_a_node_that_has_just_left_is_not_requested, setup,
+					    teardown),
 	    cmocka_unit_test_setup_teardown(death_counts_only_while_dlm_controld_runs, setup, teardown),
 	    cmocka_unit_test_setup_teardown(external_lock_alone_keeps_the_lockspace, setup, teardown),
 	    cmocka_unit_test_setup_teardown(managed_lock_alone_keeps_the_lockspace, setup, teardown),

@@ -64,7 +64,8 @@ struct watch {
 	enum fence_lock kind;
 	node_id_t node;
 	uint64_t boot;
-	bool probe; /* the node may simply be idle */
+	bool probe;	 /* the node may simply be idle */
+	uint64_t due_ns; /* of the first request */
 	struct dlm_lksb lksb;
 	bool queued;	/* an AST will come */
 	bool cancelled; /* the loop has ended the watch */
@@ -353,10 +354,9 @@ static void watch_add(struct dlm_lockspace *space, const struct message *message
 	watch->boot = message->boot;
 	watch->probe = message->probe || message->kind == FENCE_LOCK_EXTERNAL;
 	TAILQ_INSERT_TAIL(&space->watches, watch, entry);
-	/* A probe follows a membership change at once. Linux 6.1 can lose a request that is made after DLM has closed its
-	 * connection to the absent node and before it has stopped the lockspace, so thread_retry() makes it later. */
-	if (!watch->probe)
-		watch_try(watch);
+	/* A watch follows a membership change at once, so thread_retry() makes the request. Linux 6.1 loses one that is made after
+	 * DLM has closed its connection to the absent node and before it has stopped the lockspace, and crashes when it is closed. */
+	watch->due_ns = clock_ns(CLOCK_MONOTONIC) + RETRY_MS * NS_PER_MS;
 }
 
 static void watch_remove(struct dlm_lockspace *space, const struct message *message)
@@ -421,7 +421,7 @@ static void thread_retry(struct dlm_lockspace *space)
 			hold_release(hold);
 	}
 	TAILQ_FOREACH (watch, &space->watches, entry)
-		if (!watch->queued)
+		if (!watch->queued && clock_ns(CLOCK_MONOTONIC) >= watch->due_ns)
 			watch_try(watch);
 }
 
