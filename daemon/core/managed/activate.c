@@ -75,6 +75,8 @@ static bool allow_degraded(struct mirror *mirror, uint64_t command)
 
 bool activate_again(struct mirror *mirror, bool degraded, uint64_t command)
 {
+	if (mirror->lifecycle.abandons)
+		return false;
 	if (degraded && allow_degraded(mirror, command))
 		return true;
 	if (context_phase(&mirror->context) > PHASE_HOLDING)

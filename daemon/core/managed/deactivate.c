@@ -42,7 +42,13 @@ const char *deactivate_start(struct mirror *mirror, uint64_t command)
 	const struct context *context = &mirror->context;
 	struct lifecycle *lifecycle = &mirror->lifecycle;
 
-	if (!activation_can_be_cancelled(mirror) && !io_has_stopped(context)) {
+	if (lifecycle->abandons)
+		return "the mirror is already being deactivated";
+	/* A restarted daemon has no disk left from which it could load its slot, so that stays as after a crash. */
+	lifecycle->abandons = context_phase(context) <= PHASE_LOADING && disks_data_is_rejected(context) &&
+			      context->superblock.generation != 0 && !context_is_in_use(context) &&
+			      devices_remove_inherited(&mirror->devices);
+	if (!lifecycle->abandons && !activation_can_be_cancelled(mirror) && !io_has_stopped(context)) {
 		if (!context_is_active(context))
 			return lifecycle->wait_reason != WAIT_NONE
 				   ? lifecycle->wait_text
@@ -55,9 +61,24 @@ const char *deactivate_start(struct mirror *mirror, uint64_t command)
 	/* A slot that is not in use yet needs no release. */
 	if (context_is_in_use(context))
 		lifecycle_begin_removal(mirror);
-	else
+	else if (!lifecycle->abandons)
 		(void)lifecycle_move(mirror, PHASE_LEAVING);
 	return NULL;
+}
+
+static bool abandon_devices(struct mirror *mirror)
+{
+	struct devices *devices = &mirror->devices;
+
+	if (devices_applying(devices) != NULL)
+		return false;
+	mirror->lifecycle.abandons = false;
+	if (devices_error(devices) == 0)
+		return lifecycle_move(mirror, PHASE_LEAVING);
+	lifecycle_answer(mirror, devices_error(devices), devices_error_text(devices));
+	devices_cancel_removal(devices);
+	table_presuspend(tables_inherited(&mirror->tables), false);
+	return true;
 }
 
 static bool remove_devices(struct mirror *mirror)
@@ -200,6 +221,8 @@ static void answer_without_disks(struct mirror *mirror)
 
 bool deactivate_advance(struct mirror *mirror)
 {
+	if (mirror->lifecycle.abandons)
+		return abandon_devices(mirror);
 	if (context_phase(&mirror->context) > PHASE_REMOVING)
 		answer_without_disks(mirror);
 	switch (context_phase(&mirror->context)) {

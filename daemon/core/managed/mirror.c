@@ -277,6 +277,8 @@ static bool step_lifecycle(struct mirror *mirror)
 
 	if (resume_deferred_command(mirror))
 		return true;
+	if (mirror->lifecycle.abandons)
+		return deactivate_advance(mirror);
 	note_if_stranded(mirror);
 	if (context_needs_upgrade(context) && phase <= PHASE_ACTIVE)
 		return activate_halt(mirror);

@@ -44,6 +44,7 @@ struct lifecycle {
 	enum wait_reason wait_reason;
 	char wait_text[512];
 
+	bool abandons;	  /* the inherited devices are being removed without an activation */
 	bool handed_over; /* see core_hand_over() */
 	struct bitmaps own_bitmaps;
 	uint64_t headers_ticket, superblock_ticket;

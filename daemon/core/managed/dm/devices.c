@@ -233,6 +233,18 @@ static bool stop_legs(struct devices *devices)
 	       !is_backing_off(devices) && apply(devices, &plan);
 }
 
+bool devices_remove_inherited(struct devices *devices)
+{
+	struct table_plan plan = {.mirror = devices->context->id, .remove = true};
+
+	if (devices->stop != STOP_DONE || is_applying(devices))
+		return false;
+	memcpy(plan.name, devices->context->name, sizeof(plan.name));
+	/* The kernel's thread may wait for a reply, and the removal waits for that thread. */
+	table_presuspend(tables_inherited(devices->tables), true);
+	return apply(devices, &plan);
+}
+
 bool devices_advance(struct devices *devices)
 {
 	const struct context *context = devices->context;

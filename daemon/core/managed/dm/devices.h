@@ -74,6 +74,9 @@ uint64_t devices_reloaded_ns(const struct devices *devices);
 /* Reads do not wait for the daemon. So if it cannot vouch for the disks of inherited devices, it suspends their legs. */
 void devices_stop_inherited(struct devices *devices);
 
+/* Remove them after that. Returns false if they have not been stopped yet. */
+bool devices_remove_inherited(struct devices *devices);
+
 /* A table process of the previous daemon has created the devices only now. */
 void devices_appeared(struct devices *devices);
 

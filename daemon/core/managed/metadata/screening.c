@@ -236,12 +236,12 @@ const char *screening_refusal(const struct context *context, unsigned leg, bool 
 					 "Next, to use the other leg: mirrorlogctl activate %s --degraded",
 					 context->name)
 			   : "The other leg can be used alone once there is quorum";
-	else if (context->inherited)
+	else if (context->inherited && !disks_data_is_rejected(context))
 		next = "No other disk is complete. Next: bring back the right disk, or reboot this node";
 	else
 		next = effect_text(
 		    effects, "No other disk is complete. Next, to accept this one%s: mirrorlogctl keep %s %s",
-		    context_is_in_use(context)
+		    context_is_in_use(context) || context->inherited
 			? effect_text(effects, ": mirrorlogctl deactivate %s, and then", context->name)
 			: "",
 		    context->name, shell_word(disk->path, "DISK").text);
