@@ -142,6 +142,27 @@ static void restarted_daemon_neither_challenges_nor_watches(void **state)
 	cluster_free(cluster);
 }
 
+/* Node 1 has written to disk 1 before it failed that leg. Another host has activated the disk alone since. */
+static void receipt_for_a_failed_disk_does_not_admit_it(void **state)
+{
+	struct small_cluster *cluster = cluster_active_on(1);
+	struct superblock alone = label_on_disk(cluster, 1);
+
+	(void)state;
+	leg_fails(cluster, 1, 1, true);
+	fail_leg(cluster, 1);
+	alone.generation += DEGRADED_EPOCHS * GENERATION_EPOCH;
+	alone.legs[0].state = LEG_OUT;
+	alone.source = 1;
+	superblock_encode(&alone, metadata_on_disk(cluster, 1) + 2 * HEARTBEAT_NODE_BYTES);
+	leg_fails(cluster, 0, 2, true);
+	assert_activation_refused(cluster, 2, "split brain: node 1 uses another disk");
+	assert_nothing_written(cluster, 2);
+	pass_ms(cluster, INTERVAL_MS);
+	writes(cluster, 1, 5);
+	cluster_free(cluster);
+}
+
 /* --- the watch for a twin --- */
 
 /* The twin's next heartbeat comes late, but within the watch. */
@@ -290,6 +311,7 @@ int main(void)
 	    cmocka_unit_test(one_answer_is_enough_after_an_interval),
 	    cmocka_unit_test(simultaneous_joiners_are_admitted_in_order),
 	    cmocka_unit_test(restarted_daemon_neither_challenges_nor_watches),
+	    cmocka_unit_test(receipt_for_a_failed_disk_does_not_admit_it),
 	    cmocka_unit_test(twin_with_the_same_node_id_is_refused),
 	    cmocka_unit_test(host_without_a_cluster_watches_all_node_ids),
 	    cmocka_unit_test(activation_after_a_crash_proceeds_after_the_watch),

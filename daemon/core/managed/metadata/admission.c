@@ -37,8 +37,10 @@ struct record_heartbeat admission_record(const struct context *context)
 	if (admission->state.now == ADMITTED) {
 		record.role = HEARTBEAT_ADMITTED;
 		record.challenge = admission->answered;
+		/* A failed disk may have been activated alone since, and must not pass as one in use. */
 		for (unsigned leg = 0; leg < LEGS; leg++)
-			record.receipts[leg] = admission->receipts[leg];
+			if (context->superblock.legs[leg].state != LEG_OUT)
+				record.receipts[leg] = admission->receipts[leg];
 	} else if (admission->challenge != 0) {
 		record.role = HEARTBEAT_JOINING;
 		record.challenge = admission->challenge;
