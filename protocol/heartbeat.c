@@ -98,6 +98,18 @@ static bool is_first(uint64_t count)
 	return count % (BASE_STEP / 2) == 1;
 }
 
+/* A node's first heartbeat brings no superblock of version 2, and mirrorlogctl writes the other block first. */
+static bool has_lone_superblock(node_id_t node, uint64_t count, const uint8_t *bytes)
+{
+	struct superblock superblock;
+
+	return superblock_decode_block(bytes + heartbeat_block_offset(node, count), &superblock) ==
+		   SUPERBLOCK_GOOD &&
+	       generation_has_epoch(superblock.generation) &&
+	       superblock_decode_block(bytes + heartbeat_block_offset(node, count + 1), &superblock) ==
+		   SUPERBLOCK_NONE;
+}
+
 /*
  * Only a node's first heartbeat has no predecessor. A superblock in the heartbeat's own block is no excuse: release 0.2 would
  * have erased that heartbeat too, so both have landed after a rollback.
@@ -107,8 +119,10 @@ static bool lacks_predecessor(const struct heartbeats *heartbeats, node_id_t nod
 	uint64_t count = heartbeats->nodes[node - 1].newest.count;
 	struct superblock label;
 
-	if (heartbeats->nodes[node - 1].stored != 1 || heartbeats->nodes[node - 1].hidden || is_first(count))
+	if (heartbeats->nodes[node - 1].stored != 1 || heartbeats->nodes[node - 1].hidden)
 		return false;
+	if (is_first(count))
+		return has_lone_superblock(node, count, bytes);
 	return !heartbeats_were_erased(heartbeats, node, count) ||
 	       (superblock_decode_block(bytes + heartbeat_block_offset(node, count), &label) ==
 		    SUPERBLOCK_GOOD &&

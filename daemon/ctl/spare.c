@@ -66,7 +66,7 @@ static enum exit_status add_to(const struct arguments *arguments, const struct f
 
 /* --- use --- */
 
-/* No daemon opens a joining disk while it sees a split brain, so the leg change would only stall writes. */
+/* Only an administrator can decide that the data of the other disk is not needed. */
 static bool has_split_brain(const struct found_disks *found, const struct labelled_disk *good)
 {
 	for (const struct labelled_disk *disk = found->items; disk < found->items + found->count; disk++)

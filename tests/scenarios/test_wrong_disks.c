@@ -441,6 +441,35 @@ static void rejected_disk_is_not_re_added(void **state)
 	cluster_free(cluster);
 }
 
+static void restarted_daemon_deactivates_without_its_rejected_disk(void **state)
+{
+	const struct command end = {.type = COMMAND_DEACTIVATE, .name = MIRROR};
+	struct small_cluster *cluster = degraded_cluster(1);
+	struct core_status *status;
+	const char *text;
+
+	(void)state;
+	roll_back_two_heartbeats(cluster, 0);
+	node_kill_daemon(cluster, 1);
+	node_start(cluster, 1, false);
+	await_next_check(cluster);
+	mirror_is_open(cluster, 1, true);
+	assert_int_equal(command(cluster, 1, &end, &text), -EBUSY);
+	assert_contains(text, "in use");
+	assert_true(leg_is_suspended(cluster, 1, 0));
+	assert_false(ask(cluster, 1, ULOG_FLUSH, 5).given);
+	mirror_is_open(cluster, 1, false);
+	assert_int_equal(command(cluster, 1, &end, NULL), 0);
+	assert_true(answer_of(cluster, 1).given);
+	assert_false(marked_on_disk(cluster, 0, 1, 5));
+	assert_true(last_plan_of(cluster, 1).remove);
+	assert_int_equal(header_on_disk(cluster, 0, 1).state, AREA_IN_USE);
+	status = status_of(cluster, 1);
+	assert_int_equal(status->mirror_count, 0);
+	core_status_free(status);
+	cluster_free(cluster);
+}
+
 /* --- a visible snapshot --- */
 
 static void visible_snapshot_does_not_displace_a_disk_in_use(void **state)
@@ -474,6 +503,68 @@ static void new_disk_has_receipts_once_it_is_in_sync(void **state)
 	node_crashes(cluster, 1);
 	snapshot_restore(cluster, 0);
 	assert_activation_refused(cluster, 1, disk_fault_text(DISK_STALE));
+	cluster_free(cluster);
+}
+
+/* The disk is zeroed between node 1's check of it and its first write, for which the decision to admit it is pending. */
+static void first_heartbeat_does_not_revive_a_zeroed_disk(void **state)
+{
+	struct small_cluster *cluster = degraded_cluster(1);
+	struct superblock superblock = label_on_disk(cluster, 0);
+	uint8_t *metadata = metadata_on_disk(cluster, 1);
+	struct command change;
+
+	(void)state;
+	memset(metadata, 0, superblock.data_offset_bytes);
+	superblock.legs[1].disk.bytes[0]++;
+	superblock.legs[1].state = LEG_BUILDING;
+	superblock.self = 1;
+	superblock.generation = 1;
+	superblock_encode(&superblock, metadata);
+	change = leg_command(1, LEG_BUILDING, &superblock.legs[1].disk);
+	writes_wait_from_decision(cluster, 1);
+	command_begins(cluster, 1, &change);
+	pass_ms(cluster, FAILOVER_MS);
+	assert_int_equal(heartbeats_on_disk(cluster, 1).nodes[0].stored, 1);
+	memset(metadata, 0, BLOCK_BYTES);
+	assert_int_equal(superblock_decode(metadata, &superblock), SUPERBLOCK_NONE);
+	writes_wait(cluster, false);
+	await_next_check(cluster);
+	assert_leg_rejected(cluster, 1, 1, DISK_STALE);
+	cluster_free(cluster);
+}
+
+/* mirrorlogctl has written both blocks, and the first heartbeat brings one of them back after the disk was zeroed. */
+static void lone_superblock_beside_a_first_heartbeat_is_stale(void **state)
+{
+	struct small_cluster *cluster = cluster_active_on(1);
+	const struct superblock superblock = label_on_disk(cluster, 0);
+	uint8_t *blocks = metadata_on_disk(cluster, 0) + HEARTBEAT_NODE_BYTES;
+
+	(void)state;
+	superblock_encode(&superblock, blocks);
+	superblock_encode(&superblock, blocks + BLOCK_BYTES);
+	twin_writes_heartbeat(cluster, 0, 2);
+	assert_int_equal(heartbeats_on_disk(cluster, 0).fault.kind, DISK_INTACT);
+	memset(metadata_on_disk(cluster, 0), 0, HEARTBEAT_NODE_BYTES + BLOCK_BYTES);
+	assert_int_equal(heartbeats_on_disk(cluster, 0).fault.kind, DISK_STALE);
+	cluster_free(cluster);
+}
+
+/* Release 0.2 has left the failure of leg 1 open. */
+static void failing_disk_gets_no_first_heartbeat(void **state)
+{
+	struct small_cluster *cluster = cluster_new(true);
+	struct superblock superblock = label_on_disk(cluster, 0);
+
+	(void)state;
+	superblock.generation += GENERATION_NODES;
+	superblock.proposal = leg_command(1, LEG_OUT, &superblock.legs[1].disk).change;
+	superblock_encode(&superblock, metadata_on_disk(cluster, 0) +
+					   (size_t)superblock_block(superblock.generation) * BLOCK_BYTES);
+	activate(cluster, 1);
+	assert_int_equal(label_on_disk(cluster, 0).legs[1].state, LEG_OUT);
+	assert_int_equal(heartbeats_on_disk(cluster, 1).nodes[0].stored, 0);
 	cluster_free(cluster);
 }
 
@@ -530,8 +621,12 @@ int main(void)
 	    cmocka_unit_test(fault_in_a_single_search_does_not_refuse_the_activation),
 	    cmocka_unit_test(rejected_disk_is_not_reopened),
 	    cmocka_unit_test(rejected_disk_is_not_re_added),
+	    cmocka_unit_test(restarted_daemon_deactivates_without_its_rejected_disk),
 	    cmocka_unit_test(visible_snapshot_does_not_displace_a_disk_in_use),
 	    cmocka_unit_test(new_disk_has_receipts_once_it_is_in_sync),
+	    cmocka_unit_test(first_heartbeat_does_not_revive_a_zeroed_disk),
+	    cmocka_unit_test(lone_superblock_beside_a_first_heartbeat_is_stale),
+	    cmocka_unit_test(failing_disk_gets_no_first_heartbeat),
 	    cmocka_unit_test(each_record_is_in_both_blocks_beside_consecutive_heartbeats),
 	};
 

@@ -254,7 +254,7 @@ static bool propose(struct ballot *ballot)
 								       : fail(ballot);
 }
 
-/* Without an earlier heartbeat, a record could make a disk that was just overwritten look intact. */
+/* A first heartbeat could bring a superblock of version 1 back to a disk that was just zeroed, and hide that from `re-add`. */
 static leg_set_t legs_with_history(const struct context *context)
 {
 	leg_set_t legs = 0;

@@ -403,7 +403,7 @@ static uint8_t *write_begin(const struct context *context, unsigned leg, const u
 	effect->io.extents = extent;
 	effect->io.count = 1;
 	effect->io.data = data;
-	own_blocks_write_begins(context, leg, bytes, offset_bytes, data);
+	own_blocks_write_begins(context, leg, bytes, offset_bytes, cycle->own.last.count == 0, data);
 	return data;
 }
 

@@ -93,13 +93,13 @@ static void take_newer_records(uint8_t *block, const uint8_t *from)
 }
 
 void own_blocks_write_begins(const struct context *context, unsigned leg, const uint8_t *bytes,
-			     uint64_t offset_bytes, uint8_t ret_block[BLOCK_BYTES])
+			     uint64_t offset_bytes, bool is_first, uint8_t ret_block[BLOCK_BYTES])
 {
 	struct own_blocks *own = &context->own_blocks[leg];
 
 	memcpy(ret_block, bytes + offset_bytes, BLOCK_BYTES);
 	take_newer_records(ret_block, bytes + (offset_bytes ^ BLOCK_BYTES));
-	own->in_flight = own->is_writing = own->state == STORE_PENDING;
+	own->in_flight = own->is_writing = own->state == STORE_PENDING && !is_first;
 	if (own->in_flight)
 		take_newer_records(ret_block, own->block);
 }

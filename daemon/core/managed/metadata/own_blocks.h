@@ -45,9 +45,12 @@ uint64_t own_blocks_writes(const struct context *context, unsigned leg);
 
 /* --- for heartbeat.c --- */
 
-/* `bytes` is the superblock area as it was just read. Returns what to write at `offset_bytes`, except for the heartbeat. */
+/*
+ * `bytes` is the superblock area as it was just read. Returns what to write at `offset_bytes`, except for the heartbeat. The node's
+ * first heartbeat on a disk carries no new record, which could make a disk that was just zeroed look intact.
+ */
 void own_blocks_write_begins(const struct context *context, unsigned leg, const uint8_t *bytes,
-			     uint64_t offset_bytes, uint8_t ret_block[BLOCK_BYTES]);
+			     uint64_t offset_bytes, bool is_first, uint8_t ret_block[BLOCK_BYTES]);
 
 /* An error also stands for a disk that could not be read, or was closed. */
 void own_blocks_write_ended(const struct context *context, unsigned leg, int error);
