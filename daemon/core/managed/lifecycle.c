@@ -82,7 +82,7 @@ void lifecycle_end(struct mirror *mirror)
 
 bool lifecycle_group_is_complete(const struct context *context)
 {
-	for (node_id_t node = 1; node <= AREAS_MAX; node++)
+	for (node_id_t node = 1; node <= context_last_user(context); node++)
 		if (node != context->node && context_said(context, node) != NULL &&
 		    context_said(context, node)->said.stamp == 0)
 			return false;

@@ -16,13 +16,17 @@ void replica_mirror_end(struct said_by_all *all)
 
 static void said_mirror_free(struct said_node *node, struct said_mirror *mirror)
 {
+	struct said_by_all *all = mirror->all;
+
 	LIST_REMOVE(mirror, entry);
 	node->mirror_count--;
 	if (mirror->reservation.drain != 0)
 		LIST_REMOVE(mirror, draining_entry);
-	mirror->all->nodes[mirror->node - 1] = NULL;
-	mirror->all->visibility_requests &= ~(UINT32_C(1) << (mirror->node - 1));
-	replica_mirror_end(mirror->all);
+	all->nodes[mirror->node - 1] = NULL;
+	while (all->last_node != NODE_NONE && all->nodes[all->last_node - 1] == NULL)
+		all->last_node--;
+	all->visibility_requests &= ~(UINT32_C(1) << (mirror->node - 1));
+	replica_mirror_end(all);
 	region_set_fini(&mirror->marks);
 	region_set_fini(&mirror->dirt);
 	free(mirror);
@@ -74,8 +78,12 @@ bool replica_view(struct replica *replica, const node_id_t *members, size_t coun
 	for (size_t i = 0; i < count; i++)
 		if (replica_node(replica, members[i]) != NULL)
 			is_member[members[i] - 1] = true;
-	for (unsigned i = 0; i < AREAS_MAX; i++)
+	replica->last_member = NODE_NONE;
+	for (unsigned i = 0; i < AREAS_MAX; i++) {
 		changed |= replica->nodes[i].member != is_member[i];
+		if (is_member[i])
+			replica->last_member = i + 1;
+	}
 	for (unsigned i = 0; i < AREAS_MAX && changed; i++) {
 		node_forget(replica, i + 1);
 		replica->nodes[i].member = is_member[i];
@@ -133,6 +141,8 @@ static void apply_mirror(struct replica *replica, node_id_t sender, const struct
 		mirror->node = sender;
 		mirror->all = replica_mirror(replica, &said->mirror);
 		mirror->all->nodes[sender - 1] = mirror;
+		if (sender > mirror->all->last_node)
+			mirror->all->last_node = sender;
 		LIST_INSERT_HEAD(&node->mirrors, mirror, entry);
 		node->mirror_count++;
 	}
@@ -327,26 +337,18 @@ bool replica_is_member(const struct replica *replica, node_id_t node)
 
 bool replica_is_complete(const struct replica *replica)
 {
-	unsigned members = 0;
-
-	for (unsigned i = 0; i < AREAS_MAX; i++) {
-		members += replica->nodes[i].member;
+	for (unsigned i = 0; i < replica->last_member; i++)
 		if (replica->nodes[i].member && !replica->nodes[i].complete)
 			return false;
-	}
-	return members > 0;
+	return replica->last_member != NODE_NONE;
 }
 
 bool replica_all_support(const struct replica *replica, struct features features)
 {
-	unsigned members = 0;
-
-	for (unsigned i = 0; i < AREAS_MAX; i++) {
-		members += replica->nodes[i].member;
+	for (unsigned i = 0; i < replica->last_member; i++)
 		if (replica->nodes[i].member && !features_include(replica->nodes[i].features, features))
 			return false;
-	}
-	return members > 0;
+	return replica->last_member != NODE_NONE;
 }
 
 void replica_members(const struct replica *replica, struct record_complete *ret_members)

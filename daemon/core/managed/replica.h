@@ -38,6 +38,7 @@ struct said_by_all {
 	LIST_ENTRY(said_by_all) entry;
 	struct uuid mirror;
 	struct said_mirror *nodes[AREAS_MAX]; /* node id - 1; NULL: has it not active */
+	node_id_t last_node;		      /* the highest of them */
 	unsigned users;			      /* of them, and this daemon's own mirror */
 	uint64_t generation;		      /* with which the latest epoch that anybody has used began */
 	struct said_heartbeat
@@ -67,6 +68,7 @@ struct said_node {
 
 struct replica {
 	struct said_node nodes[AREAS_MAX]; /* node id - 1 */
+	node_id_t last_member;		   /* the highest; NODE_NONE if there is none */
 	LIST_HEAD(, said_by_all) mirrors;
 	LIST_HEAD(, said_mirror) draining;
 };

@@ -322,7 +322,7 @@ static bool is_clean(const struct context *context, region_t region)
 
 static bool is_remote_recovering(const struct context *context, region_t region)
 {
-	for (node_id_t node = 1; node <= AREAS_MAX; node++) {
+	for (node_id_t node = 1; node <= context_last_user(context); node++) {
 		const struct said_mirror *said = context_said(context, node);
 
 		if (said != NULL && node != context->node && window_contains(said->said.lock, region))

@@ -150,7 +150,7 @@ bool grow_is_scheduled(struct grow *grow, uint64_t regions)
 
 bool grow_prepare_superblock(const struct context *context, struct superblock *next)
 {
-	for (node_id_t node = 1; node <= AREAS_MAX; node++) {
+	for (node_id_t node = 1; node <= context_last_user(context); node++) {
 		const struct said_mirror *said = context_said(context, node);
 
 		if (said == NULL || said->said.generation != context->superblock.generation ||

@@ -43,7 +43,7 @@ bool reservation_prepare_superblock(const struct context *context, struct superb
 {
 	if (reservation_holder(context) != NODE_NONE)
 		return false;
-	for (node_id_t node = 1; node <= AREAS_MAX; node++)
+	for (node_id_t node = 1; node <= context_last_user(context); node++)
 		if (request_of(context, node) != 0) {
 			next->reservation = request_of(context, node);
 			return true;

@@ -49,7 +49,7 @@ const struct leg_change *rules_request_of(const struct context *context, node_id
 
 const struct leg_change *rules_failure_request(const struct context *context, unsigned leg)
 {
-	for (node_id_t node = 1; node <= AREAS_MAX; node++) {
+	for (node_id_t node = 1; node <= context_last_user(context); node++) {
 		const struct leg_change *request = rules_request_of(context, node);
 
 		if (request != NULL && request->state == LEG_OUT && request->leg == leg)
@@ -71,7 +71,7 @@ enum failure_cause rules_failure_cause(const struct context *context, unsigned l
 {
 	enum failure_cause cause = CAUSE_NONE;
 
-	for (node_id_t node = 1; node <= AREAS_MAX; node++) {
+	for (node_id_t node = 1; node <= context_last_user(context); node++) {
 		const struct said_mirror *said = context_said(context, node);
 
 		if (said != NULL && said->upkeep.causes[leg] > cause)
@@ -82,7 +82,7 @@ enum failure_cause rules_failure_cause(const struct context *context, unsigned l
 
 const struct record_upkeep *rules_upkeep_request(const struct context *context)
 {
-	for (node_id_t node = 1; node <= AREAS_MAX; node++) {
+	for (node_id_t node = 1; node <= context_last_user(context); node++) {
 		const struct said_mirror *said = context_said(context, node);
 
 		if (said != NULL && said->upkeep.generation == context->superblock.generation)
@@ -93,7 +93,7 @@ const struct record_upkeep *rules_upkeep_request(const struct context *context)
 
 bool rules_resync_is_pending(const struct context *context)
 {
-	for (node_id_t node = 1; node <= AREAS_MAX; node++) {
+	for (node_id_t node = 1; node <= context_last_user(context); node++) {
 		const struct said_mirror *said = context_said(context, node);
 
 		if (said != NULL && !region_set_is_empty(&said->dirt))

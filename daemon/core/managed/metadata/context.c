@@ -78,7 +78,7 @@ bool context_superblock_is_old(const struct context *context)
 
 	if (context->said->generation <= own || context_needs_upgrade(context))
 		return context_needs_upgrade(context);
-	for (node_id_t node = 1; node <= AREAS_MAX; node++)
+	for (node_id_t node = 1; node <= context_last_user(context); node++)
 		if (context_said(context, node) != NULL &&
 		    generation_decided(context_said(context, node)->said.generation) > own)
 			return true;

@@ -105,6 +105,12 @@ static inline const struct said_mirror *context_said(const struct context *conte
 	return context->said->nodes[node - 1];
 }
 
+/* The highest node for which that is not NULL; NODE_NONE if there is none. It bounds the loops that run at every step. */
+static inline node_id_t context_last_user(const struct context *context)
+{
+	return context->said->last_node;
+}
+
 static inline enum phase context_phase(const struct context *context)
 {
 	return (enum phase)context->phase.now;

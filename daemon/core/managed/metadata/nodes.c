@@ -3,7 +3,7 @@
 
 node_id_t nodes_leader(const struct context *context)
 {
-	for (node_id_t node = 1; node <= AREAS_MAX; node++) {
+	for (node_id_t node = 1; node <= context_last_user(context); node++) {
 		const struct said_mirror *said = context_said(context, node);
 
 		if (said != NULL && said->said.role == MEMBER_CAN_LEAD)
@@ -16,7 +16,7 @@ uint64_t nodes_highest_ballot(const struct context *context, enum member_role le
 {
 	uint64_t highest = 0;
 
-	for (node_id_t node = 1; node <= AREAS_MAX; node++) {
+	for (node_id_t node = 1; node <= context_last_user(context); node++) {
 		const struct said_mirror *said = context_said(context, node);
 
 		if (said != NULL && said->said.role >= least && said->said.generation > highest &&
@@ -101,7 +101,7 @@ bool nodes_self_is_declared_dead(const struct context *context)
 
 bool nodes_others_are_present(const struct context *context)
 {
-	for (node_id_t node = 1; node <= AREAS_MAX; node++)
+	for (node_id_t node = 1; node <= context_last_user(context); node++)
 		if (node != context->node && context_said(context, node) != NULL)
 			return true;
 	return false;
@@ -109,7 +109,7 @@ bool nodes_others_are_present(const struct context *context)
 
 bool nodes_others_are_running(const struct context *context)
 {
-	for (node_id_t node = 1; node <= AREAS_MAX; node++) {
+	for (node_id_t node = 1; node <= context_last_user(context); node++) {
 		const struct said_mirror *said = context_said(context, node);
 
 		if (node != context->node && said != NULL && said->said.role > MEMBER_STOPPED_CAN_LEAD)
@@ -120,7 +120,7 @@ bool nodes_others_are_running(const struct context *context)
 
 bool nodes_others_can_serve(const struct context *context)
 {
-	for (node_id_t node = 1; node <= AREAS_MAX; node++) {
+	for (node_id_t node = 1; node <= context_last_user(context); node++) {
 		const struct said_mirror *said = context_said(context, node);
 
 		if (node != context->node && said != NULL && said->said.role == MEMBER_CAN_LEAD &&
@@ -132,7 +132,7 @@ bool nodes_others_can_serve(const struct context *context)
 
 bool nodes_stopped_one_would_lead(const struct context *context)
 {
-	for (node_id_t node = 1; node <= AREAS_MAX; node++) {
+	for (node_id_t node = 1; node <= context_last_user(context); node++) {
 		const struct said_mirror *said = context_said(context, node);
 
 		if (said != NULL && said->said.role == MEMBER_STOPPED_CAN_LEAD)
@@ -155,7 +155,7 @@ bool nodes_view_is_checked(const struct context *context, uint64_t ticket)
 
 node_id_t nodes_locking(const struct context *context, struct window window)
 {
-	for (node_id_t node = 1; node <= AREAS_MAX; node++)
+	for (node_id_t node = 1; node <= context->peers->count; node++)
 		if (windows_overlap(context->peers->headers[node - 1].lock, window) &&
 		    node != context->node && peers_bar(context->peers, node) &&
 		    !nodes_has_stopped(context, node))

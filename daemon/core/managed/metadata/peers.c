@@ -49,6 +49,8 @@ void peers_update(struct peers *peers, unsigned leg, const uint8_t *bytes, size_
 	bool changed = false;
 
 	peers->leg = leg;
+	if (areas > peers->count)
+		peers->count = areas;
 	for (node_id_t node = 1; node <= areas; node++, bytes += BLOCK_BYTES) {
 		if (memcmp(peers->sectors[node - 1], bytes, sizeof(peers->sectors[0])) == 0)
 			continue;
@@ -58,7 +60,7 @@ void peers_update(struct peers *peers, unsigned leg, const uint8_t *bytes, size_
 			peers->unreadable |= UINT32_C(1) << (node - 1);
 		changed = true;
 	}
-	for (node_id_t node = 1; changed && node <= AREAS_MAX; node++)
+	for (node_id_t node = 1; changed && node <= peers->count; node++)
 		peers->adopted[node - 1] = peers_adopted_life(peers, node, peers->headers[node - 1].life);
 }
 
@@ -98,7 +100,7 @@ bool peers_awaits_rewrite(const struct peers *peers, node_id_t node)
 
 bool peers_adopted_life(const struct peers *peers, node_id_t node, uint64_t life)
 {
-	for (unsigned i = 0; i < AREAS_MAX && life != 0; i++)
+	for (unsigned i = 0; i < peers->count && life != 0; i++)
 		if (i + 1 != node && peers->headers[i].adopted[node - 1] == life)
 			return true;
 	return false;
@@ -117,7 +119,7 @@ bool peers_bar(const struct peers *peers, node_id_t node)
 
 bool peers_reconnect_open(const struct peers *peers)
 {
-	for (node_id_t node = 1; node <= AREAS_MAX; node++)
+	for (node_id_t node = 1; node <= peers->count; node++)
 		if (peers->headers[node - 1].reconnect_open && !peers->adopted[node - 1])
 			return true;
 	return false;

@@ -13,6 +13,7 @@
 
 struct peers {
 	struct area_header headers[AREAS_MAX]; /* node id - 1 */
+	node_id_t count;		       /* no later one has ever been read */
 	unsigned leg;			       /* from which they were read */
 	bool adopted[AREAS_MAX];	       /* the life in that header was adopted */
 	uint64_t
