@@ -304,6 +304,17 @@ static bool is_locked(const struct truth *truth, region_t region)
 	return false;
 }
 
+/* The kernel has one thread for all writes of a mirror (hazard R10), so they wait with one into a locked window. */
+static bool waits_for_lock(const struct truth *truth, const struct sim_node *node, const struct user_bio *bio)
+{
+	for (const struct user_bio *first = node->bios; first < node->bios + SIM_BIOS; first++)
+		if ((first == bio || (first->id && first->mirror == bio->mirror &&
+				      first->type != KERNEL_READ && bio->type != KERNEL_READ)) &&
+		    is_locked(truth, truth->mirror->watched[first->watched]))
+			return true;
+	return false;
+}
+
 /* Nodes are missing, so that a leg change that is due cannot begin. */
 static bool is_cluster_incomplete(const struct sim *sim, const struct sim_node *node)
 {
@@ -323,7 +334,7 @@ static bool is_excused(const struct truth *truth, const struct sim_node *node, c
 	       (is_cluster_incomplete(sim, node) &&
 		(disturbance_of_mirror(sim, bio->mirror, node->id, sim_before(bio->served_ns, CALM_NS)) ||
 		 truth->mirror->fault_ns >= sim_before(bio->served_ns, CALM_NS))) ||
-	       is_locked(truth, truth->mirror->watched[bio->watched]);
+	       waits_for_lock(truth, node, bio);
 }
 
 static void check_waits(struct sim *sim, unsigned mirror)

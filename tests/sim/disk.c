@@ -922,12 +922,20 @@ void disk_find(struct sim *sim, unsigned node, const struct effect *effect)
 	sim_plan(sim, SIM_FIND, node, sim_latency(sim, 2 * MS))->data = search;
 }
 
-static bool former_io(const struct sim *sim, unsigned node)
+static bool search_matches(const struct search *search, const struct superblock *label)
+{
+	return search->name[0] ? strcmp(search->name, label->name) == 0
+			       : uuid_equal(&search->mirror, &label->mirror);
+}
+
+/* As in daemon/port/disk/crew.h, a killed daemon keeps only the locks of the mirrors for which it has I/O in flight. */
+static bool former_io(const struct sim *sim, unsigned node, const struct search *search)
 {
 	const struct disk_io *io;
 
 	TAILQ_FOREACH (io, &sim->ios, link)
-		if (io->node == node && io->daemon != sim->nodes[node].daemon)
+		if (io->node == node && io->daemon != sim->nodes[node].daemon &&
+		    search_matches(search, &sim->mirrors[io->mirror].label))
 			return true;
 	return false;
 }
@@ -968,7 +976,7 @@ void disk_find_event(struct sim *sim, struct sim_event *event)
 	uint64_t delay_ns = sim_latency(sim, MS);
 
 	/* I/O of the former daemon may still land (hazard R2). */
-	if (former_io(sim, event->node)) {
+	if (former_io(sim, event->node, search)) {
 		sim_plan(sim, SIM_FIND, event->node, 5 * MS)->data = event->data;
 		event->data = NULL;
 		return;
@@ -993,9 +1001,7 @@ void disk_find_event(struct sim *sim, struct sim_event *event)
 		else if (salvage(disk, (struct extent){.size_bytes = SUPERBLOCK_AREA_BYTES}, labels))
 			continue;
 		if (disk_is_broken(disk, event->node) ||
-		    superblock_decode(labels, &label) != SUPERBLOCK_GOOD ||
-		    (search->name[0] ? strcmp(search->name, label.name) != 0
-				     : !uuid_equal(&search->mirror, &label.mirror)))
+		    superblock_decode(labels, &label) != SUPERBLOCK_GOOD || !search_matches(search, &label))
 			continue;
 		*found++ = (struct found_disk){.disk = open_disk(sim, event->node, disk),
 					       .major = 8,
