@@ -370,6 +370,23 @@ static void a_rebuild_completes_whichever_block_of_the_source_is_unreadable(void
 		}
 }
 
+/* The source cannot be failed during a reconnect, and the ballot that rebuilds the other leg must read it. */
+static void a_source_with_a_bad_block_stays_after_an_interrupted_reconnect(void **state)
+{
+	struct small_cluster *cluster = cluster_active_on(1);
+
+	(void)state;
+	table_begins_to_reconnect(cluster, 1);
+	node_kill_daemon(cluster, 1);
+	block_becomes_unreadable(cluster, 0, (uint64_t)(SUPERBLOCKS_MAX - 1) * BLOCK_BYTES);
+	node_start(cluster, 1, false);
+	pass_ms(cluster, 2 * RECOVERY_MS);
+	assert_false(header_on_disk(cluster, 1, 1).reconnect_open);
+	assert_int_equal(copied_bytes(cluster, 1), CLUSTER_REGIONS * REGION_BYTES);
+	assert_write_is_granted(cluster, 1, 5);
+	cluster_free(cluster);
+}
+
 int main(void)
 {
 	const struct CMUnitTest tests[] = {
@@ -391,6 +408,7 @@ int main(void)
 	    cmocka_unit_test(degraded_activation_does_not_wait_for_an_idle_member),
 	    cmocka_unit_test(a_lone_node_recovers_the_unreadable_header_of_an_unused_slot),
 	    cmocka_unit_test(a_rebuild_completes_whichever_block_of_the_source_is_unreadable),
+	    cmocka_unit_test(a_source_with_a_bad_block_stays_after_an_interrupted_reconnect),
 	};
 
 	return cmocka_run_group_tests(tests, NULL, NULL);

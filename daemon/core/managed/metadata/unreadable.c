@@ -31,6 +31,13 @@ static bool heartbeats_will_repair(const struct context *context, const struct e
 	return true;
 }
 
+/* During a log reconnect only the source has all data (hazard K2). */
+static bool is_dispensable(const struct context *context, unsigned leg)
+{
+	return (disks_serving(context) & ~leg_bit(leg)) != 0 &&
+	       !(leg == context->superblock.source && peers_reconnect_open(context->peers));
+}
+
 /*
  * An active node fails the leg if another one can serve, so that `re-add` rewrites all its metadata. A node that is not active may
  * be unable to fail a leg. It reads the slots from another one, and takes the superblock area as it is.
@@ -47,8 +54,8 @@ const uint8_t *unreadable_filter(const struct context *context, const struct eve
 		return NULL;
 	if (event->io.errors[0] == 0 && !context_is_active(context))
 		return is_slot && disks_avoid_slots(context, leg) ? NULL : event->io.bytes;
-	if (event->io.errors[0] == 0 && ((disks_serving(context) & ~leg_bit(leg)) == 0 ||
-					 (!is_slot && heartbeats_will_repair(context, event))))
+	if (event->io.errors[0] == 0 &&
+	    (!is_dispensable(context, leg) || (!is_slot && heartbeats_will_repair(context, event))))
 		return event->io.bytes;
 	(event->io.errors[0] == 0 ? disks_give_up : disks_fail)(context, leg,
 								"its metadata could not be read");
