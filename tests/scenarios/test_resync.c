@@ -342,6 +342,51 @@ static void a_few_marks_of_a_silent_node_keep_few_regions_from_being_copied(void
 	cluster_free(cluster);
 }
 
+/* Node 1 holds the lock of region 5. Node 2 has to resync that region too, and its own write keeps it marked. */
+static void no_table_is_reloaded_while_a_write_waits_for_a_lock(void **state)
+{
+	(void)state;
+	for (unsigned is_member = 0; is_member <= 1; is_member++) {
+		struct small_cluster *cluster = cluster_that_copies((region_t[]){5}, 1);
+		uint64_t tables;
+
+		node_start(cluster, 3, true);
+		assert_false(ask(cluster, 2, ULOG_FLUSH, 5).given);
+		node_kill_daemon(cluster, 2);
+		node_start(cluster, 2, false);
+		node_hangs(cluster, 1);
+		if (!is_member)
+			members_are(cluster, 6);
+		assert_false(ask(cluster, 2, ULOG_FLUSH, 5).given);
+		tables = work_of(cluster).effects[EFFECT_TABLES];
+		pass_ms(cluster, 20000);
+		assert_int_equal(work_of(cluster).effects[EFFECT_TABLES], tables);
+		cluster_free(cluster);
+	}
+}
+
+/* The holder of the lock broadcasts each of its own marks. */
+static void a_blocked_write_polls_slowly_while_the_lock_stays(void **state)
+{
+	struct small_cluster *cluster = cluster_that_copies((region_t[]){5}, 1);
+	uint64_t reads;
+
+	(void)state;
+	assert_false(ask(cluster, 2, ULOG_FLUSH, 5).given);
+	pass_ms(cluster, 20000);
+	reads = work_of(cluster).effects[EFFECT_READ];
+	for (region_t region = 20; region < 40; region += 2) {
+		writes(cluster, 1, region);
+		pass_ms(cluster, 1000);
+	}
+	assert_in_range(work_of(cluster).effects[EFFECT_READ] - reads, 1, 100);
+	assert_false(answer_of(cluster, 2).given);
+	copies_wait(cluster, false);
+	pass_ms(cluster, 200);
+	assert_true(answer_of(cluster, 2).given);
+	cluster_free(cluster);
+}
+
 int main(void)
 {
 	const struct CMUnitTest tests[] = {
@@ -360,6 +405,8 @@ int main(void)
 	    cmocka_unit_test(the_rest_is_copied_at_once_though_a_place_cannot_be_read),
 	    cmocka_unit_test(a_limit_for_copying_that_was_wrong_ends_with_the_next_one),
 	    cmocka_unit_test(a_few_marks_of_a_silent_node_keep_few_regions_from_being_copied),
+	    cmocka_unit_test(no_table_is_reloaded_while_a_write_waits_for_a_lock),
+	    cmocka_unit_test(a_blocked_write_polls_slowly_while_the_lock_stays),
 	};
 
 	return cmocka_run_group_tests(tests, NULL, NULL);

@@ -56,6 +56,16 @@ bool active_contains(const struct active *active, region_t region)
 	return false;
 }
 
+bool active_has_blocked_write(const struct active *active)
+{
+	const struct pending_write *write;
+
+	TAILQ_FOREACH (write, &active->writes, entry)
+		if (write->stage.now != WRITE_ARRIVED && write->blocked_by != NODE_NONE)
+			return true;
+	return false;
+}
+
 void active_among(const struct active *active, const struct region_set *regions,
 		  struct region_set *ret_active)
 {

@@ -55,6 +55,9 @@ struct pending_writes *active_writes(struct active *active);
 
 bool active_contains(const struct active *active, region_t region);
 
+/* A write has met another node's range lock, and still waits. */
+bool active_has_blocked_write(const struct active *active);
+
 /* The active ones among `regions`. */
 void active_among(const struct active *active, const struct region_set *regions,
 		  struct region_set *ret_active);

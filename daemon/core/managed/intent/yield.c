@@ -1,8 +1,6 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 #include "daemon/core/managed/intent/yield.h"
 
-#include "daemon/core/managed/metadata/nodes.h"
-
 #define YIELD_NS  (250 * NS_PER_MS) /* resync goes first for this long after the bits were cleared */
 #define ACTIVE_NS (500 * NS_PER_MS) /* a region may stay active for this long before the table is reloaded */
 #define RELOAD_NS (2 * CORE_NS_PER_S) /* new writes wait for this long for that reload */
@@ -70,15 +68,6 @@ bool yield_blocks(const struct yield *yield, region_t region)
 	return false;
 }
 
-/* The lock of a node that is not copying keeps the resync out, too. A write that waits for it would return after each reload. */
-static bool is_locked_for_long(const struct context *context, struct window window)
-{
-	node_id_t node = nodes_locking(context, window);
-
-	return node != NODE_NONE &&
-	       (context_said(context, node) == NULL || peers_unreadable(context->peers, node));
-}
-
 bool yield_needs_reload(struct yield *yield)
 {
 	const struct context *context = yield->context;
@@ -90,8 +79,7 @@ bool yield_needs_reload(struct yield *yield)
 
 		if (is_urgent(yield, request) && window_meets(request->window, &context->area->marks))
 			active_among(yield->active, &context->area->marks, &active);
-		if (!is_urgent(yield, request) || !window_meets(request->window, &active) ||
-		    is_locked_for_long(context, request->window)) {
+		if (!is_urgent(yield, request) || !window_meets(request->window, &active)) {
 			request->active_ns = 0;
 			continue;
 		}
@@ -100,7 +88,8 @@ bool yield_needs_reload(struct yield *yield)
 		needed |= context_is_due(context, request->active_ns + ACTIVE_NS);
 	}
 	region_set_fini(&active);
-	return needed;
+	/* A write that waits for a lock would return after each reload, and mark all its regions again. */
+	return needed && !active_has_blocked_write(yield->active);
 }
 
 void yield_reload_begins(struct yield *yield)
