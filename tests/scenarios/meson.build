@@ -9,6 +9,7 @@ foreach name : [
     'bad_sectors',
     'ballots',
     'daemon_restart',
+    'dead_ends',
     'deadlines',
     'degraded',
     'device_damage',

@@ -62,7 +62,8 @@ static bool allow_degraded(struct mirror *mirror, uint64_t command)
 	const struct context *context = &mirror->context;
 	enum phase phase = context_phase(context);
 
-	if (phase > PHASE_SURVEYING || (phase == PHASE_SETTLING && nodes_others_can_serve(context)))
+	if ((phase > PHASE_SURVEYING && !degraded_is_needed(context)) ||
+	    (phase == PHASE_SETTLING && nodes_others_can_serve(context)))
 		return false;
 	lifecycle_answer(mirror, -ECANCELED, "this command was superseded by `activate --degraded`");
 	degraded_allow(context, true);

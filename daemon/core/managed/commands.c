@@ -6,6 +6,7 @@
 
 #include "daemon/core/managed/internal.h"
 #include "daemon/core/managed/legs/reservation.h"
+#include "daemon/core/managed/metadata/degraded.h"
 #include "daemon/core/managed/probes.h"
 
 static void answer(struct core *core, uint64_t token, int error, const char *text)
@@ -28,7 +29,8 @@ static void activate(struct core *core, const struct command *command, uint64_t 
 
 	if (mirror != NULL && context_is_active(mirror_context(mirror)) &&
 	    context_devices_exist(mirror_context(mirror)) && devices_damage(mirror_devices(mirror)) == NULL &&
-	    !(command->degraded && mirror_is_isolated(mirror))) {
+	    !(command->degraded &&
+	      (mirror_is_isolated(mirror) || degraded_is_needed(mirror_context(mirror))))) {
 		answer(core, token, 0, "");
 		return;
 	}

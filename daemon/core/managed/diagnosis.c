@@ -8,6 +8,7 @@
 #include "common/shell_word.h"
 #include "daemon/core/managed/legs/rules.h"
 #include "daemon/core/managed/metadata/change.h"
+#include "daemon/core/managed/metadata/degraded.h"
 #include "daemon/core/managed/metadata/disks.h"
 #include "daemon/core/managed/metadata/nodes.h"
 #include "daemon/core/managed/metadata/superblock.h"
@@ -198,12 +199,37 @@ static bool explain_isolation(const struct mirror *mirror, struct status_trouble
 	if (context->host->quorate && context->superblock.legs[1 - missing].state == LEG_GOOD &&
 	    disks_works(context, 1 - missing))
 		status_help(trouble,
-			    "check its paths. If it is lost: mirrorlogctl activate %s --degraded, which "
+			    "check its paths, and the status on the other nodes. If it is lost: mirrorlogctl "
+			    "activate %s --degraded, which "
 			    "continues with the "
 			    "leg that was being failed and discards any writes that it lacks",
 			    context->name);
 	else
 		status_help(trouble, "check its cables and paths, then: mirrorlogctl scan");
+	return true;
+}
+
+static bool explain_doubt(const struct mirror *mirror, struct status_trouble *trouble)
+{
+	const struct context *context = mirror_context(mirror);
+	char name[LEG_NAME_BYTES];
+
+	if (!degraded_is_needed(context) || !context->host->quorate)
+		return false;
+	status_explain(trouble, REASON_DISK,
+		       "%s is missing, and may have newer data. No node can fail it, so writes wait",
+		       leg_name(mirror,
+				leg_set_first(superblock_members(&context->superblock) &
+					      ~disks_working(context)),
+				name));
+	if (!degraded_is_possible(context))
+		status_help(trouble, "mirrorlogctl scan. If this lasts: reboot this node");
+	else
+		status_help(
+		    trouble,
+		    "mirrorlogctl scan. If it is lost: mirrorlogctl activate %s --degraded, which discards "
+		    "any writes that only the missing disk has",
+		    context->name);
 	return true;
 }
 
@@ -661,12 +687,13 @@ void diagnose_mirror(const struct mirror *mirror, uint64_t now_ns, struct status
 	       explain_rejected_data(mirror, trouble) || explain_hung_leg(mirror, status) ||
 	       explain_damage(mirror, trouble) || explain_unreadable_header(mirror, trouble) ||
 	       explain_group(mirror, trouble) || explain_isolation(mirror, trouble) ||
-	       explain_tables(mirror, trouble) || explain_hanging_disk(mirror, now_ns, trouble) ||
-	       explain_leg_change(mirror, trouble) || explain_misfit(mirror, trouble) ||
-	       explain_rejected_leg(mirror, trouble) || explain_disk(mirror, trouble) ||
-	       explain_errors(mirror, status) || explain_stall(mirror, status) ||
-	       explain_out(mirror, trouble) || explain_unreadable(mirror, trouble) ||
-	       explain_stopped_node(mirror, trouble) || explain_small_disk(mirror, trouble) ||
+	       explain_doubt(mirror, trouble) || explain_tables(mirror, trouble) ||
+	       explain_hanging_disk(mirror, now_ns, trouble) || explain_leg_change(mirror, trouble) ||
+	       explain_misfit(mirror, trouble) || explain_rejected_leg(mirror, trouble) ||
+	       explain_disk(mirror, trouble) || explain_errors(mirror, status) ||
+	       explain_stall(mirror, status) || explain_out(mirror, trouble) ||
+	       explain_unreadable(mirror, trouble) || explain_stopped_node(mirror, trouble) ||
+	       explain_small_disk(mirror, trouble) ||
 	       explain_copying(mirror, status->dirty_regions, trouble) || explain_building(mirror, trouble));
 }
 

@@ -5,6 +5,7 @@
 #include "daemon/core/managed/metadata/change.h"
 #include "daemon/core/managed/metadata/disks.h"
 #include "daemon/core/managed/metadata/heartbeat.h"
+#include "daemon/core/managed/metadata/pledge.h"
 #include "daemon/core/managed/metadata/search.h"
 #include "daemon/core/managed/metadata/superblock.h"
 
@@ -65,6 +66,15 @@ static bool may_be_fenced(struct failure *failure, unsigned leg)
 	       !context_is_due(context, failure->probe_ns[leg] + PROBE_NS);
 }
 
+/* A request that this node cannot even vote for would keep `activate --degraded` on the opposite side from leading. */
+static bool gives_way(const struct failure *failure, leg_set_t kept)
+{
+	const struct context *context = failure->context;
+
+	return (kept & pledge_voted(context)) == 0 && isolation_was_lasting(failure->isolation) &&
+	       (rules_failing_legs(context) & kept) != 0;
+}
+
 void failure_request_change(struct failure *failure)
 {
 	const struct context *context = failure->context;
@@ -89,6 +99,11 @@ void failure_request_change(struct failure *failure)
 			continue;
 		}
 		kept = superblock_kept(&context->superblock, &out) & ~failed;
+		if (gives_way(failure, kept)) {
+			if (leg_change_is_failure(request) && request->leg == leg)
+				change_end(context, "another leg change is in progress");
+			continue;
+		}
 		if (kept == 0 || !rules_allow(context, &out) || may_be_fenced(failure, leg) ||
 		    all_are_being_probed(context, kept))
 			continue;

@@ -4,10 +4,12 @@
 #define DAEMON_CORE_MIRROR_LEGS_FAILURE_H
 
 #include "daemon/core/managed/dm/devices.h"
+#include "daemon/core/managed/legs/isolation.h"
 
 struct failure {
 	const struct context *context;
 	const struct devices *devices;
+	const struct isolation *isolation;
 	uint64_t probe_ns[LEGS]; /* see may_be_fenced(); 0: not begun */
 };
 

@@ -17,9 +17,12 @@ static bool blocks_others(const struct isolation *isolation)
 	bool has_done_all = disks_all_work(context) &&
 			    context->area->header.vote == context->superblock.generation;
 
+	/* An active node that is alone has nobody to stop for, but the commands for an isolated node are its way out, too. */
+	if (!nodes_others_are_present(context) && !(proposal->wanted && context_is_active(context)))
+		return false;
 	return (proposal->wanted ? !disks_can_serve(context) && !has_done_all
 				 : unlock_is_pending && !disks_works(context, context->superblock.source)) &&
-	       nodes_others_are_present(context) && !participant_objection(context, isolation->ballot).wanted;
+	       !participant_objection(context, isolation->ballot).wanted;
 }
 
 bool isolation_is_lasting(struct isolation *isolation)

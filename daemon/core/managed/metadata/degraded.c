@@ -5,6 +5,7 @@
 #include "daemon/core/managed/probes.h"
 #include "daemon/core/managed/metadata/disks.h"
 #include "daemon/core/managed/metadata/nodes.h"
+#include "daemon/core/managed/metadata/pledge.h"
 
 #define PROBE_NS (2 * CORE_NS_PER_S) /* DLM has answered by then if the node is idle */
 /* A daemon of release 0.2 sends no STANDING record. It gets this long after joining to report its mirrors. */
@@ -48,9 +49,29 @@ bool degraded_forces(const struct context *context)
 	return degraded_is_allowed(context) && !disks_all_work(context);
 }
 
+/* This node reaches the legs that the open proposal keeps. The others are in the same epoch and cannot lead, so they lack those. */
+static bool others_are_stuck(const struct context *context)
+{
+	return context_devices_exist(context) && leg_change_is_failure(&context->superblock.proposal) &&
+	       disks_can_serve(context) && !nodes_are_ahead(context) &&
+	       nodes_highest_ballot(context, MEMBER_FOLLOWS) == context->superblock.generation &&
+	       !nodes_others_can_serve(context);
+}
+
 bool degraded_is_possible(const struct context *context)
 {
-	return context->host->quorate && !degraded_is_allowed(context) && !nodes_others_are_running(context);
+	return context->host->quorate && !degraded_is_allowed(context) &&
+	       (!nodes_others_are_running(context) || others_are_stuck(context));
+}
+
+bool degraded_is_needed(const struct context *context)
+{
+	leg_set_t serving = disks_serving(context);
+
+	return context_is_active(context) && serving != 0 &&
+	       serving != superblock_in_sync(&context->superblock) && !disks_all_work(context) &&
+	       (serving & pledge_legs(context)) == 0 && !nodes_are_ahead(context) &&
+	       !nodes_others_can_serve(context);
 }
 
 static bool gives_up_disk(const struct context *context)

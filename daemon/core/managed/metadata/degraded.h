@@ -29,6 +29,9 @@ bool degraded_forces(const struct context *context);
 /* The command would be accepted now, if a leg that is in sync works. Only then may a message advise it. */
 bool degraded_is_possible(const struct context *context);
 
+/* A restarted daemon has continued without a disk, on the word of a node that can no longer lead. It may not lead itself. */
+bool degraded_is_needed(const struct context *context);
+
 /* Call when the disks were found. The command discards no superblock that is written after this. */
 void degraded_note_generation(const struct context *context);
 

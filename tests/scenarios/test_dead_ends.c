@@ -1,0 +1,127 @@
+/* SPDX-License-Identifier: GPL-2.0-or-later */
+/* Where no node can go on by itself, the status names a command, and that command ends the wait. */
+#include "tests/scenarios/disk_incidents.h"
+
+static void assert_advises_degraded(struct small_cluster *cluster, node_id_t node, bool advises)
+{
+	struct core_status *status = status_of(cluster, node);
+	const struct status_trouble *trouble = &status->mirrors[0].trouble;
+
+	assert_int_equal(strstr(trouble->text, "--degraded") != NULL ||
+			     strstr(trouble->help, "--degraded") != NULL,
+			 advises);
+	core_status_free(status);
+}
+
+static void assert_continues_on(struct small_cluster *cluster, node_id_t node, unsigned leg)
+{
+	assert_advises_degraded(cluster, node, true);
+	command_begins(cluster, node, &DEGRADED_ACTIVATION);
+	pass_ms(cluster, 30000);
+	assert_int_equal(command_ends(cluster, node, NULL), 0);
+	assert_int_equal(label_on_disk(cluster, leg).legs[1 - leg].state, LEG_OUT);
+	writes(cluster, node, 5);
+}
+
+/* Node 2 has voted to fail leg 1, and then loses leg 0. The leader's daemon is gone. */
+static struct small_cluster *voter_without_the_kept_leg(void)
+{
+	struct small_cluster *cluster = cluster_active_on(2);
+	const struct superblock superblock = label_on_disk(cluster, 0);
+	const struct command fail = leg_command(1, LEG_OUT, &superblock.legs[1].disk);
+
+	tables_wait(cluster, true);
+	command_begins(cluster, 1, &fail);
+	pass_ms(cluster, 100);
+	node_kill_daemon(cluster, 1);
+	tables_wait(cluster, false);
+	pass_ms(cluster, 100);
+	assert_int_equal(header_on_disk(cluster, 0, 2).vote, label_on_disk(cluster, 0).generation);
+	leg_fails(cluster, 0, 2, true);
+	pass_ms(cluster, 3000);
+	return cluster;
+}
+
+static void restart_suspended_without_leg_1(struct small_cluster *cluster, node_id_t node)
+{
+	leg_fails(cluster, 1, node, true);
+	devices_are_suspended(cluster, node);
+	node_start(cluster, node, false);
+}
+
+static void the_only_node_has_lost_the_leg_that_its_vote_keeps(void **state)
+{
+	struct small_cluster *cluster = voter_without_the_kept_leg();
+
+	(void)state;
+	node_is_dead(cluster, 1);
+	pass_ms(cluster, 60000);
+	assert_true(leg_is_suspended(cluster, 2, 1));
+	assert_continues_on(cluster, 2, 1);
+	cluster_free(cluster);
+}
+
+static void a_restarted_daemon_has_the_leg_that_the_only_voter_has_lost(void **state)
+{
+	struct small_cluster *cluster = voter_without_the_kept_leg();
+
+	(void)state;
+	restart_suspended_without_leg_1(cluster, 1);
+	pass_ms(cluster, 60000);
+	assert_int_equal(label_on_disk(cluster, 0).legs[1].state, LEG_GOOD);
+	assert_continues_on(cluster, 1, 0);
+	assert_int_equal(role_of(cluster, 2), MEMBER_STOPPED);
+	cluster_free(cluster);
+}
+
+/* Node 1 cannot read the ballot of that command, and cannot suspend its devices without the disk. */
+static void the_command_waits_for_a_node_that_can_neither_vote_nor_stop(void **state)
+{
+	struct core_status *status;
+	struct small_cluster *cluster = voter_without_the_kept_leg();
+
+	(void)state;
+	restart_suspended_without_leg_1(cluster, 1);
+	pass_ms(cluster, 60000);
+	command_begins(cluster, 2, &DEGRADED_ACTIVATION);
+	pass_ms(cluster, 60000);
+	status = status_of(cluster, 1);
+	assert_contains(status->mirrors[0].trouble.help, "reboot this node");
+	core_status_free(status);
+	node_crashes(cluster, 1);
+	assert_int_equal(command_ends(cluster, 2, NULL), 0);
+	assert_int_equal(label_on_disk(cluster, 1).legs[0].state, LEG_OUT);
+	writes(cluster, 2, 5);
+	cluster_free(cluster);
+}
+
+/* Node 2 continues because node 1 confirms the epoch. That node dies before it has proposed anything. */
+static void a_restarted_daemon_loses_the_node_that_confirmed_its_epoch(void **state)
+{
+	struct small_cluster *cluster = cluster_active_on(2);
+
+	(void)state;
+	node_kill_daemon(cluster, 2);
+	labels_wait(cluster, 1);
+	restart_suspended_without_leg_1(cluster, 2);
+	pass_ms(cluster, 1000);
+	assert_advises_degraded(cluster, 2, false);
+	node_kill_daemon(cluster, 1);
+	node_is_dead(cluster, 1);
+	pass_ms(cluster, 60000);
+	assert_int_equal(label_on_disk(cluster, 0).legs[1].state, LEG_GOOD);
+	assert_continues_on(cluster, 2, 0);
+	cluster_free(cluster);
+}
+
+int main(void)
+{
+	const struct CMUnitTest tests[] = {
+	    cmocka_unit_test(the_only_node_has_lost_the_leg_that_its_vote_keeps),
+	    cmocka_unit_test(a_restarted_daemon_has_the_leg_that_the_only_voter_has_lost),
+	    cmocka_unit_test(the_command_waits_for_a_node_that_can_neither_vote_nor_stop),
+	    cmocka_unit_test(a_restarted_daemon_loses_the_node_that_confirmed_its_epoch),
+	};
+
+	return cmocka_run_group_tests(tests, NULL, NULL);
+}
