@@ -807,6 +807,54 @@ static void the_slot_header_tells_whether_a_non_member_has_ballots(void **state)
 	}
 }
 
+/* --- waits that must end --- */
+
+static void a_node_that_never_became_active_leaves_an_open_proposal_behind(void **state)
+{
+	struct small_cluster *cluster = cluster_of(1);
+	const struct command end = {.type = COMMAND_DEACTIVATE, .name = MIRROR};
+	struct leg_change rebuild = failure_of(cluster, 1);
+
+	(void)state;
+	writes(cluster, 1, 5);
+	node_crashes(cluster, 1);
+	rebuild.state = LEG_BUILDING;
+	ghost_writes(cluster, 0, ghost_proposal(cluster, 0, 1, rebuild), NULL);
+	labels_wait(cluster, 1);
+	command_begins(cluster, 1, &BEGIN);
+	pass_ms(cluster, 15000);
+	assert_int_equal(header_on_disk(cluster, 0, 1).vote, label_on_disk(cluster, 0).generation);
+	command_begins(cluster, 1, &end);
+	labels_wait(cluster, NODE_NONE);
+	labels_come(cluster);
+	pass_ms(cluster, 10000);
+	assert_int_equal(header_on_disk(cluster, 0, 1).state, AREA_LEFT);
+	assert_true(dirty_on_disk(cluster, 0, 1, 5));
+	cluster_free(cluster);
+}
+
+/* Two open ballots keep different legs when node 2 activates, so its pledge is empty. */
+static void a_node_that_has_voted_and_reaches_all_disks_does_not_stop(void **state)
+{
+	struct small_cluster *cluster = cluster_of(1);
+	struct area_header header;
+
+	(void)state;
+	tables_wait(cluster, true);
+	begin_failure(cluster, 1, 0);
+	pass_ms(cluster, 100);
+	ghost_writes(cluster, 0, ghost_proposal(cluster, 0, 1, failure_of(cluster, 1)), NULL);
+	command_begins(cluster, 2, &BEGIN);
+	pass_ms(cluster, 1000);
+	header = header_on_disk(cluster, 1, 2);
+	assert_int_equal(header.vote, label_on_disk(cluster, 1).generation);
+	pass_ms(cluster, 30000);
+	assert_true(role_of(cluster, 2) > MEMBER_STOPPED_CAN_LEAD);
+	assert_int_equal(header_on_disk(cluster, 1, 2).life, header.life);
+	tables_wait(cluster, false);
+	cluster_free(cluster);
+}
+
 int main(void)
 {
 	const struct CMUnitTest tests[] = {
@@ -843,6 +891,8 @@ int main(void)
 	    cmocka_unit_test(no_slot_is_released_while_the_first_record_is_in_flight),
 	    cmocka_unit_test(no_stop_is_reported_while_the_first_record_is_in_flight),
 	    cmocka_unit_test(the_slot_header_tells_whether_a_non_member_has_ballots),
+	    cmocka_unit_test(a_node_that_never_became_active_leaves_an_open_proposal_behind),
+	    cmocka_unit_test(a_node_that_has_voted_and_reaches_all_disks_does_not_stop),
 	};
 
 	return cmocka_run_group_tests(tests, NULL, NULL);

@@ -126,6 +126,41 @@ static void io_stays_queued_while_both_disks_hang(void **state)
 	cluster_free(cluster);
 }
 
+static void blocking_member_is_expelled_although_its_slot_header_is_unreadable(void **state)
+{
+	struct small_cluster *cluster = node_3_blocks_a_leg_change(SECONDS(100));
+
+	(void)state;
+	block_becomes_unreadable(cluster, 0, superblock_header_offset(3));
+	assert_int_equal(count_after(cluster, 99, EFFECT_EXPEL), 0);
+	assert_int_not_equal(count_after(cluster, 20, EFFECT_EXPEL), 0);
+	cluster_free(cluster);
+}
+
+/* Node 1 would be the leader, but cannot read all members, as an activating node must. */
+static void activating_node_does_not_restart_the_deadline(void **state)
+{
+	const struct command begin = {.type = COMMAND_ACTIVATE, .name = MIRROR};
+	struct small_cluster *cluster = cluster_with_deadlines(0, SECONDS(100));
+	uint64_t generation;
+
+	(void)state;
+	deactivate(cluster, 1);
+	headers_wait(cluster, 1);
+	command_begins(cluster, 1, &begin);
+	pass_ms(cluster, 1000);
+	node_hangs(cluster, 3);
+	leg_fails(cluster, 1, NODE_NONE, true);
+	headers_wait(cluster, NODE_NONE);
+	headers_come(cluster);
+	assert_false(ask(cluster, 2, ULOG_FLUSH, 5).given);
+	pass_ms(cluster, 20000);
+	generation = label_on_disk(cluster, 0).generation;
+	assert_int_not_equal(count_after(cluster, 100, EFFECT_EXPEL), 0);
+	assert_int_equal(label_on_disk(cluster, 0).generation, generation);
+	cluster_free(cluster);
+}
+
 int main(void)
 {
 	const struct CMUnitTest tests[] = {
@@ -136,6 +171,8 @@ int main(void)
 	    cmocka_unit_test(short_loss_of_quorum_does_not_restart_the_deadline),
 	    cmocka_unit_test(failing_queued_io_can_be_turned_off),
 	    cmocka_unit_test(io_stays_queued_while_both_disks_hang),
+	    cmocka_unit_test(blocking_member_is_expelled_although_its_slot_header_is_unreadable),
+	    cmocka_unit_test(activating_node_does_not_restart_the_deadline),
 	};
 
 	return cmocka_run_group_tests(tests, NULL, NULL);

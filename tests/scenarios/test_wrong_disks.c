@@ -594,6 +594,29 @@ static void each_record_is_in_both_blocks_beside_consecutive_heartbeats(void **s
 	cluster_free(cluster);
 }
 
+static void activation_is_answered_if_a_disk_is_rejected_meanwhile(void **state)
+{
+	struct small_cluster *cluster = cluster_active_on(1);
+	const char *text;
+
+	(void)state;
+	deactivate(cluster, 1);
+	snapshot_take(cluster, 1);
+	labels_wait(cluster, 1);
+	command_begins(cluster, 1, &ACTIVATION);
+	pass_ms(cluster, 2 * INTERVAL_MS);
+	snapshot_restore(cluster, 1);
+	pass_ms(cluster, 2 * INTERVAL_MS);
+	labels_wait(cluster, NODE_NONE);
+	labels_come(cluster);
+	assert_int_equal(command_ends(cluster, 1, &text), -EIO);
+	assert_contains(text, "leg 1 (/dev/sdb) is refused");
+	assert_contains(text, "--degraded");
+	assert_int_equal(command(cluster, 1, &DEGRADED_ACTIVATION, NULL), 0);
+	writes(cluster, 1, 5);
+	cluster_free(cluster);
+}
+
 int main(void)
 {
 	const struct CMUnitTest tests[] = {
@@ -628,6 +651,7 @@ int main(void)
 	    cmocka_unit_test(lone_superblock_beside_a_first_heartbeat_is_stale),
 	    cmocka_unit_test(failing_disk_gets_no_first_heartbeat),
 	    cmocka_unit_test(each_record_is_in_both_blocks_beside_consecutive_heartbeats),
+	    cmocka_unit_test(activation_is_answered_if_a_disk_is_rejected_meanwhile),
 	};
 
 	return cmocka_run_group_tests(tests, NULL, NULL);
