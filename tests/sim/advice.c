@@ -288,6 +288,10 @@ void advice_look(struct sim *sim)
 
 	if (sim->is_trial || sim->now_ns < sim->changed_ns + CALM_NS || sim->advice_ns > sim->changed_ns)
 		return;
+	/* A slow request is a fault that the daemon may not have noticed yet. */
+	for (unsigned node = 1; node <= sim->node_count; node++)
+		if (sim->nodes[node].hung_until_ns > sim->now_ns)
+			return;
 	sim->advice_ns = sim->now_ns;
 	advice.complaint = mmap(NULL, sizeof(complaint), PROT_READ | PROT_WRITE, MAP_SHARED | MAP_ANONYMOUS,
 				-1, 0);
