@@ -114,6 +114,36 @@ static void a_restarted_daemon_loses_the_node_that_confirmed_its_epoch(void **st
 	cluster_free(cluster);
 }
 
+/* Node 2 reaches the kept leg, but may not lead: it is still activating, and cannot read the other one. */
+static void an_activation_that_lacks_a_disk_steps_back_for_the_command(void **state)
+{
+	struct small_cluster *cluster = cluster_active_on(1);
+	const struct superblock superblock = label_on_disk(cluster, 0);
+	const struct command fail = leg_command(1, LEG_OUT, &superblock.legs[1].disk);
+
+	(void)state;
+	headers_wait(cluster, 2);
+	command_begins(cluster, 2, &ACTIVATION);
+	pass_ms(cluster, 1000);
+	writes_wait_from_superblock(cluster, 1);
+	command_begins(cluster, 1, &fail);
+	leg_fails(cluster, 1, 2, true);
+	headers_wait(cluster, NODE_NONE);
+	headers_come(cluster);
+	pass_ms(cluster, 100);
+	labels_wait(cluster, 2);
+	writes_wait(cluster, false);
+	pass_ms(cluster, 100);
+	assert_int_equal(header_on_disk(cluster, 0, 1).vote, label_on_disk(cluster, 0).generation);
+	leg_fails(cluster, 0, 1, true);
+	pass_ms(cluster, 3000);
+	labels_wait(cluster, NODE_NONE);
+	labels_come(cluster);
+	pass_ms(cluster, 3000);
+	assert_continues_on(cluster, 1, 1);
+	cluster_free(cluster);
+}
+
 int main(void)
 {
 	const struct CMUnitTest tests[] = {
@@ -121,6 +151,7 @@ int main(void)
 	    cmocka_unit_test(a_restarted_daemon_has_the_leg_that_the_only_voter_has_lost),
 	    cmocka_unit_test(the_command_waits_for_a_node_that_can_neither_vote_nor_stop),
 	    cmocka_unit_test(a_restarted_daemon_loses_the_node_that_confirmed_its_epoch),
+	    cmocka_unit_test(an_activation_that_lacks_a_disk_steps_back_for_the_command),
 	};
 
 	return cmocka_run_group_tests(tests, NULL, NULL);

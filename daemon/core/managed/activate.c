@@ -506,11 +506,20 @@ static bool wait_for_failing_disk(struct mirror *mirror)
 			      *path == '\0' ? "missing" : path, missing_disk_advice(context));
 }
 
+/* `activate --degraded` on another node waits while this one runs, and without all disks this one cannot become active. */
+static bool holds_up_degraded(const struct mirror *mirror)
+{
+	const struct context *context = &mirror->context;
+
+	return nodes_stopped_one_would_lead(context) && !disks_all_work(context) &&
+	       !leg_leader_is_eligible(&mirror->leader);
+}
+
 /* Other nodes may be waiting for this one. A new incarnation has not written yet, so it can broadcast that it has stopped. */
 static bool step_back_if_isolated(struct mirror *mirror)
 {
 	if (mirror->lifecycle.slot_version == 0 || degraded_is_allowed(&mirror->context) ||
-	    !isolation_is_lasting(&mirror->isolation))
+	    !(isolation_is_lasting(&mirror->isolation) || holds_up_degraded(mirror)))
 		return false;
 	return lifecycle_move(mirror, PHASE_SETTLING);
 }
