@@ -14,6 +14,11 @@ void replica_mirror_end(struct said_by_all *all)
 	free(all);
 }
 
+static void set_node_bit(uint32_t *nodes, node_id_t node, bool value)
+{
+	*nodes = (*nodes & ~(UINT32_C(1) << (node - 1))) | (uint32_t)value << (node - 1);
+}
+
 static void said_mirror_free(struct said_node *node, struct said_mirror *mirror)
 {
 	struct said_by_all *all = mirror->all;
@@ -25,7 +30,8 @@ static void said_mirror_free(struct said_node *node, struct said_mirror *mirror)
 	all->nodes[mirror->node - 1] = NULL;
 	while (all->last_node != NODE_NONE && all->nodes[all->last_node - 1] == NULL)
 		all->last_node--;
-	all->visibility_requests &= ~(UINT32_C(1) << (mirror->node - 1));
+	set_node_bit(&all->leg_requests, mirror->node, false);
+	set_node_bit(&all->visibility_requests, mirror->node, false);
 	replica_mirror_end(all);
 	region_set_fini(&mirror->marks);
 	region_set_fini(&mirror->dirt);
@@ -147,6 +153,7 @@ static void apply_mirror(struct replica *replica, node_id_t sender, const struct
 		node->mirror_count++;
 	}
 	mirror->said = *said;
+	set_node_bit(&mirror->all->leg_requests, sender, said->request.wanted);
 	if (generation_decided(said->generation) > mirror->all->generation)
 		mirror->all->generation = generation_decided(said->generation);
 	region_set_truncate(&mirror->marks, said->regions);
@@ -191,8 +198,7 @@ static void apply_visibility(struct replica *replica, node_id_t sender, const st
 	if (mirror == NULL)
 		return;
 	mirror->visibility = *said;
-	mirror->all->visibility_requests &= ~(UINT32_C(1) << (sender - 1));
-	mirror->all->visibility_requests |= (uint32_t)(said->request != 0) << (sender - 1);
+	set_node_bit(&mirror->all->visibility_requests, sender, said->request != 0);
 }
 
 static void apply_survivor(struct replica *replica, node_id_t sender, const struct record_survivor *said)

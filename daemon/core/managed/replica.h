@@ -44,6 +44,7 @@ struct said_by_all {
 	struct said_heartbeat
 	    heartbeats[AREAS_MAX]; /* node id - 1; each one that is not inactive is a user */
 	uint64_t arrivals;
+	uint32_t leg_requests;	      /* bit (node id - 1): it requests a leg change */
 	uint32_t visibility_requests; /* bit (node id - 1): its VISIBILITY record has a request */
 };
 

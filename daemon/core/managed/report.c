@@ -138,7 +138,7 @@ static bool has_left_wanted(const struct mirror *mirror, const struct said_mirro
 	struct region_set left = REGION_SET_EMPTY;
 	bool has_left = false;
 
-	for (node_id_t node = 1; node <= AREAS_MAX && !has_left; node++) {
+	for (node_id_t node = 1; node <= context_last_user(context) && !has_left; node++) {
 		const struct said_mirror *said = context_said(context, node);
 
 		if (said == NULL || !window_meets(said->said.wanted, &own->marks))

@@ -28,7 +28,7 @@ void yield_add_marks(const struct yield *yield, struct region_set *regions)
 {
 	const struct region_set *marks = &yield->context->area->marks;
 
-	for (unsigned i = 0; i < AREAS_MAX; i++)
+	for (unsigned i = 0; i < AREAS_MAX && yield_is_requested(yield); i++)
 		if (window_meets(yield->requests[i].window, marks)) {
 			struct region_set requested = window_regions(yield->requests[i].window);
 
@@ -74,7 +74,7 @@ bool yield_needs_reload(struct yield *yield)
 	struct region_set active = REGION_SET_EMPTY;
 	bool needed = false;
 
-	for (unsigned i = 0; i < AREAS_MAX; i++) {
+	for (unsigned i = 0; i < AREAS_MAX && yield_is_requested(yield); i++) {
 		struct yield_request *request = &yield->requests[i];
 
 		if (is_urgent(yield, request) && window_meets(request->window, &context->area->marks))

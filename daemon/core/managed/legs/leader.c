@@ -239,7 +239,7 @@ static bool start_work(struct leader *leader)
 	if (disks_all_work(context) && !change_failure_is_pending(context) && prepare_update(leader, &next))
 		return ballot_begin(leader->ballot, &next);
 	/* Writes wait during a proposal. With an unreachable node that may take long, and only a failure is worth it. */
-	for (node_id_t node = context_last_user(context); node >= 1; node--)
+	for (node_id_t node = context_last_requester(context); node >= 1; node--)
 		if (rules_request_of(context, node) != NULL && nodes_unreachable(context, 1) == NODE_NONE)
 			return propose(leader, rules_request_of(context, node));
 	for (unsigned leg = 0; leg < LEGS; leg++)

@@ -49,7 +49,7 @@ const struct leg_change *rules_request_of(const struct context *context, node_id
 
 const struct leg_change *rules_failure_request(const struct context *context, unsigned leg)
 {
-	for (node_id_t node = 1; node <= context_last_user(context); node++) {
+	for (node_id_t node = 1; node <= context_last_requester(context); node++) {
 		const struct leg_change *request = rules_request_of(context, node);
 
 		if (request != NULL && request->state == LEG_OUT && request->leg == leg)

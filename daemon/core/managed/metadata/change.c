@@ -58,7 +58,7 @@ bool change_request_rebuild(const struct context *context)
 bool change_failure_is_pending(const struct context *context)
 {
 	/* A request of another epoch may be impossible in this one. */
-	for (node_id_t node = 1; node <= context_last_user(context); node++) {
+	for (node_id_t node = 1; node <= context_last_requester(context); node++) {
 		const struct said_mirror *said = context_said(context, node);
 
 		if (said != NULL && context_shares_epoch(context, said->said.generation) &&

@@ -111,6 +111,14 @@ static inline node_id_t context_last_user(const struct context *context)
 	return context->said->last_node;
 }
 
+/* The same for the nodes that request a leg change. */
+static inline node_id_t context_last_requester(const struct context *context)
+{
+	uint32_t nodes = context->said->leg_requests;
+
+	return nodes == 0 ? NODE_NONE : (node_id_t)(32 - __builtin_clz(nodes));
+}
+
 static inline enum phase context_phase(const struct context *context)
 {
 	return (enum phase)context->phase.now;

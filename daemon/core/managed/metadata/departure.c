@@ -35,8 +35,8 @@ static void watch_node(const struct context *context, node_id_t node)
 	struct departure *departure = &context->departures[node - 1];
 	uint64_t incarnation = context->peers->headers[node - 1].life;
 
-	context->peers->has_left[node - 1] = peers_bar(context->peers, node) &&
-					     has_left_mirror(context, node);
+	context->peers->has_left[node - 1] = has_left_mirror(context, node) &&
+					     peers_bar(context->peers, node);
 	/* A view check reports the mirror as in use, which it is only once the incarnation has begun. */
 	if (!context->peers->has_left[node - 1] || context_phase(context) < PHASE_ENTERING ||
 	    !context_is_in_use(context))

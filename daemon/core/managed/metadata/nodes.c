@@ -51,7 +51,7 @@ static bool is_unreachable(const struct context *context, node_id_t node)
 			  peers_awaits_rewrite(context->peers, node) ||
 			  (peers_unreadable(context->peers, node) && context->peers->has_left[node - 1]));
 
-	return node != context->node && peers_bar(context->peers, node) && !is_member &&
+	return !is_member && node != context->node && peers_bar(context->peers, node) &&
 	       !host_knows_dead(context->host, node, header->machine, header->boot);
 }
 
