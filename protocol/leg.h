@@ -25,6 +25,11 @@ static inline bool leg_set_has(leg_set_t legs, unsigned leg)
 	return (legs & leg_bit(leg)) != 0;
 }
 
+static inline leg_set_t leg_set_except(unsigned leg)
+{
+	return ALL_LEGS & ~leg_bit(leg);
+}
+
 /* The lowest leg of a set that is not empty. */
 static inline unsigned leg_set_first(leg_set_t legs)
 {

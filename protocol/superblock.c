@@ -148,14 +148,35 @@ leg_set_t superblock_in_sync(const struct superblock *superblock)
 	return legs_in_state(superblock, LEG_GOOD);
 }
 
+leg_set_t superblock_failed(const struct superblock *superblock)
+{
+	return legs_in_state(superblock, LEG_OUT);
+}
+
 leg_set_t superblock_members(const struct superblock *superblock)
 {
-	return ALL_LEGS & ~legs_in_state(superblock, LEG_OUT);
+	return ALL_LEGS & ~superblock_failed(superblock);
 }
 
 leg_set_t superblock_kept(const struct superblock *superblock, const struct leg_change *change)
 {
 	return superblock_in_sync(superblock) & ~(change->wanted ? leg_bit(change->leg) : 0);
+}
+
+unsigned superblock_target(const struct superblock *superblock)
+{
+	leg_set_t others = leg_set_except(superblock->source),
+		  behind = others & ~superblock_in_sync(superblock);
+
+	return leg_set_first(behind != 0 ? behind : others);
+}
+
+bool superblock_has_disk(const struct superblock *superblock, const struct uuid *disk)
+{
+	for (unsigned leg = 0; leg < LEGS; leg++)
+		if (uuid_equal(&superblock->legs[leg].disk, disk))
+			return true;
+	return false;
 }
 
 struct superblock superblock_decided(const struct superblock *superblock)

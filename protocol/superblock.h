@@ -134,12 +134,19 @@ bool mirror_name_is_valid(const char *name);
 /* --- sets of legs --- */
 
 leg_set_t superblock_in_sync(const struct superblock *superblock);
+leg_set_t superblock_failed(const struct superblock *superblock);
 
 /* The legs that are in sync or rebuilding. */
 leg_set_t superblock_members(const struct superblock *superblock);
 
 /* The legs that are in sync both before and after the change, which need not be wanted. */
 leg_set_t superblock_kept(const struct superblock *superblock, const struct leg_change *change);
+
+/* The leg that a resync copies to: not the source, and preferably one that is not in sync. A slot has only one resync bitmap. */
+unsigned superblock_target(const struct superblock *superblock);
+
+/* Some leg has that disk, in whatever state. */
+bool superblock_has_disk(const struct superblock *superblock, const struct uuid *disk);
 
 /* The superblock as its epoch began, without any proposal. */
 struct superblock superblock_decided(const struct superblock *superblock);

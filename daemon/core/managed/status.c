@@ -132,7 +132,7 @@ static enum mirror_state state_of(const struct mirror *mirror, const struct stat
 	if (!context_is_active(context) || devices_error(mirror_devices(mirror)) != 0 ||
 	    devices_damage(mirror_devices(mirror)) != NULL)
 		return MIRROR_FAILED;
-	if (context->superblock.legs[0].state == LEG_OUT || context->superblock.legs[1].state == LEG_OUT)
+	if (superblock_failed(&context->superblock) != 0)
 		return MIRROR_DEGRADED;
 	return status->dirty_regions == 0 && context_legs_are_in_sync(context) && reason != REASON_FENCING
 		   ? MIRROR_GOOD

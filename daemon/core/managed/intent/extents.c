@@ -104,7 +104,7 @@ void extents_note_wait(struct extents *extents, uint64_t waited_ns)
 /* A leg that is out would have to be given all marked regions when it returns. */
 static bool a_leg_is_out(const struct context *context)
 {
-	return context->superblock.legs[0].state == LEG_OUT || context->superblock.legs[1].state == LEG_OUT;
+	return superblock_failed(&context->superblock) != 0;
 }
 
 struct window extents_span(const struct extents *extents, region_t region)

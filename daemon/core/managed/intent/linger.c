@@ -163,8 +163,7 @@ bool linger_needs_resync(const struct linger *linger)
 {
 	const struct context *context = linger->context;
 
-	return context->superblock.legs[0].state == LEG_OUT || context->superblock.legs[1].state == LEG_OUT ||
-	       nodes_self_is_declared_dead(context);
+	return superblock_failed(&context->superblock) != 0 || nodes_self_is_declared_dead(context);
 }
 
 bool linger_is_idle(const struct linger *linger)

@@ -43,15 +43,17 @@ void change_end(const struct context *context, const char *why)
 
 bool change_request_rebuild(const struct context *context)
 {
-	unsigned other = 1 - context->superblock.source;
+	const struct superblock *superblock = &context->superblock;
+	leg_set_t legs = superblock_in_sync(superblock) & leg_set_except(superblock->source);
 
-	if (context->superblock.legs[other].state != LEG_GOOD)
+	if (legs == 0)
 		return true;
 	if (!context->change->request.wanted)
-		context->change->request = (struct leg_change){.wanted = true,
-							       .leg = other,
-							       .state = LEG_BUILDING,
-							       .disk = context->superblock.legs[other].disk};
+		context->change
+		    ->request = (struct leg_change){.wanted = true,
+						    .leg = leg_set_first(legs),
+						    .state = LEG_BUILDING,
+						    .disk = superblock->legs[leg_set_first(legs)].disk};
 	return false;
 }
 

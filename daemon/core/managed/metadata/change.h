@@ -25,8 +25,8 @@ bool change_has_command(const struct context *context);
 void change_end(const struct context *context, const char *why);
 
 /*
- * A kernel may have written to the source alone, so request a rebuild of the other leg. The caller has made all regions durable
- * in its resync bitmap. Returns true once that leg is no longer in sync.
+ * A kernel may have written to the source alone, so request a rebuild of another leg. The caller has made all regions durable
+ * in its resync bitmap. Returns true once only the source is in sync.
  */
 bool change_request_rebuild(const struct context *context);
 

@@ -156,14 +156,15 @@ static void copy(struct copier *copier)
 	const struct superblock *label = &context->superblock;
 	struct effect *effect = effect_add(&context->host->effects, EFFECT_COPY,
 					   disks_token(context, FOR_COPY));
-	unsigned from = copier->job->reads_other_leg ? 1 - label->source : label->source;
+	unsigned target = superblock_target(label);
+	bool reverse = copier->job->reads_other_leg;
 	uint64_t offset = (uint64_t)copier->window.first * label->region_bytes;
 	uint64_t size = (uint64_t)copier->window.count * label->region_bytes;
 
 	if (size > label->size_bytes - offset)
 		size = label->size_bytes - offset;
-	effect->disks[0] = disks_get(context, from)->handle;
-	effect->disks[1] = disks_get(context, 1 - from)->handle;
+	effect->disks[0] = disks_get(context, reverse ? target : label->source)->handle;
+	effect->disks[1] = disks_get(context, reverse ? label->source : target)->handle;
 	effect->copy.kind = copier->job->kind;
 	effect->copy.offset_bytes = label->data_offset_bytes + offset;
 	effect->copy.size_bytes = size;

@@ -74,7 +74,7 @@ void range_lock_release(struct range_lock *lock)
 
 static unsigned leg_to_read(const struct range_lock *lock)
 {
-	return lock->reads_other_leg ? 1 - lock->context->superblock.source
+	return lock->reads_other_leg ? superblock_target(&lock->context->superblock)
 				     : lock->context->superblock.source;
 }
 

@@ -40,8 +40,8 @@ void read_repair_source_copy_failed(struct read_repair *repair, struct window wi
 	unsigned source = context->superblock.source;
 
 	if (event->io.errors[1] != 0) {
-		disks_fail(context, 1 - source, "a write failed during resync");
-	} else if (context->superblock.legs[1 - source].state != LEG_GOOD) {
+		disks_fail(context, superblock_target(&context->superblock), "a write failed during resync");
+	} else if ((superblock_in_sync(&context->superblock) & leg_set_except(source)) == 0) {
 		(void)bad_blocks_add_lost(repair->bad, window, source, event->io.unreadable_bytes);
 	} else if (bad_blocks_meet(repair->bad, window)) {
 		disks_fail(context, source, "a block is still unreadable after read repair");
@@ -112,7 +112,9 @@ static void failed(struct job *job, struct window window, const struct event *ev
 		disks_fail(repair->context, source, "a write failed during resync");
 	} else {
 		/* The other regions of the window are still repaired. */
-		dropped = bad_blocks_add_lost(repair->bad, window, 1 - source, event->io.unreadable_bytes);
+		dropped = bad_blocks_add_lost(repair->bad, window,
+					      superblock_target(&repair->context->superblock),
+					      event->io.unreadable_bytes);
 		repair->lost = dropped;
 		repair->lost_bytes = event->io.unreadable_bytes;
 	}

@@ -78,7 +78,7 @@ static bool move(struct heal *heal, enum heal_state next)
 /* The source is always in sync. */
 static unsigned failed_leg(const struct context *context)
 {
-	return 1 - context->superblock.source;
+	return superblock_target(&context->superblock);
 }
 
 static void follow_outage(struct heal *heal)
