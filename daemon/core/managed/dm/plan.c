@@ -173,7 +173,10 @@ bool plan_make(const struct context *context, const struct table_plan *applied, 
 
 bool plan_rebuilds_a_leg(const struct table_plan *plan)
 {
-	return plan->legs[0].state == LEG_BUILDING || plan->legs[1].state == LEG_BUILDING;
+	for (unsigned leg = 0; leg < LEGS; leg++)
+		if (plan->legs[leg].state == LEG_BUILDING)
+			return true;
+	return false;
 }
 
 bool plans_have_same_legs(const struct table_plan *a, const struct table_plan *b)
@@ -187,6 +190,8 @@ bool plans_have_same_legs(const struct table_plan *a, const struct table_plan *b
 
 bool plans_are_equal(const struct table_plan *a, const struct table_plan *b)
 {
-	return plans_have_same_legs(a, b) && a->remove == b->remove && a->suspended == b->suspended &&
-	       a->legs[0].suspended == b->legs[0].suspended && a->legs[1].suspended == b->legs[1].suspended;
+	for (unsigned leg = 0; leg < LEGS; leg++)
+		if (a->legs[leg].suspended != b->legs[leg].suspended)
+			return false;
+	return plans_have_same_legs(a, b) && a->remove == b->remove && a->suspended == b->suspended;
 }

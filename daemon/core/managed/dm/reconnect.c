@@ -81,12 +81,15 @@ static bool leg_is_leaving(const struct context *context)
 	return proposal->wanted && proposal->state == LEG_OUT && disks_can_serve(context);
 }
 
-/* All nodes read the surviving leg by now, and the leader does not fail the source while the flag is set there. */
+/* All nodes read the kept legs by now, and the leader does not fail the source while the flag is set there. */
 static bool flag_is_stored(const struct context *context, uint64_t version)
 {
-	return area_is_durable(context->area, version) ||
-	       (leg_is_leaving(context) &&
-		context->area->header_stored[1 - context->superblock.proposal.leg] >= version);
+	leg_set_t lacking = superblock_kept(&context->superblock, &context->superblock.proposal);
+
+	for (unsigned leg = 0; leg < LEGS; leg++)
+		if (context->area->header_stored[leg] >= version)
+			lacking &= ~leg_bit(leg);
+	return area_is_durable(context->area, version) || (leg_is_leaving(context) && lacking == 0);
 }
 
 /* The flag is stored, and an earlier CTR has been answered under it. */

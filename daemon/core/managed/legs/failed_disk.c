@@ -8,18 +8,14 @@
 
 #define PAUSE_NS (30 * CORE_NS_PER_S) /* a search reads all disks of the host */
 
-static unsigned other_leg(const struct context *context)
-{
-	return 1 - context->superblock.source;
-}
-
 /* Only a disk that this daemon saw leave cannot have been used alone. */
 static bool is_unknown(const struct failed_disk *failed, const struct context *context)
 {
-	const struct uuid *disk = &context->superblock.legs[other_leg(context)].disk;
-
-	return context->superblock.legs[other_leg(context)].state == LEG_OUT && !uuid_is_zero(disk) &&
-	       !failed->has_seen_both_legs;
+	for (unsigned leg = 0; leg < LEGS && !failed->has_seen_all_legs; leg++)
+		if (context->superblock.legs[leg].state == LEG_OUT &&
+		    !uuid_is_zero(&context->superblock.legs[leg].disk))
+			return true;
+	return false;
 }
 
 void failed_disk_advance(struct failed_disk *failed, const struct context *context)
@@ -27,10 +23,10 @@ void failed_disk_advance(struct failed_disk *failed, const struct context *conte
 	struct effect *effect;
 
 	if (!context_is_active(context)) {
-		failed->has_seen_both_legs = false;
+		failed->has_seen_all_legs = false;
 		return;
 	}
-	failed->has_seen_both_legs |= context->superblock.legs[other_leg(context)].state != LEG_OUT;
+	failed->has_seen_all_legs |= superblock_failed(&context->superblock) == 0;
 	if (!is_unknown(failed, context)) {
 		failed->diverged[0] = '\0';
 		return;
@@ -53,7 +49,7 @@ void failed_disk_found(struct failed_disk *failed, const struct context *context
 	failed->diverged[0] = '\0';
 	for (size_t i = 0; i < count; i++)
 		if (superblock_decode(disks[i].label, &label) == SUPERBLOCK_GOOD &&
-		    label.self == other_leg(context) &&
+		    label.self != own.source &&
 		    uuid_equal(&label.legs[label.self].disk, &own.legs[label.self].disk) &&
 		    superblocks_diverge(&label, &own))
 			(void)snprintf(failed->diverged, sizeof(failed->diverged), "%s", disks[i].path);

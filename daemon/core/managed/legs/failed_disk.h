@@ -9,8 +9,8 @@
 #include "daemon/core/managed/metadata/context.h"
 
 struct failed_disk {
-	bool has_seen_both_legs; /* in use, since the mirror has become active */
-	uint64_t next_ns;	 /* of the next search; NEVER_NS while one runs */
+	bool has_seen_all_legs; /* in use, since the mirror has become active */
+	uint64_t next_ns;	/* of the next search; NEVER_NS while one runs */
 	char diverged
 	    [128]; /* the path of the disk, if the last search has found it in split brain; otherwise empty */
 };

@@ -25,6 +25,15 @@ static bool leg_has_failed(const struct failure *failure, unsigned leg)
 		(status_counts && devices_leg_fails_writes(failure->devices, leg)));
 }
 
+static leg_set_t failed_legs(const struct failure *failure)
+{
+	leg_set_t legs = 0;
+
+	for (unsigned leg = 0; leg < LEGS; leg++)
+		legs |= leg_has_failed(failure, leg) ? leg_bit(leg) : 0;
+	return legs;
+}
+
 /* A read of its superblock or heartbeats is in flight. This node may have lost both disks while the others have lost none. */
 static bool leg_is_being_probed(const struct context *context, unsigned leg)
 {
@@ -79,13 +88,17 @@ void failure_request_change(struct failure *failure)
 {
 	const struct context *context = failure->context;
 	const struct leg_change *request = change_request(context);
-	leg_set_t failed = 0, kept;
+	leg_set_t failed = failed_legs(failure), kept;
 
-	for (unsigned leg = 0; leg < LEGS; leg++)
-		if (context->superblock.legs[leg].state == LEG_GOOD && leg_has_failed(failure, 1 - leg))
+	for (unsigned leg = 0; leg < LEGS && failed != 0; leg++) {
+		leg_set_t others = superblock_members(&context->superblock) & leg_set_except(leg);
+
+		if (context->superblock.legs[leg].state == LEG_GOOD && others != 0 &&
+		    (others & ~failed) == 0) {
 			disks_take_back(context, leg);
-	for (unsigned leg = 0; leg < LEGS; leg++)
-		failed |= leg_has_failed(failure, leg) ? leg_bit(leg) : 0;
+			failed = failed_legs(failure);
+		}
+	}
 	if (failed == 0 && disks_leg_without_cache(context) < LEGS)
 		failed = leg_bit(disks_leg_without_cache(context));
 	for (unsigned leg = 0; leg < LEGS; leg++) {
