@@ -485,7 +485,8 @@ static bool wait_for_rejected_disk(struct mirror *mirror, unsigned leg)
 static bool wait_for_failing_disk(struct mirror *mirror)
 {
 	const struct context *context = &mirror->context;
-	unsigned leg = context->superblock.legs[0].state == LEG_OUT || disks_works(context, 0);
+	leg_set_t failing = superblock_members(&context->superblock) & ~disks_working(context);
+	unsigned leg = failing != 0 ? leg_set_first(failing) : LEGS - 1;
 	const char *path = disks_get(context, leg)->path;
 	enum misfit misfit = disks_get(context, leg)->fit.misfit;
 	node_id_t late = rules_late_node(context);

@@ -10,19 +10,23 @@ struct fit fitting_check(const struct context *context, const struct uuid *id,
 			 const struct disk_traits *traits)
 {
 	const struct superblock *label = &context->superblock;
-	unsigned partner = uuid_equal(id, &label->legs[label->source].disk) ? 1 - label->source
+	unsigned partner = uuid_equal(id, &label->legs[label->source].disk) ? superblock_target(label)
 									    : label->source;
 	const struct leg_disk *other = disks_get(context, partner);
 
-	return fit_check(label, traits, uuid_equal(id, &label->legs[1 - partner].disk) ? FIT_MEMBER : FIT_NEW,
+	return fit_check(label, traits, superblock_has_disk(label, id) ? FIT_MEMBER : FIT_NEW,
 			 other->handle != 0 ? other->traits.sector_bytes : 0);
 }
 
-struct fit fitting_check_chosen(const struct context *context, const struct labelled *disk,
-				const struct labelled *other)
+struct fit fitting_check_chosen(const struct context *context, const struct labelled *const chosen[LEGS],
+				unsigned leg)
 {
-	return fit_check(&context->superblock, &disk->disk->traits, FIT_MEMBER,
-			 other != NULL ? other->disk->traits.sector_bytes : 0);
+	uint32_t sector_bytes = 0;
+
+	for (unsigned other = 0; other < LEGS; other++)
+		if (other != leg && chosen[other] != NULL)
+			sector_bytes = chosen[other]->disk->traits.sector_bytes;
+	return fit_check(&context->superblock, &chosen[leg]->disk->traits, FIT_MEMBER, sector_bytes);
 }
 
 struct fit fitting_recheck(const struct context *context, const struct labelled *disk)
@@ -68,8 +72,8 @@ static const char *next_step(const struct context *context, unsigned leg)
 {
 	const struct leg_disk *disk = disks_get(context, leg);
 	struct effect_list *effects = &context->host->effects;
-	bool has_other = context->superblock.legs[1 - leg].state == LEG_GOOD &&
-			 disks_works(context, 1 - leg) && !context->superblock.proposal.wanted;
+	leg_set_t others = superblock_in_sync(&context->superblock) & leg_set_except(leg);
+	bool has_other = (others & disks_working(context)) != 0 && !context->superblock.proposal.wanted;
 	const char *remedy = misfit_remedy(disk->fit.misfit);
 
 	/* md may have written to this leg alone. */
@@ -78,7 +82,7 @@ static const char *next_step(const struct context *context, unsigned leg)
 				   "Next: mdadm --stop %s, exclude the disk in mdadm.conf, and repeat the "
 				   "command. Then: mirrorlogctl verify %s",
 				   shell_word(disk->traits.holder, "ARRAY").text, context->name);
-	if (disk->fit.misfit == MISFIT_TOO_SMALL && context->superblock.legs[1 - leg].state == LEG_GOOD)
+	if (disk->fit.misfit == MISFIT_TOO_SMALL && others != 0)
 		remedy =
 		    "rescan it (if it was shrunk, its end is lost: enlarge it only after its leg is out)";
 	/* A disk that other nodes use is never given up. */
@@ -98,8 +102,8 @@ const char *fitting_refusal(const struct context *context)
 		return effect_text(effects, "%s; %s. %s", describe(context, 0), describe(context, 1),
 				   next_step(context, context->superblock.source));
 	for (unsigned leg = 0; leg < LEGS; leg++)
-		if (is_refused(context, leg) &&
-		    (!disks_works(context, 1 - leg) || selection_check_missing(context, leg, false) != NULL))
+		if (is_refused(context, leg) && ((disks_working(context) & leg_set_except(leg)) == 0 ||
+						 selection_check_missing(context, leg, false) != NULL))
 			return effect_text(effects, "%s. %s", describe(context, leg),
 					   next_step(context, leg));
 	return NULL;
@@ -110,7 +114,7 @@ const char *fitting_refusal(const struct context *context)
 bool fitting_advance(const struct context *context)
 {
 	const struct superblock *label = &context->superblock;
-	unsigned leg = 1 - label->source;
+	unsigned leg = superblock_target(label);
 	const struct leg_disk *disk = disks_get(context, leg);
 	struct region_set lost = REGION_SET_EMPTY;
 

@@ -12,9 +12,9 @@
 struct fit fitting_check(const struct context *context, const struct uuid *id,
 			 const struct disk_traits *traits);
 
-/* For a leg at activation. `other` is the disk of the other leg, or NULL. */
-struct fit fitting_check_chosen(const struct context *context, const struct labelled *disk,
-				const struct labelled *other);
+/* For a leg at activation. `chosen` has the disk of each leg, or NULL. */
+struct fit fitting_check_chosen(const struct context *context, const struct labelled *const chosen[LEGS],
+				unsigned leg);
 
 /* For a disk that a search has found while the mirror is in use. If it is an open one, that is updated. */
 struct fit fitting_recheck(const struct context *context, const struct labelled *disk);

@@ -156,8 +156,10 @@ bool heartbeat_is_settled(const struct context *context)
 {
 	const struct heartbeat_writer *writer = context->heartbeat;
 
-	return writer->rounds_owed == 0 && writer->legs[0].write_token == 0 &&
-	       writer->legs[1].write_token == 0;
+	for (unsigned leg = 0; leg < LEGS; leg++)
+		if (writer->legs[leg].write_token != 0)
+			return false;
+	return writer->rounds_owed == 0;
 }
 
 /* A leg that takes no heartbeats during a leg change is still in use, so its check continues. */
@@ -351,8 +353,9 @@ static void reject(const struct context *context, unsigned leg, enum disk_fault_
 {
 	reject_leg(context, leg, kind);
 	/* Two hosts must not each continue on one leg. */
-	if (kind == DISK_CONTENDED)
-		reject_leg(context, 1 - leg, kind);
+	for (unsigned other = 0; other < LEGS && kind == DISK_CONTENDED; other++)
+		if (other != leg)
+			reject_leg(context, other, kind);
 	/* The other leg must keep the last receipt. */
 	if (context->heartbeat->state == WRITER_RUNNING)
 		(void)heartbeat_hurry(context);

@@ -25,7 +25,7 @@ static bool is_device_of(const struct labelled *disk, const struct leg_disk *leg
 static bool names(const struct superblock *label, const struct uuid *disk)
 {
 	return !label->upkeep.is_spare &&
-	       (uuid_equal(&label->legs[0].disk, disk) || uuid_equal(&label->legs[1].disk, disk) ||
+	       (superblock_has_disk(label, disk) ||
 		(label->proposal.wanted && uuid_equal(&label->proposal.disk, disk)));
 }
 

@@ -165,24 +165,24 @@ bool search_is_pending(const struct context *context, unsigned leg)
 static const char *open_legs(const struct context *context, const struct labelled *disks, unsigned count)
 {
 	const struct labelled *chosen[LEGS] = {NULL};
+	leg_set_t found = 0;
 	const char *refusal;
 
 	for (unsigned leg = 0; leg < LEGS; leg++) {
 		disks_forget_misfit(context, leg);
 		if (context->superblock.legs[leg].state != LEG_OUT)
 			chosen[leg] = selection_leg_disk(context, leg, disks, count);
+		found |= chosen[leg] != NULL ? leg_bit(leg) : 0;
 	}
 	for (unsigned leg = 0; leg < LEGS; leg++)
 		if (chosen[leg] != NULL)
-			open_leg(context, chosen[leg],
-				 fitting_check_chosen(context, chosen[leg], chosen[1 - leg]));
+			open_leg(context, chosen[leg], fitting_check_chosen(context, chosen, leg));
 	refusal = fitting_refusal(context);
 	for (unsigned leg = 0; leg < LEGS && refusal == NULL; leg++) {
 		if (context->superblock.legs[leg].state == LEG_OUT || disks_get(context, leg)->handle != 0 ||
 		    disks_get(context, leg)->fit.misfit != MISFIT_NONE)
 			continue;
-		if (chosen[leg] != NULL && chosen[1 - leg] != NULL &&
-		    disks_get(context, 1 - leg)->handle == 0)
+		if (found == ALL_LEGS && disks_present(context) == 0)
 			refusal = screening_refusal(context, context->superblock.source, false);
 		else
 			refusal = selection_check_missing(context, leg, chosen[leg] != NULL);
