@@ -188,16 +188,16 @@ static bool explain_isolation(const struct mirror *mirror, struct status_trouble
 {
 	const struct context *context = mirror_context(mirror);
 	const struct leg_change *note = &context->superblock.proposal;
-	unsigned missing = note->wanted ? 1 - note->leg : disks_works(context, 0);
+	leg_set_t missing = (note->wanted ? leg_set_except(note->leg) : ALL_LEGS) & ~disks_working(context);
 	char name[LEG_NAME_BYTES];
 
-	if (!mirror_is_isolated(mirror) || disks_works(context, missing) || nodes_others_can_serve(context))
+	if (!mirror_is_isolated(mirror) || missing == 0 || nodes_others_can_serve(context))
 		return false;
 	status_explain(trouble, REASON_DISK,
 		       "a leg change needs %s, which no node can reach. Writes wait until it is back",
-		       leg_name(mirror, missing, name));
-	if (context->host->quorate && context->superblock.legs[1 - missing].state == LEG_GOOD &&
-	    disks_works(context, 1 - missing))
+		       leg_name(mirror, leg_set_first(missing), name));
+	if (context->host->quorate &&
+	    (superblock_in_sync(&context->superblock) & disks_working(context)) != 0)
 		status_help(trouble,
 			    "check its paths, and the status on the other nodes. If it is lost: mirrorlogctl "
 			    "activate %s --degraded, which "
@@ -256,7 +256,7 @@ static bool explain_leg_change(const struct mirror *mirror, struct status_troubl
 	const struct leg_change *note = &context->superblock.proposal;
 
 	/* The disk that this node lacks explains more than the acknowledgement that it cannot give. */
-	if (!note->wanted || !disks_works(context, 1 - note->leg))
+	if (!note->wanted || (superblock_kept(&context->superblock, note) & ~disks_working(context)) != 0)
 		return false;
 	trouble->node = rules_late_node(context);
 	if (trouble->node == NODE_NONE)
@@ -276,8 +276,8 @@ static bool explain_leg_change(const struct mirror *mirror, struct status_troubl
 	return true;
 }
 
-/* Failing the queued I/O helps only if the other leg can take over. Otherwise applications would get the errors. */
-static void help_hanging_disk(const struct mirror *mirror, unsigned leg, bool other_answers,
+/* Failing the queued I/O helps only if another leg can take over. Otherwise applications would get the errors. */
+static void help_hanging_disk(const struct mirror *mirror, unsigned leg, leg_set_t hanging,
 			      struct status_trouble *trouble)
 {
 	static const char MAPPER[] = "/dev/mapper/";
@@ -285,8 +285,8 @@ static void help_hanging_disk(const struct mirror *mirror, unsigned leg, bool ot
 	const char *path = disks_get(context, leg)->path;
 	struct shell_word map;
 
-	if (!other_answers || context->superblock.legs[1 - leg].state != LEG_GOOD ||
-	    !disks_works(context, 1 - leg) || strncmp(path, MAPPER, strlen(MAPPER)) != 0) {
+	if ((superblock_in_sync(&context->superblock) & disks_working(context) & ~hanging) == 0 ||
+	    strncmp(path, MAPPER, strlen(MAPPER)) != 0) {
 		status_help(trouble, "dmesg, and restore the paths to the disk");
 		return;
 	}
@@ -300,16 +300,22 @@ static void help_hanging_disk(const struct mirror *mirror, unsigned leg, bool ot
 
 static bool explain_hung_leg(const struct mirror *mirror, struct status_mirror *status)
 {
-	unsigned leg = status->legs[1].wait_ns > status->legs[0].wait_ns;
+	unsigned leg = 0;
+	leg_set_t hanging = 0;
 	char name[LEG_NAME_BYTES];
 
-	if (status->legs[leg].wait_ns < IO_SLOW_NS)
+	for (unsigned i = 0; i < LEGS; i++) {
+		hanging |= status->legs[i].wait_ns >= IO_SLOW_NS ? leg_bit(i) : 0;
+		if (status->legs[i].wait_ns > status->legs[leg].wait_ns)
+			leg = i;
+	}
+	if (hanging == 0)
 		return false;
 	status_explain(&status->trouble, REASON_DISK, "%s has not answered for %llu s%s",
 		       leg_name(mirror, leg, name),
 		       (unsigned long long)(status->legs[leg].wait_ns / CORE_NS_PER_S),
-		       status->legs[1 - leg].wait_ns < IO_SLOW_NS ? "" : ", and the other leg hangs, too");
-	help_hanging_disk(mirror, leg, status->legs[1 - leg].wait_ns < IO_SLOW_NS, &status->trouble);
+		       hanging == leg_bit(leg) ? "" : ", and the other leg hangs, too");
+	help_hanging_disk(mirror, leg, hanging, &status->trouble);
 	return true;
 }
 
@@ -318,18 +324,19 @@ static bool explain_hanging_read(const struct mirror *mirror, uint64_t now_ns, s
 {
 	const struct context *context = mirror_context(mirror);
 	char name[LEG_NAME_BYTES];
+	uint64_t begun_ns[LEGS] = {0};
+	leg_set_t reading = 0;
 
+	for (unsigned leg = 0; leg < LEGS; leg++)
+		reading |= superblock_read_is_pending(context, leg, &begun_ns[leg]) ? leg_bit(leg) : 0;
 	for (unsigned leg = 0; leg < LEGS; leg++) {
-		uint64_t begun_ns;
-
-		if (context->superblock.legs[leg].state == LEG_OUT ||
-		    !superblock_read_is_pending(context, leg, &begun_ns) || now_ns < begun_ns + LONG_NS)
+		if (context->superblock.legs[leg].state == LEG_OUT || !leg_set_has(reading, leg) ||
+		    now_ns < begun_ns[leg] + LONG_NS)
 			continue;
 		status_explain(trouble, REASON_DISK, "%s has not answered a read for %llu s",
 			       leg_name(mirror, leg, name),
-			       (unsigned long long)((now_ns - begun_ns) / CORE_NS_PER_S));
-		help_hanging_disk(mirror, leg, !superblock_read_is_pending(context, 1 - leg, &begun_ns),
-				  trouble);
+			       (unsigned long long)((now_ns - begun_ns[leg]) / CORE_NS_PER_S));
+		help_hanging_disk(mirror, leg, reading, trouble);
 		return true;
 	}
 	return false;
@@ -341,19 +348,20 @@ static bool explain_hanging_disk(const struct mirror *mirror, uint64_t now_ns, s
 	const struct context *context = mirror_context(mirror);
 	const struct area *area = context->area;
 	char names[LEGS][LEG_NAME_BYTES];
-	bool both = area->round_disks[0] != 0 && area->round_disks[1] != 0;
+	leg_set_t writing = area_writing_legs(area);
+	bool both = writing == ALL_LEGS;
 
-	if (!area->in_round || now_ns < area->round_ns + LONG_NS)
+	if (writing == 0 || now_ns < area->round_ns + LONG_NS)
 		return explain_hanging_read(mirror, now_ns, trouble);
 	if (both && explain_hanging_read(mirror, now_ns, trouble))
 		return true; /* that names one of them */
 	(void)leg_name(mirror, 0, names[0]);
 	(void)leg_name(mirror, 1, names[1]);
 	status_explain(trouble, REASON_DISK, "%s%s%s has not answered a write for %llu s",
-		       area->round_disks[0] != 0 ? names[0] : "", both ? " or " : "",
-		       area->round_disks[1] != 0 ? names[1] : "",
+		       leg_set_has(writing, 0) ? names[0] : "", both ? " or " : "",
+		       leg_set_has(writing, 1) ? names[1] : "",
 		       (unsigned long long)((now_ns - area->round_ns) / CORE_NS_PER_S));
-	help_hanging_disk(mirror, area->round_disks[0] == 0, !both, trouble);
+	help_hanging_disk(mirror, leg_set_first(writing), writing, trouble);
 	return true;
 }
 
@@ -522,7 +530,8 @@ static bool explain_out(const struct mirror *mirror, struct status_trouble *trou
 		why_out(mirror, leg, why);
 		trouble->since_s = context->superblock.legs[leg].since_s;
 		status_explain(trouble, REASON_LEG_OUT, "%s is out%s. I/O continues on %s",
-			       leg_name(mirror, leg, name), why, disks_get(context, 1 - leg)->path);
+			       leg_name(mirror, leg, name), why,
+			       disks_get(context, context->superblock.source)->path);
 		help_out(mirror, leg, trouble);
 		return true;
 	}

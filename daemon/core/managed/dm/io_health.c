@@ -84,8 +84,8 @@ uint64_t io_health_leg_wait_ns(const struct io_health *health, unsigned leg, uin
 		wait_ns = longer(wait_ns, heartbeat_ns + age_ns(context->host->now_ns, now_ns));
 	if (superblock_read_is_pending(context, leg, &begun_ns))
 		wait_ns = longer(wait_ns, age_ns(begun_ns, now_ns));
-	/* A write to both disks has one completion, so it does not tell which of them hangs. */
-	if (area->in_round && area->round_disks[leg] != 0 && area->round_disks[1 - leg] == 0)
+	/* A write to several disks has one completion, so it does not tell which of them hangs. */
+	if (area_writing_legs(area) == leg_bit(leg))
 		wait_ns = longer(wait_ns, age_ns(area->round_ns, now_ns));
 	return wait_ns;
 }

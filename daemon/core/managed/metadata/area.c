@@ -309,3 +309,12 @@ void area_retry_soon(struct area *area, const struct host *host)
 	if (area->retry_ns > host->now_ns + RETRY_NS)
 		area->retry_ns = host->now_ns;
 }
+
+leg_set_t area_writing_legs(const struct area *area)
+{
+	leg_set_t legs = 0;
+
+	for (unsigned leg = 0; leg < LEGS && area->in_round; leg++)
+		legs |= area->round_disks[leg] != 0 ? leg_bit(leg) : 0;
+	return legs;
+}

@@ -103,4 +103,7 @@ void area_written(struct area *area, const struct host *host, bool reached, bool
 /* The legs may have changed, so end the back-off. */
 void area_retry_soon(struct area *area, const struct host *host);
 
+/* The legs to which a write is in flight. */
+leg_set_t area_writing_legs(const struct area *area);
+
 #endif
