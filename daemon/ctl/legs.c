@@ -148,17 +148,22 @@ enum exit_status leg_find(const struct arguments *arguments, const struct found_
 
 const struct labelled_disk *leg_source_for(const char *name, const struct leg legs[LEGS], unsigned leg)
 {
-	const struct leg *other = &legs[1 - leg];
+	unsigned other = leg_set_first(leg_set_except(leg));
 
-	if (other->in_use != NULL && other->state == LEG_GOOD)
-		return other->in_use;
-	if (other->state == LEG_GOOD)
+	for (unsigned i = 0; i < LEGS; i++) {
+		if (i == leg || legs[i].state != LEG_GOOD)
+			continue;
+		if (legs[i].in_use != NULL)
+			return legs[i].in_use;
+		other = i;
+	}
+	if (legs[other].state == LEG_GOOD)
 		(void)complain(
 		    "this node cannot read leg %u of %s, which is the source. Next: mirrorlogctl status",
-		    1 - leg, name);
+		    other, name);
 	else
-		(void)complain("leg %u of %s is %s: leg %u has the only complete data", 1 - leg, name,
-			       leg_state_name(other->state), leg);
+		(void)complain("leg %u of %s is %s: leg %u has the only complete data", other, name,
+			       leg_state_name(legs[other].state), leg);
 	return NULL;
 }
 

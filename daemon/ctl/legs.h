@@ -32,7 +32,7 @@ enum exit_status legs_ask(const struct arguments *arguments, const struct found_
 enum exit_status leg_find(const struct arguments *arguments, const struct found_disks *found,
 			  struct leg ret_legs[LEGS], unsigned *ret_leg);
 
-/* The disk of the other leg, if that has all data; otherwise NULL. */
+/* The disk of another leg that has all data; otherwise NULL. */
 const struct labelled_disk *leg_source_for(const char *name, const struct leg legs[LEGS], unsigned leg);
 
 /* The daemon answers when the change is done, or was given up. */

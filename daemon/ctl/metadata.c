@@ -263,15 +263,14 @@ bool metadata_in_use(const struct area_header headers[AREAS_MAX], node_id_t node
 	return header->state == AREA_IN_USE;
 }
 
-/* Only the other leg records that a disk went out. Without it, the node slots on this disk may be outdated. */
+/* Only another leg records that a disk went out. Without it, the node slots on this disk may be outdated. */
 static bool may_be_outdated(const struct found_disks *found, const struct labelled_disk *disk)
 {
-	unsigned other = 1 - disk->label.self;
-
 	for (size_t i = 0; i < found->count; i++)
-		if (is_leg(&found->items[i]) &&
-		    uuid_equal(leg_uuid(&found->items[i]), &disk->label.legs[other].disk))
-			return false;
+		for (unsigned other = 0; other < LEGS; other++)
+			if (other != disk->label.self && is_leg(&found->items[i]) &&
+			    uuid_equal(leg_uuid(&found->items[i]), &disk->label.legs[other].disk))
+				return false;
 	return true;
 }
 

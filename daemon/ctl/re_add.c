@@ -134,11 +134,9 @@ static enum exit_status re_add(const struct arguments *arguments, const struct f
 	if (uuid_is_zero(&legs[leg].disk))
 		return complain("leg %u has never had a disk. Next: mirrorlogctl add %s DISK", leg,
 				arguments->words[0]);
-	source = legs[1 - leg].in_use;
+	source = leg_source_for(arguments->words[0], legs, leg);
 	if (source == NULL)
-		return complain(
-		    "this node cannot read leg %u of %s, which is the source. Next: mirrorlogctl status",
-		    1 - leg, arguments->words[0]);
+		return STATUS_FAILED;
 	disk = find_returning(arguments, found, &legs[leg]);
 	if (disk == NULL || !may_return(disk, source) || !still_fits(disk, source))
 		return STATUS_FAILED;
