@@ -14,22 +14,29 @@
 #include "daemon/port/system/sysfs.h"
 
 #define NAME_BYTES 128
+#define RECHECK_S  5 /* between two looks at the cache flags of the disks */
 
 /* The kernel can hold the lock of a queue's attributes for as long as a disk hangs, so a thread reads them. */
 struct flush_search {
 	pthread_t thread;
 	uint64_t generation;
 	dev_t disks[LEGS];
-	dev_t holder; /* that drops flushes above `leg`; 0: none */
+	leg_set_t cached; /* the legs whose disk has a write cache */
+	leg_set_t passed; /* those that an earlier search has found nothing above */
+	dev_t holder;	  /* that drops flushes above `leg`; 0: none */
 	unsigned leg;
 };
 
-/* A mirror may carry many volumes, so a search that finds nothing is repeated only after its superblock has changed. */
+/*
+ * A mirror may carry many volumes, so a search that finds nothing is repeated only after its superblock has changed, or for a disk
+ * whose cache has been enabled.
+ */
 struct flush_check {
 	SLIST_ENTRY(flush_check) entry;
 	struct uuid mirror;
 	struct flush_search *running; /* NULL: none */
 	struct flush_search last;
+	time_t recheck_s;
 };
 
 struct disk_warnings {
@@ -93,6 +100,8 @@ static void *search_run(void *argument)
 	for (unsigned leg = 0; leg < LEGS && search->holder == 0; leg++) {
 		search->leg = leg;
 		if (search->disks[leg] != 0 && has_write_cache(search->disks[leg]))
+			search->cached |= leg_bit(leg);
+		if (leg_set_has(search->cached & ~search->passed, leg))
 			search->holder = holders_find_write_through(search->disks[leg]);
 	}
 	return NULL;
@@ -101,6 +110,7 @@ static void *search_run(void *argument)
 static void check_advance(struct flush_check *check, const struct status_mirror *mirror)
 {
 	struct flush_search *search = check->running;
+	bool has_passed;
 
 	if (search != NULL && pthread_tryjoin_np(search->thread, NULL) != 0)
 		return;
@@ -108,9 +118,12 @@ static void check_advance(struct flush_check *check, const struct status_mirror 
 		check->last = *search;
 	free(search);
 	check->running = NULL;
-	if (check->last.generation == mirror->generation && check->last.holder == 0)
+	has_passed = check->last.generation == mirror->generation && check->last.holder == 0;
+	if (has_passed && clock_s(CLOCK_MONOTONIC) < check->recheck_s)
 		return;
+	check->recheck_s = clock_s(CLOCK_MONOTONIC) + RECHECK_S;
 	search = memory_new(sizeof(*search));
+	search->passed = has_passed ? check->last.cached : 0;
 	search->generation = mirror->generation;
 	for (unsigned leg = 0; leg < LEGS; leg++)
 		search->disks[leg] = leg_device(&mirror->legs[leg]);
@@ -132,8 +145,9 @@ static bool warn_of_dropped_flushes(struct flush_check *check, struct status_mir
 		       "synced data",
 		       name_of(check->last.holder, name), check->last.leg,
 		       mirror->legs[check->last.leg].path);
-	status_help(&mirror->trouble, "on this node, deactivate and activate that device (LVM: "
-				      "lvchange --refresh), or turn the disk's write cache off");
+	status_help(&mirror->trouble,
+		    "on this node, deactivate and activate that device (LVM: "
+		    "lvchange --refresh; a leg: the mirror), or turn the disk's write cache off");
 	return true;
 }
 
