@@ -14,6 +14,7 @@
 
 #include "daemon/status/managed_disk_warnings.h"
 #include "daemon/port/disk/disks.h"
+#include "daemon/port/disk/provisioning.h"
 #include "daemon/port/system/kernel_defects.h"
 #include "daemon/port/system/sysfs.h"
 #include "protocol/superblock_v1.h"
@@ -247,6 +248,19 @@ static void volume_that_drops_flushes_is_reported(void **state)
 	assert_string_equal(warning_once(*state, REASON_NONE, false), "");
 }
 
+static void cache_that_is_enabled_in_use_is_reported(void **state)
+{
+	stack("253:0", "8:16", "data-leg1");
+	set_attribute("253:0", "queue/write_cache", "write through");
+	for (int polls = 0; polls < 20; polls++) {
+		assert_string_equal(warning(*state, REASON_NONE), "");
+		(void)usleep(10000);
+	}
+	set_attribute("8:16", "queue/write_cache", "write back");
+	assert_non_null(strstr(warning_once(*state, REASON_NONE, true),
+			       "data-leg1 drops flushes, but leg 1"));
+}
+
 static void native_nvme_multipath_is_recognised(void **state)
 {
 	(void)state;
@@ -256,6 +270,30 @@ static void native_nvme_multipath_is_recognised(void **state)
 	assert_false(sysfs_is_nvme_multipath(makedev(259, 0)));
 	assert_true(sysfs_is_nvme_multipath(makedev(259, 1)));
 	assert_true(sysfs_is_nvme_multipath(makedev(253, 7)));
+}
+
+/* A zero byte would end the text, so each has some bit set that does not matter here. */
+static bool zeroes_are_unstable_with(char flags, char type)
+{
+	const char page[] = {1, (char)0xb2, 1, 4, 1, flags, type, 1, 0};
+
+	set_attribute("8:16", "device/vpd_pgb2", page);
+	return provisioning_has_unstable_zeroes(makedev(253, 7));
+}
+
+static void thin_lun_without_lbprz_has_unstable_zeroes(void **state)
+{
+	(void)state;
+	set_attribute("253:7", "slaves/sda/dev", "8:0");
+	set_attribute("253:7", "slaves/sdb/dev", "8:16");
+	set_attribute("253:7", "slaves/sdc/dev", "8:32");
+	assert_false(provisioning_has_unstable_zeroes(makedev(253, 7)));
+	assert_true(zeroes_are_unstable_with((char)0x80, 0x08));  /* UNMAP */
+	assert_true(zeroes_are_unstable_with(0x01, 0x02));	  /* thin */
+	assert_false(zeroes_are_unstable_with((char)0xe4, 0x02)); /* LBPRZ */
+	assert_false(zeroes_are_unstable_with(0x01, 0x08));	  /* fully provisioned */
+	set_attribute("8:16", "device/vpd_pgb2", "\1\xb2");
+	assert_false(provisioning_has_unstable_zeroes(makedev(253, 7)));
 }
 
 /* --- kernel defects --- */
@@ -332,6 +370,8 @@ int main(void)
 	    DISK_TEST(path_is_gone_once_it_leads_to_another_disk),
 	    SYSFS_TEST(leg_on_a_path_of_a_map_is_reported),
 	    SYSFS_TEST(volume_that_drops_flushes_is_reported),
+	    SYSFS_TEST(cache_that_is_enabled_in_use_is_reported),
+	    SYSFS_TEST(thin_lun_without_lbprz_has_unstable_zeroes),
 	    SYSFS_TEST(native_nvme_multipath_is_recognised),
 	    cmocka_unit_test(multipath_status_shows_working_paths),
 	    cmocka_unit_test(defects_depend_on_the_release),

@@ -82,4 +82,18 @@ def thin_stays_thin(lab):
         raise CheckError(f"only {allocated} bytes are allocated with --resync-zeroes=write")
     node.run("blkdiscard", "--force", f"--offset={USED_AT_MIB * MIB}", f"--length={MIB}", mirror.device)
     wait_until("a discard has freed its space", lambda: allocated_bytes(node, full) == allocated - MIB)
+
+    daemon.stop()
+    daemon = Daemon(node, cluster_kind="none", fencing="none")
+    daemon.start()
+    daemon.ready_wait()
+    mirror.activate(node)
+    mirror.tell(node, "fail", "data", full)
+    node.run("blkdiscard", "--force", full)
+    table = node.run("dmsetup", "table", "pool").split()[:7]
+    node.run("dmsetup", "load", "pool", "--table", " ".join([*table, "1", "skip_block_zeroing"]))
+    node.run("dmsetup", "resume", "pool")
+    mirror.tell(node, "replace", "data", "1", volume_create(node, 2), "--wipe")
+    mirror.tell(node, "wait", "data", seconds=COPY_SECONDS)
+    expect_equal("a pool that does not zero got all blocks", allocated_bytes(node, "thin2") >= MIRROR_MIB * MIB, True)
     mirror.deactivate(node)

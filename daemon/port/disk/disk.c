@@ -4,9 +4,11 @@
 #include <fcntl.h>
 #include <stdlib.h>
 #include <string.h>
+#include <sys/sysmacros.h>
 #include <unistd.h>
 
 #include "daemon/port/disk/disks_private.h"
+#include "daemon/port/disk/provisioning.h"
 
 /* Marks are written to two disks while headers are read, and one thread waits. */
 #define FIRST_THREADS 4
@@ -87,6 +89,9 @@ static void open_run(struct job *job)
 	struct disk *disk = (struct disk *)job;
 
 	disk->error = open_locked(disk);
+	disk->has_unstable_zeroes = disk->labelled.major != 0 &&
+				    provisioning_has_unstable_zeroes(makedev(disk->labelled.major,
+									     disk->labelled.minor));
 }
 
 /* udev looks at a disk again whenever a descriptor is closed that could write. While a disk is missing the core searches,

@@ -299,7 +299,8 @@ static void copy_begin(struct disks *disks, const struct effect *effect)
 	assert(source != NULL && target != NULL && source->set == target->set);
 	request->copy = (struct copy){.fds = {[COPY_SOURCE] = source->read_fd},
 				      .kind = effect->copy.kind,
-				      .write_zeroes = disks->config.write_zeroes,
+				      .write_zeroes = disks->config.write_zeroes ||
+						      target->has_unstable_zeroes,
 				      .offset_bytes = effect->copy.offset_bytes,
 				      .size_bytes = effect->copy.size_bytes};
 	atomic_store(&request->parts_left, 1);

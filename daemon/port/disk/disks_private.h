@@ -64,6 +64,7 @@ struct disk {
 	bool closed;	       /* by the core */
 	struct search *search; /* that opens it */
 	int error;	       /* of opening */
+	bool has_unstable_zeroes;
 	/* Descriptors of the crew. */
 	int lock_fd, read_fd;
 	atomic_int write_fd;	 /* -1: nothing was written yet */

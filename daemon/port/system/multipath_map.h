@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
-/* The state of a multipath map. It uses the ioctl interface, because libdevmapper is not thread-safe. */
+/* The state of a multipath map. */
 #ifndef DAEMON_PORT_SYSTEM_MULTIPATH_MAP_H
 #define DAEMON_PORT_SYSTEM_MULTIPATH_MAP_H
 

@@ -36,6 +36,21 @@ bool sysfs_read(dev_t device, const char *name, char *ret_text, size_t size)
 	return length > 0;
 }
 
+bool sysfs_read_bytes(dev_t device, const char *name, void *ret_bytes, size_t size)
+{
+	char path[PATH_MAX];
+	FILE *file;
+	bool is_read;
+
+	path_make(device, name, path);
+	file = fopen(path, "re");
+	if (file == NULL)
+		return false;
+	is_read = fread(ret_bytes, size, 1, file) == 1;
+	(void)fclose(file);
+	return is_read;
+}
+
 /* The number in a file "dev". */
 static bool number_read(const char *path, dev_t *ret_device)
 {
@@ -104,18 +119,43 @@ static dev_t first_device(dev_t device, const char *directory)
 	return first;
 }
 
-bool sysfs_is_nvme_multipath(dev_t device)
+static bool stack_matches(dev_t device, bool (*match_fn)(dev_t disk), unsigned depth)
+{
+	char path[PATH_MAX], name[300];
+	dev_t disk = sysfs_whole_disk(device), below;
+	bool matches = match_fn(disk);
+	struct dirent *entry;
+	DIR *devices;
+
+	path_make(disk, "slaves", path);
+	devices = depth < STACK_DEPTH_MAX ? opendir(path) : NULL;
+	while (devices != NULL && !matches && (entry = readdir(devices)) != NULL) {
+		(void)snprintf(name, sizeof(name), "slaves/%s/dev", entry->d_name);
+		path_make(disk, name, path);
+		matches = entry->d_name[0] != '.' && number_read(path, &below) &&
+			  stack_matches(below, match_fn, depth + 1);
+	}
+	if (devices != NULL)
+		(void)closedir(devices);
+	return matches;
+}
+
+bool sysfs_stack_matches(dev_t device, bool (*match_fn)(dev_t disk))
+{
+	return stack_matches(device, match_fn, 0);
+}
+
+/* The parent of such a disk is the NVMe subsystem, not a controller. */
+static bool has_io_policy(dev_t disk)
 {
 	char policy[32];
 
-	/* The parent of such a disk is the NVMe subsystem, not a controller. */
-	for (unsigned depth = 0; device != 0 && depth < STACK_DEPTH_MAX; depth++) {
-		device = sysfs_whole_disk(device);
-		if (sysfs_read(device, "device/iopolicy", policy, sizeof(policy)))
-			return true;
-		device = first_device(device, "slaves");
-	}
-	return false;
+	return sysfs_read(disk, "device/iopolicy", policy, sizeof(policy));
+}
+
+bool sysfs_is_nvme_multipath(dev_t device)
+{
+	return sysfs_stack_matches(device, has_io_policy);
 }
 
 void sysfs_wwid(dev_t device, char ret_wwid[WWID_BYTES])

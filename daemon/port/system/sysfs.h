@@ -16,6 +16,9 @@
 /* The first line of a file in /sys/dev/block/MAJOR:MINOR, without blanks around it. False and empty when there is none. */
 bool sysfs_read(dev_t device, const char *name, char *ret_text, size_t size);
 
+/* The beginning of a binary file there. False when it is missing or shorter. */
+bool sysfs_read_bytes(dev_t device, const char *name, void *ret_bytes, size_t size);
+
 /* The disk that this is a partition of, or the device itself. */
 dev_t sysfs_whole_disk(dev_t device);
 
@@ -30,6 +33,9 @@ void sysfs_model(dev_t device, char *ret_text, size_t size);
  * partition that of its disk with "-partN". Causes no I/O.
  */
 void sysfs_wwid(dev_t device, char ret_wwid[WWID_BYTES]);
+
+/* True if `match_fn` accepts the device or any device below it. It gets the whole disk in place of a partition. */
+bool sysfs_stack_matches(dev_t device, bool (*match_fn)(dev_t disk));
 
 /* True if the device is an NVMe namespace with the kernel's native multipathing, or lies on one. */
 bool sysfs_is_nvme_multipath(dev_t device);
