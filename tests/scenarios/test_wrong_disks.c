@@ -459,8 +459,13 @@ static void restarted_daemon_deactivates_without_its_rejected_disk(void **state)
 	assert_true(leg_is_suspended(cluster, 1, 0));
 	assert_false(ask(cluster, 1, ULOG_FLUSH, 5).given);
 	mirror_is_open(cluster, 1, false);
-	assert_int_equal(command(cluster, 1, &end, NULL), 0);
+	helper_gets_stuck(cluster);
+	command_begins(cluster, 1, &end);
 	assert_true(answer_of(cluster, 1).given);
+	assert_true(ask(cluster, 1, ULOG_PRESUSPEND, 0).given);
+	assert_true(ask(cluster, 1, ULOG_GET_RESYNC_WORK, 0).given);
+	stuck_helper_ends(cluster, 1, 0);
+	assert_int_equal(command_ends(cluster, 1, NULL), 0);
 	assert_false(marked_on_disk(cluster, 0, 1, 5));
 	assert_true(last_plan_of(cluster, 1).remove);
 	assert_int_equal(header_on_disk(cluster, 0, 1).state, AREA_IN_USE);

@@ -139,11 +139,33 @@ def keep_snapshot(busy):
     checks.check_daemons(busy.daemons.values())
 
 
+def keep_after_restart(busy):
+    """The only disk is rolled back while no daemon runs. The next one deactivates the mirror without a reboot."""
+    node, mirror = busy.nodes[0], busy.mirror
+    daemon = busy.daemons[node]
+    mirror.tell(node, "fail", "data", "1")
+    snapshot = take_snapshot(busy.cluster, "leg0")
+    busy.write(node)
+    pass_detection_window(busy, "leg0")
+    busy.load.stop([node])
+    busy.load.slices_remove(node)
+    daemon.kill()
+    restore(busy.cluster, "leg0", snapshot)
+    daemon.start()
+    daemon.ready_wait()
+    wait_until("the leg is suspended", lambda: "Suspended" in node.shell("dmsetup info -c -o suspended data-leg0"))
+    mirror.tell(node, "deactivate", "data")
+    expect_no_device(node)
+    mirror.tell(node, "keep", "data", mirror.disk_device("leg0"), "--force", "--assume-inactive")
+    mirror.activate(node)
+
+
 @test
 def snapshots(lab):
     """A leg is rolled back while inactive, in use or out; a visible snapshot is ignored; `keep` restores one."""
     busy = Busy(lab, node_count=1, leg_mib=16)
-    for step in (roll_back_inactive, roll_back_source_under_load, roll_back_failed_leg, reload_beside_snapshot, keep_snapshot):
+    for step in (roll_back_inactive, roll_back_source_under_load, roll_back_failed_leg, reload_beside_snapshot, keep_snapshot,
+                 keep_after_restart):
         try:
             step(busy)
         except checks.CheckError as error:

@@ -179,7 +179,7 @@ static bool handle_resume(struct mirror *mirror, const struct queued_request *qu
 
 static bool handle_presuspend(struct mirror *mirror, const struct ulog_request *request, struct table *table)
 {
-	table_presuspend(table, devices_are_suspending(&mirror->devices));
+	table_presuspend(table, devices_are_suspending(&mirror->devices) || mirror->lifecycle.abandons);
 	io_health_note_requeue(&mirror->io_health, table_is_ending(table));
 	return reply(mirror, request, 0);
 }
