@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 /* The phases before the mirror is active: finding, loading, settling, entering and surveying. */
-#ifndef DAEMON_CORE_MIRROR_ACTIVATE_H
-#define DAEMON_CORE_MIRROR_ACTIVATE_H
+#ifndef DAEMON_CORE_MANAGED_ACTIVATE_H
+#define DAEMON_CORE_MANAGED_ACTIVATE_H
 
 #include "daemon/core/managed/mirror.h"
 

@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 /* The commands of an administrator for managed mirrors. */
-#ifndef DAEMON_CORE_COMMANDS_H
-#define DAEMON_CORE_COMMANDS_H
+#ifndef DAEMON_CORE_MANAGED_COMMANDS_H
+#define DAEMON_CORE_MANAGED_COMMANDS_H
 
 #include "daemon/core/managed/core.h"
 

@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 /* The phases after the mirror was active: removing, dropping, leaving and stopping. */
-#ifndef DAEMON_CORE_MIRROR_DEACTIVATE_H
-#define DAEMON_CORE_MIRROR_DEACTIVATE_H
+#ifndef DAEMON_CORE_MANAGED_DEACTIVATE_H
+#define DAEMON_CORE_MANAGED_DEACTIVATE_H
 
 #include "daemon/core/managed/mirror.h"
 

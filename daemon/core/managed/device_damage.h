@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 /* What another program has done to a device-mapper device of a mirror. */
-#ifndef DAEMON_CORE_DEVICE_DAMAGE_H
-#define DAEMON_CORE_DEVICE_DAMAGE_H
+#ifndef DAEMON_CORE_MANAGED_DEVICE_DAMAGE_H
+#define DAEMON_CORE_MANAGED_DEVICE_DAMAGE_H
 
 #include "protocol/table_plan.h"
 

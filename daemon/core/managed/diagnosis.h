@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 /* Explains why a mirror or the node is not healthy, and names the command that helps. The first reason that applies is reported. */
-#ifndef DAEMON_CORE_DIAGNOSIS_H
-#define DAEMON_CORE_DIAGNOSIS_H
+#ifndef DAEMON_CORE_MANAGED_DIAGNOSIS_H
+#define DAEMON_CORE_MANAGED_DIAGNOSIS_H
 
 #include "daemon/core/managed/mirror.h"
 #include "daemon/core/managed/status.h"

@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 /* The phases of a mirror on this node, and what activate.c, serve.c and deactivate.c share. */
-#ifndef DAEMON_CORE_MIRROR_LIFECYCLE_H
-#define DAEMON_CORE_MIRROR_LIFECYCLE_H
+#ifndef DAEMON_CORE_MANAGED_LIFECYCLE_H
+#define DAEMON_CORE_MANAGED_LIFECYCLE_H
 
 #include "daemon/core/managed/private.h"
 

@@ -5,8 +5,8 @@
  * Each module has a function *_advance() that examines the current state and takes the next step, if there is one. A folder uses
  * only those before it: metadata, intent, dm, resync, legs, upkeep.
  */
-#ifndef DAEMON_CORE_MIRROR_MIRROR_H
-#define DAEMON_CORE_MIRROR_MIRROR_H
+#ifndef DAEMON_CORE_MANAGED_MIRROR_H
+#define DAEMON_CORE_MANAGED_MIRROR_H
 
 #include "daemon/core/managed/dm/io_health.h"
 #include "daemon/core/managed/resync/copier.h"

@@ -5,8 +5,8 @@
  * The state of each module is embedded here and begins as zeroes. mirror.c connects the modules. After that, only a module's own
  * file uses its fields; tests/lint/layers checks that.
  */
-#ifndef DAEMON_CORE_MIRROR_PRIVATE_H
-#define DAEMON_CORE_MIRROR_PRIVATE_H
+#ifndef DAEMON_CORE_MANAGED_PRIVATE_H
+#define DAEMON_CORE_MANAGED_PRIVATE_H
 
 #include "daemon/core/managed/legs/blocker.h"
 #include "daemon/core/managed/legs/error_reload.h"

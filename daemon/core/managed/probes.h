@@ -6,8 +6,8 @@
  * A node can only activate a mirror as a member of the quorate group. A result therefore holds until the node joins, or
  * until this node loses quorum and could miss that.
  */
-#ifndef DAEMON_CORE_PROBES_H
-#define DAEMON_CORE_PROBES_H
+#ifndef DAEMON_CORE_MANAGED_PROBES_H
+#define DAEMON_CORE_MANAGED_PROBES_H
 
 #include "daemon/core/managed/host.h"
 

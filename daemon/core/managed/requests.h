@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 /* Answers the 17 requests of dm-log-userspace. Most are answered at once, and the others are queued and retried. */
-#ifndef DAEMON_CORE_MIRROR_REQUESTS_H
-#define DAEMON_CORE_MIRROR_REQUESTS_H
+#ifndef DAEMON_CORE_MANAGED_REQUESTS_H
+#define DAEMON_CORE_MANAGED_REQUESTS_H
 
 #include "daemon/core/managed/mirror.h"
 

@@ -5,8 +5,8 @@
  * The mirror's table is reloaded when a leg has changed, when it has seen an error (hazards K1, K5 and K9), and when its active
  * regions block a resync.
  */
-#ifndef DAEMON_CORE_MIRROR_DM_DEVICES_H
-#define DAEMON_CORE_MIRROR_DM_DEVICES_H
+#ifndef DAEMON_CORE_MANAGED_DM_DEVICES_H
+#define DAEMON_CORE_MANAGED_DM_DEVICES_H
 
 #include "daemon/core/managed/device_damage.h"
 #include "daemon/core/managed/dm/reconnect.h"

@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 /* What applications on this node experience with a mirror, and which leg causes it. It only feeds the status. */
-#ifndef DAEMON_CORE_MIRROR_DM_IO_HEALTH_H
-#define DAEMON_CORE_MIRROR_DM_IO_HEALTH_H
+#ifndef DAEMON_CORE_MANAGED_DM_IO_HEALTH_H
+#define DAEMON_CORE_MANAGED_DM_IO_HEALTH_H
 
 #include "daemon/core/io_wait.h"
 #include "daemon/core/managed/dm/devices.h"

@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 /* Derives the device-mapper tables that the mirror should have from the superblock and the activation phase. */
-#ifndef DAEMON_CORE_MIRROR_DM_PLAN_H
-#define DAEMON_CORE_MIRROR_DM_PLAN_H
+#ifndef DAEMON_CORE_MANAGED_DM_PLAN_H
+#define DAEMON_CORE_MANAGED_DM_PLAN_H
 
 #include "daemon/core/managed/metadata/context.h"
 #include "protocol/table_plan.h"

@@ -4,8 +4,8 @@
  * write-intent bit (hazard K2, log reconnect). The slot header records that interval, and only this module changes that flag.
  * A request that fails in the kernel has the same effect (hazard K21), and so counts as an interrupted reconnect.
  */
-#ifndef DAEMON_CORE_MIRROR_DM_RECONNECT_H
-#define DAEMON_CORE_MIRROR_DM_RECONNECT_H
+#ifndef DAEMON_CORE_MANAGED_DM_RECONNECT_H
+#define DAEMON_CORE_MANAGED_DM_RECONNECT_H
 
 #include "daemon/core/managed/dm/table.h"
 

@@ -5,8 +5,8 @@
  * Tables that were constructed under a previous daemon are not told apart. One inherited table stands for all of them until the
  * mirror is reloaded or removed.
  */
-#ifndef DAEMON_CORE_MIRROR_DM_TABLE_H
-#define DAEMON_CORE_MIRROR_DM_TABLE_H
+#ifndef DAEMON_CORE_MANAGED_DM_TABLE_H
+#define DAEMON_CORE_MANAGED_DM_TABLE_H
 
 #include "daemon/core/managed/intent/write.h"
 

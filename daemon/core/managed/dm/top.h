@@ -3,8 +3,8 @@
  * Decides when the top device, NAME, gets a new table (a restack). It takes its size and queue limits from the legs, so it needs
  * one after a leg has changed (hazard S6). devices.c applies the plan.
  */
-#ifndef DAEMON_CORE_MIRROR_DM_TOP_H
-#define DAEMON_CORE_MIRROR_DM_TOP_H
+#ifndef DAEMON_CORE_MANAGED_DM_TOP_H
+#define DAEMON_CORE_MANAGED_DM_TOP_H
 
 #include "daemon/core/managed/dm/plan.h"
 

@@ -3,8 +3,8 @@
  * The active regions: those that the kernel may write to without asking, or is waiting to write to. Their write-intent bits
  * must stay set.
  */
-#ifndef DAEMON_CORE_MIRROR_INTENT_ACTIVE_H
-#define DAEMON_CORE_MIRROR_INTENT_ACTIVE_H
+#ifndef DAEMON_CORE_MANAGED_INTENT_ACTIVE_H
+#define DAEMON_CORE_MANAGED_INTENT_ACTIVE_H
 
 #include "daemon/core/managed/metadata/context.h"
 #include "protocol/ulog.h"

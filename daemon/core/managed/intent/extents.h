@@ -6,8 +6,8 @@
  * is widened to an aligned extent. An extent stays in use until it is idle. A resync takes only the regions that it
  * needs, and the next write marks them again all at once (hazard C1).
  */
-#ifndef DAEMON_CORE_MIRROR_INTENT_EXTENTS_H
-#define DAEMON_CORE_MIRROR_INTENT_EXTENTS_H
+#ifndef DAEMON_CORE_MANAGED_INTENT_EXTENTS_H
+#define DAEMON_CORE_MANAGED_INTENT_EXTENTS_H
 
 #include "common/aging_set.h"
 #include "daemon/core/managed/intent/yield.h"

@@ -6,8 +6,8 @@
  * when too many linger, when its extent is given up, when a resync needs the region, or at deactivation. That takes a flush of the
  * legs that began while the region was idle, and a durable resync bitmap.
  */
-#ifndef DAEMON_CORE_MIRROR_INTENT_LINGER_H
-#define DAEMON_CORE_MIRROR_INTENT_LINGER_H
+#ifndef DAEMON_CORE_MANAGED_INTENT_LINGER_H
+#define DAEMON_CORE_MANAGED_INTENT_LINGER_H
 
 #include "common/aging_set.h"
 #include "daemon/core/managed/intent/extents.h"

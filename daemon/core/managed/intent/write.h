@@ -3,8 +3,8 @@
  * Admits writes. The write-intent bits become durable first, and then the range locks of other nodes are read. Resync takes the
  * opposite order (resync/range_lock.c), so at least one of the two sees the other.
  */
-#ifndef DAEMON_CORE_MIRROR_INTENT_WRITE_H
-#define DAEMON_CORE_MIRROR_INTENT_WRITE_H
+#ifndef DAEMON_CORE_MANAGED_INTENT_WRITE_H
+#define DAEMON_CORE_MANAGED_INTENT_WRITE_H
 
 #include "daemon/core/managed/intent/linger.h"
 

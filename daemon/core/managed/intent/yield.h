@@ -5,8 +5,8 @@
  * A request for several windows only asks to clear the idle bits there. A request for a single window is urgent: new writes
  * there wait for a moment, and a region that stays active forces a table reload.
  */
-#ifndef DAEMON_CORE_MIRROR_INTENT_YIELD_H
-#define DAEMON_CORE_MIRROR_INTENT_YIELD_H
+#ifndef DAEMON_CORE_MANAGED_INTENT_YIELD_H
+#define DAEMON_CORE_MANAGED_INTENT_YIELD_H
 
 #include "daemon/core/managed/intent/active.h"
 

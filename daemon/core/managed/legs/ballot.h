@@ -4,8 +4,8 @@
  *
  * A ballot is safe whoever runs it, and may be abandoned at any step. leader.c chooses when to run one, and counts the votes.
  */
-#ifndef DAEMON_CORE_MIRROR_LEGS_BALLOT_H
-#define DAEMON_CORE_MIRROR_LEGS_BALLOT_H
+#ifndef DAEMON_CORE_MANAGED_LEGS_BALLOT_H
+#define DAEMON_CORE_MANAGED_LEGS_BALLOT_H
 
 #include "daemon/core/managed/metadata/context.h"
 

@@ -4,8 +4,8 @@
  *
  * This is only a request. As always, the node counts as dead when its DLM lock is free.
  */
-#ifndef DAEMON_CORE_MIRROR_LEGS_BLOCKER_H
-#define DAEMON_CORE_MIRROR_LEGS_BLOCKER_H
+#ifndef DAEMON_CORE_MANAGED_LEGS_BLOCKER_H
+#define DAEMON_CORE_MANAGED_LEGS_BLOCKER_H
 
 #include "daemon/core/managed/metadata/context.h"
 

@@ -3,8 +3,8 @@
  * When a mirror with superblocks of version 1 gets its first ballot, which converts it. Older daemons cannot use it after that.
  * Until then this daemon votes when one of them leads, and writes no superblock.
  */
-#ifndef DAEMON_CORE_MIRROR_LEGS_CONVERSION_H
-#define DAEMON_CORE_MIRROR_LEGS_CONVERSION_H
+#ifndef DAEMON_CORE_MANAGED_LEGS_CONVERSION_H
+#define DAEMON_CORE_MANAGED_LEGS_CONVERSION_H
 
 #include "daemon/core/managed/metadata/context.h"
 

@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 /* Keeps the superblock of an activated mirror current. */
-#ifndef DAEMON_CORE_MIRROR_LEGS_FOLLOW_H
-#define DAEMON_CORE_MIRROR_LEGS_FOLLOW_H
+#ifndef DAEMON_CORE_MANAGED_LEGS_FOLLOW_H
+#define DAEMON_CORE_MANAGED_LEGS_FOLLOW_H
 
 #include "daemon/core/managed/metadata/context.h"
 

@@ -5,8 +5,8 @@
  * The node that got the command measures the disks and broadcasts the new number of regions. The leader makes the new regions
  * durable in its resync bitmap, and then decides on the new size.
  */
-#ifndef DAEMON_CORE_MIRROR_LEGS_GROW_H
-#define DAEMON_CORE_MIRROR_LEGS_GROW_H
+#ifndef DAEMON_CORE_MANAGED_LEGS_GROW_H
+#define DAEMON_CORE_MANAGED_LEGS_GROW_H
 
 #include "daemon/core/managed/resync/copier.h"
 

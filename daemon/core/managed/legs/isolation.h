@@ -5,8 +5,8 @@
  * No leg changes without the consent of an active node, so that node knows that its legs are current. To stop is to consent to
  * every change, and gives up that knowledge. So the node stops only for a member that can go on, and otherwise waits.
  */
-#ifndef DAEMON_CORE_MIRROR_LEGS_ISOLATION_H
-#define DAEMON_CORE_MIRROR_LEGS_ISOLATION_H
+#ifndef DAEMON_CORE_MANAGED_LEGS_ISOLATION_H
+#define DAEMON_CORE_MANAGED_LEGS_ISOLATION_H
 
 #include "daemon/core/managed/legs/participant.h"
 

@@ -3,8 +3,8 @@
  * Chooses the ballots that this node runs, and counts their votes. CPG picks one leader, but only to avoid duels: the disks are
  * authoritative, and a new leader continues from them alone.
  */
-#ifndef DAEMON_CORE_MIRROR_LEGS_LEADER_H
-#define DAEMON_CORE_MIRROR_LEGS_LEADER_H
+#ifndef DAEMON_CORE_MANAGED_LEGS_LEADER_H
+#define DAEMON_CORE_MANAGED_LEGS_LEADER_H
 
 #include "daemon/core/managed/legs/ballot.h"
 #include "daemon/core/managed/legs/grow.h"

@@ -6,8 +6,8 @@
  * slot header. It then completes no write until the epoch has ended. The disks are authoritative: the state machine restarts with
  * each ballot, and every precondition is checked again before the vote.
  */
-#ifndef DAEMON_CORE_MIRROR_LEGS_PARTICIPANT_H
-#define DAEMON_CORE_MIRROR_LEGS_PARTICIPANT_H
+#ifndef DAEMON_CORE_MANAGED_LEGS_PARTICIPANT_H
+#define DAEMON_CORE_MANAGED_LEGS_PARTICIPANT_H
 
 #include "daemon/core/managed/legs/ballot.h"
 #include "daemon/core/managed/resync/copier.h"

@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 /* The leader's check that a rebuild is complete: no slot on the disks has a region left to resync. */
-#ifndef DAEMON_CORE_MIRROR_LEGS_REBUILD_CHECK_H
-#define DAEMON_CORE_MIRROR_LEGS_REBUILD_CHECK_H
+#ifndef DAEMON_CORE_MANAGED_LEGS_REBUILD_CHECK_H
+#define DAEMON_CORE_MANAGED_LEGS_REBUILD_CHECK_H
 
 #include "daemon/core/managed/metadata/bitmaps.h"
 #include "daemon/core/managed/metadata/context.h"

@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 /* An administrator's request for a leg change. */
-#ifndef DAEMON_CORE_MIRROR_LEGS_REQUEST_H
-#define DAEMON_CORE_MIRROR_LEGS_REQUEST_H
+#ifndef DAEMON_CORE_MANAGED_LEGS_REQUEST_H
+#define DAEMON_CORE_MANAGED_LEGS_REQUEST_H
 
 #include "daemon/core/managed/metadata/context.h"
 

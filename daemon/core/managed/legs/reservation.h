@@ -6,8 +6,8 @@
  * answers mirrorlogctl when all members of the group have completed it and no node is unreachable. It withdraws the request when
  * that process has exited.
  */
-#ifndef DAEMON_CORE_MIRROR_LEGS_RESERVATION_H
-#define DAEMON_CORE_MIRROR_LEGS_RESERVATION_H
+#ifndef DAEMON_CORE_MANAGED_LEGS_RESERVATION_H
+#define DAEMON_CORE_MANAGED_LEGS_RESERVATION_H
 
 #include "daemon/core/managed/dm/devices.h"
 

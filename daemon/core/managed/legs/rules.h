@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 /* Which leg changes are possible, and who has acknowledged the current proposal. */
-#ifndef DAEMON_CORE_MIRROR_LEGS_RULES_H
-#define DAEMON_CORE_MIRROR_LEGS_RULES_H
+#ifndef DAEMON_CORE_MANAGED_LEGS_RULES_H
+#define DAEMON_CORE_MANAGED_LEGS_RULES_H
 
 #include "daemon/core/managed/metadata/context.h"
 

@@ -5,8 +5,8 @@
  * A vote to fail a leg is binding, so as a hint each node first flushes and reads the other leg, and broadcasts that it works. A node on
  * which it does not requests the opposite failure. The leader keeps the leg that works on more nodes.
  */
-#ifndef DAEMON_CORE_MIRROR_LEGS_SURVIVOR_H
-#define DAEMON_CORE_MIRROR_LEGS_SURVIVOR_H
+#ifndef DAEMON_CORE_MANAGED_LEGS_SURVIVOR_H
+#define DAEMON_CORE_MANAGED_LEGS_SURVIVOR_H
 
 #include "daemon/core/managed/metadata/context.h"
 

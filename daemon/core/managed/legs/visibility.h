@@ -6,8 +6,8 @@
  * mirrorlogctl asks first. This node broadcasts a request, and each node searches its disks and broadcasts the result.
  * The check is advisory. It changes no state of the mirror, and a leg change makes all of its own checks again.
  */
-#ifndef DAEMON_CORE_MIRROR_LEGS_VISIBILITY_H
-#define DAEMON_CORE_MIRROR_LEGS_VISIBILITY_H
+#ifndef DAEMON_CORE_MANAGED_LEGS_VISIBILITY_H
+#define DAEMON_CORE_MANAGED_LEGS_VISIBILITY_H
 
 #include "daemon/core/managed/metadata/context.h"
 

@@ -3,8 +3,8 @@
  * Before a node writes to the disks of a mirror, it makes sure that they are the disks of the active nodes and not clones, and
  * that no other host uses them under its identity. See "Joining an active mirror" in protocol/HEARTBEAT.
  */
-#ifndef DAEMON_CORE_MIRROR_METADATA_ADMISSION_H
-#define DAEMON_CORE_MIRROR_METADATA_ADMISSION_H
+#ifndef DAEMON_CORE_MANAGED_METADATA_ADMISSION_H
+#define DAEMON_CORE_MANAGED_METADATA_ADMISSION_H
 
 #include "daemon/core/managed/metadata/context.h"
 

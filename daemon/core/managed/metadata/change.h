@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 /* This node's request for a leg change. It is broadcast, and the leader (legs/leader.c) turns it into a proposal. */
-#ifndef DAEMON_CORE_MIRROR_METADATA_CHANGE_H
-#define DAEMON_CORE_MIRROR_METADATA_CHANGE_H
+#ifndef DAEMON_CORE_MANAGED_METADATA_CHANGE_H
+#define DAEMON_CORE_MANAGED_METADATA_CHANGE_H
 
 #include "daemon/core/managed/metadata/context.h"
 

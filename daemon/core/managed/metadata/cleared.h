@@ -5,8 +5,8 @@
  * A disk can lose its write cache, and the failure can be reported after the bits were cleared. These regions are then resynced
  * as well.
  */
-#ifndef DAEMON_CORE_MIRROR_METADATA_CLEARED_H
-#define DAEMON_CORE_MIRROR_METADATA_CLEARED_H
+#ifndef DAEMON_CORE_MANAGED_METADATA_CLEARED_H
+#define DAEMON_CORE_MANAGED_METADATA_CLEARED_H
 
 #include "common/aging_set.h"
 #include "daemon/core/managed/metadata/context.h"

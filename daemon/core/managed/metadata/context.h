@@ -5,8 +5,8 @@
  * Modules receive a const pointer. Only the owner of a fact, named beside it, has a pointer through which it can change it.
  * The modules of this folder take the context as their handle, and reach their private state through it.
  */
-#ifndef DAEMON_CORE_MIRROR_METADATA_CONTEXT_H
-#define DAEMON_CORE_MIRROR_METADATA_CONTEXT_H
+#ifndef DAEMON_CORE_MANAGED_METADATA_CONTEXT_H
+#define DAEMON_CORE_MANAGED_METADATA_CONTEXT_H
 
 #include "daemon/core/machine.h"
 #include "daemon/core/managed/metadata/area.h"

@@ -6,8 +6,8 @@
  * disk has no header there. So a node that gives up a disk during activation relies on the group and on fencing instead.
  * The command lasts until the mirror is active without that disk.
  */
-#ifndef DAEMON_CORE_MIRROR_METADATA_DEGRADED_H
-#define DAEMON_CORE_MIRROR_METADATA_DEGRADED_H
+#ifndef DAEMON_CORE_MANAGED_METADATA_DEGRADED_H
+#define DAEMON_CORE_MANAGED_METADATA_DEGRADED_H
 
 #include "daemon/core/managed/metadata/context.h"
 

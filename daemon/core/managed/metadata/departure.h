@@ -3,8 +3,8 @@
  * A node that deactivates the mirror without one of its disks leaves its slot in use there, and will never vote. So the incarnation
  * of a member that no longer has the mirror counts as dead.
  */
-#ifndef DAEMON_CORE_MIRROR_METADATA_DEPARTURE_H
-#define DAEMON_CORE_MIRROR_METADATA_DEPARTURE_H
+#ifndef DAEMON_CORE_MANAGED_METADATA_DEPARTURE_H
+#define DAEMON_CORE_MANAGED_METADATA_DEPARTURE_H
 
 #include "daemon/core/managed/metadata/context.h"
 

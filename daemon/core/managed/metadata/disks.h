@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 /* The open disk of each leg and its error state, and the tokens of the mirror's I/O. */
-#ifndef DAEMON_CORE_MIRROR_METADATA_DISKS_H
-#define DAEMON_CORE_MIRROR_METADATA_DISKS_H
+#ifndef DAEMON_CORE_MANAGED_METADATA_DISKS_H
+#define DAEMON_CORE_MANAGED_METADATA_DISKS_H
 
 #include "common/disk_name.h"
 #include "daemon/core/managed/metadata/context.h"

@@ -3,8 +3,8 @@
  * Applies the check of protocol/fit.h to the disks that searches find. A disk that does not fit is not opened. If it is in use
  * already, it counts as failed, so the other leg takes over and the device never shrinks.
  */
-#ifndef DAEMON_CORE_MIRROR_METADATA_FITTING_H
-#define DAEMON_CORE_MIRROR_METADATA_FITTING_H
+#ifndef DAEMON_CORE_MANAGED_METADATA_FITTING_H
+#define DAEMON_CORE_MANAGED_METADATA_FITTING_H
 
 #include "daemon/core/managed/metadata/screening.h"
 

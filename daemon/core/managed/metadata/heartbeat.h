@@ -5,8 +5,8 @@
  * Each leg runs its own cycle of read, check, write, because one disk may hang. Superblocks share their blocks with the
  * heartbeats, so the same cycle stores the records of own_blocks.h.
  */
-#ifndef DAEMON_CORE_MIRROR_METADATA_HEARTBEAT_H
-#define DAEMON_CORE_MIRROR_METADATA_HEARTBEAT_H
+#ifndef DAEMON_CORE_MANAGED_METADATA_HEARTBEAT_H
+#define DAEMON_CORE_MANAGED_METADATA_HEARTBEAT_H
 
 #include "daemon/core/managed/metadata/context.h"
 

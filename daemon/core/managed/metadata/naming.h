@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 /* The name of a mirror at activation. Two mirrors can share a name, and the disks of one mirror can disagree after a rename. */
-#ifndef DAEMON_CORE_MIRROR_METADATA_NAMING_H
-#define DAEMON_CORE_MIRROR_METADATA_NAMING_H
+#ifndef DAEMON_CORE_MANAGED_METADATA_NAMING_H
+#define DAEMON_CORE_MANAGED_METADATA_NAMING_H
 
 #include "daemon/core/managed/metadata/screening.h"
 

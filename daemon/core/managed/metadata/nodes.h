@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 /* What this node knows of each other node, from its slot header, its broadcasts and fencing. */
-#ifndef DAEMON_CORE_MIRROR_METADATA_NODES_H
-#define DAEMON_CORE_MIRROR_METADATA_NODES_H
+#ifndef DAEMON_CORE_MANAGED_METADATA_NODES_H
+#define DAEMON_CORE_MANAGED_METADATA_NODES_H
 
 #include "daemon/core/managed/metadata/context.h"
 

@@ -5,8 +5,8 @@
  * These blocks are written in turn, each time with a heartbeat and after a check of the disk (heartbeat.h). Every write carries
  * this node's newest records. A record is stored once both blocks have it, so that one unreadable block hides nothing that counts.
  */
-#ifndef DAEMON_CORE_MIRROR_METADATA_OWN_BLOCKS_H
-#define DAEMON_CORE_MIRROR_METADATA_OWN_BLOCKS_H
+#ifndef DAEMON_CORE_MANAGED_METADATA_OWN_BLOCKS_H
+#define DAEMON_CORE_MANAGED_METADATA_OWN_BLOCKS_H
 
 #include "daemon/core/managed/metadata/context.h"
 

@@ -6,8 +6,8 @@
  * The pledge is not stored, because the slot header with a vote may be on the very disk that a restarted daemon lacks. A node learns
  * it from the open ballots on all members. Until then it has only the kernel's evidence: a voter keeps the other legs suspended.
  */
-#ifndef DAEMON_CORE_MIRROR_METADATA_PLEDGE_H
-#define DAEMON_CORE_MIRROR_METADATA_PLEDGE_H
+#ifndef DAEMON_CORE_MANAGED_METADATA_PLEDGE_H
+#define DAEMON_CORE_MANAGED_METADATA_PLEDGE_H
 
 #include "daemon/core/managed/metadata/context.h"
 

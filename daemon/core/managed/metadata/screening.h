@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 /* Sorts out the disks of a search before legs are chosen: copies of a disk in use, and disks that their heartbeats reject. */
-#ifndef DAEMON_CORE_MIRROR_METADATA_SCREENING_H
-#define DAEMON_CORE_MIRROR_METADATA_SCREENING_H
+#ifndef DAEMON_CORE_MANAGED_METADATA_SCREENING_H
+#define DAEMON_CORE_MANAGED_METADATA_SCREENING_H
 
 #include "daemon/core/managed/metadata/context.h"
 

@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 /* Searches for the mirror's disks, and opens and closes them. A search reads all disks of the host, so it backs off. */
-#ifndef DAEMON_CORE_MIRROR_METADATA_SEARCH_H
-#define DAEMON_CORE_MIRROR_METADATA_SEARCH_H
+#ifndef DAEMON_CORE_MANAGED_METADATA_SEARCH_H
+#define DAEMON_CORE_MANAGED_METADATA_SEARCH_H
 
 #include "daemon/core/managed/metadata/context.h"
 

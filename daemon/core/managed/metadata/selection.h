@@ -3,8 +3,8 @@
  * Decides from their superblocks which of the disks of a search belong to the mirror. A refusal is a text that lives as long as
  * the effects of this step.
  */
-#ifndef DAEMON_CORE_MIRROR_METADATA_SELECTION_H
-#define DAEMON_CORE_MIRROR_METADATA_SELECTION_H
+#ifndef DAEMON_CORE_MANAGED_METADATA_SELECTION_H
+#define DAEMON_CORE_MANAGED_METADATA_SELECTION_H
 
 #include "daemon/core/managed/metadata/screening.h"
 

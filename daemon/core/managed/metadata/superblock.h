@@ -5,8 +5,8 @@
  * The newest superblock may be on one disk alone, because its writer died or could not reach the others. So the superblocks of
  * all disks are read whenever the newest must be known.
  */
-#ifndef DAEMON_CORE_MIRROR_METADATA_SUPERBLOCK_H
-#define DAEMON_CORE_MIRROR_METADATA_SUPERBLOCK_H
+#ifndef DAEMON_CORE_MANAGED_METADATA_SUPERBLOCK_H
+#define DAEMON_CORE_MANAGED_METADATA_SUPERBLOCK_H
 
 #include "daemon/core/managed/metadata/context.h"
 #include "protocol/selection.h"

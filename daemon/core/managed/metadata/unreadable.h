@@ -5,8 +5,8 @@
  * Such a header locks every region (protocol/area.h). That ends when another read shows that the first one was torn, when the
  * owner rewrites the header, or when the slot is recovered (slot_recovery.c). Only its owner ever rewrites a block.
  */
-#ifndef DAEMON_CORE_MIRROR_METADATA_UNREADABLE_H
-#define DAEMON_CORE_MIRROR_METADATA_UNREADABLE_H
+#ifndef DAEMON_CORE_MANAGED_METADATA_UNREADABLE_H
+#define DAEMON_CORE_MANAGED_METADATA_UNREADABLE_H
 
 #include "daemon/core/managed/metadata/bitmaps.h"
 #include "daemon/core/managed/metadata/context.h"

@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 /* The regions that a copy could not read. */
-#ifndef DAEMON_CORE_MIRROR_RESYNC_BAD_BLOCKS_H
-#define DAEMON_CORE_MIRROR_RESYNC_BAD_BLOCKS_H
+#ifndef DAEMON_CORE_MANAGED_RESYNC_BAD_BLOCKS_H
+#define DAEMON_CORE_MANAGED_RESYNC_BAD_BLOCKS_H
 
 #include "daemon/core/managed/metadata/context.h"
 

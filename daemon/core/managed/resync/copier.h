@@ -4,8 +4,8 @@
  *
  * Read repair comes first, because resync could not read those blocks. Verify comes last.
  */
-#ifndef DAEMON_CORE_MIRROR_RESYNC_COPIER_H
-#define DAEMON_CORE_MIRROR_RESYNC_COPIER_H
+#ifndef DAEMON_CORE_MANAGED_RESYNC_COPIER_H
+#define DAEMON_CORE_MANAGED_RESYNC_COPIER_H
 
 #include "daemon/core/managed/resync/range_lock.h"
 #include "daemon/core/managed/resync/resync.h"

@@ -5,8 +5,8 @@
  * The superblock records only how many there are. The daemon that ran the verify also knows where they are, and so notices when
  * one of them is repaired.
  */
-#ifndef DAEMON_CORE_MIRROR_RESYNC_FINDINGS_H
-#define DAEMON_CORE_MIRROR_RESYNC_FINDINGS_H
+#ifndef DAEMON_CORE_MANAGED_RESYNC_FINDINGS_H
+#define DAEMON_CORE_MANAGED_RESYNC_FINDINGS_H
 
 #include "daemon/core/managed/metadata/context.h"
 

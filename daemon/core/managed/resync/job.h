@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 /* What copier.c needs to know of read repair, resync and verify. Each of them begins with a struct job. */
-#ifndef DAEMON_CORE_MIRROR_RESYNC_JOB_H
-#define DAEMON_CORE_MIRROR_RESYNC_JOB_H
+#ifndef DAEMON_CORE_MANAGED_RESYNC_JOB_H
+#define DAEMON_CORE_MANAGED_RESYNC_JOB_H
 
 #include "daemon/core/managed/metadata/context.h"
 

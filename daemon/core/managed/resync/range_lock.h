@@ -5,8 +5,8 @@
  * The lock becomes durable in this node's slot header first, and then the write-intent bits of the other nodes are read from
  * the disk. It is granted only if there are none. Writes take the opposite order (intent/write.c).
  */
-#ifndef DAEMON_CORE_MIRROR_RESYNC_RANGE_LOCK_H
-#define DAEMON_CORE_MIRROR_RESYNC_RANGE_LOCK_H
+#ifndef DAEMON_CORE_MANAGED_RESYNC_RANGE_LOCK_H
+#define DAEMON_CORE_MANAGED_RESYNC_RANGE_LOCK_H
 
 #include "daemon/core/managed/resync/schedule.h"
 

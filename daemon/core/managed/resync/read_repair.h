@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 /* Rewrites the blocks that the source cannot read from the other leg. */
-#ifndef DAEMON_CORE_MIRROR_RESYNC_READ_REPAIR_H
-#define DAEMON_CORE_MIRROR_RESYNC_READ_REPAIR_H
+#ifndef DAEMON_CORE_MANAGED_RESYNC_READ_REPAIR_H
+#define DAEMON_CORE_MANAGED_RESYNC_READ_REPAIR_H
 
 #include "common/aging_set.h"
 #include "daemon/core/managed/dm/devices.h"

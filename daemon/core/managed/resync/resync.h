@@ -4,8 +4,8 @@
  *
  * Each window is unlocked right after its copy. Its bits are cleared later, after a flush that covers several windows.
  */
-#ifndef DAEMON_CORE_MIRROR_RESYNC_RESYNC_H
-#define DAEMON_CORE_MIRROR_RESYNC_RESYNC_H
+#ifndef DAEMON_CORE_MANAGED_RESYNC_RESYNC_H
+#define DAEMON_CORE_MANAGED_RESYNC_RESYNC_H
 
 #include "daemon/core/managed/resync/read_repair.h"
 

@@ -4,8 +4,8 @@
  *
  * Regions with write-intent bits are skipped, and their writers get a yield request (intent/yield.h).
  */
-#ifndef DAEMON_CORE_MIRROR_RESYNC_SCHEDULE_H
-#define DAEMON_CORE_MIRROR_RESYNC_SCHEDULE_H
+#ifndef DAEMON_CORE_MANAGED_RESYNC_SCHEDULE_H
+#define DAEMON_CORE_MANAGED_RESYNC_SCHEDULE_H
 
 #include "daemon/core/managed/intent/linger.h"
 

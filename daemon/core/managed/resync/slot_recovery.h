@@ -5,8 +5,8 @@
  * Its write-intent and resync bitmaps first become durable in this node's resync bitmap. Then this node's slot header records
  * the recovered incarnation. No node ever writes to the slot of another.
  */
-#ifndef DAEMON_CORE_MIRROR_RESYNC_SLOT_RECOVERY_H
-#define DAEMON_CORE_MIRROR_RESYNC_SLOT_RECOVERY_H
+#ifndef DAEMON_CORE_MANAGED_RESYNC_SLOT_RECOVERY_H
+#define DAEMON_CORE_MANAGED_RESYNC_SLOT_RECOVERY_H
 
 #include "daemon/core/managed/metadata/bitmaps.h"
 #include "daemon/core/managed/metadata/context.h"

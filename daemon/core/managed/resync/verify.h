@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 /* Compares the legs from beginning to end, for `mirrorlogctl verify`. */
-#ifndef DAEMON_CORE_MIRROR_RESYNC_VERIFY_H
-#define DAEMON_CORE_MIRROR_RESYNC_VERIFY_H
+#ifndef DAEMON_CORE_MANAGED_RESYNC_VERIFY_H
+#define DAEMON_CORE_MANAGED_RESYNC_VERIFY_H
 
 #include "daemon/core/managed/resync/findings.h"
 #include "daemon/core/managed/resync/read_repair.h"

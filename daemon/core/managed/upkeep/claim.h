@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 /* Lets one node of the cluster run a task. A node broadcasts its claim, and the total order decides (protocol/model/claim.pml). */
-#ifndef DAEMON_CORE_MIRROR_UPKEEP_CLAIM_H
-#define DAEMON_CORE_MIRROR_UPKEEP_CLAIM_H
+#ifndef DAEMON_CORE_MANAGED_UPKEEP_CLAIM_H
+#define DAEMON_CORE_MANAGED_UPKEEP_CLAIM_H
 
 #include "daemon/core/managed/metadata/context.h"
 

@@ -4,8 +4,8 @@
  * reached that for a while, or a spare. This module decides when, and on which node. EFFECT_HEAL then runs the same checks and
  * the same leg change as `re-add` and `replace`.
  */
-#ifndef DAEMON_CORE_MIRROR_UPKEEP_HEAL_H
-#define DAEMON_CORE_MIRROR_UPKEEP_HEAL_H
+#ifndef DAEMON_CORE_MANAGED_UPKEEP_HEAL_H
+#define DAEMON_CORE_MANAGED_UPKEEP_HEAL_H
 
 #include "daemon/core/managed/legs/visibility.h"
 

@@ -3,8 +3,8 @@
  * The commands around a verify. A run is announced to the group, so that a scheduled one takes place once and any node can cancel
  * it. Its result goes into the superblock.
  */
-#ifndef DAEMON_CORE_MIRROR_UPKEEP_SCRUB_H
-#define DAEMON_CORE_MIRROR_UPKEEP_SCRUB_H
+#ifndef DAEMON_CORE_MANAGED_UPKEEP_SCRUB_H
+#define DAEMON_CORE_MANAGED_UPKEEP_SCRUB_H
 
 #include "daemon/core/managed/resync/verify.h"
 

@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 /* `mirrorlogctl set`: waits until the leader has recorded the new settings in a superblock. */
-#ifndef DAEMON_CORE_MIRROR_UPKEEP_SETTINGS_H
-#define DAEMON_CORE_MIRROR_UPKEEP_SETTINGS_H
+#ifndef DAEMON_CORE_MANAGED_UPKEEP_SETTINGS_H
+#define DAEMON_CORE_MANAGED_UPKEEP_SETTINGS_H
 
 #include "daemon/core/managed/metadata/context.h"
 

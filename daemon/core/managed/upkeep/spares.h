@@ -3,8 +3,8 @@
  * Watches whether this node could use the mirror's spares now. Only the status depends on it: `spare use` makes its own checks.
  * Every search of the mirror updates the list. While there is a spare, or the superblock counts one, the module also searches.
  */
-#ifndef DAEMON_CORE_MIRROR_UPKEEP_SPARES_H
-#define DAEMON_CORE_MIRROR_UPKEEP_SPARES_H
+#ifndef DAEMON_CORE_MANAGED_UPKEEP_SPARES_H
+#define DAEMON_CORE_MANAGED_UPKEEP_SPARES_H
 
 #include "daemon/core/managed/metadata/context.h"
 #include "daemon/core/managed/status.h"

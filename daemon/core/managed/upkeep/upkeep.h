@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 /* Owns the modules of this folder, and makes the UPKEEP record that describes them. */
-#ifndef DAEMON_CORE_MIRROR_UPKEEP_UPKEEP_H
-#define DAEMON_CORE_MIRROR_UPKEEP_UPKEEP_H
+#ifndef DAEMON_CORE_MANAGED_UPKEEP_UPKEEP_H
+#define DAEMON_CORE_MANAGED_UPKEEP_UPKEEP_H
 
 #include "daemon/core/managed/upkeep/heal.h"
 #include "daemon/core/managed/upkeep/scrub.h"
