@@ -34,7 +34,7 @@ struct area_header {
 	uint64_t life;	  /* differs after each activation; never 0 when the area was ever used */
 	struct window lock;
 	bool reconnect_open; /* a kernel may be writing unmarked (hazard K2) */
-	uint64_t vote;	     /* generation of the last leg note that this node has agreed to */
+	uint64_t vote;	     /* generation of the last proposal that this node has voted for */
 	/* Lives that this node has adopted: adopted[NODE - 1], 0 for none. */
 	uint64_t adopted[AREAS_MAX];
 	bool is_older; /* only decoded: a program without FEATURE_BALLOTS has written it */

@@ -18,8 +18,8 @@ node_id_t conversion_obstacle(const struct context *context);
 bool conversion_is_due(const struct context *context);
 
 /*
- * The first record of version 2 is in flight, or was not read back yet. It would hide what an older daemon commits meanwhile, so this node must remain one
- * whose vote that daemon needs and does not get.
+ * The first record of version 2 is in flight, or was not read back yet. It would hide what an older daemon commits
+ * meanwhile, so this node must remain one whose vote that daemon needs and does not get.
  */
 bool conversion_is_writing(const struct context *context);
 

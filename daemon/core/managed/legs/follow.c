@@ -49,7 +49,7 @@ void follow_poll(struct follow *follow)
 	context_wake(context, follow->poll_ns);
 }
 
-/* End this node's request after a commit or an abort. `late` had not acknowledged. */
+/* End this node's request when the epoch ends. `late` had not acknowledged. */
 static void proposal_ended(const struct context *context, node_id_t late)
 {
 	const struct leg_change *request = change_request(context);

@@ -5,7 +5,7 @@
 
 #include "daemon/core/managed/metadata/context.h"
 
-/* Returns NULL if `command` will be answered when the change is committed or aborted, or why it is refused. */
+/* Returns NULL if `command` will be answered when the change is decided or aborted, or why it is refused. */
 const char *leg_request_start(const struct context *context, const struct leg_change *change, bool automatic,
 			      uint64_t command);
 

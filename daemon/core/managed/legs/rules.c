@@ -133,13 +133,10 @@ bool rules_leg_hangs(const struct context *context, unsigned leg, uint64_t for_n
 		context_is_due(context, begun_ns + for_ns));
 }
 
-bool rules_proposal_is_late(const struct context *context)
-{
-	return context->superblock.proposal.wanted &&
-	       context->host->now_ns >= change_proposal_ns(context) + LATE_NS;
-}
-
 node_id_t rules_late_node(const struct context *context)
 {
-	return rules_proposal_is_late(context) ? rules_missing_node(context) : NODE_NONE;
+	bool is_late = context->superblock.proposal.wanted &&
+		       context->host->now_ns >= change_proposal_ns(context) + LATE_NS;
+
+	return is_late ? rules_missing_node(context) : NODE_NONE;
 }

@@ -31,13 +31,10 @@ bool rules_resync_is_pending(const struct context *context);
 /* The node's slot header acknowledges the current proposal. */
 bool rules_has_acknowledged(const struct context *context, node_id_t node);
 
-/* A node whose acknowledgement the proposal still needs; NODE_NONE if it can be committed. */
+/* A node whose acknowledgement the proposal still needs; NODE_NONE if it can be decided. */
 node_id_t rules_missing_node(const struct context *context);
 
-/* The proposal has been open for so long that some node is slow. */
-bool rules_proposal_is_late(const struct context *context);
-
-/* That node; NODE_NONE if no proposal is late. */
+/* Such a node, once the proposal has been open for long; otherwise NODE_NONE. */
 node_id_t rules_late_node(const struct context *context);
 
 /* Metadata I/O to the leg's disk has been pending for that long. */

@@ -97,11 +97,11 @@ void disks_fail_data_write(const struct context *context, unsigned leg, const ch
 
 void disks_reject(const struct context *context, unsigned leg, enum disk_fault_kind kind);
 
-/* The disk counts as failed until then; 0 forgets its recent errors. */
 /* Fail a disk that works except for an unreadable block; and take that back, because no other leg is left. */
 void disks_give_up(const struct context *context, unsigned leg, const char *what);
 void disks_take_back(const struct context *context, unsigned leg);
 
+/* The disk counts as failed until then; 0 forgets its recent errors. */
 void disks_set_broken_until(const struct context *context, unsigned leg, uint64_t until_ns);
 
 /* Only for the status. */
@@ -118,7 +118,7 @@ unsigned disks_leg_without_cache(const struct context *context);
 
 /* --- where metadata I/O goes --- */
 
-/* The source, or the other in-sync leg if the source does not work or is about to be failed. */
+/* The source, or another in-sync leg if the source does not work or is about to be failed. */
 uint32_t disks_read_handle(const struct context *context);
 
 /* Until the mirror is active, prefer the slots of other legs. Returns false if none is any better. */

@@ -16,8 +16,8 @@ struct peers {
 	node_id_t count;		       /* no later one has ever been read */
 	unsigned leg;			       /* from which they were read */
 	bool adopted[AREAS_MAX];	       /* the life in that header was adopted */
-	uint64_t
-	    ended[AREAS_MAX]; /* a life that is over, although its node runs; 0: none. Owner: departure.c */
+	uint64_t ended
+	    [AREAS_MAX]; /* an incarnation that is over, although its node runs; 0: none. Owner: departure.c */
 	bool
 	    has_left[AREAS_MAX]; /* the slot is in use, but that member does not use the mirror. Same owner */
 	uint32_t unreadable;	 /* bit NODE - 1: that header does not decode (unreadable.h) */
