@@ -5,12 +5,12 @@ import re
 import struct
 
 from umlcluster.cluster import Cluster
-from umlcluster.daemon import daemons_start
 from umlcluster.external.expect import expect_equal
 from umlcluster.guest import MODULE_ROOT
 from umlcluster.lab import test
-from umlcluster.mirror import COPY_SECONDS, SECTOR_BYTES, Mirror
+from umlcluster.mirror import COPY_SECONDS, SECTOR_BYTES
 from umlcluster.outage import CTL
+from umlcluster.single_node import single_node_mirror
 
 MIB = 1 << 20
 DISK_MIB = 16
@@ -144,10 +144,7 @@ def md_member_inside(node, mirror):
 @test
 def disks_that_do_not_fit(lab):
     """Legs and a spare are write-protected or too small, and md assembles a leg from a superblock inside the mirror."""
-    cluster = lab.cluster(1, corosync=False, leg_mib=DISK_MIB)
-    node, mirror = cluster.nodes[0], Mirror(cluster)
-    daemon = daemons_start(cluster, cluster_kind="none", fencing="none")[node]
-    mirror.create(node, "--assume-clean")
+    node, daemon, mirror = single_node_mirror(lab, DISK_MIB)
     write_protected(node, mirror)
     shrunk(node, mirror, daemon)
     unusable_spare(node, mirror)

@@ -1,11 +1,11 @@
 # SPDX-License-Identifier: GPL-2.0-or-later
 """A device that has nothing to do with any mirror, and never answers."""
 
-from umlcluster.daemon import RUN_DIR, daemons_start
+from umlcluster.daemon import RUN_DIR
 from umlcluster.external.expect import expect_equal
 from umlcluster.guest import BUILD
 from umlcluster.lab import test, wait_until
-from umlcluster.mirror import Mirror
+from umlcluster.single_node import single_node_mirror
 
 CTL = f"{BUILD}/mirrorlogctl"
 NAMED = "/dev/mapper/stuck does not answer"
@@ -32,11 +32,7 @@ def expect_success_and_name(commands):
 @test
 def unrelated_device_hangs(lab):
     """Commands that search the disks end and name a suspended device, few helpers stay behind, and a disk is re-added."""
-    cluster = lab.cluster(1, corosync=False, leg_mib=16)
-    node = cluster.nodes[0]
-    daemon = daemons_start(cluster, cluster_kind="none", fencing="none")[node]
-    mirror = Mirror(cluster)
-    mirror.create(node, "--assume-clean")
+    node, daemon, mirror = single_node_mirror(lab)
     mirror.activate(node)
     mirror.tell(node, "set", "data", "--re-add-after", "1s")
     node.shell("dmsetup create stuck --table '0 8192 zero' && dmsetup suspend stuck")

@@ -5,13 +5,14 @@ import json
 import os
 import shutil
 
-from umlcluster.daemon import Daemon, daemons_start
+from umlcluster.daemon import Daemon
 from umlcluster.external.expect import expect_equal
 from umlcluster.guest import BUILD
 from umlcluster.lab import test
 from umlcluster.mirror import Mirror
 from umlcluster.mixed import RELEASE_0_2, RELEASE_0_3
 from umlcluster.release import build_release
+from umlcluster.single_node import single_node_mirror
 
 CTL = f"{BUILD}/mirrorlogctl"
 RELEASES = (RELEASE_0_2, RELEASE_0_3)
@@ -34,11 +35,7 @@ def expect_in(part, text):
 
 def lone_mirror(lab):
     """An active mirror `data`. /run/foreign has the metadata of leg 0 of an earlier mirror with that name."""
-    cluster = lab.cluster(1, corosync=False, leg_mib=16)
-    node = cluster.nodes[0]
-    daemon = daemons_start(cluster, cluster_kind="none", fencing="none")[node]
-    mirror = Mirror(cluster)
-    mirror.create(node, "--assume-clean")
+    node, daemon, mirror = single_node_mirror(lab)
     leg0, leg1 = mirror.disk_device("leg0"), mirror.disk_device("leg1")
     node.shell(f"dd if={leg0} of=/run/foreign bs=1M count=1 iflag=direct")
     mirror.tell(node, "create", "data", "--leg", leg0, "--leg", leg1, "--assume-clean", "--wipe")
