@@ -51,7 +51,7 @@ struct record_node {
 
 /* What a member can do for a mirror. */
 enum member_role {
-	MEMBER_STOPPED,		 /* it writes nothing in this incarnation any more */
+	MEMBER_STOPPED,		 /* it writes nothing under this life any more */
 	MEMBER_STOPPED_CAN_LEAD, /* the same, but it waits to lead `activate --degraded` */
 	MEMBER_FOLLOWS,		 /* cannot lead a ballot at the moment */
 	MEMBER_CAN_LEAD,

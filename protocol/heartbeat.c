@@ -207,7 +207,7 @@ void heartbeats_init(struct heartbeats *heartbeats, const struct superblock *lab
 		     const uint8_t bytes[SUPERBLOCK_AREA_BYTES])
 {
 	*heartbeats = (struct heartbeats){.disk = label->legs[label->self].disk};
-	heartbeats_update(heartbeats, bytes, label->areas);
+	heartbeats_update(heartbeats, bytes, label->slots);
 }
 
 uint64_t heartbeat_era_base(uint64_t era)

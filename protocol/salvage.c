@@ -132,7 +132,7 @@ static bool replace(const struct reader *reader, uint64_t block, uint8_t *ret_bl
 		return replace_superblock(reader, block, ret_block);
 	if (!find_superblock(reader, block, 1, &superblock))
 		return false;
-	if (block < HEADERS_BLOCK + superblock.areas)
+	if (block < HEADERS_BLOCK + superblock.slots)
 		return replace_header(reader, (node_id_t)(block - HEADERS_BLOCK + 1), ret_block);
 	memset(ret_block, 0xff, BLOCK_BYTES);
 	return true;

@@ -30,9 +30,9 @@ bool mirror_name_is_valid(const char *name)
 
 /* --- where everything lies --- */
 
-uint64_t superblock_regions(const struct superblock *label)
+uint64_t superblock_regions(const struct superblock *superblock)
 {
-	return divide_up(label->size_bytes, label->region_bytes);
+	return divide_up(superblock->size_bytes, superblock->region_bytes);
 }
 
 uint64_t superblock_header_offset(node_id_t node)
@@ -41,22 +41,23 @@ uint64_t superblock_header_offset(node_id_t node)
 	return (HEADERS_BLOCK + (uint64_t)node - 1) * BLOCK_BYTES;
 }
 
-uint64_t superblock_marks_offset(const struct superblock *label, node_id_t node)
+uint64_t superblock_marks_offset(const struct superblock *superblock, node_id_t node)
 {
-	assert(node >= 1 && node <= label->areas);
+	assert(node >= 1 && node <= superblock->slots);
 	uint64_t bitmaps_before = 2 * ((uint64_t)node - 1);
 
-	return (HEADERS_BLOCK + label->areas + bitmaps_before * label->bitmap_blocks) * BLOCK_BYTES;
+	return (HEADERS_BLOCK + superblock->slots + bitmaps_before * superblock->bitmap_blocks) * BLOCK_BYTES;
 }
 
-uint64_t superblock_dirt_offset(const struct superblock *label, node_id_t node)
+uint64_t superblock_dirt_offset(const struct superblock *superblock, node_id_t node)
 {
-	return superblock_marks_offset(label, node) + (uint64_t)label->bitmap_blocks * BLOCK_BYTES;
+	return superblock_marks_offset(superblock, node) + (uint64_t)superblock->bitmap_blocks * BLOCK_BYTES;
 }
 
-static uint64_t metadata_bytes(const struct superblock *label)
+static uint64_t metadata_bytes(const struct superblock *superblock)
 {
-	return superblock_dirt_offset(label, label->areas) + (uint64_t)label->bitmap_blocks * BLOCK_BYTES;
+	return superblock_dirt_offset(superblock, superblock->slots) +
+	       (uint64_t)superblock->bitmap_blocks * BLOCK_BYTES;
 }
 
 static bool region_bytes_are_valid(uint32_t bytes)
@@ -74,51 +75,54 @@ static uint32_t choose_region_bytes(uint64_t disk_bytes)
 }
 
 /* Most regions that the bitmaps have room for. */
-static uint64_t regions_room(const struct superblock *label)
+static uint64_t regions_room(const struct superblock *superblock)
 {
-	uint64_t bits = (uint64_t)label->bitmap_blocks * REGIONS_IN_BLOCK;
+	uint64_t bits = (uint64_t)superblock->bitmap_blocks * REGIONS_IN_BLOCK;
 
 	return bits < LOG_REGIONS_MAX ? bits : LOG_REGIONS_MAX;
 }
 
-int superblock_resize(struct superblock *label, uint64_t disk_bytes)
+int superblock_resize(struct superblock *superblock, uint64_t disk_bytes)
 {
-	if (disk_bytes < label->data_offset_bytes + BLOCK_BYTES)
+	if (disk_bytes < superblock->data_offset_bytes + BLOCK_BYTES)
 		return -ENOSPC;
-	uint64_t size_bytes = (disk_bytes - label->data_offset_bytes) / 512 * 512;
+	uint64_t size_bytes = (disk_bytes - superblock->data_offset_bytes) / 512 * 512;
 
-	if (divide_up(size_bytes, label->region_bytes) > regions_room(label))
+	if (divide_up(size_bytes, superblock->region_bytes) > regions_room(superblock))
 		return -EFBIG;
-	label->size_bytes = size_bytes;
+	superblock->size_bytes = size_bytes;
 	return 0;
 }
 
-int superblock_lay_out(struct superblock *label, uint64_t disk_bytes)
+int superblock_lay_out(struct superblock *superblock, uint64_t disk_bytes)
 {
-	if (label->region_bytes == 0)
-		label->region_bytes = choose_region_bytes(disk_bytes);
-	if (!region_bytes_are_valid(label->region_bytes) || label->areas < 1 || label->areas > AREAS_MAX)
+	if (superblock->region_bytes == 0)
+		superblock->region_bytes = choose_region_bytes(disk_bytes);
+	if (!region_bytes_are_valid(superblock->region_bytes) || superblock->slots < 1 ||
+	    superblock->slots > AREAS_MAX)
 		return -EINVAL;
-	uint64_t regions = divide_up(disk_bytes, label->region_bytes);
+	uint64_t regions = divide_up(disk_bytes, superblock->region_bytes);
 
 	if (regions > LOG_REGIONS_MAX)
 		return -EINVAL;
 	if (regions > LOG_REGIONS_MAX / GROWTH)
 		regions = LOG_REGIONS_MAX / GROWTH;
-	label->bitmap_blocks = (uint32_t)divide_up(regions * GROWTH, REGIONS_IN_BLOCK);
-	label->data_offset_bytes = divide_up(metadata_bytes(label), DATA_ALIGN) * DATA_ALIGN;
-	return superblock_resize(label, disk_bytes);
+	superblock->bitmap_blocks = (uint32_t)divide_up(regions * GROWTH, REGIONS_IN_BLOCK);
+	superblock->data_offset_bytes = divide_up(metadata_bytes(superblock), DATA_ALIGN) * DATA_ALIGN;
+	return superblock_resize(superblock, disk_bytes);
 }
 
-bool superblock_sizes_are_valid(const struct superblock *label)
+bool superblock_sizes_are_valid(const struct superblock *superblock)
 {
-	if (!region_bytes_are_valid(label->region_bytes) || label->areas < 1 || label->areas > AREAS_MAX ||
-	    label->bitmap_blocks > BITMAP_BLOCKS_MAX || label->size_bytes == 0 ||
-	    label->size_bytes % 512 != 0 || label->data_offset_bytes % BLOCK_BYTES != 0)
+	if (!region_bytes_are_valid(superblock->region_bytes) || superblock->slots < 1 ||
+	    superblock->slots > AREAS_MAX || superblock->bitmap_blocks > BITMAP_BLOCKS_MAX ||
+	    superblock->size_bytes == 0 || superblock->size_bytes % 512 != 0 ||
+	    superblock->data_offset_bytes % BLOCK_BYTES != 0)
 		return false;
-	return superblock_regions(label) <= regions_room(label) &&
-	       metadata_bytes(label) <= label->data_offset_bytes && label->size_bytes <= INT64_MAX &&
-	       label->data_offset_bytes <= INT64_MAX - label->size_bytes;
+	return superblock_regions(superblock) <= regions_room(superblock) &&
+	       metadata_bytes(superblock) <= superblock->data_offset_bytes &&
+	       superblock->size_bytes <= INT64_MAX &&
+	       superblock->data_offset_bytes <= INT64_MAX - superblock->size_bytes;
 }
 
 bool superblock_take_size(struct superblock *superblock, const struct superblock *other)

@@ -45,7 +45,7 @@ struct superblock {
 	struct leg_change proposal; /* that the participants are asked to vote for */
 	uint64_t size_bytes;	    /* of the mirror; a multiple of 512 */
 	uint32_t region_bytes;
-	uint32_t areas; /* nodes 1 .. areas may use this mirror */
+	uint32_t slots; /* nodes 1 .. slots may use this mirror */
 	uint32_t bitmap_blocks;
 	uint64_t data_offset_bytes;
 	uint32_t sector_bytes; /* the larger one of the disks at creation; 0: not recorded */
@@ -107,7 +107,7 @@ enum superblock_verdict superblock_decode(const uint8_t bytes[SUPERBLOCK_AREA_BY
  * Work out sizes and offsets for disks of `disk_bytes` (the smaller one), and set size_bytes, bitmap_blocks
  * and data_offset_bytes. region_bytes 0: choose it, so that a mirror has 4,194,304 regions at most, of at least
  * 512 KiB. The bitmaps have room for a mirror of eight times the size (grow). Returns 0; -ENOSPC: the disk is
- * too small; -EINVAL: region_bytes is no power of two from 4 KiB to 1 GiB, too small for this disk, or areas
+ * too small; -EINVAL: region_bytes is no power of two from 4 KiB to 1 GiB, too small for this disk, or slots
  * is not 1 .. AREAS_MAX.
  */
 int superblock_lay_out(struct superblock *superblock, uint64_t disk_bytes);
@@ -123,7 +123,7 @@ bool superblock_sizes_are_valid(const struct superblock *superblock);
 /* Take the size of `other` if that is larger and fits the bitmaps. Returns true if it does. */
 bool superblock_take_size(struct superblock *superblock, const struct superblock *other);
 
-/* Offsets on the disk, in bytes; node 1 .. areas. */
+/* Offsets on the disk, in bytes; node 1 .. slots. */
 uint64_t superblock_header_offset(node_id_t node);
 uint64_t superblock_marks_offset(const struct superblock *superblock, node_id_t node);
 uint64_t superblock_dirt_offset(const struct superblock *superblock, node_id_t node);

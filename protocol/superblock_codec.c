@@ -93,7 +93,7 @@ static void write_common_fields(struct bytes_writer *writer, const struct superb
 	bytes_write_u64(writer, superblock->size_bytes);
 	bytes_write_u64(writer, superblock->data_offset_bytes);
 	bytes_write_u32(writer, superblock->region_bytes);
-	bytes_write_u32(writer, superblock->areas);
+	bytes_write_u32(writer, superblock->slots);
 	bytes_write_u32(writer, superblock->bitmap_blocks);
 	bytes_write_u8(writer, (uint8_t)superblock->self);
 	bytes_write_u8(writer, (uint8_t)superblock->source);
@@ -190,7 +190,7 @@ static void read_common_fields(struct bytes_reader *reader, struct superblock *s
 	superblock->size_bytes = bytes_read_u64(reader);
 	superblock->data_offset_bytes = bytes_read_u64(reader);
 	superblock->region_bytes = bytes_read_u32(reader);
-	superblock->areas = bytes_read_u32(reader);
+	superblock->slots = bytes_read_u32(reader);
 	superblock->bitmap_blocks = bytes_read_u32(reader);
 	superblock->self = bytes_read_u8(reader);
 	superblock->source = bytes_read_u8(reader);

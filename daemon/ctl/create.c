@@ -126,7 +126,7 @@ static bool label_make(const struct arguments *arguments, const struct new_disks
 	    .mirror = random_uuid(),
 	    .generation = 1,
 	    .region_bytes = arguments->region_bytes,
-	    .areas = arguments->nodes == 0 ? NODES_DEFAULT : arguments->nodes,
+	    .slots = arguments->nodes == 0 ? NODES_DEFAULT : arguments->nodes,
 	};
 	(void)strcpy(label->name, arguments->words[0]); /* a valid name fits */
 	for (unsigned leg = 0; leg < disks->count; leg++) {
@@ -288,7 +288,7 @@ static void made_print(const struct superblock *label)
 	printf(
 	    "%s: %s in %llu regions of %s, for nodes 1 to %u\nNext, on each node: mirrorlogctl activate %s\n",
 	    label->name, size_text(label->size_bytes, size), (unsigned long long)superblock_regions(label),
-	    size_text(label->region_bytes, region), label->areas, label->name);
+	    size_text(label->region_bytes, region), label->slots, label->name);
 	if (label->legs[1].state == LEG_OUT)
 		printf("It has no redundancy until: mirrorlogctl add %s DISK\n", label->name);
 }

@@ -47,7 +47,7 @@ static void add_legs(struct json_object *legs, const struct superblock *label)
 
 static void add_slots(struct json_object *slots, const struct examination *examination)
 {
-	for (node_id_t node = 1; node <= examination->label.areas; node++) {
+	for (node_id_t node = 1; node <= examination->label.slots; node++) {
 		const struct examined_slot *slot = &examination->slots[node - 1];
 		struct json_object *object;
 
@@ -65,7 +65,7 @@ static void add_slots(struct json_object *slots, const struct examination *exami
 /* Counts exceed 2^53, so they are strings: many JSON parsers would round them. */
 static void add_heartbeats(struct json_object *heartbeats, const struct examination *examination)
 {
-	for (node_id_t node = 1; node <= examination->label.areas; node++) {
+	for (node_id_t node = 1; node <= examination->label.slots; node++) {
 		const struct heartbeat_history *history = &examination->heartbeats.nodes[node - 1];
 		struct json_object *object;
 

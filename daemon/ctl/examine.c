@@ -111,7 +111,7 @@ static bool read_slots(const struct disk *disk, struct examination *examination)
 	struct area_header headers[AREAS_MAX];
 	bool good = metadata_read_headers(disk->fd, disk->path, label, headers);
 
-	for (node_id_t node = 1; node <= label->areas && good; node++) {
+	for (node_id_t node = 1; node <= label->slots && good; node++) {
 		struct examined_slot *slot = &examination->slots[node - 1];
 
 		if (headers[node - 1].state == AREA_EMPTY)
@@ -134,7 +134,7 @@ static void print_slots(const struct examination *examination)
 
 	table_row(&table);
 	table_cells(&table, "NODE", "AREA", "MARKED", "DIRTY", "LOCKED", NULL);
-	for (node_id_t node = 1; node <= examination->label.areas; node++) {
+	for (node_id_t node = 1; node <= examination->label.slots; node++) {
 		const struct examined_slot *slot = &examination->slots[node - 1];
 
 		if (slot->state == NULL)
@@ -149,7 +149,7 @@ static void print_slots(const struct examination *examination)
 	}
 	table_note(&table,
 		   empty ? "all slots are empty: nodes 1 to %u" : "the other slots up to node %u are empty",
-		   examination->label.areas);
+		   examination->label.slots);
 	table_print(&table, stdout);
 }
 
@@ -177,7 +177,7 @@ static void print_heartbeats(const struct disk *disk, const struct examination *
 
 	table_row(&table);
 	table_cells(&table, "NODE", "HEARTBEAT", "COUNT", "SHARED", "OTHER LEG HAS", NULL);
-	for (node_id_t node = 1; node <= examination->label.areas; node++) {
+	for (node_id_t node = 1; node <= examination->label.slots; node++) {
 		const struct heartbeat_history *history = &examination->heartbeats.nodes[node - 1];
 
 		if (history->stored == 0)

@@ -40,7 +40,7 @@ bool is_inactive_here(const struct arguments *arguments, const struct found_disk
 /* The superblock area and the slot headers. */
 static size_t watched_bytes(const struct labelled_disk *disk)
 {
-	return (size_t)superblock_header_offset(disk->label.areas) + BLOCK_BYTES;
+	return (size_t)superblock_header_offset(disk->label.slots) + BLOCK_BYTES;
 }
 
 /* Sectors of other programs are ignored: a file system that has overwritten the other leg may still be mounted. */
@@ -92,7 +92,7 @@ static bool read_headers(const struct labelled_disk *disk, struct area_header re
 	uint8_t *bytes = disk_buffer(watched_bytes(disk));
 	bool good = disk_faults_read(disk, bytes, watched_bytes(disk));
 
-	for (node_id_t node = 1; node <= disk->label.areas && good; node++)
+	for (node_id_t node = 1; node <= disk->label.slots && good; node++)
 		(void)area_header_decode(bytes + superblock_header_offset(node), node,
 					 &ret_headers[node - 1]);
 	free(bytes);

@@ -239,13 +239,13 @@ bool metadata_mirror(const struct found_disks *found, const char *name, struct m
 bool metadata_read_headers(int fd, const char *path, const struct superblock *label,
 			   struct area_header ret_headers[AREAS_MAX])
 {
-	size_t size = (size_t)label->areas * BLOCK_BYTES;
+	size_t size = (size_t)label->slots * BLOCK_BYTES;
 	uint8_t *blocks = disk_buffer(size);
 	int error = block_device_read_metadata(fd, blocks, size, superblock_header_offset(1), NULL);
 
 	memset(ret_headers, 0, AREAS_MAX * sizeof(*ret_headers));
 	/* A header that cannot be read is in use by somebody. */
-	for (unsigned i = 0; error == 0 && i < label->areas; i++)
+	for (unsigned i = 0; error == 0 && i < label->slots; i++)
 		(void)area_header_decode(blocks + (size_t)i * BLOCK_BYTES, i + 1, &ret_headers[i]);
 	free(blocks);
 	if (error != 0)
@@ -304,7 +304,7 @@ bool metadata_is_unused(const struct found_disks *found, int fd, const struct la
 
 	if (!metadata_read_headers(fd, disk->path, label, headers))
 		return false;
-	for (node_id_t node = 1; node <= label->areas; node++) {
+	for (node_id_t node = 1; node <= label->slots; node++) {
 		size_t size = strlen(nodes);
 
 		if (metadata_in_use(headers, node))

@@ -39,7 +39,7 @@ static bool new_name_is_free(const struct found_disks *found, const struct label
 
 static size_t metadata_bytes(const struct target *target)
 {
-	return (size_t)superblock_header_offset(target->found->label.areas) + BLOCK_BYTES;
+	return (size_t)superblock_header_offset(target->found->label.slots) + BLOCK_BYTES;
 }
 
 static bool is_as_expected(const struct target *target)

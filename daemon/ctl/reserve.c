@@ -34,8 +34,8 @@ static enum exit_status take_lock(const struct arguments *arguments, const struc
 }
 
 /* Returns the status, and in `ret_members` the legs whose disks were not drained. */
-static enum exit_status ask(const struct arguments *arguments, enum control_request_type type,
-			    const char *name, leg_set_t *ret_members)
+static enum exit_status send_request(const struct arguments *arguments, enum control_request_type type,
+				     const char *name, leg_set_t *ret_members)
 {
 	struct control_request request = {.type = type};
 	struct answer answer;
@@ -67,12 +67,13 @@ enum exit_status reserve(struct arguments *arguments)
 	else if (status == STATUS_GOOD)
 		status = take_lock(arguments, &id);
 	json_object_put(mirror);
-	return status == STATUS_GOOD ? ask(arguments, CONTROL_RESERVE, name, &arguments->undrained) : status;
+	return status == STATUS_GOOD ? send_request(arguments, CONTROL_RESERVE, name, &arguments->undrained)
+				     : status;
 }
 
 enum exit_status reserve_again(const struct arguments *arguments)
 {
-	return ask(arguments, CONTROL_RESERVE, arguments->words[0], &(leg_set_t){0});
+	return send_request(arguments, CONTROL_RESERVE, arguments->words[0], &(leg_set_t){0});
 }
 
 enum exit_status reserve_if_possible(const struct arguments *arguments, const struct uuid *mirror)
@@ -81,6 +82,7 @@ enum exit_status reserve_if_possible(const struct arguments *arguments, const st
 	char name[UUID_TEXT_BYTES];
 
 	uuid_format(mirror, name);
-	return status == STATUS_GOOD ? ask(arguments, CONTROL_RESERVE_IF_POSSIBLE, name, &(leg_set_t){0})
-				     : status;
+	return status == STATUS_GOOD
+		   ? send_request(arguments, CONTROL_RESERVE_IF_POSSIBLE, name, &(leg_set_t){0})
+		   : status;
 }

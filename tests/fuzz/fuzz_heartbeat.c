@@ -54,7 +54,7 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
 				   .mirror = {{9}},
 				   .generation = 129,
 				   .source = 1,
-				   .areas = NODES};
+				   .slots = NODES};
 	struct heartbeats first, second;
 
 	if (size == 0)

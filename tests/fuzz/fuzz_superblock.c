@@ -23,7 +23,7 @@ static void check_good(const uint8_t bytes[SUPERBLOCK_AREA_BYTES], const struct 
 	FUZZ_CHECK(label->legs[label->source].state == LEG_GOOD);
 	FUZZ_CHECK(superblock_regions(label) >= 1 && superblock_regions(label) <= LOG_REGIONS_MAX);
 	FUZZ_CHECK(superblock_regions(label) <= (uint64_t)label->bitmap_blocks * REGIONS_IN_BLOCK);
-	last_bitmap = superblock_dirt_offset(label, label->areas);
+	last_bitmap = superblock_dirt_offset(label, label->slots);
 	FUZZ_CHECK(last_bitmap + (uint64_t)label->bitmap_blocks * BLOCK_BYTES <= label->data_offset_bytes);
 	for (const uint8_t *from = bytes; from < bytes + 2 * BLOCK_BYTES; from += BLOCK_BYTES) {
 		struct superblock single;
@@ -97,7 +97,7 @@ static void check_lay_out(const uint8_t *data, size_t size)
 	uint64_t disk_bytes = bytes_read_u64(&reader), grown_bytes = bytes_read_u64(&reader);
 
 	label.region_bytes = bytes_read_u32(&reader);
-	label.areas = bytes_read_u8(&reader);
+	label.slots = bytes_read_u8(&reader);
 	label.legs[0].disk.bytes[0] = 1;
 	label.legs[1].disk.bytes[0] = 2;
 	if (disk_bytes > INT64_MAX || superblock_lay_out(&label, disk_bytes) != 0)

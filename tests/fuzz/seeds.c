@@ -30,7 +30,7 @@ static void write_seed(const char *name, const void *bytes, size_t size)
 
 static struct superblock make_label(void)
 {
-	struct superblock label = {.name = "data", .generation = 2, .mirror = {{1}}, .areas = 3};
+	struct superblock label = {.name = "data", .generation = 2, .mirror = {{1}}, .slots = 3};
 
 	label.legs[0].disk.bytes[0] = 1;
 	label.legs[1].disk.bytes[0] = 2;

@@ -49,7 +49,7 @@ static struct uuid uuid_of(uint8_t byte)
 
 static struct superblock label_of(const char *name, uint8_t mirror, unsigned leg)
 {
-	struct superblock label = {.mirror = uuid_of(mirror), .generation = 1, .areas = 4, .self = leg};
+	struct superblock label = {.mirror = uuid_of(mirror), .generation = 1, .slots = 4, .self = leg};
 
 	snprintf(label.name, sizeof(label.name), "%s", name);
 	label.legs[0].disk = uuid_of((uint8_t)(mirror + 1));

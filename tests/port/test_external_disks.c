@@ -382,7 +382,7 @@ static void label_in_the_last_block_is_recognised(void **state)
 	struct superblock label = {.mirror = {{1}},
 				   .name = "data",
 				   .legs = {{.disk = {{2}}}, {.disk = {{3}}}},
-				   .areas = AREAS_MAX,
+				   .slots = AREAS_MAX,
 				   .generation = superblock_generation_after(0, 1, AREAS_MAX)};
 	struct port_test *test = *state;
 	uint8_t block[BLOCK_BYTES];

@@ -258,7 +258,7 @@ static int host_end(void **state)
 
 static void label_write(const struct loop_device *device)
 {
-	struct superblock label = {.name = "data", .generation = 1, .areas = 1};
+	struct superblock label = {.name = "data", .generation = 1, .slots = 1};
 	uint8_t block[BLOCK_BYTES];
 
 	memset(label.mirror.bytes, 1, sizeof(label.mirror.bytes));

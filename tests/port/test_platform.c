@@ -25,7 +25,7 @@
 #define UNCLAIMED  "E:DM_MULTIPATH_DEVICE_PATH=0\n"
 
 static struct loop_device disk;
-static struct superblock label = {.generation = 1, .areas = 1};
+static struct superblock label = {.generation = 1, .slots = 1};
 
 /* Creates the directories too. */
 static void write_file(const char *dir, const char *name, const char *text)

@@ -35,7 +35,7 @@ static int disk_create(void **state)
 					.generation = GENERATION_FIRST_EPOCH,
 					.legs = {{.disk.bytes = {2}, .state = LEG_GOOD},
 						 {.disk.bytes = {3}, .state = LEG_GOOD}},
-					.areas = 2};
+					.slots = 2};
 	uint8_t block[BLOCK_BYTES];
 
 	(void)state;

@@ -23,7 +23,7 @@ static size_t superblocks(const char *name)
 	struct superblock label = {.name = "data",
 				   .generation = 1,
 				   .mirror = mirror,
-				   .areas = 3,
+				   .slots = 3,
 				   .legs = {{.disk = {{2}}}, {.disk = {{3}}}}};
 	uint8_t *second = bytes + BLOCK_BYTES;
 

@@ -1576,7 +1576,7 @@ static uint8_t *disk_new(size_t size)
 static void label_make(struct superblock *label, unsigned number, const struct cluster_shape *shape)
 {
 	*label = (struct superblock){.generation = 1,
-				     .areas = shape->nodes + 1,
+				     .slots = shape->nodes + 1,
 				     .region_bytes = REGION_BYTES,
 				     .sector_bytes = SECTOR_BYTES};
 	memset(label->mirror.bytes, 0x11, 16);

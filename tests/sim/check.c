@@ -85,7 +85,7 @@ static bool is_adopted_on(struct sim_disk *disk, unsigned areas, node_id_t node,
 static bool is_adopted(const struct truth *truth, node_id_t node, uint64_t life)
 {
 	for (unsigned leg = 0; leg < LEGS; leg++)
-		if (truth->disks[leg] && is_adopted_on(truth->disks[leg], truth->label->areas, node, life))
+		if (truth->disks[leg] && is_adopted_on(truth->disks[leg], truth->label->slots, node, life))
 			return true;
 	return false;
 }
@@ -115,11 +115,11 @@ static bool bit_stands(const struct sim *sim, const struct sim_disk *disk, uint6
 
 static bool is_covered_on(const struct truth *truth, struct sim_disk *disk, region_t region)
 {
-	for (node_id_t node = 1; node <= truth->label->areas; node++) {
+	for (node_id_t node = 1; node <= truth->label->slots; node++) {
 		const struct area_header *header = disk_header(disk, node);
 
 		if (header->state == AREA_EMPTY ||
-		    is_adopted_on(disk, truth->label->areas, node, header->life))
+		    is_adopted_on(disk, truth->label->slots, node, header->life))
 			continue;
 		if (header->reconnect_open ||
 		    bit_stands(truth->sim, disk, superblock_marks_offset(truth->label, node), region) ||
@@ -151,7 +151,7 @@ static bool is_covered(const struct truth *truth, region_t region)
 static bool is_reconnect_open(const struct truth *truth)
 {
 	for (unsigned leg = 0; leg < LEGS; leg++)
-		for (node_id_t node = 1; truth->disks[leg] && node <= truth->label->areas; node++)
+		for (node_id_t node = 1; truth->disks[leg] && node <= truth->label->slots; node++)
 			if (disk_header(truth->disks[leg], node)->reconnect_open)
 				return true;
 	return false;
@@ -298,7 +298,7 @@ void check_write(struct sim *sim, unsigned node, unsigned mirror, unsigned watch
 static bool is_locked(const struct truth *truth, region_t region)
 {
 	for (unsigned leg = 0; leg < LEGS; leg++)
-		for (node_id_t node = 1; truth->disks[leg] && node <= truth->label->areas; node++)
+		for (node_id_t node = 1; truth->disks[leg] && node <= truth->label->slots; node++)
 			if (window_contains(disk_header(truth->disks[leg], node)->lock, region))
 				return true;
 	return false;
@@ -400,7 +400,7 @@ static const char *mirror_trouble(const struct truth *truth)
 	if (!truth->disks[0] || !truth->disks[1])
 		return "still uses a wrong disk";
 	for (unsigned leg = 0; leg < LEGS; leg++)
-		for (node_id_t node = 1; node <= truth->label->areas; node++) {
+		for (node_id_t node = 1; node <= truth->label->slots; node++) {
 			const struct area_header *header = disk_header(truth->disks[leg], node);
 
 			if (header->state == AREA_EMPTY || is_adopted(truth, node, header->life))
@@ -520,7 +520,7 @@ static void dump_disk(struct sim *sim, struct sim_disk *disk)
 		  leg_state_name(label->legs[0].state), leg_state_name(label->legs[1].state),
 		  label->proposal.wanted ? ", wanted: " : "",
 		  label->proposal.wanted ? leg_state_name(label->proposal.state) : "");
-	for (node_id_t node = 1; node <= label->areas; node++) {
+	for (node_id_t node = 1; node <= label->slots; node++) {
 		const struct area_header *header = disk_header(disk, node);
 
 		sim_trace(sim, 0,

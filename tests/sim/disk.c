@@ -106,7 +106,7 @@ static void lay_out(struct sim *sim, struct sim_mirror *mirror, unsigned number)
 	if (sim->options.small || sim->options.script)
 		mirror->regions = sim->options.small ? 2 : 4;
 	snprintf(mirror->name, sizeof(mirror->name), "mirror%u", number);
-	*label = (struct superblock){.generation = 1, .region_bytes = REGION_BYTES, .areas = sim->node_count};
+	*label = (struct superblock){.generation = 1, .region_bytes = REGION_BYTES, .slots = sim->node_count};
 	snprintf(label->name, sizeof(label->name), "%s", mirror->name);
 	random_uuid(sim, &label->mirror);
 	uint64_t data_bytes = mirror->regions * REGION_BYTES;
@@ -131,7 +131,7 @@ static void mirror_create(struct sim *sim, unsigned number)
 		disks[i].number = 1 + number * 3 + i;
 		disks[i].mirror = number;
 		disks[i].cache = sim_chance(sim, 70);
-		disks[i].metadata_bytes = superblock_dirt_offset(&mirror->label, mirror->label.areas) +
+		disks[i].metadata_bytes = superblock_dirt_offset(&mirror->label, mirror->label.slots) +
 					  (size_t)mirror->label.bitmap_blocks * BLOCK_BYTES;
 		disks[i].metadata = sim_alloc(disks[i].metadata_bytes);
 		disk_blank(sim, &disks[i]);

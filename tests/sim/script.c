@@ -211,7 +211,7 @@ static void block_text(const struct superblock *label, uint64_t offset, const ui
 		header_text(block, (node_id_t)((offset - headers) / BLOCK_BYTES + 1), text);
 		return;
 	}
-	for (node_id_t node = 1; node <= label->areas; node++)
+	for (node_id_t node = 1; node <= label->slots; node++)
 		for (unsigned i = 0; i < 2; i++) {
 			uint64_t first = i ? superblock_dirt_offset(label, node)
 					   : superblock_marks_offset(label, node);

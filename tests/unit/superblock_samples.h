@@ -22,7 +22,7 @@ static inline struct superblock sample_superblock(uint64_t generation)
 				   .legs = {{.disk = {{2}}}, {.disk = {{3}}}},
 				   .size_bytes = 1 << 30,
 				   .region_bytes = 1 << 19,
-				   .areas = 3,
+				   .slots = 3,
 				   .bitmap_blocks = 1,
 				   .data_offset_bytes = 1 << 20};
 }

@@ -21,7 +21,7 @@ static const struct area_header header = {.state = AREA_IN_USE, .life = 5, .lock
 
 static struct superblock label_of(uint64_t generation)
 {
-	struct superblock label = {.name = "data", .generation = generation, .mirror = {{9}}, .areas = 3};
+	struct superblock label = {.name = "data", .generation = generation, .mirror = {{9}}, .slots = 3};
 
 	label.legs[0].disk.bytes[0] = 1;
 	label.legs[1].disk.bytes[0] = 2;

@@ -98,7 +98,7 @@ static enum disk_fault_kind judge_returning(unsigned leg)
 /* A mirror as `create` leaves it: leg 1 is still to be rebuilt. */
 static int create_mirror(void **state)
 {
-	struct superblock label = {.name = "data", .generation = 1, .mirror = {{9}}, .areas = 3};
+	struct superblock label = {.name = "data", .generation = 1, .mirror = {{9}}, .slots = 3};
 
 	(void)state;
 	label.legs[0].disk.bytes[0] = 1;
@@ -180,7 +180,7 @@ static void any_foreign_sector_is_an_overwrite(void **state)
 {
 	(void)state;
 	snapshot = legs[0];
-	for (size_t at = 0; at < legs[0].label.areas * HEARTBEAT_NODE_BYTES; at += SECTOR_BYTES) {
+	for (size_t at = 0; at < legs[0].label.slots * HEARTBEAT_NODE_BYTES; at += SECTOR_BYTES) {
 		legs[0] = snapshot;
 		memset(legs[0].bytes + at, 0, SECTOR_BYTES);
 		legs[0].bytes[at + SECTOR_BYTES - 1] = 1;

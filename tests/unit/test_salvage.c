@@ -46,7 +46,7 @@ static void format(uint64_t generation)
 					 .generation = generation,
 					 .legs = {{.disk.bytes = {2}, .state = LEG_GOOD},
 						  {.disk.bytes = {3}, .state = LEG_GOOD}},
-					 .areas = AREAS};
+					 .slots = AREAS};
 	assert_int_equal(superblock_lay_out(&superblock, UINT64_C(1) << 30), 0);
 	for (unsigned block = 0; block < BLOCKS_PER_NODE; block++)
 		superblock_encode(&superblock, disk.blocks[block]);

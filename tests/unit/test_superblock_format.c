@@ -23,7 +23,7 @@ static struct uuid uuid_of(uint8_t byte)
 /* A mirror of two good legs of 100 GiB, as leg 0 has it. */
 static struct superblock new_label(void)
 {
-	struct superblock label = {.name = "data", .generation = 7, .areas = 3, .region_bytes = 2 * MIB};
+	struct superblock label = {.name = "data", .generation = 7, .slots = 3, .region_bytes = 2 * MIB};
 
 	label.mirror = uuid_of(0xaa);
 	label.legs[0].disk = uuid_of(0x10);
@@ -75,7 +75,7 @@ static void assert_disk_says(const struct disk *disk, const struct superblock *e
 	assert_true(uuid_equal(&label.proposal.disk, &expected->proposal.disk));
 	assert_true(label.size_bytes == expected->size_bytes);
 	assert_int_equal(label.region_bytes, expected->region_bytes);
-	assert_int_equal(label.areas, expected->areas);
+	assert_int_equal(label.slots, expected->slots);
 	assert_int_equal(label.bitmap_blocks, expected->bitmap_blocks);
 	assert_true(label.data_offset_bytes == expected->data_offset_bytes);
 }
@@ -123,7 +123,7 @@ static void test_format(void **state)
 	    .self = 1,
 	    .size_bytes = 0x40000000,
 	    .region_bytes = 0x80000,
-	    .areas = 3,
+	    .slots = 3,
 	    .bitmap_blocks = 1,
 	    .data_offset_bytes = 0x100000,
 	    .proposal = {.wanted = true, .leg = 1, .state = LEG_OUT},
@@ -410,11 +410,11 @@ static void assert_parts_in_order(const struct superblock *label)
 	uint64_t bitmap_bytes = (uint64_t)label->bitmap_blocks * BLOCK_BYTES;
 	uint64_t end = SUPERBLOCK_AREA_BYTES;
 
-	for (node_id_t node = 1; node <= label->areas; node++) {
+	for (node_id_t node = 1; node <= label->slots; node++) {
 		assert_true(superblock_header_offset(node) >= end);
 		end = superblock_header_offset(node) + BLOCK_BYTES;
 	}
-	for (node_id_t node = 1; node <= label->areas; node++) {
+	for (node_id_t node = 1; node <= label->slots; node++) {
 		assert_true(superblock_marks_offset(label, node) == end);
 		assert_true(superblock_dirt_offset(label, node) == end + bitmap_bytes);
 		end += 2 * bitmap_bytes;
@@ -429,7 +429,7 @@ static struct superblock lay_out(uint64_t disk_bytes, uint32_t region_bytes, uin
 	uint8_t block[BLOCK_BYTES];
 
 	label.region_bytes = region_bytes;
-	label.areas = areas;
+	label.slots = areas;
 	assert_int_equal(superblock_lay_out(&label, disk_bytes), 0);
 	assert_parts_in_order(&label);
 	assert_true(label.data_offset_bytes + label.size_bytes <= disk_bytes);
@@ -485,7 +485,7 @@ static void test_lay_out_refused(void **state)
 	};
 
 	for (size_t i = 0; i < sizeof(bad) / sizeof(bad[0]); i++) {
-		struct superblock label = {.region_bytes = bad[i].region_bytes, .areas = bad[i].areas};
+		struct superblock label = {.region_bytes = bad[i].region_bytes, .slots = bad[i].areas};
 		assert_int_equal(superblock_lay_out(&label, bad[i].disk_bytes), bad[i].error);
 	}
 }

@@ -176,7 +176,7 @@ static node_id_t foreign_user(const struct context *context)
 {
 	const struct core_config *config = &context->host->config;
 
-	for (node_id_t node = 1; node <= context->superblock.areas; node++) {
+	for (node_id_t node = 1; node <= context->superblock.slots; node++) {
 		const struct area_header *header = &context->peers->headers[node - 1];
 
 		/* The devices show that the slot is this machine's. */

@@ -187,8 +187,9 @@ static bool explain_conflict(const struct mirror *mirror, struct status_trouble 
 static bool explain_isolation(const struct mirror *mirror, struct status_trouble *trouble)
 {
 	const struct context *context = mirror_context(mirror);
-	const struct leg_change *note = &context->superblock.proposal;
-	leg_set_t missing = (note->wanted ? leg_set_except(note->leg) : ALL_LEGS) & ~disks_working(context);
+	const struct leg_change *proposal = &context->superblock.proposal;
+	leg_set_t missing = (proposal->wanted ? leg_set_except(proposal->leg) : ALL_LEGS) &
+			    ~disks_working(context);
 	char name[LEG_NAME_BYTES];
 
 	if (!mirror_is_isolated(mirror) || missing == 0 || nodes_others_can_serve(context))
@@ -253,20 +254,21 @@ static bool explain_damage(const struct mirror *mirror, struct status_trouble *t
 static bool explain_leg_change(const struct mirror *mirror, struct status_trouble *trouble)
 {
 	const struct context *context = mirror_context(mirror);
-	const struct leg_change *note = &context->superblock.proposal;
+	const struct leg_change *proposal = &context->superblock.proposal;
 
 	/* The disk that this node lacks explains more than the acknowledgement that it cannot give. */
-	if (!note->wanted || (superblock_kept(&context->superblock, note) & ~disks_working(context)) != 0)
+	if (!proposal->wanted ||
+	    (superblock_kept(&context->superblock, proposal) & ~disks_working(context)) != 0)
 		return false;
 	trouble->node = rules_late_node(context);
 	if (trouble->node == NODE_NONE)
 		status_explain(trouble, REASON_LEG_CHANGE,
-			       "a leg change (leg %u %s) waits for all nodes to acknowledge it", note->leg,
-			       leg_change_name(note->state));
+			       "a leg change (leg %u %s) waits for all nodes to acknowledge it",
+			       proposal->leg, leg_change_name(proposal->state));
 	else
 		status_explain(trouble, REASON_LEG_CHANGE,
-			       "a leg change (leg %u %s) waits for node %u to acknowledge it", note->leg,
-			       leg_change_name(note->state), trouble->node);
+			       "a leg change (leg %u %s) waits for node %u to acknowledge it", proposal->leg,
+			       leg_change_name(proposal->state), trouble->node);
 	if (trouble->node != NODE_NONE)
 		status_help(
 		    trouble,
@@ -473,7 +475,7 @@ static void why_out(const struct mirror *mirror, unsigned leg, char ret_why[160]
 /* A node whose acknowledgement a joining disk needs, and which cannot give it; NODE_NONE if there is none. */
 static node_id_t unready_node(const struct context *context)
 {
-	for (node_id_t node = 1; node <= context->superblock.areas; node++) {
+	for (node_id_t node = 1; node <= context->superblock.slots; node++) {
 		const struct said_mirror *said = context_said(context, node);
 
 		if (node != context->node && peers_bar(context->peers, node) &&

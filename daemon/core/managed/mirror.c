@@ -343,7 +343,7 @@ static bool step_slot_io(struct mirror *mirror)
 		       disks_token(context, FOR_SLOT_WRITE)))
 		return true;
 	token = disks_read_token(context, FOR_HEADERS);
-	peers_read(context->peers, context->host, context->superblock.areas, TOKEN_LEG(token),
+	peers_read(context->peers, context->host, context->superblock.slots, TOKEN_LEG(token),
 		   disks_read_handle(context), token);
 	context_wake(context, context->area->retry_ns);
 	context_wake(context, context->peers->retry_ns);

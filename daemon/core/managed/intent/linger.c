@@ -66,7 +66,7 @@ static void remove_window(struct region_set *regions, struct window window)
 static void remove_resync_windows(const struct context *context, struct region_set *regions)
 {
 	remove_window(regions, context->area->header.lock);
-	for (node_id_t node = 1; node <= context->superblock.areas; node++) {
+	for (node_id_t node = 1; node <= context->superblock.slots; node++) {
 		const struct said_mirror *said = context_said(context, node);
 
 		if (said == NULL)

@@ -42,15 +42,15 @@ void failed_disk_advance(struct failed_disk *failed, const struct context *conte
 void failed_disk_found(struct failed_disk *failed, const struct context *context,
 		       const struct found_disk *disks, size_t count)
 {
-	struct superblock own = context->superblock, label;
+	struct superblock own = context->superblock, superblock;
 
 	own.self = own.source;
 	failed->next_ns = context->host->now_ns + PAUSE_NS;
 	failed->diverged[0] = '\0';
 	for (size_t i = 0; i < count; i++)
-		if (superblock_decode(disks[i].label, &label) == SUPERBLOCK_GOOD &&
-		    label.self != own.source &&
-		    uuid_equal(&label.legs[label.self].disk, &own.legs[label.self].disk) &&
-		    superblocks_diverge(&label, &own))
+		if (superblock_decode(disks[i].label, &superblock) == SUPERBLOCK_GOOD &&
+		    superblock.self != own.source &&
+		    uuid_equal(&superblock.legs[superblock.self].disk, &own.legs[superblock.self].disk) &&
+		    superblocks_diverge(&superblock, &own))
 			(void)snprintf(failed->diverged, sizeof(failed->diverged), "%s", disks[i].path);
 }

@@ -102,13 +102,14 @@ static bool tails_are_clear(const struct context *context)
 
 bool grow_advance(struct grow *grow)
 {
-	const struct superblock *label = &grow->context->superblock;
+	const struct superblock *superblock = &grow->context->superblock;
 
 	if (grow->state.now == GROW_RESCANNING && !search_rescan_is_pending(grow->context)) {
 		measure(grow);
 		return true;
 	}
-	if (grow->state.now == GROW_REQUESTED && label->size_bytes >= grow->regions * label->region_bytes)
+	if (grow->state.now == GROW_REQUESTED &&
+	    superblock->size_bytes >= grow->regions * superblock->region_bytes)
 		move(grow, GROW_RELOADING);
 	/* The administrator can use the new size on this node as soon as the command returns. */
 	if (grow->state.now != GROW_RELOADING || !devices_are_current(grow->devices))

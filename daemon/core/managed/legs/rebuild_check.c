@@ -70,7 +70,7 @@ static bool is_stored_member(const struct context *context, node_id_t node)
 /* Every slot is empty, recovered, or that of a member that still writes. */
 static bool all_slots_are_accounted_for(const struct context *context)
 {
-	for (node_id_t node = 1; node <= context->superblock.areas; node++) {
+	for (node_id_t node = 1; node <= context->superblock.slots; node++) {
 		const struct area_header *header = &context->peers->headers[node - 1];
 
 		if (header->state == AREA_EMPTY || peers_adopted(context->peers, node))
@@ -111,7 +111,7 @@ static enum rebuild_result read_bitmaps(struct rebuild_check *check)
 		if (!region_set_is_empty(&check->bitmaps.dirt))
 			return move(check, CHECK_IDLE);
 	}
-	if (node < context->superblock.areas) {
+	if (node < context->superblock.slots) {
 		bitmaps_begin(&check->bitmaps, node + 1);
 		return REBUILD_STEPPED;
 	}

@@ -22,7 +22,7 @@ static bool other_leg_is_failing(const struct context *context, unsigned leg)
 /* A node has deactivated the mirror with regions left to resync. */
 static bool slot_awaits_recovery(const struct context *context)
 {
-	for (node_id_t node = 1; node <= context->superblock.areas; node++)
+	for (node_id_t node = 1; node <= context->superblock.slots; node++)
 		if (context->peers->headers[node - 1].state == AREA_LEFT &&
 		    !nodes_is_recovered(context, node))
 			return true;

@@ -133,7 +133,7 @@ static const char *obstacle(const struct reservation *reservation)
 		return "this node has no quorum. Next: mirrorlogctl status";
 	if (holder != NODE_NONE && holder != context->node)
 		return waits_for_drain(context, holder, DRAIN_TOOL);
-	for (node_id_t node = 1; node <= context->superblock.areas && unreachable == NODE_NONE; node++)
+	for (node_id_t node = 1; node <= context->superblock.slots && unreachable == NODE_NONE; node++)
 		if (may_be_activating(context, node))
 			unreachable = node;
 	if (unreachable != NODE_NONE)
@@ -209,7 +209,7 @@ static bool serve_command(struct reservation *reservation)
 		return answer(reservation, 0, "");
 	if (restart_drain(reservation))
 		return true;
-	for (node_id_t node = 1; node <= context->superblock.areas; node++)
+	for (node_id_t node = 1; node <= context->superblock.slots; node++)
 		if (may_be_activating(context, node))
 			probes_start(context->host, node);
 	why = obstacle(reservation);

@@ -117,7 +117,7 @@ node_id_t rules_missing_node(const struct context *context)
 	enum leg_state proposed = context->superblock.proposal.state;
 	node_id_t leader = generation_node(context->superblock.generation);
 
-	for (node_id_t node = 1; node <= context->superblock.areas; node++)
+	for (node_id_t node = 1; node <= context->superblock.slots; node++)
 		if (peers_bar(context->peers, node) && !rules_has_acknowledged(context, node) &&
 		    (proposed == LEG_GOOD || !nodes_is_finished(context, node)))
 			return node;

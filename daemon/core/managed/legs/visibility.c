@@ -73,10 +73,10 @@ void visibility_found(struct visibility *visibility, const struct found_disk *di
 	visibility->retry_ns = context->host->now_ns + RETRY_NS;
 	visibility->result = MISFIT_MISSING;
 	for (size_t i = 0; i < count; i++) {
-		struct superblock label;
+		struct superblock superblock;
 
-		if (superblock_decode(disks[i].label, &label) != SUPERBLOCK_GOOD ||
-		    !uuid_equal(&label.legs[label.self].disk, &visibility->served_disk))
+		if (superblock_decode(disks[i].label, &superblock) != SUPERBLOCK_GOOD ||
+		    !uuid_equal(&superblock.legs[superblock.self].disk, &visibility->served_disk))
 			continue;
 		visibility->result = visibility->result != MISFIT_MISSING
 					 ? MISFIT_DUPLICATE

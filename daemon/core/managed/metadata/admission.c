@@ -180,7 +180,7 @@ static uint64_t watched_counts(const struct context *context, unsigned leg, bool
 	const struct heartbeats *disk = heartbeat_disk(context, leg);
 	uint64_t sum = 0;
 
-	for (node_id_t node = 1; disk != NULL && node <= context->superblock.areas; node++)
+	for (node_id_t node = 1; disk != NULL && node <= context->superblock.slots; node++)
 		if (is_watched(context, node))
 			sum += disk->nodes[node - 1].newest.count +
 			       (adds_hidden && disk->nodes[node - 1].hidden);
@@ -207,7 +207,7 @@ static bool twin_is_possible(const struct context *context)
 	for (unsigned leg = 0; leg < LEGS; leg++) {
 		const struct heartbeats *disk = heartbeat_disk(context, leg);
 
-		for (node_id_t node = 1; disk != NULL && node <= context->superblock.areas; node++)
+		for (node_id_t node = 1; disk != NULL && node <= context->superblock.slots; node++)
 			if (is_watched(context, node) && disk->nodes[node - 1].newest.active)
 				return true;
 	}

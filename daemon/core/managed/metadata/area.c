@@ -270,7 +270,7 @@ bool area_write(struct area *area, struct host *host, const struct superblock *l
 	effect->io.count = round.count;
 	effect->io.data = round.data;
 	if (area->wants_headers && read_disk != 0 && (disks[0] == read_disk || disks[1] == read_disk)) {
-		effect->io.after = peers_extent(label->areas);
+		effect->io.after = peers_extent(label->slots);
 		effect->io.after_disk = area->after_leg = disks[0] == read_disk ? 0 : 1;
 		host->header_reads++;
 	}

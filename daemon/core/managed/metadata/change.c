@@ -23,12 +23,12 @@ bool change_has_command(const struct context *context)
 	return context->change->command != 0;
 }
 
-static bool has_happened(const struct superblock *label, const struct leg_change *request)
+static bool has_happened(const struct superblock *superblock, const struct leg_change *request)
 {
-	enum leg_state state = label->legs[request->leg].state;
+	enum leg_state state = superblock->legs[request->leg].state;
 
 	/* The rebuild of a small mirror can be over before this node reads the superblock. */
-	return uuid_equal(&label->legs[request->leg].disk, &request->disk) &&
+	return uuid_equal(&superblock->legs[request->leg].disk, &request->disk) &&
 	       (state == request->state || (state == LEG_GOOD && request->state == LEG_BUILDING));
 }
 

@@ -106,7 +106,7 @@ static bool may_have_unreported_devices(const struct context *context, node_id_t
 
 static node_id_t find_node(const struct context *context, bool (*matches)(const struct context *, node_id_t))
 {
-	for (node_id_t node = 1; node <= context->superblock.areas; node++)
+	for (node_id_t node = 1; node <= context->superblock.slots; node++)
 		if (matches(context, node))
 			return node;
 	return NODE_NONE;
@@ -137,7 +137,7 @@ void degraded_advance(const struct context *context)
 	if (!nodes_others_are_running(context) && !degraded_is_overtaken(context) &&
 	    context_superblock_is_old(context))
 		context->said->generation = generation_decided(context->superblock.generation);
-	for (node_id_t node = 1; node <= context->superblock.areas; node++) {
+	for (node_id_t node = 1; node <= context->superblock.slots; node++) {
 		if (is_absent(context, node)) {
 			probes_start(host, node);
 			context_wake(context, host->probes[node - 1].started_ns + PROBE_NS);
@@ -152,7 +152,7 @@ bool degraded_awaits(const struct context *context, node_id_t node)
 	const struct host *host = context->host;
 
 	return (gives_up_disk(context) || (context->degraded->rival == node && !context->participates)) &&
-	       node <= context->superblock.areas && probes_is_pending(host, node) &&
+	       node <= context->superblock.slots && probes_is_pending(host, node) &&
 	       host->now_ns >= host->probes[node - 1].started_ns + PROBE_NS;
 }
 

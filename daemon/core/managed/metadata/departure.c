@@ -54,6 +54,6 @@ static void watch_node(const struct context *context, node_id_t node)
 
 void departure_advance(const struct context *context)
 {
-	for (node_id_t node = 1; node <= context->superblock.areas; node++)
+	for (node_id_t node = 1; node <= context->superblock.slots; node++)
 		watch_node(context, node);
 }

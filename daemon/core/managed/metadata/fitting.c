@@ -9,12 +9,13 @@
 struct fit fitting_check(const struct context *context, const struct uuid *id,
 			 const struct disk_traits *traits)
 {
-	const struct superblock *label = &context->superblock;
-	unsigned partner = uuid_equal(id, &label->legs[label->source].disk) ? superblock_target(label)
-									    : label->source;
+	const struct superblock *superblock = &context->superblock;
+	unsigned partner = uuid_equal(id, &superblock->legs[superblock->source].disk)
+			       ? superblock_target(superblock)
+			       : superblock->source;
 	const struct leg_disk *other = disks_get(context, partner);
 
-	return fit_check(label, traits, superblock_has_disk(label, id) ? FIT_MEMBER : FIT_NEW,
+	return fit_check(superblock, traits, superblock_has_disk(superblock, id) ? FIT_MEMBER : FIT_NEW,
 			 other->handle != 0 ? other->traits.sector_bytes : 0);
 }
 
@@ -113,16 +114,16 @@ const char *fitting_refusal(const struct context *context)
 
 bool fitting_advance(const struct context *context)
 {
-	const struct superblock *label = &context->superblock;
-	unsigned leg = superblock_target(label);
+	const struct superblock *superblock = &context->superblock;
+	unsigned leg = superblock_target(superblock);
 	const struct leg_disk *disk = disks_get(context, leg);
 	struct region_set lost = REGION_SET_EMPTY;
 
-	if (disk->fit.misfit != MISFIT_TOO_SMALL || label->legs[leg].state != LEG_OUT ||
+	if (disk->fit.misfit != MISFIT_TOO_SMALL || superblock->legs[leg].state != LEG_OUT ||
 	    !context_is_active(context))
 		return false;
-	region_set_add_range(&lost, fit_room_bytes(label, &disk->traits) / label->region_bytes,
-			     superblock_regions(label));
+	region_set_add_range(&lost, fit_room_bytes(superblock, &disk->traits) / superblock->region_bytes,
+			     superblock_regions(superblock));
 	area_add_dirt(context->area, &lost);
 	(void)area_hurry(context->area);
 	region_set_fini(&lost);

@@ -229,7 +229,7 @@ static void read_begin(const struct context *context, unsigned leg)
 	struct extent *extent = effect_memory(&context->host->effects, sizeof(*extent));
 	struct effect *effect = effect_add(&context->host->effects, EFFECT_READ,
 					   disks_leg_token(context, FOR_HEARTBEATS, leg));
-	node_id_t nodes = context->superblock.areas;
+	node_id_t nodes = context->superblock.slots;
 
 	/* Only a read of all blocks confirms a fault: the newest superblock may be in those of an unknown node. */
 	while (cycle->suspected.kind == DISK_INTACT && !node_has_blocks(context, nodes))
@@ -312,7 +312,7 @@ static struct disk_fault judge_by_receipts(const struct context *context, unsign
 
 	if (fault.kind == DISK_INTACT && inherited != DISK_INTACT)
 		return heartbeats_fault(&cycle->disk, inherited, context->node);
-	for (node_id_t node = 1; node <= context->superblock.areas && fault.kind == DISK_INTACT; node++)
+	for (node_id_t node = 1; node <= context->superblock.slots && fault.kind == DISK_INTACT; node++)
 		if (heartbeats_lack_count(&cycle->disk, node,
 					  &context->said->heartbeats[node - 1].said.receipts[leg]))
 			fault = heartbeats_fault(&cycle->disk, DISK_STALE, node);

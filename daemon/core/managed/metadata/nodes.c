@@ -57,7 +57,7 @@ static bool is_unreachable(const struct context *context, node_id_t node)
 
 node_id_t nodes_unreachable(const struct context *context, node_id_t first)
 {
-	for (node_id_t node = first; node <= context->superblock.areas; node++)
+	for (node_id_t node = first; node <= context->superblock.slots; node++)
 		if (is_unreachable(context, node))
 			return node;
 	return NODE_NONE;

@@ -127,12 +127,12 @@ const char *selection_choose_superblock(const struct context *context, const str
 	conflict = selection_conflict(context, disks, count);
 	if (conflict != NULL)
 		return conflict;
-	if (context->node > best->areas)
+	if (context->node > best->slots)
 		return effect_text(
 		    effects,
 		    "%s was created for nodes 1 to %u, and this is node %u. Give this node a nodeid in that "
 		    "range in corosync.conf. For more nodes, create a new mirror and copy the data to it",
-		    context->name, best->areas, context->node);
+		    context->name, best->slots, context->node);
 	return NULL;
 }
 

@@ -84,7 +84,7 @@ node_id_t unreadable_node(const struct context *context)
 {
 	const struct peers *peers = context->peers;
 
-	for (node_id_t node = 1; node <= context->superblock.areas; node++)
+	for (node_id_t node = 1; node <= context->superblock.slots; node++)
 		if (node != context->node && peers_unreadable(peers, node) && peers_bar(peers, node))
 			return node;
 	return NODE_NONE;
@@ -129,7 +129,7 @@ static void watch_headers(const struct context *context)
 
 	if (context->peers->unreadable == 0)
 		return;
-	for (node_id_t node = 1; node <= context->superblock.areas && context_is_in_use(context); node++)
+	for (node_id_t node = 1; node <= context->superblock.slots && context_is_in_use(context); node++)
 		if (node != context->node && unreadable_is_left_to_admission(context, node))
 			host_set_dead(host, node, context->peers->headers[node - 1].boot);
 	own = peers_unreadable(context->peers, host->config.node) && context_is_active(context);

@@ -85,7 +85,7 @@ static uint32_t other_nodes_in_use(const struct context *context)
 {
 	uint32_t nodes = 0;
 
-	for (node_id_t node = 1; node <= context->superblock.areas; node++)
+	for (node_id_t node = 1; node <= context->superblock.slots; node++)
 		if (node != context->node && peers_bar(context->peers, node))
 			nodes |= UINT32_C(1) << (node - 1);
 	return nodes;
@@ -112,9 +112,9 @@ static void read_slots(struct range_lock *lock)
 
 	lock->read_leg = TOKEN_LEG(effect->token);
 	lock->nodes_read = other_nodes_in_use(context);
-	extents[0] = peers_extent(context->superblock.areas);
+	extents[0] = peers_extent(context->superblock.slots);
 	effect->io.count = 1;
-	for (node_id_t node = 1; node <= context->superblock.areas; node++)
+	for (node_id_t node = 1; node <= context->superblock.slots; node++)
 		if (lock->nodes_read >> (node - 1) & 1)
 			extents[effect->io.count++] = marks_extent(lock, node);
 	effect->disks[0] = disks_read_handle(context);
@@ -130,7 +130,7 @@ static node_id_t writer_on_disk(const struct range_lock *lock, const uint8_t *by
 	uint32_t block = lock->window.first / REGIONS_IN_BLOCK;
 	node_id_t found = NODE_NONE;
 
-	for (node_id_t node = 1; node <= context->superblock.areas; node++) {
+	for (node_id_t node = 1; node <= context->superblock.slots; node++) {
 		struct region_set marks = REGION_SET_EMPTY;
 		bool marked;
 
@@ -205,7 +205,7 @@ static void give_way_to_rival(struct range_lock *lock, node_id_t rival)
 void range_lock_slots_read(struct range_lock *lock, bool allowed, const uint8_t *bytes, size_t size)
 {
 	const struct context *context = lock->context;
-	size_t headers = peers_extent(context->superblock.areas).size_bytes;
+	size_t headers = peers_extent(context->superblock.slots).size_bytes;
 	node_id_t on_disk, broadcast, rival;
 
 	if (bytes == NULL || size < headers || !allowed) {

@@ -86,7 +86,7 @@ static node_id_t choose_node(struct slot_recovery *recovery)
 {
 	const struct context *context = recovery->context;
 
-	for (node_id_t node = 1; node <= context->superblock.areas; node++) {
+	for (node_id_t node = 1; node <= context->superblock.slots; node++) {
 		uint64_t *abandoned_ns = &recovery->abandoned_ns[node - 1], due_ns;
 
 		if (!is_abandoned(context, node)) {
