@@ -194,7 +194,7 @@ static void source_that_is_lost_during_a_leg_change_is_named(void **state)
 
 	const struct status_mirror status = mirror_status(cluster, 1);
 
-	assert_contains(status.trouble.text, "cannot reach leg 0");
+	assert_contains(status.trouble.text, "leg 0 (/dev/sda), which no node can reach");
 	assert_advice(&status, "mirrorlogctl scan");
 	cluster_free(cluster);
 }
