@@ -120,6 +120,52 @@ static void leg_that_holds_a_write_is_named(void **state)
 	cluster_free(cluster);
 }
 
+static void rebuilding_leg_is_not_blamed_for_reads_from_the_source(void **state)
+{
+	const struct io_sample stuck = {.mirror.queues[IO_READS].in_flight = 1,
+					.legs[1].queues[IO_READS].in_flight = 1};
+	struct small_cluster *cluster = cluster_active_on(1);
+	const struct superblock label = label_on_disk(cluster, 0);
+
+	(void)state;
+	leg_changes(cluster, 1, LEG_OUT, &label.legs[1].disk);
+	copies_wait(cluster, true);
+	writes(cluster, 1, 0);
+	leg_changes(cluster, 1, LEG_BUILDING, &label.legs[1].disk);
+	sample_for(cluster, &stuck, 11000);
+	assert_int_equal(label_on_disk(cluster, 0).legs[1].state, LEG_BUILDING);
+	assert_int_equal(mirror_status(cluster, 1).state, MIRROR_FAILED);
+	assert_int_equal(mirror_status(cluster, 1).legs[1].fault, LEG_FAULT_NONE);
+	cluster_free(cluster);
+}
+
+static void drained_leg_is_not_blamed_for_reads_from_the_other_disk(void **state)
+{
+	const struct io_sample stuck = {.mirror.queues[IO_READS].in_flight = 1,
+					.legs[0].queues[IO_READS].in_flight = 1};
+	struct small_cluster *cluster = cluster_new(true);
+
+	(void)state;
+	activate(cluster, 1);
+	activate(cluster, 2);
+
+	const struct superblock label = label_on_disk(cluster, 0);
+	const struct command fail = leg_command(0, LEG_OUT, &label.legs[0].disk);
+
+	labels_wait(cluster, 2);
+	command_begins(cluster, 1, &fail);
+	pass_ms(cluster, 100);
+	assert_true(leg_is_suspended(cluster, 1, 0));
+	tables_wait(cluster, true);
+	leg_fails(cluster, 1, 1, true);
+	pass_ms(cluster, 10000);
+	assert_int_equal(last_plan_of(cluster, 1).legs[0].state, LEG_BUILDING);
+	sample_for(cluster, &stuck, 11000);
+	assert_int_equal(mirror_status(cluster, 1).state, MIRROR_FAILED);
+	assert_int_equal(mirror_status(cluster, 1).legs[0].wait_ns, 0);
+	cluster_free(cluster);
+}
+
 static void idle_mirror_finds_a_hung_disk_by_its_heartbeat(void **state)
 {
 	struct small_cluster *cluster = cluster_active_on(1);
@@ -356,6 +402,8 @@ int main(void)
 	    cmocka_unit_test(wait_continues_across_a_reconnect_during_a_suspend),
 	    cmocka_unit_test(wait_continues_until_presuspend_arrives),
 	    cmocka_unit_test(leg_that_holds_a_write_is_named),
+	    cmocka_unit_test(rebuilding_leg_is_not_blamed_for_reads_from_the_source),
+	    cmocka_unit_test(drained_leg_is_not_blamed_for_reads_from_the_other_disk),
 	    cmocka_unit_test(idle_mirror_finds_a_hung_disk_by_its_heartbeat),
 	    cmocka_unit_test(last_leg_that_fails_writes_is_a_failure),
 	    cmocka_unit_test(last_leg_that_is_gone_is_a_failure_without_any_write),
