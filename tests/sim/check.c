@@ -304,12 +304,17 @@ static bool is_locked(const struct truth *truth, region_t region)
 	return false;
 }
 
-/* The kernel has one thread for all writes of a mirror (hazard R10), so they wait with one into a locked window. */
+/*
+ * The kernel has one thread for all writes of a mirror (hazard R10), so they wait with one into a locked window. In the single
+ * device of release 0.2, reads pass through that thread too.
+ */
 static bool waits_for_lock(const struct truth *truth, const struct sim_node *node, const struct user_bio *bio)
 {
+	bool is_queued = bio->type != KERNEL_READ || tables_are_single(node, bio->mirror);
+
 	for (const struct user_bio *first = node->bios; first < node->bios + SIM_BIOS; first++)
 		if ((first == bio || (first->id && first->mirror == bio->mirror &&
-				      first->type != KERNEL_READ && bio->type != KERNEL_READ)) &&
+				      first->type != KERNEL_READ && is_queued)) &&
 		    is_locked(truth, truth->mirror->watched[first->watched]))
 			return true;
 	return false;

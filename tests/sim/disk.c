@@ -683,6 +683,7 @@ static void block_land(struct sim *sim, const struct disk_io *io, unsigned which
 		return;
 	trace_records(sim, io, which, all ? "lands on" : "lands in part on");
 	disk->label_known = false;
+	disk->unread_by = UINT32_MAX;
 	request_rate_note_change(sim, 0);
 	if (!is_repeated && memcmp(block, disk->metadata + offset_bytes, SECTOR_BYTES) == 0)
 		truth_write_lands(sim, io->node, io->mirror, block);
@@ -710,6 +711,8 @@ static void sectors_move(struct sim *sim, struct disk_io *io, unsigned which, bo
 		}
 	if (io->type == EFFECT_WRITE)
 		check_written(sim, disk, io);
+	else if (all && io->extents[0].offset_bytes == 0 && !is_heartbeat_read(io->extents))
+		request_rate_note_read(sim, io->node, disk);
 }
 
 static void io_free(struct sim *sim, struct disk_io *io)

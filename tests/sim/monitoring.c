@@ -14,7 +14,34 @@ static uint64_t watching_since_ns(const struct sim_node *node)
 	return later(node->started_ns, node->paused_until_ns);
 }
 
-static void take_sample(const struct sim *sim, const struct sim_node *node, unsigned mirror, uint64_t at_ns)
+static uint64_t earlier(uint64_t a_ns, uint64_t b_ns)
+{
+	return a_ns != 0 && a_ns < b_ns ? a_ns : b_ns;
+}
+
+/*
+ * Known limits: a suspended device counts as waiting. And the statistics do not tell the requests that a suspend has completed from
+ * those that it has requeued, so the requests that follow inherit the wait.
+ */
+static void track_waits(struct sim_node *node, unsigned mirror, bool is_suspended, uint64_t at_ns)
+{
+	struct sim_device *device = &node->devices[mirror];
+	uint64_t inherited_ns;
+
+	is_suspended |= device->helpers && (device->helpers->reloads || device->helpers->plan.suspended);
+	if (is_suspended)
+		device->suspend_ns = at_ns;
+	inherited_ns = device->suspend_ns >= device->sampled_ns ? device->earliest_ns : 0;
+	device->sampled_ns = at_ns;
+	device->earliest_ns = is_suspended ? earlier(inherited_ns, at_ns) : 0;
+	for (struct user_bio *bio = node->bios; bio < node->bios + SIM_BIOS; bio++)
+		if (bio->id && bio->mirror == mirror) {
+			bio->earliest_ns = earlier(inherited_ns, bio->earliest_ns);
+			device->earliest_ns = earlier(device->earliest_ns, bio->earliest_ns);
+		}
+}
+
+static void take_sample(const struct sim *sim, struct sim_node *node, unsigned mirror, uint64_t at_ns)
 {
 	const struct sim_device *device = &node->devices[mirror];
 	bool at_start = (sim->options.seed + node->id) % 2;
@@ -23,6 +50,7 @@ static void take_sample(const struct sim *sim, const struct sim_node *node, unsi
 
 	for (unsigned leg = 0; leg < LEGS; leg++)
 		sample.legs[leg] = sample_device(node->kernel, device->legs[leg], true, at_start);
+	track_waits(node, mirror, sample.mirror.suspended, at_ns);
 	core_take_sample(node->core, at_ns, &sim->mirrors[mirror].label.mirror, &sample);
 }
 
@@ -73,10 +101,9 @@ static bool has_hung_lately(const struct sim *sim, const struct uuid *disk, uint
 /* Even without faults a disk may take several seconds, and other waits can add to that. */
 static bool has_long_wait(const struct sim_node *node, unsigned mirror, uint64_t at_ns)
 {
-	for (const struct user_bio *bio = node->bios; bio < node->bios + SIM_BIOS; bio++)
-		if (bio->id && bio->mirror == mirror && at_ns >= bio->begun_ns + IO_OUTAGE_NS)
-			return true;
-	return false;
+	uint64_t earliest_ns = node->devices[mirror].earliest_ns;
+
+	return earliest_ns != 0 && at_ns >= earliest_ns + IO_OUTAGE_NS;
 }
 
 /*
@@ -130,8 +157,7 @@ void monitoring_advance(struct sim *sim, uint64_t until_ns)
 	uint64_t at_ns;
 
 	while (sample_clock_tick(&sim->sample_clock, until_ns, &at_ns))
-		for (const struct sim_node *node = &sim->nodes[1]; node <= &sim->nodes[sim->node_count];
-		     node++)
+		for (struct sim_node *node = &sim->nodes[1]; node <= &sim->nodes[sim->node_count]; node++)
 			for (unsigned i = 0;
 			     i < sim->mirror_count && node->core && node->paused_until_ns < at_ns; i++) {
 				take_sample(sim, node, i, at_ns);

@@ -123,8 +123,9 @@ struct sim_disk {
 	struct block blocks[SIM_WATCHED][SIM_BLOCKS];
 	uint32_t broken, unflushable; /* nodes (by bit) whose I/O, whose flushes fail */
 	uint32_t missed_by;	      /* nodes (by bit) whose last search could not read it */
-	bool troubled;		      /* has failed in any way */
-	bool forgetful;		      /* says so once, and has lost what was in its cache */
+	uint32_t unread_by; /* nodes (by bit) that have not read its superblocks since they changed */
+	bool troubled;	    /* has failed in any way */
+	bool forgetful;	    /* says so once, and has lost what was in its cache */
 	bool cache;
 	struct cache_loss loss;
 	uint64_t error_ns[SIM_NODES + 1]; /* when each node last got an error from it; 0: never */
@@ -243,6 +244,7 @@ struct user_bio {
 	unsigned mirror, watched, block;
 	bool fua;
 	uint64_t visible_ns;	      /* from when the status must count its wait */
+	uint64_t earliest_ns;	      /* from when the status may count it */
 	uint64_t begun_ns, waited_ns; /* while nothing excuses it */
 	uint64_t served_ns;	      /* of its device when it began */
 	uint64_t stalled_ns;	      /* while guarantee 9 applies */
@@ -281,6 +283,9 @@ struct sim_device {
 	uint64_t old_daemon;	 /* whose helpers build the single device of release 0.2; 0: none */
 	uint64_t built_by;	 /* the last daemon to see a table helper of its own end */
 	uint64_t false_drain_ns; /* that daemon has no top device to reload, but its core believes so */
+	uint64_t suspend_ns;	 /* when it was last seen suspended, or on the way there */
+	uint64_t sampled_ns;	 /* when its statistics were last read */
+	uint64_t earliest_ns; /* from when the status may count a wait, as of that sample; 0: nothing waits */
 	unsigned bios;
 	bool handed_over;   /* by the last daemon */
 	uint8_t note[1024]; /* that it has left; a longer one is cut short */
@@ -610,6 +615,7 @@ void disk_node_dies(struct sim *sim, unsigned node);
 void disk_power_cut(struct sim *sim);
 
 /* tables.c */
+bool tables_are_single(const struct sim_node *node, unsigned mirror); /* as release 0.2 builds them */
 void tables_plan(struct sim *sim, unsigned node, const struct effect *effect);
 void tables_event(struct sim *sim, const struct sim_event *event);
 void tables_command_done(struct sim *sim, unsigned node, const struct kernel_output *out);
@@ -692,6 +698,7 @@ void advice_look(struct sim *sim);
 void request_rate_note_change(struct sim *sim, unsigned node); /* 0: for all nodes */
 void request_rate_note_slow_io(struct sim *sim, unsigned node, uint64_t delay_ns);
 void request_rate_note_search(struct sim *sim, unsigned node, struct sim_disk *disk);
+void request_rate_note_read(struct sim *sim, unsigned node, struct sim_disk *disk); /* of all superblocks */
 void request_rate_count(struct sim *sim, unsigned node, unsigned mirror);
 
 /* monitoring.c */

@@ -156,6 +156,11 @@ static int writer_of(const struct sim_node *node, const struct sim_device *devic
 	return device->logged;
 }
 
+bool tables_are_single(const struct sim_node *node, unsigned mirror)
+{
+	return writer_of(node, &node->devices[mirror]) == node->devices[mirror].number;
+}
+
 static bool is_running(struct kernel_device info)
 {
 	return info.live && !info.suspended;
@@ -382,6 +387,8 @@ static void helper_run(struct sim *sim, struct sim_node *node, unsigned mirror)
 		return;
 	work.plan = &helper->plan;
 	work.helper = helper;
+	if (helper->reloads || helper->plan.suspended)
+		device->suspend_ns = sim->now_ns;
 	for (const struct step *steps = steps_of(&helper->plan); steps[helper->step].run; helper->step++)
 		switch (steps[helper->step].run(&work, steps[helper->step].which)) {
 		case STEP_SKIPPED: break;

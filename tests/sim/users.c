@@ -75,6 +75,7 @@ bool users_io(struct sim *sim, unsigned number, unsigned mirror, unsigned watche
 				 .block = block,
 				 .fua = submit.fua,
 				 .visible_ns = sim->now_ns,
+				 .earliest_ns = sim->now_ns,
 				 .served_ns = device->served_ns,
 				 .begun_ns = sim->now_ns};
 	if (type != KERNEL_FLUSH)
