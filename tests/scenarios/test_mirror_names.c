@@ -136,6 +136,20 @@ static void interrupted_rename_is_decided_by_the_next_activation(void **state)
 	assert_string_equal(label_on_disk(*state, 0).name, MIRROR);
 }
 
+static void interrupted_rename_of_a_converted_mirror_is_decided_too(void **state)
+{
+	uint64_t generation;
+
+	activate(*state, 1);
+	pass_ms(*state, 5000);
+	deactivate(*state, 1);
+	assert_true(generation_has_epoch(label_on_disk(*state, 0).generation));
+	interrupted_rename_is_decided_by_the_next_activation(state);
+	generation = label_on_disk(*state, 0).generation;
+	pass_ms(*state, 5000);
+	assert_int_equal(label_on_disk(*state, 0).generation, generation);
+}
+
 static void restarted_daemon_keeps_the_name_of_the_devices(void **state)
 {
 	activate(*state, 1);
@@ -177,6 +191,7 @@ int main(void)
 	    TEST(name_and_uuid_at_once_make_one_mirror),
 	    TEST(name_of_an_active_mirror_is_not_taken_twice),
 	    TEST(interrupted_rename_is_decided_by_the_next_activation),
+	    TEST(interrupted_rename_of_a_converted_mirror_is_decided_too),
 	    TEST(restarted_daemon_keeps_the_name_of_the_devices),
 	    TEST(interrupted_activation_continues_beside_a_foreign_disk),
 	};

@@ -2,6 +2,7 @@
 #include "daemon/core/managed/metadata/superblock.h"
 
 #include <stdio.h>
+#include <string.h>
 #include <syslog.h>
 
 #include "daemon/core/managed/metadata/disks.h"
@@ -80,10 +81,14 @@ struct ballots superblock_ballots(const struct context *context, leg_set_t legs)
 
 bool superblock_is_unfinished(const struct context *context)
 {
-	for (unsigned leg = 0; leg < LEGS; leg++)
-		if (context_shares_epoch(context, context->reader->reads[leg].ballots.accepted.ballot) &&
-		    context->superblock.legs[leg].state == LEG_GOOD)
+	for (unsigned leg = 0; leg < LEGS; leg++) {
+		const struct leg_read *read = &context->reader->reads[leg];
+
+		if (context->superblock.legs[leg].state == LEG_GOOD &&
+		    (context_shares_epoch(context, read->ballots.accepted.ballot) ||
+		     (generation_has_epoch(read->misnamed) && context_shares_epoch(context, read->misnamed))))
 			return true;
+	}
 	return false;
 }
 
@@ -231,6 +236,10 @@ void superblock_read_ended(const struct context *context, unsigned leg, const ui
 	if (read->failed)
 		return;
 	read->ballots = ballots;
+	read->misnamed = strcmp(found.name, context->superblock.name) != 0 &&
+				 found.generation == context->superblock.generation
+			     ? found.generation
+			     : 0;
 	disks_note_read(context, leg, read->begun_ns);
 	superblock_learn(context, &found);
 }

@@ -19,6 +19,8 @@ struct leg_read {
 	bool failed;
 	struct uuid disk;
 	struct ballots ballots; /* by the last read that has not */
+	uint64_t
+	    misnamed; /* the generation that it found, if that has another name than this node's; otherwise 0 */
 };
 
 struct superblock_reader {
@@ -51,7 +53,7 @@ bool superblock_is_read_back(const struct context *context, unsigned leg);
 /* The ballots of this node's epoch on these legs, by their last reads. `highest` is also that of a later epoch. */
 struct ballots superblock_ballots(const struct context *context, leg_set_t legs);
 
-/* A leg in sync has an accept record of this node's epoch. */
+/* In this node's epoch, a leg in sync has an accept record, or another name after an interrupted `rename`. */
 bool superblock_is_unfinished(const struct context *context);
 
 /* The nodes, by bit, that have a ballot of `activate --degraded` in the newest epoch of some member. */
