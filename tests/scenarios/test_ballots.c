@@ -249,7 +249,7 @@ static void a_commanded_failure_is_aborted_if_the_kept_leg_loses_its_cache(void 
 	pass_ms(cluster, 100);
 	flush_fails(cluster, 2, 0);
 	tables_wait(cluster, false);
-	pass_ms(cluster, 30000);
+	pass_ms(cluster, 1500); /* the opposite ballot would come later, and stop node 1 */
 	assert_int_equal(state_on(cluster, 1, 1), LEG_GOOD);
 	assert_int_equal(state_on(cluster, 1, 0), LEG_OUT);
 	cluster_free(cluster);
