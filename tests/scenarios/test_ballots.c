@@ -383,6 +383,36 @@ static void a_node_that_has_not_voted_can_still_keep_that_leg(void **state)
 	}
 }
 
+/* The new daemon is pledged to leg 1, although its slot shows no vote. It could not save a write that only disk 0 keeps. */
+static void a_restart_resumes_no_leg_outside_the_pledge(void **state)
+{
+	struct small_cluster *cluster = cluster_of(2);
+
+	(void)state;
+	labels_wait(cluster, 2);
+	begin_failure(cluster, 1, 0);
+	pass_ms(cluster, 100);
+	flushes_wait(cluster, true);
+	labels_wait(cluster, NODE_NONE);
+	labels_come(cluster);
+	pass_ms(cluster, 100);
+	assert_true(leg_is_suspended(cluster, 2, 0));
+	node_kill_daemon(cluster, 2);
+	assert_int_not_equal(header_on_disk(cluster, 1, 2).vote, label_on_disk(cluster, 1).generation);
+	tables_wait(cluster, true);
+	node_start(cluster, 2, false);
+	pass_ms(cluster, 100);
+	assert_false(last_plan_of(cluster, 2).replace);
+	assert_true(last_plan_of(cluster, 2).legs[0].suspended);
+	tables_wait(cluster, false);
+	flushes_wait(cluster, false);
+	flushes_end(cluster);
+	pass_ms(cluster, 5000);
+	assert_int_equal(state_on(cluster, 1, 0), LEG_OUT);
+	writes(cluster, 2, 5);
+	cluster_free(cluster);
+}
+
 /* Nodes 1 and 2 have voted to fail leg 0 when disk 1 dies. They stop for node 3, with a table that needs no read of that disk. */
 static void a_voter_stops_with_the_leg_that_a_later_ballot_keeps(void **state)
 {
@@ -873,6 +903,7 @@ int main(void)
 	    cmocka_unit_test(an_abort_does_not_wait_for_the_hanging_leg_that_was_to_fail),
 	    cmocka_unit_test(a_voter_does_not_keep_the_leg_that_it_has_given_up),
 	    cmocka_unit_test(a_node_that_has_not_voted_can_still_keep_that_leg),
+	    cmocka_unit_test(a_restart_resumes_no_leg_outside_the_pledge),
 	    cmocka_unit_test(a_voter_stops_with_the_leg_that_a_later_ballot_keeps),
 	    cmocka_unit_test(an_activation_is_bound_by_open_ballots),
 	    cmocka_unit_test(a_node_that_has_stopped_does_not_lead),

@@ -20,7 +20,7 @@ bool plan_matches_leg(const struct context *context, const struct table_plan *ap
  * mirror is reloaded (hazards K5 and K9).
  *
  * A failing leg is suspended with the table that it has, because the kernel loads none for a dead disk. But inherited devices may
- * have the tables of a much older superblock, so this daemon first tries to replace those.
+ * have the tables of a much older superblock, so this daemon first tries to replace those, unless its pledge excludes the leg.
  */
 static bool suspends_leg(const struct context *context, const struct table_plan *applied, bool last_failed,
 			 unsigned leg)
@@ -29,10 +29,12 @@ static bool suspends_leg(const struct context *context, const struct table_plan 
 
 	if (disks_is_rejected(context, leg))
 		return true;
-	/* This node may have voted to give it up in this epoch. */
-	if (proposal->wanted && proposal->leg != leg)
-		return !leg_set_has(pledge_legs(context), leg) && context_legs_are_in_sync(context);
 	if (!proposal->wanted)
+		return false;
+	/* This node may have voted to give it up in this epoch. */
+	if (!leg_set_has(pledge_legs(context), leg) && context_legs_are_in_sync(context))
+		return true;
+	if (proposal->leg != leg)
 		return false;
 	/* The source cannot leave during a log reconnect (hazard K2), and only a reload may end that. So this node does not vote yet. */
 	if (leg == context->superblock.source && context->area->header.reconnect_open &&
