@@ -114,6 +114,22 @@ static void a_restarted_daemon_loses_the_node_that_confirmed_its_epoch(void **st
 	cluster_free(cluster);
 }
 
+/* Its incarnation cannot continue, so it must suspend the mirror, although it can load no table for leg 1. */
+static void a_restarted_daemon_lacks_a_disk_and_its_slot_header(void **state)
+{
+	struct small_cluster *cluster = cluster_active_on(1);
+
+	(void)state;
+	node_kill_daemon(cluster, 1);
+	leg_fails(cluster, 1, 1, true);
+	block_becomes_unreadable(cluster, 0, superblock_header_offset(1));
+	node_start(cluster, 1, false);
+	pass_ms(cluster, 60000);
+	assert_true(last_plan_of(cluster, 1).suspended);
+	assert_continues_on(cluster, 1, 0);
+	cluster_free(cluster);
+}
+
 /* Node 2 reaches the kept leg, but may not lead: it is still activating, and cannot read the other one. */
 static void an_activation_that_lacks_a_disk_steps_back_for_the_command(void **state)
 {
@@ -151,6 +167,7 @@ int main(void)
 	    cmocka_unit_test(a_restarted_daemon_has_the_leg_that_the_only_voter_has_lost),
 	    cmocka_unit_test(the_command_waits_for_a_node_that_can_neither_vote_nor_stop),
 	    cmocka_unit_test(a_restarted_daemon_loses_the_node_that_confirmed_its_epoch),
+	    cmocka_unit_test(a_restarted_daemon_lacks_a_disk_and_its_slot_header),
 	    cmocka_unit_test(an_activation_that_lacks_a_disk_steps_back_for_the_command),
 	};
 

@@ -116,6 +116,13 @@ static bool disks_are_available(const struct context *context, const struct tabl
 	return true;
 }
 
+/* Then the mirror can be suspended without a new table for any leg. */
+static bool inherited_legs_run(const struct context *context)
+{
+	return context->devices.now == DEVICES_UNVERIFIED &&
+	       context->legs_ran == superblock_in_sync(&context->superblock);
+}
+
 /* While the tables may not change, a rejected leg is still suspended. */
 static bool stop_rejected_legs(const struct context *context, const struct table_plan *applied,
 			       struct table_plan *ret_plan)
@@ -170,6 +177,9 @@ bool plan_make(const struct context *context, const struct table_plan *applied, 
 	if (ret_plan->suspended && label->proposal.wanted && label->proposal.state == LEG_OUT &&
 	    !leg_stays_current(context))
 		drain_leg(ret_plan, label->proposal.leg);
+	if (ret_plan->suspended && !disks_are_available(context, ret_plan) && inherited_legs_run(context))
+		for (unsigned leg = 0; leg < LEGS; leg++)
+			ret_plan->legs[leg].suspended = true; /* with the tables that they have */
 	return disks_are_available(context, ret_plan);
 }
 
