@@ -188,7 +188,8 @@ struct event {
 		struct {
 			bool
 			    has_io; /* in flight: to a disk after its EFFECT_CLOSE, or from a former daemon */
-			bool tool_runs; /* a mirrorlogctl of this node has the mirror's lock */
+			bool tool_runs;	       /* a mirrorlogctl of this node has the mirror's lock */
+			uint32_t major, minor; /* of one closed disk that has such I/O; 0:0 if not known */
 		} idle;
 		struct command command;
 		const struct external_start *start;

@@ -100,6 +100,18 @@ static void io_to_a_former_disk_delays_the_command_until_it_ends(void **state)
 	expect_granted(*state, 1);
 }
 
+static void io_that_multipath_has_queued_for_a_former_disk_is_failed(void **state)
+{
+	uint64_t before = work_of(*state).effects[EFFECT_FAIL_QUEUED];
+
+	former_disk_has_io(*state, 2, true);
+	reserve_begins(*state, 1);
+	pass_ms(*state, 5000);
+	assert_in_range(work_of(*state).effects[EFFECT_FAIL_QUEUED] - before, 1, 3);
+	former_disk_has_io(*state, 2, false);
+	expect_granted(*state, 1);
+}
+
 static void io_of_a_node_that_has_deactivated_counts(void **state)
 {
 	former_disk_has_io(*state, 2, true);
@@ -307,6 +319,7 @@ int main(void)
 	const struct CMUnitTest tests[] = {
 	    TEST(reservation_is_decided_without_suspending_writes),
 	    TEST(io_to_a_former_disk_delays_the_command_until_it_ends),
+	    TEST(io_that_multipath_has_queued_for_a_former_disk_is_failed),
 	    TEST(io_of_a_node_that_has_deactivated_counts),
 	    TEST(holder_drains_again_without_another_ballot),
 	    cmocka_unit_test(table_that_still_maps_the_disk_delays_the_command),

@@ -7,7 +7,8 @@
 #include "daemon/core/backoff.h"
 #include "daemon/core/managed/legs/reservation.h"
 
-#define POLL_NS (20 * NS_PER_MS)
+#define POLL_NS	       (20 * NS_PER_MS)
+#define FAIL_QUEUED_NS (2 * CORE_NS_PER_S)
 
 static void drain_free(struct drain *drain)
 {
@@ -37,6 +38,24 @@ static void add_if_new(struct drains *drains, const struct record_reservation *r
 	LIST_INSERT_HEAD(&drains->list, drain, entry);
 }
 
+/* A multipath map without paths queues again once its leg is out, so a late request would hold up every command (hazard K11). */
+static void fail_queued(struct drain *drain, struct host *host, const struct mirror *mirror)
+{
+	char id[UUID_TEXT_BYTES];
+	struct effect *effect;
+
+	if (drain->major == 0 || host->config.hang_timeout_ns == NEVER_NS ||
+	    host->now_ns < drain->fail_queued_ns)
+		return;
+	uuid_format(&drain->reply.mirror, id);
+	effect = effect_add(&host->effects, EFFECT_FAIL_QUEUED, 0);
+	effect->queued.name = effect_text(&host->effects, "%s",
+					  mirror == NULL ? id : mirror_context(mirror)->name);
+	effect->queued.major = drain->major;
+	effect->queued.minor = drain->minor;
+	drain->fail_queued_ns = host->now_ns + FAIL_QUEUED_NS;
+}
+
 /* The I/O in flight is checked last, when no more can begin. */
 static uint64_t advance(struct drains *drains, struct drain *drain, struct host *host,
 			const struct mirror_list *mirrors)
@@ -54,6 +73,7 @@ static uint64_t advance(struct drains *drains, struct drain *drain, struct host 
 	}
 	if (host->now_ns < drain->poll_ns)
 		return drain->poll_ns;
+	fail_queued(drain, host, mirror);
 	drain->token = drains->last_token = drains->last_token % UINT32_MAX + 1;
 	effect_add(&host->effects, EFFECT_CHECK_IDLE, drain->token)->idle_mirror = drain->reply.mirror;
 	return NEVER_NS;
@@ -93,6 +113,8 @@ void drains_checked(struct drains *drains, const struct host *host, const struct
 		return;
 	mirror = mirror_by_id(mirrors, &drain->reply.mirror);
 	drain->token = 0;
+	drain->major = event->idle.major;
+	drain->minor = event->idle.minor;
 	drain->poll_ns = backoff_next_ns(&drain->polling_since_ns, host->now_ns, POLL_NS);
 	if (event->idle.has_io)
 		drain->reply.state = DRAIN_IO;

@@ -16,6 +16,8 @@ struct drain {
 	uint64_t generation;
 	uint32_t token; /* of the EFFECT_CHECK_IDLE in progress; 0: none */
 	uint64_t poll_ns, polling_since_ns;
+	uint32_t major, minor;	 /* the disk that had I/O at the last check; major 0: none */
+	uint64_t fail_queued_ns; /* not again before then */
 };
 
 struct drains {

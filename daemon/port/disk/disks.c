@@ -349,8 +349,11 @@ static void check_idle(struct disks *disks, const struct effect *effect)
 				      .idle = {.has_io = io_lock_mirror_is_foreign(&lock),
 					       .tool_runs = tool_lock_is_held(lock.run_dir, &lock.mirror)}};
 	LIST_FOREACH (disk, &disks->list, entry)
-		if (disk->closed && disk->users > 0 && uuid_equal(&disk->set->mirror, &lock.mirror))
+		if (disk->closed && disk->users > 0 && uuid_equal(&disk->set->mirror, &lock.mirror)) {
 			check->event.idle.has_io = true;
+			check->event.idle.major = disk->labelled.major;
+			check->event.idle.minor = disk->labelled.minor;
+		}
 	worker_hub_post(disks->hub, &check->job);
 }
 
