@@ -42,17 +42,13 @@ static void add_if_new(struct drains *drains, const struct record_reservation *r
 static void fail_queued(struct drain *drain, struct host *host, const struct mirror *mirror)
 {
 	char id[UUID_TEXT_BYTES];
-	struct effect *effect;
 
 	if (drain->major == 0 || host->config.hang_timeout_ns == NEVER_NS ||
 	    host->now_ns < drain->fail_queued_ns)
 		return;
 	uuid_format(&drain->reply.mirror, id);
-	effect = effect_add(&host->effects, EFFECT_FAIL_QUEUED, 0);
-	effect->queued.name = effect_text(&host->effects, "%s",
-					  mirror == NULL ? id : mirror_context(mirror)->name);
-	effect->queued.major = drain->major;
-	effect->queued.minor = drain->minor;
+	effect_fail_queued(&host->effects, mirror == NULL ? id : mirror_context(mirror)->name, drain->major,
+			   drain->minor);
 	drain->fail_queued_ns = host->now_ns + FAIL_QUEUED_NS;
 }
 

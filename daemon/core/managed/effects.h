@@ -35,6 +35,9 @@ void *effect_memory(struct effect_list *list, size_t size_bytes);
 /* Answer a command, and forget that it waits; nothing when `*token` is 0. */
 void effect_answer(struct effect_list *list, uint64_t *token, int error, const char *text);
 
+/* EFFECT_FAIL_QUEUED for a disk of the mirror with that name. */
+void effect_fail_queued(struct effect_list *list, const char *name, uint32_t major, uint32_t minor);
+
 /* A text that lives as long as the effects of this step. */
 const char *effect_text(struct effect_list *list, const char *format, ...)
     __attribute__((format(printf, 2, 3)));

@@ -41,11 +41,8 @@ static enum suspicion suspicion_of(const struct context *context, unsigned leg)
 
 static void fail_queued(const struct context *context, unsigned leg)
 {
-	struct effect *effect = effect_add(&context->host->effects, EFFECT_FAIL_QUEUED, 0);
-
-	effect->queued.name = effect_text(&context->host->effects, "%s", context->name);
-	effect->queued.major = disks_get(context, leg)->major;
-	effect->queued.minor = disks_get(context, leg)->minor;
+	effect_fail_queued(&context->host->effects, context->name, disks_get(context, leg)->major,
+			   disks_get(context, leg)->minor);
 }
 
 static void watch_leg(const struct context *context, unsigned leg, struct suspect *suspect)
