@@ -394,6 +394,25 @@ static void write_errors_of_the_last_leg_count_whoever_returns_them(void **state
 	cluster_free(cluster);
 }
 
+static void suspended_table_does_not_renew_its_errors(void **state)
+{
+	struct small_cluster *cluster = cluster_active_on(2);
+
+	(void)state;
+	leg_fails(cluster, 0, 2, true);
+	leg_fails(cluster, 1, 1, true);
+	(void)ask(cluster, 1, ULOG_FLUSH, 5);
+	pass_ms(cluster, 30000);
+	assert_false(mirror_status(cluster, 2).active);
+	health_is(cluster, 2, "DR");
+	assert_true(mirror_status(cluster, 2).io_errors);
+	pass_ms(cluster, 30000);
+	health_is(cluster, 2, "DR");
+	health_is(cluster, 2, "AA");
+	assert_false(mirror_status(cluster, 2).io_errors);
+	cluster_free(cluster);
+}
+
 int main(void)
 {
 	const struct CMUnitTest tests[] = {
@@ -416,6 +435,7 @@ int main(void)
 	    cmocka_unit_test(mismatch_outlasts_re_add_but_not_replace),
 	    cmocka_unit_test(errors_are_read_before_another_program_ends_a_table),
 	    cmocka_unit_test(write_errors_of_the_last_leg_count_whoever_returns_them),
+	    cmocka_unit_test(suspended_table_does_not_renew_its_errors),
 	};
 
 	return cmocka_run_group_tests(tests, NULL, NULL);

@@ -416,12 +416,19 @@ static bool has_usable_leg(const struct devices *devices)
 	return false;
 }
 
-/* The last status of a table that is ending counts, too. */
+static bool status_shows_failed_io(const struct devices *devices)
+{
+	return (devices->health.legs[0] != 0 && !has_usable_leg(devices)) || devices_reads_fail(devices);
+}
+
+/* The last status of a table that is ending counts, too. A suspended one only repeats its errors. */
 void devices_health_arrived(struct devices *devices, const struct mirror_health *letters, bool requested)
 {
+	bool repeats = devices->context->devices.now == DEVICES_SUSPENDED && status_shows_failed_io(devices);
+
 	devices->health = *letters;
 	devices->health_replies += requested;
-	if ((letters->legs[0] != 0 && !has_usable_leg(devices)) || devices_reads_fail(devices))
+	if (status_shows_failed_io(devices) && !repeats)
 		devices->errors_ns = devices->context->host->now_ns;
 	for (unsigned leg = 0; leg < LEGS; leg++)
 		if (devices_leg_fails_writes(devices, leg))
