@@ -123,6 +123,51 @@ static void repeated_ctr_is_answered_while_the_source_has_failed(void **state)
 	cluster_free(cluster);
 }
 
+static void source_is_lost_in_a_reconnect(struct small_cluster *cluster, bool reboots)
+{
+	activate(cluster, 1);
+	pass_ms(cluster, 1000);
+	table_begins_to_reconnect(cluster, 1);
+	node_kill_daemon(cluster, 1);
+	leg_fails(cluster, 0, NODE_NONE, true);
+	node_start(cluster, 1, reboots);
+	pass_ms(cluster, 60000);
+	assert_int_equal(label_on_disk(cluster, 1).legs[0].state, LEG_GOOD);
+}
+
+static void give_up_source(struct small_cluster *cluster)
+{
+	const struct command degraded = {.type = COMMAND_ACTIVATE, .name = MIRROR, .degraded = true};
+
+	assert_int_equal(command(cluster, 1, &degraded, NULL), 0);
+	pass_ms(cluster, 1000);
+	assert_int_equal(label_on_disk(cluster, 1).legs[0].state, LEG_OUT);
+	writes(cluster, 1, 5);
+	cluster_free(cluster);
+}
+
+static void source_that_is_lost_in_a_reconnect_can_be_given_up(void **state)
+{
+	struct small_cluster *cluster = cluster_new(true);
+	struct core_status *status;
+
+	(void)state;
+	source_is_lost_in_a_reconnect(cluster, false);
+	status = status_of(cluster, 1);
+	assert_non_null(strstr(status->mirrors[0].trouble.help, "--degraded"));
+	core_status_free(status);
+	give_up_source(cluster);
+}
+
+static void source_that_was_lost_in_a_reconnect_can_be_given_up_after_a_reboot(void **state)
+{
+	struct small_cluster *cluster = cluster_new(true);
+
+	(void)state;
+	source_is_lost_in_a_reconnect(cluster, true);
+	give_up_source(cluster);
+}
+
 int main(void)
 {
 	const struct CMUnitTest tests[] = {
@@ -132,6 +177,8 @@ int main(void)
 	    cmocka_unit_test(the_source_stays_until_a_reconnect_was_adopted),
 	    cmocka_unit_test(flag_is_set_again_if_a_table_ends_while_it_is_written),
 	    cmocka_unit_test(repeated_ctr_is_answered_while_the_source_has_failed),
+	    cmocka_unit_test(source_that_is_lost_in_a_reconnect_can_be_given_up),
+	    cmocka_unit_test(source_that_was_lost_in_a_reconnect_can_be_given_up_after_a_reboot),
 	};
 
 	return cmocka_run_group_tests(tests, NULL, NULL);

@@ -107,6 +107,13 @@ static bool lacks_proof(struct sim *sim, unsigned node, unsigned mirror)
 	return !reaches_all_members(sim, node, mirror);
 }
 
+/* Nothing on the other leg shows whether a kernel has written to the source alone (hazard K2). */
+static bool lacks_reconnecting_source(struct sim *sim, unsigned node, unsigned mirror)
+{
+	return check_reconnect_is_open(sim, mirror) &&
+	       !leg_set_has(reached_legs(sim, node, mirror), truth_label(sim, mirror)->source);
+}
+
 static bool waits_for_fencing_by_hand(const struct sim *sim, unsigned node)
 {
 	return !sim->fencing && (unsigned)__builtin_popcount(sim->nodes[node].group) < sim->node_count;
@@ -121,7 +128,7 @@ static bool is_exception(struct sim *sim, unsigned node, unsigned mirror)
 	if (blockers > 0 && !group_can_expel(sim, node, blockers))
 		return true;
 	if (!lacks_proof(sim, node, mirror) && !waits_for_fencing_by_hand(sim, node) &&
-	    !has_only_rebuilding_disk(sim, node, mirror))
+	    !has_only_rebuilding_disk(sim, node, mirror) && !lacks_reconnecting_source(sim, node, mirror))
 		return false;
 	status = status_of(sim, node, mirror);
 	return strstr(status.trouble.text, "mirrorlogctl") || strstr(status.trouble.help, "mirrorlogctl");

@@ -38,7 +38,7 @@ static bool suspends_leg(const struct context *context, const struct table_plan 
 		return false;
 	/* The source cannot leave during a log reconnect (hazard K2), and only a reload may end that. So this node does not vote yet. */
 	if (leg == context->superblock.source && context->area->header.reconnect_open &&
-	    leg_set_has(pledge_legs(context), leg))
+	    leg_set_has(pledge_legs(context), leg) && !degraded_forces(context))
 		return false;
 	return plan_matches_leg(context, applied, leg) ||
 	       (proposal->state == LEG_OUT &&

@@ -93,9 +93,11 @@ bool leg_leader_is_eligible(const struct leader *leader)
 	    (!change_failure_is_pending(context) || another_leads_proposal(context)))
 		return false;
 	/* A node that is alone tries its disks even after an error. */
-	return may_lead(leader) && (ballot_is_possible(leader->ballot, in_sync) ||
-				    ballot_is_possible(leader->ballot, disks_serving(context)) ||
-				    !nodes_others_are_present(context));
+	if (!nodes_others_are_present(context))
+		return may_lead(leader);
+	return may_lead(leader) && !serving_legs_hang(context) && !disks_lack_reconnecting_source(context) &&
+	       (ballot_is_possible(leader->ballot, in_sync) ||
+		ballot_is_possible(leader->ballot, disks_serving(context)));
 }
 
 /* No node reaches the legs that the proposal keeps. One that has not voted for it can still keep the others. */
@@ -315,7 +317,7 @@ static bool collect_failure(struct leader *leader)
 	const struct context *context = leader->context;
 	const struct leg_change *proposal = &context->superblock.proposal;
 
-	if (proposal->leg == context->superblock.source && peers_reconnect_open(context->peers))
+	if (proposal->leg == context->superblock.source && degraded_keeps_source(context))
 		return wait_for_reconnect(leader);
 	if (rules_missing_node(context) == NODE_NONE)
 		return decide(leader);

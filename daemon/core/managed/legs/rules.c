@@ -3,6 +3,7 @@
 
 #include "daemon/core/managed/legs/reservation.h"
 #include "daemon/core/managed/metadata/change.h"
+#include "daemon/core/managed/metadata/degraded.h"
 #include "daemon/core/managed/metadata/heartbeat.h"
 #include "daemon/core/managed/metadata/nodes.h"
 #include "daemon/core/managed/metadata/superblock.h"
@@ -20,9 +21,9 @@ bool rules_allow(const struct context *context, const struct leg_change *change)
 	enum leg_state state = superblock->legs[change->leg].state;
 	bool same_disk = !rules_is_new_disk(context, change);
 
-	/* A kept leg must have all data. During a log reconnect only the source has (hazard K2). */
+	/* A kept leg must have all data. */
 	if (!change->wanted || superblock_kept(superblock, change) == 0 ||
-	    (change->leg == superblock->source && peers_reconnect_open(context->peers)))
+	    (change->leg == superblock->source && degraded_keeps_source(context)))
 		return false;
 	for (unsigned leg = 0; leg < LEGS; leg++)
 		if (leg != change->leg && uuid_equal(&change->disk, &superblock->legs[leg].disk))

@@ -70,8 +70,13 @@ bool degraded_is_needed(const struct context *context)
 
 	return context_is_active(context) && serving != 0 &&
 	       serving != superblock_in_sync(&context->superblock) && !disks_all_work(context) &&
-	       (serving & pledge_legs(context)) == 0 && !nodes_are_ahead(context) &&
-	       !nodes_others_can_serve(context);
+	       ((serving & pledge_legs(context)) == 0 || disks_lack_reconnecting_source(context)) &&
+	       !nodes_are_ahead(context) && !nodes_others_can_serve(context);
+}
+
+bool degraded_keeps_source(const struct context *context)
+{
+	return peers_reconnect_open(context->peers) && !degraded_forces(context);
 }
 
 static bool gives_up_disk(const struct context *context)

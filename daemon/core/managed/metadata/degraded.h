@@ -26,6 +26,9 @@ bool degraded_is_allowed(const struct context *context);
 /* This node may give up the disks that do not work, without knowing what they record. */
 bool degraded_forces(const struct context *context);
 
+/* During a log reconnect only the source has all data (hazard K2), so only an administrator can give it up. */
+bool degraded_keeps_source(const struct context *context);
+
 /* The command would be accepted now, if a leg that is in sync works. Only then may a message advise it. */
 bool degraded_is_possible(const struct context *context);
 

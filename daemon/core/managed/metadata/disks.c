@@ -315,6 +315,11 @@ bool disks_can_serve(const struct context *context)
 	return disks_serving(context) != 0;
 }
 
+bool disks_lack_reconnecting_source(const struct context *context)
+{
+	return !disks_works(context, context->superblock.source) && peers_reconnect_open(context->peers);
+}
+
 static leg_set_t legs_without_bad_slot(const struct context *context)
 {
 	leg_set_t legs = disks_serving(context);

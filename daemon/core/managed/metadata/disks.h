@@ -73,6 +73,9 @@ bool disks_lack_data(const struct context *context);
 leg_set_t disks_serving(const struct context *context);
 bool disks_can_serve(const struct context *context);
 
+/* The source does not work, and a slot header records a log reconnect. So it may have writes that no other leg has (hazard K2). */
+bool disks_lack_reconnecting_source(const struct context *context);
+
 /* The disk has recently refused I/O of this node because of a persistent reservation. */
 bool disks_has_conflict(const struct context *context, unsigned leg);
 
