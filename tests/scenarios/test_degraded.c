@@ -302,6 +302,36 @@ static void is_refused_if_quorum_was_lost_before_its_ballot(void **state)
 	cluster_free(cluster);
 }
 
+static void nodes_whose_commands_were_interrupted_do_not_wait_for_each_other(void **state)
+{
+	const struct command activation = {.type = COMMAND_ACTIVATE, .name = MIRROR};
+	struct small_cluster *cluster = cluster_new(true);
+
+	(void)state;
+	leg_fails(cluster, 0, NODE_NONE, true);
+	flushes_wait(cluster, true);
+	for (node_id_t node = 1; node <= 3; node++) {
+		command_begins(cluster, node, &degraded);
+		pass_ms(cluster, 15000);
+		assert_int_equal(generation_node(label_on_disk(cluster, 1).generation), node);
+		node_kill_daemon(cluster, node);
+		if (node < 3)
+			node_start(cluster, node, true);
+	}
+	leg_fails(cluster, 0, NODE_NONE, false);
+	disk_changes(cluster, 0, NODE_NONE, (struct disk_change){.refuses_writes = true});
+	flushes_wait(cluster, false);
+	flushes_end(cluster);
+	command_begins(cluster, 1, &activation);
+	command_begins(cluster, 2, &activation);
+	pass_ms(cluster, 10000); /* both wait for node 3, and request to fail leg 0 */
+	node_start(cluster, 3, true);
+	pass_ms(cluster, 30000);
+	writes(cluster, 1, 5);
+	writes(cluster, 2, 6);
+	cluster_free(cluster);
+}
+
 int main(void)
 {
 	const struct CMUnitTest tests[] = {
@@ -319,6 +349,7 @@ int main(void)
 	    cmocka_unit_test(is_refused_if_the_disk_got_newer_data_while_it_waited),
 	    cmocka_unit_test(is_refused_if_quorum_was_lost_while_it_waited),
 	    cmocka_unit_test(is_refused_if_quorum_was_lost_before_its_ballot),
+	    cmocka_unit_test(nodes_whose_commands_were_interrupted_do_not_wait_for_each_other),
 	};
 
 	return cmocka_run_group_tests(tests, NULL, NULL);

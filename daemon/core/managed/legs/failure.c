@@ -3,6 +3,7 @@
 
 #include "daemon/core/managed/legs/rules.h"
 #include "daemon/core/managed/metadata/change.h"
+#include "daemon/core/managed/metadata/degraded.h"
 #include "daemon/core/managed/metadata/disks.h"
 #include "daemon/core/managed/metadata/heartbeat.h"
 #include "daemon/core/managed/metadata/pledge.h"
@@ -90,6 +91,11 @@ void failure_request_change(struct failure *failure)
 	const struct leg_change *request = change_request(context);
 	leg_set_t failed = failed_legs(failure), kept;
 
+	/* The rival may take a request for an `activate --degraded` of this node, and wait for it in turn. */
+	if (degraded_awaited_rival(context) != NODE_NONE && degraded_awaited_rival(context) < context->node) {
+		change_end(context, "another node is giving up a disk");
+		return;
+	}
 	for (unsigned leg = 0; leg < LEGS && failed != 0; leg++) {
 		leg_set_t others = superblock_members(&context->superblock) & leg_set_except(leg);
 

@@ -65,9 +65,7 @@ static bool may_lead(const struct leader *leader)
 	return (context->participates || is_entering(context)) &&
 	       context->host->now_ns >= ballot_blocked_until_ns(leader->ballot) && !is_behind(leader) &&
 	       degraded_may_lead(context) && !conversion_yields_lead(context) &&
-	       !nodes_self_is_declared_dead(context) &&
-	       (context->participates || degraded_forces(context) ||
-		degraded_rival(context, superblock_forcers(context)) == NODE_NONE);
+	       !nodes_self_is_declared_dead(context) && degraded_awaited_rival(context) == NODE_NONE;
 }
 
 /* Each new round costs the votes so far, and the time that a blocking node has been given. */

@@ -6,6 +6,7 @@
 #include "daemon/core/managed/metadata/disks.h"
 #include "daemon/core/managed/metadata/nodes.h"
 #include "daemon/core/managed/metadata/pledge.h"
+#include "daemon/core/managed/metadata/superblock.h"
 
 #define PROBE_NS (2 * CORE_NS_PER_S) /* DLM has answered by then if the node is idle */
 /* A daemon of release 0.2 sends no STANDING record. It gets this long after joining to report its mirrors. */
@@ -219,6 +220,13 @@ node_id_t degraded_rival(const struct context *context, uint32_t forcers)
 			return context->degraded->rival = node;
 	}
 	return context->degraded->rival = NODE_NONE;
+}
+
+node_id_t degraded_awaited_rival(const struct context *context)
+{
+	return context->participates || degraded_forces(context)
+		   ? NODE_NONE
+		   : degraded_rival(context, superblock_forcers(context));
 }
 
 static bool is_rival(const struct context *context, node_id_t node)

@@ -62,6 +62,9 @@ bool degraded_may_lead(const struct context *context);
  */
 node_id_t degraded_rival(const struct context *context, uint32_t forcers);
 
+/* The same, but NODE_NONE if this node participates or gives up a disk itself. Otherwise it must not lead meanwhile. */
+node_id_t degraded_awaited_rival(const struct context *context);
+
 /* A member that wants to give up this node's disk and takes precedence; NODE_NONE if there is none. */
 node_id_t degraded_winner(const struct context *context);
 
