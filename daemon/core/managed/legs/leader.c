@@ -31,6 +31,9 @@
 /* A disk whose I/O has been pending for this long may hang. */
 #define HANG_NS (2 * CORE_NS_PER_S)
 
+/* After this time, a node whose disks do not answer leaves the lead to another one. */
+#define HAND_OVER_NS (12 * CORE_NS_PER_S)
+
 /* A leg that fails sooner than this after its last change is flapping. */
 #define STABLE_S 3600
 
@@ -76,6 +79,15 @@ static bool another_leads_proposal(const struct context *context)
 	return context->superblock.proposal.wanted && node != NODE_NONE && node != context->node &&
 	       context_said(context, node) != NULL &&
 	       context_said(context, node)->said.role == MEMBER_CAN_LEAD;
+}
+
+/* One request may be slow on this node alone, and a late superblock does no harm. */
+static bool serving_legs_hang(const struct context *context)
+{
+	for (unsigned leg = 0; leg < LEGS; leg++)
+		if (leg_set_has(disks_serving(context), leg) && !rules_leg_hangs(context, leg, HAND_OVER_NS))
+			return false;
+	return disks_can_serve(context);
 }
 
 bool leg_leader_is_eligible(const struct leader *leader)
