@@ -297,22 +297,34 @@ static void a_twin_is_noticed_although_the_header_is_unreadable(void **state)
 	cluster_free(cluster);
 }
 
-static void a_header_that_fails_again_locks_again(void **state)
+static bool reports_header_of_node_3(struct small_cluster *cluster)
+{
+	struct core_status *status = status_of(cluster, 1);
+	bool reports = strstr(status->mirrors[0].trouble.text, "the slot header of node 3") != NULL;
+
+	core_status_free(status);
+	return reports;
+}
+
+/* With one leg nothing is copied, so writes do not wait for it. */
+static void a_header_that_fails_again_counts_again(void **state)
 {
 	struct small_cluster *cluster = cluster_with_history(true);
 
 	(void)state;
 	block_becomes_unreadable(cluster, 0, superblock_header_offset(3));
 	assert_write_is_granted(cluster, 1, 5);
+	pass_ms(cluster, RECOVERY_MS);
+	assert_false(reports_header_of_node_3(cluster));
 	activate(cluster, 3);
 	node_kill_daemon(cluster, 3);
 	block_becomes_unreadable(cluster, 0, superblock_header_offset(3));
-	assert_false(ask(cluster, 1, ULOG_FLUSH, 40).given);
+	assert_true(ask(cluster, 1, ULOG_FLUSH, 40).given);
 	pass_ms(cluster, RECOVERY_MS);
-	assert_false(answer_of(cluster, 1).given);
+	assert_true(reports_header_of_node_3(cluster));
 	node_start(cluster, 3, false);
 	pass_ms(cluster, RECOVERY_MS);
-	assert_true(answer_of(cluster, 1).given);
+	assert_false(reports_header_of_node_3(cluster));
 	cluster_free(cluster);
 }
 
@@ -404,7 +416,7 @@ int main(void)
 	    cmocka_unit_test(a_rewritten_heartbeat_satisfies_the_receipts_for_the_hidden_one),
 	    cmocka_unit_test(the_loss_of_a_superblock_that_only_one_block_had_is_no_rollback),
 	    cmocka_unit_test(a_twin_is_noticed_although_the_header_is_unreadable),
-	    cmocka_unit_test(a_header_that_fails_again_locks_again),
+	    cmocka_unit_test(a_header_that_fails_again_counts_again),
 	    cmocka_unit_test(degraded_activation_does_not_wait_for_an_idle_member),
 	    cmocka_unit_test(a_lone_node_recovers_the_unreadable_header_of_an_unused_slot),
 	    cmocka_unit_test(a_rebuild_completes_whichever_block_of_the_source_is_unreadable),

@@ -161,6 +161,20 @@ static void activating_node_does_not_restart_the_deadline(void **state)
 	cluster_free(cluster);
 }
 
+static void member_that_does_not_rewrite_its_slot_header_is_expelled(void **state)
+{
+	struct small_cluster *cluster = cluster_with_deadlines(0, SECONDS(100));
+
+	(void)state;
+	pass_ms(cluster, 5000);
+	node_hangs(cluster, 3);
+	memset(metadata_on_disk(cluster, 0) + superblock_header_offset(3), 0xff, SECTOR_BYTES);
+	assert_false(ask(cluster, 1, ULOG_FLUSH, 5).given);
+	assert_int_equal(count_after(cluster, 99, EFFECT_EXPEL), 0);
+	assert_int_not_equal(count_after(cluster, 20, EFFECT_EXPEL), 0);
+	cluster_free(cluster);
+}
+
 int main(void)
 {
 	const struct CMUnitTest tests[] = {
@@ -173,6 +187,7 @@ int main(void)
 	    cmocka_unit_test(io_stays_queued_while_both_disks_hang),
 	    cmocka_unit_test(blocking_member_is_expelled_although_its_slot_header_is_unreadable),
 	    cmocka_unit_test(activating_node_does_not_restart_the_deadline),
+	    cmocka_unit_test(member_that_does_not_rewrite_its_slot_header_is_expelled),
 	};
 
 	return cmocka_run_group_tests(tests, NULL, NULL);

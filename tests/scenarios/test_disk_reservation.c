@@ -179,7 +179,7 @@ static void request_of_a_killed_tool_delays_the_next_tool(void **state)
 	const struct command join = leg_command(1, LEG_BUILDING, &disk);
 
 	reserve(*state, 2);
-	writes_of_node_wait(*state, 1);
+	writes_wait(*state, true);
 	command_begins(*state, 2, &join);
 	expect_timeout(*state, 2, "has not completed the last leg change");
 }

@@ -354,6 +354,36 @@ static void a_newer_superblock_of_another_mirror_does_not_stop_this_one(void **s
 	cluster_free(cluster);
 }
 
+/* Writers ignore range locks while a leg is out. */
+static void a_lock_is_not_granted_after_a_leg_was_out(void **state)
+{
+	struct small_cluster *cluster = cluster_new(false);
+	const struct uuid disk = label_on_disk(cluster, 0).legs[1].disk;
+	struct window lock;
+
+	(void)state;
+	assert_int_equal(command(cluster, 2, &(struct command){.type = COMMAND_COPY_PAUSE}, NULL), 0);
+	copies_wait(cluster, true);
+	activate(cluster, 2);
+	pass_ms(cluster, 1000);
+	activate(cluster, 1);
+	pass_ms(cluster, 1000);
+	headers_wait(cluster, 2);
+	assert_int_equal(command(cluster, 2, &(struct command){.type = COMMAND_COPY_RESUME}, NULL), 0);
+	pass_ms(cluster, 1000);
+	headers_wait(cluster, NODE_NONE);
+	lock = header_on_disk(cluster, 0, 2).lock;
+	assert_int_not_equal(lock.count, 0);
+	leg_changes(cluster, 1, LEG_OUT, &disk);
+	writes(cluster, 1, lock.first);
+	leg_changes(cluster, 1, LEG_BUILDING, &disk);
+	members_are(cluster, 2); /* so that no broadcast shows the mark */
+	headers_come(cluster);
+	pass_ms(cluster, 10);
+	assert_false(window_contains(header_on_disk(cluster, 0, 2).lock, lock.first));
+	cluster_free(cluster);
+}
+
 int main(void)
 {
 	const struct CMUnitTest tests[] = {
@@ -371,6 +401,7 @@ int main(void)
 	    cmocka_unit_test(a_newer_superblock_stops_an_active_mirror_within_one_heartbeat),
 	    cmocka_unit_test(the_leader_writes_no_superblock_beside_a_newer_one),
 	    cmocka_unit_test(a_newer_superblock_of_another_mirror_does_not_stop_this_one),
+	    cmocka_unit_test(a_lock_is_not_granted_after_a_leg_was_out),
 	};
 
 	return cmocka_run_group_tests(tests, NULL, NULL);

@@ -96,9 +96,9 @@ static bool explain_unreadable_header(const struct mirror *mirror, struct status
 	if (node == NODE_NONE || !context->host->quorate)
 		return false;
 	trouble->node = node;
-	status_explain(
-	    trouble, REASON_FENCING,
-	    "the slot header of node %u is damaged or needs a newer release. Writes and resync wait", node);
+	status_explain(trouble, REASON_FENCING,
+		       "the slot header of node %u is damaged or needs a newer release. %s", node,
+		       nodes_may_be_copying(context, node) ? "Writes and resync wait" : "Leg changes wait");
 	if (peers_awaits_rewrite(context->peers, node))
 		status_help(trouble,
 			    "wait 30 s for node %u to rewrite it. Then there: mirrorlogctl deactivate %s",

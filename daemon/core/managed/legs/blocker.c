@@ -126,6 +126,12 @@ static void expel(struct blocker *blocker, const char *what)
 	restart(blocker, blocker->node);
 }
 
+static const char *lock_text(const struct context *context, node_id_t node)
+{
+	return peers_unreadable(context->peers, node) ? "does not rewrite its slot header"
+						      : "does not finish resyncing a window";
+}
+
 void blocker_advance(struct blocker *blocker, node_id_t locked_by)
 {
 	const struct context *context = blocker->context;
@@ -136,8 +142,7 @@ void blocker_advance(struct blocker *blocker, node_id_t locked_by)
 		node = locked_by;
 	/* An unreadable header does not show whether its node uses the mirror, but an announcement does. */
 	if (node == NODE_NONE || node == context->node ||
-	    (peers_unreadable(context->peers, node) &&
-	     (by_lock || !peers_awaits_rewrite(context->peers, node))) ||
+	    (peers_unreadable(context->peers, node) && !peers_awaits_rewrite(context->peers, node)) ||
 	    context->host->config.fence_timeout_ns == NEVER_NS || !context->host->quorate ||
 	    !can_go_on(context) || own_disk_hangs(context)) {
 		blocker->node = NODE_NONE;
@@ -150,5 +155,5 @@ void blocker_advance(struct blocker *blocker, node_id_t locked_by)
 	if (blocker->view_ticket == 0)
 		blocker->view_ticket = nodes_check_view(context);
 	if (nodes_view_is_checked(context, blocker->view_ticket))
-		expel(blocker, by_lock ? "does not finish resyncing a window" : "holds up a leg change");
+		expel(blocker, by_lock ? lock_text(context, node) : "holds up a leg change");
 }

@@ -153,12 +153,25 @@ bool nodes_view_is_checked(const struct context *context, uint64_t ticket)
 	return own != NULL && own->said.stamp >= ticket;
 }
 
+/*
+ * Nothing is copied while the mirror has one member, and no leg joins without this node's vote. A range lock lasts only for its
+ * epoch, except that of an older daemon.
+ */
+bool nodes_may_be_copying(const struct context *context, node_id_t node)
+{
+	const struct superblock *superblock = &context->superblock;
+
+	if (context_is_active(context) && superblock_members(superblock) == leg_bit(superblock->source) &&
+	    !superblock->proposal.wanted && !context->peers->headers[node - 1].is_older)
+		return false;
+	return peers_bar(context->peers, node) && !nodes_has_stopped(context, node);
+}
+
 node_id_t nodes_locking(const struct context *context, struct window window)
 {
 	for (node_id_t node = 1; node <= context->peers->count; node++)
 		if (windows_overlap(context->peers->headers[node - 1].lock, window) &&
-		    node != context->node && peers_bar(context->peers, node) &&
-		    !nodes_has_stopped(context, node))
+		    node != context->node && nodes_may_be_copying(context, node))
 			return node;
 	return NODE_NONE;
 }

@@ -57,6 +57,9 @@ bool nodes_view_is_checked(const struct context *context, uint64_t ticket);
 /* Another node whose range lock overlaps the window; NODE_NONE if there is none. */
 node_id_t nodes_locking(const struct context *context, struct window window);
 
+/* False if the range lock in that slot header, whatever it is, need not hold up a write. */
+bool nodes_may_be_copying(const struct context *context, node_id_t node);
+
 /* This node's current write-intent bits, or those that another has broadcast; NULL if it has none that count. */
 const struct region_set *nodes_marks(const struct context *context, node_id_t node);
 

@@ -71,7 +71,7 @@ static bool may_copy(const struct copier *copier)
 
 static bool job_may_continue(const struct copier *copier)
 {
-	return may_copy(copier) &&
+	return may_copy(copier) && context_shares_epoch(copier->context, copier->lock_generation) &&
 	       (!copier->job->reads_other_leg || context_legs_are_in_sync(copier->context));
 }
 
@@ -143,6 +143,7 @@ static bool begin(struct copier *copier)
 		return false;
 	}
 	schedule_start_clock(&copier->schedule);
+	copier->lock_generation = copier->context->superblock.generation;
 	range_lock_acquire(&copier->lock, copier->window, copier->job->reads_other_leg);
 	machine_move(&copier->state, COPIER_LOCKING);
 	return true;

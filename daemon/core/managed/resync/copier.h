@@ -19,6 +19,7 @@ struct copier {
 	/* The modules that the copier owns. Others may pass them to their functions. */
 	struct schedule schedule;
 	struct range_lock lock;
+	uint64_t lock_generation; /* a lock is not granted in a later epoch */
 	struct bad_blocks bad;
 	struct read_repair read_repair;
 	struct resync resync;
