@@ -95,10 +95,10 @@ static void all_advance(struct core *core)
 	report_restart(&core->report);
 }
 
-/* Others must be able to learn of this node's death before a mirror is used. */
+/* Others must be able to learn of this node's death before a mirror is used. Without the lock it counts as idle. */
 static void fence_hold(struct core *core)
 {
-	if (core->fencing == !LIST_EMPTY(&core->mirrors))
+	if (core->fencing == (!LIST_EMPTY(&core->mirrors) || core->host.heartbeat_writes > 0))
 		return;
 	core->fencing = !core->fencing;
 	(void)effect_add(&core->host.effects, core->fencing ? EFFECT_FENCE_HOLD : EFFECT_FENCE_RELEASE, 0);
@@ -176,6 +176,7 @@ static void on_io(struct core *core, const struct event *event)
 {
 	struct mirror *mirror = mirror_by_token(&core->mirrors, event->token);
 
+	core->host.heartbeat_writes -= TOKEN_PURPOSE(event->token) == FOR_HEARTBEAT;
 	if (mirror == NULL)
 		return;
 	mirror_handle_io(mirror, event);

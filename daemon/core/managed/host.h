@@ -38,9 +38,10 @@ struct host {
 	bool quorate;
 	struct record_copying copying; /* limits that count: the newest that anybody has said */
 
-	bool fence_held;   /* others can learn of this node's death (hazard A9) */
-	bool has_dlm;	   /* a probe of an idle node ends without an administrator */
-	uint64_t expel_ns; /* no further node is expelled before then */
+	bool fence_held;	   /* others can learn of this node's death (hazard A9) */
+	bool has_dlm;		   /* a probe of an idle node ends without an administrator */
+	unsigned heartbeat_writes; /* in flight. One to a former disk can outlive its mirror */
+	uint64_t expel_ns;	   /* no further node is expelled before then */
 	struct fence_watch watches[FENCE_WATCHES_MAX];
 	unsigned watch_count;
 	struct probe_state probes[AREAS_MAX]; /* node id - 1 */

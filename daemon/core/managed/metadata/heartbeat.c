@@ -398,6 +398,7 @@ static uint8_t *write_begin(const struct context *context, unsigned leg, const u
 	struct extent *extent = effect_memory(&context->host->effects, sizeof(*extent));
 	struct effect *effect;
 
+	context->host->heartbeat_writes++;
 	cycle->write_token = disks_leg_token(context, FOR_HEARTBEAT, leg);
 	cycle->begun_ns = context->host->now_ns;
 	*extent = (struct extent){.offset_bytes = offset_bytes, .size_bytes = BLOCK_BYTES};
