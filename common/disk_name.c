@@ -5,6 +5,8 @@
 #include <stdio.h>
 #include <string.h>
 
+#include <uuid/uuid.h>
+
 #include "common/shell_word.h"
 
 static bool has_wwid(struct disk_name disk)
@@ -46,4 +48,21 @@ const char *disk_duplicate_advice(struct disk_name first, struct disk_name secon
 			     : ". If they are paths to one disk, join them with multipath and erase neither. "
 			       "Next, if one is a copy of the other: hide the copy from this node");
 	return ret_text;
+}
+
+struct uuid disk_key(const char *wwid)
+{
+	const char *partition = strstr(wwid, "-part");
+	const uuid_t namespace = {0};
+	struct uuid key = {0};
+
+	if (wwid[0] != '\0')
+		uuid_generate_sha1(key.bytes, namespace, wwid,
+				   partition == NULL ? strlen(wwid) : (size_t)(partition - wwid));
+	return key;
+}
+
+bool disk_keys_may_match(const struct uuid *a, const struct uuid *b)
+{
+	return uuid_is_zero(a) || uuid_is_zero(b) || uuid_equal(a, b);
 }

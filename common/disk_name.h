@@ -3,6 +3,8 @@
 #ifndef COMMON_DISK_NAME_H
 #define COMMON_DISK_NAME_H
 
+#include "common/uuid.h"
+
 #define WWID_BYTES	  160
 #define DISK_NAME_BYTES	  (256 + WWID_BYTES + 16)
 #define DISK_ADVICE_BYTES (4 * DISK_NAME_BYTES)
@@ -18,5 +20,11 @@ const char *disk_name_text(struct disk_name disk, char ret_text[DISK_NAME_BYTES]
 /* The explanation and next step for two devices that show the same superblock. Returns `ret_text`. */
 const char *disk_duplicate_advice(struct disk_name first, struct disk_name second,
 				  char ret_text[DISK_ADVICE_BYTES]);
+
+/* The same on all nodes, and for all partitions of a disk. Zero if `wwid` is empty. */
+struct uuid disk_key(const char *wwid);
+
+/* False only if the keys are known and differ. */
+bool disk_keys_may_match(const struct uuid *a, const struct uuid *b);
 
 #endif

@@ -24,11 +24,12 @@ enum {
 	UUID = 1 << 8,
 	SIZE = 1 << 9,
 	AGE = 1 << 10,
-	FIRST_SETTING = 1 << 11 /* one bit for each setting, by number */
+	TARGET = 1 << 11,
+	FIRST_SETTING = 1 << 12 /* one bit for each setting, by number */
 };
 #define SETTINGS_BELOW(number) ((FIRST_SETTING << (number)) - FIRST_SETTING)
 #define FURTHER_SETTINGS       (SETTINGS_BELOW(SETTINGS_KNOWN) & ~SETTINGS_BELOW(SETTINGS_FIXED))
-#define OPTIONAL	       (DEGRADED | REPAIR | UUID | FURTHER_SETTINGS)
+#define OPTIONAL	       (DEGRADED | REPAIR | UUID | TARGET | FURTHER_SETTINGS)
 
 #define UNCHANGED (-1) /* as the value of a setting */
 
@@ -50,6 +51,7 @@ static const struct member {
     {"leg", LEG, AS_32_BITS, FIELD(change.leg), 0, LEGS - 1, "\"leg\" must be 0 or 1"},
     {"state", STATE, AS_STATE, FIELD(change.state), 0, 0, "\"state\" must be \"building\" or \"out\""},
     {"disk", DISK, AS_DISK, FIELD(change.disk), 0, 0, "\"disk\" must be the UUID of a disk"},
+    {"target", TARGET, AS_DISK, FIELD(change.disk), 0, 0, "\"target\" must be the key of a disk"},
     {"rate", RATE, AS_64_BITS, FIELD(rate_bytes), 0, RATE_MAX, "\"rate\" must be bytes a second, 0 to 2^60"},
     {"node", NODE, AS_32_BITS, FIELD(node), 1, UINT32_MAX, "\"node\" must be a node id, 1 to 4294967295"},
     {"uuid", UUID, AS_LOG, FIELD(uuid), 0, 0, "\"uuid\" must be the UUID of a log"},
@@ -158,8 +160,8 @@ static const struct {
     [CONTROL_SET] = {"set", NAME | SETTINGS_BELOW(SETTINGS_KNOWN)},
     [CONTROL_SPARE_ADDED] = {"spare-added", NAME},
     [CONTROL_SPARE_REMOVED] = {"spare-removed", NAME},
-    [CONTROL_RESERVE] = {"reserve", NAME},
-    [CONTROL_RESERVE_IF_POSSIBLE] = {"reserve-if-possible", NAME},
+    [CONTROL_RESERVE] = {"reserve", NAME | TARGET},
+    [CONTROL_RESERVE_IF_POSSIBLE] = {"reserve-if-possible", NAME | TARGET},
 };
 
 static const char *command_take(struct json_object *value, struct control_request *request)
@@ -357,6 +359,8 @@ char *control_encode(const struct control_request *request)
 		return NULL;
 	if (request->uuid[0] == '\0')
 		present &= ~(unsigned)UUID;
+	if (uuid_is_zero(&request->change.disk))
+		present &= ~(unsigned)TARGET;
 	good = member_add(object, "command", json_object_new_string(commands[request->type].word));
 	for (size_t i = 0; i < MEMBERS; i++)
 		if ((present & members[i].bit) != 0)

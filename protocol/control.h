@@ -19,7 +19,8 @@
  *                                The further members of settings.h are optional
  *   spare-added, spare-removed   "name": the mirror has one spare more, or one fewer
  *   reserve                      "name": succeeds when the sender, which holds the lock of tool_lock.h, may write to disks that
- *                                are not members. Its text is a number with one bit for each leg that was a member then, or empty
+ *                                are not members. Its text is a number with one bit for each leg that was a member then, or empty.
+ *                                With "target", a disk_key(), the sender may write only to that disk
  *   reserve-if-possible          as reserve, with a UUID. Where the mirror is inactive or lacks quorum, it succeeds unless another
  *                                node wants or has the reservation
  *   copy-rate                    "rate": bytes a second for each mirror, 0 for no limit

@@ -266,6 +266,7 @@ static void write_reservation(struct bytes_writer *writer, const struct record *
 	bytes_write_u64(writer, record->reservation.request);
 	bytes_write_u64(writer, record->reservation.drain);
 	bytes_write_u64(writer, record->reservation.generation);
+	write_uuid(writer, &record->reservation.target);
 }
 
 static void read_reservation(struct bytes_reader *reader, struct record *record)
@@ -274,6 +275,7 @@ static void read_reservation(struct bytes_reader *reader, struct record *record)
 	record->reservation.request = bytes_read_u64(reader);
 	record->reservation.drain = bytes_read_u64(reader);
 	record->reservation.generation = bytes_read_u64(reader);
+	read_uuid(reader, &record->reservation.target);
 }
 
 static void write_drained(struct bytes_writer *writer, const struct record *record)

@@ -154,6 +154,7 @@ struct record_reservation {
 	    request; /* a random number; 0: none. The sender holds the reservation if the superblock has it */
 	uint64_t drain;	     /* a random number that each member answers with DRAINED; 0: none */
 	uint64_t generation; /* of the superblock whose members are exempt from the drain */
+	struct uuid target;  /* disk_key() of the disk that is to be written; zero: it may be any */
 };
 
 enum drain_state {

@@ -103,7 +103,7 @@ enum command_type {
 	COMMAND_SET,	       /* name, settings */
 	COMMAND_SPARE_ADDED,   /* name: expect one spare more */
 	COMMAND_SPARE_REMOVED,
-	COMMAND_RESERVE, /* name; see protocol/control.h */
+	COMMAND_RESERVE, /* name, change.disk as the target; see protocol/control.h */
 	COMMAND_RESERVE_IF_POSSIBLE,
 };
 
@@ -231,7 +231,7 @@ enum effect_type {
 	EFFECT_EXPEL, /* have fence.node fenced, unless fencing does not work or quorum would be lost. No answer */
 	EFFECT_HEAL, /* prepare a disk for a failed leg, and command the leg change. One at a time for a mirror */
 	EFFECT_HEAL_STOP,  /* end the one with this token early */
-	EFFECT_CHECK_IDLE, /* what else on this node may write to disks of idle_mirror? */
+	EFFECT_CHECK_IDLE, /* what else on this node may write to disks of idle.mirror? */
 	EFFECT_LOG,	   /* a line for the log of the daemon */
 	EFFECT_ANSWER,	   /* to EVENT_COMMAND, with its token */
 
@@ -312,7 +312,10 @@ struct effect {
 			enum heal_method method;
 		} heal;
 		const struct table_plan *tables;
-		struct uuid idle_mirror;
+		struct {
+			struct uuid mirror;
+			struct uuid target; /* writes to a disk with another disk_key() do not count */
+		} idle;
 		const char *health; /* name of the mirror */
 		struct {
 			int priority; /* LOG_ERR .. LOG_DEBUG of syslog(3) */

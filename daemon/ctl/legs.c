@@ -258,10 +258,11 @@ enum exit_status legs_with_disks(const struct arguments *arguments, disks_comman
 	return status;
 }
 
-enum exit_status legs_with_reservation(const struct arguments *arguments, disks_command_fn *run_fn)
+enum exit_status legs_with_reservation(const struct arguments *arguments, const char *path,
+				       disks_command_fn *run_fn)
 {
 	struct arguments reserved = *arguments;
-	enum exit_status status = reserve(&reserved);
+	enum exit_status status = reserve(&reserved, path);
 
 	return status == STATUS_GOOD ? legs_with_disks(&reserved, run_fn) : status;
 }

@@ -20,7 +20,8 @@ typedef enum exit_status disks_command_fn(const struct arguments *arguments, con
 enum exit_status legs_with_disks(const struct arguments *arguments, disks_command_fn *run_fn);
 
 /* The same for a command that writes to a disk, after it has got the reservation. */
-enum exit_status legs_with_reservation(const struct arguments *arguments, disks_command_fn *run_fn);
+enum exit_status legs_with_reservation(const struct arguments *arguments, const char *path,
+				       disks_command_fn *run_fn);
 
 bool leg_has_uuid(const struct labelled_disk *disk, const struct uuid *uuid);
 

@@ -7,6 +7,7 @@
 #include "common/shell_word.h"
 #include "daemon/ctl/disk_faults.h"
 #include "daemon/ctl/legs.h"
+#include "daemon/ctl/reserve.h"
 #include "protocol/selection.h"
 
 /* Refuses a disk that is visible together with its copy: one node might use the disk, and another the copy. */
@@ -150,5 +151,5 @@ static enum exit_status re_add(const struct arguments *arguments, const struct f
 
 enum exit_status command_re_add(const struct arguments *arguments)
 {
-	return legs_with_reservation(arguments, re_add);
+	return legs_with_reservation(arguments, RESERVE_ANY_DISK, re_add);
 }

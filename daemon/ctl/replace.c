@@ -22,7 +22,7 @@ static enum exit_status rebuild_on(const struct arguments *arguments, const stru
 		return status;
 	/* A late error of the previous disk would fail the new one. */
 	if (legs[leg].state != LEG_OUT)
-		status = reserve_again(arguments);
+		status = reserve_again(arguments, path);
 	if (status == STATUS_GOOD)
 		status = new_disk_build(arguments, metadata_disk(found, path), leg, &uuid);
 	if (status != STATUS_GOOD && legs[leg].state != LEG_OUT)
@@ -60,10 +60,10 @@ static enum exit_status add(const struct arguments *arguments, const struct foun
 
 enum exit_status command_replace(const struct arguments *arguments)
 {
-	return legs_with_reservation(arguments, replace);
+	return legs_with_reservation(arguments, arguments->words[2], replace);
 }
 
 enum exit_status command_add(const struct arguments *arguments)
 {
-	return legs_with_reservation(arguments, add);
+	return legs_with_reservation(arguments, arguments->words[1], add);
 }

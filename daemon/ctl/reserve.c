@@ -6,10 +6,12 @@
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
+#include <sys/stat.h>
 
 #include "daemon/ctl/connection.h"
 #include "daemon/ctl/members.h"
 #include "daemon/ctl/progress.h"
+#include "daemon/port/system/sysfs.h"
 #include "daemon/port/system/tool_lock.h"
 
 #define LOCK_WAIT_MS 30000
@@ -33,11 +35,23 @@ static enum exit_status take_lock(const struct arguments *arguments, const struc
 	return STATUS_GOOD;
 }
 
+static struct uuid target_of(const char *path)
+{
+	char wwid[WWID_BYTES] = "";
+	struct stat status;
+
+	if (path != RESERVE_ANY_DISK && *path == '\0')
+		return disk_key("none");
+	if (path != RESERVE_ANY_DISK && stat(path, &status) == 0 && S_ISBLK(status.st_mode))
+		sysfs_wwid(status.st_rdev, wwid);
+	return disk_key(wwid);
+}
+
 /* Returns the status, and in `ret_members` the legs whose disks were not drained. */
 static enum exit_status send_request(const struct arguments *arguments, enum control_request_type type,
-				     const char *name, leg_set_t *ret_members)
+				     const char *name, const char *path, leg_set_t *ret_members)
 {
-	struct control_request request = {.type = type};
+	struct control_request request = {.type = type, .change.disk = target_of(path)};
 	struct answer answer;
 
 	(void)snprintf(request.name, sizeof(request.name), "%s", name);
@@ -54,7 +68,7 @@ static enum exit_status send_request(const struct arguments *arguments, enum con
 	return answer.status;
 }
 
-enum exit_status reserve(struct arguments *arguments)
+enum exit_status reserve(struct arguments *arguments, const char *path)
 {
 	const char *name = arguments->words[0];
 	struct json_object *mirror;
@@ -67,22 +81,24 @@ enum exit_status reserve(struct arguments *arguments)
 	else if (status == STATUS_GOOD)
 		status = take_lock(arguments, &id);
 	json_object_put(mirror);
-	return status == STATUS_GOOD ? send_request(arguments, CONTROL_RESERVE, name, &arguments->undrained)
-				     : status;
+	return status == STATUS_GOOD
+		   ? send_request(arguments, CONTROL_RESERVE, name, path, &arguments->undrained)
+		   : status;
 }
 
-enum exit_status reserve_again(const struct arguments *arguments)
+enum exit_status reserve_again(const struct arguments *arguments, const char *path)
 {
-	return send_request(arguments, CONTROL_RESERVE, arguments->words[0], &(leg_set_t){0});
+	return send_request(arguments, CONTROL_RESERVE, arguments->words[0], path, &(leg_set_t){0});
 }
 
-enum exit_status reserve_if_possible(const struct arguments *arguments, const struct uuid *mirror)
+enum exit_status reserve_if_possible(const struct arguments *arguments, const struct uuid *mirror,
+				     const char *path)
 {
 	enum exit_status status = take_lock(arguments, mirror);
 	char name[UUID_TEXT_BYTES];
 
 	uuid_format(mirror, name);
 	return status == STATUS_GOOD
-		   ? send_request(arguments, CONTROL_RESERVE_IF_POSSIBLE, name, &(leg_set_t){0})
+		   ? send_request(arguments, CONTROL_RESERVE_IF_POSSIBLE, name, path, &(leg_set_t){0})
 		   : status;
 }

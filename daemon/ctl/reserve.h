@@ -8,13 +8,18 @@
 
 #include "daemon/ctl/commands.h"
 
-/* For the mirror that is active on this node under the command's NAME. Sets arguments->undrained. */
-enum exit_status reserve(struct arguments *arguments);
+/* Each function takes the path of the disk that the command will write to, so that it need not wait for others; or one of: */
+#define RESERVE_ANY_DISK NULL
+#define RESERVE_NO_DISK	 "" /* the command calls reserve_again() once it has chosen one */
 
-/* Wait until no node has I/O in flight to the disk of a leg that the command has failed since. */
-enum exit_status reserve_again(const struct arguments *arguments);
+/* For the mirror that is active on this node under the command's NAME. Sets arguments->undrained. */
+enum exit_status reserve(struct arguments *arguments, const char *path);
+
+/* For another disk, or after the command has failed a leg. */
+enum exit_status reserve_again(const struct arguments *arguments, const char *path);
 
 /* For a mirror that need not be active, on a node that need not run a daemon. */
-enum exit_status reserve_if_possible(const struct arguments *arguments, const struct uuid *mirror);
+enum exit_status reserve_if_possible(const struct arguments *arguments, const struct uuid *mirror,
+				     const char *path);
 
 #endif

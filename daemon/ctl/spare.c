@@ -103,6 +103,7 @@ static enum exit_status use_for(const struct arguments *arguments, const struct 
 			continue;
 		tried++;
 		if (leg_check_visibility(arguments, name_of_disk(disk), leg_uuid(disk)) == STATUS_GOOD &&
+		    reserve_again(arguments, disk->path) == STATUS_GOOD &&
 		    new_disk_prepare(arguments, found, good, disk->path, true, &uuid))
 			return new_disk_build(arguments, disk, leg, &uuid);
 	}
@@ -126,7 +127,9 @@ static enum exit_status with_legs(const struct arguments *arguments, const struc
 
 enum exit_status command_spare_add_or_use(const struct arguments *arguments)
 {
-	return legs_with_reservation(arguments, with_legs);
+	const char *path = arguments->words[1];
+
+	return legs_with_reservation(arguments, path != NULL ? path : RESERVE_NO_DISK, with_legs);
 }
 
 /* --- remove and list, which need no daemon --- */
@@ -196,7 +199,7 @@ static enum exit_status remove_spare(const struct arguments *arguments, const st
 
 	if (!is_waiting(found, spare, arguments->words[0]))
 		return complain_no_spare(arguments);
-	status = reserve_if_possible(arguments, &spare->label.mirror);
+	status = reserve_if_possible(arguments, &spare->label.mirror, spare->path);
 	return status == STATUS_GOOD ? legs_with_disks(arguments, erase_spare) : status;
 }
 

@@ -587,7 +587,7 @@ static void test_close_during_writes(void **state)
 
 static struct effect idle_effect(uint8_t mirror)
 {
-	return (struct effect){.type = EFFECT_CHECK_IDLE, .idle_mirror = uuid_of(mirror)};
+	return (struct effect){.type = EFFECT_CHECK_IDLE, .idle.mirror = uuid_of(mirror)};
 }
 
 static const struct event *check_idle(struct lab *lab, uint8_t mirror)
@@ -597,12 +597,16 @@ static const struct event *check_idle(struct lab *lab, uint8_t mirror)
 }
 
 /* A request counts until the loop has answered it. */
-static bool flush_is_reported(struct lab *lab, bool closes, uint8_t mirror)
+static bool is_reported(struct lab *lab, enum effect_type type, bool closes, uint8_t mirror)
 {
+	static const uint8_t data[BLOCK_BYTES];
+	const struct extent extent = {MIB, BLOCK_BYTES};
 	size_t count = lab->test->event_count;
 	const struct event *event;
 
-	ask(lab, (struct effect){.type = EFFECT_FLUSH, .disks = {lab->b}});
+	ask(lab, (struct effect){.type = type,
+				 .disks = {lab->b},
+				 .io = {.extents = &extent, .count = 1, .data = data}});
 	if (closes)
 		close_disk(lab, lab->b);
 	ask(lab, idle_effect(mirror));
@@ -617,11 +621,15 @@ static void test_idle_check_sees_io_to_closed_disks(void **state)
 	struct lab *lab = *state;
 
 	open_mirror(lab);
-	assert_false(flush_is_reported(lab, false, 0x10));
-	assert_true(flush_is_reported(lab, true, 0x10));
+	assert_false(is_reported(lab, EFFECT_FLUSH, false, 0x10));
+	assert_true(is_reported(lab, EFFECT_FLUSH, true, 0x10));
 	assert_false(check_idle(lab, 0x10)->idle.has_io);
 	open_mirror(lab);
-	assert_false(flush_is_reported(lab, true, 0x20));
+	assert_false(is_reported(lab, EFFECT_FLUSH, true, 0x20));
+	open_mirror(lab);
+	assert_true(is_reported(lab, EFFECT_WRITE, true, 0x10));
+	open_mirror(lab);
+	assert_false(is_reported(lab, EFFECT_READ, true, 0x10));
 }
 
 static void test_idle_check_sees_a_former_daemon(void **state)

@@ -273,6 +273,7 @@ struct tool {
 	uint64_t command, daemon; /* whose answer it waits for; 0: none */
 	leg_set_t undrained;
 	uint32_t unseen; /* bit (node): nothing could show its activation when the reservation was granted */
+	struct sim_disk *target; /* that the reservation names; NULL: none */
 	struct sim_disk *disk;
 	struct superblock label; /* for that disk */
 };

@@ -3,12 +3,13 @@
  * The mirrorlogctl that prepares a disk: `re-add`, `replace` and `spare use`. It acts on what its node can read, and writes in
  * steps. A write can be slow or hang, and lands also when the process has been killed meanwhile.
  *
- * Guarantee 13: it never writes to a member, nor to a disk to which a node with the mirror has I/O in flight.
+ * Guarantee 13: it never writes to a member, nor to a disk to which a node has a write or flush in flight.
  */
 #include <errno.h>
 #include <stdlib.h>
 #include <string.h>
 
+#include "common/disk_name.h"
 #include "protocol/selection.h"
 #include "tests/sim/sim.h"
 
@@ -42,10 +43,17 @@ static void end(struct sim *sim, struct tool *tool, int error)
 	tool->serial = 0;
 }
 
+/* As disk_key(). */
+static struct uuid key_of(const struct sim_disk *disk)
+{
+	return (struct uuid){{disk == NULL ? 0 : (uint8_t)disk->number}};
+}
+
 static void ask(struct sim *sim, struct tool *tool, enum command_type type)
 {
 	struct command command = {.type = type, .automatic = tool->healer != 0};
 
+	command.change.disk = key_of(tool->target);
 	if (type != COMMAND_RESERVE)
 		command.change = (struct leg_change){.wanted = true,
 						     .leg = tool->label.self,
@@ -130,6 +138,8 @@ static bool may_return(struct sim *sim, const struct sim_disk *returning, const 
 static struct sim_disk *choose_new_disk(struct sim *sim, const struct tool *tool,
 					const struct sim_disk *source, struct sim_disk *failed)
 {
+	if (tool->target != NULL)
+		return tool->target != source && is_reachable(sim, tool, tool->target) ? tool->target : NULL;
 	if (failed != NULL && tool->healer == 0 && !is_calm(sim) && sim_chance(sim, 40))
 		return failed;
 	for (unsigned i = 1 + tool->mirror * 3; i <= 3 + tool->mirror * 3; i++)
@@ -185,6 +195,15 @@ static bool choose_disk(struct sim *sim, struct tool *tool)
 
 /* --- writing --- */
 
+/* A node that has deactivated the mirror shows its late write only by its DLM lock, which its next daemon releases. */
+static bool must_be_awaited(const struct sim *sim, const struct tool *tool, const struct disk_io *io)
+{
+	const struct sim_node *node = &sim->nodes[io->node];
+
+	return !(tool->unseen >> io->node & 1) &&
+	       (node->devices[tool->mirror].remembered || (sim->fencing && io->daemon == node->daemon));
+}
+
 static void check_write_is_safe(struct sim *sim, const struct tool *tool)
 {
 	const struct superblock *label = truth_label(sim, tool->mirror);
@@ -199,8 +218,7 @@ static void check_write_is_safe(struct sim *sim, const struct tool *tool)
 				 tool->node, tool->disk->number, leg);
 	TAILQ_FOREACH (io, &sim->ios, link)
 		if (io->type != EFFECT_READ && (io->disks[0] == tool->disk || io->disks[1] == tool->disk) &&
-		    !io->answered[io->disks[1] == tool->disk] &&
-		    sim->nodes[io->node].devices[tool->mirror].remembered && !(tool->unseen >> io->node & 1))
+		    !io->answered[io->disks[1] == tool->disk] && must_be_awaited(sim, tool, io))
 			sim_fail(sim, 13, "mirrorlogctl on node %u writes to disk %u under I/O of node %u",
 				 tool->node, tool->disk->number, io->node);
 }
@@ -303,6 +321,9 @@ bool tool_start(struct sim *sim, unsigned node, unsigned mirror, unsigned leg, b
 			      .leg = leg,
 			      .re_adds = re_adds,
 			      .healer = healer};
+	/* An administrator names any disk. It may have no WWID. */
+	if (!re_adds && healer == 0 && !is_calm(sim) && sim_chance(sim, 50))
+		tool->target = &sim->disks[1 + mirror * 3 + sim_below(sim, 3)];
 	ask(sim, tool, COMMAND_RESERVE);
 	return true;
 }
@@ -365,6 +386,16 @@ static bool is_closed(const struct sim_node *node, uint32_t handle)
 	return handle != 0;
 }
 
+static bool can_do_harm(const struct sim_node *node, const struct disk_io *io, unsigned leg,
+			const struct uuid *target)
+{
+	struct uuid key = key_of(io->disks[leg]);
+
+	if (io->daemon != node->daemon)
+		return true;
+	return io->type == EFFECT_WRITE ? disk_keys_may_match(&key, target) : io->type != EFFECT_READ;
+}
+
 void tool_check_idle(struct sim *sim, unsigned number, const struct effect *effect)
 {
 	const struct sim_node *node = &sim->nodes[number];
@@ -373,13 +404,13 @@ void tool_check_idle(struct sim *sim, unsigned number, const struct effect *effe
 	unsigned mirror = 0;
 
 	while (mirror + 1 < sim->mirror_count &&
-	       !uuid_equal(&sim->mirrors[mirror].label.mirror, &effect->idle_mirror))
+	       !uuid_equal(&sim->mirrors[mirror].label.mirror, &effect->idle.mirror))
 		mirror++;
 	input->event.idle.has_io = false;
 	input->event.idle.tool_runs = is_running(sim, number, mirror);
 	TAILQ_FOREACH (io, &sim->ios, link)
-		if (io->node == number && io->mirror == mirror &&
-		    (is_closed(node, io->handles[0]) || is_closed(node, io->handles[1])))
-			input->event.idle.has_io = true;
+		for (unsigned leg = 0; leg < LEGS && io->node == number && io->mirror == mirror; leg++)
+			input->event.idle.has_io |= is_closed(node, io->handles[leg]) &&
+						    can_do_harm(node, io, leg, &effect->idle.target);
 	host_post(sim, number, input, NULL, sim_latency(sim, 100 * US));
 }

@@ -3,6 +3,7 @@ unit_tests = {
   'area': protocol_dep,
   'bytes': common_dep,
   'constructor': protocol_dep,
+  'disk_key': common_dep,
   'extension': protocol_dep,
   'external_frame': protocol_dep,
   'frame': protocol_dep,

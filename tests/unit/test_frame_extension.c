@@ -282,12 +282,13 @@ static void reservation_record_survives_round_trip(void **state)
 	const struct record_reservation sent = {.mirror = MIRROR,
 						.request = 7,
 						.drain = 8,
-						.generation = GENERATION_FIRST_EPOCH};
+						.generation = GENERATION_FIRST_EPOCH,
+						.target = {{9}}};
 
 	(void)state;
 	frame_put(&frame, &(struct record){.type = RECORD_RESERVATION, .reservation = sent});
-	/* Type 8, optional, 40 bytes. */
-	assert_memory_equal(frame.bytes + FRAME_HEADER_BYTES, "\x03mirrorlogd\x08\0\0\0\x28\0", GONE_BYTES);
+	/* Type 8, optional, 56 bytes. */
+	assert_memory_equal(frame.bytes + FRAME_HEADER_BYTES, "\x03mirrorlogd\x08\0\0\0\x38\0", GONE_BYTES);
 	struct frame_reader reader = open_frame();
 	struct record_reservation received = expect_record(&reader, RECORD_RESERVATION).reservation;
 

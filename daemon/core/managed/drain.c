@@ -35,6 +35,7 @@ static void add_if_new(struct drains *drains, const struct record_reservation *r
 	drain = memory_new(sizeof(*drain));
 	drain->reply = (struct record_drained){.mirror = request->mirror, .drain = request->drain};
 	drain->generation = request->generation;
+	drain->target = request->target;
 	LIST_INSERT_HEAD(&drains->list, drain, entry);
 }
 
@@ -58,6 +59,7 @@ static uint64_t advance(struct drains *drains, struct drain *drain, struct host 
 {
 	const struct mirror *mirror = mirror_by_id(mirrors, &drain->reply.mirror);
 	enum drain_state state = host->knows_standing ? DRAIN_DONE : DRAIN_TABLES;
+	struct effect *effect;
 
 	if (drain->reply.state == DRAIN_DONE || drain->token != 0)
 		return NEVER_NS;
@@ -71,7 +73,9 @@ static uint64_t advance(struct drains *drains, struct drain *drain, struct host 
 		return drain->poll_ns;
 	fail_queued(drain, host, mirror);
 	drain->token = drains->last_token = drains->last_token % UINT32_MAX + 1;
-	effect_add(&host->effects, EFFECT_CHECK_IDLE, drain->token)->idle_mirror = drain->reply.mirror;
+	effect = effect_add(&host->effects, EFFECT_CHECK_IDLE, drain->token);
+	effect->idle.mirror = drain->reply.mirror;
+	effect->idle.target = drain->target;
 	return NEVER_NS;
 }
 

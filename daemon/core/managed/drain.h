@@ -14,6 +14,7 @@ struct drain {
 	LIST_ENTRY(drain) entry;
 	struct record_drained reply;
 	uint64_t generation;
+	struct uuid target;
 	uint32_t token; /* of the EFFECT_CHECK_IDLE in progress; 0: none */
 	uint64_t poll_ns, polling_since_ns;
 	uint32_t major, minor;	 /* the disk that had I/O at the last check; major 0: none */

@@ -598,7 +598,8 @@ const char *mirror_handle_command(struct mirror *mirror, const struct command *c
 		return leg_request_start(&mirror->context, &command->change, command->automatic, token);
 	case COMMAND_GROW: return grow_start(&mirror->grow, command->size_bytes, token);
 	case COMMAND_RESERVE:
-	case COMMAND_RESERVE_IF_POSSIBLE: return reservation_start(&mirror->reservation, token);
+	case COMMAND_RESERVE_IF_POSSIBLE:
+		return reservation_start(&mirror->reservation, &command->change.disk, token);
 	case COMMAND_CHECK_DISK: return visibility_ask(&mirror->visibility, &command->change.disk, token);
 	default: return "no such command";
 	}

@@ -201,6 +201,18 @@ static struct disk_set *request_set(const struct request *request)
 	return NULL;
 }
 
+static void request_count(const struct request *request, int change)
+{
+	for (unsigned leg = 0; leg < LEGS; leg++) {
+		struct disk *disk = request->parts[leg].disk;
+
+		if (disk != NULL && (request->type == EFFECT_WRITE || request->type == EFFECT_COPY))
+			disk->writes += change;
+		if (disk != NULL && (request->type == EFFECT_FLUSH || request->type == EFFECT_COPY))
+			disk->flushes += change;
+	}
+}
+
 static void request_done(struct job *job)
 {
 	struct request *request = (struct request *)job;
@@ -224,6 +236,7 @@ static void request_done(struct job *job)
 		event.io.skipped_bytes = request->copy.skipped_bytes;
 		event.io.unreadable_bytes = request->copy.unreadable_bytes;
 	}
+	request_count(request, -1);
 	event_sink_post(&request->disks->config.sink, &event);
 	request_give(request_set(request), request);
 	for (unsigned leg = 0; leg < LEGS; leg++) {
@@ -258,6 +271,7 @@ static struct request *request_begin(struct disks *disks, const struct effect *e
 	request->token = effect->token;
 	for (unsigned leg = 0; leg < LEGS; leg++)
 		request->parts[leg] = (struct part){.request = request, .disk = used[leg]};
+	request_count(request, 1);
 	request->size_bytes = size_bytes;
 	request->salvaged = false;
 	request->after = after;
@@ -334,11 +348,19 @@ static void idle_check_done(struct job *job)
 	free(check);
 }
 
+/* The core would take the late error of a flush for one of the leg's next disk. */
+static bool can_do_harm(const struct disk *disk, const struct uuid *target)
+{
+	struct uuid key = disk_key(disk->labelled.wwid);
+
+	return disk->flushes > 0 || (disk->writes > 0 && disk_keys_may_match(&key, target));
+}
+
 static void check_idle(struct disks *disks, const struct effect *effect)
 {
 	const struct io_lock lock = {.run_dir = disks->config.run_dir,
 				     .daemon = disks->daemon,
-				     .mirror = effect->idle_mirror};
+				     .mirror = effect->idle.mirror};
 	struct idle_check *check = port_alloc(sizeof(*check));
 	const struct disk *disk;
 
@@ -349,7 +371,8 @@ static void check_idle(struct disks *disks, const struct effect *effect)
 				      .idle = {.has_io = io_lock_mirror_is_foreign(&lock),
 					       .tool_runs = tool_lock_is_held(lock.run_dir, &lock.mirror)}};
 	LIST_FOREACH (disk, &disks->list, entry)
-		if (disk->closed && disk->users > 0 && uuid_equal(&disk->set->mirror, &lock.mirror)) {
+		if (disk->closed && can_do_harm(disk, &effect->idle.target) &&
+		    uuid_equal(&disk->set->mirror, &lock.mirror)) {
 			check->event.idle.has_io = true;
 			check->event.idle.major = disk->labelled.major;
 			check->event.idle.minor = disk->labelled.minor;

@@ -61,6 +61,7 @@ struct disk {
 	struct labelled_disk labelled;
 	struct io_lock lock;   /* lock.number is the number that effects have */
 	unsigned users;	       /* the core until it closes the disk, and all requests under way */
+	int writes, flushes;   /* among those requests. A copy counts as both */
 	bool closed;	       /* by the core */
 	struct search *search; /* that opens it */
 	int error;	       /* of opening */

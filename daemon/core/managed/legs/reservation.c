@@ -159,7 +159,7 @@ static bool answer(struct reservation *reservation, int error, const char *text)
 	return true;
 }
 
-const char *reservation_start(struct reservation *reservation, uint64_t command)
+const char *reservation_start(struct reservation *reservation, const struct uuid *target, uint64_t command)
 {
 	const struct context *context = reservation->context;
 
@@ -173,6 +173,7 @@ const char *reservation_start(struct reservation *reservation, uint64_t command)
 		reservation->record.request = host_random(context->host);
 	if (reservation->poll == POLL_PENDING)
 		reservation->poll = POLL_OBSOLETE;
+	reservation->record.target = *target;
 	reservation->command = command;
 	reservation->deadline_ns = context->host->now_ns + TIMEOUT_NS;
 	return NULL;
@@ -233,7 +234,7 @@ bool reservation_advance(struct reservation *reservation)
 		return false;
 	reservation->poll = POLL_PENDING;
 	effect_add(&context->host->effects, EFFECT_CHECK_IDLE, disks_token(context, FOR_RESERVATION))
-	    ->idle_mirror = context->id;
+	    ->idle.mirror = context->id;
 	return true;
 }
 

@@ -41,7 +41,7 @@ bool reservation_prepare_superblock(const struct context *context, struct superb
 /* --- for mirrorlogctl on this node --- */
 
 /* Returns NULL if the command will be answered, or why it is refused. A holder keeps its reservation, and drains again. */
-const char *reservation_start(struct reservation *reservation, uint64_t command);
+const char *reservation_start(struct reservation *reservation, const struct uuid *target, uint64_t command);
 
 /* The mirrorlogctl that has the lock on this node waits for its reservation, so it does not write. */
 bool reservation_is_awaited(const struct reservation *reservation);
