@@ -35,7 +35,7 @@ static struct disk_set *set_new(struct disks *disks, const struct superblock *la
 		return NULL;
 	}
 	set->mirror = label->mirror;
-	set->areas = label->slots;
+	set->slots = label->slots;
 	STAILQ_INIT(&set->idle);
 	LIST_INSERT_HEAD(&disks->sets, set, entry);
 	return set;

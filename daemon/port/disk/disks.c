@@ -68,7 +68,7 @@ static struct request *request_new(size_t room_bytes)
 /* Room for the usual write: a mark, then the headers of all nodes, and the extent. */
 static size_t usual_bytes(const struct disk_set *set)
 {
-	return ((size_t)set->areas + 2) * BLOCK_BYTES;
+	return ((size_t)set->slots + 2) * BLOCK_BYTES;
 }
 
 static void requests_add(struct disk_set *set)

@@ -48,7 +48,7 @@ struct disks {
 struct disk_set {
 	LIST_ENTRY(disk_set) entry;
 	struct uuid mirror;
-	uint32_t areas;
+	uint32_t slots;
 	struct crew *crew;
 	unsigned disk_count;
 	STAILQ_HEAD(, job) idle; /* memory of requests (disks.c), freed with free(3) */

@@ -142,11 +142,11 @@ bool disks_lack_data(const struct context *context)
 bool disks_is_too_small(const struct context *context, unsigned leg)
 {
 	const struct leg_disk *disk = disk_of(context, leg);
-	const struct superblock *label = &context->superblock;
+	const struct superblock *superblock = &context->superblock;
 
-	return label->legs[leg].state != LEG_OUT && disk->handle != 0 &&
+	return superblock->legs[leg].state != LEG_OUT && disk->handle != 0 &&
 	       disk->fit.misfit != MISFIT_TOO_SMALL &&
-	       fit_room_bytes(label, &disk->traits) < label->size_bytes;
+	       fit_room_bytes(superblock, &disk->traits) < superblock->size_bytes;
 }
 
 bool disks_is_rejected(const struct context *context, unsigned leg)

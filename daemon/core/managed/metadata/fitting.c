@@ -19,7 +19,7 @@ struct fit fitting_check(const struct context *context, const struct uuid *id,
 			 other->handle != 0 ? other->traits.sector_bytes : 0);
 }
 
-struct fit fitting_check_chosen(const struct context *context, const struct labelled *const chosen[LEGS],
+struct fit fitting_check_chosen(const struct context *context, const struct screened_disk *const chosen[LEGS],
 				unsigned leg)
 {
 	uint32_t sector_bytes = 0;
@@ -30,11 +30,11 @@ struct fit fitting_check_chosen(const struct context *context, const struct labe
 	return fit_check(&context->superblock, &chosen[leg]->disk->traits, FIT_MEMBER, sector_bytes);
 }
 
-struct fit fitting_recheck(const struct context *context, const struct labelled *disk)
+struct fit fitting_recheck(const struct context *context, const struct screened_disk *disk)
 {
-	unsigned leg = disk->label.self;
+	unsigned leg = disk->superblock.self;
 	const struct leg_disk *open = disks_get(context, leg);
-	const struct uuid *id = &disk->label.legs[leg].disk;
+	const struct uuid *id = &disk->superblock.legs[leg].disk;
 	struct disk_traits traits = disk->disk->traits;
 	struct fit fit;
 

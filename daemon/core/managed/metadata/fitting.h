@@ -13,11 +13,11 @@ struct fit fitting_check(const struct context *context, const struct uuid *id,
 			 const struct disk_traits *traits);
 
 /* For a leg at activation. `chosen` has the disk of each leg, or NULL. */
-struct fit fitting_check_chosen(const struct context *context, const struct labelled *const chosen[LEGS],
+struct fit fitting_check_chosen(const struct context *context, const struct screened_disk *const chosen[LEGS],
 				unsigned leg);
 
 /* For a disk that a search has found while the mirror is in use. If it is an open one, that is updated. */
-struct fit fitting_recheck(const struct context *context, const struct labelled *disk);
+struct fit fitting_recheck(const struct context *context, const struct screened_disk *disk);
 
 /* Why the mirror is not activated with the disks just assigned, or NULL. The text lives as long as the effects of this step. */
 const char *fitting_refusal(const struct context *context);

@@ -41,17 +41,17 @@ void heartbeat_remember(const struct context *context, bool in_use)
 
 /* --- disks --- */
 
-void heartbeat_disk_opened(const struct context *context, unsigned leg, const struct superblock *label,
+void heartbeat_disk_opened(const struct context *context, unsigned leg, const struct superblock *superblock,
 			   const uint8_t bytes[SUPERBLOCK_AREA_BYTES])
 {
 	struct leg_cycle *cycle = &context->heartbeat->legs[leg];
 
 	/* A write that hangs on the same disk must still end before the next one begins (hazard R8). */
-	if (!uuid_equal(&cycle->disk.disk, &label->legs[label->self].disk)) {
+	if (!uuid_equal(&cycle->disk.disk, &superblock->legs[superblock->self].disk)) {
 		cycle->own = (struct own_history){0};
 		cycle->write_token = 0;
 	}
-	heartbeats_init(&cycle->disk, label, bytes);
+	heartbeats_init(&cycle->disk, superblock, bytes);
 	cycle->open = true;
 	cycle->generation_seen = generation_decided(heartbeats_lasting_generation(&cycle->disk));
 	cycle->suspected.kind = DISK_INTACT;
@@ -103,10 +103,11 @@ bool heartbeat_is_writing(const struct context *context, unsigned leg)
 
 /* --- rounds --- */
 
-static bool is_out_or_leaving(const struct superblock *label, unsigned leg)
+static bool is_out_or_leaving(const struct superblock *superblock, unsigned leg)
 {
-	return label->legs[leg].state == LEG_OUT ||
-	       (label->proposal.wanted && label->proposal.leg == leg && label->proposal.state == LEG_OUT);
+	return superblock->legs[leg].state == LEG_OUT ||
+	       (superblock->proposal.wanted && superblock->proposal.leg == leg &&
+		superblock->proposal.state == LEG_OUT);
 }
 
 /* A disk that has left the mirror, perhaps by a superblock that this node has yet to read, may be prepared for other use. */

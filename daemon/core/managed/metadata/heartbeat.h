@@ -53,7 +53,7 @@ void heartbeat_remember(const struct context *context, bool in_use);
 
 /* --- disks --- */
 
-void heartbeat_disk_opened(const struct context *context, unsigned leg, const struct superblock *label,
+void heartbeat_disk_opened(const struct context *context, unsigned leg, const struct superblock *superblock,
 			   const uint8_t bytes[SUPERBLOCK_AREA_BYTES]);
 void heartbeat_disk_closed(const struct context *context, unsigned leg);
 

@@ -6,13 +6,14 @@
 #include "daemon/core/managed/metadata/screening.h"
 
 /* NULL if all disks belong to one mirror. Otherwise the refusal, which lives as long as the effects of this step. */
-const char *naming_ambiguity(const struct context *context, const struct labelled *disks, unsigned count);
+const char *naming_ambiguity(const struct context *context, const struct screened_disk *disks,
+			     unsigned count);
 
 /*
  * The name among the superblocks with the generation of `chosen`: the one that the command gave, or else that on the source. A
  * rename keeps the generation, so these differ if it has not reached both disks.
  */
 const char *naming_choose(const struct context *context, const struct superblock *chosen,
-			  const struct labelled *disks, unsigned count);
+			  const struct screened_disk *disks, unsigned count);
 
 #endif

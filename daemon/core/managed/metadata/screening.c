@@ -10,52 +10,53 @@
 #include "daemon/core/managed/metadata/disks.h"
 #include "daemon/core/managed/metadata/nodes.h"
 
-static const struct uuid *disk_id(const struct labelled *disk)
+static const struct uuid *disk_id(const struct screened_disk *disk)
 {
-	return &disk->label.legs[disk->label.self].disk;
+	return &disk->superblock.legs[disk->superblock.self].disk;
 }
 
-static bool is_device_of(const struct labelled *disk, const struct leg_disk *leg)
+static bool is_device_of(const struct screened_disk *disk, const struct leg_disk *leg)
 {
 	return disk->disk->major == leg->major && disk->disk->minor == leg->minor;
 }
 
 /* --- spares --- */
 
-static bool names(const struct superblock *label, const struct uuid *disk)
+static bool names(const struct superblock *superblock, const struct uuid *disk)
 {
-	return !label->upkeep.is_spare &&
-	       (superblock_has_disk(label, disk) ||
-		(label->proposal.wanted && uuid_equal(&label->proposal.disk, disk)));
+	return !superblock->upkeep.is_spare &&
+	       (superblock_has_disk(superblock, disk) ||
+		(superblock->proposal.wanted && uuid_equal(&superblock->proposal.disk, disk)));
 }
 
 /* Such a disk must not count, for example as a duplicate that prevents the activation. */
-static bool is_unused_spare(const struct context *context, const struct labelled *disk,
+static bool is_unused_spare(const struct context *context, const struct screened_disk *disk,
 			    const struct found_disk *found, size_t found_count)
 {
-	struct superblock label;
+	struct superblock superblock;
 
-	if (!disk->label.upkeep.is_spare || names(&context->superblock, disk_id(disk)))
+	if (!disk->superblock.upkeep.is_spare || names(&context->superblock, disk_id(disk)))
 		return false;
 	for (size_t i = 0; i < found_count; i++)
-		if (superblock_decode(found[i].label, &label) == SUPERBLOCK_GOOD &&
-		    names(&label, disk_id(disk)))
+		if (superblock_decode(found[i].label, &superblock) == SUPERBLOCK_GOOD &&
+		    names(&superblock, disk_id(disk)))
 			return false;
 	return true;
 }
 
 /* --- copies --- */
 
-static bool is_in_use(const struct context *context, const struct labelled *disk)
+static bool is_in_use(const struct context *context, const struct screened_disk *disk)
 {
-	const struct leg_disk *leg = disks_get(context, disk->label.self);
+	const struct leg_disk *leg = disks_get(context, disk->superblock.self);
 
 	return disk->disk->in_mirror ||
 	       (leg->handle != 0 && is_device_of(disk, leg) && context_is_in_use(context));
 }
 
-static const struct labelled *original_in_use(const struct context *context, const struct labelled *disk,
-					      const struct labelled *disks, unsigned count)
+static const struct screened_disk *original_in_use(const struct context *context,
+						   const struct screened_disk *disk,
+						   const struct screened_disk *disks, unsigned count)
 {
 	for (unsigned i = 0; i < count && !is_in_use(context, disk); i++)
 		if (uuid_equal(disk_id(&disks[i]), disk_id(disk)) && is_in_use(context, &disks[i]))
@@ -64,13 +65,13 @@ static const struct labelled *original_in_use(const struct context *context, con
 }
 
 /* A disk that the kernel may have used is never taken again. Another device may still be the right one for an unused disk. */
-static enum disk_fault_kind earlier_fault(const struct context *context, const struct labelled *disk)
+static enum disk_fault_kind earlier_fault(const struct context *context, const struct screened_disk *disk)
 {
-	const struct leg_disk *leg = disks_get(context, disk->label.self);
+	const struct leg_disk *leg = disks_get(context, disk->superblock.self);
 
 	return uuid_equal(&leg->id, disk_id(disk)) &&
 		       (leg->mapped || (is_device_of(disk, leg) &&
-					context->superblock.legs[disk->label.self].state != LEG_OUT))
+					context->superblock.legs[disk->superblock.self].state != LEG_OUT))
 		   ? leg->rejected
 		   : DISK_INTACT;
 }
@@ -82,7 +83,7 @@ static enum disk_fault_kind earlier_fault(const struct context *context, const s
  * every leg change, so it ignores all such disks. Any other node that has selected a superblock, or has inherited
  * devices, ignores those that are not newer than its own.
  */
-static uint64_t ignored_generations(const struct context *context, const struct labelled *disks,
+static uint64_t ignored_generations(const struct context *context, const struct screened_disk *disks,
 				    unsigned count)
 {
 	bool is_starting = context_phase(context) == PHASE_FINDING;
@@ -92,51 +93,52 @@ static uint64_t ignored_generations(const struct context *context, const struct 
 	for (unsigned i = 0; i < count && is_starting; i++) {
 		if (!disks[i].disk->in_mirror || !context_devices_exist(context))
 			continue;
-		serves |= leg_set_has(context->legs_ran, disks[i].label.self);
-		if (disks[i].label.generation > generation)
-			generation = disks[i].label.generation;
+		serves |= leg_set_has(context->legs_ran, disks[i].superblock.self);
+		if (disks[i].superblock.generation > generation)
+			generation = disks[i].superblock.generation;
 	}
 	return serves && context->said->generation <= generation ? UINT64_MAX : generation;
 }
 
-static bool needs(const struct superblock *label, const struct labelled *disk)
+static bool needs(const struct superblock *superblock, const struct screened_disk *disk)
 {
-	unsigned leg = disk->label.self;
+	unsigned leg = disk->superblock.self;
 
-	return (label->legs[leg].state != LEG_OUT && uuid_equal(&label->legs[leg].disk, disk_id(disk))) ||
-	       (label->proposal.wanted && uuid_equal(&label->proposal.disk, disk_id(disk)));
+	return (superblock->legs[leg].state != LEG_OUT &&
+		uuid_equal(&superblock->legs[leg].disk, disk_id(disk))) ||
+	       (superblock->proposal.wanted && uuid_equal(&superblock->proposal.disk, disk_id(disk)));
 }
 
-static bool is_needed(const struct context *context, const struct labelled *disk,
-		      const struct labelled *disks, unsigned count)
+static bool is_needed(const struct context *context, const struct screened_disk *disk,
+		      const struct screened_disk *disks, unsigned count)
 {
 	if (context_phase(context) != PHASE_FINDING)
 		return needs(&context->superblock, disk);
 	for (unsigned i = 0; i < count; i++)
-		if (disks[i].disk->in_mirror && needs(&disks[i].label, disk))
+		if (disks[i].disk->in_mirror && needs(&disks[i].superblock, disk))
 			return true;
 	return disk->disk->in_mirror;
 }
 
 unsigned screening_decode(const struct context *context, const struct found_disk *found, size_t found_count,
-			  struct labelled ret_disks[FOUND_MAX])
+			  struct screened_disk ret_disks[FOUND_MAX])
 {
-	struct labelled *all = memory_new((found_count + 1) * sizeof(*all));
+	struct screened_disk *all = memory_new((found_count + 1) * sizeof(*all));
 	unsigned count = 0, kept = 0, copies = 0;
 	uint64_t ignored;
 
 	for (size_t i = 0; i < found_count; i++) {
 		all[count].disk = &found[i];
-		count += superblock_decode(found[i].label, &all[count].label) == SUPERBLOCK_GOOD &&
+		count += superblock_decode(found[i].label, &all[count].superblock) == SUPERBLOCK_GOOD &&
 			 !is_unused_spare(context, &all[count], found, found_count);
 	}
 	ignored = ignored_generations(context, all, count);
 	for (unsigned i = 0; i < count; i++) {
-		const struct labelled *original = original_in_use(context, &all[i], all, count);
+		const struct screened_disk *original = original_in_use(context, &all[i], all, count);
 
 		all[i].fault = earlier_fault(context, &all[i]);
 		if (original == NULL && kept < FOUND_MAX &&
-		    (all[i].label.generation > ignored || is_needed(context, &all[i], all, count)))
+		    (all[i].superblock.generation > ignored || is_needed(context, &all[i], all, count)))
 			ret_disks[kept++] = all[i];
 		else if (original != NULL && copies++ >= context->screening->copies)
 			effect_log(
@@ -153,9 +155,9 @@ unsigned screening_decode(const struct context *context, const struct found_disk
 /* --- heartbeats --- */
 
 /* An administrator may have given up a disk in favour of an older one. Its receipts must not reject that one. */
-static bool is_witness(const struct labelled *disk, const struct superblock *newest)
+static bool is_witness(const struct screened_disk *disk, const struct superblock *newest)
 {
-	unsigned leg = disk->label.self;
+	unsigned leg = disk->superblock.self;
 
 	return newest->legs[leg].state != LEG_OUT && uuid_equal(&newest->legs[leg].disk, disk_id(disk));
 }
@@ -171,16 +173,16 @@ static bool was_suspected(const struct screening *screening, const struct suspec
 }
 
 /* The faults that this one search shows. They are not confirmed: a read may have overlapped a write. */
-static void screening_suspect(const struct labelled *disks, unsigned count,
+static void screening_suspect(const struct screened_disk *disks, unsigned count,
 			      struct disk_fault ret_faults[FOUND_MAX])
 {
 	struct heartbeats *heartbeats = memory_new((count + 1) * sizeof(*heartbeats));
 	const struct superblock *newest = NULL;
 
 	for (unsigned i = 0; i < count; i++) {
-		heartbeats_init(&heartbeats[i], &disks[i].label, disks[i].disk->label);
-		if (newest == NULL || disks[i].label.generation > newest->generation)
-			newest = &disks[i].label;
+		heartbeats_init(&heartbeats[i], &disks[i].superblock, disks[i].disk->label);
+		if (newest == NULL || disks[i].superblock.generation > newest->generation)
+			newest = &disks[i].superblock;
 	}
 	for (unsigned i = 0; i < count; i++) {
 		ret_faults[i] = heartbeats[i].fault;
@@ -191,7 +193,7 @@ static void screening_suspect(const struct labelled *disks, unsigned count,
 	free(heartbeats);
 }
 
-bool screening_judge(const struct context *context, struct labelled *disks, unsigned count)
+bool screening_judge(const struct context *context, struct screened_disk *disks, unsigned count)
 {
 	struct screening *screening = context->screening, next = {.copies = screening->copies};
 	struct disk_fault faults[FOUND_MAX];

@@ -7,9 +7,9 @@
 
 #define FOUND_MAX 16
 
-struct labelled {
+struct screened_disk {
 	const struct found_disk *disk;
-	struct superblock label;
+	struct superblock superblock;
 	enum disk_fault_kind fault;
 };
 
@@ -28,10 +28,10 @@ struct screening {
  * While this node serves the mirror, also leave out every disk that the mirror does not need. Returns how many remain.
  */
 unsigned screening_decode(const struct context *context, const struct found_disk *found, size_t found_count,
-			  struct labelled ret_disks[FOUND_MAX]);
+			  struct screened_disk ret_disks[FOUND_MAX]);
 
 /* Judge the disks by each other's heartbeats. False: a fault needs to be confirmed by another search. */
-bool screening_judge(const struct context *context, struct labelled *disks, unsigned count);
+bool screening_judge(const struct context *context, struct screened_disk *disks, unsigned count);
 
 /* The last search awaits that confirmation. */
 bool screening_is_pending(const struct context *context);

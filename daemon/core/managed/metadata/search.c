@@ -56,15 +56,15 @@ static void close_leg(const struct context *context, unsigned leg)
 	peers_forget_read(context->peers, leg);
 }
 
-static void open_leg(const struct context *context, const struct labelled *disk, struct fit fit)
+static void open_leg(const struct context *context, const struct screened_disk *disk, struct fit fit)
 {
-	unsigned leg = disk->label.self;
+	unsigned leg = disk->superblock.self;
 
 	close_leg(context, leg);
-	disks_assign(context, leg, disk->disk, &disk->label.legs[leg].disk, disk->fault, fit);
+	disks_assign(context, leg, disk->disk, &disk->superblock.legs[leg].disk, disk->fault, fit);
 	if (disks_get(context, leg)->handle == 0)
 		return;
-	heartbeat_disk_opened(context, leg, &disk->label, disk->disk->label);
+	heartbeat_disk_opened(context, leg, &disk->superblock, disk->disk->label);
 	superblock_disk_opened(context, leg, disk->disk->label);
 }
 
@@ -162,9 +162,9 @@ bool search_is_pending(const struct context *context, unsigned leg)
 
 /* --- at activation --- */
 
-static const char *open_legs(const struct context *context, const struct labelled *disks, unsigned count)
+static const char *open_legs(const struct context *context, const struct screened_disk *disks, unsigned count)
 {
-	const struct labelled *chosen[LEGS] = {NULL};
+	const struct screened_disk *chosen[LEGS] = {NULL};
 	leg_set_t found = 0;
 	const char *refusal;
 
@@ -192,10 +192,10 @@ static const char *open_legs(const struct context *context, const struct labelle
 
 static const char *choose(struct context *context, const struct found_disk *found, size_t found_count)
 {
-	struct labelled disks[FOUND_MAX];
+	struct screened_disk disks[FOUND_MAX];
 	unsigned count = screening_decode(context, found, found_count, disks);
 	bool is_first = !context_is_identified(context);
-	const struct superblock *label;
+	const struct superblock *superblock;
 	const char *refusal;
 
 	if (!screening_judge(context, disks, count))
@@ -205,14 +205,14 @@ static const char *choose(struct context *context, const struct found_disk *foun
 		refusal = naming_ambiguity(context, disks, count);
 	if (refusal != NULL)
 		return refusal;
-	refusal = selection_choose_superblock(context, disks, count, &label);
+	refusal = selection_choose_superblock(context, disks, count, &superblock);
 	if (refusal != NULL)
 		return refusal;
-	context_identify(context, &label->mirror);
-	context->superblock = *label;
+	context_identify(context, &superblock->mirror);
+	context->superblock = *superblock;
 	change_note_proposal(context);
 	(void)snprintf(context->superblock.name, sizeof(context->superblock.name), "%s",
-		       naming_choose(context, label, disks, count));
+		       naming_choose(context, superblock, disks, count));
 	refusal = open_legs(context, disks, count);
 	/* A refusal repeats a UUID that the command gave, because the name may be ambiguous. Devices never change their name. */
 	if (refusal == NULL && is_first)
@@ -251,10 +251,10 @@ bool search_advance(const struct context *context)
 }
 
 /* A disk that has failed may have lost data. It keeps its error so that its leg is failed, unless no other leg has the data. */
-static void reopen_leg(const struct context *context, const struct labelled *disk, struct fit fit,
+static void reopen_leg(const struct context *context, const struct screened_disk *disk, struct fit fit,
 		       bool forgives)
 {
-	unsigned leg = disk->label.self;
+	unsigned leg = disk->superblock.self;
 	uint64_t broken_until_ns = forgives ? 0 : disks_get(context, leg)->broken_until_ns;
 
 	/* The leg keeps an open disk, which may still serve reads. */
@@ -266,7 +266,7 @@ static void reopen_leg(const struct context *context, const struct labelled *dis
 
 void search_ended(const struct context *context, const struct found_disk *found, size_t found_count)
 {
-	struct labelled disks[FOUND_MAX];
+	struct screened_disk disks[FOUND_MAX];
 	unsigned count = screening_decode(context, found, found_count, disks);
 	bool retries_failed = needs_failed_disk(context), forgives = disks_lack_data(context);
 	const char *conflict;
@@ -280,8 +280,8 @@ void search_ended(const struct context *context, const struct found_disk *found,
 		(void)superblock_detect_newer_format(context, found[i].path, found[i].label,
 						     (size_t)SUPERBLOCK_AREA_BYTES);
 	for (unsigned i = 0; i < count; i++) {
-		const struct superblock *label = &disks[i].label;
-		unsigned leg = label->self;
+		const struct superblock *superblock = &disks[i].superblock;
+		unsigned leg = superblock->self;
 		struct fit fit;
 
 		if (disks[i].fault != DISK_INTACT)
@@ -290,10 +290,10 @@ void search_ended(const struct context *context, const struct found_disk *found,
 		if (conflict != NULL)
 			continue;
 		/* A disk that was missing may know of a leg change that this node has missed. */
-		superblock_learn(context, label);
+		superblock_learn(context, superblock);
 		if (((retries_failed && !disks_works(context, leg)) ||
 		     search_disk_is_missing(context, leg)) &&
-		    is_needed(context, leg, &label->legs[leg].disk)) {
+		    is_needed(context, leg, &superblock->legs[leg].disk)) {
 			reopen_leg(context, &disks[i], fit, forgives);
 			if (!retries_failed && fit.misfit == MISFIT_NONE)
 				context->search->pause_ns = 0;

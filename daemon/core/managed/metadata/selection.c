@@ -7,22 +7,23 @@
 #include "daemon/core/managed/metadata/nodes.h"
 #include "protocol/selection.h"
 
-static const struct uuid *own_id(const struct labelled *disk)
+static const struct uuid *own_id(const struct screened_disk *disk)
 {
-	return &disk->label.legs[disk->label.self].disk;
+	return &disk->superblock.legs[disk->superblock.self].disk;
 }
 
-static bool are_intact(const struct labelled *a, const struct labelled *b)
+static bool are_intact(const struct screened_disk *a, const struct screened_disk *b)
 {
 	return a->fault == DISK_INTACT && b->fault == DISK_INTACT;
 }
 
-static struct disk_name name_of(const struct labelled *disk)
+static struct disk_name name_of(const struct screened_disk *disk)
 {
 	return (struct disk_name){.path = disk->disk->path, .wwid = disk->disk->wwid};
 }
 
-static const char *find_duplicate(const struct context *context, const struct labelled *disks, unsigned count)
+static const char *find_duplicate(const struct context *context, const struct screened_disk *disks,
+				  unsigned count)
 {
 	for (unsigned i = 0; i < count; i++)
 		for (unsigned j = i + 1; j < count; j++)
@@ -49,10 +50,10 @@ static node_id_t other_user(const struct context *context, const struct uuid *mi
 }
 
 /* `keep` is refused while any node has the mirror. */
-static const char *split_brain_advice(const struct context *context, const struct superblock *label)
+static const char *split_brain_advice(const struct context *context, const struct superblock *superblock)
 {
 	struct effect_list *effects = &context->host->effects;
-	node_id_t user = other_user(context, &label->mirror);
+	node_id_t user = other_user(context, &superblock->mirror);
 
 	if (user != NODE_NONE)
 		return effect_text(
@@ -68,22 +69,23 @@ static const char *split_brain_advice(const struct context *context, const struc
 }
 
 /* Only an administrator can tell which of the two has the data to keep (hazard R6, split brain). */
-static const char *find_split_brain(const struct context *context, const struct labelled *disks,
+static const char *find_split_brain(const struct context *context, const struct screened_disk *disks,
 				    unsigned count)
 {
 	for (unsigned i = 0; i < count; i++)
 		for (unsigned j = i + 1; j < count; j++)
 			if (are_intact(&disks[i], &disks[j]) &&
-			    superblocks_diverge(&disks[i].label, &disks[j].label))
+			    superblocks_diverge(&disks[i].superblock, &disks[j].superblock))
 				return effect_text(&context->host->effects,
 						   "split brain: %s and %s were modified independently, and "
 						   "each records the other as out. %s",
 						   disks[i].disk->path, disks[j].disk->path,
-						   split_brain_advice(context, &disks[i].label));
+						   split_brain_advice(context, &disks[i].superblock));
 	return NULL;
 }
 
-const char *selection_conflict(const struct context *context, const struct labelled *disks, unsigned count)
+const char *selection_conflict(const struct context *context, const struct screened_disk *disks,
+			       unsigned count)
 {
 	const char *duplicate = find_duplicate(context, disks, count);
 
@@ -93,33 +95,34 @@ const char *selection_conflict(const struct context *context, const struct label
 const char *selection_check_format(const struct context *context, const struct found_disk *found,
 				   size_t count)
 {
-	struct superblock label;
+	struct superblock superblock;
 
 	for (size_t i = 0; i < count; i++)
-		if (superblock_decode(found[i].label, &label) == SUPERBLOCK_NEWER)
+		if (superblock_decode(found[i].label, &superblock) == SUPERBLOCK_NEWER)
 			return effect_text(&context->host->effects, SUPERBLOCK_NEWER_TEXT, found[i].path);
 	return NULL;
 }
 
-static const struct superblock *best_superblock(const struct labelled *disks, unsigned count)
+static const struct superblock *best_superblock(const struct screened_disk *disks, unsigned count)
 {
 	struct superblock_candidate candidates[FOUND_MAX];
 
 	if (count == 0)
 		return NULL;
 	for (unsigned i = 0; i < count; i++)
-		candidates[i] = (struct superblock_candidate){&disks[i].label, disks[i].fault != DISK_INTACT};
-	return &disks[superblock_select(candidates, count)].label;
+		candidates[i] = (struct superblock_candidate){&disks[i].superblock,
+							      disks[i].fault != DISK_INTACT};
+	return &disks[superblock_select(candidates, count)].superblock;
 }
 
-const char *selection_choose_superblock(const struct context *context, const struct labelled *disks,
-					unsigned count, const struct superblock **ret_label)
+const char *selection_choose_superblock(const struct context *context, const struct screened_disk *disks,
+					unsigned count, const struct superblock **ret_superblock)
 {
 	const struct superblock *best = best_superblock(disks, count);
 	struct effect_list *effects = &context->host->effects;
 	const char *conflict;
 
-	*ret_label = best;
+	*ret_superblock = best;
 	if (best == NULL)
 		return effect_text(effects,
 				   "no disk of this node belongs to a mirror %s. Next: mirrorlogctl scan",
@@ -136,13 +139,13 @@ const char *selection_choose_superblock(const struct context *context, const str
 	return NULL;
 }
 
-const struct labelled *selection_leg_disk(const struct context *context, unsigned leg,
-					  const struct labelled *disks, unsigned count)
+const struct screened_disk *selection_leg_disk(const struct context *context, unsigned leg,
+					       const struct screened_disk *disks, unsigned count)
 {
-	const struct labelled *found = NULL;
+	const struct screened_disk *found = NULL;
 
 	for (unsigned i = 0; i < count; i++)
-		if (disks[i].label.self == leg &&
+		if (disks[i].superblock.self == leg &&
 		    uuid_equal(own_id(&disks[i]), &context->superblock.legs[leg].disk) &&
 		    (found == NULL || found->fault != DISK_INTACT))
 			found = &disks[i];
@@ -176,8 +179,8 @@ static bool devices_confirm_leg(const struct context *context, unsigned leg)
 
 const char *selection_check_missing(const struct context *context, unsigned leg, bool rejected)
 {
-	const struct superblock *label = &context->superblock;
-	leg_set_t others = superblock_kept(label, &label->proposal) & ~leg_bit(leg);
+	const struct superblock *superblock = &context->superblock;
+	leg_set_t others = superblock_kept(superblock, &superblock->proposal) & ~leg_bit(leg);
 	bool other_suffices = others != 0;
 	char id[UUID_TEXT_BYTES];
 
@@ -187,7 +190,7 @@ const char *selection_check_missing(const struct context *context, unsigned leg,
 		return NULL;
 	if (rejected)
 		return screening_refusal(context, leg, other_suffices);
-	uuid_format(&label->legs[leg].disk, id);
+	uuid_format(&superblock->legs[leg].disk, id);
 	if (!other_suffices)
 		return effect_text(&context->host->effects,
 				   "leg %u of %s is missing (disk %s), and has the only complete data. Next, "

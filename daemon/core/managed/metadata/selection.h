@@ -9,19 +9,20 @@
 #include "daemon/core/managed/metadata/screening.h"
 
 /* Returns NULL and the superblock that takes precedence, or why the mirror cannot be activated from these disks. */
-const char *selection_choose_superblock(const struct context *context, const struct labelled *disks,
-					unsigned count, const struct superblock **ret_label);
+const char *selection_choose_superblock(const struct context *context, const struct screened_disk *disks,
+					unsigned count, const struct superblock **ret_superblock);
 
 /* Returns NULL, or why no disk may be used: one needs a newer release, and the superblock of the other may be outdated. */
 const char *selection_check_format(const struct context *context, const struct found_disk *found,
 				   size_t count);
 
 /* Returns NULL, or why the disks cannot be used together: one is a copy of another, or they are in split brain. */
-const char *selection_conflict(const struct context *context, const struct labelled *disks, unsigned count);
+const char *selection_conflict(const struct context *context, const struct screened_disk *disks,
+			       unsigned count);
 
 /* The leg's disk by the context's superblock, an intact one if possible; NULL if there is none. */
-const struct labelled *selection_leg_disk(const struct context *context, unsigned leg,
-					  const struct labelled *disks, unsigned count);
+const struct screened_disk *selection_leg_disk(const struct context *context, unsigned leg,
+					       const struct screened_disk *disks, unsigned count);
 
 /* The leg's disk is missing or was rejected. Returns NULL, or why the mirror cannot be activated without it. */
 const char *selection_check_missing(const struct context *context, unsigned leg, bool rejected);
