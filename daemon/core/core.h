@@ -71,6 +71,7 @@ struct standing_mirror {
 	const char *name;
 	bool stands;	     /* device-mapper has it */
 	bool leg_runs[LEGS]; /* the kernel uses that leg as in sync, and nothing above it is suspended */
+	bool is_suspended;   /* the logged mirror is, as after a stop */
 	bool handed_over;    /* by the previous daemon; see core_hand_over() */
 	struct handover_note note;
 	struct heartbeat_receipt receipts[LEGS]; /* of the last EFFECT_REMEMBER; zero: none */

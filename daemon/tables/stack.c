@@ -97,7 +97,7 @@ int stack_suspend(const struct table_plan *plan)
 	struct stack stack;
 	int error = read_stack(plan, &stack);
 
-	if (error == 0)
+	if (error == 0 && is_running(writer_of(&stack)))
 		error = check_legs_running(plan);
 	if (error != 0)
 		return error;

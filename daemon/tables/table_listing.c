@@ -77,6 +77,15 @@ static bool leg_runs(const struct uuid *mirror, unsigned leg)
 	       strcmp(device.line.type, "linear") == 0;
 }
 
+static bool is_mirror(struct dm_task *task)
+{
+	uint64_t start, length;
+	char *type = NULL, *parameters;
+
+	(void)dm_get_next_target(task, NULL, &start, &length, &type, &parameters);
+	return type != NULL && strcmp(type, "mirror") == 0;
+}
+
 static void print_table(FILE *out, struct dm_task *task, bool inactive)
 {
 	char text[UUID_TEXT_BYTES];
@@ -95,7 +104,7 @@ static void print_table(FILE *out, struct dm_task *task, bool inactive)
 		for (unsigned leg = 0; leg < LEGS; leg++)
 			if (!info.suspended && leg_runs(&mirror, leg))
 				fprintf(out, " %u", leg);
-		(void)fputc('\n', out);
+		fputs(info.suspended && is_mirror(task) ? " s\n" : "\n", out);
 	}
 }
 

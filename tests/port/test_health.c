@@ -60,9 +60,9 @@ static void assert_health(const struct port_test *test, size_t index, uint64_t t
 static void test_mirrors_that_stand(void **state)
 {
 	struct port_test *test = *state;
-	struct health *health = health_start(test, "00112233-4455-6677-8899-aabbccddeeff data\n"
-						   "00112233-4455-6677-8899-aabbccddeeff data\n"
-						   "ffeeddcc-bbaa-9988-7766-554433221100 other\n");
+	struct health *health = health_start(test, "00112233-4455-6677-8899-aabbccddeeff data 0 1\n"
+						   "00112233-4455-6677-8899-aabbccddeeff data s\n"
+						   "ffeeddcc-bbaa-9988-7766-554433221100 s 1\n");
 	const struct event *event = &test->events[0].event;
 	char uuid[UUID_TEXT_BYTES];
 
@@ -70,7 +70,9 @@ static void test_mirrors_that_stand(void **state)
 	assert_int_equal(event->type, EVENT_STANDING);
 	assert_int_equal(event->standing.count, 2);
 	assert_string_equal(event->standing.mirrors[0].name, "data");
-	assert_string_equal(event->standing.mirrors[1].name, "other");
+	assert_string_equal(event->standing.mirrors[1].name, "s");
+	assert_true(event->standing.mirrors[0].is_suspended && !event->standing.mirrors[0].leg_runs[0]);
+	assert_true(!event->standing.mirrors[1].is_suspended && event->standing.mirrors[1].leg_runs[1]);
 	uuid_format(&event->standing.mirrors[1].mirror, uuid);
 	assert_string_equal(uuid, "ffeeddcc-bbaa-9988-7766-554433221100");
 	health_free(health);

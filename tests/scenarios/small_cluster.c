@@ -1070,7 +1070,8 @@ static bool is_in_use(const struct mirror *mirror, node_id_t node, uint64_t boot
 
 static bool leg_runs(const struct devices *devices, unsigned leg)
 {
-	return devices->stand && !devices->suspended[leg] && devices->in_sync[leg];
+	return devices->stand && !devices->plan.suspended && !devices->suspended[leg] &&
+	       devices->in_sync[leg];
 }
 
 void node_start(struct small_cluster *cluster, node_id_t id, bool booted)
@@ -1107,6 +1108,7 @@ void node_start(struct small_cluster *cluster, node_id_t id, bool booted)
 			    .mirror = cluster->mirrors[i].label.mirror,
 			    .name = cluster->mirrors[i].label.name,
 			    .stands = node->devices[i].stand,
+			    .is_suspended = node->devices[i].stand && node->devices[i].plan.suspended,
 			    .leg_runs = {leg_runs(&node->devices[i], 0), leg_runs(&node->devices[i], 1)},
 			    .handed_over = node->devices[i].handed_over,
 			    .note = {node->devices[i].note.bytes,

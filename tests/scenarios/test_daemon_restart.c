@@ -305,6 +305,32 @@ static void a_daemon_that_cannot_read_its_slot_looks_for_the_other_disk(void **s
 	cluster_free(cluster);
 }
 
+/* Other nodes may still go by the stop, and ignore its marks. */
+static void an_incarnation_that_has_stopped_does_not_continue(void **state)
+{
+	struct small_cluster *cluster = cluster_new(true);
+	const struct uuid disk = label_on_disk(cluster, 0).legs[1].disk;
+	const struct command join = leg_command(1, LEG_BUILDING, &disk);
+	uint64_t incarnation;
+
+	(void)state;
+	activate(cluster, 1);
+	activate(cluster, 2);
+	incarnation = header_on_disk(cluster, 0, 2).life;
+	leg_changes(cluster, 1, LEG_OUT, &disk);
+	leg_fails(cluster, 0, 2, true);
+	command_begins(cluster, 1, &join);
+	pass_ms(cluster, 30000);
+	assert_int_equal(role_of(cluster, 2), MEMBER_STOPPED);
+	node_kill_daemon(cluster, 2);
+	leg_fails(cluster, 0, 2, false);
+	node_start(cluster, 2, false);
+	pass_ms(cluster, 10000);
+	writes(cluster, 2, 5);
+	assert_int_not_equal(header_on_disk(cluster, 0, 2).life, incarnation);
+	cluster_free(cluster);
+}
+
 int main(void)
 {
 	const struct CMUnitTest tests[] = {
@@ -323,6 +349,7 @@ int main(void)
 	    cmocka_unit_test(a_daemon_that_returns_goes_on_though_the_others_are_leaving),
 	    cmocka_unit_test(a_daemon_that_has_waited_for_the_others_looks_for_its_disk_at_once),
 	    cmocka_unit_test(a_daemon_that_cannot_read_its_slot_looks_for_the_other_disk),
+	    cmocka_unit_test(an_incarnation_that_has_stopped_does_not_continue),
 	};
 
 	return cmocka_run_group_tests(tests, NULL, NULL);

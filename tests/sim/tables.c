@@ -649,8 +649,11 @@ void tables_standing(struct sim *sim, unsigned number)
 
 		if (!stands && !node->devices[i].remembered)
 			continue;
-		mirrors[event.standing.count] = (struct standing_mirror){
-		    .mirror = sim->mirrors[i].label.mirror, .name = sim->mirrors[i].name, .stands = stands};
+		mirrors[event.standing.count] =
+		    (struct standing_mirror){.mirror = sim->mirrors[i].label.mirror,
+					     .name = sim->mirrors[i].name,
+					     .stands = stands,
+					     .is_suspended = stands && info.suspended};
 		for (unsigned leg = 0; leg < LEGS; leg++)
 			mirrors[event.standing.count].leg_runs[leg] = leg_runs(node, &node->devices[i], leg);
 		if (node->devices[i].remembered)

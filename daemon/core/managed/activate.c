@@ -268,14 +268,18 @@ static bool is_admitted(struct mirror *mirror)
 	return false;
 }
 
-/* The inherited devices belong to an incarnation of this boot that no other node has recovered. */
+/*
+ * The inherited devices belong to an incarnation of this boot that no other node has recovered. If they are suspended, the previous daemon
+ * may have reported a stop, and other nodes then ignore the marks of that incarnation.
+ */
 static bool incarnation_continues(const struct context *context, const struct area_header *header)
 {
 	const struct core_config *config = &context->host->config;
 
-	return context_devices_exist(context) && !peers_unreadable(context->peers, context->node) &&
-	       header->state == AREA_IN_USE && header->machine == config->machine &&
-	       header->boot == config->boot && !peers_adopted(context->peers, context->node);
+	return context_devices_exist(context) && !context->was_suspended &&
+	       !peers_unreadable(context->peers, context->node) && header->state == AREA_IN_USE &&
+	       header->machine == config->machine && header->boot == config->boot &&
+	       !peers_adopted(context->peers, context->node);
 }
 
 static bool take_over_slot(struct mirror *mirror)

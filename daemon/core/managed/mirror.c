@@ -141,6 +141,7 @@ void mirror_inherit(struct mirror_list *list, struct host *host, uint32_t number
 	mirror->context.inherited = true;
 	for (unsigned leg = 0; leg < LEGS; leg++)
 		mirror->context.legs_ran |= standing->leg_runs[leg] ? leg_bit(leg) : 0;
+	mirror->context.was_suspended = standing->is_suspended;
 	mirror->lifecycle.handed_over = standing->handed_over;
 	cleared_read_note(&mirror->context, standing->note);
 	heartbeat_inherit(&mirror->context, standing->receipts);

@@ -139,22 +139,22 @@ static bool has_mirror(const struct standing_mirror *mirrors, size_t count, cons
 	return count > 0;
 }
 
-/* A mirror has a line for each of its upper devices. A leg runs only if all of them name it. */
-static bool leg_runs(const char *answer, const char *uuid, unsigned leg)
+/* A mirror has a line for each of its upper devices. Returns whether one of them has, or lacks, that one-letter word. */
+static bool any_line(const char *answer, const char *uuid, char letter, bool has)
 {
-	const char word[] = {' ', (char)('0' + leg)};
+	const char word[] = {' ', letter};
 
 	for (const char *line = answer; *line != 0; line = next_line(line)) {
-		const char *legs;
+		const char *words;
 
 		if (strncmp(line, uuid, strlen(uuid)) != 0)
 			continue;
-		legs = line + strlen(uuid) + 1;
-		legs += strcspn(legs, " \n");
-		if (memmem(legs, strcspn(legs, "\n"), word, sizeof(word)) == NULL)
-			return false;
+		words = line + strlen(uuid) + 1;
+		words += strcspn(words, " \n");
+		if ((memmem(words, strcspn(words, "\n"), word, sizeof(word)) != NULL) == has)
+			return true;
 	}
-	return true;
+	return false;
 }
 
 static void standing_post(struct health *health, const char *answer)
@@ -181,7 +181,8 @@ static void standing_post(struct health *health, const char *answer)
 		    has_mirror(mirrors, event.standing.count, &mirror->mirror))
 			continue;
 		for (unsigned leg = 0; leg < LEGS; leg++)
-			mirror->leg_runs[leg] = leg_runs(answer, uuid, leg);
+			mirror->leg_runs[leg] = !any_line(answer, uuid, (char)('0' + leg), false);
+		mirror->is_suspended = any_line(answer, uuid, 's', true);
 		event.standing.count++;
 	}
 	/* Another program may have renamed a device since. */

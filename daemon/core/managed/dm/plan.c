@@ -117,10 +117,10 @@ static bool disks_are_available(const struct context *context, const struct tabl
 }
 
 /* Then the mirror can be suspended without a new table for any leg. */
-static bool inherited_legs_run(const struct context *context)
+static bool inherited_legs_hold_no_io(const struct context *context)
 {
 	return context->devices.now == DEVICES_UNVERIFIED &&
-	       context->legs_ran == superblock_in_sync(&context->superblock);
+	       (context->was_suspended || context->legs_ran == superblock_in_sync(&context->superblock));
 }
 
 /* While the tables may not change, a rejected leg is still suspended. */
@@ -177,7 +177,8 @@ bool plan_make(const struct context *context, const struct table_plan *applied, 
 	if (ret_plan->suspended && label->proposal.wanted && label->proposal.state == LEG_OUT &&
 	    !leg_stays_current(context))
 		drain_leg(ret_plan, label->proposal.leg);
-	if (ret_plan->suspended && !disks_are_available(context, ret_plan) && inherited_legs_run(context))
+	if (ret_plan->suspended && !disks_are_available(context, ret_plan) &&
+	    inherited_legs_hold_no_io(context))
 		for (unsigned leg = 0; leg < LEGS; leg++)
 			ret_plan->legs[leg].suspended = true; /* with the tables that they have */
 	return disks_are_available(context, ret_plan);

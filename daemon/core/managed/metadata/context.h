@@ -43,6 +43,7 @@ struct context {
 	uint32_t number;    /* identifies the mirror in I/O tokens, and is never reused */
 	bool inherited;	    /* from a previous daemon */
 	leg_set_t legs_ran; /* under that daemon; see struct standing_mirror */
+	bool was_suspended; /* likewise */
 	uint64_t *wake_ns;
 
 	/* Owner: search.c. */
