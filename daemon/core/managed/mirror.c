@@ -408,11 +408,14 @@ static void slot_written(struct mirror *mirror, const struct event *event)
 	bool reached = false, durable = true;
 
 	for (unsigned leg = 0; leg < LEGS; leg++) {
-		bool written = area->round_disks[leg] != 0 && event->io.errors[leg] == 0;
+		/* The leg may have another disk by now. */
+		bool was_tried = area->round_disks[leg] != 0 &&
+				 area->round_disks[leg] == disks_get(context, leg)->handle;
+		bool written = was_tried && event->io.errors[leg] == 0;
 
 		if (context->superblock.legs[leg].state == LEG_OUT)
 			continue;
-		if (area->round_disks[leg] != 0 && !written)
+		if (was_tried && !written)
 			disks_fail_write(context, leg, "its metadata could not be written");
 		if (written)
 			area_leg_written(area, leg);
