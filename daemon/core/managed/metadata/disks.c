@@ -203,6 +203,10 @@ void disks_fail_write(const struct context *context, unsigned leg, const char *w
 	leg_set_t others = superblock_in_sync(&context->superblock) & ~leg_bit(leg);
 	bool answers = disk->answers && disk->write_error_ns != 0;
 
+	/* An unreadable block is the smaller fault. */
+	for (unsigned other = 0; other < LEGS; other++)
+		if (leg_set_has(others, other))
+			disks_take_back(context, other);
 	disks_fail(context, leg, what);
 	disk->answers = answers;
 	if (disk->write_error_ns == 0 && context->superblock.legs[leg].state == LEG_GOOD &&
