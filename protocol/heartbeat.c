@@ -258,6 +258,12 @@ bool heartbeats_may_hide(const struct heartbeat_history *history, uint64_t count
 	       (history->stored == 0 ? is_first(count) : count == history->newest.count + 1);
 }
 
+bool heartbeats_may_hide_superblock(const struct heartbeats *heartbeats, uint64_t generation)
+{
+	return !generation_has_epoch(generation) &&
+	       heartbeats->nodes[superblock_block(generation) / BLOCKS_PER_NODE].has_marker;
+}
+
 /* `shared` begins at the base of the counts, and each heartbeat advances it by at most one. */
 static bool may_hide_shared(const struct heartbeat_history *history, uint64_t shared)
 {

@@ -101,6 +101,9 @@ uint64_t heartbeats_lasting_generation(const struct heartbeats *heartbeats);
 /* True if an unreadable block may have had the node's heartbeat with this count. */
 bool heartbeats_may_hide(const struct heartbeat_history *history, uint64_t count);
 
+/* A superblock of version 1 is in one block only, which may be unreadable. */
+bool heartbeats_may_hide_superblock(const struct heartbeats *heartbeats, uint64_t generation);
+
 /* True if the receipt is for this disk, and the node's `count` there is lower. */
 bool heartbeats_lack_count(const struct heartbeats *heartbeats, node_id_t node,
 			   const struct heartbeat_receipt *receipt);

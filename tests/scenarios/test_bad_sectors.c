@@ -399,6 +399,42 @@ static void a_source_with_a_bad_block_stays_after_an_interrupted_reconnect(void 
 	cluster_free(cluster);
 }
 
+static void a_bad_block_does_not_outweigh_a_lost_cache(void **state)
+{
+	struct small_cluster *cluster = cluster_active_on(2);
+
+	(void)state;
+	members_are(cluster, 5);
+	write_fails(cluster, 2, 1);
+	pass_ms(cluster, 15000);
+	block_becomes_unreadable(cluster, 0, superblock_header_offset(3));
+	pass_ms(cluster, 15000);
+	members_are(cluster, 7);
+	pass_ms(cluster, 45000);
+	assert_int_equal(label_on_disk(cluster, 0).legs[1].state, LEG_OUT);
+	assert_int_equal(label_on_disk(cluster, 1).legs[0].state, LEG_GOOD);
+	cluster_free(cluster);
+}
+
+static void a_second_attempt_to_rewrite_a_hidden_heartbeat_satisfies_its_receipts(void **state)
+{
+	struct small_cluster *cluster = cluster_active_on(1);
+	uint64_t hidden;
+
+	(void)state;
+	hidden = heartbeats_on_disk(cluster, 0).nodes[0].newest.shared;
+	node_crashes(cluster, 1);
+	block_becomes_unreadable(cluster, 0, newest_heartbeat_block(cluster, 0, 1));
+	leg_fails(cluster, 1, NODE_NONE, true);
+	disk_changes(cluster, 0, 1, (struct disk_change){.refuses_writes = true});
+	command_begins(cluster, 1, &DEGRADED_ACTIVATION);
+	pass_ms(cluster, 8000);
+	disk_changes(cluster, 0, 1, (struct disk_change){0});
+	assert_int_equal(command_ends(cluster, 1, NULL), 0);
+	assert_int_equal(heartbeats_on_disk(cluster, 0).nodes[0].newest.shared, hidden);
+	cluster_free(cluster);
+}
+
 int main(void)
 {
 	const struct CMUnitTest tests[] = {
@@ -421,6 +457,8 @@ int main(void)
 	    cmocka_unit_test(a_lone_node_recovers_the_unreadable_header_of_an_unused_slot),
 	    cmocka_unit_test(a_rebuild_completes_whichever_block_of_the_source_is_unreadable),
 	    cmocka_unit_test(a_source_with_a_bad_block_stays_after_an_interrupted_reconnect),
+	    cmocka_unit_test(a_bad_block_does_not_outweigh_a_lost_cache),
+	    cmocka_unit_test(a_second_attempt_to_rewrite_a_hidden_heartbeat_satisfies_its_receipts),
 	};
 
 	return cmocka_run_group_tests(tests, NULL, NULL);

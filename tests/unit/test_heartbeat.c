@@ -349,6 +349,19 @@ static void re_add_by_the_old_tool_is_no_fault(void **state)
 	assert_int_equal(judge(1), DISK_STALE);
 }
 
+static void only_an_unreadable_block_of_its_writer_hides_a_superblock(void **state)
+{
+	const uint64_t generation = superblock_generation_after(1, WALL_S, NODE);
+	struct heartbeats heartbeats = {0};
+
+	(void)state;
+	heartbeats.nodes[NODE].has_marker = true;
+	assert_false(heartbeats_may_hide_superblock(&heartbeats, generation));
+	heartbeats.nodes[NODE - 1].has_marker = true;
+	assert_true(heartbeats_may_hide_superblock(&heartbeats, generation));
+	assert_false(heartbeats_may_hide_superblock(&heartbeats, GENERATION_FIRST_EPOCH + NODE));
+}
+
 int main(void)
 {
 	const struct CMUnitTest tests[] = {
@@ -369,6 +382,7 @@ int main(void)
 	    cmocka_unit_test_setup(disk_with_writes_that_the_source_lost_may_not_return, use_mirror),
 	    cmocka_unit_test_setup(newer_superblock_excuses_erased_heartbeats, use_mirror),
 	    cmocka_unit_test_setup(re_add_by_the_old_tool_is_no_fault, use_mirror),
+	    cmocka_unit_test(only_an_unreadable_block_of_its_writer_hides_a_superblock),
 	};
 
 	return cmocka_run_group_tests(tests, NULL, NULL);

@@ -325,7 +325,8 @@ static struct disk_fault judge(const struct context *context, unsigned leg)
 	const struct leg_cycle *cycle = &context->heartbeat->legs[leg];
 	enum disk_fault_kind own = cycle->own.known ? judge_own(context, cycle) : DISK_INTACT;
 
-	if (cycle->disk.generation < cycle->generation_seen)
+	if (cycle->disk.generation < cycle->generation_seen &&
+	    !heartbeats_may_hide_superblock(&cycle->disk, cycle->generation_seen))
 		own = DISK_STALE;
 	if (cycle->disk.fault.kind == DISK_INTACT && own != DISK_INTACT)
 		return heartbeats_fault(&cycle->disk, own, context->node);
@@ -448,6 +449,8 @@ static void write_heartbeat(const struct context *context, unsigned leg, const u
 	next.count++;
 	/* The other leg may have a receipt for the hidden heartbeat that this one replaces. */
 	next.shared += !cycle->own.known || (other->known && takes_heartbeats(context, 1 - leg));
+	if (cycle->own.tried.count == next.count && cycle->own.tried.shared > next.shared)
+		next.shared = cycle->own.tried.shared; /* also if that write has failed */
 	if (other->acknowledged > 0)
 		next.other = (struct heartbeat_receipt){.disk = other->last.disk,
 							.number = other->last.shared};
