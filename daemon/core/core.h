@@ -215,7 +215,7 @@ enum effect_type {
 	EFFECT_SEND, /* multicast to the group, agreed order. One at a time: the next only after the delivery of the
 				 last, or a new view */
 	EFFECT_FENCE_HOLD,    /* take this node's own persistent lock (hazard A9) */
-	EFFECT_FENCE_RELEASE, /* drop it: no mirror is active here any more */
+	EFFECT_FENCE_RELEASE, /* drop it: no mirror is active, and no write in flight */
 	EFFECT_FENCE_WATCH,   /* find out when that boot of that node is dead; EVENT_NODE_DEAD tells */
 	EFFECT_FENCE_UNWATCH,
 	EFFECT_FIND, /* look at the labels of all disks, open those of this mirror (by name, or by uuid when `name` is
