@@ -314,6 +314,30 @@ static void a_node_that_knows_of_a_lost_cache_outbids_the_opposite_ballot(void *
 	cluster_free(cluster);
 }
 
+/* Races with a rival that has no objection could use up all attempts within milliseconds. */
+static void two_nodes_that_object_outbid_each_other_for_some_seconds(void **state)
+{
+	struct small_cluster *cluster = cluster_of(2);
+	uint64_t generation;
+
+	(void)state;
+	members_are(cluster, 5);
+	health_is(cluster, 1, "DA");
+	health_is(cluster, 2, "AD");
+	pass_ms(cluster, 3000);
+	members_are(cluster, 6);
+	pass_ms(cluster, 20000);
+	members_are(cluster, 7);
+	pass_ms(cluster, 2000);
+	generation = label_on_disk(cluster, 0).generation;
+	pass_ms(cluster, 1500);
+	assert_true(label_on_disk(cluster, 0).proposal.wanted);
+	assert_true(label_on_disk(cluster, 0).generation > generation);
+	pass_ms(cluster, 30000);
+	assert_true(state_on(cluster, 0, 1) == LEG_OUT || state_on(cluster, 1, 0) == LEG_OUT);
+	cluster_free(cluster);
+}
+
 static void an_abort_does_not_wait_for_the_hanging_leg_that_was_to_fail(void **state)
 {
 	struct small_cluster *cluster = cluster_of(2);
@@ -900,6 +924,7 @@ int main(void)
 	    cmocka_unit_test(a_node_that_knows_of_a_lost_cache_has_the_other_leg_kept),
 	    cmocka_unit_test(a_failed_write_counts_as_the_report_of_a_lost_cache),
 	    cmocka_unit_test(a_node_that_knows_of_a_lost_cache_outbids_the_opposite_ballot),
+	    cmocka_unit_test(two_nodes_that_object_outbid_each_other_for_some_seconds),
 	    cmocka_unit_test(an_abort_does_not_wait_for_the_hanging_leg_that_was_to_fail),
 	    cmocka_unit_test(a_voter_does_not_keep_the_leg_that_it_has_given_up),
 	    cmocka_unit_test(a_node_that_has_not_voted_can_still_keep_that_leg),

@@ -26,7 +26,10 @@
 #define OBJECT_NS (2 * CORE_NS_PER_S)
 
 /* In one epoch. The rival may have an objection of its own, and one of the two must stop. */
-#define OUTBIDS_MAX 3
+#define OUTBIDS_MAX 5
+
+/* A rival that has no objection has heard of the higher ballot by then, and no longer leads. */
+#define OUTBID_NS CORE_NS_PER_S
 
 /* A disk whose I/O has been pending for this long may hang. */
 #define HANG_NS (2 * CORE_NS_PER_S)
@@ -160,6 +163,7 @@ static bool propose(struct leader *leader, const struct leg_change *change)
 	if (nodes_are_ahead(context)) {
 		leader->outbids = outbids(leader) + 1;
 		leader->outbid = context->superblock.generation;
+		leader->outbid_ns = context->host->now_ns + OUTBID_NS;
 	}
 	log_mirror(context, LOG_DEBUG, "proposing a leg change: leg %u %s", change->leg,
 		   leg_change_name(change->state));
@@ -199,7 +203,7 @@ static bool take_over(struct leader *leader)
 	struct leg_change objection = participant_objection(context, leader->ballot);
 
 	if (objection.wanted)
-		return propose(leader, &objection);
+		return context_is_due(context, leader->outbid_ns) && propose(leader, &objection);
 	if (ballot_is_possible(leader->ballot, superblock_kept(&context->superblock, open)))
 		return (context->participates || leg_change_is_failure(open)) && propose(leader, open);
 	if (ballot_is_possible(leader->ballot, in_sync))
