@@ -385,6 +385,9 @@ void disk_fail_queued(struct sim *sim, unsigned node, unsigned number)
 		return;
 	sim_trace(sim, node, "disk %u fails what it has queued", number);
 	story(sim, node, "disk %u fails what it has queued", number);
+	if (disk->failed_hang_ns[node] != disk->hung_until_ns)
+		request_rate_note_change(sim, node);
+	disk->failed_hang_ns[node] = disk->hung_until_ns;
 	disk->unqueued |= UINT32_C(1) << node;
 	disk->troubled = true;
 	disk_cache_left(disk, UINT32_C(1) << node);

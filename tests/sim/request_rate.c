@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 /*
  * Check 11: a daemon does not keep its disks busy while nothing changes. A change is a fault, a repair, a command, a new view, a
- * new superblock, or data that the node has written or copied. Failed I/O is none.
+ * new superblock, or data that the node has written or copied. Failed I/O is none, except the first errors of a disk that has hung.
  */
 #include "tests/sim/sim.h"
 

@@ -130,6 +130,7 @@ struct sim_disk {
 	struct cache_loss loss;
 	uint64_t error_ns[SIM_NODES + 1]; /* when each node last got an error from it; 0: never */
 	uint64_t hang_ns[SIM_NODES + 1];  /* until when a request of each node last hung on it */
+	uint64_t failed_hang_ns[SIM_NODES + 1]; /* the end of the last hang that the node has turned into errors */
 	uint64_t flush_error_ns;	  /* when a flush of any node last failed */
 	bool no_multipath;		  /* nothing makes its hanging I/O fail */
 	uint32_t hung;			  /* nodes (by bit) whose I/O waits ... */
