@@ -102,9 +102,11 @@ static bool replace_superblock(const struct reader *reader, uint64_t block, uint
 
 	_Static_assert(BLOCKS_PER_NODE == 2, "a block has one sibling");
 	put_marker(ret_block, HEARTBEAT_OFFSET, 0);
-	return read_scratch(reader, block ^ 1) == 0 &&
-	       (find_superblock(reader, block, 2, &superblock) ||
-		(was_never_written(reader, block) && !may_hide_decision(reader, block)));
+	if (read_scratch(reader, block ^ 1) != 0 || !find_superblock(reader, block, 1, &superblock))
+		return false;
+	return block / BLOCKS_PER_NODE >= superblock.slots ||
+	       find_superblock(reader, block, 2, &superblock) ||
+	       (was_never_written(reader, block) && !may_hide_decision(reader, block));
 }
 
 /*

@@ -541,6 +541,7 @@ static bool may_hide_version_1(const struct sim_disk *disk)
 		    superblock.generation > newest.generation)
 			newest = superblock;
 	return !generation_has_epoch(newest.generation) &&
+	       (newest.generation == 0 || owner <= newest.slots) &&
 	       (owner == 1 || newest.generation == 0 || newest.proposal.wanted ||
 		(superblock_header_offset(owner) < disk->metadata_bytes &&
 		 memcmp(disk->metadata + superblock_header_offset(owner), zeroes, BLOCK_BYTES) != 0));

@@ -119,6 +119,9 @@ static void version_1_tolerates_only_the_superblock_blocks_of_an_unused_slot(voi
 	(void)state;
 	for (unsigned block = 0; block < SUPERBLOCKS_MAX; block++) {
 		format(1);
+		/* Bitmaps follow the last slot header. */
+		memset(disk.blocks[HEADERS_BLOCK + AREAS], CONTENT,
+		       (size_t)(AREAS_MAX - AREAS) * BLOCK_BYTES);
 		disk.errors[block] = -EIO;
 		assert_int_equal(salvage(), block < 2 * BLOCKS_PER_NODE ? -EIO : 0);
 	}
