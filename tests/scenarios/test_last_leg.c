@@ -23,7 +23,7 @@ static void a_node_that_loses_the_last_good_leg_gets_errors(void **state)
 	assert_int_equal(answer_of(cluster, 1).error, -EIO);
 	writes(cluster, 2, 6);
 	leg_fails(cluster, 0, 1, false);
-	pass_ms(cluster, 200);
+	pass_ms(cluster, 600); /* retries pause for a quarter of the outage */
 	writes(cluster, 1, 5);
 	cluster_free(cluster);
 }

@@ -6,8 +6,6 @@
 #include "daemon/core/managed/metadata/disks.h"
 #include "daemon/core/managed/metadata/nodes.h"
 
-#define RETRY_NS (100 * NS_PER_MS)
-
 /* Lingering regions are resynced after a crash, which should take no longer than this. */
 #define RESYNC_S 30
 
@@ -240,8 +238,7 @@ void linger_flushed(struct linger *linger, bool success)
 	/* The bits stay although the regions are in the resync bitmap by now. Another node may resync them, and its flush does
 	 * not cover this node's writes (hazard B7, write caches). */
 	clearing_abort(linger);
-	linger->retry_ns = backoff_next_ns(&linger->failing_since_ns, linger->context->host->now_ns,
-					   RETRY_NS);
+	linger->retry_ns = backoff_retry_ns(&linger->failing_since_ns, linger->context->host->now_ns);
 }
 
 static bool clearing_finish(struct linger *linger)

@@ -7,8 +7,6 @@
 #include "daemon/core/backoff.h"
 #include "daemon/core/managed/metadata/peers.h"
 
-#define RETRY_NS (100 * NS_PER_MS)
-
 static void blocks_fini(struct area_blocks *blocks)
 {
 	region_set_fini(&blocks->marks);
@@ -298,7 +296,7 @@ void area_written(struct area *area, const struct host *host, bool reached, bool
 	} else {
 		blocks_return(&area->writing, reached ? &area->missed : &area->changed);
 		area->urgent = true;
-		area->retry_ns = backoff_next_ns(&area->failing_since_ns, host->now_ns, RETRY_NS);
+		area->retry_ns = backoff_retry_ns(&area->failing_since_ns, host->now_ns);
 	}
 	blocks_fini(&area->writing);
 }
@@ -306,7 +304,7 @@ void area_written(struct area *area, const struct host *host, bool reached, bool
 void area_retry_soon(struct area *area, const struct host *host)
 {
 	area->failing_since_ns = 0;
-	if (area->retry_ns > host->now_ns + RETRY_NS)
+	if (area->retry_ns > host->now_ns + BACKOFF_RETRY_NS)
 		area->retry_ns = host->now_ns;
 }
 

@@ -6,7 +6,6 @@
 #include "daemon/core/backoff.h"
 
 #define BLOCKS_AT_A_TIME 256
-#define RETRY_NS	 (100 * NS_PER_MS)
 
 void bitmaps_begin(struct bitmaps *bitmaps, node_id_t node)
 {
@@ -65,7 +64,7 @@ void bitmaps_take(struct bitmaps *bitmaps, const struct host *host, const struct
 
 	bitmaps->reading = false;
 	if (bytes == NULL || size != 2 * blocks * BLOCK_BYTES) {
-		bitmaps->retry_ns = backoff_next_ns(&bitmaps->failing_since_ns, host->now_ns, RETRY_NS);
+		bitmaps->retry_ns = backoff_retry_ns(&bitmaps->failing_since_ns, host->now_ns);
 		return;
 	}
 	for (uint64_t i = 0; i < blocks; i++) {
@@ -74,4 +73,5 @@ void bitmaps_take(struct bitmaps *bitmaps, const struct host *host, const struct
 				 &bitmaps->dirt);
 	}
 	bitmaps->next += blocks;
+	bitmaps->failing_since_ns = 0;
 }

@@ -5,8 +5,6 @@
 
 #include "daemon/core/backoff.h"
 
-#define RETRY_NS (100 * NS_PER_MS)
-
 uint64_t peers_ask(struct peers *peers)
 {
 	peers->wanted = peers->begun + 1;
@@ -75,7 +73,7 @@ void peers_take(struct peers *peers, const struct host *host, unsigned leg, cons
 	if (bytes == NULL || size < BLOCK_BYTES) {
 		/* The questions stay open: the next read answers them. */
 		peers->wanted = peers->begun + 1;
-		peers->retry_ns = backoff_next_ns(&peers->failing_since_ns, host->now_ns, RETRY_NS);
+		peers->retry_ns = backoff_retry_ns(&peers->failing_since_ns, host->now_ns);
 		return;
 	}
 	peers_update(peers, leg, bytes, size);
