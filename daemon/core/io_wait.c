@@ -68,13 +68,10 @@ static void update_unexplained(struct io_queue_wait *queue, uint64_t elapsed_ns,
 }
 
 /* A suspend takes requests out of the statistics as if they had completed, and the resume counts them as new ones.
- * Whatever is in flight afterwards therefore inherits the wait. */
-static void carry_over(struct io_queue_wait *queue, uint64_t sampled_ns, uint64_t now_ns,
+ * Whatever is in flight afterwards therefore inherits the wait. That holds for both directions: writes leave the statistics first. */
+static void carry_over(struct io_queue_wait *queue, uint64_t since_ns, uint64_t now_ns,
 		       const struct io_queue_counters *now)
 {
-	uint64_t since_ns = queue->checkpoint_count == 0 ? now_ns
-							 : sampled_ns - queue_wait_ns(queue, sampled_ns);
-
 	queue->checkpoint_count = 0;
 	/* No completion will ever account for this time, so more would prolong the alarm after the wait has ended. */
 	queue->unexplained_ns = now_ns - since_ns < IO_OUTAGE_NS ? now_ns - since_ns : IO_OUTAGE_NS;
@@ -84,6 +81,9 @@ static void carry_over(struct io_queue_wait *queue, uint64_t sampled_ns, uint64_
 void io_wait_update(struct io_wait *wait, uint64_t now_ns, const struct io_counters *counters)
 {
 	bool blocked = counters->suspended && counters->open;
+	bool was_busy = wait->queues[IO_READS].checkpoint_count + wait->queues[IO_WRITES].checkpoint_count >
+			0;
+	uint64_t since_ns = was_busy ? wait->sampled_ns - io_wait_ns(wait) : now_ns;
 
 	for (unsigned direction = 0; direction < IO_DIRECTIONS; direction++) {
 		const struct io_queue_counters *now = &counters->queues[direction];
@@ -93,7 +93,7 @@ void io_wait_update(struct io_wait *wait, uint64_t now_ns, const struct io_count
 			queue->checkpoint_count = 0;
 			queue->unexplained_ns = 0;
 		} else if (blocked || wait->blocked || wait->requeued) {
-			carry_over(queue, wait->sampled_ns, now_ns, now);
+			carry_over(queue, since_ns, now_ns, now);
 		} else {
 			update_checkpoints(queue, now_ns, now);
 			update_unexplained(queue, now_ns - wait->sampled_ns, now);

@@ -394,6 +394,22 @@ static void write_errors_of_the_last_leg_count_whoever_returns_them(void **state
 	cluster_free(cluster);
 }
 
+static void errors_of_an_inherited_table_show_while_a_disk_is_missing(void **state)
+{
+	struct small_cluster *cluster = cluster_active_on(1);
+
+	(void)state;
+	node_kill_daemon(cluster, 1);
+	members_are(cluster, 1);
+	leg_fails(cluster, 1, 1, true);
+	health_is_unannounced(cluster, 1, "DD");
+	node_start(cluster, 1, false);
+	pass_ms(cluster, 1000);
+	assert_true(mirror_status(cluster, 1).active);
+	assert_true(mirror_status(cluster, 1).io_errors);
+	cluster_free(cluster);
+}
+
 static void suspended_table_does_not_renew_its_errors(void **state)
 {
 	struct small_cluster *cluster = cluster_active_on(2);
@@ -435,6 +451,7 @@ int main(void)
 	    cmocka_unit_test(mismatch_outlasts_re_add_but_not_replace),
 	    cmocka_unit_test(errors_are_read_before_another_program_ends_a_table),
 	    cmocka_unit_test(write_errors_of_the_last_leg_count_whoever_returns_them),
+	    cmocka_unit_test(errors_of_an_inherited_table_show_while_a_disk_is_missing),
 	    cmocka_unit_test(suspended_table_does_not_renew_its_errors),
 	};
 

@@ -157,6 +157,20 @@ static void requeued_write_keeps_its_wait(void **state)
 	}
 }
 
+static void requeued_write_inherits_the_wait_of_reads(void **state)
+{
+	const struct io_counters reading = {.queues[IO_READS].in_flight = 1, .open = true};
+	const struct io_counters writing = {.queues[IO_WRITES].in_flight = 1, .open = true};
+	struct io_wait wait = {.sampled_ns = 0};
+
+	(void)state;
+	for (uint64_t ms = 500; ms <= 12000; ms += 500)
+		io_wait_update(&wait, ms * MS, &reading);
+	wait.requeued = true;
+	io_wait_update(&wait, 12500 * MS, &writing);
+	assert_int_equal(io_wait_ns(&wait) / MS, 12000);
+}
+
 static void new_write_inherits_no_wait_after_a_drain(void **state)
 {
 	(void)state;
@@ -195,6 +209,7 @@ int main(void)
 	    cmocka_unit_test(busy_device_raises_no_alarm),
 	    cmocka_unit_test(suspended_device_waits_only_if_it_is_open),
 	    cmocka_unit_test(requeued_write_keeps_its_wait),
+	    cmocka_unit_test(requeued_write_inherits_the_wait_of_reads),
 	    cmocka_unit_test(new_write_inherits_no_wait_after_a_drain),
 	    cmocka_unit_test(alarm_ends_soon_after_a_long_suspend),
 	};

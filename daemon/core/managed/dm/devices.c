@@ -252,6 +252,10 @@ bool devices_advance(struct devices *devices)
 
 	if (is_applying(devices))
 		return false;
+	/* The errors of an inherited table must show even if its reload has to wait, or takes long. */
+	if (context->devices.now == DEVICES_UNVERIFIED && devices->health_requests == 0 &&
+	    context_phase(context) >= PHASE_ACTIVE)
+		(void)devices_request_health(devices);
 	if (!make_plan(devices, &plan))
 		return stop_legs(devices);
 	if (context_devices_exist(context) && context_is_active(context) &&
@@ -271,9 +275,6 @@ bool devices_advance(struct devices *devices)
 		yield_reload_begins(devices->yield);
 		reconnect_reload_begins(devices->reconnect);
 	}
-	/* The errors of an inherited table must show even if its reload takes long. */
-	if (context->devices.now == DEVICES_UNVERIFIED && devices->health_requests == 0)
-		(void)devices_request_health(devices);
 	devices->stop = STOP_DONE; /* this plan says which legs run */
 	return apply(devices, &plan);
 }
