@@ -137,9 +137,13 @@ bool superblocks_diverge(const struct superblock *a, const struct superblock *b)
 	return !share_a_member(a, b) && (has_left_behind(a, b) || has_left_behind(b, a));
 }
 
+/* The first epoch is a copy of version 1. `activate --degraded` on a disk that had failed copies an outdated superblock. */
 static bool overrules(const struct superblock *a, const struct superblock *b)
 {
-	return !generation_has_epoch(a->generation) && has_left_behind(a, b) && !has_left_behind(b, a);
+	bool is_unranked = !generation_has_epoch(a->generation) ||
+			   (generation_epoch(a->generation) == 1 && generation_epoch(b->generation) == 1);
+
+	return is_unranked && has_left_behind(a, b) && !has_left_behind(b, a);
 }
 
 bool superblock_counts_more(const struct superblock *a, const struct superblock *b)

@@ -35,6 +35,7 @@ uint64_t admin_command(struct sim *sim, unsigned number, unsigned mirror, struct
 	node->commands[i].type = command.type;
 	node->commands[i].mirror = mirror;
 	node->commands[i].degraded = command.degraded;
+	node->commands[i].lost_disks = truth_lost_disks(sim, number, mirror);
 	command.name = sim->mirrors[mirror].name;
 	sim_trace(sim, number, "command: %s %s", names[command.type], command.name);
 	input = host_input(EVENT_COMMAND, node->commands[i].token, 0);

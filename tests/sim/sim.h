@@ -130,14 +130,15 @@ struct sim_disk {
 	struct cache_loss loss;
 	uint64_t error_ns[SIM_NODES + 1]; /* when each node last got an error from it; 0: never */
 	uint64_t hang_ns[SIM_NODES + 1];  /* until when a request of each node last hung on it */
-	uint64_t failed_hang_ns[SIM_NODES + 1]; /* the end of the last hang that the node has turned into errors */
-	uint64_t flush_error_ns;	  /* when a flush of any node last failed */
-	bool no_multipath;		  /* nothing makes its hanging I/O fail */
-	uint32_t hung;			  /* nodes (by bit) whose I/O waits ... */
-	uint64_t hung_until_ns;		  /* ... until then */
-	uint32_t unqueued;		  /* nodes (by bit) whose multipath map fails what would wait */
-	uint32_t flush_fails_once;	  /* nodes (by bit) */
-	uint64_t salvaged_ns;		  /* when a read of a daemon last met an unreadable metadata block */
+	uint64_t
+	    failed_hang_ns[SIM_NODES + 1]; /* the end of the last hang that the node has turned into errors */
+	uint64_t flush_error_ns;	   /* when a flush of any node last failed */
+	bool no_multipath;		   /* nothing makes its hanging I/O fail */
+	uint32_t hung;			   /* nodes (by bit) whose I/O waits ... */
+	uint64_t hung_until_ns;		   /* ... until then */
+	uint32_t unqueued;		   /* nodes (by bit) whose multipath map fails what would wait */
+	uint32_t flush_fails_once;	   /* nodes (by bit) */
+	uint64_t salvaged_ns;		   /* when a read of a daemon last met an unreadable metadata block */
 	bool has_bad_block; /* the metadata block at `bad_bytes` cannot be read until it is written */
 	uint64_t bad_bytes;
 	bool wrong;		     /* rolled back, overwritten or a clone */
@@ -368,6 +369,7 @@ struct sim_node {
 		uint64_t token; /* 0: unused */
 		enum command_type type;
 		bool degraded;
+		uint32_t lost_disks; /* that had failed, and that this node could not reach at the command */
 		unsigned mirror;
 	} commands[SIM_COMMANDS]; /* of administrators, not answered yet */
 	struct admin_reply reply;
@@ -745,6 +747,8 @@ const struct superblock *truth_label(struct sim *sim, unsigned mirror);
 /* The disk of a leg as that label has it, NULL when there is none. */
 struct sim_disk *truth_disk(struct sim *sim, unsigned mirror, unsigned leg);
 bool truth_is_in_sync(const struct superblock *selected, unsigned leg, const struct sim_disk *disk);
+/* The disks of failed legs that the node cannot reach, by bit. */
+uint32_t truth_lost_disks(struct sim *sim, unsigned node, unsigned mirror);
 leg_set_t truth_kept(struct sim *sim, unsigned mirror); /* the legs in sync that every open ballot keeps */
 void truth_judge(struct sim *sim, unsigned mirror);
 /* A daemon writes a block of the superblock area that changes more than its heartbeat. */

@@ -247,12 +247,28 @@ void truth_judge(struct sim *sim, unsigned mirror)
 
 /* --- what daemons write --- */
 
-static bool runs_degraded(const struct sim_node *node, unsigned mirror)
+uint32_t truth_lost_disks(struct sim *sim, unsigned node, unsigned mirror)
+{
+	uint32_t disks = 0;
+
+	for (unsigned leg = 0; leg < LEGS; leg++) {
+		const struct sim_disk *disk = truth_disk(sim, mirror, leg);
+
+		if (disk != NULL && truth_label(sim, mirror)->legs[leg].state == LEG_OUT &&
+		    disk_is_broken(disk, node))
+			disks |= disk_bit(disk);
+	}
+	return disks;
+}
+
+static bool runs_degraded(const struct sim_node *node, unsigned mirror, uint32_t *ret_lost_disks)
 {
 	for (unsigned i = 0; i < SIM_COMMANDS; i++)
 		if (node->commands[i].token != 0 && node->commands[i].mirror == mirror &&
-		    node->commands[i].degraded)
+		    node->commands[i].degraded) {
+			*ret_lost_disks = node->commands[i].lost_disks;
 			return true;
+		}
 	return false;
 }
 
@@ -260,8 +276,9 @@ static bool runs_degraded(const struct sim_node *node, unsigned mirror)
 void truth_write_begins(struct sim *sim, unsigned node, unsigned mirror, const uint8_t block[BLOCK_BYTES])
 {
 	struct superblock written;
+	uint32_t lost_disks;
 
-	if (!runs_degraded(&sim->nodes[node], mirror) ||
+	if (!runs_degraded(&sim->nodes[node], mirror, &lost_disks) ||
 	    superblock_decode_block(block, &written) != SUPERBLOCK_GOOD || !written.proposal.wanted ||
 	    written.proposal.state != LEG_OUT || generation_node(written.generation) != node)
 		return;
@@ -269,6 +286,13 @@ void truth_write_begins(struct sim *sim, unsigned node, unsigned mirror, const u
 
 	if (disk != NULL && disk->given_up_under < written.generation)
 		disk->given_up_under = written.generation;
+	/* While the command waited, the failed disk came back and the good one left. Guarantee 3 excludes what is discarded then. */
+	disk = disk_of_leg(sim, mirror, &written, written.self);
+	if (disk != NULL && (lost_disks & disk_bit(disk)) != 0) {
+		sim_trace(sim, node, "the run ends: --degraded keeps disk %u, which had failed",
+			  disk->number);
+		sim->finished = true;
+	}
 }
 
 /* An epoch has one superblock, whoever publishes it or proposes in it. The first epoch is not decided by a ballot. */

@@ -179,10 +179,14 @@ static void test_higher_generation_takes_precedence(void **state)
 
 static void test_version_1_overrules_the_disk_that_it_has_failed(void **state)
 {
+	const struct superblock outdated = sample_superblock(epoch(1));
+
 	(void)state;
 	assert_precedes(sample_failed(V1_GENERATION, 0, 1), on_leg(sample_superblock(V1_GENERATION + 64), 1));
 	/* The conversion had reached only the failed disk. */
-	assert_precedes(sample_failed(V1_GENERATION, 0, 1), on_leg(sample_superblock(epoch(1)), 1));
+	assert_precedes(sample_failed(V1_GENERATION, 0, 1), on_leg(outdated, 1));
+	/* Each disk was converted by itself, the failed one by `activate --degraded`. */
+	assert_precedes(sample_failed(epoch(1), 0, 1), on_leg(sample_proposal(&outdated, 2, 1, 0), 1));
 }
 
 static void test_disk_with_a_fault_overrules_nothing(void **state)
