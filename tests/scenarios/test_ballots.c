@@ -1,5 +1,7 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 /* The rules of epochs and ballots. Node 3 is in the group, but only the test writes its blocks. */
+#include <errno.h>
+
 #include "protocol/feature_flags.h"
 #include "protocol/heartbeat.h"
 #include "tests/scenarios/disk_incidents.h"
@@ -536,10 +538,29 @@ static void a_stuck_activation_does_not_take_the_lead(void **state)
 	command_begins(cluster, 1, &BEGIN);
 	pass_ms(cluster, 1000);
 	settings_change_set(&set.settings, SETTING_RE_ADD_AFTER, GHOST_VALUE);
-	assert_int_equal(command(cluster, 2, &set, NULL), 0);
+	command_begins(cluster, 2, &set);
+	pass_ms(cluster, 1000);
 	assert_int_equal(setting_on(cluster, 0), GHOST_VALUE);
 	labels_wait(cluster, NODE_NONE);
 	labels_come(cluster);
+	cluster_free(cluster);
+}
+
+static void a_leader_hands_over_if_only_the_kept_leg_hangs_there(void **state)
+{
+	struct small_cluster *cluster = cluster_of(2);
+
+	(void)state;
+	reads_wait(cluster, 0, true);
+	pass_ms(cluster, 2500);
+	reads_hang(cluster, 0);
+	node_kill_daemon(cluster, 2);
+	node_start(cluster, 2, false);
+	pass_ms(cluster, 1000);
+	begin_failure(cluster, 2, 1);
+	pass_ms(cluster, 15000);
+	assert_int_equal(state_on(cluster, 0, 1), LEG_OUT);
+	reads_wait(cluster, 0, false);
 	cluster_free(cluster);
 }
 
@@ -648,6 +669,29 @@ static void an_activation_is_refused_beside_a_node_that_uses_the_other_disk(void
 }
 
 /* --- deactivation --- */
+
+static void a_deactivating_node_stops_for_a_ballot_that_its_vote_excludes(void **state)
+{
+	struct small_cluster *cluster = cluster_of(3);
+
+	(void)state;
+	writes(cluster, 2, 5);
+	flushes_wait(cluster, true);
+	command_begins(cluster, 2, &(struct command){.type = COMMAND_DEACTIVATE, .name = MIRROR});
+	tables_wait(cluster, true);
+	leg_fails(cluster, 0, 3, true);
+	pass_ms(cluster, 8000);
+	flushes_wait(cluster, false);
+	flushes_end(cluster);
+	pass_ms(cluster, 1000);
+	assert_int_equal(generation_kept(header_on_disk(cluster, 1, 2).vote), leg_bit(1));
+	flush_fails(cluster, 1, 1);
+	tables_wait(cluster, false);
+	pass_ms(cluster, 30000);
+	assert_int_equal(state_on(cluster, 0, 1), LEG_OUT);
+	writes(cluster, 1, 6);
+	cluster_free(cluster);
+}
 
 static void a_stopped_node_leaves_without_the_disk_that_it_lacks(void **state)
 {
@@ -887,6 +931,24 @@ static void a_node_that_never_became_active_leaves_an_open_proposal_behind(void 
 	cluster_free(cluster);
 }
 
+static void an_activation_ends_if_it_cannot_read_its_slot(void **state)
+{
+	struct small_cluster *cluster = cluster_of(1);
+	const struct superblock superblock = label_on_disk(cluster, 0);
+	const char *text;
+
+	(void)state;
+	begin_failure(cluster, 1, 1);
+	pass_ms(cluster, 1000);
+	block_is_bad(cluster, 0, superblock_marks_offset(&superblock, 2));
+	assert_int_equal(command(cluster, 2, &BEGIN, &text), -EIO);
+	assert_non_null(strstr(text, "leg 0 of data (/dev/sda) cannot be read"));
+	block_is_bad(cluster, 0, 0);
+	pass_ms(cluster, 1000);
+	activate(cluster, 2);
+	cluster_free(cluster);
+}
+
 /* Two open ballots keep different legs when node 2 activates, so its pledge is empty. */
 static void a_node_that_has_voted_and_reaches_all_disks_does_not_stop(void **state)
 {
@@ -934,11 +996,13 @@ int main(void)
 	    cmocka_unit_test(a_node_that_has_stopped_does_not_lead),
 	    cmocka_unit_test(an_activating_node_fails_a_leg_only_if_no_ballot_there_objects),
 	    cmocka_unit_test(a_stuck_activation_does_not_take_the_lead),
+	    cmocka_unit_test(a_leader_hands_over_if_only_the_kept_leg_hangs_there),
 	    cmocka_unit_test(the_last_epoch_is_served_and_not_changed),
 	    cmocka_unit_test(a_degraded_activation_outranks_later_epochs_and_adopts_no_legs),
 	    cmocka_unit_test(a_participant_does_not_vote_for_a_degraded_activation),
 	    cmocka_unit_test(an_activation_waits_for_an_absent_node_that_gives_up_a_disk),
 	    cmocka_unit_test(an_activation_is_refused_beside_a_node_that_uses_the_other_disk),
+	    cmocka_unit_test(a_deactivating_node_stops_for_a_ballot_that_its_vote_excludes),
 	    cmocka_unit_test(a_stopped_node_leaves_without_the_disk_that_it_lacks),
 	    cmocka_unit_test(an_older_member_defers_the_conversion_until_a_leg_changes),
 	    cmocka_unit_test(no_ballot_begins_while_an_older_daemon_runs_the_mirror),
@@ -948,6 +1012,7 @@ int main(void)
 	    cmocka_unit_test(no_stop_is_reported_while_the_first_record_is_in_flight),
 	    cmocka_unit_test(the_slot_header_tells_whether_a_non_member_has_ballots),
 	    cmocka_unit_test(a_node_that_never_became_active_leaves_an_open_proposal_behind),
+	    cmocka_unit_test(an_activation_ends_if_it_cannot_read_its_slot),
 	    cmocka_unit_test(a_node_that_has_voted_and_reaches_all_disks_does_not_stop),
 	};
 

@@ -688,6 +688,26 @@ static bool give_up_if_unwritable(struct mirror *mirror)
 	return true;
 }
 
+/* Other nodes cannot recover the slot of a node that is joining, and may have to wait until its header is rewritten. */
+static bool give_up_if_unreadable(struct mirror *mirror)
+{
+	const struct context *context = &mirror->context;
+	uint64_t since_ns = context->peers->failing_since_ns != 0
+				? context->peers->failing_since_ns
+				: mirror->lifecycle.own_bitmaps.failing_since_ns;
+
+	if (context_phase(context) != PHASE_LOADING || context->inherited || since_ns == 0 ||
+	    !context_is_due(context, since_ns + MISSING_NS))
+		return false;
+	lifecycle_answer(mirror, -EIO,
+			 effect_text(&context->host->effects,
+				     "leg %u of %s (%s) cannot be read, and no other leg can take over. "
+				     "Next: check its cables and paths, then: mirrorlogctl scan",
+				     context->superblock.source, context->name,
+				     disks_get(context, context->superblock.source)->path));
+	return lifecycle_move(mirror, PHASE_LEAVING);
+}
+
 /* The administrator's word covers only what had happened by then. */
 static bool refuse_if_lapsed(struct mirror *mirror)
 {
@@ -706,7 +726,7 @@ static bool refuse_if_lapsed(struct mirror *mirror)
 
 bool activate_advance(struct mirror *mirror)
 {
-	if (give_up_if_unwritable(mirror) || refuse_if_lapsed(mirror))
+	if (give_up_if_unwritable(mirror) || give_up_if_unreadable(mirror) || refuse_if_lapsed(mirror))
 		return true;
 	switch (context_phase(&mirror->context)) {
 	case PHASE_FINDING: return find(mirror);

@@ -708,9 +708,10 @@ static enum member_role role(const struct mirror *mirror)
 			       !nodes_others_can_serve(context)
 			   ? MEMBER_STOPPED_CAN_LEAD
 			   : MEMBER_STOPPED;
-	/* A deactivation that lacks a disk may take long. */
+	/* A deactivation may take long if it lacks a disk, or if its vote keeps it from following a ballot. */
 	if (context_phase(context) >= PHASE_DROPPING && !context->participates &&
-	    copier_is_idle(&mirror->copier) && ballot_is_idle(&mirror->ballot) && !disks_all_work(context))
+	    copier_is_idle(&mirror->copier) && ballot_is_idle(&mirror->ballot) &&
+	    (!disks_all_work(context) || isolation_was_lasting(&mirror->isolation)))
 		return MEMBER_STOPPED;
 	return leg_leader_is_eligible(&mirror->leader) ? MEMBER_CAN_LEAD : MEMBER_FOLLOWS;
 }

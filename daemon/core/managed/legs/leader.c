@@ -84,13 +84,17 @@ static bool another_leads_proposal(const struct context *context)
 	       context_said(context, node)->said.role == MEMBER_CAN_LEAD;
 }
 
-/* One request may be slow on this node alone, and a late superblock does no harm. */
-static bool serving_legs_hang(const struct context *context)
+/* One request may be slow on this node alone, and a late superblock does no harm. A leg that is to be failed is of no use. */
+static bool needed_legs_hang(const struct context *context)
 {
+	leg_set_t legs = disks_serving(context);
+
+	if ((legs & ~rules_failing_legs(context)) != 0)
+		legs &= ~rules_failing_legs(context);
 	for (unsigned leg = 0; leg < LEGS; leg++)
-		if (leg_set_has(disks_serving(context), leg) && !rules_leg_hangs(context, leg, HAND_OVER_NS))
+		if (leg_set_has(legs, leg) && !rules_leg_hangs(context, leg, HAND_OVER_NS))
 			return false;
-	return disks_can_serve(context);
+	return legs != 0;
 }
 
 bool leg_leader_is_eligible(const struct leader *leader)
@@ -108,7 +112,7 @@ bool leg_leader_is_eligible(const struct leader *leader)
 	/* A node that is alone tries its disks even after an error. */
 	if (!nodes_others_are_present(context))
 		return may_lead(leader);
-	return may_lead(leader) && !serving_legs_hang(context) && !disks_lack_reconnecting_source(context) &&
+	return may_lead(leader) && !needed_legs_hang(context) && !disks_lack_reconnecting_source(context) &&
 	       (ballot_is_possible(leader->ballot, in_sync) ||
 		ballot_is_possible(leader->ballot, disks_serving(context)));
 }
