@@ -745,12 +745,22 @@ static void after_begin(struct sim *sim, struct disk_io *io)
 	io_plan(sim, io, 0, io_latency(sim), true);
 }
 
+/* Metadata is written with FUA. To a node that can read the disk again, that error is just like the report of a lost cache. */
+static void note_result(struct sim *sim, const struct disk_io *io, struct sim_disk *disk, int error)
+{
+	(void)note_error(sim, disk, io->node, error);
+	if (io->type == EFFECT_WRITE && error != 0)
+		disk->write_error_ns[io->node] = sim->now_ns;
+	if (io->type == EFFECT_READ && error == 0 && disk->write_error_ns[io->node] > disk->flush_error_ns)
+		disk->flush_error_ns = disk->write_error_ns[io->node];
+}
+
 static void io_end(struct sim *sim, struct disk_io *io)
 {
 	story_io(sim, io);
 	for (unsigned i = 0; i < LEGS; i++)
 		if (io->disks[i])
-			(void)note_error(sim, io->disks[i], io->node, io->errors[i]);
+			note_result(sim, io, io->disks[i], io->errors[i]);
 	if (io->salvaged && io->type == EFFECT_READ)
 		io->disks[0]->salvaged_ns = sim->now_ns;
 	if (io->type == EFFECT_COPY && !io->errors[0] && !io->errors[1])

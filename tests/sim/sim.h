@@ -132,14 +132,15 @@ struct sim_disk {
 	uint64_t hang_ns[SIM_NODES + 1];  /* until when a request of each node last hung on it */
 	uint64_t
 	    failed_hang_ns[SIM_NODES + 1]; /* the end of the last hang that the node has turned into errors */
-	uint64_t flush_error_ns;	   /* when a flush of any node last failed */
-	bool no_multipath;		   /* nothing makes its hanging I/O fail */
-	uint32_t hung;			   /* nodes (by bit) whose I/O waits ... */
-	uint64_t hung_until_ns;		   /* ... until then */
-	uint32_t unqueued;		   /* nodes (by bit) whose multipath map fails what would wait */
-	uint32_t flush_fails_once;	   /* nodes (by bit) */
-	uint64_t salvaged_ns;		   /* when a read of a daemon last met an unreadable metadata block */
-	bool has_bad_block; /* the metadata block at `bad_bytes` cannot be read until it is written */
+	uint64_t write_error_ns[SIM_NODES + 1]; /* when a write of its daemon last failed */
+	uint64_t flush_error_ns;		/* when a flush of any node last failed */
+	bool no_multipath;			/* nothing makes its hanging I/O fail */
+	uint32_t hung;				/* nodes (by bit) whose I/O waits ... */
+	uint64_t hung_until_ns;			/* ... until then */
+	uint32_t unqueued;			/* nodes (by bit) whose multipath map fails what would wait */
+	uint32_t flush_fails_once;		/* nodes (by bit) */
+	uint64_t salvaged_ns; /* when a read of a daemon last met an unreadable metadata block */
+	bool has_bad_block;   /* the metadata block at `bad_bytes` cannot be read until it is written */
 	uint64_t bad_bytes;
 	bool wrong;		     /* rolled back, overwritten or a clone */
 	unsigned wrong_leg;	     /* that it was then */
