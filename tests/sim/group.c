@@ -274,11 +274,13 @@ static struct ring *ring_new(struct sim *sim, uint32_t nodes)
 	return ring;
 }
 
-/* A quorate part fences those that it has lost. */
+/* A quorate part fences those that it has lost, and those that were lost while no part had quorum (startup fencing). */
 static void fence_lost(struct sim *sim, const struct ring *ring, uint32_t lost)
 {
 	for (unsigned node = 1; node <= sim->node_count && sim->fencing; node++) {
-		if (!(lost & bit(node)))
+		bool is_unclean = sim->nodes[node].fenced_boot < sim->nodes[node].quorate_boot;
+
+		if (!(lost & bit(node)) && (!is_unclean || (ring->nodes & bit(node))))
 			continue;
 		struct sim_event *event = sim_plan(sim, SIM_FENCE, 0,
 						   sim->fence_delay_ns + sim_below(sim, SECOND));
@@ -344,6 +346,8 @@ static void ring_form(struct sim *sim, uint32_t nodes)
 			continue;
 		self->ring = ring;
 		self->item_channel_ns = 0;
+		if (ring->quorate)
+			self->quorate_boot = self->boot;
 		group_becomes(sim, node, daemons, together[node]);
 		if (self->core && !self->connected && !self->joining)
 			group_join(sim, node);

@@ -384,8 +384,9 @@ struct sim_node {
 	uint64_t order_channel_ns, item_channel_ns;
 	/* fencing */
 	bool lock_wanted;
-	uint64_t lock_boot;   /* the boot that holds the node's lock, 0: none */
-	uint64_t fenced_boot; /* the last one that was fenced, or died and was seen to be dead */
+	uint64_t lock_boot;    /* the boot that holds the node's lock, 0: none */
+	uint64_t quorate_boot; /* the last one that was in a ring with quorum */
+	uint64_t fenced_boot;  /* the last one that was fenced, or died and was seen to be dead */
 	struct {
 		unsigned node;
 		uint64_t boot;
