@@ -139,7 +139,7 @@ static bool has_region(struct sim_disk *disk, region_t region)
 static bool is_covered(const struct truth *truth, region_t region)
 {
 	for (unsigned leg = 0; leg < LEGS; leg++)
-		if (truth->disks[leg] && truth->label->legs[leg].state == LEG_GOOD &&
+		if (truth_is_in_sync(truth->label, leg, truth->disks[leg]) &&
 		    has_region(truth->disks[leg], region) && !is_covered_on(truth, truth->disks[leg], region))
 			return false;
 	return true;
