@@ -20,10 +20,19 @@ void cache_lost(struct sim *sim, struct sim_disk *disk, unsigned witness)
 					 .excuse = disk_has_lost(disk) ? disk->loss.excuse : NULL};
 }
 
-/* A vote promises that this leg has the node's writes, so they must be durable by then. */
+/* Since when the node has kept the other leg suspended; 0 if it runs. */
+static uint64_t other_leg_suspended_ns(struct sim *sim, struct sim_disk *disk, unsigned node)
+{
+	unsigned other_leg = disk == truth_disk(sim, disk->mirror, 0);
+
+	return sim->nodes[node].devices[disk->mirror].leg_suspended_ns[other_leg];
+}
+
+/* A vote promises that this leg has what the node had acknowledged when it suspended the other, so that must be durable by then. */
 void cache_vote_lands(struct sim *sim, struct sim_disk *disk, unsigned node)
 {
 	const struct superblock *superblock = disk_label(disk);
+	uint64_t suspended_ns = other_leg_suspended_ns(sim, disk, node);
 
 	if (superblock == NULL || !superblock->proposal.wanted || superblock->proposal.state != LEG_OUT ||
 	    superblock->proposal.leg == superblock->self || superblock_in_sync(superblock) != ALL_LEGS ||
@@ -35,7 +44,9 @@ void cache_vote_lands(struct sim *sim, struct sim_disk *disk, unsigned node)
 						       .expected[i / SIM_BLOCKS][i % SIM_BLOCKS];
 
 		block->skipped_by_vote |= block->cached != UINT32_MAX && block->cached >> node & 1 &&
-					  expected->writer == node && block->value == expected->acknowledged;
+					  expected->writer == node &&
+					  block->value == expected->acknowledged &&
+					  (suspended_ns == 0 || expected->written_ns <= suspended_ns);
 	}
 }
 
@@ -93,6 +104,13 @@ static void excuse(struct sim *sim, struct sim_disk *disk, const char *why)
 		return;
 	disk->loss.excuse = why;
 	sim_trace(sim, 0, "what disk %u has lost may be gone: %s", disk->number, why);
+}
+
+/* dm-mirror reports a failed flush only when every leg has completed its own. */
+void cache_lost_in_kernel_flush(struct sim *sim, struct sim_disk *disk, unsigned node)
+{
+	if (disk->loss.at_ns == sim->now_ns && other_leg_suspended_ns(sim, disk, node) != 0)
+		excuse(sim, disk, "the suspended leg holds the flush that has failed");
 }
 
 void cache_lost_block_copied(struct sim *sim, struct sim_disk *disk, unsigned node)

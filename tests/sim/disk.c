@@ -319,8 +319,12 @@ static int kernel_io_do(struct sim *sim, unsigned node, const struct kernel_io *
 
 	if (!io->leg.disk)
 		return 0; /* dm-zero */
-	if (io->type == KERNEL_LEG_FLUSH)
-		return disk_flush(sim, disk, node);
+	if (io->type == KERNEL_LEG_FLUSH) {
+		int error = disk_flush(sim, disk, node);
+
+		cache_lost_in_kernel_flush(sim, disk, node);
+		return error;
+	}
 	block = &disk->blocks[io->watched][io->leg.block];
 	if (disk_is_broken(disk, node) || (io->type == KERNEL_LEG_READ && block->unreadable))
 		return note_error(sim, disk, node, -EIO);

@@ -288,7 +288,8 @@ struct sim_device {
 	uint64_t built_by;	 /* the last daemon to see a table helper of its own end */
 	uint64_t false_drain_ns; /* that daemon has no top device to reload, but its core believes so */
 	uint64_t suspend_ns;	 /* when it was last seen suspended, or on the way there */
-	uint64_t sampled_ns;	 /* when its statistics were last read */
+	uint64_t leg_suspended_ns[LEGS]; /* since when that leg device has been suspended; 0: it runs */
+	uint64_t sampled_ns;		 /* when its statistics were last read */
 	uint64_t earliest_ns; /* from when the status may count a wait, as of that sample; 0: nothing waits */
 	unsigned bios;
 	bool handed_over;   /* by the last daemon */
@@ -738,6 +739,7 @@ bool disturbance_of_node(struct sim *sim, unsigned node, uint64_t since_ns);
 
 /* cache.c */
 void cache_lost(struct sim *sim, struct sim_disk *disk, unsigned witness); /* before its blocks are marked */
+void cache_lost_in_kernel_flush(struct sim *sim, struct sim_disk *disk, unsigned node);
 void cache_lost_block_copied(struct sim *sim, struct sim_disk *disk, unsigned node);
 void cache_vote_lands(struct sim *sim, struct sim_disk *disk, unsigned node);
 void cache_judge(struct sim *sim, unsigned mirror);

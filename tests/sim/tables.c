@@ -584,6 +584,15 @@ static void removed_forget(const struct sim_node *node, struct sim_device *devic
 			device->legs[leg] = -1;
 }
 
+static void note_suspended_legs(const struct sim *sim, struct sim_node *node, struct sim_device *device)
+{
+	for (unsigned leg = 0; leg < LEGS; leg++)
+		if (!info_of(&(struct work){.node = node}, device->legs[leg]).suspended)
+			device->leg_suspended_ns[leg] = 0;
+		else if (device->leg_suspended_ns[leg] == 0)
+			device->leg_suspended_ns[leg] = sim->now_ns;
+}
+
 void tables_command_done(struct sim *sim, unsigned number, const struct kernel_output *out)
 {
 	struct sim_node *node = &sim->nodes[number];
@@ -601,6 +610,7 @@ void tables_command_done(struct sim *sim, unsigned number, const struct kernel_o
 		return;
 	device->command = 0;
 	removed_forget(node, device, out->device);
+	note_suspended_legs(sim, node, device);
 	device->helpers->step++;
 	if (out->command.error) {
 		struct work work = {.sim = sim, .node = node, .mirror = (unsigned)mirror, .device = device};
