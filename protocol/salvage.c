@@ -79,7 +79,10 @@ static bool find_superblock(const struct reader *reader, uint64_t bad_block, uns
 	return false;
 }
 
-/* In version 1, a leader that is still activating may have decided a proposal before its first slot header was written. */
+/*
+ * In version 1, a leader that is still activating may have decided a proposal before its first slot header was written. A disk that
+ * is rebuilding has no decision of its own, because another block would show it in sync before the source could be failed.
+ */
 static bool may_hide_decision(const struct reader *reader, uint64_t bad_block)
 {
 	struct superblock newest = {.generation = 0}, superblock;
@@ -93,7 +96,9 @@ static bool may_hide_decision(const struct reader *reader, uint64_t bad_block)
 		    superblock.generation > newest.generation)
 			newest = superblock;
 	}
-	return newest.generation == 0 || newest.proposal.wanted;
+	if (newest.generation != 0 && newest.legs[newest.self].state == LEG_BUILDING)
+		return false;
+	return newest.generation == 0 || newest.proposal.wanted || !was_never_written(reader, bad_block);
 }
 
 static bool replace_superblock(const struct reader *reader, uint64_t block, uint8_t *ret_block)
@@ -105,8 +110,7 @@ static bool replace_superblock(const struct reader *reader, uint64_t block, uint
 	if (read_scratch(reader, block ^ 1) != 0 || !find_superblock(reader, block, 1, &superblock))
 		return false;
 	return block / BLOCKS_PER_NODE >= superblock.slots ||
-	       find_superblock(reader, block, 2, &superblock) ||
-	       (was_never_written(reader, block) && !may_hide_decision(reader, block));
+	       find_superblock(reader, block, 2, &superblock) || !may_hide_decision(reader, block);
 }
 
 /*

@@ -8,7 +8,7 @@
  *   a superblock's block  no superblock, and a marker in place of the heartbeat (heartbeat.h)
  *
  * Version 2 keeps every record that counts in both blocks of its writer. In version 1 the block may hide the newest superblock, so
- * the read fails unless its node has no slot, or has never used this disk and no proposal is open.
+ * the read fails unless the disk is rebuilding, or its node has no slot, or has never used this disk and no proposal is open.
  */
 #ifndef PROTOCOL_SALVAGE_H
 #define PROTOCOL_SALVAGE_H

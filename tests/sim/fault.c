@@ -540,6 +540,8 @@ static bool may_hide_version_1(const struct sim_disk *disk)
 			SUPERBLOCK_GOOD &&
 		    superblock.generation > newest.generation)
 			newest = superblock;
+	if (newest.generation != 0 && newest.legs[newest.self].state == LEG_BUILDING)
+		return false;
 	return !generation_has_epoch(newest.generation) &&
 	       (newest.generation == 0 || owner <= newest.slots) &&
 	       (owner == 1 || newest.generation == 0 || newest.proposal.wanted ||

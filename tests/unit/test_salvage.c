@@ -226,6 +226,21 @@ static void a_superblock_lasts_once_both_blocks_have_it(void **state)
 	}
 }
 
+/* A new disk has version 1 until a leader writes to it, and a node may write its slot there before that. */
+static void version_1_tolerates_any_block_of_a_rebuilding_disk(void **state)
+{
+	(void)state;
+	for (unsigned block = 0; block < SUPERBLOCKS_MAX; block++) {
+		format(1);
+		superblock.source = 1;
+		superblock.legs[0].state = LEG_BUILDING;
+		superblock_encode(&superblock, disk.blocks[0]);
+		memset(disk.blocks[1], 0, BLOCK_BYTES);
+		disk.errors[block] = -EIO;
+		assert_int_equal(salvage(), block == 0 ? -EIO : 0);
+	}
+}
+
 int main(void)
 {
 	const struct CMUnitTest tests[] = {
@@ -238,6 +253,7 @@ int main(void)
 	    cmocka_unit_test(an_unreadable_header_changes_only_when_its_owner_uses_the_disk),
 	    cmocka_unit_test(an_unreadable_block_hides_one_heartbeat_and_no_more),
 	    cmocka_unit_test(a_superblock_lasts_once_both_blocks_have_it),
+	    cmocka_unit_test(version_1_tolerates_any_block_of_a_rebuilding_disk),
 	};
 
 	return cmocka_run_group_tests(tests, NULL, NULL);
