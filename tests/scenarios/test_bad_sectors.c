@@ -435,6 +435,24 @@ static void a_second_attempt_to_rewrite_a_hidden_heartbeat_satisfies_its_receipt
 	cluster_free(cluster);
 }
 
+static void a_hidden_heartbeat_that_outlives_a_failed_write_is_not_taken_for_a_twin(void **state)
+{
+	struct small_cluster *cluster = cluster_active_on(1);
+
+	(void)state;
+	fail_leg(cluster, 1);
+	node_crashes(cluster, 1);
+	block_becomes_unreadable(cluster, 0, newest_heartbeat_block(cluster, 0, 1));
+	disk_changes(cluster, 0, 1, (struct disk_change){.refuses_writes = true});
+	command_begins(cluster, 1, &ACTIVATION);
+	pass_ms(cluster, 8000);
+	block_becomes_readable(cluster, 0);
+	disk_changes(cluster, 0, 1, (struct disk_change){0});
+	assert_int_equal(command_ends(cluster, 1, NULL), 0);
+	assert_null(strstr(last_error_of(cluster, 1), "no longer used"));
+	cluster_free(cluster);
+}
+
 int main(void)
 {
 	const struct CMUnitTest tests[] = {
@@ -459,6 +477,7 @@ int main(void)
 	    cmocka_unit_test(a_source_with_a_bad_block_stays_after_an_interrupted_reconnect),
 	    cmocka_unit_test(a_bad_block_does_not_outweigh_a_lost_cache),
 	    cmocka_unit_test(a_second_attempt_to_rewrite_a_hidden_heartbeat_satisfies_its_receipts),
+	    cmocka_unit_test(a_hidden_heartbeat_that_outlives_a_failed_write_is_not_taken_for_a_twin),
 	};
 
 	return cmocka_run_group_tests(tests, NULL, NULL);

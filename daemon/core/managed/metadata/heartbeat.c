@@ -459,7 +459,6 @@ static void write_heartbeat(const struct context *context, unsigned leg, const u
 	offset_bytes = heartbeat_block_offset(context->node, next.count);
 	heartbeat_encode(&next, context->node, write_begin(context, leg, bytes, offset_bytes));
 	cycle->own.tried = next;
-	cycle->own.known = true;
 	cycle->round_writing = writer->round;
 }
 
@@ -498,6 +497,7 @@ void heartbeat_write_ended(const struct context *context, uint64_t token, int er
 			disks_fail_write(context, leg, "its metadata could not be written");
 		return;
 	}
+	cycle->own.known = true;
 	cycle->own.last = cycle->own.tried;
 	cycle->own.acknowledged += cycle->own.acknowledged < BLOCKS_PER_NODE;
 	heartbeat_remember(context, true);
