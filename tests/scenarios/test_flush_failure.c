@@ -339,6 +339,25 @@ static void a_disk_that_cannot_be_flushed_goes_out_though_it_is_opened_anew(void
 	cluster_free(cluster);
 }
 
+static void a_deactivating_node_keeps_its_slot_until_a_source_without_its_cache_is_out(void **state)
+{
+	struct small_cluster *cluster = cluster_new(true);
+
+	(void)state;
+	activate(cluster, 1);
+	writes(cluster, 1, 5);
+	assert_true(ask(cluster, 1, ULOG_CLEAR_REGION, 5).given);
+	members_are(cluster, 1);
+	flush_fails(cluster, 1, 0);
+	deactivate(cluster, 1);
+	pass_ms(cluster, 30000);
+	members_are(cluster, 7);
+	pass_ms(cluster, 15000);
+	assert_int_equal(label_on_disk(cluster, 1).legs[0].state, LEG_OUT);
+	assert_int_not_equal(header_on_disk(cluster, 1, 1).state, AREA_IN_USE);
+	cluster_free(cluster);
+}
+
 int main(void)
 {
 	const struct CMUnitTest tests[] = {
@@ -356,6 +375,7 @@ int main(void)
 	    cmocka_unit_test(what_a_disk_has_lost_is_copied_though_its_writer_has_left_dirt),
 	    cmocka_unit_test(a_disk_that_cannot_be_flushed_when_the_leader_leaves_goes_out),
 	    cmocka_unit_test(a_disk_that_cannot_be_flushed_goes_out_though_it_is_opened_anew),
+	    cmocka_unit_test(a_deactivating_node_keeps_its_slot_until_a_source_without_its_cache_is_out),
 	};
 
 	return cmocka_run_group_tests(tests, NULL, NULL);

@@ -127,6 +127,15 @@ static bool slot_is_stored(const struct mirror *mirror, uint64_t version)
 		(mirror->area.reached >= version || context_superblock_is_old(&mirror->context)));
 }
 
+/* Only this node knows that the source has lost its cache. A resync would copy the older data, so it stays until that leg is out. */
+static bool awaits_failure_of_source(const struct context *context)
+{
+	const struct leg_change *request = change_request(context);
+
+	return context->participates && leg_change_is_failure(request) &&
+	       request->leg == context->superblock.source && request->leg == disks_leg_without_cache(context);
+}
+
 static bool release_slot(struct mirror *mirror)
 {
 	const struct context *context = &mirror->context;
@@ -166,7 +175,7 @@ static bool drop_marks(struct mirror *mirror)
 		lifecycle_answer(mirror, 0, "");
 	}
 	if (!copier_is_idle(&mirror->copier) || !slot_recovery_is_idle(&mirror->recovery) ||
-	    !ballot_is_idle(&mirror->ballot))
+	    !ballot_is_idle(&mirror->ballot) || awaits_failure_of_source(context))
 		return false;
 	if (leaves_disk_behind(mirror) || leaves_proposal_behind(mirror)) {
 		area_add_dirt(area, &area->marks);
@@ -214,7 +223,8 @@ static void answer_without_disks(struct mirror *mirror)
 	const struct context *context = &mirror->context;
 
 	if (context->devices.now == DEVICES_REMOVED &&
-	    (disks_lack_data(context) || disks_has_conflict(context, 0) || disks_has_conflict(context, 1)) &&
+	    (disks_lack_data(context) || awaits_failure_of_source(context) ||
+	     disks_has_conflict(context, 0) || disks_has_conflict(context, 1)) &&
 	    context_is_due(context, mirror->lifecycle.retry_ns))
 		lifecycle_answer(mirror, 0, "");
 }
