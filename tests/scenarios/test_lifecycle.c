@@ -220,6 +220,21 @@ static void a_node_begins_though_a_disk_has_died_unnoticed(void **state)
 	cluster_free(cluster);
 }
 
+static void a_deactivation_that_waits_for_a_disk_can_be_repeated(void **state)
+{
+	struct small_cluster *cluster = cluster_new(true);
+
+	(void)state;
+	activate(cluster, 1);
+	writes(cluster, 1, 5);
+	leg_fails(cluster, 0, 1, true);
+	leg_fails(cluster, 1, 1, true);
+	deactivate(cluster, 1);
+	assert_int_equal(header_on_disk(cluster, 0, 1).state, AREA_IN_USE);
+	deactivate(cluster, 1);
+	cluster_free(cluster);
+}
+
 int main(void)
 {
 	const struct CMUnitTest tests[] = {
@@ -234,6 +249,7 @@ int main(void)
 	    cmocka_unit_test(a_node_that_leaves_waits_for_no_dead_one),
 	    cmocka_unit_test(a_mirror_that_is_destroyed_meanwhile_is_not_activated),
 	    cmocka_unit_test(a_node_begins_though_a_disk_has_died_unnoticed),
+	    cmocka_unit_test(a_deactivation_that_waits_for_a_disk_can_be_repeated),
 	};
 
 	return cmocka_run_group_tests(tests, NULL, NULL);

@@ -44,6 +44,12 @@ const char *deactivate_start(struct mirror *mirror, uint64_t command)
 
 	if (lifecycle->abandons)
 		return "the mirror is already being deactivated";
+	/* The devices are gone, and a disk may be missing for the rest. */
+	if (context_phase(context) > PHASE_REMOVING) {
+		lifecycle_answer(mirror, -ECANCELED, "this command was superseded by another `deactivate`");
+		lifecycle->command = command;
+		return NULL;
+	}
 	/* A restarted daemon has no disk left from which it could load its slot, so that stays as after a crash. */
 	lifecycle->abandons = context_phase(context) <= PHASE_LOADING && disks_data_is_rejected(context) &&
 			      context->superblock.generation != 0 && !context_is_in_use(context) &&

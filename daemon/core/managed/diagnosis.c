@@ -99,7 +99,13 @@ static bool explain_unreadable_header(const struct mirror *mirror, struct status
 	status_explain(trouble, REASON_FENCING,
 		       "the slot header of node %u is damaged or needs a newer release. %s", node,
 		       nodes_may_be_copying(context, node) ? "Writes and resync wait" : "Leg changes wait");
-	if (peers_awaits_rewrite(context->peers, node))
+	if (peers_awaits_rewrite(context->peers, node) &&
+	    context_said(context, node)->said.role <= MEMBER_STOPPED_CAN_LEAD)
+		status_help(
+		    trouble,
+		    "node %u has stopped, and rewrites it once it has the disk. There: mirrorlogctl status",
+		    node);
+	else if (peers_awaits_rewrite(context->peers, node))
 		status_help(trouble,
 			    "wait 30 s for node %u to rewrite it. Then there: mirrorlogctl deactivate %s",
 			    node, context->name);
