@@ -314,6 +314,22 @@ static void version_1_with_an_older_member_is_answered_at_once(void **state)
 
 #define TEST(function) cmocka_unit_test_setup_teardown(function, set_up, tear_down)
 
+static void tool_counts_after_its_node_has_deactivated_and_left_the_group(void **state)
+{
+	const char *text = "";
+
+	reserve(*state, 2);
+	deactivate(*state, 2);
+	pass_ms(*state, 1000);
+	members_are(*state, 1 | 4);
+	reserve_begins(*state, 1);
+	pass_ms(*state, 15000);
+	assert_int_equal(command_ends(*state, 1, &text), -EBUSY);
+	expect_text(text, "node 2 is unreachable");
+	tool_runs(*state, 2, false);
+	reserve(*state, 1);
+}
+
 int main(void)
 {
 	const struct CMUnitTest tests[] = {
@@ -337,6 +353,7 @@ int main(void)
 	    TEST(deactivation_ends_the_wait),
 	    TEST(older_member_does_not_delay_a_mirror_of_version_2),
 	    cmocka_unit_test(version_1_with_an_older_member_is_answered_at_once),
+	    TEST(tool_counts_after_its_node_has_deactivated_and_left_the_group),
 	};
 
 	return cmocka_run_group_tests(tests, NULL, NULL);
