@@ -133,13 +133,14 @@ static bool slot_is_stored(const struct mirror *mirror, uint64_t version)
 		(mirror->area.reached >= version || context_superblock_is_old(&mirror->context)));
 }
 
-/* Only this node knows that the source has lost its cache. A resync would copy the older data, so it stays until that leg is out. */
+/* Only this node knows that the source may have lost its cache. A resync would copy the older data, so it stays until that leg is out. */
 static bool awaits_failure_of_source(const struct context *context)
 {
 	const struct leg_change *request = change_request(context);
 
 	return context->participates && leg_change_is_failure(request) &&
-	       request->leg == context->superblock.source && request->leg == disks_leg_without_cache(context);
+	       request->leg == context->superblock.source &&
+	       disks_get(context, request->leg)->write_error_ns != 0;
 }
 
 static bool release_slot(struct mirror *mirror)
