@@ -23,7 +23,12 @@ static int restore_queueing(const char *name)
 	return error;
 }
 
-int multipath_fail_queued(const char *name)
+static bool has_no_path(const struct device *map)
+{
+	return multipath_map_has_no_path(makedev(map->number.major, map->number.minor));
+}
+
+int multipath_fail_queued(const char *name, const char *other)
 {
 	struct device map;
 	int error = device_read(name, NULL, &map);
@@ -31,8 +36,13 @@ int multipath_fail_queued(const char *name)
 	if (error != 0 || strcmp(map.line.type, "multipath") != 0 ||
 	    strstr(map.line.parameters, " queue_if_no_path") == NULL)
 		return error;
-	if (!multipath_map_has_no_path(makedev(map.number.major, map.number.minor)))
+	if (!has_no_path(&map))
 		return 0;
+	if (other != NULL) {
+		error = device_read(other, NULL, &map);
+		if (error != 0 || has_no_path(&map))
+			return error;
+	}
 	error = device_message(name, "fail_if_no_path");
 	if (error != 0)
 		return error;

@@ -5,8 +5,8 @@
 
 /*
  * If the map queues I/O and has no working path, let it fail that I/O for a second, and print "failed". The map then queues again,
- * so no setting is left to restore. Returns 0 or a negative errno.
+ * so no setting is left to restore. Does nothing if the map `other`, which may be NULL, has no path either. Returns 0 or a negative errno.
  */
-int multipath_fail_queued(const char *name);
+int multipath_fail_queued(const char *name, const char *other);
 
 #endif

@@ -79,10 +79,10 @@ static int apply_plan_from_stdin(void)
 }
 
 /* The map must not be left failing. */
-static int fail_queued(const char *map)
+static int fail_queued(const char *map, const char *other)
 {
 	protect_process();
-	return multipath_fail_queued(map);
+	return multipath_fail_queued(map, other);
 }
 
 int table_helper_main(char *argv[])
@@ -98,7 +98,7 @@ int table_helper_main(char *argv[])
 	else if (strcmp(argv[1], "health") == 0 && argv[2] != NULL)
 		error = query_health(argv[2]);
 	else if (strcmp(argv[1], "fail-queued") == 0 && argv[2] != NULL)
-		error = fail_queued(argv[2]);
+		error = fail_queued(argv[2], argv[3]);
 	else if (strcmp(argv[1], "wake") == 0 && argv[2] != NULL)
 		error = wake_serve(argv[2], HELPER_LOCK_FD);
 	if (error != 0)

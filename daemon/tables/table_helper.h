@@ -6,7 +6,7 @@
  *   (no argument)  carry out the plan on the standard input (protocol/table_plan.h); print "ok"
  *   standing       list the managed mirrors and the targets of external tables (table_listing.h)
  *   health NAME    print the error letters of the mirror (query.h)
- *   fail-queued MAP  end the I/O that a multipath map has queued (multipath.h)
+ *   fail-queued MAP [OTHER]  end the I/O that a multipath map has queued (multipath.h)
  *   wake PLACE     read one block of an external table on request (daemon/port/dm/wake.h)
  *
  * Instead of an answer it may print "error ERRNO TEXT".

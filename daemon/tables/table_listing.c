@@ -64,17 +64,23 @@ static size_t managed_name_length(struct dm_task *task, struct uuid *ret_mirror)
 	return device_logged_uuid_parse(uuid, ret_mirror) ? strcspn(name, ":") : 0;
 }
 
-/* Only a leg that is in sync has a linear table. */
-static bool leg_runs(const struct uuid *mirror, unsigned leg)
+/* Only a leg that is in sync has a linear table. Any other writes to the second device of its table. */
+static void print_leg(FILE *out, const struct uuid *mirror, unsigned leg, bool is_below_suspended)
 {
-	char uuid[DEVICE_UUID_BYTES];
+	char uuid[DEVICE_UUID_BYTES], disk[24];
 	struct device_identity identity;
 	struct device device;
+	bool is_linear;
 
 	device_uuid(mirror, leg, uuid);
-	return device_identify(NULL, uuid, &identity) == 0 && identity.exists &&
-	       device_read(identity.name, uuid, &device) == 0 && !device.suspended &&
-	       strcmp(device.line.type, "linear") == 0;
+	if (device_identify(NULL, uuid, &identity) != 0 || !identity.exists ||
+	    device_read(identity.name, uuid, &device) != 0)
+		return;
+	is_linear = strcmp(device.line.type, "linear") == 0;
+	if (is_linear && !device.suspended && !is_below_suspended)
+		fprintf(out, " %u", leg);
+	if (sscanf(device.line.parameters, is_linear ? "%23s" : "%*s %*s %*s %23s", disk) == 1)
+		fprintf(out, " d%u=%s", leg, disk);
 }
 
 static bool is_mirror(struct dm_task *task)
@@ -102,8 +108,7 @@ static void print_table(FILE *out, struct dm_task *task, bool inactive)
 		uuid_format(&mirror, text);
 		fprintf(out, "%s %.*s", text, (int)length, dm_task_get_name(task));
 		for (unsigned leg = 0; leg < LEGS; leg++)
-			if (!info.suspended && leg_runs(&mirror, leg))
-				fprintf(out, " %u", leg);
+			print_leg(out, &mirror, leg, info.suspended != 0);
 		fputs(info.suspended && is_mirror(task) ? " s\n" : "\n", out);
 	}
 }

@@ -60,9 +60,10 @@ static void assert_health(const struct port_test *test, size_t index, uint64_t t
 static void test_mirrors_that_stand(void **state)
 {
 	struct port_test *test = *state;
-	struct health *health = health_start(test, "00112233-4455-6677-8899-aabbccddeeff data 0 1\n"
-						   "00112233-4455-6677-8899-aabbccddeeff data s\n"
-						   "ffeeddcc-bbaa-9988-7766-554433221100 s 1\n");
+	struct health *health = health_start(test,
+					     "00112233-4455-6677-8899-aabbccddeeff data 0 1\n"
+					     "00112233-4455-6677-8899-aabbccddeeff data s\n"
+					     "ffeeddcc-bbaa-9988-7766-554433221100 s d0=253:10 1 d1=8:0\n");
 	const struct event *event = &test->events[0].event;
 	char uuid[UUID_TEXT_BYTES];
 
@@ -73,6 +74,10 @@ static void test_mirrors_that_stand(void **state)
 	assert_string_equal(event->standing.mirrors[1].name, "s");
 	assert_true(event->standing.mirrors[0].is_suspended && !event->standing.mirrors[0].leg_runs[0]);
 	assert_true(!event->standing.mirrors[1].is_suspended && event->standing.mirrors[1].leg_runs[1]);
+	assert_false(event->standing.mirrors[1].leg_runs[0]);
+	assert_int_equal(event->standing.mirrors[0].leg_disks[0].major, 0);
+	assert_int_equal(event->standing.mirrors[1].leg_disks[0].minor, 10);
+	assert_int_equal(event->standing.mirrors[1].leg_disks[1].major, 8);
 	uuid_format(&event->standing.mirrors[1].mirror, uuid);
 	assert_string_equal(uuid, "ffeeddcc-bbaa-9988-7766-554433221100");
 	health_free(health);

@@ -381,11 +381,18 @@ uint64_t disk_hangs_until_ns(struct sim *sim, const struct sim_event *event)
 }
 
 /* As daemon/tables/multipath.c: a multipath map that hangs has no paths. */
-void disk_fail_queued(struct sim *sim, unsigned node, unsigned number)
+static bool has_no_path(const struct sim *sim, const struct sim_disk *disk, unsigned node)
 {
+	return disk->hung >> node & 1 && disk->hung_until_ns > sim->now_ns && !disk->no_multipath;
+}
+
+void disk_fail_queued(struct sim *sim, unsigned node, const struct effect *effect)
+{
+	unsigned number = effect->queued.disk.minor;
 	struct sim_disk *disk = &sim->disks[number];
 
-	if (!disk_hangs(sim, disk, node) || disk->no_multipath)
+	if (!disk_hangs(sim, disk, node) || disk->no_multipath ||
+	    has_no_path(sim, &sim->disks[effect->queued.other.minor], node))
 		return;
 	sim_trace(sim, node, "disk %u fails what it has queued", number);
 	story(sim, node, "disk %u fails what it has queued", number);

@@ -378,7 +378,7 @@ static void perform(struct sim *sim, struct sim_node *node, const struct effect 
 	case EFFECT_COPY: disk_daemon_io(sim, node->id, effect); break;
 	case EFFECT_TABLES: tables_plan(sim, node->id, effect); break;
 	case EFFECT_HEALTH: tables_health(sim, node->id, effect->health, effect->token); break;
-	case EFFECT_FAIL_QUEUED: disk_fail_queued(sim, node->id, effect->queued.minor); break;
+	case EFFECT_FAIL_QUEUED: disk_fail_queued(sim, node->id, effect); break;
 	case EFFECT_EXPEL: group_expel(sim, node->id, effect->fence.node); break;
 	case EFFECT_HEAL: healer_start(sim, node->id, effect); break;
 	case EFFECT_HEAL_STOP: healer_stop(sim, node->id, effect->token); break;

@@ -83,6 +83,13 @@ static void array_queue(struct sim *sim)
 	plan(sim, 0, HANGS, 1 - sim->lasting.leg, UINT32_MAX);
 }
 
+static void queue_restart(struct sim *sim)
+{
+	array_queue(sim);
+	plan(sim, sim_below(sim, 20 * SECOND), RESTARTS, 0,
+	     sim_chance(sim, 50) ? sim->lasting.near : sim->lasting.near | sim->lasting.far);
+}
+
 static void blink(struct sim *sim)
 {
 	plan(sim, 0, FAILS, 1 - sim->lasting.leg, UINT32_MAX);
@@ -128,6 +135,7 @@ static const struct lasting_kind KINDS[] = {
      .blocker_s = 100,
      .expect_far_leg = far_nodes_are_served},
     {.name = "array-queue", .begin = array_queue, .pause_s = 60},
+    {.name = "queue-restart", .begin = queue_restart, .pause_s = 20 + 60},
     {.name = "blink", .begin = blink, .pause_s = 90, .gives_errors = true},
     {.name = "stuck", .begin = stuck, .pause_s = 20, .blocker_s = 100},
     {.name = "survivor-lost",

@@ -19,8 +19,8 @@ foreach faults : ['none', 'kill', 'pause', 'node', 'partition', 'corosync', 'pow
     'metadata,node', 'table,disk,life', 'hang', 'cache,disk,life', 'slow,clock,disk,life', 'ballot,life', 'life', 'clone,life', 'rollback,life', 'overwrite,life']
   seed_runs += [[faults, 200, ['--faults=' + faults]]]
 endforeach
-foreach kind : ['site', 'site-skew', 'site-late', 'site-queue', 'site-restart', 'storage', 'array-queue', 'blink', 'stuck',
-    'survivor-lost']
+foreach kind : ['site', 'site-skew', 'site-late', 'site-queue', 'site-restart', 'storage', 'array-queue', 'queue-restart',
+    'blink', 'stuck', 'survivor-lost']
   seed_runs += [['lasting ' + kind, 50, ['--lasting=' + kind]]]
 endforeach
 foreach run : seed_runs

@@ -608,7 +608,7 @@ bool disk_has_lost(const struct sim_disk *disk); /* see struct block */
 void disk_kernel_io(struct sim *sim, unsigned node, const struct kernel_output *out);
 uint64_t disk_hangs_until_ns(struct sim *sim, const struct sim_event *event); /* at least; 0: it does not */
 bool disk_hangs(const struct sim *sim, const struct sim_disk *disk, unsigned node);
-void disk_fail_queued(struct sim *sim, unsigned node, unsigned number);
+void disk_fail_queued(struct sim *sim, unsigned node, const struct effect *effect);
 void disk_kernel_land(struct sim *sim, const struct sim_event *event);
 void disk_daemon_io(struct sim *sim, unsigned node, const struct effect *effect);
 void disk_io_event(struct sim *sim, const struct sim_event *event);

@@ -664,8 +664,14 @@ void tables_standing(struct sim *sim, unsigned number)
 					     .name = sim->mirrors[i].name,
 					     .stands = stands,
 					     .is_suspended = stands && info.suspended};
-		for (unsigned leg = 0; leg < LEGS; leg++)
+		for (unsigned leg = 0; leg < LEGS; leg++) {
+			uint32_t disk = info_of(&(struct work){.node = node}, node->devices[i].legs[leg])
+					    .linear.writes;
+
 			mirrors[event.standing.count].leg_runs[leg] = leg_runs(node, &node->devices[i], leg);
+			if (stands && disk != 0)
+				mirrors[event.standing.count].leg_disks[leg] = (struct disk_number){8, disk};
+		}
 		if (node->devices[i].remembered)
 			memcpy(mirrors[event.standing.count].receipts, node->devices[i].receipts,
 			       sizeof(node->devices[i].receipts));

@@ -8,7 +8,7 @@ from umlcluster.cluster import on_each
 from umlcluster.external.expect import expect_equal
 from umlcluster.lab import test
 
-from .busy import PATH_FAILED, QemuBusy
+from .busy import DISK_FAILED, PATH_FAILED, QemuBusy
 from .node import COMMAND_SECONDS, QemuNode, disk_map, disk_wwn
 from .wait import state_wait
 
@@ -103,5 +103,29 @@ def multipath_queues(lab):
         queueing_wait(node, other)
 
     # mirrorlogctl and the daemons scan all disks for this, and must not read the map that queues again.
+    busy.disk_replace(source)
+    busy.end()
+
+
+@test
+def restart_while_queueing(lab):
+    """A daemon is killed while its I/O waits in a map without paths. Its successor must end that hang."""
+    busy = QemuBusy(lab)
+    source, _ = busy.mirror.source_and_other()
+    daemon = busy.daemons[busy.nodes[0]]
+    on_each(queue_for_ever, busy.nodes)
+    on_each(lambda node: queueing_wait(node, source), busy.nodes)
+    busy.write(*busy.nodes)
+
+    busy.allowed = DISK_FAILED
+    on_each(lambda node: busy.mirror.disk_break(node, source), busy.nodes)
+    state_wait("the daemon's I/O hangs", lambda: daemon.mirror_status(busy.mirror.name)["reason"], lambda reason: reason == "disk")
+    daemon.kill()
+    daemon.expected_restarts += 1
+    since = time.time()
+    busy.leg_wait(source, "out")
+    busy.in_time("restart while all paths are lost", since, FENCE_SECONDS)
+    for node in busy.nodes:
+        queueing_wait(node, source)
     busy.disk_replace(source)
     busy.end()

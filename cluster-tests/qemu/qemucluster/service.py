@@ -14,6 +14,7 @@ class Service(Daemon):
     def __init__(self, node):
         super().__init__(node)
         self._journal = Journal(node, "mirrorlogd")
+        self.expected_restarts = 0
 
     def systemctl(self, *words):
         return self.node.run("systemctl", *words, "mirrorlogd").strip()
@@ -48,7 +49,8 @@ class Service(Daemon):
     def faults(self):
         """Includes a crash or a watchdog timeout, which systemd would hide by starting the daemon again."""
         restarts = self.systemctl("show", "--property=NRestarts", "--value")
-        return super().faults() + ([] if restarts == "0" else [f"systemd has restarted it {restarts} times"])
+        is_expected = int(restarts) == self.expected_restarts
+        return super().faults() + ([] if is_expected else [f"systemd has restarted it {restarts} times"])
 
 
 def services_start(cluster):

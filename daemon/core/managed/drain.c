@@ -69,12 +69,12 @@ static void fail_queued(struct drain *drain, struct host *host, const struct mir
 {
 	char id[UUID_TEXT_BYTES];
 
-	if (drain->major == 0 || host->config.hang_timeout_ns == NEVER_NS ||
+	if (drain->disk.major == 0 || host->config.hang_timeout_ns == NEVER_NS ||
 	    host->now_ns < drain->fail_queued_ns)
 		return;
 	uuid_format(&drain->reply.mirror, id);
-	effect_fail_queued(&host->effects, mirror == NULL ? id : mirror_context(mirror)->name, drain->major,
-			   drain->minor);
+	effect_fail_queued(&host->effects, mirror == NULL ? id : mirror_context(mirror)->name, drain->disk,
+			   (struct disk_number){0});
 	drain->fail_queued_ns = host->now_ns + FAIL_QUEUED_NS;
 }
 
@@ -138,8 +138,8 @@ void drains_checked(struct drains *drains, const struct host *host, const struct
 		return;
 	mirror = mirror_by_id(mirrors, &drain->reply.mirror);
 	drain->token = 0;
-	drain->major = drain->is_local ? 0 : event->idle.major;
-	drain->minor = event->idle.minor;
+	if (!drain->is_local)
+		drain->disk = (struct disk_number){event->idle.major, event->idle.minor};
 	drain->poll_ns = backoff_next_ns(&drain->polling_since_ns, host->now_ns, POLL_NS);
 	if (event->idle.has_io && !drain->is_local)
 		drain->reply.state = DRAIN_IO;

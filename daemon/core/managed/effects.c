@@ -106,11 +106,12 @@ void effect_log(struct effect_list *list, int priority, const char *format, ...)
 	effect->log.text = text;
 }
 
-void effect_fail_queued(struct effect_list *list, const char *name, uint32_t major, uint32_t minor)
+void effect_fail_queued(struct effect_list *list, const char *name, struct disk_number disk,
+			struct disk_number other)
 {
 	struct effect *effect = effect_add(list, EFFECT_FAIL_QUEUED, 0);
 
 	effect->queued.name = effect_text(list, "%s", name);
-	effect->queued.major = major;
-	effect->queued.minor = minor;
+	effect->queued.disk = disk;
+	effect->queued.other = other;
 }

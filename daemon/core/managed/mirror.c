@@ -145,6 +145,7 @@ void mirror_inherit(struct mirror_list *list, struct host *host, uint32_t number
 	mirror->lifecycle.handed_over = standing->handed_over;
 	cleared_read_note(&mirror->context, standing->note);
 	heartbeat_inherit(&mirror->context, standing->receipts);
+	hang_inherit(&mirror->hang, standing->leg_disks);
 	/* The slot may still be in use, and leg changes would wait for it. */
 	if (!standing->stands)
 		log_mirror(&mirror->context, LOG_NOTICE,
@@ -385,7 +386,7 @@ void mirror_advance(struct mirror *mirror)
 		assert(steps < STEPS_MAX);
 	}
 	/* After the steps, which begin the I/O that it watches. */
-	if (context_phase(&mirror->context) != PHASE_ENDED && mirror->context.superblock.generation != 0)
+	if (context_phase(&mirror->context) != PHASE_ENDED)
 		hang_advance(&mirror->hang);
 }
 

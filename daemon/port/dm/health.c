@@ -157,6 +157,20 @@ static bool any_line(const char *answer, const char *uuid, char letter, bool has
 	return false;
 }
 
+static struct disk_number leg_disk_of(const char *line, unsigned leg)
+{
+	const char word[] = {' ', 'd', (char)('0' + leg), '='};
+	const char *found = memmem(line, strcspn(line, "\n"), word, sizeof(word));
+	struct disk_number disk;
+	char *end;
+
+	if (found == NULL)
+		return (struct disk_number){0};
+	disk.major = (uint32_t)strtoul(found + sizeof(word), &end, 10);
+	disk.minor = *end == ':' ? (uint32_t)strtoul(end + 1, NULL, 10) : 0;
+	return disk;
+}
+
 static void standing_post(struct health *health, const char *answer)
 {
 	struct event event = {.type = EVENT_STANDING, .standing.listing = answer};
@@ -180,8 +194,10 @@ static void standing_post(struct health *health, const char *answer)
 		    !uuid_from_text(uuid, &mirror->mirror) ||
 		    has_mirror(mirrors, event.standing.count, &mirror->mirror))
 			continue;
-		for (unsigned leg = 0; leg < LEGS; leg++)
+		for (unsigned leg = 0; leg < LEGS; leg++) {
 			mirror->leg_runs[leg] = !any_line(answer, uuid, (char)('0' + leg), false);
+			mirror->leg_disks[leg] = leg_disk_of(line, leg);
+		}
 		mirror->is_suspended = any_line(answer, uuid, 's', true);
 		event.standing.count++;
 	}

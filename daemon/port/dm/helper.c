@@ -32,7 +32,8 @@ static void helper_ended(void *context, int status, int number, const char *outp
 
 struct helper *helper_run(const struct port_config *config, const struct helper_request *request)
 {
-	const char *const arguments[] = {HELPER_NAME, request->arguments[0], request->arguments[1], NULL};
+	const char *const arguments[] = {HELPER_NAME, request->arguments[0], request->arguments[1],
+					 request->arguments[2], NULL};
 	struct helper *helper = port_alloc(sizeof(*helper));
 	const struct child_request child = {.program = config->table_helper != NULL ? config->table_helper
 										    : "/proc/self/exe",

@@ -20,7 +20,7 @@
 struct helper;
 
 struct helper_request {
-	const char *arguments[2]; /* NULL: no more */
+	const char *arguments[3]; /* NULL: no more */
 	const char *input;	  /* for its standard input; NULL: nothing */
 	int lock_fd;		  /* becomes HELPER_LOCK_FD; -1: none */
 	/* Called once, in the loop, then the helper is freed. `answer` is what it has printed, or "error

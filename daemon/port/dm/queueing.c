@@ -51,8 +51,9 @@ static void job_answered(void *context, const char *answer)
 }
 
 /* A partition or a logical volume on a map shares it with other users. */
-static bool read_map_name(dev_t device, char ret_name[MAP_NAME_BYTES])
+static bool read_map_name(struct disk_number disk, char ret_name[MAP_NAME_BYTES])
 {
+	dev_t device = makedev(disk.major, disk.minor);
 	char uuid[MAP_NAME_BYTES];
 
 	return sysfs_read(device, "dm/uuid", uuid, sizeof(uuid)) && multipath_is_map_uuid(uuid) &&
@@ -61,10 +62,11 @@ static bool read_map_name(dev_t device, char ret_name[MAP_NAME_BYTES])
 
 void queueing_perform(struct queueing *queueing, const struct effect *effect)
 {
-	char map[MAP_NAME_BYTES];
+	char map[MAP_NAME_BYTES], other[MAP_NAME_BYTES];
+	bool has_other = read_map_name(effect->queued.other, other);
 	struct map_job *job;
 
-	if (!read_map_name(makedev(effect->queued.major, effect->queued.minor), map))
+	if (!read_map_name(effect->queued.disk, map))
 		return;
 	LIST_FOREACH (job, &queueing->jobs, entry)
 		if (strcmp(job->map, map) == 0)
@@ -74,7 +76,8 @@ void queueing_perform(struct queueing *queueing, const struct effect *effect)
 	memcpy(job->map, map, sizeof(map));
 	LIST_INSERT_HEAD(&queueing->jobs, job, entry);
 	job->helper = helper_run(&queueing->config,
-				 &(struct helper_request){.arguments = {"fail-queued", job->map},
+				 &(struct helper_request){.arguments = {"fail-queued", job->map,
+									has_other ? other : NULL},
 							  .lock_fd = -1,
 							  .answered_fn = job_answered,
 							  .context = job});

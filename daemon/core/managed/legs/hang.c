@@ -3,6 +3,7 @@
 
 #include "daemon/core/managed/metadata/disks.h"
 #include "daemon/core/managed/metadata/heartbeat.h"
+#include "daemon/core/managed/metadata/search.h"
 
 #define REPEAT_NS (1250 * NS_PER_MS)
 #define ANSWER_NS (3 * CORE_NS_PER_S) /* a disk whose I/O has been pending for longer may hang, too */
@@ -25,13 +26,27 @@ static bool write_is_pending(const struct context *context, unsigned leg)
 	       heartbeat_is_writing(context, leg);
 }
 
-static enum suspicion suspicion_of(const struct context *context, unsigned leg)
+/* The kernel has kept running another leg, so that one has all data. */
+static bool search_may_hang(const struct hang *hang, unsigned leg)
 {
+	const struct context *context = hang->context;
+
+	return hang->legs[leg].inherited.major != 0 && (context->legs_ran & leg_set_except(leg)) != 0 &&
+	       context->host->quorate && search_is_pending(context, leg);
+}
+
+static enum suspicion suspicion_of(const struct hang *hang, unsigned leg)
+{
+	const struct context *context = hang->context;
 	const struct leg_change *proposal = &context->superblock.proposal;
 
+	if (context->superblock.generation == 0)
+		return search_may_hang(hang, leg) ? SUSPICION_PENDING : SUSPICION_NONE;
 	if (context->superblock.legs[leg].state == LEG_OUT)
 		return write_is_pending(context, leg) ? SUSPICION_OUT : SUSPICION_NONE;
-	if (disks_get(context, leg)->handle == 0 || !can_do_without(context, leg))
+	if (disks_get(context, leg)->handle == 0 && hang->legs[leg].inherited.major == 0)
+		return SUSPICION_NONE;
+	if (!can_do_without(context, leg))
 		return SUSPICION_NONE;
 	if (!disks_works(context, leg) ||
 	    (proposal->wanted && proposal->leg == leg && proposal->state == LEG_OUT))
@@ -39,22 +54,32 @@ static enum suspicion suspicion_of(const struct context *context, unsigned leg)
 	return heartbeat_pending_ns(context, leg) > 0 ? SUSPICION_PENDING : SUSPICION_NONE;
 }
 
-static void fail_queued(const struct context *context, unsigned leg)
+/* Until the search has ended, only the state of its paths shows whether the other disk answers. */
+static void fail_queued(const struct hang *hang, unsigned leg)
 {
-	effect_fail_queued(&context->host->effects, context->name, disks_get(context, leg)->major,
-			   disks_get(context, leg)->minor);
+	const struct context *context = hang->context;
+	struct disk_number disk = hang->legs[leg].inherited, other = {0};
+
+	if (disk.major == 0)
+		disk = (struct disk_number){disks_get(context, leg)->major, disks_get(context, leg)->minor};
+	if (context->superblock.generation == 0)
+		other = hang->legs[leg_set_first(context->legs_ran & leg_set_except(leg))].inherited;
+	effect_fail_queued(&context->host->effects, context->name, disk, other);
 }
 
-static void watch_leg(const struct context *context, unsigned leg, struct suspect *suspect)
+static void watch_leg(struct hang *hang, unsigned leg)
 {
-	enum suspicion suspicion = suspicion_of(context, leg);
+	const struct context *context = hang->context;
+	struct suspect *suspect = &hang->legs[leg];
+	enum suspicion suspicion = suspicion_of(hang, leg);
 	uint64_t now_ns = context->host->now_ns, timeout_ns = context->host->config.hang_timeout_ns;
-	uint64_t pending_ns = heartbeat_pending_ns(context, leg);
+	uint64_t pending_ns = context->superblock.generation == 0 ? now_ns - hang->inherited_ns
+								  : heartbeat_pending_ns(context, leg);
 
 	if (suspicion != suspect->suspicion) {
 		/* Reads that hang on a closed disk would keep the next daemon waiting (hazard R2). */
 		if (suspect->suspicion == SUSPICION_FAILING && context->superblock.legs[leg].state == LEG_OUT)
-			fail_queued(context, leg);
+			fail_queued(hang, leg);
 		suspect->suspicion = suspicion;
 		/* If both disks hung, this one gets some time to return after the other. */
 		suspect->due_ns = now_ns + (suspicion == SUSPICION_PENDING ? timeout_ns / 3 : REPEAT_NS);
@@ -63,13 +88,30 @@ static void watch_leg(const struct context *context, unsigned leg, struct suspec
 		suspect->due_ns = now_ns + timeout_ns - pending_ns;
 	if (suspicion == SUSPICION_NONE || !context_is_due(context, suspect->due_ns))
 		return;
-	fail_queued(context, leg);
+	fail_queued(hang, leg);
 	suspect->due_ns = now_ns + REPEAT_NS;
 	context_wake(context, suspect->due_ns);
 }
 
+void hang_inherit(struct hang *hang, const struct disk_number disks[LEGS])
+{
+	hang->inherited_ns = hang->context->host->now_ns;
+	for (unsigned leg = 0; leg < LEGS; leg++)
+		hang->legs[leg].inherited = disks[leg];
+}
+
+/* Another disk can get the number once no table has it open. */
+static bool keeps_inherited_disk(const struct context *context, unsigned leg)
+{
+	return context_devices_exist(context) && disks_get(context, leg)->handle == 0 &&
+	       (context->superblock.generation == 0 || context->superblock.legs[leg].state != LEG_OUT);
+}
+
 void hang_advance(struct hang *hang)
 {
-	for (unsigned leg = 0; leg < LEGS && hang->context->host->config.hang_timeout_ns != NEVER_NS; leg++)
-		watch_leg(hang->context, leg, &hang->legs[leg]);
+	for (unsigned leg = 0; leg < LEGS && hang->context->host->config.hang_timeout_ns != NEVER_NS; leg++) {
+		watch_leg(hang, leg);
+		if (hang->legs[leg].inherited.major != 0 && !keeps_inherited_disk(hang->context, leg))
+			hang->legs[leg].inherited = (struct disk_number){0};
+	}
 }

@@ -4,6 +4,9 @@
  *
  * A multipath map without paths may queue I/O forever. The daemon never treats a pending request as ended. It has the map fail what
  * it has queued, which is then handled like any other error. The map queues again afterwards, so this is repeated until the leg is out.
+ *
+ * A restarted daemon cannot open a disk that hangs, and its first search waits for the I/O of its predecessor (hazard R2). So it goes
+ * by the inherited tables.
  */
 #ifndef DAEMON_CORE_MANAGED_LEGS_HANG_H
 #define DAEMON_CORE_MANAGED_LEGS_HANG_H
@@ -22,8 +25,13 @@ struct hang {
 	struct suspect {
 		enum suspicion suspicion;
 		uint64_t due_ns;
+		struct disk_number
+		    inherited; /* which the leg's table keeps open, and this daemon has not opened */
 	} legs[LEGS];
+	uint64_t inherited_ns;
 };
+
+void hang_inherit(struct hang *hang, const struct disk_number disks[LEGS]);
 
 void hang_advance(struct hang *hang);
 
