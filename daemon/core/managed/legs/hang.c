@@ -35,13 +35,28 @@ static bool search_may_hang(const struct hang *hang, unsigned leg)
 	       context->host->quorate && search_is_pending(context, leg);
 }
 
+/* Without a superblock, this node cannot tell whether the request is still possible. */
+static bool member_requests_failure(const struct context *context, unsigned leg)
+{
+	for (node_id_t node = 1; node <= context_last_requester(context); node++) {
+		const struct said_mirror *said = context_said(context, node);
+
+		if (said != NULL && leg_change_is_failure(&said->said.request) &&
+		    said->said.request.leg == leg)
+			return true;
+	}
+	return false;
+}
+
 static enum suspicion suspicion_of(const struct hang *hang, unsigned leg)
 {
 	const struct context *context = hang->context;
 	const struct leg_change *proposal = &context->superblock.proposal;
 
+	if (context->superblock.generation == 0 && !search_may_hang(hang, leg))
+		return SUSPICION_NONE;
 	if (context->superblock.generation == 0)
-		return search_may_hang(hang, leg) ? SUSPICION_PENDING : SUSPICION_NONE;
+		return member_requests_failure(context, leg) ? SUSPICION_FAILING : SUSPICION_PENDING;
 	if (context->superblock.legs[leg].state == LEG_OUT)
 		return write_is_pending(context, leg) ? SUSPICION_OUT : SUSPICION_NONE;
 	if (disks_get(context, leg)->handle == 0 && hang->legs[leg].inherited.major == 0)
