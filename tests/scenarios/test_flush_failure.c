@@ -358,6 +358,38 @@ static void a_deactivating_node_keeps_its_slot_until_a_source_without_its_cache_
 	cluster_free(cluster);
 }
 
+/* The first ballot must adopt an earlier value. The next request then waits for a read of the other leg. */
+static void nothing_is_copied_from_a_source_without_its_cache_between_two_ballots(void **state)
+{
+	struct small_cluster *cluster = cluster_new(true);
+	struct accept_record accepted;
+
+	(void)state;
+	activate(cluster, 1);
+	writes(cluster, 1, 5);
+	assert_true(ask(cluster, 1, ULOG_CLEAR_REGION, 5).given);
+	memset(data_on_disk(cluster, 1, 5), 0xcd, 50);
+	members_are(cluster, 1);
+	accepted.next = label_on_disk(cluster, 1);
+	accepted.ballot = generation_of_ballot(accepted.next.generation, 1, ALL_LEGS, 2);
+	accepted.next.generation += GENERATION_EPOCH;
+	accept_encode(&accepted, metadata_on_disk(cluster, 1) + (size_t)BLOCKS_PER_NODE * BLOCK_BYTES);
+	health_is(cluster, 1, "FA");
+	health_is(cluster, 1, "AA");
+	pass_ms(cluster, 15000);
+	writes_wait_from_decision(cluster, 1);
+	members_are(cluster, 7);
+	pass_ms(cluster, 100);
+	reads_wait(cluster, 1, true);
+	writes_wait(cluster, false);
+	pass_ms(cluster, 1000);
+	reads_wait(cluster, 1, false);
+	pass_ms(cluster, 5000);
+	assert_int_equal(label_on_disk(cluster, 1).legs[0].state, LEG_OUT);
+	assert_int_equal(data_on_disk(cluster, 1, 5)[0], 0xcd);
+	cluster_free(cluster);
+}
+
 int main(void)
 {
 	const struct CMUnitTest tests[] = {
@@ -376,6 +408,7 @@ int main(void)
 	    cmocka_unit_test(a_disk_that_cannot_be_flushed_when_the_leader_leaves_goes_out),
 	    cmocka_unit_test(a_disk_that_cannot_be_flushed_goes_out_though_it_is_opened_anew),
 	    cmocka_unit_test(a_deactivating_node_keeps_its_slot_until_a_source_without_its_cache_is_out),
+	    cmocka_unit_test(nothing_is_copied_from_a_source_without_its_cache_between_two_ballots),
 	};
 
 	return cmocka_run_group_tests(tests, NULL, NULL);

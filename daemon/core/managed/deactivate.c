@@ -5,6 +5,7 @@
 
 #include "daemon/core/managed/lifecycle.h"
 #include "daemon/core/managed/metadata/change.h"
+#include "daemon/core/managed/metadata/degraded.h"
 #include "daemon/core/managed/metadata/disks.h"
 #include "daemon/core/managed/metadata/heartbeat.h"
 #include "daemon/core/managed/metadata/nodes.h"
@@ -136,11 +137,7 @@ static bool slot_is_stored(const struct mirror *mirror, uint64_t version)
 /* Only this node knows that the source may have lost its cache. A resync would copy the older data, so it stays until that leg is out. */
 static bool awaits_failure_of_source(const struct context *context)
 {
-	const struct leg_change *request = change_request(context);
-
-	return context->participates && leg_change_is_failure(request) &&
-	       request->leg == context->superblock.source &&
-	       disks_get(context, request->leg)->write_error_ns != 0;
+	return context->participates && disks_source_is_suspect(context) && !degraded_keeps_source(context);
 }
 
 static bool release_slot(struct mirror *mirror)

@@ -234,6 +234,11 @@ unsigned disks_leg_without_cache(const struct context *context)
 	return leg;
 }
 
+bool disks_source_is_suspect(const struct context *context)
+{
+	return disk_of(context, context->superblock.source)->write_error_ns != 0;
+}
+
 void disks_give_up(const struct context *context, unsigned leg, const char *what)
 {
 	bool is_usable = disks_works(context, leg) || disk_of(context, leg)->is_given_up;

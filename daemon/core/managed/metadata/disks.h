@@ -119,6 +119,9 @@ void disks_forget_write_errors(const struct context *context);
 /* The leg that has, while all others work; LEGS if there is none. */
 unsigned disks_leg_without_cache(const struct context *context);
 
+/* The source has had such an error, so another leg may have writes that it lacks. That lasts until a leg changes. */
+bool disks_source_is_suspect(const struct context *context);
+
 /* --- where metadata I/O goes --- */
 
 /* The source, or another in-sync leg if the source does not work or is about to be failed. */

@@ -475,6 +475,7 @@ void heartbeat_read_ended(const struct context *context, unsigned leg, const uin
 		own_blocks_write_ended(context, leg, -EIO);
 		return;
 	}
+	disks_note_read(context, leg, cycle->begun_ns);
 	heartbeats_update(&cycle->disk, bytes, (node_id_t)(size / HEARTBEAT_NODE_BYTES));
 	if (!check(context, leg))
 		return;
