@@ -447,9 +447,30 @@ static void a_hidden_heartbeat_that_outlives_a_failed_write_is_not_taken_for_a_t
 	command_begins(cluster, 1, &ACTIVATION);
 	pass_ms(cluster, 8000);
 	block_becomes_readable(cluster, 0);
+	pass_ms(cluster, 9000);
 	disk_changes(cluster, 0, 1, (struct disk_change){0});
 	assert_int_equal(command_ends(cluster, 1, NULL), 0);
 	assert_null(strstr(last_error_of(cluster, 1), "no longer used"));
+	cluster_free(cluster);
+}
+
+/* The first heartbeats fail there, and the disk takes writes again before the next ones. */
+static void no_slot_is_written_to_a_disk_of_version_1_before_its_unreadable_block(void **state)
+{
+	struct small_cluster *cluster = cluster_new(true);
+
+	(void)state;
+	block_becomes_unreadable(cluster, 1, heartbeat_block_offset(2, 0));
+	disk_changes(cluster, 1, 2, (struct disk_change){.refuses_writes = true});
+	writes_wait_from_superblock(cluster, 2);
+	command_begins(cluster, 2, &ACTIVATION);
+	members_are(cluster, 2);
+	disk_changes(cluster, 1, 2, (struct disk_change){0});
+	writes_wait(cluster, false);
+	pass_ms(cluster, 1000);
+	assert_int_equal(header_on_disk(cluster, 0, 2).state, AREA_IN_USE);
+	assert_true(has_unreadable_block(cluster, 1));
+	assert_int_equal(header_on_disk(cluster, 1, 2).state, AREA_EMPTY);
 	cluster_free(cluster);
 }
 
@@ -478,6 +499,7 @@ int main(void)
 	    cmocka_unit_test(a_bad_block_does_not_outweigh_a_lost_cache),
 	    cmocka_unit_test(a_second_attempt_to_rewrite_a_hidden_heartbeat_satisfies_its_receipts),
 	    cmocka_unit_test(a_hidden_heartbeat_that_outlives_a_failed_write_is_not_taken_for_a_twin),
+	    cmocka_unit_test(no_slot_is_written_to_a_disk_of_version_1_before_its_unreadable_block),
 	};
 
 	return cmocka_run_group_tests(tests, NULL, NULL);

@@ -340,6 +340,7 @@ static bool step_slot_io(struct mirror *mirror)
 	uint64_t token;
 
 	disks_for_slot(context, disks);
+	unreadable_withhold_slot(context, disks);
 	if (!defers_slot(context) &&
 	    area_write(context->area, context->host, &context->superblock, disks, disks_read_handle(context),
 		       disks_token(context, FOR_SLOT_WRITE)))

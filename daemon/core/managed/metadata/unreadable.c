@@ -65,20 +65,23 @@ const uint8_t *unreadable_filter(const struct context *context, const struct eve
 	return NULL;
 }
 
-/*
- * In version 1, a superblock block is salvaged only as long as the slot header is blank. And a header that fails again must get
- * another marker than before.
- */
+/* A header that fails again must get another marker than before. */
 bool unreadable_awaits_heartbeats(const struct context *context)
 {
-	bool has_marker = salvage_is_marker(context->peers->sectors[context->node - 1]);
+	return salvage_is_marker(context->peers->sectors[context->node - 1]) &&
+	       !heartbeat_is_settled(context);
+}
 
+/* In version 1, a superblock block is salvaged only as long as the slot header is blank. */
+void unreadable_withhold_slot(const struct context *context, uint32_t handles[LEGS])
+{
 	for (unsigned leg = 0; leg < LEGS; leg++) {
 		const struct heartbeats *disk = heartbeat_disk(context, leg);
 
-		has_marker |= disk != NULL && disk->nodes[context->node - 1].has_marker;
+		if (disk != NULL && disk->nodes[context->node - 1].has_marker && !disk->rebuilding &&
+		    !generation_has_epoch(disk->generation))
+			handles[leg] = 0;
 	}
-	return has_marker && !heartbeat_is_settled(context);
 }
 
 /* --- slot headers --- */

@@ -28,8 +28,11 @@ node_id_t unreadable_node(const struct context *context);
 /* The disk cannot read that node's header, and the heartbeats can tell instead whether another host uses the slot. */
 bool unreadable_is_left_to_admission(const struct context *context, node_id_t node);
 
-/* A block of this node is unreadable, so its first heartbeats must be written before its slot is. */
+/* This node's slot header is unreadable, so its first heartbeats must be written before its slot is. */
 bool unreadable_awaits_heartbeats(const struct context *context);
+
+/* Remove the disks that could not be read any more once they had this node's slot. Its heartbeats end that. */
+void unreadable_withhold_slot(const struct context *context, uint32_t handles[LEGS]);
 
 /* This node has just loaded its slot. If the header was unreadable, make the slot its own again and resync everything. */
 void unreadable_reclaim(const struct context *context);
