@@ -329,6 +329,12 @@ static bool is_cluster_incomplete(const struct sim *sim, const struct sim_node *
 	return false;
 }
 
+/* A suspended mirror may have been reported as stopped, so the next daemon activates it again. */
+static bool reactivation_lacks_quorum(const struct sim_node *node, unsigned mirror)
+{
+	return node->devices[mirror].found_suspended && (node->ring == NULL || !node->ring->quorate);
+}
+
 static bool is_excused(const struct truth *truth, const struct sim_node *node, const struct user_bio *bio)
 {
 	struct sim *sim = truth->sim;
@@ -339,7 +345,7 @@ static bool is_excused(const struct truth *truth, const struct sim_node *node, c
 	       (is_cluster_incomplete(sim, node) &&
 		(disturbance_of_mirror(sim, bio->mirror, node->id, sim_before(bio->served_ns, CALM_NS)) ||
 		 truth->mirror->fault_ns >= sim_before(bio->served_ns, CALM_NS))) ||
-	       waits_for_lock(truth, node, bio);
+	       waits_for_lock(truth, node, bio) || reactivation_lacks_quorum(node, bio->mirror);
 }
 
 static void check_waits(struct sim *sim, unsigned mirror)

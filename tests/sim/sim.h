@@ -292,8 +292,9 @@ struct sim_device {
 	uint64_t sampled_ns;		 /* when its statistics were last read */
 	uint64_t earliest_ns; /* from when the status may count a wait, as of that sample; 0: nothing waits */
 	unsigned bios;
-	bool handed_over;   /* by the last daemon */
-	uint8_t note[1024]; /* that it has left; a longer one is cut short */
+	bool found_suspended; /* by the daemon at its start, and not resumed since */
+	bool handed_over;     /* by the last daemon */
+	uint8_t note[1024];   /* that it has left; a longer one is cut short */
 	size_t note_bytes;
 	bool remembered;			 /* the daemon has it in use, or had when it died */
 	struct heartbeat_receipt receipts[LEGS]; /* that it has remembered */

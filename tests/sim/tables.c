@@ -368,6 +368,7 @@ static void helper_end(const struct work *work, int error)
 		struct input *input = host_input(EVENT_TABLES, helper->token, 0);
 
 		device->built_by = helper->daemon;
+		device->found_suspended &= !helper->reloads || error != 0;
 		input->event.tables.error = error;
 		input->event.tables.text = error ? "the helper says no" : "";
 		host_post(work->sim, work->node->id, input, NULL, sim_latency(work->sim, 100 * US));
@@ -657,6 +658,7 @@ void tables_standing(struct sim *sim, unsigned number)
 		bool stands = writer >= 0 && !kernel_device_info(node->kernel, (unsigned)writer, &info) &&
 			      info.live;
 
+		node->devices[i].found_suspended = stands && info.suspended;
 		if (!stands && !node->devices[i].remembered)
 			continue;
 		mirrors[event.standing.count] =
