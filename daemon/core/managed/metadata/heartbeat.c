@@ -449,8 +449,6 @@ static void write_heartbeat(const struct context *context, unsigned leg, const u
 	next.count++;
 	/* The other leg may have a receipt for the hidden heartbeat that this one replaces. */
 	next.shared += !cycle->own.known || (other->known && takes_heartbeats(context, 1 - leg));
-	if (cycle->own.tried.count == next.count && cycle->own.tried.shared > next.shared)
-		next.shared = cycle->own.tried.shared; /* also if that write has failed */
 	if (other->acknowledged > 0)
 		next.other = (struct heartbeat_receipt){.disk = other->last.disk,
 							.number = other->last.shared};
