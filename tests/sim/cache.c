@@ -9,13 +9,11 @@
 /* A daemon remembers the regions that an error may concern for at most this long (hazard K6). */
 #define ERROR_NS (120 * SECOND)
 
-void cache_lost(struct sim *sim, struct sim_disk *disk, unsigned witness)
+void cache_lost(struct sim *sim, struct sim_disk *disk, unsigned witness, uint64_t daemon)
 {
-	const struct sim_node *node = &sim->nodes[witness];
-
 	sim_trace(sim, witness, "disk %u has lost its cache", disk->number);
 	disk->loss = (struct cache_loss){.witness = witness,
-					 .daemon = node->daemon + (node->core == NULL),
+					 .daemon = daemon,
 					 .at_ns = sim->now_ns,
 					 .excuse = disk_has_lost(disk) ? disk->loss.excuse : NULL};
 }

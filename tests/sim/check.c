@@ -335,6 +335,16 @@ static bool reactivation_lacks_quorum(const struct sim_node *node, unsigned mirr
 	return node->devices[mirror].found_suspended && (node->ring == NULL || !node->ring->quorate);
 }
 
+/* The kernel holds the writes to some regions from then on, until a leg change has replaced its table. */
+static bool kernel_has_failed_leg(const struct sim_node *node, unsigned mirror)
+{
+	struct kernel_device info;
+	int logged = node->devices[mirror].logged;
+
+	return logged >= 0 && kernel_device_info(node->kernel, (unsigned)logged, &info) == 0 &&
+	       (memchr(info.leg_status, 'D', LEGS) != NULL || memchr(info.leg_status, 'F', LEGS) != NULL);
+}
+
 static bool is_excused(const struct truth *truth, const struct sim_node *node, const struct user_bio *bio)
 {
 	struct sim *sim = truth->sim;
@@ -344,7 +354,8 @@ static bool is_excused(const struct truth *truth, const struct sim_node *node, c
 	       disturbance_of_mirror(sim, bio->mirror, node->id, lately_ns) ||
 	       (is_cluster_incomplete(sim, node) &&
 		(disturbance_of_mirror(sim, bio->mirror, node->id, sim_before(bio->served_ns, CALM_NS)) ||
-		 truth->mirror->fault_ns >= sim_before(bio->served_ns, CALM_NS))) ||
+		 truth->mirror->fault_ns >= sim_before(bio->served_ns, CALM_NS) ||
+		 kernel_has_failed_leg(node, bio->mirror))) ||
 	       waits_for_lock(truth, node, bio) || reactivation_lacks_quorum(node, bio->mirror);
 }
 

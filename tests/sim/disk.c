@@ -242,8 +242,8 @@ static int note_error(struct sim *sim, struct sim_disk *disk, unsigned node, int
 	return error;
 }
 
-/* Returns 0 or -EIO: what the cache had may be lost then. */
-static int disk_flush(struct sim *sim, struct sim_disk *disk, unsigned node)
+/* Returns 0 or -EIO: what the cache had may be lost then. `daemon` is the one that can learn the result. */
+static int disk_flush(struct sim *sim, struct sim_disk *disk, unsigned node, uint64_t daemon)
 {
 	bool fails = disk_is_broken(disk, node) || disk->unflushable >> node & 1;
 	bool loses = disk->forgetful && !disk_is_broken(disk, node) && disk->unflushable >> node & 1;
@@ -254,7 +254,7 @@ static int disk_flush(struct sim *sim, struct sim_disk *disk, unsigned node)
 		disk->flush_error_ns = sim->now_ns;
 	if (loses) {
 		disk->unflushable &= ~(UINT32_C(1) << node);
-		cache_lost(sim, disk, node);
+		cache_lost(sim, disk, node, daemon);
 	}
 	for (unsigned i = 0; i < SIM_WATCHED * SIM_BLOCKS; i++) {
 		struct block *block = &disk->blocks[i / SIM_BLOCKS][i % SIM_BLOCKS];
@@ -320,7 +320,8 @@ static int kernel_io_do(struct sim *sim, unsigned node, const struct kernel_io *
 	if (!io->leg.disk)
 		return 0; /* dm-zero */
 	if (io->type == KERNEL_LEG_FLUSH) {
-		int error = disk_flush(sim, disk, node);
+		int error = disk_flush(sim, disk, node,
+				       sim->nodes[node].daemon + (sim->nodes[node].core == NULL));
 
 		cache_lost_in_kernel_flush(sim, disk, node);
 		return error;
@@ -920,7 +921,7 @@ void disk_io_event(struct sim *sim, const struct sim_event *event)
 	io->early_parts[event->b] -= !event->c;
 	io->answered[event->b] = event->c;
 	if (io->type == EFFECT_FLUSH)
-		io->errors[event->b] = disk_flush(sim, disk, io->node);
+		io->errors[event->b] = disk_flush(sim, disk, io->node, io->daemon);
 	else if (!disk_is_broken(disk, io->node))
 		sectors_move(sim, io, (unsigned)event->b, event->c);
 	else
@@ -967,14 +968,17 @@ static bool former_io(const struct sim *sim, unsigned node, const struct search 
 	return false;
 }
 
-static uint32_t open_disk(struct sim *sim, unsigned node, struct sim_disk *disk)
+static uint32_t open_disk(struct sim *sim, unsigned node, struct sim_disk *disk, unsigned leg)
 {
 	for (unsigned i = 0; i < SIM_HANDLES; i++) {
 		struct open_disk *open = &sim->nodes[node].open[i];
 
 		if (open->handle)
 			continue;
-		*open = (struct open_disk){.handle = (uint32_t)sim_number(sim), .disk = disk};
+		*open = (struct open_disk){.handle = (uint32_t)sim_number(sim),
+					   .uuid = disk->uuid,
+					   .leg = leg,
+					   .disk = disk};
 		return open->handle;
 	}
 	sim_fail(sim, 0, "node %u never closes its disks", node);
@@ -1030,7 +1034,7 @@ void disk_find_event(struct sim *sim, struct sim_event *event)
 		if (disk_is_broken(disk, event->node) ||
 		    superblock_decode(labels, &label) != SUPERBLOCK_GOOD || !search_matches(search, &label))
 			continue;
-		*found++ = (struct found_disk){.disk = open_disk(sim, event->node, disk),
+		*found++ = (struct found_disk){.disk = open_disk(sim, event->node, disk, label.self),
 					       .major = 8,
 					       .minor = disk->number,
 					       .in_mirror = is_mapped(&sim->nodes[event->node], disk),

@@ -143,7 +143,6 @@ struct sim_disk {
 	bool has_bad_block;   /* the metadata block at `bad_bytes` cannot be read until it is written */
 	uint64_t bad_bytes;
 	bool wrong;		     /* rolled back, overwritten or a clone */
-	unsigned wrong_leg;	     /* that it was then */
 	uint64_t written_generation; /* of the last superblock that a story has seen */
 	/* truth.c */
 	uint64_t given_up_under; /* generation with which `activate --degraded` fails it; 0: none does */
@@ -223,7 +222,6 @@ struct sim_mirror {
 	struct expected expected[SIM_WATCHED][SIM_BLOCKS];
 	unsigned writes[SIM_WATCHED]; /* in flight to some disk */
 	unsigned copies[SIM_WATCHED];
-	bool reused; /* `replace` has wiped one of its former disks */
 	struct published published[SIM_EPOCHS];
 	bool touched;	     /* something on its disks has changed since the last check */
 	uint64_t in_sync_ns; /* when all legs were last in sync, without a proposal */
@@ -335,6 +333,8 @@ struct admin_reply {
 
 struct open_disk {
 	uint32_t handle;
+	struct uuid uuid; /* that the disk had when it was opened */
+	unsigned leg;	  /* likewise */
 	struct sim_disk *disk;
 };
 
@@ -739,7 +739,8 @@ bool disturbance_of_daemon(const struct sim_node *node, uint64_t since_ns);
 bool disturbance_of_node(struct sim *sim, unsigned node, uint64_t since_ns);
 
 /* cache.c */
-void cache_lost(struct sim *sim, struct sim_disk *disk, unsigned witness); /* before its blocks are marked */
+void cache_lost(struct sim *sim, struct sim_disk *disk, unsigned witness,
+		uint64_t daemon); /* before its blocks are marked */
 void cache_lost_in_kernel_flush(struct sim *sim, struct sim_disk *disk, unsigned node);
 void cache_lost_block_copied(struct sim *sim, struct sim_disk *disk, unsigned node);
 void cache_vote_lands(struct sim *sim, struct sim_disk *disk, unsigned node);

@@ -225,8 +225,6 @@ static void check_write_is_safe(struct sim *sim, const struct tool *tool)
 
 static void wipe(struct sim *sim, struct tool *tool)
 {
-	sim->mirrors[tool->mirror].reused |= superblock_decode(tool->disk->metadata,
-							       &(struct superblock){0}) == SUPERBLOCK_GOOD;
 	disk_blank(sim, tool->disk);
 	tool->label.legs[tool->leg].disk = tool->disk->uuid;
 }

@@ -192,7 +192,6 @@ static void strike(struct sim *sim)
 		disk->label_known = false;
 	}
 	disk->wrong = true;
-	disk->wrong_leg = incident->leg;
 	incident->stage = INCIDENT_STRUCK;
 	incident->counted_ns = sim->now_ns;
 	incident->old_nodes = nodes_in_use(sim);

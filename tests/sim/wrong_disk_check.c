@@ -9,29 +9,22 @@
 #define DETECTION_NS (HEARTBEAT_INTERVAL_S * SECOND + CHECK_NS)
 #define SLOW_NS	     (50 * MS) /* an I/O that takes longer is not covered by CHECK_NS */
 
-/* A node that missed a leg's failure may still have the former disk open. */
-static bool is_about_reused_disk(const struct sim *sim, const char *text)
-{
-	for (size_t i = 0; i < sizeof(sim->mirrors) / sizeof(sim->mirrors[0]); i++)
-		if (sim->mirrors[i].reused && strstr(text, sim->mirrors[i].name) != NULL)
-			return strstr(text, disk_fault_text(DISK_REASSIGNED)) != NULL;
-	return false;
-}
-
-/* A joining node whose I/O was slow can still have the wrong disk of an incident that a replacement has ended. */
-static bool is_about_replaced_wrong_disk(struct sim *sim, unsigned number, const char *text)
+/* A node that missed a leg's failure may still have the former disk open, which is wrong, or which `replace` has wiped since. */
+static bool is_about_former_disk(struct sim *sim, unsigned number, const char *text)
 {
 	const struct sim_node *node = &sim->nodes[number];
 	const char *leg = strstr(text, "leg ");
 
-	if (leg == NULL || strstr(text, sim->mirrors[0].name) == NULL)
-		return false;
-	for (size_t i = 0; i < sizeof(node->open) / sizeof(node->open[0]); i++) {
-		const struct sim_disk *disk = node->open[i].disk;
+	for (const struct open_disk *open = node->open; leg != NULL && open < node->open + SIM_HANDLES;
+	     open++) {
+		const struct sim_disk *disk = open->disk;
 
-		if (node->open[i].handle != 0 && disk->wrong && disk != &sim->disks[SIM_SNAPSHOT] &&
-		    disk != truth_disk(sim, 0, disk->wrong_leg) &&
-		    leg[strlen("leg ")] == (char)('0' + disk->wrong_leg))
+		if (open->handle == 0 || disk == &sim->disks[SIM_SNAPSHOT] ||
+		    strstr(text, sim->mirrors[disk->mirror].name) == NULL ||
+		    leg[strlen("leg ")] != (char)('0' + open->leg))
+			continue;
+		if (!uuid_equal(&open->uuid, &disk->uuid) ||
+		    (disk->wrong && disk != truth_disk(sim, 0, open->leg)))
 			return true;
 	}
 	return false;
@@ -42,7 +35,7 @@ void wrong_disk_message(struct sim *sim, unsigned node, const char *text)
 	struct incident *incident = &sim->incident;
 	const char *leg = strstr(text, "leg ");
 
-	if (is_about_reused_disk(sim, text) || is_about_replaced_wrong_disk(sim, node, text))
+	if (is_about_former_disk(sim, node, text))
 		return;
 	if (strstr(text, disk_fault_text(DISK_STALE)) == NULL &&
 	    strstr(text, disk_fault_text(DISK_REASSIGNED)) == NULL &&
