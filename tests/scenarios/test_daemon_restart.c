@@ -331,6 +331,29 @@ static void an_incarnation_that_has_stopped_does_not_continue(void **state)
 	cluster_free(cluster);
 }
 
+static void a_mirror_whose_inherited_devices_were_stopped_has_failed(void **state)
+{
+	struct small_cluster *cluster = cluster_new(true);
+	struct core_status *status;
+
+	(void)state;
+	activate(cluster, 1);
+	node_kill_daemon(cluster, 1);
+	for (unsigned leg = 0; leg < LEGS; leg++)
+		leg_fails(cluster, leg, 1, true);
+	node_start(cluster, 1, false);
+	assert_true(last_plan_of(cluster, 1).stop);
+	headers_wait(cluster, 1);
+	for (unsigned leg = 0; leg < LEGS; leg++)
+		leg_fails(cluster, leg, 1, false);
+	pass_ms(cluster, 2000);
+	status = status_of(cluster, 1);
+	assert_int_equal(status->mirrors[0].trouble.reason, REASON_JOINING);
+	assert_int_equal(status->mirrors[0].state, MIRROR_FAILED);
+	core_status_free(status);
+	cluster_free(cluster);
+}
+
 int main(void)
 {
 	const struct CMUnitTest tests[] = {
@@ -350,6 +373,7 @@ int main(void)
 	    cmocka_unit_test(a_daemon_that_has_waited_for_the_others_looks_for_its_disk_at_once),
 	    cmocka_unit_test(a_daemon_that_cannot_read_its_slot_looks_for_the_other_disk),
 	    cmocka_unit_test(an_incarnation_that_has_stopped_does_not_continue),
+	    cmocka_unit_test(a_mirror_whose_inherited_devices_were_stopped_has_failed),
 	};
 
 	return cmocka_run_group_tests(tests, NULL, NULL);

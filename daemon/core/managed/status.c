@@ -125,7 +125,8 @@ static enum mirror_state state_of(const struct mirror *mirror, const struct stat
 	const struct context *context = mirror_context(mirror);
 	enum status_reason reason = status->trouble.reason;
 
-	if (status->oldest_wait_ns >= IO_OUTAGE_NS || status->io_errors)
+	if (status->oldest_wait_ns >= IO_OUTAGE_NS || status->io_errors ||
+	    (!context_is_active(context) && devices_are_stopped(mirror_devices(mirror))))
 		return MIRROR_FAILED;
 	if (!context_is_active(context) && mirror_wait_reason(mirror) == WAIT_NONE)
 		return MIRROR_JOINING;

@@ -166,6 +166,11 @@ void devices_stop_inherited(struct devices *devices)
 		devices->stop = STOP_PENDING;
 }
 
+bool devices_are_stopped(const struct devices *devices)
+{
+	return devices->plan.stop && context_devices_exist(devices->context);
+}
+
 void devices_appeared(struct devices *devices)
 {
 	move_devices(devices,

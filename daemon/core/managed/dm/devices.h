@@ -73,6 +73,7 @@ uint64_t devices_reloaded_ns(const struct devices *devices);
 
 /* Reads do not wait for the daemon. So if it cannot vouch for the disks of inherited devices, it suspends their legs. */
 void devices_stop_inherited(struct devices *devices);
+bool devices_are_stopped(const struct devices *devices);
 
 /* Remove them after that. Returns false if they have not been stopped yet. */
 bool devices_remove_inherited(struct devices *devices);
