@@ -16,6 +16,9 @@
 /* Counts that begin under different superblocks lie at least half of this apart: 8 years of heartbeats. */
 #define BASE_STEP (UINT64_C(1) << 28)
 
+/* From its base to the first count of a node that begins in its first block. */
+#define EVEN_FIRST (BASE_STEP / 4)
+
 void write_receipt(struct bytes_writer *writer, const struct heartbeat_receipt *receipt)
 {
 	write_uuid(writer, &receipt->disk);
@@ -46,6 +49,7 @@ void heartbeat_encode(const struct heartbeat *heartbeat, node_id_t node, uint8_t
 	write_receipt(&writer, &heartbeat->other);
 	bytes_write_u64(&writer, heartbeat->boot);
 	write_bool(&writer, heartbeat->active);
+	bytes_write_u64(&writer, heartbeat->generation);
 	assert(!writer.failed);
 	sector_seal(sector);
 	memcpy(block + HEARTBEAT_OFFSET, sector, SECTOR_BYTES);
@@ -65,6 +69,7 @@ static bool heartbeat_decode(const uint8_t *block, node_id_t node, struct heartb
 	read_receipt(&reader, &ret_heartbeat->other);
 	ret_heartbeat->boot = bytes_read_u64(&reader);
 	ret_heartbeat->active = read_bool(&reader);
+	ret_heartbeat->generation = bytes_read_u64(&reader);
 	return !reader.failed;
 }
 
@@ -95,19 +100,29 @@ static uint64_t note_label(struct heartbeat_history *history, const struct uuid 
 
 static bool is_first(uint64_t count)
 {
-	return count % (BASE_STEP / 2) == 1;
+	return count % (BASE_STEP / 2) == 1 || count % (BASE_STEP / 2) == EVEN_FIRST;
 }
 
 /* A node's first heartbeat brings no superblock of version 2, and mirrorlogctl writes the other block first. */
-static bool has_lone_superblock(node_id_t node, uint64_t count, const uint8_t *bytes)
+static bool has_lone_superblock(const struct heartbeats *heartbeats, node_id_t node, const uint8_t *bytes)
 {
+	uint64_t count = heartbeats->nodes[node - 1].newest.count;
 	struct superblock superblock;
 
 	return superblock_decode_block(bytes + heartbeat_block_offset(node, count), &superblock) ==
 		   SUPERBLOCK_GOOD &&
 	       generation_has_epoch(superblock.generation) &&
+	       uuid_equal(&superblock.legs[superblock.self].disk, &heartbeats->disk) &&
 	       superblock_decode_block(bytes + heartbeat_block_offset(node, count + 1), &superblock) ==
 		   SUPERBLOCK_NONE;
+}
+
+/* The heartbeat may have brought an older superblock of version 1 back to a disk that was just zeroed. */
+static bool lacks_first_superblock(const struct heartbeats *heartbeats, node_id_t node)
+{
+	uint64_t generation = heartbeats->nodes[node - 1].newest.generation;
+
+	return heartbeats->generation < generation && !heartbeats_may_hide_superblock(heartbeats, generation);
 }
 
 /*
@@ -122,7 +137,8 @@ static bool lacks_predecessor(const struct heartbeats *heartbeats, node_id_t nod
 	if (heartbeats->nodes[node - 1].stored != 1 || heartbeats->nodes[node - 1].hidden)
 		return false;
 	if (is_first(count))
-		return has_lone_superblock(node, count, bytes);
+		return has_lone_superblock(heartbeats, node, bytes) ||
+		       lacks_first_superblock(heartbeats, node);
 	return !heartbeats_were_erased(heartbeats, node, count) ||
 	       (superblock_decode_block(bytes + heartbeat_block_offset(node, count), &label) ==
 		    SUPERBLOCK_GOOD &&
@@ -145,6 +161,7 @@ static enum disk_fault_kind decode_node(struct heartbeats *heartbeats, node_id_t
 	struct heartbeat_history *history = &heartbeats->nodes[node - 1];
 	enum disk_fault_kind kind = DISK_INTACT;
 	uint64_t lowest = UINT64_MAX;
+	unsigned foreign = 0;
 
 	*history = (struct heartbeat_history){.signature = XXH3_64bits(bytes, HEARTBEAT_NODE_BYTES)};
 	for (const uint8_t *block = bytes; block < bytes + HEARTBEAT_NODE_BYTES; block += BLOCK_BYTES) {
@@ -161,8 +178,11 @@ static enum disk_fault_kind decode_node(struct heartbeats *heartbeats, node_id_t
 		history->has_marker |= salvage_is_marker(block + HEARTBEAT_OFFSET);
 		if (!heartbeat_decode(block, node, &heartbeat))
 			continue;
-		if (!uuid_equal(&heartbeat.disk, &heartbeats->disk))
-			return DISK_OVERWRITTEN;
+		/* One write of the node may have been in flight since the device was another disk. */
+		if (!uuid_equal(&heartbeat.disk, &heartbeats->disk)) {
+			kind = ++foreign == BLOCKS_PER_NODE ? DISK_OVERWRITTEN : kind;
+			continue;
+		}
 		/* A gap remains when a heartbeat lands just after a rollback. */
 		if (history->stored > 0 && heartbeat.count != history->newest.count + 1 &&
 		    heartbeat.count + 1 != history->newest.count)
@@ -220,6 +240,28 @@ uint64_t heartbeats_base(const struct heartbeats *heartbeats)
 {
 	return heartbeat_era_base(heartbeats->era) +
 	       (heartbeats->rebuilding && !generation_has_epoch(heartbeats->generation) ? BASE_STEP / 2 : 0);
+}
+
+static bool has_complete_history(const struct heartbeats *heartbeats)
+{
+	for (unsigned i = 0; i < AREAS_MAX; i++)
+		if (heartbeats->nodes[i].stored == BLOCKS_PER_NODE)
+			return true;
+	return false;
+}
+
+/* Release 0.3 knows only odd first counts. If it uses the disk, then its own heartbeats expose the zeroes. */
+struct heartbeat heartbeats_origin(const struct heartbeats *heartbeats, node_id_t node, uint64_t era)
+{
+	uint64_t base = heartbeat_era_base(era) > heartbeats_base(heartbeats) ? heartbeat_era_base(era)
+									      : heartbeats_base(heartbeats);
+	uint64_t generation = generation_has_epoch(heartbeats->generation) ? 0 : heartbeats->generation;
+
+	if (generation != 0 &&
+	    (uint64_t)superblock_block(generation) * BLOCK_BYTES == heartbeat_block_offset(node, base + 1) &&
+	    !has_complete_history(heartbeats))
+		base += EVEN_FIRST - 1;
+	return (struct heartbeat){.count = base, .shared = base, .generation = generation};
 }
 
 struct disk_fault heartbeats_fault(const struct heartbeats *heartbeats, enum disk_fault_kind kind,

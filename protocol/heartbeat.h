@@ -29,6 +29,7 @@ struct heartbeat {
 	struct heartbeat_receipt other; /* the other leg has at least this `shared` */
 	uint64_t boot;			/* of the writer */
 	bool active;			/* false after an orderly deactivation */
+	uint64_t generation; /* only in a first heartbeat: the newest on the disk, if that had version 1 */
 };
 
 enum disk_fault_kind {
@@ -85,9 +86,15 @@ void heartbeats_init(struct heartbeats *heartbeats, const struct superblock *lab
 /* Update with a later read of the blocks of nodes 1 to `nodes`. */
 void heartbeats_update(struct heartbeats *heartbeats, const uint8_t *bytes, node_id_t nodes);
 
-/* The count that precedes a node's first heartbeat on this disk. */
+/* Counts up to this one are older than the disk's superblock. */
 uint64_t heartbeats_base(const struct heartbeats *heartbeats);
 uint64_t heartbeat_era_base(uint64_t era);
+
+/*
+ * What a node's first heartbeat on this disk follows. No superblock up to that era will excuse the loss of its heartbeats. The
+ * first one avoids the block with the newest superblock of version 1, which it could bring back to a disk that was just zeroed.
+ */
+struct heartbeat heartbeats_origin(const struct heartbeats *heartbeats, node_id_t node, uint64_t era);
 
 struct disk_fault heartbeats_fault(const struct heartbeats *heartbeats, enum disk_fault_kind kind,
 				   node_id_t node);

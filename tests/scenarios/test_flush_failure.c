@@ -54,7 +54,7 @@ static void disks_that_both_fail_a_flush_are_made_equal(void **state)
 	(void)state;
 	activate(cluster, 1);
 	writes(cluster, 1, 5);
-	assert_true(ask(cluster, 1, ULOG_CLEAR_REGION, 5).given);
+	clears(cluster, 1, 5);
 	memset(data_on_disk(cluster, 0, 5), 0xcd, 50);
 	health_is(cluster, 1, "FF");
 	health_is(cluster, 1, "AA");
@@ -316,27 +316,33 @@ static void a_disk_that_cannot_be_flushed_when_the_leader_leaves_goes_out(void *
 }
 
 /* The failure is put off while a read of the other disk is in flight, and the search ends first. */
-static void a_disk_that_cannot_be_flushed_goes_out_though_it_is_opened_anew(void **state)
+static void deactivates_with_failing_flush(unsigned leg)
 {
 	const struct command end = {.type = COMMAND_DEACTIVATE, .name = MIRROR};
 	struct small_cluster *cluster = cluster_new(true);
 
-	(void)state;
 	activate(cluster, 1);
 	pass_ms(cluster, 1000);
 	labels_wait(cluster, 1);
 	activate(cluster, 2);
 	writes(cluster, 1, 5);
 	clears(cluster, 1, 5);
-	flush_fails(cluster, 1, 0);
+	flush_fails(cluster, 1, leg);
 	command_begins(cluster, 1, &end);
 	pass_ms(cluster, 100);
 	labels_wait(cluster, NODE_NONE);
 	labels_come(cluster);
 	assert_int_equal(command_ends(cluster, 1, NULL), 0);
 	pass_ms(cluster, 1000);
-	assert_int_equal(label_on_disk(cluster, 1).legs[0].state, LEG_OUT);
+	assert_int_equal(label_on_disk(cluster, 1 - leg).legs[leg].state, LEG_OUT);
 	cluster_free(cluster);
+}
+
+static void a_disk_that_cannot_be_flushed_goes_out_though_it_is_opened_anew(void **state)
+{
+	(void)state;
+	for (unsigned leg = 0; leg < LEGS; leg++)
+		deactivates_with_failing_flush(leg);
 }
 
 static void a_deactivating_node_keeps_its_slot_until_a_source_without_its_cache_is_out(void **state)
@@ -346,7 +352,7 @@ static void a_deactivating_node_keeps_its_slot_until_a_source_without_its_cache_
 	(void)state;
 	activate(cluster, 1);
 	writes(cluster, 1, 5);
-	assert_true(ask(cluster, 1, ULOG_CLEAR_REGION, 5).given);
+	clears(cluster, 1, 5);
 	members_are(cluster, 1);
 	flush_fails(cluster, 1, 0);
 	deactivate(cluster, 1);
@@ -367,7 +373,7 @@ static void nothing_is_copied_from_a_source_without_its_cache_between_two_ballot
 	(void)state;
 	activate(cluster, 1);
 	writes(cluster, 1, 5);
-	assert_true(ask(cluster, 1, ULOG_CLEAR_REGION, 5).given);
+	clears(cluster, 1, 5);
 	memset(data_on_disk(cluster, 1, 5), 0xcd, 50);
 	members_are(cluster, 1);
 	accepted.next = label_on_disk(cluster, 1);

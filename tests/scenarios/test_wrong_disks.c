@@ -354,8 +354,8 @@ static void heartbeat_of_another_disk_fails_the_leg(void **state)
 	struct small_cluster *cluster = cluster_active_on(1);
 
 	(void)state;
-	memcpy(metadata_on_disk(cluster, 0) + HEARTBEAT_OFFSET,
-	       metadata_on_disk(cluster, 1) + HEARTBEAT_OFFSET, SECTOR_BYTES);
+	for (size_t at = HEARTBEAT_OFFSET; at < HEARTBEAT_NODE_BYTES; at += BLOCK_BYTES)
+		memcpy(metadata_on_disk(cluster, 0) + at, metadata_on_disk(cluster, 1) + at, SECTOR_BYTES);
 	await_next_check(cluster);
 	assert_leg_rejected(cluster, 1, 0, DISK_OVERWRITTEN);
 	cluster_free(cluster);

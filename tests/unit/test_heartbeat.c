@@ -130,8 +130,13 @@ static int use_mirror(void **state)
 
 static void fields_are_at_the_specified_offsets(void **state)
 {
-	const struct heartbeat heartbeat =
-	    {.disk = {{1}}, .count = 11, .shared = 12, .other = {{{2}}, 13}, .boot = 14, .active = true};
+	const struct heartbeat heartbeat = {.disk = {{1}},
+					    .count = 11,
+					    .shared = 12,
+					    .other = {{{2}}, 13},
+					    .boot = 14,
+					    .active = true,
+					    .generation = 15};
 	const uint8_t *sector = legs[0].bytes + (size_t)4 * BLOCK_BYTES - SECTOR_BYTES;
 	struct heartbeat decoded;
 
@@ -144,6 +149,7 @@ static void fields_are_at_the_specified_offsets(void **state)
 	assert_int_equal(bytes_get_u64(sector + 68), 13);
 	assert_int_equal(bytes_get_u64(sector + 76), 14);
 	assert_int_equal(sector[84], 1);
+	assert_int_equal(bytes_get_u64(sector + 85), 15);
 	decoded = newest(&legs[0]);
 	assert_true(decoded.count == 11 && decoded.shared == 12 && decoded.other.number == 13);
 	assert_true(decoded.boot == 14 && decoded.active && decoded.other.disk.bytes[0] == 2);
@@ -191,9 +197,12 @@ static void any_foreign_sector_is_an_overwrite(void **state)
 
 static void heartbeat_of_another_disk_is_an_overwrite(void **state)
 {
-	const struct heartbeat other = newest(&legs[1]);
+	struct heartbeat other = newest(&legs[1]);
 
 	(void)state;
+	put(&legs[0], &other);
+	assert_int_equal(judge(0), DISK_STALE);
+	other.count--;
 	put(&legs[0], &other);
 	assert_int_equal(judge(0), DISK_OVERWRITTEN);
 }
@@ -362,6 +371,51 @@ static void only_an_unreadable_block_of_its_writer_hides_a_superblock(void **sta
 	assert_false(heartbeats_may_hide_superblock(&heartbeats, GENERATION_FIRST_EPOCH + NODE));
 }
 
+static void late_heartbeat_for_the_former_disk_is_no_fault(void **state)
+{
+	for (uint64_t count = 8; count <= 9; count++) {
+		struct superblock former;
+
+		(void)create_mirror(state);
+		former = superblock_converted(&legs[1].label);
+		former.legs[1].disk.bytes[0] = 3;
+		superblock_encode(&former, legs[1].bytes + heartbeat_block_offset(NODE, count));
+		put(&legs[1], &(struct heartbeat){.disk = former.legs[1].disk, .count = count});
+		for (unsigned round = 0; round <= BLOCKS_PER_NODE; round++) {
+			assert_int_equal(judge(1), DISK_INTACT);
+			beat_both(1);
+		}
+	}
+}
+
+/* Release 0.2 has written some superblocks from this node. The heartbeat's write carries what its block had when it was read. */
+static void zeroes_under_the_first_heartbeat_are_noticed(void **state)
+{
+	for (unsigned superblocks = 1; superblocks <= 3; superblocks++) {
+		struct heartbeats before;
+		struct heartbeat first;
+		struct superblock found;
+		size_t offset;
+
+		(void)create_mirror(state);
+		for (unsigned i = 0; i < superblocks; i++)
+			write_newer_label(&legs[0], WALL_S + 10 * i);
+		before = read_image(&legs[0]);
+		first = heartbeats_origin(&before, NODE, 0);
+		first.disk = before.disk;
+		first.count++;
+		put(&legs[0], &first);
+		assert_int_equal(judge(0), DISK_INTACT);
+
+		offset = heartbeat_block_offset(NODE, first.count);
+		memset(legs[0].bytes, 0, offset);
+		memset(legs[0].bytes + offset + BLOCK_BYTES, 0, sizeof(legs[0].bytes) - offset - BLOCK_BYTES);
+		assert_int_equal(judge(0), DISK_STALE);
+		if (superblock_decode(legs[0].bytes, &found) == SUPERBLOCK_GOOD)
+			assert_true(found.generation < legs[0].label.generation);
+	}
+}
+
 int main(void)
 {
 	const struct CMUnitTest tests[] = {
@@ -383,6 +437,8 @@ int main(void)
 	    cmocka_unit_test_setup(newer_superblock_excuses_erased_heartbeats, use_mirror),
 	    cmocka_unit_test_setup(re_add_by_the_old_tool_is_no_fault, use_mirror),
 	    cmocka_unit_test(only_an_unreadable_block_of_its_writer_hides_a_superblock),
+	    cmocka_unit_test(late_heartbeat_for_the_former_disk_is_no_fault),
+	    cmocka_unit_test(zeroes_under_the_first_heartbeat_are_noticed),
 	};
 
 	return cmocka_run_group_tests(tests, NULL, NULL);

@@ -423,14 +423,6 @@ static bool awaits_first_count(const struct context *context, unsigned leg)
 	       cycle->disk.generation < context->superblock.generation;
 }
 
-/* No superblock that the disk will get may excuse the loss of this node's heartbeats (heartbeats_were_erased()). */
-static uint64_t first_base(const struct context *context, const struct leg_cycle *cycle)
-{
-	uint64_t own = heartbeat_era_base(context->superblock.heartbeat_era);
-
-	return own > heartbeats_base(&cycle->disk) ? own : heartbeats_base(&cycle->disk);
-}
-
 static void write_heartbeat(const struct context *context, unsigned leg, const uint8_t *bytes)
 {
 	struct heartbeat_writer *writer = context->heartbeat;
@@ -443,8 +435,9 @@ static void write_heartbeat(const struct context *context, unsigned leg, const u
 		cycle->round_ended = writer->round;
 		return;
 	}
+	next.generation = 0;
 	if (next.count == 0)
-		next.count = next.shared = first_base(context, cycle);
+		next = heartbeats_origin(&cycle->disk, context->node, context->superblock.heartbeat_era);
 	next.disk = cycle->disk.disk;
 	next.count++;
 	/* The other leg may have a receipt for the hidden heartbeat that this one replaces. */
