@@ -16,6 +16,11 @@ typedef uint32_t node_id_t;
  * host while it lives. */
 typedef uint64_t luid_t;
 
+/* Number of a block device; 0:0 for none. */
+struct device_number {
+	uint32_t major, minor;
+};
+
 /* Longest UUID of a log with its NUL (DM_UUID_LEN of linux/dm-ioctl.h). */
 #define LOG_UUID_BYTES 129
 

@@ -65,19 +65,15 @@ struct handover_note {
 	size_t size;
 };
 
-struct disk_number {
-	uint32_t major, minor; /* 0:0 for none */
-};
-
 /* A mirror that device-mapper has, or whose disks a former daemon of this boot had open when it ended. Borrowed texts. */
 struct standing_mirror {
 	struct uuid mirror;
 	const char *name;
 	bool stands;	     /* device-mapper has it */
 	bool leg_runs[LEGS]; /* the kernel uses that leg as in sync, and nothing above it is suspended */
-	struct disk_number leg_disks[LEGS]; /* to which its leg devices write */
-	bool is_suspended;		    /* the logged mirror is, as after a stop */
-	bool handed_over;		    /* by the previous daemon; see core_hand_over() */
+	struct device_number leg_disks[LEGS]; /* to which its leg devices write */
+	bool is_suspended;		      /* the logged mirror is, as after a stop */
+	bool handed_over;		      /* by the previous daemon; see core_hand_over() */
 	struct handover_note note;
 	struct heartbeat_receipt receipts[LEGS]; /* of the last EFFECT_REMEMBER; zero: none */
 };
@@ -194,8 +190,8 @@ struct event {
 		struct {
 			bool
 			    has_io; /* in flight: to a disk after its EFFECT_CLOSE, or from a former daemon */
-			bool tool_runs;	       /* a mirrorlogctl of this node has the mirror's lock */
-			uint32_t major, minor; /* of one closed disk that has such I/O; 0:0 if not known */
+			bool tool_runs;		   /* a mirrorlogctl of this node has the mirror's lock */
+			struct device_number disk; /* one closed disk that has such I/O, if that is known */
 		} idle;
 		struct command command;
 		const struct external_start *start;
@@ -310,8 +306,8 @@ struct effect {
 		} copy;
 		struct {
 			const char *name; /* of the mirror */
-			struct disk_number disk;
-			struct disk_number other; /* nothing is done if this is a map without paths, too */
+			struct device_number disk;
+			struct device_number other; /* nothing is done if this is a map without paths, too */
 		} queued;
 		struct {
 			const char *name; /* of the mirror */

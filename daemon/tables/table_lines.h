@@ -47,11 +47,6 @@ bool device_uuid_parse(const char *text, struct uuid *ret_mirror);
 /* Returns false when this is not the uuid of a DEVICE_LOGGED. */
 bool device_logged_uuid_parse(const char *text, struct uuid *ret_mirror);
 
-/* Number of a block device. */
-struct device_number {
-	uint32_t major, minor;
-};
-
 /* A table of one target. */
 struct table_line {
 	uint64_t sectors;

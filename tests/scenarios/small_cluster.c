@@ -780,7 +780,7 @@ static void do_check_idle(struct small_cluster *cluster, node_id_t node, const s
 
 	event->token = effect->token;
 	event->idle.has_io = node_of(cluster, node)->has_late_io;
-	event->idle.major = event->idle.has_io ? 253 : 0;
+	event->idle.disk.major = event->idle.has_io ? 253 : 0;
 	event->idle.tool_runs = node_of(cluster, node)->tool_runs;
 }
 

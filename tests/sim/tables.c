@@ -672,7 +672,8 @@ void tables_standing(struct sim *sim, unsigned number)
 
 			mirrors[event.standing.count].leg_runs[leg] = leg_runs(node, &node->devices[i], leg);
 			if (stands && disk != 0)
-				mirrors[event.standing.count].leg_disks[leg] = (struct disk_number){8, disk};
+				mirrors[event.standing.count].leg_disks[leg] = (struct device_number){8,
+												      disk};
 		}
 		if (node->devices[i].remembered)
 			memcpy(mirrors[event.standing.count].receipts, node->devices[i].receipts,

@@ -74,7 +74,7 @@ static void fail_queued(struct drain *drain, struct host *host, const struct mir
 		return;
 	uuid_format(&drain->reply.mirror, id);
 	effect_fail_queued(&host->effects, mirror == NULL ? id : mirror_context(mirror)->name, drain->disk,
-			   (struct disk_number){0});
+			   (struct device_number){0});
 	drain->fail_queued_ns = host->now_ns + FAIL_QUEUED_NS;
 }
 
@@ -139,7 +139,7 @@ void drains_checked(struct drains *drains, const struct host *host, const struct
 	mirror = mirror_by_id(mirrors, &drain->reply.mirror);
 	drain->token = 0;
 	if (!drain->is_local)
-		drain->disk = (struct disk_number){event->idle.major, event->idle.minor};
+		drain->disk = event->idle.disk;
 	drain->poll_ns = backoff_next_ns(&drain->polling_since_ns, host->now_ns, POLL_NS);
 	if (event->idle.has_io && !drain->is_local)
 		drain->reply.state = DRAIN_IO;

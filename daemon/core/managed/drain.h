@@ -18,8 +18,8 @@ struct drain {
 	bool is_local;	/* see drains_watch_tool() */
 	uint32_t token; /* of the EFFECT_CHECK_IDLE in progress; 0: none */
 	uint64_t poll_ns, polling_since_ns;
-	struct disk_number disk; /* that had I/O at the last check */
-	uint64_t fail_queued_ns; /* not again before then */
+	struct device_number disk; /* that had I/O at the last check */
+	uint64_t fail_queued_ns;   /* not again before then */
 };
 
 struct drains {

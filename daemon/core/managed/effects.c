@@ -106,8 +106,8 @@ void effect_log(struct effect_list *list, int priority, const char *format, ...)
 	effect->log.text = text;
 }
 
-void effect_fail_queued(struct effect_list *list, const char *name, struct disk_number disk,
-			struct disk_number other)
+void effect_fail_queued(struct effect_list *list, const char *name, struct device_number disk,
+			struct device_number other)
 {
 	struct effect *effect = effect_add(list, EFFECT_FAIL_QUEUED, 0);
 

@@ -36,8 +36,8 @@ void *effect_memory(struct effect_list *list, size_t size_bytes);
 void effect_answer(struct effect_list *list, uint64_t *token, int error, const char *text);
 
 /* EFFECT_FAIL_QUEUED for a disk of the mirror with that name. */
-void effect_fail_queued(struct effect_list *list, const char *name, struct disk_number disk,
-			struct disk_number other);
+void effect_fail_queued(struct effect_list *list, const char *name, struct device_number disk,
+			struct device_number other);
 
 /* A text that lives as long as the effects of this step. */
 const char *effect_text(struct effect_list *list, const char *format, ...)

@@ -374,8 +374,8 @@ static void check_idle(struct disks *disks, const struct effect *effect)
 		if (disk->closed && can_do_harm(disk, &effect->idle.target) &&
 		    uuid_equal(&disk->set->mirror, &lock.mirror)) {
 			check->event.idle.has_io = true;
-			check->event.idle.major = disk->labelled.major;
-			check->event.idle.minor = disk->labelled.minor;
+			check->event.idle.disk = (struct device_number){disk->labelled.major,
+									disk->labelled.minor};
 		}
 	worker_hub_post(disks->hub, &check->job);
 }

@@ -157,15 +157,15 @@ static bool any_line(const char *answer, const char *uuid, char letter, bool has
 	return false;
 }
 
-static struct disk_number leg_disk_of(const char *line, unsigned leg)
+static struct device_number leg_disk_of(const char *line, unsigned leg)
 {
 	const char word[] = {' ', 'd', (char)('0' + leg), '='};
 	const char *found = memmem(line, strcspn(line, "\n"), word, sizeof(word));
-	struct disk_number disk;
+	struct device_number disk;
 	char *end;
 
 	if (found == NULL)
-		return (struct disk_number){0};
+		return (struct device_number){0};
 	disk.major = (uint32_t)strtoul(found + sizeof(word), &end, 10);
 	disk.minor = *end == ':' ? (uint32_t)strtoul(end + 1, NULL, 10) : 0;
 	return disk;

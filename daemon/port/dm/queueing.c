@@ -51,7 +51,7 @@ static void job_answered(void *context, const char *answer)
 }
 
 /* A partition or a logical volume on a map shares it with other users. */
-static bool read_map_name(struct disk_number disk, char ret_name[MAP_NAME_BYTES])
+static bool read_map_name(struct device_number disk, char ret_name[MAP_NAME_BYTES])
 {
 	dev_t device = makedev(disk.major, disk.minor);
 	char uuid[MAP_NAME_BYTES];
@@ -63,7 +63,7 @@ static bool read_map_name(struct disk_number disk, char ret_name[MAP_NAME_BYTES]
 void queueing_perform(struct queueing *queueing, const struct effect *effect)
 {
 	char map[MAP_NAME_BYTES], other[MAP_NAME_BYTES];
-	bool has_other = read_map_name(effect->queued.other, other);
+	bool has_other = effect->queued.other.major != 0 && read_map_name(effect->queued.other, other);
 	struct map_job *job;
 
 	if (!read_map_name(effect->queued.disk, map))

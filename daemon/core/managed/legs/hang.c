@@ -73,10 +73,10 @@ static enum suspicion suspicion_of(const struct hang *hang, unsigned leg)
 static void fail_queued(const struct hang *hang, unsigned leg)
 {
 	const struct context *context = hang->context;
-	struct disk_number disk = hang->legs[leg].inherited, other = {0};
+	struct device_number disk = hang->legs[leg].inherited, other = {0};
 
 	if (disk.major == 0)
-		disk = (struct disk_number){disks_get(context, leg)->major, disks_get(context, leg)->minor};
+		disk = (struct device_number){disks_get(context, leg)->major, disks_get(context, leg)->minor};
 	if (context->superblock.generation == 0)
 		other = hang->legs[leg_set_first(context->legs_ran & leg_set_except(leg))].inherited;
 	effect_fail_queued(&context->host->effects, context->name, disk, other);
@@ -108,7 +108,7 @@ static void watch_leg(struct hang *hang, unsigned leg)
 	context_wake(context, suspect->due_ns);
 }
 
-void hang_inherit(struct hang *hang, const struct disk_number disks[LEGS])
+void hang_inherit(struct hang *hang, const struct device_number disks[LEGS])
 {
 	hang->inherited_ns = hang->context->host->now_ns;
 	for (unsigned leg = 0; leg < LEGS; leg++)
@@ -127,6 +127,6 @@ void hang_advance(struct hang *hang)
 	for (unsigned leg = 0; leg < LEGS && hang->context->host->config.hang_timeout_ns != NEVER_NS; leg++) {
 		watch_leg(hang, leg);
 		if (hang->legs[leg].inherited.major != 0 && !keeps_inherited_disk(hang->context, leg))
-			hang->legs[leg].inherited = (struct disk_number){0};
+			hang->legs[leg].inherited = (struct device_number){0};
 	}
 }

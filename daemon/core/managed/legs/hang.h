@@ -25,13 +25,13 @@ struct hang {
 	struct suspect {
 		enum suspicion suspicion;
 		uint64_t due_ns;
-		struct disk_number
+		struct device_number
 		    inherited; /* which the leg's table keeps open, and this daemon has not opened */
 	} legs[LEGS];
 	uint64_t inherited_ns;
 };
 
-void hang_inherit(struct hang *hang, const struct disk_number disks[LEGS]);
+void hang_inherit(struct hang *hang, const struct device_number disks[LEGS]);
 
 void hang_advance(struct hang *hang);
 
