@@ -922,10 +922,15 @@ static void a_node_that_never_became_active_leaves_an_open_proposal_behind(void 
 	command_begins(cluster, 1, &BEGIN);
 	pass_ms(cluster, 15000);
 	assert_int_equal(header_on_disk(cluster, 0, 1).vote, label_on_disk(cluster, 0).generation);
+	flushes_wait(cluster, true);
 	command_begins(cluster, 1, &end);
 	labels_wait(cluster, NODE_NONE);
 	labels_come(cluster);
 	pass_ms(cluster, 10000);
+	assert_int_equal(header_on_disk(cluster, 0, 1).state, AREA_IN_USE);
+	flushes_wait(cluster, false);
+	flushes_end(cluster);
+	pass_ms(cluster, 100);
 	assert_int_equal(header_on_disk(cluster, 0, 1).state, AREA_LEFT);
 	assert_true(dirty_on_disk(cluster, 0, 1, 5));
 	cluster_free(cluster);

@@ -140,6 +140,31 @@ static bool awaits_failure_of_source(const struct context *context)
 	return context->participates && disks_source_is_suspect(context) && !degraded_keeps_source(context);
 }
 
+void deactivate_flushed(struct mirror *mirror, const int errors[LEGS])
+{
+	(void)disks_flush_ended(&mirror->context, FOR_RELEASE_FLUSH, errors);
+	for (unsigned leg = 0; leg < LEGS; leg++)
+		if (errors[leg] != 0)
+			mirror->lifecycle.flushed &= ~leg_bit(leg);
+}
+
+/* The node that resyncs the marks of a released slot could not flush this node's writes (hazard B7). */
+static bool is_flushed(struct mirror *mirror)
+{
+	const struct context *context = &mirror->context;
+	leg_set_t open = superblock_members(&context->superblock) & disks_present(context);
+
+	if (disks_flush_is_pending(context, FOR_RELEASE_FLUSH))
+		return false;
+	if (region_set_is_empty(&context->area->marks) ||
+	    (open & disks_working(context) & ~mirror->lifecycle.flushed) == 0)
+		return true;
+	/* A disk that has failed lately may take the slot all the same. */
+	mirror->lifecycle.flushed = open;
+	disks_flush_begin_legs(context, FOR_RELEASE_FLUSH, open);
+	return false;
+}
+
 static bool release_slot(struct mirror *mirror)
 {
 	const struct context *context = &mirror->context;
@@ -183,7 +208,7 @@ static bool drop_marks(struct mirror *mirror)
 		return false;
 	if (leaves_disk_behind(mirror) || leaves_proposal_behind(mirror)) {
 		area_add_dirt(area, &area->marks);
-		return release_slot(mirror);
+		return is_flushed(mirror) && release_slot(mirror);
 	}
 	return region_set_is_empty(&area->marks) && disks_all_work(context) &&
 	       linger_is_idle(&mirror->linger) &&

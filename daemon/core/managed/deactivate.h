@@ -10,5 +10,6 @@ const char *deactivate_start(struct mirror *mirror, uint64_t command);
 
 /* Take the next step of one of these phases. */
 bool deactivate_advance(struct mirror *mirror);
+void deactivate_flushed(struct mirror *mirror, const int errors[LEGS]);
 
 #endif

@@ -497,6 +497,7 @@ void mirror_handle_io(struct mirror *mirror, const struct event *event)
 	case FOR_CLEARING_FLUSH:
 		linger_flushed(&mirror->linger, disks_flush_ended(context, purpose, errors));
 		break;
+	case FOR_RELEASE_FLUSH: deactivate_flushed(mirror, errors); break;
 	case FOR_LEG_FLUSH:
 		participant_flushed(&mirror->participant, disks_flush_ended(context, purpose, errors));
 		break;

@@ -44,8 +44,9 @@ struct lifecycle {
 	enum wait_reason wait_reason;
 	char wait_text[512];
 
-	bool abandons;	  /* the inherited devices are being removed without an activation */
-	bool handed_over; /* see core_hand_over() */
+	bool abandons;	   /* the inherited devices are being removed without an activation */
+	leg_set_t flushed; /* since the devices were removed, unless that flush is pending */
+	bool handed_over;  /* see core_hand_over() */
 	struct bitmaps own_bitmaps;
 	uint64_t headers_ticket, superblock_ticket;
 	uint64_t

@@ -163,6 +163,7 @@ enum purpose {
 	FOR_FAILED_DISK,
 	FOR_RESERVATION,
 	FOR_BITMAP_CHECK,
+	FOR_RELEASE_FLUSH,
 };
 
 #define TOKEN_MIRROR(token)  ((token) >> 32)
