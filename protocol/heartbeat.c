@@ -166,7 +166,7 @@ static enum disk_fault_kind decode_node(struct heartbeats *heartbeats, node_id_t
 	*history = (struct heartbeat_history){.signature = XXH3_64bits(bytes, HEARTBEAT_NODE_BYTES)};
 	for (const uint8_t *block = bytes; block < bytes + HEARTBEAT_NODE_BYTES; block += BLOCK_BYTES) {
 		struct heartbeat heartbeat;
-		struct superblock label;
+		struct superblock label = {.mirror = heartbeats->mirror};
 		uint64_t generation = 0;
 
 		if (has_foreign_sector(block))
@@ -178,9 +178,10 @@ static enum disk_fault_kind decode_node(struct heartbeats *heartbeats, node_id_t
 		history->has_marker |= salvage_is_marker(block + HEARTBEAT_OFFSET);
 		if (!heartbeat_decode(block, node, &heartbeat))
 			continue;
-		/* One write of the node may have been in flight since the device was another disk. */
+		/* One write of the node may have been in flight since the device was an earlier disk of this mirror. */
 		if (!uuid_equal(&heartbeat.disk, &heartbeats->disk)) {
-			kind = ++foreign == BLOCKS_PER_NODE ? DISK_OVERWRITTEN : kind;
+			if (++foreign == BLOCKS_PER_NODE || !uuid_equal(&label.mirror, &heartbeats->mirror))
+				return DISK_OVERWRITTEN;
 			continue;
 		}
 		/* A gap remains when a heartbeat lands just after a rollback. */
@@ -226,7 +227,7 @@ void heartbeats_update(struct heartbeats *heartbeats, const uint8_t *bytes, node
 void heartbeats_init(struct heartbeats *heartbeats, const struct superblock *label,
 		     const uint8_t bytes[SUPERBLOCK_AREA_BYTES])
 {
-	*heartbeats = (struct heartbeats){.disk = label->legs[label->self].disk};
+	*heartbeats = (struct heartbeats){.mirror = label->mirror, .disk = label->legs[label->self].disk};
 	heartbeats_update(heartbeats, bytes, label->slots);
 }
 
@@ -250,18 +251,33 @@ static bool has_complete_history(const struct heartbeats *heartbeats)
 	return false;
 }
 
-/* Release 0.3 knows only odd first counts. If it uses the disk, then its own heartbeats expose the zeroes. */
+static bool begins_even(const struct heartbeats *heartbeats, node_id_t node)
+{
+	const struct heartbeat_history *history = &heartbeats->nodes[node - 1];
+
+	/* A write that has failed may have landed, and must be overwritten. */
+	if (history->stored > 0)
+		return history->newest.count % BLOCKS_PER_NODE == 0;
+	/* Release 0.3 knows only odd first counts. If it uses the disk, then its own heartbeats expose the zeroes. */
+	return heartbeats->generation != 0 && !generation_has_epoch(heartbeats->generation) &&
+	       (uint64_t)superblock_block(heartbeats->generation) * BLOCK_BYTES ==
+		   heartbeat_block_offset(node, 1) &&
+	       !has_complete_history(heartbeats);
+}
+
 struct heartbeat heartbeats_origin(const struct heartbeats *heartbeats, node_id_t node, uint64_t era)
 {
-	uint64_t base = heartbeat_era_base(era) > heartbeats_base(heartbeats) ? heartbeat_era_base(era)
-									      : heartbeats_base(heartbeats);
-	uint64_t generation = generation_has_epoch(heartbeats->generation) ? 0 : heartbeats->generation;
+	uint64_t base = heartbeats_base(heartbeats);
 
-	if (generation != 0 &&
-	    (uint64_t)superblock_block(generation) * BLOCK_BYTES == heartbeat_block_offset(node, base + 1) &&
-	    !has_complete_history(heartbeats))
+	if (base < heartbeat_era_base(era))
+		base = heartbeat_era_base(era);
+	if (begins_even(heartbeats, node))
 		base += EVEN_FIRST - 1;
-	return (struct heartbeat){.count = base, .shared = base, .generation = generation};
+	return (struct heartbeat){.count = base,
+				  .shared = base,
+				  .generation = generation_has_epoch(heartbeats->generation)
+						    ? 0
+						    : heartbeats->generation};
 }
 
 struct disk_fault heartbeats_fault(const struct heartbeats *heartbeats, enum disk_fault_kind kind,

@@ -52,7 +52,7 @@ struct disk_fault {
 
 /* The superblock area of one disk, or its beginning. */
 struct heartbeats {
-	struct uuid disk;
+	struct uuid mirror, disk;
 	uint64_t generation;	 /* of the newest superblock that was read from this disk */
 	uint64_t era;		 /* of that superblock */
 	bool rebuilding;	 /* that superblock gives this disk the state `building` */

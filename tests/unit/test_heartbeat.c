@@ -407,6 +407,11 @@ static void zeroes_under_the_first_heartbeat_are_noticed(void **state)
 		put(&legs[0], &first);
 		assert_int_equal(judge(0), DISK_INTACT);
 
+		/* If that write had reported an error, its repetition would go to the same block, even after a conversion. */
+		before = read_image(&legs[0]);
+		before.generation = GENERATION_FIRST_EPOCH;
+		assert_int_equal(heartbeats_origin(&before, NODE, 0).count + 1, first.count);
+
 		offset = heartbeat_block_offset(NODE, first.count);
 		memset(legs[0].bytes, 0, offset);
 		memset(legs[0].bytes + offset + BLOCK_BYTES, 0, sizeof(legs[0].bytes) - offset - BLOCK_BYTES);
@@ -414,6 +419,19 @@ static void zeroes_under_the_first_heartbeat_are_noticed(void **state)
 		if (superblock_decode(legs[0].bytes, &found) == SUPERBLOCK_GOOD)
 			assert_true(found.generation < legs[0].label.generation);
 	}
+}
+
+static void late_heartbeat_for_another_mirror_is_an_overwrite(void **state)
+{
+	struct superblock former;
+
+	(void)create_mirror(state);
+	former = superblock_converted(&legs[1].label);
+	former.mirror.bytes[0]++;
+	former.legs[1].disk.bytes[0] = 3;
+	superblock_encode(&former, legs[1].bytes + heartbeat_block_offset(NODE, 8));
+	put(&legs[1], &(struct heartbeat){.disk = former.legs[1].disk, .count = 8});
+	assert_int_equal(judge(1), DISK_OVERWRITTEN);
 }
 
 int main(void)
@@ -439,6 +457,7 @@ int main(void)
 	    cmocka_unit_test(only_an_unreadable_block_of_its_writer_hides_a_superblock),
 	    cmocka_unit_test(late_heartbeat_for_the_former_disk_is_no_fault),
 	    cmocka_unit_test(zeroes_under_the_first_heartbeat_are_noticed),
+	    cmocka_unit_test(late_heartbeat_for_another_mirror_is_an_overwrite),
 	};
 
 	return cmocka_run_group_tests(tests, NULL, NULL);
