@@ -553,7 +553,7 @@ void group_unwatch(struct sim *sim, unsigned node, unsigned target, uint64_t boo
 }
 
 /*
- * The lock of a node, named by its id and boot (hazard A9). DLM grants it to another at once when nobody holds it, and
+ * The lock of a node (hazard A9). DLM grants it to another at once when nobody holds it, and
  * else when its holder was fenced or has booted again. A lockspace without quorum grants nothing, and neither does one
  * that has lost the holder before it is fenced.
  */
@@ -561,6 +561,9 @@ static bool lock_is_granted(const struct sim *sim, const struct sim_node *self, 
 {
 	const struct sim_node *target = &sim->nodes[node];
 
+	/* The lock's name has no boot ID, so the hash that stands for one in an unreadable slot header means the present boot. */
+	if (boot > target->boot)
+		boot = target->boot;
 	if (target->boot != boot)
 		return target->fenced_boot >= boot || (self->ring->nodes & bit(node));
 	if (!target->up)
