@@ -111,9 +111,27 @@ void cache_lost_in_kernel_flush(struct sim *sim, struct sim_disk *disk, unsigned
 		excuse(sim, disk, "the suspended leg holds the flush that has failed");
 }
 
-void cache_lost_block_copied(struct sim *sim, struct sim_disk *disk, unsigned node)
+static bool reports_error(const struct event *event)
 {
-	if (node != disk->loss.witness && !truth_label(sim, disk->mirror)->proposal.wanted)
+	if (event->type == EVENT_IO)
+		return event->io.errors[0] != 0 || event->io.errors[1] != 0;
+	return event->type == EVENT_HEALTH && (memchr(event->health.letters.legs, 'D', LEGS) != NULL ||
+					       memchr(event->health.letters.legs, 'F', LEGS) != NULL);
+}
+
+void cache_note_input(struct sim *sim, unsigned node, const struct event *event)
+{
+	for (unsigned i = 1; i <= SIM_DISKS && reports_error(event); i++)
+		if (sim->disks[i].loss.witness == node && sim->disks[i].loss.told_ns == 0)
+			sim->disks[i].loss.told_ns = sim->now_ns;
+}
+
+void cache_lost_block_copied(struct sim *sim, struct sim_disk *disk, const struct disk_io *copy)
+{
+	if (copy->node == disk->loss.witness &&
+	    (disk->loss.told_ns == 0 || copy->begun_ns < disk->loss.told_ns))
+		excuse(sim, disk, "the witness has begun to copy it before the error reached its daemon");
+	if (copy->node != disk->loss.witness && !truth_label(sim, disk->mirror)->proposal.wanted)
 		excuse(sim, disk, "another node resyncs from it before any proposal");
 }
 

@@ -602,6 +602,7 @@ void disk_daemon_io(struct sim *sim, unsigned node, const struct effect *effect)
 
 	*io = (struct disk_io){.node = node, .daemon = sim->nodes[node].daemon, .type = effect->type};
 	io->token = effect->token;
+	io->begun_ns = sim->now_ns;
 	TAILQ_INSERT_TAIL(&sim->ios, io, link);
 	for (unsigned i = 0; i < LEGS; i++)
 		if (effect->disks[i]) {
@@ -611,7 +612,7 @@ void disk_daemon_io(struct sim *sim, unsigned node, const struct effect *effect)
 		}
 	if ((!io->disks[0] && !io->disks[1]) ||
 	    ((io->type == EFFECT_READ || io->type == EFFECT_COPY) && !io->disks[0]))
-		sim_fail(sim, 0, "node %u: I/O to no disk", node);
+		sim_fail(sim, 0, "node %u: I/O %llu to no disk", node, (unsigned long long)io->token);
 	request_rate_count(sim, node, io->mirror);
 	if (io->type == EFFECT_COPY) {
 		wrong_disk_copy_begins(sim, node, io->disks[0]);
@@ -838,7 +839,7 @@ static bool copy_step(struct sim *sim, struct disk_io *io)
 				    : 0;
 		io->value = source->value;
 		if (source->lost)
-			cache_lost_block_copied(sim, io->disks[0], io->node);
+			cache_lost_block_copied(sim, io->disks[0], io);
 		io->has_value = true;
 		return !io->errors[0];
 	}

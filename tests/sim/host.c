@@ -145,6 +145,7 @@ void host_input_event(struct sim *sim, struct sim_event *planned)
 		node->core_view = input->view;
 	if (input->event.type == EVENT_HEALTH)
 		monitoring_health(sim, node, &input->event);
+	cache_note_input(sim, planned->node, &input->event);
 	trace_input(sim, planned->node, &input->event);
 	host_step(sim, planned->node, &input->event);
 }

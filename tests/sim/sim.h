@@ -110,6 +110,7 @@ struct cache_loss {
 	unsigned witness; /* the node whose flush has failed */
 	uint64_t daemon;  /* the one that can know */
 	uint64_t at_ns;
+	uint64_t told_ns; /* when that daemon first got an error since; 0: not yet */
 	bool while_rebuilding;
 	const char *excuse; /* why the writes may be gone from all legs; NULL: they must not */
 };
@@ -161,7 +162,7 @@ struct sim_disk {
 struct disk_io {
 	TAILQ_ENTRY(disk_io) link;
 	unsigned node, mirror;
-	uint64_t daemon;
+	uint64_t daemon, begun_ns;
 	enum effect_type type;
 	uint64_t token;
 	struct sim_disk *disks[LEGS];
@@ -742,7 +743,8 @@ bool disturbance_of_node(struct sim *sim, unsigned node, uint64_t since_ns);
 void cache_lost(struct sim *sim, struct sim_disk *disk, unsigned witness,
 		uint64_t daemon); /* before its blocks are marked */
 void cache_lost_in_kernel_flush(struct sim *sim, struct sim_disk *disk, unsigned node);
-void cache_lost_block_copied(struct sim *sim, struct sim_disk *disk, unsigned node);
+void cache_note_input(struct sim *sim, unsigned node, const struct event *event);
+void cache_lost_block_copied(struct sim *sim, struct sim_disk *disk, const struct disk_io *copy);
 void cache_vote_lands(struct sim *sim, struct sim_disk *disk, unsigned node);
 void cache_judge(struct sim *sim, unsigned mirror);
 
