@@ -387,6 +387,29 @@ static void a_blocked_write_polls_slowly_while_the_lock_stays(void **state)
 	cluster_free(cluster);
 }
 
+/* Its disks may be closed by the time of the next read. */
+static void a_lock_that_waits_for_another_is_released_when_resync_must_end(void **state)
+{
+	const struct command end = {.type = COMMAND_DEACTIVATE, .name = MIRROR};
+	struct small_cluster *cluster = cluster_new(true);
+	struct area_header rival;
+
+	(void)state;
+	for (node_id_t node = 1; node <= 3; node++)
+		activate(cluster, node);
+	writes(cluster, 3, 5);
+	node_kill_daemon(cluster, 3);
+	pass_ms(cluster, 1000);
+	rival = header_on_disk(cluster, 0, 2);
+	rival.lock = (struct window){.first = 5, .count = 1};
+	area_header_encode(&rival, 2, metadata_on_disk(cluster, 0) + superblock_header_offset(2));
+	node_is_dead(cluster, 3);
+	assert_int_equal(header_on_disk(cluster, 0, 1).lock.count, 1);
+	command_begins(cluster, 1, &end);
+	assert_int_equal(header_on_disk(cluster, 0, 1).lock.count, 0);
+	cluster_free(cluster);
+}
+
 int main(void)
 {
 	const struct CMUnitTest tests[] = {
@@ -407,6 +430,7 @@ int main(void)
 	    cmocka_unit_test(a_few_marks_of_a_silent_node_keep_few_regions_from_being_copied),
 	    cmocka_unit_test(no_table_is_reloaded_while_a_write_waits_for_a_lock),
 	    cmocka_unit_test(a_blocked_write_polls_slowly_while_the_lock_stays),
+	    cmocka_unit_test(a_lock_that_waits_for_another_is_released_when_resync_must_end),
 	};
 
 	return cmocka_run_group_tests(tests, NULL, NULL);

@@ -21,7 +21,7 @@ static const struct machine_state STATES[] = {
     [LOCK_PERSISTING] = {"persisting", TO(LOCK_FREE) | TO(LOCK_CHECKING)},
     [LOCK_CHECKING] = {"reading the other slots",
 		       TO(LOCK_FREE) | TO(LOCK_CHECKING) | TO(LOCK_WAITING) | TO(LOCK_VERIFYING)},
-    [LOCK_WAITING] = {"waiting for another lock", TO(LOCK_CHECKING)},
+    [LOCK_WAITING] = {"waiting for another lock", TO(LOCK_FREE) | TO(LOCK_CHECKING)},
     [LOCK_VERIFYING] = {"checking the heartbeats", TO(LOCK_FREE) | TO(LOCK_GRANTED)},
     [LOCK_GRANTED] = {"granted", TO(LOCK_FREE)},
 };
@@ -236,7 +236,8 @@ void range_lock_slots_read(struct range_lock *lock, bool allowed, const uint8_t 
 
 bool range_lock_advance(struct range_lock *lock, bool allowed)
 {
-	if (!allowed && (lock->state.now == LOCK_PERSISTING || lock->state.now == LOCK_VERIFYING)) {
+	if (!allowed && (lock->state.now == LOCK_PERSISTING || lock->state.now == LOCK_WAITING ||
+			 lock->state.now == LOCK_VERIFYING)) {
 		range_lock_release(lock);
 		return true;
 	}
