@@ -193,6 +193,9 @@ static enum disk_fault_kind decode_node(struct heartbeats *heartbeats, node_id_t
 	}
 	history->hidden = salvage_is_marker(bytes + heartbeat_block_offset(1, history->newest.count + 1) +
 					    HEARTBEAT_OFFSET);
+	/* A first heartbeat can be in either block. */
+	history->hides_even = history->stored == 0 && history->has_marker && !history->hidden;
+	history->hidden |= history->hides_even;
 	/* A block is not salvaged while it can hide the newest superblock of version 1. */
 	history->lasting_generation = generation_has_epoch(history->generation) ? lowest
 										: history->generation;
@@ -258,6 +261,8 @@ static bool begins_even(const struct heartbeats *heartbeats, node_id_t node)
 	/* A write that has failed may have landed, and must be overwritten. */
 	if (history->stored > 0)
 		return history->newest.count % BLOCKS_PER_NODE == 0;
+	if (history->hidden)
+		return history->hides_even;
 	/* Release 0.3 knows only odd first counts. If it uses the disk, then its own heartbeats expose the zeroes. */
 	return heartbeats->generation != 0 && !generation_has_epoch(heartbeats->generation) &&
 	       (uint64_t)superblock_block(heartbeats->generation) * BLOCK_BYTES ==

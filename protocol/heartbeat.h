@@ -62,6 +62,7 @@ struct heartbeats {
 		unsigned stored;	 /* 0 to 2 */
 		bool has_marker;	 /* a block was unreadable (salvage.h) */
 		bool hidden;		 /* it follows `newest`, and so may have had the next heartbeat */
+		bool hides_even;	 /* and that would be a first one with an even count */
 		uint64_t signature;
 		uint64_t lasting_generation; /* that remains if either block becomes unreadable */
 		uint64_t generation;	     /* of the newer superblock in the node's blocks; 0: none */

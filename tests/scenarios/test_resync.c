@@ -404,6 +404,8 @@ static void a_lock_that_waits_for_another_is_released_when_resync_must_end(void 
 	rival.lock = (struct window){.first = 5, .count = 1};
 	area_header_encode(&rival, 2, metadata_on_disk(cluster, 0) + superblock_header_offset(2));
 	node_is_dead(cluster, 3);
+	for (unsigned i = 0; i < 100 && header_on_disk(cluster, 0, 1).lock.count == 0; i++)
+		pass_ms(cluster, 5);
 	assert_int_equal(header_on_disk(cluster, 0, 1).lock.count, 1);
 	command_begins(cluster, 1, &end);
 	assert_int_equal(header_on_disk(cluster, 0, 1).lock.count, 0);

@@ -4,6 +4,8 @@
  * failed, the disk lacks those writes and returns older data. Another leg in sync must keep them, unless no protocol could know
  * or achieve that; find_excuse() has those cases.
  */
+#include <string.h>
+
 #include "tests/sim/sim.h"
 
 /* A daemon remembers the regions that an error may concern for at most this long (hazard K6). */

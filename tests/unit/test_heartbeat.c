@@ -434,6 +434,28 @@ static void late_heartbeat_for_another_mirror_is_an_overwrite(void **state)
 	assert_int_equal(judge(1), DISK_OVERWRITTEN);
 }
 
+static void unreadable_first_heartbeat_is_repeated_in_its_block(void **state)
+{
+	for (unsigned superblocks = 1; superblocks <= 2; superblocks++) {
+		struct heartbeats found;
+		struct heartbeat_receipt receipt;
+
+		(void)create_mirror(state);
+		for (unsigned i = 0; i < superblocks; i++)
+			write_newer_label(&legs[0], WALL_S + 10 * i);
+		found = read_image(&legs[0]);
+		receipt = (struct heartbeat_receipt){found.disk,
+						     heartbeats_origin(&found, NODE, 0).count + 1};
+		memcpy(legs[0].bytes + heartbeat_block_offset(NODE, receipt.number) + HEARTBEAT_OFFSET,
+		       "mirrorlogd lost ", 16);
+		found = read_image(&legs[0]);
+		assert_false(heartbeats_lack_count(&found, NODE, &receipt));
+		/* Neither the conversion nor the heartbeats of other nodes change the block. */
+		found.generation = GENERATION_FIRST_EPOCH;
+		assert_int_equal(heartbeats_origin(&found, NODE, 0).count + 1, receipt.number);
+	}
+}
+
 int main(void)
 {
 	const struct CMUnitTest tests[] = {
@@ -458,6 +480,7 @@ int main(void)
 	    cmocka_unit_test(late_heartbeat_for_the_former_disk_is_no_fault),
 	    cmocka_unit_test(zeroes_under_the_first_heartbeat_are_noticed),
 	    cmocka_unit_test(late_heartbeat_for_another_mirror_is_an_overwrite),
+	    cmocka_unit_test(unreadable_first_heartbeat_is_repeated_in_its_block),
 	};
 
 	return cmocka_run_group_tests(tests, NULL, NULL);
