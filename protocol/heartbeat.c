@@ -173,6 +173,7 @@ static enum disk_fault_kind decode_node(struct heartbeats *heartbeats, node_id_t
 			return DISK_OVERWRITTEN;
 		if (superblock_decode_block(block, &label) == SUPERBLOCK_GOOD)
 			generation = note_label(history, &heartbeats->disk, &label);
+		history->has_superblock[(block - bytes) / BLOCK_BYTES] = generation != 0;
 		if (generation < lowest)
 			lowest = generation;
 		history->has_marker |= salvage_is_marker(block + HEARTBEAT_OFFSET);
@@ -272,17 +273,16 @@ static bool begins_even(const struct heartbeats *heartbeats, node_id_t node)
 
 struct heartbeat heartbeats_origin(const struct heartbeats *heartbeats, node_id_t node, uint64_t era)
 {
-	uint64_t base = heartbeats_base(heartbeats);
+	uint64_t base = heartbeats_base(heartbeats), generation = 0;
 
 	if (base < heartbeat_era_base(era))
 		base = heartbeat_era_base(era);
 	if (begins_even(heartbeats, node))
 		base += EVEN_FIRST - 1;
-	return (struct heartbeat){.count = base,
-				  .shared = base,
-				  .generation = generation_has_epoch(heartbeats->generation)
-						    ? 0
-						    : heartbeats->generation};
+	if (heartbeats->nodes[node - 1].has_superblock[(base + 1) % BLOCKS_PER_NODE] &&
+	    !generation_has_epoch(heartbeats->generation))
+		generation = heartbeats->generation;
+	return (struct heartbeat){.count = base, .shared = base, .generation = generation};
 }
 
 struct disk_fault heartbeats_fault(const struct heartbeats *heartbeats, enum disk_fault_kind kind,

@@ -29,7 +29,8 @@ struct heartbeat {
 	struct heartbeat_receipt other; /* the other leg has at least this `shared` */
 	uint64_t boot;			/* of the writer */
 	bool active;			/* false after an orderly deactivation */
-	uint64_t generation; /* only in a first heartbeat: the newest on the disk, if that had version 1 */
+	uint64_t
+	    generation; /* the newest on the disk, in a first heartbeat beside a superblock of version 1 */
 };
 
 enum disk_fault_kind {
@@ -63,6 +64,7 @@ struct heartbeats {
 		bool has_marker;	 /* a block was unreadable (salvage.h) */
 		bool hidden;		 /* it follows `newest`, and so may have had the next heartbeat */
 		bool hides_even;	 /* and that would be a first one with an even count */
+		bool has_superblock[BLOCKS_PER_NODE];
 		uint64_t signature;
 		uint64_t lasting_generation; /* that remains if either block becomes unreadable */
 		uint64_t generation;	     /* of the newer superblock in the node's blocks; 0: none */

@@ -402,6 +402,7 @@ static void zeroes_under_the_first_heartbeat_are_noticed(void **state)
 			write_newer_label(&legs[0], WALL_S + 10 * i);
 		before = read_image(&legs[0]);
 		first = heartbeats_origin(&before, NODE, 0);
+		assert_int_equal(heartbeats_origin(&before, NODE + 1, 0).generation, 0);
 		first.disk = before.disk;
 		first.count++;
 		put(&legs[0], &first);
@@ -415,9 +416,10 @@ static void zeroes_under_the_first_heartbeat_are_noticed(void **state)
 		offset = heartbeat_block_offset(NODE, first.count);
 		memset(legs[0].bytes, 0, offset);
 		memset(legs[0].bytes + offset + BLOCK_BYTES, 0, sizeof(legs[0].bytes) - offset - BLOCK_BYTES);
-		assert_int_equal(judge(0), DISK_STALE);
-		if (superblock_decode(legs[0].bytes, &found) == SUPERBLOCK_GOOD)
-			assert_true(found.generation < legs[0].label.generation);
+		if (superblocks == 1)
+			assert_int_equal(superblock_decode(legs[0].bytes, &found), SUPERBLOCK_NONE);
+		else
+			assert_int_equal(judge(0), DISK_STALE);
 	}
 }
 
