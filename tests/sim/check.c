@@ -339,10 +339,31 @@ static bool reactivation_lacks_quorum(const struct sim_node *node, unsigned mirr
 static bool kernel_has_failed_leg(const struct sim_node *node, unsigned mirror)
 {
 	struct kernel_device info;
-	int logged = node->devices[mirror].logged;
+	int logged = tables_are_single(node, mirror) ? node->devices[mirror].number
+						     : node->devices[mirror].logged;
 
 	return logged >= 0 && kernel_device_info(node->kernel, (unsigned)logged, &info) == 0 &&
 	       (memchr(info.leg_status, 'D', LEGS) != NULL || memchr(info.leg_status, 'F', LEGS) != NULL);
+}
+
+/* A leg is failed for an unreadable metadata block, although the read was salvaged. */
+static bool has_met_bad_block(const struct truth *truth, uint64_t since_ns)
+{
+	for (unsigned leg = 0; leg < LEGS; leg++)
+		if (truth->disks[leg] != NULL && truth->disks[leg]->salvaged_ns >= since_ns)
+			return true;
+	return false;
+}
+
+/* Since the node's last write that succeeded before this one. */
+static bool leg_change_may_be_due(const struct truth *truth, const struct sim_node *node,
+				  const struct user_bio *bio)
+{
+	uint64_t since_ns = sim_before(bio->served_ns, CALM_NS);
+
+	return disturbance_of_mirror(truth->sim, bio->mirror, node->id, since_ns) ||
+	       truth->mirror->fault_ns >= since_ns || has_met_bad_block(truth, since_ns) ||
+	       kernel_has_failed_leg(node, bio->mirror);
 }
 
 static bool is_excused(const struct truth *truth, const struct sim_node *node, const struct user_bio *bio)
@@ -352,10 +373,7 @@ static bool is_excused(const struct truth *truth, const struct sim_node *node, c
 
 	return disturbance_of_daemon(node, lately_ns) || truth->mirror->fault_ns >= lately_ns ||
 	       disturbance_of_mirror(sim, bio->mirror, node->id, lately_ns) ||
-	       (is_cluster_incomplete(sim, node) &&
-		(disturbance_of_mirror(sim, bio->mirror, node->id, sim_before(bio->served_ns, CALM_NS)) ||
-		 truth->mirror->fault_ns >= sim_before(bio->served_ns, CALM_NS) ||
-		 kernel_has_failed_leg(node, bio->mirror))) ||
+	       (is_cluster_incomplete(sim, node) && leg_change_may_be_due(truth, node, bio)) ||
 	       waits_for_lock(truth, node, bio) || reactivation_lacks_quorum(node, bio->mirror);
 }
 

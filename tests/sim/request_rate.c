@@ -18,11 +18,12 @@ void request_rate_note_change(struct sim *sim, unsigned node)
 			sim->nodes[i].changed_ns = sim->now_ns;
 }
 
-/* The node may learn of a change only when this I/O ends. */
+/* Its node may learn of a change only when this I/O ends, and the others may be waiting for that node. */
 void request_rate_note_slow_io(struct sim *sim, unsigned node, uint64_t delay_ns)
 {
-	if (sim->nodes[node].changed_ns < sim->now_ns + delay_ns)
-		sim->nodes[node].changed_ns = sim->now_ns + delay_ns;
+	for (unsigned i = 1; i <= sim->node_count; i++)
+		if ((i == node || delay_ns > CALM_NS) && sim->nodes[i].changed_ns < sim->now_ns + delay_ns)
+			sim->nodes[i].changed_ns = sim->now_ns + delay_ns;
 }
 
 /* Searches back off, so a node may learn of a repair much later. */
