@@ -354,6 +354,23 @@ static void a_mirror_whose_inherited_devices_were_stopped_has_failed(void **stat
 	cluster_free(cluster);
 }
 
+/* That error is over, but only a reload clears it, and a reload needs both disks. */
+static void a_missing_disk_is_failed_although_the_inherited_table_blames_the_other(void **state)
+{
+	struct small_cluster *cluster = cluster_new(true);
+
+	(void)state;
+	activate(cluster, 1);
+	node_kill_daemon(cluster, 1);
+	leg_fails(cluster, 1, 1, true);
+	health_is_unannounced(cluster, 1, "DA");
+	node_start(cluster, 1, false);
+	pass_ms(cluster, 30000);
+	assert_int_equal(label_on_disk(cluster, 0).legs[1].state, LEG_OUT);
+	writes(cluster, 1, 5);
+	cluster_free(cluster);
+}
+
 int main(void)
 {
 	const struct CMUnitTest tests[] = {
@@ -374,6 +391,7 @@ int main(void)
 	    cmocka_unit_test(a_daemon_that_cannot_read_its_slot_looks_for_the_other_disk),
 	    cmocka_unit_test(an_incarnation_that_has_stopped_does_not_continue),
 	    cmocka_unit_test(a_mirror_whose_inherited_devices_were_stopped_has_failed),
+	    cmocka_unit_test(a_missing_disk_is_failed_although_the_inherited_table_blames_the_other),
 	};
 
 	return cmocka_run_group_tests(tests, NULL, NULL);

@@ -14,16 +14,22 @@
 #define CONFLICT_NS                                                                                          \
 	(30 * CORE_NS_PER_S) /* until a leg with a reservation conflict is failed like any other */
 
-/* A disk that a new superblock names is searched for first. A suspended table keeps reporting errors that are over. */
+/* A table keeps reporting errors that are over. It is not reloaded while it is suspended, or while a disk is missing. */
+static bool status_is_current(const struct context *context, unsigned leg)
+{
+	leg_set_t others = superblock_members(&context->superblock) & leg_set_except(leg);
+
+	return context->devices.now != DEVICES_SUSPENDED && (others & ~disks_present(context)) == 0;
+}
+
+/* A disk that a new superblock names is searched for first. */
 static bool leg_has_failed(const struct failure *failure, unsigned leg)
 {
 	const struct context *context = failure->context;
-	bool status_counts = context->devices.now != DEVICES_SUSPENDED;
-
 	return context->superblock.legs[leg].state != LEG_OUT &&
 	       (!search_is_pending(context, leg) || disks_is_rejected(context, leg)) &&
 	       (!disks_works(context, leg) ||
-		(status_counts && devices_leg_fails_writes(failure->devices, leg)));
+		(status_is_current(context, leg) && devices_leg_fails_writes(failure->devices, leg)));
 }
 
 static leg_set_t failed_legs(const struct failure *failure)
