@@ -106,8 +106,8 @@ static void an_idle_owner_rewrites_its_header(void **state)
 	(void)state;
 	damage_header(cluster, 2);
 	assert_write_waits(cluster, 1, 5);
-	assert_trouble(cluster, 1, "slot header of node 2", "wait 30 s");
-	pass_ms(cluster, 30000);
+	assert_trouble(cluster, 1, "slot header of node 2", "wait 10 s");
+	pass_ms(cluster, 10000);
 	assert_write_was_granted(cluster, 1);
 	assert_int_equal(header_on_disk(cluster, 0, 2).life, life);
 	assert_int_equal(mirror_status(cluster, 1).copied_bytes, 0);

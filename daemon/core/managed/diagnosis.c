@@ -107,7 +107,7 @@ static bool explain_unreadable_header(const struct mirror *mirror, struct status
 		    node);
 	else if (peers_awaits_rewrite(context->peers, node))
 		status_help(trouble,
-			    "wait 30 s for node %u to rewrite it. Then there: mirrorlogctl deactivate %s",
+			    "wait 10 s for node %u to rewrite it. Then there: mirrorlogctl deactivate %s",
 			    node, context->name);
 	else if (context->peers->has_left[node - 1])
 		status_help(trouble,

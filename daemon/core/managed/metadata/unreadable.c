@@ -5,10 +5,12 @@
 
 #include "daemon/core/managed/metadata/disks.h"
 #include "daemon/core/managed/metadata/heartbeat.h"
+#include "daemon/core/managed/metadata/nodes.h"
 #include "protocol/salvage.h"
 
-#define REREAD_NS CORE_NS_PER_S
-#define CHECK_NS  (30 * CORE_NS_PER_S)
+#define REREAD_NS     CORE_NS_PER_S
+#define OWN_HEADER_NS (10 * CORE_NS_PER_S)
+#define CHECK_NS      (30 * CORE_NS_PER_S)
 
 void unreadable_fini(struct unreadable *unreadable)
 {
@@ -128,6 +130,21 @@ void unreadable_reclaim(const struct context *context)
 		area_add_all_dirt(context->area, context_regions(context));
 }
 
+/* While this node's header is unreadable, the writes of the others wait, even if this one is idle. */
+static void read_own_header(const struct context *context)
+{
+	struct unreadable *unreadable = context->unreadable;
+
+	if (!context_is_active(context) || !nodes_others_are_present(context))
+		return;
+	if (unreadable->headers_read != context->peers->begun) {
+		unreadable->headers_read = context->peers->begun;
+		unreadable->headers_ns = context->host->now_ns;
+	}
+	if (context_is_due(context, unreadable->headers_ns + OWN_HEADER_NS))
+		(void)peers_ask(context->peers);
+}
+
 static void watch_headers(const struct context *context)
 {
 	struct host *host = context->host;
@@ -192,6 +209,7 @@ void unreadable_bitmaps_read(const struct context *context, const struct event *
 
 void unreadable_advance(const struct context *context)
 {
+	read_own_header(context);
 	watch_headers(context);
 	check_bitmaps(context);
 }

@@ -13,6 +13,8 @@
 
 struct unreadable {
 	uint64_t reread_ns;
+	uint64_t headers_read,
+	    headers_ns;	   /* the number of the last read of the slot headers, and when it began */
 	uint64_t check_ns; /* when this node next reads its own bitmaps; 0: no leg is rebuilding */
 	struct bitmaps own;
 };
