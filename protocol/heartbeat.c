@@ -323,8 +323,11 @@ bool heartbeats_may_hide(const struct heartbeat_history *history, uint64_t count
 
 bool heartbeats_may_hide_superblock(const struct heartbeats *heartbeats, uint64_t generation)
 {
-	return !generation_has_epoch(generation) &&
-	       heartbeats->nodes[superblock_block(generation) / BLOCKS_PER_NODE].has_marker;
+	node_id_t writer = generation_node(generation);
+
+	/* A heartbeat can name any number. */
+	return !generation_has_epoch(generation) && writer != NODE_NONE && writer <= AREAS_MAX &&
+	       heartbeats->nodes[writer - 1].has_marker;
 }
 
 /* `shared` begins at the base of the counts, and each heartbeat advances it by at most one. */

@@ -458,6 +458,17 @@ static void unreadable_first_heartbeat_is_repeated_in_its_block(void **state)
 	}
 }
 
+static void first_heartbeat_may_name_an_impossible_generation(void **state)
+{
+	for (uint64_t writer = 0; writer < GENERATION_NODES; writer++) {
+		(void)create_mirror(state);
+		put(&legs[0], &(struct heartbeat){.disk = legs[0].label.legs[0].disk,
+						  .count = 1,
+						  .generation = GENERATION_NODES + writer});
+		assert_int_equal(judge(0), DISK_STALE);
+	}
+}
+
 int main(void)
 {
 	const struct CMUnitTest tests[] = {
@@ -483,6 +494,7 @@ int main(void)
 	    cmocka_unit_test(zeroes_under_the_first_heartbeat_are_noticed),
 	    cmocka_unit_test(late_heartbeat_for_another_mirror_is_an_overwrite),
 	    cmocka_unit_test(unreadable_first_heartbeat_is_repeated_in_its_block),
+	    cmocka_unit_test(first_heartbeat_may_name_an_impossible_generation),
 	};
 
 	return cmocka_run_group_tests(tests, NULL, NULL);
