@@ -295,11 +295,21 @@ void check_write(struct sim *sim, unsigned node, unsigned mirror, unsigned watch
 #define CALM_NS	    (3 * SECOND) /* after a fault of a disk, or the start of a daemon */
 #define WAIT_MAX_NS (20 * SECOND)
 
+/* An unreadable slot header locks every region, and only its node can rewrite it. */
+static bool awaits_slow_rewrite(const struct sim *sim, const struct sim_disk *disk, node_id_t node)
+{
+	return disk->has_bad_block && disk->bad_bytes == superblock_header_offset(node) &&
+	       sim->nodes[node].up &&
+	       (sim->nodes[node].hung_until_ns >= sim->now_ns ||
+		disturbance_of_daemon(&sim->nodes[node], sim->now_ns));
+}
+
 static bool is_locked(const struct truth *truth, region_t region)
 {
 	for (unsigned leg = 0; leg < LEGS; leg++)
 		for (node_id_t node = 1; truth->disks[leg] && node <= truth->label->slots; node++)
-			if (window_contains(disk_header(truth->disks[leg], node)->lock, region))
+			if (window_contains(disk_header(truth->disks[leg], node)->lock, region) ||
+			    awaits_slow_rewrite(truth->sim, truth->disks[leg], node))
 				return true;
 	return false;
 }
