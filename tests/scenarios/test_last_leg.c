@@ -167,6 +167,24 @@ static void a_write_that_the_last_disk_refuses_costs_no_other(void **state)
 	cluster_free(cluster);
 }
 
+/* The reload can wait for a log reconnect, and that for the leg change. */
+static void a_dead_disk_is_failed_while_the_reload_for_the_other_waits(void **state)
+{
+	struct small_cluster *cluster = cluster_new(true);
+
+	(void)state;
+	activate(cluster, 1);
+	pass_ms(cluster, 2000);
+	helper_gets_stuck(cluster);
+	leg_fails(cluster, 1, 1, true);
+	health_is(cluster, 1, "DD");
+	pass_ms(cluster, 30000);
+	assert_true(last_plan_of(cluster, 1).replace);
+	assert_true(label_on_disk(cluster, 0).proposal.wanted);
+	assert_int_equal(label_on_disk(cluster, 0).proposal.leg, 1);
+	cluster_free(cluster);
+}
+
 int main(void)
 {
 	const struct CMUnitTest tests[] = {
@@ -177,6 +195,7 @@ int main(void)
 	    cmocka_unit_test(a_node_that_has_lost_the_disk_of_the_others_can_be_deactivated),
 	    cmocka_unit_test(a_write_that_both_disks_refuse_ends),
 	    cmocka_unit_test(a_write_that_the_last_disk_refuses_costs_no_other),
+	    cmocka_unit_test(a_dead_disk_is_failed_while_the_reload_for_the_other_waits),
 	};
 
 	return cmocka_run_group_tests(tests, NULL, NULL);

@@ -14,12 +14,14 @@
 #define CONFLICT_NS                                                                                          \
 	(30 * CORE_NS_PER_S) /* until a leg with a reservation conflict is failed like any other */
 
-/* A table keeps reporting errors that are over. It is not reloaded while it is suspended, or while a disk is missing. */
-static bool status_is_current(const struct context *context, unsigned leg)
+/* A table keeps reporting errors that are over. Its reload may have to wait until another leg is out. */
+static bool status_is_current(const struct failure *failure, unsigned leg)
 {
+	const struct context *context = failure->context;
 	leg_set_t others = superblock_members(&context->superblock) & leg_set_except(leg);
 
-	return context->devices.now != DEVICES_SUSPENDED && (others & ~disks_present(context)) == 0;
+	return context->devices.now != DEVICES_SUSPENDED && (others & ~disks_present(context)) == 0 &&
+	       !devices_are_suspending(failure->devices);
 }
 
 /* A disk that a new superblock names is searched for first. */
@@ -29,7 +31,7 @@ static bool leg_has_failed(const struct failure *failure, unsigned leg)
 	return context->superblock.legs[leg].state != LEG_OUT &&
 	       (!search_is_pending(context, leg) || disks_is_rejected(context, leg)) &&
 	       (!disks_works(context, leg) ||
-		(status_is_current(context, leg) && devices_leg_fails_writes(failure->devices, leg)));
+		(status_is_current(failure, leg) && devices_leg_fails_writes(failure->devices, leg)));
 }
 
 static leg_set_t failed_legs(const struct failure *failure)
