@@ -60,6 +60,7 @@ def shrunk(node, mirror, daemon):
     mirror.tell(node, *re.search("Next.*: mirrorlogctl (.*)", refusal)[1].split())
     rebuilt_after_shrinking(node, mirror)
 
+    mirror.tell(node, "activate", "data")  # returns when the reload that ends the rebuild is over
     daemon.stop()
     disk_resize(node, "leg1", DISK_MIB - 2)
     daemon.start()

@@ -69,6 +69,9 @@ static void become_independent(void)
 {
 	descriptor_give(open("/dev/null", O_WRONLY | O_CLOEXEC), STDERR_FILENO);
 	(void)setsid();
+	/* Discard what was sent to the daemon's process group before that. */
+	for (int number = 1; number < NSIG; number++)
+		(void)signal(number, SIG_IGN);
 	/* The writes of all nodes may wait for it: it comes first on a machine that has too much to do. */
 	(void)sched_setscheduler(0, SCHED_RR, &(struct sched_param){.sched_priority = 1});
 }
