@@ -10,14 +10,12 @@
 #include "protocol/signature.h"
 #include "protocol/superblock_v1.h"
 
-#define HEARTBEAT_TITLE "mirrorlogd beat "
-#define TITLE_PREFIX	"mirrorlogd" /* of every sector in the superblock area, also those of later formats */
+#define HEARTBEAT_TITLE	  "mirrorlogd beat "
+#define PLACEHOLDER_TITLE "mirrorlogd hold "
+#define TITLE_PREFIX	  "mirrorlogd" /* of every sector in the superblock area, also those of later formats */
 
 /* Counts that begin under different superblocks lie at least half of this apart: 8 years of heartbeats. */
 #define BASE_STEP (UINT64_C(1) << 28)
-
-/* From its base to the first count of a node that begins in its first block. */
-#define EVEN_FIRST (BASE_STEP / 4)
 
 void write_receipt(struct bytes_writer *writer, const struct heartbeat_receipt *receipt)
 {
@@ -49,7 +47,7 @@ void heartbeat_encode(const struct heartbeat *heartbeat, node_id_t node, uint8_t
 	write_receipt(&writer, &heartbeat->other);
 	bytes_write_u64(&writer, heartbeat->boot);
 	write_bool(&writer, heartbeat->active);
-	bytes_write_u64(&writer, heartbeat->generation);
+	bytes_write_u64(&writer, heartbeat->superblock);
 	assert(!writer.failed);
 	sector_seal(sector);
 	memcpy(block + HEARTBEAT_OFFSET, sector, SECTOR_BYTES);
@@ -69,8 +67,13 @@ static bool heartbeat_decode(const uint8_t *block, node_id_t node, struct heartb
 	read_receipt(&reader, &ret_heartbeat->other);
 	ret_heartbeat->boot = bytes_read_u64(&reader);
 	ret_heartbeat->active = read_bool(&reader);
-	ret_heartbeat->generation = bytes_read_u64(&reader);
+	ret_heartbeat->superblock = bytes_read_u64(&reader);
 	return !reader.failed;
+}
+
+static bool has_title(const uint8_t *sector)
+{
+	return memcmp(sector, TITLE_PREFIX, strlen(TITLE_PREFIX)) == 0;
 }
 
 static bool has_foreign_sector(const uint8_t *block)
@@ -78,8 +81,8 @@ static bool has_foreign_sector(const uint8_t *block)
 	static const uint8_t zeroes[SECTOR_BYTES];
 
 	for (const uint8_t *sector = block; sector < block + BLOCK_BYTES; sector += SECTOR_BYTES)
-		if (memcmp(sector, TITLE_PREFIX, strlen(TITLE_PREFIX)) != 0 &&
-		    memcmp(sector, zeroes, SECTOR_BYTES) != 0 && !signature_is_sector(sector))
+		if (!has_title(sector) && memcmp(sector, zeroes, SECTOR_BYTES) != 0 &&
+		    !signature_is_sector(sector))
 			return true;
 	return false;
 }
@@ -100,29 +103,45 @@ static uint64_t note_label(struct heartbeat_history *history, const struct uuid 
 
 static bool is_first(uint64_t count)
 {
-	return count % (BASE_STEP / 2) == 1 || count % (BASE_STEP / 2) == EVEN_FIRST;
+	return count % (BASE_STEP / 2) == 1;
 }
 
-/* A node's first heartbeat brings no superblock of version 2, and mirrorlogctl writes the other block first. */
-static bool has_lone_superblock(const struct heartbeats *heartbeats, node_id_t node, const uint8_t *bytes)
+static bool is_blank(const uint8_t *block)
 {
-	uint64_t count = heartbeats->nodes[node - 1].newest.count;
-	struct superblock superblock;
-
-	return superblock_decode_block(bytes + heartbeat_block_offset(node, count), &superblock) ==
-		   SUPERBLOCK_GOOD &&
-	       generation_has_epoch(superblock.generation) &&
-	       uuid_equal(&superblock.legs[superblock.self].disk, &heartbeats->disk) &&
-	       superblock_decode_block(bytes + heartbeat_block_offset(node, count + 1), &superblock) ==
-		   SUPERBLOCK_NONE;
+	return !has_title(block) && !has_title(block + HEARTBEAT_OFFSET);
 }
 
-/* The heartbeat may have brought an older superblock of version 1 back to a disk that was just zeroed. */
-static bool lacks_first_superblock(const struct heartbeats *heartbeats, node_id_t node)
+/* 0 if the block has none. */
+static uint64_t superblock_checksum(const uint8_t *block)
 {
-	uint64_t generation = heartbeats->nodes[node - 1].newest.generation;
+	return has_title(block) ? bytes_get_u64(block + SECTOR_CHECKSUM_OFFSET) : 0;
+}
 
-	return heartbeats->generation < generation && !heartbeats_may_hide_superblock(heartbeats, generation);
+bool heartbeat_needs_placeholder(const uint8_t *bytes, node_id_t node)
+{
+	return has_title(bytes + heartbeat_block_offset(node, 1)) &&
+	       is_blank(bytes + heartbeat_block_offset(node, 0));
+}
+
+void heartbeat_encode_placeholder(uint8_t block[BLOCK_BYTES])
+{
+	memset(block + HEARTBEAT_OFFSET, 0, SECTOR_BYTES);
+	memcpy(block + HEARTBEAT_OFFSET, PLACEHOLDER_TITLE, SECTOR_TITLE_BYTES);
+}
+
+/* A block that could not be read may turn out to be blank. */
+uint64_t heartbeat_name_superblock(const uint8_t *bytes, node_id_t node, const uint8_t block[BLOCK_BYTES])
+{
+	return salvage_is_marker(bytes + heartbeat_block_offset(node, 0) + HEARTBEAT_OFFSET)
+		   ? 0
+		   : superblock_checksum(block);
+}
+
+/* The write of a first heartbeat has brought its superblock back to a disk that was just zeroed. */
+static bool has_lone_superblock(const struct heartbeat *first, node_id_t node, const uint8_t *bytes)
+{
+	return first->superblock != 0 && is_blank(bytes + heartbeat_block_offset(node, 0)) &&
+	       first->superblock == superblock_checksum(bytes + heartbeat_block_offset(node, 1));
 }
 
 /*
@@ -137,8 +156,7 @@ static bool lacks_predecessor(const struct heartbeats *heartbeats, node_id_t nod
 	if (heartbeats->nodes[node - 1].stored != 1 || heartbeats->nodes[node - 1].hidden)
 		return false;
 	if (is_first(count))
-		return has_lone_superblock(heartbeats, node, bytes) ||
-		       lacks_first_superblock(heartbeats, node);
+		return has_lone_superblock(&heartbeats->nodes[node - 1].newest, node, bytes);
 	return !heartbeats_were_erased(heartbeats, node, count) ||
 	       (superblock_decode_block(bytes + heartbeat_block_offset(node, count), &label) ==
 		    SUPERBLOCK_GOOD &&
@@ -173,7 +191,6 @@ static enum disk_fault_kind decode_node(struct heartbeats *heartbeats, node_id_t
 			return DISK_OVERWRITTEN;
 		if (superblock_decode_block(block, &label) == SUPERBLOCK_GOOD)
 			generation = note_label(history, &heartbeats->disk, &label);
-		history->has_superblock[(block - bytes) / BLOCK_BYTES] = generation != 0;
 		if (generation < lowest)
 			lowest = generation;
 		history->has_marker |= salvage_is_marker(block + HEARTBEAT_OFFSET);
@@ -194,9 +211,6 @@ static enum disk_fault_kind decode_node(struct heartbeats *heartbeats, node_id_t
 	}
 	history->hidden = salvage_is_marker(bytes + heartbeat_block_offset(1, history->newest.count + 1) +
 					    HEARTBEAT_OFFSET);
-	/* A first heartbeat can be in either block. */
-	history->hides_even = history->stored == 0 && history->has_marker && !history->hidden;
-	history->hidden |= history->hides_even;
 	/* A block is not salvaged while it can hide the newest superblock of version 1. */
 	history->lasting_generation = generation_has_epoch(history->generation) ? lowest
 										: history->generation;
@@ -247,42 +261,11 @@ uint64_t heartbeats_base(const struct heartbeats *heartbeats)
 	       (heartbeats->rebuilding && !generation_has_epoch(heartbeats->generation) ? BASE_STEP / 2 : 0);
 }
 
-static bool has_complete_history(const struct heartbeats *heartbeats)
+uint64_t heartbeats_origin(const struct heartbeats *heartbeats, uint64_t era)
 {
-	for (unsigned i = 0; i < AREAS_MAX; i++)
-		if (heartbeats->nodes[i].stored == BLOCKS_PER_NODE)
-			return true;
-	return false;
-}
+	uint64_t base = heartbeats_base(heartbeats);
 
-static bool begins_even(const struct heartbeats *heartbeats, node_id_t node)
-{
-	const struct heartbeat_history *history = &heartbeats->nodes[node - 1];
-
-	/* A write that has failed may have landed, and must be overwritten. */
-	if (history->stored > 0)
-		return history->newest.count % BLOCKS_PER_NODE == 0;
-	if (history->hidden)
-		return history->hides_even;
-	/* Release 0.3 knows only odd first counts. If it uses the disk, then its own heartbeats expose the zeroes. */
-	return heartbeats->generation != 0 && !generation_has_epoch(heartbeats->generation) &&
-	       (uint64_t)superblock_block(heartbeats->generation) * BLOCK_BYTES ==
-		   heartbeat_block_offset(node, 1) &&
-	       !has_complete_history(heartbeats);
-}
-
-struct heartbeat heartbeats_origin(const struct heartbeats *heartbeats, node_id_t node, uint64_t era)
-{
-	uint64_t base = heartbeats_base(heartbeats), generation = 0;
-
-	if (base < heartbeat_era_base(era))
-		base = heartbeat_era_base(era);
-	if (begins_even(heartbeats, node))
-		base += EVEN_FIRST - 1;
-	if (heartbeats->nodes[node - 1].has_superblock[(base + 1) % BLOCKS_PER_NODE] &&
-	    !generation_has_epoch(heartbeats->generation))
-		generation = heartbeats->generation;
-	return (struct heartbeat){.count = base, .shared = base, .generation = generation};
+	return base < heartbeat_era_base(era) ? heartbeat_era_base(era) : base;
 }
 
 struct disk_fault heartbeats_fault(const struct heartbeats *heartbeats, enum disk_fault_kind kind,
@@ -323,11 +306,8 @@ bool heartbeats_may_hide(const struct heartbeat_history *history, uint64_t count
 
 bool heartbeats_may_hide_superblock(const struct heartbeats *heartbeats, uint64_t generation)
 {
-	node_id_t writer = generation_node(generation);
-
-	/* A heartbeat can name any number. */
-	return !generation_has_epoch(generation) && writer != NODE_NONE && writer <= AREAS_MAX &&
-	       heartbeats->nodes[writer - 1].has_marker;
+	return !generation_has_epoch(generation) &&
+	       heartbeats->nodes[superblock_block(generation) / BLOCKS_PER_NODE].has_marker;
 }
 
 /* `shared` begins at the base of the counts, and each heartbeat advances it by at most one. */

@@ -29,8 +29,7 @@ struct heartbeat {
 	struct heartbeat_receipt other; /* the other leg has at least this `shared` */
 	uint64_t boot;			/* of the writer */
 	bool active;			/* false after an orderly deactivation */
-	uint64_t
-	    generation; /* the newest on the disk, in a first heartbeat beside a superblock of version 1 */
+	uint64_t superblock;		/* only in a first heartbeat; see heartbeat_name_superblock() */
 };
 
 enum disk_fault_kind {
@@ -63,8 +62,6 @@ struct heartbeats {
 		unsigned stored;	 /* 0 to 2 */
 		bool has_marker;	 /* a block was unreadable (salvage.h) */
 		bool hidden;		 /* it follows `newest`, and so may have had the next heartbeat */
-		bool hides_even;	 /* and that would be a first one with an even count */
-		bool has_superblock[BLOCKS_PER_NODE];
 		uint64_t signature;
 		uint64_t lasting_generation; /* that remains if either block becomes unreadable */
 		uint64_t generation;	     /* of the newer superblock in the node's blocks; 0: none */
@@ -82,6 +79,15 @@ uint64_t heartbeat_block_offset(node_id_t node, uint64_t count);
 /* Changes only the heartbeat sector of the block. */
 void heartbeat_encode(const struct heartbeat *heartbeat, node_id_t node, uint8_t block[BLOCK_BYTES]);
 
+/*
+ * A first heartbeat has no predecessor whose absence would show that the disk was zeroed under it. So it names the superblock that
+ * its `block` carries, which promises that the node's other block is not blank. If necessary, that gets a placeholder first.
+ * `bytes` is the superblock area as it was just read.
+ */
+bool heartbeat_needs_placeholder(const uint8_t *bytes, node_id_t node);
+void heartbeat_encode_placeholder(uint8_t block[BLOCK_BYTES]);
+uint64_t heartbeat_name_superblock(const uint8_t *bytes, node_id_t node, const uint8_t block[BLOCK_BYTES]);
+
 /* Begin with the whole superblock area of a disk, whose newest superblock is `label`. */
 void heartbeats_init(struct heartbeats *heartbeats, const struct superblock *label,
 		     const uint8_t bytes[SUPERBLOCK_AREA_BYTES]);
@@ -93,11 +99,8 @@ void heartbeats_update(struct heartbeats *heartbeats, const uint8_t *bytes, node
 uint64_t heartbeats_base(const struct heartbeats *heartbeats);
 uint64_t heartbeat_era_base(uint64_t era);
 
-/*
- * What a node's first heartbeat on this disk follows. No superblock up to that era will excuse the loss of its heartbeats. The
- * first one avoids the block with the newest superblock of version 1, which it could bring back to a disk that was just zeroed.
- */
-struct heartbeat heartbeats_origin(const struct heartbeats *heartbeats, node_id_t node, uint64_t era);
+/* The count before a node's first heartbeat on this disk. No superblock up to that era will excuse the loss of its heartbeats. */
+uint64_t heartbeats_origin(const struct heartbeats *heartbeats, uint64_t era);
 
 struct disk_fault heartbeats_fault(const struct heartbeats *heartbeats, enum disk_fault_kind kind,
 				   node_id_t node);

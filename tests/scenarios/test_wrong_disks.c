@@ -543,15 +543,19 @@ static void first_heartbeat_does_not_revive_a_zeroed_disk(void **state)
 static void lone_superblock_beside_a_first_heartbeat_is_stale(void **state)
 {
 	struct small_cluster *cluster = cluster_active_on(1);
-	const struct superblock superblock = label_on_disk(cluster, 0);
+	struct superblock superblock = label_on_disk(cluster, 0);
 	uint8_t *blocks = metadata_on_disk(cluster, 0) + HEARTBEAT_NODE_BYTES;
 
 	(void)state;
-	superblock_encode(&superblock, blocks);
 	superblock_encode(&superblock, blocks + BLOCK_BYTES);
-	twin_writes_heartbeat(cluster, 0, 2);
+	activate(cluster, 2);
 	assert_int_equal(heartbeats_on_disk(cluster, 0).fault.kind, DISK_INTACT);
+	assert_int_equal(heartbeats_on_disk(cluster, 0).nodes[1].stored, BLOCKS_PER_NODE);
+
+	/* Only the write of the first heartbeat lands after the zeroes. */
 	memset(metadata_on_disk(cluster, 0), 0, HEARTBEAT_NODE_BYTES + BLOCK_BYTES);
+	assert_int_equal(heartbeats_on_disk(cluster, 0).nodes[1].newest.count,
+			 heartbeat_era_base(superblock_era(&superblock)) + 1);
 	assert_int_equal(heartbeats_on_disk(cluster, 0).fault.kind, DISK_STALE);
 	cluster_free(cluster);
 }

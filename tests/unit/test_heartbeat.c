@@ -136,7 +136,7 @@ static void fields_are_at_the_specified_offsets(void **state)
 					    .other = {{{2}}, 13},
 					    .boot = 14,
 					    .active = true,
-					    .generation = 15};
+					    .superblock = 15};
 	const uint8_t *sector = legs[0].bytes + (size_t)4 * BLOCK_BYTES - SECTOR_BYTES;
 	struct heartbeat decoded;
 
@@ -388,39 +388,68 @@ static void late_heartbeat_for_the_former_disk_is_no_fault(void **state)
 	}
 }
 
+/* Returns its block. */
+static uint8_t *write_first_heartbeat(struct image *image)
+{
+	struct heartbeats before = read_image(image);
+	struct heartbeat first = {.disk = before.disk, .count = heartbeats_origin(&before, 0) + 1};
+	uint8_t *block = image->bytes + heartbeat_block_offset(NODE, first.count);
+
+	if (heartbeat_needs_placeholder(image->bytes, NODE))
+		heartbeat_encode_placeholder(block - BLOCK_BYTES);
+	assert_false(heartbeat_needs_placeholder(image->bytes, NODE));
+	first.superblock = heartbeat_name_superblock(image->bytes, NODE, block);
+	put(image, &first);
+	return block;
+}
+
 /* Release 0.2 has written some superblocks from this node. The heartbeat's write carries what its block had when it was read. */
 static void zeroes_under_the_first_heartbeat_are_noticed(void **state)
 {
-	for (unsigned superblocks = 1; superblocks <= 3; superblocks++) {
-		struct heartbeats before;
-		struct heartbeat first;
+	unsigned stale = 0;
+
+	for (unsigned run = 0; run < 8; run++) {
+		uint8_t *block, written[BLOCK_BYTES];
 		struct superblock found;
-		size_t offset;
 
 		(void)create_mirror(state);
-		for (unsigned i = 0; i < superblocks; i++)
-			write_newer_label(&legs[0], WALL_S + 10 * i);
-		before = read_image(&legs[0]);
-		first = heartbeats_origin(&before, NODE, 0);
-		assert_int_equal(heartbeats_origin(&before, NODE + 1, 0).generation, 0);
-		first.disk = before.disk;
-		first.count++;
-		put(&legs[0], &first);
+		for (unsigned i = 0; i < run / 2; i++)
+			write_newer_label(&legs[0], WALL_S + run % 2 + 11 * i);
+		block = write_first_heartbeat(&legs[0]);
 		assert_int_equal(judge(0), DISK_INTACT);
 
-		/* If that write had reported an error, its repetition would go to the same block, even after a conversion. */
-		before = read_image(&legs[0]);
-		before.generation = GENERATION_FIRST_EPOCH;
-		assert_int_equal(heartbeats_origin(&before, NODE, 0).count + 1, first.count);
-
-		offset = heartbeat_block_offset(NODE, first.count);
-		memset(legs[0].bytes, 0, offset);
-		memset(legs[0].bytes + offset + BLOCK_BYTES, 0, sizeof(legs[0].bytes) - offset - BLOCK_BYTES);
-		if (superblocks == 1)
-			assert_int_equal(superblock_decode(legs[0].bytes, &found), SUPERBLOCK_NONE);
-		else
-			assert_int_equal(judge(0), DISK_STALE);
+		memcpy(written, block, BLOCK_BYTES);
+		memset(legs[0].bytes, 0, sizeof(legs[0].bytes));
+		memcpy(block, written, BLOCK_BYTES);
+		if (superblock_decode(legs[0].bytes, &found) == SUPERBLOCK_NONE)
+			continue;
+		assert_int_equal(judge(0), DISK_STALE);
+		stale++;
 	}
+	assert_true(stale >= 4);
+}
+
+static void lone_first_heartbeat_survives_what_happens_to_its_other_block(void **state)
+{
+	uint8_t *even = legs[0].bytes + heartbeat_block_offset(NODE, 0);
+
+	/* `re-add` leaves one superblock of version 1. */
+	write_newer_label(&legs[0], WALL_S);
+	write_newer_label(&legs[0], WALL_S + 11);
+	(void)write_first_heartbeat(&legs[0]);
+	legs[0].label.legs[0].since_s++;
+	memset(even, 0, BLOCK_BYTES);
+	superblock_encode(&legs[0].label, snapshot.bytes);
+	memcpy(even + BLOCK_BYTES, snapshot.bytes, HEARTBEAT_OFFSET);
+	assert_int_equal(judge(0), DISK_INTACT);
+
+	/* An unreadable block becomes readable again. */
+	(void)create_mirror(state);
+	superblock_encode(&legs[0].label, even + BLOCK_BYTES);
+	memcpy(even + HEARTBEAT_OFFSET, "mirrorlogd lost ", SECTOR_TITLE_BYTES);
+	(void)write_first_heartbeat(&legs[0]);
+	memset(even, 0, BLOCK_BYTES);
+	assert_int_equal(judge(0), DISK_INTACT);
 }
 
 static void late_heartbeat_for_another_mirror_is_an_overwrite(void **state)
@@ -434,39 +463,6 @@ static void late_heartbeat_for_another_mirror_is_an_overwrite(void **state)
 	superblock_encode(&former, legs[1].bytes + heartbeat_block_offset(NODE, 8));
 	put(&legs[1], &(struct heartbeat){.disk = former.legs[1].disk, .count = 8});
 	assert_int_equal(judge(1), DISK_OVERWRITTEN);
-}
-
-static void unreadable_first_heartbeat_is_repeated_in_its_block(void **state)
-{
-	for (unsigned superblocks = 1; superblocks <= 2; superblocks++) {
-		struct heartbeats found;
-		struct heartbeat_receipt receipt;
-
-		(void)create_mirror(state);
-		for (unsigned i = 0; i < superblocks; i++)
-			write_newer_label(&legs[0], WALL_S + 10 * i);
-		found = read_image(&legs[0]);
-		receipt = (struct heartbeat_receipt){found.disk,
-						     heartbeats_origin(&found, NODE, 0).count + 1};
-		memcpy(legs[0].bytes + heartbeat_block_offset(NODE, receipt.number) + HEARTBEAT_OFFSET,
-		       "mirrorlogd lost ", 16);
-		found = read_image(&legs[0]);
-		assert_false(heartbeats_lack_count(&found, NODE, &receipt));
-		/* Neither the conversion nor the heartbeats of other nodes change the block. */
-		found.generation = GENERATION_FIRST_EPOCH;
-		assert_int_equal(heartbeats_origin(&found, NODE, 0).count + 1, receipt.number);
-	}
-}
-
-static void first_heartbeat_may_name_an_impossible_generation(void **state)
-{
-	for (uint64_t writer = 0; writer < GENERATION_NODES; writer++) {
-		(void)create_mirror(state);
-		put(&legs[0], &(struct heartbeat){.disk = legs[0].label.legs[0].disk,
-						  .count = 1,
-						  .generation = GENERATION_NODES + writer});
-		assert_int_equal(judge(0), DISK_STALE);
-	}
 }
 
 int main(void)
@@ -493,8 +489,8 @@ int main(void)
 	    cmocka_unit_test(late_heartbeat_for_the_former_disk_is_no_fault),
 	    cmocka_unit_test(zeroes_under_the_first_heartbeat_are_noticed),
 	    cmocka_unit_test(late_heartbeat_for_another_mirror_is_an_overwrite),
-	    cmocka_unit_test(unreadable_first_heartbeat_is_repeated_in_its_block),
-	    cmocka_unit_test(first_heartbeat_may_name_an_impossible_generation),
+	    cmocka_unit_test_setup(lone_first_heartbeat_survives_what_happens_to_its_other_block,
+				   create_mirror),
 	};
 
 	return cmocka_run_group_tests(tests, NULL, NULL);

@@ -402,6 +402,8 @@ static uint8_t *write_begin(const struct context *context, unsigned leg, const u
 
 	context->host->heartbeat_writes++;
 	cycle->write_token = disks_leg_token(context, FOR_HEARTBEAT, leg);
+	cycle->writes_placeholder = false;
+	cycle->round_writing = context->heartbeat->round;
 	cycle->begun_ns = context->host->now_ns;
 	*extent = (struct extent){.offset_bytes = offset_bytes, .size_bytes = BLOCK_BYTES};
 	effect = effect_add(&context->host->effects, EFFECT_WRITE, cycle->write_token);
@@ -429,15 +431,21 @@ static void write_heartbeat(const struct context *context, unsigned leg, const u
 	struct leg_cycle *cycle = &writer->legs[leg];
 	const struct own_history *other = &writer->legs[1 - leg].own;
 	struct heartbeat next = cycle->own.last;
-	uint64_t offset_bytes;
+	bool is_first = next.count == 0;
+	uint8_t *block;
 
 	if (awaits_first_count(context, leg)) {
 		cycle->round_ended = writer->round;
 		return;
 	}
-	next.generation = 0;
-	if (next.count == 0)
-		next = heartbeats_origin(&cycle->disk, context->node, context->superblock.heartbeat_era);
+	if (is_first && heartbeat_needs_placeholder(bytes, context->node)) {
+		heartbeat_encode_placeholder(write_begin(context, leg, bytes,
+							 heartbeat_block_offset(context->node, 0)));
+		cycle->writes_placeholder = true;
+		return;
+	}
+	if (is_first)
+		next.count = next.shared = heartbeats_origin(&cycle->disk, context->superblock.heartbeat_era);
 	next.disk = cycle->disk.disk;
 	next.count++;
 	/* The other leg may have a receipt for the hidden heartbeat that this one replaces. */
@@ -447,10 +455,10 @@ static void write_heartbeat(const struct context *context, unsigned leg, const u
 							.number = other->last.shared};
 	next.boot = context->host->config.boot;
 	next.active = writer->state == WRITER_RUNNING;
-	offset_bytes = heartbeat_block_offset(context->node, next.count);
-	heartbeat_encode(&next, context->node, write_begin(context, leg, bytes, offset_bytes));
+	block = write_begin(context, leg, bytes, heartbeat_block_offset(context->node, next.count));
+	next.superblock = is_first ? heartbeat_name_superblock(bytes, context->node, block) : 0;
+	heartbeat_encode(&next, context->node, block);
 	cycle->own.tried = next;
-	cycle->round_writing = writer->round;
 }
 
 void heartbeat_read_ended(const struct context *context, unsigned leg, const uint8_t *bytes, size_t size)
@@ -483,6 +491,8 @@ void heartbeat_write_ended(const struct context *context, uint64_t token, int er
 		return;
 	cycle->write_token = 0;
 	own_blocks_write_ended(context, leg, error);
+	if (cycle->writes_placeholder && error == 0)
+		return;
 	cycle->round_ended = cycle->round_writing;
 	if (error != 0) {
 		if (token == disks_leg_token(context, FOR_HEARTBEAT, leg))

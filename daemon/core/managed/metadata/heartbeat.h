@@ -28,7 +28,8 @@ struct leg_cycle {
 	struct disk_fault suspected; /* by the previous read */
 
 	bool reading;
-	uint64_t write_token; /* of the write in flight; 0: none */
+	uint64_t write_token;	 /* of the write in flight; 0: none */
+	bool writes_placeholder; /* that write has no heartbeat */
 	uint64_t begun_ns, retry_ns;
 	uint64_t reads_begun, read_passed, read_required; /* numbers of reads */
 	uint64_t round_writing, round_ended;
