@@ -133,6 +133,7 @@ static void mirror_create(struct sim *sim, unsigned number)
 		disks[i].cache = sim_chance(sim, 70);
 		disks[i].metadata_bytes = superblock_dirt_offset(&mirror->label, mirror->label.slots) +
 					  (size_t)mirror->label.bitmap_blocks * BLOCK_BYTES;
+		disks[i].owned_bytes = mirror->label.slots * HEARTBEAT_NODE_BYTES;
 		disks[i].metadata = sim_alloc(disks[i].metadata_bytes);
 		disk_blank(sim, &disks[i]);
 	}
@@ -662,6 +663,25 @@ void disk_daemon_io(struct sim *sim, unsigned node, const struct effect *effect)
 	}
 }
 
+/* No node writes this superblock block, so it is blank and only its titles are examined. */
+static bool is_unowned(const struct sim_disk *disk, uint64_t offset_bytes)
+{
+	return offset_bytes >= disk->owned_bytes && offset_bytes < SUPERBLOCK_AREA_BYTES;
+}
+
+static void block_read(uint8_t *to, const struct sim_disk *disk, uint64_t offset_bytes)
+{
+	const uint8_t *from = disk->metadata + offset_bytes;
+
+	if (!is_unowned(disk, offset_bytes)) {
+		memcpy(to, from, BLOCK_BYTES);
+		return;
+	}
+	memset(to, 0, SECTOR_TITLE_BYTES);
+	memset(to + ACCEPT_OFFSET, 0, SECTOR_TITLE_BYTES);
+	memset(to + HEARTBEAT_OFFSET, 0, SECTOR_TITLE_BYTES);
+}
+
 /* Superblocks and headers are read all the time, and the sectors between their records and a heartbeat are unused. */
 static void heads_read(uint8_t *to, const uint8_t *from)
 {
@@ -678,7 +698,7 @@ static bool is_heartbeat_read(const struct extent *extent)
 static void block_tear(struct sim *sim, uint8_t *to, const uint8_t *from)
 {
 	for (uint32_t at = 0; at < BLOCK_BYTES; at += SECTOR_BYTES)
-		if (sim_chance(sim, 50))
+		if (sim_chance(sim, 50) && to != NULL)
 			memcpy(to + at, from + at, SECTOR_BYTES);
 }
 
@@ -691,6 +711,8 @@ static void block_land(struct sim *sim, const struct disk_io *io, unsigned which
 	bool is_repeated = changes &&
 			   memcmp(block, disk->metadata + (offset_bytes ^ BLOCK_BYTES), SECTOR_BYTES) == 0;
 
+	if (is_unowned(disk, offset_bytes))
+		sim_fail(sim, 0, "node %u writes to a superblock block that belongs to no slot", io->node);
 	if (all)
 		memcpy(disk->metadata + offset_bytes, block, BLOCK_BYTES);
 	else
@@ -717,8 +739,11 @@ static void sectors_move(struct sim *sim, struct disk_io *io, unsigned which, bo
 
 			if (io->type == EFFECT_WRITE)
 				block_land(sim, io, which, bytes, extent->offset_bytes + at, all);
+			else if (all && is_unowned(disk, extent->offset_bytes + at))
+				block_read(bytes, disk, extent->offset_bytes + at);
 			else if (!all)
-				block_tear(sim, bytes, block);
+				block_tear(sim, is_unowned(disk, extent->offset_bytes + at) ? NULL : bytes,
+					   block);
 			else if (extent->offset_bytes <= superblock_header_offset(1) &&
 				 !is_heartbeat_read(extent))
 				heads_read(bytes, block);
@@ -871,7 +896,7 @@ static int read_block(void *context, uint64_t offset_bytes, uint8_t *ret_block)
 	if (disk->has_bad_block && offset_bytes == disk->bad_bytes)
 		return -ENODATA;
 	if (offset_bytes < disk->metadata_bytes)
-		memcpy(ret_block, disk->metadata + offset_bytes, BLOCK_BYTES);
+		block_read(ret_block, disk, offset_bytes);
 	else
 		memset(ret_block, 0, BLOCK_BYTES);
 	return 0;
@@ -1028,9 +1053,7 @@ void disk_find_event(struct sim *sim, struct sim_event *event)
 			delay_ns = 10 * SECOND; /* FIND_WAIT_S */
 			continue;
 		}
-		if (!disk->has_bad_block)
-			memcpy(labels, disk->metadata, SUPERBLOCK_AREA_BYTES);
-		else if (salvage(disk, (struct extent){.size_bytes = SUPERBLOCK_AREA_BYTES}, labels))
+		if (salvage(disk, (struct extent){.size_bytes = SUPERBLOCK_AREA_BYTES}, labels))
 			continue;
 		if (disk_is_broken(disk, event->node) ||
 		    superblock_decode(labels, &label) != SUPERBLOCK_GOOD || !search_matches(search, &label))

@@ -121,6 +121,7 @@ struct sim_disk {
 	unsigned mirror;
 	uint8_t *metadata;
 	size_t metadata_bytes;
+	size_t owned_bytes; /* the superblock blocks of the nodes that have a slot */
 	struct block blocks[SIM_WATCHED][SIM_BLOCKS];
 	uint32_t broken, unflushable; /* nodes (by bit) whose I/O, whose flushes fail */
 	uint32_t missed_by;	      /* nodes (by bit) whose last search could not read it */
