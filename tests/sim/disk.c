@@ -1048,7 +1048,8 @@ void disk_find_event(struct sim *sim, struct sim_event *event)
 		struct superblock label;
 
 		request_rate_note_search(sim, event->node, disk);
-		(void)note_error(sim, disk, event->node, disk->missed_by >> event->node & 1 ? -EIO : 0);
+		(void)note_error(sim, disk, event->node,
+				 disk->sightings[event->node] != SEEN_WHOLE ? -EIO : 0);
 		if (disk->hung_until_ns == NEVER && disk_hangs(sim, disk, event->node)) {
 			delay_ns = 10 * SECOND; /* FIND_WAIT_S */
 			continue;

@@ -29,14 +29,13 @@ void request_rate_note_slow_io(struct sim *sim, unsigned node, uint64_t delay_ns
 /* Searches back off, so a node may learn of a repair much later. */
 void request_rate_note_search(struct sim *sim, unsigned node, struct sim_disk *disk)
 {
-	uint32_t bit = UINT32_C(1) << node;
+	enum sighting sighting = disk->has_bad_block ? SEEN_IN_PART : SEEN_WHOLE;
 
-	if (disk_is_broken(disk, node) || disk_hangs(sim, disk, node) || disk->has_bad_block) {
-		disk->missed_by |= bit;
-	} else if (disk->missed_by & bit) {
-		disk->missed_by &= ~bit;
+	if (disk_is_broken(disk, node) || disk_hangs(sim, disk, node))
+		sighting = NOT_SEEN;
+	if (sighting < disk->sightings[node])
 		request_rate_note_change(sim, node);
-	}
+	disk->sightings[node] = sighting;
 }
 
 /* A writer that stands still does not announce its superblock, so a node may find it much later. */

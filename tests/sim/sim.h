@@ -115,6 +115,8 @@ struct cache_loss {
 	const char *excuse; /* why the writes may be gone from all legs; NULL: they must not */
 };
 
+enum sighting { SEEN_WHOLE, SEEN_IN_PART, NOT_SEEN };
+
 struct sim_disk {
 	uint32_t number;  /* from 1: the minor number too */
 	struct uuid uuid; /* of its label */
@@ -123,8 +125,8 @@ struct sim_disk {
 	size_t metadata_bytes;
 	size_t owned_bytes; /* the superblock blocks of the nodes that have a slot */
 	struct block blocks[SIM_WATCHED][SIM_BLOCKS];
-	uint32_t broken, unflushable; /* nodes (by bit) whose I/O, whose flushes fail */
-	uint32_t missed_by;	      /* nodes (by bit) whose last search could not read it */
+	uint32_t broken, unflushable;		/* nodes (by bit) whose I/O, whose flushes fail */
+	enum sighting sightings[SIM_NODES + 1]; /* by each node's last search */
 	uint32_t unread_by; /* nodes (by bit) that have not read its superblocks since they changed */
 	bool troubled;	    /* has failed in any way */
 	bool forgetful;	    /* says so once, and has lost what was in its cache */
