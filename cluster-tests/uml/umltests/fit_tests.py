@@ -136,6 +136,8 @@ def md_member_inside(node, mirror):
         mirror.deactivate(node)
         expect_equal("md finds a superblock on the bare leg", md_takes(node, "leg0"), is_at_the_end)
     expect_words(said(node, 1, "activate", "data"), "disk-leg0, is held by /dev/md1", "mdadm --stop /dev/md1")
+    # The kernel's POWERTEC parser has already made such a partition of one superblock in 256.
+    node.shell("[ -d /sys/block/md1/md1p2 ] || addpart /dev/md1 2 0 1024")
     expect_equal("scan lists the array", "md1" in said(node, 0, "scan"), False)
     node.shell("echo clear >/sys/block/md1/md/array_state")
     mirror.activate(node)

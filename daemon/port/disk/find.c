@@ -149,6 +149,12 @@ static bool is_topmost(const char *device)
 	return !any_device(device, "holders", is_foreign) && !any_device(device, "../holders", is_foreign);
 }
 
+/* Some partition parsers have so weak a checksum that they take a superblock for a table. Such a partition shows that superblock. */
+static bool is_partition_at_start(const char *device)
+{
+	return device_number(device, "partition") != 0 && device_number(device, "start") == 0;
+}
+
 /* --- md arrays on a leg --- */
 
 /* Such an array begins with the first sectors of a member, and so shows a superblock that is there. */
@@ -240,7 +246,7 @@ static bool device_look(const char *device, struct labelled_disk *disk)
 	if (sscanf(text, "%u:%u", &disk->major, &disk->minor) != 2 || disk->major == MAJOR_FLOPPY ||
 	    disk->major == MAJOR_CDROM)
 		return false;
-	if (lies_on_mirror(device) || is_internal(device, "-anchor"))
+	if (lies_on_mirror(device) || is_internal(device, "-anchor") || is_partition_at_start(device))
 		return false;
 	if (find_device(device, "holders", is_md_with_end_superblock, holder))
 		snprintf(disk->traits.holder, sizeof(disk->traits.holder), "/dev/%.32s", holder);
