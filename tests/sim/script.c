@@ -381,6 +381,8 @@ static bool cluster_event(struct sim *sim, const char *verb, unsigned first, uns
 		sim->fence_delay_ns = second * SECOND;
 	} else if (!strcmp(verb, "two-node")) {
 		sim->two_node = true;
+	} else if (!strcmp(verb, "socket-dies")) {
+		sim->socket_kept = false;
 	} else if (!strcmp(verb, "opens-fail")) {
 		sim->opens_fail = true;
 	} else if (!strcmp(verb, "expect-served")) {

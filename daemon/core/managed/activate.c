@@ -57,12 +57,21 @@ static void refuse(struct mirror *mirror, const char *why)
 
 /* --- commands --- */
 
+/* The request that waits is a log reconnect, which must be recorded on every disk (hazard K2). */
+static bool stop_lacks_disk(const struct mirror *mirror)
+{
+	const struct context *context = &mirror->context;
+
+	return context_phase(context) == PHASE_HOLDING && mirror_requests(mirror).count > 0 &&
+	       !disks_all_work(context) && !nodes_others_are_running(context);
+}
+
 static bool allow_degraded(struct mirror *mirror, uint64_t command)
 {
 	const struct context *context = &mirror->context;
 	enum phase phase = context_phase(context);
 
-	if ((phase > PHASE_SURVEYING && !degraded_is_needed(context)) ||
+	if ((phase > PHASE_SURVEYING && !degraded_is_needed(context) && !stop_lacks_disk(mirror)) ||
 	    (phase == PHASE_SETTLING && nodes_others_can_serve(context)))
 		return false;
 	lifecycle_answer(mirror, -ECANCELED, "this command was superseded by `activate --degraded`");
@@ -425,6 +434,12 @@ static bool wait_for_missing_disk(struct mirror *mirror)
 		which = " that other nodes use and this one cannot reach";
 	return lifecycle_wait(mirror, WAIT_OTHER, "waiting for a disk%s. %s", which,
 			      missing_disk_advice(context));
+}
+
+bool activate_await_stop(struct mirror *mirror)
+{
+	return stop_lacks_disk(mirror) ? wait_for_missing_disk(mirror)
+				       : lifecycle_wait(mirror, WAIT_NONE, "%s", "");
 }
 
 /* The legs may differ wherever the previous incarnation has left a write-intent bit. */
