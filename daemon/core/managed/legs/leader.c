@@ -84,17 +84,19 @@ static bool another_leads_proposal(const struct context *context)
 	       context_said(context, node)->said.role == MEMBER_CAN_LEAD;
 }
 
-/* One request may be slow on this node alone, and a late superblock does no harm. A leg that is to be failed is of no use. */
+/*
+ * One request may be slow on this node alone, and a late superblock does no harm. A leg that is to be failed is of no use. If all
+ * are, any of them may be the one that is kept.
+ */
 static bool needed_legs_hang(const struct context *context)
 {
-	leg_set_t legs = disks_serving(context);
+	leg_set_t serving = disks_serving(context), staying = serving & ~rules_failing_legs(context),
+		  hanging = 0;
 
-	if ((legs & ~rules_failing_legs(context)) != 0)
-		legs &= ~rules_failing_legs(context);
 	for (unsigned leg = 0; leg < LEGS; leg++)
-		if (leg_set_has(legs, leg) && !rules_leg_hangs(context, leg, HAND_OVER_NS))
-			return false;
-	return legs != 0;
+		if (leg_set_has(serving, leg) && rules_leg_hangs(context, leg, HAND_OVER_NS))
+			hanging |= leg_bit(leg);
+	return hanging != 0 && (staying & ~hanging) == 0;
 }
 
 bool leg_leader_is_eligible(const struct leader *leader)
