@@ -152,9 +152,11 @@ static void compare_selection(struct sim *sim, uint32_t disks, const struct supe
 /* The only copy of a decision can become unreadable. Any later ballot must adopt it, or truth_write_lands() fails. */
 bool truth_is_in_sync(const struct superblock *selected, unsigned leg, const struct sim_disk *disk)
 {
+	uint64_t epoch = generation_epoch(selected->generation);
+
 	return selected->legs[leg].state == LEG_GOOD && disk != NULL &&
 	       !(leg_change_is_failure(&selected->proposal) && selected->proposal.leg == leg &&
-		 disk->failed_in == generation_epoch(selected->generation) + 1);
+		 (disk->failed_in == epoch + 1 || disk->failed_in == epoch + DEGRADED_EPOCHS));
 }
 
 static void rely_on_selection(struct sim *sim, unsigned mirror, const struct superblock *selected)
