@@ -168,10 +168,16 @@ void monitoring_advance(struct sim *sim, uint64_t until_ns)
 /* The kernel does not say when a leg had its error, or whether a user got it. */
 void monitoring_health(struct sim *sim, struct sim_node *node, const struct event *event)
 {
-	for (unsigned leg = 0; leg < LEGS; leg++)
-		if (event->health.letters.legs[leg] != 0 && event->health.letters.legs[leg] != 'A')
-			node->devices[sim_mirror_named(sim, event->health.name)]
-			    .reported_error_ns = sim->now_ns;
+	unsigned mirror = sim_mirror_named(sim, event->health.name);
+
+	for (unsigned leg = 0; leg < LEGS; leg++) {
+		char letter = event->health.letters.legs[leg];
+
+		if (letter != 0 && letter != 'A')
+			node->devices[mirror].reported_error_ns = sim->now_ns;
+		if ((letter == 'D' || letter == 'F') && truth_disk(sim, mirror, leg) != NULL)
+			truth_disk(sim, mirror, leg)->shown_ns[node->id] = sim->now_ns;
+	}
 }
 
 static bool was_read_directly(const struct sim_node *node, const struct kernel_output *out)

@@ -135,6 +135,8 @@ struct sim_disk {
 	uint64_t error_ns[SIM_NODES + 1]; /* when each node last got an error from it; 0: never */
 	uint64_t hang_ns[SIM_NODES + 1];  /* until when a request of each node last hung on it */
 	uint64_t
+	    shown_ns[SIM_NODES + 1]; /* when the node's table last showed its daemon a write error on it */
+	uint64_t
 	    failed_hang_ns[SIM_NODES + 1]; /* the end of the last hang that the node has turned into errors */
 	uint64_t write_error_ns[SIM_NODES + 1]; /* when a write of its daemon last failed */
 	uint64_t flush_error_ns;		/* when a flush of any node last failed */

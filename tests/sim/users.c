@@ -211,8 +211,10 @@ static void was_read(struct sim *sim, unsigned node, const struct user_bio *bio,
 /* The kernel remembers an error of a leg until its table is replaced, and the daemon until it has checked the disk again. */
 static bool has_failed_for(const struct sim_disk *disk, unsigned node, const struct user_bio *bio)
 {
-	return disk_is_broken(disk, node) ||
-	       disk->error_ns[node] >= sim_before(bio->served_ns, REMEMBERED_NS);
+	uint64_t since_ns = sim_before(bio->served_ns, REMEMBERED_NS);
+
+	return disk_is_broken(disk, node) || disk->error_ns[node] >= since_ns ||
+	       disk->shown_ns[node] >= since_ns;
 }
 
 /* A write or a flush may fail only if every leg in sync has failed for this node; a read or a discard, if any disk has. */
