@@ -606,6 +606,26 @@ static void a_degraded_activation_outranks_later_epochs_and_adopts_no_legs(void 
 	cluster_free(cluster);
 }
 
+static void a_repeated_degraded_activation_publishes_the_same_superblock(void **state)
+{
+	struct small_cluster *cluster = cluster_of(1);
+	struct superblock proposal = ghost_proposal(cluster, 0, 2, failure_of(cluster, 1));
+	struct accept_record accepted = {.ballot = proposal.generation, .next = proposal};
+
+	(void)state;
+	deactivate(cluster, 1);
+	accepted.next.generation = generation_decided(proposal.generation) +
+				   DEGRADED_EPOCHS * GENERATION_EPOCH;
+	accepted.next.legs[1].state = LEG_OUT;
+	accepted.next.legs[1].since_s = GHOST_VALUE;
+	ghost_writes(cluster, 0, proposal, &accepted);
+	leg_fails(cluster, 1, NODE_NONE, true);
+	assert_int_equal(command(cluster, 1, &DEGRADED, NULL), 0);
+	assert_int_equal(label_on_disk(cluster, 0).generation, accepted.next.generation);
+	assert_int_equal(label_on_disk(cluster, 0).legs[1].since_s, GHOST_VALUE);
+	cluster_free(cluster);
+}
+
 static void a_participant_does_not_vote_for_a_degraded_activation(void **state)
 {
 	struct small_cluster *cluster = cluster_of(2);
@@ -1004,6 +1024,7 @@ int main(void)
 	    cmocka_unit_test(a_leader_hands_over_if_only_the_kept_leg_hangs_there),
 	    cmocka_unit_test(the_last_epoch_is_served_and_not_changed),
 	    cmocka_unit_test(a_degraded_activation_outranks_later_epochs_and_adopts_no_legs),
+	    cmocka_unit_test(a_repeated_degraded_activation_publishes_the_same_superblock),
 	    cmocka_unit_test(a_participant_does_not_vote_for_a_degraded_activation),
 	    cmocka_unit_test(an_activation_waits_for_an_absent_node_that_gives_up_a_disk),
 	    cmocka_unit_test(an_activation_is_refused_beside_a_node_that_uses_the_other_disk),

@@ -282,11 +282,19 @@ static bool proposed(struct ballot *ballot)
 	return read_and_move(ballot, BALLOT_CHECKING);
 }
 
-/* The disks that an administrator gives up may have decided otherwise, so no earlier choice of legs is adopted then. */
+/* An earlier `activate --degraded` has chosen the same legs. It may have published that in a block that is unreadable now. */
+static bool repeats_accepted(const struct ballot *ballot)
+{
+	const struct superblock *next = &ballot->accepted.next;
+
+	return next->generation == ballot_next_generation(ballot) && superblock_members(next) == ballot->kept;
+}
+
+/* The disks that an administrator gives up may have decided otherwise, so no other choice of legs is adopted then. */
 static bool collect(struct ballot *ballot)
 {
 	ballot->accepted = superblock_ballots(ballot->context, ballot->kept).accepted;
-	if (ballot->is_forced && ballot->accepted.ballot != 0) {
+	if (ballot->is_forced && ballot->accepted.ballot != 0 && !repeats_accepted(ballot)) {
 		ballot->wanted.size_bytes = ballot->accepted.next.size_bytes;
 		ballot->wanted.upkeep.settings = ballot->accepted.next.upkeep.settings;
 		ballot->accepted.ballot = 0;
