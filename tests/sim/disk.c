@@ -707,9 +707,10 @@ static void block_land(struct sim *sim, const struct disk_io *io, unsigned which
 {
 	struct sim_disk *disk = io->disks[which];
 	bool changes = changes_records(block, disk, offset_bytes);
-	/* A heartbeat repeats the superblock of the sibling block, which may be the one that mirrorlogctl has prepared. */
-	bool is_repeated = changes &&
-			   memcmp(block, disk->metadata + (offset_bytes ^ BLOCK_BYTES), SECTOR_BYTES) == 0;
+	/* A heartbeat repeats the superblock of either block, which may be the one that mirrorlogctl has prepared. */
+	bool is_repeated = memcmp(block, disk->metadata + offset_bytes, SECTOR_BYTES) == 0 ||
+			   (changes &&
+			    memcmp(block, disk->metadata + (offset_bytes ^ BLOCK_BYTES), SECTOR_BYTES) == 0);
 
 	if (is_unowned(disk, offset_bytes))
 		sim_fail(sim, 0, "node %u writes to a superblock block that belongs to no slot", io->node);
