@@ -486,6 +486,30 @@ static void an_activation_is_bound_by_open_ballots(void **state)
 	cluster_free(cluster);
 }
 
+/* The restarted daemon has found a proposal that keeps only leg 0, and then loses that disk. The proposal is aborted meanwhile. */
+static void a_loading_daemon_gives_up_an_outdated_proposal(void **state)
+{
+	struct small_cluster *cluster = cluster_of(2);
+	struct superblock next = label_on_disk(cluster, 0);
+
+	(void)state;
+	node_kill_daemon(cluster, 2);
+	for (unsigned leg = 0; leg < LEGS; leg++)
+		ghost_writes(cluster, leg, ghost_proposal(cluster, leg, 1, failure_of(cluster, 1)), NULL);
+	reads_wait(cluster, 0, true);
+	node_start(cluster, 2, false);
+	next.generation += GENERATION_EPOCH;
+	for (unsigned leg = 0; leg < LEGS; leg++)
+		ghost_writes(cluster, leg, next, NULL);
+	leg_fails(cluster, 0, 2, true);
+	reads_end_in_errors(cluster);
+	reads_wait(cluster, 0, false);
+	pass_ms(cluster, 40000);
+	assert_int_equal(state_on(cluster, 1, 0), LEG_OUT);
+	writes(cluster, 2, 5);
+	cluster_free(cluster);
+}
+
 /* --- who leads --- */
 
 static void a_node_that_has_stopped_does_not_lead(void **state)
@@ -1018,6 +1042,7 @@ int main(void)
 	    cmocka_unit_test(a_restart_resumes_no_leg_outside_the_pledge),
 	    cmocka_unit_test(a_voter_stops_with_the_leg_that_a_later_ballot_keeps),
 	    cmocka_unit_test(an_activation_is_bound_by_open_ballots),
+	    cmocka_unit_test(a_loading_daemon_gives_up_an_outdated_proposal),
 	    cmocka_unit_test(a_node_that_has_stopped_does_not_lead),
 	    cmocka_unit_test(an_activating_node_fails_a_leg_only_if_no_ballot_there_objects),
 	    cmocka_unit_test(a_stuck_activation_does_not_take_the_lead),

@@ -169,6 +169,7 @@ bool activate_found(struct mirror *mirror, const struct found_disk *disks, size_
 		refuse(mirror, clash != NULL ? clash : refusal);
 		return true;
 	}
+	mirror->lifecycle.found_ns = context->host->now_ns;
 	degraded_note_generation(context);
 	failed_disk_found(&mirror->failed_disk, context, disks, count);
 	heartbeat_remember(context, true);
@@ -231,14 +232,24 @@ static void search_again(struct mirror *mirror)
 	(void)lifecycle_move(mirror, PHASE_FINDING);
 }
 
-/* No read of the slots can end if the only disk that has them was rejected. The next search gives the reason. */
-static bool abandon_slot_read(struct mirror *mirror)
+/* A node that is not in use follows no newer superblock, and the one that it has may prescribe a disk that it lacks. */
+static bool needs_newer_superblock(const struct mirror *mirror)
 {
 	const struct context *context = &mirror->context;
 
-	if (disks_read_handle(context) != 0 ||
-	    disks_get(context, context->superblock.source)->rejected == DISK_INTACT ||
-	    !heartbeat_is_settled(context))
+	return context->inherited && !disks_can_serve(context) && nodes_are_ahead(context) &&
+	       !mirror->lifecycle.own_bitmaps.reading &&
+	       context_is_due(context, mirror->lifecycle.found_ns + MISSING_NS);
+}
+
+/* No read of the slots can end then, nor if the only disk that has them was rejected. The next search gives the reason. */
+static bool abandon_slot_read(struct mirror *mirror)
+{
+	const struct context *context = &mirror->context;
+	bool is_rejected = disks_read_handle(context) == 0 &&
+			   disks_get(context, context->superblock.source)->rejected != DISK_INTACT;
+
+	if ((!is_rejected && !needs_newer_superblock(mirror)) || !heartbeat_is_settled(context))
 		return false;
 	search_again(mirror);
 	return true;
