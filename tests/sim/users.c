@@ -217,6 +217,13 @@ static bool has_failed_for(const struct sim_disk *disk, unsigned node, const str
 	       disk->shown_ns[node] >= since_ns;
 }
 
+/* The end of a rebuild, or of a proposal to fail the leg, may have reached only a disk that the node has lost. */
+static bool shows_itself_in_sync(struct sim_disk *disk, unsigned leg)
+{
+	return disk_label(disk) == NULL ||
+	       leg_set_has(superblock_kept(&disk->label, &disk->label.proposal), leg);
+}
+
 /* A write or a flush may fail only if every leg in sync has failed for this node; a read or a discard, if any disk has. */
 static void check_error(struct sim *sim, unsigned node, const struct user_bio *bio)
 {
@@ -227,9 +234,9 @@ static void check_error(struct sim *sim, unsigned node, const struct user_bio *b
 	for (unsigned i = 1 + bio->mirror * 3; i <= 3 + bio->mirror * 3; i++)
 		any |= has_failed_for(&sim->disks[i], node, bio);
 	for (unsigned leg = 0; leg < LEGS; leg++) {
-		const struct sim_disk *disk = truth_disk(sim, bio->mirror, leg);
+		struct sim_disk *disk = truth_disk(sim, bio->mirror, leg);
 
-		if (leg_set_has(truth_kept(sim, bio->mirror), leg))
+		if (leg_set_has(truth_kept(sim, bio->mirror), leg) && shows_itself_in_sync(disk, leg))
 			all &= has_failed_for(disk, node, bio);
 	}
 	if (!any || (!all && (bio->type == KERNEL_WRITE || bio->type == KERNEL_FLUSH)))
