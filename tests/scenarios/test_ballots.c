@@ -650,6 +650,30 @@ static void a_repeated_degraded_activation_publishes_the_same_superblock(void **
 	cluster_free(cluster);
 }
 
+/* Node 2 fails leg 0 before the search of node 1 has ended, and deactivates the mirror just afterwards. */
+static void a_disk_that_was_in_use_during_the_command_is_not_given_up(void **state)
+{
+	struct small_cluster *cluster = cluster_of(2);
+	const char *text;
+
+	(void)state;
+	deactivate(cluster, 1);
+	leg_fails(cluster, 1, 1, true);
+	searches_wait(cluster, true);
+	command_begins(cluster, 1, &DEGRADED);
+	leg_fails(cluster, 0, 2, true);
+	pass_ms(cluster, 3000);
+	assert_int_equal(state_on(cluster, 1, 0), LEG_OUT);
+	searches_wait(cluster, false);
+	searches_end(cluster);
+	pass_ms(cluster, 100);
+	deactivate(cluster, 2);
+	assert_int_equal(command_ends(cluster, 1, &text), -EBUSY);
+	assert_contains(text, "has just used the disk");
+	assert_int_equal(state_on(cluster, 0, 1), LEG_GOOD);
+	cluster_free(cluster);
+}
+
 static void a_participant_does_not_vote_for_a_degraded_activation(void **state)
 {
 	struct small_cluster *cluster = cluster_of(2);
@@ -1050,6 +1074,7 @@ int main(void)
 	    cmocka_unit_test(the_last_epoch_is_served_and_not_changed),
 	    cmocka_unit_test(a_degraded_activation_outranks_later_epochs_and_adopts_no_legs),
 	    cmocka_unit_test(a_repeated_degraded_activation_publishes_the_same_superblock),
+	    cmocka_unit_test(a_disk_that_was_in_use_during_the_command_is_not_given_up),
 	    cmocka_unit_test(a_participant_does_not_vote_for_a_degraded_activation),
 	    cmocka_unit_test(an_activation_waits_for_an_absent_node_that_gives_up_a_disk),
 	    cmocka_unit_test(an_activation_is_refused_beside_a_node_that_uses_the_other_disk),

@@ -139,6 +139,9 @@ void degraded_advance(const struct context *context)
 	if (!gives_up_disk(context))
 		return;
 	watch_quorum(context);
+	/* A node that serves after the command shows that its disk is not lost, whenever it has written its superblock. */
+	if (nodes_others_can_serve(context))
+		context->degraded->generation = context->superblock.generation;
 	/* The command discards the epochs that only the missing disk has. */
 	if (!nodes_others_are_running(context) && !degraded_is_overtaken(context) &&
 	    context_superblock_is_old(context))
