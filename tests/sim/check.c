@@ -330,11 +330,12 @@ static bool waits_for_lock(const struct truth *truth, const struct sim_node *nod
 	return false;
 }
 
-/* Nodes are missing, so that a leg change that is due cannot begin. */
+/* Nodes are missing, or a request of one is slow, so that a leg change that is due may be unable to begin. */
 static bool is_cluster_incomplete(const struct sim *sim, const struct sim_node *node)
 {
 	for (unsigned i = 1; i <= sim->node_count; i++)
-		if (!(node->group >> i & 1) || disturbance_of_daemon(&sim->nodes[i], sim->now_ns))
+		if (!(node->group >> i & 1) || disturbance_of_daemon(&sim->nodes[i], sim->now_ns) ||
+		    sim->nodes[i].hung_until_ns > sim->now_ns)
 			return true;
 	return false;
 }
