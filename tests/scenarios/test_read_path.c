@@ -164,6 +164,28 @@ static void leg_is_not_in_sync_while_the_top_device_is_stale(void **state)
 	cluster_free(cluster);
 }
 
+static void top_device_is_not_reloaded_while_failed_writes_are_held(void **state)
+{
+	struct small_cluster *cluster = cluster_active_on(1);
+	uint64_t before;
+
+	(void)state;
+	fail_leg(cluster, 1);
+	restack_is_stuck(cluster, true);
+	begin_replacement(cluster, 1);
+	pass_ms(cluster, 900);
+	assert_int_equal(label_on_disk(cluster, 0).proposal.state, LEG_GOOD);
+	health_is(cluster, 1, "DA");
+	stuck_helper_ends(cluster, 1, -EINTR);
+	restack_is_stuck(cluster, false);
+	before = table_changes(cluster);
+	pass_ms(cluster, 5000);
+	assert_int_equal(table_changes(cluster), before);
+	pass_ms(cluster, 60000);
+	assert_both_legs_in_sync(cluster);
+	cluster_free(cluster);
+}
+
 /* The second suspend waits for the writes that arrived during the first. */
 static void top_device_is_reloaded_twice_for_a_joining_leg(void **state)
 {
@@ -234,6 +256,7 @@ int main(void)
 	    cmocka_unit_test(top_device_gets_more_time_and_longer_pauses),
 	    cmocka_unit_test(last_leg_returns_errors_while_the_top_device_is_stale),
 	    cmocka_unit_test(leg_is_not_in_sync_while_the_top_device_is_stale),
+	    cmocka_unit_test(top_device_is_not_reloaded_while_failed_writes_are_held),
 	    cmocka_unit_test(top_device_is_reloaded_twice_for_a_joining_leg),
 	    cmocka_unit_test(restarted_daemon_stops_reads_until_it_finds_its_disks),
 	    cmocka_unit_test(restarted_daemon_stops_reads_from_a_rolled_back_disk),

@@ -250,6 +250,15 @@ bool devices_remove_inherited(struct devices *devices)
 	return apply(devices, &plan);
 }
 
+/* Only a reload releases them, so NAME could not drain. */
+static bool holds_failed_writes(const struct devices *devices)
+{
+	for (unsigned leg = 0; leg < LEGS; leg++)
+		if (devices_leg_fails_writes(devices, leg))
+			return true;
+	return false;
+}
+
 bool devices_advance(struct devices *devices)
 {
 	const struct context *context = devices->context;
@@ -267,7 +276,8 @@ bool devices_advance(struct devices *devices)
 	    (yield_needs_reload(devices->yield) || reconnect_needs_reload(devices->reconnect)))
 		devices_reload(devices, false);
 	plan.replace = needs_reload(devices, &plan);
-	if (top_is_stale(&devices->top) && top_may_restack(&devices->top, &plan)) {
+	if (top_is_stale(&devices->top) && !holds_failed_writes(devices) &&
+	    top_may_restack(&devices->top, &plan)) {
 		plan = top_restack_begin(&devices->top);
 		return apply(devices, &plan);
 	}
