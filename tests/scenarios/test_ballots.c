@@ -59,10 +59,12 @@ static void ghost_writes(struct small_cluster *cluster, unsigned leg, struct sup
 	for (size_t i = 0; i < BLOCKS_PER_NODE; i++) {
 		uint8_t *block = metadata_on_disk(cluster, leg) + (GHOST - 1) * HEARTBEAT_NODE_BYTES +
 				 i * BLOCK_BYTES;
+		uint8_t records[BLOCK_BYTES];
 
-		superblock_encode(&superblock, block);
+		superblock_encode(&superblock, records);
 		if (accepted != NULL)
-			accept_encode(accepted, block);
+			accept_encode(accepted, records);
+		memcpy(block, records, HEARTBEAT_OFFSET);
 	}
 }
 
@@ -355,6 +357,30 @@ static void an_abort_does_not_wait_for_the_hanging_leg_that_was_to_fail(void **s
 	assert_int_equal(state_on(cluster, 0, 1), LEG_OUT);
 	writes(cluster, 1, 5);
 	reads_wait(cluster, 1, false);
+	cluster_free(cluster);
+}
+
+/* Both nodes have voted to rebuild leg 1, which keeps only leg 0, when that reports a lost cache. */
+static void a_rebuild_is_aborted_if_its_votes_exclude_a_failure(void **state)
+{
+	struct small_cluster *cluster = cluster_of(3);
+	struct leg_change rebuild = failure_of(cluster, 1);
+
+	(void)state;
+	rebuild.state = LEG_BUILDING;
+	node_kill_daemon(cluster, 3);
+	ghost_writes(cluster, 0, ghost_proposal(cluster, 0, 1, rebuild), NULL);
+	pass_ms(cluster, 3000);
+	assert_int_equal(header_on_disk(cluster, 0, 1).vote, label_on_disk(cluster, 0).generation);
+	health_is(cluster, 1, "DA");
+	health_is(cluster, 2, "DA");
+	pass_ms(cluster, 100);
+	health_is(cluster, 1, "AA");
+	health_is(cluster, 2, "AA");
+	node_is_dead(cluster, 3);
+	pass_ms(cluster, 40000);
+	assert_false(label_on_disk(cluster, 1).proposal.wanted);
+	writes(cluster, 2, 5);
 	cluster_free(cluster);
 }
 
@@ -1061,6 +1087,7 @@ int main(void)
 	    cmocka_unit_test(a_node_that_knows_of_a_lost_cache_outbids_the_opposite_ballot),
 	    cmocka_unit_test(two_nodes_that_object_outbid_each_other_for_some_seconds),
 	    cmocka_unit_test(an_abort_does_not_wait_for_the_hanging_leg_that_was_to_fail),
+	    cmocka_unit_test(a_rebuild_is_aborted_if_its_votes_exclude_a_failure),
 	    cmocka_unit_test(a_voter_does_not_keep_the_leg_that_it_has_given_up),
 	    cmocka_unit_test(a_node_that_has_not_voted_can_still_keep_that_leg),
 	    cmocka_unit_test(a_restart_resumes_no_leg_outside_the_pledge),

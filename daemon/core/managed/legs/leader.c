@@ -11,6 +11,7 @@
 #include "daemon/core/managed/metadata/degraded.h"
 #include "daemon/core/managed/metadata/disks.h"
 #include "daemon/core/managed/metadata/nodes.h"
+#include "daemon/core/managed/metadata/pledge.h"
 #include "daemon/core/managed/metadata/superblock.h"
 #include "protocol/superblock_v1.h"
 
@@ -381,6 +382,19 @@ static const struct leg_change *urgent_failure(const struct leader *leader)
 	return survivor_choose_failure(leader->survivor);
 }
 
+/* A vote to rebuild a leg that is in sync rules out the failure of the kept one. So the epoch must end first. */
+static bool pursue_failure(struct leader *leader, const struct leg_change *failure)
+{
+	const struct context *context = leader->context;
+	const struct superblock *superblock = &context->superblock, *wanted = ballot_wanted(leader->ballot);
+	bool is_ruled_out = superblock->proposal.wanted &&
+			    (superblock_kept(superblock, failure) & pledge_legs(context)) == 0;
+
+	if (!is_ruled_out || !ballot_is_possible(leader->ballot, superblock_in_sync(superblock)))
+		return propose(leader, failure);
+	return (wanted == NULL || wanted->proposal.wanted) && abort_proposal(leader, NODE_NONE);
+}
+
 /* An activating node may be the only one that has read the epoch, from a disk that has died since. */
 static bool may_spread(const struct context *context)
 {
@@ -403,7 +417,7 @@ bool leg_leader_advance(struct leader *leader)
 	if (ballot_advance(leader->ballot))
 		return true;
 	failure = change_failure_is_pending(context) ? urgent_failure(leader) : NULL;
-	if (failure != NULL && propose(leader, failure))
+	if (failure != NULL && pursue_failure(leader, failure))
 		return true;
 	if (ballot_is_collecting(leader->ballot) && objects(leader))
 		ballot_abandon(leader->ballot);
