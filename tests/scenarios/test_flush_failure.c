@@ -16,7 +16,7 @@ static void a_leg_whose_cache_cannot_be_flushed_goes_out(void **state)
 }
 
 /* Leg 1 fails a flush on node 1, and what both nodes had written is gone from its cache. Too few nodes are there to take it
- * out, and its next flush succeeds. */
+ * out before that daemon is killed, and its next flush succeeds. */
 static void what_a_disk_has_lost_with_a_failed_flush_is_copied(void **state)
 {
 	const struct cluster_shape shape = {.nodes = 5,
@@ -37,10 +37,11 @@ static void what_a_disk_has_lost_with_a_failed_flush_is_copied(void **state)
 	health_is(cluster, 1, "AA");
 	pass_ms(cluster, 1000);
 	deactivate(cluster, 2);
-	deactivate(cluster, 1);
+	node_kill_daemon(cluster, 1);
+	node_start(cluster, 1, false);
 	members_are(cluster, 31);
-	activate(cluster, 1);
 	pass_ms(cluster, 5000);
+	assert_int_equal(label_on_disk(cluster, 0).legs[1].state, LEG_GOOD);
 	assert_int_equal(data_on_disk(cluster, 1, 5)[0], 0xcd);
 	assert_int_equal(data_on_disk(cluster, 1, 6)[0], 0xcd);
 	cluster_free(cluster);
@@ -345,23 +346,25 @@ static void a_disk_that_cannot_be_flushed_goes_out_though_it_is_opened_anew(void
 		deactivates_with_failing_flush(leg);
 }
 
-static void a_deactivating_node_keeps_its_slot_until_a_source_without_its_cache_is_out(void **state)
+static void a_deactivating_node_keeps_its_slot_until_a_leg_without_its_cache_is_out(void **state)
 {
-	struct small_cluster *cluster = cluster_new(true);
-
 	(void)state;
-	activate(cluster, 1);
-	writes(cluster, 1, 5);
-	clears(cluster, 1, 5);
-	members_are(cluster, 1);
-	flush_fails(cluster, 1, 0);
-	deactivate(cluster, 1);
-	pass_ms(cluster, 30000);
-	members_are(cluster, 7);
-	pass_ms(cluster, 15000);
-	assert_int_equal(label_on_disk(cluster, 1).legs[0].state, LEG_OUT);
-	assert_int_not_equal(header_on_disk(cluster, 1, 1).state, AREA_IN_USE);
-	cluster_free(cluster);
+	for (unsigned leg = 0; leg < LEGS; leg++) {
+		struct small_cluster *cluster = cluster_new(true);
+
+		activate(cluster, 1);
+		writes(cluster, 1, 5);
+		clears(cluster, 1, 5);
+		members_are(cluster, 1);
+		flush_fails(cluster, 1, leg);
+		deactivate(cluster, 1);
+		pass_ms(cluster, 30000);
+		members_are(cluster, 7);
+		pass_ms(cluster, 15000);
+		assert_int_equal(label_on_disk(cluster, 1 - leg).legs[leg].state, LEG_OUT);
+		assert_int_not_equal(header_on_disk(cluster, 1 - leg, 1).state, AREA_IN_USE);
+		cluster_free(cluster);
+	}
 }
 
 /* The first ballot must adopt an earlier value. The next request then waits for a read of the other leg. */
@@ -413,7 +416,7 @@ int main(void)
 	    cmocka_unit_test(what_a_disk_has_lost_is_copied_though_its_writer_has_left_dirt),
 	    cmocka_unit_test(a_disk_that_cannot_be_flushed_when_the_leader_leaves_goes_out),
 	    cmocka_unit_test(a_disk_that_cannot_be_flushed_goes_out_though_it_is_opened_anew),
-	    cmocka_unit_test(a_deactivating_node_keeps_its_slot_until_a_source_without_its_cache_is_out),
+	    cmocka_unit_test(a_deactivating_node_keeps_its_slot_until_a_leg_without_its_cache_is_out),
 	    cmocka_unit_test(nothing_is_copied_from_a_source_without_its_cache_between_two_ballots),
 	};
 

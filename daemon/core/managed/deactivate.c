@@ -134,10 +134,14 @@ static bool slot_is_stored(const struct mirror *mirror, uint64_t version)
 		(mirror->area.reached >= version || context_superblock_is_old(&mirror->context)));
 }
 
-/* Only this node knows that the source may have lost its cache. A resync would copy the older data, so it stays until that leg is out. */
-static bool awaits_failure_of_source(const struct context *context)
+/* Only this node knows that a leg may have lost its cache, and so must not become the only copy. It stays until that leg is out. */
+static bool awaits_failure(const struct context *context)
 {
-	return context->participates && disks_source_is_suspect(context) && !degraded_keeps_source(context);
+	leg_set_t suspects = disks_suspects(context);
+
+	if (degraded_keeps_source(context))
+		suspects &= ~leg_bit(context->superblock.source);
+	return context->participates && suspects != 0;
 }
 
 void deactivate_flushed(struct mirror *mirror, const int errors[LEGS])
@@ -204,7 +208,7 @@ static bool drop_marks(struct mirror *mirror)
 		lifecycle_answer(mirror, 0, "");
 	}
 	if (!copier_is_idle(&mirror->copier) || !slot_recovery_is_idle(&mirror->recovery) ||
-	    !ballot_is_idle(&mirror->ballot) || awaits_failure_of_source(context))
+	    !ballot_is_idle(&mirror->ballot) || awaits_failure(context))
 		return false;
 	if (leaves_disk_behind(mirror) || leaves_proposal_behind(mirror)) {
 		area_add_dirt(area, &area->marks);
@@ -252,8 +256,8 @@ static void answer_without_disks(struct mirror *mirror)
 	const struct context *context = &mirror->context;
 
 	if (context->devices.now == DEVICES_REMOVED &&
-	    (disks_lack_data(context) || awaits_failure_of_source(context) ||
-	     disks_has_conflict(context, 0) || disks_has_conflict(context, 1)) &&
+	    (disks_lack_data(context) || awaits_failure(context) || disks_has_conflict(context, 0) ||
+	     disks_has_conflict(context, 1)) &&
 	    context_is_due(context, mirror->lifecycle.retry_ns))
 		lifecycle_answer(mirror, 0, "");
 }

@@ -234,9 +234,13 @@ unsigned disks_leg_without_cache(const struct context *context)
 	return leg;
 }
 
-bool disks_source_is_suspect(const struct context *context)
+leg_set_t disks_suspects(const struct context *context)
 {
-	return disk_of(context, context->superblock.source)->write_error_ns != 0;
+	leg_set_t legs = 0;
+
+	for (unsigned leg = 0; leg < LEGS; leg++)
+		legs |= disk_of(context, leg)->write_error_ns != 0 ? leg_bit(leg) : 0;
+	return legs;
 }
 
 void disks_give_up(const struct context *context, unsigned leg, const char *what)

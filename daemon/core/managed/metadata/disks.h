@@ -119,8 +119,8 @@ void disks_forget_write_errors(const struct context *context);
 /* The leg that has, while all others work; LEGS if there is none. */
 unsigned disks_leg_without_cache(const struct context *context);
 
-/* The source has had such an error, so another leg may have writes that it lacks. That lasts until a leg changes. */
-bool disks_source_is_suspect(const struct context *context);
+/* The legs that have had such an error, so another one may have writes that they lack. That lasts until a leg changes. */
+leg_set_t disks_suspects(const struct context *context);
 
 /* --- where metadata I/O goes --- */
 

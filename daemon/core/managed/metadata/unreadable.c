@@ -36,10 +36,8 @@ static bool heartbeats_will_repair(const struct context *context, const struct e
 /* During a log reconnect only the source has all data (hazard K2). A disk with a write error may have lost its cache. */
 static bool is_dispensable(const struct context *context, unsigned leg)
 {
-	leg_set_t others = disks_serving(context) & ~leg_bit(leg);
+	leg_set_t others = disks_serving(context) & ~leg_bit(leg) & ~disks_suspects(context);
 
-	for (unsigned other = 0; other < LEGS; other++)
-		others &= disks_get(context, other)->write_error_ns != 0 ? ~leg_bit(other) : ALL_LEGS;
 	return others != 0 && !(leg == context->superblock.source && peers_reconnect_open(context->peers));
 }
 

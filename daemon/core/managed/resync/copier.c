@@ -65,7 +65,8 @@ static bool may_copy(const struct copier *copier)
 
 	return context_is_active(context) && !context->superblock.proposal.wanted && !copier->inhibited &&
 	       leg_is_usable(context, 0) && leg_is_usable(context, 1) &&
-	       !change_failure_is_pending(context) && !disks_source_is_suspect(context) &&
+	       !change_failure_is_pending(context) &&
+	       !leg_set_has(disks_suspects(context), context->superblock.source) &&
 	       replica_is_complete(&context->host->replica) && !nodes_self_is_declared_dead(context) &&
 	       !context->area->header.reconnect_open;
 }
