@@ -114,7 +114,6 @@ static void a_restarted_daemon_loses_the_node_that_confirmed_its_epoch(void **st
 	cluster_free(cluster);
 }
 
-/* Its incarnation cannot continue, so it must suspend the mirror, although it can load no table for leg 1. */
 static void a_restarted_daemon_lacks_a_disk_and_its_slot_header(void **state)
 {
 	struct small_cluster *cluster = cluster_active_on(1);
@@ -123,6 +122,24 @@ static void a_restarted_daemon_lacks_a_disk_and_its_slot_header(void **state)
 	node_kill_daemon(cluster, 1);
 	leg_fails(cluster, 1, 1, true);
 	block_becomes_unreadable(cluster, 0, superblock_header_offset(1));
+	node_start(cluster, 1, false);
+	pass_ms(cluster, 1000);
+	assert_int_equal(label_on_disk(cluster, 0).legs[1].state, LEG_OUT);
+	writes(cluster, 1, 5);
+	cluster_free(cluster);
+}
+
+/* Its incarnation cannot continue, so it must suspend the mirror, although it can load no table for leg 1. */
+static void a_restarted_daemon_that_was_declared_dead_lacks_a_disk(void **state)
+{
+	struct small_cluster *cluster = cluster_active_on(2);
+
+	(void)state;
+	node_kill_daemon(cluster, 1);
+	node_is_dead(cluster, 1);
+	pass_ms(cluster, 1000);
+	deactivate(cluster, 2);
+	leg_fails(cluster, 1, 1, true);
 	node_start(cluster, 1, false);
 	pass_ms(cluster, 60000);
 	assert_true(last_plan_of(cluster, 1).suspended);
@@ -168,6 +185,7 @@ int main(void)
 	    cmocka_unit_test(the_command_waits_for_a_node_that_can_neither_vote_nor_stop),
 	    cmocka_unit_test(a_restarted_daemon_loses_the_node_that_confirmed_its_epoch),
 	    cmocka_unit_test(a_restarted_daemon_lacks_a_disk_and_its_slot_header),
+	    cmocka_unit_test(a_restarted_daemon_that_was_declared_dead_lacks_a_disk),
 	    cmocka_unit_test(an_activation_that_lacks_a_disk_steps_back_for_the_command),
 	};
 

@@ -114,24 +114,6 @@ static bool lacks_reconnecting_source(struct sim *sim, unsigned node, unsigned m
 	       !leg_set_has(reached_legs(sim, node, mirror), truth_label(sim, mirror)->source);
 }
 
-/* A restarted daemon has found its slot header unreadable. Only the missing disk could show whether that recorded a reconnect. */
-static bool lacks_own_header(struct sim *sim, unsigned number, unsigned mirror)
-{
-	const struct sim_node *node = &sim->nodes[number];
-
-	for (unsigned leg = 0; leg < LEGS; leg++) {
-		const struct sim_disk *disk = truth_disk(sim, mirror, leg);
-
-		if (reached_legs(sim, number, mirror) == leg_bit(leg) &&
-		    !reaches_all_members(sim, number, mirror) &&
-		    disk->bad_bytes == superblock_header_offset(number) &&
-		    disk->salvaged_ns >= node->started_ns &&
-		    node->devices[mirror].served_ns < node->started_ns)
-			return true;
-	}
-	return false;
-}
-
 static bool waits_for_fencing_by_hand(const struct sim *sim, unsigned node)
 {
 	return !sim->fencing && (unsigned)__builtin_popcount(sim->nodes[node].group) < sim->node_count;
@@ -146,8 +128,7 @@ static bool is_exception(struct sim *sim, unsigned node, unsigned mirror)
 	if (blockers > 0 && !group_can_expel(sim, node, blockers))
 		return true;
 	if (!lacks_proof(sim, node, mirror) && !waits_for_fencing_by_hand(sim, node) &&
-	    !has_only_rebuilding_disk(sim, node, mirror) && !lacks_reconnecting_source(sim, node, mirror) &&
-	    !lacks_own_header(sim, node, mirror))
+	    !has_only_rebuilding_disk(sim, node, mirror) && !lacks_reconnecting_source(sim, node, mirror))
 		return false;
 	status = status_of(sim, node, mirror);
 	return strstr(status.trouble.text, "mirrorlogctl") || strstr(status.trouble.help, "mirrorlogctl");

@@ -394,6 +394,9 @@ static bool cluster_event(struct sim *sim, const char *verb, unsigned first, uns
 	} else if (!strcmp(verb, "expect-one-history")) {
 		if (superblocks_diverge(disk_label(&sim->disks[1]), disk_label(&sim->disks[2])))
 			sim_fail(sim, 3, "split brain");
+	} else if (!strcmp(verb, "expect-in-sync")) {
+		if (truth_label(sim, 0)->legs[first].state != LEG_GOOD)
+			sim_fail(sim, 3, "leg %u is not in sync", first);
 	} else if (!strcmp(verb, "expect-out")) {
 		if (truth_label(sim, 0)->legs[first].state != LEG_OUT)
 			sim_fail(sim, 9, "leg %u is not out", first);

@@ -57,21 +57,12 @@ static void refuse(struct mirror *mirror, const char *why)
 
 /* --- commands --- */
 
-/* The request that waits is a log reconnect, which must be recorded on every disk (hazard K2). */
-static bool stop_lacks_disk(const struct mirror *mirror)
-{
-	const struct context *context = &mirror->context;
-
-	return context_phase(context) == PHASE_HOLDING && mirror_requests(mirror).count > 0 &&
-	       !disks_all_work(context) && !nodes_others_are_running(context);
-}
-
 static bool allow_degraded(struct mirror *mirror, uint64_t command)
 {
 	const struct context *context = &mirror->context;
 	enum phase phase = context_phase(context);
 
-	if ((phase > PHASE_SURVEYING && !degraded_is_needed(context) && !stop_lacks_disk(mirror)) ||
+	if ((phase > PHASE_SURVEYING && !degraded_is_needed(context)) ||
 	    (phase == PHASE_SETTLING && nodes_others_can_serve(context)))
 		return false;
 	lifecycle_answer(mirror, -ECANCELED, "this command was superseded by `activate --degraded`");
@@ -295,11 +286,16 @@ static bool is_admitted(struct mirror *mirror)
 static bool incarnation_continues(const struct context *context, const struct area_header *header)
 {
 	const struct core_config *config = &context->host->config;
+	const struct leg_change *proposal = &context->superblock.proposal;
 
-	return context_devices_exist(context) && !context->was_suspended &&
-	       !peers_unreadable(context->peers, context->node) && header->state == AREA_IN_USE &&
-	       header->machine == config->machine && header->boot == config->boot &&
-	       !peers_adopted(context->peers, context->node);
+	if (!context_devices_exist(context) || context->was_suspended ||
+	    peers_adopted(context->peers, context->node))
+		return false;
+	/* The devices prove what the header said, except for a vote. The pledge covers only votes for a failure. */
+	if (peers_unreadable(context->peers, context->node))
+		return !proposal->wanted || leg_change_is_failure(proposal);
+	return header->state == AREA_IN_USE && header->machine == config->machine &&
+	       header->boot == config->boot;
 }
 
 static bool take_over_slot(struct mirror *mirror)
@@ -309,6 +305,8 @@ static bool take_over_slot(struct mirror *mirror)
 	struct area_header header = context->peers->headers[context->node - 1];
 
 	header.lock = (struct window){0};
+	header.reconnect_open |= peers_unreadable(context->peers, context->node) &&
+				 context_devices_exist(context);
 	/* The node that has recovered this slot has resynced these regions, or has them in its own slot. */
 	if (header.state == AREA_LEFT && peers_adopted(context->peers, context->node))
 		region_set_clear(&own->dirt);
@@ -445,12 +443,6 @@ static bool wait_for_missing_disk(struct mirror *mirror)
 		which = " that other nodes use and this one cannot reach";
 	return lifecycle_wait(mirror, WAIT_OTHER, "waiting for a disk%s. %s", which,
 			      missing_disk_advice(context));
-}
-
-bool activate_await_stop(struct mirror *mirror)
-{
-	return stop_lacks_disk(mirror) ? wait_for_missing_disk(mirror)
-				       : lifecycle_wait(mirror, WAIT_NONE, "%s", "");
 }
 
 /* The legs may differ wherever the previous incarnation has left a write-intent bit. */

@@ -18,9 +18,6 @@ bool activate_found(struct mirror *mirror, const struct found_disk *disks, size_
  */
 bool activate_again(struct mirror *mirror, bool degraded, uint64_t command);
 
-/* The mirror is not suspended yet for its next incarnation. Records a disk that this waits for, and returns false. */
-bool activate_await_stop(struct mirror *mirror);
-
 /* A disk needs a newer release. Refuse the activation, or suspend the mirror for good. */
 bool activate_halt(struct mirror *mirror);
 

@@ -4,7 +4,6 @@
 #include <errno.h>
 #include <syslog.h>
 
-#include "daemon/core/managed/activate.h"
 #include "daemon/core/managed/lifecycle.h"
 #include "daemon/core/managed/metadata/change.h"
 #include "daemon/core/managed/metadata/nodes.h"
@@ -130,7 +129,7 @@ static bool hold(struct mirror *mirror)
 {
 	if (!devices_are_quiesced(&mirror->devices) || !copier_is_idle(&mirror->copier) ||
 	    !slot_recovery_is_idle(&mirror->recovery))
-		return activate_await_stop(mirror);
+		return false;
 	return lifecycle_move(mirror, PHASE_SETTLING);
 }
 

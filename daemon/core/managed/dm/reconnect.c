@@ -4,9 +4,7 @@
 #include <syslog.h>
 
 #include "daemon/core/managed/metadata/change.h"
-#include "daemon/core/managed/metadata/degraded.h"
 #include "daemon/core/managed/metadata/disks.h"
-#include "daemon/core/managed/metadata/nodes.h"
 
 #define HELPER_NS (2 * CORE_NS_PER_S)  /* a table helper that is not blocked has suspended a leg by then */
 #define RESUME_NS (30 * CORE_NS_PER_S) /* a kernel that reconnects has sent RESUME by then */
@@ -83,25 +81,15 @@ static bool leg_is_leaving(const struct context *context)
 	return proposal->wanted && proposal->state == LEG_OUT && disks_can_serve(context);
 }
 
-/* No node can propose the failure before this one has stopped, which needs the reconnect. */
-static bool gives_up_disk_to_stop(const struct context *context)
-{
-	return context_phase(context) == PHASE_HOLDING && degraded_forces(context) &&
-	       !disks_lack_data(context) && !nodes_others_are_running(context);
-}
-
 /* All nodes read the kept legs by now, and the leader does not fail the source while the flag is set there. */
 static bool flag_is_stored(const struct context *context, uint64_t version)
 {
 	leg_set_t lacking = superblock_kept(&context->superblock, &context->superblock.proposal);
 
-	if (gives_up_disk_to_stop(context))
-		lacking = superblock_in_sync(&context->superblock) & disks_working(context);
 	for (unsigned leg = 0; leg < LEGS; leg++)
 		if (context->area->header_stored[leg] >= version)
 			lacking &= ~leg_bit(leg);
-	return area_is_durable(context->area, version) ||
-	       ((leg_is_leaving(context) || gives_up_disk_to_stop(context)) && lacking == 0);
+	return area_is_durable(context->area, version) || (leg_is_leaving(context) && lacking == 0);
 }
 
 /* The flag is stored, and an earlier CTR has been answered under it. */
@@ -122,9 +110,8 @@ bool reconnect_begin(struct reconnect *reconnect, struct table *table, bool help
 		return true;
 	}
 	/* The leg is failed first, unless that waits for the table helper, which may be waiting for this reconnect. */
-	if (!disks_all_work(context) && !gives_up_disk_to_stop(context) &&
-	    !(helper_runs && leg_is_leaving(context) &&
-	      context_is_due(context, change_proposal_ns(context) + HELPER_NS))) {
+	if (!disks_all_work(context) && !(helper_runs && leg_is_leaving(context) &&
+					  context_is_due(context, change_proposal_ns(context) + HELPER_NS))) {
 		*version = 0;
 		reconnect_check(reconnect);
 		return false;
