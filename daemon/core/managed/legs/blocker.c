@@ -6,6 +6,7 @@
 #include "daemon/core/managed/legs/conversion.h"
 #include "daemon/core/managed/legs/rules.h"
 #include "daemon/core/managed/metadata/change.h"
+#include "daemon/core/managed/metadata/departure.h"
 #include "daemon/core/managed/metadata/disks.h"
 #include "daemon/core/managed/metadata/heartbeat.h"
 #include "daemon/core/managed/metadata/nodes.h"
@@ -87,6 +88,14 @@ static bool own_disk_hangs(const struct context *context)
 	return false;
 }
 
+/* An unreadable header does not show whether its node uses the mirror, but an announcement does. */
+static bool is_known_user(const struct context *context, node_id_t node)
+{
+	return !peers_unreadable(context->peers, node) || context_said(context, node) != NULL ||
+	       context->said->heartbeats[node - 1].said.role != HEARTBEAT_INACTIVE ||
+	       departure_is_blocked(&context->host->replica.nodes[node - 1].standing, &context->id);
+}
+
 static bool can_go_on(const struct context *context)
 {
 	return context_is_active(context) && disks_can_serve(context) && !nodes_are_ahead(context);
@@ -140,9 +149,7 @@ void blocker_advance(struct blocker *blocker, node_id_t locked_by)
 
 	if (by_lock)
 		node = locked_by;
-	/* An unreadable header does not show whether its node uses the mirror, but an announcement does. */
-	if (node == NODE_NONE || node == context->node ||
-	    (peers_unreadable(context->peers, node) && !peers_awaits_rewrite(context->peers, node)) ||
+	if (node == NODE_NONE || node == context->node || !is_known_user(context, node) ||
 	    context->host->config.fence_timeout_ns == NEVER_NS || !context->host->quorate ||
 	    !can_go_on(context) || own_disk_hangs(context)) {
 		blocker->node = NODE_NONE;
