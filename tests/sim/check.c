@@ -301,6 +301,7 @@ static bool awaits_slow_rewrite(const struct sim *sim, const struct sim_disk *di
 	return disk->has_bad_block && disk->bad_bytes == superblock_header_offset(node) &&
 	       sim->nodes[node].up &&
 	       (sim->nodes[node].hung_until_ns >= sim->now_ns ||
+		disturbance_of_disk(sim, disk, node, sim->now_ns) ||
 		disturbance_of_daemon(&sim->nodes[node], sim->now_ns));
 }
 
