@@ -330,6 +330,25 @@ static void tool_counts_after_its_node_has_deactivated_and_left_the_group(void *
 	reserve(*state, 1);
 }
 
+static void node_keeps_its_slot_until_its_tool_has_exited(void **state)
+{
+	for (unsigned restarts = 0; restarts <= 1; restarts++) {
+		reserve(*state, 2);
+		if (restarts) {
+			node_kill_daemon(*state, 2);
+			node_start(*state, 2, false);
+			pass_ms(*state, 1000);
+		}
+		deactivate(*state, 2);
+		pass_ms(*state, 20000);
+		assert_int_equal(header_on_disk(*state, 0, 2).state, AREA_IN_USE);
+		tool_runs(*state, 2, false);
+		pass_ms(*state, 3000);
+		assert_int_not_equal(header_on_disk(*state, 0, 2).state, AREA_IN_USE);
+		activate(*state, 2);
+	}
+}
+
 int main(void)
 {
 	const struct CMUnitTest tests[] = {
@@ -354,6 +373,7 @@ int main(void)
 	    TEST(older_member_does_not_delay_a_mirror_of_version_2),
 	    cmocka_unit_test(version_1_with_an_older_member_is_answered_at_once),
 	    TEST(tool_counts_after_its_node_has_deactivated_and_left_the_group),
+	    TEST(node_keeps_its_slot_until_its_tool_has_exited),
 	};
 
 	return cmocka_run_group_tests(tests, NULL, NULL);

@@ -67,11 +67,8 @@ static void advance(struct core *core, struct mirror *mirror)
 	report_check(&core->report, mirror);
 	if (mirror_wake_ns(mirror) < core->wake_ns)
 		core->wake_ns = mirror_wake_ns(mirror);
-	if (context_phase(mirror_context(mirror)) != PHASE_ENDED)
-		return;
-	if (reservation_record(mirror_reservation(mirror)).request != 0)
-		drains_watch_tool(&core->drains, &mirror_context(mirror)->id);
-	mirror_free(mirror);
+	if (context_phase(mirror_context(mirror)) == PHASE_ENDED)
+		mirror_free(mirror);
 }
 
 /* Those that have something to do by now. */
@@ -102,8 +99,7 @@ static void all_advance(struct core *core)
 /* Others must be able to learn of this node's death before a mirror is used. Without the lock it counts as idle. */
 static void fence_hold(struct core *core)
 {
-	if (core->fencing == (!LIST_EMPTY(&core->mirrors) || core->host.heartbeat_writes > 0 ||
-			      drains_need_lock(&core->drains)))
+	if (core->fencing == (!LIST_EMPTY(&core->mirrors) || core->host.heartbeat_writes > 0))
 		return;
 	core->fencing = !core->fencing;
 	(void)effect_add(&core->host.effects, core->fencing ? EFFECT_FENCE_HOLD : EFFECT_FENCE_RELEASE, 0);
@@ -115,11 +111,9 @@ static void fence_hold(struct core *core)
 
 static void on_standing(struct core *core, const struct event *event)
 {
-	for (size_t i = 0; i < event->standing.count; i++) {
+	for (size_t i = 0; i < event->standing.count; i++)
 		mirror_inherit(&core->mirrors, &core->host, ++core->mirror_number,
 			       &event->standing.mirrors[i]);
-		drains_watch_tool(&core->drains, &event->standing.mirrors[i].mirror);
-	}
 	core->host.knows_standing = true;
 	/* Without mirrors the lock of a killed daemon is released. */
 	core->fencing = event->standing.count == 0;

@@ -208,7 +208,8 @@ static bool drop_marks(struct mirror *mirror)
 		lifecycle_answer(mirror, 0, "");
 	}
 	if (!copier_is_idle(&mirror->copier) || !slot_recovery_is_idle(&mirror->recovery) ||
-	    !ballot_is_idle(&mirror->ballot) || awaits_failure(context))
+	    !ballot_is_idle(&mirror->ballot) || awaits_failure(context) ||
+	    reservation_has_tool(&mirror->reservation))
 		return false;
 	if (leaves_disk_behind(mirror) || leaves_proposal_behind(mirror)) {
 		area_add_dirt(area, &area->marks);
@@ -256,7 +257,8 @@ static void answer_without_disks(struct mirror *mirror)
 	const struct context *context = &mirror->context;
 
 	if (context->devices.now == DEVICES_REMOVED &&
-	    (disks_lack_data(context) || awaits_failure(context) || disks_has_conflict(context, 0) ||
+	    (disks_lack_data(context) || awaits_failure(context) ||
+	     reservation_has_tool(&mirror->reservation) || disks_has_conflict(context, 0) ||
 	     disks_has_conflict(context, 1)) &&
 	    context_is_due(context, mirror->lifecycle.retry_ns))
 		lifecycle_answer(mirror, 0, "");

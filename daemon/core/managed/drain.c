@@ -39,31 +39,6 @@ static void add_if_new(struct drains *drains, const struct record_reservation *r
 	LIST_INSERT_HEAD(&drains->list, drain, entry);
 }
 
-void drains_watch_tool(struct drains *drains, const struct uuid *mirror)
-{
-	struct drain *drain = memory_new(sizeof(*drain));
-
-	drain->reply.mirror = *mirror;
-	drain->is_local = true;
-	LIST_INSERT_HEAD(&drains->list, drain, entry);
-}
-
-bool drains_need_lock(const struct drains *drains)
-{
-	const struct drain *drain;
-
-	LIST_FOREACH (drain, &drains->list, entry)
-		if (drain->is_local)
-			return true;
-	return false;
-}
-
-static bool is_over(const struct drain *drain, const struct host *host)
-{
-	return drain->is_local ? drain->reply.state == DRAIN_DONE
-			       : replica_drain_holder(&host->replica, &drain->reply) == NULL;
-}
-
 /* A multipath map without paths queues again once its leg is out, so a late request would hold up every command (hazard K11). */
 static void fail_queued(struct drain *drain, struct host *host, const struct mirror *mirror)
 {
@@ -88,7 +63,7 @@ static uint64_t advance(struct drains *drains, struct drain *drain, struct host 
 
 	if (drain->reply.state == DRAIN_DONE || drain->token != 0)
 		return NEVER_NS;
-	if (mirror != NULL && !drain->is_local)
+	if (mirror != NULL)
 		state = reservation_drain_state(mirror_reservation(mirror), drain->generation);
 	if (state != DRAIN_DONE) {
 		drain->reply.state = state;
@@ -115,7 +90,7 @@ uint64_t drains_advance(struct drains *drains, struct host *host, const struct m
 		uint64_t due_ns = NEVER_NS;
 
 		next = LIST_NEXT(drain, entry);
-		if (is_over(drain, host))
+		if (replica_drain_holder(&host->replica, &drain->reply) == NULL)
 			drain_free(drain);
 		else
 			due_ns = advance(drains, drain, host, mirrors);
@@ -138,10 +113,9 @@ void drains_checked(struct drains *drains, const struct host *host, const struct
 		return;
 	mirror = mirror_by_id(mirrors, &drain->reply.mirror);
 	drain->token = 0;
-	if (!drain->is_local)
-		drain->disk = event->idle.disk;
+	drain->disk = event->idle.disk;
 	drain->poll_ns = backoff_next_ns(&drain->polling_since_ns, host->now_ns, POLL_NS);
-	if (event->idle.has_io && !drain->is_local)
+	if (event->idle.has_io)
 		drain->reply.state = DRAIN_IO;
 	else if (event->idle.tool_runs &&
 		 (mirror == NULL || !reservation_is_awaited(mirror_reservation(mirror))))

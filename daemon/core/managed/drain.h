@@ -15,7 +15,6 @@ struct drain {
 	struct record_drained reply;
 	uint64_t generation;
 	struct uuid target;
-	bool is_local;	/* see drains_watch_tool() */
 	uint32_t token; /* of the EFFECT_CHECK_IDLE in progress; 0: none */
 	uint64_t poll_ns, polling_since_ns;
 	struct device_number disk; /* that had I/O at the last check */
@@ -28,13 +27,6 @@ struct drains {
 };
 
 void drains_fini(struct drains *drains);
-
-/*
- * A mirrorlogctl may outlive its daemon or the activation. Outside the group only the DLM lock shows it, so this node runs a drain for
- * itself, and keeps the lock while drains_need_lock().
- */
-void drains_watch_tool(struct drains *drains, const struct uuid *mirror);
-bool drains_need_lock(const struct drains *drains);
 
 /* Call it after each event. Returns when to call it again at the latest. */
 uint64_t drains_advance(struct drains *drains, struct host *host, const struct mirror_list *mirrors);

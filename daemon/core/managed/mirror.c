@@ -146,6 +146,7 @@ void mirror_inherit(struct mirror_list *list, struct host *host, uint32_t number
 	cleared_read_note(&mirror->context, standing->note);
 	heartbeat_inherit(&mirror->context, standing->receipts);
 	hang_inherit(&mirror->hang, standing->leg_disks);
+	reservation_inherit(&mirror->reservation);
 	/* The slot may still be in use, and leg changes would wait for it. */
 	if (!standing->stands)
 		log_mirror(&mirror->context, LOG_NOTICE,

@@ -221,6 +221,16 @@ static bool serve_command(struct reservation *reservation)
 	return context_is_due(context, reservation->deadline_ns) && answer(reservation, -EBUSY, why);
 }
 
+void reservation_inherit(struct reservation *reservation)
+{
+	reservation->inherits_tool = true;
+}
+
+bool reservation_has_tool(const struct reservation *reservation)
+{
+	return reservation->record.request != 0 || reservation->inherits_tool;
+}
+
 bool reservation_advance(struct reservation *reservation)
 {
 	const struct context *context = reservation->context;
@@ -229,7 +239,7 @@ bool reservation_advance(struct reservation *reservation)
 		return serve_command(reservation);
 	if (!is_held(reservation))
 		reservation->record.request = 0;
-	if (reservation->record.request == 0 || reservation->poll != POLL_NONE ||
+	if (!reservation_has_tool(reservation) || reservation->poll != POLL_NONE ||
 	    !context_is_due(context, reservation->poll_ns))
 		return false;
 	reservation->poll = POLL_PENDING;
@@ -242,6 +252,7 @@ void reservation_polled(struct reservation *reservation, bool tool_runs)
 {
 	if (reservation->poll == POLL_PENDING && !tool_runs)
 		reservation->record.request = 0;
+	reservation->inherits_tool &= tool_runs;
 	reservation->poll = POLL_NONE;
 	reservation->poll_ns = backoff_next_ns(&reservation->polling_since_ns,
 					       reservation->context->host->now_ns, POLL_NS);

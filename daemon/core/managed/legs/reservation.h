@@ -25,6 +25,7 @@ struct reservation {
 	/* The poll for the exit of mirrorlogctl. Another command makes its result obsolete. */
 	enum { POLL_NONE, POLL_PENDING, POLL_OBSOLETE } poll;
 	uint64_t poll_ns, polling_since_ns;
+	bool inherits_tool; /* one that had the reservation under the previous daemon may still run */
 };
 
 /* --- for the leader --- */
@@ -45,6 +46,11 @@ const char *reservation_start(struct reservation *reservation, const struct uuid
 
 /* The mirrorlogctl that has the lock on this node waits for its reservation, so it does not write. */
 bool reservation_is_awaited(const struct reservation *reservation);
+
+void reservation_inherit(struct reservation *reservation);
+
+/* It may be preparing a disk. The node keeps its slot meanwhile, because only that makes other commands wait if the daemon ends. */
+bool reservation_has_tool(const struct reservation *reservation);
 
 bool reservation_advance(struct reservation *reservation);
 void reservation_polled(struct reservation *reservation, bool tool_runs);
