@@ -2,6 +2,8 @@
 /* Resync: window size, rate limit, and regions that cannot be copied yet. */
 #include "tests/scenarios/shared_steps.h"
 
+#include "protocol/heartbeat.h"
+
 static uint32_t window_after_copies(struct small_cluster *cluster, unsigned copies)
 {
 	for (; copies > 0; copies--)
@@ -412,6 +414,31 @@ static void a_lock_that_waits_for_another_is_released_when_resync_must_end(void 
 	cluster_free(cluster);
 }
 
+static void a_stuck_rival_lock_is_polled_rarely(void **state)
+{
+	struct small_cluster *cluster = cluster_new(true);
+	struct area_header rival;
+	uint64_t idle, reads;
+
+	(void)state;
+	for (node_id_t node = 1; node <= 3; node++)
+		activate(cluster, node);
+	writes(cluster, 3, 5);
+	node_kill_daemon(cluster, 3);
+	pass_ms(cluster, 1000);
+	rival = header_on_disk(cluster, 0, 2);
+	rival.lock = (struct window){.first = 5, .count = 1};
+	area_header_encode(&rival, 2, metadata_on_disk(cluster, 0) + superblock_header_offset(2));
+	node_is_dead(cluster, 3);
+	pass_ms(cluster, 4000);
+	idle = 2 * LEGS * 6 / HEARTBEAT_INTERVAL_S;
+	reads = work_of(cluster).effects[EFFECT_READ];
+	pass_ms(cluster, 6000);
+	assert_true(dirty_on_disk(cluster, 0, 1, 5));
+	assert_in_range(work_of(cluster).effects[EFFECT_READ] - reads - idle, 1, 30);
+	cluster_free(cluster);
+}
+
 int main(void)
 {
 	const struct CMUnitTest tests[] = {
@@ -433,6 +460,7 @@ int main(void)
 	    cmocka_unit_test(no_table_is_reloaded_while_a_write_waits_for_a_lock),
 	    cmocka_unit_test(a_blocked_write_polls_slowly_while_the_lock_stays),
 	    cmocka_unit_test(a_lock_that_waits_for_another_is_released_when_resync_must_end),
+	    cmocka_unit_test(a_stuck_rival_lock_is_polled_rarely),
 	};
 
 	return cmocka_run_group_tests(tests, NULL, NULL);

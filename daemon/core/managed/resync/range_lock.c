@@ -61,7 +61,8 @@ void range_lock_acquire(struct range_lock *lock, struct window window, bool read
 {
 	lock->window = window;
 	lock->reads_other_leg = reads_other_leg;
-	lock->rival_waits = 0;
+	/* A rival that has outlasted all attempts is stuck, and gets only one more each time. */
+	lock->rival_waits = lock->rival_waits > RIVAL_WAITS ? RIVAL_WAITS - 1 : 0;
 	store(lock, window);
 	machine_move(&lock->state, LOCK_PERSISTING);
 }
