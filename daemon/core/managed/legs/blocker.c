@@ -61,7 +61,8 @@ static bool lock_blocks(const struct context *context, node_id_t node)
 {
 	return node != NODE_NONE && context->peers->headers[node - 1].lock.count > 0 &&
 	       peers_bar(context->peers, node) && !nodes_is_finished(context, node) &&
-	       heartbeat_count(context, node, context->superblock.source) > 0;
+	       (heartbeat_count(context, node, context->superblock.source) > 0 ||
+		context->host->replica.nodes[node - 1].features.compatible != 0);
 }
 
 static bool heartbeats_have_advanced(const struct blocker *blocker)
