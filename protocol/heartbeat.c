@@ -132,9 +132,10 @@ void heartbeat_encode_placeholder(uint8_t block[BLOCK_BYTES])
 /* A block that could not be read may turn out to be blank. */
 uint64_t heartbeat_name_superblock(const uint8_t *bytes, node_id_t node, const uint8_t block[BLOCK_BYTES])
 {
-	return salvage_is_marker(bytes + heartbeat_block_offset(node, 0) + HEARTBEAT_OFFSET)
-		   ? 0
-		   : superblock_checksum(block);
+	const uint8_t *other = bytes + heartbeat_block_offset(node, 0);
+
+	return is_blank(other) || salvage_is_marker(other + HEARTBEAT_OFFSET) ? 0
+									      : superblock_checksum(block);
 }
 
 /* The write of a first heartbeat has brought its superblock back to a disk that was just zeroed. */

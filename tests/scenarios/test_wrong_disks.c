@@ -560,6 +560,24 @@ static void lone_superblock_beside_a_first_heartbeat_is_stale(void **state)
 	cluster_free(cluster);
 }
 
+static void lost_placeholder_is_not_written_again(void **state)
+{
+	struct small_cluster *cluster = cluster_new(true);
+	uint8_t *sector = metadata_on_disk(cluster, 0) + HEARTBEAT_OFFSET;
+
+	(void)state;
+	writes_wait(cluster, true);
+	command_begins(cluster, 1, &ACTIVATION);
+	assert_memory_equal(sector, "mirrorlogd hold ", SECTOR_TITLE_BYTES);
+	memset(sector, 0, SECTOR_BYTES);
+	writes_wait(cluster, false);
+	assert_int_equal(command_ends(cluster, 1, NULL), 0);
+	memset(sector, 0, SECTOR_BYTES);
+	assert_int_equal(heartbeats_on_disk(cluster, 0).nodes[0].newest.count % BLOCKS_PER_NODE, 1);
+	assert_int_equal(heartbeats_on_disk(cluster, 0).nodes[0].newest.superblock, 0);
+	cluster_free(cluster);
+}
+
 /* Release 0.2 has left the failure of leg 1 open. */
 static void failing_disk_gets_no_first_heartbeat(void **state)
 {
@@ -658,6 +676,7 @@ int main(void)
 	    cmocka_unit_test(new_disk_has_receipts_once_it_is_in_sync),
 	    cmocka_unit_test(first_heartbeat_does_not_revive_a_zeroed_disk),
 	    cmocka_unit_test(lone_superblock_beside_a_first_heartbeat_is_stale),
+	    cmocka_unit_test(lost_placeholder_is_not_written_again),
 	    cmocka_unit_test(failing_disk_gets_no_first_heartbeat),
 	    cmocka_unit_test(each_record_is_in_both_blocks_beside_consecutive_heartbeats),
 	    cmocka_unit_test(activation_is_answered_if_a_disk_is_rejected_meanwhile),

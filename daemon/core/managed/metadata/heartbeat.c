@@ -50,6 +50,7 @@ void heartbeat_disk_opened(const struct context *context, unsigned leg, const st
 	if (!uuid_equal(&cycle->disk.disk, &superblock->legs[superblock->self].disk)) {
 		cycle->own = (struct own_history){0};
 		cycle->write_token = 0;
+		cycle->writes_placeholder = false;
 	}
 	heartbeats_init(&cycle->disk, superblock, bytes);
 	cycle->open = true;
@@ -438,7 +439,7 @@ static void write_heartbeat(const struct context *context, unsigned leg, const u
 		cycle->round_ended = writer->round;
 		return;
 	}
-	if (is_first && heartbeat_needs_placeholder(bytes, context->node)) {
+	if (is_first && !cycle->writes_placeholder && heartbeat_needs_placeholder(bytes, context->node)) {
 		heartbeat_encode_placeholder(write_begin(context, leg, bytes,
 							 heartbeat_block_offset(context->node, 0)));
 		cycle->writes_placeholder = true;
@@ -491,7 +492,8 @@ void heartbeat_write_ended(const struct context *context, uint64_t token, int er
 		return;
 	cycle->write_token = 0;
 	own_blocks_write_ended(context, leg, error);
-	if (cycle->writes_placeholder && error == 0)
+	cycle->writes_placeholder &= error == 0;
+	if (cycle->writes_placeholder)
 		return;
 	cycle->round_ended = cycle->round_writing;
 	if (error != 0) {

@@ -29,7 +29,7 @@ struct leg_cycle {
 
 	bool reading;
 	uint64_t write_token;	 /* of the write in flight; 0: none */
-	bool writes_placeholder; /* that write has no heartbeat */
+	bool writes_placeholder; /* the last write was one, and is not repeated unless it fails */
 	uint64_t begun_ns, retry_ns;
 	uint64_t reads_begun, read_passed, read_required; /* numbers of reads */
 	uint64_t round_writing, round_ended;
