@@ -349,6 +349,21 @@ static void node_keeps_its_slot_until_its_tool_has_exited(void **state)
 	}
 }
 
+static void deactivation_cancels_the_leg_change_of_the_tool_that_it_waits_for(void **state)
+{
+	const struct superblock superblock = label_on_disk(*state, 0);
+	const struct command join = leg_command(1, LEG_BUILDING, &superblock.legs[1].disk);
+
+	reserve(*state, 1);
+	node_kill_daemon(*state, 2);
+	command_begins(*state, 1, &join);
+	pass_ms(*state, 1000);
+	command_begins(*state, 1, &(struct command){.type = COMMAND_DEACTIVATE, .name = MIRROR});
+	pass_ms(*state, 1000);
+	assert_string_equal(last_answer_of(*state, 1), "the mirror was deactivated");
+	assert_int_equal(header_on_disk(*state, 0, 1).state, AREA_IN_USE);
+}
+
 int main(void)
 {
 	const struct CMUnitTest tests[] = {
@@ -374,6 +389,7 @@ int main(void)
 	    cmocka_unit_test(version_1_with_an_older_member_is_answered_at_once),
 	    TEST(tool_counts_after_its_node_has_deactivated_and_left_the_group),
 	    TEST(node_keeps_its_slot_until_its_tool_has_exited),
+	    TEST(deactivation_cancels_the_leg_change_of_the_tool_that_it_waits_for),
 	};
 
 	return cmocka_run_group_tests(tests, NULL, NULL);

@@ -562,19 +562,22 @@ static void lone_superblock_beside_a_first_heartbeat_is_stale(void **state)
 
 static void lost_placeholder_is_not_written_again(void **state)
 {
-	struct small_cluster *cluster = cluster_new(true);
-	uint8_t *sector = metadata_on_disk(cluster, 0) + HEARTBEAT_OFFSET;
+	struct small_cluster *cluster = cluster_active_on(1);
+	const struct superblock superblock = label_on_disk(cluster, 0);
+	uint8_t *blocks = metadata_on_disk(cluster, 0) + HEARTBEAT_NODE_BYTES;
+	const uint8_t *first = blocks + BLOCK_BYTES + HEARTBEAT_OFFSET;
 
 	(void)state;
-	writes_wait(cluster, true);
-	command_begins(cluster, 1, &ACTIVATION);
-	assert_memory_equal(sector, "mirrorlogd hold ", SECTOR_TITLE_BYTES);
-	memset(sector, 0, SECTOR_BYTES);
+	superblock_encode(&superblock, blocks + BLOCK_BYTES);
+	writes_of_node_wait(cluster, 2);
+	command_begins(cluster, 2, &ACTIVATION);
+	assert_memory_equal(blocks + HEARTBEAT_OFFSET, "mirrorlogd hold ", SECTOR_TITLE_BYTES);
+	memset(blocks, 0, BLOCK_BYTES);
 	writes_wait(cluster, false);
-	assert_int_equal(command_ends(cluster, 1, NULL), 0);
-	memset(sector, 0, SECTOR_BYTES);
-	assert_int_equal(heartbeats_on_disk(cluster, 0).nodes[0].newest.count % BLOCKS_PER_NODE, 1);
-	assert_int_equal(heartbeats_on_disk(cluster, 0).nodes[0].newest.superblock, 0);
+	assert_int_equal(command_ends(cluster, 2, NULL), 0);
+	/* It names no superblock, because the other block was still blank. */
+	assert_memory_equal(first, "mirrorlogd beat ", SECTOR_TITLE_BYTES);
+	assert_int_equal(bytes_get_u64(first + 85), 0);
 	cluster_free(cluster);
 }
 

@@ -242,7 +242,7 @@ static bool leave(struct mirror *mirror)
 
 static bool stop(struct mirror *mirror)
 {
-	if (!heartbeat_is_settled(&mirror->context))
+	if (!heartbeat_is_settled(&mirror->context) || reservation_has_tool(&mirror->reservation))
 		return false;
 	grow_cancel(&mirror->grow, DEACTIVATED);
 	change_end(&mirror->context, DEACTIVATED);
@@ -264,12 +264,22 @@ static void answer_without_disks(struct mirror *mirror)
 		lifecycle_answer(mirror, 0, "");
 }
 
+/* The deactivation waits for a mirrorlogctl, which must not wait for its leg change in turn. */
+static void cancel_request_of_tool(const struct context *context)
+{
+	if (change_has_command(context) && change_request(context)->state == LEG_BUILDING &&
+	    !context->superblock.proposal.wanted)
+		change_end(context, DEACTIVATED);
+}
+
 bool deactivate_advance(struct mirror *mirror)
 {
 	if (mirror->lifecycle.abandons)
 		return abandon_devices(mirror);
-	if (context_phase(&mirror->context) > PHASE_REMOVING)
+	if (context_phase(&mirror->context) > PHASE_REMOVING) {
+		cancel_request_of_tool(&mirror->context);
 		answer_without_disks(mirror);
+	}
 	switch (context_phase(&mirror->context)) {
 	case PHASE_REMOVING: return remove_devices(mirror);
 	case PHASE_DROPPING: return drop_marks(mirror);
