@@ -93,10 +93,11 @@ static uint64_t note_label(struct heartbeat_history *history, const struct uuid 
 {
 	if (!uuid_equal(&label->legs[label->self].disk, disk))
 		return 0;
+	if (label->legs[label->self].state == LEG_BUILDING && label->generation > history->last_rebuilding)
+		history->last_rebuilding = label->generation;
 	if (label->generation > history->generation) {
 		history->generation = label->generation;
 		history->era = superblock_era(label);
-		history->rebuilding = label->legs[label->self].state == LEG_BUILDING;
 	}
 	return label->generation;
 }
@@ -212,9 +213,7 @@ static enum disk_fault_kind decode_node(struct heartbeats *heartbeats, node_id_t
 	}
 	history->hidden = salvage_is_marker(bytes + heartbeat_block_offset(1, history->newest.count + 1) +
 					    HEARTBEAT_OFFSET);
-	/* A block is not salvaged while it can hide the newest superblock of version 1. */
-	history->lasting_generation = generation_has_epoch(history->generation) ? lowest
-										: history->generation;
+	history->lasting_generation = lowest;
 	return kind;
 }
 
@@ -234,7 +233,8 @@ void heartbeats_update(struct heartbeats *heartbeats, const uint8_t *bytes, node
 		if (heartbeats->nodes[i].generation > heartbeats->generation) {
 			heartbeats->generation = heartbeats->nodes[i].generation;
 			heartbeats->era = heartbeats->nodes[i].era;
-			heartbeats->rebuilding = heartbeats->nodes[i].rebuilding;
+			heartbeats->rebuilding = heartbeats->nodes[i].last_rebuilding ==
+						 heartbeats->generation;
 		}
 	if (is_reassigned(heartbeats, bytes))
 		heartbeats->fault = heartbeats_fault(heartbeats, DISK_REASSIGNED, 1);
@@ -289,6 +289,21 @@ bool heartbeats_were_erased(const struct heartbeats *heartbeats, node_id_t node,
 	       count <= heartbeats_base(heartbeats);
 }
 
+/* In version 1, the block of the newest superblock is salvaged only if the newest in the other blocks says `building`. */
+static bool can_lose_newest(const struct heartbeats *heartbeats)
+{
+	const struct heartbeat_history *end = heartbeats->nodes + AREAS_MAX;
+	uint64_t last_rebuilding = 0;
+	unsigned newer = 0;
+
+	for (const struct heartbeat_history *node = heartbeats->nodes; node < end; node++)
+		if (node->last_rebuilding > last_rebuilding)
+			last_rebuilding = node->last_rebuilding;
+	for (const struct heartbeat_history *node = heartbeats->nodes; node < end; node++)
+		newer += (node->generation > last_rebuilding) + (node->lasting_generation > last_rebuilding);
+	return generation_has_epoch(heartbeats->generation) || (last_rebuilding != 0 && newer <= 1);
+}
+
 uint64_t heartbeats_lasting_generation(const struct heartbeats *heartbeats)
 {
 	uint64_t generation = 0;
@@ -296,7 +311,7 @@ uint64_t heartbeats_lasting_generation(const struct heartbeats *heartbeats)
 	for (unsigned i = 0; i < AREAS_MAX; i++)
 		if (heartbeats->nodes[i].lasting_generation > generation)
 			generation = heartbeats->nodes[i].lasting_generation;
-	return generation;
+	return can_lose_newest(heartbeats) ? generation : heartbeats->generation;
 }
 
 bool heartbeats_may_hide(const struct heartbeat_history *history, uint64_t count)

@@ -241,6 +241,29 @@ static void version_1_tolerates_any_block_of_a_rebuilding_disk(void **state)
 	}
 }
 
+static void version_1_relies_only_on_a_superblock_that_is_never_salvaged(void **state)
+{
+	static const uint64_t steps = 3;
+	struct heartbeats heartbeats;
+
+	(void)state;
+	for (uint64_t in_sync_from = 1; in_sync_from <= steps + 1; in_sync_from++) {
+		format(1);
+		memset(disk.blocks, 0, SUPERBLOCK_AREA_BYTES);
+		superblock.source = 1;
+		for (uint64_t step = 1; step <= steps; step++) {
+			superblock.generation = step * GENERATION_NODES + 1 + step % 2;
+			superblock.legs[0].state = step < in_sync_from ? LEG_BUILDING : LEG_GOOD;
+			superblock_encode(&superblock, disk.blocks[superblock_block(superblock.generation)]);
+		}
+		heartbeats_init(&heartbeats, &superblock, (uint8_t *)disk.blocks);
+		disk.errors[superblock_block(superblock.generation)] = -EIO;
+		assert_int_equal(salvage(), in_sync_from < steps ? -EIO : 0);
+		assert_int_equal(heartbeats_lasting_generation(&heartbeats) == superblock.generation,
+				 in_sync_from < steps);
+	}
+}
+
 int main(void)
 {
 	const struct CMUnitTest tests[] = {
@@ -254,6 +277,7 @@ int main(void)
 	    cmocka_unit_test(an_unreadable_block_hides_one_heartbeat_and_no_more),
 	    cmocka_unit_test(a_superblock_lasts_once_both_blocks_have_it),
 	    cmocka_unit_test(version_1_tolerates_any_block_of_a_rebuilding_disk),
+	    cmocka_unit_test(version_1_relies_only_on_a_superblock_that_is_never_salvaged),
 	};
 
 	return cmocka_run_group_tests(tests, NULL, NULL);
