@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 #include "daemon/core/managed/legs/error_reload.h"
 
+#include "daemon/core/managed/dm/reconnect.h"
 #include "daemon/core/managed/metadata/disks.h"
 
 #define FAIL_RELOAD_NS	   CORE_NS_PER_S	/* between reloads while all I/O fails */
@@ -14,13 +15,19 @@ static bool metadata_io_fails(const struct context *context)
 	       context->host->now_ns < context->peers->retry_ns;
 }
 
-/* The kernel queues a failed write until the table is reloaded, even if the disk works again. */
+/*
+ * The kernel queues a failed write until the table is reloaded, even if the disk works again. After an interrupted reconnect only
+ * the source is in sync, whatever the superblock says (hazard K2).
+ */
 static bool all_in_sync_legs_fail(const struct error_reload *reload)
 {
 	const struct context *context = reload->context;
+	leg_set_t in_sync = superblock_in_sync(&context->superblock);
 
+	if (reconnect_is_interrupted(reload->devices->reconnect))
+		in_sync = leg_bit(context->superblock.source);
 	for (unsigned leg = 0; leg < LEGS; leg++)
-		if (context->superblock.legs[leg].state == LEG_GOOD && disks_works(context, leg) &&
+		if (leg_set_has(in_sync, leg) && disks_works(context, leg) &&
 		    !devices_leg_fails_writes(reload->devices, leg))
 			return false;
 	return true;
