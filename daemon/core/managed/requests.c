@@ -173,7 +173,10 @@ static bool handle_resume(struct mirror *mirror, const struct queued_request *qu
 	if (table_reconnect_resume(table))
 		reconnect_check(&mirror->reconnect);
 	table_resume(table);
-	io_health_note_requeue(&mirror->io_health, table_is_ending(table));
+	/* In a conversion the new table resumes before the inherited one is suspended (hazard S7). */
+	io_health_note_requeue(&mirror->io_health,
+			       table_is_ending(table) ||
+				   table_is_suspending(tables_inherited(&mirror->tables)));
 	return reply(mirror, &queued->request, 0);
 }
 
