@@ -219,6 +219,10 @@ enum kernel_command_type {
 int kernel_command(struct kernel *kernel, unsigned device, enum kernel_command_type type,
 		   const struct kernel_table *table, uint64_t id);
 
+/* The status command with this id continues without an output, and another may begin. Returns false if it does not run, or if an
+ * abandoned one still does. */
+bool kernel_abandon_status(struct kernel *kernel, unsigned device, uint64_t id);
+
 /* A signal for the command of a route. If its suspend is waiting for I/O, it fails with -EINTR. */
 void kernel_interrupt(struct kernel *kernel, unsigned device);
 

@@ -349,10 +349,15 @@ static enum step step_suspended(struct kernel *kernel, struct device *device)
 	}
 }
 
+static bool status_is_read(const struct device *device)
+{
+	return device->statuses[0].busy || device->statuses[1].busy;
+}
+
 /* dm_swap_table(): waits for whoever reads the status of the old table. */
 static enum step step_swap(struct kernel *kernel, struct device *device)
 {
-	if ((device->inactive || device->route.has_inactive) && device->status.busy)
+	if ((device->inactive || device->route.has_inactive) && status_is_read(device))
 		return STEP_SWAP;
 	if (device->route.has_inactive) {
 		device->command.destroying = device->live;
@@ -403,7 +408,7 @@ static enum step step_destroy_worker(struct kernel *kernel, struct device *devic
 
 	(void)kernel;
 	if (table->worker.passes_done < device->command.pass_target || table->worker.wake ||
-	    table->worker.phase != WORKER_IDLE || device->status.busy)
+	    table->worker.phase != WORKER_IDLE || status_is_read(device))
 		return STEP_DESTROY_WORKER;
 	return STEP_DESTROY_FLUSH;
 }
@@ -514,9 +519,9 @@ static void status_print(const struct status_command *status, int error, char *t
 		 error ? "userspace 1 COM_FAILURE" : (const char *)status->call.reply);
 }
 
-static bool status_run(struct kernel *kernel, unsigned number)
+static bool status_run(struct kernel *kernel, unsigned number, unsigned index)
 {
-	struct status_command *status = &kernel->devices[number].status;
+	struct status_command *status = &kernel->devices[number].statuses[index];
 	struct table *table = status->table;
 	bool moved = false;
 	int error = 0;
@@ -535,6 +540,9 @@ static bool status_run(struct kernel *kernel, unsigned number)
 			      &error))
 			return moved;
 	}
+	status->busy = false;
+	if (index != kernel->devices[number].asked)
+		return true;
 	struct kernel_output *out = kernel_emit(kernel, KERNEL_COMMAND_DONE, number, table ? table->luid : 0);
 	out->command.id = status->id;
 	out->command.error = 0;
@@ -542,14 +550,14 @@ static bool status_run(struct kernel *kernel, unsigned number)
 	status->call.reply[CALL_REPLY_BYTES - 1] = '\0';
 	if (table)
 		status_print(status, error, out->command.text, sizeof(out->command.text));
-	status->busy = false;
 	return true;
 }
 
 bool device_run(struct kernel *kernel, unsigned number)
 {
-	bool moved = status_run(kernel, number);
+	bool moved = status_run(kernel, number, 0);
 
+	moved |= status_run(kernel, number, 1);
 	return command_run(kernel, number) || moved;
 }
 
@@ -649,12 +657,14 @@ int kernel_command(struct kernel *kernel, unsigned number, enum kernel_command_t
 		return -ENODEV;
 	device = &kernel->devices[number];
 	if (type == KERNEL_STATUS || type == KERNEL_STATUS_INACTIVE) {
-		if (device->status.busy || device->command.type == KERNEL_REMOVE)
+		struct status_command *status = &device->statuses[device->asked];
+
+		if (status->busy || device->command.type == KERNEL_REMOVE)
 			return -EBUSY;
-		device->status.busy = true;
-		device->status.counted = false;
-		device->status.id = id;
-		device->status.table = type == KERNEL_STATUS ? device->live : device->inactive;
+		status->busy = true;
+		status->counted = false;
+		status->id = id;
+		status->table = type == KERNEL_STATUS ? device->live : device->inactive;
 		kernel->runnable = true;
 		return 0;
 	}
@@ -668,6 +678,17 @@ int kernel_command(struct kernel *kernel, unsigned number, enum kernel_command_t
 	device->command.error = 0;
 	kernel->runnable = true;
 	return 0;
+}
+
+bool kernel_abandon_status(struct kernel *kernel, unsigned number, uint64_t id)
+{
+	struct device *device = &kernel->devices[number];
+	const struct status_command *status = &device->statuses[device->asked];
+
+	if (!status->busy || status->id != id || device->statuses[1 - device->asked].busy)
+		return false;
+	device->asked = 1 - device->asked;
+	return true;
 }
 
 int kernel_submit(struct kernel *kernel, unsigned number, const struct kernel_bio *user)

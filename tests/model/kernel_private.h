@@ -298,7 +298,8 @@ struct device {
 	struct linear linear;
 	struct route route;
 	struct command command;
-	struct status_command status;
+	struct status_command statuses[2];
+	unsigned asked; /* index of the one that kernel_command() uses; the other has lost its caller */
 };
 
 struct kernel {

@@ -724,9 +724,16 @@ void tables_hand_over(struct sim *sim, unsigned number)
 
 void tables_daemon_dies(struct sim *sim, unsigned number)
 {
-	for (unsigned i = 0; i < sim->mirror_count; i++) {
-		sim->nodes[number].devices[i].health_count = 0;
-		sim->nodes[number].devices[i].watched = false;
+	struct sim_node *node = &sim->nodes[number];
+
+	for (struct sim_device *device = node->devices; device < node->devices + sim->mirror_count;
+	     device++) {
+		device->health_count = 0;
+		device->watched = false;
+		/* The next daemon has helpers of its own, which do not wait for a question of this one. */
+		if (device->asking && writer_of(node, device) >= 0)
+			device->asking = !kernel_abandon_status(node->kernel,
+								(unsigned)writer_of(node, device), ID_STATUS);
 	}
 }
 
