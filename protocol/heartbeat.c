@@ -306,7 +306,8 @@ static bool can_lose_newest(const struct heartbeats *heartbeats)
 
 uint64_t heartbeats_lasting_generation(const struct heartbeats *heartbeats)
 {
-	uint64_t generation = 0;
+	/* The block of a disk's only superblock is not salvaged, so version 1 keeps at least the lowest generation. */
+	uint64_t generation = heartbeats->generation != 0 && !generation_has_epoch(heartbeats->generation);
 
 	for (unsigned i = 0; i < AREAS_MAX; i++)
 		if (heartbeats->nodes[i].lasting_generation > generation)
