@@ -126,8 +126,9 @@ bool heartbeat_needs_placeholder(const uint8_t *bytes, node_id_t node)
 
 void heartbeat_encode_placeholder(uint8_t block[BLOCK_BYTES])
 {
-	memset(block + HEARTBEAT_OFFSET, 0, SECTOR_BYTES);
-	memcpy(block + HEARTBEAT_OFFSET, PLACEHOLDER_TITLE, SECTOR_TITLE_BYTES);
+	static const char sector[SECTOR_BYTES] = PLACEHOLDER_TITLE;
+
+	memcpy(block + HEARTBEAT_OFFSET, sector, SECTOR_BYTES);
 }
 
 /* A block that could not be read may turn out to be blank. */

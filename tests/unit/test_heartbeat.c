@@ -446,7 +446,7 @@ static void lone_first_heartbeat_survives_what_happens_to_its_other_block(void *
 	/* An unreadable block becomes readable again. */
 	(void)create_mirror(state);
 	superblock_encode(&legs[0].label, even + BLOCK_BYTES);
-	memcpy(even + HEARTBEAT_OFFSET, "mirrorlogd lost ", SECTOR_TITLE_BYTES);
+	memcpy(even + HEARTBEAT_OFFSET, "mirrorlogd lost ", SECTOR_TITLE_BYTES + 1);
 	(void)write_first_heartbeat(&legs[0]);
 	memset(even, 0, BLOCK_BYTES);
 	assert_int_equal(judge(0), DISK_INTACT);

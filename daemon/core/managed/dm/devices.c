@@ -166,6 +166,11 @@ void devices_stop_inherited(struct devices *devices)
 		devices->stop = STOP_PENDING;
 }
 
+bool devices_reconnect_is_interrupted(const struct devices *devices)
+{
+	return reconnect_is_interrupted(devices->reconnect);
+}
+
 bool devices_are_stopped(const struct devices *devices)
 {
 	return devices->plan.stop && context_devices_exist(devices->context);

@@ -69,6 +69,7 @@ const char *devices_error_text(const struct devices *devices);
 /* Reload the mirror's table. With `fail_queued`, the writes that the old table has queued fail. */
 void devices_reload(struct devices *devices, bool fail_queued);
 bool devices_reload_is_pending(const struct devices *devices);
+bool devices_reconnect_is_interrupted(const struct devices *devices);
 uint64_t devices_reloaded_ns(const struct devices *devices);
 
 /* Reads do not wait for the daemon. So if it cannot vouch for the disks of inherited devices, it suspends their legs. */

@@ -1,7 +1,6 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 #include "daemon/core/managed/legs/error_reload.h"
 
-#include "daemon/core/managed/dm/reconnect.h"
 #include "daemon/core/managed/metadata/disks.h"
 
 #define FAIL_RELOAD_NS	   CORE_NS_PER_S	/* between reloads while all I/O fails */
@@ -24,7 +23,7 @@ static bool all_in_sync_legs_fail(const struct error_reload *reload)
 	const struct context *context = reload->context;
 	leg_set_t in_sync = superblock_in_sync(&context->superblock);
 
-	if (reconnect_is_interrupted(reload->devices->reconnect))
+	if (devices_reconnect_is_interrupted(reload->devices))
 		in_sync = leg_bit(context->superblock.source);
 	for (unsigned leg = 0; leg < LEGS; leg++)
 		if (leg_set_has(in_sync, leg) && disks_works(context, leg) &&
