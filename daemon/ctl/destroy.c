@@ -17,12 +17,15 @@ static bool disks_claim(const struct arguments *arguments, const struct found_di
 			continue;
 		if (!disk_look(&disks[i], disk->path, arguments->disks_dir != NULL) || !disk_claim(&disks[i]))
 			return false;
-		if (!disks[i].reused)
-			continue;
-		(void)complain("%s is left as it is: it holds %s", disk->path, disks[i].content);
-		disk_close(&disks[i]);
+		if (disks[i].reused)
+			(void)complain("%s is left as it is: it holds %s", disk->path, disks[i].content);
 	}
 	return true;
+}
+
+static bool is_left_alone(const struct disk *disk)
+{
+	return disk->fd < 0 || disk->reused;
 }
 
 /* First the labels: after a crash there is no mirror, or one that lacks a disk. */
@@ -31,9 +34,11 @@ static bool disks_clear(const struct found_disks *found, const struct disk *disk
 	bool good = true;
 
 	for (size_t i = 0; i < found->count; i++)
-		good = (disks[i].fd < 0 || metadata_clear_label(&disks[i])) && good;
+		good = (is_left_alone(&disks[i]) || metadata_clear_label(&disks[i])) && good;
 	for (size_t i = 0; i < found->count; i++)
-		good = (disks[i].fd < 0 || metadata_clear_areas(&disks[i], &found->items[i].label)) && good;
+		good = (is_left_alone(&disks[i]) ||
+			metadata_clear_areas(&disks[i], &found->items[i].label)) &&
+		       good;
 	return good;
 }
 
