@@ -28,6 +28,33 @@ static bool is_left_alone(const struct disk *disk)
 	return disk->fd < 0 || disk->reused;
 }
 
+/* The other use of a disk may have overwritten its slot headers, so those of the other members count then. */
+static bool disks_are_unused(const struct found_disks *found, const struct mirror_disks *mirror,
+			     const struct disk *disks)
+{
+	const struct disk *current = &disks[mirror->current - found->items];
+
+	if (!metadata_is_unused(found, current->fd, mirror->current))
+		return false;
+	for (unsigned leg = 0; leg < LEGS && current->reused; leg++) {
+		const struct labelled_disk *member = mirror->legs[leg];
+
+		if (member != NULL && mirror->current->label.legs[leg].state != LEG_OUT &&
+		    !metadata_is_unused(found, disks[member - found->items].fd, member))
+			return false;
+	}
+	return true;
+}
+
+static bool has_disk_to_clear(const struct found_disks *found, const struct disk *disks, const char *name)
+{
+	for (size_t i = 0; i < found->count; i++)
+		if (!is_left_alone(&disks[i]))
+			return true;
+	(void)complain("all disks of %s have another use now, so nothing was changed", name);
+	return false;
+}
+
 /* First the labels: after a crash there is no mirror, or one that lacks a disk. */
 static bool disks_clear(const struct found_disks *found, const struct disk *disks)
 {
@@ -55,9 +82,8 @@ static bool mirror_destroy(const struct arguments *arguments, const struct found
 		disks[i].fd = -1;
 	/* First who uses it: a disk in use has a less helpful reason. */
 	good = metadata_disk_is_free(found, mirror->current->path) &&
-	       disks_claim(arguments, found, label, disks) &&
-	       metadata_is_unused(found, disks[mirror->current - found->items].fd, mirror->current) &&
-	       disks_clear(found, disks);
+	       disks_claim(arguments, found, label, disks) && has_disk_to_clear(found, disks, label->name) &&
+	       disks_are_unused(found, mirror, disks) && disks_clear(found, disks);
 	for (size_t i = 0; i < found->count; i++)
 		disk_close(&disks[i]);
 	free(disks);
