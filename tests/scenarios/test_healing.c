@@ -291,6 +291,22 @@ static void attempt_that_hangs_is_stopped(void **state)
 	cluster_free(cluster);
 }
 
+static void outdated_slot_headers_do_not_hide_a_healing_node(void **state)
+{
+	struct small_cluster *cluster = cluster_with(30, 0);
+
+	(void)state;
+	deactivate(cluster, 1);
+	disk_fails_for(cluster, NODE_NONE);
+	headers_wait(cluster, 2);
+	activate(cluster, 1);
+	(void)seconds_until_attempt(cluster, 1);
+	members_are(cluster, 2 | 4);
+	pass_ms(cluster, 10000);
+	assert_int_equal(attempts(cluster), 1);
+	cluster_free(cluster);
+}
+
 int main(void)
 {
 	const struct CMUnitTest tests[] = {
@@ -308,6 +324,7 @@ int main(void)
 	    cmocka_unit_test(attempt_that_hangs_is_stopped),
 	    cmocka_unit_test(unused_spare_that_is_seen_twice_does_not_prevent_the_activation),
 	    cmocka_unit_test(older_daemon_prevents_settings_and_healing),
+	    cmocka_unit_test(outdated_slot_headers_do_not_hide_a_healing_node),
 	};
 
 	return cmocka_run_group_tests(tests, NULL, NULL);

@@ -47,7 +47,7 @@ struct heal {
 	struct visibility *visibility;
 	struct machine state;
 	enum heal_method method;
-	uint64_t token, deadline_ns;
+	uint64_t token, deadline_ns, headers_ticket;
 	struct outage outage;
 };
 
@@ -171,8 +171,10 @@ static bool watch(struct heal *heal)
 	if (probe(heal))
 		return true;
 	for (heal->method = HEAL_RE_ADD; heal->method < HEAL_METHODS_END; heal->method++)
-		if (is_due(heal, heal->method))
+		if (is_due(heal, heal->method)) {
+			heal->headers_ticket = peers_ask(context->peers);
 			return move(heal, HEAL_CLAIMING);
+		}
 	return false;
 }
 
@@ -186,7 +188,8 @@ static bool start(struct heal *heal)
 
 	if (verdict == CLAIM_LOST || !may_heal(heal) || !is_due(heal, heal->method))
 		return move(heal, HEAL_IDLE);
-	if (verdict == CLAIM_PENDING)
+	/* Older slot headers may not show a node that has activated the mirror and is unreachable now. */
+	if (verdict == CLAIM_PENDING || !peers_answered(context->peers, heal->headers_ticket))
 		return false;
 	log_mirror(context, LOG_NOTICE,
 		   heal->method == HEAL_RE_ADD ? "all nodes reach the disk of leg %u again: re-adding it"
