@@ -168,6 +168,30 @@ static void source_that_was_lost_in_a_reconnect_can_be_given_up_after_a_reboot(v
 	give_up_source(cluster);
 }
 
+static void write_that_fails_on_the_source_is_retried_after_an_interrupted_reconnect(void **state)
+{
+	struct small_cluster *cluster = cluster_new(true);
+	luid_t table;
+
+	(void)state;
+	activate(cluster, 1);
+	activate(cluster, 2);
+	table_begins_to_reconnect(cluster, 1);
+	node_kill_daemon(cluster, 1);
+	members_are(cluster, 2 | 4);
+	node_kill_daemon(cluster, 2);
+	node_kill_daemon(cluster, 3);
+	node_start(cluster, 1, false); /* without quorum the other leg stays in sync */
+	pass_ms(cluster, 3000);
+	assert_true(header_on_disk(cluster, 0, 1).reconnect_open);
+	table = table_of(cluster, 1);
+	write_fails(cluster, 1, 0);
+	pass_ms(cluster, 3000);
+	assert_int_not_equal(table_of(cluster, 1), table);
+	assert_int_equal(errors_of_writers(cluster, 1), 0);
+	cluster_free(cluster);
+}
+
 int main(void)
 {
 	const struct CMUnitTest tests[] = {
@@ -179,6 +203,7 @@ int main(void)
 	    cmocka_unit_test(repeated_ctr_is_answered_while_the_source_has_failed),
 	    cmocka_unit_test(source_that_is_lost_in_a_reconnect_can_be_given_up),
 	    cmocka_unit_test(source_that_was_lost_in_a_reconnect_can_be_given_up_after_a_reboot),
+	    cmocka_unit_test(write_that_fails_on_the_source_is_retried_after_an_interrupted_reconnect),
 	};
 
 	return cmocka_run_group_tests(tests, NULL, NULL);

@@ -14,22 +14,24 @@ static bool metadata_io_fails(const struct context *context)
 	       context->host->now_ns < context->peers->retry_ns;
 }
 
-/*
- * The kernel queues a failed write until the table is reloaded, even if the disk works again. After an interrupted reconnect only
- * the source is in sync, whatever the superblock says (hazard K2).
- */
+/* The kernel queues a failed write until the table is reloaded, even if the disk works again. */
 static bool all_in_sync_legs_fail(const struct error_reload *reload)
 {
 	const struct context *context = reload->context;
 	leg_set_t in_sync = superblock_in_sync(&context->superblock);
 
-	if (devices_reconnect_is_interrupted(reload->devices))
-		in_sync = leg_bit(context->superblock.source);
 	for (unsigned leg = 0; leg < LEGS; leg++)
 		if (leg_set_has(in_sync, leg) && disks_works(context, leg) &&
 		    !devices_leg_fails_writes(reload->devices, leg))
 			return false;
 	return true;
+}
+
+/* After an interrupted reconnect the source cannot be failed (hazard K2). Only a reload retries the writes that have failed there. */
+static bool source_holds_writes(const struct error_reload *reload)
+{
+	return devices_reconnect_is_interrupted(reload->devices) &&
+	       devices_leg_fails_writes(reload->devices, reload->context->superblock.source);
 }
 
 /* A reload that is in progress discards the status, so a new error counts even then. */
@@ -78,6 +80,8 @@ bool error_reload_advance(struct error_reload *reload, bool requests_wait)
 	writes_fail &= all_in_sync_legs_fail(reload);
 	if (writes_fail || !can_read(reload))
 		pause_ns = !writes_fail && disks_all_work(context) ? SECTOR_RELOAD_NS : FAIL_RELOAD_NS;
+	else if (source_holds_writes(reload))
+		pause_ns = FAIL_RELOAD_NS;
 	else if (devices_reads_are_diverted(devices) && !repairs)
 		pause_ns = DIVERTED_RELOAD_NS;
 	else
