@@ -65,12 +65,13 @@ static bool lock_blocks(const struct context *context, node_id_t node)
 		context->host->replica.nodes[node - 1].features.compatible != 0);
 }
 
+/* A disk that this node has closed says nothing against the other node. */
 static bool heartbeats_have_advanced(const struct blocker *blocker)
 {
 	const struct context *context = blocker->context;
 
 	for (unsigned leg = 0; leg < LEGS; leg++)
-		if (context->superblock.legs[leg].state != LEG_OUT &&
+		if (context->superblock.legs[leg].state != LEG_OUT && heartbeat_disk(context, leg) != NULL &&
 		    heartbeat_count(context, blocker->node, leg) == blocker->heartbeats[leg])
 			return false;
 	return true;
