@@ -364,6 +364,20 @@ static void deactivation_cancels_the_leg_change_of_the_tool_that_it_waits_for(vo
 	assert_int_equal(header_on_disk(*state, 0, 1).state, AREA_IN_USE);
 }
 
+static void tool_does_not_hold_up_the_answer_to_a_cancelled_activation(void **state)
+{
+	reserve(*state, 2);
+	deactivate(*state, 2);
+	node_kill_daemon(*state, 1);
+	node_kill_daemon(*state, 2);
+	node_kill_daemon(*state, 3);
+	node_start(*state, 2, false); /* without quorum its activation waits */
+	pass_ms(*state, 1000);
+	command_begins(*state, 2, &(struct command){.type = COMMAND_DEACTIVATE, .name = MIRROR});
+	assert_int_equal(command_ends(*state, 2, NULL), 0);
+	assert_int_equal(header_on_disk(*state, 0, 2).state, AREA_IN_USE);
+}
+
 int main(void)
 {
 	const struct CMUnitTest tests[] = {
@@ -390,6 +404,7 @@ int main(void)
 	    TEST(tool_counts_after_its_node_has_deactivated_and_left_the_group),
 	    TEST(node_keeps_its_slot_until_its_tool_has_exited),
 	    TEST(deactivation_cancels_the_leg_change_of_the_tool_that_it_waits_for),
+	    TEST(tool_does_not_hold_up_the_answer_to_a_cancelled_activation),
 	};
 
 	return cmocka_run_group_tests(tests, NULL, NULL);

@@ -255,11 +255,11 @@ static bool stop(struct mirror *mirror)
 static void answer_without_disks(struct mirror *mirror)
 {
 	const struct context *context = &mirror->context;
+	bool awaits_disk = context->devices.now == DEVICES_REMOVED &&
+			   (disks_lack_data(context) || awaits_failure(context) ||
+			    disks_has_conflict(context, 0) || disks_has_conflict(context, 1));
 
-	if (context->devices.now == DEVICES_REMOVED &&
-	    (disks_lack_data(context) || awaits_failure(context) ||
-	     reservation_has_tool(&mirror->reservation) || disks_has_conflict(context, 0) ||
-	     disks_has_conflict(context, 1)) &&
+	if ((awaits_disk || reservation_has_tool(&mirror->reservation)) &&
 	    context_is_due(context, mirror->lifecycle.retry_ns))
 		lifecycle_answer(mirror, 0, "");
 }
