@@ -528,6 +528,7 @@ bool mirror_handle_request(struct mirror *mirror, const struct ulog_request *req
 void mirror_handle_tables(struct mirror *mirror, const struct event *event)
 {
 	devices_applied(&mirror->devices, event->tables.error, event->tables.text);
+	io_health_plan_ended(&mirror->io_health);
 }
 
 void mirror_distrust_tables(struct mirror *mirror)

@@ -48,6 +48,11 @@ void io_health_note_requeue(struct io_health *health, bool is_ending)
 	health->suspending = is_ending;
 }
 
+void io_health_plan_ended(struct io_health *health)
+{
+	health->suspending = false;
+}
+
 bool io_health_is_suspended(const struct io_health *health)
 {
 	return health->mirror.blocked;
