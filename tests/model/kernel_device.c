@@ -314,10 +314,16 @@ static enum step step_worker_idle(struct kernel *kernel, struct device *device)
 	return STEP_WAIT_IO;
 }
 
+static bool status_is_read(const struct device *device)
+{
+	return device->statuses[0].busy || device->statuses[1].busy;
+}
+
+/* __dm_suspend(): synchronize_srcu() waits for whoever reads the status. */
 static enum step step_wait_io(struct kernel *kernel, struct device *device)
 {
 	(void)kernel;
-	if (device->bios_mapped)
+	if (device->bios_mapped || status_is_read(device))
 		return STEP_WAIT_IO;
 	device->suspended = true;
 	device->noflush = false;
@@ -347,11 +353,6 @@ static enum step step_suspended(struct kernel *kernel, struct device *device)
 	case KERNEL_REMOVE: return STEP_DESTROYED; /* picks the first table to destroy */
 	default: return STEP_DONE;
 	}
-}
-
-static bool status_is_read(const struct device *device)
-{
-	return device->statuses[0].busy || device->statuses[1].busy;
 }
 
 /* dm_swap_table(): waits for whoever reads the status of the old table. */

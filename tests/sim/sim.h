@@ -314,6 +314,7 @@ struct sim_device {
 	uint64_t health[SIM_QUESTIONS];
 	unsigned health_count;
 	bool watched, asking;
+	struct mirror_health letters; /* of the status command that runs */
 	uint64_t health_channel_ns; /* no answer is older than the one before; see daemon/port/dm/health.c */
 	struct healer_run healer;
 	struct tool tool;

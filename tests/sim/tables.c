@@ -453,6 +453,20 @@ static bool has_name(const struct sim_node *node, const struct sim_device *devic
 }
 
 /* A status that cannot be asked for now is tried again after the next command. */
+static void read_leg_letters(const struct sim_node *node, struct sim_device *device)
+{
+	struct kernel_device info;
+
+	device->letters = (struct mirror_health){0};
+	if (!kernel_device_info(node->kernel, (unsigned)writer_of(node, device), &info) && info.live) {
+		bool leg0_first = info.legs[0] == (unsigned)device->legs[0];
+
+		device->letters.legs[0] = info.leg_status[leg0_first ? 0 : 1];
+		device->letters.legs[1] = info.leg_status[leg0_first ? 1 : 0];
+	}
+}
+
+/* The kernel takes the letters before it sends its log requests, so they can be outdated when the command ends. */
 static void health_ask(struct sim *sim, struct sim_node *node, unsigned mirror)
 {
 	struct sim_device *device = &node->devices[mirror];
@@ -464,6 +478,7 @@ static void health_ask(struct sim *sim, struct sim_node *node, unsigned mirror)
 	} else if (!kernel_command(node->kernel, (unsigned)writer_of(node, device), KERNEL_STATUS, NULL,
 				   ID_STATUS)) {
 		device->asking = true;
+		read_leg_letters(node, device);
 		host_kernel_soon(sim, node->id);
 	}
 }
@@ -523,12 +538,8 @@ static void health_done(struct sim *sim, struct sim_node *node, unsigned mirror)
 	device->asking = false;
 	if (!device->health_count)
 		return; /* of a daemon that has died */
-	if (has_name(node, device) &&
-	    !kernel_device_info(node->kernel, (unsigned)writer_of(node, device), &info) && info.live) {
-		bool leg0_first = info.legs[0] == (unsigned)device->legs[0];
-
-		letters.legs[0] = info.leg_status[leg0_first ? 0 : 1];
-		letters.legs[1] = info.leg_status[leg0_first ? 1 : 0];
+	if (has_name(node, device) && device->letters.legs[0] != 0) {
+		letters = device->letters;
 		if (device->reader >= 0 && !kernel_device_info(node->kernel, (unsigned)device->reader, &info))
 			memcpy(letters.reader, info.leg_status, LEGS);
 	}
