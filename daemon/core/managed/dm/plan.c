@@ -15,6 +15,14 @@ bool plan_matches_leg(const struct context *context, const struct table_plan *ap
 	       applied->legs[leg].state == context->superblock.legs[leg].state;
 }
 
+/* A later ballot may adopt the value of that round without asking again. */
+static bool has_voted_in_epoch(const struct context *context)
+{
+	uint64_t vote = context->area->header.vote;
+
+	return generation_has_epoch(vote) && context_shares_epoch(context, vote);
+}
+
 /*
  * The leg of a proposal is suspended. Before it joins or becomes in sync, it gets the table of the current superblock, and the
  * mirror is reloaded (hazards K5 and K9).
@@ -40,7 +48,7 @@ static bool suspends_leg(const struct context *context, const struct table_plan 
 	if (leg == context->superblock.source && context->area->header.reconnect_open &&
 	    leg_set_has(pledge_legs(context), leg) && !degraded_forces(context))
 		return false;
-	return plan_matches_leg(context, applied, leg) ||
+	return plan_matches_leg(context, applied, leg) || has_voted_in_epoch(context) ||
 	       (proposal->state == LEG_OUT &&
 		(context_devices_are_known(context) || last_failed || disks_get(context, leg)->handle == 0));
 }
