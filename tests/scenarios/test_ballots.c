@@ -1070,6 +1070,26 @@ static void a_node_that_has_voted_and_reaches_all_disks_does_not_stop(void **sta
 	cluster_free(cluster);
 }
 
+/* Node 2 hears of the ballot, but cannot read its proposal. */
+static void a_node_that_knows_of_a_lost_cache_objects_after_it_has_lost_that_disk(void **state)
+{
+	struct small_cluster *cluster = cluster_of(2);
+
+	(void)state;
+	members_are(cluster, 5);
+	health_is(cluster, 2, "AD");
+	pass_ms(cluster, 3000);
+	leg_fails(cluster, 1, 2, true);
+	leg_fails(cluster, 0, 1, true);
+	pass_ms(cluster, 3000);
+	assert_int_equal(generation_kept(header_on_disk(cluster, 1, 1).vote), leg_bit(1));
+	members_are(cluster, 7);
+	pass_ms(cluster, 30000);
+	assert_int_equal(state_on(cluster, 1, 0), LEG_GOOD);
+	assert_int_equal(state_on(cluster, 0, 1), LEG_OUT);
+	cluster_free(cluster);
+}
+
 int main(void)
 {
 	const struct CMUnitTest tests[] = {
@@ -1117,6 +1137,7 @@ int main(void)
 	    cmocka_unit_test(a_node_that_never_became_active_leaves_an_open_proposal_behind),
 	    cmocka_unit_test(an_activation_ends_if_it_cannot_read_its_slot),
 	    cmocka_unit_test(a_node_that_has_voted_and_reaches_all_disks_does_not_stop),
+	    cmocka_unit_test(a_node_that_knows_of_a_lost_cache_objects_after_it_has_lost_that_disk),
 	};
 
 	return cmocka_run_group_tests(tests, NULL, NULL);

@@ -377,7 +377,7 @@ static const struct leg_change *urgent_failure(const struct leader *leader)
 	const struct superblock *wanted = ballot_wanted(leader->ballot);
 
 	if ((wanted != NULL && leg_change_is_failure(&wanted->proposal)) ||
-	    leg_change_is_failure(&context->superblock.proposal))
+	    leg_change_is_failure(&context->superblock.proposal) || objects(leader))
 		return NULL;
 	return survivor_choose_failure(leader->survivor);
 }
@@ -426,7 +426,7 @@ bool leg_leader_advance(struct leader *leader)
 		ballot_abandon(leader->ballot);
 	if (!ballot_is_idle(leader->ballot))
 		return ballot_is_collecting(leader->ballot) && collect(leader);
-	if (context->superblock.proposal.wanted)
+	if (context->superblock.proposal.wanted || objects(leader))
 		return take_over(leader);
 	if (!context->participates || rules_failing_legs(context) != 0)
 		return false;

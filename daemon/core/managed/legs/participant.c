@@ -124,16 +124,13 @@ static bool disks_are_flushed(struct participant *participant)
 	return false;
 }
 
-/* This node follows that ballot, or cannot because it has voted for the opposite one. */
+/* This node follows that ballot, or has only heard of it: it has voted for the opposite one, or has lost that disk since. */
 static bool ballot_keeps_only(const struct context *context, unsigned leg)
 {
 	uint64_t rival = nodes_highest_ballot(context, MEMBER_CAN_LEAD);
 
-	if (!leg_change_is_failure(&context->superblock.proposal))
-		return false;
-	return kept_legs(context) == leg_bit(leg) ||
-	       (rival > context->superblock.generation && generation_kept(rival) == leg_bit(leg) &&
-		!leg_set_has(pledge_voted(context), leg));
+	return (leg_change_is_failure(&context->superblock.proposal) && kept_legs(context) == leg_bit(leg)) ||
+	       (rival > context->superblock.generation && generation_kept(rival) == leg_bit(leg));
 }
 
 struct leg_change participant_objection(const struct context *context, const struct ballot *ballot)

@@ -33,6 +33,7 @@ void disks_assign(const struct context *context, unsigned leg, const struct foun
 	*disk = (struct leg_disk){.conflict_since_ns = same ? disk->conflict_since_ns : 0,
 				  .conflict_ns = same ? disk->conflict_ns : 0,
 				  .write_error_ns = same ? disk->write_error_ns : 0,
+				  .answers = same && disk->answers,
 				  .handle = opens ? found->disk : 0,
 				  .major = found->major,
 				  .minor = found->minor,
@@ -184,7 +185,6 @@ void disks_fail(const struct context *context, unsigned leg, const char *what)
 	if (context->superblock.legs[leg].state == LEG_OUT)
 		return;
 	record_failure(context, leg, what);
-	disk_of(context, leg)->answers = false;
 	disk_of(context, leg)->is_given_up = false;
 	for (unsigned each = 0; each < LEGS; each++) {
 		struct leg_disk *disk = disk_of(context, each);
@@ -201,14 +201,13 @@ void disks_fail_write(const struct context *context, unsigned leg, const char *w
 {
 	struct leg_disk *disk = disk_of(context, leg);
 	leg_set_t others = superblock_in_sync(&context->superblock) & ~leg_bit(leg);
-	bool answers = disk->answers && disk->write_error_ns != 0;
 
 	/* An unreadable block is the smaller fault. */
 	for (unsigned other = 0; other < LEGS; other++)
 		if (leg_set_has(others, other))
 			disks_take_back(context, other);
 	disks_fail(context, leg, what);
-	disk->answers = answers;
+	disk->answers &= disk->write_error_ns != 0;
 	if (disk->write_error_ns == 0 && context->superblock.legs[leg].state == LEG_GOOD &&
 	    (others & disks_working(context)) != 0)
 		disk->write_error_ns = context->host->now_ns;

@@ -18,7 +18,7 @@ struct leg_disk {
 	uint64_t conflict_since_ns,
 	    conflict_ns;	 /* the first and last of a series of reservation conflicts; 0: none */
 	uint64_t write_error_ns; /* since the last leg change, and while no other disk has failed; 0: none */
-	bool answers;		 /* a read has succeeded since then, and since any other error */
+	bool answers;		 /* a read has succeeded since then */
 	const char *failure;	 /* the first one since the leg was last in use; NULL: none */
 	enum disk_fault_kind rejected; /* by the heartbeat check */
 	bool mapped; /* the kernel may use it: it has passed that check, or a leg device already had it */
