@@ -384,6 +384,27 @@ static void a_lock_is_not_granted_after_a_leg_was_out(void **state)
 	cluster_free(cluster);
 }
 
+static void writes_poll_slowly_for_an_old_lock(void **state)
+{
+	struct small_cluster *cluster = cluster_new(true);
+	uint64_t reads;
+
+	(void)state;
+	activate(cluster, 1);
+	activate(cluster, 2);
+	node_kill_daemon(cluster, 1);
+	damage_header(cluster, 1);
+	pass_ms(cluster, 30000);
+	reads = work_of(cluster).effects[EFFECT_READ];
+	pass_ms(cluster, 4000);
+	reads = 2 * work_of(cluster).effects[EFFECT_READ] - reads;
+	assert_write_waits(cluster, 2, 5);
+	pass_ms(cluster, 4000);
+	assert_false(answer_of(cluster, 2).given);
+	assert_true(work_of(cluster).effects[EFFECT_READ] < reads + 10);
+	cluster_free(cluster);
+}
+
 int main(void)
 {
 	const struct CMUnitTest tests[] = {
@@ -402,6 +423,7 @@ int main(void)
 	    cmocka_unit_test(the_leader_writes_no_superblock_beside_a_newer_one),
 	    cmocka_unit_test(a_newer_superblock_of_another_mirror_does_not_stop_this_one),
 	    cmocka_unit_test(a_lock_is_not_granted_after_a_leg_was_out),
+	    cmocka_unit_test(writes_poll_slowly_for_an_old_lock),
 	};
 
 	return cmocka_run_group_tests(tests, NULL, NULL);

@@ -427,7 +427,7 @@ static void slot_written(struct mirror *mirror, const struct event *event)
 	}
 	area_written(area, context->host, reached, durable);
 	if (event->io.bytes != NULL) {
-		peers_update(context->peers, area->after_leg, event->io.bytes, event->io.size);
+		peers_update(context->peers, context->host, area->after_leg, event->io.bytes, event->io.size);
 		writes_headers_read(&mirror->writes);
 	}
 }

@@ -171,6 +171,9 @@ static bool is_blocked(struct writes *writes, struct pending_write *write)
 		node = locked_by(writes, region_of(write, i));
 	if (node == NODE_NONE)
 		return false;
+	/* A lock that has long been there is not about to go. */
+	if (write->blocked_by != node)
+		write->blocked_since_ns = writes->context->peers->changed_ns[node - 1];
 	write->blocked_by = node;
 	write->retry_ns = backoff_next_ns(&write->blocked_since_ns, writes->context->host->now_ns,
 					  LOCK_POLL_NS);

@@ -41,7 +41,8 @@ void peers_read(struct peers *peers, struct host *host, uint32_t areas, unsigned
 	effect->io.count = 1;
 }
 
-void peers_update(struct peers *peers, unsigned leg, const uint8_t *bytes, size_t size)
+void peers_update(struct peers *peers, const struct host *host, unsigned leg, const uint8_t *bytes,
+		  size_t size)
 {
 	node_id_t areas = (node_id_t)(size / BLOCK_BYTES);
 	bool changed = false;
@@ -56,6 +57,7 @@ void peers_update(struct peers *peers, unsigned leg, const uint8_t *bytes, size_
 		peers->unreadable &= ~(UINT32_C(1) << (node - 1));
 		if (area_header_decode(bytes, node, &peers->headers[node - 1]) != 0)
 			peers->unreadable |= UINT32_C(1) << (node - 1);
+		peers->changed_ns[node - 1] = host->now_ns;
 		changed = true;
 	}
 	for (node_id_t node = 1; changed && node <= peers->count; node++)
@@ -76,7 +78,7 @@ void peers_take(struct peers *peers, const struct host *host, unsigned leg, cons
 		peers->retry_ns = backoff_retry_ns(&peers->failing_since_ns, host->now_ns);
 		return;
 	}
-	peers_update(peers, leg, bytes, size);
+	peers_update(peers, host, leg, bytes, size);
 	peers->finished = number;
 	peers->failing_since_ns = 0;
 }

@@ -24,6 +24,7 @@ struct peers {
 	const struct said_by_all *said; /* the mirror's */
 	/* What these were decoded from. Most reads find nothing new. */
 	uint8_t sectors[AREAS_MAX][2 * SECTOR_BYTES];
+	uint64_t changed_ns[AREAS_MAX];	  /* when they were first read */
 	uint64_t wanted, begun, finished; /* numbers of reads */
 	uint64_t reading[LEGS];		  /* the one that is under way there, for a disk may hang; 0: none */
 	uint64_t retry_ns, failing_since_ns;
@@ -40,7 +41,8 @@ void peers_read(struct peers *peers, struct host *host, uint32_t areas, unsigned
 		uint64_t token);
 
 /* Take over headers that were read with something else. */
-void peers_update(struct peers *peers, unsigned leg, const uint8_t *bytes, size_t size);
+void peers_update(struct peers *peers, const struct host *host, unsigned leg, const uint8_t *bytes,
+		  size_t size);
 
 /* The read from that leg has ended, with an error if `bytes` is NULL. */
 void peers_take(struct peers *peers, const struct host *host, unsigned leg, const uint8_t *bytes,

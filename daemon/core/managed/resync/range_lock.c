@@ -214,7 +214,7 @@ void range_lock_slots_read(struct range_lock *lock, bool allowed, const uint8_t 
 		range_lock_release(lock);
 		return;
 	}
-	peers_update(context->peers, lock->read_leg, bytes, headers);
+	peers_update(context->peers, context->host, lock->read_leg, bytes, headers);
 	if ((other_nodes_in_use(context) & ~lock->nodes_read) != 0) {
 		read_slots(lock); /* a node has joined, and its bitmap was not read */
 		return;
