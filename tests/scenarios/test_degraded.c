@@ -332,6 +332,29 @@ static void nodes_whose_commands_were_interrupted_do_not_wait_for_each_other(voi
 	cluster_free(cluster);
 }
 
+/* With two nodes, both sides of a partition keep quorum until one is fenced. Node 1 may give up leg 1 meanwhile. */
+static void is_refused_if_an_absent_node_has_activated_while_it_waited(void **state)
+{
+	struct small_cluster *cluster = cluster_new(true);
+	struct area_header header;
+
+	(void)state;
+	activate(cluster, 1);
+	header = header_on_disk(cluster, 1, 1);
+	leg_fails(cluster, 0, 2, true);
+	node_kill_daemon(cluster, 1);
+	command_begins(cluster, 2, &degraded);
+	pass_ms(cluster, 5000);
+	header.life++;
+	area_header_encode(&header, 1, metadata_on_disk(cluster, 1) + superblock_header_offset(1));
+	node_is_dead(cluster, 1);
+	pass_ms(cluster, 20000);
+	assert_leg_1_unused(cluster);
+	assert_non_null(strstr(last_answer_of(cluster, 2), "a node outside the group"));
+	assert_int_equal(command(cluster, 2, &degraded, NULL), 0);
+	cluster_free(cluster);
+}
+
 int main(void)
 {
 	const struct CMUnitTest tests[] = {
@@ -350,6 +373,7 @@ int main(void)
 	    cmocka_unit_test(is_refused_if_quorum_was_lost_while_it_waited),
 	    cmocka_unit_test(is_refused_if_quorum_was_lost_before_its_ballot),
 	    cmocka_unit_test(nodes_whose_commands_were_interrupted_do_not_wait_for_each_other),
+	    cmocka_unit_test(is_refused_if_an_absent_node_has_activated_while_it_waited),
 	};
 
 	return cmocka_run_group_tests(tests, NULL, NULL);

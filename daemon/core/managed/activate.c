@@ -734,8 +734,9 @@ static bool refuse_if_lapsed(struct mirror *mirror)
 	if (!degraded_forces(context) || !degraded_has_lapsed(context) || !context->host->quorate ||
 	    context_phase(context) < PHASE_SETTLING || !ballot_is_idle(&mirror->ballot))
 		return false;
-	(void)refuse_degraded(mirror, "quorum was lost while the command waited, so other nodes may have "
-				      "written to the missing disk. Next: mirrorlogctl scan");
+	(void)refuse_degraded(
+	    mirror, "while the command waited, quorum was lost or a node outside the group used the mirror. "
+		    "Other nodes may have written to the missing disk. Next: mirrorlogctl scan");
 	if (mirror->lifecycle.slot_version != 0 &&
 	    (context_phase(context) == PHASE_ENTERING || context_phase(context) == PHASE_SURVEYING))
 		(void)lifecycle_move(mirror, PHASE_SETTLING);

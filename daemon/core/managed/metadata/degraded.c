@@ -130,6 +130,26 @@ static void watch_quorum(const struct context *context)
 		degraded->lapses_ns = host->now_ns + QUORUM_GAP_NS;
 }
 
+/*
+ * With two nodes, both sides of a partition keep quorum until one is fenced. The other side can activate only with both disks, so
+ * its slot header shows that, before it fails this disk and writes to the missing one alone.
+ */
+static void watch_absent_nodes(const struct context *context)
+{
+	struct degraded *degraded = context->degraded;
+
+	for (node_id_t node = 1; node <= context->peers->count; node++) {
+		uint64_t *known_ns = &degraded->header_ns[node - 1],
+			 changed_ns = context->peers->changed_ns[node - 1];
+
+		degraded->lapsed |= degraded->knows_headers && *known_ns != changed_ns &&
+				    node != context->node &&
+				    !replica_is_member(&context->host->replica, node);
+		*known_ns = changed_ns;
+	}
+	degraded->knows_headers = context->peers->count > 0;
+}
+
 void degraded_advance(const struct context *context)
 {
 	struct host *host = context->host;
@@ -139,6 +159,7 @@ void degraded_advance(const struct context *context)
 	if (!gives_up_disk(context))
 		return;
 	watch_quorum(context);
+	watch_absent_nodes(context);
 	/* A node that serves after the command shows that its disk is not lost, whenever it has written its superblock. */
 	if (nodes_others_can_serve(context))
 		context->degraded->generation = context->superblock.generation;

@@ -15,7 +15,8 @@ struct degraded {
 	bool allowed;
 	uint64_t generation; /* the newest that was known at the command; 0 until the disks are found */
 	uint64_t lapses_ns;  /* unless quorum returns before; 0 while there is quorum */
-	bool lapsed;
+	uint64_t header_ns[AREAS_MAX]; /* when each slot header last changed, if `knows_headers` */
+	bool knows_headers, lapsed;
 	node_id_t rival; /* the last result of degraded_rival() */
 };
 
