@@ -42,14 +42,20 @@ bool nodes_is_dead(const struct context *context, node_id_t node)
 		(header->life != 0 && context->peers->ended[node - 1] == header->life));
 }
 
+/* An unreadable header names no boot. It counts as the member's if that one is known to use, to join or to have left the mirror. */
+static bool member_accounts_for_damage(const struct context *context, node_id_t node)
+{
+	return peers_unreadable(context->peers, node) &&
+	       (context_said(context, node) != NULL || context->peers->has_left[node - 1] ||
+		context->said->heartbeats[node - 1].said.role != HEARTBEAT_INACTIVE);
+}
+
 static bool is_unreachable(const struct context *context, node_id_t node)
 {
 	const struct area_header *header = &context->peers->headers[node - 1];
 	const struct said_node *said = &context->host->replica.nodes[node - 1];
-	bool is_member = said->member &&
-			 (said->boot == 0 || said->boot == header->boot ||
-			  peers_awaits_rewrite(context->peers, node) ||
-			  (peers_unreadable(context->peers, node) && context->peers->has_left[node - 1]));
+	bool is_member = said->member && (said->boot == 0 || said->boot == header->boot ||
+					  member_accounts_for_damage(context, node));
 
 	return !is_member && node != context->node && peers_bar(context->peers, node) &&
 	       !host_knows_dead(context->host, node, header->machine, header->boot);
