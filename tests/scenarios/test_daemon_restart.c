@@ -371,6 +371,69 @@ static void a_missing_disk_is_failed_although_the_inherited_table_blames_the_oth
 	cluster_free(cluster);
 }
 
+/* The round of the vote may have an accept record, which even an abort adopts. The leg would then join without the writes since. */
+static void a_vote_keeps_its_leg_suspended_in_later_rounds_after_a_restart(void **state)
+{
+	struct small_cluster *cluster = cluster_new(true);
+	struct superblock label = label_on_disk(cluster, 0);
+	struct command re_add = leg_command(1, LEG_BUILDING, &label.legs[1].disk);
+	uint64_t vote;
+
+	(void)state;
+	for (node_id_t node = 1; node <= 3; node++)
+		activate(cluster, node);
+	leg_changes(cluster, 1, LEG_OUT, &label.legs[1].disk);
+	pass_ms(cluster, 1000);
+	leg_fails(cluster, 1, 3, true);
+	command_begins(cluster, 1, &re_add);
+	pass_ms(cluster, 1000);
+	vote = header_on_disk(cluster, 0, 2).vote;
+	assert_int_equal(vote, label_on_disk(cluster, 0).generation);
+	node_kill_daemon(cluster, 2);
+	members_are(cluster, 1);
+	pass_ms(cluster, 500);
+	members_are(cluster, 5);
+	pass_ms(cluster, 500);
+	assert_true(label_on_disk(cluster, 0).generation > vote);
+	tables_wait(cluster, true);
+	members_are(cluster, 7);
+	node_start(cluster, 2, false);
+	pass_ms(cluster, 1000);
+	assert_true(label_on_disk(cluster, 0).proposal.wanted);
+	assert_true(last_plan_of(cluster, 2).legs[1].suspended);
+	tables_wait(cluster, false);
+	leg_fails(cluster, 1, 3, false);
+	pass_ms(cluster, 20000);
+	writes(cluster, 2, 5);
+	cluster_free(cluster);
+}
+
+/* Node 2 lacks a disk and has no devices to vouch for the other. The slot header of node 1 is slow to come. */
+static void a_refused_restart_searches_again_as_soon_as_another_node_confirms_the_legs(void **state)
+{
+	struct small_cluster *cluster = cluster_new(true);
+	uint64_t searches;
+
+	(void)state;
+	activate(cluster, 1);
+	activate(cluster, 2);
+	devices_are_suspended(cluster, 2);
+	node_kill_daemon(cluster, 1);
+	node_kill_daemon(cluster, 2);
+	leg_fails(cluster, 1, 2, true);
+	node_start(cluster, 2, false);
+	headers_wait(cluster, 1);
+	node_start(cluster, 1, false);
+	pass_ms(cluster, 18000);
+	searches = work_of(cluster).effects[EFFECT_FIND];
+	headers_wait(cluster, NODE_NONE);
+	headers_come(cluster);
+	pass_ms(cluster, 500);
+	assert_int_equal(role_of(cluster, 1), MEMBER_CAN_LEAD);
+	assert_true(work_of(cluster).effects[EFFECT_FIND] > searches);
+	cluster_free(cluster);
+}
+
 int main(void)
 {
 	const struct CMUnitTest tests[] = {
@@ -392,6 +455,8 @@ int main(void)
 	    cmocka_unit_test(an_incarnation_that_has_stopped_does_not_continue),
 	    cmocka_unit_test(a_mirror_whose_inherited_devices_were_stopped_has_failed),
 	    cmocka_unit_test(a_missing_disk_is_failed_although_the_inherited_table_blames_the_other),
+	    cmocka_unit_test(a_vote_keeps_its_leg_suspended_in_later_rounds_after_a_restart),
+	    cmocka_unit_test(a_refused_restart_searches_again_as_soon_as_another_node_confirms_the_legs),
 	};
 
 	return cmocka_run_group_tests(tests, NULL, NULL);

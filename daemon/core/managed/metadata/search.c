@@ -117,6 +117,14 @@ bool search_start(const struct context *context, const char *name)
 	struct search *search = context->search;
 	struct effect *effect;
 
+	if (context_phase(context) == PHASE_FINDING && context_is_identified(context)) {
+		bool is_confirmed = selection_is_confirmed(context);
+
+		/* A missing disk no longer stands in the way. */
+		if (is_confirmed && !search->was_confirmed)
+			search_hurry(context);
+		search->was_confirmed = is_confirmed;
+	}
 	if (search->running || !context_is_due(context, search->next_ns))
 		return false;
 	search->running = true;

@@ -8,6 +8,7 @@
 struct search {
 	struct context *context;
 	bool running, rescan;
+	bool was_confirmed; /* selection_is_confirmed(), before the disks were chosen */
 	uint64_t next_ns, pause_ns;
 };
 

@@ -152,11 +152,7 @@ const struct screened_disk *selection_leg_disk(const struct context *context, un
 	return found;
 }
 
-/*
- * Another node uses this superblock, so the missing disk has no newer one. That node may be deactivating the mirror, and waiting
- * for this one to acknowledge the disk's failure.
- */
-static bool superblock_is_confirmed(const struct context *context)
+bool selection_is_confirmed(const struct context *context)
 {
 	for (node_id_t node = 1; node <= AREAS_MAX; node++) {
 		const struct said_mirror *said = context_said(context, node);
@@ -185,7 +181,7 @@ const char *selection_check_missing(const struct context *context, unsigned leg,
 	char id[UUID_TEXT_BYTES];
 
 	if (other_suffices &&
-	    (degraded_is_allowed(context) || (context->inherited && superblock_is_confirmed(context)) ||
+	    (degraded_is_allowed(context) || (context->inherited && selection_is_confirmed(context)) ||
 	     (!rejected && devices_confirm_leg(context, leg_set_first(others)))))
 		return NULL;
 	if (rejected)

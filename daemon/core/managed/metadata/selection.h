@@ -24,6 +24,12 @@ const char *selection_conflict(const struct context *context, const struct scree
 const struct screened_disk *selection_leg_disk(const struct context *context, unsigned leg,
 					       const struct screened_disk *disks, unsigned count);
 
+/*
+ * Another node uses this superblock, so the missing disk has no newer one. That node may be deactivating the mirror, and waiting
+ * for this one to acknowledge the disk's failure.
+ */
+bool selection_is_confirmed(const struct context *context);
+
 /* The leg's disk is missing or was rejected. Returns NULL, or why the mirror cannot be activated without it. */
 const char *selection_check_missing(const struct context *context, unsigned leg, bool rejected);
 
