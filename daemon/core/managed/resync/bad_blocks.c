@@ -9,7 +9,7 @@
 /* Lost regions that nobody has written to are retried together, so the pause grows with their number. */
 #define RETRY_NS      (30 * CORE_NS_PER_S)
 #define RETRY_EACH_NS (5 * CORE_NS_PER_S)
-#define RETRY_MAX_NS  (600 * CORE_NS_PER_S)
+#define RETRY_MAX_NS  (300 * CORE_NS_PER_S)
 
 #define WRITTEN_NS (5 * CORE_NS_PER_S) /* a region may be written all the time, but never in its bad block */
 
