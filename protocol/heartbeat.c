@@ -10,12 +10,13 @@
 #include "protocol/signature.h"
 #include "protocol/superblock_v1.h"
 
-#define HEARTBEAT_TITLE	  "mirrorlogd beat "
-#define PLACEHOLDER_TITLE "mirrorlogd hold "
-#define TITLE_PREFIX	  "mirrorlogd" /* of every sector in the superblock area, also those of later formats */
+#define HEARTBEAT_TITLE "mirrorlogd beat "
+#define TITLE_PREFIX	"mirrorlogd" /* of every sector in the superblock area, also those of later formats */
 
 /* Counts that begin under different superblocks lie at least half of this apart: 8 years of heartbeats. */
 #define BASE_STEP (UINT64_C(1) << 28)
+
+static const char PLACEHOLDER[SECTOR_BYTES] = "mirrorlogd hold ";
 
 void write_receipt(struct bytes_writer *writer, const struct heartbeat_receipt *receipt)
 {
@@ -34,6 +35,11 @@ uint64_t heartbeat_block_offset(node_id_t node, uint64_t count)
 	return (node - 1) * HEARTBEAT_NODE_BYTES + count % BLOCKS_PER_NODE * BLOCK_BYTES;
 }
 
+static bool has_title(const uint8_t *sector)
+{
+	return memcmp(sector, TITLE_PREFIX, strlen(TITLE_PREFIX)) == 0;
+}
+
 void heartbeat_encode(const struct heartbeat *heartbeat, node_id_t node, uint8_t block[BLOCK_BYTES])
 {
 	uint8_t sector[BLOCK_BYTES];
@@ -50,6 +56,9 @@ void heartbeat_encode(const struct heartbeat *heartbeat, node_id_t node, uint8_t
 	bytes_write_u64(&writer, heartbeat->superblock);
 	assert(!writer.failed);
 	sector_seal(sector);
+	/* An unreadable block may have had a superblock and no heartbeat. A torn write must not leave it blank. */
+	if (salvage_is_marker(block + HEARTBEAT_OFFSET) && !has_title(block))
+		memcpy(block, PLACEHOLDER, SECTOR_BYTES);
 	memcpy(block + HEARTBEAT_OFFSET, sector, SECTOR_BYTES);
 }
 
@@ -69,11 +78,6 @@ static bool heartbeat_decode(const uint8_t *block, node_id_t node, struct heartb
 	ret_heartbeat->active = read_bool(&reader);
 	ret_heartbeat->superblock = bytes_read_u64(&reader);
 	return !reader.failed;
-}
-
-static bool has_title(const uint8_t *sector)
-{
-	return memcmp(sector, TITLE_PREFIX, strlen(TITLE_PREFIX)) == 0;
 }
 
 static bool has_foreign_sector(const uint8_t *block)
@@ -98,6 +102,7 @@ static uint64_t note_label(struct heartbeat_history *history, const struct uuid 
 	if (label->generation > history->generation) {
 		history->generation = label->generation;
 		history->era = superblock_era(label);
+		history->proposes = label->proposal.wanted;
 	}
 	return label->generation;
 }
@@ -126,9 +131,7 @@ bool heartbeat_needs_placeholder(const uint8_t *bytes, node_id_t node)
 
 void heartbeat_encode_placeholder(uint8_t block[BLOCK_BYTES])
 {
-	static const char sector[SECTOR_BYTES] = PLACEHOLDER_TITLE;
-
-	memcpy(block + HEARTBEAT_OFFSET, sector, SECTOR_BYTES);
+	memcpy(block + HEARTBEAT_OFFSET, PLACEHOLDER, SECTOR_BYTES);
 }
 
 /* A block that could not be read may turn out to be blank. */
@@ -290,16 +293,22 @@ bool heartbeats_were_erased(const struct heartbeats *heartbeats, node_id_t node,
 	       count <= heartbeats_base(heartbeats);
 }
 
-/* In version 1, the block of the newest superblock is salvaged only if the newest in the other blocks says `building`. */
+/*
+ * In version 1, the block of the newest superblock is salvaged only if it has a proposal, or if the newest in the other blocks says
+ * `building`.
+ */
 static bool can_lose_newest(const struct heartbeats *heartbeats)
 {
 	const struct heartbeat_history *end = heartbeats->nodes + AREAS_MAX;
 	uint64_t last_rebuilding = 0;
 	unsigned newer = 0;
 
-	for (const struct heartbeat_history *node = heartbeats->nodes; node < end; node++)
+	for (const struct heartbeat_history *node = heartbeats->nodes; node < end; node++) {
+		if (node->proposes && node->generation == heartbeats->generation)
+			return true;
 		if (node->last_rebuilding > last_rebuilding)
 			last_rebuilding = node->last_rebuilding;
+	}
 	for (const struct heartbeat_history *node = heartbeats->nodes; node < end; node++)
 		newer += (node->generation > last_rebuilding) + (node->lasting_generation > last_rebuilding);
 	return generation_has_epoch(heartbeats->generation) || (last_rebuilding != 0 && newer <= 1);

@@ -66,6 +66,7 @@ struct heartbeats {
 		uint64_t lasting_generation; /* that remains if either block becomes unreadable */
 		uint64_t generation;	     /* of the newer superblock in the node's blocks; 0: none */
 		uint64_t era;
+		bool proposes; /* that superblock has a proposal */
 		uint64_t
 		    last_rebuilding; /* the newer generation there that shows this disk as `building`; 0: none */
 	} nodes[AREAS_MAX];

@@ -264,6 +264,50 @@ static void version_1_relies_only_on_a_superblock_that_is_never_salvaged(void **
 	}
 }
 
+/* Its leader was still activating, and has no slot header. */
+static void version_1_does_not_rely_on_a_proposal(void **state)
+{
+	struct heartbeats heartbeats;
+
+	(void)state;
+	format(1);
+	superblock.generation = GENERATION_NODES + 3;
+	superblock.proposal = (struct leg_change){.wanted = true,
+						  .leg = 1,
+						  .state = LEG_OUT,
+						  .disk = superblock.legs[1].disk};
+	superblock_encode(&superblock, disk.blocks[superblock_block(superblock.generation)]);
+	heartbeats_init(&heartbeats, &superblock, (uint8_t *)disk.blocks);
+	disk.errors[superblock_block(superblock.generation)] = -EIO;
+	assert_int_equal(salvage(), 0);
+	assert_true(heartbeats_lasting_generation(&heartbeats) < superblock.generation);
+}
+
+/* The first heartbeat of node 1 has promised that block 0 is not blank. Only the first sector of the second one lands. */
+static void torn_rewrite_of_an_unreadable_block_is_no_rollback(void **state)
+{
+	struct heartbeat heartbeat;
+	struct heartbeats heartbeats;
+
+	(void)state;
+	format(1);
+	superblock.source = 1;
+	superblock.legs[0].state = LEG_BUILDING;
+	for (unsigned block = 0; block < BLOCKS_PER_NODE; block++)
+		superblock_encode(&superblock, disk.blocks[block]);
+	heartbeat = (struct heartbeat){.disk = superblock.legs[0].disk, .count = heartbeat_era_base(1) + 1};
+	heartbeat.superblock = heartbeat_name_superblock((uint8_t *)disk.blocks, 1, disk.blocks[1]);
+	assert_int_not_equal(heartbeat.superblock, 0);
+	heartbeat_encode(&heartbeat, 1, disk.blocks[1]);
+	disk.errors[0] = -EIO;
+	assert_int_equal(salvage(), 0);
+	heartbeat.count++;
+	heartbeat_encode(&heartbeat, 1, bytes[0]);
+	memcpy(disk.blocks[0], bytes[0], SECTOR_BYTES);
+	heartbeats_init(&heartbeats, &superblock, (uint8_t *)disk.blocks);
+	assert_int_equal(heartbeats.fault.kind, DISK_INTACT);
+}
+
 int main(void)
 {
 	const struct CMUnitTest tests[] = {
@@ -278,6 +322,8 @@ int main(void)
 	    cmocka_unit_test(a_superblock_lasts_once_both_blocks_have_it),
 	    cmocka_unit_test(version_1_tolerates_any_block_of_a_rebuilding_disk),
 	    cmocka_unit_test(version_1_relies_only_on_a_superblock_that_is_never_salvaged),
+	    cmocka_unit_test(version_1_does_not_rely_on_a_proposal),
+	    cmocka_unit_test(torn_rewrite_of_an_unreadable_block_is_no_rollback),
 	};
 
 	return cmocka_run_group_tests(tests, NULL, NULL);
