@@ -63,8 +63,9 @@ static void update_unexplained(struct io_queue_wait *queue, uint64_t elapsed_ns,
 	uint64_t busy_ns = queue->unexplained_ns +
 			   (elapsed_ns < IO_PERIOD_MAX_NS ? elapsed_ns : IO_PERIOD_MAX_NS);
 
-	queue->unexplained_ns = queue->last.in_flight > 0 && busy_ns > completed_ns ? busy_ns - completed_ns
-										    : 0;
+	queue->unexplained_ns = queue->was_busy && busy_ns > completed_ns ? busy_ns - completed_ns : 0;
+	/* The first sample may have found a request that then completed, so the period after it proves nothing. */
+	queue->was_busy = queue->last.in_flight > 0;
 }
 
 /* A suspend takes requests out of the statistics as if they had completed, and the resume counts them as new ones.
@@ -73,6 +74,7 @@ static void carry_over(struct io_queue_wait *queue, uint64_t since_ns, uint64_t 
 		       const struct io_queue_counters *now)
 {
 	queue->checkpoint_count = 0;
+	queue->was_busy = true;
 	/* No completion will ever account for this time, so more would prolong the alarm after the wait has ended. */
 	queue->unexplained_ns = now_ns - since_ns < IO_OUTAGE_NS ? now_ns - since_ns : IO_OUTAGE_NS;
 	add_checkpoint(queue, since_ns, now);
@@ -92,6 +94,7 @@ void io_wait_update(struct io_wait *wait, uint64_t now_ns, const struct io_count
 		if (now->in_flight == 0 && !blocked) {
 			queue->checkpoint_count = 0;
 			queue->unexplained_ns = 0;
+			queue->was_busy = false;
 		} else if (blocked || wait->blocked || wait->requeued) {
 			carry_over(queue, since_ns, now_ns, now);
 		} else {

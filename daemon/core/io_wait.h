@@ -16,7 +16,7 @@
 #define IO_OUTAGE_NS UINT64_C(10000000000)
 /* Shorter waits than this are normal on a busy disk, and are not blamed on it. */
 #define IO_SLOW_NS UINT64_C(5000000000)
-/* The longest time between two samples. A wait is underestimated by at most twice as much. */
+/* The longest time between two samples. At a sample, a wait is underestimated by at most twice as much. */
 #define IO_PERIOD_MAX_NS UINT64_C(500000000)
 
 #define IO_CHECKPOINTS 40 /* an outage at the shortest period */
@@ -50,6 +50,7 @@ struct io_queue_wait {
 	} checkpoints[IO_CHECKPOINTS];
 	unsigned checkpoint_count;
 	uint64_t unexplained_ns; /* busy time that completed requests do not account for */
+	bool was_busy;		 /* in the last two samples */
 };
 
 /* Begins as zeroes. */

@@ -200,6 +200,22 @@ static void alarm_ends_soon_after_a_long_suspend(void **state)
 	}
 }
 
+static void quick_write_before_a_stuck_one_does_not_count(void **state)
+{
+	(void)state;
+	FOR_BOTH_KERNELS(device)
+	{
+		submit(device, 1);
+		run(device, 200, 0, 0);
+		submit(device, 60000);
+		for (uint64_t ms = 1; ms <= 12000; ms++) {
+			run(device, 1, 0, 0);
+			assert_true(estimate_ms(device) <= ms);
+		}
+		assert_true(estimate_ms(device) >= 11000);
+	}
+}
+
 int main(void)
 {
 	const struct CMUnitTest tests[] = {
@@ -212,6 +228,7 @@ int main(void)
 	    cmocka_unit_test(requeued_write_inherits_the_wait_of_reads),
 	    cmocka_unit_test(new_write_inherits_no_wait_after_a_drain),
 	    cmocka_unit_test(alarm_ends_soon_after_a_long_suspend),
+	    cmocka_unit_test(quick_write_before_a_stuck_one_does_not_count),
 	};
 
 	return cmocka_run_group_tests(tests, NULL, NULL);
