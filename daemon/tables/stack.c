@@ -80,8 +80,8 @@ static int check_legs_running(const struct table_plan *plan)
 
 		if (error != 0)
 			return error;
-		/* A helper that was killed suspended it for this plan. It is suspended again afterwards. */
-		if (layer.device.suspended && plan->replace && plan->legs[leg].suspended)
+		/* A helper that was killed, or a plan to stop, has suspended it. It is suspended again afterwards. */
+		if (layer.device.suspended && (plan->replace || plan->suspended) && plan->legs[leg].suspended)
 			error = device_switch(DEVICE_RESUME, layer.spec.name, false, layer.spec.internal);
 		else if (layer.device.suspended)
 			error = failure_set(-EBUSY, "%s cannot be suspended while %s is", plan->name,

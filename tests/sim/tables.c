@@ -173,6 +173,16 @@ static bool legs_run(const struct work *work)
 	       !info_of(work, work->device->legs[1]).suspended;
 }
 
+/* A leg that is to stay suspended runs until its mirror is suspended. */
+static enum result leg_drain(const struct work *work, unsigned leg)
+{
+	if (!work->plan->suspended || !work->plan->legs[leg].suspended ||
+	    !info_of(work, work->device->legs[leg]).suspended ||
+	    !is_running(info_of(work, writer_of(work->node, work->device))))
+		return STEP_SKIPPED;
+	return command(work, work->device->legs[leg], KERNEL_RESUME, NULL);
+}
+
 static enum result hold(const struct work *work, unsigned layer)
 {
 	int device = layer == READER ? work->device->reader : writer_of(work->node, work->device);
@@ -321,6 +331,8 @@ static const struct step make_steps[] = {
     {leg_resume, 0},
     {leg_load, 1},
     {leg_resume, 1},
+    {leg_drain, 0},
+    {leg_drain, 1},
     {hold, READER},
     {hold, LOGGED},
     {decide, 0},
