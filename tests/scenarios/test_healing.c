@@ -307,6 +307,21 @@ static void outdated_slot_headers_do_not_hide_a_healing_node(void **state)
 	cluster_free(cluster);
 }
 
+static void attempts_are_repeated_soon_after_a_node_has_left(void **state)
+{
+	struct small_cluster *cluster = cluster_with(1, 0);
+
+	(void)state;
+	disk_fails_for(cluster, NODE_NONE);
+	for (unsigned i = 0; i < 4; i++) {
+		(void)seconds_until_attempt(cluster, 1);
+		heal_ends(cluster, 1, -EBUSY);
+	}
+	deactivate(cluster, 3);
+	assert_in_range(seconds_until_attempt(cluster, 1), 10, 16);
+	cluster_free(cluster);
+}
+
 int main(void)
 {
 	const struct CMUnitTest tests[] = {
@@ -325,6 +340,7 @@ int main(void)
 	    cmocka_unit_test(unused_spare_that_is_seen_twice_does_not_prevent_the_activation),
 	    cmocka_unit_test(older_daemon_prevents_settings_and_healing),
 	    cmocka_unit_test(outdated_slot_headers_do_not_hide_a_healing_node),
+	    cmocka_unit_test(attempts_are_repeated_soon_after_a_node_has_left),
 	};
 
 	return cmocka_run_group_tests(tests, NULL, NULL);

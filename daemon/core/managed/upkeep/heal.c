@@ -39,6 +39,7 @@ struct outage {
 	uint64_t seen_ns;  /* all probes since then have found the disk; 0: the last one has not */
 	uint64_t probe_ns; /* when the next one is due */
 	bool is_steady;	   /* the last probe came a whole delay after seen_ns */
+	uint32_t running;  /* bit NODE - 1: it runs the mirror */
 	uint64_t retry_ns[HEAL_METHODS_END], pause_ns[HEAL_METHODS_END];
 };
 
@@ -91,6 +92,29 @@ static void follow_outage(struct heal *heal)
 	else if (heal->outage.begun_ns == 0 || heal->outage.since_s != label->legs[leg].since_s)
 		heal->outage = (struct outage){.since_s = label->legs[leg].since_s,
 					       .begun_ns = heal->context->host->now_ns};
+}
+
+/* Attempts often fail because of one node, so the pauses begin again when a node has stopped, left or returned. */
+static void follow_nodes(struct heal *heal)
+{
+	const struct context *context = heal->context;
+	struct outage *outage = &heal->outage;
+	uint32_t running = 0;
+
+	for (node_id_t node = 1; node <= context_last_user(context); node++) {
+		const struct said_mirror *said = context_said(context, node);
+
+		if (said != NULL && said->said.role > MEMBER_STOPPED_CAN_LEAD)
+			running |= UINT32_C(1) << (node - 1);
+	}
+	if (running == outage->running)
+		return;
+	outage->running = running;
+	for (enum heal_method method = HEAL_RE_ADD; method < HEAL_METHODS_END; method++) {
+		outage->pause_ns[method] = 0;
+		if (outage->retry_ns[method] > context->host->now_ns + RETRY_MIN_NS)
+			outage->retry_ns[method] = context->host->now_ns + RETRY_MIN_NS;
+	}
 }
 
 /* A node that is unreachable may still be healing. */
@@ -235,6 +259,8 @@ void heal_ended(struct heal *heal, int error, const char *text)
 bool heal_advance(struct heal *heal)
 {
 	follow_outage(heal);
+	if (heal->outage.begun_ns != 0 && replica_is_complete(&heal->context->host->replica))
+		follow_nodes(heal);
 	switch (heal->state.now) {
 	case HEAL_IDLE: return watch(heal);
 	case HEAL_CLAIMING: return start(heal);
