@@ -150,12 +150,45 @@ static void slot_is_written_to_a_disk_that_joined_during_activation(void **state
 	cluster_free(cluster);
 }
 
+/* Its last write waits in the suspended leg, and is released under the table from before the leg joined. */
+static void a_node_that_stops_after_its_vote_records_its_last_writes(void **state)
+{
+	struct small_cluster *cluster = cluster_new(true);
+	struct superblock label = label_on_disk(cluster, 0);
+	struct command re_add = leg_command(1, LEG_BUILDING, &label.legs[1].disk);
+
+	(void)state;
+	for (node_id_t node = 1; node <= 3; node++)
+		activate(cluster, node);
+	leg_changes(cluster, 1, LEG_OUT, &label.legs[1].disk);
+	pass_ms(cluster, 1000);
+	copies_wait(cluster, true);
+	leg_fails(cluster, 1, 3, true);
+	command_begins(cluster, 1, &re_add);
+	pass_ms(cluster, 1000);
+	writes(cluster, 2, 9);
+	assert_false(dirty_on_disk(cluster, 0, 2, 9));
+	labels_wait(cluster, 2);
+	leg_fails(cluster, 1, 3, false);
+	pass_ms(cluster, 15000);
+	assert_int_equal(label_on_disk(cluster, 0).legs[1].state, LEG_BUILDING);
+	assert_int_equal(role_of(cluster, 2), MEMBER_STOPPED);
+	members_are(cluster, 5);
+	labels_wait(cluster, NODE_NONE);
+	labels_come(cluster);
+	pass_ms(cluster, 3000);
+	deactivate(cluster, 2);
+	assert_true(dirty_on_disk(cluster, 0, 2, 9));
+	cluster_free(cluster);
+}
+
 int main(void)
 {
 	const struct CMUnitTest tests[] = {
 	    cmocka_unit_test(new_disk_is_rebuilt_if_the_leader_deactivates_and_the_proposer_dies),
 	    cmocka_unit_test(new_disk_is_rebuilt_if_the_slot_of_the_leader_was_recovered),
 	    cmocka_unit_test(slot_is_written_to_a_disk_that_joined_during_activation),
+	    cmocka_unit_test(a_node_that_stops_after_its_vote_records_its_last_writes),
 	};
 
 	return cmocka_run_group_tests(tests, NULL, NULL);

@@ -231,7 +231,7 @@ static void what_a_node_writes_that_is_taken_for_dead_becomes_dirt(void **state)
 	pass_ms(cluster, 300);
 	assert_int_equal(header_on_disk(cluster, 0, 1).adopted[1], header_on_disk(cluster, 0, 2).life);
 	assert_true(ask(cluster, 2, ULOG_FLUSH, 6).given);
-	assert_false(dirty_on_disk(cluster, 0, 2, 6));
+	assert_false(dirty_on_disk(cluster, 0, 1, 6));
 	members_are(cluster, 7);
 	pass_ms(cluster, 5000);
 	assert_int_not_equal(header_on_disk(cluster, 0, 1).adopted[1], header_on_disk(cluster, 0, 2).life);

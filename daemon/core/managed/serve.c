@@ -130,6 +130,8 @@ static bool hold(struct mirror *mirror)
 	if (!devices_are_quiesced(&mirror->devices) || !copier_is_idle(&mirror->copier) ||
 	    !slot_recovery_is_idle(&mirror->recovery))
 		return false;
+	/* The last writes may have missed a leg that has joined meanwhile. A deactivation may follow, and clear their marks. */
+	area_add_dirt(mirror->context.area, &mirror->context.area->marks);
 	return lifecycle_move(mirror, PHASE_SETTLING);
 }
 

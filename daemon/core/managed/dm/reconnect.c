@@ -4,7 +4,6 @@
 #include <syslog.h>
 
 #include "daemon/core/managed/metadata/change.h"
-#include "daemon/core/managed/metadata/degraded.h"
 #include "daemon/core/managed/metadata/disks.h"
 
 #define HELPER_NS (2 * CORE_NS_PER_S)  /* a table helper that is not blocked has suspended a leg by then */
@@ -75,27 +74,22 @@ bool reconnect_distrust_is_stored(const struct reconnect *reconnect)
 		area_is_durable(reconnect->context->area, reconnect->distrust_version));
 }
 
-/* The legs that remain when a proposal or `activate --degraded` has failed the others; 0 if no leg is leaving. */
-static leg_set_t remaining_legs(const struct context *context)
+static bool leg_is_leaving(const struct context *context)
 {
 	const struct leg_change *proposal = &context->superblock.proposal;
 
-	if (degraded_forces(context))
-		return disks_serving(context);
-	return leg_change_is_failure(proposal) && disks_can_serve(context)
-		   ? superblock_kept(&context->superblock, proposal)
-		   : 0;
+	return proposal->wanted && proposal->state == LEG_OUT && disks_can_serve(context);
 }
 
 /* All nodes read the kept legs by now, and the leader does not fail the source while the flag is set there. */
 static bool flag_is_stored(const struct context *context, uint64_t version)
 {
-	leg_set_t remaining = remaining_legs(context), lacking = remaining;
+	leg_set_t lacking = superblock_kept(&context->superblock, &context->superblock.proposal);
 
 	for (unsigned leg = 0; leg < LEGS; leg++)
 		if (context->area->header_stored[leg] >= version)
 			lacking &= ~leg_bit(leg);
-	return area_is_durable(context->area, version) || (remaining != 0 && lacking == 0);
+	return area_is_durable(context->area, version) || (leg_is_leaving(context) && lacking == 0);
 }
 
 /* The flag is stored, and an earlier CTR has been answered under it. */
@@ -116,7 +110,7 @@ bool reconnect_begin(struct reconnect *reconnect, struct table *table, bool help
 		return true;
 	}
 	/* The leg is failed first, unless that waits for the table helper, which may be waiting for this reconnect. */
-	if (!disks_all_work(context) && !(helper_runs && remaining_legs(context) != 0 &&
+	if (!disks_all_work(context) && !(helper_runs && leg_is_leaving(context) &&
 					  context_is_due(context, change_proposal_ns(context) + HELPER_NS))) {
 		*version = 0;
 		reconnect_check(reconnect);
