@@ -333,12 +333,11 @@ static void nodes_whose_commands_were_interrupted_do_not_wait_for_each_other(voi
 }
 
 /* With two nodes, both sides of a partition keep quorum until one is fenced. Node 1 may give up leg 1 meanwhile. */
-static void is_refused_if_an_absent_node_has_activated_while_it_waited(void **state)
+static void absent_node_activates(bool reboots)
 {
 	struct small_cluster *cluster = cluster_new(true);
 	struct area_header header;
 
-	(void)state;
 	activate(cluster, 1);
 	header = header_on_disk(cluster, 1, 1);
 	leg_fails(cluster, 0, 2, true);
@@ -347,12 +346,22 @@ static void is_refused_if_an_absent_node_has_activated_while_it_waited(void **st
 	pass_ms(cluster, 5000);
 	header.life++;
 	area_header_encode(&header, 1, metadata_on_disk(cluster, 1) + superblock_header_offset(1));
-	node_is_dead(cluster, 1);
+	if (reboots)
+		node_start(cluster, 1, true);
+	else
+		node_is_dead(cluster, 1);
 	pass_ms(cluster, 20000);
 	assert_leg_1_unused(cluster);
 	assert_non_null(strstr(last_answer_of(cluster, 2), "a node outside the group"));
 	assert_int_equal(command(cluster, 2, &degraded, NULL), 0);
 	cluster_free(cluster);
+}
+
+static void is_refused_if_an_absent_node_has_activated_while_it_waited(void **state)
+{
+	(void)state;
+	absent_node_activates(false);
+	absent_node_activates(true);
 }
 
 int main(void)

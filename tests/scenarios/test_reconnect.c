@@ -192,6 +192,28 @@ static void write_that_fails_on_the_source_is_retried_after_an_interrupted_recon
 	cluster_free(cluster);
 }
 
+static void command_of_an_active_node_lapses_without_quorum(void **state)
+{
+	const struct command degraded = {.type = COMMAND_ACTIVATE, .name = MIRROR, .degraded = true};
+	struct small_cluster *cluster = cluster_new(true);
+	struct core_status *status;
+
+	(void)state;
+	source_is_lost_in_a_reconnect(cluster, false);
+	writes_of_node_wait(cluster, 1);
+	command_begins(cluster, 1, &degraded);
+	members_are(cluster, 6);
+	pass_ms(cluster, 5000);
+	writes_wait(cluster, false);
+	members_are(cluster, 7);
+	pass_ms(cluster, 20000);
+	assert_int_equal(label_on_disk(cluster, 1).legs[0].state, LEG_GOOD);
+	status = status_of(cluster, 1);
+	assert_non_null(strstr(status->mirrors[0].trouble.help, "--degraded"));
+	core_status_free(status);
+	give_up_source(cluster);
+}
+
 int main(void)
 {
 	const struct CMUnitTest tests[] = {
@@ -204,6 +226,7 @@ int main(void)
 	    cmocka_unit_test(source_that_is_lost_in_a_reconnect_can_be_given_up),
 	    cmocka_unit_test(source_that_was_lost_in_a_reconnect_can_be_given_up_after_a_reboot),
 	    cmocka_unit_test(write_that_fails_on_the_source_is_retried_after_an_interrupted_reconnect),
+	    cmocka_unit_test(command_of_an_active_node_lapses_without_quorum),
 	};
 
 	return cmocka_run_group_tests(tests, NULL, NULL);

@@ -726,8 +726,7 @@ static bool give_up_if_unreadable(struct mirror *mirror)
 	return lifecycle_move(mirror, PHASE_LEAVING);
 }
 
-/* The administrator's word covers only what had happened by then. */
-static bool refuse_if_lapsed(struct mirror *mirror)
+bool activate_refuse_if_lapsed(struct mirror *mirror)
 {
 	const struct context *context = &mirror->context;
 
@@ -745,7 +744,8 @@ static bool refuse_if_lapsed(struct mirror *mirror)
 
 bool activate_advance(struct mirror *mirror)
 {
-	if (give_up_if_unwritable(mirror) || give_up_if_unreadable(mirror) || refuse_if_lapsed(mirror))
+	if (give_up_if_unwritable(mirror) || give_up_if_unreadable(mirror) ||
+	    activate_refuse_if_lapsed(mirror))
 		return true;
 	switch (context_phase(&mirror->context)) {
 	case PHASE_FINDING: return find(mirror);

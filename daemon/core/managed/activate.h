@@ -8,6 +8,9 @@
 /* Take the next step of one of these phases. */
 bool activate_advance(struct mirror *mirror);
 
+/* `activate --degraded` covers only what had happened by then. An active node may have accepted it, too. */
+bool activate_refuse_if_lapsed(struct mirror *mirror);
+
 /* The search for the disks has ended. */
 /* Returns false if the caller must close the disks. */
 bool activate_found(struct mirror *mirror, const struct found_disk *disks, size_t count);

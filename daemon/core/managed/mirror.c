@@ -296,7 +296,8 @@ static bool step_lifecycle(struct mirror *mirror)
 			devices_stop_inherited(&mirror->devices);
 	if (phase < PHASE_ACTIVE)
 		return activate_advance(mirror);
-	return phase <= PHASE_HOLDING ? serve_advance(mirror) : deactivate_advance(mirror);
+	return phase <= PHASE_HOLDING ? activate_refuse_if_lapsed(mirror) || serve_advance(mirror)
+				      : deactivate_advance(mirror);
 }
 
 /* The superblock is brought up to date, and its disks are opened, before this node acknowledges or leads under it. */

@@ -16,7 +16,8 @@
 
 void degraded_allow(const struct context *context, bool allowed)
 {
-	*context->degraded = (struct degraded){.allowed = allowed};
+	*context->degraded = (struct degraded){.allowed = allowed,
+					       .headers_ticket = allowed ? peers_ask(context->peers) : 0};
 	degraded_note_generation(context);
 }
 
@@ -138,16 +139,17 @@ static void watch_absent_nodes(const struct context *context)
 {
 	struct degraded *degraded = context->degraded;
 
-	for (node_id_t node = 1; node <= context->peers->count; node++) {
-		uint64_t *known_ns = &degraded->header_ns[node - 1],
-			 changed_ns = context->peers->changed_ns[node - 1];
+	for (node_id_t node = 1; node <= context->superblock.slots; node++) {
+		uint64_t changed_ns = context->peers->changed_ns[node - 1];
+		struct watched_node *watched = &degraded->nodes[node - 1];
 
-		degraded->lapsed |= degraded->knows_headers && *known_ns != changed_ns &&
-				    node != context->node &&
-				    !replica_is_member(&context->host->replica, node);
-		*known_ns = changed_ns;
+		watched->was_absent |= node != context->node &&
+				       !replica_is_member(&context->host->replica, node);
+		degraded->lapsed |= degraded->knows_headers && watched->was_absent &&
+				    watched->header_ns != changed_ns;
+		watched->header_ns = changed_ns;
 	}
-	degraded->knows_headers = context->peers->count > 0;
+	degraded->knows_headers = peers_answered(context->peers, degraded->headers_ticket);
 }
 
 void degraded_advance(const struct context *context)

@@ -13,9 +13,13 @@
 
 struct degraded {
 	bool allowed;
-	uint64_t generation; /* the newest that was known at the command; 0 until the disks are found */
-	uint64_t lapses_ns;  /* unless quorum returns before; 0 while there is quorum */
-	uint64_t header_ns[AREAS_MAX]; /* when each slot header last changed, if `knows_headers` */
+	uint64_t generation;	 /* the newest that was known at the command; 0 until the disks are found */
+	uint64_t lapses_ns;	 /* unless quorum returns before; 0 while there is quorum */
+	uint64_t headers_ticket; /* of the first read since the command */
+	struct watched_node {
+		bool was_absent;    /* outside the group, at some time since the command */
+		uint64_t header_ns; /* when its slot header last changed */
+	} nodes[AREAS_MAX];
 	bool knows_headers, lapsed;
 	node_id_t rival; /* the last result of degraded_rival() */
 };
