@@ -71,6 +71,18 @@ int stack_exists(const struct table_plan *plan, bool *ret_exists)
 	return error;
 }
 
+/*
+ * A helper that was killed, or a plan to stop, has suspended the leg, and it is suspended again afterwards. Reads that wait in it
+ * must not reach a disk that is no longer in sync.
+ */
+static bool may_run_briefly(const struct table_plan *plan, unsigned leg, const struct layer *layer)
+{
+	if (!plan->legs[leg].suspended)
+		return false;
+	return plan->replace || (plan->suspended && (plan->legs[leg].state == LEG_GOOD ||
+						     strcmp(layer->device.line.type, "linear") != 0));
+}
+
 /* A suspend waits for I/O, which a suspended leg would never complete. */
 static int check_legs_running(const struct table_plan *plan)
 {
@@ -80,8 +92,7 @@ static int check_legs_running(const struct table_plan *plan)
 
 		if (error != 0)
 			return error;
-		/* A helper that was killed, or a plan to stop, has suspended it. It is suspended again afterwards. */
-		if (layer.device.suspended && (plan->replace || plan->suspended) && plan->legs[leg].suspended)
+		if (layer.device.suspended && may_run_briefly(plan, leg, &layer))
 			error = device_switch(DEVICE_RESUME, layer.spec.name, false, layer.spec.internal);
 		else if (layer.device.suspended)
 			error = failure_set(-EBUSY, "%s cannot be suspended while %s is", plan->name,

@@ -176,8 +176,10 @@ static bool legs_run(const struct work *work)
 /* A leg that is to stay suspended runs until its mirror is suspended. */
 static enum result leg_drain(const struct work *work, unsigned leg)
 {
-	if (!work->plan->suspended || !work->plan->legs[leg].suspended ||
-	    !info_of(work, work->device->legs[leg]).suspended ||
+	struct kernel_device info = info_of(work, work->device->legs[leg]);
+
+	if (!work->plan->suspended || !work->plan->legs[leg].suspended || !info.suspended ||
+	    (work->plan->legs[leg].state != LEG_GOOD && info.linear.reads == info.linear.writes) ||
 	    !is_running(info_of(work, writer_of(work->node, work->device))))
 		return STEP_SKIPPED;
 	return command(work, work->device->legs[leg], KERNEL_RESUME, NULL);

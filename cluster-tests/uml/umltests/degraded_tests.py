@@ -98,3 +98,27 @@ def reload_beside_discarded_disk(lab):
     if differing := mirror.differing_regions():
         raise CheckError(f"the legs differ in regions {differing}")
     check_daemons(daemons.values())
+
+
+@test
+def degraded_after_interrupted_reload(lab):
+    """A daemon starts in the middle of a reload, without a disk. It stops the legs, and must later suspend the mirror over them."""
+    cluster = lab.cluster(1)
+    node = cluster.nodes[0]
+    daemon = daemons_start(cluster)[node]
+    mirror = Mirror(cluster)
+    mirror.create(node, "--assume-clean")
+    mirror.activate(node)
+    write(node, mirror)
+
+    daemon.kill()
+    node.run("dmsetup", "suspend", "--noflush", "--nolockfs", f"{mirror.name}:read")
+    mirror.disk_break(node, "leg1")
+    daemon.start()
+    wait_until("the legs are stopped", lambda: "SUSPENDED" in node.run("dmsetup", "info", f"{mirror.name}-leg1"))
+
+    start_degraded(node, mirror).check(PROGRESS_SECONDS)
+    write(node, mirror)
+    if (state := daemon.mirror_status(mirror.name)["state"]) != "degraded":
+        raise CheckError(f"the mirror is {state}")
+    check_daemons([daemon])
