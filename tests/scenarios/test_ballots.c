@@ -1090,6 +1090,28 @@ static void a_node_that_knows_of_a_lost_cache_objects_after_it_has_lost_that_dis
 	cluster_free(cluster);
 }
 
+/* Leg 1 works on two nodes, and leg 0 on one. But only leg 0 has what node 1 has written. */
+static void a_leader_that_knows_of_a_lost_cache_does_not_follow_the_majority(void **state)
+{
+	struct small_cluster *cluster = cluster_of(3);
+
+	(void)state;
+	flushes_wait(cluster, true);
+	health_is(cluster, 1, "AD");
+	pass_ms(cluster, 2100);
+	leg_fails(cluster, 1, 1, true);
+	leg_fails(cluster, 0, 2, true);
+	leg_fails(cluster, 0, 3, true);
+	pass_ms(cluster, 2100);
+	assert_false(label_on_disk(cluster, 0).proposal.wanted);
+	flushes_wait(cluster, false);
+	flushes_end(cluster);
+	pass_ms(cluster, 40000);
+	assert_int_equal(state_on(cluster, 1, 0), LEG_GOOD);
+	assert_int_equal(state_on(cluster, 0, 1), LEG_OUT);
+	cluster_free(cluster);
+}
+
 int main(void)
 {
 	const struct CMUnitTest tests[] = {
@@ -1138,6 +1160,7 @@ int main(void)
 	    cmocka_unit_test(an_activation_ends_if_it_cannot_read_its_slot),
 	    cmocka_unit_test(a_node_that_has_voted_and_reaches_all_disks_does_not_stop),
 	    cmocka_unit_test(a_node_that_knows_of_a_lost_cache_objects_after_it_has_lost_that_disk),
+	    cmocka_unit_test(a_leader_that_knows_of_a_lost_cache_does_not_follow_the_majority),
 	};
 
 	return cmocka_run_group_tests(tests, NULL, NULL);

@@ -93,12 +93,25 @@ static bool gives_way(const struct failure *failure, leg_set_t kept)
 	       (rules_failing_legs(context) & kept) != 0;
 }
 
+/* Only a read tells a lost cache from a lost path, and the path may be lost next. */
+static void read_after_write_error(struct failure *failure)
+{
+	for (unsigned leg = 0; leg < LEGS; leg++) {
+		uint64_t error_ns = disks_get(failure->context, leg)->write_error_ns;
+
+		if (error_ns != 0 && error_ns != failure->write_error_ns[leg])
+			heartbeat_verify(failure->context, leg);
+		failure->write_error_ns[leg] = error_ns;
+	}
+}
+
 void failure_request_change(struct failure *failure)
 {
 	const struct context *context = failure->context;
 	const struct leg_change *request = change_request(context);
 	leg_set_t failed = failed_legs(failure), kept;
 
+	read_after_write_error(failure);
 	/* The rival may take a request for an `activate --degraded` of this node, and wait for it in turn. */
 	if (degraded_awaited_rival(context) != NODE_NONE && degraded_awaited_rival(context) < context->node) {
 		change_end(context, "another node is giving up a disk");

@@ -10,7 +10,8 @@ struct failure {
 	const struct context *context;
 	const struct devices *devices;
 	const struct isolation *isolation;
-	uint64_t probe_ns[LEGS]; /* see may_be_fenced(); 0: not begun */
+	uint64_t probe_ns[LEGS];       /* see may_be_fenced(); 0: not begun */
+	uint64_t write_error_ns[LEGS]; /* the last one that a read has followed */
 };
 
 /* Request to fail a leg that does not work here, if the other one does. This replaces any other request. */

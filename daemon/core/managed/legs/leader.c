@@ -48,6 +48,14 @@ static bool is_entering(const struct context *context)
 	return context_phase(context) == PHASE_ENTERING || context_phase(context) == PHASE_SURVEYING;
 }
 
+/* The suspend may wait for a log reconnect, and that for a proposal to fail the missing disk (hazard K2). */
+static bool is_held_before_degraded(const struct context *context)
+{
+	return context_phase(context) == PHASE_HOLDING && degraded_forces(context) &&
+	       !nodes_others_are_running(context) && !degraded_is_overtaken(context) &&
+	       nodes_unreachable(context, 1) == NODE_NONE;
+}
+
 static unsigned outbids(const struct leader *leader)
 {
 	return context_shares_epoch(leader->context, leader->outbid) ? leader->outbids : 0;
@@ -69,7 +77,7 @@ static bool may_lead(const struct leader *leader)
 {
 	const struct context *context = leader->context;
 
-	return (context->participates || is_entering(context)) &&
+	return (context->participates || is_entering(context) || is_held_before_degraded(context)) &&
 	       context->host->now_ns >= ballot_blocked_until_ns(leader->ballot) && !is_behind(leader) &&
 	       degraded_may_lead(context) && !conversion_yields_lead(context) &&
 	       !nodes_self_is_declared_dead(context) && degraded_awaited_rival(context) == NODE_NONE;
@@ -375,11 +383,19 @@ static const struct leg_change *urgent_failure(const struct leader *leader)
 {
 	const struct context *context = leader->context;
 	const struct superblock *wanted = ballot_wanted(leader->ballot);
+	unsigned without_cache = disks_leg_without_cache(context);
+	const struct leg_change *failure;
 
 	if ((wanted != NULL && leg_change_is_failure(&wanted->proposal)) ||
 	    leg_change_is_failure(&context->superblock.proposal) || objects(leader))
 		return NULL;
-	return survivor_choose_failure(leader->survivor);
+	failure = survivor_choose_failure(leader->survivor);
+	/* This node would object to its own ballot. */
+	if (failure != NULL && without_cache < LEGS &&
+	    superblock_kept(&context->superblock, failure) == leg_bit(without_cache) &&
+	    rules_failure_request(context, without_cache) != NULL)
+		return rules_failure_request(context, without_cache);
+	return failure;
 }
 
 /* A vote to rebuild a leg that is in sync rules out the failure of the kept one. So the epoch must end first. */
