@@ -49,8 +49,9 @@ struct io_queue_wait {
 		uint32_t in_flight, requests;
 	} checkpoints[IO_CHECKPOINTS];
 	unsigned checkpoint_count;
-	uint64_t unexplained_ns; /* busy time that completed requests do not account for */
-	bool was_busy;		 /* in the last two samples */
+	struct io_checkpoint inherited; /* the last sample around a suspend */
+	uint64_t unexplained_ns;	/* busy time that completed requests do not account for */
+	bool was_busy;			/* in the last two samples */
 };
 
 /* Begins as zeroes. */
