@@ -378,6 +378,24 @@ static void tool_does_not_hold_up_the_answer_to_a_cancelled_activation(void **st
 	assert_int_equal(header_on_disk(*state, 0, 2).state, AREA_IN_USE);
 }
 
+static void slot_stays_for_a_tool_that_has_lost_the_reservation(void **state)
+{
+	uint64_t reservation;
+
+	reserve(*state, 2);
+	reservation = label_on_disk(*state, 0).reservation;
+	members_are(*state, 5);
+	reserve_begins(*state, 1);
+	pass_ms(*state, 3000);
+	assert_int_not_equal(label_on_disk(*state, 0).reservation, reservation);
+	command_begins(*state, 2, &(struct command){.type = COMMAND_DEACTIVATE, .name = MIRROR});
+	pass_ms(*state, 10000);
+	assert_int_equal(header_on_disk(*state, 0, 2).state, AREA_IN_USE);
+	tool_runs(*state, 2, false);
+	pass_ms(*state, 5000);
+	assert_int_not_equal(header_on_disk(*state, 0, 2).state, AREA_IN_USE);
+}
+
 int main(void)
 {
 	const struct CMUnitTest tests[] = {
@@ -405,6 +423,7 @@ int main(void)
 	    TEST(node_keeps_its_slot_until_its_tool_has_exited),
 	    TEST(deactivation_cancels_the_leg_change_of_the_tool_that_it_waits_for),
 	    TEST(tool_does_not_hold_up_the_answer_to_a_cancelled_activation),
+	    TEST(slot_stays_for_a_tool_that_has_lost_the_reservation),
 	};
 
 	return cmocka_run_group_tests(tests, NULL, NULL);

@@ -237,8 +237,11 @@ bool reservation_advance(struct reservation *reservation)
 
 	if (reservation->command != 0)
 		return serve_command(reservation);
-	if (!is_held(reservation))
+	/* Another node gets the reservation while this one is outside its group. The command here may still write. */
+	if (!is_held(reservation) && reservation->record.request != 0) {
 		reservation->record.request = 0;
+		reservation_inherit(reservation);
+	}
 	if (!reservation_has_tool(reservation) || reservation->poll != POLL_NONE ||
 	    !context_is_due(context, reservation->poll_ns))
 		return false;

@@ -25,7 +25,8 @@ struct reservation {
 	/* The poll for the exit of mirrorlogctl. Another command makes its result obsolete. */
 	enum { POLL_NONE, POLL_PENDING, POLL_OBSOLETE } poll;
 	uint64_t poll_ns, polling_since_ns;
-	bool inherits_tool; /* one that had the reservation under the previous daemon may still run */
+	bool
+	    inherits_tool; /* one that had the reservation earlier, or under the previous daemon, may still run */
 };
 
 /* --- for the leader --- */
