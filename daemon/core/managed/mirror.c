@@ -488,8 +488,13 @@ void mirror_handle_io(struct mirror *mirror, const struct event *event)
 	case FOR_BITMAP_CHECK: unreadable_bitmaps_read(context, event); break;
 	case FOR_HEARTBEAT: heartbeat_write_ended(context, event->token, errors[0]); break;
 	case FOR_HEARTBEATS:
-		if (is_current)
-			heartbeat_read_ended(context, leg, superblocks_read(context, event), size);
+		if (is_current) {
+			const uint8_t *bytes = superblocks_read(context, event);
+
+			heartbeat_read_ended(context, leg, bytes, size);
+			if (bytes != NULL && heartbeat_is_verified(context, leg))
+				superblock_overtake_read(context, leg, bytes, size);
+		}
 		search_close_rejected(context);
 		break;
 	case FOR_SUPERBLOCKS:

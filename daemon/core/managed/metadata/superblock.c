@@ -244,6 +244,21 @@ void superblock_read_ended(const struct context *context, unsigned leg, const ui
 	superblock_learn(context, &found);
 }
 
+void superblock_overtake_read(const struct context *context, unsigned leg, const uint8_t *bytes, size_t size)
+{
+	struct superblock found;
+	uint64_t begun_ns;
+
+	if (!context_is_active(context) || !superblock_read_is_pending(context, leg, &begun_ns) ||
+	    context->host->now_ns < begun_ns + HANG_NS)
+		return;
+	for (size_t at = 0; at + BLOCK_BYTES <= size; at += BLOCK_BYTES)
+		if (superblock_decode_block(bytes + at, &found) == SUPERBLOCK_GOOD &&
+		    generation_has_epoch(found.generation) &&
+		    found.generation == generation_decided(found.generation))
+			superblock_learn(context, &found);
+}
+
 void superblock_disk_opened(const struct context *context, unsigned leg, const uint8_t *bytes)
 {
 	struct leg_read *read = &context->reader->reads[leg];

@@ -69,6 +69,9 @@ bool superblock_read_is_pending(const struct context *context, unsigned leg, uin
 /* `bytes` is NULL after an error. */
 void superblock_read_ended(const struct context *context, unsigned leg, const uint8_t *bytes, size_t size);
 
+/* One request can be stuck while the disk answers others. Then learn a new epoch from these blocks, which a heartbeat has read. */
+void superblock_overtake_read(const struct context *context, unsigned leg, const uint8_t *bytes, size_t size);
+
 /* A search has opened the leg's disk, which has this superblock area. */
 void superblock_disk_opened(const struct context *context, unsigned leg, const uint8_t *bytes);
 
