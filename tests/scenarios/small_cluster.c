@@ -1398,6 +1398,14 @@ void table_is_loaded(struct small_cluster *cluster, node_id_t node)
 	run(cluster);
 }
 
+void loaded_table_resumes(struct small_cluster *cluster, node_id_t node)
+{
+	kernel_asks(cluster, node, 0, ULOG_GET_SYNC_COUNT, cluster->next_luid, "", 0);
+	kernel_asks(cluster, node, 0, ULOG_GET_SYNC_COUNT, cluster->next_luid, "", 0);
+	kernel_asks(cluster, node, 0, ULOG_RESUME, cluster->next_luid, "", 0);
+	run(cluster);
+}
+
 void helper_gets_stuck(struct small_cluster *cluster)
 {
 	cluster->helper_is_stuck = true;

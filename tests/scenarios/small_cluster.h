@@ -148,6 +148,7 @@ void reader_health_is(struct small_cluster *cluster, node_id_t node, const char 
 
 /* A helper has loaded the next table, and has not begun to suspend the live one. */
 void table_is_loaded(struct small_cluster *cluster, node_id_t node);
+void loaded_table_resumes(struct small_cluster *cluster, node_id_t node); /* as in a conversion */
 
 /* The next table helper does nothing, until it is told to report that result. */
 void helper_gets_stuck(struct small_cluster *cluster);

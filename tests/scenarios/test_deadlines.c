@@ -175,6 +175,29 @@ static void member_that_does_not_rewrite_its_slot_header_is_expelled(void **stat
 	cluster_free(cluster);
 }
 
+/* Node 3 has sent its challenge, and has no heartbeat on the disks yet. */
+static void joining_member_with_a_damaged_header_is_reachable_and_can_be_expelled(void **state)
+{
+	struct small_cluster *cluster = cluster_new(true);
+	struct core_status *status;
+
+	(void)state;
+	activate(cluster, 1);
+	activate(cluster, 2);
+	heartbeats_wait(cluster, 3);
+	command_begins(cluster, 3, &(struct command){.type = COMMAND_ACTIVATE, .name = MIRROR});
+	pass_ms(cluster, 1000);
+	node_hangs(cluster, 3);
+	memset(metadata_on_disk(cluster, 0) + superblock_header_offset(3), 0xff, SECTOR_BYTES);
+	assert_false(ask(cluster, 1, ULOG_FLUSH, 5).given);
+	pass_ms(cluster, 5000);
+	status = status_of(cluster, 1);
+	assert_int_equal(status->silent_count, 0);
+	core_status_free(status);
+	assert_int_not_equal(count_after(cluster, 100, EFFECT_EXPEL), 0);
+	cluster_free(cluster);
+}
+
 int main(void)
 {
 	const struct CMUnitTest tests[] = {
@@ -188,6 +211,7 @@ int main(void)
 	    cmocka_unit_test(blocking_member_is_expelled_although_its_slot_header_is_unreadable),
 	    cmocka_unit_test(activating_node_does_not_restart_the_deadline),
 	    cmocka_unit_test(member_that_does_not_rewrite_its_slot_header_is_expelled),
+	    cmocka_unit_test(joining_member_with_a_damaged_header_is_reachable_and_can_be_expelled),
 	};
 
 	return cmocka_run_group_tests(tests, NULL, NULL);

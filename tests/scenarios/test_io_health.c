@@ -429,6 +429,26 @@ static void suspended_table_does_not_renew_its_errors(void **state)
 	cluster_free(cluster);
 }
 
+/* The inherited table is suspended only afterwards (hazard S7). */
+static void wait_continues_when_the_new_table_of_a_conversion_resumes(void **state)
+{
+	const struct io_sample held = {.mirror.queues[IO_WRITES] = {.in_flight = 1}};
+	const struct io_sample pushed_back = {
+	    .mirror = {.open = true, .queues[IO_WRITES] = {.requests = 1, .total_ms = 11000}}};
+	struct small_cluster *cluster = cluster_active_on(1);
+
+	(void)state;
+	node_kill_daemon(cluster, 1);
+	helper_gets_stuck(cluster);
+	node_start(cluster, 1, false);
+	sample_for(cluster, &held, 11000);
+	table_is_loaded(cluster, 1);
+	loaded_table_resumes(cluster, 1);
+	sample_for(cluster, &pushed_back, PERIOD_MS);
+	assert_true(mirror_status(cluster, 1).oldest_wait_ns >= IO_OUTAGE_NS);
+	cluster_free(cluster);
+}
+
 int main(void)
 {
 	const struct CMUnitTest tests[] = {
@@ -453,6 +473,7 @@ int main(void)
 	    cmocka_unit_test(write_errors_of_the_last_leg_count_whoever_returns_them),
 	    cmocka_unit_test(errors_of_an_inherited_table_show_while_a_disk_is_missing),
 	    cmocka_unit_test(suspended_table_does_not_renew_its_errors),
+	    cmocka_unit_test(wait_continues_when_the_new_table_of_a_conversion_resumes),
 	};
 
 	return cmocka_run_group_tests(tests, NULL, NULL);

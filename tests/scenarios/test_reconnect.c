@@ -214,6 +214,23 @@ static void command_of_an_active_node_lapses_without_quorum(void **state)
 	give_up_source(cluster);
 }
 
+static void ctr_is_answered_while_the_helper_of_a_leg_failure_waits_for_it(void **state)
+{
+	struct small_cluster *cluster = cluster_new(true);
+
+	(void)state;
+	activate(cluster, 1);
+	helper_gets_stuck(cluster);
+	leg_fails(cluster, 1, 1, true);
+	pass_ms(cluster, 3000);
+	assert_true(label_on_disk(cluster, 0).proposal.wanted);
+	table_begins_to_reconnect(cluster, 1);
+	pass_ms(cluster, 3000);
+	assert_true(answer_of(cluster, 1).given);
+	assert_true(header_on_disk(cluster, 0, 1).reconnect_open);
+	cluster_free(cluster);
+}
+
 int main(void)
 {
 	const struct CMUnitTest tests[] = {
@@ -227,6 +244,7 @@ int main(void)
 	    cmocka_unit_test(source_that_was_lost_in_a_reconnect_can_be_given_up_after_a_reboot),
 	    cmocka_unit_test(write_that_fails_on_the_source_is_retried_after_an_interrupted_reconnect),
 	    cmocka_unit_test(command_of_an_active_node_lapses_without_quorum),
+	    cmocka_unit_test(ctr_is_answered_while_the_helper_of_a_leg_failure_waits_for_it),
 	};
 
 	return cmocka_run_group_tests(tests, NULL, NULL);
