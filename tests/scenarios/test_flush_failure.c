@@ -317,13 +317,17 @@ static void a_disk_that_cannot_be_flushed_when_the_leader_leaves_goes_out(void *
 }
 
 /* The failure is put off while a read of the other disk is in flight, and the search ends first. */
-static void deactivates_with_failing_flush(unsigned leg)
+static void deactivates_with_failing_flush(unsigned leg, bool is_rebuilding)
 {
 	const struct command end = {.type = COMMAND_DEACTIVATE, .name = MIRROR};
-	struct small_cluster *cluster = cluster_new(true);
+	const struct command pause = {.type = COMMAND_COPY_PAUSE, .name = MIRROR};
+	struct small_cluster *cluster = cluster_new(!is_rebuilding);
 
+	if (is_rebuilding)
+		assert_int_equal(command(cluster, 1, &pause, NULL), 0);
 	activate(cluster, 1);
 	pass_ms(cluster, 1000);
+	assert_int_equal(label_on_disk(cluster, 0).legs[leg].state, is_rebuilding ? LEG_BUILDING : LEG_GOOD);
 	labels_wait(cluster, 1);
 	activate(cluster, 2);
 	writes(cluster, 1, 5);
@@ -343,7 +347,8 @@ static void a_disk_that_cannot_be_flushed_goes_out_though_it_is_opened_anew(void
 {
 	(void)state;
 	for (unsigned leg = 0; leg < LEGS; leg++)
-		deactivates_with_failing_flush(leg);
+		deactivates_with_failing_flush(leg, false);
+	deactivates_with_failing_flush(1, true);
 }
 
 static void a_deactivating_node_keeps_its_slot_until_a_leg_without_its_cache_is_out(void **state)

@@ -449,6 +449,27 @@ static void wait_continues_when_the_new_table_of_a_conversion_resumes(void **sta
 	cluster_free(cluster);
 }
 
+static void stopped_node_retries_its_failed_writes_when_it_resumes(void **state)
+{
+	struct small_cluster *cluster = cluster_active_on(2);
+
+	(void)state;
+	leg_fails(cluster, 0, 2, true);
+	leg_fails(cluster, 1, 1, true);
+	(void)ask(cluster, 1, ULOG_FLUSH, 5);
+	pass_ms(cluster, 30000);
+	assert_false(mirror_status(cluster, 2).active);
+	health_is(cluster, 2, "DA");
+	helper_gets_stuck(cluster);
+	leg_fails(cluster, 0, 2, false);
+	pass_ms(cluster, 30000);
+	assert_true(mirror_status(cluster, 2).active);
+	assert_true(last_plan_of(cluster, 2).replace);
+	assert_false(last_plan_of(cluster, 2).fail_held);
+	stuck_helper_ends(cluster, 2, 0);
+	cluster_free(cluster);
+}
+
 int main(void)
 {
 	const struct CMUnitTest tests[] = {
@@ -474,6 +495,7 @@ int main(void)
 	    cmocka_unit_test(errors_of_an_inherited_table_show_while_a_disk_is_missing),
 	    cmocka_unit_test(suspended_table_does_not_renew_its_errors),
 	    cmocka_unit_test(wait_continues_when_the_new_table_of_a_conversion_resumes),
+	    cmocka_unit_test(stopped_node_retries_its_failed_writes_when_it_resumes),
 	};
 
 	return cmocka_run_group_tests(tests, NULL, NULL);
