@@ -32,6 +32,7 @@
 #include "protocol/ulog.h"
 
 #define KERNEL_LEGS_MAX		  8
+#define KERNEL_RUNS_MAX		  16
 #define KERNEL_DEVICES_MAX	  64
 #define KERNEL_TEXT_BYTES	  256
 #define KERNEL_REQUEST_BYTES	  332 /* most data of a request (DM_ULOG_PREALLOCED_SIZE less both headers) */
@@ -61,15 +62,24 @@ struct kernel_linear {
 	bool cache; /* one of both disks has a write cache */
 };
 
+struct kernel_runs {
+	unsigned count;
+	struct {
+		region_t first, end;
+	} items[KERNEL_RUNS_MAX];
+};
+
 /*
  * A device that passes whole bios on to other devices. It is one of:
- *   `delay READS 0 0 WRITES 0 0`, or `linear READS`, if `retries` is false;
- *   `mirror core nosync READS WRITES handle_errors`, which is never written, if it is true.
+ *   `delay READS 0 0 WRITES 0 0 FLUSHES 0 0`, or `linear READS`, if `retries` is false;
+ *   `mirror core nosync READS WRITES handle_errors`, which is never written, if it is true;
+ *   `linear` segments, which lead to DIRECT for `runs` and else to WRITES. A flush is modelled only for DIRECT then.
  * READS may be a leg device.
  */
 struct kernel_route {
-	unsigned reads, writes;
+	unsigned reads, writes, flushes, direct;
 	bool retries;
+	struct kernel_runs runs;
 };
 
 /*
@@ -86,6 +96,9 @@ struct kernel_table {
 	unsigned leg_count; /* 2 .. KERNEL_LEGS_MAX */
 	bool handle_errors;
 	bool keep_log; /* only with handle_errors */
+	bool
+	    core_log; /* `mirror core nosync` with regions of `region_sectors`; it has no UUID and no daemon */
+	uint32_t region_sectors;
 	bool anchored; /* a second target maps a device that reports a write cache */
 	/* Numbers of the devices below, one for each leg; NULL: the legs are outside. */
 	const unsigned *leg_devices;
@@ -321,6 +334,9 @@ struct kernel_device {
 
 /* Returns 0 or -ENODEV. */
 int kernel_device_info(const struct kernel *kernel, unsigned device, struct kernel_device *ret_device);
+
+/* As `@stats_print_clear`: the regions that a device with a core log has written since the last call, one to a run. */
+void kernel_take_written(struct kernel *kernel, unsigned device, struct kernel_runs *ret_written);
 
 /* Requests sent and not answered, by all threads. */
 unsigned kernel_requests_waiting(const struct kernel *kernel);

@@ -54,6 +54,10 @@ static struct table *table_new(struct kernel *kernel, unsigned device, const str
 	table->has_leg_devices = line->leg_devices;
 	for (unsigned leg = 0; line->leg_devices && leg < line->leg_count; leg++)
 		table->leg_devices[leg] = line->leg_devices[leg];
+	table->log.core.used = line->core_log;
+	if (line->core_log)
+		table->log.region_count = (line->length_sectors + line->region_sectors - 1) /
+					  line->region_sectors;
 	table->log.integrated_flush = line->integrated_flush;
 	table->log.flush_deadline_ns = KERNEL_NEVER;
 	table->worker.delayed_wake_ns = KERNEL_NEVER;
@@ -111,6 +115,23 @@ void table_free(struct table *table)
 
 /* --- bios --- */
 
+static void note_written(struct kernel_runs *written, region_t region)
+{
+	for (unsigned i = 0; i < written->count; i++)
+		if (written->items[i].first == region)
+			return;
+	if (written->count == KERNEL_RUNS_MAX)
+		return;
+	written->items[written->count].first = region;
+	written->items[written->count++].end = region + 1;
+}
+
+void kernel_take_written(struct kernel *kernel, unsigned device, struct kernel_runs *ret_written)
+{
+	*ret_written = kernel->devices[device].written;
+	kernel->devices[device].written.count = 0;
+}
+
 /* dm_submit_bio(): kept while suspended, else mirror_map(), which queues writes and reads alike. */
 void device_map_bio(struct kernel *kernel, unsigned number, struct bio *bio)
 {
@@ -126,6 +147,8 @@ void device_map_bio(struct kernel *kernel, unsigned number, struct bio *bio)
 		route_map_bio(kernel, number, bio);
 		return;
 	}
+	if (device->live->log.core.used && bio->user.type == KERNEL_WRITE)
+		note_written(&device->written, bio->user.region);
 	bio->table = device->live;
 	device->bios_mapped++;
 	bio->mapped_ns = stats_start(kernel, device, bio->user.type == KERNEL_READ);
@@ -165,7 +188,7 @@ void device_submit_bio(struct kernel *kernel, unsigned number, struct bio *bio)
 {
 	const struct device *device = &kernel->devices[number];
 
-	if (device->route.has_live)
+	if (device->route.has_live || (device->live && device->live->log.core.used))
 		bio->user.fua &= device_has_cache(device);
 	if (bio->user.type == KERNEL_FLUSH && !device_has_cache(device))
 		route_end_bio(kernel, bio, number, device->live ? device->live->luid : 0, 0, 0);
@@ -195,6 +218,8 @@ static bool command_ask(struct command *command, struct table *table, enum ulog_
 {
 	int error;
 
+	if (table->log.core.used)
+		return true;
 	if (!call_ask(table, &command->call, type, NULL, 0, 0, false, &error))
 		return false;
 	if (error)
@@ -229,6 +254,17 @@ static enum step step_ctr(struct kernel *kernel, struct device *device)
 	return STEP_REGION_SIZE;
 }
 
+static enum step loaded(struct device *device)
+{
+	struct command *command = &device->command;
+
+	raid1_wake(command->loading); /* mirror_ctr() */
+	command->destroying = device->inactive;
+	device->inactive = command->loading;
+	command->loading = NULL;
+	return command->destroying ? STEP_DESTROY : STEP_DONE;
+}
+
 static enum step step_region_size(struct kernel *kernel, struct device *device)
 {
 	struct command *command = &device->command;
@@ -250,11 +286,7 @@ static enum step step_region_size(struct kernel *kernel, struct device *device)
 		kernel_complain(table, KERNEL_BAD_NAME, ULOG_CTR, 0, -EINVAL);
 		return load_failed(command, ULOG_CTR, -EINVAL);
 	}
-	raid1_wake(table); /* mirror_ctr() */
-	command->destroying = device->inactive;
-	device->inactive = table;
-	command->loading = NULL;
-	return command->destroying ? STEP_DESTROY : STEP_DONE;
+	return loaded(device);
 }
 
 /* mirror_presuspend() up to dm_rh_stop_recovery(); entered once, then waits with `suspend` set. */
@@ -375,7 +407,7 @@ static enum step step_swap(struct kernel *kernel, struct device *device)
 	device->io_blocked = true;
 	device->live->write_cache = device->live->anchored || linear_has_cache(device->live);
 	device->live->suspend = false;
-	device->live->log.in_sync_hint = 0;
+	device->live->log.in_sync_hint = device->live->log.core.sync_search = 0;
 	return STEP_RESUME;
 }
 
@@ -602,7 +634,7 @@ static int command_first_step(struct kernel *kernel, unsigned number, enum kerne
 		if (error)
 			return error;
 		command->loading = table_new(kernel, number, line);
-		command->step = STEP_CTR;
+		command->step = line->core_log ? loaded(device) : STEP_CTR;
 		return 0;
 	case KERNEL_CLEAR:
 		device->route.has_inactive = false;

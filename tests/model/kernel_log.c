@@ -1,12 +1,12 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
-/* The log operations of dm-log-userspace-base.c. */
+/* The log operations of dm-log-userspace-base.c. A table with a core log gets its answers at once. */
 #include "tests/model/kernel_private.h"
 
 #include <errno.h>
 #include <stdlib.h>
 #include <string.h>
 
-static void region_vector_push(struct region_vector *vector, region_t region)
+void region_vector_push(struct region_vector *vector, region_t region)
 {
 	if (vector->count == vector->room) {
 		vector->room = vector->room ? 2 * vector->room : 16;
@@ -47,6 +47,10 @@ bool log_in_sync(struct table *table, struct call *call, region_t region, int *r
 	uint64_t region64 = region;
 	int error;
 
+	if (table->log.core.used) {
+		*ret_in_sync = core_log_in_sync(&table->log.core, region);
+		return true;
+	}
 	if (!call_ask(table, call, ULOG_IN_SYNC, &region64, sizeof(region64), 8, true, &error))
 		return false;
 	if (error) {
@@ -65,6 +69,10 @@ bool log_is_remote_recovering(struct table *table, struct call *call, region_t r
 	uint64_t region64 = region;
 	int error;
 
+	if (table->log.core.used) {
+		*ret_recovering = false;
+		return true;
+	}
 	if (call->state == CALL_IDLE) {
 		if (region < table->log.in_sync_hint) {
 			*ret_recovering = false;
@@ -92,6 +100,10 @@ bool log_get_resync_work(struct table *table, struct call *call, int *ret_result
 	int error;
 
 	*ret_region = 0;
+	if (table->log.core.used) {
+		*ret_result = core_log_get_resync_work(&table->log.core, ret_region);
+		return true;
+	}
 	if (call->state == CALL_IDLE && table->log.in_sync_hint >= table->log.region_count) {
 		*ret_result = 0;
 		return true;
@@ -116,6 +128,10 @@ bool log_set_region_sync(struct table *table, struct call *call, region_t region
 	uint64_t data[2] = {region, in_sync};
 	int error;
 
+	if (table->log.core.used) {
+		core_log_set_sync(&table->log.core, region, in_sync);
+		return true;
+	}
 	return call_ask(table, call, ULOG_SET_REGION_SYNC, data, sizeof(data), 0, true, &error);
 }
 
@@ -123,6 +139,10 @@ bool log_get_sync_count(struct table *table, struct call *call, uint64_t *ret_co
 {
 	int error;
 
+	if (table->log.core.used) {
+		*ret_count = table->log.region_count - table->log.core.unsynced.count;
+		return true;
+	}
 	if (!call_ask(table, call, ULOG_GET_SYNC_COUNT, NULL, 0, 8, true, &error))
 		return false;
 	*ret_count = 0;
@@ -139,12 +159,14 @@ bool log_get_sync_count(struct table *table, struct call *call, uint64_t *ret_co
 
 void log_mark_region(struct table *table, region_t region)
 {
-	region_vector_push(&table->log.marks, region);
+	if (!table->log.core.used)
+		region_vector_push(&table->log.marks, region);
 }
 
 void log_clear_region(struct table *table, region_t region)
 {
-	region_vector_push(&table->log.clears, region);
+	if (!table->log.core.used)
+		region_vector_push(&table->log.clears, region);
 }
 
 /* --- userspace_flush() --- */
@@ -301,6 +323,7 @@ bool log_flusher_settle(struct table *table)
 
 void log_free(struct table *table)
 {
+	free(table->log.core.unsynced.items);
 	free(table->log.marks.items);
 	free(table->log.clears.items);
 	free(table->log.flush_marks.items);

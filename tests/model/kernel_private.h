@@ -42,7 +42,7 @@ LIST_HEAD(call_list, call);
 
 /* --- bios, regions, leg operations --- */
 
-#define HOPS_MAX 2
+#define HOPS_MAX 3
 
 /* A route that a bio has passed, and that waits for its completion. */
 struct hop {
@@ -138,7 +138,15 @@ enum flush_phase {
 	FLUSH_MARK_INTEGRATED
 };
 
+/* struct log_c of dm-log.c, without a disk */
+struct core_log {
+	bool used;
+	struct region_vector unsynced;
+	uint64_t sync_search;
+};
+
 struct dirty_log {
+	struct core_log core;
 	uint64_t in_sync_hint;
 	uint32_t region_sectors;
 	uint64_t region_count;
@@ -297,6 +305,7 @@ struct device {
 	struct bio_list deferred;
 	struct linear linear;
 	struct route route;
+	struct kernel_runs written;
 	struct command command;
 	struct status_command statuses[2];
 	unsigned asked; /* index of the one that kernel_command() uses; the other has lost its caller */
@@ -349,7 +358,13 @@ void log_mark_region(struct table *table, region_t region);
 void log_clear_region(struct table *table, region_t region);
 bool log_flusher_run(struct table *table);
 bool log_flusher_settle(struct table *table);
+void region_vector_push(struct region_vector *vector, region_t region);
 void log_free(struct table *table);
+
+/* kernel_core_log.c: core_*() of dm-log.c */
+bool core_log_in_sync(const struct core_log *log, region_t region);
+void core_log_set_sync(struct core_log *log, region_t region, bool in_sync);
+bool core_log_get_resync_work(struct core_log *log, region_t *ret_region);
 
 /* kernel_region_hash.c */
 void rh_init(struct table *table);

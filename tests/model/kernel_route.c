@@ -8,6 +8,16 @@
 
 /* --- bios --- */
 
+static unsigned target_of_write(const struct kernel_route *line, const struct kernel_bio *bio)
+{
+	if (bio->type == KERNEL_FLUSH)
+		return line->runs.count > 0 ? line->direct : line->flushes;
+	for (unsigned i = 0; i < line->runs.count; i++)
+		if (bio->region >= line->runs.items[i].first && bio->region < line->runs.items[i].end)
+			return line->direct;
+	return line->writes;
+}
+
 static void pass_on(struct kernel *kernel, struct bio *bio)
 {
 	struct hop *hop = &bio->hops[bio->hop_count - 1];
@@ -15,7 +25,8 @@ static void pass_on(struct kernel *kernel, struct bio *bio)
 	unsigned target;
 
 	hop->retried = route->failed[0];
-	target = bio->user.type == KERNEL_READ && !hop->retried ? route->live.reads : route->live.writes;
+	target = bio->user.type == KERNEL_READ && !hop->retried ? route->live.reads
+								: target_of_write(&route->live, &bio->user);
 	if (route->failed[0] && route->failed[1])
 		route_end_bio(kernel, bio, hop->device, 0, -EIO, 0);
 	else if (kernel->devices[target].linear.used)
@@ -78,7 +89,8 @@ void route_end_bio(struct kernel *kernel, struct bio *bio, unsigned number, luid
 
 static bool uses(const struct kernel_route *line, unsigned number)
 {
-	return line->reads == number || line->writes == number;
+	return line->reads == number || line->writes == number || line->flushes == number ||
+	       (line->runs.count > 0 && line->direct == number);
 }
 
 bool route_has_open(const struct kernel *kernel, unsigned number)
@@ -97,13 +109,13 @@ bool route_has_open(const struct kernel *kernel, unsigned number)
 void route_bind(struct kernel *kernel, struct device *device)
 {
 	const struct kernel_route line = device->route.inactive;
+	bool has_cache = device_has_cache(&kernel->devices[line.reads]) ||
+			 device_has_cache(&kernel->devices[line.writes]) ||
+			 device_has_cache(&kernel->devices[line.flushes]) ||
+			 (line.runs.count > 0 && device_has_cache(&kernel->devices[line.direct]));
 
 	if (device->route.has_inactive)
-		device
-		    ->route = (struct route){.has_live = true,
-					     .live = line,
-					     .write_cache = device_has_cache(&kernel->devices[line.reads]) ||
-							    device_has_cache(&kernel->devices[line.writes])};
+		device->route = (struct route){.has_live = true, .live = line, .write_cache = has_cache};
 	device->suspended = device->io_blocked = false;
 	device_queue_deferred(kernel, (unsigned)(device - kernel->devices));
 }

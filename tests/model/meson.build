@@ -1,7 +1,7 @@
 # SPDX-License-Identifier: GPL-2.0-or-later
 # Model of the kernel's side, for the simulator and for a stand-in process.
 kernel_model_lib = static_library('kernel_model',
-  'kernel.c', 'kernel_device.c', 'kernel_leg.c', 'kernel_linear.c', 'kernel_log.c', 'kernel_mirror.c', 'kernel_region_hash.c',
+  'kernel.c', 'kernel_core_log.c', 'kernel_device.c', 'kernel_leg.c', 'kernel_linear.c', 'kernel_log.c', 'kernel_mirror.c', 'kernel_region_hash.c',
   'kernel_request.c', 'kernel_route.c',
   include_directories: root_include)
 kernel_model_dep = declare_dependency(link_with: kernel_model_lib, include_directories: root_include)
