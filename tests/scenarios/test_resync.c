@@ -11,12 +11,18 @@ static uint32_t window_after_copies(struct small_cluster *cluster, unsigned copi
 	return header_on_disk(cluster, 0, 1).lock.count;
 }
 
-/* Each window costs a cache flush. Writers that find many regions locked would wait for long. */
-static void windows_are_large_while_nobody_begins_to_write(void **state)
+static uint32_t window_after_slow_copy(struct small_cluster *cluster)
+{
+	pass_ms(cluster, 150);
+	return window_after_copies(cluster, 1);
+}
+
+/* Each window costs a cache flush. Writers that find a window locked wait for its copy. */
+static void windows_take_less_time_while_somebody_writes(void **state)
 {
 	const struct cluster_shape shape = {.nodes = 2, .mirrors = 1, .regions = 4096};
 	struct small_cluster *cluster = cluster_new_of(&shape);
-	uint32_t usual;
+	uint32_t usual, large;
 
 	(void)state;
 	copies_wait(cluster, true);
@@ -24,11 +30,12 @@ static void windows_are_large_while_nobody_begins_to_write(void **state)
 	activate(cluster, 2);
 	usual = header_on_disk(cluster, 0, 1).lock.count;
 	assert_in_range(window_after_copies(cluster, 5), 8 * usual, 32 * usual);
+	large = header_on_disk(cluster, 0, 1).lock.count;
+	assert_int_equal(window_after_slow_copy(cluster), large);
 	writes(cluster, 2, 4000);
-	pass_ms(cluster, 100);
-	assert_int_equal(window_after_copies(cluster, 5), usual);
-	pass_ms(cluster, 10000);
-	assert_in_range(window_after_copies(cluster, 5), 8 * usual, 32 * usual);
+	assert_int_equal(window_after_slow_copy(cluster), large);
+	assert_int_equal(window_after_slow_copy(cluster), large / 2);
+	assert_int_equal(window_after_copies(cluster, 1), large);
 	cluster_free(cluster);
 }
 
@@ -442,7 +449,7 @@ static void a_stuck_rival_lock_is_polled_rarely(void **state)
 int main(void)
 {
 	const struct CMUnitTest tests[] = {
-	    cmocka_unit_test(windows_are_large_while_nobody_begins_to_write),
+	    cmocka_unit_test(windows_take_less_time_while_somebody_writes),
 	    cmocka_unit_test(windows_do_not_grow_over_zeroes),
 	    cmocka_unit_test(windows_do_not_grow_unseen),
 	    cmocka_unit_test(a_bad_sector_keeps_few_regions_from_being_copied),

@@ -223,6 +223,8 @@ bool write_admit(struct writes *writes, struct pending_write *write, struct hold
 
 		write->ahead.count = 0;
 		region_set_clear(&write->widened);
+		for (size_t i = 0; i < region_count(write); i++)
+			yield_note_write(writes->yield, region_of(write, i));
 		if (any_is_closed(writes, write))
 			return false;
 		if (unchecked > 0)

@@ -11,7 +11,7 @@
 struct writes {
 	const struct context *context;
 	struct active *active;
-	const struct yield *yield;
+	struct yield *yield;
 	struct linger *linger;
 	struct extents *extents;
 	uint64_t sequential; /* the region after the last one that was marked */

@@ -5,6 +5,11 @@
 #define ACTIVE_NS (500 * NS_PER_MS) /* a region may stay active for this long before the table is reloaded */
 #define RELOAD_NS (2 * CORE_NS_PER_S) /* new writes wait for this long for that reload */
 
+static bool is_narrow(const struct yield *yield, struct window window)
+{
+	return window.count > 0 && window.count <= context_window_regions(yield->context);
+}
+
 void yield_update(struct yield *yield)
 {
 	yield->request_count = 0;
@@ -15,6 +20,9 @@ void yield_update(struct yield *yield)
 
 		if (window.first != request->window.first || window.count != request->window.count)
 			*request = (struct yield_request){.window = window};
+		if (window.count > 0 && yield->context->superblock.generation != 0)
+			request->is_urgent |= is_narrow(yield, window) ||
+					      region_set_contains(&said->dirt, window.first);
 		yield->request_count += window.count > 0;
 	}
 }
@@ -22,6 +30,11 @@ void yield_update(struct yield *yield)
 bool yield_is_requested(const struct yield *yield)
 {
 	return yield->request_count > 0;
+}
+
+struct window yield_window(const struct yield *yield, node_id_t node)
+{
+	return yield->requests[node - 1].window;
 }
 
 void yield_add_marks(const struct yield *yield, struct region_set *regions)
@@ -51,9 +64,28 @@ void yield_cleared(struct yield *yield, const struct region_set *regions)
 	}
 }
 
-static bool is_urgent(const struct yield *yield, const struct yield_request *request)
+static bool has_active_region(const struct yield *yield, struct window window)
 {
-	return request->window.count > 0 && request->window.count <= context_window_regions(yield->context);
+	struct region_set regions = window_regions(window), active = REGION_SET_EMPTY;
+	bool has_any;
+
+	active_among(yield->active, &regions, &active);
+	has_any = !region_set_is_empty(&active);
+	region_set_fini(&active);
+	region_set_fini(&regions);
+	return has_any;
+}
+
+/* While a write waits, the kernel releases no region (hazard R10). So the first one waits only when none is active there. */
+void yield_note_write(struct yield *yield, region_t region)
+{
+	for (unsigned i = 0; i < AREAS_MAX && yield_is_requested(yield); i++) {
+		struct yield_request *request = &yield->requests[i];
+
+		if (request->is_urgent && request->until_ns == 0 &&
+		    window_contains(request->window, region) && !has_active_region(yield, request->window))
+			request->until_ns = yield->context->host->now_ns + YIELD_NS;
+	}
 }
 
 bool yield_blocks(const struct yield *yield, region_t region)
@@ -61,7 +93,7 @@ bool yield_blocks(const struct yield *yield, region_t region)
 	for (unsigned i = 0; i < AREAS_MAX && yield_is_requested(yield); i++) {
 		const struct yield_request *request = &yield->requests[i];
 
-		if (window_contains(request->window, region) && is_urgent(yield, request) &&
+		if (window_contains(request->window, region) && request->is_urgent &&
 		    !context_is_due(yield->context, request->until_ns))
 			return true;
 	}
@@ -71,15 +103,12 @@ bool yield_blocks(const struct yield *yield, region_t region)
 bool yield_needs_reload(struct yield *yield)
 {
 	const struct context *context = yield->context;
-	struct region_set active = REGION_SET_EMPTY;
 	bool needed = false;
 
 	for (unsigned i = 0; i < AREAS_MAX && yield_is_requested(yield); i++) {
 		struct yield_request *request = &yield->requests[i];
 
-		if (is_urgent(yield, request) && window_meets(request->window, &context->area->marks))
-			active_among(yield->active, &context->area->marks, &active);
-		if (!is_urgent(yield, request) || !window_meets(request->window, &active)) {
+		if (!is_narrow(yield, request->window) || !has_active_region(yield, request->window)) {
 			request->active_ns = 0;
 			continue;
 		}
@@ -87,7 +116,6 @@ bool yield_needs_reload(struct yield *yield)
 			request->active_ns = context->host->now_ns;
 		needed |= context_is_due(context, request->active_ns + ACTIVE_NS);
 	}
-	region_set_fini(&active);
 	/* A write that waits for a lock would return after each reload, and mark all its regions again. */
 	return needed && !active_has_blocked_write(yield->active);
 }

@@ -2,8 +2,8 @@
 /*
  * Serves the yield requests of nodes whose resync is blocked by this node's write-intent bits.
  *
- * A request for several windows only asks to clear the idle bits there. A request for a single window is urgent: new writes
- * there wait for a moment, and a region that stays active forces a table reload.
+ * A request of a verify for several windows only asks to clear the idle bits there. Any other is urgent: new writes there wait for
+ * a moment. In a window of the basic size, a region that stays active forces a table reload.
  */
 #ifndef DAEMON_CORE_MANAGED_INTENT_YIELD_H
 #define DAEMON_CORE_MANAGED_INTENT_YIELD_H
@@ -12,8 +12,9 @@
 
 struct yield_request {
 	struct window window;
+	bool is_urgent;
 	uint64_t active_ns; /* since when a region there has been active without a pause; 0: none is */
-	uint64_t until_ns;
+	uint64_t until_ns;  /* new writes wait; 0: none has yet */
 };
 
 struct yield {
@@ -28,11 +29,17 @@ void yield_update(struct yield *yield);
 
 bool yield_is_requested(const struct yield *yield);
 
+/* The request of that node; count 0 if it has none. */
+struct window yield_window(const struct yield *yield, node_id_t node);
+
 /* Add this node's write-intent bits in the requested windows to `regions`. */
 void yield_add_marks(const struct yield *yield, struct region_set *regions);
 
 /* These write-intent bits were cleared. Resync goes first in each window that has become free. */
 void yield_cleared(struct yield *yield, const struct region_set *regions);
+
+/* A new write to the region has arrived. Call it before the next function. */
+void yield_note_write(struct yield *yield, region_t region);
 
 /* True while a new write to the region must wait. */
 bool yield_blocks(const struct yield *yield, region_t region);

@@ -6,15 +6,18 @@
 
 #define SEARCH_REGIONS ((uint64_t)REGIONS_IN_BLOCK) /* examined at a time for a free window */
 
-#define CALM_NS		  (10 * CORE_NS_PER_S) /* windows stay small for this long after a new write */
-#define LARGE_NS	  (250 * NS_PER_MS)    /* the largest window takes this long */
-#define LARGE_WINDOWS_MIN 16		       /* and the mirror has at least so many of them */
+#define CALM_NS		  (10 * CORE_NS_PER_S) /* without a new write-intent bit, after which no writer is expected */
+#define LARGE_NS	  (250 * NS_PER_MS) /* the largest window takes this long */
+#define LOADED_NS	  (100 * NS_PER_MS) /* or this long, while there are new writes */
+#define LARGE_WINDOWS_MIN 8		    /* and the mirror has at least so many of them */
 
-#define YIELD_WINDOWS 8			/* requested at once */
-#define URGENT_NS     (200 * NS_PER_MS) /* until a single one of them is requested */
-#define OVERDUE_NS    CORE_NS_PER_S	/* a node has cleared its idle bits by then */
-#define REST_FACTOR   3			/* the pause after a request, relative to its duration */
-#define REST_MAX_NS   CORE_NS_PER_S
+#define YIELD_WINDOWS 8 /* requested at once by a verify */
+#define PATIENT_NS                                                                                           \
+	(50 * NS_PER_MS) /* a resync waits this long for all of its request, and copies nothing else */
+#define URGENT_NS   (200 * NS_PER_MS) /* until a single one of them is requested */
+#define OVERDUE_NS  CORE_NS_PER_S     /* a node has cleared its idle bits by then */
+#define REST_FACTOR 3		      /* the pause after a request of a verify, relative to its duration */
+#define REST_MAX_NS CORE_NS_PER_S
 
 #define WRITERS_POLL_NS (50 * NS_PER_MS)
 #define BUSY_NS		(5 * NS_PER_MS)
@@ -46,9 +49,8 @@ void schedule_renew_yield(struct schedule *schedule)
 	schedule->yield_renewed_ns = now_ns(schedule);
 }
 
-static void set_yield(struct schedule *schedule, region_t region, uint32_t windows)
+static void set_yield(struct schedule *schedule, region_t region, uint64_t count)
 {
-	uint64_t count = (uint64_t)windows * context_window_regions(schedule->context);
 	uint64_t remaining = context_regions(schedule->context) - region;
 
 	schedule->yield = (struct window){.first = region,
@@ -57,24 +59,31 @@ static void set_yield(struct schedule *schedule, region_t region, uint32_t windo
 }
 
 /*
- * Several windows are requested at once, because that takes no longer than one. The request narrows to a single window, which
- * makes it urgent, if none of them could be copied for a while, or if a rate limit makes them take long.
+ * A resync requests its next window, and goes first there. A verify requests several, because that takes no longer than one. The
+ * request narrows to a window of the basic size if nothing could be copied for a while, or if a rate limit makes it take long.
  */
 void schedule_request_yield(struct schedule *schedule, region_t region)
 {
+	uint32_t basic = context_window_regions(schedule->context);
+
 	if (schedule->yield.count == 0 && now_ns(schedule) >= schedule->rest_until_ns) {
 		schedule->yield_begun_ns = now_ns(schedule);
-		set_yield(schedule, region, rate_limit(schedule) == 0 ? YIELD_WINDOWS : 1);
-	} else if (schedule->yield.count > context_window_regions(schedule->context) &&
+		schedule->has_priority = region_set_contains(&schedule->context->area->dirt, region);
+		set_yield(schedule, region,
+			  schedule->has_priority || rate_limit(schedule) != 0
+			      ? schedule_window_regions(schedule)
+			      : (uint64_t)YIELD_WINDOWS * basic);
+	} else if (schedule->yield.count > basic &&
 		   now_ns(schedule) >= schedule->yield_renewed_ns + URGENT_NS) {
-		set_yield(schedule, region, 1);
+		set_yield(schedule, region, basic);
 	}
 }
 
-/* The next write to a yielded region is slower, so writers get most of the time without a request. */
+/* Writers get half of the time without a request of a resync, and most of it without one of a verify. */
 void schedule_withdraw_yield(struct schedule *schedule)
 {
-	uint64_t rest_ns = REST_FACTOR * (now_ns(schedule) - schedule->yield_begun_ns);
+	uint64_t rest_ns = (schedule->has_priority ? 1 : REST_FACTOR) *
+			   (now_ns(schedule) - schedule->yield_begun_ns);
 
 	if (schedule->yield.count == 0)
 		return;
@@ -128,6 +137,14 @@ static struct window free_run(const struct schedule *schedule, const struct regi
 	return window;
 }
 
+/* Writes wait for the requested window meanwhile, so it is copied as soon as it is free, and in one piece. */
+static bool awaits_yield(const struct schedule *schedule)
+{
+	return schedule->has_priority && schedule->yield.count > 0 &&
+	       nodes_marking(schedule->context, schedule->yield) != NODE_NONE &&
+	       !context_is_due(schedule->context, schedule->yield_begun_ns + PATIENT_NS);
+}
+
 /* The regions of the yield request come first. The search for others wraps around once. */
 struct window schedule_choose(struct schedule *schedule, const struct region_set *work, region_t cursor,
 			      uint32_t max_regions)
@@ -140,6 +157,8 @@ struct window schedule_choose(struct schedule *schedule, const struct region_set
 	if (!next_region(schedule, work, schedule->yield.first, &first) ||
 	    !window_contains(schedule->yield, first))
 		schedule_withdraw_yield(schedule);
+	if (awaits_yield(schedule))
+		return window;
 	if (schedule->yield.count > 0)
 		window = free_run(schedule, work, schedule->yield.first, window_limit(schedule->yield),
 				  schedule_yield_is_overdue(schedule));
@@ -157,6 +176,8 @@ struct window schedule_choose(struct schedule *schedule, const struct region_set
 		window = free_run(schedule, work, first, from, false);
 		if (window.count == 0 || window.first != first)
 			schedule_request_yield(schedule, first);
+		if (awaits_yield(schedule))
+			return (struct window){0};
 	}
 	if (window.count > max_regions)
 		window.count = max_regions;
@@ -181,10 +202,16 @@ uint32_t schedule_window_regions(const struct schedule *schedule)
 	       << (rate_limit(schedule) == 0 ? schedule->doublings : 0);
 }
 
-static void shrink_windows(struct schedule *schedule)
+static bool is_resyncing(const struct schedule *schedule)
 {
-	schedule->doublings = 0;
-	schedule->small_until_ns = now_ns(schedule) + CALM_NS;
+	return !region_set_is_empty(&schedule->context->area->dirt);
+}
+
+static void note_writers(struct schedule *schedule)
+{
+	if (!is_resyncing(schedule))
+		schedule->doublings = 0;
+	schedule->calm_ns = now_ns(schedule) + CALM_NS;
 }
 
 void schedule_watch_writers(struct schedule *schedule)
@@ -197,7 +224,7 @@ void schedule_watch_writers(struct schedule *schedule)
 		marked += marks == NULL ? 0 : region_set_count(marks);
 	}
 	if (marked != schedule->marked_regions)
-		shrink_windows(schedule);
+		note_writers(schedule);
 	schedule->marked_regions = marked;
 }
 
@@ -205,12 +232,15 @@ void schedule_watch_writers(struct schedule *schedule)
 static void adapt_windows(struct schedule *schedule, struct window window, uint64_t took_ns)
 {
 	uint64_t regions = (uint64_t)context_window_regions(schedule->context) << schedule->doublings;
-	uint64_t doubled = 2 * regions;
+	bool is_calm = now_ns(schedule) >= schedule->calm_ns;
+	uint64_t doubled = 2 * regions, limit_ns = is_calm ? LARGE_NS : LOADED_NS;
 
-	if (took_ns > LARGE_NS)
-		schedule->doublings = 0;
-	else if (took_ns < LARGE_NS / 2 && now_ns(schedule) >= schedule->small_until_ns &&
-		 window.count == regions && doubled <= (uint64_t)REGIONS_IN_BLOCK &&
+	if (took_ns > limit_ns)
+		schedule->doublings = took_ns > 2 * limit_ns || schedule->doublings == 0
+					  ? 0
+					  : schedule->doublings - 1;
+	else if (took_ns < limit_ns / 2 && (is_calm || is_resyncing(schedule)) && window.count == regions &&
+		 doubled <= (uint64_t)REGIONS_IN_BLOCK &&
 		 doubled <= context_regions(schedule->context) / LARGE_WINDOWS_MIN)
 		schedule->doublings++;
 }
@@ -257,14 +287,21 @@ void schedule_wait_for_writers(struct schedule *schedule)
 {
 	if (schedule->yield.count == 0 && now_ns(schedule) >= schedule->rest_until_ns)
 		return;
+	if (awaits_yield(schedule))
+		return;
 	schedule_delay(schedule, WRITERS_POLL_NS);
+	if (schedule->yield.count == 0 && schedule->rest_until_ns < schedule->retry_ns)
+		schedule->retry_ns = schedule->rest_until_ns;
 	context_wake(schedule->context, schedule->retry_ns);
 }
 
 void schedule_window_was_busy(struct schedule *schedule, struct window window)
 {
 	schedule->busy_pause_ns = backoff_double(schedule->busy_pause_ns, BUSY_NS, BUSY_MAX_NS);
-	shrink_windows(schedule);
+	note_writers(schedule);
+	/* The marks of an unreachable node are not known in advance, and it yields none. */
+	if (nodes_unreachable(schedule->context, 1) != NODE_NONE)
+		schedule->doublings = 0;
 	schedule_skip(schedule, window);
 	schedule_delay(schedule, schedule_is_blocked(schedule) ? BLOCKED_NS : schedule->busy_pause_ns);
 	schedule->busy_windows += !schedule_is_blocked(schedule);

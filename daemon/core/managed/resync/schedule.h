@@ -16,9 +16,10 @@ struct schedule {
 	region_t cursor;
 	unsigned doublings;
 	uint64_t marked_regions; /* of all nodes, when the last window was chosen */
-	uint64_t small_until_ns;
+	uint64_t calm_ns;
 
 	struct window yield;
+	bool has_priority; /* the request is that of a resync */
 	uint64_t yield_begun_ns, yield_renewed_ns, rest_until_ns;
 
 	unsigned busy_windows;	/* in a row */
@@ -42,7 +43,7 @@ struct window schedule_choose(struct schedule *schedule, const struct region_set
 region_t schedule_cursor(const struct schedule *schedule);
 void schedule_skip(struct schedule *schedule, struct window window);
 
-/* The size of a resync window. It grows while no node sets new write-intent bits, because each window costs a flush. */
+/* The size of a resync window. It grows, because each window costs several flushes. That of a verify does so only without writers. */
 uint32_t schedule_window_regions(const struct schedule *schedule);
 
 /* Call before choosing a window. */
