@@ -340,7 +340,8 @@ static void perform(struct loop *loop, struct cluster *cluster, const struct eff
 	case EFFECT_WRITE:
 	case EFFECT_FLUSH:
 	case EFFECT_COPY: disks_perform(loop->disks, effect); break;
-	case EFFECT_TABLES: tables_perform(loop->tables, effect); break;
+	case EFFECT_TABLES:
+	case EFFECT_ROUTE: tables_perform(loop->tables, effect); break;
 	case EFFECT_HEALTH: health_perform(loop->health, effect); break;
 	case EFFECT_FAIL_QUEUED: queueing_perform(loop->queueing, effect); break;
 	case EFFECT_HEAL:

@@ -107,6 +107,7 @@ static int serve(const struct options *options)
 {
 	struct core_config config = {
 	    .alone = options->cluster == CLUSTER_NONE,
+	    .no_shortcut = options->no_shortcut,
 	    .linger_regions = options->linger_regions,
 	    .window_bytes = options->window_bytes,
 	    .hang_timeout_ns = options->hang_timeout_ns,

@@ -22,6 +22,7 @@ enum long_option {
 	OPTION_REPAIR_RATE,
 	OPTION_COPY_WINDOW,
 	OPTION_RESYNC_ZEROES,
+	OPTION_WRITE_SHORTCUT,
 	OPTION_HANG_TIMEOUT,
 	OPTION_FENCE_TIMEOUT,
 	OPTION_NETLINK_PEER,
@@ -40,6 +41,7 @@ static const struct option long_options[] = {
     {"repair-rate", required_argument, NULL, OPTION_REPAIR_RATE},
     {"copy-window", required_argument, NULL, OPTION_COPY_WINDOW},
     {"resync-zeroes", required_argument, NULL, OPTION_RESYNC_ZEROES},
+    {"write-shortcut", required_argument, NULL, OPTION_WRITE_SHORTCUT},
     {"hang-timeout", required_argument, NULL, OPTION_HANG_TIMEOUT},
     {"fence-timeout", required_argument, NULL, OPTION_FENCE_TIMEOUT},
     {"netlink-peer", required_argument, NULL, OPTION_NETLINK_PEER},
@@ -54,6 +56,7 @@ static const char *const cluster_names[] = {[CLUSTER_COROSYNC] = "corosync", [CL
 static const char *const fencing_names[] =
     {[FENCING_DLM] = "dlm", [FENCING_NONE] = "none", [FENCING_ASSUME] = "assume"};
 static const char *const zeroes_names[] = {[RESYNC_ZEROES_SKIP] = "skip", [RESYNC_ZEROES_WRITE] = "write"};
+static const char *const shortcut_names[] = {"on", "off"};
 
 #define COUNT_OF(array) (sizeof(array) / sizeof((array)[0]))
 
@@ -91,6 +94,8 @@ const char *options_help(void)
 	       "      --resync-zeroes=MODE  skip (default): do not write zeroes over zeroes, so that thin\n"
 	       "                            LUNs stay thin; write: for storage whose unallocated blocks\n"
 	       "                            may not stay zero\n"
+	       "      --write-shortcut=MODE on (default): busy writers bypass the daemon in marked\n"
+	       "                            regions; off: every write passes through it\n"
 	       "      --run-dir=DIR         sockets and locks (/run/mirrorlogd)\n"
 	       "      --pidfile=PATH        pid file, locked while the daemon runs (/run/mirrorlogd.pid)\n"
 	       "  -h, --help                this text\n"
@@ -247,6 +252,12 @@ static bool value_parse(struct options *options, int option, const char *value, 
 				&index))
 			return false;
 		options->resync_zeroes = (enum resync_zeroes)index;
+		return true;
+	case OPTION_WRITE_SHORTCUT:
+		if (!word_parse(options, "write-shortcut", value, shortcut_names, COUNT_OF(shortcut_names),
+				&index))
+			return false;
+		options->no_shortcut = index != 0;
 		return true;
 	case OPTION_HANG_TIMEOUT:
 		return timeout_parse(options, "hang-timeout", value, &options->hang_timeout_ns);

@@ -12,6 +12,7 @@ protocol_sources = files(
   'leg.c',
   'log_device.c',
   'mirror_target.c',
+  'route_plan.c',
   'salvage.c',
   'selection.c',
   'settings.c',

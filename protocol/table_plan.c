@@ -28,10 +28,10 @@ static int format_mirror(const struct table_plan *plan, char *ret_text, size_t r
 static int format_tables(const struct table_plan *plan, char *ret_text, size_t room)
 {
 	return snprintf(ret_text, room,
-			"source %u\nreplace %d\nfail-held %d\nsuspended %d\nrestack %u\n"
+			"source %u\nreplace %d\nfail-held %d\nsuspended %d\nrestack %u\nshortcut %d\n"
 			"size %" PRIu64 "\nregion %" PRIu32 "\noffset %" PRIu64 "\n",
 			plan->source, plan->replace, plan->fail_held, plan->suspended, plan->restack_s,
-			plan->size_bytes, plan->region_bytes, plan->data_offset_bytes);
+			plan->shortcut, plan->size_bytes, plan->region_bytes, plan->data_offset_bytes);
 }
 
 static int format_leg(const struct table_plan *plan, unsigned leg, char *ret_text, size_t room)
@@ -135,6 +135,7 @@ static void take_tables(struct lines *lines, struct table_plan *plan)
 	plan->fail_held = take_bool(lines, "fail-held");
 	plan->suspended = take_bool(lines, "suspended");
 	plan->restack_s = (unsigned)take_number(lines, "restack", UINT16_MAX);
+	plan->shortcut = take_bool(lines, "shortcut");
 	plan->size_bytes = take_number(lines, "size", UINT64_MAX);
 	plan->region_bytes = (uint32_t)take_number(lines, "region", UINT32_MAX);
 	plan->data_offset_bytes = take_number(lines, "offset", UINT64_MAX);

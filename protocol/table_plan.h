@@ -14,9 +14,10 @@
 
 #include "protocol/superblock.h"
 
-/* Suffixes of the two internal devices that have mirror targets. No mirror or logical volume has a colon in its name. */
+/* Suffixes of the internal devices that have mirror targets. No mirror or logical volume has a colon in its name. */
 #define LOGGED_SUFFIX ":logged"
 #define READER_SUFFIX ":read"
+#define DIRECT_SUFFIX ":direct"
 
 struct table_plan {
 	char name[MIRROR_NAME_BYTES];
@@ -30,6 +31,7 @@ struct table_plan {
 	bool suspended;	 /* leave the mirror suspended (noflush), its table as it is */
 	/* Reload NAME, which then has the size and the limits of the devices below. Give up if it has not drained in this time. */
 	unsigned restack_s;
+	bool shortcut; /* a new table of NAME sends writes to NAME:route */
 	uint64_t size_bytes;
 	uint32_t region_bytes;
 	uint64_t data_offset_bytes;

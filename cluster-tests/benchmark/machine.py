@@ -20,8 +20,8 @@ GUEST = pathlib.Path(__file__).resolve().parent / "guest"
 HOST_PROGRAMS = ["dmsetup", "corosync", "corosync-quorumtool", "dlm_controld", "dlm_tool", "mkfs.gfs2"]
 LOADED_AT_RUN_TIME = ["libcmap.so.4", "libdlm_lt.so.3", "libgcc_s.so.1"]
 LIBRARY_DIR = pathlib.Path("/lib/x86_64-linux-gnu")
-MODULES = ["crc32c_generic", "null_blk", "dm-mirror", "dm-log-userspace", "dm-delay", "dm-zero", "loop", "raid1", "md-cluster",
-           "gfs2"]
+MODULES = ["crc32c_generic", "null_blk", "dm-mirror", "dm-log-userspace", "dm-delay", "dm-zero", "dm-flakey", "loop", "raid1",
+           "md-cluster", "gfs2"]
 DIRECTORIES = "bin busybox modules dev proc sys run tmp mnt etc/corosync var/lib/corosync var/log".split()
 COUNTED_CLOCK = ["-accel", "tcg", "-icount", "shift=0,sleep=off", "-rtc", "clock=vm"]
 TWO_CPUS = ["-accel", "tcg,thread=multi", "-smp", "2"]  # QEMU cannot count the instructions of processors that run in parallel
@@ -58,6 +58,7 @@ def _fill(root: pathlib.Path, packages: Packages, build: pathlib.Path, group: st
         (root / f"modules/{number:03}-{module.stem}").write_bytes(lzma.decompress(data) if module.suffix == ".xz" else data)
     for name in ("init", "devices.sh", "groups.sh"):
         shutil.copy(GUEST / name, root)
+    shutil.copy(GUEST.parents[1] / "shortcut-hazards", root)
     (root / "group").write_text(group, encoding="ascii")
 
 
@@ -70,7 +71,7 @@ def group_run(packages: Packages, build: pathlib.Path, work_dir: pathlib.Path, g
                        input="\n".join(str(path.relative_to(root)) for path in sorted(root.rglob("*"))).encode(), check=True)
     shutil.rmtree(root)
     argv = ["timeout", str(BOOT_SECONDS), _host_program("qemu-system-x86_64"), "-nodefaults", "-no-reboot", "-display", "none",
-            "-serial", "stdio", "-m", "3G", "-cpu", "qemu64,+rdrand", *(TWO_CPUS if group == "shortcut" else COUNTED_CLOCK),
+            "-serial", "stdio", "-m", "3G", "-cpu", "qemu64,+rdrand", *(TWO_CPUS if group == "two_cpus" else COUNTED_CLOCK),
             "-kernel", str(packages.kernel), "-initrd", str(initrd),
             "-append", "console=ttyS0 loglevel=1 panic=-1 mitigations=off tsc=reliable no_timer_check cryptomgr.notests"]
     done = subprocess.run(argv, stdin=subprocess.DEVNULL, stdout=subprocess.PIPE, stderr=subprocess.STDOUT, text=True,

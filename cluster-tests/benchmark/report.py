@@ -55,8 +55,6 @@ def table(results: list[Result]) -> str:
     lines = [line("", "unit", list(SUBJECTS.values()), "ratio", "target")]
     for result in results:
         remark = result.target + (", MISSED" if result.missed else "")
-        if "shortcut" in result.values:
-            remark = f"with the shortcut: {result.values['shortcut'] / result.values['md']:.2f}"
         cells = [_number(result.values.get(subject)) for subject in SUBJECTS]
         lines.append(line(result.row.title, result.row.unit, cells, _number(result.ratio), remark))
     return "\n".join(lines)

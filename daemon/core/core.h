@@ -17,6 +17,7 @@
 #include "common/types.h"
 #include "protocol/fit.h"
 #include "protocol/heartbeat.h"
+#include "protocol/route_plan.h"
 #include "protocol/superblock.h"
 #include "protocol/table_plan.h"
 #include "protocol/ulog.h"
@@ -42,7 +43,7 @@ enum event_type {
 	EVENT_FENCE_HELD, /* answers EFFECT_FENCE_HOLD: others can now learn of this node's death */
 	EVENT_FOUND,	  /* answers EFFECT_FIND */
 	EVENT_IO,	  /* answers EFFECT_READ, _WRITE, _FLUSH, _COPY */
-	EVENT_TABLES,	  /* answers EFFECT_TABLES */
+	EVENT_TABLES,	  /* answers EFFECT_TABLES and EFFECT_ROUTE */
 	EVENT_HEALTH,	  /* answers EFFECT_HEALTH; and by itself (token 0) after each device-mapper event */
 	EVENT_HEALED,	  /* answers EFFECT_HEAL, also after EFFECT_HEAL_STOP */
 	EVENT_IDLE_CHECKED, /* answers EFFECT_CHECK_IDLE */
@@ -125,7 +126,7 @@ struct command {
 /* Letters of `dmsetup status`; A: no error seen. */
 struct mirror_health {
 	char legs
-	    [LEGS]; /* of the logged mirror, in the order of the superblock; 0, 0: there is no such mirror */
+	    [LEGS]; /* of NAME:logged and NAME:direct, in the order of the superblock; 0, 0: there is no such mirror */
 	char
 	    reader[LEGS]; /* of NAME:read, for the source's leg and for the retry; 0, 0: it is not a mirror */
 };
@@ -180,8 +181,9 @@ struct event {
 			    unreadable_bytes; /* COPY: where the source could not be read; 0: no such place */
 		} io;
 		struct {
-			int error;	  /* 0 or a negative errno */
-			const char *text; /* says what failed; borrowed, never NULL */
+			int error;			     /* 0 or a negative errno */
+			const char *text;		     /* says what failed; borrowed, never NULL */
+			const struct route_result *shortcut; /* borrowed; NULL: nothing was reported */
 		} tables, healed;
 		struct {
 			const char *name;
@@ -228,6 +230,7 @@ enum effect_type {
 	EFFECT_FLUSH,  /* the write cache of each disk that is not 0 */
 	EFFECT_COPY,   /* from disks[0] to disks[1]; it may be in write caches after that */
 	EFFECT_TABLES, /* make the devices of a mirror stand as planned. One at a time for a mirror */
+	EFFECT_ROUTE, /* change the route of the write shortcut; counts as EFFECT_TABLES. -EAGAIN: it is unchanged */
 	EFFECT_HEALTH, /* ask device-mapper for the status of a mirror, and watch it from now on */
 	EFFECT_FAIL_QUEUED, /* if the disk is a multipath map without paths, fail the I/O that it has queued. No answer */
 	EFFECT_EXPEL, /* have fence.node fenced, unless fencing does not work or quorum would be lost. No answer */
@@ -315,6 +318,7 @@ struct effect {
 			enum heal_method method;
 		} heal;
 		const struct table_plan *tables;
+		const struct route_plan *route;
 		struct {
 			struct uuid mirror;
 			struct uuid target; /* writes to a disk with another disk_key() do not count */

@@ -44,6 +44,8 @@ static const struct metric metrics[] = {
      "How much remains to be resynced, by any node."},
     {MANAGED, "crash_resync_bytes", "gauge", "/own_marked_regions", REGION_BYTES, NULL,
      "How much a crash of this node would add to that."},
+    {MANAGED, "routed_bytes", "gauge", "/own_routed_regions", REGION_BYTES, NULL,
+     "How much this node can write to without the daemon."},
     {MANAGED, "leg_up", "gauge", "/legs", LEG_IS_UP, "leg", "The leg is good, and its disk works."},
     {MANAGED, "leg_wait_seconds", "gauge", "/leg_wait_ms", MILLISECONDS, "leg",
      "How long the leg's disk has not answered this node."},

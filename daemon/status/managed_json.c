@@ -80,6 +80,7 @@ static struct json_object *mirror_json(const struct status_mirror *mirror)
 	number_add(object, "marked_regions", mirror->marked_regions);
 	number_add(object, "own_dirty_regions", mirror->own_dirty_regions);
 	number_add(object, "own_marked_regions", mirror->own_marked_regions);
+	number_add(object, "own_routed_regions", mirror->own_routed_regions);
 	number_add(object, "copied_bytes", mirror->copied_bytes);
 	number_add(object, "copy_bytes_per_s", mirror->copy_bytes_per_s);
 	flag_add(object, "verifying", mirror->verifying);

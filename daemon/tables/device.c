@@ -92,7 +92,7 @@ static void read_first_target(struct dm_task *task, struct table_line *ret_line)
 	char *type = NULL, *parameters = NULL;
 	bool more = dm_get_next_target(task, NULL, &start, &length, &type, &parameters) != NULL;
 
-	/* Of our tables only that of NAME:logged has a second target, its cache anchor. */
+	/* The second target of NAME:logged is its cache anchor. NAME:route may have many. */
 	if (type == NULL || (more && strcmp(type, "mirror") != 0))
 		return;
 	ret_line->sectors = length;
@@ -143,14 +143,14 @@ int device_create(const char *name, const char *uuid, struct device *ret_device)
 	return task_end(task, error);
 }
 
-int device_load(const char *name, const struct table_line *line, const struct table_line *tail)
+int device_load(const char *name, const struct table_line *lines, size_t count)
 {
 	struct dm_task *task = task_new(DM_DEVICE_RELOAD, name);
+	uint64_t start = 0;
 
-	if (!dm_task_add_target(task, 0, line->sectors, line->type, line->parameters) ||
-	    (tail != NULL &&
-	     !dm_task_add_target(task, line->sectors, tail->sectors, tail->type, tail->parameters)))
-		abort(); /* out of memory */
+	for (size_t i = 0; i < count; start += lines[i++].sectors)
+		if (!dm_task_add_target(task, start, lines[i].sectors, lines[i].type, lines[i].parameters))
+			abort(); /* out of memory */
 	return task_end(task, task_run(task));
 }
 
@@ -164,13 +164,17 @@ int device_rename(const char *name, const char *new_name, bool internal)
 	return task_end(task, task_run(task));
 }
 
-int device_message(const char *name, const char *message)
+int device_message(const char *name, const char *message, char **ret_response)
 {
 	struct dm_task *task = task_new(DM_DEVICE_TARGET_MSG, name);
+	int error;
 
 	if (!dm_task_set_sector(task, 0) || !dm_task_set_message(task, message))
 		abort(); /* out of memory */
-	return task_end(task, task_run(task));
+	error = task_run(task);
+	if (error == 0 && ret_response != NULL && dm_task_get_message_response(task) != NULL)
+		*ret_response = strdup(dm_task_get_message_response(task));
+	return task_end(task, error);
 }
 
 int device_clear(const char *name)

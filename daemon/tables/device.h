@@ -44,14 +44,14 @@ int device_read_status(const char *name, struct table_line *ret_status);
 
 int device_create(const char *name, const char *uuid, struct device *ret_device);
 
-/* Load an inactive table. `tail` is a second target, or NULL. */
-int device_load(const char *name, const struct table_line *line, const struct table_line *tail);
+/* Load an inactive table of these targets, one after the other. */
+int device_load(const char *name, const struct table_line *lines, size_t count);
 
 /* udev does not probe an `internal` device. */
 int device_rename(const char *name, const char *new_name, bool internal);
 
-/* Send a message to the first target. */
-int device_message(const char *name, const char *message);
+/* Send a message to the first target. `ret_response` may be NULL; the caller frees what is stored there. */
+int device_message(const char *name, const char *message, char **ret_response);
 
 /* Discard the inactive table. */
 int device_clear(const char *name);

@@ -6,9 +6,11 @@ table_helper_sources = files(
   'failure.c',
   'multipath.c',
   'query.c',
+  'shortcut.c',
   'spec.c',
   'stack.c',
   'table_helper.c',
   'table_lines.c',
   'table_listing.c',
+  'write_counters.c',
 )

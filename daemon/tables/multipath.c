@@ -14,11 +14,11 @@
 /* The kernel refuses messages while multipathd has the map suspended. */
 static int restore_queueing(const char *name)
 {
-	int error = device_message(name, "queue_if_no_path");
+	int error = device_message(name, "queue_if_no_path", NULL);
 
 	for (unsigned tries = 1; error != 0 && tries < RESTORE_TRIES; tries++) {
 		(void)sleep(1);
-		error = device_message(name, "queue_if_no_path");
+		error = device_message(name, "queue_if_no_path", NULL);
 	}
 	return error;
 }
@@ -43,7 +43,7 @@ int multipath_fail_queued(const char *name, const char *other)
 		if (error != 0 || has_no_path(&map))
 			return error;
 	}
-	error = device_message(name, "fail_if_no_path");
+	error = device_message(name, "fail_if_no_path", NULL);
 	if (error != 0)
 		return error;
 	(void)sleep(1);

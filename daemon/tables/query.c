@@ -36,6 +36,23 @@ static int read_logged_status(const char *name, struct uuid *ret_mirror, struct 
 	return error;
 }
 
+/* The daemon handles a write error in the same way, whichever of the two mirrors has had it. */
+static int add_direct_errors(const char *name, struct device_number leg0, char letters[LEGS])
+{
+	char direct[DEVICE_NAME_BYTES], direct_letters[LEGS];
+	struct table_line status;
+	int error;
+
+	device_name(name, DEVICE_DIRECT, direct);
+	error = read_mirror_status(direct, &status);
+	if (error != 0 || !mirror_status_letters(status.parameters, leg0, direct_letters))
+		return error;
+	for (unsigned leg = 0; leg < LEGS; leg++)
+		if (direct_letters[leg] != 'A')
+			letters[leg] = direct_letters[leg];
+	return 0;
+}
+
 int query_health(const char *name)
 {
 	char uuid[DEVICE_UUID_BYTES], reader[DEVICE_NAME_BYTES], letters[LEGS], reader_letters[LEGS];
@@ -53,7 +70,9 @@ int query_health(const char *name)
 	if (error != 0 || !leg0.exists || !mirror_status_letters(status.parameters, leg0.number, letters))
 		return error;
 	device_name(name, DEVICE_READER, reader);
-	error = read_mirror_status(reader, &status);
+	error = add_direct_errors(name, leg0.number, letters);
+	if (error == 0)
+		error = read_mirror_status(reader, &status);
 	if (error != 0)
 		return error;
 	if (mirror_status_parse(status.parameters, &first, reader_letters))

@@ -32,6 +32,12 @@ struct device_spec spec_of(const struct table_plan *plan, unsigned device)
 	return spec;
 }
 
+int layer_read(const struct table_plan *plan, unsigned device, struct layer *ret_layer)
+{
+	ret_layer->spec = spec_of(plan, device);
+	return device_read(ret_layer->spec.name, ret_layer->spec.uuid, &ret_layer->device);
+}
+
 void spec_restore_names(const struct table_plan *plan)
 {
 	char name[DEVICE_NAME_BYTES];
@@ -58,7 +64,7 @@ static int preload_delay_target(const struct device_spec *spec)
 		return 0;
 	(void)snprintf(first.type, sizeof(first.type), "delay");
 	(void)snprintf(first.parameters + length, sizeof(first.parameters) - length, " 0");
-	return device_load(spec->name, &first, NULL);
+	return device_load(spec->name, &first, 1);
 }
 
 static bool needs_table(const struct device_spec *spec, const struct device *device)
@@ -68,6 +74,7 @@ static bool needs_table(const struct device_spec *spec, const struct device *dev
 
 int spec_load(const struct device_spec *spec, struct device *device)
 {
+	const struct table_line lines[] = {spec->line, spec->tail != NULL ? *spec->tail : spec->line};
 	int error = 0;
 
 	if (!device->exists)
@@ -80,7 +87,7 @@ int spec_load(const struct device_spec *spec, struct device *device)
 	if (!device->live)
 		error = preload_delay_target(spec);
 	if (error == 0)
-		error = device_load(spec->name, &spec->line, spec->tail);
+		error = device_load(spec->name, lines, spec->tail != NULL ? 2 : 1);
 	device->loaded = error == 0;
 	if (device->loaded && table_line_is_mirror(&spec->line))
 		device_wait_for_sync_count(spec->name);
@@ -93,16 +100,17 @@ static void on_alarm(int number)
 }
 
 /* Let SIGALRM interrupt system calls at that interval, or with 0 no longer. */
-static void set_alarm(unsigned seconds)
+static void set_alarm(unsigned ms)
 {
-	const struct itimerval timer = {.it_interval.tv_sec = seconds, .it_value.tv_sec = seconds};
+	const struct timeval interval = {.tv_sec = ms / 1000, .tv_usec = (long)(ms % 1000) * 1000};
+	const struct itimerval timer = {.it_interval = interval, .it_value = interval};
 	sigset_t set;
 
 	(void)sigemptyset(&set);
 	(void)sigaddset(&set, SIGALRM);
 	(void)sigaction(SIGALRM, &(struct sigaction){.sa_handler = on_alarm}, NULL);
 	(void)setitimer(ITIMER_REAL, &timer, NULL);
-	(void)sigprocmask(seconds > 0 ? SIG_UNBLOCK : SIG_BLOCK, &set, NULL);
+	(void)sigprocmask(ms > 0 ? SIG_UNBLOCK : SIG_BLOCK, &set, NULL);
 }
 
 /* One ioctl suspends, swaps the tables and resumes, so that a killed helper leaves nothing suspended (hazard K12). */
@@ -113,7 +121,7 @@ int spec_resume(const struct device_spec *spec, struct device *device)
 
 	if (!device->loaded && !device->suspended)
 		return 0;
-	set_alarm(spec->patience_s);
+	set_alarm(spec->patience_ms);
 	error = device_switch(DEVICE_RESUME, spec->name, spec->flush, spec->internal);
 	set_alarm(0);
 	if (error == 0) {
@@ -127,11 +135,11 @@ int spec_resume(const struct device_spec *spec, struct device *device)
 	(void)snprintf(message, sizeof(message), "%s", failure_text());
 	(void)device_clear(spec->name);
 	(void)device_switch(DEVICE_RESUME, spec->name, spec->flush, spec->internal);
-	if (spec->patience_s > 0)
+	if (spec->patience_ms > 0)
 		return failure_set(error,
-				   "%s was not reloaded, because its I/O did not end within %u s or the "
+				   "%s was not reloaded, because its I/O did not end within %g s or the "
 				   "kernel refused the table. Trying again",
-				   spec->name, spec->patience_s);
+				   spec->name, spec->patience_ms / 1000.0);
 	return failure_set(error, "%s", message);
 }
 

@@ -13,11 +13,19 @@ struct device_spec {
 	bool replace;		       /* reload the table even if it is unchanged */
 	bool flush;		       /* fail the writes that the old table holds (hazard K7) */
 	unsigned
-	    patience_s; /* give up a suspend after this time; 0: never. Not for a mirror target (hazard K4) */
+	    patience_ms; /* give up a suspend after this time; 0: never. Not for a mirror target (hazard K4) */
+};
+
+struct layer {
+	struct device_spec spec;
+	struct device device;
 };
 
 /* The uuid of one of the DEVICES, and the name that it has or is to get. */
 struct device_spec spec_of(const struct table_plan *plan, unsigned device);
+
+/* The same, and the state of that device. */
+int layer_read(const struct table_plan *plan, unsigned device, struct layer *ret_layer);
 
 /* Undo the renames of other programs, unless a name is taken. The status of a mirror is read by name. */
 void spec_restore_names(const struct table_plan *plan);

@@ -6,31 +6,21 @@
 
 #include "daemon/tables/cache_anchor.h"
 #include "daemon/tables/failure.h"
-
-struct layer {
-	struct device_spec spec;
-	struct device device;
-};
+#include "daemon/tables/shortcut.h"
 
 struct stack {
 	struct layer top, reader, logged;
 	bool is_displaced; /* NAME was removed, and another device has that name */
 };
 
-static int read_layer(const struct table_plan *plan, unsigned which, struct layer *ret_layer)
-{
-	ret_layer->spec = spec_of(plan, which);
-	return device_read(ret_layer->spec.name, ret_layer->spec.uuid, &ret_layer->device);
-}
-
 /* A mirror that has lost NAME must still take part in leg changes, or it would block the other nodes. */
 static int read_stack(const struct table_plan *plan, struct stack *ret_stack)
 {
-	int top_error = read_layer(plan, DEVICE_MIRROR, &ret_stack->top);
-	int error = read_layer(plan, DEVICE_READER, &ret_stack->reader);
+	int top_error = layer_read(plan, DEVICE_MIRROR, &ret_stack->top);
+	int error = layer_read(plan, DEVICE_READER, &ret_stack->reader);
 
 	if (error == 0)
-		error = read_layer(plan, DEVICE_LOGGED, &ret_stack->logged);
+		error = layer_read(plan, DEVICE_LOGGED, &ret_stack->logged);
 	ret_stack->is_displaced = error == 0 && top_error == -EEXIST && ret_stack->logged.device.live;
 	return error != 0 || ret_stack->is_displaced ? error : top_error;
 }
@@ -88,7 +78,7 @@ static int check_legs_running(const struct table_plan *plan)
 {
 	for (unsigned leg = 0; leg < LEGS; leg++) {
 		struct layer layer;
-		int error = read_layer(plan, leg, &layer);
+		int error = layer_read(plan, leg, &layer);
 
 		if (error != 0)
 			return error;
@@ -114,13 +104,16 @@ int stack_suspend(const struct table_plan *plan)
 		return error;
 	if (is_unconverted(&stack))
 		return suspend(&stack.top);
-	error = suspend(&stack.reader);
+	error = shortcut_suspend(plan);
+	if (error == 0)
+		error = suspend(&stack.reader);
 	return error != 0 ? error : suspend(&stack.logged);
 }
 
 /*
  * Both tables are loaded before anything is suspended (hazard K15). NAME:read is suspended first, because its retried reads need
- * NAME:logged, and stays so until the new logged table is live (hazard S1).
+ * NAME:logged, and stays so until the new logged table is live (hazard S1). So does NAME:direct, whose last status the daemon
+ * reads with that of the old logged table.
  */
 static int reload_mirrors(const struct table_plan *plan, const struct device_number legs[LEGS],
 			  struct stack *stack)
@@ -139,12 +132,17 @@ static int reload_mirrors(const struct table_plan *plan, const struct device_num
 	table_line_reader(plan, legs, logged->device.number, &reader->spec.line);
 	error = spec_load(&reader->spec, &reader->device);
 	if (error == 0)
+		error = shortcut_suspend(plan);
+	if (error == 0)
 		error = suspend(reader);
 	if (error != 0)
 		return error;
 	error = spec_resume(&logged->spec, &logged->device);
 	if (error == 0)
-		return spec_resume(&reader->spec, &reader->device);
+		error = spec_resume(&reader->spec, &reader->device);
+	if (error == 0)
+		return shortcut_withdraw(plan);
+	(void)shortcut_withdraw(plan);
 	if (device_clear(reader->spec.name) == 0 && reader->device.live)
 		(void)device_switch(DEVICE_RESUME, reader->spec.name, false, reader->spec.internal);
 	return error;
@@ -174,18 +172,24 @@ static int update_top(const struct table_plan *plan, struct stack *stack)
 {
 	struct layer *top = &stack->top;
 	bool is_new = !top->device.live;
-	int error;
+	bool is_kept = !is_new && !is_unconverted(stack) && plan->restack_s == 0;
+	struct device_number writer = stack->logged.device.number;
+	int error = plan->shortcut && !is_kept ? shortcut_reset_route(plan, &writer) : 0;
 
-	table_line_top(plan, stack->reader.device.number, stack->logged.device.number, &top->spec.line);
+	table_line_top(plan, stack->reader.device.number, writer, stack->logged.device.number,
+		       &top->spec.line);
 	if (is_unconverted(stack)) {
 		top->spec.flush = plan->fail_held;
-	} else if (!is_new && plan->restack_s == 0) {
+	} else if (is_kept) {
 		top->spec.line = top->device.line;
 	} else if (!is_new) {
 		top->spec.replace = true;
-		top->spec.patience_s = plan->restack_s;
+		top->spec.patience_ms = plan->restack_s * 1000;
 	}
-	error = spec_apply(&top->spec, &top->device);
+	if (error == 0)
+		error = spec_apply(&top->spec, &top->device);
+	if (error == 0 && !is_kept && !plan->shortcut)
+		error = shortcut_remove(plan);
 	if (error != 0)
 		return error;
 	if (is_new)
@@ -226,7 +230,9 @@ int stack_remove(const struct table_plan *plan)
 
 	if (error != 0)
 		return error;
-	error = spec_remove(plan, DEVICE_READER, false);
+	error = shortcut_remove(plan);
+	if (error == 0)
+		error = spec_remove(plan, DEVICE_READER, false);
 	if (error == 0)
 		error = spec_remove(plan, DEVICE_LOGGED, false);
 	return error == -EBUSY ? -ETXTBSY : error;

@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 /*
- * The three devices above the legs: NAME, NAME:read and NAME:logged (table_lines.h). Hazards S1 to S7 explain the order of the
+ * The devices above the legs: NAME, NAME:read, NAME:logged and the shortcut (table_lines.h). Hazards S1 to S7 explain the order of the
  * steps. Each function also accepts the single device of release 0.2. Errors are as in device.h.
  */
 #ifndef DAEMON_TABLES_STACK_H

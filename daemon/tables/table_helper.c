@@ -19,6 +19,7 @@
 #include "daemon/tables/failure.h"
 #include "daemon/tables/multipath.h"
 #include "daemon/tables/query.h"
+#include "daemon/tables/shortcut.h"
 #include "daemon/tables/table_listing.h"
 
 static void write_file(const char *path, const char *text)
@@ -60,22 +61,25 @@ static void protect_process(void)
 	(void)mlockall(MCL_CURRENT | MCL_FUTURE);
 }
 
-static int apply_plan_from_stdin(void)
+static int apply_plan_from_stdin(bool is_route)
 {
-	char text[TABLE_PLAN_BYTES + 1] = {0};
-	struct table_plan plan;
+	static char text[ROUTE_TEXT_BYTES];
+	static struct route_plan plan;
 	int error;
 
 	protect_process();
-	if (fread(text, 1, TABLE_PLAN_BYTES, stdin) == 0 || table_plan_parse(text, &plan) != 0)
+	if (fread(text, 1, sizeof(text) - 1, stdin) == 0 ||
+	    (is_route ? route_plan_parse(text, &plan) : table_plan_parse(text, &plan.tables)) != 0)
 		return failure_set(-EINVAL, "this is no plan of tables");
 	/* Wait for a helper of a previous daemon. */
 	if (flock(HELPER_LOCK_FD, LOCK_EX) != 0)
 		return failure_set(-errno, "cannot lock out other helpers: %s", strerror(errno));
-	error = apply_plan(&plan);
-	if (error == 0)
-		puts("ok");
-	return error;
+	error = is_route ? shortcut_apply(&plan) : apply_plan(&plan.tables);
+	if (error != 0)
+		return error;
+	route_result_format(shortcut_result(), text);
+	(void)fputs(text, stdout);
+	return 0;
 }
 
 /* The map must not be left failing. */
@@ -92,7 +96,9 @@ int table_helper_main(char *argv[])
 	(void)prctl(PR_SET_NAME, "mirror-tables"); /* else it is "exe" */
 	device_library_init();
 	if (argv[1] == NULL)
-		error = apply_plan_from_stdin();
+		error = apply_plan_from_stdin(false);
+	else if (strcmp(argv[1], "route") == 0)
+		error = apply_plan_from_stdin(true);
 	else if (strcmp(argv[1], "standing") == 0)
 		error = table_listing_print();
 	else if (strcmp(argv[1], "health") == 0 && argv[2] != NULL)

@@ -8,8 +8,8 @@
 
 #define SECTOR_BYTES 512
 
-/* NAME:read splits requests at region boundaries. It is never written, so its regions have no other effect. */
-#define READER_REGION_SECTORS (UINT64_C(1) << 21)
+/* A mirror splits requests at region boundaries. Those of NAME:read and NAME:direct have no other purpose. */
+#define CORE_REGION_SECTORS (UINT64_C(1) << 21)
 
 #define INTERNAL_UUID_PREFIX "LVM-"
 #define MIRROR_UUID_PREFIX   "mirrorlogd-"
@@ -25,6 +25,8 @@ static const char *device_suffix(unsigned device)
 	    [DEVICE_ANCHOR] = ":anchor",
 	    [DEVICE_LOGGED] = LOGGED_SUFFIX,
 	    [DEVICE_READER] = READER_SUFFIX,
+	    [DEVICE_DIRECT] = DIRECT_SUFFIX,
+	    [DEVICE_ROUTE] = ":route",
 	    [DEVICE_MIRROR] = "",
 	};
 
@@ -140,35 +142,52 @@ void table_line_logged(const struct table_plan *plan, const struct device_number
 		 other->minor);
 }
 
+void table_line_linear(struct device_number device, uint64_t offset_sectors, uint64_t sectors,
+		       struct table_line *ret_line)
+{
+	*ret_line = (struct table_line){.sectors = sectors, .type = "linear"};
+	snprintf(ret_line->parameters, sizeof(ret_line->parameters), "%" PRIu32 ":%" PRIu32 " %" PRIu64,
+		 device.major, device.minor, offset_sectors);
+}
+
+static void core_mirror(const struct table_plan *plan, struct device_number first,
+			struct device_number second, struct table_line *ret_line)
+{
+	uint64_t region_sectors = CORE_REGION_SECTORS;
+
+	*ret_line = (struct table_line){.sectors = plan->size_bytes / SECTOR_BYTES, .type = "mirror"};
+	while (region_sectors > ret_line->sectors)
+		region_sectors /= 2;
+	snprintf(ret_line->parameters, sizeof(ret_line->parameters),
+		 "core 2 %" PRIu64 " nosync 2 %" PRIu32 ":%" PRIu32 " 0 %" PRIu32 ":%" PRIu32
+		 " 0 1 handle_errors",
+		 region_sectors, first.major, first.minor, second.major, second.minor);
+}
+
 /* With one good leg, a second failed attempt would make the kernel fail all reads (hazard S2). */
 void table_line_reader(const struct table_plan *plan, const struct device_number legs[LEGS],
 		       struct device_number logged, struct table_line *ret_line)
 {
-	const struct device_number *source = &legs[plan->source];
-	uint64_t region_sectors = READER_REGION_SECTORS;
-
-	*ret_line = (struct table_line){.sectors = plan->size_bytes / SECTOR_BYTES, .type = "linear"};
-	if (plan->legs[1 - plan->source].state != LEG_GOOD) {
-		snprintf(ret_line->parameters, sizeof(ret_line->parameters), "%" PRIu32 ":%" PRIu32 " 0",
-			 source->major, source->minor);
-		return;
-	}
-	while (region_sectors > ret_line->sectors)
-		region_sectors /= 2;
-	strcpy(ret_line->type, "mirror");
-	snprintf(ret_line->parameters, sizeof(ret_line->parameters),
-		 "core 2 %" PRIu64 " nosync 2 %" PRIu32 ":%" PRIu32 " 0 %" PRIu32 ":%" PRIu32
-		 " 0 1 handle_errors",
-		 region_sectors, source->major, source->minor, logged.major, logged.minor);
+	if (plan->legs[1 - plan->source].state == LEG_GOOD)
+		core_mirror(plan, legs[plan->source], logged, ret_line);
+	else
+		table_line_linear(legs[plan->source], 0, plan->size_bytes / SECTOR_BYTES, ret_line);
 }
 
-void table_line_top(const struct table_plan *plan, struct device_number reader, struct device_number logged,
-		    struct table_line *ret_line)
+void table_line_direct(const struct table_plan *plan, const struct device_number legs[LEGS],
+		       struct table_line *ret_line)
+{
+	core_mirror(plan, legs[plan->source], legs[1 - plan->source], ret_line);
+}
+
+/* A flush that failed in NAME:direct would leave no trace (hazard W2). */
+void table_line_top(const struct table_plan *plan, struct device_number reader, struct device_number writer,
+		    struct device_number logged, struct table_line *ret_line)
 {
 	*ret_line = (struct table_line){.sectors = plan->size_bytes / SECTOR_BYTES, .type = "delay"};
 	snprintf(ret_line->parameters, sizeof(ret_line->parameters),
-		 "%" PRIu32 ":%" PRIu32 " 0 0 %" PRIu32 ":%" PRIu32 " 0 0", reader.major, reader.minor,
-		 logged.major, logged.minor);
+		 "%" PRIu32 ":%" PRIu32 " 0 0 %" PRIu32 ":%" PRIu32 " 0 0 %" PRIu32 ":%" PRIu32 " 0 0",
+		 reader.major, reader.minor, writer.major, writer.minor, logged.major, logged.minor);
 }
 
 bool table_line_is_mirror(const struct table_line *line)

@@ -2,7 +2,10 @@
 /*
  * What the device-mapper devices of a mirror are called, and their tables (dmsetup(8)). No I/O.
  *
- *   NAME                  delay READ LOGGED: sends reads to NAME:read and all else to NAME:logged, without a delay
+ *   NAME                  delay READ ROUTE LOGGED: sends reads to NAME:read, writes to NAME:route and flushes to NAME:logged,
+ *                         without a delay. Without the write shortcut, writes go to NAME:logged too
+ *   NAME:route            linear segments, which lead to NAME:direct or to NAME:logged
+ *   NAME:direct           a mirror of both legs that needs no daemon; once it is withdrawn, linear to NAME:logged
  *   NAME:read             with two good legs, a mirror of the source's leg and NAME:logged that needs no daemon;
  *                         otherwise linear to the source's leg
  *   NAME:logged           the mirror of both legs with the daemon's log; the source is listed first
@@ -21,7 +24,16 @@
 #include "protocol/table_plan.h"
 
 /* The devices of a mirror: 0 .. LEGS - 1 are its legs. */
-enum { DEVICE_ZERO = LEGS, DEVICE_ANCHOR, DEVICE_LOGGED, DEVICE_READER, DEVICE_MIRROR, DEVICES };
+enum {
+	DEVICE_ZERO = LEGS,
+	DEVICE_ANCHOR,
+	DEVICE_LOGGED,
+	DEVICE_READER,
+	DEVICE_DIRECT,
+	DEVICE_ROUTE,
+	DEVICE_MIRROR,
+	DEVICES
+};
 
 /* Enough for the longest of device-mapper, with the NUL. */
 #define DEVICE_NAME_BYTES 128
@@ -61,8 +73,12 @@ void table_line_logged(const struct table_plan *plan, const struct device_number
 		       struct table_line *ret_line);
 void table_line_reader(const struct table_plan *plan, const struct device_number legs[LEGS],
 		       struct device_number logged, struct table_line *ret_line);
-void table_line_top(const struct table_plan *plan, struct device_number reader, struct device_number logged,
-		    struct table_line *ret_line);
+void table_line_direct(const struct table_plan *plan, const struct device_number legs[LEGS],
+		       struct table_line *ret_line);
+void table_line_linear(struct device_number device, uint64_t offset_sectors, uint64_t sectors,
+		       struct table_line *ret_line);
+void table_line_top(const struct table_plan *plan, struct device_number reader, struct device_number writer,
+		    struct device_number logged, struct table_line *ret_line);
 
 bool table_line_is_mirror(const struct table_line *line);
 

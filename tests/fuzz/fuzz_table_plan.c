@@ -1,8 +1,22 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
-/* The text of a table plan. */
+/* The texts of a table plan and of a route plan. */
 #include "tests/fuzz/fuzz.h"
 
-#include "protocol/table_plan.h"
+#include "protocol/route_plan.h"
+
+static void check_route(const char *text)
+{
+	static char again[ROUTE_TEXT_BYTES];
+	static struct route_result result;
+	static struct route_plan plan;
+
+	route_result_parse(text, &result);
+	FUZZ_CHECK(result.written.count <= ROUTE_RUNS_MAX);
+	if (route_plan_parse(text, &plan) != 0)
+		return;
+	route_plan_format(&plan, again);
+	FUZZ_CHECK(strcmp(again, text) == 0);
+}
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
 {
@@ -19,6 +33,7 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
 		FUZZ_CHECK(table_plan_format(&plan, again) == strlen(text));
 		FUZZ_CHECK(strcmp(again, text) == 0);
 	}
+	check_route(text);
 	free(text);
 	return 0;
 }

@@ -104,8 +104,8 @@ static void test_reads_are_retried_only_with_two_good_legs(void **state)
 	struct table_line line;
 
 	(void)state;
-	table_line_top(&plan, reader, logged, &line);
-	assert_line(&line, "delay", "254:4 0 0 254:3 0 0");
+	table_line_top(&plan, reader, (struct device_number){254, 5}, logged, &line);
+	assert_line(&line, "delay", "254:4 0 0 254:5 0 0 254:3 0 0");
 	plan.source = 1;
 	plan.legs[0].state = LEG_BUILDING;
 	table_line_reader(&plan, leg_devices, logged, &line);
@@ -339,6 +339,27 @@ static void test_slow_mirror_delays_no_other(void **state)
 	tables_free(tables);
 }
 
+/* A helper that has not taken the lock yet must keep the next daemon's waiting. And no route is sent without it (hazard W4). */
+static void test_route_is_locked_before_its_helper_starts(void **state)
+{
+	struct route_plan plan = {.tables = plan_of("data"), .patience_ms = 1};
+	struct port_test *test = *state;
+	struct tables *first, *next;
+
+	helper_is(test, "if grep -q .; then " WAIT_FOR_GO "; echo ok clean; echo 4 2; fi");
+	first = tables_new(&test->config);
+	next = tables_new(&test->config);
+	tables_perform(first, &(struct effect){.type = EFFECT_ROUTE, .token = 1, .route = &plan});
+	tables_perform(next, &(struct effect){.type = EFFECT_ROUTE, .token = 2, .route = &plan});
+	port_test_run(test, 1);
+	assert_answer(test, 0, 2, -EIO, "the table helper gave no answer");
+	port_test_write(test, "go", "", 0);
+	port_test_run(test, 2);
+	assert_answer(test, 1, 1, 0, "");
+	tables_free(first);
+	tables_free(next);
+}
+
 /* A helper that the former daemon has left behind finishes first. */
 static void test_helper_survives_the_daemon(void **state)
 {
@@ -386,6 +407,7 @@ int main(void)
 	    PORT_TEST(test_helper_has_four_descriptors),
 	    PORT_TEST(test_slow_mirror_delays_no_other),
 	    PORT_TEST(test_helper_survives_the_daemon),
+	    PORT_TEST(test_route_is_locked_before_its_helper_starts),
 	};
 
 	return cmocka_run_group_tests(tests, NULL, NULL);

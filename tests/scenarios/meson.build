@@ -36,6 +36,7 @@ foreach name : [
     'reservations',
     'resync',
     'scrub',
+    'shortcut',
     'slot_recovery',
     'superblock',
     'unreadable',

@@ -54,6 +54,7 @@ struct node {
 	bool hangs;
 	uint64_t start, boot, machine;
 	struct devices *devices; /* of each mirror */
+	struct shortcut_state shortcut;
 	struct question last;
 	bool writes_late; /* somebody writes to region `late` whenever a table ends */
 	region_t late;
@@ -546,13 +547,33 @@ static void constructor_write(const struct superblock *label, char ret_line[CONS
 static void tables_made(struct small_cluster *cluster, node_id_t node, const struct effect *effect, int error,
 			const char *text)
 {
-	struct event *event = event_add(cluster, node, EVENT_TABLES, 0);
+	struct event *event = event_add(cluster, node, EVENT_TABLES, sizeof(struct route_result));
+	struct route_result *result = (struct route_result *)(void *)event_bytes(cluster);
 
+	result->is_clean = !node_of(cluster, node)->shortcut.has_failed_write;
+	result->written = node_of(cluster, node)->shortcut.written;
+	event->tables.shortcut = result;
 	event->token = effect->token;
 	event->tables.error = error;
 	event->tables.text = text;
 	if (cluster->tables_wait)
 		answer_later(cluster, &cluster->tables);
+}
+
+struct shortcut_state *shortcut_of(struct small_cluster *cluster, node_id_t node)
+{
+	return &node_of(cluster, node)->shortcut;
+}
+
+static void do_route(struct small_cluster *cluster, node_id_t node, const struct effect *effect)
+{
+	struct shortcut_state *shortcut = shortcut_of(cluster, node);
+
+	if (effect->route->patience_ms != 0)
+		shortcut->patience_ms = effect->route->patience_ms;
+	if (effect->route->patience_ms != 0 && shortcut->error == 0)
+		shortcut->route = effect->route->runs;
+	tables_made(cluster, node, effect, shortcut->error, "");
 }
 
 /* A disk that has failed cannot be opened for a new table. */
@@ -608,6 +629,7 @@ static void do_tables(struct small_cluster *cluster, node_id_t id, const struct 
 		devices->luid = cluster->next_luid += 0x40;
 		devices->source = effect->tables->source;
 		devices->is_new = true;
+		shortcut_of(cluster, id)->route.count = 0;
 		memset(devices->reader_health, 0, LEGS);
 		constructor_write(&cluster->mirrors[mirror].label, line);
 		kernel_asks(cluster, id, mirror, ULOG_CTR, devices->luid, line, strlen(line));
@@ -818,6 +840,7 @@ static void perform(struct small_cluster *cluster, node_id_t node, const struct 
 	case EFFECT_FLUSH: do_flush(cluster, node, effect); break;
 	case EFFECT_COPY: do_copy(cluster, node, effect); break;
 	case EFFECT_TABLES: do_tables(cluster, node, effect); break;
+	case EFFECT_ROUTE: do_route(cluster, node, effect); break;
 	case EFFECT_HEALTH:
 		do_health(cluster, node, mirror_named(cluster, effect->health, NULL), effect->token);
 		break;
@@ -1080,6 +1103,7 @@ void node_start(struct small_cluster *cluster, node_id_t id, bool booted)
 	struct core_config config = {.node = id,
 				     .machine = node->machine,
 				     .alone = cluster->shape.alone,
+				     .no_shortcut = !cluster->shape.has_shortcut,
 				     .window_bytes = 4 * REGION_BYTES,
 				     .linger_regions = cluster->shape.linger_regions,
 				     .widening_misses = cluster->shape.widening_misses,

@@ -33,10 +33,11 @@ struct cluster_shape {
 	unsigned nodes, mirrors;
 	uint64_t regions;
 	bool clean;
-	bool is_sparse;				    /* a resync finds only zeroes */
-	bool alone;				    /* --cluster=none */
-	uint32_t linger_regions;		    /* 0: the core decides */
-	uint32_t widening_misses;		    /* 0: the core decides */
+	bool is_sparse;		  /* a resync finds only zeroes */
+	bool has_shortcut;	  /* a test must then leave out the requests of routed writes */
+	bool alone;		  /* --cluster=none */
+	uint32_t linger_regions;  /* 0: the core decides */
+	uint32_t widening_misses; /* 0: the core decides */
 	uint64_t hang_timeout_ns, fence_timeout_ns; /* as in struct core_config */
 };
 struct small_cluster *cluster_new_of(const struct cluster_shape *shape);
@@ -155,6 +156,16 @@ void helper_gets_stuck(struct small_cluster *cluster);
 void restack_is_stuck(struct small_cluster *cluster, bool stuck); /* each that reloads the top device */
 void stuck_helper_ends(struct small_cluster *cluster, node_id_t node, int error);
 struct table_plan last_plan_of(struct small_cluster *cluster, node_id_t node);
+
+/* The write shortcut of a node's kernel. A test sets what the next helpers report. */
+struct shortcut_state {
+	struct route_runs route;
+	unsigned patience_ms; /* of the last change */
+	int error;
+	bool has_failed_write;
+	struct route_runs written;
+};
+struct shortcut_state *shortcut_of(struct small_cluster *cluster, node_id_t node);
 
 /* Somebody writes to that region, which lingers, each time the node's mirror is suspended; and how often writers got an error. */
 void writes_meet_suspends(struct small_cluster *cluster, node_id_t node, region_t region);

@@ -347,15 +347,21 @@ static bool reactivation_lacks_quorum(const struct sim_node *node, unsigned mirr
 	return node->devices[mirror].found_suspended && (node->ring == NULL || !node->ring->quorate);
 }
 
+static bool shows_failed_leg(const struct sim_node *node, int device)
+{
+	struct kernel_device info;
+
+	return device >= 0 && kernel_device_info(node->kernel, (unsigned)device, &info) == 0 &&
+	       (memchr(info.leg_status, 'D', LEGS) != NULL || memchr(info.leg_status, 'F', LEGS) != NULL);
+}
+
 /* The kernel holds the writes to some regions from then on, until a leg change has replaced its table. */
 static bool kernel_has_failed_leg(const struct sim_node *node, unsigned mirror)
 {
-	struct kernel_device info;
-	int logged = tables_are_single(node, mirror) ? node->devices[mirror].number
-						     : node->devices[mirror].logged;
+	const struct sim_device *device = &node->devices[mirror];
 
-	return logged >= 0 && kernel_device_info(node->kernel, (unsigned)logged, &info) == 0 &&
-	       (memchr(info.leg_status, 'D', LEGS) != NULL || memchr(info.leg_status, 'F', LEGS) != NULL);
+	return shows_failed_leg(node, tables_are_single(node, mirror) ? device->number : device->logged) ||
+	       shows_failed_leg(node, device->direct);
 }
 
 /* A leg is failed for an unreadable metadata block, although the read was salvaged. */

@@ -294,6 +294,8 @@ void disk_kernel_io(struct sim *sim, unsigned node, const struct kernel_output *
 
 	if (mirror < 0)
 		sim_fail(sim, 0, "I/O of an unknown device");
+	if (out->leg.copy)
+		sim_fail(sim, 2, "the kernel of node %u copies region %u", node, out->leg.region);
 	io->type = out->type;
 	io->leg = out->leg;
 	io->mirror = (unsigned)mirror;

@@ -378,6 +378,7 @@ static void perform(struct sim *sim, struct sim_node *node, const struct effect 
 	case EFFECT_FLUSH:
 	case EFFECT_COPY: disk_daemon_io(sim, node->id, effect); break;
 	case EFFECT_TABLES: tables_plan(sim, node->id, effect); break;
+	case EFFECT_ROUTE: tables_route(sim, node->id, effect); break;
 	case EFFECT_HEALTH: tables_health(sim, node->id, effect->health, effect->token); break;
 	case EFFECT_FAIL_QUEUED: disk_fail_queued(sim, node->id, effect); break;
 	case EFFECT_EXPEL: group_expel(sim, node->id, effect->fence.node); break;
@@ -426,6 +427,7 @@ void host_daemon_start(struct sim *sim, unsigned number)
 	config.boot = node->boot;
 	config.seed = sim_random(sim);
 	config.alone = sim->alone;
+	config.no_shortcut = sim_chance(sim, 10);
 	node->core = core_new(&config);
 	if (!node->core)
 		abort();
@@ -497,6 +499,8 @@ void host_boot(struct sim *sim, unsigned number)
 		node->devices[i] = (struct sim_device){.number = -1,
 						       .reader = -1,
 						       .logged = -1,
+						       .route = -1,
+						       .direct = -1,
 						       .legs = {-1, -1}};
 	/* A run ends after so many events, and with fewer requests it has more leg changes. */
 	node->pace_ns = sim_between(sim, MS, 60 * MS) *

@@ -43,9 +43,10 @@ static int run_one(const struct sim_options *options)
 	bool good = sim_run(options, sim);
 
 	if (good)
-		printf("seed %" PRIu64 ": all guarantees held; %u nodes, %" PRIu64 " events, hash %016" PRIx64
-		       "\n",
-		       options->seed, sim->node_count, sim->steps, sim->trace_hash);
+		printf("seed %" PRIu64 ": all guarantees held; %u nodes, %" PRIu64 " events, %" PRIu64
+		       " of %" PRIu64 " writes routed, hash %016" PRIx64 "\n",
+		       options->seed, sim->node_count, sim->steps, sim->routed_writes, sim->writes,
+		       sim->trace_hash);
 	else
 		printf("seed %" PRIu64 ": guarantee %d broken at %.6f s, event %" PRIu64 ": %s\n",
 		       options->seed, sim->failure_guarantee, (double)sim->now_ns / 1e9, sim->steps,

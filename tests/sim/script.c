@@ -331,7 +331,7 @@ void script_setup(struct sim *sim)
 	sim->two_node = sim->alone = false;
 	sim->fencing = sim->socket_kept = true;
 	sim->fence_delay_ns = SECOND;
-	sim->limits = (struct core_config){0};
+	sim->limits = (struct core_config){.route_runs = KERNEL_RUNS_MAX};
 	for (unsigned i = 0; i < sim->options.script->count; i++)
 		sim_plan(sim, SIM_SCRIPT, 0, sim->options.script->lines[i].at_ns - sim->now_ns)->a = i;
 }

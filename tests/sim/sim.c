@@ -118,6 +118,7 @@ static uint64_t event_life(const struct sim *sim, enum sim_event_type type, unsi
 	case SIM_LEG:
 	case SIM_IO:
 	case SIM_HELPER:
+	case SIM_CYCLE:
 	case SIM_TOOL:
 	case SIM_ADMIN:
 	case SIM_USER:
@@ -219,6 +220,7 @@ static void dispatch(struct sim *sim, struct sim_event *event)
 	case SIM_LASTING: lasting_event(sim, event); break;
 	case SIM_HEALER: healer_event(sim, event); break;
 	case SIM_TOOL: tool_event(sim, event); break;
+	case SIM_CYCLE: shortcut_cycle(sim, event); break;
 	case SIM_LOOK: check_look(sim); break;
 	case SIM_EVENT_TYPES: abort();
 	}
@@ -300,6 +302,7 @@ static void choose_limits(struct sim *sim)
 	sim->limits.linger_regions = sim_chance(sim, 40) ? (uint32_t)sim_between(sim, 1, 4) : 0;
 	sim->limits.extent_regions = sim_chance(sim, 60) ? (uint32_t)sim_between(sim, 2, 5) : 0;
 	sim->limits.widening_misses = sim_chance(sim, 70) ? (uint32_t)sim_between(sim, 1, 4) : 0;
+	sim->limits.route_runs = sim_chance(sim, 20) ? (uint32_t)sim_between(sim, 1, 2) : KERNEL_RUNS_MAX;
 	sim->limits.window_bytes = sim_chance(sim, 50) ? sim_between(sim, 1, 4) * 4096 : 0;
 	sim->limits.frame_bytes = sim_chance(sim, 30) ? (uint32_t)sim_between(sim, 256, 1024) : 0;
 	sim->limits.round_blocks = sim_chance(sim, 30) ? 1 : 0;

@@ -53,6 +53,7 @@ enum sim_event_type {
 	SIM_IO,	    /* I/O of a daemon goes on */
 	SIM_FIND,   /* a daemon looks at all disks */
 	SIM_HELPER, /* a table helper takes its next step */
+	SIM_CYCLE,  /* another program suspends NAME:direct, or resumes it after that */
 	SIM_ORDER,  /* a message of a node gets its place in the order */
 	SIM_ITEM,   /* the next message of the order reaches a node */
 	SIM_REFORM, /* corosync forms new rings */
@@ -287,7 +288,7 @@ struct tool {
 
 /* The devices of one mirror on one node, and the helper that changes them. */
 struct sim_device {
-	int number, reader, logged, legs[LEGS]; /* devices of the kernel model, -1: none */
+	int number, reader, logged, route, direct, legs[LEGS]; /* devices of the kernel model, -1: none */
 	uint64_t old_daemon;	 /* whose helpers build the single device of release 0.2; 0: none */
 	uint64_t built_by;	 /* the last daemon to see a table helper of its own end */
 	uint64_t false_drain_ns; /* that daemon has no top device to reload, but its core believes so */
@@ -327,6 +328,9 @@ struct helper {
 	struct helper *next;
 	uint64_t daemon, token;
 	struct table_plan plan;
+	struct route_plan *route; /* in the same memory; NULL: it has only `plan` */
+	struct route_result result;
+	bool arms; /* it creates NAME:direct */
 	unsigned step;
 	bool reloads; /* decided before the first device above the legs is changed */
 };
@@ -543,6 +547,7 @@ struct sim {
 	char told[SIM_NODES + 1][160]; /* last line of the story, by node (script.c) */
 	int failure_guarantee;
 	uint64_t trace_hash;
+	uint64_t writes, routed_writes; /* of users, that have succeeded */
 };
 
 /* sim.c */
@@ -632,6 +637,7 @@ void disk_power_cut(struct sim *sim);
 /* tables.c */
 bool tables_are_single(const struct sim_node *node, unsigned mirror); /* as release 0.2 builds them */
 void tables_plan(struct sim *sim, unsigned node, const struct effect *effect);
+void tables_route(struct sim *sim, unsigned node, const struct effect *effect);
 void tables_event(struct sim *sim, const struct sim_event *event);
 void tables_command_done(struct sim *sim, unsigned node, const struct kernel_output *out);
 void tables_health(struct sim *sim, unsigned node, const char *name, uint64_t token);
@@ -644,6 +650,9 @@ void tables_node_dies(struct sim *sim, unsigned node);
 bool tables_have_region(const struct sim *sim, unsigned node, unsigned mirror, region_t region);
 int tables_mirror(const struct sim *sim, unsigned node,
 		  unsigned device); /* of a device of the kernel, or -1 */
+
+/* shortcut.c */
+void shortcut_cycle(struct sim *sim, const struct sim_event *event);
 
 /* users.c */
 void users_event(struct sim *sim, unsigned node);

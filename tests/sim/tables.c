@@ -5,23 +5,12 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "tests/sim/helper.h"
 #include "tests/sim/script.h"
-#include "tests/sim/sim.h"
 
 #define ID_STATUS 1 /* of `dmsetup status`; the helper's commands have higher ones */
 
-enum result { STEP_SKIPPED, STEP_STARTED, STEP_AGAIN, STEP_BUSY, STEP_FAILED };
-
-struct work {
-	struct sim *sim;
-	struct sim_node *node;
-	unsigned mirror;
-	struct sim_device *device;
-	const struct table_plan *plan;
-	struct helper *helper;
-};
-
-static struct kernel_device info_of(const struct work *work, int device)
+struct kernel_device info_of(const struct work *work, int device)
 {
 	struct kernel_device info = {0};
 
@@ -30,8 +19,8 @@ static struct kernel_device info_of(const struct work *work, int device)
 	return info;
 }
 
-static enum result command(const struct work *work, int device, enum kernel_command_type type,
-			   const struct kernel_table *table)
+enum result command(const struct work *work, int device, enum kernel_command_type type,
+		    const struct kernel_table *table)
 {
 	uint64_t id = sim_number(work->sim);
 	int error;
@@ -48,6 +37,20 @@ static enum result command(const struct work *work, int device, enum kernel_comm
 	work->device->command = id;
 	host_kernel_soon(work->sim, work->node->id);
 	return STEP_STARTED;
+}
+
+enum result swap_in_time(const struct work *work, int device, uint64_t patience_ns)
+{
+	enum result result = command(work, device, KERNEL_RESUME_NOFLUSH, NULL);
+
+	if (result == STEP_STARTED && patience_ns != 0) {
+		struct sim_event *alarm = sim_plan(work->sim, SIM_HELPER, work->node->id, patience_ns);
+
+		alarm->a = work->mirror;
+		alarm->b = work->device->command;
+		alarm->c = (uint64_t)device;
+	}
+	return result;
 }
 
 /* --- legs --- */
@@ -258,6 +261,7 @@ static enum result load_reader(const struct work *work, unsigned layer)
 	bool retries = plan->legs[1 - plan->source].state == LEG_GOOD;
 	const struct kernel_route route = {.reads = source,
 					   .writes = retries ? (unsigned)work->device->logged : source,
+					   .flushes = source,
 					   .retries = retries};
 
 	return load(work, layer, &(struct kernel_table){.route = &route});
@@ -266,7 +270,9 @@ static enum result load_reader(const struct work *work, unsigned layer)
 static enum result load_top(const struct work *work, unsigned layer)
 {
 	const struct kernel_route route = {.reads = (unsigned)work->device->reader,
-					   .writes = (unsigned)work->device->logged};
+					   .writes = (unsigned)(work->plan->shortcut ? work->device->route
+										     : work->device->logged),
+					   .flushes = (unsigned)work->device->logged};
 
 	return load(work, layer, &(struct kernel_table){.route = &route});
 }
@@ -288,20 +294,13 @@ static enum result suspend(const struct work *work, unsigned layer)
 static enum result resume(const struct work *work, unsigned layer)
 {
 	struct kernel_device info = layer_info(work, layer);
-	enum result result;
 
 	if (!changes(work, layer) || (!info.has_inactive && !info.suspended))
 		return STEP_SKIPPED;
-	result = command(work, *layer_of(work, layer),
-			 work->plan->fail_held ? KERNEL_RESUME : KERNEL_RESUME_NOFLUSH, NULL);
-	if (layer == TOP && info.is_route && result == STEP_STARTED) {
-		struct sim_event *alarm = sim_plan(work->sim, SIM_HELPER, work->node->id,
-						   work->plan->restack_s * SECOND);
-
-		alarm->a = work->mirror;
-		alarm->b = work->device->command;
-	}
-	return result;
+	if (layer == TOP && info.is_route)
+		return swap_in_time(work, work->device->number, work->plan->restack_s * SECOND);
+	return command(work, *layer_of(work, layer),
+		       work->plan->fail_held ? KERNEL_RESUME : KERNEL_RESUME_NOFLUSH, NULL);
 }
 
 static enum result resume_if_stopped(const struct work *work, unsigned layer)
@@ -322,11 +321,6 @@ static enum result remove_layer(const struct work *work, unsigned layer)
 
 /* --- helpers --- */
 
-struct step {
-	enum result (*run)(const struct work *work, unsigned which);
-	unsigned which; /* a leg or a layer */
-};
-
 /* Legs change before their mirror, and are suspended after it: its suspend waits for writes that a leg may keep. */
 static const struct step make_steps[] = {
     {leg_load, 0},
@@ -335,6 +329,7 @@ static const struct step make_steps[] = {
     {leg_resume, 1},
     {leg_drain, 0},
     {leg_drain, 1},
+    {shortcut_suspend, true},
     {hold, READER},
     {hold, LOGGED},
     {decide, 0},
@@ -344,24 +339,37 @@ static const struct step make_steps[] = {
     {resume_if_stopped, LOGGED},
     {clear, READER},
     {load_reader, READER},
+    {shortcut_load_fallback, 0},
+    {shortcut_suspend, false},
+    {shortcut_read_status, 0},
     {suspend, READER},
     {resume, LOGGED},
     {resume, READER},
+    {shortcut_withdraw, 0},
+    {shortcut_load_empty, 0},
+    {shortcut_swap_empty, 0},
     {clear, TOP},
     {load_top, TOP},
     {resume, TOP},
+    {shortcut_remove, false},
+    {shortcut_remove, true},
     {leg_suspend, 0},
     {leg_suspend, 1},
     {NULL, 0},
 };
 static const struct step stop_steps[] = {{leg_suspend, 0}, {leg_suspend, 1}, {NULL, 0}};
 static const struct step remove_steps[] = {
-    {remove_layer, TOP}, {remove_layer, READER}, {remove_layer, LOGGED},
-    {leg_remove, 0},	 {leg_remove, 1},	 {NULL, 0},
+    {remove_layer, TOP},     {shortcut_read_status, 0}, {shortcut_remove, false},
+    {shortcut_remove, true}, {remove_layer, READER},	{remove_layer, LOGGED},
+    {leg_remove, 0},	     {leg_remove, 1},		{NULL, 0},
 };
 
-static const struct step *steps_of(const struct table_plan *plan)
+static const struct step *steps_of(const struct helper *helper)
 {
+	const struct table_plan *plan = &helper->plan;
+
+	if (helper->route != NULL)
+		return ROUTE_STEPS;
 	if (plan->remove)
 		return remove_steps;
 	return plan->stop ? stop_steps : make_steps;
@@ -379,11 +387,15 @@ static void helper_end(const struct work *work, int error)
 
 	device->helpers = helper->next;
 	if (helper->daemon == work->node->daemon) {
-		struct input *input = host_input(EVENT_TABLES, helper->token, 0);
+		struct input *input = host_input(EVENT_TABLES, helper->token, sizeof(helper->result));
 
 		device->built_by = helper->daemon;
 		device->found_suspended &= !helper->reloads || error != 0;
-		input->event.tables.error = error;
+		input->event.tables.error = helper->route != NULL && error != 0 && error != -ESTALE ? -EAGAIN
+												    : error;
+		if (error == 0)
+			input->event.tables.shortcut = memcpy(input->more, &helper->result,
+							      sizeof(helper->result));
 		input->event.tables.text = error ? "the helper says no" : "";
 		host_post(work->sim, work->node->id, input, NULL, sim_latency(work->sim, 100 * US));
 	}
@@ -404,12 +416,13 @@ static void helper_run(struct sim *sim, struct sim_node *node, unsigned mirror)
 	work.helper = helper;
 	if (helper->reloads || helper->plan.suspended)
 		device->suspend_ns = sim->now_ns;
-	for (const struct step *steps = steps_of(&helper->plan); steps[helper->step].run; helper->step++)
+	for (const struct step *steps = steps_of(helper); steps[helper->step].run; helper->step++)
 		switch (steps[helper->step].run(&work, steps[helper->step].which)) {
 		case STEP_SKIPPED: break;
 		case STEP_STARTED: return;
 		case STEP_AGAIN: helper_later(sim, node->id, work.mirror); return;
 		case STEP_BUSY: helper_end(&work, -EBUSY); return;
+		case STEP_STALE: helper_end(&work, -ESTALE); return;
 		case STEP_FAILED: helper_end(&work, -EIO); return;
 		}
 	helper_end(&work, 0);
@@ -423,12 +436,50 @@ static int mirror_by_uuid(const struct sim *sim, const struct uuid *uuid)
 	return -1;
 }
 
+static void helper_add(struct sim *sim, struct sim_node *node, unsigned mirror, struct helper *helper)
+{
+	struct helper **end;
+
+	for (end = &node->devices[mirror].helpers; *end; end = &(*end)->next)
+		if ((*end)->daemon == node->daemon)
+			sim_fail(sim, 0, "node %u runs two table helpers at once", node->id);
+	*end = helper;
+	if (node->devices[mirror].helpers == helper)
+		helper_later(sim, node->id, mirror);
+}
+
+void tables_route(struct sim *sim, unsigned number, const struct effect *effect)
+{
+	struct sim_node *node = &sim->nodes[number];
+	const struct route_plan *plan = effect->route;
+	int mirror = mirror_by_uuid(sim, &plan->tables.mirror);
+	struct helper *helper = sim_alloc(sizeof(*helper) + sizeof(*plan));
+	struct region_set regions = REGION_SET_EMPTY;
+	char text[ROUTE_TEXT_BYTES];
+
+	*helper = (struct helper){.daemon = node->daemon,
+				  .token = effect->token,
+				  .plan = plan->tables,
+				  .route = (struct route_plan *)(helper + 1)};
+	route_plan_format(plan, text);
+	if (mirror < 0 || route_plan_parse(text, helper->route) != 0 || plan->runs.count > KERNEL_RUNS_MAX)
+		sim_fail(sim, 0, "node %u: no plan of a route", number);
+	for (size_t i = 0; i < plan->runs.count; i++)
+		region_set_add_range(&regions, plan->runs.items[i].first,
+				     (uint64_t)plan->runs.items[i].first + plan->runs.items[i].count);
+	script_set_text(&regions, text);
+	region_set_fini(&regions);
+	sim_trace(sim, number, "route of %s: %s", plan->tables.name, plan->patience_ms == 0 ? "poll" : text);
+	story(sim, number, "route: %s", plan->patience_ms == 0 ? "poll" : text);
+	helper_add(sim, node, (unsigned)mirror, helper);
+}
+
 void tables_plan(struct sim *sim, unsigned number, const struct effect *effect)
 {
 	struct sim_node *node = &sim->nodes[number];
 	const struct table_plan *plan = effect->tables;
 	int mirror = mirror_by_uuid(sim, &plan->mirror);
-	struct helper *helper = sim_alloc(sizeof(*helper)), **end;
+	struct helper *helper = sim_alloc(sizeof(*helper));
 	char text[TABLE_PLAN_BYTES];
 	struct table_plan parsed;
 
@@ -448,12 +499,7 @@ void tables_plan(struct sim *sim, unsigned number, const struct effect *effect)
 	if (plan->restack_s && node->devices[mirror].old_daemon == node->daemon)
 		node->devices[mirror].false_drain_ns = sim->now_ns;
 	*helper = (struct helper){.daemon = node->daemon, .token = effect->token, .plan = *plan};
-	for (end = &node->devices[mirror].helpers; *end; end = &(*end)->next)
-		if ((*end)->daemon == node->daemon)
-			sim_fail(sim, 0, "node %u runs two table helpers at once", number);
-	*end = helper;
-	if (node->devices[mirror].helpers == helper)
-		helper_later(sim, number, (unsigned)mirror);
+	helper_add(sim, node, (unsigned)mirror, helper);
 }
 
 /* --- dmsetup status --- */
@@ -535,6 +581,9 @@ void tables_table_event(struct sim *sim, unsigned number, unsigned kernel_device
 	struct sim_node *node = &sim->nodes[number];
 	int mirror = tables_mirror(sim, number, kernel_device);
 
+	if (mirror >= 0 && node->devices[mirror].direct == (int)kernel_device && !sim->settling &&
+	    sim->options.faults >> FAULT_TABLE & 1 && sim_chance(sim, 10))
+		sim_plan(sim, SIM_CYCLE, number, sim_below(sim, MS))->a = (unsigned)mirror;
 	if (!node->core || mirror < 0 || !node->devices[mirror].watched)
 		return;
 	for (unsigned i = node->devices[mirror].asking; i < node->devices[mirror].health_count; i++)
@@ -554,6 +603,7 @@ static void health_done(struct sim *sim, struct sim_node *node, unsigned mirror)
 		return; /* of a daemon that has died */
 	if (has_name(node, device) && device->letters.legs[0] != 0) {
 		letters = device->letters;
+		shortcut_add_letters(node, device, letters.legs);
 		if (device->reader >= 0 && !kernel_device_info(node->kernel, (unsigned)device->reader, &info))
 			memcpy(letters.reader, info.leg_status, LEGS);
 	}
@@ -582,6 +632,8 @@ int tables_mirror(const struct sim *sim, unsigned node, unsigned device)
 	for (unsigned i = 0; i < sim->mirror_count; i++)
 		if (sim->nodes[node].devices[i].number == (int)device ||
 		    sim->nodes[node].devices[i].reader == (int)device ||
+		    sim->nodes[node].devices[i].route == (int)device ||
+		    sim->nodes[node].devices[i].direct == (int)device ||
 		    sim->nodes[node].devices[i].logged == (int)device ||
 		    sim->nodes[node].devices[i].legs[0] == (int)device ||
 		    sim->nodes[node].devices[i].legs[1] == (int)device)
@@ -603,6 +655,10 @@ static void removed_forget(const struct sim_node *node, struct sim_device *devic
 	}
 	if (device->reader == (int)number)
 		device->reader = -1;
+	if (device->route == (int)number)
+		device->route = -1;
+	if (device->direct == (int)number)
+		device->direct = -1;
 	if (device->logged == (int)number)
 		device->logged = -1;
 	for (unsigned leg = 0; leg < LEGS; leg++)
@@ -653,7 +709,7 @@ void tables_event(struct sim *sim, const struct sim_event *event)
 
 	/* The helper's alarm (hazard S4). */
 	if (event->b != 0 && event->b == device->command) {
-		kernel_interrupt(sim->nodes[event->node].kernel, (unsigned)device->number);
+		kernel_interrupt(sim->nodes[event->node].kernel, (unsigned)event->c);
 		host_kernel_soon(sim, event->node);
 	}
 	helper_run(sim, &sim->nodes[event->node], (unsigned)event->a);

@@ -265,8 +265,11 @@ void users_bio_done(struct sim *sim, unsigned number, const struct kernel_output
 		check_error(sim, number, &ended);
 		return;
 	}
-	if (ended.type == KERNEL_WRITE)
+	if (ended.type == KERNEL_WRITE) {
 		request_rate_note_change(sim, number);
+		sim->writes++;
+		sim->routed_writes += (int)out->device == node->devices[ended.mirror].direct;
+	}
 	switch (ended.type) {
 	case KERNEL_WRITE: written(sim, number, &ended); break;
 	case KERNEL_FLUSH: flushed(sim, number, &ended); break;

@@ -4,7 +4,7 @@
 #include <errno.h>
 #include <stdio.h>
 
-#include "protocol/table_plan.h"
+#include "protocol/route_plan.h"
 
 static const char good_text[] = "name data\n"
 				"mirror 01234567-89ab-cdef-0123-456789abcdef\n"
@@ -15,6 +15,7 @@ static const char good_text[] = "name data\n"
 				"fail-held 0\n"
 				"suspended 0\n"
 				"restack 0\n"
+				"shortcut 0\n"
 				"size 1073741824\n"
 				"region 524288\n"
 				"offset 1048576\n"
@@ -161,13 +162,53 @@ static void test_other_texts_are_refused(void **state)
 	assert_int_equal(table_plan_parse("", &plan), -EINVAL);
 }
 
+static int parse_route(const char *head, struct route_plan *ret_plan)
+{
+	char text[ROUTE_TEXT_BYTES];
+
+	snprintf(text, sizeof(text), "%s%s", head, good_text);
+	return route_plan_parse(text, ret_plan);
+}
+
+static void test_route_as_text(void **state)
+{
+	static const char *const refused[] = {
+	    "1 25\n0 0\n", "1 25\n0 4\n4 1\n", "1 25\n8 1\n0 1\n", "1 25\n2047 2\n", "2 25\n", "1 -1\n", "",
+	};
+	struct route_plan plan;
+
+	(void)state;
+	assert_int_equal(parse_route("1 25\n0 4\n2040 8\n", &plan), 0);
+	assert_true(plan.is_first && plan.patience_ms == 25 && plan.tables.source == 1);
+	assert_true(plan.runs.count == 2 && plan.runs.items[1].first == 2040 &&
+		    plan.runs.items[1].count == 8);
+	for (size_t i = 0; i < sizeof(refused) / sizeof(refused[0]); i++)
+		assert_int_equal(parse_route(refused[i], &plan), -EINVAL);
+}
+
+static void test_longest_route_result(void **state)
+{
+	struct route_result result = {.is_clean = true}, parsed;
+	char text[ROUTE_TEXT_BYTES];
+
+	(void)state;
+	for (uint32_t i = 0; i <= ROUTE_RUNS_MAX; i++)
+		route_runs_append(&result.written, (struct window){1000000000 + 2000000 * i, 1000000});
+	route_result_format(&result, text);
+	route_result_parse(text, &parsed);
+	assert_true(parsed.is_clean);
+	assert_int_equal(parsed.written.count, ROUTE_RUNS_MAX);
+	assert_int_equal(parsed.written.items[ROUTE_RUNS_MAX - 1].count, 3000000);
+	route_result_parse("ok\n", &parsed);
+	assert_false(parsed.is_clean);
+}
+
 int main(void)
 {
 	const struct CMUnitTest tests[] = {
-	    cmocka_unit_test(test_plan_as_text),
-	    cmocka_unit_test(test_plan_to_remove),
-	    cmocka_unit_test(test_longest_plan),
-	    cmocka_unit_test(test_other_texts_are_refused),
+	    cmocka_unit_test(test_plan_as_text),	 cmocka_unit_test(test_plan_to_remove),
+	    cmocka_unit_test(test_longest_plan),	 cmocka_unit_test(test_route_as_text),
+	    cmocka_unit_test(test_longest_route_result), cmocka_unit_test(test_other_texts_are_refused),
 	};
 
 	return cmocka_run_group_tests_name("table_plan", tests, NULL, NULL);

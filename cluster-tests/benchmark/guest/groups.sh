@@ -199,33 +199,27 @@ group_external() {
 	row external_sequential_write seqwrite 256 4 $SPAN_MIB 50 300
 }
 
-# Tables that send writes around the daemon. Nothing marks these writes, so this is only an upper bound for such a design.
-make_shortcut() {
-	sectors=$(blockdev --getsz /dev/mapper/data1)
-	dmsetup create direct --table "0 $sectors mirror core 2 2097152 nosync 2 /dev/mapper/data1-leg0 0 /dev/mapper/data1-leg1 0 \
-		1 handle_errors"
-	awk -v sectors="$sectors" 'BEGIN {
-		size = int(sectors / 256 / 2048) * 2048
-		for (i = 0; i < 256; i++)
-			printf "%d %d linear /dev/mapper/direct %d\n", i * size, i < 255 ? size : sectors - i * size, i * size
-	}' | dmsetup create route
-	dmsetup create top --table "0 $sectors delay /dev/mapper/data1:read 0 0 /dev/mapper/route 0 0 /dev/mapper/data1:logged 0 0"
-	ln -s mapper/top /dev/shortcut-1
-}
-
 half_load() {
 	load "/dev/$subject-1" write 4 16 256 2000 3000
 }
 
 # On the host's clock an emulated processor is about ten times as slow, so the disks are too.
-group_shortcut() {
+group_two_cpus() {
 	LATENCY_NS=$((10 * LATENCY_NS))
 	make_all 1 256
-	make_shortcut
-	for subject in $SUBJECTS shortcut; do
+	for subject in $SUBJECTS; do
 		figure two_cpus_write_32 "$subject" together 2 half_load
 		figure two_cpus_write_1 "$subject" load "/dev/$subject-1" write 4 1 256 500 2000
 	done
+}
+
+# A test, for which this machine provides the second kernel.
+group_hazards() {
+	kill "$(cat /run/mirrorlogd.pid)"
+	await sh -c '! pidof mirrorlogd'
+	null_disk first 48 memory_backed=1
+	null_disk second 48 memory_backed=1
+	sh /shortcut-hazards /dev/first /dev/second
 }
 
 kernel_requests() {

@@ -86,7 +86,7 @@ class Lab:
     def daemon_start(self, node_id):
         self.cluster[node_id].start("daemon", [
             self.context.daemon, "-D", "--fencing=none", f"--netlink-peer={PORT}", f"--disks-dir={self.disks_dir}",
-            f"--table-helper={self.context.stand_in}", *self.daemon_options], env=self.context.env)
+            f"--table-helper={self.context.stand_in}", "--write-shortcut=off", *self.daemon_options], env=self.context.env)
 
     def daemons_wait(self, node_ids=None, quorate=True):
         """Until they serve, and have quorum."""

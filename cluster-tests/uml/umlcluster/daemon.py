@@ -26,6 +26,10 @@ class Daemon:
         self._command = None
         self._logs = []
 
+    def add_option(self, option):
+        """For its next start."""
+        self._options.append(option)
+
     def start(self):
         argv = [f"{BUILD}/{self.program}", "-D", f"--run-dir={RUN_DIR}", f"--pidfile={RUN_DIR}.pid", *self._options]
         # What a sanitizer finds ends up in the log; leaks at the end of a killed process say nothing.

@@ -9,6 +9,7 @@ from umlcluster.busy import Busy
 from umlcluster.cluster import on_each
 
 from .leg_tests import disk_fails, site_fails
+from .shortcut_tests import write_counts
 from .start_tests import GOES_OUT, RETURNS, power_cut_at
 
 # For the next cluster, one of each.
@@ -220,10 +221,21 @@ class Rounds:
         self.lab = lab
         self._busy = None
         self._faults = []
+        self._writes = {}
 
     def _start(self):
         delay_ms, options = self.lab.chance.choice(LEG_DELAYS_MS), self.lab.chance.choice(OPTIONS)
         return Busy(self.lab, token_ms=1500, leg_delay_ms=delay_ms, daemon_options=options)
+
+    def _note_routed_writes(self, busy):
+        """Since the last round. A node's count begins again when it activates the mirror."""
+        total = logged = 0
+        for node in busy.alive:
+            counts, before = write_counts(node), self._writes.get(node, [0, 0])
+            before = before if counts[0] >= before[0] and counts[1] >= before[1] else [0, 0]
+            total, logged = total + counts[0] - before[0], logged + counts[1] - before[1]
+            self._writes[node] = counts
+        self.lab.note(f"{total - logged} of {total} writes routed")
 
     def next(self):
         busy = self._busy = self._busy or self._start()
@@ -233,3 +245,4 @@ class Rounds:
         self.lab.note(fault(busy))
         busy.load.progress_wait(busy.alive)
         busy.check()
+        self._note_routed_writes(busy)

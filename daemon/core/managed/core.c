@@ -28,6 +28,7 @@ struct core *core_new(const struct core_config *config)
 	*own = *config;
 	own->window_bytes = DEFAULT(config->window_bytes, UINT64_C(8) << 20);
 	own->widening_misses = DEFAULT(config->widening_misses, 32);
+	own->route_runs = DEFAULT(config->route_runs, ROUTE_RUNS_MAX);
 	own->frame_bytes = DEFAULT(config->frame_bytes, 64 * 1024);
 	own->round_blocks = DEFAULT(config->round_blocks, 64);
 	own->waiting_max = DEFAULT(config->waiting_max, 4096);

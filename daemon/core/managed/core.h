@@ -15,10 +15,12 @@ struct core_config {
 	uint64_t boot;	  /* differs after each boot of the machine, never 0 */
 	uint64_t seed;	  /* differs after each start of a daemon: lives of mirrors are drawn from it */
 	bool alone;	  /* --cluster=none: no other machine may use a mirror that this one uses */
+	bool no_shortcut; /* all writes pass through the daemon */
 
 	uint32_t linger_regions;   /* cleared marks that a mirror keeps (as many as are copied in 15 s) */
 	uint32_t extent_regions;   /* that a busy writer marks at once */
 	uint32_t widening_misses;  /* new marks in one second that make a writer busy */
+	uint32_t route_runs;	   /* in the route of the write shortcut; at most ROUTE_RUNS_MAX */
 	uint64_t window_bytes;	   /* most that is locked and copied at a time */
 	uint32_t frame_bytes;	   /* most of a frame to the group */
 	uint32_t round_blocks;	   /* most blocks of an area that are written at a time */

@@ -64,8 +64,9 @@ static void create_modules(struct mirror *mirror, bool devices_exist)
 
 	kernel_tables_init(&mirror->tables, context, &mirror->active, &mirror->writes);
 	reconnect_init(&mirror->reconnect, context, &mirror->tables);
+	shortcut_init(&mirror->shortcut, context, &mirror->active, &mirror->yield, &mirror->linger);
 	dm_devices_init(&mirror->devices, context, &mirror->yield, &mirror->tables, &mirror->reconnect,
-			devices_exist);
+			&mirror->shortcut, devices_exist);
 	mirror->io_health = (struct io_health){.context = context, .devices = &mirror->devices};
 
 	copier_init(&mirror->copier, context, &mirror->linger, &mirror->devices);
@@ -165,6 +166,7 @@ static void free_modules(struct mirror *mirror)
 	rebuild_check_fini(&mirror->rebuild_check);
 	slot_recovery_fini(&mirror->recovery);
 	copier_fini(&mirror->copier);
+	shortcut_fini(&mirror->shortcut);
 	kernel_tables_fini(&mirror->tables);
 	linger_fini(&mirror->linger);
 	extents_fini(&mirror->extents);
@@ -533,7 +535,11 @@ bool mirror_handle_request(struct mirror *mirror, const struct ulog_request *req
 
 void mirror_handle_tables(struct mirror *mirror, const struct event *event)
 {
-	devices_applied(&mirror->devices, event->tables.error, event->tables.text);
+	if (TOKEN_PURPOSE(event->token) == FOR_ROUTE) {
+		shortcut_helper_ended(&mirror->shortcut, event);
+		return;
+	}
+	devices_applied(&mirror->devices, event);
 	io_health_plan_ended(&mirror->io_health);
 }
 
@@ -640,6 +646,11 @@ const struct context *mirror_context(const struct mirror *mirror)
 const struct devices *mirror_devices(const struct mirror *mirror)
 {
 	return &mirror->devices;
+}
+
+uint64_t mirror_routed_regions(const struct mirror *mirror)
+{
+	return shortcut_regions(&mirror->shortcut);
 }
 
 const struct io_health *mirror_io_health(const struct mirror *mirror)

@@ -76,6 +76,7 @@ void mirror_wake_now(struct mirror *mirror);
 
 const struct context *mirror_context(const struct mirror *mirror);
 const struct devices *mirror_devices(const struct mirror *mirror);
+uint64_t mirror_routed_regions(const struct mirror *mirror);
 const struct io_health *mirror_io_health(const struct mirror *mirror);
 const struct copier *mirror_copier(const struct mirror *mirror);
 

@@ -91,6 +91,7 @@ struct mirror {
 
 	struct tables tables;
 	struct reconnect reconnect;
+	struct shortcut shortcut;
 	struct devices devices;
 	struct io_health io_health;
 

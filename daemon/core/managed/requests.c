@@ -275,8 +275,11 @@ static bool handle_write(struct mirror *mirror, struct queued_request *queued, s
 		write_recheck(&queued->write);
 		return false;
 	}
-	return write_admit(&mirror->writes, &queued->write, table_holder(table)) &&
-	       reply(mirror, &queued->request, 0);
+	if (!write_admit(&mirror->writes, &queued->write, table_holder(table)))
+		return false;
+	for (size_t i = 0; i < ulog_region_count(&queued->request); i++)
+		shortcut_note_write(&mirror->shortcut, (region_t)ulog_region(&queued->request, i));
+	return reply(mirror, &queued->request, 0);
 }
 
 /* After a failed FLUSH the kernel also clears regions that it has not written. So a table that is ending keeps its regions until
@@ -477,7 +480,8 @@ bool requests_submit(struct mirror *mirror, const struct ulog_request *request)
 		return false;
 	}
 	write_fini(&first.write);
-	return request->type == ULOG_IN_SYNC || request->type == ULOG_FLUSH ||
+	return request->type == ULOG_IN_SYNC ||
+	       (request->type == ULOG_FLUSH && !shortcut_is_due(&mirror->shortcut)) ||
 	       (request->type == ULOG_CLEAR_REGION && !linger_is_due(&mirror->linger));
 }
 

@@ -49,6 +49,7 @@ static void count_regions(const struct mirror *mirror, struct status_mirror *sta
 	struct together dirt = {.only = NULL}, marks = {.only = NULL};
 
 	status->own_dirty_regions = region_set_count(&context->area->dirt);
+	status->own_routed_regions = mirror_routed_regions(mirror);
 	status->own_marked_regions = region_set_count(&context->area->marks);
 	together_add(&dirt, &context->area->dirt);
 	together_add(&marks, &context->area->marks);

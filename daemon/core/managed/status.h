@@ -86,7 +86,7 @@ struct status_mirror {
 	uint64_t size_bytes, regions, region_bytes, generation;
 	uint64_t dirty_regions;	 /* to be copied, by any node */
 	uint64_t marked_regions; /* on any node */
-	uint64_t own_marked_regions, own_dirty_regions;
+	uint64_t own_marked_regions, own_dirty_regions, own_routed_regions;
 	uint64_t copied_bytes;			      /* by this daemon */
 	uint64_t copy_bytes_per_s;		      /* by all nodes; the core does not know it */
 	uint64_t verified_regions, different_regions; /* of the last COMMAND_VERIFY of this daemon */

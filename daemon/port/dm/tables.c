@@ -7,6 +7,7 @@
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
+#include <sys/file.h>
 #include <sys/queue.h>
 #include <sys/utsname.h>
 #include <unistd.h>
@@ -67,6 +68,7 @@ static void job_answered(void *context, const char *answer)
 	struct event_sink sink = job->tables->config.sink;
 	const char *text = "the table helper gave no answer";
 	struct event event = {.type = EVENT_TABLES, .token = job->token};
+	struct route_result result;
 	char line[256];
 
 	event.tables.error = helper_error(answer, &text);
@@ -76,6 +78,8 @@ static void job_answered(void *context, const char *answer)
 		event.tables.error = -EIO;
 	snprintf(line, sizeof(line), "%.*s", (int)strcspn(text, "\n"), text);
 	event.tables.text = line;
+	route_result_parse(answer, &result);
+	event.tables.shortcut = &result;
 	log_write(LOG_DEBUG, "%s: the devices in /dev/mapper were changed in %ld ms%s%s", job->name,
 		  (long)((clock_ns(CLOCK_MONOTONIC) - job->since_ns) / NS_PER_MS), *line == '\0' ? "" : ": ",
 		  line);
@@ -95,18 +99,27 @@ static int lock_file_open(const struct tables *tables, const char *name)
 void tables_perform(struct tables *tables, const struct effect *effect)
 {
 	struct table_job *job = port_alloc(sizeof(*job));
-	char plan[TABLE_PLAN_BYTES];
+	const struct table_plan *devices = effect->type == EFFECT_ROUTE ? &effect->route->tables
+									: effect->tables;
+	char plan[ROUTE_TEXT_BYTES] = "";
 	struct helper_request request = {
 	    .input = plan,
-	    .lock_fd = lock_file_open(tables, effect->tables->name),
+	    .lock_fd = lock_file_open(tables, devices->name),
 	    .answered_fn = job_answered,
 	    .context = job,
 	};
 
-	table_plan_format(effect->tables, plan);
+	/* A helper that took the lock itself could be overtaken by the next daemon's. One without a plan fails (hazard W4). */
+	bool is_locked = flock(request.lock_fd, LOCK_EX | LOCK_NB) == 0;
+
+	if (effect->type == EFFECT_TABLES)
+		table_plan_format(effect->tables, plan);
+	else if (is_locked)
+		route_plan_format(effect->route, plan);
+	request.arguments[0] = effect->type == EFFECT_ROUTE ? "route" : NULL;
 	job->tables = tables;
 	job->token = effect->token;
-	(void)snprintf(job->name, sizeof(job->name), "%s", effect->tables->name);
+	(void)snprintf(job->name, sizeof(job->name), "%s", devices->name);
 	job->since_ns = clock_ns(CLOCK_MONOTONIC);
 	LIST_INSERT_HEAD(&tables->jobs, job, entry);
 	/* Without a lock file the helper changes nothing and says so. */

@@ -13,7 +13,7 @@ bool kernel_delay_is_broken(const char *release);
 /* Logs a warning for such a kernel. */
 struct tables *tables_new(const struct port_config *config);
 
-/* EFFECT_TABLES. A helper first waits for the one that a former daemon may have left. */
+/* EFFECT_TABLES and EFFECT_ROUTE. A helper first waits for the one that a former daemon may have left. */
 void tables_perform(struct tables *tables, const struct effect *effect);
 
 /* Helpers at work go on. NULL is allowed. */

@@ -30,12 +30,14 @@ static const struct machine_state PROCESS_STATES[] = {
 };
 
 void dm_devices_init(struct devices *devices, struct context *context, struct yield *yield,
-		     struct tables *tables, struct reconnect *reconnect, bool exist)
+		     struct tables *tables, struct reconnect *reconnect, struct shortcut *shortcut,
+		     bool exist)
 {
 	devices->context = context;
 	devices->yield = yield;
 	devices->tables = tables;
 	devices->reconnect = reconnect;
+	devices->shortcut = shortcut;
 	devices->process.states = PROCESS_STATES;
 	top_init(&devices->top, context, &devices->applied);
 	context->devices = (struct machine){.states = DEVICE_STATES,
@@ -264,12 +266,21 @@ static bool holds_failed_writes(const struct devices *devices)
 	return false;
 }
 
+static bool may_route(const struct devices *devices)
+{
+	for (unsigned leg = 0; leg < LEGS; leg++)
+		if (devices->applied.legs[leg].suspended)
+			return false;
+	return devices->context->devices.now == DEVICES_LIVE && !devices->reload &&
+	       !top_is_stale(&devices->top) && !holds_failed_writes(devices);
+}
+
 bool devices_advance(struct devices *devices)
 {
 	const struct context *context = devices->context;
 	struct table_plan plan;
 
-	if (is_applying(devices))
+	if (is_applying(devices) || shortcut_is_busy(devices->shortcut))
 		return false;
 	/* The errors of an inherited table must show even if its reload has to wait, or takes long. */
 	if (context->devices.now == DEVICES_UNVERIFIED && devices->health_requests == 0 &&
@@ -278,7 +289,8 @@ bool devices_advance(struct devices *devices)
 	if (!make_plan(devices, &plan))
 		return stop_legs(devices);
 	if (context_devices_exist(context) && context_is_active(context) &&
-	    (yield_needs_reload(devices->yield) || reconnect_needs_reload(devices->reconnect)))
+	    (yield_needs_reload(devices->yield) || reconnect_needs_reload(devices->reconnect) ||
+	     shortcut_needs_reload(devices->shortcut)))
 		devices_reload(devices, false);
 	plan.replace = needs_reload(devices, &plan);
 	if (top_is_stale(&devices->top) && !holds_failed_writes(devices) &&
@@ -287,7 +299,7 @@ bool devices_advance(struct devices *devices)
 		return apply(devices, &plan);
 	}
 	if (context_devices_are_known(context) && !plan.replace && plans_are_equal(&plan, &devices->applied))
-		return false;
+		return may_route(devices) && shortcut_advance(devices->shortcut, &devices->applied);
 	if (is_backing_off(devices))
 		return false;
 	plan.fail_held = plan.replace && devices->fail_queued;
@@ -317,7 +329,7 @@ static void plan_failed(struct devices *devices, const char *text)
 	devices->reload = true;
 }
 
-static void plan_succeeded(struct devices *devices)
+static void plan_succeeded(struct devices *devices, const struct route_result *result)
 {
 	const struct table_plan *plan = &devices->plan;
 
@@ -340,6 +352,7 @@ static void plan_succeeded(struct devices *devices)
 		devices->health = (struct mirror_health){0};
 	}
 	if (plan->replace || plan->remove) {
+		shortcut_withdrawn(devices->shortcut, result);
 		tables_destroy(devices->tables, tables_inherited(devices->tables));
 		reconnect_check(devices->reconnect);
 	}
@@ -347,8 +360,11 @@ static void plan_succeeded(struct devices *devices)
 		(void)devices_request_health(devices);
 }
 
-void devices_applied(struct devices *devices, int error, const char *text)
+void devices_applied(struct devices *devices, const struct event *event)
 {
+	const char *text = event->tables.text;
+	int error = event->tables.error;
+
 	if (devices->plan.restack_s > 0) {
 		move_process(devices, PROCESS_IDLE);
 		top_restack_ended(&devices->top, &devices->plan, error, text);
@@ -360,7 +376,7 @@ void devices_applied(struct devices *devices, int error, const char *text)
 	if (error != 0)
 		plan_failed(devices, text);
 	else
-		plan_succeeded(devices);
+		plan_succeeded(devices, event->tables.shortcut);
 }
 
 /* --- changes by other programs --- */

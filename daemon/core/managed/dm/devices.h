@@ -10,6 +10,7 @@
 
 #include "daemon/core/managed/device_damage.h"
 #include "daemon/core/managed/dm/reconnect.h"
+#include "daemon/core/managed/dm/shortcut.h"
 #include "daemon/core/managed/dm/top.h"
 
 struct devices {
@@ -17,6 +18,7 @@ struct devices {
 	struct yield *yield;
 	struct tables *tables;
 	struct reconnect *reconnect;
+	struct shortcut *shortcut;
 
 	struct machine process;
 	struct table_plan applied, plan;
@@ -35,7 +37,8 @@ struct devices {
 
 /* `exist` if a previous daemon has left devices. */
 void dm_devices_init(struct devices *devices, struct context *context, struct yield *yield,
-		     struct tables *tables, struct reconnect *reconnect, bool exist);
+		     struct tables *tables, struct reconnect *reconnect, struct shortcut *shortcut,
+		     bool exist);
 
 /* --- state --- */
 
@@ -89,7 +92,7 @@ void devices_prepare_removal(struct devices *devices);
 void devices_cancel_removal(struct devices *devices);
 
 bool devices_advance(struct devices *devices);
-void devices_applied(struct devices *devices, int error, const char *text);
+void devices_applied(struct devices *devices, const struct event *event);
 
 /* --- changes by other programs --- */
 

@@ -146,6 +146,11 @@ static bool stop_rejected_legs(const struct context *context, const struct table
 	return !plans_are_equal(ret_plan, applied);
 }
 
+bool plan_has_shortcut(const struct context *context)
+{
+	return !context->host->config.no_shortcut && generation_has_epoch(context->superblock.generation);
+}
+
 bool plan_make(const struct context *context, const struct table_plan *applied, bool last_failed,
 	       struct table_plan *ret_plan)
 {
@@ -170,6 +175,7 @@ bool plan_make(const struct context *context, const struct table_plan *applied, 
 		return false;
 	ret_plan->source = label->source;
 	ret_plan->suspended = phase == PHASE_HOLDING && !rejected;
+	ret_plan->shortcut = plan_has_shortcut(context);
 	ret_plan->size_bytes = usable_bytes(context);
 	ret_plan->region_bytes = label->region_bytes;
 	ret_plan->data_offset_bytes = label->data_offset_bytes;

@@ -16,6 +16,9 @@ bool plan_make(const struct context *context, const struct table_plan *applied, 
 /* The leg's device has the table that belongs to its state in the superblock. */
 bool plan_matches_leg(const struct context *context, const struct table_plan *applied, unsigned leg);
 
+/* Not in format 1, because a daemon of an older release could take the devices over, and would overlook the route. */
+bool plan_has_shortcut(const struct context *context);
+
 bool plan_rebuilds_a_leg(const struct table_plan *plan);
 
 /* The mirror's own table is the same in both. */

@@ -30,7 +30,8 @@ void top_invalidate(struct top *top)
 bool top_is_stale(const struct top *top)
 {
 	return top->context->devices.now == DEVICES_LIVE &&
-	       (top->undrained || !plans_have_same_legs(top->applied, &top->stacked));
+	       (top->undrained || !plans_have_same_legs(top->applied, &top->stacked) ||
+		top->stacked.shortcut != plan_has_shortcut(top->context));
 }
 
 /* A leg that is in sync must get flushes. So the proposal waits for NAME, which cannot be reloaded over a suspended leg. */
@@ -62,6 +63,7 @@ struct table_plan top_restack_begin(struct top *top)
 
 	plan.replace = plan.fail_held = false;
 	plan.restack_s = top->restack_s;
+	plan.shortcut = plan_has_shortcut(top->context);
 	top->restack_begun_ns = top->context->host->now_ns;
 	return plan;
 }

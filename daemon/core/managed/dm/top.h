@@ -27,7 +27,7 @@ void top_adopt_legs(struct top *top);
 /* NAME needs a new table at once, whatever its legs are. */
 void top_invalidate(struct top *top);
 
-/* NAME may have the size or the limits of other legs. */
+/* NAME may have the size or the limits of other legs, or lacks the write shortcut. */
 bool top_is_stale(const struct top *top);
 
 /* The proposed leg change cannot be acknowledged before a restack. */

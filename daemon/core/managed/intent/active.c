@@ -56,6 +56,25 @@ bool active_contains(const struct active *active, region_t region)
 	return false;
 }
 
+bool active_has_waiting_write(const struct active *active)
+{
+	const struct pending_write *write;
+
+	TAILQ_FOREACH (write, &active->writes, entry)
+		if (write->request->type == ULOG_FLUSH || write->request->type == ULOG_MARK_REGION)
+			return true;
+	return false;
+}
+
+void active_add_logged(const struct active *active, struct region_set *regions)
+{
+	const struct holder *holder;
+
+	LIST_FOREACH (holder, &active->holders, entry)
+		if (!holder->is_route)
+			region_set_union_with(regions, &holder->regions);
+}
+
 bool active_has_blocked_write(const struct active *active)
 {
 	const struct pending_write *write;

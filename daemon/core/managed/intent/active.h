@@ -9,9 +9,10 @@
 #include "daemon/core/managed/metadata/context.h"
 #include "protocol/ulog.h"
 
-/* The regions that one kernel table has marked and not cleared yet. write.c changes them. */
+/* The regions that one kernel table has marked and not cleared yet, which write.c changes; or those of the write shortcut. */
 struct holder {
 	LIST_ENTRY(holder) entry;
+	bool is_route;
 	struct region_set regions;
 };
 
@@ -55,11 +56,17 @@ struct pending_writes *active_writes(struct active *active);
 
 bool active_contains(const struct active *active, region_t region);
 
+/* A write waits for its turn, its mark or a range lock. */
+bool active_has_waiting_write(const struct active *active);
+
 /* A write has met another node's range lock, and still waits. */
 bool active_has_blocked_write(const struct active *active);
 
 /* The active ones among `regions`. */
 void active_among(const struct active *active, const struct region_set *regions,
 		  struct region_set *ret_active);
+
+/* Add those that a logged table has marked. */
+void active_add_logged(const struct active *active, struct region_set *regions);
 
 #endif

@@ -147,6 +147,35 @@ bool extents_touch(struct extents *extents, region_t region)
 	return region_set_contains(&extents->used.current, number);
 }
 
+static void add_regions(const struct extents *extents, const struct region_set *numbers,
+			struct region_set *regions)
+{
+	for (uint64_t first = 0, end = 0; region_set_next_run(numbers, end, &first, &end);)
+		region_set_add_range(regions, first * extents->size, end * extents->size);
+	region_set_truncate(regions, context_regions(extents->context));
+}
+
+void extents_add_used(const struct extents *extents, struct region_set *regions)
+{
+	add_regions(extents, &extents->used.current, regions);
+	add_regions(extents, &extents->used.previous, regions);
+}
+
+void extents_adopt(struct extents *extents, struct region_set *regions)
+{
+	uint64_t size = extents->size;
+
+	for (uint64_t first = 0, end = 0; size > 1 && region_set_next_run(regions, end, &first, &end);) {
+		uint64_t from = (first + size - 1) / size * size, to = end / size * size;
+
+		if (from >= to)
+			continue;
+		extents_add(extents,
+			    (struct window){.first = (region_t)from, .count = (uint32_t)(to - from)});
+		region_set_remove_range(regions, from, to);
+	}
+}
+
 /* --- giving up --- */
 
 static bool resync_goes_first(const struct extents *extents)
@@ -160,11 +189,7 @@ static void take_older(struct extents *extents, struct region_set *regions)
 	struct region_set retired = REGION_SET_EMPTY;
 
 	aging_set_retire(&extents->used, extents->context->host->now_ns, &retired);
-	for (region_t number = 0; region_set_next(&retired, number, &number); number++) {
-		struct window window = extents_window(extents, number * extents->size);
-
-		region_set_add_range(regions, window.first, window_limit(window));
-	}
+	add_regions(extents, &retired, regions);
 	region_set_fini(&retired);
 }
 

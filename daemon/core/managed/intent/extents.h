@@ -43,6 +43,12 @@ void extents_add(struct extents *extents, struct window span);
 /* The region was written. Returns true if its extent is in use, and its bit lingers with that. */
 bool extents_touch(struct extents *extents, region_t region);
 
+/* Add the regions of the extents that are in use to the set. */
+void extents_add_used(const struct extents *extents, struct region_set *regions);
+
+/* The extents that lie wholly in the set are in use, and leave it. */
+void extents_adopt(struct extents *extents, struct region_set *regions);
+
 /* Give up the extents that are due, and add their regions to the set. */
 void extents_take_due(struct extents *extents, struct region_set *regions);
 

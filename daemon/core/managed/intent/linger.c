@@ -37,6 +37,7 @@ void linger_fini(struct linger *linger)
 {
 	region_set_fini(&linger->checked);
 	aging_set_fini(&linger->idle);
+	region_set_fini(&linger->expired);
 	region_set_fini(&linger->clearing);
 }
 
@@ -48,6 +49,20 @@ void linger_begin(struct linger *linger, region_t region)
 		return;
 	if (region_set_add(&linger->idle.current, region) && linger->recent_count < UINT64_MAX)
 		linger->recent_count++;
+}
+
+void linger_begin_all(struct linger *linger, struct region_set *regions)
+{
+	extents_adopt(linger->extents, regions);
+	region_set_union_with(&linger->idle.current, regions);
+	region_set_clear(regions);
+	if (linger->recent_count != UINT64_MAX)
+		linger->recent_count = region_set_count(&linger->idle.current);
+}
+
+void linger_expire(struct linger *linger, const struct region_set *regions)
+{
+	region_set_union_with(&linger->expired, regions);
 }
 
 void linger_end(struct linger *linger, region_t region)
@@ -92,12 +107,8 @@ void linger_widen(struct linger *linger, struct window span, struct region_set *
 
 void linger_add_written(const struct linger *linger, struct region_set *regions)
 {
-	struct region_set active = REGION_SET_EMPTY;
-
-	active_among(linger->active, &linger->context->area->marks, &active);
-	region_set_union_with(regions, &active);
+	active_add_logged(linger->active, regions);
 	aging_set_collect(&linger->idle, regions);
-	region_set_fini(&active);
 }
 
 void linger_set_all_checked(struct linger *linger, struct window window)
@@ -113,6 +124,14 @@ void linger_set_checked(struct linger *linger, region_t region)
 bool linger_is_checked(const struct linger *linger, region_t region)
 {
 	return region_set_contains(&linger->checked, region);
+}
+
+void linger_select_routable(const struct linger *linger, struct region_set *regions)
+{
+	extents_add_used(linger->extents, regions);
+	region_set_intersect(regions, &linger->checked);
+	region_set_subtract(regions, &linger->clearing);
+	region_set_subtract(regions, &linger->expired);
 }
 
 void linger_restart(struct linger *linger)
@@ -180,7 +199,7 @@ static bool may_clear(const struct linger *linger)
 	       (!linger_needs_resync(linger) || region_set_is_subset(&area->marks, &area->dirt));
 }
 
-/* All bits at deactivation. Otherwise those in the way of a resync and those of extents that are given up, or else the older
+/* All bits at deactivation. Otherwise those in the way of a resync, expired ones and those of extents that are given up, or else the older
  * generation if it is old or there are too many. */
 static void choose_regions(struct linger *linger)
 {
@@ -189,6 +208,8 @@ static void choose_regions(struct linger *linger)
 	if (!context_is_active(linger->context))
 		region_set_copy(&linger->clearing, &linger->context->area->marks);
 	extents_take_due(linger->extents, &linger->clearing);
+	region_set_union_with(&linger->clearing, &linger->expired);
+	region_set_clear(&linger->expired);
 	region_set_intersect(&linger->clearing, &linger->context->area->marks);
 	yield_add_marks(linger->yield, &linger->clearing);
 	if (region_set_is_empty(&linger->clearing) && (is_over_limit(linger) || generation_is_old(linger))) {

@@ -20,8 +20,9 @@ struct linger {
 	uint64_t resync_bytes_per_s;
 
 	struct region_set checked;
-	struct aging_set idle; /* some of these regions may be active again */
-	uint64_t recent_count; /* in its current generation */
+	struct aging_set idle;	   /* some of these regions may be active again */
+	struct region_set expired; /* to be cleared at once */
+	uint64_t recent_count;	   /* in its current generation */
 
 	struct machine state;
 	struct region_set clearing;
@@ -34,6 +35,12 @@ void linger_fini(struct linger *linger);
 
 /* The region is no longer active. */
 void linger_begin(struct linger *linger, region_t region);
+
+/* The same for all of these, which the call takes out of the set. */
+void linger_begin_all(struct linger *linger, struct region_set *regions);
+
+/* These regions are no longer active, and their bits need not linger. */
+void linger_expire(struct linger *linger, const struct region_set *regions);
 
 /* The region is written again. */
 void linger_end(struct linger *linger, region_t region);
@@ -48,6 +55,9 @@ void linger_add_written(const struct linger *linger, struct region_set *regions)
 void linger_set_checked(struct linger *linger, region_t region);
 void linger_set_all_checked(struct linger *linger, struct window window);
 bool linger_is_checked(const struct linger *linger, region_t region);
+
+/* Add the extents that are in use to the set. Then keep only the regions that are checked, and are not being cleared. */
+void linger_select_routable(const struct linger *linger, struct region_set *regions);
 
 /*
  * A new incarnation begins. The bits of the previous one stay until this node has flushed its disks: another node may resync

@@ -164,6 +164,7 @@ enum purpose {
 	FOR_RESERVATION,
 	FOR_BITMAP_CHECK,
 	FOR_RELEASE_FLUSH,
+	FOR_ROUTE,
 };
 
 #define TOKEN_MIRROR(token)  ((token) >> 32)

@@ -1,0 +1,59 @@
+# SPDX-License-Identifier: GPL-2.0-or-later
+"""Writes that bypass the daemon (hazards W1 to W5)."""
+
+import pathlib
+
+from umlcluster import checks
+from umlcluster.busy import Busy
+from umlcluster.cluster import on_each
+from umlcluster.guest import BUILD, SHARE
+from umlcluster.lab import test, wait_until
+
+from .leg_tests import device_sysfs
+
+HAZARDS = pathlib.Path(__file__).resolve().parents[2] / "shortcut-hazards"
+
+
+def write_counts(node):
+    """Of the mirror, and of those that have passed through the daemon, since their devices were created."""
+    return [int(node.run("cat", f"{device_sysfs(node, name)}/stat").split()[4]) for name in ("data", "data:logged")]
+
+
+def routed_regions(busy, node):
+    return busy.daemons[node].mirror_status("data")["own_routed_regions"]
+
+
+@test
+def shortcut_hazards(lab):
+    """Routed writes need no daemon. A resume, a failed flush, a failed write and a new daemon leave the legs equal."""
+    cluster = lab.cluster(1, corosync=False, leg_mib=48)
+    node = cluster.nodes[0]
+    node.file_put(HAZARDS.name, HAZARDS.read_text(encoding="utf-8"))
+    disks = " ".join(cluster.disk_number(name) for name in ("leg0", "leg1"))
+    node.shell(f"PATH={BUILD}:$PATH sh {SHARE}/{HAZARDS.name} {disks} >&2", seconds=300)
+
+
+@test
+def shortcut_comes_and_goes(lab):
+    """Three nodes route their writes, and verify meanwhile. Idle regions leave the route and lose their marks; an option removes it."""
+    busy = Busy(lab, think_ms=10)
+    first = busy.nodes[0]
+    for node in busy.nodes:
+        wait_until("regions are routed", lambda node=node: routed_regions(busy, node))
+    busy.mirror.tell(first, "verify", "data", seconds=300)
+    wait_until("regions are routed again", lambda: routed_regions(busy, first))
+    busy.load.stop([first])
+    wait_until("idle regions leave the route", lambda: not routed_regions(busy, first), poll_seconds=1)
+    wait_until("their marks are cleared", lambda: not busy.daemons[first].mirror_status("data")["own_marked_regions"], poll_seconds=1)
+    if not routed_regions(busy, busy.nodes[1]):
+        raise checks.CheckError("busy regions have left the route")
+    busy.write(first)
+
+    on_each(lambda node: busy.daemons[node].kill(), busy.nodes)
+    for daemon in busy.daemons.values():
+        daemon.add_option("--write-shortcut=off")
+    busy.daemons_start(busy.nodes)
+    for node in busy.nodes:
+        wait_until("the devices are gone", lambda node=node: not {"data:route", "data:direct"} & set(node.run("dmsetup", "ls").split()))
+    busy.load.progress_wait(busy.nodes)
+    busy.end()

@@ -1,0 +1,342 @@
+/* SPDX-License-Identifier: GPL-2.0-or-later */
+#include "daemon/core/managed/dm/shortcut.h"
+
+#include <errno.h>
+#include <stdlib.h>
+
+#include "common/memory.h"
+#include "daemon/core/backoff.h"
+#include "daemon/core/managed/dm/plan.h"
+#include "daemon/core/managed/metadata/change.h"
+#include "daemon/core/managed/metadata/disks.h"
+
+/* Each change holds up all writes for a moment. So the pauses between additions double, for as long as one follows the other. */
+#define ADD_PAUSE_MIN_NS (100 * NS_PER_MS)
+#define ADD_PAUSE_MAX_NS (4 * CORE_NS_PER_S)
+
+/* The helper waits this long for the writes in flight, and twice as long after each failure (hazard S4). */
+#define PATIENCE_MIN_MS	   25
+#define PATIENCE_MAX_MS	   800
+#define RETRY_PAUSE_FACTOR 8
+
+#define POLL_NS                                                                                              \
+	(30 * CORE_NS_PER_S) /* a region without a write between two polls leaves the route (hazard W5) */
+#define AVOID_NS (2 * CORE_NS_PER_S) /* a zone stays out of the route for this long after a yield request */
+
+enum shortcut_state { SHORTCUT_IDLE, SHORTCUT_ROUTING, SHORTCUT_POLLING, SHORTCUT_BROKEN };
+
+static const struct machine_state STATES[] = {
+    [SHORTCUT_IDLE] = {"idle", TO(SHORTCUT_ROUTING) | TO(SHORTCUT_POLLING)},
+    [SHORTCUT_ROUTING] = {"changing the route", TO(SHORTCUT_IDLE) | TO(SHORTCUT_BROKEN)},
+    [SHORTCUT_POLLING] = {"looking for idle regions", TO(SHORTCUT_IDLE) | TO(SHORTCUT_BROKEN)},
+    [SHORTCUT_BROKEN] = {"waiting for a reload", TO(SHORTCUT_IDLE)},
+};
+
+void shortcut_init(struct shortcut *shortcut, const struct context *context, struct active *active,
+		   const struct yield *yield, struct linger *linger)
+{
+	*shortcut = (struct shortcut){.context = context,
+				      .active = active,
+				      .yield = yield,
+				      .linger = linger,
+				      .state.states = STATES,
+				      .routed.is_route = true,
+				      .patience_ms = PATIENCE_MIN_MS};
+	active_add_holder(active, &shortcut->routed);
+}
+
+void shortcut_fini(struct shortcut *shortcut)
+{
+	active_remove_holder(&shortcut->routed);
+	region_set_fini(&shortcut->adding);
+	region_set_fini(&shortcut->leaving);
+	region_set_fini(&shortcut->fresh);
+	region_set_fini(&shortcut->idle);
+	region_set_fini(&shortcut->hits);
+}
+
+static void move(struct shortcut *shortcut, enum shortcut_state next)
+{
+	context_move(shortcut->context, &shortcut->state, "write shortcut", next);
+}
+
+static uint64_t now_ns(const struct shortcut *shortcut)
+{
+	return shortcut->context->host->now_ns;
+}
+
+bool shortcut_is_busy(const struct shortcut *shortcut)
+{
+	return shortcut->state.now == SHORTCUT_ROUTING || shortcut->state.now == SHORTCUT_POLLING;
+}
+
+bool shortcut_needs_reload(const struct shortcut *shortcut)
+{
+	return shortcut->state.now == SHORTCUT_BROKEN;
+}
+
+uint64_t shortcut_regions(const struct shortcut *shortcut)
+{
+	return region_set_count(&shortcut->routed.regions);
+}
+
+/* --- keeping out of the way of a resync --- */
+
+static uint64_t zone_regions(const struct shortcut *shortcut)
+{
+	return (context_regions(shortcut->context) + SHORTCUT_ZONES - 1) / SHORTCUT_ZONES;
+}
+
+static bool is_avoided(const struct shortcut *shortcut, uint64_t zone)
+{
+	return zone < SHORTCUT_ZONES && now_ns(shortcut) < shortcut->avoided_until_ns[zone];
+}
+
+/* The next zone is avoided too, so that the resync need not wait for the helper there. */
+static void note_yield_requests(struct shortcut *shortcut)
+{
+	for (node_id_t node = 1; node <= AREAS_MAX && yield_is_requested(shortcut->yield); node++) {
+		struct window window = yield_window(shortcut->yield, node);
+		uint64_t last = (window_limit(window) - 1) / zone_regions(shortcut) + 1;
+
+		for (uint64_t zone = window.first / zone_regions(shortcut);
+		     window.count > 0 && zone <= last && zone < SHORTCUT_ZONES; zone++)
+			shortcut->avoided_until_ns[zone] = now_ns(shortcut) + AVOID_NS;
+	}
+}
+
+static struct window zone_window(const struct shortcut *shortcut, uint64_t zone)
+{
+	return (struct window){.first = (region_t)(zone * zone_regions(shortcut)),
+			       .count = (uint32_t)zone_regions(shortcut)};
+}
+
+static bool is_in_the_way(const struct shortcut *shortcut)
+{
+	for (uint64_t zone = 0; zone < SHORTCUT_ZONES; zone++)
+		if (is_avoided(shortcut, zone) &&
+		    window_meets(zone_window(shortcut, zone), &shortcut->routed.regions))
+			return true;
+	return false;
+}
+
+/* --- choosing the route --- */
+
+static void forget_hits(struct shortcut *shortcut)
+{
+	region_set_clear(&shortcut->hits);
+	shortcut->hit_count = 0;
+	shortcut->second_ns = now_ns(shortcut);
+}
+
+void shortcut_note_write(struct shortcut *shortcut, region_t region)
+{
+	const struct context *context = shortcut->context;
+
+	if (!plan_has_shortcut(context) || superblock_failed(&context->superblock) != 0 ||
+	    is_avoided(shortcut, region / zone_regions(shortcut)))
+		return;
+	if (now_ns(shortcut) >= shortcut->second_ns + CORE_NS_PER_S)
+		forget_hits(shortcut);
+	region_set_add(&shortcut->hits, region);
+	shortcut->hit_count++;
+}
+
+/* A writer that has just become busy is still marking its extents. */
+bool shortcut_is_due(const struct shortcut *shortcut)
+{
+	return shortcut->hit_count >= shortcut->context->host->config.widening_misses &&
+	       shortcut->state.now == SHORTCUT_IDLE && now_ns(shortcut) >= shortcut->second_ns + ADD_PAUSE_MIN_NS &&
+	       now_ns(shortcut) >= shortcut->add_ns && now_ns(shortcut) >= shortcut->retry_ns;
+}
+
+static void add_busy_regions(struct shortcut *shortcut, struct region_set *route)
+{
+	uint64_t limit = shortcut->context->host->config.linger_regions;
+
+	linger_select_routable(shortcut->linger, &shortcut->hits);
+	region_set_union_with(&shortcut->hits, route);
+	if (limit == 0 || region_set_count(&shortcut->hits) <= limit)
+		region_set_swap(route, &shortcut->hits);
+	forget_hits(shortcut);
+
+	if (now_ns(shortcut) >= shortcut->add_ns + CORE_NS_PER_S)
+		shortcut->add_pause_ns = 0;
+	shortcut->add_pause_ns = backoff_double(shortcut->add_pause_ns, ADD_PAUSE_MIN_NS, ADD_PAUSE_MAX_NS);
+	shortcut->add_ns = now_ns(shortcut) + shortcut->add_pause_ns;
+}
+
+static int longer_first(const void *a, const void *b)
+{
+	const struct window *left = a, *right = b;
+
+	if (left->count != right->count)
+		return left->count > right->count ? -1 : 1;
+	return (left->first > right->first) - (left->first < right->first);
+}
+
+static void keep_longest_runs(struct region_set *route, size_t limit)
+{
+	struct window *runs;
+	size_t count = 0;
+
+	for (uint64_t first = 0, end = 0; region_set_next_run(route, end, &first, &end);)
+		count++;
+	if (count <= limit)
+		return;
+	runs = memory_new(count * sizeof(*runs));
+	count = 0;
+	for (uint64_t first = 0, end = 0; region_set_next_run(route, end, &first, &end);)
+		runs[count++] = (struct window){.first = (region_t)first, .count = (uint32_t)(end - first)};
+	qsort(runs, count, sizeof(*runs), longer_first);
+	for (size_t i = limit; i < count; i++)
+		region_set_remove_range(route, runs[i].first, window_limit(runs[i]));
+	free(runs);
+}
+
+static void choose_route(struct shortcut *shortcut, struct region_set *ret_route)
+{
+	region_set_copy(ret_route, &shortcut->routed.regions);
+	if (shortcut->hit_count >= shortcut->context->host->config.widening_misses)
+		add_busy_regions(shortcut, ret_route);
+	region_set_subtract(ret_route, &shortcut->idle);
+	for (uint64_t zone = 0; zone < SHORTCUT_ZONES; zone++)
+		if (is_avoided(shortcut, zone))
+			region_set_remove_range(ret_route, zone * zone_regions(shortcut),
+						(zone + 1) * zone_regions(shortcut));
+	keep_longest_runs(ret_route, shortcut->context->host->config.route_runs);
+}
+
+/* --- the table helper --- */
+
+static struct route_plan *start_helper(struct shortcut *shortcut, const struct table_plan *tables,
+				       enum shortcut_state state)
+{
+	const struct context *context = shortcut->context;
+	struct route_plan *plan = effect_memory(&context->host->effects, sizeof(*plan));
+
+	plan->tables = *tables;
+	plan->is_first = region_set_is_empty(&shortcut->routed.regions);
+	effect_add(&context->host->effects, EFFECT_ROUTE, disks_token(context, FOR_ROUTE))->route = plan;
+	move(shortcut, state);
+	return plan;
+}
+
+static bool change_route(struct shortcut *shortcut, const struct table_plan *tables)
+{
+	struct region_set route = REGION_SET_EMPTY;
+	struct route_plan *plan = NULL;
+
+	choose_route(shortcut, &route);
+	region_set_copy(&shortcut->adding, &route);
+	region_set_subtract(&shortcut->adding, &shortcut->routed.regions);
+	region_set_copy(&shortcut->leaving, &shortcut->routed.regions);
+	region_set_subtract(&shortcut->leaving, &route);
+	if (!region_set_equal(&route, &shortcut->routed.regions)) {
+		plan = start_helper(shortcut, tables, SHORTCUT_ROUTING);
+		plan->patience_ms = shortcut->patience_ms;
+		for (uint64_t first = 0, end = 0; region_set_next_run(&route, end, &first, &end);)
+			route_runs_append(&plan->runs,
+					  (struct window){(region_t)first, (uint32_t)(end - first)});
+		if (plan->is_first)
+			shortcut->poll_ns = now_ns(shortcut) + POLL_NS;
+		region_set_union_with(&shortcut->routed.regions, &shortcut->adding);
+	}
+	region_set_fini(&route);
+	return plan != NULL;
+}
+
+/* A change would wait for any write that waits, and hold up all others. A table reload or a leg change is more urgent. */
+static bool may_change_route(const struct shortcut *shortcut)
+{
+	const struct context *context = shortcut->context;
+
+	return context_is_active(context) && plan_has_shortcut(context) &&
+	       !context->superblock.proposal.wanted && superblock_failed(&context->superblock) == 0 &&
+	       disks_all_work(context) && !change_failure_is_pending(context) &&
+	       !context_superblock_is_old(context) && !context->area->header.reconnect_open &&
+	       !active_has_waiting_write(shortcut->active);
+}
+
+bool shortcut_advance(struct shortcut *shortcut, const struct table_plan *tables)
+{
+	const struct context *context = shortcut->context;
+	bool is_empty = region_set_is_empty(&shortcut->routed.regions);
+
+	note_yield_requests(shortcut);
+	if ((is_empty && !shortcut_is_due(shortcut)) || shortcut->state.now != SHORTCUT_IDLE ||
+	    !context_is_due(context, shortcut->retry_ns))
+		return false;
+	if (!may_change_route(shortcut))
+		return false;
+	if ((shortcut_is_due(shortcut) || is_in_the_way(shortcut) || !region_set_is_empty(&shortcut->idle)) &&
+	    change_route(shortcut, tables))
+		return true;
+	if (is_empty || !context_is_due(context, shortcut->poll_ns))
+		return false;
+	(void)start_helper(shortcut, tables, SHORTCUT_POLLING);
+	return true;
+}
+
+static void route_changed(struct shortcut *shortcut)
+{
+	region_set_subtract(&shortcut->routed.regions, &shortcut->leaving);
+	linger_expire(shortcut->linger, &shortcut->leaving);
+	region_set_union_with(&shortcut->fresh, &shortcut->adding);
+	region_set_clear(&shortcut->idle);
+	shortcut->patience_ms = PATIENCE_MIN_MS;
+}
+
+static void route_polled(struct shortcut *shortcut, const struct route_runs *written)
+{
+	region_set_copy(&shortcut->idle, &shortcut->routed.regions);
+	region_set_subtract(&shortcut->idle, &shortcut->fresh);
+	for (size_t i = 0; i < written->count; i++)
+		region_set_remove_range(&shortcut->idle, written->items[i].first,
+					window_limit(written->items[i]));
+	region_set_clear(&shortcut->fresh);
+	shortcut->poll_ns = now_ns(shortcut) + POLL_NS;
+}
+
+static void back_off(struct shortcut *shortcut)
+{
+	shortcut->retry_ns = now_ns(shortcut) + RETRY_PAUSE_FACTOR * NS_PER_MS * shortcut->patience_ms;
+	shortcut->patience_ms = (unsigned)backoff_double(shortcut->patience_ms, PATIENCE_MIN_MS,
+							 PATIENCE_MAX_MS);
+}
+
+void shortcut_helper_ended(struct shortcut *shortcut, const struct event *event)
+{
+	const struct route_result *result = event->tables.shortcut;
+	bool is_clean = event->tables.error == 0 && result != NULL && result->is_clean;
+
+	if (!is_clean)
+		back_off(shortcut);
+	if (event->tables.error == -EAGAIN) {
+		region_set_subtract(&shortcut->routed.regions, &shortcut->adding);
+		linger_begin_all(shortcut->linger, &shortcut->adding);
+	} else if (!is_clean) {
+		move(shortcut, SHORTCUT_BROKEN);
+		return;
+	} else if (shortcut->state.now == SHORTCUT_POLLING) {
+		route_polled(shortcut, &result->written);
+	} else {
+		route_changed(shortcut);
+	}
+	region_set_clear(&shortcut->adding);
+	move(shortcut, SHORTCUT_IDLE);
+}
+
+/* A write that has failed on all legs may have left them different (hazard W3). */
+void shortcut_withdrawn(struct shortcut *shortcut, const struct route_result *result)
+{
+	if (result == NULL || !result->is_clean)
+		area_add_dirt(shortcut->context->area, &shortcut->routed.regions);
+	linger_begin_all(shortcut->linger, &shortcut->routed.regions);
+	region_set_clear(&shortcut->adding);
+	region_set_clear(&shortcut->fresh);
+	region_set_clear(&shortcut->idle);
+	forget_hits(shortcut);
+	shortcut->add_pause_ns = 0;
+	move(shortcut, SHORTCUT_IDLE);
+}

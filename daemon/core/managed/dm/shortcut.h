@@ -1,0 +1,62 @@
+/* SPDX-License-Identifier: GPL-2.0-or-later */
+/*
+ * Decides which regions are routed, so that their writes bypass the daemon (protocol/README, section 4.2).
+ *
+ * Only checked regions are routed. They are active from before the table helper starts until it has reported that their writes have
+ * ended. Each table reload withdraws the whole route. Under a new daemon the inherited table stands for it (hazard W4).
+ */
+#ifndef DAEMON_CORE_MANAGED_DM_SHORTCUT_H
+#define DAEMON_CORE_MANAGED_DM_SHORTCUT_H
+
+#include "daemon/core/managed/intent/linger.h"
+
+#define SHORTCUT_ZONES 16 /* equal parts of the mirror */
+
+struct shortcut {
+	const struct context *context;
+	const struct active *active;
+	const struct yield *yield;
+	struct linger *linger;
+
+	struct machine state;
+	struct holder routed;		   /* all that the kernel may route */
+	struct region_set adding, leaving; /* by the helper that runs */
+	struct region_set fresh;	   /* routed since the last poll */
+	struct region_set idle;		   /* according to that poll */
+
+	struct region_set hits; /* written through the daemon in this second */
+	uint64_t hit_count, second_ns;
+
+	uint64_t avoided_until_ns[SHORTCUT_ZONES]; /* because a resync is there, or comes there next */
+	uint64_t add_ns, add_pause_ns, poll_ns, retry_ns;
+	unsigned patience_ms;
+};
+
+void shortcut_init(struct shortcut *shortcut, const struct context *context, struct active *active,
+		   const struct yield *yield, struct linger *linger);
+void shortcut_fini(struct shortcut *shortcut);
+
+/* A write to the region has passed through the daemon. */
+void shortcut_note_write(struct shortcut *shortcut, region_t region);
+
+/* Such writes are so frequent that shortcut_advance() may add to the route. */
+bool shortcut_is_due(const struct shortcut *shortcut);
+
+/* Call it only while the devices are as `tables` says and show no write error. */
+bool shortcut_advance(struct shortcut *shortcut, const struct table_plan *tables);
+
+/* A table helper works on the route, so no other may start. */
+bool shortcut_is_busy(const struct shortcut *shortcut);
+
+/* That helper has ended. */
+void shortcut_helper_ended(struct shortcut *shortcut, const struct event *event);
+
+/* The route is unknown, or NAME:direct has had an error. */
+bool shortcut_needs_reload(const struct shortcut *shortcut);
+
+/* The tables were reloaded or removed. `result` may be NULL. */
+void shortcut_withdrawn(struct shortcut *shortcut, const struct route_result *result);
+
+uint64_t shortcut_regions(const struct shortcut *shortcut);
+
+#endif

@@ -1,0 +1,225 @@
+/* SPDX-License-Identifier: GPL-2.0-or-later */
+/* Which regions are routed around the daemon, and for how long (hazards W3 to W5, and S4). */
+#include <errno.h>
+
+#include "tests/scenarios/shared_steps.h"
+
+#define REGIONS 8192
+#define EXTENT	(REGIONS / 64)
+#define ZONE	(REGIONS / 16)
+#define BUSY	40 /* extents that a busy writer touches */
+#define LAST	((BUSY - 1) * EXTENT)
+
+static struct small_cluster *two_nodes(void)
+{
+	struct small_cluster *cluster = cluster_new_of(&(struct cluster_shape){.nodes = 2,
+									       .mirrors = 1,
+									       .regions = REGIONS,
+									       .clean = true,
+									       .has_shortcut = true});
+
+	activate(cluster, 1);
+	activate(cluster, 2);
+	pass_ms(cluster, 3000);
+	return cluster;
+}
+
+static bool is_routed(struct small_cluster *cluster, region_t region)
+{
+	const struct route_runs *route = &shortcut_of(cluster, 1)->route;
+
+	for (size_t i = 0; i < route->count; i++)
+		if (window_contains(route->items[i], region))
+			return true;
+	return false;
+}
+
+static void write_once(struct small_cluster *cluster, region_t region)
+{
+	if (is_routed(cluster, region))
+		return;
+	writes(cluster, 1, region);
+	clears(cluster, 1, region);
+}
+
+static void write_extents(struct small_cluster *cluster, uint64_t pause_ms)
+{
+	for (region_t i = 0; i < 10 * BUSY; i++) {
+		write_once(cluster, i % BUSY * EXTENT + i / BUSY);
+		pass_ms(cluster, pause_ms);
+	}
+}
+
+static struct small_cluster *busy_cluster(void)
+{
+	struct small_cluster *cluster = two_nodes();
+
+	write_extents(cluster, 1);
+	assert_true(is_routed(cluster, 0) && is_routed(cluster, LAST + EXTENT - 1));
+	return cluster;
+}
+
+static void keep_writing(struct small_cluster *cluster, region_t first, uint32_t count)
+{
+	shortcut_of(cluster, 1)->written = (struct route_runs){.count = 1, .items = {{first, count}}};
+}
+
+/* --- adding --- */
+
+static void only_marked_regions_are_routed(void **state)
+{
+	struct small_cluster *cluster = busy_cluster();
+
+	(void)state;
+	for (region_t region = 0; region < REGIONS; region++)
+		assert_true(!is_routed(cluster, region) ||
+			    (marked_on_disk(cluster, 0, 1, region) && marked_on_disk(cluster, 1, 1, region)));
+	assert_false(is_routed(cluster, REGIONS - 1));
+	cluster_free(cluster);
+}
+
+static void sparse_writer_starts_no_helper(void **state)
+{
+	struct small_cluster *cluster = two_nodes();
+
+	(void)state;
+	write_extents(cluster, 100);
+	assert_int_equal(work_of(cluster).effects[EFFECT_ROUTE], 0);
+	cluster_free(cluster);
+}
+
+static void hot_region_is_routed_without_its_extent(void **state)
+{
+	struct small_cluster *cluster = two_nodes();
+
+	(void)state;
+	for (unsigned i = 0; i < 100; i++) {
+		write_once(cluster, 70);
+		pass_ms(cluster, 2);
+	}
+	assert_true(is_routed(cluster, 70));
+	assert_false(is_routed(cluster, 69) || marked_on_disk(cluster, 0, 1, 69));
+	cluster_free(cluster);
+}
+
+static void failed_leg_ends_the_shortcut(void **state)
+{
+	struct small_cluster *cluster = busy_cluster();
+	const struct superblock superblock = label_on_disk(cluster, 0);
+
+	(void)state;
+	leg_changes(cluster, 1, LEG_OUT, &superblock.legs[1].disk);
+	write_extents(cluster, 1);
+	assert_int_equal(shortcut_of(cluster, 1)->route.count, 0);
+	assert_true(dirty_on_disk(cluster, 0, 1, LAST + EXTENT - 1) ||
+		    marked_on_disk(cluster, 0, 1, LAST + EXTENT - 1));
+	cluster_free(cluster);
+}
+
+/* --- leaving --- */
+
+static void idle_regions_leave_and_written_ones_stay(void **state)
+{
+	struct small_cluster *cluster = busy_cluster();
+
+	(void)state;
+	keep_writing(cluster, LAST, EXTENT);
+	pass_ms(cluster, 61000);
+	assert_false(is_routed(cluster, LAST - 1) || marked_on_disk(cluster, 0, 1, LAST - 1));
+	pass_ms(cluster, 200000);
+	assert_true(is_routed(cluster, LAST) && marked_on_disk(cluster, 0, 1, LAST));
+	cluster_free(cluster);
+}
+
+static void interrupted_change_keeps_the_marks(void **state)
+{
+	struct small_cluster *cluster = busy_cluster();
+	unsigned patience_ms = shortcut_of(cluster, 1)->patience_ms;
+
+	(void)state;
+	pass_ms(cluster, 31000);
+	tables_wait(cluster, true);
+	pass_ms(cluster, 30000);
+	shortcut_of(cluster, 1)->error = -EAGAIN;
+	tables_wait(cluster, false);
+	pass_ms(cluster, 120000);
+	assert_true(is_routed(cluster, LAST) && marked_on_disk(cluster, 0, 1, LAST));
+	assert_true(shortcut_of(cluster, 1)->patience_ms > patience_ms);
+	shortcut_of(cluster, 1)->error = 0;
+	pass_ms(cluster, 10000);
+	assert_false(is_routed(cluster, LAST) || marked_on_disk(cluster, 0, 1, LAST));
+	cluster_free(cluster);
+}
+
+static void failed_write_makes_the_route_dirty(void **state)
+{
+	struct small_cluster *cluster = busy_cluster();
+
+	(void)state;
+	copies_wait(cluster, true);
+	shortcut_of(cluster, 1)->has_failed_write = true;
+	pass_ms(cluster, 31000);
+	assert_false(is_routed(cluster, LAST));
+	assert_true(dirty_on_disk(cluster, 0, 1, LAST + EXTENT - 1));
+	copies_wait(cluster, false);
+	cluster_free(cluster);
+}
+
+static void deactivation_leaves_nothing_to_resync(void **state)
+{
+	struct small_cluster *cluster = busy_cluster();
+
+	(void)state;
+	deactivate(cluster, 1);
+	assert_int_equal(work_of(cluster).effects[EFFECT_COPY], 0);
+	assert_int_equal(header_on_disk(cluster, 0, 1).state, AREA_EMPTY);
+	cluster_free(cluster);
+}
+
+static void new_daemon_holds_all_marks_until_its_reload(void **state)
+{
+	struct small_cluster *cluster = busy_cluster();
+
+	(void)state;
+	node_kill_daemon(cluster, 1);
+	helper_gets_stuck(cluster);
+	node_start(cluster, 1, false);
+	pass_ms(cluster, 100000);
+	assert_true(marked_on_disk(cluster, 0, 1, LAST));
+	assert_int_equal(work_of(cluster).effects[EFFECT_COPY], 0);
+	cluster_free(cluster);
+}
+
+static void verify_gets_routed_regions_without_a_reload(void **state)
+{
+	struct small_cluster *cluster = busy_cluster();
+	luid_t table = table_of(cluster, 1);
+	const char *text;
+
+	(void)state;
+	keep_writing(cluster, 0, REGIONS);
+	assert_int_equal(command(cluster, 2, &(struct command){.type = COMMAND_VERIFY, .name = MIRROR},
+				 &text),
+			 0);
+	assert_int_equal(table_of(cluster, 1), table);
+	assert_false(is_routed(cluster, ZONE));
+	cluster_free(cluster);
+}
+
+int main(void)
+{
+	const struct CMUnitTest tests[] = {
+	    cmocka_unit_test(only_marked_regions_are_routed),
+	    cmocka_unit_test(sparse_writer_starts_no_helper),
+	    cmocka_unit_test(hot_region_is_routed_without_its_extent),
+	    cmocka_unit_test(failed_leg_ends_the_shortcut),
+	    cmocka_unit_test(idle_regions_leave_and_written_ones_stay),
+	    cmocka_unit_test(interrupted_change_keeps_the_marks),
+	    cmocka_unit_test(failed_write_makes_the_route_dirty),
+	    cmocka_unit_test(deactivation_leaves_nothing_to_resync),
+	    cmocka_unit_test(new_daemon_holds_all_marks_until_its_reload),
+	    cmocka_unit_test(verify_gets_routed_regions_without_a_reload),
+	};
+
+	return cmocka_run_group_tests(tests, NULL, NULL);
+}
