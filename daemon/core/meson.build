@@ -2,6 +2,7 @@
 # In the order of the layers: each file calls only those above it in this list.
 core_sources = files(
   'io_wait.c',
+  'widening.c',
   'managed/effects.c',
   'managed/replica.c',
   'managed/host.c',
@@ -91,6 +92,7 @@ core_sources = files(
   'external/table.c',
   'external/devices.c',
   'external/leader.c',
+  'external/wide_marks.c',
   'external/marks.c',
   'external/resync.c',
   'external/membership.c',

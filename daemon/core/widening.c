@@ -1,0 +1,64 @@
+/* SPDX-License-Identifier: GPL-2.0-or-later */
+#include "daemon/core/widening.h"
+
+#include "common/duration.h"
+#include "daemon/core/core.h"
+
+#define EXTENT_BYTES (UINT64_C(64) << 20)
+#define EXTENTS_MIN  64 /* in a mirror */
+
+/* Widening ends at a lower rate than it begins, or the last extents of a working set would never be marked. */
+#define HYSTERESIS 8
+
+/* A new mark stalls all writes of the node. So at each multiple of this rate, twice as many extents are marked at once. */
+#define SPAN_STEP_FACTOR   4
+#define SPAN_DOUBLINGS_MAX 4
+
+/* Slow disks limit the rate of new marks. So a mark counts once more for each such time that it took, up to a limit. */
+#define SLOW_MARK_NS	 (8 * NS_PER_MS)
+#define SLOW_MARK_MISSES 6
+
+uint32_t widening_extent_regions(uint64_t region_bytes, uint64_t regions)
+{
+	uint64_t size = EXTENT_BYTES / region_bytes;
+
+	while (size > 1 && size * EXTENTS_MIN > regions)
+		size /= 2;
+	return size == 0 ? 1 : (uint32_t)size;
+}
+
+static void add_load(struct widening *widening, uint64_t now_ns, uint64_t load)
+{
+	uint64_t seconds = (now_ns - widening->second_ns) / CORE_NS_PER_S;
+
+	if (seconds > 0) {
+		/* If more than one second has passed, the last one had no miss. */
+		widening->busy &= seconds == 1 && widening->misses * HYSTERESIS >= widening->busy_misses;
+		widening->previous_load = widening->busy ? widening->load : 0;
+		widening->second_ns = now_ns;
+		widening->misses = widening->load = 0;
+	}
+	widening->load += load;
+	widening->busy |= widening->load >= widening->busy_misses;
+}
+
+void widening_note_misses(struct widening *widening, uint64_t now_ns, uint64_t count)
+{
+	add_load(widening, now_ns, count);
+	widening->misses += count;
+}
+
+void widening_note_wait(struct widening *widening, uint64_t now_ns, uint64_t waited_ns)
+{
+	uint64_t load = waited_ns / SLOW_MARK_NS;
+
+	add_load(widening, now_ns, load < SLOW_MARK_MISSES ? load : SLOW_MARK_MISSES);
+}
+
+uint32_t widening_extents(const struct widening *widening)
+{
+	uint64_t load = widening->load > widening->previous_load ? widening->load : widening->previous_load;
+	uint64_t doublings = load / SPAN_STEP_FACTOR / widening->busy_misses;
+
+	return widening->busy ? 1u << (doublings < SPAN_DOUBLINGS_MAX ? doublings : SPAN_DOUBLINGS_MAX) : 0;
+}
