@@ -14,6 +14,7 @@
 #include "daemon/core/managed/status.h"
 #include "daemon/core/managed/upkeep/upkeep.h"
 #include "daemon/core/managed/probes.h"
+#include "daemon/core/widening.h"
 
 #define DEFAULT(value, otherwise) ((value) == 0 ? (otherwise) : (value))
 
@@ -27,7 +28,7 @@ struct core *core_new(const struct core_config *config)
 	own = &core->host.config;
 	*own = *config;
 	own->window_bytes = DEFAULT(config->window_bytes, UINT64_C(8) << 20);
-	own->widening_misses = DEFAULT(config->widening_misses, 32);
+	own->widening_misses = DEFAULT(config->widening_misses, WIDENING_MISSES_DEFAULT);
 	own->route_runs = DEFAULT(config->route_runs, ROUTE_RUNS_MAX);
 	own->frame_bytes = DEFAULT(config->frame_bytes, 64 * 1024);
 	own->round_blocks = DEFAULT(config->round_blocks, 64);

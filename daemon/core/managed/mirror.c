@@ -54,7 +54,9 @@ static void create_modules(struct mirror *mirror, bool devices_exist)
 
 	active_init(&mirror->active);
 	mirror->yield = (struct yield){.context = context, .active = &mirror->active};
-	mirror->extents = (struct extents){.context = context, .yield = &mirror->yield};
+	mirror->extents = (struct extents){.context = context,
+					   .yield = &mirror->yield,
+					   .widening.busy_misses = context->host->config.widening_misses};
 	linger_init(&mirror->linger, context, &mirror->active, &mirror->yield, &mirror->extents);
 	mirror->writes = (struct writes){.context = context,
 					 .active = &mirror->active,

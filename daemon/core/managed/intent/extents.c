@@ -1,22 +1,8 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 #include "daemon/core/managed/intent/extents.h"
 
-#define EXTENT_BYTES (UINT64_C(64) << 20)
-#define EXTENTS_MIN  64 /* in a mirror */
-
 #define IDLE_NS	 (30 * CORE_NS_PER_S) /* an extent is given up after one to two such periods without a write */
 #define PAUSE_NS CORE_NS_PER_S	      /* without any write, after which a resync gets all extents */
-
-/* Widening ends at a lower rate than it begins, or the last extents of a working set would never be marked. */
-#define HYSTERESIS 8
-
-/* A new mark stalls all writes of the node. So at each multiple of this rate, twice as many extents are marked at once. */
-#define SPAN_STEP_FACTOR   4
-#define SPAN_DOUBLINGS_MAX 4
-
-/* Slow disks limit the rate of new marks. So a mark counts once more for each such time that it took, up to a limit. */
-#define SLOW_MARK_NS	 (8 * NS_PER_MS)
-#define SLOW_MARK_MISSES 6
 
 void extents_forget(struct extents *extents)
 {
@@ -32,13 +18,11 @@ void extents_fini(struct extents *extents)
 
 static uint32_t extent_regions(const struct context *context)
 {
-	uint64_t regions = EXTENT_BYTES / context->superblock.region_bytes;
+	uint32_t regions = context->host->config.extent_regions;
 
-	if (context->host->config.extent_regions != 0)
-		return context->host->config.extent_regions;
-	while (regions > 1 && regions * EXTENTS_MIN > context_regions(context))
-		regions /= 2;
-	return regions == 0 ? 1 : (uint32_t)regions;
+	return regions != 0
+		   ? regions
+		   : widening_extent_regions(context->superblock.region_bytes, context_regions(context));
 }
 
 static struct window aligned_window(const struct extents *extents, uint64_t region, uint64_t size)
@@ -55,15 +39,6 @@ static struct window extents_window(const struct extents *extents, region_t regi
 	return aligned_window(extents, region, extents->size);
 }
 
-static uint64_t span_regions(const struct extents *extents)
-{
-	uint64_t misses = extents->misses > extents->previous_misses ? extents->misses
-								     : extents->previous_misses;
-	uint64_t doublings = misses / SPAN_STEP_FACTOR / extents->context->host->config.widening_misses;
-
-	return (uint64_t)extents->size << (doublings < SPAN_DOUBLINGS_MAX ? doublings : SPAN_DOUBLINGS_MAX);
-}
-
 static bool is_in_use(const struct extents *extents, region_t region)
 {
 	return extents->size != 0 && aging_set_contains(&extents->used, region / extents->size);
@@ -71,34 +46,22 @@ static bool is_in_use(const struct extents *extents, region_t region)
 
 /* --- widening --- */
 
-static void count_misses(struct extents *extents, size_t count)
+static void choose_size(struct extents *extents)
 {
-	const struct host *host = extents->context->host;
-	uint64_t seconds = (host->now_ns - extents->second_ns) / CORE_NS_PER_S;
-
-	if (seconds > 0) {
-		if (extents->misses * HYSTERESIS < host->config.widening_misses * seconds)
-			extents->misses_are_frequent = false;
-		extents->second_ns = host->now_ns;
-		extents->previous_misses = extents->misses / seconds;
-		extents->misses = 0;
-	}
-	extents->misses += count;
-	extents->misses_are_frequent |= extents->misses >= host->config.widening_misses;
+	if (widening_extents(&extents->widening) > 0 && extents->size == 0)
+		extents->size = extent_regions(extents->context);
 }
 
 void extents_note_misses(struct extents *extents, size_t count)
 {
-	count_misses(extents, count);
-	if (extents->misses_are_frequent && extents->size == 0)
-		extents->size = extent_regions(extents->context);
+	widening_note_misses(&extents->widening, extents->context->host->now_ns, count);
+	choose_size(extents);
 }
 
 void extents_note_wait(struct extents *extents, uint64_t waited_ns)
 {
-	uint64_t count = waited_ns / SLOW_MARK_NS;
-
-	extents_note_misses(extents, count < SLOW_MARK_MISSES ? count : SLOW_MARK_MISSES);
+	widening_note_wait(&extents->widening, extents->context->host->now_ns, waited_ns);
+	choose_size(extents);
 }
 
 /* A leg that is out would have to be given all marked regions when it returns. */
@@ -117,8 +80,9 @@ struct window extents_span(const struct extents *extents, region_t region)
 		return (struct window){0};
 	if (is_in_use(extents, region))
 		span = extents_window(extents, region);
-	else if (extents->misses_are_frequent)
-		span = aligned_window(extents, region, span_regions(extents));
+	else if (widening_extents(&extents->widening) > 0)
+		span = aligned_window(extents, region,
+				      (uint64_t)extents->size * widening_extents(&extents->widening));
 	else
 		return (struct window){0};
 	return limit != 0 && region_set_count(&context->area->marks) + span.count > limit ? (struct window){0}

@@ -11,6 +11,7 @@
 
 #include "common/aging_set.h"
 #include "daemon/core/managed/intent/yield.h"
+#include "daemon/core/widening.h"
 
 struct extents {
 	const struct context *context;
@@ -18,9 +19,7 @@ struct extents {
 
 	uint32_t size; /* in regions; 0 until the first is needed. It stays when the mirror grows */
 
-	uint64_t second_ns, misses; /* the current second of the count */
-	uint64_t previous_misses;
-	bool misses_are_frequent;
+	struct widening widening;
 	uint64_t written_ns;
 
 	struct aging_set used; /* numbers of extents */
