@@ -3,6 +3,7 @@
 
 import pathlib
 import random
+import shutil
 import signal
 import tempfile
 import time
@@ -17,8 +18,9 @@ from umlcluster.load import WriterLoad
 from .subjects import BareDisk, Managed, MdCluster
 
 SUBJECTS = {"disk": BareDisk, "md": MdCluster, "mirrorlogd": Managed}
-DISK_MIB = 256
+DISK_MIB, SPARSE_MIB = 256, 8192
 WARM_SECONDS, RATE_SECONDS, REBUILD_SECONDS = 4, 6, 15
+SAMPLE_SECONDS = 0.5  # a rebuild of the small disks takes a few seconds
 AFTERMATH_SECONDS = 3  # in which a pause still counts, after a fault has been handled
 
 
@@ -51,7 +53,7 @@ class Run:
             if (mib := self.subject.rebuilt_mib()) is None:
                 break
             samples.append((time.monotonic(), self.load.total(), mib))
-            time.sleep(2)
+            time.sleep(SAMPLE_SECONDS)
         seconds, writes, mib = (last - first for first, last in zip(samples[0], samples[-1]))
         return writes / seconds, mib / seconds
 
@@ -85,13 +87,19 @@ class Run:
         self.subject.daemons[self.alive[0]].signal(signal.SIGHUP)
 
 
-def _measure(name: str, cluster: Cluster, mdadm: pathlib.Path) -> Iterator[tuple[str, float]]:
-    cluster.start()
-    cluster.corosync_start()
-    cluster.quorum_wait()
-    switch = PowerSwitch(cluster)
-    dlm_start(cluster, cluster.nodes)
-    run = Run(cluster, SUBJECTS[name](cluster))
+def _measure_sparse(name: str, run: Run, mdadm: pathlib.Path) -> Iterator[tuple[str, float]]:
+    run.subject.start(mdadm)
+    yield "sparse_nodes_writes", (in_sync := run.write_rate())
+    if name == "disk":
+        return
+    run.leg_dies()
+    time.sleep(AFTERMATH_SECONDS)
+    writes, mib = run.rebuild_rates()
+    yield "sparse_nodes_resync_share", writes / in_sync
+    yield "sparse_nodes_resync", mib
+
+
+def _measure(name: str, run: Run, mdadm: pathlib.Path, switch: PowerSwitch) -> Iterator[tuple[str, float]]:
     run.subject.disks_scramble()  # a rebuild of zeroes would write nothing
     run.subject.start(mdadm)
     yield "nodes_writes", (in_sync := run.write_rate())
@@ -109,12 +117,19 @@ def _measure(name: str, cluster: Cluster, mdadm: pathlib.Path) -> Iterator[tuple
         yield "restart_pause", run.pause(run.daemons_die)
 
 
-def nodes_run(mdadm: pathlib.Path, build: pathlib.Path, work_dir: pathlib.Path) -> Iterator[str]:
+def nodes_run(mdadm: pathlib.Path, build: pathlib.Path, work_dir: pathlib.Path, sparse: bool) -> Iterator[str]:
     """Yields lines like those of the guest's groups. Call it inside the sandbox."""
     for name in SUBJECTS:
-        cluster = Cluster(tempfile.mkdtemp(dir=work_dir), leg_mib=DISK_MIB, build_dir=build)
+        cluster = Cluster(tempfile.mkdtemp(dir=work_dir), leg_mib=SPARSE_MIB if sparse else DISK_MIB, build_dir=build)
         try:
-            for row, value in _measure(name, cluster, mdadm):
+            cluster.start()
+            cluster.corosync_start()
+            cluster.quorum_wait()
+            switch = PowerSwitch(cluster)
+            dlm_start(cluster, cluster.nodes)
+            run = Run(cluster, SUBJECTS[name](cluster))
+            for row, value in _measure_sparse(name, run, mdadm) if sparse else _measure(name, run, mdadm, switch):
                 yield f"figure {row} {name} {value}"
         finally:
             cluster.close()
+            shutil.rmtree(cluster.disk_dir)

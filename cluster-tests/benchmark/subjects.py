@@ -14,7 +14,7 @@ from umlcluster.lab import wait_until
 from umlcluster.mirror import Mirror
 
 REGION_KIB = 512  # mirrorlogd's default
-USED_MIB = 240  # of disks of 256 MiB
+UNUSED_MIB = 16  # for the metadata of either mirror
 MDADM = f"MDADM_NO_UDEV=1 {SHARE}/mdadm"
 
 
@@ -24,7 +24,7 @@ class BareDisk(Mirror):
 
     @property
     def region_count(self) -> int:
-        return USED_MIB * 1024 // REGION_KIB
+        return ((self.cluster.disk_bytes("leg0") >> 20) - UNUSED_MIB) * 1024 // REGION_KIB
 
     def start(self, _mdadm: pathlib.Path) -> None:
         on_each(self.disks_create, self.cluster.nodes)
