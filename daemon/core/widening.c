@@ -10,6 +10,8 @@
 /* Widening ends at a lower rate than it begins, or the last extents of a working set would never be marked. */
 #define HYSTERESIS 8
 
+#define PAUSE_NS (2 * CORE_NS_PER_S) /* without any write, after which a writer is not busy */
+
 /* A new mark stalls all writes of the node. So at each multiple of this rate, twice as many extents are marked at once. */
 #define SPAN_STEP_FACTOR   4
 #define SPAN_DOUBLINGS_MAX 4
@@ -32,9 +34,8 @@ static void add_load(struct widening *widening, uint64_t now_ns, uint64_t load)
 	uint64_t seconds = (now_ns - widening->second_ns) / CORE_NS_PER_S;
 
 	if (seconds > 0) {
-		/* If more than one second has passed, the last one had no miss. */
-		widening->busy &= seconds == 1 && widening->misses * HYSTERESIS >= widening->busy_misses;
-		widening->previous_load = widening->busy ? widening->load : 0;
+		widening->busy &= widening->misses * HYSTERESIS >= widening->busy_misses * seconds;
+		widening->previous_load = widening->busy ? widening->load / seconds : 0;
 		widening->second_ns = now_ns;
 		widening->misses = widening->load = 0;
 	}
@@ -42,8 +43,15 @@ static void add_load(struct widening *widening, uint64_t now_ns, uint64_t load)
 	widening->busy |= widening->load >= widening->busy_misses;
 }
 
+void widening_note_write(struct widening *widening, uint64_t now_ns)
+{
+	widening->busy &= now_ns < widening->written_ns + PAUSE_NS;
+	widening->written_ns = now_ns;
+}
+
 void widening_note_misses(struct widening *widening, uint64_t now_ns, uint64_t count)
 {
+	widening_note_write(widening, now_ns);
 	add_load(widening, now_ns, count);
 	widening->misses += count;
 }

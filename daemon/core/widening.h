@@ -17,11 +17,15 @@ struct widening {
 	uint64_t second_ns;   /* start of the second that is being counted */
 	uint64_t misses;
 	uint64_t load, previous_load; /* misses, weighted by their duration */
+	uint64_t written_ns;
 	bool busy;
 };
 
 /* The default size of an extent, in regions. At least 1. */
 uint32_t widening_extent_regions(uint64_t region_bytes, uint64_t regions);
+
+/* A write that needed no new mark. */
+void widening_note_write(struct widening *widening, uint64_t now_ns);
 
 void widening_note_misses(struct widening *widening, uint64_t now_ns, uint64_t count);
 

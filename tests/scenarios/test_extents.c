@@ -247,6 +247,10 @@ static void busy_writer_marks_a_yielded_extent_again_at_once(void **state)
 		write_once(cluster, LAST);
 	}
 	command_begins(cluster, 2, &VERIFY);
+	for (unsigned i = 0; i < 200 && marked_on_disk(cluster, 0, 1, LAST + 1); i++) {
+		write_once(cluster, LAST);
+		pass_ms(cluster, 100);
+	}
 	assert_int_equal(command_ends(cluster, 2, NULL), 0);
 	assert_false(marked_on_disk(cluster, 0, 1, LAST + 1));
 	write_once(cluster, LAST);

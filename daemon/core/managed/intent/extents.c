@@ -93,7 +93,7 @@ void extents_add(struct extents *extents, struct window span)
 {
 	if (aging_set_is_empty(&extents->used))
 		extents->used.begun_ns = extents->context->host->now_ns;
-	extents->written_ns = extents->context->host->now_ns;
+	widening_note_write(&extents->widening, extents->context->host->now_ns);
 	region_set_add_range(&extents->used.current, span.first / extents->size,
 			     (window_limit(span) - 1) / extents->size + 1);
 }
@@ -104,7 +104,7 @@ bool extents_touch(struct extents *extents, region_t region)
 
 	if (extents->size == 0)
 		return false;
-	extents->written_ns = extents->context->host->now_ns;
+	widening_note_write(&extents->widening, extents->context->host->now_ns);
 	number = region / extents->size;
 	if (region_set_remove(&extents->used.previous, number))
 		region_set_add(&extents->used.current, number);
@@ -145,7 +145,7 @@ void extents_adopt(struct extents *extents, struct region_set *regions)
 static bool resync_goes_first(const struct extents *extents)
 {
 	return yield_is_requested(extents->yield) &&
-	       context_is_due(extents->context, extents->written_ns + PAUSE_NS);
+	       context_is_due(extents->context, extents->widening.written_ns + PAUSE_NS);
 }
 
 static void take_older(struct extents *extents, struct region_set *regions)

@@ -20,7 +20,6 @@ struct extents {
 	uint32_t size; /* in regions; 0 until the first is needed. It stays when the mirror grows */
 
 	struct widening widening;
-	uint64_t written_ns;
 
 	struct aging_set used; /* numbers of extents */
 };
