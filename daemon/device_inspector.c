@@ -70,8 +70,9 @@ static bool has_own_table(const struct table_plan *plan, const struct mapping de
 		       (maps(own, devices[DEVICE_READER].number) && maps(own, devices[DEVICE_LOGGED].number));
 	case DEVICE_READER: return maps(own, devices[0].number) || maps(own, devices[1].number);
 	case DEVICE_LOGGED: return maps_both_legs(devices, device);
-	case DEVICE_DIRECT:
-		return maps_both_legs(devices, device) || maps(own, devices[DEVICE_LOGGED].number);
+	case DEVICE_DIRECT: /* it has no table while a helper creates it */
+		return own->count == 0 || maps_both_legs(devices, device) ||
+		       maps(own, devices[DEVICE_LOGGED].number);
 	case DEVICE_ROUTE:
 		return maps(own, devices[DEVICE_DIRECT].number) || maps(own, devices[DEVICE_LOGGED].number);
 	case DEVICE_ANCHOR:

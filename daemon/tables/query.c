@@ -37,14 +37,18 @@ static int read_logged_status(const char *name, struct uuid *ret_mirror, struct 
 }
 
 /* The daemon handles a write error in the same way, whichever of the two mirrors has had it. */
-static int add_direct_errors(const char *name, struct device_number leg0, char letters[LEGS])
+static int add_direct_errors(const struct uuid *mirror, struct device_number leg0, char letters[LEGS])
 {
-	char direct[DEVICE_NAME_BYTES], direct_letters[LEGS];
+	char uuid[DEVICE_UUID_BYTES], direct_letters[LEGS];
+	struct device_identity direct;
 	struct table_line status;
 	int error;
 
-	device_name(name, DEVICE_DIRECT, direct);
-	error = read_mirror_status(direct, &status);
+	device_uuid(mirror, DEVICE_DIRECT, uuid);
+	error = device_identify(NULL, uuid, &direct);
+	if (error != 0 || !direct.exists)
+		return error;
+	error = read_mirror_status(direct.name, &status);
 	if (error != 0 || !mirror_status_letters(status.parameters, leg0, direct_letters))
 		return error;
 	for (unsigned leg = 0; leg < LEGS; leg++)
@@ -70,7 +74,7 @@ int query_health(const char *name)
 	if (error != 0 || !leg0.exists || !mirror_status_letters(status.parameters, leg0.number, letters))
 		return error;
 	device_name(name, DEVICE_READER, reader);
-	error = add_direct_errors(name, leg0.number, letters);
+	error = add_direct_errors(&mirror, leg0.number, letters);
 	if (error == 0)
 		error = read_mirror_status(reader, &status);
 	if (error != 0)

@@ -89,11 +89,11 @@ int shortcut_withdraw(const struct table_plan *plan)
 		   : device_switch(DEVICE_RESUME, direct.spec.name, false, true);
 }
 
-/* No route leads to the device. A new one has no errors and no old counters. */
+/* No route leads to the device. A new one has no errors and no old counters. A leg change must not wait for its removal. */
 static int create_mirror(const struct table_plan *plan, struct layer *direct)
 {
 	struct device_number legs[LEGS];
-	int error = spec_remove(plan, DEVICE_DIRECT, false);
+	int error = spec_remove(plan, DEVICE_DIRECT, true);
 
 	for (unsigned leg = 0; leg < LEGS && error == 0; leg++)
 		error = number_of(plan, leg, &legs[leg]);
@@ -211,7 +211,7 @@ int shortcut_apply(const struct route_plan *plan)
 	error = plan->patience_ms == 0 ? 0 : change_route(plan, &direct);
 	device_update_nodes();
 	if (error != 0)
-		return -EAGAIN;
+		return error == -EUCLEAN ? error : -EAGAIN;
 	if (plan->patience_ms == 0)
 		write_counters_take(direct.spec.name, &plan->tables, &result.written);
 	read_status(&direct);

@@ -5,7 +5,7 @@
 
 #include "protocol/route_plan.h"
 
-/* Carry out a route plan. Fails with -ESTALE if the shortcut was withdrawn, and else with -EAGAIN: the route is unchanged then. */
+/* Carry out a route plan. After -EAGAIN no new region is routed; after any other error the route is unknown. */
 int shortcut_apply(const struct route_plan *plan);
 
 /* What this process has found out, for its answer. */

@@ -133,7 +133,8 @@ int spec_resume(const struct device_spec *spec, struct device *device)
 		return error;
 	/* The kernel may reject a table only after the suspend, for example if a disk is too small. */
 	(void)snprintf(message, sizeof(message), "%s", failure_text());
-	(void)device_clear(spec->name);
+	if (device_clear(spec->name) != 0)
+		return -EUCLEAN;
 	(void)device_switch(DEVICE_RESUME, spec->name, spec->flush, spec->internal);
 	if (spec->patience_ms > 0)
 		return failure_set(error,

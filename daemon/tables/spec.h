@@ -33,7 +33,7 @@ void spec_restore_names(const struct table_plan *plan);
 /* Create the device and load its table, as far as that is needed. Updates `device`. */
 int spec_load(const struct device_spec *spec, struct device *device);
 
-/* Make the loaded table live, and resume the device. After an error it continues with its old table. */
+/* Make the loaded table live, and resume the device. After an error it continues with its old table, unless that is -EUCLEAN. */
 int spec_resume(const struct device_spec *spec, struct device *device);
 
 /* Both steps. */

@@ -64,6 +64,13 @@ static void keep_writing(struct small_cluster *cluster, region_t first, uint32_t
 	shortcut_of(cluster, 1)->written = (struct route_runs){.count = 1, .items = {{first, count}}};
 }
 
+static void assert_routed_regions_are_marked(struct small_cluster *cluster)
+{
+	for (region_t region = 0; region < REGIONS; region++)
+		assert_true(!is_routed(cluster, region) ||
+			    (marked_on_disk(cluster, 0, 1, region) && marked_on_disk(cluster, 1, 1, region)));
+}
+
 /* --- adding --- */
 
 static void only_marked_regions_are_routed(void **state)
@@ -71,9 +78,7 @@ static void only_marked_regions_are_routed(void **state)
 	struct small_cluster *cluster = busy_cluster();
 
 	(void)state;
-	for (region_t region = 0; region < REGIONS; region++)
-		assert_true(!is_routed(cluster, region) ||
-			    (marked_on_disk(cluster, 0, 1, region) && marked_on_disk(cluster, 1, 1, region)));
+	assert_routed_regions_are_marked(cluster);
 	assert_false(is_routed(cluster, REGIONS - 1));
 	cluster_free(cluster);
 }
@@ -206,6 +211,30 @@ static void verify_gets_routed_regions_without_a_reload(void **state)
 	cluster_free(cluster);
 }
 
+static void region_is_not_routed_while_its_mark_is_cleared(void **state)
+{
+	struct small_cluster *cluster = busy_cluster();
+
+	(void)state;
+	flushes_wait(cluster, true);
+	command_begins(cluster, 2, &(struct command){.type = COMMAND_VERIFY, .name = MIRROR});
+	for (unsigned i = 0; i < 100 && is_routed(cluster, EXTENT); i++)
+		pass_ms(cluster, 20);
+	assert_false(is_routed(cluster, EXTENT));
+	node_kill_daemon(cluster, 2);
+	pass_ms(cluster, 3000);
+	for (unsigned i = 0; i < 200; i++) {
+		write_once(cluster, EXTENT + i % 2);
+		pass_ms(cluster, 2);
+	}
+	assert_true(is_routed(cluster, EXTENT));
+	flushes_wait(cluster, false);
+	flushes_end(cluster);
+	pass_ms(cluster, 100);
+	assert_routed_regions_are_marked(cluster);
+	cluster_free(cluster);
+}
+
 int main(void)
 {
 	const struct CMUnitTest tests[] = {
@@ -219,6 +248,7 @@ int main(void)
 	    cmocka_unit_test(deactivation_leaves_nothing_to_resync),
 	    cmocka_unit_test(new_daemon_holds_all_marks_until_its_reload),
 	    cmocka_unit_test(verify_gets_routed_regions_without_a_reload),
+	    cmocka_unit_test(region_is_not_routed_while_its_mark_is_cleared),
 	};
 
 	return cmocka_run_group_tests(tests, NULL, NULL);

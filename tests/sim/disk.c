@@ -308,6 +308,8 @@ void disk_kernel_io(struct sim *sim, unsigned node, const struct kernel_output *
 		wrong_disk_used(sim, node, &sim->disks[out->leg.disk], "reads data from");
 	if (out->type != KERNEL_LEG_WRITE || !out->leg.disk)
 		return;
+	if (sim->nodes[node].devices[mirror].is_held)
+		sim_fail(sim, 2, "node %u writes region %u, although it has stopped", node, out->leg.region);
 	check_write(sim, node, io->mirror, (unsigned)io->watched);
 	sim->mirrors[mirror].writes[io->watched]++;
 	if (sim->nodes[node].die_at_write)

@@ -456,6 +456,15 @@ uint64_t fault_aim(struct sim *sim, unsigned number, const struct sim_disk *disk
 	return delay_ns;
 }
 
+void fault_aim_at_route(struct sim *sim, unsigned node, unsigned mirror)
+{
+	const struct sim_disk *disk = truth_disk(sim, mirror, (unsigned)sim_below(sim, LEGS));
+
+	if (!sim->settling && !sim->is_trial && !sim_is_holding(sim) && sim->aim_percent != 0 &&
+	    disk != NULL && sim_chance(sim, 25))
+		aim(sim, choose_kind(sim, aimed_kinds(sim)), node, disk, sim_below(sim, 3 * MS));
+}
+
 static void fault_do(struct sim *sim)
 {
 	unsigned node = (unsigned)sim_between(sim, 1, sim->node_count);

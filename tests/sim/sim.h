@@ -297,6 +297,7 @@ struct sim_device {
 	uint64_t sampled_ns;		 /* when its statistics were last read */
 	uint64_t earliest_ns; /* from when the status may count a wait, as of that sample; 0: nothing waits */
 	unsigned bios;
+	bool is_held;	      /* a helper has suspended the mirror, and no other has begun since */
 	bool found_suspended; /* by the daemon at its start, and not resumed since */
 	bool handed_over;     /* by the last daemon */
 	uint8_t note[1024];   /* that it has left; a longer one is cut short */
@@ -691,6 +692,7 @@ void fault_event(struct sim *sim, const struct sim_event *event);
 /* A write of metadata begins, and takes `delay_ns`. Returns what it takes with the faults that are aimed at it. */
 uint64_t fault_aim(struct sim *sim, unsigned node, const struct sim_disk *disk, bool is_superblock,
 		   uint64_t delay_ns);
+void fault_aim_at_route(struct sim *sim, unsigned node, unsigned mirror); /* a helper begins to change it */
 void fault_break_legs(struct sim *sim); /* some of them, for some nodes, without a repair */
 void fault_end(struct sim *sim);
 const char *fault_name(enum fault_kind kind);

@@ -386,6 +386,7 @@ static void helper_end(const struct work *work, int error)
 	struct helper *helper = device->helpers;
 
 	device->helpers = helper->next;
+	device->is_held = helper->plan.suspended && error == 0;
 	if (helper->daemon == work->node->daemon) {
 		struct input *input = host_input(EVENT_TABLES, helper->token, sizeof(helper->result));
 
@@ -414,6 +415,7 @@ static void helper_run(struct sim *sim, struct sim_node *node, unsigned mirror)
 		return;
 	work.plan = &helper->plan;
 	work.helper = helper;
+	device->is_held = false;
 	if (helper->reloads || helper->plan.suspended)
 		device->suspend_ns = sim->now_ns;
 	for (const struct step *steps = steps_of(helper); steps[helper->step].run; helper->step++)
@@ -472,6 +474,7 @@ void tables_route(struct sim *sim, unsigned number, const struct effect *effect)
 	sim_trace(sim, number, "route of %s: %s", plan->tables.name, plan->patience_ms == 0 ? "poll" : text);
 	story(sim, number, "route: %s", plan->patience_ms == 0 ? "poll" : text);
 	helper_add(sim, node, (unsigned)mirror, helper);
+	fault_aim_at_route(sim, number, (unsigned)mirror);
 }
 
 void tables_plan(struct sim *sim, unsigned number, const struct effect *effect)

@@ -13,7 +13,7 @@ from umlcluster.mirror import Mirror
 from umlcluster.outage import CHECK_CRITICAL, CHECK_OK, CHECK_WARNING, CTL, expect_check, expect_metrics
 
 FAILED = 'failed{mirror="data"}'
-REMOVE_ALL = "dmsetup remove data data:read data:logged data-leg0 data-leg1"
+REMOVE_ALL = "dmsetup remove data data:route data:read data:logged data-leg0 data-leg1"
 CHANGES = {
     "dmsetup remove data": "data was removed",
     "dmsetup remove data data:read": "data was removed",

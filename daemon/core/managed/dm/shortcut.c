@@ -3,6 +3,7 @@
 
 #include <errno.h>
 #include <stdlib.h>
+#include <syslog.h>
 
 #include "common/memory.h"
 #include "daemon/core/backoff.h"
@@ -20,7 +21,8 @@
 #define RETRY_PAUSE_FACTOR 8
 
 #define POLL_NS                                                                                              \
-	(30 * CORE_NS_PER_S) /* a region without a write between two polls leaves the route (hazard W5) */
+	(30 *                                                                                                \
+	 CORE_NS_PER_S) /* a part of the mirror without a write between two polls leaves the route (hazard W5) */
 #define AVOID_NS (2 * CORE_NS_PER_S) /* a zone stays out of the route for this long after a yield request */
 
 enum shortcut_state { SHORTCUT_IDLE, SHORTCUT_ROUTING, SHORTCUT_POLLING, SHORTCUT_BROKEN };
@@ -146,7 +148,8 @@ void shortcut_note_write(struct shortcut *shortcut, region_t region)
 bool shortcut_is_due(const struct shortcut *shortcut)
 {
 	return shortcut->hit_count >= shortcut->context->host->config.widening_misses &&
-	       shortcut->state.now == SHORTCUT_IDLE && now_ns(shortcut) >= shortcut->second_ns + ADD_PAUSE_MIN_NS &&
+	       shortcut->state.now == SHORTCUT_IDLE &&
+	       now_ns(shortcut) >= shortcut->second_ns + ADD_PAUSE_MIN_NS &&
 	       now_ns(shortcut) >= shortcut->add_ns && now_ns(shortcut) >= shortcut->retry_ns;
 }
 
@@ -310,6 +313,11 @@ void shortcut_helper_ended(struct shortcut *shortcut, const struct event *event)
 	const struct route_result *result = event->tables.shortcut;
 	bool is_clean = event->tables.error == 0 && result != NULL && result->is_clean;
 
+	/* A swap that is given up once is normal under load. */
+	if (event->tables.error != 0 &&
+	    (event->tables.error != -EAGAIN || 2 * shortcut->patience_ms == PATIENCE_MAX_MS))
+		log_mirror(shortcut->context, LOG_NOTICE, "the write shortcut was not changed: %s",
+			   event->tables.text);
 	if (!is_clean)
 		back_off(shortcut);
 	if (event->tables.error == -EAGAIN) {
