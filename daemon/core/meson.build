@@ -56,6 +56,7 @@ core_sources = files(
   'managed/legs/follow.c',
   'managed/legs/conversion.c',
   'managed/legs/ballot.c',
+  'managed/legs/rebuild_work.c',
   'managed/legs/participant.c',
   'managed/legs/rebuild_check.c',
   'managed/legs/grow.c',

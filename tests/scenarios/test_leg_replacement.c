@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 /* A leg is rebuilt on a new disk, also while nodes fail or leave. */
-#include "tests/scenarios/small_cluster.h"
+#include "tests/scenarios/shared_steps.h"
 #include "protocol/superblock_v1.h"
 
 #include <errno.h>
@@ -360,6 +360,66 @@ static void what_is_new_is_copied_though_the_node_that_asked_is_dead(void **stat
 	cluster_free(cluster);
 }
 
+/* Returns the number of copies. Each writer has written the same region while the leg was out. */
+static uint64_t copies_of_a_re_add(node_id_t writers)
+{
+	struct small_cluster *cluster = cluster_new(true);
+	struct superblock label = label_on_disk(cluster, 0);
+	uint64_t copies;
+
+	for (node_id_t node = 1; node <= CLUSTER_NODES; node++)
+		activate(cluster, node);
+	leg_changes(cluster, 1, LEG_OUT, &label.legs[1].disk);
+	for (node_id_t node = 1; node <= writers; node++) {
+		pass_ms(cluster, 1000);
+		writes(cluster, node, 3);
+		clears(cluster, node, 3);
+	}
+	memset(data_on_disk(cluster, 0, 3), 0xee, 10);
+	pass_ms(cluster, 1000);
+	copies = work_of(cluster).effects[EFFECT_COPY];
+	leg_changes(cluster, 1, LEG_BUILDING, &label.legs[1].disk);
+	pass_ms(cluster, 12000);
+	copies = work_of(cluster).effects[EFFECT_COPY] - copies;
+	assert_int_equal(label_on_disk(cluster, 0).legs[1].state, LEG_GOOD);
+	assert_int_equal(data_on_disk(cluster, 1, 3)[0], 0xee);
+	cluster_free(cluster);
+	return copies;
+}
+
+static void a_re_add_copies_a_region_once(void **state)
+{
+	(void)state;
+	assert_int_equal(copies_of_a_re_add(CLUSTER_NODES), copies_of_a_re_add(1));
+}
+
+/* Node 2 has not broadcast its last write when the proposer takes the members' regions. */
+static void a_re_add_copies_what_the_proposer_did_not_know(void **state)
+{
+	struct small_cluster *cluster = cluster_new(true);
+	struct superblock label = label_on_disk(cluster, 0);
+	struct command re_add = leg_command(1, LEG_BUILDING, &label.legs[1].disk);
+
+	(void)state;
+	activate(cluster, 1);
+	activate(cluster, 2);
+	leg_changes(cluster, 1, LEG_OUT, &label.legs[1].disk);
+	pass_ms(cluster, 3000);
+	labels_wait(cluster, 2);
+	command_begins(cluster, 1, &re_add);
+	pass_ms(cluster, 50);
+	writes(cluster, 2, 40);
+	clears(cluster, 2, 40);
+	memset(data_on_disk(cluster, 0, 40), 0xee, 10);
+	labels_wait(cluster, NODE_NONE);
+	labels_come(cluster);
+	assert_int_equal(command_ends(cluster, 1, NULL), 0);
+	pass_ms(cluster, 12000);
+	assert_int_equal(label_on_disk(cluster, 0).legs[1].state, LEG_GOOD);
+	assert_int_equal(data_on_disk(cluster, 1, 40)[0], 0xee);
+	cluster_free(cluster);
+}
+
 int main(void)
 {
 	const struct CMUnitTest tests[] = {
@@ -376,6 +436,8 @@ int main(void)
 	    cmocka_unit_test(a_node_without_the_good_leg_does_not_hold_up_a_new_disk),
 	    cmocka_unit_test(a_new_disk_does_not_join_while_the_only_node_leaves),
 	    cmocka_unit_test(what_is_new_is_copied_though_the_node_that_asked_is_dead),
+	    cmocka_unit_test(a_re_add_copies_a_region_once),
+	    cmocka_unit_test(a_re_add_copies_what_the_proposer_did_not_know),
 	};
 
 	return cmocka_run_group_tests(tests, NULL, NULL);

@@ -82,7 +82,7 @@ static void create_modules(struct mirror *mirror, bool devices_exist)
 						     .read_repair = &mirror->copier.read_repair};
 	mirror->follow = (struct follow){.context = context};
 	participant_init(&mirror->participant, context, &mirror->devices, &mirror->copier, &mirror->recovery,
-			 &mirror->ballot);
+			 &mirror->ballot, &mirror->rebuild_work);
 	rebuild_check_init(&mirror->rebuild_check, context);
 	grow_init(&mirror->grow, context, &mirror->devices, &mirror->copier);
 	survivor_init(&mirror->survivor, context);
@@ -165,6 +165,7 @@ static void free_modules(struct mirror *mirror)
 {
 	requests_fini(mirror);
 	upkeep_fini(&mirror->upkeep);
+	rebuild_work_fini(&mirror->rebuild_work);
 	rebuild_check_fini(&mirror->rebuild_check);
 	slot_recovery_fini(&mirror->recovery);
 	copier_fini(&mirror->copier);
@@ -489,6 +490,7 @@ void mirror_handle_io(struct mirror *mirror, const struct event *event)
 	case FOR_REBUILD_CHECK:
 		rebuild_check_bitmaps_read(&mirror->rebuild_check, unreadable_filter(context, event), size);
 		break;
+	case FOR_REBUILD_WORK: rebuild_work_bitmaps_read(&mirror->rebuild_work, context, event); break;
 	case FOR_BITMAP_CHECK: unreadable_bitmaps_read(context, event); break;
 	case FOR_HEARTBEAT: heartbeat_write_ended(context, event->token, errors[0]); break;
 	case FOR_HEARTBEATS:

@@ -102,6 +102,7 @@ struct mirror {
 	struct error_reload error_reload;
 	struct follow follow;
 	struct participant participant;
+	struct rebuild_work rebuild_work;
 	struct rebuild_check rebuild_check;
 	struct grow grow;
 	struct ballot ballot;

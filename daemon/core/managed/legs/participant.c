@@ -36,13 +36,15 @@ static const struct machine_state STATES[] = {
 
 void participant_init(struct participant *participant, const struct context *context,
 		      const struct devices *devices, const struct copier *copier,
-		      const struct slot_recovery *recovery, const struct ballot *ballot)
+		      const struct slot_recovery *recovery, const struct ballot *ballot,
+		      struct rebuild_work *work)
 {
 	*participant = (struct participant){.context = context,
 					    .devices = devices,
 					    .copier = copier,
 					    .recovery = recovery,
 					    .ballot = ballot,
+					    .work = work,
 					    .state.states = STATES};
 }
 
@@ -162,41 +164,12 @@ void participant_flushed(struct participant *participant, bool success)
 
 /* --- persisting --- */
 
-static bool keeps_its_resync_bitmap(const struct context *context, node_id_t node)
-{
-	return peers_bar(context->peers, node) && !nodes_is_finished(context, node) &&
-	       !nodes_is_recovered(context, node);
-}
-
-/*
- * A returning disk lacks what this node has written since it failed. A new disk lacks everything (hazard R7): the proposer
- * schedules all regions and acknowledges, and the other nodes then drop their own, so that one node does the whole rebuild. If
- * the proposer is gone, each node schedules all regions. Returns false until the proposer has acknowledged.
- */
-static bool schedule_rebuild(const struct context *context)
-{
-	node_id_t proposer = generation_node(context->superblock.generation);
-
-	if (!rules_is_new_disk(context, &context->superblock.proposal)) {
-		area_add_dirt(context->area, &context->area->marks);
-		return true;
-	}
-	if (proposer != context->node && keeps_its_resync_bitmap(context, proposer)) {
-		if (!rules_has_acknowledged(context, proposer))
-			return false;
-		area_leave_dirt(context->area, context_regions(context));
-		return true;
-	}
-	area_add_all_dirt(context->area, context_regions(context));
-	return true;
-}
-
 static bool prepare_slot(struct participant *participant)
 {
 	const struct context *context = participant->context;
 	enum leg_state proposed = context->superblock.proposal.state;
 
-	if (proposed == LEG_BUILDING && !schedule_rebuild(context))
+	if (proposed == LEG_BUILDING && !rebuild_work_schedule(participant->work, context))
 		return false;
 	/* The leg's copy of this slot may date from before it failed (hazard M11). */
 	if (proposed == LEG_GOOD)

@@ -10,6 +10,7 @@
 #define DAEMON_CORE_MANAGED_LEGS_PARTICIPANT_H
 
 #include "daemon/core/managed/legs/ballot.h"
+#include "daemon/core/managed/legs/rebuild_work.h"
 #include "daemon/core/managed/resync/copier.h"
 #include "daemon/core/managed/resync/slot_recovery.h"
 
@@ -19,6 +20,7 @@ struct participant {
 	const struct copier *copier;
 	const struct slot_recovery *recovery;
 	const struct ballot *ballot;
+	struct rebuild_work *work;
 
 	struct machine state;
 	uint64_t generation, incarnation; /* that the state belongs to */
@@ -29,7 +31,8 @@ struct participant {
 
 void participant_init(struct participant *participant, const struct context *context,
 		      const struct devices *devices, const struct copier *copier,
-		      const struct slot_recovery *recovery, const struct ballot *ballot);
+		      const struct slot_recovery *recovery, const struct ballot *ballot,
+		      struct rebuild_work *work);
 
 /*
  * The proposal would keep only a leg that has lost its cache, and this node can lead the opposite one. It then neither votes nor

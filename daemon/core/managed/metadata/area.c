@@ -124,10 +124,10 @@ void area_clean_copied(struct area *area)
 	area->urgent = true;
 }
 
-void area_leave_dirt(struct area *area, uint64_t regions)
+void area_leave_dirt(struct area *area, const struct region_set *regions)
 {
 	blocks_add_set(&area->changed.dirt, &area->dirt);
-	region_set_remove_range(&area->dirt, 0, regions);
+	region_set_subtract(&area->dirt, regions);
 	area->version++;
 	area->urgent = true;
 }

@@ -77,8 +77,8 @@ void area_forget_copied(struct area *area);
 /* Both disks were flushed: what was copied before, and has not become dirt again, is clean. */
 void area_clean_copied(struct area *area);
 
-/* Drop the dirt among the first `regions` regions: another node has it as dirt, durably. */
-void area_leave_dirt(struct area *area, uint64_t regions);
+/* Drop the dirt among `regions`: another node has it as dirt, durably. */
+void area_leave_dirt(struct area *area, const struct region_set *regions);
 
 /* Write everything again, `regions` being the size of the mirror: for a leg whose area is old (hazard M11). */
 void area_rewrite(struct area *area, uint64_t regions);

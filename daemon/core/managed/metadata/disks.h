@@ -165,6 +165,7 @@ enum purpose {
 	FOR_BITMAP_CHECK,
 	FOR_RELEASE_FLUSH,
 	FOR_ROUTE,
+	FOR_REBUILD_WORK,
 };
 
 #define TOKEN_MIRROR(token)  ((token) >> 32)

@@ -1,0 +1,91 @@
+/* SPDX-License-Identifier: GPL-2.0-or-later */
+#include "daemon/core/managed/legs/rebuild_work.h"
+
+#include "daemon/core/managed/legs/rules.h"
+#include "daemon/core/managed/metadata/disks.h"
+#include "daemon/core/managed/metadata/nodes.h"
+#include "daemon/core/managed/metadata/unreadable.h"
+
+void rebuild_work_fini(struct rebuild_work *work)
+{
+	bitmaps_fini(&work->proposer);
+}
+
+static bool keeps_its_resync_bitmap(const struct context *context, node_id_t node)
+{
+	return peers_bar(context->peers, node) && !nodes_is_finished(context, node) &&
+	       !nodes_is_recovered(context, node);
+}
+
+/* What the members have broadcast may be outdated. Each one keeps whatever is missing here. */
+static void take_work_of_members(const struct context *context)
+{
+	struct region_set regions = REGION_SET_EMPTY;
+
+	for (node_id_t node = 1; node <= context_last_user(context); node++) {
+		const struct said_mirror *said = context_said(context, node);
+
+		if (said == NULL || node == context->node)
+			continue;
+		region_set_union_with(&regions, &said->dirt);
+		region_set_union_with(&regions, &said->marks);
+	}
+	region_set_truncate(&regions, context_regions(context));
+	area_add_dirt(context->area, &regions);
+	region_set_fini(&regions);
+}
+
+/* Only its bitmap on the disk shows what the proposer has taken durably. */
+static bool leave_work_to(struct rebuild_work *work, const struct context *context, node_id_t proposer)
+{
+	if (work->proposer.reading)
+		return false;
+	if (work->generation != context->superblock.generation) {
+		work->generation = context->superblock.generation;
+		work->is_unreadable = false;
+		bitmaps_begin(&work->proposer, proposer);
+	}
+	if (work->is_unreadable || disks_read_handle(context) == 0)
+		return true;
+	if (!bitmaps_advance(&work->proposer, context->host, &context->superblock, disks_read_handle(context),
+			     disks_read_token(context, FOR_REBUILD_WORK)))
+		return false;
+	area_leave_dirt(context->area, &work->proposer.dirt);
+	bitmaps_fini(&work->proposer);
+	return true;
+}
+
+/* A salvaged block has all bits set, which the proposer's own bitmap need not have. */
+void rebuild_work_bitmaps_read(struct rebuild_work *work, const struct context *context,
+			       const struct event *event)
+{
+	const uint8_t *bytes = unreadable_filter(context, event);
+
+	work->is_unreadable |= bytes == NULL || event->io.salvaged;
+	bitmaps_take(&work->proposer, context->host, &context->superblock, bytes, event->io.size);
+}
+
+bool rebuild_work_schedule(struct rebuild_work *work, const struct context *context)
+{
+	node_id_t proposer = generation_node(context->superblock.generation);
+	bool is_new = rules_is_new_disk(context, &context->superblock.proposal);
+	bool may_leave = proposer != context->node && keeps_its_resync_bitmap(context, proposer);
+	struct area *area = context->area;
+
+	if (is_new && may_leave) {
+		if (!rules_has_acknowledged(context, proposer))
+			return false;
+		area_leave_dirt(area, &area->dirt);
+		return true;
+	}
+	if (is_new)
+		area_add_all_dirt(area, context_regions(context));
+	area_add_dirt(area, &area->marks);
+	/* Daemons of older releases drop nothing. */
+	if (!generation_has_epoch(context->superblock.generation))
+		return true;
+	if (proposer == context->node)
+		take_work_of_members(context);
+	return !may_leave || region_set_is_empty(&area->dirt) ||
+	       (rules_has_acknowledged(context, proposer) && leave_work_to(work, context, proposer));
+}
