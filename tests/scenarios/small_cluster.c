@@ -100,6 +100,7 @@ struct small_cluster {
 	const char *wwids[LEGS], *paths[LEGS];
 	bool copies_wait, writes_wait, flushes_wait, tables_wait, searches_wait, reads_wait[LEGS];
 	bool helper_is_stuck, restack_is_stuck;
+	bool statuses_hang;
 	uint64_t stuck_token;	   /* of its plan */
 	node_id_t heartbeats_wait; /* the reads of that node */
 	node_id_t headers_wait, labels_wait, node_superblock_waits, node_writes_wait; /* of that node */
@@ -842,7 +843,8 @@ static void perform(struct small_cluster *cluster, node_id_t node, const struct 
 	case EFFECT_TABLES: do_tables(cluster, node, effect); break;
 	case EFFECT_ROUTE: do_route(cluster, node, effect); break;
 	case EFFECT_HEALTH:
-		do_health(cluster, node, mirror_named(cluster, effect->health, NULL), effect->token);
+		if (!cluster->statuses_hang)
+			do_health(cluster, node, mirror_named(cluster, effect->health, NULL), effect->token);
 		break;
 	case EFFECT_HEAL:
 		node_of(cluster, node)->heal = (struct heal_attempt){true, effect->heal.method};
@@ -1428,6 +1430,11 @@ void loaded_table_resumes(struct small_cluster *cluster, node_id_t node)
 	kernel_asks(cluster, node, 0, ULOG_GET_SYNC_COUNT, cluster->next_luid, "", 0);
 	kernel_asks(cluster, node, 0, ULOG_RESUME, cluster->next_luid, "", 0);
 	run(cluster);
+}
+
+void statuses_hang(struct small_cluster *cluster)
+{
+	cluster->statuses_hang = true;
 }
 
 void helper_gets_stuck(struct small_cluster *cluster)

@@ -146,6 +146,7 @@ void health_is(struct small_cluster *cluster, node_id_t node, const char *letter
 /* The same without an event, as for errors from before the daemon started. */
 void health_is_unannounced(struct small_cluster *cluster, node_id_t node, const char *letters);
 void reader_health_is(struct small_cluster *cluster, node_id_t node, const char *letters); /* of NAME:read */
+void statuses_hang(struct small_cluster *cluster); /* no further query is answered */
 
 /* A helper has loaded the next table, and has not begun to suspend the live one. */
 void table_is_loaded(struct small_cluster *cluster, node_id_t node);

@@ -245,6 +245,28 @@ static void restarted_daemon_stops_reads_from_a_rolled_back_disk(void **state)
 	cluster_free(cluster);
 }
 
+/* --- the in-sync hint (hazard K22) --- */
+
+static void first_resume_waits_up_to_5_s_for_a_status_query(void **state)
+{
+	struct small_cluster *cluster = cluster_active_on(1);
+	uint64_t replies;
+
+	(void)state;
+	helper_gets_stuck(cluster);
+	reader_health_is(cluster, 1, "RR");
+	pass_ms(cluster, 3000);
+	table_is_loaded(cluster, 1);
+	statuses_hang(cluster);
+	replies = work_of(cluster).effects[EFFECT_REPLY];
+	loaded_table_resumes(cluster, 1);
+	pass_ms(cluster, 4900);
+	assert_int_equal(work_of(cluster).effects[EFFECT_REPLY], replies + 2); /* the sync counts */
+	pass_ms(cluster, 200);
+	assert_int_equal(work_of(cluster).effects[EFFECT_REPLY], replies + 3);
+	cluster_free(cluster);
+}
+
 int main(void)
 {
 	const struct CMUnitTest tests[] = {
@@ -260,6 +282,7 @@ int main(void)
 	    cmocka_unit_test(top_device_is_reloaded_twice_for_a_joining_leg),
 	    cmocka_unit_test(restarted_daemon_stops_reads_until_it_finds_its_disks),
 	    cmocka_unit_test(restarted_daemon_stops_reads_from_a_rolled_back_disk),
+	    cmocka_unit_test(first_resume_waits_up_to_5_s_for_a_status_query),
 	};
 
 	return cmocka_run_group_tests(tests, NULL, NULL);

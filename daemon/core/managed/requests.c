@@ -26,7 +26,7 @@ struct queued_request {
 	uint64_t arrived_ns, repeated_ns;
 	struct pending_write write; /* MARK_REGION, FLUSH */
 	uint64_t reconnect_version; /* CTR */
-	uint64_t health_ticket;	    /* POSTSUSPEND */
+	uint64_t health_ticket;	    /* RESUME, POSTSUSPEND */
 	uint8_t data[];
 };
 
@@ -156,11 +156,22 @@ static bool handle_ctr(struct mirror *mirror, struct queued_request *queued, str
 	       reply(mirror, request, 0);
 }
 
-static bool handle_resume(struct mirror *mirror, const struct queued_request *queued, struct table *table)
+/* Asks for the table's status once for this request. Returns true when it has arrived. */
+static bool status_is_read(struct devices *devices, struct queued_request *queued)
+{
+	if (queued->health_ticket == 0)
+		queued->health_ticket = devices_request_health(devices);
+	return devices_health_is_known(devices, queued->health_ticket);
+}
+
+static bool handle_resume(struct mirror *mirror, struct queued_request *queued, struct table *table)
 {
 	const struct context *context = &mirror->context;
+	/* The kernel has just reset its in-sync hint. The full sync count of a status query restores it (hazard K22). */
+	bool awaits_hint = table_is_new(table) && !status_is_read(&mirror->devices, queued);
 
-	if (table_awaits_sync_count(table) && !context_is_due(context, queued->arrived_ns + SYNC_COUNT_NS))
+	if ((awaits_hint || table_awaits_sync_count(table)) &&
+	    !context_is_due(context, queued->arrived_ns + SYNC_COUNT_NS))
 		return false;
 	/* A previous daemon has accepted this table, and its table process resumes it only now. Like any new devices, it waits for
 	 * the end of a leg change. It is then reloaded. */
@@ -192,9 +203,7 @@ static bool handle_postsuspend(struct mirror *mirror, struct queued_request *que
 {
 	struct devices *devices = &mirror->devices;
 
-	if (queued->health_ticket == 0)
-		queued->health_ticket = devices_request_health(devices);
-	if (!devices_health_is_known(devices, queued->health_ticket))
+	if (!status_is_read(devices, queued))
 		return false;
 	if (table_is_ending(table))
 		table_postsuspend(table,

@@ -109,6 +109,11 @@ struct holder *table_holder(struct table *table)
 
 /* --- the sync count --- */
 
+bool table_is_new(const struct table *table)
+{
+	return table->state.now == TABLE_CONSTRUCTED;
+}
+
 /* Each status request comes with a request for the count, so the kernel's own request is the one in excess. */
 bool table_awaits_sync_count(const struct table *table)
 {

@@ -51,6 +51,9 @@ void tables_destroy(struct tables *tables, struct table *table);
 /* The regions in which the table may write. */
 struct holder *table_holder(struct table *table);
 
+/* True until its first RESUME is answered. */
+bool table_is_new(const struct table *table);
+
 /* True while the first RESUME must wait for the kernel's own request for the sync count (hazard K3). */
 bool table_awaits_sync_count(const struct table *table);
 
