@@ -5,6 +5,7 @@ port_test_lib = static_library('port_test', 'port_test.c', dependencies: [port_d
 port_test_dep = declare_dependency(link_with: port_test_lib, dependencies: [port_dep, cmocka_dep])
 foreach name : [
     'block_device',
+    'crew',
     'disks',
     'external_cluster',
     'external_disks',

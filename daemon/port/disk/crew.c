@@ -12,17 +12,20 @@
 #include "daemon/port/port.h"
 #include "daemon/port/system/clock.h"
 
+/* A surplus thread ends after this time without a job. Starting one costs far less than the disk request that it serves. */
+#define IDLE_NS (50 * NS_PER_MS)
+
 STAILQ_HEAD(job_list, job);
 
 struct crew {
 	struct worker_hub *hub;
 	char name[16];
-	unsigned first_threads;
+	unsigned kept_threads;
 	pthread_mutex_t lock; /* guards what follows */
 	pthread_cond_t submitted, left;
 	struct job_list queue;
 	unsigned users;	  /* the owner, and all threads; the last one frees the crew */
-	unsigned waiting; /* threads without a job */
+	unsigned waiting; /* threads without a job, including those that are starting */
 	bool stopping;
 };
 
@@ -44,11 +47,19 @@ static void crew_leave(struct crew *crew)
 /* Call it under the lock. Returns NULL when the thread has to end. */
 static struct job *next_job(struct crew *crew)
 {
+	struct timespec end = clock_deadline(CLOCK_MONOTONIC, IDLE_NS);
+	bool is_idle = false;
 	struct job *job;
 
-	crew->waiting++;
-	while (STAILQ_EMPTY(&crew->queue) && !crew->stopping)
-		pthread_cond_wait(&crew->submitted, &crew->lock);
+	while (STAILQ_EMPTY(&crew->queue) && !crew->stopping) {
+		if (crew->waiting <= crew->kept_threads)
+			pthread_cond_wait(&crew->submitted, &crew->lock);
+		else if (is_idle)
+			break;
+		else
+			is_idle = pthread_cond_clockwait(&crew->submitted, &crew->lock, CLOCK_MONOTONIC,
+							 &end) == ETIMEDOUT;
+	}
 	crew->waiting--;
 	job = STAILQ_FIRST(&crew->queue);
 	if (job != NULL)
@@ -74,6 +85,7 @@ static int thread_add(struct crew *crew, void *(*main_fn)(void *argument))
 	if (error != 0)
 		return error;
 	crew->users++;
+	crew->waiting++;
 	pthread_detach(thread);
 	return 0;
 }
@@ -93,6 +105,7 @@ static void *thread_main(void *argument)
 		pthread_mutex_unlock(&crew->lock);
 		job_run(crew, job);
 		pthread_mutex_lock(&crew->lock);
+		crew->waiting++;
 	}
 	crew_leave(crew);
 	return NULL;
@@ -115,7 +128,7 @@ static void *first_thread_main(void *argument)
 
 	descriptors_unshare(worker_hub_fd(crew->hub));
 	pthread_mutex_lock(&crew->lock);
-	for (unsigned i = 1; i < crew->first_threads; i++)
+	for (unsigned i = 1; i < crew->kept_threads; i++)
 		(void)thread_add(crew, thread_main);
 	pthread_mutex_unlock(&crew->lock);
 	return thread_main(crew);
@@ -129,7 +142,7 @@ static int crew_create(struct worker_hub *hub, const char *name, unsigned thread
 
 	crew->hub = hub;
 	snprintf(crew->name, sizeof(crew->name), "%s", name);
-	crew->first_threads = threads;
+	crew->kept_threads = threads;
 	pthread_mutex_init(&crew->lock, NULL);
 	pthread_cond_init(&crew->submitted, NULL);
 	pthread_cond_init(&crew->left, NULL);

@@ -19,8 +19,9 @@
 struct crew;
 
 /*
- * Start with so many threads, named for ps(1) (15 bytes at most). The crew starts another one whenever none is left to
- * wait for the next job, so a job that hangs delays no other. Returns 0 or a negative errno.
+ * Start so many threads, named for ps(1) (15 bytes at most). The crew starts another one whenever none is left to wait for
+ * the next job, so a job that hangs delays no other. Idle threads beyond the first number end again. That number is at least
+ * 1, because the descriptors close with the last thread. Returns 0 or a negative errno.
  */
 int crew_start(struct worker_hub *hub, const char *name, unsigned threads, struct crew **ret_crew);
 

@@ -10,9 +10,6 @@
 #include "daemon/port/disk/disks_private.h"
 #include "daemon/port/disk/provisioning.h"
 
-/* Marks are written to two disks while headers are read, and one thread waits. */
-#define FIRST_THREADS 4
-
 /* --- the disks of one mirror --- */
 
 static struct disk_set *set_find(const struct disks *disks, const struct uuid *mirror)
@@ -30,7 +27,7 @@ static struct disk_set *set_new(struct disks *disks, const struct superblock *la
 {
 	struct disk_set *set = port_alloc(sizeof(*set));
 
-	if (crew_start(disks->hub, label->name, FIRST_THREADS, &set->crew) != 0) {
+	if (crew_start(disks->hub, label->name, 1, &set->crew) != 0) {
 		free(set);
 		return NULL;
 	}

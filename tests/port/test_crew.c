@@ -1,0 +1,143 @@
+/* SPDX-License-Identifier: GPL-2.0-or-later */
+/* The number of threads follows the load, and a job that hangs delays no other. */
+#include "tests/port/port_test.h"
+
+#include <fcntl.h>
+#include <semaphore.h>
+#include <sys/stat.h>
+#include <unistd.h>
+
+#include "daemon/port/disk/crew.h"
+
+#define HANGING_JOBS 8
+
+struct test_job {
+	struct job job;
+	struct port_test *test;
+	int fd;
+};
+
+struct lab {
+	struct port_test *test;
+	struct worker_hub *hub;
+	struct crew *crew;
+	unsigned idle_threads; /* of the whole process */
+};
+
+static sem_t disk_answers;
+
+static unsigned thread_count(void)
+{
+	struct stat tasks;
+
+	assert_int_equal(stat("/proc/self/task", &tasks), 0);
+	return (unsigned)tasks.st_nlink - 2;
+}
+
+static void await_threads(unsigned count)
+{
+	uint64_t end_ns = port_test_now_ns() + PORT_TEST_TIMEOUT_NS;
+
+	while (thread_count() != count && port_test_now_ns() < end_ns)
+		(void)usleep(1000);
+	assert_int_equal(thread_count(), count);
+}
+
+static void hang(struct job *job)
+{
+	(void)job;
+	(void)sem_wait(&disk_answers);
+}
+
+static void open_file(struct job *job)
+{
+	((struct test_job *)job)->fd = open("/dev/null", O_RDONLY | O_CLOEXEC);
+}
+
+static void close_file(struct job *job)
+{
+	struct test_job *own = (struct test_job *)job;
+
+	if (close(own->fd) != 0)
+		own->fd = -1;
+}
+
+static void finish(struct job *job)
+{
+	port_test_called(((struct test_job *)job)->test);
+}
+
+static void submit(struct lab *lab, struct test_job *job, void (*run_fn)(struct job *job))
+{
+	job->job = (struct job){.run_fn = run_fn, .finish_fn = finish};
+	job->test = lab->test;
+	crew_submit(lab->crew, &job->job);
+}
+
+static void run(struct lab *lab, struct test_job *job, void (*run_fn)(struct job *job))
+{
+	submit(lab, job, run_fn);
+	port_test_run_calls(lab->test, lab->test->calls + 1);
+}
+
+static struct lab lab_begin(struct port_test *test)
+{
+	struct lab lab = {.test = test};
+
+	assert_int_equal(sem_init(&disk_answers, 0, 0), 0);
+	assert_int_equal(worker_hub_open(test->config.loop, &lab.hub), 0);
+	assert_int_equal(crew_start(lab.hub, "test", 1, &lab.crew), 0);
+	lab.idle_threads = thread_count();
+	return lab;
+}
+
+static void lab_end(struct lab *lab)
+{
+	assert_true(crew_stop(lab->crew, 20));
+	await_threads(lab->idle_threads - 1);
+	worker_hub_close(lab->hub, NULL);
+}
+
+static void hanging_jobs_delay_no_other_and_hold_one_thread_each(void **state)
+{
+	struct lab lab = lab_begin(*state);
+	struct test_job hanging[HANGING_JOBS], quick;
+
+	for (unsigned i = 0; i < HANGING_JOBS; i++)
+		submit(&lab, &hanging[i], hang);
+	run(&lab, &quick, open_file);
+	await_threads(lab.idle_threads + HANGING_JOBS);
+	run(&lab, &quick, close_file); /* the surplus threads have ended */
+	for (unsigned i = 0; i < HANGING_JOBS; i++)
+		assert_int_equal(sem_post(&disk_answers), 0);
+	port_test_run_calls(lab.test, 2 + HANGING_JOBS);
+	await_threads(lab.idle_threads);
+	lab_end(&lab);
+}
+
+/* They hold the locks of hazard R2. */
+static void descriptors_outlive_the_threads_that_opened_them(void **state)
+{
+	struct lab lab = lab_begin(*state);
+	struct test_job job;
+
+	for (unsigned round = 0; round < 4; round++) {
+		run(&lab, &job, open_file);
+		await_threads(lab.idle_threads);
+		run(&lab, &job, close_file);
+		assert_true(job.fd >= 0);
+	}
+	lab_end(&lab);
+}
+
+#define TEST(name) cmocka_unit_test_setup_teardown(name, port_test_setup, port_test_teardown)
+
+int main(void)
+{
+	const struct CMUnitTest tests[] = {
+	    TEST(hanging_jobs_delay_no_other_and_hold_one_thread_each),
+	    TEST(descriptors_outlive_the_threads_that_opened_them),
+	};
+
+	return cmocka_run_group_tests(tests, NULL, NULL);
+}
