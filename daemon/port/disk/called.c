@@ -21,6 +21,9 @@ static bool is_outdated(const struct find_wanted *wanted, const struct labelled_
 bool called_selects(const struct find_wanted *wanted, const struct labelled_disk *disk,
 		    const struct labelled_disk *disks, size_t count)
 {
+	/* A UUID never changes, so the other disks do not matter. After a restart each mirror asks this for each disk. */
+	if (wanted->name[0] == '\0')
+		return find_matches(wanted, disk);
 	for (const struct labelled_disk *other = disks; other < disks + count; other++)
 		if (find_matches(wanted, other) && is_of(disk, &other->label.mirror) &&
 		    !is_outdated(wanted, other, disks, count))
