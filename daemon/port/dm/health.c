@@ -19,6 +19,10 @@
 #define TICK_NS		    UINT64_C(1000000000)
 #define EVENTS_OF_EXISTENCE 0x10000 /* so that no removal is cancelled out by a few events */
 
+/* An event does not name its device, so all mirrors are checked. When many recover together there are events all the time. A
+ * pause of this length for each mirror follows a check, which keeps their share of the CPU constant. */
+#define PAUSE_PER_WATCH_NS UINT64_C(500000)
+
 /* A mirror whose events count. */
 struct watch {
 	LIST_ENTRY(watch) entry;
@@ -44,6 +48,7 @@ struct health {
 	struct port_config config;
 	int control_fd; /* readable after an event of any device; -1: no events, so each tick asks */
 	qb_loop_timer_handle timer;
+	qb_loop_timer_handle pause_timer; /* not 0: the loop does not poll control_fd */
 	uint64_t last_serial;
 	LIST_HEAD(, watch) watches;
 	LIST_HEAD(, question) questions;
@@ -82,16 +87,22 @@ static void control_close(struct health *health)
 {
 	if (health->control_fd < 0)
 		return;
-	(void)qb_loop_poll_del(health->config.loop, health->control_fd);
+	if (health->pause_timer != 0)
+		(void)qb_loop_timer_del(health->config.loop, health->pause_timer);
+	else
+		(void)qb_loop_poll_del(health->config.loop, health->control_fd);
 	close(health->control_fd);
 	health->control_fd = -1;
 }
 
-static void watches_look(struct health *health);
+static void watch_look(struct health *health, struct watch *watch);
+static size_t watches_look(struct health *health);
+static void control_poll(void *context);
 
 static int32_t control_dispatch(int32_t fd, int32_t revents, void *context)
 {
 	struct health *health = context;
+	uint64_t pause_ns;
 	uint32_t unused;
 
 	(void)revents;
@@ -102,8 +113,24 @@ static int32_t control_dispatch(int32_t fd, int32_t revents, void *context)
 			  strerror(errno));
 		control_close(health);
 	}
-	watches_look(health);
+	pause_ns = watches_look(health) * PAUSE_PER_WATCH_NS;
+	if (health->control_fd < 0)
+		return 0;
+	(void)qb_loop_poll_del(health->config.loop, fd);
+	if (qb_loop_timer_add(health->config.loop, QB_LOOP_MED, pause_ns, health, control_poll,
+			      &health->pause_timer) != 0)
+		abort(); /* out of memory; see port_alloc() */
 	return 0;
+}
+
+static void control_poll(void *context)
+{
+	struct health *health = context;
+
+	health->pause_timer = 0;
+	if (qb_loop_poll_add(health->config.loop, QB_LOOP_MED, health->control_fd, POLLIN, health,
+			     control_dispatch) != 0)
+		abort(); /* out of memory; see port_alloc() */
 }
 
 /* Not at start: device-mapper may get its module with the first mirror. */
@@ -112,9 +139,8 @@ static void control_open(struct health *health)
 	if (health->control_fd >= 0 || health->config.table_helper != NULL)
 		return;
 	health->control_fd = open("/dev/mapper/control", O_RDWR | O_CLOEXEC);
-	if (health->control_fd >= 0 && qb_loop_poll_add(health->config.loop, QB_LOOP_MED, health->control_fd,
-							POLLIN, health, control_dispatch) != 0)
-		abort(); /* out of memory; see port_alloc() */
+	if (health->control_fd >= 0)
+		control_poll(health);
 }
 
 /* --- answers --- */
@@ -307,6 +333,7 @@ static void question_answered(void *context, const char *answer)
 {
 	struct question *question = context;
 	struct health *health = question->health;
+	struct watch *watch;
 	const char *text;
 
 	question->helper = NULL;
@@ -325,10 +352,11 @@ static void question_answered(void *context, const char *answer)
 		if (watch_answer(health, question, &letters))
 			health_post(health, question->name, question->token, letters);
 	}
-	question_free(question);
 	/* There may have been events since the question was asked. */
-	if (health->control_fd >= 0)
-		watches_look(health);
+	watch = watch_find(health, question->name);
+	if (watch != NULL && health->control_fd >= 0)
+		watch_look(health, watch);
+	question_free(question);
 }
 
 static void question_run(struct question *question)
@@ -359,20 +387,32 @@ static void question_ask(struct health *health, const char *name, uint64_t token
 	question_run(question);
 }
 
-/* Ask about each mirror that had an event, or about all where there are none. */
-static void watches_look(struct health *health)
+/* Ask about the mirror if it had an event, and always where there are no events. */
+static void watch_look(struct health *health, struct watch *watch)
+{
+	uint32_t events;
+
+	if (watch->asking)
+		return;
+	events = events_count(health, watch->name);
+	if (health->control_fd >= 0 && events == watch->events)
+		return;
+	watch->events = events;
+	watch->asking = true;
+	question_ask(health, watch->name, 0);
+}
+
+/* Returns the number of mirrors. */
+static size_t watches_look(struct health *health)
 {
 	struct watch *watch;
+	size_t count = 0;
 
 	LIST_FOREACH (watch, &health->watches, entry) {
-		uint32_t events = events_count(health, watch->name);
-
-		if (watch->asking || (health->control_fd >= 0 && events == watch->events))
-			continue;
-		watch->events = events;
-		watch->asking = true;
-		question_ask(health, watch->name, 0);
+		watch_look(health, watch);
+		count++;
 	}
+	return count;
 }
 
 static void tick(void *context)
