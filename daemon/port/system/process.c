@@ -12,6 +12,7 @@
 #include <string.h>
 #include <sys/mman.h>
 #include <sys/prctl.h>
+#include <sys/resource.h>
 #include <sys/stat.h>
 #include <sys/wait.h>
 #include <time.h>
@@ -39,6 +40,17 @@ static void disable_oom_kill(void)
 		close(fd);
 }
 
+/* Each running table helper takes two descriptors, and all mirrors may need several at once. */
+static void raise_descriptor_limit(void)
+{
+	struct rlimit limit;
+
+	if (getrlimit(RLIMIT_NOFILE, &limit) != 0)
+		return;
+	limit.rlim_cur = limit.rlim_max;
+	(void)setrlimit(RLIMIT_NOFILE, &limit);
+}
+
 /* By default glibc raises its mmap threshold when large blocks are freed, and then keeps them in the heap. The buffers for
  * superblocks would stay locked in memory after many activations, and be copied by each fork(2). */
 #define MMAP_THRESHOLD_BYTES (128 * 1024)
@@ -56,6 +68,7 @@ void process_protect(void)
 		    "allocations may wait for I/O of mirrors that this daemon serves (PR_SET_IO_FLUSHER): %s",
 		    strerror(errno));
 	disable_oom_kill();
+	raise_descriptor_limit();
 	/* Each write waits for several replies, so this thread runs before all others. The threads that it starts do not. */
 	if (sched_setscheduler(0, SCHED_RR | SCHED_RESET_ON_FORK,
 			       &(struct sched_param){.sched_priority = 1}) != 0)
