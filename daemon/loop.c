@@ -23,6 +23,8 @@
 #include "daemon/port/disk/disks.h"
 #include "daemon/port/disk/external_disks.h"
 #include "daemon/port/dm/health.h"
+#include "daemon/port/dm/helper.h"
+#include "daemon/port/dm/launcher.h"
 #include "daemon/port/dm/queueing.h"
 #include "daemon/port/dm/tables.h"
 #include "daemon/port/dm/target_list.h"
@@ -661,6 +663,8 @@ int loop_open(const struct options *options, const struct core_config *config, s
 					    .write_zeroes = options->resync_zeroes == RESYNC_ZEROES_WRITE,
 					    .disks_dir = options->disks_dir,
 					    .table_helper = options->table_helper};
+	if (options->table_helper == NULL)
+		loop->config.launcher = launcher_new(loop->qb, HELPER_PROGRAM, HELPER_NAME);
 	error = opened("event loop", loop->qb == NULL ? -ENOMEM : 0);
 	if (error == 0)
 		error = opened("timer", timer_open(loop));
@@ -730,6 +734,7 @@ void loop_close(struct loop *loop)
 	health_free(loop->health);
 	queueing_free(loop->queueing);
 	tables_free(loop->tables);
+	launcher_free(loop->config.launcher);
 	disks_close(loop->disks);
 	if (loop->timer_fd >= 0) {
 		(void)qb_loop_poll_del(loop->qb, loop->timer_fd);

@@ -31,6 +31,7 @@ port_sources = files(
   'disk/worker.c',
   'dm/health.c',
   'dm/helper.c',
+  'dm/launcher.c',
   'dm/queueing.c',
   'dm/tables.c',
   'dm/target_list.c',

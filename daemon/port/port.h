@@ -23,12 +23,15 @@
 #include "daemon/core/core.h"
 #include "daemon/port/event_sink.h"
 
+struct launcher;
+
 /* What most ports need at start. Borrowed texts must live as long as the port. */
 struct port_config {
 	qb_loop_t *loop;
-	struct event_sink sink; /* gets events from callbacks of the loop only */
-	const char *run_dir;	/* absolute */
-	bool write_zeroes;	/* a resync writes zeroes also where the target reads as zeroes */
+	struct event_sink sink;	   /* gets events from callbacks of the loop only */
+	const char *run_dir;	   /* absolute */
+	bool write_zeroes;	   /* a resync writes zeroes also where the target reads as zeroes */
+	struct launcher *launcher; /* starts table helpers (dm/launcher.h); NULL: each one is executed */
 	/* For tests. Both are absolute. */
 	const char *disks_dir;	  /* its files are the disks; NULL: the block devices of the host */
 	const char *table_helper; /* program that is the table helper; NULL: this program itself */

@@ -13,6 +13,7 @@
 #include <unistd.h>
 
 #include "daemon/port/dm/helper.h"
+#include "daemon/port/dm/launcher.h"
 #include "daemon/port/dm/wake.h"
 #include "daemon/tables/apply.h"
 #include "daemon/tables/device.h"
@@ -49,12 +50,20 @@ static void leave_cgroup(void)
  * blocked itself (hazard K15, memory for a table). A step that fails is skipped: the helper also works without it. */
 static void protect_process(void)
 {
+	static bool is_inherited;
 	sigset_t all;
 
+	(void)setsid();
+	/* Of the launcher's protection, fork(2) drops only the memory lock. The launcher keeps all pages resident for as long as
+	 * this process lives, so they need not be mapped and copied in advance, which costs more than a table change. */
+	if (is_inherited) {
+		(void)mlockall(MCL_CURRENT | MCL_FUTURE | MCL_ONFAULT);
+		return;
+	}
+	is_inherited = true;
 	(void)sigfillset(&all);
 	(void)sigprocmask(SIG_SETMASK, &all, NULL);
 	(void)close_range(HELPER_LOCK_FD + 1, ~0u, 0);
-	(void)setsid();
 	(void)prctl(PR_SET_IO_FLUSHER, 1, 0, 0, 0);
 	write_file("/proc/self/oom_score_adj", "-1000");
 	leave_cgroup();
@@ -89,6 +98,13 @@ static int fail_queued(const char *map, const char *other)
 	return multipath_fail_queued(map, other);
 }
 
+static int launch_helpers(void)
+{
+	(void)prctl(PR_SET_NAME, "mirror-launcher");
+	protect_process();
+	return launcher_serve(table_helper_main);
+}
+
 int table_helper_main(char *argv[])
 {
 	int error = failure_set(-EINVAL, "unknown request");
@@ -107,6 +123,8 @@ int table_helper_main(char *argv[])
 		error = fail_queued(argv[2], argv[3]);
 	else if (strcmp(argv[1], "wake") == 0 && argv[2] != NULL)
 		error = wake_serve(argv[2], HELPER_LOCK_FD);
+	else if (strcmp(argv[1], LAUNCHER_ARGUMENT) == 0)
+		error = launch_helpers();
 	if (error != 0)
 		printf("error %d %s\n", -error, failure_text());
 	return error == 0 ? EXIT_SUCCESS : EXIT_FAILURE;

@@ -6,6 +6,8 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "daemon/port/dm/launcher.h"
+
 struct helper {
 	struct child *child;
 	void (*answered_fn)(void *context, const char *answer);
@@ -15,16 +17,18 @@ struct helper {
 static void helper_ended(void *context, int status, int number, const char *output)
 {
 	struct helper *helper = context;
-	char trouble[160];
+	char trouble[160], signal[24] = "a signal";
 
 	if (status == CHILD_NOT_RUN)
 		(void)snprintf(trouble, sizeof(trouble), "error %d cannot run the table helper: %s", number,
 			       strerror(number));
+	if (status == CHILD_KILLED && number != 0)
+		(void)snprintf(signal, sizeof(signal), "signal %d", number);
 	if (status == CHILD_KILLED)
 		(void)snprintf(
 		    trouble, sizeof(trouble),
-		    "error %d signal %d has ended the table helper. If a mirror hangs now, reboot this node",
-		    EIO, number);
+		    "error %d %s has ended the table helper. If a mirror hangs now, reboot this node", EIO,
+		    signal);
 	helper->answered_fn(helper->context,
 			    status == CHILD_NOT_RUN || status == CHILD_KILLED ? trouble : output);
 	free(helper);
@@ -36,11 +40,13 @@ struct helper *helper_run(const struct port_config *config, const struct helper_
 					 request->arguments[2], NULL};
 	struct helper *helper = port_alloc(sizeof(*helper));
 	const struct child_request child = {.program = config->table_helper != NULL ? config->table_helper
-										    : "/proc/self/exe",
+										    : HELPER_PROGRAM,
 					    .arguments = arguments,
 					    .input = request->input,
 					    .extra_fd = request->lock_fd,
 					    .is_independent = true,
+					    .delegate_fn = config->launcher != NULL ? launcher_start : NULL,
+					    .delegate = config->launcher,
 					    .ended_fn = helper_ended,
 					    .context = helper};
 

@@ -1,7 +1,8 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 /*
  * Runs the table helper, a process that changes and reads device-mapper devices (daemon/tables/table_helper.h). Its
- * program is that of the daemon (/proc/self/exe), or the one that port_config names for tests.
+ * program is that of the daemon (/proc/self/exe), or the one that port_config names for tests. The launcher of port_config, if there
+ * is one, starts it.
  *
  * The daemon never waits for the helper and never ends it, because it may have suspended a mirror (hazard
  * K4).
@@ -10,6 +11,8 @@
 #define DAEMON_PORT_HELPER_H
 
 #include "daemon/port/system/child.h"
+
+#define HELPER_PROGRAM "/proc/self/exe"
 
 /* argv[0] of the helper. systemd spares processes whose name begins with @ when it shuts the host down. */
 #define HELPER_NAME "@mirrorlogd-tables"

@@ -24,9 +24,10 @@ struct child {
 	qb_loop_t *loop;
 	void (*ended_fn)(void *context, int status, int number, const char *output);
 	void *context;
-	int process_fd; /* readable when the process has ended; -1: it could not be run */
-	int output_fd;	/* a file in memory: the process never waits for a reader, and none is needed */
-	int error;	/* why it could not be run */
+	int process_fd;	   /* readable when the process has ended; negative: it could not be run */
+	bool is_delegated; /* process_fd is the delegate's pipe, not a pidfd */
+	int output_fd;	   /* a file in memory: the process never waits for a reader, and none is needed */
+	int error;	   /* why it could not be run */
 	struct deferred error_call;
 };
 
@@ -143,22 +144,41 @@ static char *output_read(int fd)
 	return text;
 }
 
+/* Returns the `status` of ended_fn. */
+static int reap(int process_fd, int *ret_number)
+{
+	siginfo_t info = {0};
+
+	(void)waitid(P_PIDFD, (id_t)process_fd, &info, WEXITED);
+	if (info.si_code != CLD_EXITED) {
+		*ret_number = info.si_status;
+		return CHILD_KILLED;
+	}
+	*ret_number = info.si_status > EXEC_FAILED ? info.si_status - EXEC_FAILED : 0;
+	return *ret_number != 0 ? CHILD_NOT_RUN : info.si_status;
+}
+
+/* The same for a delegated child. */
+static int read_result(int pipe_fd, int *ret_number)
+{
+	int result;
+
+	*ret_number = 0;
+	if (read(pipe_fd, &result, sizeof(result)) != (ssize_t)sizeof(result))
+		return CHILD_KILLED;
+	*ret_number = result < 0 ? -result : 0;
+	return result < 0 ? CHILD_NOT_RUN : result;
+}
+
 static int32_t process_ended(int32_t fd, int32_t revents, void *context)
 {
 	struct child *child = context;
-	siginfo_t info = {0};
-	char *output;
+	int number, status = child->is_delegated ? read_result(fd, &number) : reap(fd, &number);
+	char *output = output_read(child->output_fd);
 
 	(void)revents;
 	qb_loop_poll_del(child->loop, fd);
-	(void)waitid(P_PIDFD, (id_t)fd, &info, WEXITED);
-	output = output_read(child->output_fd);
-	if (info.si_code != CLD_EXITED)
-		child->ended_fn(child->context, CHILD_KILLED, info.si_status, output);
-	else if (info.si_status > EXEC_FAILED)
-		child->ended_fn(child->context, CHILD_NOT_RUN, info.si_status - EXEC_FAILED, output);
-	else
-		child->ended_fn(child->context, info.si_status, 0, output);
+	child->ended_fn(child->context, status, number, output);
 	free(output);
 	child_free(child);
 	return 0;
@@ -172,22 +192,36 @@ static void report_error(void *context)
 	child_free(child);
 }
 
+/* Returns the child's process_fd or a negative errno. */
+static int process_open(struct child *child, const struct child_request *request, int input)
+{
+	int fd = request->delegate_fn == NULL
+		     ? -ENOSYS
+		     : request->delegate_fn(request->delegate, request, input, child->output_fd);
+	pid_t process;
+
+	child->is_delegated = fd >= 0;
+	if (child->is_delegated)
+		return fd;
+	process = process_start(request, input, child->output_fd);
+	if (process < 0)
+		return process;
+	fd = (int)syscall(SYS_pidfd_open, process, 0); /* glibc has no wrapper before 2.36 */
+	return fd < 0 ? -errno : fd;
+}
+
 /* Returns 0 or a negative errno. */
 static int child_start(struct child *child, const struct child_request *request)
 {
 	int input = memory_file(request->input);
-	pid_t process;
 
 	if (input < 0)
 		return input;
 	child->output_fd = memory_file(NULL);
-	process = child->output_fd < 0 ? child->output_fd : process_start(request, input, child->output_fd);
+	child->process_fd = child->output_fd < 0 ? child->output_fd : process_open(child, request, input);
 	close(input);
-	if (process < 0)
-		return process;
-	child->process_fd = (int)syscall(SYS_pidfd_open, process, 0); /* glibc has no wrapper before 2.36 */
 	if (child->process_fd < 0)
-		return -errno;
+		return child->process_fd;
 	return qb_loop_poll_add(child->loop, QB_LOOP_MED, child->process_fd, POLLIN, child, process_ended);
 }
 
@@ -212,6 +246,16 @@ void child_kill(const struct child *child)
 {
 	if (child->process_fd >= 0)
 		(void)syscall(SYS_pidfd_send_signal, child->process_fd, SIGKILL, NULL, 0);
+}
+
+void child_reap(struct child *child, int timeout_ms)
+{
+	struct pollfd ended = {.fd = child->process_fd, .events = POLLIN};
+	int unused;
+
+	if (ended.fd >= 0 && poll(&ended, 1, timeout_ms) > 0)
+		(void)reap(ended.fd, &unused);
+	child_forget(child);
 }
 
 void child_forget(struct child *child)

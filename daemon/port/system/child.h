@@ -20,6 +20,13 @@ struct child_request {
 	 */
 	bool is_independent;
 	/*
+	 * Optional: asks another process to start the child with these standard descriptors. Returns a pipe that delivers an int
+	 * when the child has ended: its exit status, or a negative errno if it was not run. The end of the pipe means that it was
+	 * killed; the signal is then reported as 0. After a negative errno the child is started as usual.
+	 */
+	int (*delegate_fn)(void *delegate, const struct child_request *request, int input, int output);
+	void *delegate;
+	/*
 	 * Called once, in the loop; then the child is freed. `status` is its exit status, or one of the values below with the
 	 * errno or the signal in `number`.
 	 */
@@ -33,8 +40,11 @@ struct child_request {
 /* All that `request` points to is copied, but for the context. */
 struct child *child_run(qb_loop_t *loop, const struct child_request *request);
 
-/* `ended_fn` follows when the process has ended, which pending disk I/O can delay. */
+/* `ended_fn` follows when the process has ended, which pending disk I/O can delay. Not for a delegated child. */
 void child_kill(const struct child *child);
+
+/* Like child_forget(), but first wait that long for its end, so that no zombie is left. Not for a delegated child. */
+void child_reap(struct child *child, int timeout_ms);
 
 /* Free it; the process goes on, and its result is lost. */
 void child_forget(struct child *child);
