@@ -56,7 +56,7 @@ def _fill(root: pathlib.Path, packages: Packages, build: pathlib.Path, group: st
     for number, module in enumerate(packages.modules(MODULES)):
         data = module.read_bytes()
         (root / f"modules/{number:03}-{module.stem}").write_bytes(lzma.decompress(data) if module.suffix == ".xz" else data)
-    for name in ("init", "devices.sh", "groups.sh"):
+    for name in ("init", "devices.sh", "groups.sh", "recovery.sh"):
         shutil.copy(GUEST / name, root)
     shutil.copy(GUEST.parents[1] / "shortcut-hazards", root)
     (root / "group").write_text(group, encoding="ascii")
