@@ -4,7 +4,6 @@
 #include <dirent.h>
 #include <errno.h>
 #include <fcntl.h>
-#include <fnmatch.h>
 #include <inttypes.h>
 #include <limits.h>
 #include <stdio.h>
@@ -68,8 +67,20 @@ static bool is_held(int dir_fd, const char *name)
 	return held;
 }
 
-/* Looks at the files whose names match the pattern of fnmatch(3). */
-static bool any_is_foreign(const struct io_lock *lock, const char *pattern)
+static bool names_disk(const char *name, const char *prefix)
+{
+	return strncmp(name, prefix, strlen(prefix)) == 0;
+}
+
+/* The files of releases 0.2 and 0.3 name no mirror, and so have no hyphen. They may belong to any. */
+static bool names_mirror(const char *name, const char *uuid)
+{
+	return strchr(name, '-') == NULL || strcmp(strrchr(name, '.') + 1, uuid) == 0;
+}
+
+/* After a restart each mirror reads the names of all files, so match_fn must be cheap. */
+static bool any_is_foreign(const struct io_lock *lock, bool (*match_fn)(const char *name, const char *key),
+			   const char *key)
 {
 	char own[NAME_BYTES];
 	const struct dirent *entry;
@@ -80,7 +91,8 @@ static bool any_is_foreign(const struct io_lock *lock, const char *pattern)
 		return errno != ENOENT;
 	snprintf(own, sizeof(own), ".%016" PRIx64 ".", lock->daemon);
 	while ((entry = readdir(dir)) != NULL)
-		if (fnmatch(pattern, entry->d_name, FNM_EXTMATCH) == 0 && strstr(entry->d_name, own) == NULL)
+		if (strncmp(entry->d_name, "io.", 3) == 0 && match_fn(entry->d_name, key) &&
+		    strstr(entry->d_name, own) == NULL)
 			held |= is_held(dirfd(dir), entry->d_name);
 	closedir(dir);
 	return held;
@@ -88,18 +100,16 @@ static bool any_is_foreign(const struct io_lock *lock, const char *pattern)
 
 bool io_lock_is_foreign(const struct io_lock *lock)
 {
-	char pattern[NAME_BYTES];
+	char prefix[NAME_BYTES];
 
-	snprintf(pattern, sizeof(pattern), "io.%" PRIu32 ":%" PRIu32 ".*", lock->major, lock->minor);
-	return any_is_foreign(lock, pattern);
+	snprintf(prefix, sizeof(prefix), "io.%" PRIu32 ":%" PRIu32 ".", lock->major, lock->minor);
+	return any_is_foreign(lock, names_disk, prefix);
 }
 
 bool io_lock_mirror_is_foreign(const struct io_lock *lock)
 {
-	char mirror[UUID_TEXT_BYTES], pattern[NAME_BYTES];
+	char mirror[UUID_TEXT_BYTES];
 
 	uuid_format(&lock->mirror, mirror);
-	snprintf(pattern, sizeof(pattern), "io.*.%s", mirror);
-	/* The files of releases 0.2 and 0.3 name no mirror, and so have no hyphen. */
-	return any_is_foreign(lock, pattern) || any_is_foreign(lock, "io.+([!-])");
+	return any_is_foreign(lock, names_mirror, mirror);
 }
