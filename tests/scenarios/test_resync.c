@@ -11,14 +11,14 @@ static uint32_t window_after_copies(struct small_cluster *cluster, unsigned copi
 	return header_on_disk(cluster, 0, 1).lock.count;
 }
 
-static uint32_t window_after_slow_copy(struct small_cluster *cluster)
+static uint32_t window_after_slow_copy(struct small_cluster *cluster, uint64_t ms)
 {
-	pass_ms(cluster, 150);
+	pass_ms(cluster, ms);
 	return window_after_copies(cluster, 1);
 }
 
 /* Each window costs a cache flush. Writers that find a window locked wait for its copy. */
-static void windows_take_less_time_while_somebody_writes(void **state)
+static void windows_take_up_to_250_ms(void **state)
 {
 	const struct cluster_shape shape = {.nodes = 2, .mirrors = 1, .regions = 4096};
 	struct small_cluster *cluster = cluster_new_of(&shape);
@@ -31,10 +31,10 @@ static void windows_take_less_time_while_somebody_writes(void **state)
 	usual = header_on_disk(cluster, 0, 1).lock.count;
 	assert_in_range(window_after_copies(cluster, 5), 8 * usual, 32 * usual);
 	large = header_on_disk(cluster, 0, 1).lock.count;
-	assert_int_equal(window_after_slow_copy(cluster), large);
+	assert_int_equal(window_after_slow_copy(cluster, 150), large);
 	writes(cluster, 2, 4000);
-	assert_int_equal(window_after_slow_copy(cluster), large);
-	assert_int_equal(window_after_slow_copy(cluster), large / 2);
+	assert_int_equal(window_after_slow_copy(cluster, 150), large);
+	assert_int_equal(window_after_slow_copy(cluster, 300), large / 2);
 	assert_int_equal(window_after_copies(cluster, 1), large);
 	cluster_free(cluster);
 }
@@ -446,10 +446,44 @@ static void a_stuck_rival_lock_is_polled_rarely(void **state)
 	cluster_free(cluster);
 }
 
+/* Node 2 has marked that many regions after the first window. Each window takes 200 ms. Returns the longest pause between two. */
+static unsigned longest_rest_ms(region_t marked)
+{
+	struct small_cluster *cluster = cluster_new_of(&(struct cluster_shape){
+	    .nodes = 2, .mirrors = 1, .regions = 1024, .widening_misses = UINT32_MAX});
+	unsigned longest = 0;
+
+	copies_wait(cluster, true);
+	activate(cluster, 1);
+	activate(cluster, 2);
+	for (region_t region = 4; region < 4 + marked; region++) {
+		writes(cluster, 2, region);
+		clears(cluster, 2, region);
+	}
+	for (unsigned window = 0; window < 4; window++) {
+		uint64_t copies = work_of(cluster).effects[EFFECT_COPY];
+		unsigned rest = 0;
+
+		pass_ms(cluster, 200);
+		copies_end(cluster);
+		for (; rest < 1000 && work_of(cluster).effects[EFFECT_COPY] == copies; rest++)
+			pass_ms(cluster, 1);
+		longest = rest > longest ? rest : longest;
+	}
+	cluster_free(cluster);
+	return longest;
+}
+
+static void resync_rests_little_if_writers_have_marked_much_else(void **state)
+{
+	(void)state;
+	assert_in_range(longest_rest_ms(1020), 1, 100);
+}
+
 int main(void)
 {
 	const struct CMUnitTest tests[] = {
-	    cmocka_unit_test(windows_take_less_time_while_somebody_writes),
+	    cmocka_unit_test(windows_take_up_to_250_ms),
 	    cmocka_unit_test(windows_do_not_grow_over_zeroes),
 	    cmocka_unit_test(windows_do_not_grow_unseen),
 	    cmocka_unit_test(a_bad_sector_keeps_few_regions_from_being_copied),
@@ -468,6 +502,7 @@ int main(void)
 	    cmocka_unit_test(a_blocked_write_polls_slowly_while_the_lock_stays),
 	    cmocka_unit_test(a_lock_that_waits_for_another_is_released_when_resync_must_end),
 	    cmocka_unit_test(a_stuck_rival_lock_is_polled_rarely),
+	    cmocka_unit_test(resync_rests_little_if_writers_have_marked_much_else),
 	};
 
 	return cmocka_run_group_tests(tests, NULL, NULL);

@@ -8,7 +8,6 @@
 
 #define CALM_NS		  (10 * CORE_NS_PER_S) /* without a new write-intent bit, after which no writer is expected */
 #define LARGE_NS	  (250 * NS_PER_MS) /* the largest window takes this long */
-#define LOADED_NS	  (100 * NS_PER_MS) /* or this long, while there are new writes */
 #define LARGE_WINDOWS_MIN 8		    /* and the mirror has at least so many of them */
 
 #define YIELD_WINDOWS 8 /* requested at once by a verify */
@@ -18,6 +17,7 @@
 #define OVERDUE_NS  CORE_NS_PER_S     /* a node has cleared its idle bits by then */
 #define REST_FACTOR 3		      /* the pause after a request of a verify, relative to its duration */
 #define REST_MAX_NS CORE_NS_PER_S
+#define REST_SHARE  32 /* a resync rests less after a request for less than this part of the marked regions */
 
 #define WRITERS_POLL_NS (50 * NS_PER_MS)
 #define BUSY_NS		(5 * NS_PER_MS)
@@ -79,11 +79,21 @@ void schedule_request_yield(struct schedule *schedule, region_t region)
 	}
 }
 
-/* Writers get half of the time without a request of a resync, and most of it without one of a verify. */
+/* Writers get most of the time without a request of a verify. Of a resync they get up to half, as far as they are likely to
+ * have waited for it. */
+static uint64_t rest_after_yield_ns(const struct schedule *schedule)
+{
+	uint64_t took_ns = now_ns(schedule) - schedule->yield_begun_ns;
+	uint64_t weight = (uint64_t)REST_SHARE * schedule->yield.count;
+
+	if (!schedule->has_priority)
+		return REST_FACTOR * took_ns;
+	return weight < schedule->marked_regions ? took_ns / schedule->marked_regions * weight : took_ns;
+}
+
 void schedule_withdraw_yield(struct schedule *schedule)
 {
-	uint64_t rest_ns = (schedule->has_priority ? 1 : REST_FACTOR) *
-			   (now_ns(schedule) - schedule->yield_begun_ns);
+	uint64_t rest_ns = rest_after_yield_ns(schedule);
 
 	if (schedule->yield.count == 0)
 		return;
@@ -228,18 +238,18 @@ void schedule_watch_writers(struct schedule *schedule)
 	schedule->marked_regions = marked;
 }
 
-/* Windows grow only after a fast copy of one that had the full size. */
+/* Windows grow only after a fast copy of one that had more than half of the full size. A verify's grow only without writers. */
 static void adapt_windows(struct schedule *schedule, struct window window, uint64_t took_ns)
 {
 	uint64_t regions = (uint64_t)context_window_regions(schedule->context) << schedule->doublings;
-	bool is_calm = now_ns(schedule) >= schedule->calm_ns;
-	uint64_t doubled = 2 * regions, limit_ns = is_calm ? LARGE_NS : LOADED_NS;
+	uint64_t doubled = 2 * regions;
+	bool may_grow = now_ns(schedule) >= schedule->calm_ns || is_resyncing(schedule);
 
-	if (took_ns > limit_ns)
-		schedule->doublings = took_ns > 2 * limit_ns || schedule->doublings == 0
+	if (took_ns > LARGE_NS)
+		schedule->doublings = took_ns > 2 * LARGE_NS || schedule->doublings == 0
 					  ? 0
 					  : schedule->doublings - 1;
-	else if (took_ns < limit_ns / 2 && (is_calm || is_resyncing(schedule)) && window.count == regions &&
+	else if (may_grow && window.count > regions / 2 && took_ns * doubled < LARGE_NS * window.count &&
 		 doubled <= (uint64_t)REGIONS_IN_BLOCK &&
 		 doubled <= context_regions(schedule->context) / LARGE_WINDOWS_MIN)
 		schedule->doublings++;
