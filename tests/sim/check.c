@@ -342,9 +342,14 @@ static bool is_cluster_incomplete(const struct sim *sim, const struct sim_node *
 }
 
 /* A suspended mirror may have been reported as stopped, so the next daemon activates it again. */
-static bool reactivation_lacks_quorum(const struct sim_node *node, unsigned mirror)
+static bool reactivation_lacks_group(const struct sim *sim, const struct sim_node *node, unsigned mirror)
 {
-	return node->devices[mirror].found_suspended && (node->ring == NULL || !node->ring->quorate);
+	bool has_silent_member = false;
+
+	for (unsigned i = 1; i <= sim->node_count; i++)
+		has_silent_member |= (node->group >> i & 1) && sim->nodes[i].paused_until_ns > sim->now_ns;
+	return node->devices[mirror].found_suspended &&
+	       (node->ring == NULL || !node->ring->quorate || has_silent_member);
 }
 
 static bool shows_failed_leg(const struct sim_node *node, int device)
@@ -392,7 +397,7 @@ static bool is_excused(const struct truth *truth, const struct sim_node *node, c
 	return disturbance_of_daemon(node, lately_ns) || truth->mirror->fault_ns >= lately_ns ||
 	       disturbance_of_mirror(sim, bio->mirror, node->id, lately_ns) ||
 	       (is_cluster_incomplete(sim, node) && leg_change_may_be_due(truth, node, bio)) ||
-	       waits_for_lock(truth, node, bio) || reactivation_lacks_quorum(node, bio->mirror);
+	       waits_for_lock(truth, node, bio) || reactivation_lacks_group(sim, node, bio->mirror);
 }
 
 static void check_waits(struct sim *sim, unsigned mirror)
