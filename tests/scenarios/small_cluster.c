@@ -1403,6 +1403,11 @@ void devices_are_suspended(struct small_cluster *cluster, node_id_t node)
 		node_of(cluster, node)->devices[0].suspended[leg] = true;
 }
 
+void mirror_is_suspended(struct small_cluster *cluster, node_id_t node)
+{
+	node_of(cluster, node)->devices[0].plan.suspended = true;
+}
+
 bool leg_is_suspended(struct small_cluster *cluster, node_id_t node, unsigned leg)
 {
 	return node_of(cluster, node)->devices[0].suspended[leg];

@@ -177,6 +177,7 @@ unsigned errors_of_writers(struct small_cluster *cluster, node_id_t node);
 luid_t table_of(struct small_cluster *cluster, node_id_t node); /* the one that its mirror has now */
 void devices_are_suspended(struct small_cluster *cluster,
 			   node_id_t node); /* by a helper, until its next plan */
+void mirror_is_suspended(struct small_cluster *cluster, node_id_t node); /* likewise, but not its legs */
 bool leg_is_suspended(struct small_cluster *cluster, node_id_t node, unsigned leg);
 
 /* Let that time pass, in small steps, or until nothing is to be done. */

@@ -231,6 +231,30 @@ static void ctr_is_answered_while_the_helper_of_a_leg_failure_waits_for_it(void 
 	cluster_free(cluster);
 }
 
+/* The suspend that `activate --degraded` needs waits for the reconnect. */
+static void ctr_is_answered_while_a_degraded_activation_suspends_the_mirror(void **state)
+{
+	const struct command degraded = {.type = COMMAND_ACTIVATE, .name = MIRROR, .degraded = true};
+	struct small_cluster *cluster = cluster_new(true);
+
+	(void)state;
+	activate(cluster, 1);
+	pass_ms(cluster, 1000);
+	mirror_is_suspended(cluster, 1);
+	node_kill_daemon(cluster, 1);
+	leg_fails(cluster, 0, NODE_NONE, true);
+	helper_gets_stuck(cluster);
+	node_start(cluster, 1, false);
+	pass_ms(cluster, 60000);
+	command_begins(cluster, 1, &degraded);
+	pass_ms(cluster, 3000);
+	table_begins_to_reconnect(cluster, 1);
+	pass_ms(cluster, 3000);
+	assert_true(label_on_disk(cluster, 1).proposal.wanted);
+	assert_true(answer_of(cluster, 1).given);
+	cluster_free(cluster);
+}
+
 int main(void)
 {
 	const struct CMUnitTest tests[] = {
@@ -245,6 +269,7 @@ int main(void)
 	    cmocka_unit_test(write_that_fails_on_the_source_is_retried_after_an_interrupted_reconnect),
 	    cmocka_unit_test(command_of_an_active_node_lapses_without_quorum),
 	    cmocka_unit_test(ctr_is_answered_while_the_helper_of_a_leg_failure_waits_for_it),
+	    cmocka_unit_test(ctr_is_answered_while_a_degraded_activation_suspends_the_mirror),
 	};
 
 	return cmocka_run_group_tests(tests, NULL, NULL);

@@ -157,6 +157,20 @@ static void requeued_write_keeps_its_wait(void **state)
 	}
 }
 
+static void requeued_write_keeps_a_long_wait_while_others_queue_behind_it(void **state)
+{
+	(void)state;
+	FOR_BOTH_KERNELS(device)
+	{
+		submit(device, 600000);
+		run(device, 60000, 0, 0);
+		device->wait.requeued = true;
+		run(device, 1000, 0, 0);
+		run(device, 3000, 500, 600000);
+		assert_in_range(estimate_ms(device), 60000, 64000);
+	}
+}
+
 static void requeued_write_inherits_the_wait_of_reads(void **state)
 {
 	const struct io_counters reading = {.queues[IO_READS].in_flight = 1, .open = true};
@@ -225,6 +239,7 @@ int main(void)
 	    cmocka_unit_test(busy_device_raises_no_alarm),
 	    cmocka_unit_test(suspended_device_waits_only_if_it_is_open),
 	    cmocka_unit_test(requeued_write_keeps_its_wait),
+	    cmocka_unit_test(requeued_write_keeps_a_long_wait_while_others_queue_behind_it),
 	    cmocka_unit_test(requeued_write_inherits_the_wait_of_reads),
 	    cmocka_unit_test(new_write_inherits_no_wait_after_a_drain),
 	    cmocka_unit_test(alarm_ends_soon_after_a_long_suspend),
