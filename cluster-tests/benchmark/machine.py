@@ -17,7 +17,7 @@ from umlcluster.sandbox import SetupError, command_run
 from .packages import Packages
 
 GUEST = pathlib.Path(__file__).resolve().parent / "guest"
-HOST_PROGRAMS = ["dmsetup", "corosync", "corosync-quorumtool", "dlm_controld", "dlm_tool", "mkfs.gfs2"]
+HOST_PROGRAMS = ["dmsetup", "corosync", "corosync-quorumtool", "dlm_controld", "dlm_tool", "mkfs.gfs2", "flock"]
 LOADED_AT_RUN_TIME = ["libcmap.so.4", "libdlm_lt.so.3", "libgcc_s.so.1"]
 LIBRARY_DIR = pathlib.Path("/lib/x86_64-linux-gnu")
 MODULES = ["crc32c_generic", "null_blk", "dm-mirror", "dm-log-userspace", "dm-delay", "dm-zero", "dm-flakey", "loop", "raid1",

@@ -23,6 +23,7 @@ ROWS = {
     "large_write_4": Row("random write in 250 GiB, depth 4"),
     "large_write_32": Row("random write in 250 GiB, depth 32", ratio=0.9),
     "sequential_write": Row("sequential write, 256 KiB, depth 4", ratio=0.85),
+    "longest_write": Row("longest write while the route grows", "ms", less_is_better=True, value=50),
     "sync_1": Row("write + fdatasync, 1 process", ratio=0.9),
     "sync_16": Row("write + fdatasync, 16 processes", ratio=0.85),
     "uncached_sync_1": Row("no disk cache: fdatasync, 1 process", ratio=0.9),

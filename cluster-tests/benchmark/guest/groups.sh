@@ -54,6 +54,14 @@ group_writes() {
 	row sequential_write seqwrite 256 4 $SPAN_MIB 50 300
 }
 
+# The writer begins on a mirror without marks, so its route grows in several steps.
+group_routes() {
+	make_all 1 256
+	for subject in $SUBJECTS; do
+		figure longest_write "$subject" load longest "/dev/$subject-1" write 4 32 $SPAN_MIB 0 "$(warm_ms 2000)"
+	done
+}
+
 sync_load() {
 	load "/dev/$subject-1" sync 4 1 30000 50 300
 }
@@ -217,8 +225,8 @@ group_two_cpus() {
 group_hazards() {
 	kill "$(cat /run/mirrorlogd.pid)"
 	await sh -c '! pidof mirrorlogd'
-	null_disk first 48 memory_backed=1
-	null_disk second 48 memory_backed=1
+	null_disk first 48 memory_backed=1 cache_size=8
+	null_disk second 48 memory_backed=1 cache_size=8
 	sh /shortcut-hazards /dev/first /dev/second
 }
 

@@ -3,6 +3,7 @@
  * The benchmark's load generator. It is minimal because it shares the one processor with what it measures.
  *
  *   load DEVICE MODE KIB DEPTH SPAN_MIB WARM_MS RUN_MS    prints the requests per second
+ *   load longest DEVICE ...                               the same, but prints the longest request in milliseconds
  *   load time COMMAND ...                                 prints the command's duration in microseconds
  *
  * I/O begins 1 GiB into the device. Any I/O error ends the program.
@@ -46,6 +47,8 @@ struct load {
 	aio_context_t context;
 	void *buffer;
 	long bytes, blocks, next_block;
+	bool is_timed;
+	long longest_us;
 };
 
 static long now_us(void)
@@ -78,6 +81,7 @@ static void submit(struct load *load)
 {
 	long block = (load->mode->sequential ? load->next_block++ : random()) % load->blocks;
 	struct iocb request = {.aio_fildes = (__u32)load->fd,
+			       .aio_data = load->is_timed ? (__u64)now_us() : 0,
 			       .aio_buf = (__u64)load->buffer,
 			       .aio_nbytes = (__u64)load->bytes,
 			       .aio_lio_opcode = load->mode->writes ? IOCB_CMD_PWRITE : IOCB_CMD_PREAD,
@@ -99,6 +103,11 @@ static long complete(struct load *load)
 	for (long i = 0; i < count; i++)
 		if (events[i].res != load->bytes)
 			errx(1, "a request returned %lld", events[i].res);
+	for (long i = 0; load->is_timed && i < count; i++) {
+		long took_us = now_us() - (long)events[i].data;
+
+		load->longest_us = took_us > load->longest_us ? took_us : load->longest_us;
+	}
 	if (load->mode->syncs && fdatasync(load->fd) != 0)
 		err(1, "fdatasync");
 	if (load->mode->pause_us > 0)
@@ -128,8 +137,10 @@ int main(int argc, char **argv)
 
 	if (argc > 2 && strcmp(argv[1], "time") == 0)
 		return time_command(argv + 2);
-	if (argc != 8)
-		errx(2, "usage: load DEVICE MODE KIB DEPTH SPAN_MIB WARM_MS RUN_MS");
+	load.is_timed = argc > 1 && strcmp(argv[1], "longest") == 0;
+	argv += load.is_timed;
+	if (argc - load.is_timed != 8)
+		errx(2, "usage: load [longest] DEVICE MODE KIB DEPTH SPAN_MIB WARM_MS RUN_MS");
 	load.mode = mode_by_name(argv[2]);
 	load.bytes = number(argv[3]) << 10;
 	depth = number(argv[4]);
@@ -155,5 +166,7 @@ int main(int argc, char **argv)
 		done += now >= begin_us && now < end_us ? count : 0;
 	}
 	free(load.buffer);
+	if (load.is_timed)
+		return printf("%.2f\n", (double)load.longest_us / 1000) < 0;
 	return printf("%ld\n", done * 1000000 / (end_us - begin_us)) < 0;
 }
