@@ -1112,6 +1112,26 @@ static void a_leader_that_knows_of_a_lost_cache_does_not_follow_the_majority(voi
 	cluster_free(cluster);
 }
 
+static void a_voter_learns_the_decision_although_its_superblock_reads_are_stuck(void **state)
+{
+	struct small_cluster *cluster = cluster_of(2);
+
+	(void)state;
+	pass_ms(cluster, 10000);
+	tables_wait(cluster, true);
+	begin_failure(cluster, 1, 1);
+	pass_ms(cluster, 300);
+	assert_true(last_plan_of(cluster, 2).legs[1].suspended);
+	labels_wait(cluster, 2);
+	tables_wait(cluster, false);
+	pass_ms(cluster, 12000);
+	assert_int_equal(state_on(cluster, 0, 1), LEG_OUT);
+	assert_int_equal(last_plan_of(cluster, 2).legs[1].state, LEG_OUT);
+	labels_wait(cluster, NODE_NONE);
+	labels_come(cluster);
+	cluster_free(cluster);
+}
+
 int main(void)
 {
 	const struct CMUnitTest tests[] = {
@@ -1161,6 +1181,7 @@ int main(void)
 	    cmocka_unit_test(a_node_that_has_voted_and_reaches_all_disks_does_not_stop),
 	    cmocka_unit_test(a_node_that_knows_of_a_lost_cache_objects_after_it_has_lost_that_disk),
 	    cmocka_unit_test(a_leader_that_knows_of_a_lost_cache_does_not_follow_the_majority),
+	    cmocka_unit_test(a_voter_learns_the_decision_although_its_superblock_reads_are_stuck),
 	};
 
 	return cmocka_run_group_tests(tests, NULL, NULL);
