@@ -35,7 +35,7 @@ def shortcut_hazards(lab):
 
 @test
 def shortcut_comes_and_goes(lab):
-    """Three nodes route their writes, and verify meanwhile. Idle regions leave the route and lose their marks; an option removes it."""
+    """Three nodes route their writes, and verify meanwhile. Idle regions lose their route and marks; an option removes it."""
     busy = Busy(lab, think_ms=10)
     first = busy.nodes[0]
     for node in busy.nodes:
@@ -44,7 +44,8 @@ def shortcut_comes_and_goes(lab):
     wait_until("regions are routed again", lambda: routed_regions(busy, first))
     busy.load.stop([first])
     wait_until("idle regions leave the route", lambda: not routed_regions(busy, first), poll_seconds=1)
-    wait_until("their marks are cleared", lambda: not busy.daemons[first].mirror_status("data")["own_marked_regions"], poll_seconds=1)
+    wait_until("their marks are cleared", lambda: not busy.daemons[first].mirror_status("data")["own_marked_regions"],
+               poll_seconds=1)
     if not routed_regions(busy, busy.nodes[1]):
         raise checks.CheckError("busy regions have left the route")
     busy.write(first)
@@ -54,6 +55,7 @@ def shortcut_comes_and_goes(lab):
         daemon.add_option("--write-shortcut=off")
     busy.daemons_start(busy.nodes)
     for node in busy.nodes:
-        wait_until("the devices are gone", lambda node=node: not {"data:route", "data:direct"} & set(node.run("dmsetup", "ls").split()))
+        wait_until("the devices are gone",
+                   lambda node=node: not {"data:route", "data:direct"} & set(node.run("dmsetup", "ls").split()))
     busy.load.progress_wait(busy.nodes)
     busy.end()
