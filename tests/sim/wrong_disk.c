@@ -171,6 +171,12 @@ static bool moment_has_come(struct sim *sim)
 	return has_receipt(sim);
 }
 
+static void end_promises(struct sim *sim)
+{
+	sim_trace(sim, 0, "no intact leg has all data: nothing more is promised");
+	sim->finished = true;
+}
+
 static void strike(struct sim *sim)
 {
 	struct incident *incident = &sim->incident;
@@ -195,6 +201,11 @@ static void strike(struct sim *sim)
 	incident->stage = INCIDENT_STRUCK;
 	incident->counted_ns = sim->now_ns;
 	incident->old_nodes = nodes_in_use(sim);
+	/* The disk may have had the only record that the other leg was rebuilt. */
+	if (!other_leg_is_complete(sim)) {
+		end_promises(sim);
+		sim->mirrors[0].touched = false;
+	}
 }
 
 /* --- clones --- */
@@ -273,8 +284,7 @@ static void follow_wrong_leg(struct sim *sim)
 	if (truth_disk(sim, 0, incident->leg) != incident->disk && !is_joining(sim, incident->disk)) {
 		end_incident(sim);
 	} else if (!other_leg_is_complete(sim)) {
-		sim_trace(sim, 0, "no intact leg has all data: nothing more is promised");
-		sim->finished = true;
+		end_promises(sim);
 	} else if (truth_label(sim, 0)->legs[incident->leg].state != LEG_OUT) {
 		sim->mirrors[0].fault_ns = sim->now_ns;
 	}
