@@ -14,7 +14,8 @@ from .start_tests import GOES_OUT, RETURNS, power_cut_at
 
 # For the next cluster, one of each.
 LEG_DELAYS_MS = (0, 20)
-OPTIONS = ((), ("--linger-regions=1",), ("--linger-regions=20", "--copy-window=1M"))
+OPTIONS = ((), (), ("--linger-regions=1",), ("--linger-regions=20", "--copy-window=1M"))
+BUSY_THINK_MS, LIMITED_THINK_MS = 5, 40  # only busy writers are routed, and --linger-regions limits the route
 HANG_SECONDS = 8  # below the 15 s after which a kernel complains
 
 
@@ -225,17 +226,18 @@ class Rounds:
 
     def _start(self):
         delay_ms, options = self.lab.chance.choice(LEG_DELAYS_MS), self.lab.chance.choice(OPTIONS)
-        return Busy(self.lab, token_ms=1500, leg_delay_ms=delay_ms, daemon_options=options)
+        return Busy(self.lab, token_ms=1500, leg_delay_ms=delay_ms, daemon_options=options,
+                    think_ms=LIMITED_THINK_MS if options else BUSY_THINK_MS)
 
     def _note_routed_writes(self, busy):
         """Since the last round. A node's count begins again when it activates the mirror."""
-        total = logged = 0
+        routed = logged = 0
         for node in busy.alive:
             counts, before = write_counts(node), self._writes.get(node, [0, 0])
-            before = before if counts[0] >= before[0] and counts[1] >= before[1] else [0, 0]
-            total, logged = total + counts[0] - before[0], logged + counts[1] - before[1]
+            before = [old if old <= new else 0 for old, new in zip(before, counts)]
+            routed, logged = routed + counts[0] - before[0], logged + counts[1] - before[1]
             self._writes[node] = counts
-        self.lab.note(f"{total - logged} of {total} writes routed")
+        self.lab.note(f"{routed} of {routed + logged} writes routed")
 
     def next(self):
         busy = self._busy = self._busy or self._start()

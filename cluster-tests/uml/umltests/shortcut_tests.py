@@ -15,8 +15,10 @@ HAZARDS = pathlib.Path(__file__).resolve().parents[2] / "shortcut-hazards"
 
 
 def write_counts(node):
-    """Of the mirror, and of those that have passed through the daemon, since their devices were created."""
-    return [int(node.run("cat", f"{device_sysfs(node, name)}/stat").split()[4]) for name in ("data", "data:logged")]
+    """Those that were routed, and those that have passed through the daemon, since their devices were created."""
+    devices = node.run("dmsetup", "ls").split()
+    return [int(node.run("cat", f"{device_sysfs(node, name)}/stat").split()[4]) if name in devices else 0
+            for name in ("data:direct", "data:logged")]
 
 
 def routed_regions(busy, node):
