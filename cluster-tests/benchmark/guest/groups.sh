@@ -234,25 +234,21 @@ kernel_requests() {
 	mirrorlogctl metrics | awk '/^mirrorlog.*netlink_requests_total/ { print $2; exit }'
 }
 
-# profile MODE KIB DEPTH SPAN_MIB
+# profile COUNT MODE KIB DEPTH: that many processes, in 256 MiB.
 profile() {
-	load /dev/mirrorlogd-1 "$@" 0 700 >/dev/null
+	load /dev/mirrorlogd-1 write 4 32 256 0 700 >/dev/null
 	before=$(kernel_requests)
-	rate=$(perf stat -x , -o /tmp/calls -e raw_syscalls:sys_enter -p "$(cat /run/mirrorlogd.pid)" -- \
-		load /dev/mirrorlogd-1 "$@" 0 200)
-	awk -F , -v load="$*" -v rate="$rate" -v requests=$(($(kernel_requests) - before)) '/raw_syscalls/ {
-		printf "note %s: %.2f round trips per write, %.2f system calls per round trip\n", load, requests * 5 / rate, $1 / requests
-	}' /tmp/calls
-	perf record -q -a -e cpu-clock -c 50000 -o /tmp/profile -- load /dev/mirrorlogd-1 "$@" 0 200 >/dev/null
-	for keys in comm,dso comm,symbol; do
-		perf report -i /tmp/profile --stdio -q --sort $keys 2>/dev/null | head -n 12 | cut -c 1-80 | sed 's/^/note /'
+	perf record -q -a -e cpu-clock -c 50000 -o /tmp/profile -- \
+		sh -c "for _ in \$(seq $1); do load /dev/mirrorlogd-1 $2 $3 $4 256 0 200 & done; wait" >/tmp/values
+	awk -v load="$*" -v requests=$(($(kernel_requests) - before)) '{ rate += $1 }
+		END { printf "note %s: %.2f round trips per write\n", load, requests * 5 / rate }' /tmp/values
+	for keys in comm comm,symbol; do
+		perf report -i /tmp/profile --stdio -q --sort $keys 2>/dev/null | head -n 8 | cut -c 1-80 | sed 's/^/note /'
 	done
 }
 
 group_profile() {
-	mount -t tracefs trace /sys/kernel/tracing
 	make_mirrorlogd 1 clean 256
-	profile write 4 32 256
-	profile write 4 1 256
-	profile seqwrite 256 4 $SPAN_MIB
+	profile 1 write 4 32
+	profile 16 sync 4 1
 }
