@@ -410,16 +410,24 @@ static void errors_of_an_inherited_table_show_while_a_disk_is_missing(void **sta
 	cluster_free(cluster);
 }
 
-static void suspended_table_does_not_renew_its_errors(void **state)
+/* Each node loses the leg that the other one has. */
+static struct small_cluster *cluster_with_node_2_stopped(void)
 {
 	struct small_cluster *cluster = cluster_active_on(2);
 
-	(void)state;
 	leg_fails(cluster, 0, 2, true);
 	leg_fails(cluster, 1, 1, true);
 	(void)ask(cluster, 1, ULOG_FLUSH, 5);
 	pass_ms(cluster, 30000);
 	assert_false(mirror_status(cluster, 2).active);
+	return cluster;
+}
+
+static void suspended_table_does_not_renew_its_errors(void **state)
+{
+	struct small_cluster *cluster = cluster_with_node_2_stopped();
+
+	(void)state;
 	health_is(cluster, 2, "DR");
 	assert_true(mirror_status(cluster, 2).io_errors);
 	pass_ms(cluster, 30000);
@@ -451,14 +459,9 @@ static void wait_continues_when_the_new_table_of_a_conversion_resumes(void **sta
 
 static void stopped_node_retries_its_failed_writes_when_it_resumes(void **state)
 {
-	struct small_cluster *cluster = cluster_active_on(2);
+	struct small_cluster *cluster = cluster_with_node_2_stopped();
 
 	(void)state;
-	leg_fails(cluster, 0, 2, true);
-	leg_fails(cluster, 1, 1, true);
-	(void)ask(cluster, 1, ULOG_FLUSH, 5);
-	pass_ms(cluster, 30000);
-	assert_false(mirror_status(cluster, 2).active);
 	health_is(cluster, 2, "DA");
 	helper_gets_stuck(cluster);
 	leg_fails(cluster, 0, 2, false);
