@@ -7,6 +7,7 @@
 #include <signal.h>
 #include <stdio.h>
 #include <stdlib.h>
+#include <sys/file.h>
 #include <sys/stat.h>
 #include <sys/wait.h>
 #include <unistd.h>
@@ -39,6 +40,11 @@ static void print_sockets(void)
 			printf("%d ", fd);
 }
 
+static void exit_slowly(void)
+{
+	(void)usleep(200000);
+}
+
 static int fake_main(char *argv[])
 {
 	char input[64] = "", extra[64] = "";
@@ -51,6 +57,8 @@ static int fake_main(char *argv[])
 		printf("%d", (int)getppid());
 	} else if (strcmp(argv[1], "sockets") == 0) {
 		print_sockets();
+	} else if (strcmp(argv[1], "lock") == 0 && flock(HELPER_LOCK_FD, LOCK_EX) == 0) {
+		printf("%d", atexit(exit_slowly));
 	} else if (strcmp(argv[1], "die") == 0) {
 		(void)raise(SIGKILL);
 	} else if (strcmp(argv[1], "hang") == 0 && mkdir(argv[2], 0700) == 0) {
@@ -143,6 +151,21 @@ static void helper_gets_arguments_input_and_lock(void **state)
 	assert_string_equal(ask(test, request), "word,plan,file");
 	close(request.lock_fd);
 	assert_string_equal(ask(test, request_of("echo", "")), ",,");
+}
+
+static void lock_is_free_when_the_answer_arrives(void **state)
+{
+	struct port_test *test = *state;
+	struct helper_request request = request_of("lock", NULL);
+	int next;
+
+	port_test_write(test, "lock", "", 0);
+	request.lock_fd = open(port_test_path(test, "lock"), O_RDONLY | O_CLOEXEC);
+	next = open(port_test_path(test, "lock"), O_RDONLY | O_CLOEXEC);
+	assert_string_equal(ask(test, request), "0");
+	assert_int_equal(flock(next, LOCK_EX | LOCK_NB), 0);
+	close(next);
+	close(request.lock_fd);
 }
 
 /* Hazard K13. */
@@ -254,6 +277,7 @@ int main(int argc, char *argv[])
 {
 	const struct CMUnitTest tests[] = {
 	    TEST(helper_gets_arguments_input_and_lock),
+	    TEST(lock_is_free_when_the_answer_arrives),
 	    TEST(helper_inherits_no_socket),
 	    TEST(killed_helper_is_an_error),
 	    TEST(hanging_helper_delays_no_other),

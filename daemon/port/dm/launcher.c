@@ -8,8 +8,11 @@
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
+#include <sys/file.h>
 #include <sys/wait.h>
 #include <unistd.h>
+
+#include "daemon/port/system/log.h"
 
 /* A request is one packet: the arguments, each with its terminating zero, and these descriptors. The last is optional. */
 enum { FD_INPUT, FD_OUTPUT, FD_RESULT, FD_EXTRA, FDS_MAX };
@@ -63,9 +66,9 @@ static void on_ended(void *context, int status, int number, const char *output)
 {
 	struct launcher *launcher = context;
 
-	(void)status;
-	(void)number;
 	(void)output;
+	if (status == CHILD_NOT_RUN)
+		log_write(LOG_ERR, "cannot start the table helper: %s", strerror(number));
 	close(launcher->socket);
 	launcher->process = NULL;
 }
@@ -198,6 +201,9 @@ static _Noreturn void run_request(struct packet *packet, int (*main_fn)(char *ar
 		(void)dup2(packet->fds[FD_EXTRA], CHILD_EXTRA_FD);
 	status = main_fn(argv);
 	(void)fflush(stdout);
+	/* The daemon may want the lock for the next helper before this one has exited. */
+	if (packet->fd_count > FD_EXTRA)
+		(void)flock(packet->fds[FD_EXTRA], LOCK_UN);
 	report(packet, status);
 	exit(status);
 }
