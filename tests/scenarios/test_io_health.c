@@ -473,6 +473,29 @@ static void stopped_node_retries_its_failed_writes_when_it_resumes(void **state)
 	cluster_free(cluster);
 }
 
+static void errors_from_before_a_stop_do_not_fail_a_rebuilt_leg(void **state)
+{
+	struct small_cluster *cluster = cluster_with_node_2_stopped();
+
+	(void)state;
+	leg_fails(cluster, 1, 1, false);
+	pass_ms(cluster, 20000);
+	assert_int_equal(command(cluster, 1, &(struct command){.type = COMMAND_COPY_PAUSE}, NULL), 0);
+	begin_replacement(cluster, 1);
+	pass_ms(cluster, 5000);
+	helper_gets_stuck(cluster);
+	leg_fails(cluster, 0, 2, false);
+	pass_ms(cluster, 8000);
+	assert_true(last_plan_of(cluster, 2).replace);
+	health_is(cluster, 2, "AD");
+	health_is_unannounced(cluster, 2, "AA");
+	stuck_helper_ends(cluster, 2, 0);
+	pass_ms(cluster, 20000);
+	assert_false(label_on_disk(cluster, 0).proposal.wanted);
+	assert_int_equal(label_on_disk(cluster, 0).legs[1].state, LEG_BUILDING);
+	cluster_free(cluster);
+}
+
 int main(void)
 {
 	const struct CMUnitTest tests[] = {
@@ -499,6 +522,7 @@ int main(void)
 	    cmocka_unit_test(suspended_table_does_not_renew_its_errors),
 	    cmocka_unit_test(wait_continues_when_the_new_table_of_a_conversion_resumes),
 	    cmocka_unit_test(stopped_node_retries_its_failed_writes_when_it_resumes),
+	    cmocka_unit_test(errors_from_before_a_stop_do_not_fail_a_rebuilt_leg),
 	};
 
 	return cmocka_run_group_tests(tests, NULL, NULL);

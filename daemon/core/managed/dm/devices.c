@@ -467,6 +467,10 @@ void devices_health_arrived(struct devices *devices, const struct mirror_health 
 	devices->health_replies += requested;
 	if (status_shows_failed_io(devices) && !repeats)
 		devices->errors_ns = devices->context->host->now_ns;
+	/* Until a reload has withdrawn it, a suspended NAME:direct shows errors of legs that may have been rebuilt since. */
+	if (devices->context->devices.now == DEVICES_SUSPENDED && is_applying(devices) &&
+	    devices->plan.replace)
+		return;
 	for (unsigned leg = 0; leg < LEGS; leg++)
 		if (devices_leg_fails_writes(devices, leg))
 			disks_fail_data_write(devices->context, leg,
