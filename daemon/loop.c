@@ -553,6 +553,8 @@ static void stop_soon(struct loop *loop)
 {
 	if (loop->stop_ns == 0)
 		loop->stop_ns = clock_ns(CLOCK_BOOTTIME) + STOP_NS;
+	if (loop->core != NULL)
+		event_post(loop, &(struct event){.type = EVENT_STOPPING});
 	stop_if_due(loop);
 }
 

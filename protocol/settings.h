@@ -13,12 +13,18 @@
 #include <stdbool.h>
 #include <stdint.h>
 
-/* ROW(constant, number, option, name of its argument, SETTING_TIME(member) or SETTING_NUMBER(member, maximum), help) */
+/* ROW(constant, number, option, name of its argument, kind and member, help) */
 #define SETTINGS(ROW)                                                                                        \
 	ROW(SETTING_SPARE_AFTER, 0, "spare-after", "TIME", SETTING_TIME("spare_after"),                      \
 	    "use a spare when a leg has been out for so long")                                               \
 	ROW(SETTING_RE_ADD_AFTER, 1, "re-add-after", "TIME", SETTING_TIME("re_add_after"),                   \
-	    "re-add a disk that all nodes have reached so long")
+	    "re-add a disk that all nodes have reached so long")                                             \
+	ROW(SETTING_TIE_LEG, 2, "tie-leg", "LEG", SETTING_LEG("tie_leg"), "the site of this leg wins a tie") \
+	ROW(SETTING_LOCAL_READS, 3, "local-reads", "on", SETTING_SWITCH("local_reads"),                      \
+	    "each node reads from the leg at its site")                                                      \
+	ROW(SETTING_LEG0_NODES, 4, "leg0-nodes", "NODES", SETTING_NODES("leg0_nodes"),                       \
+	    "the nodes at the site of leg 0, as in 1,2")                                                     \
+	ROW(SETTING_LEG1_NODES, 5, "leg1-nodes", "NODES", SETTING_NODES("leg1_nodes"), "the same for leg 1")
 
 #define SETTINGS_MAX   16 /* numbers that the formats have room for */
 #define SETTINGS_FIXED 2  /* the first ones are in every record and request, and have no feature flag */
@@ -32,11 +38,18 @@ enum { SETTINGS(SETTING_CONSTANT) };
 #define SETTING_PLACE(constant, ...) constant##_PLACE,
 enum { SETTINGS(SETTING_PLACE) SETTINGS_KNOWN };
 
+enum setting_kind {
+	SETTING_IS_TIME, /* in seconds */
+	SETTING_IS_LEG,	 /* one more than its number */
+	SETTING_IS_SWITCH,
+	SETTING_IS_NODES, /* bit (node ID - 1) */
+};
+
 struct setting {
 	const char *option, *argument, *help; /* of mirrorlogctl */
 	const char *member, *refusal;	      /* in a control request, and the error for a bad value there */
 	const char *key;		      /* in JSON output */
-	bool is_time;			      /* in seconds */
+	enum setting_kind kind;
 	uint32_t max;
 };
 

@@ -27,11 +27,12 @@ static int format_mirror(const struct table_plan *plan, char *ret_text, size_t r
 
 static int format_tables(const struct table_plan *plan, char *ret_text, size_t room)
 {
-	return snprintf(ret_text, room,
-			"source %u\nreplace %d\nfail-held %d\nsuspended %d\nrestack %u\nshortcut %d\n"
-			"size %" PRIu64 "\nregion %" PRIu32 "\noffset %" PRIu64 "\n",
-			plan->source, plan->replace, plan->fail_held, plan->suspended, plan->restack_s,
-			plan->shortcut, plan->size_bytes, plan->region_bytes, plan->data_offset_bytes);
+	return snprintf(
+	    ret_text, room,
+	    "source %u\npreferred %u\nreplace %d\nfail-held %d\nsuspended %d\nrestack %u\nshortcut %d\n"
+	    "size %" PRIu64 "\nregion %" PRIu32 "\noffset %" PRIu64 "\n",
+	    plan->source, plan->preferred, plan->replace, plan->fail_held, plan->suspended, plan->restack_s,
+	    plan->shortcut, plan->size_bytes, plan->region_bytes, plan->data_offset_bytes);
 }
 
 static int format_leg(const struct table_plan *plan, unsigned leg, char *ret_text, size_t room)
@@ -131,6 +132,7 @@ static void take_mirror(struct lines *lines, struct table_plan *plan)
 static void take_tables(struct lines *lines, struct table_plan *plan)
 {
 	plan->source = (unsigned)take_number(lines, "source", LEGS - 1);
+	plan->preferred = (leg_set_t)take_number(lines, "preferred", ALL_LEGS);
 	plan->replace = take_bool(lines, "replace");
 	plan->fail_held = take_bool(lines, "fail-held");
 	plan->suspended = take_bool(lines, "suspended");

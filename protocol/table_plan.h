@@ -26,9 +26,11 @@ struct table_plan {
 	bool remove;
 	bool stop;	 /* suspend the legs that exist; nothing else counts then */
 	unsigned source; /* listed first in the table of the mirror */
-	bool replace;	 /* load a new table for the mirror, also if a good one stands */
-	bool fail_held;	 /* suspend the former table without noflush: writes that it holds fail (hazard K7) */
-	bool suspended;	 /* leave the mirror suspended (noflush), its table as it is */
+	leg_set_t
+	    preferred;	/* a leg in sync that a new table of NAME:read lists instead of the source; 0: none */
+	bool replace;	/* load a new table for the mirror, also if a good one stands */
+	bool fail_held; /* suspend the former table without noflush: writes that it holds fail (hazard K7) */
+	bool suspended; /* leave the mirror suspended (noflush), its table as it is */
 	/* Reload NAME, which then has the size and the limits of the devices below. Give up if it has not drained in this time. */
 	unsigned restack_s;
 	bool shortcut; /* a new table of NAME sends writes to NAME:route */
@@ -41,6 +43,11 @@ struct table_plan {
 		bool suspended; /* leave this leg's device suspended, its table as it is */
 	} legs[LEGS];
 };
+
+static inline unsigned table_plan_read_leg(const struct table_plan *plan)
+{
+	return plan->preferred != 0 ? leg_set_first(plan->preferred) : plan->source;
+}
 
 #define TABLE_PLAN_BYTES 1024
 

@@ -51,6 +51,8 @@ enum event_type {
 	EVENT_TIMER,	    /* the core's deadline has passed */
 	EVENT_DISTRUST, /* requests have failed in the kernel, so any table may have written to one leg (hazard K21) */
 
+	EVENT_STOPPING, /* for managed mirrors: the daemon exits soon, when core_hand_over_is_pending() allows it */
+
 	/* For external tables only. */
 	EVENT_START, /* once, before any EVENT_KERNEL: what the previous daemon has left. Cluster events may come earlier */
 	EVENT_EXIT, /* the last event. A daemon without tables tells the group, so that nobody waits for its node */

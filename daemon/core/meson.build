@@ -59,6 +59,8 @@ core_sources = files(
   'managed/legs/rebuild_work.c',
   'managed/legs/participant.c',
   'managed/legs/rebuild_check.c',
+  'managed/legs/sites.c',
+  'managed/legs/local_reads.c',
   'managed/legs/grow.c',
   'managed/legs/survivor.c',
   'managed/legs/leader.c',

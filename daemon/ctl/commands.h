@@ -39,7 +39,8 @@ command_fn command_create, command_destroy, command_examine, command_identify, c
 command_fn command_add, command_fail, command_re_add, command_replace, command_spare_add_or_use;
 
 /* These show what the daemon knows. */
-command_fn command_status, command_check, command_metrics, command_events, command_dump, command_wait;
+command_fn command_status, command_check, command_check_site, command_metrics, command_events, command_dump,
+    command_wait;
 
 /* These are requests to the daemon, and no more. */
 command_fn command_activate, command_deactivate, command_grow, command_verify, command_copy,

@@ -1,6 +1,7 @@
 # SPDX-License-Identifier: GPL-2.0-or-later
 say_sources = files('say.c')
-watch_sources = files('check.c', 'events.c', 'external.c', 'members.c', 'metrics.c', 'progress.c', 'status_text.c', 'table.c')
+watch_sources = files('check.c', 'events.c', 'external.c', 'members.c', 'metrics.c', 'progress.c', 'setting_text.c', 'site.c',
+  'status_text.c', 'table.c')
 metadata_sources = files('disk.c', 'disk_faults.c', 'metadata.c', 'probe.c')
 command_sources = files('connection.c', 'create.c', 'destroy.c', 'examination.c', 'examine.c', 'identify.c', 'inactive.c', 'keep.c', 'legs.c', 'mirrorlogctl.c',
   'name.c', 'rename.c',

@@ -8,10 +8,10 @@
 #include <string.h>
 #include <unistd.h>
 
-#include "common/duration.h"
 #include "common/rate.h"
 #include "daemon/ctl/commands.h"
 #include "daemon/ctl/name.h"
+#include "daemon/ctl/setting_text.h"
 #include "daemon/ctl/watch.h"
 
 static const char help_before_settings[] =
@@ -76,6 +76,8 @@ static const char help_after_settings[] =
     "Monitoring:\n"
     "  status [NAME] [--json]              show the state, any problem, and the next command\n"
     "  check [NAME]                        one line and an exit status for monitoring\n"
+    "  check-site                          exit status 0 if this node's site should win a tie;\n"
+    "                                      for the heuristics of corosync-qdevice\n"
     "  wait NAME [--timeout SECONDS]       return when the mirror is in sync; exit status 5\n"
     "                                      after the timeout\n"
     "  events                              print the state, then each change, as JSON lines\n"
@@ -164,13 +166,6 @@ static enum exit_status timeout_take(const char *text, struct arguments *argumen
 	return STATUS_GOOD;
 }
 
-#define TIME_RULE "must be a time from 1s to 366d, as in 90s, 10m, 2h or 25d"
-
-static bool time_parse(const char *text, uint64_t *ret_seconds)
-{
-	return duration_parse(text, ret_seconds) && *ret_seconds > 0 && *ret_seconds <= SETTING_TIME_MAX_S;
-}
-
 static enum exit_status age_take(const char *text, struct arguments *arguments)
 {
 	uint64_t seconds;
@@ -178,26 +173,6 @@ static enum exit_status age_take(const char *text, struct arguments *arguments)
 	if (!time_parse(text, &seconds))
 		return complain_usage("--older-than %s: " TIME_RULE, text);
 	arguments->age_s = (int32_t)seconds;
-	return STATUS_GOOD;
-}
-
-static enum exit_status setting_take(unsigned number, const char *text, struct settings_change *change)
-{
-	const struct setting *setting = &setting_table[number];
-	uint64_t seconds;
-	int64_t value;
-
-	if (strcmp(text, "off") == 0)
-		settings_change_set(change, number, 0);
-	else if (setting->is_time && time_parse(text, &seconds))
-		settings_change_set(change, number, (uint32_t)seconds);
-	else if (setting->is_time)
-		return complain_usage("--%s %s: " TIME_RULE ", or off", setting->option, text);
-	else if (rate_parse(text, &value) && value > 0 && value <= setting->max)
-		settings_change_set(change, number, (uint32_t)value);
-	else
-		return complain_usage("--%s %s: must be 1 to %u, or off", setting->option, text,
-				      setting->max);
 	return STATUS_GOOD;
 }
 
@@ -291,6 +266,7 @@ static const struct command commands[] = {
     {"fail-kept", command_fail_kept, NAME_EXTERNAL, 0, 1, "[UUID]"},
     {"status", command_status, NAME_WATCHED, 0, 1, "[NAME] [--json]"},
     {"check", command_check, NAME_WATCHED, 0, 1, "[NAME]"},
+    {"check-site", command_check_site, NAME_NONE, 0, 0, ""},
     {"wait", command_wait, NAME_ACTIVE, 1, 1, "NAME [--timeout SECONDS]"},
     {"events", command_events, NAME_NONE, 0, 0, ""},
     {"metrics", command_metrics, NAME_NONE, 0, 0, ""},

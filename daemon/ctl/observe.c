@@ -2,6 +2,7 @@
 /* mirrorlogctl status, check, metrics, events, dump: what the daemon knows, for people and for programs. */
 #include <errno.h>
 #include <limits.h>
+#include <signal.h>
 #include <string.h>
 #include <time.h>
 #include <unistd.h>
@@ -10,9 +11,12 @@
 #include "daemon/ctl/connection.h"
 #include "daemon/ctl/external.h"
 #include "daemon/ctl/members.h"
+#include "daemon/ctl/site.h"
 #include "daemon/ctl/status_text.h"
 #include "daemon/ctl/watch.h"
 #include "daemon/port/system/recorder.h"
+
+#define SITE_PATIENCE_S 3
 
 static void json_print(FILE *out, struct json_object *status)
 {
@@ -86,6 +90,32 @@ enum exit_status command_check(const struct arguments *arguments)
 		printf("UNKNOWN: %s\n", answer.error);
 	json_object_put(answer.object);
 	return (enum exit_status)health;
+}
+
+static void on_site_timeout(int number)
+{
+	static const char LINE[] = "FAIL: mirrorlogd has not answered in time\n";
+
+	(void)number;
+	(void)!write(STDOUT_FILENO, LINE, sizeof(LINE) - 1);
+	_exit(STATUS_NO_DAEMON);
+}
+
+/* The quorum of the whole cluster waits for this answer. */
+enum exit_status command_check_site(const struct arguments *arguments)
+{
+	struct answer answer;
+
+	(void)signal(SIGALRM, on_site_timeout);
+	(void)alarm(SITE_PATIENCE_S);
+	answer = daemon_status(arguments->run_dir);
+	(void)alarm(0);
+	if (answer.status != STATUS_GOOD)
+		printf("FAIL: %s\n", answer.error);
+	else if (!site_print(stdout, answer.object))
+		answer.status = STATUS_FAILED;
+	json_object_put(answer.object);
+	return answer.status;
 }
 
 enum exit_status command_events(const struct arguments *arguments)

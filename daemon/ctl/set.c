@@ -1,12 +1,11 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 #include "daemon/ctl/set.h"
 
-#include <inttypes.h>
 #include <stdio.h>
 
-#include "common/duration.h"
 #include "daemon/ctl/connection.h"
 #include "daemon/ctl/members.h"
+#include "daemon/ctl/setting_text.h"
 #include "daemon/port/control/json_add.h"
 
 enum exit_status set_request(const struct arguments *arguments, const struct settings_change *change)
@@ -35,18 +34,38 @@ void set_count_spare(const struct arguments *arguments, const char *name, bool a
 	json_object_put(answer.object);
 }
 
+static bool has_site(struct json_object *mirror, const struct settings_change *change, unsigned leg)
+{
+	unsigned number = SETTING_LEG0_NODES + leg;
+
+	return change->given[number] ? change->values[number] != 0
+				     : array_count(member(mirror, setting_table[number].key)) > 0;
+}
+
+/* Without sites these settings would be accepted, and do nothing. */
+static enum exit_status check_sites(struct json_object *mirror, const struct settings_change *change)
+{
+	uint32_t tie = change->values[SETTING_TIE_LEG];
+	bool has_any = false;
+
+	for (unsigned leg = 0; leg < LEGS; leg++)
+		has_any |= has_site(mirror, change, leg);
+	if (tie != 0 && !has_site(mirror, change, tie - 1))
+		return complain(
+		    "--tie-leg %u: no node is at the site of that leg. Next: add --leg%u-nodes NODES",
+		    tie - 1, tie - 1);
+	if (change->values[SETTING_LOCAL_READS] != 0 && !has_any)
+		return complain(
+		    "--local-reads on: no leg has a site. Next: add --leg0-nodes NODES --leg1-nodes NODES");
+	return STATUS_GOOD;
+}
+
 static void print_as_text(struct json_object *mirror)
 {
-	for (const struct setting *setting = setting_table; setting < setting_table + SETTINGS_KNOWN;
-	     setting++) {
-		uint64_t value = member_number(mirror, setting->key);
-		char text[DURATION_TEXT_BYTES];
+	char text[SETTING_TEXT_BYTES];
 
-		if (value == 0 || setting->is_time)
-			printf("%s: %s\n", setting->option, value == 0 ? "off" : duration_text(value, text));
-		else
-			printf("%s: %" PRIu64 "\n", setting->option, value);
-	}
+	for (unsigned number = 0; number < SETTINGS_KNOWN; number++)
+		printf("%s: %s\n", setting_table[number].option, setting_text(number, mirror, text));
 }
 
 static void print_as_json(struct json_object *mirror)
@@ -56,7 +75,11 @@ static void print_as_json(struct json_object *mirror)
 	text_add(object, "name", member_text(mirror, "name"));
 	for (const struct setting *setting = setting_table; setting < setting_table + SETTINGS_KNOWN;
 	     setting++)
-		number_add(object, setting->key, member_number(mirror, setting->key));
+		if (setting->kind == SETTING_IS_TIME)
+			number_add(object, setting->key, member_number(mirror, setting->key));
+		else
+			json_object_object_add(object, setting->key,
+					       json_object_get(member(mirror, setting->key)));
 	puts(json_object_to_json_string_ext(object, JSON_C_TO_STRING_PLAIN));
 	json_object_put(object);
 }
@@ -69,6 +92,8 @@ enum exit_status command_set(const struct arguments *arguments)
 
 	for (unsigned number = 0; number < SETTINGS_KNOWN; number++)
 		changes |= arguments->settings.given[number];
+	if (status == STATUS_GOOD)
+		status = check_sites(mirror, &arguments->settings);
 	if (status == STATUS_GOOD && changes) {
 		json_object_put(mirror);
 		mirror = NULL;

@@ -8,6 +8,7 @@
 #include "daemon/ctl/members.h"
 #include "daemon/ctl/progress.h"
 #include "daemon/ctl/say.h"
+#include "daemon/ctl/setting_text.h"
 #include "daemon/ctl/table.h"
 #include "protocol/fields.h"
 #include "protocol/superblock.h"
@@ -264,7 +265,7 @@ static void crash_note(struct table *table, struct json_object *mirror)
 		table_note(table, "a crash of this node would resync %s", size_text(bytes, size));
 }
 
-/* This note and the next come last, because the resource agent takes the first one for the reason of a state. */
+/* This note and the next ones come last, because the resource agent takes the first one for the reason of a state. */
 static void format_note(struct table *table, struct json_object *mirror)
 {
 	uint64_t version = member_number(mirror, "format_version");
@@ -274,6 +275,29 @@ static void format_note(struct table *table, struct json_object *mirror)
 	else if (version > 1)
 		table_note(table, "format %" PRIu64 ", epoch %" PRIu64, version,
 			   member_number(mirror, "epoch"));
+}
+
+static void site_notes(struct table *table, struct json_object *mirror)
+{
+	char text[CELL_BYTES] = "", nodes[SETTING_TEXT_BYTES], site[2 * SETTING_TEXT_BYTES];
+
+	for (unsigned leg = 0; leg < LEGS; leg++) {
+		size_t count = array_count(member(mirror, setting_table[SETTING_LEG0_NODES + leg].key));
+		bool wins = member(mirror, "tie_leg") != NULL && member_number(mirror, "tie_leg") == leg;
+
+		if (count == 0)
+			continue;
+		(void)snprintf(site, sizeof(site), "%sleg %u with node%s %s%s", *text == '\0' ? "" : "; ",
+			       leg, count == 1 ? "" : "s",
+			       setting_text(SETTING_LEG0_NODES + leg, mirror, nodes),
+			       wins ? " (wins a tie)" : "");
+		text_append(text, site);
+	}
+	if (*text != '\0')
+		table_note(table, "sites: %s", text);
+	if (member_flag(mirror, "local_reads"))
+		table_note(table, "this node reads leg %" PRIu64 " (%s)", member_number(mirror, "read_leg"),
+			   member_text(mirror, "read_reason"));
 }
 
 static void wwid_note(struct table *table, struct json_object *mirror)
@@ -316,6 +340,7 @@ static void mirror_add(struct table *table, struct json_object *mirror, struct j
 	verify_note(table, mirror);
 	crash_note(table, mirror);
 	format_note(table, mirror);
+	site_notes(table, mirror);
 	wwid_note(table, mirror);
 }
 

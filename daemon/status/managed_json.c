@@ -44,6 +44,23 @@ static void leg_waits_add(struct json_object *object, const struct status_mirror
 		json_object_array_add(waits, json_object_new_uint64(mirror->legs[i].wait_ns / NS_PER_MS));
 }
 
+static struct json_object *setting_json(enum setting_kind kind, uint32_t value)
+{
+	struct json_object *nodes;
+
+	switch (kind) {
+	case SETTING_IS_TIME: return json_object_new_uint64(value);
+	case SETTING_IS_LEG: return value == 0 ? NULL : json_object_new_uint64(value - 1);
+	case SETTING_IS_SWITCH: return json_object_new_boolean(value != 0);
+	case SETTING_IS_NODES: break;
+	}
+	nodes = json_object_new_array();
+	for (node_id_t node = 1; node <= AREAS_MAX; node++)
+		if ((value >> (node - 1) & 1) != 0)
+			json_object_array_add(nodes, json_object_new_uint64(node));
+	return nodes;
+}
+
 static void upkeep_add(struct json_object *object, const struct upkeep *upkeep)
 {
 	struct json_object *verify = json_object_new_object();
@@ -58,7 +75,9 @@ static void upkeep_add(struct json_object *object, const struct upkeep *upkeep)
 	number_add(verify, "complete_s", upkeep->verify.complete_s);
 	json_object_object_add(object, "last_verify", verify);
 	for (unsigned number = 0; number < SETTINGS_KNOWN; number++)
-		number_add(object, setting_table[number].key, upkeep->settings.values[number]);
+		json_object_object_add(object, setting_table[number].key,
+				       setting_json(setting_table[number].kind,
+						    upkeep->settings.values[number]));
 	number_add(object, "expected_spares", upkeep->settings.spares);
 	number_add(object, "re_add_delay_s", upkeep_re_add_delay_s(upkeep));
 	flag_add(object, "failed_by_error", upkeep->failed_by_error);
@@ -99,6 +118,9 @@ static struct json_object *mirror_json(const struct status_mirror *mirror)
 	flag_add(object, "io_errors", mirror->io_errors);
 	number_add(object, "stranded_s", mirror->stranded_ns / CORE_NS_PER_S);
 	leg_waits_add(object, mirror);
+	text_add(object, "site", site_state_name(mirror->site));
+	number_add(object, "read_leg", mirror->read_leg);
+	text_add(object, "read_reason", read_reason_name(mirror->read_reason));
 	number_add(object, "generation", mirror->generation);
 	number_add(object, "format_version",
 		   mirror->generation == 0 ? 0 : generation_version(mirror->generation));

@@ -169,7 +169,7 @@ void table_line_reader(const struct table_plan *plan, const struct device_number
 		       struct device_number logged, struct table_line *ret_line)
 {
 	if (plan->legs[1 - plan->source].state == LEG_GOOD)
-		core_mirror(plan, legs[plan->source], logged, ret_line);
+		core_mirror(plan, legs[table_plan_read_leg(plan)], logged, ret_line);
 	else
 		table_line_linear(legs[plan->source], 0, plan->size_bytes / SECTOR_BYTES, ret_line);
 }

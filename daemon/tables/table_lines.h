@@ -6,7 +6,7 @@
  *                         without a delay. Without the write shortcut, writes go to NAME:logged too
  *   NAME:route            linear segments, which lead to NAME:direct or to NAME:logged
  *   NAME:direct           a mirror of both legs that needs no daemon; once it is withdrawn, linear to NAME:logged
- *   NAME:read             with two good legs, a mirror of the source's leg and NAME:logged that needs no daemon;
+ *   NAME:read             with two good legs, a mirror of the leg that is read and NAME:logged that needs no daemon;
  *                         otherwise linear to the source's leg
  *   NAME:logged           the mirror of both legs with the daemon's log; the source is listed first
  *   NAME-leg0, NAME-leg1  a leg: what it is, its table says

@@ -326,7 +326,7 @@ struct kernel_device {
 	uint64_t in_sync_hint;
 	uint64_t region_count;
 	bool in_sync;			/* ms->in_sync */
-	unsigned legs[KERNEL_LEGS_MAX]; /* devices of the live table's legs, if it has them */
+	unsigned legs[KERNEL_LEGS_MAX]; /* devices of the live table's legs; of a route, where it reads */
 	struct kernel_linear linear;	/* the live table, if it is no mirror's */
 	bool is_route;
 	char leg_status[KERNEL_LEGS_MAX + 1]; /* A D S F R of the live table */

@@ -764,6 +764,7 @@ int kernel_device_info(const struct kernel *kernel, unsigned number, struct kern
 	ret_device->has_inactive |= device->route.has_inactive;
 	ret_device->live |= device->route.has_live;
 	ret_device->is_route = device->route.has_live;
+	ret_device->legs[0] = device->route.live.reads;
 	for (unsigned i = 0; i < 2 && device->route.has_live && device->route.live.retries; i++)
 		ret_device->leg_status[i] = device->route.failed[i] ? 'R' : 'A';
 	ret_device->bios = device->bios_mapped + device->bios_kept;

@@ -99,6 +99,7 @@ static void copy_borrowed(struct seen_event *seen)
 	case EVENT_NODE_DEAD:
 	case EVENT_DISTRUST:
 	case EVENT_FENCE_HELD:
+	case EVENT_STOPPING:
 	case EVENT_EXIT:
 	case EVENT_IDLE_CHECKED:
 	case EVENT_TIMER: break;

@@ -37,6 +37,7 @@ foreach name : [
     'resync',
     'scrub',
     'shortcut',
+    'sites',
     'slot_recovery',
     'superblock',
     'unreadable',

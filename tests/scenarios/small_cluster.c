@@ -100,7 +100,7 @@ struct small_cluster {
 	const char *wwids[LEGS], *paths[LEGS];
 	bool copies_wait, writes_wait, flushes_wait, tables_wait, searches_wait, reads_wait[LEGS];
 	bool helper_is_stuck, restack_is_stuck;
-	bool statuses_hang;
+	bool statuses_hang, group_stalls;
 	uint64_t stuck_token;	   /* of its plan */
 	node_id_t heartbeats_wait; /* the reads of that node */
 	node_id_t headers_wait, labels_wait, node_superblock_waits, node_writes_wait; /* of that node */
@@ -628,7 +628,7 @@ static void do_tables(struct small_cluster *cluster, node_id_t id, const struct 
 	}
 	if (build) {
 		devices->luid = cluster->next_luid += 0x40;
-		devices->source = effect->tables->source;
+		devices->source = table_plan_read_leg(effect->tables);
 		devices->is_new = true;
 		shortcut_of(cluster, id)->route.count = 0;
 		memset(devices->reader_health, 0, LEGS);
@@ -699,7 +699,8 @@ static void do_send(struct small_cluster *cluster, node_id_t sender, const struc
 	for (node_id_t node = 1; node <= cluster->shape.nodes; node++) {
 		struct event *event;
 
-		if (!are_together(cluster, sender, node) || core_of(cluster, node) == NULL)
+		if (!are_together(cluster, sender, node) || core_of(cluster, node) == NULL ||
+		    cluster->group_stalls)
 			continue;
 		event = event_add(cluster, node, EVENT_DELIVER, effect->send.size);
 		event->deliver.node = sender;
@@ -1183,6 +1184,17 @@ void node_kill_daemon(struct small_cluster *cluster, node_id_t node)
 void clock_is_ahead(struct small_cluster *cluster, node_id_t node, int64_t seconds)
 {
 	node_of(cluster, node)->clock_s = seconds;
+}
+
+void node_is_told_to_stop(struct small_cluster *cluster, node_id_t node)
+{
+	(void)event_add(cluster, node, EVENT_STOPPING, 0);
+	run(cluster);
+}
+
+void group_stalls(struct small_cluster *cluster)
+{
+	cluster->group_stalls = true;
 }
 
 void node_hangs(struct small_cluster *cluster, node_id_t node)

@@ -48,8 +48,10 @@ void node_start(struct small_cluster *cluster, node_id_t node,
 void node_is_replaced(struct small_cluster *cluster,
 		      node_id_t node); /* by another machine, whose daemon starts */
 void node_kill_daemon(struct small_cluster *cluster, node_id_t node);
-void node_stop_daemon(struct small_cluster *cluster, node_id_t node); /* in order, as by SIGTERM */
-void node_hangs(struct small_cluster *cluster, node_id_t node);	      /* its daemon does nothing any more */
+void node_stop_daemon(struct small_cluster *cluster, node_id_t node);	  /* in order, as by SIGTERM */
+void node_is_told_to_stop(struct small_cluster *cluster, node_id_t node); /* and has not exited yet */
+void group_stalls(struct small_cluster *cluster);			  /* no frame is delivered any more */
+void node_hangs(struct small_cluster *cluster, node_id_t node); /* its daemon does nothing any more */
 void clock_is_ahead(struct small_cluster *cluster, node_id_t node, int64_t seconds);
 void node_is_dead(struct small_cluster *cluster, node_id_t node);  /* fencing says so to all others */
 void members_are(struct small_cluster *cluster, unsigned members); /* bit N: node N + 1 */

@@ -513,6 +513,8 @@ void check_look(struct sim *sim)
 		availability_look(sim, i);
 	}
 	advice_look(sim);
+	if (sim->options.sites)
+		sites_look(sim);
 	if (sim->settling && sim->lasting.stage != LASTING_NOW)
 		check_well(sim);
 }

@@ -31,6 +31,7 @@ static const char usage[] =
     "  --one-leg      mirrors are created with a missing leg\n"
     "  --no-loop      the nodes have no loop driver, so mirrors have no cache anchor\n"
     "  --reserve      mirrors are created on half of their disks, and grow in steps\n"
+    "  --sites        the legs get sites, and the nodes read locally\n"
     "  --hold         the faults that are in force at the end last for 90 s more, without administrators\n"
     "  --shrink       look for a short run that breaks what this seed breaks\n"
     "  --fail-fast    end with the first seed that fails\n"
@@ -51,6 +52,9 @@ static int run_one(const struct sim_options *options)
 		printf("seed %" PRIu64 ": guarantee %d broken at %.6f s, event %" PRIu64 ": %s\n",
 		       options->seed, sim->failure_guarantee, (double)sim->now_ns / 1e9, sim->steps,
 		       sim->failure_text);
+	if (options->sites)
+		printf("%" PRIu64 " local reads, %" PRIu64 " of them under an exception\n", sim->local_reads,
+		       sim->excused_local_reads);
 	free(sim);
 	return good ? 0 : 1;
 }
@@ -166,16 +170,25 @@ static int usage_error(void)
 
 int main(int argc, char **argv)
 {
-	static const struct option longs[] =
-	    {{"seed", required_argument, NULL, 's'},	{"seeds", required_argument, NULL, 's'},
-	     {"nodes", required_argument, NULL, 'n'},	{"steps", required_argument, NULL, 'k'},
-	     {"faults", required_argument, NULL, 'f'},	{"trace", no_argument, NULL, 't'},
-	     {"jobs", required_argument, NULL, 'j'},	{"shrink", no_argument, NULL, 'x'},
-	     {"small", no_argument, NULL, '1'},		{"script", required_argument, NULL, 'p'},
-	     {"lasting", required_argument, NULL, 'l'}, {"fail-fast", no_argument, NULL, 'q'},
-	     {"help", no_argument, NULL, 'h'},		{"one-leg", no_argument, NULL, 'o'},
-	     {"no-loop", no_argument, NULL, 'L'},	{"reserve", no_argument, NULL, 'R'},
-	     {"hold", no_argument, NULL, 'H'},		{NULL, 0, NULL, 0}};
+	static const struct option longs[] = {{"seed", required_argument, NULL, 's'},
+					      {"seeds", required_argument, NULL, 's'},
+					      {"nodes", required_argument, NULL, 'n'},
+					      {"steps", required_argument, NULL, 'k'},
+					      {"faults", required_argument, NULL, 'f'},
+					      {"trace", no_argument, NULL, 't'},
+					      {"jobs", required_argument, NULL, 'j'},
+					      {"shrink", no_argument, NULL, 'x'},
+					      {"small", no_argument, NULL, '1'},
+					      {"script", required_argument, NULL, 'p'},
+					      {"lasting", required_argument, NULL, 'l'},
+					      {"fail-fast", no_argument, NULL, 'q'},
+					      {"help", no_argument, NULL, 'h'},
+					      {"one-leg", no_argument, NULL, 'o'},
+					      {"no-loop", no_argument, NULL, 'L'},
+					      {"reserve", no_argument, NULL, 'R'},
+					      {"hold", no_argument, NULL, 'H'},
+					      {"sites", no_argument, NULL, 'S'},
+					      {NULL, 0, NULL, 0}};
 	struct sim_options options = {.nodes_min = 1, .nodes_max = 5, .steps = 20000};
 	struct seeds many = {.first = 1, .last = 1, .jobs = 1, .run = run_quietly, .context = &options};
 	uint64_t low = 0, high = 0;
@@ -208,6 +221,7 @@ int main(int argc, char **argv)
 		case 'o': options.one_leg = true; break;
 		case 'L': options.no_loop = true; break;
 		case 'R': options.reserve = true; break;
+		case 'S': options.sites = true; break;
 		case 'H': options.hold = true; break;
 		case 'p': script = optarg; break;
 		case 'l':

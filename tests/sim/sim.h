@@ -208,6 +208,7 @@ struct expected {
 	uint64_t written_ns;   /* ... and when that was done */
 	bool discarded;	       /* anything may be read (hazard B15) */
 	bool forfeit;	       /* copied from a wrong disk before its detection: stays `discarded` */
+	uint64_t ended_ns;     /* when the last write ended, in any way */
 	bool misread;	       /* a read in progress was served by a wrong disk, or found a lost block */
 	bool locked;	       /* a user writes */
 	unsigned readers;
@@ -255,8 +256,9 @@ struct user_bio {
 	uint64_t earliest_ns;	      /* from when the status may count it */
 	uint64_t begun_ns, waited_ns; /* while nothing excuses it */
 	uint64_t served_ns;	      /* of its device when it began */
-	uint64_t stalled_ns;	      /* while guarantee 9 applies */
-	unsigned blockers;	      /* the most nodes that were stuck at once while it stalled */
+	bool is_excused_local; /* a local read has met legs that differ, under an exception of guarantee 4 */
+	uint64_t stalled_ns;   /* while guarantee 9 applies */
+	unsigned blockers;     /* the most nodes that were stuck at once while it stalled */
 };
 
 /* healer.c */
@@ -289,8 +291,9 @@ struct tool {
 /* The devices of one mirror on one node, and the helper that changes them. */
 struct sim_device {
 	int number, reader, logged, route, direct, legs[LEGS]; /* devices of the kernel model, -1: none */
-	uint64_t old_daemon;	 /* whose helpers build the single device of release 0.2; 0: none */
-	uint64_t built_by;	 /* the last daemon to see a table helper of its own end */
+	uint64_t old_daemon; /* whose helpers build the single device of release 0.2; 0: none */
+	uint64_t local_by; /* the daemon whose helper has last loaded a table for local reads; 0: none has */
+	uint64_t built_by; /* the last daemon to see a table helper of its own end */
 	uint64_t false_drain_ns; /* that daemon has no top device to reload, but its core believes so */
 	uint64_t suspend_ns;	 /* when it was last seen suspended, or on the way there */
 	uint64_t leg_suspended_ns[LEGS]; /* since when that leg device has been suspended; 0: it runs */
@@ -505,6 +508,7 @@ struct sim_options {
 	bool one_leg;		     /* mirrors are created with a missing leg */
 	bool no_loop;		     /* the nodes have no loop driver, so mirrors have no cache anchor */
 	bool reserve;		     /* mirrors are created on half of their disks */
+	bool sites;		     /* the legs get sites, and the nodes read locally */
 	bool hold;		     /* the faults that are in force at the end last for a while */
 	uint64_t limit;		     /* give up after so many events, 0: never */
 	const struct script *script; /* NULL: a random run */
@@ -549,6 +553,7 @@ struct sim {
 	int failure_guarantee;
 	uint64_t trace_hash;
 	uint64_t writes, routed_writes; /* of users, that have succeeded */
+	uint64_t local_reads, excused_local_reads;
 };
 
 /* sim.c */
@@ -677,6 +682,12 @@ void healer_start(struct sim *sim, unsigned node, const struct effect *effect);
 void healer_stop(struct sim *sim, unsigned node, uint64_t token);
 void healer_event(struct sim *sim, const struct sim_event *event);
 void healer_tool_ended(struct sim *sim, unsigned node, unsigned mirror, uint64_t serial, int error);
+
+/* sites.c */
+bool sites_configure(struct sim *sim, unsigned node, unsigned mirror, const struct status_mirror *known);
+void sites_look(struct sim *sim);
+void sites_read_lands(struct sim *sim, unsigned node, const struct sim_disk *disk, unsigned watched,
+		      unsigned block);
 
 /* tool.c */
 /* Returns false if another one runs for that mirror on the node. */

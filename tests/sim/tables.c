@@ -259,11 +259,14 @@ static enum result load_reader(const struct work *work, unsigned layer)
 	const struct table_plan *plan = work->plan;
 	unsigned source = (unsigned)work->device->legs[plan->source];
 	bool retries = plan->legs[1 - plan->source].state == LEG_GOOD;
-	const struct kernel_route route = {.reads = source,
+	unsigned first = (unsigned)work->device->legs[table_plan_read_leg(plan)];
+	const struct kernel_route route = {.reads = retries ? first : source,
 					   .writes = retries ? (unsigned)work->device->logged : source,
 					   .flushes = source,
 					   .retries = retries};
 
+	if (changes(work, layer) && plan->preferred != 0)
+		work->device->local_by = work->helper->daemon;
 	return load(work, layer, &(struct kernel_table){.route = &route});
 }
 
@@ -494,6 +497,8 @@ void tables_plan(struct sim *sim, unsigned number, const struct effect *effect)
 		  plan->suspended ? " suspended" : "", plan->source, leg_state_name(plan->legs[0].state),
 		  plan->legs[0].suspended ? " suspended" : "", leg_state_name(plan->legs[1].state),
 		  plan->legs[1].suspended ? " suspended" : "");
+	if (plan->preferred != 0)
+		sim_trace(sim, number, "%s reads leg %u", plan->name, table_plan_read_leg(plan));
 	story_tables(sim, number, plan);
 	/* In some runs the next daemon has to convert the mirror. */
 	if (sim->options.seed % 4 == 1 && !sim->options.script && node->devices[mirror].legs[0] < 0 &&

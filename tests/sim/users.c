@@ -121,11 +121,15 @@ void users_event(struct sim *sim, unsigned number)
 
 /* --- results --- */
 
-static void bio_unlock(struct expected *expected, const struct user_bio *bio)
+static void bio_unlock(struct sim *sim, const struct user_bio *bio)
 {
+	struct expected *expected = bio_expected(sim, bio);
+
 	expected->readers -= bio->type == KERNEL_READ;
-	if (changes(bio->type))
-		expected->locked = false;
+	if (!changes(bio->type))
+		return;
+	expected->locked = false;
+	expected->ended_ns = sim->now_ns;
 }
 
 static void written(struct sim *sim, unsigned node, const struct user_bio *bio)
@@ -185,12 +189,14 @@ static void was_read(struct sim *sim, unsigned node, const struct user_bio *bio,
 {
 	struct expected *expected = bio_expected(sim, bio);
 	const struct sim_disk *disk = truth_disk(sim, bio->mirror, truth_label(sim, bio->mirror)->source);
-	bool from_source = disk && !is_stray(&sim->nodes[node], out) &&
+	bool from_source = disk && !bio->is_excused_local && !is_stray(&sim->nodes[node], out) &&
 			   !is_draining_source(sim, node, bio->mirror, disk);
 	uint32_t source = from_source ? disk->number : 0;
 	uint64_t value = out->bio.tag, oldest = expected->acknowledged;
 
-	if (expected->discarded || expected->misread)
+	/* The kernel may have written to the source alone (hazard K2). */
+	if (expected->discarded || expected->misread ||
+	    (bio->is_excused_local && check_reconnect_is_open(sim, bio->mirror)))
 		return;
 	if (source && source == expected->seen_on && expected->seen > oldest)
 		oldest = expected->seen;
@@ -258,7 +264,7 @@ void users_bio_done(struct sim *sim, unsigned number, const struct kernel_output
 	story(sim, number, "the %s%s", ended.type == KERNEL_READ ? "read" : "write",
 	      out->bio.error ? " fails" : " is done");
 	if (ended.type != KERNEL_FLUSH)
-		bio_unlock(bio_expected(sim, &ended), &ended);
+		bio_unlock(sim, &ended);
 	monitoring_bio_done(sim, node, &ended, out);
 	lasting_bio_done(sim, number, &ended, out->bio.error);
 	if (out->bio.error) {
@@ -286,7 +292,7 @@ void users_node_dies(struct sim *sim, unsigned number)
 		struct user_bio *bio = &sim->nodes[number].bios[i];
 
 		if (bio->id && bio->type != KERNEL_FLUSH)
-			bio_unlock(bio_expected(sim, bio), bio);
+			bio_unlock(sim, bio);
 		bio->id = 0;
 	}
 }

@@ -8,6 +8,7 @@
 
 #include <json-c/json.h>
 
+#include "daemon/ctl/site.h"
 #include "daemon/ctl/status_text.h"
 #include "daemon/ctl/watch.h"
 
@@ -373,6 +374,51 @@ static void events_go_on_with_the_next_daemon(void **state)
 	json_object_put(events.seen);
 }
 
+/* --- sites --- */
+
+static void sites_follow_the_reason(void **state)
+{
+	struct json_object *status = parse(
+	    "{" NODE
+	    ", 'mirrors': [{'name': 'data', 'state': 'degraded', 'reason': 'leg-out', 'text': 'why', "
+	    "'leg0_nodes': [1, 3], 'leg1_nodes': [2], 'tie_leg': 1, 'local_reads': true, 'read_leg': 0, "
+	    "'read_reason': 'leg-change', " LEGS_GOOD "}]}");
+	FILE *out = print_begin();
+
+	(void)state;
+	status_text_print(out, status, NOON);
+	assert_non_null(strstr(print_end(out),
+			       "  leg-out: why\n"
+			       "  sites: leg 0 with nodes 1,3; leg 1 with node 2 (wins a tie)\n"
+			       "  this node reads leg 0 (leg-change)\n"));
+	json_object_put(status);
+}
+
+static void assert_site(const char *first, const char *second, const char *expected)
+{
+	struct json_object *status;
+	FILE *out = print_begin();
+	char json[256];
+
+	(void)snprintf(json, sizeof(json),
+		       "{'mirrors': [{'name': 'a', 'site': '%s'}, {'name': 'b', 'site': '%s'}]}", first,
+		       second);
+	status = parse(json);
+	assert_int_equal(site_print(out, status), expected[0] == 'P');
+	assert_string_equal(print_end(out), expected);
+	json_object_put(status);
+}
+
+static void data_outweighs_the_tie_in_check_site(void **state)
+{
+	(void)state;
+	assert_site("only-copy", "lacks-data", "FAIL: this site has no working leg in sync of b\n");
+	assert_site("loses-tie", "only-copy", "PASS: only this site has all data of b\n");
+	assert_site("in-sync", "loses-tie", "FAIL: another site wins a tie for b\n");
+	assert_site("none", "in-sync", "PASS: this site has all data of b\n");
+	assert_site("none", "none", "FAIL: no active mirror has a leg at the site of this node\n");
+}
+
 int main(void)
 {
 	const struct CMUnitTest tests[] = {
@@ -392,6 +438,8 @@ int main(void)
 	    cmocka_unit_test(metrics_without_a_daemon),
 	    cmocka_unit_test(events_begin_with_the_state),
 	    cmocka_unit_test(events_go_on_with_the_next_daemon),
+	    cmocka_unit_test(sites_follow_the_reason),
+	    cmocka_unit_test(data_outweighs_the_tie_in_check_site),
 	};
 
 	(void)setenv("TZ", "UTC", 1);

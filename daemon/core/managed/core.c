@@ -33,6 +33,7 @@ struct core *core_new(const struct core_config *config)
 	own->frame_bytes = DEFAULT(config->frame_bytes, 64 * 1024);
 	own->round_blocks = DEFAULT(config->round_blocks, 64);
 	own->waiting_max = DEFAULT(config->waiting_max, 4096);
+	own->calm_ns = DEFAULT(config->calm_ns, 10 * CORE_NS_PER_S);
 	own->hang_timeout_ns = DEFAULT(config->hang_timeout_ns, 30 * CORE_NS_PER_S);
 	own->fence_timeout_ns = DEFAULT(config->fence_timeout_ns, 60 * CORE_NS_PER_S);
 	core->host.random = config->seed;
@@ -338,6 +339,7 @@ static bool handle(struct core *core, const struct event *event)
 	case EVENT_TIMER: due_advance(core); return false;
 	case EVENT_STANDING: on_standing(core, event); break;
 	case EVENT_DISTRUST: on_distrust(core); break;
+	case EVENT_STOPPING: core->host.is_stopping = true; break;
 	case EVENT_VIEW: on_view(core, event); break;
 	case EVENT_DELIVER:
 		if (on_deliver(core, event))
@@ -413,6 +415,8 @@ bool core_hand_over_is_pending(const struct core *core)
 		const struct context *context = mirror_context(mirror);
 
 		if (context_is_active(context) && disks_all_work(context) && !mirror_can_hand_over(mirror))
+			return true;
+		if (devices_preferred(mirror_devices(mirror)) != 0)
 			return true;
 	}
 	return false;

@@ -26,6 +26,7 @@ struct core_config {
 	uint32_t round_blocks;	   /* most blocks of an area that are written at a time */
 	uint64_t hang_timeout_ns;  /* until the queued I/O of a disk is failed; UINT64_MAX: never */
 	uint64_t fence_timeout_ns; /* until a node that blocks the others is fenced; UINT64_MAX: never */
+	uint64_t calm_ns;	   /* without any trouble, until a node reads locally */
 	uint32_t waiting_max;	   /* requests of the kernel that may wait, for each mirror */
 };
 
@@ -67,7 +68,7 @@ typedef void hand_over_fn(void *context, const struct uuid *mirror, struct hando
  */
 void core_hand_over(const struct core *core, hand_over_fn *each, void *context);
 
-/* True while a flush, a metadata write or a table change keeps a healthy mirror from being handed over. */
+/* True while a flush, a metadata write or a table change keeps a healthy mirror from being handed over, or reads are local. */
 bool core_hand_over_is_pending(const struct core *core);
 
 /* True if the disks of all mirrors record the last EVENT_DISTRUST. Until then the next daemon must get that event too. */

@@ -32,6 +32,7 @@ struct host {
 	uint64_t random;
 	struct effect_list effects;
 
+	bool is_stopping;    /* EVENT_STOPPING has come */
 	bool knows_standing; /* EVENT_STANDING has come; the group may be joined before */
 
 	struct replica replica;

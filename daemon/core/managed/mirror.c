@@ -12,6 +12,7 @@
 #include "daemon/core/managed/deactivate.h"
 #include "daemon/core/managed/legs/conversion.h"
 #include "daemon/core/managed/legs/request.h"
+#include "daemon/core/managed/legs/sites.h"
 #include "daemon/core/managed/lifecycle.h"
 #include "daemon/core/managed/metadata/fitting.h"
 #include "daemon/core/managed/metadata/nodes.h"
@@ -84,6 +85,10 @@ static void create_modules(struct mirror *mirror, bool devices_exist)
 	participant_init(&mirror->participant, context, &mirror->devices, &mirror->copier, &mirror->recovery,
 			 &mirror->ballot, &mirror->rebuild_work);
 	rebuild_check_init(&mirror->rebuild_check, context);
+	mirror->local_reads = (struct local_reads){.context = context,
+						   .devices = &mirror->devices,
+						   .check = &mirror->rebuild_check,
+						   .read_repair = &mirror->copier.read_repair};
 	grow_init(&mirror->grow, context, &mirror->devices, &mirror->copier);
 	survivor_init(&mirror->survivor, context);
 	ballot_init(&mirror->ballot, context);
@@ -305,6 +310,19 @@ static bool step_lifecycle(struct mirror *mirror)
 				      : deactivate_advance(mirror);
 }
 
+/* All mirrors should keep the legs of one site. */
+static uint32_t nodes_without_other_data(const struct mirror *mirror)
+{
+	const struct mirror *other;
+	uint32_t nodes = 0;
+
+	if (!change_failure_is_pending(&mirror->context))
+		return 0;
+	MIRROR_FOREACH (other, mirror->list)
+		nodes |= other == mirror ? 0 : sites_nodes_without_data(&other->context);
+	return nodes;
+}
+
 /* The superblock is brought up to date, and its disks are opened, before this node acknowledges or leads under it. */
 static bool step_legs(struct mirror *mirror)
 {
@@ -324,7 +342,8 @@ static bool step_legs(struct mirror *mirror)
 	blocker_advance(&mirror->blocker, mirror_requests(mirror).blocked_by);
 	return follow_advance(&mirror->follow) || search_advance(context) ||
 	       error_reload_advance(&mirror->error_reload, mirror_requests(mirror).count > 0) ||
-	       participant_advance(&mirror->participant) || survivor_advance(&mirror->survivor) ||
+	       participant_advance(&mirror->participant) ||
+	       survivor_advance(&mirror->survivor, nodes_without_other_data(mirror)) ||
 	       leg_leader_advance(&mirror->leader);
 }
 
@@ -372,9 +391,9 @@ static bool step(struct mirror *mirror)
 
 	if (requests_advance(mirror) || upkeep_advance(&mirror->upkeep) ||
 	    reservation_advance(&mirror->reservation) || step_lifecycle(mirror) || step_legs(mirror) ||
-	    grow_advance(&mirror->grow) || devices_advance(&mirror->devices) ||
-	    linger_advance(&mirror->linger) || copier_advance(&mirror->copier) ||
-	    slot_recovery_advance(&mirror->recovery))
+	    grow_advance(&mirror->grow) || local_reads_advance(&mirror->local_reads) ||
+	    devices_advance(&mirror->devices) || linger_advance(&mirror->linger) ||
+	    copier_advance(&mirror->copier) || slot_recovery_advance(&mirror->recovery))
 		return true;
 	if (context->superblock.generation == 0)
 		return false;
@@ -655,6 +674,11 @@ const struct devices *mirror_devices(const struct mirror *mirror)
 uint64_t mirror_routed_regions(const struct mirror *mirror)
 {
 	return shortcut_regions(&mirror->shortcut);
+}
+
+enum read_reason mirror_read_reason(const struct mirror *mirror)
+{
+	return local_reads_reason(&mirror->local_reads);
 }
 
 const struct io_health *mirror_io_health(const struct mirror *mirror)

@@ -10,6 +10,7 @@
 
 #include "daemon/core/managed/dm/io_health.h"
 #include "daemon/core/managed/resync/copier.h"
+#include "daemon/core/managed/status.h"
 
 struct mirror;
 LIST_HEAD(mirror_list, mirror);
@@ -77,6 +78,7 @@ void mirror_wake_now(struct mirror *mirror);
 const struct context *mirror_context(const struct mirror *mirror);
 const struct devices *mirror_devices(const struct mirror *mirror);
 uint64_t mirror_routed_regions(const struct mirror *mirror);
+enum read_reason mirror_read_reason(const struct mirror *mirror);
 const struct io_health *mirror_io_health(const struct mirror *mirror);
 const struct copier *mirror_copier(const struct mirror *mirror);
 

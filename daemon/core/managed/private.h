@@ -16,6 +16,7 @@
 #include "daemon/core/managed/legs/hang.h"
 #include "daemon/core/managed/legs/isolation.h"
 #include "daemon/core/managed/legs/leader.h"
+#include "daemon/core/managed/legs/local_reads.h"
 #include "daemon/core/managed/legs/participant.h"
 #include "daemon/core/managed/legs/reservation.h"
 #include "daemon/core/managed/legs/survivor.h"
@@ -104,6 +105,7 @@ struct mirror {
 	struct participant participant;
 	struct rebuild_work rebuild_work;
 	struct rebuild_check rebuild_check;
+	struct local_reads local_reads;
 	struct grow grow;
 	struct ballot ballot;
 	struct leader leader;

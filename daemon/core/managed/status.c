@@ -7,6 +7,7 @@
 
 #include "daemon/core/managed/diagnosis.h"
 #include "daemon/core/managed/internal.h"
+#include "daemon/core/managed/legs/sites.h"
 #include "daemon/core/managed/metadata/degraded.h"
 #include "daemon/core/managed/metadata/disks.h"
 #include "daemon/core/managed/metadata/nodes.h"
@@ -121,6 +122,18 @@ static void fill_legs(const struct mirror *mirror, struct status_mirror *status)
 	}
 }
 
+static void fill_site(const struct mirror *mirror, struct status_mirror *status)
+{
+	const struct context *context = mirror_context(mirror);
+	leg_set_t preferred = devices_preferred(mirror_devices(mirror)), hung = 0;
+
+	for (unsigned leg = 0; leg < LEGS; leg++)
+		hung |= status->legs[leg].fault == LEG_FAULT_HUNG ? leg_bit(leg) : 0;
+	status->site = sites_state(context, hung);
+	status->read_leg = preferred != 0 ? leg_set_first(preferred) : context->superblock.source;
+	status->read_reason = preferred != 0 ? READ_LOCAL : mirror_read_reason(mirror);
+}
+
 static enum mirror_state state_of(const struct mirror *mirror, const struct status_mirror *status)
 {
 	const struct context *context = mirror_context(mirror);
@@ -169,6 +182,7 @@ static void fill_mirror(const struct mirror *mirror, uint64_t now_ns, struct sta
 	spares_describe(mirror_upkeep(mirror)->spares, &status->spares);
 	count_regions(mirror, status);
 	fill_io(mirror, now_ns, status);
+	fill_site(mirror, status);
 	diagnose_mirror(mirror, now_ns, status);
 	status->state = state_of(mirror, status);
 }
@@ -286,4 +300,14 @@ const char *leg_fault_name(enum leg_fault fault)
 	};
 
 	return NAMES[fault];
+}
+
+const char *site_state_name(enum site_state state)
+{
+	static const char *const NAMES[] = {
+	    [SITE_NONE] = "none",	    [SITE_LACKS_DATA] = "lacks-data", [SITE_ONLY_COPY] = "only-copy",
+	    [SITE_LOSES_TIE] = "loses-tie", [SITE_IN_SYNC] = "in-sync",
+	};
+
+	return NAMES[state];
 }

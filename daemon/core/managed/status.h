@@ -58,6 +58,27 @@ enum leg_fault {
 	LEG_FAULT_REJECTED, /* its disk has failed the heartbeat check */
 };
 
+/* What this node's site could do alone. The words (site_state_name()) never change. */
+enum site_state {
+	SITE_NONE,	 /* no leg is local to this node */
+	SITE_LACKS_DATA, /* it could not serve the mirror */
+	SITE_ONLY_COPY,	 /* it could, and no other site could */
+	SITE_LOSES_TIE,	 /* it could, but so could the site that is to win a tie */
+	SITE_IN_SYNC,
+};
+
+/* Why this node reads from the leg that it does. The words (read_reason_name()) never change. */
+enum read_reason {
+	READ_SOURCE, /* local reads are off, the source is local, or no leg is */
+	READ_LOCAL,
+	/* From the source, because of this or for a while after it. */
+	READ_INACTIVE,
+	READ_MEMBERSHIP,
+	READ_LEGS,
+	READ_ERROR,
+	READ_RESYNC,
+};
+
 struct status_leg {
 	char path[128];	       /* of the disk that is or was there; empty: not known, or the device is gone */
 	char wwid[WWID_BYTES]; /* empty: not known, or the disk has none */
@@ -101,6 +122,9 @@ struct status_mirror {
 	uint64_t stranded_ns;	   /* for how long I/O has been suspended here while another node serves */
 	bool io_errors;		   /* applications get errors, or did in the last IO_OUTAGE_NS */
 	struct status_leg legs[LEGS];
+	enum site_state site;
+	unsigned read_leg;
+	enum read_reason read_reason;
 	node_id_t active_nodes[AREAS_MAX];
 	unsigned active_count;
 };
@@ -137,6 +161,8 @@ void status_help(struct status_trouble *trouble, const char *format, ...)
 const char *mirror_state_name(enum mirror_state state);	   /* "joining", "good", "copying", ... */
 const char *status_reason_name(enum status_reason reason); /* "none", "corosync", "quorum", ... */
 const char *leg_fault_name(enum leg_fault fault);
+const char *site_state_name(enum site_state state);
+const char *read_reason_name(enum read_reason reason);
 
 /* --- observations that the status reports. They have no effects. --- */
 

@@ -162,6 +162,16 @@ uint64_t devices_reloaded_ns(const struct devices *devices)
 	return devices->reloaded_ns;
 }
 
+void devices_prefer(struct devices *devices, leg_set_t leg)
+{
+	devices->preferred = leg;
+}
+
+leg_set_t devices_preferred(const struct devices *devices)
+{
+	return devices->applied.preferred;
+}
+
 void devices_stop_inherited(struct devices *devices)
 {
 	if (devices->stop == STOP_NOT_NEEDED && context_devices_exist(devices->context))
@@ -216,7 +226,8 @@ static bool needs_reload(const struct devices *devices, const struct table_plan 
 	if (!may_reload(devices, plan))
 		return false;
 	return devices->reload || state == DEVICES_SUSPENDED ||
-	       (state == DEVICES_LIVE && !plans_have_same_legs(plan, &devices->applied));
+	       (state == DEVICES_LIVE && !plans_have_same_legs(plan, &devices->applied)) ||
+	       (!plan->remove && devices->preferred != devices->applied.preferred);
 }
 
 static bool is_backing_off(const struct devices *devices)
@@ -293,6 +304,8 @@ bool devices_advance(struct devices *devices)
 	     shortcut_needs_reload(devices->shortcut)))
 		devices_reload(devices, false);
 	plan.replace = needs_reload(devices, &plan);
+	if (!plan.remove)
+		plan.preferred = plan.replace ? devices->preferred : devices->applied.preferred;
 	if (top_is_stale(&devices->top) && !holds_failed_writes(devices) &&
 	    top_may_restack(&devices->top, &plan)) {
 		plan = top_restack_begin(&devices->top);

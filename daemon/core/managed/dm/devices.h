@@ -24,6 +24,7 @@ struct devices {
 	struct table_plan applied, plan;
 	struct top top;
 	bool reload, fail_queued;
+	leg_set_t preferred;
 	enum { STOP_NOT_NEEDED, STOP_PENDING, STOP_DONE } stop;
 	uint64_t retry_ns, reloaded_ns;
 	int error;
@@ -74,6 +75,10 @@ void devices_reload(struct devices *devices, bool fail_queued);
 bool devices_reload_is_pending(const struct devices *devices);
 bool devices_reconnect_is_interrupted(const struct devices *devices);
 uint64_t devices_reloaded_ns(const struct devices *devices);
+
+/* Read from that leg, or from the source if the set is empty. The second function returns what the last reload has set up. */
+void devices_prefer(struct devices *devices, leg_set_t leg);
+leg_set_t devices_preferred(const struct devices *devices);
 
 /* Reads do not wait for the daemon. So if it cannot vouch for the disks of inherited devices, it suspends their legs. */
 void devices_stop_inherited(struct devices *devices);

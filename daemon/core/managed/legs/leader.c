@@ -12,6 +12,7 @@
 #include "daemon/core/managed/metadata/disks.h"
 #include "daemon/core/managed/metadata/nodes.h"
 #include "daemon/core/managed/metadata/pledge.h"
+#include "daemon/core/managed/metadata/search.h"
 #include "daemon/core/managed/metadata/superblock.h"
 #include "protocol/superblock_v1.h"
 
@@ -235,8 +236,11 @@ static bool check_rebuild(struct leader *leader, unsigned leg)
 					   .leg = leg,
 					   .state = LEG_GOOD,
 					   .disk = leader->context->superblock.legs[leg].disk};
-	enum rebuild_result result = rebuild_check_advance(leader->check, &in_sync);
+	enum rebuild_result result;
 
+	if (search_disk_is_missing(leader->context, leg) || !rules_allow(leader->context, &in_sync))
+		return false;
+	result = rebuild_check_advance(leader->check);
 	return result == REBUILD_COMPLETE ? propose(leader, &in_sync) : result == REBUILD_STEPPED;
 }
 

@@ -5,7 +5,6 @@
 #include "daemon/core/managed/legs/rules.h"
 #include "daemon/core/managed/metadata/disks.h"
 #include "daemon/core/managed/metadata/nodes.h"
-#include "daemon/core/managed/metadata/search.h"
 
 #define INTERVAL_NS CORE_NS_PER_S
 /* After a proposal that was not acknowledged. It doubles with each. */
@@ -59,6 +58,11 @@ static enum rebuild_result move(struct rebuild_check *check, enum check_state ne
 	return REBUILD_STEPPED;
 }
 
+void rebuild_check_restart(struct rebuild_check *check)
+{
+	check->generation = 0;
+}
+
 /* A member whose incarnation has not reached this leg could not store its vote there either. */
 static bool is_stored_member(const struct context *context, node_id_t node)
 {
@@ -82,12 +86,11 @@ static bool all_slots_are_accounted_for(const struct context *context)
 	return !peers_reconnect_open(context->peers);
 }
 
-static enum rebuild_result begin(struct rebuild_check *check, const struct leg_change *change)
+static enum rebuild_result begin(struct rebuild_check *check)
 {
 	const struct context *context = check->context;
 
-	if (rules_resync_is_pending(context) || search_disk_is_missing(context, change->leg) ||
-	    !rules_allow(context, change) || !context_is_due(context, check->next_ns))
+	if (rules_resync_is_pending(context) || !context_is_due(context, check->next_ns))
 		return REBUILD_WAITING;
 	check->generation = context->superblock.generation;
 	check->next_ns = context->host->now_ns + INTERVAL_NS;
@@ -120,14 +123,14 @@ static enum rebuild_result read_bitmaps(struct rebuild_check *check)
 	return rules_resync_is_pending(context) ? REBUILD_WAITING : REBUILD_COMPLETE;
 }
 
-enum rebuild_result rebuild_check_advance(struct rebuild_check *check, const struct leg_change *change)
+enum rebuild_result rebuild_check_advance(struct rebuild_check *check)
 {
 	if (check->bitmaps.reading)
 		return REBUILD_WAITING;
 	if (check->generation != check->context->superblock.generation)
 		(void)move(check, CHECK_IDLE);
 	if (check->state.now == CHECK_IDLE)
-		return begin(check, change);
+		return begin(check);
 	if (!peers_answered(check->context->peers, check->ticket))
 		return REBUILD_WAITING;
 	(void)move(check, CHECK_READING_BITMAPS);

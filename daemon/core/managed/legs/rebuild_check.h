@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
-/* The leader's check that a rebuild is complete: no slot on the disks has a region left to resync. */
+/* The check that no slot on the disks has a region left to resync: before a leg becomes in sync, and before local reads. */
 #ifndef DAEMON_CORE_MANAGED_LEGS_REBUILD_CHECK_H
 #define DAEMON_CORE_MANAGED_LEGS_REBUILD_CHECK_H
 
@@ -23,8 +23,10 @@ enum rebuild_result {
 	REBUILD_COMPLETE,
 };
 
-/* `change` would make the rebuilding leg in sync. */
-enum rebuild_result rebuild_check_advance(struct rebuild_check *check, const struct leg_change *change);
+enum rebuild_result rebuild_check_advance(struct rebuild_check *check);
+
+/* Forget what has been read so far. */
+void rebuild_check_restart(struct rebuild_check *check);
 
 /* A node has not acknowledged the result. Writes wait during each proposal, so the checks become rarer until a reset. */
 void rebuild_check_back_off(struct rebuild_check *check);

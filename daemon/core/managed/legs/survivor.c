@@ -2,11 +2,15 @@
 #include "daemon/core/managed/legs/survivor.h"
 
 #include "daemon/core/managed/legs/rules.h"
+#include "daemon/core/managed/legs/sites.h"
 #include "daemon/core/managed/metadata/change.h"
 #include "daemon/core/managed/metadata/disks.h"
 #include "daemon/core/managed/metadata/heartbeat.h"
 
 #define PATIENCE_NS (5 * CORE_NS_PER_S) /* with a node that is stuck, or whose check hangs */
+
+/* When the storage link is cut, I/O across it can fail this much later at one site than at the other. */
+#define SITE_PATIENCE_NS (20 * CORE_NS_PER_S)
 
 enum check_state { CHECK_NONE, CHECK_FLUSHING, CHECK_READING, CHECK_PASSED };
 
@@ -64,13 +68,14 @@ static bool check_advance(struct survivor *survivor, unsigned leg, bool needed)
 	       move(survivor, leg, CHECK_PASSED);
 }
 
-bool survivor_advance(struct survivor *survivor)
+bool survivor_advance(struct survivor *survivor, uint32_t nodes_without_data)
 {
 	const struct context *context = survivor->context;
 	bool stepped = survivor->generation != context->superblock.generation;
 	leg_set_t needed = stepped ? 0 : legs_to_check(context);
 
 	survivor->generation = context->superblock.generation;
+	survivor->without_data = nodes_without_data;
 	if (needed == 0)
 		survivor->requested_ns = 0;
 	else if (survivor->requested_ns == 0)
@@ -130,13 +135,48 @@ static bool check_is_expected(const struct context *context, node_id_t node, uns
 	       !(request != NULL && request->state == LEG_OUT && request->leg == leg);
 }
 
+/* What the running nodes at the site of a leg have found, since its failure was requested. */
+enum site_verdict { SITE_GIVES_UP, SITE_UNDECIDED, SITE_NEEDS_LEG };
+
+static enum site_verdict site_verdict(const struct context *context, unsigned leg)
+{
+	enum site_verdict verdict = SITE_GIVES_UP;
+
+	for (node_id_t node = 1; node <= context_last_user(context); node++) {
+		const struct said_mirror *said = context_said(context, node);
+		const struct leg_change *request = rules_request_of(context, node);
+		bool has_lost_a_leg = request != NULL && leg_change_is_failure(request), has_another = false;
+
+		if (said == NULL || said->said.role <= MEMBER_STOPPED_CAN_LEAD ||
+		    !leg_set_has(sites_local_legs(context, node), leg))
+			continue;
+		if (has_lost_a_leg && request->leg == leg)
+			return SITE_GIVES_UP;
+		for (unsigned other = 0; other < LEGS; other++)
+			has_another |= other != leg && works_on(context, said, other);
+		if (has_lost_a_leg && works_on(context, said, leg))
+			verdict = SITE_NEEDS_LEG;
+		else if (!has_another && verdict == SITE_GIVES_UP)
+			verdict = SITE_UNDECIDED;
+	}
+	return verdict;
+}
+
 /* Of several legs, the one that works on the fewest nodes is failed. In a tie, it is one that does not work here. */
 const struct leg_change *survivor_choose_failure(const struct survivor *survivor)
 {
 	const struct context *context = survivor->context;
 	leg_set_t failing = rules_failing_legs(context);
-	unsigned votes[LEGS] = {0}, worst = LEGS;
+	unsigned votes[LEGS] = {0}, worst = LEGS,
+		 favoured = sites_favoured_leg(context, survivor->without_data);
+	enum site_verdict verdict = survivor->requested_ns != 0 && leg_set_has(failing, favoured)
+					? site_verdict(context, favoured)
+					: SITE_GIVES_UP;
 
+	if (verdict == SITE_UNDECIDED && !context_is_due(context, survivor->requested_ns + SITE_PATIENCE_NS))
+		return NULL;
+	if (verdict == SITE_NEEDS_LEG)
+		failing &= ~leg_bit(favoured);
 	for (node_id_t node = 1; node <= AREAS_MAX && survivor->requested_ns != 0; node++)
 		for (unsigned leg = 0; leg < LEGS; leg++) {
 			if ((failing & ~leg_bit(leg)) != 0 && check_is_expected(context, node, leg) &&

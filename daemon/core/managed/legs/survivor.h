@@ -3,7 +3,8 @@
  * Chooses the leg to keep when a failure is requested and both legs are in sync.
  *
  * A vote to fail a leg is binding, so as a hint each node first flushes and reads the other leg, and broadcasts that it works. A node on
- * which it does not requests the opposite failure. The leader keeps the leg that works on more nodes.
+ * which it does not requests the opposite failure. The leader keeps the leg that works on more nodes, or that
+ * of the site that would win the quorum (sites.h) if a node there has no other.
  */
 #ifndef DAEMON_CORE_MANAGED_LEGS_SURVIVOR_H
 #define DAEMON_CORE_MANAGED_LEGS_SURVIVOR_H
@@ -14,12 +15,13 @@ struct survivor {
 	const struct context *context;
 	uint64_t generation;   /* that the rest belongs to */
 	uint64_t requested_ns; /* since when a failure has been requested; 0: none is */
+	uint32_t without_data; /* see sites_favoured_leg() */
 	struct machine checks[LEGS];
 };
 
 void survivor_init(struct survivor *survivor, const struct context *context);
 
-bool survivor_advance(struct survivor *survivor);
+bool survivor_advance(struct survivor *survivor, uint32_t nodes_without_data);
 void survivor_flushed(struct survivor *survivor, unsigned leg, bool success);
 
 /* What the group should know of this node's checks, and whether it does. */

@@ -14,6 +14,13 @@ void read_repair_note_read(struct read_repair *repair, region_t region)
 	region_set_add(&repair->reads.current, region);
 }
 
+/* The kernel does not ask about reads in regions with writes in flight. All marks would be too many (hazard C3). */
+void read_repair_collect_suspects(const struct read_repair *repair, struct region_set *regions)
+{
+	aging_set_collect(&repair->reads, regions);
+	linger_add_written(repair->linger, regions);
+}
+
 void read_repair_request(struct read_repair *repair)
 {
 	const struct context *context = repair->context;
@@ -22,9 +29,7 @@ void read_repair_request(struct read_repair *repair)
 	    !context_is_due(context, repair->next_request_ns))
 		return;
 	repair->next_request_ns = context->host->now_ns + INTERVAL_NS;
-	aging_set_collect(&repair->reads, &repair->pending);
-	/* The kernel does not ask about reads in regions with writes in flight. All marks would be too many (hazard C3). */
-	linger_add_written(repair->linger, &repair->pending);
+	read_repair_collect_suspects(repair, &repair->pending);
 }
 
 void read_repair_check_legs(struct read_repair *repair)

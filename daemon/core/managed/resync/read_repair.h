@@ -30,6 +30,9 @@ void read_repair_fini(struct read_repair *repair);
 /* The kernel reads from that region. */
 void read_repair_note_read(struct read_repair *repair, region_t region);
 
+/* Add the regions in which a read may have failed lately. */
+void read_repair_collect_suspects(const struct read_repair *repair, struct region_set *regions);
+
 /*
  * The kernel could not read from the source, and does not report where. Repair all regions that it has read recently, and then
  * reload the table. Does nothing if no other leg has the data.

@@ -1,0 +1,199 @@
+/* SPDX-License-Identifier: GPL-2.0-or-later */
+#include "daemon/core/managed/legs/local_reads.h"
+
+#include <syslog.h>
+
+#include "daemon/core/backoff.h"
+#include "daemon/core/managed/legs/rules.h"
+#include "daemon/core/managed/legs/sites.h"
+#include "daemon/core/managed/metadata/disks.h"
+#include "daemon/core/managed/metadata/nodes.h"
+
+/* The death of a node stalls corosync. These two must be well below the time until that node is fenced. */
+#define PROBE_NS   (500 * NS_PER_MS)
+#define SILENCE_NS CORE_NS_PER_S
+
+/* The pause after a read error doubles, unless the last one was this long ago. */
+#define ERROR_PAUSE_MAX_NS (3600 * CORE_NS_PER_S)
+
+/* The leg to read from; 0 if that is the source anyway. */
+static leg_set_t wanted_leg(const struct context *context)
+{
+	leg_set_t local;
+
+	if (context->superblock.upkeep.settings.values[SETTING_LOCAL_READS] == 0)
+		return 0;
+	local = sites_local_legs(context, context->node);
+	return local == 0 || leg_set_has(local, context->superblock.source) ? 0
+									    : leg_bit(leg_set_first(local));
+}
+
+/* --- reasons to read from the source --- */
+
+/* A node that has left may have left a write on one leg. A new view begins without any users. */
+static bool user_has_left(struct local_reads *reads)
+{
+	const struct context *context = reads->context;
+	uint32_t before = reads->users;
+
+	reads->users = 0;
+	for (node_id_t node = 1; node <= context_last_user(context); node++)
+		if (context_said(context, node) != NULL &&
+		    context_said(context, node)->said.role > MEMBER_STOPPED_CAN_LEAD)
+			reads->users |= UINT32_C(1) << (node - 1);
+	return (before & ~reads->users) != 0;
+}
+
+static bool group_is_silent(struct local_reads *reads)
+{
+	const struct context *context = reads->context;
+
+	if (reads->probe_ticket != 0 && !nodes_view_is_checked(context, reads->probe_ticket))
+		return context_is_due(context, reads->probe_ns + SILENCE_NS);
+	if (context_is_due(context, reads->probe_ns + PROBE_NS)) {
+		reads->probe_ticket = nodes_check_view(context);
+		reads->probe_ns = context->host->now_ns;
+		context_wake(context, reads->probe_ns + SILENCE_NS);
+	}
+	return false;
+}
+
+static bool legs_are_changing(struct local_reads *reads)
+{
+	const struct context *context = reads->context;
+	bool has_changed = reads->generation != context->superblock.generation;
+
+	reads->generation = context->superblock.generation;
+	return has_changed || !context_legs_are_in_sync(context) || context->superblock.proposal.wanted ||
+	       context_last_requester(context) != NODE_NONE || !disks_all_work(context);
+}
+
+/* READ_LOCAL if there is none. */
+static enum read_reason find_obstacle(struct local_reads *reads)
+{
+	const struct context *context = reads->context;
+	bool has_left = user_has_left(reads), is_changing = legs_are_changing(reads);
+
+	if (!context_is_active(context) || context->host->is_stopping)
+		return READ_INACTIVE;
+	if (group_is_silent(reads) || has_left || !context->host->quorate ||
+	    !replica_is_complete(&context->host->replica))
+		return READ_MEMBERSHIP;
+	if (is_changing)
+		return READ_LEGS;
+	if (reads->has_read_error)
+		return READ_ERROR;
+	return rules_resync_is_pending(context) ? READ_RESYNC : READ_LOCAL;
+}
+
+/* --- read errors --- */
+
+/* The reload has waited for the retries, which name their regions. A resync then rewrites those from the source. */
+static bool repair_after_read_error(struct local_reads *reads)
+{
+	const struct context *context = reads->context;
+	struct region_set regions = REGION_SET_EMPTY;
+	uint64_t now_ns = context->host->now_ns;
+
+	if (devices_preferred(reads->devices) != 0) {
+		reads->has_read_error |= devices_reads_are_diverted(reads->devices);
+		return false;
+	}
+	if (!reads->has_read_error)
+		return false;
+	reads->has_read_error = false;
+	if (now_ns > reads->error_ns + 2 * ERROR_PAUSE_MAX_NS)
+		reads->error_pause_ns = 0;
+	reads->error_pause_ns = backoff_double(reads->error_pause_ns, context->host->config.calm_ns,
+					       ERROR_PAUSE_MAX_NS);
+	reads->error_ns = now_ns;
+	if (!context_is_active(context) || !context_legs_are_in_sync(context))
+		return true;
+	read_repair_collect_suspects(reads->read_repair, &regions);
+	log_mirror(context, LOG_WARNING,
+		   "a read from the local leg has failed; regions to resync: %llu. Next: smartctl -a, to "
+		   "check whether the disk is wearing out",
+		   (unsigned long long)region_set_count(&regions));
+	area_add_dirt(context->area, &regions);
+	region_set_fini(&regions);
+	return true;
+}
+
+/* --- switching --- */
+
+static void read_from_source(struct local_reads *reads, enum read_reason reason)
+{
+	if (reads->reason == READ_LOCAL)
+		log_mirror(reads->context, LOG_INFO, "ending local reads: %s", read_reason_name(reason));
+	reads->reason = reason;
+	reads->calm_from_ns = reads->context->host->now_ns + reads->context->host->config.calm_ns;
+	devices_prefer(reads->devices, 0);
+}
+
+/*
+ * A reload would send the reads to a source that is dead or has wrong data, or delay the suspend of a rejected local leg. The
+ * failure of that leg will end local reads.
+ */
+static bool keeps_table(const struct context *context, leg_set_t leg)
+{
+	return context_legs_are_in_sync(context) && (!disks_works(context, context->superblock.source) ||
+						     disks_is_rejected(context, leg_set_first(leg)));
+}
+
+/* The broadcasts do not show the slot of a dead node, and lag behind its recovery. So the disks decide. */
+static bool check_legs(struct local_reads *reads, leg_set_t leg)
+{
+	const struct context *context = reads->context;
+	enum rebuild_result result;
+
+	if (!context_is_due(context, reads->calm_from_ns) ||
+	    !context_is_due(context, reads->error_ns + reads->error_pause_ns))
+		return false;
+	result = rebuild_check_advance(reads->check);
+	if (result != REBUILD_COMPLETE)
+		return result == REBUILD_STEPPED;
+	log_mirror(context, LOG_INFO, "reading from the local leg %u", leg_set_first(leg));
+	reads->reason = READ_LOCAL;
+	devices_prefer(reads->devices, leg);
+	return true;
+}
+
+bool local_reads_advance(struct local_reads *reads)
+{
+	const struct context *context = reads->context;
+	leg_set_t leg = wanted_leg(context);
+	enum read_reason obstacle;
+
+	if (repair_after_read_error(reads))
+		return true;
+	if (leg == 0) {
+		read_from_source(reads, READ_SOURCE);
+		return false;
+	}
+	obstacle = find_obstacle(reads);
+	if (obstacle == READ_LOCAL)
+		return reads->reason != READ_LOCAL && check_legs(reads, leg);
+	read_from_source(reads, obstacle);
+	if (keeps_table(context, leg))
+		devices_prefer(reads->devices, devices_preferred(reads->devices));
+	/* Otherwise the leader is using it. */
+	if (context_legs_are_in_sync(context))
+		rebuild_check_restart(reads->check);
+	return false;
+}
+
+enum read_reason local_reads_reason(const struct local_reads *reads)
+{
+	return reads->reason;
+}
+
+const char *read_reason_name(enum read_reason reason)
+{
+	static const char *const NAMES[] = {
+	    [READ_SOURCE] = "source",	      [READ_LOCAL] = "local",	  [READ_INACTIVE] = "inactive",
+	    [READ_MEMBERSHIP] = "membership", [READ_LEGS] = "leg-change", [READ_ERROR] = "read-error",
+	    [READ_RESYNC] = "resync",
+	};
+
+	return NAMES[reason];
+}

@@ -1,0 +1,32 @@
+/* SPDX-License-Identifier: GPL-2.0-or-later */
+/*
+ * Lets this node read from the leg at its site while the legs are known to be equal, and returns it to the source before anybody
+ * can rely on a block in which they differ (protocol/README, "Local reads").
+ */
+#ifndef DAEMON_CORE_MANAGED_LEGS_LOCAL_READS_H
+#define DAEMON_CORE_MANAGED_LEGS_LOCAL_READS_H
+
+#include "daemon/core/managed/legs/rebuild_check.h"
+#include "daemon/core/managed/resync/read_repair.h"
+#include "daemon/core/managed/status.h"
+
+struct local_reads {
+	const struct context *context;
+	struct devices *devices;
+	struct rebuild_check *check;
+	const struct read_repair *read_repair;
+
+	enum read_reason reason;
+	uint64_t calm_from_ns; /* the legs are not checked before then */
+	uint64_t generation;
+	uint32_t users; /* of the mirror at the last step; bit (node ID - 1) */
+	uint64_t probe_ticket, probe_ns;
+	bool has_read_error;
+	uint64_t error_pause_ns, error_ns;
+};
+
+bool local_reads_advance(struct local_reads *reads);
+
+enum read_reason local_reads_reason(const struct local_reads *reads);
+
+#endif

@@ -1,0 +1,340 @@
+/* SPDX-License-Identifier: GPL-2.0-or-later */
+/* Which site continues when the storage link is cut, and when a node reads from the leg at its site. */
+#include "tests/scenarios/disk_incidents.h"
+#include "tests/scenarios/shared_steps.h"
+
+#define CALM_MS 12000
+#define NO_TIE	0
+
+/* Node 1 is with leg 0 and node 2 with leg 1. Node 3 does not use the mirror. */
+static struct small_cluster *two_sites(unsigned tie, bool local_reads)
+{
+	struct small_cluster *cluster = cluster_active_on(2);
+	struct command set = {.type = COMMAND_SET, .name = MIRROR};
+
+	settings_change_set(&set.settings, SETTING_LEG0_NODES, 1);
+	settings_change_set(&set.settings, SETTING_LEG1_NODES, 2);
+	settings_change_set(&set.settings, SETTING_TIE_LEG, tie);
+	settings_change_set(&set.settings, SETTING_LOCAL_READS, local_reads);
+	assert_int_equal(command(cluster, 1, &set, NULL), 0);
+	pass_ms(cluster, CALM_MS);
+	return cluster;
+}
+
+static struct status_mirror mirror_status(struct small_cluster *cluster, node_id_t node)
+{
+	struct core_status *status = status_of(cluster, node);
+	struct status_mirror mirror = status->mirrors[0];
+
+	core_status_free(status);
+	return mirror;
+}
+
+static void assert_sites(struct small_cluster *cluster, enum site_state first, enum site_state second)
+{
+	assert_int_equal(mirror_status(cluster, 1).site, first);
+	assert_int_equal(mirror_status(cluster, 2).site, second);
+}
+
+/* --- ties --- */
+
+static void site_state_follows_the_legs(void **state)
+{
+	struct small_cluster *cluster = two_sites(1 + 1, false);
+
+	(void)state;
+	assert_sites(cluster, SITE_LOSES_TIE, SITE_IN_SYNC);
+	fail_leg(cluster, 1);
+	assert_sites(cluster, SITE_ONLY_COPY, SITE_LACKS_DATA);
+	copies_wait(cluster, true);
+	begin_replacement(cluster, 1);
+	assert_sites(cluster, SITE_ONLY_COPY, SITE_LACKS_DATA);
+	copies_wait(cluster, false);
+	pass_ms(cluster, 30000);
+	assert_sites(cluster, SITE_LOSES_TIE, SITE_IN_SYNC);
+	cluster_free(cluster);
+}
+
+static void mirror_without_sites_has_no_site_state(void **state)
+{
+	struct small_cluster *cluster = cluster_active_on(2);
+
+	(void)state;
+	assert_sites(cluster, SITE_NONE, SITE_NONE);
+	cluster_free(cluster);
+}
+
+static void node_loses_remote_leg(struct small_cluster *cluster, node_id_t node)
+{
+	leg_fails(cluster, 2 - node, node, true);
+	(void)ask(cluster, node, ULOG_FLUSH, 4 + node);
+}
+
+static void assert_only_leg(struct small_cluster *cluster, unsigned leg)
+{
+	assert_int_equal(label_on_disk(cluster, leg).legs[1 - leg].state, LEG_OUT);
+	assert_true(mirror_status(cluster, leg + 1).active);
+	assert_int_equal(mirror_status(cluster, leg + 1).site, SITE_ONLY_COPY);
+}
+
+static void storage_cut_keeps_the_leg_of_the_site_that_wins_a_tie(void **state)
+{
+	(void)state;
+	for (unsigned tie = NO_TIE; tie <= LEGS; tie++)
+		for (node_id_t first = 1; first <= 2; first++) {
+			struct small_cluster *cluster = two_sites(tie, false);
+
+			leg_fails(cluster, first - 1, 3 - first, true);
+			node_loses_remote_leg(cluster, first);
+			pass_ms(cluster, 30000);
+			assert_only_leg(cluster, tie == NO_TIE ? 0 : tie - 1);
+			cluster_free(cluster);
+		}
+}
+
+/* Node 2 gets its first error 15 s after node 1. */
+static void winning_site_may_notice_the_cut_later(void **state)
+{
+	struct small_cluster *cluster = two_sites(1 + 1, false);
+
+	(void)state;
+	heartbeats_wait(cluster, 2);
+	node_loses_remote_leg(cluster, 1);
+	pass_ms(cluster, 15000);
+	assert_false(label_on_disk(cluster, 0).proposal.wanted);
+	node_loses_remote_leg(cluster, 2);
+	heartbeats_wait(cluster, NODE_NONE);
+	labels_come(cluster);
+	pass_ms(cluster, 30000);
+	assert_only_leg(cluster, 1);
+	cluster_free(cluster);
+}
+
+static void dead_disk_of_the_winning_site_is_failed_at_once(void **state)
+{
+	struct small_cluster *cluster = two_sites(1 + 1, false);
+
+	(void)state;
+	leg_fails(cluster, 1, NODE_NONE, true);
+	(void)ask(cluster, 1, ULOG_FLUSH, 5);
+	pass_ms(cluster, 500);
+	assert_only_leg(cluster, 0);
+	cluster_free(cluster);
+}
+
+/* --- local reads --- */
+
+static bool reads_locally(struct small_cluster *cluster)
+{
+	return data_read_by(cluster, 2, 0) == data_on_disk(cluster, 1, 0);
+}
+
+static struct small_cluster *cluster_with_local_reads(void)
+{
+	struct small_cluster *cluster = two_sites(NO_TIE, true);
+
+	assert_true(reads_locally(cluster));
+	return cluster;
+}
+
+static void each_node_reads_at_its_site_only_if_told(void **state)
+{
+	struct small_cluster *cluster = two_sites(NO_TIE, false);
+	struct command set = {.type = COMMAND_SET, .name = MIRROR};
+
+	(void)state;
+	assert_false(reads_locally(cluster));
+	cluster_free(cluster);
+	cluster = cluster_with_local_reads();
+	assert_int_equal(mirror_status(cluster, 1).read_leg, 0);
+	assert_int_equal(mirror_status(cluster, 2).read_leg, 1);
+	assert_int_equal(mirror_status(cluster, 2).read_reason, READ_LOCAL);
+	settings_change_set(&set.settings, SETTING_LOCAL_READS, 0);
+	assert_int_equal(command(cluster, 1, &set, NULL), 0);
+	pass_ms(cluster, 100);
+	assert_false(reads_locally(cluster));
+	cluster_free(cluster);
+}
+
+static void reads_stay_on_the_source_until_a_dead_nodes_regions_are_resynced(void **state)
+{
+	struct small_cluster *cluster = cluster_with_local_reads();
+
+	(void)state;
+	writes(cluster, 1, 5);
+	node_kill_daemon(cluster, 1);
+	members_are(cluster, 6);
+	assert_false(reads_locally(cluster));
+	pass_ms(cluster, 3 * CALM_MS);
+	assert_false(reads_locally(cluster));
+	assert_int_equal(mirror_status(cluster, 2).read_reason, READ_MEMBERSHIP);
+	copies_wait(cluster, true);
+	node_is_dead(cluster, 1);
+	pass_ms(cluster, 3 * CALM_MS);
+	assert_false(reads_locally(cluster));
+	copies_wait(cluster, false);
+	pass_ms(cluster, 2 * CALM_MS);
+	assert_true(reads_locally(cluster));
+	cluster_free(cluster);
+}
+
+static void reads_return_when_the_group_is_silent(void **state)
+{
+	struct small_cluster *cluster = cluster_with_local_reads();
+
+	(void)state;
+	group_stalls(cluster);
+	pass_ms(cluster, 1600);
+	assert_false(reads_locally(cluster));
+	cluster_free(cluster);
+}
+
+static void reads_return_when_another_node_has_regions_to_resync(void **state)
+{
+	struct small_cluster *cluster = cluster_with_local_reads();
+
+	(void)state;
+	copies_wait(cluster, true);
+	writes(cluster, 1, 7);
+	(void)ask(cluster, 1, ULOG_DTR, 0);
+	pass_ms(cluster, 100);
+	assert_int_equal(mirror_status(cluster, 2).read_reason, READ_RESYNC);
+	assert_false(reads_locally(cluster));
+	cluster_free(cluster);
+}
+
+static void reads_return_before_a_leg_is_suspended(void **state)
+{
+	struct small_cluster *cluster = cluster_with_local_reads();
+	struct superblock superblock = label_on_disk(cluster, 0);
+	struct command failure = leg_command(0, LEG_OUT, &superblock.legs[0].disk);
+
+	(void)state;
+	headers_wait(cluster, 1);
+	command_begins(cluster, 1, &failure);
+	pass_ms(cluster, 100);
+	assert_true(leg_is_suspended(cluster, 2, 0));
+	assert_false(reads_locally(cluster));
+	cluster_free(cluster);
+}
+
+static void reads_return_before_an_orderly_exit(void **state)
+{
+	struct small_cluster *cluster = cluster_with_local_reads();
+
+	(void)state;
+	tables_wait(cluster, true);
+	node_is_told_to_stop(cluster, 2);
+	assert_true(core_hand_over_is_pending(core_of(cluster, 2)));
+	tables_wait(cluster, false);
+	pass_ms(cluster, 100);
+	assert_false(core_hand_over_is_pending(core_of(cluster, 2)));
+	assert_false(reads_locally(cluster));
+	cluster_free(cluster);
+}
+
+static void read_error_on_the_local_leg_is_repaired_from_the_source(void **state)
+{
+	struct small_cluster *cluster = cluster_with_local_reads();
+
+	(void)state;
+	data_on_disk(cluster, 1, 50)[0] = (uint8_t)(data_on_disk(cluster, 0, 50)[0] + 1);
+	(void)ask(cluster, 2, ULOG_IN_SYNC, 50);
+	reader_health_is(cluster, 2, "RA");
+	pass_ms(cluster, 1000);
+	assert_false(reads_locally(cluster));
+	assert_memory_equal(data_on_disk(cluster, 0, 50), data_on_disk(cluster, 1, 50), REGION_BYTES);
+	pass_ms(cluster, CALM_MS);
+	assert_true(reads_locally(cluster));
+	reader_health_is(cluster, 2, "RA");
+	pass_ms(cluster, CALM_MS + 1000);
+	assert_false(reads_locally(cluster));
+	pass_ms(cluster, CALM_MS);
+	assert_true(reads_locally(cluster));
+	cluster_free(cluster);
+}
+
+static void reads_do_not_return_to_a_rejected_source(void **state)
+{
+	struct small_cluster *cluster = cluster_with_local_reads();
+
+	(void)state;
+	snapshot_take(cluster, 0);
+	pass_ms(cluster, 2 * INTERVAL_MS);
+	node_hangs(cluster, 1);
+	snapshot_restore(cluster, 0);
+	pass_ms(cluster, 2 * INTERVAL_MS);
+	assert_true(leg_is_suspended(cluster, 2, 0));
+	assert_true(reads_locally(cluster));
+	cluster_free(cluster);
+}
+
+/* Node 1 would win the tie, but its site has no leg in sync of the second mirror. */
+static void storage_cut_keeps_the_leg_at_the_site_of_another_mirrors_data(void **state)
+{
+	struct small_cluster *cluster = cluster_new_of(&(struct cluster_shape){.nodes = 2,
+									       .mirrors = 2,
+									       .regions = CLUSTER_REGIONS,
+									       .clean = true});
+	struct core_status *status;
+	struct command failure;
+
+	(void)state;
+	for (unsigned mirror = 0; mirror < 2; mirror++) {
+		struct command set = {.type = COMMAND_SET, .name = mirror == 0 ? MIRROR : MIRROR "1"};
+
+		activate_mirror(cluster, 1, mirror);
+		activate_mirror(cluster, 2, mirror);
+		settings_change_set(&set.settings, SETTING_LEG0_NODES, 1);
+		settings_change_set(&set.settings, SETTING_LEG1_NODES, 2);
+		assert_int_equal(command(cluster, 1, &set, NULL), 0);
+	}
+	status = status_of(cluster, 1);
+	failure = leg_command(0, LEG_OUT,
+			      &status->mirrors[strcmp(status->mirrors[0].name, MIRROR) == 0].legs[0].disk);
+	failure.name = MIRROR "1";
+	core_status_free(status);
+	assert_int_equal(command(cluster, 1, &failure, NULL), 0);
+	pass_ms(cluster, 1000);
+	leg_fails(cluster, 0, 2, true);
+	node_loses_remote_leg(cluster, 1);
+	pass_ms(cluster, 30000);
+	assert_int_equal(label_on_disk(cluster, 1).legs[0].state, LEG_OUT);
+	cluster_free(cluster);
+}
+
+static void reads_return_when_a_user_leaves_without_a_view_change(void **state)
+{
+	struct small_cluster *cluster = cluster_with_local_reads();
+
+	(void)state;
+	deactivate(cluster, 1);
+	pass_ms(cluster, 100);
+	assert_false(reads_locally(cluster));
+	pass_ms(cluster, CALM_MS);
+	assert_true(reads_locally(cluster));
+	cluster_free(cluster);
+}
+
+int main(void)
+{
+	const struct CMUnitTest tests[] = {
+	    cmocka_unit_test(site_state_follows_the_legs),
+	    cmocka_unit_test(mirror_without_sites_has_no_site_state),
+	    cmocka_unit_test(storage_cut_keeps_the_leg_of_the_site_that_wins_a_tie),
+	    cmocka_unit_test(winning_site_may_notice_the_cut_later),
+	    cmocka_unit_test(dead_disk_of_the_winning_site_is_failed_at_once),
+	    cmocka_unit_test(each_node_reads_at_its_site_only_if_told),
+	    cmocka_unit_test(reads_stay_on_the_source_until_a_dead_nodes_regions_are_resynced),
+	    cmocka_unit_test(reads_return_when_the_group_is_silent),
+	    cmocka_unit_test(reads_return_when_another_node_has_regions_to_resync),
+	    cmocka_unit_test(reads_return_before_a_leg_is_suspended),
+	    cmocka_unit_test(reads_return_before_an_orderly_exit),
+	    cmocka_unit_test(read_error_on_the_local_leg_is_repaired_from_the_source),
+	    cmocka_unit_test(reads_do_not_return_to_a_rejected_source),
+	    cmocka_unit_test(storage_cut_keeps_the_leg_at_the_site_of_another_mirrors_data),
+	    cmocka_unit_test(reads_return_when_a_user_leaves_without_a_view_change),
+	};
+
+	return cmocka_run_group_tests(tests, NULL, NULL);
+}
