@@ -26,17 +26,19 @@ STALL_SECONDS = 5
 class Busy:
     """A cluster at work. One node alone has no corosync."""
 
+    cluster_arguments = {}  # for subclasses
+
     def __init__(self, lab, node_count=3, token_ms=3000, fencing="none", daemon_options=(), copied=True, leg_mib=32,
                  think_ms=40, **arguments):  # fmt: skip
         """copied: begin when both legs are good. think_ms: between two writes, so that there is time for all else.
         arguments: for Mirror()."""
         self.lab = lab
         self.alone = node_count == 1
-        self.cluster = lab.cluster(node_count, corosync=not self.alone, token_ms=token_ms, leg_mib=leg_mib)
-        self.nodes = self.cluster.nodes
+        self.cluster = lab.cluster(node_count, corosync=not self.alone, token_ms=token_ms, leg_mib=leg_mib, **self.cluster_arguments)
+        self.nodes = self.cluster.members
         self.allowed = None  # a pattern of kernel messages that the test has caused
         self.prepare(self.nodes)
-        self.daemons = daemons_start(self.cluster, cluster_kind="none" if self.alone else "corosync", fencing=fencing,
+        self.daemons = daemons_start(self.cluster, self.nodes, cluster_kind="none" if self.alone else "corosync", fencing=fencing,
                                      options=[*daemon_options, *lab.options.daemon_option])  # fmt: skip
         self.mirror = Mirror(self.cluster, **arguments)
         self.mirror.disks_scramble(lab.options.seed)

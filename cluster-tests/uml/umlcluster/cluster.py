@@ -131,6 +131,7 @@ class Cluster:
         if build_dir:
             programs_copy(build_dir, programs)
         self.nodes = self._nodes_create(node_count, programs, memory_mib)
+        self.members = self.nodes  # those that run corosync
         self.corosync = {}
         self.freezes = []  # (begin, end) of each freeze, time.time(): no wait of a node's own
         self._kick = None
@@ -228,13 +229,16 @@ class Cluster:
 
     # --- corosync -----------------------------------------------------------------------------------------------
 
+    def corosync_conf(self):
+        listed = "".join(
+            COROSYNC_NODE.format(number=node.number, name=node.name, address=node.address) for node in self.members
+        )
+        return COROSYNC_CONF.format(token_ms=self.token_ms, idle_rounds=TOKEN_IDLE_ROUNDS, network=NETWORK, nodes=listed)
+
     def corosync_start(self, *nodes):
         """Starts corosync on the given nodes, or on all."""
-        listed = "".join(
-            COROSYNC_NODE.format(number=node.number, name=node.name, address=node.address) for node in self.nodes
-        )
-        text = COROSYNC_CONF.format(token_ms=self.token_ms, idle_rounds=TOKEN_IDLE_ROUNDS, network=NETWORK, nodes=listed)
-        for node in nodes or self.nodes:
+        text = self.corosync_conf()
+        for node in nodes or self.members:
             node.file_put("corosync.conf", text)
             start = "cp /run/share/corosync.conf /etc/corosync/ && exec corosync -f"
             self.corosync[node] = node.start("sh", "-c", start)
@@ -251,7 +255,7 @@ class Cluster:
 
     def quorum_wait(self, nodes=None, seconds=120):
         """Waits until the given nodes, or all, are quorate and see exactly each other."""
-        nodes = nodes or self.nodes
+        nodes = nodes or self.members
         wanted = [node.number for node in nodes]
         deadline = time.monotonic() + seconds
 

@@ -32,8 +32,8 @@ class Lab:
         self._clusters = []
         self.notes = []
 
-    def _cluster_create(self, path, node_count, **arguments):
-        return Cluster(path, node_count, build_dir=self.options.build, **arguments)
+    def _cluster_create(self, path, node_count, kind=Cluster, **arguments):
+        return kind(path, node_count, build_dir=self.options.build, **arguments)
 
     def cluster_unstarted(self, node_count, **arguments):
         path = tempfile.mkdtemp(prefix="cluster", dir=self._work_dir)

@@ -106,13 +106,15 @@ class ManagedDaemon(Daemon):
 class Managed(Busy):
     """A cluster that Pacemaker manages: DLM, the daemon, the mirror and a writer on each node."""
 
+    slowness = SLOWNESS
+
     def __init__(self, lab, leg_mib=64, token_ms=5000, writer=True):  # pylint: disable=super-init-not-called
         programs_install(lab)
         self.lab = lab
         self.alone = False
         self.allowed = None
-        self.cluster = lab.cluster(3, leg_mib=leg_mib, token_ms=token_ms)
-        self.nodes = self.cluster.nodes
+        self.cluster = lab.cluster(3, leg_mib=leg_mib, token_ms=token_ms, **self.cluster_arguments)
+        self.nodes = self.cluster.members
         self.switch = PowerSwitch(self.cluster)
         self.daemons = {node: ManagedDaemon(node) for node in self.nodes}
         self.mirror = Mirror(self.cluster)
@@ -129,13 +131,20 @@ class Managed(Busy):
 
     # --- Pacemaker ------------------------------------------------------------------------------------------------
 
+    def fencing_start(self, node):
+        """For subclasses: starts what Pacemaker needs on the node, and returns more of its environment."""
+        return {"SBD_SYNC_RESOURCE_STARTUP": "no"}
+
+    def fencing_commands(self):
+        return [FENCE_DEVICE]
+
     def pacemaker_start(self, *nodes):
         def start(node):
             self.mirror.disks_create(node)
             node.shell(PREPARE)
             node.start("syslog.py", "/run/share/syslog")
             # pacemakerd kills those of its daemons that do not answer within five seconds.
-            node.start("nice", "-n", "-15", "pacemakerd", env={"PCMK_logfile": "/run/share/pacemaker.log"})
+            node.start("nice", "-n", "-15", "pacemakerd", env={"PCMK_logfile": "/run/share/pacemaker.log", **self.fencing_start(node)})
             node.start("crm_mon", "--daemonize", "--output-as=text", f"--output-to={MONITOR}", "--group-by-node", "--inactive")
 
         on_each(start, nodes)
@@ -176,7 +185,7 @@ class Managed(Busy):
         for node in self.nodes:
             self.mirror.slice_table_put(node)
             node.file_put("writer", f"{node.number} {self.mirror.slice_blocks()}\n")
-        self.apply(FENCE_DEVICE, *managed, *([WRITER] if writer else []))
+        self.apply(*self.fencing_commands(), *managed, *([WRITER] if writer else []))
         self.running_wait(self.nodes, RESOURCES if writer else STORAGE)
 
     def apply(self, *commands):
@@ -190,7 +199,7 @@ class Managed(Busy):
         for operation in tree.iter("op"):
             if operation.get("id") not in known:
                 seconds = int(operation.get("timeout", DEFAULT_TIMEOUT).removesuffix("s"))
-                operation.set("timeout", f"{seconds * SLOWNESS}s")
+                operation.set("timeout", f"{seconds * self.slowness}s")
         tree.write(path)
         node.run("cibadmin", "--replace", "--scope=configuration", "--xml-file=/run/share/cib.xml")
 
