@@ -3,6 +3,7 @@
 # The measurements on one host. Each group has its own boot, and prints `figure ROW SUBJECT VALUE`; see ../rows.py.
 
 SPAN_MIB=250000
+FAR_LATENCY_NS=1200000
 
 # figure ROW SUBJECT COMMAND ...: the value is the sum of the numbers that the command prints.
 figure() (
@@ -42,6 +43,28 @@ group_reads() {
 	row buffered_read buffered 128 1 $SPAN_MIB 20 200
 	row read_1 read 4 1 $SPAN_MIB 20 200
 	row read_32 read 4 32 $SPAN_MIB 20 200
+}
+
+# The first disk of each mirror is far away. md-cluster has it as write-mostly, and mirrorlogd as its source.
+group_sites() {
+	for mirror in md1 data1; do
+		LATENCY_NS=$FAR_LATENCY_NS disk "${mirror}a" 32
+		disk "${mirror}b" 32
+	done
+	make_disk 1 clean 32
+	mdadm --create /dev/md1 --run --quiet --level=1 --raid-devices=2 --metadata=1.2 --bitmap=clustered --assume-clean \
+		/dev/mapper/md1a /dev/mapper/md1b
+	echo writemostly >/sys/block/md1/md/rd0/state # mdadm refuses that for a clustered array
+	ln -s md1 /dev/md-1
+	mirrorlogctl create data1 --leg /dev/mapper/data1a --leg /dev/mapper/data1b --assume-clean >/dev/null
+	mirrorlogctl activate data1
+	ln -s mapper/data1 /dev/mirrorlogd-1
+	mirrorlogctl set data1 --leg1-nodes 1 --local-reads on >/dev/null
+	for _ in $(seq 60); do
+		mirrorlogctl status | grep -q 'reads leg 1' || sleep 1
+	done
+	row local_read_1 read 4 1 30000 20 600
+	row local_read_8 read 4 8 30000 20 600
 }
 
 group_writes() {
