@@ -112,7 +112,7 @@ def degraded_after_interrupted_reload(lab):
     write(node, mirror)
 
     daemon.kill()
-    node.run("dmsetup", "suspend", "--noflush", "--nolockfs", f"{mirror.name}:read")
+    node.run("dmsetup", "suspend", "--noflush", "--nolockfs", mirror.name)
     mirror.disk_break(node, "leg1")
     daemon.start()
     wait_until("the legs are stopped", lambda: "SUSPENDED" in node.run("dmsetup", "info", f"{mirror.name}-leg1"))
