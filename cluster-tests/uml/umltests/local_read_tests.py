@@ -42,7 +42,7 @@ def local_wait(busy, node, block):
 
 @test
 def local_reads(lab):
-    """Reads are local only if set, a bad block there is repaired, and reads return before an exit and before corosync notices a death."""
+    """Reads are local only if set. They return for a bad block, before an exit, and before corosync notices a death."""
     busy = Busy(lab, token_ms=10000)
     mirror, (one, two, three) = busy.mirror, busy.nodes
     block = mirror.free_block(3)
