@@ -61,7 +61,8 @@ group_sites() {
 	ln -s mapper/data1 /dev/mirrorlogd-1
 	mirrorlogctl set data1 --leg1-nodes 1 --local-reads on >/dev/null
 	for _ in $(seq 60); do
-		mirrorlogctl status | grep -q 'reads leg 1' || sleep 1
+		if mirrorlogctl status | grep -q 'reads leg 1'; then break; fi
+		sleep 1
 	done
 	row local_read_1 read 4 1 30000 20 600
 	row local_read_8 read 4 8 30000 20 600
