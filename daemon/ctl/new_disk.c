@@ -5,6 +5,7 @@
 #include <sys/sysmacros.h>
 
 #include "common/shell_word.h"
+#include "daemon/ctl/scsi_fencing.h"
 #include "daemon/ctl/set.h"
 #include "daemon/port/disk/holders.h"
 
@@ -65,7 +66,8 @@ bool new_disk_prepare(const struct arguments *arguments, const struct found_disk
 			metadata_disk_is_free(found, disk.path) &&
 			disk_fits(disk.path, &disk.traits, &good->label, FIT_NEW,
 				  good->traits.sector_bytes) &&
-			would_be_flushed(&disk, good, good->label.name) && disk_wipe(&disk);
+			would_be_flushed(&disk, good, good->label.name) &&
+			scsi_fencing_covers(disk.path, good->path) && disk_wipe(&disk);
 
 	/* mirrorlogctl of release 0.2 takes the signature for foreign data, so its mirrors stay without one. */
 	disk.has_signature = good->has_signature;

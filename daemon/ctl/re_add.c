@@ -8,6 +8,7 @@
 #include "daemon/ctl/disk_faults.h"
 #include "daemon/ctl/legs.h"
 #include "daemon/ctl/reserve.h"
+#include "daemon/ctl/scsi_fencing.h"
 #include "protocol/selection.h"
 
 /* Refuses a disk that is visible together with its copy: one node might use the disk, and another the copy. */
@@ -139,7 +140,8 @@ static enum exit_status re_add(const struct arguments *arguments, const struct f
 	if (source == NULL)
 		return STATUS_FAILED;
 	disk = find_returning(arguments, found, &legs[leg]);
-	if (disk == NULL || !may_return(disk, source) || !still_fits(disk, source))
+	if (disk == NULL || !may_return(disk, source) || !still_fits(disk, source) ||
+	    !scsi_fencing_covers(disk->path, source->path))
 		return STATUS_FAILED;
 	status = leg_check_visibility(arguments, name_of_disk(disk), &legs[leg].disk);
 	if (status != STATUS_GOOD)
