@@ -145,10 +145,14 @@ class Cluster:
         for number in range(1, node_count + 1):
             idle = os.path.join(self.disk_dir, f"idle{number}")
             self._disk_make(idle, 1 << 20)
-            disks = [self.disk_path(name) for name in DISK_NAMES] + [idle]
+            disks = [*self.attached_disks(number), idle]
             address = f"{NETWORK}{number}"
             nodes.append(Node(number, self.work_dir, disks, programs, memory_mib, address, environment))
         return nodes
+
+    def attached_disks(self, _node_number):
+        """The host's files that a node has as disks."""
+        return [self.disk_path(name) for name in DISK_NAMES]
 
     @staticmethod
     def shim_build(name, where):
@@ -292,6 +296,11 @@ class Cluster:
     def heal(self, *nodes):
         for node in nodes or self.nodes:
             command_run("ip", "link", "set", node.tap, "master", BRIDGE)
+
+    def link_set(self, is_up):
+        """Cuts the members off from each other, or joins them again. All still reach a node that is no member."""
+        for node in self.members:
+            command_run("bridge", "link", "set", "dev", node.tap, "isolated", "off" if is_up else "on")
 
     def freeze(self):
         """Stops all living nodes; what their disks were doing is over when this returns."""

@@ -21,6 +21,16 @@ def test(function):
     return function
 
 
+def needs(*packages):
+    """For a test whose nodes run programs from these Debian packages, which the host need not have."""
+
+    def mark(function):
+        function.packages = packages
+        return function
+
+    return mark
+
+
 class Lab:
     """What a test gets: the options, its own chance, and clusters that end with it."""
 
@@ -52,6 +62,10 @@ class Lab:
     def directory(self, prefix):
         """A new directory, which lasts as long as the sandbox."""
         return tempfile.mkdtemp(prefix=prefix, dir=self._work_dir)
+
+    def shared_directory(self, name):
+        """The same directory for all tests in the sandbox."""
+        return os.path.join(self._work_dir, name)
 
     def note(self, text):
         self.notes.append(text)

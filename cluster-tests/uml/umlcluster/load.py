@@ -21,6 +21,7 @@ class WriterLoad:
         self.devices = {}
         self.commands = {}
         self.runs = {node: [] for node in mirror.cluster.nodes}
+        self._discarded = {}
 
     def slice_create(self, node):
         if node not in self.devices:
@@ -35,7 +36,14 @@ class WriterLoad:
         )  # fmt: skip
 
     def record(self, node):
-        return writer.writer_record(node, *self.runs[node])
+        record = writer.writer_record(node, *self.runs[node])
+        begin, end = self._discarded.get(node, (0, 0))
+        record.entries = [entry for entry in record.entries if not begin < entry[3] <= end]
+        return record
+
+    def discard(self, node, since):
+        """The administrator gives up the only disk with the writes that the node has acknowledged since that time.time()."""
+        self._discarded[node] = (since, time.time())
 
     def entries(self, node, since=0.0):
         """What the last run of a node has acknowledged so far, after a time."""

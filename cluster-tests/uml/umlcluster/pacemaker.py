@@ -6,7 +6,7 @@ import os
 import re
 import xml.etree.ElementTree as ElementTree
 
-from . import checks, picture, recipe
+from . import checks, debian, picture, recipe
 from .busy import Busy
 from .cluster import on_each
 from .daemon import Daemon
@@ -33,13 +33,14 @@ FIRST_PROPERTIES = "pcs property set load-threshold=10000% dc-deadtime=5s"
 WRITER = "pcs resource create writer ocf:test:writer --group storage"
 MONITOR = "/run/share/crm_mon"
 
-PREPARE = """
-rm -f /run/share/crm_mon
+LINKS = """
 mkdir -p /dev/disk/by-id
-# There is no udev to make this. The kernel makes and removes the devices of DLM in /dev itself.
-ln -sfn . /dev/misc
 ln -sfn ../../mapper/disk-leg0 /dev/disk/by-id/wwn-A
 ln -sfn ../../mapper/disk-leg1 /dev/disk/by-id/wwn-B
+"""
+PREPARE = """
+# There is no udev to make this. The kernel makes and removes the devices of DLM in /dev itself.
+ln -sfn . /dev/misc
 # What Pacemaker remembers outlives the node's power. It wants files of its own user, which the host's cannot be.
 install -d /var/lib/pacemaker
 modprobe -d /run/modules -a loop ext4
@@ -60,17 +61,18 @@ def stonith_library_link(layer):
 
 def programs_install(lab):
     """Installs what was built, for all that runs in this sandbox: the host's files themselves do not change."""
-    if os.path.ismount("/usr"):
+    layer = lab.shared_directory("installed")
+    if debian.has_layer(layer):
         return
-    layer = lab.directory("installed")
     command_run("meson", "install", "-C", lab.options.build, "--no-rebuild", "--tags", "runtime", "--destdir", layer)
     for name, directory in PROGRAMS.items():
         os.makedirs(os.path.join(layer, directory), exist_ok=True)
         command_run("install", os.path.join(HERE, name), os.path.join(layer, directory))
-    os.makedirs(os.path.join(layer, "usr/lib"), exist_ok=True)
+    units = glob.glob(os.path.join(lab.options.build, "contrib/systemd/mirrorlogd*.service"))
+    command_run("install", "-D", "--mode=644", "--target-directory", os.path.join(layer, "usr/lib/systemd/system"), *units)
     os.symlink(MODULE_DIR, os.path.join(layer, "usr/lib/modules"))
     stonith_library_link(layer)
-    command_run("mount", "-t", "overlay", "-o", f"lowerdir={layer}/usr:/usr", "none", "/usr")
+    debian.layer_add(layer)
 
 
 class _Runs(dict):
@@ -107,29 +109,37 @@ class Managed(Busy):
     """A cluster that Pacemaker manages: DLM, the daemon, the mirror and a writer on each node."""
 
     slowness = SLOWNESS
+    node_count = 3
 
     def __init__(self, lab, leg_mib=64, token_ms=5000, writer=True):  # pylint: disable=super-init-not-called
         programs_install(lab)
         self.lab = lab
         self.alone = False
         self.allowed = None
-        self.cluster = lab.cluster(3, leg_mib=leg_mib, token_ms=token_ms, **self.cluster_arguments)
+        self.cluster = lab.cluster(self.node_count, leg_mib=leg_mib, token_ms=token_ms, **self.cluster_arguments)
         self.nodes = self.cluster.members
         self.switch = PowerSwitch(self.cluster)
         self.daemons = {node: ManagedDaemon(node) for node in self.nodes}
         self.mirror = Mirror(self.cluster)
         self.mirror.disks_scramble(lab.options.seed)
         self.load = ManagedLoad(self.mirror)
+        self.cluster_create()
+        self.running_wait(self.nodes, ())
+        self.configure(writer)
+
+    # --- Pacemaker ------------------------------------------------------------------------------------------------
+
+    def cluster_create(self):
         for node in self.nodes:
             path = os.path.join(node.share, "first-cib.xml")
             node.file_put("first-cib.xml", command_run("cibadmin", "--empty"))
             command_run("mkfs.ext4", "-q", os.path.join(node.share, "pacemaker.img"), "16M")
             recipe.pcs_apply(path, [FIRST_PROPERTIES])
         self.pacemaker_start(*self.nodes)
-        self.running_wait(self.nodes, ())
-        self.configure(writer)
 
-    # --- Pacemaker ------------------------------------------------------------------------------------------------
+    def disks_attach(self, node):
+        self.mirror.disks_create(node)
+        node.shell(LINKS)
 
     def fencing_start(self, node):
         """For subclasses: starts what Pacemaker needs on the node, and returns more of its environment."""
@@ -140,14 +150,19 @@ class Managed(Busy):
 
     def pacemaker_start(self, *nodes):
         def start(node):
-            self.mirror.disks_create(node)
+            self.disks_attach(node)
             node.shell(PREPARE)
             node.start("syslog.py", "/run/share/syslog")
             # pacemakerd kills those of its daemons that do not answer within five seconds.
             node.start("nice", "-n", "-15", "pacemakerd", env={"PCMK_logfile": "/run/share/pacemaker.log", **self.fencing_start(node)})
-            node.start("crm_mon", "--daemonize", "--output-as=text", f"--output-to={MONITOR}", "--group-by-node", "--inactive")
+            self.monitor_start(node)
 
         on_each(start, nodes)
+
+    @staticmethod
+    def monitor_start(node):
+        node.shell(f"rm -f {MONITOR}")
+        node.start("crm_mon", "--daemonize", "--output-as=text", f"--output-to={MONITOR}", "--group-by-node", "--inactive")
 
     def crm_mon(self):
         """What crm_mon(8) shows on the first living node. A process that starts anew would take seconds each time."""
@@ -157,6 +172,9 @@ class Managed(Busy):
         except FileNotFoundError:
             return ""
 
+    def crm_mon_wait(self, words):
+        wait_until(f"crm_mon shows {words}", lambda: words in self.crm_mon(), CHANGE_SECONDS)
+
     def step(self, title):
         """Shows the cluster as an administrator sees it now."""
         print(f"--- {title}", *(f"    {line}" for line in self.crm_mon().splitlines()[2:] if line), sep="\n", flush=True)
@@ -164,7 +182,7 @@ class Managed(Busy):
     def running(self, node):
         """Names of the resources that run on a node; None while the node is not online."""
         part = re.search(rf"^  \* Node {node.name}: (?:online|standby):\n((?: {{4,}}.*\n)*)", self.crm_mon(), re.MULTILINE)
-        return part and set(re.findall(r"^ +\* (\S+)\t\(.*\):\t Started", part[1], re.MULTILINE)) - {"power"}
+        return part and set(re.findall(r"^ +\* (\S+)\t\(.*\):\t Started", part[1], re.MULTILINE)) - {"power", "scsi"}
 
     def all_run(self, nodes, resources=RESOURCES):
         """True when exactly these resources run on each of the nodes."""
@@ -231,7 +249,8 @@ class Managed(Busy):
                           lambda: next((when for when, name in self.switch.cuts if name == victim.name and when > since), None),
                           CHANGE_SECONDS)  # fmt: skip
 
-    def _boot(self, *nodes):
+    def start_again(self, *nodes):
+        """Brings dead nodes to where Pacemaker starts."""
         for node in nodes:
             node.boot()
         for node in nodes:
@@ -246,14 +265,20 @@ class Managed(Busy):
         have come back: these boot once more."""
         cuts = self.switch.cuts
         seen = len(cuts)
-        self._boot(*nodes)
+        self.start_again(*nodes)
         for _ in range(REBOOTS_MAX):
             wait_until("all runs, or a node is fenced", lambda: len(cuts) > seen or self.all_run(self.alive), CHANGE_SECONDS)
             if len(cuts) == seen:
                 return
-            self._boot(next(node for node in self.nodes if node.name == cuts[seen][1]))
+            self.start_again(next(node for node in self.nodes if node.name == cuts[seen][1]))
             seen += 1
         raise checks.CheckError(f"Pacemaker keeps fencing nodes that have booted: {cuts[-REBOOTS_MAX:]}")
+
+    def acknowledged_check(self):
+        """The legs in sync have all acknowledged writes. The load goes on."""
+        with checks.frozen(self.cluster):
+            for node in self.nodes:
+                checks.check_record(self.load.record(node), node, self.mirror)
 
     def end(self):
         """Stops everything; then nothing is lost, different or dirty."""

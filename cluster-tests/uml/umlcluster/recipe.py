@@ -15,8 +15,13 @@ MANUAL = os.path.join(ROOT, "contrib", "man", "mirrorlog.7")
 def commands(section):
     """The blocks of lines in a section, each a list."""
     with open(MANUAL, encoding="utf-8") as file:
-        text = re.search(rf"^\.Ss {section}\n(.*?)^\.S[sh] ", file.read(), re.MULTILINE | re.DOTALL)[1]
+        text = re.search(rf"^\.S[sh] {section}\n(.*?)^\.S[sh] ", file.read(), re.MULTILINE | re.DOTALL)[1]
     return [block.splitlines() for block in re.findall(r"^\.Bd .*?\n(.*?)^\.Ed", text, re.MULTILINE | re.DOTALL)]
+
+
+def line(section, beginning):
+    """The first command in a section that begins like this."""
+    return next(command for block in commands(section) for command in block if command.startswith(beginning))
 
 
 def pcs_apply(cib_path, lines):

@@ -5,6 +5,7 @@ The nodes run neither systemd nor pcsd. So pcs edits corosync.conf as a file, an
 
 import os
 import shlex
+import time
 
 from . import recipe
 from .cluster import Cluster, on_each
@@ -25,10 +26,6 @@ SOFTDOG = "/dev/watchdog1"  # /dev/watchdog is the driver of user-mode Linux
 SBD_DEFAULTS = {"SBD_PACEMAKER": "yes", "SBD_STARTMODE": "always", "SBD_DELAY_START": "no", "SBD_SYNC_RESOURCE_STARTUP": "yes"}
 
 
-def manual_command(section: str, beginning: str) -> str:
-    return next(line for block in recipe.commands(section) for line in block if line.startswith(beginning))
-
-
 class SiteCluster(Cluster):
     """The last node is the arbiter. It runs only corosync-qnetd."""
 
@@ -42,7 +39,7 @@ class SiteCluster(Cluster):
         if not os.path.exists(path):
             with open(path, "w", encoding="utf-8") as file:
                 file.write(super().corosync_conf())
-            command_run("pcs", f"--corosync_conf={path}", *shlex.split(manual_command("Quorum", "pcs quorum device add"))[1:])
+            command_run("pcs", f"--corosync_conf={path}", *shlex.split(recipe.line("Quorum", "pcs quorum device add"))[1:])
         with open(path, encoding="utf-8") as file:
             return file.read().replace("host: arbiter", f"host: {self.arbiter.address}\ntls: off").replace("/usr/sbin", BUILD)
 
@@ -50,11 +47,6 @@ class SiteCluster(Cluster):
         super().corosync_start(*nodes)
         for node in nodes or self.members:
             node.start("sh", "-c", QDEVICE)
-
-    def link_set(self, is_up: bool) -> None:
-        """Isolated ports of a bridge do not reach each other, but both reach the arbiter."""
-        for node in self.members:
-            command_run("bridge", "link", "set", "dev", node.tap, "isolated", "off" if is_up else "on")
 
 
 def remote_disk(node: Node) -> str:
@@ -67,7 +59,7 @@ class SiteFaults:
     cluster_arguments = {"kind": SiteCluster}
 
     def sites_set(self, *more: str) -> None:
-        self.mirror.tell(self.nodes[0], *shlex.split(manual_command("Sites", "mirrorlogctl set data --leg0"))[1:], *more)
+        self.mirror.tell(self.nodes[0], *shlex.split(recipe.line("Sites", "mirrorlogctl set data --leg0"))[1:], *more)
 
     def site_passes(self, node: Node) -> bool:
         return node.start(f"{BUILD}/mirrorlogctl", "check-site").wait(60) == 0
@@ -79,12 +71,12 @@ class SiteFaults:
         self.load.progress_wait(self.alive)
         on_each(lambda node: self.mirror.disk_mend(node, disk), self.alive)
 
-    def storage_cut(self, with_network: bool = False) -> None:
-        """I/O to the other site hangs on both nodes before it fails on either."""
+    def storage_cut(self) -> float:
+        """I/O to the other site hangs on both nodes before it fails on either. Returns the time.time() between the two."""
         on_each(lambda node: self.mirror.disk_hang(node, remote_disk(node)), self.alive)
-        if with_network:
-            self.cluster.link_set(False)
+        cut = time.time()
         on_each(lambda node: self.mirror.disk_break(node, remote_disk(node)), self.alive)
+        return cut
 
     def links_mend(self) -> None:
         self.cluster.link_set(True)
@@ -97,27 +89,8 @@ class SiteFaults:
         self.mirror.disk_break(other, remote_disk(other))
 
 
-class ManagedSites(SiteFaults, Managed):
-    """With Pacemaker, SBD on softdog, and the manual's timeouts."""
-
-    slowness = 1
-
-    def __init__(self, lab) -> None:
-        super().__init__(lab, leg_mib=32)
-        self.sites_set()
-        self.good_wait()
-        self.load.progress_wait(self.nodes)
-
-    def fencing_start(self, node: Node) -> dict[str, str]:
-        words = shlex.split(manual_command("Fencing with SBD", "pcs stonith sbd enable"))
-        environment = {**SBD_DEFAULTS, **dict(word.split("=") for word in words if "=" in word), "SBD_WATCHDOG_DEV": SOFTDOG}
-        node.start("sh", "-c", "modprobe -d /run/modules softdog && exec sbd -p /run/sbd.pid watch", env=environment)
-        node.shell("until [ -s /run/sbd.pid ]; do sleep 0.3; done", seconds=60)
-        return environment
-
-    def fencing_commands(self) -> list[str]:
-        # pcs would refuse the timeout, because it sees no SBD on the host.
-        return [manual_command("Fencing with SBD", "pcs property set") + " --force"]
+class PacemakerSiteFaults(SiteFaults):
+    """For a subclass of Managed."""
 
     def reset_wait(self, node: Node) -> None:
         """The watchdog ends the node."""
@@ -129,3 +102,26 @@ class ManagedSites(SiteFaults, Managed):
         self.links_mend()
         self.boot(node)
         self.load.progress_wait(self.nodes)
+
+
+class ManagedSites(PacemakerSiteFaults, Managed):
+    """With Pacemaker, SBD on softdog, and the manual's timeouts."""
+
+    slowness = 1
+
+    def __init__(self, lab) -> None:
+        super().__init__(lab, leg_mib=32)
+        self.sites_set()
+        self.good_wait()
+        self.load.progress_wait(self.nodes)
+
+    def fencing_start(self, node: Node) -> dict[str, str]:
+        words = shlex.split(recipe.line("Fencing with SBD", "pcs stonith sbd enable"))
+        environment = {**SBD_DEFAULTS, **dict(word.split("=") for word in words if "=" in word), "SBD_WATCHDOG_DEV": SOFTDOG}
+        node.start("sh", "-c", "modprobe -d /run/modules softdog && exec sbd -p /run/sbd.pid watch", env=environment)
+        node.shell("until [ -s /run/sbd.pid ]; do sleep 0.3; done", seconds=60)
+        return environment
+
+    def fencing_commands(self) -> list[str]:
+        # pcs would refuse the timeout, because it sees no SBD on the host.
+        return [recipe.line("Fencing with SBD", "pcs property set") + " --force"]

@@ -3,7 +3,7 @@
 
 import time
 
-from umlcluster import checks
+from umlcluster import checks, recipe
 from umlcluster.busy import DISK_BROKEN, Busy
 from umlcluster.external.dlm import dlm_start
 from umlcluster.fencing import PowerSwitch
@@ -67,16 +67,6 @@ def managed_sites(lab):
     return sites
 
 
-def acknowledged_check(sites):
-    with checks.frozen(sites.cluster):
-        for node in sites.nodes:
-            checks.check_record(sites.load.record(node), node, sites.mirror)
-
-
-def crm_mon_wait(sites, words):
-    wait_until(f"crm_mon shows {words}", lambda: words in sites.crm_mon(), CHANGE_SECONDS)
-
-
 @test
 def site_disaster(lab):
     """Each site in turn is lost under load. The other serves without an administrator, and the lost one is brought back."""
@@ -86,8 +76,8 @@ def site_disaster(lab):
         sites.site_lose(lost)
         wait_until(f"leg {leg} is out", lambda leg=leg: f"leg{leg}" not in sites.mirror.legs(), CHANGE_SECONDS)
         sites.in_time(f"the site of {lost.name} was lost", since, SBD_SECONDS)
-        acknowledged_check(sites)
-        crm_mon_wait(sites, "leg-out")
+        sites.acknowledged_check()
+        sites.crm_mon_wait("leg-out")
         sites.site_returns(lost)
         re_add(sites, leg)
     sites.end()
@@ -128,4 +118,61 @@ def site_links(lab):
     sites.in_time("the storage link was cut", since, FAILOVER_SECONDS)
     sites.site_returns(one)
     re_add(sites, 0)
+    sites.end()
+
+
+@test
+def site_links_degraded(lab):
+    """The same while leg 0 is out, and then its site is lost. The site with the data continues."""
+    sites = managed_sites(lab)
+    one, two = sites.nodes
+    sites.leg_fails("leg0")
+    arbiter_is_lost(sites, "the quorum device was lost")
+    network_is_cut(sites, one, "the network was cut")
+    since = time.time()
+    sites.storage_cut()
+    sites.crm_mon_wait("I/O fails or waits")
+    sites.step("node 1 has lost the only leg in sync")
+    sites.load.progress_wait([two])
+    waited = sites.load.longest_wait(two, since)
+    lab.note(f"the storage link was cut: writes waited {waited:.2f} s")
+    if waited > NO_PAUSE_SECONDS:
+        raise checks.CheckError(f"a write of {two.name} waited {waited:.0f} s")
+    since = time.time()
+    sites.site_lose(one)
+    sites.crm_mon_wait(f"{one.name}: OFFLINE")
+    sites.in_time("the site without data was lost", since, NO_PAUSE_SECONDS)
+    sites.site_returns(one)
+    re_add(sites, 0)
+    sites.end()
+
+
+@test
+def site_is_given_up(lab):
+    """The site that has continued alone is lost. Pacemaker shows what the other one needs. The lost site returns, and is rebuilt."""
+    sites = managed_sites(lab)
+    one, two = sites.nodes
+    one.run("crm_resource", "--resource=data", "--set-parameter=stranded_timeout", "--parameter-value=0")
+    cut = sites.storage_cut()
+    wait_until("leg 1 is out", lambda: "leg1" not in sites.mirror.legs())
+    sites.load.progress_wait([one])
+    sites.crm_mon_wait("waiting for a disk that other nodes use")
+    sites.kill(one)
+    sites.crm_mon_wait(f"{one.name}: OFFLINE")
+    sites.crm_mon_wait("waiting for a disk that has newer data")
+    sites.mirror.status_wait(sites.daemons[two], "--degraded is advised", lambda status: "--degraded" in status["text"])
+    sites.step("the mirror needs an administrator")
+    sites.load.discard(one, cut)
+    sites.mirror.tell(two, "activate", "data", "--degraded")
+    sites.load.progress_wait([two])
+    sites.crm_mon_wait("leg-out")
+
+    sites.links_mend()
+    sites.start_again(one)
+    sites.crm_mon_wait("split brain")
+    sites.step("the site is back with its discarded disk")
+    sites.load.progress_wait([two])
+    two.shell(recipe.line("SPLIT BRAIN", "mirrorlogctl replace"))
+    sites.running_wait(sites.nodes)
+    sites.load.progress_wait(sites.nodes)
     sites.end()
