@@ -31,6 +31,9 @@ struct features {
 #define FEATURE_SETTING(number) (UINT64_C(1) << (32 + (number)))
 #define FEATURES_OF_SETTINGS	(FEATURE_SETTING(SETTINGS_KNOWN) - FEATURE_SETTING(SETTINGS_FIXED))
 
+/* Incompatible, and only in sector 0 of a superblock of version 2: the mirror has `adopted_bytes`. */
+#define FEATURE_DISPLACED_HEAD (UINT64_C(1) << 0)
+
 #define FEATURES_COMPATIBLE                                                                                  \
 	(FEATURE_EXTENSIONS | FEATURE_VISIBILITY | FEATURE_SURVIVOR | FEATURE_UPKEEP | FEATURE_SPARE_COUNT | \
 	 FEATURE_BALLOTS | FEATURES_OF_SETTINGS)

@@ -14,6 +14,7 @@ protocol_sources = files(
   'mirror_target.c',
   'route_plan.c',
   'salvage.c',
+  'segments.c',
   'selection.c',
   'settings.c',
   'signature.c',
@@ -21,6 +22,7 @@ protocol_sources = files(
   'superblock_codec.c',
   'superblock_v1.c',
   'table_plan.c',
+  'transit.c',
   'ulog.c',
   'upkeep.c',
 )

@@ -35,6 +35,11 @@ uint64_t superblock_regions(const struct superblock *superblock)
 	return divide_up(superblock->size_bytes, superblock->region_bytes);
 }
 
+struct segments superblock_segments(const struct superblock *superblock)
+{
+	return segments_of(superblock->data_offset_bytes, superblock->adopted_bytes, superblock->size_bytes);
+}
+
 uint64_t superblock_header_offset(node_id_t node)
 {
 	assert(node >= 1 && node <= AREAS_MAX);
@@ -54,7 +59,7 @@ uint64_t superblock_dirt_offset(const struct superblock *superblock, node_id_t n
 	return superblock_marks_offset(superblock, node) + (uint64_t)superblock->bitmap_blocks * BLOCK_BYTES;
 }
 
-static uint64_t metadata_bytes(const struct superblock *superblock)
+uint64_t superblock_metadata_bytes(const struct superblock *superblock)
 {
 	return superblock_dirt_offset(superblock, superblock->slots) +
 	       (uint64_t)superblock->bitmap_blocks * BLOCK_BYTES;
@@ -108,7 +113,8 @@ int superblock_lay_out(struct superblock *superblock, uint64_t disk_bytes)
 	if (regions > LOG_REGIONS_MAX / GROWTH)
 		regions = LOG_REGIONS_MAX / GROWTH;
 	superblock->bitmap_blocks = (uint32_t)divide_up(regions * GROWTH, REGIONS_IN_BLOCK);
-	superblock->data_offset_bytes = divide_up(metadata_bytes(superblock), DATA_ALIGN) * DATA_ALIGN;
+	superblock->data_offset_bytes = divide_up(superblock_metadata_bytes(superblock), DATA_ALIGN) *
+					DATA_ALIGN;
 	return superblock_resize(superblock, disk_bytes);
 }
 
@@ -119,8 +125,12 @@ bool superblock_sizes_are_valid(const struct superblock *superblock)
 	    superblock->size_bytes == 0 || superblock->size_bytes % 512 != 0 ||
 	    superblock->data_offset_bytes % BLOCK_BYTES != 0)
 		return false;
+	if (superblock->adopted_bytes != 0 && (superblock->adopted_bytes % BLOCK_BYTES != 0 ||
+					       superblock->adopted_bytes <= superblock->data_offset_bytes ||
+					       superblock->adopted_bytes > superblock->size_bytes))
+		return false;
 	return superblock_regions(superblock) <= regions_room(superblock) &&
-	       metadata_bytes(superblock) <= superblock->data_offset_bytes &&
+	       superblock_metadata_bytes(superblock) <= superblock->data_offset_bytes &&
 	       superblock->size_bytes <= INT64_MAX &&
 	       superblock->data_offset_bytes <= INT64_MAX - superblock->size_bytes;
 }

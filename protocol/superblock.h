@@ -17,6 +17,7 @@
 #include "protocol/fields.h"
 #include "protocol/generation.h"
 #include "protocol/leg.h"
+#include "protocol/segments.h"
 #include "protocol/upkeep.h"
 
 /* Most nodes of a mirror, and so the highest node id. */
@@ -54,9 +55,16 @@ struct superblock {
 	/* Only in version 2. */
 	uint64_t heartbeat_era; /* fixed at the conversion; see superblock_era() */
 	uint64_t reservation;	/* the request of the node that may prepare a disk; 0: none */
+	uint64_t
+	    adopted_bytes; /* the size of the contents whose head the metadata has displaced (segments.h); 0: none */
+
+	bool in_transit; /* only with SUPERBLOCK_NEWER: the block is a transit record (transit.h) */
 };
 
 /* --- encoding (superblock_codec.c) --- */
+
+/* Title, version, mirror, name and checksum have the same place in each version. */
+#define SUPERBLOCK_TITLE "mirrorlogd label"
 
 /* Encode into sectors 0 and 1 of a block, and zero the rest. */
 void superblock_encode(const struct superblock *superblock, uint8_t ret_block[BLOCK_BYTES]);
@@ -84,8 +92,11 @@ enum superblock_verdict {
 #define SUPERBLOCK_NEWER_TEXT                                                                                \
 	"%s has a superblock that needs a newer release. Next: upgrade mirrorlogd on this node"
 
-/* Decode one block. With SUPERBLOCK_GOOD all fields of `ret_superblock` are in their ranges. With SUPERBLOCK_NEWER it has only `mirror` and `name`,
- * which may be empty. Otherwise it is unchanged. */
+#define SUPERBLOCK_TRANSIT_TEXT                                                                              \
+	"%s is being adopted or released. If that was interrupted, repeat the mirrorlogctl command"
+
+/* Decode one block. With SUPERBLOCK_GOOD all fields of `ret_superblock` are in their ranges. With SUPERBLOCK_NEWER it has only `mirror`, `name`,
+ * which may be empty, and `in_transit`. Otherwise it is unchanged. */
 enum superblock_verdict superblock_decode_block(const uint8_t block[BLOCK_BYTES],
 						struct superblock *ret_superblock);
 
@@ -117,6 +128,11 @@ int superblock_lay_out(struct superblock *superblock, uint64_t disk_bytes);
 int superblock_resize(struct superblock *superblock, uint64_t disk_bytes);
 
 uint64_t superblock_regions(const struct superblock *superblock);
+
+struct segments superblock_segments(const struct superblock *superblock);
+
+/* The end of the last bitmap. */
+uint64_t superblock_metadata_bytes(const struct superblock *superblock);
 
 bool superblock_sizes_are_valid(const struct superblock *superblock);
 

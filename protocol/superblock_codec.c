@@ -7,12 +7,14 @@
 
 #include "protocol/extension.h"
 #include "protocol/fields.h"
+#include "protocol/transit.h"
 
-/* Title, version, mirror, name and checksum have the same place in each version. */
-#define SUPERBLOCK_TITLE "mirrorlogd label"
-#define ACCEPT_TITLE	 "mirrorlogd acpt "
+#define ACCEPT_TITLE "mirrorlogd acpt "
 
 #define LEG_BYTES 25
+
+/* The last field. The payload of UPKEEP can grow up to it. */
+#define ADOPTED_OFFSET (SECTOR_CHECKSUM_OFFSET - sizeof(uint64_t))
 
 /* --- validity --- */
 
@@ -107,7 +109,7 @@ static void write_common_fields(struct bytes_writer *writer, const struct superb
 
 static void write_v2_fields(struct bytes_writer *writer, const struct superblock *superblock, uint64_t ballot)
 {
-	bytes_write_u64(writer, FEATURES_INCOMPATIBLE);
+	bytes_write_u64(writer, superblock->adopted_bytes != 0 ? FEATURE_DISPLACED_HEAD : 0);
 	bytes_write_u8(writer, LEGS);
 	bytes_write_zeroes(writer, (size_t)(LEGS_MAX - LEGS) * LEG_BYTES);
 	for (unsigned leg = 0; leg < LEGS; leg++)
@@ -118,6 +120,8 @@ static void write_v2_fields(struct bytes_writer *writer, const struct superblock
 	bytes_write_u64(writer, superblock->reservation);
 	bytes_write_u32(writer, superblock->sector_bytes);
 	write_upkeep(writer, &superblock->upkeep);
+	bytes_write_zeroes(writer, ADOPTED_OFFSET - writer->size);
+	bytes_write_u64(writer, superblock->adopted_bytes);
 }
 
 static void encode_sector(const struct superblock *superblock, unsigned version, uint64_t ballot,
@@ -202,9 +206,10 @@ static void read_common_fields(struct bytes_reader *reader, struct superblock *s
 	read_leg_change(reader, &superblock->proposal);
 }
 
-/* The skipped fields are constant in this release, and decode_sector() compares them. */
-static void read_v2_fields(struct bytes_reader *reader, struct accept_record *record)
+/* The skipped fields are constant or follow from others, and decode_sector() compares them. */
+static void read_v2_fields(struct bytes_reader *reader, const uint8_t *sector, struct accept_record *record)
 {
+	struct bytes_reader last;
 	struct superblock *superblock = &record->next;
 
 	(void)bytes_read_span(reader, sizeof(uint64_t) + 1 + (size_t)(LEGS_MAX - LEGS) * LEG_BYTES);
@@ -216,6 +221,8 @@ static void read_v2_fields(struct bytes_reader *reader, struct accept_record *re
 	superblock->reservation = bytes_read_u64(reader);
 	superblock->sector_bytes = valid_sector_bytes(bytes_read_u32(reader));
 	read_upkeep(reader, &superblock->upkeep);
+	bytes_reader_init(&last, sector + ADOPTED_OFFSET, sizeof(uint64_t));
+	superblock->adopted_bytes = bytes_read_u64(&last);
 }
 
 /* Returns the version; 0 unless this release would have written the same sector, including the title and the unused bytes. */
@@ -228,7 +235,7 @@ static unsigned decode_sector(struct bytes_reader *reader, const uint8_t *sector
 	*ret_record = (struct accept_record){.ballot = 0};
 	read_common_fields(reader, &ret_record->next);
 	if (version == 2)
-		read_v2_fields(reader, ret_record);
+		read_v2_fields(reader, sector, ret_record);
 	if (reader->failed || !is_valid(&ret_record->next, version, ret_record->ballot))
 		return 0;
 	encode_sector(&ret_record->next, version, ret_record->ballot, again);
@@ -263,6 +270,7 @@ enum superblock_verdict superblock_decode_block(const uint8_t block[BLOCK_BYTES]
 {
 	struct accept_record record;
 	struct bytes_reader reader;
+	struct transit transit;
 	unsigned version;
 
 	if (!sector_has_title(block, SUPERBLOCK_TITLE))
@@ -272,7 +280,9 @@ enum superblock_verdict superblock_decode_block(const uint8_t block[BLOCK_BYTES]
 	version = decode_sector(&reader, block, &record);
 	/* The checksum is correct, so this is no damage: a program has written it on purpose. */
 	if (version == 0 || !extension_sector_accept(block)) {
-		*ret_superblock = (struct superblock){.mirror = record.next.mirror};
+		*ret_superblock = (struct superblock){.mirror = record.next.mirror,
+						      .in_transit = transit_decode(block,
+										   &transit)};
 		if (mirror_name_is_valid(record.next.name))
 			memcpy(ret_superblock->name, record.next.name, sizeof(record.next.name));
 		return SUPERBLOCK_NEWER;

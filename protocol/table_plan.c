@@ -30,9 +30,10 @@ static int format_tables(const struct table_plan *plan, char *ret_text, size_t r
 	return snprintf(
 	    ret_text, room,
 	    "source %u\npreferred %u\nreplace %d\nfail-held %d\nsuspended %d\nrestack %u\nshortcut %d\n"
-	    "size %" PRIu64 "\nregion %" PRIu32 "\noffset %" PRIu64 "\n",
+	    "size %" PRIu64 "\nregion %" PRIu32 "\noffset %" PRIu64 "\nadopted %" PRIu64 "\n",
 	    plan->source, plan->preferred, plan->replace, plan->fail_held, plan->suspended, plan->restack_s,
-	    plan->shortcut, plan->size_bytes, plan->region_bytes, plan->data_offset_bytes);
+	    plan->shortcut, plan->size_bytes, plan->region_bytes, plan->data_offset_bytes,
+	    plan->adopted_bytes);
 }
 
 static int format_leg(const struct table_plan *plan, unsigned leg, char *ret_text, size_t room)
@@ -141,9 +142,11 @@ static void take_tables(struct lines *lines, struct table_plan *plan)
 	plan->size_bytes = take_number(lines, "size", UINT64_MAX);
 	plan->region_bytes = (uint32_t)take_number(lines, "region", UINT32_MAX);
 	plan->data_offset_bytes = take_number(lines, "offset", UINT64_MAX);
+	plan->adopted_bytes = take_number(lines, "adopted", plan->size_bytes);
 	/* Tables count in sectors. */
 	if (plan->size_bytes % 512 != 0 || plan->region_bytes % 512 != 0 ||
-	    plan->data_offset_bytes % 512 != 0)
+	    plan->data_offset_bytes % 512 != 0 || plan->adopted_bytes % 512 != 0 ||
+	    (plan->adopted_bytes != 0 && plan->adopted_bytes <= plan->data_offset_bytes))
 		lines->failed = true;
 }
 

@@ -36,7 +36,7 @@ struct table_plan {
 	bool shortcut; /* a new table of NAME sends writes to NAME:route */
 	uint64_t size_bytes;
 	uint32_t region_bytes;
-	uint64_t data_offset_bytes;
+	uint64_t data_offset_bytes, adopted_bytes;
 	struct {
 		uint32_t major, minor; /* of the disk; 0:0 when the disk is missing (the leg is out) */
 		enum leg_state state;

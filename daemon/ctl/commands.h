@@ -19,21 +19,22 @@ struct arguments {
 	const char *identity; /* NAME for the disks: the UUID if the daemon was asked and has it (name.h) */
 	const char *legs[LEGS];
 	unsigned leg_count;
+	const char *adopted; /* the disk of --adopt, or NULL */
 	uint64_t size_bytes; /* 0: not given */
 	int32_t timeout_s;   /* -1: not given */
 	int32_t age_s;	     /* 0: not given */
 	struct settings_change settings;
 	uint32_t region_bytes, nodes; /* 0: not given */
 	bool json, degraded, repair, wipe, assume_clean, all, force, assume_inactive, fail_on_mismatch;
-	bool automatic, cancel, list;
+	bool automatic, cancel, list, dry_run;
 	leg_set_t undrained; /* the legs that were members when the command got its reservation (reserve.h) */
 };
 
 typedef enum exit_status command_fn(const struct arguments *arguments);
 
 /* These need no daemon. */
-command_fn command_create, command_destroy, command_examine, command_identify, command_keep, command_scan,
-    command_rename, command_spare_list, command_spare_remove;
+command_fn command_adopt, command_create, command_destroy, command_examine, command_identify, command_keep,
+    command_scan, command_release, command_rename, command_spare_list, command_spare_remove;
 
 /* These prepare a disk, then the daemon takes over. */
 command_fn command_add, command_fail, command_re_add, command_replace, command_spare_add_or_use;

@@ -1,5 +1,7 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 /* mirrorlogctl create: two disks become the legs of a mirror, or one disk its first leg. */
+#include "daemon/ctl/create.h"
+
 #include <errno.h>
 #include <stdlib.h>
 #include <string.h>
@@ -22,12 +24,6 @@ static bool is_missing(const char *word)
 	return strcmp(word, "missing") == 0;
 }
 
-/* The disks that were given. A single one becomes leg 0. */
-struct new_disks {
-	struct disk items[LEGS];
-	unsigned count;
-};
-
 /* The name is that of a device in /dev/mapper. What was on the new legs does not count. */
 static bool name_is_free(const struct arguments *arguments, const struct new_disks *disks,
 			 const struct found_disks *found)
@@ -47,8 +43,7 @@ static bool name_is_free(const struct arguments *arguments, const struct new_dis
 	return true;
 }
 
-/* Look at other mirrors: neither the name nor a disk may be in use there. */
-static bool others_allow(const struct arguments *arguments, const struct new_disks *disks)
+bool create_is_allowed(const struct arguments *arguments, const struct new_disks *disks)
 {
 	struct found_disks found;
 	bool good;
@@ -115,13 +110,9 @@ static const struct disk *smaller_disk(const struct new_disks *disks)
 			     disks->items[1].traits.size_bytes < disks->items[0].traits.size_bytes];
 }
 
-static bool label_make(const struct arguments *arguments, const struct new_disks *disks,
+void create_label_init(const struct arguments *arguments, const struct new_disks *disks,
 		       struct superblock *label)
 {
-	const struct disk *smaller = smaller_disk(disks);
-	char size[SIZE_TEXT_BYTES], needed[SIZE_TEXT_BYTES];
-	int error;
-
 	*label = (struct superblock){
 	    .mirror = random_uuid(),
 	    .generation = 1,
@@ -140,6 +131,16 @@ static bool label_make(const struct arguments *arguments, const struct new_disks
 		label->legs[1].state = LEG_OUT;
 		label->legs[1].since_s = label->legs[0].since_s;
 	}
+}
+
+static bool label_make(const struct arguments *arguments, const struct new_disks *disks,
+		       struct superblock *label)
+{
+	const struct disk *smaller = smaller_disk(disks);
+	char size[SIZE_TEXT_BYTES], needed[SIZE_TEXT_BYTES];
+	int error;
+
+	create_label_init(arguments, disks, label);
 	/* Whole blocks, because one of the disks may know no smaller ones. */
 	error = superblock_lay_out(label, smaller->traits.size_bytes / BLOCK_BYTES * BLOCK_BYTES);
 	if (error == -ENOSPC)
@@ -337,6 +338,28 @@ static bool can_be_activated(const struct arguments *arguments, const struct sup
 	return good;
 }
 
+enum exit_status create_end(const struct arguments *arguments, struct new_disks *disks,
+			    const struct superblock *label)
+{
+	if (label != NULL) {
+		warn_of_sector_sizes(disks->items, disks->count);
+		if (!fit_tail_is_clear(label, smaller_disk(disks)->traits.size_bytes))
+			(void)complain("warning: " FIT_TAIL_WARNING);
+		name_warn_of_clashes(label->name);
+		for (unsigned i = 0; i < disks->count; i++)
+			disk_warn_of_queueing(&disks->items[i]);
+	}
+	for (unsigned leg = 0; leg < disks->count; leg++)
+		disk_close(&disks->items[leg]);
+	if (label == NULL)
+		return STATUS_FAILED;
+	if (!can_be_activated(arguments, label))
+		(void)complain("warning: %s was created, but cannot be activated until that is resolved",
+			       label->name);
+	made_print(label);
+	return STATUS_GOOD;
+}
+
 enum exit_status command_create(const struct arguments *arguments)
 {
 	struct new_disks disks = {.items = {{.fd = -1}, {.fd = -1}}};
@@ -349,24 +372,10 @@ enum exit_status command_create(const struct arguments *arguments)
 	if (missing > 0 && arguments->assume_clean)
 		return complain_usage("--assume-clean needs two disks");
 	good = name_is_usable(arguments->words[0]) && disks_claim(arguments, &disks) &&
-	       others_allow(arguments, &disks) && label_make(arguments, &disks, &label) &&
+	       create_is_allowed(arguments, &disks) && label_make(arguments, &disks, &label) &&
 	       label_limit(arguments, &disks, &label) && disks_fit(&disks, &label) &&
 	       areas_write(arguments, &disks, &label) && labels_write(&disks, &label);
-	if (good) {
-		warn_of_sector_sizes(disks.items, disks.count);
-		if (!fit_tail_is_clear(&label, smaller_disk(&disks)->traits.size_bytes))
-			(void)complain("warning: " FIT_TAIL_WARNING);
-		warn_of_former_content(&disks.items[0], &label);
-		name_warn_of_clashes(label.name);
-		for (unsigned i = 0; i < disks.count; i++)
-			disk_warn_of_queueing(&disks.items[i]);
-	}
-	for (unsigned leg = 0; leg < disks.count; leg++)
-		disk_close(&disks.items[leg]);
-	if (good && !can_be_activated(arguments, &label))
-		(void)complain("warning: %s was created, but cannot be activated until that is resolved",
-			       label.name);
 	if (good)
-		made_print(&label);
-	return good ? STATUS_GOOD : STATUS_FAILED;
+		warn_of_former_content(&disks.items[0], &label);
+	return create_end(arguments, &disks, good ? &label : NULL);
 }

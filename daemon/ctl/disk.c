@@ -99,7 +99,11 @@ static bool content_of_label(struct disk *disk, const uint8_t bytes[SUPERBLOCK_A
 		break;
 	case SUPERBLOCK_BROKEN: (void)snprintf(text, sizeof(text), "a damaged superblock of a mirror"); break;
 	case SUPERBLOCK_NEWER:
-		(void)snprintf(text, sizeof(text), "a leg of a mirror that needs a newer mirrorlogd");
+		if (label.in_transit)
+			(void)snprintf(text, sizeof(text),
+				       "an unfinished adoption or release of the mirror %s", label.name);
+		else
+			(void)snprintf(text, sizeof(text), "a leg of a mirror that needs a newer mirrorlogd");
 		break;
 	}
 	content_add(disk->content, text);

@@ -97,6 +97,7 @@ static struct json_object *mirror_json(const struct examination *examination)
 	number_add(object, "size_bytes", label->size_bytes);
 	number_add(object, "region_bytes", label->region_bytes);
 	number_add(object, "data_offset_bytes", label->data_offset_bytes);
+	number_add(object, "adopted_bytes", label->adopted_bytes);
 	text_add(object, "fault", fault_keyword(examination->fault));
 	add_legs(array_add(object, "legs"), label);
 	add_slots(array_add(object, "slots"), examination);

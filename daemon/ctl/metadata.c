@@ -117,7 +117,9 @@ bool metadata_is_supported(const struct found_disks *found, const char *name)
 {
 	for (const struct labelled_disk *disk = found->items; disk < found->items + found->count; disk++)
 		if (is_newer(disk) && metadata_selects(found, disk, name)) {
-			(void)complain(SUPERBLOCK_NEWER_TEXT, disk->path);
+			(void)complain(disk->label.in_transit ? SUPERBLOCK_TRANSIT_TEXT
+							      : SUPERBLOCK_NEWER_TEXT,
+				       disk->path);
 			return false;
 		}
 	return true;

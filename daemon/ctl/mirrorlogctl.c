@@ -28,6 +28,12 @@ static const char help_before_settings[] =
     "      --assume-clean                  skip the initial resync: the disks are identical\n"
     "      --region-size SIZE              for example 512K; the default depends on disk size\n"
     "      --nodes N                       nodes 1 to N may use the mirror (16)\n"
+    "  create NAME --adopt DISK            make a mirror with one leg of a disk and its data\n"
+    "      --dry-run                       change nothing; shows by how much to enlarge the disk\n"
+    "      --size SIZE                     the size of the disk before that; not for md members\n"
+    "  release NAME DISK                   turn a leg into a plain disk with the mirror's data\n"
+    "      --force                         although another leg is missing, and may be newer\n"
+    "      --assume-inactive               proceed even if the disks record active nodes\n"
     "  destroy NAME                        erase the mirror's superblocks from its disks\n"
     "  rename NAME NEWNAME                 change the name of an inactive mirror\n"
     "      --assume-inactive               proceed even if the disks record active nodes\n"
@@ -105,6 +111,8 @@ static void help_print(void)
 
 /* --- options --- */
 
+#define SIZE_RULE "must be a multiple of 4K, as in 100G"
+
 static enum exit_status run_dir_take(const char *path, struct arguments *arguments)
 {
 	arguments->run_dir = path;
@@ -122,6 +130,14 @@ static enum exit_status leg_take(const char *disk, struct arguments *arguments)
 	if (arguments->leg_count == LEGS)
 		return complain_usage("a mirror has two legs, no more");
 	arguments->legs[arguments->leg_count++] = disk;
+	return STATUS_GOOD;
+}
+
+static enum exit_status adopt_take(const char *disk, struct arguments *arguments)
+{
+	if (arguments->adopted != NULL)
+		return complain_usage("only one disk can be adopted");
+	arguments->adopted = disk;
 	return STATUS_GOOD;
 }
 
@@ -150,8 +166,9 @@ static enum exit_status size_take(const char *text, struct arguments *arguments)
 {
 	int64_t bytes;
 
-	if (!rate_parse(text, &bytes) || bytes == 0 || bytes % BLOCK_BYTES != 0)
-		return complain_usage("--size %s: must be a multiple of 4K, as in 100G", text);
+	/* An adopted disk can have any number of sectors; see words_take(). */
+	if (!rate_parse(text, &bytes) || bytes == 0 || bytes % SECTOR_BYTES != 0)
+		return complain_usage("--size %s: " SIZE_RULE, text);
 	arguments->size_bytes = (uint64_t)bytes;
 	return STATUS_GOOD;
 }
@@ -193,6 +210,8 @@ static const struct command_option {
     {"wipe", FLAG(wipe)},
     {"assume-clean", FLAG(assume_clean)},
     {"leg", .take_fn = leg_take},
+    {"adopt", .take_fn = adopt_take},
+    {"dry-run", FLAG(dry_run)},
     {"region-size", .take_fn = region_size_take},
     {"nodes", .take_fn = nodes_take},
     {"size", .take_fn = size_take},
@@ -239,7 +258,9 @@ struct command {
 
 static const struct command commands[] = {
     {"create", command_create, NAME_NONE, 1, 1,
-     "NAME --leg DISK --leg DISK [--wipe] [--assume-clean] [--region-size SIZE] [--nodes N] [--size SIZE]"},
+     "NAME --leg DISK --leg DISK [--assume-clean] | --adopt DISK [--dry-run] [--wipe] [--region-size SIZE] "
+     "[--nodes N] [--size SIZE]"},
+    {"release", command_release, NAME_ON_DISKS, 2, 2, "NAME DISK [--force] [--assume-inactive]"},
     {"destroy", command_destroy, NAME_ON_DISKS, 1, 1, "NAME"},
     {"rename", command_rename, NAME_ON_DISKS, 2, 2, "NAME NEWNAME [--assume-inactive]"},
     {"scan", command_scan, NAME_NONE, 0, 0, ""},
@@ -330,14 +351,22 @@ static void unescape_name(char *name)
 	}
 }
 
+static bool create_has_disks(const struct arguments *arguments)
+{
+	return arguments->adopted != NULL ? arguments->leg_count == 0 && !arguments->assume_clean
+					  : arguments->leg_count == LEGS && !arguments->dry_run;
+}
+
 static enum exit_status words_take(const struct command *command, int count, char *words[],
 				   struct arguments *arguments)
 {
 	if (count < command->least || count > command->most ||
-	    (command->run_fn == command_create && arguments->leg_count != LEGS) ||
+	    (command->run_fn == command_create && !create_has_disks(arguments)) ||
 	    ((command->run_fn == command_deactivate || command->run_fn == command_verify) &&
 	     arguments->all == (count > 0)))
 		return usage_print(command);
+	if (arguments->adopted == NULL && arguments->size_bytes % BLOCK_BYTES != 0)
+		return complain_usage("--size %llu: " SIZE_RULE, (unsigned long long)arguments->size_bytes);
 	for (int i = 0; i < count; i++)
 		arguments->words[i] = words[i];
 	if (count > 0 && (command->run_fn == command_activate || command->run_fn == command_deactivate))
@@ -360,7 +389,7 @@ static enum exit_status run(const struct command *command, const struct argument
 		return status;
 	if (geteuid() != 0 && command->run_fn != command_check)
 		return complain("only root may use mirrorlogctl");
-	return command->run_fn(&arguments);
+	return (arguments.adopted != NULL ? command_adopt : command->run_fn)(&arguments);
 }
 
 /* `ret_command` stays NULL when nothing is left to do. */

@@ -147,6 +147,7 @@ static int search(const void *context, void **ret_bytes, size_t *ret_size)
 	static char lock_path[PATH_MAX]; /* readers can outlast this function */
 	const struct arguments *arguments = context;
 	const struct find_request request = {.disks_dir = arguments->disks_dir,
+					     .with_md_members = arguments->adopted != NULL,
 					     .before_read_fn = wait_for_turn,
 					     .context = lock_path};
 	struct labelled_disk *disks = NULL;

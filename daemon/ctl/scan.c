@@ -149,6 +149,8 @@ static void unreadable_add(struct table *table, const struct labelled_disk *disk
 		table_note(table, "%s cannot be read: %s", disk->path, strerror(-disk->error));
 	else if (disk->verdict == SUPERBLOCK_BROKEN)
 		table_note(table, "%s has a damaged superblock", disk->path);
+	else if (disk->verdict == SUPERBLOCK_NEWER && disk->label.in_transit)
+		table_note(table, SUPERBLOCK_TRANSIT_TEXT, disk->path);
 	else if (disk->verdict == SUPERBLOCK_NEWER)
 		table_note(table, "%s belongs to a mirror that needs a newer mirrorlogd", disk->path);
 }

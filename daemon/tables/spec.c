@@ -74,9 +74,10 @@ static bool needs_table(const struct device_spec *spec, const struct device *dev
 
 int spec_load(const struct device_spec *spec, struct device *device)
 {
-	const struct table_line lines[] = {spec->line, spec->tail != NULL ? *spec->tail : spec->line};
+	struct table_line lines[SEGMENTS_MAX] = {spec->line};
 	int error = 0;
 
+	memcpy(lines + 1, spec->tail, sizeof(spec->tail));
 	if (!device->exists)
 		error = device_create(spec->name, spec->uuid, device);
 	else if (device->loaded)
@@ -87,7 +88,7 @@ int spec_load(const struct device_spec *spec, struct device *device)
 	if (!device->live)
 		error = preload_delay_target(spec);
 	if (error == 0)
-		error = device_load(spec->name, lines, spec->tail != NULL ? 2 : 1);
+		error = device_load(spec->name, lines, 1 + spec->tail_count);
 	device->loaded = error == 0;
 	if (device->loaded && table_line_is_mirror(&spec->line))
 		device_wait_for_sync_count(spec->name);

@@ -8,10 +8,11 @@
 struct device_spec {
 	char name[DEVICE_NAME_BYTES], uuid[DEVICE_UUID_BYTES];
 	struct table_line line;
-	const struct table_line *tail; /* a second target, or NULL */
-	bool internal;		       /* any device but NAME */
-	bool replace;		       /* reload the table even if it is unchanged */
-	bool flush;		       /* fail the writes that the old table holds (hazard K7) */
+	struct table_line tail[SEGMENTS_MAX - 1]; /* further targets */
+	unsigned tail_count;
+	bool internal; /* any device but NAME */
+	bool replace;  /* reload the table even if it is unchanged */
+	bool flush;    /* fail the writes that the old table holds (hazard K7) */
 	unsigned
 	    patience_ms; /* give up a suspend after this time; 0: never. Not for a mirror target (hazard K4) */
 };

@@ -157,9 +157,9 @@ static int reload_with_anchor(const struct table_plan *plan, const struct device
 
 	if (!cache_anchor_expose(plan, &anchor))
 		return reload_mirrors(plan, legs, stack);
-	stack->logged.spec.tail = &anchor.line;
+	stack->logged.spec.tail[0] = anchor.line;
+	stack->logged.spec.tail_count = 1;
 	error = reload_mirrors(plan, legs, stack);
-	stack->logged.spec.tail = NULL;
 	cache_anchor_hide(&anchor);
 	return error;
 }
@@ -175,9 +175,13 @@ static int update_top(const struct table_plan *plan, struct stack *stack)
 	bool is_kept = !is_new && !is_unconverted(stack) && plan->restack_s == 0;
 	struct device_number writer = stack->logged.device.number;
 	int error = plan->shortcut && !is_kept ? shortcut_reset_route(plan, &writer) : 0;
+	struct table_line lines[SEGMENTS_MAX] = {{0}};
 
-	table_line_top(plan, stack->reader.device.number, writer, stack->logged.device.number,
-		       &top->spec.line);
+	top->spec.tail_count = table_lines_top(plan, stack->reader.device.number, writer,
+					       stack->logged.device.number, lines) -
+			       1;
+	top->spec.line = lines[0];
+	memcpy(top->spec.tail, lines + 1, sizeof(top->spec.tail));
 	if (is_unconverted(stack)) {
 		top->spec.flush = plan->fail_held;
 	} else if (is_kept) {

@@ -181,13 +181,25 @@ void table_line_direct(const struct table_plan *plan, const struct device_number
 }
 
 /* A flush that failed in NAME:direct would leave no trace (hazard W2). */
-void table_line_top(const struct table_plan *plan, struct device_number reader, struct device_number writer,
-		    struct device_number logged, struct table_line *ret_line)
+unsigned table_lines_top(const struct table_plan *plan, struct device_number reader,
+			 struct device_number writer, struct device_number logged,
+			 struct table_line ret_lines[SEGMENTS_MAX])
 {
-	*ret_line = (struct table_line){.sectors = plan->size_bytes / SECTOR_BYTES, .type = "delay"};
-	snprintf(ret_line->parameters, sizeof(ret_line->parameters),
-		 "%" PRIu32 ":%" PRIu32 " 0 0 %" PRIu32 ":%" PRIu32 " 0 0 %" PRIu32 ":%" PRIu32 " 0 0",
-		 reader.major, reader.minor, writer.major, writer.minor, logged.major, logged.minor);
+	struct segments segments = segments_of(plan->data_offset_bytes, plan->adopted_bytes,
+					       plan->size_bytes);
+
+	for (unsigned i = 0; i < segments.count; i++) {
+		uint64_t offset = segments.items[i].inner_bytes / SECTOR_BYTES;
+
+		ret_lines[i] = (struct table_line){.sectors = segments.items[i].size_bytes / SECTOR_BYTES,
+						   .type = "delay"};
+		snprintf(ret_lines[i].parameters, sizeof(ret_lines[i].parameters),
+			 "%" PRIu32 ":%" PRIu32 " %" PRIu64 " 0 %" PRIu32 ":%" PRIu32 " %" PRIu64
+			 " 0 %" PRIu32 ":%" PRIu32 " %" PRIu64 " 0",
+			 reader.major, reader.minor, offset, writer.major, writer.minor, offset, logged.major,
+			 logged.minor, offset);
+	}
+	return segments.count;
 }
 
 bool table_line_is_mirror(const struct table_line *line)

@@ -3,7 +3,8 @@
  * What the device-mapper devices of a mirror are called, and their tables (dmsetup(8)). No I/O.
  *
  *   NAME                  delay READ ROUTE LOGGED: sends reads to NAME:read, writes to NAME:route and flushes to NAME:logged,
- *                         without a delay. Without the write shortcut, writes go to NAME:logged too
+ *                         without a delay. Without the write shortcut, writes go to NAME:logged too.
+ *                         An adopted mirror has one such target for each segment (protocol/segments.h)
  *   NAME:route            linear segments, which lead to NAME:direct or to NAME:logged
  *   NAME:direct           a mirror of both legs that needs no daemon; once it is withdrawn, linear to NAME:logged
  *   NAME:read             with two good legs, a mirror of the leg that is read and NAME:logged that needs no daemon;
@@ -77,8 +78,11 @@ void table_line_direct(const struct table_plan *plan, const struct device_number
 		       struct table_line *ret_line);
 void table_line_linear(struct device_number device, uint64_t offset_sectors, uint64_t sectors,
 		       struct table_line *ret_line);
-void table_line_top(const struct table_plan *plan, struct device_number reader, struct device_number writer,
-		    struct device_number logged, struct table_line *ret_line);
+
+/* Returns the number of targets, one for each segment. */
+unsigned table_lines_top(const struct table_plan *plan, struct device_number reader,
+			 struct device_number writer, struct device_number logged,
+			 struct table_line ret_lines[SEGMENTS_MAX]);
 
 bool table_line_is_mirror(const struct table_line *line);
 

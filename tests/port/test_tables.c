@@ -101,11 +101,11 @@ static void test_reads_are_retried_only_with_two_good_legs(void **state)
 {
 	const struct device_number reader = {254, 4}, logged = {254, 3};
 	struct table_plan plan = plan_of("data");
-	struct table_line line;
+	struct table_line line, top[SEGMENTS_MAX];
 
 	(void)state;
-	table_line_top(&plan, reader, (struct device_number){254, 5}, logged, &line);
-	assert_line(&line, "delay", "254:4 0 0 254:5 0 0 254:3 0 0");
+	assert_int_equal(table_lines_top(&plan, reader, (struct device_number){254, 5}, logged, top), 1);
+	assert_line(&top[0], "delay", "254:4 0 0 254:5 0 0 254:3 0 0");
 	plan.source = 1;
 	plan.legs[0].state = LEG_BUILDING;
 	table_line_reader(&plan, leg_devices, logged, &line);

@@ -20,6 +20,7 @@ static const char good_text[] = "name data\n"
 				"size 1073741824\n"
 				"region 524288\n"
 				"offset 1048576\n"
+				"adopted 0\n"
 				"major 8\n"
 				"minor 16\n"
 				"state building\n"
@@ -144,6 +145,8 @@ static void test_other_texts_are_refused(void **state)
 	    {"region 524288", "region 4294967296"},
 	    {"region 524288", "region 524289"},
 	    {"offset 1048576", "offset 1"},
+	    {"adopted 0", "adopted 1048576"},
+	    {"adopted 0", "adopted 4611686018427387904"},
 	    {"major 8", "major 4096"},
 	    {"minor 16", "minor 1048576"},
 	    {"state good", "state unknown"},

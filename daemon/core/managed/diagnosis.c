@@ -627,7 +627,7 @@ static bool explain_unreadable(const struct mirror *mirror, struct status_troubl
 
 	if (!bad_blocks_lost(&mirror_copier(mirror)->bad, &offset_bytes))
 		return false;
-	block = offset_bytes / BLOCK_BYTES;
+	block = segments_outer(superblock_segments(&context->superblock), offset_bytes) / BLOCK_BYTES;
 	status_explain(trouble, REASON_DISK,
 		       "%s cannot read block %llu of the mirror (%u bytes each), and no other disk has it. "
 		       "Resync continues with the other blocks",

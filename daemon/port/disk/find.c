@@ -2,9 +2,11 @@
 #include "daemon/port/disk/find.h"
 
 #include <dirent.h>
+#include <endian.h>
 #include <errno.h>
 #include <fcntl.h>
 #include <limits.h>
+#include <linux/raid/md_p.h>
 #include <pthread.h>
 #include <stdio.h>
 #include <stdlib.h>
@@ -352,6 +354,8 @@ static int label_read(struct labelled_disk *disk, int fd)
 	if (error == 0)
 		disk->verdict = superblock_decode(buffer, &disk->label);
 	disk->has_signature = error == 0 && signature_is_sector(buffer + SIGNATURE_OFFSET);
+	disk->has_md_magic = error == 0 && memcmp(buffer + BLOCK_BYTES, &(uint32_t){htole32(MD_SB_MAGIC)},
+						  sizeof(uint32_t)) == 0;
 	if (disk->verdict != SUPERBLOCK_NONE && disk->major != 0)
 		sysfs_wwid(makedev(disk->major, disk->minor), disk->wwid);
 	if (disk->verdict == SUPERBLOCK_GOOD || disk->verdict == SUPERBLOCK_NEWER)
@@ -528,7 +532,8 @@ static size_t scan_collect(struct scan *scan, const struct find_request *request
 			disk->error = -ETIMEDOUT;
 			disk->verdict = SUPERBLOCK_NONE;
 			count++;
-		} else if (reader->disk.error != 0 || reader->disk.verdict != SUPERBLOCK_NONE) {
+		} else if (reader->disk.error != 0 || reader->disk.verdict != SUPERBLOCK_NONE ||
+			   (request->with_md_members && reader->disk.has_md_magic)) {
 			*disk = reader->disk;
 			disk->bytes = NULL;
 			if (request->wanted_count > 0) {

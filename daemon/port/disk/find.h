@@ -40,6 +40,7 @@ struct find_request {
 	const char *scratch_dir; /* for a device that has no name in /dev (block_device.h); or NULL */
 	const struct find_wanted *wanted;
 	size_t wanted_count;
+	bool with_md_members; /* also return the disks that begin as a member with md metadata 1.2 does */
 	/* If set, the thread that reads a disk calls this first. It may block, even beyond the end of the search. */
 	void (*before_read_fn)(const void *context, const struct labelled_disk *disk);
 	const void *context;
@@ -50,7 +51,8 @@ struct labelled_disk {
 	char path[FIND_PATH_BYTES];
 	char wwid[WWID_BYTES]; /* empty: none, or the disk does not answer */
 	bool has_signature;    /* see protocol/signature.h */
-	bool in_mirror;	       /* devices of an active mirror stand on it */
+	bool has_md_magic;
+	bool in_mirror; /* devices of an active mirror stand on it */
 	int error; /* 0, -ETIMEDOUT (it does not answer), or another negative errno: there is no label then */
 	struct disk_traits traits;
 	enum superblock_verdict verdict;

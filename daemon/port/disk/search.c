@@ -178,7 +178,7 @@ static void trouble_log(const struct labelled_disk *disk)
 		log_write(LOG_WARNING, "%s cannot be read: %s", disk->path, strerror(-disk->error));
 	else if (disk->verdict == SUPERBLOCK_BROKEN)
 		log_write(LOG_WARNING, "%s has a damaged superblock of a mirror", disk->path);
-	else if (disk->verdict == SUPERBLOCK_NEWER)
+	else if (disk->verdict == SUPERBLOCK_NEWER && !disk->label.in_transit)
 		log_write(LOG_WARNING,
 			  "%s has a superblock that was written by a newer version of mirrorlogd",
 			  disk->path);

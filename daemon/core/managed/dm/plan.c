@@ -179,6 +179,7 @@ bool plan_make(const struct context *context, const struct table_plan *applied, 
 	ret_plan->size_bytes = usable_bytes(context);
 	ret_plan->region_bytes = label->region_bytes;
 	ret_plan->data_offset_bytes = label->data_offset_bytes;
+	ret_plan->adopted_bytes = label->adopted_bytes;
 	for (unsigned leg = 0; leg < LEGS; leg++) {
 		ret_plan->legs[leg].state = label->legs[leg].state;
 		ret_plan->legs[leg].suspended = !ret_plan->suspended &&

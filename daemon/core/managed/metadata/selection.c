@@ -99,7 +99,10 @@ const char *selection_check_format(const struct context *context, const struct f
 
 	for (size_t i = 0; i < count; i++)
 		if (superblock_decode(found[i].label, &superblock) == SUPERBLOCK_NEWER)
-			return effect_text(&context->host->effects, SUPERBLOCK_NEWER_TEXT, found[i].path);
+			return effect_text(&context->host->effects,
+					   superblock.in_transit ? SUPERBLOCK_TRANSIT_TEXT
+								 : SUPERBLOCK_NEWER_TEXT,
+					   found[i].path);
 	return NULL;
 }
 

@@ -160,7 +160,9 @@ static const char *summary(const struct scrub *scrub)
 	return effect_text(effects,
 			   "%s, and %" PRIu64 " " CONTROL_UNREADABLE
 			   " on both legs, first at offset %" PRIu64,
-			   text, progress->unreadable_regions, progress->unreadable_bytes);
+			   text, progress->unreadable_regions,
+			   segments_outer(superblock_segments(&scrub->context->superblock),
+					  progress->unreadable_bytes));
 }
 
 /* The request stays after the answer, until a leader has recorded it. */
@@ -375,22 +377,36 @@ struct listing {
 	unsigned ranges;
 };
 
-static void list_ranges(const struct superblock *label, const struct region_set *regions, const char *suffix,
-			struct listing *listing)
+static void list_segment(const struct superblock *label, const struct segment *segment,
+			 const struct region_set *regions, const char *suffix, struct listing *listing)
 {
-	uint64_t first = 0, limit = 0;
+	uint64_t first = 0, limit = segment->inner_bytes / label->region_bytes;
+	uint64_t segment_end_bytes = segment->inner_bytes + segment->size_bytes;
 
-	for (; listing->ranges < CONTROL_RANGES_MAX && region_set_next_run(regions, limit, &first, &limit);
+	for (; listing->ranges < CONTROL_RANGES_MAX && region_set_next_run(regions, limit, &first, &limit) &&
+	       first * label->region_bytes < segment_end_bytes;
 	     listing->ranges++) {
 		uint64_t offset_bytes = first * label->region_bytes;
 		uint64_t end_bytes = limit * label->region_bytes;
 
-		if (end_bytes > label->size_bytes)
-			end_bytes = label->size_bytes;
+		if (offset_bytes < segment->inner_bytes)
+			offset_bytes = segment->inner_bytes;
+		if (end_bytes > segment_end_bytes)
+			end_bytes = segment_end_bytes;
 		listing->used += (size_t)snprintf(listing->text + listing->used, RANGE_TEXT_BYTES,
-						  "%" PRIu64 " %" PRIu64 "%s\n", offset_bytes,
+						  "%" PRIu64 " %" PRIu64 "%s\n",
+						  segment->outer_bytes + offset_bytes - segment->inner_bytes,
 						  end_bytes - offset_bytes, suffix);
 	}
+}
+
+static void list_ranges(const struct superblock *label, const struct region_set *regions, const char *suffix,
+			struct listing *listing)
+{
+	struct segments segments = superblock_segments(label);
+
+	for (unsigned i = 0; i < segments.count; i++)
+		list_segment(label, &segments.items[i], regions, suffix, listing);
 }
 
 const char *scrub_list_differences(const struct scrub *scrub, uint64_t token)
