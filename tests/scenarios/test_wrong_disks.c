@@ -647,6 +647,25 @@ static void activation_is_answered_if_a_disk_is_rejected_meanwhile(void **state)
 	cluster_free(cluster);
 }
 
+/* `release` has turned leg 1 into a plain disk, on which the node's slot would be a file. */
+static void a_disk_that_is_reused_while_an_activation_waits_is_not_written(void **state)
+{
+	static uint8_t contents[SUPERBLOCK_AREA_BYTES + CLUSTER_NODES * BLOCK_BYTES];
+	struct small_cluster *cluster = cluster_active_on(1);
+
+	(void)state;
+	deactivate(cluster, 1);
+	members_are(cluster, 1);
+	command_begins(cluster, 1, &ACTIVATION);
+	pass_ms(cluster, 5 * INTERVAL_MS);
+	memset(contents, 0x5a, sizeof(contents));
+	memcpy(metadata_on_disk(cluster, 1), contents, sizeof(contents));
+	members_are(cluster, 7);
+	pass_ms(cluster, 30 * INTERVAL_MS);
+	assert_true(memcmp(metadata_on_disk(cluster, 1), contents, sizeof(contents)) == 0);
+	cluster_free(cluster);
+}
+
 int main(void)
 {
 	const struct CMUnitTest tests[] = {
@@ -683,6 +702,7 @@ int main(void)
 	    cmocka_unit_test(failing_disk_gets_no_first_heartbeat),
 	    cmocka_unit_test(each_record_is_in_both_blocks_beside_consecutive_heartbeats),
 	    cmocka_unit_test(activation_is_answered_if_a_disk_is_rejected_meanwhile),
+	    cmocka_unit_test(a_disk_that_is_reused_while_an_activation_waits_is_not_written),
 	};
 
 	return cmocka_run_group_tests(tests, NULL, NULL);

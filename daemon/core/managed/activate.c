@@ -467,6 +467,25 @@ static bool begin_incarnation(struct mirror *mirror)
 	return lifecycle_move(mirror, PHASE_ENTERING);
 }
 
+/* The disks do not show an activation that waits, so `release` or `destroy` may have given them to another use meanwhile. */
+static bool disks_are_fresh(struct mirror *mirror)
+{
+	const struct context *context = &mirror->context;
+	struct lifecycle *lifecycle = &mirror->lifecycle;
+	leg_set_t legs = superblock_members(&context->superblock) & disks_working(context);
+	bool is_fresh = true;
+
+	if (lifecycle->freshness == DISKS_FRESH || context_is_in_use(context))
+		return true;
+	for (unsigned leg = 0; leg < LEGS; leg++) {
+		if (leg_set_has(legs, leg) && lifecycle->freshness == DISKS_UNWATCHED)
+			heartbeat_verify(context, leg);
+		is_fresh = is_fresh && (!leg_set_has(legs, leg) || heartbeat_is_verified(context, leg));
+	}
+	lifecycle->freshness = is_fresh ? DISKS_FRESH : DISKS_RECHECKING;
+	return is_fresh;
+}
+
 static bool settle(struct mirror *mirror)
 {
 	const struct context *context = &mirror->context;
@@ -474,15 +493,17 @@ static bool settle(struct mirror *mirror)
 	/* Other nodes go by the incarnation that they have read, so its range lock must be gone before the next one begins. */
 	bool disks_are_ready = disks_all_work(context) && range_lock_is_durable(&mirror->copier.lock);
 
-	if (!may_begin(mirror))
-		return false;
-	if (degraded && !disks_all_work(context) && !disk_is_lost(mirror))
+	if (!may_begin(mirror) || (degraded && !disks_all_work(context) && !disk_is_lost(mirror))) {
+		mirror->lifecycle.freshness = DISKS_UNWATCHED;
 		return context_phase(context) == PHASE_LEAVING;
+	}
 	if (context_is_in_use(context) &&
 	    (context_superblock_is_old(context) || (!degraded && isolation_is_lasting(&mirror->isolation)) ||
 	     (!disks_are_ready && (!degraded || nodes_others_are_running(context)))))
 		return wait_for_missing_disk(mirror);
-	return begin_incarnation(mirror);
+	if (disks_are_fresh(mirror))
+		return begin_incarnation(mirror);
+	return lifecycle_wait(mirror, WAIT_OTHER, "checking its disks again");
 }
 
 /* --- entering --- */

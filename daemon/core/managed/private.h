@@ -48,6 +48,7 @@ struct lifecycle {
 	bool abandons;	   /* the inherited devices are being removed without an activation */
 	leg_set_t flushed; /* since the devices were removed, unless that flush is pending */
 	bool handed_over;  /* see core_hand_over() */
+	enum { DISKS_FRESH, DISKS_UNWATCHED, DISKS_RECHECKING } freshness; /* see disks_are_fresh() */
 	struct bitmaps own_bitmaps;
 	uint64_t headers_ticket, superblock_ticket;
 	uint64_t
