@@ -280,7 +280,9 @@ static bool resume(struct adoption *adoption, const struct transit *recorded)
 		return false;
 	}
 	adoption->superblock.mirror = recorded->mirror;
-	return relocation_is_undisturbed(adoption->disk, recorded) &&
+	/* md may have continued on another member since. */
+	return (!adoption->is_md || md_is_adoptable(adoption)) &&
+	       relocation_is_undisturbed(adoption->disk, recorded) &&
 	       (adoption->arguments->dry_run ||
 		relocation_finish_adoption(adoption->disk, recorded, &adoption->superblock));
 }

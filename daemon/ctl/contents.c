@@ -9,6 +9,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "common/shell_word.h"
 #include "daemon/ctl/say.h"
 #include "protocol/fields.h"
 
@@ -68,7 +69,7 @@ static bool read_gfs2(const struct disk *disk, struct contents *contents)
 		good = read_bytes(disk, at, &group, sizeof(group));
 	}
 	while (good && is_resource_group(&group)) {
-		contents->end_bytes = at + be32toh(group.rg_data) * block_bytes;
+		contents->end_bytes = (be64toh(group.rg_data0) + be32toh(group.rg_data)) * block_bytes;
 		if (group.rg_skip == 0)
 			break;
 		at += be32toh(group.rg_skip) * block_bytes;
@@ -118,6 +119,65 @@ static bool read_physical_volume(const struct disk *disk, struct contents *conte
 	return area == 0 || read_volume_group(disk, area, contents);
 }
 
+/* --- file systems that record their size --- */
+
+static uint64_t little_endian(const uint8_t *bytes)
+{
+	struct bytes_reader reader;
+
+	bytes_reader_init(&reader, bytes, sizeof(uint32_t));
+	return bytes_read_u32(&reader);
+}
+
+static uint64_t big_endian(const uint8_t *bytes)
+{
+	return __builtin_bswap32((uint32_t)little_endian(bytes));
+}
+
+/* s_blocks_count, whose high word counts with the feature `64bit`, and s_log_block_size. */
+static uint64_t ext_bytes(const uint8_t *superblock)
+{
+	uint64_t high = (little_endian(superblock + 96) & 0x80) != 0 ? little_endian(superblock + 336) : 0;
+
+	return (high << 32 | little_endian(superblock + 4)) << (10 + little_endian(superblock + 24) % 32);
+}
+
+/* sb_dblocks and sb_blocksize. */
+static uint64_t xfs_bytes(const uint8_t *superblock)
+{
+	return (big_endian(superblock + 8) << 32 | big_endian(superblock + 12)) * big_endian(superblock + 4);
+}
+
+/* i_clusters and s_clustersize_bits. */
+static uint64_t ocfs2_bytes(const uint8_t *superblock)
+{
+	return little_endian(superblock + 20) << little_endian(superblock + 252) % 32;
+}
+
+static bool read_size(const struct disk *disk, const char *type, uint64_t magic_offset,
+		      struct contents *contents)
+{
+	static const struct {
+		const char *type;
+		uint64_t magic_position; /* within the superblock */
+		uint64_t (*bytes_fn)(const uint8_t *superblock);
+	} kinds[] = {{"ext2", 56, ext_bytes},
+		     {"ext3", 56, ext_bytes},
+		     {"ext4", 56, ext_bytes},
+		     {"xfs", 0, xfs_bytes},
+		     {"ocfs2", 0, ocfs2_bytes}};
+	uint8_t superblock[SECTOR_BYTES];
+
+	for (size_t i = 0; i < sizeof(kinds) / sizeof(kinds[0]); i++) {
+		if (strcmp(type, kinds[i].type) != 0)
+			continue;
+		if (!read_bytes(disk, magic_offset - kinds[i].magic_position, superblock, sizeof(superblock)))
+			return false;
+		contents->end_bytes = kinds[i].bytes_fn(superblock);
+	}
+	return true;
+}
+
 /* --- what libblkid knows --- */
 
 static void take_ocfs2_uuid(const char *uuid, struct contents *contents)
@@ -145,24 +205,31 @@ static void take_partitions(blkid_probe probe, struct contents *contents)
 bool contents_read(const struct disk *disk, struct contents *ret_contents)
 {
 	blkid_probe probe = blkid_new_probe_from_filename(disk->path);
-	const char *type = "", *uuid = "";
-	bool good = true;
+	const char *type = "", *uuid = "", *magic_offset = "";
+	bool good = probe != NULL &&
+		    blkid_probe_set_superblocks_flags(probe, BLKID_SUBLKS_TYPE | BLKID_SUBLKS_UUID |
+								 BLKID_SUBLKS_MAGIC) == 0 &&
+		    blkid_do_safeprobe(probe) >= 0;
 
 	*ret_contents = (struct contents){.end_bytes = 0};
-	if (probe == NULL) {
-		(void)complain("%s: cannot probe its contents", disk->path);
+	if (!good) {
+		(void)complain("%s has several signatures or cannot be read, so its contents are unknown. "
+			       "Next, to list them: wipefs %s",
+			       disk->path, shell_word(disk->path, "DISK").text);
+		blkid_free_probe(probe);
 		return false;
 	}
-	if (blkid_do_safeprobe(probe) == 0) {
-		(void)blkid_probe_lookup_value(probe, "TYPE", &type, NULL);
-		(void)blkid_probe_lookup_value(probe, "UUID", &uuid, NULL);
-	}
+	(void)blkid_probe_lookup_value(probe, "TYPE", &type, NULL);
+	(void)blkid_probe_lookup_value(probe, "UUID", &uuid, NULL);
+	(void)blkid_probe_lookup_value(probe, "SBMAGIC_OFFSET", &magic_offset, NULL);
+	if (strcmp(type, "ocfs2") == 0)
+		take_ocfs2_uuid(uuid, ret_contents);
 	if (strcmp(type, "gfs2") == 0)
 		good = read_gfs2(disk, ret_contents);
 	else if (strcmp(type, "LVM2_member") == 0)
 		good = read_physical_volume(disk, ret_contents);
-	else if (strcmp(type, "ocfs2") == 0)
-		take_ocfs2_uuid(uuid, ret_contents);
+	else
+		good = read_size(disk, type, strtoull(magic_offset, NULL, 10), ret_contents);
 	take_partitions(probe, ret_contents);
 	blkid_free_probe(probe);
 	return good;

@@ -13,7 +13,8 @@ struct contents {
 	    [LOCKSPACE_NAME_BYTES]; /* that DLM has while a cluster uses them; empty if none is known */
 };
 
-/* Knows partition tables, GFS2, OCFS2 and physical volumes. False, with a complaint, if the open disk cannot be read. */
+/* Knows partition tables, physical volumes, GFS2, OCFS2, XFS and ext2 to ext4. False, with a complaint, if the open disk cannot be
+ * read or is ambiguous. */
 bool contents_read(const struct disk *disk, struct contents *ret_contents);
 
 #endif

@@ -109,7 +109,7 @@ bool md_member_is_current(const struct arguments *arguments, const char *path, c
 {
 	uint8_t start[MD_START_BYTES];
 	struct found_disks found;
-	unsigned visible = 0;
+	unsigned visible = 1;
 	bool is_current = true;
 
 	if (array_runs_here(&member->array)) {
@@ -122,8 +122,9 @@ bool md_member_is_current(const struct arguments *arguments, const char *path, c
 	     disk++) {
 		struct md_member other;
 
-		if (!disk->has_md_magic || probe_read(disk, start, sizeof(start)) != 0 ||
-		    !md_member_decode(start, &other) || !uuid_equal(&other.array, &member->array))
+		if (!disk->has_md_magic || disk == metadata_disk(&found, path) ||
+		    probe_read(disk, start, sizeof(start)) != 0 || !md_member_decode(start, &other) ||
+		    !uuid_equal(&other.array, &member->array))
 			continue;
 		visible++;
 		is_current = other.events <= member->events;

@@ -1,9 +1,9 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 /* mirrorlogctl release: a leg becomes a plain disk with the mirror's data. The other disks are not changed. */
-#include <inttypes.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
+#include <unistd.h>
 
 #include "daemon/ctl/adopt.h"
 #include "daemon/ctl/disk_faults.h"
@@ -108,19 +108,28 @@ static bool plan(const struct disk *disk, const struct superblock *current, stru
 	return true;
 }
 
-/* A node that activates writes its slot, and then reads the superblocks. So it finds the record, or this finds its slot. */
+/* A node that activates checks the disks, and then writes its slot. So it finds the record, or this finds its slot. */
 static bool begin(const struct arguments *arguments, const struct found_disks *found,
 		  const struct labelled_disk *leg, const struct disk *disk, const struct transit *transit)
 {
-	uint8_t *block = disk_buffer(BLOCK_BYTES);
-	bool good = disk_read(disk, block, BLOCK_BYTES, 0) && relocation_record(disk, transit);
+	uint8_t *before = disk_buffer(BLOCK_BYTES);
+	bool is_recorded = false;
+	bool good = disk_read(disk, before, BLOCK_BYTES, 0) && relocation_record(disk, transit);
 
-	if (good && !arguments->assume_inactive && !slots_are_free(found, leg)) {
-		good = false;
-		(void)(disk_write(disk, block, BLOCK_BYTES, 0) && disk_flush(disk));
+	for (unsigned left_s = HEARTBEAT_INTERVAL_S; good && left_s > 0;)
+		left_s = sleep(left_s);
+	if (good) {
+		struct transit recorded;
+
+		good = arguments->assume_inactive || slots_are_free(found, leg);
+		good = relocation_read(disk, &recorded, &is_recorded) && good;
 	}
-	free(block);
-	return good;
+	if (good && !is_recorded)
+		(void)complain("%s was changed while this command ran. Next: mirrorlogctl scan", disk->path);
+	if (!good && is_recorded)
+		(void)relocation_withdraw(disk, before);
+	free(before);
+	return good && is_recorded;
 }
 
 static bool finish(const struct disk *disk, const struct transit *transit)
@@ -132,8 +141,12 @@ static bool finish(const struct disk *disk, const struct transit *transit)
 		       size_text(transit->end_bytes - transit->next_bytes, size), disk->path);
 		(void)fflush(stdout);
 	}
-	if (!relocation_finish_release(disk, *transit))
+	if (!relocation_finish_release(disk, *transit)) {
+		(void)complain("repeat the command. If %s has failed, hide it from all nodes. Another leg "
+			       "can then be released with --force, or activated with --degraded",
+			       disk->path);
 		return false;
+	}
 	printf("%s no longer belongs to %s. Rescan it on the other nodes\n", disk->path, transit->name);
 	return true;
 }

@@ -103,6 +103,11 @@ bool relocation_record(const struct disk *disk, const struct transit *transit)
 	return good;
 }
 
+bool relocation_withdraw(const struct disk *disk, const uint8_t before[BLOCK_BYTES])
+{
+	return disk_write(disk, before, first_sector_bytes(disk), 0) && disk_flush(disk);
+}
+
 /* Replaces the record, after all else. The kernel then forgets what it knew of the disk, and looks for partitions. */
 static bool write_start(const struct disk *disk, const uint8_t start[TRANSIT_START_BYTES])
 {

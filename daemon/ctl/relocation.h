@@ -17,6 +17,9 @@ bool relocation_read(const struct disk *disk, struct transit *ret_transit, bool 
 /* Writes the record, and nothing but its sector. */
 bool relocation_record(const struct disk *disk, const struct transit *transit);
 
+/* Puts back the sector that the first record has replaced. */
+bool relocation_withdraw(const struct disk *disk, const uint8_t before[BLOCK_BYTES]);
+
 /* Sets `ret_is_vacant` if the place for the copy of the head has only zeroes and parts of that copy. */
 bool relocation_check_place(const struct disk *disk, const struct transit *transit, bool *ret_is_vacant);
 
