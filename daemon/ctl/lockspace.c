@@ -5,6 +5,7 @@
 #include <stdio.h>
 #include <string.h>
 
+#include "config.h"
 #include "daemon/ctl/say.h"
 
 #ifdef HAVE_COROSYNC
