@@ -1,7 +1,7 @@
 # SPDX-License-Identifier: GPL-2.0-or-later
 """Programs that only the nodes see, as layers over the sandbox's /usr.
 
-Debian's packages are unpacked into build/tools for that. Installing them would enable iSCSI, multipath and a database on the host."""
+Debian's packages are unpacked into build/tools for that. Installing them would enable iSCSI and a database on the host."""
 
 import fcntl
 import os
@@ -39,7 +39,8 @@ def _unpack(names: list[str], root: pathlib.Path) -> None:
     for directory in ("bin", "sbin", "lib"):
         (scratch / "usr" / directory).mkdir(parents=True)
         (scratch / directory).symlink_to(f"usr/{directory}")
-    if missing := re.findall(r"^Inst (\S+)", command_run("apt-get", "--simulate", "--no-install-recommends", "install", *names), re.M):
+    simulated = command_run("apt-get", "--simulate", "--no-install-recommends", "install", *names)
+    if missing := re.findall(r"^Inst (\S+)", simulated, re.M):
         command_run("env", "-C", str(scratch), "apt-get", "-o", "APT::Sandbox::User=root", "download", *missing)
     for package in scratch.glob("*.deb"):
         command_run("bash", "-o", "pipefail", "-c", 'dpkg-deb --fsys-tarfile "$0" | tar -x --keep-directory-symlink -C "$1"',

@@ -29,6 +29,7 @@ MS_BIND = 4096
 
 SHARE_ENV = "guest_share"
 SHARE = "/run/share"
+INIT = SHARE + "/init"  # if this script exists, it becomes process 1, and a child runs the commands
 BUILD = "/run/build"
 MODULE_ROOT = "/run/modules"
 MODULES = ("dm-mod", "dm-mirror", "dm-log-userspace", "dm-delay", "dm-zero", "dm-dust", "dm-flakey", "dm-unstripe", "cn",
@@ -195,6 +196,8 @@ def main():
     must("modprobe", "-d", MODULE_ROOT, "-a", *MODULES)
     network_start(config)
     readers_start(config["idle_disk"])
+    if os.path.exists(INIT) and os.fork() != 0:
+        os.execv("/bin/bash", ["bash", "-e", INIT])
     signal.signal(signal.SIGINT, signal.SIG_IGN)
     with open("/proc/sys/kernel/random/boot_id", encoding="ascii") as file:
         write_whole(f"{SHARE}/boot-{config['boot']}", file.read())

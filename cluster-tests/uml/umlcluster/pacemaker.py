@@ -68,6 +68,8 @@ def programs_install(lab):
     for name, directory in PROGRAMS.items():
         os.makedirs(os.path.join(layer, directory), exist_ok=True)
         command_run("install", os.path.join(HERE, name), os.path.join(layer, directory))
+    if not os.path.exists(packaged := os.path.join(layer, "usr/sbin/mirrorlogctl")):  # as the manual names it
+        os.symlink("/usr/local/sbin/mirrorlogctl", packaged)
     units = glob.glob(os.path.join(lab.options.build, "contrib/systemd/mirrorlogd*.service"))
     command_run("install", "-D", "--mode=644", "--target-directory", os.path.join(layer, "usr/lib/systemd/system"), *units)
     os.symlink(MODULE_DIR, os.path.join(layer, "usr/lib/modules"))
@@ -109,6 +111,8 @@ class Managed(Busy):
     """A cluster that Pacemaker manages: DLM, the daemon, the mirror and a writer on each node."""
 
     slowness = SLOWNESS
+    monitor_slowness = 1
+    think_ms = 20
     node_count = 3
 
     def __init__(self, lab, leg_mib=64, token_ms=5000, writer=True):  # pylint: disable=super-init-not-called
@@ -202,7 +206,7 @@ class Managed(Busy):
         self.mirror.region_kib = self.mirror.label.region_bytes >> 10
         for node in self.nodes:
             self.mirror.slice_table_put(node)
-            node.file_put("writer", f"{node.number} {self.mirror.slice_blocks()}\n")
+            node.file_put("writer", f"{node.number} {self.mirror.slice_blocks()} {self.think_ms}\n")
         self.apply(*self.fencing_commands(), *managed, *([WRITER] if writer else []))
         self.running_wait(self.nodes, RESOURCES if writer else STORAGE)
 
@@ -218,6 +222,7 @@ class Managed(Busy):
             if operation.get("id") not in known:
                 seconds = int(operation.get("timeout", DEFAULT_TIMEOUT).removesuffix("s"))
                 operation.set("timeout", f"{seconds * self.slowness}s")
+                operation.set("interval", f"{int(operation.get('interval').removesuffix('s')) * self.monitor_slowness}s")
         tree.write(path)
         node.run("cibadmin", "--replace", "--scope=configuration", "--xml-file=/run/share/cib.xml")
 

@@ -110,14 +110,16 @@ def fio_on_gfs2(lab):
 @needs("ocfs2-tools")
 def fio_on_ocfs2(lab):
     """The same on OCFS2."""
-    fio_on(Programs(lab, 2, leg_mib=96), "modprobe -d /run/modules -a ocfs2 ocfs2_stack_user; echo pcmk >/sys/fs/ocfs2/cluster_stack",
+    fio_on(Programs(lab, 2, leg_mib=96),
+           "modprobe -d /run/modules -a ocfs2 ocfs2_stack_user; echo pcmk >/sys/fs/ocfs2/cluster_stack",
            "mkfs.ocfs2 -q -F --nodiscard -b 4k -C 4k -N 2 -J size=8M --cluster-stack=pcmk --cluster-name=demo",
            "-t ocfs2 -o cluster_stack=pcmk,heartbeat=none", "fsck.ocfs2 -fn")
 
 
 POSTGRES = f"""
 PATH=$(ls -dv /usr/lib/postgresql/*/bin | tail -n 1):$PATH
-export PGDATA={MOUNT_POINT}/pg PGHOST=/tmp PGUSER=nobody PGDATABASE=postgres
+export PGDATA={MOUNT_POINT}/pg
+export PGHOST=/tmp PGUSER=nobody PGDATABASE=postgres
 server() {{ setpriv --reuid nobody --regid nogroup --clear-groups "$@"; }}
 cd /tmp
 """

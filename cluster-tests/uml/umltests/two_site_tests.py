@@ -149,7 +149,7 @@ def site_links_degraded(lab):
 
 @test
 def site_is_given_up(lab):
-    """The site that has continued alone is lost. Pacemaker shows what the other one needs. The lost site returns, and is rebuilt."""
+    """The site that has continued alone is lost. Pacemaker shows what the other one needs. Later the lost site returns."""
     sites = managed_sites(lab)
     one, two = sites.nodes
     one.run("crm_resource", "--resource=data", "--set-parameter=stranded_timeout", "--parameter-value=0")
