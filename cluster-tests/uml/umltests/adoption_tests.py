@@ -115,7 +115,7 @@ def adoption_of_md_cluster(lab):
         shell(node, f"mdadm --assemble /dev/md0 {disks}")
     old = "".join(move.everywhere("mount -n /dev/md0 /srv/data", OLD_FILE))
     stop, (adopt,) = recipe.commands("From md-cluster")
-    is_refused(first, adopt, "/dev/md0")
+    is_refused(first, adopt, "is part of the device")
     shell(first, *stop)
     is_refused(first, adopt, "is in use on node")
     on_each(lambda node: shell(node, *stop), others)
