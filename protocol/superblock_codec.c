@@ -281,8 +281,7 @@ enum superblock_verdict superblock_decode_block(const uint8_t block[BLOCK_BYTES]
 	/* The checksum is correct, so this is no damage: a program has written it on purpose. */
 	if (version == 0 || !extension_sector_accept(block)) {
 		*ret_superblock = (struct superblock){.mirror = record.next.mirror,
-						      .in_transit = transit_decode(block,
-										   &transit)};
+						      .in_transit = transit_decode(block, &transit)};
 		if (mirror_name_is_valid(record.next.name))
 			memcpy(ret_superblock->name, record.next.name, sizeof(record.next.name));
 		return SUPERBLOCK_NEWER;

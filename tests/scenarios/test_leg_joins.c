@@ -123,14 +123,16 @@ static void slot_is_written_to_a_disk_that_joined_during_activation(void **state
 	command_begins(cluster, 2, &activation);
 	members_are(cluster, 5); /* or node 2 would hear of the newer superblock, and read it first */
 	headers_wait(cluster, NODE_NONE);
-	headers_come(cluster);
 	leg_changes(cluster, 1, LEG_BUILDING, &disk);
 	pass_ms(cluster, 5000);
 	assert_int_equal(label_on_disk(cluster, 0).legs[1].state, LEG_GOOD);
 	assert_int_equal(header_on_disk(cluster, 0, 2).state, AREA_EMPTY);
 	labels_wait(cluster, 2); /* the slot is durable before node 2 learns of the new disk */
-	members_are(cluster, 7);
+	members_are(cluster, 6);
+	/* Only now, because after a wait for quorum the node would check its disks again. */
+	headers_come(cluster);
 	assert_int_equal(header_on_disk(cluster, 0, 2).state, AREA_IN_USE);
+	members_are(cluster, 7);
 	labels_wait(cluster, NODE_NONE);
 	labels_come(cluster);
 	pass_ms(cluster, 1000);

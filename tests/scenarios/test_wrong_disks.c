@@ -655,8 +655,11 @@ static void a_disk_that_is_reused_while_an_activation_waits_is_not_written(void 
 
 	(void)state;
 	deactivate(cluster, 1);
-	members_are(cluster, 1);
+	headers_wait(cluster, 1);
 	command_begins(cluster, 1, &ACTIVATION);
+	members_are(cluster, 1); /* after the search for the disks */
+	headers_wait(cluster, NODE_NONE);
+	headers_come(cluster);
 	pass_ms(cluster, 5 * INTERVAL_MS);
 	memset(contents, 0x5a, sizeof(contents));
 	memcpy(metadata_on_disk(cluster, 1), contents, sizeof(contents));
