@@ -313,6 +313,7 @@ static bool take_over_slot(struct mirror *mirror)
 	if (context_devices_exist(context))
 		region_set_copy(&table_holder(tables_inherited(&mirror->tables))->regions, &own->marks);
 	area_load(context->area, context_regions(context), &header, &own->marks, &own->dirt);
+	region_set_move(&context->area->beyond, &own->beyond);
 	reconnect_load(&mirror->reconnect);
 	/* Only the previous daemon knew whether the last writes have failed, and which bits it had cleared recently. */
 	if (!mirror->lifecycle.handed_over || !incarnation_continues(context, &header))
@@ -669,6 +670,7 @@ static bool become_active(struct mirror *mirror)
 		return false;
 	if (lifecycle->slot_version == 0 || context_shares_epoch(context, lifecycle->slot_generation)) {
 		mirror->context.participates = true;
+		area_drop_beyond(context->area, context_regions(context));
 		return lifecycle_move(mirror, PHASE_ACTIVE);
 	}
 	lifecycle->slot_generation = context->superblock.generation;

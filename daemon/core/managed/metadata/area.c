@@ -18,6 +18,7 @@ void area_fini(struct area *area)
 {
 	region_set_fini(&area->marks);
 	region_set_fini(&area->dirt);
+	region_set_fini(&area->beyond);
 	region_set_fini(&area->copied);
 	blocks_fini(&area->changed);
 	blocks_fini(&area->missed);
@@ -152,6 +153,16 @@ void area_rewrite(struct area *area, uint64_t regions)
 	area_header_changed(area);
 }
 
+void area_drop_beyond(struct area *area, uint64_t regions)
+{
+	if (region_set_is_empty(&area->beyond))
+		return;
+	region_set_clear(&area->beyond);
+	blocks_add(&area->changed.dirt, regions - 1, regions);
+	area_header_changed(area);
+	(void)area_hurry(area);
+}
+
 void area_load(struct area *area, uint64_t regions, const struct area_header *header,
 	       struct region_set *marks, struct region_set *dirt)
 {
@@ -223,6 +234,21 @@ static void round_bitmap(struct round *round, const struct region_set *blocks,
 				 round_block(round, offset_bytes + (uint64_t)block * BLOCK_BYTES));
 }
 
+/* A node that follows a grow schedules the new regions itself (follow.c). */
+static void round_dirt(struct round *round, struct area *area, const struct superblock *label, node_id_t node)
+{
+	struct region_set all = REGION_SET_EMPTY;
+
+	region_set_remove_range(&area->beyond, 0, superblock_regions(label));
+	if (!region_set_is_empty(&area->beyond)) {
+		region_set_copy(&all, &area->beyond);
+		region_set_union_with(&all, &area->dirt);
+	}
+	round_bitmap(round, &area->writing.dirt, region_set_is_empty(&all) ? &area->dirt : &all,
+		     superblock_dirt_offset(label, node));
+	region_set_fini(&all);
+}
+
 bool area_write(struct area *area, struct host *host, const struct superblock *label,
 		const uint32_t disks[LEGS], uint32_t read_disk, uint64_t token)
 {
@@ -254,7 +280,7 @@ bool area_write(struct area *area, struct host *host, const struct superblock *l
 	round.data = effect_memory(&host->effects, (size_t)taken * BLOCK_BYTES);
 	if (area->writing.header)
 		area_header_encode(&area->header, node, round_block(&round, superblock_header_offset(node)));
-	round_bitmap(&round, &area->writing.dirt, &area->dirt, superblock_dirt_offset(label, node));
+	round_dirt(&round, area, label, node);
 	round_bitmap(&round, &area->writing.marks, &area->marks, superblock_marks_offset(label, node));
 	assert(round.count == taken);
 

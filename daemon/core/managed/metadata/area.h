@@ -20,6 +20,8 @@ struct area_blocks {
 struct area {
 	struct area_header header;
 	struct region_set marks, dirt;
+	/* Loaded, but beyond the size that this node knows. It may have missed a grow, so they stay in the resync bitmap. */
+	struct region_set beyond;
 	struct region_set copied; /* dirty regions that were copied since the last flush of both disks */
 
 	uint64_t version;      /* grows with each change */
@@ -55,6 +57,9 @@ void area_fini(struct area *area);
  */
 void area_load(struct area *area, uint64_t regions, const struct area_header *header,
 	       struct region_set *marks, struct region_set *dirt);
+
+/* The node has read the superblocks of all legs, so its size is current. */
+void area_drop_beyond(struct area *area, uint64_t regions);
 
 /* Each returns at once; the change is durable when its version is. */
 void area_mark(struct area *area, region_t region);

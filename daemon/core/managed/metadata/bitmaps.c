@@ -20,6 +20,7 @@ void bitmaps_fini(struct bitmaps *bitmaps)
 {
 	region_set_fini(&bitmaps->marks);
 	region_set_fini(&bitmaps->dirt);
+	region_set_fini(&bitmaps->beyond);
 }
 
 static uint64_t blocks_needed(const struct superblock *label)
@@ -73,5 +74,12 @@ void bitmaps_take(struct bitmaps *bitmaps, const struct host *host, const struct
 				 &bitmaps->dirt);
 	}
 	bitmaps->next += blocks;
+	if (bitmaps->next == blocks_needed(label)) {
+		area_bits_decode(bytes + (blocks - 1) * BLOCK_BYTES, bitmaps->next - 1, LOG_REGIONS_MAX,
+				 &bitmaps->beyond);
+		area_bits_decode(bytes + (2 * blocks - 1) * BLOCK_BYTES, bitmaps->next - 1, LOG_REGIONS_MAX,
+				 &bitmaps->beyond);
+		region_set_remove_range(&bitmaps->beyond, 0, regions);
+	}
 	bitmaps->failing_since_ns = 0;
 }

@@ -14,6 +14,7 @@ struct bitmaps {
 	bool reading;
 	uint64_t retry_ns, failing_since_ns; /* after an error */
 	struct region_set marks, dirt;
+	struct region_set beyond; /* the bits of either beyond the size of the mirror, in the last block */
 };
 
 /* Not while an answer is on its way. */
