@@ -36,6 +36,18 @@ void status_help(struct status_trouble *trouble, const char *format, ...)
 	va_end(arguments);
 }
 
+static void append(char *text, size_t size, const char *format, ...) __attribute__((format(printf, 3, 4)));
+
+static void append(char *text, size_t size, const char *format, ...)
+{
+	size_t used = strlen(text);
+	va_list arguments;
+
+	va_start(arguments, format);
+	(void)vsnprintf(text + used, size - used, format, arguments);
+	va_end(arguments);
+}
+
 #define LEG_NAME_BYTES (128 + WWID_BYTES + 32)
 
 /* "leg 1 (/dev/sdc, WWID naa.6001405...)", without what is not known. */
@@ -43,13 +55,31 @@ static const char *leg_name(const struct mirror *mirror, unsigned leg, char ret_
 {
 	const struct context *context = mirror_context(mirror);
 	const char *path = disks_get(context, leg)->path, *wwid = disks_get(context, leg)->wwid;
+	unsigned number = context_number(context, leg);
 
 	if (*wwid == '\0')
-		(void)snprintf(ret_name, LEG_NAME_BYTES, *path == '\0' ? "leg %u" : "leg %u (%s)", leg, path);
+		(void)snprintf(ret_name, LEG_NAME_BYTES, *path == '\0' ? "leg %u" : "leg %u (%s)", number,
+			       path);
 	else
-		(void)snprintf(ret_name, LEG_NAME_BYTES, "leg %u (%s%sWWID %s)", leg, path,
+		(void)snprintf(ret_name, LEG_NAME_BYTES, "leg %u (%s%sWWID %s)", number, path,
 			       *path == '\0' ? "" : ", ", wwid);
 	return ret_name;
+}
+
+#define CHANGE_TEXT_BYTES 96
+
+/* "leg 1 goes out", or "leg 1 is removed, leg 2 goes out". */
+static const char *proposal_text(const struct context *context, char ret_text[CHANGE_TEXT_BYTES])
+{
+	const struct leg_change *proposal = &context->superblock.proposal;
+
+	(void)snprintf(ret_text, CHANGE_TEXT_BYTES, "leg %u %s", context_number(context, proposal->leg),
+		       proposal->removes ? "is removed" : leg_change_name(proposal->state));
+	for (unsigned leg = 0; leg < LEGS; leg++)
+		if (leg_set_has(proposal->others, leg))
+			append(ret_text, CHANGE_TEXT_BYTES, ", leg %u %s", context_number(context, leg),
+			       leg_change_name(LEG_OUT));
+	return ret_text;
 }
 
 static enum status_reason start_reason(const struct mirror *mirror)
@@ -138,6 +168,7 @@ static bool explain_group(const struct mirror *mirror, struct status_trouble *tr
 	const struct context *context = mirror_context(mirror);
 	const struct host *host = context->host;
 	node_id_t node = nodes_unreachable(context, 1);
+	char change[CHANGE_TEXT_BYTES];
 
 	if (node == NODE_NONE)
 		return false;
@@ -155,9 +186,8 @@ static bool explain_group(const struct mirror *mirror, struct status_trouble *tr
 	if (context->superblock.proposal.wanted)
 		status_explain(trouble, REASON_FENCING,
 			       "node %u is unreachable and may still be writing. Writes and a leg change "
-			       "(leg %u %s) wait until it is back or fenced",
-			       node, context->superblock.proposal.leg,
-			       leg_change_name(context->superblock.proposal.state));
+			       "(%s) wait until it is back or fenced",
+			       node, proposal_text(context, change));
 	else
 		status_explain(trouble, REASON_FENCING,
 			       "node %u is unreachable and may still be writing. The regions that it was "
@@ -194,7 +224,7 @@ static bool explain_isolation(const struct mirror *mirror, struct status_trouble
 {
 	const struct context *context = mirror_context(mirror);
 	const struct leg_change *proposal = &context->superblock.proposal;
-	leg_set_t missing = (proposal->wanted ? leg_set_except(proposal->leg) : ALL_LEGS) &
+	leg_set_t missing = superblock_members(&context->superblock) & ~leg_change_legs(proposal) &
 			    ~disks_working(context);
 	char name[LEG_NAME_BYTES];
 
@@ -261,6 +291,7 @@ static bool explain_leg_change(const struct mirror *mirror, struct status_troubl
 {
 	const struct context *context = mirror_context(mirror);
 	const struct leg_change *proposal = &context->superblock.proposal;
+	char change[CHANGE_TEXT_BYTES];
 
 	/* The disk that this node lacks explains more than the acknowledgement that it cannot give. */
 	if (!proposal->wanted ||
@@ -269,12 +300,12 @@ static bool explain_leg_change(const struct mirror *mirror, struct status_troubl
 	trouble->node = rules_late_node(context);
 	if (trouble->node == NODE_NONE)
 		status_explain(trouble, REASON_LEG_CHANGE,
-			       "a leg change (leg %u %s) waits for all nodes to acknowledge it",
-			       proposal->leg, leg_change_name(proposal->state));
+			       "a leg change (%s) waits for all nodes to acknowledge it",
+			       proposal_text(context, change));
 	else
 		status_explain(trouble, REASON_LEG_CHANGE,
-			       "a leg change (leg %u %s) waits for node %u to acknowledge it", proposal->leg,
-			       leg_change_name(proposal->state), trouble->node);
+			       "a leg change (%s) waits for node %u to acknowledge it",
+			       proposal_text(context, change), trouble->node);
 	if (trouble->node != NODE_NONE)
 		status_help(
 		    trouble,
@@ -308,22 +339,24 @@ static void help_hanging_disk(const struct mirror *mirror, unsigned leg, leg_set
 
 static bool explain_hung_leg(const struct mirror *mirror, struct status_mirror *status)
 {
-	unsigned leg = 0;
+	const struct status_leg *slowest = status->legs;
+	const char *others = status->leg_count == LEGS_MIN ? ", and the other leg hangs, too"
+							   : ", and another leg hangs, too";
 	leg_set_t hanging = 0;
 	char name[LEG_NAME_BYTES];
 
-	for (unsigned i = 0; i < LEGS; i++) {
-		hanging |= status->legs[i].wait_ns >= IO_SLOW_NS ? leg_bit(i) : 0;
-		if (status->legs[i].wait_ns > status->legs[leg].wait_ns)
-			leg = i;
+	for (const struct status_leg *leg = status->legs; leg < status->legs + status->leg_count; leg++) {
+		hanging |= leg->wait_ns >= IO_SLOW_NS ? leg_bit(leg->index) : 0;
+		if (leg->wait_ns > slowest->wait_ns)
+			slowest = leg;
 	}
 	if (hanging == 0)
 		return false;
 	status_explain(&status->trouble, REASON_DISK, "%s has not answered for %llu s%s",
-		       leg_name(mirror, leg, name),
-		       (unsigned long long)(status->legs[leg].wait_ns / CORE_NS_PER_S),
-		       hanging == leg_bit(leg) ? "" : ", and the other leg hangs, too");
-	help_hanging_disk(mirror, leg, hanging, &status->trouble);
+		       leg_name(mirror, slowest->index, name),
+		       (unsigned long long)(slowest->wait_ns / CORE_NS_PER_S),
+		       hanging == leg_bit(slowest->index) ? "" : others);
+	help_hanging_disk(mirror, slowest->index, hanging, &status->trouble);
 	return true;
 }
 
@@ -355,19 +388,18 @@ static bool explain_hanging_disk(const struct mirror *mirror, uint64_t now_ns, s
 {
 	const struct context *context = mirror_context(mirror);
 	const struct area *area = context->area;
-	char names[LEGS][LEG_NAME_BYTES];
+	char name[LEG_NAME_BYTES], names[STATUS_TEXT_BYTES] = "";
 	leg_set_t writing = area_writing_legs(area);
-	bool both = writing == ALL_LEGS;
 
 	if (writing == 0 || now_ns < area->round_ns + LONG_NS)
 		return explain_hanging_read(mirror, now_ns, trouble);
-	if (both && explain_hanging_read(mirror, now_ns, trouble))
+	if (leg_set_count(writing) > 1 && explain_hanging_read(mirror, now_ns, trouble))
 		return true; /* that names one of them */
-	(void)leg_name(mirror, 0, names[0]);
-	(void)leg_name(mirror, 1, names[1]);
-	status_explain(trouble, REASON_DISK, "%s%s%s has not answered a write for %llu s",
-		       leg_set_has(writing, 0) ? names[0] : "", both ? " or " : "",
-		       leg_set_has(writing, 1) ? names[1] : "",
+	for (unsigned leg = 0; leg < LEGS; leg++)
+		if (leg_set_has(writing, leg))
+			append(names, sizeof(names), "%s%s", *names == '\0' ? "" : " or ",
+			       leg_name(mirror, leg, name));
+	status_explain(trouble, REASON_DISK, "%s has not answered a write for %llu s", names,
 		       (unsigned long long)((now_ns - area->round_ns) / CORE_NS_PER_S));
 	help_hanging_disk(mirror, leg_set_first(writing), writing, trouble);
 	return true;
@@ -403,7 +435,7 @@ static void help_rejected_leg(const struct mirror *mirror, unsigned leg, struct 
 	status_help(trouble,
 		    "find out what changed the disk. Then rebuild it, or another one, in full: "
 		    "mirrorlogctl replace %s %u DISK --wipe",
-		    context->name, leg);
+		    context->name, context_number(context, leg));
 }
 
 static bool explain_rejected_leg(const struct mirror *mirror, struct status_trouble *trouble)
@@ -496,6 +528,7 @@ static void help_out(const struct mirror *mirror, unsigned leg, struct status_tr
 {
 	const struct context *context = mirror_context(mirror);
 	const struct leg_disk *disk = disks_get(context, leg);
+	unsigned number = context_number(context, leg);
 
 	if (!context->host->quorate)
 		status_help(trouble, "a rebuild needs quorum: corosync-quorumtool -s");
@@ -511,39 +544,56 @@ static void help_out(const struct mirror *mirror, unsigned leg, struct status_tr
 			    "save what only that disk has (RESCUE in mirrorlog(7)). Then, to discard it: "
 			    "mirrorlogctl "
 			    "replace %s %u %s --wipe",
-			    context->name, leg, shell_word(mirror_diverged_disk(mirror), "DISK").text);
+			    context->name, number, shell_word(mirror_diverged_disk(mirror), "DISK").text);
 	else if (disk->rejected != DISK_INTACT)
 		help_rejected_leg(mirror, leg, trouble);
+	else if (context->superblock.legs[leg].replaces != 0)
+		status_help(
+		    trouble,
+		    "mirrorlogctl remove %s %u, or if the disk is good again: mirrorlogctl re-add %s %u",
+		    context->name, number, context->name, number);
 	else if (disk->failure == NULL && disk->failed_by != NODE_NONE && disk->failed_by != context->node)
 		status_help(trouble,
 			    "mirrorlogctl replace %s %u NEWDISK, or to use the same disk again, on node %u: "
 			    "mirrorlogctl status",
-			    context->name, leg, disk->failed_by);
+			    context->name, number, disk->failed_by);
 	else
 		status_help(
 		    trouble,
 		    "mirrorlogctl replace %s %u NEWDISK, or if the disk is good again: mirrorlogctl re-add "
 		    "%s %u",
-		    context->name, leg, context->name, leg);
+		    context->name, number, context->name, number);
 }
 
-static bool explain_out(const struct mirror *mirror, struct status_trouble *trouble)
+static bool explain_out(const struct mirror *mirror, struct status_mirror *status)
 {
-	const struct context *context = mirror_context(mirror);
+	const struct status_leg *end = status->legs + status->leg_count, *out = status->legs;
+	struct status_trouble *trouble = &status->trouble;
+	const char *separator = ". I/O continues on ";
 	char name[LEG_NAME_BYTES], why[160];
 
-	for (unsigned leg = 0; leg < LEGS; leg++) {
-		if (context->superblock.legs[leg].state != LEG_OUT)
+	while (out < end && out->state != LEG_OUT)
+		out++;
+	if (out == end)
+		return false;
+	why_out(mirror, out->index, why);
+	trouble->since_s = out->since_s;
+	status_explain(trouble, REASON_LEG_OUT, "%s is out%s", leg_name(mirror, out->index, name), why);
+	if (out->replaces != 0)
+		append(trouble->text, sizeof(trouble->text), ". It was to replace leg %u",
+		       leg_set_first(out->replaces));
+	for (const struct status_leg *leg = out + 1; leg < end; leg++)
+		if (leg->state == LEG_OUT)
+			append(trouble->text, sizeof(trouble->text), ". Leg %u is out, too",
+			       (unsigned)(leg - status->legs));
+	for (const struct status_leg *leg = status->legs; leg < end; leg++) {
+		if (leg->state != LEG_GOOD)
 			continue;
-		why_out(mirror, leg, why);
-		trouble->since_s = context->superblock.legs[leg].since_s;
-		status_explain(trouble, REASON_LEG_OUT, "%s is out%s. I/O continues on %s",
-			       leg_name(mirror, leg, name), why,
-			       disks_get(context, context->superblock.source)->path);
-		help_out(mirror, leg, trouble);
-		return true;
+		append(trouble->text, sizeof(trouble->text), "%s%s", separator, leg->path);
+		separator = " and ";
 	}
-	return false;
+	help_out(mirror, out->index, trouble);
+	return true;
 }
 
 /* A new disk is complete when each node has copied what it had marked. A node that has stopped cannot do that. */
@@ -688,7 +738,7 @@ static bool explain_building(const struct mirror *mirror, struct status_trouble 
 		if (context->superblock.legs[leg].state != LEG_BUILDING)
 			continue;
 		status_explain(trouble, REASON_LEG_CHANGE, "leg %u is rebuilt, and is about to become good",
-			       leg);
+			       context_number(context, leg));
 		status_help(trouble,
 			    "if this lasts, a node cannot acknowledge it. On each node: mirrorlogctl status");
 		return true;
@@ -696,22 +746,48 @@ static bool explain_building(const struct mirror *mirror, struct status_trouble 
 	return false;
 }
 
+/* Adds to the explanation of the rebuild, if there is one. */
+static void explain_replacement(struct status_mirror *status)
+{
+	struct status_trouble *trouble = &status->trouble;
+
+	for (unsigned number = 0; number < status->leg_count; number++) {
+		leg_set_t old = status->legs[number].replaces;
+
+		if (old == 0)
+			continue;
+		if (trouble->reason != REASON_NONE) {
+			append(trouble->text, sizeof(trouble->text),
+			       ". Leg %u replaces leg %u, which is removed afterwards", number,
+			       leg_set_first(old));
+			continue;
+		}
+		status_explain(trouble, REASON_LEG_CHANGE,
+			       "leg %u is in sync and replaces leg %u, which is about to be removed", number,
+			       leg_set_first(old));
+		status_help(trouble,
+			    "if this lasts, a node cannot acknowledge it. On each node: mirrorlogctl status");
+	}
+}
+
 void diagnose_mirror(const struct mirror *mirror, uint64_t now_ns, struct status_mirror *status)
 {
 	struct status_trouble *trouble = &status->trouble;
 
-	(void)(explain_conflict(mirror, trouble) || explain_start(mirror, trouble) ||
-	       explain_rejected_data(mirror, trouble) || explain_hung_leg(mirror, status) ||
-	       explain_damage(mirror, trouble) || explain_unreadable_header(mirror, trouble) ||
-	       explain_group(mirror, trouble) || explain_isolation(mirror, trouble) ||
-	       explain_doubt(mirror, trouble) || explain_tables(mirror, trouble) ||
-	       explain_hanging_disk(mirror, now_ns, trouble) || explain_leg_change(mirror, trouble) ||
-	       explain_misfit(mirror, trouble) || explain_rejected_leg(mirror, trouble) ||
-	       explain_disk(mirror, trouble) || explain_errors(mirror, status) ||
-	       explain_stall(mirror, status) || explain_out(mirror, trouble) ||
-	       explain_unreadable(mirror, trouble) || explain_stopped_node(mirror, trouble) ||
-	       explain_small_disk(mirror, trouble) ||
-	       explain_copying(mirror, status->dirty_regions, trouble) || explain_building(mirror, trouble));
+	if (explain_conflict(mirror, trouble) || explain_start(mirror, trouble) ||
+	    explain_rejected_data(mirror, trouble) || explain_hung_leg(mirror, status) ||
+	    explain_damage(mirror, trouble) || explain_unreadable_header(mirror, trouble) ||
+	    explain_group(mirror, trouble) || explain_isolation(mirror, trouble) ||
+	    explain_doubt(mirror, trouble) || explain_tables(mirror, trouble) ||
+	    explain_hanging_disk(mirror, now_ns, trouble) || explain_leg_change(mirror, trouble) ||
+	    explain_misfit(mirror, trouble) || explain_rejected_leg(mirror, trouble) ||
+	    explain_disk(mirror, trouble) || explain_errors(mirror, status) ||
+	    explain_stall(mirror, status) || explain_out(mirror, status) ||
+	    explain_unreadable(mirror, trouble) || explain_stopped_node(mirror, trouble) ||
+	    explain_small_disk(mirror, trouble))
+		return;
+	(void)(explain_copying(mirror, status->dirty_regions, trouble) || explain_building(mirror, trouble));
+	explain_replacement(status);
 }
 
 void diagnose_node(const struct host *host, struct core_status *status)

@@ -71,7 +71,6 @@ static void count_regions(const struct mirror *mirror, struct status_mirror *sta
 static enum leg_fault leg_fault_of(const struct mirror *mirror, unsigned leg, uint64_t wait_ns)
 {
 	const struct context *context = mirror_context(mirror);
-	const struct leg_change *note = &context->superblock.proposal;
 
 	if (disks_is_rejected(context, leg))
 		return LEG_FAULT_REJECTED;
@@ -79,8 +78,10 @@ static enum leg_fault leg_fault_of(const struct mirror *mirror, unsigned leg, ui
 		return LEG_FAULT_HUNG;
 	if (io_health_leg_has_errors(mirror_io_health(mirror), leg) && !disks_has_conflict(context, leg))
 		return LEG_FAULT_ERRORS;
-	return note->wanted && note->leg == leg && note->state == LEG_OUT ? LEG_FAULT_FAILING
-									  : LEG_FAULT_NONE;
+	return leg_set_has(leg_change_failing(&context->superblock.proposal), leg) &&
+		       context->superblock.legs[leg].state != LEG_OUT
+		   ? LEG_FAULT_FAILING
+		   : LEG_FAULT_NONE;
 }
 
 static void fill_io(const struct mirror *mirror, uint64_t now_ns, struct status_mirror *status)
@@ -94,20 +95,24 @@ static void fill_io(const struct mirror *mirror, uint64_t now_ns, struct status_
 	if (mirror_stranded_since_ns(mirror) != 0)
 		status->stranded_ns = now_ns - mirror_stranded_since_ns(mirror);
 	status->io_errors = io_health_is_failing(mirror_io_health(mirror), now_ns);
-	for (unsigned leg = 0; leg < LEGS; leg++) {
-		status->legs[leg].wait_ns = io_health_leg_wait_ns(mirror_io_health(mirror), leg, now_ns);
-		status->legs[leg].fault = leg_fault_of(mirror, leg, status->legs[leg].wait_ns);
+	for (struct status_leg *leg = status->legs; leg < status->legs + status->leg_count; leg++) {
+		leg->wait_ns = io_health_leg_wait_ns(mirror_io_health(mirror), leg->index, now_ns);
+		leg->fault = leg_fault_of(mirror, leg->index, leg->wait_ns);
 	}
 }
 
 static void fill_legs(const struct mirror *mirror, struct status_mirror *status)
 {
 	const struct context *context = mirror_context(mirror);
+	const struct superblock *superblock = &context->superblock;
 
-	for (unsigned leg = 0; leg < LEGS; leg++) {
+	status->leg_count = leg_set_count(superblock->listed);
+	for (unsigned number = 0; number < status->leg_count; number++) {
+		unsigned leg = superblock_leg_of(superblock, number);
 		const struct leg_disk *disk = disks_get(context, leg);
-		struct status_leg *ret = &status->legs[leg];
+		struct status_leg *ret = &status->legs[number];
 
+		ret->index = leg;
 		/* A leg that is out keeps its path until core_forget_stale_paths() finds the device gone. */
 		(void)snprintf(ret->path, sizeof(ret->path), "%s", disk->path);
 		memcpy(ret->wwid, disk->wwid, sizeof(ret->wwid));
@@ -115,10 +120,17 @@ static void fill_legs(const struct mirror *mirror, struct status_mirror *status)
 			ret->major = disk->major;
 			ret->minor = disk->minor;
 		}
-		ret->disk = context->superblock.legs[leg].disk;
-		ret->state = context->superblock.legs[leg].state;
-		ret->since_s = context->superblock.legs[leg].since_s;
-		ret->source = context->superblock.source == leg;
+		ret->disk = superblock->legs[leg].disk;
+		ret->state = superblock->legs[leg].state;
+		ret->since_s = superblock->legs[leg].since_s;
+		ret->source = superblock->source == leg;
+		ret->failed_by_error = leg_set_has(superblock->upkeep.failed_by_error, leg) &&
+				       (ret->state == LEG_OUT ||
+					leg_set_has(leg_change_failing(&superblock->proposal), leg));
+		ret->odd_regions = verify_progress(&mirror_copier(mirror)->verify)->odd_regions[leg];
+		if (superblock->legs[leg].replaces != 0)
+			ret->replaces =
+			    leg_bit(context_number(context, leg_set_first(superblock->legs[leg].replaces)));
 	}
 }
 
@@ -127,10 +139,11 @@ static void fill_site(const struct mirror *mirror, struct status_mirror *status)
 	const struct context *context = mirror_context(mirror);
 	leg_set_t preferred = devices_preferred(mirror_devices(mirror)), hung = 0;
 
-	for (unsigned leg = 0; leg < LEGS; leg++)
-		hung |= status->legs[leg].fault == LEG_FAULT_HUNG ? leg_bit(leg) : 0;
+	for (const struct status_leg *leg = status->legs; leg < status->legs + status->leg_count; leg++)
+		hung |= leg->fault == LEG_FAULT_HUNG ? leg_bit(leg->index) : 0;
 	status->site = sites_state(context, hung);
-	status->read_leg = preferred != 0 ? leg_set_first(preferred) : context->superblock.source;
+	status->read_leg = context_number(context, preferred != 0 ? leg_set_first(preferred)
+								  : context->superblock.source);
 	status->read_reason = preferred != 0 ? READ_LOCAL : mirror_read_reason(mirror);
 }
 
@@ -149,6 +162,9 @@ static enum mirror_state state_of(const struct mirror *mirror, const struct stat
 		return MIRROR_FAILED;
 	if (superblock_failed(&context->superblock) != 0)
 		return MIRROR_DEGRADED;
+	for (unsigned number = 0; number < status->leg_count; number++)
+		if (status->legs[number].replaces != 0)
+			return MIRROR_COPYING;
 	return status->dirty_regions == 0 && context_legs_are_in_sync(context) && reason != REASON_FENCING
 		   ? MIRROR_GOOD
 		   : MIRROR_COPYING;
@@ -163,6 +179,9 @@ static void fill_mirror(const struct mirror *mirror, uint64_t now_ns, struct sta
 	(void)snprintf(status->name, sizeof(status->name), "%s", context->name);
 	status->mirror = context->id;
 	status->active = context_is_active(context);
+	/* Until a superblock has been read, the mirror is shown with two legs that have no disk. */
+	for (; status->leg_count < LEGS_MIN; status->leg_count++)
+		status->legs[status->leg_count].index = status->leg_count;
 	if (context->superblock.generation > 0) {
 		status->size_bytes = context->superblock.size_bytes;
 		status->regions = context_regions(context);

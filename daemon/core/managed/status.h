@@ -12,8 +12,8 @@
 
 enum mirror_state {
 	MIRROR_JOINING,	 /* being activated or deactivated */
-	MIRROR_GOOD,	 /* both legs good, nothing to copy */
-	MIRROR_COPYING,	 /* something is to be copied; no leg is out */
+	MIRROR_GOOD,	 /* all legs good, nothing to copy */
+	MIRROR_COPYING,	 /* something is to be copied, or a leg is being replaced; no leg is out */
 	MIRROR_DEGRADED, /* a leg is out */
 	MIRROR_FAILED,	 /* I/O fails, or has waited for IO_OUTAGE_NS */
 	MIRROR_STATES_END
@@ -80,7 +80,12 @@ enum read_reason {
 };
 
 struct status_leg {
-	char path[128];	       /* of the disk that is or was there; empty: not known, or the device is gone */
+	unsigned index;	      /* in the superblock, and in the name of its device */
+	leg_set_t replaces;   /* by number: the leg that leaves when this one is in sync */
+	bool failed_by_error; /* it is out, or proposed to be, and not by an administrator's command */
+	uint64_t
+	    odd_regions; /* in which the last verify of this daemon found it to differ from the majority */
+	char path[128];	 /* of the disk that is or was there; empty: not known, or the device is gone */
 	char wwid[WWID_BYTES]; /* empty: not known, or the disk has none */
 	uint32_t major, minor; /* 0:0: this daemon has it not open */
 	struct uuid disk;
@@ -112,18 +117,19 @@ struct status_mirror {
 	uint64_t copy_bytes_per_s;		      /* by all nodes; the core does not know it */
 	uint64_t verified_regions, different_regions; /* of the last COMMAND_VERIFY of this daemon */
 	uint64_t mismatched_regions;		      /* those that differ and were not repaired */
-	uint64_t unreadable_regions;		      /* in which a verify could read neither leg */
+	uint64_t unreadable_regions;		      /* in which a verify could read no leg */
 	bool verifying;				      /* on this node */
 	node_id_t verifying_node;		      /* this one, or another; NODE_NONE: none */
 	struct upkeep upkeep;
 	struct status_spares spares;
-	uint32_t waiting_requests; /* of this node's kernel */
-	uint64_t oldest_wait_ns;   /* of such a request, or of I/O on the mirror or its legs; 0: none */
-	uint64_t stranded_ns;	   /* for how long I/O has been suspended here while another node serves */
-	bool io_errors;		   /* applications get errors, or did in the last IO_OUTAGE_NS */
-	struct status_leg legs[LEGS];
+	uint32_t waiting_requests;    /* of this node's kernel */
+	uint64_t oldest_wait_ns;      /* of such a request, or of I/O on the mirror or its legs; 0: none */
+	uint64_t stranded_ns;	      /* for how long I/O has been suspended here while another node serves */
+	bool io_errors;		      /* applications get errors, or did in the last IO_OUTAGE_NS */
+	struct status_leg legs[LEGS]; /* by number */
+	unsigned leg_count;
 	enum site_state site;
-	unsigned read_leg;
+	unsigned read_leg; /* its number */
 	enum read_reason read_reason;
 	node_id_t active_nodes[AREAS_MAX];
 	unsigned active_count;
