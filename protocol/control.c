@@ -25,15 +25,17 @@ enum {
 	SIZE = 1 << 9,
 	AGE = 1 << 10,
 	TARGET = 1 << 11,
-	FIRST_SETTING = 1 << 12 /* one bit for each setting, by number */
+	REMOVES = 1 << 12,
+	REPLACES = 1 << 13,
+	FIRST_SETTING = 1 << 14 /* one bit for each setting, by number */
 };
 #define SETTINGS_BELOW(number) ((FIRST_SETTING << (number)) - FIRST_SETTING)
 #define FURTHER_SETTINGS       (SETTINGS_BELOW(SETTINGS_KNOWN) & ~SETTINGS_BELOW(SETTINGS_FIXED))
-#define OPTIONAL	       (DEGRADED | REPAIR | UUID | TARGET | FURTHER_SETTINGS)
+#define OPTIONAL	       (DEGRADED | REPAIR | UUID | TARGET | REMOVES | REPLACES | FURTHER_SETTINGS)
 
 #define UNCHANGED (-1) /* as the value of a setting */
 
-enum member_kind { AS_FLAG, AS_32_BITS, AS_64_BITS, AS_NAME, AS_STATE, AS_DISK, AS_LOG };
+enum member_kind { AS_FLAG, AS_32_BITS, AS_64_BITS, AS_LEG_SET, AS_NAME, AS_STATE, AS_DISK, AS_LOG };
 
 #define FIELD(name) offsetof(struct control_request, name)
 
@@ -48,7 +50,9 @@ static const struct member {
     {"name", NAME, AS_NAME, FIELD(name), 0, 0, "\"name\" must be the name of a mirror"},
     {"degraded", DEGRADED, AS_FLAG, FIELD(degraded), 0, 0, "\"degraded\" must be true or false"},
     {"repair", REPAIR, AS_FLAG, FIELD(repair), 0, 0, "\"repair\" must be true or false"},
-    {"leg", LEG, AS_32_BITS, FIELD(change.leg), 0, LEGS - 1, "\"leg\" must be 0 or 1"},
+    {"leg", LEG, AS_32_BITS, FIELD(change.leg), 0, LEGS - 1, "\"leg\" must be 0 to 3"},
+    {"removes", REMOVES, AS_FLAG, FIELD(change.removes), 0, 0, "\"removes\" must be true or false"},
+    {"replaces", REPLACES, AS_LEG_SET, FIELD(change.replaces), 0, LEGS - 1, "\"replaces\" must be 0 to 3"},
     {"state", STATE, AS_STATE, FIELD(change.state), 0, 0, "\"state\" must be \"building\" or \"out\""},
     {"disk", DISK, AS_DISK, FIELD(change.disk), 0, 0, "\"disk\" must be the UUID of a disk"},
     {"target", TARGET, AS_DISK, FIELD(change.disk), 0, 0, "\"target\" must be the key of a disk"},
@@ -90,6 +94,7 @@ static bool value_take(const struct member *member, struct json_object *value,
 		return json_object_is_type(value, json_type_boolean);
 	case AS_32_BITS: *(uint32_t *)field = (uint32_t)json_object_get_int64(value); break;
 	case AS_64_BITS: *(uint64_t *)field = (uint64_t)json_object_get_int64(value); break;
+	case AS_LEG_SET: *(leg_set_t *)field = leg_bit((unsigned)json_object_get_int64(value) % LEGS); break;
 	case AS_NAME:
 		(void)snprintf(field, sizeof(request->name), "%s", text);
 		return mirror_name_is_valid(text);
@@ -114,6 +119,7 @@ static struct json_object *value_put(const struct member *member, const struct c
 	case AS_FLAG: return json_object_new_boolean(*(const bool *)field);
 	case AS_32_BITS: return json_object_new_uint64(*(const uint32_t *)field);
 	case AS_64_BITS: return json_object_new_uint64(*(const uint64_t *)field);
+	case AS_LEG_SET: return json_object_new_uint64(leg_set_first(*(const leg_set_t *)field));
 	case AS_STATE: return json_object_new_string(leg_state_name(request->change.state));
 	case AS_DISK: uuid_format(field, text); return json_object_new_string(text);
 	case AS_NAME:
@@ -140,7 +146,7 @@ static const struct {
     [CONTROL_STATUS] = {"status", 0},
     [CONTROL_ACTIVATE] = {"activate", NAME | DEGRADED},
     [CONTROL_DEACTIVATE] = {"deactivate", NAME},
-    [CONTROL_CHANGE_LEG] = {"change-leg", NAME | LEG | STATE | DISK},
+    [CONTROL_CHANGE_LEG] = {"change-leg", NAME | LEG | STATE | DISK | REMOVES | REPLACES},
     [CONTROL_VERIFY] = {"verify", NAME | REPAIR},
     [CONTROL_GROW] = {"grow", NAME},
     [CONTROL_COPY_PAUSE] = {"copy-pause", 0},
@@ -218,7 +224,11 @@ static const char *members_take(struct json_object *object, struct control_reque
 	allowed = commands[request->type].members;
 	if ((present & ~allowed) != 0)
 		return "a member does not belong to this command";
-	return ((present | OPTIONAL) & allowed) == allowed ? NULL : "a member of this command is missing";
+	if (((present | OPTIONAL) & allowed) != allowed)
+		return "a member of this command is missing";
+	if (request->change.state == LEG_OUT ? request->change.replaces != 0 : request->change.removes)
+		return "a member does not belong to this state";
+	return NULL;
 }
 
 /* --- parsing --- */
@@ -361,6 +371,11 @@ char *control_encode(const struct control_request *request)
 		present &= ~(unsigned)UUID;
 	if (uuid_is_zero(&request->change.disk))
 		present &= ~(unsigned)TARGET;
+	/* An older daemon refuses these members. */
+	if (!request->change.removes)
+		present &= ~(unsigned)REMOVES;
+	if (request->change.replaces == 0)
+		present &= ~(unsigned)REPLACES;
 	good = member_add(object, "command", json_object_new_string(commands[request->type].word));
 	for (size_t i = 0; i < MEMBERS; i++)
 		if ((present & members[i].bit) != 0)

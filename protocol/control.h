@@ -6,8 +6,10 @@
  *   activate                     "name": TEXT, "degraded": true or false (default)
  *   deactivate, grow             "name"
  *   grow-to                      "name", "size": bytes. It is a command of its own, which older daemons do not know
- *   change-leg                   "name", "leg": 0 or 1, "state": "building" or "out", "disk": UUID
- *   heal-leg                     as change-leg, but refused unless the leg is out because of an error
+ *   change-leg                   "name", "leg": its number, "state": "building" or "out", "disk": UUID. The number after the last
+ *                                adds a leg, which with "replaces": NUMBER takes that leg's place when it is in sync. With "out",
+ *                                "removes": true takes the leg out of the mirror
+ *   heal-leg                     as change-leg without the last two, but refused unless the leg is out because of an error
  *   check-disk                   "name", "disk": succeeds if all nodes that use the mirror can open the disk
  *   verify                       "name", "repair": true or false (default)
  *   verify-due                   as verify, and "age": seconds. Its text begins with CONTROL_SKIPPED if no run is due
@@ -19,7 +21,7 @@
  *                                The further members of settings.h are optional
  *   spare-added, spare-removed   "name": the mirror has one spare more, or one fewer
  *   reserve                      "name": succeeds when the sender, which holds the lock of tool_lock.h, may write to disks that
- *                                are not members. Its text is a number with one bit for each leg that was a member then, or empty.
+ *                                are not members. Its text is a number with one bit for the number of each leg that was a member then, or empty.
  *                                With "target", a disk_key(), the sender may write only to that disk
  *   reserve-if-possible          as reserve, with a UUID. Where the mirror is inactive or lacks quorum, it succeeds unless another
  *                                node wants or has the reservation
