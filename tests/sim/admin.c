@@ -37,7 +37,12 @@ uint64_t admin_command(struct sim *sim, unsigned number, unsigned mirror, struct
 	node->commands[i].degraded = command.degraded;
 	node->commands[i].lost_disks = truth_lost_disks(sim, number, mirror);
 	command.name = sim->mirrors[mirror].name;
+	replacement_note_command(sim, mirror, &command);
 	sim_trace(sim, number, "command: %s %s", names[command.type], command.name);
+	if (command.change.wanted && sim->options.legs)
+		sim_trace(sim, number, "leg number %u %s%s, replaces %#x", command.change.leg,
+			  leg_change_name(command.change.state), command.change.removes ? " for good" : "",
+			  command.change.replaces);
 	input = host_input(EVENT_COMMAND, node->commands[i].token, 0);
 	input->event.command = command;
 	host_post(sim, number, input, NULL, sim_latency(sim, 50 * US));
@@ -72,25 +77,37 @@ void admin_answer(struct sim *sim, unsigned number, const struct effect *effect)
 	tool_answer(sim, number, node->commands[i].mirror, effect);
 }
 
-void admin_change(struct sim *sim, unsigned node, unsigned mirror, unsigned leg, enum leg_state state)
+static void take_out(struct sim *sim, unsigned node, unsigned mirror, unsigned number, bool removes)
 {
 	const struct superblock *label = truth_label(sim, mirror);
 
-	if (state == LEG_BUILDING) {
-		(void)tool_start(sim, node, mirror, leg, true, 0);
+	if (number >= leg_set_count(label->listed))
 		return;
-	}
 	admin_command(sim, node, mirror,
 		      (struct command){.type = COMMAND_CHANGE_LEG,
 				       .change = {.wanted = true,
-						  .leg = leg,
-						  .state = state,
-						  .disk = label->legs[leg].disk}});
+						  .leg = number,
+						  .state = LEG_OUT,
+						  .disk = label->legs[superblock_leg_of(label, number)].disk,
+						  .removes = removes}});
 }
 
-void admin_replace(struct sim *sim, unsigned node, unsigned mirror, unsigned leg)
+void admin_change(struct sim *sim, unsigned node, unsigned mirror, unsigned number, enum leg_state state)
 {
-	(void)tool_start(sim, node, mirror, leg, false, 0);
+	if (state == LEG_BUILDING)
+		(void)tool_start(sim, node, mirror, number, TOOL_RE_ADD, 0);
+	else
+		take_out(sim, node, mirror, number, false);
+}
+
+void admin_replace(struct sim *sim, unsigned node, unsigned mirror, unsigned number)
+{
+	(void)tool_start(sim, node, mirror, number, TOOL_REPLACE, 0);
+}
+
+void admin_remove(struct sim *sim, unsigned node, unsigned mirror, unsigned number)
+{
+	take_out(sim, node, mirror, number, true);
 }
 
 /* --- what an administrator does --- */
@@ -106,7 +123,7 @@ static bool is_degraded(struct sim *sim, unsigned number, unsigned mirror)
 		const struct sim_disk *disk = truth_disk(sim, mirror, leg);
 		bool usable = disk && !(disk->broken >> number & 1) && !disk->wrong;
 
-		lost += !usable;
+		lost += !usable && leg_set_has(label->listed, leg);
 		good += usable && label->legs[leg].state == LEG_GOOD;
 	}
 	return lost && good;
@@ -126,7 +143,7 @@ static void activate(struct sim *sim, unsigned number, unsigned mirror)
 
 static bool disks_are_well(struct sim *sim, unsigned mirror)
 {
-	for (unsigned i = 1 + mirror * 3; i <= 3 + mirror * 3; i++)
+	for (unsigned i = sim_first_disk(sim, mirror); i < sim_first_disk(sim, mirror + 1); i++)
 		if (sim->disks[i].broken || sim->disks[i].unflushable)
 			return false;
 	return true;
@@ -138,12 +155,14 @@ static void mend_leg(struct sim *sim, unsigned number, unsigned mirror, const st
 	if (known->upkeep.failed_by_error && known->upkeep.settings.values[SETTING_SPARE_AFTER] != 0 &&
 	    (sim->settling || !sim_chance(sim, 30)))
 		return;
-	for (unsigned leg = 0; leg < LEGS; leg++) {
+	for (unsigned leg = 0; leg < known->leg_count; leg++) {
 		if (known->legs[leg].state != LEG_OUT ||
 		    (!disks_are_well(sim, mirror) && !sim_chance(sim, 20)) ||
 		    (!sim->settling && !sim_chance(sim, sim->restless ? 80 : 20)))
 			continue;
-		if (sim_chance(sim, sim->restless ? 70 : 30))
+		if (sim->options.legs && sim_chance(sim, 15))
+			admin_remove(sim, number, mirror, leg);
+		else if (sim_chance(sim, sim->restless ? 70 : 30))
 			admin_replace(sim, number, mirror, leg);
 		else
 			admin_change(sim, number, mirror, leg, LEG_BUILDING);
@@ -197,11 +216,12 @@ static void live(struct sim *sim, unsigned number, unsigned mirror)
 	case 0:
 	case 1: device->closed = true; break;
 	case 2: {
-		unsigned leg = (unsigned)sim_below(sim, LEGS);
+		unsigned leg = truth_random_leg(sim, mirror);
 		const struct sim_disk *disk = truth_disk(sim, mirror, leg);
 
 		if (!disk || !fault_must_stay(sim, disk))
-			admin_change(sim, number, mirror, leg, LEG_OUT);
+			admin_change(sim, number, mirror, superblock_number_of(truth_label(sim, mirror), leg),
+				     LEG_OUT);
 		break;
 	}
 	case 3: admin_command(sim, number, mirror, verify_command(sim)); break;
@@ -212,6 +232,29 @@ static void live(struct sim *sim, unsigned number, unsigned mirror)
 					       .rate_bytes = sim_below(sim, 3) * 65536});
 		break;
 	}
+}
+
+/* With --legs: `add`, `remove` and `replace`, whatever the state of the leg. A colleague may do the same on another node. */
+static void reshape(struct sim *sim, unsigned node, unsigned mirror)
+{
+	if (!sim->options.legs || sim->settling || !(sim->options.faults & 1u << FAULT_LIFE) ||
+	    !sim_chance(sim, sim->restless ? 30 : 12))
+		return;
+	do {
+		unsigned leg = truth_random_leg(sim, mirror), choice = (unsigned)sim_below(sim, 10);
+		unsigned number = superblock_number_of(truth_label(sim, mirror), leg);
+		const struct sim_disk *disk = truth_disk(sim, mirror, leg);
+
+		if (disk != NULL && fault_must_stay(sim, disk))
+			return;
+		if (choice < 3)
+			(void)tool_start(sim, node, mirror, 0, TOOL_ADD, 0);
+		else if (choice < 6)
+			admin_remove(sim, node, mirror, number);
+		else
+			admin_replace(sim, node, mirror, number);
+		node = (unsigned)sim_between(sim, 1, sim->node_count);
+	} while (sim_chance(sim, 30) && sim->nodes[node].core != NULL);
 }
 
 /* Without fencing somebody has to say who is dead; by mistake also of a node that lives. */
@@ -275,6 +318,7 @@ void admin_event(struct sim *sim, unsigned number)
 			mend_leg(sim, number, mirror, known);
 			grow(sim, number, mirror, known);
 			live(sim, number, mirror);
+			reshape(sim, number, mirror);
 		}
 	}
 	core_status_free(status);

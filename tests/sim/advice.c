@@ -127,7 +127,8 @@ static bool reaches_all_disks(const struct advice *advice)
 	for (unsigned leg = 0; leg < LEGS; leg++) {
 		const struct sim_disk *disk = truth_disk(advice->sim, advice->mirror, leg);
 
-		if (disk == NULL || disk->troubled || disk->wrong || disk->hung != 0)
+		if (leg_set_has(truth_label(advice->sim, advice->mirror)->listed, leg) &&
+		    (disk == NULL || disk->troubled || disk->wrong || disk->hung != 0))
 			return false;
 	}
 	return true;
@@ -166,15 +167,29 @@ static void confirm_dead(struct advice *advice)
 		give(advice, (struct command){.type = COMMAND_CONFIRM_DEAD, .node = node});
 }
 
+/* The word after the name of the mirror. `add` has none, and gets 0. */
+static unsigned number_of(const struct advice *advice)
+{
+	const char *name_end = strchr(strchr(advice->command, ' ') + 1, ' ');
+
+	return name_end == NULL ? 0 : (unsigned)strtoul(name_end, NULL, 10);
+}
+
+static void remove_leg(struct advice *advice)
+{
+	admin_remove(advice->sim, advice->node, advice->mirror, number_of(advice));
+	expect_accepted(advice);
+}
+
 /* The advice is for a disk that is good again, or for a new one. So the array of the failed legs is repaired first. */
 static void rebuild(struct advice *advice)
 {
 	struct sim *sim = advice->sim;
 	const struct superblock *label = truth_label(sim, advice->mirror);
-	unsigned leg = 1 - label->source;
-	const struct sim_disk *failed = truth_disk(sim, advice->mirror, leg);
+	unsigned number = number_of(advice), leg = superblock_leg_of(label, number);
+	const struct sim_disk *failed = leg < LEGS ? truth_disk(sim, advice->mirror, leg) : NULL;
 
-	for (unsigned i = 1; i <= sim->mirror_count * 3; i++) {
+	for (unsigned i = 1; i <= sim_disk_count(sim); i++) {
 		unsigned mirror = sim->disks[i].mirror;
 
 		if (&sim->disks[i] != truth_disk(sim, mirror, truth_label(sim, mirror)->source)) {
@@ -182,10 +197,12 @@ static void rebuild(struct advice *advice)
 			fault_disk(sim, i, 0);
 		}
 	}
-	if (strncmp(advice->command, "re-add", strlen("re-add")) != 0)
-		admin_replace(sim, advice->node, advice->mirror, leg);
+	if (strncmp(advice->command, "add", strlen("add")) == 0)
+		(void)tool_start(sim, advice->node, advice->mirror, 0, TOOL_ADD, 0);
+	else if (strncmp(advice->command, "re-add", strlen("re-add")) != 0)
+		admin_replace(sim, advice->node, advice->mirror, number);
 	else if (failed != NULL && !failed->wrong)
-		admin_change(sim, advice->node, advice->mirror, leg, LEG_BUILDING);
+		admin_change(sim, advice->node, advice->mirror, number, LEG_BUILDING);
 	else
 		return; /* it was overwritten, rolled back or reused, so it is not good again */
 	expect_accepted(advice);
@@ -213,6 +230,7 @@ static const struct {
     {"re-add ", rebuild},    {"replace ", rebuild},
     {"add ", rebuild},	     {"keep ", keep},
     {"copy resume", resume}, {"confirm-dead ", confirm_dead},
+    {"remove ", remove_leg},
 };
 
 /* --- reading advice --- */

@@ -70,15 +70,17 @@ static struct status_mirror status_of(const struct sim *sim, unsigned node, unsi
 /* The commit that ends the rebuild has reached only the source, which this node has lost since. */
 static bool has_only_rebuilding_disk(struct sim *sim, unsigned node, unsigned mirror)
 {
-	for (unsigned leg = 0; leg < LEGS; leg++) {
-		struct sim_disk *disk = truth_disk(sim, mirror, leg);
-		const struct superblock *label = reaches(sim, disk, node) ? disk_label(disk) : NULL;
+	leg_set_t legs = reached_legs(sim, node, mirror) & superblock_members(truth_label(sim, mirror));
 
-		if (label && label->legs[leg].state == LEG_BUILDING &&
-		    !reaches(sim, truth_disk(sim, mirror, 1 - leg), node))
-			return true;
+	for (unsigned leg = 0; leg < LEGS; leg++) {
+		const struct superblock *label = leg_set_has(legs, leg)
+						     ? disk_label(truth_disk(sim, mirror, leg))
+						     : NULL;
+
+		if (leg_set_has(legs, leg) && (label == NULL || label->legs[leg].state != LEG_BUILDING))
+			return false;
 	}
-	return false;
+	return legs != 0;
 }
 
 /* A node suspends a leg before it votes against it, and all legs when it stops. So a leg that runs has every write. */
@@ -140,7 +142,7 @@ static bool faults_have_ended(const struct sim *sim, unsigned mirror)
 	for (unsigned i = 1; i <= sim->node_count; i++)
 		if (sim->nodes[i].hung_until_ns > sim->now_ns)
 			return false;
-	for (unsigned i = 1 + mirror * 3; i <= 3 + mirror * 3; i++)
+	for (unsigned i = sim_first_disk(sim, mirror); i < sim_first_disk(sim, mirror + 1); i++)
 		if (sim->disks[i].no_multipath && sim->disks[i].hung_until_ns > sim->now_ns)
 			return false;
 	return sim->settling || sim_is_holding(sim);

@@ -17,15 +17,23 @@ void cache_lost(struct sim *sim, struct sim_disk *disk, unsigned witness, uint64
 	disk->loss = (struct cache_loss){.witness = witness,
 					 .daemon = daemon,
 					 .at_ns = sim->now_ns,
+					 .backers = truth_label(sim, disk->mirror)->listed,
 					 .excuse = disk_has_lost(disk) ? disk->loss.excuse : NULL};
 }
 
-/* Since when the node has kept the other leg suspended; 0 if it runs. */
+/* Since when the node has kept another leg suspended; 0 if all run. */
 static uint64_t other_leg_suspended_ns(struct sim *sim, struct sim_disk *disk, unsigned node)
 {
-	unsigned other_leg = disk == truth_disk(sim, disk->mirror, 0);
+	uint64_t first_ns = 0;
 
-	return sim->nodes[node].devices[disk->mirror].leg_suspended_ns[other_leg];
+	for (unsigned leg = 0; leg < LEGS; leg++) {
+		uint64_t since_ns = sim->nodes[node].devices[disk->mirror].leg_suspended_ns[leg];
+
+		if (since_ns != 0 && (first_ns == 0 || since_ns < first_ns) &&
+		    truth_disk(sim, disk->mirror, leg) != disk)
+			first_ns = since_ns;
+	}
+	return first_ns;
 }
 
 /* A vote promises that this leg has what the node had acknowledged when it suspended the other, so that must be durable by then. */
@@ -34,8 +42,9 @@ void cache_vote_lands(struct sim *sim, struct sim_disk *disk, unsigned node)
 	const struct superblock *superblock = disk_label(disk);
 	uint64_t suspended_ns = other_leg_suspended_ns(sim, disk, node);
 
-	if (superblock == NULL || !superblock->proposal.wanted || superblock->proposal.state != LEG_OUT ||
-	    superblock->proposal.leg == superblock->self || superblock_in_sync(superblock) != ALL_LEGS ||
+	if (superblock == NULL ||
+	    (leg_change_failing(&superblock->proposal) & superblock_in_sync(superblock)) == 0 ||
+	    superblock_kept(superblock, &superblock->proposal) != leg_bit(superblock->self) ||
 	    disk_header(disk, node)->vote != superblock->generation)
 		return;
 	for (unsigned i = 0; i < SIM_WATCHED * SIM_BLOCKS; i++) {
@@ -76,26 +85,46 @@ static bool has_failed_too(const struct sim_disk *other, const struct cache_loss
 		other->error_ns[loss->witness] + ERROR_NS > loss->at_ns);
 }
 
-static const char *find_excuse(struct sim *sim, struct sim_disk *disk)
+/* Why that leg need not keep what the disk has lost; NULL if it must. */
+static const char *excuse_backer(struct sim *sim, struct sim_disk *disk, unsigned leg)
 {
 	bool is_new = disk->loss.at_ns == sim->now_ns && !was_skipped_by_vote(disk);
 	const struct superblock *truth = truth_label(sim, disk->mirror);
-	unsigned other_leg = disk == truth_disk(sim, disk->mirror, 0);
-	const struct sim_disk *other = truth_disk(sim, disk->mirror, other_leg);
+	const struct sim_disk *other = truth_disk(sim, disk->mirror, leg);
 
-	if (is_new && (other == NULL || truth->legs[other_leg].state != LEG_GOOD))
+	if (truth->legs[leg].state != LEG_GOOD &&
+	    (is_new || (disk->loss.backers & superblock_in_sync(truth)) != 0))
 		return "it is the only leg in sync";
-	if (is_new && has_voted_to_keep(sim, disk, other_leg))
+	if (is_new && has_voted_to_keep(sim, disk, leg))
 		return "the witness has already voted to keep only this leg";
-	if (other == NULL || other->wrong || other->given_up_under)
+	if (other == NULL)
+		return uuid_is_zero(&truth->legs[leg].disk) ? NULL : "the other disk is lost";
+	if (other->wrong || other->given_up_under)
 		return "the other disk is lost";
-	if (other_leg != truth->source && check_reconnect_is_open(sim, disk->mirror))
+	if (leg != truth->source && check_reconnect_is_open(sim, disk->mirror))
 		return "only the source is reliable after a reconnect";
-	if (sim->nodes[disk->loss.witness].daemon > disk->loss.daemon)
-		return "the daemon of the witness has died";
-	if (has_failed_too(other, &disk->loss))
-		return "the other disk has failed too";
-	return NULL;
+	return has_failed_too(other, &disk->loss) ? "the other disk has failed too" : NULL;
+}
+
+static const char *find_excuse(struct sim *sim, struct sim_disk *disk, unsigned own_leg)
+{
+	const char *why = NULL;
+
+	disk->loss.backers &= ~leg_bit(own_leg);
+	for (unsigned leg = 0; leg < LEGS; leg++) {
+		const char *reason = leg_set_has(disk->loss.backers, leg) ? excuse_backer(sim, disk, leg)
+									  : NULL;
+
+		if (reason == NULL)
+			continue;
+		disk->loss.backers &= ~leg_bit(leg);
+		why = reason;
+	}
+	if (disk->loss.backers == 0)
+		return why;
+	return sim->nodes[disk->loss.witness].daemon > disk->loss.daemon
+		   ? "the daemon of the witness has died"
+		   : NULL;
 }
 
 static void excuse(struct sim *sim, struct sim_disk *disk, const char *why)
@@ -115,8 +144,9 @@ void cache_lost_in_kernel_flush(struct sim *sim, struct sim_disk *disk, unsigned
 
 static bool reports_error(const struct event *event)
 {
-	if (event->type == EVENT_IO)
-		return event->io.errors[0] != 0 || event->io.errors[1] != 0;
+	for (unsigned i = 0; i < LEGS && event->type == EVENT_IO; i++)
+		if (event->io.errors[i] != 0)
+			return true;
 	return event->type == EVENT_HEALTH && (memchr(event->health.letters.legs, 'D', LEGS) != NULL ||
 					       memchr(event->health.letters.legs, 'F', LEGS) != NULL);
 }
@@ -211,7 +241,7 @@ void cache_judge(struct sim *sim, unsigned mirror)
 			forget_losses(disk);
 			continue;
 		}
-		excuse(sim, disk, find_excuse(sim, disk));
+		excuse(sim, disk, find_excuse(sim, disk, leg));
 		for (unsigned i = 0; i < SIM_WATCHED * SIM_BLOCKS; i++)
 			judge_block(sim, disk, i / SIM_BLOCKS, i % SIM_BLOCKS);
 	}

@@ -102,7 +102,7 @@ static bool bit_stands(const struct sim *sim, const struct sim_disk *disk, uint6
 	TAILQ_FOREACH (io, &sim->ios, link) {
 		const uint8_t *bytes = io->bytes;
 
-		if (io->type != EFFECT_WRITE || (io->disks[0] != disk && io->disks[1] != disk))
+		if (io->type != EFFECT_WRITE || !disk_io_uses(io, disk))
 			continue;
 		for (size_t i = 0; i < io->extent_count; bytes += io->extents[i++].size_bytes)
 			if (at >= io->extents[i].offset_bytes &&
@@ -164,16 +164,28 @@ bool check_reconnect_is_open(struct sim *sim, unsigned mirror)
 	return is_reconnect_open(&truth);
 }
 
-static bool may_differ(const struct truth *truth, unsigned watched)
+static bool pair_may_differ(const struct truth *truth, const struct sim_disk *first,
+			    const struct sim_disk *second, unsigned watched)
 {
 	for (unsigned i = 0; i < SIM_BLOCKS; i++) {
-		const struct block *a = &truth->disks[0]->blocks[watched][i],
-				   *b = &truth->disks[1]->blocks[watched][i];
+		const struct block *a = &first->blocks[watched][i], *b = &second->blocks[watched][i];
 
 		if (!truth->mirror->expected[watched][i].discarded && !a->lost && !b->lost &&
 		    (a->value != b->value || a->durable != b->durable || a->value != a->durable))
 			return true;
 	}
+	return false;
+}
+
+static bool holds_for_a_pair(const struct truth *truth, unsigned watched,
+			     bool (*holds)(const struct truth *, const struct sim_disk *,
+					   const struct sim_disk *, unsigned))
+{
+	for (unsigned a = 0; a < LEGS; a++)
+		for (unsigned b = a + 1; b < LEGS && truth->disks[a] != NULL; b++)
+			if (truth->disks[b] != NULL &&
+			    holds(truth, truth->disks[a], truth->disks[b], watched))
+				return true;
 	return false;
 }
 
@@ -199,10 +211,12 @@ static void check_in_sync(const struct truth *truth, const struct sim_disk *disk
 
 static _Noreturn void fail_uncovered(const struct truth *truth, unsigned watched)
 {
-	char text[256] = "";
+	char text[512] = "";
 	size_t used = 0;
 
 	for (unsigned i = 0; i < SIM_BLOCKS * LEGS; i++) {
+		if (truth->disks[i % LEGS] == NULL)
+			continue;
 		const struct block *block = &truth->disks[i % LEGS]->blocks[watched][i / LEGS];
 
 		used += (size_t)snprintf(text + used, sizeof(text) - used, " %llu (%llu durable)",
@@ -217,7 +231,8 @@ static void check_mirror(struct sim *sim, unsigned number)
 {
 	truth_judge(sim, number);
 	cache_judge(sim, number);
-	if (truth_kept(sim, number) == ALL_LEGS)
+	replacement_judge(sim, number);
+	if (truth_kept(sim, number) == truth_label(sim, number)->listed)
 		sim->mirrors[number].in_sync_ns = sim->now_ns;
 
 	const struct truth truth = truth_of(sim, number);
@@ -232,15 +247,15 @@ static void check_mirror(struct sim *sim, unsigned number)
 			if (truth_is_in_sync(truth.label, leg, truth.disks[leg]) &&
 			    (!source_only || leg == truth.label->source))
 				check_in_sync(&truth, truth.disks[leg], watched, "a good leg");
-		for (struct sim_disk *disk = &sim->disks[1 + number * 3]; disk <= &sim->disks[3 + number * 3];
-		     disk++) {
+		for (struct sim_disk *disk = &sim->disks[sim_first_disk(sim, number)];
+		     disk < &sim->disks[sim_first_disk(sim, number + 1)]; disk++) {
 			bool is_good_leg = disk_label(disk) && disk == truth.disks[disk->label.self] &&
 					   truth.label->legs[disk->label.self].state == LEG_GOOD;
 
 			if (region < disk->relied_regions && !is_good_leg)
 				check_in_sync(&truth, disk, watched, "in sync for a subset of the disks");
 		}
-		if (truth.disks[0] && truth.disks[1] && !is_mistaken(sim) && may_differ(&truth, watched) &&
+		if (!is_mistaken(sim) && holds_for_a_pair(&truth, watched, pair_may_differ) &&
 		    !is_covered(&truth, region))
 			fail_uncovered(&truth, watched);
 	}
@@ -453,17 +468,30 @@ static bool is_lost_unnoticed(const struct sim_disk *disk, unsigned watched, uns
 	return disk->blocks[watched][block].lost && disk->loss.excuse != NULL;
 }
 
+static bool pair_differs(const struct truth *truth, const struct sim_disk *a, const struct sim_disk *b,
+			 unsigned watched)
+{
+	for (unsigned i = 0; i < SIM_BLOCKS; i++)
+		if (!truth->mirror->expected[watched][i].discarded && !is_lost_unnoticed(a, watched, i) &&
+		    !is_lost_unnoticed(b, watched, i) &&
+		    a->blocks[watched][i].value != b->blocks[watched][i].value)
+			return true;
+	return false;
+}
+
 static const char *mirror_trouble(const struct truth *truth)
 {
-	if (truth->label->proposal.wanted || truth->label->legs[0].state != LEG_GOOD ||
-	    truth->label->legs[1].state != LEG_GOOD)
+	if (truth->label->proposal.wanted || superblock_in_sync(truth->label) != truth->label->listed)
 		return "has a leg that is not good";
+	if (replacement_is_open(truth->sim, (unsigned)(truth->mirror - truth->sim->mirrors)))
+		return "still has a leg that was replaced";
 	if (superblock_regions(truth->label) < truth->mirror->regions)
 		return "has not grown to its full size";
-	if (!truth->disks[0] || !truth->disks[1])
-		return "still uses a wrong disk";
 	for (unsigned leg = 0; leg < LEGS; leg++)
-		for (node_id_t node = 1; node <= truth->label->slots; node++) {
+		if (leg_set_has(truth->label->listed, leg) && truth->disks[leg] == NULL)
+			return "still uses a wrong disk";
+	for (unsigned leg = 0; leg < LEGS; leg++)
+		for (node_id_t node = 1; truth->disks[leg] && node <= truth->label->slots; node++) {
 			const struct area_header *header = disk_header(truth->disks[leg], node);
 
 			if (header->state == AREA_EMPTY || is_adopted(truth, node, header->life))
@@ -473,13 +501,8 @@ static const char *mirror_trouble(const struct truth *truth)
 				return "is not clean";
 		}
 	for (unsigned watched = 0; watched < truth->mirror->watched_count; watched++)
-		for (unsigned i = 0; i < SIM_BLOCKS; i++)
-			if (!truth->mirror->expected[watched][i].discarded &&
-			    !is_lost_unnoticed(truth->disks[0], watched, i) &&
-			    !is_lost_unnoticed(truth->disks[1], watched, i) &&
-			    truth->disks[0]->blocks[watched][i].value !=
-				truth->disks[1]->blocks[watched][i].value)
-				return "has legs that differ";
+		if (holds_for_a_pair(truth, watched, pair_differs))
+			return "has legs that differ";
 	return NULL;
 }
 
@@ -573,17 +596,16 @@ static const char *bits_text(const struct sim_disk *disk, uint64_t bitmap, uint6
 
 static void dump_disk(struct sim *sim, struct sim_disk *disk)
 {
-	char marks[64], dirt[64];
+	char marks[64], dirt[64], legs[64];
 	const struct superblock *label = disk_label(disk);
 
 	if (!label)
 		return;
-	sim_trace(sim, 0, "disk %u: generation %llu (epoch %llu round %llu), leg %u, source %u, %s %s%s%s",
+	sim_trace(sim, 0, "disk %u: generation %llu (epoch %llu round %llu), leg %u, source %u, %s%s%s",
 		  disk->number, (unsigned long long)label->generation,
 		  (unsigned long long)generation_epoch(label->generation),
 		  (unsigned long long)generation_round(label->generation), label->self, label->source,
-		  leg_state_name(label->legs[0].state), leg_state_name(label->legs[1].state),
-		  label->proposal.wanted ? ", wanted: " : "",
+		  sim_legs_text(label, legs), label->proposal.wanted ? ", wanted: " : "",
 		  label->proposal.wanted ? leg_state_name(label->proposal.state) : "");
 	for (node_id_t node = 1; node <= label->slots; node++) {
 		const struct area_header *header = disk_header(disk, node);
@@ -604,6 +626,6 @@ void check_dump(struct sim *sim)
 {
 	for (unsigned i = 1; i <= sim->node_count; i++)
 		dump_node(sim, &sim->nodes[i]);
-	for (unsigned i = 1; i <= sim->mirror_count * 3; i++)
+	for (unsigned i = 1; i <= sim_disk_count(sim); i++)
 		dump_disk(sim, &sim->disks[i]);
 }

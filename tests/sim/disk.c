@@ -50,7 +50,8 @@ void disk_clear_metadata(struct sim_disk *disk)
 void disk_blank(struct sim *sim, struct sim_disk *disk)
 {
 	disk_clear_metadata(disk);
-	disk->wrong = false;
+	disk->wrong = disk->was_in_sync = disk->may_leave = false;
+	disk->replaces = (struct uuid){0};
 	random_uuid(sim, &disk->uuid);
 	for (unsigned i = 0; i < SIM_WATCHED; i++)
 		for (unsigned block = 0; block < SIM_BLOCKS; block++) {
@@ -108,6 +109,11 @@ static void lay_out(struct sim *sim, struct sim_mirror *mirror, unsigned number)
 	snprintf(mirror->name, sizeof(mirror->name), "mirror%u", number);
 	*label = (struct superblock){.generation = 1, .region_bytes = REGION_BYTES, .slots = sim->node_count};
 	snprintf(label->name, sizeof(label->name), "%s", mirror->name);
+	superblock_list_legs(label, sim->options.legs && !sim->options.one_leg
+					? (unsigned)sim_between(sim, LEGS_MIN, LEGS)
+					: LEGS_MIN);
+	if (!superblock_is_plain(label))
+		label->generation = GENERATION_FIRST_EPOCH + GENERATION_EPOCH;
 	random_uuid(sim, &label->mirror);
 	uint64_t data_bytes = mirror->regions * REGION_BYTES;
 	if (superblock_lay_out(label, 64 * 1024 * 1024 + data_bytes) ||
@@ -122,13 +128,15 @@ static void lay_out(struct sim *sim, struct sim_mirror *mirror, unsigned number)
 static void mirror_create(struct sim *sim, unsigned number)
 {
 	struct sim_mirror *mirror = &sim->mirrors[number];
-	struct sim_disk *disks = &sim->disks[1 + number * 3];
+	struct sim_disk *disks = &sim->disks[sim_first_disk(sim, number)];
 	bool assume_clean = !sim->options.one_leg && (sim->options.script || sim_chance(sim, 50));
 	uint64_t life = sim_number(sim);
 
 	lay_out(sim, mirror, number);
-	for (unsigned i = 0; i < 3; i++) {
-		disks[i].number = 1 + number * 3 + i;
+	const unsigned leg_count = leg_set_count(mirror->label.listed);
+
+	for (unsigned i = 0; i < sim->mirror_disks; i++) {
+		disks[i].number = sim_first_disk(sim, number) + i;
 		disks[i].mirror = number;
 		disks[i].cache = sim_chance(sim, 70);
 		disks[i].metadata_bytes = superblock_dirt_offset(&mirror->label, mirror->label.slots) +
@@ -137,7 +145,7 @@ static void mirror_create(struct sim *sim, unsigned number)
 		disks[i].metadata = sim_alloc(disks[i].metadata_bytes);
 		disk_blank(sim, &disks[i]);
 	}
-	for (unsigned leg = 0; leg < LEGS; leg++) {
+	for (unsigned leg = 0; leg < leg_count; leg++) {
 		mirror->label.legs[leg].disk = disks[leg].uuid;
 		mirror->label.legs[leg].state = leg && !assume_clean ? LEG_BUILDING : LEG_GOOD;
 	}
@@ -156,8 +164,8 @@ static void mirror_create(struct sim *sim, unsigned number)
 		uint64_t value = users_value(watched, block, 1);
 
 		disks[0].blocks[watched][block] = (struct block){.value = value, .durable = value};
-		if (assume_clean)
-			disks[1].blocks[watched][block] = disks[0].blocks[watched][block];
+		for (unsigned leg = 1; leg < leg_count && assume_clean; leg++)
+			disks[leg].blocks[watched][block] = disks[0].blocks[watched][block];
 		mirror->expected[watched][block] = (struct expected){.acknowledged = value,
 								     .seen = value,
 								     .flushed = value,
@@ -165,7 +173,8 @@ static void mirror_create(struct sim *sim, unsigned number)
 		/* Behind the end of the mirror the disks differ, and either content may be read once it has grown. */
 		if (watched < mirror->watched_count &&
 		    mirror->watched[watched] >= superblock_regions(&mirror->label)) {
-			disks[1].blocks[watched][block] = (struct block){0};
+			for (unsigned leg = 1; leg < leg_count; leg++)
+				disks[leg].blocks[watched][block] = (struct block){0};
 			mirror->expected[watched][block] = (struct expected){.last = value};
 		}
 	}
@@ -173,6 +182,7 @@ static void mirror_create(struct sim *sim, unsigned number)
 
 void disk_setup(struct sim *sim)
 {
+	sim->mirror_disks = (sim->options.legs ? LEGS : LEGS_MIN) + 1;
 	sim->mirror_count = sim->options.small || sim->options.script
 				? 1
 				: (unsigned)sim_between(sim, 1, SIM_MIRRORS);
@@ -449,14 +459,33 @@ void disk_close(struct sim *sim, unsigned node, uint32_t handle)
 	*open = (struct open_disk){0};
 }
 
-static bool io_uses(const struct disk_io *io, const struct sim_disk *disk)
+bool disk_io_uses(const struct disk_io *io, const struct sim_disk *disk)
 {
-	return disk && (io->disks[0] == disk || io->disks[1] == disk);
+	for (unsigned i = 0; i < LEGS && disk != NULL; i++)
+		if (io->disks[i] == disk)
+			return true;
+	return false;
+}
+
+static bool share_disk(const struct disk_io *a, const struct disk_io *b)
+{
+	for (unsigned i = 0; i < LEGS; i++)
+		if (disk_io_uses(a, b->disks[i]))
+			return true;
+	return false;
+}
+
+static bool has_error(const struct disk_io *io)
+{
+	for (unsigned i = 0; i < LEGS; i++)
+		if (io->errors[i] != 0)
+			return true;
+	return false;
 }
 
 static bool writes_overlap(const struct disk_io *a, const struct disk_io *b)
 {
-	if (!io_uses(a, b->disks[0]) && !io_uses(a, b->disks[1]))
+	if (!share_disk(a, b))
 		return false;
 	for (size_t i = 0; i < a->extent_count; i++)
 		for (size_t k = 0; k < b->extent_count; k++)
@@ -476,7 +505,7 @@ static void check_io(struct sim *sim, const struct disk_io *io)
 		if (io->extents[i].offset_bytes % BLOCK_BYTES || io->extents[i].size_bytes % BLOCK_BYTES ||
 		    !io->extents[i].size_bytes ||
 		    io->extents[i].offset_bytes + io->extents[i].size_bytes >
-			sim->disks[1 + io->mirror * 3].metadata_bytes)
+			sim->disks[sim_first_disk(sim, io->mirror)].metadata_bytes)
 			sim_fail(sim, 0, "node %u: I/O to bytes %llu + %u", io->node,
 				 (unsigned long long)io->extents[i].offset_bytes, io->extents[i].size_bytes);
 	}
@@ -573,6 +602,7 @@ static void trace_records(struct sim *sim, const struct disk_io *io, unsigned wh
 {
 	struct superblock written = {.generation = 0};
 	struct accept_record accepted;
+	char legs[64];
 
 	if (!sim->options.trace)
 		return;
@@ -581,13 +611,13 @@ static void trace_records(struct sim *sim, const struct disk_io *io, unsigned wh
 		accepted = (struct accept_record){.ballot = 0};
 	sim_trace(
 	    sim, io->node,
-	    "superblock %s disk %u block %llu: %llu (epoch %llu round %llu), %s %s, leg %u %s; accepted in "
+	    "superblock %s disk %u block %llu: %llu (epoch %llu round %llu), %s, leg %u %s%s%s; accepted in "
 	    "epoch %llu round %llu",
 	    verb, io->disks[which]->number, (unsigned long long)io->extents[0].offset_bytes / BLOCK_BYTES,
 	    (unsigned long long)written.generation, (unsigned long long)generation_epoch(written.generation),
-	    (unsigned long long)generation_round(written.generation), leg_state_name(written.legs[0].state),
-	    leg_state_name(written.legs[1].state), written.proposal.leg,
-	    written.proposal.wanted ? leg_change_name(written.proposal.state) : "stays",
+	    (unsigned long long)generation_round(written.generation), sim_legs_text(&written, legs),
+	    written.proposal.leg, written.proposal.wanted ? leg_change_name(written.proposal.state) : "stays",
+	    written.proposal.removes ? " for good" : "", written.proposal.others != 0 ? " with others" : "",
 	    (unsigned long long)generation_epoch(accepted.ballot),
 	    (unsigned long long)generation_round(accepted.ballot));
 }
@@ -601,6 +631,23 @@ static uint64_t write_begin(struct sim *sim, const struct disk_io *io, unsigned 
 		truth_write_begins(sim, io->node, io->mirror, io->bytes);
 	}
 	return fault_aim(sim, io->node, io->disks[which], is_superblock, delay_ns);
+}
+
+static void trace_io(struct sim *sim, const struct disk_io *io)
+{
+	char disks[32] = "";
+	size_t used = 0;
+
+	for (unsigned i = 0; i < LEGS && sim->options.trace; i++)
+		if (i < LEGS_MIN || sim->options.legs)
+			used += (size_t)snprintf(disks + used, sizeof(disks) - used, " %u",
+						 io->disks[i] ? io->disks[i]->number : 0);
+	sim_trace(sim, io->node, "I/O %llu: %s %llu bytes at %lld, disks%s", (unsigned long long)io->token,
+		  io->type == EFFECT_READ    ? "read"
+		  : io->type == EFFECT_WRITE ? "write"
+					     : "flush",
+		  (unsigned long long)io->size,
+		  io->extent_count ? (long long)io->extents[0].offset_bytes : -1, disks);
 }
 
 void disk_daemon_io(struct sim *sim, unsigned node, const struct effect *effect)
@@ -617,8 +664,7 @@ void disk_daemon_io(struct sim *sim, unsigned node, const struct effect *effect)
 			io->handles[i] = effect->disks[i];
 			io->mirror = io->disks[i]->mirror;
 		}
-	if ((!io->disks[0] && !io->disks[1]) ||
-	    ((io->type == EFFECT_READ || io->type == EFFECT_COPY) && !io->disks[0]))
+	if (!share_disk(io, io) || ((io->type == EFFECT_READ || io->type == EFFECT_COPY) && !io->disks[0]))
 		sim_fail(sim, 0, "node %u: I/O %llu to no disk", node, (unsigned long long)io->token);
 	request_rate_count(sim, node, io->mirror);
 	if (io->type == EFFECT_COPY) {
@@ -648,15 +694,10 @@ void disk_daemon_io(struct sim *sim, unsigned node, const struct effect *effect)
 		io->after = effect->io.after;
 		io->after_disk = effect->io.after_disk;
 	}
-	sim_trace(sim, node, "I/O %llu: %s %llu bytes at %lld, disks %u %u", (unsigned long long)io->token,
-		  io->type == EFFECT_READ    ? "read"
-		  : io->type == EFFECT_WRITE ? "write"
-					     : "flush",
-		  (unsigned long long)io->size,
-		  io->extent_count ? (long long)io->extents[0].offset_bytes : -1,
-		  io->disks[0] ? io->disks[0]->number : 0, io->disks[1] ? io->disks[1]->number : 0);
+	trace_io(sim, io);
 	for (unsigned i = 0; i < LEGS; i++) {
-		uint64_t delay_ns = io_latency(sim);
+		/* The recorded seeds depend on two draws for each request. */
+		uint64_t delay_ns = i < LEGS_MIN || io->disks[i] ? io_latency(sim) : 0;
 
 		if (!io->disks[i] || (i && io->type == EFFECT_READ))
 			continue;
@@ -779,7 +820,8 @@ static void after_begin(struct sim *sim, struct disk_io *io)
 	io->reads_after = true;
 	io->type = EFFECT_READ;
 	io->disks[0] = io->disks[io->after_disk];
-	io->disks[1] = NULL;
+	for (unsigned i = 1; i < LEGS; i++)
+		io->disks[i] = NULL;
 	io->extents[0] = io->after;
 	io->extent_count = 1;
 	io->size = io->after.size_bytes;
@@ -808,9 +850,9 @@ static void io_end(struct sim *sim, struct disk_io *io)
 			note_result(sim, io, io->disks[i], io->errors[i]);
 	if (io->salvaged && io->type == EFFECT_READ)
 		io->disks[0]->salvaged_ns = sim->now_ns;
-	if (io->type == EFFECT_COPY && !io->errors[0] && !io->errors[1])
+	if (io->type == EFFECT_COPY && !has_error(io))
 		request_rate_note_change(sim, io->node);
-	if (io->type == EFFECT_WRITE && io->after.size_bytes && !io->errors[0] && !io->errors[1]) {
+	if (io->type == EFFECT_WRITE && io->after.size_bytes && !has_error(io)) {
 		after_begin(sim, io);
 		return;
 	}
@@ -1001,16 +1043,18 @@ static bool former_io(const struct sim *sim, unsigned node, const struct search 
 	return false;
 }
 
-static uint32_t open_disk(struct sim *sim, unsigned node, struct sim_disk *disk, unsigned leg)
+static uint32_t open_disk(struct sim *sim, unsigned node, struct sim_disk *disk,
+			  const struct superblock *label)
 {
-	for (unsigned i = 0; i < SIM_HANDLES; i++) {
+	for (unsigned i = 0; i < SIM_HANDLES / SIM_MIRROR_DISKS * sim->mirror_disks; i++) {
 		struct open_disk *open = &sim->nodes[node].open[i];
 
 		if (open->handle)
 			continue;
 		*open = (struct open_disk){.handle = (uint32_t)sim_number(sim),
 					   .uuid = disk->uuid,
-					   .leg = leg,
+					   .leg = label->self,
+					   .numbers = leg_bit(superblock_number_of(label, label->self)),
 					   .disk = disk};
 		return open->handle;
 	}
@@ -1049,7 +1093,7 @@ void disk_find_event(struct sim *sim, struct sim_event *event)
 	found = (struct found_disk *)input->more;
 	labels = (uint8_t *)(found + SIM_DISKS);
 	input->event.found.disks = found;
-	for (unsigned i = 1; i <= sim->mirror_count * 3; i++) {
+	for (unsigned i = 1; i <= sim_disk_count(sim); i++) {
 		struct sim_disk *disk = wrong_disk_seen(sim, event->node, &sim->disks[i],
 							!strcmp(search->name, sim->mirrors[0].name));
 		struct superblock label;
@@ -1066,7 +1110,7 @@ void disk_find_event(struct sim *sim, struct sim_event *event)
 		if (disk_is_broken(disk, event->node) ||
 		    superblock_decode(labels, &label) != SUPERBLOCK_GOOD || !search_matches(search, &label))
 			continue;
-		*found++ = (struct found_disk){.disk = open_disk(sim, event->node, disk, label.self),
+		*found++ = (struct found_disk){.disk = open_disk(sim, event->node, disk, &label),
 					       .major = 8,
 					       .minor = disk->number,
 					       .in_mirror = is_mapped(&sim->nodes[event->node], disk),
@@ -1118,14 +1162,14 @@ void disk_node_dies(struct sim *sim, unsigned node)
 				sectors_move(sim, io, i, false);
 		io_free(sim, io);
 	}
-	for (unsigned i = 1; i <= sim->mirror_count * 3; i++)
+	for (unsigned i = 1; i <= sim_disk_count(sim); i++)
 		disk_cache_left(&sim->disks[i], UINT32_C(1) << node);
 }
 
 /* After all nodes have died. */
 void disk_power_cut(struct sim *sim)
 {
-	for (unsigned i = 1; i <= sim->mirror_count * 3; i++)
+	for (unsigned i = 1; i <= sim_disk_count(sim); i++)
 		for (unsigned k = 0; k < SIM_WATCHED * SIM_BLOCKS; k++) {
 			struct block *block = &sim->disks[i].blocks[k / SIM_BLOCKS][k % SIM_BLOCKS];
 

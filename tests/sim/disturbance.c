@@ -23,8 +23,8 @@ bool disturbance_of_disk(const struct sim *sim, const struct sim_disk *disk, uns
 /* A disk that has left can still hold a request of the node, but its errors no longer matter. */
 bool disturbance_of_mirror(struct sim *sim, unsigned mirror, unsigned node, uint64_t since_ns)
 {
-	for (const struct sim_disk *disk = &sim->disks[1 + mirror * 3]; disk <= &sim->disks[3 + mirror * 3];
-	     disk++)
+	for (const struct sim_disk *disk = &sim->disks[sim_first_disk(sim, mirror)];
+	     disk < &sim->disks[sim_first_disk(sim, mirror + 1)]; disk++)
 		if (disturbance_of_disk(sim, disk, node, since_ns) &&
 		    (is_member(sim, disk) || disk->hang_ns[node] >= since_ns))
 			return true;
@@ -38,7 +38,7 @@ bool disturbance_of_daemon(const struct sim_node *node, uint64_t since_ns)
 
 bool disturbance_of_node(struct sim *sim, unsigned node, uint64_t since_ns)
 {
-	for (unsigned i = 1; i <= sim->mirror_count * 3; i++)
+	for (unsigned i = 1; i <= sim_disk_count(sim); i++)
 		if (disturbance_of_disk(sim, &sim->disks[i], node, since_ns))
 			return true;
 	return disturbance_of_daemon(&sim->nodes[node], since_ns) ||

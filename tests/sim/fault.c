@@ -248,16 +248,29 @@ static void writes_slow_down(struct sim *sim, unsigned node)
 					      : &slow->slow_metadata_ns) = slow_ns(sim);
 }
 
-/* One of the legs only: what neither has is lost. */
+static bool is_readable_elsewhere(struct sim *sim, const struct sim_disk *disk, unsigned watched)
+{
+	for (unsigned leg = 0; leg < LEGS; leg++) {
+		const struct sim_disk *other = truth_disk(sim, disk->mirror, leg);
+
+		if (other != NULL && other != disk &&
+		    truth_label(sim, disk->mirror)->legs[leg].state == LEG_GOOD &&
+		    !other->blocks[watched][0].unreadable)
+			return true;
+	}
+	return false;
+}
+
+/* Never on all legs in sync: what none has is lost. */
 static void sector_break(struct sim *sim)
 {
-	unsigned mirror = (unsigned)sim_below(sim, sim->mirror_count), leg = (unsigned)sim_below(sim, LEGS);
+	unsigned mirror = (unsigned)sim_below(sim, sim->mirror_count), leg = truth_random_leg(sim, mirror);
 	unsigned watched = (unsigned)sim_below(sim, sim->mirrors[mirror].watched_count);
-	struct sim_disk *disk = truth_disk(sim, mirror, leg), *other = truth_disk(sim, mirror, 1 - leg);
+	struct sim_disk *disk = truth_disk(sim, mirror, leg);
 	const struct superblock *label = truth_label(sim, mirror);
 
-	if (!disk || !other || label->legs[0].state != LEG_GOOD || label->legs[1].state != LEG_GOOD ||
-	    other->blocks[watched][0].unreadable || fault_must_stay(sim, disk))
+	if (!disk || label->legs[leg].state != LEG_GOOD || !is_readable_elsewhere(sim, disk, watched) ||
+	    fault_must_stay(sim, disk))
 		return;
 	disk->blocks[watched][0].unreadable = disk->troubled = true;
 	/* A write of a dead node that was read there, and had reached no other leg, is lost with it. */
@@ -280,7 +293,7 @@ static uint64_t metadata_block(struct sim *sim, const struct sim_disk *disk)
 
 static void metadata_break(struct sim *sim)
 {
-	struct sim_disk *disk = &sim->disks[sim_between(sim, 1, (uint64_t)sim->mirror_count * 3)];
+	struct sim_disk *disk = &sim->disks[sim_between(sim, 1, sim_disk_count(sim))];
 
 	if (fault_must_stay(sim, disk) || disk->has_bad_block)
 		return;
@@ -307,6 +320,47 @@ static void partition(struct sim *sim, uint32_t nodes)
 	sim_plan(sim, SIM_HEAL, 0, sim_between(sim, 100 * MS, 40 * SECOND));
 }
 
+/* These nodes lose every second leg, and all others the rest. */
+static void storage_split(struct sim *sim, uint32_t nodes, unsigned mirror)
+{
+	const struct superblock *label = truth_label(sim, mirror);
+	unsigned count = leg_set_count(label->listed);
+
+	for (unsigned i = 0, first = (unsigned)sim_below(sim, count); i < count; i++, nodes = ~nodes) {
+		const struct sim_disk *disk = truth_disk(sim, mirror,
+							 superblock_leg_of(label, (first + i) % count));
+
+		if (disk == NULL || fault_must_stay(sim, disk))
+			continue;
+		fault_disk(sim, disk->number, nodes);
+		mend_later(sim, disk);
+	}
+}
+
+/* With --legs, the storage link between two sites may be cut together with the network. */
+static void sites_split(struct sim *sim, uint32_t nodes, unsigned mirror)
+{
+	partition(sim, nodes);
+	if (sim->options.legs && is_enabled(sim, FAULT_DISK) && sim_chance(sim, 25))
+		storage_split(sim, nodes, mirror);
+}
+
+/* With --legs, further legs may be hit in the same moment, on the same node or on another. */
+static void strike_disks(struct sim *sim, enum fault_kind kind, unsigned node, struct sim_disk *disk)
+{
+	while (disk != NULL) {
+		if (kind == FAULT_HANG)
+			disk_hang(sim, node, disk);
+		else
+			disk_break(sim, node, disk, kind == FAULT_CACHE);
+		if (!sim->options.legs || !sim_chance(sim, 30))
+			return;
+		disk = truth_disk(sim, disk->mirror, truth_random_leg(sim, disk->mirror));
+		if (sim_chance(sim, 40))
+			node = (unsigned)sim_between(sim, 1, sim->node_count);
+	}
+}
+
 static void strike(struct sim *sim, enum fault_kind kind, unsigned node, struct sim_disk *disk)
 {
 	switch (kind) {
@@ -323,19 +377,19 @@ static void strike(struct sim *sim, enum fault_kind kind, unsigned node, struct 
 		else
 			node_kill(sim, node);
 		break;
-	case FAULT_PARTITION: partition(sim, (uint32_t)sim_random(sim)); break;
+	case FAULT_PARTITION: sites_split(sim, (uint32_t)sim_random(sim), disk->mirror); break;
 	case FAULT_COROSYNC: corosync_restart(sim, node); break;
 	case FAULT_POWER:
 		if (sim_chance(sim, 30))
 			fault_power_cut(sim);
 		break;
-	case FAULT_DISK: disk_break(sim, node, disk, false); break;
+	case FAULT_DISK:
+	case FAULT_HANG:
+	case FAULT_CACHE: strike_disks(sim, kind, node, disk); break;
 	case FAULT_SECTOR: sector_break(sim); break;
 	case FAULT_METADATA: metadata_break(sim); break;
-	case FAULT_HANG: disk_hang(sim, node, disk); break;
 	case FAULT_SLOW: writes_slow_down(sim, node); break;
 	case FAULT_CLOCK: clock_step(sim, node); break;
-	case FAULT_CACHE: disk_break(sim, node, disk, true); break;
 	default: break;
 	}
 }
@@ -369,24 +423,10 @@ static void aim_again(struct sim *sim, unsigned node, const struct sim_disk *dis
 		    sim_below(sim, sim_chance(sim, 60) ? 5 * MS : 2 * SECOND));
 }
 
-/* Some nodes lose one leg, and all others the other leg. */
-static void storage_split(struct sim *sim, unsigned node, unsigned mirror)
-{
-	uint32_t nodes = UINT32_C(1) << node | (sim_chance(sim, 50) ? (uint32_t)sim_random(sim) : 0);
-
-	for (unsigned i = 0, first = (unsigned)sim_below(sim, LEGS); i < LEGS; i++, nodes = ~nodes) {
-		const struct sim_disk *disk = truth_disk(sim, mirror, (first + i) % LEGS);
-
-		if (disk == NULL || fault_must_stay(sim, disk))
-			continue;
-		fault_disk(sim, disk->number, nodes);
-		mend_later(sim, disk);
-	}
-}
-
 static void give_command(struct sim *sim, unsigned node, unsigned mirror)
 {
-	unsigned leg = (unsigned)sim_below(sim, LEGS);
+	unsigned leg = truth_random_leg(sim, mirror);
+	unsigned number = superblock_number_of(truth_label(sim, mirror), leg);
 	const struct sim_disk *disk = truth_disk(sim, mirror, leg);
 	struct sim_device *device = &sim->nodes[node].devices[mirror];
 
@@ -397,14 +437,17 @@ static void give_command(struct sim *sim, unsigned node, unsigned mirror)
 		if (device->bios == 0)
 			admin_command(sim, node, mirror, (struct command){.type = COMMAND_DEACTIVATE});
 	} else if (disk != NULL && !fault_must_stay(sim, disk)) {
-		admin_change(sim, node, mirror, leg, LEG_OUT);
+		if (sim->options.legs && sim_chance(sim, 40))
+			admin_remove(sim, node, mirror, number);
+		else
+			admin_change(sim, node, mirror, number, LEG_OUT);
 	}
 }
 
 /* The node loses its role at once. A fault of a disk hits the one that it writes to, or any leg. */
 static void strike_aimed(struct sim *sim, enum fault_kind kind, unsigned node, struct sim_disk *disk)
 {
-	struct sim_disk *leg = truth_disk(sim, disk->mirror, (unsigned)sim_below(sim, LEGS));
+	struct sim_disk *leg = truth_disk(sim, disk->mirror, truth_random_leg(sim, disk->mirror));
 
 	if (sim->settling)
 		return;
@@ -418,7 +461,9 @@ static void strike_aimed(struct sim *sim, enum fault_kind kind, unsigned node, s
 	else if (kind == FAULT_LIFE)
 		give_command(sim, node, disk->mirror);
 	else if (kind == FAULT_DISK && sim_chance(sim, 30))
-		storage_split(sim, node, disk->mirror);
+		storage_split(sim,
+			      UINT32_C(1) << node | (sim_chance(sim, 50) ? (uint32_t)sim_random(sim) : 0),
+			      disk->mirror);
 	else
 		strike(sim, kind, node, leg != NULL && sim_chance(sim, 50) ? leg : disk);
 	aim_again(sim, node, disk);
@@ -458,7 +503,7 @@ uint64_t fault_aim(struct sim *sim, unsigned number, const struct sim_disk *disk
 
 void fault_aim_at_route(struct sim *sim, unsigned node, unsigned mirror)
 {
-	const struct sim_disk *disk = truth_disk(sim, mirror, (unsigned)sim_below(sim, LEGS));
+	const struct sim_disk *disk = truth_disk(sim, mirror, truth_random_leg(sim, mirror));
 
 	if (!sim->settling && !sim->is_trial && !sim_is_holding(sim) && sim->aim_percent != 0 &&
 	    disk != NULL && sim_chance(sim, 25))
@@ -468,7 +513,7 @@ void fault_aim_at_route(struct sim *sim, unsigned node, unsigned mirror)
 static void fault_do(struct sim *sim)
 {
 	unsigned node = (unsigned)sim_between(sim, 1, sim->node_count);
-	struct sim_disk *disk = &sim->disks[sim_between(sim, 1, (uint64_t)sim->mirror_count * 3)];
+	struct sim_disk *disk = &sim->disks[sim_between(sim, 1, sim_disk_count(sim))];
 
 	if (sim->settling)
 		return;
@@ -502,6 +547,24 @@ void fault_event(struct sim *sim, const struct sim_event *event)
 	}
 }
 
+static void disk_lose(struct sim *sim, const struct sim_disk *disk, uint32_t nodes)
+{
+	if (disk == NULL || fault_must_stay(sim, disk))
+		return;
+	fault_disk(sim, disk->number, nodes);
+	sim->users_until_ns = sim->now_ns + PATHS_LOST_NS;
+	sim_plan(sim, SIM_DISK_MEND, 0, PATHS_LOST_NS)->a = disk->number;
+}
+
+static void all_but_one_lose(struct sim *sim)
+{
+	unsigned mirror = (unsigned)sim_below(sim, sim->mirror_count), kept = truth_random_leg(sim, mirror);
+
+	for (unsigned leg = 0; leg < LEGS; leg++)
+		if (leg != kept)
+			disk_lose(sim, truth_disk(sim, mirror, leg), UINT32_MAX);
+}
+
 /* One node cannot reach one leg, and another node, if there is one, not the other leg. Nothing else is wrong: who can go on
  * must do so. */
 static void paths_lose(struct sim *sim)
@@ -509,14 +572,10 @@ static void paths_lose(struct sim *sim)
 	unsigned mirror = (unsigned)sim_below(sim, sim->mirror_count);
 	unsigned node = (unsigned)sim_between(sim, 1, sim->node_count);
 
-	for (unsigned leg = 0; leg < LEGS && leg < sim->node_count; leg++) {
-		struct sim_disk *disk = truth_disk(sim, mirror, leg);
-
-		if (disk && !fault_must_stay(sim, disk)) {
-			fault_disk(sim, disk->number, UINT32_C(1) << node);
-			sim->users_until_ns = sim->now_ns + PATHS_LOST_NS;
-			sim_plan(sim, SIM_DISK_MEND, 0, PATHS_LOST_NS)->a = disk->number;
-		}
+	for (unsigned number = 0; number < truth_leg_count(sim, mirror) && number < sim->node_count;
+	     number++) {
+		disk_lose(sim, truth_disk(sim, mirror, superblock_leg_of(truth_label(sim, mirror), number)),
+			  UINT32_C(1) << node);
 		node = node % sim->node_count + 1;
 	}
 }
@@ -570,7 +629,7 @@ void fault_end(struct sim *sim)
 	}
 	fault_split(sim, 0);
 	/* What a leg alone has, and cannot read, nobody could ever copy. */
-	for (unsigned i = 1; i <= sim->mirror_count * 3; i++) {
+	for (unsigned i = 1; i <= sim_disk_count(sim); i++) {
 		fault_disk(sim, i, 0);
 		sim->disks[i].has_bad_block &= !may_hide_version_1(&sim->disks[i]);
 		for (unsigned k = 0; k < SIM_WATCHED * SIM_BLOCKS; k++)
@@ -578,4 +637,6 @@ void fault_end(struct sim *sim)
 	}
 	if (sim->options.faults >> FAULT_DISK & 1 && sim_chance(sim, 25))
 		paths_lose(sim);
+	else if (sim->options.legs && is_enabled(sim, FAULT_DISK) && sim_chance(sim, 30))
+		all_but_one_lose(sim);
 }

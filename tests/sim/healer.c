@@ -20,7 +20,7 @@ static bool may_have_failed_by_error(struct sim *sim, unsigned mirror)
 {
 	uint64_t since_ns = sim_before(sim->mirrors[mirror].in_sync_ns, 120 * SECOND);
 
-	for (unsigned i = 1 + mirror * 3; i <= 3 + mirror * 3; i++)
+	for (unsigned i = sim_first_disk(sim, mirror); i < sim_first_disk(sim, mirror + 1); i++)
 		for (unsigned node = 1; node <= sim->node_count; node++)
 			if (disturbance_of_disk(sim, &sim->disks[i], node, since_ns) ||
 			    sim->disks[i].salvaged_ns > since_ns)
@@ -50,7 +50,7 @@ void healer_start(struct sim *sim, unsigned number, const struct effect *effect)
 	node->devices[mirror].healer = (struct healer_run){.token = effect->token,
 							   .daemon = node->daemon,
 							   .serial = sim_number(sim),
-							   .leg = effect->heal.leg,
+							   .number = effect->heal.leg,
 							   .method = effect->heal.method};
 	event = sim_plan(sim, SIM_HEALER, number, sim_between(sim, MS, 2 * SECOND));
 	event->a = mirror;
@@ -90,7 +90,8 @@ void healer_event(struct sim *sim, const struct sim_event *event)
 	const struct healer_run *healer = &node->devices[mirror].healer;
 
 	if (is_running(node, mirror) && healer->serial == event->b &&
-	    !tool_start(sim, event->node, mirror, healer->leg, healer->method == HEAL_RE_ADD, healer->serial))
+	    !tool_start(sim, event->node, mirror, healer->number,
+			healer->method == HEAL_RE_ADD ? TOOL_RE_ADD : TOOL_REPLACE, healer->serial))
 		end(sim, event->node, mirror, -EIO);
 }
 

@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 /* A node: its kernel, its daemon, and the socket between them. */
 #include <errno.h>
+#include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 
@@ -76,6 +77,23 @@ static void request_free(struct sim_node *node, struct request *request)
 	free(request);
 }
 
+static void trace_by_leg(struct sim *sim, unsigned node, const struct event *event)
+{
+	char text[64] = "";
+	size_t used = 0;
+
+	for (unsigned i = 0; i < (sim->options.legs ? LEGS : LEGS_MIN); i++)
+		if (event->type == EVENT_IO)
+			used += (size_t)snprintf(text + used, sizeof(text) - used, " %d",
+						 event->io.errors[i]);
+		else
+			text[i] = event->health.letters.legs[i] ? event->health.letters.legs[i] : '-';
+	if (event->type == EVENT_IO)
+		sim_trace(sim, node, "I/O %llu done:%s", (unsigned long long)event->token, text);
+	else
+		sim_trace(sim, node, "health %s %s", event->health.name, text);
+}
+
 static void trace_input(struct sim *sim, unsigned node, const struct event *event)
 {
 	static const char *const names[] = {
@@ -106,18 +124,11 @@ static void trace_input(struct sim *sim, unsigned node, const struct event *even
 		sim_trace(sim, node, "view of %zu%s", event->view.count,
 			  event->view.quorate ? ", quorate" : "");
 		break;
-	case EVENT_IO:
-		sim_trace(sim, node, "I/O %llu done: %d %d", (unsigned long long)event->token,
-			  event->io.errors[0], event->io.errors[1]);
-		break;
 	case EVENT_TABLES:
 		sim_trace(sim, node, "tables: %d %s", event->tables.error, event->tables.text);
 		break;
-	case EVENT_HEALTH:
-		sim_trace(sim, node, "health %s %c%c", event->health.name,
-			  event->health.letters.legs[0] ? event->health.letters.legs[0] : '-',
-			  event->health.letters.legs[1] ? event->health.letters.legs[1] : '-');
-		break;
+	case EVENT_IO:
+	case EVENT_HEALTH: trace_by_leg(sim, node, event); break;
 	case EVENT_NODE_DEAD: sim_trace(sim, node, "node %u is dead", event->node_dead.node); break;
 	default: sim_trace(sim, node, "%s", names[event->type]); break;
 	}
@@ -501,7 +512,7 @@ void host_boot(struct sim *sim, unsigned number)
 						       .logged = -1,
 						       .route = -1,
 						       .direct = -1,
-						       .legs = {-1, -1}};
+						       .legs = {-1, -1, -1, -1}};
 	/* A run ends after so many events, and with fewer requests it has more leg changes. */
 	node->pace_ns = sim_between(sim, MS, 60 * MS) *
 			(sim->aim_percent != 0 && sim->options.seed % 3 ? 10 : 1);

@@ -83,7 +83,7 @@ static void make_differ(struct past *past, unsigned watched)
 {
 	struct expected *expected = &past->mirror->expected[watched][0];
 	uint64_t value = users_value(watched, 0, 2);
-	unsigned leg = is_behind(past) ? 1 - past->leg : (unsigned)sim_below(past->sim, LEGS);
+	unsigned leg = is_behind(past) ? 1 - past->leg : (unsigned)sim_below(past->sim, LEGS_MIN);
 
 	past->disks[leg].blocks[watched][0] = (struct block){.value = value, .durable = value};
 	expected->last = value;
@@ -112,7 +112,7 @@ static void write_slot(struct past *past, node_id_t node, bool has_crashed)
 			make_differ(past, i);
 		}
 	/* A leg gets the whole slot again only before it is in sync. */
-	for (unsigned leg = 0; leg < LEGS; leg++) {
+	for (unsigned leg = 0; leg < LEGS_MIN; leg++) {
 		if (leg == past->leg && is_behind(past))
 			continue;
 		area_header_encode(&header, node, past->disks[leg].metadata + superblock_header_offset(node));
@@ -127,12 +127,12 @@ void inherited_setup(struct sim *sim, unsigned mirror)
 {
 	struct past past = {.sim = sim,
 			    .mirror = &sim->mirrors[mirror],
-			    .disks = &sim->disks[1 + mirror * 3],
+			    .disks = &sim->disks[sim_first_disk(sim, mirror)],
 			    .superblock = sim->mirrors[mirror].label};
 
-	if (superblock_in_sync(&past.superblock) != ALL_LEGS || !sim_chance(sim, 60))
+	if (superblock_in_sync(&past.superblock) != FIRST_LEGS || !sim_chance(sim, 60))
 		return;
-	past.leg = (unsigned)sim_below(sim, LEGS);
+	past.leg = (unsigned)sim_below(sim, LEGS_MIN);
 	past.last = (enum step)sim_between(sim, IN_SYNC, IN_SYNC_AGAIN);
 	sim_trace(sim, 0, "%s was left by an older release after step %d of a change of leg %u",
 		  past.mirror->name, past.last, past.leg);

@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 /*
  * Faults that last. When a run has come to rest, its users begin again, and one such fault strikes. A minority of the nodes and
- * one leg are "far". The near nodes have quorum and a good leg, so they must be served in time, without errors and without an
+ * some legs are "far". The near nodes have quorum and a good leg, so they must be served in time, without errors and without an
  * administrator. After five minutes everything returns, and the run ends as usual. README describes the kinds.
  */
 #include <string.h>
@@ -11,6 +11,9 @@
 #define LASTS_NS (300 * SECOND)
 
 enum step { BEGINS, FAILS, HANGS, RETURNS, SPLITS, STICKS, RESTARTS, DIES, ENDS };
+
+/* The legs that a step concerns. EACH_FAR + N is only the far leg with index N. */
+enum side { NEAR, FAR, EACH_FAR };
 
 struct lasting_kind {
 	const char *name;
@@ -22,21 +25,30 @@ struct lasting_kind {
 	void (*expect_far_leg)(struct sim *sim, unsigned mirror);
 };
 
-static void plan(struct sim *sim, uint64_t delay_ns, enum step step, unsigned leg, uint32_t nodes)
+static void plan(struct sim *sim, uint64_t delay_ns, enum step step, unsigned side, uint32_t nodes)
 {
 	struct sim_event *event = sim_plan(sim, SIM_LASTING, 0, delay_ns);
 
 	event->a = step;
-	event->b = leg;
+	event->b = side;
 	event->c = nodes;
+}
+
+static leg_set_t legs_of(struct sim *sim, unsigned mirror, unsigned side)
+{
+	leg_set_t far = truth_label(sim, mirror)->listed & ~sim->lasting.near_legs[mirror];
+
+	if (side == NEAR)
+		return sim->lasting.near_legs[mirror];
+	return side == FAR ? far : far & leg_bit(side - EACH_FAR);
 }
 
 /* --- the kinds --- */
 
 static void cut_storage(struct sim *sim, enum step how)
 {
-	plan(sim, 0, how, 1 - sim->lasting.leg, sim->lasting.near);
-	plan(sim, 0, how, sim->lasting.leg, sim->lasting.far);
+	plan(sim, 0, how, FAR, sim->lasting.near);
+	plan(sim, 0, how, NEAR, sim->lasting.far);
 }
 
 static void site_queue(struct sim *sim)
@@ -49,8 +61,7 @@ static void site(struct sim *sim)
 {
 	site_queue(sim);
 	for (unsigned node = 1; node <= sim->node_count; node++)
-		plan(sim, sim_below(sim, 25 * SECOND), FAILS,
-		     sim->lasting.near >> node & 1 ? 1 - sim->lasting.leg : sim->lasting.leg,
+		plan(sim, sim_below(sim, 25 * SECOND), FAILS, sim->lasting.near >> node & 1 ? FAR : NEAR,
 		     UINT32_C(1) << node);
 }
 
@@ -80,7 +91,7 @@ static void storage(struct sim *sim)
 
 static void array_queue(struct sim *sim)
 {
-	plan(sim, 0, HANGS, 1 - sim->lasting.leg, UINT32_MAX);
+	plan(sim, 0, HANGS, FAR, UINT32_MAX);
 }
 
 static void queue_restart(struct sim *sim)
@@ -92,15 +103,15 @@ static void queue_restart(struct sim *sim)
 
 static void blink(struct sim *sim)
 {
-	plan(sim, 0, FAILS, 1 - sim->lasting.leg, UINT32_MAX);
-	plan(sim, sim_below(sim, 100 * MS), FAILS, sim->lasting.leg, UINT32_MAX);
-	plan(sim, sim_between(sim, 6 * SECOND, 30 * SECOND), RETURNS, sim->lasting.leg, 0);
+	plan(sim, 0, FAILS, FAR, UINT32_MAX);
+	plan(sim, sim_below(sim, 100 * MS), FAILS, NEAR, UINT32_MAX);
+	plan(sim, sim_between(sim, 6 * SECOND, 30 * SECOND), RETURNS, NEAR, 0);
 }
 
 static void stuck(struct sim *sim)
 {
-	plan(sim, 0, STICKS, sim->lasting.leg, sim->lasting.far);
-	plan(sim, 0, FAILS, 1 - sim->lasting.leg, UINT32_MAX);
+	plan(sim, 0, STICKS, NEAR, sim->lasting.far);
+	plan(sim, 0, FAILS, FAR, UINT32_MAX);
 }
 
 static void survivor_lost(struct sim *sim)
@@ -108,9 +119,22 @@ static void survivor_lost(struct sim *sim)
 	uint64_t delay_ns = sim_below(sim, 20 * MS);
 
 	for (unsigned mirror = 0; mirror < sim->mirror_count; mirror++)
-		admin_change(sim, 1, mirror, sim->lasting.leg, LEG_OUT);
-	plan(sim, delay_ns, FAILS, 1 - sim->lasting.leg, UINT32_MAX);
+		admin_change(sim, 1, mirror,
+			     superblock_number_of(truth_label(sim, mirror),
+						  leg_set_first(legs_of(sim, mirror, NEAR))),
+			     LEG_OUT);
+	plan(sim, delay_ns, FAILS, FAR, UINT32_MAX);
 	plan(sim, delay_ns, DIES, 0, sim->lasting.far);
+}
+
+/* The far legs fail at once, during each other's ballots, or far apart. */
+static void legs_lost(struct sim *sim)
+{
+	static const uint64_t spreads_ns[] = {0, 5 * MS, 100 * MS, 3 * SECOND};
+	uint64_t spread_ns = spreads_ns[sim_below(sim, sizeof(spreads_ns) / sizeof(*spreads_ns))];
+
+	for (unsigned leg = 0; leg < LEGS; leg++)
+		plan(sim, sim_below(sim, spread_ns), FAILS, EACH_FAR + leg, UINT32_MAX);
 }
 
 static void near_nodes_have_stopped(struct sim *sim, unsigned mirror)
@@ -134,6 +158,7 @@ static const struct lasting_kind KINDS[] = {
      .pause_s = 40,
      .blocker_s = 100,
      .expect_far_leg = far_nodes_are_served},
+    {.name = "legs-lost", .begin = legs_lost, .pause_s = 60},
     {.name = "array-queue", .begin = array_queue, .pause_s = 60},
     {.name = "queue-restart", .begin = queue_restart, .pause_s = 20 + 60},
     {.name = "blink", .begin = blink, .pause_s = 90, .gives_errors = true},
@@ -159,7 +184,7 @@ const struct lasting_kind *lasting_find(const char *name)
 static bool near_leg_is_complete(struct sim *sim)
 {
 	for (unsigned mirror = 0; mirror < sim->mirror_count; mirror++)
-		if (truth_label(sim, mirror)->legs[sim->lasting.leg].state != LEG_GOOD)
+		if ((superblock_in_sync(truth_label(sim, mirror)) & legs_of(sim, mirror, NEAR)) == 0)
 			return false;
 	return true;
 }
@@ -187,6 +212,23 @@ void lasting_bio_done(struct sim *sim, unsigned node, const struct user_bio *bio
 
 /* --- the course --- */
 
+/* One leg, or with --legs any but not all. */
+static void choose_near_legs(struct sim *sim)
+{
+	leg_set_t *near_legs = sim->lasting.near_legs;
+
+	for (unsigned mirror = 0; mirror < sim->mirror_count; mirror++) {
+		if (mirror > 0 && !sim->options.legs) {
+			near_legs[mirror] = near_legs[0];
+			continue;
+		}
+		near_legs[mirror] = leg_bit(truth_random_leg(sim, mirror));
+		for (unsigned count = LEGS_MIN; count < truth_leg_count(sim, mirror); count++)
+			if (sim_chance(sim, 50))
+				near_legs[mirror] |= leg_bit(truth_random_leg(sim, mirror));
+	}
+}
+
 void lasting_begin(struct sim *sim)
 {
 	struct lasting *lasting = &sim->lasting;
@@ -194,7 +236,7 @@ void lasting_begin(struct sim *sim)
 
 	lasting->stage = LASTING_NOW;
 	lasting->begun_ns = sim->now_ns + delay_ns;
-	lasting->leg = (unsigned)sim_below(sim, LEGS);
+	choose_near_legs(sim);
 	while ((unsigned)__builtin_popcount(lasting->far) < (sim->node_count - 1) / 2)
 		lasting->far |= UINT32_C(1) << sim_between(sim, 1, sim->node_count);
 	lasting->near = ((UINT32_C(2) << sim->node_count) - 2) & ~lasting->far;
@@ -208,11 +250,14 @@ void lasting_begin(struct sim *sim)
 	plan(sim, delay_ns + LASTS_NS, ENDS, 0, 0);
 }
 
-static void change_disks(struct sim *sim, enum step step, unsigned leg, uint32_t nodes)
+static void change_disks(struct sim *sim, enum step step, unsigned side, uint32_t nodes)
 {
-	for (unsigned mirror = 0; mirror < sim->mirror_count; mirror++) {
+	for (unsigned i = 0; i < sim->mirror_count * LEGS; i++) {
+		unsigned mirror = i / LEGS, leg = i % LEGS;
 		struct sim_disk *disk = truth_disk(sim, mirror, leg);
 
+		if (disk == NULL || !leg_set_has(legs_of(sim, mirror, side), leg))
+			continue;
 		if (step == HANGS) {
 			fault_hang(sim, disk->number, nodes);
 			continue;
@@ -241,7 +286,7 @@ static void strike_node(struct sim *sim, enum step step, unsigned node)
 		host_daemon_kill(sim, node);
 		sim_plan(sim, SIM_DAEMON_START, node, LASTS_NS);
 	} else {
-		change_disks(sim, FAILS, sim->lasting.leg, UINT32_C(1) << node);
+		change_disks(sim, FAILS, NEAR, UINT32_C(1) << node);
 		restart_daemon(sim, node);
 	}
 }
@@ -251,7 +296,8 @@ static void end(struct sim *sim)
 	const struct lasting_kind *kind = sim->options.lasting;
 
 	for (unsigned mirror = 0; mirror < sim->mirror_count; mirror++)
-		if (kind->expect_far_leg && truth_label(sim, mirror)->legs[sim->lasting.leg].state == LEG_OUT)
+		if (kind->expect_far_leg &&
+		    (superblock_members(truth_label(sim, mirror)) & legs_of(sim, mirror, NEAR)) == 0)
 			kind->expect_far_leg(sim, mirror);
 		else if (!kind->needs_admin || sim->lasting.accepts_leg)
 			availability_expect(sim, sim->lasting.near, mirror);

@@ -23,12 +23,13 @@ static const char usage[] =
     "                 by commas (all: without the last four)\n"
     "  --lasting=KIND at the end, a fault that lasts: site site-skew site-late site-queue site-restart "
     "storage\n"
-    "                 array-queue queue-restart blink stuck survivor-lost.\n"
+    "                 array-queue queue-restart blink stuck survivor-lost legs-lost.\n"
     "                 Sets --nodes=3..5 --steps=3000 --faults=none\n"
     "  --script=FILE  tell the story of a scenario (golden/)\n"
     "  --trace        one line for each event\n"
     "  --small        one mirror of two regions\n"
     "  --one-leg      mirrors are created with a missing leg\n"
+    "  --legs         mirrors have two to four legs, and with `life` gain and lose some\n"
     "  --no-loop      the nodes have no loop driver, so mirrors have no cache anchor\n"
     "  --reserve      mirrors are created on half of their disks, and grow in steps\n"
     "  --sites        the legs get sites, and the nodes read locally\n"
@@ -104,10 +105,10 @@ static void shrink_print(const struct sim_options *best, int guarantee, uint64_t
 	const char *comma = "";
 
 	printf("guarantee %d, %" PRIu64 " events: simulate --trace --seed=%" PRIu64 " --steps=%" PRIu64
-	       " --nodes=%u..%u%s "
+	       " --nodes=%u..%u%s%s "
 	       "--faults=%s",
 	       guarantee, steps, best->seed, best->steps, best->nodes_min, best->nodes_max,
-	       best->small ? " --small" : "", best->faults ? "" : "none");
+	       best->small ? " --small" : "", best->legs ? " --legs" : "", best->faults ? "" : "none");
 	for (unsigned kind = 0; kind < FAULT_KINDS; kind++)
 		if (best->faults >> kind & 1) {
 			printf("%s%s", comma, fault_name((enum fault_kind)kind));
@@ -170,25 +171,17 @@ static int usage_error(void)
 
 int main(int argc, char **argv)
 {
-	static const struct option longs[] = {{"seed", required_argument, NULL, 's'},
-					      {"seeds", required_argument, NULL, 's'},
-					      {"nodes", required_argument, NULL, 'n'},
-					      {"steps", required_argument, NULL, 'k'},
-					      {"faults", required_argument, NULL, 'f'},
-					      {"trace", no_argument, NULL, 't'},
-					      {"jobs", required_argument, NULL, 'j'},
-					      {"shrink", no_argument, NULL, 'x'},
-					      {"small", no_argument, NULL, '1'},
-					      {"script", required_argument, NULL, 'p'},
-					      {"lasting", required_argument, NULL, 'l'},
-					      {"fail-fast", no_argument, NULL, 'q'},
-					      {"help", no_argument, NULL, 'h'},
-					      {"one-leg", no_argument, NULL, 'o'},
-					      {"no-loop", no_argument, NULL, 'L'},
-					      {"reserve", no_argument, NULL, 'R'},
-					      {"hold", no_argument, NULL, 'H'},
-					      {"sites", no_argument, NULL, 'S'},
-					      {NULL, 0, NULL, 0}};
+	static const struct option longs[] =
+	    {{"seed", required_argument, NULL, 's'},	{"seeds", required_argument, NULL, 's'},
+	     {"nodes", required_argument, NULL, 'n'},	{"steps", required_argument, NULL, 'k'},
+	     {"faults", required_argument, NULL, 'f'},	{"trace", no_argument, NULL, 't'},
+	     {"jobs", required_argument, NULL, 'j'},	{"shrink", no_argument, NULL, 'x'},
+	     {"small", no_argument, NULL, '1'},		{"script", required_argument, NULL, 'p'},
+	     {"lasting", required_argument, NULL, 'l'}, {"fail-fast", no_argument, NULL, 'q'},
+	     {"help", no_argument, NULL, 'h'},		{"one-leg", no_argument, NULL, 'o'},
+	     {"legs", no_argument, NULL, 'g'},		{"no-loop", no_argument, NULL, 'L'},
+	     {"reserve", no_argument, NULL, 'R'},	{"hold", no_argument, NULL, 'H'},
+	     {"sites", no_argument, NULL, 'S'},		{NULL, 0, NULL, 0}};
 	struct sim_options options = {.nodes_min = 1, .nodes_max = 5, .steps = 20000};
 	struct seeds many = {.first = 1, .last = 1, .jobs = 1, .run = run_quietly, .context = &options};
 	uint64_t low = 0, high = 0;
@@ -219,6 +212,7 @@ int main(int argc, char **argv)
 		case 'x': shrink = true; break;
 		case '1': options.small = true; break;
 		case 'o': options.one_leg = true; break;
+		case 'g': options.legs = true; break;
 		case 'L': options.no_loop = true; break;
 		case 'R': options.reserve = true; break;
 		case 'S': options.sites = true; break;
@@ -229,6 +223,7 @@ int main(int argc, char **argv)
 						       .nodes_max = 5,
 						       .steps = 3000,
 						       .trace = options.trace,
+						       .legs = options.legs,
 						       .lasting = lasting_find(optarg)};
 			if (!options.lasting)
 				return usage_error();

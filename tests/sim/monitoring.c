@@ -92,7 +92,7 @@ static struct status_mirror status_of(const struct sim *sim, const struct sim_no
 
 static bool has_hung_lately(const struct sim *sim, const struct uuid *disk, uint64_t at_ns)
 {
-	for (unsigned i = 1; i <= sim->mirror_count * 3; i++)
+	for (unsigned i = 1; i <= sim_disk_count(sim); i++)
 		if (uuid_equal(&sim->disks[i].uuid, disk))
 			return sim->disks[i].hung_until_ns > at_ns - SECOND;
 	return true; /* the daemon does not know it yet, or it has been prepared for another use since */
@@ -144,7 +144,7 @@ static void check_status(struct sim *sim, const struct sim_node *node, unsigned 
 	if (!outage && is_false_alarm(sim, node, mirror, &status, at_ns))
 		sim_fail(sim, 8, "node %u: false alarm for %s: %s", node->id, status.name,
 			 status.trouble.text);
-	for (unsigned leg = 0; leg < LEGS; leg++)
+	for (unsigned leg = 0; leg < status.leg_count; leg++)
 		if (status.legs[leg].fault == LEG_FAULT_HUNG && at_ns > node->paused_until_ns + SECOND &&
 		    at_ns > node->hung_until_ns + SECOND &&
 		    !has_hung_lately(sim, &status.legs[leg].disk, at_ns))

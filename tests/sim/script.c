@@ -251,7 +251,7 @@ void story_io(struct sim *sim, const struct disk_io *io)
 	if (sim->options.script == NULL || is_heartbeat(io) || !is_told(sim) ||
 	    io->daemon != sim->nodes[io->node].daemon)
 		return;
-	for (unsigned i = 0; i < LEGS; i++)
+	for (unsigned i = 0; i < LEGS_MIN; i++)
 		if (!io->disks[i] || io->errors[i])
 			snprintf(where, sizeof(where), "disk %u",
 				 io->disks[1 - i] ? io->disks[1 - i]->number : 0);

@@ -35,9 +35,9 @@ void shortcut_add_letters(const struct sim_node *node, const struct sim_device *
 
 	if (device->direct < 0 || kernel_device_info(node->kernel, (unsigned)device->direct, &info) != 0)
 		return;
-	for (unsigned i = 0; i < LEGS && is_mirror(info); i++)
+	for (unsigned i = 0; info.leg_status[i] != '\0' && is_mirror(info); i++)
 		if (info.leg_status[i] != 'A')
-			letters[info.legs[i] == (unsigned)device->legs[0] ? 0 : 1] = info.leg_status[i];
+			letters[tables_leg_of(device, info.legs[i])] = info.leg_status[i];
 }
 
 static void resume_soon(struct sim *sim, const struct sim_event *event)
@@ -88,7 +88,7 @@ enum result shortcut_suspend(const struct work *work, unsigned is_hold)
 	if (!(is_hold ? work->plan->suspended : work->helper->reloads) || !is_mirror(direct_of(work)) ||
 	    direct_of(work).suspended)
 		return STEP_SKIPPED;
-	if (info_of(work, work->device->legs[0]).suspended || info_of(work, work->device->legs[1]).suspended)
+	if (!legs_run(work))
 		return STEP_BUSY;
 	return command(work, work->device->direct,
 		       work->plan->fail_held ? KERNEL_SUSPEND : KERNEL_SUSPEND_NOFLUSH, NULL);
@@ -96,9 +96,11 @@ enum result shortcut_suspend(const struct work *work, unsigned is_hold)
 
 enum result shortcut_read_status(const struct work *work, unsigned unused)
 {
+	struct kernel_device info = direct_of(work);
+
 	(void)unused;
-	work->helper->result.is_clean = is_mirror(direct_of(work)) &&
-					strcmp(direct_of(work).leg_status, "AA") == 0;
+	work->helper->result.is_clean = is_mirror(info) &&
+					strspn(info.leg_status, "A") == strlen(info.leg_status);
 	return STEP_SKIPPED;
 }
 
@@ -187,20 +189,21 @@ static enum result remove_withdrawn(const struct work *work, unsigned unused)
 static enum result load_mirror(const struct work *work, unsigned unused)
 {
 	const struct table_plan *plan = work->plan;
-	const unsigned legs[LEGS] = {(unsigned)work->device->legs[plan->source],
-				     (unsigned)work->device->legs[1 - plan->source]};
+	unsigned legs[LEGS];
 	const struct kernel_table table = {.uuid = "",
 					   .log_args = "",
 					   .length_sectors = plan->size_bytes / 512,
 					   .core_log = true,
 					   .region_sectors = plan->region_bytes / 512,
-					   .leg_count = LEGS,
+					   .leg_count = list_leg_devices(work, legs),
 					   .leg_devices = legs,
 					   .handle_errors = true};
 
 	(void)unused;
 	if (!work->helper->arms)
 		return STEP_SKIPPED;
+	if (table.leg_count == 0)
+		return STEP_FAILED;
 	work->device->direct = kernel_device_create(work->node->kernel);
 	return command(work, work->device->direct, KERNEL_LOAD, &table);
 }

@@ -173,6 +173,19 @@ void sim_trace(struct sim *sim, unsigned node, const char *format, ...)
 	putchar('\n');
 }
 
+const char *sim_legs_text(const struct superblock *label, char ret_text[64])
+{
+	size_t used = 0;
+
+	ret_text[0] = '\0';
+	for (unsigned leg = 0; label->listed >> leg != 0; leg++)
+		used += (size_t)snprintf(ret_text + used, 64 - used, "%s%s", leg > 0 ? " " : "",
+					 leg_set_has(label->listed, leg)
+					     ? leg_state_name(label->legs[leg].state)
+					     : "-");
+	return ret_text;
+}
+
 _Noreturn void sim_fail(struct sim *sim, int guarantee, const char *format, ...)
 {
 	va_list arguments;

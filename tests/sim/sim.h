@@ -23,18 +23,19 @@
 #include "tests/sim/io_sampling.h"
 #include "tests/sim/random.h"
 
-#define SIM_NODES     16
-#define SIM_MIRRORS   2
-#define SIM_DISKS     (SIM_MIRRORS * 3) /* two legs and a spare for each mirror */
-#define SIM_HANDLES   (SIM_DISKS * 3)	/* in use, and found by a search and by a visibility check at once */
-#define SIM_SNAPSHOT  (SIM_DISKS + 1)	/* number of the disk that holds a snapshot */
-#define SIM_WATCHED   8	 /* regions of a mirror that have content; in all others the legs are equal */
-#define SIM_BLOCKS    2	 /* of a region: each holds a number */
-#define SIM_BIOS      32 /* of users, on one node */
-#define SIM_QUESTIONS 16
-#define SIM_DISCARDED (UINT64_C(1) << 63) /* in the value of a block */
-#define SIM_COMMANDS  8
-#define SIM_EPOCHS    64 /* whose superblocks are remembered */
+#define SIM_NODES	 16
+#define SIM_MIRRORS	 2
+#define SIM_MIRROR_DISKS (LEGS + 1) /* at most: the legs and a spare */
+#define SIM_DISKS	 (SIM_MIRRORS * SIM_MIRROR_DISKS)
+#define SIM_HANDLES	 (SIM_DISKS * 3) /* in use, and found by a search and by a visibility check at once */
+#define SIM_SNAPSHOT	 (SIM_DISKS + 1) /* number of the disk that holds a snapshot */
+#define SIM_WATCHED	 8  /* regions of a mirror that have content; in all others the legs are equal */
+#define SIM_BLOCKS	 2  /* of a region: each holds a number */
+#define SIM_BIOS	 32 /* of users, on one node */
+#define SIM_QUESTIONS	 16
+#define SIM_DISCARDED	 (UINT64_C(1) << 63) /* in the value of a block */
+#define SIM_COMMANDS	 8
+#define SIM_EPOCHS	 64 /* whose superblocks are remembered */
 
 #define US     UINT64_C(1000)
 #define MS     UINT64_C(1000000)
@@ -113,6 +114,7 @@ struct cache_loss {
 	uint64_t at_ns;
 	uint64_t told_ns; /* when that daemon first got an error since; 0: not yet */
 	bool while_rebuilding;
+	leg_set_t backers;  /* the other legs that are expected to keep the writes */
 	const char *excuse; /* why the writes may be gone from all legs; NULL: they must not */
 };
 
@@ -152,8 +154,13 @@ struct sim_disk {
 	bool wrong;		     /* rolled back, overwritten or a clone */
 	uint64_t written_generation; /* of the last superblock that a story has seen */
 	/* truth.c */
-	uint64_t given_up_under; /* generation with which `activate --degraded` fails it; 0: none does */
-	uint64_t relied_regions; /* in which some subset of the disks calls it in sync */
+	uint64_t given_up_under;  /* generation with which `activate --degraded` fails it; 0: none does */
+	struct uuid given_up_for; /* the disk on which that command has run */
+	uint64_t relied_regions;  /* in which some subset of the disks calls it in sync */
+	/* replacement.c */
+	struct uuid replaces; /* the disk that mirrorlogctl has prepared this one to replace; zero: none */
+	bool was_in_sync;
+	bool may_leave; /* an administrator has failed or removed it, or its replacement has been in sync */
 	/* The metadata decoded. */
 	bool label_known, label_judged;
 	leg_set_t kept;		/* by all open ballots */
@@ -265,23 +272,30 @@ struct user_bio {
 struct healer_run {
 	uint64_t token; /* of EFFECT_HEAL; 0: none runs */
 	uint64_t daemon, serial;
-	unsigned leg;
+	unsigned number; /* of the leg */
 	enum heal_method method;
 	bool killed;
 };
 
 /* tool.c */
+enum tool_job { TOOL_RE_ADD, TOOL_REPLACE, TOOL_ADD };
+
 enum tool_step { TOOL_READS, TOOL_WIPES, TOOL_CLEARS_SLOTS, TOOL_WRITES_LABEL, TOOL_REQUESTS };
 
 struct tool {
 	uint64_t serial; /* 0: none runs */
 	uint64_t healer; /* the serial of the healer_run that has started it; 0: an administrator has */
-	unsigned node, mirror, leg;
-	bool re_adds, killed;
+	unsigned node, mirror;
+	unsigned number; /* of the leg that the disk is to become */
+	enum tool_job job;
+	leg_set_t replaces;   /* by number: the leg in sync that stays until then */
+	struct uuid old_disk; /* of the leg that was named */
+	bool fails_first;     /* its command fails that leg */
+	bool killed;
 	enum tool_step step;
 	enum command_type asked;
 	uint64_t command, daemon; /* whose answer it waits for; 0: none */
-	leg_set_t undrained;
+	leg_set_t undrained;	  /* by number */
 	uint32_t unseen; /* bit (node): nothing could show its activation when the reservation was granted */
 	struct sim_disk *target; /* that the reservation names; NULL: none */
 	struct sim_disk *disk;
@@ -348,8 +362,9 @@ struct admin_reply {
 
 struct open_disk {
 	uint32_t handle;
-	struct uuid uuid; /* that the disk had when it was opened */
-	unsigned leg;	  /* likewise */
+	struct uuid uuid;  /* that the disk had when it was opened */
+	unsigned leg;	   /* likewise */
+	leg_set_t numbers; /* that the leg has had since */
 	struct sim_disk *disk;
 };
 
@@ -476,6 +491,7 @@ struct incident {
 	enum fault_kind kind;
 	enum incident_moment moment;
 	unsigned leg;
+	leg_set_t numbers; /* that the leg has had during the incident */
 	struct sim_disk *disk;
 	uint64_t due_ns;
 	uint64_t elapsed_ns[SIM_NODES + 1], counted_ns; /* of each node's detection window, up to that time */
@@ -493,9 +509,9 @@ struct incident {
 struct lasting {
 	enum { LASTING_AWAITED, LASTING_NOW, LASTING_OVER } stage;
 	uint32_t near, far; /* nodes (by bit) that must be served, and the others */
-	unsigned leg;	    /* the near one */
+	leg_set_t near_legs[SIM_MIRRORS];
 	uint64_t begun_ns;
-	bool accepts_leg; /* an administrator may continue with the near leg */
+	bool accepts_leg; /* an administrator may continue with the near legs */
 };
 
 struct sim_options {
@@ -506,6 +522,7 @@ struct sim_options {
 	bool trace;
 	bool small;		     /* one mirror of two regions */
 	bool one_leg;		     /* mirrors are created with a missing leg */
+	bool legs;		     /* mirrors have two to four legs, and gain and lose some */
 	bool no_loop;		     /* the nodes have no loop driver, so mirrors have no cache anchor */
 	bool reserve;		     /* mirrors are created on half of their disks */
 	bool sites;		     /* the legs get sites, and the nodes read locally */
@@ -523,7 +540,7 @@ struct sim {
 	size_t heap_count, heap_room;
 	unsigned node_count;
 	struct sim_node nodes[SIM_NODES + 1]; /* by id, from 1 */
-	unsigned mirror_count;
+	unsigned mirror_count, mirror_disks;
 	struct sim_mirror mirrors[SIM_MIRRORS];
 	struct sim_disk disks[SIM_SNAPSHOT + 1]; /* by number, from 1 */
 	struct incident incident;
@@ -556,6 +573,16 @@ struct sim {
 	uint64_t local_reads, excused_local_reads;
 };
 
+static inline unsigned sim_first_disk(const struct sim *sim, unsigned mirror)
+{
+	return 1 + mirror * sim->mirror_disks;
+}
+
+static inline unsigned sim_disk_count(const struct sim *sim)
+{
+	return sim->mirror_count * sim->mirror_disks;
+}
+
 /* sim.c */
 uint64_t sim_random(struct sim *sim);
 uint64_t sim_below(struct sim *sim, uint64_t end); /* 0 in a script, as all that is random there */
@@ -570,6 +597,8 @@ void sim_plan_again(struct sim *sim, struct sim_event *event, uint64_t at_ns);
 void sim_event_free(struct sim_event *event);
 /* A line of the trace. */
 void sim_trace(struct sim *sim, unsigned node, const char *format, ...) __attribute__((format(printf, 3, 4)));
+/* For the trace: the states by index, as in "good - out". */
+const char *sim_legs_text(const struct superblock *label, char ret_text[64]);
 /* Guarantee 0: the contract of core.h, or the simulator itself. */
 _Noreturn void sim_fail(struct sim *sim, int guarantee, const char *format, ...)
     __attribute__((format(printf, 3, 4)));
@@ -624,6 +653,7 @@ void disk_blank(struct sim *sim, struct sim_disk *disk);
 int disk_watched(const struct sim_mirror *mirror, region_t region); /* -1: not watched */
 bool disk_is_broken(const struct sim_disk *disk, unsigned node);
 bool disk_has_lost(const struct sim_disk *disk); /* see struct block */
+bool disk_io_uses(const struct disk_io *io, const struct sim_disk *disk);
 void disk_kernel_io(struct sim *sim, unsigned node, const struct kernel_output *out);
 uint64_t disk_hangs_until_ns(struct sim *sim, const struct sim_event *event); /* at least; 0: it does not */
 bool disk_hangs(const struct sim *sim, const struct sim_disk *disk, unsigned node);
@@ -642,6 +672,8 @@ void disk_power_cut(struct sim *sim);
 
 /* tables.c */
 bool tables_are_single(const struct sim_node *node, unsigned mirror); /* as release 0.2 builds them */
+/* The index of the leg that has this device of the kernel. */
+unsigned tables_leg_of(const struct sim_device *device, unsigned leg_device);
 void tables_plan(struct sim *sim, unsigned node, const struct effect *effect);
 void tables_route(struct sim *sim, unsigned node, const struct effect *effect);
 void tables_event(struct sim *sim, const struct sim_event *event);
@@ -673,8 +705,15 @@ void admin_event(struct sim *sim, unsigned node);
 void admin_answer(struct sim *sim, unsigned node, const struct effect *effect);
 /* Returns the token of the command; 0 if none was given. */
 uint64_t admin_command(struct sim *sim, unsigned node, unsigned mirror, struct command command);
-void admin_change(struct sim *sim, unsigned node, unsigned mirror, unsigned leg, enum leg_state state);
-void admin_replace(struct sim *sim, unsigned node, unsigned mirror, unsigned leg);
+/* These take the number of a leg. */
+void admin_change(struct sim *sim, unsigned node, unsigned mirror, unsigned number, enum leg_state state);
+void admin_replace(struct sim *sim, unsigned node, unsigned mirror, unsigned number);
+void admin_remove(struct sim *sim, unsigned node, unsigned mirror, unsigned number);
+
+/* replacement.c */
+void replacement_note_command(struct sim *sim, unsigned mirror, const struct command *command);
+void replacement_judge(struct sim *sim, unsigned mirror);
+bool replacement_is_open(struct sim *sim, unsigned mirror);
 
 /* healer.c */
 bool healer_is_enabled(const struct sim *sim);
@@ -691,7 +730,8 @@ void sites_read_lands(struct sim *sim, unsigned node, const struct sim_disk *dis
 
 /* tool.c */
 /* Returns false if another one runs for that mirror on the node. */
-bool tool_start(struct sim *sim, unsigned node, unsigned mirror, unsigned leg, bool re_adds, uint64_t healer);
+bool tool_start(struct sim *sim, unsigned node, unsigned mirror, unsigned number, enum tool_job job,
+		uint64_t healer);
 void tool_kill(struct sim *sim, unsigned node, unsigned mirror);
 void tool_event(struct sim *sim, const struct sim_event *event);
 void tool_answer(struct sim *sim, unsigned node, unsigned mirror, const struct effect *effect);
@@ -753,6 +793,7 @@ struct sim_disk *wrong_disk_seen(struct sim *sim, unsigned node, struct sim_disk
 void wrong_disk_message(struct sim *sim, unsigned node, const char *text); /* a log line or an answer */
 void wrong_disk_io_delayed(struct sim *sim, unsigned node, uint64_t delay_ns);
 void wrong_disk_count_time(struct sim *sim);
+void wrong_disk_track_numbers(struct sim *sim);
 void wrong_disk_used(struct sim *sim, unsigned node, const struct sim_disk *disk, const char *how);
 void wrong_disk_copy_begins(struct sim *sim, unsigned node, const struct sim_disk *source);
 void wrong_disk_data_written(struct sim *sim, unsigned node, const struct sim_disk *disk);
@@ -782,6 +823,8 @@ const struct superblock *disk_label(struct sim_disk *disk); /* NULL: it has none
 const struct superblock *truth_label(struct sim *sim, unsigned mirror);
 /* The disk of a leg as that label has it, NULL when there is none. */
 struct sim_disk *truth_disk(struct sim *sim, unsigned mirror, unsigned leg);
+unsigned truth_leg_count(struct sim *sim, unsigned mirror);
+unsigned truth_random_leg(struct sim *sim, unsigned mirror); /* its index */
 bool truth_is_in_sync(const struct superblock *selected, unsigned leg, const struct sim_disk *disk);
 /* The disks of failed legs that the node cannot reach, by bit. */
 uint32_t truth_lost_disks(struct sim *sim, unsigned node, unsigned mirror);

@@ -16,7 +16,10 @@ bool sites_configure(struct sim *sim, unsigned node, unsigned mirror, const stru
 	first = (uint32_t)sim_random(sim) & all;
 	settings_change_set(&set.settings, SETTING_LEG0_NODES, first);
 	settings_change_set(&set.settings, SETTING_LEG1_NODES, all & ~first);
-	settings_change_set(&set.settings, SETTING_TIE_LEG, (uint32_t)sim_below(sim, LEGS + 1));
+	for (unsigned number = LEGS_MIN; number < known->leg_count; number++)
+		settings_change_set(&set.settings, SETTING_LEG0_NODES + number,
+				    sim_chance(sim, 50) ? first : all & ~first);
+	settings_change_set(&set.settings, SETTING_TIE_LEG, (uint32_t)sim_below(sim, known->leg_count + 1));
 	settings_change_set(&set.settings, SETTING_LOCAL_READS, 1);
 	return admin_command(sim, node, mirror, set) != 0;
 }
@@ -41,7 +44,7 @@ static bool source_is_failing(struct sim *sim, unsigned number, unsigned mirror)
 
 	return disturbance_of_disk(sim, truth_disk(sim, mirror, truth->source), number,
 				   sim_before(sim->now_ns, 10 * SECOND + RETURN_NS)) ||
-	       (leg_change_is_failure(&truth->proposal) && truth->proposal.leg == truth->source);
+	       leg_set_has(leg_change_failing(&truth->proposal), truth->source);
 }
 
 /* The daemon that has chosen the leg is gone, or it or its helper is held up by a fault. */
@@ -50,7 +53,7 @@ static bool cannot_return(struct sim *sim, unsigned number, unsigned mirror)
 	const struct sim_node *node = &sim->nodes[number];
 	uint64_t lately_ns = sim_before(sim->now_ns, RETURN_NS);
 
-	for (unsigned i = 1 + mirror * 3; i <= 3 + mirror * 3; i++)
+	for (unsigned i = sim_first_disk(sim, mirror); i < sim_first_disk(sim, mirror + 1); i++)
 		if (disk_hangs(sim, &sim->disks[i], number) || sim->disks[i].hang_ns[number] >= lately_ns)
 			return true;
 	return node->devices[mirror].local_by != node->daemon || source_is_failing(sim, number, mirror) ||
@@ -104,7 +107,7 @@ static bool is_suspended(const struct sim_node *node, int device)
 void sites_look(struct sim *sim)
 {
 	for (unsigned node = 1; node <= sim->node_count; node++)
-		for (const struct sim_disk *disk = &sim->disks[1]; disk <= &sim->disks[sim->mirror_count * 3];
+		for (const struct sim_disk *disk = &sim->disks[1]; disk <= &sim->disks[sim_disk_count(sim)];
 		     disk++) {
 			const struct sim_device *device = &sim->nodes[node].devices[disk->mirror];
 

@@ -77,6 +77,11 @@ static bool can_open(const struct work *work, const struct kernel_device *device
 	       (device->live && (device->linear.reads == disk || device->linear.writes == disk));
 }
 
+static bool is_listed(const struct work *work, unsigned leg)
+{
+	return leg_set_has(work->plan->listed, leg);
+}
+
 static enum result leg_load(const struct work *work, unsigned leg)
 {
 	int *device = &work->device->legs[leg];
@@ -84,6 +89,9 @@ static enum result leg_load(const struct work *work, unsigned leg)
 	struct kernel_linear linear = leg_table(work, leg);
 	const struct kernel_table table = {.linear = &linear};
 
+	if (*device < 0 &&
+	    (!is_listed(work, leg) || (work->plan->legs[leg].suspended && !work->plan->replace)))
+		return STEP_SKIPPED;
 	if (*device < 0)
 		*device = kernel_device_create(work->node->kernel);
 	if (info.live && (work->plan->legs[leg].suspended ||
@@ -101,7 +109,8 @@ static enum result leg_resume(const struct work *work, unsigned leg)
 {
 	struct kernel_device info = info_of(work, work->device->legs[leg]);
 
-	if (info.live && (work->plan->legs[leg].suspended || (!info.has_inactive && !info.suspended)))
+	if (work->device->legs[leg] < 0 ||
+	    (info.live && (work->plan->legs[leg].suspended || (!info.has_inactive && !info.suspended))))
 		return STEP_SKIPPED;
 	return command(work, work->device->legs[leg], KERNEL_RESUME, NULL);
 }
@@ -110,7 +119,7 @@ static enum result leg_suspend(const struct work *work, unsigned leg)
 {
 	struct kernel_device info = info_of(work, work->device->legs[leg]);
 
-	if (!(work->plan->stop ? info.live : work->plan->legs[leg].suspended) || info.suspended)
+	if (!info.live || info.suspended || !(work->plan->stop || work->plan->legs[leg].suspended))
 		return STEP_SKIPPED;
 	return command(work, work->device->legs[leg], KERNEL_SUSPEND, NULL);
 }
@@ -124,6 +133,34 @@ static enum result leg_remove(const struct work *work, unsigned leg)
 		return STEP_FAILED;
 	}
 	return command(work, work->device->legs[leg], KERNEL_REMOVE, NULL);
+}
+
+static enum result leg_remove_unlisted(const struct work *work, unsigned leg)
+{
+	return work->plan->replace && work->helper->reloads && !is_listed(work, leg) ? leg_remove(work, leg)
+										     : STEP_SKIPPED;
+}
+
+unsigned list_leg_devices(const struct work *work, unsigned ret_devices[LEGS])
+{
+	unsigned count = 1;
+
+	for (unsigned leg = 0; leg < LEGS; leg++) {
+		if (!is_listed(work, leg))
+			continue;
+		if (work->device->legs[leg] < 0)
+			return 0;
+		ret_devices[leg == work->plan->source ? 0 : count++] = (unsigned)work->device->legs[leg];
+	}
+	return count;
+}
+
+unsigned tables_leg_of(const struct sim_device *device, unsigned leg_device)
+{
+	for (unsigned leg = 0; leg < LEGS; leg++)
+		if (device->legs[leg] == (int)leg_device)
+			return leg;
+	return LEGS;
 }
 
 /* --- the devices above the legs --- */
@@ -170,10 +207,28 @@ static bool is_running(struct kernel_device info)
 }
 
 /* A suspend waits for I/O, and would never end while a leg keeps some of it. */
-static bool legs_run(const struct work *work)
+bool legs_run(const struct work *work)
 {
-	return !info_of(work, work->device->legs[0]).suspended &&
-	       !info_of(work, work->device->legs[1]).suspended;
+	for (unsigned leg = 0; leg < LEGS; leg++)
+		if (info_of(work, work->device->legs[leg]).suspended)
+			return false;
+	return true;
+}
+
+static bool mirror_runs(const struct work *work)
+{
+	return layer_info(work, TOP).live && is_running(info_of(work, writer_of(work->node, work->device)));
+}
+
+/* No write may complete between the resume of one leg and the suspend of another. */
+static enum result leg_suspend_first(const struct work *work, unsigned leg)
+{
+	if (work->plan->suspended || work->plan->replace || !mirror_runs(work))
+		return STEP_SKIPPED;
+	for (unsigned other = 0; other < LEGS; other++)
+		if (!work->plan->legs[other].suspended && info_of(work, work->device->legs[other]).suspended)
+			return leg_suspend(work, leg);
+	return STEP_SKIPPED;
 }
 
 /* A leg that is to stay suspended runs until its mirror is suspended. */
@@ -200,8 +255,7 @@ static enum result hold(const struct work *work, unsigned layer)
 static enum result decide(const struct work *work, unsigned unused)
 {
 	const struct table_plan *plan = work->plan;
-	struct kernel_device writer = info_of(work, writer_of(work->node, work->device));
-	bool runs = layer_info(work, TOP).live && is_running(writer);
+	bool runs = mirror_runs(work);
 
 	(void)unused;
 	work->helper->reloads = !plan->suspended && (plan->replace || !runs);
@@ -237,28 +291,37 @@ static enum result load(const struct work *work, unsigned layer, const struct ke
 static enum result load_logged(const struct work *work, unsigned layer)
 {
 	const struct table_plan *plan = work->plan;
-	const unsigned legs[LEGS] = {(unsigned)work->device->legs[plan->source],
-				     (unsigned)work->device->legs[1 - plan->source]};
+	unsigned legs[LEGS];
 	char uuid[UUID_TEXT_BYTES], arguments[64];
 	const struct kernel_table table = {.uuid = uuid,
 					   .length_sectors = plan->size_bytes / 512,
 					   .log_args = arguments,
 					   .integrated_flush = true,
-					   .leg_count = LEGS,
+					   .leg_count = list_leg_devices(work, legs),
 					   .leg_devices = legs,
 					   .handle_errors = true,
 					   .anchored = !is_old(work) && !work->sim->options.no_loop};
 
+	if (changes(work, layer) && table.leg_count == 0)
+		return STEP_FAILED;
 	uuid_format(&plan->mirror, uuid);
 	snprintf(arguments, sizeof(arguments), "clustered-core %u", plan->region_bytes / 512);
 	return load(work, layer, &table);
+}
+
+static bool has_second_leg_in_sync(const struct table_plan *plan)
+{
+	for (unsigned leg = 0; leg < LEGS; leg++)
+		if (leg != plan->source && plan->legs[leg].state == LEG_GOOD)
+			return true;
+	return false;
 }
 
 static enum result load_reader(const struct work *work, unsigned layer)
 {
 	const struct table_plan *plan = work->plan;
 	unsigned source = (unsigned)work->device->legs[plan->source];
-	bool retries = plan->legs[1 - plan->source].state == LEG_GOOD;
+	bool retries = has_second_leg_in_sync(plan);
 	unsigned first = (unsigned)work->device->legs[table_plan_read_leg(plan)];
 	const struct kernel_route route = {.reads = retries ? first : source,
 					   .writes = retries ? (unsigned)work->device->logged : source,
@@ -324,14 +387,22 @@ static enum result remove_layer(const struct work *work, unsigned layer)
 
 /* --- helpers --- */
 
+/* clang-format off */
+#define EACH_LEG(run) {run, 0}, {run, 1}, {run, 2}, {run, 3}
+/* clang-format on */
+
 /* Legs change before their mirror, and are suspended after it: its suspend waits for writes that a leg may keep. */
 static const struct step make_steps[] = {
+    EACH_LEG(leg_suspend_first),
     {leg_load, 0},
     {leg_resume, 0},
     {leg_load, 1},
     {leg_resume, 1},
-    {leg_drain, 0},
-    {leg_drain, 1},
+    {leg_load, 2},
+    {leg_resume, 2},
+    {leg_load, 3},
+    {leg_resume, 3},
+    EACH_LEG(leg_drain),
     {shortcut_suspend, true},
     {hold, READER},
     {hold, LOGGED},
@@ -356,15 +427,14 @@ static const struct step make_steps[] = {
     {resume, TOP},
     {shortcut_remove, false},
     {shortcut_remove, true},
-    {leg_suspend, 0},
-    {leg_suspend, 1},
+    EACH_LEG(leg_suspend),
+    EACH_LEG(leg_remove_unlisted),
     {NULL, 0},
 };
-static const struct step stop_steps[] = {{leg_suspend, 0}, {leg_suspend, 1}, {NULL, 0}};
+static const struct step stop_steps[] = {EACH_LEG(leg_suspend), {NULL, 0}};
 static const struct step remove_steps[] = {
-    {remove_layer, TOP},     {shortcut_read_status, 0}, {shortcut_remove, false},
-    {shortcut_remove, true}, {remove_layer, READER},	{remove_layer, LOGGED},
-    {leg_remove, 0},	     {leg_remove, 1},		{NULL, 0},
+    {remove_layer, TOP},    {shortcut_read_status, 0}, {shortcut_remove, false}, {shortcut_remove, true},
+    {remove_layer, READER}, {remove_layer, LOGGED},    EACH_LEG(leg_remove),	 {NULL, 0},
 };
 
 static const struct step *steps_of(const struct helper *helper)
@@ -480,6 +550,35 @@ void tables_route(struct sim *sim, unsigned number, const struct effect *effect)
 	fault_aim_at_route(sim, number, (unsigned)mirror);
 }
 
+static void check_plan(struct sim *sim, unsigned node, const struct table_plan *plan)
+{
+	if (plan->remove || plan->stop)
+		return;
+	if (leg_set_count(plan->listed) < LEGS_MIN || !leg_set_has(plan->listed, plan->source))
+		sim_fail(sim, 0, "node %u plans tables of legs %#x with source %u", node, plan->listed,
+			 plan->source);
+	for (unsigned leg = 0; leg < LEGS; leg++)
+		if (!leg_set_has(plan->listed, leg) && plan->legs[leg].state != LEG_OUT)
+			sim_fail(sim, 0, "node %u plans tables without leg %u, which is not out", node, leg);
+}
+
+static void trace_plan(struct sim *sim, unsigned node, const struct table_plan *plan)
+{
+	char legs[128] = "";
+	size_t used = 0;
+
+	for (unsigned leg = 0; plan->listed >> leg != 0 && sim->options.trace; leg++)
+		used += (size_t)snprintf(legs + used, sizeof(legs) - used, " %s%s",
+					 leg_set_has(plan->listed, leg)
+					     ? leg_state_name(plan->legs[leg].state)
+					     : "-",
+					 plan->legs[leg].suspended ? " suspended" : "");
+	sim_trace(sim, node, "tables of %s:%s%s%s%s%s%s source %u, legs%s", plan->name,
+		  plan->remove ? " remove" : "", plan->stop ? " stop" : "", plan->replace ? " replace" : "",
+		  plan->restack_s ? " restack" : "", plan->fail_held ? " fail-held" : "",
+		  plan->suspended ? " suspended" : "", plan->source, legs);
+}
+
 void tables_plan(struct sim *sim, unsigned number, const struct effect *effect)
 {
 	struct sim_node *node = &sim->nodes[number];
@@ -491,18 +590,14 @@ void tables_plan(struct sim *sim, unsigned number, const struct effect *effect)
 
 	if (mirror < 0 || !table_plan_format(plan, text) || table_plan_parse(text, &parsed))
 		sim_fail(sim, 0, "node %u: no plan of tables", number);
-	sim_trace(sim, number, "tables of %s:%s%s%s%s%s%s source %u, legs %s%s %s%s", plan->name,
-		  plan->remove ? " remove" : "", plan->stop ? " stop" : "", plan->replace ? " replace" : "",
-		  plan->restack_s ? " restack" : "", plan->fail_held ? " fail-held" : "",
-		  plan->suspended ? " suspended" : "", plan->source, leg_state_name(plan->legs[0].state),
-		  plan->legs[0].suspended ? " suspended" : "", leg_state_name(plan->legs[1].state),
-		  plan->legs[1].suspended ? " suspended" : "");
+	check_plan(sim, number, plan);
+	trace_plan(sim, number, plan);
 	if (plan->preferred != 0)
 		sim_trace(sim, number, "%s reads leg %u", plan->name, table_plan_read_leg(plan));
 	story_tables(sim, number, plan);
 	/* In some runs the next daemon has to convert the mirror. */
-	if (sim->options.seed % 4 == 1 && !sim->options.script && node->devices[mirror].legs[0] < 0 &&
-	    !node->devices[mirror].helpers)
+	if (sim->options.seed % 4 == 1 && !sim->options.script && !sim->options.legs &&
+	    node->devices[mirror].legs[0] < 0 && !node->devices[mirror].helpers)
 		node->devices[mirror].old_daemon = node->daemon;
 	if (plan->restack_s && node->devices[mirror].old_daemon == node->daemon)
 		node->devices[mirror].false_drain_ns = sim->now_ns;
@@ -526,12 +621,10 @@ static void read_leg_letters(const struct sim_node *node, struct sim_device *dev
 	struct kernel_device info;
 
 	device->letters = (struct mirror_health){0};
-	if (!kernel_device_info(node->kernel, (unsigned)writer_of(node, device), &info) && info.live) {
-		bool leg0_first = info.legs[0] == (unsigned)device->legs[0];
-
-		device->letters.legs[0] = info.leg_status[leg0_first ? 0 : 1];
-		device->letters.legs[1] = info.leg_status[leg0_first ? 1 : 0];
-	}
+	if (kernel_device_info(node->kernel, (unsigned)writer_of(node, device), &info) != 0)
+		return;
+	for (unsigned i = 0; info.leg_status[i] != '\0'; i++)
+		device->letters.legs[tables_leg_of(device, info.legs[i])] = info.leg_status[i];
 }
 
 /* The kernel takes the letters before it sends its log requests, so they can be outdated when the command ends. */
@@ -609,11 +702,11 @@ static void health_done(struct sim *sim, struct sim_node *node, unsigned mirror)
 	device->asking = false;
 	if (!device->health_count)
 		return; /* of a daemon that has died */
-	if (has_name(node, device) && device->letters.legs[0] != 0) {
+	if (has_name(node, device) && memcmp(device->letters.legs, letters.legs, LEGS) != 0) {
 		letters = device->letters;
 		shortcut_add_letters(node, device, letters.legs);
 		if (device->reader >= 0 && !kernel_device_info(node->kernel, (unsigned)device->reader, &info))
-			memcpy(letters.reader, info.leg_status, LEGS);
+			memcpy(letters.reader, info.leg_status, sizeof(letters.reader));
 	}
 	health_answer(sim, node, mirror, device->health[0], letters);
 	memmove(device->health, device->health + 1, --device->health_count * sizeof(device->health[0]));
@@ -643,8 +736,7 @@ int tables_mirror(const struct sim *sim, unsigned node, unsigned device)
 		    sim->nodes[node].devices[i].route == (int)device ||
 		    sim->nodes[node].devices[i].direct == (int)device ||
 		    sim->nodes[node].devices[i].logged == (int)device ||
-		    sim->nodes[node].devices[i].legs[0] == (int)device ||
-		    sim->nodes[node].devices[i].legs[1] == (int)device)
+		    tables_leg_of(&sim->nodes[node].devices[i], device) < LEGS)
 			return (int)i;
 	return -1;
 }

@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 /*
- * The mirrorlogctl that prepares a disk: `re-add`, `replace` and `spare use`. It acts on what its node can read, and writes in
+ * The mirrorlogctl that prepares a disk: `re-add`, `add`, `replace` and `spare use`. It acts on what its node can read, and writes in
  * steps. A write can be slow or hang, and lands also when the process has been killed meanwhile.
  *
  * Guarantee 13: it never writes to a member, nor to a disk to which a node has a write or flush in flight.
@@ -56,9 +56,12 @@ static void ask(struct sim *sim, struct tool *tool, enum command_type type)
 	command.change.disk = key_of(tool->target);
 	if (type != COMMAND_RESERVE)
 		command.change = (struct leg_change){.wanted = true,
-						     .leg = tool->label.self,
-						     .state = LEG_BUILDING,
-						     .disk = tool->label.legs[tool->label.self].disk};
+						     .leg = tool->number,
+						     .state = tool->fails_first ? LEG_OUT : LEG_BUILDING,
+						     .disk = tool->fails_first
+								 ? tool->old_disk
+								 : tool->label.legs[tool->label.self].disk,
+						     .replaces = tool->replaces};
 	tool->asked = type;
 	tool->daemon = sim->nodes[tool->node].daemon;
 	tool->command = admin_command(sim, tool->node, tool->mirror, command);
@@ -94,7 +97,7 @@ static bool is_reachable(const struct sim *sim, const struct tool *tool, const s
 static struct sim_disk *find_disk(struct sim *sim, const struct tool *tool, const struct uuid *id,
 				  struct superblock *ret_label)
 {
-	for (unsigned i = 1 + tool->mirror * 3; i <= 3 + tool->mirror * 3; i++)
+	for (unsigned i = sim_first_disk(sim, tool->mirror); i < sim_first_disk(sim, tool->mirror + 1); i++)
 		if (is_reachable(sim, tool, &sim->disks[i]) &&
 		    superblock_decode(sim->disks[i].metadata, ret_label) == SUPERBLOCK_GOOD &&
 		    uuid_equal(&ret_label->legs[ret_label->self].disk, id))
@@ -134,34 +137,91 @@ static bool may_return(struct sim *sim, const struct sim_disk *returning, const 
 	return false;
 }
 
-/* A spare is the disk that belongs to neither leg. An administrator also wipes the failed one. */
+static bool is_another_leg(const struct tool *tool, const struct status_mirror *status,
+			   const struct sim_disk *disk)
+{
+	for (unsigned number = 0; number < status->leg_count; number++)
+		if (number != tool->number && uuid_equal(&status->legs[number].disk, &disk->uuid))
+			return true;
+	return false;
+}
+
+/* A spare is a disk that belongs to no leg. An administrator also wipes the failed one. */
 static struct sim_disk *choose_new_disk(struct sim *sim, const struct tool *tool,
-					const struct sim_disk *source, struct sim_disk *failed)
+					const struct status_mirror *status, struct sim_disk *failed)
 {
 	if (tool->target != NULL)
-		return tool->target != source && is_reachable(sim, tool, tool->target) ? tool->target : NULL;
+		return !is_another_leg(tool, status, tool->target) && is_reachable(sim, tool, tool->target)
+			   ? tool->target
+			   : NULL;
 	if (failed != NULL && tool->healer == 0 && !is_calm(sim) && sim_chance(sim, 40))
 		return failed;
-	for (unsigned i = 1 + tool->mirror * 3; i <= 3 + tool->mirror * 3; i++)
-		if (&sim->disks[i] != source && &sim->disks[i] != failed &&
+	for (unsigned i = sim_first_disk(sim, tool->mirror); i < sim_first_disk(sim, tool->mirror + 1); i++)
+		if (!is_another_leg(tool, status, &sim->disks[i]) && &sim->disks[i] != failed &&
 		    is_reachable(sim, tool, &sim->disks[i]))
 			return &sim->disks[i];
 	return NULL;
 }
 
-/* The superblock says that the disk is not complete. */
-static void make_label(struct tool *tool, uint64_t generation)
+/* The superblock of the source, changed to say that the disk is not complete. */
+static void make_returning_label(struct superblock *label, const struct superblock *old)
 {
-	struct superblock *label = &tool->label;
-
-	label->generation = generation;
-	label->self = tool->leg;
-	label->source = 1 - tool->leg;
+	label->generation = superblock_returning_generation(old, label);
+	label->source = label->self;
+	label->self = old->self;
 	label->proposal = (struct leg_change){.wanted = false};
-	label->upkeep = (struct upkeep){.is_spare = !tool->re_adds && tool->healer != 0};
-	label->legs[tool->leg].state = LEG_BUILDING;
-	label->legs[tool->leg].since_epoch = generation_epoch(generation);
+	label->upkeep = (struct upkeep){.is_spare = false};
+	label->legs[old->self].disk = old->legs[old->self].disk;
+	label->legs[old->self].state = LEG_BUILDING;
+	label->legs[old->self].since_epoch = generation_epoch(label->generation);
+	label->legs[old->self].is_given_up = false;
 	label->reservation = 0;
+}
+
+/* A member that has failed or left since the drain may still have I/O in flight. */
+static bool is_drained(const struct tool *tool, const struct status_mirror *status)
+{
+	for (unsigned number = 0; number < LEGS; number++)
+		if (leg_set_has(tool->undrained, number) &&
+		    (number >= status->leg_count || status->legs[number].state == LEG_OUT))
+			return false;
+	return true;
+}
+
+/* Decides which number the disk gets. Returns false if the command is refused. */
+static bool choose_leg(const struct sim *sim, struct tool *tool, const struct status_mirror *status)
+{
+	if (tool->job == TOOL_ADD) {
+		for (tool->number = 0; tool->number < status->leg_count; tool->number++)
+			if (uuid_is_zero(&status->legs[tool->number].disk))
+				break;
+		return tool->number < LEGS;
+	}
+	if (tool->number >= status->leg_count)
+		return false;
+	const struct status_leg *leg = &status->legs[tool->number];
+
+	if (leg->state == LEG_OUT)
+		return tool->healer == 0 || leg->failed_by_error;
+	if (!sim->options.legs || tool->job != TOOL_REPLACE || tool->healer != 0 ||
+	    !uuid_is_zero(&tool->old_disk))
+		return false;
+	tool->old_disk = leg->disk;
+	tool->fails_first = leg->state != LEG_GOOD || status->leg_count == LEGS ||
+			    !generation_has_epoch(status->generation);
+	if (tool->fails_first)
+		return true;
+	tool->replaces = leg_bit(tool->number);
+	tool->number = status->leg_count;
+	return true;
+}
+
+static struct sim_disk *find_source(struct sim *sim, struct tool *tool, const struct status_mirror *status)
+{
+	for (unsigned number = 0; number < status->leg_count; number++)
+		if (status->legs[number].source)
+			return find_disk(sim, tool, &status->legs[number].disk, &tool->label);
+	return NULL;
 }
 
 /* Returns false if the command is refused. */
@@ -171,25 +231,33 @@ static bool choose_disk(struct sim *sim, struct tool *tool)
 	struct superblock old;
 	struct sim_disk *source, *failed;
 
-	if (!read_status(sim, tool, &status) || status.legs[tool->leg].state != LEG_OUT ||
-	    leg_set_has(tool->undrained, tool->leg) || (tool->healer != 0 && !status.upkeep.failed_by_error))
+	if (!read_status(sim, tool, &status) || !is_drained(tool, &status) || !choose_leg(sim, tool, &status))
 		return false;
-	source = find_disk(sim, tool, &status.legs[1 - tool->leg].disk, &tool->label);
-	failed = find_disk(sim, tool, &status.legs[tool->leg].disk, &old);
+	if (tool->fails_first)
+		return true;
+	bool is_listed = tool->number < status.leg_count;
+
+	source = find_source(sim, tool, &status);
+	failed = is_listed ? find_disk(sim, tool, &status.legs[tool->number].disk, &old) : NULL;
 	if (source == NULL)
 		return false;
-	if (tool->re_adds && failed != NULL && may_return(sim, failed, source)) {
+	unsigned leg = is_listed ? status.legs[tool->number].index
+				 : superblock_leg_of(&tool->label, tool->number);
+
+	if (leg == LEGS || leg_set_has(tool->label.listed, leg) != is_listed)
+		return false;
+	if (tool->job == TOOL_RE_ADD && failed != NULL && may_return(sim, failed, source)) {
 		tool->disk = failed;
-		make_label(tool, superblock_returning_generation(&old, &tool->label));
-		tool->label.legs[tool->leg].disk = status.legs[tool->leg].disk;
+		make_returning_label(&tool->label, &old);
 		return true;
 	}
 	/* The refusal of `re-add` advises `replace`. */
-	if (tool->re_adds && tool->healer != 0)
+	if (tool->job == TOOL_RE_ADD && tool->healer != 0)
 		return false;
-	tool->re_adds = false;
-	tool->disk = choose_new_disk(sim, tool, source, failed);
-	make_label(tool, 1);
+	tool->job = TOOL_REPLACE;
+	tool->disk = choose_new_disk(sim, tool, &status, failed);
+	tool->label = superblock_for_new_disk(&tool->label, leg, &(struct uuid){0}, 0);
+	tool->label.upkeep.is_spare = tool->healer != 0;
 	return tool->disk != NULL;
 }
 
@@ -217,16 +285,20 @@ static void check_write_is_safe(struct sim *sim, const struct tool *tool)
 			sim_fail(sim, 13, "mirrorlogctl on node %u writes to disk %u, which is leg %u",
 				 tool->node, tool->disk->number, leg);
 	TAILQ_FOREACH (io, &sim->ios, link)
-		if (io->type != EFFECT_READ && (io->disks[0] == tool->disk || io->disks[1] == tool->disk) &&
-		    !io->answered[io->disks[1] == tool->disk] && must_be_awaited(sim, tool, io))
-			sim_fail(sim, 13, "mirrorlogctl on node %u writes to disk %u under I/O of node %u",
-				 tool->node, tool->disk->number, io->node);
+		for (unsigned i = 0; i < LEGS; i++)
+			if (io->type != EFFECT_READ && io->disks[i] == tool->disk && !io->answered[i] &&
+			    must_be_awaited(sim, tool, io))
+				sim_fail(sim, 13,
+					 "mirrorlogctl on node %u writes to disk %u under I/O of node %u",
+					 tool->node, tool->disk->number, io->node);
 }
 
 static void wipe(struct sim *sim, struct tool *tool)
 {
 	disk_blank(sim, tool->disk);
-	tool->label.legs[tool->leg].disk = tool->disk->uuid;
+	tool->label.legs[tool->label.self].disk = tool->disk->uuid;
+	if (tool->replaces != 0)
+		tool->disk->replaces = tool->old_disk;
 }
 
 static void clear_slots(struct sim_disk *disk)
@@ -243,9 +315,10 @@ static void write_label(struct tool *tool)
 	struct sim_disk *disk = tool->disk;
 	uint8_t *before = memcpy(sim_alloc(SUPERBLOCK_AREA_BYTES), disk->metadata, SUPERBLOCK_AREA_BYTES);
 
-	disk->uuid = tool->label.legs[tool->leg].disk;
+	disk->uuid = tool->label.legs[tool->label.self].disk;
 	disk_write_label(disk, &tool->label);
-	for (size_t at = HEARTBEAT_OFFSET; at < SUPERBLOCK_AREA_BYTES && tool->re_adds; at += BLOCK_BYTES)
+	for (size_t at = HEARTBEAT_OFFSET; at < SUPERBLOCK_AREA_BYTES && tool->job == TOOL_RE_ADD;
+	     at += BLOCK_BYTES)
 		memcpy(disk->metadata + at, before + at, BLOCK_BYTES - HEARTBEAT_OFFSET);
 	free(before);
 }
@@ -255,14 +328,14 @@ static enum tool_step land(struct sim *sim, struct tool *tool)
 {
 	check_write_is_safe(sim, tool);
 	sim_trace(sim, tool->node, "mirrorlogctl: step %d on disk %u for leg %u", tool->step,
-		  tool->disk->number, tool->leg);
+		  tool->disk->number, tool->label.self);
 	sim->mirrors[tool->mirror].touched = true;
 	switch (tool->step) {
 	case TOOL_WIPES: wipe(sim, tool); return TOOL_CLEARS_SLOTS;
 	case TOOL_CLEARS_SLOTS:
 		clear_slots(tool->disk);
-		return tool->re_adds ? TOOL_REQUESTS : TOOL_WRITES_LABEL;
-	default: write_label(tool); return tool->re_adds ? TOOL_CLEARS_SLOTS : TOOL_REQUESTS;
+		return tool->job == TOOL_RE_ADD ? TOOL_REQUESTS : TOOL_WRITES_LABEL;
+	default: write_label(tool); return tool->job == TOOL_RE_ADD ? TOOL_CLEARS_SLOTS : TOOL_REQUESTS;
 	}
 }
 
@@ -270,7 +343,8 @@ static enum tool_step land(struct sim *sim, struct tool *tool)
 static void request_change(struct sim *sim, struct tool *tool)
 {
 	/* Others see a new disk later. */
-	if (!tool->re_adds && sim->options.faults >> FAULT_DISK & 1 && !is_calm(sim) && sim_chance(sim, 40)) {
+	if (tool->job != TOOL_RE_ADD && sim->options.faults >> FAULT_DISK & 1 && !is_calm(sim) &&
+	    sim_chance(sim, 40)) {
 		fault_disk(sim, tool->disk->number, (uint32_t)sim_random(sim) & ~(UINT32_C(1) << tool->node));
 		sim_plan(sim, SIM_DISK_MEND, 0, sim_between(sim, 10 * MS, 15 * SECOND))->a = tool->disk
 												 ->number;
@@ -298,7 +372,10 @@ void tool_event(struct sim *sim, const struct sim_event *event)
 	} else if (!tool->killed && tool->step == TOOL_REQUESTS) {
 		request_change(sim, tool);
 	} else if (!tool->killed && !writes && choose_disk(sim, tool)) {
-		plan_step(sim, tool, tool->re_adds ? TOOL_WRITES_LABEL : TOOL_WIPES);
+		if (tool->fails_first)
+			ask(sim, tool, COMMAND_CHANGE_LEG);
+		else
+			plan_step(sim, tool, tool->job == TOOL_RE_ADD ? TOOL_WRITES_LABEL : TOOL_WIPES);
 	} else {
 		end(sim, tool, -EIO);
 	}
@@ -306,7 +383,8 @@ void tool_event(struct sim *sim, const struct sim_event *event)
 
 /* --- the process --- */
 
-bool tool_start(struct sim *sim, unsigned node, unsigned mirror, unsigned leg, bool re_adds, uint64_t healer)
+bool tool_start(struct sim *sim, unsigned node, unsigned mirror, unsigned number, enum tool_job job,
+		uint64_t healer)
 {
 	struct tool *tool = tool_of(sim, node, mirror);
 
@@ -316,12 +394,12 @@ bool tool_start(struct sim *sim, unsigned node, unsigned mirror, unsigned leg, b
 	*tool = (struct tool){.serial = sim_number(sim),
 			      .node = node,
 			      .mirror = mirror,
-			      .leg = leg,
-			      .re_adds = re_adds,
+			      .number = number,
+			      .job = job,
 			      .healer = healer};
 	/* An administrator names any disk. It may have no WWID. */
-	if (!re_adds && healer == 0 && !is_calm(sim) && sim_chance(sim, 50))
-		tool->target = &sim->disks[1 + mirror * 3 + sim_below(sim, 3)];
+	if (job != TOOL_RE_ADD && healer == 0 && !is_calm(sim) && sim_chance(sim, 50))
+		tool->target = &sim->disks[sim_first_disk(sim, mirror) + sim_below(sim, sim->mirror_disks)];
 	ask(sim, tool, COMMAND_RESERVE);
 	return true;
 }
@@ -361,7 +439,10 @@ void tool_answer(struct sim *sim, unsigned node, unsigned mirror, const struct e
 	if (tool->serial == 0 || tool->command != effect->token)
 		return;
 	tool->command = 0;
-	if (effect->answer.error != 0 || tool->asked == COMMAND_CHANGE_LEG) {
+	if (effect->answer.error == 0 && tool->fails_first) {
+		tool->fails_first = false;
+		ask(sim, tool, COMMAND_RESERVE);
+	} else if (effect->answer.error != 0 || tool->asked == COMMAND_CHANGE_LEG) {
 		end(sim, tool, effect->answer.error);
 	} else if (tool->asked == COMMAND_CHECK_DISK) {
 		ask(sim, tool, COMMAND_CHANGE_LEG);

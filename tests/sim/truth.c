@@ -9,13 +9,6 @@
 #include "protocol/selection.h"
 #include "tests/sim/sim.h"
 
-#define DISKS_OF_MIRROR 3
-
-static unsigned first_disk(unsigned mirror)
-{
-	return 1 + mirror * DISKS_OF_MIRROR;
-}
-
 static uint32_t disk_bit(const struct sim_disk *disk)
 {
 	return UINT32_C(1) << disk->number;
@@ -42,10 +35,18 @@ const struct superblock *disk_label(struct sim_disk *disk)
 static struct sim_disk *disk_of_leg(struct sim *sim, unsigned mirror, const struct superblock *superblock,
 				    unsigned leg)
 {
-	for (unsigned i = first_disk(mirror); i < first_disk(mirror + 1); i++)
+	for (unsigned i = sim_first_disk(sim, mirror); i < sim_first_disk(sim, mirror + 1); i++)
 		if (uuid_equal(&sim->disks[i].uuid, &superblock->legs[leg].disk))
 			return &sim->disks[i];
 	return NULL;
+}
+
+static bool has_member(const struct superblock *superblock, const struct uuid *disk)
+{
+	for (unsigned leg = 0; leg < LEGS; leg++)
+		if (superblock->legs[leg].state != LEG_OUT && uuid_equal(&superblock->legs[leg].disk, disk))
+			return true;
+	return false;
 }
 
 /* --- selection --- */
@@ -59,7 +60,7 @@ static bool records_as_failed(const struct superblock *a, const struct superbloc
 /* Generations of version 1 follow the clock, so there a failed disk can have the highest. */
 static bool is_overruled(struct sim *sim, uint32_t disks, const struct superblock *superblock)
 {
-	for (unsigned i = 1; i <= SIM_DISKS; i++) {
+	for (unsigned i = 1; i <= sim_disk_count(sim); i++) {
 		const struct superblock *other = disks >> i & 1 ? disk_label(&sim->disks[i]) : NULL;
 
 		if (other != NULL && !generation_has_epoch(other->generation) && !sim->disks[i].wrong &&
@@ -74,7 +75,7 @@ static const struct superblock *select_among(struct sim *sim, uint32_t disks)
 {
 	const struct superblock *best = NULL;
 
-	for (unsigned i = 1; i <= SIM_DISKS; i++) {
+	for (unsigned i = 1; i <= sim_disk_count(sim); i++) {
 		const struct superblock *superblock = disks >> i & 1 ? disk_label(&sim->disks[i]) : NULL;
 
 		if (superblock != NULL && (best == NULL || superblock->generation > best->generation) &&
@@ -86,8 +87,8 @@ static const struct superblock *select_among(struct sim *sim, uint32_t disks)
 
 const struct superblock *truth_label(struct sim *sim, unsigned mirror)
 {
-	const struct superblock *best = select_among(sim, ((1u << DISKS_OF_MIRROR) - 1)
-							      << first_disk(mirror));
+	const struct superblock *best = select_among(sim, ((1u << sim->mirror_disks) - 1)
+							      << sim_first_disk(sim, mirror));
 
 	if (best == NULL)
 		sim_fail(sim, 3, "%s has no superblock any more", sim->mirrors[mirror].name);
@@ -99,12 +100,23 @@ struct sim_disk *truth_disk(struct sim *sim, unsigned mirror, unsigned leg)
 	return disk_of_leg(sim, mirror, truth_label(sim, mirror), leg);
 }
 
+unsigned truth_leg_count(struct sim *sim, unsigned mirror)
+{
+	return leg_set_count(truth_label(sim, mirror)->listed);
+}
+
+unsigned truth_random_leg(struct sim *sim, unsigned mirror)
+{
+	return superblock_leg_of(truth_label(sim, mirror),
+				 (unsigned)sim_below(sim, truth_leg_count(sim, mirror)));
+}
+
 leg_set_t truth_kept(struct sim *sim, unsigned mirror)
 {
 	const struct superblock *truth = truth_label(sim, mirror);
 	leg_set_t kept = superblock_in_sync(truth);
 
-	for (unsigned i = first_disk(mirror); i < first_disk(mirror + 1); i++)
+	for (unsigned i = sim_first_disk(sim, mirror); i < sim_first_disk(sim, mirror + 1); i++)
 		if (disk_label(&sim->disks[i]) != NULL &&
 		    generation_decided(sim->disks[i].label.generation) ==
 			generation_decided(truth->generation))
@@ -134,11 +146,11 @@ static uint32_t disks_to_activate(struct sim *sim, unsigned mirror, uint32_t dis
 
 static void compare_selection(struct sim *sim, uint32_t disks, const struct superblock *selected)
 {
-	struct superblock_candidate candidates[DISKS_OF_MIRROR];
+	struct superblock_candidate candidates[SIM_MIRROR_DISKS];
 	const struct superblock *chosen;
 	size_t count = 0;
 
-	for (unsigned i = 1; i <= SIM_DISKS; i++)
+	for (unsigned i = 1; i <= sim_disk_count(sim); i++)
 		if (disks >> i & 1)
 			candidates[count++] = (struct superblock_candidate){
 			    .superblock = &sim->disks[i].label};
@@ -155,7 +167,7 @@ bool truth_is_in_sync(const struct superblock *selected, unsigned leg, const str
 	uint64_t epoch = generation_epoch(selected->generation);
 
 	return selected->legs[leg].state == LEG_GOOD && disk != NULL &&
-	       !(leg_change_is_failure(&selected->proposal) && selected->proposal.leg == leg &&
+	       !(leg_set_has(leg_change_failing(&selected->proposal), leg) &&
 		 (disk->failed_in == epoch + 1 || disk->failed_in == epoch + DEGRADED_EPOCHS));
 }
 
@@ -171,10 +183,13 @@ static void rely_on_selection(struct sim *sim, unsigned mirror, const struct sup
 	}
 }
 
-/* Each disk could be activated alone, and records the other as failed. */
+/* Each disk could be activated without any member of the other, and records the other as failed. */
 static bool exclude_each_other(const struct superblock *a, const struct superblock *b)
 {
-	return superblock_members(a) == leg_bit(a->self) && superblock_members(b) == leg_bit(b->self) &&
+	for (unsigned leg = 0; leg < LEGS; leg++)
+		if (a->legs[leg].state != LEG_OUT && has_member(b, &a->legs[leg].disk))
+			return false;
+	return a->legs[a->self].state != LEG_OUT && b->legs[b->self].state != LEG_OUT &&
 	       records_as_failed(a, b) && records_as_failed(b, a);
 }
 
@@ -189,7 +204,7 @@ static void compare_divergence(struct sim *sim, struct sim_disk *a, struct sim_d
 
 static void judge_subsets(struct sim *sim, unsigned mirror, uint32_t intact, uint32_t given_up)
 {
-	uint32_t activations[1u << DISKS_OF_MIRROR];
+	uint32_t activations[1u << SIM_MIRROR_DISKS];
 	unsigned count = 0;
 
 	for (uint32_t disks = intact & ~given_up; disks != 0; disks = (disks - 1) & intact & ~given_up) {
@@ -209,8 +224,8 @@ static void judge_subsets(struct sim *sim, unsigned mirror, uint32_t intact, uin
 		compare_selection(sim, disks, selected);
 		rely_on_selection(sim, mirror, selected);
 	}
-	for (unsigned a = first_disk(mirror); a < first_disk(mirror + 1); a++)
-		for (unsigned b = a + 1; b < first_disk(mirror + 1); b++)
+	for (unsigned a = sim_first_disk(sim, mirror); a < sim_first_disk(sim, mirror + 1); a++)
+		for (unsigned b = a + 1; b < sim_first_disk(sim, mirror + 1); b++)
 			if (intact >> a & 1 && intact >> b & 1)
 				compare_divergence(sim, &sim->disks[a], &sim->disks[b]);
 }
@@ -220,7 +235,8 @@ static bool has_rejoined(const struct sim_disk *disk)
 {
 	return disk->label.legs[disk->label.self].state == LEG_BUILDING ||
 	       (disk->label.generation > disk->given_up_under && !disk->label.proposal.wanted &&
-		superblock_members(&disk->label) == ALL_LEGS);
+		has_member(&disk->label, &disk->uuid) &&
+		(superblock_failed(&disk->label) == 0 || has_member(&disk->label, &disk->given_up_for)));
 }
 
 void truth_judge(struct sim *sim, unsigned mirror)
@@ -228,7 +244,7 @@ void truth_judge(struct sim *sim, unsigned mirror)
 	uint32_t intact = 0, given_up = 0;
 	bool changed = false;
 
-	for (unsigned i = first_disk(mirror); i < first_disk(mirror + 1); i++) {
+	for (unsigned i = sim_first_disk(sim, mirror); i < sim_first_disk(sim, mirror + 1); i++) {
 		struct sim_disk *disk = &sim->disks[i];
 
 		if (disk_label(disk) != NULL && !disk->wrong)
@@ -241,7 +257,7 @@ void truth_judge(struct sim *sim, unsigned mirror)
 	}
 	if (!changed)
 		return;
-	for (unsigned i = first_disk(mirror); i < first_disk(mirror + 1); i++)
+	for (unsigned i = sim_first_disk(sim, mirror); i < sim_first_disk(sim, mirror + 1); i++)
 		sim->disks[i].relied_regions = 0;
 	if ((sim->options.faults >> FAULT_MISTAKE & 1) == 0)
 		judge_subsets(sim, mirror, intact, given_up);
@@ -278,16 +294,22 @@ static bool runs_degraded(const struct sim_node *node, unsigned mirror, uint32_t
 void truth_write_begins(struct sim *sim, unsigned node, unsigned mirror, const uint8_t block[BLOCK_BYTES])
 {
 	struct superblock written;
+	struct sim_disk *disk;
 	uint32_t lost_disks;
 
 	if (!runs_degraded(&sim->nodes[node], mirror, &lost_disks) ||
 	    superblock_decode_block(block, &written) != SUPERBLOCK_GOOD || !written.proposal.wanted ||
 	    written.proposal.state != LEG_OUT || generation_node(written.generation) != node)
 		return;
-	struct sim_disk *disk = disk_of_leg(sim, mirror, &written, written.proposal.leg);
-
-	if (disk != NULL && disk->given_up_under < written.generation)
+	for (unsigned leg = 0; leg < LEGS; leg++) {
+		disk = disk_of_leg(sim, mirror, &written, leg);
+		if (disk == NULL || !leg_set_has(leg_change_failing(&written.proposal), leg) ||
+		    disk->given_up_under >= written.generation)
+			continue;
 		disk->given_up_under = written.generation;
+		disk->given_up_for = written.legs[leg_set_first(superblock_kept(&written, &written.proposal))]
+					 .disk;
+	}
 	/* While the command waited, the failed disk came back and the good one left. Guarantee 3 excludes what is discarded then. */
 	disk = disk_of_leg(sim, mirror, &written, written.self);
 	if (disk != NULL && (lost_disks & disk_bit(disk)) != 0) {
@@ -311,8 +333,8 @@ void truth_write_lands(struct sim *sim, unsigned node, unsigned mirror, const ui
 	struct published *first = &sim->mirrors[mirror].published[epoch % SIM_EPOCHS];
 
 	written = superblock_decided(&written);
-	written.self = 0;
-	written.upkeep.failed_by_error = false; /* a proposal has its own */
+	written.self = leg_set_first(written.listed);
+	written.upkeep.failed_by_error = 0; /* a proposal has its own */
 	superblock_encode(&written, canonical);
 	if (first->epoch == epoch && memcmp(first->sector, canonical, sizeof(first->sector)) != 0)
 		sim_fail(sim, 3, "%s: nodes %u and %u publish different superblocks for epoch %llu",
@@ -320,8 +342,8 @@ void truth_write_lands(struct sim *sim, unsigned node, unsigned mirror, const ui
 	if (first->epoch >= epoch)
 		return;
 	*first = (struct published){.epoch = epoch, .node = node};
-	for (unsigned leg = 0; leg < LEGS; leg++)
-		if (written.legs[leg].state == LEG_OUT && disk_of_leg(sim, mirror, &written, leg) != NULL)
-			disk_of_leg(sim, mirror, &written, leg)->failed_in = epoch;
+	for (unsigned i = sim_first_disk(sim, mirror); i < sim_first_disk(sim, mirror + 1); i++)
+		if (!has_member(&written, &sim->disks[i].uuid))
+			sim->disks[i].failed_in = epoch;
 	memcpy(first->sector, canonical, sizeof(first->sector));
 }

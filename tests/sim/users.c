@@ -177,8 +177,7 @@ static bool is_draining_source(struct sim *sim, unsigned node, unsigned mirror, 
 	int leg = sim->nodes[node].devices[mirror].legs[label->source];
 	struct kernel_device info;
 
-	return label->proposal.wanted && label->proposal.state == LEG_OUT &&
-	       label->proposal.leg == label->source && leg >= 0 &&
+	return leg_set_has(leg_change_failing(&label->proposal), label->source) && leg >= 0 &&
 	       !kernel_device_info(sim->nodes[node].kernel, (unsigned)leg, &info) &&
 	       info.linear.writes == source->number && info.linear.reads != source->number;
 }
@@ -237,7 +236,7 @@ static void check_error(struct sim *sim, unsigned node, const struct user_bio *b
 
 	if (bio->mirror == 0 && sim->options.faults & WRONG_DISK_FAULTS)
 		return;
-	for (unsigned i = 1 + bio->mirror * 3; i <= 3 + bio->mirror * 3; i++)
+	for (unsigned i = sim_first_disk(sim, bio->mirror); i < sim_first_disk(sim, bio->mirror + 1); i++)
 		any |= has_failed_for(&sim->disks[i], node, bio);
 	for (unsigned leg = 0; leg < LEGS; leg++) {
 		struct sim_disk *disk = truth_disk(sim, bio->mirror, leg);

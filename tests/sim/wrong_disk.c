@@ -43,25 +43,32 @@ static uint32_t nodes_in_use(const struct sim *sim)
 	return nodes;
 }
 
-/* Both legs are in sync, and neither disk has ever failed. */
+/* All legs are in sync, and no disk has ever failed. */
 static bool is_steady(struct sim *sim)
 {
 	const struct superblock *label = truth_label(sim, 0);
 
 	for (unsigned leg = 0; leg < LEGS; leg++)
-		if (label->legs[leg].state != LEG_GOOD || truth_disk(sim, 0, leg)->troubled)
+		if (leg_set_has(label->listed, leg) &&
+		    (label->legs[leg].state != LEG_GOOD || truth_disk(sim, 0, leg)->troubled))
 			return false;
 	return !label->proposal.wanted;
 }
 
-static bool other_leg_is_complete(struct sim *sim)
+static bool is_complete_other_leg(struct sim *sim, unsigned leg)
 {
 	const struct superblock *label = truth_label(sim, 0);
-	unsigned other = 1 - sim->incident.leg;
 
-	return label->legs[other].state == LEG_GOOD &&
-	       !(label->proposal.wanted && label->proposal.leg == other) &&
-	       truth_disk(sim, 0, other)->broken == 0;
+	return leg != sim->incident.leg && leg_set_has(superblock_kept(label, &label->proposal), leg) &&
+	       truth_disk(sim, 0, leg)->broken == 0;
+}
+
+static bool other_leg_is_complete(struct sim *sim)
+{
+	for (unsigned leg = 0; leg < LEGS; leg++)
+		if (is_complete_other_leg(sim, leg))
+			return true;
+	return false;
 }
 
 static void end_incident(struct sim *sim)
@@ -78,7 +85,7 @@ static void begin_incident(struct sim *sim)
 		return;
 	*incident = (struct incident){.stage = INCIDENT_PLANNED,
 				      .kind = kind,
-				      .leg = (unsigned)sim_below(sim, LEGS),
+				      .leg = truth_random_leg(sim, 0),
 				      .moment = (enum incident_moment)sim_below(sim, MOMENTS_END),
 				      .snapshot_inactive = sim_chance(sim, 30)};
 }
@@ -110,10 +117,10 @@ static void prepare(struct sim *sim)
 }
 
 /* The other leg has a receipt for a heartbeat that the snapshot lacks. */
-static bool has_receipt(struct sim *sim)
+static bool has_receipt(struct sim *sim, unsigned other)
 {
-	const struct sim_disk *disks[] = {&sim->disks[SIM_SNAPSHOT],
-					  truth_disk(sim, 0, 1 - sim->incident.leg)};
+	const struct sim_disk *disks[] = {&sim->disks[SIM_SNAPSHOT], truth_disk(sim, 0, other)};
+	unsigned leg = sim->incident.leg;
 	struct heartbeats found[2];
 	struct superblock label;
 
@@ -122,10 +129,14 @@ static bool has_receipt(struct sim *sim)
 			return false;
 		heartbeats_init(&found[i], &label, disks[i]->metadata);
 	}
-	for (unsigned i = 0; i < sim->node_count; i++)
-		if (uuid_equal(&found[1].nodes[i].newest.other.disk, &found[0].disk) &&
-		    found[1].nodes[i].newest.other.number > found[0].nodes[i].newest.shared)
+	for (unsigned i = 0; i < sim->node_count; i++) {
+		const struct heartbeat_receipt
+		    *receipt = &found[1].nodes[i].newest.pairs[heartbeat_pair_index(other, leg)].other;
+
+		if (uuid_equal(&receipt->disk, &found[0].disk) &&
+		    receipt->number > found[0].nodes[i].newest.pairs[heartbeat_pair_index(leg, other)].shared)
 			return true;
+	}
 	return false;
 }
 
@@ -168,7 +179,10 @@ static bool moment_has_come(struct sim *sim)
 	if (incident->kind == FAULT_OVERWRITE || incident->outside_window)
 		return true;
 	incident->due_ns = sim->now_ns + 50 * MS;
-	return has_receipt(sim);
+	for (unsigned leg = 0; leg < LEGS; leg++)
+		if (is_complete_other_leg(sim, leg) && has_receipt(sim, leg))
+			return true;
+	return false;
 }
 
 static void end_promises(struct sim *sim)
@@ -296,6 +310,7 @@ void wrong_disk_step(struct sim *sim)
 
 	if ((sim->options.faults & WRONG_DISK_FAULTS) == 0)
 		return;
+	wrong_disk_track_numbers(sim);
 	if (sim->settling && incident->stage < INCIDENT_STRUCK) {
 		incident->stage = INCIDENT_NONE;
 		return;

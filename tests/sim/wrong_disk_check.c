@@ -9,6 +9,28 @@
 #define DETECTION_NS (HEARTBEAT_INTERVAL_S * SECOND + CHECK_NS)
 #define SLOW_NS	     (50 * MS) /* an I/O that takes longer is not covered by CHECK_NS */
 
+/* Messages name a leg by its number, and the node that writes one may not know of the latest removal. */
+void wrong_disk_track_numbers(struct sim *sim)
+{
+	const struct superblock *label = truth_label(sim, 0);
+
+	if (leg_set_has(label->listed, sim->incident.leg))
+		sim->incident.numbers |= leg_bit(superblock_number_of(label, sim->incident.leg));
+	for (struct sim_node *node = &sim->nodes[1]; node <= &sim->nodes[sim->node_count]; node++)
+		for (struct open_disk *open = node->open; open < node->open + SIM_HANDLES; open++)
+			if (open->handle != 0 && open->disk->mirror == 0 &&
+			    uuid_equal(&label->legs[open->leg].disk, &open->uuid))
+				open->numbers |= leg_bit(superblock_number_of(label, open->leg));
+}
+
+/* `words` begin with "leg ". */
+static bool names_one_of(const char *words, leg_set_t numbers)
+{
+	unsigned number = (unsigned)(words[strlen("leg ")] - '0');
+
+	return number < LEGS && leg_set_has(numbers, number);
+}
+
 /* A node that missed a leg's failure may still have the former disk open, which is wrong, or which `replace` has wiped since. */
 static bool is_about_former_disk(struct sim *sim, unsigned number, const char *text)
 {
@@ -21,7 +43,7 @@ static bool is_about_former_disk(struct sim *sim, unsigned number, const char *t
 
 		if (open->handle == 0 || disk == &sim->disks[SIM_SNAPSHOT] ||
 		    strstr(text, sim->mirrors[disk->mirror].name) == NULL ||
-		    leg[strlen("leg ")] != (char)('0' + open->leg))
+		    !names_one_of(leg, open->numbers))
 			continue;
 		if (!uuid_equal(&open->uuid, &disk->uuid) ||
 		    (disk->wrong && disk != truth_disk(sim, 0, open->leg)))
@@ -43,7 +65,7 @@ void wrong_disk_message(struct sim *sim, unsigned node, const char *text)
 	    strstr(text, disk_fault_text(DISK_CONTENDED)) == NULL)
 		return;
 	if (incident->stage < INCIDENT_STRUCK || strstr(text, sim->mirrors[0].name) == NULL ||
-	    (leg != NULL && leg[strlen("leg ")] == (char)('1' - incident->leg)) ||
+	    (leg != NULL && names_one_of(leg, ALL_LEGS & ~incident->numbers)) ||
 	    (incident->stage == INCIDENT_CLONE_SHOWN && node != incident->joiner))
 		sim_fail(sim, 7, "node %u rejects a healthy disk: %s", node, text);
 	if (strstr(text, "is no longer used") != NULL)

@@ -1,0 +1,70 @@
+/* SPDX-License-Identifier: GPL-2.0-or-later */
+/*
+ * Check 14: `replace` of a leg in sync. A healthy old disk stays in sync until the new one is, and then leaves, whatever has become
+ * of the command. The record of what replaces what is that of mirrorlogctl (tool.c), not that of the superblock.
+ */
+#include "tests/sim/sim.h"
+
+static struct sim_disk *disk_with(struct sim *sim, unsigned mirror, const struct uuid *uuid)
+{
+	for (unsigned i = sim_first_disk(sim, mirror); i < sim_first_disk(sim, mirror + 1); i++)
+		if (uuid_equal(&sim->disks[i].uuid, uuid))
+			return &sim->disks[i];
+	return NULL;
+}
+
+static enum leg_state state_of(const struct superblock *label, const struct sim_disk *disk)
+{
+	for (unsigned leg = 0; leg < LEGS; leg++)
+		if (uuid_equal(&label->legs[leg].disk, &disk->uuid))
+			return label->legs[leg].state;
+	return LEG_OUT;
+}
+
+void replacement_note_command(struct sim *sim, unsigned mirror, const struct command *command)
+{
+	struct sim_disk *disk = disk_with(sim, mirror, &command->change.disk);
+
+	if (command->type == COMMAND_CHANGE_LEG && leg_change_is_failure(&command->change) && disk != NULL)
+		disk->may_leave = true;
+}
+
+static bool may_have_failed(const struct sim *sim, const struct sim_disk *disk)
+{
+	for (unsigned node = 1; node <= sim->node_count; node++)
+		if (sim->nodes[node].table_error_ns != 0)
+			return true;
+	return disk->troubled || disk->hung != 0 || disk->given_up_under != 0 ||
+	       (sim->options.faults & (WRONG_DISK_FAULTS | 1u << FAULT_MISTAKE)) != 0;
+}
+
+void replacement_judge(struct sim *sim, unsigned mirror)
+{
+	const struct superblock *label = truth_label(sim, mirror);
+	struct sim_disk *first = &sim->disks[sim_first_disk(sim, mirror)], *end = first + sim->mirror_disks;
+
+	for (const struct sim_disk *disk = first; disk < end; disk++) {
+		struct sim_disk *old = disk_with(sim, mirror, &disk->replaces);
+
+		if (old == NULL)
+			continue;
+		old->may_leave |= state_of(label, disk) == LEG_GOOD;
+		if (old->was_in_sync && state_of(label, old) == LEG_OUT && !old->may_leave &&
+		    !may_have_failed(sim, old))
+			sim_fail(sim, 14, "%s: disk %u leaves before disk %u, which replaces it, is in sync",
+				 label->name, old->number, disk->number);
+	}
+	for (struct sim_disk *disk = first; disk < end; disk++)
+		disk->was_in_sync = state_of(label, disk) == LEG_GOOD;
+}
+
+bool replacement_is_open(struct sim *sim, unsigned mirror)
+{
+	const struct superblock *label = truth_label(sim, mirror);
+
+	for (unsigned i = sim_first_disk(sim, mirror); i < sim_first_disk(sim, mirror + 1); i++)
+		if (state_of(label, &sim->disks[i]) != LEG_OUT && !uuid_is_zero(&sim->disks[i].replaces) &&
+		    superblock_has_disk(label, &sim->disks[i].replaces))
+			return true;
+	return false;
+}
