@@ -116,6 +116,6 @@ void assert_leg_rejected(struct small_cluster *cluster, node_id_t node, unsigned
 
 void assert_both_legs_in_sync(struct small_cluster *cluster)
 {
-	for (unsigned leg = 0; leg < LEGS; leg++)
+	for (unsigned leg = 0; leg < LEGS_MIN; leg++)
 		assert_int_equal(label_on_disk(cluster, 1 - leg).legs[leg].state, LEG_GOOD);
 }

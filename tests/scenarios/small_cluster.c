@@ -37,11 +37,12 @@ struct question {
 struct devices {
 	bool stand, open, handed_over;
 	struct stored_note note;
-	bool is_new;	 /* the daemon does not know that its table stands */
-	bool fail_held;	 /* the suspend of its last table was one that lets writes fail */
-	luid_t luid;	 /* of the newest table ... */
-	unsigned source; /* ... and the leg that it reads */
-	char health[LEGS], reader_health[LEGS];
+	bool is_new;	  /* the daemon does not know that its table stands */
+	bool fail_held;	  /* the suspend of its last table was one that lets writes fail */
+	luid_t luid;	  /* of the newest table ... */
+	unsigned source;  /* ... and the leg that it reads */
+	leg_set_t listed; /* in that table */
+	char health[LEGS], reader_health[2];
 	struct table_plan plan; /* the last one */
 	struct heartbeat_receipt receipts[LEGS];
 	bool suspended[LEGS], in_sync[LEGS];
@@ -96,6 +97,7 @@ struct small_cluster {
 	uint32_t seq;
 	luid_t next_luid;
 	unsigned members;
+	leg_set_t attached;
 	unsigned moved[LEGS]; /* how often its disks got other names */
 	const char *wwids[LEGS], *paths[LEGS];
 	bool copies_wait, writes_wait, flushes_wait, tables_wait, searches_wait, reads_wait[LEGS];
@@ -149,7 +151,7 @@ struct work work_of(const struct small_cluster *cluster)
 }
 
 /* A disk's number says which leg of which mirror it is. */
-#define NAMES	 1000		/* a disk that has got another name has a number that is so much higher */
+#define NAMES	 (500 * LEGS)	/* a disk that has got another name has a number that is so much higher */
 #define SNAPSHOT (1000 * NAMES) /* likewise a snapshot */
 static uint32_t disk_number(const struct small_cluster *cluster, unsigned mirror, unsigned leg)
 {
@@ -427,6 +429,9 @@ static void do_copy(struct small_cluster *cluster, node_id_t node, const struct 
 		event->io.unreadable_bytes = bad_block(cluster, effect->disks[0]);
 	} else if (cluster->shape.regions <= DATA_REGIONS_MAX)
 		event->io.different_bytes = data_copy(cluster, effect);
+	if (event->io.errors[0] == 0 && effect->copy.kind != COPY_COMPARE)
+		cluster->work.copied_bytes[(effect->disks[0] - 1) % LEGS][(effect->disks[1] - 1) % LEGS] +=
+		    effect->copy.size_bytes;
 	if (cluster->shape.is_sparse && effect->copy.kind == COPY_ALL)
 		event->io.skipped_bytes = effect->copy.size_bytes;
 	if (cluster->copies_wait)
@@ -448,7 +453,7 @@ static void do_flush(struct small_cluster *cluster, node_id_t node, const struct
 
 static uint32_t disk_minor(const struct small_cluster *cluster, unsigned leg)
 {
-	return 16 * (1 + leg + LEGS * cluster->moved[leg]);
+	return 16 * (1 + leg % LEGS_MIN + LEGS_MIN * cluster->moved[leg]) + 8 * (leg / LEGS_MIN);
 }
 
 static struct disk_traits traits_of(const struct small_cluster *cluster, unsigned mirror,
@@ -506,6 +511,7 @@ static bool is_foreign(const uint8_t *disk, const struct effect *effect)
 
 static void do_find(struct small_cluster *cluster, node_id_t node, const struct effect *effect)
 {
+	static const char *const paths[LEGS] = {"/dev/sda", "/dev/sdb", "/dev/sdc", "/dev/sdd"};
 	struct event *event = event_add(cluster, node, EVENT_FOUND, sizeof(struct found_disk[2 * LEGS]));
 	struct found_disk *disks = (struct found_disk *)(void *)event_bytes(cluster);
 	unsigned mirror = mirror_named(cluster, effect->find.name, &effect->find.mirror);
@@ -519,16 +525,14 @@ static void do_find(struct small_cluster *cluster, node_id_t node, const struct 
 	for (unsigned leg = 0; leg < LEGS; leg++)
 		if (node_of(cluster, node)->sees_clone[leg])
 			disks[event->found.count++] = found_snapshot(cluster, leg, disk_minor(cluster, leg));
-		else if (!node_of(cluster, node)->leg_fails[leg] &&
+		else if (leg_set_has(cluster->attached, leg) && !node_of(cluster, node)->leg_fails[leg] &&
 			 search_reads(cluster, mirror, leg) != NULL)
 			disks[event->found.count++] = (struct found_disk){
 			    .disk = disk_number(cluster, mirror, leg),
 			    .major = 8,
 			    .minor = disk_minor(cluster, leg),
 			    .traits = traits_of(cluster, mirror, &cluster->nodes[node - 1].disk_changes[leg]),
-			    .path = cluster->paths[leg] != NULL ? cluster->paths[leg]
-				    : leg == 0			? "/dev/sda"
-								: "/dev/sdb",
+			    .path = cluster->paths[leg] != NULL ? cluster->paths[leg] : paths[leg],
 			    .wwid = cluster->wwids[leg],
 			    .label = search_reads(cluster, mirror, leg),
 			    .in_mirror = devices->stand && devices->disks[leg] == disk_minor(cluster, leg)};
@@ -613,7 +617,8 @@ static void do_tables(struct small_cluster *cluster, node_id_t id, const struct 
 		return;
 	}
 	if (effect->tables->stop) {
-		devices->suspended[0] = devices->suspended[1] = true;
+		for (unsigned leg = 0; leg < LEGS; leg++)
+			devices->suspended[leg] = true;
 		tables_made(cluster, id, effect, 0, "");
 		return;
 	}
@@ -631,7 +636,8 @@ static void do_tables(struct small_cluster *cluster, node_id_t id, const struct 
 		devices->source = table_plan_read_leg(effect->tables);
 		devices->is_new = true;
 		shortcut_of(cluster, id)->route.count = 0;
-		memset(devices->reader_health, 0, LEGS);
+		memset(devices->reader_health, 0, sizeof(devices->reader_health));
+		devices->listed = effect->tables->listed;
 		constructor_write(&cluster->mirrors[mirror].label, line);
 		kernel_asks(cluster, id, mirror, ULOG_CTR, devices->luid, line, strlen(line));
 		kernel_asks(cluster, id, mirror, ULOG_GET_SYNC_COUNT, devices->luid, "", 0);
@@ -664,7 +670,8 @@ static void do_health(struct small_cluster *cluster, node_id_t node, unsigned mi
 	TAILQ_INSERT_HEAD(&cluster->events, waiting, entry);
 	event->token = token;
 	event->health.name = cluster->mirrors[mirror].label.name;
-	memcpy(event->health.letters.reader, node_of(cluster, node)->devices[mirror].reader_health, LEGS);
+	memcpy(event->health.letters.reader, node_of(cluster, node)->devices[mirror].reader_health,
+	       sizeof(event->health.letters.reader));
 	memcpy(event->health.letters.legs, node_of(cluster, node)->devices[mirror].health, LEGS);
 }
 
@@ -714,7 +721,7 @@ static void do_send(struct small_cluster *cluster, node_id_t sender, const struc
  * gets that error (do_failures() in dm-raid1.c). */
 static void writer_gets_error(struct node *node)
 {
-	node->errors += node->devices[0].health[0] != 'A' && node->devices[0].health[1] != 'A';
+	node->errors += memchr(node->devices[0].health, 'A', LEGS) == NULL;
 }
 
 /* A suspend without "noflush" gives that error to the writer, too (hold_bio() there). */
@@ -848,7 +855,8 @@ static void perform(struct small_cluster *cluster, node_id_t node, const struct 
 			do_health(cluster, node, mirror_named(cluster, effect->health, NULL), effect->token);
 		break;
 	case EFFECT_HEAL:
-		node_of(cluster, node)->heal = (struct heal_attempt){true, effect->heal.method};
+		node_of(cluster, node)->heal = (struct heal_attempt){true, effect->heal.method,
+								     effect->heal.leg};
 		node_of(cluster, node)->heal_token = effect->token;
 		break;
 	case EFFECT_CHECK_IDLE: do_check_idle(cluster, node, effect); break;
@@ -874,8 +882,12 @@ static void event_run(struct small_cluster *cluster, node_id_t node, struct even
 	event->now_ns = cluster->now_ns;
 	event->wall_s = 1700000000 + cluster->now_ns / CORE_NS_PER_S + node_of(cluster, node)->clock_s;
 	if (event->type == EVENT_TABLES && node_of(cluster, node)->devices[0].is_new) {
-		memcpy(node_of(cluster, node)->devices[0].health, "AA", LEGS); /* it has seen no error yet */
-		node_of(cluster, node)->devices[0].is_new = false;
+		struct devices *devices = &node_of(cluster, node)->devices[0];
+
+		/* It has seen no error yet. */
+		for (unsigned leg = 0; leg < LEGS; leg++)
+			devices->health[leg] = leg_set_has(devices->listed, leg) ? 'A' : 0;
+		devices->is_new = false;
 	}
 	core_step(core_of(cluster, node), event, &effects);
 	for (size_t i = 0; i < effects.count; i++) {
@@ -1129,18 +1141,26 @@ void node_start(struct small_cluster *cluster, node_id_t id, bool booted)
 	event = event_add(cluster, id, EVENT_STANDING, mirrors * sizeof(*standing));
 	standing = (struct standing_mirror *)(void *)event_bytes(cluster);
 	event->standing.mirrors = standing;
-	for (unsigned i = 0; i < mirrors; i++)
-		if (node->devices[i].stand || is_in_use(&cluster->mirrors[i], id, node->boot))
-			standing[event->standing.count++] = (struct standing_mirror){
-			    .mirror = cluster->mirrors[i].label.mirror,
-			    .name = cluster->mirrors[i].label.name,
-			    .stands = node->devices[i].stand,
-			    .is_suspended = node->devices[i].stand && node->devices[i].plan.suspended,
-			    .leg_runs = {leg_runs(&node->devices[i], 0), leg_runs(&node->devices[i], 1)},
-			    .handed_over = node->devices[i].handed_over,
-			    .note = {node->devices[i].note.bytes,
-				     node->devices[i].handed_over ? node->devices[i].note.size : 0},
-			    .receipts = {node->devices[i].receipts[0], node->devices[i].receipts[1]}};
+	for (unsigned i = 0; i < mirrors; i++) {
+		if (!node->devices[i].stand && !is_in_use(&cluster->mirrors[i], id, node->boot))
+			continue;
+		*standing = (struct standing_mirror){.mirror = cluster->mirrors[i].label.mirror,
+						     .name = cluster->mirrors[i].label.name,
+						     .stands = node->devices[i].stand,
+						     .is_suspended = node->devices[i].stand &&
+								     node->devices[i].plan.suspended,
+						     .handed_over = node->devices[i].handed_over,
+						     .note = {node->devices[i].note.bytes,
+							      node->devices[i].handed_over
+								  ? node->devices[i].note.size
+								  : 0}};
+		for (unsigned leg = 0; leg < LEGS; leg++) {
+			standing->leg_runs[leg] = leg_runs(&node->devices[i], leg);
+			standing->receipts[leg] = node->devices[i].receipts[leg];
+		}
+		standing++;
+		event->standing.count++;
+	}
 	node->devices[0].handed_over = false;
 	members_are(cluster, cluster->members | 1u << (id - 1));
 }
@@ -1356,6 +1376,11 @@ void table_reconnects(struct small_cluster *cluster, node_id_t node)
 	run(cluster);
 }
 
+void disk_is_attached(struct small_cluster *cluster, unsigned leg)
+{
+	cluster->attached |= leg_bit(leg);
+}
+
 void leg_fails(struct small_cluster *cluster, unsigned leg, node_id_t only, bool fails)
 {
 	for (node_id_t node = 1; node <= cluster->shape.nodes; node++)
@@ -1427,7 +1452,7 @@ bool leg_is_suspended(struct small_cluster *cluster, node_id_t node, unsigned le
 
 void reader_health_is(struct small_cluster *cluster, node_id_t node, const char *letters)
 {
-	memcpy(node_of(cluster, node)->devices[0].reader_health, letters, LEGS);
+	memcpy(node_of(cluster, node)->devices[0].reader_health, letters, 2);
 	do_health(cluster, node, 0, 0);
 	run(cluster);
 }
@@ -1482,7 +1507,10 @@ struct table_plan last_plan_of(struct small_cluster *cluster, node_id_t node)
 
 void health_is_unannounced(struct small_cluster *cluster, node_id_t node, const char *letters)
 {
-	memcpy(node_of(cluster, node)->devices[0].health, letters, LEGS);
+	char *health = node_of(cluster, node)->devices[0].health;
+
+	memset(health, 0, LEGS);
+	memcpy(health, letters, strnlen(letters, LEGS));
 }
 
 void health_is(struct small_cluster *cluster, node_id_t node, const char *letters)
@@ -1641,11 +1669,22 @@ static void label_make(struct superblock *label, unsigned number, const struct c
 	memset(label->mirror.bytes, 0x11, 16);
 	memcpy(label->mirror.bytes, &number, sizeof(number));
 	(void)snprintf(label->name, sizeof(label->name), number == 0 ? MIRROR : MIRROR "%u", number);
-	for (unsigned leg = 0; leg < LEGS; leg++)
+	superblock_list_legs(label, shape->legs);
+	if (shape->legs > LEGS_MIN)
+		label->generation = GENERATION_FIRST_EPOCH + GENERATION_EPOCH;
+	for (unsigned leg = 0; leg < shape->legs; leg++) {
 		memset(label->legs[leg].disk.bytes, 0x22 + (int)leg, 16);
-	label->legs[1].state = shape->clean ? LEG_GOOD : LEG_BUILDING;
+		label->legs[leg].state = shape->clean || leg == 0 ? LEG_GOOD : LEG_BUILDING;
+	}
 	assert_int_equal(superblock_lay_out(label, 2 * shape->regions * REGION_BYTES), 0);
 	label->size_bytes = shape->regions * REGION_BYTES;
+}
+
+void label_write(const struct superblock *label, uint8_t *disk)
+{
+	for (size_t block = 0; block < BLOCKS_PER_NODE; block++)
+		if (generation_has_epoch(label->generation) || block == superblock_block(label->generation))
+			superblock_encode(label, disk + block * BLOCK_BYTES);
 }
 
 /* As `mirrorlogctl create` does it: all is dirty in the area of node 1, for whoever comes first to adopt. */
@@ -1661,12 +1700,14 @@ static void mirror_make(struct mirror *mirror, unsigned number, const struct clu
 	for (unsigned leg = 0; leg < LEGS; leg++) {
 		uint8_t *disk = mirror->disks[leg] = disk_new(mirror_room(mirror, shape));
 
+		if (leg >= shape->legs)
+			continue;
 		area_header_encode(&header, 1, disk + superblock_header_offset(1));
 		for (uint64_t block = 0; !shape->clean && block * REGIONS_IN_BLOCK < shape->regions; block++)
 			area_bits_encode(&all, block,
 					 disk + superblock_dirt_offset(label, 1) + block * BLOCK_BYTES);
 		label->self = leg;
-		superblock_encode(label, disk + (size_t)superblock_block(1) * BLOCK_BYTES);
+		label_write(label, disk);
 	}
 	region_set_fini(&all);
 }
@@ -1694,10 +1735,12 @@ struct small_cluster *cluster_new_of(const struct cluster_shape *shape)
 	TAILQ_INIT(&cluster->tables);
 	TAILQ_INIT(&cluster->searches);
 	cluster->shape = *shape;
+	cluster->shape.legs = shape->legs != 0 ? shape->legs : LEGS_MIN;
+	cluster->attached = leg_bit(cluster->shape.legs) - 1;
 	cluster->now_ns = CORE_NS_PER_S;
 	cluster->mirrors = memory_new(shape->mirrors * sizeof(*cluster->mirrors));
 	for (unsigned i = 0; i < shape->mirrors; i++)
-		mirror_make(&cluster->mirrors[i], i, shape);
+		mirror_make(&cluster->mirrors[i], i, &cluster->shape);
 	for (node_id_t node = 1; node <= shape->nodes; node++) {
 		node_of(cluster, node)->machine = node;
 		node_of(cluster, node)->devices = memory_new(shape->mirrors * sizeof(struct devices));

@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 /*
- * A few cores, two disks in memory, a group, and no kernel: the tests ask what a kernel would ask. Everything is carried out
+ * A few cores, two to four disks in memory, a group, and no kernel: the tests ask what a kernel would ask. Everything is carried out
  * at once and in order; time passes only when a test says so.
  */
 #ifndef TESTS_UNIT_SMALL_CLUSTER_H
@@ -31,6 +31,7 @@ struct small_cluster *cluster_new(bool clean);
 /* The same in other sizes. Functions that name no mirror mean the first one. */
 struct cluster_shape {
 	unsigned nodes, mirrors;
+	unsigned legs; /* 0: two */
 	uint64_t regions;
 	bool clean;
 	bool is_sparse;		  /* a resync finds only zeroes */
@@ -76,6 +77,7 @@ int command_ends(struct small_cluster *cluster, node_id_t node, const char **ret
 struct heal_attempt {
 	bool runs;
 	enum heal_method method;
+	unsigned number; /* of the leg */
 };
 struct heal_attempt heal_of(struct small_cluster *cluster, node_id_t node);
 void heal_ends(struct small_cluster *cluster, node_id_t node, int error);
@@ -110,6 +112,9 @@ void requests_fail(struct small_cluster *cluster, node_id_t node);
 
 /* The helper of a daemon that has died makes a table only now. */
 struct answer table_comes_late(struct small_cluster *cluster, node_id_t node);
+
+/* A disk is named by the index of the leg that it is or will be. Searches find this further one from now on. */
+void disk_is_attached(struct small_cluster *cluster, unsigned leg);
 
 /* Disks fail for one node, or (NODE_NONE) for all. */
 void leg_fails(struct small_cluster *cluster, unsigned leg, node_id_t node, bool fails);
@@ -193,6 +198,9 @@ struct superblock label_on_disk(const struct small_cluster *cluster, unsigned le
 uint8_t *metadata_on_disk(struct small_cluster *cluster, unsigned leg);
 uint8_t *data_on_disk(struct small_cluster *cluster, unsigned leg, region_t region);
 
+/* As mirrorlogctl writes it to a blank superblock area. */
+void label_write(const struct superblock *label, uint8_t *disk);
+
 /* Each leg has one snapshot. It can appear on all nodes as a further device, or take the leg's place on one node. */
 void snapshot_take(struct small_cluster *cluster, unsigned leg);
 void snapshot_restore(struct small_cluster *cluster, unsigned leg);
@@ -257,7 +265,8 @@ struct core_status *status_of(struct small_cluster *cluster, node_id_t node); /*
 /* What all nodes have done since the cluster began, by enum effect_type. */
 struct work {
 	uint64_t effects[EFFECT_ANSWER + 1];
-	uint64_t io_bytes; /* of EFFECT_READ, and of EFFECT_WRITE for each disk */
+	uint64_t io_bytes;		   /* of EFFECT_READ, and of EFFECT_WRITE for each disk */
+	uint64_t copied_bytes[LEGS][LEGS]; /* by source and target, without mere comparisons */
 };
 struct work work_of(const struct small_cluster *cluster);
 

@@ -15,7 +15,7 @@ static void show_fresh_clone(struct small_cluster *cluster, unsigned leg, node_i
 static void assert_nothing_written(struct small_cluster *cluster, node_id_t node)
 {
 	assert_int_equal(table_of(cluster, node), 0);
-	for (unsigned leg = 0; leg < LEGS; leg++) {
+	for (unsigned leg = 0; leg < LEGS_MIN; leg++) {
 		assert_int_equal(header_on_disk(cluster, leg, node).state, AREA_EMPTY);
 		assert_int_equal(heartbeats_on_disk(cluster, leg).nodes[node - 1].stored, 0);
 	}
@@ -26,7 +26,7 @@ static void assert_nothing_written(struct small_cluster *cluster, node_id_t node
 static void fresh_clone_is_refused_before_the_first_write(void **state)
 {
 	(void)state;
-	for (unsigned leg = 0; leg < LEGS; leg++) {
+	for (unsigned leg = 0; leg < LEGS_MIN; leg++) {
 		struct small_cluster *cluster = cluster_active_on(1);
 
 		show_fresh_clone(cluster, leg, 2);

@@ -211,7 +211,7 @@ static void what_was_restored_long_ago_is_not_to_be_overwritten(void **state)
 
 	(void)state;
 	activate(cluster, 1);
-	for (unsigned leg = 0; leg < LEGS; leg++)
+	for (unsigned leg = 0; leg < LEGS_MIN; leg++)
 		block_is_bad(cluster, leg, label.data_offset_bytes + 7 * REGION_BYTES);
 	(void)ask(cluster, 1, ULOG_IN_SYNC, 7);
 	health_is(cluster, 1, "RR");
@@ -219,7 +219,7 @@ static void what_was_restored_long_ago_is_not_to_be_overwritten(void **state)
 	status = status_of(cluster, 1);
 	assert_non_null(strstr(status->mirrors[0].trouble.help, "dd if=/dev/zero"));
 	core_status_free(status);
-	for (unsigned leg = 0; leg < LEGS; leg++)
+	for (unsigned leg = 0; leg < LEGS_MIN; leg++)
 		block_is_bad(cluster, leg, 0);
 	for (region_t region = 7; region < 60; region += 10) {
 		writes(cluster, 1, region);

@@ -248,12 +248,12 @@ static void a_rewritten_heartbeat_satisfies_the_receipts_for_the_hidden_one(void
 	uint64_t hidden;
 
 	(void)state;
-	hidden = heartbeats_on_disk(cluster, 0).nodes[0].newest.shared;
+	hidden = heartbeats_on_disk(cluster, 0).nodes[0].newest.pairs[0].shared;
 	node_crashes(cluster, 1);
 	block_becomes_unreadable(cluster, 0, newest_heartbeat_block(cluster, 0, 1));
 	leg_fails(cluster, 1, NODE_NONE, true);
 	assert_int_equal(command(cluster, 1, &DEGRADED_ACTIVATION, NULL), 0);
-	assert_int_equal(heartbeats_on_disk(cluster, 0).nodes[0].newest.shared, hidden);
+	assert_int_equal(heartbeats_on_disk(cluster, 0).nodes[0].newest.pairs[0].shared, hidden);
 	cluster_free(cluster);
 }
 
@@ -422,7 +422,7 @@ static void a_second_attempt_to_rewrite_a_hidden_heartbeat_satisfies_its_receipt
 	uint64_t hidden;
 
 	(void)state;
-	hidden = heartbeats_on_disk(cluster, 0).nodes[0].newest.shared;
+	hidden = heartbeats_on_disk(cluster, 0).nodes[0].newest.pairs[0].shared;
 	node_crashes(cluster, 1);
 	block_becomes_unreadable(cluster, 0, newest_heartbeat_block(cluster, 0, 1));
 	leg_fails(cluster, 1, NODE_NONE, true);
@@ -431,7 +431,7 @@ static void a_second_attempt_to_rewrite_a_hidden_heartbeat_satisfies_its_receipt
 	pass_ms(cluster, 8000);
 	disk_changes(cluster, 0, 1, (struct disk_change){0});
 	assert_int_equal(command_ends(cluster, 1, NULL), 0);
-	assert_int_equal(heartbeats_on_disk(cluster, 0).nodes[0].newest.shared, hidden);
+	assert_int_equal(heartbeats_on_disk(cluster, 0).nodes[0].newest.pairs[0].shared, hidden);
 	cluster_free(cluster);
 }
 

@@ -99,7 +99,7 @@ static struct superblock ghost_accepts_setting(struct small_cluster *cluster, un
 static void an_accept_record_on_any_kept_leg_is_adopted(void **state)
 {
 	(void)state;
-	for (unsigned leg = 0; leg < LEGS; leg++) {
+	for (unsigned leg = 0; leg < LEGS_MIN; leg++) {
 		struct small_cluster *cluster = cluster_of(1);
 		struct command set = {.type = COMMAND_SET, .name = MIRROR};
 
@@ -520,12 +520,12 @@ static void a_loading_daemon_gives_up_an_outdated_proposal(void **state)
 
 	(void)state;
 	node_kill_daemon(cluster, 2);
-	for (unsigned leg = 0; leg < LEGS; leg++)
+	for (unsigned leg = 0; leg < LEGS_MIN; leg++)
 		ghost_writes(cluster, leg, ghost_proposal(cluster, leg, 1, failure_of(cluster, 1)), NULL);
 	reads_wait(cluster, 0, true);
 	node_start(cluster, 2, false);
 	next.generation += GENERATION_EPOCH;
-	for (unsigned leg = 0; leg < LEGS; leg++)
+	for (unsigned leg = 0; leg < LEGS_MIN; leg++)
 		ghost_writes(cluster, leg, next, NULL);
 	leg_fails(cluster, 0, 2, true);
 	reads_end_in_errors(cluster);
@@ -622,7 +622,7 @@ static void the_last_epoch_is_served_and_not_changed(void **state)
 	(void)state;
 	deactivate(cluster, 1);
 	last.generation = GENERATION_END - GENERATION_EPOCH;
-	for (unsigned leg = 0; leg < LEGS; leg++)
+	for (unsigned leg = 0; leg < LEGS_MIN; leg++)
 		ghost_writes(cluster, leg, last, NULL);
 	activate(cluster, 1);
 	begin_failure(cluster, 1, 1);
@@ -965,7 +965,7 @@ static void no_stop_is_reported_while_the_first_record_is_in_flight(void **state
 /* Releases without ballots do not announce them in the extension of their slot headers. */
 static void header_becomes_older(struct small_cluster *cluster, node_id_t node)
 {
-	for (unsigned leg = 0; leg < LEGS; leg++) {
+	for (unsigned leg = 0; leg < LEGS_MIN; leg++) {
 		const struct area_header header = header_on_disk(cluster, leg, node);
 		uint8_t *block = metadata_on_disk(cluster, leg) + superblock_header_offset(node);
 

@@ -35,7 +35,7 @@ static void mark_changes(struct small_cluster *cluster, unsigned leg, node_id_t 
 static void what_had_reached_one_disk_reaches_both(void **state)
 {
 	(void)state;
-	for (unsigned leg = 0; leg < LEGS; leg++) {
+	for (unsigned leg = 0; leg < LEGS_MIN; leg++) {
 		struct small_cluster *cluster = cluster_new(true);
 
 		activate(cluster, 1);
@@ -134,11 +134,11 @@ static void disks_of_a_killed_daemon_are_waited_for(void **state)
 	struct small_cluster *cluster = killed_while_it_activates();
 
 	(void)state;
-	for (unsigned leg = 0; leg < LEGS; leg++)
+	for (unsigned leg = 0; leg < LEGS_MIN; leg++)
 		leg_fails(cluster, leg, 2, true);
 	node_start(cluster, 2, false);
 	pass_ms(cluster, 1000);
-	for (unsigned leg = 0; leg < LEGS; leg++)
+	for (unsigned leg = 0; leg < LEGS_MIN; leg++)
 		leg_fails(cluster, leg, 2, false);
 	leg_fails(cluster, 1, NODE_NONE, true);
 	(void)ask(cluster, 1, ULOG_FLUSH, 9);
@@ -339,12 +339,12 @@ static void a_mirror_whose_inherited_devices_were_stopped_has_failed(void **stat
 	(void)state;
 	activate(cluster, 1);
 	node_kill_daemon(cluster, 1);
-	for (unsigned leg = 0; leg < LEGS; leg++)
+	for (unsigned leg = 0; leg < LEGS_MIN; leg++)
 		leg_fails(cluster, leg, 1, true);
 	node_start(cluster, 1, false);
 	assert_true(last_plan_of(cluster, 1).stop);
 	headers_wait(cluster, 1);
-	for (unsigned leg = 0; leg < LEGS; leg++)
+	for (unsigned leg = 0; leg < LEGS_MIN; leg++)
 		leg_fails(cluster, leg, 1, false);
 	pass_ms(cluster, 2000);
 	status = status_of(cluster, 1);

@@ -54,20 +54,20 @@ static struct status_mirror mirror_status(struct small_cluster *cluster, node_id
 static void a_misfit_is_named_and_the_advice_serves_the_whole_mirror(void **state)
 {
 	(void)state;
-	for (unsigned i = 0; i < LEGS * MISFIT_COUNT; i++) {
+	for (unsigned i = 0; i < LEGS_MIN * MISFIT_COUNT; i++) {
 		struct small_cluster *cluster = cluster_new(true);
-		unsigned leg = i % LEGS;
+		unsigned leg = i % LEGS_MIN;
 		const char *text;
 
-		disk_changes(cluster, leg, NODE_NONE, MISFITS[i / LEGS].change);
+		disk_changes(cluster, leg, NODE_NONE, MISFITS[i / LEGS_MIN].change);
 		text = refused(cluster, 1, &ACTIVATE);
 		assert_says(text, leg == 0 ? "/dev/sda" : "/dev/sdb");
-		assert_says(text, MISFITS[i / LEGS].cause);
+		assert_says(text, MISFITS[i / LEGS_MIN].cause);
 		assert_says(text, "mirrorlogctl activate data --degraded");
 		assert_int_equal(command(cluster, 1, &DEGRADED, NULL), 0);
 		assert_int_equal(label_on_disk(cluster, 1 - leg).legs[leg].state, LEG_OUT);
 		assert_int_equal(last_plan_of(cluster, 1).size_bytes, MIRROR_BYTES);
-		assert_says(mirror_status(cluster, 1).trouble.text, MISFITS[i / LEGS].cause);
+		assert_says(mirror_status(cluster, 1).trouble.text, MISFITS[i / LEGS_MIN].cause);
 		writes(cluster, 1, CLUSTER_REGIONS - 1);
 		cluster_free(cluster);
 	}
@@ -90,12 +90,12 @@ static void two_protected_disks_are_refused_until_they_are_writable(void **state
 	struct small_cluster *cluster = cluster_new(true);
 
 	(void)state;
-	for (unsigned leg = 0; leg < LEGS; leg++)
+	for (unsigned leg = 0; leg < LEGS_MIN; leg++)
 		disk_changes(cluster, leg, NODE_NONE, PROTECTED);
 	assert_says(refused(cluster, 1, &ACTIVATE), "/dev/sda, is write-protected");
 	assert_says(refused(cluster, 1, &DEGRADED), "/dev/sdb, is write-protected");
 	assert_null(strstr(refused(cluster, 1, &ACTIVATE), "--degraded"));
-	for (unsigned leg = 0; leg < LEGS; leg++)
+	for (unsigned leg = 0; leg < LEGS_MIN; leg++)
 		disk_changes(cluster, leg, NODE_NONE, WHOLE);
 	activate(cluster, 1);
 	cluster_free(cluster);
@@ -106,11 +106,11 @@ static void activation_ends_if_both_disks_refuse_writes_unannounced(void **state
 	struct small_cluster *cluster = cluster_new(true);
 
 	(void)state;
-	for (unsigned leg = 0; leg < LEGS; leg++)
+	for (unsigned leg = 0; leg < LEGS_MIN; leg++)
 		disk_changes(cluster, leg, NODE_NONE, (struct disk_change){.refuses_writes = true});
 	assert_says(refused(cluster, 1, &ACTIVATE), "write protection");
 	pass_ms(cluster, 20000);
-	for (unsigned leg = 0; leg < LEGS; leg++)
+	for (unsigned leg = 0; leg < LEGS_MIN; leg++)
 		disk_changes(cluster, leg, NODE_NONE, WHOLE);
 	pass_ms(cluster, 40000);
 	activate(cluster, 1);
@@ -121,7 +121,7 @@ static void activation_ends_if_both_disks_refuse_writes_unannounced(void **state
 static void one_disk_that_refuses_writes_unannounced_is_failed(void **state)
 {
 	(void)state;
-	for (unsigned leg = 0; leg < LEGS; leg++) {
+	for (unsigned leg = 0; leg < LEGS_MIN; leg++) {
 		struct small_cluster *cluster = cluster_new(true);
 
 		disk_changes(cluster, leg, NODE_NONE, (struct disk_change){.refuses_writes = true});
@@ -155,14 +155,14 @@ static void degraded_is_not_advised_where_it_would_be_refused(void **state)
 static void a_restarted_daemon_fails_a_misfit_and_keeps_the_size(void **state)
 {
 	(void)state;
-	for (unsigned i = 0; i < 2 * LEGS; i++) {
+	for (unsigned i = 0; i < 2 * LEGS_MIN; i++) {
 		struct small_cluster *cluster = cluster_new(true);
-		unsigned leg = i % LEGS;
+		unsigned leg = i % LEGS_MIN;
 
 		activate(cluster, 1);
 		activate(cluster, 2);
 		node_stop_daemon(cluster, 2);
-		disk_changes(cluster, leg, 2, i < LEGS ? SHRUNK : PROTECTED);
+		disk_changes(cluster, leg, 2, i < LEGS_MIN ? SHRUNK : PROTECTED);
 		node_start(cluster, 2, false);
 		for (unsigned tenths = 0; tenths < 100; tenths++) {
 			pass_ms(cluster, 100);
@@ -170,7 +170,7 @@ static void a_restarted_daemon_fails_a_misfit_and_keeps_the_size(void **state)
 		}
 		assert_int_equal(label_on_disk(cluster, 1 - leg).legs[leg].state, LEG_OUT);
 		assert_says(mirror_status(cluster, 2).trouble.text,
-			    i < LEGS ? "too small" : "write-protected");
+			    i < LEGS_MIN ? "too small" : "write-protected");
 		writes(cluster, 2, CLUSTER_REGIONS - 1);
 		cluster_free(cluster);
 	}
@@ -183,12 +183,12 @@ static void a_restarted_daemon_names_two_protected_disks_and_recovers(void **sta
 	(void)state;
 	activate(cluster, 1);
 	node_stop_daemon(cluster, 1);
-	for (unsigned leg = 0; leg < LEGS; leg++)
+	for (unsigned leg = 0; leg < LEGS_MIN; leg++)
 		disk_changes(cluster, leg, NODE_NONE, PROTECTED);
 	node_start(cluster, 1, false);
 	pass_ms(cluster, 20000);
 	assert_says(mirror_status(cluster, 1).trouble.text, "write-protected");
-	for (unsigned leg = 0; leg < LEGS; leg++)
+	for (unsigned leg = 0; leg < LEGS_MIN; leg++)
 		disk_changes(cluster, leg, NODE_NONE, WHOLE);
 	pass_ms(cluster, 60000);
 	assert_int_equal(mirror_status(cluster, 1).state, MIRROR_GOOD);
@@ -330,7 +330,7 @@ static void one_of_two_spares_is_missed_even_after_a_reboot_until_it_is_removed(
 	(void)state;
 	activate(cluster, 1);
 	activate(cluster, 2);
-	for (unsigned leg = 0; leg < LEGS; leg++) {
+	for (unsigned leg = 0; leg < LEGS_MIN; leg++) {
 		snapshot_becomes_spare(cluster, leg, WHOLE);
 		assert_int_equal(command(cluster, 2, &added, NULL), 0);
 	}

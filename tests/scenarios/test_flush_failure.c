@@ -346,7 +346,7 @@ static void deactivates_with_failing_flush(unsigned leg, bool is_rebuilding)
 static void a_disk_that_cannot_be_flushed_goes_out_though_it_is_opened_anew(void **state)
 {
 	(void)state;
-	for (unsigned leg = 0; leg < LEGS; leg++)
+	for (unsigned leg = 0; leg < LEGS_MIN; leg++)
 		deactivates_with_failing_flush(leg, false);
 	deactivates_with_failing_flush(1, true);
 }
@@ -354,7 +354,7 @@ static void a_disk_that_cannot_be_flushed_goes_out_though_it_is_opened_anew(void
 static void a_deactivating_node_keeps_its_slot_until_a_leg_without_its_cache_is_out(void **state)
 {
 	(void)state;
-	for (unsigned leg = 0; leg < LEGS; leg++) {
+	for (unsigned leg = 0; leg < LEGS_MIN; leg++) {
 		struct small_cluster *cluster = cluster_new(true);
 
 		activate(cluster, 1);
@@ -385,7 +385,7 @@ static void nothing_is_copied_from_a_source_without_its_cache_between_two_ballot
 	memset(data_on_disk(cluster, 1, 5), 0xcd, 50);
 	members_are(cluster, 1);
 	accepted.next = label_on_disk(cluster, 1);
-	accepted.ballot = generation_of_ballot(accepted.next.generation, 1, ALL_LEGS, 2);
+	accepted.ballot = generation_of_ballot(accepted.next.generation, 1, FIRST_LEGS, 2);
 	accepted.next.generation += GENERATION_EPOCH;
 	accept_encode(&accepted, metadata_on_disk(cluster, 1) + (size_t)BLOCKS_PER_NODE * BLOCK_BYTES);
 	health_is(cluster, 1, "FA");

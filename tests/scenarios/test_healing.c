@@ -67,7 +67,7 @@ static void settings_are_on_both_disks_and_change_one_by_one(void **state)
 	struct small_cluster *cluster = cluster_with(600, 30);
 
 	(void)state;
-	for (unsigned leg = 0; leg < LEGS; leg++)
+	for (unsigned leg = 0; leg < LEGS_MIN; leg++)
 		assert_int_equal(label_on_disk(cluster, leg).upkeep.settings.values[SETTING_RE_ADD_AFTER],
 				 30);
 	assert_int_equal(command(cluster, 3, &set, NULL), 0);
@@ -216,7 +216,7 @@ static void unused_spare_that_is_seen_twice_does_not_prevent_the_activation(void
 	spare.legs[1].state = LEG_BUILDING;
 	spare.legs[1].disk.bytes[5] ^= 0x55;
 	spare.upkeep.is_spare = true;
-	for (unsigned leg = 0; leg < LEGS; leg++) {
+	for (unsigned leg = 0; leg < LEGS_MIN; leg++) {
 		uint8_t *metadata = metadata_on_disk(cluster, leg), block[BLOCK_BYTES];
 		size_t offset = (size_t)superblock_block(spare.generation) * BLOCK_BYTES;
 
@@ -272,7 +272,7 @@ static void further_setting_needs_all_nodes_and_outlasts_those_that_lack_it(void
 	for (node_id_t node = 1; node <= 3; node++)
 		node_announces(cluster, node, FEATURES_COMPATIBLE);
 	assert_int_equal(command(cluster, 3, &known, NULL), 0);
-	for (unsigned leg = 0; leg < LEGS; leg++)
+	for (unsigned leg = 0; leg < LEGS_MIN; leg++)
 		assert_int_equal(label_on_disk(cluster, leg).upkeep.settings.values[number], 77);
 	cluster_free(cluster);
 }

@@ -64,7 +64,7 @@ static void a_node_that_cannot_follow_holds_up_nobody(void **state)
 static void a_disk_that_is_gone_when_a_daemon_returns_goes_out(void **state)
 {
 	(void)state;
-	for (unsigned leg = 0; leg < LEGS; leg++) {
+	for (unsigned leg = 0; leg < LEGS_MIN; leg++) {
 		struct small_cluster *cluster = cluster_new(true);
 
 		activate(cluster, 1);
@@ -325,7 +325,7 @@ static void an_idle_mirror_keeps_both_disks_when_both_were_away(void **state)
 	leg_fails(cluster, 0, NODE_NONE, false);
 	leg_fails(cluster, 1, NODE_NONE, false);
 	pass_ms(cluster, 60000);
-	for (unsigned leg = 0; leg < LEGS; leg++) {
+	for (unsigned leg = 0; leg < LEGS_MIN; leg++) {
 		assert_int_equal(label_on_disk(cluster, leg).legs[0].state, LEG_GOOD);
 		assert_int_equal(label_on_disk(cluster, leg).legs[1].state, LEG_GOOD);
 		assert_false(label_on_disk(cluster, leg).proposal.wanted);
@@ -420,7 +420,7 @@ static void a_change_that_was_forgotten_holds_up_nobody(void **state)
 	pass_ms(cluster, 10000);
 	command_begins(cluster, 2, &degraded);
 	pass_ms(cluster, 5000);
-	for (unsigned leg = 0; leg < LEGS; leg++)
+	for (unsigned leg = 0; leg < LEGS_MIN; leg++)
 		leg_fails(cluster, leg, NODE_NONE, false);
 	pass_ms(cluster, 20000);
 	node_start(cluster, 1, true);

@@ -461,7 +461,7 @@ static void a_disk_that_returns_does_not_count_before_it_is_complete(void **stat
 	copies_wait(cluster, false);
 	pass_ms(cluster, 20000);
 	assert_int_equal(*data_read_by(cluster, 2, 50), 0xcd);
-	for (unsigned leg = 0; leg < LEGS; leg++)
+	for (unsigned leg = 0; leg < LEGS_MIN; leg++)
 		assert_int_equal(label_on_disk(cluster, 0).legs[leg].state, LEG_GOOD);
 	cluster_free(cluster);
 }

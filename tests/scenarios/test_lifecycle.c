@@ -79,12 +79,12 @@ static void a_deactivation_does_not_leave_a_header_that_others_wait_for(void **s
 	struct small_cluster *cluster = killed_while_it_activates();
 
 	(void)state;
-	for (unsigned leg = 0; leg < LEGS; leg++)
+	for (unsigned leg = 0; leg < LEGS_MIN; leg++)
 		leg_fails(cluster, leg, 2, true);
 	node_start(cluster, 2, false);
 	pass_ms(cluster, 1000);
 	(void)command(cluster, 2, &end, NULL);
-	for (unsigned leg = 0; leg < LEGS; leg++)
+	for (unsigned leg = 0; leg < LEGS_MIN; leg++)
 		leg_fails(cluster, leg, 2, false);
 	pass_ms(cluster, 60000);
 	leg_fails(cluster, 1, NODE_NONE, true);
@@ -119,7 +119,7 @@ static void a_mirror_begins_though_a_disk_of_another_one_hangs(void **state)
 static void a_node_begins_though_its_marks_cannot_be_read_from_one_leg(void **state)
 {
 	(void)state;
-	for (unsigned leg = 0; leg < LEGS; leg++) {
+	for (unsigned leg = 0; leg < LEGS_MIN; leg++) {
 		struct small_cluster *cluster = cluster_new(true);
 		struct superblock label = label_on_disk(cluster, leg);
 
@@ -191,12 +191,12 @@ static void a_mirror_that_is_destroyed_meanwhile_is_not_activated(void **state)
 	members_are(cluster, 1 | 2);
 	command_begins(cluster, 3, &begin);
 	pass_ms(cluster, 1000);
-	for (unsigned leg = 0; leg < LEGS; leg++)
+	for (unsigned leg = 0; leg < LEGS_MIN; leg++)
 		disk_gets_another_use(cluster, leg, &label);
 	members_are(cluster, 7);
 	pass_ms(cluster, 5000);
 	assert_int_equal(table_of(cluster, 3), 0);
-	for (unsigned leg = 0; leg < LEGS; leg++)
+	for (unsigned leg = 0; leg < LEGS_MIN; leg++)
 		disk_was_left_alone(cluster, leg, &label);
 	cluster_free(cluster);
 }

@@ -31,7 +31,7 @@ static void prepare_disk(struct small_cluster *cluster, uint64_t generation, con
 static void old_leader_writes(struct small_cluster *cluster, struct superblock *label, leg_set_t legs)
 {
 	label->generation = superblock_generation_after(label->generation, 0, OLD_LEADER);
-	for (label->self = 0; label->self < LEGS; label->self++)
+	for (label->self = 0; label->self < LEGS_MIN; label->self++)
 		if (leg_set_has(legs, label->self))
 			superblock_encode(label,
 					  metadata_of(cluster, label->self) +
@@ -56,7 +56,7 @@ static void old_leader_changes_leg_1(struct small_cluster *cluster, enum leg_sta
 					     .leg = 1,
 					     .state = state,
 					     .disk = label.legs[1].disk};
-	old_leader_writes(cluster, &label, state == LEG_GOOD ? ALL_LEGS : leg_bit(0));
+	old_leader_writes(cluster, &label, state == LEG_GOOD ? FIRST_LEGS : leg_bit(0));
 	assert_int_equal(header_on_disk(cluster, 0, 1).vote, label.generation);
 	label.proposal = (struct leg_change){.wanted = false};
 	label.legs[1].state = state;
@@ -97,7 +97,7 @@ static struct small_cluster *with_old_leader(bool clean)
 		   &(struct record){.type = RECORD_HEARTBEAT,
 				    .heartbeat.mirror = label_on_disk(cluster, 0).mirror});
 	node_announces(cluster, 1, FEATURES_COMPATIBLE);
-	for (unsigned leg = 0; leg < LEGS; leg++)
+	for (unsigned leg = 0; leg < LEGS_MIN; leg++)
 		memset(metadata_of(cluster, leg) + (OLD_LEADER - 1) * HEARTBEAT_NODE_BYTES, 0,
 		       HEARTBEAT_NODE_BYTES);
 	return cluster;
@@ -196,7 +196,7 @@ static void erasure_without_a_new_superblock_is_a_fault(void **state)
 	(void)state;
 	activate(cluster, 2);
 	pass_ms(cluster, 2 * ROUND_MS);
-	old_leader_writes(cluster, &label, ALL_LEGS);
+	old_leader_writes(cluster, &label, FIRST_LEGS);
 	expect_erasure_is_a_fault(cluster);
 	cluster_free(cluster);
 }

@@ -214,12 +214,12 @@ static void restarted_daemon_stops_reads_until_it_finds_its_disks(void **state)
 
 	(void)state;
 	node_kill_daemon(cluster, 1);
-	for (unsigned leg = 0; leg < LEGS; leg++)
+	for (unsigned leg = 0; leg < LEGS_MIN; leg++)
 		leg_fails(cluster, leg, 1, true);
 	node_start(cluster, 1, false);
 	pass_ms(cluster, 100);
 	assert_true(leg_is_suspended(cluster, 1, 0) && leg_is_suspended(cluster, 1, 1));
-	for (unsigned leg = 0; leg < LEGS; leg++)
+	for (unsigned leg = 0; leg < LEGS_MIN; leg++)
 		leg_fails(cluster, leg, 1, false);
 	pass_ms(cluster, 5000);
 	assert_false(leg_is_suspended(cluster, 1, 0) || leg_is_suspended(cluster, 1, 1));

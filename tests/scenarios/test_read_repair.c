@@ -95,7 +95,7 @@ static void reads_go_on_though_no_disk_can_read_a_place(void **state)
 		const struct superblock label = label_on_disk(cluster, 0);
 		luid_t table;
 
-		for (unsigned leg = 0; leg < LEGS; leg++)
+		for (unsigned leg = 0; leg < LEGS_MIN; leg++)
 			block_is_bad(cluster, leg, label.data_offset_bytes + 5 * REGION_BYTES);
 		activate(cluster, 1);
 		pass_ms(cluster, 20000);
@@ -176,7 +176,7 @@ static void one_place_that_is_lost_does_not_keep_others_from_being_mended(void *
 
 	(void)state;
 	activate(cluster, 1);
-	for (unsigned leg = 0; leg < LEGS; leg++)
+	for (unsigned leg = 0; leg < LEGS_MIN; leg++)
 		block_is_bad(cluster, leg, label.data_offset_bytes + 5 * REGION_BYTES);
 	(void)ask(cluster, 1, ULOG_IN_SYNC, 5);
 	(void)ask(cluster, 1, ULOG_IN_SYNC, 9);

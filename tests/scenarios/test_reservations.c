@@ -17,7 +17,7 @@ static struct small_cluster *cluster_with_revoked_key(unsigned leg)
 
 static void assert_both_legs_in_sync(const struct small_cluster *cluster)
 {
-	for (unsigned leg = 0; leg < LEGS; leg++) {
+	for (unsigned leg = 0; leg < LEGS_MIN; leg++) {
 		struct superblock label = label_on_disk(cluster, leg);
 
 		assert_false(label.proposal.wanted);
@@ -30,7 +30,7 @@ static void assert_both_legs_in_sync(const struct small_cluster *cluster)
 static void fenced_node_says_so_and_blames_no_disk(void **state)
 {
 	(void)state;
-	for (unsigned first = 0; first < LEGS; first++) {
+	for (unsigned first = 0; first < LEGS_MIN; first++) {
 		struct small_cluster *cluster = cluster_with_revoked_key(first);
 		struct core_status *status;
 

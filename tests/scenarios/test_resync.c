@@ -160,7 +160,7 @@ static void disks_that_do_not_show_what_others_write_are_noticed(void **state)
 	writes(cluster, 2, 40);
 	pass_ms(cluster, 100);
 	node_hangs(cluster, 2);
-	for (unsigned leg = 0; leg < LEGS; leg++)
+	for (unsigned leg = 0; leg < LEGS_MIN; leg++)
 		memset(data_on_disk(cluster, leg, 0) - label.data_offset_bytes +
 			   superblock_marks_offset(&label, 2),
 		       0, BLOCK_BYTES);
@@ -438,7 +438,7 @@ static void a_stuck_rival_lock_is_polled_rarely(void **state)
 	area_header_encode(&rival, 2, metadata_on_disk(cluster, 0) + superblock_header_offset(2));
 	node_is_dead(cluster, 3);
 	pass_ms(cluster, 4000);
-	idle = 2 * LEGS * 6 / HEARTBEAT_INTERVAL_S;
+	idle = 2 * LEGS_MIN * 6 / HEARTBEAT_INTERVAL_S;
 	reads = work_of(cluster).effects[EFFECT_READ];
 	pass_ms(cluster, 6000);
 	assert_true(dirty_on_disk(cluster, 0, 1, 5));

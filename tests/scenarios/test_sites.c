@@ -80,7 +80,7 @@ static void assert_only_leg(struct small_cluster *cluster, unsigned leg)
 static void storage_cut_keeps_the_leg_of_the_site_that_wins_a_tie(void **state)
 {
 	(void)state;
-	for (unsigned tie = NO_TIE; tie <= LEGS; tie++)
+	for (unsigned tie = NO_TIE; tie <= LEGS_MIN; tie++)
 		for (node_id_t first = 1; first <= 2; first++) {
 			struct small_cluster *cluster = two_sites(tie, false);
 

@@ -183,7 +183,7 @@ static void what_a_dead_node_has_left_is_copied_though_its_header_is_damaged(voi
 	activate(cluster, 2);
 	writes(cluster, 2, 9);
 	memset(data_on_disk(cluster, 0, 9), 0xcd, 50); /* the write has reached one leg */
-	for (unsigned leg = 0; leg < LEGS; leg++)
+	for (unsigned leg = 0; leg < LEGS_MIN; leg++)
 		data_on_disk(cluster, leg, 0)[superblock_header_offset(2) - label.data_offset_bytes]++;
 	node_kill_daemon(cluster, 2);
 	pass_ms(cluster, 2000);
@@ -279,7 +279,7 @@ static void a_header_can_be_damaged_twice(void **state)
 		activate(cluster, 2);
 		writes(cluster, 2, region);
 		memset(data_on_disk(cluster, 0, region), 0xcd, 50); /* the write has reached one leg */
-		for (unsigned leg = 0; leg < LEGS; leg++)
+		for (unsigned leg = 0; leg < LEGS_MIN; leg++)
 			data_on_disk(cluster, leg,
 				     0)[superblock_header_offset(2) - label.data_offset_bytes]++;
 		node_kill_daemon(cluster, 2);

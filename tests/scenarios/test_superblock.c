@@ -9,7 +9,7 @@ static void labels_that_call_each_other_out_are_refused(void **state)
 	struct small_cluster *cluster = cluster_new(true);
 
 	(void)state;
-	for (unsigned leg = 0; leg < LEGS; leg++) {
+	for (unsigned leg = 0; leg < LEGS_MIN; leg++) {
 		struct superblock label = label_on_disk(cluster, leg);
 		uint8_t *disk = data_on_disk(cluster, leg, 0) - label.data_offset_bytes;
 
@@ -145,9 +145,9 @@ static void the_disk_that_was_used_last_counts(void **state)
 
 /* Exchanges the superblocks in the blocks of that node for those in `blocks`. */
 static void exchange(struct small_cluster *cluster, node_id_t node,
-		     uint8_t blocks[LEGS][HEARTBEAT_NODE_BYTES])
+		     uint8_t blocks[LEGS_MIN][HEARTBEAT_NODE_BYTES])
 {
-	for (unsigned leg = 0; leg < LEGS; leg++) {
+	for (unsigned leg = 0; leg < LEGS_MIN; leg++) {
 		uint8_t *own = metadata_on_disk(cluster, leg) + (node - 1) * HEARTBEAT_NODE_BYTES;
 
 		for (size_t at = 0; at < HEARTBEAT_NODE_BYTES; at += BLOCK_BYTES) {
@@ -168,7 +168,7 @@ static void a_late_decision_is_the_one_that_the_next_leader_adopts(void **state)
 	const struct superblock label = label_on_disk(cluster, 0);
 	const struct command out = leg_command(1, LEG_OUT, &label.legs[1].disk),
 			     back = leg_command(1, LEG_BUILDING, &label.legs[1].disk);
-	uint8_t blocks[LEGS][HEARTBEAT_NODE_BYTES];
+	uint8_t blocks[LEGS_MIN][HEARTBEAT_NODE_BYTES];
 	uint64_t late;
 
 	(void)state;
@@ -179,7 +179,7 @@ static void a_late_decision_is_the_one_that_the_next_leader_adopts(void **state)
 	tables_wait(cluster, true);
 	command_begins(cluster, 2, &back);
 	pass_ms(cluster, 100);
-	for (unsigned leg = 0; leg < LEGS; leg++)
+	for (unsigned leg = 0; leg < LEGS_MIN; leg++)
 		memcpy(blocks[leg], metadata_on_disk(cluster, leg) + HEARTBEAT_NODE_BYTES,
 		       HEARTBEAT_NODE_BYTES);
 	writes_wait_from_decision(cluster, 2);

@@ -303,14 +303,14 @@ static void a_newer_superblock_ends_an_activation_in_progress(void **state)
 
 static void a_newer_superblock_stops_an_active_mirror_within_one_heartbeat(void **state)
 {
-	static uint8_t before[LEGS][SUPERBLOCK_AREA_BYTES];
+	static uint8_t before[LEGS_MIN][SUPERBLOCK_AREA_BYTES];
 	struct small_cluster *cluster = cluster_with_active(2);
 
 	(void)state;
 	writes(cluster, 1, 5);
 	write_newer(cluster, 1, 2, true);
 	pass_ms(cluster, 2100);
-	for (unsigned leg = 0; leg < LEGS; leg++)
+	for (unsigned leg = 0; leg < LEGS_MIN; leg++)
 		memcpy(before[leg], metadata_on_disk(cluster, leg), sizeof(before[leg]));
 	assert_stopped(cluster, 1);
 	assert_stopped(cluster, 2);
@@ -322,7 +322,7 @@ static void a_newer_superblock_stops_an_active_mirror_within_one_heartbeat(void 
 	assert_stopped(cluster, 1);
 	deactivate(cluster, 1);
 	deactivate(cluster, 2);
-	for (unsigned leg = 0; leg < LEGS; leg++)
+	for (unsigned leg = 0; leg < LEGS_MIN; leg++)
 		assert_memory_equal(before[leg], metadata_on_disk(cluster, leg), sizeof(before[leg]));
 	cluster_free(cluster);
 }

@@ -48,7 +48,7 @@ static void lose_block(struct small_cluster *cluster, bool is_lost)
 	uint64_t offset_bytes = label_on_disk(cluster, 0).data_offset_bytes + BAD * REGION_BYTES +
 				BLOCK_BYTES;
 
-	for (unsigned leg = 0; leg < LEGS; leg++)
+	for (unsigned leg = 0; leg < LEGS_MIN; leg++)
 		block_is_bad(cluster, leg, is_lost ? offset_bytes : 0);
 }
 

@@ -47,7 +47,7 @@ static uint8_t *unused_sector(struct small_cluster *cluster, unsigned leg)
 static void rolled_back_leg_is_refused_at_activation(void **state)
 {
 	(void)state;
-	for (unsigned leg = 0; leg < LEGS; leg++) {
+	for (unsigned leg = 0; leg < LEGS_MIN; leg++) {
 		struct small_cluster *cluster = cluster_active_on(1);
 
 		snapshot_take(cluster, leg);
@@ -144,7 +144,7 @@ static void activation_leaves_a_receipt_before_the_first_write(void **state)
 static void power_cut_between_the_two_writes_costs_no_rebuild(void **state)
 {
 	(void)state;
-	for (unsigned leg = 0; leg < LEGS; leg++) {
+	for (unsigned leg = 0; leg < LEGS_MIN; leg++) {
 		struct small_cluster *cluster = cluster_active_on(1);
 		uint64_t count = heartbeats_on_disk(cluster, 1 - leg).nodes[0].newest.count;
 
@@ -168,7 +168,7 @@ static void power_cut_between_the_two_writes_costs_no_rebuild(void **state)
 static void rolled_back_leg_fails_within_one_interval(void **state)
 {
 	(void)state;
-	for (unsigned leg = 0; leg < LEGS; leg++) {
+	for (unsigned leg = 0; leg < LEGS_MIN; leg++) {
 		struct small_cluster *cluster = cluster_active_on(2);
 
 		roll_back_two_heartbeats(cluster, leg);
