@@ -111,6 +111,12 @@ struct control_request {
 int control_decode(const char *line, size_t size_bytes, struct control_request *ret_request,
 		   const char **ret_why);
 
+/* A mirror has no setting for the site of a leg that it lacks: `set` refuses that, and the status omits it. */
+static inline bool control_setting_applies(unsigned number, size_t leg_count)
+{
+	return number < SETTING_LEG0_NODES + leg_count || number >= SETTING_LEG0_NODES + LEGS;
+}
+
 /* A request as a line without newline, to be freed with free(3); NULL when memory is short. */
 char *control_encode(const struct control_request *request);
 

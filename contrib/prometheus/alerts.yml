@@ -185,7 +185,7 @@ groups:
         labels:
           severity: warning
         annotations:
-          summary: "Neither leg of mirror {{ $labels.mirror }} can be read in {{ $value }} regions"
+          summary: "No leg of mirror {{ $labels.mirror }} can be read in {{ $value }} regions"
           description: "Restore or overwrite that data. Next, on {{ $labels.instance }}: mirrorlogctl verify {{ $labels.mirror }} --list"
 
   - name: mirrorlogd-external-tables

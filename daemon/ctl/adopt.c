@@ -15,12 +15,8 @@
 #include "daemon/ctl/name.h"
 #include "daemon/ctl/relocation.h"
 #include "protocol/heartbeat.h"
-#include "protocol/superblock_v1.h"
 
 #define MIB (UINT64_C(1) << 20)
-
-/* The first epoch is for the conversion from version 1. */
-#define FIRST_GENERATION (GENERATION_FIRST_EPOCH + GENERATION_EPOCH)
 
 struct adoption {
 	const struct arguments *arguments;
@@ -116,10 +112,6 @@ static bool plan(struct adoption *adoption, uint64_t head_offset)
 	bool good = false;
 
 	create_label_init(arguments, &adoption->disks, superblock);
-	*superblock = superblock_converted(superblock);
-	superblock->generation = FIRST_GENERATION;
-	for (unsigned leg = 0; leg < LEGS; leg++)
-		superblock->legs[leg].since_epoch = generation_epoch(FIRST_GENERATION);
 	if (!read_md_member(adoption->disk, head_offset, &adoption->md, &adoption->is_md))
 		return false;
 	if (adoption->is_md && adoption->md.objection != NULL)
@@ -231,7 +223,8 @@ bool adopt_is_untouched(const struct disk *disk, const struct superblock *superb
 {
 	size_t size = (size_t)superblock_header_offset(superblock->slots) + BLOCK_BYTES;
 	uint8_t *bytes = disk_buffer(size);
-	bool is_untouched = superblock->generation == FIRST_GENERATION && disk_read(disk, bytes, size, 0);
+	bool is_untouched = superblock->generation == CREATE_FIRST_GENERATION &&
+			    disk_read(disk, bytes, size, 0);
 	struct md_member md;
 
 	/* A node leaves heartbeats and a slot header. */

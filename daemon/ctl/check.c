@@ -5,6 +5,7 @@
 #include "common/shell_word.h"
 #include "daemon/ctl/external.h"
 #include "daemon/ctl/members.h"
+#include "daemon/ctl/status_text.h"
 #include "daemon/ctl/watch.h"
 
 /* I/O that waits this long is an outage. An older daemon does not always report it as a failure. */
@@ -41,6 +42,7 @@ static void mirror_print(FILE *out, struct json_object *mirror)
 	uint64_t wait_ms = member_number(mirror, "oldest_wait_ms");
 	uint64_t mismatched = member_number(mirror, "mismatched_regions");
 	uint64_t unreadable = member_number(mirror, "unreadable_regions");
+	char advice[REPAIR_ADVICE_BYTES];
 
 	fprintf(out, "%s %s", log_title(mirror), member_text(mirror, "state"));
 	if (wait_ms >= WAIT_CRITICAL_MS)
@@ -51,14 +53,14 @@ static void mirror_print(FILE *out, struct json_object *mirror)
 		fprintf(out, ", verify found %" PRIu64 " differing region%s", mismatched,
 			mismatched == 1 ? "" : "s");
 	if (unreadable > 0)
-		fprintf(out, ", verify could read neither leg in %" PRIu64 " region%s", unreadable,
-			unreadable == 1 ? "" : "s");
+		fprintf(out, ", verify could read %s in %" PRIu64 " region%s", no_leg_text(mirror),
+			unreadable, unreadable == 1 ? "" : "s");
 	if (*text != '\0')
 		fprintf(out, ": %s", text);
 	if (*help != '\0')
 		fprintf(out, ". Next: %s", help);
 	else if (mismatched > 0)
-		fprintf(out, ". Next: mirrorlogctl verify %s --repair", log_title(mirror));
+		fprintf(out, ". Next: %s", repair_advice(mirror, advice));
 	else if (unreadable > 0)
 		fprintf(out, ". Next: mirrorlogctl verify %s --list", log_title(mirror));
 	if (member_number(mirror, "unusable_spares") > 0)

@@ -27,7 +27,8 @@ struct arguments {
 	uint32_t region_bytes, nodes; /* 0: not given */
 	bool json, degraded, repair, wipe, assume_clean, all, force, assume_inactive, fail_on_mismatch;
 	bool automatic, cancel, list, dry_run;
-	leg_set_t undrained; /* the legs that were members when the command got its reservation (reserve.h) */
+	leg_set_t
+	    undrained; /* the numbers of the legs that were members when the command got its reservation (reserve.h) */
 };
 
 typedef enum exit_status command_fn(const struct arguments *arguments);
@@ -37,7 +38,8 @@ command_fn command_adopt, command_create, command_destroy, command_examine, comm
     command_scan, command_release, command_rename, command_spare_list, command_spare_remove;
 
 /* These prepare a disk, then the daemon takes over. */
-command_fn command_add, command_fail, command_re_add, command_replace, command_spare_add_or_use;
+command_fn command_add, command_fail, command_re_add, command_remove, command_replace, command_spare_add,
+    command_spare_use;
 
 /* These show what the daemon knows. */
 command_fn command_status, command_check, command_check_site, command_metrics, command_events, command_dump,

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
-/* mirrorlogctl create: two disks become the legs of a mirror, or one disk its first leg. */
+/* mirrorlogctl create: two to four disks become the legs of a mirror, or one disk its first leg. */
 #include "daemon/ctl/create.h"
 
 #include <errno.h>
@@ -13,6 +13,7 @@
 #include "daemon/ctl/table.h"
 #include "daemon/port/system/kernel_defects.h"
 #include "protocol/fields.h"
+#include "protocol/superblock_v1.h"
 
 #define NODES_DEFAULT 16
 #define MIB	      (UINT64_C(1) << 20)
@@ -24,6 +25,15 @@ static bool is_missing(const char *word)
 	return strcmp(word, "missing") == 0;
 }
 
+static bool is_new_leg(const struct new_disks *disks, const struct found_disks *found,
+		       const struct labelled_disk *disk)
+{
+	for (unsigned leg = 0; leg < disks->count; leg++)
+		if (disk == metadata_disk(found, disks->items[leg].path))
+			return true;
+	return false;
+}
+
 /* The name is that of a device in /dev/mapper. What was on the new legs does not count. */
 static bool name_is_free(const struct arguments *arguments, const struct new_disks *disks,
 			 const struct found_disks *found)
@@ -31,8 +41,7 @@ static bool name_is_free(const struct arguments *arguments, const struct new_dis
 	for (size_t i = 0; i < found->count; i++) {
 		const struct labelled_disk *disk = &found->items[i];
 
-		if (!is_leg(disk) || disk == metadata_disk(found, disks->items[0].path) ||
-		    disk == metadata_disk(found, disks->items[disks->count - 1].path) ||
+		if (!is_leg(disk) || is_new_leg(disks, found, disk) ||
 		    strcmp(disk->label.name, arguments->words[0]) != 0 ||
 		    !metadata_selects(found, disk, arguments->words[0]))
 			continue;
@@ -76,22 +85,28 @@ static void disks_print(const struct new_disks *disks)
 	table_print(&table, stdout);
 }
 
+static bool complain_of_one_disk(const struct new_disks *disks, unsigned one, unsigned other)
+{
+	(void)complain("%s and %s are one disk: %s", disks->items[one].path, disks->items[other].path,
+		       disks->count == LEGS_MIN ? "a mirror needs two" : "each leg needs its own");
+	return false;
+}
+
 static bool disks_claim(const struct arguments *arguments, struct new_disks *disks)
 {
 	bool good = true;
 
-	for (unsigned leg = 0; leg < LEGS; leg++)
+	for (unsigned leg = 0; leg < arguments->leg_count; leg++)
 		if (!is_missing(arguments->legs[leg]))
 			good = disk_look(&disks->items[disks->count++], arguments->legs[leg],
 					 arguments->disks_dir != NULL) &&
 			       good;
 	if (!good)
 		return false;
-	if (disks->count == LEGS && disks_are_one(&disks->items[0], &disks->items[1])) {
-		(void)complain("%s and %s are one disk: a mirror needs two", disks->items[0].path,
-			       disks->items[1].path);
-		return false;
-	}
+	for (unsigned leg = 0; leg < disks->count; leg++)
+		for (unsigned other = leg + 1; other < disks->count; other++)
+			if (disks_are_one(&disks->items[leg], &disks->items[other]))
+				return complain_of_one_disk(disks, leg, other);
 	for (unsigned leg = 0; leg < disks->count; leg++)
 		good = disk_claim(&disks->items[leg]) && good;
 	if (!good)
@@ -104,10 +119,14 @@ static bool disks_claim(const struct arguments *arguments, struct new_disks *dis
 
 /* --- what is written --- */
 
-static const struct disk *smaller_disk(const struct new_disks *disks)
+static const struct disk *smallest_disk(const struct new_disks *disks)
 {
-	return &disks->items[disks->count == LEGS &&
-			     disks->items[1].traits.size_bytes < disks->items[0].traits.size_bytes];
+	const struct disk *smallest = disks->items;
+
+	for (const struct disk *disk = disks->items; disk < disks->items + disks->count; disk++)
+		if (disk->traits.size_bytes < smallest->traits.size_bytes)
+			smallest = disk;
+	return smallest;
 }
 
 void create_label_init(const struct arguments *arguments, const struct new_disks *disks,
@@ -120,6 +139,7 @@ void create_label_init(const struct arguments *arguments, const struct new_disks
 	    .slots = arguments->nodes == 0 ? NODES_DEFAULT : arguments->nodes,
 	};
 	(void)strcpy(label->name, arguments->words[0]); /* a valid name fits */
+	superblock_list_legs(label, disks->count < LEGS_MIN ? LEGS_MIN : disks->count);
 	for (unsigned leg = 0; leg < disks->count; leg++) {
 		label->legs[leg].disk = random_uuid();
 		label->legs[leg].since_s = (uint64_t)time(NULL);
@@ -127,29 +147,35 @@ void create_label_init(const struct arguments *arguments, const struct new_disks
 		if (disks->items[leg].traits.sector_bytes > label->sector_bytes)
 			label->sector_bytes = disks->items[leg].traits.sector_bytes;
 	}
-	if (disks->count < LEGS) {
+	if (disks->count < LEGS_MIN) {
 		label->legs[1].state = LEG_OUT;
 		label->legs[1].since_s = label->legs[0].since_s;
 	}
+	if (arguments->adopted == NULL && superblock_is_plain(label))
+		return;
+	*label = superblock_converted(label);
+	label->generation = CREATE_FIRST_GENERATION;
+	for (unsigned leg = 0; leg < leg_set_count(label->listed); leg++)
+		label->legs[leg].since_epoch = generation_epoch(label->generation);
 }
 
 static bool label_make(const struct arguments *arguments, const struct new_disks *disks,
 		       struct superblock *label)
 {
-	const struct disk *smaller = smaller_disk(disks);
+	const struct disk *smallest = smallest_disk(disks);
 	char size[SIZE_TEXT_BYTES], needed[SIZE_TEXT_BYTES];
 	int error;
 
 	create_label_init(arguments, disks, label);
 	/* Whole blocks, because one of the disks may know no smaller ones. */
-	error = superblock_lay_out(label, smaller->traits.size_bytes / BLOCK_BYTES * BLOCK_BYTES);
+	error = superblock_lay_out(label, smallest->traits.size_bytes / BLOCK_BYTES * BLOCK_BYTES);
 	if (error == -ENOSPC)
-		(void)complain("%s is too small: it has %s, and the metadata alone needs %s", smaller->path,
-			       size_text(smaller->traits.size_bytes, size),
+		(void)complain("%s is too small: it has %s, and the metadata alone needs %s", smallest->path,
+			       size_text(smallest->traits.size_bytes, size),
 			       size_text(label->data_offset_bytes, needed));
 	else if (error != 0)
 		(void)complain("--region-size must be a power of two from 4K to 1G, and not too small for %s",
-			       size_text(smaller->traits.size_bytes, size));
+			       size_text(smallest->traits.size_bytes, size));
 	return error == 0;
 }
 
@@ -157,7 +183,7 @@ static bool label_make(const struct arguments *arguments, const struct new_disks
 static bool label_limit(const struct arguments *arguments, const struct new_disks *disks,
 			struct superblock *label)
 {
-	uint64_t default_bytes = fit_default_bytes(label, smaller_disk(disks)->traits.size_bytes);
+	uint64_t default_bytes = fit_default_bytes(label, smallest_disk(disks)->traits.size_bytes);
 	char size[SIZE_TEXT_BYTES];
 
 	if (arguments->size_bytes > label->size_bytes) {
@@ -182,7 +208,7 @@ static bool disks_fit(const struct new_disks *disks, const struct superblock *la
 	return good;
 }
 
-/* Add the regions in which something was wiped on one disk: the other may have something else there. */
+/* Add the regions in which something was wiped on one disk: the others may have something else there. */
 static void wiped_add(const struct disk *disk, const struct superblock *label, struct region_set *dirt)
 {
 	for (uint64_t first, end = 0; region_set_next_run(&disk->wiped, end, &first, &end);) {
@@ -237,9 +263,9 @@ static bool areas_write(const struct arguments *arguments, struct new_disks *dis
 		       (!arguments->wipe || disk_wipe_range(&disks->items[leg], data_range(label))) &&
 		       metadata_clear_label(&disks->items[leg]) &&
 		       metadata_clear_areas(&disks->items[leg], label);
-	if (disks->count == LEGS && !arguments->assume_clean)
+	if (disks->count > 1 && !arguments->assume_clean)
 		region_set_add_range(&dirt, 0, superblock_regions(label));
-	for (unsigned leg = 0; leg < LEGS && disks->count == LEGS; leg++)
+	for (unsigned leg = 0; leg < disks->count && disks->count > 1; leg++)
 		wiped_add(&disks->items[leg], label, &dirt);
 	region_set_truncate(&dirt, superblock_regions(label));
 	for (unsigned leg = 0; leg < disks->count; leg++)
@@ -248,36 +274,39 @@ static bool areas_write(const struct arguments *arguments, struct new_disks *dis
 	return good;
 }
 
-/* What was written to one disk is on the other: two paths lead to it that nothing else gave away. */
-static bool is_second_path(const struct disk *disk)
+/* The leg whose superblock shows up on the disk, because two paths lead to it that nothing else gave away; LEGS if there is none. */
+static unsigned second_path_of(const struct new_disks *disks, unsigned leg)
 {
 	uint8_t *bytes = disk_buffer(SUPERBLOCK_AREA_BYTES);
-	struct superblock label;
-	bool second = disk_read(disk, bytes, SUPERBLOCK_AREA_BYTES, 0) &&
+	struct superblock label = {.self = leg + 1};
+	bool second = leg + 1 < disks->count &&
+		      disk_read(&disks->items[leg], bytes, SUPERBLOCK_AREA_BYTES, 0) &&
 		      superblock_decode(bytes, &label) != SUPERBLOCK_NONE;
 
 	free(bytes);
-	return second;
+	return !second ? LEGS : label.self < disks->count ? label.self : leg + 1;
 }
 
-/* A disk that is being built is of no use alone, so its label comes first: a crash before the second one leaves nothing
- * that could be activated. */
+/* A disk that is being built is of no use alone, so the source comes last: a crash before that leaves nothing that could be
+ * activated. */
 static bool labels_write(struct new_disks *disks, struct superblock *label)
 {
-	disks->items[0].has_signature = disks->items[1].has_signature = true;
-	if (disks->count < LEGS)
-		return metadata_write_label(&disks->items[0], label);
-	label->self = 1;
-	if (!metadata_write_label(&disks->items[1], label))
-		return false;
-	if (is_second_path(&disks->items[0])) {
-		(void)complain("%s and %s are one disk: a mirror needs two", disks->items[0].path,
-			       disks->items[1].path);
-		(void)metadata_clear_label(&disks->items[1]);
-		return false;
+	for (unsigned leg = disks->count; leg-- > 0;) {
+		struct disk *disk = &disks->items[leg];
+		unsigned twin = second_path_of(disks, leg);
+
+		if (twin != LEGS) {
+			for (unsigned written = leg + 1; written < disks->count; written++)
+				(void)metadata_clear_label(&disks->items[written]);
+			return complain_of_one_disk(disks, leg, twin);
+		}
+		disk->has_signature = true;
+		label->self = leg;
+		if (!(generation_has_epoch(label->generation) ? metadata_reset_label(disk, label, NULL)
+							      : metadata_write_label(disk, label)))
+			return false;
 	}
-	label->self = 0;
-	return metadata_write_label(&disks->items[0], label);
+	return true;
 }
 
 /* --- the command --- */
@@ -296,18 +325,20 @@ static void made_print(const struct superblock *label)
 
 static void warn_of_sector_sizes(const struct disk *disks, unsigned count)
 {
-	const unsigned long sizes[LEGS] = {disks[0].traits.sector_bytes,
-					   disks[count - 1].traits.sector_bytes};
 	const char *defect = kernel_defect_warning(DEFECT_LARGE_SECTORS, NULL);
-	unsigned larger = sizes[1] > sizes[0];
+	const struct disk *larger = disks, *smaller = disks;
 
-	if (sizes[0] != sizes[1])
-		(void)
-		    complain("warning: %s has sectors of %lu bytes, and %s of %lu. The mirror's sector size "
-			     "changes while the first of these is out. See KNOWN LIMITS in mirrorlogd(8)",
-			     disks[larger].path, sizes[larger], disks[1 - larger].path, sizes[1 - larger]);
-	if (defect != NULL && sizes[larger] > SECTOR_BYTES)
-		(void)complain("warning: %s: %s", disks[larger].path, defect);
+	for (const struct disk *disk = disks; disk < disks + count; disk++) {
+		larger = disk->traits.sector_bytes > larger->traits.sector_bytes ? disk : larger;
+		smaller = disk->traits.sector_bytes < smaller->traits.sector_bytes ? disk : smaller;
+	}
+	if (larger != smaller)
+		(void)complain("warning: %s has sectors of %u bytes, and %s of %u. The mirror's sector size "
+			       "changes while the first of these is out. See KNOWN LIMITS in mirrorlogd(8)",
+			       larger->path, larger->traits.sector_bytes, smaller->path,
+			       smaller->traits.sector_bytes);
+	if (defect != NULL && larger->traits.sector_bytes > SECTOR_BYTES)
+		(void)complain("warning: %s: %s", larger->path, defect);
 }
 
 /* Without --wipe, the data of a destroyed mirror become those of the new one. */
@@ -343,7 +374,7 @@ enum exit_status create_end(const struct arguments *arguments, struct new_disks 
 {
 	if (label != NULL) {
 		warn_of_sector_sizes(disks->items, disks->count);
-		if (!fit_tail_is_clear(label, smaller_disk(disks)->traits.size_bytes))
+		if (!fit_tail_is_clear(label, smallest_disk(disks)->traits.size_bytes))
 			(void)complain("warning: " FIT_TAIL_WARNING);
 		name_warn_of_clashes(label->name);
 		for (unsigned i = 0; i < disks->count; i++)
@@ -362,12 +393,19 @@ enum exit_status create_end(const struct arguments *arguments, struct new_disks 
 
 enum exit_status command_create(const struct arguments *arguments)
 {
-	struct new_disks disks = {.items = {{.fd = -1}, {.fd = -1}}};
-	unsigned missing = (unsigned)is_missing(arguments->legs[0]) + is_missing(arguments->legs[1]);
+	struct new_disks disks = {.count = 0};
+	unsigned missing = 0;
 	struct superblock label;
 	bool good;
 
-	if (missing == LEGS)
+	for (unsigned leg = 0; leg < arguments->leg_count; leg++) {
+		disks.items[leg].fd = -1;
+		missing += is_missing(arguments->legs[leg]);
+	}
+	if (missing > 0 && arguments->leg_count > LEGS_MIN)
+		return complain_usage(
+		    "--leg missing is only for a mirror with one disk. Further legs can be added later");
+	if (missing > 1)
 		return complain_usage("only one leg can be missing");
 	if (missing > 0 && arguments->assume_clean)
 		return complain_usage("--assume-clean needs two disks");

@@ -5,6 +5,9 @@
 
 #include "daemon/ctl/metadata.h"
 
+/* Of a mirror that begins in version 2. The first epoch is for the conversion from version 1. */
+#define CREATE_FIRST_GENERATION (GENERATION_FIRST_EPOCH + GENERATION_EPOCH)
+
 /* The disks that were given. A single one becomes leg 0. */
 struct new_disks {
 	struct disk items[LEGS];
@@ -14,7 +17,7 @@ struct new_disks {
 /* False, with a complaint, if another mirror has the name or uses one of the disks. */
 bool create_is_allowed(const struct arguments *arguments, const struct new_disks *disks);
 
-/* A superblock of version 1 that lacks only the layout. */
+/* A superblock that lacks only the layout. It has version 1 unless the mirror is adopted or has more than two legs. */
 void create_label_init(const struct arguments *arguments, const struct new_disks *disks,
 		       struct superblock *label);
 

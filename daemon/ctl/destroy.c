@@ -90,7 +90,8 @@ static bool mirror_destroy(const struct arguments *arguments, const struct found
 	for (unsigned leg = 0; leg < LEGS && good; leg++)
 		if (mirror->legs[leg] == NULL && !uuid_is_zero(&label->legs[leg].disk))
 			(void)complain("leg %u is missing. If its disk comes back: mirrorlogctl destroy %s",
-				       leg, metadata_word(found, mirror->current).text);
+				       superblock_number_of(label, leg),
+				       metadata_word(found, mirror->current).text);
 	return good;
 }
 

@@ -95,7 +95,8 @@ static bool content_of_label(struct disk *disk, const uint8_t bytes[SUPERBLOCK_A
 		if (label.upkeep.is_spare)
 			(void)snprintf(text, sizeof(text), "a spare of the mirror %s", label.name);
 		else
-			(void)snprintf(text, sizeof(text), "leg %u of the mirror %s", label.self, label.name);
+			(void)snprintf(text, sizeof(text), "leg %u of the mirror %s",
+				       superblock_number_of(&label, label.self), label.name);
 		break;
 	case SUPERBLOCK_BROKEN: (void)snprintf(text, sizeof(text), "a damaged superblock of a mirror"); break;
 	case SUPERBLOCK_NEWER:

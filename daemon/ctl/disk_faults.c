@@ -82,17 +82,16 @@ bool disk_faults_judge(const struct found_disks *found, const struct labelled_di
 {
 	const struct labelled_disk *newest = metadata_newest(found, &disk->label.mirror);
 	const struct superblock *label = newest != NULL ? &newest->label : &disk->label;
-	unsigned other = 1 - disk->label.self;
+	leg_set_t others = superblock_members(label) & ~leg_bit(disk->label.self);
 
 	if (!judge_until_stable(judge_by_witness, disk, NULL, ret_verdict))
 		return false;
-	if (label->legs[other].state == LEG_OUT)
-		return true;
-	/* The other leg may be visible together with its snapshots. Their receipts are valid, too. */
+	/* Another leg may be visible together with its snapshots. Their receipts are valid, too. */
 	for (size_t i = 0; i < found->count && ret_verdict->fault.kind == DISK_INTACT; i++) {
 		const struct labelled_disk *witness = &found->items[i];
 
-		if (is_leg(witness) && uuid_equal(leg_uuid(witness), &label->legs[other].disk) &&
+		if (is_leg(witness) && leg_set_has(others, witness->label.self) &&
+		    uuid_equal(leg_uuid(witness), &label->legs[witness->label.self].disk) &&
 		    !judge_until_stable(judge_by_witness, disk, witness, ret_verdict))
 			return false;
 	}

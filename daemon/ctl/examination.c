@@ -35,13 +35,19 @@ static const char *fault_keyword(enum disk_fault_kind kind)
 
 static void add_legs(struct json_object *legs, const struct superblock *label)
 {
-	for (unsigned number = 0; number < LEGS; number++) {
+	for (unsigned number = 0; number < leg_set_count(label->listed); number++) {
 		struct json_object *leg = append_object(legs);
+		unsigned index = superblock_leg_of(label, number);
 
-		add_uuid(leg, "disk", &label->legs[number].disk);
-		text_add(leg, "state", leg_state_name(label->legs[number].state));
-		number_add(leg, "since_s", label->legs[number].since_s);
-		flag_add(leg, "source", number == label->source);
+		add_uuid(leg, "disk", &label->legs[index].disk);
+		text_add(leg, "state", leg_state_name(label->legs[index].state));
+		number_add(leg, "since_s", label->legs[index].since_s);
+		flag_add(leg, "source", index == label->source);
+		if (index != number)
+			number_add(leg, "index", index);
+		if (label->legs[index].replaces != 0)
+			number_add(leg, "replaces",
+				   superblock_number_of(label, leg_set_first(label->legs[index].replaces)));
 	}
 }
 
@@ -62,6 +68,31 @@ static void add_slots(struct json_object *slots, const struct examination *exami
 	}
 }
 
+/* With two legs, the only pair is a part of the heartbeat's object. */
+static void add_pairs(struct json_object *parent, const struct superblock *label,
+		      const struct heartbeat *heartbeat)
+{
+	struct json_object *others = leg_set_count(label->listed) > LEGS_MIN ? array_add(parent, "other_legs")
+									     : NULL;
+
+	for (unsigned number = 0; number < leg_set_count(label->listed); number++) {
+		unsigned leg = superblock_leg_of(label, number);
+		const struct heartbeat_pair *pair;
+		struct json_object *object = parent;
+
+		if (leg == label->self)
+			continue;
+		pair = &heartbeat->pairs[heartbeat_pair_index(label->self, leg)];
+		if (others != NULL) {
+			object = append_object(others);
+			number_add(object, "leg", number);
+		}
+		hex_add(object, "shared", pair->shared);
+		add_uuid(object, "receipt_disk", &pair->other.disk);
+		hex_add(object, "receipt", pair->other.number);
+	}
+}
+
 /* Counts exceed 2^53, so they are strings: many JSON parsers would round them. */
 static void add_heartbeats(struct json_object *heartbeats, const struct examination *examination)
 {
@@ -76,9 +107,7 @@ static void add_heartbeats(struct json_object *heartbeats, const struct examinat
 		flag_add(object, "active", history->newest.active);
 		hex_add(object, "boot_id", history->newest.boot);
 		hex_add(object, "count", history->newest.count);
-		hex_add(object, "shared", history->newest.shared);
-		add_uuid(object, "receipt_disk", &history->newest.other.disk);
-		hex_add(object, "receipt", history->newest.other.number);
+		add_pairs(object, &examination->label, &history->newest);
 	}
 }
 
@@ -89,7 +118,7 @@ static struct json_object *mirror_json(const struct examination *examination)
 
 	text_add(object, "name", label->name);
 	add_uuid(object, "uuid", &label->mirror);
-	number_add(object, "leg", label->self);
+	number_add(object, "leg", superblock_number_of(label, label->self));
 	flag_add(object, "spare", label->upkeep.is_spare);
 	number_add(object, "generation", label->generation);
 	number_add(object, "format_version", generation_version(label->generation));

@@ -9,6 +9,7 @@
 #include "daemon/ctl/examination.h"
 #include "daemon/ctl/metadata.h"
 #include "daemon/ctl/table.h"
+#include "protocol/proposal_text.h"
 
 static const char *time_text(uint64_t time_s, char ret_text[32])
 {
@@ -24,13 +25,13 @@ static const char *time_text(uint64_t time_s, char ret_text[32])
 
 static void note_print(const struct superblock *label)
 {
-	char disk[UUID_TEXT_BYTES];
+	char disk[UUID_TEXT_BYTES], change[PROPOSAL_TEXT_BYTES];
 
 	if (!label->proposal.wanted)
 		return;
 	uuid_format(&label->proposal.disk, disk);
-	printf("a leg change (leg %u %s, with disk %s) waits for all nodes to acknowledge it\n",
-	       label->proposal.leg, leg_change_name(label->proposal.state), disk);
+	printf("a leg change (%s, with disk %s) waits for all nodes to acknowledge it\n",
+	       proposal_text(label, change), disk);
 }
 
 static void legs_print(const struct superblock *label)
@@ -40,14 +41,21 @@ static void legs_print(const struct superblock *label)
 
 	table_row(&table);
 	table_cells(&table, "LEG", "STATE", "SINCE", "DISK", NULL);
-	for (unsigned leg = 0; leg < LEGS; leg++) {
+	for (unsigned number = 0; number < leg_set_count(label->listed); number++) {
+		unsigned leg = superblock_leg_of(label, number);
+
 		uuid_format(&label->legs[leg].disk, disk);
 		table_row(&table);
-		table_cell(&table, "%u", leg);
+		table_cell(&table, "%u", number);
 		table_cell(&table, "%s%s", leg_state_name(label->legs[leg].state),
 			   leg == label->source ? ", source" : "");
 		table_cell(&table, "%s", time_text(label->legs[leg].since_s, since));
 		table_cell(&table, "%s%s", disk, leg == label->self ? " (this one)" : "");
+		if (leg != number)
+			table_note(&table, "its device is %s-leg%u", label->name, leg);
+		if (label->legs[leg].replaces != 0)
+			table_note(&table, "it replaces leg %u",
+				   superblock_number_of(label, leg_set_first(label->legs[leg].replaces)));
 	}
 	table_print(&table, stdout);
 }
@@ -57,8 +65,8 @@ static void label_print(const struct disk *disk, const struct superblock *label)
 	char uuid[UUID_TEXT_BYTES], size[SIZE_TEXT_BYTES], region[SIZE_TEXT_BYTES];
 
 	uuid_format(&label->mirror, uuid);
-	printf("%s: leg %u of the mirror %s, generation %" PRIu64 "\n", disk->path, label->self, label->name,
-	       label->generation);
+	printf("%s: leg %u of the mirror %s, generation %" PRIu64 "\n", disk->path,
+	       superblock_number_of(label, label->self), label->name, label->generation);
 	printf("mirror: %s\n", uuid);
 	printf("format: %u", generation_version(label->generation));
 	if (generation_has_epoch(label->generation))
@@ -159,7 +167,7 @@ static void print_slots(const struct examination *examination)
 
 /* --- the heartbeats --- */
 
-/* The receipts are on the other leg, so this searches all disks. Without them the disk is judged by itself. */
+/* The receipts are on the other legs, so this searches all disks. Without them the disk is judged by itself. */
 static void judge(const struct arguments *arguments, struct examination *examination)
 {
 	const struct labelled_disk *disk;
@@ -175,24 +183,41 @@ static void judge(const struct arguments *arguments, struct examination *examina
 	find_free(found.items, found.count);
 }
 
+/* One row for each other leg. */
+static void add_heartbeat(struct table *table, const struct superblock *label, node_id_t node,
+			  const struct heartbeat *heartbeat)
+{
+	for (unsigned number = 0; number < leg_set_count(label->listed); number++) {
+		unsigned leg = superblock_leg_of(label, number);
+		const struct heartbeat_pair *pair;
+
+		if (leg == label->self)
+			continue;
+		pair = &heartbeat->pairs[heartbeat_pair_index(label->self, leg)];
+		table_row(table);
+		table_cell(table, "%u", node);
+		table_cell(table, "%s", heartbeat->active ? "active" : "inactive");
+		table_cell(table, "%" PRIx64, heartbeat->count);
+		if (leg_set_count(label->listed) > LEGS_MIN)
+			table_cell(table, "%u", number);
+		table_cell(table, "%" PRIx64, pair->shared);
+		table_cell(table, "%" PRIx64, pair->other.number);
+	}
+}
+
 static void print_heartbeats(const struct disk *disk, const struct examination *examination)
 {
 	struct table table = TABLE_EMPTY;
 
 	table_row(&table);
-	table_cells(&table, "NODE", "HEARTBEAT", "COUNT", "SHARED", "OTHER LEG HAS", NULL);
-	for (node_id_t node = 1; node <= examination->label.slots; node++) {
-		const struct heartbeat_history *history = &examination->heartbeats.nodes[node - 1];
-
-		if (history->stored == 0)
-			continue;
-		table_row(&table);
-		table_cell(&table, "%u", node);
-		table_cell(&table, "%s", history->newest.active ? "active" : "inactive");
-		table_cell(&table, "%" PRIx64, history->newest.count);
-		table_cell(&table, "%" PRIx64, history->newest.shared);
-		table_cell(&table, "%" PRIx64, history->newest.other.number);
-	}
+	table_cells(&table, "NODE", "HEARTBEAT", "COUNT", NULL);
+	if (leg_set_count(examination->label.listed) > LEGS_MIN)
+		table_cell(&table, "OTHER LEG");
+	table_cells(&table, "SHARED", "OTHER LEG HAS", NULL);
+	for (node_id_t node = 1; node <= examination->label.slots; node++)
+		if (examination->heartbeats.nodes[node - 1].stored != 0)
+			add_heartbeat(&table, &examination->label, node,
+				      &examination->heartbeats.nodes[node - 1].newest);
 	if (table.count == 1)
 		table_note(&table, "no node has written a heartbeat");
 	for (node_id_t node = 1; node <= AREAS_MAX; node++)

@@ -46,7 +46,7 @@ enum exit_status command_identify(const struct arguments *arguments)
 	uuid_format(&label.mirror, mirror);
 	uuid_format(&label.legs[label.self].disk, disk);
 	printf("MIRRORLOG_NAME=%s\nMIRRORLOG_UUID=%s\nMIRRORLOG_DISK_UUID=%s\nMIRRORLOG_LEG=%u\n", label.name,
-	       mirror, disk, label.self);
+	       mirror, disk, superblock_number_of(&label, label.self));
 	if (label.upkeep.is_spare)
 		puts("MIRRORLOG_SPARE=1");
 	return STATUS_GOOD;

@@ -72,7 +72,7 @@ static bool print_consequences(const struct found_disks *found, const struct lab
 	if (!disk_faults_judge(found, kept, &verdict))
 		return false;
 	printf("%s will have the data of %s (leg %u). Every write that this disk lacks will be lost.\n",
-	       kept->label.name, kept->path, kept->label.self);
+	       kept->label.name, kept->path, leg_number(kept));
 	if (verdict.fault.kind != DISK_INTACT)
 		printf("%s: %s.\n", kept->path, disk_fault_text(verdict.fault.kind));
 	if (verdict.fault.kind == DISK_OVERWRITTEN)
@@ -80,7 +80,7 @@ static bool print_consequences(const struct found_disks *found, const struct lab
 	for (const struct labelled_disk *disk = found->items; disk < found->items + found->count; disk++)
 		if (disk != kept && is_same_mirror(disk, kept) && !is_spare(disk))
 			printf("%s (leg %u) will no longer belong to the mirror.\n", disk->path,
-			       disk->label.self);
+			       leg_number(disk));
 	if (needs_epoch(found, kept) && !generation_has_epoch(kept->label.generation))
 		printf("%s will be converted to format 2, which releases up to 0.3 cannot use.\n",
 		       kept->path);
@@ -103,21 +103,29 @@ static uint64_t next_generation(const struct found_disks *found, const struct la
 }
 
 /*
- * Both legs get new UUIDs. All other disks, with their superblocks and receipts, then count as replaced, even if they record
+ * All legs get new UUIDs. All other disks, with their superblocks and receipts, then count as replaced, even if they record
  * the kept disk as failed.
  */
 static struct superblock next_label(const struct found_disks *found, const struct labelled_disk *kept)
 {
 	struct superblock label = superblock_converted(&kept->label);
+	leg_set_t others = label.listed & ~leg_bit(label.self);
+	struct leg_change change = {.wanted = true, .leg = leg_set_first(others), .state = LEG_OUT};
 	uint64_t now_s = (uint64_t)time(NULL);
 
 	label.generation = next_generation(found, kept, now_s);
+	change.disk = label.legs[change.leg].disk;
+	change.others = others & ~leg_bit(change.leg);
+	for (unsigned leg = 0; leg < LEGS; leg++)
+		label.legs[leg].replaces = 0;
+	superblock_apply(&label, &change, now_s, true);
 	label.reservation = 0;
 	label.source = label.self;
-	label.upkeep.failed_by_error = false;
+	label.upkeep.failed_by_error = 0;
 	for (unsigned leg = 0; leg < LEGS; leg++) {
+		if (!leg_set_has(label.listed, leg))
+			continue;
 		label.legs[leg].disk = random_uuid();
-		label.legs[leg].state = leg == label.self ? LEG_GOOD : LEG_OUT;
 		label.legs[leg].since_s = now_s;
 		label.legs[leg].since_epoch = generation_epoch(label.generation);
 	}
@@ -140,14 +148,25 @@ static bool take_accepted_size(const struct disk *disk, struct superblock *super
 }
 
 /*
- * The superblock is written first: the evidence against the disk must not vanish while the other leg counts as in sync. After a
+ * The superblock is written first: the evidence against the disk must not vanish while another leg counts as in sync. After a
  * power cut, remaining heartbeats name the old UUID, so the disk is rejected until the command is repeated. The bitmaps are not
- * needed, because the other leg can only be rebuilt in full.
+ * needed, because the other legs can only be rebuilt in full.
  */
 static bool write_metadata(const struct disk *disk, const struct superblock *label)
 {
 	return metadata_write_label(disk, label) && metadata_clear_areas(disk, label) &&
 	       metadata_reset_label(disk, label, NULL);
+}
+
+static void print_next(const char *name, const struct labelled_disk *kept)
+{
+	printf("Next, on each node: mirrorlogctl activate %s. Then on one", name);
+	if (leg_set_count(kept->label.listed) == LEGS_MIN)
+		printf(": mirrorlogctl replace %s %u DISK --wipe\n", name, 1 - leg_number(kept));
+	else
+		printf(", for each leg but %u: mirrorlogctl replace %s LEG DISK --wipe, or: mirrorlogctl "
+		       "remove %s LEG\n",
+		       leg_number(kept), name, name);
 }
 
 static bool keep_claimed(const struct arguments *arguments, const struct found_disks *found,
@@ -173,9 +192,7 @@ static bool keep_claimed(const struct arguments *arguments, const struct found_d
 	}
 	if (!take_accepted_size(disk, &label) || !write_metadata(disk, &label))
 		return false;
-	printf("Next, on each node: mirrorlogctl activate %s. Then on one: mirrorlogctl replace %s %u DISK "
-	       "--wipe\n",
-	       metadata_word(found, kept).text, metadata_word(found, kept).text, 1 - label.self);
+	print_next(metadata_word(found, kept).text, kept);
 	return true;
 }
 

@@ -6,14 +6,15 @@
 #include <string.h>
 #include <sys/stat.h>
 #include <sys/sysmacros.h>
-#include <time.h>
 
 #include "common/shell_word.h"
 #include "daemon/ctl/connection.h"
 #include "daemon/ctl/members.h"
 #include "daemon/ctl/reserve.h"
+#include "daemon/ctl/scsi_fencing.h"
 #include "daemon/port/disk/holders.h"
 #include "daemon/port/system/sysfs.h"
+#include "protocol/selection.h"
 
 /* --- legs as the daemon knows them --- */
 
@@ -40,8 +41,13 @@ bool leg_has_uuid(const struct labelled_disk *disk, const struct uuid *uuid)
 static struct leg leg_take(struct json_object *mirror, const struct found_disks *found, unsigned number)
 {
 	struct json_object *object = json_object_array_get_idx(member(mirror, "legs"), number);
-	struct leg leg = {.number = number, .state = LEG_GOOD};
+	struct leg leg = {.number = number, .state = LEG_GOOD, .is_source = member_flag(object, "source")};
 
+	/* With two legs, only the mirror has this member. */
+	leg.failed_by_error = member_flag(member(object, "failed_by_error") != NULL ? object : mirror,
+					  "failed_by_error");
+	if (member(object, "replaces") != NULL)
+		leg.replaces = leg_bit((unsigned)(member_number(object, "replaces") % LEGS));
 	(void)uuid_from_text(member_text(object, "disk"), &leg.disk);
 	while (leg.state < LEG_OUT && strcmp(member_text(object, "state"), leg_state_name(leg.state)) != 0)
 		leg.state++;
@@ -73,7 +79,7 @@ static bool is_copy(const struct labelled_disk *disk, const struct leg *leg)
 	       !disks_are_one(&one, &other);
 }
 
-/* A disk that is gone has no path: then its UUID will do, or the number of the leg, 0 or 1. */
+/* A disk that is gone has no path: then its UUID will do, or the number of the leg. */
 static bool is_called(struct json_object *mirror, const struct leg *leg, const struct found_disks *found,
 		      const char *word)
 {
@@ -91,34 +97,53 @@ static bool is_called(struct json_object *mirror, const struct leg *leg, const s
 }
 
 enum exit_status legs_ask(const struct arguments *arguments, const struct found_disks *found,
-			  struct leg ret_legs[LEGS], struct json_object **ret_mirror)
+			  struct legs *ret_legs, struct json_object **ret_mirror)
 {
 	const char *name = arguments->words[0];
 	enum exit_status status = daemon_mirror(arguments->run_dir, name, ret_mirror);
 
+	*ret_legs = (struct legs){.count = 0};
 	if (status != STATUS_GOOD)
 		return status;
 	if (member_number(*ret_mirror, "regions") == 0)
 		return complain("%s is not active on this node: %s", name, member_text(*ret_mirror, "text"));
 	if (arguments->automatic && !member_flag(*ret_mirror, "failed_by_error"))
 		return complain("%s has no leg that has failed with an error, so it is left alone", name);
-	for (unsigned leg = 0; leg < LEGS; leg++) {
-		ret_legs[leg] = leg_take(*ret_mirror, found, leg);
-		if (ret_legs[leg].state == LEG_OUT && leg_set_has(arguments->undrained, leg))
+	ret_legs->format_version = (unsigned)member_number(*ret_mirror, "format_version");
+	for (unsigned leg = 0; leg < LEGS && leg < count_legs(*ret_mirror); leg++) {
+		ret_legs->items[ret_legs->count++] = leg_take(*ret_mirror, found, leg);
+		if (ret_legs->items[leg].state == LEG_OUT && leg_set_has(arguments->undrained, leg))
 			return complain("leg %u of %s has just failed. Repeat the command", leg, name);
 	}
+	if (arguments->undrained >> ret_legs->count != 0)
+		return complain(
+		    "a leg of %s has just been removed. Check the numbers, and repeat the command", name);
 	return STATUS_GOOD;
 }
 
+/* The leg with the index that the disk had; NULL if there is none. */
+static const struct leg *former_leg(const struct found_disks *found, const struct legs *legs,
+				    const struct labelled_disk *disk)
+{
+	const struct superblock *current = &metadata_current(found, &disk->label.mirror)->label;
+	unsigned number = superblock_number_of(current, disk->label.self);
+
+	return leg_set_has(current->listed, disk->label.self) && number < legs->count ? &legs->items[number]
+										      : NULL;
+}
+
 static enum exit_status complain_no_leg(const struct arguments *arguments, const struct found_disks *found,
-					const struct leg legs[LEGS])
+					const struct legs *legs)
 {
 	const char *name = arguments->words[0], *word = arguments->words[1];
 	const struct labelled_disk *disk = metadata_disk(found, word);
-	const struct leg *leg = NULL;
+	bool has_label = disk != NULL && is_leg(disk) && metadata_selects(found, disk, arguments->identity);
+	const struct leg *leg = has_label ? former_leg(found, legs, disk) : NULL;
 
-	if (disk != NULL && is_leg(disk) && metadata_selects(found, disk, arguments->identity))
-		leg = &legs[disk->label.self];
+	if (has_label && leg == NULL)
+		return complain("%s is not a leg of %s any more. To add it, with a full rebuild: "
+				"mirrorlogctl add %s %s --wipe",
+				word, name, name, shell_word(word, "DISK").text);
 	if (leg != NULL && leg->in_use != NULL && leg_has_uuid(disk, &leg->disk))
 		return complain("%s is a copy of leg %u of %s, or another path to it. The mirror uses %s",
 				word, leg->number, name, leg->in_use->path);
@@ -126,61 +151,90 @@ static enum exit_status complain_no_leg(const struct arguments *arguments, const
 		return complain("%s no longer belongs to %s, and needs a full rebuild. If its data is not "
 				"needed: mirrorlogctl replace %s %u %s --wipe",
 				word, name, name, leg->number, shell_word(word, "DISK").text);
-	return complain("%s is not a disk of %s, as far as this node sees. A leg can also be given as 0 or "
-			"1. Next: mirrorlogctl status",
-			word, name);
+	return complain("%s is not a disk of %s, as far as this node sees. A leg can also be given as 0 %s "
+			"%u. Next: mirrorlogctl status",
+			word, name, legs->count == LEGS_MIN ? "or" : "to", legs->count - 1);
 }
 
 enum exit_status leg_find(const struct arguments *arguments, const struct found_disks *found,
-			  struct leg ret_legs[LEGS], unsigned *ret_leg)
+			  struct legs *ret_legs, unsigned *ret_leg)
 {
 	struct json_object *mirror;
 	enum exit_status status = legs_ask(arguments, found, ret_legs, &mirror);
 
-	for (*ret_leg = 0; status == STATUS_GOOD && *ret_leg < LEGS; ++*ret_leg)
-		if (is_called(mirror, &ret_legs[*ret_leg], found, arguments->words[1]))
+	for (*ret_leg = 0; status == STATUS_GOOD && *ret_leg < ret_legs->count; ++*ret_leg)
+		if (is_called(mirror, &ret_legs->items[*ret_leg], found, arguments->words[1]))
 			break;
 	json_object_put(mirror);
-	if (status == STATUS_GOOD && *ret_leg == LEGS)
+	if (status == STATUS_GOOD && *ret_leg == ret_legs->count)
 		return complain_no_leg(arguments, found, ret_legs);
 	return status;
 }
 
-const struct labelled_disk *leg_source_for(const char *name, const struct leg legs[LEGS], unsigned leg)
+const struct labelled_disk *leg_source_for(const char *name, const struct legs *legs, unsigned leg)
 {
-	unsigned other = leg_set_first(leg_set_except(leg));
+	const struct leg *best = NULL, *other = &legs->items[leg == 0];
 
-	for (unsigned i = 0; i < LEGS; i++) {
-		if (i == leg || legs[i].state != LEG_GOOD)
+	for (const struct leg *next = legs->items; next < legs->items + legs->count; next++) {
+		if (next->number == leg || next->state != LEG_GOOD)
 			continue;
-		if (legs[i].in_use != NULL)
-			return legs[i].in_use;
-		other = i;
+		if (best == NULL || (next->in_use != NULL && (best->in_use == NULL || next->is_source)))
+			best = next;
 	}
-	if (legs[other].state == LEG_GOOD)
+	if (best != NULL && best->in_use != NULL)
+		return best->in_use;
+	if (best != NULL)
 		(void)complain(
 		    "this node cannot read leg %u of %s, which is the source. Next: mirrorlogctl status",
-		    other, name);
+		    best->number, name);
 	else
-		(void)complain("leg %u of %s is %s: leg %u has the only complete data", other, name,
-			       leg_state_name(legs[other].state), leg);
+		(void)complain("leg %u of %s is %s: leg %u has the only complete data", other->number, name,
+			       leg_state_name(other->state), leg);
 	return NULL;
+}
+
+bool legs_agree_with(const struct legs *legs, const struct labelled_disk *disk, unsigned leg)
+{
+	for (const struct leg *other = legs->items; other < legs->items + legs->count; other++) {
+		if (other->in_use == NULL || !superblocks_diverge(&disk->label, &other->in_use->label))
+			continue;
+		(void)complain("split brain: %s was modified without the other disk%s. If its data is not "
+			       "needed: mirrorlogctl replace %s %u %s --wipe",
+			       disk->path, legs->count == LEGS_MIN ? "" : "s", other->in_use->label.name, leg,
+			       shell_word(disk->path, "DISK").text);
+		return false;
+	}
+	return true;
+}
+
+bool legs_fencing_covers(const struct legs *legs, unsigned leg, const char *path)
+{
+	for (const struct leg *other = legs->items; other < legs->items + legs->count; other++)
+		if (other->number != leg && other->in_use != NULL &&
+		    !scsi_fencing_covers(path, other->in_use->path))
+			return false;
+	return true;
 }
 
 /* --- changes --- */
 
-enum exit_status leg_request(const struct arguments *arguments, unsigned leg, enum leg_state state,
-			     const struct uuid *disk)
+enum exit_status leg_request(const struct arguments *arguments, struct leg_change change)
 {
 	struct control_request request = {
 	    .type = arguments->automatic ? CONTROL_HEAL_LEG : CONTROL_CHANGE_LEG,
-	    .change = {.wanted = true, .leg = leg, .state = state, .disk = *disk},
+	    .change = change,
 	};
 	enum exit_status status;
 
 	(void)strcpy(request.name, arguments->words[0]); /* a valid name fits */
 	json_object_put(daemon_ask_or_complain(arguments->run_dir, &request, &status));
 	return status;
+}
+
+enum exit_status leg_fail(const struct arguments *arguments, const struct leg *leg)
+{
+	return leg_request(arguments,
+			   (struct leg_change){.leg = leg->number, .state = LEG_OUT, .disk = leg->disk});
 }
 
 enum exit_status leg_check_visibility(const struct arguments *arguments, struct disk_name disk,
@@ -204,33 +258,22 @@ enum exit_status leg_check_visibility(const struct arguments *arguments, struct 
 	return answer.status;
 }
 
-enum exit_status leg_build(const struct arguments *arguments, unsigned leg, const struct uuid *disk)
+enum exit_status leg_build(const struct arguments *arguments, unsigned leg, const struct uuid *disk,
+			   leg_set_t replaces)
 {
-	enum exit_status status = leg_request(arguments, leg, LEG_BUILDING, disk);
+	const char *name = arguments->words[0];
+	enum exit_status status = leg_request(arguments, (struct leg_change){.leg = leg,
+									     .state = LEG_BUILDING,
+									     .disk = *disk,
+									     .replaces = replaces});
 
-	if (status == STATUS_GOOD)
-		printf("leg %u of %s is being rebuilt. Next: mirrorlogctl status\n", leg,
-		       arguments->words[0]);
+	if (status == STATUS_GOOD && replaces == 0)
+		printf("leg %u of %s is being rebuilt. Next: mirrorlogctl status\n", leg, name);
+	else if (status == STATUS_GOOD)
+		printf("leg %u of %s is being rebuilt, and then takes the place of leg %u. The previous disk "
+		       "is in use until then. Next: mirrorlogctl wait %s\n",
+		       leg, name, leg_set_first(replaces), name);
 	return status;
-}
-
-struct superblock leg_joining_label(const struct superblock *mirror, uint64_t generation, unsigned leg,
-				    const struct uuid *uuid)
-{
-	struct superblock label = *mirror;
-
-	label.generation = generation;
-	label.self = leg;
-	label.source = 1 - leg;
-	label.proposal = (struct leg_change){.wanted = false};
-	label.upkeep = (struct upkeep){.is_spare = false};
-	label.legs[1 - leg].state = LEG_GOOD;
-	label.legs[leg].state = LEG_BUILDING;
-	label.legs[leg].disk = *uuid;
-	label.legs[leg].since_s = (uint64_t)time(NULL);
-	label.legs[leg].since_epoch = generation_epoch(generation);
-	label.reservation = 0;
-	return label;
 }
 
 bool leg_would_miss_flushes(dev_t disk, const char *name)
@@ -269,11 +312,11 @@ enum exit_status legs_with_reservation(const struct arguments *arguments, const 
 
 static enum exit_status fail(const struct arguments *arguments, const struct found_disks *found)
 {
-	struct leg legs[LEGS];
+	struct legs legs;
 	unsigned leg;
-	enum exit_status status = leg_find(arguments, found, legs, &leg);
+	enum exit_status status = leg_find(arguments, found, &legs, &leg);
 
-	return status == STATUS_GOOD ? leg_request(arguments, leg, LEG_OUT, &legs[leg].disk) : status;
+	return status == STATUS_GOOD ? leg_fail(arguments, &legs.items[leg]) : status;
 }
 
 enum exit_status command_fail(const struct arguments *arguments)

@@ -3,6 +3,8 @@
 
 #include <string.h>
 
+#include "protocol/leg.h"
+
 struct json_object *member(struct json_object *object, const char *key)
 {
 	struct json_object *value = NULL;
@@ -55,12 +57,27 @@ const char *leg_fault(struct json_object *leg)
 	return strcmp(fault, "none") == 0 ? "" : fault;
 }
 
-bool has_leg_out(struct json_object *mirror)
+size_t count_legs(struct json_object *mirror)
+{
+	return array_count(member(mirror, "legs"));
+}
+
+size_t count_legs_out(struct json_object *mirror)
 {
 	struct json_object *legs = member(mirror, "legs");
+	size_t count = 0;
 
 	for (size_t i = 0; i < array_count(legs); i++)
-		if (strcmp(member_text(json_object_array_get_idx(legs, i), "state"), "out") == 0)
-			return true;
-	return false;
+		count += strcmp(member_text(json_object_array_get_idx(legs, i), "state"), "out") == 0;
+	return count;
+}
+
+bool has_leg_out(struct json_object *mirror)
+{
+	return count_legs_out(mirror) > 0;
+}
+
+const char *no_leg_text(struct json_object *mirror)
+{
+	return count_legs(mirror) > LEGS_MIN ? "no leg" : "neither leg";
 }

@@ -6,7 +6,7 @@ metadata_sources = files('disk.c', 'disk_faults.c', 'metadata.c', 'probe.c')
 scsi_fencing_sources = files('scsi_fencing.c')
 adoption_sources = files('adopt.c', 'contents.c', 'lockspace.c', 'md_member.c', 'release.c', 'relocation.c')
 command_sources = files('connection.c', 'create.c', 'destroy.c', 'examination.c', 'examine.c', 'identify.c', 'inactive.c', 'keep.c', 'legs.c', 'mirrorlogctl.c',
-  'name.c', 'rename.c',
+  'name.c', 'remove.c', 'rename.c',
   'new_disk.c', 'observe.c', 're_add.c', 'repair.c', 'replace.c', 'request.c', 'reserve.c', 'scan.c', 'set.c', 'spare.c', 'verify.c', 'wait.c')
 mirrorlogctl = executable('mirrorlogctl', command_sources, adoption_sources, metadata_sources, scsi_fencing_sources,
   watch_sources, say_sources,

@@ -65,6 +65,11 @@ const struct uuid *leg_uuid(const struct labelled_disk *disk)
 	return &disk->label.legs[disk->label.self].disk;
 }
 
+unsigned leg_number(const struct labelled_disk *disk)
+{
+	return superblock_number_of(&disk->label, disk->label.self);
+}
+
 struct disk_name name_of_disk(const struct labelled_disk *disk)
 {
 	return (struct disk_name){disk->path, disk->wwid};
@@ -285,12 +290,13 @@ static void complain_of_use(const struct found_disks *found, const struct labell
 
 	if (may_be_outdated(found, disk))
 		(void)complain(
-		    "%s records that %s is active on node%s. Its other leg is missing, so this may be "
+		    "%s records that %s is active on node%s. Its other %s missing, so this may be "
 		    "outdated. Next, there: mirrorlogctl status. If %s is listed: mirrorlogctl deactivate "
 		    "%s. "
 		    "If no node has it and nobody needs its data, here: dd if=/dev/zero of=%s bs=1M count=1 "
 		    "conv=fsync",
-		    disk_name_text(name_of_disk(disk), name), mirror, nodes, mirror, mirror,
+		    disk_name_text(name_of_disk(disk), name), mirror, nodes,
+		    leg_set_count(disk->label.listed) > LEGS_MIN ? "legs are" : "leg is", mirror, mirror,
 		    shell_word(disk->path, "DISK").text);
 	else
 		(void)complain("%s is active on node%s. Next, there: mirrorlogctl deactivate %s. If such a "

@@ -35,6 +35,9 @@ bool is_spare(const struct labelled_disk *disk);
 /* The identity of such a disk. */
 const struct uuid *leg_uuid(const struct labelled_disk *disk);
 
+/* Its number, as its own superblock has it. */
+unsigned leg_number(const struct labelled_disk *disk);
+
 /* How messages name it. */
 struct disk_name name_of_disk(const struct labelled_disk *disk);
 
@@ -64,8 +67,8 @@ bool metadata_has_joined(const struct found_disks *found, const struct labelled_
 
 /* The labels of one mirror. */
 struct mirror_disks {
-	const struct labelled_disk *current;	/* metadata_current(): it tells the state of both legs */
-	const struct labelled_disk *legs[LEGS]; /* the disks that `current` names; NULL: missing */
+	const struct labelled_disk *current;	/* metadata_current(): it tells the state of all legs */
+	const struct labelled_disk *legs[LEGS]; /* by index, the disks that `current` names; NULL: missing */
 };
 
 /* False, with a complaint, when there is no mirror of that name, more than one, or a disk and its copy. */

@@ -16,12 +16,13 @@
 
 static const char help_before_settings[] =
     "Usage: mirrorlogctl COMMAND [ARGUMENT]... [OPTION]...\n"
-    "Create, activate and repair mirrors of two disks that a cluster shares.\n"
+    "Create, activate and repair mirrors of two to four disks that a cluster shares.\n"
     "An existing mirror's NAME can also be given as its UUID, or as /dev/mapper/NAME.\n"
     "\n"
     "Without a daemon:\n"
     "  create NAME --leg DISK --leg DISK   create a mirror; shows what is on the disks, and\n"
     "                                      refuses a disk that is not blank\n"
+    "      --leg DISK                      a third or fourth leg\n"
     "      --leg missing                   start with one leg; see add\n"
     "      --size SIZE                     leave the rest of the disks unused\n"
     "      --wipe                          erase the existing signatures on the disks\n"
@@ -48,16 +49,17 @@ static const char help_before_settings[] =
     "  identify DISK                       print the disk's mirror as udev properties\n"
     "\n"
     "On each node that uses the mirror:\n"
-    "  activate NAME [--degraded]          create /dev/mapper/NAME; --degraded: with one leg\n"
+    "  activate NAME [--degraded]          create /dev/mapper/NAME; --degraded: without a leg\n"
     "  deactivate NAME | --all             remove that device, or those of all mirrors\n"
     "\n"
     "On any node where the mirror is active, with effect on all nodes:\n"
     "  fail NAME DISK                      stop writing to this disk\n"
     "  re-add NAME DISK                    use it again, and resync the writes that it missed\n"
-    "  replace NAME OLD NEW [--wipe]       rebuild the leg in full on another disk\n"
-    "  add NAME DISK [--wipe]              give a mirror with a missing leg its second disk\n"
+    "  replace NAME OLD NEW [--wipe]       copy the leg to another disk, then drop OLD\n"
+    "  add NAME DISK [--wipe]              add a leg, or give a missing one its disk\n"
+    "  remove NAME DISK                    take a leg out of the mirror for good\n"
     "  spare add NAME DISK [--wipe]        reserve a disk to replace a leg that fails\n"
-    "  spare use NAME                      replace the leg that is out with a spare now\n"
+    "  spare use NAME [LEG]                replace a leg that is out with a spare now\n"
     "      --automatic                     with re-add too: only if that leg had an error\n"
     "  set NAME [--json]                   show or change the mirror's settings\n";
 static const char help_after_settings[] =
@@ -128,7 +130,7 @@ static enum exit_status disks_dir_take(const char *path, struct arguments *argum
 static enum exit_status leg_take(const char *disk, struct arguments *arguments)
 {
 	if (arguments->leg_count == LEGS)
-		return complain_usage("a mirror has two legs, no more");
+		return complain_usage("a mirror has four legs at most");
 	arguments->legs[arguments->leg_count++] = disk;
 	return STATUS_GOOD;
 }
@@ -258,7 +260,8 @@ struct command {
 
 static const struct command commands[] = {
     {"create", command_create, NAME_NONE, 1, 1,
-     "NAME --leg DISK --leg DISK [--assume-clean] | --adopt DISK [--dry-run] [--wipe] [--region-size SIZE] "
+     "NAME --leg DISK --leg DISK [--leg DISK]... [--assume-clean] | --adopt DISK [--dry-run] [--wipe] "
+     "[--region-size SIZE] "
      "[--nodes N] [--size SIZE]"},
     {"release", command_release, NAME_ON_DISKS, 2, 2, "NAME DISK [--force] [--assume-inactive]"},
     {"destroy", command_destroy, NAME_ON_DISKS, 1, 1, "NAME"},
@@ -273,11 +276,12 @@ static const struct command commands[] = {
     {"re-add", command_re_add, NAME_LEGS, 2, 2, "NAME DISK [--automatic]"},
     {"replace", command_replace, NAME_LEGS, 3, 3, "NAME OLD NEW [--wipe]"},
     {"add", command_add, NAME_LEGS, 2, 2, "NAME DISK [--wipe]"},
+    {"remove", command_remove, NAME_LEGS, 2, 2, "NAME DISK"},
     {"grow", command_grow, NAME_ACTIVE, 1, 1, "NAME [--size SIZE]"},
-    {"spare add", command_spare_add_or_use, NAME_LEGS, 2, 2, "NAME DISK [--wipe]"},
+    {"spare add", command_spare_add, NAME_LEGS, 2, 2, "NAME DISK [--wipe]"},
     {"spare remove", command_spare_remove, NAME_ON_DISKS, 2, 2, "NAME DISK"},
     {"spare list", command_spare_list, NAME_ON_DISKS, 0, 1, "[NAME] [--json]"},
-    {"spare use", command_spare_add_or_use, NAME_LEGS, 1, 1, "NAME [--automatic]"},
+    {"spare use", command_spare_use, NAME_LEGS, 1, 2, "NAME [LEG] [--automatic]"},
     {"set", command_set, NAME_ACTIVE, 1, 1, "NAME " SETTINGS(SETTING_USAGE) "[--json]"},
     {"verify", command_verify, NAME_ACTIVE, 0, 1,
      "NAME | --all [--repair] [--fail-on-mismatch] [--list] [--json] [--older-than TIME] [--cancel]"},
@@ -354,7 +358,7 @@ static void unescape_name(char *name)
 static bool create_has_disks(const struct arguments *arguments)
 {
 	return arguments->adopted != NULL ? arguments->leg_count == 0 && !arguments->assume_clean
-					  : arguments->leg_count == LEGS && !arguments->dry_run;
+					  : arguments->leg_count >= LEGS_MIN && !arguments->dry_run;
 }
 
 static enum exit_status words_take(const struct command *command, int count, char *words[],

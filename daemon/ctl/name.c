@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 #include "daemon/ctl/name.h"
 
+#include <fnmatch.h>
 #include <glob.h>
 #include <stdio.h>
 #include <string.h>
@@ -109,8 +110,7 @@ void name_warn_of_clashes(const char *name)
 {
 	const char *suffix = strrchr(name, '-');
 
-	if (suffix != NULL &&
-	    (strcmp(suffix, "-leg0") == 0 || strcmp(suffix, "-leg1") == 0 || strcmp(suffix, "-zero") == 0))
+	if (suffix != NULL && (fnmatch("-leg[0-3]", suffix, 0) == 0 || strcmp(suffix, "-zero") == 0))
 		(void)complain("warning: a mirror %.*s would use the name %s for an internal device. This "
 			       "mirror cannot be activated while that device exists",
 			       (int)(suffix - name), name, name);

@@ -2,13 +2,13 @@
 /* mirrorlogctl re-add: a disk that has failed returns, and gets the writes that it has missed. */
 #include <stdlib.h>
 #include <string.h>
+#include <time.h>
 #include <unistd.h>
 
 #include "common/shell_word.h"
 #include "daemon/ctl/disk_faults.h"
 #include "daemon/ctl/legs.h"
 #include "daemon/ctl/reserve.h"
-#include "daemon/ctl/scsi_fencing.h"
 #include "protocol/selection.h"
 
 /* Refuses a disk that is visible together with its copy: one node might use the disk, and another the copy. */
@@ -45,18 +45,11 @@ static const struct labelled_disk *find_returning(const struct arguments *argume
 }
 
 /* Re-add copies only what was written since the disk failed. So neither disk may have lost anything older. */
-static bool may_return(const struct labelled_disk *disk, const struct labelled_disk *source)
+static bool may_return(const struct labelled_disk *disk, const struct labelled_disk *source, unsigned leg)
 {
 	const char *name = source->label.name;
-	unsigned leg = disk->label.self;
 	struct disk_verdict verdict;
 
-	if (superblocks_diverge(&disk->label, &source->label)) {
-		(void)complain("split brain: %s was modified without the other disk. If its data is not "
-			       "needed: mirrorlogctl replace %s %u %s --wipe",
-			       disk->path, name, leg, shell_word(disk->path, "DISK").text);
-		return false;
-	}
 	if (!disk_faults_judge_returning(disk, source, &verdict))
 		return false;
 	if (verdict.ahead_of_source)
@@ -72,7 +65,7 @@ static bool may_return(const struct labelled_disk *disk, const struct labelled_d
 }
 
 /* Nothing records that a failed disk was too small, and once it is enlarged again its lost end looks like data. */
-static bool still_fits(const struct labelled_disk *disk, const struct labelled_disk *source)
+static bool still_fits(const struct labelled_disk *disk, const struct labelled_disk *source, unsigned leg)
 {
 	const struct superblock *mirror = &source->label;
 	bool fits = disk_fits(disk->path, &disk->traits, mirror, FIT_MEMBER, source->traits.sector_bytes);
@@ -81,7 +74,7 @@ static bool still_fits(const struct labelled_disk *disk, const struct labelled_d
 		(void)
 		    complain("if it was shrunk, it has lost its end. Enlarge it, and then instead of re-add: "
 			     "mirrorlogctl replace %s %u %s --wipe",
-			     mirror->name, disk->label.self, shell_word(disk->path, "DISK").text);
+			     mirror->name, leg, shell_word(disk->path, "DISK").text);
 	return fits;
 }
 
@@ -96,12 +89,36 @@ static bool write_returning(const struct disk *disk, const struct superblock *la
 	return good;
 }
 
+/* It says that the disk is not complete: if the other disks are lost, nobody takes it for a good one. */
+static struct superblock returning_label(const struct labelled_disk *disk, const struct superblock *mirror)
+{
+	struct superblock label = *mirror;
+	unsigned self = disk->label.self;
+
+	label.generation = superblock_returning_generation(&disk->label, mirror);
+	label.self = self;
+	label.source = mirror->self;
+	/* Version 1 cannot list what has been added since the disk failed. */
+	if (!generation_has_epoch(label.generation) && !superblock_is_plain(mirror)) {
+		memcpy(label.legs, disk->label.legs, sizeof(label.legs));
+		label.listed = disk->label.listed;
+		label.source = leg_set_first(label.listed & ~leg_bit(self));
+	}
+	label.proposal = (struct leg_change){.wanted = false};
+	label.upkeep = (struct upkeep){.is_spare = false};
+	label.reservation = 0;
+	label.legs[label.source].state = LEG_GOOD;
+	label.legs[self].state = LEG_BUILDING;
+	label.legs[self].is_given_up = false;
+	label.legs[self].since_s = (uint64_t)time(NULL);
+	label.legs[self].since_epoch = generation_epoch(label.generation);
+	return label;
+}
+
 static bool disk_renew(const struct arguments *arguments, const struct labelled_disk *labelled,
 		       const struct superblock *mirror)
 {
-	struct superblock label = leg_joining_label(mirror,
-						    superblock_returning_generation(&labelled->label, mirror),
-						    labelled->label.self, leg_uuid(labelled));
+	struct superblock label = returning_label(labelled, mirror);
 	struct disk disk;
 	bool good = disk_look(&disk, labelled->path, arguments->disks_dir != NULL) && disk_claim(&disk) &&
 		    metadata_is_unchanged(&disk, labelled);
@@ -124,31 +141,35 @@ static bool disk_renew(const struct arguments *arguments, const struct labelled_
 static enum exit_status re_add(const struct arguments *arguments, const struct found_disks *found)
 {
 	const struct labelled_disk *disk, *source;
-	struct leg legs[LEGS];
-	unsigned leg;
-	enum exit_status status = leg_find(arguments, found, legs, &leg);
+	const struct leg *leg;
+	struct legs legs;
+	unsigned number;
+	enum exit_status status = leg_find(arguments, found, &legs, &number);
 
 	if (status != STATUS_GOOD)
 		return status;
-	if (legs[leg].state != LEG_OUT)
-		return complain("leg %u is %s: only a disk that is out can be added again", leg,
-				leg_state_name(legs[leg].state));
-	if (uuid_is_zero(&legs[leg].disk))
-		return complain("leg %u has never had a disk. Next: mirrorlogctl add %s DISK", leg,
+	leg = &legs.items[number];
+	if (leg->state != LEG_OUT)
+		return complain("leg %u is %s: only a disk that is out can be added again", number,
+				leg_state_name(leg->state));
+	if (uuid_is_zero(&leg->disk))
+		return complain("leg %u has never had a disk. Next: mirrorlogctl add %s DISK", number,
 				arguments->words[0]);
-	source = leg_source_for(arguments->words[0], legs, leg);
+	if (arguments->automatic && !leg->failed_by_error)
+		return complain(LEG_LEFT_ALONE, number, arguments->words[0]);
+	source = leg_source_for(arguments->words[0], &legs, number);
 	if (source == NULL)
 		return STATUS_FAILED;
-	disk = find_returning(arguments, found, &legs[leg]);
-	if (disk == NULL || !may_return(disk, source) || !still_fits(disk, source) ||
-	    !scsi_fencing_covers(disk->path, source->path))
+	disk = find_returning(arguments, found, leg);
+	if (disk == NULL || !legs_agree_with(&legs, disk, number) || !may_return(disk, source, number) ||
+	    !still_fits(disk, source, number) || !legs_fencing_covers(&legs, number, disk->path))
 		return STATUS_FAILED;
-	status = leg_check_visibility(arguments, name_of_disk(disk), &legs[leg].disk);
+	status = leg_check_visibility(arguments, name_of_disk(disk), &leg->disk);
 	if (status != STATUS_GOOD)
 		return status;
 	if (!disk_renew(arguments, disk, &source->label))
 		return STATUS_FAILED;
-	return leg_build(arguments, leg, &legs[leg].disk);
+	return leg_build(arguments, number, &leg->disk, 0);
 }
 
 enum exit_status command_re_add(const struct arguments *arguments)

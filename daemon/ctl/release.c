@@ -19,19 +19,19 @@ static bool is_in_sync(const struct found_disks *found, const struct mirror_disk
 		       const struct labelled_disk *leg)
 {
 	const struct superblock *current = &mirror->current->label;
-	unsigned number = leg->label.self;
+	unsigned index = leg->label.self;
 	struct disk_verdict verdict;
 
 	for (const struct labelled_disk *other = found->items; other < found->items + found->count; other++)
 		if (is_same_mirror(other, leg) && superblocks_diverge(&other->label, &leg->label) &&
-		    current->legs[number].state == LEG_GOOD && other->label.legs[number].state == LEG_OUT) {
+		    current->legs[index].state == LEG_GOOD && other->label.legs[index].state == LEG_OUT) {
 			(void)complain("split brain: %s and %s were each used without the other. See SPLIT "
 				       "BRAIN in mirrorlog(7)",
 				       leg->path, other->path);
 			return false;
 		}
-	if (mirror->legs[number] != leg || is_spare(leg) ||
-	    !leg_set_has(superblock_kept(current, &current->proposal), number)) {
+	if (mirror->legs[index] != leg || is_spare(leg) ||
+	    !leg_set_has(superblock_kept(current, &current->proposal), index)) {
 		(void)complain("%s is not a leg in sync of %s. Next: mirrorlogctl scan", leg->path,
 			       current->name);
 		return false;
@@ -48,22 +48,22 @@ static bool is_in_sync(const struct found_disks *found, const struct mirror_disk
 /* A leg does not know that it has failed. */
 static bool others_are_visible(const struct mirror_disks *mirror, const struct labelled_disk *leg)
 {
-	for (unsigned number = 0; number < LEGS; number++)
-		if (mirror->legs[number] == NULL && mirror->current->label.legs[number].state != LEG_OUT) {
+	for (unsigned index = 0; index < LEGS; index++)
+		if (mirror->legs[index] == NULL && mirror->current->label.legs[index].state != LEG_OUT) {
 			(void)complain("leg %u is missing, and may have writes that %s lacks. To give those "
 				       "up, add --force",
-				       number, leg->path);
+				       superblock_number_of(&mirror->current->label, index), leg->path);
 			return false;
 		}
 	return true;
 }
 
 /* In the regions that are left to resync, programs have read the source. */
-static bool equals_source(const struct disk *disk, const struct superblock *current, unsigned number)
+static bool equals_source(const struct disk *disk, const struct superblock *current, unsigned index)
 {
 	struct area_header headers[AREAS_MAX];
 
-	if (number == current->source)
+	if (index == current->source)
 		return true;
 	if (!metadata_read_headers(disk->fd, disk->path, current, headers))
 		return false;
@@ -73,7 +73,8 @@ static bool equals_source(const struct disk *disk, const struct superblock *curr
 		if (metadata_in_use(headers, node)) {
 			(void)complain("%s has regions left to resync. Release leg %u, or first activate %s "
 				       "and wait for it",
-				       disk->path, current->source, current->name);
+				       disk->path, superblock_number_of(current, current->source),
+				       current->name);
 			return false;
 		}
 	}

@@ -183,7 +183,7 @@ static void print_result(const struct mirror_disks *mirror, const char *name)
 			(void)
 			    complain("warning: leg %u is missing, and keeps the old name. If its disk comes "
 				     "back: mirrorlogctl rename %s %s",
-				     leg, uuid, name);
+				     superblock_number_of(label, leg), uuid, name);
 	name_warn_of_clashes(name);
 	printf("the mirror %s is now called %s\n", uuid, name);
 }

@@ -94,12 +94,12 @@ enum exit_status command_deactivate(const struct arguments *arguments)
 static enum exit_status grow_if_enlarged(const struct arguments *arguments, const struct found_disks *found)
 {
 	struct json_object *mirror;
-	struct leg legs[LEGS];
-	enum exit_status status = legs_ask(arguments, found, legs, &mirror);
+	struct legs legs;
+	enum exit_status status = legs_ask(arguments, found, &legs, &mirror);
 
 	json_object_put(mirror);
-	for (unsigned leg = 0; leg < LEGS && status == STATUS_GOOD; leg++) {
-		const struct labelled_disk *disk = legs[leg].in_use;
+	for (unsigned leg = 0; leg < legs.count && status == STATUS_GOOD; leg++) {
+		const struct labelled_disk *disk = legs.items[leg].in_use;
 
 		if (disk != NULL &&
 		    fit_default_bytes(&disk->label, disk->traits.size_bytes) <= disk->label.size_bytes)

@@ -11,6 +11,7 @@
 #include "daemon/ctl/metadata.h"
 #include "daemon/ctl/table.h"
 #include "daemon/port/disk/udev_state.h"
+#include "protocol/proposal_text.h"
 #include "protocol/selection.h"
 
 static bool is_of(const struct labelled_disk *disk, const struct superblock *mirror)
@@ -71,10 +72,11 @@ static void name_notes(struct table *table, const struct found_disks *found, con
 static void mirror_notes(struct table *table, const struct found_disks *found, const struct superblock *label)
 {
 	const struct labelled_disk *end = found->items + found->count;
+	char change[PROPOSAL_TEXT_BYTES];
 
 	if (label->proposal.wanted)
-		table_note(table, "a leg change (leg %u %s) waits for all nodes to acknowledge it",
-			   label->proposal.leg, leg_change_name(label->proposal.state));
+		table_note(table, "a leg change (%s) waits for all nodes to acknowledge it",
+			   proposal_text(label, change));
 	for (const struct labelled_disk *a = found->items; a < end; a++) {
 		if (is_of(a, label))
 			fault_note(table, found, a);
@@ -96,17 +98,20 @@ static void disk_add(struct table *table, const struct labelled_disk *disk, cons
 		     bool spare)
 {
 	unsigned leg = disk->label.self;
+	bool listed = leg_set_has(speaker->listed, leg);
 	bool replaced = !uuid_equal(leg_uuid(disk), &speaker->legs[leg].disk);
 	char size[SIZE_TEXT_BYTES], uuid[UUID_TEXT_BYTES];
 
 	uuid_format(&speaker->mirror, uuid);
 	table_row(table);
-	table_cells(table, speaker->name,
-		    spare      ? "-"
-		    : leg == 0 ? "0"
-			       : "1",
-		    disk->path, size_text(disk->traits.size_bytes, size),
+	table_cell(table, "%s", speaker->name);
+	if (spare || !listed)
+		table_cell(table, "-");
+	else
+		table_cell(table, "%u", superblock_number_of(speaker, leg));
+	table_cells(table, disk->path, size_text(disk->traits.size_bytes, size),
 		    spare      ? "spare"
+		    : !listed  ? "removed"
 		    : replaced ? "replaced"
 			       : leg_state_name(speaker->legs[leg].state),
 		    NULL);
@@ -118,7 +123,8 @@ static void disk_add(struct table *table, const struct labelled_disk *disk, cons
 
 static void mirror_add(struct table *table, const struct found_disks *found, const struct superblock *speaker)
 {
-	for (unsigned leg = 0; leg < LEGS; leg++) {
+	for (unsigned number = 0; number < leg_set_count(speaker->listed); number++) {
+		unsigned leg = superblock_leg_of(speaker, number);
 		bool missing = true;
 
 		for (size_t i = 0; i < found->count; i++) {
@@ -131,13 +137,15 @@ static void mirror_add(struct table *table, const struct found_disks *found, con
 		}
 		if (missing) {
 			table_row(table);
-			table_cells(table, speaker->name, leg == 0 ? "0" : "1", "(missing)", "",
-				    leg_state_name(speaker->legs[leg].state), NULL);
+			table_cell(table, "%s", speaker->name);
+			table_cell(table, "%u", number);
+			table_cells(table, "(missing)", "", leg_state_name(speaker->legs[leg].state), NULL);
 		}
 	}
 	for (const struct labelled_disk *disk = found->items; disk < found->items + found->count; disk++)
-		if (is_of(disk, speaker) && is_unused_spare(found, disk))
-			disk_add(table, disk, speaker, true);
+		if (is_of(disk, speaker) &&
+		    (is_unused_spare(found, disk) || !leg_set_has(speaker->listed, disk->label.self)))
+			disk_add(table, disk, speaker, is_unused_spare(found, disk));
 	mirror_notes(table, found, speaker);
 }
 

@@ -42,6 +42,20 @@ static bool has_site(struct json_object *mirror, const struct settings_change *c
 				     : array_count(member(mirror, setting_table[number].key)) > 0;
 }
 
+static enum exit_status check_legs(struct json_object *mirror, const struct settings_change *change)
+{
+	const char *name = member_text(mirror, "name");
+	uint32_t tie = change->values[SETTING_TIE_LEG];
+
+	if (tie > count_legs(mirror))
+		return complain("--tie-leg %u: %s has no leg %u", tie - 1, name, tie - 1);
+	for (unsigned number = 0; number < SETTINGS_KNOWN; number++)
+		if (change->given[number] && !control_setting_applies(number, count_legs(mirror)))
+			return complain("--%s: %s has no leg %u", setting_table[number].option, name,
+					number - SETTING_LEG0_NODES);
+	return STATUS_GOOD;
+}
+
 /* Without sites these settings would be accepted, and do nothing. */
 static enum exit_status check_sites(struct json_object *mirror, const struct settings_change *change)
 {
@@ -65,7 +79,8 @@ static void print_as_text(struct json_object *mirror)
 	char text[SETTING_TEXT_BYTES];
 
 	for (unsigned number = 0; number < SETTINGS_KNOWN; number++)
-		printf("%s: %s\n", setting_table[number].option, setting_text(number, mirror, text));
+		if (control_setting_applies(number, count_legs(mirror)))
+			printf("%s: %s\n", setting_table[number].option, setting_text(number, mirror, text));
 }
 
 static void print_as_json(struct json_object *mirror)
@@ -77,7 +92,7 @@ static void print_as_json(struct json_object *mirror)
 	     setting++)
 		if (setting->kind == SETTING_IS_TIME)
 			number_add(object, setting->key, member_number(mirror, setting->key));
-		else
+		else if (control_setting_applies((unsigned)(setting - setting_table), count_legs(mirror)))
 			json_object_object_add(object, setting->key,
 					       json_object_get(member(mirror, setting->key)));
 	puts(json_object_to_json_string_ext(object, JSON_C_TO_STRING_PLAIN));
@@ -92,6 +107,8 @@ enum exit_status command_set(const struct arguments *arguments)
 
 	for (unsigned number = 0; number < SETTINGS_KNOWN; number++)
 		changes |= arguments->settings.given[number];
+	if (status == STATUS_GOOD)
+		status = check_legs(mirror, &arguments->settings);
 	if (status == STATUS_GOOD)
 		status = check_sites(mirror, &arguments->settings);
 	if (status == STATUS_GOOD && changes) {

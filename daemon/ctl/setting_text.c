@@ -53,7 +53,7 @@ enum exit_status setting_take(unsigned number, const char *text, struct settings
 {
 	static const char *const RULES[] = {
 	    [SETTING_IS_TIME] = TIME_RULE ", or off",
-	    [SETTING_IS_LEG] = "must be 0, 1 or off",
+	    [SETTING_IS_LEG] = "must be the number of a leg, or off",
 	    [SETTING_IS_SWITCH] = "must be on or off",
 	    [SETTING_IS_NODES] = "must be node IDs from 1 to 32, as in 1,2, or off",
 	};

@@ -4,7 +4,6 @@
 #include <string.h>
 
 #include "common/duration.h"
-#include "common/shell_word.h"
 #include "daemon/ctl/connection.h"
 #include "daemon/ctl/disk_faults.h"
 #include "daemon/ctl/external.h"
@@ -14,7 +13,6 @@
 #include "daemon/ctl/set.h"
 #include "daemon/ctl/table.h"
 #include "daemon/port/control/json_add.h"
-#include "protocol/selection.h"
 
 /* Longer than the restart of an array controller or a switch. */
 #define SPARE_AFTER_DEFAULT_S 600
@@ -29,10 +27,11 @@ static bool is_waiting(const struct found_disks *found, const struct labelled_di
 /* --- add --- */
 
 static enum exit_status add_to(const struct arguments *arguments, const struct found_disks *found,
-			       const struct leg legs[LEGS], struct json_object *mirror)
+			       const struct legs *legs, struct json_object *mirror)
 {
 	const char *name = arguments->words[0], *path = arguments->words[1];
-	const struct labelled_disk *good = leg_source_for(name, legs, legs[0].state == LEG_GOOD ? 1 : 0);
+	const struct labelled_disk *good = leg_source_for(name, legs, NO_LEG);
+	const struct placement placement = {.legs = legs, .good = good, .leg = NO_LEG};
 	uint64_t after_s = member_number(mirror, "spare_after_s");
 	struct settings_change change = {.given = {false}};
 	char text[DURATION_TEXT_BYTES];
@@ -45,7 +44,7 @@ static enum exit_status add_to(const struct arguments *arguments, const struct f
 	status = good == NULL ? STATUS_FAILED : set_request(arguments, &change);
 	if (status != STATUS_GOOD)
 		return status;
-	if (!new_disk_prepare(arguments, found, good, path, true, &uuid))
+	if (!new_disk_prepare(arguments, found, &placement, path, &uuid))
 		return STATUS_FAILED;
 	status = new_disk_check(arguments, found, path, &uuid);
 	if (status == STATUS_GOOD)
@@ -64,72 +63,106 @@ static enum exit_status add_to(const struct arguments *arguments, const struct f
 	return STATUS_GOOD;
 }
 
+static enum exit_status add_spare(const struct arguments *arguments, const struct found_disks *found)
+{
+	struct json_object *mirror;
+	struct legs legs;
+	enum exit_status status = legs_ask(arguments, found, &legs, &mirror);
+
+	if (status == STATUS_GOOD)
+		status = add_to(arguments, found, &legs, mirror);
+	json_object_put(mirror);
+	return status;
+}
+
+enum exit_status command_spare_add(const struct arguments *arguments)
+{
+	return legs_with_reservation(arguments, arguments->words[1], add_spare);
+}
+
 /* --- use --- */
 
-/* Only an administrator can decide that the data of the other disk is not needed. */
-static bool has_split_brain(const struct found_disks *found, const struct labelled_disk *good)
+/* Only an administrator can decide that the data of a diverged disk is not needed. */
+static bool has_split_brain(const struct found_disks *found, const struct placement *placement)
 {
-	for (const struct labelled_disk *disk = found->items; disk < found->items + found->count; disk++)
-		if (is_leg(disk) && uuid_equal(&disk->label.mirror, &good->label.mirror) &&
-		    superblocks_diverge(&disk->label, &good->label)) {
-			(void)complain(
-			    "split brain: %s was modified without the other disk. If its data is not "
-			    "needed: mirrorlogctl replace %s %u %s --wipe",
-			    disk->path, good->label.name, disk->label.self,
-			    shell_word(disk->path, "DISK").text);
+	const struct legs *legs = placement->legs;
+
+	for (const struct labelled_disk *disk = found->items; disk < found->items + found->count; disk++) {
+		unsigned leg = placement->leg;
+
+		for (unsigned other = 0; other < legs->count; other++)
+			if (legs->items[other].state == LEG_OUT &&
+			    leg_has_uuid(disk, &legs->items[other].disk))
+				leg = other;
+		if (is_leg(disk) && uuid_equal(&disk->label.mirror, &placement->good->label.mirror) &&
+		    !legs_agree_with(legs, disk, leg))
 			return true;
-		}
+	}
 	return false;
 }
 
-/* The nodes look for the spare as it is, so one that some node does not see stays untouched. */
-static enum exit_status use_for(const struct arguments *arguments, const struct found_disks *found,
-				const struct leg legs[LEGS], struct json_object *mirror)
+/* The leg that the command names, or the first one that it may replace. */
+static enum exit_status choose_leg(const struct arguments *arguments, const struct found_disks *found,
+				   struct legs *ret_legs, unsigned *ret_leg)
 {
 	const char *name = arguments->words[0];
-	unsigned leg = legs[0].state == LEG_OUT ? 0 : 1, tried = 0;
-	const struct labelled_disk *good;
-	struct uuid uuid;
+	struct json_object *mirror = NULL;
+	enum exit_status status = arguments->words[1] != NULL ? leg_find(arguments, found, ret_legs, ret_leg)
+							      : legs_ask(arguments, found, ret_legs, &mirror);
 
-	if (!has_leg_out(mirror))
+	json_object_put(mirror);
+	if (status != STATUS_GOOD)
+		return status;
+	if (arguments->words[1] == NULL) {
+		for (*ret_leg = 0; *ret_leg < ret_legs->count; ++*ret_leg)
+			if (ret_legs->items[*ret_leg].state == LEG_OUT &&
+			    (!arguments->automatic || ret_legs->items[*ret_leg].failed_by_error))
+				return STATUS_GOOD;
 		return complain(
 		    "%s has no leg that is out. To exchange a disk: mirrorlogctl replace %s OLD SPARE", name,
 		    name);
-	good = leg_source_for(name, legs, leg);
-	if (good == NULL || has_split_brain(found, good))
+	}
+	if (ret_legs->items[*ret_leg].state != LEG_OUT)
+		return complain(
+		    "leg %u of %s is not out. To exchange its disk: mirrorlogctl replace %s %u SPARE",
+		    *ret_leg, name, name, *ret_leg);
+	if (arguments->automatic && !ret_legs->items[*ret_leg].failed_by_error)
+		return complain(LEG_LEFT_ALONE, *ret_leg, name);
+	return STATUS_GOOD;
+}
+
+/* The nodes look for the spare as it is, so one that some node does not see stays untouched. */
+static enum exit_status use_spare(const struct arguments *arguments, const struct found_disks *found)
+{
+	const char *name = arguments->words[0];
+	struct legs legs;
+	struct placement placement = {.legs = &legs};
+	enum exit_status status = choose_leg(arguments, found, &legs, &placement.leg);
+	unsigned tried = 0;
+	struct uuid uuid;
+
+	if (status != STATUS_GOOD)
+		return status;
+	placement.good = leg_source_for(name, &legs, placement.leg);
+	if (placement.good == NULL || has_split_brain(found, &placement))
 		return STATUS_FAILED;
 	for (const struct labelled_disk *disk = found->items; disk < found->items + found->count; disk++) {
-		if (!is_spare(disk) || !new_disk_is_unused(disk, &good->label))
+		if (!is_spare(disk) || !new_disk_is_unused(disk, &placement.good->label))
 			continue;
 		tried++;
 		if (leg_check_visibility(arguments, name_of_disk(disk), leg_uuid(disk)) == STATUS_GOOD &&
 		    reserve_again(arguments, disk->path) == STATUS_GOOD &&
-		    new_disk_prepare(arguments, found, good, disk->path, true, &uuid))
-			return new_disk_build(arguments, disk, leg, &uuid);
+		    new_disk_prepare(arguments, found, &placement, disk->path, &uuid))
+			return new_disk_build(arguments, disk, &placement, &uuid);
 	}
 	return tried > 0 ? STATUS_FAILED
 			 : complain("this node sees no spare of %s. Next: mirrorlogctl spare add %s DISK",
 				    name, name);
 }
 
-/* `add` has a disk as its second word, and `use` has none. */
-static enum exit_status with_legs(const struct arguments *arguments, const struct found_disks *found)
+enum exit_status command_spare_use(const struct arguments *arguments)
 {
-	struct json_object *mirror;
-	struct leg legs[LEGS];
-	enum exit_status status = legs_ask(arguments, found, legs, &mirror);
-
-	if (status == STATUS_GOOD)
-		status = (arguments->words[1] != NULL ? add_to : use_for)(arguments, found, legs, mirror);
-	json_object_put(mirror);
-	return status;
-}
-
-enum exit_status command_spare_add_or_use(const struct arguments *arguments)
-{
-	const char *path = arguments->words[1];
-
-	return legs_with_reservation(arguments, path != NULL ? path : RESERVE_NO_DISK, with_legs);
+	return legs_with_reservation(arguments, RESERVE_NO_DISK, use_spare);
 }
 
 /* --- remove and list, which need no daemon --- */

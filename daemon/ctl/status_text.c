@@ -184,12 +184,36 @@ static void last_verify_note(struct table *table, struct json_object *mirror)
 			   when);
 }
 
+static uint64_t odd_regions(struct json_object *mirror, size_t leg)
+{
+	struct json_object *counts = member(mirror, "odd_regions");
+
+	return leg < array_count(counts) ? json_object_get_uint64(json_object_array_get_idx(counts, leg)) : 0;
+}
+
+/* A repair copies from the source, and so skips the regions in which the other legs outvote that. */
+const char *repair_advice(struct json_object *mirror, char ret_text[REPAIR_ADVICE_BYTES])
+{
+	const char *name = member_text(mirror, "name");
+
+	(void)snprintf(ret_text, REPAIR_ADVICE_BYTES, "mirrorlogctl verify %s --repair", name);
+	for (size_t leg = 0; leg < count_legs(mirror); leg++)
+		if (odd_regions(mirror, leg) > 0 &&
+		    member_flag(json_object_array_get_idx(member(mirror, "legs"), leg), "source"))
+			(void)snprintf(ret_text, REPAIR_ADVICE_BYTES,
+				       "mirrorlogctl fail %s %zu; mirrorlogctl re-add %s %zu; mirrorlogctl "
+				       "wait %s; mirrorlogctl verify %s --repair",
+				       name, leg, name, leg, name, name);
+	return ret_text;
+}
+
 static void verify_note(struct table *table, struct json_object *mirror)
 {
 	uint64_t verified = member_number(mirror, "verified_regions"),
 		 regions = member_number(mirror, "regions");
 	uint64_t different = member_number(mirror, "different_regions");
 	uint64_t unreadable = member_number(mirror, "unreadable_regions");
+	char advice[REPAIR_ADVICE_BYTES];
 
 	if (member_flag(mirror, "verifying"))
 		table_note(table, "verify: %" PRIu64 " of %" PRIu64 " regions, %" PRIu64 " differ", verified,
@@ -202,13 +226,18 @@ static void verify_note(struct table *table, struct json_object *mirror)
 	else if (verified > 0) /* the daemon is older than this program */
 		table_note(table, "last verify: %" PRIu64 " of %" PRIu64 " regions differed", different,
 			   verified);
-	/* Only two legs in sync can be compared, and any other state has advice of its own. */
+	for (size_t leg = 0; leg < count_legs(mirror) && member_number(mirror, "mismatched_regions") > 0;
+	     leg++)
+		if (odd_regions(mirror, leg) > 0)
+			table_note(table, "leg %zu differed from the majority in %" PRIu64 " of them", leg,
+				   odd_regions(mirror, leg));
+	/* Any other problem has advice of its own, and comes first. */
 	if (!member_flag(mirror, "verifying") && member_number(mirror, "mismatched_regions") > 0 &&
 	    *member_text(mirror, "help") == '\0')
-		table_note(table, "Next: mirrorlogctl verify %s --repair", member_text(mirror, "name"));
+		table_note(table, "Next: %s", repair_advice(mirror, advice));
 	if (unreadable > 0)
-		table_note(table, "verify could read neither leg in %" PRIu64 " region%s", unreadable,
-			   unreadable == 1 ? "" : "s");
+		table_note(table, "verify could read %s in %" PRIu64 " region%s", no_leg_text(mirror),
+			   unreadable, unreadable == 1 ? "" : "s");
 	if (unreadable > 0 && !member_flag(mirror, "verifying"))
 		table_note(table, "Next: mirrorlogctl verify %s --list", member_text(mirror, "name"));
 }
@@ -261,7 +290,7 @@ static void crash_note(struct table *table, struct json_object *mirror)
 	uint64_t bytes = member_number(mirror, "own_marked_regions") * member_number(mirror, "region_bytes");
 	char size[SIZE_TEXT_BYTES];
 
-	if (bytes > 0 && !has_leg_out(mirror))
+	if (bytes > 0 && (!has_leg_out(mirror) || count_legs(mirror) - count_legs_out(mirror) > 1))
 		table_note(table, "a crash of this node would resync %s", size_text(bytes, size));
 }
 

@@ -11,4 +11,9 @@
 /* `status` is the object that `mirrorlogctl status --json` prints. A time on the day of `now` has no date. */
 void status_text_print(FILE *out, struct json_object *status, time_t now);
 
+#define REPAIR_ADVICE_BYTES 512
+
+/* The commands that end the differences which a verify has found. */
+const char *repair_advice(struct json_object *mirror, char ret_text[REPAIR_ADVICE_BYTES]);
+
 #endif

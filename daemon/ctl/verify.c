@@ -60,6 +60,8 @@ static enum exit_status add_result(const struct arguments *arguments, const char
 	number_add(report, "regions", member_number(mirror, "verified_regions"));
 	number_add(report, "different_regions", member_number(mirror, "different_regions"));
 	number_add(report, "unreadable_regions", member_number(mirror, "unreadable_regions"));
+	if (member(mirror, "odd_regions") != NULL)
+		json_object_object_add(report, "odd_regions", json_object_get(member(mirror, "odd_regions")));
 	json_object_put(mirror);
 	return status == STATUS_GOOD && arguments->list ? add_ranges(arguments, name, report) : status;
 }
@@ -80,6 +82,15 @@ static void print_ranges(struct json_object *report)
 	print_list(member(report, "ranges"), "");
 	if (member_flag(report, "truncated"))
 		printf("only the first %d ranges are listed\n", CONTROL_RANGES_MAX);
+}
+
+static enum exit_status complain_of_unreadable(const struct arguments *arguments, const char *name)
+{
+	struct answer answer = daemon_status(arguments->run_dir);
+	const char *no_leg = no_leg_text(status_mirror(answer.object, name));
+
+	json_object_put(answer.object);
+	return complain("%s has blocks that %s can read. Next: mirrorlogctl status", name, no_leg);
 }
 
 static enum exit_status report_on(const struct arguments *arguments, const char *name, const char *text)
@@ -105,7 +116,7 @@ static enum exit_status report_on(const struct arguments *arguments, const char 
 	json_object_put(report);
 	(void)fflush(stdout); /* the next mirror may take hours */
 	if (strstr(text, CONTROL_UNREADABLE) != NULL)
-		status = complain("%s has blocks that neither leg can read. Next: mirrorlogctl status", name);
+		status = complain_of_unreadable(arguments, name);
 	return status;
 }
 

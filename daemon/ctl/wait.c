@@ -11,6 +11,18 @@
 
 #define POLL_MS 500
 
+/* The old leg has yet to leave, even if it has failed. */
+static bool is_replacing(struct json_object *mirror)
+{
+	for (size_t i = 0; i < count_legs(mirror); i++) {
+		struct json_object *leg = json_object_array_get_idx(member(mirror, "legs"), i);
+
+		if (member(leg, "replaces") != NULL && strcmp(member_text(leg, "state"), "out") != 0)
+			return true;
+	}
+	return false;
+}
+
 /* Returns STATUS_TIMEOUT while the wait goes on. */
 static enum exit_status judge(struct json_object *status, const char *name, struct progress_bar *bar)
 {
@@ -23,7 +35,7 @@ static enum exit_status judge(struct json_object *status, const char *name, stru
 		return complain_if_external(status, name) ? STATUS_FAILED
 							  : complain("%s is not active on this node", name);
 	}
-	if (has_leg_out(mirror)) {
+	if (has_leg_out(mirror) && !is_replacing(mirror)) {
 		progress_bar_erase(bar);
 		return complain(
 		    "%s has a leg that is out, so it will not get in sync. Next: mirrorlogctl status %s",

@@ -218,13 +218,20 @@ static void follow_trouble(const struct history *history, struct record *record,
 					  managed_delay_ns(trouble->reason));
 }
 
+static unsigned count_legs_out(const struct status_mirror *mirror)
+{
+	unsigned count = 0;
+
+	for (unsigned leg = 0; leg < mirror->leg_count; leg++)
+		count += mirror->legs[leg].state == LEG_OUT;
+	return count;
+}
+
 /* Other problems may hide this one in the status, but do not end it. */
 static void follow_leg_out(const struct history *history, struct record *record,
 			   const struct status_mirror *mirror)
 {
-	bool out = mirror->legs[0].state == LEG_OUT || mirror->legs[1].state == LEG_OUT;
-
-	if (!out && record->out_since_s > 0) {
+	if (count_legs_out(mirror) == 0 && record->out_since_s > 0) {
 		log_end(history, record, status_reason_name(REASON_LEG_OUT),
 			seconds_since(history, record->out_since_s));
 		record->out_since_s = 0;
@@ -260,11 +267,14 @@ static void follow_wait(const struct history *history, struct record *record,
 /* The state decides, because a new leg becomes good a little after its last region has been copied. */
 static void follow_resync(const struct history *history, struct record *record, struct status_mirror *mirror)
 {
+	bool others_resync = mirror->state == MIRROR_DEGRADED && mirror->dirty_regions > 0 &&
+			     mirror->leg_count - count_legs_out(mirror) > 1;
 	char text[DURATION_TEXT_BYTES];
 
-	if (mirror->state != MIRROR_COPYING) {
+	if (mirror->state != MIRROR_COPYING && !others_resync) {
 		if (record->resync_logged && mirror->state == MIRROR_GOOD)
-			say(history, record, LOG_NOTICE, "both legs are identical, after %s",
+			say(history, record, LOG_NOTICE, "%s legs are identical, after %s",
+			    mirror->leg_count > LEGS_MIN ? "all" : "both",
 			    duration_text((history->now_ns - record->resync_since_ns) / CORE_NS_PER_S, text));
 		record->resync_since_ns = 0;
 		record->resync_logged = false;

@@ -125,7 +125,7 @@ static void check_advance(struct flush_check *check, const struct status_mirror 
 	search = memory_new(sizeof(*search));
 	search->passed = has_passed ? check->last.cached : 0;
 	search->generation = mirror->generation;
-	for (unsigned leg = 0; leg < LEGS; leg++)
+	for (unsigned leg = 0; leg < mirror->leg_count; leg++)
 		search->disks[leg] = leg_device(&mirror->legs[leg]);
 	if (port_thread_start(search_run, search, &search->thread) == 0)
 		check->running = search;
@@ -155,7 +155,7 @@ static void warn_of_bare_path(struct status_mirror *mirror)
 {
 	char name[NAME_BYTES];
 
-	for (unsigned leg = 0; leg < LEGS; leg++) {
+	for (unsigned leg = 0; leg < mirror->leg_count; leg++) {
 		dev_t disk = leg_device(&mirror->legs[leg]);
 		dev_t map = disk != 0 ? holders_find_multipath(disk) : 0;
 

@@ -6,6 +6,7 @@
 #include "common/duration.h"
 #include "daemon/port/control/json_add.h"
 #include "daemon/status/problem.h"
+#include "protocol/control.h"
 #include "protocol/generation.h"
 
 static void uuid_add(struct json_object *object, const char *key, const struct uuid *uuid)
@@ -18,8 +19,9 @@ static void uuid_add(struct json_object *object, const char *key, const struct u
 
 /* --- mirrors --- */
 
-static struct json_object *leg_json(const struct status_leg *leg)
+static struct json_object *leg_json(const struct status_mirror *mirror, unsigned leg_number)
 {
+	const struct status_leg *leg = &mirror->legs[leg_number];
 	struct json_object *object = json_object_new_object();
 	char number[32];
 
@@ -32,16 +34,27 @@ static struct json_object *leg_json(const struct status_leg *leg)
 	number_add(object, "since_s", leg->since_s);
 	flag_add(object, "source", leg->source);
 	text_add(object, "fault", leg_fault_name(leg->fault));
+	if (leg->index != leg_number)
+		number_add(object, "index", leg->index);
+	if (leg->replaces != 0)
+		number_add(object, "replaces", leg_set_first(leg->replaces));
+	if (mirror->leg_count > LEGS_MIN)
+		flag_add(object, "failed_by_error", leg->failed_by_error);
 	return object;
 }
 
 /* Not among the legs, where each change is an event for `mirrorlogctl events`. */
-static void leg_waits_add(struct json_object *object, const struct status_mirror *mirror)
+static void leg_counters_add(struct json_object *object, const struct status_mirror *mirror)
 {
-	struct json_object *waits = array_add(object, "leg_wait_ms");
+	struct json_object *waits = array_add(object, "leg_wait_ms"), *odd;
 
-	for (unsigned i = 0; i < LEGS; i++)
+	for (unsigned i = 0; i < mirror->leg_count; i++)
 		json_object_array_add(waits, json_object_new_uint64(mirror->legs[i].wait_ns / NS_PER_MS));
+	if (mirror->leg_count <= LEGS_MIN)
+		return;
+	odd = array_add(object, "odd_regions");
+	for (unsigned i = 0; i < mirror->leg_count; i++)
+		json_object_array_add(odd, json_object_new_uint64(mirror->legs[i].odd_regions));
 }
 
 static struct json_object *setting_json(enum setting_kind kind, uint32_t value)
@@ -61,7 +74,7 @@ static struct json_object *setting_json(enum setting_kind kind, uint32_t value)
 	return nodes;
 }
 
-static void upkeep_add(struct json_object *object, const struct upkeep *upkeep)
+static void upkeep_add(struct json_object *object, const struct upkeep *upkeep, unsigned leg_count)
 {
 	struct json_object *verify = json_object_new_object();
 	uint64_t found = upkeep->verify.different_regions;
@@ -75,12 +88,13 @@ static void upkeep_add(struct json_object *object, const struct upkeep *upkeep)
 	number_add(verify, "complete_s", upkeep->verify.complete_s);
 	json_object_object_add(object, "last_verify", verify);
 	for (unsigned number = 0; number < SETTINGS_KNOWN; number++)
-		json_object_object_add(object, setting_table[number].key,
-				       setting_json(setting_table[number].kind,
-						    upkeep->settings.values[number]));
+		if (control_setting_applies(number, leg_count))
+			json_object_object_add(object, setting_table[number].key,
+					       setting_json(setting_table[number].kind,
+							    upkeep->settings.values[number]));
 	number_add(object, "expected_spares", upkeep->settings.spares);
 	number_add(object, "re_add_delay_s", upkeep_re_add_delay_s(upkeep));
-	flag_add(object, "failed_by_error", upkeep->failed_by_error);
+	flag_add(object, "failed_by_error", upkeep->failed_by_error != 0);
 }
 
 static struct json_object *mirror_json(const struct status_mirror *mirror)
@@ -108,7 +122,7 @@ static struct json_object *mirror_json(const struct status_mirror *mirror)
 	number_add(object, "mismatched_regions", mirror->mismatched_regions);
 	number_add(object, "unreadable_regions", mirror->unreadable_regions);
 	node_add(object, "verifying_node", mirror->verifying_node);
-	upkeep_add(object, &mirror->upkeep);
+	upkeep_add(object, &mirror->upkeep, mirror->leg_count);
 	number_add(object, "usable_spares", mirror->spares.usable);
 	number_add(object, "unusable_spares", mirror->spares.unusable);
 	text_add(object, "spare_text", mirror->spares.text);
@@ -117,7 +131,7 @@ static struct json_object *mirror_json(const struct status_mirror *mirror)
 	number_add(object, "oldest_wait_ms", mirror->oldest_wait_ns / NS_PER_MS);
 	flag_add(object, "io_errors", mirror->io_errors);
 	number_add(object, "stranded_s", mirror->stranded_ns / CORE_NS_PER_S);
-	leg_waits_add(object, mirror);
+	leg_counters_add(object, mirror);
 	text_add(object, "site", site_state_name(mirror->site));
 	number_add(object, "read_leg", mirror->read_leg);
 	text_add(object, "read_reason", read_reason_name(mirror->read_reason));
@@ -125,8 +139,8 @@ static struct json_object *mirror_json(const struct status_mirror *mirror)
 	number_add(object, "format_version",
 		   mirror->generation == 0 ? 0 : generation_version(mirror->generation));
 	number_add(object, "epoch", generation_epoch(mirror->generation));
-	for (unsigned i = 0; i < LEGS; i++)
-		json_object_array_add(legs, leg_json(&mirror->legs[i]));
+	for (unsigned i = 0; i < mirror->leg_count; i++)
+		json_object_array_add(legs, leg_json(mirror, i));
 	json_object_object_add(object, "legs", legs);
 	nodes_add(object, "active_nodes", mirror->active_nodes, mirror->active_count);
 	return object;

@@ -13,6 +13,7 @@
 #include "daemon/core/managed/metadata/nodes.h"
 #include "daemon/core/managed/metadata/superblock.h"
 #include "daemon/core/managed/metadata/unreadable.h"
+#include "protocol/proposal_text.h"
 
 /* Metadata I/O that takes longer is worth a sentence. */
 #define LONG_NS CORE_NS_PER_S
@@ -64,22 +65,6 @@ static const char *leg_name(const struct mirror *mirror, unsigned leg, char ret_
 		(void)snprintf(ret_name, LEG_NAME_BYTES, "leg %u (%s%sWWID %s)", number, path,
 			       *path == '\0' ? "" : ", ", wwid);
 	return ret_name;
-}
-
-#define CHANGE_TEXT_BYTES 96
-
-/* "leg 1 goes out", or "leg 1 is removed, leg 2 goes out". */
-static const char *proposal_text(const struct context *context, char ret_text[CHANGE_TEXT_BYTES])
-{
-	const struct leg_change *proposal = &context->superblock.proposal;
-
-	(void)snprintf(ret_text, CHANGE_TEXT_BYTES, "leg %u %s", context_number(context, proposal->leg),
-		       proposal->removes ? "is removed" : leg_change_name(proposal->state));
-	for (unsigned leg = 0; leg < LEGS; leg++)
-		if (leg_set_has(proposal->others, leg))
-			append(ret_text, CHANGE_TEXT_BYTES, ", leg %u %s", context_number(context, leg),
-			       leg_change_name(LEG_OUT));
-	return ret_text;
 }
 
 static enum status_reason start_reason(const struct mirror *mirror)
@@ -168,7 +153,7 @@ static bool explain_group(const struct mirror *mirror, struct status_trouble *tr
 	const struct context *context = mirror_context(mirror);
 	const struct host *host = context->host;
 	node_id_t node = nodes_unreachable(context, 1);
-	char change[CHANGE_TEXT_BYTES];
+	char change[PROPOSAL_TEXT_BYTES];
 
 	if (node == NODE_NONE)
 		return false;
@@ -187,7 +172,7 @@ static bool explain_group(const struct mirror *mirror, struct status_trouble *tr
 		status_explain(trouble, REASON_FENCING,
 			       "node %u is unreachable and may still be writing. Writes and a leg change "
 			       "(%s) wait until it is back or fenced",
-			       node, proposal_text(context, change));
+			       node, proposal_text(&context->superblock, change));
 	else
 		status_explain(trouble, REASON_FENCING,
 			       "node %u is unreachable and may still be writing. The regions that it was "
@@ -291,7 +276,7 @@ static bool explain_leg_change(const struct mirror *mirror, struct status_troubl
 {
 	const struct context *context = mirror_context(mirror);
 	const struct leg_change *proposal = &context->superblock.proposal;
-	char change[CHANGE_TEXT_BYTES];
+	char change[PROPOSAL_TEXT_BYTES];
 
 	/* The disk that this node lacks explains more than the acknowledgement that it cannot give. */
 	if (!proposal->wanted ||
@@ -301,11 +286,11 @@ static bool explain_leg_change(const struct mirror *mirror, struct status_troubl
 	if (trouble->node == NODE_NONE)
 		status_explain(trouble, REASON_LEG_CHANGE,
 			       "a leg change (%s) waits for all nodes to acknowledge it",
-			       proposal_text(context, change));
+			       proposal_text(&context->superblock, change));
 	else
 		status_explain(trouble, REASON_LEG_CHANGE,
 			       "a leg change (%s) waits for node %u to acknowledge it",
-			       proposal_text(context, change), trouble->node);
+			       proposal_text(&context->superblock, change), trouble->node);
 	if (trouble->node != NODE_NONE)
 		status_help(
 		    trouble,
