@@ -77,6 +77,8 @@ static bool can_open(const struct work *work, const struct kernel_device *device
 	       (device->live && (device->linear.reads == disk || device->linear.writes == disk));
 }
 
+static bool will_reload(const struct work *work);
+
 static bool is_listed(const struct work *work, unsigned leg)
 {
 	return leg_set_has(work->plan->listed, leg);
@@ -89,8 +91,7 @@ static enum result leg_load(const struct work *work, unsigned leg)
 	struct kernel_linear linear = leg_table(work, leg);
 	const struct kernel_table table = {.linear = &linear};
 
-	if (*device < 0 &&
-	    (!is_listed(work, leg) || (work->plan->legs[leg].suspended && !work->plan->replace)))
+	if (*device < 0 && (!is_listed(work, leg) || (work->plan->legs[leg].suspended && !will_reload(work))))
 		return STEP_SKIPPED;
 	if (*device < 0)
 		*device = kernel_device_create(work->node->kernel);
@@ -137,8 +138,7 @@ static enum result leg_remove(const struct work *work, unsigned leg)
 
 static enum result leg_remove_unlisted(const struct work *work, unsigned leg)
 {
-	return work->plan->replace && work->helper->reloads && !is_listed(work, leg) ? leg_remove(work, leg)
-										     : STEP_SKIPPED;
+	return work->helper->reloads && !is_listed(work, leg) ? leg_remove(work, leg) : STEP_SKIPPED;
 }
 
 unsigned list_leg_devices(const struct work *work, unsigned ret_devices[LEGS])
@@ -220,15 +220,17 @@ static bool mirror_runs(const struct work *work)
 	return layer_info(work, TOP).live && is_running(info_of(work, writer_of(work->node, work->device)));
 }
 
-/* No write may complete between the resume of one leg and the suspend of another. */
+static bool will_reload(const struct work *work)
+{
+	return !work->plan->suspended && (work->plan->replace || !mirror_runs(work));
+}
+
+/* A leg that resumes releases the writes that it holds, and these must not complete on a leg that is to be suspended. */
 static enum result leg_suspend_first(const struct work *work, unsigned leg)
 {
-	if (work->plan->suspended || work->plan->replace || !mirror_runs(work))
-		return STEP_SKIPPED;
-	for (unsigned other = 0; other < LEGS; other++)
-		if (!work->plan->legs[other].suspended && info_of(work, work->device->legs[other]).suspended)
-			return leg_suspend(work, leg);
-	return STEP_SKIPPED;
+	bool drains = will_reload(work) || work->plan->suspended || work->plan->restack_s > 0;
+
+	return drains ? STEP_SKIPPED : leg_suspend(work, leg);
 }
 
 /* A leg that is to stay suspended runs until its mirror is suspended. */
@@ -254,12 +256,9 @@ static enum result hold(const struct work *work, unsigned layer)
 
 static enum result decide(const struct work *work, unsigned unused)
 {
-	const struct table_plan *plan = work->plan;
-	bool runs = mirror_runs(work);
-
 	(void)unused;
-	work->helper->reloads = !plan->suspended && (plan->replace || !runs);
-	return work->helper->reloads && runs && !legs_run(work) ? STEP_BUSY : STEP_SKIPPED;
+	work->helper->reloads = will_reload(work);
+	return work->helper->reloads && mirror_runs(work) && !legs_run(work) ? STEP_BUSY : STEP_SKIPPED;
 }
 
 static bool changes(const struct work *work, unsigned layer)

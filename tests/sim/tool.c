@@ -166,9 +166,18 @@ static struct sim_disk *choose_new_disk(struct sim *sim, const struct tool *tool
 /* The superblock of the source, changed to say that the disk is not complete. */
 static void make_returning_label(struct superblock *label, const struct superblock *old)
 {
+	bool is_plain = superblock_is_plain(label);
+
 	label->generation = superblock_returning_generation(old, label);
 	label->source = label->self;
 	label->self = old->self;
+	/* Version 1 cannot list what has been added since the disk failed. */
+	if (!generation_has_epoch(label->generation) && !is_plain) {
+		memcpy(label->legs, old->legs, sizeof(label->legs));
+		label->listed = old->listed;
+		label->source = leg_set_first(label->listed & ~leg_bit(old->self));
+	}
+	label->legs[label->source].state = LEG_GOOD;
 	label->proposal = (struct leg_change){.wanted = false};
 	label->upkeep = (struct upkeep){.is_spare = false};
 	label->legs[old->self].disk = old->legs[old->self].disk;
@@ -201,6 +210,10 @@ static bool choose_leg(const struct sim *sim, struct tool *tool, const struct st
 		return false;
 	const struct status_leg *leg = &status->legs[tool->number];
 
+	for (unsigned other = 0; other < status->leg_count && tool->job == TOOL_REPLACE && tool->healer == 0;
+	     other++)
+		if (leg_set_has(status->legs[other].replaces, tool->number))
+			return false;
 	if (leg->state == LEG_OUT)
 		return tool->healer == 0 || leg->failed_by_error;
 	if (!sim->options.legs || tool->job != TOOL_REPLACE || tool->healer != 0 ||
