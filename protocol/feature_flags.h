@@ -34,6 +34,9 @@ struct features {
 /* Incompatible, and only in sector 0 of a superblock of version 2: the mirror has `adopted_bytes`. */
 #define FEATURE_DISPLACED_HEAD (UINT64_C(1) << 0)
 
+/* Likewise: the superblock is not superblock_is_plain(). */
+#define FEATURE_MORE_LEGS (UINT64_C(1) << 1)
+
 #define FEATURES_COMPATIBLE                                                                                  \
 	(FEATURE_EXTENSIONS | FEATURE_VISIBILITY | FEATURE_SURVIVOR | FEATURE_UPKEEP | FEATURE_SPARE_COUNT | \
 	 FEATURE_BALLOTS | FEATURES_OF_SETTINGS)

@@ -44,7 +44,7 @@ void write_leg_change(struct bytes_writer *writer, const struct leg_change *chan
 {
 	static const struct leg_change none = {.wanted = false};
 
-	if (!change->wanted)
+	if (!change->wanted || !leg_change_is_plain(change))
 		change = &none;
 	write_bool(writer, change->wanted);
 	bytes_write_u8(writer, (uint8_t)change->leg);
@@ -56,12 +56,45 @@ void read_leg_change(struct bytes_reader *reader, struct leg_change *ret_change)
 {
 	struct leg_change change = {.wanted = read_bool(reader)};
 
-	change.leg = read_below(reader, LEGS);
+	change.leg = read_below(reader, LEGS_MIN);
 	change.state = (enum leg_state)read_below(reader, LEG_STATES_END);
 	read_uuid(reader, &change.disk);
 	if (!change.wanted && (change.leg != 0 || change.state != 0 || !uuid_is_zero(&change.disk)))
 		reader->failed = true;
 	*ret_change = reader->failed ? (struct leg_change){0} : change;
+}
+
+void write_wide_change(struct bytes_writer *writer, const struct leg_change *change)
+{
+	static const struct leg_change none = {.wanted = false};
+
+	if (leg_change_is_plain(change))
+		change = &none;
+	write_bool(writer, change->wanted);
+	bytes_write_u8(writer, (uint8_t)change->leg);
+	bytes_write_u8(writer, (uint8_t)change->state);
+	write_uuid(writer, &change->disk);
+	bytes_write_u8(writer, (uint8_t)change->others);
+	write_bool(writer, change->removes);
+	bytes_write_u8(writer, (uint8_t)change->replaces);
+}
+
+void read_wide_change(struct bytes_reader *reader, struct leg_change *change)
+{
+	struct leg_change wide = {.wanted = read_bool(reader)};
+
+	wide.leg = read_below(reader, LEGS);
+	wide.state = (enum leg_state)read_below(reader, LEG_STATES_END);
+	read_uuid(reader, &wide.disk);
+	wide.others = read_below(reader, ALL_LEGS + 1);
+	wide.removes = read_bool(reader);
+	wide.replaces = read_below(reader, ALL_LEGS + 1);
+	if (leg_set_has(wide.others | wide.replaces, wide.leg) || leg_set_count(wide.replaces) > 1 ||
+	    (wide.state != LEG_OUT && (wide.others != 0 || wide.removes)) ||
+	    (wide.state != LEG_BUILDING && wide.replaces != 0))
+		reader->failed = true;
+	if (wide.wanted && !reader->failed)
+		*change = wide;
 }
 
 /* --- the first sector of a block --- */

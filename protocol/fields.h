@@ -27,6 +27,10 @@ void read_uuid(struct bytes_reader *reader, struct uuid *ret_uuid);
 void write_leg_change(struct bytes_writer *writer, const struct leg_change *change);
 void read_leg_change(struct bytes_reader *reader, struct leg_change *ret_change);
 
+/* A change that is not plain is none to the two above. These hold it instead, and leave a plain one alone. */
+void write_wide_change(struct bytes_writer *writer, const struct leg_change *change);
+void read_wide_change(struct bytes_reader *reader, struct leg_change *change);
+
 /* --- the first sector of a block --- */
 
 #define BLOCK_BYTES 4096

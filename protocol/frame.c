@@ -10,6 +10,8 @@
 
 #define FRAME_MAGIC UINT32_C(0x676f6c6d) /* "mlog" */
 
+#define MORE_LEGS_NUMBER 10 /* among those of `extension_types` */
+
 void record_fini(struct record *record)
 {
 	if (record->type != RECORD_MARKS && record->type != RECORD_DIRT)
@@ -125,6 +127,20 @@ static void read_complete(struct bytes_reader *reader, struct record_complete *r
 
 /* --- extension records --- */
 
+/* An array by leg ends a payload. The further legs are left out while their items, which have no padding, are zero. */
+static unsigned legs_to_send(const void *items, size_t item_bytes)
+{
+	for (size_t at = LEGS_MIN * item_bytes; at < LEGS * item_bytes; at++)
+		if (((const uint8_t *)items)[at] != 0)
+			return LEGS;
+	return LEGS_MIN;
+}
+
+static bool has_leg(const struct bytes_reader *reader, unsigned leg)
+{
+	return leg < LEGS_MIN || (leg < LEGS && bytes_reader_left(reader) > 0);
+}
+
 static void write_features(struct bytes_writer *writer, const struct record *record)
 {
 	bytes_write_u64(writer, record->features.compatible);
@@ -142,7 +158,8 @@ static void write_heartbeat(struct bytes_writer *writer, const struct record *re
 	write_uuid(writer, &record->heartbeat.mirror);
 	bytes_write_u8(writer, (uint8_t)record->heartbeat.role);
 	bytes_write_u64(writer, record->heartbeat.challenge);
-	for (unsigned leg = 0; leg < LEGS; leg++)
+	for (unsigned leg = 0;
+	     leg < legs_to_send(record->heartbeat.receipts, sizeof(*record->heartbeat.receipts)); leg++)
 		write_receipt(writer, &record->heartbeat.receipts[leg]);
 }
 
@@ -151,7 +168,7 @@ static void read_heartbeat(struct bytes_reader *reader, struct record *record)
 	read_uuid(reader, &record->heartbeat.mirror);
 	record->heartbeat.role = (enum heartbeat_role)read_below(reader, HEARTBEAT_ROLES_END);
 	record->heartbeat.challenge = bytes_read_u64(reader);
-	for (unsigned leg = 0; leg < LEGS; leg++)
+	for (unsigned leg = 0; has_leg(reader, leg); leg++)
 		read_receipt(reader, &record->heartbeat.receipts[leg]);
 }
 
@@ -206,7 +223,7 @@ static void write_survivor(struct bytes_writer *writer, const struct record *rec
 {
 	write_uuid(writer, &record->survivor.mirror);
 	bytes_write_u64(writer, record->survivor.generation);
-	for (unsigned leg = 0; leg < LEGS; leg++)
+	for (unsigned leg = 0; leg < legs_to_send(record->survivor.works, sizeof(bool)); leg++)
 		bytes_write_u8(writer, record->survivor.works[leg]);
 }
 
@@ -214,7 +231,7 @@ static void read_survivor(struct bytes_reader *reader, struct record *record)
 {
 	read_uuid(reader, &record->survivor.mirror);
 	record->survivor.generation = bytes_read_u64(reader);
-	for (unsigned leg = 0; leg < LEGS; leg++)
+	for (unsigned leg = 0; has_leg(reader, leg); leg++)
 		record->survivor.works[leg] = read_below(reader, 2) != 0;
 }
 
@@ -226,7 +243,7 @@ static void write_upkeep_record(struct bytes_writer *writer, const struct record
 	for (unsigned task = 0; task < TASKS_END; task++)
 		write_bool(writer, upkeep->claims[task]);
 	write_bool(writer, upkeep->cancels_verify);
-	for (unsigned leg = 0; leg < LEGS; leg++)
+	for (unsigned leg = 0; leg < LEGS_MIN; leg++)
 		bytes_write_u8(writer, (uint8_t)upkeep->causes[leg]);
 	bytes_write_u64(writer, upkeep->generation);
 	write_upkeep_request(writer, &upkeep->settings, &upkeep->verify);
@@ -240,7 +257,7 @@ static void read_upkeep_record(struct bytes_reader *reader, struct record *recor
 	for (unsigned task = 0; task < TASKS_END; task++)
 		upkeep->claims[task] = read_bool(reader);
 	upkeep->cancels_verify = read_bool(reader);
-	for (unsigned leg = 0; leg < LEGS; leg++)
+	for (unsigned leg = 0; leg < LEGS_MIN; leg++)
 		upkeep->causes[leg] = (enum failure_cause)read_below(reader, CAUSES_END);
 	upkeep->generation = bytes_read_u64(reader);
 	read_upkeep_request(reader, &upkeep->settings, &upkeep->verify);
@@ -249,14 +266,14 @@ static void read_upkeep_record(struct bytes_reader *reader, struct record *recor
 static void write_ended(struct bytes_writer *writer, const struct record *record)
 {
 	write_uuid(writer, &record->ended.mirror);
-	for (unsigned leg = 0; leg < LEGS; leg++)
+	for (unsigned leg = 0; leg < legs_to_send(record->ended.lives, sizeof(uint64_t)); leg++)
 		bytes_write_u64(writer, record->ended.lives[leg]);
 }
 
 static void read_ended(struct bytes_reader *reader, struct record *record)
 {
 	read_uuid(reader, &record->ended.mirror);
-	for (unsigned leg = 0; leg < LEGS; leg++)
+	for (unsigned leg = 0; has_leg(reader, leg); leg++)
 		record->ended.lives[leg] = bytes_read_u64(reader);
 }
 
@@ -358,6 +375,47 @@ static bool read_extension(struct bytes_reader *reader, struct record *ret_recor
 	return !reader->failed;
 }
 
+/* --- what MIRROR and UPKEEP have no room for: a MORE_LEGS record directly after them --- */
+
+static void write_more_legs(struct bytes_writer *writer, const struct record *record)
+{
+	struct frame_extension extension = {.type = MORE_LEGS_NUMBER};
+	struct bytes_writer payload;
+
+	bytes_writer_init_borrowed(&payload, extension.payload, sizeof(extension.payload));
+	if (record->type == RECORD_MIRROR && !leg_change_is_plain(&record->mirror.request))
+		write_wide_change(&payload, &record->mirror.request);
+	if (record->type == RECORD_UPKEEP)
+		for (unsigned leg = LEGS_MIN;
+		     leg < legs_to_send(record->upkeep.causes, sizeof(enum failure_cause)); leg++)
+			bytes_write_u8(&payload, (uint8_t)record->upkeep.causes[leg]);
+	extension.size_bytes = payload.size;
+	if (payload.size > 0)
+		frame_extension_write(writer, &extension);
+}
+
+/* Returns false if it is malformed. Any other record is left for the next call. */
+static bool read_more_legs(struct bytes_reader *reader, struct record *record)
+{
+	struct bytes_reader ahead = *reader, payload;
+	struct frame_extension extension;
+
+	if ((record->type != RECORD_MIRROR && record->type != RECORD_UPKEEP) ||
+	    !frame_extension_is_next(reader))
+		return true;
+	frame_extension_read(&ahead, &extension);
+	if (ahead.failed || extension.type != MORE_LEGS_NUMBER || extension.flags != 0)
+		return true;
+	*reader = ahead;
+	bytes_reader_init(&payload, extension.payload, extension.size_bytes);
+	if (record->type == RECORD_MIRROR)
+		read_wide_change(&payload, &record->mirror.request);
+	for (unsigned leg = LEGS_MIN; leg < LEGS && record->type == RECORD_UPKEEP; leg++)
+		record->upkeep.causes[leg] = (enum failure_cause)read_below(&payload, CAUSES_END);
+	reader->failed = payload.failed;
+	return !reader->failed;
+}
+
 /* --- frames --- */
 
 const char *record_name(enum record_type type)
@@ -402,6 +460,8 @@ void frame_put(struct bytes_writer *writer, const struct record *record)
 	case RECORD_COMPLETE: write_complete(writer, &record->complete); break;
 	default: write_extension(writer, record);
 	}
+	if (record->type == RECORD_MIRROR || record->type == RECORD_UPKEEP)
+		write_more_legs(writer, record);
 	if (writer->failed)
 		abort(); /* out of memory; the frame would lack marks */
 	assert(writer->size <= FRAME_BYTES_MAX);
@@ -425,7 +485,7 @@ int frame_next(struct frame_reader *reader, struct record *ret_record)
 
 	while (frame_extension_is_next(bytes))
 		if (read_extension(bytes, ret_record))
-			return 1;
+			return read_more_legs(bytes, ret_record) ? 1 : -EBADMSG;
 	if (!bytes->failed && bytes_reader_left(bytes) == 0)
 		return 0;
 	*ret_record = (struct record){.type = (enum record_type)read_below(bytes, RECORD_END)};
@@ -440,7 +500,7 @@ int frame_next(struct frame_reader *reader, struct record *ret_record)
 	case RECORD_COMPLETE: read_complete(bytes, &ret_record->complete); break;
 	default: bytes->failed = true;
 	}
-	if (!bytes->failed)
+	if (!bytes->failed && read_more_legs(bytes, ret_record))
 		return 1;
 	record_fini(ret_record);
 	return -EBADMSG;

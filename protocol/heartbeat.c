@@ -30,6 +30,18 @@ void read_receipt(struct bytes_reader *reader, struct heartbeat_receipt *ret_rec
 	ret_receipt->number = bytes_read_u64(reader);
 }
 
+static void write_pair(struct bytes_writer *writer, const struct heartbeat_pair *pair)
+{
+	bytes_write_u64(writer, pair->shared);
+	write_receipt(writer, &pair->other);
+}
+
+static void read_pair(struct bytes_reader *reader, struct heartbeat_pair *ret_pair)
+{
+	ret_pair->shared = bytes_read_u64(reader);
+	read_receipt(reader, &ret_pair->other);
+}
+
 uint64_t heartbeat_block_offset(node_id_t node, uint64_t count)
 {
 	return (node - 1) * HEARTBEAT_NODE_BYTES + count % BLOCKS_PER_NODE * BLOCK_BYTES;
@@ -49,11 +61,12 @@ void heartbeat_encode(const struct heartbeat *heartbeat, node_id_t node, uint8_t
 	bytes_write_u32(&writer, node);
 	write_uuid(&writer, &heartbeat->disk);
 	bytes_write_u64(&writer, heartbeat->count);
-	bytes_write_u64(&writer, heartbeat->shared);
-	write_receipt(&writer, &heartbeat->other);
+	write_pair(&writer, &heartbeat->pairs[0]);
 	bytes_write_u64(&writer, heartbeat->boot);
 	write_bool(&writer, heartbeat->active);
 	bytes_write_u64(&writer, heartbeat->superblock);
+	for (unsigned i = 1; i < LEGS - 1; i++)
+		write_pair(&writer, &heartbeat->pairs[i]);
 	assert(!writer.failed);
 	sector_seal(sector);
 	/* An unreadable block may have had a superblock and no heartbeat. A torn write must not leave it blank. */
@@ -72,11 +85,12 @@ static bool heartbeat_decode(const uint8_t *block, node_id_t node, struct heartb
 		return false;
 	read_uuid(&reader, &ret_heartbeat->disk);
 	ret_heartbeat->count = bytes_read_u64(&reader);
-	ret_heartbeat->shared = bytes_read_u64(&reader);
-	read_receipt(&reader, &ret_heartbeat->other);
+	read_pair(&reader, &ret_heartbeat->pairs[0]);
 	ret_heartbeat->boot = bytes_read_u64(&reader);
 	ret_heartbeat->active = read_bool(&reader);
 	ret_heartbeat->superblock = bytes_read_u64(&reader);
+	for (unsigned i = 1; i < LEGS - 1; i++)
+		read_pair(&reader, &ret_heartbeat->pairs[i]);
 	return !reader.failed;
 }
 
@@ -250,7 +264,9 @@ void heartbeats_update(struct heartbeats *heartbeats, const uint8_t *bytes, node
 void heartbeats_init(struct heartbeats *heartbeats, const struct superblock *label,
 		     const uint8_t bytes[SUPERBLOCK_AREA_BYTES])
 {
-	*heartbeats = (struct heartbeats){.mirror = label->mirror, .disk = label->legs[label->self].disk};
+	*heartbeats = (struct heartbeats){.mirror = label->mirror,
+					  .disk = label->legs[label->self].disk,
+					  .leg = label->self};
 	heartbeats_update(heartbeats, bytes, label->slots);
 }
 
@@ -338,10 +354,10 @@ bool heartbeats_may_hide_superblock(const struct heartbeats *heartbeats, uint64_
 }
 
 /* `shared` begins at the base of the counts, and each heartbeat advances it by at most one. */
-static bool may_hide_shared(const struct heartbeat_history *history, uint64_t shared)
+static bool may_hide_shared(const struct heartbeat_history *history, uint64_t newest, uint64_t shared)
 {
-	return history->hidden && (history->stored == 0 ? is_first(shared) || is_first(shared + 1)
-							: shared == history->newest.shared + 1);
+	return history->hidden &&
+	       (newest == 0 ? is_first(shared) || is_first(shared + 1) : shared == newest + 1);
 }
 
 static bool exceeds(const struct heartbeat_receipt *receipt, const struct heartbeats *heartbeats,
@@ -350,13 +366,22 @@ static bool exceeds(const struct heartbeat_receipt *receipt, const struct heartb
 	return uuid_equal(&receipt->disk, &heartbeats->disk) && receipt->number > number;
 }
 
-static bool lack_shared(const struct heartbeats *heartbeats, node_id_t node,
-			const struct heartbeat_receipt *receipt)
+/* The receipt of `witness` that `subject` does not satisfy; NULL if there is none. */
+static const struct heartbeat_receipt *unmet_receipt(const struct heartbeats *subject,
+						     const struct heartbeats *witness, node_id_t node)
 {
-	const struct heartbeat_history *history = &heartbeats->nodes[node - 1];
+	const struct heartbeat_history *history = &subject->nodes[node - 1];
+	const struct heartbeat_receipt *receipt;
+	uint64_t shared;
 
-	return exceeds(receipt, heartbeats, history->newest.shared) &&
-	       !may_hide_shared(history, receipt->number);
+	if (subject->leg == witness->leg)
+		return NULL;
+	receipt =
+	    &witness->nodes[node - 1].newest.pairs[heartbeat_pair_index(witness->leg, subject->leg)].other;
+	shared = history->newest.pairs[heartbeat_pair_index(subject->leg, witness->leg)].shared;
+	return exceeds(receipt, subject, shared) && !may_hide_shared(history, shared, receipt->number)
+		   ? receipt
+		   : NULL;
 }
 
 bool heartbeats_lack_count(const struct heartbeats *heartbeats, node_id_t node,
@@ -372,10 +397,9 @@ struct disk_fault heartbeats_judge(const struct heartbeats *subject, const struc
 	if (subject->fault.kind != DISK_INTACT || witness == NULL)
 		return subject->fault;
 	for (node_id_t node = 1; node <= AREAS_MAX; node++) {
-		const struct heartbeat_receipt *receipt = &witness->nodes[node - 1].newest.other;
+		const struct heartbeat_receipt *receipt = unmet_receipt(subject, witness, node);
 
-		if (lack_shared(subject, node, receipt) &&
-		    !heartbeats_were_erased(subject, node, receipt->number))
+		if (receipt != NULL && !heartbeats_were_erased(subject, node, receipt->number))
 			return heartbeats_fault(subject, DISK_STALE, node);
 	}
 	return subject->fault;
@@ -386,7 +410,7 @@ struct disk_fault heartbeats_judge_returning(const struct heartbeats *returning,
 {
 	/* The source has had new superblocks since the disk failed, so these prove nothing here. */
 	for (node_id_t node = 1; node <= AREAS_MAX; node++)
-		if (lack_shared(source, node, &returning->nodes[node - 1].newest.other))
+		if (unmet_receipt(source, returning, node) != NULL)
 			return heartbeats_fault(returning, DISK_STALE, node);
 	return heartbeats_judge(returning, source);
 }

@@ -22,14 +22,26 @@ struct heartbeat_receipt {
 	uint64_t number;
 };
 
+/* What a heartbeat says about one other leg. */
+struct heartbeat_pair {
+	uint64_t
+	    shared; /* advances like the count, but only while the node uses that leg too; 0: it never has */
+	struct heartbeat_receipt other; /* that leg has at least this `shared` for the heartbeat's leg */
+};
+
+/* The pairs are in the order of the other legs. */
+static inline unsigned heartbeat_pair_index(unsigned leg, unsigned other)
+{
+	return other - (other > leg);
+}
+
 struct heartbeat {
-	struct uuid disk;		/* that it is written to */
-	uint64_t count;			/* one more than that of the node's previous heartbeat on this disk */
-	uint64_t shared;		/* advances like `count`, but only while the node uses both legs */
-	struct heartbeat_receipt other; /* the other leg has at least this `shared` */
-	uint64_t boot;			/* of the writer */
-	bool active;			/* false after an orderly deactivation */
-	uint64_t superblock;		/* only in a first heartbeat; see heartbeat_name_superblock() */
+	struct uuid disk; /* that it is written to */
+	uint64_t count;	  /* one more than that of the node's previous heartbeat on this disk */
+	struct heartbeat_pair pairs[LEGS - 1]; /* see heartbeat_pair_index() */
+	uint64_t boot;			       /* of the writer */
+	bool active;			       /* false after an orderly deactivation */
+	uint64_t superblock; /* only in a first heartbeat; see heartbeat_name_superblock() */
 };
 
 enum disk_fault_kind {
@@ -53,6 +65,7 @@ struct disk_fault {
 /* The superblock area of one disk, or its beginning. */
 struct heartbeats {
 	struct uuid mirror, disk;
+	unsigned leg;
 	uint64_t generation;	 /* of the newest superblock that was read from this disk */
 	uint64_t era;		 /* of that superblock */
 	bool rebuilding;	 /* that superblock gives this disk the state `building` */
@@ -123,7 +136,7 @@ bool heartbeats_may_hide_superblock(const struct heartbeats *heartbeats, uint64_
 bool heartbeats_lack_count(const struct heartbeats *heartbeats, node_id_t node,
 			   const struct heartbeat_receipt *receipt);
 
-/* Judge a disk by itself, and by the receipts on the other leg's disk. `witness` may be NULL. */
+/* Judge a disk by itself, and by the receipts on another leg's disk. `witness` may be NULL. */
 struct disk_fault heartbeats_judge(const struct heartbeats *subject, const struct heartbeats *witness);
 
 /*

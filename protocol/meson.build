@@ -20,6 +20,7 @@ protocol_sources = files(
   'signature.c',
   'superblock.c',
   'superblock_codec.c',
+  'superblock_legs.c',
   'superblock_v1.c',
   'table_plan.c',
   'transit.c',

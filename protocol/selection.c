@@ -21,8 +21,10 @@ static void add_ballot(struct superblock *superblock, struct ballots *ballots, u
 		return;
 	superblock->generation = ballot;
 	superblock->proposal = change->proposal;
-	if (change->proposal.state == LEG_OUT)
-		superblock->upkeep.failed_by_error = change->upkeep.failed_by_error;
+	superblock->upkeep.failed_by_error = (superblock->upkeep.failed_by_error &
+					      superblock_failed(superblock)) |
+					     (change->upkeep.failed_by_error &
+					      leg_change_failing(&change->proposal));
 }
 
 static void add_ballots(struct superblock *superblock, struct ballots *ballots, const uint8_t *bytes)
@@ -132,9 +134,25 @@ static bool share_a_member(const struct superblock *a, const struct superblock *
 	return false;
 }
 
+/*
+ * A member of `a` has failed in the history of `b`, by an ordinary ballot after `a` was written. So `a` is a part of that history.
+ * Its own disk may have failed earlier, and the legs that it records as failed may have returned since.
+ */
+static bool is_superseded(const struct superblock *a, const struct superblock *b)
+{
+	leg_set_t legs = superblock_members(a) & superblock_failed(b);
+
+	for (unsigned leg = 0; leg < LEGS && leg_set_count(superblock_members(a)) > 1; leg++)
+		if (leg_set_has(legs, leg) && name_same_disk(a, b, leg) && !b->legs[leg].is_given_up &&
+		    b->legs[leg].since_epoch > generation_epoch(a->generation))
+			return true;
+	return false;
+}
+
 bool superblocks_diverge(const struct superblock *a, const struct superblock *b)
 {
-	return !share_a_member(a, b) && (has_left_behind(a, b) || has_left_behind(b, a));
+	return !share_a_member(a, b) && (has_left_behind(a, b) || has_left_behind(b, a)) &&
+	       !is_superseded(a, b) && !is_superseded(b, a);
 }
 
 /* The first epoch is a copy of version 1. `activate --degraded` on a disk that had failed copies an outdated superblock. */

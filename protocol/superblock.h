@@ -42,7 +42,12 @@ struct superblock {
 		enum leg_state state;
 		uint64_t since_s;     /* when it got this state, in seconds since 1970; for people */
 		uint64_t since_epoch; /* the first epoch with this state; 0 if it dates from version 1 */
+		unsigned number;      /* that users see: 0 to one less than the number of legs */
+		leg_set_t replaces;   /* as in the leg change that added it, until that leg has left */
+		bool
+		    is_given_up; /* `activate --degraded` or `keep` has failed it. Never in a plain superblock */
 	} legs[LEGS];
+	leg_set_t listed;	    /* the legs that the mirror has. The others are out, and otherwise zero */
 	struct leg_change proposal; /* that the participants are asked to vote for */
 	uint64_t size_bytes;	    /* of the mirror; a multiple of 512 */
 	uint32_t region_bytes;
@@ -147,9 +152,37 @@ uint64_t superblock_dirt_offset(const struct superblock *superblock, node_id_t n
 /* True for 1 to 63 characters of A-Z a-z 0-9 + - . _ that do not begin with - or . */
 bool mirror_name_is_valid(const char *name);
 
-/* --- sets of legs --- */
+/* --- the legs (superblock_legs.c) --- */
+
+/* For a new mirror: list the first `count` legs, and number them. Their states and disks are left to the caller. */
+void superblock_list_legs(struct superblock *superblock, unsigned count);
+
+/* It has the legs 0 and 1 under these numbers, and nothing else that needs FEATURE_MORE_LEGS, which version 1 lacks. */
+bool superblock_is_plain(const struct superblock *superblock);
+
+/* The leg that users know by this number. One more than the last number gives the leg that would be added; otherwise LEGS. */
+unsigned superblock_leg_of(const struct superblock *superblock, unsigned number);
+
+/* The reverse. A leg that is not listed has the number that it would get. */
+unsigned superblock_number_of(const struct superblock *superblock, unsigned leg);
+
+/* Carry the change out in a superblock that has the generation of the next epoch. `is_forced`: by `activate --degraded` or `keep`. */
+void superblock_apply(struct superblock *superblock, const struct leg_change *change, uint64_t wall_s,
+		      bool is_forced);
+
+/*
+ * The first superblock of a new disk or a spare that is to become `leg`, which need not be listed. It ranks below every superblock of
+ * the mirror. `source` is that of a disk in sync, other than `leg`.
+ */
+struct superblock superblock_for_new_disk(const struct superblock *source, unsigned leg,
+					  const struct uuid *disk, uint64_t wall_s);
+
+/* It is such a superblock. */
+bool superblock_is_of_new_disk(const struct superblock *superblock);
 
 leg_set_t superblock_in_sync(const struct superblock *superblock);
+
+/* Only those that are listed. */
 leg_set_t superblock_failed(const struct superblock *superblock);
 
 /* The legs that are in sync or rebuilding. */
@@ -157,9 +190,6 @@ leg_set_t superblock_members(const struct superblock *superblock);
 
 /* The legs that are in sync both before and after the change, which need not be wanted. */
 leg_set_t superblock_kept(const struct superblock *superblock, const struct leg_change *change);
-
-/* The leg that a resync copies to: not the source, and preferably one that is not in sync. A slot has only one resync bitmap. */
-unsigned superblock_target(const struct superblock *superblock);
 
 /* Some leg has that disk, in whatever state. */
 bool superblock_has_disk(const struct superblock *superblock, const struct uuid *disk);

@@ -11,10 +11,9 @@
 
 #define ACCEPT_TITLE "mirrorlogd acpt "
 
-#define LEG_BYTES 25
-
-/* The last field. The payload of UPKEEP can grow up to it. */
-#define ADOPTED_OFFSET (SECTOR_CHECKSUM_OFFSET - sizeof(uint64_t))
+/* The last fields. The payload of UPKEEP can grow up to them. */
+#define MORE_LEGS_OFFSET 456
+#define ADOPTED_OFFSET	 (SECTOR_CHECKSUM_OFFSET - sizeof(uint64_t))
 
 /* --- validity --- */
 
@@ -22,6 +21,40 @@
 static bool leg_is_valid(enum leg_state state, const struct uuid *disk)
 {
 	return state == LEG_OUT || (state < LEG_STATES_END && !uuid_is_zero(disk));
+}
+
+static bool is_unlisted(const struct superblock *superblock, unsigned leg)
+{
+	return superblock->legs[leg].state == LEG_OUT && uuid_is_zero(&superblock->legs[leg].disk) &&
+	       superblock->legs[leg].replaces == 0 && !superblock->legs[leg].is_given_up;
+}
+
+/* The numbers are 0 to count - 1, and a leg has at most one replacement. */
+static bool list_is_valid(const struct superblock *superblock)
+{
+	unsigned count = leg_set_count(superblock->listed);
+	leg_set_t numbers = 0, replaced = 0;
+
+	for (unsigned leg = 0; leg < LEGS; leg++) {
+		leg_set_t replaces = superblock->legs[leg].replaces;
+
+		if (!leg_set_has(superblock->listed, leg)) {
+			if (!is_unlisted(superblock, leg))
+				return false;
+			continue;
+		}
+		if (superblock->legs[leg].number >= count || leg_set_count(replaces) > 1 ||
+		    (replaces & (replaced | leg_bit(leg) | ~superblock->listed)) != 0)
+			return false;
+		numbers |= leg_bit(superblock->legs[leg].number);
+		replaced |= replaces;
+	}
+	return count >= LEGS_MIN && leg_set_count(numbers) == count;
+}
+
+static bool have_one_disk(const struct uuid *a, const struct uuid *b)
+{
+	return !uuid_is_zero(a) && uuid_equal(a, b);
 }
 
 static bool legs_are_valid(const struct superblock *superblock)
@@ -32,14 +65,15 @@ static bool legs_are_valid(const struct superblock *superblock)
 		if (!leg_is_valid(superblock->legs[leg].state, &superblock->legs[leg].disk))
 			return false;
 		if (proposal->wanted && proposal->leg != leg &&
-		    uuid_equal(&proposal->disk, &superblock->legs[leg].disk))
+		    have_one_disk(&proposal->disk, &superblock->legs[leg].disk))
 			return false;
 		for (unsigned earlier = 0; earlier < leg; earlier++)
-			if (uuid_equal(&superblock->legs[earlier].disk, &superblock->legs[leg].disk))
+			if (have_one_disk(&superblock->legs[earlier].disk, &superblock->legs[leg].disk))
 				return false;
 	}
-	return superblock->self < LEGS && superblock->source < LEGS &&
+	return list_is_valid(superblock) && superblock->self < LEGS && superblock->source < LEGS &&
 	       superblock->legs[superblock->source].state == LEG_GOOD &&
+	       (superblock->self < LEGS_MIN || !superblock_is_plain(superblock)) &&
 	       (!proposal->wanted ||
 		(proposal->leg < LEGS && leg_is_valid(proposal->state, &proposal->disk)));
 }
@@ -51,8 +85,7 @@ static bool names_node(uint64_t generation)
 
 static bool is_ballot(uint64_t generation)
 {
-	return generation_round(generation) > 0 && names_node(generation) &&
-	       generation_kept(generation) != 0 && (generation_kept(generation) & ~ALL_LEGS) == 0;
+	return generation_round(generation) > 0 && names_node(generation) && generation_kept(generation) != 0;
 }
 
 /* `ballot` is that of an accept record, or 0. */
@@ -62,12 +95,13 @@ static bool generation_is_valid(const struct superblock *superblock, unsigned ve
 	bool is_decided = generation == generation_decided(generation);
 
 	if (version == 1)
-		return ballot == 0 && names_node(generation);
+		return ballot == 0 && names_node(generation) && superblock_is_plain(superblock);
 	if (version != 2 || !generation_has_epoch(generation) || generation >= GENERATION_END)
 		return false;
 	if (ballot != 0)
 		return is_decided && is_ballot(ballot) && ballot < generation;
-	return is_decided ? !superblock->proposal.wanted : is_ballot(generation);
+	return is_decided ? !superblock->proposal.wanted
+			  : is_ballot(generation) && (generation_kept(generation) & ~superblock->listed) == 0;
 }
 
 static bool is_valid(const struct superblock *superblock, unsigned version, uint64_t ballot)
@@ -84,6 +118,33 @@ static uint32_t valid_sector_bytes(uint32_t bytes)
 
 /* --- writing --- */
 
+static void write_legs(struct bytes_writer *writer, const struct superblock *superblock, unsigned first,
+		       unsigned end)
+{
+	for (unsigned leg = first; leg < end; leg++) {
+		bool is_listed = leg_set_has(superblock->listed, leg);
+
+		write_uuid(writer, &superblock->legs[leg].disk);
+		bytes_write_u8(writer,
+			       is_listed || leg < LEGS_MIN ? (uint8_t)superblock->legs[leg].state : 0);
+		bytes_write_u64(writer, is_listed ? superblock->legs[leg].since_s : 0);
+	}
+}
+
+static void write_more_legs(struct bytes_writer *writer, const struct superblock *superblock)
+{
+	bytes_write_u8(writer, (uint8_t)superblock->listed);
+	bytes_write_u8(writer, (uint8_t)superblock->upkeep.failed_by_error);
+	for (unsigned leg = 0; leg < LEGS; leg++) {
+		bytes_write_u8(writer, leg_set_has(superblock->listed, leg)
+					   ? (uint8_t)superblock->legs[leg].number
+					   : 0);
+		bytes_write_u8(writer, (uint8_t)superblock->legs[leg].replaces);
+		write_bool(writer, superblock->legs[leg].is_given_up);
+	}
+	write_wide_change(writer, &superblock->proposal);
+}
+
 static void write_common_fields(struct bytes_writer *writer, const struct superblock *superblock)
 {
 	size_t name_bytes = strlen(superblock->name);
@@ -99,27 +160,29 @@ static void write_common_fields(struct bytes_writer *writer, const struct superb
 	bytes_write_u32(writer, superblock->bitmap_blocks);
 	bytes_write_u8(writer, (uint8_t)superblock->self);
 	bytes_write_u8(writer, (uint8_t)superblock->source);
-	for (unsigned leg = 0; leg < LEGS; leg++) {
-		write_uuid(writer, &superblock->legs[leg].disk);
-		bytes_write_u8(writer, (uint8_t)superblock->legs[leg].state);
-		bytes_write_u64(writer, superblock->legs[leg].since_s);
-	}
+	write_legs(writer, superblock, 0, LEGS_MIN);
 	write_leg_change(writer, &superblock->proposal);
 }
 
 static void write_v2_fields(struct bytes_writer *writer, const struct superblock *superblock, uint64_t ballot)
 {
-	bytes_write_u64(writer, superblock->adopted_bytes != 0 ? FEATURE_DISPLACED_HEAD : 0);
-	bytes_write_u8(writer, LEGS);
-	bytes_write_zeroes(writer, (size_t)(LEGS_MAX - LEGS) * LEG_BYTES);
+	bool is_plain = superblock_is_plain(superblock);
+
+	bytes_write_u64(writer, (superblock->adopted_bytes != 0 ? FEATURE_DISPLACED_HEAD : 0) |
+				    (is_plain ? 0 : FEATURE_MORE_LEGS));
+	bytes_write_u8(writer, (uint8_t)leg_set_count(superblock->listed));
+	write_legs(writer, superblock, LEGS_MIN, LEGS);
 	for (unsigned leg = 0; leg < LEGS; leg++)
-		bytes_write_u64(writer, superblock->legs[leg].since_epoch);
-	bytes_write_zeroes(writer, (LEGS_MAX - LEGS) * sizeof(uint64_t));
+		bytes_write_u64(writer,
+				leg_set_has(superblock->listed, leg) ? superblock->legs[leg].since_epoch : 0);
 	bytes_write_u64(writer, ballot);
 	bytes_write_u64(writer, superblock->heartbeat_era);
 	bytes_write_u64(writer, superblock->reservation);
 	bytes_write_u32(writer, superblock->sector_bytes);
 	write_upkeep(writer, &superblock->upkeep);
+	bytes_write_zeroes(writer, MORE_LEGS_OFFSET - writer->size);
+	if (!is_plain)
+		write_more_legs(writer, superblock);
 	bytes_write_zeroes(writer, ADOPTED_OFFSET - writer->size);
 	bytes_write_u64(writer, superblock->adopted_bytes);
 }
@@ -182,6 +245,40 @@ void accept_encode(const struct accept_record *accepted, uint8_t block[BLOCK_BYT
 
 /* --- reading --- */
 
+static void read_legs(struct bytes_reader *reader, struct superblock *superblock, unsigned first,
+		      unsigned end)
+{
+	for (unsigned leg = first; leg < end; leg++) {
+		read_uuid(reader, &superblock->legs[leg].disk);
+		superblock->legs[leg].state = (enum leg_state)bytes_read_u8(reader);
+		superblock->legs[leg].since_s = bytes_read_u64(reader);
+	}
+}
+
+static bool read_more_legs(const uint8_t *sector, struct superblock *superblock)
+{
+	struct bytes_reader reader;
+
+	bytes_reader_init(&reader, sector + MORE_LEGS_OFFSET, ADOPTED_OFFSET - MORE_LEGS_OFFSET);
+	superblock->listed = read_below(&reader, ALL_LEGS + 1);
+	superblock->upkeep.failed_by_error = read_below(&reader, ALL_LEGS + 1);
+	for (unsigned leg = 0; leg < LEGS; leg++) {
+		superblock->legs[leg].number = bytes_read_u8(&reader);
+		superblock->legs[leg].replaces = bytes_read_u8(&reader);
+		superblock->legs[leg].is_given_up = read_bool(&reader);
+	}
+	read_wide_change(&reader, &superblock->proposal);
+	return !reader.failed;
+}
+
+/* A plain superblock has one bit, for the leg that is out or proposed to be. */
+static void resolve_failed_by_error(struct superblock *superblock)
+{
+	leg_set_t legs = superblock_failed(superblock) | leg_change_failing(&superblock->proposal);
+
+	superblock->upkeep.failed_by_error &= legs != 0 ? legs : FIRST_LEGS;
+}
+
 static void read_common_fields(struct bytes_reader *reader, struct superblock *superblock)
 {
 	const uint8_t *name;
@@ -198,11 +295,8 @@ static void read_common_fields(struct bytes_reader *reader, struct superblock *s
 	superblock->bitmap_blocks = bytes_read_u32(reader);
 	superblock->self = bytes_read_u8(reader);
 	superblock->source = bytes_read_u8(reader);
-	for (unsigned leg = 0; leg < LEGS; leg++) {
-		read_uuid(reader, &superblock->legs[leg].disk);
-		superblock->legs[leg].state = (enum leg_state)bytes_read_u8(reader);
-		superblock->legs[leg].since_s = bytes_read_u64(reader);
-	}
+	read_legs(reader, superblock, 0, LEGS_MIN);
+	superblock_list_legs(superblock, LEGS_MIN);
 	read_leg_change(reader, &superblock->proposal);
 }
 
@@ -211,16 +305,24 @@ static void read_v2_fields(struct bytes_reader *reader, const uint8_t *sector, s
 {
 	struct bytes_reader last;
 	struct superblock *superblock = &record->next;
+	bool has_more_legs = (bytes_read_u64(reader) & FEATURE_MORE_LEGS) != 0;
 
-	(void)bytes_read_span(reader, sizeof(uint64_t) + 1 + (size_t)(LEGS_MAX - LEGS) * LEG_BYTES);
+	(void)bytes_read_u8(reader);
+	read_legs(reader, superblock, LEGS_MIN, LEGS);
 	for (unsigned leg = 0; leg < LEGS; leg++)
 		superblock->legs[leg].since_epoch = bytes_read_u64(reader);
-	(void)bytes_read_span(reader, (LEGS_MAX - LEGS) * sizeof(uint64_t));
 	record->ballot = bytes_read_u64(reader);
 	superblock->heartbeat_era = bytes_read_u64(reader);
 	superblock->reservation = bytes_read_u64(reader);
 	superblock->sector_bytes = valid_sector_bytes(bytes_read_u32(reader));
 	read_upkeep(reader, &superblock->upkeep);
+	if (has_more_legs)
+		reader->failed |= !read_more_legs(sector, superblock);
+	for (unsigned leg = LEGS_MIN; leg < LEGS; leg++)
+		if (!leg_set_has(superblock->listed, leg))
+			superblock->legs[leg].state = LEG_OUT;
+	if (!has_more_legs)
+		resolve_failed_by_error(superblock);
 	bytes_reader_init(&last, sector + ADOPTED_OFFSET, sizeof(uint64_t));
 	superblock->adopted_bytes = bytes_read_u64(&last);
 }
@@ -252,9 +354,11 @@ bool superblock_decode_v1_records(const uint8_t block[BLOCK_BYTES], struct super
 	if (!extension_sector_find(block, EXTENSION_UPKEEP, &payload))
 		return false;
 	read_upkeep(&payload, &upkeep);
-	if (!payload.failed)
-		superblock->upkeep = upkeep;
-	return !payload.failed;
+	if (payload.failed)
+		return false;
+	superblock->upkeep = upkeep;
+	resolve_failed_by_error(superblock);
+	return true;
 }
 
 /* With --degraded, an older daemon outbids the generations that it has heard of, even one with an epoch. It must stay below these. */

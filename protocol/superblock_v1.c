@@ -42,8 +42,8 @@ void superblock_v1_complete(struct superblock *newest, const uint8_t bytes[SUPER
 bool superblock_v1_amend(struct superblock *superblock, const struct superblock *other)
 {
 	/* A read that overlaps the write of a superblock can lack its extension. */
-	bool was_torn = other->generation == superblock->generation && other->upkeep.failed_by_error &&
-			!superblock->upkeep.failed_by_error;
+	bool was_torn = other->generation == superblock->generation && other->upkeep.failed_by_error != 0 &&
+			superblock->upkeep.failed_by_error == 0;
 
 	if (generation_has_epoch(superblock->generation))
 		return false;

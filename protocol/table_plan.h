@@ -24,7 +24,12 @@ struct table_plan {
 	struct uuid mirror;
 	/* the mirror, then its legs; nothing else counts then. An open mirror: -EBUSY, nothing changed */
 	bool remove;
-	bool stop;	 /* suspend the legs that exist; nothing else counts then */
+	bool stop; /* suspend the legs that exist; nothing else counts then */
+	/*
+	 * The legs in the tables of the mirror. Any other one is out and gets no device. If it has one, that is treated like the device
+	 * of a leg that is out, and is removed after the next `replace`. A suspended leg without a device is skipped unless `replace`.
+	 */
+	leg_set_t listed;
 	unsigned source; /* listed first in the table of the mirror */
 	leg_set_t
 	    preferred;	/* a leg in sync that a new table of NAME:read lists instead of the source; 0: none */

@@ -81,7 +81,7 @@ void read_upkeep_request(struct bytes_reader *reader, struct upkeep_settings *re
 void write_upkeep(struct bytes_writer *writer, const struct upkeep *upkeep)
 {
 	write_fixed_part(writer, &upkeep->settings, &upkeep->verify);
-	write_bool(writer, upkeep->failed_by_error);
+	write_bool(writer, upkeep->failed_by_error != 0);
 	bytes_write_u8(writer, upkeep->recent_failures);
 	write_bool(writer, upkeep->is_spare);
 	write_additions(writer, &upkeep->settings, &upkeep->verify);
@@ -90,7 +90,7 @@ void write_upkeep(struct bytes_writer *writer, const struct upkeep *upkeep)
 void read_upkeep(struct bytes_reader *reader, struct upkeep *ret_upkeep)
 {
 	read_fixed_part(reader, &ret_upkeep->settings, &ret_upkeep->verify);
-	ret_upkeep->failed_by_error = read_bool(reader);
+	ret_upkeep->failed_by_error = read_bool(reader) ? ALL_LEGS : 0;
 	ret_upkeep->recent_failures = bytes_read_u8(reader);
 	ret_upkeep->is_spare = read_bool(reader);
 	read_additions(reader, &ret_upkeep->settings, &ret_upkeep->verify);
@@ -115,8 +115,8 @@ bool verify_results_are_equal(const struct verify_result *a, const struct verify
 
 bool upkeep_heals(const struct upkeep *upkeep)
 {
-	return upkeep->failed_by_error && (upkeep->settings.values[SETTING_SPARE_AFTER] != 0 ||
-					   upkeep->settings.values[SETTING_RE_ADD_AFTER] != 0);
+	return upkeep->failed_by_error != 0 && (upkeep->settings.values[SETTING_SPARE_AFTER] != 0 ||
+						upkeep->settings.values[SETTING_RE_ADD_AFTER] != 0);
 }
 
 uint32_t upkeep_re_add_delay_s(const struct upkeep *upkeep)

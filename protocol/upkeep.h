@@ -9,6 +9,7 @@
 #include <stdbool.h>
 #include <stdint.h>
 #include "common/bytes.h"
+#include "protocol/leg.h"
 #include "protocol/settings.h"
 
 struct upkeep_settings {
@@ -39,8 +40,9 @@ struct verify_result {
 struct upkeep {
 	struct upkeep_settings settings;
 	struct verify_result verify;
-	bool failed_by_error; /* the leg that is out, or proposed to be, was not failed by an administrator */
-	uint8_t recent_failures; /* of that leg's disk, each soon after it had joined */
+	leg_set_t
+	    failed_by_error; /* the legs that are out, or proposed to be, and not by an administrator's command */
+	uint8_t recent_failures; /* in a row, each soon after the disk had joined */
 	bool is_spare;		 /* this disk has not joined the mirror, and waits to replace a leg */
 };
 
@@ -50,7 +52,7 @@ void write_upkeep_request(struct bytes_writer *writer, const struct upkeep_setti
 void read_upkeep_request(struct bytes_reader *reader, struct upkeep_settings *ret_settings,
 			 struct verify_result *ret_result);
 
-/* The UPKEEP record of a superblock. */
+/* The UPKEEP record of a superblock. It has one bit for `failed_by_error`, which is read as ALL_LEGS. */
 void write_upkeep(struct bytes_writer *writer, const struct upkeep *upkeep);
 void read_upkeep(struct bytes_reader *reader, struct upkeep *ret_upkeep);
 

@@ -95,7 +95,7 @@ struct found_disk {
 enum command_type {
 	COMMAND_ACTIVATE,   /* name, degraded */
 	COMMAND_DEACTIVATE, /* name */
-	COMMAND_CHANGE_LEG, /* name, change, automatic: fail, re-add, replace */
+	COMMAND_CHANGE_LEG, /* name, change with numbers for indexes, automatic: fail, re-add, add, replace, remove */
 	COMMAND_VERIFY,	    /* name, repair, age_s: compare the legs, region by region */
 	COMMAND_GROW,	    /* name, size_bytes */
 	COMMAND_COPY_PAUSE, /* on all nodes */
@@ -128,9 +128,9 @@ struct command {
 /* Letters of `dmsetup status`; A: no error seen. */
 struct mirror_health {
 	char legs
-	    [LEGS]; /* of NAME:logged and NAME:direct, in the order of the superblock; 0, 0: there is no such mirror */
-	char
-	    reader[LEGS]; /* of NAME:read, for the source's leg and for the retry; 0, 0: it is not a mirror */
+	    [LEGS]; /* of NAME:logged and NAME:direct, by index; 0: the table lacks that leg, or there is no such mirror */
+	char reader
+	    [2]; /* of NAME:read, for the leg that is read and for the retry; 0, 0: it is not a mirror */
 };
 
 struct event {
@@ -316,7 +316,7 @@ struct effect {
 		} queued;
 		struct {
 			const char *name; /* of the mirror */
-			unsigned leg;
+			unsigned leg;	  /* its number */
 			enum heal_method method;
 		} heal;
 		const struct table_plan *tables;

@@ -375,8 +375,7 @@ static bool others_fail_the_disk_too(const struct context *context)
 	for (node_id_t node = 1; node <= AREAS_MAX; node++) {
 		const struct said_mirror *said = context_said(context, node);
 
-		if (said != NULL && said->said.request.wanted && said->said.request.state == LEG_OUT &&
-		    !disks_works(context, said->said.request.leg))
+		if (said != NULL && (leg_change_failing(&said->said.request) & ~disks_working(context)) != 0)
 			return true;
 	}
 	return false;
@@ -515,8 +514,8 @@ static bool wait_for_rejected_disk(struct mirror *mirror, unsigned leg)
 	const struct context *context = &mirror->context;
 	struct lifecycle *lifecycle = &mirror->lifecycle;
 
-	(void)lifecycle_wait(mirror, WAIT_OTHER, "leg %u (%s) is refused: %s. %s", leg,
-			     disks_get(context, leg)->path,
+	(void)lifecycle_wait(mirror, WAIT_OTHER, "leg %u (%s) is refused: %s. %s",
+			     context_number(context, leg), disks_get(context, leg)->path,
 			     disk_fault_text(disks_get(context, leg)->rejected),
 			     missing_disk_advice(context));
 	if (lifecycle->give_up_ns == 0)
@@ -530,25 +529,29 @@ static bool wait_for_failing_disk(struct mirror *mirror)
 {
 	const struct context *context = &mirror->context;
 	leg_set_t failing = superblock_members(&context->superblock) & ~disks_working(context);
-	unsigned leg = failing != 0 ? leg_set_first(failing) : LEGS - 1;
+	unsigned leg = failing != 0 ? leg_set_first(failing)
+				    : superblock_leg_of(&context->superblock,
+							leg_set_count(context->superblock.listed) - 1);
 	const char *path = disks_get(context, leg)->path;
 	enum misfit misfit = disks_get(context, leg)->fit.misfit;
 	node_id_t late = rules_late_node(context);
 
 	if (misfit != MISFIT_NONE)
-		return lifecycle_wait(mirror, WAIT_OTHER, "leg %u (%s): %s. Next: %s", leg, path,
-				      misfit_cause(misfit), misfit_remedy(misfit));
+		return lifecycle_wait(mirror, WAIT_OTHER, "leg %u (%s): %s. Next: %s",
+				      context_number(context, leg), path, misfit_cause(misfit),
+				      misfit_remedy(misfit));
 	if (late != NODE_NONE && late != context->node && disks_can_serve(context))
 		return lifecycle_wait(
 		    mirror, WAIT_OTHER,
 		    "waiting for node %u to acknowledge a leg change (leg %u %s). Next, on node %u: "
 		    "mirrorlogctl status",
-		    late, context->superblock.proposal.leg,
+		    late, context_number(context, context->superblock.proposal.leg),
 		    leg_change_name(context->superblock.proposal.state), late);
 	if (disks_is_rejected(context, leg))
 		return wait_for_rejected_disk(mirror, leg);
-	return lifecycle_wait(mirror, WAIT_OTHER, "leg %u (%s) cannot be read or written. %s", leg,
-			      *path == '\0' ? "missing" : path, missing_disk_advice(context));
+	return lifecycle_wait(mirror, WAIT_OTHER, "leg %u (%s) cannot be read or written. %s",
+			      context_number(context, leg), *path == '\0' ? "missing" : path,
+			      missing_disk_advice(context));
 }
 
 /* `activate --degraded` on another node waits while this one runs, and without all disks this one cannot become active. */
@@ -723,7 +726,7 @@ static bool give_up_if_unwritable(struct mirror *mirror)
 	    effect_text(&context->host->effects,
 			"writes to leg %u of %s (%s) fail, and no other leg can take over. Check its "
 			"write protection, reservations and paths. Next: dmesg",
-			context->superblock.source, context->name,
+			context_number(context, context->superblock.source), context->name,
 			disks_get(context, context->superblock.source)->path));
 	lifecycle_begin_removal(mirror);
 	return true;
@@ -744,7 +747,7 @@ static bool give_up_if_unreadable(struct mirror *mirror)
 			 effect_text(&context->host->effects,
 				     "leg %u of %s (%s) cannot be read, and no other leg can take over. "
 				     "Next: check its cables and paths, then: mirrorlogctl scan",
-				     context->superblock.source, context->name,
+				     context_number(context, context->superblock.source), context->name,
 				     disks_get(context, context->superblock.source)->path));
 	return lifecycle_move(mirror, PHASE_LEAVING);
 }

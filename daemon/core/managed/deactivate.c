@@ -175,8 +175,10 @@ static bool release_slot(struct mirror *mirror)
 	struct area *area = context->area;
 	bool was_released = area->header.state != AREA_IN_USE;
 
-	area->header.state = region_set_is_empty(&area->dirt) && !area->header.reconnect_open ? AREA_EMPTY
-											      : AREA_LEFT;
+	area->header.state = region_set_is_empty(&area->dirt) && region_set_is_empty(&area->retained) &&
+				     !area->header.reconnect_open
+				 ? AREA_EMPTY
+				 : AREA_LEFT;
 	/* Other nodes recover each incarnation once, and may have recovered this one already. */
 	if (nodes_self_is_declared_dead(context) || was_released)
 		area->header.life = host_random(context->host);
@@ -251,13 +253,20 @@ static bool stop(struct mirror *mirror)
 	return true;
 }
 
+static bool has_conflict(const struct context *context)
+{
+	for (unsigned leg = 0; leg < LEGS; leg++)
+		if (disks_has_conflict(context, leg))
+			return true;
+	return false;
+}
+
 /* The devices are gone, and the slot is released when a disk takes writes again. A fenced node may never see that. */
 static void answer_without_disks(struct mirror *mirror)
 {
 	const struct context *context = &mirror->context;
 	bool awaits_disk = context->devices.now == DEVICES_REMOVED &&
-			   (disks_lack_data(context) || awaits_failure(context) ||
-			    disks_has_conflict(context, 0) || disks_has_conflict(context, 1));
+			   (disks_lack_data(context) || awaits_failure(context) || has_conflict(context));
 
 	if ((awaits_disk || reservation_has_tool(&mirror->reservation)) &&
 	    context_is_due(context, mirror->lifecycle.retry_ns))

@@ -486,7 +486,7 @@ static void why_out(const struct mirror *mirror, unsigned leg, char ret_why[160]
 	ret_why[0] = '\0';
 	if (uuid_is_zero(&context->superblock.legs[leg].disk))
 		(void)snprintf(ret_why, 160, ": it has no disk yet");
-	else if (*mirror_diverged_disk(mirror) != '\0')
+	else if (*mirror_diverged_disk(mirror, leg) != '\0')
 		(void)snprintf(ret_why, 160, ": split brain, its disk was modified independently");
 	else if (disk->failure != NULL)
 		(void)snprintf(ret_why, 160, ": %s", disk->failure);
@@ -524,12 +524,13 @@ static void help_out(const struct mirror *mirror, unsigned leg, struct status_tr
 			    unready_node(context), unready_node(context));
 	else if (uuid_is_zero(&context->superblock.legs[leg].disk))
 		status_help(trouble, "mirrorlogctl add %s NEWDISK", context->name);
-	else if (*mirror_diverged_disk(mirror) != '\0')
+	else if (*mirror_diverged_disk(mirror, leg) != '\0')
 		status_help(trouble,
 			    "save what only that disk has (RESCUE in mirrorlog(7)). Then, to discard it: "
 			    "mirrorlogctl "
 			    "replace %s %u %s --wipe",
-			    context->name, number, shell_word(mirror_diverged_disk(mirror), "DISK").text);
+			    context->name, number,
+			    shell_word(mirror_diverged_disk(mirror, leg), "DISK").text);
 	else if (disk->rejected != DISK_INTACT)
 		help_rejected_leg(mirror, leg, trouble);
 	else if (context->superblock.legs[leg].replaces != 0)

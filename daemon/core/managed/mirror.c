@@ -533,11 +533,6 @@ void mirror_handle_io(struct mirror *mirror, const struct event *event)
 	case FOR_LEG_FLUSH:
 		participant_flushed(&mirror->participant, disks_flush_ended(context, purpose, errors));
 		break;
-	case FOR_SURVIVOR_FLUSH_0:
-	case FOR_SURVIVOR_FLUSH_1:
-		survivor_flushed(&mirror->survivor, purpose == FOR_SURVIVOR_FLUSH_1,
-				 disks_flush_ended(context, purpose, errors));
-		break;
 	case FOR_COPY_FLUSH:
 		copier_flushed(&mirror->copier, disks_flush_ended(context, purpose, errors));
 		break;
@@ -545,7 +540,10 @@ void mirror_handle_io(struct mirror *mirror, const struct event *event)
 		copier_slots_read(&mirror->copier, unreadable_filter(context, event), size);
 		break;
 	case FOR_COPY: copier_copied(&mirror->copier, event); break;
-	default: break;
+	default:
+		if (purpose >= FOR_SURVIVOR_FLUSH)
+			survivor_flushed(&mirror->survivor, purpose - FOR_SURVIVOR_FLUSH,
+					 disks_flush_ended(context, purpose, errors));
 	}
 }
 
@@ -706,9 +704,9 @@ const struct upkeep_parts *mirror_upkeep(const struct mirror *mirror)
 	return &mirror->upkeep;
 }
 
-const char *mirror_diverged_disk(const struct mirror *mirror)
+const char *mirror_diverged_disk(const struct mirror *mirror, unsigned leg)
 {
-	return mirror->failed_disk.diverged;
+	return mirror->failed_disk.diverged[leg];
 }
 
 bool mirror_is_isolated(const struct mirror *mirror)

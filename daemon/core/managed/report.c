@@ -62,7 +62,9 @@ static bool windows_are_equal(struct window a, struct window b)
 static bool wishes_are_equal(const struct leg_change *a, const struct leg_change *b)
 {
 	return a->wanted == b->wanted &&
-	       (!a->wanted || (a->leg == b->leg && a->state == b->state && uuid_equal(&a->disk, &b->disk)));
+	       (!a->wanted ||
+		(a->leg == b->leg && a->state == b->state && uuid_equal(&a->disk, &b->disk) &&
+		 a->others == b->others && a->removes == b->removes && a->replaces == b->replaces));
 }
 
 /* The lock is told with marks and dirt. */

@@ -206,8 +206,7 @@ static bool handle_postsuspend(struct mirror *mirror, struct queued_request *que
 	if (!status_is_read(devices, queued))
 		return false;
 	if (table_is_ending(table))
-		table_postsuspend(table,
-				  devices_health(devices, 0) == 'A' && devices_health(devices, 1) == 'A');
+		table_postsuspend(table, devices_have_no_errors(devices));
 	/* PRESUSPEND may have gone to the previous daemon, and RESUME is lost if the log is not connected. */
 	io_health_note_requeue(&mirror->io_health, table_is_ending(table));
 	return reply(mirror, &queued->request, 0);

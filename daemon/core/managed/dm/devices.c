@@ -67,9 +67,10 @@ static bool make_plan(const struct devices *devices, struct table_plan *ret_plan
 
 	if (!plan_make(context, &devices->applied, devices->error != 0, ret_plan))
 		return false;
-	if (top_delays_proposal(&devices->top) &&
-	    !disks_is_rejected(context, context->superblock.proposal.leg))
-		ret_plan->legs[context->superblock.proposal.leg].suspended = false;
+	for (unsigned leg = 0; leg < LEGS && top_delays_proposal(&devices->top); leg++)
+		if (!disks_is_rejected(context, leg) && leg_set_has(plan_legs_to_suspend(context), leg) &&
+		    (leg == context->superblock.proposal.leg || !plan_has_voted(context)))
+			ret_plan->legs[leg].suspended = false;
 	return !ret_plan->remove || devices_health_is_known(devices, devices->removal_ticket);
 }
 
@@ -88,13 +89,16 @@ bool devices_are_quiesced(const struct devices *devices)
 					 devices->context->devices.now == DEVICES_SUSPENDED);
 }
 
-bool devices_leg_is_quiesced(const struct devices *devices, unsigned leg)
+bool devices_allow_vote(const struct devices *devices)
 {
 	if (devices_are_quiesced(devices))
 		return true;
-	return !is_applying(devices) && !top_delays_proposal(&devices->top) &&
-	       plan_matches_leg(devices->context, &devices->applied, leg) &&
-	       devices->applied.legs[leg].suspended;
+	for (unsigned leg = 0; leg < LEGS; leg++)
+		if (leg_set_has(plan_legs_to_suspend(devices->context), leg) &&
+		    !(plan_matches_leg(devices->context, &devices->applied, leg) &&
+		      devices->applied.legs[leg].suspended))
+			return false;
+	return !is_applying(devices) && !top_delays_proposal(&devices->top);
 }
 
 static bool maps_only_members(const struct context *context, const struct table_plan *plan)
@@ -230,6 +234,15 @@ static bool needs_reload(const struct devices *devices, const struct table_plan 
 	       (!plan->remove && devices->preferred != devices->applied.preferred);
 }
 
+/* The table keeps its legs until it is reloaded. A vote to add a leg counts only if that table lists it. */
+static void postpone_reload(struct devices *devices, struct table_plan *plan)
+{
+	const struct context *context = devices->context;
+
+	plan->listed &= context->superblock.listed | devices->applied.listed;
+	devices->reload |= !plan->suspended && !plans_have_same_legs(plan, &devices->applied);
+}
+
 static bool is_backing_off(const struct devices *devices)
 {
 	return devices->process.now == PROCESS_BACKING_OFF &&
@@ -304,6 +317,8 @@ bool devices_advance(struct devices *devices)
 	     shortcut_needs_reload(devices->shortcut)))
 		devices_reload(devices, false);
 	plan.replace = needs_reload(devices, &plan);
+	if (!plan.replace && !plan.remove && context_devices_exist(context))
+		postpone_reload(devices, &plan);
 	if (!plan.remove)
 		plan.preferred = plan.replace ? devices->preferred : devices->applied.preferred;
 	if (top_is_stale(&devices->top) && !holds_failed_writes(devices) &&
@@ -455,6 +470,30 @@ bool devices_health_is_known(const struct devices *devices, uint64_t ticket)
 	return devices->health_replies >= ticket;
 }
 
+static leg_set_t legs_with_letter(const struct devices *devices, char letter)
+{
+	leg_set_t legs = 0;
+
+	for (unsigned leg = 0; leg < LEGS; leg++)
+		legs |= devices->health.legs[leg] == letter ? leg_bit(leg) : 0;
+	return legs;
+}
+
+static leg_set_t legs_in_status(const struct devices *devices)
+{
+	return ALL_LEGS & ~legs_with_letter(devices, 0);
+}
+
+bool devices_have_no_errors(const struct devices *devices)
+{
+	return legs_in_status(devices) != 0 && legs_with_letter(devices, 'A') == legs_in_status(devices);
+}
+
+bool devices_have_read_error(const struct devices *devices)
+{
+	return legs_with_letter(devices, 'R') != 0;
+}
+
 /* The kernel retries a read on a leg without errors, but only one that is in sync can complete it. */
 static bool has_usable_leg(const struct devices *devices)
 {
@@ -468,7 +507,7 @@ static bool has_usable_leg(const struct devices *devices)
 
 static bool status_shows_failed_io(const struct devices *devices)
 {
-	return (devices->health.legs[0] != 0 && !has_usable_leg(devices)) || devices_reads_fail(devices);
+	return (legs_in_status(devices) != 0 && !has_usable_leg(devices)) || devices_reads_fail(devices);
 }
 
 /* The last status of a table that is ending counts, too. A suspended one only repeats its errors. */
@@ -515,10 +554,9 @@ bool devices_leg_fails_writes(const struct devices *devices, unsigned leg)
 
 uint64_t devices_errors_ns(const struct devices *devices, uint64_t now_ns)
 {
-	for (unsigned leg = 0; leg < LEGS; leg++)
-		if (devices->health.legs[leg] != 'R' && devices->health.legs[leg] != 'D' &&
-		    devices->health.legs[leg] != 'F')
-			return devices->errors_ns;
+	leg_set_t failed = legs_with_letter(devices, 'R') | legs_with_letter(devices, 'D') |
+			   legs_with_letter(devices, 'F');
+
 	/* The kernel reports only the first error of each leg, and fails reads until the table is reloaded. */
-	return now_ns;
+	return failed != 0 && failed == legs_in_status(devices) ? now_ns : devices->errors_ns;
 }

@@ -49,8 +49,8 @@ bool devices_are_current(const struct devices *devices);
 /* No application can write: the mirror is suspended or has no devices. */
 bool devices_are_quiesced(const struct devices *devices);
 
-/* The leg has the table of the current superblock, and gets no writes until the next plan. */
-bool devices_leg_is_quiesced(const struct devices *devices, unsigned leg);
+/* No write completes, and none is read from a leg that the open proposal does not keep. */
+bool devices_allow_vote(const struct devices *devices);
 
 /* No table, present or being loaded, has a disk that is not a member. */
 bool devices_map_only_members(const struct devices *devices);
@@ -120,6 +120,10 @@ void devices_health_arrived(struct devices *devices, const struct mirror_health 
 
 /* The letter of `dmsetup status`: A is alive, R a failed read, D a failed write, F a failed flush; 0 if it is not known. */
 char devices_health(const struct devices *devices, unsigned leg);
+
+/* Over all legs of the table. Both are false without a status. */
+bool devices_have_no_errors(const struct devices *devices);
+bool devices_have_read_error(const struct devices *devices);
 
 /* After a read error on the source, all reads take the slow way through the logged mirror. */
 bool devices_reads_are_diverted(const struct devices *devices);

@@ -11,12 +11,28 @@
 
 bool plan_matches_leg(const struct context *context, const struct table_plan *applied, unsigned leg)
 {
-	return context_devices_are_known(context) &&
+	return context_devices_are_known(context) && leg_set_has(applied->listed, leg) &&
 	       applied->legs[leg].state == context->superblock.legs[leg].state;
 }
 
+leg_set_t plan_legs_to_suspend(const struct context *context)
+{
+	const struct superblock *superblock = &context->superblock;
+
+	return (superblock->listed | leg_change_legs(&superblock->proposal)) &
+	       ~superblock_kept(superblock, &superblock->proposal);
+}
+
+static bool matches_legs(const struct context *context, const struct table_plan *applied, leg_set_t legs)
+{
+	for (unsigned leg = 0; leg < LEGS; leg++)
+		if (leg_set_has(legs, leg) && !plan_matches_leg(context, applied, leg))
+			return false;
+	return true;
+}
+
 /* A later ballot may adopt the value of that round without asking again. */
-static bool has_voted_in_epoch(const struct context *context)
+bool plan_has_voted(const struct context *context)
 {
 	uint64_t vote = context->area->header.vote;
 
@@ -24,8 +40,8 @@ static bool has_voted_in_epoch(const struct context *context)
 }
 
 /*
- * The leg of a proposal is suspended. Before it joins or becomes in sync, it gets the table of the current superblock, and the
- * mirror is reloaded (hazards K5 and K9).
+ * The legs that a proposal does not keep are suspended; one that is not in sync reads from the source's disk, which may be leaving.
+ * Before a leg joins or becomes in sync, they get the tables of the current superblock, and the mirror is reloaded (hazards K5 and K9).
  *
  * A failing leg is suspended with the table that it has, because the kernel loads none for a dead disk. But inherited devices may
  * have the tables of a much older superblock, so this daemon first tries to replace those, unless its pledge excludes the leg.
@@ -33,24 +49,30 @@ static bool has_voted_in_epoch(const struct context *context)
 static bool suspends_leg(const struct context *context, const struct table_plan *applied, bool last_failed,
 			 unsigned leg)
 {
-	const struct leg_change *proposal = &context->superblock.proposal;
+	const struct superblock *superblock = &context->superblock;
+	const struct leg_change *proposal = &superblock->proposal;
 
 	if (disks_is_rejected(context, leg))
 		return true;
 	if (!proposal->wanted)
 		return false;
 	/* This node may have voted to give it up in this epoch. */
-	if (!leg_set_has(pledge_legs(context), leg) && context_legs_are_in_sync(context))
+	if (leg_set_has(superblock_in_sync(superblock) & ~pledge_legs(context), leg) &&
+	    context_is_redundant(context))
 		return true;
-	if (proposal->leg != leg)
+	if (leg_set_has(superblock_kept(superblock, proposal), leg))
 		return false;
+	/* It may have voted to add it. */
+	if (!leg_set_has(plan_legs_to_suspend(context), leg))
+		return plan_has_voted(context) &&
+		       (!context_devices_are_known(context) || applied->legs[leg].suspended);
 	/* The source cannot leave during a log reconnect (hazard K2), and only a reload may end that. So this node does not vote yet. */
-	if (leg == context->superblock.source && context->area->header.reconnect_open &&
-	    leg_set_has(pledge_legs(context), leg) && !degraded_forces(context))
-		return false;
-	return plan_matches_leg(context, applied, leg) || has_voted_in_epoch(context) ||
-	       (proposal->state == LEG_OUT &&
-		(context_devices_are_known(context) || last_failed || disks_get(context, leg)->handle == 0));
+	if (leg_set_has(leg_change_legs(proposal) & pledge_legs(context), superblock->source) &&
+	    context->area->header.reconnect_open && !degraded_forces(context))
+		return leg != superblock->source && plan_has_voted(context);
+	return matches_legs(context, applied, plan_legs_to_suspend(context)) || plan_has_voted(context) ||
+	       (proposal->state == LEG_OUT && (context_devices_are_known(context) || last_failed ||
+					       (leg_change_legs(proposal) & ~disks_present(context)) != 0));
 }
 
 /*
@@ -90,12 +112,20 @@ static uint64_t usable_bytes(const struct context *context)
 
 /*
  * The mirror cannot be suspended while a leg holds I/O, and other nodes may already continue without that leg. So its queued
- * writes still go to its disk, but reads go to the surviving leg.
+ * writes still go to its disk, but reads go to a kept leg.
  */
-static void drain_leg(struct table_plan *plan, unsigned leg)
+static void drain_legs(const struct context *context, struct table_plan *plan)
 {
-	plan->legs[leg].state = LEG_BUILDING;
-	plan->source = 1 - leg;
+	leg_set_t kept = superblock_kept(&context->superblock, &context->superblock.proposal), readable;
+
+	if ((kept & pledge_voted(context)) != 0)
+		kept &= pledge_voted(context);
+	readable = (kept & disks_working(context)) != 0 ? kept & disks_working(context) : kept;
+	for (unsigned leg = 0; leg < LEGS; leg++)
+		if (plan->legs[leg].state == LEG_GOOD && !leg_set_has(kept, leg))
+			plan->legs[leg].state = LEG_BUILDING;
+	if (!leg_set_has(readable, plan->source))
+		plan->source = leg_set_first(readable);
 }
 
 /*
@@ -108,7 +138,7 @@ static bool leg_stays_current(const struct context *context)
 
 	if (ballot > context->superblock.generation && context_shares_epoch(context, ballot) &&
 	    !generation_round_is_forced(generation_round(ballot)) &&
-	    leg_set_has(generation_kept(ballot), context->superblock.proposal.leg))
+	    (leg_change_legs(&context->superblock.proposal) & ~generation_kept(ballot)) == 0)
 		return true;
 	return !nodes_others_can_serve(context) &&
 	       (degraded_is_allowed(context) || nodes_stopped_one_would_lead(context));
@@ -156,8 +186,10 @@ bool plan_make(const struct context *context, const struct table_plan *applied, 
 {
 	const struct superblock *label = &context->superblock;
 	enum phase phase = context_phase(context);
-	bool rejected = disks_is_rejected(context, 0) || disks_is_rejected(context, 1);
+	bool rejected = false;
 
+	for (unsigned leg = 0; leg < LEGS; leg++)
+		rejected |= disks_is_rejected(context, leg);
 	memset(ret_plan, 0, sizeof(*ret_plan));
 	memcpy(ret_plan->name, context->name, sizeof(ret_plan->name));
 	ret_plan->mirror = context->id;
@@ -173,6 +205,7 @@ bool plan_make(const struct context *context, const struct table_plan *applied, 
 	/* Suspending the mirror would release the reads that wait in a rejected leg. */
 	if (rejected && (!context_devices_exist(context) || applied->suspended))
 		return false;
+	ret_plan->listed = label->listed | leg_change_legs(&label->proposal);
 	ret_plan->source = label->source;
 	ret_plan->suspended = phase == PHASE_HOLDING && !rejected;
 	ret_plan->shortcut = plan_has_shortcut(context);
@@ -191,7 +224,7 @@ bool plan_make(const struct context *context, const struct table_plan *applied, 
 	}
 	if (ret_plan->suspended && label->proposal.wanted && label->proposal.state == LEG_OUT &&
 	    !leg_stays_current(context))
-		drain_leg(ret_plan, label->proposal.leg);
+		drain_legs(context, ret_plan);
 	if (ret_plan->suspended && !disks_are_available(context, ret_plan) &&
 	    inherited_legs_hold_no_io(context))
 		for (unsigned leg = 0; leg < LEGS; leg++)
@@ -213,7 +246,7 @@ bool plans_have_same_legs(const struct table_plan *a, const struct table_plan *b
 		if (a->legs[leg].state != b->legs[leg].state || a->legs[leg].major != b->legs[leg].major ||
 		    a->legs[leg].minor != b->legs[leg].minor)
 			return false;
-	return a->source == b->source && a->size_bytes == b->size_bytes;
+	return a->listed == b->listed && a->source == b->source && a->size_bytes == b->size_bytes;
 }
 
 bool plans_are_equal(const struct table_plan *a, const struct table_plan *b)

@@ -16,6 +16,12 @@ bool plan_make(const struct context *context, const struct table_plan *applied, 
 /* The leg's device has the table that belongs to its state in the superblock. */
 bool plan_matches_leg(const struct context *context, const struct table_plan *applied, unsigned leg);
 
+/* The legs that a vote for the open proposal needs suspended: all that it does not keep, including one that it adds. */
+leg_set_t plan_legs_to_suspend(const struct context *context);
+
+/* This node has voted in this epoch. */
+bool plan_has_voted(const struct context *context);
+
 /* Not in format 1, because a daemon of an older release could take the devices over, and would overlook the route. */
 bool plan_has_shortcut(const struct context *context);
 

@@ -75,10 +75,13 @@ static bool lose(struct ballot *ballot)
 	return end(ballot);
 }
 
-/* Without a leg change, this node requests to fail the disk instead. */
+/* Without a leg change, or if some kept legs still work, this node requests to fail the disk instead. */
 static bool fail(struct ballot *ballot)
 {
-	if (ballot->wanted.proposal.wanted)
+	leg_set_t kept = superblock_kept(&ballot->context->superblock, &ballot->wanted.proposal);
+	leg_set_t working = kept & disks_working(ballot->context);
+
+	if (ballot->wanted.proposal.wanted && (working == 0 || working == kept))
 		ballot->blocked_until_ns = ballot->context->host->now_ns + BLOCKED_NS;
 	return lose(ballot);
 }
@@ -287,7 +290,7 @@ static bool repeats_accepted(const struct ballot *ballot)
 {
 	const struct superblock *next = &ballot->accepted.next;
 
-	return next->generation == ballot_next_generation(ballot) && superblock_members(next) == ballot->kept;
+	return next->generation == ballot_next_generation(ballot) && superblock_in_sync(next) == ballot->kept;
 }
 
 /* The disks that an administrator gives up may have decided otherwise, so no other choice of legs is adopted then. */

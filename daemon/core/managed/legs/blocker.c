@@ -84,7 +84,7 @@ static bool own_disk_hangs(const struct context *context)
 
 	for (unsigned leg = 0; leg < LEGS; leg++)
 		if (context->superblock.legs[leg].state != LEG_OUT &&
-		    !(proposal->wanted && proposal->leg == leg) && disks_works(context, leg) &&
+		    !leg_set_has(leg_change_legs(proposal), leg) && disks_works(context, leg) &&
 		    heartbeat_pending_ns(context, leg) > PAUSE_NS / 2)
 			return true;
 	return false;

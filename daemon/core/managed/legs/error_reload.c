@@ -40,7 +40,7 @@ static bool request_read_repair(struct error_reload *reload)
 	const struct devices *devices = reload->devices;
 	bool had_error = reload->has_read_error;
 
-	reload->has_read_error = devices_health(devices, 0) == 'R' || devices_health(devices, 1) == 'R';
+	reload->has_read_error = devices_have_read_error(devices);
 	if (reload->has_read_error && !reload->context->superblock.proposal.wanted &&
 	    (!had_error || (devices_applying(devices) == NULL && !devices_reload_is_pending(devices))))
 		read_repair_request(reload->read_repair);

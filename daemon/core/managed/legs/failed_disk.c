@@ -2,6 +2,7 @@
 #include "daemon/core/managed/legs/failed_disk.h"
 
 #include <stdio.h>
+#include <string.h>
 
 #include "daemon/core/managed/metadata/disks.h"
 #include "protocol/selection.h"
@@ -28,7 +29,7 @@ void failed_disk_advance(struct failed_disk *failed, const struct context *conte
 	}
 	failed->has_seen_all_legs |= superblock_failed(&context->superblock) == 0;
 	if (!is_unknown(failed, context)) {
-		failed->diverged[0] = '\0';
+		memset(failed->diverged, 0, sizeof(failed->diverged));
 		return;
 	}
 	if (!context_is_due(context, failed->next_ns))
@@ -46,11 +47,12 @@ void failed_disk_found(struct failed_disk *failed, const struct context *context
 
 	own.self = own.source;
 	failed->next_ns = context->host->now_ns + PAUSE_NS;
-	failed->diverged[0] = '\0';
+	memset(failed->diverged, 0, sizeof(failed->diverged));
 	for (size_t i = 0; i < count; i++)
 		if (superblock_decode(disks[i].label, &superblock) == SUPERBLOCK_GOOD &&
 		    superblock.self != own.source &&
 		    uuid_equal(&superblock.legs[superblock.self].disk, &own.legs[superblock.self].disk) &&
 		    superblocks_diverge(&superblock, &own))
-			(void)snprintf(failed->diverged, sizeof(failed->diverged), "%s", disks[i].path);
+			(void)snprintf(failed->diverged[superblock.self], sizeof(*failed->diverged), "%s",
+				       disks[i].path);
 }

@@ -12,6 +12,7 @@ struct failed_disk {
 	bool has_seen_all_legs; /* in use, since the mirror has become active */
 	uint64_t next_ns;	/* of the next search; NEVER_NS while one runs */
 	char diverged
+	    [LEGS]
 	    [128]; /* the path of the disk, if the last search has found it in split brain; otherwise empty */
 };
 

@@ -105,11 +105,44 @@ static void read_after_write_error(struct failure *failure)
 	}
 }
 
+/* A leg that was given up for an unreadable block is needed after all if no other one in sync is left. */
+static leg_set_t legs_to_fail(const struct failure *failure)
+{
+	const struct context *context = failure->context;
+	leg_set_t in_sync = superblock_in_sync(&context->superblock), failed = failed_legs(failure);
+
+	for (unsigned leg = 0; leg < LEGS && failed != 0; leg++)
+		if (leg_set_has(in_sync, leg) && superblock_members(&context->superblock) != leg_bit(leg) &&
+		    (in_sync & ~failed & ~leg_bit(leg)) == 0) {
+			disks_take_back(context, leg);
+			failed = failed_legs(failure);
+		}
+	if ((in_sync & ~failed & ~disks_without_cache(context)) != 0)
+		failed |= disks_without_cache(context);
+	return failed;
+}
+
+/* Those that may be failed now. An error counts for a while only, but a request for it stays until the epoch ends. */
+static leg_set_t legs_to_request(struct failure *failure, leg_set_t failed, leg_set_t kept)
+{
+	const struct context *context = failure->context;
+	leg_set_t legs = 0,
+		  requested = change_has_command(context) ? 0 : leg_change_failing(change_request(context));
+
+	for (unsigned leg = 0; leg < LEGS; leg++)
+		if (leg_set_has(failed, leg) &&
+		    !(leg == context->superblock.source && degraded_keeps_source(context)) &&
+		    !may_be_fenced(failure, leg))
+			legs |= leg_bit(leg);
+	return legs != 0 && (kept & ~requested) != 0 ? legs | requested : legs;
+}
+
 void failure_request_change(struct failure *failure)
 {
 	const struct context *context = failure->context;
 	const struct leg_change *request = change_request(context);
-	leg_set_t failed = failed_legs(failure), kept;
+	leg_set_t failed, kept, legs;
+	struct leg_change out;
 
 	read_after_write_error(failure);
 	/* The rival may take a request for an `activate --degraded` of this node, and wait for it in turn. */
@@ -117,39 +150,25 @@ void failure_request_change(struct failure *failure)
 		change_end(context, "another node is giving up a disk");
 		return;
 	}
-	for (unsigned leg = 0; leg < LEGS && failed != 0; leg++) {
-		leg_set_t others = superblock_members(&context->superblock) & leg_set_except(leg);
-
-		if (context->superblock.legs[leg].state == LEG_GOOD && others != 0 &&
-		    (others & ~failed) == 0) {
-			disks_take_back(context, leg);
-			failed = failed_legs(failure);
-		}
-	}
-	if (failed == 0 && disks_leg_without_cache(context) < LEGS)
-		failed = leg_bit(disks_leg_without_cache(context));
-	for (unsigned leg = 0; leg < LEGS; leg++) {
-		const struct leg_change out = {.wanted = true,
-					       .leg = leg,
-					       .state = LEG_OUT,
-					       .disk = context->superblock.legs[leg].disk};
-
-		if (!leg_set_has(failed, leg)) {
+	failed = legs_to_fail(failure);
+	kept = superblock_in_sync(&context->superblock) & ~failed;
+	for (unsigned leg = 0; leg < LEGS; leg++)
+		if (!leg_set_has(failed, leg))
 			failure->probe_ns[leg] = 0;
-			continue;
-		}
-		kept = superblock_kept(&context->superblock, &out) & ~failed;
-		if (gives_way(failure, kept)) {
-			if (leg_change_is_failure(request) && request->leg == leg)
-				change_end(context, "another leg change is in progress");
-			continue;
-		}
-		if (kept == 0 || !rules_allow(context, &out) || may_be_fenced(failure, leg) ||
-		    all_are_being_probed(context, kept))
-			continue;
-		if (request->wanted && (request->leg != leg || request->state != LEG_OUT))
-			change_end(context,
-				   "a disk has failed during the command. Next: mirrorlogctl status");
-		change_set(context, &out);
+	if (failed == 0 || kept == 0)
+		return;
+	if (gives_way(failure, kept)) {
+		if ((leg_change_failing(request) & failed) != 0)
+			change_end(context, "another leg change is in progress");
+		return;
 	}
+	legs = legs_to_request(failure, failed, kept);
+	if (legs == 0 || legs == leg_change_failing(request) || all_are_being_probed(context, kept))
+		return;
+	out = rules_failure_of(context, legs);
+	if (!rules_allow(context, &out))
+		return;
+	if (request->wanted)
+		change_end(context, "a disk has failed during the command. Next: mirrorlogctl status");
+	change_set(context, &out);
 }

@@ -14,7 +14,7 @@ struct failure {
 	uint64_t write_error_ns[LEGS]; /* the last one that a read has followed */
 };
 
-/* Request to fail a leg that does not work here, if the other one does. This replaces any other request. */
+/* Request to fail the legs that do not work here, if another one in sync does. This replaces any other request. */
 void failure_request_change(struct failure *failure);
 
 #endif

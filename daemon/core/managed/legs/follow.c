@@ -59,17 +59,17 @@ static void proposal_ended(const struct context *context, node_id_t late)
 		why = effect_text(&context->host->effects,
 				  "node %u has not agreed in time to a leg change (leg %u %s). Check that it "
 				  "sees the disk. There: mirrorlogctl scan",
-				  late, request->leg, leg_change_name(request->state));
+				  late, context_number(context, request->leg),
+				  leg_change_name(request->state));
 	change_end(context, why);
 }
 
-static node_id_t requesting_node(const struct context *context, const struct leg_change *change)
+static node_id_t requesting_node(const struct context *context, unsigned leg)
 {
 	for (node_id_t node = 1; node <= AREAS_MAX; node++) {
 		const struct said_mirror *said = context_said(context, node);
 
-		if (said != NULL && said->said.request.wanted && said->said.request.leg == change->leg &&
-		    said->said.request.state == change->state)
+		if (said != NULL && leg_set_has(leg_change_failing(&said->said.request), leg))
 			return node;
 	}
 	return NODE_NONE;
@@ -81,10 +81,13 @@ static void leg_changed(const struct context *context, const struct superblock *
 	enum leg_state state = next->legs[leg].state;
 
 	disks_set_broken_until(context, leg, 0);
-	disks_forget_write_errors(context);
+	disks_forget_write_errors(context, next);
 	if (state != LEG_OUT)
 		disks_set_failure(context, leg, NULL);
-	log_mirror(context, LOG_DEBUG, "leg %u is %s (generation %llu)", leg, leg_state_name(state),
+	if (state != LEG_OUT && (state == LEG_BUILDING || context->superblock.legs[leg].state == LEG_OUT))
+		area_resume_retained(context->area);
+	log_mirror(context, LOG_DEBUG, "leg %u is %s (generation %llu)", context_number(context, leg),
+		   leg_set_has(next->listed, leg) ? leg_state_name(state) : "removed",
 		   (unsigned long long)next->generation);
 }
 
@@ -108,11 +111,14 @@ static void switch_to(struct follow *follow, const struct superblock *next)
 		if (next->legs[leg].state != context->superblock.legs[leg].state ||
 		    !uuid_equal(&next->legs[leg].disk, &context->superblock.legs[leg].disk))
 			leg_changed(context, next, leg);
+	if (superblock_failed(next) == 0)
+		area_drop_retained(context->area);
 	if (context_phase(context) < PHASE_ACTIVE && next->size_bytes > context->superblock.size_bytes)
 		schedule_unread_regions(context, next);
 	change_note_proposal(context);
-	if (next->proposal.wanted && next->proposal.state == LEG_OUT)
-		disks_set_failed_by(context, next->proposal.leg, requesting_node(context, &next->proposal));
+	for (unsigned leg = 0; leg < LEGS; leg++)
+		if (leg_set_has(leg_change_failing(&next->proposal), leg))
+			disks_set_failed_by(context, leg, requesting_node(context, leg));
 	pledge_follow(context, next);
 	context->superblock = *next;
 	superblock_followed(context);

@@ -64,13 +64,31 @@ void grow_cancel(struct grow *grow, const char *why)
 	end(grow, -ECANCELED, why);
 }
 
+static uint64_t smallest_disk_bytes(const struct context *context)
+{
+	uint64_t bytes = UINT64_MAX;
+
+	for (unsigned leg = 0; leg < LEGS; leg++)
+		if (leg_set_has(context->superblock.listed, leg) &&
+		    disks_get(context, leg)->traits.size_bytes < bytes)
+			bytes = disks_get(context, leg)->traits.size_bytes;
+	return bytes;
+}
+
+static bool has_misfit(const struct context *context)
+{
+	for (unsigned leg = 0; leg < LEGS; leg++)
+		if (leg_set_has(context->superblock.listed, leg) &&
+		    disks_get(context, leg)->fit.misfit != MISFIT_NONE)
+			return true;
+	return false;
+}
+
 /* The size is rounded down to whole regions, because only their number is broadcast. */
 static void measure(struct grow *grow)
 {
 	const struct context *context = grow->context;
-	uint64_t first_bytes = disks_get(context, 0)->traits.size_bytes,
-		 second_bytes = disks_get(context, 1)->traits.size_bytes;
-	uint64_t disk_bytes = first_bytes < second_bytes ? first_bytes : second_bytes;
+	uint64_t disk_bytes = smallest_disk_bytes(context);
 	struct superblock next = context->superblock;
 	uint64_t needed_bytes = next.data_offset_bytes + (grow->wanted_bytes == 0
 							      ? fit_default_bytes(&next, disk_bytes)
@@ -78,8 +96,7 @@ static void measure(struct grow *grow)
 	int error = superblock_resize(&next, needed_bytes);
 	uint64_t regions = next.size_bytes / next.region_bytes;
 
-	if (disks_get(context, 0)->fit.misfit != MISFIT_NONE ||
-	    disks_get(context, 1)->fit.misfit != MISFIT_NONE) {
+	if (has_misfit(context)) {
 		end(grow, -EINVAL, "a disk no longer fits the mirror. Next: mirrorlogctl status");
 	} else if (needed_bytes > disk_bytes) {
 		end(grow, -ENOSPC, "the disks are too small for that size, as far as this node sees");
@@ -96,8 +113,7 @@ static void measure(struct grow *grow)
 
 static bool tails_are_clear(const struct context *context)
 {
-	return fit_tail_is_clear(&context->superblock, disks_get(context, 0)->traits.size_bytes) &&
-	       fit_tail_is_clear(&context->superblock, disks_get(context, 1)->traits.size_bytes);
+	return fit_tail_is_clear(&context->superblock, smallest_disk_bytes(context));
 }
 
 bool grow_advance(struct grow *grow)

@@ -41,8 +41,7 @@ static bool member_requests_failure(const struct context *context, unsigned leg)
 	for (node_id_t node = 1; node <= context_last_requester(context); node++) {
 		const struct said_mirror *said = context_said(context, node);
 
-		if (said != NULL && leg_change_is_failure(&said->said.request) &&
-		    said->said.request.leg == leg)
+		if (said != NULL && leg_set_has(leg_change_failing(&said->said.request), leg))
 			return true;
 	}
 	return false;
@@ -63,8 +62,7 @@ static enum suspicion suspicion_of(const struct hang *hang, unsigned leg)
 		return SUSPICION_NONE;
 	if (!can_do_without(context, leg))
 		return SUSPICION_NONE;
-	if (!disks_works(context, leg) ||
-	    (proposal->wanted && proposal->leg == leg && proposal->state == LEG_OUT))
+	if (!disks_works(context, leg) || leg_set_has(leg_change_failing(proposal), leg))
 		return SUSPICION_FAILING;
 	return heartbeat_pending_ns(context, leg) > 0 ? SUSPICION_PENDING : SUSPICION_NONE;
 }
@@ -73,13 +71,16 @@ static enum suspicion suspicion_of(const struct hang *hang, unsigned leg)
 static void fail_queued(const struct hang *hang, unsigned leg)
 {
 	const struct context *context = hang->context;
-	struct device_number disk = hang->legs[leg].inherited, other = {0};
+	struct device_number disk = hang->legs[leg].inherited;
 
 	if (disk.major == 0)
 		disk = (struct device_number){disks_get(context, leg)->major, disks_get(context, leg)->minor};
-	if (context->superblock.generation == 0)
-		other = hang->legs[leg_set_first(context->legs_ran & leg_set_except(leg))].inherited;
-	effect_fail_queued(&context->host->effects, context->name, disk, other);
+	if (context->superblock.generation != 0)
+		effect_fail_queued(&context->host->effects, context->name, disk, (struct device_number){0});
+	for (unsigned other = 0; other < LEGS && context->superblock.generation == 0; other++)
+		if (other != leg && leg_set_has(context->legs_ran, other))
+			effect_fail_queued(&context->host->effects, context->name, disk,
+					   hang->legs[other].inherited);
 }
 
 static void watch_leg(struct hang *hang, unsigned leg)

@@ -6,6 +6,15 @@
 
 #define LASTING_NS (5 * CORE_NS_PER_S)
 
+/* A kept leg that this node lacks is failed too, unless it is the source during a log reconnect (hazard K2). */
+static bool can_vote(const struct context *context)
+{
+	leg_set_t kept = superblock_kept(&context->superblock, &context->superblock.proposal);
+
+	return disks_can_serve(context) &&
+	       !(leg_set_has(kept, context->superblock.source) && disks_lack_reconnecting_source(context));
+}
+
 /* Other nodes wait for this node's acknowledgement or unlock, on a leg that it cannot write to. */
 static bool blocks_others(const struct isolation *isolation)
 {
@@ -20,7 +29,7 @@ static bool blocks_others(const struct isolation *isolation)
 	/* An active node that is alone has nobody to stop for, but the commands for an isolated node are its way out, too. */
 	if (!nodes_others_are_present(context) && !(proposal->wanted && context_is_active(context)))
 		return false;
-	return (proposal->wanted ? !disks_can_serve(context) && !has_done_all
+	return (proposal->wanted ? !can_vote(context) && !has_done_all
 				 : unlock_is_pending && !disks_works(context, context->superblock.source)) &&
 	       !participant_objection(context, isolation->ballot).wanted;
 }

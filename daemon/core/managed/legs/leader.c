@@ -106,7 +106,8 @@ static bool needed_legs_hang(const struct context *context)
 	for (unsigned leg = 0; leg < LEGS; leg++)
 		if (leg_set_has(serving, leg) && rules_leg_hangs(context, leg, HAND_OVER_NS))
 			hanging |= leg_bit(leg);
-	return hanging != 0 && (staying & ~hanging) == 0;
+	return hanging != 0 && ((staying & ~hanging) == 0 ||
+				(change_failure_is_pending(context) && (staying & hanging) != 0));
 }
 
 bool leg_leader_is_eligible(const struct leader *leader)
@@ -163,17 +164,18 @@ static bool is_leader(const struct leader *leader)
 static bool propose(struct leader *leader, const struct leg_change *change)
 {
 	const struct context *context = leader->context;
-	const struct leg_change *open = &context->superblock.proposal;
+	leg_set_t inherited = context->superblock.upkeep.failed_by_error &
+			      leg_change_failing(&context->superblock.proposal);
 	struct superblock wanted = superblock_converted(&context->superblock);
-	enum failure_cause cause = rules_failure_cause(context, change->leg);
 
 	wanted.proposal = *change;
-	/* The node that knew the cause may have died with the previous leader. */
-	if (leg_change_is_failure(change))
-		wanted.upkeep.failed_by_error = cause == CAUSE_ERROR ||
-						(cause == CAUSE_NONE && leg_change_is_failure(open) &&
-						 open->leg == change->leg &&
-						 context->superblock.upkeep.failed_by_error);
+	for (unsigned leg = 0; leg < LEGS; leg++) {
+		enum failure_cause cause = rules_failure_cause(context, leg);
+
+		/* The node that knew the cause may have died with the previous leader. */
+		if (cause == CAUSE_ERROR || (cause == CAUSE_NONE && leg_set_has(inherited, leg)))
+			wanted.upkeep.failed_by_error |= leg_change_failing(change) & leg_bit(leg);
+	}
 	if (!ballot_begin(leader->ballot, &wanted))
 		return false;
 	if (nodes_are_ahead(context)) {
@@ -181,17 +183,19 @@ static bool propose(struct leader *leader, const struct leg_change *change)
 		leader->outbid = context->superblock.generation;
 		leader->outbid_ns = context->host->now_ns + OUTBID_NS;
 	}
-	log_mirror(context, LOG_DEBUG, "proposing a leg change: leg %u %s", change->leg,
-		   leg_change_name(change->state));
+	log_mirror(context, LOG_DEBUG, "proposing a leg change: leg %u %s",
+		   context_number(context, change->leg), leg_change_name(change->state));
 	return true;
 }
 
 /* An abort keeps all legs, so it would wait for the very disk that is to be failed. */
 static bool abort_would_hang(const struct context *context)
 {
-	const struct leg_change *open = &context->superblock.proposal;
-
-	return leg_change_is_failure(open) && rules_leg_hangs(context, open->leg, HANG_NS);
+	for (unsigned leg = 0; leg < LEGS; leg++)
+		if (leg_set_has(leg_change_failing(&context->superblock.proposal), leg) &&
+		    rules_leg_hangs(context, leg, HANG_NS))
+			return true;
+	return false;
 }
 
 /* Ends the epoch without a change, unless an earlier ballot may have decided one. */
@@ -206,7 +210,7 @@ static bool abort_proposal(struct leader *leader, node_id_t missing)
 		return false;
 	if (missing != NODE_NONE)
 		log_mirror(context, LOG_DEBUG, "node %u has not yet acknowledged the leg change: leg %u %s",
-			   missing, open->leg, leg_change_name(open->state));
+			   missing, context_number(context, open->leg), leg_change_name(open->state));
 	return true;
 }
 
@@ -224,6 +228,8 @@ static bool take_over(struct leader *leader)
 		return (context->participates || leg_change_is_failure(open)) && propose(leader, open);
 	if (ballot_is_possible(leader->ballot, in_sync))
 		return abort_proposal(leader, NODE_NONE);
+	if ((rules_legs_failed_by(context, context->node) & ~disks_working(context)) != 0)
+		return propose(leader, rules_request_of(context, context->node));
 	for (unsigned leg = 0; leg < LEGS; leg++)
 		if (!disks_works(context, leg) && rules_failure_request(context, leg) != NULL)
 			return propose(leader, rules_failure_request(context, leg));
@@ -242,6 +248,29 @@ static bool check_rebuild(struct leader *leader, unsigned leg)
 		return false;
 	result = rebuild_check_advance(leader->check);
 	return result == REBUILD_COMPLETE ? propose(leader, &in_sync) : result == REBUILD_STEPPED;
+}
+
+/* A leg leaves when its replacement is in sync, or when it has failed and so is no longer worth keeping. */
+static struct leg_change due_removal(const struct context *context)
+{
+	const struct superblock *superblock = &context->superblock;
+
+	for (unsigned leg = 0; leg < LEGS; leg++) {
+		leg_set_t replaced = superblock->legs[leg].replaces;
+		enum leg_state state = superblock->legs[leg].state;
+		struct leg_change removal;
+
+		if (replaced == 0 || state == LEG_OUT ||
+		    (state == LEG_BUILDING && (replaced & superblock_members(superblock)) != 0))
+			continue;
+		removal = rules_failure_of(context, replaced);
+		removal.removes = true;
+		if (rules_allow(context, &removal) &&
+		    (removal.leg != superblock->source ||
+		     (!rules_source_is_needed(context) && !rules_resync_is_pending(context))))
+			return removal;
+	}
+	return (struct leg_change){.wanted = false};
 }
 
 static bool prepare_upkeep(const struct context *context, struct superblock *next)
@@ -269,6 +298,7 @@ static bool start_work(struct leader *leader)
 {
 	const struct context *context = leader->context;
 	struct superblock next = superblock_converted(&context->superblock);
+	struct leg_change removal = due_removal(context);
 
 	/* A disk that does not work is failed first. */
 	if (disks_all_work(context) && !change_failure_is_pending(context) && prepare_update(leader, &next))
@@ -277,6 +307,8 @@ static bool start_work(struct leader *leader)
 	for (node_id_t node = context_last_requester(context); node >= 1; node--)
 		if (rules_request_of(context, node) != NULL && nodes_unreachable(context, 1) == NODE_NONE)
 			return propose(leader, rules_request_of(context, node));
+	if (removal.wanted && disks_all_work(context) && nodes_unreachable(context, 1) == NODE_NONE)
+		return propose(leader, &removal);
 	for (unsigned leg = 0; leg < LEGS; leg++)
 		if (context->superblock.legs[leg].state == LEG_BUILDING)
 			return check_rebuild(leader, leg);
@@ -288,34 +320,36 @@ static bool start_work(struct leader *leader)
 static void update_upkeep(const struct context *context, const struct leg_change *change,
 			  struct upkeep *upkeep)
 {
-	if (change->state != LEG_OUT || rules_failure_cause(context, change->leg) == CAUSE_ADMINISTRATOR)
-		upkeep->failed_by_error = false;
-	if (change->state == LEG_OUT &&
-	    context->host->wall_s >= context->superblock.legs[change->leg].since_s + STABLE_S)
-		upkeep->recent_failures = 0;
-	if (upkeep->failed_by_error && upkeep->recent_failures < UINT8_MAX)
-		upkeep->recent_failures++;
-	if (rules_is_new_disk(context, change)) {
-		upkeep->recent_failures = 0;
-		upkeep->verify.mismatched_regions = 0;
+	leg_set_t failing = leg_change_failing(change) & superblock_members(&context->superblock);
+
+	for (unsigned leg = 0; leg < LEGS; leg++) {
+		if (!leg_set_has(failing, leg))
+			continue;
+		if (rules_failure_cause(context, leg) == CAUSE_ADMINISTRATOR)
+			upkeep->failed_by_error &= ~leg_bit(leg);
+		if (context->host->wall_s >= context->superblock.legs[leg].since_s + STABLE_S)
+			upkeep->recent_failures = 0;
 	}
+	if ((upkeep->failed_by_error & failing) != 0 && upkeep->recent_failures < UINT8_MAX)
+		upkeep->recent_failures++;
+	if (rules_is_new_disk(context, change))
+		upkeep->recent_failures = 0;
+	if (rules_is_new_disk(context, change) && !context_is_redundant(context))
+		upkeep->verify.mismatched_regions = 0;
 }
 
 static struct superblock own_value(const struct leader *leader)
 {
+	const struct context *context = leader->context;
 	struct superblock next = *ballot_wanted(leader->ballot);
-	const struct leg_change *change = &next.proposal;
+	const struct leg_change change = next.proposal;
 
 	next.generation = ballot_next_generation(leader->ballot);
-	if (!change->wanted)
+	if (!change.wanted)
 		return next;
-	next.legs[change->leg].state = change->state;
-	next.legs[change->leg].disk = change->disk;
-	next.legs[change->leg].since_s = leader->context->host->wall_s;
-	next.legs[change->leg].since_epoch = generation_epoch(next.generation);
-	if (next.legs[next.source].state != LEG_GOOD)
-		next.source = leg_set_first(superblock_in_sync(&next));
-	update_upkeep(leader->context, change, &next.upkeep);
+	update_upkeep(context, &change, &next.upkeep);
+	superblock_apply(&next, &change, context->host->wall_s,
+			 generation_round_is_forced(generation_round(context->superblock.generation)));
 	return next;
 }
 
@@ -350,11 +384,12 @@ static bool collect_failure(struct leader *leader)
 	const struct context *context = leader->context;
 	const struct leg_change *proposal = &context->superblock.proposal;
 
-	if (proposal->leg == context->superblock.source && degraded_keeps_source(context))
+	if (leg_set_has(leg_change_legs(proposal), context->superblock.source) &&
+	    degraded_keeps_source(context))
 		return wait_for_reconnect(leader);
 	if (rules_missing_node(context) == NODE_NONE)
 		return decide(leader);
-	return rules_failure_cause(context, proposal->leg) == CAUSE_ADMINISTRATOR &&
+	return (proposal->removes || rules_failure_cause(context, proposal->leg) == CAUSE_ADMINISTRATOR) &&
 	       (rules_failing_legs(context) & superblock_kept(&context->superblock, proposal)) != 0 &&
 	       abort_proposal(leader, NODE_NONE);
 }
@@ -382,23 +417,52 @@ static bool collect(struct leader *leader)
 	return true;
 }
 
+static void widen_for(const struct context *context, node_id_t node, struct leg_change *failure)
+{
+	leg_set_t legs = rules_legs_failed_by(context, node);
+	struct leg_change wider = rules_widen(context, *failure, legs);
+
+	if (legs != 0 && !rules_is_command(context, node) && rules_allow(context, &wider) &&
+	    (superblock_kept(&context->superblock, &wider) & disks_serving(context)) != 0)
+		*failure = wider;
+}
+
+/* A node that has lost a kept leg cannot vote. Earlier votes allow that leg to be failed too, while another one stays. */
+static struct leg_change widened(const struct leader *leader, const struct leg_change *open)
+{
+	const struct context *context = leader->context;
+	struct leg_change failure = *open;
+	leg_set_t kept;
+
+	widen_for(context, context->node, &failure);
+	for (node_id_t node = 1; node <= context_last_requester(context); node++)
+		widen_for(context, node, &failure);
+	kept = superblock_kept(&context->superblock, &failure);
+	failure.wanted = kept != superblock_kept(&context->superblock, open) &&
+			 ballot_is_possible(leader->ballot, kept);
+	return failure;
+}
+
 /* A failure replaces any other ballot, which may be waiting for that very disk. */
-static const struct leg_change *urgent_failure(const struct leader *leader)
+static struct leg_change urgent_failure(const struct leader *leader)
 {
 	const struct context *context = leader->context;
 	const struct superblock *wanted = ballot_wanted(leader->ballot);
-	unsigned without_cache = disks_leg_without_cache(context);
-	const struct leg_change *failure;
+	leg_set_t suspects = disks_without_cache(context), kept;
+	struct leg_change failure;
 
-	if ((wanted != NULL && leg_change_is_failure(&wanted->proposal)) ||
-	    leg_change_is_failure(&context->superblock.proposal) || objects(leader))
-		return NULL;
+	if (!change_failure_is_pending(context) || objects(leader))
+		return (struct leg_change){.wanted = false};
+	if (wanted != NULL && leg_change_is_failure(&wanted->proposal))
+		return widened(leader, &wanted->proposal);
+	if (leg_change_is_failure(&context->superblock.proposal))
+		return widened(leader, &context->superblock.proposal);
 	failure = survivor_choose_failure(leader->survivor);
+	kept = superblock_kept(&context->superblock, &failure);
 	/* This node would object to its own ballot. */
-	if (failure != NULL && without_cache < LEGS &&
-	    superblock_kept(&context->superblock, failure) == leg_bit(without_cache) &&
-	    rules_failure_request(context, without_cache) != NULL)
-		return rules_failure_request(context, without_cache);
+	if (failure.wanted && (kept & ~suspects) == 0 &&
+	    rules_failure_request(context, leg_set_first(kept)) != NULL)
+		return *rules_failure_request(context, leg_set_first(kept));
 	return failure;
 }
 
@@ -425,7 +489,7 @@ static bool may_spread(const struct context *context)
 bool leg_leader_advance(struct leader *leader)
 {
 	const struct context *context = leader->context;
-	const struct leg_change *failure;
+	struct leg_change failure;
 
 	if (!superblock_is_spread(context) && ballot_is_idle(leader->ballot) && may_spread(context) &&
 	    context_is_due(context, change_proposal_ns(context) + SPREAD_NS))
@@ -436,8 +500,8 @@ bool leg_leader_advance(struct leader *leader)
 	}
 	if (ballot_advance(leader->ballot))
 		return true;
-	failure = change_failure_is_pending(context) ? urgent_failure(leader) : NULL;
-	if (failure != NULL && pursue_failure(leader, failure))
+	failure = urgent_failure(leader);
+	if (failure.wanted && pursue_failure(leader, &failure))
 		return true;
 	if (ballot_is_collecting(leader->ballot) && objects(leader))
 		ballot_abandon(leader->ballot);

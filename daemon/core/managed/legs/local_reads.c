@@ -152,7 +152,8 @@ static bool check_legs(struct local_reads *reads, leg_set_t leg)
 	result = rebuild_check_advance(reads->check);
 	if (result != REBUILD_COMPLETE)
 		return result == REBUILD_STEPPED;
-	log_mirror(context, LOG_INFO, "reading from the local leg %u", leg_set_first(leg));
+	log_mirror(context, LOG_INFO, "reading from the local leg %u",
+		   context_number(context, leg_set_first(leg)));
 	reads->reason = READ_LOCAL;
 	devices_prefer(reads->devices, leg);
 	return true;

@@ -88,7 +88,7 @@ static bool is_quiesced(const struct participant *participant)
 	if (!generation_has_epoch(context->superblock.generation) &&
 	    (!ballot_is_idle(participant->ballot) || conversion_is_writing(context)))
 		return false;
-	if (!devices_leg_is_quiesced(participant->devices, proposal->leg))
+	if (!devices_allow_vote(participant->devices))
 		return false;
 	if (copier_is_writing(participant->copier))
 		return false;
@@ -127,25 +127,28 @@ static bool disks_are_flushed(struct participant *participant)
 }
 
 /* This node follows that ballot, or has only heard of it: it has voted for the opposite one, or has lost that disk since. */
-static bool ballot_keeps_only(const struct context *context, unsigned leg)
+static bool ballot_relies_on(const struct context *context, leg_set_t legs)
 {
 	uint64_t rival = nodes_highest_ballot(context, MEMBER_CAN_LEAD);
 
-	return (leg_change_is_failure(&context->superblock.proposal) && kept_legs(context) == leg_bit(leg)) ||
-	       (rival > context->superblock.generation && generation_kept(rival) == leg_bit(leg));
+	return (leg_change_is_failure(&context->superblock.proposal) && (kept_legs(context) & legs) != 0) ||
+	       (rival > context->superblock.generation && generation_kept(rival) != 0 &&
+		(generation_kept(rival) & ~legs) == 0);
 }
 
 struct leg_change participant_objection(const struct context *context, const struct ballot *ballot)
 {
 	const struct superblock *superblock = &context->superblock;
-	struct leg_change failure = {.leg = disks_leg_without_cache(context), .state = LEG_OUT};
-	leg_set_t kept;
+	leg_set_t suspects = disks_without_cache(context), kept;
+	struct leg_change failure;
 
-	if (failure.leg == LEGS || !ballot_keeps_only(context, failure.leg) || !context->participates ||
+	if (suspects == 0 || !ballot_relies_on(context, suspects) || !context->participates ||
 	    conversion_obstacle(context) != NODE_NONE)
-		return failure;
-	failure.wanted = true;
-	failure.disk = superblock->legs[failure.leg].disk;
+		return (struct leg_change){.wanted = false};
+	failure = rules_widen(context, rules_failure_of(context, suspects), ~disks_working(context));
+	if (leg_change_is_failure(&superblock->proposal) &&
+	    (kept_legs(context) & ~leg_change_legs(&failure)) != 0)
+		failure = rules_widen(context, failure, leg_change_legs(&superblock->proposal));
 	kept = superblock_kept(superblock, &failure);
 	failure.wanted = rules_allow(context, &failure) && ballot_is_possible(ballot, kept);
 	for (unsigned leg = 0; leg < LEGS; leg++)
@@ -184,8 +187,8 @@ static void acknowledge(struct participant *participant)
 	const struct context *context = participant->context;
 	const struct leg_change *proposal = &context->superblock.proposal;
 
-	log_mirror(context, LOG_DEBUG, "acknowledging the leg change: leg %u %s", proposal->leg,
-		   leg_change_name(proposal->state));
+	log_mirror(context, LOG_DEBUG, "acknowledging the leg change: leg %u %s",
+		   context_number(context, proposal->leg), leg_change_name(proposal->state));
 	pledge_vote(context, kept_legs(context));
 	context->area->header.vote = context->superblock.generation;
 	area_header_changed(context->area);

@@ -2,7 +2,7 @@
 /*
  * A node's vote for a leg change (hazards M8 to M13).
  *
- * When the superblock has a proposal, the node suspends that leg, flushes the disks, brings its slot in order, and votes in its
+ * When the superblock has a proposal, the node suspends the legs that it does not keep, flushes the disks, brings its slot in order, and votes in its
  * slot header. It then completes no write until the epoch has ended. The disks are authoritative: the state machine restarts with
  * each ballot, and every precondition is checked again before the vote.
  */
@@ -35,7 +35,7 @@ void participant_init(struct participant *participant, const struct context *con
 		      struct rebuild_work *work);
 
 /*
- * The proposal would keep only a leg that has lost its cache, and this node can lead the opposite one. It then neither votes nor
+ * The proposal would keep a leg that has lost its cache, and this node can lead its failure. It then neither votes nor
  * stops. Returns the failure of that leg, or no change.
  */
 struct leg_change participant_objection(const struct context *context, const struct ballot *ballot);

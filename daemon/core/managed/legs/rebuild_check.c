@@ -106,7 +106,8 @@ static enum rebuild_result read_bitmaps(struct rebuild_check *check)
 
 	if (!all_slots_are_accounted_for(context))
 		return move(check, CHECK_IDLE);
-	if (peers_bar(context->peers, node)) {
+	/* Bits stay on the disk for a leg that is out. Then only the broadcasts and the votes show that no work is left. */
+	if (peers_bar(context->peers, node) && superblock_failed(&context->superblock) == 0) {
 		if (!bitmaps_advance(&check->bitmaps, context->host, &context->superblock,
 				     disks_read_handle(context),
 				     disks_read_token(context, FOR_REBUILD_CHECK)))

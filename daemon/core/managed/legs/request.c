@@ -12,36 +12,27 @@ static bool other_leg_is_failing(const struct context *context, unsigned leg)
 	for (node_id_t node = 1; node <= AREAS_MAX; node++) {
 		const struct said_mirror *said = context_said(context, node);
 
-		if (said != NULL && said->said.request.wanted && said->said.request.state == LEG_OUT &&
-		    said->said.request.leg != leg)
+		if (said != NULL && (leg_change_failing(&said->said.request) & ~leg_bit(leg)) != 0)
 			return true;
 	}
 	return false;
 }
 
-/* A node has deactivated the mirror with regions left to resync. */
-static bool slot_awaits_recovery(const struct context *context)
-{
-	for (node_id_t node = 1; node <= context->superblock.slots; node++)
-		if (context->peers->headers[node - 1].state == AREA_LEFT &&
-		    !nodes_is_recovered(context, node))
-			return true;
-	return false;
-}
-
-/* Failing a source that works could lose data that the other leg lacks. */
+/* Failing a source that works could lose data that the other legs lack. */
 static bool source_is_needed(const struct context *context, const struct leg_change *change)
 {
 	return change->state == LEG_OUT && change->leg == context->superblock.source &&
-	       disks_works(context, change->leg) &&
-	       (other_leg_is_failing(context, change->leg) || slot_awaits_recovery(context) ||
-		nodes_unreachable(context, 1) != NODE_NONE);
+	       (rules_source_is_needed(context) ||
+		(disks_works(context, change->leg) && other_leg_is_failing(context, change->leg)));
 }
 
 /* For messages. */
-static unsigned first_besides(unsigned leg)
+static unsigned first_besides(const struct context *context, unsigned leg)
 {
-	return leg_set_first(ALL_LEGS & ~leg_bit(leg));
+	leg_set_t others = context->superblock.listed & ~leg_bit(leg);
+	leg_set_t in_sync = others & superblock_in_sync(&context->superblock);
+
+	return leg_set_first(in_sync != 0 ? in_sync : others);
 }
 
 static const char *source_is_needed_text(const struct context *context, const struct leg_change *change)
@@ -49,7 +40,29 @@ static const char *source_is_needed_text(const struct context *context, const st
 	return effect_text(&context->host->effects,
 			   "leg %u of %s may be incomplete, because regions remain to be resynced. Next: "
 			   "mirrorlogctl status",
-			   first_besides(change->leg), context->name);
+			   context_number(context, first_besides(context, change->leg)), context->name);
+}
+
+/* Why rules_allow() is false. */
+static const char *impossible_text(const struct context *context, const struct leg_change *change)
+{
+	const struct superblock *superblock = &context->superblock;
+	struct effect_list *effects = &context->host->effects;
+	unsigned other = first_besides(context, change->leg);
+
+	if (superblock_kept(superblock, change) == 0)
+		return effect_text(effects, "leg %u of %s is %s: leg %u is the only good one",
+				   context_number(context, other), context->name,
+				   leg_state_name(superblock->legs[other].state),
+				   context_number(context, change->leg));
+	if (!leg_change_is_plain(change) && !generation_has_epoch(superblock->generation))
+		return "a node has an older release, which cannot add or remove legs. Next: upgrade all "
+		       "nodes";
+	if (change->replaces != 0 && !leg_set_has(superblock->listed, change->leg))
+		return "that leg is part of a replacement already. Next: mirrorlogctl wait";
+	if (change->leg == superblock->source && !rules_is_new_disk(context, change))
+		return source_is_needed_text(context, change);
+	return "the legs have changed meanwhile. Next: mirrorlogctl status";
 }
 
 static const char *refusal(const struct context *context, const struct leg_change *change)
@@ -57,18 +70,21 @@ static const char *refusal(const struct context *context, const struct leg_chang
 	const struct leg_disk *disk = disks_get(context, change->leg);
 	enum leg_state state = context->superblock.legs[change->leg].state;
 	struct effect_list *effects = &context->host->effects;
+	bool is_out_already = change->state == LEG_OUT && state == LEG_OUT && !change->removes;
+	unsigned number = context_number(context, change->leg);
 
 	if (!context->host->quorate)
 		return "without quorum no leg can be changed";
 	if (context->superblock.proposal.wanted || change_request(context)->wanted)
 		return effect_text(effects, "another leg change of %s is in progress", context->name);
-	if (change->state == LEG_OUT && state == LEG_OUT && upkeep_heals(&context->superblock.upkeep))
+	if (is_out_already && upkeep_heals(&context->superblock.upkeep) &&
+	    leg_set_has(context->superblock.upkeep.failed_by_error, change->leg))
 		return effect_text(
 		    effects,
 		    "that leg is out already, and will be healed. To keep it out: mirrorlogctl set %s "
 		    "--re-add-after off --spare-after off",
 		    context->name);
-	if (change->state == LEG_OUT && state == LEG_OUT)
+	if (is_out_already)
 		return effect_text(effects, "that leg of %s is out already", context->name);
 	if (change->state == LEG_BUILDING && state != LEG_OUT)
 		return effect_text(effects, "that leg of %s is %s; `mirrorlogctl fail` takes it out",
@@ -77,30 +93,49 @@ static const char *refusal(const struct context *context, const struct leg_chang
 	    uuid_equal(&disk->id, &change->disk))
 		return effect_text(
 		    effects, "leg %u needs a full rebuild: %s. Next: mirrorlogctl replace %s %u DISK --wipe",
-		    change->leg, disk_fault_text(disk->rejected), context->name, change->leg);
+		    number, disk_fault_text(disk->rejected), context->name, number);
 	if (!rules_allow(context, change))
-		return effect_text(effects, "leg %u of %s is %s: leg %u is the only good one",
-				   first_besides(change->leg), context->name,
-				   leg_state_name(context->superblock.legs[first_besides(change->leg)].state),
-				   change->leg);
+		return impossible_text(context, change);
 	if (change->state == LEG_OUT && change->leg == context->superblock.source &&
 	    (source_is_needed(context, change) || rules_resync_is_pending(context)))
 		return source_is_needed_text(context, change);
 	return NULL;
 }
 
-const char *leg_request_start(const struct context *context, const struct leg_change *change, bool automatic,
-			      uint64_t command)
+/* A command has the numbers of the legs. */
+static bool resolve_numbers(const struct superblock *superblock, struct leg_change *change)
 {
-	const char *why = refusal(context, change);
+	unsigned replaced = change->replaces != 0
+				? superblock_leg_of(superblock, leg_set_first(change->replaces))
+				: 0;
 
+	change->leg = superblock_leg_of(superblock, change->leg);
+	if (change->leg == LEGS || replaced == LEGS)
+		return false;
+	change->replaces = change->replaces != 0 ? leg_bit(replaced) : 0;
+	change->others = 0;
+	return (change->state == LEG_BUILDING || leg_set_has(superblock->listed, change->leg)) &&
+	       (change->state == LEG_OUT || !change->removes) &&
+	       (change->state == LEG_BUILDING || change->replaces == 0);
+}
+
+const char *leg_request_start(const struct context *context, const struct leg_change *numbered,
+			      bool automatic, uint64_t command)
+{
+	struct leg_change change = *numbered;
+	const char *why;
+
+	if (!resolve_numbers(&context->superblock, &change))
+		return effect_text(&context->host->effects, "%s has no such leg. Next: mirrorlogctl status",
+				   context->name);
+	why = refusal(context, &change);
 	if (why != NULL)
 		return why;
-	if (automatic && !context->superblock.upkeep.failed_by_error)
+	if (automatic && !leg_set_has(context->superblock.upkeep.failed_by_error, change.leg))
 		return "an administrator has failed that leg, so it is left alone";
-	if (change->state == LEG_OUT)
-		disks_set_failure(context, change->leg, "an administrator took it out");
-	change_set(context, change);
+	if (change.state == LEG_OUT && context->superblock.legs[change.leg].state != LEG_OUT)
+		disks_set_failure(context, change.leg, "an administrator took it out");
+	change_set(context, &change);
 	change_set_command(context, command);
 	return NULL;
 }
@@ -121,9 +156,11 @@ void leg_request_check(const struct context *context)
 	    other_leg_is_failing(context, request->leg))
 		change_end(context,
 			   effect_text(&context->host->effects,
-				       "leg %u of %s is needed, because the other one has just failed. Next: "
+				       "leg %u of %s is needed, because %s one has just failed. Next: "
 				       "mirrorlogctl status",
-				       request->leg, context->name));
+				       context_number(context, request->leg), context->name,
+				       leg_set_count(context->superblock.listed) > 2 ? "another"
+										     : "the other"));
 	else if (source_is_needed(context, request))
 		change_end(context, source_is_needed_text(context, request));
 }

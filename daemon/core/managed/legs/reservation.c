@@ -198,6 +198,17 @@ static bool restart_drain(struct reservation *reservation)
 	return true;
 }
 
+static leg_set_t numbers_of_members(const struct context *context)
+{
+	leg_set_t numbers = 0;
+
+	for (unsigned leg = 0; leg < LEGS; leg++)
+		numbers |= context->superblock.legs[leg].state != LEG_OUT
+			       ? leg_bit(context_number(context, leg))
+			       : 0;
+	return numbers;
+}
+
 static bool serve_command(struct reservation *reservation)
 {
 	const struct context *context = reservation->context;
@@ -216,8 +227,7 @@ static bool serve_command(struct reservation *reservation)
 	why = obstacle(reservation);
 	if (why == NULL)
 		return answer(reservation, 0,
-			      effect_text(&context->host->effects, "%u",
-					  superblock_members(&context->superblock)));
+			      effect_text(&context->host->effects, "%u", numbers_of_members(context)));
 	return context_is_due(context, reservation->deadline_ns) && answer(reservation, -EBUSY, why);
 }
 

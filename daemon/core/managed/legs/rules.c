@@ -4,6 +4,7 @@
 #include "daemon/core/managed/legs/reservation.h"
 #include "daemon/core/managed/metadata/change.h"
 #include "daemon/core/managed/metadata/degraded.h"
+#include "daemon/core/managed/metadata/disks.h"
 #include "daemon/core/managed/metadata/heartbeat.h"
 #include "daemon/core/managed/metadata/nodes.h"
 #include "daemon/core/managed/metadata/superblock.h"
@@ -15,26 +16,74 @@ bool rules_is_new_disk(const struct context *context, const struct leg_change *c
 	return !uuid_equal(&change->disk, &context->superblock.legs[change->leg].disk);
 }
 
+/* A leg has one replacement at most, and is not one itself. */
+static bool may_be_replaced(const struct superblock *superblock, leg_set_t replaced)
+{
+	for (unsigned leg = 0; leg < LEGS; leg++)
+		if (superblock->legs[leg].replaces != 0 &&
+		    (replaced & (superblock->legs[leg].replaces | leg_bit(leg))) != 0)
+			return false;
+	return (replaced & ~superblock->listed) == 0;
+}
+
 bool rules_allow(const struct context *context, const struct leg_change *change)
 {
 	const struct superblock *superblock = &context->superblock;
 	enum leg_state state = superblock->legs[change->leg].state;
 	bool same_disk = !rules_is_new_disk(context, change);
+	bool is_listed = leg_set_has(superblock->listed, change->leg);
 
 	/* A kept leg must have all data. */
 	if (!change->wanted || superblock_kept(superblock, change) == 0 ||
-	    (change->leg == superblock->source && degraded_keeps_source(context)))
+	    (leg_set_has(leg_change_legs(change), superblock->source) && degraded_keeps_source(context)))
+		return false;
+	if ((!leg_change_is_plain(change) && !generation_has_epoch(superblock->generation)) ||
+	    (change->others & ~superblock_members(superblock)) != 0 || uuid_is_zero(&change->disk) ||
+	    (change->replaces != 0 && (is_listed || !may_be_replaced(superblock, change->replaces))))
 		return false;
 	for (unsigned leg = 0; leg < LEGS; leg++)
 		if (leg != change->leg && uuid_equal(&change->disk, &superblock->legs[leg].disk))
 			return false;
 	switch (change->state) {
-	case LEG_OUT: return state != LEG_OUT && same_disk;
+	case LEG_OUT: return (state != LEG_OUT || change->removes) && same_disk;
 	case LEG_BUILDING: return state == LEG_OUT || (state == LEG_GOOD && same_disk);
 	case LEG_GOOD: return state == LEG_BUILDING && same_disk;
 	case LEG_STATES_END: break;
 	}
 	return false;
+}
+
+struct leg_change rules_failure_of(const struct context *context, leg_set_t legs)
+{
+	unsigned leg = leg_set_first(legs);
+
+	return (struct leg_change){.wanted = true,
+				   .leg = leg,
+				   .state = LEG_OUT,
+				   .disk = context->superblock.legs[leg].disk,
+				   .others = legs & ~leg_bit(leg)};
+}
+
+struct leg_change rules_widen(const struct context *context, struct leg_change failure, leg_set_t legs)
+{
+	failure.others |= legs & superblock_members(&context->superblock) & ~leg_bit(failure.leg);
+	return failure;
+}
+
+/* A node has deactivated the mirror with regions left to resync. */
+static bool slot_awaits_recovery(const struct context *context)
+{
+	for (node_id_t node = 1; node <= context->superblock.slots; node++)
+		if (context->peers->headers[node - 1].state == AREA_LEFT &&
+		    !nodes_is_recovered(context, node))
+			return true;
+	return false;
+}
+
+bool rules_source_is_needed(const struct context *context)
+{
+	return disks_works(context, context->superblock.source) &&
+	       (slot_awaits_recovery(context) || nodes_unreachable(context, 1) != NODE_NONE);
 }
 
 const struct leg_change *rules_request_of(const struct context *context, node_id_t node)
@@ -48,14 +97,18 @@ const struct leg_change *rules_request_of(const struct context *context, node_id
 	return &said->said.request;
 }
 
+leg_set_t rules_legs_failed_by(const struct context *context, node_id_t node)
+{
+	const struct leg_change *request = rules_request_of(context, node);
+
+	return request != NULL ? leg_change_failing(request) : 0;
+}
+
 const struct leg_change *rules_failure_request(const struct context *context, unsigned leg)
 {
-	for (node_id_t node = 1; node <= context_last_requester(context); node++) {
-		const struct leg_change *request = rules_request_of(context, node);
-
-		if (request != NULL && request->state == LEG_OUT && request->leg == leg)
-			return request;
-	}
+	for (node_id_t node = 1; node <= context_last_requester(context); node++)
+		if (leg_set_has(rules_legs_failed_by(context, node), leg))
+			return rules_request_of(context, node);
 	return NULL;
 }
 
@@ -63,9 +116,16 @@ leg_set_t rules_failing_legs(const struct context *context)
 {
 	leg_set_t legs = 0;
 
-	for (unsigned leg = 0; leg < LEGS; leg++)
-		legs |= rules_failure_request(context, leg) != NULL ? leg_bit(leg) : 0;
+	for (node_id_t node = 1; node <= context_last_requester(context); node++)
+		legs |= rules_legs_failed_by(context, node);
 	return legs;
+}
+
+bool rules_is_command(const struct context *context, node_id_t node)
+{
+	const struct said_mirror *said = context_said(context, node);
+
+	return said->upkeep.causes[said->said.request.leg] == CAUSE_ADMINISTRATOR;
 }
 
 enum failure_cause rules_failure_cause(const struct context *context, unsigned leg)

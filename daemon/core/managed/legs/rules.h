@@ -10,14 +10,29 @@ bool rules_is_new_disk(const struct context *context, const struct leg_change *c
 
 bool rules_allow(const struct context *context, const struct leg_change *change);
 
+/* The change that fails these legs, of which there must be one. */
+struct leg_change rules_failure_of(const struct context *context, leg_set_t legs);
+
+/* The same failure, with these members too. */
+struct leg_change rules_widen(const struct context *context, struct leg_change failure, leg_set_t legs);
+
+/* The source works, and may have data that the other legs in sync lack. So only an error makes it leave. */
+bool rules_source_is_needed(const struct context *context);
+
 /* The node's request, if it was made in the current epoch and is possible; otherwise NULL. */
 const struct leg_change *rules_request_of(const struct context *context, node_id_t node);
+
+/* The legs that such a request of the node would fail. */
+leg_set_t rules_legs_failed_by(const struct context *context, node_id_t node);
 
 /* Such a request of any member to fail the leg. */
 const struct leg_change *rules_failure_request(const struct context *context, unsigned leg);
 
 /* The legs that have such a request. */
 leg_set_t rules_failing_legs(const struct context *context);
+
+/* The node's request to fail a leg comes from an administrator. */
+bool rules_is_command(const struct context *context, node_id_t node);
 
 /* Why the members request to fail the leg. An administrator takes precedence; release 0.2 gives no cause. */
 enum failure_cause rules_failure_cause(const struct context *context, unsigned leg);

@@ -3,19 +3,24 @@
 
 #include "daemon/core/managed/metadata/disks.h"
 
-_Static_assert(SETTING_LEG1_NODES == SETTING_LEG0_NODES + LEGS - 1, "each leg has a setting, in order");
+_Static_assert(SETTING_LEG3_NODES == SETTING_LEG0_NODES + LEGS - 1, "each leg has a setting, in order");
 
 /* Bit (node ID - 1). */
 static uint32_t site_nodes(const struct context *context, unsigned leg)
 {
-	return context->superblock.upkeep.settings.values[SETTING_LEG0_NODES + leg];
+	return leg_set_has(context->superblock.listed, leg)
+		   ? context->superblock.upkeep.settings
+			 .values[SETTING_LEG0_NODES + context_number(context, leg)]
+		   : 0;
 }
 
 static leg_set_t tie_leg(const struct context *context)
 {
 	uint32_t value = context->superblock.upkeep.settings.values[SETTING_TIE_LEG];
 
-	return value == 0 || value > LEGS ? 0 : leg_bit(value - 1);
+	return value == 0 || value > leg_set_count(context->superblock.listed)
+		   ? 0
+		   : leg_bit(superblock_leg_of(&context->superblock, value - 1));
 }
 
 leg_set_t sites_local_legs(const struct context *context, node_id_t node)

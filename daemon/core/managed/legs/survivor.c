@@ -45,16 +45,16 @@ static leg_set_t legs_to_check(const struct context *context)
 
 	if (!change_failure_is_pending(context) || leg_change_is_failure(&context->superblock.proposal))
 		return 0;
-	for (unsigned leg = 0; leg < LEGS; leg++)
-		if (leg_set_has(in_sync, leg) && rules_failure_request(context, leg) != NULL)
-			legs |= in_sync & ~leg_bit(leg);
+	for (node_id_t node = 1; node <= context_last_requester(context); node++)
+		if ((rules_legs_failed_by(context, node) & in_sync) != 0)
+			legs |= in_sync & ~rules_legs_failed_by(context, node);
 	return legs;
 }
 
 static bool check_advance(struct survivor *survivor, unsigned leg, bool needed)
 {
 	const struct context *context = survivor->context;
-	enum purpose purpose = leg == 0 ? FOR_SURVIVOR_FLUSH_0 : FOR_SURVIVOR_FLUSH_1;
+	enum purpose purpose = (enum purpose)(FOR_SURVIVOR_FLUSH + leg);
 
 	if (!needed || !disks_works(context, leg))
 		return move(survivor, leg, CHECK_NONE);
@@ -124,15 +124,13 @@ bool survivor_is_reported(const struct survivor *survivor)
 static bool check_is_expected(const struct context *context, node_id_t node, unsigned leg)
 {
 	const struct said_mirror *said = context_said(context, node);
-	const struct leg_change *request = rules_request_of(context, node);
 
 	if (said == NULL || said->said.role <= MEMBER_STOPPED_CAN_LEAD ||
 	    (context->host->replica.nodes[node - 1].features.compatible & FEATURE_SURVIVOR) == 0)
 		return false;
 	if (said->said.role == MEMBER_FOLLOWS && said->said.generation == context->superblock.generation)
 		return false;
-	return !works_on(context, said, leg) &&
-	       !(request != NULL && request->state == LEG_OUT && request->leg == leg);
+	return !works_on(context, said, leg) && !leg_set_has(rules_legs_failed_by(context, node), leg);
 }
 
 /* What the running nodes at the site of a leg have found, since its failure was requested. */
@@ -144,17 +142,17 @@ static enum site_verdict site_verdict(const struct context *context, unsigned le
 
 	for (node_id_t node = 1; node <= context_last_user(context); node++) {
 		const struct said_mirror *said = context_said(context, node);
-		const struct leg_change *request = rules_request_of(context, node);
-		bool has_lost_a_leg = request != NULL && leg_change_is_failure(request), has_another = false;
+		leg_set_t lost = rules_legs_failed_by(context, node);
+		bool has_another = false;
 
 		if (said == NULL || said->said.role <= MEMBER_STOPPED_CAN_LEAD ||
 		    !leg_set_has(sites_local_legs(context, node), leg))
 			continue;
-		if (has_lost_a_leg && request->leg == leg)
+		if (leg_set_has(lost, leg))
 			return SITE_GIVES_UP;
 		for (unsigned other = 0; other < LEGS; other++)
 			has_another |= other != leg && works_on(context, said, other);
-		if (has_lost_a_leg && works_on(context, said, leg))
+		if (lost != 0 && works_on(context, said, leg))
 			verdict = SITE_NEEDS_LEG;
 		else if (!has_another && verdict == SITE_GIVES_UP)
 			verdict = SITE_UNDECIDED;
@@ -162,32 +160,67 @@ static enum site_verdict site_verdict(const struct context *context, unsigned le
 	return verdict;
 }
 
-/* Of several legs, the one that works on the fewest nodes is failed. In a tie, it is one that does not work here. */
-const struct leg_change *survivor_choose_failure(const struct survivor *survivor)
+static bool awaits_checks(const struct survivor *survivor, leg_set_t legs)
 {
 	const struct context *context = survivor->context;
-	leg_set_t failing = rules_failing_legs(context);
-	unsigned votes[LEGS] = {0}, worst = LEGS,
-		 favoured = sites_favoured_leg(context, survivor->without_data);
-	enum site_verdict verdict = survivor->requested_ns != 0 && leg_set_has(failing, favoured)
+
+	for (node_id_t node = 1; node <= AREAS_MAX && survivor->requested_ns != 0; node++)
+		for (unsigned leg = 0; leg < LEGS; leg++)
+			if (leg_set_has(legs, leg) && check_is_expected(context, node, leg))
+				return !context_is_due(context, survivor->requested_ns + PATIENCE_NS);
+	return false;
+}
+
+/* One that no node wants to fail, or else the one that works on most nodes. In a tie, it is one that works here. */
+static unsigned best_leg(const struct context *context)
+{
+	leg_set_t in_sync = superblock_in_sync(&context->superblock);
+	unsigned votes[LEGS] = {0}, best = LEGS;
+
+	if ((in_sync & ~rules_failing_legs(context)) != 0)
+		return leg_set_first(in_sync & ~rules_failing_legs(context));
+	for (unsigned leg = 0; leg < LEGS; leg++) {
+		for (node_id_t node = 1; node <= AREAS_MAX; node++)
+			votes[leg] += works_on(context, context_said(context, node), leg);
+		if (leg_set_has(in_sync, leg) && (best == LEGS || votes[leg] > votes[best] ||
+						  (votes[leg] == votes[best] && !disks_works(context, best))))
+			best = leg;
+	}
+	return best;
+}
+
+/* All requests that spare the leg, in one change. That of a command waits if it would add to the failure of a disk. */
+static struct leg_change failure_besides(const struct context *context, unsigned kept)
+{
+	struct leg_change failure = {.wanted = false}, command = {.wanted = false};
+
+	for (node_id_t node = 1; node <= context_last_requester(context); node++) {
+		const struct leg_change *request = rules_request_of(context, node);
+
+		if (request == NULL || !leg_change_is_failure(request) ||
+		    leg_set_has(leg_change_legs(request), kept))
+			continue;
+		if (rules_is_command(context, node))
+			command = command.wanted ? command : *request;
+		else
+			failure = failure.wanted ? rules_widen(context, failure, leg_change_legs(request))
+						 : *request;
+	}
+	return failure.wanted ? failure : command;
+}
+
+struct leg_change survivor_choose_failure(const struct survivor *survivor)
+{
+	const struct context *context = survivor->context;
+	unsigned favoured = sites_favoured_leg(context, survivor->without_data);
+	enum site_verdict verdict = survivor->requested_ns != 0 &&
+					    leg_set_has(rules_failing_legs(context), favoured)
 					? site_verdict(context, favoured)
 					: SITE_GIVES_UP;
 
-	if (verdict == SITE_UNDECIDED && !context_is_due(context, survivor->requested_ns + SITE_PATIENCE_NS))
-		return NULL;
-	if (verdict == SITE_NEEDS_LEG)
-		failing &= ~leg_bit(favoured);
-	for (node_id_t node = 1; node <= AREAS_MAX && survivor->requested_ns != 0; node++)
-		for (unsigned leg = 0; leg < LEGS; leg++) {
-			if ((failing & ~leg_bit(leg)) != 0 && check_is_expected(context, node, leg) &&
-			    !context_is_due(context, survivor->requested_ns + PATIENCE_NS))
-				return NULL;
-			votes[leg] += works_on(context, context_said(context, node), leg);
-		}
-	for (unsigned leg = 0; leg < LEGS; leg++)
-		if (leg_set_has(failing, leg) &&
-		    (worst == LEGS || votes[leg] < votes[worst] ||
-		     (votes[leg] == votes[worst] && disks_works(context, worst))))
-			worst = leg;
-	return worst == LEGS ? NULL : rules_failure_request(context, worst);
+	if ((verdict == SITE_UNDECIDED &&
+	     !context_is_due(context, survivor->requested_ns + SITE_PATIENCE_NS)) ||
+	    awaits_checks(survivor, verdict == SITE_NEEDS_LEG ? leg_bit(favoured) : legs_to_check(context)))
+		return (struct leg_change){.wanted = false};
+	return failure_besides(context, verdict == SITE_NEEDS_LEG ? favoured : best_leg(context));
 }

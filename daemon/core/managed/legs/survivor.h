@@ -1,9 +1,9 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 /*
- * Chooses the leg to keep when a failure is requested and both legs are in sync.
+ * Chooses the legs to keep when failures are requested.
  *
- * A vote to fail a leg is binding, so as a hint each node first flushes and reads the other leg, and broadcasts that it works. A node on
- * which it does not requests the opposite failure. The leader keeps the leg that works on more nodes, or that
+ * A vote to fail a leg is binding, so as a hint each node first flushes and reads the other legs, and broadcasts which work. A node on
+ * which one does not requests its failure. If every leg is to be failed, the leader keeps the one that works on most nodes, or that
  * of the site that would win the quorum (sites.h) if a node there has no other.
  */
 #ifndef DAEMON_CORE_MANAGED_LEGS_SURVIVOR_H
@@ -28,7 +28,7 @@ void survivor_flushed(struct survivor *survivor, unsigned leg, bool success);
 struct record_survivor survivor_record(const struct survivor *survivor);
 bool survivor_is_reported(const struct survivor *survivor);
 
-/* For the leader: the failure to propose; NULL if none is requested, or if checks are still expected. */
-const struct leg_change *survivor_choose_failure(const struct survivor *survivor);
+/* For the leader: the failure to propose; no change if none is requested, or if checks are still expected. */
+struct leg_change survivor_choose_failure(const struct survivor *survivor);
 
 #endif

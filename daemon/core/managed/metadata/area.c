@@ -19,6 +19,8 @@ void area_fini(struct area *area)
 	region_set_fini(&area->marks);
 	region_set_fini(&area->dirt);
 	region_set_fini(&area->beyond);
+	region_set_fini(&area->retained);
+	region_set_fini(&area->rebuild_only);
 	region_set_fini(&area->copied);
 	blocks_fini(&area->changed);
 	blocks_fini(&area->missed);
@@ -78,6 +80,7 @@ void area_add_dirt(struct area *area, const struct region_set *regions)
 
 	area->dirty_again |= region_set_count_range(regions, lock.first, window_end(lock)) > 0;
 	region_set_subtract(&area->copied, regions);
+	region_set_subtract(&area->rebuild_only, regions);
 	if (region_set_is_subset(regions, &area->dirt))
 		return;
 	region_set_union_with(&area->dirt, regions);
@@ -93,6 +96,46 @@ void area_add_all_dirt(struct area *area, uint64_t regions)
 	region_set_add_range(&all, 0, regions);
 	area_add_dirt(area, &all);
 	region_set_fini(&all);
+}
+
+void area_add_rebuild(struct area *area, const struct region_set *regions)
+{
+	struct region_set for_all = REGION_SET_EMPTY;
+
+	region_set_copy(&for_all, &area->dirt);
+	region_set_subtract(&for_all, &area->rebuild_only);
+	area_add_dirt(area, regions);
+	region_set_union_with(&area->rebuild_only, regions);
+	region_set_subtract(&area->rebuild_only, &for_all);
+	region_set_fini(&for_all);
+}
+
+void area_retain(struct area *area, const struct region_set *regions)
+{
+	if (region_set_is_subset(regions, &area->retained))
+		return;
+	region_set_union_with(&area->retained, regions);
+	blocks_add_set(&area->changed.dirt, regions);
+	area->dirt_version = ++area->version;
+	area->urgent = true;
+}
+
+void area_resume_retained(struct area *area)
+{
+	if (region_set_is_empty(&area->retained))
+		return;
+	area_add_rebuild(area, &area->retained);
+	region_set_clear(&area->retained);
+}
+
+void area_drop_retained(struct area *area)
+{
+	if (region_set_is_empty(&area->retained))
+		return;
+	blocks_add_set(&area->changed.dirt, &area->retained);
+	region_set_clear(&area->retained);
+	area->version++;
+	area->urgent = true;
 }
 
 void area_lock(struct area *area, struct window window)
@@ -116,19 +159,34 @@ void area_forget_copied(struct area *area)
 	area->dirty_again = true;
 }
 
-void area_clean_copied(struct area *area)
+static void clean(struct area *area, struct region_set *regions, bool retains)
 {
-	region_set_subtract(&area->dirt, &area->copied);
-	blocks_add_set(&area->changed.dirt, &area->copied);
-	region_set_clear(&area->copied);
+	if (retains)
+		region_set_union_with(&area->retained, regions);
+	region_set_subtract(&area->dirt, regions);
+	blocks_add_set(&area->changed.dirt, regions);
+	region_set_clear(regions);
+	region_set_intersect(&area->rebuild_only, &area->dirt);
 	area->version++;
 	area->urgent = true;
+}
+
+void area_clean_copied(struct area *area, bool retains)
+{
+	clean(area, &area->copied, retains);
+}
+
+void area_clean_rebuild(struct area *area, bool retains)
+{
+	if (!region_set_is_empty(&area->rebuild_only))
+		clean(area, &area->rebuild_only, retains);
 }
 
 void area_leave_dirt(struct area *area, const struct region_set *regions)
 {
 	blocks_add_set(&area->changed.dirt, &area->dirt);
 	region_set_subtract(&area->dirt, regions);
+	region_set_intersect(&area->rebuild_only, &area->dirt);
 	area->version++;
 	area->urgent = true;
 }
@@ -240,13 +298,24 @@ static void round_dirt(struct round *round, struct area *area, const struct supe
 	struct region_set all = REGION_SET_EMPTY;
 
 	region_set_remove_range(&area->beyond, 0, superblock_regions(label));
-	if (!region_set_is_empty(&area->beyond)) {
+	if (!region_set_is_empty(&area->writing.dirt) &&
+	    (!region_set_is_empty(&area->beyond) || !region_set_is_empty(&area->retained))) {
 		region_set_copy(&all, &area->beyond);
+		region_set_union_with(&all, &area->retained);
 		region_set_union_with(&all, &area->dirt);
 	}
 	round_bitmap(round, &area->writing.dirt, region_set_is_empty(&all) ? &area->dirt : &all,
 		     superblock_dirt_offset(label, node));
 	region_set_fini(&all);
+}
+
+static leg_set_t legs_with_disk(const uint32_t disks[LEGS])
+{
+	leg_set_t legs = 0;
+
+	for (unsigned leg = 0; leg < LEGS; leg++)
+		legs |= disks[leg] != 0 ? leg_bit(leg) : 0;
+	return legs;
 }
 
 bool area_write(struct area *area, struct host *host, const struct superblock *label,
@@ -258,7 +327,7 @@ bool area_write(struct area *area, struct host *host, const struct superblock *l
 	struct round round = {0};
 	struct effect *effect;
 
-	if (area->in_round || !area->urgent || host->now_ns < area->retry_ns || (disks[0] | disks[1]) == 0)
+	if (area->in_round || !area->urgent || host->now_ns < area->retry_ns || legs_with_disk(disks) == 0)
 		return false;
 	if (from->header) {
 		area->writing.header = true;
@@ -293,9 +362,11 @@ bool area_write(struct area *area, struct host *host, const struct superblock *l
 	effect->io.extents = round.extents;
 	effect->io.count = round.count;
 	effect->io.data = round.data;
-	if (area->wants_headers && read_disk != 0 && (disks[0] == read_disk || disks[1] == read_disk)) {
+	for (unsigned leg = 0; leg < LEGS && area->wants_headers && read_disk != 0; leg++) {
+		if (disks[leg] != read_disk)
+			continue;
 		effect->io.after = peers_extent(label->slots);
-		effect->io.after_disk = area->after_leg = disks[0] == read_disk ? 0 : 1;
+		effect->io.after_disk = area->after_leg = leg;
 		host->header_reads++;
 	}
 	area->wants_headers = false;
@@ -336,9 +407,5 @@ void area_retry_soon(struct area *area, const struct host *host)
 
 leg_set_t area_writing_legs(const struct area *area)
 {
-	leg_set_t legs = 0;
-
-	for (unsigned leg = 0; leg < LEGS && area->in_round; leg++)
-		legs |= area->round_disks[leg] != 0 ? leg_bit(leg) : 0;
-	return legs;
+	return area->in_round ? legs_with_disk(area->round_disks) : 0;
 }

@@ -22,7 +22,10 @@ struct area {
 	struct region_set marks, dirt;
 	/* Loaded, but beyond the size that this node knows. It may have missed a grow, so they stay in the resync bitmap. */
 	struct region_set beyond;
-	struct region_set copied; /* dirty regions that were copied since the last flush of both disks */
+	struct region_set
+	    retained; /* in the resync bitmap only for a leg that is out; the members need no copy */
+	struct region_set rebuild_only; /* dirty regions that the legs in sync do not need */
+	struct region_set copied; /* dirty regions that were copied since the last flush of all members */
 
 	uint64_t version;      /* grows with each change */
 	uint64_t durable;      /* all changes up to this version are on every leg that is not out */
@@ -67,6 +70,8 @@ void area_mark_all(struct area *area, struct window window);
 void area_unmark(struct area *area, const struct region_set *regions);
 void area_add_dirt(struct area *area, const struct region_set *regions);
 void area_add_all_dirt(struct area *area, uint64_t regions); /* of a mirror with so many regions */
+void area_add_rebuild(struct area *area, const struct region_set *regions); /* dirt for the rebuilding legs */
+void area_retain(struct area *area, const struct region_set *regions);
 void area_header_changed(struct area *area);
 uint64_t area_new_version(struct area *area); /* without a change, so nothing is written for it */
 
@@ -79,8 +84,15 @@ void area_note_copied(struct area *area);
 /* Copy again what was copied since the last flush: a disk may have lost it. */
 void area_forget_copied(struct area *area);
 
-/* Both disks were flushed: what was copied before, and has not become dirt again, is clean. */
-void area_clean_copied(struct area *area);
+/* The members were flushed: what was copied before, and has not become dirt again, is clean. `retains` while a leg is out. */
+void area_clean_copied(struct area *area, bool retains);
+
+/* No leg is rebuilding, so the same holds for what only such a leg needed. */
+void area_clean_rebuild(struct area *area, bool retains);
+
+/* A leg joins, which may lack the retained regions; or no leg is out any more. */
+void area_resume_retained(struct area *area);
+void area_drop_retained(struct area *area);
 
 /* Drop the dirt among `regions`: another node has it as dirt, durably. */
 void area_leave_dirt(struct area *area, const struct region_set *regions);

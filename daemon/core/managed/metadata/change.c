@@ -27,6 +27,8 @@ static bool has_happened(const struct superblock *superblock, const struct leg_c
 {
 	enum leg_state state = superblock->legs[request->leg].state;
 
+	if (request->removes)
+		return !superblock_has_disk(superblock, &request->disk);
 	/* The rebuild of a small mirror can be over before this node reads the superblock. */
 	return uuid_equal(&superblock->legs[request->leg].disk, &request->disk) &&
 	       (state == request->state || (state == LEG_GOOD && request->state == LEG_BUILDING));

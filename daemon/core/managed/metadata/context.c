@@ -87,7 +87,7 @@ bool context_superblock_is_old(const struct context *context)
 
 bool context_legs_are_in_sync(const struct context *context)
 {
-	return superblock_in_sync(&context->superblock) == ALL_LEGS;
+	return superblock_in_sync(&context->superblock) == context->superblock.listed;
 }
 
 uint64_t context_regions(const struct context *context)

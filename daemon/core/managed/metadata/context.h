@@ -162,7 +162,20 @@ static inline bool context_shares_epoch(const struct context *context, uint64_t 
 	return generation_decided(generation) == generation_decided(context->superblock.generation);
 }
 
+/* All are. */
 bool context_legs_are_in_sync(const struct context *context);
+
+/* At least two are. */
+static inline bool context_is_redundant(const struct context *context)
+{
+	return leg_set_count(superblock_in_sync(&context->superblock)) > 1;
+}
+
+/* For messages. */
+static inline unsigned context_number(const struct context *context, unsigned leg)
+{
+	return superblock_number_of(&context->superblock, leg);
+}
 
 uint64_t context_regions(const struct context *context);
 

@@ -221,15 +221,13 @@ const char *degraded_obstacle(const struct context *context)
 	return "checking whether another node is using the missing disk";
 }
 
-/* The leg that a member wants to take out; LEGS if there is none, or if the member has stopped. */
-static unsigned leg_given_up_by(const struct context *context, node_id_t node)
+/* The legs that a member wants to take out, unless it has stopped. */
+static leg_set_t legs_given_up_by(const struct context *context, node_id_t node)
 {
 	const struct said_mirror *said = context_said(context, node);
 
-	if (said == NULL || said->said.role == MEMBER_STOPPED || !said->said.request.wanted ||
-	    said->said.request.state != LEG_OUT)
-		return LEGS;
-	return said->said.request.leg;
+	return said == NULL || said->said.role == MEMBER_STOPPED ? 0
+								 : leg_change_failing(&said->said.request);
 }
 
 node_id_t degraded_rival(const struct context *context, uint32_t forcers)
@@ -242,7 +240,7 @@ node_id_t degraded_rival(const struct context *context, uint32_t forcers)
 		if (is_absent(context, node))
 			probes_start(host, node);
 		if (is_absent(context, node) || !replica_is_complete(&host->replica) ||
-		    host->replica.nodes[node - 1].standing.loading || leg_given_up_by(context, node) != LEGS)
+		    host->replica.nodes[node - 1].standing.loading || legs_given_up_by(context, node) != 0)
 			return context->degraded->rival = node;
 	}
 	return context->degraded->rival = NODE_NONE;
@@ -257,9 +255,7 @@ node_id_t degraded_awaited_rival(const struct context *context)
 
 static bool is_rival(const struct context *context, node_id_t node)
 {
-	unsigned leg = leg_given_up_by(context, node);
-
-	return node != context->node && leg != LEGS && disks_works(context, leg);
+	return node != context->node && (legs_given_up_by(context, node) & disks_working(context)) != 0;
 }
 
 /* Of two opposite requests the later one in the total order always sees the earlier one. */

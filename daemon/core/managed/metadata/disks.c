@@ -9,6 +9,8 @@
 
 #define BROKEN_NS (10 * CORE_NS_PER_S) /* a disk counts as failed for this long after an error */
 
+_Static_assert(FOR_SURVIVOR_FLUSH + LEGS <= 32, "`flushing` has one bit for each purpose");
+
 #define HANDLE_MASK 0xffffffu /* the part of a handle that fits into a token */
 
 static struct leg_disk *disk_of(const struct context *context, unsigned leg)
@@ -150,6 +152,14 @@ bool disks_is_too_small(const struct context *context, unsigned leg)
 	       fit_room_bytes(superblock, &disk->traits) < superblock->size_bytes;
 }
 
+bool disks_any_is_too_small(const struct context *context)
+{
+	for (unsigned leg = 0; leg < LEGS; leg++)
+		if (disks_is_too_small(context, leg))
+			return true;
+	return false;
+}
+
 bool disks_is_rejected(const struct context *context, unsigned leg)
 {
 	const struct leg_disk *disk = disk_of(context, leg);
@@ -172,15 +182,24 @@ static void record_failure(const struct context *context, unsigned leg, const ch
 	struct leg_disk *disk = disk_of(context, leg);
 
 	if (disk->failure == NULL) {
-		log_mirror(context, LOG_ERR, "leg %u (%s): %s", leg, disk->path, what);
+		log_mirror(context, LOG_ERR, "leg %u (%s): %s", context_number(context, leg), disk->path,
+			   what);
 		disk->failure = what;
 	}
 	cleared_invalidate(context);
 }
 
+/* Another leg is in sync, works, and has had no write error. */
+static bool has_sound_leg_besides(const struct context *context, unsigned leg)
+{
+	return (superblock_in_sync(&context->superblock) & disks_working(context) & ~disks_suspects(context) &
+		~leg_bit(leg)) != 0;
+}
+
 void disks_fail(const struct context *context, unsigned leg, const char *what)
 {
 	uint64_t now_ns = context->host->now_ns;
+	bool has_sound_leg = has_sound_leg_besides(context, leg);
 
 	if (context->superblock.legs[leg].state == LEG_OUT)
 		return;
@@ -192,7 +211,7 @@ void disks_fail(const struct context *context, unsigned leg, const char *what)
 		/* If several have failed, none must seem to work only because it was not tried again. */
 		if (each == leg || disk->broken_until_ns > now_ns)
 			disk->broken_until_ns = now_ns + BROKEN_NS;
-		if (each != leg)
+		if (each != leg && !has_sound_leg)
 			disk->write_error_ns = 0;
 	}
 }
@@ -204,7 +223,7 @@ void disks_fail_write(const struct context *context, unsigned leg, const char *w
 
 	/* An unreadable block is the smaller fault. */
 	for (unsigned other = 0; other < LEGS; other++)
-		if (leg_set_has(others, other))
+		if (leg_set_has(others, other) && !has_sound_leg_besides(context, leg))
 			disks_take_back(context, other);
 	disks_fail(context, leg, what);
 	disk->answers &= disk->write_error_ns != 0;
@@ -218,19 +237,26 @@ void disks_note_read(const struct context *context, unsigned leg, uint64_t begun
 	disk_of(context, leg)->answers |= begun_ns >= disk_of(context, leg)->write_error_ns;
 }
 
-void disks_forget_write_errors(const struct context *context)
+void disks_forget_write_errors(const struct context *context, const struct superblock *next)
 {
+	leg_set_t in_sync = superblock_in_sync(next);
+	leg_set_t remaining = (in_sync & ~disks_suspects(context)) != 0 ? in_sync : 0;
+
 	for (unsigned leg = 0; leg < LEGS; leg++)
-		disk_of(context, leg)->write_error_ns = 0;
+		if (!leg_set_has(remaining, leg) ||
+		    next->legs[leg].since_epoch != context->superblock.legs[leg].since_epoch)
+			disk_of(context, leg)->write_error_ns = 0;
 }
 
-unsigned disks_leg_without_cache(const struct context *context)
+leg_set_t disks_without_cache(const struct context *context)
 {
-	unsigned leg = 0;
+	leg_set_t legs = 0;
 
-	while (leg < LEGS && !(disk_of(context, leg)->write_error_ns != 0 && disk_of(context, leg)->answers))
-		leg++;
-	return leg;
+	for (unsigned leg = 0; leg < LEGS; leg++)
+		legs |= disk_of(context, leg)->write_error_ns != 0 && disk_of(context, leg)->answers
+			    ? leg_bit(leg)
+			    : 0;
+	return legs;
 }
 
 leg_set_t disks_suspects(const struct context *context)
@@ -272,7 +298,8 @@ void disks_note_conflict(const struct context *context, unsigned leg)
 	disk->failure = "reservation conflict: this node is fenced, or its key is not registered";
 	if (!disks_has_conflict(context, leg)) {
 		disk->conflict_since_ns = context->host->now_ns;
-		log_mirror(context, LOG_ERR, "leg %u (%s): %s", leg, disk->path, disk->failure);
+		log_mirror(context, LOG_ERR, "leg %u (%s): %s", context_number(context, leg), disk->path,
+			   disk->failure);
 	}
 	disk->conflict_ns = context->host->now_ns;
 }
@@ -294,8 +321,8 @@ void disks_reject(const struct context *context, unsigned leg, enum disk_fault_k
 
 	disk->rejected = kind;
 	disk->failure = disk_fault_text(kind);
-	log_mirror(context, LOG_ERR, "leg %u (%s) is no longer used: %s. Next: mirrorlogctl status", leg,
-		   disk->path, disk->failure);
+	log_mirror(context, LOG_ERR, "leg %u (%s) is no longer used: %s. Next: mirrorlogctl status",
+		   context_number(context, leg), disk->path, disk->failure);
 }
 
 void disks_set_broken_until(const struct context *context, unsigned leg, uint64_t until_ns)
@@ -383,7 +410,7 @@ void disks_for_slot(const struct context *context, uint32_t ret_handles[LEGS])
 uint64_t disks_leg_token(const struct context *context, enum purpose purpose, unsigned leg)
 {
 	return (uint64_t)context->number << 32 | (disk_of(context, leg)->handle & HANDLE_MASK) << 8 |
-	       leg << 7 | purpose;
+	       leg << 6 | purpose;
 }
 
 uint64_t disks_token(const struct context *context, enum purpose purpose)
@@ -425,11 +452,15 @@ void disks_flush_begin_legs(const struct context *context, enum purpose purpose,
 
 bool disks_flush_ended(const struct context *context, enum purpose purpose, const int errors[LEGS])
 {
+	bool success = true;
+
 	context->disks->flushing &= ~(UINT32_C(1) << purpose);
-	for (unsigned leg = 0; leg < LEGS; leg++)
+	for (unsigned leg = 0; leg < LEGS; leg++) {
 		if (errors[leg] != 0)
 			disks_fail_write(context, leg, "its write cache could not be flushed");
-	return errors[0] == 0 && errors[1] == 0;
+		success &= errors[leg] == 0;
+	}
+	return success;
 }
 
 bool disks_flush_is_pending(const struct context *context, enum purpose purpose)

@@ -16,10 +16,10 @@ struct leg_disk {
 	char wwid[WWID_BYTES];	  /* empty: not known, or the disk has none */
 	uint64_t broken_until_ns; /* I/O has failed on it recently */
 	uint64_t conflict_since_ns,
-	    conflict_ns;	 /* the first and last of a series of reservation conflicts; 0: none */
-	uint64_t write_error_ns; /* since the last leg change, and while no other disk has failed; 0: none */
-	bool answers;		 /* a read has succeeded since then */
-	const char *failure;	 /* the first one since the leg was last in use; NULL: none */
+	    conflict_ns;	       /* the first and last of a series of reservation conflicts; 0: none */
+	uint64_t write_error_ns;       /* while the leg is in sync, and another one has not failed; 0: none */
+	bool answers;		       /* a read has succeeded since then */
+	const char *failure;	       /* the first one since the leg was last in use; NULL: none */
 	enum disk_fault_kind rejected; /* by the heartbeat check */
 	bool mapped; /* the kernel may use it: it has passed that check, or a leg device already had it */
 	bool is_given_up;    /* it counts as failed only because of an unreadable block */
@@ -81,6 +81,7 @@ bool disks_has_conflict(const struct context *context, unsigned leg);
 
 /* The mirror has grown, and the last search found the disk with a previous size. */
 bool disks_is_too_small(const struct context *context, unsigned leg);
+bool disks_any_is_too_small(const struct context *context);
 
 /* The kernel may have the leg's disk, which was rejected. The leg stays suspended until it is out. */
 bool disks_is_rejected(const struct context *context, unsigned leg);
@@ -114,12 +115,14 @@ void disks_set_failed_by(const struct context *context, unsigned leg, node_id_t 
 /* Also for a flush, which FUA includes. If the disk then answers reads, it may have lost its cache and not its path (hazard K6). */
 void disks_fail_write(const struct context *context, unsigned leg, const char *what);
 void disks_note_read(const struct context *context, unsigned leg, uint64_t begun_ns);
-void disks_forget_write_errors(const struct context *context);
 
-/* The leg that has, while all others work; LEGS if there is none. */
-unsigned disks_leg_without_cache(const struct context *context);
+/* The legs are about to be those of `next`. An error counts until its leg changes, or no other leg is left. */
+void disks_forget_write_errors(const struct context *context, const struct superblock *next);
 
-/* The legs that have had such an error, so another one may have writes that they lack. That lasts until a leg changes. */
+/* The legs that have, while another leg in sync works and has had no such error. */
+leg_set_t disks_without_cache(const struct context *context);
+
+/* The legs that have had such an error, so another one may have writes that they lack.  */
 leg_set_t disks_suspects(const struct context *context);
 
 /* --- where metadata I/O goes --- */
@@ -156,8 +159,7 @@ enum purpose {
 	FOR_COPY,
 	FOR_COPY_FLUSH,
 	FOR_VISIBILITY,
-	FOR_SURVIVOR_FLUSH_0,
-	FOR_SURVIVOR_FLUSH_1,
+
 	FOR_HEAL,
 	FOR_SPARES,
 	FOR_FAILED_DISK,
@@ -166,11 +168,12 @@ enum purpose {
 	FOR_RELEASE_FLUSH,
 	FOR_ROUTE,
 	FOR_REBUILD_WORK,
+	FOR_SURVIVOR_FLUSH, /* and one more for each further leg */
 };
 
 #define TOKEN_MIRROR(token)  ((token) >> 32)
-#define TOKEN_LEG(token)     ((unsigned)((token) >> 7 & 1))
-#define TOKEN_PURPOSE(token) ((enum purpose)((token)&127))
+#define TOKEN_LEG(token)     ((unsigned)((token) >> 6 & 3))
+#define TOKEN_PURPOSE(token) ((enum purpose)((token)&63))
 
 uint64_t disks_token(const struct context *context, enum purpose purpose);
 

@@ -10,13 +10,13 @@ struct fit fitting_check(const struct context *context, const struct uuid *id,
 			 const struct disk_traits *traits)
 {
 	const struct superblock *superblock = &context->superblock;
-	unsigned partner = uuid_equal(id, &superblock->legs[superblock->source].disk)
-			       ? superblock_target(superblock)
-			       : superblock->source;
-	const struct leg_disk *other = disks_get(context, partner);
+	leg_set_t others = disks_present(context) & ~leg_bit(superblock->source);
+	bool is_source = uuid_equal(id, &superblock->legs[superblock->source].disk);
+	leg_set_t partners = is_source ? others : disks_present(context) & ~others;
 
 	return fit_check(superblock, traits, superblock_has_disk(superblock, id) ? FIT_MEMBER : FIT_NEW,
-			 other->handle != 0 ? other->traits.sector_bytes : 0);
+			 partners != 0 ? disks_get(context, leg_set_first(partners))->traits.sector_bytes
+				       : 0);
 }
 
 struct fit fitting_check_chosen(const struct context *context, const struct screened_disk *const chosen[LEGS],
@@ -64,8 +64,8 @@ static const char *describe(const struct context *context, unsigned leg)
 	const struct leg_disk *disk = disks_get(context, leg);
 	char name[DISK_NAME_BYTES], text[FIT_TEXT_BYTES];
 
-	return effect_text(&context->host->effects, "leg %u of %s, %s, %s", leg, context->name,
-			   disk_name_text((struct disk_name){disk->path, disk->wwid}, name),
+	return effect_text(&context->host->effects, "leg %u of %s, %s, %s", context_number(context, leg),
+			   context->name, disk_name_text((struct disk_name){disk->path, disk->wwid}, name),
 			   fit_text(disk->fit, &context->superblock, &disk->traits, text));
 }
 
@@ -98,9 +98,13 @@ static const char *next_step(const struct context *context, unsigned leg)
 const char *fitting_refusal(const struct context *context)
 {
 	struct effect_list *effects = &context->host->effects;
+	leg_set_t refused = 0;
 
-	if (is_refused(context, 0) && is_refused(context, 1))
-		return effect_text(effects, "%s; %s. %s", describe(context, 0), describe(context, 1),
+	for (unsigned leg = 0; leg < LEGS; leg++)
+		refused |= is_refused(context, leg) ? leg_bit(leg) : 0;
+	if (leg_set_count(refused) > 1 && refused == superblock_members(&context->superblock))
+		return effect_text(effects, "%s; %s. %s", describe(context, leg_set_first(refused)),
+				   describe(context, leg_set_first(refused & (refused - 1))),
 				   next_step(context, context->superblock.source));
 	for (unsigned leg = 0; leg < LEGS; leg++)
 		if (is_refused(context, leg) && ((disks_working(context) & leg_set_except(leg)) == 0 ||
@@ -112,10 +116,9 @@ const char *fitting_refusal(const struct context *context)
 
 /* --- a disk that has lost its end --- */
 
-bool fitting_advance(const struct context *context)
+static bool note_lost_end(const struct context *context, unsigned leg)
 {
 	const struct superblock *superblock = &context->superblock;
-	unsigned leg = superblock_target(superblock);
 	const struct leg_disk *disk = disks_get(context, leg);
 	struct region_set lost = REGION_SET_EMPTY;
 
@@ -129,4 +132,12 @@ bool fitting_advance(const struct context *context)
 	region_set_fini(&lost);
 	disks_forget_misfit(context, leg);
 	return true;
+}
+
+bool fitting_advance(const struct context *context)
+{
+	for (unsigned leg = 0; leg < LEGS; leg++)
+		if (note_lost_end(context, leg))
+			return true;
+	return false;
 }

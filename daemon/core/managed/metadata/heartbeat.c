@@ -107,8 +107,7 @@ bool heartbeat_is_writing(const struct context *context, unsigned leg)
 static bool is_out_or_leaving(const struct superblock *superblock, unsigned leg)
 {
 	return superblock->legs[leg].state == LEG_OUT ||
-	       (superblock->proposal.wanted && superblock->proposal.leg == leg &&
-		superblock->proposal.state == LEG_OUT);
+	       leg_set_has(leg_change_failing(&superblock->proposal), leg);
 }
 
 /* A disk that has left the mirror, perhaps by a superblock that this node has yet to read, may be prepared for other use. */
@@ -131,7 +130,10 @@ uint64_t heartbeat_hurry(const struct context *context)
 
 bool heartbeat_round_is_over(const struct context *context, uint64_t round)
 {
-	return !awaits_round(context, 0, round) && !awaits_round(context, 1, round);
+	for (unsigned leg = 0; leg < LEGS; leg++)
+		if (awaits_round(context, leg, round))
+			return false;
+	return true;
 }
 
 static void owe_two_rounds(const struct context *context)
@@ -302,16 +304,16 @@ static bool awaits_superblock(const struct context *context, unsigned leg)
 	       disk->generation < context->superblock.generation;
 }
 
-/* By the receipts on the other leg, in the run directory and from other nodes. */
+/* By the receipts on the other legs, in the run directory and from other nodes. */
 static struct disk_fault judge_by_receipts(const struct context *context, unsigned leg)
 {
 	const struct leg_cycle *cycle = &context->heartbeat->legs[leg];
-	const struct heartbeats *witness = context->superblock.legs[1 - leg].state == LEG_OUT
-					       ? NULL
-					       : heartbeat_disk(context, 1 - leg);
-	struct disk_fault fault = heartbeats_judge(&cycle->disk, witness);
+	struct disk_fault fault = cycle->disk.fault;
 	enum disk_fault_kind inherited = cycle->own.known ? DISK_INTACT : judge_inherited(context, cycle);
 
+	for (unsigned other = 0; other < LEGS && fault.kind == DISK_INTACT; other++)
+		if (context->superblock.legs[other].state != LEG_OUT)
+			fault = heartbeats_judge(&cycle->disk, heartbeat_disk(context, other));
 	if (fault.kind == DISK_INTACT && inherited != DISK_INTACT)
 		return heartbeats_fault(&cycle->disk, inherited, context->node);
 	for (node_id_t node = 1; node <= context->superblock.slots && fault.kind == DISK_INTACT; node++)
@@ -426,11 +428,28 @@ static bool awaits_first_count(const struct context *context, unsigned leg)
 	       cycle->disk.generation < context->superblock.generation;
 }
 
+static void advance_pair(const struct context *context, unsigned leg, unsigned other_leg, bool is_first,
+			 struct heartbeat_pair *pair)
+{
+	const struct leg_cycle *cycle = &context->heartbeat->legs[leg];
+	const struct own_history *other = &context->heartbeat->legs[other_leg].own;
+
+	if (pair->shared == 0 && !leg_set_has(context->superblock.listed, other_leg))
+		return;
+	if (is_first || (pair->shared == 0 && !superblock_is_plain(&context->superblock)))
+		pair->shared = heartbeats_origin(&cycle->disk, context->superblock.heartbeat_era);
+	/* The other leg may have a receipt for the hidden heartbeat that this one replaces. */
+	pair->shared += !cycle->own.known || (other->known && takes_heartbeats(context, other_leg));
+	if (other->acknowledged > 0)
+		pair->other = (struct heartbeat_receipt){
+		    .disk = other->last.disk,
+		    .number = other->last.pairs[heartbeat_pair_index(other_leg, leg)].shared};
+}
+
 static void write_heartbeat(const struct context *context, unsigned leg, const uint8_t *bytes)
 {
 	struct heartbeat_writer *writer = context->heartbeat;
 	struct leg_cycle *cycle = &writer->legs[leg];
-	const struct own_history *other = &writer->legs[1 - leg].own;
 	struct heartbeat next = cycle->own.last;
 	bool is_first = next.count == 0;
 	uint8_t *block;
@@ -446,14 +465,13 @@ static void write_heartbeat(const struct context *context, unsigned leg, const u
 		return;
 	}
 	if (is_first)
-		next.count = next.shared = heartbeats_origin(&cycle->disk, context->superblock.heartbeat_era);
+		next.count = heartbeats_origin(&cycle->disk, context->superblock.heartbeat_era);
 	next.disk = cycle->disk.disk;
 	next.count++;
-	/* The other leg may have a receipt for the hidden heartbeat that this one replaces. */
-	next.shared += !cycle->own.known || (other->known && takes_heartbeats(context, 1 - leg));
-	if (other->acknowledged > 0)
-		next.other = (struct heartbeat_receipt){.disk = other->last.disk,
-							.number = other->last.shared};
+	for (unsigned other = 0; other < LEGS; other++)
+		if (other != leg)
+			advance_pair(context, leg, other, is_first,
+				     &next.pairs[heartbeat_pair_index(leg, other)]);
 	next.boot = context->host->config.boot;
 	next.active = writer->state == WRITER_RUNNING;
 	block = write_begin(context, leg, bytes, heartbeat_block_offset(context->node, next.count));

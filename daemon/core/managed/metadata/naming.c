@@ -14,7 +14,8 @@ static unsigned deficit(const struct screened_disk *disk, const struct screened_
 		for (unsigned i = 0; i < count; i++)
 			is_present |= uuid_equal(&disks[i].superblock.legs[disks[i].superblock.self].disk,
 						 &disk->superblock.legs[leg].disk);
-		sum += disk->superblock.legs[leg].state == LEG_OUT ? 1 : is_present ? 0 : 2;
+		if (leg_set_has(disk->superblock.listed, leg))
+			sum += disk->superblock.legs[leg].state == LEG_OUT ? 1 : is_present ? 0 : 2;
 	}
 	return sum;
 }

@@ -69,10 +69,17 @@ node_id_t nodes_unreachable(const struct context *context, node_id_t first)
 	return NODE_NONE;
 }
 
+static bool names_incarnation(const struct record_ended *ended, uint64_t life)
+{
+	for (unsigned leg = 0; leg < LEGS; leg++)
+		if (ended->lives[leg] == life)
+			return life != 0;
+	return false;
+}
+
 static bool names_life(const struct said_mirror *said, uint64_t life)
 {
-	return said->said.life == life ||
-	       (life != 0 && (said->ended.lives[0] == life || said->ended.lives[1] == life));
+	return said->said.life == life || names_incarnation(&said->ended, life);
 }
 
 bool nodes_has_stopped(const struct context *context, node_id_t node)

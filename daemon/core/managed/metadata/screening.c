@@ -247,6 +247,6 @@ const char *screening_refusal(const struct context *context, unsigned leg, bool 
 			? effect_text(effects, ": mirrorlogctl deactivate %s, and then", context->name)
 			: "",
 		    context->name, shell_word(disk->path, "DISK").text);
-	return effect_text(effects, "leg %u of %s (%s) is refused: %s. %s", leg, context->name, disk->path,
-			   disk_fault_text(disk->rejected), next);
+	return effect_text(effects, "leg %u of %s (%s) is refused: %s. %s", context_number(context, leg),
+			   context->name, disk->path, disk_fault_text(disk->rejected), next);
 }

@@ -102,11 +102,18 @@ void search_close_all(const struct context *context)
 		close_leg(context, leg);
 }
 
+static bool is_open(const struct context *context, uint32_t handle)
+{
+	for (unsigned leg = 0; leg < LEGS; leg++)
+		if (disks_get(context, leg)->handle == handle)
+			return true;
+	return false;
+}
+
 static void close_unused(const struct context *context, const struct found_disk *found, size_t count)
 {
 	for (size_t i = 0; i < count; i++)
-		if (found[i].disk != 0 && found[i].disk != disks_get(context, 0)->handle &&
-		    found[i].disk != disks_get(context, 1)->handle)
+		if (found[i].disk != 0 && !is_open(context, found[i].disk))
 			effect_add(&context->host->effects, EFFECT_CLOSE, 0)->disks[0] = found[i].disk;
 }
 
@@ -190,7 +197,8 @@ static const char *open_legs(const struct context *context, const struct screene
 		if (context->superblock.legs[leg].state == LEG_OUT || disks_get(context, leg)->handle != 0 ||
 		    disks_get(context, leg)->fit.misfit != MISFIT_NONE)
 			continue;
-		if (found == ALL_LEGS && disks_present(context) == 0)
+		if (leg_set_count(found) > 1 && found == superblock_members(&context->superblock) &&
+		    disks_present(context) == 0)
 			refusal = screening_refusal(context, context->superblock.source, false);
 		else
 			refusal = selection_check_missing(context, leg, chosen[leg] != NULL);
@@ -251,11 +259,12 @@ static bool needs_failed_disk(const struct context *context)
 
 bool search_advance(const struct context *context)
 {
-	if (!search_disk_is_missing(context, 0) && !search_disk_is_missing(context, 1) &&
-	    !disks_is_too_small(context, 0) && !disks_is_too_small(context, 1) && !context->search->rescan &&
-	    !needs_failed_disk(context))
-		return false;
-	return search_start(context, "");
+	bool is_due = context->search->rescan || disks_any_is_too_small(context) ||
+		      needs_failed_disk(context);
+
+	for (unsigned leg = 0; leg < LEGS; leg++)
+		is_due |= search_disk_is_missing(context, leg);
+	return is_due && search_start(context, "");
 }
 
 /* A disk that has failed may have lost data. It keeps its error so that its leg is failed, unless no other leg has the data. */

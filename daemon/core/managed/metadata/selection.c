@@ -171,38 +171,45 @@ bool selection_is_confirmed(const struct context *context)
  * No leg changes without the consent of an active node, which suspends that leg or the whole mirror before it consents. So the leg
  * that its kernel still uses has all data, whatever the missing disk records.
  */
-static bool devices_confirm_leg(const struct context *context, unsigned leg)
+static bool devices_confirm_a_leg(const struct context *context, leg_set_t legs)
 {
-	return leg_set_has(context->legs_ran, leg) && disks_get(context, leg)->mapped;
+	for (unsigned leg = 0; leg < LEGS; leg++)
+		if (leg_set_has(legs & context->legs_ran, leg) && disks_get(context, leg)->mapped)
+			return true;
+	return false;
 }
 
 const char *selection_check_missing(const struct context *context, unsigned leg, bool rejected)
 {
 	const struct superblock *superblock = &context->superblock;
 	leg_set_t others = superblock_kept(superblock, &superblock->proposal) & ~leg_bit(leg);
-	bool other_suffices = others != 0;
+	/* A single other leg that is unusable gets a refusal of its own. */
+	bool other_suffices = leg_set_count(others) == 1 || (others & disks_present(context)) != 0;
+	unsigned number = context_number(context, leg);
 	char id[UUID_TEXT_BYTES];
 
 	if (other_suffices &&
 	    (degraded_is_allowed(context) || (context->inherited && selection_is_confirmed(context)) ||
-	     (!rejected && devices_confirm_leg(context, leg_set_first(others)))))
+	     (!rejected && devices_confirm_a_leg(context, others))))
 		return NULL;
 	if (rejected)
 		return screening_refusal(context, leg, other_suffices);
 	uuid_format(&superblock->legs[leg].disk, id);
 	if (!other_suffices)
 		return effect_text(&context->host->effects,
-				   "leg %u of %s is missing (disk %s), and has the only complete data. Next, "
+				   "leg %u of %s is missing (disk %s), and %s. Next, "
 				   "on each node: mirrorlogctl scan",
-				   leg, context->name, id);
+				   number, context->name, id,
+				   others == 0 ? "has the only complete data"
+					       : "no other leg with all data is usable");
 	if (!degraded_is_possible(context))
 		return effect_text(
 		    &context->host->effects,
-		    "leg %u of %s is missing (disk %s)%s. Next, on each node: mirrorlogctl scan", leg,
+		    "leg %u of %s is missing (disk %s)%s. Next, on each node: mirrorlogctl scan", number,
 		    context->name, id, nodes_others_are_running(context) ? ", and other nodes use it" : "");
 	return effect_text(
 	    &context->host->effects,
 	    "leg %u of %s is missing (disk %s). Next, on each node: mirrorlogctl scan. If it is lost: "
 	    "mirrorlogctl activate %s --degraded, which discards any writes that only the missing disk has",
-	    leg, context->name, id, context->name);
+	    number, context->name, id, context->name);
 }

@@ -53,10 +53,10 @@ bool copier_is_writing(const struct copier *copier)
 	return copier->state.now == COPIER_COPYING || copier->state.now == COPIER_FLUSHING;
 }
 
-static bool leg_is_usable(const struct context *context, unsigned leg)
+static bool members_are_usable(const struct context *context)
 {
-	return context->superblock.legs[leg].state != LEG_OUT && !disks_is_too_small(context, leg) &&
-	       disks_works(context, leg);
+	return leg_set_count(superblock_members(&context->superblock)) > 1 && disks_all_work(context) &&
+	       !disks_any_is_too_small(context);
 }
 
 static bool may_copy(const struct copier *copier)
@@ -64,8 +64,7 @@ static bool may_copy(const struct copier *copier)
 	const struct context *context = copier->context;
 
 	return context_is_active(context) && !context->superblock.proposal.wanted && !copier->inhibited &&
-	       leg_is_usable(context, 0) && leg_is_usable(context, 1) &&
-	       !change_failure_is_pending(context) &&
+	       members_are_usable(context) && !change_failure_is_pending(context) &&
 	       !leg_set_has(disks_suspects(context), context->superblock.source) &&
 	       replica_is_complete(&context->host->replica) && !nodes_self_is_declared_dead(context) &&
 	       !context->area->header.reconnect_open;
@@ -74,7 +73,7 @@ static bool may_copy(const struct copier *copier)
 static bool job_may_continue(const struct copier *copier)
 {
 	return may_copy(copier) && context_shares_epoch(copier->context, copier->lock_generation) &&
-	       (!copier->job->reads_other_leg || context_legs_are_in_sync(copier->context));
+	       (!copier->job->reads_other_leg || context_is_redundant(copier->context));
 }
 
 static bool unlock(struct copier *copier)
@@ -121,7 +120,9 @@ static bool begin(struct copier *copier)
 	uint64_t start_ns = schedule_start_ns(&copier->schedule, range_lock_is_incoherent(&copier->lock));
 	bool due = copier->context->host->now_ns >= start_ns, allowed = may_copy(copier);
 
-	if (!allowed)
+	if (allowed)
+		resync_drop_needless(&copier->resync);
+	else
 		bad_blocks_reset(&copier->bad);
 	if (!allowed || first_job_with_work(copier) == NULL) {
 		schedule_withdraw_yield(&copier->schedule);
@@ -159,29 +160,30 @@ static void copy(struct copier *copier)
 	const struct superblock *label = &context->superblock;
 	struct effect *effect = effect_add(&context->host->effects, EFFECT_COPY,
 					   disks_token(context, FOR_COPY));
-	unsigned target = superblock_target(label);
-	bool reverse = copier->job->reads_other_leg;
 	uint64_t offset = (uint64_t)copier->window.first * label->region_bytes;
 	uint64_t size = (uint64_t)copier->window.count * label->region_bytes;
 
 	if (size > label->size_bytes - offset)
 		size = label->size_bytes - offset;
-	effect->disks[0] = disks_get(context, reverse ? target : label->source)->handle;
-	effect->disks[1] = disks_get(context, reverse ? label->source : target)->handle;
+	effect->disks[0] = disks_get(context, copier->job->from)->handle;
+	effect->disks[1] = disks_get(context, copier->job->to)->handle;
 	effect->copy.kind = copier->job->kind;
 	effect->copy.offset_bytes = label->data_offset_bytes + offset;
 	effect->copy.size_bytes = size;
 	if (windows_overlap(copier->window, schedule_yield_request(&copier->schedule)))
 		schedule_renew_yield(&copier->schedule);
-	machine_move(&copier->state, COPIER_COPYING);
 }
 
 static void follow_lock(struct copier *copier)
 {
-	if (range_lock_is_granted(&copier->lock))
+	if (range_lock_is_granted(&copier->lock)) {
+		copier->different_bytes = 0;
+		copier->job->first_pair(copier->job, copier->window);
 		copy(copier);
-	else if (range_lock_is_free(&copier->lock))
+		machine_move(&copier->state, COPIER_COPYING);
+	} else if (range_lock_is_free(&copier->lock)) {
 		machine_move(&copier->state, COPIER_IDLE);
+	}
 }
 
 void copier_slots_read(struct copier *copier, const uint8_t *bytes, size_t size)
@@ -193,8 +195,17 @@ void copier_slots_read(struct copier *copier, const uint8_t *bytes, size_t size)
 void copier_copied(struct copier *copier, const struct event *event)
 {
 	struct job *job = copier->job;
+	enum job_pair pair = job->next_pair(job, copier->window, event);
 
-	if (event->io.errors[0] != 0 || event->io.errors[1] != 0) {
+	copier->different_bytes += event->io.different_bytes;
+	if (pair == PAIR_NEXT) {
+		if (job_may_continue(copier))
+			copy(copier);
+		else
+			(void)unlock(copier);
+		return;
+	}
+	if (pair == PAIR_FAILED) {
 		job->failed(job, copier->window, event);
 		schedule_skip(&copier->schedule, copier->window);
 		(void)unlock(copier);
@@ -202,7 +213,7 @@ void copier_copied(struct copier *copier, const struct event *event)
 	}
 	schedule_note_skipped(&copier->schedule, event->io.skipped_bytes);
 	bad_blocks_were_read(&copier->bad, copier->window);
-	switch (job->copied(job, copier->window, event->io.different_bytes)) {
+	switch (job->copied(job, copier->window, copier->different_bytes)) {
 	case JOB_UNLOCK: (void)unlock(copier); break;
 	case JOB_FLUSH: flush(copier); break;
 	case JOB_CONFIRM: confirm(copier); break;

@@ -31,6 +31,7 @@ struct copier {
 	struct machine state;
 	struct job *job;
 	struct window window;
+	uint64_t different_bytes; /* in all copies of the window so far */
 	uint64_t ticket;
 };
 

@@ -42,7 +42,11 @@ static void drop_regions(struct findings *findings, const struct region_set *reg
 
 void findings_drop_resynced(struct findings *findings, const struct context *context)
 {
-	if (findings_count(findings) == 0)
+	/* A rebuild does not write to the legs in sync. */
+	if (findings_count(findings) == 0 ||
+	    (context_is_redundant(context) &&
+	     (context->superblock.proposal.wanted ||
+	      superblock_members(&context->superblock) != superblock_in_sync(&context->superblock))))
 		return;
 	drop_regions(findings, &context->area->dirt, context_regions(context));
 	for (node_id_t node = 1; node <= AREAS_MAX; node++)

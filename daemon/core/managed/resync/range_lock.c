@@ -73,10 +73,12 @@ void range_lock_release(struct range_lock *lock)
 	machine_move(&lock->state, LOCK_FREE);
 }
 
-static unsigned leg_to_read(const struct range_lock *lock)
+static leg_set_t legs_to_read(const struct range_lock *lock)
 {
-	return lock->reads_other_leg ? superblock_target(&lock->context->superblock)
-				     : lock->context->superblock.source;
+	const struct superblock *superblock = &lock->context->superblock;
+
+	return lock->reads_other_leg ? superblock_in_sync(superblock) & ~leg_bit(superblock->source)
+				     : leg_bit(superblock->source);
 }
 
 /* --- reading the other slots --- */
@@ -120,7 +122,9 @@ static void read_slots(struct range_lock *lock)
 			extents[effect->io.count++] = marks_extent(lock, node);
 	effect->disks[0] = disks_read_handle(context);
 	effect->io.extents = extents;
-	heartbeat_verify(context, leg_to_read(lock));
+	for (unsigned leg = 0; leg < LEGS; leg++)
+		if (leg_set_has(legs_to_read(lock), leg))
+			heartbeat_verify(context, leg);
 	machine_move(&lock->state, LOCK_CHECKING);
 }
 
@@ -254,8 +258,10 @@ bool range_lock_advance(struct range_lock *lock, bool allowed)
 		read_slots(lock);
 		return true;
 	case LOCK_VERIFYING:
-		if (!heartbeat_is_verified(lock->context, leg_to_read(lock)))
-			return false;
+		for (unsigned leg = 0; leg < LEGS; leg++)
+			if (leg_set_has(legs_to_read(lock), leg) &&
+			    !heartbeat_is_verified(lock->context, leg))
+				return false;
 		machine_move(&lock->state, LOCK_GRANTED);
 		return true;
 	default: return false;

@@ -28,7 +28,7 @@ struct range_lock {
 
 void range_lock_init(struct range_lock *lock, const struct context *context, struct schedule *schedule);
 
-/* Begin to lock a window that will be read from the source, or from the other leg. */
+/* Begin to lock a window that will be read from the source, or from the other legs in sync. */
 void range_lock_acquire(struct range_lock *lock, struct window window, bool reads_other_leg);
 
 /* Take the next step of the acquisition. `allowed` is false when it must be given up. */

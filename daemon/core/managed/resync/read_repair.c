@@ -25,7 +25,7 @@ void read_repair_request(struct read_repair *repair)
 {
 	const struct context *context = repair->context;
 
-	if (!context_legs_are_in_sync(context) || !region_set_is_empty(&repair->pending) ||
+	if (!context_is_redundant(context) || !region_set_is_empty(&repair->pending) ||
 	    !context_is_due(context, repair->next_request_ns))
 		return;
 	repair->next_request_ns = context->host->now_ns + INTERVAL_NS;
@@ -34,18 +34,18 @@ void read_repair_request(struct read_repair *repair)
 
 void read_repair_check_legs(struct read_repair *repair)
 {
-	if (!context_legs_are_in_sync(repair->context))
+	if (!context_is_redundant(repair->context))
 		region_set_clear(&repair->pending);
 }
 
-void read_repair_source_copy_failed(struct read_repair *repair, struct window window,
+void read_repair_source_copy_failed(struct read_repair *repair, struct window window, unsigned target,
 				    const struct event *event)
 {
 	const struct context *context = repair->context;
 	unsigned source = context->superblock.source;
 
 	if (event->io.errors[1] != 0) {
-		disks_fail(context, superblock_target(&context->superblock), "a write failed during resync");
+		disks_fail(context, target, "a write failed during resync");
 	} else if ((superblock_in_sync(&context->superblock) & leg_set_except(source)) == 0) {
 		(void)bad_blocks_add_lost(repair->bad, window, source, event->io.unreadable_bytes);
 	} else if (bad_blocks_meet(repair->bad, window)) {
@@ -81,6 +81,28 @@ static struct window choose(struct job *job)
 			       context_window_regions(repair->context));
 }
 
+static void first_pair(struct job *job, struct window window)
+{
+	const struct superblock *superblock = &((struct read_repair *)job)->context->superblock;
+
+	(void)window;
+	job->to = superblock->source;
+	job->rest = superblock_in_sync(superblock) & ~leg_bit(job->to);
+	job->from = job_take_leg(job);
+}
+
+/* A further leg is asked only for what the previous one could not read. */
+static enum job_pair next_pair(struct job *job, struct window window, const struct event *event)
+{
+	(void)window;
+	if (!job_copy_has_failed(event))
+		return PAIRS_DONE;
+	if (job->rest == 0 || event->io.errors[1] != 0)
+		return PAIR_FAILED;
+	job->from = job_take_leg(job);
+	return PAIR_NEXT;
+}
+
 static enum job_step copied(struct job *job, struct window window, uint64_t rewritten_bytes)
 {
 	const struct context *context = ((struct read_repair *)job)->context;
@@ -101,8 +123,7 @@ static bool finish(struct job *job, struct window window)
 	struct read_repair *repair = (struct read_repair *)job;
 
 	region_set_remove_range(&repair->pending, window.first, window_limit(window));
-	if (region_set_is_empty(&repair->pending) &&
-	    (devices_health(repair->devices, 0) == 'R' || devices_health(repair->devices, 1) == 'R'))
+	if (region_set_is_empty(&repair->pending) && devices_have_read_error(repair->devices))
 		devices_reload(repair->devices, false);
 	return true;
 }
@@ -117,9 +138,7 @@ static void failed(struct job *job, struct window window, const struct event *ev
 		disks_fail(repair->context, source, "a write failed during resync");
 	} else {
 		/* The other regions of the window are still repaired. */
-		dropped = bad_blocks_add_lost(repair->bad, window,
-					      superblock_target(&repair->context->superblock),
-					      event->io.unreadable_bytes);
+		dropped = bad_blocks_add_lost(repair->bad, window, job->from, event->io.unreadable_bytes);
 		repair->lost = dropped;
 		repair->lost_bytes = event->io.unreadable_bytes;
 	}
@@ -134,6 +153,8 @@ void read_repair_init(struct read_repair *repair, const struct context *context,
 				   .reads_other_leg = true,
 				   .has_work = has_work,
 				   .choose = choose,
+				   .first_pair = first_pair,
+				   .next_pair = next_pair,
 				   .copied = copied,
 				   .failed = failed,
 				   .finish = finish};

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
-/* Rewrites the blocks that the source cannot read from the other leg. */
+/* Rewrites the blocks that the source cannot read from another leg in sync. */
 #ifndef DAEMON_CORE_MANAGED_RESYNC_READ_REPAIR_H
 #define DAEMON_CORE_MANAGED_RESYNC_READ_REPAIR_H
 
@@ -39,11 +39,11 @@ void read_repair_collect_suspects(const struct read_repair *repair, struct regio
  */
 void read_repair_request(struct read_repair *repair);
 
-/* Drop all repairs unless both legs are in sync. */
+/* Drop all repairs unless two legs are in sync. */
 void read_repair_check_legs(struct read_repair *repair);
 
 /* A copy from the source has failed. Fails the disk at fault, or schedules a repair. */
-void read_repair_source_copy_failed(struct read_repair *repair, struct window window,
+void read_repair_source_copy_failed(struct read_repair *repair, struct window window, unsigned target,
 				    const struct event *event);
 
 /* The last repair of the region has found a block, at that offset in the mirror, that the other leg cannot read either. */

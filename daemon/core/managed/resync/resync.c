@@ -6,6 +6,19 @@
 
 #define FLUSH_WINDOWS 8
 
+static leg_set_t rebuilding_legs(const struct context *context)
+{
+	return superblock_members(&context->superblock) & ~superblock_in_sync(&context->superblock);
+}
+
+void resync_drop_needless(struct resync *resync)
+{
+	const struct context *context = resync->context;
+
+	if (rebuilding_legs(context) == 0)
+		area_clean_rebuild(context->area, superblock_failed(&context->superblock) != 0);
+}
+
 bool resync_needs_flush(const struct resync *resync, bool continues)
 {
 	return !region_set_is_empty(&resync->context->area->copied) &&
@@ -51,6 +64,29 @@ static struct window choose(struct job *job)
 	return window;
 }
 
+static void first_pair(struct job *job, struct window window)
+{
+	const struct context *context = ((struct resync *)job)->context;
+	bool is_rebuild_only = region_set_count_range(&context->area->rebuild_only, window.first,
+						      window_limit(window)) == window.count;
+
+	job->from = context->superblock.source;
+	job->rest = is_rebuild_only ? rebuilding_legs(context)
+				    : superblock_members(&context->superblock) & ~leg_bit(job->from);
+	job->to = job_take_leg(job);
+}
+
+static enum job_pair next_pair(struct job *job, struct window window, const struct event *event)
+{
+	(void)window;
+	if (job_copy_has_failed(event))
+		return PAIR_FAILED;
+	if (job->rest == 0)
+		return PAIRS_DONE;
+	job->to = job_take_leg(job);
+	return PAIR_NEXT;
+}
+
 static enum job_step copied(struct job *job, struct window window, uint64_t different_bytes)
 {
 	struct resync *resync = (struct resync *)job;
@@ -66,7 +102,7 @@ static enum job_step copied(struct job *job, struct window window, uint64_t diff
 
 static void failed(struct job *job, struct window window, const struct event *event)
 {
-	read_repair_source_copy_failed(((struct resync *)job)->repair, window, event);
+	read_repair_source_copy_failed(((struct resync *)job)->repair, window, job->to, event);
 }
 
 /* If another node has recovered these regions meanwhile, it only copies them once more. */
@@ -78,7 +114,7 @@ static bool finish(struct job *job, struct window window)
 	if (disks_flush_any_is_pending(context))
 		return false;
 	cleared_add(context, &context->area->copied);
-	area_clean_copied(context->area);
+	area_clean_copied(context->area, superblock_failed(&context->superblock) != 0);
 	return true;
 }
 
@@ -88,6 +124,8 @@ void resync_job_init(struct resync *resync, const struct context *context, struc
 	resync->job = (struct job){.kind = COPY_ALL,
 				   .has_work = has_work,
 				   .choose = choose,
+				   .first_pair = first_pair,
+				   .next_pair = next_pair,
 				   .copied = copied,
 				   .failed = failed,
 				   .finish = finish};

@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 /*
- * Copies the regions of this node's resync bitmap from the source to the other leg.
+ * Copies the regions of this node's resync bitmap from the source to the other members.
  *
  * Each window is unlocked right after its copy. Its bits are cleared later, after a flush that covers several windows.
  */
@@ -20,6 +20,9 @@ struct resync {
 
 void resync_job_init(struct resync *resync, const struct context *context, struct schedule *schedule,
 		     struct bad_blocks *bad, struct read_repair *repair);
+
+/* Drop the work of a rebuild that was aborted, or whose leg has failed. Call it only while copies are allowed. */
+void resync_drop_needless(struct resync *resync);
 
 /* True if copied windows must be flushed now. `continues` if the next window is another one of this job. */
 bool resync_needs_flush(const struct resync *resync, bool continues);

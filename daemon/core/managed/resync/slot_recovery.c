@@ -112,8 +112,8 @@ static bool may_recover(const struct context *context)
 {
 	const struct leg_change *proposal = &context->superblock.proposal;
 
-	return context_is_active(context) && context->host->quorate && !disks_is_too_small(context, 0) &&
-	       !disks_is_too_small(context, 1) && !(proposal->wanted && proposal->state == LEG_GOOD) &&
+	return context_is_active(context) && context->host->quorate && !disks_any_is_too_small(context) &&
+	       !(proposal->wanted && proposal->state == LEG_GOOD) &&
 	       replica_is_complete(&context->host->replica);
 }
 

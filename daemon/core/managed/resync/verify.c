@@ -53,7 +53,7 @@ static bool has_work(const struct job *job)
 {
 	const struct verify *verify = (const struct verify *)job;
 
-	return verify->progress.running && !verify->is_held && context_legs_are_in_sync(verify->context);
+	return verify->progress.running && !verify->is_held && context_is_redundant(verify->context);
 }
 
 /* The windows follow each other without a gap, so one number is the progress. */
@@ -80,9 +80,66 @@ static bool is_next(const struct verify *verify, struct window window)
 	return verify->progress.running && window.first == verify->progress.verified_regions;
 }
 
+static void begin_group(struct verify *verify, unsigned leg, leg_set_t legs)
+{
+	verify->job.from = leg;
+	verify->job.rest = legs & ~leg_bit(leg);
+	verify->job.to = job_take_leg(&verify->job);
+	verify->equal = leg_bit(leg);
+	verify->unequal = 0;
+}
+
+static void first_pair(struct job *job, struct window window)
+{
+	struct verify *verify = (struct verify *)job;
+	const struct superblock *superblock = &verify->context->superblock;
+
+	(void)window;
+	verify->largest = 0;
+	begin_group(verify, superblock->source, superblock_in_sync(superblock));
+}
+
+/* Each leg is compared with the source. In a single region, those that differ from it are then compared with each other. */
+static enum job_pair next_pair(struct job *job, struct window window, const struct event *event)
+{
+	struct verify *verify = (struct verify *)job;
+	bool differs = job_copy_has_failed(event) || event->io.different_bytes > 0;
+
+	if (job_copy_has_failed(event) && verify->largest == 0)
+		return PAIR_FAILED;
+	*(differs ? &verify->unequal : &verify->equal) |= leg_bit(job->to);
+	if (differs && window.count > 1)
+		return PAIRS_DONE;
+	if (job->rest != 0) {
+		job->to = job_take_leg(job);
+		return PAIR_NEXT;
+	}
+	if (leg_set_count(verify->equal) >= leg_set_count(verify->largest)) {
+		verify->is_tied = leg_set_count(verify->equal) == leg_set_count(verify->largest);
+		verify->largest = verify->equal;
+	}
+	if (leg_set_count(verify->unequal) < 2)
+		return PAIRS_DONE;
+	begin_group(verify, leg_set_first(verify->unequal), verify->unequal);
+	return PAIR_NEXT;
+}
+
+/* Returns the legs that differ from the majority in the region that was compared last. */
+static leg_set_t count_odd_legs(struct verify *verify, bool is_counted)
+{
+	leg_set_t odd = superblock_in_sync(&verify->context->superblock) & ~verify->largest;
+
+	if (verify->is_tied || leg_set_count(verify->largest) < 2)
+		return 0;
+	for (unsigned leg = 0; leg < LEGS && !is_counted; leg++)
+		verify->progress.odd_regions[leg] += leg_set_has(odd, leg);
+	return odd;
+}
+
 static enum job_step compared(struct job *job, struct window window, uint64_t different_bytes)
 {
 	struct verify *verify = (struct verify *)job;
+	leg_set_t odd = 0;
 
 	bad_blocks_remove(verify->bad, window);
 	schedule_limit_rate(verify->schedule, window);
@@ -93,11 +150,12 @@ static enum job_step compared(struct job *job, struct window window, uint64_t di
 		return JOB_UNLOCK;
 	}
 	if (different_bytes > 0)
-		(void)region_set_add(&verify->differences, window.first);
+		odd = count_odd_legs(verify, !region_set_add(&verify->differences, window.first));
 	verify->progress.different_regions = region_set_count(&verify->differences);
 	findings_update(&verify->findings.different, window, different_bytes > 0);
 	findings_update(&verify->findings.unreadable, window, false);
-	if (verify->repair && different_bytes > 0) {
+	/* A resync copies from the source, and would overwrite the majority. */
+	if (verify->repair && different_bytes > 0 && !leg_set_has(odd, verify->context->superblock.source)) {
 		struct region_set different = window_regions(window);
 
 		area_add_dirt(verify->context->area, &different);
@@ -156,7 +214,7 @@ static void failed(struct job *job, struct window window, const struct event *ev
 		skip_unreadable(verify, window, offset_bytes);
 	} else {
 		verify->awaits_repair = is_read_error;
-		read_repair_source_copy_failed(verify->read_repair, window, event);
+		read_repair_source_copy_failed(verify->read_repair, window, job->to, event);
 	}
 }
 
@@ -166,6 +224,8 @@ void verify_init(struct verify *verify, const struct context *context, struct sc
 	verify->job = (struct job){.kind = COPY_COMPARE,
 				   .has_work = has_work,
 				   .choose = choose,
+				   .first_pair = first_pair,
+				   .next_pair = next_pair,
 				   .copied = compared,
 				   .failed = failed,
 				   .finish = finish};

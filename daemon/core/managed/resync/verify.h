@@ -9,6 +9,7 @@
 struct verify_progress {
 	bool running;
 	uint64_t verified_regions, different_regions;
+	uint64_t odd_regions[LEGS];  /* in which that leg differs from the others, which agree */
 	uint64_t unreadable_regions; /* on both legs, so they were not compared */
 	uint64_t unreadable_bytes;   /* where the first such block is in the mirror */
 };
@@ -32,6 +33,10 @@ struct verify {
 	bool awaits_repair;    /* of the next region */
 
 	struct verify_findings findings;
+	/* The legs of the window that were found equal to `job.from`, and different from it. */
+	leg_set_t equal, unequal;
+	leg_set_t largest; /* of the groups of equal legs so far */
+	bool is_tied;	   /* another group is as large */
 };
 
 void verify_init(struct verify *verify, const struct context *context, struct schedule *schedule,

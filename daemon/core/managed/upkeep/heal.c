@@ -49,14 +49,20 @@ struct heal {
 	struct machine state;
 	enum heal_method method;
 	uint64_t token, deadline_ns, headers_ticket;
-	struct outage outage;
+	struct outage outages[LEGS];
+	unsigned leg;	       /* whose turn it is */
+	struct outage *outage; /* of that leg */
+	bool is_probing;       /* for that leg */
 };
 
 struct heal *heal_new(const struct context *context, struct visibility *visibility)
 {
 	struct heal *heal = memory_new(sizeof(*heal));
 
-	*heal = (struct heal){.context = context, .visibility = visibility, .state.states = STATES};
+	*heal = (struct heal){.context = context,
+			      .visibility = visibility,
+			      .state.states = STATES,
+			      .outage = heal->outages};
 	return heal;
 }
 
@@ -76,29 +82,21 @@ static bool move(struct heal *heal, enum heal_state next)
 	return true;
 }
 
-/* The source is always in sync. */
-static unsigned failed_leg(const struct context *context)
-{
-	return superblock_target(&context->superblock);
-}
-
-static void follow_outage(struct heal *heal)
+static void follow_outage(struct heal *heal, unsigned leg)
 {
 	const struct superblock *label = &heal->context->superblock;
-	unsigned leg = failed_leg(heal->context);
+	struct outage *outage = &heal->outages[leg];
 
-	if (label->legs[leg].state != LEG_OUT || !label->upkeep.failed_by_error)
-		heal->outage.begun_ns = 0;
-	else if (heal->outage.begun_ns == 0 || heal->outage.since_s != label->legs[leg].since_s)
-		heal->outage = (struct outage){.since_s = label->legs[leg].since_s,
-					       .begun_ns = heal->context->host->now_ns};
+	if (!leg_set_has(superblock_failed(label) & label->upkeep.failed_by_error, leg))
+		outage->begun_ns = 0;
+	else if (outage->begun_ns == 0 || outage->since_s != label->legs[leg].since_s)
+		*outage = (struct outage){.since_s = label->legs[leg].since_s,
+					  .begun_ns = heal->context->host->now_ns};
 }
 
 /* Attempts often fail because of one node, so the pauses begin again when a node has stopped, left or returned. */
-static void follow_nodes(struct heal *heal)
+static void follow_nodes(const struct context *context, struct outage *outage)
 {
-	const struct context *context = heal->context;
-	struct outage *outage = &heal->outage;
 	uint32_t running = 0;
 
 	for (node_id_t node = 1; node <= context_last_user(context); node++) {
@@ -122,7 +120,7 @@ static bool may_heal(const struct heal *heal)
 {
 	const struct context *context = heal->context;
 
-	return heal->outage.begun_ns != 0 && upkeep_heals(&context->superblock.upkeep) &&
+	return heal->outage->begun_ns != 0 && upkeep_heals(&context->superblock.upkeep) &&
 	       claim_refusal(context) == NULL && nodes_leader(context) == context->node &&
 	       nodes_unreachable(context, 1) == NODE_NONE && !context_superblock_is_old(context) &&
 	       !context->superblock.proposal.wanted && !change_request(context)->wanted &&
@@ -133,14 +131,14 @@ static bool may_heal(const struct heal *heal)
 
 static void forget_probes(struct heal *heal)
 {
-	heal->outage.seen_ns = 0;
-	heal->outage.is_steady = false;
-	(void)visibility_take_probe(heal->visibility);
+	heal->outage->seen_ns = 0;
+	heal->outage->is_steady = false;
+	heal->is_probing = visibility_take_probe(heal->visibility) == PROBE_PENDING;
 }
 
 static void take_probe(struct heal *heal, bool is_seen, uint64_t delay_ns)
 {
-	struct outage *outage = &heal->outage;
+	struct outage *outage = heal->outage;
 	uint64_t now_ns = heal->context->host->now_ns, pause_ns = delay_ns / PROBES_PER_DELAY;
 
 	if (!is_seen || outage->seen_ns == 0)
@@ -158,15 +156,16 @@ static bool probe(struct heal *heal)
 	uint64_t delay_ns = upkeep_re_add_delay_s(&context->superblock.upkeep) * CORE_NS_PER_S;
 	enum visibility_probe result = visibility_take_probe(heal->visibility);
 
+	heal->is_probing = result == PROBE_PENDING;
 	if (delay_ns == 0) {
 		forget_probes(heal);
 		return false;
 	}
 	if (result == PROBE_SEEN || result == PROBE_NOT_SEEN)
 		take_probe(heal, result == PROBE_SEEN, delay_ns);
-	return context_is_due(context, heal->outage.probe_ns) &&
-	       context_is_due(context, heal->outage.retry_ns[HEAL_RE_ADD]) &&
-	       visibility_probe(heal->visibility, &context->superblock.legs[failed_leg(context)].disk);
+	return context_is_due(context, heal->outage->probe_ns) &&
+	       context_is_due(context, heal->outage->retry_ns[HEAL_RE_ADD]) &&
+	       visibility_probe(heal->visibility, &context->superblock.legs[heal->leg].disk);
 }
 
 static bool is_due(const struct heal *heal, enum heal_method method)
@@ -175,14 +174,14 @@ static bool is_due(const struct heal *heal, enum heal_method method)
 	const struct upkeep_settings *settings = &context->superblock.upkeep.settings;
 
 	if (method == HEAL_RE_ADD)
-		return settings->values[SETTING_RE_ADD_AFTER] != 0 && heal->outage.is_steady;
+		return settings->values[SETTING_RE_ADD_AFTER] != 0 && heal->outage->is_steady;
 	return settings->values[SETTING_SPARE_AFTER] != 0 &&
-	       context_is_due(context, heal->outage.begun_ns +
+	       context_is_due(context, heal->outage->begun_ns +
 					   settings->values[SETTING_SPARE_AFTER] * CORE_NS_PER_S) &&
-	       context_is_due(context, heal->outage.retry_ns[HEAL_SPARE]);
+	       context_is_due(context, heal->outage->retry_ns[HEAL_SPARE]);
 }
 
-static bool watch(struct heal *heal)
+static bool watch_leg(struct heal *heal)
 {
 	const struct context *context = heal->context;
 
@@ -192,13 +191,29 @@ static bool watch(struct heal *heal)
 	}
 	if (claim_other_node(context, TASK_HEAL) != NODE_NONE || claim_is_delivered(context, TASK_HEAL))
 		return false;
-	if (probe(heal))
+	if (probe(heal)) {
+		heal->is_probing = true;
 		return true;
+	}
 	for (heal->method = HEAL_RE_ADD; heal->method < HEAL_METHODS_END; heal->method++)
 		if (is_due(heal, heal->method)) {
 			heal->headers_ticket = peers_ask(context->peers);
 			return move(heal, HEAL_CLAIMING);
 		}
+	return false;
+}
+
+/* A leg keeps its turn until its probe has ended. */
+static bool watch(struct heal *heal)
+{
+	for (unsigned turn = 0; turn < LEGS; turn++) {
+		if (watch_leg(heal))
+			return true;
+		if (heal->is_probing)
+			break;
+		heal->leg = (heal->leg + 1) % LEGS;
+		heal->outage = &heal->outages[heal->leg];
+	}
 	return false;
 }
 
@@ -218,12 +233,12 @@ static bool start(struct heal *heal)
 	log_mirror(context, LOG_NOTICE,
 		   heal->method == HEAL_RE_ADD ? "all nodes reach the disk of leg %u again: re-adding it"
 					       : "leg %u is still out: replacing it with a spare",
-		   failed_leg(context));
+		   context_number(context, heal->leg));
 	heal->token = disks_token(context, FOR_HEAL);
 	heal->deadline_ns = context->host->now_ns + ATTEMPT_NS;
 	effect = effect_add(&context->host->effects, EFFECT_HEAL, heal->token);
 	effect->heal.name = context->name;
-	effect->heal.leg = failed_leg(context);
+	effect->heal.leg = context_number(context, heal->leg);
 	effect->heal.method = heal->method;
 	return move(heal, HEAL_RUNNING);
 }
@@ -242,10 +257,10 @@ static bool stop_if_needed(struct heal *heal)
 
 void heal_ended(struct heal *heal, int error, const char *text)
 {
-	uint64_t *pause_ns = &heal->outage.pause_ns[heal->method];
+	uint64_t *pause_ns = &heal->outage->pause_ns[heal->method];
 
 	*pause_ns = backoff_double(*pause_ns, RETRY_MIN_NS, RETRY_MAX_NS);
-	heal->outage.retry_ns[heal->method] = heal->context->host->now_ns + *pause_ns;
+	heal->outage->retry_ns[heal->method] = heal->context->host->now_ns + *pause_ns;
 	if (heal->method == HEAL_RE_ADD)
 		forget_probes(heal);
 	if (error != 0)
@@ -258,9 +273,11 @@ void heal_ended(struct heal *heal, int error, const char *text)
 
 bool heal_advance(struct heal *heal)
 {
-	follow_outage(heal);
-	if (heal->outage.begun_ns != 0 && replica_is_complete(&heal->context->host->replica))
-		follow_nodes(heal);
+	for (unsigned leg = 0; leg < LEGS; leg++) {
+		follow_outage(heal, leg);
+		if (heal->outages[leg].begun_ns != 0 && replica_is_complete(&heal->context->host->replica))
+			follow_nodes(heal->context, &heal->outages[leg]);
+	}
 	switch (heal->state.now) {
 	case HEAL_IDLE: return watch(heal);
 	case HEAL_CLAIMING: return start(heal);

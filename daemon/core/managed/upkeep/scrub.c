@@ -148,6 +148,30 @@ static bool finish(struct scrub *scrub, enum verify_outcome outcome)
 	return move(scrub, SCRUB_RECORDING);
 }
 
+static const char *odd_legs_text(const struct scrub *scrub)
+{
+	const struct context *context = scrub->context;
+	const uint64_t *odd_regions = verify_progress(scrub->verify)->odd_regions;
+	struct effect_list *effects = &context->host->effects;
+	unsigned source = context_number(context, context->superblock.source);
+	const char *text = "";
+
+	for (unsigned number = 0; number < leg_set_count(context->superblock.listed); number++) {
+		uint64_t regions = odd_regions[superblock_leg_of(&context->superblock, number)];
+
+		if (regions > 0)
+			text = effect_text(effects, "%s; leg %u is the odd one in %" PRIu64 " regions", text,
+					   number, regions);
+	}
+	if (odd_regions[context->superblock.source] == 0)
+		return text;
+	return effect_text(effects,
+			   "%s. Leg %u is the source, so --repair leaves those regions alone. Next: "
+			   "mirrorlogctl fail %s %u, "
+			   "then re-add it, wait, and repeat with --repair",
+			   text, source, context->name, source);
+}
+
 static const char *summary(const struct scrub *scrub)
 {
 	const struct verify_progress *progress = verify_progress(scrub->verify);
@@ -155,14 +179,17 @@ static const char *summary(const struct scrub *scrub)
 	const char *text = effect_text(effects, "%" PRIu64 " of %" PRIu64 " regions are different",
 				       progress->different_regions, progress->verified_regions);
 
-	if (progress->unreadable_regions == 0)
-		return text;
-	return effect_text(effects,
-			   "%s, and %" PRIu64 " " CONTROL_UNREADABLE
-			   " on both legs, first at offset %" PRIu64,
-			   text, progress->unreadable_regions,
-			   segments_outer(superblock_segments(&scrub->context->superblock),
-					  progress->unreadable_bytes));
+	if (progress->unreadable_regions > 0)
+		text = effect_text(effects,
+				   "%s, and %" PRIu64 " " CONTROL_UNREADABLE
+				   " on %s legs, first at offset %" PRIu64,
+				   text, progress->unreadable_regions,
+				   leg_set_count(superblock_in_sync(&scrub->context->superblock)) > 2
+				       ? "all"
+				       : "both",
+				   segments_outer(superblock_segments(&scrub->context->superblock),
+						  progress->unreadable_bytes));
+	return effect_text(effects, "%s%s", text, odd_legs_text(scrub));
 }
 
 /* The request stays after the answer, until a leader has recorded it. */
@@ -198,7 +225,7 @@ static const char *reason_to_skip(const struct scrub *scrub)
 {
 	const struct verify_result last = scrub_result(scrub);
 
-	if (!context_legs_are_in_sync(scrub->context))
+	if (!context_is_redundant(scrub->context))
 		return CONTROL_SKIPPED "only two good legs can be compared";
 	if (claim_other_node(scrub->context, TASK_VERIFY) != NODE_NONE)
 		return CONTROL_SKIPPED "another node is comparing the legs";
@@ -231,7 +258,7 @@ const char *scrub_start(struct scrub *scrub, const struct command *command, uint
 			      CONTROL_SKIPPED "the legs are being compared already");
 		return NULL;
 	}
-	if (command->age_s == 0 && (!context_is_active(context) || !context_legs_are_in_sync(context)))
+	if (command->age_s == 0 && (!context_is_active(context) || !context_is_redundant(context)))
 		return "only two good legs can be compared";
 	scrub->command = token;
 	scrub->repair = command->repair;
@@ -303,7 +330,7 @@ static bool watch(struct scrub *scrub)
 
 	if (!verify_progress(scrub->verify)->running)
 		return finish(scrub, scrub->repair ? VERIFY_REPAIRED : VERIFY_COMPLETE);
-	if (!context_legs_are_in_sync(context))
+	if (!context_is_redundant(context))
 		return finish(scrub, VERIFY_INTERRUPTED);
 	if (is_cancelled(scrub))
 		return finish(scrub, VERIFY_CANCELLED);

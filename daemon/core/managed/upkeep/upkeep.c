@@ -1,6 +1,8 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 #include "daemon/core/managed/upkeep/upkeep.h"
 
+#include <string.h>
+
 #include "daemon/core/managed/metadata/change.h"
 
 void upkeep_init(struct upkeep_parts *parts, const struct context *context, struct verify *verify,
@@ -40,8 +42,9 @@ struct record_upkeep upkeep_record(const struct upkeep_parts *parts)
 
 	if (spares_steady(parts->spares) > settings.spares && settings_count_spares(context))
 		settings.spares = spares_steady(parts->spares);
-	if (request->wanted && request->state == LEG_OUT)
-		record.causes[request->leg] = change_has_command(context) ? CAUSE_ADMINISTRATOR : CAUSE_ERROR;
+	for (unsigned leg = 0; leg < LEGS; leg++)
+		if (leg_set_has(leg_change_failing(request), leg))
+			record.causes[leg] = change_has_command(context) ? CAUSE_ADMINISTRATOR : CAUSE_ERROR;
 	if (!upkeep_settings_are_equal(&settings, &context->superblock.upkeep.settings) ||
 	    !verify_results_are_equal(&verify, &context->superblock.upkeep.verify)) {
 		record.generation = context->superblock.generation;
@@ -55,8 +58,8 @@ static bool records_are_equal(const struct record_upkeep *a, const struct record
 {
 	return a->claims[TASK_HEAL] == b->claims[TASK_HEAL] &&
 	       a->claims[TASK_VERIFY] == b->claims[TASK_VERIFY] && a->cancels_verify == b->cancels_verify &&
-	       a->causes[0] == b->causes[0] && a->causes[1] == b->causes[1] &&
-	       a->generation == b->generation && upkeep_settings_are_equal(&a->settings, &b->settings) &&
+	       memcmp(a->causes, b->causes, sizeof(a->causes)) == 0 && a->generation == b->generation &&
+	       upkeep_settings_are_equal(&a->settings, &b->settings) &&
 	       verify_results_are_equal(&a->verify, &b->verify);
 }
 
