@@ -452,6 +452,14 @@ size_t core_list_sampled(const struct core *core, struct uuid *ret_mirrors, size
 	return count;
 }
 
+leg_set_t core_sampled_legs(const struct core *core, const struct uuid *id)
+{
+	const struct mirror *mirror = mirror_by_id(&core->mirrors, id);
+	leg_set_t listed = mirror != NULL ? mirror_context(mirror)->superblock.listed : 0;
+
+	return listed != 0 ? listed : ALL_LEGS;
+}
+
 void core_take_sample(struct core *core, uint64_t now_ns, const struct uuid *id,
 		      const struct io_sample *sample)
 {

@@ -175,6 +175,9 @@ const char *read_reason_name(enum read_reason reason);
 /* Stores up to `room` of the mirrors on this node, and returns how many there are. */
 size_t core_list_sampled(const struct core *core, struct uuid *ret_mirrors, size_t room);
 
+/* The legs of that mirror whose devices are worth sampling. */
+leg_set_t core_sampled_legs(const struct core *core, const struct uuid *id);
+
 /* A sample of the kernel's I/O statistics, whose legs are the leg devices. A mirror that the core does not have is ignored. */
 void core_take_sample(struct core *core, uint64_t now_ns, const struct uuid *id,
 		      const struct io_sample *sample);

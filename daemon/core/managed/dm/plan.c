@@ -39,6 +39,16 @@ bool plan_has_voted(const struct context *context)
 	return generation_has_epoch(vote) && context_shares_epoch(context, vote);
 }
 
+/* A leg that is not in sync reads from the source's disk. It takes over failed reads while another leg is in sync. */
+static bool reads_rejected_disk(const struct context *context, unsigned leg)
+{
+	const struct superblock *superblock = &context->superblock;
+
+	return disks_is_rejected(context, leg) ||
+	       (leg_set_has(superblock->listed & ~superblock_in_sync(superblock), leg) &&
+		disks_is_rejected(context, superblock->source) && context_is_redundant(context));
+}
+
 /*
  * The legs that a proposal does not keep are suspended; one that is not in sync reads from the source's disk, which may be leaving.
  * Before a leg joins or becomes in sync, they get the tables of the current superblock, and the mirror is reloaded (hazards K5 and K9).
@@ -52,7 +62,7 @@ static bool suspends_leg(const struct context *context, const struct table_plan 
 	const struct superblock *superblock = &context->superblock;
 	const struct leg_change *proposal = &superblock->proposal;
 
-	if (disks_is_rejected(context, leg))
+	if (reads_rejected_disk(context, leg))
 		return true;
 	if (!proposal->wanted)
 		return false;
@@ -171,8 +181,9 @@ static bool stop_rejected_legs(const struct context *context, const struct table
 	*ret_plan = *applied;
 	ret_plan->replace = ret_plan->fail_held = false;
 	for (unsigned leg = 0; leg < LEGS; leg++)
-		ret_plan->legs[leg].suspended |= disks_is_rejected(context, leg) &&
-						 applied->legs[leg].state != LEG_OUT;
+		ret_plan->legs[leg].suspended |= reads_rejected_disk(context, leg) &&
+						 (applied->legs[leg].state != LEG_OUT ||
+						  !disks_is_rejected(context, leg));
 	return !plans_are_equal(ret_plan, applied);
 }
 
