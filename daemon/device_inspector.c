@@ -53,9 +53,26 @@ static bool maps(const struct mapping *mapping, dev_t number)
 	return false;
 }
 
-static bool maps_both_legs(const struct mapping devices[DEVICES], unsigned device)
+static leg_set_t mapped_legs(const struct mapping devices[DEVICES], unsigned device)
 {
-	return maps(&devices[device], devices[0].number) && maps(&devices[device], devices[1].number);
+	leg_set_t legs = 0;
+
+	for (unsigned leg = 0; leg < LEGS; leg++)
+		if (devices[leg].exists && maps(&devices[device], devices[leg].number))
+			legs |= leg_bit(leg);
+	return legs;
+}
+
+/* Until the next reload, the table may lack a leg that gets no writes, and may have one that is no longer listed. */
+static bool mirrors_legs(const struct table_plan *plan, const struct mapping devices[DEVICES],
+			 unsigned device)
+{
+	leg_set_t legs = mapped_legs(devices, device);
+
+	for (unsigned leg = 0; leg < LEGS; leg++)
+		if (!leg_set_has(legs, leg) && plan->legs[leg].state != LEG_OUT && !plan->legs[leg].suspended)
+			return false;
+	return leg_set_count(legs) >= LEGS_MIN;
 }
 
 static bool has_own_table(const struct table_plan *plan, const struct mapping devices[DEVICES],
@@ -66,12 +83,12 @@ static bool has_own_table(const struct table_plan *plan, const struct mapping de
 
 	switch (device) {
 	case DEVICE_MIRROR:
-		return maps_both_legs(devices, device) ||
+		return mirrors_legs(plan, devices, device) ||
 		       (maps(own, devices[DEVICE_READER].number) && maps(own, devices[DEVICE_LOGGED].number));
-	case DEVICE_READER: return maps(own, devices[0].number) || maps(own, devices[1].number);
-	case DEVICE_LOGGED: return maps_both_legs(devices, device);
+	case DEVICE_READER: return mapped_legs(devices, device) != 0;
+	case DEVICE_LOGGED: return mirrors_legs(plan, devices, device);
 	case DEVICE_DIRECT: /* it has no table while a helper creates it */
-		return own->count == 0 || maps_both_legs(devices, device) ||
+		return own->count == 0 || mirrors_legs(plan, devices, device) ||
 		       maps(own, devices[DEVICE_LOGGED].number);
 	case DEVICE_ROUTE:
 		return maps(own, devices[DEVICE_DIRECT].number) || maps(own, devices[DEVICE_LOGGED].number);
@@ -119,7 +136,7 @@ static enum damage_kind damage_of(int control_fd, const struct table_plan *plan,
 	return device != DEVICE_MIRROR || has_node(own) ? DAMAGE_NONE : DAMAGE_NODE;
 }
 
-static struct device_damage inspect(int control_fd, const struct table_plan *plan)
+static struct device_damage inspect(int control_fd, const struct table_plan *plan, leg_set_t legs)
 {
 	struct device_damage damage = {.kind = DAMAGE_NONE};
 	unsigned lowest = plan->size_bytes == 0 ? DEVICE_MIRROR : 0;
@@ -127,6 +144,8 @@ static struct device_damage inspect(int control_fd, const struct table_plan *pla
 	char text[DEVICE_UUID_BYTES];
 
 	for (unsigned device = lowest; device < DEVICES; device++) {
+		if (device < LEGS && !leg_set_has(legs, device))
+			continue;
 		device_uuid(&plan->mirror, device, text);
 		if (!read_mapping(control_fd, text, "", &devices[device]))
 			return damage;
@@ -146,7 +165,9 @@ struct device_damage inspect_devices(const struct table_plan *plan)
 	struct device_damage damage = {.kind = DAMAGE_NONE};
 
 	if (control_fd >= 0) {
-		damage = inspect(control_fd, plan);
+		damage = inspect(control_fd, plan, plan->listed);
+		if (damage.kind == DAMAGE_TABLE)
+			damage = inspect(control_fd, plan, ALL_LEGS);
 		close(control_fd);
 	}
 	return damage;

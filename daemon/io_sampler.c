@@ -25,6 +25,7 @@ struct io_sampler {
 	uint64_t round, sampled_ns;
 	size_t mirror_count, table_count;
 	struct uuid *mirrors;
+	leg_set_t *legs; /* of each mirror */
 	struct external_sampled *tables;
 	struct io_sample *samples; /* of the mirrors, then of the tables */
 };
@@ -36,13 +37,16 @@ static bool is_idle(const struct io_counters *counters)
 	return counters->queues[IO_READS].in_flight == 0 && counters->queues[IO_WRITES].in_flight == 0;
 }
 
-static void sample_mirror(int control_fd, const struct uuid *mirror, struct io_sample *ret_sample)
+static void sample_mirror(int control_fd, const struct uuid *mirror, leg_set_t legs,
+			  struct io_sample *ret_sample)
 {
 	char uuid[DEVICE_UUID_BYTES];
 
 	device_uuid(mirror, DEVICE_MIRROR, uuid);
 	ret_sample->mirror = io_stats_read_mapped(control_fd, uuid);
 	for (unsigned leg = 0; leg < LEGS && !is_idle(&ret_sample->mirror); leg++) {
+		if (!leg_set_has(legs, leg))
+			continue;
 		device_uuid(mirror, leg, uuid);
 		ret_sample->legs[leg] = io_stats_read_mapped(control_fd, uuid);
 	}
@@ -61,7 +65,7 @@ static void run_round(struct job *job)
 	int control_fd = io_stats_open();
 
 	for (size_t i = 0; i < sampler->mirror_count; i++)
-		sample_mirror(control_fd, &sampler->mirrors[i], &sampler->samples[i]);
+		sample_mirror(control_fd, &sampler->mirrors[i], sampler->legs[i], &sampler->samples[i]);
 	for (size_t i = 0; i < sampler->table_count; i++)
 		sample_table(control_fd, &sampler->tables[i].layout,
 			     &sampler->samples[sampler->mirror_count + i]);
@@ -86,6 +90,7 @@ static void free_round(struct job *job)
 	struct io_sampler *sampler = (struct io_sampler *)job;
 
 	free(sampler->mirrors);
+	free(sampler->legs);
 	free(sampler->tables);
 	free(sampler->samples);
 }
@@ -116,9 +121,12 @@ static void begin_round(void *context)
 		return;
 	}
 	sampler->mirrors = port_alloc((mirrors + 1) * sizeof(*sampler->mirrors));
+	sampler->legs = port_alloc((mirrors + 1) * sizeof(*sampler->legs));
 	sampler->tables = port_alloc((tables + 1) * sizeof(*sampler->tables));
 	sampler->samples = port_alloc((mirrors + tables) * sizeof(*sampler->samples));
 	sampler->mirror_count = core_list_sampled(sampler->core, sampler->mirrors, mirrors);
+	for (size_t i = 0; i < sampler->mirror_count; i++)
+		sampler->legs[i] = core_sampled_legs(sampler->core, &sampler->mirrors[i]);
 	sampler->table_count = external_list_sampled(sampler->external, sampler->tables, tables);
 	crew_submit(sampler->crew, &sampler->job);
 }

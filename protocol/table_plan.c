@@ -27,13 +27,13 @@ static int format_mirror(const struct table_plan *plan, char *ret_text, size_t r
 
 static int format_tables(const struct table_plan *plan, char *ret_text, size_t room)
 {
-	return snprintf(
-	    ret_text, room,
-	    "source %u\npreferred %u\nreplace %d\nfail-held %d\nsuspended %d\nrestack %u\nshortcut %d\n"
-	    "size %" PRIu64 "\nregion %" PRIu32 "\noffset %" PRIu64 "\nadopted %" PRIu64 "\n",
-	    plan->source, plan->preferred, plan->replace, plan->fail_held, plan->suspended, plan->restack_s,
-	    plan->shortcut, plan->size_bytes, plan->region_bytes, plan->data_offset_bytes,
-	    plan->adopted_bytes);
+	return snprintf(ret_text, room,
+			"listed %u\nsource %u\npreferred %u\nreplace %d\nfail-held %d\nsuspended %d\nrestack "
+			"%u\nshortcut %d\n"
+			"size %" PRIu64 "\nregion %" PRIu32 "\noffset %" PRIu64 "\nadopted %" PRIu64 "\n",
+			plan->listed, plan->source, plan->preferred, plan->replace, plan->fail_held,
+			plan->suspended, plan->restack_s, plan->shortcut, plan->size_bytes,
+			plan->region_bytes, plan->data_offset_bytes, plan->adopted_bytes);
 }
 
 static int format_leg(const struct table_plan *plan, unsigned leg, char *ret_text, size_t room)
@@ -52,7 +52,7 @@ size_t table_plan_format(const struct table_plan *plan, char ret_text[TABLE_PLAN
 		for (unsigned leg = 0; leg < LEGS; leg++)
 			length += (size_t)format_leg(plan, leg, ret_text + length, TABLE_PLAN_BYTES - length);
 	}
-	assert(length < TABLE_PLAN_BYTES); /* the longest plan has less than 400 bytes */
+	assert(length < TABLE_PLAN_BYTES); /* the longest plan has less than 600 bytes */
 	return length;
 }
 
@@ -132,6 +132,7 @@ static void take_mirror(struct lines *lines, struct table_plan *plan)
 
 static void take_tables(struct lines *lines, struct table_plan *plan)
 {
+	plan->listed = (leg_set_t)take_number(lines, "listed", ALL_LEGS);
 	plan->source = (unsigned)take_number(lines, "source", LEGS - 1);
 	plan->preferred = (leg_set_t)take_number(lines, "preferred", ALL_LEGS);
 	plan->replace = take_bool(lines, "replace");
@@ -143,6 +144,8 @@ static void take_tables(struct lines *lines, struct table_plan *plan)
 	plan->region_bytes = (uint32_t)take_number(lines, "region", UINT32_MAX);
 	plan->data_offset_bytes = take_number(lines, "offset", UINT64_MAX);
 	plan->adopted_bytes = take_number(lines, "adopted", plan->size_bytes);
+	if (leg_set_count(plan->listed) < LEGS_MIN || !leg_set_has(plan->listed, plan->source))
+		lines->failed = true;
 	/* Tables count in sectors. */
 	if (plan->size_bytes % 512 != 0 || plan->region_bytes % 512 != 0 ||
 	    plan->data_offset_bytes % 512 != 0 || plan->adopted_bytes % 512 != 0 ||
@@ -156,6 +159,8 @@ static void take_leg(struct lines *lines, struct table_plan *plan, unsigned leg)
 	plan->legs[leg].minor = (uint32_t)take_number(lines, "minor", MINOR_MAX);
 	plan->legs[leg].state = take_state(lines);
 	plan->legs[leg].suspended = take_bool(lines, "suspended");
+	if (!leg_set_has(plan->listed, leg) && plan->legs[leg].state != LEG_OUT)
+		lines->failed = true;
 }
 
 int table_plan_parse(const char *text, struct table_plan *ret_plan)

@@ -8,15 +8,11 @@
 
 void tables_init(struct tables *tables, struct kernel *kernel)
 {
-	*tables = (struct tables){.kernel = kernel, .devices = {-1, -1, -1}};
-}
-
-void tables_begin(struct tables *tables, const struct table_plan *plan)
-{
-	tables->plan = *plan;
-	if (!plan->remove && !plan->stop)
-		tables->data_offset_bytes = plan->data_offset_bytes;
-	tables->loaded = tables->counted = false;
+	*tables = (struct tables){
+	    .kernel = kernel,
+	};
+	for (unsigned device = 0; device <= MIRROR_DEVICE; device++)
+		tables->devices[device] = -1;
 }
 
 static struct kernel_device info_of(const struct tables *tables, unsigned device)
@@ -26,6 +22,17 @@ static struct kernel_device info_of(const struct tables *tables, unsigned device
 	if (tables->devices[device] >= 0)
 		(void)kernel_device_info(tables->kernel, (unsigned)tables->devices[device], &info);
 	return info;
+}
+
+void tables_begin(struct tables *tables, const struct table_plan *plan)
+{
+	struct kernel_device mirror = info_of(tables, MIRROR_DEVICE);
+
+	tables->plan = *plan;
+	if (!plan->remove && !plan->stop)
+		tables->data_offset_bytes = plan->data_offset_bytes;
+	tables->reloads = !plan->suspended && (plan->replace || !mirror.live || mirror.suspended);
+	tables->loaded = tables->counted = tables->is_updated = false;
 }
 
 /* One step: the kernel is told, and answers later. */
@@ -64,7 +71,12 @@ static int leg_step(struct tables *tables, unsigned leg, uint64_t command)
 	struct kernel_device info = info_of(tables, leg);
 
 	if (info.live && tables->plan.legs[leg].suspended) /* it keeps its table */
-		return info.suspended ? 0 : tell(tables, leg, KERNEL_SUSPEND, NULL, command);
+		return info.suspended && tables->plan.replace && !tables->loaded
+			   ? tell(tables, leg, KERNEL_RESUME, NULL, command)
+			   : 0;
+	if (tables->devices[leg] < 0 && (!leg_set_has(tables->plan.listed, leg) ||
+					 (tables->plan.legs[leg].suspended && !tables->reloads)))
+		return 0;
 	if (info.has_inactive)
 		return tell(tables, leg, KERNEL_RESUME, NULL, command);
 	if (!info.live || info.linear.reads != line.reads || info.linear.writes != line.writes)
@@ -77,23 +89,28 @@ static int leg_step(struct tables *tables, unsigned leg, uint64_t command)
 /* The suspend of a mirror waits for its writes, and a suspended leg keeps those it has. */
 static bool legs_run(const struct tables *tables)
 {
-	return !info_of(tables, 0).suspended && !info_of(tables, 1).suspended;
+	for (unsigned leg = 0; leg < LEGS; leg++)
+		if (info_of(tables, leg).suspended)
+			return false;
+	return true;
 }
 
 static int mirror_load(struct tables *tables, uint64_t command)
 {
 	const struct table_plan *plan = &tables->plan;
-	const unsigned legs[LEGS] = {(unsigned)tables->devices[plan->source],
-				     (unsigned)tables->devices[1 - plan->source]};
+	unsigned legs[LEGS] = {(unsigned)tables->devices[plan->source]};
 	char uuid[UUID_TEXT_BYTES], arguments[64];
 	const struct kernel_table table = {.uuid = uuid,
 					   .length_sectors = plan->size_bytes / SECTOR,
 					   .log_args = arguments,
 					   .integrated_flush = true,
-					   .leg_count = LEGS,
+					   .leg_count = leg_set_count(plan->listed),
 					   .leg_devices = legs,
 					   .handle_errors = true};
 
+	for (unsigned leg = 0, count = 1; leg < LEGS; leg++)
+		if (leg != plan->source && leg_set_has(plan->listed, leg))
+			legs[count++] = (unsigned)tables->devices[leg];
 	uuid_format(&plan->mirror, uuid);
 	(void)snprintf(arguments, sizeof(arguments), "clustered-core %u", plan->region_bytes / SECTOR);
 	return tell(tables, MIRROR_DEVICE, KERNEL_LOAD, &table, command);
@@ -110,8 +127,7 @@ static int mirror_step(struct tables *tables, uint64_t command)
 	if (plan->suspended)
 		return legs_run(tables) ? tell(tables, MIRROR_DEVICE, KERNEL_SUSPEND_NOFLUSH, NULL, command)
 					: -EBUSY;
-	if (!tables->loaded && (!info.live || plan->replace || plan->fail_held ||
-				info.legs[0] != (unsigned)tables->devices[plan->source])) {
+	if (!tables->loaded && tables->reloads) {
 		if (info.live && !info.suspended && !legs_run(tables))
 			return -EBUSY;
 		result = mirror_load(tables, command);
@@ -132,13 +148,13 @@ static int mirror_step(struct tables *tables, uint64_t command)
 
 /* --- plans --- */
 
-/* The mirror goes before its legs. One that is in use stays. */
-static int remove_step(struct tables *tables, uint64_t command)
+/* The mirror goes before its legs. One that is in use stays. `devices` has a bit for each. */
+static int remove_step(struct tables *tables, unsigned devices, uint64_t command)
 {
 	for (int device = MIRROR_DEVICE; device >= 0; device--) {
 		struct kernel_device info;
 
-		if (tables->devices[device] < 0)
+		if (tables->devices[device] < 0 || !leg_set_has(devices, (unsigned)device))
 			continue;
 		if (kernel_device_info(tables->kernel, (unsigned)tables->devices[device], &info) == 0)
 			return info.bios > 0 ? -EBUSY
@@ -148,27 +164,39 @@ static int remove_step(struct tables *tables, uint64_t command)
 	return 0;
 }
 
-static int stop_step(struct tables *tables, uint64_t command)
+static int suspend_step(struct tables *tables, uint64_t command)
 {
 	for (unsigned leg = 0; leg < LEGS; leg++)
-		if (info_of(tables, leg).live && !info_of(tables, leg).suspended)
+		if ((tables->plan.stop || tables->plan.legs[leg].suspended) && info_of(tables, leg).live &&
+		    !info_of(tables, leg).suspended)
 			return tell(tables, leg, KERNEL_SUSPEND, NULL, command);
 	return 0;
 }
 
+static int update_step(struct tables *tables, uint64_t command)
+{
+	int result = tables->reloads || tables->plan.suspended ? 0 : suspend_step(tables, command);
+
+	for (unsigned leg = 0; leg < LEGS && result == 0; leg++)
+		result = leg_step(tables, leg, command);
+	if (result == 0)
+		result = mirror_step(tables, command);
+	tables->is_updated = result == 0;
+	return result;
+}
+
 int tables_step(struct tables *tables, uint64_t command)
 {
-	if (tables->plan.stop)
-		return stop_step(tables, command);
-	if (tables->plan.remove)
-		return remove_step(tables, command);
-	for (unsigned leg = 0; leg < LEGS; leg++) {
-		int result = leg_step(tables, leg, command);
+	int result;
 
-		if (result != 0)
-			return result;
-	}
-	return mirror_step(tables, command);
+	if (tables->plan.stop)
+		return suspend_step(tables, command);
+	if (tables->plan.remove)
+		return remove_step(tables, ALL_LEGS | leg_bit(MIRROR_DEVICE), command);
+	result = tables->is_updated ? 0 : update_step(tables, command);
+	if (result == 0 && tables->reloads)
+		result = remove_step(tables, ALL_LEGS & ~tables->plan.listed, command);
+	return result != 0 ? result : suspend_step(tables, command);
 }
 
 bool tables_mirror(const struct tables *tables, struct kernel_device *ret_device)
@@ -180,8 +208,11 @@ bool tables_mirror(const struct tables *tables, struct kernel_device *ret_device
 void tables_health(const struct tables *tables, char ret_letters[LEGS])
 {
 	struct kernel_device info = info_of(tables, MIRROR_DEVICE);
-	unsigned first = info.legs[0] == (unsigned)tables->devices[0] ? 0 : 1;
 
-	ret_letters[first] = info.leg_status[0];
-	ret_letters[1 - first] = info.leg_status[1];
+	for (unsigned leg = 0; leg < LEGS; leg++) {
+		ret_letters[leg] = '-';
+		for (unsigned i = 0; info.leg_status[i] != 0; i++)
+			if ((int)info.legs[i] == tables->devices[leg])
+				ret_letters[leg] = info.leg_status[i];
+	}
 }

@@ -14,6 +14,8 @@ struct tables {
 	int devices[LEGS + 1]; /* numbers in the model; -1: none */
 	struct table_plan plan;
 	uint64_t data_offset_bytes; /* on the disks */
+	bool reloads;		    /* this plan gives the mirror a new table */
+	bool is_updated;	    /* the legs and the mirror have the tables of this plan */
 	bool loaded, counted;	    /* a table for the mirror, by this plan */
 };
 
@@ -30,7 +32,7 @@ int tables_step(struct tables *tables, uint64_t command);
 /* Returns false when the mirror has no table. */
 bool tables_mirror(const struct tables *tables, struct kernel_device *ret_device);
 
-/* The letters of `dmsetup status`, in the order of the label's legs; 0, 0 without a mirror. */
+/* The letters of `dmsetup status`, by index; "-" for a leg that the table lacks. */
 void tables_health(const struct tables *tables, char ret_letters[LEGS]);
 
 #endif

@@ -35,99 +35,133 @@ static int update_leg(const struct table_plan *plan, unsigned leg, struct device
 	return error;
 }
 
-static int suspend_legs(const struct table_plan *plan)
+/* Those of `legs` that have a table. */
+static int suspend_legs(const struct table_plan *plan, leg_set_t legs)
 {
 	int error = 0;
 
-	for (unsigned leg = 0; leg < LEGS && error == 0; leg++) {
-		struct device_spec spec = spec_of(plan, leg);
+	for (; legs != 0 && error == 0; legs &= legs - 1) {
+		struct layer leg;
 
-		if (plan->legs[leg].suspended)
-			error = device_switch(DEVICE_SUSPEND, spec.name, false, spec.internal);
+		error = layer_read(plan, leg_set_first(legs), &leg);
+		if (error == 0 && leg.device.live)
+			error = device_switch(DEVICE_SUSPEND, leg.spec.name, false, leg.spec.internal);
 	}
 	return error;
 }
 
-static bool has_failed_leg(const struct table_plan *plan)
+static int remove_legs(const struct table_plan *plan, leg_set_t legs)
 {
-	return plan->legs[0].state == LEG_OUT || plan->legs[1].state == LEG_OUT;
-}
-
-static int update_devices(const struct table_plan *plan)
-{
-	struct device_number zero = {0}, legs[LEGS];
 	int error = 0;
 
-	if (has_failed_leg(plan))
-		error = update_zero(plan, &zero);
+	for (; legs != 0 && error == 0; legs &= legs - 1)
+		error = spec_remove(plan, leg_set_first(legs), true);
+	return error;
+}
+
+static leg_set_t suspended_legs(const struct table_plan *plan)
+{
+	leg_set_t legs = 0;
+
+	for (unsigned leg = 0; leg < LEGS; leg++)
+		if (plan->legs[leg].suspended)
+			legs |= leg_bit(leg);
+	return legs;
+}
+
+static bool has_failed_leg(const struct table_plan *plan, leg_set_t legs)
+{
+	for (unsigned leg = 0; leg < LEGS; leg++)
+		if (leg_set_has(legs, leg) && plan->legs[leg].state == LEG_OUT)
+			return true;
+	return false;
+}
+
+static int update_legs(const struct table_plan *plan, leg_set_t legs, struct device_number ret_numbers[LEGS])
+{
+	struct device_number zero = {0};
+	int error = has_failed_leg(plan, legs) ? update_zero(plan, &zero) : 0;
+
 	for (unsigned leg = 0; leg < LEGS && error == 0; leg++)
-		error = update_leg(plan, leg, zero, &legs[leg]);
+		if (leg_set_has(legs, leg))
+			error = update_leg(plan, leg, zero, &ret_numbers[leg]);
+	return error;
+}
+
+/*
+ * A leg that resumes releases the writes that it holds, and these must not complete on a leg that is to be suspended. But the mirror
+ * cannot drain while a leg is suspended, so then that comes last.
+ *
+ * A leg that is no longer listed may hold writes too. It runs as one that is out until the mirror has a table without it.
+ */
+static int update_devices(const struct table_plan *plan, leg_set_t existing, enum stack_state state)
+{
+	bool reloads = !plan->suspended && (plan->replace || state != STACK_RUNNING);
+	bool drains = reloads || plan->suspended || plan->restack_s > 0;
+	leg_set_t suspended = suspended_legs(plan);
+	leg_set_t legs = existing | (reloads ? plan->listed : plan->listed & ~suspended);
+	leg_set_t remaining = reloads ? plan->listed : legs;
+	struct device_number numbers[LEGS] = {{0}};
+	int error = drains ? 0 : suspend_legs(plan, legs & suspended);
+
 	if (error == 0)
-		error = plan->suspended ? stack_suspend(plan) : stack_update(plan, legs);
+		error = update_legs(plan, legs, numbers);
 	if (error == 0)
-		error = suspend_legs(plan); /* the mirror cannot be suspended after that */
-	if (error == 0 && !has_failed_leg(plan))
+		error = plan->suspended ? stack_suspend(plan, legs) : stack_update(plan, legs, numbers);
+	if (error == 0 && drains)
+		error = suspend_legs(plan, remaining & suspended);
+	if (error == 0)
+		error = remove_legs(plan, legs & ~remaining);
+	if (error == 0 && !has_failed_leg(plan, remaining))
 		error = spec_remove(plan, DEVICE_ZERO, true);
 	return error;
 }
 
-static int stop_legs(const struct table_plan *plan)
-{
-	int error = 0;
-
-	for (unsigned leg = 0; leg < LEGS && error == 0; leg++) {
-		struct device_spec spec = spec_of(plan, leg);
-		struct device device;
-
-		error = device_read(spec.name, spec.uuid, &device);
-		if (error == 0 && device.live)
-			error = device_switch(DEVICE_SUSPEND, spec.name, false, spec.internal);
-	}
-	return error;
-}
-
-static int remove_mirror(const struct table_plan *plan)
+static int remove_mirror(const struct table_plan *plan, leg_set_t legs)
 {
 	int error = stack_remove(plan);
 
-	for (unsigned device = 0; device <= DEVICE_ANCHOR && error == 0; device++)
+	if (error == 0)
+		error = remove_legs(plan, legs);
+	for (unsigned device = DEVICE_ZERO; device <= DEVICE_ANCHOR && error == 0; device++)
 		error = spec_remove(plan, device, true);
 	return error;
 }
 
-static int create_or_update_mirror(const struct table_plan *plan)
+static int create_or_update_mirror(const struct table_plan *plan, leg_set_t existing)
 {
 	char message[FAILURE_BYTES];
-	bool existed;
-	int error = stack_exists(plan, &existed);
+	enum stack_state state;
+	int error = stack_read_state(plan, &state);
 
 	if (error != 0)
 		return error;
 	/* The helper of a previous daemon has removed the mirror meanwhile. */
-	if (plan->suspended && !existed)
+	if (plan->suspended && state == STACK_ABSENT)
 		return 0;
 	/* A mirror that an earlier release has activated gets its anchor with the first reload. */
-	if (!existed || (plan->replace && !has_failed_leg(plan)))
+	if (state == STACK_ABSENT || (plan->replace && !has_failed_leg(plan, plan->listed)))
 		cache_anchor_prepare();
-	error = update_devices(plan);
-	if (error == 0 || existed)
+	error = update_devices(plan, existing, state);
+	if (error == 0 || state != STACK_ABSENT)
 		return error;
 	/* Legs without their mirror would only keep the disks busy. */
 	(void)snprintf(message, sizeof(message), "%s", failure_text());
-	(void)remove_mirror(plan);
+	(void)remove_mirror(plan, existing | plan->listed);
 	return failure_set(error, "%s", message);
 }
 
 int apply_plan(const struct table_plan *plan)
 {
+	leg_set_t existing;
 	int error;
 
 	device_disable_udev_sync();
-	spec_restore_names(plan);
+	existing = spec_restore_names(plan);
 	if (plan->remove)
-		error = remove_mirror(plan);
+		error = remove_mirror(plan, existing);
 	else
-		error = plan->stop ? stop_legs(plan) : create_or_update_mirror(plan);
+		error = plan->stop ? suspend_legs(plan, existing) : create_or_update_mirror(plan, existing);
 	device_update_nodes();
 	return error;
 }

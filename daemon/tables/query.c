@@ -36,52 +36,84 @@ static int read_logged_status(const char *name, struct uuid *ret_mirror, struct 
 	return error;
 }
 
-/* The daemon handles a write error in the same way, whichever of the two mirrors has had it. */
-static int add_direct_errors(const struct uuid *mirror, struct device_number leg0, char letters[LEGS])
+/* The table has no names, and its legs may be any of the four. A leg that was removed just now gets no letter. */
+static int find_letters(const struct uuid *mirror, const struct mirror_status *status,
+			struct device_number ret_legs[LEGS], char ret_letters[LEGS])
 {
-	char uuid[DEVICE_UUID_BYTES], direct_letters[LEGS];
+	char uuid[DEVICE_UUID_BYTES];
+	int error = 0;
+
+	for (unsigned leg = 0, found = 0; leg < LEGS && found < status->count && error == 0; leg++) {
+		struct device_identity device;
+
+		device_uuid(mirror, leg, uuid);
+		error = device_identify(NULL, uuid, &device);
+		ret_legs[leg] = device.number;
+		ret_letters[leg] = mirror_status_letter(status, device.number);
+		found += ret_letters[leg] != 0;
+	}
+	return error;
+}
+
+/* The daemon handles a write error in the same way, whichever of the two mirrors has had it. */
+static int add_direct_errors(const struct uuid *mirror, const struct device_number legs[LEGS],
+			     char letters[LEGS])
+{
+	char uuid[DEVICE_UUID_BYTES];
 	struct device_identity direct;
-	struct table_line status;
+	struct mirror_status status;
+	struct table_line line;
 	int error;
 
 	device_uuid(mirror, DEVICE_DIRECT, uuid);
 	error = device_identify(NULL, uuid, &direct);
 	if (error != 0 || !direct.exists)
 		return error;
-	error = read_mirror_status(direct.name, &status);
-	if (error != 0 || !mirror_status_letters(status.parameters, leg0, direct_letters))
+	error = read_mirror_status(direct.name, &line);
+	if (error != 0 || !mirror_status_parse(line.parameters, &status))
 		return error;
-	for (unsigned leg = 0; leg < LEGS; leg++)
-		if (direct_letters[leg] != 'A')
-			letters[leg] = direct_letters[leg];
+	for (unsigned leg = 0; leg < LEGS; leg++) {
+		char letter = mirror_status_letter(&status, legs[leg]);
+
+		if (letters[leg] != 0 && letter != 0 && letter != 'A')
+			letters[leg] = letter;
+	}
 	return 0;
+}
+
+static void print_letters(const char letters[LEGS])
+{
+	unsigned count = LEGS;
+
+	while (count > LEGS_MIN && letters[count - 1] == 0)
+		count--;
+	for (unsigned leg = 0; leg < count; leg++)
+		putchar(letters[leg] != 0 ? letters[leg] : '-');
 }
 
 int query_health(const char *name)
 {
-	char uuid[DEVICE_UUID_BYTES], reader[DEVICE_NAME_BYTES], letters[LEGS], reader_letters[LEGS];
-	struct device_identity leg0;
-	struct device_number first;
-	struct table_line status;
+	char reader[DEVICE_NAME_BYTES], letters[LEGS] = {0};
+	struct device_number legs[LEGS] = {{0}};
+	struct mirror_status status;
+	struct table_line line;
 	struct uuid mirror;
-	int error = read_logged_status(name, &mirror, &status);
+	int error = read_logged_status(name, &mirror, &line);
 
 	/* An empty answer means that there is no such mirror. */
-	if (error != 0 || !table_line_is_mirror(&status))
-		return error;
-	device_uuid(&mirror, 0, uuid);
-	error = device_identify(NULL, uuid, &leg0);
-	if (error != 0 || !leg0.exists || !mirror_status_letters(status.parameters, leg0.number, letters))
+	if (error != 0 || !mirror_status_parse(line.parameters, &status))
 		return error;
 	device_name(name, DEVICE_READER, reader);
-	error = add_direct_errors(&mirror, leg0.number, letters);
+	error = find_letters(&mirror, &status, legs, letters);
 	if (error == 0)
-		error = read_mirror_status(reader, &status);
+		error = add_direct_errors(&mirror, legs, letters);
+	if (error == 0)
+		error = read_mirror_status(reader, &line);
 	if (error != 0)
 		return error;
-	if (mirror_status_parse(status.parameters, &first, reader_letters))
-		printf("%.*s %.*s\n", LEGS, letters, LEGS, reader_letters);
-	else
-		printf("%.*s\n", LEGS, letters);
+	print_letters(letters);
+	if (mirror_status_parse(line.parameters, &status) && status.count == 2)
+		printf(" %s", status.letters);
+	putchar('\n');
 	return 0;
 }

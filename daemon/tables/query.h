@@ -3,8 +3,11 @@
 #ifndef DAEMON_TABLES_QUERY_H
 #define DAEMON_TABLES_QUERY_H
 
-/* Print the kernel's health letter of each leg, from NAME:logged and NAME:direct, in the order of the superblock. If NAME:read is a mirror, a space
- * and its two letters follow. Prints nothing if there is no such mirror. Returns 0 or a negative errno. */
+/*
+ * Print the kernel's health letter of each leg, from NAME:logged and NAME:direct, by index: two to four characters, with "-" for an
+ * index that the table lacks. If NAME:read is a mirror, a space and its two letters follow. Prints nothing if there is no such mirror.
+ * Returns 0 or a negative errno.
+ */
 int query_health(const char *name);
 
 #endif

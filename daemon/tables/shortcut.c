@@ -38,13 +38,12 @@ static int number_of(const struct table_plan *plan, unsigned which, struct devic
 /* The status is final only for the writes that have ended (hazard W3). */
 static void read_status(const struct layer *direct)
 {
-	struct table_line status;
-	struct device_number first;
-	char letters[LEGS];
+	struct mirror_status status;
+	struct table_line line;
 
-	result.is_clean = is_mirror(direct) && device_read_status(direct->spec.name, &status) == 0 &&
-			  mirror_status_parse(status.parameters, &first, letters) &&
-			  memcmp(letters, "AA", LEGS) == 0;
+	result.is_clean = is_mirror(direct) && device_read_status(direct->spec.name, &line) == 0 &&
+			  mirror_status_parse(line.parameters, &status) &&
+			  strspn(status.letters, "A") == status.count;
 }
 
 /* Whoever resumes the device then withdraws it. With its own table the kernel would copy between the legs (hazard W1). */
@@ -92,11 +91,12 @@ int shortcut_withdraw(const struct table_plan *plan)
 /* No route leads to the device. A new one has no errors and no old counters. A leg change must not wait for its removal. */
 static int create_mirror(const struct table_plan *plan, struct layer *direct)
 {
-	struct device_number legs[LEGS];
+	struct device_number legs[LEGS] = {{0}};
 	int error = spec_remove(plan, DEVICE_DIRECT, true);
 
 	for (unsigned leg = 0; leg < LEGS && error == 0; leg++)
-		error = number_of(plan, leg, &legs[leg]);
+		if (leg_set_has(plan->listed, leg))
+			error = number_of(plan, leg, &legs[leg]);
 	if (error != 0)
 		return error;
 	direct->device = (struct device){.exists = false};

@@ -38,19 +38,26 @@ int layer_read(const struct table_plan *plan, unsigned device, struct layer *ret
 	return device_read(ret_layer->spec.name, ret_layer->spec.uuid, &ret_layer->device);
 }
 
-void spec_restore_names(const struct table_plan *plan)
+leg_set_t spec_restore_names(const struct table_plan *plan)
 {
-	char name[DEVICE_NAME_BYTES];
+	char name[DEVICE_NAME_BYTES], uuid[DEVICE_UUID_BYTES];
+	leg_set_t legs = 0;
 
 	for (unsigned device = 0; device < DEVICES; device++) {
-		struct device_spec spec = spec_of(plan, device);
+		struct device_identity found;
 
-		if (device_name_is_usual(plan->name, device, spec.name))
+		device_uuid(&plan->mirror, device, uuid);
+		if (device_identify(NULL, uuid, &found) == 0 && !found.exists)
+			continue;
+		if (device < LEGS)
+			legs |= leg_bit(device);
+		if (!found.exists || device_name_is_usual(plan->name, device, found.name))
 			continue;
 		choose_name(plan->name, device, name);
-		(void)device_rename(spec.name, name, spec.internal);
+		(void)device_rename(found.name, name, device != DEVICE_MIRROR);
 	}
 	device_update_nodes();
+	return legs;
 }
 
 /* Load `delay` into a new device before `linear`. On persistent memory, a device that began as `linear`

@@ -28,8 +28,9 @@ struct device_spec spec_of(const struct table_plan *plan, unsigned device);
 /* The same, and the state of that device. */
 int layer_read(const struct table_plan *plan, unsigned device, struct layer *ret_layer);
 
-/* Undo the renames of other programs, unless a name is taken. The status of a mirror is read by name. */
-void spec_restore_names(const struct table_plan *plan);
+/* Undo the renames of other programs, unless a name is taken. The status of a mirror is read by name. Returns the legs that
+ * have a device, or may have one. */
+leg_set_t spec_restore_names(const struct table_plan *plan);
 
 /* Create the device and load its table, as far as that is needed. Updates `device`. */
 int spec_load(const struct device_spec *spec, struct device *device);

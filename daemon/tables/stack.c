@@ -52,12 +52,19 @@ static int suspend(struct layer *layer)
 	return error;
 }
 
-int stack_exists(const struct table_plan *plan, bool *ret_exists)
+static enum stack_state state_of(const struct stack *stack)
+{
+	if ((stack->top.device.live || stack->reader.device.live) && is_running(writer_of(stack)))
+		return STACK_RUNNING;
+	return stack->top.device.live || stack->logged.device.live ? STACK_STOPPED : STACK_ABSENT;
+}
+
+int stack_read_state(const struct table_plan *plan, enum stack_state *ret_state)
 {
 	struct stack stack;
 	int error = read_stack(plan, &stack);
 
-	*ret_exists = error == 0 && (stack.top.device.live || stack.logged.device.live);
+	*ret_state = error == 0 ? state_of(&stack) : STACK_ABSENT;
 	return error;
 }
 
@@ -74,12 +81,15 @@ static bool may_run_briefly(const struct table_plan *plan, unsigned leg, const s
 }
 
 /* A suspend waits for I/O, which a suspended leg would never complete. */
-static int check_legs_running(const struct table_plan *plan)
+static int check_legs_running(const struct table_plan *plan, leg_set_t legs)
 {
 	for (unsigned leg = 0; leg < LEGS; leg++) {
 		struct layer layer;
-		int error = layer_read(plan, leg, &layer);
+		int error;
 
+		if (!leg_set_has(legs, leg))
+			continue;
+		error = layer_read(plan, leg, &layer);
 		if (error != 0)
 			return error;
 		if (layer.device.suspended && may_run_briefly(plan, leg, &layer))
@@ -93,13 +103,13 @@ static int check_legs_running(const struct table_plan *plan)
 	return 0;
 }
 
-int stack_suspend(const struct table_plan *plan)
+int stack_suspend(const struct table_plan *plan, leg_set_t legs)
 {
 	struct stack stack;
 	int error = read_stack(plan, &stack);
 
 	if (error == 0 && is_running(writer_of(&stack)))
-		error = check_legs_running(plan);
+		error = check_legs_running(plan, legs);
 	if (error != 0)
 		return error;
 	if (is_unconverted(&stack))
@@ -204,7 +214,7 @@ static int update_top(const struct table_plan *plan, struct stack *stack)
 	return device_make_node(top->spec.name, top->device.number);
 }
 
-int stack_update(const struct table_plan *plan, const struct device_number legs[LEGS])
+int stack_update(const struct table_plan *plan, leg_set_t legs, const struct device_number numbers[LEGS])
 {
 	struct stack stack;
 	bool runs;
@@ -212,7 +222,7 @@ int stack_update(const struct table_plan *plan, const struct device_number legs[
 
 	if (error != 0)
 		return error;
-	runs = (stack.top.device.live || stack.reader.device.live) && is_running(writer_of(&stack));
+	runs = state_of(&stack) == STACK_RUNNING;
 	if (runs && !plan->replace) {
 		if (is_unconverted(&stack))
 			return 0;
@@ -220,9 +230,9 @@ int stack_update(const struct table_plan *plan, const struct device_number legs[
 		if (stack.reader.device.suspended)
 			error = spec_resume(&stack.reader.spec, &stack.reader.device);
 	} else {
-		error = runs ? check_legs_running(plan) : 0;
+		error = runs ? check_legs_running(plan, legs) : 0;
 		if (error == 0)
-			error = reload_with_anchor(plan, legs, &stack);
+			error = reload_with_anchor(plan, numbers, &stack);
 	}
 	return error != 0 || stack.is_displaced ? error : update_top(plan, &stack);
 }

@@ -8,14 +8,22 @@
 
 #include "daemon/tables/spec.h"
 
-/* Whether a table with the daemon's log is live. */
-int stack_exists(const struct table_plan *plan, bool *ret_exists);
+enum stack_state {
+	STACK_ABSENT,  /* no table with the daemon's log is live */
+	STACK_STOPPED, /* suspended or incomplete; stack_update() reloads it whatever the plan says */
+	STACK_RUNNING,
+};
 
-/* Create the devices, or reload them if the plan needs that. A reload converts the device of release 0.2. */
-int stack_update(const struct table_plan *plan, const struct device_number legs[LEGS]);
+int stack_read_state(const struct table_plan *plan, enum stack_state *ret_state);
+
+/*
+ * Create the devices, or reload them if the plan needs that. A reload converts the device of release 0.2. `legs` are all that have a
+ * device, also those that only the old tables list.
+ */
+int stack_update(const struct table_plan *plan, leg_set_t legs, const struct device_number numbers[LEGS]);
 
 /* Stop reads and writes. */
-int stack_suspend(const struct table_plan *plan);
+int stack_suspend(const struct table_plan *plan, leg_set_t legs);
 
 /* Fails with -EBUSY only if NAME is open. Nothing has changed then. */
 int stack_remove(const struct table_plan *plan);

@@ -21,6 +21,8 @@ static const char *device_suffix(unsigned device)
 	static const char *const suffixes[DEVICES] = {
 	    "-leg0",
 	    "-leg1",
+	    "-leg2",
+	    "-leg3",
 	    [DEVICE_ZERO] = "-zero",
 	    [DEVICE_ANCHOR] = ":anchor",
 	    [DEVICE_LOGGED] = LOGGED_SUFFIX,
@@ -126,20 +128,47 @@ void table_line_leg(const struct table_plan *plan, unsigned leg, struct device_n
 		 source_minor, offset, target.major, target.minor, write_offset);
 }
 
+/* The devices of a mirror target, in the order in which the kernel tries them for a read. */
+struct sides {
+	unsigned count;
+	struct device_number devices[LEGS];
+};
+
+static struct sides listed_legs(const struct table_plan *plan, const struct device_number legs[LEGS])
+{
+	struct sides sides = {.count = 1, .devices = {legs[plan->source]}};
+
+	for (unsigned leg = 0; leg < LEGS; leg++)
+		if (leg != plan->source && leg_set_has(plan->listed, leg))
+			sides.devices[sides.count++] = legs[leg];
+	return sides;
+}
+
+/* Complete a mirror target whose parameters have the log so far. */
+static void append_sides(struct sides sides, struct table_line *line)
+{
+	size_t room = sizeof(line->parameters), length = strlen(line->parameters);
+
+	length += (size_t)snprintf(line->parameters + length, room - length, " %u", sides.count);
+	for (unsigned i = 0; i < sides.count; i++)
+		length += (size_t)snprintf(line->parameters + length, room - length,
+					   " %" PRIu32 ":%" PRIu32 " 0", sides.devices[i].major,
+					   sides.devices[i].minor);
+	(void)snprintf(line->parameters + length, room - length, " 1 handle_errors");
+}
+
 void table_line_logged(const struct table_plan *plan, const struct device_number legs[LEGS],
 		       struct table_line *ret_line)
 {
-	const struct device_number *source = &legs[plan->source], *other = &legs[1 - plan->source];
 	char uuid[UUID_TEXT_BYTES];
 
 	*ret_line = (struct table_line){.sectors = plan->size_bytes / SECTOR_BYTES, .type = "mirror"};
 	uuid_format(&plan->mirror, uuid);
 	/* 4 words belong to the log: from the UUID to the size of a region. */
 	snprintf(ret_line->parameters, sizeof(ret_line->parameters),
-		 "userspace 4 %s integrated_flush clustered-core %" PRIu32 " 2 %" PRIu32 ":%" PRIu32
-		 " 0 %" PRIu32 ":%" PRIu32 " 0 1 handle_errors",
-		 uuid, plan->region_bytes / SECTOR_BYTES, source->major, source->minor, other->major,
-		 other->minor);
+		 "userspace 4 %s integrated_flush clustered-core %" PRIu32, uuid,
+		 plan->region_bytes / SECTOR_BYTES);
+	append_sides(listed_legs(plan, legs), ret_line);
 }
 
 void table_line_linear(struct device_number device, uint64_t offset_sectors, uint64_t sectors,
@@ -150,26 +179,37 @@ void table_line_linear(struct device_number device, uint64_t offset_sectors, uin
 		 device.major, device.minor, offset_sectors);
 }
 
-static void core_mirror(const struct table_plan *plan, struct device_number first,
-			struct device_number second, struct table_line *ret_line)
+static void core_mirror(const struct table_plan *plan, struct sides sides, struct table_line *ret_line)
 {
 	uint64_t region_sectors = CORE_REGION_SECTORS;
 
 	*ret_line = (struct table_line){.sectors = plan->size_bytes / SECTOR_BYTES, .type = "mirror"};
 	while (region_sectors > ret_line->sectors)
 		region_sectors /= 2;
-	snprintf(ret_line->parameters, sizeof(ret_line->parameters),
-		 "core 2 %" PRIu64 " nosync 2 %" PRIu32 ":%" PRIu32 " 0 %" PRIu32 ":%" PRIu32
-		 " 0 1 handle_errors",
-		 region_sectors, first.major, first.minor, second.major, second.minor);
+	snprintf(ret_line->parameters, sizeof(ret_line->parameters), "core 2 %" PRIu64 " nosync",
+		 region_sectors);
+	append_sides(sides, ret_line);
+}
+
+static bool has_second_good_leg(const struct table_plan *plan)
+{
+	for (unsigned leg = 0; leg < LEGS; leg++)
+		if (leg != plan->source && plan->legs[leg].state == LEG_GOOD)
+			return true;
+	return false;
 }
 
 /* With one good leg, a second failed attempt would make the kernel fail all reads (hazard S2). */
 void table_line_reader(const struct table_plan *plan, const struct device_number legs[LEGS],
 		       struct device_number logged, struct table_line *ret_line)
 {
-	if (plan->legs[1 - plan->source].state == LEG_GOOD)
-		core_mirror(plan, legs[table_plan_read_leg(plan)], logged, ret_line);
+	unsigned leg = table_plan_read_leg(plan);
+
+	/* A plan without `replace` repeats the preference of the last reload. */
+	if (!leg_set_has(plan->listed, leg))
+		leg = plan->source;
+	if (has_second_good_leg(plan))
+		core_mirror(plan, (struct sides){.count = 2, .devices = {legs[leg], logged}}, ret_line);
 	else
 		table_line_linear(legs[plan->source], 0, plan->size_bytes / SECTOR_BYTES, ret_line);
 }
@@ -177,7 +217,7 @@ void table_line_reader(const struct table_plan *plan, const struct device_number
 void table_line_direct(const struct table_plan *plan, const struct device_number legs[LEGS],
 		       struct table_line *ret_line)
 {
-	core_mirror(plan, legs[plan->source], legs[1 - plan->source], ret_line);
+	core_mirror(plan, listed_legs(plan, legs), ret_line);
 }
 
 /* A flush that failed in NAME:direct would leave no trace (hazard W2). */
@@ -227,29 +267,30 @@ bool table_line_equal(const struct table_line *a, const struct table_line *b)
 
 /* --- status --- */
 
-bool mirror_status_parse(const char *status, struct device_number *ret_first, char ret_letters[LEGS])
+/* 2 253:0 253:1 64/64 1 AA 1 clustered-core */
+bool mirror_status_parse(const char *text, struct mirror_status *ret_status)
 {
-	char letters[LEGS + 1];
+	int length = 0;
 
-	/* 2 253:0 253:1 64/64 1 AA 1 clustered-core */
-	if (sscanf(status, "2 %" SCNu32 ":%" SCNu32 " %*u:%*u %*u/%*u 1 %2[A-Z]", &ret_first->major,
-		   &ret_first->minor, letters) != 3 ||
-	    strlen(letters) != LEGS)
+	*ret_status = (struct mirror_status){.count = (unsigned)(text[0] - '0')};
+	if (ret_status->count < LEGS_MIN || ret_status->count > LEGS || *++text != ' ')
 		return false;
-	memcpy(ret_letters, letters, LEGS);
+	for (unsigned i = 0; i < ret_status->count; i++, text += length)
+		if (sscanf(text, " %" SCNu32 ":%" SCNu32 "%n", &ret_status->devices[i].major,
+			   &ret_status->devices[i].minor, &length) != 2)
+			return false;
+	length = 0;
+	if (sscanf(text, " %*u/%*u 1 %n", &length) != 0 || length == 0 ||
+	    strspn(text + length, "ABCDEFGHIJKLMNOPQRSTUVWXYZ") != ret_status->count)
+		return false;
+	memcpy(ret_status->letters, text + length, ret_status->count);
 	return true;
 }
 
-bool mirror_status_letters(const char *status, struct device_number leg0, char ret_letters[LEGS])
+char mirror_status_letter(const struct mirror_status *status, struct device_number device)
 {
-	struct device_number first;
-	char letters[LEGS];
-
-	if (!mirror_status_parse(status, &first, letters))
-		return false;
-	bool leg0_first = first.major == leg0.major && first.minor == leg0.minor;
-
-	ret_letters[0] = letters[leg0_first ? 0 : 1];
-	ret_letters[1] = letters[leg0_first ? 1 : 0];
-	return true;
+	for (unsigned i = 0; i < status->count; i++)
+		if (status->devices[i].major == device.major && status->devices[i].minor == device.minor)
+			return status->letters[i];
+	return 0;
 }

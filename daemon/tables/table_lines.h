@@ -6,11 +6,11 @@
  *                         without a delay. Without the write shortcut, writes go to NAME:logged too.
  *                         An adopted mirror has one such target for each segment (protocol/segments.h)
  *   NAME:route            linear segments, which lead to NAME:direct or to NAME:logged
- *   NAME:direct           a mirror of both legs that needs no daemon; once it is withdrawn, linear to NAME:logged
- *   NAME:read             with two good legs, a mirror of the leg that is read and NAME:logged that needs no daemon;
+ *   NAME:direct           a mirror of all legs that needs no daemon; once it is withdrawn, linear to NAME:logged
+ *   NAME:read             with two or more good legs, a mirror of the leg that is read and NAME:logged that needs no daemon;
  *                         otherwise linear to the source's leg
- *   NAME:logged           the mirror of both legs with the daemon's log; the source is listed first
- *   NAME-leg0, NAME-leg1  a leg: what it is, its table says
+ *   NAME:logged           the mirror of all legs with the daemon's log: the source, then the others by index
+ *   NAME-leg0 to -leg3    the leg with that index: what it is, its table says
  *       good              linear DISK: read and written there
  *       building          delay SOURCE DISK: read from the source's disk, written there
  *       out               delay SOURCE NAME-zero: read from the source's disk; writes vanish
@@ -89,11 +89,17 @@ bool table_line_is_mirror(const struct table_line *line);
 /* Compare with what device-mapper reports, which may end with a space. */
 bool table_line_equal(const struct table_line *a, const struct table_line *b);
 
-/* The letters of both legs from the status of a mirror, in the order of the label's legs. `leg0` is the
- * number of NAME-leg0. Returns false when the text is no such status. */
-bool mirror_status_letters(const char *status, struct device_number leg0, char ret_letters[LEGS]);
+/* The status of a mirror target, in the order of its table. */
+struct mirror_status {
+	unsigned count;
+	struct device_number devices[LEGS];
+	char letters[LEGS + 1];
+};
 
-/* The same in the order of the table. */
-bool mirror_status_parse(const char *status, struct device_number *ret_first, char ret_letters[LEGS]);
+/* Returns false when the text is no such status. */
+bool mirror_status_parse(const char *text, struct mirror_status *ret_status);
+
+/* 0 if the table does not list that device. */
+char mirror_status_letter(const struct mirror_status *status, struct device_number device);
 
 #endif

@@ -30,6 +30,8 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
 	if (table_plan_parse(text, &plan) == 0) {
 		FUZZ_CHECK(mirror_name_is_valid(plan.name));
 		FUZZ_CHECK(plan.source < LEGS && plan.legs[0].state < LEG_STATES_END);
+		FUZZ_CHECK(plan.remove || plan.stop ||
+			   (leg_set_count(plan.listed) >= LEGS_MIN && leg_set_has(plan.listed, plan.source)));
 		FUZZ_CHECK(table_plan_format(&plan, again) == strlen(text));
 		FUZZ_CHECK(strcmp(again, text) == 0);
 	}

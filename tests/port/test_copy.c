@@ -11,9 +11,9 @@
 #define CHUNK	   COPY_CHUNK_BYTES
 #define DISK_BYTES (3 * COPY_PIECE_BYTES)
 
-static uint8_t disks[LEGS][DISK_BYTES];
+static uint8_t disks[COPY_SIDES][DISK_BYTES];
 static time_t seconds;
-static bool is_bad[LEGS][DISK_BYTES / BLOCK_BYTES];
+static bool is_bad[COPY_SIDES][DISK_BYTES / BLOCK_BYTES];
 
 static struct target {
 	int read_error, write_error;

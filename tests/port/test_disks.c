@@ -20,6 +20,7 @@
 #include <unistd.h>
 
 #include "daemon/port/disk/disks.h"
+#include "daemon/port/disk/find.h"
 #include "daemon/port/system/open_mirrors.h"
 #include "daemon/port/system/tool_lock.h"
 #include "protocol/superblock_v1.h"
@@ -52,21 +53,35 @@ static struct superblock label_of(const char *name, uint8_t mirror, unsigned leg
 	struct superblock label = {.mirror = uuid_of(mirror), .generation = 1, .slots = 4, .self = leg};
 
 	snprintf(label.name, sizeof(label.name), "%s", name);
+	superblock_list_legs(&label, 2);
 	label.legs[0].disk = uuid_of((uint8_t)(mirror + 1));
 	label.legs[1].disk = uuid_of((uint8_t)(mirror + 2));
 	assert_int_equal(superblock_lay_out(&label, DISK_BYTES), 0);
 	return label;
 }
 
+static struct superblock label_with_legs(unsigned count, unsigned leg)
+{
+	struct superblock label = label_of("data", 0x10, leg);
+
+	label.generation = GENERATION_FIRST_EPOCH;
+	superblock_list_legs(&label, count);
+	for (unsigned i = 0; i < count; i++) {
+		label.legs[i].disk = uuid_of((uint8_t)(0x11 + i));
+		label.legs[i].state = LEG_GOOD;
+	}
+	return label;
+}
+
 static void label_write(const char *path, const struct superblock *label)
 {
+	unsigned place = generation_has_epoch(label->generation) ? 0 : superblock_block(label->generation);
 	uint8_t block[BLOCK_BYTES];
 	int fd = open(path, O_RDWR | O_CREAT | O_CLOEXEC, 0600);
 
 	assert_true(fd >= 0);
 	superblock_encode(label, block);
-	assert_int_equal(pwrite(fd, block, sizeof(block), superblock_block(label->generation) * BLOCK_BYTES),
-			 sizeof(block));
+	assert_int_equal(pwrite(fd, block, sizeof(block), (off_t)place * BLOCK_BYTES), sizeof(block));
 	close(fd);
 }
 
@@ -279,6 +294,23 @@ static void test_find_by_uuid(void **state)
 }
 
 /* A clone is for the core to refuse; a damaged label is no label. */
+/* The first disk has missed that the third one was added. */
+static void test_newest_label_says_which_legs_are_missing(void **state)
+{
+	struct labelled_disk disks[] = {{.verdict = SUPERBLOCK_GOOD, .label = label_of("data", 0x10, 0)},
+					{.verdict = SUPERBLOCK_GOOD, .label = label_with_legs(3, 1)},
+					{.verdict = SUPERBLOCK_GOOD, .label = label_with_legs(3, 2)}};
+	const struct find_wanted wanted = {.name = "data"};
+
+	(void)state;
+	assert_false(find_is_complete(&wanted, disks, 0));
+	assert_false(find_is_complete(&wanted, disks, 2));
+	assert_true(find_is_complete(&wanted, disks, 3));
+	assert_false(find_is_complete(&wanted, disks + 1, 2));
+	disks[1].label.listed = disks[2].label.listed = leg_bit(1) | leg_bit(2);
+	assert_true(find_is_complete(&wanted, disks + 1, 2));
+}
+
 static void test_find_clones(void **state)
 {
 	struct lab *lab = *state;
@@ -533,6 +565,40 @@ static void test_write_to_one_disk(void **state)
 	event = answer(lab, EVENT_IO);
 	assert_int_equal(event->io.errors[0], -ENODEV);
 	assert_int_equal(event->io.errors[1], -ENODEV);
+}
+
+static void test_write_to_three_of_four_disks(void **state)
+{
+	static const char *const names[LEGS] = {"a", "b", "c", "d"};
+	static uint8_t data[BLOCK_BYTES], bytes[BLOCK_BYTES];
+	const struct extent extent = {MIB, BLOCK_BYTES};
+	struct effect effect = write_effect(0, 0, &extent, 1, data);
+	struct lab *lab = *state;
+	const struct event *event;
+
+	for (unsigned leg = 0; leg < LEGS; leg++) {
+		struct superblock label = label_with_legs(LEGS, leg);
+
+		assert_true(truncate(disk_path(lab, names[leg]), 0) == 0 || errno == ENOENT);
+		label_write(disk_path(lab, names[leg]), &label);
+		assert_int_equal(truncate(disk_path(lab, names[leg]), DISK_BYTES), 0);
+	}
+	event = find(lab, "data");
+	for (unsigned leg = 0; leg < LEGS; leg++)
+		effect.disks[leg] = leg == 1 ? 0 : leg_of(event, leg)->disk;
+	fill(data, sizeof(data), 1);
+	effect.io.after = extent;
+	effect.io.after_disk = 3;
+	ask(lab, effect);
+	event = answer(lab, EVENT_IO);
+	assert_memory_equal(event->io.bytes, data, BLOCK_BYTES);
+	for (unsigned leg = 0; leg < LEGS; leg++) {
+		assert_int_equal(event->io.errors[leg], 0);
+		read_file(disk_path(lab, names[leg]), MIB, bytes, BLOCK_BYTES);
+		assert_int_equal(memcmp(bytes, data, BLOCK_BYTES) == 0, leg != 1);
+	}
+	close_disk(lab, effect.disks[3]);
+	wait_until_closed(disk_path(lab, "d"));
 }
 
 /* Reads that are larger than usual, and many at a time. */
@@ -1029,6 +1095,7 @@ int main(int argc, char *argv[])
 	static const struct CMUnitTest tests[] = {
 	    TEST(test_find_by_name),
 	    TEST(test_find_by_uuid),
+	    TEST(test_newest_label_says_which_legs_are_missing),
 	    TEST(test_find_clones),
 	    TEST(test_find_newer_format),
 	    TEST(test_find_block_devices),
@@ -1040,6 +1107,7 @@ int main(int argc, char *argv[])
 	    TEST(test_write_and_read),
 	    TEST(test_read_after_a_write),
 	    TEST(test_write_to_one_disk),
+	    TEST(test_write_to_three_of_four_disks),
 	    TEST(test_many_effects),
 	    TEST(test_close_during_writes),
 	    TEST(test_idle_check_sees_io_to_closed_disks),

@@ -387,6 +387,7 @@ static void label_in_the_last_block_is_recognised(void **state)
 	struct port_test *test = *state;
 	uint8_t block[BLOCK_BYTES];
 
+	superblock_list_legs(&label, 2);
 	assert_int_equal(superblock_lay_out(&label, 1024 * MIB), 0);
 	superblock_encode(&label, block);
 	device_put(test, LOG_MINOR, SUPERBLOCK_AREA_BYTES - BLOCK_BYTES, block, sizeof(block));

@@ -262,6 +262,7 @@ static void label_write(const struct loop_device *device)
 	uint8_t block[BLOCK_BYTES];
 
 	memset(label.mirror.bytes, 1, sizeof(label.mirror.bytes));
+	superblock_list_legs(&label, 2);
 	memset(label.legs[0].disk.bytes, 2, sizeof(label.legs[0].disk.bytes));
 	memset(label.legs[1].disk.bytes, 3, sizeof(label.legs[1].disk.bytes));
 	assert_int_equal(superblock_lay_out(&label, DISK_BYTES), 0);

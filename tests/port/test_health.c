@@ -3,6 +3,7 @@
 #include "tests/port/port_test.h"
 
 #include <stdio.h>
+#include <stdlib.h>
 #include <sys/stat.h>
 #include <unistd.h>
 
@@ -54,16 +55,17 @@ static void assert_health(const struct port_test *test, size_t index, uint64_t t
 	assert_int_equal(event->type, EVENT_HEALTH);
 	assert_int_equal(event->token, token);
 	assert_string_equal(event->health.name, name);
-	assert_memory_equal(event->health.letters.legs, letters, LEGS);
+	for (unsigned leg = 0; leg < LEGS; leg++)
+		assert_int_equal(event->health.letters.legs[leg], letters[leg] == '-' ? 0 : letters[leg]);
 }
 
 static void test_mirrors_that_stand(void **state)
 {
 	struct port_test *test = *state;
-	struct health *health = health_start(test,
-					     "00112233-4455-6677-8899-aabbccddeeff data 0 1\n"
-					     "00112233-4455-6677-8899-aabbccddeeff data s\n"
-					     "ffeeddcc-bbaa-9988-7766-554433221100 s d0=253:10 1 d1=8:0\n");
+	struct health *health =
+	    health_start(test, "00112233-4455-6677-8899-aabbccddeeff data 0 1\n"
+			       "00112233-4455-6677-8899-aabbccddeeff data s\n"
+			       "ffeeddcc-bbaa-9988-7766-554433221100 s d0=253:10 1 d1=8:0 3 d3=8:48\n");
 	const struct event *event = &test->events[0].event;
 	char uuid[UUID_TEXT_BYTES];
 
@@ -78,6 +80,8 @@ static void test_mirrors_that_stand(void **state)
 	assert_int_equal(event->standing.mirrors[0].leg_disks[0].major, 0);
 	assert_int_equal(event->standing.mirrors[1].leg_disks[0].minor, 10);
 	assert_int_equal(event->standing.mirrors[1].leg_disks[1].major, 8);
+	assert_true(!event->standing.mirrors[1].leg_runs[2] && event->standing.mirrors[1].leg_runs[3]);
+	assert_int_equal(event->standing.mirrors[1].leg_disks[3].minor, 48);
 	uuid_format(&event->standing.mirrors[1].mirror, uuid);
 	assert_string_equal(uuid, "ffeeddcc-bbaa-9988-7766-554433221100");
 	health_free(health);
@@ -100,6 +104,34 @@ static void test_mirror_without_devices(void **state)
 	assert_string_equal(event->standing.mirrors[1].name, "half");
 	assert_false(event->standing.mirrors[1].stands);
 	health_free(health);
+}
+
+/* Returns the size of the file. */
+static off_t assert_receipts_are_kept(struct port_test *test, const struct open_mirror *mirror)
+{
+	struct open_mirror *read;
+	struct stat status;
+
+	open_mirror_note(test->config.run_dir, mirror);
+	assert_int_equal(open_mirrors_read(test->config.run_dir, &read), 1);
+	assert_memory_equal(read->receipts, mirror->receipts, sizeof(mirror->receipts));
+	free(read);
+	assert_int_equal(stat(port_test_path(test, "open.00000000-0000-0000-0000-000000000000.data"),
+			      &status),
+			 0);
+	return status.st_size;
+}
+
+/* Older releases read and write 48 bytes. */
+static void test_receipts_of_legs_that_come_and_go(void **state)
+{
+	struct open_mirror mirror = {.name = "data", .receipts = {{{{1}}, 10}, {{{2}}, 20}}};
+
+	assert_int_equal(assert_receipts_are_kept(*state, &mirror), 48);
+	mirror.receipts[3] = (struct heartbeat_receipt){{{4}}, 40};
+	assert_int_equal(assert_receipts_are_kept(*state, &mirror), 96);
+	mirror.receipts[3] = (struct heartbeat_receipt){.number = 0};
+	assert_int_equal(assert_receipts_are_kept(*state, &mirror), 48);
 }
 
 static void test_handover_note_is_read_once(void **state)
@@ -144,16 +176,33 @@ static void test_legs_that_fail_are_reported(void **state)
 	port_test_run(test, 3);
 	bool in_order = test->events[1].event.token == 5;
 
-	assert_health(test, in_order ? 1 : 2, 5, "data", "AA");
-	assert_health(test, in_order ? 2 : 1, 6, "missing", "\0\0");
+	assert_health(test, in_order ? 1 : 2, 5, "data", "AA--");
+	assert_health(test, in_order ? 2 : 1, 6, "missing", "----");
 	says(test, "health-data", "AD\n");
 	port_test_run(test, 4);
-	assert_health(test, 3, 0, "data", "AD");
+	assert_health(test, 3, 0, "data", "AD--");
 	port_test_run_for(test, 1500); /* no news */
 	assert_int_equal(test->event_count, 4);
 	says(test, "health-data", "");
 	port_test_run(test, 5);
-	assert_health(test, 4, 0, "data", "\0\0");
+	assert_health(test, 4, 0, "data", "----");
+	health_free(health);
+}
+
+static void test_mirror_without_its_first_leg_is_watched(void **state)
+{
+	struct port_test *test = *state;
+	struct health *health = health_start(test, "");
+
+	says(test, "health-data", "-AA AA\n");
+	port_test_run(test, 1);
+	ask(health, "data", 5);
+	port_test_run(test, 2);
+	assert_health(test, 1, 5, "data", "-AA-");
+	says(test, "health-data", "-R-D RA\n");
+	port_test_run(test, 3);
+	assert_health(test, 2, 0, "data", "-R-D");
+	assert_memory_equal(test->events[2].event.health.letters.reader, "RA", 2);
 	health_free(health);
 }
 
@@ -177,10 +226,10 @@ static void test_late_answer_does_not_hide_an_error(void **state)
 	}
 	says(test, "health-data", "AD\n");
 	port_test_run(test, 2);
-	assert_health(test, 1, 0, "data", "AD");
+	assert_health(test, 1, 0, "data", "AD--");
 	says(test, "go", "");
 	port_test_run(test, 3);
-	assert_health(test, 2, 5, "data", "AD");
+	assert_health(test, 2, 5, "data", "AD--");
 	assert_int_equal(rmdir(port_test_path(test, "first")), 0);
 	health_free(health);
 }
@@ -204,9 +253,11 @@ int main(int argc, char *argv[])
 	const struct CMUnitTest tests[] = {
 	    PORT_TEST(test_mirrors_that_stand),
 	    PORT_TEST(test_mirror_without_devices),
+	    PORT_TEST(test_receipts_of_legs_that_come_and_go),
 	    PORT_TEST(test_handover_note_is_read_once),
 	    PORT_TEST(test_question_is_repeated_until_it_is_answered),
 	    PORT_TEST(test_legs_that_fail_are_reported),
+	    PORT_TEST(test_mirror_without_its_first_leg_is_watched),
 	    PORT_TEST(test_late_answer_does_not_hide_an_error),
 	    PORT_TEST(test_real_helper_finds_nothing),
 	};

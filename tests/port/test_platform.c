@@ -55,6 +55,7 @@ static int disk_setup(void **state)
 	assert_int_equal(loop_device_make(*state, "disk", DISK_BYTES, &disk), 0);
 	(void)snprintf(label.name, sizeof(label.name), "udev-%d", (int)getpid());
 	memset(label.mirror.bytes, 0x71, sizeof(label.mirror.bytes));
+	superblock_list_legs(&label, 2);
 	memset(label.legs[0].disk.bytes, 0x72, sizeof(label.legs[0].disk.bytes));
 	memset(label.legs[1].disk.bytes, 0x73, sizeof(label.legs[1].disk.bytes));
 	assert_int_equal(superblock_lay_out(&label, DISK_BYTES), 0);
@@ -173,6 +174,7 @@ static int sysfs_setup(void **state)
 	    .name = "data",
 	    .active = true,
 	    .generation = 1,
+	    .leg_count = 2,
 	    .legs = {{.path = "/dev/sda", .major = 8, .state = LEG_GOOD},
 		     {.path = "/dev/sdb", .major = 8, .minor = 16, .state = LEG_GOOD}}};
 	*state = disk_warnings_new();

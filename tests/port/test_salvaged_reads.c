@@ -42,6 +42,7 @@ static int disk_create(void **state)
 	disk = tmpfile();
 	assert_non_null(disk);
 	assert_int_equal(ftruncate(fileno(disk), DISK_BYTES), 0);
+	superblock_list_legs(&superblock, 2);
 	assert_int_equal(superblock_lay_out(&superblock, DISK_BYTES), 0);
 	superblock_encode(&superblock, block);
 	for (off_t i = 0; i < BLOCKS_PER_NODE; i++)

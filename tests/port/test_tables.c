@@ -19,10 +19,14 @@
 static struct table_plan plan_of(const char *name)
 {
 	struct table_plan plan = {
+	    .listed = FIRST_LEGS,
 	    .size_bytes = 64 * MIB,
 	    .region_bytes = 512 << 10,
 	    .data_offset_bytes = MIB,
-	    .legs = {{.major = 8, .minor = 0}, {.major = 8, .minor = 16}},
+	    .legs = {{.major = 8, .minor = 0},
+		     {.major = 8, .minor = 16},
+		     {.state = LEG_OUT},
+		     {.state = LEG_OUT}},
 	};
 
 	assert_true(uuid_from_text("00112233-4455-6677-8899-aabbccddeeff", &plan.mirror));
@@ -32,7 +36,8 @@ static struct table_plan plan_of(const char *name)
 
 /* --- tables --- */
 
-static const struct device_number zero = {254, 9}, leg_devices[LEGS] = {{254, 1}, {254, 2}};
+static const struct device_number zero = {254, 9},
+				  leg_devices[LEGS] = {{254, 1}, {254, 2}, {254, 12}, {254, 13}};
 
 static void assert_line(const struct table_line *line, const char *type, const char *parameters)
 {
@@ -118,6 +123,57 @@ static void test_reads_are_retried_only_with_two_good_legs(void **state)
 	assert_string_equal(line.parameters, "core 2 4096 nosync 2 254:2 0 254:3 0 1 handle_errors");
 }
 
+static void test_mirrors_have_the_listed_legs(void **state)
+{
+	struct table_plan plan = plan_of("data");
+	struct table_line line;
+
+	(void)state;
+	plan.listed = leg_set_except(1);
+	plan.source = 2;
+	plan.legs[1].state = LEG_OUT;
+	plan.legs[2].state = LEG_GOOD;
+	table_line_logged(&plan, leg_devices, &line);
+	assert_line(&line, "mirror",
+		    "userspace 4 00112233-4455-6677-8899-aabbccddeeff integrated_flush clustered-core 1024 "
+		    "3 254:12 0 254:1 0 254:13 0 1 handle_errors");
+	table_line_direct(&plan, leg_devices, &line);
+	assert_line(&line, "mirror", "core 2 131072 nosync 3 254:12 0 254:1 0 254:13 0 1 handle_errors");
+}
+
+static void test_reader_has_two_sides_with_any_legs(void **state)
+{
+	const struct device_number logged = {254, 3};
+	struct table_plan plan = plan_of("data");
+	struct table_line line;
+
+	(void)state;
+	plan.listed = leg_set_except(2);
+	plan.legs[1].state = LEG_BUILDING;
+	table_line_reader(&plan, leg_devices, logged, &line);
+	assert_line(&line, "linear", "254:1 0");
+	plan.legs[3].state = LEG_GOOD;
+	plan.preferred = leg_bit(3);
+	table_line_reader(&plan, leg_devices, logged, &line);
+	assert_line(&line, "mirror", "core 2 131072 nosync 2 254:13 0 254:3 0 1 handle_errors");
+	plan.preferred = leg_bit(2);
+	table_line_reader(&plan, leg_devices, logged, &line);
+	assert_line(&line, "mirror", "core 2 131072 nosync 2 254:1 0 254:3 0 1 handle_errors");
+}
+
+static void test_longest_table_is_complete(void **state)
+{
+	const struct device_number last = {0xfff, 0xfffff}, legs[LEGS] = {last, last, last, last};
+	struct table_plan plan = plan_of("data");
+	struct table_line line;
+
+	(void)state;
+	plan.listed = ALL_LEGS;
+	plan.region_bytes = UINT32_MAX - 511;
+	table_line_logged(&plan, legs, &line);
+	assert_non_null(strstr(line.parameters, " 4095:1048575 0 1 handle_errors"));
+}
+
 static void test_tables_differ_in_anything_but_a_last_space(void **state)
 {
 	const struct table_line line = {.sectors = 8, .type = "linear", .parameters = "8:0 2048"};
@@ -150,6 +206,8 @@ static void test_uuids_hide_all_but_the_mirror(void **state)
 			    "LVM-00112233445566778899aabbccddeeff00112233445566778899aabbccddeeff-leg0");
 	assert_string_equal(uuids[1],
 			    "LVM-00112233445566778899aabbccddeeff00112233445566778899aabbccddeeff-leg1");
+	assert_string_equal(uuids[3],
+			    "LVM-00112233445566778899aabbccddeeff00112233445566778899aabbccddeeff-leg3");
 	assert_string_equal(uuids[DEVICE_ZERO],
 			    "LVM-00112233445566778899aabbccddeeff00112233445566778899aabbccddeeff-zero");
 	assert_false(device_uuid_parse(uuids[0], &found));
@@ -165,19 +223,38 @@ static void test_uuids_hide_all_but_the_mirror(void **state)
 	assert_true(uuid_equal(&found, &plan.mirror));
 }
 
-static void test_letters_are_in_the_order_of_the_legs(void **state)
+static void test_letters_belong_to_devices(void **state)
 {
-	char letters[LEGS];
+	struct mirror_status status;
 
 	(void)state;
-	assert_true(mirror_status_letters("2 254:1 254:2 128/128 1 AD 1 clustered-core", leg_devices[0],
-					  letters));
-	assert_memory_equal(letters, "AD", LEGS);
-	assert_true(mirror_status_letters("2 254:2 254:1 127/128 1 AD 1 clustered-core", leg_devices[0],
-					  letters));
-	assert_memory_equal(letters, "DA", LEGS);
-	assert_false(mirror_status_letters("2 254:2 254:1 127/128 1 A", leg_devices[0], letters));
-	assert_false(mirror_status_letters("3 254:2 254:1 254:3 1/1 1 AAA 1 core", leg_devices[0], letters));
+	assert_true(mirror_status_parse("2 254:2 254:1 127/128 1 AD 1 clustered-core", &status));
+	assert_int_equal(mirror_status_letter(&status, leg_devices[0]), 'D');
+	assert_int_equal(mirror_status_letter(&status, leg_devices[1]), 'A');
+	assert_int_equal(mirror_status_letter(&status, leg_devices[2]), 0);
+	assert_true(mirror_status_parse("4 254:13 254:1 254:2 254:12 1/1 1 RADF 1 core", &status));
+	assert_string_equal(status.letters, "RADF");
+	assert_int_equal(mirror_status_letter(&status, leg_devices[2]), 'F');
+	assert_int_equal(mirror_status_letter(&status, leg_devices[3]), 'R');
+}
+
+static void test_other_texts_are_no_status(void **state)
+{
+	static const char *const texts[] = {
+	    "",
+	    "2",
+	    "1 254:1 1/1 1 A 1 core",
+	    "2 254:2 254:1 127/128 1 A",
+	    "2 254:2 254:1 127/128 1 AAA 1 core",
+	    "2 254:2 254:1 254:3 1/1 1 AA 1 core",
+	    "3 254:2 254:1 1/1 1 AAA 1 core",
+	    "5 254:1 254:2 254:3 254:4 254:5 1/1 1 AAAAA 1 core",
+	};
+	struct mirror_status status;
+
+	(void)state;
+	for (size_t i = 0; i < sizeof(texts) / sizeof(texts[0]); i++)
+		assert_false(mirror_status_parse(texts[i], &status));
 }
 
 static void test_kernels_with_a_broken_delay(void **state)
@@ -398,7 +475,11 @@ int main(void)
 	    cmocka_unit_test(test_reads_are_retried_only_with_two_good_legs),
 	    cmocka_unit_test(test_tables_differ_in_anything_but_a_last_space),
 	    cmocka_unit_test(test_uuids_hide_all_but_the_mirror),
-	    cmocka_unit_test(test_letters_are_in_the_order_of_the_legs),
+	    cmocka_unit_test(test_mirrors_have_the_listed_legs),
+	    cmocka_unit_test(test_reader_has_two_sides_with_any_legs),
+	    cmocka_unit_test(test_longest_table_is_complete),
+	    cmocka_unit_test(test_letters_belong_to_devices),
+	    cmocka_unit_test(test_other_texts_are_no_status),
 	    cmocka_unit_test(test_kernels_with_a_broken_delay),
 	    PORT_TEST(test_answers_of_the_helper),
 	    PORT_TEST(test_program_that_does_not_exist),

@@ -10,6 +10,7 @@ static const char good_text[] = "name data\n"
 				"mirror 01234567-89ab-cdef-0123-456789abcdef\n"
 				"remove 0\n"
 				"stop 0\n"
+				"listed 3\n"
 				"source 1\n"
 				"preferred 0\n"
 				"replace 1\n"
@@ -28,7 +29,9 @@ static const char good_text[] = "name data\n"
 				"major 253\n"
 				"minor 1048575\n"
 				"state good\n"
-				"suspended 0\n";
+				"suspended 0\n"
+				"major 0\nminor 0\nstate out\nsuspended 0\n"
+				"major 0\nminor 0\nstate out\nsuspended 1\n";
 
 static void test_plan_as_text(void **state)
 {
@@ -40,6 +43,7 @@ static void test_plan_as_text(void **state)
 	assert_string_equal(plan.name, "data");
 	assert_int_equal(plan.mirror.bytes[0], 0x01);
 	assert_false(plan.remove);
+	assert_int_equal(plan.listed, FIRST_LEGS);
 	assert_int_equal(plan.source, 1);
 	assert_true(plan.replace);
 	assert_false(plan.fail_held);
@@ -55,6 +59,7 @@ static void test_plan_as_text(void **state)
 	assert_int_equal(plan.legs[1].minor, 1048575);
 	assert_int_equal(plan.legs[1].state, LEG_GOOD);
 	assert_false(plan.legs[1].suspended);
+	assert_true(plan.legs[3].suspended);
 
 	assert_int_equal(table_plan_format(&plan, text), sizeof(good_text) - 1);
 	assert_string_equal(text, good_text);
@@ -82,7 +87,8 @@ static void test_longest_plan(void **state)
 {
 	(void)state;
 	struct table_plan plan = {
-	    .source = 1,
+	    .listed = ALL_LEGS,
+	    .source = 3,
 	    .size_bytes = UINT64_MAX - 511,
 	    .region_bytes = UINT32_MAX - 511,
 	    .data_offset_bytes = UINT64_MAX - 511,
@@ -96,7 +102,7 @@ static void test_longest_plan(void **state)
 		plan.legs[leg].minor = 0xfffff;
 		plan.legs[leg].state = LEG_BUILDING;
 	}
-	assert_in_range(table_plan_format(&plan, text), 1, 400);
+	assert_in_range(table_plan_format(&plan, text), 1, 600);
 	assert_int_equal(table_plan_parse(text, &back), 0);
 	assert_string_equal(back.name, plan.name);
 	assert_true(back.size_bytes == plan.size_bytes);
@@ -132,7 +138,10 @@ static void test_other_texts_are_refused(void **state)
 	    {"remove 0", "remove 1"}, /* and yet there is more */
 	    {"remove 0", "remove 2"},
 	    {"remove 0", "remove no"},
+	    {"listed 3", "listed 6"}, /* leg 0 is not out */
+	    {"listed 3", "listed 19"},
 	    {"source 1", "source 2"},
+	    {"source 1", "source 4"},
 	    {"source 1", "source 01"},
 	    {"source 1", "source +1"},
 	    {"source 1", "source -1"},
@@ -155,12 +164,13 @@ static void test_other_texts_are_refused(void **state)
 	    {"restack 0", "restack 65536"},
 	    {"stop 0", "stop 1"},
 	    {"state good\nsuspended 0\n", "state good\n"},
-	    {"state good\nsuspended 0\n", "state good\nsuspended 0"},
-	    {"state good\nsuspended 0\n", "state good\nsuspended 0\n\n"},
+	    {"state out\nsuspended 1\n", "state out\nsuspended 1"},
+	    {"state out\nsuspended 1\n", "state out\nsuspended 1\n\n"},
 	};
 	struct table_plan plan;
 
 	assert_int_equal(parse_changed("source 1", "source 0"), 0);
+	assert_int_equal(parse_changed("listed 3", "listed 11"), 0);
 	for (size_t i = 0; i < sizeof(bad) / sizeof(bad[0]); i++)
 		assert_int_equal(parse_changed(bad[i].part, bad[i].replacement), -EINVAL);
 	assert_int_equal(table_plan_parse("", &plan), -EINVAL);

@@ -76,8 +76,9 @@ static void attempt_ended(void *context, int status, int number, const char *out
 static void attempt_begin(struct healer *healer, const struct effect *effect)
 {
 	struct attempt *attempt = port_alloc(sizeof(*attempt));
-	const char *arguments[10] = {PROGRAM, "--automatic", "--run-dir", healer->config.run_dir};
+	const char *arguments[11] = {PROGRAM, "--automatic", "--run-dir", healer->config.run_dir};
 	bool re_adds = effect->heal.method == HEAL_RE_ADD;
+	const char leg[] = {(char)('0' + effect->heal.leg), '\0'};
 	size_t count = 4;
 
 	if (healer->config.disks_dir != NULL) {
@@ -86,7 +87,9 @@ static void attempt_begin(struct healer *healer, const struct effect *effect)
 	}
 	arguments[count++] = re_adds ? "re-add" : "spare";
 	arguments[count++] = re_adds ? effect->heal.name : "use";
-	arguments[count] = !re_adds ? effect->heal.name : effect->heal.leg == 0 ? "0" : "1";
+	if (!re_adds)
+		arguments[count++] = effect->heal.name;
+	arguments[count] = leg;
 	attempt->healer = healer;
 	attempt->token = effect->token;
 	LIST_INSERT_HEAD(&healer->attempts, attempt, entry);

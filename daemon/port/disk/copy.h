@@ -17,10 +17,10 @@
 /* Pieces that are copied at the same time, each by a thread: some read while others write. */
 #define COPY_THREADS 4
 
-enum { COPY_SOURCE, COPY_TARGET }; /* as in EFFECT_COPY */
+enum { COPY_SOURCE, COPY_TARGET, COPY_SIDES }; /* as in EFFECT_COPY */
 
 struct copy {
-	int fds[LEGS];
+	int fds[COPY_SIDES];
 	enum copy_kind kind;
 	bool write_zeroes; /* COPY_ALL: also where the target reads as zeroes */
 	uint64_t offset_bytes, size_bytes;
@@ -28,7 +28,7 @@ struct copy {
 	atomic_uint_fast64_t taken_bytes; /* pieces that a thread has begun with */
 	atomic_uint_fast64_t different_bytes, skipped_bytes;
 	atomic_uint_fast64_t unreadable_bytes; /* the first block of the source that was found so */
-	atomic_int errors[LEGS]; /* the first of each side, a negative errno; it ends the copy */
+	atomic_int errors[COPY_SIDES]; /* the first of each side, a negative errno; it ends the copy */
 };
 
 /* How many threads have something to do. */

@@ -24,7 +24,7 @@
 struct part {
 	struct job job;
 	struct request *request;
-	struct disk *disk; /* of the first ones: disks[0], disks[1] of the effect; NULL: none */
+	struct disk *disk; /* of the first ones: that of the effect with the same index; NULL: none */
 	int error;
 };
 
@@ -132,8 +132,9 @@ static void part_end(struct request *request)
 {
 	if (atomic_fetch_sub(&request->parts_left, 1) > 1)
 		return;
-	if (request->parts[0].error != 0 || request->parts[1].error != 0)
-		request->after_disk = NULL; /* an error is told at once */
+	for (unsigned leg = 0; leg < LEGS; leg++)
+		if (request->parts[leg].error != 0)
+			request->after_disk = NULL; /* an error is told at once */
 	if (request->after_disk != NULL)
 		request->after_error = block_device_read(request->after_disk->read_fd,
 							 request->bytes + request->size_bytes,
@@ -216,12 +217,15 @@ static void request_count(const struct request *request, int change)
 static void request_done(struct job *job)
 {
 	struct request *request = (struct request *)job;
-	struct disk *used[LEGS] = {request->parts[0].disk, request->parts[1].disk};
+	struct disk *used[LEGS];
 	struct event event = {.type = EVENT_IO, .token = request->token};
 	bool copied = request->type == EFFECT_COPY;
 
-	for (unsigned leg = 0; leg < LEGS; leg++)
-		event.io.errors[leg] = copied ? request->copy.errors[leg] : request->parts[leg].error;
+	for (unsigned leg = 0; leg < LEGS; leg++) {
+		used[leg] = request->parts[leg].disk;
+		event.io.errors[leg] = copied && leg < COPY_SIDES ? request->copy.errors[leg]
+								  : request->parts[leg].error;
+	}
 	if (request->type == EFFECT_READ && event.io.errors[0] == 0) {
 		event.io.bytes = request->bytes;
 		event.io.size = request->size_bytes;
@@ -289,8 +293,10 @@ static void io_begin(struct disks *disks, const struct effect *effect)
 {
 	struct request *request = request_begin(disks, effect);
 	struct part *parts = request->parts;
-	unsigned count = (parts[0].disk != NULL) + (parts[1].disk != NULL);
+	unsigned count = 0;
 
+	for (unsigned leg = 0; leg < LEGS; leg++)
+		count += parts[leg].disk != NULL;
 	atomic_store(&request->parts_left, count);
 	for (unsigned leg = 0; leg < LEGS; leg++) {
 		parts[leg].job = (struct job){.run_fn = io_run};
@@ -298,7 +304,8 @@ static void io_begin(struct disks *disks, const struct effect *effect)
 			crew_submit(parts[leg].disk->set->crew, &parts[leg].job);
 	}
 	if (count == 0) {
-		parts[0].error = parts[1].error = -ENODEV;
+		for (unsigned leg = 0; leg < LEGS; leg++)
+			parts[leg].error = -ENODEV;
 		worker_hub_post(disks->hub, &request->job);
 	}
 }

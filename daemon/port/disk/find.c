@@ -456,35 +456,46 @@ bool find_matches(const struct find_wanted *wanted, const struct labelled_disk *
 	       uuid_equal(&mirror, &disk->label.mirror);
 }
 
+struct leg_tally {
+	leg_set_t found;
+	const struct superblock *newest; /* says which legs there are; NULL: no disk was found */
+};
+
 /* One that is out has no disk while the devices of an active mirror say so too. */
-static void leg_note(const struct find_wanted *wanted, const struct labelled_disk *disk, bool found[LEGS])
+static void leg_note(const struct find_wanted *wanted, const struct labelled_disk *disk,
+		     struct leg_tally *tally)
 {
 	if (!find_matches(wanted, disk) || disk->verdict != SUPERBLOCK_GOOD || disk->label.upkeep.is_spare)
 		return;
-	found[disk->label.self] = true;
-	for (unsigned leg = 0; leg < LEGS; leg++)
-		found[leg] |= disk->in_mirror && disk->label.legs[leg].state == LEG_OUT;
+	tally->found |= leg_bit(disk->label.self) | (disk->in_mirror ? superblock_failed(&disk->label) : 0);
+	if (tally->newest == NULL || disk->label.generation > tally->newest->generation)
+		tally->newest = &disk->label;
+}
+
+static bool has_all_legs(const struct leg_tally *tally)
+{
+	return tally->newest != NULL && (tally->newest->listed & ~tally->found) == 0;
 }
 
 bool find_is_complete(const struct find_wanted *wanted, const struct labelled_disk *disks, size_t count)
 {
-	bool found[LEGS] = {false};
+	struct leg_tally tally = {.found = 0};
 
 	for (size_t i = 0; i < count; i++)
-		leg_note(wanted, &disks[i], found);
-	return found[0] && found[1];
+		leg_note(wanted, &disks[i], &tally);
+	return has_all_legs(&tally);
 }
 
-/* Were both legs of one of the mirrors found? */
+/* Were all legs of one of the mirrors found? */
 static bool one_is_complete(const struct scan *scan, const struct find_request *request)
 {
 	for (size_t i = 0; i < request->wanted_count; i++) {
-		bool found[LEGS] = {false};
+		struct leg_tally tally = {.found = 0};
 
 		for (size_t k = 0; k < scan->count; k++)
 			if (scan->readers[k].done)
-				leg_note(&request->wanted[i], &scan->readers[k].disk, found);
-		if (found[0] && found[1])
+				leg_note(&request->wanted[i], &scan->readers[k].disk, &tally);
+		if (has_all_legs(&tally))
 			return true;
 	}
 	return false;

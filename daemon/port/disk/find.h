@@ -19,7 +19,7 @@
 
 /* A disk that does not answer within this time is left out: time enough to spin up. */
 #define FIND_WAIT_S 10
-/* The same when both legs of a mirror that is looked for were found. */
+/* The same when all legs of a mirror that is looked for were found. */
 #define FIND_REST_S 1
 
 /* Reads that may be pending on one disk: a disk that hangs collects no more. */
@@ -71,7 +71,7 @@ void find_free(struct labelled_disk *disks, size_t count);
 /* Is this the label of that mirror? One that needs a newer release counts, too. */
 bool find_matches(const struct find_wanted *wanted, const struct labelled_disk *disk);
 
-/* Are both legs of that mirror among these disks? */
+/* Are all legs of that mirror among these disks? */
 bool find_is_complete(const struct find_wanted *wanted, const struct labelled_disk *disks, size_t count);
 
 /* Open such a disk with the flags of open(2) and O_DIRECT. Returns 0 or a negative errno. */

@@ -269,13 +269,24 @@ static void health_post(struct health *health, const char *name, uint64_t token,
 static struct mirror_health letters_parse(const char *answer)
 {
 	struct mirror_health letters = {0};
-	size_t length = strcspn(answer, "\n");
+	size_t count = strcspn(answer, " \n"), rest = strcspn(answer + count, "\n");
 
-	if (length == LEGS || length == 2 * LEGS + 1)
-		memcpy(letters.legs, answer, LEGS);
-	if (length == 2 * LEGS + 1)
-		memcpy(letters.reader, answer + LEGS + 1, LEGS);
+	if (count < LEGS_MIN || count > LEGS || (rest != 0 && rest != 1 + sizeof(letters.reader)))
+		return letters;
+	for (unsigned leg = 0; leg < count; leg++)
+		if (answer[leg] != '-')
+			letters.legs[leg] = answer[leg];
+	if (rest != 0)
+		memcpy(letters.reader, answer + count + 1, sizeof(letters.reader));
 	return letters;
+}
+
+static bool has_legs(const struct mirror_health *letters)
+{
+	for (unsigned leg = 0; leg < LEGS; leg++)
+		if (letters->legs[leg] != 0)
+			return true;
+	return false;
 }
 
 /* --- questions --- */
@@ -323,7 +334,7 @@ static bool watch_answer(struct health *health, const struct question *question,
 	watch->letters = *letters;
 	if (question->token == 0)
 		watch->asking = false;
-	if (letters->legs[0] == 0)
+	if (!has_legs(letters))
 		watch_free(watch);
 	/* Without events the question was asked for no reason. */
 	return changed || question->token != 0 || health->control_fd >= 0;

@@ -14,7 +14,8 @@
 #include "daemon/port/system/log.h"
 
 #define PREFIX	       "open."
-#define RECEIPTS_BYTES (LEGS * (sizeof(struct uuid) + sizeof(uint64_t)))
+#define RECEIPT_BYTES  (sizeof(struct uuid) + sizeof(uint64_t))
+#define RECEIPTS_BYTES (LEGS * RECEIPT_BYTES)
 
 static void path_make(const char *run_dir, const struct open_mirror *mirror, char ret_path[PATH_MAX])
 {
@@ -24,6 +25,17 @@ static void path_make(const char *run_dir, const struct open_mirror *mirror, cha
 	(void)snprintf(ret_path, PATH_MAX, "%s/" PREFIX "%s.%s", run_dir, id, mirror->name);
 }
 
+/* Older releases have only the first two. */
+static unsigned receipts_count(const struct open_mirror *mirror)
+{
+	unsigned count = LEGS;
+
+	while (count > LEGS_MIN && uuid_is_zero(&mirror->receipts[count - 1].disk))
+		count--;
+	return count;
+}
+
+/* The file is cut after the write, so that a daemon that is killed leaves receipts in any case. */
 void open_mirror_note(const char *run_dir, const struct open_mirror *mirror)
 {
 	char path[PATH_MAX];
@@ -34,9 +46,9 @@ void open_mirror_note(const char *run_dir, const struct open_mirror *mirror)
 	path_make(run_dir, mirror, path);
 	fd = open(path, O_WRONLY | O_CREAT | O_CLOEXEC | O_NOFOLLOW, 0600);
 	bytes_writer_init_borrowed(&writer, bytes, sizeof(bytes));
-	for (unsigned leg = 0; leg < LEGS; leg++)
+	for (unsigned leg = 0; leg < receipts_count(mirror); leg++)
 		write_receipt(&writer, &mirror->receipts[leg]);
-	if (fd < 0 || write(fd, bytes, sizeof(bytes)) < 0)
+	if (fd < 0 || write(fd, bytes, writer.size) < 0 || ftruncate(fd, (off_t)writer.size) != 0)
 		log_write(LOG_WARNING, "%s: %s", path, strerror(errno));
 	if (fd >= 0)
 		close(fd);
@@ -46,13 +58,13 @@ void open_mirror_note(const char *run_dir, const struct open_mirror *mirror)
 static void receipts_read(const char *run_dir, struct open_mirror *mirror)
 {
 	char path[PATH_MAX];
-	uint8_t bytes[RECEIPTS_BYTES];
+	uint8_t bytes[RECEIPTS_BYTES] = {0};
 	struct bytes_reader reader;
 	int fd;
 
 	path_make(run_dir, mirror, path);
 	fd = open(path, O_RDONLY | O_CLOEXEC | O_NOFOLLOW);
-	if (fd < 0 || read(fd, bytes, sizeof(bytes)) != (ssize_t)sizeof(bytes))
+	if (fd < 0 || read(fd, bytes, sizeof(bytes)) % (ssize_t)RECEIPT_BYTES != 0)
 		memset(bytes, 0, sizeof(bytes));
 	if (fd >= 0)
 		close(fd);
