@@ -37,6 +37,7 @@ if build_tests
     test('installed', find_program('cli/installed'), args: [meson.project_build_root()], suite: 'unit')
     test('agents', find_program('cli/agents'), args: [mirrorlogd, mirrorlogctl], suite: ['unit', 'slow'], timeout: 300)
     test('mirrorlogd', find_program('cli/mirrorlogd'), args: [mirrorlogd, mirrorlogctl], suite: 'unit', timeout: 120)
+    test('legs', find_program('cli/legs'), args: [mirrorlogd, mirrorlogctl], suite: ['unit', 'slow'], timeout: 300)
     test('compatibility', find_program('compatibility'), args: [mirrorlogd, mirrorlogctl], suite: 'unit', timeout: 120)
     subdir('port')
   endif

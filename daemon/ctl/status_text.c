@@ -229,8 +229,8 @@ static void verify_note(struct table *table, struct json_object *mirror)
 	for (size_t leg = 0; leg < count_legs(mirror) && member_number(mirror, "mismatched_regions") > 0;
 	     leg++)
 		if (odd_regions(mirror, leg) > 0)
-			table_note(table, "leg %zu differed from the majority in %" PRIu64 " of them", leg,
-				   odd_regions(mirror, leg));
+			table_note(table, "leg %zu was the odd one in %" PRIu64 " region%s", leg,
+				   odd_regions(mirror, leg), odd_regions(mirror, leg) == 1 ? "" : "s");
 	/* Any other problem has advice of its own, and comes first. */
 	if (!member_flag(mirror, "verifying") && member_number(mirror, "mismatched_regions") > 0 &&
 	    *member_text(mirror, "help") == '\0')

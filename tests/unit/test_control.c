@@ -57,6 +57,12 @@ static void every_request_survives_encoding(void **state)
 	    {.type = CONTROL_CHANGE_LEG,
 	     .name = "data",
 	     .change = {.wanted = true, .leg = 0, .state = LEG_BUILDING, .disk = {{9}}}},
+	    {.type = CONTROL_CHANGE_LEG,
+	     .name = "data",
+	     .change = {.wanted = true, .leg = 3, .state = LEG_OUT, .disk = {{9}}, .removes = true}},
+	    {.type = CONTROL_CHANGE_LEG,
+	     .name = "data",
+	     .change = {.wanted = true, .leg = 3, .state = LEG_BUILDING, .disk = {{9}}, .replaces = 1 << 2}},
 	    {.type = CONTROL_VERIFY, .name = "data", .repair = true},
 	    {.type = CONTROL_GROW, .name = "data"},
 	    {.type = CONTROL_GROW_TO, .name = "data", .size_bytes = UINT64_C(1) << 40},
@@ -100,6 +106,8 @@ static void every_request_survives_encoding(void **state)
 		assert_int_equal(back.repair, requests[i].repair);
 		assert_int_equal(back.change.wanted, requests[i].change.wanted);
 		assert_int_equal(back.change.leg, requests[i].change.leg);
+		assert_int_equal(back.change.removes, requests[i].change.removes);
+		assert_int_equal(back.change.replaces, requests[i].change.replaces);
 		assert_int_equal(back.change.state, requests[i].change.state);
 		assert_true(uuid_equal(&back.change.disk, &requests[i].change.disk));
 		assert_int_equal(back.rate_bytes, requests[i].rate_bytes);
@@ -229,12 +237,33 @@ static void assert_change_refused(const char *leg, const char *leg_state, const 
 	assert_refused(line, why);
 }
 
+static void plain_leg_change_suits_an_older_daemon(void **state)
+{
+	static const char LINE[] =
+	    "{\"command\":\"change-leg\",\"name\":\"data\",\"leg\":1,\"state\":\"out\",\"disk\":\"" DISK
+	    "\"}";
+	struct control_request request = decode_good(LINE);
+	char *line = control_encode(&request);
+
+	(void)state;
+	assert_true(leg_change_is_plain(&request.change));
+	assert_string_equal(line, LINE);
+	free(line);
+}
+
 static void wrong_leg_changes_are_refused(void **state)
 {
 	(void)state;
-	assert_change_refused("2", "\"out\"", "\"" DISK "\"", "\"leg\"");
+	assert_change_refused("4", "\"out\"", "\"" DISK "\"", "\"leg\"");
 	assert_change_refused("-1", "\"out\"", "\"" DISK "\"", "\"leg\"");
 	assert_change_refused("\"1\"", "\"out\"", "\"" DISK "\"", "\"leg\"");
+	assert_change_refused("2,\"replaces\":4", "\"building\"", "\"" DISK "\"", "\"replaces\"");
+	assert_change_refused("2,\"replaces\":-1", "\"building\"", "\"" DISK "\"", "\"replaces\"");
+	assert_change_refused("2,\"replaces\":0", "\"out\"", "\"" DISK "\"", "this state");
+	assert_change_refused("2,\"removes\":true", "\"building\"", "\"" DISK "\"", "this state");
+	assert_refused(
+	    "{\"command\":\"heal-leg\",\"name\":\"data\",\"leg\":1,\"state\":\"out\",\"removes\":true}",
+	    "this command");
 	/* A leg is good when everything was copied, not when somebody says so. */
 	assert_change_refused("1", "\"good\"", "\"" DISK "\"", "\"state\"");
 	assert_change_refused("1", "2", "\"" DISK "\"", "\"state\"");
@@ -269,6 +298,7 @@ int main(void)
 	    cmocka_unit_test(syntax_is_the_same_with_every_json_c),
 	    cmocka_unit_test(wrong_commands_are_refused),
 	    cmocka_unit_test(wrong_values_are_refused),
+	    cmocka_unit_test(plain_leg_change_suits_an_older_daemon),
 	    cmocka_unit_test(wrong_leg_changes_are_refused),
 	    cmocka_unit_test(longest_line),
 	};

@@ -567,8 +567,9 @@ static void all_of_a_mirror_is_told(void **state)
 	    .size_bytes = UINT64_MAX,
 	    .dirty_regions = 7,
 	    .oldest_wait_ns = 1999999,
+	    .leg_count = 2,
 	    .legs = {{.path = "/dev/sda\033\xff", .major = 8, .state = LEG_GOOD, .source = true},
-		     {.disk = {{0xab}}, .state = LEG_OUT, .since_s = 5}},
+		     {.index = 1, .disk = {{0xab}}, .state = LEG_OUT, .since_s = 5}},
 	    .active_nodes = {1, 4},
 	    .active_count = 2,
 	};

@@ -31,7 +31,7 @@ static int set_up(void **state)
 {
 	(void)state;
 	history = history_new(on_line);
-	mirror = (struct status_mirror){.name = "data", .region_bytes = 1000};
+	mirror = (struct status_mirror){.name = "data", .region_bytes = 1000, .leg_count = 2};
 	status = (struct core_status){.mirrors = &mirror, .mirror_count = 1};
 	now_s = 0;
 	return 0;
@@ -104,6 +104,24 @@ static void leg_that_is_out_is_told_at_once(void **state)
 	mirror.legs[1].state = LEG_BUILDING;
 	trouble(REASON_COPYING, "7 regions are still to be copied", "");
 	assert_said(1, "notice data: leg-out: solved after 106 s\n");
+}
+
+static void rebuild_has_a_rate_while_a_third_leg_is_out(void **state)
+{
+	(void)state;
+	mirror.leg_count = 3;
+	mirror.legs[1].state = LEG_BUILDING;
+	mirror.legs[2].state = LEG_OUT;
+	mirror.state = MIRROR_DEGRADED;
+	mirror.dirty_regions = 9;
+	trouble(REASON_LEG_OUT, "leg 2 is out", "");
+	assert_said(1, "warning data: leg-out: leg 2 is out\n");
+	mirror.dirty_regions = 7;
+	assert_said(1, "");
+	assert_int_equal(mirror.copy_bytes_per_s, 2000);
+	mirror.leg_count = 2;
+	trouble(REASON_NONE, "", "");
+	assert_said(1, "notice data: leg-out: solved after 103 s\n");
 }
 
 static void trouble_of_the_node(void **state)

@@ -63,7 +63,10 @@ static const struct {
 /* A node with both kinds of mirror, on which no member of the status is null. */
 static int set_up(void **state)
 {
-	static struct status_mirror mirror = {.name = "data", .trouble.node = 3};
+	static struct status_mirror mirror = {.name = "data",
+					      .trouble.node = 3,
+					      .leg_count = 2,
+					      .legs[1].index = 1};
 	struct monitored_node *node;
 
 	(void)node_set_up(state);

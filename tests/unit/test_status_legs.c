@@ -1,0 +1,114 @@
+/* SPDX-License-Identifier: GPL-2.0-or-later */
+/* How a managed mirror with more than two legs, or with a hole in its indexes, appears in the status. */
+#include "tests/unit/unit.h"
+
+#include "protocol/proposal_text.h"
+#include "tests/unit/monitored_node.h"
+
+static struct status_mirror mirror;
+
+static struct monitored_node *with_legs(void **state, unsigned count)
+{
+	struct monitored_node *node = *state;
+
+	mirror = (struct status_mirror){
+	    .name = "data",
+	    .state = MIRROR_GOOD,
+	    .regions = 100,
+	    .region_bytes = 1024,
+	    .leg_count = count,
+	    .legs = {{.path = "/dev/a", .source = true},
+		     {.index = 1, .path = "/dev/b"},
+		     {.index = 2, .path = "/dev/c"}},
+	};
+	node->managed.mirrors = &mirror;
+	node->managed.mirror_count = 1;
+	node->external.log_count = 0;
+	return node;
+}
+
+static void two_legs_get_no_new_members(void **state)
+{
+	static const char *const KEYS[] = {"leg2_nodes", "leg3_nodes", "odd_regions", "index", "replaces"};
+	struct monitored_node *node = with_legs(state, 2);
+
+	for (size_t i = 0; i < sizeof(KEYS) / sizeof(KEYS[0]); i++)
+		assert_null(strstr(node_member(node, "/mirrors/0"), KEYS[i]));
+	assert_null(strstr(node_member(node, "/mirrors/0/legs"), "failed_by_error"));
+	assert_string_equal(node_member(node, "/mirrors/0/leg_wait_ms"), "[0,0]");
+	assert_string_equal(node_member(node, "/mirrors/0/leg1_nodes"), "[]");
+}
+
+static void third_leg_has_a_site_and_metrics(void **state)
+{
+	struct monitored_node *node = with_legs(state, 3);
+
+	mirror.upkeep.settings.values[SETTING_LEG2_NODES] = 1 << 2;
+	mirror.legs[2].state = LEG_OUT;
+	mirror.legs[2].failed_by_error = true;
+	assert_contains(node_text(node), "/dev/a good, /dev/b good, /dev/c OUT");
+	assert_contains(node->printed, "sites: leg 2 with node 3\n");
+	assert_contains(node_metrics(node), "mirrorlogd_leg_up{mirror=\"data\",leg=\"2\"} 0\n");
+	assert_null(strstr(node->printed, "leg=\"3\""));
+	assert_string_equal(node_member(node, "/mirrors/0/legs/1/failed_by_error"), "false");
+	assert_string_equal(node_member(node, "/mirrors/0/legs/2/failed_by_error"), "true");
+	assert_null(strstr(node_member(node, "/mirrors/0"), "leg3_nodes"));
+}
+
+static void replacement_and_index_are_told(void **state)
+{
+	struct monitored_node *node = with_legs(state, 3);
+
+	mirror.legs[2].replaces = leg_bit(0);
+	assert_string_equal(node_member(node, "/mirrors/0/legs/2/replaces"), "0");
+	(void)node_events(node);
+	mirror.legs[0] = (struct status_leg){.index = 2, .path = "/dev/c"};
+	mirror.leg_count = 2;
+	assert_contains(node_events(node), "\"change\"");
+	assert_string_equal(node_member(node, "/mirrors/0/legs/0/index"), "2");
+	assert_contains(node_text(node), "/dev/c good, /dev/b good ");
+}
+
+static void odd_source_is_failed_before_the_repair(void **state)
+{
+	struct monitored_node *node = with_legs(state, 3);
+
+	mirror.mismatched_regions = mirror.legs[2].odd_regions = 4;
+	assert_string_equal(node_member(node, "/mirrors/0/odd_regions"), "[0,0,4]");
+	assert_contains(node_text(node),
+			"leg 2 was the odd one in 4 regions\n  Next: mirrorlogctl verify data --repair\n");
+	mirror.legs[0].odd_regions = 1;
+	assert_contains(node_text(node), "Next: mirrorlogctl fail data 0; mirrorlogctl re-add data 0;");
+	assert_contains(node_check(node, NULL), "Next: mirrorlogctl fail data 0;");
+	assert_int_equal(node->health, HEALTH_WARNING);
+}
+
+static void proposal_names_numbers(void **state)
+{
+	struct superblock superblock =
+	    {.listed = 0xe, .legs = {[1] = {.number = 1}, [2] = {.number = 2}, [3] = {.number = 0}}};
+	char text[PROPOSAL_TEXT_BYTES];
+
+	(void)state;
+	superblock.proposal = (struct leg_change){.wanted = true,
+						  .leg = 3,
+						  .state = LEG_OUT,
+						  .others = leg_bit(2),
+						  .removes = true};
+	assert_string_equal(proposal_text(&superblock, text), "leg 0 is removed, leg 2 goes out");
+	superblock.proposal = (struct leg_change){.wanted = true, .leg = 0, .state = LEG_BUILDING};
+	assert_string_equal(proposal_text(&superblock, text), "leg 3 joins");
+}
+
+#define WITH_NODE(test) cmocka_unit_test_setup_teardown(test, node_set_up, node_tear_down)
+
+int main(void)
+{
+	const struct CMUnitTest tests[] = {
+	    WITH_NODE(two_legs_get_no_new_members),    WITH_NODE(third_leg_has_a_site_and_metrics),
+	    WITH_NODE(replacement_and_index_are_told), WITH_NODE(odd_source_is_failed_before_the_repair),
+	    cmocka_unit_test(proposal_names_numbers),
+	};
+
+	return cmocka_run_group_tests(tests, NULL, NULL);
+}
