@@ -1,6 +1,6 @@
 # SPDX-License-Identifier: GPL-2.0-or-later
 # Scenario tests of the core for managed mirrors, one file per topic. They run on the fake cluster of small_cluster.h.
-scenario_lib = static_library('scenario', 'disk_incidents.c', 'shared_steps.c', 'small_cluster.c',
+scenario_lib = static_library('scenario', 'disk_incidents.c', 'more_legs.c', 'shared_steps.c', 'small_cluster.c',
   dependencies: [core_dep, cmocka_dep])
 scenario_dep = declare_dependency(link_with: scenario_lib, dependencies: [core_dep, cmocka_dep])
 foreach name : [
@@ -30,6 +30,7 @@ foreach name : [
     'lifecycle',
     'lost_disk',
     'mirror_names',
+    'more_legs', 'more_legs_failure', 'more_legs_resync',
     'old_re_add',
     'read_path', 'read_repair',
     'reconnect',

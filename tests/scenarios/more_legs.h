@@ -1,0 +1,33 @@
+/* SPDX-License-Identifier: GPL-2.0-or-later */
+/* Steps and assertions for mirrors with more than two legs. A leg is named by its index; the commands get its number. */
+#ifndef TESTS_SCENARIOS_MORE_LEGS_H
+#define TESTS_SCENARIOS_MORE_LEGS_H
+
+#include "tests/scenarios/disk_incidents.h"
+
+/* That many legs in sync, active on all three nodes, with superblocks of version 2. */
+struct small_cluster *cluster_with_legs(unsigned legs);
+
+/* The superblock with the highest generation on any disk. */
+struct superblock newest_label(struct small_cluster *cluster);
+
+/* As mirrorlogctl: `fail` or `re-add`; `remove`; and `add` or `replace` after they have prepared the disk for `leg`. */
+struct command change_of(struct small_cluster *cluster, unsigned leg, enum leg_state state);
+struct command removal_of(struct small_cluster *cluster, unsigned leg);
+struct command addition_of(struct small_cluster *cluster, unsigned leg);
+struct command replacement_of(struct small_cluster *cluster, unsigned old_leg, unsigned new_leg);
+
+/* The other nodes have learnt of it on return. */
+void succeeds(struct small_cluster *cluster, node_id_t node, struct command wanted);
+
+/* The node writes that byte to the legs that its tables write to. */
+void writes_byte(struct small_cluster *cluster, node_id_t node, region_t region, uint8_t byte);
+
+/* One letter for each index up to the last listed one: g for good, b for building, o for out, - if it is not listed. */
+void assert_legs(struct small_cluster *cluster, const char *letters);
+void await_legs(struct small_cluster *cluster, const char *letters); /* for a minute at most */
+
+void assert_byte_on(struct small_cluster *cluster, leg_set_t legs, region_t region, uint8_t byte);
+uint64_t regions_copied_to(const struct small_cluster *cluster, unsigned leg); /* since the cluster began */
+
+#endif

@@ -1,0 +1,245 @@
+/* SPDX-License-Identifier: GPL-2.0-or-later */
+/* The commands `add`, `remove`, and `replace` of a leg that is in sync. */
+#include "tests/scenarios/more_legs.h"
+
+static void added_leg_gets_everything_and_the_others_nothing(void **state)
+{
+	struct small_cluster *cluster = cluster_with_legs(2);
+
+	(void)state;
+	writes_byte(cluster, 2, 5, 0xab);
+	succeeds(cluster, 2, addition_of(cluster, 2));
+	await_legs(cluster, "ggg");
+	assert_memory_equal(data_on_disk(cluster, 2, 0), data_on_disk(cluster, 0, 0),
+			    CLUSTER_REGIONS * REGION_BYTES);
+	assert_int_equal(regions_copied_to(cluster, 2), CLUSTER_REGIONS);
+	assert_int_equal(regions_copied_to(cluster, 0) + regions_copied_to(cluster, 1), 0);
+	for (node_id_t node = 1; node <= CLUSTER_NODES; node++)
+		assert_int_equal(last_plan_of(cluster, node).listed, 0x7);
+	cluster_free(cluster);
+}
+
+static void two_legs_are_rebuilt_at_once(void **state)
+{
+	struct small_cluster *cluster = cluster_with_legs(2);
+
+	(void)state;
+	succeeds(cluster, 1, (struct command){.type = COMMAND_COPY_PAUSE});
+	succeeds(cluster, 1, addition_of(cluster, 2));
+	succeeds(cluster, 2, addition_of(cluster, 3));
+	writes_byte(cluster, 3, 5, 0xab);
+	assert_legs(cluster, "ggbb");
+	succeeds(cluster, 1, (struct command){.type = COMMAND_COPY_RESUME});
+	await_legs(cluster, "gggg");
+	for (unsigned leg = 1; leg < LEGS; leg++)
+		assert_memory_equal(data_on_disk(cluster, leg, 0), data_on_disk(cluster, 0, 0),
+				    CLUSTER_REGIONS * REGION_BYTES);
+	cluster_free(cluster);
+}
+
+static void fifth_leg_is_refused(void **state)
+{
+	struct small_cluster *cluster = cluster_with_legs(4);
+	const struct command addition = leg_command(LEGS, LEG_BUILDING, &(struct uuid){{0x77}});
+
+	(void)state;
+	assert_int_not_equal(command(cluster, 1, &addition, NULL), 0);
+	assert_legs(cluster, "gggg");
+	cluster_free(cluster);
+}
+
+static void removed_leg_gives_its_number_to_the_next(void **state)
+{
+	struct small_cluster *cluster = cluster_with_legs(3);
+	struct core_status *status;
+
+	(void)state;
+	succeeds(cluster, 2, removal_of(cluster, 1));
+	await_legs(cluster, "g-g");
+	status = status_of(cluster, 3);
+	assert_int_equal(status->mirrors[0].state, MIRROR_GOOD);
+	assert_int_equal(status->mirrors[0].leg_count, 2);
+	assert_int_equal(status->mirrors[0].legs[1].index, 2);
+	core_status_free(status);
+	assert_int_equal(last_plan_of(cluster, 3).listed, 0x5);
+
+	succeeds(cluster, 1, addition_of(cluster, 1));
+	await_legs(cluster, "ggg");
+	assert_int_equal(newest_label(cluster).legs[1].number, 2);
+	cluster_free(cluster);
+}
+
+static void source_can_be_removed_and_does_not_return(void **state)
+{
+	struct small_cluster *cluster = cluster_with_legs(3);
+
+	(void)state;
+	succeeds(cluster, 2, removal_of(cluster, 0));
+	await_legs(cluster, "-gg");
+	writes_byte(cluster, 2, 5, 0xab);
+	for (node_id_t node = 1; node <= CLUSTER_NODES; node++)
+		deactivate(cluster, node);
+	activate(cluster, 3);
+	assert_legs(cluster, "-gg");
+	assert_int_equal(*data_read_by(cluster, 3, 5), 0xab);
+	assert_byte_on(cluster, leg_bit(0), 5, 0);
+	cluster_free(cluster);
+}
+
+static void last_leg_in_sync_is_not_removed(void **state)
+{
+	struct small_cluster *cluster = cluster_with_legs(3);
+	const struct command removal = removal_of(cluster, 0);
+
+	(void)state;
+	succeeds(cluster, 1, change_of(cluster, 1, LEG_OUT));
+	succeeds(cluster, 1, change_of(cluster, 2, LEG_OUT));
+	assert_int_not_equal(command(cluster, 1, &removal, NULL), 0);
+	assert_legs(cluster, "goo");
+	succeeds(cluster, 1, removal_of(cluster, 1));
+	await_legs(cluster, "g-o");
+	cluster_free(cluster);
+}
+
+static void second_of_two_legs_stays_listed_without_a_disk(void **state)
+{
+	struct small_cluster *cluster = cluster_with_legs(2);
+	struct superblock label;
+
+	(void)state;
+	succeeds(cluster, 1, removal_of(cluster, 1));
+	await_legs(cluster, "go");
+	label = newest_label(cluster);
+	assert_true(uuid_is_zero(&label.legs[1].disk));
+	succeeds(cluster, 1, addition_of(cluster, 1));
+	await_legs(cluster, "gg");
+	cluster_free(cluster);
+}
+
+/* Its number now belongs to the leg with index 3. */
+static void command_with_an_outdated_number_removes_no_other_leg(void **state)
+{
+	struct small_cluster *cluster = cluster_with_legs(4);
+	const struct command removal = removal_of(cluster, 2);
+
+	(void)state;
+	succeeds(cluster, 1, removal_of(cluster, 1));
+	assert_int_not_equal(command(cluster, 2, &removal, NULL), 0);
+	assert_legs(cluster, "g-gg");
+	cluster_free(cluster);
+}
+
+/* Node 2 has begun to replace that leg by leg 2. Nothing is copied yet. */
+static struct small_cluster *cluster_that_replaces(unsigned leg)
+{
+	struct small_cluster *cluster = cluster_with_legs(2);
+
+	writes_byte(cluster, 3, 5, 0xab);
+	succeeds(cluster, 1, (struct command){.type = COMMAND_COPY_PAUSE});
+	succeeds(cluster, 2, replacement_of(cluster, leg, 2));
+	pass_ms(cluster, 5000);
+	assert_legs(cluster, "ggb");
+	return cluster;
+}
+
+static void copying_resumes(struct small_cluster *cluster)
+{
+	succeeds(cluster, 3, (struct command){.type = COMMAND_COPY_RESUME});
+}
+
+static void replaced_leg_leaves_when_the_new_one_is_in_sync(void **state)
+{
+	struct small_cluster *cluster = cluster_that_replaces(0);
+
+	(void)state;
+	copying_resumes(cluster);
+	for (unsigned ms = 0; ms < 10000; ms++) {
+		const struct superblock label = newest_label(cluster);
+
+		assert_in_range(leg_set_count(superblock_in_sync(&label)), 2, 3);
+		pass_ms(cluster, 1);
+	}
+	assert_legs(cluster, "-gg");
+	assert_int_equal(newest_label(cluster).legs[2].number, 0);
+	assert_int_equal(newest_label(cluster).legs[1].number, 1);
+	assert_byte_on(cluster, 0x6, 5, 0xab);
+	cluster_free(cluster);
+}
+
+static void replacement_outlives_its_initiator_and_the_leader(void **state)
+{
+	struct small_cluster *cluster = cluster_that_replaces(1);
+
+	(void)state;
+	node_crashes(cluster, 2);
+	node_crashes(cluster, 1);
+	copying_resumes(cluster);
+	await_legs(cluster, "g-g");
+	assert_byte_on(cluster, 0x5, 5, 0xab);
+	cluster_free(cluster);
+}
+
+static void old_disk_that_fails_leaves_at_once(void **state)
+{
+	struct small_cluster *cluster = cluster_that_replaces(0);
+
+	(void)state;
+	leg_fails(cluster, 0, NODE_NONE, true);
+	await_legs(cluster, "-gb");
+	copying_resumes(cluster);
+	await_legs(cluster, "-gg");
+	assert_int_equal(newest_label(cluster).legs[2].number, 0);
+	assert_byte_on(cluster, 0x6, 5, 0xab);
+	cluster_free(cluster);
+}
+
+static void new_disk_that_fails_leaves_the_old_one_in_sync(void **state)
+{
+	struct small_cluster *cluster = cluster_that_replaces(1);
+
+	(void)state;
+	leg_fails(cluster, 2, NODE_NONE, true);
+	await_legs(cluster, "ggo");
+	copying_resumes(cluster);
+	pass_ms(cluster, 20000);
+	assert_legs(cluster, "ggo");
+	succeeds(cluster, 1, removal_of(cluster, 2));
+	await_legs(cluster, "gg");
+	cluster_free(cluster);
+}
+
+static void replacement_continues_when_the_new_disk_is_re_added(void **state)
+{
+	struct small_cluster *cluster = cluster_that_replaces(1);
+
+	(void)state;
+	succeeds(cluster, 1, change_of(cluster, 2, LEG_OUT));
+	copying_resumes(cluster);
+	pass_ms(cluster, 20000);
+	succeeds(cluster, 1, change_of(cluster, 2, LEG_BUILDING));
+	await_legs(cluster, "g-g");
+	assert_memory_equal(data_on_disk(cluster, 2, 0), data_on_disk(cluster, 0, 0),
+			    CLUSTER_REGIONS * REGION_BYTES);
+	cluster_free(cluster);
+}
+
+int main(void)
+{
+	const struct CMUnitTest tests[] = {
+	    cmocka_unit_test(added_leg_gets_everything_and_the_others_nothing),
+	    cmocka_unit_test(two_legs_are_rebuilt_at_once),
+	    cmocka_unit_test(fifth_leg_is_refused),
+	    cmocka_unit_test(removed_leg_gives_its_number_to_the_next),
+	    cmocka_unit_test(source_can_be_removed_and_does_not_return),
+	    cmocka_unit_test(last_leg_in_sync_is_not_removed),
+	    cmocka_unit_test(second_of_two_legs_stays_listed_without_a_disk),
+	    cmocka_unit_test(command_with_an_outdated_number_removes_no_other_leg),
+	    cmocka_unit_test(replaced_leg_leaves_when_the_new_one_is_in_sync),
+	    cmocka_unit_test(replacement_outlives_its_initiator_and_the_leader),
+	    cmocka_unit_test(old_disk_that_fails_leaves_at_once),
+	    cmocka_unit_test(new_disk_that_fails_leaves_the_old_one_in_sync),
+	    cmocka_unit_test(replacement_continues_when_the_new_disk_is_re_added),
+	};
+
+	return cmocka_run_group_tests(tests, NULL, NULL);
+}

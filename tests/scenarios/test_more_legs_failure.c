@@ -1,0 +1,297 @@
+/* SPDX-License-Identifier: GPL-2.0-or-later */
+/* Disks of a mirror with three legs that fail, are rolled back, or were used apart. */
+#include <errno.h>
+
+#include "tests/scenarios/more_legs.h"
+
+static const char *const ONLY_SURVIVOR[] = {"goo", "ogo", "oog"};
+
+static void assert_all_nodes_write(struct small_cluster *cluster)
+{
+	for (node_id_t node = 1; node <= CLUSTER_NODES; node++) {
+		writes_byte(cluster, node, 10 + node, 0xab);
+		assert_int_equal(*data_read_by(cluster, node, 10 + node), 0xab);
+		assert_int_equal(errors_of_writers(cluster, node), 0);
+	}
+}
+
+static void any_two_of_three_disks_can_fail_at_once(void **state)
+{
+	(void)state;
+	for (unsigned survivor = 0; survivor < 3; survivor++) {
+		struct small_cluster *cluster = cluster_with_legs(3);
+
+		leg_fails(cluster, (survivor + 1) % 3, NODE_NONE, true);
+		leg_fails(cluster, (survivor + 2) % 3, NODE_NONE, true);
+		await_legs(cluster, ONLY_SURVIVOR[survivor]);
+		assert_all_nodes_write(cluster);
+		cluster_free(cluster);
+	}
+}
+
+static void any_two_of_three_disks_can_fail_one_after_the_other(void **state)
+{
+	static const char *const after_first[] = {"ogg", "gog", "ggo"};
+
+	(void)state;
+	for (unsigned i = 0; i < 6; i++) {
+		struct small_cluster *cluster = cluster_with_legs(3);
+		unsigned first = i / 2, second = (first + 1 + i % 2) % 3;
+
+		leg_fails(cluster, first, NODE_NONE, true);
+		await_legs(cluster, after_first[first]);
+		assert_all_nodes_write(cluster);
+		leg_fails(cluster, second, NODE_NONE, true);
+		await_legs(cluster, ONLY_SURVIVOR[3 - first - second]);
+		assert_all_nodes_write(cluster);
+		cluster_free(cluster);
+	}
+}
+
+/* Nodes 1 and 2 have voted to keep legs 0 and 1, and the ballot waits for node 3 to be fenced. */
+static void failure_is_widened_after_the_votes(void **state)
+{
+	(void)state;
+	for (unsigned survivor = 0; survivor < 2; survivor++) {
+		struct small_cluster *cluster = cluster_with_legs(3);
+
+		node_hangs(cluster, 3);
+		leg_fails(cluster, 2, NODE_NONE, true);
+		pass_ms(cluster, 10000);
+		assert_int_equal(generation_kept(newest_label(cluster).generation), 0x3);
+		assert_int_equal(header_on_disk(cluster, survivor, 2).vote, newest_label(cluster).generation);
+		leg_fails(cluster, 1 - survivor, NODE_NONE, true);
+		pass_ms(cluster, 3000);
+		node_crashes(cluster, 3);
+		await_legs(cluster, ONLY_SURVIVOR[survivor]);
+		activate(cluster, 3);
+		assert_all_nodes_write(cluster);
+		cluster_free(cluster);
+	}
+}
+
+static void nodes_that_lose_different_disks_keep_the_common_one(void **state)
+{
+	struct small_cluster *cluster = cluster_with_legs(3);
+
+	(void)state;
+	leg_fails(cluster, 0, 1, true);
+	leg_fails(cluster, 1, 2, true);
+	await_legs(cluster, "oog");
+	assert_all_nodes_write(cluster);
+	cluster_free(cluster);
+}
+
+/* The source reports that when node 2 flushes it for its vote against leg 2. */
+static void kept_leg_that_has_lost_its_cache_fails_too(void **state)
+{
+	struct small_cluster *cluster = cluster_with_legs(3);
+
+	(void)state;
+	writes_byte(cluster, 2, 5, 0xab);
+	*data_on_disk(cluster, 0, 5) = 0;
+	flush_fails(cluster, 2, 0);
+	leg_fails(cluster, 2, NODE_NONE, true);
+	write_fails(cluster, 2, 2);
+	await_legs(cluster, "ogo");
+	assert_int_equal(*data_read_by(cluster, 1, 5), 0xab);
+	succeeds(cluster, 1, change_of(cluster, 0, LEG_BUILDING));
+	await_legs(cluster, "ggo");
+	assert_byte_on(cluster, 0x3, 5, 0xab);
+	cluster_free(cluster);
+}
+
+static void any_disk_that_is_rolled_back_fails_alone(void **state)
+{
+	static const char *const letters[] = {"ogg", "gog", "ggo"};
+
+	(void)state;
+	for (unsigned leg = 0; leg < 3; leg++) {
+		struct small_cluster *cluster = cluster_with_legs(3);
+
+		snapshot_take(cluster, leg);
+		writes_byte(cluster, 2, 5, 0xab);
+		pass_ms(cluster, 2 * INTERVAL_MS);
+		snapshot_restore(cluster, leg);
+		await_legs(cluster, letters[leg]);
+		assert_int_equal(*data_read_by(cluster, 1, 5), 0xab);
+		cluster_free(cluster);
+	}
+}
+
+static void deactivate_all(struct small_cluster *cluster)
+{
+	for (node_id_t node = 1; node <= CLUSTER_NODES; node++)
+		deactivate(cluster, node);
+}
+
+static void only_these_disks_work(struct small_cluster *cluster, leg_set_t legs)
+{
+	for (unsigned leg = 0; leg < LEGS; leg++)
+		leg_fails(cluster, leg, NODE_NONE, !leg_set_has(legs, leg));
+}
+
+static void rollback_while_inactive_is_shown_by_the_third_disk(void **state)
+{
+	struct small_cluster *cluster = cluster_with_legs(3);
+
+	(void)state;
+	snapshot_take(cluster, 1);
+	pass_ms(cluster, 2 * INTERVAL_MS);
+	deactivate_all(cluster);
+	snapshot_restore(cluster, 1);
+	only_these_disks_work(cluster, 0x6);
+	succeeds(cluster, 1, DEGRADED_ACTIVATION);
+	await_legs(cluster, "oog");
+	cluster_free(cluster);
+}
+
+static void activation_without_a_member_gives_up_all_missing_disks(void **state)
+{
+	struct small_cluster *cluster = cluster_with_legs(3);
+
+	(void)state;
+	deactivate_all(cluster);
+	only_these_disks_work(cluster, 0x4);
+	assert_activation_refused(cluster, 1, "--degraded");
+	succeeds(cluster, 1, DEGRADED_ACTIVATION);
+	assert_legs(cluster, "oog");
+	cluster_free(cluster);
+}
+
+/* Disks 0 and 2 record each other as failed, and have no member in common. But one history has led to that. */
+static void stale_disk_is_no_split_brain(void **state)
+{
+	struct small_cluster *cluster = cluster_with_legs(3);
+
+	(void)state;
+	succeeds(cluster, 1, change_of(cluster, 2, LEG_OUT));
+	succeeds(cluster, 1, change_of(cluster, 0, LEG_OUT));
+	succeeds(cluster, 1, change_of(cluster, 2, LEG_BUILDING));
+	await_legs(cluster, "ogg");
+	succeeds(cluster, 1, change_of(cluster, 1, LEG_OUT));
+	writes_byte(cluster, 1, 5, 0xab);
+	deactivate_all(cluster);
+	assert_int_equal(label_on_disk(cluster, 0).legs[2].state, LEG_OUT);
+	activate(cluster, 2);
+	assert_legs(cluster, "oog");
+	assert_int_equal(*data_read_by(cluster, 2, 5), 0xab);
+	cluster_free(cluster);
+}
+
+static void disks_that_were_used_apart_are_a_split_brain(void **state)
+{
+	struct small_cluster *cluster = cluster_with_legs(3);
+
+	(void)state;
+	deactivate_all(cluster);
+	only_these_disks_work(cluster, 0x3);
+	succeeds(cluster, 1, DEGRADED_ACTIVATION);
+	deactivate(cluster, 1);
+	only_these_disks_work(cluster, 0x4);
+	succeeds(cluster, 1, DEGRADED_ACTIVATION);
+	deactivate(cluster, 1);
+	only_these_disks_work(cluster, 0x7);
+	assert_activation_refused(cluster, 2, "split brain");
+	cluster_free(cluster);
+}
+
+static unsigned await_healing(struct small_cluster *cluster)
+{
+	for (unsigned seconds = 0; !heal_of(cluster, 1).runs; seconds++) {
+		assert_true(seconds < 200);
+		pass_ms(cluster, 1000);
+	}
+	assert_int_equal(heal_of(cluster, 1).method, HEAL_RE_ADD);
+	return heal_of(cluster, 1).number;
+}
+
+static void heal(struct small_cluster *cluster, unsigned leg)
+{
+	struct command re_add = change_of(cluster, leg, LEG_BUILDING);
+
+	re_add.automatic = true;
+	succeeds(cluster, 1, re_add);
+	heal_ends(cluster, 1, 0);
+	pass_ms(cluster, INTERVAL_MS);
+}
+
+static struct small_cluster *cluster_that_heals(void)
+{
+	struct small_cluster *cluster = cluster_with_legs(3);
+	struct command set = {.type = COMMAND_SET, .name = MIRROR};
+
+	settings_change_set(&set.settings, SETTING_RE_ADD_AFTER, 5);
+	succeeds(cluster, 1, set);
+	return cluster;
+}
+
+static void two_legs_are_healed_in_turn(void **state)
+{
+	struct small_cluster *cluster = cluster_that_heals();
+
+	(void)state;
+	only_these_disks_work(cluster, 0x2);
+	await_legs(cluster, "ogo");
+	writes_byte(cluster, 2, 5, 0xab);
+	only_these_disks_work(cluster, 0x7);
+	heal(cluster, await_healing(cluster));
+	heal(cluster, await_healing(cluster));
+	await_legs(cluster, "ggg");
+	assert_int_equal(work_of(cluster).effects[EFFECT_HEAL], 2);
+	assert_byte_on(cluster, 0x7, 5, 0xab);
+	cluster_free(cluster);
+}
+
+static void disk_that_stays_away_does_not_hold_up_the_healing_of_another(void **state)
+{
+	struct small_cluster *cluster = cluster_that_heals();
+
+	(void)state;
+	only_these_disks_work(cluster, 0x2);
+	await_legs(cluster, "ogo");
+	only_these_disks_work(cluster, 0x6);
+	assert_int_equal(await_healing(cluster), 2);
+	cluster_free(cluster);
+}
+
+static void only_the_leg_with_an_error_is_healed(void **state)
+{
+	struct small_cluster *cluster = cluster_that_heals();
+	struct command re_add = change_of(cluster, 1, LEG_BUILDING);
+
+	(void)state;
+	succeeds(cluster, 1, change_of(cluster, 1, LEG_OUT));
+	leg_fails(cluster, 2, NODE_NONE, true);
+	await_legs(cluster, "goo");
+	leg_fails(cluster, 2, NODE_NONE, false);
+	re_add.automatic = true;
+	assert_int_equal(command(cluster, 2, &re_add, NULL), -EBUSY);
+	assert_int_equal(await_healing(cluster), 2);
+	heal(cluster, 2);
+	pass_ms(cluster, 100000);
+	assert_legs(cluster, "gog");
+	assert_int_equal(work_of(cluster).effects[EFFECT_HEAL], 1);
+	cluster_free(cluster);
+}
+
+int main(void)
+{
+	const struct CMUnitTest tests[] = {
+	    cmocka_unit_test(any_two_of_three_disks_can_fail_at_once),
+	    cmocka_unit_test(any_two_of_three_disks_can_fail_one_after_the_other),
+	    cmocka_unit_test(failure_is_widened_after_the_votes),
+	    cmocka_unit_test(nodes_that_lose_different_disks_keep_the_common_one),
+	    cmocka_unit_test(kept_leg_that_has_lost_its_cache_fails_too),
+	    cmocka_unit_test(any_disk_that_is_rolled_back_fails_alone),
+	    cmocka_unit_test(rollback_while_inactive_is_shown_by_the_third_disk),
+	    cmocka_unit_test(activation_without_a_member_gives_up_all_missing_disks),
+	    cmocka_unit_test(stale_disk_is_no_split_brain),
+	    cmocka_unit_test(disks_that_were_used_apart_are_a_split_brain),
+	    cmocka_unit_test(two_legs_are_healed_in_turn),
+	    cmocka_unit_test(disk_that_stays_away_does_not_hold_up_the_healing_of_another),
+	    cmocka_unit_test(only_the_leg_with_an_error_is_healed),
+	};
+
+	return cmocka_run_group_tests(tests, NULL, NULL);
+}

@@ -1,0 +1,202 @@
+/* SPDX-License-Identifier: GPL-2.0-or-later */
+/* Resync, verify and read repair with three legs. */
+#include "tests/scenarios/more_legs.h"
+
+/* Leg 2 has missed a write of node 2 and one of node 3. */
+static struct small_cluster *cluster_with_missed_writes(void)
+{
+	struct small_cluster *cluster = cluster_with_legs(3);
+
+	succeeds(cluster, 1, change_of(cluster, 2, LEG_OUT));
+	writes_byte(cluster, 2, 5, 0xab);
+	writes_byte(cluster, 3, 40, 0xcd);
+	return cluster;
+}
+
+static void assert_re_add_copies_only_those(struct small_cluster *cluster)
+{
+	pass_ms(cluster, 20000);
+	assert_int_equal(regions_copied_to(cluster, 2), 0);
+	succeeds(cluster, 1, change_of(cluster, 2, LEG_BUILDING));
+	await_legs(cluster, "ggg");
+	assert_byte_on(cluster, 0x7, 5, 0xab);
+	assert_byte_on(cluster, 0x7, 40, 0xcd);
+	assert_int_equal(regions_copied_to(cluster, 2), 2);
+}
+
+static void re_add_copies_only_what_was_missed(void **state)
+{
+	struct small_cluster *cluster = cluster_with_missed_writes();
+
+	(void)state;
+	assert_re_add_copies_only_those(cluster);
+	cluster_free(cluster);
+}
+
+static void missed_writes_outlive_a_daemon(void **state)
+{
+	struct small_cluster *cluster = cluster_with_missed_writes();
+
+	(void)state;
+	node_kill_daemon(cluster, 2);
+	node_start(cluster, 2, false);
+	assert_re_add_copies_only_those(cluster);
+	cluster_free(cluster);
+}
+
+static void missed_writes_outlive_a_node(void **state)
+{
+	struct small_cluster *cluster = cluster_with_missed_writes();
+
+	(void)state;
+	node_crashes(cluster, 3);
+	assert_re_add_copies_only_those(cluster);
+	cluster_free(cluster);
+}
+
+static void missed_writes_outlive_a_deactivation(void **state)
+{
+	struct small_cluster *cluster = cluster_with_missed_writes();
+
+	(void)state;
+	for (node_id_t node = 1; node <= CLUSTER_NODES; node++)
+		deactivate(cluster, node);
+	activate(cluster, 1);
+	assert_re_add_copies_only_those(cluster);
+	cluster_free(cluster);
+}
+
+static void remaining_legs_are_resynced_while_one_is_out(void **state)
+{
+	struct small_cluster *cluster = cluster_with_missed_writes();
+	struct core_status *status;
+
+	(void)state;
+	writes(cluster, 3, 20);
+	*data_on_disk(cluster, 0, 20) = 0xee;
+	node_crashes(cluster, 3);
+	pass_ms(cluster, 20000);
+	assert_byte_on(cluster, 0x3, 20, 0xee);
+	status = status_of(cluster, 1);
+	assert_int_equal(status->mirrors[0].dirty_regions, 0);
+	core_status_free(status);
+	succeeds(cluster, 1, change_of(cluster, 2, LEG_BUILDING));
+	await_legs(cluster, "ggg");
+	assert_byte_on(cluster, 0x7, 20, 0xee);
+	cluster_free(cluster);
+}
+
+static void write_of_a_dead_node_is_copied_to_all_legs(void **state)
+{
+	struct small_cluster *cluster = cluster_with_legs(4);
+
+	(void)state;
+	writes(cluster, 3, 20);
+	*data_on_disk(cluster, 0, 20) = 0xee;
+	node_crashes(cluster, 3);
+	pass_ms(cluster, 5000);
+	assert_byte_on(cluster, ALL_LEGS, 20, 0xee);
+	cluster_free(cluster);
+}
+
+static void write_of_a_dead_node_is_copied_to_all_legs_during_a_rebuild(void **state)
+{
+	struct small_cluster *cluster = cluster_with_legs(2);
+
+	(void)state;
+	succeeds(cluster, 1, (struct command){.type = COMMAND_COPY_PAUSE});
+	succeeds(cluster, 1, addition_of(cluster, 2));
+	writes(cluster, 3, 20);
+	*data_on_disk(cluster, 0, 20) = 0xee;
+	node_crashes(cluster, 3);
+	pass_ms(cluster, 5000);
+	succeeds(cluster, 1, (struct command){.type = COMMAND_COPY_RESUME});
+	await_legs(cluster, "ggg");
+	assert_byte_on(cluster, 0x7, 20, 0xee);
+	cluster_free(cluster);
+}
+
+static const char *verify_and_repair(struct small_cluster *cluster)
+{
+	succeeds(cluster, 1, (struct command){.type = COMMAND_VERIFY, .name = MIRROR, .repair = true});
+	pass_ms(cluster, 5000);
+	return last_answer_of(cluster, 1);
+}
+
+static void verify_names_and_repairs_the_odd_leg(void **state)
+{
+	struct small_cluster *cluster = cluster_with_legs(3);
+	struct core_status *status;
+
+	(void)state;
+	*data_on_disk(cluster, 2, 20) = *data_on_disk(cluster, 2, 22) = 0xab;
+	assert_string_equal(verify_and_repair(cluster),
+			    "2 of 64 regions are different; leg 2 is the odd one in 2 regions");
+	status = status_of(cluster, 1);
+	for (unsigned number = 0; number < 3; number++)
+		assert_int_equal(status->mirrors[0].legs[number].odd_regions, number == 2 ? 2 : 0);
+	core_status_free(status);
+	assert_byte_on(cluster, 0x7, 20, 0);
+	assert_byte_on(cluster, 0x7, 22, 0);
+	cluster_free(cluster);
+}
+
+static void repair_does_not_spread_an_odd_source(void **state)
+{
+	struct small_cluster *cluster = cluster_with_legs(3);
+
+	(void)state;
+	*data_on_disk(cluster, 0, 20) = 0xab;
+	*data_on_disk(cluster, 1, 21) = 0xcd;
+	assert_contains(verify_and_repair(cluster), "leg 0 is the odd one in 1 region");
+	assert_byte_on(cluster, 0x6, 20, 0);
+	assert_byte_on(cluster, 0x7, 21, 0);
+	cluster_free(cluster);
+}
+
+static void verify_compares_the_legs_that_remain(void **state)
+{
+	struct small_cluster *cluster = cluster_with_legs(3);
+
+	(void)state;
+	succeeds(cluster, 1, change_of(cluster, 1, LEG_OUT));
+	pass_ms(cluster, 5000);
+	*data_on_disk(cluster, 1, 10) = *data_on_disk(cluster, 2, 20) = 0xab;
+	assert_string_equal(verify_and_repair(cluster), "1 of 64 regions are different");
+	assert_byte_on(cluster, 0x5, 20, 0);
+	cluster_free(cluster);
+}
+
+static void read_repair_turns_to_the_third_leg(void **state)
+{
+	struct small_cluster *cluster = cluster_with_legs(3);
+	uint64_t offset_bytes = newest_label(cluster).data_offset_bytes + 5 * REGION_BYTES;
+
+	(void)state;
+	block_is_bad(cluster, 1, offset_bytes);
+	(void)ask(cluster, 1, ULOG_IN_SYNC, 5);
+	health_is(cluster, 1, "RRA");
+	pass_ms(cluster, 10000);
+	assert_int_equal(work_of(cluster).copied_bytes[2][0], REGION_BYTES);
+	assert_legs(cluster, "ggg");
+	cluster_free(cluster);
+}
+
+int main(void)
+{
+	const struct CMUnitTest tests[] = {
+	    cmocka_unit_test(re_add_copies_only_what_was_missed),
+	    cmocka_unit_test(missed_writes_outlive_a_daemon),
+	    cmocka_unit_test(missed_writes_outlive_a_node),
+	    cmocka_unit_test(missed_writes_outlive_a_deactivation),
+	    cmocka_unit_test(remaining_legs_are_resynced_while_one_is_out),
+	    cmocka_unit_test(write_of_a_dead_node_is_copied_to_all_legs),
+	    cmocka_unit_test(write_of_a_dead_node_is_copied_to_all_legs_during_a_rebuild),
+	    cmocka_unit_test(verify_names_and_repairs_the_odd_leg),
+	    cmocka_unit_test(repair_does_not_spread_an_odd_source),
+	    cmocka_unit_test(verify_compares_the_legs_that_remain),
+	    cmocka_unit_test(read_repair_turns_to_the_third_leg),
+	};
+
+	return cmocka_run_group_tests(tests, NULL, NULL);
+}
