@@ -17,6 +17,11 @@ seed_runs = [
   ['sites and deaths', 200, ['--sites', '--faults=node,partition,kill']],
   ['sites and a cut storage link', 50, ['--sites', '--lasting=storage']],
   ['growth', 200, ['--reserve', '--faults=all']],
+  ['more legs', 300, ['--legs', '--faults=all']],
+  ['more legs that come and go', 200, ['--legs', '--faults=life,node,kill']],
+  ['more legs and faults that are held', 150, ['--legs', '--hold', '--steps=5000']],
+  ['more legs at two sites', 50, ['--legs', '--lasting=site']],
+  ['more legs of which several are lost', 50, ['--legs', '--lasting=legs-lost']],
 ]
 foreach faults : ['none', 'kill', 'pause', 'node', 'partition', 'corosync', 'power', 'disk', 'sector,disk,node', 'socket,kill',
     'metadata,node', 'table,disk,life', 'hang', 'cache,disk,life', 'slow,clock,disk,life', 'ballot,life', 'life', 'clone,life', 'rollback,life', 'overwrite,life']
