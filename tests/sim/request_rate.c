@@ -7,7 +7,7 @@
 
 #define CALM_NS	     (10 * SECOND) /* polls and retries have slowed down by then */
 #define WINDOW_S     10
-#define REQUESTS_MAX (10 * WINDOW_S) /* heartbeats take about three a second */
+#define REQUESTS_MAX (5 * WINDOW_S) /* for each leg; the heartbeats of two take about three a second */
 
 void request_rate_note_change(struct sim *sim, unsigned node)
 {
@@ -60,7 +60,7 @@ void request_rate_count(struct sim *sim, unsigned number, unsigned mirror)
 		device->window_ns = sim->now_ns;
 		device->window_requests = 0;
 	}
-	if (++device->window_requests > REQUESTS_MAX)
+	if (++device->window_requests > REQUESTS_MAX * truth_leg_count(sim, mirror))
 		sim_fail(sim, 11,
 			 "node %u sends %u disk requests for %s in %llu ms, although nothing changes", number,
 			 device->window_requests, sim->mirrors[mirror].name,

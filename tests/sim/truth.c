@@ -193,11 +193,27 @@ static bool exclude_each_other(const struct superblock *a, const struct superblo
 	       records_as_failed(a, b) && records_as_failed(b, a);
 }
 
+/* The disk has gone on to a later epoch than that in which it was given up, and the other one descends from that command. */
+static bool has_forked_from(const struct sim_disk *disk, const struct sim_disk *other)
+{
+	uint64_t epoch = generation_epoch(disk->given_up_under);
+
+	return disk->given_up_under != 0 && generation_epoch(disk->label.generation) > epoch &&
+	       generation_epoch(other->label.generation) >= epoch + DEGRADED_EPOCHS;
+}
+
+/* With a third leg, one history can leave two superblocks that exclude each other. */
+static bool are_split(const struct sim *sim, const struct sim_disk *a, const struct sim_disk *b)
+{
+	return exclude_each_other(&a->label, &b->label) &&
+	       (!sim->options.legs || has_forked_from(a, b) || has_forked_from(b, a));
+}
+
 static void compare_divergence(struct sim *sim, struct sim_disk *a, struct sim_disk *b)
 {
 	bool diverge = superblocks_diverge(&a->label, &b->label);
 
-	if (diverge ? !a->given_up_under && !b->given_up_under : exclude_each_other(&a->label, &b->label))
+	if (diverge ? !a->given_up_under && !b->given_up_under : are_split(sim, a, b))
 		sim_fail(sim, 3, "%s: superblocks_diverge() %s a split brain of disks %u and %u",
 			 a->label.name, diverge ? "imagines" : "misses", a->number, b->number);
 }
