@@ -238,7 +238,7 @@ static void live(struct sim *sim, unsigned number, unsigned mirror)
 static void reshape(struct sim *sim, unsigned node, unsigned mirror)
 {
 	if (!sim->options.legs || sim->settling || !(sim->options.faults & 1u << FAULT_LIFE) ||
-	    !sim_chance(sim, sim->restless ? 30 : 12))
+	    !sim_chance(sim, sim->restless ? 40 : 20))
 		return;
 	do {
 		unsigned leg = truth_random_leg(sim, mirror), choice = (unsigned)sim_below(sim, 10);
@@ -247,9 +247,9 @@ static void reshape(struct sim *sim, unsigned node, unsigned mirror)
 
 		if (disk != NULL && fault_must_stay(sim, disk))
 			return;
-		if (choice < 3)
+		if (choice < 2)
 			(void)tool_start(sim, node, mirror, 0, TOOL_ADD, 0);
-		else if (choice < 6)
+		else if (choice < (truth_leg_count(sim, mirror) == LEGS ? 8 : 4))
 			admin_remove(sim, node, mirror, number);
 		else
 			admin_replace(sim, node, mirror, number);

@@ -515,7 +515,7 @@ void host_boot(struct sim *sim, unsigned number)
 						       .legs = {-1, -1, -1, -1}};
 	/* A run ends after so many events, and with fewer requests it has more leg changes. */
 	node->pace_ns = sim_between(sim, MS, 60 * MS) *
-			(sim->aim_percent != 0 && sim->options.seed % 3 ? 10 : 1);
+			((sim->aim_percent != 0 || sim->options.legs) && sim->options.seed % 3 ? 10 : 1);
 	sim_trace(sim, number, "boots");
 	group_start(sim, number);
 	sim_plan(sim, SIM_DAEMON_START, number, sim_below(sim, 2 * SECOND));
