@@ -163,7 +163,7 @@ void failure_request_change(struct failure *failure)
 		return;
 	}
 	legs = legs_to_request(failure, failed, kept);
-	if (legs == 0 || legs == leg_change_failing(request) || all_are_being_probed(context, kept))
+	if (legs == 0 || all_are_being_probed(context, kept) || legs == leg_change_failing(request))
 		return;
 	out = rules_failure_of(context, legs);
 	if (!rules_allow(context, &out))

@@ -183,8 +183,7 @@ const char *selection_check_missing(const struct context *context, unsigned leg,
 {
 	const struct superblock *superblock = &context->superblock;
 	leg_set_t others = superblock_kept(superblock, &superblock->proposal) & ~leg_bit(leg);
-	/* A single other leg that is unusable gets a refusal of its own. */
-	bool other_suffices = leg_set_count(others) == 1 || (others & disks_present(context)) != 0;
+	bool other_suffices = (others & disks_present(context)) != 0;
 	unsigned number = context_number(context, leg);
 	char id[UUID_TEXT_BYTES];
 
