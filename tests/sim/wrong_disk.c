@@ -117,10 +117,10 @@ static void prepare(struct sim *sim)
 }
 
 /* The other leg has a receipt for a heartbeat that the snapshot lacks. */
-static bool has_receipt(struct sim *sim, unsigned other)
+static bool has_receipt(struct sim *sim, unsigned witness)
 {
-	const struct sim_disk *disks[] = {&sim->disks[SIM_SNAPSHOT], truth_disk(sim, 0, other)};
-	unsigned leg = sim->incident.leg;
+	const struct sim_disk *disks[] = {&sim->disks[SIM_SNAPSHOT], truth_disk(sim, 0, witness)};
+	unsigned subject = sim->incident.leg;
 	struct heartbeats found[2];
 	struct superblock label;
 
@@ -131,10 +131,11 @@ static bool has_receipt(struct sim *sim, unsigned other)
 	}
 	for (unsigned i = 0; i < sim->node_count; i++) {
 		const struct heartbeat_receipt
-		    *receipt = &found[1].nodes[i].newest.pairs[heartbeat_pair_index(other, leg)].other;
+		    *receipt = &found[1].nodes[i].newest.pairs[heartbeat_pair_index(witness, subject)].other;
 
 		if (uuid_equal(&receipt->disk, &found[0].disk) &&
-		    receipt->number > found[0].nodes[i].newest.pairs[heartbeat_pair_index(leg, other)].shared)
+		    receipt->number >
+			found[0].nodes[i].newest.pairs[heartbeat_pair_index(subject, witness)].shared)
 			return true;
 	}
 	return false;
