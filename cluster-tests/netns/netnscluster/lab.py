@@ -229,10 +229,8 @@ class Lab:
         for name in DISKS:
             with contextlib.suppress(metadata.FormatError), open(self.disk(name), "rb") as file:
                 labels[name] = metadata.Label(file)
-        newest = max(labels.values(), key=lambda label: label.generation)
-        found = [next((name for name, label in labels.items() if label.disks[label.this_leg] == disk), None)
-                 for disk in newest.disks]
-        return found, newest
+        newest = max(labels.values(), key=lambda label: label.rank)
+        return metadata.leg_names(labels, newest), newest
 
     def metadata_bytes(self):
         """Without the heartbeats, which advance on an idle mirror too: the last sector of each of the first 64 blocks."""
@@ -248,8 +246,8 @@ class Lab:
             return memoryview(file.read(self.regions * REGION_BYTES))
 
     def different_regions(self):
-        one, other = (self._data(name) for name in self.legs()[0])
-        return {region for region in range(self.regions)
+        one, *others = (self._data(name) for name in self.legs()[0])
+        return {region for other in others for region in range(self.regions)
                 if one[region * REGION_BYTES:][:REGION_BYTES] != other[region * REGION_BYTES:][:REGION_BYTES]}
 
     def covered_regions(self):

@@ -165,6 +165,36 @@ def leg_fails(context):
 
 
 @test
+def legs_come_and_go(context):
+    """Under load a third leg is added, one node loses two disks, they return, a leg is removed, and one in sync is replaced."""
+    lab = busy_lab(context)
+
+    def expect_legs(*names):
+        lab.ctl(2, "wait", MIRROR)
+        check(tuple(lab.legs()[0]) == names, f"legs are {lab.legs()[0]}")
+        lab.progress_wait()
+        lab.quiet_check()
+        lab.load_start()
+
+    lab.ctl(1, "add", MIRROR, lab.disk("spare"), "--wipe")
+    expect_legs("leg0", "leg1", "spare")
+    for name in ("leg0", "leg1"):
+        lab.disk_fail(name, True, 2)
+    poll(lambda: lab.legs()[1].states == ["out", "out", "good"], SECONDS, "both legs are out")
+    lab.progress_wait()
+    lab.dirt_check()
+    for name in ("leg0", "leg1"):
+        lab.disk_fail(name, False, 2)
+        lab.ctl(3, "re-add", MIRROR, lab.disk(name))
+    expect_legs("leg0", "leg1", "spare")
+    lab.ctl(3, "remove", MIRROR, lab.disk("leg0"))
+    expect_legs("leg1", "spare")
+    lab.ctl(1, "replace", MIRROR, lab.disk("leg1"), lab.disk("leg0"), "--wipe")
+    expect_legs("leg0", "spare")
+    lab.end_check()
+
+
+@test
 def copies_and_writes(context):
     """A leg goes out and comes back again and again, while all nodes write the same regions and daemons are slow."""
     lab = busy_lab(context, delay_us=0, daemon_options=SLOW_COPY)

@@ -65,7 +65,7 @@ class Busy:
         self.load.progress_wait(nodes)
 
     def good_wait(self):
-        """Waits until all living nodes say that both legs are good, and that nothing is to be copied."""
+        """Waits until all living nodes say that all legs are good, and that nothing is to be copied."""
         for node in self.alive:
             self.mirror.good_wait(self.daemons[node])
 
@@ -148,7 +148,7 @@ class Busy:
         checks.check_daemons(self.daemons[node] for node in self.alive)
 
     def check(self):
-        """Both legs become good, and then all must be right. The load goes on after that."""
+        """All legs become good, and then all must be right. The load goes on after that."""
         self.load.stop(self.alive)
         self.good_wait()
         self._check()

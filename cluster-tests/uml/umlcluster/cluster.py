@@ -19,6 +19,7 @@ BRIDGE = "br0"
 NETWORK = "10.77.0."
 # Disks of a node by their role; user-mode-linux has eight at most. The last one is the node's own and never used.
 DISK_NAMES = ("leg0", "leg1", "spare")
+FOUR_DISKS = (*DISK_NAMES, "spare2")
 PROGRAMS = ("mirrorlogd", "mirrorlogctl")
 UBD_MAJOR = 98
 UBD_MINORS = 16
@@ -116,12 +117,14 @@ def programs_copy(build_dir, where):
 class Cluster:
     """N nodes. Use inside sandbox_run(), which is what ends them; close() only ends them sooner."""
 
+    disk_names = DISK_NAMES
+
     def __init__(self, work_dir, node_count=3, leg_mib=32, build_dir=None, memory_mib=512, token_ms=3000):
         self.work_dir = work_dir
         self.token_ms = token_ms
         self.disk_dir = os.path.join(work_dir, "disks")
         os.mkdir(self.disk_dir)
-        for name in DISK_NAMES:
+        for name in self.disk_names:
             self._disk_make(self.disk_path(name), leg_mib << 20)
         programs = os.path.join(work_dir, "programs")
         os.mkdir(programs)
@@ -152,7 +155,7 @@ class Cluster:
 
     def attached_disks(self, _node_number):
         """The host's files that a node has as disks."""
-        return [self.disk_path(name) for name in DISK_NAMES]
+        return [self.disk_path(name) for name in self.disk_names]
 
     @staticmethod
     def shim_build(name, where):
@@ -177,11 +180,11 @@ class Cluster:
     @staticmethod
     def disk_number(name):
         """The disk's MAJ:MIN inside every node."""
-        return f"{UBD_MAJOR}:{UBD_MINORS * DISK_NAMES.index(name)}"
+        return f"{UBD_MAJOR}:{UBD_MINORS * FOUR_DISKS.index(name)}"
 
     @staticmethod
     def disk_device(name):
-        return f"/dev/ubd{chr(ord('a') + DISK_NAMES.index(name))}"
+        return f"/dev/ubd{chr(ord('a') + FOUR_DISKS.index(name))}"
 
     # --- start and stop -----------------------------------------------------------------------------------------
 
@@ -341,3 +344,7 @@ class Cluster:
         """How long something took, without the time in which the host did not let a node run."""
         lost = self.frozen_seconds(begin, end) + self._lost_time.seconds(begin, end)
         return max(0.0, end - begin - lost)
+
+
+class FourDiskCluster(Cluster):
+    disk_names = FOUR_DISKS

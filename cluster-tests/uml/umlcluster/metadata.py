@@ -8,7 +8,13 @@ LABEL_TITLE = b"mirrorlogd label"
 AREA_TITLE = b"mirrorlogd area "
 HEADERS_BLOCK = 64  # the blocks before have the labels that each node has written last
 AREAS_MAX = 32
-LABEL = struct.Struct("<16sI16s64sQQQIIIBB" + 2 * "16sBQ" + "BBB16s")
+LABEL = struct.Struct("<16sI16s64sQQQIIIBB")
+NOTE_OFFSET = 188
+FEATURES_OFFSET, FEATURE_MORE_LEGS = 207, 2  # from here on: version 2
+LEG = struct.Struct("<16sB")
+LEG_OFFSETS = (138, 163, 216, 241)
+LISTED_OFFSET, NUMBERS_OFFSET, WIDE_NOTE_OFFSET = 456, 458, 470
+SECTOR_BYTES = 512
 HEADER = struct.Struct(f"<16sIBQQQIIBQ{AREAS_MAX}Q")
 LEG_STATES = ("good", "building", "out")
 FIRST_EPOCH, EPOCH, ROUND = 1 << 48, 1 << 30, 1 << 10  # in the generations of version 2
@@ -20,24 +26,35 @@ class FormatError(Exception):
 
 
 class Label:
-    """The label with the highest generation."""
+    """The label with the highest generation. Its lists of legs, and `source`, go by the numbers that users see."""
 
     def __init__(self, file):
         copies = []
         for block in range(HEADERS_BLOCK):
             file.seek(block * BLOCK_BYTES)
-            fields = LABEL.unpack(file.read(LABEL.size))
-            if fields[0] == LABEL_TITLE:
-                copies.append(fields[2:])
+            if (sector := file.read(SECTOR_BYTES)).startswith(LABEL_TITLE):
+                copies.append(sector)
         if not copies:
             raise FormatError(f"{file.name} has no label")
-        fields = max(copies, key=lambda copy: copy[2])
-        self.mirror, name, self.generation, self.size_bytes, self.data_offset_bytes = fields[:5]
+        sector = max(copies, key=lambda copy: LABEL.unpack_from(copy)[4])
+        _, version, self.mirror, name, self.generation, self.size_bytes, self.data_offset_bytes, *rest = LABEL.unpack_from(sector)
         self.name = name.rstrip(b"\0").decode()
-        self.region_bytes, self.areas, self.bitmap_blocks, self.this_leg, self.source = fields[5:10]
-        self.disks = [fields[10], fields[13]]
-        self.states = [LEG_STATES[fields[11]], LEG_STATES[fields[14]]]
-        self.note = LEG_STATES[fields[18]] if fields[16] else None  # what a leg is about to become
+        self.region_bytes, self.areas, self.bitmap_blocks, this_leg, source = rest
+        self.is_plain = version == 1 or not sector[FEATURES_OFFSET] & FEATURE_MORE_LEGS
+        self.indexes = [0, 1] if self.is_plain else sorted(
+            (index for index in range(len(LEG_OFFSETS)) if sector[LISTED_OFFSET] >> index & 1),
+            key=lambda index: sector[NUMBERS_OFFSET + 3 * index])  # fmt: skip
+        legs = [LEG.unpack_from(sector, offset) for offset in LEG_OFFSETS]
+        self.disks = [legs[index][0] for index in self.indexes]
+        self.states = [LEG_STATES[legs[index][1]] for index in self.indexes]
+        self.this_disk, self.source = legs[this_leg][0], self.indexes.index(source)
+        note = NOTE_OFFSET if self.is_plain or sector[NOTE_OFFSET] else WIDE_NOTE_OFFSET
+        self.note = LEG_STATES[sector[note + 2]] if sector[note] else None  # what a leg is about to become
+
+    @property
+    def rank(self):
+        """The first label of an added disk can have the same generation as the mirror's, and yields to it."""
+        return self.generation, self.is_plain
 
     @property
     def epoch(self):
@@ -80,6 +97,12 @@ class Area:
 def label_read(path):
     with open(path, "rb") as file:
         return Label(file)
+
+
+def leg_names(labels, newest):
+    """Which of {name: label} each leg of the newest one is; None if it has no disk, or none of these."""
+    names = {label.this_disk: name for name, label in reversed(labels.items()) if any(label.this_disk)}
+    return [names.get(disk) for disk in newest.disks]
 
 
 def areas_read(path):

@@ -5,7 +5,7 @@ import contextlib
 import time
 
 from . import metadata
-from .cluster import DISK_NAMES, Cluster, on_each
+from .cluster import Cluster, on_each
 from .guest import BUILD
 
 SECTOR_BYTES = 512
@@ -21,10 +21,11 @@ class Mirror:
 
     leg_delay_ms: writes to leg 1 take that long, so that the legs of a dead node do differ.
     disk_share: how much of each disk there is until disks_grow().
-    write_cache: what the kernel believes of leg0 and leg1; the spare disk always has one."""
+    write_cache: what the kernel believes of leg0 and leg1; the spare disk always has one.
+    first_legs: the disks with which it is created."""
 
     def __init__(self, cluster, name="data", region_kib=128, leg_delay_ms=0, slices_per_node=1, disk_share=1,
-                 write_cache=True):  # fmt: skip
+                 write_cache=True, first_legs=("leg0", "leg1")):  # fmt: skip
         self.cluster = cluster
         self.name = name
         self.region_kib = region_kib
@@ -32,6 +33,7 @@ class Mirror:
         self.slices_per_node = slices_per_node
         self.disk_share = disk_share
         self.write_cache = write_cache
+        self.first_legs = first_legs
         self.device = f"/dev/mapper/{name}"
         self._label = None
 
@@ -50,7 +52,7 @@ class Mirror:
 
     def disks_create(self, node):
         """Makes the devices below the legs, once after each boot."""
-        tables = {disk: self._disk_table(disk) for disk in DISK_NAMES}
+        tables = {disk: self._disk_table(disk) for disk in self.cluster.disk_names}
         node.shell("\n".join(f"dmsetup create disk-{disk} --table '{table}'" for disk, table in tables.items()))
         for disk in () if self.write_cache else ("leg0", "leg1"):
             minor = node.run("dmsetup", "info", "-c", "--noheadings", "-o", "minor", f"disk-{disk}").strip()
@@ -85,7 +87,7 @@ class Mirror:
         """These nodes see the whole size of all disks, as after a change in a storage array."""
         self.disk_share = 1
         for node in nodes:
-            for disk in DISK_NAMES:
+            for disk in self.cluster.disk_names:
                 self.disk_mend(node, disk)
 
     def grow(self, node):
@@ -135,7 +137,7 @@ class Mirror:
 
     def create(self, node, *options):
         on_each(self.disks_create, self.cluster.nodes)
-        legs = ("--leg", self.disk_device("leg0"), "--leg", self.disk_device("leg1"))
+        legs = [word for disk in self.first_legs for word in ("--leg", self.disk_device(disk))]
         return self.tell(node, "create", self.name, *legs, "--region-size", f"{self.region_kib}K", *options)
 
     def activate(self, *nodes, seconds=90):
@@ -161,7 +163,7 @@ class Mirror:
             time.sleep(POLL_SECONDS)
 
     def good_wait(self, daemon, seconds=COPY_SECONDS):
-        """Waits until both legs are good, and nothing is left to copy."""
+        """Waits until all legs are good, and nothing is left to copy."""
         return self.status_wait(daemon, "all is good", lambda status: status["state"] == "good", seconds)
 
     # --- slices: blocks of one node in regions of all ------------------------------------------------------------
@@ -235,16 +237,14 @@ class Mirror:
     def _labels(self):
         """{disk: its label}, and the newest of them."""
         labels = {}
-        for disk in DISK_NAMES:
+        for disk in self.cluster.disk_names:
             with contextlib.suppress(metadata.FormatError):
                 labels[disk] = metadata.label_read(self.cluster.disk_path(disk))
-        return labels, max(labels.values(), key=lambda label: label.generation)
+        return labels, max(labels.values(), key=lambda label: label.rank)
 
     def leg_disks(self):
-        """The disks of leg 0 and leg 1, also of one that is out."""
-        labels, newest = self._labels()
-        return [next((disk for disk, label in labels.items() if label.disks[label.this_leg] == wanted), None)
-                for wanted in newest.disks]  # fmt: skip
+        """The disks of the legs by number, also of one that is out."""
+        return metadata.leg_names(*self._labels())
 
     def source_and_other(self):
         """The disk that all nodes read, and that of the other leg."""
@@ -254,12 +254,12 @@ class Mirror:
 
     def spare_disk(self):
         disks = self.leg_disks()
-        return next(disk for disk in DISK_NAMES if disk not in disks)
+        return next(disk for disk in self.cluster.disk_names if disk not in disks)
 
     def legs(self):
         """{disk: "good" or "building"}, as the newest label says."""
-        _, newest = self._labels()
-        return {disk: state for disk, state in zip(self.leg_disks(), newest.states) if disk and state != "out"}
+        labels, newest = self._labels()
+        return {disk: state for disk, state in zip(metadata.leg_names(labels, newest), newest.states) if disk and state != "out"}
 
     def newest_areas(self):
         """The newest label, and all areas beside it."""
@@ -281,15 +281,17 @@ class Mirror:
         return [disk for disk, state in self.legs().items() if state == "good"]
 
     def differing_regions(self, disks=None):
-        """Regions in which these disks, or those of both legs, differ now."""
+        """Regions in which these disks, or those of all legs that are not out, differ now."""
         disks = disks or list(self.legs())
         found = set()
-        with open(self.cluster.disk_path(disks[0]), "rb") as one, open(self.cluster.disk_path(disks[-1]), "rb") as other:
-            for file in (one, other):
+        with contextlib.ExitStack() as stack:
+            files = [stack.enter_context(open(self.cluster.disk_path(disk), "rb")) for disk in disks]
+            for file in files:
                 file.seek(self.label.data_offset_bytes)
             for region in range(self.label.region_count):
                 left = self.label.size_bytes - region * self.label.region_bytes
-                if one.read(min(self.label.region_bytes, left)) != other.read(min(self.label.region_bytes, left)):
+                first, *others = [file.read(min(self.label.region_bytes, left)) for file in files]
+                if any(other != first for other in others):
                     found.add(region)
         return found
 
@@ -301,7 +303,7 @@ class Mirror:
         """Fills the disks beyond their first MiB with different data, so that a copy that copies nothing is seen.
 
         No chunk is left all zero, so a resync writes everything."""
-        for index, name in enumerate(DISK_NAMES):
+        for index, name in enumerate(self.cluster.disk_names):
             with open(self.cluster.disk_path(name), "r+b") as disk:
                 for offset in range(1 << 20, self.cluster.disk_bytes(name) - 4096, min(self.region_kib, CHUNK_KIB) * 1024):
                     disk.seek(offset)

@@ -9,7 +9,7 @@ from umlcluster.cluster import Cluster
 from umlcluster.guest import BUILD, MODULE_ROOT, SHARE
 from umlcluster.lab import test, wait_until
 from umlcluster.load import PROGRESS_SECONDS
-from umlcluster.mirror import SECTOR_BYTES
+from umlcluster.mirror import COPY_SECONDS, SECTOR_BYTES
 from umlcluster.writer import BLOCK_BYTES
 
 from .leg_tests import device_sysfs, leg_state_wait
@@ -59,6 +59,7 @@ def new_disk_has_a_cache(lab):
         raise checks.CheckError(f"not refused: {refused.stderr()}")
     node.shell(f"echo write back >{device_sysfs(node, busy.load.devices[node])}/queue/write_cache")
     mirror.tell(node, "replace", "data", "1", mirror.disk_device("spare"), "--wipe")
+    mirror.tell(node, "wait", "data", seconds=COPY_SECONDS)
     busy.end()
 
 
@@ -98,7 +99,7 @@ def held_write_keeps_fua(lab):
     write = stopped.start("dd", "if=/dev/zero", f"of={mirror.device}", f"bs={BLOCK_BYTES}", "count=1",
                           "oflag=direct,dsync", f"seek={block}")  # fmt: skip
     mirror.tell(first, "replace", "data", "1", mirror.disk_device("spare"), "--wipe")
-    mirror.good_wait(busy.daemons[first])
+    mirror.tell(first, "wait", "data", seconds=COPY_SECONDS)
     if write.status() is not None:
         raise checks.CheckError("the write was not held")
     busy.cluster.heal()
