@@ -4,6 +4,7 @@
 
 LATENCY_NS=200000
 SUBJECTS="disk md mirrorlogd"
+LEGS="a b"
 
 # null_disk NAME MIB [SETTING=VALUE ...]
 null_disk() {
@@ -43,10 +44,10 @@ make_md() (
 	number=$1 clean=
 	[ "$2" = resync ] || clean=--assume-clean
 	shift 2
-	disk "md${number}a" "$@"
-	disk "md${number}b" "$@"
-	mdadm --create "/dev/md$number" --run --quiet --level=1 --raid-devices=2 --metadata=1.2 --bitmap=clustered $clean \
-		"/dev/mapper/md${number}a" "/dev/mapper/md${number}b"
+	for leg in $LEGS; do disk "md$number$leg" "$@"; done
+	set --
+	for leg in $LEGS; do set -- "$@" "/dev/mapper/md$number$leg"; done
+	mdadm --create "/dev/md$number" --run --quiet --level=1 --raid-devices=$# --metadata=1.2 --bitmap=clustered $clean "$@"
 	ln -s "md$number" "/dev/md-$number"
 )
 
@@ -54,9 +55,10 @@ make_mirrorlogd() (
 	number=$1 clean=
 	[ "$2" = resync ] || clean=--assume-clean
 	shift 2
-	disk "data${number}a" "$@"
-	disk "data${number}b" "$@"
-	mirrorlogctl create "data$number" --leg "/dev/mapper/data${number}a" --leg "/dev/mapper/data${number}b" $clean >/dev/null
+	for leg in $LEGS; do disk "data$number$leg" "$@"; done
+	set --
+	for leg in $LEGS; do set -- "$@" --leg "/dev/mapper/data$number$leg"; done
+	mirrorlogctl create "data$number" "$@" $clean >/dev/null
 	mirrorlogctl activate "data$number"
 	ln -s "mapper/data$number" "/dev/mirrorlogd-$number"
 )

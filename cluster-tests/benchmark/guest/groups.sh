@@ -78,6 +78,13 @@ group_writes() {
 	row sequential_write seqwrite 256 4 $SPAN_MIB 50 300
 }
 
+group_three_legs() {
+	LEGS="a b c" make_all 1 256
+	row three_legs_write_32 write 4 32 256 700 200
+	row three_legs_write_1 write 4 1 256 20 200
+	row three_legs_read_32 read 4 32 $SPAN_MIB 20 200
+}
+
 # The writer begins on a mirror without marks, so its route grows in several steps.
 group_routes() {
 	make_all 1 256
