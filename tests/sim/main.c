@@ -224,6 +224,7 @@ int main(int argc, char **argv)
 						       .steps = 3000,
 						       .trace = options.trace,
 						       .legs = options.legs,
+						       .sites = options.sites,
 						       .lasting = lasting_find(optarg)};
 			if (!options.lasting)
 				return usage_error();

@@ -24,6 +24,16 @@ static uint64_t announced_generation(const struct context *context)
 		   : ballot;
 }
 
+/* A poll reads every leg, so more legs are polled less often. */
+static uint64_t next_poll_ns(struct follow *follow)
+{
+	const struct context *context = follow->context;
+	uint64_t now_ns = context->host->now_ns;
+	uint64_t pause_ns = backoff_next_ns(&follow->polling_since_ns, now_ns, POLL_NS) - now_ns;
+
+	return now_ns + pause_ns * leg_set_count(context->superblock.listed) / LEGS_MIN;
+}
+
 void follow_poll(struct follow *follow)
 {
 	const struct context *context = follow->context;
@@ -44,7 +54,7 @@ void follow_poll(struct follow *follow)
 			(void)superblock_read(context);
 		if (context->superblock.proposal.wanted)
 			(void)peers_ask(context->peers);
-		follow->poll_ns = backoff_next_ns(&follow->polling_since_ns, context->host->now_ns, POLL_NS);
+		follow->poll_ns = next_poll_ns(follow);
 	}
 	context_wake(context, follow->poll_ns);
 }
