@@ -25,6 +25,7 @@
  *                                With "target", a disk_key(), the sender may write only to that disk
  *   reserve-if-possible          as reserve, with a UUID. Where the mirror is inactive or lacks quorum, it succeeds unless another
  *                                node wants or has the reservation
+ *   check-unused                 "name": a UUID. Refused with CONTROL_IN_USE if a member of the group uses or joins that mirror
  *   copy-rate                    "rate": bytes a second for each mirror, 0 for no limit
  *   confirm-dead                 "node": NUMBER
  *   fail-kept                    "uuid": TEXT, the UUID or device name of an external log (default: all logs)
@@ -58,6 +59,7 @@
 #define CONTROL_UNKNOWN_MEMBER	"unknown member"
 
 #define CONTROL_SKIPPED	   "skipped: "
+#define CONTROL_IN_USE	   "in use on node "
 #define CONTROL_CANCELLED  "the verify was cancelled"
 #define CONTROL_UNREADABLE "unreadable"
 #define CONTROL_RANGES_MAX 10000
@@ -88,6 +90,7 @@ enum control_request_type {
 	CONTROL_SPARE_REMOVED,
 	CONTROL_RESERVE,
 	CONTROL_RESERVE_IF_POSSIBLE,
+	CONTROL_CHECK_UNUSED,
 	CONTROL_REQUEST_END
 };
 

@@ -6,6 +6,8 @@
 
 #include <xxhash.h>
 
+#define TITLE_PREFIX "mirrorlogd"
+
 unsigned read_below(struct bytes_reader *reader, unsigned limit)
 {
 	unsigned value = bytes_read_u8(reader);
@@ -115,6 +117,11 @@ void sector_seal(uint8_t *block)
 bool sector_has_title(const uint8_t *block, const char *title)
 {
 	return memcmp(block, title, SECTOR_TITLE_BYTES) == 0;
+}
+
+bool sector_is_own(const uint8_t *sector)
+{
+	return memcmp(sector, TITLE_PREFIX, strlen(TITLE_PREFIX)) == 0;
 }
 
 bool sector_open(struct bytes_reader *reader, const uint8_t *block, const char *title)

@@ -47,6 +47,9 @@ void sector_seal(uint8_t *block);
 
 bool sector_has_title(const uint8_t *block, const char *title);
 
+/* It begins as all titles do, also those of later formats. */
+bool sector_is_own(const uint8_t *sector);
+
 /* Read what follows the title. Returns false when the title or the checksum is wrong. */
 bool sector_open(struct bytes_reader *reader, const uint8_t *block, const char *title);
 

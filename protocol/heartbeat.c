@@ -11,7 +11,6 @@
 #include "protocol/superblock_v1.h"
 
 #define HEARTBEAT_TITLE "mirrorlogd beat "
-#define TITLE_PREFIX	"mirrorlogd" /* of every sector in the superblock area, also those of later formats */
 
 /* Counts that begin under different superblocks lie at least half of this apart: 8 years of heartbeats. */
 #define BASE_STEP (UINT64_C(1) << 28)
@@ -47,11 +46,6 @@ uint64_t heartbeat_block_offset(node_id_t node, uint64_t count)
 	return (node - 1) * HEARTBEAT_NODE_BYTES + count % BLOCKS_PER_NODE * BLOCK_BYTES;
 }
 
-static bool has_title(const uint8_t *sector)
-{
-	return memcmp(sector, TITLE_PREFIX, strlen(TITLE_PREFIX)) == 0;
-}
-
 void heartbeat_encode(const struct heartbeat *heartbeat, node_id_t node, uint8_t block[BLOCK_BYTES])
 {
 	uint8_t sector[BLOCK_BYTES];
@@ -70,7 +64,7 @@ void heartbeat_encode(const struct heartbeat *heartbeat, node_id_t node, uint8_t
 	assert(!writer.failed);
 	sector_seal(sector);
 	/* An unreadable block may have had a superblock and no heartbeat. A torn write must not leave it blank. */
-	if (salvage_is_marker(block + HEARTBEAT_OFFSET) && !has_title(block))
+	if (salvage_is_marker(block + HEARTBEAT_OFFSET) && !sector_is_own(block))
 		memcpy(block, PLACEHOLDER, SECTOR_BYTES);
 	memcpy(block + HEARTBEAT_OFFSET, sector, SECTOR_BYTES);
 }
@@ -99,7 +93,7 @@ static bool has_foreign_sector(const uint8_t *block)
 	static const uint8_t zeroes[SECTOR_BYTES];
 
 	for (const uint8_t *sector = block; sector < block + BLOCK_BYTES; sector += SECTOR_BYTES)
-		if (!has_title(sector) && memcmp(sector, zeroes, SECTOR_BYTES) != 0 &&
+		if (!sector_is_own(sector) && memcmp(sector, zeroes, SECTOR_BYTES) != 0 &&
 		    !signature_is_sector(sector))
 			return true;
 	return false;
@@ -128,18 +122,18 @@ static bool is_first(uint64_t count)
 
 static bool is_blank(const uint8_t *block)
 {
-	return !has_title(block) && !has_title(block + HEARTBEAT_OFFSET);
+	return !sector_is_own(block) && !sector_is_own(block + HEARTBEAT_OFFSET);
 }
 
 /* 0 if the block has none. */
 static uint64_t superblock_checksum(const uint8_t *block)
 {
-	return has_title(block) ? bytes_get_u64(block + SECTOR_CHECKSUM_OFFSET) : 0;
+	return sector_is_own(block) ? bytes_get_u64(block + SECTOR_CHECKSUM_OFFSET) : 0;
 }
 
 bool heartbeat_needs_placeholder(const uint8_t *bytes, node_id_t node)
 {
-	return has_title(bytes + heartbeat_block_offset(node, 1)) &&
+	return sector_is_own(bytes + heartbeat_block_offset(node, 1)) &&
 	       is_blank(bytes + heartbeat_block_offset(node, 0));
 }
 
@@ -408,6 +402,8 @@ struct disk_fault heartbeats_judge(const struct heartbeats *subject, const struc
 struct disk_fault heartbeats_judge_returning(const struct heartbeats *returning,
 					     const struct heartbeats *source)
 {
+	if (generation_is_ahead(returning->generation, source->generation))
+		return heartbeats_fault(returning, DISK_STALE, 1);
 	/* The source has had new superblocks since the disk failed, so these prove nothing here. */
 	for (node_id_t node = 1; node <= AREAS_MAX; node++)
 		if (unmet_receipt(source, returning, node) != NULL)

@@ -110,6 +110,7 @@ enum command_type {
 	COMMAND_SPARE_REMOVED,
 	COMMAND_RESERVE, /* name, change.disk as the target; see protocol/control.h */
 	COMMAND_RESERVE_IF_POSSIBLE,
+	COMMAND_CHECK_UNUSED, /* name: a UUID */
 };
 
 struct command {

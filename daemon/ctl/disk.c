@@ -207,7 +207,7 @@ bool disk_describe_range(const struct disk *disk, struct disk_range range, char 
 	return true;
 }
 
-static bool is_zero(const uint8_t *bytes, size_t size)
+bool disk_bytes_are_zero(const uint8_t *bytes, size_t size)
 {
 	return bytes[0] == 0 && memcmp(bytes, bytes + 1, size - 1) == 0;
 }
@@ -227,7 +227,7 @@ static bool content_look(struct disk *disk)
 	disk->has_signature = good && size >= SUPERBLOCK_AREA_BYTES &&
 			      signature_is_sector(start + SIGNATURE_OFFSET);
 	good = good && content_of_signatures(disk, content_of_label(disk, start));
-	if (good && disk->content[0] == '\0' && !is_zero(start, size))
+	if (good && disk->content[0] == '\0' && !disk_bytes_are_zero(start, size))
 		content_add(disk->content, "data of an unknown kind");
 	free(start);
 	return good;

@@ -78,4 +78,7 @@ void disk_close(struct disk *disk);
 /* Warn if the disk can queue I/O for ever, and --hang-timeout cannot end that. */
 void disk_warn_of_queueing(const struct disk *disk);
 
+/* `size` must not be 0. */
+bool disk_bytes_are_zero(const uint8_t *bytes, size_t size);
+
 #endif

@@ -10,8 +10,7 @@
 #include "daemon/ctl/connection.h"
 #include "daemon/ctl/disk_faults.h"
 #include "daemon/ctl/members.h"
-
-#define SECTOR_PREFIX "mirrorlogd" /* of superblocks, heartbeats and slot headers */
+#include "protocol/fields.h"
 
 bool is_same_mirror(const struct labelled_disk *disk, const struct labelled_disk *kept)
 {
@@ -37,6 +36,24 @@ bool is_inactive_here(const struct arguments *arguments, const struct found_disk
 	return inactive;
 }
 
+bool is_unused_in_cluster(const struct arguments *arguments, const struct found_disks *found,
+			  const struct labelled_disk *kept)
+{
+	struct control_request request = {.type = CONTROL_CHECK_UNUSED};
+	const struct mirror_word word = metadata_word(found, kept);
+	struct answer answer;
+	const char *in_use;
+
+	uuid_format(&kept->label.mirror, request.name);
+	answer = daemon_ask(arguments->run_dir, &request);
+	json_object_put(answer.object);
+	in_use = answer.status == STATUS_GOOD ? NULL : strstr(answer.error, CONTROL_IN_USE);
+	if (in_use != NULL)
+		(void)complain("%s may be %s. Next, on each node: mirrorlogctl deactivate %s", word.text,
+			       in_use, word.text);
+	return in_use == NULL;
+}
+
 /* The superblock area and the slot headers. */
 static size_t watched_bytes(const struct labelled_disk *disk)
 {
@@ -51,8 +68,7 @@ static bool is_unchanged(const struct labelled_disk *disk, const uint8_t *before
 	bool good = disk_faults_read(disk, after, size);
 
 	for (size_t at = 0; at < size && good; at += SECTOR_BYTES) {
-		good = memcmp(after + at, SECTOR_PREFIX, strlen(SECTOR_PREFIX)) != 0 ||
-		       memcmp(after + at, before + at, SECTOR_BYTES) == 0;
+		good = !sector_is_own(after + at) || memcmp(after + at, before + at, SECTOR_BYTES) == 0;
 		if (!good)
 			(void)complain("%s is active: a node is writing to %s. Next, on each node: "
 				       "mirrorlogctl deactivate %s",

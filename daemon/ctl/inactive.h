@@ -10,6 +10,10 @@ bool is_same_mirror(const struct labelled_disk *disk, const struct labelled_disk
 bool is_inactive_here(const struct arguments *arguments, const struct found_disks *found,
 		      const struct labelled_disk *kept);
 
+/* As far as the daemon on this node knows, if there is one, no node of the cluster has a write to the disks in flight. */
+bool is_unused_in_cluster(const struct arguments *arguments, const struct found_disks *found,
+			  const struct labelled_disk *kept);
+
 /* Watches the disks for HEARTBEAT_WATCH_S. */
 bool nobody_writes(const struct found_disks *found, const struct labelled_disk *kept);
 

@@ -2,13 +2,13 @@
 #include "daemon/ctl/md_member.h"
 
 #include <endian.h>
-#include <glob.h>
 #include <inttypes.h>
 #include <linux/raid/md_p.h>
 #include <stdio.h>
 #include <string.h>
 
 #include "daemon/ctl/probe.h"
+#include "daemon/port/system/sysfs.h"
 
 #define ROLES_MAX ((BLOCK_BYTES - sizeof(struct mdp_superblock_1)) / sizeof(uint16_t))
 
@@ -86,23 +86,10 @@ bool md_member_decode(const uint8_t start[MD_START_BYTES], struct md_member *ret
 /* The members of a running array are hidden from the search. */
 static bool array_runs_here(const struct uuid *array)
 {
-	char wanted[UUID_TEXT_BYTES], line[UUID_TEXT_BYTES];
-	bool runs = false;
-	glob_t paths;
+	char text[UUID_TEXT_BYTES];
 
-	uuid_format(array, wanted);
-	if (glob("/sys/block/md*/md/uuid", GLOB_NOSORT, NULL, &paths) != 0)
-		return false;
-	for (size_t i = 0; i < paths.gl_pathc && !runs; i++) {
-		FILE *file = fopen(paths.gl_pathv[i], "re");
-
-		if (file == NULL)
-			continue;
-		runs = fgets(line, sizeof(line), file) != NULL && strcmp(line, wanted) == 0;
-		(void)fclose(file);
-	}
-	globfree(&paths);
-	return runs;
+	uuid_format(array, text);
+	return sysfs_any_reads("/sys/block/md*/md/uuid", text);
 }
 
 bool md_member_is_current(const struct arguments *arguments, const char *path, const struct md_member *member)

@@ -260,14 +260,17 @@ bool metadata_read_headers(int fd, const char *path, const struct superblock *la
 	return error == 0;
 }
 
+bool metadata_is_recovered(const struct area_header headers[AREAS_MAX], node_id_t node)
+{
+	for (unsigned i = 0; i < AREAS_MAX; i++)
+		if (headers[node - 1].life != 0 && headers[i].adopted[node - 1] == headers[node - 1].life)
+			return true;
+	return false;
+}
+
 bool metadata_in_use(const struct area_header headers[AREAS_MAX], node_id_t node)
 {
-	const struct area_header *header = &headers[node - 1];
-
-	for (unsigned i = 0; i < AREAS_MAX; i++)
-		if (header->life != 0 && headers[i].adopted[node - 1] == header->life)
-			return false;
-	return header->state == AREA_IN_USE;
+	return headers[node - 1].state == AREA_IN_USE && !metadata_is_recovered(headers, node);
 }
 
 /* Only another leg records that a disk went out. Without it, the node slots on this disk may be outdated. */

@@ -83,6 +83,9 @@ bool metadata_read_headers(int fd, const char *path, const struct superblock *la
 /* The mirror is active on that node, or the node died and nobody has taken over what it left. */
 bool metadata_in_use(const struct area_header headers[AREAS_MAX], node_id_t node);
 
+/* Another node has taken over the bitmaps of that slot. */
+bool metadata_is_recovered(const struct area_header headers[AREAS_MAX], node_id_t node);
+
 /* False, with a complaint, when a node uses the mirror. */
 bool metadata_is_unused(const struct found_disks *found, int fd, const struct labelled_disk *disk);
 

@@ -2,7 +2,6 @@
 #include "daemon/ctl/name.h"
 
 #include <fnmatch.h>
-#include <glob.h>
 #include <stdio.h>
 #include <string.h>
 #include <sys/stat.h>
@@ -79,31 +78,10 @@ bool name_is_usable(const char *name)
 	return false;
 }
 
-static bool file_has_line(const char *path, const char *text)
-{
-	char line[NAME_BYTES + 1] = "";
-	FILE *file = fopen(path, "re");
-
-	if (file == NULL)
-		return false;
-	if (fgets(line, sizeof(line), file) != NULL)
-		line[strcspn(line, "\n")] = '\0';
-	(void)fclose(file);
-	return strcmp(line, text) == 0;
-}
-
 /* The kernel is asked, because /dev/mapper lags behind it. */
 static bool device_exists(const char *name)
 {
-	bool exists = false;
-	glob_t paths;
-
-	if (glob("/sys/block/dm-*/dm/name", GLOB_NOSORT, NULL, &paths) != 0)
-		return false;
-	for (size_t i = 0; i < paths.gl_pathc && !exists; i++)
-		exists = file_has_line(paths.gl_pathv[i], name);
-	globfree(&paths);
-	return exists;
+	return sysfs_any_reads("/sys/block/dm-*/dm/name", name);
 }
 
 void name_warn_of_clashes(const char *name)

@@ -68,9 +68,7 @@ static bool equals_source(const struct disk *disk, const struct superblock *curr
 	if (!metadata_read_headers(disk->fd, disk->path, current, headers))
 		return false;
 	for (node_id_t node = 1; node <= current->slots; node++) {
-		if (headers[node - 1].state == AREA_LEFT)
-			headers[node - 1].state = AREA_IN_USE;
-		if (metadata_in_use(headers, node)) {
+		if (headers[node - 1].state != AREA_EMPTY && !metadata_is_recovered(headers, node)) {
 			(void)complain("%s has regions left to resync. Release leg %u, or first activate %s "
 				       "and wait for it",
 				       disk->path, superblock_number_of(current, current->source),
@@ -109,7 +107,10 @@ static bool plan(const struct disk *disk, const struct superblock *current, stru
 	return true;
 }
 
-/* A node that activates checks the disks, and then writes its slot. So it finds the record, or this finds its slot. */
+/*
+ * A node that activates announces that, checks the disks, and then writes its slot. So it finds the record, or this finds its
+ * announcement. Without a daemon here there is only its slot to find.
+ */
 static bool begin(const struct arguments *arguments, const struct found_disks *found,
 		  const struct labelled_disk *leg, const struct disk *disk, const struct transit *transit)
 {
@@ -122,7 +123,8 @@ static bool begin(const struct arguments *arguments, const struct found_disks *f
 	if (good) {
 		struct transit recorded;
 
-		good = arguments->assume_inactive || slots_are_free(found, leg);
+		good = is_unused_in_cluster(arguments, found, leg) &&
+		       (arguments->assume_inactive || slots_are_free(found, leg));
 		good = relocation_read(disk, &recorded, &is_recorded) && good;
 	}
 	if (good && !is_recorded)

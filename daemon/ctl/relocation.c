@@ -8,10 +8,10 @@
 #include <sys/ioctl.h>
 
 #include "daemon/ctl/say.h"
+#include "protocol/fields.h"
 #include "protocol/signature.h"
 
 #define PIECE_BYTES ((size_t)1 << 20)
-#define OWN_PREFIX  "mirrorlogd" /* of superblocks, their extensions and heartbeats */
 
 static uint64_t least(uint64_t a, uint64_t b)
 {
@@ -44,13 +44,12 @@ typedef bool sector_test_fn(const uint8_t *sector);
 
 static bool is_zero(const uint8_t *sector)
 {
-	return sector[0] == 0 && memcmp(sector, sector + 1, SECTOR_BYTES - 1) == 0;
+	return disk_bytes_are_zero(sector, SECTOR_BYTES);
 }
 
 static bool is_zero_or_own(const uint8_t *sector)
 {
-	return is_zero(sector) || memcmp(sector, OWN_PREFIX, strlen(OWN_PREFIX)) == 0 ||
-	       signature_is_sector(sector);
+	return is_zero(sector) || sector_is_own(sector) || signature_is_sector(sector);
 }
 
 /* Sets `ret_matches` if each sector from `offset` on equals that from `model` on, or passes `excuse_fn`, which may be NULL. */

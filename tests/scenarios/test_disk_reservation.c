@@ -396,6 +396,29 @@ static void slot_stays_for_a_tool_that_has_lost_the_reservation(void **state)
 	assert_int_not_equal(header_on_disk(*state, 0, 2).state, AREA_IN_USE);
 }
 
+/* `release` relies on this: the disks do not show a node whose first write is in flight. */
+static void node_without_the_mirror_learns_of_an_activation(void **state)
+{
+	const struct superblock superblock = label_on_disk(*state, 0);
+	char id[UUID_TEXT_BYTES];
+	const struct command check = {.type = COMMAND_CHECK_UNUSED, .name = id};
+	const struct command deactivate = {.type = COMMAND_DEACTIVATE, .name = MIRROR};
+	const char *text = "";
+
+	uuid_format(&superblock.mirror, id);
+	assert_int_equal(command(*state, 3, &check, NULL), -EBUSY);
+	assert_int_equal(command(*state, 1, &deactivate, NULL), 0);
+	assert_int_equal(command(*state, 2, &deactivate, NULL), 0);
+	pass_ms(*state, 1000);
+	assert_int_equal(command(*state, 3, &check, NULL), 0);
+	writes_wait(*state, true);
+	command_begins(*state, 2, &(struct command){.type = COMMAND_ACTIVATE, .name = MIRROR});
+	pass_ms(*state, 10000);
+	assert_int_equal(command(*state, 3, &check, &text), -EBUSY);
+	expect_text(text, "in use on node 2");
+	writes_wait(*state, false);
+}
+
 int main(void)
 {
 	const struct CMUnitTest tests[] = {
@@ -424,6 +447,7 @@ int main(void)
 	    TEST(deactivation_cancels_the_leg_change_of_the_tool_that_it_waits_for),
 	    TEST(tool_does_not_hold_up_the_answer_to_a_cancelled_activation),
 	    TEST(slot_stays_for_a_tool_that_has_lost_the_reservation),
+	    TEST(node_without_the_mirror_learns_of_an_activation),
 	};
 
 	return cmocka_run_group_tests(tests, NULL, NULL);

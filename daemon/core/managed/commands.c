@@ -8,6 +8,7 @@
 #include "daemon/core/managed/legs/reservation.h"
 #include "daemon/core/managed/metadata/degraded.h"
 #include "daemon/core/managed/probes.h"
+#include "protocol/control.h"
 
 static void answer(struct core *core, uint64_t token, int error, const char *text)
 {
@@ -111,6 +112,22 @@ static void reserve_if_possible(struct core *core, const struct event *event)
 		       effect_text(&core->host.effects, RESERVATION_HELD_TEXT, node));
 }
 
+/* A node announces itself before its last check of the disks, and until its last write has ended. A new view has to hear that again. */
+static void check_unused(struct core *core, const struct event *event)
+{
+	const struct replica *replica = &core->host.replica;
+	node_id_t node = NODE_NONE;
+	struct uuid id;
+
+	if (uuid_from_text(event->command.name, &id))
+		node = replica_using_node(replica, &id);
+	for (node_id_t each = 1; each <= AREAS_MAX && node == NODE_NONE; each++)
+		if (replica_is_member(replica, each) && !replica->nodes[each - 1].complete)
+			node = each;
+	answer(core, event->token, node == NODE_NONE ? 0 : -EBUSY,
+	       node == NODE_NONE ? "" : effect_text(&core->host.effects, CONTROL_IN_USE "%u", node));
+}
+
 void commands_handle(struct core *core, const struct event *event)
 {
 	const struct command *command = &event->command;
@@ -124,6 +141,7 @@ void commands_handle(struct core *core, const struct event *event)
 	case COMMAND_COPY_RATE: set_resync_limits(core, event); return;
 	case COMMAND_CONFIRM_DEAD: confirm_dead(core, event); return;
 	case COMMAND_RESERVE_IF_POSSIBLE: reserve_if_possible(core, event); return;
+	case COMMAND_CHECK_UNUSED: check_unused(core, event); return;
 	default: break;
 	}
 	mirror = mirror_by_name(&core->mirrors, command->name);

@@ -375,6 +375,16 @@ node_id_t replica_reserving_node(const struct replica *replica, const struct uui
 	return NODE_NONE;
 }
 
+node_id_t replica_using_node(const struct replica *replica, const struct uuid *mirror)
+{
+	const struct said_by_all *all = mirror_find(replica, mirror);
+
+	for (node_id_t node = 1; all != NULL && node <= AREAS_MAX; node++)
+		if (all->nodes[node - 1] != NULL || all->heartbeats[node - 1].said.role != HEARTBEAT_INACTIVE)
+			return node;
+	return NODE_NONE;
+}
+
 bool replica_says_dead(const struct replica *replica, node_id_t node, uint64_t boot)
 {
 	for (unsigned i = 0; i < AREAS_MAX; i++)

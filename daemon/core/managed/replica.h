@@ -109,6 +109,9 @@ struct said_mirror *replica_drain_holder(const struct replica *replica, const st
 /* A member that wants or holds the reservation of that mirror; NODE_NONE if there is none. */
 node_id_t replica_reserving_node(const struct replica *replica, const struct uuid *mirror);
 
+/* A member that uses that mirror, or has begun to join it; NODE_NONE if there is none. */
+node_id_t replica_using_node(const struct replica *replica, const struct uuid *mirror);
+
 /* True when a member says that this boot is dead. */
 bool replica_says_dead(const struct replica *replica, node_id_t node, uint64_t boot);
 

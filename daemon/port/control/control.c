@@ -120,6 +120,7 @@ static const enum command_type command_types[CONTROL_REQUEST_END] = {
     [CONTROL_SPARE_REMOVED] = COMMAND_SPARE_REMOVED,
     [CONTROL_RESERVE] = COMMAND_RESERVE,
     [CONTROL_RESERVE_IF_POSSIBLE] = COMMAND_RESERVE_IF_POSSIBLE,
+    [CONTROL_CHECK_UNUSED] = COMMAND_CHECK_UNUSED,
 };
 
 /* The core answers within this call, or much later: control_answer(). */

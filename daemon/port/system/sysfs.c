@@ -3,6 +3,7 @@
 
 #include <dirent.h>
 #include <limits.h>
+#include <glob.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -281,4 +282,27 @@ static bool partition_is_used(dev_t device, char *ret_text, size_t size)
 bool sysfs_user(dev_t device, char *ret_text, size_t size)
 {
 	return is_used(device, ret_text, size) || partition_is_used(device, ret_text, size);
+}
+
+bool sysfs_any_reads(const char *pattern, const char *text)
+{
+	bool matches = false;
+	glob_t paths;
+
+	if (glob(pattern, GLOB_NOSORT, NULL, &paths) != 0)
+		return false;
+	for (size_t i = 0; i < paths.gl_pathc && !matches; i++) {
+		FILE *file = fopen(paths.gl_pathv[i], "re");
+		char line[256];
+
+		if (file == NULL)
+			continue;
+		if (fgets(line, sizeof(line), file) != NULL) {
+			line[strcspn(line, "\n")] = '\0';
+			matches = strcmp(line, text) == 0;
+		}
+		(void)fclose(file);
+	}
+	globfree(&paths);
+	return matches;
 }

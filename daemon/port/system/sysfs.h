@@ -19,6 +19,9 @@ bool sysfs_read(dev_t device, const char *name, char *ret_text, size_t size);
 /* The beginning of a binary file there. False when it is missing or shorter. */
 bool sysfs_read_bytes(dev_t device, const char *name, void *ret_bytes, size_t size);
 
+/* One of the files that match the glob(7) pattern has `text` as its first line. */
+bool sysfs_any_reads(const char *pattern, const char *text);
+
 /* The disk that this is a partition of, or the device itself. */
 dev_t sysfs_whole_disk(dev_t device);
 
