@@ -17,6 +17,7 @@ from umlcluster.mirror import COPY_SECONDS
 from umlcluster.writer import BLOCK_BYTES
 
 WATCH_SECONDS = 0.05
+DAMAGED_BLOCK = 100
 LINKS = {disk: f"/dev/disk/by-id/wwn-{letter}" for disk, letter in zip(FOUR_DISKS, "ABCD")}
 
 
@@ -47,7 +48,7 @@ def two_disks_fail(busy, disks):
 def odd_leg_is_named(busy, disk):
     mirror, node = busy.mirror, busy.nodes[0]
     with open(busy.cluster.disk_path(disk), "r+b") as file:
-        file.seek(mirror.disk_block(mirror.free_block(5)) * BLOCK_BYTES)
+        file.seek(mirror.disk_block(DAMAGED_BLOCK) * BLOCK_BYTES)
         file.write(b"damage")
     verify = node.start(f"{BUILD}/mirrorlogctl", "verify", "data", "--repair")
     said = verify.check(COPY_SECONDS) + verify.stderr()
@@ -57,8 +58,8 @@ def odd_leg_is_named(busy, disk):
 @test
 def three_legs(lab):
     """The source and a second disk are lost at once and return. Verify names a damaged leg, and the first leg is removed."""
-    busy = Busy(lab, leg_mib=12, think_ms=200, first_legs=("leg0", "leg1", "spare"))
-    mirror, (first, second, _) = busy.mirror, busy.nodes
+    busy = Busy(lab, node_count=2, leg_mib=12, think_ms=200, first_legs=("leg0", "leg1", "spare"))
+    mirror, (first, second) = busy.mirror, busy.nodes
     lost = ("leg0", "leg1")
     two_disks_fail(busy, lost)
     checks.check_dirt_known(mirror)
