@@ -43,6 +43,12 @@ static inline uint64_t generation_epoch(uint64_t generation)
 						: 0;
 }
 
+/* A failed disk with a later epoch than the mirror was used elsewhere. The first epoch may be a conversion that reached only it. */
+static inline bool generation_is_ahead(uint64_t failed, uint64_t mirror)
+{
+	return generation_epoch(failed) > 1 && generation_epoch(failed) > generation_epoch(mirror);
+}
+
 /* The generation with which the epoch began. Each one of version 1 stands by itself. */
 static inline uint64_t generation_decided(uint64_t generation)
 {

@@ -141,7 +141,7 @@ struct disk_fault heartbeats_judge(const struct heartbeats *subject, const struc
 
 /*
  * Judge a failed disk that is to be added again. With a fault it needs a full rebuild: it was changed while it was out, or it
- * has writes that the source lacks, because the source was rolled back.
+ * has writes that the source lacks, because the source was rolled back or the disk was used elsewhere.
  */
 struct disk_fault heartbeats_judge_returning(const struct heartbeats *returning,
 					     const struct heartbeats *source);

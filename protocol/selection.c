@@ -105,13 +105,70 @@ static bool name_same_disk(const struct superblock *a, const struct superblock *
 	return uuid_equal(&a->legs[leg].disk, &b->legs[leg].disk);
 }
 
+static leg_set_t common_disks(const struct superblock *a, const struct superblock *b)
+{
+	leg_set_t legs = 0;
+
+	for (unsigned leg = 0; leg < LEGS; leg++)
+		legs |= name_same_disk(a, b, leg) ? leg_bit(leg) : 0;
+	return legs;
+}
+
+static uint64_t last_change_epoch(const struct superblock *superblock)
+{
+	uint64_t epoch = 0;
+
+	for (unsigned leg = 0; leg < LEGS; leg++)
+		if (superblock->legs[leg].since_epoch > epoch)
+			epoch = superblock->legs[leg].since_epoch;
+	return epoch;
+}
+
+/* `re-add` copies the legs of the source under the generation of the returning disk. */
+static bool is_of_returning_disk(const struct superblock *superblock)
+{
+	return superblock->legs[superblock->self].state == LEG_BUILDING &&
+	       last_change_epoch(superblock) > generation_epoch(superblock->generation);
+}
+
+/* The legs by which `b` shows that its history has skipped the epoch of `a`, or that it had another state then. */
+static leg_set_t contradicted_legs(const struct superblock *a, const struct superblock *b)
+{
+	uint64_t epoch = generation_epoch(a->generation);
+	leg_set_t legs = 0;
+
+	for (unsigned leg = 0; leg < LEGS; leg++)
+		if (b->legs[leg].since_epoch <= epoch
+			? a->legs[leg].state != b->legs[leg].state || !name_same_disk(a, b, leg)
+			: b->legs[leg].is_given_up && b->legs[leg].since_epoch - epoch < DEGRADED_EPOCHS)
+			legs |= leg_bit(leg);
+	return legs & b->listed & ~(is_of_returning_disk(b) ? leg_bit(b->self) : 0);
+}
+
 /*
- * The disk of `a` was replaced, and that of `b` has rejoined since `a` was written. Only a rollback leaves such a superblock behind.
- * Version 1 has nothing but the clock to tell.
+ * `a` is no later than the ballot that has failed its disk in `b`. A plain superblock does not record `activate --degraded`, so a
+ * distance of nearly the epochs that it skips is taken for that.
+ */
+static bool precedes_failure(const struct superblock *a, const struct superblock *b)
+{
+	uint64_t own = generation_epoch(a->generation), failed = b->legs[a->self].since_epoch;
+
+	return own < failed && (failed - own <= DEGRADED_EPOCHS / 2 || failed - own >= DEGRADED_EPOCHS);
+}
+
+/*
+ * The disk of `a` was replaced or removed, and that of `b` has rejoined since `a` was written, or is about to. Version 1 has
+ * nothing but the clock to tell.
  */
 static bool is_ancestor(const struct superblock *a, const struct superblock *b)
 {
-	if (name_same_disk(a, b, a->self) || b->generation <= a->generation)
+	if (name_same_disk(a, b, a->self) ||
+	    (generation_epoch(a->generation) > 1 && (contradicted_legs(a, b) & common_disks(a, b)) != 0))
+		return false;
+	if (is_of_returning_disk(b))
+		return last_change_epoch(b) > generation_epoch(a->generation) &&
+		       (b->generation > a->generation || precedes_failure(b, a));
+	if (b->generation <= a->generation)
 		return false;
 	if (generation_has_epoch(a->generation) || b->legs[b->self].since_epoch != 0)
 		return b->legs[b->self].since_epoch > generation_epoch(a->generation);
@@ -125,34 +182,20 @@ static bool has_left_behind(const struct superblock *a, const struct superblock 
 	       !is_ancestor(a, b);
 }
 
-static bool share_a_member(const struct superblock *a, const struct superblock *b)
-{
-	for (unsigned leg = 0; leg < LEGS; leg++)
-		if (leg_set_has(superblock_members(a) & superblock_members(b), leg) &&
-		    name_same_disk(a, b, leg))
-			return true;
-	return false;
-}
-
-/*
- * A member of `a` has failed in the history of `b`, by an ordinary ballot after `a` was written. So `a` is a part of that history.
- * Its own disk may have failed earlier, and the legs that it records as failed may have returned since.
- */
+/* The disk of `a` is as the history of `b` has left it. The other members of `a` may all have left since. */
 static bool is_superseded(const struct superblock *a, const struct superblock *b)
 {
-	leg_set_t legs = superblock_members(a) & superblock_failed(b);
-
-	for (unsigned leg = 0; leg < LEGS && leg_set_count(superblock_members(a)) > 1; leg++)
-		if (leg_set_has(legs, leg) && name_same_disk(a, b, leg) && !b->legs[leg].is_given_up &&
-		    b->legs[leg].since_epoch > generation_epoch(a->generation))
-			return true;
-	return false;
+	if (!leg_set_has(superblock_failed(b) & common_disks(a, b), a->self))
+		return false;
+	return superblock_is_of_new_disk(a) || (leg_set_count(superblock_members(a)) > 1 &&
+						precedes_failure(a, b) && contradicted_legs(a, b) == 0);
 }
 
 bool superblocks_diverge(const struct superblock *a, const struct superblock *b)
 {
-	return !share_a_member(a, b) && (has_left_behind(a, b) || has_left_behind(b, a)) &&
-	       !is_superseded(a, b) && !is_superseded(b, a);
+	return (superblock_members(a) & superblock_members(b) & common_disks(a, b)) == 0 &&
+	       (has_left_behind(a, b) || has_left_behind(b, a)) && !is_superseded(a, b) &&
+	       !is_superseded(b, a);
 }
 
 /* The first epoch is a copy of version 1. `activate --degraded` on a disk that had failed copies an outdated superblock. */
