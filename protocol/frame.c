@@ -136,9 +136,10 @@ static unsigned legs_to_send(const void *items, size_t item_bytes)
 	return LEGS_MIN;
 }
 
+/* The further legs are all there, or none is. */
 static bool has_leg(const struct bytes_reader *reader, unsigned leg)
 {
-	return leg < LEGS_MIN || (leg < LEGS && bytes_reader_left(reader) > 0);
+	return leg < LEGS && (leg != LEGS_MIN || bytes_reader_left(reader) > 0);
 }
 
 static void write_features(struct bytes_writer *writer, const struct record *record)
