@@ -5,6 +5,8 @@
 #include "protocol/frame.h"
 #include "protocol/frame_extension.h"
 
+#define MIRROR_RECORD_BYTES 85
+
 /* A run of regions takes two bytes at least, so few bytes are never much work. */
 static void check_work(const struct record *record, size_t record_bytes)
 {
@@ -45,12 +47,15 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
 	bytes_writer_init(&again);
 	frame_begin(&again);
 	for (;;) {
-		size_t begin = again.size;
+		size_t begin = again.size, left = bytes_reader_left(&reader.bytes);
 
 		extended |= frame_extension_is_next(&reader.bytes);
 		result = frame_next(&reader, &record);
 		if (result <= 0)
 			break;
+		/* A MORE_LEGS record is read with it. */
+		extended |= record.type == RECORD_MIRROR &&
+			    left - bytes_reader_left(&reader.bytes) > MIRROR_RECORD_BYTES;
 		FUZZ_CHECK(strcmp(record_name(record.type), "unknown") != 0);
 		if (record.type != RECORD_UNSUPPORTED)
 			frame_put(&again, &record);

@@ -40,10 +40,9 @@ static void check_round_trip(const struct superblock *label, node_id_t node,
 	heartbeat_encode(heartbeat, node, bytes + heartbeat_block_offset(node, heartbeat->count));
 	heartbeats_init(&heartbeats, label, bytes);
 	FUZZ_CHECK(heartbeats.fault.kind == DISK_INTACT && heartbeats.nodes[node - 1].stored == 2);
-	FUZZ_CHECK(again->count == heartbeat->count && again->shared == heartbeat->shared);
+	FUZZ_CHECK(again->count == heartbeat->count);
 	FUZZ_CHECK(again->boot == heartbeat->boot && again->active == heartbeat->active);
-	FUZZ_CHECK(uuid_equal(&again->other.disk, &heartbeat->other.disk));
-	FUZZ_CHECK(again->other.number == heartbeat->other.number);
+	FUZZ_CHECK(memcmp(again->pairs, heartbeat->pairs, sizeof(again->pairs)) == 0);
 	FUZZ_CHECK(!heartbeats_lack_count(&heartbeats, node, &receipt));
 }
 
@@ -60,6 +59,7 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
 	if (size == 0)
 		return 0;
 	label.legs[0].state = data[0] % 2 == 0 ? LEG_BUILDING : LEG_GOOD;
+	superblock_list_legs(&label, LEGS_MIN);
 	label.legs[0].disk.bytes[0] = 1;
 	label.legs[1].disk.bytes[0] = 2;
 	FUZZ_CHECK(superblock_lay_out(&label, UINT64_C(1) << 30) == 0);

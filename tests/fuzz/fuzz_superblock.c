@@ -98,6 +98,7 @@ static void check_lay_out(const uint8_t *data, size_t size)
 
 	label.region_bytes = bytes_read_u32(&reader);
 	label.slots = bytes_read_u8(&reader);
+	superblock_list_legs(&label, LEGS_MIN);
 	label.legs[0].disk.bytes[0] = 1;
 	label.legs[1].disk.bytes[0] = 2;
 	if (disk_bytes > INT64_MAX || superblock_lay_out(&label, disk_bytes) != 0)

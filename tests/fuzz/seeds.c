@@ -11,6 +11,7 @@
 #include "protocol/frame.h"
 #include "protocol/heartbeat.h"
 #include "protocol/table_plan.h"
+#include "tests/unit/frame_samples.h"
 #include "tests/unit/superblock_samples.h"
 
 static const char *directory;
@@ -32,6 +33,7 @@ static struct superblock make_label(void)
 {
 	struct superblock label = {.name = "data", .generation = 2, .mirror = {{1}}, .slots = 3};
 
+	superblock_list_legs(&label, LEGS_MIN);
 	label.legs[0].disk.bytes[0] = 1;
 	label.legs[1].disk.bytes[0] = 2;
 	FUZZ_CHECK(superblock_lay_out(&label, UINT64_C(10) << 30) == 0);
@@ -55,6 +57,29 @@ static void write_ballots(void)
 	write_seed("ballots", bytes, 1 + 4 * SECTOR_BYTES);
 }
 
+/* Four legs, of which one replaces another, and a ballot that removes a leg and fails a second one. */
+static void write_more_legs(void)
+{
+	struct superblock current = sample_with_legs(epoch(4), LEGS), proposal;
+	struct accept_record accepted;
+	uint8_t bytes[1 + 2 * BLOCK_BYTES] = {15};
+
+	current.legs[3].state = LEG_BUILDING;
+	current.legs[3].replaces = leg_bit(0);
+	superblock_encode(&current, bytes + 1);
+	write_seed("four-legs", bytes, 1 + SECTOR_BYTES);
+	proposal = sample_proposal(&current, 1, 1, 0);
+	proposal.proposal.removes = true;
+	proposal.proposal.others = leg_bit(2);
+	proposal.generation = generation_of_ballot(current.generation, 1, leg_bit(1), 1);
+	accepted = (struct accept_record){proposal.generation, proposal};
+	accepted.next.generation = epoch(5);
+	superblock_apply(&accepted.next, &proposal.proposal, 1, true);
+	superblock_encode(&proposal, bytes + 1 + SECTOR_BYTES);
+	accept_encode(&accepted, bytes + 1);
+	write_seed("removal", bytes, 1 + 3 * SECTOR_BYTES);
+}
+
 static void write_labels(void)
 {
 	static const uint8_t lay_out[1 + 8 + 8 + 4 + 1] = {0, 0,   0, 0, 64, 0, 0, 0, 0,  0, 0,
@@ -73,6 +98,7 @@ static void write_labels(void)
 	write_seed("unknown-field", bytes, 1 + 2 * SECTOR_BYTES);
 	write_seed("lay-out", lay_out, sizeof(lay_out));
 	write_ballots();
+	write_more_legs();
 }
 
 static void write_areas(void)
@@ -115,6 +141,10 @@ static void write_frames(void)
 		record_fini(&records[i]);
 	}
 	write_seed("all", all.bytes, all.size);
+	frame_begin(&all);
+	for (size_t i = 0; i < sizeof(MORE_LEGS_RECORDS) / sizeof(MORE_LEGS_RECORDS[0]); i++)
+		frame_put(&all, &MORE_LEGS_RECORDS[i]);
+	write_seed("more-legs", all.bytes, all.size);
 	bytes_writer_fini(&one);
 	bytes_writer_fini(&all);
 }
@@ -122,7 +152,9 @@ static void write_frames(void)
 /* Both heartbeats of node 1, on the disk that fuzz_heartbeat.c expects. */
 static void write_heartbeats(void)
 {
-	struct heartbeat heartbeat = {.disk = {{1}}, .shared = 7, .other = {{{2}}, 6}, .active = true};
+	struct heartbeat heartbeat = {.disk = {{1}},
+				      .pairs = {{7, {{{2}}, 6}}, {0}, {5, {{{4}}, 4}}},
+				      .active = true};
 	uint8_t bytes[1 + 2 * (1 + SECTOR_BYTES)] = {1}, block[BLOCK_BYTES];
 
 	for (size_t i = 0; i < 2; i++) {
@@ -153,9 +185,15 @@ static void write_region_sets(void)
 
 static void write_table_plans(void)
 {
-	struct table_plan plan = {.name = "data", .size_bytes = 1 << 20, .region_bytes = 4096};
+	struct table_plan plan = {.name = "data",
+				  .size_bytes = 1 << 20,
+				  .region_bytes = 4096,
+				  .listed = ALL_LEGS};
 	char text[TABLE_PLAN_BYTES];
 
+	write_seed("four-legs", text, table_plan_format(&plan, text));
+	plan.listed = FIRST_LEGS;
+	plan.legs[2].state = plan.legs[3].state = LEG_OUT;
 	write_seed("tables", text, table_plan_format(&plan, text));
 	plan.remove = true;
 	write_seed("remove", text, table_plan_format(&plan, text));

@@ -9,6 +9,7 @@
 #include "protocol/heartbeat.h"
 #include "protocol/signature.h"
 #include "protocol/superblock_v1.h"
+#include "tests/unit/frame_samples.h"
 
 static const uint8_t records[] = {7, 0, 2, 0, 'h', 'i'};
 static const struct extension later = {.features.compatible = UINT64_MAX,
@@ -16,6 +17,24 @@ static const struct extension later = {.features.compatible = UINT64_MAX,
 				       .records_bytes = sizeof(records)};
 static const struct uuid mirror = {{1, [6] = 0x40}};
 static uint8_t bytes[SUPERBLOCK_AREA_BYTES];
+
+/* The superblocks of version 1 remain beside it, in the blocks of another node. */
+static void add_legs(const struct superblock *plain, const char *name)
+{
+	struct superblock label = superblock_converted(plain);
+	struct leg_change change = {.wanted = true, .leg = 2, .state = LEG_BUILDING, .disk = {{4}}};
+
+	if (strstr(name, "-proposed") != NULL) {
+		label.generation = generation_of_ballot(label.generation, 1, leg_bit(0), 3);
+		label.proposal = change;
+	} else if (strstr(name, "-new") != NULL) {
+		memset(bytes, 0, sizeof(bytes));
+		label = superblock_for_new_disk(&label, change.leg, &change.disk, 0);
+	} else {
+		superblock_apply(&label, &change, 0, false);
+	}
+	superblock_encode(&label, bytes + 2 * HEARTBEAT_NODE_BYTES);
+}
 
 /* Two superblocks, of which the second fails leg 1, with a heartbeat and the member signature. */
 static size_t superblocks(const char *name)
@@ -27,6 +46,7 @@ static size_t superblocks(const char *name)
 				   .legs = {{.disk = {{2}}}, {.disk = {{3}}}}};
 	uint8_t *second = bytes + BLOCK_BYTES;
 
+	superblock_list_legs(&label, LEGS_MIN);
 	if (superblock_lay_out(&label, UINT64_C(1) << 30) != 0)
 		return 0;
 	superblock_encode(&label, bytes);
@@ -52,6 +72,8 @@ static size_t superblocks(const char *name)
 		superblock_encode(&label, bytes);
 		superblock_encode(&label, second);
 	}
+	if (strstr(name, "-legs") != NULL)
+		add_legs(&label, name);
 	return sizeof(bytes);
 }
 
@@ -66,7 +88,19 @@ static size_t header(const char *name)
 	return BLOCK_BYTES;
 }
 
-static size_t frame(void)
+static size_t frame(const struct record *all, size_t count)
+{
+	struct bytes_writer writer;
+
+	bytes_writer_init_borrowed(&writer, bytes, sizeof(bytes));
+	frame_begin(&writer);
+	for (size_t i = 0; i < count; i++)
+		frame_put(&writer, &all[i]);
+	frame_put(&writer, &(struct record){.type = RECORD_COMPLETE});
+	return writer.size;
+}
+
+static size_t plain_frame(void)
 {
 	const struct record all[] = {
 	    {.type = RECORD_NODE, .node = {.machine = 1, .boot = 2}},
@@ -74,15 +108,9 @@ static size_t frame(void)
 	    {.type = RECORD_MIRROR, .mirror = {.mirror = mirror, .life = 5, .regions = 64, .lock = {8, 4}}},
 	    {.type = RECORD_HEARTBEAT, .heartbeat = {.mirror = mirror}},
 	    {.type = RECORD_STANDING},
-	    {.type = RECORD_COMPLETE},
 	};
-	struct bytes_writer writer;
 
-	bytes_writer_init_borrowed(&writer, bytes, sizeof(bytes));
-	frame_begin(&writer);
-	for (size_t i = 0; i < sizeof(all) / sizeof(all[0]); i++)
-		frame_put(&writer, &all[i]);
-	return writer.size;
+	return frame(all, sizeof(all) / sizeof(all[0]));
 }
 
 int main(int argc, char **argv)
@@ -94,6 +122,8 @@ int main(int argc, char **argv)
 	else if (argc == 2 && strstr(argv[1], "header") == argv[1])
 		size = header(argv[1]);
 	else if (argc == 2 && strcmp(argv[1], "frame") == 0)
-		size = frame();
+		size = plain_frame();
+	else if (argc == 2 && strcmp(argv[1], "frame-legs") == 0)
+		size = frame(MORE_LEGS_RECORDS, sizeof(MORE_LEGS_RECORDS) / sizeof(MORE_LEGS_RECORDS[0]));
 	return size == 0 || fwrite(bytes, size, 1, stdout) != 1;
 }

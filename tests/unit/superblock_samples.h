@@ -16,15 +16,31 @@ static inline uint64_t epoch(uint64_t number)
 /* Both legs are in sync, and this disk is leg 0. */
 static inline struct superblock sample_superblock(uint64_t generation)
 {
-	return (struct superblock){.mirror = {{1}},
-				   .name = "data",
-				   .generation = generation,
-				   .legs = {{.disk = {{2}}}, {.disk = {{3}}}},
-				   .size_bytes = 1 << 30,
-				   .region_bytes = 1 << 19,
-				   .slots = 3,
-				   .bitmap_blocks = 1,
-				   .data_offset_bytes = 1 << 20};
+	struct superblock superblock = {.mirror = {{1}},
+					.name = "data",
+					.generation = generation,
+					.legs = {{.disk = {{2}}}, {.disk = {{3}}}},
+					.size_bytes = 1 << 30,
+					.region_bytes = 1 << 19,
+					.slots = 3,
+					.bitmap_blocks = 1,
+					.data_offset_bytes = 1 << 20};
+
+	superblock_list_legs(&superblock, LEGS_MIN);
+	return superblock;
+}
+
+/* The same with `count` legs. The disk of each one begins with its index plus 2. */
+static inline struct superblock sample_with_legs(uint64_t generation, unsigned count)
+{
+	struct superblock superblock = sample_superblock(generation);
+
+	for (unsigned leg = LEGS_MIN; leg < count; leg++) {
+		superblock.legs[leg].disk.bytes[0] = (uint8_t)(leg + 2);
+		superblock.legs[leg].state = LEG_GOOD;
+	}
+	superblock_list_legs(&superblock, count);
+	return superblock;
 }
 
 static inline struct superblock sample_failed(uint64_t generation, unsigned survivor, unsigned failed)

@@ -23,6 +23,7 @@ static struct superblock label_of(uint64_t generation)
 {
 	struct superblock label = {.name = "data", .generation = generation, .mirror = {{9}}, .slots = 3};
 
+	superblock_list_legs(&label, LEGS_MIN);
 	label.legs[0].disk.bytes[0] = 1;
 	label.legs[1].disk.bytes[0] = 2;
 	assert_int_equal(superblock_lay_out(&label, UINT64_C(1) << 30), 0);
@@ -165,12 +166,12 @@ static void settings_and_last_verify_outlast_a_superblock_without_them(void **st
 	(void)state;
 	older.upkeep = (struct upkeep){.settings.values = {600, 30, [SETTINGS_MAX - 1] = 1},
 				       .verify = {VERIFY_REPAIRED, 5, 6, 7, 8, 9},
-				       .failed_by_error = true,
+				       .failed_by_error = leg_bit(1),
 				       .recent_failures = 3,
 				       .is_spare = true};
 	superblock_encode(&older, disk);
 	assert_int_equal(superblock_decode(disk, &found), SUPERBLOCK_GOOD);
-	assert_true(found.upkeep.failed_by_error && found.upkeep.is_spare);
+	assert_true(found.upkeep.failed_by_error != 0 && found.upkeep.is_spare);
 	assert_int_equal(upkeep_re_add_delay_s(&found.upkeep), 120);
 
 	superblock_encode(&newer, block);
@@ -180,7 +181,7 @@ static void settings_and_last_verify_outlast_a_superblock_without_them(void **st
 	assert_int_equal(superblock_decode(disk, &found), SUPERBLOCK_GOOD);
 	assert_true(upkeep_settings_are_equal(&found.upkeep.settings, &older.upkeep.settings));
 	assert_true(verify_results_are_equal(&found.upkeep.verify, &older.upkeep.verify));
-	assert_false(found.upkeep.failed_by_error || found.upkeep.is_spare);
+	assert_false(found.upkeep.failed_by_error != 0 || found.upkeep.is_spare);
 }
 
 static void back_off_ends_at_a_day_or_at_a_longer_setting(void **state)

@@ -258,7 +258,7 @@ static void test_fields_out_of_range(void **state)
 	    {40, 1},				  /* lock: empty, but begins somewhere */
 	    {48, UINT64_C(1) << 32 | UINT32_MAX}, /* wanted: ends beyond LOG_REGIONS_MAX */
 	    {56, 2},				  /* wish: wanted */
-	    {56, 1 | LEGS << 8},		  /* wish: leg */
+	    {56, 1 | LEGS_MIN << 8},		  /* wish: leg */
 	    {56, 1 | LEG_STATES_END << 16},	  /* wish: state */
 	    {56, UINT64_C(1) << 8},		  /* wish: a leg, but no change wanted */
 	    {56, UINT64_C(1) << 16},		  /* wish: a state, but no change wanted */

@@ -7,10 +7,12 @@
 #include "daemon/core/managed/replica.h"
 #include "protocol/frame.h"
 #include "protocol/frame_extension.h"
+#include "tests/unit/frame_samples.h"
 
 /* Type numbers on the wire. */
-#define TYPE_FEATURES 1
-#define TYPE_UNKNOWN  0x7fff
+#define TYPE_FEATURES  1
+#define TYPE_MORE_LEGS 10
+#define TYPE_UNKNOWN   0x7fff
 
 #define FRAME_HEADER_BYTES 8
 #define GONE_BYTES	   17
@@ -384,6 +386,124 @@ static void uuid_in_payload_yields_no_gone_record_for_it(void **state)
 	}
 }
 
+/* --- more than two legs --- */
+
+static struct record round_trip(unsigned sample)
+{
+	struct frame_reader reader;
+	struct record received;
+
+	frame_begin(&frame);
+	frame_put(&frame, &MORE_LEGS_RECORDS[sample]);
+	reader = open_frame();
+	received = expect_record(&reader, MORE_LEGS_RECORDS[sample].type);
+	expect_end(&reader);
+	return received;
+}
+
+static struct frame_extension extension_at(size_t offset)
+{
+	struct frame_extension extension;
+	struct bytes_reader reader;
+
+	bytes_reader_init(&reader, frame.bytes + offset, frame.size - offset);
+	frame_extension_read(&reader, &extension);
+	assert_false(reader.failed);
+	assert_int_equal(bytes_reader_left(&reader), 0);
+	assert_int_equal(extension.flags, 0);
+	return extension;
+}
+
+static void further_legs_lengthen_the_payloads(void **state)
+{
+	struct record received = round_trip(SAMPLE_HEARTBEAT);
+
+	(void)state;
+	assert_memory_equal(received.heartbeat.receipts,
+			    MORE_LEGS_RECORDS[SAMPLE_HEARTBEAT].heartbeat.receipts,
+			    sizeof(received.heartbeat.receipts));
+	assert_int_equal(extension_at(FRAME_HEADER_BYTES).size_bytes, 25 + 4 * 24);
+	received = round_trip(SAMPLE_SURVIVOR);
+	assert_memory_equal(received.survivor.works, MORE_LEGS_RECORDS[SAMPLE_SURVIVOR].survivor.works,
+			    sizeof(received.survivor.works));
+	assert_int_equal(extension_at(FRAME_HEADER_BYTES).size_bytes, 24 + 4);
+	received = round_trip(SAMPLE_ENDED);
+	assert_memory_equal(received.ended.lives, MORE_LEGS_RECORDS[SAMPLE_ENDED].ended.lives,
+			    sizeof(received.ended.lives));
+	assert_int_equal(extension_at(FRAME_HEADER_BYTES).size_bytes, 16 + 4 * 8);
+}
+
+static void wide_request_follows_a_mirror_record_without_one(void **state)
+{
+	const struct leg_change request = round_trip(SAMPLE_MIRROR).mirror.request;
+	const struct frame_extension extension = extension_at(FRAME_HEADER_BYTES + 1 + 84);
+	const uint8_t none[19] = {0}, wide[22] = {1, 3, LEG_OUT, 7, [19] = 6, 1, 0};
+
+	(void)state;
+	assert_true(request.wanted && request.leg == 3 && request.state == LEG_OUT &&
+		    request.disk.bytes[0] == 7);
+	assert_true(request.others == 6 && request.removes && request.replaces == 0);
+	assert_memory_equal(frame.bytes + FRAME_HEADER_BYTES + 1 + 56, none, sizeof(none));
+	assert_int_equal(extension.type, TYPE_MORE_LEGS);
+	assert_int_equal(extension.size_bytes, sizeof(wide));
+	assert_memory_equal(extension.payload, wide, sizeof(wide));
+}
+
+static void further_causes_follow_an_upkeep_record(void **state)
+{
+	const struct record_upkeep upkeep = round_trip(SAMPLE_UPKEEP).upkeep;
+	const struct frame_extension extension = extension_at(frame.size - (size_t)2 * GONE_BYTES);
+
+	(void)state;
+	assert_memory_equal(upkeep.causes, MORE_LEGS_RECORDS[SAMPLE_UPKEEP].upkeep.causes,
+			    sizeof(upkeep.causes));
+	assert_int_equal(extension.type, TYPE_MORE_LEGS);
+	assert_int_equal(extension.size_bytes, 2);
+	assert_memory_equal(extension.payload, "\1\2", 2);
+}
+
+static void more_legs_record_elsewhere_is_skipped(void **state)
+{
+	struct frame_reader reader;
+
+	(void)state;
+	frame_put(&frame, &NODE);
+	put_extension(TYPE_MORE_LEGS, 0, 22);
+	frame_put(&frame, &COMPLETE);
+	reader = open_frame();
+	(void)expect_record(&reader, RECORD_NODE);
+	(void)expect_record(&reader, RECORD_COMPLETE);
+	expect_end(&reader);
+}
+
+static void invalid_wide_request_is_malformed(void **state)
+{
+	const struct frame_extension invalid[] = {
+	    {.size_bytes = 21, .payload = {1, 2, LEG_OUT}},
+	    {.size_bytes = 22, .payload = {1, 4, LEG_OUT}},
+	    {.size_bytes = 22, .payload = {1, 2, LEG_OUT, [19] = 4}}, /* among its own `others` */
+	    {.size_bytes = 22, .payload = {1, 2, LEG_OUT, [19] = 16}},
+	    {.size_bytes = 22, .payload = {1, 2, LEG_GOOD, [19] = 1}},
+	    {.size_bytes = 22, .payload = {1, 2, LEG_BUILDING, [20] = 1}},
+	    {.size_bytes = 22, .payload = {1, 2, LEG_BUILDING, [21] = 3}}, /* replaces two legs */
+	    {.size_bytes = 22, .payload = {1, 2, LEG_OUT, [21] = 1}},
+	};
+
+	(void)state;
+	for (size_t i = 0; i < sizeof(invalid) / sizeof(invalid[0]); i++) {
+		struct frame_extension extension = invalid[i];
+		struct record record = {.type = RECORD_MIRROR};
+		struct frame_reader reader;
+
+		extension.type = TYPE_MORE_LEGS;
+		frame_begin(&frame);
+		frame_put(&frame, &record);
+		frame_extension_write(&frame, &extension);
+		reader = open_frame();
+		assert_int_equal(frame_next(&reader, &record), -EBADMSG);
+	}
+}
+
 #define TEST(function) cmocka_unit_test_setup_teardown(function, set_up, tear_down)
 
 int main(void)
@@ -403,6 +523,11 @@ int main(void)
 	    TEST(survivor_record_survives_round_trip),
 	    TEST(upkeep_record_survives_round_trip),
 	    TEST(uuid_in_payload_yields_no_gone_record_for_it),
+	    TEST(further_legs_lengthen_the_payloads),
+	    TEST(wide_request_follows_a_mirror_record_without_one),
+	    TEST(further_causes_follow_an_upkeep_record),
+	    TEST(more_legs_record_elsewhere_is_skipped),
+	    TEST(invalid_wide_request_is_malformed),
 	};
 
 	return cmocka_run_group_tests(tests, NULL, NULL);

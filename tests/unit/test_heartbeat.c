@@ -4,6 +4,7 @@
 
 #include "protocol/heartbeat.h"
 #include "protocol/superblock_v1.h"
+#include "tests/unit/superblock_samples.h"
 
 #define NODE   2
 #define WALL_S 1800000000
@@ -53,13 +54,13 @@ static struct heartbeat next_heartbeat(unsigned leg, bool both)
 	struct heartbeat heartbeat = heartbeats.nodes[NODE - 1].newest;
 
 	if (heartbeats.nodes[NODE - 1].stored == 0)
-		heartbeat.count = heartbeat.shared = heartbeats_base(&heartbeats);
+		heartbeat.count = heartbeat.pairs[0].shared = heartbeats_base(&heartbeats);
 	heartbeat.disk = heartbeats.disk;
 	heartbeat.count++;
 	if (both) {
-		heartbeat.shared++;
-		heartbeat.other.disk = legs[1 - leg].label.legs[1 - leg].disk;
-		heartbeat.other.number = newest(&legs[1 - leg]).shared;
+		heartbeat.pairs[0].shared++;
+		heartbeat.pairs[0].other.disk = legs[1 - leg].label.legs[1 - leg].disk;
+		heartbeat.pairs[0].other.number = newest(&legs[1 - leg]).pairs[0].shared;
 	}
 	return heartbeat;
 }
@@ -67,9 +68,10 @@ static struct heartbeat next_heartbeat(unsigned leg, bool both)
 static void beat_both(unsigned rounds)
 {
 	for (unsigned round = 0; round < rounds; round++) {
-		const struct heartbeat heartbeats[LEGS] = {next_heartbeat(0, true), next_heartbeat(1, true)};
+		const struct heartbeat heartbeats[LEGS_MIN] = {next_heartbeat(0, true),
+							       next_heartbeat(1, true)};
 
-		for (unsigned leg = 0; leg < LEGS; leg++)
+		for (unsigned leg = 0; leg < LEGS_MIN; leg++)
 			put(&legs[leg], &heartbeats[leg]);
 	}
 }
@@ -101,12 +103,13 @@ static int create_mirror(void **state)
 	struct superblock label = {.name = "data", .generation = 1, .mirror = {{9}}, .slots = 3};
 
 	(void)state;
+	superblock_list_legs(&label, LEGS_MIN);
 	label.legs[0].disk.bytes[0] = 1;
 	label.legs[1].disk.bytes[0] = 2;
 	label.legs[1].state = LEG_BUILDING;
 	assert_int_equal(superblock_lay_out(&label, UINT64_C(1) << 30), 0);
 	memset(legs, 0, sizeof(legs));
-	for (unsigned leg = 0; leg < LEGS; leg++) {
+	for (unsigned leg = 0; leg < LEGS_MIN; leg++) {
 		legs[leg].label = label;
 		legs[leg].label.self = leg;
 		write_label(&legs[leg]);
@@ -118,7 +121,7 @@ static int create_mirror(void **state)
 static int use_mirror(void **state)
 {
 	(void)create_mirror(state);
-	for (unsigned leg = 0; leg < LEGS; leg++) {
+	for (unsigned leg = 0; leg < LEGS_MIN; leg++) {
 		legs[leg].label.legs[1].state = LEG_GOOD;
 		write_newer_label(&legs[leg], WALL_S);
 	}
@@ -132,8 +135,9 @@ static void fields_are_at_the_specified_offsets(void **state)
 {
 	const struct heartbeat heartbeat = {.disk = {{1}},
 					    .count = 11,
-					    .shared = 12,
-					    .other = {{{2}}, 13},
+					    .pairs = {{12, {{{2}}, 13}},
+						      {16, {{{3}}, 17}},
+						      {18, {{{4}}, 19}}},
 					    .boot = 14,
 					    .active = true,
 					    .superblock = 15};
@@ -150,9 +154,13 @@ static void fields_are_at_the_specified_offsets(void **state)
 	assert_int_equal(bytes_get_u64(sector + 76), 14);
 	assert_int_equal(sector[84], 1);
 	assert_int_equal(bytes_get_u64(sector + 85), 15);
+	assert_true(bytes_get_u64(sector + 93) == 16 && sector[101] == 3 &&
+		    bytes_get_u64(sector + 117) == 17);
+	assert_true(bytes_get_u64(sector + 125) == 18 && sector[133] == 4 &&
+		    bytes_get_u64(sector + 149) == 19);
 	decoded = newest(&legs[0]);
-	assert_true(decoded.count == 11 && decoded.shared == 12 && decoded.other.number == 13);
-	assert_true(decoded.boot == 14 && decoded.active && decoded.other.disk.bytes[0] == 2);
+	assert_true(decoded.count == 11 && decoded.boot == 14 && decoded.active);
+	assert_memory_equal(decoded.pairs, heartbeat.pairs, sizeof(heartbeat.pairs));
 }
 
 static void heartbeats_leave_the_superblock_valid(void **state)
@@ -243,7 +251,7 @@ static void power_cut_between_the_legs_is_no_fault(void **state)
 
 static void rollback_of_either_leg_is_stale(void **state)
 {
-	for (unsigned leg = 0; leg < LEGS; leg++) {
+	for (unsigned leg = 0; leg < LEGS_MIN; leg++) {
 		(void)use_mirror(state);
 		snapshot = legs[leg];
 		beat_both(2);
@@ -256,7 +264,7 @@ static void rollback_of_either_leg_is_stale(void **state)
 
 static void rollback_to_before_the_first_heartbeat_is_stale(void **state)
 {
-	for (unsigned leg = 0; leg < LEGS; leg++) {
+	for (unsigned leg = 0; leg < LEGS_MIN; leg++) {
 		(void)create_mirror(state);
 		snapshot = legs[leg];
 		beat_both(2);
@@ -465,6 +473,93 @@ static void late_heartbeat_for_another_mirror_is_an_overwrite(void **state)
 	assert_int_equal(judge(1), DISK_OVERWRITTEN);
 }
 
+/* --- four legs --- */
+
+static void beat_among(leg_set_t used, unsigned rounds)
+{
+	for (unsigned i = 0; i < rounds * LEGS; i++) {
+		unsigned self = i % LEGS;
+		struct heartbeats own = read_image(&legs[self]);
+		struct heartbeat heartbeat = next_heartbeat(self, false);
+
+		for (unsigned peer = 0; peer < LEGS; peer++) {
+			struct heartbeat_pair *pair;
+
+			if (peer == self || !leg_set_has(used, peer))
+				continue;
+			pair = &heartbeat.pairs[heartbeat_pair_index(self, peer)];
+			pair->shared = (pair->shared != 0 ? pair->shared : heartbeats_base(&own)) + 1;
+			pair->other.disk = legs[self].label.legs[peer].disk;
+			pair->other
+			    .number = newest(&legs[peer]).pairs[heartbeat_pair_index(peer, self)].shared;
+		}
+		if (leg_set_has(used, self))
+			put(&legs[self], &heartbeat);
+	}
+}
+
+static void use_four_legs(void)
+{
+	for (unsigned leg = 0; leg < LEGS; leg++) {
+		legs[leg] = (struct image){.label = sample_with_legs(epoch(2), LEGS)};
+		legs[leg].label.self = leg;
+		legs[leg].label.heartbeat_era = 1;
+		superblock_encode(&legs[leg].label, legs[leg].bytes);
+	}
+	beat_among(ALL_LEGS, 3);
+}
+
+static void each_other_leg_witnesses_a_rollback(void **state)
+{
+	(void)state;
+	for (unsigned stale = 0; stale < LEGS; stale++) {
+		use_four_legs();
+		snapshot = legs[stale];
+		beat_among(ALL_LEGS, 2);
+		legs[stale] = snapshot;
+		for (unsigned i = 0; i < LEGS * LEGS; i++) {
+			const struct heartbeats subject = read_image(&legs[i / LEGS]),
+						witness = read_image(&legs[i % LEGS]);
+
+			assert_int_equal(heartbeats_judge(&subject, &witness).kind,
+					 subject.leg == stale && witness.leg != stale ? DISK_STALE
+										      : DISK_INTACT);
+		}
+	}
+}
+
+/* The remaining legs go on counting for each other, which must not satisfy the receipt of the failed one. */
+static void other_pairs_do_not_hide_writes_that_the_source_lost(void **state)
+{
+	(void)state;
+	for (unsigned i = 0; i < 2 * LEGS; i++) {
+		unsigned failed = i % LEGS, source = (failed + 1) % LEGS;
+		bool is_rolled_back = i >= LEGS;
+		struct heartbeats returning, current;
+
+		use_four_legs();
+		snapshot = legs[source];
+		beat_among(ALL_LEGS, 3);
+		if (is_rolled_back)
+			legs[source] = snapshot;
+		beat_among(leg_set_except(failed), 10);
+		returning = read_image(&legs[failed]);
+		current = read_image(&legs[source]);
+		assert_int_equal(heartbeats_judge_returning(&returning, &current).kind,
+				 is_rolled_back ? DISK_STALE : DISK_INTACT);
+	}
+}
+
+static void disk_with_a_later_epoch_may_not_return(void **state)
+{
+	(void)state;
+	use_four_legs();
+	assert_int_equal(judge_returning(1), DISK_INTACT);
+	legs[1].label.generation = epoch(2 + DEGRADED_EPOCHS);
+	superblock_encode(&legs[1].label, legs[1].bytes);
+	assert_int_equal(judge_returning(1), DISK_STALE);
+}
+
 int main(void)
 {
 	const struct CMUnitTest tests[] = {
@@ -491,6 +586,9 @@ int main(void)
 	    cmocka_unit_test(late_heartbeat_for_another_mirror_is_an_overwrite),
 	    cmocka_unit_test_setup(lone_first_heartbeat_survives_what_happens_to_its_other_block,
 				   create_mirror),
+	    cmocka_unit_test(each_other_leg_witnesses_a_rollback),
+	    cmocka_unit_test(other_pairs_do_not_hide_writes_that_the_source_lost),
+	    cmocka_unit_test(disk_with_a_later_epoch_may_not_return),
 	};
 
 	return cmocka_run_group_tests(tests, NULL, NULL);

@@ -47,6 +47,7 @@ static void format(uint64_t generation)
 					 .legs = {{.disk.bytes = {2}, .state = LEG_GOOD},
 						  {.disk.bytes = {3}, .state = LEG_GOOD}},
 					 .slots = AREAS};
+	superblock_list_legs(&superblock, LEGS_MIN);
 	assert_int_equal(superblock_lay_out(&superblock, UINT64_C(1) << 30), 0);
 	for (unsigned block = 0; block < BLOCKS_PER_NODE; block++)
 		superblock_encode(&superblock, disk.blocks[block]);
@@ -61,7 +62,7 @@ static uint64_t beat(uint64_t number)
 	struct heartbeat heartbeat = {.disk = superblock.legs[0].disk};
 
 	for (uint64_t i = 1; i <= number; i++) {
-		heartbeat.count = heartbeat.shared = heartbeat_era_base(1) + i;
+		heartbeat.count = heartbeat.pairs[0].shared = heartbeat_era_base(1) + i;
 		heartbeat_encode(&heartbeat, 2,
 				 disk.blocks[heartbeat_block_offset(2, heartbeat.count) / BLOCK_BYTES]);
 	}
@@ -184,7 +185,7 @@ static void an_unreadable_header_changes_only_when_its_owner_uses_the_disk(void 
 static bool satisfies_receipt(uint64_t number)
 {
 	const struct heartbeat_receipt receipt = {.disk = superblock.legs[0].disk, .number = number};
-	struct heartbeats heartbeats, witness = {.nodes[1].newest.other = receipt};
+	struct heartbeats heartbeats, witness = {.leg = 1, .nodes[1].newest.pairs[0].other = receipt};
 	bool intact;
 
 	assert_int_equal(salvage(), 0);

@@ -87,7 +87,7 @@ static void test_ballot_without_a_leg_change_hides_no_proposal(void **state)
 	struct ballots ballots;
 
 	(void)state;
-	plain.generation = generation_of_ballot(before.generation, 2, ALL_LEGS, 1);
+	plain.generation = generation_of_ballot(before.generation, 2, FIRST_LEGS, 1);
 	superblock_encode(&plain, block_of(1, 0));
 	assert_int_equal(decode(&ballots).generation, epoch(4));
 	assert_int_equal(ballots.highest, plain.generation);
@@ -106,10 +106,11 @@ static void test_highest_accept_record_of_the_epoch_counts(void **state)
 	(void)state;
 	for (node_id_t node = 1; node <= 3; node++) {
 		accepted.ballot = plain.generation = generation_of_ballot(before.generation,
-									  node == 2 ? 7 : 1, ALL_LEGS, node);
+									  node == 2 ? 7 : 1, FIRST_LEGS,
+									  node);
 		accepted.next.reservation = node;
 		if (node == 3)
-			accepted.ballot = generation_of_ballot(epoch(3), 50, ALL_LEGS, node);
+			accepted.ballot = generation_of_ballot(epoch(3), 50, FIRST_LEGS, node);
 		superblock_encode(&plain, block_of(node, 0));
 		accept_encode(&accepted, block_of(node, 0));
 	}
@@ -234,6 +235,37 @@ static void test_split_brain_outlasts_a_replacement(void **state)
 	assert_precedes(other, alone);
 }
 
+static void test_split_brain_outlasts_a_replacement_in_the_abandoned_branch(void **state)
+{
+	struct superblock forced = sample_failed(epoch(2 + DEGRADED_EPOCHS), 1, 0);
+
+	(void)state;
+	forced.legs[0].since_epoch = 2 + DEGRADED_EPOCHS;
+	for (uint64_t number = 5; number < 2 * DEGRADED_EPOCHS; number++) {
+		struct superblock abandoned = sample_superblock(epoch(number));
+
+		abandoned.legs[1].disk.bytes[0] = 0x77;
+		abandoned.legs[1].since_epoch = 5;
+		assert_true(superblocks_diverge(&forced, &abandoned));
+	}
+}
+
+static void test_failed_disk_is_no_split_brain_after_its_companions_have_left(void **state)
+{
+	struct superblock failed = on_leg(sample_with_legs(epoch(3), 3), 2),
+			  current = on_leg(sample_with_legs(epoch(7), 3), 1);
+
+	(void)state;
+	failed.legs[1].state = LEG_OUT;
+	failed.legs[1].since_epoch = 3;
+	current.source = 1;
+	current.legs[0].state = current.legs[2].state = LEG_OUT;
+	current.legs[2].since_epoch = 4;
+	current.legs[1].since_epoch = 6;
+	current.legs[0].since_epoch = 7;
+	assert_precedes(current, failed);
+}
+
 static void test_returning_disk_stays_below_the_source(void **state)
 {
 	struct superblock before = sample_superblock(epoch(4)), old = sample_superblock(V1_GENERATION);
@@ -265,6 +297,8 @@ int main(void)
 	    cmocka_unit_test(test_disk_with_a_fault_overrules_nothing),
 	    cmocka_unit_test(test_split_brain_in_any_versions),
 	    cmocka_unit_test(test_split_brain_outlasts_a_replacement),
+	    cmocka_unit_test(test_split_brain_outlasts_a_replacement_in_the_abandoned_branch),
+	    cmocka_unit_test(test_failed_disk_is_no_split_brain_after_its_companions_have_left),
 	    cmocka_unit_test(test_returning_disk_stays_below_the_source),
 	};
 

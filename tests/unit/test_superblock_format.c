@@ -26,6 +26,7 @@ static struct superblock new_label(void)
 	struct superblock label = {.name = "data", .generation = 7, .slots = 3, .region_bytes = 2 * MIB};
 
 	label.mirror = uuid_of(0xaa);
+	superblock_list_legs(&label, LEGS_MIN);
 	label.legs[0].disk = uuid_of(0x10);
 	label.legs[1].disk = uuid_of(0x11);
 	assert_int_equal(superblock_lay_out(&label, 100 * GIB), 0);
@@ -146,6 +147,7 @@ static void test_format(void **state)
 	size_t size = sizeof(expected) - 1;
 
 	label.mirror = uuid_of(0xaa);
+	superblock_list_legs(&label, LEGS_MIN);
 	label.legs[0].disk = uuid_of(0x10);
 	label.legs[1].disk = uuid_of(0x11);
 	label.legs[1].state = LEG_BUILDING;
@@ -335,8 +337,8 @@ static void test_fields_out_of_range(void **state)
 	    {128, 4, AREAS_MAX + 1},		    /* areas */
 	    {132, 4, 0},			    /* blocks of a bitmap */
 	    {132, 4, UINT32_MAX},		    /* blocks of a bitmap */
-	    {136, 1, LEGS},			    /* this leg */
-	    {137, 1, LEGS},			    /* source */
+	    {136, 1, LEGS_MIN},			    /* this leg */
+	    {137, 1, LEGS_MIN},			    /* source */
 	    {154, 1, LEG_BUILDING},		    /* state of the source */
 	    {154, 1, LEG_STATES_END},		    /* state */
 	    {179, 1, LEG_STATES_END},		    /* state */
