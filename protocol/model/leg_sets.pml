@@ -19,6 +19,8 @@
  * --degraded begins while no node is active, and discards what its leg lacks. The group keeps nodes off the branch that it
  * abandons (degraded.pml), which is judged only with FORK.
  *
+ * Removing a leg is failing it, and a later leg with the same index is an addition.
+ *
  * Left out: bitmaps (a leg is promoted only if it is complete), write caches, replaced disks and torn reads. Writing one's own
  * block and reading that disk is one step, and so is an application's write.
  *
@@ -356,6 +358,7 @@ inline restart(l)
 #define propose(possible, k, s, b) d_step { \
 	(possible) && MAY_BEGIN(k, (k) != S) && !(LEGS_WITH(HAS_NEWER) & (k)) -> w = CHANGE(k, s, b); begin_ballot() }
 #define fail_to(k)     propose(!(k & ~S) && k != S, k, k, B)
+#define fail_both(k)   propose(B && !(k & ~S) && k != S, k, k, 0) /* legs in sync and rebuilding ones */
 #define add(l)	       propose(!HAS(S | B, l) && (FORCES < 2 || !HAS(SYNC(NEWEST(l)), l)), S, S, B | BIT(l))
 #define promote(l)     propose(HAS(B, l), S, S | BIT(l), B & ~BIT(l))
 #define drop(l)	       propose(HAS(B, l), S, S, B & ~BIT(l))
@@ -641,7 +644,7 @@ proctype node()
 {
 end:	do
 	:: resume() :: write_data() EACH_LEG(resync)
-	EACH_SET(fail_to) EACH_LEG(add) EACH_LEG(promote) EACH_LEG(drop) :: keep_legs()
+	EACH_SET(fail_to) EACH_SET(fail_both) EACH_LEG(add) EACH_LEG(promote) EACH_LEG(drop) :: keep_legs()
 	EACH_LEG(write_proposal) EACH_LEG(copy_proposal) EACH_LEG(count_votes) EACH_LEG(check_member)
 	EACH_LEG(write_accept) EACH_LEG(publish)
 	EACH_LEG(spread) EACH_LEG(follow) EACH_LEG(follow_accept) EACH_LEG(cast_vote)
