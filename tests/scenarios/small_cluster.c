@@ -592,6 +592,10 @@ static bool legs_load(struct small_cluster *cluster, node_id_t id, struct device
 		devices->in_sync[leg] = plan->legs[leg].state == LEG_GOOD;
 		if (plan->legs[leg].suspended && devices->stand)
 			continue;
+		/* The table of a leg that has left reads from the source's disk. */
+		if (!leg_set_has(plan->listed, leg) && devices->disks[leg] != 0 &&
+		    node_of(cluster, id)->leg_fails[plan->source])
+			return false;
 		if (disk != 0 && disk != devices->disks[leg] &&
 		    (node_of(cluster, id)->leg_fails[leg] || disk != disk_minor(cluster, leg)))
 			return false;

@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 /* Disks of a mirror with three legs that fail, are rolled back, or were used apart. */
 #include <errno.h>
+#include <string.h>
 
 #include "tests/scenarios/more_legs.h"
 
@@ -275,6 +276,105 @@ static void only_the_leg_with_an_error_is_healed(void **state)
 	cluster_free(cluster);
 }
 
+static void source_fails_before_a_removed_leg_has_left_the_tables(void **state)
+{
+	struct small_cluster *cluster = cluster_with_legs(3);
+	const struct command removal = removal_of(cluster, 2);
+
+	(void)state;
+	node_hangs(cluster, 3);
+	command_begins(cluster, 1, &removal);
+	pass_ms(cluster, 7000);
+	assert_true(leg_is_suspended(cluster, 2, 2));
+	helper_gets_stuck(cluster);
+	node_crashes(cluster, 3);
+	pass_ms(cluster, 1000);
+	assert_int_equal(newest_label(cluster).listed, FIRST_LEGS);
+	assert_true(leg_is_suspended(cluster, 1, 2));
+	leg_fails(cluster, 0, NODE_NONE, true);
+	pass_ms(cluster, 10000);
+	for (node_id_t node = 1; node <= 2; node++)
+		stuck_helper_ends(cluster, node, -EIO);
+	await_legs(cluster, "og");
+	activate(cluster, 3);
+	assert_all_nodes_write(cluster);
+	cluster_free(cluster);
+}
+
+static void command_does_not_hide_an_error_of_its_leg(void **state)
+{
+	struct small_cluster *cluster = cluster_with_legs(3);
+	const struct command failure = change_of(cluster, 2, LEG_OUT);
+
+	(void)state;
+	flushes_wait(cluster, true);
+	command_begins(cluster, 2, &failure);
+	leg_fails(cluster, 2, 2, true);
+	pass_ms(cluster, 2200);
+	leg_fails(cluster, 1, 1, true);
+	write_fails(cluster, 1, 1);
+	pass_ms(cluster, 6000);
+	flushes_wait(cluster, false);
+	flushes_end(cluster);
+	await_legs(cluster, "goo");
+	assert_all_nodes_write(cluster);
+	cluster_free(cluster);
+}
+
+static void removal_of_a_failed_leg_does_not_wait_for_a_node(void **state)
+{
+	struct small_cluster *cluster = cluster_with_legs(3);
+	const struct command removal = removal_of(cluster, 2);
+	const char *text = "";
+
+	(void)state;
+	succeeds(cluster, 1, change_of(cluster, 2, LEG_OUT));
+	node_hangs(cluster, 3);
+	command_begins(cluster, 1, &removal);
+	pass_ms(cluster, 12000);
+	assert_false(newest_label(cluster).proposal.wanted);
+	assert_int_equal(command_ends(cluster, 1, &text), -EAGAIN);
+	writes_byte(cluster, 2, 5, 0xab);
+	node_kill_daemon(cluster, 3);
+	pass_ms(cluster, 1000);
+	assert_int_equal(command(cluster, 1, &removal, &text), -EBUSY);
+	assert_non_null(strstr(text, "node 3 is unreachable"));
+	assert_legs(cluster, "ggo");
+	cluster_free(cluster);
+}
+
+/* A leg that is out reads from the source's disk. */
+static void voter_suspends_every_leg_that_is_not_kept(void **state)
+{
+	struct small_cluster *cluster = cluster_with_legs(3);
+
+	(void)state;
+	succeeds(cluster, 1, change_of(cluster, 2, LEG_OUT));
+	node_hangs(cluster, 3);
+	leg_fails(cluster, 0, NODE_NONE, true);
+	pass_ms(cluster, 10000);
+	assert_int_equal(header_on_disk(cluster, 1, 2).vote, newest_label(cluster).generation);
+	for (unsigned leg = 0; leg < 3; leg++)
+		assert_int_equal(leg_is_suspended(cluster, 2, leg), leg != 1);
+	cluster_free(cluster);
+}
+
+static void failure_is_widened_for_a_node_that_does_not_lead(void **state)
+{
+	struct small_cluster *cluster = cluster_with_legs(3);
+
+	(void)state;
+	node_hangs(cluster, 3);
+	leg_fails(cluster, 2, NODE_NONE, true);
+	pass_ms(cluster, 10000);
+	leg_fails(cluster, 1, 2, true);
+	pass_ms(cluster, 5000);
+	assert_int_equal(generation_kept(newest_label(cluster).generation), leg_bit(0));
+	node_crashes(cluster, 3);
+	await_legs(cluster, "goo");
+	cluster_free(cluster);
+}
+
 int main(void)
 {
 	const struct CMUnitTest tests[] = {
@@ -291,6 +391,11 @@ int main(void)
 	    cmocka_unit_test(two_legs_are_healed_in_turn),
 	    cmocka_unit_test(disk_that_stays_away_does_not_hold_up_the_healing_of_another),
 	    cmocka_unit_test(only_the_leg_with_an_error_is_healed),
+	    cmocka_unit_test(source_fails_before_a_removed_leg_has_left_the_tables),
+	    cmocka_unit_test(command_does_not_hide_an_error_of_its_leg),
+	    cmocka_unit_test(removal_of_a_failed_leg_does_not_wait_for_a_node),
+	    cmocka_unit_test(voter_suspends_every_leg_that_is_not_kept),
+	    cmocka_unit_test(failure_is_widened_for_a_node_that_does_not_lead),
 	};
 
 	return cmocka_run_group_tests(tests, NULL, NULL);

@@ -1,5 +1,7 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 /* Resync, verify and read repair with three legs. */
+#include <errno.h>
+
 #include "tests/scenarios/more_legs.h"
 
 /* Leg 2 has missed a write of node 2 and one of node 3. */
@@ -182,6 +184,53 @@ static void read_repair_turns_to_the_third_leg(void **state)
 	cluster_free(cluster);
 }
 
+/* With a third leg out, the bitmaps on the disks do not show what is left to do. */
+static void leg_is_not_in_sync_while_a_node_that_has_left_has_work(void **state)
+{
+	struct small_cluster *cluster = cluster_with_legs(3);
+	const struct command pause = {.type = COMMAND_COPY_PAUSE}, resume = {.type = COMMAND_COPY_RESUME};
+
+	(void)state;
+	succeeds(cluster, 1, change_of(cluster, 2, LEG_OUT));
+	succeeds(cluster, 1, pause);
+	writes_byte(cluster, 1, 4, 0xab);
+	succeeds(cluster, 1, change_of(cluster, 1, LEG_OUT));
+	succeeds(cluster, 1, change_of(cluster, 1, LEG_BUILDING));
+	writes_wait_from_superblock(cluster, 1);
+	succeeds(cluster, 1, resume);
+	pass_ms(cluster, 1500);
+	writes(cluster, 3, 5);
+	*data_on_disk(cluster, 0, 5) = 0xcd;
+	health_is(cluster, 3, "AAR");
+	deactivate(cluster, 3);
+	assert_int_equal(header_on_disk(cluster, 0, 3).state, AREA_LEFT);
+	copies_wait(cluster, true);
+	writes_wait(cluster, false);
+	pass_ms(cluster, 3000);
+	assert_legs(cluster, "gbo");
+	copies_wait(cluster, false);
+	copies_end(cluster);
+	await_legs(cluster, "ggo");
+	assert_byte_on(cluster, 0x3, 5, 0xcd);
+	cluster_free(cluster);
+}
+
+static void verify_ends_when_a_further_leg_comes_into_sync(void **state)
+{
+	struct small_cluster *cluster = cluster_with_legs(3);
+	const struct command verify = {.type = COMMAND_VERIFY, .name = MIRROR};
+	const char *text = "";
+
+	(void)state;
+	succeeds(cluster, 1, change_of(cluster, 2, LEG_OUT));
+	succeeds(cluster, 1, (struct command){.type = COMMAND_COPY_RATE, .rate_bytes = 4096});
+	command_begins(cluster, 2, &verify);
+	succeeds(cluster, 1, change_of(cluster, 2, LEG_BUILDING));
+	await_legs(cluster, "ggg");
+	assert_int_equal(command_ends(cluster, 2, &text), -ECANCELED);
+	cluster_free(cluster);
+}
+
 int main(void)
 {
 	const struct CMUnitTest tests[] = {
@@ -196,6 +245,8 @@ int main(void)
 	    cmocka_unit_test(repair_does_not_spread_an_odd_source),
 	    cmocka_unit_test(verify_compares_the_legs_that_remain),
 	    cmocka_unit_test(read_repair_turns_to_the_third_leg),
+	    cmocka_unit_test(leg_is_not_in_sync_while_a_node_that_has_left_has_work),
+	    cmocka_unit_test(verify_ends_when_a_further_leg_comes_into_sync),
 	};
 
 	return cmocka_run_group_tests(tests, NULL, NULL);

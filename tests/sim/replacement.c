@@ -38,6 +38,17 @@ static bool may_have_failed(const struct sim *sim, const struct sim_disk *disk)
 	       (sim->options.faults & (WRONG_DISK_FAULTS | 1u << FAULT_MISTAKE)) != 0;
 }
 
+/* A disk that takes the place of a failed replacement takes over its task. */
+void replacement_note_disk(struct sim *sim, const struct tool *tool)
+{
+	const struct sim_disk *previous = disk_with(sim, tool->mirror, &tool->old_disk);
+
+	if (tool->replaces != 0)
+		tool->disk->replaces = tool->old_disk;
+	else if (previous != NULL)
+		tool->disk->replaces = previous->replaces;
+}
+
 void replacement_judge(struct sim *sim, unsigned mirror)
 {
 	const struct superblock *label = truth_label(sim, mirror);

@@ -712,6 +712,7 @@ void admin_remove(struct sim *sim, unsigned node, unsigned mirror, unsigned numb
 
 /* replacement.c */
 void replacement_note_command(struct sim *sim, unsigned mirror, const struct command *command);
+void replacement_note_disk(struct sim *sim, const struct tool *tool);
 void replacement_judge(struct sim *sim, unsigned mirror);
 bool replacement_is_open(struct sim *sim, unsigned mirror);
 

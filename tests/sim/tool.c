@@ -310,8 +310,7 @@ static void wipe(struct sim *sim, struct tool *tool)
 {
 	disk_blank(sim, tool->disk);
 	tool->label.legs[tool->label.self].disk = tool->disk->uuid;
-	if (tool->replaces != 0)
-		tool->disk->replaces = tool->old_disk;
+	replacement_note_disk(sim, tool);
 }
 
 static void clear_slots(struct sim_disk *disk)

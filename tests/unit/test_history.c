@@ -223,6 +223,7 @@ int main(void)
 	    STORY(trouble_of_the_node),
 	    STORY(writes_that_wait),
 	    STORY(copying_has_a_rate),
+	    STORY(rebuild_has_a_rate_while_a_third_leg_is_out),
 	    STORY(mirror_that_goes),
 	    STORY(managed_mirror_and_external_log_have_separate_records),
 	};

@@ -49,6 +49,15 @@ static bool reads_rejected_disk(const struct context *context, unsigned leg)
 		disks_is_rejected(context, superblock->source) && context_is_redundant(context));
 }
 
+static bool keeps_tables(const struct context *context, bool last_failed)
+{
+	const struct leg_change *proposal = &context->superblock.proposal;
+
+	return plan_has_voted(context) ||
+	       (proposal->state == LEG_OUT && (context_devices_are_known(context) || last_failed ||
+					       (leg_change_legs(proposal) & ~disks_present(context)) != 0));
+}
+
 /*
  * The legs that a proposal does not keep are suspended; one that is not in sync reads from the source's disk, which may be leaving.
  * Before a leg joins or becomes in sync, they get the tables of the current superblock, and the mirror is reloaded (hazards K5 and K9).
@@ -72,17 +81,16 @@ static bool suspends_leg(const struct context *context, const struct table_plan 
 		return true;
 	if (leg_set_has(superblock_kept(superblock, proposal), leg))
 		return false;
-	/* It may have voted to add it. */
+	/* It may have voted to add it. Or it has just been removed, and its next table would read from a disk that is failing. */
 	if (!leg_set_has(plan_legs_to_suspend(context), leg))
-		return plan_has_voted(context) &&
+		return keeps_tables(context, last_failed) &&
 		       (!context_devices_are_known(context) || applied->legs[leg].suspended);
 	/* The source cannot leave during a log reconnect (hazard K2), and only a reload may end that. So this node does not vote yet. */
 	if (leg_set_has(leg_change_legs(proposal) & pledge_legs(context), superblock->source) &&
 	    context->area->header.reconnect_open && !degraded_forces(context))
 		return leg != superblock->source && plan_has_voted(context);
-	return matches_legs(context, applied, plan_legs_to_suspend(context)) || plan_has_voted(context) ||
-	       (proposal->state == LEG_OUT && (context_devices_are_known(context) || last_failed ||
-					       (leg_change_legs(proposal) & ~disks_present(context)) != 0));
+	return matches_legs(context, applied, plan_legs_to_suspend(context)) ||
+	       keeps_tables(context, last_failed);
 }
 
 /*

@@ -176,18 +176,11 @@ bool linger_is_due(const struct linger *linger)
 
 /* --- clearing --- */
 
-/* The members still resync each other, so marks must be able to go although a leg is out. */
-static bool retains(const struct context *context)
-{
-	return superblock_failed(&context->superblock) != 0 &&
-	       leg_set_count(superblock_members(&context->superblock)) > 1;
-}
-
 bool linger_needs_resync(const struct linger *linger)
 {
 	const struct context *context = linger->context;
 
-	return (superblock_failed(&context->superblock) != 0 && !retains(context)) ||
+	return (superblock_failed(&context->superblock) != 0 && !context_retains_bits(context)) ||
 	       nodes_self_is_declared_dead(context);
 }
 
@@ -243,7 +236,7 @@ static bool clearing_begin(struct linger *linger)
 	choose_regions(linger);
 	if (region_set_is_empty(&linger->clearing))
 		return false;
-	if (retains(linger->context))
+	if (context_retains_bits(linger->context))
 		area_retain(linger->context->area, &linger->clearing);
 	disks_flush_begin(linger->context, FOR_CLEARING_FLUSH);
 	machine_move(&linger->state, CLEARING_FLUSHING);
@@ -278,7 +271,7 @@ static bool clearing_finish(struct linger *linger)
 
 	if (!peers_answered(context->peers, linger->ticket) || disks_flush_any_is_pending(context))
 		return false;
-	if (retains(context)) {
+	if (context_retains_bits(context)) {
 		area_retain(context->area, &linger->clearing);
 		if (disks_all_work(context) && !context->superblock.proposal.wanted &&
 		    !area_is_durable(context->area, context->area->dirt_version))

@@ -299,7 +299,9 @@ static bool collect(struct ballot *ballot)
 	ballot->accepted = superblock_ballots(ballot->context, ballot->kept).accepted;
 	if (ballot->is_forced && ballot->accepted.ballot != 0 && !repeats_accepted(ballot)) {
 		ballot->wanted.size_bytes = ballot->accepted.next.size_bytes;
-		ballot->wanted.upkeep.settings = ballot->accepted.next.upkeep.settings;
+		/* A removal has renumbered the legs that they name. */
+		if (!ballot->accepted.next.proposal.removes)
+			ballot->wanted.upkeep.settings = ballot->accepted.next.upkeep.settings;
 		ballot->accepted.ballot = 0;
 	}
 	return move(ballot, BALLOT_COLLECTING);

@@ -137,6 +137,16 @@ static leg_set_t legs_to_request(struct failure *failure, leg_set_t failed, leg_
 	return legs != 0 && (kept & ~requested) != 0 ? legs | requested : legs;
 }
 
+/* A command does not widen an open failure, so it must not hide that this node cannot vote for that. */
+static bool is_requested(const struct context *context, leg_set_t legs)
+{
+	const struct leg_change *proposal = &context->superblock.proposal;
+
+	return legs == leg_change_failing(change_request(context)) &&
+	       !(change_has_command(context) && leg_change_is_failure(proposal) &&
+		 (superblock_kept(&context->superblock, proposal) & legs) != 0);
+}
+
 void failure_request_change(struct failure *failure)
 {
 	const struct context *context = failure->context;
@@ -163,7 +173,7 @@ void failure_request_change(struct failure *failure)
 		return;
 	}
 	legs = legs_to_request(failure, failed, kept);
-	if (legs == 0 || all_are_being_probed(context, kept) || legs == leg_change_failing(request))
+	if (legs == 0 || all_are_being_probed(context, kept) || is_requested(context, legs))
 		return;
 	out = rules_failure_of(context, legs);
 	if (!rules_allow(context, &out))

@@ -46,7 +46,7 @@ const char *grow_start(struct grow *grow, uint64_t size_bytes, uint64_t command)
 		return "the mirror is growing already";
 	if (!context_is_active(context) || context->superblock.proposal.wanted ||
 	    !context_legs_are_in_sync(context) || !region_set_is_empty(&context->area->dirt))
-		return "a mirror can grow only while both legs are good and no region needs resync";
+		return "a mirror can grow only while all legs are good and no region needs resync";
 	if (size_bytes != 0 && size_bytes <= context->superblock.size_bytes)
 		return "--size must be larger than the mirror, which cannot shrink";
 	if (size_bytes % context->superblock.region_bytes != 0)

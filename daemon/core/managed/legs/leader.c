@@ -389,6 +389,11 @@ static bool collect_failure(struct leader *leader)
 		return wait_for_reconnect(leader);
 	if (rules_missing_node(context) == NODE_NONE)
 		return decide(leader);
+	/* Nothing waits for the removal of a leg that is out already. */
+	if ((leg_change_legs(proposal) & superblock_members(&context->superblock)) == 0 &&
+	    rules_failure_cause(context, proposal->leg) == CAUSE_ADMINISTRATOR &&
+	    context_is_due(context, change_proposal_ns(context) + ABORT_NS))
+		return abort_proposal(leader, rules_missing_node(context));
 	return (proposal->removes || rules_failure_cause(context, proposal->leg) == CAUSE_ADMINISTRATOR) &&
 	       (rules_failing_legs(context) & superblock_kept(&context->superblock, proposal)) != 0 &&
 	       abort_proposal(leader, NODE_NONE);
@@ -404,6 +409,9 @@ static bool collect(struct leader *leader)
 		return decide(leader);
 	if (leg_change_is_failure(change))
 		return collect_failure(leader);
+	/* That node has left without a vote, and may have taken the last work with it. */
+	if (change->state == LEG_GOOD && rules_slot_awaits_recovery(context))
+		return abort_proposal(leader, NODE_NONE);
 	missing = rules_missing_node(context);
 	if (missing == NODE_NONE)
 		return decide(leader);

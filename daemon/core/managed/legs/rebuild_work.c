@@ -65,39 +65,35 @@ void rebuild_work_bitmaps_read(struct rebuild_work *work, const struct context *
 	bitmaps_take(&work->proposer, context->host, &context->superblock, bytes, event->io.size);
 }
 
-/* The legs in sync need no copy for the joining one. They do need each node's own dirt, so that is left to no other node. */
-static bool schedule_for_joining_leg(const struct context *context, bool is_new, bool may_leave)
+static void schedule_for_joining_leg(const struct context *context, bool is_new)
 {
-	struct area *area = context->area;
 	struct region_set all = REGION_SET_EMPTY;
 
-	if (is_new && may_leave) {
-		if (!rules_has_acknowledged(context, generation_node(context->superblock.generation)))
-			return false;
-		area_leave_dirt(area, &area->rebuild_only);
-		return true;
-	}
 	region_set_add_range(&all, 0, context_regions(context));
-	area_add_rebuild(area, is_new ? &all : &area->marks);
+	area_add_rebuild(context->area, is_new ? &all : &context->area->marks);
 	region_set_fini(&all);
-	return true;
 }
 
 bool rebuild_work_schedule(struct rebuild_work *work, const struct context *context)
 {
-	node_id_t proposer = generation_node(context->superblock.generation);
-	bool is_new = rules_is_new_disk(context, &context->superblock.proposal);
+	const struct superblock *superblock = &context->superblock;
+	node_id_t proposer = generation_node(superblock->generation);
+	bool is_new = rules_is_new_disk(context, &superblock->proposal);
 	bool may_leave = proposer != context->node && keeps_its_resync_bitmap(context, proposer);
+	/* Then the legs in sync get no copy for the rebuild. They do need each node's own dirt, so that is left to no other node. */
+	bool is_further = context_is_redundant(context) &&
+			  superblock->legs[superblock->proposal.leg].state == LEG_OUT;
 	struct area *area = context->area;
 
 	area_resume_retained(area);
-	if (context_is_redundant(context) &&
-	    context->superblock.legs[context->superblock.proposal.leg].state == LEG_OUT)
-		return schedule_for_joining_leg(context, is_new, may_leave);
 	if (is_new && may_leave) {
 		if (!rules_has_acknowledged(context, proposer))
 			return false;
-		area_leave_dirt(area, &area->dirt);
+		area_leave_dirt(area, is_further ? &area->rebuild_only : &area->dirt);
+		return true;
+	}
+	if (is_further) {
+		schedule_for_joining_leg(context, is_new);
 		return true;
 	}
 	if (is_new)

@@ -96,6 +96,11 @@ static const char *refusal(const struct context *context, const struct leg_chang
 		    number, disk_fault_text(disk->rejected), context->name, number);
 	if (!rules_allow(context, change))
 		return impossible_text(context, change);
+	if (change->removes && nodes_unreachable(context, 1) != NODE_NONE)
+		return effect_text(
+		    effects,
+		    "node %u is unreachable, and all writes would wait for it. Next: mirrorlogctl status",
+		    nodes_unreachable(context, 1));
 	if (change->state == LEG_OUT && change->leg == context->superblock.source &&
 	    (source_is_needed(context, change) || rules_resync_is_pending(context)))
 		return source_is_needed_text(context, change);

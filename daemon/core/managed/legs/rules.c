@@ -70,8 +70,7 @@ struct leg_change rules_widen(const struct context *context, struct leg_change f
 	return failure;
 }
 
-/* A node has deactivated the mirror with regions left to resync. */
-static bool slot_awaits_recovery(const struct context *context)
+bool rules_slot_awaits_recovery(const struct context *context)
 {
 	for (node_id_t node = 1; node <= context->superblock.slots; node++)
 		if (context->peers->headers[node - 1].state == AREA_LEFT &&
@@ -83,7 +82,7 @@ static bool slot_awaits_recovery(const struct context *context)
 bool rules_source_is_needed(const struct context *context)
 {
 	return disks_works(context, context->superblock.source) &&
-	       (slot_awaits_recovery(context) || nodes_unreachable(context, 1) != NODE_NONE);
+	       (rules_slot_awaits_recovery(context) || nodes_unreachable(context, 1) != NODE_NONE);
 }
 
 const struct leg_change *rules_request_of(const struct context *context, node_id_t node)

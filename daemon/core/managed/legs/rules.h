@@ -16,6 +16,9 @@ struct leg_change rules_failure_of(const struct context *context, leg_set_t legs
 /* The same failure, with these members too. */
 struct leg_change rules_widen(const struct context *context, struct leg_change failure, leg_set_t legs);
 
+/* A node has deactivated the mirror with regions left to resync. */
+bool rules_slot_awaits_recovery(const struct context *context);
+
 /* The source works, and may have data that the other legs in sync lack. So only an error makes it leave. */
 bool rules_source_is_needed(const struct context *context);
 

@@ -171,6 +171,13 @@ static inline bool context_is_redundant(const struct context *context)
 	return leg_set_count(superblock_in_sync(&context->superblock)) > 1;
 }
 
+/* A leg is out, and the members still resync each other. Resync bits then stay on the disks for that leg (area.h). */
+static inline bool context_retains_bits(const struct context *context)
+{
+	return superblock_failed(&context->superblock) != 0 &&
+	       leg_set_count(superblock_members(&context->superblock)) > 1;
+}
+
 /* For messages. */
 static inline unsigned context_number(const struct context *context, unsigned leg)
 {

@@ -16,7 +16,7 @@ void resync_drop_needless(struct resync *resync)
 	const struct context *context = resync->context;
 
 	if (rebuilding_legs(context) == 0)
-		area_clean_rebuild(context->area, superblock_failed(&context->superblock) != 0);
+		area_clean_rebuild(context->area, context_retains_bits(context));
 }
 
 bool resync_needs_flush(const struct resync *resync, bool continues)
@@ -114,7 +114,7 @@ static bool finish(struct job *job, struct window window)
 	if (disks_flush_any_is_pending(context))
 		return false;
 	cleared_add(context, &context->area->copied);
-	area_clean_copied(context->area, superblock_failed(&context->superblock) != 0);
+	area_clean_copied(context->area, context_retains_bits(context));
 	return true;
 }
 

@@ -181,10 +181,12 @@ static bool finish(struct job *job, struct window window)
 	findings_complete(&verify->findings.unreadable);
 	log_mirror(context, different == 0 ? LOG_NOTICE : LOG_WARNING,
 		   "the legs were compared: %llu regions are different%s", different,
-		   different > 0 && verify->repair ? ", and are being resynced" : "");
+		   different > 0 && verify->repair &&
+			   verify->progress.odd_regions[context->superblock.source] == 0
+		       ? ", and are being resynced"
+		       : "");
 	if (verify->progress.unreadable_regions > 0)
-		log_mirror(context, LOG_ERR,
-			   "%llu regions were not compared, because neither leg can read them",
+		log_mirror(context, LOG_ERR, "%llu regions were not compared, because no leg can read them",
 			   (unsigned long long)verify->progress.unreadable_regions);
 	return true;
 }

@@ -40,6 +40,7 @@ struct scrub {
 	uint64_t verified_regions, dirty_regions; /* when they last changed: */
 	uint64_t verified_ns, resynced_ns;
 	bool has_stalled;
+	leg_set_t compared; /* the legs that have been in sync since the run began */
 
 	uint64_t cancel_command, cancel_deadline_ns;
 
@@ -206,7 +207,9 @@ static bool await_record(struct scrub *scrub)
 		return end(scrub, -ETIMEDOUT,
 			   "the verify has made no progress for 5 minutes. Next: mirrorlogctl status");
 	if (scrub->last.outcome == VERIFY_INTERRUPTED)
-		return end(scrub, -ECANCELED, "a leg is not good any more");
+		return end(scrub, -ECANCELED,
+			   context_is_redundant(context) ? "the legs have changed. Next: repeat the command"
+							 : "a leg is not good any more");
 	return end(scrub, 0, summary(scrub));
 }
 
@@ -241,6 +244,7 @@ static bool run(struct scrub *scrub)
 	verify_start(scrub->verify, scrub->repair);
 	scrub->verified_ns = scrub->resynced_ns = scrub->context->host->now_ns;
 	scrub->has_stalled = false;
+	scrub->compared = superblock_in_sync(&scrub->context->superblock);
 	return move(scrub, SCRUB_RUNNING);
 }
 
@@ -331,6 +335,9 @@ static bool watch(struct scrub *scrub)
 	if (!verify_progress(scrub->verify)->running)
 		return finish(scrub, scrub->repair ? VERIFY_REPAIRED : VERIFY_COMPLETE);
 	if (!context_is_redundant(context))
+		return finish(scrub, VERIFY_INTERRUPTED);
+	scrub->compared &= superblock_in_sync(&context->superblock);
+	if (scrub->compared != superblock_in_sync(&context->superblock))
 		return finish(scrub, VERIFY_INTERRUPTED);
 	if (is_cancelled(scrub))
 		return finish(scrub, VERIFY_CANCELLED);
