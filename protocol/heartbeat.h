@@ -30,9 +30,9 @@ struct heartbeat_pair {
 };
 
 /* The pairs are in the order of the other legs. */
-static inline unsigned heartbeat_pair_index(unsigned leg, unsigned other)
+static inline unsigned heartbeat_pair_index(unsigned on, unsigned about)
 {
-	return other - (other > leg);
+	return about - (about > on);
 }
 
 struct heartbeat {

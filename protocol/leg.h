@@ -41,9 +41,11 @@ static inline unsigned leg_set_first(leg_set_t legs)
 	return (unsigned)__builtin_ctz(legs);
 }
 
+_Static_assert(LEGS == 4, "leg_set_count() adds up four bits");
+
 static inline unsigned leg_set_count(leg_set_t legs)
 {
-	return (unsigned)__builtin_popcount(legs);
+	return (legs & 1) + (legs >> 1 & 1) + (legs >> 2 & 1) + (legs >> 3 & 1);
 }
 
 enum leg_state {

@@ -9,8 +9,9 @@ static leg_set_t legs_in_state(const struct superblock *superblock, enum leg_sta
 {
 	leg_set_t legs = 0;
 
+#pragma GCC unroll 4
 	for (unsigned leg = 0; leg < LEGS; leg++)
-		legs |= superblock->legs[leg].state == state ? leg_bit(leg) : 0;
+		legs |= (leg_set_t)(superblock->legs[leg].state == state) << leg;
 	return legs & superblock->listed;
 }
 

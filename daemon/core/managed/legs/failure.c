@@ -110,6 +110,7 @@ static leg_set_t legs_to_fail(const struct failure *failure)
 {
 	const struct context *context = failure->context;
 	leg_set_t in_sync = superblock_in_sync(&context->superblock), failed = failed_legs(failure);
+	leg_set_t without_cache = disks_without_cache(context);
 
 	for (unsigned leg = 0; leg < LEGS && failed != 0; leg++)
 		if (leg_set_has(in_sync, leg) && superblock_members(&context->superblock) != leg_bit(leg) &&
@@ -117,9 +118,7 @@ static leg_set_t legs_to_fail(const struct failure *failure)
 			disks_take_back(context, leg);
 			failed = failed_legs(failure);
 		}
-	if ((in_sync & ~failed & ~disks_without_cache(context)) != 0)
-		failed |= disks_without_cache(context);
-	return failed;
+	return (in_sync & ~failed & ~without_cache) != 0 ? failed | without_cache : failed;
 }
 
 /* Those that may be failed now. An error counts for a while only, but a request for it stays until the epoch ends. */

@@ -428,22 +428,22 @@ static bool awaits_first_count(const struct context *context, unsigned leg)
 	       cycle->disk.generation < context->superblock.generation;
 }
 
-static void advance_pair(const struct context *context, unsigned leg, unsigned other_leg, bool is_first,
+static void advance_pair(const struct context *context, unsigned leg, unsigned partner, bool is_first,
 			 struct heartbeat_pair *pair)
 {
 	const struct leg_cycle *cycle = &context->heartbeat->legs[leg];
-	const struct own_history *other = &context->heartbeat->legs[other_leg].own;
+	const struct own_history *other = &context->heartbeat->legs[partner].own;
 
-	if (pair->shared == 0 && !leg_set_has(context->superblock.listed, other_leg))
+	if (pair->shared == 0 && !leg_set_has(context->superblock.listed, partner))
 		return;
 	if (is_first || (pair->shared == 0 && !superblock_is_plain(&context->superblock)))
 		pair->shared = heartbeats_origin(&cycle->disk, context->superblock.heartbeat_era);
 	/* The other leg may have a receipt for the hidden heartbeat that this one replaces. */
-	pair->shared += !cycle->own.known || (other->known && takes_heartbeats(context, other_leg));
+	pair->shared += !cycle->own.known || (other->known && takes_heartbeats(context, partner));
 	if (other->acknowledged > 0)
 		pair->other = (struct heartbeat_receipt){
 		    .disk = other->last.disk,
-		    .number = other->last.pairs[heartbeat_pair_index(other_leg, leg)].shared};
+		    .number = other->last.pairs[heartbeat_pair_index(partner, leg)].shared};
 }
 
 static void write_heartbeat(const struct context *context, unsigned leg, const uint8_t *bytes)

@@ -209,7 +209,7 @@ static bool watch(struct heal *heal)
 	for (unsigned turn = 0; turn < LEGS; turn++) {
 		if (watch_leg(heal))
 			return true;
-		if (heal->is_probing)
+		if (heal->is_probing || superblock_failed(&heal->context->superblock) == 0)
 			break;
 		heal->leg = (heal->leg + 1) % LEGS;
 		heal->outage = &heal->outages[heal->leg];
