@@ -160,6 +160,7 @@ void cache_note_input(struct sim *sim, unsigned node, const struct event *event)
 
 void cache_lost_block_copied(struct sim *sim, struct sim_disk *disk, const struct disk_io *copy)
 {
+	disk->loss.was_copied = true;
 	if (copy->node == disk->loss.witness &&
 	    (disk->loss.told_ns == 0 || copy->begun_ns < disk->loss.told_ns))
 		excuse(sim, disk, "the witness has begun to copy it before the error reached its daemon");
@@ -187,6 +188,21 @@ static bool is_kept_elsewhere(struct sim *sim, const struct sim_disk *disk, unsi
 	return false;
 }
 
+/* With more legs, a resync overwrites the others one at a time. */
+static bool has_spread(struct sim *sim, const struct sim_disk *disk, unsigned watched, unsigned block)
+{
+	const struct superblock *truth = truth_label(sim, disk->mirror);
+
+	for (unsigned leg = 0; leg < LEGS && disk->loss.was_copied; leg++) {
+		const struct sim_disk *other = truth_disk(sim, disk->mirror, leg);
+
+		if (other != NULL && other != disk && truth->legs[leg].state == LEG_GOOD &&
+		    other->blocks[watched][block].value == disk->blocks[watched][block].value)
+			return true;
+	}
+	return false;
+}
+
 static void judge_block(struct sim *sim, const struct sim_disk *disk, unsigned watched, unsigned block)
 {
 	struct sim_mirror *mirror = &sim->mirrors[disk->mirror];
@@ -194,7 +210,8 @@ static void judge_block(struct sim *sim, const struct sim_disk *disk, unsigned w
 
 	if (!disk->blocks[watched][block].lost || expected->discarded ||
 	    has_write(&disk->blocks[watched][block], expected) ||
-	    is_kept_elsewhere(sim, disk, watched, block))
+	    (is_kept_elsewhere(sim, disk, watched, block) &&
+	     !(disk->loss.excuse != NULL && has_spread(sim, disk, watched, block))))
 		return;
 	if (disk->loss.excuse == NULL)
 		sim_fail(

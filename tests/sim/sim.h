@@ -109,6 +109,7 @@ struct block {
 
 /* cache.c */
 struct cache_loss {
+	bool was_copied;  /* a resync has read a block that it lacks */
 	unsigned witness; /* the node whose flush has failed */
 	uint64_t daemon;  /* the one that can know */
 	uint64_t at_ns;
