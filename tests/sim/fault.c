@@ -592,7 +592,7 @@ void fault_break_legs(struct sim *sim)
 		}
 }
 
-/* Version 1 stores a superblock only once, so the block may really have the newest one: mirrorlogd(8) lists that as a limit. */
+/* Version 1 stores a superblock only once, so the block may really have the newest one; see protocol/LIMITS. */
 static bool may_hide_version_1(const struct sim_disk *disk)
 {
 	static const uint8_t zeroes[BLOCK_BYTES];

@@ -52,7 +52,7 @@ install -d -o hacluster -g haclient /var/lib/pacemaker/{,cib,pengine,blackbox,co
 
 
 def stonith_library_link(layer):
-    """The workaround for Debian 13 in mirrorlogd(8): dlm_stonith loads the library under the name that Pacemaker 2 gave it."""
+    """The workaround for Debian 13 in mirrorlog(7): dlm_stonith loads the library under the name that Pacemaker 2 gave it."""
     for library in glob.glob("/usr/lib/*/libstonithd.so.56"):
         directory = layer + os.path.dirname(library)
         os.makedirs(directory, exist_ok=True)
