@@ -1,5 +1,6 @@
 # SPDX-License-Identifier: GPL-2.0-or-later
-# Prometheus alert rules for the output of `mirrorlogctl metrics`; see mirrorlogctl(8). Collect it on every node.
+# Prometheus alert rules for the output of `mirrorlogctl metrics`; see PROMETHEUS in mirrorlog-status(7).
+# Collect it on every node.
 #
 # The rules for verify compare the nodes that differ only in the label `instance`. If two clusters have mirrors of the same
 # name, give the targets of each cluster a label of their own.

@@ -21,7 +21,7 @@ struct diagnosis_node {
 	bool connected, repair_paused;
 };
 
-/* `state` and `reason` are static keywords that mirrorlogctl(8) lists. They never change; the sentences may. */
+/* `state` and `reason` are static keywords that mirrorlog-status(7) lists. Only the sentences may change. */
 struct diagnosis {
 	char name[DIAGNOSIS_NAME_BYTES]; /* of the device, printable; empty before its first resume */
 	const char *state;
