@@ -112,8 +112,8 @@ int query_health(const char *name)
 	if (error != 0)
 		return error;
 	print_letters(letters);
-	if (mirror_status_parse(line.parameters, &status) && status.count == 2)
-		printf(" %s", status.letters);
+	if (mirror_status_parse(line.parameters, &status))
+		printf(" %c%c", status.letters[0], strchr(status.letters + 1, 'A') != NULL ? 'A' : 'R');
 	putchar('\n');
 	return 0;
 }

@@ -5,8 +5,8 @@
 
 /*
  * Print the kernel's health letter of each leg, from NAME:logged and NAME:direct, by index: two to four characters, with "-" for an
- * index that the table lacks. If NAME:read is a mirror, a space and its two letters follow. Prints nothing if there is no such mirror.
- * Returns 0 or a negative errno.
+ * index that the table lacks. If NAME:read is a mirror, a space and two letters follow: that of its first device, and one for all
+ * the others, which is "R" once each has failed a read. Prints nothing if there is no such mirror. Returns 0 or a negative errno.
  */
 int query_health(const char *name);
 

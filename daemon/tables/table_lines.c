@@ -131,7 +131,7 @@ void table_line_leg(const struct table_plan *plan, unsigned leg, struct device_n
 /* The devices of a mirror target, in the order in which the kernel tries them for a read. */
 struct sides {
 	unsigned count;
-	struct device_number devices[LEGS];
+	struct device_number devices[SIDES_MAX];
 };
 
 static struct sides listed_legs(const struct table_plan *plan, const struct device_number legs[LEGS])
@@ -191,25 +191,32 @@ static void core_mirror(const struct table_plan *plan, struct sides sides, struc
 	append_sides(sides, ret_line);
 }
 
-static bool has_second_good_leg(const struct table_plan *plan)
-{
-	for (unsigned leg = 0; leg < LEGS; leg++)
-		if (leg != plan->source && plan->legs[leg].state == LEG_GOOD)
-			return true;
-	return false;
-}
-
-/* With one good leg, a second failed attempt would make the kernel fail all reads (hazard S2). */
+/*
+ * With one good leg, a second failed attempt would make the kernel fail all reads (hazard S2). With more than two, NAME:logged
+ * can fail a read that one of them would serve (hazard S9).
+ */
 void table_line_reader(const struct table_plan *plan, const struct device_number legs[LEGS],
 		       struct device_number logged, struct table_line *ret_line)
 {
-	unsigned leg = table_plan_read_leg(plan);
+	unsigned first = table_plan_read_leg(plan), others = 0;
+	struct sides sides = {.count = 2};
 
 	/* A plan without `replace` repeats the preference of the last reload. */
-	if (!leg_set_has(plan->listed, leg))
-		leg = plan->source;
-	if (has_second_good_leg(plan))
-		core_mirror(plan, (struct sides){.count = 2, .devices = {legs[leg], logged}}, ret_line);
+	if (!leg_set_has(plan->listed, first))
+		first = plan->source;
+	sides.devices[0] = legs[first];
+	sides.devices[1] = logged;
+	for (unsigned leg = 0; leg < LEGS; leg++) {
+		if (plan->legs[leg].state != LEG_GOOD)
+			continue;
+		others += leg != plan->source;
+		if (leg != first)
+			sides.devices[sides.count++] = legs[leg];
+	}
+	if (others == 1)
+		sides.count = 2;
+	if (others > 0)
+		core_mirror(plan, sides, ret_line);
 	else
 		table_line_linear(legs[plan->source], 0, plan->size_bytes / SECTOR_BYTES, ret_line);
 }
@@ -273,7 +280,7 @@ bool mirror_status_parse(const char *text, struct mirror_status *ret_status)
 	int length = 0;
 
 	*ret_status = (struct mirror_status){.count = (unsigned)(text[0] - '0')};
-	if (ret_status->count < LEGS_MIN || ret_status->count > LEGS || *++text != ' ')
+	if (ret_status->count < LEGS_MIN || ret_status->count > SIDES_MAX || *++text != ' ')
 		return false;
 	for (unsigned i = 0; i < ret_status->count; i++, text += length)
 		if (sscanf(text, " %" SCNu32 ":%" SCNu32 "%n", &ret_status->devices[i].major,

@@ -61,6 +61,8 @@ bool device_uuid_parse(const char *text, struct uuid *ret_mirror);
 bool device_logged_uuid_parse(const char *text, struct uuid *ret_mirror);
 
 /* A table of one target. */
+#define SIDES_MAX (LEGS + 1) /* devices of a mirror target: NAME:read can list every leg and NAME:logged */
+
 struct table_line {
 	uint64_t sectors;
 	char type[16];
@@ -92,8 +94,8 @@ bool table_line_equal(const struct table_line *a, const struct table_line *b);
 /* The status of a mirror target, in the order of its table. */
 struct mirror_status {
 	unsigned count;
-	struct device_number devices[LEGS];
-	char letters[LEGS + 1];
+	struct device_number devices[SIDES_MAX];
+	char letters[SIDES_MAX + 1];
 };
 
 /* Returns false when the text is no such status. */

@@ -69,16 +69,19 @@ struct kernel_runs {
 	} items[KERNEL_RUNS_MAX];
 };
 
+#define KERNEL_FALLBACKS_MAX 3
+
 /*
  * A device that passes whole bios on to other devices. It is one of:
  *   `delay READS 0 0 WRITES 0 0 FLUSHES 0 0`, or `linear READS`, if `retries` is false;
- *   `mirror core nosync READS WRITES handle_errors`, which is never written, if it is true;
+ *   `mirror core nosync READS WRITES [FALLBACKS] handle_errors`, which is never written, if it is true;
  *   `linear` segments, which lead to DIRECT for `runs` and else to WRITES. A flush is modelled only for DIRECT then.
  * READS may be a leg device.
  */
 struct kernel_route {
 	unsigned reads, writes, flushes, direct;
 	bool retries;
+	unsigned fallback_count, fallbacks[KERNEL_FALLBACKS_MAX];
 	struct kernel_runs runs;
 };
 

@@ -765,8 +765,14 @@ int kernel_device_info(const struct kernel *kernel, unsigned number, struct kern
 	ret_device->live |= device->route.has_live;
 	ret_device->is_route = device->route.has_live;
 	ret_device->legs[0] = device->route.live.reads;
-	for (unsigned i = 0; i < 2 && device->route.has_live && device->route.live.retries; i++)
-		ret_device->leg_status[i] = device->route.failed[i] ? 'R' : 'A';
+	if (device->route.has_live && device->route.live.retries) {
+		const bool *failed = device->route.failed;
+
+		ret_device->leg_status[0] = failed[0] ? 'R' : 'A';
+		ret_device->leg_status[1] = memchr(failed + 1, false, 1 + device->route.live.fallback_count)
+						? 'A'
+						: 'R';
+	}
 	ret_device->bios = device->bios_mapped + device->bios_kept;
 	ret_device->reads_in_flight = device->reads.started - device->reads.completed;
 	ret_device->reads = device->reads;

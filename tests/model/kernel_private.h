@@ -48,7 +48,7 @@ LIST_HEAD(call_list, call);
 struct hop {
 	unsigned device;
 	uint64_t mapped_ns;
-	bool retried;
+	unsigned side; /* the device of the route that it went to */
 };
 
 struct bio {
@@ -118,7 +118,7 @@ struct route {
 	bool has_live, has_inactive;
 	struct kernel_route live, inactive;
 	bool write_cache;
-	bool failed[2]; /* a read, and a retried one */
+	bool failed[2 + KERNEL_FALLBACKS_MAX]; /* a read on READS, on WRITES, and on each fallback */
 };
 
 /* --- a table: struct mirror_set, struct dm_region_hash, struct log_c --- */

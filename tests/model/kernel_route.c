@@ -18,18 +18,33 @@ static unsigned target_of_write(const struct kernel_route *line, const struct ke
 	return line->writes;
 }
 
+/* get_valid_mirror(). Returns false if each device has failed a read. */
+static bool choose_side(const struct route *route, unsigned *ret_side)
+{
+	for (*ret_side = 0; *ret_side < 2 + route->live.fallback_count; ++*ret_side)
+		if (!route->failed[*ret_side])
+			return true;
+	return false;
+}
+
 static void pass_on(struct kernel *kernel, struct bio *bio)
 {
 	struct hop *hop = &bio->hops[bio->hop_count - 1];
 	const struct route *route = &kernel->devices[hop->device].route;
 	unsigned target;
 
-	hop->retried = route->failed[0];
-	target = bio->user.type == KERNEL_READ && !hop->retried ? route->live.reads
-								: target_of_write(&route->live, &bio->user);
-	if (route->failed[0] && route->failed[1])
+	if (!choose_side(route, &hop->side)) {
+		hop->side = 0;
 		route_end_bio(kernel, bio, hop->device, 0, -EIO, 0);
-	else if (kernel->devices[target].linear.used)
+		return;
+	}
+	if (hop->side >= 2)
+		target = route->live.fallbacks[hop->side - 2];
+	else if (hop->side == 0 && bio->user.type == KERNEL_READ)
+		target = route->live.reads;
+	else
+		target = target_of_write(&route->live, &bio->user);
+	if (kernel->devices[target].linear.used)
 		leg_read_directly(kernel, hop->device, target, bio);
 	else
 		device_submit_bio(kernel, target, bio);
@@ -51,13 +66,14 @@ void route_map_bio(struct kernel *kernel, unsigned number, struct bio *bio)
 static bool note_error(struct kernel *kernel, const struct hop *hop)
 {
 	struct route *route = &kernel->devices[hop->device].route;
+	unsigned side;
 
 	if (!route->live.retries)
 		return false;
-	if (!route->failed[hop->retried])
+	if (!route->failed[hop->side])
 		kernel_emit(kernel, KERNEL_TABLE_EVENT, hop->device, 0);
-	route->failed[hop->retried] = true;
-	return !route->failed[1];
+	route->failed[hop->side] = true;
+	return choose_side(route, &side);
 }
 
 /* The bio has ended below all routes that it has passed, in that device and table. */
@@ -89,6 +105,9 @@ void route_end_bio(struct kernel *kernel, struct bio *bio, unsigned number, luid
 
 static bool uses(const struct kernel_route *line, unsigned number)
 {
+	for (unsigned i = 0; i < line->fallback_count; i++)
+		if (line->fallbacks[i] == number)
+			return true;
 	return line->reads == number || line->writes == number || line->flushes == number ||
 	       (line->runs.count > 0 && line->direct == number);
 }

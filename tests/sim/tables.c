@@ -308,25 +308,25 @@ static enum result load_logged(const struct work *work, unsigned layer)
 	return load(work, layer, &table);
 }
 
-static bool has_second_leg_in_sync(const struct table_plan *plan)
-{
-	for (unsigned leg = 0; leg < LEGS; leg++)
-		if (leg != plan->source && plan->legs[leg].state == LEG_GOOD)
-			return true;
-	return false;
-}
-
 static enum result load_reader(const struct work *work, unsigned layer)
 {
 	const struct table_plan *plan = work->plan;
-	unsigned source = (unsigned)work->device->legs[plan->source];
-	bool retries = has_second_leg_in_sync(plan);
-	unsigned first = (unsigned)work->device->legs[table_plan_read_leg(plan)];
-	const struct kernel_route route = {.reads = retries ? first : source,
-					   .writes = retries ? (unsigned)work->device->logged : source,
-					   .flushes = source,
-					   .retries = retries};
+	unsigned source = (unsigned)work->device->legs[plan->source], first = table_plan_read_leg(plan);
+	struct kernel_route route = {.reads = source, .writes = source, .flushes = source};
 
+	for (unsigned leg = 0; leg < LEGS; leg++) {
+		if (plan->legs[leg].state != LEG_GOOD)
+			continue;
+		route.retries |= leg != plan->source;
+		if (leg != first)
+			route.fallbacks[route.fallback_count++] = (unsigned)work->device->legs[leg];
+	}
+	if (route.fallback_count < 2)
+		route.fallback_count = 0;
+	if (route.retries) {
+		route.reads = (unsigned)work->device->legs[first];
+		route.writes = (unsigned)work->device->logged;
+	}
 	if (changes(work, layer) && plan->preferred != 0)
 		work->device->local_by = work->helper->daemon;
 	return load(work, layer, &(struct kernel_table){.route = &route});
