@@ -39,14 +39,11 @@ static bool may_have_failed(const struct sim *sim, const struct sim_disk *disk)
 }
 
 /* A disk that takes the place of a failed replacement takes over its task. */
-void replacement_note_disk(struct sim *sim, const struct tool *tool)
+struct uuid replacement_task(struct sim *sim, unsigned mirror, const struct uuid *previous)
 {
-	const struct sim_disk *previous = disk_with(sim, tool->mirror, &tool->old_disk);
+	const struct sim_disk *disk = disk_with(sim, mirror, previous);
 
-	if (tool->replaces != 0)
-		tool->disk->replaces = tool->old_disk;
-	else if (previous != NULL)
-		tool->disk->replaces = previous->replaces;
+	return disk != NULL ? disk->replaces : (struct uuid){0};
 }
 
 void replacement_judge(struct sim *sim, unsigned mirror)

@@ -291,6 +291,7 @@ struct tool {
 	enum tool_job job;
 	leg_set_t replaces;   /* by number: the leg in sync that stays until then */
 	struct uuid old_disk; /* of the leg that was named */
+	struct uuid task;     /* the disk in sync that leaves once the new one is in sync */
 	bool fails_first;     /* its command fails that leg */
 	bool killed;
 	enum tool_step step;
@@ -713,7 +714,7 @@ void admin_remove(struct sim *sim, unsigned node, unsigned mirror, unsigned numb
 
 /* replacement.c */
 void replacement_note_command(struct sim *sim, unsigned mirror, const struct command *command);
-void replacement_note_disk(struct sim *sim, const struct tool *tool);
+struct uuid replacement_task(struct sim *sim, unsigned mirror, const struct uuid *previous);
 void replacement_judge(struct sim *sim, unsigned mirror);
 bool replacement_is_open(struct sim *sim, unsigned mirror);
 

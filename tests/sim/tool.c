@@ -198,7 +198,7 @@ static bool is_drained(const struct tool *tool, const struct status_mirror *stat
 }
 
 /* Decides which number the disk gets. Returns false if the command is refused. */
-static bool choose_leg(const struct sim *sim, struct tool *tool, const struct status_mirror *status)
+static bool choose_leg(struct sim *sim, struct tool *tool, const struct status_mirror *status)
 {
 	if (tool->job == TOOL_ADD) {
 		for (tool->number = 0; tool->number < status->leg_count; tool->number++)
@@ -214,6 +214,7 @@ static bool choose_leg(const struct sim *sim, struct tool *tool, const struct st
 	     other++)
 		if (leg_set_has(status->legs[other].replaces, tool->number))
 			return false;
+	tool->task = replacement_task(sim, tool->mirror, &leg->disk);
 	if (leg->state == LEG_OUT)
 		return tool->healer == 0 || leg->failed_by_error;
 	if (!sim->options.legs || tool->job != TOOL_REPLACE || tool->healer != 0 ||
@@ -224,6 +225,7 @@ static bool choose_leg(const struct sim *sim, struct tool *tool, const struct st
 			    !generation_has_epoch(status->generation);
 	if (tool->fails_first)
 		return true;
+	tool->task = leg->disk;
 	tool->replaces = leg_bit(tool->number);
 	tool->number = status->leg_count;
 	return true;
@@ -310,7 +312,7 @@ static void wipe(struct sim *sim, struct tool *tool)
 {
 	disk_blank(sim, tool->disk);
 	tool->label.legs[tool->label.self].disk = tool->disk->uuid;
-	replacement_note_disk(sim, tool);
+	tool->disk->replaces = tool->task;
 }
 
 static void clear_slots(struct sim_disk *disk)
