@@ -85,7 +85,7 @@ const char *options_help(void)
 	       "                            this long (60); 0: never\n"
 	       "      --hang-timeout=SECONDS\n"
 	       "                            fail the I/O that a multipath map has queued for this long,\n"
-	       "                            if the other leg works (30); 0: never\n"
+	       "                            if another leg works (30); 0: never\n"
 	       "      --linger-regions=N    regions that each mirror keeps marked after their last write, "
 	       "so\n"
 	       "                            that the next write to them does not wait (default: as many as\n"

@@ -54,7 +54,7 @@ static const struct metric metrics[] = {
     {MANAGED, "mismatched_regions", "gauge", "/mismatched_regions", NUMBER, NULL,
      "Regions that the last verify found different and did not repair."},
     {MANAGED, "unreadable_regions", "gauge", "/unreadable_regions", NUMBER, NULL,
-     "Regions in which a verify could read neither leg."},
+     "Regions in which a verify could read no leg."},
     {MANAGED, "verifying", "gauge", "/verifying", IS_VERIFYING, NULL, "Some node is comparing the legs."},
     {MANAGED, "last_verify_timestamp_seconds", "gauge", "/last_verify/ended_s", NUMBER, NULL,
      "When the last verify ended; 0 if none has."},

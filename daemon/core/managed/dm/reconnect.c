@@ -62,7 +62,7 @@ void reconnect_distrust(struct reconnect *reconnect)
 	reconnect->distrusted = true;
 	log_mirror(context, LOG_ERR,
 		   "writes may have reached only the source leg, because log requests of the kernel may have "
-		   "failed. The table is reloaded, and the other leg is rebuilt");
+		   "failed. The table is reloaded, and all legs but the source are rebuilt");
 	if (context_phase(context) > PHASE_LOADING)
 		store_distrust(reconnect);
 }
