@@ -192,8 +192,8 @@ static void core_mirror(const struct table_plan *plan, struct sides sides, struc
 }
 
 /*
- * With one good leg, a second failed attempt would make the kernel fail all reads (hazard S2). With more than two, NAME:logged
- * can fail a read that one of them would serve (hazard S9).
+ * With one good leg, a second failed attempt would make the kernel fail all reads (hazard S2). With more than two legs,
+ * NAME:logged can fail a read that a good one would serve (hazard S9).
  */
 void table_line_reader(const struct table_plan *plan, const struct device_number legs[LEGS],
 		       struct device_number logged, struct table_line *ret_line)
@@ -213,7 +213,7 @@ void table_line_reader(const struct table_plan *plan, const struct device_number
 		if (leg != first)
 			sides.devices[sides.count++] = legs[leg];
 	}
-	if (others == 1)
+	if (listed_legs(plan, legs).count == LEGS_MIN)
 		sides.count = 2;
 	if (others > 0)
 		core_mirror(plan, sides, ret_line);

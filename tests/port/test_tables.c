@@ -141,7 +141,7 @@ static void test_mirrors_have_the_listed_legs(void **state)
 	assert_line(&line, "mirror", "core 2 131072 nosync 3 254:12 0 254:1 0 254:13 0 1 handle_errors");
 }
 
-static void test_reader_lists_more_legs_if_three_are_in_sync(void **state)
+static void test_reader_of_three_legs_lists_those_in_sync(void **state)
 {
 	const struct device_number logged = {254, 3};
 	struct table_plan plan = plan_of("data");
@@ -155,10 +155,10 @@ static void test_reader_lists_more_legs_if_three_are_in_sync(void **state)
 	plan.legs[3].state = LEG_GOOD;
 	plan.preferred = leg_bit(3);
 	table_line_reader(&plan, leg_devices, logged, &line);
-	assert_line(&line, "mirror", "core 2 131072 nosync 2 254:13 0 254:3 0 1 handle_errors");
+	assert_line(&line, "mirror", "core 2 131072 nosync 3 254:13 0 254:3 0 254:1 0 1 handle_errors");
 	plan.preferred = leg_bit(2);
 	table_line_reader(&plan, leg_devices, logged, &line);
-	assert_line(&line, "mirror", "core 2 131072 nosync 2 254:1 0 254:3 0 1 handle_errors");
+	assert_line(&line, "mirror", "core 2 131072 nosync 3 254:1 0 254:3 0 254:13 0 1 handle_errors");
 	plan.legs[1].state = LEG_GOOD;
 	plan.preferred = leg_bit(3);
 	table_line_reader(&plan, leg_devices, logged, &line);
@@ -481,7 +481,7 @@ int main(void)
 	    cmocka_unit_test(test_tables_differ_in_anything_but_a_last_space),
 	    cmocka_unit_test(test_uuids_hide_all_but_the_mirror),
 	    cmocka_unit_test(test_mirrors_have_the_listed_legs),
-	    cmocka_unit_test(test_reader_lists_more_legs_if_three_are_in_sync),
+	    cmocka_unit_test(test_reader_of_three_legs_lists_those_in_sync),
 	    cmocka_unit_test(test_longest_table_is_complete),
 	    cmocka_unit_test(test_letters_belong_to_devices),
 	    cmocka_unit_test(test_other_texts_are_no_status),

@@ -43,7 +43,9 @@ foreach run : [['site-late', '5893'], ['blink', '5748'], ['blink', '5050']]
   test('simulate lasting ' + ' '.join(run), simulate, args: ['--lasting=' + run[0], '--seed=' + run[1]], suite: 'sim')
 endforeach
 # A read of a region whose write has failed, while the default leg fails too (hazard S9).
-test('simulate a read that NAME:logged refuses', simulate, args: ['--legs', '--lasting=legs-lost', '--seed=1650275'], suite: 'sim')
+foreach seed : ['1650275', '1700564']
+  test('simulate a refused read ' + seed, simulate, args: ['--legs', '--lasting=legs-lost', '--seed=' + seed], suite: 'sim')
+endforeach
 test('simulate a torn read of the superblock', simulate, args: ['--seed=10206142'], suite: 'sim')
 test('stories of lasting faults', find_program('stories/check'), args: [simulate], suite: 'sim', timeout: 120)
 test('a seed replays to the byte', find_program('replay'), args: [simulate], suite: 'sim', timeout: 120)

@@ -321,7 +321,7 @@ static enum result load_reader(const struct work *work, unsigned layer)
 		if (leg != first)
 			route.fallbacks[route.fallback_count++] = (unsigned)work->device->legs[leg];
 	}
-	if (route.fallback_count < 2)
+	if (leg_set_count(plan->listed) == LEGS_MIN)
 		route.fallback_count = 0;
 	if (route.retries) {
 		route.reads = (unsigned)work->device->legs[first];
