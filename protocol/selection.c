@@ -182,13 +182,26 @@ static bool has_left_behind(const struct superblock *a, const struct superblock 
 	       !is_ancestor(a, b);
 }
 
+/* `a` is no later than the failure of its disk in version 1, where only the clock tells that `a` has not changed since. */
+static bool precedes_failure_by_clock(const struct superblock *a, const struct superblock *b)
+{
+	if (generation_has_epoch(a->generation) || b->legs[a->self].since_epoch != 0)
+		return false;
+	for (unsigned leg = 0; leg < LEGS; leg++)
+		if (a->legs[leg].since_s > b->legs[a->self].since_s)
+			return false;
+	return contradicted_legs(a, b) == leg_bit(a->self);
+}
+
 /* The disk of `a` is as the history of `b` has left it. The other members of `a` may all have left since. */
 static bool is_superseded(const struct superblock *a, const struct superblock *b)
 {
 	if (!leg_set_has(superblock_failed(b) & common_disks(a, b), a->self))
 		return false;
-	return superblock_is_of_new_disk(a) || (leg_set_count(superblock_members(a)) > 1 &&
-						precedes_failure(a, b) && contradicted_legs(a, b) == 0);
+	if (superblock_is_of_new_disk(a))
+		return true;
+	return leg_set_count(superblock_members(a)) > 1 &&
+	       ((precedes_failure(a, b) && contradicted_legs(a, b) == 0) || precedes_failure_by_clock(a, b));
 }
 
 bool superblocks_diverge(const struct superblock *a, const struct superblock *b)

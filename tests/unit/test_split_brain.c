@@ -314,11 +314,34 @@ static void test_failed_disk_that_was_used_elsewhere_is_a_split_brain(void **sta
 	assert_true(check_histories(check_fork) > HISTORIES);
 }
 
+/* The survivor was converted, and then exchanged for a third disk. */
+static void test_disk_that_failed_in_version_1_is_judged_by_the_clock(void **state)
+{
+	struct superblock failed = sample_superblock(1), mirror = sample_with_legs(epoch(6), 3);
+
+	(void)state;
+	failed.self = 1;
+	mirror.self = mirror.source = 2;
+	mirror.listed = leg_bit(1) | leg_bit(2);
+	mirror.legs[0].state = mirror.legs[1].state = LEG_OUT;
+	mirror.legs[0].disk = (struct uuid){0};
+	mirror.legs[0].since_epoch = 6;
+	mirror.legs[2].since_epoch = 5;
+	mirror.legs[1].since_s = 1000;
+	failed.legs[0].since_s = failed.legs[1].since_s = 900;
+	assert_false(superblocks_diverge(&failed, &mirror));
+	/* It has gone on, with a new partner. */
+	failed.legs[0].disk.bytes[1] ^= 1;
+	failed.legs[0].since_s = 1100;
+	assert_true(superblocks_diverge(&failed, &mirror));
+}
+
 int main(void)
 {
 	const struct CMUnitTest tests[] = {
 	    cmocka_unit_test(test_disk_that_was_only_left_behind_is_no_split_brain),
 	    cmocka_unit_test(test_failed_disk_that_was_used_elsewhere_is_a_split_brain),
+	    cmocka_unit_test(test_disk_that_failed_in_version_1_is_judged_by_the_clock),
 	};
 
 	return cmocka_run_group_tests_name("split_brain", tests, NULL, NULL);
