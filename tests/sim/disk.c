@@ -50,7 +50,7 @@ void disk_clear_metadata(struct sim_disk *disk)
 void disk_blank(struct sim *sim, struct sim_disk *disk)
 {
 	disk_clear_metadata(disk);
-	disk->wrong = disk->was_in_sync = disk->may_leave = false;
+	disk->wrong = disk->was_listed = disk->was_in_sync = disk->may_leave = false;
 	disk->replaces = (struct uuid){0};
 	random_uuid(sim, &disk->uuid);
 	for (unsigned i = 0; i < SIM_WATCHED; i++)

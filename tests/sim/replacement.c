@@ -62,8 +62,13 @@ void replacement_judge(struct sim *sim, unsigned mirror)
 			sim_fail(sim, 14, "%s: disk %u leaves before disk %u, which replaces it, is in sync",
 				 label->name, old->number, disk->number);
 	}
-	for (struct sim_disk *disk = first; disk < end; disk++)
+	for (struct sim_disk *disk = first; disk < end; disk++) {
+		/* A replacement that is removed has lost its task, even if it is added again. */
+		if (disk->was_listed && !superblock_has_disk(label, &disk->uuid))
+			disk->replaces = (struct uuid){0};
+		disk->was_listed = superblock_has_disk(label, &disk->uuid);
 		disk->was_in_sync = state_of(label, disk) == LEG_GOOD;
+	}
 }
 
 bool replacement_is_open(struct sim *sim, unsigned mirror)
