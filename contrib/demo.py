@@ -14,6 +14,7 @@ import signal
 import socket
 import subprocess
 import sys
+import textwrap
 import time
 
 ROOT = os.path.dirname(os.path.dirname(os.path.abspath(__file__)))
@@ -37,6 +38,7 @@ COPY_SECONDS = 300
 LEG_DELAY_MS = 5  # the second disk is slower, so that the disks of a dead node do differ
 DISKS = ("leg0", "spare")  # at the end
 BAR_WIDTH = 50
+WIDTH = 120
 COMMAND_SECONDS = 300
 BUILD_SECONDS = 1800
 ANSWER_SECONDS = 900  # of a kept cluster; longer than the deadlines of all steps of `boot` together
@@ -64,6 +66,10 @@ _start = time.monotonic()
 
 def say(text):
     print(text, flush=True)
+
+
+def narrate(text: str) -> None:
+    say(textwrap.fill(text, WIDTH, initial_indent="  ", subsequent_indent="  ", break_on_hyphens=False))
 
 
 def step(text):
@@ -151,7 +157,7 @@ class Show:
     def tell(self, node, *words):
         """Shows a command of the administrator, runs it, and shows what it says."""
         say(f"  {node.name}# mirrorlogctl {' '.join(words)}")
-        for line in self.mirror.tell(node, *words).splitlines():
+        for line in self.mirror.tell(node, *words, columns=WIDTH - 4).splitlines():
             say(f"    {line}")
 
     def rate(self, seconds=4.0):
@@ -202,7 +208,7 @@ class Show:
         testbed = Testbed(self.cluster, self.daemons, random.Random(2))
         mirror = ExternalMirror(testbed, name="external", regions=16).change(uuid="demo-log")
         for node in nodes:
-            say(f"  {node.name}# dmsetup create {mirror.name} --table '{mirror.table.line()}'")
+            say(f"  {node.name}# dmsetup create {mirror.name} --table \\\n      '{mirror.table.line()}'")
             mirror.create([node])
         mirror.start_load()
         mirror.sync_wait()
@@ -211,8 +217,8 @@ class Show:
         self.tell(nodes[1], "status")
         mirror.finish()
         testbed.remove_volumes()
-        say(f"  After `dmsetup remove` on all nodes, both legs hold all {mirror.content.acknowledged_writes()} acknowledged writes,")
-        say("  and the log device is clean.")
+        narrate(f"After `dmsetup remove` on all nodes, both legs hold all {mirror.content.acknowledged_writes()} "
+                "acknowledged writes, and the log device is clean.")
 
     def kill_one(self):
         *survivors, victim = self.cluster.nodes
@@ -221,8 +227,8 @@ class Show:
         victim.kill()
         self.load.dead(victim)
         differing, covered = checks.check_dirt_known(self.mirror)
-        say(f"  {len(differing)} regions differ between the disks at this moment; they are among the {len(covered)} that the disks")
-        say("  themselves call marked.")
+        narrate(f"{len(differing)} regions differ between the disks at this moment; they are among the {len(covered)} "
+                "that the disks themselves call marked.")
         self.cluster.membership_wait(survivors, killed)
         self.load.progress_wait(survivors, 100)
         for node in survivors:
@@ -261,8 +267,8 @@ class Show:
             checks.check_record(record, node, self.mirror, DISKS)
             total += len(record.entries)
         checks.check_legs_equal(self.mirror, DISKS)
-        say(f"  All {total} acknowledged writes of all three nodes, the dead one's too, are on both disks,")
-        say("  and the disks are identical, byte for byte.")
+        narrate(f"All {total} acknowledged writes of all three nodes, the dead one's too, are on both disks, "
+                "and the disks are identical, byte for byte.")
 
     def conclude(self):
         say("\nWhat happened: before a write could start, its region was marked on both disks. So when a node died in the")

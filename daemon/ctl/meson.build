@@ -1,7 +1,7 @@
 # SPDX-License-Identifier: GPL-2.0-or-later
 say_sources = files('say.c')
 watch_sources = files('check.c', 'events.c', 'external.c', 'members.c', 'metrics.c', 'progress.c', 'setting_text.c', 'site.c',
-  'status_text.c', 'table.c')
+  'fold.c', 'status_text.c', 'table.c')
 metadata_sources = files('disk.c', 'disk_faults.c', 'metadata.c', 'probe.c')
 scsi_fencing_sources = files('scsi_fencing.c')
 adoption_sources = files('adopt.c', 'contents.c', 'lockspace.c', 'md_member.c', 'release.c', 'relocation.c')

@@ -5,6 +5,7 @@
 #include <string.h>
 
 #include "common/duration.h"
+#include "daemon/ctl/fold.h"
 #include "daemon/ctl/members.h"
 #include "daemon/ctl/progress.h"
 #include "daemon/ctl/say.h"
@@ -62,12 +63,31 @@ static const char *trouble_text(struct json_object *object, time_t now, char ret
 	return ret_text;
 }
 
+static int compare_names(const void *a, const void *b)
+{
+	struct json_object *const *first = a, *const *second = b;
+	int order = strcmp(member_text(*first, "name"), member_text(*second, "name"));
+
+	return order != 0 ? order : strcmp(member_text(*first, "uuid"), member_text(*second, "uuid"));
+}
+
+/* Sorts the array in place. */
+static struct json_object *by_name(struct json_object *array)
+{
+	json_object_array_sort(array, compare_names);
+	return array;
+}
+
 /* --- the node --- */
 
 static void next_print(FILE *out, const char *help)
 {
-	if (*help != '\0')
-		fprintf(out, "Next: %s\n", help);
+	char text[CELL_BYTES];
+
+	if (*help == '\0')
+		return;
+	(void)snprintf(text, sizeof(text), "Next: %s", help);
+	fold_print(out, fold_width(out), 0, text);
 }
 
 /* External tables work with any node ID, so this is no trouble that `check` reports, and their users are not told. */
@@ -98,7 +118,7 @@ static void node_print(FILE *out, struct json_object *status, time_t now)
 			member_flag(status, "quorate") ? "quorate" : "NO QUORUM",
 			nodes_text(member(status, "members"), text));
 	if (*trouble_text(status, now, text) != '\0')
-		fprintf(out, "%s\n", text);
+		fold_print(out, fold_width(out), 0, text);
 	next_print(out, member_text(status, "help"));
 	node_id_print(out, status);
 	if (member_flag(status, "copy_paused")) {
@@ -375,8 +395,8 @@ static void mirror_add(struct table *table, struct json_object *mirror, struct j
 
 static void mirrors_print(FILE *out, struct json_object *status, time_t now)
 {
-	struct json_object *mirrors = member(status, "mirrors");
-	struct table table = TABLE_EMPTY;
+	struct json_object *mirrors = by_name(member(status, "mirrors"));
+	struct table table = {.note_width = fold_width(out)};
 
 	table_row(&table);
 	table_cells(&table, "MIRROR", "STATE", "SIZE", "IN SYNC", "LEGS", "ACTIVE ON", NULL);
@@ -439,8 +459,8 @@ static void log_add(struct table *table, struct json_object *log, time_t now)
 /* Programs that read the list of managed mirrors stop at the empty line. */
 static void logs_print(FILE *out, struct json_object *status, time_t now)
 {
-	struct json_object *logs = member(status, "logs");
-	struct table table = TABLE_EMPTY;
+	struct json_object *logs = by_name(member(status, "logs"));
+	struct table table = {.note_width = fold_width(out)};
 
 	fputc('\n', out);
 	table_row(&table);

@@ -8,6 +8,7 @@
 
 #include "common/memory.h"
 #include "common/printable.h"
+#include "daemon/ctl/fold.h"
 
 static char *text_make(const char *format, va_list arguments)
 {
@@ -65,8 +66,7 @@ void table_note(struct table *table, const char *format, ...)
 
 static void row_print(const struct table_row *row, const int widths[TABLE_COLUMNS_MAX], FILE *out)
 {
-	if (row->note != NULL)
-		fprintf(out, "  %s", row->note);
+
 	/* The last cell needs no blanks after it. */
 	for (unsigned i = 0; i < row->count; i++)
 		fprintf(out, "%s%-*s", i == 0 ? "" : "  ", i + 1 < row->count ? widths[i] : 0, row->cells[i]);
@@ -82,7 +82,10 @@ void table_print(struct table *table, FILE *out)
 			if (widths[j] < (int)strlen(table->rows[i].cells[j]))
 				widths[j] = (int)strlen(table->rows[i].cells[j]);
 	for (size_t i = 0; i < table->count; i++) {
-		row_print(&table->rows[i], widths, out);
+		if (table->rows[i].note != NULL)
+			fold_print(out, table->note_width, 2, table->rows[i].note);
+		else
+			row_print(&table->rows[i], widths, out);
 		for (unsigned j = 0; j < table->rows[i].count; j++)
 			free(table->rows[i].cells[j]);
 		free(table->rows[i].note);

@@ -18,6 +18,7 @@ struct table_row {
 struct table {
 	struct table_row *rows;
 	size_t count;
+	size_t note_width; /* at which notes are folded; 0: not at all */
 };
 #define TABLE_EMPTY ((struct table){.rows = NULL})
 

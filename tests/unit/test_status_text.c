@@ -86,6 +86,42 @@ static void mirrors_in_one_look(void **state)
 		      "  Next: do this\n");
 }
 
+static void mirrors_are_listed_by_name(void **state)
+{
+	struct json_object *status = parse("{" NODE ", 'mirrors': [" DEGRADED ", " GOOD "]}");
+	FILE *out = print_begin();
+	const char *text;
+
+	(void)state;
+	status_text_print(out, status, NOON);
+	text = print_end(out);
+	assert_non_null(strstr(text, "\ndata "));
+	assert_non_null(strstr(strstr(text, "\ndata "), "\nmail "));
+	json_object_put(status);
+}
+
+static void explanations_are_folded_but_no_command(void **state)
+{
+	static const char json[] =
+	    "{" NODE ", 'reason': 'disk', 'text': 'a write to the second disk has failed', "
+	    "'help': 'mirrorlogctl replace data 1 NEWDISK, or else: mirrorlogctl re-add data 1'}";
+
+	(void)state;
+	assert_int_equal(setenv("COLUMNS", "30", 1), 0);
+	assert_status(json, "node 1, quorate; daemons run on nodes 1 2 3\n"
+			    "disk: a write to the second\n"
+			    "  disk has failed\n"
+			    "Next: mirrorlogctl replace data 1 NEWDISK,\n"
+			    "  or else:\n"
+			    "  mirrorlogctl re-add data 1\n"
+			    "no mirror is active on this node. Next: mirrorlogctl scan\n");
+	assert_int_equal(unsetenv("COLUMNS"), 0);
+	assert_status(json, "node 1, quorate; daemons run on nodes 1 2 3\n"
+			    "disk: a write to the second disk has failed\n"
+			    "Next: mirrorlogctl replace data 1 NEWDISK, or else: mirrorlogctl re-add data 1\n"
+			    "no mirror is active on this node. Next: mirrorlogctl scan\n");
+}
+
 static void wwids_follow_the_reason(void **state)
 {
 	(void)state;
@@ -423,6 +459,8 @@ int main(void)
 {
 	const struct CMUnitTest tests[] = {
 	    cmocka_unit_test(mirrors_in_one_look),
+	    cmocka_unit_test(mirrors_are_listed_by_name),
+	    cmocka_unit_test(explanations_are_folded_but_no_command),
 	    cmocka_unit_test(wwids_follow_the_reason),
 	    cmocka_unit_test(node_without_mirrors),
 	    cmocka_unit_test(trouble_of_the_node),
@@ -443,5 +481,6 @@ int main(void)
 	};
 
 	(void)setenv("TZ", "UTC", 1);
+	(void)unsetenv("COLUMNS");
 	return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -122,11 +122,11 @@ class Mirror:
 
     # --- the administrator --------------------------------------------------------------------------------------
 
-    def tell(self, node, *words, seconds=90):
+    def tell(self, node, *words, seconds=90, columns=None):
         """Runs mirrorlogctl, as an administrator does: again, when nodes that have too much to do were late."""
         deadline = time.monotonic() + COPY_SECONDS
         while True:
-            command = node.start(f"{BUILD}/mirrorlogctl", *words)
+            command = node.start(*(("env", f"COLUMNS={columns}") if columns else ()), f"{BUILD}/mirrorlogctl", *words)
             if command.wait(seconds) == 0 or not self.were_late(command) or time.monotonic() > deadline:
                 return command.check(seconds)
 
