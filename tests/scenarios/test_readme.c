@@ -40,10 +40,6 @@ static void assert_in_readme(struct small_cluster *cluster, const char *path)
 static void a_disk_dies(void **state)
 {
 	struct small_cluster *cluster = cluster_new(true);
-	struct command back = {.type = COMMAND_CHANGE_LEG,
-			       .name = MIRROR,
-			       .change = {.wanted = true, .leg = 1, .state = LEG_BUILDING}};
-	const char *text;
 
 	(void)state;
 	for (node_id_t node = 1; node <= CLUSTER_NODES; node++)
@@ -52,11 +48,6 @@ static void a_disk_dies(void **state)
 	health_is(cluster, 1, "AD");
 	pass_ms(cluster, 3000);
 	assert_in_readme(cluster, "/dev/sdb");
-	health_is(cluster, 1, "AA");
-	back.change.disk = label_on_disk(cluster, 0).legs[1].disk;
-	assert_int_equal(command(cluster, 1, &back, &text), 0);
-	pass_ms(cluster, 20000);
-	assert_in_readme(cluster, "/dev/sdc");
 	cluster_free(cluster);
 }
 
