@@ -158,8 +158,8 @@ static const char *sync_text(struct json_object *mirror, char ret_text[CELL_BYTE
 			     member_number(mirror, "copy_bytes_per_s"), ret_text);
 }
 
-/* "/dev/sda good, /dev/sdb OUT" */
-static const char *legs_text(struct json_object *mirror, char ret_text[CELL_BYTES])
+/* "/dev/sda good, /dev/sdb OUT", or without the disks "good, OUT" */
+static const char *legs_text(struct json_object *mirror, bool with_disks, char ret_text[CELL_BYTES])
 {
 	struct json_object *legs = member(mirror, "legs");
 	char name[32];
@@ -175,8 +175,10 @@ static const char *legs_text(struct json_object *mirror, char ret_text[CELL_BYTE
 			text_append(ret_text, ", ");
 		/* The device is gone, or the daemon was started after the leg went out. */
 		(void)snprintf(name, sizeof(name), "leg %zu", i);
-		text_append(ret_text, *device == '\0' ? name : device);
-		text_append(ret_text, " ");
+		if (with_disks) {
+			text_append(ret_text, *device == '\0' ? name : device);
+			text_append(ret_text, " ");
+		}
 		text_append(ret_text, strcmp(state, "out") == 0 ? "OUT" : state);
 		if (*leg_fault(leg) != '\0') {
 			(void)snprintf(name, sizeof(name), " (%s)", leg_fault(leg));
@@ -367,7 +369,8 @@ static void wwid_note(struct table *table, struct json_object *mirror)
 		table_note(table, "%s", text);
 }
 
-static void mirror_add(struct table *table, struct json_object *mirror, struct json_object *older, time_t now)
+static void mirror_add(struct table *table, struct json_object *mirror, struct json_object *older, time_t now,
+		       bool is_narrow)
 {
 	char text[CELL_BYTES], size[SIZE_TEXT_BYTES], wait[DURATION_TEXT_BYTES];
 
@@ -376,7 +379,7 @@ static void mirror_add(struct table *table, struct json_object *mirror, struct j
 	table_cell(table, "%s", state_text(mirror));
 	table_cell(table, "%s", size_text(member_number(mirror, "size_bytes"), size));
 	table_cell(table, "%s", sync_text(mirror, text));
-	table_cell(table, "%s", legs_text(mirror, text));
+	table_cell(table, "%s", legs_text(mirror, !is_narrow, text));
 	table_cell(table, "%s", nodes_text(member(mirror, "active_nodes"), text));
 	trouble_notes(table, mirror, now);
 	if (member_number(mirror, "oldest_wait_ms") >= WAIT_LONG_MS)
@@ -390,18 +393,34 @@ static void mirror_add(struct table *table, struct json_object *mirror, struct j
 	crash_note(table, mirror);
 	format_note(table, mirror);
 	site_notes(table, mirror);
+	if (is_narrow)
+		table_note(table, "legs: %s", legs_text(mirror, true, text));
 	wwid_note(table, mirror);
 }
 
-static void mirrors_print(FILE *out, struct json_object *status, time_t now)
+static struct table mirrors_table(struct json_object *status, time_t now, size_t width, bool is_narrow)
 {
 	struct json_object *mirrors = by_name(member(status, "mirrors"));
-	struct table table = {.note_width = fold_width(out)};
+	struct table table = {.note_width = width};
 
 	table_row(&table);
 	table_cells(&table, "MIRROR", "STATE", "SIZE", "IN SYNC", "LEGS", "ACTIVE ON", NULL);
 	for (size_t i = 0; i < array_count(mirrors); i++)
-		mirror_add(&table, json_object_array_get_idx(mirrors, i), member(status, "older_nodes"), now);
+		mirror_add(&table, json_object_array_get_idx(mirrors, i), member(status, "older_nodes"), now,
+			   is_narrow);
+	return table;
+}
+
+/* Where the rows would be too wide, the disks get a line of their own. */
+static void mirrors_print(FILE *out, struct json_object *status, time_t now)
+{
+	size_t width = fold_width(out);
+	struct table table = mirrors_table(status, now, width, false);
+
+	if (width != 0 && table_width(&table) > width) {
+		table_free(&table);
+		table = mirrors_table(status, now, width, true);
+	}
 	table_print(&table, out);
 }
 

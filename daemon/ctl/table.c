@@ -73,23 +73,46 @@ static void row_print(const struct table_row *row, const int widths[TABLE_COLUMN
 	fputc('\n', out);
 }
 
-void table_print(struct table *table, FILE *out)
+static void measure(const struct table *table, int widths[TABLE_COLUMNS_MAX])
 {
-	int widths[TABLE_COLUMNS_MAX] = {0};
-
 	for (size_t i = 0; i < table->count; i++)
 		for (unsigned j = 0; j < table->rows[i].count; j++)
 			if (widths[j] < (int)strlen(table->rows[i].cells[j]))
 				widths[j] = (int)strlen(table->rows[i].cells[j]);
+}
+
+size_t table_width(const struct table *table)
+{
+	int widths[TABLE_COLUMNS_MAX] = {0};
+	size_t width = 0;
+
+	measure(table, widths);
+	for (unsigned j = 0; j < TABLE_COLUMNS_MAX; j++)
+		if (widths[j] > 0)
+			width += (size_t)widths[j] + (j == 0 ? 0 : 2);
+	return width;
+}
+
+void table_free(struct table *table)
+{
 	for (size_t i = 0; i < table->count; i++) {
-		if (table->rows[i].note != NULL)
-			fold_print(out, table->note_width, 2, table->rows[i].note);
-		else
-			row_print(&table->rows[i], widths, out);
 		for (unsigned j = 0; j < table->rows[i].count; j++)
 			free(table->rows[i].cells[j]);
 		free(table->rows[i].note);
 	}
 	free(table->rows);
 	*table = TABLE_EMPTY;
+}
+
+void table_print(struct table *table, FILE *out)
+{
+	int widths[TABLE_COLUMNS_MAX] = {0};
+
+	measure(table, widths);
+	for (size_t i = 0; i < table->count; i++)
+		if (table->rows[i].note != NULL)
+			fold_print(out, table->note_width, 2, table->rows[i].note);
+		else
+			row_print(&table->rows[i], widths, out);
+	table_free(table);
 }

@@ -29,6 +29,9 @@ void table_cells(struct table *table, ...) __attribute__((sentinel)); /* texts, 
 void table_note(struct table *table, const char *format, ...)
     __attribute__((format(printf, 2, 3))); /* a line */
 
+size_t table_width(const struct table *table); /* of its rows, without the notes */
+void table_free(struct table *table);
+
 /* Print the table and free it. */
 void table_print(struct table *table, FILE *out);
 

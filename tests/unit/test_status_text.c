@@ -122,6 +122,23 @@ static void explanations_are_folded_but_no_command(void **state)
 			    "no mirror is active on this node. Next: mirrorlogctl scan\n");
 }
 
+static void disks_leave_a_row_that_is_too_wide(void **state)
+{
+	(void)state;
+	assert_int_equal(setenv("COLUMNS", "71", 1), 0);
+	assert_status("{" NODE ", 'mirrors': [" GOOD "]}",
+		      "node 1, quorate; daemons run on nodes 1 2 3\n"
+		      "MIRROR  STATE  SIZE    IN SYNC  LEGS                          ACTIVE ON\n"
+		      "data    good   10 GiB  100 %    /dev/sda good, /dev/sdb good  1 3\n");
+	assert_int_equal(setenv("COLUMNS", "70", 1), 0);
+	assert_status("{" NODE ", 'mirrors': [" GOOD "]}",
+		      "node 1, quorate; daemons run on nodes 1 2 3\n"
+		      "MIRROR  STATE  SIZE    IN SYNC  LEGS        ACTIVE ON\n"
+		      "data    good   10 GiB  100 %    good, good  1 3\n"
+		      "  legs: /dev/sda good, /dev/sdb good\n");
+	assert_int_equal(unsetenv("COLUMNS"), 0);
+}
+
 static void wwids_follow_the_reason(void **state)
 {
 	(void)state;
@@ -461,6 +478,7 @@ int main(void)
 	    cmocka_unit_test(mirrors_in_one_look),
 	    cmocka_unit_test(mirrors_are_listed_by_name),
 	    cmocka_unit_test(explanations_are_folded_but_no_command),
+	    cmocka_unit_test(disks_leave_a_row_that_is_too_wide),
 	    cmocka_unit_test(wwids_follow_the_reason),
 	    cmocka_unit_test(node_without_mirrors),
 	    cmocka_unit_test(trouble_of_the_node),
