@@ -257,7 +257,7 @@ static void a_new_life_waits_for_a_copy_where_the_former_one_has_written(void **
 	pass_ms(cluster, 1000);
 	members_are(cluster, 7);
 	pass_ms(cluster, 1000);
-		/* Otherwise node 2 holds the write back for its own resync of that region. */
+	/* Otherwise node 2 holds the write back for its own resync of that region. */
 	assert_int_equal(command(cluster, 2, &(struct command){.type = COMMAND_COPY_PAUSE}, NULL), 0);
 	pass_ms(cluster, 5000);
 	assert_int_not_equal(header_on_disk(cluster, 0, 2).life, life);
