@@ -435,7 +435,10 @@ static void widen_for(const struct context *context, node_id_t node, struct leg_
 		*failure = wider;
 }
 
-/* A node that has lost a kept leg cannot vote. Earlier votes allow that leg to be failed too, while another one stays. */
+/*
+ * A node that has lost a kept leg cannot vote, nor can a restarted daemon that misses a disk in rebuild. Earlier votes allow that
+ * leg to be failed too, while another one stays.
+ */
 static struct leg_change widened(const struct leader *leader, const struct leg_change *open)
 {
 	const struct context *context = leader->context;
@@ -446,7 +449,7 @@ static struct leg_change widened(const struct leader *leader, const struct leg_c
 	for (node_id_t node = 1; node <= context_last_requester(context); node++)
 		widen_for(context, node, &failure);
 	kept = superblock_kept(&context->superblock, &failure);
-	failure.wanted = kept != superblock_kept(&context->superblock, open) &&
+	failure.wanted = leg_change_legs(&failure) != leg_change_legs(open) &&
 			 ballot_is_possible(leader->ballot, kept);
 	return failure;
 }
