@@ -59,6 +59,20 @@ static int remove_legs(const struct table_plan *plan, leg_set_t legs)
 	return error;
 }
 
+/* A failed load leaves a device without a table. It holds no I/O, and the next load may fail too. */
+static leg_set_t without_table(const struct table_plan *plan, leg_set_t legs)
+{
+	leg_set_t empty = 0;
+
+	for (; legs != 0; legs &= legs - 1) {
+		struct layer leg;
+
+		if (layer_read(plan, leg_set_first(legs), &leg) == 0 && !leg.device.live)
+			empty |= leg_bit(leg_set_first(legs));
+	}
+	return empty;
+}
+
 static leg_set_t suspended_legs(const struct table_plan *plan)
 {
 	leg_set_t legs = 0;
@@ -99,7 +113,8 @@ static int update_devices(const struct table_plan *plan, leg_set_t existing, enu
 	bool reloads = !plan->suspended && (plan->replace || state != STACK_RUNNING);
 	bool drains = reloads || plan->suspended || plan->restack_s > 0;
 	leg_set_t suspended = suspended_legs(plan);
-	leg_set_t legs = existing | (reloads ? plan->listed : plan->listed & ~suspended);
+	leg_set_t needed = reloads ? plan->listed : plan->listed & ~suspended;
+	leg_set_t legs = needed | (existing & ~without_table(plan, existing & ~needed));
 	leg_set_t remaining = reloads ? plan->listed : legs;
 	struct device_number numbers[LEGS] = {{0}};
 	int error = drains ? 0 : suspend_legs(plan, legs & suspended);
@@ -111,7 +126,7 @@ static int update_devices(const struct table_plan *plan, leg_set_t existing, enu
 	if (error == 0 && drains)
 		error = suspend_legs(plan, remaining & suspended);
 	if (error == 0)
-		error = remove_legs(plan, legs & ~remaining);
+		error = remove_legs(plan, existing & ~remaining);
 	if (error == 0 && !has_failed_leg(plan, remaining))
 		error = spec_remove(plan, DEVICE_ZERO, true);
 	return error;

@@ -84,6 +84,13 @@ static bool is_listed(const struct work *work, unsigned leg)
 	return leg_set_has(work->plan->listed, leg);
 }
 
+/* A device that a failed load has left without a table counts as absent. */
+static bool is_needless(const struct work *work, unsigned leg)
+{
+	return !info_of(work, work->device->legs[leg]).live &&
+	       (!is_listed(work, leg) || (work->plan->legs[leg].suspended && !will_reload(work)));
+}
+
 static enum result leg_load(const struct work *work, unsigned leg)
 {
 	int *device = &work->device->legs[leg];
@@ -91,7 +98,7 @@ static enum result leg_load(const struct work *work, unsigned leg)
 	struct kernel_linear linear = leg_table(work, leg);
 	const struct kernel_table table = {.linear = &linear};
 
-	if (*device < 0 && (!is_listed(work, leg) || (work->plan->legs[leg].suspended && !will_reload(work))))
+	if (is_needless(work, leg))
 		return STEP_SKIPPED;
 	if (*device < 0)
 		*device = kernel_device_create(work->node->kernel);
@@ -110,7 +117,7 @@ static enum result leg_resume(const struct work *work, unsigned leg)
 {
 	struct kernel_device info = info_of(work, work->device->legs[leg]);
 
-	if (work->device->legs[leg] < 0 ||
+	if (work->device->legs[leg] < 0 || is_needless(work, leg) ||
 	    (info.live && (work->plan->legs[leg].suspended || (!info.has_inactive && !info.suspended))))
 		return STEP_SKIPPED;
 	return command(work, work->device->legs[leg], KERNEL_RESUME, NULL);
