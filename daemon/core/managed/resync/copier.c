@@ -109,7 +109,6 @@ static struct job *first_job_with_work(const struct copier *copier)
 
 static struct window choose_window(struct copier *copier)
 {
-	schedule_watch_writers(&copier->schedule);
 	read_repair_check_legs(&copier->read_repair);
 	copier->job = first_job_with_work(copier);
 	return copier->job == NULL ? (struct window){0} : copier->job->choose(copier->job);

@@ -6,7 +6,6 @@
 
 #define SEARCH_REGIONS ((uint64_t)REGIONS_IN_BLOCK) /* examined at a time for a free window */
 
-#define CALM_NS		  (10 * CORE_NS_PER_S) /* without a new write-intent bit, after which no writer is expected */
 #define LARGE_NS	  (250 * NS_PER_MS) /* the largest window takes this long */
 #define LARGE_WINDOWS_MIN 8		    /* and the mirror has at least so many of them */
 
@@ -79,16 +78,29 @@ void schedule_request_yield(struct schedule *schedule, region_t region)
 	}
 }
 
+static uint64_t regions_marked_by_all(const struct context *context)
+{
+	uint64_t marked = 0;
+
+	for (node_id_t node = 1; node <= AREAS_MAX; node++) {
+		const struct region_set *marks = nodes_marks(context, node);
+
+		marked += marks == NULL ? 0 : region_set_count(marks);
+	}
+	return marked;
+}
+
 /* Writers get most of the time without a request of a verify. Of a resync they get up to half, as far as they are likely to
  * have waited for it. */
 static uint64_t rest_after_yield_ns(const struct schedule *schedule)
 {
+	uint64_t marked = regions_marked_by_all(schedule->context);
 	uint64_t took_ns = now_ns(schedule) - schedule->yield_begun_ns;
 	uint64_t weight = (uint64_t)REST_SHARE * schedule->yield.count;
 
 	if (!schedule->has_priority)
 		return REST_FACTOR * took_ns;
-	return weight < schedule->marked_regions ? took_ns / schedule->marked_regions * weight : took_ns;
+	return weight < marked ? took_ns / marked * weight : took_ns;
 }
 
 void schedule_withdraw_yield(struct schedule *schedule)
@@ -212,44 +224,17 @@ uint32_t schedule_window_regions(const struct schedule *schedule)
 	       << (rate_limit(schedule) == 0 ? schedule->doublings : 0);
 }
 
-static bool is_resyncing(const struct schedule *schedule)
-{
-	return !region_set_is_empty(&schedule->context->area->dirt);
-}
-
-static void note_writers(struct schedule *schedule)
-{
-	if (!is_resyncing(schedule))
-		schedule->doublings = 0;
-	schedule->calm_ns = now_ns(schedule) + CALM_NS;
-}
-
-void schedule_watch_writers(struct schedule *schedule)
-{
-	uint64_t marked = 0;
-
-	for (node_id_t node = 1; node <= AREAS_MAX; node++) {
-		const struct region_set *marks = nodes_marks(schedule->context, node);
-
-		marked += marks == NULL ? 0 : region_set_count(marks);
-	}
-	if (marked != schedule->marked_regions)
-		note_writers(schedule);
-	schedule->marked_regions = marked;
-}
-
-/* Windows grow only after a fast copy of one that had more than half of the full size. A verify's grow only without writers. */
+/* Windows grow only after a fast copy of one that had more than half of the full size. */
 static void adapt_windows(struct schedule *schedule, struct window window, uint64_t took_ns)
 {
 	uint64_t regions = (uint64_t)context_window_regions(schedule->context) << schedule->doublings;
 	uint64_t doubled = 2 * regions;
-	bool may_grow = now_ns(schedule) >= schedule->calm_ns || is_resyncing(schedule);
 
 	if (took_ns > LARGE_NS)
 		schedule->doublings = took_ns > 2 * LARGE_NS || schedule->doublings == 0
 					  ? 0
 					  : schedule->doublings - 1;
-	else if (may_grow && window.count > regions / 2 && took_ns * doubled < LARGE_NS * window.count &&
+	else if (window.count > regions / 2 && took_ns * doubled < LARGE_NS * window.count &&
 		 doubled <= (uint64_t)REGIONS_IN_BLOCK &&
 		 doubled <= context_regions(schedule->context) / LARGE_WINDOWS_MIN)
 		schedule->doublings++;
@@ -308,7 +293,6 @@ void schedule_wait_for_writers(struct schedule *schedule)
 void schedule_window_was_busy(struct schedule *schedule, struct window window)
 {
 	schedule->busy_pause_ns = backoff_double(schedule->busy_pause_ns, BUSY_NS, BUSY_MAX_NS);
-	note_writers(schedule);
 	/* The marks of an unreachable node are not known in advance, and it yields none. */
 	if (nodes_unreachable(schedule->context, 1) != NODE_NONE)
 		schedule->doublings = 0;

@@ -15,8 +15,6 @@ struct schedule {
 
 	region_t cursor;
 	unsigned doublings;
-	uint64_t marked_regions; /* of all nodes, when the last window was chosen */
-	uint64_t calm_ns;
 
 	struct window yield;
 	bool has_priority; /* the request is that of a resync */
@@ -43,11 +41,8 @@ struct window schedule_choose(struct schedule *schedule, const struct region_set
 region_t schedule_cursor(const struct schedule *schedule);
 void schedule_skip(struct schedule *schedule, struct window window);
 
-/* The size of a resync window. It grows, because each window costs several flushes. That of a verify does so only without writers. */
+/* The size of a resync window. It grows, because each window costs several flushes. */
 uint32_t schedule_window_regions(const struct schedule *schedule);
-
-/* Call before choosing a window. */
-void schedule_watch_writers(struct schedule *schedule);
 
 /* --- yield requests --- */
 
