@@ -74,6 +74,17 @@ static uint64_t window_end(struct window window)
 	return (uint64_t)window.first + window.count;
 }
 
+/* `set` is one of those that are stored in the dirt bitmap. */
+static void add_urgently(struct area *area, struct region_set *set, const struct region_set *regions)
+{
+	if (region_set_is_subset(regions, set))
+		return;
+	region_set_union_with(set, regions);
+	blocks_add_set(&area->changed.dirt, regions);
+	area->dirt_version = ++area->version;
+	area->urgent = true;
+}
+
 void area_add_dirt(struct area *area, const struct region_set *regions)
 {
 	struct window lock = area->header.lock;
@@ -81,12 +92,7 @@ void area_add_dirt(struct area *area, const struct region_set *regions)
 	area->dirty_again |= region_set_count_range(regions, lock.first, window_end(lock)) > 0;
 	region_set_subtract(&area->copied, regions);
 	region_set_subtract(&area->rebuild_only, regions);
-	if (region_set_is_subset(regions, &area->dirt))
-		return;
-	region_set_union_with(&area->dirt, regions);
-	blocks_add_set(&area->changed.dirt, regions);
-	area->dirt_version = ++area->version;
-	area->urgent = true;
+	add_urgently(area, &area->dirt, regions);
 }
 
 void area_add_all_dirt(struct area *area, uint64_t regions)
@@ -112,12 +118,7 @@ void area_add_rebuild(struct area *area, const struct region_set *regions)
 
 void area_retain(struct area *area, const struct region_set *regions)
 {
-	if (region_set_is_subset(regions, &area->retained))
-		return;
-	region_set_union_with(&area->retained, regions);
-	blocks_add_set(&area->changed.dirt, regions);
-	area->dirt_version = ++area->version;
-	area->urgent = true;
+	add_urgently(area, &area->retained, regions);
 }
 
 void area_resume_retained(struct area *area)
