@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 /*
  * JSON keys of release 0.1 for mechanisms that no longer exist. Each one is derived from the
- * current members of the status. mirrorlogctl(8) lists them under DEPRECATED NAMES.
+ * current members of the status. protocol/JSON lists them.
  */
 #ifndef DAEMON_STATUS_EXTERNAL_DEPRECATED_H
 #define DAEMON_STATUS_EXTERNAL_DEPRECATED_H

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
-/* The members of the JSON status that describe external tables. mirrorlog-status(7) documents them. */
+/* The members of the JSON status that describe external tables. protocol/JSON documents them. */
 #ifndef DAEMON_STATUS_EXTERNAL_JSON_H
 #define DAEMON_STATUS_EXTERNAL_JSON_H
 
