@@ -1,5 +1,7 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 /* The commands `add`, `remove`, and `replace` of a leg that is in sync. */
+#include <errno.h>
+
 #include "tests/scenarios/more_legs.h"
 
 static void added_leg_gets_everything_and_the_others_nothing(void **state)
@@ -223,6 +225,31 @@ static void replacement_continues_when_the_new_disk_is_re_added(void **state)
 	cluster_free(cluster);
 }
 
+/* The number of the failed leg 2 passes to the failed leg 3. */
+static void removal_ends_a_command_that_prepares_a_disk(void **state)
+{
+	struct small_cluster *cluster = cluster_with_legs(4);
+	const struct command reserve = {.type = COMMAND_RESERVE, .name = MIRROR};
+	const char *text = "";
+	struct command stale;
+
+	(void)state;
+	succeeds(cluster, 1, change_of(cluster, 2, LEG_OUT));
+	succeeds(cluster, 1, change_of(cluster, 3, LEG_OUT));
+	tool_runs(cluster, 1, true);
+	succeeds(cluster, 1, reserve);
+	stale = addition_of(cluster, 2);
+	succeeds(cluster, 2, removal_of(cluster, 1));
+	assert_int_equal(command(cluster, 1, &stale, &text), -EAGAIN);
+	assert_non_null(strstr(text, "a leg was removed during the command"));
+	assert_legs(cluster, "g-oo");
+
+	succeeds(cluster, 1, reserve);
+	succeeds(cluster, 1, addition_of(cluster, 2));
+	await_legs(cluster, "g-go");
+	cluster_free(cluster);
+}
+
 int main(void)
 {
 	const struct CMUnitTest tests[] = {
@@ -239,6 +266,7 @@ int main(void)
 	    cmocka_unit_test(old_disk_that_fails_leaves_at_once),
 	    cmocka_unit_test(new_disk_that_fails_leaves_the_old_one_in_sync),
 	    cmocka_unit_test(replacement_continues_when_the_new_disk_is_re_added),
+	    cmocka_unit_test(removal_ends_a_command_that_prepares_a_disk),
 	};
 
 	return cmocka_run_group_tests(tests, NULL, NULL);

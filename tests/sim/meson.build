@@ -49,6 +49,7 @@ endforeach
 test('simulate a stale request after a vote', simulate, args: ['--legs', '--faults=all', '--seed=1713814'], suite: 'sim')
 test('simulate a voter without a disk in rebuild', simulate, args: ['--legs', '--faults=all', '--seed=1780164'], suite: 'sim')
 test('simulate a leg device without a table', simulate, args: ['--legs', '--faults=all', '--seed=1820507'], suite: 'sim')
+test('simulate a removal during a replace', simulate, args: ['--legs', '--faults=all', '--seed=1900256'], suite: 'sim')
 test('simulate a torn read of the superblock', simulate, args: ['--seed=10206142'], suite: 'sim')
 test('stories of lasting faults', find_program('stories/check'), args: [simulate], suite: 'sim', timeout: 120)
 test('a seed replays to the byte', find_program('replay'), args: [simulate], suite: 'sim', timeout: 120)

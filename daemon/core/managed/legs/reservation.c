@@ -225,9 +225,11 @@ static bool serve_command(struct reservation *reservation)
 		if (may_be_activating(context, node))
 			probes_start(context->host, node);
 	why = obstacle(reservation);
-	if (why == NULL)
+	if (why == NULL) {
+		reservation->listed = context->superblock.listed;
 		return answer(reservation, 0,
 			      effect_text(&context->host->effects, "%u", numbers_of_members(context)));
+	}
 	return context_is_due(context, reservation->deadline_ns) && answer(reservation, -EBUSY, why);
 }
 
@@ -241,10 +243,24 @@ bool reservation_has_tool(const struct reservation *reservation)
 	return reservation->record.request != 0 || reservation->inherits_tool;
 }
 
+/* mirrorlogctl names legs by the numbers that they had when it got its answer. After a removal these can mean other legs. */
+static bool request_is_outdated(const struct reservation *reservation)
+{
+	const struct context *context = reservation->context;
+
+	return reservation_has_tool(reservation) &&
+	       (reservation->listed & ~context->superblock.listed) != 0 &&
+	       brings_in_disk(context, change_request(context));
+}
+
 bool reservation_advance(struct reservation *reservation)
 {
 	const struct context *context = reservation->context;
 
+	if (request_is_outdated(reservation)) {
+		change_end(context, "a leg was removed during the command. Next: mirrorlogctl status");
+		return true;
+	}
 	if (reservation->command != 0)
 		return serve_command(reservation);
 	/* Another node gets the reservation while this one is outside its group. The command here may still write. */
