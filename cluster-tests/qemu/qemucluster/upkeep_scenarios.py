@@ -35,7 +35,7 @@ def timer_and_spare(lab):
 
 @test
 def moved_with_pvmove(lab):
-    """MOVING EXISTING DATA in mirrorlog(7): a logical volume moves to a mirror with one leg, which then gets the old disk."""
+    """A logical volume moves to a mirror with one leg, which then gets the old disk."""
     cluster = lab.cluster()
     services_start(cluster)
     node, mirror = cluster.nodes[0], MultipathMirror(cluster)
