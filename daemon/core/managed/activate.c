@@ -237,9 +237,10 @@ static bool needs_newer_superblock(const struct mirror *mirror)
 static bool abandon_slot_read(struct mirror *mirror)
 {
 	const struct context *context = &mirror->context;
-	bool is_rejected = disks_read_handle(context) == 0 &&
-			   disks_get(context, context->superblock.source)->rejected != DISK_INTACT;
+	bool is_rejected = false;
 
+	for (unsigned leg = 0; leg < LEGS && disks_read_handle(context) == 0; leg++)
+		is_rejected |= disks_get(context, leg)->rejected != DISK_INTACT;
 	if ((!is_rejected && !needs_newer_superblock(mirror)) || !heartbeat_is_settled(context))
 		return false;
 	search_again(mirror);
