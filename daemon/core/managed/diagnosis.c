@@ -88,13 +88,30 @@ static bool explain_tables(const struct mirror *mirror, struct status_trouble *t
 	return true;
 }
 
+/* A suspended leg must drain before the mirror can be suspended, and that takes a new table for it. */
+static bool explain_undrained_leg(const struct mirror *mirror, struct status_trouble *trouble)
+{
+	const struct context *context = mirror_context(mirror);
+	leg_set_t missing = superblock_members(&context->superblock) & ~disks_present(context);
+	char name[LEG_NAME_BYTES];
+
+	if (context_phase(context) != PHASE_HOLDING || missing == 0 ||
+	    devices_applying(mirror_devices(mirror)) != NULL || devices_are_quiesced(mirror_devices(mirror)))
+		return false;
+	status_explain(trouble, REASON_DISK, "I/O waits, and cannot be suspended while %s is missing",
+		       leg_name(mirror, leg_set_first(missing), name));
+	status_help(trouble, "mirrorlogctl scan. If the disk does not come back: reboot this node");
+	return true;
+}
+
 static bool explain_start(const struct mirror *mirror, struct status_trouble *trouble)
 {
 	const struct context *context = mirror_context(mirror);
 
 	if (context_is_active(context))
 		return false;
-	if (mirror_wait_reason(mirror) == WAIT_NONE && explain_tables(mirror, trouble))
+	if (mirror_wait_reason(mirror) == WAIT_NONE &&
+	    (explain_tables(mirror, trouble) || explain_undrained_leg(mirror, trouble)))
 		return true;
 	status_explain(trouble, start_reason(mirror), "%s",
 		       mirror_wait_reason(mirror) == WAIT_NONE ? machine_name(&context->phase)
