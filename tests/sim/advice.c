@@ -181,13 +181,39 @@ static void remove_leg(struct advice *advice)
 	expect_accepted(advice);
 }
 
-/* The advice is for a disk that is good again, or for a new one. So the array of the failed legs is repaired first. */
+/* Returns false if the disk was overwritten, rolled back or reused, so that it is not good again. */
+static bool begin_rebuild(const struct advice *advice)
+{
+	struct sim *sim = advice->sim;
+	unsigned number = number_of(advice),
+		 leg = superblock_leg_of(truth_label(sim, advice->mirror), number);
+	const struct sim_disk *failed = leg < LEGS ? truth_disk(sim, advice->mirror, leg) : NULL;
+
+	if (strncmp(advice->command, "add", strlen("add")) == 0)
+		(void)tool_start(sim, advice->node, advice->mirror, 0, TOOL_ADD, 0);
+	else if (strncmp(advice->command, "re-add", strlen("re-add")) != 0)
+		admin_replace(sim, advice->node, advice->mirror, number);
+	else if (failed != NULL && !failed->wrong)
+		admin_change(sim, advice->node, advice->mirror, number, LEG_BUILDING);
+	else
+		return false;
+	return true;
+}
+
+static bool failure_is_proposed(const struct advice *advice)
+{
+	return leg_change_is_failure(&truth_label(advice->sim, advice->mirror)->proposal);
+}
+
+/*
+ * The advice is for a disk that is good again, or for a new one. So all disks but the source are repaired first. That can let a
+ * stranded node return and fail the source, which it still lacks. The command must then be accepted after that change.
+ */
 static void rebuild(struct advice *advice)
 {
 	struct sim *sim = advice->sim;
-	const struct superblock *label = truth_label(sim, advice->mirror);
-	unsigned number = number_of(advice), leg = superblock_leg_of(label, number);
-	const struct sim_disk *failed = leg < LEGS ? truth_disk(sim, advice->mirror, leg) : NULL;
+	bool was_proposed = failure_is_proposed(advice);
+	const char *refusal;
 
 	for (unsigned i = 1; i <= sim_disk_count(sim); i++) {
 		unsigned mirror = sim->disks[i].mirror;
@@ -197,15 +223,16 @@ static void rebuild(struct advice *advice)
 			fault_disk(sim, i, 0);
 		}
 	}
-	if (strncmp(advice->command, "add", strlen("add")) == 0)
-		(void)tool_start(sim, advice->node, advice->mirror, 0, TOOL_ADD, 0);
-	else if (strncmp(advice->command, "re-add", strlen("re-add")) != 0)
-		admin_replace(sim, advice->node, advice->mirror, number);
-	else if (failed != NULL && !failed->wrong)
-		admin_change(sim, advice->node, advice->mirror, number, LEG_BUILDING);
-	else
-		return; /* it was overwritten, rolled back or reused, so it is not good again */
-	expect_accepted(advice);
+	if (!begin_rebuild(advice))
+		return;
+	refusal = await_refusal(advice);
+	if (refusal != NULL && !was_proposed && failure_is_proposed(advice)) {
+		for (uint64_t end_ns = sim->now_ns + ANSWER_NS; sim->now_ns < end_ns;)
+			sim_step(sim);
+		refusal = begin_rebuild(advice) ? await_refusal(advice) : NULL;
+	}
+	if (refusal != NULL)
+		complain(advice, "is refused", refusal);
 }
 
 static void keep(struct advice *advice)

@@ -164,10 +164,12 @@ static void flushed(struct sim *sim, unsigned node, const struct user_bio *bio)
 static bool is_stray(const struct sim_node *node, const struct kernel_output *out)
 {
 	struct kernel_device info;
+	bool is_gone = kernel_device_info(node->kernel, out->device, &info) != 0;
 
-	return out->luid != 0 &&
-	       (kernel_device_info(node->kernel, out->device, &info) || info.live_luid != out->luid ||
-		info.default_leg || info.leg_status[0] != 'A');
+	/* After an error of its first leg, what NAME:read serves without NAME:logged is from a further leg (hazard S9). */
+	if (out->luid == 0)
+		return !is_gone && info.is_route && info.leg_status[0] == 'R';
+	return is_gone || info.live_luid != out->luid || info.default_leg || info.leg_status[0] != 'A';
 }
 
 /* So does a node that stops while the source is being failed: the others may already write without that disk. */
