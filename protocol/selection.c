@@ -193,12 +193,20 @@ static bool precedes_failure_by_clock(const struct superblock *a, const struct s
 	return contradicted_legs(a, b) == leg_bit(a->self);
 }
 
+/* Version 1 cannot tell a disk that is about to return, or is new, from one that has joined. None of them has data of its own. */
+static bool has_no_history(const struct superblock *a, const struct superblock *b)
+{
+	return superblock_is_of_new_disk(a) ||
+	       (a->legs[a->self].state == LEG_BUILDING && !generation_has_epoch(a->generation) &&
+		generation_has_epoch(b->generation));
+}
+
 /* The disk of `a` is as the history of `b` has left it. The other members of `a` may all have left since. */
 static bool is_superseded(const struct superblock *a, const struct superblock *b)
 {
 	if (!leg_set_has(superblock_failed(b) & common_disks(a, b), a->self))
 		return false;
-	if (superblock_is_of_new_disk(a))
+	if (has_no_history(a, b))
 		return true;
 	return leg_set_count(superblock_members(a)) > 1 &&
 	       ((precedes_failure(a, b) && contradicted_legs(a, b) == 0) || precedes_failure_by_clock(a, b));
