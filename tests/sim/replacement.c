@@ -63,8 +63,9 @@ void replacement_judge(struct sim *sim, unsigned mirror)
 				 label->name, old->number, disk->number);
 	}
 	for (struct sim_disk *disk = first; disk < end; disk++) {
-		/* A replacement that is removed has lost its task, even if it is added again. */
-		if (disk->was_listed && !superblock_has_disk(label, &disk->uuid))
+		/* A replacement that is removed has lost its task, even if it is added again. So has a disk that was to succeed it. */
+		if ((disk->was_listed && !superblock_has_disk(label, &disk->uuid)) ||
+		    (disk->succeeds != 0 && uuid_is_zero(&label->legs[leg_set_first(disk->succeeds)].disk)))
 			disk->replaces = (struct uuid){0};
 		disk->was_listed = superblock_has_disk(label, &disk->uuid);
 		disk->was_in_sync = state_of(label, disk) == LEG_GOOD;

@@ -160,6 +160,7 @@ struct sim_disk {
 	uint64_t relied_regions;  /* in which some subset of the disks calls it in sync */
 	/* replacement.c */
 	struct uuid replaces; /* the disk that mirrorlogctl has prepared this one to replace; zero: none */
+	leg_set_t succeeds;   /* it has that task from the disk of this leg */
 	bool was_listed;
 	bool was_in_sync;
 	bool may_leave; /* an administrator has failed or removed it, or its replacement has been in sync */

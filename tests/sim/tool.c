@@ -313,6 +313,7 @@ static void wipe(struct sim *sim, struct tool *tool)
 	disk_blank(sim, tool->disk);
 	tool->label.legs[tool->label.self].disk = tool->disk->uuid;
 	tool->disk->replaces = tool->task;
+	tool->disk->succeeds = tool->replaces == 0 ? leg_bit(tool->label.self) : 0;
 }
 
 static void clear_slots(struct sim_disk *disk)
