@@ -200,9 +200,11 @@ static bool begin_rebuild(const struct advice *advice)
 	return true;
 }
 
-static bool failure_is_proposed(const struct advice *advice)
+static bool is_failing_or_out(const struct advice *advice, unsigned leg)
 {
-	return leg_change_is_failure(&truth_label(advice->sim, advice->mirror)->proposal);
+	const struct superblock *label = truth_label(advice->sim, advice->mirror);
+
+	return label->legs[leg].state == LEG_OUT || leg_set_has(leg_change_failing(&label->proposal), leg);
 }
 
 /*
@@ -212,7 +214,8 @@ static bool failure_is_proposed(const struct advice *advice)
 static void rebuild(struct advice *advice)
 {
 	struct sim *sim = advice->sim;
-	bool was_proposed = failure_is_proposed(advice);
+	unsigned source = truth_label(sim, advice->mirror)->source;
+	bool was_failing = is_failing_or_out(advice, source);
 	const char *refusal;
 
 	for (unsigned i = 1; i <= sim_disk_count(sim); i++) {
@@ -226,7 +229,7 @@ static void rebuild(struct advice *advice)
 	if (!begin_rebuild(advice))
 		return;
 	refusal = await_refusal(advice);
-	if (refusal != NULL && !was_proposed && failure_is_proposed(advice)) {
+	if (refusal != NULL && !was_failing && is_failing_or_out(advice, source)) {
 		for (uint64_t end_ns = sim->now_ns + ANSWER_NS; sim->now_ns < end_ns;)
 			sim_step(sim);
 		refusal = begin_rebuild(advice) ? await_refusal(advice) : NULL;
