@@ -122,8 +122,8 @@ static leg_set_t legs_to_fail(const struct failure *failure)
 }
 
 /*
- * Those that may be failed now. An error counts for a while only, but a request for it stays until the epoch ends, unless this node
- * may keep no other leg.
+ * Those that may be failed now. An error counts for a while only, but a request for it stays until the epoch ends, unless no
+ * other leg could be kept under this node's votes and the open proposal.
  */
 static leg_set_t legs_to_request(struct failure *failure, leg_set_t failed, leg_set_t kept)
 {
@@ -136,7 +136,8 @@ static leg_set_t legs_to_request(struct failure *failure, leg_set_t failed, leg_
 		    !(leg == context->superblock.source && degraded_keeps_source(context)) &&
 		    !may_be_fenced(failure, leg))
 			legs |= leg_bit(leg);
-	return legs != 0 && (kept & pledge_voted(context) & ~requested) != 0 ? legs | requested : legs;
+	kept &= pledge_voted(context) & superblock_kept(&context->superblock, &context->superblock.proposal);
+	return legs != 0 && (kept & ~requested) != 0 ? legs | requested : legs;
 }
 
 /* A command does not widen an open failure, so it must not hide that this node cannot vote for that. */
