@@ -162,6 +162,36 @@ static bool leg_stays_current(const struct context *context)
 	       (degraded_is_allowed(context) || nodes_stopped_one_would_lead(context));
 }
 
+/* No leg can have changed without this node's vote, so all legs in sync are current. */
+static bool has_given_up_nothing(const struct context *context)
+{
+	return !plan_has_voted(context) &&
+	       (superblock_in_sync(&context->superblock) & ~pledge_legs(context)) == 0;
+}
+
+/*
+ * The kernel loads no table for a dead disk. A leg in sync on one keeps its table. A rebuilding one discards its last writes, whose
+ * regions stay marked, so that it cannot become in sync before they have been resynced.
+ */
+static void avoid_dead_disks(const struct context *context, struct table_plan *plan)
+{
+	leg_set_t working = disks_working(context),
+		  readable = superblock_in_sync(&context->superblock) & working;
+
+	for (unsigned leg = 0; leg < LEGS; leg++) {
+		if (leg_set_has(working, leg))
+			continue;
+		if (plan->legs[leg].state == LEG_GOOD) {
+			plan->legs[leg].suspended = true;
+		} else {
+			plan->legs[leg].state = LEG_OUT;
+			plan->legs[leg].major = plan->legs[leg].minor = 0;
+		}
+	}
+	if (readable != 0 && !leg_set_has(readable, plan->source))
+		plan->source = leg_set_first(readable);
+}
+
 /* A missing leg can be suspended and then failed, but it gets no other table. */
 static bool disks_are_available(const struct context *context, const struct table_plan *plan)
 {
@@ -241,8 +271,10 @@ bool plan_make(const struct context *context, const struct table_plan *applied, 
 			ret_plan->legs[leg].minor = disks_get(context, leg)->minor;
 		}
 	}
-	if (ret_plan->suspended && label->proposal.wanted && label->proposal.state == LEG_OUT &&
-	    !leg_stays_current(context))
+	if (ret_plan->suspended && last_failed && has_given_up_nothing(context))
+		avoid_dead_disks(context, ret_plan);
+	else if (ret_plan->suspended && label->proposal.wanted && label->proposal.state == LEG_OUT &&
+		 !leg_stays_current(context))
 		drain_legs(context, ret_plan);
 	if (ret_plan->suspended && !disks_are_available(context, ret_plan) &&
 	    inherited_legs_hold_no_io(context))
