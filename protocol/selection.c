@@ -259,3 +259,8 @@ uint64_t superblock_returning_generation(const struct superblock *returning, con
 	/* A conversion reached only this disk, and an older daemon then failed it. The era exceeds that count by one at most. */
 	return (era > 2 ? era - 2 : 0) * GENERATION_NODES + 1;
 }
+
+bool superblock_source_saw_failure(const struct superblock *source, unsigned leg)
+{
+	return source->legs[source->self].since_epoch <= source->legs[leg].since_epoch;
+}

@@ -50,6 +50,12 @@ static bool may_return(const struct labelled_disk *disk, const struct labelled_d
 	const char *name = source->label.name;
 	struct disk_verdict verdict;
 
+	if (!superblock_source_saw_failure(&source->label, disk->label.self)) {
+		(void)complain("%s failed before the source was in sync, so a rollback since then would go "
+			       "unnoticed. It needs a full rebuild: mirrorlogctl replace %s %u %s --wipe",
+			       disk->path, name, leg, shell_word(disk->path, "DISK").text);
+		return false;
+	}
 	if (!disk_faults_judge_returning(disk, source, &verdict))
 		return false;
 	if (verdict.ahead_of_source)

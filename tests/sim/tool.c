@@ -130,6 +130,12 @@ static bool may_return(struct sim *sim, const struct sim_disk *returning, const 
 		(void)superblock_decode(disks[i]->metadata, &label);
 		heartbeats_init(&found[i], &label, disks[i]->metadata);
 	}
+	if (!superblock_source_saw_failure(&label, found[0].leg)) {
+		if (!sim->options.legs)
+			sim_fail(sim, 7, "re-add refuses disk %u, which is the only other leg",
+				 returning->number);
+		return false;
+	}
 	if (heartbeats_judge_returning(&found[0], &found[1]).kind == DISK_INTACT)
 		return true;
 	if (!returning->wrong && !source->wrong)
