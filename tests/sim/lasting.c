@@ -229,6 +229,19 @@ static void choose_near_legs(struct sim *sim)
 	}
 }
 
+/* A `replace` that was under way may have exchanged the near legs since they were chosen, or be about to. */
+static void follow_near_legs(struct sim *sim)
+{
+	for (unsigned mirror = 0; mirror < sim->mirror_count; mirror++) {
+		const struct superblock *label = truth_label(sim, mirror);
+		leg_set_t *near = &sim->lasting.near_legs[mirror];
+
+		*near = (*near & label->listed) != 0 ? *near & label->listed : leg_bit(label->source);
+		for (unsigned leg = 0; leg < LEGS; leg++)
+			*near |= (label->legs[leg].replaces & *near) != 0 ? leg_bit(leg) : 0;
+	}
+}
+
 void lasting_begin(struct sim *sim)
 {
 	struct lasting *lasting = &sim->lasting;
@@ -313,7 +326,10 @@ void lasting_event(struct sim *sim, const struct sim_event *event)
 	enum step step = (enum step)event->a;
 
 	switch (step) {
-	case BEGINS: sim->options.lasting->begin(sim); break;
+	case BEGINS:
+		follow_near_legs(sim);
+		sim->options.lasting->begin(sim);
+		break;
 	case FAILS:
 	case HANGS:
 	case RETURNS: change_disks(sim, step, (unsigned)event->b, (uint32_t)event->c); break;
