@@ -426,6 +426,10 @@ static void check_waits(struct sim *sim, unsigned mirror)
 		for (unsigned i = 0; i < SIM_BIOS; i++) {
 			struct user_bio *bio = &sim->nodes[number].bios[i];
 
+			/* With a queue of a few requests, each new daemon can drop one, which the kernel repeats after 15 s. */
+			if (sim->limits.waiting_max != 0 &&
+			    sim->nodes[number].started_ns + SECOND > sim->now_ns)
+				bio->waited_ns = 0;
 			if (!bio->id || bio->mirror != mirror || is_excused(&truth, &sim->nodes[number], bio))
 				continue;
 			bio->waited_ns += SECOND;
