@@ -80,6 +80,7 @@ bool serve_stop(struct mirror *mirror)
 		   "this node cannot take part in a leg change, because a disk is missing or does "
 		   "not answer. I/O is suspended until it can. Next: mirrorlogctl status");
 	change_end(context, "a disk is missing here, or does not answer. Next: mirrorlogctl status");
+	mirror->context.stops_itself = true;
 	return lifecycle_move(mirror, PHASE_HOLDING);
 }
 

@@ -230,11 +230,10 @@ bool plan_has_shortcut(const struct context *context)
 	return !context->host->config.no_shortcut && generation_has_epoch(context->superblock.generation);
 }
 
-bool plan_make(const struct context *context, const struct table_plan *applied, bool last_failed,
-	       struct table_plan *ret_plan)
+static bool make_for_phase(const struct context *context, enum phase phase, const struct table_plan *applied,
+			   bool last_failed, struct table_plan *ret_plan)
 {
 	const struct superblock *label = &context->superblock;
-	enum phase phase = context_phase(context);
 	bool rejected = false;
 
 	for (unsigned leg = 0; leg < LEGS; leg++)
@@ -281,6 +280,25 @@ bool plan_make(const struct context *context, const struct table_plan *applied, 
 		for (unsigned leg = 0; leg < LEGS; leg++)
 			ret_plan->legs[leg].suspended = true; /* with the tables that they have */
 	return disks_are_available(context, ret_plan);
+}
+
+/* A node that cannot stop without its missing disks has promised nothing yet. So it can still vote for their failure. */
+static bool votes_before_stop(const struct context *context)
+{
+	const struct leg_change *proposal = &context->superblock.proposal;
+
+	return context->stops_itself && leg_change_is_failure(proposal) && disks_can_serve(context) &&
+	       !nodes_are_ahead(context) && !nodes_self_is_declared_dead(context) &&
+	       !degraded_is_allowed(context) &&
+	       !generation_round_is_forced(generation_round(context->superblock.generation));
+}
+
+bool plan_make(const struct context *context, const struct table_plan *applied, bool last_failed,
+	       struct table_plan *ret_plan)
+{
+	return make_for_phase(context, context_phase(context), applied, last_failed, ret_plan) ||
+	       (votes_before_stop(context) &&
+		make_for_phase(context, PHASE_ACTIVE, applied, last_failed, ret_plan));
 }
 
 bool plan_rebuilds_a_leg(const struct table_plan *plan)
