@@ -143,11 +143,21 @@ static const char *lock_text(const struct context *context, node_id_t node)
 						      : "does not finish resyncing a window";
 }
 
+/* A proposal that times out may be repeated, and must not restart the wait for a node that is stuck with a range lock. */
+static bool outlasts_proposal(const struct blocker *blocker, node_id_t locked_by)
+{
+	const struct leg_change *proposal = &blocker->context->superblock.proposal;
+
+	return proposal->wanted && blocker->node == locked_by && !heartbeats_have_advanced(blocker) &&
+	       (leg_change_failing(proposal) & superblock_members(&blocker->context->superblock)) == 0;
+}
+
 void blocker_advance(struct blocker *blocker, node_id_t locked_by)
 {
 	const struct context *context = blocker->context;
 	node_id_t node = leg_change_blocker(context);
-	bool by_lock = node == NODE_NONE && lock_blocks(context, locked_by);
+	bool by_lock = lock_blocks(context, locked_by) &&
+		       (node == NODE_NONE || outlasts_proposal(blocker, locked_by));
 
 	if (by_lock)
 		node = locked_by;
