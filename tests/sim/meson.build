@@ -64,6 +64,7 @@ test('simulate lost legs after a replace', simulate, args: ['--legs', '--lasting
 test('simulate restarts with a short queue', simulate, args: ['--legs', '--faults=life,disk,kill,ballot,cache', '--seed=2304958'], suite: 'sim')
 test('simulate a vote before a stop', simulate, args: ['--legs', '--faults=all', '--sites', '--seed=2311884'], suite: 'sim')
 test('simulate a stuck lock under repeated proposals', simulate, args: ['--legs', '--faults=all', '--reserve', '--seed=2312065'], suite: 'sim')
+test('simulate a reconnect during a wide failure', simulate, args: ['--legs', '--faults=all', '--seed=2312582'], suite: 'sim')
 test('simulate a torn read of the superblock', simulate, args: ['--seed=10206142'], suite: 'sim')
 test('stories of lasting faults', find_program('stories/check'), args: [simulate], suite: 'sim', timeout: 120)
 test('a seed replays to the byte', find_program('replay'), args: [simulate], suite: 'sim', timeout: 120)

@@ -366,13 +366,28 @@ static bool decide(struct leader *leader)
 	return true;
 }
 
+/* An abort needs all legs, and the others that the proposal fails may not work. */
+static bool spare_source(struct leader *leader)
+{
+	const struct context *context = leader->context;
+	leg_set_t others = leg_change_legs(&context->superblock.proposal) & rules_failing_legs(context) &
+			   leg_set_except(context->superblock.source);
+	struct leg_change failure;
+
+	if (others == 0)
+		return abort_proposal(leader, NODE_NONE);
+	failure = rules_failure_of(context, others);
+	return rules_allow(context, &failure) &&
+	       ballot_is_possible(leader->ballot, superblock_kept(&context->superblock, &failure)) &&
+	       propose(leader, &failure);
+}
+
 /* The source may get writes that the other legs lack (hazard K2). If that lasts, they need a full resync instead. */
 static bool wait_for_reconnect(struct leader *leader)
 {
 	const struct context *context = leader->context;
 
-	if (!context_is_due(context, change_proposal_ns(context) + ABORT_NS) ||
-	    !abort_proposal(leader, NODE_NONE))
+	if (!context_is_due(context, change_proposal_ns(context) + ABORT_NS) || !spare_source(leader))
 		return false;
 	area_add_all_dirt(context->area, context_regions(context));
 	return true;
@@ -427,7 +442,8 @@ static bool collect(struct leader *leader)
 
 static void widen_for(const struct context *context, node_id_t node, struct leg_change *failure)
 {
-	leg_set_t legs = rules_legs_failed_by(context, node);
+	leg_set_t spared = degraded_keeps_source(context) ? leg_bit(context->superblock.source) : 0;
+	leg_set_t legs = rules_legs_failed_by(context, node) & ~spared;
 	struct leg_change wider = rules_widen(context, *failure, legs);
 
 	if (legs != 0 && !rules_is_command(context, node) && rules_allow(context, &wider) &&
