@@ -45,17 +45,11 @@ static const struct labelled_disk *find_returning(const struct arguments *argume
 }
 
 /* Re-add copies only what was written since the disk failed. So neither disk may have lost anything older. */
-static bool may_return(const struct labelled_disk *disk, const struct labelled_disk *source, unsigned leg)
+static bool agrees_with(const struct labelled_disk *disk, const struct labelled_disk *source, unsigned leg)
 {
 	const char *name = source->label.name;
 	struct disk_verdict verdict;
 
-	if (!superblock_source_saw_failure(&source->label, disk->label.self)) {
-		(void)complain("%s failed before the source was in sync, so a rollback since then would go "
-			       "unnoticed. It needs a full rebuild: mirrorlogctl replace %s %u %s --wipe",
-			       disk->path, name, leg, shell_word(disk->path, "DISK").text);
-		return false;
-	}
 	if (!disk_faults_judge_returning(disk, source, &verdict))
 		return false;
 	if (verdict.ahead_of_source)
@@ -68,6 +62,23 @@ static bool may_return(const struct labelled_disk *disk, const struct labelled_d
 			       disk->path, disk_fault_text(verdict.fault.kind), name, leg,
 			       shell_word(disk->path, "DISK").text);
 	return verdict.fault.kind == DISK_INTACT;
+}
+
+/* Each leg in sync has receipts of its own, and the last heartbeat may have reached only one of them. */
+static bool may_return(const struct legs *legs, const struct labelled_disk *disk,
+		       const struct labelled_disk *source, unsigned leg)
+{
+	if (!superblock_source_saw_failure(&source->label, disk->label.self)) {
+		(void)complain("%s failed before the source was in sync, so a rollback since then would go "
+			       "unnoticed. It needs a full rebuild: mirrorlogctl replace %s %u %s --wipe",
+			       disk->path, source->label.name, leg, shell_word(disk->path, "DISK").text);
+		return false;
+	}
+	for (const struct leg *other = legs->items; other < legs->items + legs->count; other++)
+		if (other->state == LEG_GOOD && other->in_use != NULL && other->in_use != source &&
+		    !agrees_with(disk, other->in_use, leg))
+			return false;
+	return agrees_with(disk, source, leg);
 }
 
 /* Nothing records that a failed disk was too small, and once it is enlarged again its lost end looks like data. */
@@ -167,8 +178,9 @@ static enum exit_status re_add(const struct arguments *arguments, const struct f
 	if (source == NULL)
 		return STATUS_FAILED;
 	disk = find_returning(arguments, found, leg);
-	if (disk == NULL || !legs_agree_with(&legs, disk, number) || !may_return(disk, source, number) ||
-	    !still_fits(disk, source, number) || !legs_fencing_covers(&legs, number, disk->path))
+	if (disk == NULL || !legs_agree_with(&legs, disk, number) ||
+	    !may_return(&legs, disk, source, number) || !still_fits(disk, source, number) ||
+	    !legs_fencing_covers(&legs, number, disk->path))
 		return STATUS_FAILED;
 	status = leg_check_visibility(arguments, name_of_disk(disk), &leg->disk);
 	if (status != STATUS_GOOD)

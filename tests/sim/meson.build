@@ -65,6 +65,7 @@ test('simulate restarts with a short queue', simulate, args: ['--legs', '--fault
 test('simulate a vote before a stop', simulate, args: ['--legs', '--faults=all', '--sites', '--seed=2311884'], suite: 'sim')
 test('simulate a stuck lock under repeated proposals', simulate, args: ['--legs', '--faults=all', '--reserve', '--seed=2312065'], suite: 'sim')
 test('simulate a reconnect during a wide failure', simulate, args: ['--legs', '--faults=all', '--seed=2312582'], suite: 'sim')
+test('simulate a rollback that the source has missed', simulate, args: ['--legs', '--faults=life,rollback,clone,overwrite', '--seed=2509789'], suite: 'sim')
 test('simulate a torn read of the superblock', simulate, args: ['--seed=10206142'], suite: 'sim')
 test('stories of lasting faults', find_program('stories/check'), args: [simulate], suite: 'sim', timeout: 120)
 test('a seed replays to the byte', find_program('replay'), args: [simulate], suite: 'sim', timeout: 120)

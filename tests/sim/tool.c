@@ -120,7 +120,7 @@ static bool read_status(struct sim *sim, const struct tool *tool, struct status_
 	return found;
 }
 
-static bool may_return(struct sim *sim, const struct sim_disk *returning, const struct sim_disk *source)
+static bool agrees_with(struct sim *sim, const struct sim_disk *returning, const struct sim_disk *source)
 {
 	const struct sim_disk *disks[] = {returning, source};
 	struct heartbeats found[2];
@@ -130,17 +130,33 @@ static bool may_return(struct sim *sim, const struct sim_disk *returning, const 
 		(void)superblock_decode(disks[i]->metadata, &label);
 		heartbeats_init(&found[i], &label, disks[i]->metadata);
 	}
-	if (!superblock_source_saw_failure(&label, found[0].leg)) {
-		if (!sim->options.legs)
-			sim_fail(sim, 7, "re-add refuses disk %u, which is the only other leg",
-				 returning->number);
-		return false;
-	}
 	if (heartbeats_judge_returning(&found[0], &found[1]).kind == DISK_INTACT)
 		return true;
 	if (!returning->wrong && !source->wrong)
 		sim_fail(sim, 7, "re-add refuses disk %u, which is healthy", returning->number);
 	return false;
+}
+
+static bool may_return(struct sim *sim, const struct tool *tool, const struct status_mirror *status,
+		       const struct sim_disk *returning)
+{
+	struct superblock label;
+
+	if (!superblock_source_saw_failure(&tool->label, status->legs[tool->number].index)) {
+		if (!sim->options.legs)
+			sim_fail(sim, 7, "re-add refuses disk %u, which is the only other leg",
+				 returning->number);
+		return false;
+	}
+	for (const struct status_leg *leg = status->legs; leg < status->legs + status->leg_count; leg++) {
+		const struct sim_disk *witness = leg->state == LEG_GOOD
+						     ? find_disk(sim, tool, &leg->disk, &label)
+						     : NULL;
+
+		if (witness != NULL && !agrees_with(sim, returning, witness))
+			return false;
+	}
+	return true;
 }
 
 static bool is_another_leg(const struct tool *tool, const struct status_mirror *status,
@@ -267,7 +283,7 @@ static bool choose_disk(struct sim *sim, struct tool *tool)
 
 	if (leg == LEGS || leg_set_has(tool->label.listed, leg) != is_listed)
 		return false;
-	if (tool->job == TOOL_RE_ADD && failed != NULL && may_return(sim, failed, source)) {
+	if (tool->job == TOOL_RE_ADD && failed != NULL && may_return(sim, tool, &status, failed)) {
 		tool->disk = failed;
 		make_returning_label(&tool->label, &old);
 		return true;
