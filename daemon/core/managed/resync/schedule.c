@@ -105,10 +105,11 @@ static uint64_t rest_after_yield_ns(const struct schedule *schedule)
 
 void schedule_withdraw_yield(struct schedule *schedule)
 {
-	uint64_t rest_ns = rest_after_yield_ns(schedule);
+	uint64_t rest_ns;
 
 	if (schedule->yield.count == 0)
 		return;
+	rest_ns = rest_after_yield_ns(schedule);
 	schedule->yield.count = 0;
 	schedule->rest_until_ns = now_ns(schedule) + (rest_ns < REST_MAX_NS ? rest_ns : REST_MAX_NS);
 }
