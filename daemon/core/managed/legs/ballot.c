@@ -3,6 +3,7 @@
 
 #include <syslog.h>
 
+#include "daemon/core/backoff.h"
 #include "daemon/core/managed/legs/conversion.h"
 #include "daemon/core/managed/metadata/degraded.h"
 #include "daemon/core/managed/metadata/disks.h"
@@ -75,6 +76,11 @@ static bool lose(struct ballot *ballot)
 	return end(ballot);
 }
 
+static bool has_failed(const struct ballot *ballot, leg_set_t kept)
+{
+	return ballot->failed.kept == kept && context_shares_epoch(ballot->context, ballot->failed.basis);
+}
+
 /* Without a leg change, or if some kept legs still work, this node requests to fail the disk instead. */
 static bool fail(struct ballot *ballot)
 {
@@ -83,6 +89,9 @@ static bool fail(struct ballot *ballot)
 
 	if (ballot->wanted.proposal.wanted && (working == 0 || working == kept))
 		ballot->blocked_until_ns = ballot->context->host->now_ns + BLOCKED_NS;
+	if (!has_failed(ballot, kept))
+		ballot->failed = (struct failed_ballot){.basis = ballot->context->superblock.generation, .kept = kept};
+	ballot->failed.retry_ns = backoff_retry_ns(&ballot->failed.since_ns, ballot->context->host->now_ns);
 	return lose(ballot);
 }
 
@@ -118,8 +127,7 @@ static bool may_keep(const struct context *context, leg_set_t kept)
 		return kept != 0;
 	if (context->participates)
 		return (kept & pledge_legs(context)) != 0;
-	return (kept & pledge_voted(context)) != 0 &&
-	       (superblock_members(&context->superblock) & ~disks_present(context)) == 0;
+	return (kept & pledge_voted(context)) != 0 && superblock_members_are_readable(context);
 }
 
 bool ballot_is_possible(const struct ballot *ballot, leg_set_t kept)
@@ -132,7 +140,8 @@ bool ballot_begin(struct ballot *ballot, const struct superblock *wanted)
 	const struct context *context = ballot->context;
 	leg_set_t kept = superblock_kept(&context->superblock, &wanted->proposal);
 
-	if (ballot->state.now == BALLOT_PUBLISHING || !context_is_due(context, ballot->retry_ns))
+	if (ballot->state.now == BALLOT_PUBLISHING || !context_is_due(context, ballot->retry_ns) ||
+	    (has_failed(ballot, kept) && !context_is_due(context, ballot->failed.retry_ns)))
 		return false;
 	ballot_abandon(ballot);
 	ballot->wanted = *wanted;

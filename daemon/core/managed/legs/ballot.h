@@ -9,6 +9,13 @@
 
 #include "daemon/core/managed/metadata/context.h"
 
+/* A ballot on the same legs is repeated with a back-off. One on other legs need not wait. */
+struct failed_ballot {
+	uint64_t basis;
+	leg_set_t kept;
+	uint64_t since_ns, retry_ns;
+};
+
 struct ballot {
 	const struct context *context;
 	struct machine state;
@@ -19,6 +26,7 @@ struct ballot {
 	struct superblock wanted; /* the next one; its `proposal` is not carried out yet */
 	struct accept_record accepted;
 	uint64_t read_ticket, headers_ticket, slot_version;
+	struct failed_ballot failed;
 	uint64_t retry_ns, blocked_until_ns;
 };
 

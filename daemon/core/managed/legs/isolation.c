@@ -15,7 +15,7 @@ static bool can_vote(const struct context *context)
 	       !(leg_set_has(kept, context->superblock.source) && disks_lack_reconnecting_source(context));
 }
 
-/* Other nodes wait for this node's acknowledgement or unlock, on a leg that it cannot write to. */
+/* Other nodes wait for this node's acknowledgement or unlock, and it reaches no leg on which they could go on together. */
 static bool blocks_others(const struct isolation *isolation)
 {
 	const struct context *context = isolation->context;
@@ -29,8 +29,7 @@ static bool blocks_others(const struct isolation *isolation)
 	/* An active node that is alone has nobody to stop for, but the commands for an isolated node are its way out, too. */
 	if (!nodes_others_are_present(context) && !(proposal->wanted && context_is_active(context)))
 		return false;
-	return (proposal->wanted ? !can_vote(context) && !has_done_all
-				 : unlock_is_pending && !disks_works(context, context->superblock.source)) &&
+	return (proposal->wanted ? !has_done_all : unlock_is_pending) && !can_vote(context) &&
 	       !participant_objection(context, isolation->ballot).wanted;
 }
 

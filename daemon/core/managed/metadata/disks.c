@@ -5,6 +5,7 @@
 #include <syslog.h>
 
 #include "daemon/core/managed/metadata/cleared.h"
+#include "daemon/core/managed/metadata/degraded.h"
 #include "daemon/core/managed/metadata/pledge.h"
 
 #define BROKEN_NS (10 * CORE_NS_PER_S) /* a disk counts as failed for this long after an error */
@@ -380,6 +381,9 @@ static unsigned leg_to_read(const struct context *context)
 
 	if (legs == 0)
 		legs = disks_serving(context);
+	/* The command watches the headers of absent nodes for changes, and they may differ between the disks. */
+	if (degraded_is_allowed(context) && leg_set_has(legs, context->peers->leg))
+		return context->peers->leg;
 	return legs == 0 || leg_set_has(legs, context->superblock.source) ? context->superblock.source
 									  : leg_set_first(legs);
 }

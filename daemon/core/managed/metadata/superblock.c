@@ -214,6 +214,15 @@ enum superblock_result superblock_read_result(const struct context *context, uin
 	return worst;
 }
 
+bool superblock_members_are_readable(const struct context *context)
+{
+	for (unsigned leg = 0; leg < LEGS; leg++)
+		if (leg_set_has(superblock_members(&context->superblock), leg) &&
+		    (disks_get(context, leg)->handle == 0 || context->reader->reads[leg].failed))
+			return false;
+	return true;
+}
+
 bool superblock_is_read_back(const struct context *context, unsigned leg)
 {
 	const struct leg_read *read = &context->reader->reads[leg];

@@ -100,4 +100,7 @@ bool superblock_detect_newer_format(const struct context *context, const char *p
 /* Begin the reads that had to wait for an earlier one. */
 void superblock_advance(const struct context *context);
 
+/* Each member's disk is open, and the last read of its superblocks has not failed. */
+bool superblock_members_are_readable(const struct context *context);
+
 #endif
