@@ -97,7 +97,7 @@ static bool has_own_table(const struct table_plan *plan, const struct mapping de
 	default:
 		/* A suspended leg keeps the table of an earlier plan. */
 		leg = plan->legs[device].state == LEG_OUT ? plan->source : device;
-		return plan->legs[device].suspended ||
+		return plan->legs[device].suspended || table_plan_fails_io(plan, device) ||
 		       maps(own, makedev(plan->legs[leg].major, plan->legs[leg].minor));
 	}
 }

@@ -43,7 +43,7 @@ struct table_plan {
 	uint32_t region_bytes;
 	uint64_t data_offset_bytes, adopted_bytes;
 	struct {
-		uint32_t major, minor; /* of the disk; 0:0 when the disk is missing (the leg is out) */
+		uint32_t major, minor; /* of the disk; 0:0: the leg is out, or see table_plan_fails_io() */
 		enum leg_state state;
 		bool suspended; /* leave this leg's device suspended, its table as it is */
 	} legs[LEGS];
@@ -52,6 +52,12 @@ struct table_plan {
 static inline unsigned table_plan_read_leg(const struct table_plan *plan)
 {
 	return plan->preferred != 0 ? leg_set_first(plan->preferred) : plan->source;
+}
+
+/* The leg is a member, but its disk must not be used. Its device returns errors while the mirror is being suspended. */
+static inline bool table_plan_fails_io(const struct table_plan *plan, unsigned leg)
+{
+	return plan->suspended && plan->legs[leg].state != LEG_OUT && plan->legs[leg].major == 0;
 }
 
 #define TABLE_PLAN_BYTES 1024

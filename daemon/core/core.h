@@ -79,6 +79,7 @@ struct standing_mirror {
 	bool handed_over;		      /* by the previous daemon; see core_hand_over() */
 	struct handover_note note;
 	struct heartbeat_receipt receipts[LEGS]; /* of the last EFFECT_REMEMBER; zero: none */
+	uint64_t generation; /* likewise */
 };
 
 /* A disk with a label that fits. `disk` is its number for effects until EFFECT_CLOSE. */
@@ -297,6 +298,7 @@ struct effect {
 			const char *name;
 			bool in_use;
 			struct heartbeat_receipt receipts[LEGS];
+			uint64_t generation; /* that each leg in sync has had; 0: none */
 		} remember;
 		struct {
 			const struct extent *extents;

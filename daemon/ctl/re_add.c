@@ -45,17 +45,17 @@ static const struct labelled_disk *find_returning(const struct arguments *argume
 }
 
 /* Re-add copies only what was written since the disk failed. So neither disk may have lost anything older. */
-static bool agrees_with(const struct labelled_disk *disk, const struct labelled_disk *source, unsigned leg)
+static bool agrees_with(const struct labelled_disk *disk, const struct labelled_disk *witness, unsigned leg)
 {
-	const char *name = source->label.name;
+	const char *name = witness->label.name;
 	struct disk_verdict verdict;
 
-	if (!disk_faults_judge_returning(disk, source, &verdict))
+	if (!disk_faults_judge_returning(disk, witness, &verdict))
 		return false;
 	if (verdict.ahead_of_source)
 		(void)complain("%s has writes that %s lost in a rollback. To return to them, see `keep` in "
 			       "mirrorlogctl(8). To discard them: mirrorlogctl replace %s %u %s --wipe",
-			       disk->path, source->path, name, leg, shell_word(disk->path, "DISK").text);
+			       disk->path, witness->path, name, leg, shell_word(disk->path, "DISK").text);
 	else if (verdict.fault.kind != DISK_INTACT)
 		(void)complain("%s: %s. It needs a full rebuild. If its data is not needed: mirrorlogctl "
 			       "replace %s %u %s --wipe",

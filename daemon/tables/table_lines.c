@@ -112,6 +112,10 @@ void table_line_leg(const struct table_plan *plan, unsigned leg, struct device_n
 	struct device_number target = {plan->legs[leg].major, plan->legs[leg].minor};
 
 	*ret_line = (struct table_line){.sectors = plan->size_bytes / SECTOR_BYTES};
+	if (table_plan_fails_io(plan, leg)) {
+		strcpy(ret_line->type, "error");
+		return;
+	}
 	if (plan->legs[leg].state == LEG_GOOD) {
 		strcpy(ret_line->type, "linear");
 		snprintf(ret_line->parameters, sizeof(ret_line->parameters),

@@ -60,6 +60,7 @@ struct kernel_config {
 struct kernel_linear {
 	uint32_t reads, writes;
 	bool cache; /* one of both disks has a write cache */
+	bool fails; /* `error`, with both disks 0. It ignores flushes */
 };
 
 struct kernel_runs {
@@ -175,6 +176,7 @@ struct kernel_output {
 			region_t region;
 			uint32_t block;
 			uint64_t tag; /* LEG_WRITE */
+			bool fails;   /* the leg's device has an `error` table */
 			bool copy;    /* part of a recovery copy */
 			bool fua;     /* LEG_WRITE: on stable storage when done */
 		} leg;

@@ -10,6 +10,7 @@ static void op_send(struct kernel *kernel, struct op *op)
 	struct linear *linear = &device->linear;
 
 	op->leg.disk = op->type == KERNEL_LEG_READ ? linear->live.reads : linear->live.writes;
+	op->leg.fails = linear->live.fails && op->type != KERNEL_LEG_FLUSH;
 	linear->in_flight++;
 	op->sent_ns = stats_start(kernel, device, op->type == KERNEL_LEG_READ);
 	kernel_emit(kernel, op->type, op->sender, op->table ? op->table->luid : 0)->leg = op->leg;

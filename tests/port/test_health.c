@@ -106,32 +106,31 @@ static void test_mirror_without_devices(void **state)
 	health_free(health);
 }
 
-/* Returns the size of the file. */
-static off_t assert_receipts_are_kept(struct port_test *test, const struct open_mirror *mirror)
+static void assert_receipts_are_kept(struct port_test *test, const struct open_mirror *mirror)
 {
 	struct open_mirror *read;
-	struct stat status;
 
-	open_mirror_note(test->config.run_dir, mirror);
 	assert_int_equal(open_mirrors_read(test->config.run_dir, &read), 1);
 	assert_memory_equal(read->receipts, mirror->receipts, sizeof(mirror->receipts));
+	assert_int_equal(read->generation, mirror->generation);
 	free(read);
-	assert_int_equal(stat(port_test_path(test, "open.00000000-0000-0000-0000-000000000000.data"),
-			      &status),
-			 0);
-	return status.st_size;
 }
 
-/* Older releases read and write 48 bytes. */
 static void test_receipts_of_legs_that_come_and_go(void **state)
 {
-	struct open_mirror mirror = {.name = "data", .receipts = {{{{1}}, 10}, {{{2}}, 20}}};
+	struct port_test *test = *state;
+	struct open_mirror mirror = {.name = "data", .receipts = {{{{1}}, 10}, {{{2}}, 20}, [3] = {{{4}}, 40}}, .generation = 7};
 
-	assert_int_equal(assert_receipts_are_kept(*state, &mirror), 48);
-	mirror.receipts[3] = (struct heartbeat_receipt){{{4}}, 40};
-	assert_int_equal(assert_receipts_are_kept(*state, &mirror), 96);
+	open_mirror_note(test->config.run_dir, &mirror);
+	assert_receipts_are_kept(test, &mirror);
 	mirror.receipts[3] = (struct heartbeat_receipt){.number = 0};
-	assert_int_equal(assert_receipts_are_kept(*state, &mirror), 48);
+	open_mirror_note(test->config.run_dir, &mirror);
+	assert_receipts_are_kept(test, &mirror);
+
+	/* Release 0.3 writes 48 bytes. */
+	assert_int_equal(truncate(port_test_path(test, "open.00000000-0000-0000-0000-000000000000.data"), 48), 0);
+	mirror.generation = 0;
+	assert_receipts_are_kept(test, &mirror);
 }
 
 static void test_handover_note_is_read_once(void **state)

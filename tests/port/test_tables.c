@@ -72,6 +72,17 @@ static void test_building_leg_is_read_from_the_source(void **state)
 	assert_leg(&plan, 1, "delay", "8:0 2048 0 8:16 2048 0");
 }
 
+static void test_member_without_a_disk_fails_during_a_stop(void **state)
+{
+	struct table_plan plan = plan_of("data");
+
+	(void)state;
+	plan.suspended = true;
+	plan.legs[1] = (typeof(plan.legs[1])){.state = LEG_GOOD};
+	assert_leg(&plan, 0, "linear", "8:0 2048");
+	assert_leg(&plan, 1, "error", "");
+}
+
 static void test_writes_to_a_leg_that_is_out_vanish(void **state)
 {
 	struct table_plan plan = plan_of("data");
@@ -475,6 +486,7 @@ int main(void)
 	const struct CMUnitTest tests[] = {
 	    cmocka_unit_test(test_good_leg_is_its_disk),
 	    cmocka_unit_test(test_building_leg_is_read_from_the_source),
+	    cmocka_unit_test(test_member_without_a_disk_fails_during_a_stop),
 	    cmocka_unit_test(test_writes_to_a_leg_that_is_out_vanish),
 	    cmocka_unit_test(test_mirror_lists_the_source_first),
 	    cmocka_unit_test(test_reads_are_retried_only_with_two_good_legs),

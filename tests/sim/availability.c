@@ -91,7 +91,7 @@ static bool runs_leg(const struct sim *sim, unsigned node, unsigned mirror, unsi
 
 	return device->number >= 0 && device->legs[leg] >= 0 &&
 	       !kernel_device_info(sim->nodes[node].kernel, (unsigned)device->legs[leg], &info) &&
-	       info.live && !info.suspended && info.linear.reads == info.linear.writes;
+	       info.live && !info.suspended && !info.linear.fails && info.linear.reads == info.linear.writes;
 }
 
 /* This node lacks a disk, and none of its group can know that the remaining legs have all data. */

@@ -333,7 +333,7 @@ static int kernel_io_do(struct sim *sim, unsigned node, const struct kernel_io *
 	struct block *block;
 
 	if (!io->leg.disk)
-		return 0; /* dm-zero */
+		return io->leg.fails ? -EIO : 0; /* `error` or `zero` */
 	if (io->type == KERNEL_LEG_FLUSH) {
 		int error = disk_flush(sim, disk, node,
 				       sim->nodes[node].daemon + (sim->nodes[node].core == NULL));

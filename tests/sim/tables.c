@@ -61,6 +61,8 @@ static struct kernel_linear leg_table(const struct work *work, unsigned leg)
 	uint32_t source = plan->legs[plan->source].minor;
 	struct kernel_linear table = {.reads = source, .writes = plan->legs[leg].minor};
 
+	if (table_plan_fails_io(plan, leg))
+		return (struct kernel_linear){.fails = true};
 	if (plan->legs[leg].state == LEG_GOOD)
 		table.reads = table.writes;
 	if (plan->legs[leg].state == LEG_OUT)
@@ -105,7 +107,7 @@ static enum result leg_load(const struct work *work, unsigned leg)
 	if (info.live && (work->plan->legs[leg].suspended ||
 			  (info.linear.reads == linear.reads && info.linear.writes == linear.writes)))
 		return STEP_SKIPPED;
-	if (!linear.reads || (!linear.writes && work->plan->legs[leg].state != LEG_OUT))
+	if (!linear.fails && (!linear.reads || (!linear.writes && work->plan->legs[leg].state != LEG_OUT)))
 		return STEP_FAILED; /* there is no such disk */
 	if (!can_open(work, &info, linear.writes) ||
 	    (work->sim->opens_fail && !can_open(work, &info, linear.reads)))
@@ -829,8 +831,7 @@ static bool leg_runs(struct sim_node *node, const struct sim_device *device, uns
 	const struct work work = {.node = node};
 	struct kernel_device info = info_of(&work, device->legs[leg]);
 
-	return is_running(info_of(&work, writer_of(node, device))) && is_running(info) &&
-	       info.linear.reads == info.linear.writes;
+	return is_running(info_of(&work, writer_of(node, device))) && is_running(info) && !info.linear.fails && info.linear.reads == info.linear.writes;
 }
 
 void tables_standing(struct sim *sim, unsigned number)
@@ -862,9 +863,11 @@ void tables_standing(struct sim *sim, unsigned number)
 				mirrors[event.standing.count].leg_disks[leg] = (struct device_number){8,
 												      disk};
 		}
-		if (node->devices[i].remembered)
+		if (node->devices[i].remembered) {
 			memcpy(mirrors[event.standing.count].receipts, node->devices[i].receipts,
 			       sizeof(node->devices[i].receipts));
+			mirrors[event.standing.count].generation = node->devices[i].generation;
+		}
 		if (node->devices[i].handed_over)
 			mirrors[event.standing.count]
 			    .note = (struct handover_note){.bytes = node->devices[i].note,
@@ -882,6 +885,7 @@ void tables_remember(struct sim *sim, unsigned number, const struct effect *effe
 			struct sim_device *device = &sim->nodes[number].devices[i];
 
 			device->remembered = effect->remember.in_use;
+			device->generation = effect->remember.generation;
 			memcpy(device->receipts, effect->remember.receipts, sizeof(device->receipts));
 		}
 }

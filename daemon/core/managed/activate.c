@@ -239,8 +239,9 @@ static bool abandon_slot_read(struct mirror *mirror)
 	const struct context *context = &mirror->context;
 	bool is_rejected = false;
 
-	for (unsigned leg = 0; leg < LEGS && disks_read_handle(context) == 0; leg++)
+	for (unsigned leg = 0; leg < LEGS; leg++)
 		is_rejected |= disks_get(context, leg)->rejected != DISK_INTACT;
+	is_rejected &= disks_read_handle(context) == 0;
 	if ((!is_rejected && !needs_newer_superblock(mirror)) || !heartbeat_is_settled(context))
 		return false;
 	search_again(mirror);

@@ -137,11 +137,7 @@ static bool slot_is_stored(const struct mirror *mirror, uint64_t version)
 /* Only this node knows that a leg may have lost its cache, and so must not become the only copy. It stays until that leg is out. */
 static bool awaits_failure(const struct context *context)
 {
-	leg_set_t suspects = disks_suspects(context);
-
-	if (degraded_keeps_source(context))
-		suspects &= ~leg_bit(context->superblock.source);
-	return context->participates && suspects != 0;
+	return context->participates && (disks_suspects(context) & degraded_failable_legs(context)) != 0;
 }
 
 void deactivate_flushed(struct mirror *mirror, const int errors[LEGS])

@@ -39,7 +39,6 @@ bool lifecycle_move(struct mirror *mirror, enum phase next)
 	machine_move(&mirror->context.phase, next);
 	mirror->context.participates &= next == PHASE_ACTIVE || next == PHASE_REMOVING ||
 					next == PHASE_DROPPING;
-	mirror->context.stops_itself &= next == PHASE_HOLDING;
 	mirror->lifecycle.wait_reason = WAIT_NONE;
 	mirror->lifecycle.wait_text[0] = '\0';
 	log_mirror(&mirror->context, LOG_DEBUG, "%s", machine_name(&mirror->context.phase));

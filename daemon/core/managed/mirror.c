@@ -152,7 +152,7 @@ void mirror_inherit(struct mirror_list *list, struct host *host, uint32_t number
 	mirror->context.was_suspended = standing->is_suspended;
 	mirror->lifecycle.handed_over = standing->handed_over;
 	cleared_read_note(&mirror->context, standing->note);
-	heartbeat_inherit(&mirror->context, standing->receipts);
+	heartbeat_inherit(&mirror->context, standing);
 	hang_inherit(&mirror->hang, standing->leg_disks);
 	reservation_inherit(&mirror->reservation);
 	/* The slot may still be in use, and leg changes would wait for it. */

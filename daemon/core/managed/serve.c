@@ -80,7 +80,6 @@ bool serve_stop(struct mirror *mirror)
 		   "this node cannot take part in a leg change, because a disk is missing or does "
 		   "not answer. I/O is suspended until it can. Next: mirrorlogctl status");
 	change_end(context, "a disk is missing here, or does not answer. Next: mirrorlogctl status");
-	mirror->context.stops_itself = true;
 	return lifecycle_move(mirror, PHASE_HOLDING);
 }
 
@@ -113,7 +112,8 @@ static bool serve(struct mirror *mirror)
 			   "writing. I/O is suspended until the mirror reactivates automatically");
 		return lifecycle_move(mirror, PHASE_HOLDING);
 	}
-	if (isolation_must_stop(&mirror->isolation))
+	/* A node that cannot stop stays a participant, so it can still vote for the failure of the disks that it lacks. */
+	if (isolation_must_stop(&mirror->isolation) && devices_can_stop(devices))
 		return serve_stop(mirror);
 	if (mirror->lifecycle.command != 0)
 		answer_activation(mirror);

@@ -334,6 +334,7 @@ static void remember(const struct disks *disks, const struct effect *effect)
 	struct open_mirror mirror = {.id = effect->remember.mirror};
 
 	(void)snprintf(mirror.name, sizeof(mirror.name), "%s", effect->remember.name);
+	mirror.generation = effect->remember.generation;
 	memcpy(mirror.receipts, effect->remember.receipts, sizeof(mirror.receipts));
 	if (effect->remember.in_use)
 		open_mirror_note(disks->config.run_dir, &mirror);

@@ -238,8 +238,10 @@ static void standing_post(struct health *health, const char *answer)
 										   .name = former[i].name};
 	for (size_t i = 0; i < former_count; i++)
 		for (size_t j = 0; j < event.standing.count; j++)
-			if (uuid_equal(&mirrors[j].mirror, &former[i].id))
+			if (uuid_equal(&mirrors[j].mirror, &former[i].id)) {
 				memcpy(mirrors[j].receipts, former[i].receipts, sizeof(former[i].receipts));
+				mirrors[j].generation = former[i].generation;
+			}
 	notes = port_alloc((event.standing.count + 1) * sizeof(*notes));
 	for (size_t i = 0; i < event.standing.count; i++) {
 		mirrors[i].handed_over = open_mirror_take_over(health->config.run_dir, &mirrors[i].mirror,

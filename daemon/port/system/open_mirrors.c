@@ -15,7 +15,7 @@
 
 #define PREFIX	       "open."
 #define RECEIPT_BYTES  (sizeof(struct uuid) + sizeof(uint64_t))
-#define RECEIPTS_BYTES (LEGS * RECEIPT_BYTES)
+#define RECEIPTS_BYTES ((LEGS + 1) * RECEIPT_BYTES) /* the last one has the mirror's UUID and generation */
 
 static void path_make(const char *run_dir, const struct open_mirror *mirror, char ret_path[PATH_MAX])
 {
@@ -25,17 +25,7 @@ static void path_make(const char *run_dir, const struct open_mirror *mirror, cha
 	(void)snprintf(ret_path, PATH_MAX, "%s/" PREFIX "%s.%s", run_dir, id, mirror->name);
 }
 
-/* Older releases have only the first two. */
-static unsigned receipts_count(const struct open_mirror *mirror)
-{
-	unsigned count = LEGS;
-
-	while (count > LEGS_MIN && uuid_is_zero(&mirror->receipts[count - 1].disk))
-		count--;
-	return count;
-}
-
-/* The file is cut after the write, so that a daemon that is killed leaves receipts in any case. */
+/* The file is not truncated, so that a daemon that is killed leaves receipts in any case. Older releases read the first two. */
 void open_mirror_note(const char *run_dir, const struct open_mirror *mirror)
 {
 	char path[PATH_MAX];
@@ -46,9 +36,10 @@ void open_mirror_note(const char *run_dir, const struct open_mirror *mirror)
 	path_make(run_dir, mirror, path);
 	fd = open(path, O_WRONLY | O_CREAT | O_CLOEXEC | O_NOFOLLOW, 0600);
 	bytes_writer_init_borrowed(&writer, bytes, sizeof(bytes));
-	for (unsigned leg = 0; leg < receipts_count(mirror); leg++)
+	for (unsigned leg = 0; leg < LEGS; leg++)
 		write_receipt(&writer, &mirror->receipts[leg]);
-	if (fd < 0 || write(fd, bytes, writer.size) < 0 || ftruncate(fd, (off_t)writer.size) != 0)
+	write_receipt(&writer, &(struct heartbeat_receipt){.disk = mirror->id, .number = mirror->generation});
+	if (fd < 0 || write(fd, bytes, writer.size) < 0)
 		log_write(LOG_WARNING, "%s: %s", path, strerror(errno));
 	if (fd >= 0)
 		close(fd);
@@ -60,6 +51,7 @@ static void receipts_read(const char *run_dir, struct open_mirror *mirror)
 	char path[PATH_MAX];
 	uint8_t bytes[RECEIPTS_BYTES] = {0};
 	struct bytes_reader reader;
+	struct heartbeat_receipt last;
 	int fd;
 
 	path_make(run_dir, mirror, path);
@@ -71,6 +63,8 @@ static void receipts_read(const char *run_dir, struct open_mirror *mirror)
 	bytes_reader_init(&reader, bytes, sizeof(bytes));
 	for (unsigned leg = 0; leg < LEGS; leg++)
 		read_receipt(&reader, &mirror->receipts[leg]);
+	read_receipt(&reader, &last);
+	mirror->generation = last.number;
 }
 
 void open_mirror_forget(const char *run_dir, const struct open_mirror *mirror)

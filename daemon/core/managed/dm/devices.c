@@ -89,6 +89,11 @@ bool devices_are_quiesced(const struct devices *devices)
 					 devices->context->devices.now == DEVICES_SUSPENDED);
 }
 
+bool devices_can_stop(const struct devices *devices)
+{
+	return plan_can_stop(devices->context, &devices->applied, devices->error != 0);
+}
+
 bool devices_allow_vote(const struct devices *devices)
 {
 	if (devices_are_quiesced(devices))

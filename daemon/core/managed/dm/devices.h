@@ -49,6 +49,9 @@ bool devices_are_current(const struct devices *devices);
 /* No application can write: the mirror is suspended or has no devices. */
 bool devices_are_quiesced(const struct devices *devices);
 
+/* A plan exists that suspends the mirror. */
+bool devices_can_stop(const struct devices *devices);
+
 /* No write completes, and none is read from a leg that the open proposal does not keep. */
 bool devices_allow_vote(const struct devices *devices);
 

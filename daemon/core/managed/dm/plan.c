@@ -192,11 +192,25 @@ static void avoid_dead_disks(const struct context *context, struct table_plan *p
 		plan->source = leg_set_first(readable);
 }
 
+/* The I/O that waits in such a leg must not reach its disk. It fails, so the kernel retries the reads and requeues the writes. */
+static void cut_off_rejected_disks(const struct context *context, struct table_plan *plan)
+{
+	for (unsigned leg = 0; leg < LEGS; leg++) {
+		if (!disks_is_rejected(context, leg))
+			continue;
+		plan->legs[leg].state = context->superblock.legs[leg].state;
+		plan->legs[leg].suspended = false;
+		plan->legs[leg].major = plan->legs[leg].minor = 0;
+	}
+	if (disks_is_rejected(context, plan->source))
+		plan->source = leg_set_first(disks_serving(context));
+}
+
 /* A missing leg can be suspended and then failed, but it gets no other table. */
 static bool disks_are_available(const struct context *context, const struct table_plan *plan)
 {
 	for (unsigned leg = 0; leg < LEGS; leg++)
-		if (plan->legs[leg].state != LEG_OUT && !plan->legs[leg].suspended &&
+		if (plan->legs[leg].state != LEG_OUT && !plan->legs[leg].suspended && !(plan->suspended && disks_is_rejected(context, leg)) &&
 		    (disks_get(context, leg)->handle == 0 || !disks_get(context, leg)->mapped))
 			return false;
 	return true;
@@ -250,12 +264,12 @@ static bool make_for_phase(const struct context *context, enum phase phase, cons
 		return false;
 	if (phase == PHASE_ACTIVE && waits_for_superblock(context, applied))
 		return rejected && stop_rejected_legs(context, applied, ret_plan);
-	/* Suspending the mirror would release the reads that wait in a rejected leg. */
 	if (rejected && (!context_devices_exist(context) || applied->suspended))
 		return false;
 	ret_plan->listed = label->listed | leg_change_legs(&label->proposal);
 	ret_plan->source = label->source;
-	ret_plan->suspended = phase == PHASE_HOLDING && !rejected;
+	/* Without an intact leg, the I/O that waits in the rejected ones would fail. */
+	ret_plan->suspended = phase == PHASE_HOLDING && (!rejected || disks_can_serve(context));
 	ret_plan->shortcut = plan_has_shortcut(context);
 	ret_plan->size_bytes = usable_bytes(context);
 	ret_plan->region_bytes = label->region_bytes;
@@ -275,30 +289,27 @@ static bool make_for_phase(const struct context *context, enum phase phase, cons
 	else if (ret_plan->suspended && label->proposal.wanted && label->proposal.state == LEG_OUT &&
 		 !leg_stays_current(context))
 		drain_legs(context, ret_plan);
+	if (ret_plan->suspended && rejected)
+		cut_off_rejected_disks(context, ret_plan);
 	if (ret_plan->suspended && !disks_are_available(context, ret_plan) &&
 	    inherited_legs_hold_no_io(context))
 		for (unsigned leg = 0; leg < LEGS; leg++)
-			ret_plan->legs[leg].suspended = true; /* with the tables that they have */
+			ret_plan->legs[leg].suspended = !disks_is_rejected(context, leg); /* with their tables */
 	return disks_are_available(context, ret_plan);
-}
-
-/* A node that cannot stop without its missing disks has promised nothing yet. So it can still vote for their failure. */
-static bool votes_before_stop(const struct context *context)
-{
-	const struct leg_change *proposal = &context->superblock.proposal;
-
-	return context->stops_itself && leg_change_is_failure(proposal) && disks_can_serve(context) &&
-	       !nodes_are_ahead(context) && !nodes_self_is_declared_dead(context) &&
-	       !degraded_is_allowed(context) &&
-	       !generation_round_is_forced(generation_round(context->superblock.generation));
 }
 
 bool plan_make(const struct context *context, const struct table_plan *applied, bool last_failed,
 	       struct table_plan *ret_plan)
 {
-	return make_for_phase(context, context_phase(context), applied, last_failed, ret_plan) ||
-	       (votes_before_stop(context) &&
-		make_for_phase(context, PHASE_ACTIVE, applied, last_failed, ret_plan));
+	return make_for_phase(context, context_phase(context), applied, last_failed, ret_plan);
+}
+
+bool plan_can_stop(const struct context *context, const struct table_plan *applied, bool last_failed)
+{
+	struct table_plan plan;
+
+	return !context_devices_exist(context) || applied->suspended ||
+	       (make_for_phase(context, PHASE_HOLDING, applied, last_failed, &plan) && plan.suspended);
 }
 
 bool plan_rebuilds_a_leg(const struct table_plan *plan)

@@ -132,8 +132,7 @@ static leg_set_t legs_to_request(struct failure *failure, leg_set_t failed, leg_
 		  requested = change_has_command(context) ? 0 : leg_change_failing(change_request(context));
 
 	for (unsigned leg = 0; leg < LEGS; leg++)
-		if (leg_set_has(failed, leg) &&
-		    !(leg == context->superblock.source && degraded_keeps_source(context)) &&
+		if (leg_set_has(failed & degraded_failable_legs(context), leg) &&
 		    !may_be_fenced(failure, leg))
 			legs |= leg_bit(leg);
 	kept &= pledge_voted(context) & superblock_kept(&context->superblock, &context->superblock.proposal);

@@ -399,8 +399,7 @@ static bool collect_failure(struct leader *leader)
 	const struct context *context = leader->context;
 	const struct leg_change *proposal = &context->superblock.proposal;
 
-	if (leg_set_has(leg_change_legs(proposal), context->superblock.source) &&
-	    degraded_keeps_source(context))
+	if ((leg_change_legs(proposal) & ~degraded_failable_legs(context)) != 0)
 		return wait_for_reconnect(leader);
 	if (rules_missing_node(context) == NODE_NONE)
 		return decide(leader);
@@ -442,8 +441,7 @@ static bool collect(struct leader *leader)
 
 static void widen_for(const struct context *context, node_id_t node, struct leg_change *failure)
 {
-	leg_set_t spared = degraded_keeps_source(context) ? leg_bit(context->superblock.source) : 0;
-	leg_set_t legs = rules_legs_failed_by(context, node) & ~spared;
+	leg_set_t legs = rules_legs_failed_by(context, node) & degraded_failable_legs(context);
 	struct leg_change wider = rules_widen(context, *failure, legs);
 
 	if (legs != 0 && !rules_is_command(context, node) && rules_allow(context, &wider) &&

@@ -154,6 +154,8 @@ static const char *obstacle(const struct reservation *reservation)
 static bool answer(struct reservation *reservation, int error, const char *text)
 {
 	effect_answer(&reservation->context->host->effects, &reservation->command, error, text);
+	if (error == 0)
+		reservation->listed = reservation->context->superblock.listed;
 	reservation->record.drain = reservation->record.generation = 0;
 	reservation->poll_ns = reservation->polling_since_ns = 0;
 	return true;
@@ -225,11 +227,9 @@ static bool serve_command(struct reservation *reservation)
 		if (may_be_activating(context, node))
 			probes_start(context->host, node);
 	why = obstacle(reservation);
-	if (why == NULL) {
-		reservation->listed = context->superblock.listed;
+	if (why == NULL)
 		return answer(reservation, 0,
 			      effect_text(&context->host->effects, "%u", numbers_of_members(context)));
-	}
 	return context_is_due(context, reservation->deadline_ns) && answer(reservation, -EBUSY, why);
 }
 
@@ -244,21 +244,25 @@ bool reservation_has_tool(const struct reservation *reservation)
 }
 
 /* mirrorlogctl names legs by the numbers that they had when it got its answer. After a removal these can mean other legs. */
-static bool request_is_outdated(const struct reservation *reservation)
+static const char *outdated_text(const struct reservation *reservation)
 {
 	const struct context *context = reservation->context;
 
-	return reservation_has_tool(reservation) &&
-	       (reservation->listed & ~context->superblock.listed) != 0 &&
-	       brings_in_disk(context, change_request(context));
+	if (!reservation_has_tool(reservation) || !brings_in_disk(context, change_request(context)))
+		return NULL;
+	if (reservation->listed == 0 && generation_has_epoch(context->superblock.generation))
+		return "the daemon was restarted during the command. Next: mirrorlogctl status";
+	return (reservation->listed & ~context->superblock.listed) != 0
+		   ? "a leg was removed during the command. Next: mirrorlogctl status"
+		   : NULL;
 }
 
 bool reservation_advance(struct reservation *reservation)
 {
 	const struct context *context = reservation->context;
 
-	if (request_is_outdated(reservation)) {
-		change_end(context, "a leg was removed during the command. Next: mirrorlogctl status");
+	if (outdated_text(reservation) != NULL) {
+		change_end(context, outdated_text(reservation));
 		return true;
 	}
 	if (reservation->command != 0)

@@ -21,7 +21,7 @@ struct reservation {
 
 	uint64_t command; /* that waits for the reservation; 0: none */
 	uint64_t deadline_ns, headers_ticket;
-	leg_set_t listed; /* when it was last granted */
+	leg_set_t listed; /* when this daemon last granted it; 0: never */
 
 	/* The poll for the exit of mirrorlogctl. Another command makes its result obsolete. */
 	enum { POLL_NONE, POLL_PENDING, POLL_OBSOLETE } poll;

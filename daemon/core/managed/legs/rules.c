@@ -35,7 +35,7 @@ bool rules_allow(const struct context *context, const struct leg_change *change)
 
 	/* A kept leg must have all data. */
 	if (!change->wanted || superblock_kept(superblock, change) == 0 ||
-	    (leg_set_has(leg_change_legs(change), superblock->source) && degraded_keeps_source(context)))
+	    (leg_change_legs(change) & ~degraded_failable_legs(context)) != 0)
 		return false;
 	if ((!leg_change_is_plain(change) && !generation_has_epoch(superblock->generation)) ||
 	    (change->others & ~superblock_members(superblock)) != 0 || uuid_is_zero(&change->disk) ||

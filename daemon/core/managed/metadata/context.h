@@ -62,7 +62,6 @@ struct context {
 	bool slot_claimed; /* an incarnation has begun to write its slot header */
 	/* No leg will change without this node's vote: it was activated, and has neither stopped nor released its slot. */
 	bool participates;
-	bool stops_itself; /* PHASE_HOLDING of an incarnation that is still valid */
 
 	/* Owner: dm/devices.c. */
 	struct machine devices;

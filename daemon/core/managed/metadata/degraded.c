@@ -81,6 +81,11 @@ bool degraded_keeps_source(const struct context *context)
 	return peers_reconnect_open(context->peers) && !degraded_forces(context);
 }
 
+leg_set_t degraded_failable_legs(const struct context *context)
+{
+	return degraded_keeps_source(context) ? leg_set_except(context->superblock.source) : ALL_LEGS;
+}
+
 static bool gives_up_disk(const struct context *context)
 {
 	return degraded_is_allowed(context) && !context->host->config.alone &&

@@ -34,6 +34,9 @@ bool degraded_forces(const struct context *context);
 /* During a log reconnect only the source has all data (hazard K2), so only an administrator can give it up. */
 bool degraded_keeps_source(const struct context *context);
 
+/* All legs, except a source that is kept for that reason. */
+leg_set_t degraded_failable_legs(const struct context *context);
+
 /* The command would be accepted now, if a leg that is in sync works. Only then may a message advise it. */
 bool degraded_is_possible(const struct context *context);
 

@@ -6,15 +6,17 @@
 
 #include "daemon/core/managed/metadata/disks.h"
 #include "daemon/core/managed/metadata/own_blocks.h"
+#include "daemon/core/managed/metadata/superblock.h"
 
 #define INTERVAL_NS (HEARTBEAT_INTERVAL_S * CORE_NS_PER_S)
 
 /* --- receipts --- */
 
-void heartbeat_inherit(const struct context *context, const struct heartbeat_receipt receipts[LEGS])
+void heartbeat_inherit(const struct context *context, const struct standing_mirror *standing)
 {
+	context->heartbeat->spread_generation = standing->generation;
 	for (unsigned leg = 0; leg < LEGS; leg++)
-		context->heartbeat->legs[leg].inherited = receipts[leg];
+		context->heartbeat->legs[leg].inherited = standing->receipts[leg];
 }
 
 void heartbeat_receipts(const struct context *context, struct heartbeat_receipt ret_receipts[LEGS])
@@ -36,7 +38,15 @@ void heartbeat_remember(const struct context *context, bool in_use)
 	effect->remember.mirror = context->id;
 	effect->remember.name = effect_text(&context->host->effects, "%s", context->name);
 	effect->remember.in_use = in_use;
+	if (generation_has_epoch(context->superblock.generation) && superblock_is_spread(context))
+		context->heartbeat->spread_generation = generation_decided(context->superblock.generation);
+	effect->remember.generation = context->heartbeat->spread_generation;
 	heartbeat_receipts(context, effect->remember.receipts);
+}
+
+bool heartbeat_knows_later_epoch(const struct context *context)
+{
+	return context->heartbeat->spread_generation > context->superblock.generation;
 }
 
 /* --- disks --- */
@@ -259,14 +269,14 @@ bool heartbeat_advance(const struct context *context)
 
 /* --- step 2: check --- */
 
-static enum disk_fault_kind judge_inherited(const struct context *context, const struct leg_cycle *cycle)
+static enum disk_fault_kind judge_inherited(const struct context *context, const struct leg_cycle *cycle, const struct heartbeats *disk)
 {
 	node_id_t node = context->node;
-	const struct heartbeat_history *found = &cycle->disk.nodes[node - 1];
+	const struct heartbeat_history *found = &disk->nodes[node - 1];
 
-	if (heartbeats_lack_count(&cycle->disk, node, &cycle->inherited))
+	if (heartbeats_lack_count(disk, node, &cycle->inherited))
 		return DISK_STALE;
-	return uuid_equal(&cycle->inherited.disk, &cycle->disk.disk) &&
+	return uuid_equal(&cycle->inherited.disk, &disk->disk) &&
 		       found->newest.count >= cycle->inherited.number &&
 		       found->newest.boot != context->host->config.boot
 		   ? DISK_CONTENDED
@@ -305,22 +315,34 @@ static bool awaits_superblock(const struct context *context, unsigned leg)
 }
 
 /* By the receipts on the other legs, in the run directory and from other nodes. */
-static struct disk_fault judge_by_receipts(const struct context *context, unsigned leg)
+static struct disk_fault judge_by_receipts(const struct context *context, unsigned leg, const struct heartbeats *disk)
 {
 	const struct leg_cycle *cycle = &context->heartbeat->legs[leg];
-	struct disk_fault fault = cycle->disk.fault;
-	enum disk_fault_kind inherited = cycle->own.known ? DISK_INTACT : judge_inherited(context, cycle);
+	struct disk_fault fault = disk->fault;
+	enum disk_fault_kind inherited = cycle->own.known ? DISK_INTACT : judge_inherited(context, cycle, disk);
 
 	for (unsigned other = 0; other < LEGS && fault.kind == DISK_INTACT; other++)
 		if (context->superblock.legs[other].state != LEG_OUT)
-			fault = heartbeats_judge(&cycle->disk, heartbeat_disk(context, other));
+			fault = heartbeats_judge(disk, heartbeat_disk(context, other));
 	if (fault.kind == DISK_INTACT && inherited != DISK_INTACT)
-		return heartbeats_fault(&cycle->disk, inherited, context->node);
+		return heartbeats_fault(disk, inherited, context->node);
 	for (node_id_t node = 1; node <= context->superblock.slots && fault.kind == DISK_INTACT; node++)
-		if (heartbeats_lack_count(&cycle->disk, node,
+		if (heartbeats_lack_count(disk, node,
 					  &context->said->heartbeats[node - 1].said.receipts[leg]))
-			fault = heartbeats_fault(&cycle->disk, DISK_STALE, node);
+			fault = heartbeats_fault(disk, DISK_STALE, node);
 	return fault;
+}
+
+/* The awaited superblock would excuse the heartbeats from before version 2, and no later one. */
+static struct disk_fault judge_as_admitted(const struct context *context, unsigned leg)
+{
+	struct heartbeats disk = context->heartbeat->legs[leg].disk;
+
+	if (!generation_has_epoch(context->superblock.generation))
+		return disk.fault;
+	disk.generation = context->superblock.generation;
+	disk.era = context->superblock.heartbeat_era;
+	return judge_by_receipts(context, leg, &disk);
 }
 
 static struct disk_fault judge(const struct context *context, unsigned leg)
@@ -333,7 +355,7 @@ static struct disk_fault judge(const struct context *context, unsigned leg)
 		own = DISK_STALE;
 	if (cycle->disk.fault.kind == DISK_INTACT && own != DISK_INTACT)
 		return heartbeats_fault(&cycle->disk, own, context->node);
-	return awaits_superblock(context, leg) ? cycle->disk.fault : judge_by_receipts(context, leg);
+	return awaits_superblock(context, leg) ? judge_as_admitted(context, leg) : judge_by_receipts(context, leg, &cycle->disk);
 }
 
 /* As with receipts, only a newer superblock excuses erased heartbeats. It must also be newer than this node's last check. */

@@ -40,11 +40,15 @@ struct heartbeat_writer {
 	uint64_t round, round_ns;
 	unsigned rounds_owed; /* of the two at the start or stop */
 	uint64_t owed_round;  /* the one of them that is in progress */
+	uint64_t spread_generation; /* the last one that this node has seen on each leg in sync */
 	struct leg_cycle legs[LEGS];
 };
 
 /* The receipts of the previous daemon of this boot. */
-void heartbeat_inherit(const struct context *context, const struct heartbeat_receipt receipts[LEGS]);
+void heartbeat_inherit(const struct context *context, const struct standing_mirror *standing);
+
+/* This node has used disks that are newer than its superblock, which may not even name them. */
+bool heartbeat_knows_later_epoch(const struct context *context);
 
 /* The last count that each leg's disk has acknowledged to this node. */
 void heartbeat_receipts(const struct context *context, struct heartbeat_receipt ret_receipts[LEGS]);

@@ -6,6 +6,7 @@
 
 #include "daemon/core/backoff.h"
 #include "daemon/core/managed/metadata/change.h"
+#include "daemon/core/managed/metadata/degraded.h"
 #include "daemon/core/managed/metadata/disks.h"
 #include "daemon/core/managed/metadata/fitting.h"
 #include "daemon/core/managed/metadata/heartbeat.h"
@@ -230,6 +231,11 @@ static const char *choose(struct context *context, const struct found_disk *foun
 	(void)snprintf(context->superblock.name, sizeof(context->superblock.name), "%s",
 		       naming_choose(context, superblock, disks, count));
 	refusal = open_legs(context, disks, count);
+	if (refusal == NULL && heartbeat_knows_later_epoch(context) && !degraded_is_allowed(context))
+		return effect_text(&context->host->effects,
+				   "only former disks of %s were found, and those that this node has used are missing. "
+				   "Next: mirrorlogctl scan",
+				   context->name);
 	/* A refusal repeats a UUID that the command gave, because the name may be ambiguous. Devices never change their name. */
 	if (refusal == NULL && is_first)
 		(void)snprintf(context->name, sizeof(context->name), "%s", context->superblock.name);
