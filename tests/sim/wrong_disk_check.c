@@ -52,17 +52,30 @@ static bool is_about_former_disk(struct sim *sim, unsigned number, const char *t
 	return false;
 }
 
+/* A wrong disk that has left the mirror stays visible. A node that sees no disk in sync goes by that one. */
+static bool sees_only_former_disks(struct sim *sim, unsigned node)
+{
+	bool has_wrong = false;
+
+	for (unsigned leg = 0; leg < LEGS; leg++)
+		if (truth_label(sim, 0)->legs[leg].state == LEG_GOOD && !disk_is_broken(truth_disk(sim, 0, leg), node))
+			return false;
+	for (unsigned i = 1; i <= sim_disk_count(sim); i++)
+		has_wrong |= sim->disks[i].wrong && !disk_is_broken(&sim->disks[i], node);
+	return has_wrong;
+}
+
 void wrong_disk_message(struct sim *sim, unsigned node, const char *text)
 {
 	struct incident *incident = &sim->incident;
 	const char *leg = strstr(text, "leg ");
 
-	if (is_about_former_disk(sim, node, text))
-		return;
 	if (strstr(text, disk_fault_text(DISK_STALE)) == NULL &&
 	    strstr(text, disk_fault_text(DISK_REASSIGNED)) == NULL &&
 	    strstr(text, disk_fault_text(DISK_OVERWRITTEN)) == NULL &&
 	    strstr(text, disk_fault_text(DISK_CONTENDED)) == NULL)
+		return;
+	if (is_about_former_disk(sim, node, text) || (strstr(text, "is refused") != NULL && strstr(text, sim->mirrors[0].name) != NULL && sees_only_former_disks(sim, node)))
 		return;
 	if (incident->stage < INCIDENT_STRUCK || strstr(text, sim->mirrors[0].name) == NULL ||
 	    (leg != NULL && names_one_of(leg, ALL_LEGS & ~incident->numbers)) ||
@@ -80,7 +93,7 @@ void wrong_disk_io_delayed(struct sim *sim, unsigned number, uint64_t delay_ns)
 		node->slow_until_ns = sim->now_ns + delay_ns;
 }
 
-/* A node's clock for the detection window stops while its daemon is stopped, or waits for a slow disk. */
+/* A node's clock for the detection window stops while its daemon is stopped, waits for a slow disk, or cannot read this one. */
 void wrong_disk_count_time(struct sim *sim)
 {
 	struct incident *incident = &sim->incident;
@@ -93,7 +106,7 @@ void wrong_disk_count_time(struct sim *sim)
 		for (size_t i = 0; i < sizeof(stops_ns) / sizeof(*stops_ns); i++)
 			if (stops_ns[i] > from_ns)
 				from_ns = stops_ns[i];
-		if (node->core != NULL && from_ns < sim->now_ns)
+		if (node->core != NULL && from_ns < sim->now_ns && !disk_is_broken(incident->disk, number))
 			incident->elapsed_ns[number] += sim->now_ns - from_ns;
 	}
 	incident->counted_ns = sim->now_ns;

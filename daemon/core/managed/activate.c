@@ -353,8 +353,7 @@ static bool load(struct mirror *mirror)
 		return context_phase(context) != PHASE_LOADING;
 	if (unreadable_awaits_heartbeats(context))
 		return false;
-	if (!bitmaps_advance(&lifecycle->own_bitmaps, context->host, &context->superblock,
-			     disks_read_handle(context), disks_read_token(context, FOR_OWN_BITMAPS))) {
+	if (!bitmaps_advance(&lifecycle->own_bitmaps, context, FOR_OWN_BITMAPS) || !bitmaps_are_trusted(&lifecycle->own_bitmaps, context)) {
 		context_wake(context, lifecycle->own_bitmaps.retry_ns);
 		return abandon_slot_read(mirror);
 	}

@@ -108,9 +108,7 @@ static enum rebuild_result read_bitmaps(struct rebuild_check *check)
 		return move(check, CHECK_IDLE);
 	/* Bits stay on the disk for a leg that is out. Then only the broadcasts and the votes show that no work is left. */
 	if (peers_bar(context->peers, node) && superblock_failed(&context->superblock) == 0) {
-		if (!bitmaps_advance(&check->bitmaps, context->host, &context->superblock,
-				     disks_read_handle(context),
-				     disks_read_token(context, FOR_REBUILD_CHECK)))
+		if (!bitmaps_advance(&check->bitmaps, context, FOR_REBUILD_CHECK))
 			return REBUILD_WAITING;
 		if (!region_set_is_empty(&check->bitmaps.dirt))
 			return move(check, CHECK_IDLE);

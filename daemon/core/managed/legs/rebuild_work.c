@@ -47,8 +47,7 @@ static bool leave_work_to(struct rebuild_work *work, const struct context *conte
 	}
 	if (work->is_unreadable || disks_read_handle(context) == 0)
 		return true;
-	if (!bitmaps_advance(&work->proposer, context->host, &context->superblock, disks_read_handle(context),
-			     disks_read_token(context, FOR_REBUILD_WORK)))
+	if (!bitmaps_advance(&work->proposer, context, FOR_REBUILD_WORK))
 		return false;
 	area_leave_dirt(context->area, &work->proposer.dirt);
 	bitmaps_fini(&work->proposer);

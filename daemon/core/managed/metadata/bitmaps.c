@@ -4,6 +4,7 @@
 #include <assert.h>
 
 #include "daemon/core/backoff.h"
+#include "daemon/core/managed/metadata/heartbeat.h"
 
 #define BLOCKS_AT_A_TIME 256
 
@@ -13,6 +14,8 @@ void bitmaps_begin(struct bitmaps *bitmaps, node_id_t node)
 	bitmaps_fini(bitmaps);
 	bitmaps->node = node;
 	bitmaps->next = 0;
+	bitmaps->legs = 0;
+	bitmaps->is_being_checked = false;
 	bitmaps->retry_ns = bitmaps->failing_since_ns = 0;
 }
 
@@ -35,9 +38,12 @@ static uint64_t blocks_at_once(const struct bitmaps *bitmaps, const struct super
 	return left < BLOCKS_AT_A_TIME ? left : BLOCKS_AT_A_TIME;
 }
 
-bool bitmaps_advance(struct bitmaps *bitmaps, struct host *host, const struct superblock *label,
-		     uint32_t disk, uint64_t token)
+bool bitmaps_advance(struct bitmaps *bitmaps, const struct context *context, enum purpose purpose)
 {
+	const struct superblock *label = &context->superblock;
+	struct host *host = context->host;
+	uint32_t disk = disks_read_handle(context);
+	uint64_t token = disks_read_token(context, purpose);
 	uint32_t size_bytes = (uint32_t)blocks_at_once(bitmaps, label) * BLOCK_BYTES;
 	struct extent *extents;
 	struct effect *effect;
@@ -47,6 +53,8 @@ bool bitmaps_advance(struct bitmaps *bitmaps, struct host *host, const struct su
 	if (bitmaps->reading || disk == 0 || host->now_ns < bitmaps->retry_ns)
 		return false;
 	bitmaps->reading = true;
+	bitmaps->legs |= leg_bit(TOKEN_LEG(token));
+	bitmaps->is_being_checked = false;
 	extents = effect_memory(&host->effects, 2 * sizeof(*extents));
 	extents[0].offset_bytes = superblock_marks_offset(label, bitmaps->node) + bitmaps->next * BLOCK_BYTES;
 	extents[1].offset_bytes = superblock_dirt_offset(label, bitmaps->node) + bitmaps->next * BLOCK_BYTES;
@@ -56,6 +64,24 @@ bool bitmaps_advance(struct bitmaps *bitmaps, struct host *host, const struct su
 	effect->io.extents = extents;
 	effect->io.count = 2;
 	return false;
+}
+
+bool bitmaps_are_trusted(struct bitmaps *bitmaps, const struct context *context)
+{
+	unsigned leg = TOKEN_LEG(disks_read_token(context, FOR_HEARTBEATS));
+
+	if (leg_set_count(superblock_members(&context->superblock)) <= LEGS_MIN &&
+	    (bitmaps->legs & ~superblock_members(&context->superblock)) == 0)
+		return true;
+	if (bitmaps->legs != leg_bit(leg)) {
+		bitmaps_begin(bitmaps, bitmaps->node);
+		context_wake(context, context->host->now_ns);
+		return false;
+	}
+	if (!bitmaps->is_being_checked)
+		heartbeat_verify(context, leg);
+	bitmaps->is_being_checked = true;
+	return heartbeat_is_verified(context, leg);
 }
 
 void bitmaps_take(struct bitmaps *bitmaps, const struct host *host, const struct superblock *label,

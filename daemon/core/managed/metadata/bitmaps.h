@@ -6,12 +6,14 @@
 #ifndef DAEMON_CORE_MIRROR_METADATA_BITMAPS_H
 #define DAEMON_CORE_MIRROR_METADATA_BITMAPS_H
 
-#include "daemon/core/managed/host.h"
+#include "daemon/core/managed/metadata/disks.h"
 
 struct bitmaps {
 	node_id_t node;
 	uint64_t next; /* block of each bitmap */
 	bool reading;
+	leg_set_t legs; /* from which it has read */
+	bool is_being_checked;
 	uint64_t retry_ns, failing_since_ns; /* after an error */
 	struct region_set marks, dirt;
 	struct region_set beyond; /* the bits of either beyond the size of the mirror, in the last block */
@@ -22,8 +24,13 @@ void bitmaps_begin(struct bitmaps *bitmaps, node_id_t node);
 void bitmaps_fini(struct bitmaps *bitmaps);
 
 /* Ask for the next blocks, unless that is under way. True: everything was read. */
-bool bitmaps_advance(struct bitmaps *bitmaps, struct host *host, const struct superblock *label,
-		     uint32_t disk, uint64_t token);
+bool bitmaps_advance(struct bitmaps *bitmaps, const struct context *context, enum purpose purpose);
+
+/*
+ * Call when everything was read. A disk that was rolled back meanwhile lacks bits, and two other legs could then differ unnoticed.
+ * So this is true only after the next heartbeat check. If the disk is lost first, the read begins again on another one.
+ */
+bool bitmaps_are_trusted(struct bitmaps *bitmaps, const struct context *context);
 
 /* An answer has come; after an error (`bytes` is NULL) the same blocks are asked for again, in a while. */
 void bitmaps_take(struct bitmaps *bitmaps, const struct host *host, const struct superblock *label,

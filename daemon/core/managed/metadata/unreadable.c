@@ -185,8 +185,7 @@ static void check_bitmaps(const struct context *context)
 	}
 	if (unreadable->check_ns == 0 ||
 	    (context_is_due(context, unreadable->check_ns) &&
-	     bitmaps_advance(&unreadable->own, context->host, superblock, disks_read_handle(context),
-			     disks_read_token(context, FOR_BITMAP_CHECK)))) {
+	     bitmaps_advance(&unreadable->own, context, FOR_BITMAP_CHECK))) {
 		bitmaps_begin(&unreadable->own, context->node);
 		unreadable->check_ns = context->host->now_ns + CHECK_NS;
 	}

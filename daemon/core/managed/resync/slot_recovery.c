@@ -173,8 +173,7 @@ static bool read_bitmaps(struct slot_recovery *recovery)
 	const struct context *context = recovery->context;
 	struct bitmaps *bitmaps = &recovery->bitmaps;
 
-	if (!bitmaps_advance(bitmaps, context->host, &context->superblock, disks_read_handle(context),
-			     disks_read_token(context, FOR_RECOVERY))) {
+	if (!bitmaps_advance(bitmaps, context, FOR_RECOVERY) || !bitmaps_are_trusted(bitmaps, context)) {
 		context_wake(context, bitmaps->retry_ns);
 		return false;
 	}
