@@ -117,6 +117,14 @@ static bool is_overdue(const struct sim *sim, unsigned node)
 	return sim->incident.elapsed_ns[node] > DETECTION_NS;
 }
 
+static bool is_member(struct sim *sim, const struct sim_disk *disk)
+{
+	for (unsigned leg = 0; leg < LEGS; leg++)
+		if (truth_label(sim, 0)->legs[leg].state != LEG_OUT && truth_disk(sim, 0, leg) == disk)
+			return true;
+	return false;
+}
+
 /* Only a node that had the mirror in use when the fault struck may use the disk, until its next check. */
 void wrong_disk_used(struct sim *sim, unsigned node, const struct sim_disk *disk, const char *how)
 {
@@ -126,6 +134,9 @@ void wrong_disk_used(struct sim *sim, unsigned node, const struct sim_disk *disk
 		return;
 	if (incident->stage == INCIDENT_CLONE_SHOWN && incident->unanswered) {
 		sim_trace(sim, node, "no active node could answer the challenge: nothing more is promised");
+		sim->finished = true;
+	} else if (sim->nodes[node].devices[0].number < 0 && !is_member(sim, disk) && sees_only_former_disks(sim, node)) {
+		sim_trace(sim, node, "activates the mirror from restored former disks: nothing more is promised");
 		sim->finished = true;
 	} else if (incident->stage != INCIDENT_STRUCK || disk != incident->disk ||
 		   (incident->old_nodes >> node & 1) == 0 || is_overdue(sim, node)) {

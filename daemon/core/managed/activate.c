@@ -515,8 +515,7 @@ static bool wait_for_rejected_disk(struct mirror *mirror, unsigned leg)
 	const struct context *context = &mirror->context;
 	struct lifecycle *lifecycle = &mirror->lifecycle;
 
-	(void)lifecycle_wait(mirror, WAIT_OTHER, "leg %u (%s) is refused: %s. %s",
-			     context_number(context, leg), disks_get(context, leg)->path,
+	(void)lifecycle_wait(mirror, WAIT_OTHER, "leg %u of %s (%s) is refused: %s. %s", context_number(context, leg), context->name, disks_get(context, leg)->path,
 			     disk_fault_text(disks_get(context, leg)->rejected),
 			     missing_disk_advice(context));
 	if (lifecycle->give_up_ns == 0)

@@ -176,13 +176,12 @@ bool heartbeat_is_settled(const struct context *context)
 	return writer->rounds_owed == 0;
 }
 
-/* A leg that takes no heartbeats during a leg change is still in use, so its check continues. */
+/* A leg that takes no heartbeats because it is failing still gets this node's slot, so its check continues. */
 static void begin_periodic_round(const struct context *context)
 {
 	(void)heartbeat_hurry(context);
 	for (unsigned leg = 0; leg < LEGS; leg++)
-		if (context_is_active(context) && disks_works(context, leg) &&
-		    !takes_heartbeats(context, leg))
+		if (context_is_active(context) && context->superblock.legs[leg].state != LEG_OUT && !takes_heartbeats(context, leg))
 			heartbeat_verify(context, leg);
 }
 
@@ -333,15 +332,15 @@ static struct disk_fault judge_by_receipts(const struct context *context, unsign
 	return fault;
 }
 
-/* The awaited superblock would excuse the heartbeats from before version 2, and no later one. */
+/* The awaited superblock is at most the last one of version 1, so it excuses no heartbeat that was begun under that. */
 static struct disk_fault judge_as_admitted(const struct context *context, unsigned leg)
 {
 	struct heartbeats disk = context->heartbeat->legs[leg].disk;
 
 	if (!generation_has_epoch(context->superblock.generation))
 		return disk.fault;
-	disk.generation = context->superblock.generation;
-	disk.era = context->superblock.heartbeat_era;
+	if (!generation_has_epoch(disk.generation))
+		disk.era = context->superblock.heartbeat_era - 1;
 	return judge_by_receipts(context, leg, &disk);
 }
 

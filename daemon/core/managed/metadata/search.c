@@ -263,10 +263,16 @@ static bool needs_failed_disk(const struct context *context)
 	return disks_lack_data(context) || (!context_is_active(context) && !disks_all_work(context));
 }
 
+/* This node may have found only former disks, which will never show the superblock that the others have. */
+static bool needs_other_disks(const struct context *context)
+{
+	return !context->participates && context_superblock_is_old(context);
+}
+
 bool search_advance(const struct context *context)
 {
 	bool is_due = context->search->rescan || disks_any_is_too_small(context) ||
-		      needs_failed_disk(context);
+		      needs_failed_disk(context) || needs_other_disks(context);
 
 	for (unsigned leg = 0; leg < LEGS; leg++)
 		is_due |= search_disk_is_missing(context, leg);
