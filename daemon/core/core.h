@@ -79,7 +79,7 @@ struct standing_mirror {
 	bool handed_over;		      /* by the previous daemon; see core_hand_over() */
 	struct handover_note note;
 	struct heartbeat_receipt receipts[LEGS]; /* of the last EFFECT_REMEMBER; zero: none */
-	uint64_t generation; /* likewise */
+	uint64_t generation;			 /* likewise */
 };
 
 /* A disk with a label that fits. `disk` is its number for effects until EFFECT_CLOSE. */

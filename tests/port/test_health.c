@@ -119,7 +119,9 @@ static void assert_receipts_are_kept(struct port_test *test, const struct open_m
 static void test_receipts_of_legs_that_come_and_go(void **state)
 {
 	struct port_test *test = *state;
-	struct open_mirror mirror = {.name = "data", .receipts = {{{{1}}, 10}, {{{2}}, 20}, [3] = {{{4}}, 40}}, .generation = 7};
+	struct open_mirror mirror = {.name = "data",
+				     .receipts = {{{{1}}, 10}, {{{2}}, 20}, [3] = {{{4}}, 40}},
+				     .generation = 7};
 
 	open_mirror_note(test->config.run_dir, &mirror);
 	assert_receipts_are_kept(test, &mirror);
@@ -128,7 +130,8 @@ static void test_receipts_of_legs_that_come_and_go(void **state)
 	assert_receipts_are_kept(test, &mirror);
 
 	/* Release 0.3 writes 48 bytes. */
-	assert_int_equal(truncate(port_test_path(test, "open.00000000-0000-0000-0000-000000000000.data"), 48), 0);
+	assert_int_equal(truncate(port_test_path(test, "open.00000000-0000-0000-0000-000000000000.data"), 48),
+			 0);
 	mirror.generation = 0;
 	assert_receipts_are_kept(test, &mirror);
 }

@@ -490,8 +490,8 @@ void group_fence(struct sim *sim, const struct sim_event *event)
 	struct sim_node *target = &sim->nodes[node];
 	const struct sim_node *judge = &sim->nodes[event->c];
 
-	/* Back in time, another boot, or no quorum any more. */
-	if (target->boot == event->b && judge->corosync_up && judge->ring && judge->ring->quorate) {
+	/* The switch does not know of a reboot. The request ends if the node has rejoined, was fenced, or quorum is lost. */
+	if (target->fenced_boot < event->b && judge->corosync_up && judge->ring && judge->ring->quorate) {
 		if (target->up && !(judge->ring->nodes & bit(node))) {
 			sim_trace(sim, node, "is fenced");
 			story(sim, node, "is fenced");
@@ -500,7 +500,7 @@ void group_fence(struct sim *sim, const struct sim_event *event)
 				sim_plan(sim, SIM_NODE_BOOT, node, sim_between(sim, 2 * SECOND, 30 * SECOND));
 		}
 		if (!target->up)
-			target->fenced_boot = event->b;
+			target->fenced_boot = target->boot;
 	}
 	group_watches_check(sim);
 }

@@ -325,7 +325,7 @@ struct sim_device {
 	size_t note_bytes;
 	bool remembered;			 /* the daemon has it in use, or had when it died */
 	struct heartbeat_receipt receipts[LEGS]; /* that it has remembered */
-	uint64_t generation; /* likewise */
+	uint64_t generation;			 /* likewise */
 	bool closed;				 /* users have left it: it is to be deactivated */
 	uint64_t error_ns;			 /* when a user last got an error */
 	uint64_t served_ns;			 /* when a write last succeeded */

@@ -831,7 +831,8 @@ static bool leg_runs(struct sim_node *node, const struct sim_device *device, uns
 	const struct work work = {.node = node};
 	struct kernel_device info = info_of(&work, device->legs[leg]);
 
-	return is_running(info_of(&work, writer_of(node, device))) && is_running(info) && !info.linear.fails && info.linear.reads == info.linear.writes;
+	return is_running(info_of(&work, writer_of(node, device))) && is_running(info) &&
+	       !info.linear.fails && info.linear.reads == info.linear.writes;
 }
 
 void tables_standing(struct sim *sim, unsigned number)

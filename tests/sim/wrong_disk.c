@@ -230,7 +230,8 @@ static bool can_answer(const struct sim *sim, unsigned peer, unsigned joiner)
 	const struct sim_node *node = &sim->nodes[peer];
 
 	return peer != joiner && node->core != NULL && node->connected && node->devices[0].number >= 0 &&
-	       !node->devices[0].closed && node->view == sim->nodes[joiner].view;
+	       node->devices[0].built_by == node->daemon && !node->devices[0].closed &&
+	       node->view == sim->nodes[joiner].view;
 }
 
 static void show_clone(struct sim *sim, unsigned joiner)

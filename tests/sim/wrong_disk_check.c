@@ -58,7 +58,8 @@ static bool sees_only_former_disks(struct sim *sim, unsigned node)
 	bool has_wrong = false;
 
 	for (unsigned leg = 0; leg < LEGS; leg++)
-		if (truth_label(sim, 0)->legs[leg].state == LEG_GOOD && !disk_is_broken(truth_disk(sim, 0, leg), node))
+		if (truth_label(sim, 0)->legs[leg].state == LEG_GOOD &&
+		    !disk_is_broken(truth_disk(sim, 0, leg), node))
 			return false;
 	for (unsigned i = 1; i <= sim_disk_count(sim); i++)
 		has_wrong |= sim->disks[i].wrong && !disk_is_broken(&sim->disks[i], node);
@@ -75,7 +76,9 @@ void wrong_disk_message(struct sim *sim, unsigned node, const char *text)
 	    strstr(text, disk_fault_text(DISK_OVERWRITTEN)) == NULL &&
 	    strstr(text, disk_fault_text(DISK_CONTENDED)) == NULL)
 		return;
-	if (is_about_former_disk(sim, node, text) || (strstr(text, "is refused") != NULL && strstr(text, sim->mirrors[0].name) != NULL && sees_only_former_disks(sim, node)))
+	if (is_about_former_disk(sim, node, text) ||
+	    (strstr(text, "is refused") != NULL && strstr(text, sim->mirrors[0].name) != NULL &&
+	     sees_only_former_disks(sim, node)))
 		return;
 	if (incident->stage < INCIDENT_STRUCK || strstr(text, sim->mirrors[0].name) == NULL ||
 	    (leg != NULL && names_one_of(leg, ALL_LEGS & ~incident->numbers)) ||
@@ -135,8 +138,10 @@ void wrong_disk_used(struct sim *sim, unsigned node, const struct sim_disk *disk
 	if (incident->stage == INCIDENT_CLONE_SHOWN && incident->unanswered) {
 		sim_trace(sim, node, "no active node could answer the challenge: nothing more is promised");
 		sim->finished = true;
-	} else if (sim->nodes[node].devices[0].number < 0 && !is_member(sim, disk) && sees_only_former_disks(sim, node)) {
-		sim_trace(sim, node, "activates the mirror from restored former disks: nothing more is promised");
+	} else if (sim->nodes[node].devices[0].number < 0 && !is_member(sim, disk) &&
+		   sees_only_former_disks(sim, node)) {
+		sim_trace(sim, node,
+			  "activates the mirror from restored former disks: nothing more is promised");
 		sim->finished = true;
 	} else if (incident->stage != INCIDENT_STRUCK || disk != incident->disk ||
 		   (incident->old_nodes >> node & 1) == 0 || is_overdue(sim, node)) {

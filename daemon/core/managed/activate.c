@@ -353,7 +353,8 @@ static bool load(struct mirror *mirror)
 		return context_phase(context) != PHASE_LOADING;
 	if (unreadable_awaits_heartbeats(context))
 		return false;
-	if (!bitmaps_advance(&lifecycle->own_bitmaps, context, FOR_OWN_BITMAPS) || !bitmaps_are_trusted(&lifecycle->own_bitmaps, context)) {
+	if (!bitmaps_advance(&lifecycle->own_bitmaps, context, FOR_OWN_BITMAPS) ||
+	    !bitmaps_are_trusted(&lifecycle->own_bitmaps, context)) {
 		context_wake(context, lifecycle->own_bitmaps.retry_ns);
 		return abandon_slot_read(mirror);
 	}
@@ -515,7 +516,8 @@ static bool wait_for_rejected_disk(struct mirror *mirror, unsigned leg)
 	const struct context *context = &mirror->context;
 	struct lifecycle *lifecycle = &mirror->lifecycle;
 
-	(void)lifecycle_wait(mirror, WAIT_OTHER, "leg %u of %s (%s) is refused: %s. %s", context_number(context, leg), context->name, disks_get(context, leg)->path,
+	(void)lifecycle_wait(mirror, WAIT_OTHER, "leg %u of %s (%s) is refused: %s. %s",
+			     context_number(context, leg), context->name, disks_get(context, leg)->path,
 			     disk_fault_text(disks_get(context, leg)->rejected),
 			     missing_disk_advice(context));
 	if (lifecycle->give_up_ns == 0)

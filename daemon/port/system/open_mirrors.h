@@ -17,7 +17,7 @@ struct open_mirror {
 	struct uuid id;
 	char name[MIRROR_NAME_BYTES];
 	struct heartbeat_receipt receipts[LEGS]; /* zero: none */
-	uint64_t generation; /* likewise */
+	uint64_t generation;			 /* likewise */
 };
 
 void open_mirror_note(const char *run_dir, const struct open_mirror *mirror);

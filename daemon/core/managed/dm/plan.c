@@ -210,7 +210,8 @@ static void cut_off_rejected_disks(const struct context *context, struct table_p
 static bool disks_are_available(const struct context *context, const struct table_plan *plan)
 {
 	for (unsigned leg = 0; leg < LEGS; leg++)
-		if (plan->legs[leg].state != LEG_OUT && !plan->legs[leg].suspended && !(plan->suspended && disks_is_rejected(context, leg)) &&
+		if (plan->legs[leg].state != LEG_OUT && !plan->legs[leg].suspended &&
+		    !(plan->suspended && disks_is_rejected(context, leg)) &&
 		    (disks_get(context, leg)->handle == 0 || !disks_get(context, leg)->mapped))
 			return false;
 	return true;
@@ -294,7 +295,8 @@ static bool make_for_phase(const struct context *context, enum phase phase, cons
 	if (ret_plan->suspended && !disks_are_available(context, ret_plan) &&
 	    inherited_legs_hold_no_io(context))
 		for (unsigned leg = 0; leg < LEGS; leg++)
-			ret_plan->legs[leg].suspended = !disks_is_rejected(context, leg); /* with their tables */
+			ret_plan->legs[leg].suspended = !disks_is_rejected(context,
+									   leg); /* with their tables */
 	return disks_are_available(context, ret_plan);
 }
 

@@ -90,7 +90,8 @@ static bool fail(struct ballot *ballot)
 	if (ballot->wanted.proposal.wanted && (working == 0 || working == kept))
 		ballot->blocked_until_ns = ballot->context->host->now_ns + BLOCKED_NS;
 	if (!has_failed(ballot, kept))
-		ballot->failed = (struct failed_ballot){.basis = ballot->context->superblock.generation, .kept = kept};
+		ballot->failed = (struct failed_ballot){.basis = ballot->context->superblock.generation,
+							.kept = kept};
 	ballot->failed.retry_ns = backoff_retry_ns(&ballot->failed.since_ns, ballot->context->host->now_ns);
 	return lose(ballot);
 }

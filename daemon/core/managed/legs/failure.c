@@ -139,14 +139,13 @@ static leg_set_t legs_to_request(struct failure *failure, leg_set_t failed, leg_
 	return legs != 0 && (kept & ~requested) != 0 ? legs | requested : legs;
 }
 
-/* A command does not widen an open failure, so it must not hide that this node cannot vote for that. */
+/* A command does not widen another failure, so it must not hide that this node cannot vote for that. */
 static bool is_requested(const struct context *context, leg_set_t legs)
 {
-	const struct leg_change *proposal = &context->superblock.proposal;
+	leg_set_t failing = rules_failing_legs(context) | leg_change_failing(&context->superblock.proposal);
 
 	return legs == leg_change_failing(change_request(context)) &&
-	       !(change_has_command(context) && leg_change_is_failure(proposal) &&
-		 (superblock_kept(&context->superblock, proposal) & legs) != 0);
+	       !(change_has_command(context) && (failing & ~legs) != 0);
 }
 
 void failure_request_change(struct failure *failure)

@@ -37,14 +37,16 @@ static uint64_t next_poll_ns(struct follow *follow)
 /* A node that does not participate may lead a failure only when it can read all members again. */
 static bool awaits_member(const struct context *context)
 {
-	return !context->participates && change_failure_is_pending(context) && !superblock_members_are_readable(context);
+	return !context->participates && change_failure_is_pending(context) &&
+	       !superblock_members_are_readable(context);
 }
 
 void follow_poll(struct follow *follow)
 {
 	const struct context *context = follow->context;
 	uint64_t announced = announced_generation(context);
-	bool is_behind = announced > context->superblock.generation || !superblock_is_spread(context) || awaits_member(context);
+	bool is_behind = announced > context->superblock.generation || !superblock_is_spread(context) ||
+			 awaits_member(context);
 
 	/* No superblock can end the wait for an upgrade. */
 	if ((!context->superblock.proposal.wanted && !is_behind) || context_needs_upgrade(context))

@@ -54,8 +54,9 @@ bool degraded_forces(const struct context *context)
 /* This node reaches the legs that the open proposal keeps. The others are in the same epoch and cannot lead, so they lack those. */
 static bool others_are_stuck(const struct context *context)
 {
-	return context_devices_exist(context) && leg_change_is_failure(&context->superblock.proposal) &&
-	       disks_can_serve(context) && !nodes_are_ahead(context) &&
+	return (context_devices_exist(context) || context_is_in_use(context)) &&
+	       leg_change_is_failure(&context->superblock.proposal) && disks_can_serve(context) &&
+	       !nodes_are_ahead(context) &&
 	       nodes_highest_ballot(context, MEMBER_FOLLOWS) == context->superblock.generation &&
 	       !nodes_others_can_serve(context);
 }

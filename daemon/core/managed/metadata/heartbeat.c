@@ -181,7 +181,8 @@ static void begin_periodic_round(const struct context *context)
 {
 	(void)heartbeat_hurry(context);
 	for (unsigned leg = 0; leg < LEGS; leg++)
-		if (context_is_active(context) && context->superblock.legs[leg].state != LEG_OUT && !takes_heartbeats(context, leg))
+		if (context_is_active(context) && context->superblock.legs[leg].state != LEG_OUT &&
+		    !takes_heartbeats(context, leg))
 			heartbeat_verify(context, leg);
 }
 
@@ -268,7 +269,8 @@ bool heartbeat_advance(const struct context *context)
 
 /* --- step 2: check --- */
 
-static enum disk_fault_kind judge_inherited(const struct context *context, const struct leg_cycle *cycle, const struct heartbeats *disk)
+static enum disk_fault_kind judge_inherited(const struct context *context, const struct leg_cycle *cycle,
+					    const struct heartbeats *disk)
 {
 	node_id_t node = context->node;
 	const struct heartbeat_history *found = &disk->nodes[node - 1];
@@ -314,11 +316,13 @@ static bool awaits_superblock(const struct context *context, unsigned leg)
 }
 
 /* By the receipts on the other legs, in the run directory and from other nodes. */
-static struct disk_fault judge_by_receipts(const struct context *context, unsigned leg, const struct heartbeats *disk)
+static struct disk_fault judge_by_receipts(const struct context *context, unsigned leg,
+					   const struct heartbeats *disk)
 {
 	const struct leg_cycle *cycle = &context->heartbeat->legs[leg];
 	struct disk_fault fault = disk->fault;
-	enum disk_fault_kind inherited = cycle->own.known ? DISK_INTACT : judge_inherited(context, cycle, disk);
+	enum disk_fault_kind inherited = cycle->own.known ? DISK_INTACT
+							  : judge_inherited(context, cycle, disk);
 
 	for (unsigned other = 0; other < LEGS && fault.kind == DISK_INTACT; other++)
 		if (context->superblock.legs[other].state != LEG_OUT)
@@ -354,7 +358,8 @@ static struct disk_fault judge(const struct context *context, unsigned leg)
 		own = DISK_STALE;
 	if (cycle->disk.fault.kind == DISK_INTACT && own != DISK_INTACT)
 		return heartbeats_fault(&cycle->disk, own, context->node);
-	return awaits_superblock(context, leg) ? judge_as_admitted(context, leg) : judge_by_receipts(context, leg, &cycle->disk);
+	return awaits_superblock(context, leg) ? judge_as_admitted(context, leg)
+					       : judge_by_receipts(context, leg, &cycle->disk);
 }
 
 /* As with receipts, only a newer superblock excuses erased heartbeats. It must also be newer than this node's last check. */

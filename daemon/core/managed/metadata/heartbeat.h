@@ -38,8 +38,8 @@ struct leg_cycle {
 struct heartbeat_writer {
 	enum { WRITER_NEW, WRITER_RUNNING, WRITER_STOPPED } state;
 	uint64_t round, round_ns;
-	unsigned rounds_owed; /* of the two at the start or stop */
-	uint64_t owed_round;  /* the one of them that is in progress */
+	unsigned rounds_owed;	    /* of the two at the start or stop */
+	uint64_t owed_round;	    /* the one of them that is in progress */
 	uint64_t spread_generation; /* the last one that this node has seen on each leg in sync */
 	struct leg_cycle legs[LEGS];
 };

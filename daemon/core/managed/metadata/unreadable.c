@@ -183,9 +183,8 @@ static void check_bitmaps(const struct context *context)
 		unreadable->check_ns = 0;
 		return;
 	}
-	if (unreadable->check_ns == 0 ||
-	    (context_is_due(context, unreadable->check_ns) &&
-	     bitmaps_advance(&unreadable->own, context, FOR_BITMAP_CHECK))) {
+	if (unreadable->check_ns == 0 || (context_is_due(context, unreadable->check_ns) &&
+					  bitmaps_advance(&unreadable->own, context, FOR_BITMAP_CHECK))) {
 		bitmaps_begin(&unreadable->own, context->node);
 		unreadable->check_ns = context->host->now_ns + CHECK_NS;
 	}
