@@ -45,6 +45,7 @@ struct devices {
 	char health[LEGS], reader_health[2];
 	struct table_plan plan; /* the last one */
 	struct heartbeat_receipt receipts[LEGS];
+	uint64_t generation; /* that was remembered with them */
 	bool suspended[LEGS], in_sync[LEGS];
 	uint64_t mapped_bytes; /* the size of its legs */
 	uint32_t disks[LEGS];  /* that the tables of its legs have open, by their minor numbers */
@@ -664,6 +665,15 @@ static void do_tables(struct small_cluster *cluster, node_id_t id, const struct 
 	tables_made(cluster, id, effect, 0, "");
 }
 
+static void do_remember(struct small_cluster *cluster, node_id_t node, const struct effect *effect)
+{
+	struct devices *devices = &node_of(cluster, node)
+				       ->devices[mirror_named(cluster, effect->remember.name, NULL)];
+
+	memcpy(devices->receipts, effect->remember.receipts, sizeof(devices->receipts));
+	devices->generation = effect->remember.generation;
+}
+
 /* Answered before the kernel asks the next question. */
 static void do_health(struct small_cluster *cluster, node_id_t node, unsigned mirror, uint64_t token)
 {
@@ -842,12 +852,7 @@ static void perform(struct small_cluster *cluster, node_id_t node, const struct 
 	case EFFECT_FENCE_WATCH:
 	case EFFECT_FENCE_UNWATCH: do_watch(cluster, node, effect); break;
 	case EFFECT_FIND: do_find(cluster, node, effect); break;
-	case EFFECT_REMEMBER:
-		memcpy(node_of(cluster, node)
-			   ->devices[mirror_named(cluster, effect->remember.name, NULL)]
-			   .receipts,
-		       effect->remember.receipts, sizeof(effect->remember.receipts));
-		break;
+	case EFFECT_REMEMBER: do_remember(cluster, node, effect); break;
 	case EFFECT_READ: do_read(cluster, node, effect); break;
 	case EFFECT_WRITE: do_write(cluster, node, effect); break;
 	case EFFECT_FLUSH: do_flush(cluster, node, effect); break;
@@ -1162,6 +1167,7 @@ void node_start(struct small_cluster *cluster, node_id_t id, bool booted)
 			standing->leg_runs[leg] = leg_runs(&node->devices[i], leg);
 			standing->receipts[leg] = node->devices[i].receipts[leg];
 		}
+		standing->generation = node->devices[i].generation;
 		standing++;
 		event->standing.count++;
 	}

@@ -250,6 +250,29 @@ static void removal_ends_a_command_that_prepares_a_disk(void **state)
 	cluster_free(cluster);
 }
 
+static void disk_does_not_join_under_a_number_from_before_a_daemon_restart(void **state)
+{
+	struct small_cluster *cluster = cluster_with_legs(4);
+	const struct command reserve = {.type = COMMAND_RESERVE, .name = MIRROR};
+	const char *text = "";
+	struct command stale;
+
+	(void)state;
+	succeeds(cluster, 1, change_of(cluster, 2, LEG_OUT));
+	succeeds(cluster, 1, change_of(cluster, 3, LEG_OUT));
+	tool_runs(cluster, 1, true);
+	succeeds(cluster, 1, reserve);
+	stale = addition_of(cluster, 2);
+	succeeds(cluster, 2, removal_of(cluster, 1));
+	node_stop_daemon(cluster, 1);
+	node_start(cluster, 1, false);
+	pass_ms(cluster, 1000);
+	assert_int_equal(command(cluster, 1, &stale, &text), -EAGAIN);
+	assert_non_null(strstr(text, "the daemon was restarted during the command"));
+	assert_legs(cluster, "g-oo");
+	cluster_free(cluster);
+}
+
 int main(void)
 {
 	const struct CMUnitTest tests[] = {
@@ -267,6 +290,7 @@ int main(void)
 	    cmocka_unit_test(new_disk_that_fails_leaves_the_old_one_in_sync),
 	    cmocka_unit_test(replacement_continues_when_the_new_disk_is_re_added),
 	    cmocka_unit_test(removal_ends_a_command_that_prepares_a_disk),
+	    cmocka_unit_test(disk_does_not_join_under_a_number_from_before_a_daemon_restart),
 	};
 
 	return cmocka_run_group_tests(tests, NULL, NULL);

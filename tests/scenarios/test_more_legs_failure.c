@@ -375,6 +375,60 @@ static void failure_is_widened_for_a_node_that_does_not_lead(void **state)
 	cluster_free(cluster);
 }
 
+/* The snapshot lacks the mark of the write during which node 2 dies. */
+static void slot_is_not_recovered_from_a_disk_that_was_rolled_back(void **state)
+{
+	struct small_cluster *cluster = cluster_with_legs(3);
+
+	(void)state;
+	snapshot_take(cluster, 0);
+	pass_ms(cluster, 2 * INTERVAL_MS);
+	writes(cluster, 2, 5);
+	*data_on_disk(cluster, 1, 5) = 0xab;
+	node_kill_daemon(cluster, 2);
+	snapshot_restore(cluster, 0);
+	node_is_dead(cluster, 2);
+	await_legs(cluster, "ogg");
+	pass_ms(cluster, 10000);
+	assert_int_equal(*data_on_disk(cluster, 1, 5), *data_on_disk(cluster, 2, 5));
+	cluster_free(cluster);
+}
+
+/* The restored disks agree with each other, and have no trace of those that replaced them. */
+static void restarted_daemon_does_not_return_to_former_disks(void **state)
+{
+	struct small_cluster *cluster = cluster_with_legs(2);
+	struct core_status *status;
+
+	(void)state;
+	snapshot_take(cluster, 0);
+	snapshot_take(cluster, 1);
+	succeeds(cluster, 1, addition_of(cluster, 2));
+	await_legs(cluster, "ggg");
+	succeeds(cluster, 1, replacement_of(cluster, 0, 3));
+	await_legs(cluster, "-ggg");
+	succeeds(cluster, 1, removal_of(cluster, 1));
+	await_legs(cluster, "--gg");
+	deactivate_all(cluster);
+	activate(cluster, 1);
+	pass_ms(cluster, 2 * INTERVAL_MS);
+	node_kill_daemon(cluster, 1);
+	snapshot_restore(cluster, 0);
+	snapshot_restore(cluster, 1);
+	only_these_disks_work(cluster, 0x3);
+	node_start(cluster, 1, false);
+	pass_ms(cluster, 10000);
+	status = status_of(cluster, 1);
+	assert_contains(status->mirrors[0].trouble.text, "only former disks");
+	core_status_free(status);
+
+	only_these_disks_work(cluster, ALL_LEGS);
+	pass_ms(cluster, 10000);
+	writes_byte(cluster, 1, 5, 0xab);
+	assert_byte_on(cluster, 0xc, 5, 0xab);
+	cluster_free(cluster);
+}
+
 int main(void)
 {
 	const struct CMUnitTest tests[] = {
@@ -396,6 +450,8 @@ int main(void)
 	    cmocka_unit_test(removal_of_a_failed_leg_does_not_wait_for_a_node),
 	    cmocka_unit_test(voter_suspends_every_leg_that_is_not_kept),
 	    cmocka_unit_test(failure_is_widened_for_a_node_that_does_not_lead),
+	    cmocka_unit_test(slot_is_not_recovered_from_a_disk_that_was_rolled_back),
+	    cmocka_unit_test(restarted_daemon_does_not_return_to_former_disks),
 	};
 
 	return cmocka_run_group_tests(tests, NULL, NULL);

@@ -640,7 +640,7 @@ static void activation_is_answered_if_a_disk_is_rejected_meanwhile(void **state)
 	labels_wait(cluster, NODE_NONE);
 	labels_come(cluster);
 	assert_int_equal(command_ends(cluster, 1, &text), -EIO);
-	assert_contains(text, "leg 1 (/dev/sdb) is refused");
+	assert_contains(text, "leg 1 of data (/dev/sdb) is refused");
 	assert_contains(text, "--degraded");
 	assert_int_equal(command(cluster, 1, &DEGRADED_ACTIVATION, NULL), 0);
 	writes(cluster, 1, 5);
@@ -666,6 +666,29 @@ static void a_disk_that_is_reused_while_an_activation_waits_is_not_written(void 
 	members_are(cluster, 7);
 	pass_ms(cluster, 30 * INTERVAL_MS);
 	assert_true(memcmp(metadata_on_disk(cluster, 1), contents, sizeof(contents)) == 0);
+	cluster_free(cluster);
+}
+
+/* After two restarts neither daemon knows which legs its kernel ran, so only the command can fail the disk. Node 2 must stop for it. */
+static void node_with_a_rejected_disk_stops_for_degraded_activation(void **state)
+{
+	struct small_cluster *cluster = cluster_active_on(2);
+
+	(void)state;
+	roll_back_two_heartbeats(cluster, 1);
+	for (unsigned restart = 0; restart < 2; restart++) {
+		for (node_id_t node = 1; node <= 2; node++)
+			node_kill_daemon(cluster, node);
+		for (node_id_t node = 1; node <= 2; node++)
+			node_start(cluster, node, false);
+		pass_ms(cluster, 2 * INTERVAL_MS);
+	}
+	command_begins(cluster, 1, &DEGRADED_ACTIVATION);
+	pass_ms(cluster, 30000);
+	assert_int_equal(command_ends(cluster, 1, NULL), 0);
+	assert_int_equal(label_on_disk(cluster, 0).legs[1].state, LEG_OUT);
+	writes(cluster, 1, 5);
+	writes(cluster, 2, 6);
 	cluster_free(cluster);
 }
 
@@ -706,6 +729,7 @@ int main(void)
 	    cmocka_unit_test(each_record_is_in_both_blocks_beside_consecutive_heartbeats),
 	    cmocka_unit_test(activation_is_answered_if_a_disk_is_rejected_meanwhile),
 	    cmocka_unit_test(a_disk_that_is_reused_while_an_activation_waits_is_not_written),
+	    cmocka_unit_test(node_with_a_rejected_disk_stops_for_degraded_activation),
 	};
 
 	return cmocka_run_group_tests(tests, NULL, NULL);

@@ -20,6 +20,7 @@ seed_runs = [
   ['more legs', 300, ['--legs', '--faults=all']],
   ['more legs that come and go', 200, ['--legs', '--faults=life,node,kill']],
   ['more legs and faults that are held', 150, ['--legs', '--hold', '--steps=5000']],
+  ['more legs and wrong disks among other faults', 200, ['--legs', '--faults=life,disk,kill,node,rollback,overwrite,clone']],
   ['more legs at two sites', 50, ['--legs', '--lasting=site']],
   ['more legs of which several are lost', 50, ['--legs', '--lasting=legs-lost']],
 ]
@@ -46,26 +47,40 @@ endforeach
 foreach seed : ['1650275', '1700564']
   test('simulate a refused read ' + seed, simulate, args: ['--legs', '--lasting=legs-lost', '--seed=' + seed], suite: 'sim')
 endforeach
-test('simulate a stale request after a vote', simulate, args: ['--legs', '--faults=all', '--seed=1713814'], suite: 'sim')
-test('simulate a voter without a disk in rebuild', simulate, args: ['--legs', '--faults=all', '--seed=1780164'], suite: 'sim')
-test('simulate a leg device without a table', simulate, args: ['--legs', '--faults=all', '--seed=1820507'], suite: 'sim')
-test('simulate a removal during a replace', simulate, args: ['--legs', '--faults=all', '--seed=1900256'], suite: 'sim')
-test('simulate a failure during a trial of advice', simulate, args: ['--legs', '--faults=all', '--hold', '--seed=2001803'], suite: 'sim')
-test('simulate a stop without a suspended leg', simulate, args: ['--legs', '--faults=all', '--seed=2003042'], suite: 'sim')
-test('simulate a clone beside a missing source', simulate, args: ['--legs', '--faults=life,rollback,clone,overwrite', '--seed=2004689'], suite: 'sim')
-test('simulate a read from a further leg', simulate, args: ['--legs', '--faults=all', '--seed=2005361'], suite: 'sim')
-test('simulate a re-add beside a removed disk', simulate, args: ['--legs', '--faults=all', '--seed=2100118'], suite: 'sim')
-test('simulate the removal of a failed replacement', simulate, args: ['--legs', '--faults=life,rollback,clone,overwrite', '--seed=2202197'], suite: 'sim')
-test('simulate a failure before a trial of advice ends', simulate, args: ['--legs', '--faults=all', '--hold', '--seed=2204287'], suite: 'sim')
-test('simulate stale requests against an open failure', simulate, args: ['--legs', '--faults=all', '--seed=2205299'], suite: 'sim')
-test('simulate a stop with dead disks', simulate, args: ['--legs', '--faults=all', '--seed=2206032'], suite: 'sim')
-test('simulate a rollback without a witness', simulate, args: ['--legs', '--faults=life,rollback,clone,overwrite', '--seed=2302221'], suite: 'sim')
-test('simulate lost legs after a replace', simulate, args: ['--legs', '--lasting=legs-lost', '--seed=2303818'], suite: 'sim')
-test('simulate restarts with a short queue', simulate, args: ['--legs', '--faults=life,disk,kill,ballot,cache', '--seed=2304958'], suite: 'sim')
-test('simulate a vote before a stop', simulate, args: ['--legs', '--faults=all', '--sites', '--seed=2311884'], suite: 'sim')
-test('simulate a stuck lock under repeated proposals', simulate, args: ['--legs', '--faults=all', '--reserve', '--seed=2312065'], suite: 'sim')
-test('simulate a reconnect during a wide failure', simulate, args: ['--legs', '--faults=all', '--seed=2312582'], suite: 'sim')
-test('simulate a rollback that the source has missed', simulate, args: ['--legs', '--faults=life,rollback,clone,overwrite', '--seed=2509789'], suite: 'sim')
+# Rare orders of events with --legs: seed, options, name.
+foreach run : [
+  ['1713814', '--faults=all', 'a stale request after a vote'],
+  ['1780164', '--faults=all', 'a voter without a disk in rebuild'],
+  ['1820507', '--faults=all', 'a leg device without a table'],
+  ['1900256', '--faults=all', 'a removal during a replace'],
+  ['2001803', '--faults=all --hold', 'a failure during a trial of advice'],
+  ['2003042', '--faults=all', 'a stop without a suspended leg'],
+  ['2004689', '--faults=life,rollback,clone,overwrite', 'a clone beside a missing source'],
+  ['2005361', '--faults=all', 'a read from a further leg'],
+  ['2100118', '--faults=all', 'a re-add beside a removed disk'],
+  ['2202197', '--faults=life,rollback,clone,overwrite', 'the removal of a failed replacement'],
+  ['2204287', '--faults=all --hold', 'a failure before a trial of advice ends'],
+  ['2205299', '--faults=all', 'stale requests against an open failure'],
+  ['2206032', '--faults=all', 'a stop with dead disks'],
+  ['2302221', '--faults=life,rollback,clone,overwrite', 'a rollback without a witness'],
+  ['2303818', '--lasting=legs-lost', 'lost legs after a replace'],
+  ['2304958', '--faults=life,disk,kill,ballot,cache', 'restarts with a short queue'],
+  ['2311884', '--faults=all --sites', 'a vote before a stop'],
+  ['2312065', '--faults=all --reserve', 'a stuck lock under repeated proposals'],
+  ['2312582', '--faults=all', 'a reconnect during a wide failure'],
+  ['2509789', '--faults=life,rollback,clone,overwrite', 'a rollback that the source has missed'],
+  ['2508578', '--faults=all', 'a burst of polls at a late start'],
+  ['2509620', '--faults=all --reserve', 'a ballot on a broken leg'],
+  ['2501727', '--faults=all --hold', 'headers that differ between disks'],
+  ['2514281', '--faults=all --hold', 'two leaders with stuck range locks'],
+  ['2702514', '--faults=life,disk,kill,rollback', 'a rollback to the first superblock'],
+  ['2702328', '--faults=life,disk,kill,rollback', 'a rollback of a failing disk'],
+  ['2702279', '--faults=life,disk,kill,rollback', 'an activation on a former disk'],
+  ['2705012', '--faults=life,disk,kill,rollback', 'a command that hides an error'],
+  ['2703421', '--faults=life,disk,kill,node,rollback,overwrite,clone', 'two activations without their source'],
+]
+  test('simulate ' + run[2], simulate, args: ['--legs', '--seed=' + run[0]] + run[1].split(), suite: 'sim')
+endforeach
 test('simulate a torn read of the superblock', simulate, args: ['--seed=10206142'], suite: 'sim')
 test('stories of lasting faults', find_program('stories/check'), args: [simulate], suite: 'sim', timeout: 120)
 test('a seed replays to the byte', find_program('replay'), args: [simulate], suite: 'sim', timeout: 120)

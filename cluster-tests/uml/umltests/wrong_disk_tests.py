@@ -160,6 +160,38 @@ def keep_after_restart(busy):
     mirror.activate(node)
 
 
+def restart_until_suspended(busy):
+    for daemon in busy.daemons.values():
+        daemon.start()
+    for node, daemon in busy.daemons.items():
+        daemon.ready_wait()
+        busy.mirror.status_wait(daemon, "the disk is refused", lambda status: STALE in str(status))
+        wait_until("the legs are suspended", lambda node=node: "Suspended" in node.shell("dmsetup info -c -o suspended data-leg0"))
+
+
+@test
+def stop_with_rejected_disk(lab):
+    """After a rollback and two restarts of all daemons, only `activate --degraded` can fail the leg. The other node stops for it."""
+    busy = Busy(lab, node_count=2, leg_mib=16)
+    first, second = busy.nodes
+    _, other = busy.mirror.source_and_other()
+    snapshot = take_snapshot(busy.cluster, other)
+    leg = busy.mirror.leg_disks().index(other)
+    pass_detection_window(busy, other)
+    busy.allowed = DISK_BROKEN
+    for restart in range(2):
+        for daemon in busy.daemons.values():
+            daemon.kill()
+        if restart == 0:
+            restore(busy.cluster, other, snapshot)
+        restart_until_suspended(busy)
+    busy.mirror.tell(first, "activate", "data", "--degraded")
+    busy.load.progress_wait(busy.nodes)
+    if "I/O is suspended until it can" not in busy.daemons[second].log():
+        raise checks.CheckError(f"{second.name} has not stopped")
+    rebuild(busy, other, leg)
+
+
 @test
 def snapshots(lab):
     """A leg is rolled back while inactive, in use or out; a visible snapshot is ignored; `keep` restores one."""

@@ -7,6 +7,7 @@
 #include "daemon/core/managed/legs/rules.h"
 #include "daemon/core/managed/metadata/change.h"
 #include "daemon/core/managed/metadata/disks.h"
+#include "daemon/core/managed/metadata/heartbeat.h"
 #include "daemon/core/managed/metadata/nodes.h"
 #include "daemon/core/managed/metadata/pledge.h"
 #include "daemon/core/managed/metadata/search.h"
@@ -162,5 +163,7 @@ bool follow_advance(struct follow *follow)
 		pledge_learn(context, superblock_ballots(context, members).kept);
 	if (newer != NULL)
 		switch_to(follow, newer);
+	else if (superblock_is_spread(context))
+		heartbeat_note_spread(context);
 	return newer != NULL;
 }

@@ -18,6 +18,8 @@ void degraded_allow(const struct context *context, bool allowed)
 {
 	*context->degraded = (struct degraded){.allowed = allowed,
 					       .headers_ticket = allowed ? peers_ask(context->peers) : 0};
+	/* The command watches the headers of absent nodes for changes, and they may differ between the disks. */
+	disks_keep_read_leg(context, allowed);
 	degraded_note_generation(context);
 }
 

@@ -5,7 +5,6 @@
 #include <syslog.h>
 
 #include "daemon/core/managed/metadata/cleared.h"
-#include "daemon/core/managed/metadata/degraded.h"
 #include "daemon/core/managed/metadata/pledge.h"
 
 #define BROKEN_NS (10 * CORE_NS_PER_S) /* a disk counts as failed for this long after an error */
@@ -375,14 +374,18 @@ bool disks_avoid_slots(const struct context *context, unsigned leg)
 	return legs_without_bad_slot(context) != 0;
 }
 
+void disks_keep_read_leg(const struct context *context, bool keeps)
+{
+	context->disks->keeps_read_leg = keeps;
+}
+
 static unsigned leg_to_read(const struct context *context)
 {
 	leg_set_t legs = legs_without_bad_slot(context);
 
 	if (legs == 0)
 		legs = disks_serving(context);
-	/* The command watches the headers of absent nodes for changes, and they may differ between the disks. */
-	if (degraded_is_allowed(context) && leg_set_has(legs, context->peers->leg))
+	if (context->disks->keeps_read_leg && leg_set_has(legs, context->peers->leg))
 		return context->peers->leg;
 	return legs == 0 || leg_set_has(legs, context->superblock.source) ? context->superblock.source
 									  : leg_set_first(legs);

@@ -30,6 +30,7 @@ struct leg_disk {
 struct disks {
 	struct leg_disk legs[LEGS];
 	uint32_t flushing; /* one bit for each purpose */
+	bool keeps_read_leg;
 };
 
 const struct leg_disk *disks_get(const struct context *context, unsigned leg);
@@ -129,6 +130,9 @@ leg_set_t disks_suspects(const struct context *context);
 
 /* The source, or another in-sync leg if the source does not work or is about to be failed. */
 uint32_t disks_read_handle(const struct context *context);
+
+/* The slots are then read from the same leg for as long as it serves, even if the source returns. */
+void disks_keep_read_leg(const struct context *context, bool keeps);
 
 /* Until the mirror is active, prefer the slots of other legs. Returns false if none is any better. */
 bool disks_avoid_slots(const struct context *context, unsigned leg);

@@ -6,7 +6,6 @@
 
 #include "daemon/core/managed/metadata/disks.h"
 #include "daemon/core/managed/metadata/own_blocks.h"
-#include "daemon/core/managed/metadata/superblock.h"
 
 #define INTERVAL_NS (HEARTBEAT_INTERVAL_S * CORE_NS_PER_S)
 
@@ -38,10 +37,14 @@ void heartbeat_remember(const struct context *context, bool in_use)
 	effect->remember.mirror = context->id;
 	effect->remember.name = effect_text(&context->host->effects, "%s", context->name);
 	effect->remember.in_use = in_use;
-	if (generation_has_epoch(context->superblock.generation) && superblock_is_spread(context))
-		context->heartbeat->spread_generation = generation_decided(context->superblock.generation);
 	effect->remember.generation = context->heartbeat->spread_generation;
 	heartbeat_receipts(context, effect->remember.receipts);
+}
+
+void heartbeat_note_spread(const struct context *context)
+{
+	if (generation_has_epoch(context->superblock.generation))
+		context->heartbeat->spread_generation = generation_decided(context->superblock.generation);
 }
 
 bool heartbeat_knows_later_epoch(const struct context *context)

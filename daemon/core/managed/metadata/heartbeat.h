@@ -47,6 +47,9 @@ struct heartbeat_writer {
 /* The receipts of the previous daemon of this boot. */
 void heartbeat_inherit(const struct context *context, const struct standing_mirror *standing);
 
+/* Each leg in sync has the current epoch. The next record in the run directory says so. */
+void heartbeat_note_spread(const struct context *context);
+
 /* This node has used disks that are newer than its superblock, which may not even name them. */
 bool heartbeat_knows_later_epoch(const struct context *context);
 

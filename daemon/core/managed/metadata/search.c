@@ -267,7 +267,14 @@ static bool needs_failed_disk(const struct context *context)
 /* This node may have found only former disks, which will never show the superblock that the others have. */
 static bool needs_other_disks(const struct context *context)
 {
-	return !context->participates && context_superblock_is_old(context);
+	uint64_t begun_ns;
+
+	if (context->participates || !context_superblock_is_old(context))
+		return false;
+	for (unsigned leg = 0; leg < LEGS; leg++)
+		if (superblock_read_is_pending(context, leg, &begun_ns))
+			return false;
+	return superblock_members_are_readable(context);
 }
 
 bool search_advance(const struct context *context)
