@@ -43,7 +43,7 @@ static enum exit_status rebuild_on(const struct arguments *arguments, const stru
 		return status;
 	/* A late error of the previous disk would fail the new one. */
 	if (is_member)
-		status = reserve_again(arguments, path);
+		status = reserve_again(arguments, path, legs->count);
 	if (status == STATUS_GOOD)
 		status = new_disk_build(arguments, metadata_disk(found, path), &placement, &uuid);
 	if (status != STATUS_GOOD && is_member)

@@ -86,9 +86,19 @@ enum exit_status reserve(struct arguments *arguments, const char *path)
 		   : status;
 }
 
-enum exit_status reserve_again(const struct arguments *arguments, const char *path)
+enum exit_status reserve_again(const struct arguments *arguments, const char *path, unsigned leg_count)
 {
-	return send_request(arguments, CONTROL_RESERVE, arguments->words[0], path, &(leg_set_t){0});
+	const char *name = arguments->words[0];
+	struct json_object *mirror = NULL;
+	enum exit_status status = send_request(arguments, CONTROL_RESERVE, name, path, &(leg_set_t){0});
+
+	if (status == STATUS_GOOD)
+		status = daemon_mirror(arguments->run_dir, name, &mirror);
+	if (status == STATUS_GOOD && json_object_array_length(member(mirror, "legs")) < leg_count)
+		status = complain("a leg of %s was removed during the command. Next: mirrorlogctl status",
+				  name);
+	json_object_put(mirror);
+	return status;
 }
 
 enum exit_status reserve_if_possible(const struct arguments *arguments, const struct uuid *mirror,

@@ -15,8 +15,8 @@
 /* For the mirror that is active on this node under the command's NAME. Sets arguments->undrained. */
 enum exit_status reserve(struct arguments *arguments, const char *path);
 
-/* For another disk, or after the command has failed a leg. */
-enum exit_status reserve_again(const struct arguments *arguments, const char *path);
+/* For another disk, or after the command has failed a leg. It fails if the `leg_count` legs have been renumbered by a removal. */
+enum exit_status reserve_again(const struct arguments *arguments, const char *path, unsigned leg_count);
 
 /* For a mirror that need not be active, on a node that need not run a daemon. */
 enum exit_status reserve_if_possible(const struct arguments *arguments, const struct uuid *mirror,

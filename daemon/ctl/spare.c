@@ -151,7 +151,7 @@ static enum exit_status use_spare(const struct arguments *arguments, const struc
 			continue;
 		tried++;
 		if (leg_check_visibility(arguments, name_of_disk(disk), leg_uuid(disk)) == STATUS_GOOD &&
-		    reserve_again(arguments, disk->path) == STATUS_GOOD &&
+		    reserve_again(arguments, disk->path, legs.count) == STATUS_GOOD &&
 		    new_disk_prepare(arguments, found, &placement, disk->path, &uuid))
 			return new_disk_build(arguments, disk, &placement, &uuid);
 	}

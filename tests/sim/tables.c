@@ -886,7 +886,7 @@ void tables_remember(struct sim *sim, unsigned number, const struct effect *effe
 			struct sim_device *device = &sim->nodes[number].devices[i];
 
 			device->remembered = effect->remember.in_use;
-			device->generation = effect->remember.generation;
+			device->generation = effect->remember.in_use ? effect->remember.generation : 0;
 			memcpy(device->receipts, effect->remember.receipts, sizeof(device->receipts));
 		}
 }

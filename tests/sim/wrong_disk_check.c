@@ -52,6 +52,14 @@ static bool is_about_former_disk(struct sim *sim, unsigned number, const char *t
 	return false;
 }
 
+static bool is_member(struct sim *sim, const struct sim_disk *disk)
+{
+	for (unsigned leg = 0; leg < LEGS; leg++)
+		if (truth_label(sim, 0)->legs[leg].state != LEG_OUT && truth_disk(sim, 0, leg) == disk)
+			return true;
+	return false;
+}
+
 /* A wrong disk that has left the mirror stays visible. A node that sees no disk in sync goes by that one. */
 static bool sees_only_former_disks(struct sim *sim, unsigned node)
 {
@@ -62,7 +70,8 @@ static bool sees_only_former_disks(struct sim *sim, unsigned node)
 		    !disk_is_broken(truth_disk(sim, 0, leg), node))
 			return false;
 	for (unsigned i = 1; i <= sim_disk_count(sim); i++)
-		has_wrong |= sim->disks[i].wrong && !disk_is_broken(&sim->disks[i], node);
+		has_wrong |= sim->disks[i].wrong && !is_member(sim, &sim->disks[i]) &&
+			     !disk_is_broken(&sim->disks[i], node);
 	return has_wrong;
 }
 
@@ -120,14 +129,6 @@ static bool is_overdue(const struct sim *sim, unsigned node)
 	return sim->incident.elapsed_ns[node] > DETECTION_NS;
 }
 
-static bool is_member(struct sim *sim, const struct sim_disk *disk)
-{
-	for (unsigned leg = 0; leg < LEGS; leg++)
-		if (truth_label(sim, 0)->legs[leg].state != LEG_OUT && truth_disk(sim, 0, leg) == disk)
-			return true;
-	return false;
-}
-
 /* Only a node that had the mirror in use when the fault struck may use the disk, until its next check. */
 void wrong_disk_used(struct sim *sim, unsigned node, const struct sim_disk *disk, const char *how)
 {
@@ -138,7 +139,7 @@ void wrong_disk_used(struct sim *sim, unsigned node, const struct sim_disk *disk
 	if (incident->stage == INCIDENT_CLONE_SHOWN && incident->unanswered) {
 		sim_trace(sim, node, "no active node could answer the challenge: nothing more is promised");
 		sim->finished = true;
-	} else if (sim->nodes[node].devices[0].number < 0 && !is_member(sim, disk) &&
+	} else if (sim->nodes[node].devices[0].generation == 0 && !is_member(sim, disk) &&
 		   sees_only_former_disks(sim, node)) {
 		sim_trace(sim, node,
 			  "activates the mirror from restored former disks: nothing more is promised");

@@ -612,8 +612,9 @@ bool mirror_handle_found(struct mirror *mirror, const struct event *event)
 
 const char *mirror_handle_command(struct mirror *mirror, const struct command *command, uint64_t token)
 {
-	if (mirror_is_isolated(mirror) && (command->type == COMMAND_DEACTIVATE ||
-					   (command->type == COMMAND_ACTIVATE && command->degraded))) {
+	if (mirror_is_isolated(mirror) &&
+	    ((command->type == COMMAND_DEACTIVATE && devices_can_stop(&mirror->devices)) ||
+	     (command->type == COMMAND_ACTIVATE && command->degraded))) {
 		mirror->lifecycle.deferred = (struct command){.type = command->type,
 							      .degraded = command->degraded};
 		mirror->lifecycle.deferred_token = token;

@@ -192,6 +192,13 @@ static void avoid_dead_disks(const struct context *context, struct table_plan *p
 		plan->source = leg_set_first(readable);
 }
 
+/* Another leg can serve the I/O that waits in the rejected ones. During a log reconnect only the source can (hazard K2). */
+static bool has_intact_data(const struct context *context)
+{
+	return disks_can_serve(context) &&
+	       !(disks_is_rejected(context, context->superblock.source) && degraded_keeps_source(context));
+}
+
 /* The I/O that waits in such a leg must not reach its disk. It fails, so the kernel retries the reads and requeues the writes. */
 static void cut_off_rejected_disks(const struct context *context, struct table_plan *plan)
 {
@@ -269,8 +276,7 @@ static bool make_for_phase(const struct context *context, enum phase phase, cons
 		return false;
 	ret_plan->listed = label->listed | leg_change_legs(&label->proposal);
 	ret_plan->source = label->source;
-	/* Without an intact leg, the I/O that waits in the rejected ones would fail. */
-	ret_plan->suspended = phase == PHASE_HOLDING && (!rejected || disks_can_serve(context));
+	ret_plan->suspended = phase == PHASE_HOLDING && (!rejected || has_intact_data(context));
 	ret_plan->shortcut = plan_has_shortcut(context);
 	ret_plan->size_bytes = usable_bytes(context);
 	ret_plan->region_bytes = label->region_bytes;

@@ -75,7 +75,7 @@ bool bitmaps_are_trusted(struct bitmaps *bitmaps, const struct context *context)
 		return true;
 	if (bitmaps->legs != leg_bit(leg)) {
 		bitmaps_begin(bitmaps, bitmaps->node);
-		context_wake(context, context->host->now_ns);
+		context_wake(context, context->host->now_ns + 1);
 		return false;
 	}
 	if (!bitmaps->is_being_checked)

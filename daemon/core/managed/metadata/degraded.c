@@ -53,10 +53,34 @@ bool degraded_forces(const struct context *context)
 	return degraded_is_allowed(context) && !disks_all_work(context);
 }
 
+static node_id_t find_node(const struct context *context, bool (*matches)(const struct context *, node_id_t))
+{
+	for (node_id_t node = 1; node <= context->superblock.slots; node++)
+		if (matches(context, node))
+			return node;
+	return NODE_NONE;
+}
+
+/* The legs that a member wants to take out, unless it has stopped. */
+static leg_set_t legs_given_up_by(const struct context *context, node_id_t node)
+{
+	const struct said_mirror *said = context_said(context, node);
+
+	return said == NULL || said->said.role == MEMBER_STOPPED ? 0
+								 : leg_change_failing(&said->said.request);
+}
+
+static bool is_rival(const struct context *context, node_id_t node)
+{
+	return node != context->node && (legs_given_up_by(context, node) & disks_working(context)) != 0;
+}
+
 /* This node reaches the legs that the open proposal keeps. The others are in the same epoch and cannot lead, so they lack those. */
 static bool others_are_stuck(const struct context *context)
 {
-	return (context_devices_exist(context) || context_is_in_use(context)) &&
+	bool is_unopposed = context_is_in_use(context) && find_node(context, is_rival) == NODE_NONE;
+
+	return (context_devices_exist(context) || is_unopposed) &&
 	       leg_change_is_failure(&context->superblock.proposal) && disks_can_serve(context) &&
 	       !nodes_are_ahead(context) &&
 	       nodes_highest_ballot(context, MEMBER_FOLLOWS) == context->superblock.generation &&
@@ -117,14 +141,6 @@ static bool may_have_unreported_devices(const struct context *context, node_id_t
 	return said->standing.loading ||
 	       (departure_is_blocked(&said->standing, &context->id) &&
 		!(peers_bar(context->peers, node) && context->peers->headers[node - 1].boot == said->boot));
-}
-
-static node_id_t find_node(const struct context *context, bool (*matches)(const struct context *, node_id_t))
-{
-	for (node_id_t node = 1; node <= context->superblock.slots; node++)
-		if (matches(context, node))
-			return node;
-	return NODE_NONE;
 }
 
 static void watch_quorum(const struct context *context)
@@ -229,15 +245,6 @@ const char *degraded_obstacle(const struct context *context)
 	return "checking whether another node is using the missing disk";
 }
 
-/* The legs that a member wants to take out, unless it has stopped. */
-static leg_set_t legs_given_up_by(const struct context *context, node_id_t node)
-{
-	const struct said_mirror *said = context_said(context, node);
-
-	return said == NULL || said->said.role == MEMBER_STOPPED ? 0
-								 : leg_change_failing(&said->said.request);
-}
-
 node_id_t degraded_rival(const struct context *context, uint32_t forcers)
 {
 	struct host *host = context->host;
@@ -259,11 +266,6 @@ node_id_t degraded_awaited_rival(const struct context *context)
 	return context->participates || degraded_forces(context)
 		   ? NODE_NONE
 		   : degraded_rival(context, superblock_forcers(context));
-}
-
-static bool is_rival(const struct context *context, node_id_t node)
-{
-	return node != context->node && (legs_given_up_by(context, node) & disks_working(context)) != 0;
 }
 
 /* Of two opposite requests the later one in the total order always sees the earlier one. */

@@ -234,9 +234,9 @@ static const char *choose(struct context *context, const struct found_disk *foun
 	if (refusal == NULL && heartbeat_knows_later_epoch(context) && !degraded_is_allowed(context))
 		return effect_text(
 		    &context->host->effects,
-		    "only former disks of %s were found, and those that this node has used are missing. "
-		    "Next: mirrorlogctl scan",
-		    context->name);
+		    "only former disks of %s were found. Next: mirrorlogctl scan. If its present disks are "
+		    "lost: mirrorlogctl activate %s --degraded, which returns to the older data",
+		    context->name, context->name);
 	/* A refusal repeats a UUID that the command gave, because the name may be ambiguous. Devices never change their name. */
 	if (refusal == NULL && is_first)
 		(void)snprintf(context->name, sizeof(context->name), "%s", context->superblock.name);
