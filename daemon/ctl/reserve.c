@@ -94,7 +94,7 @@ enum exit_status reserve_again(const struct arguments *arguments, const char *pa
 
 	if (status == STATUS_GOOD)
 		status = daemon_mirror(arguments->run_dir, name, &mirror);
-	if (status == STATUS_GOOD && json_object_array_length(member(mirror, "legs")) < leg_count)
+	if (status == STATUS_GOOD && count_legs(mirror) < leg_count)
 		status = complain("a leg of %s was removed during the command. Next: mirrorlogctl status",
 				  name);
 	json_object_put(mirror);

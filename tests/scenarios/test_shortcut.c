@@ -235,6 +235,21 @@ static void region_is_not_routed_while_its_mark_is_cleared(void **state)
 	cluster_free(cluster);
 }
 
+/* The last logged write to the region has ended while no daemon ran. Routed ones go on. */
+static void new_daemon_holds_a_mark_that_the_kernel_clears(void **state)
+{
+	struct small_cluster *cluster = busy_cluster();
+
+	(void)state;
+	node_kill_daemon(cluster, 1);
+	helper_gets_stuck(cluster);
+	node_start(cluster, 1, false);
+	assert_true(ask(cluster, 1, ULOG_CLEAR_REGION, LAST).given);
+	pass_ms(cluster, 100000);
+	assert_true(marked_on_disk(cluster, 0, 1, LAST));
+	cluster_free(cluster);
+}
+
 int main(void)
 {
 	const struct CMUnitTest tests[] = {
@@ -249,6 +264,7 @@ int main(void)
 	    cmocka_unit_test(new_daemon_holds_all_marks_until_its_reload),
 	    cmocka_unit_test(verify_gets_routed_regions_without_a_reload),
 	    cmocka_unit_test(region_is_not_routed_while_its_mark_is_cleared),
+	    cmocka_unit_test(new_daemon_holds_a_mark_that_the_kernel_clears),
 	};
 
 	return cmocka_run_group_tests(tests, NULL, NULL);

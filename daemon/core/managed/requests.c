@@ -290,11 +290,15 @@ static bool handle_write(struct mirror *mirror, struct queued_request *queued, s
 	return reply(mirror, &queued->request, 0);
 }
 
-/* After a failed FLUSH the kernel also clears regions that it has not written. So a table that is ending keeps its regions until
- * its status shows whether all writes have succeeded. */
+/*
+ * After a failed FLUSH the kernel also clears regions that it has not written. So a table that is ending keeps its regions until
+ * its status shows whether all writes have succeeded. An inherited one keeps them until its reload, because they may be routed.
+ */
 static bool handle_clear(struct mirror *mirror, const struct ulog_request *request, struct table *table)
 {
-	for (size_t i = 0; !table_is_ending(table) && i < ulog_region_count(request); i++)
+	bool releases = !table_is_ending(table) && table != tables_inherited(&mirror->tables);
+
+	for (size_t i = 0; releases && i < ulog_region_count(request); i++)
 		writes_release(&mirror->writes, table_holder(table), (region_t)ulog_region(request, i));
 	return reply(mirror, request, 0);
 }
