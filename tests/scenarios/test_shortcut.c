@@ -244,9 +244,11 @@ static void new_daemon_holds_a_mark_that_the_kernel_clears(void **state)
 	node_kill_daemon(cluster, 1);
 	helper_gets_stuck(cluster);
 	node_start(cluster, 1, false);
-	assert_true(ask(cluster, 1, ULOG_CLEAR_REGION, LAST).given);
+	assert_true(ask(cluster, 1, ULOG_CLEAR_REGION, 0).given);
+	stuck_helper_ends(cluster, 1, -EIO);
+	helper_gets_stuck(cluster);
 	pass_ms(cluster, 100000);
-	assert_true(marked_on_disk(cluster, 0, 1, LAST));
+	assert_true(marked_on_disk(cluster, 0, 1, 0));
 	cluster_free(cluster);
 }
 

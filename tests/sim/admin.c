@@ -302,7 +302,9 @@ void admin_event(struct sim *sim, unsigned number)
 		for (size_t i = 0; i < status->mirror_count; i++)
 			if (!strcmp(status->mirrors[i].name, sim->mirrors[mirror].name))
 				known = &status->mirrors[i];
-		if (is_asked(node, mirror))
+		/* In the end the administrator also looks at the status while a command waits. */
+		if (is_asked(node, mirror) &&
+		    !(sim->settling && known && advises_degraded(known) && is_degraded(sim, number, mirror)))
 			continue;
 		if (!known) {
 			activate(sim, number, mirror);

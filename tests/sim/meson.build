@@ -78,6 +78,8 @@ foreach run : [
   ['2702279', '--faults=life,disk,kill,rollback', 'an activation on a former disk'],
   ['2705012', '--faults=life,disk,kill,rollback', 'a command that hides an error'],
   ['2703421', '--faults=life,disk,kill,node,rollback,overwrite,clone', 'two activations without their source'],
+  ['2794517', '--faults=all --reserve', 'a grow that a failure completes'],
+  ['2794231', '--faults=all --hold', 'a disk that fails during a degraded activation'],
 ]
   test('simulate ' + run[2], simulate, args: ['--legs', '--seed=' + run[0]] + run[1].split(), suite: 'sim')
 endforeach

@@ -447,6 +447,8 @@ static void slot_written(struct mirror *mirror, const struct event *event)
 			disks_fail_write(context, leg, "its metadata could not be written");
 		if (written)
 			area_leg_written(area, leg);
+		else
+			area_leg_missed(area, leg);
 		reached |= written && context->superblock.legs[leg].state == LEG_GOOD;
 		durable &= written;
 	}

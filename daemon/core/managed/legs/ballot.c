@@ -287,7 +287,8 @@ static bool proposed(struct ballot *ballot)
 
 	if (proposal.proposal.wanted) {
 		(void)store(context,
-			    superblock_members(&proposal) & ~ballot->kept & legs_with_history(context),
+			    superblock_members(&proposal) & ~ballot->kept & legs_with_history(context) &
+				area_legs_with_growth(context->area),
 			    &proposal);
 		superblock_learn(context, &proposal);
 		ballot->headers_ticket = peers_ask(context->peers);
@@ -343,7 +344,10 @@ static bool publish(struct ballot *ballot)
 	struct superblock *next = &ballot->accepted.next;
 
 	next->proposal = (struct leg_change){.wanted = false};
-	ballot->kept = store(ballot->context, superblock_members(next), next);
+	ballot->kept = store(ballot->context,
+			     superblock_members(next) &
+				 (ballot->kept | area_legs_with_growth(ballot->context->area)),
+			     next);
 	return move(ballot, BALLOT_PUBLISHING);
 }
 
@@ -365,7 +369,8 @@ static bool await_publication(struct ballot *ballot)
 void ballot_spread(const struct ballot *ballot)
 {
 	const struct context *context = ballot->context;
-	leg_set_t legs = superblock_lacking(context) & superblock_members(&context->superblock);
+	leg_set_t legs = superblock_lacking(context) & superblock_members(&context->superblock) &
+			 area_legs_with_growth(context->area);
 	struct superblock decided;
 
 	if (legs == 0)

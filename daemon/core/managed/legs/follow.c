@@ -110,14 +110,14 @@ static void leg_changed(const struct context *context, const struct superblock *
 		   (unsigned long long)next->generation);
 }
 
-/* The slot was loaded under the previous size, perhaps without the disk that has the grow. Its bits beyond that are unknown. */
-static void schedule_unread_regions(const struct context *context, const struct superblock *next)
+/*
+ * The slot was loaded under the previous size, so its bits beyond that are unknown. Or a ballot to fail a leg has completed the grow,
+ * and the bits of its leader may have missed a disk.
+ */
+static bool must_schedule_growth(const struct context *context, const struct superblock *next)
 {
-	struct region_set unread = REGION_SET_EMPTY;
-
-	region_set_add_range(&unread, context_regions(context), superblock_regions(next));
-	area_add_dirt(context->area, &unread);
-	region_set_fini(&unread);
+	return next->size_bytes > context->superblock.size_bytes &&
+	       (context_phase(context) < PHASE_ACTIVE || context->superblock.proposal.wanted);
 }
 
 static void switch_to(struct follow *follow, const struct superblock *next)
@@ -132,8 +132,8 @@ static void switch_to(struct follow *follow, const struct superblock *next)
 			leg_changed(context, next, leg);
 	if (superblock_failed(next) == 0)
 		area_drop_retained(context->area);
-	if (context_phase(context) < PHASE_ACTIVE && next->size_bytes > context->superblock.size_bytes)
-		schedule_unread_regions(context, next);
+	if (must_schedule_growth(context, next))
+		area_add_growth(context->area, context_regions(context), superblock_regions(next));
 	change_note_proposal(context);
 	for (unsigned leg = 0; leg < LEGS; leg++)
 		if (leg_set_has(leg_change_failing(&next->proposal), leg))

@@ -149,13 +149,8 @@ bool grow_is_scheduled(struct grow *grow, uint64_t regions)
 	if (regions <= context_regions(context))
 		return true;
 	if (grow->slot_version == 0 || grow->regions < regions) {
-		struct region_set added = REGION_SET_EMPTY;
-
-		region_set_add_range(&added,
-				     context->superblock.size_bytes / context->superblock.region_bytes,
-				     regions);
-		area_add_dirt(context->area, &added);
-		region_set_fini(&added);
+		area_add_growth(context->area,
+				context->superblock.size_bytes / context->superblock.region_bytes, regions);
 		grow->regions = regions;
 		grow->slot_version = area_hurry(context->area);
 		move(grow, GROW_REQUESTED);

@@ -212,6 +212,23 @@ void area_rewrite(struct area *area, uint64_t regions)
 	area_header_changed(area);
 }
 
+void area_add_growth(struct area *area, uint64_t old_regions, uint64_t new_regions)
+{
+	struct region_set added = REGION_SET_EMPTY;
+
+	region_set_add_range(&added, old_regions, new_regions);
+	area_add_dirt(area, &added);
+	region_set_fini(&added);
+	area->growth_version = area_hurry(area);
+}
+
+leg_set_t area_legs_with_growth(const struct area *area)
+{
+	if (area->durable >= area->growth_version)
+		return ALL_LEGS;
+	return area->reached >= area->growth_version ? ALL_LEGS & ~area->lagging : 0;
+}
+
 void area_drop_beyond(struct area *area, uint64_t regions)
 {
 	if (region_set_is_empty(&area->beyond))
@@ -374,8 +391,15 @@ bool area_write(struct area *area, struct host *host, const struct superblock *l
 	return false;
 }
 
+void area_leg_missed(struct area *area, unsigned leg)
+{
+	area->lagging |= leg_bit(leg);
+}
+
 void area_leg_written(struct area *area, unsigned leg)
 {
+	if (area->round_version > area->durable)
+		area->lagging &= ~leg_bit(leg);
 	if (!area->writing.header)
 		return;
 	area->header_stored[leg] = area->header_version;

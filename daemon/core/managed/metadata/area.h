@@ -27,13 +27,15 @@ struct area {
 	struct region_set rebuild_only; /* dirty regions that the legs in sync do not need */
 	struct region_set copied; /* dirty regions that were copied since the last flush of all members */
 
-	uint64_t version;      /* grows with each change */
-	uint64_t durable;      /* all changes up to this version are on every leg that is not out */
-	uint64_t reached;      /* ... and up to this one on a leg in sync */
-	uint64_t dirt_version; /* of the last addition to the dirt */
-	bool dirty_again;      /* dirt was added in the locked window */
-	bool wants_headers;    /* a write waits for the next round, and then for the headers of all nodes */
-	bool urgent;	       /* somebody waits for a change; others go along with the next round */
+	uint64_t version;	 /* grows with each change */
+	uint64_t durable;	 /* all changes up to this version are on every leg that is not out */
+	uint64_t reached;	 /* ... and up to this one on a leg in sync */
+	uint64_t dirt_version;	 /* of the last addition to the dirt */
+	uint64_t growth_version; /* of the last addition of regions that a grow brings in */
+	leg_set_t lagging;	 /* they have missed a round, and have not got its blocks since */
+	bool dirty_again;	 /* dirt was added in the locked window */
+	bool wants_headers;	 /* a write waits for the next round, and then for the headers of all nodes */
+	bool urgent;		 /* somebody waits for a change; others go along with the next round */
 	struct area_blocks changed; /* on no good leg yet */
 	struct area_blocks
 	    missed; /* on a good leg, but not on all: written again when nothing else is left */
@@ -60,6 +62,12 @@ void area_fini(struct area *area);
  */
 void area_load(struct area *area, uint64_t regions, const struct area_header *header,
 	       struct region_set *marks, struct region_set *dirt);
+
+/* The legs may differ in the regions that a grow adds. */
+void area_add_growth(struct area *area, uint64_t old_regions, uint64_t new_regions);
+
+/* The legs that have those bits. Another one that showed the new size would count as in sync there. */
+leg_set_t area_legs_with_growth(const struct area *area);
 
 /* The node has read the superblocks of all legs, so its size is current. */
 void area_drop_beyond(struct area *area, uint64_t regions);
@@ -112,6 +120,7 @@ bool area_write(struct area *area, struct host *host, const struct superblock *l
 
 /* This leg has accepted the round. Call it before area_written(). */
 void area_leg_written(struct area *area, unsigned leg);
+void area_leg_missed(struct area *area, unsigned leg);
 
 /* The round has ended on that many legs: `reached` a good one, `durable` every one that is not out. Unless it is durable
  * the same blocks are written again in a while. */

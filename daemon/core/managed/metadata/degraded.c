@@ -75,10 +75,19 @@ static bool is_rival(const struct context *context, node_id_t node)
 	return node != context->node && (legs_given_up_by(context, node) & disks_working(context)) != 0;
 }
 
+/* Among nodes that activate the mirror together, the lowest one wins a conflict. */
+static bool may_oppose(const struct context *context, node_id_t node)
+{
+	const struct said_mirror *said = context_said(context, node);
+
+	return is_rival(context, node) ||
+	       (node < context->node && said != NULL && said->said.role > MEMBER_STOPPED_CAN_LEAD);
+}
+
 /* This node reaches the legs that the open proposal keeps. The others are in the same epoch and cannot lead, so they lack those. */
 static bool others_are_stuck(const struct context *context)
 {
-	bool is_unopposed = context_is_in_use(context) && find_node(context, is_rival) == NODE_NONE;
+	bool is_unopposed = context_is_in_use(context) && find_node(context, may_oppose) == NODE_NONE;
 
 	return (context_devices_exist(context) || is_unopposed) &&
 	       leg_change_is_failure(&context->superblock.proposal) && disks_can_serve(context) &&
@@ -164,15 +173,20 @@ static void watch_absent_nodes(const struct context *context)
 	struct degraded *degraded = context->degraded;
 
 	for (node_id_t node = 1; node <= context->superblock.slots; node++) {
-		uint64_t changed_ns = context->peers->changed_ns[node - 1];
+		uint64_t changed_ns = context->peers->changed_ns[node - 1],
+			 life = context->peers->headers[node - 1].life;
 		struct watched_node *watched = &degraded->nodes[node - 1];
+		/* Another disk may lack that node's last header. Each activation has a new incarnation. */
+		bool has_changed = degraded->leg == context->peers->leg ? watched->header_ns != changed_ns
+									: watched->life != life;
 
 		watched->was_absent |= node != context->node &&
 				       !replica_is_member(&context->host->replica, node);
-		degraded->lapsed |= degraded->knows_headers && watched->was_absent &&
-				    watched->header_ns != changed_ns;
+		degraded->lapsed |= degraded->knows_headers && watched->was_absent && has_changed;
+		watched->life = life;
 		watched->header_ns = changed_ns;
 	}
+	degraded->leg = context->peers->leg;
 	degraded->knows_headers = peers_answered(context->peers, degraded->headers_ticket);
 }
 
