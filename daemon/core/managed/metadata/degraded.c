@@ -70,9 +70,15 @@ static leg_set_t legs_given_up_by(const struct context *context, node_id_t node)
 								 : leg_change_failing(&said->said.request);
 }
 
+/* It wants to fail a leg that this node would keep. A leg that the open proposal fails is kept only if no other one is left. */
 static bool is_rival(const struct context *context, node_id_t node)
 {
-	return node != context->node && (legs_given_up_by(context, node) & disks_working(context)) != 0;
+	leg_set_t kept = disks_can_serve(context) ? superblock_members(&context->superblock) &
+							~leg_change_failing(&context->superblock.proposal)
+						  : ALL_LEGS;
+
+	return node != context->node &&
+	       (legs_given_up_by(context, node) & kept & disks_working(context)) != 0;
 }
 
 /* Among nodes that activate the mirror together, the lowest one wins a conflict. */
