@@ -11,7 +11,7 @@ from .cluster import Cluster, on_each
 from .guest import INIT, SHARE
 from .lab import wait_until
 from .node import Node
-from .pacemaker import CHANGE_SECONDS, FIRST_PROPERTIES, Managed
+from .pacemaker import CHANGE_SECONDS, DEFAULT_TIMEOUT, FIRST_PROPERTIES, Managed
 from .sandbox import command_run
 
 PCS_SECONDS = 900
@@ -118,7 +118,9 @@ class Administered(Managed):
         on_each(pcsd_install, self.nodes)
         self.type_in(recipe.line("The cluster", "pcs host auth"), recipe.line("The cluster", "pcs cluster setup"))
         on_each(self.monitor_start, self.nodes)
-        self.apply(FIRST_PROPERTIES)
+        # The start of a fence device has no operation whose time-out apply() could stretch.
+        default_seconds = int(DEFAULT_TIMEOUT.removesuffix("s")) * self.slowness
+        self.apply(FIRST_PROPERTIES, f"pcs resource op defaults update timeout={default_seconds}s")
 
     def settled_wait(self) -> None:
         """Pacemaker has done all that it had planned, and the writers run."""

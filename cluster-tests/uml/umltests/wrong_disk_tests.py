@@ -171,7 +171,7 @@ def restart_until_suspended(busy):
 
 @test
 def stop_with_rejected_disk(lab):
-    """After a rollback and two restarts of all daemons, only `activate --degraded` can fail the leg. The other node stops for it."""
+    """After a rollback and two daemon restarts, only `activate --degraded` can fail the leg. The other node stops for it."""
     busy = Busy(lab, node_count=2, leg_mib=16)
     first, second = busy.nodes
     _, other = busy.mirror.source_and_other()
