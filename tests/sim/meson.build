@@ -81,6 +81,7 @@ foreach run : [
   ['2794517', '--faults=all --reserve', 'a grow that a failure completes'],
   ['2794231', '--faults=all --hold', 'a disk that fails during a degraded activation'],
   ['2822304', '--faults=life,disk,kill,rollback', 'a request for a leg that is being failed anyway'],
+  ['2832308', '--faults=life,disk,kill,rollback', 'a rollback during an interrupted reload'],
 ]
   test('simulate ' + run[2], simulate, args: ['--legs', '--seed=' + run[0]] + run[1].split(), suite: 'sim')
 endforeach

@@ -2,7 +2,7 @@
 /* Guarantee 7: a disk that was rolled back, cloned or overwritten is no longer used, and no other disk is ever rejected. */
 #include <string.h>
 
-#include "tests/sim/sim.h"
+#include "tests/sim/helper.h"
 
 /* The window of protocol/LIMITS: until the next check. That takes a few I/Os, and then the leg is suspended. */
 #define CHECK_NS     (200 * MS)
@@ -105,7 +105,13 @@ void wrong_disk_io_delayed(struct sim *sim, unsigned number, uint64_t delay_ns)
 		node->slow_until_ns = sim->now_ns + delay_ns;
 }
 
-/* A node's clock for the detection window stops while its daemon is stopped, waits for a slow disk, or cannot read this one. */
+/* No leg can be suspended before that helper has ended. */
+static bool awaits_previous_helper(const struct sim_node *node)
+{
+	return node->devices[0].helpers != NULL && node->devices[0].helpers->daemon != node->daemon;
+}
+
+/* A node's clock for the detection window stops while its daemon is stopped or waits, and while it cannot read the disk. */
 void wrong_disk_count_time(struct sim *sim)
 {
 	struct incident *incident = &sim->incident;
@@ -118,7 +124,8 @@ void wrong_disk_count_time(struct sim *sim)
 		for (size_t i = 0; i < sizeof(stops_ns) / sizeof(*stops_ns); i++)
 			if (stops_ns[i] > from_ns)
 				from_ns = stops_ns[i];
-		if (node->core != NULL && from_ns < sim->now_ns && !disk_is_broken(incident->disk, number))
+		if (node->core != NULL && from_ns < sim->now_ns && !disk_is_broken(incident->disk, number) &&
+		    !awaits_previous_helper(node))
 			incident->elapsed_ns[number] += sim->now_ns - from_ns;
 	}
 	incident->counted_ns = sim->now_ns;
