@@ -225,26 +225,34 @@ static void replacement_continues_when_the_new_disk_is_re_added(void **state)
 	cluster_free(cluster);
 }
 
-/* The number of the failed leg 2 passes to the failed leg 3. */
-static void removal_ends_a_command_that_prepares_a_disk(void **state)
+static const struct command RESERVE = {.type = COMMAND_RESERVE, .name = MIRROR};
+
+/* Node 1 prepares a disk for the failed leg 2, whose number then passes to the failed leg 3. */
+static struct command addition_overtaken_by_removal(struct small_cluster *cluster)
 {
-	struct small_cluster *cluster = cluster_with_legs(4);
-	const struct command reserve = {.type = COMMAND_RESERVE, .name = MIRROR};
-	const char *text = "";
 	struct command stale;
 
-	(void)state;
 	succeeds(cluster, 1, change_of(cluster, 2, LEG_OUT));
 	succeeds(cluster, 1, change_of(cluster, 3, LEG_OUT));
 	tool_runs(cluster, 1, true);
-	succeeds(cluster, 1, reserve);
+	succeeds(cluster, 1, RESERVE);
 	stale = addition_of(cluster, 2);
 	succeeds(cluster, 2, removal_of(cluster, 1));
+	return stale;
+}
+
+static void removal_ends_a_command_that_prepares_a_disk(void **state)
+{
+	struct small_cluster *cluster = cluster_with_legs(4);
+	const struct command stale = addition_overtaken_by_removal(cluster);
+	const char *text = "";
+
+	(void)state;
 	assert_int_equal(command(cluster, 1, &stale, &text), -EAGAIN);
 	assert_non_null(strstr(text, "a leg was removed during the command"));
 	assert_legs(cluster, "g-oo");
 
-	succeeds(cluster, 1, reserve);
+	succeeds(cluster, 1, RESERVE);
 	succeeds(cluster, 1, addition_of(cluster, 2));
 	await_legs(cluster, "g-go");
 	cluster_free(cluster);
@@ -253,17 +261,10 @@ static void removal_ends_a_command_that_prepares_a_disk(void **state)
 static void disk_does_not_join_under_a_number_from_before_a_daemon_restart(void **state)
 {
 	struct small_cluster *cluster = cluster_with_legs(4);
-	const struct command reserve = {.type = COMMAND_RESERVE, .name = MIRROR};
+	const struct command stale = addition_overtaken_by_removal(cluster);
 	const char *text = "";
-	struct command stale;
 
 	(void)state;
-	succeeds(cluster, 1, change_of(cluster, 2, LEG_OUT));
-	succeeds(cluster, 1, change_of(cluster, 3, LEG_OUT));
-	tool_runs(cluster, 1, true);
-	succeeds(cluster, 1, reserve);
-	stale = addition_of(cluster, 2);
-	succeeds(cluster, 2, removal_of(cluster, 1));
 	node_stop_daemon(cluster, 1);
 	node_start(cluster, 1, false);
 	pass_ms(cluster, 1000);
