@@ -3,7 +3,9 @@
  * Preloaded into user-mode-linux. Linux 6.1 keeps 2696 bytes of a process's extended registers and writes
  * exactly that many back, but a host whose processor has larger ones (AMX tiles) takes its own full size only
  * and fails the first return to user space ("put_fp_registers", panic). So: hand over the registers with
- * zeros behind them, and declare the components that were not kept to be in their initial state.
+ * padding behind them, and declare the components that were not kept to be in their initial state.
+ *
+ * It also writes the registers back after every system call and interrupt, mostly unchanged. That is skipped.
  */
 #define _GNU_SOURCE
 #include <elf.h>
@@ -27,11 +29,14 @@ static const uint64_t XSTATE_BV_KEPT = 0x2ff;
 
 /* The kernel of a node is one thread: one area is enough, and its stacks are too small for it. */
 static unsigned char area[AREA_MAX_BYTES];
+/* The process whose registers were last read into the area, until it runs again; 0 if there is none. */
+static pid_t area_owner;
 
 static long xstate_get(pid_t pid, struct iovec *kept)
 {
 	struct iovec whole = {.iov_base = area, .iov_len = sizeof(area)};
 	long result = syscall(SYS_ptrace, PTRACE_GETREGSET, pid, NT_X86_XSTATE, &whole);
+	area_owner = result < 0 ? 0 : pid;
 	if (result < 0)
 		return result;
 	if (whole.iov_len < kept->iov_len)
@@ -45,7 +50,9 @@ static long xstate_set(pid_t pid, const struct iovec *kept)
 	struct iovec whole = {.iov_base = area, .iov_len = sizeof(area)};
 	uint64_t present;
 
-	memset(area, 0, sizeof(area));
+	if (pid == area_owner && memcmp(area, kept->iov_base, kept->iov_len) == 0)
+		return 0;
+	area_owner = 0;
 	memcpy(area, kept->iov_base, kept->iov_len);
 	memcpy(&present, area + XSTATE_BV_OFFSET, sizeof(present));
 	present &= XSTATE_BV_KEPT;
@@ -58,6 +65,8 @@ static long ptrace_forward(enum __ptrace_request request, pid_t pid, void *addre
 {
 	long word = 0;
 
+	if (request != PTRACE_GETREGS && request != PTRACE_SETREGS)
+		area_owner = 0;
 	switch ((int)request) {
 	case PTRACE_PEEKTEXT:
 	case PTRACE_PEEKDATA:
