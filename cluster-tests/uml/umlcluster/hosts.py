@@ -13,6 +13,7 @@ from .lab import wait_until
 from .node import Node
 from .pacemaker import CHANGE_SECONDS, DEFAULT_TIMEOUT, FIRST_PROPERTIES, Managed
 from .sandbox import command_run
+from .sites import PEER_WAIT
 
 PCS_SECONDS = 900
 MEMORY_MIB = 1024
@@ -52,6 +53,8 @@ cp /lib/systemd/system/{corosync*,pacemaker,pcsd*,sbd,mirrorlogd*}.service /run/
 for target in sysinit basic network network-online multi-user shutdown remote-fs-pre; do
 	printf '[Unit]\nDefaultDependencies=no\n' >/run/units/$target.target
 done
+mkdir /run/units/corosync-qdevice.service.d
+printf '[Service]\nExecStartPre=+/bin/sh /run/share/peer-wait\n' >/run/units/corosync-qdevice.service.d/peer.conf
 mount -n --bind /run/units /lib/systemd/system
 mount -n -t tmpfs none /lib/systemd/system-generators
 syslog.py /run/share/syslog &
@@ -75,6 +78,7 @@ class HostCluster(Cluster):
         for node in self.nodes:
             command_run("mkfs.ext4", "-q", "-b", "4096", os.path.join(node.share, "state.img"), "96M")
             node.file_put("hosts", "127.0.0.1 localhost\n" + "".join(f"{other.address} {name}\n" for other, name in names.items()))
+            node.file_put("peer-wait", PEER_WAIT)
             node.file_put(os.path.relpath(INIT, SHARE), SYSTEM)
         super().start()
         on_each(systemd_wait, self.nodes)

@@ -16,10 +16,14 @@ from .pacemaker import CHANGE_SECONDS, Managed
 from .sandbox import command_run
 
 QNETD = "mkdir -p /run/corosync-qnetd; exec corosync-qnetd -f -d -s off -c off"
-QDEVICE = """
+QDEVICE_PREPARE = """
 mkdir -p /run/corosync-qdevice
 for i in $(seq 200); do corosync-cmapctl -g totem.version && break; sleep 0.3; done
-exec corosync-qdevice -f
+"""
+# corosync 3.1.7 aborts if a node that it does not know yet registers its quorum device while the two join. With slow nodes that
+# start together, this is likely.
+PEER_WAIT = """
+for i in $(seq 30); do [ $(corosync-quorumtool -l | grep -c ' node[12]') = 2 ] && break; sleep 1; done
 """
 SOFTDOG = "/dev/watchdog1"  # /dev/watchdog is the driver of user-mode Linux
 # As in Debian's /etc/default/sbd.
@@ -45,8 +49,9 @@ class SiteCluster(Cluster):
 
     def corosync_start(self, *nodes: Node) -> None:
         super().corosync_start(*nodes)
-        for node in nodes or self.members:
-            node.start("sh", "-c", QDEVICE)
+        starting = nodes or self.members
+        for node in starting:
+            node.start("sh", "-c", QDEVICE_PREPARE + (PEER_WAIT if len(starting) > 1 else "") + "exec corosync-qdevice -f")
 
 
 def remote_disk(node: Node) -> str:
