@@ -13,10 +13,9 @@ def _delays():
     found = {}
     for name in filter(str.isdigit, os.listdir("/proc")):
         try:
-            with open(f"/proc/{name}/stat", encoding="utf-8", errors="replace") as file:
-                session = int(file.read().rpartition(")")[2].split()[3])
-            with open(f"/proc/{name}/schedstat", encoding="ascii") as file:
-                found.setdefault(session, {})[name] = int(file.read().split()[1]) / 1e9
+            session = os.getsid(int(name))
+            with open(f"/proc/{name}/schedstat", "rb", buffering=0) as file:
+                found.setdefault(session, {})[name] = int(file.read(256).split()[1]) / 1e9
         except (OSError, IndexError):
             continue  # it has ended, or the host's kernel does not count
     return found
