@@ -49,16 +49,19 @@ def _taskset(slot: int, count: int) -> list[str]:
     return ["taskset", "--cpu-list", ",".join(map(str, processors[slot % len(processors) :: count]))]
 
 
-def jobs_run(commands, count, divide_processors=False):
-    """Runs each command, `count` at a time, in this order. Returns the exit status: 0 when some ran, and none failed."""
+def jobs_run(commands, count, divide_processors=False, exclusive=()):
+    """Runs each command, `count` at a time, in this order. The `exclusive` commands come first, one at a time.
+
+    Returns the exit status: 0 when some ran, and none failed."""
     for number in (signal.SIGINT, signal.SIGTERM, signal.SIGHUP):
         signal.signal(number, _interrupted)
-    waiting, running, total = list(commands), [], [0, 0, 0]
+    waiting, running, total = [*exclusive, *commands], [], [0, 0, 0]
     try:
         while waiting or running:
-            while waiting and len(running) < count:
-                slot = min(set(range(count)) - {job.slot for job in running})
-                running.append(Job(waiting.pop(0), slot, _taskset(slot, count) if divide_processors else []))
+            slots = 1 if (running[0].argv if running else waiting[0]) in exclusive else count
+            while waiting and len(running) < slots:
+                slot = min(set(range(slots)) - {job.slot for job in running})
+                running.append(Job(waiting.pop(0), slot, _taskset(slot, slots) if divide_processors else []))
             for job in [job for job in running if job.process.poll() is not None]:
                 running.remove(job)
                 text, counts = job.result()

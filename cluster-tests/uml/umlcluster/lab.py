@@ -6,6 +6,7 @@ import random
 import tempfile
 import time
 import traceback
+from collections.abc import Callable
 
 from . import status_watch
 from .checks import CheckError
@@ -29,6 +30,12 @@ def needs(*packages):
         return function
 
     return mark
+
+
+def exclusive(function: Callable[..., object]) -> Callable[..., object]:
+    """For a test whose idle nodes almost fill one processor. No other cluster runs beside it."""
+    setattr(function, "is_exclusive", True)
+    return function
 
 
 class Lab:

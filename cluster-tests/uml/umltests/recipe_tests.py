@@ -7,7 +7,7 @@ import time
 from umlcluster import iscsi, recipe
 from umlcluster.checks import CheckError
 from umlcluster.hosts import PCS_SECONDS, Administered, HostCluster, pcsd_install
-from umlcluster.lab import needs, test, wait_until
+from umlcluster.lab import exclusive, needs, test, wait_until
 from umlcluster.pacemaker import CHANGE_SECONDS
 from umlcluster.sites import PacemakerSiteFaults
 
@@ -63,6 +63,7 @@ def site_is_lost(hosts):
 
 
 @test
+@exclusive
 def two_site_recipe(lab):
     """Two nodes begin with two_node and a power switch, get a quorum device with TLS and then SBD, and lose a site."""
     hosts = TwoHosts(lab, leg_mib=32)
@@ -164,6 +165,7 @@ def second_level_fences(hosts):
 
 
 @test
+@exclusive
 @needs(*iscsi.PACKAGES)
 def scsi_recipe(lab):
     """fence_scsi on LIO over iSCSI. A disk that a fenced node could write to does not join the mirror."""
