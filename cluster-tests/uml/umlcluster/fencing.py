@@ -14,6 +14,7 @@ class PowerSwitch:
     def __init__(self, cluster):
         self._nodes = {node.name: node for node in cluster.nodes}
         self.cuts = []  # (time.time(), name of the node), oldest first
+        self.hold = threading.Lock()  # requests wait while somebody has it
         for node in cluster.nodes:
             os.makedirs(os.path.join(node.share, "fence"), exist_ok=True)
         threading.Thread(target=self._run, daemon=True).start()
@@ -25,7 +26,8 @@ class PowerSwitch:
                 directory = os.path.join(node.share, "fence")
                 for name in sorted(os.listdir(directory)):
                     if name.endswith(".ask"):
-                        self._serve(os.path.join(directory, name))
+                        with self.hold:
+                            self._serve(os.path.join(directory, name))
 
     def _serve(self, question):
         with open(question, encoding="ascii") as file:

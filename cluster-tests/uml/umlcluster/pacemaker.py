@@ -255,15 +255,16 @@ class Managed(Busy):
                           CHANGE_SECONDS)  # fmt: skip
 
     def start_again(self, *nodes):
-        """Brings dead nodes to where Pacemaker starts."""
-        for node in nodes:
-            node.boot()
-        for node in nodes:
-            node.boot_wait()
-        self.cluster.heal(*nodes)
-        self.cluster.corosync_start(*nodes)
-        self.cluster.quorum_wait(self.alive)
-        self.pacemaker_start(*nodes)
+        """Brings dead nodes to where Pacemaker starts. If they restore quorum and are then fenced, that happens afterwards."""
+        with self.switch.hold:
+            for node in nodes:
+                node.boot()
+            for node in nodes:
+                node.boot_wait()
+            self.cluster.heal(*nodes)
+            self.cluster.corosync_start(*nodes)
+            self.cluster.quorum_wait(self.alive)
+            self.pacemaker_start(*nodes)
 
     def boot(self, *nodes):
         """Brings dead nodes back to where Pacemaker runs everything. It fences whom it has lost without quorum, though they
