@@ -3,6 +3,7 @@
 
 import glob
 import os
+import pathlib
 import re
 import xml.etree.ElementTree as ElementTree
 
@@ -165,7 +166,8 @@ class Managed(Busy):
 
     @staticmethod
     def monitor_start(node):
-        node.shell(f"rm -f {MONITOR}")
+        # From the host: a command in the node would have to wait for Pacemaker's start, which has priority.
+        pathlib.Path(node.share, os.path.basename(MONITOR)).unlink(missing_ok=True)
         node.start("crm_mon", "--daemonize", "--output-as=text", f"--output-to={MONITOR}", "--group-by-node", "--inactive")
 
     def crm_mon(self):
