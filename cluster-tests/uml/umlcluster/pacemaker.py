@@ -15,7 +15,7 @@ from .fencing import PowerSwitch
 from .lab import wait_until
 from .load import WriterLoad
 from .mirror import Mirror
-from .node import MODULE_DIR
+from .node import MODULE_DIR, Node
 from .sandbox import command_run
 
 HERE = os.path.dirname(os.path.abspath(__file__))
@@ -76,6 +76,11 @@ def programs_install(lab):
     os.symlink(MODULE_DIR, os.path.join(layer, "usr/lib/modules"))
     stonith_library_link(layer)
     debian.layer_add(layer)
+
+
+def monitor_file(node: Node) -> pathlib.Path:
+    """MONITOR, as the host sees it."""
+    return pathlib.Path(node.share, os.path.basename(MONITOR))
 
 
 class _Runs(dict):
@@ -167,14 +172,13 @@ class Managed(Busy):
     @staticmethod
     def monitor_start(node):
         # From the host: a command in the node would have to wait for Pacemaker's start, which has priority.
-        pathlib.Path(node.share, os.path.basename(MONITOR)).unlink(missing_ok=True)
+        monitor_file(node).unlink(missing_ok=True)
         node.start("crm_mon", "--daemonize", "--output-as=text", f"--output-to={MONITOR}", "--group-by-node", "--inactive")
 
     def crm_mon(self):
         """What crm_mon(8) shows on the first living node. A process that starts anew would take seconds each time."""
         try:
-            with open(os.path.join(self.alive[0].share, "crm_mon"), encoding="utf-8", errors="replace") as file:
-                return file.read()
+            return monitor_file(self.alive[0]).read_text(encoding="utf-8", errors="replace")
         except FileNotFoundError:
             return ""
 
