@@ -161,6 +161,27 @@ static void activating_node_does_not_restart_the_deadline(void **state)
 	cluster_free(cluster);
 }
 
+/* Node 1 reaches both disks, so it could lead. Its activation is slow. */
+static void activating_node_leaves_a_running_ballot_to_its_leader(void **state)
+{
+	struct small_cluster *cluster = cluster_with_deadlines(0, SECONDS(100));
+	uint64_t generation;
+
+	(void)state;
+	deactivate(cluster, 1);
+	node_hangs(cluster, 3);
+	leg_fails(cluster, 1, 2, true);
+	assert_false(ask(cluster, 2, ULOG_FLUSH, 5).given);
+	pass_ms(cluster, 50000);
+	generation = label_on_disk(cluster, 0).generation;
+	command_begins(cluster, 1, &(struct command){.type = COMMAND_ACTIVATE, .name = MIRROR});
+	pass_ms(cluster, 1000);
+	headers_wait(cluster, 1);
+	assert_int_not_equal(count_after(cluster, 70, EFFECT_EXPEL), 0);
+	assert_int_equal(label_on_disk(cluster, 0).generation, generation);
+	cluster_free(cluster);
+}
+
 static void member_that_does_not_rewrite_its_slot_header_is_expelled(void **state)
 {
 	struct small_cluster *cluster = cluster_with_deadlines(0, SECONDS(100));
@@ -210,6 +231,7 @@ int main(void)
 	    cmocka_unit_test(io_stays_queued_while_both_disks_hang),
 	    cmocka_unit_test(blocking_member_is_expelled_although_its_slot_header_is_unreadable),
 	    cmocka_unit_test(activating_node_does_not_restart_the_deadline),
+	    cmocka_unit_test(activating_node_leaves_a_running_ballot_to_its_leader),
 	    cmocka_unit_test(member_that_does_not_rewrite_its_slot_header_is_expelled),
 	    cmocka_unit_test(joining_member_with_a_damaged_header_is_reachable_and_can_be_expelled),
 	};

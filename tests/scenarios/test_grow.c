@@ -61,7 +61,6 @@ static void a_mirror_grows_to_a_given_size_that_fits(void **state)
 	cluster_free(cluster);
 }
 
-/* Leg 0 fails just when the label shall say that the mirror has grown. */
 /* The leader dies before the others have heard of the new size. Its slot alone has the new regions. */
 static void a_slot_is_recovered_with_the_regions_that_its_node_has_added(void **state)
 {
@@ -108,6 +107,41 @@ static void a_node_that_learns_of_a_grow_while_it_activates_resyncs_the_new_part
 	cluster_free(cluster);
 }
 
+/* The node crashes, and the superblocks with the new size are lost. Its next activation rewrites the block with the new bits. */
+static void an_activating_node_keeps_resync_bits_beyond_the_size_that_it_knows(void **state)
+{
+	const struct command pause = {.type = COMMAND_COPY_PAUSE};
+	struct small_cluster *cluster = cluster_new(true);
+	uint8_t superblocks[2][SUPERBLOCK_AREA_BYTES];
+
+	(void)state;
+	activate(cluster, 1);
+	assert_int_equal(command(cluster, 1, &pause, NULL), 0);
+	writes(cluster, 1, 5);
+	disks_grow(cluster);
+	for (unsigned leg = 0; leg < 2; leg++)
+		memcpy(superblocks[leg], metadata_on_disk(cluster, leg), SUPERBLOCK_AREA_BYTES);
+	writes_wait_from_decision(cluster, 1);
+	command_begins(cluster, 1, &(struct command){.type = COMMAND_GROW, .name = MIRROR});
+	pass_ms(cluster, 100);
+	node_kill_daemon(cluster, 1);
+	writes_wait(cluster, false);
+	for (unsigned leg = 0; leg < 2; leg++)
+		memcpy(metadata_on_disk(cluster, leg), superblocks[leg], SUPERBLOCK_AREA_BYTES);
+	assert_true(dirty_on_disk(cluster, 0, 1, CLUSTER_REGIONS));
+	assert_false(dirty_on_disk(cluster, 0, 1, 5));
+
+	node_start(cluster, 1, true);
+	command_begins(cluster, 1, &(struct command){.type = COMMAND_ACTIVATE, .name = MIRROR});
+	pass_ms(cluster, 100);
+	headers_wait(cluster, 1);
+	pass_ms(cluster, 10000);
+	assert_true(dirty_on_disk(cluster, 0, 1, 5));
+	assert_true(dirty_on_disk(cluster, 0, 1, CLUSTER_REGIONS));
+	cluster_free(cluster);
+}
+
+/* Leg 0 fails just when the label shall say that the mirror has grown. */
 static void a_disk_that_fails_while_the_mirror_grows_goes_out(void **state)
 {
 	const struct command grow = {.type = COMMAND_GROW, .name = MIRROR};
@@ -135,6 +169,7 @@ int main(void)
 	    cmocka_unit_test(a_mirror_grows_to_a_given_size_that_fits),
 	    cmocka_unit_test(a_slot_is_recovered_with_the_regions_that_its_node_has_added),
 	    cmocka_unit_test(a_node_that_learns_of_a_grow_while_it_activates_resyncs_the_new_part),
+	    cmocka_unit_test(an_activating_node_keeps_resync_bits_beyond_the_size_that_it_knows),
 	    cmocka_unit_test(a_disk_that_fails_while_the_mirror_grows_goes_out),
 	};
 

@@ -375,6 +375,28 @@ static void failure_is_widened_for_a_node_that_does_not_lead(void **state)
 	cluster_free(cluster);
 }
 
+/* Nodes 1 and 2 have voted to give up leg 2. Without quorum, the request to fail leg 0 as well gets no ballot. */
+static void request_is_dropped_when_its_leg_is_the_last_that_can_be_kept(void **state)
+{
+	struct small_cluster *cluster = cluster_with_legs(3);
+
+	(void)state;
+	node_hangs(cluster, 3);
+	leg_fails(cluster, 2, NODE_NONE, true);
+	pass_ms(cluster, 10000);
+	members_are(cluster, 1);
+	leg_fails(cluster, 0, NODE_NONE, true);
+	pass_ms(cluster, 3000);
+	leg_fails(cluster, 0, NODE_NONE, false);
+	pass_ms(cluster, 3000);
+	leg_fails(cluster, 1, NODE_NONE, true);
+	pass_ms(cluster, 10000);
+	members_are(cluster, 3);
+	node_crashes(cluster, 3);
+	await_legs(cluster, "goo");
+	cluster_free(cluster);
+}
+
 /* The snapshot lacks the mark of the write during which node 2 dies. */
 static void slot_is_not_recovered_from_a_disk_that_was_rolled_back(void **state)
 {
@@ -450,6 +472,7 @@ int main(void)
 	    cmocka_unit_test(removal_of_a_failed_leg_does_not_wait_for_a_node),
 	    cmocka_unit_test(voter_suspends_every_leg_that_is_not_kept),
 	    cmocka_unit_test(failure_is_widened_for_a_node_that_does_not_lead),
+	    cmocka_unit_test(request_is_dropped_when_its_leg_is_the_last_that_can_be_kept),
 	    cmocka_unit_test(slot_is_not_recovered_from_a_disk_that_was_rolled_back),
 	    cmocka_unit_test(restarted_daemon_does_not_return_to_former_disks),
 	};
