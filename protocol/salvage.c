@@ -42,15 +42,6 @@ static int read_scratch(const struct reader *reader, uint64_t block)
 	return reader->read_fn(reader->context, block * BLOCK_BYTES, reader->scratch);
 }
 
-/* A disk that has lost its paths fails every block, and they may return at any moment. */
-static bool fails_alone(const struct reader *reader, uint64_t block)
-{
-	uint64_t other = block == 0 ? HEADERS_BLOCK : 0;
-
-	return read_scratch(reader, other) == 0 && read_scratch(reader, block) != 0 &&
-	       read_scratch(reader, other) == 0;
-}
-
 /* mirrorlogctl writes superblocks as node 1, without a slot header. */
 static bool was_never_written(const struct reader *reader, uint64_t block)
 {
@@ -144,6 +135,21 @@ static bool replace(const struct reader *reader, uint64_t block, uint8_t *ret_bl
 	return true;
 }
 
+/*
+ * The block is replaced only if it fails again between two reads of another one, because a disk that has lost its paths fails every
+ * block, and they may return at any moment. It also becomes readable when its owner rewrites it.
+ */
+static bool reread_or_replace(const struct reader *reader, uint64_t block, uint8_t *ret_block)
+{
+	uint64_t other = block == 0 ? HEADERS_BLOCK : 0;
+
+	if (read_scratch(reader, other) != 0)
+		return false;
+	if (reader->read_fn(reader->context, block * BLOCK_BYTES, ret_block) == 0)
+		return true;
+	return read_scratch(reader, other) == 0 && replace(reader, block, ret_block);
+}
+
 int salvage_read(salvage_read_fn *read_fn, void *context, uint64_t offset_bytes, size_t size_bytes,
 		 uint8_t *ret_bytes, uint8_t *scratch)
 {
@@ -156,8 +162,8 @@ int salvage_read(salvage_read_fn *read_fn, void *context, uint64_t offset_bytes,
 
 		if (error == 0)
 			continue;
-		if (!error_is_unreadable(error) || ++bad > BAD_BLOCKS_MAX || !fails_alone(&reader, block) ||
-		    !replace(&reader, block, ret_bytes + at))
+		if (!error_is_unreadable(error) || ++bad > BAD_BLOCKS_MAX ||
+		    !reread_or_replace(&reader, block, ret_bytes + at))
 			return error;
 	}
 	return 0;

@@ -13,10 +13,12 @@
 #define BLOCKS	128
 #define BITMAP	100 /* a block of one */
 #define CONTENT 0x5a
+#define GARBAGE 0xe7 /* what a failed read leaves in its buffer */
 
 static struct {
 	uint8_t blocks[BLOCKS][BLOCK_BYTES];
 	int errors[BLOCKS];
+	unsigned failures_left; /* until all blocks are readable; 0: unlimited */
 } disk;
 
 static struct superblock superblock;
@@ -24,10 +26,21 @@ static uint8_t bytes[BLOCKS][BLOCK_BYTES];
 
 static int read_block(void *context, uint64_t offset_bytes, uint8_t *ret_block)
 {
+	int error;
+
 	(void)context;
 	assert_true(offset_bytes < sizeof(disk.blocks));
-	memcpy(ret_block, disk.blocks[offset_bytes / BLOCK_BYTES], BLOCK_BYTES);
-	return disk.errors[offset_bytes / BLOCK_BYTES];
+	error = disk.errors[offset_bytes / BLOCK_BYTES];
+	if (error == 0)
+		memcpy(ret_block, disk.blocks[offset_bytes / BLOCK_BYTES], BLOCK_BYTES);
+	else
+		memset(ret_block, GARBAGE, BLOCK_BYTES);
+	if (error != 0 && disk.failures_left > 0) {
+		disk.failures_left--;
+		if (disk.failures_left == 0)
+			memset(disk.errors, 0, sizeof(disk.errors));
+	}
+	return error;
 }
 
 static int salvage(void)
@@ -103,6 +116,31 @@ static void other_failures_are_not_salvaged(void **state)
 	for (unsigned block = 0; block < BLOCKS; block++)
 		disk.errors[block] = -EIO;
 	assert_int_equal(salvage(), -EIO);
+}
+
+/* Its owner's heartbeats are written while this node reads. */
+static void a_block_that_is_rewritten_during_the_salvage_is_read(void **state)
+{
+	(void)state;
+	for (unsigned block = 0; block < BLOCKS; block++) {
+		format(GENERATION_FIRST_EPOCH);
+		disk.errors[block] = -EIO;
+		disk.failures_left = 1;
+		assert_int_equal(salvage(), 0);
+		assert_memory_equal(bytes, disk.blocks, sizeof(bytes));
+	}
+}
+
+static void no_block_is_replaced_because_the_paths_were_lost(void **state)
+{
+	(void)state;
+	for (unsigned failures = 1; failures <= 4; failures++) {
+		format(GENERATION_FIRST_EPOCH);
+		for (unsigned block = 0; block < BLOCKS; block++)
+			disk.errors[block] = -EIO;
+		disk.failures_left = failures;
+		assert_true(salvage() == -EIO || memcmp(bytes, disk.blocks, sizeof(bytes)) == 0);
+	}
 }
 
 static void a_disk_without_a_superblock_is_not_salvaged(void **state)
@@ -314,6 +352,8 @@ int main(void)
 	const struct CMUnitTest tests[] = {
 	    cmocka_unit_test(bad_bitmap_block_sets_all_regions),
 	    cmocka_unit_test(other_failures_are_not_salvaged),
+	    cmocka_unit_test(a_block_that_is_rewritten_during_the_salvage_is_read),
+	    cmocka_unit_test(no_block_is_replaced_because_the_paths_were_lost),
 	    cmocka_unit_test(a_disk_without_a_superblock_is_not_salvaged),
 	    cmocka_unit_test(version_1_tolerates_only_the_superblock_blocks_of_an_unused_slot),
 	    cmocka_unit_test(version_1_tolerates_no_superblock_block_while_a_proposal_is_open),
