@@ -1,12 +1,12 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 #include "daemon/ctl/scsi_fencing.h"
 
+#include <endian.h>
 #include <errno.h>
 #include <fcntl.h>
 #include <inttypes.h>
 #include <scsi/sg_cmds_extra.h>
 #include <scsi/sg_lib.h>
-#include <scsi/sg_unaligned.h>
 #include <stddef.h>
 #include <string.h>
 #include <unistd.h>
@@ -35,11 +35,13 @@ struct reservation {
 static int ask(int fd, enum service_action action, uint8_t ret_answer[ANSWER_BYTES], size_t *ret_length)
 {
 	int error = SG_LIB_CAT_UNIT_ATTENTION;
+	uint32_t length;
 
 	memset(ret_answer, 0, ANSWER_BYTES);
 	for (int attempt = 0; attempt < ATTEMPTS && error == SG_LIB_CAT_UNIT_ATTENTION; attempt++)
 		error = sg_ll_persistent_reserve_in(fd, (int)action, ret_answer, ANSWER_BYTES, false, 0);
-	*ret_length = sg_get_unaligned_be32(ret_answer + LENGTH_OFFSET);
+	memcpy(&length, ret_answer + LENGTH_OFFSET, sizeof(length));
+	*ret_length = be32toh(length);
 	return error == 0 && *ret_length > ANSWER_BYTES - HEADER_BYTES ? SG_LIB_CAT_MALFORMED : error;
 }
 
@@ -68,7 +70,10 @@ static void reservation_read(const char *path, struct reservation *ret)
 
 static uint64_t key_at(const struct reservation *reservation, size_t index)
 {
-	return sg_get_unaligned_be64(reservation->keys_answer + HEADER_BYTES + index * KEY_BYTES);
+	uint64_t key;
+
+	memcpy(&key, reservation->keys_answer + HEADER_BYTES + index * KEY_BYTES, sizeof(key));
+	return be64toh(key);
 }
 
 /* A key that is registered with `one` but not with `other`. 0, which is no valid key, if there is none. */
