@@ -92,14 +92,16 @@ static void search_process(const char *proc, pid_t pid, struct sockets *sockets,
 	const struct dirent *entry;
 	struct stat socket;
 	DIR *descriptors;
+	int directory;
 
 	(void)snprintf(path, sizeof(path), "%s/%d/fd", proc, pid);
 	descriptors = opendir(path);
 	if (descriptors == NULL)
 		return;
-	while ((entry = readdir(descriptors)) != NULL) {
-		if (!take_socket(sockets, dirfd(descriptors), entry->d_name) ||
-		    fstatat(dirfd(descriptors), entry->d_name, &socket, 0) != 0)
+	directory = dirfd(descriptors);
+	while (directory >= 0 && (entry = readdir(descriptors)) != NULL) {
+		if (!take_socket(sockets, directory, entry->d_name) ||
+		    fstatat(directory, entry->d_name, &socket, 0) != 0)
 			continue;
 		read_name(proc, pid, name, sizeof(name));
 		if (socket.st_uid == 0 && strncmp(name, OWN_NAME, strlen(OWN_NAME)) == 0) {
