@@ -15,6 +15,12 @@ from umlcluster.single_node import single_node_mirror
 MIB = 1 << 20
 DISK_MIB = 16
 MD_RESERVED_BYTES = 64 << 10
+# `addpart /dev/md1 2 0 1024`, which Debian 13 does not have: the ioctl BLKPG with BLKPG_ADD_PARTITION.
+ADD_PARTITION = """
+import ctypes, fcntl, struct
+partition = ctypes.create_string_buffer(struct.pack("qqi128x0q", 0, 1024 * 512, 2))
+fcntl.ioctl(open("/dev/md1"), 0x1269, struct.pack("iiiP", 1, 0, len(partition), ctypes.addressof(partition)))
+"""
 
 
 def said(node, status, *words):
@@ -137,7 +143,7 @@ def md_member_inside(node, mirror):
         expect_equal("md finds a superblock on the bare leg", md_takes(node, "leg0"), is_at_the_end)
     expect_words(said(node, 1, "activate", "data"), "disk-leg0, is held by /dev/md1", "mdadm --stop /dev/md1")
     # The kernel's POWERTEC parser has already made such a partition of one superblock in 256.
-    node.shell("[ -d /sys/block/md1/md1p2 ] || addpart /dev/md1 2 0 1024")
+    node.shell(f"[ -d /sys/block/md1/md1p2 ] || python3 -c '{ADD_PARTITION}'; [ -d /sys/block/md1/md1p2 ]")
     expect_equal("scan lists the array", "md1" in said(node, 0, "scan"), False)
     node.shell("echo clear >/sys/block/md1/md/array_state")
     mirror.activate(node)

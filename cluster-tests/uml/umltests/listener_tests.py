@@ -84,7 +84,8 @@ def expect_repair(busy: Busy, region: int) -> None:
 @test
 def foreign_listener(lab: Lab) -> None:
     """Writes that a listener has sent to one leg are resynced, also if no daemon ever saw it."""
-    busy = Busy(lab, node_count=1)
+    # The writes of a busy writer would be routed. They then make no log requests, and reach both legs.
+    busy = Busy(lab, node_count=1, think_ms=1000)
     node, logged = busy.nodes[0], f"{busy.mirror.name}:logged"
     daemon = busy.daemons[node]
     daemon.kill()
@@ -92,6 +93,7 @@ def foreign_listener(lab: Lab) -> None:
     expect_no_alarm(daemon)
     busy.load.stop([node])
     busy.good_wait()
+    expect_equal("routed regions", daemon.mirror_status("data")["own_routed_regions"], 0)
     busy.allowed = REQUESTS_FAIL
 
     with full_listener(daemon, logged):
