@@ -51,7 +51,11 @@ class SiteCluster(Cluster):
         super().corosync_start(*nodes)
         starting = nodes or self.members
         for node in starting:
-            node.start("sh", "-c", QDEVICE_PREPARE + (PEER_WAIT if len(starting) > 1 else "") + "exec corosync-qdevice -f")
+            self.qdevice_start(node, QDEVICE_PREPARE + (PEER_WAIT if len(starting) > 1 else ""))
+
+    @staticmethod
+    def qdevice_start(node: Node, script_before: str = "") -> None:
+        node.start("sh", "-c", script_before + "exec corosync-qdevice -f")
 
 
 def remote_disk(node: Node) -> str:

@@ -1,6 +1,7 @@
 # SPDX-License-Identifier: GPL-2.0-or-later
 """Two nodes at two sites, with a quorum device at a third."""
 
+import re
 import time
 
 from umlcluster import checks, recipe
@@ -57,6 +58,38 @@ def site_with_data_wins(lab):
         raise checks.CheckError(f"fenced: {sites.switch.cuts}")
     sites.load.dead(one)
     sites.in_time("the sites lost each other", cut, NO_PAUSE_SECONDS)
+    re_add(sites, 0)
+    sites.end()
+
+
+def all_votes_wait(sites):
+    lines = re.compile(r"Expected votes:\s+3\n.*Total votes:\s+3\n\s*Quorum:\s+2\b", re.S)
+    for node in sites.nodes:
+        wait_until(f"{node.name} has 3 votes and needs 2",
+                   lambda node=node: lines.search(node.shell("corosync-quorumtool -s || true")), poll_seconds=1)
+
+
+@test
+def site_and_arbiter_lost(lab):
+    """The surviving node has no quorum, so its writes wait until the runbook's commands have lowered the expected votes."""
+    sites = SwitchedSites(lab)
+    one, two = sites.nodes
+    sites.cluster.partition(sites.cluster.arbiter)
+    wait_until("the quorum device has no vote", lambda: "NV" in two.run("corosync-quorumtool", "-l"), poll_seconds=2)
+    sites.site_lose(one)
+    sites.mirror.status_wait(sites.daemons[two], "quorum is reported as lost", lambda status: status["reason"] == "quorum")
+    if "leg0" not in sites.mirror.legs():
+        raise checks.CheckError("leg 0 was failed without quorum")
+    lower_votes, remove_vote, (reload, _) = recipe.commands("Quorum or corosync is lost")
+    two.shell("\n".join(remove_vote + lower_votes))
+    sites.load.progress_wait([two])
+
+    sites.cluster.heal(sites.cluster.arbiter)
+    sites.links_mend()
+    sites.come_back(one)
+    two.shell(reload)
+    sites.cluster.qdevice_start(two)  # the node has no systemd
+    all_votes_wait(sites)
     re_add(sites, 0)
     sites.end()
 
