@@ -62,6 +62,12 @@ def site_with_data_wins(lab):
     sites.end()
 
 
+def device_vote_wait(nodes, has_vote):
+    for node in nodes:
+        wait_until(f"the quorum device {'votes' if has_vote else 'has no vote'}",
+                   lambda node=node: ("NV" not in node.run("corosync-quorumtool", "-l")) == has_vote, poll_seconds=2)
+
+
 def all_votes_wait(sites):
     lines = re.compile(r"Expected votes:\s+3\n.*Total votes:\s+3\n\s*Quorum:\s+2\b", re.S)
     for node in sites.nodes:
@@ -75,7 +81,7 @@ def site_and_arbiter_lost(lab):
     sites = SwitchedSites(lab)
     one, two = sites.nodes
     sites.cluster.partition(sites.cluster.arbiter)
-    wait_until("the quorum device has no vote", lambda: "NV" in two.run("corosync-quorumtool", "-l"), poll_seconds=2)
+    device_vote_wait([two], has_vote=False)
     sites.site_lose(one)
     sites.mirror.status_wait(sites.daemons[two], "quorum is reported as lost", lambda status: status["reason"] == "quorum")
     if "leg0" not in sites.mirror.legs():
@@ -119,12 +125,10 @@ def site_disaster(lab):
 def arbiter_is_lost(sites, what):
     since = time.time()
     sites.cluster.partition(sites.cluster.arbiter)
-    for node in sites.nodes:
-        wait_until("the quorum device has no vote", lambda node=node: "NV" in node.run("corosync-quorumtool", "-l"), poll_seconds=2)
+    device_vote_wait(sites.nodes, has_vote=False)
     sites.in_time(what, since, NO_PAUSE_SECONDS)
     sites.cluster.heal(sites.cluster.arbiter)
-    for node in sites.nodes:
-        wait_until("the quorum device votes", lambda node=node: "NV" not in node.run("corosync-quorumtool", "-l"), poll_seconds=2)
+    device_vote_wait(sites.nodes, has_vote=True)
 
 
 def network_is_cut(sites, loser, what):
