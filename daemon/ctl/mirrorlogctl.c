@@ -10,9 +10,9 @@
 
 #include "common/rate.h"
 #include "daemon/ctl/commands.h"
-#include "daemon/ctl/name.h"
-#include "daemon/ctl/setting_text.h"
-#include "daemon/ctl/watch.h"
+#include "daemon/ctl/client/name.h"
+#include "daemon/ctl/client/setting_text.h"
+#include "daemon/ctl/monitor/watch.h"
 
 static const char help_before_settings[] =
     "Usage: mirrorlogctl COMMAND [ARGUMENT]... [OPTION]...\n"

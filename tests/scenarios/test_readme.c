@@ -6,7 +6,7 @@
 #include <stdio.h>
 #include <stdlib.h>
 
-#include "daemon/ctl/status_text.h"
+#include "daemon/ctl/monitor/status_text.h"
 #include "daemon/status/managed_json.h"
 
 static char readme[65536];

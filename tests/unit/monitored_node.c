@@ -6,7 +6,7 @@
 #include <stdio.h>
 #include <stdlib.h>
 
-#include "daemon/ctl/status_text.h"
+#include "daemon/ctl/monitor/status_text.h"
 #include "daemon/status/managed_json.h"
 
 #define NOON 1766059200 /* 2025-12-18 12:00 UTC */

@@ -3,7 +3,7 @@
 #ifndef TESTS_UNIT_MONITORED_NODE_H
 #define TESTS_UNIT_MONITORED_NODE_H
 
-#include "daemon/ctl/watch.h"
+#include "daemon/ctl/monitor/watch.h"
 #include "daemon/status/external_monitor.h"
 
 #define PRINTED_BYTES 32768

@@ -2,7 +2,7 @@
 /* Who uses a mirror, as the headers on its disks tell mirrorlogctl. */
 #include "tests/unit/unit.h"
 
-#include "daemon/ctl/metadata.h"
+#include "daemon/ctl/disks/metadata.h"
 
 #define NODE 3
 #define LIFE 77

@@ -10,7 +10,7 @@
 #include <sys/stat.h>
 
 #include "daemon/ctl/say.h"
-#include "daemon/ctl/scsi_fencing.h"
+#include "daemon/ctl/disks/scsi_fencing.h"
 
 #define SOURCE		 "/dev/null"
 #define JOINING		 "/dev/zero"

@@ -8,9 +8,9 @@
 
 #include <json-c/json.h>
 
-#include "daemon/ctl/site.h"
-#include "daemon/ctl/status_text.h"
-#include "daemon/ctl/watch.h"
+#include "daemon/ctl/monitor/site.h"
+#include "daemon/ctl/monitor/status_text.h"
+#include "daemon/ctl/monitor/watch.h"
 
 #define NOON 1766059200 /* 2025-12-18 12:00 UTC */
 

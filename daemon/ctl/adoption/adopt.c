@@ -1,0 +1,349 @@
+/* SPDX-License-Identifier: GPL-2.0-or-later */
+/* mirrorlogctl create --adopt: a disk becomes the only leg of a mirror, and keeps its data. */
+#include "daemon/ctl/adoption/adopt.h"
+
+#include <inttypes.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+
+#include "common/shell_word.h"
+#include "daemon/ctl/adoption/contents.h"
+#include "daemon/ctl/offline/create.h"
+#include "daemon/ctl/adoption/lockspace.h"
+#include "daemon/ctl/adoption/md_member.h"
+#include "daemon/ctl/client/name.h"
+#include "daemon/ctl/adoption/relocation.h"
+#include "protocol/heartbeat.h"
+
+#define MIB (UINT64_C(1) << 20)
+
+struct adoption {
+	const struct arguments *arguments;
+	struct new_disks disks;
+	struct disk *disk; /* the only one */
+	bool is_md;
+	struct md_member md;
+	struct superblock superblock;
+	struct transit transit;
+};
+
+static uint64_t round_up(uint64_t value, uint64_t unit)
+{
+	return (value + unit - 1) / unit * unit;
+}
+
+/* --- the layout --- */
+
+/* An md member has room for the metadata before its data. The copy of what md had there serves only to undo the adoption. */
+static struct transit transit_of(const struct superblock *superblock)
+{
+	bool is_md = superblock->adopted_bytes == 0;
+	uint64_t head_bytes = is_md ? superblock_metadata_bytes(superblock) : superblock->data_offset_bytes;
+	uint64_t copy_bytes = is_md ? superblock->data_offset_bytes - head_bytes : superblock->adopted_bytes;
+	struct transit transit = {.mirror = superblock->mirror,
+				  .step = TRANSIT_ADOPTING,
+				  .head_bytes = head_bytes,
+				  .copy_bytes = copy_bytes,
+				  .next_bytes = copy_bytes,
+				  .end_bytes = copy_bytes};
+
+	memcpy(transit.name, superblock->name, sizeof(transit.name));
+	return transit;
+}
+
+/* Larger regions need smaller bitmaps. */
+static bool lay_out_in_gap(struct adoption *adoption)
+{
+	struct superblock *superblock = &adoption->superblock;
+	uint64_t gap_bytes = adoption->md.data_offset_bytes;
+	char gap[SIZE_TEXT_BYTES];
+
+	while (gap_bytes >= MIB && gap_bytes % BLOCK_BYTES == 0 &&
+	       superblock_lay_out(superblock, gap_bytes + adoption->md.size_bytes) == 0) {
+		if (2 * superblock_metadata_bytes(superblock) <= gap_bytes) {
+			superblock->data_offset_bytes = gap_bytes;
+			superblock->size_bytes = adoption->md.size_bytes;
+			return true;
+		}
+		if (adoption->arguments->region_bytes != 0 || superblock->bitmap_blocks == 1)
+			break;
+		superblock->region_bytes *= 2;
+	}
+	(void)complain("the metadata does not fit into the %s that md has left before the data of %s. Try "
+		       "fewer --nodes or a larger --region-size",
+		       size_text(gap_bytes, gap), adoption->disk->path);
+	return false;
+}
+
+static bool lay_out_displacing(struct adoption *adoption, uint64_t size_bytes)
+{
+	struct superblock *superblock = &adoption->superblock;
+	char size[SIZE_TEXT_BYTES];
+
+	if (superblock_lay_out(superblock, round_up(size_bytes, BLOCK_BYTES)) != 0) {
+		(void)complain("contents of %s cannot be adopted with these --nodes and this --region-size, "
+			       "or are smaller than the metadata",
+			       size_text(size_bytes, size));
+		return false;
+	}
+	superblock->size_bytes = superblock->adopted_bytes = round_up(size_bytes, BLOCK_BYTES);
+	return true;
+}
+
+static bool read_md_member(const struct disk *disk, uint64_t offset, struct md_member *ret_member,
+			   bool *ret_found)
+{
+	uint8_t *start = disk_buffer(MD_START_BYTES);
+	bool good = disk->traits.size_bytes < offset + MD_START_BYTES ||
+		    disk_read(disk, start, MD_START_BYTES, offset);
+
+	*ret_found = good && md_member_decode(start, ret_member);
+	free(start);
+	return good;
+}
+
+/* `head_offset` is where the original beginning of the disk is. */
+static bool plan(struct adoption *adoption, uint64_t head_offset)
+{
+	const struct arguments *arguments = adoption->arguments;
+	const char *path = adoption->disk->path;
+	struct superblock *superblock = &adoption->superblock;
+	bool good = false;
+
+	create_label_init(arguments, &adoption->disks, superblock);
+	if (!read_md_member(adoption->disk, head_offset, &adoption->md, &adoption->is_md))
+		return false;
+	if (adoption->is_md && adoption->md.objection != NULL)
+		(void)complain("%s %s", path, adoption->md.objection);
+	else if (adoption->is_md && arguments->size_bytes != 0)
+		(void)complain("%s is an md member, whose superblock has the size. Omit --size", path);
+	else if (adoption->is_md)
+		good = lay_out_in_gap(adoption);
+	else if (arguments->size_bytes == 0 && !arguments->dry_run)
+		(void)complain("--size is missing: the size of %s before it was enlarged. If it has not been "
+			       "enlarged yet, add --dry-run",
+			       path);
+	else
+		good = lay_out_displacing(adoption, arguments->size_bytes != 0
+							? arguments->size_bytes
+							: adoption->disk->traits.size_bytes);
+	if (good)
+		adoption->transit = transit_of(superblock);
+	return good;
+}
+
+/* --- checks --- */
+
+/* In whole MiB, and with the unused end that `create` leaves too. */
+static uint64_t missing_bytes(const struct adoption *adoption)
+{
+	uint64_t needed = adoption->superblock.data_offset_bytes + adoption->superblock.size_bytes +
+			  FIT_TAIL_BYTES;
+	uint64_t has = adoption->disk->traits.size_bytes;
+
+	return adoption->is_md || has >= needed ? 0 : round_up(needed - has, MIB);
+}
+
+static void print_enlargement(const struct adoption *adoption)
+{
+	const struct arguments *arguments = adoption->arguments;
+
+	printf("Enlarge it by at least %" PRIu64
+	       " MiB, rescan it on all nodes, and stop its users there. Next:\n"
+	       "mirrorlogctl create %s --adopt %s --size %" PRIu64,
+	       missing_bytes(adoption) / MIB, arguments->words[0],
+	       shell_word(adoption->disk->path, "DISK").text, adoption->disk->traits.size_bytes);
+	if (arguments->nodes != 0)
+		printf(" --nodes %u", arguments->nodes);
+	if (arguments->region_bytes != 0)
+		printf(" --region-size %u", arguments->region_bytes);
+	putchar('\n');
+}
+
+static bool md_is_adoptable(const struct adoption *adoption)
+{
+	char lockspace[UUID_TEXT_BYTES];
+
+	uuid_format(&adoption->md.array, lockspace);
+	return (!adoption->md.is_clustered || lockspace_is_unused(lockspace, adoption->disk->path)) &&
+	       md_member_is_current(adoption->arguments, adoption->disk->path, &adoption->md);
+}
+
+static bool contents_are_adoptable(const struct adoption *adoption)
+{
+	const struct disk *disk = adoption->disk;
+	struct contents contents;
+
+	if (!contents_read(disk, &contents))
+		return false;
+	if (contents.end_bytes > adoption->superblock.size_bytes)
+		(void)complain("--size is too small: the contents of %s reach at least to byte %" PRIu64,
+			       disk->path, contents.end_bytes);
+	else if (missing_bytes(adoption) > 0)
+		(void)complain("%s is too small. Enlarge it by at least %" PRIu64
+			       " MiB, and rescan it on all nodes",
+			       disk->path, missing_bytes(adoption) / MIB);
+	else
+		return lockspace_is_unused(contents.lockspace, disk->path);
+	return false;
+}
+
+/* So a size that is too small destroys nothing. */
+static bool place_is_vacant(const struct adoption *adoption)
+{
+	const struct transit *transit = &adoption->transit;
+	bool is_vacant = adoption->arguments->wipe;
+
+	if (!is_vacant && !relocation_check_place(adoption->disk, transit, &is_vacant))
+		return false;
+	if (!is_vacant)
+		(void)complain("%s has data between bytes %" PRIu64 " and %" PRIu64
+			       ", %s. If that data is not needed, add --wipe",
+			       adoption->disk->path, transit->copy_bytes,
+			       transit->copy_bytes + transit->head_bytes,
+			       adoption->is_md ? "in the gap before md's data"
+					       : "so --size may be too small");
+	return is_vacant;
+}
+
+static bool is_adoptable(const struct adoption *adoption)
+{
+	const struct disk *disk = adoption->disk;
+
+	return (adoption->is_md ? md_is_adoptable(adoption) : contents_are_adoptable(adoption)) &&
+	       disk_fits(disk->path, &disk->traits, &adoption->superblock, FIT_MEMBER, 0) &&
+	       create_is_allowed(adoption->arguments, &adoption->disks) && place_is_vacant(adoption);
+}
+
+/* --- a disk that has metadata already --- */
+
+bool adopt_is_untouched(const struct disk *disk, const struct superblock *superblock,
+			struct transit *ret_transit)
+{
+	size_t size = (size_t)superblock_header_offset(superblock->slots) + BLOCK_BYTES;
+	uint8_t *bytes = disk_buffer(size);
+	bool is_untouched = superblock->generation == CREATE_FIRST_GENERATION &&
+			    disk_read(disk, bytes, size, 0);
+	struct md_member md;
+
+	/* A node leaves heartbeats and a slot header. */
+	for (size_t at = 0; at < size && is_untouched; at += BLOCK_BYTES)
+		is_untouched = bytes[at + HEARTBEAT_OFFSET] == 0 &&
+			       (at < SUPERBLOCK_AREA_BYTES || bytes[at] == 0);
+	free(bytes);
+	*ret_transit = transit_of(superblock);
+	if (!is_untouched || superblock->adopted_bytes != 0)
+		return is_untouched;
+	return ret_transit->copy_bytes >= ret_transit->head_bytes &&
+	       read_md_member(disk, ret_transit->copy_bytes, &md, &is_untouched) && is_untouched &&
+	       md.objection == NULL && md.data_offset_bytes == superblock->data_offset_bytes;
+}
+
+/* The power may have failed just after the last write. */
+static bool was_completed(struct adoption *adoption, enum superblock_verdict verdict)
+{
+	const struct superblock *superblock = &adoption->superblock;
+
+	if (verdict == SUPERBLOCK_GOOD && strcmp(superblock->name, adoption->arguments->words[0]) == 0 &&
+	    superblock->adopted_bytes == round_up(adoption->arguments->size_bytes, BLOCK_BYTES) &&
+	    adopt_is_untouched(adoption->disk, superblock, &adoption->transit))
+		return true;
+	(void)complain("%s cannot be adopted, because it belongs to a mirror. Next: mirrorlogctl scan",
+		       adoption->disk->path);
+	return false;
+}
+
+static bool resume(struct adoption *adoption, const struct transit *recorded)
+{
+	const char *path = adoption->disk->path;
+	bool is_same = recorded->step == TRANSIT_ADOPTING &&
+		       strcmp(recorded->name, adoption->arguments->words[0]) == 0 &&
+		       plan(adoption, recorded->copy_bytes) &&
+		       adoption->transit.head_bytes == recorded->head_bytes &&
+		       adoption->transit.copy_bytes == recorded->copy_bytes;
+
+	if (!is_same) {
+		(void)complain(
+		    "%s %s. Next: mirrorlogctl release %s %s", path,
+		    recorded->step == TRANSIT_ADOPTING
+			? "has an unfinished adoption with other arguments. Repeat that command, or undo it"
+			: "is being released",
+		    recorded->name, shell_word(path, "DISK").text);
+		return false;
+	}
+	adoption->superblock.mirror = recorded->mirror;
+	/* md may have continued on another member since. */
+	return (!adoption->is_md || md_is_adoptable(adoption)) &&
+	       relocation_is_undisturbed(adoption->disk, recorded) &&
+	       (adoption->arguments->dry_run ||
+		relocation_finish_adoption(adoption->disk, recorded, &adoption->superblock));
+}
+
+/* --- the command --- */
+
+static bool read_superblock(struct adoption *adoption, enum superblock_verdict *ret_verdict)
+{
+	uint8_t *bytes = disk_buffer(SUPERBLOCK_AREA_BYTES);
+	bool good = adoption->disk->traits.size_bytes < SUPERBLOCK_AREA_BYTES ||
+		    disk_read(adoption->disk, bytes, SUPERBLOCK_AREA_BYTES, 0);
+
+	*ret_verdict = superblock_decode(bytes, &adoption->superblock);
+	free(bytes);
+	return good;
+}
+
+static bool adopt(struct adoption *adoption)
+{
+	const struct arguments *arguments = adoption->arguments;
+	struct disk *disk = adoption->disk;
+	enum superblock_verdict verdict;
+	struct transit recorded;
+	bool is_recorded;
+
+	if (!relocation_read(disk, &recorded, &is_recorded))
+		return false;
+	if (is_recorded)
+		return resume(adoption, &recorded);
+	if (!read_superblock(adoption, &verdict))
+		return false;
+	if (verdict != SUPERBLOCK_NONE)
+		return was_completed(adoption, verdict);
+	if (!plan(adoption, 0))
+		return false;
+	if (!adoption->is_md && arguments->size_bytes == 0) {
+		print_enlargement(adoption);
+		return true;
+	}
+	if (arguments->dry_run) {
+		disk_close(disk);
+		if (!disk_look(disk, arguments->adopted, arguments->disks_dir != NULL) || !disk_claim(disk) ||
+		    !is_adoptable(adoption))
+			return false;
+		puts("It can be adopted, as far as this node can tell. Repeat this on each node, and then on "
+		     "one without --dry-run");
+		return true;
+	}
+	return is_adoptable(adoption) && relocation_begin(disk, &adoption->transit) &&
+	       relocation_finish_adoption(disk, &adoption->transit, &adoption->superblock);
+}
+
+enum exit_status command_adopt(const struct arguments *arguments)
+{
+	struct adoption adoption = {.arguments = arguments, .disks = {.items = {{.fd = -1}}, .count = 1}};
+	struct disk *disk = adoption.disk = &adoption.disks.items[0];
+	char size[SIZE_TEXT_BYTES];
+	/* A dry run names the enlargement while the disk is still in use. */
+	bool good = name_is_usable(arguments->words[0]) &&
+		    disk_look(disk, arguments->adopted, arguments->disks_dir != NULL) &&
+		    (arguments->dry_run ? disk_open : disk_claim)(disk);
+
+	if (good)
+		printf("%s has %s and holds %s\n", disk->path, size_text(disk->traits.size_bytes, size),
+		       disk->content[0] == '\0' ? "nothing that is known" : disk->content);
+	good = good && adopt(&adoption);
+	if (!arguments->dry_run)
+		return create_end(arguments, &adoption.disks, good ? &adoption.superblock : NULL);
+	disk_close(disk);
+	return good ? STATUS_GOOD : STATUS_FAILED;
+}

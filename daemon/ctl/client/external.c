@@ -1,0 +1,48 @@
+/* SPDX-License-Identifier: GPL-2.0-or-later */
+#include "daemon/ctl/client/external.h"
+
+#include <string.h>
+
+#include "common/printable.h"
+#include "common/types.h"
+#include "daemon/ctl/client/members.h"
+#include "daemon/ctl/say.h"
+
+bool log_is_called(struct json_object *log, const char *word)
+{
+	struct json_object *tables = member(log, "tables");
+	char shown[PRINTABLE_BYTES(LOG_UUID_BYTES)];
+
+	if (*printable(word, shown, sizeof(shown)) == '\0')
+		return false;
+	for (size_t i = 0; i < array_count(tables); i++)
+		if (strcmp(member_text(json_object_array_get_idx(tables, i), "name"), shown) == 0)
+			return true;
+	return strcmp(member_text(log, "uuid"), shown) == 0;
+}
+
+struct json_object *status_log(struct json_object *status, const char *word)
+{
+	struct json_object *logs = member(status, "logs");
+
+	for (size_t i = 0; i < array_count(logs); i++)
+		if (log_is_called(json_object_array_get_idx(logs, i), word))
+			return json_object_array_get_idx(logs, i);
+	return NULL;
+}
+
+const char *log_title(struct json_object *log)
+{
+	return member_text(log, *member_text(log, "name") != '\0' ? "name" : "uuid");
+}
+
+bool complain_if_external(struct json_object *status, const char *name)
+{
+	if (status_mirror(status, name) != NULL || status_log(status, name) == NULL)
+		return false;
+	(void)
+	    complain("%s is an external table, and this command is for managed mirrors. Use dmsetup or LVM; "
+		     "see mirrorlog-external(7)",
+		     name);
+	return true;
+}

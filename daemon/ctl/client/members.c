@@ -1,0 +1,83 @@
+/* SPDX-License-Identifier: GPL-2.0-or-later */
+#include "daemon/ctl/client/members.h"
+
+#include <string.h>
+
+#include "protocol/leg.h"
+
+struct json_object *member(struct json_object *object, const char *key)
+{
+	struct json_object *value = NULL;
+
+	(void)json_object_object_get_ex(object, key, &value);
+	return value;
+}
+
+const char *member_text(struct json_object *object, const char *key)
+{
+	const char *value = json_object_get_string(member(object, key));
+
+	return value == NULL ? "" : value;
+}
+
+uint64_t member_number(struct json_object *object, const char *key)
+{
+	return json_object_get_uint64(member(object, key));
+}
+
+bool member_flag(struct json_object *object, const char *key)
+{
+	return json_object_get_boolean(member(object, key));
+}
+
+size_t array_count(struct json_object *array)
+{
+	return json_object_is_type(array, json_type_array) ? json_object_array_length(array) : 0;
+}
+
+struct json_object *status_mirror(struct json_object *status, const char *name)
+{
+	struct json_object *mirrors = member(status, "mirrors"), *by_uuid = NULL;
+
+	for (size_t i = 0; i < array_count(mirrors); i++) {
+		struct json_object *mirror = json_object_array_get_idx(mirrors, i);
+
+		if (strcmp(member_text(mirror, "name"), name) == 0)
+			return mirror;
+		if (*name != '\0' && strcmp(member_text(mirror, "uuid"), name) == 0)
+			by_uuid = mirror;
+	}
+	return by_uuid;
+}
+
+const char *leg_fault(struct json_object *leg)
+{
+	const char *fault = member_text(leg, "fault");
+
+	return strcmp(fault, "none") == 0 ? "" : fault;
+}
+
+size_t count_legs(struct json_object *mirror)
+{
+	return array_count(member(mirror, "legs"));
+}
+
+size_t count_legs_out(struct json_object *mirror)
+{
+	struct json_object *legs = member(mirror, "legs");
+	size_t count = 0;
+
+	for (size_t i = 0; i < array_count(legs); i++)
+		count += strcmp(member_text(json_object_array_get_idx(legs, i), "state"), "out") == 0;
+	return count;
+}
+
+bool has_leg_out(struct json_object *mirror)
+{
+	return count_legs_out(mirror) > 0;
+}
+
+const char *no_leg_text(struct json_object *mirror)
+{
+	return count_legs(mirror) > LEGS_MIN ? "no leg" : "neither leg";
+}

@@ -1,0 +1,267 @@
+/* SPDX-License-Identifier: GPL-2.0-or-later */
+#include <inttypes.h>
+#include <string.h>
+
+#include "daemon/ctl/client/members.h"
+#include "daemon/ctl/monitor/watch.h"
+
+/* What a metric describes: the status as a whole, each of its "mirrors", or each of its "logs". */
+enum scope { NODE, MANAGED, EXTERNAL };
+
+/* How a member of the status becomes the value of a metric. */
+enum conversion {
+	NUMBER, /* a number, a flag or the length of an array. Omitted if the daemon lacks it for the node */
+	FLAG,
+	ONE, /* the information is in the label */
+	MILLISECONDS,
+	REGION_BYTES,
+	IS_FAILED,
+	IS_DEAD,
+	IS_COMPLETE,
+	IS_VERIFYING,
+	LEG_IS_UP,
+};
+
+struct metric {
+	enum scope scope;
+	const char *name; /* without "mirrorlogd_" */
+	const char *type;
+	const char *pointer; /* JSON pointer (RFC 6901) into the object of the scope */
+	enum conversion conversion;
+	/* A key of that object that becomes a label, or NULL. "leg" makes a series of each element of an array. */
+	const char *label;
+	const char *help;
+};
+
+static const struct metric metrics[] = {
+    {NODE, "info", "gauge", "/version", ONE, "version", "Version of the daemon."},
+    {NODE, "ready", "gauge", "/connected", FLAG, NULL, "The daemon is connected to the cluster."},
+    {NODE, "quorate", "gauge", "/quorate", FLAG, NULL, "This node has quorum."},
+    {NODE, "copy_paused", "gauge", "/copy_paused", FLAG, NULL, "An administrator has paused resync."},
+
+    {MANAGED, "size_bytes", "gauge", "/size_bytes", NUMBER, NULL, "Size of the mirror."},
+    {MANAGED, "out_of_sync_bytes", "gauge", "/dirty_regions", REGION_BYTES, NULL,
+     "How much remains to be resynced, by any node."},
+    {MANAGED, "crash_resync_bytes", "gauge", "/own_marked_regions", REGION_BYTES, NULL,
+     "How much a crash of this node would add to that."},
+    {MANAGED, "routed_bytes", "gauge", "/own_routed_regions", REGION_BYTES, NULL,
+     "How much this node can write to without the daemon."},
+    {MANAGED, "leg_up", "gauge", "/legs", LEG_IS_UP, "leg", "The leg is good, and its disk works."},
+    {MANAGED, "leg_wait_seconds", "gauge", "/leg_wait_ms", MILLISECONDS, "leg",
+     "How long the leg's disk has not answered this node."},
+    {MANAGED, "failed", "gauge", "/state", IS_FAILED, NULL,
+     "I/O on this node fails, or has waited for 10 seconds."},
+    {MANAGED, "mismatched_regions", "gauge", "/mismatched_regions", NUMBER, NULL,
+     "Regions that the last verify found different and did not repair."},
+    {MANAGED, "unreadable_regions", "gauge", "/unreadable_regions", NUMBER, NULL,
+     "Regions in which a verify could read no leg."},
+    {MANAGED, "verifying", "gauge", "/verifying", IS_VERIFYING, NULL, "Some node is comparing the legs."},
+    {MANAGED, "last_verify_timestamp_seconds", "gauge", "/last_verify/ended_s", NUMBER, NULL,
+     "When the last verify ended; 0 if none has."},
+    {MANAGED, "last_verify_complete", "gauge", "/last_verify/result", IS_COMPLETE, NULL,
+     "That verify was neither cancelled nor interrupted."},
+    {MANAGED, "last_verify_different_regions", "gauge", "/last_verify/different_regions", NUMBER, NULL,
+     "Regions that it found different, and that still are."},
+    {MANAGED, "last_complete_verify_timestamp_seconds", "gauge", "/last_verify/complete_s", NUMBER, NULL,
+     "When the last complete verify ended; 0 if none has."},
+    {MANAGED, "usable_spares", "gauge", "/usable_spares", NUMBER, NULL,
+     "Spares that this node could use now."},
+    {MANAGED, "unusable_spares", "gauge", "/unusable_spares", NUMBER, NULL,
+     "Spares that it could not use, or does not see."},
+    {MANAGED, "oldest_wait_seconds", "gauge", "/oldest_wait_ms", MILLISECONDS, NULL,
+     "How long the oldest I/O of this node has waited."},
+    {MANAGED, "stranded_seconds", "gauge", "/stranded_s", NUMBER, NULL,
+     "How long I/O has been suspended here while another node serves the mirror."},
+    {MANAGED, "waiting", "gauge", "/waiting_requests", NUMBER, "reason",
+     "Requests of this node's kernel that wait, and why."},
+    {MANAGED, "resynced_bytes_total", "counter", "/copied_bytes", NUMBER, NULL,
+     "How much this daemon has copied."},
+
+    {NODE, "connected", "gauge", "/connected", NUMBER, NULL, "The daemon is connected to the cluster."},
+    {NODE, "logs", "gauge", "/logs", NUMBER, NULL, "External logs that have a table on this node."},
+    {NODE, "awaited_nodes", "gauge", "/external/awaited_nodes", NUMBER, NULL,
+     "Absent nodes that external tables wait for."},
+    {NODE, "repair_paused", "gauge", "/repair_paused", NUMBER, NULL,
+     "Repair of external tables is paused on this node."},
+    {NODE, "requests_total", "counter", "/requests", NUMBER, NULL, "Kernel requests for external tables."},
+    {NODE, "requests_dropped_total", "counter", "/queues/requests_dropped", NUMBER, NULL,
+     "Waiting requests that the kernel superseded by sending them again."},
+    {NODE, "messages_sent_total", "counter", "/messages_sent", NUMBER, NULL,
+     "Multicasts sent for external tables."},
+    {NODE, "messages_delivered_total", "counter", "/messages_delivered", NUMBER, NULL,
+     "Multicasts delivered for external tables."},
+    {NODE, "records_waiting", "gauge", "/queues/records_waiting", NUMBER, NULL,
+     "Records that have not been delivered yet."},
+    {NODE, "device_writes_total", "counter", "/device_writes", NUMBER, NULL, "Writes to log devices."},
+    {NODE, "device_write_bytes_total", "counter", "/device_write_bytes", NUMBER, NULL,
+     "Bytes written to log devices."},
+    {NODE, "netlink_requests_total", "counter", "/counters/netlink_requests", NUMBER, NULL,
+     "Datagrams received from the kernel."},
+    {NODE, "netlink_replies_total", "counter", "/counters/netlink_replies", NUMBER, NULL,
+     "Replies sent to the kernel."},
+    {NODE, "netlink_malformed_total", "counter", "/counters/netlink_malformed", NUMBER, NULL,
+     "Malformed datagrams."},
+    {NODE, "netlink_overflows_total", "counter", "/counters/netlink_overflows", NUMBER, NULL,
+     "Overflows of the receive buffer."},
+    {NODE, "netlink_former_total", "counter", "/counters/netlink_former", NUMBER, NULL,
+     "Requests to the previous daemon that the kernel was told to repeat."},
+    {NODE, "netlink_dropped_total", "counter", "/counters/netlink_dropped", NUMBER, NULL,
+     "Replies that could not be sent."},
+    {NODE, "netlink_listeners", "gauge", "/listeners/sockets", NUMBER, NULL,
+     "Sockets of other programs that subscribe to the kernel's log requests."},
+    {NODE, "netlink_failed_requests_total", "counter", "/listeners/failed_requests", NUMBER, NULL,
+     "Log requests that have failed in the kernel."},
+    {NODE, "control_clients_dropped_total", "counter", "/counters/control_clients_dropped", NUMBER, NULL,
+     "Idle clients of the control socket that were dropped for others."},
+
+    {EXTERNAL, "log_regions", "gauge", "/region_count", NUMBER, NULL, "Regions of the mirror."},
+    {EXTERNAL, "log_synced_regions", "gauge", "/synced_regions", NUMBER, NULL,
+     "Regions that need no resync."},
+    {EXTERNAL, "log_unsynced_regions", "gauge", "/unsynced_regions", NUMBER, NULL,
+     "Regions that the kernel has yet to copy."},
+    {EXTERNAL, "log_repair_regions", "gauge", "/repair_regions", NUMBER, NULL,
+     "Regions that the daemon has yet to copy."},
+    {EXTERNAL, "log_blocked_regions", "gauge", "/blocked_regions", NUMBER, NULL,
+     "Regions whose resync waits for the reload of a failed table."},
+    {EXTERNAL, "log_held_regions", "gauge", "/held_regions", NUMBER, NULL,
+     "Regions marked by this node's kernel."},
+    {EXTERNAL, "log_lingering_regions", "gauge", "/lingering_regions", NUMBER, NULL,
+     "Regions kept marked after the kernel cleared them."},
+    {EXTERNAL, "log_members", "gauge", "/members", NUMBER, NULL, "Nodes that have a resumed table."},
+    {EXTERNAL, "log_repair_rate_bytes", "gauge", "/repair_rate", NUMBER, NULL,
+     "Limit per second for this daemon's copies; 0 is no limit."},
+    {EXTERNAL, "log_repaired_regions_total", "counter", "/repaired_regions", NUMBER, NULL,
+     "Regions copied by this daemon."},
+    {EXTERNAL, "log_waiting_requests", "gauge", "/waiting_requests", NUMBER, NULL,
+     "Requests of this node's kernel that wait."},
+    {EXTERNAL, "log_info", "gauge", "/name", ONE, "name", "The name of the log's device on this node."},
+    {EXTERNAL, "log_failed", "gauge", "/state", IS_FAILED, NULL,
+     "This node's table has failed, or its I/O has waited for 10 seconds."},
+    {EXTERNAL, "log_device_dead", "gauge", "/health", IS_DEAD, NULL, "The log device has failed."},
+    {EXTERNAL, "log_oldest_wait_seconds", "gauge", "/oldest_wait_ms", MILLISECONDS, NULL,
+     "How long this node's oldest request or I/O has waited."},
+    {EXTERNAL, "log_waiting", "gauge", "/waiting_requests", NUMBER, "reason",
+     "Requests of this node's kernel that wait, and why."},
+    {EXTERNAL, "log_leg_wait_seconds", "gauge", "/leg_wait_ms", MILLISECONDS, "leg",
+     "How long the leg has not answered this node."},
+
+    {NODE, "nodes", "gauge", "/nodes", NUMBER, NULL,
+     "Deprecated: nodes that run a daemon or are waited for."},
+    {NODE, "records_dropped_total", "counter", "/queues/records_dropped", NUMBER, NULL,
+     "Deprecated: always 0."},
+    {NODE, "backlog_bytes", "gauge", "/queues/backlog_bytes", NUMBER, NULL, "Deprecated: always 0."},
+    {NODE, "backlog_overflows_total", "counter", "/queues/backlog_overflows", NUMBER, NULL,
+     "Deprecated: always 0."},
+    {EXTERNAL, "log_ghost_regions", "gauge", "/ghost_regions", NUMBER, NULL,
+     "Deprecated: use mirrorlogd_log_repair_regions."},
+    {EXTERNAL, "log_failed_regions", "gauge", "/failed_regions", NUMBER, NULL,
+     "Deprecated: use mirrorlogd_log_blocked_regions."},
+};
+
+static bool is_word(struct json_object *value, const char *word)
+{
+	return value != NULL && strcmp(json_object_get_string(value), word) == 0;
+}
+
+static uint64_t convert(enum conversion conversion, struct json_object *object, struct json_object *value)
+{
+	uint64_t number = json_object_get_uint64(value);
+
+	switch (conversion) {
+	case NUMBER: return json_object_is_type(value, json_type_array) ? array_count(value) : number;
+	case FLAG:
+	case MILLISECONDS: break;
+	case ONE: return 1;
+	case REGION_BYTES: return number * member_number(object, "region_bytes");
+	case IS_FAILED: return is_word(value, "failed");
+	case IS_DEAD: return is_word(value, "D");
+	case IS_COMPLETE: return is_word(value, "complete") || is_word(value, "repaired");
+	case IS_VERIFYING: return number != 0 || member(object, "verifying_node") != NULL;
+	case LEG_IS_UP: return is_word(member(value, "state"), "good") && *leg_fault(value) == '\0';
+	}
+	return number;
+}
+
+static void print_head(FILE *out, const char *name, const char *type, const char *help)
+{
+	fprintf(out, "# HELP mirrorlogd_%s %s\n# TYPE mirrorlogd_%s %s\n", name, help, name, type);
+}
+
+/* The daemon has already replaced control characters, newlines included. */
+static void print_label(FILE *out, char separator, const char *name, const char *text)
+{
+	fprintf(out, "%c%s=\"", separator, name);
+	for (; *text != '\0'; text++) {
+		if (*text == '\\' || *text == '"')
+			fputc('\\', out);
+		fputc(*text, out);
+	}
+	fputc('"', out);
+}
+
+/* `label_text` is the value of the metric's own label, if it has one. */
+static void print_sample(FILE *out, const struct metric *metric, struct json_object *object,
+			 const char *label_text, struct json_object *value)
+{
+	uint64_t number = convert(metric->conversion, object, value);
+
+	fprintf(out, "mirrorlogd_%s", metric->name);
+	if (metric->scope == MANAGED)
+		print_label(out, '{', "mirror", member_text(object, "name"));
+	else if (metric->scope == EXTERNAL)
+		print_label(out, '{', "uuid", member_text(object, "uuid"));
+	if (metric->label != NULL)
+		print_label(out, metric->scope == NODE ? '{' : ',', metric->label, label_text);
+	if (metric->scope != NODE || metric->label != NULL)
+		fputc('}', out);
+	if (metric->conversion == MILLISECONDS)
+		fprintf(out, " %" PRIu64 ".%03" PRIu64 "\n", number / 1000, number % 1000);
+	else
+		fprintf(out, " %" PRIu64 "\n", number);
+}
+
+static struct json_object *find_value(struct json_object *object, const struct metric *metric)
+{
+	struct json_object *value;
+
+	return json_pointer_get(object, metric->pointer, &value) == 0 ? value : NULL;
+}
+
+static void print_samples(FILE *out, const struct metric *metric, struct json_object *object)
+{
+	struct json_object *value = find_value(object, metric);
+	char leg[24];
+
+	if (metric->label == NULL) {
+		print_sample(out, metric, object, "", value);
+	} else if (strcmp(metric->label, "leg") != 0) {
+		print_sample(out, metric, object, member_text(object, metric->label), value);
+	} else {
+		for (size_t i = 0; i < array_count(value); i++) {
+			(void)snprintf(leg, sizeof(leg), "%zu", i);
+			print_sample(out, metric, object, leg, json_object_array_get_idx(value, i));
+		}
+	}
+}
+
+static void print_metric(FILE *out, const struct metric *metric, struct json_object *status)
+{
+	struct json_object *objects = member(status, metric->scope == MANAGED ? "mirrors" : "logs");
+
+	if (metric->scope == NODE && metric->conversion == NUMBER && find_value(status, metric) == NULL)
+		return;
+	print_head(out, metric->name, metric->type, metric->help);
+	if (metric->scope == NODE)
+		print_samples(out, metric, status);
+	else
+		for (size_t i = 0; i < array_count(objects); i++)
+			print_samples(out, metric, json_object_array_get_idx(objects, i));
+}
+
+void metrics_print(FILE *out, struct json_object *status)
+{
+	print_head(out, "up", "gauge", "The daemon answers.");
+	fprintf(out, "mirrorlogd_up %d\n", status != NULL);
+	for (size_t i = 0; status != NULL && i < sizeof(metrics) / sizeof(metrics[0]); i++)
+		print_metric(out, &metrics[i], status);
+}

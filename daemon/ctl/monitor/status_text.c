@@ -1,0 +1,504 @@
+/* SPDX-License-Identifier: GPL-2.0-or-later */
+#include "daemon/ctl/monitor/status_text.h"
+
+#include <inttypes.h>
+#include <string.h>
+
+#include "common/duration.h"
+#include "daemon/ctl/fold.h"
+#include "daemon/ctl/client/members.h"
+#include "daemon/ctl/client/progress.h"
+#include "daemon/ctl/say.h"
+#include "daemon/ctl/client/setting_text.h"
+#include "daemon/ctl/table.h"
+#include "protocol/fields.h"
+#include "protocol/superblock.h"
+
+#define CELL_BYTES   1024
+#define WAIT_LONG_MS 5000 /* a wait that is worth a line */
+
+static void text_append(char text[CELL_BYTES], const char *more)
+{
+	size_t size = strlen(text);
+
+	(void)snprintf(text + size, CELL_BYTES - size, "%s", more);
+}
+
+/* "1 2 3" */
+static const char *nodes_text(struct json_object *nodes, char ret_text[CELL_BYTES])
+{
+	ret_text[0] = '\0';
+	for (size_t i = 0; i < array_count(nodes); i++) {
+		if (i > 0)
+			text_append(ret_text, " ");
+		text_append(ret_text, json_object_get_string(json_object_array_get_idx(nodes, i)));
+	}
+	return ret_text;
+}
+
+/* " since 02:14", or with the date when that was another day; empty for 0. */
+static const char *since_text(time_t since, time_t now, char ret_text[32])
+{
+	struct tm then, today;
+	bool is_today;
+
+	ret_text[0] = '\0';
+	if (since == 0 || localtime_r(&since, &then) == NULL || localtime_r(&now, &today) == NULL)
+		return ret_text;
+	is_today = then.tm_year == today.tm_year && then.tm_yday == today.tm_yday;
+	(void)strftime(ret_text, 32, is_today ? " since %H:%M" : " since %F %H:%M", &then);
+	return ret_text;
+}
+
+/* "fencing since 02:14: node 3 does not answer", of a mirror or of the node; empty when all is well. */
+static const char *trouble_text(struct json_object *object, time_t now, char ret_text[CELL_BYTES])
+{
+	const char *text = member_text(object, "text");
+	char since[32];
+
+	ret_text[0] = '\0';
+	if (*text != '\0')
+		(void)snprintf(ret_text, CELL_BYTES, "%s%s: %s", member_text(object, "reason"),
+			       since_text((time_t)member_number(object, "since_s"), now, since), text);
+	return ret_text;
+}
+
+static int compare_names(const void *a, const void *b)
+{
+	struct json_object *const *first = a, *const *second = b;
+	int order = strcmp(member_text(*first, "name"), member_text(*second, "name"));
+
+	return order != 0 ? order : strcmp(member_text(*first, "uuid"), member_text(*second, "uuid"));
+}
+
+/* Sorts the array in place. */
+static struct json_object *by_name(struct json_object *array)
+{
+	json_object_array_sort(array, compare_names);
+	return array;
+}
+
+/* --- the node --- */
+
+static void next_print(FILE *out, const char *help)
+{
+	char text[CELL_BYTES];
+
+	if (*help == '\0')
+		return;
+	(void)snprintf(text, sizeof(text), "Next: %s", help);
+	fold_print(out, fold_width(out), 0, text);
+}
+
+/* External tables work with any node ID, so this is no trouble that `check` reports, and their users are not told. */
+static void node_id_print(FILE *out, struct json_object *status)
+{
+	if (member_number(status, "node") <= AREAS_MAX || array_count(member(status, "logs")) > 0)
+		return;
+	fprintf(out,
+		"this node cannot use managed mirrors: its ID is above %d, as are the IDs that corosync "
+		"derives from IP addresses\n",
+		AREAS_MAX);
+	next_print(out, "give each node a nodeid from 1 to 16 in corosync.conf, then restart corosync and "
+			"mirrorlogd");
+}
+
+static void node_print(FILE *out, struct json_object *status, time_t now)
+{
+	char text[CELL_BYTES], size[SIZE_TEXT_BYTES];
+
+	if (member_flag(status, "starting"))
+		fprintf(out, "mirrorlogd is starting\n");
+	else if (member_flag(status, "alone"))
+		fprintf(out, "no cluster: this host alone uses its mirrors\n");
+	else if (!member_flag(status, "connected"))
+		fprintf(out, "node %" PRIu64 ", NOT CONNECTED\n", member_number(status, "node"));
+	else
+		fprintf(out, "node %" PRIu64 ", %s; daemons run on nodes %s\n", member_number(status, "node"),
+			member_flag(status, "quorate") ? "quorate" : "NO QUORUM",
+			nodes_text(member(status, "members"), text));
+	if (*trouble_text(status, now, text) != '\0')
+		fold_print(out, fold_width(out), 0, text);
+	next_print(out, member_text(status, "help"));
+	node_id_print(out, status);
+	if (member_flag(status, "copy_paused")) {
+		fprintf(out, "resync is paused on all nodes\n");
+		next_print(out, "mirrorlogctl copy resume");
+	}
+	if (member_flag(status, "repair_paused")) {
+		fprintf(out, "repair of external tables is paused on this node\n");
+		next_print(out, "mirrorlogctl repair resume");
+	}
+	if (member_number(status, "copy_rate_bytes") > 0)
+		fprintf(out, "resync is limited to %s a second for each mirror on each node\n",
+			size_text(member_number(status, "copy_rate_bytes"), size));
+}
+
+/* --- mirrors --- */
+
+/* The state; trouble in capitals. */
+static const char *state_text(struct json_object *mirror)
+{
+	const char *state = member_text(mirror, "state");
+
+	return strcmp(state, "degraded") == 0 ? "DEGRADED" : strcmp(state, "failed") == 0 ? "FAILED" : state;
+}
+
+static const char *sync_text(struct json_object *mirror, char ret_text[CELL_BYTES])
+{
+	uint64_t regions = member_number(mirror, "regions"), dirty = member_number(mirror, "dirty_regions");
+	uint64_t missed = has_leg_out(mirror) ? member_number(mirror, "marked_regions") : 0; /* by that leg */
+
+	/* Nobody has read yet what a vanished node was writing. */
+	if (regions == 0 || (dirty == 0 && strcmp(member_text(mirror, "reason"), "fencing") == 0))
+		return "unknown";
+	missed = missed > regions - dirty ? regions - dirty : missed;
+	return progress_text(regions - dirty - missed, regions,
+			     (unsigned __int128)dirty * member_number(mirror, "region_bytes"),
+			     member_number(mirror, "copy_bytes_per_s"), ret_text);
+}
+
+/* "/dev/sda good, /dev/sdb OUT", or without the disks "good, OUT" */
+static const char *legs_text(struct json_object *mirror, bool with_disks, char ret_text[CELL_BYTES])
+{
+	struct json_object *legs = member(mirror, "legs");
+	char name[32];
+
+	if (member(mirror, "regions") != NULL && member_number(mirror, "regions") == 0)
+		return "unknown"; /* no superblock was selected */
+	ret_text[0] = '\0';
+	for (size_t i = 0; i < array_count(legs); i++) {
+		struct json_object *leg = json_object_array_get_idx(legs, i);
+		const char *device = member_text(leg, "device"), *state = member_text(leg, "state");
+
+		if (i > 0)
+			text_append(ret_text, ", ");
+		/* The device is gone, or the daemon was started after the leg went out. */
+		(void)snprintf(name, sizeof(name), "leg %zu", i);
+		if (with_disks) {
+			text_append(ret_text, *device == '\0' ? name : device);
+			text_append(ret_text, " ");
+		}
+		text_append(ret_text, strcmp(state, "out") == 0 ? "OUT" : state);
+		if (*leg_fault(leg) != '\0') {
+			(void)snprintf(name, sizeof(name), " (%s)", leg_fault(leg));
+			text_append(ret_text, name);
+		}
+	}
+	return ret_text;
+}
+
+static void last_verify_note(struct table *table, struct json_object *mirror)
+{
+	struct json_object *last = member(mirror, "last_verify");
+	const char *result = member_text(last, "result");
+	const time_t ended = (time_t)member_number(last, "ended_s");
+	char when[32] = "?";
+	struct tm local;
+
+	if (localtime_r(&ended, &local) != NULL)
+		(void)strftime(when, sizeof(when), "%F %H:%M", &local);
+	if (member_number(last, "different_regions") == 0 && member_number(last, "repaired_regions") > 0)
+		table_note(table, "last verify: its differences were repaired (%s %s)", result, when);
+	else
+		table_note(table, "last verify: %" PRIu64 " of %" PRIu64 " regions differed (%s %s)",
+			   member_number(last, "different_regions"), member_number(mirror, "regions"), result,
+			   when);
+}
+
+static uint64_t odd_regions(struct json_object *mirror, size_t leg)
+{
+	struct json_object *counts = member(mirror, "odd_regions");
+
+	return leg < array_count(counts) ? json_object_get_uint64(json_object_array_get_idx(counts, leg)) : 0;
+}
+
+/* A repair copies from the source, and so skips the regions in which the other legs outvote that. */
+const char *repair_advice(struct json_object *mirror, char ret_text[REPAIR_ADVICE_BYTES])
+{
+	const char *name = member_text(mirror, "name");
+
+	(void)snprintf(ret_text, REPAIR_ADVICE_BYTES, "mirrorlogctl verify %s --repair", name);
+	for (size_t leg = 0; leg < count_legs(mirror); leg++)
+		if (odd_regions(mirror, leg) > 0 &&
+		    member_flag(json_object_array_get_idx(member(mirror, "legs"), leg), "source"))
+			(void)snprintf(ret_text, REPAIR_ADVICE_BYTES,
+				       "mirrorlogctl fail %s %zu; mirrorlogctl re-add %s %zu; mirrorlogctl "
+				       "wait %s; mirrorlogctl verify %s --repair",
+				       name, leg, name, leg, name, name);
+	return ret_text;
+}
+
+static void verify_note(struct table *table, struct json_object *mirror)
+{
+	uint64_t verified = member_number(mirror, "verified_regions"),
+		 regions = member_number(mirror, "regions");
+	uint64_t different = member_number(mirror, "different_regions");
+	uint64_t unreadable = member_number(mirror, "unreadable_regions");
+	char advice[REPAIR_ADVICE_BYTES];
+
+	if (member_flag(mirror, "verifying"))
+		table_note(table, "verify: %" PRIu64 " of %" PRIu64 " regions, %" PRIu64 " differ", verified,
+			   regions, different);
+	else if (member(mirror, "verifying_node") != NULL)
+		table_note(table, "verify: running on node %" PRIu64,
+			   member_number(mirror, "verifying_node"));
+	else if (member_number(member(mirror, "last_verify"), "ended_s") > 0)
+		last_verify_note(table, mirror);
+	else if (verified > 0) /* the daemon is older than this program */
+		table_note(table, "last verify: %" PRIu64 " of %" PRIu64 " regions differed", different,
+			   verified);
+	for (size_t leg = 0; leg < count_legs(mirror) && member_number(mirror, "mismatched_regions") > 0;
+	     leg++)
+		if (odd_regions(mirror, leg) > 0)
+			table_note(table, "leg %zu was the odd one in %" PRIu64 " region%s", leg,
+				   odd_regions(mirror, leg), odd_regions(mirror, leg) == 1 ? "" : "s");
+	/* Any other problem has advice of its own, and comes first. */
+	if (!member_flag(mirror, "verifying") && member_number(mirror, "mismatched_regions") > 0 &&
+	    *member_text(mirror, "help") == '\0')
+		table_note(table, "Next: %s", repair_advice(mirror, advice));
+	if (unreadable > 0)
+		table_note(table, "verify could read %s in %" PRIu64 " region%s", no_leg_text(mirror),
+			   unreadable, unreadable == 1 ? "" : "s");
+	if (unreadable > 0 && !member_flag(mirror, "verifying"))
+		table_note(table, "Next: mirrorlogctl verify %s --list", member_text(mirror, "name"));
+}
+
+static void trouble_notes(struct table *table, struct json_object *mirror, time_t now)
+{
+	char text[CELL_BYTES];
+
+	if (*trouble_text(mirror, now, text) != '\0')
+		table_note(table, "%s", text);
+	if (*member_text(mirror, "help") != '\0')
+		table_note(table, "Next: %s", member_text(mirror, "help"));
+}
+
+static void healing_notes(struct table *table, struct json_object *mirror, struct json_object *older)
+{
+	uint64_t re_add_s = member_number(mirror, "re_add_delay_s"),
+		 spare_s = member_number(mirror, "spare_after_s");
+	char text[CELL_BYTES];
+
+	if (!has_leg_out(mirror) || (re_add_s == 0 && spare_s == 0))
+		return;
+	if (!member_flag(mirror, "failed_by_error")) {
+		table_note(table, "no error is recorded for that leg, so it is left to an administrator");
+		return;
+	}
+	if (array_count(older) > 0) {
+		table_note(table, "nothing is done automatically until these nodes are upgraded: %s",
+			   nodes_text(older, text));
+		return;
+	}
+	if (re_add_s > 0)
+		table_note(table, "its disk is re-added when all nodes have reached it for %s",
+			   duration_text(re_add_s, text));
+	if (spare_s > 0)
+		table_note(table, "a spare, if there is one, replaces it when it has been out for %s",
+			   duration_text(spare_s, text));
+}
+
+static void spare_notes(struct table *table, struct json_object *mirror)
+{
+	if (member_number(mirror, "unusable_spares") == 0)
+		return;
+	table_note(table, "warning: %s", member_text(mirror, "spare_text"));
+	table_note(table, "Next: %s", member_text(mirror, "spare_help"));
+}
+
+static void crash_note(struct table *table, struct json_object *mirror)
+{
+	uint64_t bytes = member_number(mirror, "own_marked_regions") * member_number(mirror, "region_bytes");
+	char size[SIZE_TEXT_BYTES];
+
+	if (bytes > 0 && (!has_leg_out(mirror) || count_legs(mirror) - count_legs_out(mirror) > 1))
+		table_note(table, "a crash of this node would resync %s", size_text(bytes, size));
+}
+
+/* This note and the next ones come last, because the resource agent takes the first one for the reason of a state. */
+static void format_note(struct table *table, struct json_object *mirror)
+{
+	uint64_t version = member_number(mirror, "format_version");
+
+	if (version == 1)
+		table_note(table, "format 1");
+	else if (version > 1)
+		table_note(table, "format %" PRIu64 ", epoch %" PRIu64, version,
+			   member_number(mirror, "epoch"));
+}
+
+static void site_notes(struct table *table, struct json_object *mirror)
+{
+	char text[CELL_BYTES] = "", nodes[SETTING_TEXT_BYTES], site[2 * SETTING_TEXT_BYTES];
+
+	for (unsigned leg = 0; leg < LEGS; leg++) {
+		size_t count = array_count(member(mirror, setting_table[SETTING_LEG0_NODES + leg].key));
+		bool wins = member(mirror, "tie_leg") != NULL && member_number(mirror, "tie_leg") == leg;
+
+		if (count == 0)
+			continue;
+		(void)snprintf(site, sizeof(site), "%sleg %u with node%s %s%s", *text == '\0' ? "" : "; ",
+			       leg, count == 1 ? "" : "s",
+			       setting_text(SETTING_LEG0_NODES + leg, mirror, nodes),
+			       wins ? " (wins a tie)" : "");
+		text_append(text, site);
+	}
+	if (*text != '\0')
+		table_note(table, "sites: %s", text);
+	if (member_flag(mirror, "local_reads"))
+		table_note(table, "this node reads leg %" PRIu64 " (%s)", member_number(mirror, "read_leg"),
+			   member_text(mirror, "read_reason"));
+}
+
+static void wwid_note(struct table *table, struct json_object *mirror)
+{
+	struct json_object *legs = member(mirror, "legs");
+	char text[CELL_BYTES] = "", name[48];
+
+	for (size_t i = 0; i < array_count(legs); i++) {
+		const char *wwid = member_text(json_object_array_get_idx(legs, i), "wwid");
+
+		if (*wwid == '\0')
+			continue;
+		(void)snprintf(name, sizeof(name), "%sleg %zu: WWID ", *text == '\0' ? "" : ", ", i);
+		text_append(text, name);
+		text_append(text, wwid);
+	}
+	if (*text != '\0')
+		table_note(table, "%s", text);
+}
+
+static void mirror_add(struct table *table, struct json_object *mirror, struct json_object *older, time_t now,
+		       bool is_narrow)
+{
+	char text[CELL_BYTES], size[SIZE_TEXT_BYTES], wait[DURATION_TEXT_BYTES];
+
+	table_row(table);
+	table_cell(table, "%s", member_text(mirror, "name"));
+	table_cell(table, "%s", state_text(mirror));
+	table_cell(table, "%s", size_text(member_number(mirror, "size_bytes"), size));
+	table_cell(table, "%s", sync_text(mirror, text));
+	table_cell(table, "%s", legs_text(mirror, !is_narrow, text));
+	table_cell(table, "%s", nodes_text(member(mirror, "active_nodes"), text));
+	trouble_notes(table, mirror, now);
+	if (member_number(mirror, "oldest_wait_ms") >= WAIT_LONG_MS)
+		table_note(table, "I/O of this node has waited for %s",
+			   duration_text(member_number(mirror, "oldest_wait_ms") / 1000, wait));
+	if (member_flag(mirror, "io_errors"))
+		table_note(table, "I/O of this node fails");
+	healing_notes(table, mirror, older);
+	spare_notes(table, mirror);
+	verify_note(table, mirror);
+	crash_note(table, mirror);
+	format_note(table, mirror);
+	site_notes(table, mirror);
+	if (is_narrow)
+		table_note(table, "legs: %s", legs_text(mirror, true, text));
+	wwid_note(table, mirror);
+}
+
+static struct table mirrors_table(struct json_object *status, time_t now, size_t width, bool is_narrow)
+{
+	struct json_object *mirrors = by_name(member(status, "mirrors"));
+	struct table table = {.note_width = width};
+
+	table_row(&table);
+	table_cells(&table, "MIRROR", "STATE", "SIZE", "IN SYNC", "LEGS", "ACTIVE ON", NULL);
+	for (size_t i = 0; i < array_count(mirrors); i++)
+		mirror_add(&table, json_object_array_get_idx(mirrors, i), member(status, "older_nodes"), now,
+			   is_narrow);
+	return table;
+}
+
+/* Where the rows would be too wide, the disks get a line of their own. */
+static void mirrors_print(FILE *out, struct json_object *status, time_t now)
+{
+	size_t width = fold_width(out);
+	struct table table = mirrors_table(status, now, width, false);
+
+	if (width != 0 && table_width(&table) > width) {
+		table_free(&table);
+		table = mirrors_table(status, now, width, true);
+	}
+	table_print(&table, out);
+}
+
+/* --- external logs --- */
+
+static const char *log_sync_text(struct json_object *log, char ret_text[CELL_BYTES])
+{
+	uint64_t regions = member_number(log, "region_count"), synced = member_number(log, "synced_regions");
+
+	if (regions == 0 || !member_flag(log, "known") || strcmp(member_text(log, "reason"), "fencing") == 0)
+		return "unknown";
+	return progress_text(synced, regions,
+			     (unsigned __int128)(regions - synced) *
+				 member_number(log, "region_size_sectors") * SECTOR_BYTES,
+			     member_number(log, "copy_bytes_per_s"), ret_text);
+}
+
+/* A log has several tables on a node while its device is being reloaded. */
+static void tables_note(struct table *table, struct json_object *tables)
+{
+	for (size_t i = 0; array_count(tables) > 1 && i < array_count(tables); i++) {
+		struct json_object *one = json_object_array_get_idx(tables, i);
+		const char *name = member_text(one, "name");
+
+		table_note(table, "table %zu%s%s: %s, %s%s", i + 1, *name == '\0' ? "" : " of ", name,
+			   member_text(one, "state"), member_text(one, "membership"),
+			   array_count(member(one, "failures")) > 0 ? ", FAILED" : "");
+	}
+}
+
+static void log_add(struct table *table, struct json_object *log, time_t now)
+{
+	char text[CELL_BYTES], size[SIZE_TEXT_BYTES], wait[DURATION_TEXT_BYTES];
+
+	table_row(table);
+	table_cell(table, "%s", *member_text(log, "name") == '\0' ? "-" : member_text(log, "name"));
+	table_cell(table, "%s", state_text(log));
+	table_cell(table, "%s", size_text(member_number(log, "size_bytes"), size));
+	table_cell(table, "%s", log_sync_text(log, text));
+	table_cell(table, "%s%s", member_flag(log, "disk") ? member_text(log, "device") : "core",
+		   strcmp(member_text(log, "health"), "D") == 0 ? " FAILED" : "");
+	table_cell(table, "%s", member(log, "leader") == NULL ? "-" : member_text(log, "leader"));
+	table_cell(table, "%s", *nodes_text(member(log, "active_nodes"), text) == '\0' ? "-" : text);
+	table_cell(table, "%s", member_text(log, "uuid"));
+	trouble_notes(table, log, now);
+	if (member_number(log, "oldest_wait_ms") >= WAIT_LONG_MS)
+		table_note(table, "I/O of this node has waited for %s",
+			   duration_text(member_number(log, "oldest_wait_ms") / 1000, wait));
+	if (member_number(log, "repair_rate") > 0)
+		table_note(table, "repair by this node is limited to %s/s",
+			   size_text(member_number(log, "repair_rate"), size));
+	tables_note(table, member(log, "tables"));
+}
+
+/* Programs that read the list of managed mirrors stop at the empty line. */
+static void logs_print(FILE *out, struct json_object *status, time_t now)
+{
+	struct json_object *logs = by_name(member(status, "logs"));
+	struct table table = {.note_width = fold_width(out)};
+
+	fputc('\n', out);
+	table_row(&table);
+	table_cells(&table, "EXTERNAL", "STATE", "SIZE", "IN SYNC", "LOG", "LEADER", "ACTIVE ON", "UUID",
+		    NULL);
+	for (size_t i = 0; i < array_count(logs); i++)
+		log_add(&table, json_object_array_get_idx(logs, i), now);
+	table_print(&table, out);
+}
+
+void status_text_print(FILE *out, struct json_object *status, time_t now)
+{
+	bool has_logs = array_count(member(status, "logs")) > 0;
+
+	node_print(out, status, now);
+	if (array_count(member(status, "mirrors")) > 0)
+		mirrors_print(out, status, now);
+	else if (!has_logs && !member_flag(status, "starting"))
+		fprintf(out, "no mirror is active on this node. Next: mirrorlogctl scan\n");
+	if (has_logs)
+		logs_print(out, status, now);
+}

@@ -1,0 +1,419 @@
+/* SPDX-License-Identifier: GPL-2.0-or-later */
+/* mirrorlogctl create: two to four disks become the legs of a mirror, or one disk its first leg. */
+#include "daemon/ctl/offline/create.h"
+
+#include <errno.h>
+#include <stdlib.h>
+#include <string.h>
+#include <time.h>
+
+#include "daemon/ctl/commands.h"
+#include "daemon/ctl/disks/metadata.h"
+#include "daemon/ctl/client/name.h"
+#include "daemon/ctl/table.h"
+#include "daemon/port/system/kernel_defects.h"
+#include "protocol/fields.h"
+#include "protocol/superblock_v1.h"
+
+#define NODES_DEFAULT 16
+#define MIB	      (UINT64_C(1) << 20)
+
+/* --- checks --- */
+
+static bool is_missing(const char *word)
+{
+	return strcmp(word, "missing") == 0;
+}
+
+static bool is_new_leg(const struct new_disks *disks, const struct found_disks *found,
+		       const struct labelled_disk *disk)
+{
+	for (unsigned leg = 0; leg < disks->count; leg++)
+		if (disk == metadata_disk(found, disks->items[leg].path))
+			return true;
+	return false;
+}
+
+/* The name is that of a device in /dev/mapper. What was on the new legs does not count. */
+static bool name_is_free(const struct arguments *arguments, const struct new_disks *disks,
+			 const struct found_disks *found)
+{
+	for (size_t i = 0; i < found->count; i++) {
+		const struct labelled_disk *disk = &found->items[i];
+
+		if (!is_leg(disk) || is_new_leg(disks, found, disk) ||
+		    strcmp(disk->label.name, arguments->words[0]) != 0 ||
+		    !metadata_selects(found, disk, arguments->words[0]))
+			continue;
+		(void)complain("there is a mirror %s already: %s belongs to it", disk->label.name,
+			       disk->path);
+		return false;
+	}
+	return true;
+}
+
+bool create_is_allowed(const struct arguments *arguments, const struct new_disks *disks)
+{
+	struct found_disks found;
+	bool good;
+
+	if (!metadata_find(arguments, &found))
+		return false;
+	good = metadata_is_supported(&found, arguments->words[0]) && name_is_free(arguments, disks, &found);
+	for (unsigned leg = 0; leg < disks->count; leg++)
+		good = good && metadata_disk_is_no_spare(&found, disks->items[leg].path) &&
+		       metadata_disk_is_free(&found, disks->items[leg].path);
+	find_free(found.items, found.count);
+	return good;
+}
+
+static void disks_print(const struct new_disks *disks)
+{
+	struct table table = TABLE_EMPTY;
+	char size[SIZE_TEXT_BYTES];
+
+	for (unsigned leg = 0; leg < disks->count; leg++) {
+		table_row(&table);
+		table_cell(&table, "leg %u", leg);
+		table_cell(&table, "%s", disks->items[leg].path);
+		table_cell(&table, "%s", size_text(disks->items[leg].traits.size_bytes, size));
+		table_cell(&table, "%s", disks->items[leg].model);
+		table_cell(&table, "%s", disks->items[leg].wwid);
+		table_cell(&table, "%s",
+			   disks->items[leg].content[0] == '\0' ? "blank" : disks->items[leg].content);
+	}
+	table_print(&table, stdout);
+}
+
+static bool complain_of_one_disk(const struct new_disks *disks, unsigned one, unsigned other)
+{
+	(void)complain("%s and %s are one disk: %s", disks->items[one].path, disks->items[other].path,
+		       disks->count == LEGS_MIN ? "a mirror needs two" : "each leg needs its own");
+	return false;
+}
+
+static bool disks_claim(const struct arguments *arguments, struct new_disks *disks)
+{
+	bool good = true;
+
+	for (unsigned leg = 0; leg < arguments->leg_count; leg++)
+		if (!is_missing(arguments->legs[leg]))
+			good = disk_look(&disks->items[disks->count++], arguments->legs[leg],
+					 arguments->disks_dir != NULL) &&
+			       good;
+	if (!good)
+		return false;
+	for (unsigned leg = 0; leg < disks->count; leg++)
+		for (unsigned other = leg + 1; other < disks->count; other++)
+			if (disks_are_one(&disks->items[leg], &disks->items[other]))
+				return complain_of_one_disk(disks, leg, other);
+	for (unsigned leg = 0; leg < disks->count; leg++)
+		good = disk_claim(&disks->items[leg]) && good;
+	if (!good)
+		return false;
+	disks_print(disks);
+	for (unsigned leg = 0; leg < disks->count; leg++)
+		good = disk_may_go(&disks->items[leg], arguments->wipe) && good;
+	return good;
+}
+
+/* --- what is written --- */
+
+static const struct disk *smallest_disk(const struct new_disks *disks)
+{
+	const struct disk *smallest = disks->items;
+
+	for (const struct disk *disk = disks->items; disk < disks->items + disks->count; disk++)
+		if (disk->traits.size_bytes < smallest->traits.size_bytes)
+			smallest = disk;
+	return smallest;
+}
+
+void create_label_init(const struct arguments *arguments, const struct new_disks *disks,
+		       struct superblock *label)
+{
+	*label = (struct superblock){
+	    .mirror = random_uuid(),
+	    .generation = 1,
+	    .region_bytes = arguments->region_bytes,
+	    .slots = arguments->nodes == 0 ? NODES_DEFAULT : arguments->nodes,
+	};
+	(void)strcpy(label->name, arguments->words[0]); /* a valid name fits */
+	superblock_list_legs(label, disks->count < LEGS_MIN ? LEGS_MIN : disks->count);
+	for (unsigned leg = 0; leg < disks->count; leg++) {
+		label->legs[leg].disk = random_uuid();
+		label->legs[leg].since_s = (uint64_t)time(NULL);
+		label->legs[leg].state = leg == 0 || arguments->assume_clean ? LEG_GOOD : LEG_BUILDING;
+		if (disks->items[leg].traits.sector_bytes > label->sector_bytes)
+			label->sector_bytes = disks->items[leg].traits.sector_bytes;
+	}
+	if (disks->count < LEGS_MIN) {
+		label->legs[1].state = LEG_OUT;
+		label->legs[1].since_s = label->legs[0].since_s;
+	}
+	if (arguments->adopted == NULL && superblock_is_plain(label))
+		return;
+	*label = superblock_converted(label);
+	label->generation = CREATE_FIRST_GENERATION;
+	for (unsigned leg = 0; leg < leg_set_count(label->listed); leg++)
+		label->legs[leg].since_epoch = generation_epoch(label->generation);
+}
+
+static bool label_make(const struct arguments *arguments, const struct new_disks *disks,
+		       struct superblock *label)
+{
+	const struct disk *smallest = smallest_disk(disks);
+	char size[SIZE_TEXT_BYTES], needed[SIZE_TEXT_BYTES];
+	int error;
+
+	create_label_init(arguments, disks, label);
+	/* Whole blocks, because one of the disks may know no smaller ones. */
+	error = superblock_lay_out(label, smallest->traits.size_bytes / BLOCK_BYTES * BLOCK_BYTES);
+	if (error == -ENOSPC)
+		(void)complain("%s is too small: it has %s, and the metadata alone needs %s", smallest->path,
+			       size_text(smallest->traits.size_bytes, size),
+			       size_text(label->data_offset_bytes, needed));
+	else if (error != 0)
+		(void)complain("--region-size must be a power of two from 4K to 1G, and not too small for %s",
+			       size_text(smallest->traits.size_bytes, size));
+	return error == 0;
+}
+
+/* The layout is that of the whole disks, so the mirror can grow into the rest later. */
+static bool label_limit(const struct arguments *arguments, const struct new_disks *disks,
+			struct superblock *label)
+{
+	uint64_t default_bytes = fit_default_bytes(label, smallest_disk(disks)->traits.size_bytes);
+	char size[SIZE_TEXT_BYTES];
+
+	if (arguments->size_bytes > label->size_bytes) {
+		(void)complain("--size is too large: the disks have room for %s (%llu bytes)",
+			       size_text(label->size_bytes, size), (unsigned long long)label->size_bytes);
+		return false;
+	}
+	if (arguments->size_bytes != 0)
+		label->size_bytes = arguments->size_bytes;
+	else if (default_bytes != 0)
+		label->size_bytes = default_bytes;
+	return true;
+}
+
+static bool disks_fit(const struct new_disks *disks, const struct superblock *label)
+{
+	bool good = true;
+
+	for (unsigned leg = 0; leg < disks->count; leg++)
+		good = disk_fits(disks->items[leg].path, &disks->items[leg].traits, label, FIT_MEMBER, 0) &&
+		       good;
+	return good;
+}
+
+/* Add the regions in which something was wiped on one disk: the others may have something else there. */
+static void wiped_add(const struct disk *disk, const struct superblock *label, struct region_set *dirt)
+{
+	for (uint64_t first, end = 0; region_set_next_run(&disk->wiped, end, &first, &end);) {
+		uint64_t from = first * MIB, to = end * MIB;
+
+		/* The data begin with a whole MiB. */
+		if (from < label->data_offset_bytes)
+			from = label->data_offset_bytes;
+		if (from < to)
+			region_set_add_range(dirt, (from - label->data_offset_bytes) / label->region_bytes,
+					     (to - label->data_offset_bytes - 1) / label->region_bytes + 1);
+	}
+}
+
+/* Where the legs may differ is what node 1 has left: the first node that is active copies it. */
+static bool area_write(const struct disk *disk, const struct superblock *label, const struct region_set *dirt)
+{
+	struct area_header header = {.state = AREA_LEFT};
+	uint8_t *block = disk_buffer(BLOCK_BYTES);
+	bool good = true;
+
+	if (region_set_is_empty(dirt)) {
+		free(block);
+		return true; /* zeroes are an empty area */
+	}
+	for (uint64_t i = 0; i * REGIONS_IN_BLOCK < superblock_regions(label) && good; i++) {
+		area_bits_encode(dirt, i, block);
+		good = disk_write(disk, block, BLOCK_BYTES,
+				  superblock_dirt_offset(label, 1) + i * BLOCK_BYTES);
+	}
+	while (header.life == 0)
+		random_bytes(&header.life, sizeof(header.life));
+	area_header_encode(&header, 1, block);
+	good = good && disk_write(disk, block, BLOCK_BYTES, superblock_header_offset(1));
+	free(block);
+	return good && disk_flush(disk);
+}
+
+static struct disk_range data_range(const struct superblock *label)
+{
+	return (struct disk_range){label->data_offset_bytes, label->size_bytes};
+}
+
+static bool areas_write(const struct arguments *arguments, struct new_disks *disks,
+			const struct superblock *label)
+{
+	struct region_set dirt = REGION_SET_EMPTY;
+	bool good = true;
+
+	for (unsigned leg = 0; leg < disks->count; leg++)
+		good = good && disk_wipe(&disks->items[leg]) &&
+		       (!arguments->wipe || disk_wipe_range(&disks->items[leg], data_range(label))) &&
+		       metadata_clear_label(&disks->items[leg]) &&
+		       metadata_clear_areas(&disks->items[leg], label);
+	if (disks->count > 1 && !arguments->assume_clean)
+		region_set_add_range(&dirt, 0, superblock_regions(label));
+	for (unsigned leg = 0; leg < disks->count && disks->count > 1; leg++)
+		wiped_add(&disks->items[leg], label, &dirt);
+	region_set_truncate(&dirt, superblock_regions(label));
+	for (unsigned leg = 0; leg < disks->count; leg++)
+		good = good && area_write(&disks->items[leg], label, &dirt);
+	region_set_fini(&dirt);
+	return good;
+}
+
+/* The leg whose superblock shows up on the disk, because two paths lead to it that nothing else gave away; LEGS if there is none. */
+static unsigned second_path_of(const struct new_disks *disks, unsigned leg)
+{
+	uint8_t *bytes = disk_buffer(SUPERBLOCK_AREA_BYTES);
+	struct superblock label = {.self = leg + 1};
+	bool second = leg + 1 < disks->count &&
+		      disk_read(&disks->items[leg], bytes, SUPERBLOCK_AREA_BYTES, 0) &&
+		      superblock_decode(bytes, &label) != SUPERBLOCK_NONE;
+
+	free(bytes);
+	return !second ? LEGS : label.self < disks->count ? label.self : leg + 1;
+}
+
+/* A disk that is being built is of no use alone, so the source comes last: a crash before that leaves nothing that could be
+ * activated. */
+static bool labels_write(struct new_disks *disks, struct superblock *label)
+{
+	for (unsigned leg = disks->count; leg-- > 0;) {
+		struct disk *disk = &disks->items[leg];
+		unsigned twin = second_path_of(disks, leg);
+
+		if (twin != LEGS) {
+			for (unsigned written = leg + 1; written < disks->count; written++)
+				(void)metadata_clear_label(&disks->items[written]);
+			return complain_of_one_disk(disks, leg, twin);
+		}
+		disk->has_signature = true;
+		label->self = leg;
+		if (!(generation_has_epoch(label->generation) ? metadata_reset_label(disk, label, NULL)
+							      : metadata_write_label(disk, label)))
+			return false;
+	}
+	return true;
+}
+
+/* --- the command --- */
+
+static void made_print(const struct superblock *label)
+{
+	char size[SIZE_TEXT_BYTES], region[SIZE_TEXT_BYTES];
+
+	printf(
+	    "%s: %s in %llu regions of %s, for nodes 1 to %u\nNext, on each node: mirrorlogctl activate %s\n",
+	    label->name, size_text(label->size_bytes, size), (unsigned long long)superblock_regions(label),
+	    size_text(label->region_bytes, region), label->slots, label->name);
+	if (label->legs[1].state == LEG_OUT)
+		printf("It has no redundancy until: mirrorlogctl add %s DISK\n", label->name);
+}
+
+static void warn_of_sector_sizes(const struct disk *disks, unsigned count)
+{
+	const char *defect = kernel_defect_warning(DEFECT_LARGE_SECTORS, NULL);
+	const struct disk *larger = disks, *smaller = disks;
+
+	for (const struct disk *disk = disks; disk < disks + count; disk++) {
+		larger = disk->traits.sector_bytes > larger->traits.sector_bytes ? disk : larger;
+		smaller = disk->traits.sector_bytes < smaller->traits.sector_bytes ? disk : smaller;
+	}
+	if (larger != smaller)
+		(void)complain("warning: %s has sectors of %u bytes, and %s of %u. The mirror's sector size "
+			       "changes while the first of these is out. See KNOWN LIMITS in mirrorlogd(8)",
+			       larger->path, larger->traits.sector_bytes, smaller->path,
+			       smaller->traits.sector_bytes);
+	if (defect != NULL && larger->traits.sector_bytes > SECTOR_BYTES)
+		(void)complain("warning: %s: %s", larger->path, defect);
+}
+
+/* Without --wipe, the data of a destroyed mirror become those of the new one. */
+static void warn_of_former_content(const struct disk *source, const struct superblock *label)
+{
+	char content[DISK_TEXT_BYTES];
+
+	if (disk_describe_range(source, data_range(label), content) && content[0] != '\0')
+		(void)complain(
+		    "warning: %s holds %s, left on %s by an earlier mirror. To start empty, repeat this "
+		    "command with --wipe",
+		    label->name, content, source->path);
+}
+
+/* Search as the daemon will. Returns false, with the advice, if a leg shows up on two devices. */
+static bool can_be_activated(const struct arguments *arguments, const struct superblock *label)
+{
+	char uuid[UUID_TEXT_BYTES];
+	struct mirror_disks mirror;
+	struct found_disks found;
+	bool good;
+
+	if (!metadata_find(arguments, &found))
+		return false;
+	uuid_format(&label->mirror, uuid);
+	good = metadata_mirror(&found, uuid, &mirror);
+	find_free(found.items, found.count);
+	return good;
+}
+
+enum exit_status create_end(const struct arguments *arguments, struct new_disks *disks,
+			    const struct superblock *label)
+{
+	if (label != NULL) {
+		warn_of_sector_sizes(disks->items, disks->count);
+		if (!fit_tail_is_clear(label, smallest_disk(disks)->traits.size_bytes))
+			(void)complain("warning: " FIT_TAIL_WARNING);
+		name_warn_of_clashes(label->name);
+		for (unsigned i = 0; i < disks->count; i++)
+			disk_warn_of_queueing(&disks->items[i]);
+	}
+	for (unsigned leg = 0; leg < disks->count; leg++)
+		disk_close(&disks->items[leg]);
+	if (label == NULL)
+		return STATUS_FAILED;
+	if (!can_be_activated(arguments, label))
+		(void)complain("warning: %s was created, but cannot be activated until that is resolved",
+			       label->name);
+	made_print(label);
+	return STATUS_GOOD;
+}
+
+enum exit_status command_create(const struct arguments *arguments)
+{
+	struct new_disks disks = {.count = 0};
+	unsigned missing = 0;
+	struct superblock label;
+	bool good;
+
+	for (unsigned leg = 0; leg < arguments->leg_count; leg++) {
+		disks.items[leg].fd = -1;
+		missing += is_missing(arguments->legs[leg]);
+	}
+	if (missing > 0 && arguments->leg_count > LEGS_MIN)
+		return complain_usage(
+		    "--leg missing is only for a mirror with one disk. Further legs can be added later");
+	if (missing > 1)
+		return complain_usage("only one leg can be missing");
+	if (missing > 0 && arguments->assume_clean)
+		return complain_usage("--assume-clean needs two disks");
+	good = name_is_usable(arguments->words[0]) && disks_claim(arguments, &disks) &&
+	       create_is_allowed(arguments, &disks) && label_make(arguments, &disks, &label) &&
+	       label_limit(arguments, &disks, &label) && disks_fit(&disks, &label) &&
+	       areas_write(arguments, &disks, &label) && labels_write(&disks, &label);
+	if (good)
+		warn_of_former_content(&disks.items[0], &label);
+	return create_end(arguments, &disks, good ? &label : NULL);
+}

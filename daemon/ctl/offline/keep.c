@@ -1,0 +1,215 @@
+/* SPDX-License-Identifier: GPL-2.0-or-later */
+/* mirrorlogctl keep: the administrator declares the data of one disk to be the mirror's. */
+#include <stdio.h>
+#include <stdlib.h>
+#include <time.h>
+
+#include "daemon/ctl/commands.h"
+#include "daemon/ctl/disks/disk_faults.h"
+#include "daemon/ctl/disks/inactive.h"
+#include "protocol/selection.h"
+#include "protocol/superblock_v1.h"
+
+/* --- the disk --- */
+
+static bool is_complete(const struct labelled_disk *disk)
+{
+	const struct superblock *label = &disk->label;
+	const struct leg_change *note = &label->proposal;
+
+	if (is_spare(disk))
+		(void)complain("%s is a spare, and has no data. Next: mirrorlogctl scan", disk->path);
+	else if (label->legs[label->self].state != LEG_GOOD ||
+		 (note->wanted && note->leg == label->self && note->state == LEG_BUILDING))
+		(void)complain("%s was being rebuilt, so it has only a part of the data. Next, to find the "
+			       "other disk: mirrorlogctl scan",
+			       disk->path);
+	else
+		return disk_fits(disk->path, &disk->traits, label, FIT_MEMBER, 0);
+	return false;
+}
+
+static const struct labelled_disk *find_kept(const struct arguments *arguments,
+					     const struct found_disks *found)
+{
+	const char *name = arguments->words[0], *path = arguments->words[1];
+	const struct labelled_disk *disk = metadata_disk(found, path);
+
+	if (!metadata_is_supported(found, name))
+		return NULL;
+	if (disk == NULL || !is_leg(disk) || !metadata_selects(found, disk, name)) {
+		(void)complain("%s has no readable superblock of the mirror %s. Next: mirrorlogctl scan",
+			       path, name);
+		return NULL;
+	}
+	return is_complete(disk) ? disk : NULL;
+}
+
+/* --- the change --- */
+
+static bool is_visible(const struct found_disks *found, const struct uuid *uuid)
+{
+	for (const struct labelled_disk *disk = found->items; disk < found->items + found->count; disk++)
+		if (is_leg(disk) && uuid_equal(leg_uuid(disk), uuid))
+			return true;
+	return false;
+}
+
+/* Only version 2 outranks a disk that was converted, and a disk that is not visible may have been. */
+static bool needs_epoch(const struct found_disks *found, const struct labelled_disk *kept)
+{
+	for (unsigned leg = 0; leg < LEGS; leg++)
+		if (!uuid_is_zero(&kept->label.legs[leg].disk) &&
+		    !is_visible(found, &kept->label.legs[leg].disk))
+			return true;
+	return generation_has_epoch(metadata_newest(found, &kept->label.mirror)->label.generation);
+}
+
+static bool print_consequences(const struct found_disks *found, const struct labelled_disk *kept)
+{
+	struct disk_verdict verdict;
+
+	if (!disk_faults_judge(found, kept, &verdict))
+		return false;
+	printf("%s will have the data of %s (leg %u). Every write that this disk lacks will be lost.\n",
+	       kept->label.name, kept->path, leg_number(kept));
+	if (verdict.fault.kind != DISK_INTACT)
+		printf("%s: %s.\n", kept->path, disk_fault_text(verdict.fault.kind));
+	if (verdict.fault.kind == DISK_OVERWRITTEN)
+		printf("Its data may be damaged, too. Check the file system before it is mounted.\n");
+	for (const struct labelled_disk *disk = found->items; disk < found->items + found->count; disk++)
+		if (disk != kept && is_same_mirror(disk, kept) && !is_spare(disk))
+			printf("%s (leg %u) will no longer belong to the mirror.\n", disk->path,
+			       leg_number(disk));
+	if (needs_epoch(found, kept) && !generation_has_epoch(kept->label.generation))
+		printf("%s will be converted to format 2, which releases up to 0.3 cannot use.\n",
+		       kept->path);
+	return true;
+}
+
+/* The clock, or the skipped epochs, also put the result above the generations of disks that are not visible. */
+static uint64_t next_generation(const struct found_disks *found, const struct labelled_disk *kept,
+				uint64_t now_s)
+{
+	uint64_t generation = metadata_newest(found, &kept->label.mirror)->label.generation;
+
+	if (needs_epoch(found, kept))
+		return generation_base(generation) + KEEP_EPOCHS * GENERATION_EPOCH;
+	/* A torn write must not destroy the superblock that this one replaces. */
+	do {
+		generation = superblock_generation_after(generation, now_s, 1);
+	} while (superblock_block(generation) == superblock_block(kept->label.generation));
+	return generation;
+}
+
+/*
+ * All legs get new UUIDs. All other disks, with their superblocks and receipts, then count as replaced, even if they record
+ * the kept disk as failed.
+ */
+static struct superblock next_label(const struct found_disks *found, const struct labelled_disk *kept)
+{
+	struct superblock label = superblock_converted(&kept->label);
+	leg_set_t others = label.listed & ~leg_bit(label.self);
+	struct leg_change change = {.wanted = true, .leg = leg_set_first(others), .state = LEG_OUT};
+	uint64_t now_s = (uint64_t)time(NULL);
+
+	label.generation = next_generation(found, kept, now_s);
+	change.disk = label.legs[change.leg].disk;
+	change.others = others & ~leg_bit(change.leg);
+	for (unsigned leg = 0; leg < LEGS; leg++)
+		label.legs[leg].replaces = 0;
+	superblock_apply(&label, &change, now_s, true);
+	label.reservation = 0;
+	label.source = label.self;
+	label.upkeep.failed_by_error = 0;
+	for (unsigned leg = 0; leg < LEGS; leg++) {
+		if (!leg_set_has(label.listed, leg))
+			continue;
+		label.legs[leg].disk = random_uuid();
+		label.legs[leg].since_s = now_s;
+		label.legs[leg].since_epoch = generation_epoch(label.generation);
+	}
+	return label;
+}
+
+/* A grow counts once it is published on one leg, so this disk may have only its accept record. */
+static bool take_accepted_size(const struct disk *disk, struct superblock *superblock)
+{
+	uint8_t *bytes = disk_buffer(SUPERBLOCK_AREA_BYTES);
+	bool good = disk_read_metadata(disk, bytes, (size_t)SUPERBLOCK_AREA_BYTES, 0);
+	struct superblock stored;
+	struct ballots ballots;
+
+	if (good && superblock_decode_ballots(bytes, &stored, &ballots) == SUPERBLOCK_GOOD &&
+	    fit_room_bytes(&ballots.accepted.next, &disk->traits) == ballots.accepted.next.size_bytes)
+		(void)superblock_take_size(superblock, &ballots.accepted.next);
+	free(bytes);
+	return good;
+}
+
+/*
+ * The superblock is written first: the evidence against the disk must not vanish while another leg counts as in sync. After a
+ * power cut, remaining heartbeats name the old UUID, so the disk is rejected until the command is repeated. The bitmaps are not
+ * needed, because the other legs can only be rebuilt in full.
+ */
+static bool write_metadata(const struct disk *disk, const struct superblock *label)
+{
+	return metadata_write_label(disk, label) && metadata_clear_areas(disk, label) &&
+	       metadata_reset_label(disk, label, NULL);
+}
+
+static void print_next(const char *name, const struct labelled_disk *kept)
+{
+	printf("Next, on each node: mirrorlogctl activate %s. Then on one", name);
+	if (leg_set_count(kept->label.listed) == LEGS_MIN)
+		printf(": mirrorlogctl replace %s %u DISK --wipe\n", name, 1 - leg_number(kept));
+	else
+		printf(", for each leg but %u: mirrorlogctl replace %s LEG DISK --wipe, or: mirrorlogctl "
+		       "remove %s LEG\n",
+		       leg_number(kept), name, name);
+}
+
+static bool keep_claimed(const struct arguments *arguments, const struct found_disks *found,
+			 const struct labelled_disk *kept, const struct disk *disk)
+{
+	struct superblock label;
+
+	if (!print_consequences(found, kept))
+		return false;
+	if (!arguments->force) {
+		(void)complain("nothing was changed. To accept this, repeat the command with --force");
+		return false;
+	}
+	if (!nobody_writes(found, kept) || (!arguments->assume_inactive && !slots_are_free(found, kept)))
+		return false;
+	label = next_label(found, kept);
+	if (label.generation >= GENERATION_END) {
+		(void)complain(
+		    "%s has used up its epochs, and nothing was changed. To copy its data, see RESCUE in "
+		    "mirrorlog(7)",
+		    label.name);
+		return false;
+	}
+	if (!take_accepted_size(disk, &label) || !write_metadata(disk, &label))
+		return false;
+	print_next(metadata_word(found, kept).text, kept);
+	return true;
+}
+
+enum exit_status command_keep(const struct arguments *arguments)
+{
+	const struct labelled_disk *kept;
+	struct disk disk = {.fd = -1};
+	struct found_disks found;
+	bool good;
+
+	if (!metadata_find(arguments, &found))
+		return STATUS_FAILED;
+	kept = find_kept(arguments, &found);
+	good = kept != NULL && is_inactive_here(arguments, &found, kept) &&
+	       disk_look(&disk, kept->path, arguments->disks_dir != NULL) && disk_claim(&disk) &&
+	       keep_claimed(arguments, &found, kept, &disk);
+	disk_close(&disk);
+	find_free(found.items, found.count);
+	return good ? STATUS_GOOD : STATUS_FAILED;
+}

@@ -1,0 +1,325 @@
+/* SPDX-License-Identifier: GPL-2.0-or-later */
+#include "daemon/ctl/online/legs.h"
+
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+#include <sys/stat.h>
+#include <sys/sysmacros.h>
+
+#include "common/shell_word.h"
+#include "daemon/ctl/client/connection.h"
+#include "daemon/ctl/client/members.h"
+#include "daemon/ctl/client/reserve.h"
+#include "daemon/ctl/disks/scsi_fencing.h"
+#include "daemon/port/disk/holders.h"
+#include "daemon/port/system/sysfs.h"
+#include "protocol/selection.h"
+
+/* --- legs as the daemon knows them --- */
+
+/* True if the daemon uses this device, or one of its paths. A snapshot has the same superblock, so that cannot tell. */
+static bool is_used_as(const struct labelled_disk *disk, struct json_object *leg)
+{
+	const char *device = member_text(leg, "device"), *slash = strrchr(device, '/');
+	char number[32], slave[FIND_PATH_BYTES + 16];
+
+	(void)snprintf(number, sizeof(number), "%u:%u", disk->major, disk->minor);
+	if (disk->major == 0 || *member_text(leg, "number") == '\0')
+		return strcmp(disk->path, device) == 0;
+	if (strcmp(number, member_text(leg, "number")) == 0)
+		return true;
+	(void)snprintf(slave, sizeof(slave), "slaves%s/dev", slash == NULL ? "" : slash);
+	return sysfs_read(makedev(disk->major, disk->minor), slave, number, sizeof(number));
+}
+
+bool leg_has_uuid(const struct labelled_disk *disk, const struct uuid *uuid)
+{
+	return disk != NULL && is_leg(disk) && uuid_equal(leg_uuid(disk), uuid);
+}
+
+static struct leg leg_take(struct json_object *mirror, const struct found_disks *found, unsigned number)
+{
+	struct json_object *object = json_object_array_get_idx(member(mirror, "legs"), number);
+	struct leg leg = {.number = number, .state = LEG_GOOD, .is_source = member_flag(object, "source")};
+
+	/* With two legs, only the mirror has this member. */
+	leg.failed_by_error = member_flag(member(object, "failed_by_error") != NULL ? object : mirror,
+					  "failed_by_error");
+	if (member(object, "replaces") != NULL)
+		leg.replaces = leg_bit((unsigned)(member_number(object, "replaces") % LEGS));
+	(void)uuid_from_text(member_text(object, "disk"), &leg.disk);
+	while (leg.state < LEG_OUT && strcmp(member_text(object, "state"), leg_state_name(leg.state)) != 0)
+		leg.state++;
+	for (size_t i = 0; i < found->count && leg.state != LEG_OUT; i++)
+		if (leg_has_uuid(&found->items[i], &leg.disk) && is_used_as(&found->items[i], object))
+			leg.in_use = &found->items[i];
+	return leg;
+}
+
+/* Two names of one file, as in /dev/disk and /dev. */
+static bool is_same_path(const char *path, const char *other)
+{
+	char *one = realpath(path, NULL), *two = realpath(other, NULL);
+	bool same = one != NULL && two != NULL && strcmp(one, two) == 0;
+
+	free(one);
+	free(two);
+	return same;
+}
+
+/* The disk has the leg's superblock, but the daemon uses another one, and nothing shows that they are two paths to one disk. */
+static bool is_copy(const struct labelled_disk *disk, const struct leg *leg)
+{
+	struct disk one, other;
+
+	if (leg->in_use == NULL || leg->in_use == disk)
+		return false;
+	return !disk_look(&one, disk->path, true) || !disk_look(&other, leg->in_use->path, true) ||
+	       !disks_are_one(&one, &other);
+}
+
+/* A disk that is gone has no path: then its UUID will do, or the number of the leg. */
+static bool is_called(struct json_object *mirror, const struct leg *leg, const struct found_disks *found,
+		      const char *word)
+{
+	struct json_object *object = json_object_array_get_idx(member(mirror, "legs"), leg->number);
+	const struct labelled_disk *disk = metadata_disk(found, word);
+	char number[8];
+
+	(void)snprintf(number, sizeof(number), "%u", leg->number);
+	if (strcmp(word, number) == 0 || strcmp(word, member_text(object, "disk")) == 0 ||
+	    strcmp(word, member_text(object, "number")) == 0 ||
+	    strcmp(word, member_text(object, "device")) == 0 ||
+	    is_same_path(word, member_text(object, "device")))
+		return true;
+	return leg_has_uuid(disk, &leg->disk) && !is_copy(disk, leg);
+}
+
+enum exit_status legs_ask(const struct arguments *arguments, const struct found_disks *found,
+			  struct legs *ret_legs, struct json_object **ret_mirror)
+{
+	const char *name = arguments->words[0];
+	enum exit_status status = daemon_mirror(arguments->run_dir, name, ret_mirror);
+
+	*ret_legs = (struct legs){.count = 0};
+	if (status != STATUS_GOOD)
+		return status;
+	if (member_number(*ret_mirror, "regions") == 0)
+		return complain("%s is not active on this node: %s", name, member_text(*ret_mirror, "text"));
+	if (arguments->automatic && !member_flag(*ret_mirror, "failed_by_error"))
+		return complain("%s has no leg that has failed with an error, so it is left alone", name);
+	ret_legs->format_version = (unsigned)member_number(*ret_mirror, "format_version");
+	for (unsigned leg = 0; leg < LEGS && leg < count_legs(*ret_mirror); leg++) {
+		ret_legs->items[ret_legs->count++] = leg_take(*ret_mirror, found, leg);
+		if (ret_legs->items[leg].state == LEG_OUT && leg_set_has(arguments->undrained, leg))
+			return complain("leg %u of %s has just failed. Repeat the command", leg, name);
+	}
+	if (arguments->undrained >> ret_legs->count != 0)
+		return complain(
+		    "a leg of %s has just been removed. Check the numbers, and repeat the command", name);
+	return STATUS_GOOD;
+}
+
+/* The leg with the index that the disk had; NULL if there is none. */
+static const struct leg *former_leg(const struct found_disks *found, const struct legs *legs,
+				    const struct labelled_disk *disk)
+{
+	const struct superblock *current = &metadata_current(found, &disk->label.mirror)->label;
+	unsigned number = superblock_number_of(current, disk->label.self);
+
+	return leg_set_has(current->listed, disk->label.self) && number < legs->count ? &legs->items[number]
+										      : NULL;
+}
+
+static enum exit_status complain_no_leg(const struct arguments *arguments, const struct found_disks *found,
+					const struct legs *legs)
+{
+	const char *name = arguments->words[0], *word = arguments->words[1];
+	const struct labelled_disk *disk = metadata_disk(found, word);
+	bool has_label = disk != NULL && is_leg(disk) && metadata_selects(found, disk, arguments->identity);
+	const struct leg *leg = has_label ? former_leg(found, legs, disk) : NULL;
+
+	if (has_label && leg == NULL)
+		return complain("%s is not a leg of %s any more. To add it, with a full rebuild: "
+				"mirrorlogctl add %s %s --wipe",
+				word, name, name, shell_word(word, "DISK").text);
+	if (leg != NULL && leg->in_use != NULL && leg_has_uuid(disk, &leg->disk))
+		return complain("%s is a copy of leg %u of %s, or another path to it. The mirror uses %s",
+				word, leg->number, name, leg->in_use->path);
+	if (leg != NULL && leg->state == LEG_OUT)
+		return complain("%s no longer belongs to %s, and needs a full rebuild. If its data is not "
+				"needed: mirrorlogctl replace %s %u %s --wipe",
+				word, name, name, leg->number, shell_word(word, "DISK").text);
+	return complain("%s is not a disk of %s, as far as this node sees. A leg can also be given as 0 %s "
+			"%u. Next: mirrorlogctl status",
+			word, name, legs->count == LEGS_MIN ? "or" : "to", legs->count - 1);
+}
+
+enum exit_status leg_find(const struct arguments *arguments, const struct found_disks *found,
+			  struct legs *ret_legs, unsigned *ret_leg)
+{
+	struct json_object *mirror;
+	enum exit_status status = legs_ask(arguments, found, ret_legs, &mirror);
+
+	for (*ret_leg = 0; status == STATUS_GOOD && *ret_leg < ret_legs->count; ++*ret_leg)
+		if (is_called(mirror, &ret_legs->items[*ret_leg], found, arguments->words[1]))
+			break;
+	json_object_put(mirror);
+	if (status == STATUS_GOOD && *ret_leg == ret_legs->count)
+		return complain_no_leg(arguments, found, ret_legs);
+	return status;
+}
+
+const struct labelled_disk *leg_source_for(const char *name, const struct legs *legs, unsigned leg)
+{
+	const struct leg *best = NULL, *other = &legs->items[leg == 0];
+
+	for (const struct leg *next = legs->items; next < legs->items + legs->count; next++) {
+		if (next->number == leg || next->state != LEG_GOOD)
+			continue;
+		if (best == NULL || (next->in_use != NULL && (best->in_use == NULL || next->is_source)))
+			best = next;
+	}
+	if (best != NULL && best->in_use != NULL)
+		return best->in_use;
+	if (best != NULL)
+		(void)complain(
+		    "this node cannot read leg %u of %s, which is the source. Next: mirrorlogctl status",
+		    best->number, name);
+	else
+		(void)complain("leg %u of %s is %s: leg %u has the only complete data", other->number, name,
+			       leg_state_name(other->state), leg);
+	return NULL;
+}
+
+bool legs_agree_with(const struct legs *legs, const struct labelled_disk *disk, unsigned leg)
+{
+	for (const struct leg *other = legs->items; other < legs->items + legs->count; other++) {
+		if (other->in_use == NULL || !superblocks_diverge(&disk->label, &other->in_use->label))
+			continue;
+		(void)complain("split brain: %s was modified without the other disk%s. If its data is not "
+			       "needed: mirrorlogctl replace %s %u %s --wipe",
+			       disk->path, legs->count == LEGS_MIN ? "" : "s", other->in_use->label.name, leg,
+			       shell_word(disk->path, "DISK").text);
+		return false;
+	}
+	return true;
+}
+
+bool legs_fencing_covers(const struct legs *legs, unsigned leg, const char *path)
+{
+	for (const struct leg *other = legs->items; other < legs->items + legs->count; other++)
+		if (other->number != leg && other->in_use != NULL &&
+		    !scsi_fencing_covers(path, other->in_use->path))
+			return false;
+	return true;
+}
+
+/* --- changes --- */
+
+enum exit_status leg_request(const struct arguments *arguments, struct leg_change change)
+{
+	struct control_request request = {
+	    .type = arguments->automatic ? CONTROL_HEAL_LEG : CONTROL_CHANGE_LEG,
+	    .change = change,
+	};
+	enum exit_status status;
+
+	(void)strcpy(request.name, arguments->words[0]); /* a valid name fits */
+	json_object_put(daemon_ask_or_complain(arguments->run_dir, &request, &status));
+	return status;
+}
+
+enum exit_status leg_fail(const struct arguments *arguments, const struct leg *leg)
+{
+	return leg_request(arguments,
+			   (struct leg_change){.leg = leg->number, .state = LEG_OUT, .disk = leg->disk});
+}
+
+enum exit_status leg_check_visibility(const struct arguments *arguments, struct disk_name disk,
+				      const struct uuid *uuid)
+{
+	struct control_request request = {.type = CONTROL_CHECK_DISK, .change = {.disk = *uuid}};
+	char name[DISK_NAME_BYTES];
+	struct answer answer;
+
+	(void)strcpy(request.name, arguments->words[0]); /* a valid name fits */
+	answer = daemon_ask(arguments->run_dir, &request);
+	/* The running daemon may be older than this program. */
+	if (answer.status == STATUS_FAILED && strcmp(answer.error, CONTROL_UNKNOWN_COMMAND) == 0)
+		return STATUS_GOOD;
+	if (answer.status != STATUS_GOOD)
+		(void)complain("%s was not added, and %s is unchanged: %s", disk_name_text(disk, name),
+			       request.name, answer.error);
+	else if (*member_text(answer.object, "text") != '\0')
+		(void)complain("warning: %s", member_text(answer.object, "text"));
+	json_object_put(answer.object);
+	return answer.status;
+}
+
+enum exit_status leg_build(const struct arguments *arguments, unsigned leg, const struct uuid *disk,
+			   leg_set_t replaces)
+{
+	const char *name = arguments->words[0];
+	enum exit_status status = leg_request(arguments, (struct leg_change){.leg = leg,
+									     .state = LEG_BUILDING,
+									     .disk = *disk,
+									     .replaces = replaces});
+
+	if (status == STATUS_GOOD && replaces == 0)
+		printf("leg %u of %s is being rebuilt. Next: mirrorlogctl status\n", leg, name);
+	else if (status == STATUS_GOOD)
+		printf("leg %u of %s is being rebuilt, and then takes the place of leg %u. The previous disk "
+		       "is in use until then. Next: mirrorlogctl wait %s\n",
+		       leg, name, leg_set_first(replaces), name);
+	return status;
+}
+
+bool leg_would_miss_flushes(dev_t disk, const char *name)
+{
+	char path[16 + MIRROR_NAME_BYTES];
+	struct stat mirror;
+
+	(void)snprintf(path, sizeof(path), "/dev/mapper/%s", name);
+	return has_write_cache(disk) && stat(path, &mirror) == 0 &&
+	       holders_find_write_through(mirror.st_rdev) != 0;
+}
+
+/* --- commands --- */
+
+enum exit_status legs_with_disks(const struct arguments *arguments, disks_command_fn *run_fn)
+{
+	struct found_disks found;
+	enum exit_status status;
+
+	if (!metadata_find(arguments, &found))
+		return STATUS_FAILED;
+	status = metadata_is_supported(&found, arguments->identity) ? run_fn(arguments, &found)
+								    : STATUS_FAILED;
+	find_free(found.items, found.count);
+	return status;
+}
+
+enum exit_status legs_with_reservation(const struct arguments *arguments, const char *path,
+				       disks_command_fn *run_fn)
+{
+	struct arguments reserved = *arguments;
+	enum exit_status status = reserve(&reserved, path);
+
+	return status == STATUS_GOOD ? legs_with_disks(&reserved, run_fn) : status;
+}
+
+static enum exit_status fail(const struct arguments *arguments, const struct found_disks *found)
+{
+	struct legs legs;
+	unsigned leg;
+	enum exit_status status = leg_find(arguments, found, &legs, &leg);
+
+	return status == STATUS_GOOD ? leg_fail(arguments, &legs.items[leg]) : status;
+}
+
+enum exit_status command_fail(const struct arguments *arguments)
+{
+	return legs_with_disks(arguments, fail);
+}

@@ -1,0 +1,75 @@
+/* SPDX-License-Identifier: GPL-2.0-or-later */
+/* The legs of an active mirror as the daemon knows them, and requests to change them. All failures are complained about. */
+#ifndef DAEMON_CTL_LEGS_H
+#define DAEMON_CTL_LEGS_H
+
+#include <json-c/json.h>
+#include "daemon/ctl/disks/metadata.h"
+
+struct leg {
+	unsigned number;
+	struct uuid disk;
+	enum leg_state state;
+	bool is_source, failed_by_error;
+	leg_set_t replaces; /* by number */
+	const struct labelled_disk
+	    *in_use; /* the disk that the daemon uses; NULL if it is out or not found */
+};
+
+/* Everything here goes by the numbers of legs, unless it is called an index. */
+struct legs {
+	struct leg items[LEGS];
+	unsigned count;
+	unsigned format_version; /* 0: the daemon is too old to tell */
+};
+
+#define NO_LEG LEGS
+
+/* The refusal of --automatic, with the leg and the mirror's name. */
+#define LEG_LEFT_ALONE "leg %u of %s has not failed with an error, so it is left alone"
+
+typedef enum exit_status disks_command_fn(const struct arguments *arguments, const struct found_disks *found);
+
+/* Search the disks, and run the command with them. */
+enum exit_status legs_with_disks(const struct arguments *arguments, disks_command_fn *run_fn);
+
+/* The same for a command that writes to a disk, after it has got the reservation. */
+enum exit_status legs_with_reservation(const struct arguments *arguments, const char *path,
+				       disks_command_fn *run_fn);
+
+bool leg_has_uuid(const struct labelled_disk *disk, const struct uuid *uuid);
+
+/* The legs as they are now. The caller frees the mirror's status with json_object_put(). */
+enum exit_status legs_ask(const struct arguments *arguments, const struct found_disks *found,
+			  struct legs *ret_legs, struct json_object **ret_mirror);
+
+/* The leg that the administrator names in the second word, `ret_legs->items[*ret_leg]`. */
+enum exit_status leg_find(const struct arguments *arguments, const struct found_disks *found,
+			  struct legs *ret_legs, unsigned *ret_leg);
+
+/* The disk of a leg other than `leg`, which may be NO_LEG, that has all data, and preferably is the source; otherwise NULL. */
+const struct labelled_disk *leg_source_for(const char *name, const struct legs *legs, unsigned leg);
+
+/* False if the disk was modified independently of a leg in use. The advice is to wipe it and make it that `leg`. */
+bool legs_agree_with(const struct legs *legs, const struct labelled_disk *disk, unsigned leg);
+
+/* scsi_fencing_covers() for each leg in use but `leg`, which may be NO_LEG. */
+bool legs_fencing_covers(const struct legs *legs, unsigned leg, const char *path);
+
+/* The daemon answers when the change is done, or was given up. */
+enum exit_status leg_request(const struct arguments *arguments, struct leg_change change);
+
+enum exit_status leg_fail(const struct arguments *arguments, const struct leg *leg);
+
+/* Give the leg this disk. `replaces` is as in struct leg_change. */
+enum exit_status leg_build(const struct arguments *arguments, unsigned leg, const struct uuid *disk,
+			   leg_set_t replaces);
+
+/* Ask whether all nodes that use the mirror can open the disk. Otherwise a leg change would stall writes, and then fail. */
+enum exit_status leg_check_visibility(const struct arguments *arguments, struct disk_name disk,
+				      const struct uuid *uuid);
+
+/* True if the disk has a write cache, and a device on top of the mirror on this node drops flushes. */
+bool leg_would_miss_flushes(dev_t disk, const char *name);
+
+#endif

@@ -1,0 +1,79 @@
+/* SPDX-License-Identifier: GPL-2.0-or-later */
+/* mirrorlogctl remove: a leg leaves the mirror for good. Its disk is not written to. */
+#include <stdio.h>
+
+#include "common/shell_word.h"
+#include "daemon/ctl/online/legs.h"
+
+static unsigned count_others_in_sync(const struct legs *legs, const struct leg *leg)
+{
+	unsigned count = 0;
+
+	for (const struct leg *other = legs->items; other < legs->items + legs->count; other++)
+		count += other != leg && other->state == LEG_GOOD;
+	return count;
+}
+
+static void print_disk(const char *name, const struct found_disks *found, const struct leg *leg)
+{
+	static const char *const CONTENTS[] = {
+	    [LEG_GOOD] = "the data as of now, as after a power cut",
+	    [LEG_BUILDING] = "a part of the data",
+	    [LEG_OUT] = "outdated data",
+	};
+	const struct labelled_disk *disk = leg->in_use;
+	struct shell_word word;
+
+	for (size_t i = 0; i < found->count && disk == NULL; i++)
+		if (leg_has_uuid(&found->items[i], &leg->disk))
+			disk = &found->items[i];
+	word = shell_word(disk != NULL ? disk->path : "DISK", "DISK");
+	printf("%s still holds %s, and a superblock of %s. To add it again, with a full rebuild: "
+	       "mirrorlogctl add %s %s --wipe\n"
+	       "Before any other use: dd if=/dev/zero of=%s bs=1M count=1 conv=fsync\n",
+	       disk != NULL ? disk->path : "Its disk", CONTENTS[leg->state], name, name, word.text,
+	       word.text);
+}
+
+static void print_result(const char *name, const struct found_disks *found, const struct legs *legs,
+			 const struct leg *leg)
+{
+	printf("leg %u of %s was removed", leg->number, name);
+	if (legs->count == LEGS_MIN)
+		printf(". It has no redundancy until: mirrorlogctl add %s DISK", name);
+	else if (leg->number + 1 < legs->count)
+		printf(". The other legs have new numbers: mirrorlogctl status %s", name);
+	putchar('\n');
+	print_disk(name, found, leg);
+}
+
+static enum exit_status remove_leg(const struct arguments *arguments, const struct found_disks *found)
+{
+	const char *name = arguments->words[0];
+	const struct leg *leg;
+	struct legs legs;
+	unsigned number;
+	enum exit_status status = leg_find(arguments, found, &legs, &number);
+
+	if (status != STATUS_GOOD)
+		return status;
+	leg = &legs.items[number];
+	if (uuid_is_zero(&leg->disk))
+		return complain("leg %u of %s has no disk, so there is nothing to remove", number, name);
+	if (count_others_in_sync(&legs, leg) == 0)
+		return complain(
+		    "leg %u of %s has the only complete data, so it stays. Next: mirrorlogctl status %s",
+		    number, name, name);
+	status = leg_request(arguments, (struct leg_change){.leg = number,
+							    .state = LEG_OUT,
+							    .disk = leg->disk,
+							    .removes = true});
+	if (status == STATUS_GOOD)
+		print_result(name, found, &legs, leg);
+	return status;
+}
+
+enum exit_status command_remove(const struct arguments *arguments)
+{
+	return legs_with_disks(arguments, remove_leg);
+}

@@ -1,0 +1,160 @@
+/* SPDX-License-Identifier: GPL-2.0-or-later */
+/* Commands that are one request to the daemon. */
+#include <errno.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+#include <unistd.h>
+
+#include "common/rate.h"
+#include "daemon/ctl/commands.h"
+#include "daemon/ctl/client/connection.h"
+#include "daemon/ctl/client/external.h"
+#include "daemon/ctl/online/legs.h"
+#include "daemon/ctl/client/members.h"
+#include "protocol/fit.h"
+
+static enum exit_status ask(const struct arguments *arguments, const struct control_request *request)
+{
+	enum exit_status status;
+	struct json_object *answer = daemon_ask_or_complain(arguments->run_dir, request, &status);
+
+	if (*member_text(answer, "text") != '\0')
+		puts(member_text(answer, "text"));
+	json_object_put(answer);
+	return status;
+}
+
+static enum exit_status ask_about(const struct arguments *arguments, enum control_request_type type,
+				  const char *name)
+{
+	struct control_request request = {.type = type,
+					  .degraded = arguments->degraded,
+					  .size_bytes = arguments->size_bytes};
+
+	(void)snprintf(request.name, sizeof(request.name), "%s", name);
+	return ask(arguments, &request);
+}
+
+/* The check for an external table follows the refusal: the daemon's name for one is stale after `dmsetup rename`. */
+static enum exit_status ask_about_mirror(const struct arguments *arguments, enum control_request_type type)
+{
+	enum exit_status status = ask_about(arguments, type, arguments->words[0]);
+
+	if (status == STATUS_FAILED) {
+		struct answer answer = daemon_status(arguments->run_dir);
+
+		(void)complain_if_external(answer.object, arguments->words[0]);
+		json_object_put(answer.object);
+	}
+	return status;
+}
+
+enum exit_status command_activate(const struct arguments *arguments)
+{
+	return ask_about_mirror(arguments, CONTROL_ACTIVATE);
+}
+
+/* Deactivate all that are active. Returns how many there were, or -1 while a daemon that has just begun does not know. */
+static int deactivate_all(const struct arguments *arguments, enum exit_status *ret_status)
+{
+	struct answer answer = daemon_status(arguments->run_dir);
+	struct json_object *mirrors = member(answer.object, "mirrors");
+	size_t count = array_count(mirrors);
+	bool starting = member_flag(answer.object, "starting");
+
+	*ret_status = answer.status;
+	if (answer.status != STATUS_GOOD)
+		(void)complain("%s", answer.error);
+	for (size_t i = 0; i < count; i++)
+		if (ask_about(arguments, CONTROL_DEACTIVATE,
+			      member_text(json_object_array_get_idx(mirrors, i), "name")) != STATUS_GOOD)
+			*ret_status = STATUS_FAILED;
+	json_object_put(answer.object);
+	return starting ? -1 : (int)count;
+}
+
+#define TRIES                                                                                                \
+	30 /* one a second: a leg change may be under way, or a new daemon still taking the mirrors over */
+
+enum exit_status command_deactivate(const struct arguments *arguments)
+{
+	enum exit_status status;
+	int left;
+
+	if (!arguments->all)
+		return ask_about_mirror(arguments, CONTROL_DEACTIVATE);
+	for (unsigned tries = 0; (left = deactivate_all(arguments, &status)) != 0 && tries < TRIES; tries++)
+		if (left < 0 || status != STATUS_GOOD)
+			(void)sleep(1);
+	return left < 0 ? complain("mirrorlogd is still starting") : status;
+}
+
+/* A daemon before release 0.4 would take the unused MiB of a new mirror's disks for an enlargement. */
+static enum exit_status grow_if_enlarged(const struct arguments *arguments, const struct found_disks *found)
+{
+	struct json_object *mirror;
+	struct legs legs;
+	enum exit_status status = legs_ask(arguments, found, &legs, &mirror);
+
+	json_object_put(mirror);
+	for (unsigned leg = 0; leg < legs.count && status == STATUS_GOOD; leg++) {
+		const struct labelled_disk *disk = legs.items[leg].in_use;
+
+		if (disk != NULL &&
+		    fit_default_bytes(&disk->label, disk->traits.size_bytes) <= disk->label.size_bytes)
+			status = complain(FIT_NOT_ENLARGED);
+	}
+	return status == STATUS_GOOD ? ask_about_mirror(arguments, CONTROL_GROW) : status;
+}
+
+enum exit_status command_grow(const struct arguments *arguments)
+{
+	struct answer answer;
+	bool is_older;
+
+	if (arguments->size_bytes != 0)
+		return ask_about_mirror(arguments, CONTROL_GROW_TO);
+	answer = daemon_status(arguments->run_dir);
+	is_older = strcmp(member_text(answer.object, "version"), "0.1.0") == 0 &&
+		   status_mirror(answer.object, arguments->words[0]) != NULL;
+	json_object_put(answer.object);
+	return is_older ? legs_with_disks(arguments, grow_if_enlarged)
+			: ask_about_mirror(arguments, CONTROL_GROW);
+}
+
+enum exit_status command_copy(const struct arguments *arguments)
+{
+	const char *word = arguments->words[0], *rate = arguments->words[1];
+	struct control_request request = {.type = CONTROL_COPY_RATE};
+	int64_t bytes;
+
+	if (strcmp(word, "rate") == 0) {
+		if (rate == NULL)
+			return complain_usage("copy rate: the rate is missing, as in 20M; 0 is no limit");
+		if (!rate_parse(rate, &bytes))
+			return complain_usage(
+			    "copy rate %s: must be bytes per second, as in 20M or 1.5G; 0 is no limit", rate);
+		request.rate_bytes = (uint64_t)bytes;
+		return ask(arguments, &request);
+	}
+	if (rate != NULL || (strcmp(word, "pause") != 0 && strcmp(word, "resume") != 0))
+		return complain_usage("copy: must be pause, resume, or rate RATE");
+	request.type = strcmp(word, "pause") == 0 ? CONTROL_COPY_PAUSE : CONTROL_COPY_RESUME;
+	return ask(arguments, &request);
+}
+
+enum exit_status command_confirm_dead(const struct arguments *arguments)
+{
+	struct control_request request = {.type = CONTROL_CONFIRM_DEAD};
+	const char *word = arguments->words[0];
+	unsigned long node;
+	char *end;
+
+	errno = 0;
+	node = strtoul(word, &end, 10);
+	if (word[0] < '0' || word[0] > '9' || *end != '\0' || errno != 0 || node == 0 || node > UINT32_MAX)
+		return complain_usage("%s is not a node ID", word);
+	request.node = (node_id_t)node;
+	return ask(arguments, &request);
+}

@@ -1,0 +1,127 @@
+/* SPDX-License-Identifier: GPL-2.0-or-later */
+#include "daemon/ctl/online/set.h"
+
+#include <stdio.h>
+
+#include "daemon/ctl/client/connection.h"
+#include "daemon/ctl/client/members.h"
+#include "daemon/ctl/client/setting_text.h"
+#include "daemon/port/control/json_add.h"
+
+enum exit_status set_request(const struct arguments *arguments, const struct settings_change *change)
+{
+	struct control_request request = {.type = CONTROL_SET, .settings = *change};
+	enum exit_status status;
+
+	(void)snprintf(request.name, sizeof(request.name), "%s", arguments->words[0]);
+	json_object_put(daemon_ask_or_complain(arguments->run_dir, &request, &status));
+	return status;
+}
+
+void set_count_spare(const struct arguments *arguments, const char *name, bool added)
+{
+	struct control_request request = {.type = added ? CONTROL_SPARE_ADDED : CONTROL_SPARE_REMOVED};
+	struct answer answer = daemon_status(arguments->run_dir);
+	bool counts = member(status_mirror(answer.object, name), "expected_spares") != NULL;
+
+	json_object_put(answer.object);
+	if (!counts)
+		return; /* the mirror is not active here, or the daemon is older than this program */
+	(void)snprintf(request.name, sizeof(request.name), "%s", name);
+	answer = daemon_ask(arguments->run_dir, &request);
+	if (answer.status != STATUS_GOOD)
+		(void)complain("warning: the number of spares was not updated: %s", answer.error);
+	json_object_put(answer.object);
+}
+
+static bool has_site(struct json_object *mirror, const struct settings_change *change, unsigned leg)
+{
+	unsigned number = SETTING_LEG0_NODES + leg;
+
+	return change->given[number] ? change->values[number] != 0
+				     : array_count(member(mirror, setting_table[number].key)) > 0;
+}
+
+static enum exit_status check_legs(struct json_object *mirror, const struct settings_change *change)
+{
+	const char *name = member_text(mirror, "name");
+	uint32_t tie = change->values[SETTING_TIE_LEG];
+
+	if (tie > count_legs(mirror))
+		return complain("--tie-leg %u: %s has no leg %u", tie - 1, name, tie - 1);
+	for (unsigned number = 0; number < SETTINGS_KNOWN; number++)
+		if (change->given[number] && !control_setting_applies(number, count_legs(mirror)))
+			return complain("--%s: %s has no leg %u", setting_table[number].option, name,
+					number - SETTING_LEG0_NODES);
+	return STATUS_GOOD;
+}
+
+/* Without sites these settings would be accepted, and do nothing. */
+static enum exit_status check_sites(struct json_object *mirror, const struct settings_change *change)
+{
+	uint32_t tie = change->values[SETTING_TIE_LEG];
+	bool has_any = false;
+
+	for (unsigned leg = 0; leg < LEGS; leg++)
+		has_any |= has_site(mirror, change, leg);
+	if (tie != 0 && !has_site(mirror, change, tie - 1))
+		return complain(
+		    "--tie-leg %u: no node is at the site of that leg. Next: add --leg%u-nodes NODES",
+		    tie - 1, tie - 1);
+	if (change->values[SETTING_LOCAL_READS] != 0 && !has_any)
+		return complain(
+		    "--local-reads on: no leg has a site. Next: add --leg0-nodes NODES --leg1-nodes NODES");
+	return STATUS_GOOD;
+}
+
+static void print_as_text(struct json_object *mirror)
+{
+	char text[SETTING_TEXT_BYTES];
+
+	for (unsigned number = 0; number < SETTINGS_KNOWN; number++)
+		if (control_setting_applies(number, count_legs(mirror)))
+			printf("%s: %s\n", setting_table[number].option, setting_text(number, mirror, text));
+}
+
+static void print_as_json(struct json_object *mirror)
+{
+	struct json_object *object = json_object_new_object();
+
+	text_add(object, "name", member_text(mirror, "name"));
+	for (const struct setting *setting = setting_table; setting < setting_table + SETTINGS_KNOWN;
+	     setting++)
+		if (setting->kind == SETTING_IS_TIME)
+			number_add(object, setting->key, member_number(mirror, setting->key));
+		else if (control_setting_applies((unsigned)(setting - setting_table), count_legs(mirror)))
+			json_object_object_add(object, setting->key,
+					       json_object_get(member(mirror, setting->key)));
+	puts(json_object_to_json_string_ext(object, JSON_C_TO_STRING_PLAIN));
+	json_object_put(object);
+}
+
+enum exit_status command_set(const struct arguments *arguments)
+{
+	struct json_object *mirror;
+	enum exit_status status = daemon_mirror(arguments->run_dir, arguments->words[0], &mirror);
+	bool changes = false;
+
+	for (unsigned number = 0; number < SETTINGS_KNOWN; number++)
+		changes |= arguments->settings.given[number];
+	if (status == STATUS_GOOD)
+		status = check_legs(mirror, &arguments->settings);
+	if (status == STATUS_GOOD)
+		status = check_sites(mirror, &arguments->settings);
+	if (status == STATUS_GOOD && changes) {
+		json_object_put(mirror);
+		mirror = NULL;
+		status = set_request(arguments, &arguments->settings);
+		if (status == STATUS_GOOD)
+			status = daemon_mirror(arguments->run_dir, arguments->words[0], &mirror);
+	}
+	if (status == STATUS_GOOD && arguments->json)
+		print_as_json(mirror);
+	else if (status == STATUS_GOOD)
+		print_as_text(mirror);
+	json_object_put(mirror);
+	return status;
+}

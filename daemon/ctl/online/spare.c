@@ -1,0 +1,342 @@
+/* SPDX-License-Identifier: GPL-2.0-or-later */
+/* mirrorlogctl spare: disks that wait to replace a leg of one mirror. */
+#include <stdio.h>
+#include <string.h>
+
+#include "common/duration.h"
+#include "daemon/ctl/client/connection.h"
+#include "daemon/ctl/disks/disk_faults.h"
+#include "daemon/ctl/client/external.h"
+#include "daemon/ctl/client/members.h"
+#include "daemon/ctl/online/new_disk.h"
+#include "daemon/ctl/client/reserve.h"
+#include "daemon/ctl/online/set.h"
+#include "daemon/ctl/table.h"
+#include "daemon/port/control/json_add.h"
+
+/* Longer than the restart of an array controller or a switch. */
+#define SPARE_AFTER_DEFAULT_S 600
+
+/* A spare that has just joined may not have got its next superblock yet. */
+static bool is_waiting(const struct found_disks *found, const struct labelled_disk *disk, const char *name)
+{
+	return is_spare(disk) && (name == NULL || metadata_selects(found, disk, name)) &&
+	       !metadata_has_joined(found, disk);
+}
+
+/* --- add --- */
+
+static enum exit_status add_to(const struct arguments *arguments, const struct found_disks *found,
+			       const struct legs *legs, struct json_object *mirror)
+{
+	const char *name = arguments->words[0], *path = arguments->words[1];
+	const struct labelled_disk *good = leg_source_for(name, legs, NO_LEG);
+	const struct placement placement = {.legs = legs, .good = good, .leg = NO_LEG};
+	uint64_t after_s = member_number(mirror, "spare_after_s");
+	struct settings_change change = {.given = {false}};
+	char text[DURATION_TEXT_BYTES];
+	enum exit_status status;
+	struct uuid uuid;
+
+	if (is_waiting(found, metadata_disk(found, path), arguments->identity))
+		return complain("%s is a spare of %s already", path, name);
+	/* This changes nothing, but is refused without quorum and if a daemon is too old. */
+	status = good == NULL ? STATUS_FAILED : set_request(arguments, &change);
+	if (status != STATUS_GOOD)
+		return status;
+	if (!new_disk_prepare(arguments, found, &placement, path, &uuid))
+		return STATUS_FAILED;
+	status = new_disk_check(arguments, found, path, &uuid);
+	if (status == STATUS_GOOD)
+		set_count_spare(arguments, good->label.name, true);
+	if (status == STATUS_GOOD && after_s == 0) {
+		after_s = SPARE_AFTER_DEFAULT_S;
+		settings_change_set(&change, SETTING_SPARE_AFTER, SPARE_AFTER_DEFAULT_S);
+		status = set_request(arguments, &change);
+	}
+	if (status != STATUS_GOOD)
+		return status;
+	printf("%s replaces a leg of %s that has been out for %s after an error\n", path, name,
+	       duration_text(after_s, text));
+	if (has_leg_out(mirror))
+		printf("A leg is out. To replace it now: mirrorlogctl spare use %s\n", name);
+	return STATUS_GOOD;
+}
+
+static enum exit_status add_spare(const struct arguments *arguments, const struct found_disks *found)
+{
+	struct json_object *mirror;
+	struct legs legs;
+	enum exit_status status = legs_ask(arguments, found, &legs, &mirror);
+
+	if (status == STATUS_GOOD)
+		status = add_to(arguments, found, &legs, mirror);
+	json_object_put(mirror);
+	return status;
+}
+
+enum exit_status command_spare_add(const struct arguments *arguments)
+{
+	return legs_with_reservation(arguments, arguments->words[1], add_spare);
+}
+
+/* --- use --- */
+
+/* Only an administrator can decide that the data of a diverged disk is not needed. */
+static bool has_split_brain(const struct found_disks *found, const struct placement *placement)
+{
+	const struct legs *legs = placement->legs;
+
+	for (const struct labelled_disk *disk = found->items; disk < found->items + found->count; disk++) {
+		unsigned leg = placement->leg;
+
+		for (unsigned other = 0; other < legs->count; other++)
+			if (legs->items[other].state == LEG_OUT &&
+			    leg_has_uuid(disk, &legs->items[other].disk))
+				leg = other;
+		if (is_leg(disk) && uuid_equal(&disk->label.mirror, &placement->good->label.mirror) &&
+		    !legs_agree_with(legs, disk, leg))
+			return true;
+	}
+	return false;
+}
+
+/* The leg that the command names, or the first one that it may replace. */
+static enum exit_status choose_leg(const struct arguments *arguments, const struct found_disks *found,
+				   struct legs *ret_legs, unsigned *ret_leg)
+{
+	const char *name = arguments->words[0];
+	struct json_object *mirror = NULL;
+	enum exit_status status = arguments->words[1] != NULL ? leg_find(arguments, found, ret_legs, ret_leg)
+							      : legs_ask(arguments, found, ret_legs, &mirror);
+
+	json_object_put(mirror);
+	if (status != STATUS_GOOD)
+		return status;
+	if (arguments->words[1] == NULL) {
+		for (*ret_leg = 0; *ret_leg < ret_legs->count; ++*ret_leg)
+			if (ret_legs->items[*ret_leg].state == LEG_OUT &&
+			    (!arguments->automatic || ret_legs->items[*ret_leg].failed_by_error))
+				return STATUS_GOOD;
+		return complain(
+		    "%s has no leg that is out. To exchange a disk: mirrorlogctl replace %s OLD SPARE", name,
+		    name);
+	}
+	if (ret_legs->items[*ret_leg].state != LEG_OUT)
+		return complain(
+		    "leg %u of %s is not out. To exchange its disk: mirrorlogctl replace %s %u SPARE",
+		    *ret_leg, name, name, *ret_leg);
+	if (arguments->automatic && !ret_legs->items[*ret_leg].failed_by_error)
+		return complain(LEG_LEFT_ALONE, *ret_leg, name);
+	return STATUS_GOOD;
+}
+
+/* The nodes look for the spare as it is, so one that some node does not see stays untouched. */
+static enum exit_status use_spare(const struct arguments *arguments, const struct found_disks *found)
+{
+	const char *name = arguments->words[0];
+	struct legs legs;
+	struct placement placement = {.legs = &legs};
+	enum exit_status status = choose_leg(arguments, found, &legs, &placement.leg);
+	unsigned tried = 0;
+	struct uuid uuid;
+
+	if (status != STATUS_GOOD)
+		return status;
+	placement.good = leg_source_for(name, &legs, placement.leg);
+	if (placement.good == NULL || has_split_brain(found, &placement))
+		return STATUS_FAILED;
+	for (const struct labelled_disk *disk = found->items; disk < found->items + found->count; disk++) {
+		if (!is_spare(disk) || !new_disk_is_unused(disk, &placement.good->label))
+			continue;
+		tried++;
+		if (leg_check_visibility(arguments, name_of_disk(disk), leg_uuid(disk)) == STATUS_GOOD &&
+		    reserve_again(arguments, disk->path, legs.count) == STATUS_GOOD &&
+		    new_disk_prepare(arguments, found, &placement, disk->path, &uuid))
+			return new_disk_build(arguments, disk, &placement, &uuid);
+	}
+	return tried > 0 ? STATUS_FAILED
+			 : complain("this node sees no spare of %s. Next: mirrorlogctl spare add %s DISK",
+				    name, name);
+}
+
+enum exit_status command_spare_use(const struct arguments *arguments)
+{
+	return legs_with_reservation(arguments, RESERVE_NO_DISK, use_spare);
+}
+
+/* --- remove and list, which need no daemon --- */
+
+static bool refuse_external(const struct arguments *arguments)
+{
+	struct answer answer = daemon_status(arguments->run_dir);
+	bool is_external = complain_if_external(answer.object, arguments->words[0]);
+
+	json_object_put(answer.object);
+	return is_external;
+}
+
+/* The disk cannot be erased, so only the count changes. */
+static enum exit_status remove_missing(const struct arguments *arguments, const struct found_disks *found)
+{
+	struct control_request request = {.type = CONTROL_SPARE_REMOVED};
+	const char *name = arguments->words[0];
+	struct json_object *mirror;
+	enum exit_status status = daemon_mirror(arguments->run_dir, name, &mirror);
+	uint64_t seen = 0;
+
+	for (size_t i = 0; i < found->count; i++)
+		seen += is_waiting(found, &found->items[i], name);
+	if (status == STATUS_GOOD && seen >= member_number(mirror, "expected_spares"))
+		status = complain("no spare of %s is missing. Next: mirrorlogctl spare list", name);
+	(void)snprintf(request.name, sizeof(request.name), "%s", member_text(mirror, "name"));
+	json_object_put(mirror);
+	if (status == STATUS_GOOD)
+		json_object_put(daemon_ask_or_complain(arguments->run_dir, &request, &status));
+	return status;
+}
+
+static enum exit_status complain_no_spare(const struct arguments *arguments)
+{
+	return refuse_external(arguments) ? STATUS_FAILED
+					  : complain("%s is not a spare of %s. Next: mirrorlogctl spare list",
+						     arguments->words[1], arguments->words[0]);
+}
+
+static enum exit_status erase_spare(const struct arguments *arguments, const struct found_disks *found)
+{
+	const char *name = arguments->words[0], *path = arguments->words[1];
+	struct disk disk;
+	bool good;
+
+	if (!is_waiting(found, metadata_disk(found, path), name))
+		return complain_no_spare(arguments);
+	good = disk_look(&disk, path, arguments->disks_dir != NULL) && disk_claim(&disk) &&
+	       metadata_is_unchanged(&disk, metadata_disk(found, path));
+	if (good && disk.reused) {
+		(void)complain("%s is left as it is: it holds %s", path, disk.content);
+		good = false;
+	}
+	good = good && metadata_clear_label(&disk);
+	disk_close(&disk);
+	if (good)
+		set_count_spare(arguments, metadata_disk(found, path)->label.name, false);
+	return good ? STATUS_GOOD : STATUS_FAILED;
+}
+
+/* The first search only tells the mirror's UUID, because another node may take the spare until this one has the reservation. */
+static enum exit_status remove_spare(const struct arguments *arguments, const struct found_disks *found)
+{
+	const struct labelled_disk *spare = metadata_disk(found, arguments->words[1]);
+	enum exit_status status;
+
+	if (!is_waiting(found, spare, arguments->words[0]))
+		return complain_no_spare(arguments);
+	status = reserve_if_possible(arguments, &spare->label.mirror, spare->path);
+	return status == STATUS_GOOD ? legs_with_disks(arguments, erase_spare) : status;
+}
+
+enum exit_status command_spare_remove(const struct arguments *arguments)
+{
+	return legs_with_disks(arguments,
+			       strcmp(arguments->words[1], "missing") == 0 ? remove_missing : remove_spare);
+}
+
+/* The mirror may have grown since the spare was added. */
+static enum misfit misfit_of(const struct found_disks *found, const struct labelled_disk *spare)
+{
+	const struct superblock *label = &metadata_current(found, &spare->label.mirror)->label;
+	uint32_t source_sector_bytes = 0;
+	struct disk_verdict verdict;
+
+	for (const struct labelled_disk *disk = found->items; disk < found->items + found->count; disk++) {
+		if (disk != spare && leg_has_uuid(disk, leg_uuid(spare)))
+			return MISFIT_DUPLICATE;
+		if (leg_has_uuid(disk, &label->legs[label->source].disk))
+			source_sector_bytes = disk->traits.sector_bytes;
+	}
+	if (disk_faults_judge(found, spare, &verdict) && verdict.fault.kind == DISK_OVERWRITTEN)
+		return MISFIT_OVERWRITTEN;
+	return fit_check(label, &spare->traits, FIT_NEW, source_sector_bytes).misfit;
+}
+
+static struct json_object *describe_spares(const struct found_disks *found, const char *name)
+{
+	struct json_object *all = json_object_new_object(), *spares = array_add(all, "spares");
+
+	for (const struct labelled_disk *disk = found->items; disk < found->items + found->count; disk++) {
+		struct json_object *spare;
+
+		if (!is_waiting(found, disk, name))
+			continue;
+		spare = json_object_new_object();
+		text_add(spare, "mirror", disk->label.name);
+		text_add(spare, "device", disk->path);
+		text_add(spare, "wwid", disk->wwid);
+		number_add(spare, "size_bytes", disk->traits.size_bytes);
+		text_add(spare, "state", misfit_name(misfit_of(found, disk)));
+		number_add(spare, "spare_after_s",
+			   metadata_current(found, &disk->label.mirror)
+			       ->label.upkeep.settings.values[SETTING_SPARE_AFTER]);
+		json_object_array_add(spares, spare);
+	}
+	return all;
+}
+
+static void print_spares(struct json_object *spares)
+{
+	char size[SIZE_TEXT_BYTES], after[DURATION_TEXT_BYTES];
+	struct table table = TABLE_EMPTY;
+
+	if (array_count(spares) == 0) {
+		puts("this node sees no spare");
+		return;
+	}
+	table_row(&table);
+	table_cells(&table, "MIRROR", "DISK", "SIZE", "STATE", "USED AFTER", "WWID", NULL);
+	for (size_t i = 0; i < array_count(spares); i++) {
+		struct json_object *spare = json_object_array_get_idx(spares, i);
+		uint64_t after_s = member_number(spare, "spare_after_s");
+
+		table_row(&table);
+		table_cells(&table, member_text(spare, "mirror"), member_text(spare, "device"),
+			    size_text(member_number(spare, "size_bytes"), size), member_text(spare, "state"),
+			    after_s == 0 ? "off" : duration_text(after_s, after), NULL);
+		if (*member_text(spare, "wwid") != '\0')
+			table_cell(&table, "%s", member_text(spare, "wwid"));
+	}
+	table_print(&table, stdout);
+}
+
+static bool mirror_exists(const struct found_disks *found, const char *name)
+{
+	for (const struct labelled_disk *disk = found->items; disk < found->items + found->count; disk++)
+		if (is_leg(disk) && metadata_selects(found, disk, name))
+			return true;
+	return false;
+}
+
+enum exit_status command_spare_list(const struct arguments *arguments)
+{
+	const char *name = arguments->words[0];
+	enum exit_status status = STATUS_GOOD;
+	struct found_disks found;
+	struct json_object *all;
+
+	if (!metadata_find(arguments, &found))
+		return STATUS_FAILED;
+	all = describe_spares(&found, name);
+	if (name != NULL && !mirror_exists(&found, name))
+		status =
+		    refuse_external(arguments)
+			? STATUS_FAILED
+			: complain("no disk of this node belongs to a mirror %s. Next: mirrorlogctl scan",
+				   name);
+	else if (arguments->json)
+		puts(json_object_to_json_string_ext(all, JSON_C_TO_STRING_NOSLASHESCAPE));
+	else
+		print_spares(member(all, "spares"));
+	json_object_put(all);
+	find_free(found.items, found.count);
+	return status;
+}
