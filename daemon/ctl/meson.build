@@ -2,6 +2,7 @@
 say_sources = files('say.c')
 watch_sources = files(
   'client/external.c',
+  'client/leg_status.c',
   'client/members.c',
   'client/progress.c',
   'client/setting_text.c',

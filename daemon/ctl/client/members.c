@@ -3,8 +3,6 @@
 
 #include <string.h>
 
-#include "protocol/leg.h"
-
 struct json_object *member(struct json_object *object, const char *key)
 {
 	struct json_object *value = NULL;
@@ -48,36 +46,4 @@ struct json_object *status_mirror(struct json_object *status, const char *name)
 			by_uuid = mirror;
 	}
 	return by_uuid;
-}
-
-const char *leg_fault(struct json_object *leg)
-{
-	const char *fault = member_text(leg, "fault");
-
-	return strcmp(fault, "none") == 0 ? "" : fault;
-}
-
-size_t count_legs(struct json_object *mirror)
-{
-	return array_count(member(mirror, "legs"));
-}
-
-size_t count_legs_out(struct json_object *mirror)
-{
-	struct json_object *legs = member(mirror, "legs");
-	size_t count = 0;
-
-	for (size_t i = 0; i < array_count(legs); i++)
-		count += strcmp(member_text(json_object_array_get_idx(legs, i), "state"), "out") == 0;
-	return count;
-}
-
-bool has_leg_out(struct json_object *mirror)
-{
-	return count_legs_out(mirror) > 0;
-}
-
-const char *no_leg_text(struct json_object *mirror)
-{
-	return count_legs(mirror) > LEGS_MIN ? "no leg" : "neither leg";
 }

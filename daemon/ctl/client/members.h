@@ -18,16 +18,6 @@ bool member_flag(struct json_object *object, const char *key);
 
 size_t array_count(struct json_object *array); /* 0 for anything but an array */
 
-/* What is wrong with a leg that is not out, such as "hung"; empty if nothing is, or the daemon is too old to tell. */
-const char *leg_fault(struct json_object *leg);
-
-size_t count_legs(struct json_object *mirror);
-size_t count_legs_out(struct json_object *mirror);
-bool has_leg_out(struct json_object *mirror);
-
-/* For "could read %s": "neither leg" or "no leg". */
-const char *no_leg_text(struct json_object *mirror);
-
 /* The mirror of that name or UUID in a status, borrowed; NULL when the daemon does not have it. */
 struct json_object *status_mirror(struct json_object *status, const char *name);
 

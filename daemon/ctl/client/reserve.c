@@ -9,6 +9,7 @@
 #include <sys/stat.h>
 
 #include "daemon/ctl/client/connection.h"
+#include "daemon/ctl/client/leg_status.h"
 #include "daemon/ctl/client/members.h"
 #include "daemon/ctl/client/progress.h"
 #include "daemon/port/system/sysfs.h"

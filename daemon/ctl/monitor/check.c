@@ -4,6 +4,7 @@
 
 #include "common/shell_word.h"
 #include "daemon/ctl/client/external.h"
+#include "daemon/ctl/client/leg_status.h"
 #include "daemon/ctl/client/members.h"
 #include "daemon/ctl/monitor/status_text.h"
 #include "daemon/ctl/monitor/watch.h"
@@ -13,12 +14,9 @@
 
 static bool all_legs_good(struct json_object *mirror)
 {
-	struct json_object *legs = member(mirror, "legs");
-	bool good = true;
+	const struct legs legs = legs_decode(mirror);
 
-	for (size_t i = 0; i < array_count(legs); i++)
-		good = good && strcmp(member_text(json_object_array_get_idx(legs, i), "state"), "good") == 0;
-	return good;
+	return leg_set_count(legs_in_state(&legs, LEG_GOOD)) == legs.count;
 }
 
 static enum health mirror_health(struct json_object *mirror)

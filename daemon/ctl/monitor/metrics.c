@@ -2,6 +2,7 @@
 #include <inttypes.h>
 #include <string.h>
 
+#include "daemon/ctl/client/leg_status.h"
 #include "daemon/ctl/client/members.h"
 #include "daemon/ctl/monitor/watch.h"
 
@@ -163,7 +164,17 @@ static bool is_word(struct json_object *value, const char *word)
 	return value != NULL && strcmp(json_object_get_string(value), word) == 0;
 }
 
-static uint64_t convert(enum conversion conversion, struct json_object *object, struct json_object *value)
+static bool leg_is_up(struct json_object *mirror, size_t number)
+{
+	const struct legs legs = legs_decode(mirror);
+
+	return number < legs.count && legs.items[number].state == LEG_GOOD &&
+	       *legs.items[number].fault == '\0';
+}
+
+/* `leg` is the place of `value` in its array, if the metric has a series for each leg. */
+static uint64_t convert(enum conversion conversion, struct json_object *object, struct json_object *value,
+			size_t leg)
 {
 	uint64_t number = json_object_get_uint64(value);
 
@@ -177,7 +188,7 @@ static uint64_t convert(enum conversion conversion, struct json_object *object, 
 	case IS_DEAD: return is_word(value, "D");
 	case IS_COMPLETE: return is_word(value, "complete") || is_word(value, "repaired");
 	case IS_VERIFYING: return number != 0 || member(object, "verifying_node") != NULL;
-	case LEG_IS_UP: return is_word(member(value, "state"), "good") && *leg_fault(value) == '\0';
+	case LEG_IS_UP: return leg_is_up(object, leg);
 	}
 	return number;
 }
@@ -201,10 +212,8 @@ static void print_label(FILE *out, char separator, const char *name, const char 
 
 /* `label_text` is the value of the metric's own label, if it has one. */
 static void print_sample(FILE *out, const struct metric *metric, struct json_object *object,
-			 const char *label_text, struct json_object *value)
+			 const char *label_text, uint64_t number)
 {
-	uint64_t number = convert(metric->conversion, object, value);
-
 	fprintf(out, "mirrorlogd_%s", metric->name);
 	if (metric->scope == MANAGED)
 		print_label(out, '{', "mirror", member_text(object, "name"));
@@ -233,13 +242,16 @@ static void print_samples(FILE *out, const struct metric *metric, struct json_ob
 	char leg[24];
 
 	if (metric->label == NULL) {
-		print_sample(out, metric, object, "", value);
+		print_sample(out, metric, object, "", convert(metric->conversion, object, value, 0));
 	} else if (strcmp(metric->label, "leg") != 0) {
-		print_sample(out, metric, object, member_text(object, metric->label), value);
+		print_sample(out, metric, object, member_text(object, metric->label),
+			     convert(metric->conversion, object, value, 0));
 	} else {
 		for (size_t i = 0; i < array_count(value); i++) {
 			(void)snprintf(leg, sizeof(leg), "%zu", i);
-			print_sample(out, metric, object, leg, json_object_array_get_idx(value, i));
+			print_sample(out, metric, object, leg,
+				     convert(metric->conversion, object, json_object_array_get_idx(value, i),
+					     i));
 		}
 	}
 }

@@ -5,6 +5,7 @@
 #include <string.h>
 
 #include "common/duration.h"
+#include "daemon/ctl/client/leg_status.h"
 #include "daemon/ctl/fold.h"
 #include "daemon/ctl/client/members.h"
 #include "daemon/ctl/client/progress.h"
@@ -161,27 +162,23 @@ static const char *sync_text(struct json_object *mirror, char ret_text[CELL_BYTE
 /* "/dev/sda good, /dev/sdb OUT", or without the disks "good, OUT" */
 static const char *legs_text(struct json_object *mirror, bool with_disks, char ret_text[CELL_BYTES])
 {
-	struct json_object *legs = member(mirror, "legs");
+	const struct legs legs = legs_decode(mirror);
 	char name[32];
 
 	if (member(mirror, "regions") != NULL && member_number(mirror, "regions") == 0)
 		return "unknown"; /* no superblock was selected */
 	ret_text[0] = '\0';
-	for (size_t i = 0; i < array_count(legs); i++) {
-		struct json_object *leg = json_object_array_get_idx(legs, i);
-		const char *device = member_text(leg, "device"), *state = member_text(leg, "state");
-
-		if (i > 0)
+	for (const struct leg *leg = legs.items; leg < legs.items + legs.count; leg++) {
+		if (leg->number > 0)
 			text_append(ret_text, ", ");
-		/* The device is gone, or the daemon was started after the leg went out. */
-		(void)snprintf(name, sizeof(name), "leg %zu", i);
+		(void)snprintf(name, sizeof(name), "leg %u", leg->number);
 		if (with_disks) {
-			text_append(ret_text, *device == '\0' ? name : device);
+			text_append(ret_text, *leg->device == '\0' ? name : leg->device);
 			text_append(ret_text, " ");
 		}
-		text_append(ret_text, strcmp(state, "out") == 0 ? "OUT" : state);
-		if (*leg_fault(leg) != '\0') {
-			(void)snprintf(name, sizeof(name), " (%s)", leg_fault(leg));
+		text_append(ret_text, leg->state == LEG_OUT ? "OUT" : leg_state_name(leg->state));
+		if (*leg->fault != '\0') {
+			(void)snprintf(name, sizeof(name), " (%s)", leg->fault);
 			text_append(ret_text, name);
 		}
 	}
@@ -206,22 +203,15 @@ static void last_verify_note(struct table *table, struct json_object *mirror)
 			   when);
 }
 
-static uint64_t odd_regions(struct json_object *mirror, size_t leg)
-{
-	struct json_object *counts = member(mirror, "odd_regions");
-
-	return leg < array_count(counts) ? json_object_get_uint64(json_object_array_get_idx(counts, leg)) : 0;
-}
-
 /* A repair copies from the source, and so skips the regions in which the other legs outvote that. */
 const char *repair_advice(struct json_object *mirror, char ret_text[REPAIR_ADVICE_BYTES])
 {
 	const char *name = member_text(mirror, "name");
+	const struct legs legs = legs_decode(mirror);
 
 	(void)snprintf(ret_text, REPAIR_ADVICE_BYTES, "mirrorlogctl verify %s --repair", name);
-	for (size_t leg = 0; leg < count_legs(mirror); leg++)
-		if (odd_regions(mirror, leg) > 0 &&
-		    member_flag(json_object_array_get_idx(member(mirror, "legs"), leg), "source"))
+	for (size_t leg = 0; leg < legs.count; leg++)
+		if (legs.items[leg].odd_regions > 0 && legs.items[leg].is_source)
 			(void)snprintf(ret_text, REPAIR_ADVICE_BYTES,
 				       "mirrorlogctl fail %s %zu; mirrorlogctl re-add %s %zu; mirrorlogctl "
 				       "wait %s; mirrorlogctl verify %s --repair",
@@ -235,6 +225,7 @@ static void verify_note(struct table *table, struct json_object *mirror)
 		 regions = member_number(mirror, "regions");
 	uint64_t different = member_number(mirror, "different_regions");
 	uint64_t unreadable = member_number(mirror, "unreadable_regions");
+	const struct legs legs = legs_decode(mirror);
 	char advice[REPAIR_ADVICE_BYTES];
 
 	if (member_flag(mirror, "verifying"))
@@ -248,11 +239,10 @@ static void verify_note(struct table *table, struct json_object *mirror)
 	else if (verified > 0) /* the daemon is older than this program */
 		table_note(table, "last verify: %" PRIu64 " of %" PRIu64 " regions differed", different,
 			   verified);
-	for (size_t leg = 0; leg < count_legs(mirror) && member_number(mirror, "mismatched_regions") > 0;
-	     leg++)
-		if (odd_regions(mirror, leg) > 0)
+	for (size_t leg = 0; leg < legs.count && member_number(mirror, "mismatched_regions") > 0; leg++)
+		if (legs.items[leg].odd_regions > 0)
 			table_note(table, "leg %zu was the odd one in %" PRIu64 " region%s", leg,
-				   odd_regions(mirror, leg), odd_regions(mirror, leg) == 1 ? "" : "s");
+				   legs.items[leg].odd_regions, legs.items[leg].odd_regions == 1 ? "" : "s");
 	/* Any other problem has advice of its own, and comes first. */
 	if (!member_flag(mirror, "verifying") && member_number(mirror, "mismatched_regions") > 0 &&
 	    *member_text(mirror, "help") == '\0')
@@ -310,9 +300,11 @@ static void spare_notes(struct table *table, struct json_object *mirror)
 static void crash_note(struct table *table, struct json_object *mirror)
 {
 	uint64_t bytes = member_number(mirror, "own_marked_regions") * member_number(mirror, "region_bytes");
+	const struct legs legs = legs_decode(mirror);
+	unsigned failed = leg_set_count(legs_in_state(&legs, LEG_OUT));
 	char size[SIZE_TEXT_BYTES];
 
-	if (bytes > 0 && (!has_leg_out(mirror) || count_legs(mirror) - count_legs_out(mirror) > 1))
+	if (bytes > 0 && (failed == 0 || legs.count - failed > 1))
 		table_note(table, "a crash of this node would resync %s", size_text(bytes, size));
 }
 
@@ -353,11 +345,11 @@ static void site_notes(struct table *table, struct json_object *mirror)
 
 static void wwid_note(struct table *table, struct json_object *mirror)
 {
-	struct json_object *legs = member(mirror, "legs");
+	const struct legs legs = legs_decode(mirror);
 	char text[CELL_BYTES] = "", name[48];
 
-	for (size_t i = 0; i < array_count(legs); i++) {
-		const char *wwid = member_text(json_object_array_get_idx(legs, i), "wwid");
+	for (size_t i = 0; i < legs.count; i++) {
+		const char *wwid = legs.items[i].wwid;
 
 		if (*wwid == '\0')
 			continue;

@@ -19,15 +19,15 @@
 /* --- legs as the daemon knows them --- */
 
 /* True if the daemon uses this device, or one of its paths. A snapshot has the same superblock, so that cannot tell. */
-static bool is_used_as(const struct labelled_disk *disk, struct json_object *leg)
+static bool is_used_as(const struct labelled_disk *disk, const struct leg *leg)
 {
-	const char *device = member_text(leg, "device"), *slash = strrchr(device, '/');
+	const char *slash = strrchr(leg->device, '/');
 	char number[32], slave[FIND_PATH_BYTES + 16];
 
 	(void)snprintf(number, sizeof(number), "%u:%u", disk->major, disk->minor);
-	if (disk->major == 0 || *member_text(leg, "number") == '\0')
-		return strcmp(disk->path, device) == 0;
-	if (strcmp(number, member_text(leg, "number")) == 0)
+	if (disk->major == 0 || *leg->device_number == '\0')
+		return strcmp(disk->path, leg->device) == 0;
+	if (strcmp(number, leg->device_number) == 0)
 		return true;
 	(void)snprintf(slave, sizeof(slave), "slaves%s/dev", slash == NULL ? "" : slash);
 	return sysfs_read(makedev(disk->major, disk->minor), slave, number, sizeof(number));
@@ -38,23 +38,11 @@ bool leg_has_uuid(const struct labelled_disk *disk, const struct uuid *uuid)
 	return disk != NULL && is_leg(disk) && uuid_equal(leg_uuid(disk), uuid);
 }
 
-static struct leg leg_take(struct json_object *mirror, const struct found_disks *found, unsigned number)
+static void find_disk_in_use(const struct found_disks *found, struct leg *leg)
 {
-	struct json_object *object = json_object_array_get_idx(member(mirror, "legs"), number);
-	struct leg leg = {.number = number, .state = LEG_GOOD, .is_source = member_flag(object, "source")};
-
-	/* With two legs, only the mirror has this member. */
-	leg.failed_by_error = member_flag(member(object, "failed_by_error") != NULL ? object : mirror,
-					  "failed_by_error");
-	if (member(object, "replaces") != NULL)
-		leg.replaces = leg_bit((unsigned)(member_number(object, "replaces") % LEGS));
-	(void)uuid_from_text(member_text(object, "disk"), &leg.disk);
-	while (leg.state < LEG_OUT && strcmp(member_text(object, "state"), leg_state_name(leg.state)) != 0)
-		leg.state++;
-	for (size_t i = 0; i < found->count && leg.state != LEG_OUT; i++)
-		if (leg_has_uuid(&found->items[i], &leg.disk) && is_used_as(&found->items[i], object))
-			leg.in_use = &found->items[i];
-	return leg;
+	for (size_t i = 0; i < found->count && leg->state != LEG_OUT; i++)
+		if (leg_has_uuid(&found->items[i], &leg->disk) && is_used_as(&found->items[i], leg))
+			leg->in_use = &found->items[i];
 }
 
 /* Two names of one file, as in /dev/disk and /dev. */
@@ -80,18 +68,15 @@ static bool is_copy(const struct labelled_disk *disk, const struct leg *leg)
 }
 
 /* A disk that is gone has no path: then its UUID will do, or the number of the leg. */
-static bool is_called(struct json_object *mirror, const struct leg *leg, const struct found_disks *found,
-		      const char *word)
+static bool is_called(const struct leg *leg, const struct found_disks *found, const char *word)
 {
-	struct json_object *object = json_object_array_get_idx(member(mirror, "legs"), leg->number);
 	const struct labelled_disk *disk = metadata_disk(found, word);
-	char number[8];
+	char number[8], uuid[UUID_TEXT_BYTES];
 
+	uuid_format(&leg->disk, uuid);
 	(void)snprintf(number, sizeof(number), "%u", leg->number);
-	if (strcmp(word, number) == 0 || strcmp(word, member_text(object, "disk")) == 0 ||
-	    strcmp(word, member_text(object, "number")) == 0 ||
-	    strcmp(word, member_text(object, "device")) == 0 ||
-	    is_same_path(word, member_text(object, "device")))
+	if (strcmp(word, number) == 0 || strcmp(word, uuid) == 0 || strcmp(word, leg->device_number) == 0 ||
+	    strcmp(word, leg->device) == 0 || is_same_path(word, leg->device))
 		return true;
 	return leg_has_uuid(disk, &leg->disk) && !is_copy(disk, leg);
 }
@@ -109,9 +94,9 @@ enum exit_status legs_ask(const struct arguments *arguments, const struct found_
 		return complain("%s is not active on this node: %s", name, member_text(*ret_mirror, "text"));
 	if (arguments->automatic && !member_flag(*ret_mirror, "failed_by_error"))
 		return complain("%s has no leg that has failed with an error, so it is left alone", name);
-	ret_legs->format_version = (unsigned)member_number(*ret_mirror, "format_version");
-	for (unsigned leg = 0; leg < LEGS && leg < count_legs(*ret_mirror); leg++) {
-		ret_legs->items[ret_legs->count++] = leg_take(*ret_mirror, found, leg);
+	*ret_legs = legs_decode(*ret_mirror);
+	for (unsigned leg = 0; leg < ret_legs->count; leg++) {
+		find_disk_in_use(found, &ret_legs->items[leg]);
 		if (ret_legs->items[leg].state == LEG_OUT && leg_set_has(arguments->undrained, leg))
 			return complain("leg %u of %s has just failed. Repeat the command", leg, name);
 	}
@@ -163,7 +148,7 @@ enum exit_status leg_find(const struct arguments *arguments, const struct found_
 	enum exit_status status = legs_ask(arguments, found, ret_legs, &mirror);
 
 	for (*ret_leg = 0; status == STATUS_GOOD && *ret_leg < ret_legs->count; ++*ret_leg)
-		if (is_called(mirror, &ret_legs->items[*ret_leg], found, arguments->words[1]))
+		if (is_called(&ret_legs->items[*ret_leg], found, arguments->words[1]))
 			break;
 	json_object_put(mirror);
 	if (status == STATUS_GOOD && *ret_leg == ret_legs->count)

@@ -3,25 +3,8 @@
 #ifndef DAEMON_CTL_LEGS_H
 #define DAEMON_CTL_LEGS_H
 
-#include <json-c/json.h>
+#include "daemon/ctl/client/leg_status.h"
 #include "daemon/ctl/disks/metadata.h"
-
-struct leg {
-	unsigned number;
-	struct uuid disk;
-	enum leg_state state;
-	bool is_source, failed_by_error;
-	leg_set_t replaces; /* by number */
-	const struct labelled_disk
-	    *in_use; /* the disk that the daemon uses; NULL if it is out or not found */
-};
-
-/* Everything here goes by the numbers of legs, unless it is called an index. */
-struct legs {
-	struct leg items[LEGS];
-	unsigned count;
-	unsigned format_version; /* 0: the daemon is too old to tell */
-};
 
 #define NO_LEG LEGS
 

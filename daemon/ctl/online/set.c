@@ -4,6 +4,7 @@
 #include <stdio.h>
 
 #include "daemon/ctl/client/connection.h"
+#include "daemon/ctl/client/leg_status.h"
 #include "daemon/ctl/client/members.h"
 #include "daemon/ctl/client/setting_text.h"
 #include "daemon/port/control/json_add.h"

@@ -5,6 +5,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "daemon/ctl/client/leg_status.h"
 #include "daemon/ctl/commands.h"
 #include "daemon/ctl/client/connection.h"
 #include "daemon/ctl/client/external.h"

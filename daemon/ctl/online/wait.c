@@ -3,6 +3,7 @@
 #include <poll.h>
 #include <string.h>
 
+#include "daemon/ctl/client/leg_status.h"
 #include "daemon/ctl/commands.h"
 #include "daemon/ctl/client/connection.h"
 #include "daemon/ctl/client/external.h"
@@ -14,12 +15,11 @@
 /* The old leg has yet to leave, even if it has failed. */
 static bool is_replacing(struct json_object *mirror)
 {
-	for (size_t i = 0; i < count_legs(mirror); i++) {
-		struct json_object *leg = json_object_array_get_idx(member(mirror, "legs"), i);
+	const struct legs legs = legs_decode(mirror);
 
-		if (member(leg, "replaces") != NULL && strcmp(member_text(leg, "state"), "out") != 0)
+	for (const struct leg *leg = legs.items; leg < legs.items + legs.count; leg++)
+		if (leg->replaces != 0 && leg->state != LEG_OUT)
 			return true;
-	}
 	return false;
 }
 
