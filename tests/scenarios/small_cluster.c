@@ -108,6 +108,7 @@ struct small_cluster {
 	node_id_t heartbeats_wait; /* the reads of that node */
 	node_id_t headers_wait, labels_wait, node_superblock_waits, node_writes_wait; /* of that node */
 	bool only_decision_waits;
+	node_id_t next_write_waits[LEGS]; /* of that node */
 	TAILQ_HEAD(event_queue, waiting_event)
 	events, copies, writes, headers, labels, flushes, tables, searches;
 	struct work work;
@@ -350,6 +351,19 @@ static bool writes_superblock(struct small_cluster *cluster, const struct effect
 	       (!cluster->only_decision_waits || generation_round(written.generation) == 0);
 }
 
+static bool takes_slow_write(struct small_cluster *cluster, node_id_t node, const struct effect *effect)
+{
+	for (unsigned i = 0; i < LEGS; i++) {
+		node_id_t *waiting = &cluster->next_write_waits[(effect->disks[i] - 1) % LEGS];
+
+		if (effect->disks[i] != 0 && *waiting == node) {
+			*waiting = NODE_NONE;
+			return true;
+		}
+	}
+	return false;
+}
+
 static void do_write(struct small_cluster *cluster, node_id_t node, const struct effect *effect)
 {
 	const struct extent *after = &effect->io.after;
@@ -401,7 +415,8 @@ static void do_write(struct small_cluster *cluster, node_id_t node, const struct
 		cluster->work.effects[EFFECT_READ]++;
 		cluster->work.io_bytes += after->size_bytes;
 	}
-	if (cluster->writes_wait || cluster->node_writes_wait == node)
+	if (takes_slow_write(cluster, node, effect) || cluster->writes_wait ||
+	    cluster->node_writes_wait == node)
 		answer_later(cluster, &cluster->writes);
 }
 
@@ -1071,6 +1086,11 @@ void writes_wait_from_decision(struct small_cluster *cluster, node_id_t node)
 void writes_of_node_wait(struct small_cluster *cluster, node_id_t node)
 {
 	cluster->node_writes_wait = node;
+}
+
+void next_write_waits(struct small_cluster *cluster, node_id_t node, unsigned leg)
+{
+	cluster->next_write_waits[leg] = node;
 }
 
 void copies_wait(struct small_cluster *cluster, bool wait)

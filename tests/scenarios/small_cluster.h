@@ -218,6 +218,8 @@ void copies_end(struct small_cluster *cluster);
 /* What is written to the disks gets no answer until told to go on. */
 void writes_wait(struct small_cluster *cluster, bool wait);
 void writes_of_node_wait(struct small_cluster *cluster, node_id_t node); /* only what that node writes */
+void next_write_waits(struct small_cluster *cluster, node_id_t node,
+		      unsigned leg); /* only one, to that leg */
 /* The same from the node's next superblock on, so the heartbeats before that one complete. */
 void writes_wait_from_superblock(struct small_cluster *cluster, node_id_t node);
 void writes_wait_from_decision(struct small_cluster *cluster, node_id_t node); /* that begins an epoch */

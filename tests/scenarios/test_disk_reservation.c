@@ -349,6 +349,30 @@ static void node_keeps_its_slot_until_its_tool_has_exited(void **state)
 	}
 }
 
+static void node_keeps_its_slot_while_its_heartbeat_to_a_former_disk_is_in_flight(void **state)
+{
+	struct small_cluster *cluster = cluster_new(true);
+	const struct uuid disk = failed_disk(cluster);
+
+	(void)state;
+	activate(cluster, 1);
+	activate(cluster, 2);
+	pass_ms(cluster, 3000);
+	next_write_waits(cluster, 2, 1);
+	pass_ms(cluster, 3000);
+	leg_changes(cluster, 1, LEG_OUT, &disk);
+	pass_ms(cluster, 1000);
+	command_begins(cluster, 2, &(struct command){.type = COMMAND_DEACTIVATE, .name = MIRROR});
+	pass_ms(cluster, 1000);
+	members_are(cluster, 1 | 4);
+	assert_int_equal(header_on_disk(cluster, 0, 2).state, AREA_IN_USE);
+	expect_timeout(cluster, 1, "node 2 is unreachable");
+	writes_wait(cluster, false);
+	assert_int_equal(command_ends(cluster, 2, NULL), 0);
+	reserve(cluster, 1);
+	cluster_free(cluster);
+}
+
 static void deactivation_cancels_the_leg_change_of_the_tool_that_it_waits_for(void **state)
 {
 	const struct superblock superblock = label_on_disk(*state, 0);
@@ -444,6 +468,7 @@ int main(void)
 	    cmocka_unit_test(version_1_with_an_older_member_is_answered_at_once),
 	    TEST(tool_counts_after_its_node_has_deactivated_and_left_the_group),
 	    TEST(node_keeps_its_slot_until_its_tool_has_exited),
+	    cmocka_unit_test(node_keeps_its_slot_while_its_heartbeat_to_a_former_disk_is_in_flight),
 	    TEST(deactivation_cancels_the_leg_change_of_the_tool_that_it_waits_for),
 	    TEST(tool_does_not_hold_up_the_answer_to_a_cancelled_activation),
 	    TEST(slot_stays_for_a_tool_that_has_lost_the_reservation),

@@ -140,6 +140,18 @@ static bool awaits_failure(const struct context *context)
 	return context->participates && (disks_suspects(context) & degraded_failable_legs(context)) != 0;
 }
 
+/*
+ * A heartbeat carries a superblock, and would overwrite the one that mirrorlogctl gives that disk next. If this node leaves the
+ * group, only its slot makes the reservation wait.
+ */
+static bool writes_to_former_disk(const struct context *context)
+{
+	for (unsigned leg = 0; leg < LEGS; leg++)
+		if (context->superblock.legs[leg].state == LEG_OUT && heartbeat_is_writing(context, leg))
+			return true;
+	return false;
+}
+
 void deactivate_flushed(struct mirror *mirror, const int errors[LEGS])
 {
 	(void)disks_flush_ended(&mirror->context, FOR_RELEASE_FLUSH, errors);
@@ -208,6 +220,8 @@ static bool drop_marks(struct mirror *mirror)
 	if (!copier_is_idle(&mirror->copier) || !slot_recovery_is_idle(&mirror->recovery) ||
 	    !ballot_is_idle(&mirror->ballot) || awaits_failure(context) ||
 	    reservation_has_tool(&mirror->reservation))
+		return false;
+	if (writes_to_former_disk(context))
 		return false;
 	if (leaves_disk_behind(mirror) || leaves_proposal_behind(mirror)) {
 		area_add_dirt(area, &area->marks);
