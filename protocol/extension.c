@@ -8,6 +8,13 @@
 
 #define SECTOR_TITLE "mirrorlogd extn "
 
+void extension_write_record(struct bytes_writer *records, uint16_t type, const struct bytes_writer *payload)
+{
+	bytes_write_u16(records, type);
+	bytes_write_u16(records, (uint16_t)payload->size);
+	bytes_write_span(records, payload->bytes, payload->size);
+}
+
 void extension_write(struct bytes_writer *writer, const struct extension *extension)
 {
 	bytes_write_u64(writer, extension->features.compatible);

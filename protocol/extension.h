@@ -15,6 +15,7 @@
 /* Record types. */
 #define EXTENSION_UPKEEP      1 /* in superblocks; see upkeep.h */
 #define EXTENSION_SECTOR_SIZE 2 /* in superblocks; see fit.h */
+#define EXTENSION_FLAWS	      3 /* in superblocks; see flaws.h */
 
 struct extension {
 	struct features features;
@@ -26,6 +27,9 @@ struct extension {
 #define EXTENSION_OWN ((struct extension){.features = {.compatible = FEATURES_COMPATIBLE}})
 
 void extension_write(struct bytes_writer *writer, const struct extension *extension);
+
+/* Append a record with what was written to `payload`. */
+void extension_write_record(struct bytes_writer *records, uint16_t type, const struct bytes_writer *payload);
 
 /* Sets reader->failed if the extension is truncated, or if its records do not fill their length exactly. */
 void extension_read(struct bytes_reader *reader, struct extension *ret_extension);

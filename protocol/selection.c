@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 #include "protocol/selection.h"
 
+#include "protocol/extension.h"
 #include "protocol/superblock_v1.h"
 
 /* --- one disk --- */
@@ -47,12 +48,33 @@ static void add_ballots(struct superblock *superblock, struct ballots *ballots, 
 	}
 }
 
+static bool records_flaws(const uint8_t *block)
+{
+	return (extension_sector_features(block).compatible & FEATURE_FLAWS) != 0;
+}
+
+/* A torn write or an older release has dropped the record, so the newest block that has kept it counts. */
+static void recover_flaws(struct superblock *newest, const uint8_t *bytes)
+{
+	struct superblock earlier;
+	uint64_t generation = 0;
+
+	for (const uint8_t *block = bytes; block < bytes + (size_t)SUPERBLOCK_AREA_BYTES;
+	     block += BLOCK_BYTES)
+		if (superblock_decode_block(block, &earlier) == SUPERBLOCK_GOOD && records_flaws(block) &&
+		    earlier.generation > generation) {
+			generation = earlier.generation;
+			superblock_inherit_flaws(newest, &earlier);
+		}
+}
+
 enum superblock_verdict superblock_decode_ballots(const uint8_t bytes[SUPERBLOCK_AREA_BYTES],
 						  struct superblock *ret_superblock,
 						  struct ballots *ret_ballots)
 {
 	enum superblock_verdict verdict = SUPERBLOCK_NONE;
 	struct superblock superblock, newest = {.generation = 0};
+	const uint8_t *newest_block = bytes;
 	uint64_t stored = 0, previous = 0;
 
 	for (const uint8_t *block = bytes; block < bytes + (size_t)SUPERBLOCK_AREA_BYTES;
@@ -65,8 +87,10 @@ enum superblock_verdict superblock_decode_ballots(const uint8_t bytes[SUPERBLOCK
 			*ret_superblock = superblock;
 			return SUPERBLOCK_NEWER;
 		}
-		if (found == SUPERBLOCK_GOOD && superblock.generation > newest.generation)
+		if (found == SUPERBLOCK_GOOD && superblock.generation > newest.generation) {
 			newest = superblock;
+			newest_block = block;
+		}
 		if (found == SUPERBLOCK_BROKEN)
 			verdict = SUPERBLOCK_BROKEN;
 		generation = found == SUPERBLOCK_GOOD ? superblock.generation : 0;
@@ -77,6 +101,8 @@ enum superblock_verdict superblock_decode_ballots(const uint8_t bytes[SUPERBLOCK
 	}
 	if (newest.generation == 0)
 		return verdict;
+	if (generation_has_epoch(newest.generation) && !records_flaws(newest_block))
+		recover_flaws(&newest, bytes);
 	*ret_ballots = (struct ballots){.highest = newest.generation, .stored = stored, .kept = ALL_LEGS};
 	*ret_superblock = newest;
 	if (!generation_has_epoch(newest.generation)) {
@@ -103,15 +129,6 @@ enum superblock_verdict superblock_decode(const uint8_t bytes[SUPERBLOCK_AREA_BY
 static bool name_same_disk(const struct superblock *a, const struct superblock *b, unsigned leg)
 {
 	return uuid_equal(&a->legs[leg].disk, &b->legs[leg].disk);
-}
-
-static leg_set_t common_disks(const struct superblock *a, const struct superblock *b)
-{
-	leg_set_t legs = 0;
-
-	for (unsigned leg = 0; leg < LEGS; leg++)
-		legs |= name_same_disk(a, b, leg) ? leg_bit(leg) : 0;
-	return legs;
 }
 
 static uint64_t last_change_epoch(const struct superblock *superblock)
@@ -162,8 +179,8 @@ static bool precedes_failure(const struct superblock *a, const struct superblock
  */
 static bool is_ancestor(const struct superblock *a, const struct superblock *b)
 {
-	if (name_same_disk(a, b, a->self) ||
-	    (generation_epoch(a->generation) > 1 && (contradicted_legs(a, b) & common_disks(a, b)) != 0))
+	if (name_same_disk(a, b, a->self) || (generation_epoch(a->generation) > 1 &&
+					      (contradicted_legs(a, b) & superblock_common_disks(a, b)) != 0))
 		return false;
 	if (is_of_returning_disk(b))
 		return last_change_epoch(b) > generation_epoch(a->generation) &&
@@ -204,7 +221,7 @@ static bool has_no_history(const struct superblock *a, const struct superblock *
 /* The disk of `a` is as the history of `b` has left it. The other members of `a` may all have left since. */
 static bool is_superseded(const struct superblock *a, const struct superblock *b)
 {
-	if (!leg_set_has(superblock_failed(b) & common_disks(a, b), a->self))
+	if (!leg_set_has(superblock_failed(b) & superblock_common_disks(a, b), a->self))
 		return false;
 	if (has_no_history(a, b))
 		return true;
@@ -214,7 +231,7 @@ static bool is_superseded(const struct superblock *a, const struct superblock *b
 
 bool superblocks_diverge(const struct superblock *a, const struct superblock *b)
 {
-	return (superblock_members(a) & superblock_members(b) & common_disks(a, b)) == 0 &&
+	return (superblock_members(a) & superblock_members(b) & superblock_common_disks(a, b)) == 0 &&
 	       (has_left_behind(a, b) || has_left_behind(b, a)) && !is_superseded(a, b) &&
 	       !is_superseded(b, a);
 }

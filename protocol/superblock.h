@@ -15,6 +15,7 @@
 #include "common/types.h"
 #include "common/uuid.h"
 #include "protocol/fields.h"
+#include "protocol/flaws.h"
 #include "protocol/generation.h"
 #include "protocol/leg.h"
 #include "protocol/segments.h"
@@ -62,6 +63,7 @@ struct superblock {
 	uint64_t reservation;	/* the request of the node that may prepare a disk; 0: none */
 	uint64_t
 	    adopted_bytes; /* the size of the contents whose head the metadata has displaced (segments.h); 0: none */
+	struct flaws flaws; /* in the extension, so not in an accept record */
 
 	bool in_transit; /* only with SUPERBLOCK_NEWER: the block is a transit record (transit.h) */
 };
@@ -165,6 +167,18 @@ unsigned superblock_leg_of(const struct superblock *superblock, unsigned number)
 
 /* The reverse. A leg that is not listed has the number that it would get. */
 unsigned superblock_number_of(const struct superblock *superblock, unsigned leg);
+
+/* The nodes to which the leg is local: bit (node ID - 1). */
+uint32_t superblock_site(const struct superblock *superblock, unsigned leg);
+
+/* That leg, and those with the same nodes if it has any. */
+leg_set_t superblock_legs_at_site_of(const struct superblock *superblock, unsigned leg);
+
+/* The legs that have the same disk in both. */
+leg_set_t superblock_common_disks(const struct superblock *a, const struct superblock *b);
+
+/* Take the flaws of an earlier superblock, as far as they belong to the same disks. */
+void superblock_inherit_flaws(struct superblock *superblock, const struct superblock *earlier);
 
 /* Carry the change out in a superblock that has the generation of the next epoch. `is_forced`: by `activate --degraded` or `keep`. */
 void superblock_apply(struct superblock *superblock, const struct leg_change *change, uint64_t wall_s,

@@ -209,14 +209,22 @@ static void write_v1_records(struct bytes_writer *records, const struct superblo
 
 	bytes_writer_init_borrowed(&upkeep, payload, sizeof(payload));
 	write_upkeep(&upkeep, &superblock->upkeep);
-	bytes_write_u16(records, EXTENSION_UPKEEP);
-	bytes_write_u16(records, (uint16_t)upkeep.size);
-	bytes_write_span(records, payload, upkeep.size);
+	extension_write_record(records, EXTENSION_UPKEEP, &upkeep);
 	if (superblock->sector_bytes != 0) {
 		bytes_write_u16(records, EXTENSION_SECTOR_SIZE);
 		bytes_write_u16(records, sizeof(superblock->sector_bytes));
 		bytes_write_u32(records, superblock->sector_bytes);
 	}
+}
+
+static void write_flaws_record(struct bytes_writer *records, const struct flaws *flaws)
+{
+	uint8_t bytes[SECTOR_BYTES];
+	struct bytes_writer payload;
+
+	bytes_writer_init_borrowed(&payload, bytes, sizeof(bytes));
+	write_flaws(&payload, flaws);
+	extension_write_record(records, EXTENSION_FLAWS, &payload);
 }
 
 void superblock_encode(const struct superblock *superblock, uint8_t ret_block[BLOCK_BYTES])
@@ -229,6 +237,8 @@ void superblock_encode(const struct superblock *superblock, uint8_t ret_block[BL
 	bytes_writer_init_borrowed(&writer, records, sizeof(records));
 	if (version == 1)
 		write_v1_records(&writer, superblock);
+	else if (!flaws_are_empty(&superblock->flaws))
+		write_flaws_record(&writer, &superblock->flaws);
 	extension.records = records;
 	extension.records_bytes = (uint16_t)writer.size;
 	encode_sector(superblock, version, 0, ret_block);
@@ -394,6 +404,8 @@ enum superblock_verdict superblock_decode_block(const uint8_t block[BLOCK_BYTES]
 	if (version == 1) {
 		ret_superblock->generation = below_epochs(ret_superblock->generation);
 		(void)superblock_decode_v1_records(block, ret_superblock);
+	} else if (extension_sector_find(block, EXTENSION_FLAWS, &reader)) {
+		read_flaws(&reader, &ret_superblock->flaws);
 	}
 	return SUPERBLOCK_GOOD;
 }

@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 #include <string.h>
 
+#include "protocol/ranking.h"
 #include "protocol/superblock.h"
 
 /* --- sets --- */
@@ -41,6 +42,15 @@ bool superblock_has_disk(const struct superblock *superblock, const struct uuid 
 		if (leg_set_has(superblock->listed, leg) && uuid_equal(&superblock->legs[leg].disk, disk))
 			return true;
 	return false;
+}
+
+leg_set_t superblock_common_disks(const struct superblock *a, const struct superblock *b)
+{
+	leg_set_t legs = 0;
+
+	for (unsigned leg = 0; leg < LEGS; leg++)
+		legs |= uuid_equal(&a->legs[leg].disk, &b->legs[leg].disk) ? leg_bit(leg) : 0;
+	return legs;
 }
 
 struct superblock superblock_decided(const struct superblock *superblock)
@@ -97,7 +107,44 @@ unsigned superblock_number_of(const struct superblock *superblock, unsigned leg)
 						    : leg_set_count(superblock->listed);
 }
 
+_Static_assert(SETTING_LEG3_NODES == SETTING_LEG0_NODES + LEGS - 1, "each leg has a setting, in order");
+
+uint32_t superblock_site(const struct superblock *superblock, unsigned leg)
+{
+	return leg_set_has(superblock->listed, leg)
+		   ? superblock->upkeep.settings.values[SETTING_LEG0_NODES + superblock->legs[leg].number]
+		   : 0;
+}
+
+leg_set_t superblock_legs_at_site_of(const struct superblock *superblock, unsigned leg)
+{
+	uint32_t site = superblock_site(superblock, leg);
+	leg_set_t legs = leg_bit(leg);
+
+	for (unsigned other = 0; other < LEGS && site != 0; other++)
+		legs |= superblock_site(superblock, other) == site ? leg_bit(other) : 0;
+	return legs;
+}
+
 /* --- changes --- */
+
+void superblock_inherit_flaws(struct superblock *superblock, const struct superblock *earlier)
+{
+	superblock->flaws = earlier->flaws;
+	flaws_forget(&superblock->flaws, ~superblock_common_disks(superblock, earlier));
+}
+
+/* The tie belongs to a site, so it passes to another leg there, preferably one in sync. */
+static void pass_tie_on(struct superblock *superblock, unsigned leaving)
+{
+	uint32_t *tie = &superblock->upkeep.settings.values[SETTING_TIE_LEG];
+	leg_set_t heirs = superblock_legs_at_site_of(superblock, leaving) & ~leg_bit(leaving);
+
+	if ((heirs & superblock_in_sync(superblock)) != 0)
+		heirs &= superblock_in_sync(superblock);
+	if (*tie == superblock->legs[leaving].number + 1 && heirs != 0)
+		*tie = superblock->legs[ranking_best(superblock, heirs, RANKING_ANY_SITE)].number + 1;
+}
 
 /* The higher numbers move down, and the settings that name them follow. */
 static void free_number(struct superblock *superblock, unsigned number)
@@ -149,6 +196,8 @@ static void remove_leg(struct superblock *superblock, unsigned leg)
 	superblock->legs[leg].is_given_up = false;
 	if (stays_listed)
 		return;
+	if (number == superblock->legs[leg].number) /* no replacement has taken it */
+		pass_tie_on(superblock, leg);
 	unlist(superblock, leg);
 	free_number(superblock, number);
 }
@@ -176,8 +225,10 @@ void superblock_apply(struct superblock *superblock, const struct leg_change *ch
 	if (change->removes)
 		remove_leg(superblock, change->leg);
 	superblock->upkeep.failed_by_error &= superblock_failed(superblock);
+	superblock_inherit_flaws(superblock, &before);
 	if (superblock->legs[superblock->source].state != LEG_GOOD)
-		superblock->source = leg_set_first(superblock_in_sync(superblock));
+		superblock->source = ranking_best(superblock, superblock_in_sync(superblock),
+						  superblock_site(&before, before.source));
 }
 
 /* --- new disks --- */
@@ -195,6 +246,7 @@ struct superblock superblock_for_new_disk(const struct superblock *source, unsig
 	label.proposal = (struct leg_change){.wanted = false};
 	label.upkeep = (struct upkeep){.is_spare = false};
 	label.reservation = 0;
+	flaws_forget(&label.flaws, ALL_LEGS);
 	for (unsigned each = 0; each < LEGS; each++)
 		unlist(&label, each);
 	label.listed = leg_bit(leg) | leg_bit(label.source);

@@ -8,6 +8,7 @@
 #include "daemon/core/managed/metadata/nodes.h"
 #include "daemon/core/managed/metadata/pledge.h"
 #include "daemon/core/managed/metadata/superblock.h"
+#include "protocol/ranking.h"
 
 bool plan_matches_leg(const struct context *context, const struct table_plan *applied, unsigned leg)
 {
@@ -143,7 +144,7 @@ static void drain_legs(const struct context *context, struct table_plan *plan)
 		if (plan->legs[leg].state == LEG_GOOD && !leg_set_has(kept, leg))
 			plan->legs[leg].state = LEG_BUILDING;
 	if (!leg_set_has(readable, plan->source))
-		plan->source = leg_set_first(readable);
+		plan->source = ranking_best(&context->superblock, readable, RANKING_ANY_SITE);
 }
 
 /*
@@ -189,7 +190,7 @@ static void avoid_dead_disks(const struct context *context, struct table_plan *p
 		}
 	}
 	if (readable != 0 && !leg_set_has(readable, plan->source))
-		plan->source = leg_set_first(readable);
+		plan->source = ranking_best(&context->superblock, readable, RANKING_ANY_SITE);
 }
 
 /* Another leg can serve the I/O that waits in the rejected ones. During a log reconnect only the source can (hazard K2). */
@@ -210,7 +211,7 @@ static void cut_off_rejected_disks(const struct context *context, struct table_p
 		plan->legs[leg].major = plan->legs[leg].minor = 0;
 	}
 	if (disks_is_rejected(context, plan->source))
-		plan->source = leg_set_first(disks_serving(context));
+		plan->source = ranking_best(&context->superblock, disks_serving(context), RANKING_ANY_SITE);
 }
 
 /* A missing leg can be suspended and then failed, but it gets no other table. */

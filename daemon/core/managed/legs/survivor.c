@@ -6,6 +6,7 @@
 #include "daemon/core/managed/metadata/change.h"
 #include "daemon/core/managed/metadata/disks.h"
 #include "daemon/core/managed/metadata/heartbeat.h"
+#include "protocol/ranking.h"
 
 #define PATIENCE_NS (5 * CORE_NS_PER_S) /* with a node that is stuck, or whose check hangs */
 
@@ -171,7 +172,14 @@ static bool awaits_checks(const struct survivor *survivor, leg_set_t legs)
 	return false;
 }
 
-/* One that no node wants to fail, or else the one that works on most nodes. In a tie, it is one that works here. */
+/* The leader can only keep a leg that it reaches. */
+static bool wins_tie(const struct context *context, unsigned leg, unsigned other)
+{
+	return !disks_works(context, other) ||
+	       (disks_works(context, leg) && ranking_has_worse_data(&context->superblock, other, leg));
+}
+
+/* One that no node wants to fail, or else the one that works on most nodes. */
 static unsigned best_leg(const struct context *context)
 {
 	leg_set_t in_sync = superblock_in_sync(&context->superblock);
@@ -182,8 +190,9 @@ static unsigned best_leg(const struct context *context)
 	for (unsigned leg = 0; leg < LEGS; leg++) {
 		for (node_id_t node = 1; node <= AREAS_MAX; node++)
 			votes[leg] += works_on(context, context_said(context, node), leg);
-		if (leg_set_has(in_sync, leg) && (best == LEGS || votes[leg] > votes[best] ||
-						  (votes[leg] == votes[best] && !disks_works(context, best))))
+		if (leg_set_has(in_sync, leg) &&
+		    (best == LEGS || votes[leg] > votes[best] ||
+		     (votes[leg] == votes[best] && wins_tie(context, leg, best))))
 			best = leg;
 	}
 	return best;
