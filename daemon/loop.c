@@ -82,6 +82,7 @@ struct loop {
 	struct io_sampler *io_sampler;
 	struct listener_watch *listeners; /* NULL until the daemon serves, and with a fake kernel */
 	int kernel_log_fd;		  /* owned by `listeners`; negative: none */
+	const struct distrust *unposted;  /* while the requests that it may concern are being read */
 };
 
 static void give_up(struct loop *loop)
@@ -115,12 +116,37 @@ static void timer_arm(struct loop *loop, uint64_t due_ns)
 
 /* --- requests that fail in the kernel (hazard K21) --- */
 
+static void post_distrust(struct loop *loop, bool is_suspicion, uint64_t since_ns)
+{
+	const struct event event = {.type = EVENT_DISTRUST, .distrust = {is_suspicion, since_ns}};
+
+	event_sink_post(&loop->external.config.sink, &event);
+	event_sink_post(&loop->config.sink, &event);
+}
+
+/* The cores can exclude idle tables only when they have seen all requests that were sent so far. */
 static void check_failed_requests(struct loop *loop)
 {
-	if (!listener_watch_check(loop->listeners, clock_ns(CLOCK_BOOTTIME)))
+	struct distrust found;
+	bool has_all;
+
+	if (!listener_watch_check(loop->listeners, clock_ns(CLOCK_BOOTTIME), &found))
 		return;
-	event_sink_post(&loop->external.config.sink, &(struct event){.type = EVENT_DISTRUST});
-	event_sink_post(&loop->config.sink, &(struct event){.type = EVENT_DISTRUST});
+	loop->unposted = &found;
+	has_all = found.since_ns != 0 && netlink_catch_up(loop->netlink);
+	loop->unposted = NULL;
+	post_distrust(loop, found.is_suspicion, has_all ? found.since_ns : 0);
+}
+
+/* No request can be read from within an event, so no table is excluded. */
+static void check_failed_requests_in_event(struct loop *loop)
+{
+	struct distrust found;
+
+	if (loop->unposted != NULL)
+		post_distrust(loop, loop->unposted->is_suspicion, 0);
+	if (listener_watch_check(loop->listeners, clock_ns(CLOCK_BOOTTIME), &found))
+		post_distrust(loop, found.is_suspicion, 0);
 }
 
 static void acknowledge_failed_requests(struct loop *loop)
@@ -382,7 +408,7 @@ static void event_post(void *context, const struct event *event)
 
 	assert(!loop->stepping);
 	if (may_end_a_table(event))
-		check_failed_requests(loop);
+		check_failed_requests_in_event(loop);
 	if (event->type == EVENT_KERNEL && is_external(loop, &event->kernel)) {
 		external_post(loop, event);
 		return;

@@ -184,6 +184,12 @@ uint32_t ulog_reply_room(enum ulog_type type)
 	return type_is_known((uint32_t)type) ? type_shapes[type].reply_room : 0;
 }
 
+bool ulog_affects_data(enum ulog_type type)
+{
+	return type != ULOG_CTR && type != ULOG_GET_REGION_SIZE && type != ULOG_DTR &&
+	       type != ULOG_GET_SYNC_COUNT && type != ULOG_STATUS_INFO;
+}
+
 const char *ulog_type_name(enum ulog_type type)
 {
 	return type_is_known((uint32_t)type) ? type_shapes[type].name : "?";

@@ -105,6 +105,9 @@ uint64_t ulog_region(const struct ulog_request *request, size_t index);
  */
 uint32_t ulog_reply_room(enum ulog_type type);
 
+/* False for queries and for the start and end of a table. Their failure in the kernel changes no write (hazard K21). */
+bool ulog_affects_data(enum ulog_type type);
+
 /* Name as in the kernel header without the prefix, "CTR"; "?" for other values. */
 const char *ulog_type_name(enum ulog_type type);
 

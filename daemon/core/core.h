@@ -49,7 +49,7 @@ enum event_type {
 	EVENT_IDLE_CHECKED, /* answers EFFECT_CHECK_IDLE */
 	EVENT_COMMAND,	    /* an administrator's command; EFFECT_ANSWER answers */
 	EVENT_TIMER,	    /* the core's deadline has passed */
-	EVENT_DISTRUST, /* requests have failed in the kernel, so any table may have written to one leg (hazard K21) */
+	EVENT_DISTRUST, /* requests may have failed in the kernel, so a table may have written to one leg (hazard K21) */
 
 	EVENT_STOPPING, /* for managed mirrors: the daemon exits soon, when core_hand_over_is_pending() allows it */
 
@@ -60,6 +60,16 @@ enum event_type {
 	EVENT_TARGETS,	 /* answers EFFECT_LIST_TARGETS */
 	EVENT_INSPECTED, /* answers EFFECT_INSPECT */
 	EVENT_TABLE_IO,	 /* answers EFFECT_TABLE_IO */
+};
+
+/*
+ * The kernel's message about a failed request names no table. But the daemon normally receives that request all the same, so it
+ * can exclude the tables that have sent none.
+ */
+struct distrust {
+	bool is_suspicion; /* nothing shows a failure, but the messages that would are lost */
+	uint64_t
+	    since_ns; /* it concerns the tables with a request that affects data since this time; 0: all */
 };
 
 /* What a daemon leaves to the next one at an orderly exit. Only the core interprets it. Borrowed; empty from older releases. */
@@ -147,6 +157,7 @@ struct event {
 			const char *listing; /* the table helper's whole answer; only the loop reads it */
 		} standing;
 		struct ulog_request kernel;
+		struct distrust distrust;
 		/* The group as CPG and quorum agree on it. No members: not connected. */
 		struct {
 			const node_id_t *members; /* ascending */

@@ -19,6 +19,9 @@
 #define REPORT_NS (600 * CORE_NS_PER_S)
 #define LOG_NS	  (60 * CORE_NS_PER_S)
 
+/* The kernel logs a failure right after it has sent the request, unless its thread is preempted in between. */
+#define MESSAGE_DELAY_NS (10 * CORE_NS_PER_S)
+
 #define WHO_BYTES 128
 
 /* Users decide how many sockets and processes there are to read, so a thread without real-time priority does it. */
@@ -37,6 +40,8 @@ struct listener_watch {
 	bool has_dropped; /* a listener's buffer has overflowed since the last check */
 	uint64_t failed_requests;
 	uint64_t report_until_ns, next_log_ns;
+	uint64_t gap_until_ns; /* a gap in the kernel log is reported */
+	uint64_t first_check_ns, last_check_ns;
 	const char *evidence; /* of the last failure */
 };
 
@@ -133,35 +138,47 @@ static void note_failure(struct listener_watch *watch, uint64_t now_ns, const ch
 	log_write(LOG_ERR, "%s", evidence);
 }
 
-bool listener_watch_check(struct listener_watch *watch, uint64_t now_ns)
+/* When the requests were sent whose messages are new. 0 if a previous daemon may have received them. */
+static uint64_t unchecked_since_ns(const struct listener_watch *watch)
+{
+	return watch->last_check_ns > watch->first_check_ns + MESSAGE_DELAY_NS
+		   ? watch->last_check_ns - MESSAGE_DELAY_NS
+		   : 0;
+}
+
+bool listener_watch_check(struct listener_watch *watch, uint64_t now_ns, struct distrust *ret_distrust)
 {
 	struct send_failures_found found = {0};
-	bool suspected;
+	bool has_gap, has_drops;
 
 	if (watch == NULL)
 		return false;
 	if (watch->failures != NULL)
 		found = send_failures_read(watch->failures);
-	/* Without a complete kernel log, a failure is assumed wherever one was possible. */
-	suspected = watch->failures == NULL
-			? watch->has_dropped
-			: found.overrun && (watch->config.group_is_open || watch->latest.count > 0);
+	has_gap = found.overrun && (watch->config.group_is_open || watch->latest.count > 0);
+	/* Where the kernel log is missing, the drops of a listener take its place. */
+	has_drops = watch->has_dropped && (watch->failures == NULL || has_gap);
+	*ret_distrust = (struct distrust){.is_suspicion = found.requests == 0 && !has_drops,
+					  .since_ns = found.undelivered || watch->failures == NULL
+							  ? 0
+							  : unchecked_since_ns(watch)};
 	watch->has_dropped = false;
 	watch->failed_requests += found.requests;
+	watch->last_check_ns = now_ns;
+	if (watch->first_check_ns == 0)
+		watch->first_check_ns = now_ns;
 	if (found.requests > 0)
 		note_failure(
 		    watch, now_ns,
 		    "log requests of the kernel have failed, which another listener on their netlink "
 		    "group can cause");
-	else if (suspected)
-		note_failure(
-		    watch, now_ns,
-		    watch->failures == NULL
-			? "log requests of the kernel may have failed, because another listener on "
-			  "their netlink group has dropped some"
-			: "log requests of the kernel may have failed, and the kernel log that would "
-			  "show it was overwritten");
-	return found.harmful || suspected;
+	else if (has_drops)
+		note_failure(watch, now_ns,
+			     "log requests of the kernel may have failed, because another listener on "
+			     "their netlink group has dropped some");
+	else if (has_gap)
+		watch->gap_until_ns = now_ns + REPORT_NS;
+	return found.harmful || has_drops || has_gap;
 }
 
 void listener_watch_acknowledge(struct listener_watch *watch)
@@ -197,6 +214,11 @@ void listener_watch_explain(const struct listener_watch *watch, uint64_t now_ns,
 			       "%s. Mirrors that may have written to one leg need a full resync",
 			       watch->evidence);
 		status_help(trouble, "journalctl -k -g dm-log-userspace");
+	} else if (now_ns < watch->gap_until_ns) {
+		status_explain(trouble, REASON_LISTENER,
+			       "kernel messages were lost, which could hide failed log requests. Mirrors "
+			       "that were being written are resynced as a precaution");
+		status_help(trouble, "dmesg. If this recurs, boot with a larger log_buf_len");
 	}
 }
 

@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 /*
  * Watches for other listeners on the netlink group of the log, and for the requests that they make fail (hazard K21). A listener
- * alone is only reported. Failed requests also make the daemon distrust the kernel's tables.
+ * alone is only reported. Failed requests also make the daemon distrust the kernel's tables, and lost kernel messages make it suspect them.
  */
 #ifndef DAEMON_STATUS_LISTENER_WATCH_H
 #define DAEMON_STATUS_LISTENER_WATCH_H
@@ -26,8 +26,8 @@ struct listener_watch *listener_watch_new(const struct listener_watch_config *co
 /* All following functions accept NULL, which watches nothing. */
 void listener_watch_free(struct listener_watch *watch);
 
-/* Read the kernel log. Returns true if a table may have written to one leg since the last call. */
-bool listener_watch_check(struct listener_watch *watch, uint64_t now_ns);
+/* Read the kernel log. Returns true if a table may have written to one leg since the last call, and then sets `ret_distrust`. */
+bool listener_watch_check(struct listener_watch *watch, uint64_t now_ns, struct distrust *ret_distrust);
 
 /* Every table that had to be distrusted has recorded that, so the next daemon need not do it again. */
 void listener_watch_acknowledge(struct listener_watch *watch);

@@ -22,6 +22,12 @@
 
 static struct listener_watch *watch;
 static int kernel_log = -1;
+static struct distrust distrust; /* of the last check */
+
+static bool check_at(uint64_t now_s)
+{
+	return listener_watch_check(watch, now_s * CORE_NS_PER_S, &distrust);
+}
 
 static void start(const struct port_test *test, uint64_t boot, bool has_log, bool group_is_open)
 {
@@ -99,15 +105,15 @@ static void failed_request_is_reported_without_a_listener(void **state)
 {
 	start(*state, BOOT, true, true);
 	log_other(40);
-	assert_false(listener_watch_check(watch, 0));
+	assert_false(check_at(0));
 	assert_int_equal(trouble_at(0).reason, REASON_NONE);
 	log_failure(3, 41, ULOG_IN_SYNC, -ENOBUFS);
-	assert_true(listener_watch_check(watch, 0));
-	assert_false(listener_watch_check(watch, 0));
+	assert_true(check_at(0));
+	assert_false(check_at(0));
 	assert_int_equal(trouble_at(599).reason, REASON_LISTENER);
 	assert_int_equal(trouble_at(600).reason, REASON_NONE);
 	log_failure(3, 42, ULOG_FLUSH, -ENOMEM);
-	assert_true(listener_watch_check(watch, 0));
+	assert_true(check_at(0));
 }
 
 static void reconnects_and_messages_of_programs_are_ignored(void **state)
@@ -116,7 +122,7 @@ static void reconnects_and_messages_of_programs_are_ignored(void **state)
 	log_failure(3, 1, ULOG_IN_SYNC, -ESRCH);
 	log_failure(8 + 3, 2, ULOG_IN_SYNC, -ENOBUFS);
 	assert_true(dprintf(kernel_log, "not a record") > 0);
-	assert_false(listener_watch_check(watch, 0));
+	assert_false(check_at(0));
 	assert_int_equal(trouble_at(0).reason, REASON_NONE);
 }
 
@@ -125,7 +131,7 @@ static void failed_query_is_reported_and_needs_no_resync(void **state)
 	start(*state, BOOT, true, true);
 	log_failure(3, 1, ULOG_STATUS_INFO, -ENOBUFS);
 	log_failure(3, 2, ULOG_CTR, -ENOBUFS);
-	assert_false(listener_watch_check(watch, 0));
+	assert_false(check_at(0));
 	assert_int_equal(trouble_at(0).reason, REASON_LISTENER);
 }
 
@@ -133,7 +139,7 @@ static bool restart_finds_failure(const struct port_test *test, uint64_t boot)
 {
 	start(test, boot, true, true);
 	log_failure(3, 10, ULOG_IN_SYNC, -ENOBUFS);
-	return listener_watch_check(watch, 0);
+	return check_at(0);
 }
 
 static void next_daemon_finds_a_failure_until_it_is_acknowledged(void **state)
@@ -149,13 +155,47 @@ static void overwritten_log_counts_if_any_user_can_subscribe(void **state)
 {
 	start(*state, BOOT, true, true);
 	log_other(10);
-	assert_false(listener_watch_check(watch, 0));
+	assert_false(check_at(0));
 	listener_watch_acknowledge(watch);
 	for (int group_is_open = 0; group_is_open <= 1; group_is_open++) {
 		start(*state, BOOT, true, group_is_open);
 		log_other(12);
-		assert_int_equal(listener_watch_check(watch, 0), group_is_open);
+		assert_int_equal(check_at(0), group_is_open);
 	}
+}
+
+static void gap_is_a_suspicion_unless_something_shows_failures(void **state)
+{
+	start(*state, BOOT, true, true);
+	log_other(10);
+	log_other(20);
+	assert_true(check_at(0) && distrust.is_suspicion);
+	assert_non_null(strstr(trouble_at(599).text, "precaution"));
+	log_failure(3, 30, ULOG_STATUS_INFO, -ENOBUFS);
+	assert_true(check_at(0) && !distrust.is_suspicion);
+
+	sockets_are(*state, USUAL "0000 11 77 00000040 0 0 0 2 4 600\n");
+	start(*state, BOOT, true, true);
+	poll_until(REASON_LISTENER);
+	log_other(10);
+	log_other(20);
+	assert_true(check_at(0) && !distrust.is_suspicion);
+}
+
+static uint64_t failure_reaches_back_to_s(unsigned number, int error, uint64_t now_s)
+{
+	log_failure(3, number, ULOG_IN_SYNC, error);
+	assert_true(check_at(now_s));
+	return distrust.since_ns / CORE_NS_PER_S;
+}
+
+static void tables_are_excluded_only_if_this_daemon_got_the_request(void **state)
+{
+	start(*state, BOOT, true, true);
+	assert_int_equal(failure_reaches_back_to_s(1, -ENOBUFS, 100), 0);
+	assert_int_equal(failure_reaches_back_to_s(2, -ENOBUFS, 200), 0);
+	assert_int_equal(failure_reaches_back_to_s(3, -ENOBUFS, 300), 190);
+	assert_int_equal(failure_reaches_back_to_s(4, -ENOMEM, 400), 0);
 }
 
 static void listener_is_named_while_it_is_subscribed(void **state)
@@ -168,7 +208,7 @@ static void listener_is_named_while_it_is_subscribed(void **state)
 	poll_until(REASON_LISTENER);
 	(void)snprintf(expected, sizeof(expected), "process 77 (a\\x1bb) of user %u ", geteuid());
 	assert_non_null(strstr(trouble_at(0).text, expected));
-	assert_false(listener_watch_check(watch, 0));
+	assert_false(check_at(0));
 	sockets_are(*state, USUAL);
 	poll_until(REASON_NONE);
 }
@@ -179,8 +219,8 @@ static void drops_of_a_listener_count_without_the_kernel_log(void **state)
 	start(*state, BOOT, false, true);
 	poll_until(REASON_LISTENER);
 	assert_non_null(strstr(trouble_at(0).text, "unidentified"));
-	assert_true(listener_watch_check(watch, 0));
-	assert_false(listener_watch_check(watch, 0));
+	assert_true(check_at(0));
+	assert_false(check_at(0));
 }
 
 static void sockets_of_daemons_are_not_listeners(void **state)
@@ -214,6 +254,8 @@ int main(void)
 	    TEST(failed_query_is_reported_and_needs_no_resync),
 	    TEST(next_daemon_finds_a_failure_until_it_is_acknowledged),
 	    TEST(overwritten_log_counts_if_any_user_can_subscribe),
+	    TEST(gap_is_a_suspicion_unless_something_shows_failures),
+	    TEST(tables_are_excluded_only_if_this_daemon_got_the_request),
 	    TEST(listener_is_named_while_it_is_subscribed),
 	    TEST(drops_of_a_listener_count_without_the_kernel_log),
 	    TEST(sockets_of_daemons_are_not_listeners),

@@ -1550,10 +1550,15 @@ void health_is(struct small_cluster *cluster, node_id_t node, const char *letter
 	run(cluster);
 }
 
+void tables_are_distrusted(struct small_cluster *cluster, node_id_t node, struct distrust distrust)
+{
+	event_add(cluster, node, EVENT_DISTRUST, 0)->distrust = distrust;
+	run(cluster);
+}
+
 void requests_fail(struct small_cluster *cluster, node_id_t node)
 {
-	(void)event_add(cluster, node, EVENT_DISTRUST, 0);
-	run(cluster);
+	tables_are_distrusted(cluster, node, (struct distrust){.is_suspicion = false});
 }
 
 void writes_meet_suspends(struct small_cluster *cluster, node_id_t node, region_t region)

@@ -109,6 +109,7 @@ void table_begins_to_reconnect(struct small_cluster *cluster, node_id_t node); /
 
 /* The node's kernel has given up log requests. */
 void requests_fail(struct small_cluster *cluster, node_id_t node);
+void tables_are_distrusted(struct small_cluster *cluster, node_id_t node, struct distrust distrust);
 
 /* The helper of a daemon that has died makes a table only now. */
 struct answer table_comes_late(struct small_cluster *cluster, node_id_t node);

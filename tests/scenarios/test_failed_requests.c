@@ -110,6 +110,103 @@ static void mirror_without_a_table_is_not_resynced(void **state)
 	cluster_free(cluster);
 }
 
+static void only_a_mirror_with_recent_requests_is_affected(void **state)
+{
+	(void)state;
+	for (int is_suspicion = 0; is_suspicion <= 1; is_suspicion++) {
+		struct small_cluster *cluster = cluster_with_unmarked_write();
+		struct distrust distrust = {.is_suspicion = is_suspicion};
+
+		pass_ms(cluster, 3000);
+		distrust.since_ns = cluster_now_ns(cluster);
+		(void)ask(cluster, 2, ULOG_STATUS_INFO, 0);
+		tables_are_distrusted(cluster, 2, distrust);
+		pass_ms(cluster, 3000);
+		assert_int_equal(work_of(cluster).effects[EFFECT_COPY], 0);
+		(void)ask(cluster, 2, ULOG_IN_SYNC, REGION);
+		tables_are_distrusted(cluster, 2, distrust);
+		expect_repair(cluster);
+	}
+}
+
+/* --- a gap in the kernel log --- */
+
+static void messages_are_lost(struct small_cluster *cluster)
+{
+	tables_are_distrusted(cluster, 2, (struct distrust){.is_suspicion = true});
+}
+
+static void suspicion_resyncs_all_legs_in_place(void **state)
+{
+	struct small_cluster *cluster = cluster_new_of(&(struct cluster_shape){.nodes = 2,
+									       .mirrors = 1,
+									       .legs = 3,
+									       .regions = CLUSTER_REGIONS,
+									       .clean = true});
+	uint64_t generation;
+	luid_t table;
+
+	(void)state;
+	activate(cluster, 2);
+	pass_ms(cluster, 3000);
+	generation = label_on_disk(cluster, 0).generation;
+	table = table_of(cluster, 2);
+	*data_on_disk(cluster, 0, REGION) = 0x5a;
+	messages_are_lost(cluster);
+	pass_ms(cluster, 60000);
+	assert_int_not_equal(table_of(cluster, 2), table);
+	assert_true(core_distrust_is_stored(core_of(cluster, 2)));
+	assert_int_equal(label_on_disk(cluster, 0).generation, generation);
+	assert_int_equal(*data_on_disk(cluster, 2, REGION), 0x5a);
+	expect_repair(cluster);
+}
+
+static void other_leg_takes_over_after_a_suspicion(void **state)
+{
+	struct small_cluster *cluster = cluster_with_unmarked_write();
+
+	(void)state;
+	assert_int_equal(command(cluster, 1, &(struct command){.type = COMMAND_COPY_PAUSE}, NULL), 0);
+	messages_are_lost(cluster);
+	pass_ms(cluster, 3000);
+	assert_true(dirty_on_disk(cluster, 1, 2, REGION));
+	leg_fails(cluster, 0, NODE_NONE, true);
+	(void)ask(cluster, 2, ULOG_FLUSH, 5);
+	pass_ms(cluster, 20000);
+	assert_int_equal(label_on_disk(cluster, 1).source, 1);
+	writes(cluster, 2, 6);
+	cluster_free(cluster);
+}
+
+static void regions_stay_recorded_while_a_suspect_table_exists(void **state)
+{
+	struct small_cluster *cluster = cluster_with_unmarked_write();
+
+	(void)state;
+	helper_gets_stuck(cluster);
+	messages_are_lost(cluster);
+	pass_ms(cluster, 20000);
+	assert_true(dirty_on_disk(cluster, 1, 2, REGION));
+	assert_false(core_distrust_is_stored(core_of(cluster, 2)));
+	node_kill_daemon(cluster, 2);
+	node_is_dead(cluster, 2);
+	expect_repair(cluster);
+}
+
+static void restarted_daemon_keeps_a_suspicion_until_it_has_read_its_slot(void **state)
+{
+	struct small_cluster *cluster = cluster_with_unmarked_write();
+
+	(void)state;
+	node_stop_daemon(cluster, 2);
+	searches_wait(cluster, true);
+	node_start(cluster, 2, false);
+	messages_are_lost(cluster);
+	searches_wait(cluster, false);
+	searches_end(cluster);
+	expect_repair(cluster);
+}
+
 int main(void)
 {
 	const struct CMUnitTest tests[] = {
@@ -118,6 +215,11 @@ int main(void)
 	    cmocka_unit_test(reload_that_began_before_the_failure_is_repeated),
 	    cmocka_unit_test(restarted_daemon_keeps_the_failure_until_it_has_read_its_slot),
 	    cmocka_unit_test(mirror_without_a_table_is_not_resynced),
+	    cmocka_unit_test(only_a_mirror_with_recent_requests_is_affected),
+	    cmocka_unit_test(suspicion_resyncs_all_legs_in_place),
+	    cmocka_unit_test(other_leg_takes_over_after_a_suspicion),
+	    cmocka_unit_test(regions_stay_recorded_while_a_suspect_table_exists),
+	    cmocka_unit_test(restarted_daemon_keeps_a_suspicion_until_it_has_read_its_slot),
 	};
 
 	return cmocka_run_group_tests(tests, NULL, NULL);

@@ -166,12 +166,12 @@ static void on_health(struct core *core, const struct event *event)
 	advance(core, mirror);
 }
 
-static void on_distrust(struct core *core)
+static void on_distrust(struct core *core, struct distrust distrust)
 {
 	struct mirror *mirror;
 
 	MIRROR_FOREACH (mirror, &core->mirrors)
-		mirror_distrust_tables(mirror);
+		mirror_distrust_tables(mirror, distrust);
 }
 
 /* --- disks --- */
@@ -338,7 +338,7 @@ static bool handle(struct core *core, const struct event *event)
 	case EVENT_IDLE_CHECKED: on_idle_checked(core, event); return false;
 	case EVENT_TIMER: due_advance(core); return false;
 	case EVENT_STANDING: on_standing(core, event); break;
-	case EVENT_DISTRUST: on_distrust(core); break;
+	case EVENT_DISTRUST: on_distrust(core, event->distrust); break;
 	case EVENT_STOPPING: core->host.is_stopping = true; break;
 	case EVENT_VIEW: on_view(core, event); break;
 	case EVENT_DELIVER:

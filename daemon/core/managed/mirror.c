@@ -566,9 +566,15 @@ void mirror_handle_tables(struct mirror *mirror, const struct event *event)
 	io_health_plan_ended(&mirror->io_health);
 }
 
-void mirror_distrust_tables(struct mirror *mirror)
+void mirror_distrust_tables(struct mirror *mirror, struct distrust distrust)
 {
-	if (context_devices_exist(&mirror->context) || devices_applying(&mirror->devices) != NULL)
+	if (!context_devices_exist(&mirror->context) && devices_applying(&mirror->devices) == NULL)
+		return;
+	if (mirror->requests.data_request_ns < distrust.since_ns)
+		return;
+	if (distrust.is_suspicion)
+		reconnect_suspect(&mirror->reconnect);
+	else
 		reconnect_distrust(&mirror->reconnect);
 }
 

@@ -52,7 +52,7 @@ void mirror_handle_healed(struct mirror *mirror, const struct event *event);
 void mirror_handle_idle(struct mirror *mirror, const struct event *event);
 
 /* See EVENT_DISTRUST and core_distrust_is_stored(). */
-void mirror_distrust_tables(struct mirror *mirror);
+void mirror_distrust_tables(struct mirror *mirror, struct distrust distrust);
 bool mirror_distrust_is_stored(const struct mirror *mirror);
 
 /* Returns false if the caller must close the disks. */

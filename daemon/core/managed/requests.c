@@ -484,6 +484,8 @@ bool requests_submit(struct mirror *mirror, const struct ulog_request *request)
 	uint64_t now_ns = mirror->context.host->now_ns;
 	struct queued_request first = {.request = *request, .arrived_ns = now_ns, .repeated_ns = now_ns};
 
+	if (ulog_affects_data(request->type))
+		mirror->requests.data_request_ns = now_ns;
 	if (merge_repeated(mirror, request))
 		return false;
 	write_init(&first.write, &first.request);

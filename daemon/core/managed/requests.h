@@ -8,6 +8,7 @@
 struct requests {
 	TAILQ_HEAD(, queued_request) queue;
 	unsigned count;
+	uint64_t data_request_ns; /* the arrival of the last one that affects data */
 };
 
 void requests_fini(struct mirror *mirror);

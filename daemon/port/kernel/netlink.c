@@ -23,6 +23,9 @@
  * every 15 s, so this is enough for an hour without a daemon and 60 such threads. */
 #define RECEIVE_BUFFER_BYTES (16 * 1024 * 1024)
 
+/* A kernel whose requests fail does not wait for replies, so the queue may never run empty. */
+#define CATCH_UP_READS 64
+
 /* Most that one system call reads. */
 #define BATCH	       OUTSTANDING_READ_MAX
 #define DATAGRAM_BYTES (ULOG_HEADER_BYTES + ULOG_DATA_MAX + 4)
@@ -248,6 +251,18 @@ static int32_t on_readable(int32_t fd, int32_t revents, void *context)
 		datagrams = batch_read(netlink, datagrams > 1 ? BATCH : 1, MSG_WAITFORONE);
 	}
 	return 0;
+}
+
+bool netlink_catch_up(struct netlink *netlink)
+{
+	for (unsigned reads = 0; reads < CATCH_UP_READS; reads++) {
+		unsigned datagrams = batch_read(netlink, BATCH, MSG_DONTWAIT);
+
+		batch_serve(netlink, datagrams);
+		if (datagrams < BATCH)
+			return netlink->counts.overflows == 0;
+	}
+	return false;
 }
 
 static void retry_former(void *context, uint32_t seq)

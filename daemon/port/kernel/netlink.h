@@ -39,6 +39,12 @@ int netlink_listen(struct netlink *netlink);
  * new or its buffer has overflowed. */
 bool netlink_missed_requests(const struct netlink *netlink);
 
+/*
+ * Serve the queued requests now. Returns false if some are left, or any was ever lost. Only after netlink_listen(), and not from
+ * within an event.
+ */
+bool netlink_catch_up(struct netlink *netlink);
+
 /* Identifies the socket in /proc, whichever process holds it. */
 uint64_t netlink_inode(const struct netlink *netlink);
 

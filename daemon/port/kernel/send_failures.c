@@ -61,12 +61,6 @@ void send_failures_free(struct send_failures *failures)
 	free(failures);
 }
 
-static bool is_harmful(unsigned type)
-{
-	return type != ULOG_CTR && type != ULOG_GET_REGION_SIZE && type != ULOG_DTR &&
-	       type != ULOG_GET_SYNC_COUNT && type != ULOG_STATUS_INFO;
-}
-
 /* A record is "PRIORITY,NUMBER,TIME,FLAGS;TEXT". */
 static void take_record(struct send_failures *failures, const char *record, struct send_failures_found *found)
 {
@@ -85,7 +79,8 @@ static void take_record(struct send_failures *failures, const char *record, stru
 	    error == -ESRCH)
 		return;
 	found->requests++;
-	found->harmful |= is_harmful(type);
+	found->harmful |= ulog_affects_data((enum ulog_type)type);
+	found->undelivered |= error != -ENOBUFS;
 }
 
 struct send_failures_found send_failures_read(struct send_failures *failures)

@@ -16,6 +16,7 @@ struct send_failures;
 struct send_failures_found {
 	uint64_t requests; /* that have failed */
 	bool harmful;	   /* one of them was more than a query or the start or end of a table */
+	bool undelivered;  /* one has failed for another reason, and may not have reached the daemon */
 	bool overrun;	   /* messages were overwritten before any daemon had read them */
 };
 

@@ -192,6 +192,11 @@ bool devices_reconnect_is_interrupted(const struct devices *devices)
 	return reconnect_is_interrupted(devices->reconnect);
 }
 
+bool devices_may_write_unmarked(const struct devices *devices)
+{
+	return devices->context->area->header.reconnect_open || reconnect_is_suspected(devices->reconnect);
+}
+
 bool devices_are_stopped(const struct devices *devices)
 {
 	return devices->plan.stop && context_devices_exist(devices->context);
@@ -387,7 +392,7 @@ static void plan_succeeded(struct devices *devices, const struct route_result *r
 	if (plan->replace || plan->remove) {
 		shortcut_withdrawn(devices->shortcut, result);
 		tables_destroy(devices->tables, tables_inherited(devices->tables));
-		reconnect_check(devices->reconnect);
+		reconnect_table_ended(devices->reconnect, plan->remove);
 	}
 	if (!plan->remove)
 		(void)devices_request_health(devices);

@@ -77,6 +77,9 @@ const char *devices_error_text(const struct devices *devices);
 void devices_reload(struct devices *devices, bool fail_queued);
 bool devices_reload_is_pending(const struct devices *devices);
 bool devices_reconnect_is_interrupted(const struct devices *devices);
+
+/* The table may write to the source alone, so a region could differ again after its resync (hazards K2 and K21). */
+bool devices_may_write_unmarked(const struct devices *devices);
 uint64_t devices_reloaded_ns(const struct devices *devices);
 
 /* Read from that leg, or from the source if the set is empty. The second function returns what the last reload has set up. */

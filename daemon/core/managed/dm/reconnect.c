@@ -44,12 +44,22 @@ static void store_distrust(struct reconnect *reconnect)
 	reconnect->distrust_version = area_hurry(reconnect->context->area);
 }
 
+static void schedule_resync(struct reconnect *reconnect)
+{
+	const struct context *context = reconnect->context;
+
+	area_add_all_dirt(context->area, context_regions(context));
+	reconnect->resync_version = area_hurry(context->area);
+}
+
 void reconnect_load(struct reconnect *reconnect)
 {
 	move(reconnect,
 	     reconnect->context->area->header.reconnect_open ? RECONNECT_INTERRUPTED : RECONNECT_CLOSED);
 	if (reconnect->distrusted)
 		store_distrust(reconnect);
+	if (reconnect->suspected)
+		schedule_resync(reconnect);
 }
 
 void reconnect_distrust(struct reconnect *reconnect)
@@ -67,8 +77,30 @@ void reconnect_distrust(struct reconnect *reconnect)
 		store_distrust(reconnect);
 }
 
+void reconnect_suspect(struct reconnect *reconnect)
+{
+	const struct context *context = reconnect->context;
+
+	if (!reconnect->suspected)
+		log_mirror(context, LOG_WARNING,
+			   "the table is reloaded and all regions are resynced as a precaution, because "
+			   "kernel messages were lost. No leg changes its state");
+	reconnect->suspected = reconnect->owes_reload = true;
+	if (context_phase(context) > PHASE_LOADING)
+		schedule_resync(reconnect);
+}
+
+bool reconnect_is_suspected(const struct reconnect *reconnect)
+{
+	return reconnect->suspected;
+}
+
 bool reconnect_distrust_is_stored(const struct reconnect *reconnect)
 {
+	/* The disks do not record that the resync must wait for a reload. */
+	if (reconnect->suspected || (reconnect->resync_version != 0 &&
+				     !area_is_durable(reconnect->context->area, reconnect->resync_version)))
+		return false;
 	return !reconnect->distrusted ||
 	       (reconnect->distrust_version != 0 &&
 		area_is_durable(reconnect->context->area, reconnect->distrust_version));
@@ -152,6 +184,17 @@ bool reconnect_needs_reload(const struct reconnect *reconnect)
 void reconnect_reload_begins(struct reconnect *reconnect)
 {
 	reconnect->owes_reload = false;
+}
+
+void reconnect_table_ended(struct reconnect *reconnect, bool is_removed)
+{
+	reconnect_check(reconnect);
+	if (!reconnect->suspected || (reconnect->owes_reload && !is_removed))
+		return;
+	reconnect->suspected = false;
+	/* If a leg has joined meanwhile, its leader has taken the regions over, and may have copied them too early. */
+	if (context_phase(reconnect->context) > PHASE_LOADING)
+		schedule_resync(reconnect);
 }
 
 bool reconnect_is_interrupted(const struct reconnect *reconnect)

@@ -3,6 +3,8 @@
  * A kernel that found no daemon repeats CTR and RESUME for its table. Between the two it may write to one leg without a
  * write-intent bit (hazard K2, log reconnect). The slot header records that interval, and only this module changes that flag.
  * A request that fails in the kernel has the same effect (hazard K21), and so counts as an interrupted reconnect.
+ *
+ * If such a failure is only suspected, the flag stays clear and all legs stay in sync. They are resynced in place.
  */
 #ifndef DAEMON_CORE_MANAGED_DM_RECONNECT_H
 #define DAEMON_CORE_MANAGED_DM_RECONNECT_H
@@ -16,6 +18,8 @@ struct reconnect {
 	bool distrusted;	   /* since the last repair */
 	bool owes_reload;	   /* none has begun since the table was last distrusted */
 	uint64_t distrust_version; /* of the slot header that records it; 0 until the slot has been read */
+	bool suspected;		   /* until that table is gone */
+	uint64_t resync_version;   /* of the resync bitmap that the last suspicion has filled */
 };
 
 void reconnect_init(struct reconnect *reconnect, const struct context *context, const struct tables *tables);
@@ -29,8 +33,14 @@ bool reconnect_begin(struct reconnect *reconnect, struct table *table, bool help
 /* Clear the flag if no table owes a RESUME any more. */
 void reconnect_check(struct reconnect *reconnect);
 
-/* Requests of a table may have failed. Set the flag, as soon as the slot has been read. */
+/* Requests have failed, perhaps those of this mirror. Set the flag, as soon as the slot has been read. */
 void reconnect_distrust(struct reconnect *reconnect);
+
+/* A failure cannot be ruled out. Reload the table, and resync all regions afterwards. */
+void reconnect_suspect(struct reconnect *reconnect);
+bool reconnect_is_suspected(const struct reconnect *reconnect);
+
+/* The next daemon need not repeat either call. */
 bool reconnect_distrust_is_stored(const struct reconnect *reconnect);
 
 /*
@@ -39,6 +49,9 @@ bool reconnect_distrust_is_stored(const struct reconnect *reconnect);
  */
 bool reconnect_needs_reload(const struct reconnect *reconnect);
 void reconnect_reload_begins(struct reconnect *reconnect);
+
+/* A reload has succeeded, or the devices were removed. */
+void reconnect_table_ended(struct reconnect *reconnect, bool is_removed);
 
 /* A previous daemon left the flag set, or a table was distrusted, so the other leg needs a rebuild. */
 bool reconnect_is_interrupted(const struct reconnect *reconnect);

@@ -67,7 +67,7 @@ static bool may_copy(const struct copier *copier)
 	       members_are_usable(context) && !change_failure_is_pending(context) &&
 	       !leg_set_has(disks_suspects(context), context->superblock.source) &&
 	       replica_is_complete(&context->host->replica) && !nodes_self_is_declared_dead(context) &&
-	       !context->area->header.reconnect_open;
+	       !devices_may_write_unmarked(copier->read_repair.devices);
 }
 
 static bool job_may_continue(const struct copier *copier)
