@@ -17,8 +17,10 @@ watch_sources = files(
 metadata_sources = files(
   'disks/disk.c',
   'disks/disk_faults.c',
+  'disks/inventory.c',
   'disks/metadata.c',
   'disks/probe.c',
+  'disks/slots.c',
 )
 scsi_fencing_sources = files('disks/scsi_fencing.c')
 adoption_sources = files(
@@ -33,7 +35,8 @@ command_sources = files(
   'client/connection.c',
   'client/name.c',
   'client/reserve.c',
-  'disks/inactive.c',
+  'disks/guard.c',
+  'disks/reuse.c',
   'mirrorlogctl.c',
   'monitor/observe.c',
   'offline/create.c',

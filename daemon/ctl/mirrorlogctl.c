@@ -264,7 +264,7 @@ static const struct command commands[] = {
      "[--region-size SIZE] "
      "[--nodes N] [--size SIZE]"},
     {"release", command_release, NAME_ON_DISKS, 2, 2, "NAME DISK [--force] [--assume-inactive]"},
-    {"destroy", command_destroy, NAME_ON_DISKS, 1, 1, "NAME"},
+    {"destroy", command_destroy, NAME_ON_DISKS, 1, 1, "NAME [--assume-inactive]"},
     {"rename", command_rename, NAME_ON_DISKS, 2, 2, "NAME NEWNAME [--assume-inactive]"},
     {"scan", command_scan, NAME_NONE, 0, 0, ""},
     {"examine", command_examine, NAME_NONE, 1, 1, "DISK [--json]"},

@@ -2,7 +2,7 @@
 /* Who uses a mirror, as the headers on its disks tell mirrorlogctl. */
 #include "tests/unit/unit.h"
 
-#include "daemon/ctl/disks/metadata.h"
+#include "daemon/ctl/disks/slots.h"
 
 #define NODE 3
 #define LIFE 77
@@ -12,10 +12,10 @@ static void active_and_dead_nodes_use_it(void **state)
 	struct area_header headers[AREAS_MAX] = {[NODE - 1] = {.state = AREA_IN_USE, .life = LIFE}};
 
 	(void)state;
-	assert_true(metadata_in_use(headers, NODE));
-	assert_false(metadata_in_use(headers, NODE + 1));
+	assert_true(slot_is_in_use(headers, NODE));
+	assert_false(slot_is_in_use(headers, NODE + 1));
 	headers[NODE - 1].state = AREA_LEFT;
-	assert_false(metadata_in_use(headers, NODE));
+	assert_false(slot_is_in_use(headers, NODE));
 }
 
 static void adopted_life_uses_it_no_more(void **state)
@@ -25,9 +25,9 @@ static void adopted_life_uses_it_no_more(void **state)
 	(void)state;
 	headers[0].adopted[NODE - 1] = LIFE - 1; /* a former life */
 	headers[0].adopted[NODE] = LIFE;	 /* of another node */
-	assert_true(metadata_in_use(headers, NODE));
+	assert_true(slot_is_in_use(headers, NODE));
 	headers[AREAS_MAX - 1].adopted[NODE - 1] = LIFE;
-	assert_false(metadata_in_use(headers, NODE));
+	assert_false(slot_is_in_use(headers, NODE));
 }
 
 /* A header that cannot be read has no life, as those that have adopted nobody have 0. */
@@ -38,7 +38,7 @@ static void damaged_header_is_in_use(void **state)
 
 	(void)state;
 	assert_int_not_equal(area_header_decode(block, NODE, &headers[NODE - 1]), 0);
-	assert_true(metadata_in_use(headers, NODE));
+	assert_true(slot_is_in_use(headers, NODE));
 }
 
 int main(void)

@@ -103,13 +103,12 @@ bool md_member_is_current(const struct arguments *arguments, const char *path, c
 		(void)complain("the md array of %s runs on this node. Next: cat /proc/mdstat", path);
 		return false;
 	}
-	if (!metadata_find_quietly(arguments, &found))
+	if (!inventory_take_quietly(arguments, &found))
 		return false;
-	for (const struct labelled_disk *disk = found.items; disk < found.items + found.count && is_current;
-	     disk++) {
+	FOR_DISKS (disk, found.md_members) {
 		struct md_member other;
 
-		if (!disk->has_md_magic || disk == metadata_disk(&found, path) ||
+		if (!is_current || disk == inventory_disk(&found, path) ||
 		    probe_read(disk, start, sizeof(start)) != 0 || !md_member_decode(start, &other) ||
 		    !uuid_equal(&other.array, &member->array))
 			continue;
@@ -120,7 +119,7 @@ bool md_member_is_current(const struct arguments *arguments, const char *path, c
 				       ", and that of %s is %" PRIu64 ". Adopt that member",
 				       path, member->events, disk->path, other.events);
 	}
-	find_free(found.items, found.count);
+	inventory_free(&found);
 	if (is_current && visible < member->in_sync_count)
 		(void)complain("warning: a member of the md array is missing. If the array has continued on "
 			       "it, %s lacks those writes",

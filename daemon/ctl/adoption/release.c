@@ -3,27 +3,26 @@
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
-#include <unistd.h>
 
 #include "daemon/ctl/adoption/adopt.h"
 #include "daemon/ctl/disks/disk_faults.h"
-#include "daemon/ctl/disks/inactive.h"
+#include "daemon/ctl/disks/guard.h"
 #include "daemon/ctl/adoption/relocation.h"
+#include "daemon/ctl/disks/slots.h"
 #include "protocol/selection.h"
 
 #define DATA_OFFSET_MIN (UINT64_C(1) << 20)
 
 /* --- does the disk have the mirror's data? --- */
 
-static bool is_in_sync(const struct found_disks *found, const struct mirror_disks *mirror,
-		       const struct labelled_disk *leg)
+static bool is_in_sync(const struct found_mirror *mirror, const struct labelled_disk *leg)
 {
 	const struct superblock *current = &mirror->current->label;
 	unsigned index = leg->label.self;
 	struct disk_verdict verdict;
 
-	for (const struct labelled_disk *other = found->items; other < found->items + found->count; other++)
-		if (is_same_mirror(other, leg) && superblocks_diverge(&other->label, &leg->label) &&
+	FOR_DISKS (other, mirror->disks)
+		if (superblocks_diverge(&other->label, &leg->label) &&
 		    current->legs[index].state == LEG_GOOD && other->label.legs[index].state == LEG_OUT) {
 			(void)complain("split brain: %s and %s were each used without the other. See SPLIT "
 				       "BRAIN in mirrorlog(7)",
@@ -36,7 +35,7 @@ static bool is_in_sync(const struct found_disks *found, const struct mirror_disk
 			       current->name);
 		return false;
 	}
-	if (!disk_faults_judge(found, leg, &verdict))
+	if (!disk_faults_judge(mirror, leg, &verdict))
 		return false;
 	if (verdict.fault.kind != DISK_INTACT)
 		(void)complain("%s: %s. See SNAPSHOTS in mirrorlog(7)", leg->path,
@@ -46,7 +45,7 @@ static bool is_in_sync(const struct found_disks *found, const struct mirror_disk
 }
 
 /* A leg does not know that it has failed. */
-static bool others_are_visible(const struct mirror_disks *mirror, const struct labelled_disk *leg)
+static bool others_are_visible(const struct found_mirror *mirror, const struct labelled_disk *leg)
 {
 	for (unsigned index = 0; index < LEGS; index++)
 		if (mirror->legs[index] == NULL && mirror->current->label.legs[index].state != LEG_OUT) {
@@ -59,16 +58,16 @@ static bool others_are_visible(const struct mirror_disks *mirror, const struct l
 }
 
 /* In the regions that are left to resync, programs have read the source. */
-static bool equals_source(const struct disk *disk, const struct superblock *current, unsigned index)
+static bool equals_source(const struct labelled_disk *disk, const struct superblock *current, unsigned index)
 {
-	struct area_header headers[AREAS_MAX];
+	struct slots slots;
 
 	if (index == current->source)
 		return true;
-	if (!metadata_read_headers(disk->fd, disk->path, current, headers))
+	if (!slots_read(disk, &slots))
 		return false;
 	for (node_id_t node = 1; node <= current->slots; node++) {
-		if (headers[node - 1].state != AREA_EMPTY && !metadata_is_recovered(headers, node)) {
+		if (slots.nodes[node - 1].state != AREA_EMPTY && !slot_is_recovered(slots.nodes, node)) {
 			(void)complain("%s has regions left to resync. Release leg %u, or first activate %s "
 				       "and wait for it",
 				       disk->path, superblock_number_of(current, current->source),
@@ -107,26 +106,18 @@ static bool plan(const struct disk *disk, const struct superblock *current, stru
 	return true;
 }
 
-/*
- * A node that activates announces that, checks the disks, and then writes its slot. So it finds the record, or this finds its
- * announcement. Without a daemon here there is only its slot to find.
- */
-static bool begin(const struct arguments *arguments, const struct found_disks *found,
-		  const struct labelled_disk *leg, const struct disk *disk, const struct transit *transit)
+/* The record keeps nodes from activating the mirror. It is withdrawn if one was faster. */
+static bool begin(struct guard *guard, const struct transit *transit)
 {
-	uint8_t *before = disk_buffer(BLOCK_BYTES);
-	bool is_recorded = false;
-	bool good = disk_read(disk, before, BLOCK_BYTES, 0) && relocation_record(disk, transit);
+	const struct disk *disk = &guard->disks[0].disk;
+	uint8_t *before = disk_buffer(BLOCK_BYTES), *expected = guard->disks[0].expected;
+	struct transit recorded;
+	bool good, is_recorded = false;
 
-	for (unsigned left_s = HEARTBEAT_INTERVAL_S; good && left_s > 0;)
-		left_s = sleep(left_s);
-	if (good) {
-		struct transit recorded;
-
-		good = is_unused_in_cluster(arguments, found, leg) &&
-		       (arguments->assume_inactive || slots_are_free(found, leg));
-		good = relocation_read(disk, &recorded, &is_recorded) && good;
-	}
+	memcpy(before, expected, BLOCK_BYTES);
+	good = relocation_record(disk, transit) && disk_read(disk, expected, BLOCK_BYTES, 0) &&
+	       guard_confirm(guard);
+	good = relocation_read(disk, &recorded, &is_recorded) && good;
 	if (good && !is_recorded)
 		(void)complain("%s was changed while this command ran. Next: mirrorlogctl scan", disk->path);
 	if (!good && is_recorded)
@@ -157,35 +148,33 @@ static bool finish(const struct disk *disk, const struct transit *transit)
 static bool release_leg(const struct arguments *arguments, const struct found_disks *found, struct disk *disk)
 {
 	const char *name = arguments->words[0];
-	const struct labelled_disk *leg = metadata_disk(found, disk->path);
-	struct mirror_disks mirror;
+	const struct labelled_disk *leg = inventory_disk(found, disk->path);
+	const struct found_mirror *mirror;
 	struct transit transit;
-	char uuid[UUID_TEXT_BYTES];
+	struct guard guard;
+	bool good;
 
-	if (leg == NULL || !is_leg(leg) || !metadata_selects(found, leg, name)) {
-		if (metadata_is_supported(found, name))
+	if (leg == NULL || !is_leg(leg) || !inventory_selects(found, leg, name)) {
+		if (inventory_is_supported(found, name))
 			(void)complain("%s has no superblock of the mirror %s. Next: mirrorlogctl scan",
 				       disk->path, name);
 		return false;
 	}
-	uuid_format(&leg->label.mirror, uuid);
-	if (!metadata_mirror(found, uuid, &mirror) || !is_inactive_here(arguments, found, leg) ||
-	    (!arguments->assume_inactive && !slots_are_free(found, leg)) ||
-	    !is_in_sync(found, &mirror, leg) || (!arguments->force && !others_are_visible(&mirror, leg)) ||
-	    !disk_claim(disk) || !metadata_is_unchanged(disk, leg) ||
-	    (!arguments->force && !equals_source(disk, &mirror.current->label, leg->label.self)) ||
-	    !plan(disk, &mirror.current->label, &transit) ||
-	    (arguments->assume_inactive && !nobody_writes(found, leg)) ||
-	    !begin(arguments, found, leg, disk, &transit) || !finish(disk, &transit))
+	mirror = inventory_mirror(found, inventory_mirror_of(found, leg)->uuid);
+	if (mirror == NULL)
 		return false;
-	for (const struct labelled_disk *other = found->items; other < found->items + found->count; other++)
-		if (other != leg && is_same_mirror(other, leg)) {
-			printf("Its other disks are unchanged. When they are no longer needed: mirrorlogctl "
-			       "destroy %s\n",
-			       metadata_word(found, leg).text);
-			break;
-		}
-	return true;
+	good = guard_begin(&guard, arguments, mirror, leg) && is_in_sync(mirror, leg) &&
+	       (arguments->force || (others_are_visible(mirror, leg) &&
+				     equals_source(leg, &mirror->current->label, leg->label.self))) &&
+	       guard_excludes_late_writes(&guard) &&
+	       plan(&guard.disks[0].disk, &mirror->current->label, &transit) && begin(&guard, &transit) &&
+	       finish(&guard.disks[0].disk, &transit);
+	guard_end(&guard);
+	if (good && mirror->disks.count > 1)
+		printf("Its other disks are unchanged. When they are no longer needed: mirrorlogctl destroy "
+		       "%s\n",
+		       mirror->word);
+	return good;
 }
 
 static bool resume(const struct arguments *arguments, struct disk *disk)
@@ -216,13 +205,11 @@ enum exit_status command_release(const struct arguments *arguments)
 	bool good;
 
 	if (!disk_look(&disk, arguments->words[1], arguments->disks_dir != NULL) ||
-	    !metadata_find(arguments, &found))
+	    !inventory_take(arguments, &found))
 		return STATUS_FAILED;
-	leg = metadata_disk(&found, disk.path);
-	good = leg != NULL && leg->verdict == SUPERBLOCK_NEWER && leg->label.in_transit
-		   ? resume(arguments, &disk)
-		   : release_leg(arguments, &found, &disk);
+	leg = inventory_disk(&found, disk.path);
+	good = is_in_transit(leg) ? resume(arguments, &disk) : release_leg(arguments, &found, &disk);
 	disk_close(&disk);
-	find_free(found.items, found.count);
+	inventory_free(&found);
 	return good ? STATUS_GOOD : STATUS_FAILED;
 }

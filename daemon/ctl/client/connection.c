@@ -236,8 +236,11 @@ struct answer daemon_ask(const char *run_dir, const struct control_request *requ
 	struct answer answer = {.status = STATUS_GOOD};
 	int error = ask_patiently(run_dir, request, &answer.object);
 
-	if (error != 0)
-		return ask_failure(run_dir, error);
+	if (error != 0) {
+		answer = ask_failure(run_dir, error);
+		answer.is_absent = error == -ENOENT || error == -ECONNREFUSED;
+		return answer;
+	}
 	if (!member_flag(answer.object, "ok")) {
 		const char *why = member_text(answer.object, "error");
 		struct answer refused = failure(STATUS_FAILED, "%s",

@@ -77,20 +77,17 @@ static bool judge_until_stable(judge_fn *judge, const struct labelled_disk *disk
 	return true;
 }
 
-bool disk_faults_judge(const struct found_disks *found, const struct labelled_disk *disk,
+bool disk_faults_judge(const struct found_mirror *mirror, const struct labelled_disk *disk,
 		       struct disk_verdict *ret_verdict)
 {
-	const struct labelled_disk *newest = metadata_newest(found, &disk->label.mirror);
-	const struct superblock *label = newest != NULL ? &newest->label : &disk->label;
+	const struct superblock *label = &mirror->newest->label;
 	leg_set_t others = superblock_members(label) & ~leg_bit(disk->label.self);
 
 	if (!judge_until_stable(judge_by_witness, disk, NULL, ret_verdict))
 		return false;
 	/* Another leg may be visible together with its snapshots. Their receipts are valid, too. */
-	for (size_t i = 0; i < found->count && ret_verdict->fault.kind == DISK_INTACT; i++) {
-		const struct labelled_disk *witness = &found->items[i];
-
-		if (is_leg(witness) && leg_set_has(others, witness->label.self) &&
+	FOR_DISKS (witness, mirror->disks) {
+		if (ret_verdict->fault.kind == DISK_INTACT && leg_set_has(others, witness->label.self) &&
 		    uuid_equal(leg_uuid(witness), &label->legs[witness->label.self].disk) &&
 		    !judge_until_stable(judge_by_witness, disk, witness, ret_verdict))
 			return false;

@@ -10,6 +10,7 @@
 #include "daemon/ctl/commands.h"
 #include "daemon/ctl/disks/metadata.h"
 #include "daemon/ctl/client/name.h"
+#include "daemon/ctl/disks/reuse.h"
 #include "daemon/ctl/table.h"
 #include "daemon/port/system/kernel_defects.h"
 #include "protocol/fields.h"
@@ -29,7 +30,7 @@ static bool is_new_leg(const struct new_disks *disks, const struct found_disks *
 		       const struct labelled_disk *disk)
 {
 	for (unsigned leg = 0; leg < disks->count; leg++)
-		if (disk == metadata_disk(found, disks->items[leg].path))
+		if (disk == inventory_disk(found, disks->items[leg].path))
 			return true;
 	return false;
 }
@@ -38,17 +39,16 @@ static bool is_new_leg(const struct new_disks *disks, const struct found_disks *
 static bool name_is_free(const struct arguments *arguments, const struct new_disks *disks,
 			 const struct found_disks *found)
 {
-	for (size_t i = 0; i < found->count; i++) {
-		const struct labelled_disk *disk = &found->items[i];
-
-		if (!is_leg(disk) || is_new_leg(disks, found, disk) ||
-		    strcmp(disk->label.name, arguments->words[0]) != 0 ||
-		    !metadata_selects(found, disk, arguments->words[0]))
-			continue;
-		(void)complain("there is a mirror %s already: %s belongs to it", disk->label.name,
-			       disk->path);
-		return false;
-	}
+	FOR_FOUND_MIRRORS (mirror, found)
+		FOR_DISKS (disk, mirror->disks) {
+			if (is_new_leg(disks, found, disk) ||
+			    strcmp(disk->label.name, arguments->words[0]) != 0 ||
+			    !inventory_selects(found, disk, arguments->words[0]))
+				continue;
+			(void)complain("there is a mirror %s already: %s belongs to it", disk->label.name,
+				       disk->path);
+			return false;
+		}
 	return true;
 }
 
@@ -57,13 +57,13 @@ bool create_is_allowed(const struct arguments *arguments, const struct new_disks
 	struct found_disks found;
 	bool good;
 
-	if (!metadata_find(arguments, &found))
+	if (!inventory_take(arguments, &found))
 		return false;
-	good = metadata_is_supported(&found, arguments->words[0]) && name_is_free(arguments, disks, &found);
+	good = inventory_is_supported(&found, arguments->words[0]) && name_is_free(arguments, disks, &found);
 	for (unsigned leg = 0; leg < disks->count; leg++)
-		good = good && metadata_disk_is_no_spare(&found, disks->items[leg].path) &&
-		       metadata_disk_is_free(&found, disks->items[leg].path);
-	find_free(found.items, found.count);
+		good = good && reuse_is_no_spare(&found, disks->items[leg].path) &&
+		       reuse_is_free(&found, disks->items[leg].path);
+	inventory_free(&found);
 	return good;
 }
 
@@ -357,15 +357,14 @@ static void warn_of_former_content(const struct disk *source, const struct super
 static bool can_be_activated(const struct arguments *arguments, const struct superblock *label)
 {
 	char uuid[UUID_TEXT_BYTES];
-	struct mirror_disks mirror;
 	struct found_disks found;
 	bool good;
 
-	if (!metadata_find(arguments, &found))
+	if (!inventory_take(arguments, &found))
 		return false;
 	uuid_format(&label->mirror, uuid);
-	good = metadata_mirror(&found, uuid, &mirror);
-	find_free(found.items, found.count);
+	good = inventory_mirror(&found, uuid) != NULL;
+	inventory_free(&found);
 	return good;
 }
 

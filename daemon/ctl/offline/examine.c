@@ -6,6 +6,7 @@
 #include <time.h>
 
 #include "daemon/ctl/commands.h"
+#include "daemon/ctl/disks/slots.h"
 #include "daemon/ctl/offline/examination.h"
 #include "daemon/ctl/disks/metadata.h"
 #include "daemon/ctl/table.h"
@@ -112,7 +113,7 @@ static const char *use_text(const struct area_header headers[AREAS_MAX], node_id
 
 	if (header->state == AREA_IN_USE && header->life == 0)
 		return "damaged";
-	if (metadata_in_use(headers, node))
+	if (slot_is_in_use(headers, node))
 		return "in use";
 	return header->state == AREA_IN_USE ? "taken over" : header->state == AREA_LEFT ? "left" : "empty";
 }
@@ -120,9 +121,13 @@ static const char *use_text(const struct area_header headers[AREAS_MAX], node_id
 static bool read_slots(const struct disk *disk, struct examination *examination)
 {
 	const struct superblock *label = &examination->label;
-	struct area_header headers[AREAS_MAX];
-	bool good = metadata_read_headers(disk->fd, disk->path, label, headers);
+	uint8_t *bytes = disk_buffer(slots_end_bytes(label));
+	bool good = disk_read_metadata(disk, bytes, slots_end_bytes(label), 0);
+	struct slots slots;
+	const struct area_header *headers = slots.nodes;
 
+	slots_decode(label, bytes, &slots);
+	free(bytes);
 	for (node_id_t node = 1; node <= label->slots && good; node++) {
 		struct examined_slot *slot = &examination->slots[node - 1];
 
@@ -175,12 +180,12 @@ static void judge(const struct arguments *arguments, struct examination *examina
 	struct found_disks found;
 
 	examination->fault = examination->heartbeats.fault.kind;
-	if (!metadata_find(arguments, &found))
+	if (!inventory_take(arguments, &found))
 		return;
-	disk = metadata_disk(&found, arguments->words[0]);
-	if (disk != NULL && is_leg(disk) && disk_faults_judge(&found, disk, &verdict))
+	disk = inventory_disk(&found, arguments->words[0]);
+	if (is_leg(disk) && disk_faults_judge(inventory_mirror_of(&found, disk), disk, &verdict))
 		examination->fault = verdict.fault.kind;
-	find_free(found.items, found.count);
+	inventory_free(&found);
 }
 
 /* One row for each other leg. */

@@ -6,7 +6,7 @@
 
 #include "daemon/ctl/commands.h"
 #include "daemon/ctl/disks/disk_faults.h"
-#include "daemon/ctl/disks/inactive.h"
+#include "daemon/ctl/disks/guard.h"
 #include "protocol/selection.h"
 #include "protocol/superblock_v1.h"
 
@@ -33,11 +33,11 @@ static const struct labelled_disk *find_kept(const struct arguments *arguments,
 					     const struct found_disks *found)
 {
 	const char *name = arguments->words[0], *path = arguments->words[1];
-	const struct labelled_disk *disk = metadata_disk(found, path);
+	const struct labelled_disk *disk = inventory_disk(found, path);
 
-	if (!metadata_is_supported(found, name))
+	if (!inventory_is_supported(found, name))
 		return NULL;
-	if (disk == NULL || !is_leg(disk) || !metadata_selects(found, disk, name)) {
+	if (!is_leg(disk) || !inventory_selects(found, disk, name)) {
 		(void)complain("%s has no readable superblock of the mirror %s. Next: mirrorlogctl scan",
 			       path, name);
 		return NULL;
@@ -47,29 +47,22 @@ static const struct labelled_disk *find_kept(const struct arguments *arguments,
 
 /* --- the change --- */
 
-static bool is_visible(const struct found_disks *found, const struct uuid *uuid)
-{
-	for (const struct labelled_disk *disk = found->items; disk < found->items + found->count; disk++)
-		if (is_leg(disk) && uuid_equal(leg_uuid(disk), uuid))
-			return true;
-	return false;
-}
-
 /* Only version 2 outranks a disk that was converted, and a disk that is not visible may have been. */
 static bool needs_epoch(const struct found_disks *found, const struct labelled_disk *kept)
 {
 	for (unsigned leg = 0; leg < LEGS; leg++)
 		if (!uuid_is_zero(&kept->label.legs[leg].disk) &&
-		    !is_visible(found, &kept->label.legs[leg].disk))
+		    inventory_disk_by_uuid(found, &kept->label.legs[leg].disk, NULL) == NULL)
 			return true;
-	return generation_has_epoch(metadata_newest(found, &kept->label.mirror)->label.generation);
+	return generation_has_epoch(inventory_mirror_of(found, kept)->newest->label.generation);
 }
 
 static bool print_consequences(const struct found_disks *found, const struct labelled_disk *kept)
 {
+	const struct found_mirror *mirror = inventory_mirror_of(found, kept);
 	struct disk_verdict verdict;
 
-	if (!disk_faults_judge(found, kept, &verdict))
+	if (!disk_faults_judge(mirror, kept, &verdict))
 		return false;
 	printf("%s will have the data of %s (leg %u). Every write that this disk lacks will be lost.\n",
 	       kept->label.name, kept->path, leg_number(kept));
@@ -77,8 +70,8 @@ static bool print_consequences(const struct found_disks *found, const struct lab
 		printf("%s: %s.\n", kept->path, disk_fault_text(verdict.fault.kind));
 	if (verdict.fault.kind == DISK_OVERWRITTEN)
 		printf("Its data may be damaged, too. Check the file system before it is mounted.\n");
-	for (const struct labelled_disk *disk = found->items; disk < found->items + found->count; disk++)
-		if (disk != kept && is_same_mirror(disk, kept) && !is_spare(disk))
+	FOR_DISKS (disk, mirror->disks)
+		if (disk != kept && !is_spare(disk))
 			printf("%s (leg %u) will no longer belong to the mirror.\n", disk->path,
 			       leg_number(disk));
 	if (needs_epoch(found, kept) && !generation_has_epoch(kept->label.generation))
@@ -91,7 +84,7 @@ static bool print_consequences(const struct found_disks *found, const struct lab
 static uint64_t next_generation(const struct found_disks *found, const struct labelled_disk *kept,
 				uint64_t now_s)
 {
-	uint64_t generation = metadata_newest(found, &kept->label.mirror)->label.generation;
+	uint64_t generation = inventory_mirror_of(found, kept)->newest->label.generation;
 
 	if (needs_epoch(found, kept))
 		return generation_base(generation) + KEEP_EPOCHS * GENERATION_EPOCH;
@@ -169,20 +162,11 @@ static void print_next(const char *name, const struct labelled_disk *kept)
 		       leg_number(kept), name, name);
 }
 
-static bool keep_claimed(const struct arguments *arguments, const struct found_disks *found,
-			 const struct labelled_disk *kept, const struct disk *disk)
+static bool keep_claimed(const struct found_disks *found, const struct labelled_disk *kept,
+			 const struct disk *disk)
 {
-	struct superblock label;
+	struct superblock label = next_label(found, kept);
 
-	if (!print_consequences(found, kept))
-		return false;
-	if (!arguments->force) {
-		(void)complain("nothing was changed. To accept this, repeat the command with --force");
-		return false;
-	}
-	if (!nobody_writes(found, kept) || (!arguments->assume_inactive && !slots_are_free(found, kept)))
-		return false;
-	label = next_label(found, kept);
 	if (label.generation >= GENERATION_END) {
 		(void)complain(
 		    "%s has used up its epochs, and nothing was changed. To copy its data, see RESCUE in "
@@ -190,26 +174,40 @@ static bool keep_claimed(const struct arguments *arguments, const struct found_d
 		    label.name);
 		return false;
 	}
-	if (!take_accepted_size(disk, &label) || !write_metadata(disk, &label))
+	return take_accepted_size(disk, &label) && write_metadata(disk, &label);
+}
+
+static bool keep(const struct arguments *arguments, const struct found_disks *found,
+		 const struct labelled_disk *kept)
+{
+	const struct found_mirror *mirror = inventory_mirror_of(found, kept);
+	struct guard guard;
+	bool good;
+
+	if (!print_consequences(found, kept))
 		return false;
-	print_next(metadata_word(found, kept).text, kept);
-	return true;
+	if (!arguments->force) {
+		(void)complain("nothing was changed. To accept this, repeat the command with --force");
+		return false;
+	}
+	good = guard_begin(&guard, arguments, mirror, kept) &&
+	       keep_claimed(found, kept, &guard.disks[0].disk);
+	guard_end(&guard);
+	if (good)
+		print_next(mirror->word, kept);
+	return good;
 }
 
 enum exit_status command_keep(const struct arguments *arguments)
 {
 	const struct labelled_disk *kept;
-	struct disk disk = {.fd = -1};
 	struct found_disks found;
 	bool good;
 
-	if (!metadata_find(arguments, &found))
+	if (!inventory_take(arguments, &found))
 		return STATUS_FAILED;
 	kept = find_kept(arguments, &found);
-	good = kept != NULL && is_inactive_here(arguments, &found, kept) &&
-	       disk_look(&disk, kept->path, arguments->disks_dir != NULL) && disk_claim(&disk) &&
-	       keep_claimed(arguments, &found, kept, &disk);
-	disk_close(&disk);
-	find_free(found.items, found.count);
+	good = kept != NULL && keep(arguments, &found, kept);
+	inventory_free(&found);
 	return good ? STATUS_GOOD : STATUS_FAILED;
 }

@@ -33,16 +33,17 @@ static bool is_used_as(const struct labelled_disk *disk, const struct leg *leg)
 	return sysfs_read(makedev(disk->major, disk->minor), slave, number, sizeof(number));
 }
 
-bool leg_has_uuid(const struct labelled_disk *disk, const struct uuid *uuid)
-{
-	return disk != NULL && is_leg(disk) && uuid_equal(leg_uuid(disk), uuid);
-}
-
 static void find_disk_in_use(const struct found_disks *found, struct leg *leg)
 {
-	for (size_t i = 0; i < found->count && leg->state != LEG_OUT; i++)
-		if (leg_has_uuid(&found->items[i], &leg->disk) && is_used_as(&found->items[i], leg))
-			leg->in_use = &found->items[i];
+	const struct found_mirror *mirror = inventory_mirror_of(found,
+								inventory_disk_by_uuid(found, &leg->disk,
+										       NULL));
+
+	if (mirror == NULL || leg->state == LEG_OUT)
+		return;
+	FOR_DISKS (disk, mirror->disks)
+		if (leg_has_uuid(disk, &leg->disk) && is_used_as(disk, leg))
+			leg->in_use = disk;
 }
 
 /* Two names of one file, as in /dev/disk and /dev. */
@@ -70,7 +71,7 @@ static bool is_copy(const struct labelled_disk *disk, const struct leg *leg)
 /* A disk that is gone has no path: then its UUID will do, or the number of the leg. */
 static bool is_called(const struct leg *leg, const struct found_disks *found, const char *word)
 {
-	const struct labelled_disk *disk = metadata_disk(found, word);
+	const struct labelled_disk *disk = inventory_disk(found, word);
 	char number[8], uuid[UUID_TEXT_BYTES];
 
 	uuid_format(&leg->disk, uuid);
@@ -110,7 +111,7 @@ enum exit_status legs_ask(const struct arguments *arguments, const struct found_
 static const struct leg *former_leg(const struct found_disks *found, const struct legs *legs,
 				    const struct labelled_disk *disk)
 {
-	const struct superblock *current = &metadata_current(found, &disk->label.mirror)->label;
+	const struct superblock *current = &inventory_mirror_of(found, disk)->current->label;
 	unsigned number = superblock_number_of(current, disk->label.self);
 
 	return leg_set_has(current->listed, disk->label.self) && number < legs->count ? &legs->items[number]
@@ -121,8 +122,8 @@ static enum exit_status complain_no_leg(const struct arguments *arguments, const
 					const struct legs *legs)
 {
 	const char *name = arguments->words[0], *word = arguments->words[1];
-	const struct labelled_disk *disk = metadata_disk(found, word);
-	bool has_label = disk != NULL && is_leg(disk) && metadata_selects(found, disk, arguments->identity);
+	const struct labelled_disk *disk = inventory_disk(found, word);
+	bool has_label = disk != NULL && is_leg(disk) && inventory_selects(found, disk, arguments->identity);
 	const struct leg *leg = has_label ? former_leg(found, legs, disk) : NULL;
 
 	if (has_label && leg == NULL)
@@ -278,11 +279,11 @@ enum exit_status legs_with_disks(const struct arguments *arguments, disks_comman
 	struct found_disks found;
 	enum exit_status status;
 
-	if (!metadata_find(arguments, &found))
+	if (!inventory_take(arguments, &found))
 		return STATUS_FAILED;
-	status = metadata_is_supported(&found, arguments->identity) ? run_fn(arguments, &found)
-								    : STATUS_FAILED;
-	find_free(found.items, found.count);
+	status = inventory_is_supported(&found, arguments->identity) ? run_fn(arguments, &found)
+								     : STATUS_FAILED;
+	inventory_free(&found);
 	return status;
 }
 

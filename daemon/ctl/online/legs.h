@@ -20,8 +20,6 @@ enum exit_status legs_with_disks(const struct arguments *arguments, disks_comman
 enum exit_status legs_with_reservation(const struct arguments *arguments, const char *path,
 				       disks_command_fn *run_fn);
 
-bool leg_has_uuid(const struct labelled_disk *disk, const struct uuid *uuid);
-
 /* The legs as they are now. The caller frees the mirror's status with json_object_put(). */
 enum exit_status legs_ask(const struct arguments *arguments, const struct found_disks *found,
 			  struct legs *ret_legs, struct json_object **ret_mirror);

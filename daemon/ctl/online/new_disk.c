@@ -6,6 +6,7 @@
 #include <time.h>
 
 #include "common/shell_word.h"
+#include "daemon/ctl/disks/reuse.h"
 #include "daemon/ctl/online/set.h"
 #include "daemon/port/disk/holders.h"
 
@@ -13,7 +14,7 @@
 static bool is_another_disk(const struct arguments *arguments, const struct found_disks *found,
 			    const struct disk *disk, const struct leg *leg)
 {
-	const struct labelled_disk *labelled = metadata_disk(found, disk->path);
+	const struct labelled_disk *labelled = inventory_disk(found, disk->path);
 	struct disk other;
 	bool another = disk_look(&other, leg->in_use->path, arguments->disks_dir != NULL) &&
 		       !disks_are_one(disk, &other);
@@ -38,7 +39,7 @@ static bool is_no_other_leg(const struct arguments *arguments, const struct foun
 			continue;
 		if (leg->in_use != NULL && !is_another_disk(arguments, found, disk, leg))
 			return false;
-		if (placement->leg == NO_LEG || !leg_has_uuid(metadata_disk(found, disk->path), &leg->disk))
+		if (placement->leg == NO_LEG || !leg_has_uuid(inventory_disk(found, disk->path), &leg->disk))
 			continue;
 		(void)complain("%s is the disk of leg %u. Next: mirrorlogctl re-add %s %u, or first: "
 			       "mirrorlogctl remove %s %u",
@@ -86,7 +87,7 @@ static unsigned index_for(const struct placement *placement)
 bool new_disk_prepare(const struct arguments *arguments, const struct found_disks *found,
 		      const struct placement *placement, const char *path, struct uuid *ret_uuid)
 {
-	const struct labelled_disk *before = metadata_disk(found, path), *good = placement->good;
+	const struct labelled_disk *before = inventory_disk(found, path), *good = placement->good;
 	bool retry = new_disk_is_unused(before, &good->label), prepared;
 	const struct uuid uuid = random_uuid();
 	unsigned index = index_for(placement);
@@ -101,10 +102,10 @@ bool new_disk_prepare(const struct arguments *arguments, const struct found_disk
 	label = superblock_for_new_disk(&good->label, index, &uuid, (uint64_t)time(NULL));
 	prepared = disk_look(&disk, path, arguments->disks_dir != NULL) &&
 		   is_no_other_leg(arguments, found, placement, &disk) &&
-		   (retry || metadata_disk_is_no_spare(found, path)) && disk_claim(&disk) &&
+		   (retry || reuse_is_no_spare(found, path)) && disk_claim(&disk) &&
 		   (!retry || metadata_is_unchanged(&disk, before)) &&
 		   disk_may_go(&disk, arguments->wipe || (retry && !disk.reused)) &&
-		   metadata_disk_is_free(found, disk.path) &&
+		   reuse_is_free(found, disk.path) &&
 		   disk_fits(disk.path, &disk.traits, &good->label, FIT_NEW, good->traits.sector_bytes) &&
 		   would_be_flushed(&disk, good, good->label.name) &&
 		   legs_fencing_covers(placement->legs, placement->leg, disk.path) && disk_wipe(&disk);
@@ -144,7 +145,7 @@ enum exit_status new_disk_check(const struct arguments *arguments, const struct 
 
 	if (disk_look(&disk, path, arguments->disks_dir != NULL)) {
 		status = leg_check_visibility(arguments, (struct disk_name){disk.path, disk.wwid}, uuid);
-		if (status != STATUS_GOOD && !is_spare(metadata_disk(found, path)) && disk_claim(&disk) &&
+		if (status != STATUS_GOOD && !is_spare(inventory_disk(found, path)) && disk_claim(&disk) &&
 		    has_superblock_of(&disk, uuid))
 			(void)metadata_clear_label(&disk);
 	}

@@ -16,23 +16,11 @@ static const struct labelled_disk *find_returning(const struct arguments *argume
 						  const struct found_disks *found, const struct leg *leg)
 {
 	const char *name = arguments->words[0], *word = arguments->words[1];
-	const struct labelled_disk *returning = NULL, *named;
+	const struct labelled_disk *returning = inventory_disk_by_uuid(found, &leg->disk, NULL), *named;
 
-	for (const struct labelled_disk *disk = found->items; disk < found->items + found->count; disk++) {
-		if (!leg_has_uuid(disk, &leg->disk))
-			continue;
-		if (returning != NULL) {
-			char advice[DISK_ADVICE_BYTES];
-
-			(void)complain("%s", disk_duplicate_advice(name_of_disk(returning),
-								   name_of_disk(disk), advice));
-			return NULL;
-		}
-		returning = disk;
-	}
 	if (returning != NULL)
-		return returning;
-	named = metadata_disk(found, word);
+		return inventory_is_unique(found, returning) ? returning : NULL;
+	named = inventory_disk(found, word);
 	if (strchr(word, '/') != NULL && access(word, F_OK) == 0 && (named == NULL || named->error == 0))
 		(void)complain("%s does not have the superblock of leg %u, and needs a full rebuild. If its "
 			       "data is not needed: mirrorlogctl replace %s %u %s --wipe",

@@ -24,9 +24,8 @@ static void print_disk(const char *name, const struct found_disks *found, const 
 	const struct labelled_disk *disk = leg->in_use;
 	struct shell_word word;
 
-	for (size_t i = 0; i < found->count && disk == NULL; i++)
-		if (leg_has_uuid(&found->items[i], &leg->disk))
-			disk = &found->items[i];
+	if (disk == NULL)
+		disk = inventory_disk_by_uuid(found, &leg->disk, NULL);
 	word = shell_word(disk != NULL ? disk->path : "DISK", "DISK");
 	printf("%s still holds %s, and a superblock of %s. To add it again, with a full rebuild: "
 	       "mirrorlogctl add %s %s --wipe\n"

@@ -45,7 +45,7 @@ static enum exit_status rebuild_on(const struct arguments *arguments, const stru
 	if (is_member)
 		status = reserve_again(arguments, path, legs->count);
 	if (status == STATUS_GOOD)
-		status = new_disk_build(arguments, metadata_disk(found, path), &placement, &uuid);
+		status = new_disk_build(arguments, inventory_disk(found, path), &placement, &uuid);
 	if (status != STATUS_GOOD && is_member)
 		(void)complain(
 		    "leg %u is out now. To continue with its previous disk: mirrorlogctl re-add %s %u", leg,

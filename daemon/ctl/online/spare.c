@@ -17,11 +17,10 @@
 /* Longer than the restart of an array controller or a switch. */
 #define SPARE_AFTER_DEFAULT_S 600
 
-/* A spare that has just joined may not have got its next superblock yet. */
 static bool is_waiting(const struct found_disks *found, const struct labelled_disk *disk, const char *name)
 {
-	return is_spare(disk) && (name == NULL || metadata_selects(found, disk, name)) &&
-	       !metadata_has_joined(found, disk);
+	return is_spare(disk) && inventory_selects(found, disk, name) &&
+	       inventory_role(inventory_mirror_of(found, disk), disk) == ROLE_SPARE;
 }
 
 /* --- add --- */
@@ -38,7 +37,7 @@ static enum exit_status add_to(const struct arguments *arguments, const struct f
 	enum exit_status status;
 	struct uuid uuid;
 
-	if (is_waiting(found, metadata_disk(found, path), arguments->identity))
+	if (is_waiting(found, inventory_disk(found, path), arguments->identity))
 		return complain("%s is a spare of %s already", path, name);
 	/* This changes nothing, but is refused without quorum and if a daemon is too old. */
 	status = good == NULL ? STATUS_FAILED : set_request(arguments, &change);
@@ -87,15 +86,14 @@ static bool has_split_brain(const struct found_disks *found, const struct placem
 {
 	const struct legs *legs = placement->legs;
 
-	for (const struct labelled_disk *disk = found->items; disk < found->items + found->count; disk++) {
+	FOR_DISKS (disk, inventory_mirror_of(found, placement->good)->disks) {
 		unsigned leg = placement->leg;
 
 		for (unsigned other = 0; other < legs->count; other++)
 			if (legs->items[other].state == LEG_OUT &&
 			    leg_has_uuid(disk, &legs->items[other].disk))
 				leg = other;
-		if (is_leg(disk) && uuid_equal(&disk->label.mirror, &placement->good->label.mirror) &&
-		    !legs_agree_with(legs, disk, leg))
+		if (!legs_agree_with(legs, disk, leg))
 			return true;
 	}
 	return false;
@@ -146,8 +144,8 @@ static enum exit_status use_spare(const struct arguments *arguments, const struc
 	placement.good = leg_source_for(name, &legs, placement.leg);
 	if (placement.good == NULL || has_split_brain(found, &placement))
 		return STATUS_FAILED;
-	for (const struct labelled_disk *disk = found->items; disk < found->items + found->count; disk++) {
-		if (!is_spare(disk) || !new_disk_is_unused(disk, &placement.good->label))
+	FOR_DISKS (disk, inventory_mirror_of(found, placement.good)->spares) {
+		if (!new_disk_is_unused(disk, &placement.good->label))
 			continue;
 		tried++;
 		if (leg_check_visibility(arguments, name_of_disk(disk), leg_uuid(disk)) == STATUS_GOOD &&
@@ -183,10 +181,9 @@ static enum exit_status remove_missing(const struct arguments *arguments, const 
 	const char *name = arguments->words[0];
 	struct json_object *mirror;
 	enum exit_status status = daemon_mirror(arguments->run_dir, name, &mirror);
-	uint64_t seen = 0;
+	const struct found_mirror *on_disks = inventory_called(found, member_text(mirror, "uuid"), NULL);
+	uint64_t seen = on_disks == NULL ? 0 : on_disks->spares.count;
 
-	for (size_t i = 0; i < found->count; i++)
-		seen += is_waiting(found, &found->items[i], name);
 	if (status == STATUS_GOOD && seen >= member_number(mirror, "expected_spares"))
 		status = complain("no spare of %s is missing. Next: mirrorlogctl spare list", name);
 	(void)snprintf(request.name, sizeof(request.name), "%s", member_text(mirror, "name"));
@@ -209,10 +206,10 @@ static enum exit_status erase_spare(const struct arguments *arguments, const str
 	struct disk disk;
 	bool good;
 
-	if (!is_waiting(found, metadata_disk(found, path), name))
+	if (!is_waiting(found, inventory_disk(found, path), name))
 		return complain_no_spare(arguments);
 	good = disk_look(&disk, path, arguments->disks_dir != NULL) && disk_claim(&disk) &&
-	       metadata_is_unchanged(&disk, metadata_disk(found, path));
+	       metadata_is_unchanged(&disk, inventory_disk(found, path));
 	if (good && disk.reused) {
 		(void)complain("%s is left as it is: it holds %s", path, disk.content);
 		good = false;
@@ -220,14 +217,14 @@ static enum exit_status erase_spare(const struct arguments *arguments, const str
 	good = good && metadata_clear_label(&disk);
 	disk_close(&disk);
 	if (good)
-		set_count_spare(arguments, metadata_disk(found, path)->label.name, false);
+		set_count_spare(arguments, inventory_disk(found, path)->label.name, false);
 	return good ? STATUS_GOOD : STATUS_FAILED;
 }
 
 /* The first search only tells the mirror's UUID, because another node may take the spare until this one has the reservation. */
 static enum exit_status remove_spare(const struct arguments *arguments, const struct found_disks *found)
 {
-	const struct labelled_disk *spare = metadata_disk(found, arguments->words[1]);
+	const struct labelled_disk *spare = inventory_disk(found, arguments->words[1]);
 	enum exit_status status;
 
 	if (!is_waiting(found, spare, arguments->words[0]))
@@ -245,17 +242,15 @@ enum exit_status command_spare_remove(const struct arguments *arguments)
 /* The mirror may have grown since the spare was added. */
 static enum misfit misfit_of(const struct found_disks *found, const struct labelled_disk *spare)
 {
-	const struct superblock *label = &metadata_current(found, &spare->label.mirror)->label;
-	uint32_t source_sector_bytes = 0;
+	const struct found_mirror *mirror = inventory_mirror_of(found, spare);
+	const struct superblock *label = &mirror->current->label;
+	const struct labelled_disk *source = mirror->legs[label->source];
+	uint32_t source_sector_bytes = source == NULL ? 0 : source->traits.sector_bytes;
 	struct disk_verdict verdict;
 
-	for (const struct labelled_disk *disk = found->items; disk < found->items + found->count; disk++) {
-		if (disk != spare && leg_has_uuid(disk, leg_uuid(spare)))
-			return MISFIT_DUPLICATE;
-		if (leg_has_uuid(disk, &label->legs[label->source].disk))
-			source_sector_bytes = disk->traits.sector_bytes;
-	}
-	if (disk_faults_judge(found, spare, &verdict) && verdict.fault.kind == DISK_OVERWRITTEN)
+	if (inventory_disk_by_uuid(found, leg_uuid(spare), spare) != NULL)
+		return MISFIT_DUPLICATE;
+	if (disk_faults_judge(mirror, spare, &verdict) && verdict.fault.kind == DISK_OVERWRITTEN)
 		return MISFIT_OVERWRITTEN;
 	return fit_check(label, &spare->traits, FIT_NEW, source_sector_bytes).misfit;
 }
@@ -264,22 +259,22 @@ static struct json_object *describe_spares(const struct found_disks *found, cons
 {
 	struct json_object *all = json_object_new_object(), *spares = array_add(all, "spares");
 
-	for (const struct labelled_disk *disk = found->items; disk < found->items + found->count; disk++) {
-		struct json_object *spare;
+	FOR_FOUND_MIRRORS (mirror, found)
+		FOR_DISKS (disk, mirror->spares) {
+			struct json_object *spare;
 
-		if (!is_waiting(found, disk, name))
-			continue;
-		spare = json_object_new_object();
-		text_add(spare, "mirror", disk->label.name);
-		text_add(spare, "device", disk->path);
-		text_add(spare, "wwid", disk->wwid);
-		number_add(spare, "size_bytes", disk->traits.size_bytes);
-		text_add(spare, "state", misfit_name(misfit_of(found, disk)));
-		number_add(spare, "spare_after_s",
-			   metadata_current(found, &disk->label.mirror)
-			       ->label.upkeep.settings.values[SETTING_SPARE_AFTER]);
-		json_object_array_add(spares, spare);
-	}
+			if (name != NULL && !inventory_selects(found, disk, name))
+				continue;
+			spare = json_object_new_object();
+			text_add(spare, "mirror", disk->label.name);
+			text_add(spare, "device", disk->path);
+			text_add(spare, "wwid", disk->wwid);
+			number_add(spare, "size_bytes", disk->traits.size_bytes);
+			text_add(spare, "state", misfit_name(misfit_of(found, disk)));
+			number_add(spare, "spare_after_s",
+				   mirror->current->label.upkeep.settings.values[SETTING_SPARE_AFTER]);
+			json_object_array_add(spares, spare);
+		}
 	return all;
 }
 
@@ -308,14 +303,6 @@ static void print_spares(struct json_object *spares)
 	table_print(&table, stdout);
 }
 
-static bool mirror_exists(const struct found_disks *found, const char *name)
-{
-	for (const struct labelled_disk *disk = found->items; disk < found->items + found->count; disk++)
-		if (is_leg(disk) && metadata_selects(found, disk, name))
-			return true;
-	return false;
-}
-
 enum exit_status command_spare_list(const struct arguments *arguments)
 {
 	const char *name = arguments->words[0];
@@ -323,10 +310,10 @@ enum exit_status command_spare_list(const struct arguments *arguments)
 	struct found_disks found;
 	struct json_object *all;
 
-	if (!metadata_find(arguments, &found))
+	if (!inventory_take(arguments, &found))
 		return STATUS_FAILED;
 	all = describe_spares(&found, name);
-	if (name != NULL && !mirror_exists(&found, name))
+	if (name != NULL && inventory_called(&found, name, NULL) == NULL)
 		status =
 		    refuse_external(arguments)
 			? STATUS_FAILED
@@ -337,6 +324,6 @@ enum exit_status command_spare_list(const struct arguments *arguments)
 	else
 		print_spares(member(all, "spares"));
 	json_object_put(all);
-	find_free(found.items, found.count);
+	inventory_free(&found);
 	return status;
 }

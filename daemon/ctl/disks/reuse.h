@@ -1,0 +1,14 @@
+/* SPDX-License-Identifier: GPL-2.0-or-later */
+/* Whether a disk may be taken from the mirror whose superblock it has. Both checks complain if they fail, and --wipe overrides neither. */
+#ifndef DAEMON_CTL_REUSE_H
+#define DAEMON_CTL_REUSE_H
+
+#include "daemon/ctl/disks/inventory.h"
+
+/* The disk is no member of a mirror that a node uses. No lock of this host tells that. */
+bool reuse_is_free(const struct found_disks *found, const char *path);
+
+/* A daemon may take a spare at any moment. */
+bool reuse_is_no_spare(const struct found_disks *found, const char *path);
+
+#endif
