@@ -47,6 +47,8 @@ command_sources = files(
   'offline/keep.c',
   'offline/rename.c',
   'offline/scan.c',
+  'online/consequences.c',
+  'online/fail.c',
   'online/legs.c',
   'online/new_disk.c',
   'online/re_add.c',

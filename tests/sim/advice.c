@@ -25,6 +25,7 @@ struct advice {
 	struct sim *sim;
 	unsigned node, mirror; /* where to run it */
 	const char *text, *command;
+	unsigned number; /* of the leg that the command names */
 	char *complaint; /* shared with the parent process */
 };
 
@@ -167,12 +168,22 @@ static void confirm_dead(struct advice *advice)
 		give(advice, (struct command){.type = COMMAND_CONFIRM_DEAD, .node = node});
 }
 
-/* The word after the name of the mirror. `add` has none, and gets 0. */
+/* The leg in the word after the name of the mirror. With more than two legs, advice must give the UUID of its disk. */
 static unsigned number_of(const struct advice *advice)
 {
-	const char *name_end = strchr(strchr(advice->command, ' ') + 1, ' ');
+	const struct superblock *superblock = truth_label(advice->sim, advice->mirror);
+	const char *word = strchr(strchr(advice->command, ' ') + 1, ' ') + 1;
+	char uuid[UUID_TEXT_BYTES];
 
-	return name_end == NULL ? 0 : (unsigned)strtoul(name_end, NULL, 10);
+	for (unsigned leg = 0; leg < LEGS; leg++) {
+		uuid_format(&superblock->legs[leg].disk, uuid);
+		if (leg_set_has(superblock->listed, leg) && strncmp(word, uuid, strlen(uuid)) == 0)
+			return superblock_number_of(superblock, leg);
+	}
+	if (strcspn(word, " ,") == 1 && leg_set_count(superblock->listed) == LEGS_MIN)
+		return (unsigned)strtoul(word, NULL, 10);
+	complain(advice, "names no disk of the mirror", word);
+	return LEGS;
 }
 
 static void remove_leg(struct advice *advice)
@@ -185,8 +196,7 @@ static void remove_leg(struct advice *advice)
 static bool begin_rebuild(const struct advice *advice)
 {
 	struct sim *sim = advice->sim;
-	unsigned number = number_of(advice),
-		 leg = superblock_leg_of(truth_label(sim, advice->mirror), number);
+	unsigned number = advice->number, leg = superblock_leg_of(truth_label(sim, advice->mirror), number);
 	const struct sim_disk *failed = leg < LEGS ? truth_disk(sim, advice->mirror, leg) : NULL;
 
 	if (strncmp(advice->command, "add", strlen("add")) == 0)
@@ -218,6 +228,7 @@ static void rebuild(struct advice *advice)
 	bool was_failing = is_failing_or_out(advice, source);
 	const char *refusal;
 
+	advice->number = strncmp(advice->command, "add", strlen("add")) == 0 ? 0 : number_of(advice);
 	for (unsigned i = 1; i <= sim_disk_count(sim); i++) {
 		unsigned mirror = sim->disks[i].mirror;
 

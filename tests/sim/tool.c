@@ -230,12 +230,16 @@ static bool choose_leg(struct sim *sim, struct tool *tool, const struct status_m
 	}
 	if (tool->number >= status->leg_count)
 		return false;
+	for (unsigned other = 0; other < status->leg_count && tool->job == TOOL_REPLACE && tool->healer == 0;
+	     other++) {
+		if (!leg_set_has(status->legs[other].replaces, tool->number))
+			continue;
+		if (status->legs[other].state != LEG_OUT)
+			return false;
+		tool->number = other;
+	}
 	const struct status_leg *leg = &status->legs[tool->number];
 
-	for (unsigned other = 0; other < status->leg_count && tool->job == TOOL_REPLACE && tool->healer == 0;
-	     other++)
-		if (leg_set_has(status->legs[other].replaces, tool->number))
-			return false;
 	tool->task = replacement_task(sim, tool->mirror, &leg->disk);
 	if (leg->state == LEG_OUT)
 		return tool->healer == 0 || leg->failed_by_error;

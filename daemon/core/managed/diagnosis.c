@@ -13,7 +13,9 @@
 #include "daemon/core/managed/metadata/nodes.h"
 #include "daemon/core/managed/metadata/superblock.h"
 #include "daemon/core/managed/metadata/unreadable.h"
+#include "protocol/leg_word.h"
 #include "protocol/proposal_text.h"
+#include "protocol/selection.h"
 
 /* Metadata I/O that takes longer is worth a sentence. */
 #define LONG_NS CORE_NS_PER_S
@@ -436,8 +438,8 @@ static void help_rejected_leg(const struct mirror *mirror, unsigned leg, struct 
 
 	status_help(trouble,
 		    "find out what changed the disk. Then rebuild it, or another one, in full: "
-		    "mirrorlogctl replace %s %u DISK --wipe",
-		    context->name, context_number(context, leg));
+		    "mirrorlogctl replace %s %s DISK --wipe",
+		    context->name, superblock_leg_word(&context->superblock, leg).text);
 }
 
 static bool explain_rejected_leg(const struct mirror *mirror, struct status_trouble *trouble)
@@ -525,12 +527,29 @@ static node_id_t unready_node(const struct context *context)
 	return NODE_NONE;
 }
 
+/* The daemons remove such a leg once it is out, and `replace` refuses it. */
+static bool has_working_replacement(const struct superblock *superblock, unsigned leg)
+{
+	for (unsigned other = 0; other < LEGS; other++)
+		if (leg_set_has(superblock->legs[other].replaces, leg))
+			return superblock->legs[other].state != LEG_OUT;
+	return false;
+}
+
+static bool may_be_re_added(const struct superblock *superblock, unsigned leg)
+{
+	struct superblock of_source = *superblock;
+
+	of_source.self = superblock->source;
+	return superblock_source_saw_failure(&of_source, leg);
+}
+
 /* Only the node that took the leg out may know that its disk was rejected. */
 static void help_out(const struct mirror *mirror, unsigned leg, struct status_trouble *trouble)
 {
 	const struct context *context = mirror_context(mirror);
 	const struct leg_disk *disk = disks_get(context, leg);
-	unsigned number = context_number(context, leg);
+	const struct leg_word word = superblock_leg_word(&context->superblock, leg);
 
 	if (!context->host->quorate)
 		status_help(trouble, "a rebuild needs quorum: corosync-quorumtool -s");
@@ -541,31 +560,39 @@ static void help_out(const struct mirror *mirror, unsigned leg, struct status_tr
 			    unready_node(context), unready_node(context));
 	else if (uuid_is_zero(&context->superblock.legs[leg].disk))
 		status_help(trouble, "mirrorlogctl add %s NEWDISK", context->name);
+	else if (has_working_replacement(&context->superblock, leg))
+		status_help(trouble, "it has a replacement, and is about to be removed. If this lasts, on "
+				     "each node: mirrorlogctl status");
 	else if (*mirror_diverged_disk(mirror, leg) != '\0')
 		status_help(trouble,
 			    "save what only that disk has (RESCUE in mirrorlog(7)). Then, to discard it: "
 			    "mirrorlogctl "
-			    "replace %s %u %s --wipe",
-			    context->name, number,
+			    "replace %s %s %s --wipe",
+			    context->name, word.text,
 			    shell_word(mirror_diverged_disk(mirror, leg), "DISK").text);
 	else if (disk->rejected != DISK_INTACT)
 		help_rejected_leg(mirror, leg, trouble);
+	else if (!may_be_re_added(&context->superblock, leg))
+		status_help(trouble,
+			    "mirrorlogctl replace %s %s NEWDISK. Its own disk needs that full rebuild too, "
+			    "with --wipe",
+			    context->name, word.text);
 	else if (context->superblock.legs[leg].replaces != 0)
 		status_help(
 		    trouble,
-		    "mirrorlogctl remove %s %u, or if the disk is good again: mirrorlogctl re-add %s %u",
-		    context->name, number, context->name, number);
+		    "mirrorlogctl remove %s %s, or if the disk is good again: mirrorlogctl re-add %s %s",
+		    context->name, word.text, context->name, word.text);
 	else if (disk->failure == NULL && disk->failed_by != NODE_NONE && disk->failed_by != context->node)
 		status_help(trouble,
-			    "mirrorlogctl replace %s %u NEWDISK, or to use the same disk again, on node %u: "
+			    "mirrorlogctl replace %s %s NEWDISK, or to use the same disk again, on node %u: "
 			    "mirrorlogctl status",
-			    context->name, number, disk->failed_by);
+			    context->name, word.text, disk->failed_by);
 	else
 		status_help(
 		    trouble,
-		    "mirrorlogctl replace %s %u NEWDISK, or if the disk is good again: mirrorlogctl re-add "
-		    "%s %u",
-		    context->name, number, context->name, number);
+		    "mirrorlogctl replace %s %s NEWDISK, or if the disk is good again: mirrorlogctl re-add "
+		    "%s %s",
+		    context->name, word.text, context->name, word.text);
 }
 
 static bool explain_out(const struct mirror *mirror, struct status_mirror *status)

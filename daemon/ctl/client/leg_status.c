@@ -21,6 +21,7 @@ static struct leg decode_leg(struct json_object *mirror, unsigned number)
 	if (member(object, "index") != NULL)
 		leg.index = (unsigned)(member_number(object, "index") % LEGS);
 	(void)uuid_from_text(member_text(object, "disk"), &leg.disk);
+	leg.word = leg_word((unsigned)count_legs(mirror), number, &leg.disk);
 	while (leg.state < LEG_OUT && strcmp(member_text(object, "state"), leg_state_name(leg.state)) != 0)
 		leg.state++;
 	leg.is_source = member_flag(object, "source");

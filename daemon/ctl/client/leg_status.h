@@ -5,7 +5,7 @@
 
 #include <json-c/json.h>
 
-#include "protocol/leg.h"
+#include "protocol/leg_word.h"
 
 #define LEG_TEXT_BYTES 1024 /* a path or a WWID, even if the daemon has escaped each byte */
 
@@ -13,7 +13,8 @@ struct labelled_disk;
 
 struct leg {
 	unsigned number, index;
-	struct uuid disk; /* zero: it has none */
+	struct uuid disk;     /* zero: it has none */
+	struct leg_word word; /* for advice */
 	enum leg_state state;
 	bool is_source, failed_by_error;
 	leg_set_t replaces;

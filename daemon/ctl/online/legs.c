@@ -12,6 +12,7 @@
 #include "daemon/ctl/client/members.h"
 #include "daemon/ctl/client/reserve.h"
 #include "daemon/ctl/disks/scsi_fencing.h"
+#include "daemon/ctl/online/consequences.h"
 #include "daemon/port/disk/holders.h"
 #include "daemon/port/system/sysfs.h"
 #include "protocol/selection.h"
@@ -74,6 +75,8 @@ static bool is_called(const struct leg *leg, const struct found_disks *found, co
 	const struct labelled_disk *disk = inventory_disk(found, word);
 	char number[8], uuid[UUID_TEXT_BYTES];
 
+	if (*word == '\0') /* like the device of a leg that is gone */
+		return false;
 	uuid_format(&leg->disk, uuid);
 	(void)snprintf(number, sizeof(number), "%u", leg->number);
 	if (strcmp(word, number) == 0 || strcmp(word, uuid) == 0 || strcmp(word, leg->device_number) == 0 ||
@@ -135,8 +138,8 @@ static enum exit_status complain_no_leg(const struct arguments *arguments, const
 				word, leg->number, name, leg->in_use->path);
 	if (leg != NULL && leg->state == LEG_OUT)
 		return complain("%s no longer belongs to %s, and needs a full rebuild. If its data is not "
-				"needed: mirrorlogctl replace %s %u %s --wipe",
-				word, name, name, leg->number, shell_word(word, "DISK").text);
+				"needed: mirrorlogctl replace %s %s %s --wipe",
+				word, name, name, leg->word.text, shell_word(word, "DISK").text);
 	return complain("%s is not a disk of %s, as far as this node sees. A leg can also be given as 0 %s "
 			"%u. Next: mirrorlogctl status",
 			word, name, legs->count == LEGS_MIN ? "or" : "to", legs->count - 1);
@@ -155,6 +158,29 @@ enum exit_status leg_find(const struct arguments *arguments, const struct found_
 	if (status == STATUS_GOOD && *ret_leg == ret_legs->count)
 		return complain_no_leg(arguments, found, ret_legs);
 	return status;
+}
+
+struct superblock legs_superblock(const struct legs *legs)
+{
+	const struct leg *end = legs->items + legs->count;
+	struct superblock superblock = {.generation = 0};
+
+	for (const struct leg *leg = legs->items; leg < end; leg++)
+		if (leg->in_use != NULL && leg->in_use->label.generation > superblock.generation)
+			superblock = leg->in_use->label;
+	superblock_list_legs(&superblock, 0);
+	for (const struct leg *leg = legs->items; leg < end; leg++) {
+		superblock.listed |= leg_bit(leg->index);
+		superblock.legs[leg->index].number = leg->number;
+		superblock.legs[leg->index].disk = leg->disk;
+		superblock.legs[leg->index].state = leg->state;
+		if (leg->replaces != 0)
+			superblock.legs[leg->index]
+			    .replaces = leg_bit(legs->items[leg_set_first(leg->replaces)].index);
+		if (leg->is_source)
+			superblock.source = leg->index;
+	}
+	return superblock;
 }
 
 const struct labelled_disk *leg_source_for(const char *name, const struct legs *legs, unsigned leg)
@@ -185,9 +211,9 @@ bool legs_agree_with(const struct legs *legs, const struct labelled_disk *disk, 
 		if (other->in_use == NULL || !superblocks_diverge(&disk->label, &other->in_use->label))
 			continue;
 		(void)complain("split brain: %s was modified without the other disk%s. If its data is not "
-			       "needed: mirrorlogctl replace %s %u %s --wipe",
-			       disk->path, legs->count == LEGS_MIN ? "" : "s", other->in_use->label.name, leg,
-			       shell_word(disk->path, "DISK").text);
+			       "needed: mirrorlogctl replace %s %s %s --wipe",
+			       disk->path, legs->count == LEGS_MIN ? "" : "s", other->in_use->label.name,
+			       legs->items[leg].word.text, shell_word(disk->path, "DISK").text);
 		return false;
 	}
 	return true;
@@ -217,10 +243,9 @@ enum exit_status leg_request(const struct arguments *arguments, struct leg_chang
 	return status;
 }
 
-enum exit_status leg_fail(const struct arguments *arguments, const struct leg *leg)
+struct leg_change leg_failure(const struct leg *leg)
 {
-	return leg_request(arguments,
-			   (struct leg_change){.leg = leg->number, .state = LEG_OUT, .disk = leg->disk});
+	return (struct leg_change){.leg = leg->number, .state = LEG_OUT, .disk = leg->disk};
 }
 
 enum exit_status leg_check_visibility(const struct arguments *arguments, struct disk_name disk,
@@ -244,22 +269,27 @@ enum exit_status leg_check_visibility(const struct arguments *arguments, struct 
 	return answer.status;
 }
 
-enum exit_status leg_build(const struct arguments *arguments, unsigned leg, const struct uuid *disk,
-			   leg_set_t replaces)
+enum exit_status leg_build(const struct arguments *arguments, const struct legs *legs, unsigned leg,
+			   const struct uuid *disk, leg_set_t replaces)
 {
 	const char *name = arguments->words[0];
-	enum exit_status status = leg_request(arguments, (struct leg_change){.leg = leg,
-									     .state = LEG_BUILDING,
-									     .disk = *disk,
-									     .replaces = replaces});
+	const struct leg_change change = {.leg = leg,
+					  .state = LEG_BUILDING,
+					  .disk = *disk,
+					  .replaces = replaces};
+	leg_set_t replaced = leg < legs->count ? legs->items[leg].replaces : replaces;
+	enum exit_status status = leg_request(arguments, change);
 
-	if (status == STATUS_GOOD && replaces == 0)
+	if (status != STATUS_GOOD)
+		return status;
+	if ((replaced & ~legs_in_state(legs, LEG_OUT)) == 0)
 		printf("leg %u of %s is being rebuilt. Next: mirrorlogctl status\n", leg, name);
-	else if (status == STATUS_GOOD)
+	else
 		printf("leg %u of %s is being rebuilt, and then takes the place of leg %u. The previous disk "
 		       "is in use until then. Next: mirrorlogctl wait %s\n",
-		       leg, name, leg_set_first(replaces), name);
-	return status;
+		       leg, name, leg_set_first(replaced), name);
+	consequences_print(name, legs, change);
+	return STATUS_GOOD;
 }
 
 bool leg_would_miss_flushes(dev_t disk, const char *name)
@@ -294,18 +324,4 @@ enum exit_status legs_with_reservation(const struct arguments *arguments, const 
 	enum exit_status status = reserve(&reserved, path);
 
 	return status == STATUS_GOOD ? legs_with_disks(&reserved, run_fn) : status;
-}
-
-static enum exit_status fail(const struct arguments *arguments, const struct found_disks *found)
-{
-	struct legs legs;
-	unsigned leg;
-	enum exit_status status = leg_find(arguments, found, &legs, &leg);
-
-	return status == STATUS_GOOD ? leg_fail(arguments, &legs.items[leg]) : status;
-}
-
-enum exit_status command_fail(const struct arguments *arguments)
-{
-	return legs_with_disks(arguments, fail);
 }

@@ -28,6 +28,9 @@ enum exit_status legs_ask(const struct arguments *arguments, const struct found_
 enum exit_status leg_find(const struct arguments *arguments, const struct found_disks *found,
 			  struct legs *ret_legs, unsigned *ret_leg);
 
+/* The newest superblock of the disks in use, with the legs as the daemon has them. It has nothing else if no disk was readable. */
+struct superblock legs_superblock(const struct legs *legs);
+
 /* The disk of a leg other than `leg`, which may be NO_LEG, that has all data, and preferably is the source; otherwise NULL. */
 const struct labelled_disk *leg_source_for(const char *name, const struct legs *legs, unsigned leg);
 
@@ -40,11 +43,11 @@ bool legs_fencing_covers(const struct legs *legs, unsigned leg, const char *path
 /* The daemon answers when the change is done, or was given up. */
 enum exit_status leg_request(const struct arguments *arguments, struct leg_change change);
 
-enum exit_status leg_fail(const struct arguments *arguments, const struct leg *leg);
+struct leg_change leg_failure(const struct leg *leg);
 
 /* Give the leg this disk. `replaces` is as in struct leg_change. */
-enum exit_status leg_build(const struct arguments *arguments, unsigned leg, const struct uuid *disk,
-			   leg_set_t replaces);
+enum exit_status leg_build(const struct arguments *arguments, const struct legs *legs, unsigned leg,
+			   const struct uuid *disk, leg_set_t replaces);
 
 /* Ask whether all nodes that use the mirror can open the disk. Otherwise a leg change would stall writes, and then fail. */
 enum exit_status leg_check_visibility(const struct arguments *arguments, struct disk_name disk,

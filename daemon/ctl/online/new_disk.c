@@ -41,9 +41,12 @@ static bool is_no_other_leg(const struct arguments *arguments, const struct foun
 			return false;
 		if (placement->leg == NO_LEG || !leg_has_uuid(inventory_disk(found, disk->path), &leg->disk))
 			continue;
-		(void)complain("%s is the disk of leg %u. Next: mirrorlogctl re-add %s %u, or first: "
-			       "mirrorlogctl remove %s %u",
-			       disk->path, leg->number, name, leg->number, name, leg->number);
+		if (leg->state == LEG_OUT)
+			(void)complain("%s is the disk of leg %u. Next: mirrorlogctl re-add %s %s, or first: "
+				       "mirrorlogctl remove %s %s",
+				       disk->path, leg->number, name, leg->word.text, name, leg->word.text);
+		else
+			(void)complain("%s is the disk of leg %u, or a copy of it", disk->path, leg->number);
 		return false;
 	}
 	return true;
@@ -156,7 +159,8 @@ enum exit_status new_disk_check(const struct arguments *arguments, const struct 
 enum exit_status new_disk_build(const struct arguments *arguments, const struct labelled_disk *before,
 				const struct placement *placement, const struct uuid *uuid)
 {
-	enum exit_status status = leg_build(arguments, placement->leg, uuid, placement->replaces);
+	enum exit_status status = leg_build(arguments, placement->legs, placement->leg, uuid,
+					    placement->replaces);
 
 	if (status == STATUS_GOOD && is_spare(before))
 		set_count_spare(arguments, before->label.name, false);

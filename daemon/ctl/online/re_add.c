@@ -23,17 +23,18 @@ static const struct labelled_disk *find_returning(const struct arguments *argume
 	named = inventory_disk(found, word);
 	if (strchr(word, '/') != NULL && access(word, F_OK) == 0 && (named == NULL || named->error == 0))
 		(void)complain("%s does not have the superblock of leg %u, and needs a full rebuild. If its "
-			       "data is not needed: mirrorlogctl replace %s %u %s --wipe",
-			       word, leg->number, name, leg->number, shell_word(word, "DISK").text);
+			       "data is not needed: mirrorlogctl replace %s %s %s --wipe",
+			       word, leg->number, name, leg->word.text, shell_word(word, "DISK").text);
 	else
 		(void)complain("no disk of this node has the superblock of %s. If it is lost: mirrorlogctl "
-			       "replace %s %u NEWDISK",
-			       word, name, leg->number);
+			       "replace %s %s NEWDISK",
+			       word, name, leg->word.text);
 	return NULL;
 }
 
 /* Re-add copies only what was written since the disk failed. So neither disk may have lost anything older. */
-static bool agrees_with(const struct labelled_disk *disk, const struct labelled_disk *witness, unsigned leg)
+static bool agrees_with(const struct labelled_disk *disk, const struct labelled_disk *witness,
+			const struct leg *leg)
 {
 	const char *name = witness->label.name;
 	struct disk_verdict verdict;
@@ -42,24 +43,26 @@ static bool agrees_with(const struct labelled_disk *disk, const struct labelled_
 		return false;
 	if (verdict.ahead_of_source)
 		(void)complain("%s has writes that %s lost in a rollback. To return to them, see `keep` in "
-			       "mirrorlogctl(8). To discard them: mirrorlogctl replace %s %u %s --wipe",
-			       disk->path, witness->path, name, leg, shell_word(disk->path, "DISK").text);
+			       "mirrorlogctl(8). To discard them: mirrorlogctl replace %s %s %s --wipe",
+			       disk->path, witness->path, name, leg->word.text,
+			       shell_word(disk->path, "DISK").text);
 	else if (verdict.fault.kind != DISK_INTACT)
 		(void)complain("%s: %s. It needs a full rebuild. If its data is not needed: mirrorlogctl "
-			       "replace %s %u %s --wipe",
-			       disk->path, disk_fault_text(verdict.fault.kind), name, leg,
+			       "replace %s %s %s --wipe",
+			       disk->path, disk_fault_text(verdict.fault.kind), name, leg->word.text,
 			       shell_word(disk->path, "DISK").text);
 	return verdict.fault.kind == DISK_INTACT;
 }
 
 /* Each leg in sync has receipts of its own, and the last heartbeat may have reached only one of them. */
 static bool may_return(const struct legs *legs, const struct labelled_disk *disk,
-		       const struct labelled_disk *source, unsigned leg)
+		       const struct labelled_disk *source, const struct leg *leg)
 {
 	if (!superblock_source_saw_failure(&source->label, disk->label.self)) {
 		(void)complain("%s failed before the source was in sync, so a rollback since then would go "
-			       "unnoticed. It needs a full rebuild: mirrorlogctl replace %s %u %s --wipe",
-			       disk->path, source->label.name, leg, shell_word(disk->path, "DISK").text);
+			       "unnoticed. It needs a full rebuild: mirrorlogctl replace %s %s %s --wipe",
+			       disk->path, source->label.name, leg->word.text,
+			       shell_word(disk->path, "DISK").text);
 		return false;
 	}
 	for (const struct leg *other = legs->items; other < legs->items + legs->count; other++)
@@ -70,7 +73,8 @@ static bool may_return(const struct legs *legs, const struct labelled_disk *disk
 }
 
 /* Nothing records that a failed disk was too small, and once it is enlarged again its lost end looks like data. */
-static bool still_fits(const struct labelled_disk *disk, const struct labelled_disk *source, unsigned leg)
+static bool still_fits(const struct labelled_disk *disk, const struct labelled_disk *source,
+		       const struct leg *leg)
 {
 	const struct superblock *mirror = &source->label;
 	bool fits = disk_fits(disk->path, &disk->traits, mirror, FIT_MEMBER, source->traits.sector_bytes);
@@ -78,8 +82,8 @@ static bool still_fits(const struct labelled_disk *disk, const struct labelled_d
 	if (fit_room_bytes(mirror, &disk->traits) < mirror->size_bytes)
 		(void)
 		    complain("if it was shrunk, it has lost its end. Enlarge it, and then instead of re-add: "
-			     "mirrorlogctl replace %s %u %s --wipe",
-			     mirror->name, leg, shell_word(disk->path, "DISK").text);
+			     "mirrorlogctl replace %s %s %s --wipe",
+			     mirror->name, leg->word.text, shell_word(disk->path, "DISK").text);
 	return fits;
 }
 
@@ -158,7 +162,7 @@ static enum exit_status re_add(const struct arguments *arguments, const struct f
 		return complain("leg %u is %s: only a disk that is out can be added again", number,
 				leg_state_name(leg->state));
 	if (uuid_is_zero(&leg->disk))
-		return complain("leg %u has never had a disk. Next: mirrorlogctl add %s DISK", number,
+		return complain("leg %u has no disk. Next: mirrorlogctl add %s DISK", number,
 				arguments->words[0]);
 	if (arguments->automatic && !leg->failed_by_error)
 		return complain(LEG_LEFT_ALONE, number, arguments->words[0]);
@@ -166,16 +170,15 @@ static enum exit_status re_add(const struct arguments *arguments, const struct f
 	if (source == NULL)
 		return STATUS_FAILED;
 	disk = find_returning(arguments, found, leg);
-	if (disk == NULL || !legs_agree_with(&legs, disk, number) ||
-	    !may_return(&legs, disk, source, number) || !still_fits(disk, source, number) ||
-	    !legs_fencing_covers(&legs, number, disk->path))
+	if (disk == NULL || !legs_agree_with(&legs, disk, number) || !may_return(&legs, disk, source, leg) ||
+	    !still_fits(disk, source, leg) || !legs_fencing_covers(&legs, number, disk->path))
 		return STATUS_FAILED;
 	status = leg_check_visibility(arguments, name_of_disk(disk), &leg->disk);
 	if (status != STATUS_GOOD)
 		return status;
 	if (!disk_renew(arguments, disk, &source->label))
 		return STATUS_FAILED;
-	return leg_build(arguments, number, &leg->disk, 0);
+	return leg_build(arguments, &legs, number, &leg->disk, 0);
 }
 
 enum exit_status command_re_add(const struct arguments *arguments)

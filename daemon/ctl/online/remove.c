@@ -3,16 +3,8 @@
 #include <stdio.h>
 
 #include "common/shell_word.h"
+#include "daemon/ctl/online/consequences.h"
 #include "daemon/ctl/online/legs.h"
-
-static unsigned count_others_in_sync(const struct legs *legs, const struct leg *leg)
-{
-	unsigned count = 0;
-
-	for (const struct leg *other = legs->items; other < legs->items + legs->count; other++)
-		count += other != leg && other->state == LEG_GOOD;
-	return count;
-}
 
 static void print_disk(const char *name, const struct found_disks *found, const struct leg *leg)
 {
@@ -34,22 +26,11 @@ static void print_disk(const char *name, const struct found_disks *found, const 
 	       word.text);
 }
 
-static void print_result(const char *name, const struct found_disks *found, const struct legs *legs,
-			 const struct leg *leg)
-{
-	printf("leg %u of %s was removed", leg->number, name);
-	if (legs->count == LEGS_MIN)
-		printf(". It has no redundancy until: mirrorlogctl add %s DISK", name);
-	else if (leg->number + 1 < legs->count)
-		printf(". The other legs have new numbers: mirrorlogctl status %s", name);
-	putchar('\n');
-	print_disk(name, found, leg);
-}
-
 static enum exit_status remove_leg(const struct arguments *arguments, const struct found_disks *found)
 {
 	const char *name = arguments->words[0];
 	const struct leg *leg;
+	struct leg_change removal;
 	struct legs legs;
 	unsigned number;
 	enum exit_status status = leg_find(arguments, found, &legs, &number);
@@ -59,17 +40,19 @@ static enum exit_status remove_leg(const struct arguments *arguments, const stru
 	leg = &legs.items[number];
 	if (uuid_is_zero(&leg->disk))
 		return complain("leg %u of %s has no disk, so there is nothing to remove", number, name);
-	if (count_others_in_sync(&legs, leg) == 0)
+	if ((legs_in_state(&legs, LEG_GOOD) & ~leg_bit(number)) == 0)
 		return complain(
 		    "leg %u of %s has the only complete data, so it stays. Next: mirrorlogctl status %s",
 		    number, name, name);
-	status = leg_request(arguments, (struct leg_change){.leg = number,
-							    .state = LEG_OUT,
-							    .disk = leg->disk,
-							    .removes = true});
-	if (status == STATUS_GOOD)
-		print_result(name, found, &legs, leg);
-	return status;
+	removal = leg_failure(leg);
+	removal.removes = true;
+	status = leg_request(arguments, removal);
+	if (status != STATUS_GOOD)
+		return status;
+	printf("leg %u of %s was removed\n", number, name);
+	consequences_print(name, &legs, removal);
+	print_disk(name, found, leg);
+	return STATUS_GOOD;
 }
 
 enum exit_status command_remove(const struct arguments *arguments)

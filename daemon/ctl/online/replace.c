@@ -3,6 +3,7 @@
 #include <stdio.h>
 
 #include "common/shell_word.h"
+#include "daemon/ctl/online/consequences.h"
 #include "daemon/ctl/online/new_disk.h"
 #include "daemon/ctl/client/reserve.h"
 
@@ -15,7 +16,7 @@ static bool has_room(const struct legs *legs)
 static enum exit_status fail_first(const struct arguments *arguments, const struct legs *legs,
 				   const struct leg *leg)
 {
-	enum exit_status status = leg_fail(arguments, leg);
+	enum exit_status status = leg_request(arguments, leg_failure(leg));
 
 	if (status == STATUS_GOOD && leg->state == LEG_GOOD)
 		printf("leg %u of %s was failed first, because %s\n", leg->number, arguments->words[0],
@@ -46,28 +47,38 @@ static enum exit_status rebuild_on(const struct arguments *arguments, const stru
 		status = reserve_again(arguments, path, legs->count);
 	if (status == STATUS_GOOD)
 		status = new_disk_build(arguments, inventory_disk(found, path), &placement, &uuid);
-	if (status != STATUS_GOOD && is_member)
-		(void)complain(
-		    "leg %u is out now. To continue with its previous disk: mirrorlogctl re-add %s %u", leg,
-		    arguments->words[0], leg);
+	if (status == STATUS_GOOD || !is_member)
+		return status;
+	consequences_print(arguments->words[0], legs, leg_failure(&legs->items[leg]));
+	(void)complain("leg %u is out now. To continue with its previous disk: mirrorlogctl re-add %s %s",
+		       leg, arguments->words[0], legs->items[leg].word.text);
 	return status;
 }
 
 static enum exit_status replace(const struct arguments *arguments, const struct found_disks *found)
 {
 	const char *name = arguments->words[0];
+	const struct leg *old, *replacement;
 	struct legs legs;
 	struct placement placement = {.legs = &legs};
 	enum exit_status status = leg_find(arguments, found, &legs, &placement.leg);
 
 	if (status != STATUS_GOOD)
 		return status;
-	for (unsigned other = 0; other < legs.count; other++)
-		if (leg_set_has(legs.items[other].replaces, placement.leg))
-			return complain("leg %u of %s is already being replaced by leg %u. To give that up: "
-					"mirrorlogctl remove %s %u",
-					placement.leg, name, other, name, other);
-	if (legs.items[placement.leg].state == LEG_GOOD && has_room(&legs)) {
+	old = &legs.items[placement.leg];
+	replacement = legs_replacement_of(&legs, old->number);
+	if (replacement != NULL && replacement->state != LEG_OUT)
+		return complain("leg %u of %s is already being replaced by leg %u. To give that up: "
+				"mirrorlogctl remove %s %s",
+				old->number, name, replacement->number, name, replacement->word.text);
+	if (old->state == LEG_GOOD && old->replaces != 0)
+		return complain(
+		    "leg %u of %s has yet to take the place of leg %u. Next: mirrorlogctl status %s",
+		    old->number, name, leg_set_first(old->replaces), name);
+	/* A leg has one replacement at most, so another disk takes over from the one that has failed. */
+	if (replacement != NULL && !leg_has_uuid(inventory_disk(found, arguments->words[2]), &old->disk)) {
+		placement.leg = replacement->number;
+	} else if (old->state == LEG_GOOD && has_room(&legs)) {
 		placement.replaces = leg_bit(placement.leg);
 		placement.leg = legs.count;
 	}

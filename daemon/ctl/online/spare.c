@@ -122,8 +122,8 @@ static enum exit_status choose_leg(const struct arguments *arguments, const stru
 	}
 	if (ret_legs->items[*ret_leg].state != LEG_OUT)
 		return complain(
-		    "leg %u of %s is not out. To exchange its disk: mirrorlogctl replace %s %u SPARE",
-		    *ret_leg, name, name, *ret_leg);
+		    "leg %u of %s is not out. To exchange its disk: mirrorlogctl replace %s %s SPARE",
+		    *ret_leg, name, name, ret_legs->items[*ret_leg].word.text);
 	if (arguments->automatic && !ret_legs->items[*ret_leg].failed_by_error)
 		return complain(LEG_LEFT_ALONE, *ret_leg, name);
 	return STATUS_GOOD;

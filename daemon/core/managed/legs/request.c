@@ -6,6 +6,7 @@
 #include "daemon/core/managed/metadata/change.h"
 #include "daemon/core/managed/metadata/disks.h"
 #include "daemon/core/managed/metadata/nodes.h"
+#include "protocol/leg_word.h"
 
 static bool other_leg_is_failing(const struct context *context, unsigned leg)
 {
@@ -92,8 +93,9 @@ static const char *refusal(const struct context *context, const struct leg_chang
 	if (change->state == LEG_BUILDING && disk->rejected != DISK_INTACT && disk->mapped &&
 	    uuid_equal(&disk->id, &change->disk))
 		return effect_text(
-		    effects, "leg %u needs a full rebuild: %s. Next: mirrorlogctl replace %s %u DISK --wipe",
-		    number, disk_fault_text(disk->rejected), context->name, number);
+		    effects, "leg %u needs a full rebuild: %s. Next: mirrorlogctl replace %s %s DISK --wipe",
+		    number, disk_fault_text(disk->rejected), context->name,
+		    superblock_leg_word(&context->superblock, change->leg).text);
 	if (!rules_allow(context, change))
 		return impossible_text(context, change);
 	if (change->removes && nodes_unreachable(context, 1) != NODE_NONE)
