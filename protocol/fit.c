@@ -5,12 +5,35 @@
 
 #include "common/size_text.h"
 
-/* Users of the mirror depend on its sector size, which is the larger one of its legs. Its releases did not record that. */
+static bool can_be_fixed(const struct superblock *mirror, uint32_t sector_bytes)
+{
+	return sector_bytes > SECTOR_BYTES && BLOCK_BYTES % sector_bytes == 0 &&
+	       mirror->size_bytes % sector_bytes == 0;
+}
+
+uint32_t fit_fixed_sector_bytes(const struct superblock *mirror)
+{
+	uint32_t sector_bytes = mirror->upkeep.settings.values[SETTING_SECTOR_BYTES];
+
+	return can_be_fixed(mirror, sector_bytes) ? sector_bytes : 0;
+}
+
+bool fit_fix_sector_bytes(struct superblock *mirror, uint32_t sector_bytes)
+{
+	if (fit_fixed_sector_bytes(mirror) != 0 || !can_be_fixed(mirror, sector_bytes))
+		return false;
+	mirror->upkeep.settings.values[SETTING_SECTOR_BYTES] = sector_bytes;
+	return true;
+}
+
+/* Users of the mirror depend on its sector size. Unless that is fixed, it is the largest among the legs. */
 static uint32_t sector_limit(const struct superblock *mirror, enum fit_role role, uint32_t partner_bytes)
 {
 	uint32_t limit = role == FIT_MEMBER && mirror->sector_bytes > partner_bytes ? mirror->sector_bytes
 										    : partner_bytes;
 
+	if (fit_fixed_sector_bytes(mirror) != 0)
+		return fit_fixed_sector_bytes(mirror);
 	if (partner_bytes == 0 || limit > BLOCK_BYTES || (role == FIT_MEMBER && mirror->sector_bytes == 0))
 		limit = BLOCK_BYTES;
 	while (mirror->size_bytes % limit != 0)

@@ -54,6 +54,15 @@ struct fit {
 };
 
 /*
+ * The logical sector size that the mirror keeps for life, even on disks with smaller sectors. 0 if it has that of its disks: either
+ * 512 bytes, or an earlier release has created it and the size is not fixed yet.
+ */
+uint32_t fit_fixed_sector_bytes(const struct superblock *mirror);
+
+/* Returns true if that has changed the superblock. */
+bool fit_fix_sector_bytes(struct superblock *mirror, uint32_t sector_bytes);
+
+/*
  * `partner_sector_bytes` is the sector size of the other leg, or 0 if there is none. A disk that is mapped need only hold the
  * mapped part, because a node may see the new size of a disk later than the grow.
  */

@@ -31,6 +31,9 @@
 #define SETTINGS_MAX   16 /* numbers that the formats have room for */
 #define SETTINGS_FIXED 2  /* the first ones are in every record and request, and have no feature flag */
 
+/* Not for `set`: the fixed sector size (fit.h). It is stored among the settings because release 0.4 preserves these. */
+#define SETTING_SECTOR_BYTES 14
+
 #define SETTING_TIME_MAX_S (366 * 24 * 3600)
 
 #define SETTING_CONSTANT(constant, number, ...) constant = (number),

@@ -51,6 +51,9 @@ size_t table_plan_format(const struct table_plan *plan, char ret_text[TABLE_PLAN
 		length += (size_t)format_tables(plan, ret_text + length, TABLE_PLAN_BYTES - length);
 		for (unsigned leg = 0; leg < LEGS; leg++)
 			length += (size_t)format_leg(plan, leg, ret_text + length, TABLE_PLAN_BYTES - length);
+		if (plan->sector_bytes != 0)
+			length += (size_t)snprintf(ret_text + length, TABLE_PLAN_BYTES - length,
+						   "sector %" PRIu32 "\n", plan->sector_bytes);
 	}
 	assert(length < TABLE_PLAN_BYTES); /* the longest plan has less than 600 bytes */
 	return length;
@@ -174,6 +177,8 @@ int table_plan_parse(const char *text, struct table_plan *ret_plan)
 		take_tables(&lines, &plan);
 		for (unsigned leg = 0; leg < LEGS; leg++)
 			take_leg(&lines, &plan, leg);
+		if (*lines.at != '\0')
+			plan.sector_bytes = (uint32_t)take_number(&lines, "sector", BLOCK_BYTES);
 	}
 	if (lines.failed)
 		return -EINVAL;

@@ -41,6 +41,7 @@ struct table_plan {
 	bool shortcut; /* a new table of NAME sends writes to NAME:route */
 	uint64_t size_bytes;
 	uint32_t region_bytes;
+	uint32_t sector_bytes; /* of a new table, even if all disks have smaller sectors; 0: as the disks */
 	uint64_t data_offset_bytes, adopted_bytes;
 	struct {
 		uint32_t major, minor; /* of the disk; 0:0: the leg is out, or see table_plan_fails_io() */

@@ -11,6 +11,7 @@
 #include <sys/sysmacros.h>
 #include <unistd.h>
 
+#include "daemon/port/system/sysfs.h"
 #include "daemon/tables/spec.h"
 
 #define LOOP_CONTROL   "/dev/loop-control"
@@ -29,9 +30,11 @@ void cache_anchor_prepare(void)
 }
 
 /* Returns a descriptor of the loop device, or a negative errno. */
-static int attach(int control, int memory)
+static int attach(int control, int memory, uint32_t sector_bytes)
 {
-	const struct loop_config config = {.fd = (unsigned)memory, .info = {.lo_flags = LO_FLAGS_AUTOCLEAR}};
+	const struct loop_config config = {.fd = (unsigned)memory,
+					   .block_size = sector_bytes,
+					   .info = {.lo_flags = LO_FLAGS_AUTOCLEAR}};
 	int index = ioctl(control, LOOP_CTL_GET_FREE), fd, error;
 	char path[32];
 
@@ -48,7 +51,7 @@ static int attach(int control, int memory)
 	return error;
 }
 
-static int loop_open(void)
+static int loop_open(uint32_t sector_bytes)
 {
 	int control = open(LOOP_CONTROL, O_RDWR | O_CLOEXEC);
 	int memory = memfd_create("mirrorlogd-cache-anchor", MFD_CLOEXEC);
@@ -57,7 +60,7 @@ static int loop_open(void)
 	if (control >= 0 && memory >= 0 && ftruncate(memory, (off_t)ANCHOR_SECTORS * SECTOR_BYTES) == 0)
 		fd = -EBUSY;
 	for (int i = 0; i < ATTACH_TRIES && fd == -EBUSY; i++)
-		fd = attach(control, memory);
+		fd = attach(control, memory, sector_bytes);
 	if (control >= 0)
 		close(control);
 	if (memory >= 0)
@@ -73,21 +76,19 @@ static struct table_line line_to(struct device_number device)
 	return line;
 }
 
-static bool create(struct device_spec *spec, struct device *device)
+static void map_new_loop(struct device_spec *spec, struct device *device, uint32_t sector_bytes)
 {
 	/* Writes may be held now, so the driver is not loaded here. */
-	int fd = access(LOOP_DRIVER, F_OK) == 0 ? loop_open() : -ENODEV;
+	int fd = access(LOOP_DRIVER, F_OK) == 0 ? loop_open(sector_bytes) : -ENODEV;
 	struct stat status;
-	bool created = false;
 
 	if (fd < 0)
-		return false;
+		return;
 	if (fstat(fd, &status) == 0) {
 		spec->line = line_to((struct device_number){major(status.st_rdev), minor(status.st_rdev)});
-		created = spec_apply(spec, device) == 0;
+		(void)spec_apply(spec, device);
 	}
 	close(fd);
-	return created;
 }
 
 /* Not on the loop device itself, which could keep the setting for its next user. */
@@ -110,7 +111,14 @@ bool cache_anchor_expose(const struct table_plan *plan, struct cache_anchor *ret
 	struct device_spec spec = spec_of(plan, DEVICE_ANCHOR);
 	struct device device;
 
-	if (device_read(spec.name, spec.uuid, &device) != 0 || (!device.live && !create(&spec, &device)))
+	if (device_read(spec.name, spec.uuid, &device) != 0)
+		return false;
+	/* The anchor may date from before the sector size was fixed. */
+	if (!device.live ||
+	    (plan->sector_bytes != 0 &&
+	     sysfs_sector_bytes(makedev(device.number.major, device.number.minor)) != plan->sector_bytes))
+		map_new_loop(&spec, &device, plan->sector_bytes);
+	if (!device.live)
 		return false;
 	*ret_anchor = (struct cache_anchor){.number = device.number, .line = line_to(device.number)};
 	set_flag(device.number, "write back");

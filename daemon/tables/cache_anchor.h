@@ -5,6 +5,8 @@
  * A device-mapper device passes flushes and FUA on only if a device in its table had a write cache when the table was
  * resumed. A disk with a cache can join later, when volumes are active and writes are queued. So NAME:logged ends with the
  * few sectors of NAME:anchor, which maps a loop device that is backed by memory and has the flag. NAME does not map them.
+ *
+ * A table also has the largest logical sector size of its devices, so the loop device gets the mirror's fixed one (hazard K23).
  */
 #ifndef DAEMON_CACHE_ANCHOR_H
 #define DAEMON_CACHE_ANCHOR_H

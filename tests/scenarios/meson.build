@@ -37,6 +37,7 @@ foreach name : [
     'reservations',
     'resync',
     'scrub',
+    'sector_size',
     'shortcut',
     'sites',
     'slot_recovery',

@@ -276,6 +276,21 @@ bool disk_claim(struct disk *disk)
 	return open_with(disk, O_RDWR | O_EXCL);
 }
 
+static void note_sector_size(const char *path, uint32_t sector_bytes, const struct superblock *mirror,
+			     uint32_t partner_bytes)
+{
+	uint32_t fixed_bytes = fit_fixed_sector_bytes(mirror);
+
+	if (sector_bytes < fixed_bytes)
+		(void)complain("note: %s has sectors of %u bytes. %s keeps its sectors of %u bytes", path,
+			       sector_bytes, mirror->name, fixed_bytes);
+	else if (fixed_bytes == 0 && sector_bytes != partner_bytes)
+		(void)complain("warning: %s has sectors of %u bytes, and the source of %u. The sector size "
+			       "of %s is not fixed yet, and follows the largest in use. If its contents "
+			       "cannot work with that, fail this disk before it is in sync",
+			       path, sector_bytes, partner_bytes, mirror->name);
+}
+
 bool disk_fits(const char *path, const struct disk_traits *traits, const struct superblock *mirror,
 	       enum fit_role role, uint32_t partner_sector_bytes)
 {
@@ -285,6 +300,8 @@ bool disk_fits(const char *path, const struct disk_traits *traits, const struct 
 	if (fit.misfit != MISFIT_NONE)
 		(void)complain("%s %s. Next: %s, or use another disk", path,
 			       fit_text(fit, mirror, traits, text), misfit_remedy(fit.misfit));
+	else if (partner_sector_bytes != 0)
+		note_sector_size(path, traits->sector_bytes, mirror, partner_sector_bytes);
 	return fit.misfit == MISFIT_NONE;
 }
 

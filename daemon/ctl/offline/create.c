@@ -147,6 +147,7 @@ void create_label_init(const struct arguments *arguments, const struct new_disks
 		if (disks->items[leg].traits.sector_bytes > label->sector_bytes)
 			label->sector_bytes = disks->items[leg].traits.sector_bytes;
 	}
+	(void)fit_fix_sector_bytes(label, label->sector_bytes);
 	if (disks->count < LEGS_MIN) {
 		label->legs[1].state = LEG_OUT;
 		label->legs[1].since_s = label->legs[0].since_s;
@@ -333,8 +334,8 @@ static void warn_of_sector_sizes(const struct disk *disks, unsigned count)
 		smaller = disk->traits.sector_bytes < smaller->traits.sector_bytes ? disk : smaller;
 	}
 	if (larger != smaller)
-		(void)complain("warning: %s has sectors of %u bytes, and %s of %u. The mirror's sector size "
-			       "changes while the first of these is out. See KNOWN LIMITS in mirrorlogd(8)",
+		(void)complain("warning: %s has sectors of %u bytes, and %s of %u. The mirror keeps the "
+			       "larger size for life",
 			       larger->path, larger->traits.sector_bytes, smaller->path,
 			       smaller->traits.sector_bytes);
 	if (defect != NULL && larger->traits.sector_bytes > SECTOR_BYTES)

@@ -281,6 +281,7 @@ static bool make_for_phase(const struct context *context, enum phase phase, cons
 	ret_plan->shortcut = plan_has_shortcut(context);
 	ret_plan->size_bytes = usable_bytes(context);
 	ret_plan->region_bytes = label->region_bytes;
+	ret_plan->sector_bytes = fit_fixed_sector_bytes(label);
 	ret_plan->data_offset_bytes = label->data_offset_bytes;
 	ret_plan->adopted_bytes = label->adopted_bytes;
 	for (unsigned leg = 0; leg < LEGS; leg++) {

@@ -10,6 +10,7 @@
 #include "daemon/core/managed/metadata/change.h"
 #include "daemon/core/managed/metadata/degraded.h"
 #include "daemon/core/managed/metadata/disks.h"
+#include "daemon/core/managed/metadata/fitting.h"
 #include "daemon/core/managed/metadata/nodes.h"
 #include "daemon/core/managed/metadata/pledge.h"
 #include "daemon/core/managed/metadata/search.h"
@@ -291,7 +292,7 @@ static bool prepare_update(struct leader *leader, struct superblock *next)
 
 	return grow_prepare_superblock(context, next) || prepare_upkeep(context, next) ||
 	       reservation_prepare_superblock(context, next) || conversion_is_due(context) ||
-	       superblock_is_unfinished(context);
+	       superblock_is_unfinished(context) || fitting_fix_sector_size(context, next);
 }
 
 static bool start_work(struct leader *leader)

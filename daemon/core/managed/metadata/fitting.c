@@ -49,6 +49,28 @@ struct fit fitting_recheck(const struct context *context, const struct screened_
 	return fit;
 }
 
+/*
+ * The size at creation does not suffice: if the disks with that size have left, the users have had a smaller one since. Without any
+ * record, a single disk with larger sectors may be presented wrongly.
+ */
+bool fitting_fix_sector_size(const struct context *context, struct superblock *next)
+{
+	uint32_t smallest = UINT32_MAX;
+
+	/* It is no reason to convert the mirror early. */
+	if (!generation_has_epoch(context->superblock.generation))
+		return false;
+	for (leg_set_t legs = superblock_in_sync(next); legs != 0; legs &= legs - 1) {
+		uint32_t sector_bytes = disks_get(context, leg_set_first(legs))->traits.sector_bytes;
+
+		if (sector_bytes == next->sector_bytes)
+			return fit_fix_sector_bytes(next, sector_bytes);
+		if (sector_bytes < smallest)
+			smallest = sector_bytes;
+	}
+	return next->sector_bytes == 0 && fit_fix_sector_bytes(next, smallest);
+}
+
 /* --- at activation --- */
 
 static bool is_refused(const struct context *context, unsigned leg)

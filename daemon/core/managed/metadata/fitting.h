@@ -25,4 +25,7 @@ const char *fitting_refusal(const struct context *context);
 /* Once a leg that was too small is out, schedule the regions beyond its end, so that a re-add copies them. */
 bool fitting_advance(const struct context *context);
 
+/* For the leader: fix the sector size that a mirror of an earlier release has now. Returns true if `next` has changed. */
+bool fitting_fix_sector_size(const struct context *context, struct superblock *next);
+
 #endif
