@@ -5,6 +5,7 @@
 
 #include "protocol/extension.h"
 #include "protocol/fields.h"
+#include "protocol/fit.h"
 #include "protocol/frame.h"
 #include "protocol/heartbeat.h"
 #include "protocol/signature.h"
@@ -48,6 +49,8 @@ static size_t superblocks(const char *name)
 
 	superblock_list_legs(&label, LEGS_MIN);
 	if (superblock_lay_out(&label, UINT64_C(1) << 30) != 0)
+		return 0;
+	if (strstr(name, "-sectors") != NULL && !fit_fix_sector_bytes(&label, BLOCK_BYTES))
 		return 0;
 	superblock_encode(&label, bytes);
 	label.generation = 65;

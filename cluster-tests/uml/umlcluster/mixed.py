@@ -82,6 +82,7 @@ class Mixed(Busy):
         wait_until(f"{node.name} runs the new daemon", lambda: self.runs(node, NEW))
         self.daemons[node].ready_wait()
         wait_until(f"{node.name} has taken over the mirror", lambda: " delay " in node.run("dmsetup", "table", self.mirror.name))
+        self.mirror.status_wait(self.daemons[node], "the mirror is active", lambda status: status["active"])
         self.in_time(f"{how} of {node.name}", since)
 
     def upgrade_by_reload(self, node):

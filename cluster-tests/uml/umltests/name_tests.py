@@ -10,12 +10,12 @@ from umlcluster.external.expect import expect_equal
 from umlcluster.guest import BUILD
 from umlcluster.lab import test
 from umlcluster.mirror import Mirror
-from umlcluster.mixed import RELEASE_0_2, RELEASE_0_3
+from umlcluster.mixed import RELEASE_0_2, RELEASE_0_3, RELEASE_0_4
 from umlcluster.release import build_release
 from umlcluster.single_node import single_node_mirror
 
 CTL = f"{BUILD}/mirrorlogctl"
-RELEASES = (RELEASE_0_2, RELEASE_0_3)
+RELEASES = (RELEASE_0_2, RELEASE_0_3, RELEASE_0_4)  # the last one converts the mirror
 FILL = "dd if=/dev/urandom of=/dev/mapper/data bs=1M count=1 iflag=fullblock oflag=direct conv=fsync"
 
 

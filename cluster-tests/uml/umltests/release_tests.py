@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: GPL-2.0-or-later
-"""Compatibility with releases 0.2 and 0.3: their disks, a rolling upgrade, and the output of commands."""
+"""Compatibility with releases 0.2 to 0.4: their disks, a rolling upgrade, and the output of commands."""
 
 import os
 import time
@@ -9,10 +9,10 @@ from umlcluster.cluster import on_each
 from umlcluster.daemon import RUN_DIR
 from umlcluster.external.expect import expect_equal
 from umlcluster.guest import BUILD
-from umlcluster.lab import test, wait_until
+from umlcluster.lab import Lab, test, wait_until
 from umlcluster.metadata import HEADERS_BLOCK
 from umlcluster.mirror import SECTOR_BYTES
-from umlcluster.mixed import NEW, OLD, RELEASE_0_2, RELEASE_0_3, Mixed, release_dir
+from umlcluster.mixed import NEW, OLD, RELEASE_0_2, RELEASE_0_3, RELEASE_0_4, Mixed, release_dir
 from umlcluster.torn import check_torn, start_torn_writes
 from umlcluster.writer import BLOCK_BYTES
 
@@ -171,6 +171,18 @@ def release_0_3_disks_cluster(lab):
     open_all_disks(lab, 3, RELEASE_0_3)
 
 
+@test
+def release_0_4_disks(lab: Lab) -> None:
+    """Disks that release 0.4 left clean, degraded, rebuilding, crashed or in a leg change open with all data."""
+    open_all_disks(lab, 1, RELEASE_0_4)
+
+
+@test
+def release_0_4_disks_cluster(lab: Lab) -> None:
+    """The same with three nodes."""
+    open_all_disks(lab, 3, RELEASE_0_4)
+
+
 # --- rolling upgrade -----------------------------------------------------------------------------------------------------
 
 
@@ -216,8 +228,9 @@ def expect_upkeep_refused(busy, reasons):
         raise checks.CheckError("a spare that was refused has been written to")
 
 
-def expect_not_converted(busy):
-    expect_equal("the epoch while an older daemon runs", busy.mirror.newest_areas()[0].epoch, 0)
+def expect_not_converted(busy, commit):
+    if commit != RELEASE_0_4:
+        expect_equal("the epoch while an older daemon runs", busy.mirror.newest_areas()[0].epoch, 0)
 
 
 def expect_older_daemon_refuses(busy, node):
@@ -274,12 +287,13 @@ def upgrade_in_order(lab, commit):
     busy.upgrade_by_restart(second)
     busy.expect_versions(NEW, NEW, OLD)
     use_external_table(busy, [first, second])
-    expect_not_converted(busy)
+    expect_not_converted(busy, commit)
     since = time.time()
     busy.upgrade_by_reload(third)
     busy.mirror.converted_wait()
     busy.in_time("the conversion", since)
-    expect_older_daemon_refuses(busy, third)
+    if commit != RELEASE_0_4:
+        expect_older_daemon_refuses(busy, third)
     finish(busy)
 
 
@@ -297,7 +311,7 @@ def upgrade_reversed(lab, commit):
     busy.mirror.tell(first, "copy", "rate", "16K")
     busy.mirror.tell(first, "replace", "data", str(leg), busy.mirror.disk_device(busy.mirror.spare_disk()), "--wipe")
     busy.upgrade_by_reload(second)
-    expect_not_converted(busy)
+    expect_not_converted(busy, commit)
     busy.upgrade_by_reload(first)
     leg_state_wait(busy, leg, "building")
     busy.mirror.tell(first, "copy", "rate", "0")
@@ -329,9 +343,20 @@ def release_0_3_upgrade_reversed(lab):
 
 
 @test
-def release_commands(lab):
-    """Each pairing of the old and new tool and daemon gives the exit statuses, JSON keys and metrics of release 0.2."""
-    busy = Mixed(lab, release_dir(lab), node_count=1)
+def release_0_4_upgrade(lab: Lab) -> None:
+    """As release_upgrade, from release 0.4. The new daemon leads the leg changes."""
+    upgrade_in_order(lab, RELEASE_0_4)
+
+
+@test
+def release_0_4_upgrade_reversed(lab: Lab) -> None:
+    """As release_upgrade_reversed, from release 0.4. An old daemon leads the leg changes."""
+    upgrade_reversed(lab, RELEASE_0_4)
+
+
+def compare_commands(lab: Lab, commit: str, disk_version: str) -> None:
+    """disk_version: the oldest tool that reads the superblocks of the new daemon."""
+    busy = Mixed(lab, release_dir(lab, commit), node_count=1)
     node = busy.nodes[0]
     busy.end()
     busy.mirror.tell(node, "destroy", "data")
@@ -339,6 +364,18 @@ def release_commands(lab):
     release_output.compare("new tool, old daemon", released, release_output.record(busy, NEW))
     upgrade_offline(busy)
     busy.expect_versions(NEW)
-    release_output.compare("old tool, new daemon", released, release_output.record(busy, OLD, NEW))
+    release_output.compare("old tool, new daemon", released, release_output.record(busy, OLD, disk_version))
     release_output.compare("new tool, new daemon", released, release_output.record(busy, NEW))
     lab.note(f"{len(released)} commands, {sum(len(facts) for _, facts in released)} facts")
+
+
+@test
+def release_commands(lab: Lab) -> None:
+    """Each pairing of the old and new tool and daemon gives the exit statuses, JSON keys and metrics of release 0.2."""
+    compare_commands(lab, RELEASE_0_2, NEW)
+
+
+@test
+def release_0_4_commands(lab: Lab) -> None:
+    """The same for release 0.4."""
+    compare_commands(lab, RELEASE_0_4, OLD)
