@@ -48,6 +48,7 @@ class Label:
         self.disks = [legs[index][0] for index in self.indexes]
         self.states = [LEG_STATES[legs[index][1]] for index in self.indexes]
         self.this_disk, self.source = legs[this_leg][0], self.indexes.index(source)
+        self.replacements = [number for number, index in enumerate(self.indexes) if sector[NUMBERS_OFFSET + 3 * index + 1]]
         note = NOTE_OFFSET if self.is_plain or sector[NOTE_OFFSET] else WIDE_NOTE_OFFSET
         self.note = LEG_STATES[sector[note + 2]] if sector[note] else None  # what a leg is about to become
 
