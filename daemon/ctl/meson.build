@@ -49,6 +49,7 @@ command_sources = files(
   'offline/scan.c',
   'online/consequences.c',
   'online/fail.c',
+  'online/last_copy.c',
   'online/legs.c',
   'online/new_disk.c',
   'online/re_add.c',

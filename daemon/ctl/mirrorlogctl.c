@@ -58,6 +58,8 @@ static const char help_before_settings[] =
     "  replace NAME OLD NEW [--wipe]       copy the leg to another disk, then drop OLD\n"
     "  add NAME DISK [--wipe]              add a leg, or give a missing one its disk\n"
     "  remove NAME DISK                    take a leg out of the mirror for good\n"
+    "      --force                         with fail and replace too: even if it has the only\n"
+    "                                      good copy of a block\n"
     "  spare add NAME DISK [--wipe]        reserve a disk to replace a leg that fails\n"
     "  spare use NAME [LEG]                replace a leg that is out with a spare now\n"
     "      --automatic                     with re-add too: only if that leg had an error\n"
@@ -272,11 +274,11 @@ static const struct command commands[] = {
     {"identify", command_identify, NAME_NONE, 1, 1, "DISK"},
     {"activate", command_activate, NAME_ON_DISKS, 1, 1, "NAME [--degraded]"},
     {"deactivate", command_deactivate, NAME_ACTIVE, 0, 1, "NAME | --all"},
-    {"fail", command_fail, NAME_LEGS, 2, 2, "NAME DISK"},
+    {"fail", command_fail, NAME_LEGS, 2, 2, "NAME DISK [--force]"},
     {"re-add", command_re_add, NAME_LEGS, 2, 2, "NAME DISK [--automatic]"},
-    {"replace", command_replace, NAME_LEGS, 3, 3, "NAME OLD NEW [--wipe]"},
+    {"replace", command_replace, NAME_LEGS, 3, 3, "NAME OLD NEW [--wipe] [--force]"},
     {"add", command_add, NAME_LEGS, 2, 2, "NAME DISK [--wipe]"},
-    {"remove", command_remove, NAME_LEGS, 2, 2, "NAME DISK"},
+    {"remove", command_remove, NAME_LEGS, 2, 2, "NAME DISK [--force]"},
     {"grow", command_grow, NAME_ACTIVE, 1, 1, "NAME [--size SIZE]"},
     {"spare add", command_spare_add, NAME_LEGS, 2, 2, "NAME DISK [--wipe]"},
     {"spare remove", command_spare_remove, NAME_ON_DISKS, 2, 2, "NAME DISK"},

@@ -180,7 +180,7 @@ static unsigned number_of(const struct advice *advice)
 		if (leg_set_has(superblock->listed, leg) && strncmp(word, uuid, strlen(uuid)) == 0)
 			return superblock_number_of(superblock, leg);
 	}
-	if (strcspn(word, " ,") == 1 && leg_set_count(superblock->listed) == LEGS_MIN)
+	if (strcspn(word, " ,.") == 1 && leg_set_count(superblock->listed) == LEGS_MIN)
 		return (unsigned)strtoul(word, NULL, 10);
 	complain(advice, "names no disk of the mirror", word);
 	return LEGS;

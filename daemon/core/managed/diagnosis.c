@@ -15,6 +15,7 @@
 #include "daemon/core/managed/metadata/unreadable.h"
 #include "protocol/leg_word.h"
 #include "protocol/proposal_text.h"
+#include "protocol/ranking.h"
 #include "protocol/selection.h"
 
 /* Metadata I/O that takes longer is worth a sentence. */
@@ -544,6 +545,15 @@ static bool may_be_re_added(const struct superblock *superblock, unsigned leg)
 	return superblock_source_saw_failure(&of_source, leg);
 }
 
+/* mirrorlogctl does not give up such a disk while it sees it. */
+static bool may_have_last_copy(const struct superblock *superblock, unsigned leg)
+{
+	struct superblock returned = *superblock;
+
+	returned.legs[leg].state = LEG_GOOD;
+	return ranking_are_needed(&returned, leg_bit(leg));
+}
+
 /* Only the node that took the leg out may know that its disk was rejected. */
 static void help_out(const struct mirror *mirror, unsigned leg, struct status_trouble *trouble)
 {
@@ -577,6 +587,12 @@ static void help_out(const struct mirror *mirror, unsigned leg, struct status_tr
 			    "mirrorlogctl replace %s %s NEWDISK. Its own disk needs that full rebuild too, "
 			    "with --wipe",
 			    context->name, word.text);
+	else if (may_have_last_copy(&context->superblock, leg))
+		status_help(
+		    trouble,
+		    "its disk may have blocks that are bad on the other legs. If it works again: "
+		    "mirrorlogctl re-add %s %s. If it is lost: mirrorlogctl replace %s %s NEWDISK --force",
+		    context->name, word.text, context->name, word.text);
 	else if (context->superblock.legs[leg].replaces != 0)
 		status_help(
 		    trouble,

@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 /* mirrorlogctl fail: the nodes stop using a disk, which can return with re-add. */
 #include "daemon/ctl/online/consequences.h"
+#include "daemon/ctl/online/last_copy.h"
 #include "daemon/ctl/online/legs.h"
 
 static enum exit_status fail(const struct arguments *arguments, const struct found_disks *found)
@@ -16,6 +17,8 @@ static enum exit_status fail(const struct arguments *arguments, const struct fou
 	leg = &legs.items[number];
 	if (uuid_is_zero(&leg->disk))
 		return complain("leg %u of %s has no disk, so there is nothing to fail", number, name);
+	if (leg->state == LEG_GOOD && !last_copy_lets_go(arguments, found, &legs, leg))
+		return STATUS_FAILED;
 	status = leg_request(arguments, leg_failure(leg));
 	if (status == STATUS_GOOD)
 		consequences_print(name, &legs, leg_failure(leg));

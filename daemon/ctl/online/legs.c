@@ -15,6 +15,7 @@
 #include "daemon/ctl/online/consequences.h"
 #include "daemon/port/disk/holders.h"
 #include "daemon/port/system/sysfs.h"
+#include "protocol/ranking.h"
 #include "protocol/selection.h"
 
 /* --- legs as the daemon knows them --- */
@@ -185,20 +186,24 @@ struct superblock legs_superblock(const struct legs *legs)
 
 const struct labelled_disk *leg_source_for(const char *name, const struct legs *legs, unsigned leg)
 {
-	const struct leg *best = NULL, *other = &legs->items[leg == 0];
+	const struct superblock superblock = legs_superblock(legs);
+	const struct leg *other = &legs->items[leg == 0];
+	leg_set_t in_sync = legs_in_state(legs, LEG_GOOD) & ~leg_bit(leg), readable = 0;
+	unsigned best;
 
-	for (const struct leg *next = legs->items; next < legs->items + legs->count; next++) {
-		if (next->number == leg || next->state != LEG_GOOD)
-			continue;
-		if (best == NULL || (next->in_use != NULL && (best->in_use == NULL || next->is_source)))
-			best = next;
-	}
-	if (best != NULL && best->in_use != NULL)
-		return best->in_use;
-	if (best != NULL)
+	for (const struct leg *next = legs->items; next < legs->items + legs->count; next++)
+		if (leg_set_has(in_sync, next->number) && next->in_use != NULL)
+			readable |= leg_bit(next->index);
+	/* The daemons copy from the source, so `re-add` must compare the heartbeats with that. */
+	best = leg_set_has(readable, superblock.source)
+		   ? superblock.source
+		   : ranking_best(&superblock, readable, superblock_site(&superblock, superblock.source));
+	if (best != LEGS)
+		return legs->items[superblock_number_of(&superblock, best)].in_use;
+	if (in_sync != 0)
 		(void)complain(
 		    "this node cannot read leg %u of %s, which is the source. Next: mirrorlogctl status",
-		    best->number, name);
+		    leg_set_first(in_sync), name);
 	else
 		(void)complain("leg %u of %s is %s: leg %u has the only complete data", other->number, name,
 			       leg_state_name(other->state), leg);

@@ -7,6 +7,7 @@
 
 #include "common/shell_word.h"
 #include "daemon/ctl/disks/reuse.h"
+#include "daemon/ctl/online/last_copy.h"
 #include "daemon/ctl/online/set.h"
 #include "daemon/port/disk/holders.h"
 
@@ -102,6 +103,9 @@ bool new_disk_prepare(const struct arguments *arguments, const struct found_disk
 			       arguments->words[0]);
 		return false;
 	}
+	if (placement->leg < placement->legs->count &&
+	    !last_copy_lets_go(arguments, found, placement->legs, &placement->legs->items[placement->leg]))
+		return false;
 	label = superblock_for_new_disk(&good->label, index, &uuid, (uint64_t)time(NULL));
 	prepared = disk_look(&disk, path, arguments->disks_dir != NULL) &&
 		   is_no_other_leg(arguments, found, placement, &disk) &&

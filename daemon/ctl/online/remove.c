@@ -4,6 +4,7 @@
 
 #include "common/shell_word.h"
 #include "daemon/ctl/online/consequences.h"
+#include "daemon/ctl/online/last_copy.h"
 #include "daemon/ctl/online/legs.h"
 
 static void print_disk(const char *name, const struct found_disks *found, const struct leg *leg)
@@ -44,6 +45,8 @@ static enum exit_status remove_leg(const struct arguments *arguments, const stru
 		return complain(
 		    "leg %u of %s has the only complete data, so it stays. Next: mirrorlogctl status %s",
 		    number, name, name);
+	if (!last_copy_lets_go(arguments, found, &legs, leg))
+		return STATUS_FAILED;
 	removal = leg_failure(leg);
 	removal.removes = true;
 	status = leg_request(arguments, removal);
@@ -51,7 +54,10 @@ static enum exit_status remove_leg(const struct arguments *arguments, const stru
 		return status;
 	printf("leg %u of %s was removed\n", number, name);
 	consequences_print(name, &legs, removal);
-	print_disk(name, found, leg);
+	if (last_copy_is_on(found, &legs, leg))
+		puts("Keep its disk until you have saved those blocks; see RESCUE in mirrorlog(7)");
+	else
+		print_disk(name, found, leg);
 	return STATUS_GOOD;
 }
 

@@ -4,6 +4,7 @@
 
 #include "common/shell_word.h"
 #include "daemon/ctl/online/consequences.h"
+#include "daemon/ctl/online/last_copy.h"
 #include "daemon/ctl/online/new_disk.h"
 #include "daemon/ctl/client/reserve.h"
 
@@ -82,7 +83,10 @@ static enum exit_status replace(const struct arguments *arguments, const struct 
 		placement.replaces = leg_bit(placement.leg);
 		placement.leg = legs.count;
 	}
-	return rebuild_on(arguments, found, placement, arguments->words[2]);
+	status = rebuild_on(arguments, found, placement, arguments->words[2]);
+	if (status == STATUS_GOOD)
+		last_copy_warn_of_worse(name, &legs, old);
+	return status;
 }
 
 static enum exit_status add(const struct arguments *arguments, const struct found_disks *found)
