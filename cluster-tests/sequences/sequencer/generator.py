@@ -88,8 +88,8 @@ class Generator:
             yield f"must activate {self._name} --degraded"
 
     def _harm(self) -> Steps:
-        for _ in range(self._random.choice([0, 1, 1, 1, 1, 2] if "rot" in self._faults else [1, 2, 2])):
-            yield f"{self._pick(self._faults)} {self._pick(list(self._session.now.view.states))} {self._random.choice(self._blocks)}"
+        for _ in range(self._random.choice([1, 1, 1, 2] if "rot" in self._faults else [1, 2, 2])):
+            yield f"{self._pick(self._faults)} {self._leg()} {self._random.choice(self._blocks)}"
 
     def _resume(self) -> Steps:
         if self._session.is_paused:
@@ -170,8 +170,10 @@ class Generator:
                 yield f"try rename {self._name} {self._name}x"
 
     def _disturb(self) -> Steps:
-        for _ in range(self._random.randrange(3)):
-            match self._pick(["write", "write", "write", "reload", "reload", "kill", "reactivate", "die", "harm", "sleep", "change"]):
+        if self._chance(0.3) and self._session.now.view.legs("building"):
+            yield self._pick(["reload", "kill"])
+        for _ in range(self._random.choice([0, 0, 1, 1, 2])):
+            match self._pick(["write", "write", "write", "reload", "kill", "reactivate", "die", "harm", "sleep", "change"]):
                 case "write":
                     yield f"write {self._random.choice(self._blocks) ^ self._random.choice([0, 2])}"
                 case "reactivate":
