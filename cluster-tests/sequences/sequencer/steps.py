@@ -88,11 +88,13 @@ def _applies(session: Session, words: list[str]) -> bool:
     placeholders = [word for word in words if word.isalpha() and word.isupper()]
     if placeholders and (words[0] not in ("add", "replace", "spare") or placeholders[0] not in NEW_DISK_WORDS):
         return False
+    if "--force" in words and words[0] in ("replace", "remove") and session.now.disk_named(words[2]) in session.now.view.copies:
+        return False
     if placeholders:
         return bool(session.free_disks())
     if words[0] == "re-add":
         return session.now.disk_named(words[2]) not in (None, *session.disks.dead)
-    return words[0] not in ONLY_SHOW
+    return True
 
 
 def _follow(session: Session, choice: int) -> None:
