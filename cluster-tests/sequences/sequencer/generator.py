@@ -128,8 +128,8 @@ class Generator:
                 yield from self._spare()
             case "set":
                 leg = self._random.randrange(len(self._session.now.legs))
-                yield f"try set {name} " + self._pick(["--spare-after=1s", "--re-add-after=1s", f"--tie-leg={leg} --leg{leg}-nodes=2",
-                                                       f"--leg{leg}-nodes=1 --local-reads=on"])
+                sites = [f"--tie-leg={leg} --leg{leg}-nodes=2", f"--leg{leg}-nodes=1 --local-reads=on"]
+                yield f"try set {name} " + self._pick(["--spare-after=1s", "--re-add-after=1s", *sites])
             case "die":
                 yield from self._die()
             case "offline":
@@ -206,4 +206,5 @@ class Generator:
         yield "read"
         yield f"must deactivate {self._name}"
         if self._chance(0.5):
-            yield from self._try(self._pick([f"release {self._name} {self._leg('good')}"] * 2 + [f"destroy {self._name}"]), follow=1)
+            release = f"release {self._name} {self._leg('good')}"
+            yield from self._try(self._pick([release, release, f"destroy {self._name}"]), follow=1)

@@ -175,7 +175,8 @@ class Oracle:
 
     def check_left_behind(self, disk: str, copies: Sequence[Copy]) -> None:
         """After `release` or `destroy`, the disk has all that it had as a leg. Data may have moved onto a worn sector."""
-        lost = [block for block, right in enumerate(self.data) if disk in self.holders(block) and copies[block] not in (right, None)]
+        lost = [block for block, right in enumerate(self.data)
+                if disk in self.holders(block) and copies[block] not in (right, None)]
         if lost:
             raise Finding(f"lost: {disk} no longer has {blocks_text(lost)}")
 
