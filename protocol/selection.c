@@ -124,6 +124,25 @@ enum superblock_verdict superblock_decode(const uint8_t bytes[SUPERBLOCK_AREA_BY
 	return superblock_decode_ballots(bytes, ret_superblock, &ballots);
 }
 
+bool superblock_was_in_sync(const uint8_t bytes[SUPERBLOCK_AREA_BYTES], const struct uuid *disk)
+{
+	for (const uint8_t *block = bytes; block < bytes + (size_t)SUPERBLOCK_AREA_BYTES;
+	     block += BLOCK_BYTES) {
+		struct accept_record accepted;
+		struct superblock stored;
+
+		if (superblock_decode_block(block, &stored) == SUPERBLOCK_GOOD &&
+		    stored.legs[stored.self].state == LEG_GOOD &&
+		    uuid_equal(&stored.legs[stored.self].disk, disk))
+			return true;
+		/* Only a leg that was in sync during the ballot gets this record. */
+		if (accept_decode(block, &accepted) &&
+		    uuid_equal(&accepted.next.legs[accepted.next.self].disk, disk))
+			return true;
+	}
+	return false;
+}
+
 /* --- several disks --- */
 
 static bool name_same_disk(const struct superblock *a, const struct superblock *b, unsigned leg)

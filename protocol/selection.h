@@ -19,6 +19,12 @@ enum superblock_verdict superblock_decode_ballots(const uint8_t bytes[SUPERBLOCK
 						  struct superblock *ret_superblock,
 						  struct ballots *ret_ballots);
 
+/*
+ * A record on this disk shows it in sync. mirrorlogctl erases all records before a disk joins or returns. So a rebuilding disk with
+ * one was only demoted (hazards K2 and K21): it is complete, except for any writes that reached the source alone.
+ */
+bool superblock_was_in_sync(const uint8_t bytes[SUPERBLOCK_AREA_BYTES], const struct uuid *disk);
+
 /* The higher generation counts. But a superblock of version 1 counts more than that of a disk which it records as failed. */
 bool superblock_counts_more(const struct superblock *a, const struct superblock *b);
 

@@ -2,6 +2,8 @@
 /* Log requests have failed in the kernel, which may then have written to the source alone, without a mark (hazard K21). */
 #include "tests/scenarios/small_cluster.h"
 
+#include "protocol/selection.h"
+
 #define REGION 33
 
 static struct small_cluster *cluster_with_unmarked_write(void)
@@ -129,6 +131,36 @@ static void only_a_mirror_with_recent_requests_is_affected(void **state)
 	}
 }
 
+/* Its promotion was the last ballot, so the disk has no earlier accept record. */
+static void demoted_leg_is_recognized_and_advised(void **state)
+{
+	struct small_cluster *cluster = cluster_new(false);
+	struct uuid disk = label_on_disk(cluster, 1).legs[1].disk;
+	struct core_status *status;
+
+	(void)state;
+	copies_wait(cluster, true);
+	activate(cluster, 1);
+	pass_ms(cluster, 3000);
+	assert_false(superblock_was_in_sync(metadata_on_disk(cluster, 1), &disk));
+	copies_wait(cluster, false);
+	pass_ms(cluster, 10000);
+	assert_int_equal(command(cluster, 1, &(struct command){.type = COMMAND_COPY_PAUSE}, NULL), 0);
+	requests_fail(cluster, 1);
+	pass_ms(cluster, 10000);
+	assert_int_equal(label_on_disk(cluster, 1).legs[1].state, LEG_BUILDING);
+	assert_true(superblock_was_in_sync(metadata_on_disk(cluster, 1), &disk));
+	activate(cluster, 2);
+	leg_fails(cluster, 0, NODE_NONE, true);
+	pass_ms(cluster, 20000);
+	for (node_id_t node = 1; node <= 2; node++) {
+		status = status_of(cluster, node);
+		assert_non_null(strstr(status->mirrors[0].trouble.help, "mirrorlogctl keep data /dev/sdb"));
+		core_status_free(status);
+	}
+	cluster_free(cluster);
+}
+
 /* --- a gap in the kernel log --- */
 
 static void messages_are_lost(struct small_cluster *cluster)
@@ -216,6 +248,7 @@ int main(void)
 	    cmocka_unit_test(restarted_daemon_keeps_the_failure_until_it_has_read_its_slot),
 	    cmocka_unit_test(mirror_without_a_table_is_not_resynced),
 	    cmocka_unit_test(only_a_mirror_with_recent_requests_is_affected),
+	    cmocka_unit_test(demoted_leg_is_recognized_and_advised),
 	    cmocka_unit_test(suspicion_resyncs_all_legs_in_place),
 	    cmocka_unit_test(other_leg_takes_over_after_a_suspicion),
 	    cmocka_unit_test(regions_stay_recorded_while_a_suspect_table_exists),

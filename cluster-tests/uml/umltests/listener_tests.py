@@ -14,8 +14,10 @@ from umlcluster.external.testbed import Testbed
 from umlcluster.guest import BUILD
 from umlcluster.lab import Lab, test, wait_until
 from umlcluster.node import Command, Node
+from umlcluster.single_node import single_node_mirror
 
 from .external.suites import ALONE, QUORUM
+from .fit_tests import expect_words, said
 
 REQUESTS_FAIL = r"Unable to send log request|Userspace log server|Error creating mirror dirty log|log \w+ failed"
 
@@ -119,6 +121,28 @@ def foreign_listener(lab: Lab) -> None:
     busy.load.stop([node])
     expect_repair(busy, 9)
     busy.end()
+
+
+@test
+def demoted_leg_is_kept(lab: Lab) -> None:
+    """The source dies during the rebuild that follows failed requests. The advice leads to the data on the other leg."""
+    node, daemon, mirror = single_node_mirror(lab)
+    other = mirror.disk_device("leg1")
+    mirror.activate(node)
+    node.shell(f"head -c 1M /dev/urandom >/run/data; dd if=/run/data of={mirror.device} bs=1M oflag=direct")
+    mirror.tell(node, "copy", "pause")
+    with full_listener(daemon, "data:logged"):
+        writer = node.start("dd", "if=/dev/urandom", f"of={mirror.device}", "bs=4k", "count=1", "oflag=direct", "seek=2000")
+        mirror.status_wait(daemon, "the failure is noticed", lambda status: status["dirty_regions"] > 0)
+    writer.check(90)
+    mirror.status_wait(daemon, "leg 1 is demoted", lambda status: status["legs"][1]["state"] == "building")
+    mirror.disk_break(node, "leg0", "everything")
+    mirror.status_wait(daemon, "keep is advised", lambda status: f"keep data {other}" in status["help"])
+    mirror.tell(node, "deactivate", "data")
+    expect_words(said(node, 1, "activate", "data"), f"keep data {other}")
+    expect_words(said(node, 0, "keep", "data", other, "--force", "--assume-inactive"), "may lack writes")
+    mirror.tell(node, "activate", "data")
+    node.shell(f"dd if={mirror.device} bs=1M count=1 iflag=direct | cmp - /run/data")
 
 
 @ALONE.case("core", "disk")

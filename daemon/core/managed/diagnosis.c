@@ -481,6 +481,25 @@ static bool explain_misfit(const struct mirror *mirror, struct status_trouble *t
 	return false;
 }
 
+static bool explain_lost_source(const struct mirror *mirror, struct status_trouble *trouble)
+{
+	const struct context *context = mirror_context(mirror);
+	const struct leg_disk *demoted = disks_last_resort(context);
+	char name[LEG_NAME_BYTES];
+
+	if (demoted == NULL || context->superblock.proposal.wanted || nodes_others_can_serve(context))
+		return false;
+	status_explain(trouble, REASON_DISK,
+		       "this node cannot reach %s. %s was in sync until its rebuild began, and lacks at most "
+		       "the writes that reached only the source",
+		       leg_name(mirror, context->superblock.source, name), demoted->path);
+	status_help(trouble,
+		    "check the source's cables and paths. If it is lost, on every node: mirrorlogctl "
+		    "deactivate %s. Then: mirrorlogctl keep %s %s",
+		    context->name, context->name, shell_word(demoted->path, "DISK").text);
+	return true;
+}
+
 static bool explain_disk(const struct mirror *mirror, struct status_trouble *trouble)
 {
 	const struct context *context = mirror_context(mirror);
@@ -824,11 +843,11 @@ void diagnose_mirror(const struct mirror *mirror, uint64_t now_ns, struct status
 	    explain_rejected_data(mirror, trouble) || explain_hung_leg(mirror, status) ||
 	    explain_damage(mirror, trouble) || explain_unreadable_header(mirror, trouble) ||
 	    explain_group(mirror, trouble) || explain_isolation(mirror, trouble) ||
-	    explain_doubt(mirror, trouble) || explain_tables(mirror, trouble) ||
-	    explain_hanging_disk(mirror, now_ns, trouble) || explain_leg_change(mirror, trouble) ||
-	    explain_misfit(mirror, trouble) || explain_rejected_leg(mirror, trouble) ||
-	    explain_disk(mirror, trouble) || explain_errors(mirror, status) ||
-	    explain_stall(mirror, status) || explain_out(mirror, status) ||
+	    explain_doubt(mirror, trouble) || explain_lost_source(mirror, trouble) ||
+	    explain_tables(mirror, trouble) || explain_hanging_disk(mirror, now_ns, trouble) ||
+	    explain_leg_change(mirror, trouble) || explain_misfit(mirror, trouble) ||
+	    explain_rejected_leg(mirror, trouble) || explain_disk(mirror, trouble) ||
+	    explain_errors(mirror, status) || explain_stall(mirror, status) || explain_out(mirror, status) ||
 	    explain_unreadable(mirror, trouble) || explain_stopped_node(mirror, trouble) ||
 	    explain_small_disk(mirror, trouble))
 		return;

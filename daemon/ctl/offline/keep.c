@@ -12,15 +12,31 @@
 
 /* --- the disk --- */
 
+static bool is_rebuilding(const struct superblock *superblock)
+{
+	const struct leg_change *proposal = &superblock->proposal;
+
+	return superblock->legs[superblock->self].state != LEG_GOOD ||
+	       (proposal->wanted && proposal->leg == superblock->self && proposal->state == LEG_BUILDING);
+}
+
+static bool was_in_sync(const struct labelled_disk *disk)
+{
+	uint8_t *bytes = disk_buffer(SUPERBLOCK_AREA_BYTES);
+	bool was = disk_faults_read(disk, bytes, (size_t)SUPERBLOCK_AREA_BYTES) &&
+		   superblock_was_in_sync(bytes, leg_uuid(disk));
+
+	free(bytes);
+	return was;
+}
+
 static bool is_complete(const struct labelled_disk *disk)
 {
 	const struct superblock *label = &disk->label;
-	const struct leg_change *note = &label->proposal;
 
 	if (is_spare(disk))
 		(void)complain("%s is a spare, and has no data. Next: mirrorlogctl scan", disk->path);
-	else if (label->legs[label->self].state != LEG_GOOD ||
-		 (note->wanted && note->leg == label->self && note->state == LEG_BUILDING))
+	else if (is_rebuilding(label) && !was_in_sync(disk))
 		(void)complain("%s was being rebuilt, so it has only a part of the data. Next, to find the "
 			       "other disk: mirrorlogctl scan",
 			       disk->path);
@@ -66,6 +82,11 @@ static bool print_consequences(const struct found_disks *found, const struct lab
 		return false;
 	printf("%s will have the data of %s (leg %u). Every write that this disk lacks will be lost.\n",
 	       kept->label.name, kept->path, leg_number(kept));
+	if (is_rebuilding(&kept->label))
+		printf(
+		    "It was in sync until its rebuild began. It may lack writes that reached only the source "
+		    "shortly before, although it has later ones. Check the file system before it is "
+		    "mounted.\n");
 	if (verdict.fault.kind != DISK_INTACT)
 		printf("%s: %s.\n", kept->path, disk_fault_text(verdict.fault.kind));
 	if (verdict.fault.kind == DISK_OVERWRITTEN)
@@ -111,6 +132,7 @@ static struct superblock next_label(const struct found_disks *found, const struc
 	change.others = others & ~leg_bit(change.leg);
 	for (unsigned leg = 0; leg < LEGS; leg++)
 		label.legs[leg].replaces = 0;
+	label.legs[label.self].state = LEG_GOOD;
 	superblock_apply(&label, &change, now_s, true);
 	label.reservation = 0;
 	label.source = label.self;

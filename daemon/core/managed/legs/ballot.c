@@ -339,8 +339,19 @@ void ballot_accept(struct ballot *ballot, const struct superblock *next)
 	(void)(needs_survey(ballot) ? read_and_move(ballot, BALLOT_SURVEYING) : accept(ballot));
 }
 
+/* The new superblock may overwrite the last record that shows the disk in sync; see superblock_was_in_sync(). */
+static void record_demotion(const struct ballot *ballot, const struct accept_record *decided)
+{
+	leg_set_t demoted = ballot->kept & superblock_in_sync(&ballot->context->superblock) &
+			    ~superblock_in_sync(&decided->next);
+
+	if (demoted != 0)
+		own_blocks_attach_accept(ballot->context, leg_set_first(demoted), decided);
+}
+
 static bool publish(struct ballot *ballot)
 {
+	const struct accept_record decided = ballot->accepted;
 	struct superblock *next = &ballot->accepted.next;
 
 	next->proposal = (struct leg_change){.wanted = false};
@@ -348,6 +359,7 @@ static bool publish(struct ballot *ballot)
 			     superblock_members(next) &
 				 (ballot->kept | area_legs_with_growth(ballot->context->area)),
 			     next);
+	record_demotion(ballot, &decided);
 	return move(ballot, BALLOT_PUBLISHING);
 }
 

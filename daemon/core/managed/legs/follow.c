@@ -99,6 +99,8 @@ static void leg_changed(const struct context *context, const struct superblock *
 {
 	enum leg_state state = next->legs[leg].state;
 
+	disks_set_was_in_sync(context, leg,
+			      state != LEG_OUT && context->superblock.legs[leg].state == LEG_GOOD);
 	disks_set_broken_until(context, leg, 0);
 	disks_forget_write_errors(context, next);
 	if (state != LEG_OUT)

@@ -6,6 +6,7 @@
 
 #include "daemon/core/managed/metadata/cleared.h"
 #include "daemon/core/managed/metadata/pledge.h"
+#include "protocol/selection.h"
 
 #define BROKEN_NS (10 * CORE_NS_PER_S) /* a disk counts as failed for this long after an error */
 
@@ -42,6 +43,7 @@ void disks_assign(const struct context *context, unsigned leg, const struct foun
 				  .id = *id,
 				  .failure = fault == DISK_INTACT ? NULL : disk_fault_text(fault),
 				  .rejected = fault,
+				  .was_in_sync = superblock_was_in_sync(found->label, id),
 				  .mapped = found->in_mirror};
 	(void)snprintf(disk->path, sizeof(disk->path), "%s", found->path);
 	(void)snprintf(disk->wwid, sizeof(disk->wwid), "%s", found->wwid == NULL ? "" : found->wwid);
@@ -75,6 +77,11 @@ void disks_update(const struct context *context, unsigned leg, const struct disk
 void disks_forget_misfit(const struct context *context, unsigned leg)
 {
 	disk_of(context, leg)->fit = (struct fit){.misfit = MISFIT_NONE};
+}
+
+void disks_set_was_in_sync(const struct context *context, unsigned leg, bool was_in_sync)
+{
+	disk_of(context, leg)->was_in_sync = was_in_sync;
 }
 
 void disks_set_mapped(const struct context *context, unsigned leg, bool mapped)
@@ -127,6 +134,15 @@ leg_set_t disks_present(const struct context *context)
 	for (unsigned leg = 0; leg < LEGS; leg++)
 		legs |= disk_of(context, leg)->handle != 0 ? leg_bit(leg) : 0;
 	return legs;
+}
+
+const struct leg_disk *disks_last_resort(const struct context *context)
+{
+	for (unsigned leg = 0; leg < LEGS && disks_lack_data(context); leg++)
+		if (context->superblock.legs[leg].state == LEG_BUILDING &&
+		    disk_of(context, leg)->was_in_sync && disks_works(context, leg))
+			return disk_of(context, leg);
+	return NULL;
 }
 
 bool disks_all_work(const struct context *context)

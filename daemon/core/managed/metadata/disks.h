@@ -23,6 +23,7 @@ struct leg_disk {
 	enum disk_fault_kind rejected; /* by the heartbeat check */
 	bool mapped; /* the kernel may use it: it has passed that check, or a leg device already had it */
 	bool is_given_up;    /* it counts as failed only because of an unreadable block */
+	bool was_in_sync;    /* of a rebuilding leg: it was only demoted */
 	bool has_bad_slot;   /* a block of its slots was unreadable while the mirror was not active */
 	node_id_t failed_by; /* the node that has requested to fail the leg; NODE_NONE: not known */
 };
@@ -48,6 +49,7 @@ void disks_update(const struct context *context, unsigned leg, const struct disk
 
 void disks_forget_misfit(const struct context *context, unsigned leg);
 
+void disks_set_was_in_sync(const struct context *context, unsigned leg, bool was_in_sync);
 void disks_set_mapped(const struct context *context, unsigned leg, bool mapped);
 
 /* The recorded disk is not the leg's, so messages must not name it. */
@@ -69,6 +71,9 @@ bool disks_all_work(const struct context *context);
 
 /* No in-sync leg works, so none can be failed. */
 bool disks_lack_data(const struct context *context);
+
+/* If no in-sync leg works: a rebuilding disk that was only demoted, and that `keep` therefore accepts. Otherwise NULL. */
+const struct leg_disk *disks_last_resort(const struct context *context);
 
 /* The in-sync legs that work, and that neither the proposal nor a vote of this node takes away; and whether there is one. */
 leg_set_t disks_serving(const struct context *context);

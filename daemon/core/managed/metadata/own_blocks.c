@@ -23,13 +23,20 @@ void own_blocks_store(const struct context *context, unsigned leg, const struct 
 	superblock_encode(&copy, replace(context, leg, copy.generation));
 }
 
-void own_blocks_store_accept(const struct context *context, unsigned leg,
-			     const struct accept_record *accepted)
+void own_blocks_attach_accept(const struct context *context, unsigned leg,
+			      const struct accept_record *accepted)
 {
 	struct accept_record copy = *accepted;
 
 	copy.next.self = leg;
-	accept_encode(&copy, replace(context, leg, copy.ballot));
+	accept_encode(&copy, context->own_blocks[leg].block);
+}
+
+void own_blocks_store_accept(const struct context *context, unsigned leg,
+			     const struct accept_record *accepted)
+{
+	(void)replace(context, leg, accepted->ballot);
+	own_blocks_attach_accept(context, leg, accepted);
 }
 
 void own_blocks_cancel(const struct context *context, leg_set_t legs)

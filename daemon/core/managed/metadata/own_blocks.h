@@ -28,6 +28,10 @@ void own_blocks_store(const struct context *context, unsigned leg, const struct 
 void own_blocks_store_accept(const struct context *context, unsigned leg,
 			     const struct accept_record *accepted);
 
+/* Right after own_blocks_store(): the same writes also carry this record. */
+void own_blocks_attach_accept(const struct context *context, unsigned leg,
+			      const struct accept_record *accepted);
+
 /* Write no further copy of the records for these legs. */
 void own_blocks_cancel(const struct context *context, leg_set_t legs);
 

@@ -2,6 +2,7 @@
 #include "daemon/core/managed/metadata/selection.h"
 
 #include "common/disk_name.h"
+#include "common/shell_word.h"
 #include "daemon/core/managed/metadata/degraded.h"
 #include "daemon/core/managed/metadata/disks.h"
 #include "daemon/core/managed/metadata/nodes.h"
@@ -184,6 +185,7 @@ const char *selection_check_missing(const struct context *context, unsigned leg,
 	const struct superblock *superblock = &context->superblock;
 	leg_set_t others = superblock_kept(superblock, &superblock->proposal) & ~leg_bit(leg);
 	bool other_suffices = (others & disks_present(context)) != 0;
+	const struct leg_disk *demoted = disks_last_resort(context);
 	unsigned number = context_number(context, leg);
 	char id[UUID_TEXT_BYTES];
 
@@ -194,6 +196,12 @@ const char *selection_check_missing(const struct context *context, unsigned leg,
 	if (rejected)
 		return screening_refusal(context, leg, other_suffices);
 	uuid_format(&superblock->legs[leg].disk, id);
+	if (demoted != NULL && !context->inherited && !nodes_others_are_running(context))
+		return effect_text(
+		    &context->host->effects,
+		    "leg %u of %s is missing (disk %s). Next, on each node: mirrorlogctl scan. If it is "
+		    "lost, accept a disk that was in sync until its rebuild began: mirrorlogctl keep %s %s",
+		    number, context->name, id, context->name, shell_word(demoted->path, "DISK").text);
 	if (!other_suffices)
 		return effect_text(&context->host->effects,
 				   "leg %u of %s is missing (disk %s), and %s. Next, "
