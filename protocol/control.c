@@ -169,6 +169,7 @@ static const struct {
     [CONTROL_RESERVE] = {"reserve", NAME | TARGET},
     [CONTROL_RESERVE_IF_POSSIBLE] = {"reserve-if-possible", NAME | TARGET},
     [CONTROL_CHECK_UNUSED] = {"check-unused", NAME},
+    [CONTROL_DEACTIVATE_FORCED] = {"deactivate-forced", NAME},
 };
 
 static const char *command_take(struct json_object *value, struct control_request *request)

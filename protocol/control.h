@@ -5,6 +5,7 @@
  *   {"command": WORD, ...}       and for
  *   activate                     "name": TEXT, "degraded": true or false (default)
  *   deactivate, grow             "name"
+ *   deactivate-forced            "name"
  *   grow-to                      "name", "size": bytes. It is a command of its own, which older daemons do not know
  *   change-leg                   "name", "leg": its number, "state": "building" or "out", "disk": UUID. The number after the last
  *                                adds a leg, which with "replaces": NUMBER takes that leg's place when it is in sync. With "out",
@@ -91,6 +92,7 @@ enum control_request_type {
 	CONTROL_RESERVE,
 	CONTROL_RESERVE_IF_POSSIBLE,
 	CONTROL_CHECK_UNUSED,
+	CONTROL_DEACTIVATE_FORCED,
 	CONTROL_REQUEST_END
 };
 

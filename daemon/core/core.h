@@ -105,7 +105,7 @@ struct found_disk {
 
 enum command_type {
 	COMMAND_ACTIVATE,   /* name, degraded */
-	COMMAND_DEACTIVATE, /* name */
+	COMMAND_DEACTIVATE, /* name, force */
 	COMMAND_CHANGE_LEG, /* name, change with numbers for indexes, automatic: fail, re-add, add, replace, remove */
 	COMMAND_VERIFY,	    /* name, repair, age_s: compare the legs, region by region */
 	COMMAND_GROW,	    /* name, size_bytes */
@@ -127,7 +127,7 @@ enum command_type {
 struct command {
 	enum command_type type;
 	const char *name; /* of the mirror, or its UUID; borrowed */
-	bool degraded, repair;
+	bool degraded, force, repair;
 	bool automatic; /* it comes from EFFECT_HEAL */
 	int32_t age_s;	/* run only if no node has within this time; 0: run in any case */
 	struct settings_change settings;

@@ -51,6 +51,7 @@ static const char help_before_settings[] =
     "On each node that uses the mirror:\n"
     "  activate NAME [--degraded]          create /dev/mapper/NAME; --degraded: without a leg\n"
     "  deactivate NAME | --all             remove that device, or those of all mirrors\n"
+    "      --force                         do not wait for the last leg in sync, which is lost\n"
     "\n"
     "On any node where the mirror is active, with effect on all nodes:\n"
     "  fail NAME DISK                      stop writing to this disk\n"
@@ -273,7 +274,7 @@ static const struct command commands[] = {
     {"keep", command_keep, NAME_ON_DISKS, 2, 2, "NAME DISK [--force] [--assume-inactive]"},
     {"identify", command_identify, NAME_NONE, 1, 1, "DISK"},
     {"activate", command_activate, NAME_ON_DISKS, 1, 1, "NAME [--degraded]"},
-    {"deactivate", command_deactivate, NAME_ACTIVE, 0, 1, "NAME | --all"},
+    {"deactivate", command_deactivate, NAME_ACTIVE, 0, 1, "NAME | --all [--force]"},
     {"fail", command_fail, NAME_LEGS, 2, 2, "NAME DISK [--force]"},
     {"re-add", command_re_add, NAME_LEGS, 2, 2, "NAME DISK [--automatic]"},
     {"replace", command_replace, NAME_LEGS, 3, 3, "NAME OLD NEW [--wipe] [--force]"},

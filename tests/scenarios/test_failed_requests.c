@@ -6,6 +6,8 @@
 
 #define REGION 33
 
+static const struct command FORCED = {.type = COMMAND_DEACTIVATE, .name = MIRROR, .force = true};
+
 static struct small_cluster *cluster_with_unmarked_write(void)
 {
 	struct small_cluster *cluster = cluster_new(true);
@@ -158,7 +160,22 @@ static void demoted_leg_is_recognized_and_advised(void **state)
 		assert_non_null(strstr(status->mirrors[0].trouble.help, "mirrorlogctl keep data /dev/sdb"));
 		core_status_free(status);
 	}
-	cluster_free(cluster);
+	deactivate(cluster, 2);
+	status = status_of(cluster, 2);
+	assert_non_null(strstr(status->mirrors[0].trouble.help, "deactivate data --force"));
+	core_status_free(status);
+	for (node_id_t node = 1; node <= 2; node++) {
+		assert_int_equal(command(cluster, node, &FORCED, NULL), 0);
+		status = status_of(cluster, node);
+		assert_int_equal(status->mirror_count, 0);
+		core_status_free(status);
+	}
+	leg_fails(cluster, 0, NODE_NONE, false);
+	assert_int_equal(command(cluster, 1, &(struct command){.type = COMMAND_COPY_RESUME}, NULL), 0);
+	*data_on_disk(cluster, 0, REGION) = 0x5a;
+	activate(cluster, 1);
+	activate(cluster, 2);
+	expect_repair(cluster);
 }
 
 /* --- a gap in the kernel log --- */

@@ -89,6 +89,7 @@ static void every_request_survives_encoding(void **state)
 	    {.type = CONTROL_RESERVE, .name = "data", .change.disk = {{9}}},
 	    {.type = CONTROL_RESERVE_IF_POSSIBLE, .name = "data"},
 	    {.type = CONTROL_CHECK_UNUSED, .name = "data"},
+	    {.type = CONTROL_DEACTIVATE_FORCED, .name = "data"},
 	    {.type = CONTROL_SET, .name = "data", .settings = {.given = {true}, .values = {600}}},
 	};
 	bool seen[CONTROL_REQUEST_END] = {false};

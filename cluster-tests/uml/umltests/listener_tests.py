@@ -138,7 +138,7 @@ def demoted_leg_is_kept(lab: Lab) -> None:
     mirror.status_wait(daemon, "leg 1 is demoted", lambda status: status["legs"][1]["state"] == "building")
     mirror.disk_break(node, "leg0", "everything")
     mirror.status_wait(daemon, "keep is advised", lambda status: f"keep data {other}" in status["help"])
-    mirror.tell(node, "deactivate", "data")
+    mirror.tell(node, "deactivate", "data", "--force")
     expect_words(said(node, 1, "activate", "data"), f"keep data {other}")
     expect_words(said(node, 0, "keep", "data", other, "--force", "--assume-inactive"), "may lack writes")
     mirror.tell(node, "activate", "data")

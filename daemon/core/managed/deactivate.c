@@ -38,13 +38,14 @@ static bool io_has_stopped(const struct context *context)
 		(context_is_in_use(context) && phase <= PHASE_HOLDING && disks_data_is_rejected(context)));
 }
 
-const char *deactivate_start(struct mirror *mirror, uint64_t command)
+const char *deactivate_start(struct mirror *mirror, bool force, uint64_t command)
 {
 	const struct context *context = &mirror->context;
 	struct lifecycle *lifecycle = &mirror->lifecycle;
 
 	if (lifecycle->abandons)
 		return "the mirror is already being deactivated";
+	lifecycle->is_forced = force;
 	/* The devices are gone, and a disk may be missing for the rest. */
 	if (context_phase(context) > PHASE_REMOVING) {
 		lifecycle_answer(mirror, -ECANCELED, "this command was superseded by another `deactivate`");
@@ -177,6 +178,14 @@ static bool is_flushed(struct mirror *mirror)
 	return false;
 }
 
+/* No disk is left that could record the deactivation, so the slot stays as after a crash. */
+static bool leaves_slot_in_use(const struct mirror *mirror)
+{
+	return disks_data_is_rejected(&mirror->context) ||
+	       (mirror->lifecycle.is_forced && disks_lack_data(&mirror->context) &&
+		ballot_is_idle(&mirror->ballot) && !writes_to_former_disk(&mirror->context));
+}
+
 static bool release_slot(struct mirror *mirror)
 {
 	const struct context *context = &mirror->context;
@@ -203,8 +212,7 @@ static bool drop_marks(struct mirror *mirror)
 	const struct context *context = &mirror->context;
 	struct area *area = context->area;
 
-	/* No disk is left that could record the deactivation, so the slot stays as after a crash. */
-	if (disks_data_is_rejected(context) && copier_is_idle(&mirror->copier)) {
+	if (leaves_slot_in_use(mirror) && copier_is_idle(&mirror->copier)) {
 		mirror->lifecycle.slot_version = 0;
 		return lifecycle_move(mirror, PHASE_LEAVING);
 	}
@@ -238,7 +246,7 @@ static bool leave(struct mirror *mirror)
 	struct lifecycle *lifecycle = &mirror->lifecycle;
 	const struct area *area = context->area;
 
-	if (disks_data_is_rejected(context))
+	if (leaves_slot_in_use(mirror))
 		lifecycle->slot_version = 0;
 	/* No write may land after the next activation has read the slot. */
 	if (area->in_round ||

@@ -6,7 +6,7 @@
 #include "daemon/core/managed/mirror.h"
 
 /* Returns NULL if `command` will be answered, or why it is refused. */
-const char *deactivate_start(struct mirror *mirror, uint64_t command);
+const char *deactivate_start(struct mirror *mirror, bool force, uint64_t command);
 
 /* Take the next step of one of these phases. */
 bool deactivate_advance(struct mirror *mirror);

@@ -119,6 +119,11 @@ static bool explain_start(const struct mirror *mirror, struct status_trouble *tr
 	status_explain(trouble, start_reason(mirror), "%s",
 		       mirror_wait_reason(mirror) == WAIT_NONE ? machine_name(&context->phase)
 							       : mirror_wait_text(mirror));
+	if (context_phase(context) > PHASE_REMOVING && context_is_in_use(context) && disks_lack_data(context))
+		status_help(
+		    trouble,
+		    "bring back a disk that is in sync. If all are lost: mirrorlogctl deactivate %s --force",
+		    context->name);
 	return true;
 }
 
@@ -495,7 +500,7 @@ static bool explain_lost_source(const struct mirror *mirror, struct status_troub
 		       leg_name(mirror, context->superblock.source, name), demoted->path);
 	status_help(trouble,
 		    "check the source's cables and paths. If it is lost, on every node: mirrorlogctl "
-		    "deactivate %s. Then: mirrorlogctl keep %s %s",
+		    "deactivate %s --force. Then: mirrorlogctl keep %s %s",
 		    context->name, context->name, shell_word(demoted->path, "DISK").text);
 	return true;
 }

@@ -624,7 +624,8 @@ const char *mirror_handle_command(struct mirror *mirror, const struct command *c
 	    ((command->type == COMMAND_DEACTIVATE && devices_can_stop(&mirror->devices)) ||
 	     (command->type == COMMAND_ACTIVATE && command->degraded))) {
 		mirror->lifecycle.deferred = (struct command){.type = command->type,
-							      .degraded = command->degraded};
+							      .degraded = command->degraded,
+							      .force = command->force};
 		mirror->lifecycle.deferred_token = token;
 		degraded_allow(&mirror->context,
 			       command->degraded && !nodes_others_can_serve(&mirror->context));
@@ -634,7 +635,7 @@ const char *mirror_handle_command(struct mirror *mirror, const struct command *c
 	switch (command->type) {
 	case COMMAND_ACTIVATE:
 		return activate_again(mirror, command->degraded, token) ? NULL : "it is being deactivated";
-	case COMMAND_DEACTIVATE: return deactivate_start(mirror, token);
+	case COMMAND_DEACTIVATE: return deactivate_start(mirror, command->force, token);
 	case COMMAND_VERIFY: return scrub_start(mirror->upkeep.scrub, command, token);
 	case COMMAND_VERIFY_CANCEL: return scrub_cancel(mirror->upkeep.scrub, token);
 	case COMMAND_DIFFERENCES: return scrub_list_differences(mirror->upkeep.scrub, token);

@@ -45,6 +45,7 @@ struct lifecycle {
 	enum wait_reason wait_reason;
 	char wait_text[512];
 
+	bool is_forced;	   /* the deactivation does not wait for the last leg in sync */
 	bool abandons;	   /* the inherited devices are being removed without an activation */
 	leg_set_t flushed; /* since the devices were removed, unless that flush is pending */
 	bool handed_over;  /* see core_hand_over() */

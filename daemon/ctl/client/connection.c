@@ -209,7 +209,8 @@ static struct answer ask_failure(const char *run_dir, int error)
 /* The next daemon goes on with an activation, and with a deactivation when it is asked again. */
 static bool goes_on(const struct control_request *request, int error)
 {
-	return (request->type == CONTROL_ACTIVATE || request->type == CONTROL_DEACTIVATE) &&
+	return (request->type == CONTROL_ACTIVATE || request->type == CONTROL_DEACTIVATE ||
+		request->type == CONTROL_DEACTIVATE_FORCED) &&
 	       (error == -EPIPE || error == -ECONNRESET);
 }
 

@@ -51,7 +51,9 @@ static bool is_inactive_here(struct guard *guard)
 	guard->doubt = doubt_of(&status);
 	json_object_put(status.object);
 	if (!is_inactive)
-		(void)complain("%s is active on this node. " DEACTIVATE_ADVICE, mirror->word, mirror->word);
+		(void)complain("%s is active on this node. " DEACTIVATE_ADVICE
+			       ". If its last leg in sync is lost, add --force",
+			       mirror->word, mirror->word);
 	guard->can_ask = status.status == STATUS_GOOD;
 	return is_inactive;
 }

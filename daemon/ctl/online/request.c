@@ -55,6 +55,11 @@ enum exit_status command_activate(const struct arguments *arguments)
 	return ask_about_mirror(arguments, CONTROL_ACTIVATE);
 }
 
+static enum control_request_type deactivation(const struct arguments *arguments)
+{
+	return arguments->force ? CONTROL_DEACTIVATE_FORCED : CONTROL_DEACTIVATE;
+}
+
 /* Deactivate all that are active. Returns how many there were, or -1 while a daemon that has just begun does not know. */
 static int deactivate_all(const struct arguments *arguments, enum exit_status *ret_status)
 {
@@ -67,7 +72,7 @@ static int deactivate_all(const struct arguments *arguments, enum exit_status *r
 	if (answer.status != STATUS_GOOD)
 		(void)complain("%s", answer.error);
 	for (size_t i = 0; i < count; i++)
-		if (ask_about(arguments, CONTROL_DEACTIVATE,
+		if (ask_about(arguments, deactivation(arguments),
 			      member_text(json_object_array_get_idx(mirrors, i), "name")) != STATUS_GOOD)
 			*ret_status = STATUS_FAILED;
 	json_object_put(answer.object);
@@ -83,7 +88,7 @@ enum exit_status command_deactivate(const struct arguments *arguments)
 	int left;
 
 	if (!arguments->all)
-		return ask_about_mirror(arguments, CONTROL_DEACTIVATE);
+		return ask_about_mirror(arguments, deactivation(arguments));
 	for (unsigned tries = 0; (left = deactivate_all(arguments, &status)) != 0 && tries < TRIES; tries++)
 		if (left < 0 || status != STATUS_GOOD)
 			(void)sleep(1);

@@ -102,6 +102,7 @@ static struct json_object *answer_status(const struct control *control, const st
 static const enum command_type command_types[CONTROL_REQUEST_END] = {
     [CONTROL_ACTIVATE] = COMMAND_ACTIVATE,
     [CONTROL_DEACTIVATE] = COMMAND_DEACTIVATE,
+    [CONTROL_DEACTIVATE_FORCED] = COMMAND_DEACTIVATE,
     [CONTROL_CHANGE_LEG] = COMMAND_CHANGE_LEG,
     [CONTROL_VERIFY] = COMMAND_VERIFY,
     [CONTROL_GROW] = COMMAND_GROW,
@@ -132,6 +133,7 @@ static void command_post(struct client *client, const struct control_request *re
 			      .command = {.type = command_types[request->type],
 					  .name = request->name,
 					  .degraded = request->degraded,
+					  .force = request->type == CONTROL_DEACTIVATE_FORCED,
 					  .repair = request->repair,
 					  .automatic = request->type == CONTROL_HEAL_LEG,
 					  .age_s = request->age_s,
