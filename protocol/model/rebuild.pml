@@ -8,8 +8,8 @@
  *
  * A leg's contents are the set of writes that have reached it. A write is acknowledged once all members have it. Leg changes are
  * atomic decisions after the votes of all live nodes (leg_sets.pml), and a copy excludes writes (copy.pml). Slots are durable at
- * once. On the disk, `dirt` and `retained` are one bit, and `only` is not recorded. Left out: write caches and broadcasts. A
- * proposer may therefore miss the work of the other node.
+ * once. On the disk, `dirt` and `retained` are one bit, and the resync scope covers `dirt` without `only`, or more. Left out: write
+ * caches and broadcasts. A proposer may therefore miss the work of the other node.
  *
  * rule RETAINS_MARK    while a leg is out, a mark that is cleared leaves a bit for it
  * rule RETAINS_COPY    ... and so does a bit that has been copied
@@ -20,7 +20,7 @@
  * rule FORGETS_COPY    a copy that was not yet flushed does not count after a proposal
  * rule KEEPS_DIRT      work for a joining leg does not narrow a bit that the legs in sync need
  * rule LEAVES_REBUILD  ... and a voter leaves no such bit to the proposer of a new disk
- * rule RECOVERS_FULL   the bits of a recovered slot are copied to all members
+ * rule RECOVERS_FULL   the marks of a recovered slot, and the bits in its scope, are copied to all members
  * rule AWAITS_RECOVERY no leg becomes in sync while a dead node's slot is not recovered
  */
 #ifndef WRITES
@@ -61,7 +61,7 @@ hidden byte i, targets;
 #define RUNS	     (!dead[n] && !voted[n])
 #define MAY_COPY     (RUNS && SEVERAL(MEMBERS))
 #define HAS_BITS(m)  (mark[m] || dirt[m] || retained[m])
-#define COVERS(m)    (mark[m] || dirt[m] && !only[m] || dead[m] && HAS_BITS(m))
+#define COVERS(m)    (mark[m] || dirt[m] && !only[m])
 #define HAS_VOTED(m) (voted[m] || dead[m] && (recovered || change != PROMOTE || !AWAITS_RECOVERY))
 #define IS_SOUND(l)  (!HAS(sync, l) || !(acknowledged & ~data[l]) && (data[l] == data[source] || COVERS(0) || COVERS(1)))
 
@@ -206,15 +206,17 @@ end:	do
 	:: vote() :: decide()
 	:: d_step { change != NONE && !dead[n] -> end_ballot() }
 	:: d_step { n == 1 && !crashed ->
-		crashed = true; dead[n] = true; voted[n] = false; writing[n] = 0; todo[n] = 0; copied[n] = false; only[n] = false }
-	:: d_step { dead[n] -> dirt[n] = HAS_BITS(n); mark[n] = false; retained[n] = false; dead[n] = false; recovered = false }
+		crashed = true; dead[n] = true; voted[n] = false; writing[n] = 0; todo[n] = 0; copied[n] = false }
+	:: d_step { dead[n] && HAS_BITS(n) -> dirt[n] = true; only[n] = false } /* its scope is coarse, or torn */
+	:: d_step { dead[n] ->
+		only[n] = HAS_BITS(n) && !COVERS(n); dirt[n] = HAS_BITS(n); mark[n] = false; retained[n] = false; dead[n] = false; recovered = false }
 	:: d_step { dead[other] && !recovered && !(change == PROMOTE && voted[n]) ->
 		if
-		:: HAS_BITS(other) && RECOVERS_FULL -> add_dirt()
-		:: HAS_BITS(other) && !RECOVERS_FULL -> add_rebuild(n)
+		:: COVERS(other) && RECOVERS_FULL -> add_dirt()
+		:: HAS_BITS(other) && !(COVERS(other) && RECOVERS_FULL) -> add_rebuild(n)
 		:: else
 		fi;
-		recovered = true; mark[other] = false; dirt[other] = false; retained[other] = false }
+		recovered = true; mark[other] = false; dirt[other] = false; only[other] = false; retained[other] = false }
 	:: d_step { n == 0 && !(IS_SOUND(0) && IS_SOUND(1) && IS_SOUND(2) && !(sync & missed)) -> assert(false) }
 	od
 }
