@@ -12,6 +12,86 @@
 
 #define HEADER_TITLE "mirrorlogd area "
 
+/* --- the resync scope --- */
+
+/* Each window has at least that many regions. */
+static bool cover(const struct region_set *regions, uint64_t least, struct resync_scope *ret_scope)
+{
+	*ret_scope = (struct resync_scope){.is_recorded = true};
+	for (uint64_t first = 0, end = 0;
+	     region_set_next_run_below(regions, end, LOG_REGIONS_MAX, &first, &end);) {
+		if (ret_scope->count == SCOPE_WINDOWS)
+			return false;
+		if (end < first + least)
+			end = first + least < LOG_REGIONS_MAX ? first + least : LOG_REGIONS_MAX;
+		ret_scope->windows[ret_scope->count++] = (struct window){.first = (region_t)first,
+									 .count = (uint32_t)(end - first)};
+	}
+	return true;
+}
+
+struct resync_scope resync_scope_of(const struct region_set *regions)
+{
+	struct resync_scope scope;
+	uint64_t least = 1;
+
+	while (!cover(regions, least, &scope))
+		least *= 2;
+	return scope;
+}
+
+bool resync_scope_meets(const struct resync_scope *scope, struct window window)
+{
+	for (unsigned i = 0; i < scope->count; i++)
+		if (windows_overlap(scope->windows[i], window))
+			return true;
+	return !scope->is_recorded;
+}
+
+void resync_scope_split(const struct resync_scope *scope, struct region_set *regions,
+			struct region_set *ret_outside)
+{
+	region_set_clear(ret_outside);
+	if (!scope->is_recorded)
+		return;
+	region_set_copy(ret_outside, regions);
+	for (const struct window *window = scope->windows; window < scope->windows + scope->count; window++)
+		region_set_remove_range(ret_outside, window->first, (uint64_t)window->first + window->count);
+	region_set_subtract(regions, ret_outside);
+}
+
+static void encode_extension(const struct resync_scope *scope, uint8_t *block)
+{
+	uint8_t payload_bytes[SECTOR_BYTES], record_bytes[SECTOR_BYTES];
+	struct extension extension = EXTENSION_OWN;
+	struct bytes_writer payload, records;
+
+	bytes_writer_init_borrowed(&payload, payload_bytes, sizeof(payload_bytes));
+	bytes_writer_init_borrowed(&records, record_bytes, sizeof(record_bytes));
+	bytes_write_u8(&payload, (uint8_t)scope->count);
+	for (unsigned i = 0; i < scope->count; i++)
+		write_window(&payload, scope->windows[i]);
+	if (scope->is_recorded)
+		extension_write_record(&records, EXTENSION_SCOPE, &payload);
+	extension.records = record_bytes;
+	extension.records_bytes = (uint16_t)records.size;
+	extension_sector_encode(&extension, block);
+}
+
+static void decode_scope(const uint8_t *block, struct resync_scope *scope)
+{
+	struct bytes_reader payload;
+
+	if (!extension_sector_find(block, EXTENSION_SCOPE, &payload))
+		return;
+	scope->count = read_below(&payload, SCOPE_WINDOWS + 1);
+	for (unsigned i = 0; i < scope->count && !payload.failed; i++)
+		read_window(&payload, &scope->windows[i]);
+	scope->is_recorded = true;
+	if (payload.failed)
+		*scope = (struct resync_scope){.is_recorded = false};
+}
+
 /* --- the header --- */
 
 static bool header_is_valid(const struct area_header *header)
@@ -43,7 +123,7 @@ static void encode_sector(const struct area_header *header, node_id_t node, uint
 void area_header_encode(const struct area_header *header, node_id_t node, uint8_t ret_block[BLOCK_BYTES])
 {
 	encode_sector(header, node, ret_block);
-	extension_sector_encode(&EXTENSION_OWN, ret_block);
+	encode_extension(&header->scope, ret_block);
 }
 
 static void read_fields(struct bytes_reader *reader, struct area_header *header)
@@ -70,6 +150,7 @@ static bool decode_header(const uint8_t *block, node_id_t node, struct area_head
 	if (reader.failed || !header_is_valid(ret_header))
 		return false;
 	ret_header->is_older = (extension_sector_features(block).compatible & FEATURE_BALLOTS) == 0;
+	decode_scope(block, &ret_header->scope);
 	/* What else is in the sector must be what this program writes there. */
 	encode_sector(ret_header, node, again);
 	return memcmp(again, block, SECTOR_BYTES) == 0 && extension_sector_accept(block);

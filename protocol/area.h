@@ -27,6 +27,23 @@ struct window {
 	uint32_t count;
 };
 
+#define SCOPE_WINDOWS 56
+
+/* Covers the resync bits that the legs in sync need. The others are only for legs that are rebuilding or have failed. */
+struct resync_scope {
+	uint32_t is_recorded; /* 0: it covers all regions */
+	uint32_t count;
+	struct window windows[SCOPE_WINDOWS];
+};
+
+/* It covers more than these regions if they have too many runs. The unused windows are zero. */
+struct resync_scope resync_scope_of(const struct region_set *regions);
+bool resync_scope_meets(const struct resync_scope *scope, struct window window);
+
+/* Move the regions that it does not cover to `ret_outside`, which is initialized. */
+void resync_scope_split(const struct resync_scope *scope, struct region_set *regions,
+			struct region_set *ret_outside);
+
 struct area_header {
 	enum area_state state;
 	uint64_t machine; /* which computer: two with one node id are told apart */
@@ -37,6 +54,7 @@ struct area_header {
 	uint64_t vote;	     /* generation of the last proposal that this node has voted for */
 	/* Lives that this node has adopted: adopted[NODE - 1], 0 for none. */
 	uint64_t adopted[AREAS_MAX];
+	struct resync_scope scope;
 	bool is_older; /* only decoded: a program without FEATURE_BALLOTS has written it */
 };
 

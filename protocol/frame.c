@@ -378,6 +378,25 @@ static bool read_extension(struct bytes_reader *reader, struct record *ret_recor
 
 /* --- what MIRROR and UPKEEP have no room for: a MORE_LEGS record directly after them --- */
 
+static void write_more_upkeep(struct bytes_writer *payload, const struct record_upkeep *upkeep)
+{
+	unsigned legs = upkeep->has_flaws ? LEGS : legs_to_send(upkeep->causes, sizeof(enum failure_cause));
+
+	for (unsigned leg = LEGS_MIN; leg < legs; leg++)
+		bytes_write_u8(payload, (uint8_t)upkeep->causes[leg]);
+	if (upkeep->has_flaws)
+		write_flaws(payload, &upkeep->flaws);
+}
+
+static void read_more_upkeep(struct bytes_reader *payload, struct record_upkeep *upkeep)
+{
+	for (unsigned leg = LEGS_MIN; leg < LEGS; leg++)
+		upkeep->causes[leg] = (enum failure_cause)read_below(payload, CAUSES_END);
+	upkeep->has_flaws = bytes_reader_left(payload) > 0;
+	if (upkeep->has_flaws)
+		read_flaws(payload, &upkeep->flaws);
+}
+
 static void write_more_legs(struct bytes_writer *writer, const struct record *record)
 {
 	struct frame_extension extension = {.type = MORE_LEGS_NUMBER};
@@ -387,9 +406,7 @@ static void write_more_legs(struct bytes_writer *writer, const struct record *re
 	if (record->type == RECORD_MIRROR && !leg_change_is_plain(&record->mirror.request))
 		write_wide_change(&payload, &record->mirror.request);
 	if (record->type == RECORD_UPKEEP)
-		for (unsigned leg = LEGS_MIN;
-		     leg < legs_to_send(record->upkeep.causes, sizeof(enum failure_cause)); leg++)
-			bytes_write_u8(&payload, (uint8_t)record->upkeep.causes[leg]);
+		write_more_upkeep(&payload, &record->upkeep);
 	extension.size_bytes = payload.size;
 	if (payload.size > 0)
 		frame_extension_write(writer, &extension);
@@ -411,8 +428,8 @@ static bool read_more_legs(struct bytes_reader *reader, struct record *record)
 	bytes_reader_init(&payload, extension.payload, extension.size_bytes);
 	if (record->type == RECORD_MIRROR)
 		read_wide_change(&payload, &record->mirror.request);
-	for (unsigned leg = LEGS_MIN; leg < LEGS && record->type == RECORD_UPKEEP; leg++)
-		record->upkeep.causes[leg] = (enum failure_cause)read_below(&payload, CAUSES_END);
+	else
+		read_more_upkeep(&payload, &record->upkeep);
 	reader->failed = payload.failed;
 	return !reader->failed;
 }

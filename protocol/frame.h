@@ -139,6 +139,8 @@ struct record_upkeep {
 	uint64_t generation; /* whose successor is to record the rest; 0: none, and the rest is zero */
 	struct upkeep_settings settings;
 	struct verify_result verify;
+	bool has_flaws; /* to be recorded too; otherwise those of the superblock stay */
+	struct flaws flaws;
 };
 
 /* Replaces the sender's previous record for this mirror. */

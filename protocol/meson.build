@@ -12,6 +12,7 @@ protocol_sources = files(
   'heartbeat.c',
   'leg.c',
   'log_device.c',
+  'merge.c',
   'mirror_target.c',
   'ranking.c',
   'route_plan.c',

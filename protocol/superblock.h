@@ -195,6 +195,7 @@ struct superblock superblock_for_new_disk(const struct superblock *source, unsig
 bool superblock_is_of_new_disk(const struct superblock *superblock);
 
 leg_set_t superblock_in_sync(const struct superblock *superblock);
+leg_set_t superblock_rebuilding(const struct superblock *superblock);
 
 /* Only those that are listed. */
 leg_set_t superblock_failed(const struct superblock *superblock);

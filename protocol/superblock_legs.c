@@ -21,6 +21,11 @@ leg_set_t superblock_in_sync(const struct superblock *superblock)
 	return legs_in_state(superblock, LEG_GOOD);
 }
 
+leg_set_t superblock_rebuilding(const struct superblock *superblock)
+{
+	return legs_in_state(superblock, LEG_BUILDING);
+}
+
 leg_set_t superblock_failed(const struct superblock *superblock)
 {
 	return legs_in_state(superblock, LEG_OUT);

@@ -22,7 +22,7 @@ struct upkeep_settings {
 enum verify_outcome {
 	VERIFY_NEVER,
 	VERIFY_COMPLETE,
-	VERIFY_REPAIRED,    /* complete, and the differences were scheduled for resync */
+	VERIFY_REPAIRED,    /* complete, and the differences were overwritten */
 	VERIFY_CANCELLED,   /* by an administrator */
 	VERIFY_INTERRUPTED, /* by a leg change, or because it made no progress */
 	VERIFY_OUTCOMES_END

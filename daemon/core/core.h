@@ -17,6 +17,7 @@
 #include "common/types.h"
 #include "protocol/fit.h"
 #include "protocol/heartbeat.h"
+#include "protocol/merge.h"
 #include "protocol/route_plan.h"
 #include "protocol/superblock.h"
 #include "protocol/table_plan.h"
@@ -194,6 +195,7 @@ struct event {
 			uint64_t skipped_bytes; /* COPY_ALL: zeroes that the target had already */
 			uint64_t
 			    unreadable_bytes; /* COPY: where the source could not be read; 0: no such place */
+			const struct merge_result *merge; /* COPY_MERGE, instead of all the above */
 		} io;
 		struct {
 			int error;			     /* 0 or a negative errno */
@@ -265,8 +267,8 @@ enum effect_type {
 
 enum copy_kind {
 	COPY_ALL,
-	COPY_COMPARE,	 /* write nothing, count what is different */
-	COPY_UNREADABLE, /* write only what cannot be read from the target (hazard K1) */
+	COPY_COMPARE, /* write nothing, count what is different */
+	COPY_MERGE,   /* protocol/merge.h; `disks` go by leg */
 };
 
 enum heal_method { HEAL_RE_ADD, HEAL_SPARE, HEAL_METHODS_END };
@@ -321,7 +323,8 @@ struct effect {
 		} io;
 		struct {
 			enum copy_kind kind;
-			uint64_t offset_bytes, size_bytes; /* the same on both disks */
+			uint64_t offset_bytes, size_bytes; /* the same on all disks */
+			const struct merge_plan *plan;	   /* COPY_MERGE */
 		} copy;
 		struct {
 			const char *name; /* of the mirror */

@@ -43,6 +43,8 @@ core_sources = files(
   'managed/resync/schedule.c',
   'managed/resync/range_lock.c',
   'managed/resync/bad_blocks.c',
+  'managed/resync/known_flaws.c',
+  'managed/resync/merger.c',
   'managed/resync/read_repair.c',
   'managed/resync/resync.c',
   'managed/resync/findings.c',

@@ -34,6 +34,12 @@ static struct json_object *leg_json(const struct status_mirror *mirror, unsigned
 	number_add(object, "since_s", leg->since_s);
 	flag_add(object, "source", leg->source);
 	text_add(object, "fault", leg_fault_name(leg->fault));
+	if (leg->odd_bytes != 0)
+		number_add(object, "odd_bytes", leg->odd_bytes);
+	if (leg->unreadable_bytes != 0)
+		number_add(object, "unreadable_bytes", leg->unreadable_bytes);
+	if (leg->has_had_read_errors)
+		flag_add(object, "had_read_errors", true);
 	if (leg->index != leg_number)
 		number_add(object, "index", leg->index);
 	if (leg->replaces != 0)
@@ -120,6 +126,8 @@ static struct json_object *mirror_json(const struct status_mirror *mirror)
 	number_add(object, "verified_regions", mirror->verified_regions);
 	number_add(object, "different_regions", mirror->different_regions);
 	number_add(object, "mismatched_regions", mirror->mismatched_regions);
+	if (mirror->is_damaged)
+		number_add(object, "damaged_offset_bytes", mirror->damaged_offset_bytes);
 	number_add(object, "unreadable_regions", mirror->unreadable_regions);
 	node_add(object, "verifying_node", mirror->verifying_node);
 	upkeep_add(object, &mirror->upkeep, mirror->leg_count);

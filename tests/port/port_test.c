@@ -77,7 +77,11 @@ static void copy_borrowed(struct seen_event *seen)
 	case EVENT_DELIVER:
 		event->deliver.bytes = copy(seen, event->deliver.bytes, event->deliver.size);
 		break;
-	case EVENT_IO: event->io.bytes = copy(seen, event->io.bytes, event->io.size); break;
+	case EVENT_IO:
+		event->io.bytes = copy(seen, event->io.bytes, event->io.size);
+		if (event->io.merge != NULL)
+			event->io.merge = copy(seen, event->io.merge, sizeof(*event->io.merge));
+		break;
 	case EVENT_HEALED: event->healed.text = copy_text(seen, event->healed.text); break;
 	case EVENT_TABLES: event->tables.text = copy_text(seen, event->tables.text); break;
 	case EVENT_HEALTH: event->health.name = copy_text(seen, event->health.name); break;

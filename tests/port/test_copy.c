@@ -1,9 +1,8 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
-/* Copies between two disks that this test plays. The target can be unreadable, and take its time for each read. */
+/* Copies between two disks that this test plays. The target can be unreadable. */
 #include "tests/unit/unit.h"
 
 #include <errno.h>
-#include <time.h>
 
 #include "daemon/port/disk/copy.h"
 #include "daemon/port/system/block_device.h"
@@ -12,22 +11,13 @@
 #define DISK_BYTES (3 * COPY_PIECE_BYTES)
 
 static uint8_t disks[COPY_SIDES][DISK_BYTES];
-static time_t seconds;
 static bool is_bad[COPY_SIDES][DISK_BYTES / BLOCK_BYTES];
 
 static struct target {
 	int read_error, write_error;
-	time_t seconds_each;
 	unsigned reads, writes;
 	size_t read_bytes, written_bytes;
 } target;
-
-int clock_gettime(clockid_t clock, struct timespec *ret_now)
-{
-	(void)clock;
-	*ret_now = (struct timespec){.tv_sec = seconds};
-	return 0;
-}
 
 /* A read that fails fills the buffer, too: the copy must not believe it. */
 int block_device_read(int fd, void *bytes, size_t size_bytes, uint64_t offset_bytes)
@@ -39,7 +29,6 @@ int block_device_read(int fd, void *bytes, size_t size_bytes, uint64_t offset_by
 			return -EIO;
 	if (fd == COPY_SOURCE)
 		return 0;
-	seconds += target.seconds_each;
 	target.reads++;
 	target.read_bytes += size_bytes;
 	return target.read_error;
@@ -74,16 +63,6 @@ static void run(struct copy *copy)
 	copy_pieces(copy, buffer);
 }
 
-static struct copy repair_one_piece(time_t each)
-{
-	struct copy copy = {.kind = COPY_UNREADABLE, .size_bytes = COPY_PIECE_BYTES};
-
-	target.read_error = -EIO;
-	target.seconds_each = each;
-	run(&copy);
-	return copy;
-}
-
 /* A resync that must succeed, and leave that range equal. */
 static void resync(uint64_t offset_bytes, size_t size_bytes, bool write_zeroes)
 {
@@ -101,22 +80,17 @@ static void resync(uint64_t offset_bytes, size_t size_bytes, bool write_zeroes)
 	assert_memory_equal(disks[COPY_SOURCE] + offset_bytes, disks[COPY_TARGET] + offset_bytes, size_bytes);
 }
 
-static void unreadable_blocks_are_written_anew(void **state)
+/* The merge that follows finds the block, so no time is spent on it here. */
+static void an_unreadable_target_counts_as_different(void **state)
 {
-	struct copy copy = repair_one_piece(0);
+	struct copy copy = {.kind = COPY_COMPARE, .size_bytes = COPY_PIECE_BYTES};
 
 	(void)state;
+	is_bad[COPY_TARGET][9] = true;
+	run(&copy);
 	assert_int_equal(copy.errors[COPY_TARGET], 0);
 	assert_int_equal(copy.different_bytes, COPY_PIECE_BYTES);
-}
-
-static void a_disk_that_needs_seconds_for_each_has_failed(void **state)
-{
-	struct copy copy = repair_one_piece(2);
-
-	(void)state;
-	assert_int_equal(copy.errors[COPY_TARGET], -EIO);
-	assert_in_range(target.reads, 2, 5);
+	assert_int_equal(target.writes, 0);
 }
 
 static void zeroes_are_not_written_over_zeroes(void **state)
@@ -221,12 +195,12 @@ static void zeroes_are_written_on_request(void **state)
 }
 
 /* The status advises to overwrite that block. */
-static void a_failed_repair_names_the_block_that_neither_disk_has(void **state)
+static void a_failed_copy_names_the_bad_block_of_the_source(void **state)
 {
-	struct copy copy = {.kind = COPY_UNREADABLE, .size_bytes = COPY_PIECE_BYTES};
+	struct copy copy = {.kind = COPY_ALL, .size_bytes = COPY_PIECE_BYTES};
 
 	(void)state;
-	is_bad[COPY_SOURCE][3] = is_bad[COPY_SOURCE][9] = is_bad[COPY_TARGET][9] = true;
+	is_bad[COPY_SOURCE][9] = is_bad[COPY_TARGET][3] = true;
 	run(&copy);
 	assert_int_equal(copy.errors[COPY_SOURCE], -EIO);
 	assert_int_equal(copy.unreadable_bytes, 9 * BLOCK_BYTES);
@@ -235,9 +209,8 @@ static void a_failed_repair_names_the_block_that_neither_disk_has(void **state)
 int main(void)
 {
 	const struct CMUnitTest tests[] = {
-	    cmocka_unit_test_setup(unreadable_blocks_are_written_anew, disks_zero),
-	    cmocka_unit_test_setup(a_failed_repair_names_the_block_that_neither_disk_has, disks_zero),
-	    cmocka_unit_test_setup(a_disk_that_needs_seconds_for_each_has_failed, disks_zero),
+	    cmocka_unit_test_setup(an_unreadable_target_counts_as_different, disks_zero),
+	    cmocka_unit_test_setup(a_failed_copy_names_the_bad_block_of_the_source, disks_zero),
 	    cmocka_unit_test_setup(zeroes_are_not_written_over_zeroes, disks_zero),
 	    cmocka_unit_test_setup(zeroes_are_written_over_stale_data, disks_zero),
 	    cmocka_unit_test_setup(dense_data_costs_no_more_io, disks_zero),

@@ -806,6 +806,21 @@ static const struct event *copy(struct lab *lab, enum copy_kind kind, uint64_t o
 	return answer(lab, EVENT_IO);
 }
 
+/* Returns what was rewritten on b. */
+static uint64_t repair(struct lab *lab, uint64_t offset_bytes, uint64_t size_bytes)
+{
+	const struct merge_plan plan = {.inputs = FIRST_LEGS, .order = {0, 1}};
+	const struct merge_result *result;
+
+	ask(lab, (struct effect){.type = EFFECT_COPY,
+				 .disks = {lab->a, lab->b},
+				 .copy = {COPY_MERGE, offset_bytes, size_bytes, &plan}});
+	result = answer(lab, EVENT_IO)->io.merge;
+	assert_int_equal(result->errors[0], 0);
+	assert_int_equal(result->errors[1], 0);
+	return result->repaired_bytes[1];
+}
+
 static void assert_disks(struct lab *lab)
 {
 	read_file(disk_path(lab, "a"), 0, found_bytes, DISK_BYTES);
@@ -866,15 +881,15 @@ static void test_copy_unreadable(void **state)
 	fill_disks(lab);
 	open_mirror(lab);
 	assert_int_equal(truncate(disk_path(lab, "b"), (off_t)readable), 0);
-	assert_copied(copy(lab, COPY_UNREADABLE, MIB, 7 * MIB), DISK_BYTES - readable);
+	assert_int_equal(repair(lab, MIB, 7 * MIB), DISK_BYTES - readable);
 	memcpy(target + readable, source + readable, DISK_BYTES - readable);
 	assert_disks(lab);
-	assert_copied(copy(lab, COPY_UNREADABLE, MIB, 7 * MIB), 0);
+	assert_int_equal(repair(lab, MIB, 7 * MIB), 0);
 	assert_disks(lab);
 	/* It is different, too. */
 	assert_int_equal(truncate(disk_path(lab, "b"), DISK_BYTES - MIB), 0);
 	assert_copied(copy(lab, COPY_COMPARE, 7 * MIB, MIB), MIB);
-	assert_copied(copy(lab, COPY_UNREADABLE, 7 * MIB, MIB), MIB);
+	assert_int_equal(repair(lab, 7 * MIB, MIB), MIB);
 	memcpy(target + 7 * MIB, source + 7 * MIB, MIB);
 	assert_disks(lab);
 }
@@ -912,7 +927,7 @@ static void test_copy_bad_sectors(void **state)
 	assert_true(dmsetup("message mirrorlogd-dust 0 addbadblock 9000"));
 	assert_true(dmsetup("message mirrorlogd-dust 0 enable"));
 	assert_copied(copy(lab, COPY_COMPARE, MIB, MIB), MIB);
-	assert_copied(copy(lab, COPY_UNREADABLE, MIB, 7 * MIB), 3 * BLOCK_BYTES);
+	assert_int_equal(repair(lab, MIB, 7 * MIB), 3 * BLOCK_BYTES);
 	memcpy(target + 4096 * 512, source + 4096 * 512, BLOCK_BYTES);
 	memcpy(target + 4112 * 512, source + 4112 * 512, BLOCK_BYTES);
 	memcpy(target + 9000 * 512, source + 9000 * 512, BLOCK_BYTES);

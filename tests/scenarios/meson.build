@@ -8,6 +8,7 @@ foreach name : [
     'advice',
     'bad_sectors',
     'ballots',
+    'better_copy',
     'daemon_restart',
     'dead_ends',
     'deadlines',

@@ -91,6 +91,7 @@ struct mirror {
 };
 
 struct small_cluster {
+	bool merges_repair;
 	struct cluster_shape shape;
 	struct node nodes[AREAS_MAX];
 	struct mirror *mirrors;
@@ -424,13 +425,73 @@ static uint64_t data_copy(const struct small_cluster *cluster, const struct effe
 {
 	const uint8_t *from = disk_of(cluster, effect->disks[0]) + effect->copy.offset_bytes;
 	uint8_t *to = disk_of(cluster, effect->disks[1]) + effect->copy.offset_bytes;
+	const struct extent extent = {effect->copy.offset_bytes, (uint32_t)effect->copy.size_bytes};
 	uint64_t different_bytes = 0;
 
+	if (effect->copy.kind == COPY_COMPARE && !extent_works(cluster, effect->disks[1], &extent))
+		return extent.size_bytes;
 	for (uint64_t i = 0; i < effect->copy.size_bytes; i++)
 		different_bytes += effect->copy.kind != COPY_ALL && from[i] != to[i];
 	if (effect->copy.kind == COPY_ALL)
 		memcpy(to, from, effect->copy.size_bytes);
 	return different_bytes;
+}
+
+struct merging {
+	struct small_cluster *cluster;
+	node_id_t node;
+	const uint32_t *disks;
+};
+
+static int merge_read(void *context, unsigned leg, uint8_t *ret_bytes, size_t size, uint64_t offset_bytes)
+{
+	const struct merging *merging = context;
+	struct small_cluster *cluster = merging->cluster;
+	const struct extent extent = {.offset_bytes = offset_bytes, .size_bytes = (uint32_t)size};
+
+	if (!leg_works(cluster, node_of(cluster, merging->node), merging->disks[leg]) ||
+	    !extent_works(cluster, merging->disks[leg], &extent))
+		return -EIO;
+	if (cluster->shape.regions <= DATA_REGIONS_MAX)
+		memcpy(ret_bytes, disk_of(cluster, merging->disks[leg]) + offset_bytes, size);
+	else
+		memset(ret_bytes, 0, size);
+	return 0;
+}
+
+static int merge_write(void *context, unsigned leg, const uint8_t *bytes, size_t size, uint64_t offset_bytes)
+{
+	const struct merging *merging = context;
+	struct small_cluster *cluster = merging->cluster;
+
+	if (cluster->shape.regions <= DATA_REGIONS_MAX)
+		memcpy(disk_of(cluster, merging->disks[leg]) + offset_bytes, bytes, size);
+	if (cluster->merges_repair && cluster->mirrors[0].bad[leg] - offset_bytes < size)
+		cluster->mirrors[0].bad[leg] = 0;
+	cluster->work.merged_bytes[leg] += size;
+	return 0;
+}
+
+static uint64_t merge_clock_s(void *context)
+{
+	return cluster_now_ns(((struct merging *)context)->cluster) / CORE_NS_PER_S;
+}
+
+static void do_merge(struct small_cluster *cluster, node_id_t node, const struct effect *effect)
+{
+	static uint8_t buffer[MERGE_BUFFER_BYTES];
+	struct event *event = event_add(cluster, node, EVENT_IO, sizeof(struct merge_result));
+	struct merge_result *result = (void *)event_bytes(cluster);
+	struct merging merging = {.cluster = cluster, .node = node, .disks = effect->disks};
+	const struct merge_io io = {merge_read, merge_write, merge_clock_s, &merging, buffer, 0};
+	const struct byte_range bytes = {effect->copy.offset_bytes,
+					 effect->copy.offset_bytes + effect->copy.size_bytes};
+
+	event->token = effect->token;
+	event->io.merge = result;
+	(void)merge_range(effect->copy.plan, &io, bytes, result);
+	if (cluster->copies_wait)
+		answer_later(cluster, &cluster->copies);
 }
 
 static void do_copy(struct small_cluster *cluster, node_id_t node, const struct effect *effect)
@@ -871,7 +932,9 @@ static void perform(struct small_cluster *cluster, node_id_t node, const struct 
 	case EFFECT_READ: do_read(cluster, node, effect); break;
 	case EFFECT_WRITE: do_write(cluster, node, effect); break;
 	case EFFECT_FLUSH: do_flush(cluster, node, effect); break;
-	case EFFECT_COPY: do_copy(cluster, node, effect); break;
+	case EFFECT_COPY:
+		(effect->copy.kind == COPY_MERGE ? do_merge : do_copy)(cluster, node, effect);
+		break;
 	case EFFECT_TABLES: do_tables(cluster, node, effect); break;
 	case EFFECT_ROUTE: do_route(cluster, node, effect); break;
 	case EFFECT_HEALTH:
@@ -1441,6 +1504,11 @@ void leg_has_wwid(struct small_cluster *cluster, unsigned leg, const char *wwid)
 void block_is_bad(struct small_cluster *cluster, unsigned leg, uint64_t offset_bytes)
 {
 	cluster->mirrors[0].bad[leg] = offset_bytes;
+}
+
+void bad_blocks_are_repairable(struct small_cluster *cluster)
+{
+	cluster->merges_repair = true;
 }
 
 void block_becomes_unreadable(struct small_cluster *cluster, unsigned leg, uint64_t offset_bytes)

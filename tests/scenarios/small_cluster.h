@@ -212,6 +212,9 @@ void snapshot_replaces_leg(struct small_cluster *cluster, unsigned leg, node_id_
 /* What programs on that node read: it comes from the leg that its table lists first. */
 const uint8_t *data_read_by(struct small_cluster *cluster, node_id_t node, region_t region);
 
+/* A block of block_is_bad() becomes readable when a merge rewrites it. */
+void bad_blocks_are_repairable(struct small_cluster *cluster);
+
 /* Copies are held back until told to go on, or only those that have begun. */
 void copies_wait(struct small_cluster *cluster, bool wait);
 void copies_end(struct small_cluster *cluster);
@@ -270,6 +273,7 @@ struct work {
 	uint64_t effects[EFFECT_ANSWER + 1];
 	uint64_t io_bytes;		   /* of EFFECT_READ, and of EFFECT_WRITE for each disk */
 	uint64_t copied_bytes[LEGS][LEGS]; /* by source and target, without mere comparisons */
+	uint64_t merged_bytes[LEGS];	   /* that merges have written */
 };
 struct work work_of(const struct small_cluster *cluster);
 

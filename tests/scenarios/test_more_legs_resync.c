@@ -151,7 +151,7 @@ static void repair_does_not_spread_an_odd_source(void **state)
 	*data_on_disk(cluster, 0, 20) = 0xab;
 	*data_on_disk(cluster, 1, 21) = 0xcd;
 	assert_contains(verify_and_repair(cluster), "leg 0 is the odd one in 1 region");
-	assert_byte_on(cluster, 0x6, 20, 0);
+	assert_byte_on(cluster, 0x7, 20, 0);
 	assert_byte_on(cluster, 0x7, 21, 0);
 	cluster_free(cluster);
 }
@@ -175,11 +175,15 @@ static void read_repair_turns_to_the_third_leg(void **state)
 	uint64_t offset_bytes = newest_label(cluster).data_offset_bytes + 5 * REGION_BYTES;
 
 	(void)state;
+	*data_on_disk(cluster, 2, 5) = 0xab;
+	block_is_bad(cluster, 0, offset_bytes);
 	block_is_bad(cluster, 1, offset_bytes);
+	bad_blocks_are_repairable(cluster);
 	(void)ask(cluster, 1, ULOG_IN_SYNC, 5);
 	health_is(cluster, 1, "RRA");
 	pass_ms(cluster, 10000);
-	assert_int_equal(work_of(cluster).copied_bytes[2][0], REGION_BYTES);
+	assert_byte_on(cluster, 0x7, 5, 0xab);
+	assert_int_equal(work_of(cluster).merged_bytes[0], BLOCK_BYTES);
 	assert_legs(cluster, "ggg");
 	cluster_free(cluster);
 }

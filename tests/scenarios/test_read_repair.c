@@ -109,7 +109,7 @@ static void reads_go_on_though_no_disk_can_read_a_place(void **state)
 }
 
 /* Leg 0 has a place that it takes data for, and cannot read again. Node 2 was writing there when it died. */
-static void a_disk_that_cannot_be_mended_goes_out(void **state)
+static void a_disk_that_cannot_be_repaired_stays_with_a_flaw(void **state)
 {
 	struct small_cluster *cluster = cluster_new(true);
 	const struct superblock label = label_on_disk(cluster, 0);
@@ -125,7 +125,9 @@ static void a_disk_that_cannot_be_mended_goes_out(void **state)
 	node_is_dead(cluster, 2);
 	pass_ms(cluster, 19000);
 	assert_in_range(work_of(cluster).effects[EFFECT_TABLES] - before.effects[EFFECT_TABLES], 0, 4);
-	assert_int_equal(label_on_disk(cluster, 1).legs[0].state, LEG_OUT);
+	assert_int_equal(label_on_disk(cluster, 1).legs[0].state, LEG_GOOD);
+	assert_int_equal(label_on_disk(cluster, 1).flaws.count, 1);
+	assert_false(dirty_on_disk(cluster, 1, 1, 7));
 	writes(cluster, 1, 7);
 	cluster_free(cluster);
 }
@@ -196,7 +198,7 @@ int main(void)
 	    cmocka_unit_test(a_leg_that_is_being_built_mends_nothing),
 	    cmocka_unit_test(a_disk_that_goes_on_failing_reads_leaves_time_for_writes),
 	    cmocka_unit_test(reads_go_on_though_no_disk_can_read_a_place),
-	    cmocka_unit_test(a_disk_that_cannot_be_mended_goes_out),
+	    cmocka_unit_test(a_disk_that_cannot_be_repaired_stays_with_a_flaw),
 	    cmocka_unit_test(a_new_disk_that_fails_long_after_a_read_error_costs_no_write),
 	    cmocka_unit_test(a_sector_is_mended_where_somebody_writes_all_the_time),
 	    cmocka_unit_test(one_place_that_is_lost_does_not_keep_others_from_being_mended),

@@ -121,15 +121,15 @@ static void interrupted_verify_is_due_again(void **state)
 static void scheduled_verify_waits_for_a_resync_of_another_node(void **state)
 {
 	const struct command pause = {.type = COMMAND_COPY_PAUSE}, resume = {.type = COMMAND_COPY_RESUME};
-	const struct command repair = {.type = COMMAND_VERIFY, .name = MIRROR, .repair = true};
-	struct small_cluster *cluster = cluster_active_on(2);
+	struct small_cluster *cluster = cluster_active_on(3);
 	const char *text;
 
 	(void)state;
 	*data_on_disk(cluster, 1, CLUSTER_REGIONS - 1) = 1;
 	assert_answer(cluster, 1, &pause, "");
-	assert_answer(cluster, 1, &repair, "1 of 64");
-	clock_is_ahead(cluster, 2, DAY_S + 1);
+	writes(cluster, 3, CLUSTER_REGIONS - 1);
+	node_crashes(cluster, 3);
+	pass_ms(cluster, 2000);
 	command_begins(cluster, 2, &SCHEDULED);
 	pass_ms(cluster, 5000);
 	assert_int_equal(mirror_status(cluster, 2).verified_regions, 0);

@@ -239,6 +239,8 @@ static void read_error_on_the_local_leg_is_repaired_from_the_source(void **state
 
 	(void)state;
 	data_on_disk(cluster, 1, 50)[0] = (uint8_t)(data_on_disk(cluster, 0, 50)[0] + 1);
+	block_is_bad(cluster, 1, label_on_disk(cluster, 1).data_offset_bytes + 50 * REGION_BYTES);
+	bad_blocks_are_repairable(cluster);
 	(void)ask(cluster, 2, ULOG_IN_SYNC, 50);
 	reader_health_is(cluster, 2, "RA");
 	pass_ms(cluster, 1000);

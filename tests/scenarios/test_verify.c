@@ -89,10 +89,9 @@ static void a_verify_does_not_wait_for_flushes(void **state)
 }
 
 /* Leg 1 has lost something, and node 2 was to copy it. `left`: it is deactivated before. */
-static void source_stays_after_a_verify(bool left)
+static void source_stays_during_a_resync(bool left)
 {
 	const struct command pause = {.type = COMMAND_COPY_PAUSE};
-	const struct command verify = {.type = COMMAND_VERIFY, .name = MIRROR, .repair = true};
 	struct small_cluster *cluster = cluster_new(true);
 	struct superblock label = label_on_disk(cluster, 0);
 	const struct command fail = leg_command(0, LEG_OUT, &label.legs[0].disk);
@@ -101,7 +100,10 @@ static void source_stays_after_a_verify(bool left)
 	activate(cluster, 2);
 	*data_on_disk(cluster, 0, CLUSTER_REGIONS - 1) = 0xcd;
 	assert_int_equal(command(cluster, 1, &pause, NULL), 0);
-	assert_int_equal(command(cluster, 2, &verify, NULL), 0);
+	writes(cluster, 2, CLUSTER_REGIONS - 1);
+	node_kill_daemon(cluster, 2);
+	node_start(cluster, 2, true);
+	activate(cluster, 2);
 	if (left) {
 		deactivate(cluster, 2);
 		pass_ms(cluster, 10000);
@@ -114,13 +116,13 @@ static void source_stays_after_a_verify(bool left)
 static void the_source_stays_until_what_a_node_has_left_is_copied(void **state)
 {
 	(void)state;
-	source_stays_after_a_verify(true);
+	source_stays_during_a_resync(true);
 }
 
 static void the_source_stays_though_dirt_is_new(void **state)
 {
 	(void)state;
-	source_stays_after_a_verify(false);
+	source_stays_during_a_resync(false);
 }
 
 int main(void)

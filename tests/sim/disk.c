@@ -203,6 +203,7 @@ void disk_free(struct sim *sim)
 	while (sim->ios.tqh_last && (io = TAILQ_FIRST(&sim->ios))) {
 		TAILQ_REMOVE(&sim->ios, io, link);
 		free(io->extents);
+		free(io->plan);
 		free(io->input);
 		free(io);
 	}
@@ -376,6 +377,14 @@ bool disk_hangs(const struct sim *sim, const struct sim_disk *disk, unsigned nod
 	return (disk->hung & ~disk->unqueued) >> node & 1 && disk->hung_until_ns > sim->now_ns;
 }
 
+static struct sim_disk *first_hanging_disk(struct sim *sim, const struct disk_io *io)
+{
+	for (unsigned leg = 0; leg < LEGS; leg++)
+		if (io->disks[leg] && disk_hangs(sim, io->disks[leg], io->node))
+			return io->disks[leg];
+	return NULL;
+}
+
 /* The hang may end early, by EFFECT_FAIL_QUEUED. */
 uint64_t disk_hangs_until_ns(struct sim *sim, const struct sim_event *event)
 {
@@ -385,6 +394,8 @@ uint64_t disk_hangs_until_ns(struct sim *sim, const struct sim_event *event)
 
 	if (event->type == SIM_LEG)
 		disk = &sim->disks[((const struct kernel_io *)event->data)->leg.disk];
+	else if (event->type == SIM_IO && io->plan)
+		disk = first_hanging_disk(sim, io);
 	else if (event->type == SIM_IO)
 		disk = io->disks[io->type == EFFECT_COPY ? io->has_value : event->b];
 	/* The hang has ended, but an earlier part of this request has not seen that yet. */
@@ -543,6 +554,24 @@ static void io_plan(struct sim *sim, struct disk_io *io, unsigned disk, uint64_t
 	io->early_parts[disk] += !last;
 }
 
+static void merge_begin(struct sim *sim, struct disk_io *io, const struct merge_plan *plan)
+{
+	uint64_t offset_bytes = sim->mirrors[io->mirror].label.data_offset_bytes;
+
+	io->plan = memcpy(sim_alloc(sizeof(*plan)), plan, sizeof(*plan));
+	io->input = host_input(EVENT_IO, io->token, sizeof(struct merge_result));
+	io->bytes = memset(io->input->more, 0, sizeof(struct merge_result));
+	io->input->event.io.merge = (void *)io->bytes;
+	for (unsigned leg = 0; leg < LEGS; leg++)
+		if (leg_set_has(plan->inputs, leg))
+			wrong_disk_copy_begins(sim, io->node, io->disks[leg]);
+	sim_trace(sim, io->node, "merge %llu of regions %llu to %llu, legs %#x to %#x%s",
+		  (unsigned long long)io->token,
+		  (unsigned long long)(io->first_byte - offset_bytes) / REGION_BYTES,
+		  (unsigned long long)(io->end_byte - 1 - offset_bytes) / REGION_BYTES, plan->inputs,
+		  plan->targets, plan->votes ? ", with votes" : "");
+}
+
 static void copy_begin(struct sim *sim, struct disk_io *io, const struct effect *effect)
 {
 	struct sim_mirror *mirror = &sim->mirrors[io->mirror];
@@ -555,6 +584,11 @@ static void copy_begin(struct sim *sim, struct disk_io *io, const struct effect 
 	    io->end_byte > label->data_offset_bytes + mirror->regions * REGION_BYTES)
 		sim_fail(sim, 0, "node %u copies bytes %llu + %llu", io->node,
 			 (unsigned long long)io->first_byte, (unsigned long long)effect->copy.size_bytes);
+	if (io->kind == COPY_MERGE) {
+		merge_begin(sim, io, effect->copy.plan);
+		return;
+	}
+	wrong_disk_copy_begins(sim, io->node, io->disks[0]);
 	sim_trace(sim, io->node, "copy %llu of regions %llu to %llu, disk %u to %u",
 		  (unsigned long long)io->token,
 		  (unsigned long long)(io->first_byte - label->data_offset_bytes) / REGION_BYTES,
@@ -562,11 +596,15 @@ static void copy_begin(struct sim *sim, struct disk_io *io, const struct effect 
 		  io->disks[0]->number, io->disks[1]->number);
 }
 
+static uint64_t block_offset(const struct sim_mirror *mirror, unsigned watched, unsigned block)
+{
+	return mirror->label.data_offset_bytes + (uint64_t)mirror->watched[watched] * REGION_BYTES +
+	       block * (REGION_BYTES / SIM_BLOCKS);
+}
+
 static bool copy_covers(const struct sim *sim, const struct disk_io *io, unsigned watched, unsigned block)
 {
-	const struct sim_mirror *mirror = &sim->mirrors[io->mirror];
-	uint64_t byte = mirror->label.data_offset_bytes + (uint64_t)mirror->watched[watched] * REGION_BYTES +
-			block * (REGION_BYTES / SIM_BLOCKS);
+	uint64_t byte = block_offset(&sim->mirrors[io->mirror], watched, block);
 
 	return byte >= io->first_byte && byte < io->end_byte;
 }
@@ -664,11 +702,12 @@ void disk_daemon_io(struct sim *sim, unsigned node, const struct effect *effect)
 			io->handles[i] = effect->disks[i];
 			io->mirror = io->disks[i]->mirror;
 		}
-	if (!share_disk(io, io) || ((io->type == EFFECT_READ || io->type == EFFECT_COPY) && !io->disks[0]))
+	if (!share_disk(io, io) ||
+	    ((io->type == EFFECT_READ || (io->type == EFFECT_COPY && effect->copy.kind != COPY_MERGE)) &&
+	     !io->disks[0]))
 		sim_fail(sim, 0, "node %u: I/O %llu to no disk", node, (unsigned long long)io->token);
 	request_rate_count(sim, node, io->mirror);
 	if (io->type == EFFECT_COPY) {
-		wrong_disk_copy_begins(sim, node, io->disks[0]);
 		copy_begin(sim, io, effect);
 		copy_count(sim, io, 1);
 		io_plan(sim, io, 0, io_latency(sim), true);
@@ -850,7 +889,7 @@ static void io_end(struct sim *sim, struct disk_io *io)
 			note_result(sim, io, io->disks[i], io->errors[i]);
 	if (io->salvaged && io->type == EFFECT_READ)
 		io->disks[0]->salvaged_ns = sim->now_ns;
-	if (io->type == EFFECT_COPY && !has_error(io))
+	if (io->type == EFFECT_COPY && !has_error(io) && !(io->plan && io->input->event.io.merge->lost_bytes))
 		request_rate_note_change(sim, io->node);
 	if (io->type == EFFECT_WRITE && io->after.size_bytes && !has_error(io)) {
 		after_begin(sim, io);
@@ -881,16 +920,80 @@ static void io_end(struct sim *sim, struct disk_io *io)
 	io_free(sim, io);
 }
 
-static void copy_block(struct sim *sim, struct disk_io *io, struct block *target)
+static struct block *current_block(const struct disk_io *io, unsigned which)
 {
-	bool different = target->unreadable || target->value != io->value;
+	return &io->disks[which]->blocks[io->at / SIM_BLOCKS][io->at % SIM_BLOCKS];
+}
 
-	if (io->kind == COPY_UNREADABLE)
-		different = target->unreadable;
-	if (different && io->kind != COPY_ALL)
-		io->different_bytes += REGION_BYTES / SIM_BLOCKS;
-	if (io->kind == COPY_ALL || (different && io->kind != COPY_COMPARE))
-		block_write(sim, io->disks[1], target, io->value, io->node, false);
+static void copy_block(struct sim *sim, struct disk_io *io, unsigned from, unsigned to, uint64_t value)
+{
+	struct expected *expected = &sim->mirrors[io->mirror]
+					 .expected[io->at / SIM_BLOCKS][io->at % SIM_BLOCKS];
+
+	if (io->disks[from]->wrong)
+		expected->forfeit = expected->discarded = true;
+	block_write(sim, io->disks[to], current_block(io, to), value, io->node, false);
+}
+
+struct merging {
+	struct sim *sim;
+	struct disk_io *io;
+};
+
+static int merge_read(void *context, unsigned leg, uint8_t *ret_bytes, size_t size, uint64_t offset_bytes)
+{
+	const struct disk_io *io = ((struct merging *)context)->io;
+	const struct block *block = current_block(io, leg);
+
+	if (disk_is_broken(io->disks[leg], io->node) || (block->unreadable && offset_bytes >= io->first_byte))
+		return -EIO;
+	memcpy(memset(ret_bytes, 0, size), &block->value, sizeof(block->value));
+	return 0;
+}
+
+/* The origin of the value is the first input that has it. */
+static int merge_write(void *context, unsigned leg, const uint8_t *bytes, size_t size, uint64_t offset_bytes)
+{
+	struct sim *sim = ((struct merging *)context)->sim;
+	struct disk_io *io = ((struct merging *)context)->io;
+
+	(void)size;
+	(void)offset_bytes;
+	for (unsigned i = 0; i < leg_set_count(io->plan->inputs); i++) {
+		unsigned from = io->plan->order[i];
+		const struct block *origin = current_block(io, from);
+
+		if (origin->unreadable || memcmp(&origin->value, bytes, sizeof(origin->value)) != 0)
+			continue;
+		if (origin->lost)
+			cache_lost_block_copied(sim, io->disks[from], io);
+		copy_block(sim, io, from, leg, origin->value);
+		return 0;
+	}
+	sim_fail(sim, 3, "node %u merges a value that no leg in sync has", io->node);
+	return -EIO;
+}
+
+static uint64_t merge_clock_s(void *context)
+{
+	return ((struct merging *)context)->sim->now_ns / CORE_NS_PER_S;
+}
+
+/* The real merge, of one block at a time. */
+static bool merge_step(struct sim *sim, struct disk_io *io)
+{
+	static uint8_t buffer[MERGE_BUFFER_BYTES];
+	const struct merge_io disks = {merge_read,    merge_write,
+				       merge_clock_s, &(struct merging){sim, io},
+				       buffer,	      0};
+	uint64_t byte = block_offset(&sim->mirrors[io->mirror], io->at / SIM_BLOCKS, io->at % SIM_BLOCKS);
+	struct merge_result *result = (void *)io->bytes;
+	bool goes_on = merge_range(io->plan, &disks,
+				   (struct byte_range){byte, byte + REGION_BYTES / SIM_BLOCKS}, result);
+
+	memcpy(io->errors, result->errors, sizeof(io->errors));
+	io->at++;
+	return goes_on;
 }
 
 /* Read a block, or write it. Returns false at the end. */
@@ -903,14 +1006,11 @@ static bool copy_step(struct sim *sim, struct disk_io *io)
 		io->at++;
 	if (io->at >= mirror->watched_count * SIM_BLOCKS)
 		return false;
-	struct block *source = &io->disks[0]->blocks[io->at / SIM_BLOCKS][io->at % SIM_BLOCKS];
-	struct block *target = &io->disks[1]->blocks[io->at / SIM_BLOCKS][io->at % SIM_BLOCKS];
+	if (io->plan)
+		return merge_step(sim, io);
+	struct block *source = current_block(io, 0), *target = current_block(io, 1);
 	if (!io->has_value) {
-		bool needed = io->kind != COPY_UNREADABLE || target->unreadable;
-
-		io->errors[0] = disk_is_broken(io->disks[0], io->node) || (source->unreadable && needed)
-				    ? -EIO
-				    : 0;
+		io->errors[0] = disk_is_broken(io->disks[0], io->node) || source->unreadable ? -EIO : 0;
 		io->value = source->value;
 		if (source->lost)
 			cache_lost_block_copied(sim, io->disks[0], io);
@@ -920,13 +1020,10 @@ static bool copy_step(struct sim *sim, struct disk_io *io)
 	io->errors[1] = disk_is_broken(io->disks[1], io->node) ? -EIO : 0;
 	if (io->errors[1])
 		return false;
-	if (io->disks[0]->wrong && io->kind != COPY_COMPARE) {
-		struct expected *expected = &sim->mirrors[io->mirror]
-						 .expected[io->at / SIM_BLOCKS][io->at % SIM_BLOCKS];
-
-		expected->forfeit = expected->discarded = true;
-	}
-	copy_block(sim, io, target);
+	if (io->kind == COPY_ALL)
+		copy_block(sim, io, 0, 1, io->value);
+	else if (target->unreadable || target->value != io->value)
+		io->different_bytes += REGION_BYTES / SIM_BLOCKS;
 	io->has_value = false;
 	io->at++;
 	return true;

@@ -263,8 +263,11 @@ void story_io(struct sim *sim, const struct disk_io *io)
 		uint64_t first = (io->first_byte - label->data_offset_bytes) / label->region_bytes;
 		uint64_t last = (io->end_byte - 1 - label->data_offset_bytes) / label->region_bytes;
 
-		story(sim, io->node, "copies regions %" PRIu64 "-%" PRIu64 " from disk %u to disk %u", first,
-		      last, io->disks[0]->number, io->disks[1]->number);
+		if (io->plan)
+			story(sim, io->node, "merges regions %" PRIu64 "-%" PRIu64, first, last);
+		else
+			story(sim, io->node, "copies regions %" PRIu64 "-%" PRIu64 " from disk %u to disk %u",
+			      first, last, io->disks[0]->number, io->disks[1]->number);
 	} else if (io->type == EFFECT_FLUSH) {
 		story(sim, io->node, "flushes %s", where);
 	} else if (io->type == EFFECT_READ && io->size == SUPERBLOCK_AREA_BYTES) {

@@ -201,6 +201,7 @@ struct disk_io {
 	unsigned at;	/* next block: watched region * SIM_BLOCKS + block */
 	bool has_value; /* it was read */
 	uint64_t value, different_bytes;
+	struct merge_plan *plan; /* COPY_MERGE; `disks` go by leg, and `bytes` is the result */
 };
 TAILQ_HEAD(disk_ios, disk_io);
 

@@ -69,7 +69,7 @@ static void replacement_and_index_are_told(void **state)
 	assert_contains(node_text(node), "/dev/c good, /dev/b good ");
 }
 
-static void odd_source_is_failed_before_the_repair(void **state)
+static void advice_follows_the_flaws(void **state)
 {
 	struct monitored_node *node = with_legs(state, 3);
 
@@ -77,9 +77,14 @@ static void odd_source_is_failed_before_the_repair(void **state)
 	assert_string_equal(node_member(node, "/mirrors/0/odd_regions"), "[0,0,4]");
 	assert_contains(node_text(node),
 			"leg 2 was the odd one in 4 regions\n  Next: mirrorlogctl verify data --repair\n");
-	mirror.legs[0].odd_regions = 1;
-	assert_contains(node_text(node), "Next: mirrorlogctl fail data 0; mirrorlogctl re-add data 0;");
-	assert_contains(node_check(node, NULL), "Next: mirrorlogctl fail data 0;");
+	mirror.legs[1].unreadable_bytes = 4096;
+	assert_contains(node_text(node), "leg 1 has 4 KiB of bad blocks");
+	assert_contains(node_check(node, NULL), "Next: mirrorlogctl replace data ");
+	mirror.legs[0].odd_bytes = 8192;
+	assert_contains(node_text(node), "leg 0 has 8 KiB of odd data, and applications read this leg");
+	assert_contains(node_check(node, NULL), "Next: mirrorlogctl verify data --repair");
+	mirror.is_damaged = true;
+	assert_contains(node_check(node, NULL), "Next: restore the file at offset 0");
 	assert_int_equal(node->health, HEALTH_WARNING);
 }
 
@@ -106,7 +111,7 @@ int main(void)
 {
 	const struct CMUnitTest tests[] = {
 	    WITH_NODE(two_legs_get_no_new_members),    WITH_NODE(third_leg_has_a_site_and_metrics),
-	    WITH_NODE(replacement_and_index_are_told), WITH_NODE(odd_source_is_failed_before_the_repair),
+	    WITH_NODE(replacement_and_index_are_told), WITH_NODE(advice_follows_the_flaws),
 	    cmocka_unit_test(proposal_names_numbers),
 	};
 

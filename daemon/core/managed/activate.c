@@ -314,7 +314,9 @@ static bool take_over_slot(struct mirror *mirror)
 		region_set_clear(&own->dirt);
 	if (context_devices_exist(context))
 		region_set_copy(&table_holder(tables_inherited(&mirror->tables))->regions, &own->marks);
-	area_load(context->area, context_regions(context), &header, &own->marks, &own->dirt);
+	area_load(context->area, context_regions(context), &header, &own->marks);
+	bitmaps_take_over_resync(own, context->area);
+	region_set_clear(&own->dirt);
 	region_set_move(&context->area->beyond, &own->beyond);
 	reconnect_load(&mirror->reconnect);
 	/* Only the previous daemon knew whether the last writes have failed, and which bits it had cleared recently. */

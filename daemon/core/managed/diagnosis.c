@@ -817,7 +817,7 @@ static bool explain_building(const struct mirror *mirror, struct status_trouble 
 }
 
 /* Adds to the explanation of the rebuild, if there is one. */
-static void explain_replacement(struct status_mirror *status)
+static void explain_replacement(const struct superblock *superblock, struct status_mirror *status)
 {
 	struct status_trouble *trouble = &status->trouble;
 
@@ -830,6 +830,18 @@ static void explain_replacement(struct status_mirror *status)
 			append(trouble->text, sizeof(trouble->text),
 			       ". Leg %u replaces leg %u, which is removed afterwards", number,
 			       leg_set_first(old));
+			continue;
+		}
+		if (ranking_are_needed(superblock, leg_bit(status->legs[leg_set_first(old)].index))) {
+			status_explain(
+			    trouble, REASON_LEG_CHANGE,
+			    "leg %u is not removed, because it has a block that is flawed on all other legs",
+			    leg_set_first(old));
+			status_help(trouble,
+				    "mirrorlogctl verify %s --repair. If that does not help: mirrorlogctl "
+				    "remove %s %s",
+				    status->name, status->name,
+				    superblock_leg_word(superblock, status->legs[number].index).text);
 			continue;
 		}
 		status_explain(trouble, REASON_LEG_CHANGE,
@@ -857,7 +869,7 @@ void diagnose_mirror(const struct mirror *mirror, uint64_t now_ns, struct status
 	    explain_small_disk(mirror, trouble))
 		return;
 	(void)(explain_copying(mirror, status->dirty_regions, trouble) || explain_building(mirror, trouble));
-	explain_replacement(status);
+	explain_replacement(&mirror_context(mirror)->superblock, status);
 }
 
 void diagnose_node(const struct host *host, struct core_status *status)

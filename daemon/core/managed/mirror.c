@@ -335,7 +335,7 @@ static bool step_legs(struct mirror *mirror)
 	context_wake(context, ballot_blocked_until_ns(&mirror->ballot));
 	context_wake(context, rebuild_check_retry_ns(&mirror->rebuild_check));
 	if (change_failure_is_pending(context))
-		cleared_invalidate(context);
+		cleared_invalidate(context, change_pending_failures(context));
 	leg_request_check(context);
 	failed_disk_advance(&mirror->failed_disk, context);
 	failure_request_change(&mirror->failure);

@@ -85,7 +85,9 @@ struct status_leg {
 	bool failed_by_error; /* it is out, or proposed to be, and not by an administrator's command */
 	uint64_t
 	    odd_regions; /* in which the last verify of this daemon found it to differ from the majority */
-	char path[128];	 /* of the disk that is or was there; empty: not known, or the device is gone */
+	uint64_t odd_bytes, unreadable_bytes; /* protocol/flaws.h */
+	bool has_had_read_errors;
+	char path[128];	       /* of the disk that is or was there; empty: not known, or the device is gone */
 	char wwid[WWID_BYTES]; /* empty: not known, or the disk has none */
 	uint32_t major, minor; /* 0:0: this daemon has it not open */
 	struct uuid disk;
@@ -116,10 +118,12 @@ struct status_mirror {
 	uint64_t copied_bytes;			      /* by this daemon */
 	uint64_t copy_bytes_per_s;		      /* by all nodes; the core does not know it */
 	uint64_t verified_regions, different_regions; /* of the last COMMAND_VERIFY of this daemon */
-	uint64_t mismatched_regions;		      /* those that differ and were not repaired */
-	uint64_t unreadable_regions;		      /* in which a verify could read no leg */
-	bool verifying;				      /* on this node */
-	node_id_t verifying_node;		      /* this one, or another; NODE_NONE: none */
+	bool is_damaged;			      /* every leg in sync may be flawed, first at: */
+	uint64_t damaged_offset_bytes;
+	uint64_t mismatched_regions; /* those that differ and were not repaired */
+	uint64_t unreadable_regions; /* in which a verify could read no leg */
+	bool verifying;		     /* on this node */
+	node_id_t verifying_node;    /* this one, or another; NODE_NONE: none */
 	struct upkeep upkeep;
 	struct status_spares spares;
 	uint32_t waiting_requests;    /* of this node's kernel */

@@ -31,6 +31,8 @@ static struct leg decode_leg(struct json_object *mirror, unsigned number)
 	if (member(object, "replaces") != NULL)
 		leg.replaces = leg_bit((unsigned)(member_number(object, "replaces") % LEGS));
 	leg.odd_regions = json_object_get_uint64(element(mirror, "odd_regions", number));
+	leg.odd_bytes = member_number(object, "odd_bytes");
+	leg.unreadable_bytes = member_number(object, "unreadable_bytes");
 	(void)snprintf(leg.device, sizeof(leg.device), "%s", member_text(object, "device"));
 	(void)snprintf(leg.device_number, sizeof(leg.device_number), "%s", member_text(object, "number"));
 	(void)snprintf(leg.wwid, sizeof(leg.wwid), "%s", member_text(object, "wwid"));

@@ -18,7 +18,7 @@ struct leg {
 	enum leg_state state;
 	bool is_source, failed_by_error;
 	leg_set_t replaces;
-	uint64_t odd_regions;
+	uint64_t odd_regions, odd_bytes, unreadable_bytes;
 	char device[LEG_TEXT_BYTES]; /* empty if it is gone, or the daemon was started after the leg failed */
 	char device_number[32];	     /* "8:16", while the daemon has it open */
 	char wwid[LEG_TEXT_BYTES];

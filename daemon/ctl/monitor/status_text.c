@@ -5,6 +5,7 @@
 #include <string.h>
 
 #include "common/duration.h"
+#include "common/size_text.h"
 #include "daemon/ctl/client/leg_status.h"
 #include "daemon/ctl/fold.h"
 #include "daemon/ctl/client/members.h"
@@ -203,20 +204,63 @@ static void last_verify_note(struct table *table, struct json_object *mirror)
 			   when);
 }
 
-/* A repair copies from the source, and so skips the regions in which the other legs outvote that. */
+/* The leg in sync with the most blocks that a repair cannot help; NULL if there is none, or if a repair is more urgent. */
+static const struct leg *worn_leg(const struct legs *legs)
+{
+	const struct leg *worn = NULL;
+
+	for (const struct leg *leg = legs->items; leg < legs->items + legs->count; leg++) {
+		if (leg->state != LEG_GOOD)
+			continue;
+		if (leg->odd_bytes > 0)
+			return NULL;
+		if (leg->unreadable_bytes > (worn != NULL ? worn->unreadable_bytes : 0))
+			worn = leg;
+	}
+	return worn;
+}
+
 const char *repair_advice(struct json_object *mirror, char ret_text[REPAIR_ADVICE_BYTES])
 {
 	const char *name = member_text(mirror, "name");
 	const struct legs legs = legs_decode(mirror);
+	const struct leg *worn = worn_leg(&legs);
 
-	(void)snprintf(ret_text, REPAIR_ADVICE_BYTES, "mirrorlogctl verify %s --repair", name);
-	for (size_t leg = 0; leg < legs.count; leg++)
-		if (legs.items[leg].odd_regions > 0 && legs.items[leg].is_source)
-			(void)snprintf(ret_text, REPAIR_ADVICE_BYTES,
-				       "mirrorlogctl fail %s %zu; mirrorlogctl re-add %s %zu; mirrorlogctl "
-				       "wait %s; mirrorlogctl verify %s --repair",
-				       name, leg, name, leg, name, name);
+	if (member(mirror, "damaged_offset_bytes") != NULL)
+		(void)snprintf(ret_text, REPAIR_ADVICE_BYTES,
+			       "restore the file at offset %" PRIu64
+			       ", and then: mirrorlogctl verify %s --repair",
+			       member_number(mirror, "damaged_offset_bytes"), name);
+	else if (strcmp(member_text(mirror, "state"), "copying") == 0)
+		(void)snprintf(ret_text, REPAIR_ADVICE_BYTES, "mirrorlogctl wait %s", name);
+	else if (worn != NULL)
+		(void)snprintf(ret_text, REPAIR_ADVICE_BYTES, "mirrorlogctl replace %s %s NEWDISK", name,
+			       worn->word.text);
+	else
+		(void)snprintf(ret_text, REPAIR_ADVICE_BYTES, "mirrorlogctl verify %s --repair", name);
 	return ret_text;
+}
+
+static void flaw_notes(struct table *table, struct json_object *mirror)
+{
+	const struct legs legs = legs_decode(mirror);
+	char size[SIZE_TEXT_BYTES];
+
+	for (const struct leg *leg = legs.items; leg < legs.items + legs.count; leg++) {
+		if (leg->odd_bytes > 0)
+			table_note(table, "leg %u has %s of odd data%s", leg->number,
+				   size_text(leg->odd_bytes, size),
+				   leg->is_source ? ", and applications read this leg" : "");
+		else if (leg->odd_regions > 0 && member_number(mirror, "mismatched_regions") > 0)
+			table_note(table, "leg %u was the odd one in %" PRIu64 " region%s", leg->number,
+				   leg->odd_regions, leg->odd_regions == 1 ? "" : "s");
+		if (leg->unreadable_bytes > 0)
+			table_note(table, "leg %u has %s of bad blocks that could not be repaired",
+				   leg->number, size_text(leg->unreadable_bytes, size));
+	}
+	if (member(mirror, "damaged_offset_bytes") != NULL)
+		table_note(table, "no leg in sync is known to be sound at offset %" PRIu64,
+			   member_number(mirror, "damaged_offset_bytes"));
 }
 
 static void verify_note(struct table *table, struct json_object *mirror)
@@ -225,7 +269,6 @@ static void verify_note(struct table *table, struct json_object *mirror)
 		 regions = member_number(mirror, "regions");
 	uint64_t different = member_number(mirror, "different_regions");
 	uint64_t unreadable = member_number(mirror, "unreadable_regions");
-	const struct legs legs = legs_decode(mirror);
 	char advice[REPAIR_ADVICE_BYTES];
 
 	if (member_flag(mirror, "verifying"))
@@ -239,10 +282,7 @@ static void verify_note(struct table *table, struct json_object *mirror)
 	else if (verified > 0) /* the daemon is older than this program */
 		table_note(table, "last verify: %" PRIu64 " of %" PRIu64 " regions differed", different,
 			   verified);
-	for (size_t leg = 0; leg < legs.count && member_number(mirror, "mismatched_regions") > 0; leg++)
-		if (legs.items[leg].odd_regions > 0)
-			table_note(table, "leg %zu was the odd one in %" PRIu64 " region%s", leg,
-				   legs.items[leg].odd_regions, legs.items[leg].odd_regions == 1 ? "" : "s");
+	flaw_notes(table, mirror);
 	/* Any other problem has advice of its own, and comes first. */
 	if (!member_flag(mirror, "verifying") && member_number(mirror, "mismatched_regions") > 0 &&
 	    *member_text(mirror, "help") == '\0')

@@ -6,7 +6,6 @@
 #include <unistd.h>
 
 #include "daemon/port/system/block_device.h"
-#include "daemon/port/system/clock.h"
 #include "protocol/salvage.h"
 
 /* Blocks are compared, and written, as a whole. Smaller ones would not do for what cannot be read: many disks have
@@ -133,27 +132,15 @@ static void zeroes_skip(const struct copy *copy, struct piece *piece)
 
 /* --- one piece --- */
 
-/* Many disks take seconds for each block that they cannot read, and writers wait meanwhile: one that takes longer than this
- * for a piece has failed. */
-#define PATIENCE_S 5
-
-/* Read the target. Blocks that cannot be read are wanted. */
+/* Read the target. If that meets a bad sector, all blocks are wanted. */
 static int target_read(const struct copy *copy, struct piece *piece)
 {
-	time_t end_s = clock_s(CLOCK_MONOTONIC) + PATIENCE_S;
-	int fd = copy->fds[COPY_TARGET];
-	int error = block_device_read(fd, piece->target, piece->size_bytes, piece->offset_bytes);
+	int error = block_device_read(copy->fds[COPY_TARGET], piece->target, piece->size_bytes,
+				      piece->offset_bytes);
 
 	if (!error_is_unreadable(error))
 		return error;
-	for (size_t at = 0; at < piece->size_bytes; at += BLOCK_BYTES) {
-		error = block_device_read(fd, piece->target + at,
-					  smaller(BLOCK_BYTES, piece->size_bytes - at),
-					  piece->offset_bytes + at);
-		piece->wanted[at / BLOCK_BYTES] = error_is_unreadable(error);
-		if (error != 0 && (!error_is_unreadable(error) || clock_s(CLOCK_MONOTONIC) > end_s))
-			return error;
-	}
+	memset(piece->wanted, true, sizeof(piece->wanted));
 	return 0;
 }
 
@@ -171,8 +158,7 @@ static int source_compare(const struct copy *copy, struct piece *piece)
 	return 0;
 }
 
-/* Somewhere in this piece the source cannot be read. Tell where: people can write that block anew. So a repair must not name a
- * block that the target still has. */
+/* Somewhere in this piece the source cannot be read. Tell where: people can write that block anew. */
 static void source_search(struct copy *copy, struct piece *piece)
 {
 	uint_fast64_t none = 0;
@@ -180,8 +166,6 @@ static void source_search(struct copy *copy, struct piece *piece)
 	for (size_t at = 0; at < piece->size_bytes; at += BLOCK_BYTES) {
 		uint64_t offset_bytes = piece->offset_bytes + at;
 
-		if (copy->kind == COPY_UNREADABLE && !piece->wanted[at / BLOCK_BYTES])
-			continue;
 		if (!error_is_unreadable(block_device_read(copy->fds[COPY_SOURCE], piece->source,
 							   smaller(BLOCK_BYTES, piece->size_bytes - at),
 							   offset_bytes)))
@@ -200,18 +184,18 @@ static void piece_copy(struct copy *copy, struct piece *piece)
 		return;
 	error = copy->kind == COPY_COMPARE ? source_compare(copy, piece)
 					   : wanted_transfer(copy, piece, COPY_SOURCE);
-	if (error_is_unreadable(error))
+	if (error_is_unreadable(error) && copy->kind == COPY_ALL)
 		source_search(copy, piece);
 	if (has_failed(copy, COPY_SOURCE, error))
 		return;
-	if (copy->kind != COPY_ALL)
+	if (copy->kind == COPY_COMPARE) {
 		atomic_fetch_add(&copy->different_bytes, wanted_bytes(piece));
-	else if (!copy->write_zeroes)
+		return;
+	}
+	if (!copy->write_zeroes)
 		zeroes_skip(copy, piece);
-	if (copy->kind == COPY_ALL)
-		atomic_fetch_add(&copy->skipped_bytes, piece->size_bytes - wanted_bytes(piece));
-	if (copy->kind != COPY_COMPARE)
-		(void)has_failed(copy, COPY_TARGET, wanted_transfer(copy, piece, COPY_TARGET));
+	atomic_fetch_add(&copy->skipped_bytes, piece->size_bytes - wanted_bytes(piece));
+	(void)has_failed(copy, COPY_TARGET, wanted_transfer(copy, piece, COPY_TARGET));
 }
 
 /* --- all pieces --- */

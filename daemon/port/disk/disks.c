@@ -12,6 +12,7 @@
 #include "daemon/port/disk/copy.h"
 #include "daemon/port/disk/disks_private.h"
 #include "daemon/port/system/block_device.h"
+#include "daemon/port/system/clock.h"
 #include "daemon/port/system/log.h"
 #include "daemon/port/system/tool_lock.h"
 
@@ -38,6 +39,8 @@ struct request {
 	struct part parts[PARTS_MAX];
 	atomic_uint parts_left;
 	struct copy copy;
+	struct merge_plan plan; /* these two: COPY_MERGE */
+	struct merge_result merged;
 	size_t size_bytes;   /* of the data */
 	struct extent after; /* is read when all is written; its bytes follow the data */
 	struct disk *after_disk;
@@ -191,6 +194,55 @@ static void copy_begin_run(struct job *job)
 	copy_run(job);
 }
 
+static bool needs_zeroes(const struct disks *disks, const struct disk *disk)
+{
+	return disks->config.write_zeroes || disk->has_unstable_zeroes;
+}
+
+static int merge_read(void *request, unsigned leg, uint8_t *ret_bytes, size_t size_bytes,
+		      uint64_t offset_bytes)
+{
+	return block_device_read(((struct request *)request)->parts[leg].disk->read_fd, ret_bytes, size_bytes,
+				 offset_bytes);
+}
+
+static int merge_write(void *request, unsigned leg, const uint8_t *bytes, size_t size_bytes,
+		       uint64_t offset_bytes)
+{
+	int fd = disk_write_fd(((struct request *)request)->parts[leg].disk);
+
+	return fd < 0 ? fd : block_device_write(fd, bytes, size_bytes, offset_bytes);
+}
+
+static uint64_t merge_clock_s(void *request)
+{
+	(void)request;
+	return (uint64_t)clock_s(CLOCK_MONOTONIC);
+}
+
+static void merge_run(struct job *job)
+{
+	struct request *request = ((struct part *)job)->request;
+	uint64_t offset_bytes = request->copy.offset_bytes;
+	struct merge_io io = {.read = merge_read,
+			      .write = merge_write,
+			      .clock_s = merge_clock_s,
+			      .context = request,
+			      .buffer = block_device_buffer(MERGE_BUFFER_BYTES)};
+
+	if (io.buffer == NULL)
+		abort(); /* as port_alloc() */
+	for (unsigned leg = 0; leg < LEGS; leg++)
+		if (request->parts[leg].disk != NULL &&
+		    needs_zeroes(request->disks, request->parts[leg].disk))
+			io.unstable_zeroes |= leg_bit(leg);
+	(void)merge_range(&request->plan, &io,
+			  (struct byte_range){offset_bytes, offset_bytes + request->copy.size_bytes},
+			  &request->merged);
+	free(io.buffer);
+	part_end(request);
+}
+
 /* --- effects and events --- */
 
 static struct disk_set *request_set(const struct request *request)
@@ -239,6 +291,7 @@ static void request_done(struct job *job)
 		event.io.different_bytes = request->copy.different_bytes;
 		event.io.skipped_bytes = request->copy.skipped_bytes;
 		event.io.unreadable_bytes = request->copy.unreadable_bytes;
+		event.io.merge = request->copy.kind == COPY_MERGE ? &request->merged : NULL;
 	}
 	request_count(request, -1);
 	event_sink_post(&request->disks->config.sink, &event);
@@ -320,13 +373,26 @@ static void copy_begin(struct disks *disks, const struct effect *effect)
 	assert(source != NULL && target != NULL && source->set == target->set);
 	request->copy = (struct copy){.fds = {[COPY_SOURCE] = source->read_fd},
 				      .kind = effect->copy.kind,
-				      .write_zeroes = disks->config.write_zeroes ||
-						      target->has_unstable_zeroes,
+				      .write_zeroes = needs_zeroes(disks, target),
 				      .offset_bytes = effect->copy.offset_bytes,
 				      .size_bytes = effect->copy.size_bytes};
 	atomic_store(&request->parts_left, 1);
 	request->parts[0].job = (struct job){.run_fn = copy_begin_run};
 	crew_submit(source->set->crew, &request->parts[0].job);
+}
+
+static void merge_begin(struct disks *disks, const struct effect *effect)
+{
+	struct request *request = request_begin(disks, effect);
+
+	request->copy = (struct copy){.kind = COPY_MERGE,
+				      .offset_bytes = effect->copy.offset_bytes,
+				      .size_bytes = effect->copy.size_bytes};
+	request->plan = *effect->copy.plan;
+	request->merged = (struct merge_result){.written = 0};
+	atomic_store(&request->parts_left, 1);
+	request->parts[0].job = (struct job){.run_fn = merge_run};
+	crew_submit(request_set(request)->crew, &request->parts[0].job);
 }
 
 static void remember(const struct disks *disks, const struct effect *effect)
@@ -398,7 +464,7 @@ void disks_perform(struct disks *disks, const struct effect *effect)
 	case EFFECT_READ:
 	case EFFECT_WRITE:
 	case EFFECT_FLUSH: io_begin(disks, effect); break;
-	case EFFECT_COPY: copy_begin(disks, effect); break;
+	case EFFECT_COPY: (effect->copy.kind == COPY_MERGE ? merge_begin : copy_begin)(disks, effect); break;
 	default: assert(false && "an effect of another port"); break;
 	}
 }

@@ -22,7 +22,7 @@ int disks_open(const struct port_config *config, struct disks **ret_disks);
  * - EFFECT_FIND leaves out, and logs: disks that do not answer in time (find.h), that something else uses, or that cannot
  *   be opened.
  * - EFFECT_WRITE, _FLUSH: error 0 for a disk that is 0. All disks 0: -ENODEV.
- * - EFFECT_COPY: a block of the target that cannot be read counts as different. COPY_ALL does not write zeroes where the
+ * - EFFECT_COPY: a piece of the target that cannot be read counts as different. COPY_ALL does not write zeroes where the
  *   target reads as zeroes, unless config->write_zeroes or provisioning.h objects. They may be in its write cache only, so
  *   the flush is still needed.
  */

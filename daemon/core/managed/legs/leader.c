@@ -15,6 +15,7 @@
 #include "daemon/core/managed/metadata/pledge.h"
 #include "daemon/core/managed/metadata/search.h"
 #include "daemon/core/managed/metadata/superblock.h"
+#include "protocol/ranking.h"
 #include "protocol/superblock_v1.h"
 
 /* A change that can wait is aborted unless all nodes acknowledge it within this time. */
@@ -266,7 +267,7 @@ static struct leg_change due_removal(const struct context *context)
 			continue;
 		removal = rules_failure_of(context, replaced);
 		removal.removes = true;
-		if (rules_allow(context, &removal) &&
+		if (rules_allow(context, &removal) && !ranking_are_needed(superblock, replaced) &&
 		    (removal.leg != superblock->source ||
 		     (!rules_source_is_needed(context) && !rules_resync_is_pending(context))))
 			return removal;
@@ -282,6 +283,8 @@ static bool prepare_upkeep(const struct context *context, struct superblock *nex
 		return false;
 	next->upkeep.settings = request->settings;
 	next->upkeep.verify = request->verify;
+	if (request->has_flaws)
+		next->flaws = request->flaws;
 	return true;
 }
 
@@ -359,6 +362,8 @@ static bool decide(struct leader *leader)
 	const struct superblock *adopted = ballot_adopted(leader->ballot);
 	struct superblock next = adopted != NULL ? *adopted : own_value(leader);
 
+	if (adopted != NULL)
+		superblock_inherit_flaws(&next, &leader->context->superblock);
 	if (!grow_is_scheduled(leader->grow, superblock_regions(&next)))
 		return false;
 	if (next.proposal.wanted)

@@ -8,6 +8,7 @@
 #include "daemon/core/managed/legs/sites.h"
 #include "daemon/core/managed/metadata/disks.h"
 #include "daemon/core/managed/metadata/nodes.h"
+#include "protocol/ranking.h"
 
 /* The death of a node stalls corosync. These two must be well below the time until that node is fenced. */
 #define PROBE_NS   (500 * NS_PER_MS)
@@ -16,16 +17,27 @@
 /* The pause after a read error doubles, unless the last one was this long ago. */
 #define ERROR_PAUSE_MAX_NS (3600 * CORE_NS_PER_S)
 
-/* The leg to read from; 0 if that is the source anyway. */
+/* The leg to read from, if it is in sync; 0 if that is the source anyway. */
 static leg_set_t wanted_leg(const struct context *context)
 {
+	const struct superblock *superblock = &context->superblock;
 	leg_set_t local;
 
-	if (context->superblock.upkeep.settings.values[SETTING_LOCAL_READS] == 0)
+	if (superblock->upkeep.settings.values[SETTING_LOCAL_READS] == 0)
 		return 0;
 	local = sites_local_legs(context, context->node);
-	return local == 0 || leg_set_has(local, context->superblock.source) ? 0
-									    : leg_bit(leg_set_first(local));
+	if (local == 0 || leg_set_has(local, superblock->source))
+		return 0;
+	if ((local & superblock_in_sync(superblock)) != 0)
+		local &= superblock_in_sync(superblock);
+	return leg_bit(ranking_best(superblock, local, RANKING_ANY_SITE));
+}
+
+/* A further leg may be out. */
+static bool members_are_in_sync(const struct context *context, leg_set_t leg)
+{
+	return (leg & ~superblock_in_sync(&context->superblock)) == 0 &&
+	       superblock_rebuilding(&context->superblock) == 0;
 }
 
 /* --- reasons to read from the source --- */
@@ -58,21 +70,22 @@ static bool group_is_silent(struct local_reads *reads)
 	return false;
 }
 
-static bool legs_are_changing(struct local_reads *reads)
+static bool legs_are_changing(struct local_reads *reads, leg_set_t leg)
 {
 	const struct context *context = reads->context;
 	bool has_changed = reads->generation != context->superblock.generation;
 
 	reads->generation = context->superblock.generation;
-	return has_changed || !context_legs_are_in_sync(context) || context->superblock.proposal.wanted ||
+	return has_changed || !members_are_in_sync(context, leg) || context->superblock.proposal.wanted ||
 	       context_last_requester(context) != NODE_NONE || !disks_all_work(context);
 }
 
 /* READ_LOCAL if there is none. */
-static enum read_reason find_obstacle(struct local_reads *reads)
+static enum read_reason find_obstacle(struct local_reads *reads, leg_set_t leg)
 {
 	const struct context *context = reads->context;
-	bool has_left = user_has_left(reads), is_changing = legs_are_changing(reads);
+	const struct flaws *flaws = &context->superblock.flaws;
+	bool has_left = user_has_left(reads), is_changing = legs_are_changing(reads, leg);
 
 	if (!context_is_active(context) || context->host->is_stopping)
 		return READ_INACTIVE;
@@ -81,18 +94,19 @@ static enum read_reason find_obstacle(struct local_reads *reads)
 		return READ_MEMBERSHIP;
 	if (is_changing)
 		return READ_LEGS;
-	if (reads->has_read_error)
+	/* Where the source is odd, nodes would not read the same data. */
+	if (reads->has_read_error || (flaws_legs(flaws, ALL_BYTES) & leg) != 0 ||
+	    leg_set_has(flaws_legs_with(flaws, FLAW_ODD, ALL_BYTES), context->superblock.source))
 		return READ_ERROR;
 	return rules_resync_is_pending(context) ? READ_RESYNC : READ_LOCAL;
 }
 
 /* --- read errors --- */
 
-/* The reload has waited for the retries, which name their regions. A resync then rewrites those from the source. */
+/* The reload has waited for the retries, which name their regions. */
 static bool repair_after_read_error(struct local_reads *reads)
 {
 	const struct context *context = reads->context;
-	struct region_set regions = REGION_SET_EMPTY;
 	uint64_t now_ns = context->host->now_ns;
 
 	if (devices_preferred(reads->devices) != 0) {
@@ -107,15 +121,11 @@ static bool repair_after_read_error(struct local_reads *reads)
 	reads->error_pause_ns = backoff_double(reads->error_pause_ns, context->host->config.calm_ns,
 					       ERROR_PAUSE_MAX_NS);
 	reads->error_ns = now_ns;
-	if (!context_is_active(context) || !context_legs_are_in_sync(context))
+	if (!context_is_active(context) || !context_is_redundant(context))
 		return true;
-	read_repair_collect_suspects(reads->read_repair, &regions);
 	log_mirror(context, LOG_WARNING,
-		   "a read from the local leg has failed; regions to resync: %llu. Next: smartctl -a, to "
-		   "check whether the disk is wearing out",
-		   (unsigned long long)region_set_count(&regions));
-	area_add_dirt(context->area, &regions);
-	region_set_fini(&regions);
+		   "a read from the local leg has failed, so this node reads from the source for a while");
+	read_repair_schedule(reads->read_repair);
 	return true;
 }
 
@@ -136,8 +146,9 @@ static void read_from_source(struct local_reads *reads, enum read_reason reason)
  */
 static bool keeps_table(const struct context *context, leg_set_t leg)
 {
-	return context_legs_are_in_sync(context) && (!disks_works(context, context->superblock.source) ||
-						     disks_is_rejected(context, leg_set_first(leg)));
+	return leg != 0 && members_are_in_sync(context, leg) &&
+	       (!disks_works(context, context->superblock.source) ||
+		disks_is_rejected(context, leg_set_first(leg)));
 }
 
 /* The broadcasts do not show the slot of a dead node, and lag behind its recovery. So the disks decide. */
@@ -152,6 +163,10 @@ static bool check_legs(struct local_reads *reads, leg_set_t leg)
 	result = rebuild_check_advance(reads->check);
 	if (result != REBUILD_COMPLETE)
 		return result == REBUILD_STEPPED;
+	/* The bitmaps then have bits for that leg too, so the check has not read them. */
+	if (superblock_failed(&context->superblock) != 0 &&
+	    nodes_may_owe_resync(context, (struct window){.count = (uint32_t)context_regions(context)}))
+		return false;
 	log_mirror(context, LOG_INFO, "reading from the local leg %u",
 		   context_number(context, leg_set_first(leg)));
 	reads->reason = READ_LOCAL;
@@ -171,14 +186,14 @@ bool local_reads_advance(struct local_reads *reads)
 		read_from_source(reads, READ_SOURCE);
 		return false;
 	}
-	obstacle = find_obstacle(reads);
+	obstacle = find_obstacle(reads, leg);
 	if (obstacle == READ_LOCAL)
 		return reads->reason != READ_LOCAL && check_legs(reads, leg);
 	read_from_source(reads, obstacle);
-	if (keeps_table(context, leg))
+	if (keeps_table(context, devices_preferred(reads->devices)))
 		devices_prefer(reads->devices, devices_preferred(reads->devices));
 	/* Otherwise the leader is using it. */
-	if (context_legs_are_in_sync(context))
+	if (superblock_rebuilding(&context->superblock) == 0)
 		rebuild_check_restart(reads->check);
 	return false;
 }

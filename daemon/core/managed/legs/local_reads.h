@@ -14,7 +14,7 @@ struct local_reads {
 	const struct context *context;
 	struct devices *devices;
 	struct rebuild_check *check;
-	const struct read_repair *read_repair;
+	struct read_repair *read_repair;
 
 	enum read_reason reason;
 	uint64_t calm_from_ns; /* the legs are not checked before then */

@@ -74,25 +74,40 @@ static uint64_t window_end(struct window window)
 	return (uint64_t)window.first + window.count;
 }
 
+static void store_urgently(struct area *area, const struct region_set *regions)
+{
+	blocks_add_set(&area->changed.dirt, regions);
+	area->dirt_version = ++area->version;
+	area->urgent = true;
+}
+
 /* `set` is one of those that are stored in the dirt bitmap. */
 static void add_urgently(struct area *area, struct region_set *set, const struct region_set *regions)
 {
 	if (region_set_is_subset(regions, set))
 		return;
 	region_set_union_with(set, regions);
-	blocks_add_set(&area->changed.dirt, regions);
-	area->dirt_version = ++area->version;
-	area->urgent = true;
+	store_urgently(area, regions);
 }
 
-void area_add_dirt(struct area *area, const struct region_set *regions)
+static void add_work(struct area *area, const struct region_set *regions)
 {
 	struct window lock = area->header.lock;
 
 	area->dirty_again |= region_set_count_range(regions, lock.first, window_end(lock)) > 0;
 	region_set_subtract(&area->copied, regions);
-	region_set_subtract(&area->rebuild_only, regions);
 	add_urgently(area, &area->dirt, regions);
+}
+
+/* A wider scope must become durable like a new bit. */
+void area_add_dirt(struct area *area, const struct region_set *regions)
+{
+	uint64_t rebuild_only = region_set_count(&area->rebuild_only);
+
+	region_set_subtract(&area->rebuild_only, regions);
+	if (region_set_count(&area->rebuild_only) != rebuild_only)
+		store_urgently(area, regions);
+	add_work(area, regions);
 }
 
 void area_add_all_dirt(struct area *area, uint64_t regions)
@@ -110,7 +125,7 @@ void area_add_rebuild(struct area *area, const struct region_set *regions)
 
 	region_set_copy(&for_all, &area->dirt);
 	region_set_subtract(&for_all, &area->rebuild_only);
-	area_add_dirt(area, regions);
+	add_work(area, regions);
 	region_set_union_with(&area->rebuild_only, regions);
 	region_set_subtract(&area->rebuild_only, &for_all);
 	region_set_fini(&for_all);
@@ -240,13 +255,14 @@ void area_drop_beyond(struct area *area, uint64_t regions)
 }
 
 void area_load(struct area *area, uint64_t regions, const struct area_header *header,
-	       struct region_set *marks, struct region_set *dirt)
+	       struct region_set *marks)
 {
 	area->header = *header;
 	for (unsigned leg = 0; leg < LEGS; leg++)
 		area->life_stored[leg] = header->life;
 	region_set_move(&area->marks, marks);
-	region_set_move(&area->dirt, dirt);
+	region_set_clear(&area->dirt);
+	region_set_clear(&area->rebuild_only);
 	area_rewrite(area, regions);
 	area->dirt_version = area->version;
 }
@@ -336,6 +352,23 @@ static leg_set_t legs_with_disk(const uint32_t disks[LEGS])
 	return legs;
 }
 
+/* A mirror of two legs needs none: each of its resync bits is for the other leg. */
+static void update_scope(struct area *area, const struct superblock *superblock)
+{
+	struct resync_scope scope = {.is_recorded = false};
+	struct region_set regions = REGION_SET_EMPTY;
+
+	if (leg_set_count(superblock->listed) > LEGS_MIN || !region_set_is_empty(&area->rebuild_only)) {
+		region_set_copy(&regions, &area->dirt);
+		region_set_subtract(&regions, &area->rebuild_only);
+		region_set_union_with(&regions, &area->beyond);
+		scope = resync_scope_of(&regions);
+		region_set_fini(&regions);
+	}
+	area->changed.header |= memcmp(&scope, &area->header.scope, sizeof(scope)) != 0;
+	area->header.scope = scope;
+}
+
 bool area_write(struct area *area, struct host *host, const struct superblock *label,
 		const uint32_t disks[LEGS], uint32_t read_disk, uint64_t token)
 {
@@ -347,6 +380,8 @@ bool area_write(struct area *area, struct host *host, const struct superblock *l
 
 	if (area->in_round || !area->urgent || host->now_ns < area->retry_ns || legs_with_disk(disks) == 0)
 		return false;
+	if (area->changed.header || !region_set_is_empty(&area->changed.dirt))
+		update_scope(area, label);
 	if (from->header) {
 		area->writing.header = true;
 		area->header_version = area->version;

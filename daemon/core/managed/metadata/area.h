@@ -58,10 +58,11 @@ void area_fini(struct area *area);
 
 /*
  * Take over what was read from one disk, and write all of it again, `regions` being the size of the mirror. The other disk
- * may show something else: a daemon was killed between two writes, or that leg was out while this node was away.
+ * may show something else: a daemon was killed between two writes, or that leg was out while this node was away. The caller
+ * adds the resync bits.
  */
 void area_load(struct area *area, uint64_t regions, const struct area_header *header,
-	       struct region_set *marks, struct region_set *dirt);
+	       struct region_set *marks);
 
 /* The legs may differ in the regions that a grow adds. */
 void area_add_growth(struct area *area, uint64_t old_regions, uint64_t new_regions);

@@ -52,6 +52,10 @@ bool bitmaps_advance(struct bitmaps *bitmaps, const struct context *context, enu
 		return true;
 	if (bitmaps->reading || disk == 0 || host->now_ns < bitmaps->retry_ns)
 		return false;
+	if (bitmaps->legs == 0)
+		bitmaps->scope = context->peers->headers[bitmaps->node - 1].scope;
+	if (context->peers->leg != TOKEN_LEG(token))
+		bitmaps->scope = (struct resync_scope){.is_recorded = false};
 	bitmaps->reading = true;
 	bitmaps->legs |= leg_bit(TOKEN_LEG(token));
 	bitmaps->is_being_checked = false;
@@ -82,6 +86,18 @@ bool bitmaps_are_trusted(struct bitmaps *bitmaps, const struct context *context)
 		heartbeat_verify(context, leg);
 	bitmaps->is_being_checked = true;
 	return heartbeat_is_verified(context, leg);
+}
+
+void bitmaps_take_over_resync(const struct bitmaps *bitmaps, struct area *area)
+{
+	struct region_set for_all = REGION_SET_EMPTY, rebuild_only = REGION_SET_EMPTY;
+
+	region_set_copy(&for_all, &bitmaps->dirt);
+	resync_scope_split(&bitmaps->scope, &for_all, &rebuild_only);
+	area_add_dirt(area, &for_all);
+	area_add_rebuild(area, &rebuild_only);
+	region_set_fini(&for_all);
+	region_set_fini(&rebuild_only);
 }
 
 void bitmaps_take(struct bitmaps *bitmaps, const struct host *host, const struct superblock *label,

@@ -16,7 +16,8 @@ struct bitmaps {
 	bool is_being_checked;
 	uint64_t retry_ns, failing_since_ns; /* after an error */
 	struct region_set marks, dirt;
-	struct region_set beyond; /* the bits of either beyond the size of the mirror, in the last block */
+	struct region_set beyond;  /* the bits of either beyond the size of the mirror, in the last block */
+	struct resync_scope scope; /* from the header on the same disk, which the caller has read before */
 };
 
 /* Not while an answer is on its way. */
@@ -31,6 +32,9 @@ bool bitmaps_advance(struct bitmaps *bitmaps, const struct context *context, enu
  * So this is true only after the next heartbeat check. If the disk is lost first, the read begins again on another one.
  */
 bool bitmaps_are_trusted(struct bitmaps *bitmaps, const struct context *context);
+
+/* Add the resync bits to this node's, for the same legs as they were meant for. */
+void bitmaps_take_over_resync(const struct bitmaps *bitmaps, struct area *area);
 
 /* An answer has come; after an error (`bytes` is NULL) the same blocks are asked for again, in a while. */
 void bitmaps_take(struct bitmaps *bitmaps, const struct host *host, const struct superblock *label,

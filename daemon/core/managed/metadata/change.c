@@ -59,18 +59,24 @@ bool change_request_rebuild(const struct context *context)
 	return false;
 }
 
-bool change_failure_is_pending(const struct context *context)
+leg_set_t change_pending_failures(const struct context *context)
 {
+	leg_set_t legs = leg_change_failing(&context->change->request) |
+			 leg_change_failing(&context->superblock.proposal);
+
 	/* A request of another epoch may be impossible in this one. */
 	for (node_id_t node = 1; node <= context_last_requester(context); node++) {
 		const struct said_mirror *said = context_said(context, node);
 
-		if (said != NULL && context_shares_epoch(context, said->said.generation) &&
-		    leg_change_is_failure(&said->said.request))
-			return true;
+		if (said != NULL && context_shares_epoch(context, said->said.generation))
+			legs |= leg_change_failing(&said->said.request);
 	}
-	return leg_change_is_failure(&context->change->request) ||
-	       leg_change_is_failure(&context->superblock.proposal);
+	return legs;
+}
+
+bool change_failure_is_pending(const struct context *context)
+{
+	return change_pending_failures(context) != 0;
 }
 
 void change_note_proposal(const struct context *context)

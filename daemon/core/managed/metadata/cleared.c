@@ -72,13 +72,20 @@ void cleared_inherit(const struct context *context, uint64_t incarnation)
 	set->begun_ns = context->host->now_ns;
 }
 
-void cleared_invalidate(const struct context *context)
+void cleared_invalidate(const struct context *context, leg_set_t legs)
 {
+	const struct superblock *superblock = &context->superblock;
 	struct aging_set *set = &context->cleared->regions;
+	bool may_be_in_sync = (legs & ~superblock_rebuilding(superblock)) != 0 || !context->participates ||
+			      (superblock->proposal.wanted && superblock->proposal.state == LEG_GOOD);
+	void (*add)(struct area * area,
+		    const struct region_set *regions) = may_be_in_sync || !context_is_redundant(context)
+							    ? area_add_dirt
+							    : area_add_rebuild;
 
 	if (may_age(context))
 		aging_set_expire(set, context->host->now_ns, PERIOD_NS);
 	area_add_dirt(context->area, &context->area->marks);
-	area_add_dirt(context->area, &set->current);
-	area_add_dirt(context->area, &set->previous);
+	add(context->area, &set->current);
+	add(context->area, &set->previous);
 }

@@ -30,7 +30,10 @@ void cleared_read_note(const struct context *context, struct handover_note note)
 /* Take over what the previous daemon has cleared. That is every region, unless it has left a note for this incarnation. */
 void cleared_inherit(const struct context *context, uint64_t incarnation);
 
-/* A disk has failed, here or on another node. Schedule resync for everything that this node wrote recently. */
-void cleared_invalidate(const struct context *context);
+/*
+ * The disks of these legs have failed, here or on another node. Schedule resync for everything that this node wrote recently. What a
+ * rebuilding leg may have lost is no reason to overwrite the legs in sync.
+ */
+void cleared_invalidate(const struct context *context, leg_set_t legs);
 
 #endif

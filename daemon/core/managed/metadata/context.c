@@ -107,6 +107,17 @@ uint32_t context_window_regions(const struct context *context)
 	return regions == 0 ? 1 : (uint32_t)regions;
 }
 
+struct byte_range window_on_disk(const struct context *context, struct window window)
+{
+	const struct superblock *superblock = &context->superblock;
+	uint64_t first = (uint64_t)window.first * superblock->region_bytes;
+	uint64_t end = window_limit(window) * superblock->region_bytes;
+
+	return (struct byte_range){superblock->data_offset_bytes + first,
+				   superblock->data_offset_bytes +
+				       (end < superblock->size_bytes ? end : superblock->size_bytes)};
+}
+
 struct region_set window_regions(struct window window)
 {
 	struct region_set regions = REGION_SET_EMPTY;

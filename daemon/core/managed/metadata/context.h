@@ -197,6 +197,9 @@ static inline uint64_t window_limit(struct window window)
 	return (uint64_t)window.first + window.count;
 }
 
+/* Where its data lies. */
+struct byte_range window_on_disk(const struct context *context, struct window window);
+
 /* The caller frees the result with region_set_fini(). */
 struct region_set window_regions(struct window window);
 

@@ -202,7 +202,7 @@ static void record_failure(const struct context *context, unsigned leg, const ch
 			   what);
 		disk->failure = what;
 	}
-	cleared_invalidate(context);
+	cleared_invalidate(context, leg_bit(leg));
 }
 
 /* Another leg is in sync, works, and has had no write error. */

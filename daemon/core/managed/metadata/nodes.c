@@ -208,3 +208,20 @@ node_id_t nodes_marking(const struct context *context, struct window window)
 	}
 	return NODE_NONE;
 }
+
+bool nodes_may_owe_resync(const struct context *context, struct window window)
+{
+	const struct area *own = context->area;
+
+	for (node_id_t node = 1; node <= context->superblock.slots; node++) {
+		const struct area_header *header = &context->peers->headers[node - 1];
+
+		if (node != context->node && header->state != AREA_EMPTY &&
+		    !peers_adopted(context->peers, node) &&
+		    (resync_scope_meets(&header->scope, window) || nodes_is_finished(context, node)))
+			return true;
+	}
+	return peers_reconnect_open(context->peers) ||
+	       region_set_count_range(&own->dirt, window.first, window_limit(window)) >
+		   region_set_count_range(&own->rebuild_only, window.first, window_limit(window));
+}

@@ -66,4 +66,10 @@ const struct region_set *nodes_marks(const struct context *context, node_id_t no
 /* A node, this one included, for which nodes_marks() overlaps the window; NODE_NONE if there is none. */
 node_id_t nodes_marking(const struct context *context, struct window window);
 
+/*
+ * By the slot headers that were read last, the legs in sync may differ in the window even where no running node has a mark. Only a
+ * mirror with more than two legs can rule that out.
+ */
+bool nodes_may_owe_resync(const struct context *context, struct window window);
+
 #endif

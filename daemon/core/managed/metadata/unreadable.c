@@ -6,6 +6,7 @@
 #include "daemon/core/managed/metadata/disks.h"
 #include "daemon/core/managed/metadata/heartbeat.h"
 #include "daemon/core/managed/metadata/nodes.h"
+#include "protocol/ranking.h"
 #include "protocol/salvage.h"
 
 #define REREAD_NS     CORE_NS_PER_S
@@ -38,7 +39,8 @@ static bool is_dispensable(const struct context *context, unsigned leg)
 {
 	leg_set_t others = disks_serving(context) & ~leg_bit(leg) & ~disks_suspects(context);
 
-	return others != 0 && !(leg == context->superblock.source && peers_reconnect_open(context->peers));
+	return others != 0 && !ranking_are_needed(&context->superblock, leg_bit(leg)) &&
+	       !(leg == context->superblock.source && peers_reconnect_open(context->peers));
 }
 
 /*

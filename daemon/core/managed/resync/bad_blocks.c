@@ -29,11 +29,6 @@ void bad_blocks_add(struct bad_blocks *bad, struct window window)
 	region_set_add_range(&bad->regions, window.first, window_limit(window));
 }
 
-void bad_blocks_remove(struct bad_blocks *bad, struct window window)
-{
-	region_set_remove_range(&bad->regions, window.first, window_limit(window));
-}
-
 void bad_blocks_reset(struct bad_blocks *bad)
 {
 	bad->lost_bytes = 0;
@@ -66,8 +61,7 @@ static uint64_t pause_ns(const struct bad_blocks *bad)
 								  : RETRY_MAX_NS;
 }
 
-struct window bad_blocks_add_lost(struct bad_blocks *bad, struct window window, unsigned leg,
-				  uint64_t disk_offset_bytes)
+void bad_blocks_add_lost(struct bad_blocks *bad, struct window window, uint64_t disk_offset_bytes)
 {
 	if (windows_overlap(window, region_at(bad, disk_offset_bytes)))
 		window = region_at(bad, disk_offset_bytes);
@@ -76,13 +70,13 @@ struct window bad_blocks_add_lost(struct bad_blocks *bad, struct window window, 
 	bad->retry_ns = bad->context->host->now_ns + pause_ns(bad);
 	bad->written_retry_ns = bad->context->host->now_ns + WRITTEN_NS;
 	if (bad->lost_bytes != 0)
-		return window;
+		return;
 	bad->lost_bytes = disk_offset_bytes;
 	log_mirror(
 	    bad->context, LOG_ERR,
 	    "regions %u to %u cannot be read from %s, and no other leg has them. Next: mirrorlogctl status",
-	    window.first, window.first + window.count - 1, disks_get(bad->context, leg)->path);
-	return window;
+	    window.first, window.first + window.count - 1,
+	    disks_get(bad->context, bad->context->superblock.source)->path);
 }
 
 const struct region_set *bad_blocks_postponed(const struct bad_blocks *bad)
@@ -92,6 +86,7 @@ const struct region_set *bad_blocks_postponed(const struct bad_blocks *bad)
 
 void bad_blocks_were_read(struct bad_blocks *bad, struct window window)
 {
+	region_set_remove_range(&bad->regions, window.first, window_limit(window));
 	if (windows_overlap(window, region_at(bad, bad->lost_bytes)))
 		bad->lost_bytes = 0;
 }

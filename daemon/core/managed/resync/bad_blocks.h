@@ -17,17 +17,15 @@ void bad_blocks_fini(struct bad_blocks *bad);
 
 bool bad_blocks_meet(const struct bad_blocks *bad, struct window window);
 void bad_blocks_add(struct bad_blocks *bad, struct window window);
-void bad_blocks_remove(struct bad_blocks *bad, struct window window);
 
 /* Another node or another disk may take over from here. */
 void bad_blocks_reset(struct bad_blocks *bad);
 
 /*
- * The window cannot be read from that leg, and no other leg has it. `disk_offset_bytes` is the first unreadable place, and
- * only its region is postponed. If it is 0, the place is not known, and the whole window is. Returns what is postponed.
+ * No leg in sync can read a block of the window. `disk_offset_bytes` is the first unreadable place, and
+ * only its region is postponed. If it is 0, the place is not known, and the whole window is.
  */
-struct window bad_blocks_add_lost(struct bad_blocks *bad, struct window window, unsigned leg,
-				  uint64_t disk_offset_bytes);
+void bad_blocks_add_lost(struct bad_blocks *bad, struct window window, uint64_t disk_offset_bytes);
 
 /* The regions that are not to be tried now. */
 const struct region_set *bad_blocks_postponed(const struct bad_blocks *bad);
@@ -35,7 +33,7 @@ const struct region_set *bad_blocks_postponed(const struct bad_blocks *bad);
 /* The first lost place, as an offset in the mirror. Returns false if there is none. */
 bool bad_blocks_lost(const struct bad_blocks *bad, uint64_t *ret_offset_bytes);
 
-/* The window was read without an error. */
+/* The window was read whole, from one leg or several. */
 void bad_blocks_were_read(struct bad_blocks *bad, struct window window);
 
 /* Retry what an application may have overwritten soon, and the rest after a while. */

@@ -23,9 +23,11 @@ void copier_init(struct copier *copier, const struct context *context, struct li
 	copier->schedule = (struct schedule){.context = context, .linger = linger};
 	range_lock_init(&copier->lock, context, &copier->schedule);
 	copier->bad = (struct bad_blocks){.context = context};
-	read_repair_init(&copier->read_repair, context, linger, devices, &copier->schedule, &copier->bad);
-	resync_job_init(&copier->resync, context, &copier->schedule, &copier->bad, &copier->read_repair);
-	verify_init(&copier->verify, context, &copier->schedule, &copier->bad, &copier->read_repair);
+	copier->flaws = (struct known_flaws){.context = context};
+	copier->merger = (struct merger){.context = context, .flaws = &copier->flaws};
+	read_repair_init(&copier->read_repair, context, linger, devices, &copier->schedule);
+	resync_job_init(&copier->resync, context, &copier->schedule, &copier->bad, &copier->flaws);
+	verify_init(&copier->verify, context, &copier->schedule, &copier->flaws);
 	copier->jobs[0] = &copier->read_repair.job;
 	copier->jobs[1] = &copier->resync.job;
 	copier->jobs[2] = &copier->verify.job;
@@ -35,6 +37,7 @@ void copier_fini(struct copier *copier)
 {
 	verify_fini(&copier->verify);
 	read_repair_fini(&copier->read_repair);
+	known_flaws_fini(&copier->flaws);
 	bad_blocks_fini(&copier->bad);
 }
 
@@ -72,12 +75,12 @@ static bool may_copy(const struct copier *copier)
 
 static bool job_may_continue(const struct copier *copier)
 {
-	return may_copy(copier) && context_shares_epoch(copier->context, copier->lock_generation) &&
-	       (!copier->job->reads_other_leg || context_is_redundant(copier->context));
+	return may_copy(copier) && context_shares_epoch(copier->context, copier->lock_generation);
 }
 
 static bool unlock(struct copier *copier)
 {
+	merger_drop_findings(&copier->merger);
 	range_lock_release(&copier->lock);
 	machine_move(&copier->state, COPIER_IDLE);
 	return true;
@@ -132,7 +135,6 @@ static bool begin(struct copier *copier)
 			       copier->window.count > 0 && copier->job == &copier->resync.job)) {
 		copier->job = &copier->resync.job;
 		resync_flush_begins(&copier->resync);
-		schedule_start_clock(&copier->schedule);
 		flush(copier);
 		return true;
 	}
@@ -146,7 +148,7 @@ static bool begin(struct copier *copier)
 	}
 	schedule_start_clock(&copier->schedule);
 	copier->lock_generation = copier->context->superblock.generation;
-	range_lock_acquire(&copier->lock, copier->window, copier->job->reads_other_leg);
+	range_lock_acquire(&copier->lock, copier->window, copier->job->merges);
 	machine_move(&copier->state, COPIER_LOCKING);
 	return true;
 }
@@ -156,19 +158,19 @@ static bool begin(struct copier *copier)
 static void copy(struct copier *copier)
 {
 	const struct context *context = copier->context;
-	const struct superblock *label = &context->superblock;
 	struct effect *effect = effect_add(&context->host->effects, EFFECT_COPY,
 					   disks_token(context, FOR_COPY));
-	uint64_t offset = (uint64_t)copier->window.first * label->region_bytes;
-	uint64_t size = (uint64_t)copier->window.count * label->region_bytes;
+	struct byte_range bytes = window_on_disk(context, copier->window);
 
-	if (size > label->size_bytes - offset)
-		size = label->size_bytes - offset;
-	effect->disks[0] = disks_get(context, copier->job->from)->handle;
-	effect->disks[1] = disks_get(context, copier->job->to)->handle;
-	effect->copy.kind = copier->job->kind;
-	effect->copy.offset_bytes = label->data_offset_bytes + offset;
-	effect->copy.size_bytes = size;
+	if (copier->job->merges) {
+		merger_begin(&copier->merger, copier->job, copier->window, effect);
+	} else {
+		effect->disks[0] = disks_get(context, context->superblock.source)->handle;
+		effect->disks[1] = disks_get(context, leg_set_first(copier->targets))->handle;
+		effect->copy.kind = copier->job->kind;
+	}
+	effect->copy.offset_bytes = bytes.first;
+	effect->copy.size_bytes = bytes.end - bytes.first;
 	if (windows_overlap(copier->window, schedule_yield_request(&copier->schedule)))
 		schedule_renew_yield(&copier->schedule);
 }
@@ -176,8 +178,9 @@ static void copy(struct copier *copier)
 static void follow_lock(struct copier *copier)
 {
 	if (range_lock_is_granted(&copier->lock)) {
-		copier->different_bytes = 0;
-		copier->job->first_pair(copier->job, copier->window);
+		if (!copier->job->merges)
+			copier->targets = copier->job->targets(copier->job, copier->window) &
+					  ~leg_bit(copier->context->superblock.source);
 		copy(copier);
 		machine_move(&copier->state, COPIER_COPYING);
 	} else if (range_lock_is_free(&copier->lock)) {
@@ -191,32 +194,66 @@ void copier_slots_read(struct copier *copier, const uint8_t *bytes, size_t size)
 	follow_lock(copier);
 }
 
-void copier_copied(struct copier *copier, const struct event *event)
+static void give_up_window(struct copier *copier)
 {
-	struct job *job = copier->job;
-	enum job_pair pair = job->next_pair(job, copier->window, event);
+	schedule_skip(&copier->schedule, copier->window);
+	(void)unlock(copier);
+}
 
-	copier->different_bytes += event->io.different_bytes;
-	if (pair == PAIR_NEXT) {
+static void merge_ended(struct copier *copier, const struct merge_result *result)
+{
+	if (!merger_ended(&copier->merger, result)) {
+		give_up_window(copier);
+		return;
+	}
+	schedule_note_skipped(&copier->schedule, 0);
+	if (result->lost_bytes == 0)
+		bad_blocks_were_read(&copier->bad, copier->window);
+	else
+		bad_blocks_add_lost(&copier->bad, copier->window, result->lost_bytes);
+	if (copier->job->merged != NULL)
+		copier->job->merged(copier->job, copier->window, result);
+	/* An earlier repair, which this merge has only read, may still be in a cache. */
+	if (result->written != 0 || copier->job == &copier->resync.job ||
+	    known_flaws_meet(&copier->flaws, copier->window))
+		flush(copier);
+	else
+		confirm(copier);
+}
+
+static void copy_ended(struct copier *copier, const struct event *event)
+{
+	unsigned target = leg_set_first(copier->targets);
+	struct job *job = copier->job;
+
+	copier->targets &= ~leg_bit(target);
+	if (event->io.errors[1] != 0) {
+		disks_fail(copier->context, target, "a write failed during resync");
+		give_up_window(copier);
+	} else if (event->io.errors[0] != 0 || event->io.different_bytes > 0) {
+		job->needs_merge(job, copier->window, event->io.unreadable_bytes);
+		give_up_window(copier);
+	} else if (copier->targets != 0) {
 		if (job_may_continue(copier))
 			copy(copier);
 		else
 			(void)unlock(copier);
-		return;
+	} else {
+		schedule_note_skipped(&copier->schedule, event->io.skipped_bytes);
+		bad_blocks_were_read(&copier->bad, copier->window);
+		if (job->copied(job, copier->window))
+			confirm(copier);
+		else
+			(void)unlock(copier);
 	}
-	if (pair == PAIR_FAILED) {
-		job->failed(job, copier->window, event);
-		schedule_skip(&copier->schedule, copier->window);
-		(void)unlock(copier);
-		return;
-	}
-	schedule_note_skipped(&copier->schedule, event->io.skipped_bytes);
-	bad_blocks_were_read(&copier->bad, copier->window);
-	switch (job->copied(job, copier->window, copier->different_bytes)) {
-	case JOB_UNLOCK: (void)unlock(copier); break;
-	case JOB_FLUSH: flush(copier); break;
-	case JOB_CONFIRM: confirm(copier); break;
-	}
+}
+
+void copier_copied(struct copier *copier, const struct event *event)
+{
+	if (copier->job->merges)
+		merge_ended(copier, event->io.merge);
+	else
+		copy_ended(copier, event);
 }
 
 void copier_flushed(struct copier *copier, bool success)
@@ -239,13 +276,20 @@ static bool finish(struct copier *copier)
 		return unlock(copier);
 	if (!peers_answered(copier->context->peers, copier->ticket))
 		return false;
-	return copier->job->finish(copier->job, copier->window) && unlock(copier);
+	/* Another flush may be the one that reports the loss of what was written. */
+	if ((copier->job->merges || copier->job->kind == COPY_ALL) &&
+	    disks_flush_any_is_pending(copier->context))
+		return false;
+	merger_keep_findings(&copier->merger, copier->window);
+	copier->job->finish(copier->job, copier->window);
+	return unlock(copier);
 }
 
 bool copier_advance(struct copier *copier)
 {
 	struct area *area = copier->context->area;
 
+	known_flaws_follow(&copier->flaws);
 	bad_blocks_watch_writers(&copier->bad);
 	/* A disk that has failed may come back without the contents of its write cache. */
 	if ((!copier_is_idle(copier) || !region_set_is_empty(&area->copied)) && !may_copy(copier))

@@ -2,12 +2,14 @@
 /*
  * Runs the three jobs that copy between the legs, one window at a time: lock, copy, flush, confirm, unlock.
  *
- * Read repair comes first, because resync could not read those blocks. Verify comes last.
+ * Read repair comes first, because reads take the slow way until it has ended. Verify comes last.
  */
 #ifndef DAEMON_CORE_MANAGED_RESYNC_COPIER_H
 #define DAEMON_CORE_MANAGED_RESYNC_COPIER_H
 
+#include "daemon/core/managed/resync/merger.h"
 #include "daemon/core/managed/resync/range_lock.h"
+#include "daemon/core/managed/resync/read_repair.h"
 #include "daemon/core/managed/resync/resync.h"
 #include "daemon/core/managed/resync/verify.h"
 
@@ -21,6 +23,8 @@ struct copier {
 	struct range_lock lock;
 	uint64_t lock_generation; /* a lock is not granted in a later epoch */
 	struct bad_blocks bad;
+	struct known_flaws flaws;
+	struct merger merger;
 	struct read_repair read_repair;
 	struct resync resync;
 	struct verify verify;
@@ -31,7 +35,7 @@ struct copier {
 	struct machine state;
 	struct job *job;
 	struct window window;
-	uint64_t different_bytes; /* in all copies of the window so far */
+	leg_set_t targets; /* the first one is being copied to, and the others follow */
 	uint64_t ticket;
 };
 

@@ -5,47 +5,27 @@
 
 #include "daemon/core/managed/metadata/context.h"
 
-/* What follows a window that was copied without an error. */
-enum job_step {
-	JOB_UNLOCK,
-	JOB_FLUSH,   /* flush the members, then as JOB_CONFIRM */
-	JOB_CONFIRM, /* check that this node was not declared dead, then call finish() */
-};
-
-/* A window takes one copy for each pair of legs. */
-enum job_pair { PAIR_NEXT, PAIRS_DONE, PAIR_FAILED };
-
-static inline bool job_copy_has_failed(const struct event *event)
-{
-	return event->io.errors[0] != 0 || event->io.errors[1] != 0;
-}
-
+/* A window is either merged, or copied from the source to each target in turn. */
 struct job {
-	unsigned from, to; /* the legs of the current copy */
-	leg_set_t rest;	   /* those whose turn is still to come */
-	enum copy_kind kind;
-	bool reads_other_leg; /* copies to the source, which needs two legs in sync */
+	bool merges; /* the window that was chosen last */
 
 	bool (*has_work)(const struct job *job);
 	/* Count 0 if no window is free. */
 	struct window (*choose)(struct job *job);
-	/* Set `from` and `to` for the window's first copy; and after each copy, for the next one if there is one. */
-	void (*first_pair)(struct job *job, struct window window);
-	enum job_pair (*next_pair)(struct job *job, struct window window, const struct event *event);
-	enum job_step (*copied)(struct job *job, struct window window, uint64_t different_bytes);
-	/* The copy has failed, on the disk that was written or else on the one that was read. */
-	void (*failed)(struct job *job, struct window window, const struct event *event);
-	/* Returns false to be called again later. */
-	bool (*finish)(struct job *job, struct window window);
+
+	enum copy_kind kind;
+	leg_set_t (*targets)(const struct job *job, struct window window);
+	/* Returns true if finish() is to follow. */
+	bool (*copied)(struct job *job, struct window window);
+	/* The source has had a read error, at that offset unless it is 0; or a comparison has found a difference. */
+	void (*needs_merge)(struct job *job, struct window window, uint64_t unreadable_bytes);
+
+	/* Either may be NULL. A plan begins without targets and votes. finish() follows each merge. */
+	void (*plan)(const struct job *job, struct window window, struct merge_plan *plan);
+	void (*merged)(struct job *job, struct window window, const struct merge_result *result);
+
+	/* This node has checked that it was not declared dead. */
+	void (*finish)(struct job *job, struct window window);
 };
-
-/* The next one of `rest`, which must not be empty. */
-static inline unsigned job_take_leg(struct job *job)
-{
-	unsigned leg = leg_set_first(job->rest);
-
-	job->rest &= ~leg_bit(leg);
-	return leg;
-}
 
 #endif

@@ -57,10 +57,10 @@ static void store(struct range_lock *lock, struct window window)
 	lock->version = area_hurry(lock->context->area);
 }
 
-void range_lock_acquire(struct range_lock *lock, struct window window, bool reads_other_leg)
+void range_lock_acquire(struct range_lock *lock, struct window window, bool reads_all_legs)
 {
 	lock->window = window;
-	lock->reads_other_leg = reads_other_leg;
+	lock->reads_all_legs = reads_all_legs;
 	/* A rival that has outlasted all attempts is stuck, and gets only one more each time. */
 	lock->rival_waits = lock->rival_waits > RIVAL_WAITS ? RIVAL_WAITS - 1 : 0;
 	store(lock, window);
@@ -77,8 +77,7 @@ static leg_set_t legs_to_read(const struct range_lock *lock)
 {
 	const struct superblock *superblock = &lock->context->superblock;
 
-	return lock->reads_other_leg ? superblock_in_sync(superblock) & ~leg_bit(superblock->source)
-				     : leg_bit(superblock->source);
+	return lock->reads_all_legs ? superblock_in_sync(superblock) : leg_bit(superblock->source);
 }
 
 /* --- reading the other slots --- */

@@ -15,7 +15,7 @@ struct range_lock {
 	struct schedule *schedule;
 	struct machine state;
 	struct window window;
-	bool reads_other_leg;
+	bool reads_all_legs;
 	uint64_t version;    /* of the slot */
 	uint32_t nodes_read; /* whose write-intent bits are being read, one bit each */
 	unsigned read_leg;   /* from which they are read */
@@ -28,8 +28,8 @@ struct range_lock {
 
 void range_lock_init(struct range_lock *lock, const struct context *context, struct schedule *schedule);
 
-/* Begin to lock a window that will be read from the source, or from the other legs in sync. */
-void range_lock_acquire(struct range_lock *lock, struct window window, bool reads_other_leg);
+/* Begin to lock a window that will be read from the source, or from all legs in sync. */
+void range_lock_acquire(struct range_lock *lock, struct window window, bool reads_all_legs);
 
 /* Take the next step of the acquisition. `allowed` is false when it must be given up. */
 bool range_lock_advance(struct range_lock *lock, bool allowed);

@@ -2,20 +2,14 @@
 #include "daemon/core/managed/resync/resync.h"
 
 #include "daemon/core/managed/metadata/cleared.h"
-#include "daemon/core/managed/metadata/disks.h"
 
 #define FLUSH_WINDOWS 8
-
-static leg_set_t rebuilding_legs(const struct context *context)
-{
-	return superblock_members(&context->superblock) & ~superblock_in_sync(&context->superblock);
-}
 
 void resync_drop_needless(struct resync *resync)
 {
 	const struct context *context = resync->context;
 
-	if (rebuilding_legs(context) == 0)
+	if (superblock_rebuilding(&context->superblock) == 0)
 		area_clean_rebuild(context->area, context_retains_bits(context));
 }
 
@@ -28,6 +22,7 @@ bool resync_needs_flush(const struct resync *resync, bool continues)
 void resync_flush_begins(struct resync *resync)
 {
 	resync->unflushed_windows = 0;
+	schedule_start_clock(resync->schedule);
 }
 
 /* Regions that cannot be read must not keep a verify from running. */
@@ -39,6 +34,16 @@ static bool has_work(const struct job *job)
 	return !region_set_is_empty(&area->copied) ||
 	       (!region_set_is_empty(&area->dirt) &&
 		!region_set_is_subset(&area->dirt, bad_blocks_postponed(resync->bad)));
+}
+
+/* All regions of a window must have the same targets. */
+static struct window cut_where_targets_change(const struct area *area, struct window window)
+{
+	uint64_t first, end;
+
+	if (region_set_next_run_below(&area->rebuild_only, window.first, window_limit(window), &first, &end))
+		window.count = (uint32_t)((first > window.first ? first : end) - window.first);
+	return window;
 }
 
 static struct window choose(struct job *job)
@@ -61,76 +66,81 @@ static struct window choose(struct job *job)
 	window = schedule_choose(resync->schedule, work, schedule_cursor(resync->schedule),
 				 schedule_window_regions(resync->schedule));
 	region_set_fini(&rest);
+	window = cut_where_targets_change(context->area, window);
+	job->merges = known_flaws_meet(resync->flaws, window) ||
+		      (bad_blocks_meet(resync->bad, window) && context_is_redundant(context));
 	return window;
 }
 
-static void first_pair(struct job *job, struct window window)
+/* A region that has entered the scope since the window was locked is copied again (area_note_copied()). */
+static leg_set_t targets(const struct job *job, struct window window)
 {
-	const struct context *context = ((struct resync *)job)->context;
-	bool is_rebuild_only = region_set_count_range(&context->area->rebuild_only, window.first,
-						      window_limit(window)) == window.count;
+	const struct context *context = ((const struct resync *)job)->context;
+	bool is_rebuild_only = window_meets(window, &context->area->rebuild_only);
 
-	job->from = context->superblock.source;
-	job->rest = is_rebuild_only ? rebuilding_legs(context)
-				    : superblock_members(&context->superblock) & ~leg_bit(job->from);
-	job->to = job_take_leg(job);
+	return is_rebuild_only ? superblock_rebuilding(&context->superblock)
+			       : superblock_members(&context->superblock);
 }
 
-static enum job_pair next_pair(struct job *job, struct window window, const struct event *event)
-{
-	(void)window;
-	if (job_copy_has_failed(event))
-		return PAIR_FAILED;
-	if (job->rest == 0)
-		return PAIRS_DONE;
-	job->to = job_take_leg(job);
-	return PAIR_NEXT;
-}
-
-static enum job_step copied(struct job *job, struct window window, uint64_t different_bytes)
+static bool copied(struct job *job, struct window window)
 {
 	struct resync *resync = (struct resync *)job;
 
-	(void)different_bytes;
-	bad_blocks_remove(resync->bad, window);
 	schedule_count_window(resync->schedule, window);
 	area_note_copied(resync->context->area);
 	resync->unflushed_windows++;
 	schedule_skip(resync->schedule, window);
-	return JOB_UNLOCK;
+	return false;
 }
 
-static void failed(struct job *job, struct window window, const struct event *event)
+static void needs_merge(struct job *job, struct window window, uint64_t unreadable_bytes)
 {
-	read_repair_source_copy_failed(((struct resync *)job)->repair, window, job->to, event);
+	struct resync *resync = (struct resync *)job;
+
+	if (context_is_redundant(resync->context))
+		bad_blocks_add(resync->bad, window);
+	else
+		bad_blocks_add_lost(resync->bad, window, unreadable_bytes);
+}
+
+static void plan(const struct job *job, struct window window, struct merge_plan *merge)
+{
+	merge->targets = targets(job, window);
+}
+
+static void merged(struct job *job, struct window window, const struct merge_result *result)
+{
+	struct resync *resync = (struct resync *)job;
+
+	if (result->lost_bytes == 0)
+		(void)copied(job, window);
+	resync_flush_begins(resync);
 }
 
 /* If another node has recovered these regions meanwhile, it only copies them once more. */
-static bool finish(struct job *job, struct window window)
+static void finish(struct job *job, struct window window)
 {
 	const struct context *context = ((struct resync *)job)->context;
 
 	(void)window;
-	if (disks_flush_any_is_pending(context))
-		return false;
 	cleared_add(context, &context->area->copied);
 	area_clean_copied(context->area, context_retains_bits(context));
-	return true;
 }
 
 void resync_job_init(struct resync *resync, const struct context *context, struct schedule *schedule,
-		     struct bad_blocks *bad, struct read_repair *repair)
+		     struct bad_blocks *bad, const struct known_flaws *flaws)
 {
 	resync->job = (struct job){.kind = COPY_ALL,
 				   .has_work = has_work,
 				   .choose = choose,
-				   .first_pair = first_pair,
-				   .next_pair = next_pair,
+				   .targets = targets,
 				   .copied = copied,
-				   .failed = failed,
+				   .needs_merge = needs_merge,
+				   .plan = plan,
+				   .merged = merged,
 				   .finish = finish};
 	resync->context = context;
 	resync->schedule = schedule;
 	resync->bad = bad;
-	resync->repair = repair;
+	resync->flaws = flaws;
 }

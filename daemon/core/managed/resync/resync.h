@@ -1,25 +1,28 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 /*
- * Copies the regions of this node's resync bitmap from the source to the other members.
+ * Copies the regions of this node's resync bitmap from the source to the other members, or merges them where a leg is flawed.
  *
  * Each window is unlocked right after its copy. Its bits are cleared later, after a flush that covers several windows.
  */
 #ifndef DAEMON_CORE_MANAGED_RESYNC_RESYNC_H
 #define DAEMON_CORE_MANAGED_RESYNC_RESYNC_H
 
-#include "daemon/core/managed/resync/read_repair.h"
+#include "daemon/core/managed/resync/bad_blocks.h"
+#include "daemon/core/managed/resync/job.h"
+#include "daemon/core/managed/resync/known_flaws.h"
+#include "daemon/core/managed/resync/schedule.h"
 
 struct resync {
 	struct job job;
 	const struct context *context;
 	struct schedule *schedule;
 	struct bad_blocks *bad;
-	struct read_repair *repair;
+	const struct known_flaws *flaws;
 	unsigned unflushed_windows;
 };
 
 void resync_job_init(struct resync *resync, const struct context *context, struct schedule *schedule,
-		     struct bad_blocks *bad, struct read_repair *repair);
+		     struct bad_blocks *bad, const struct known_flaws *flaws);
 
 /* Drop the work of a rebuild that was aborted, or whose leg has failed. Call it only while copies are allowed. */
 void resync_drop_needless(struct resync *resync);

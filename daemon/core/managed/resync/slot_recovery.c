@@ -179,9 +179,10 @@ static bool read_bitmaps(struct slot_recovery *recovery)
 	}
 	/* Damage to the header may extend to the bitmaps, and may hide an open reconnect. */
 	if (died_in_reconnect(recovery) || peers_unreadable(context->peers, recovery->node))
-		region_set_add_range(&bitmaps->dirt, 0, context_regions(context));
+		region_set_add_range(&bitmaps->marks, 0, context_regions(context));
 	region_set_union_with(&bitmaps->dirt, &bitmaps->marks);
-	area_add_dirt(context->area, &bitmaps->dirt);
+	bitmaps_take_over_resync(bitmaps, context->area);
+	area_add_dirt(context->area, &bitmaps->marks);
 	recovery->version = area_hurry(context->area);
 	return move(recovery, RECOVERY_STORING);
 }

@@ -3,12 +3,14 @@
 
 #include <syslog.h>
 
+#include "daemon/core/managed/metadata/nodes.h"
+
 void verify_start(struct verify *verify, bool repair)
 {
 	verify->progress = (struct verify_progress){.running = true};
 	region_set_clear(&verify->differences);
 	region_set_clear(&verify->unreadable);
-	verify->awaits_repair = false;
+	verify->step = VERIFY_COMPARING;
 	verify->repair = repair;
 	verify->is_held = false;
 	verify->single_until = 0;
@@ -42,6 +44,11 @@ const struct region_set *verify_unreadable(const struct verify *verify)
 	return &verify->unreadable;
 }
 
+const struct known_flaws *verify_flaws(const struct verify *verify)
+{
+	return verify->flaws;
+}
+
 struct verify_findings *verify_findings(struct verify *verify)
 {
 	return &verify->findings;
@@ -71,6 +78,9 @@ static struct window choose(struct job *job)
 	region_set_fini(&next);
 	if (window.first != first)
 		window.count = 0;
+	if (verify->step != VERIFY_OVERWRITING)
+		verify->step = VERIFY_COMPARING;
+	job->merges = first < verify->single_until || known_flaws_meet(verify->flaws, window);
 	return window;
 }
 
@@ -80,161 +90,145 @@ static bool is_next(const struct verify *verify, struct window window)
 	return verify->progress.running && window.first == verify->progress.verified_regions;
 }
 
-static void begin_group(struct verify *verify, unsigned leg, leg_set_t legs)
+static leg_set_t targets(const struct job *job, struct window window)
 {
-	verify->job.from = leg;
-	verify->job.rest = legs & ~leg_bit(leg);
-	verify->job.to = job_take_leg(&verify->job);
-	verify->equal = leg_bit(leg);
-	verify->unequal = 0;
-}
-
-static void first_pair(struct job *job, struct window window)
-{
-	struct verify *verify = (struct verify *)job;
-	const struct superblock *superblock = &verify->context->superblock;
-
 	(void)window;
-	verify->largest = 0;
-	begin_group(verify, superblock->source, superblock_in_sync(superblock));
+	return superblock_in_sync(&((const struct verify *)job)->context->superblock);
 }
 
-/* Each leg is compared with the source. In a single region, those that differ from it are then compared with each other. */
-static enum job_pair next_pair(struct job *job, struct window window, const struct event *event)
+static bool compared(struct job *job, struct window window)
 {
 	struct verify *verify = (struct verify *)job;
-	bool differs = job_copy_has_failed(event) || event->io.different_bytes > 0;
 
-	if (job_copy_has_failed(event) && verify->largest == 0)
-		return PAIR_FAILED;
-	*(differs ? &verify->unequal : &verify->equal) |= leg_bit(job->to);
-	if (differs && window.count > 1)
-		return PAIRS_DONE;
-	if (job->rest != 0) {
-		job->to = job_take_leg(job);
-		return PAIR_NEXT;
-	}
-	if (leg_set_count(verify->equal) >= leg_set_count(verify->largest)) {
-		verify->is_tied = leg_set_count(verify->equal) == leg_set_count(verify->largest);
-		verify->largest = verify->equal;
-	}
-	if (leg_set_count(verify->unequal) < 2)
-		return PAIRS_DONE;
-	begin_group(verify, leg_set_first(verify->unequal), verify->unequal);
-	return PAIR_NEXT;
-}
-
-/* Returns the legs that differ from the majority in the region that was compared last. */
-static leg_set_t count_odd_legs(struct verify *verify, bool is_counted)
-{
-	leg_set_t odd = superblock_in_sync(&verify->context->superblock) & ~verify->largest;
-
-	if (verify->is_tied || leg_set_count(verify->largest) < 2)
-		return 0;
-	for (unsigned leg = 0; leg < LEGS && !is_counted; leg++)
-		verify->progress.odd_regions[leg] += leg_set_has(odd, leg);
-	return odd;
-}
-
-static enum job_step compared(struct job *job, struct window window, uint64_t different_bytes)
-{
-	struct verify *verify = (struct verify *)job;
-	leg_set_t odd = 0;
-
-	bad_blocks_remove(verify->bad, window);
 	schedule_limit_rate(verify->schedule, window);
 	if (!is_next(verify, window))
-		return JOB_UNLOCK;
-	if (different_bytes > 0 && window.count > 1) {
-		verify->single_until = window_limit(window);
-		return JOB_UNLOCK;
-	}
-	if (different_bytes > 0)
-		odd = count_odd_legs(verify, !region_set_add(&verify->differences, window.first));
-	verify->progress.different_regions = region_set_count(&verify->differences);
-	findings_update(&verify->findings.different, window, different_bytes > 0);
+		return false;
 	findings_update(&verify->findings.unreadable, window, false);
-	/* A resync copies from the source, and would overwrite the majority. */
-	if (verify->repair && different_bytes > 0 && !leg_set_has(odd, verify->context->superblock.source)) {
-		struct region_set different = window_regions(window);
-
-		area_add_dirt(verify->context->area, &different);
-		region_set_fini(&different);
-	}
-	return JOB_CONFIRM;
-}
-
-static bool finish(struct job *job, struct window window)
-{
-	struct verify *verify = (struct verify *)job;
-	const struct context *context = verify->context;
-	unsigned long long different = verify->progress.different_regions, regions = context_regions(context);
-
-	if (!is_next(verify, window))
-		return true;
-	verify->awaits_repair = false;
-	verify->progress.verified_regions = window_limit(window);
-	if (verify->progress.verified_regions < regions)
-		return true;
-	verify->progress.running = false;
-	findings_complete(&verify->findings.different);
-	findings_complete(&verify->findings.unreadable);
-	log_mirror(context, different == 0 ? LOG_NOTICE : LOG_WARNING,
-		   "the legs were compared: %llu regions are different%s", different,
-		   different > 0 && verify->repair &&
-			   verify->progress.odd_regions[context->superblock.source] == 0
-		       ? ", and are being resynced"
-		       : "");
-	if (verify->progress.unreadable_regions > 0)
-		log_mirror(context, LOG_ERR, "%llu regions were not compared, because no leg can read them",
-			   (unsigned long long)verify->progress.unreadable_regions);
+	verify->step = VERIFY_EQUAL;
 	return true;
 }
 
-static void skip_unreadable(struct verify *verify, struct window window, uint64_t offset_bytes)
+static void needs_merge(struct job *job, struct window window, uint64_t unreadable_bytes)
+{
+	struct verify *verify = (struct verify *)job;
+
+	(void)unreadable_bytes;
+	schedule_limit_rate(verify->schedule, window);
+	if (is_next(verify, window))
+		verify->single_until = window_limit(window);
+}
+
+/* A repair takes a second merge, because a vote counts only after the slot headers were read (merger_keep_findings()). */
+static void plan(const struct job *job, struct window window, struct merge_plan *merge)
+{
+	const struct verify *verify = (const struct verify *)job;
+
+	(void)window;
+	merge->accepts_equal = verify->repair;
+	merge->votes = verify->step != VERIFY_OVERWRITING;
+	merge->targets = merge->votes ? 0 : superblock_members(&verify->context->superblock);
+}
+
+static void count_unreadable(struct verify *verify, struct window window, uint64_t disk_offset_bytes)
 {
 	if (verify->progress.unreadable_regions == 0)
-		verify->progress.unreadable_bytes = offset_bytes;
+		verify->progress.unreadable_bytes = disk_offset_bytes -
+						    verify->context->superblock.data_offset_bytes;
 	(void)region_set_add(&verify->unreadable, window.first);
 	verify->progress.unreadable_regions = region_set_count(&verify->unreadable);
 	findings_update(&verify->findings.unreadable, window, true);
-	schedule_limit_rate(verify->schedule, window);
-	(void)finish(&verify->job, window);
 }
 
-/* A read error is narrowed down to one region, which gets one read repair. */
-static void failed(struct job *job, struct window window, const struct event *event)
+static void count_different(struct verify *verify, struct window window, leg_set_t outvoted)
+{
+	verify->step = leg_set_has(outvoted, verify->context->superblock.source) ? VERIFY_SOURCE_OUTVOTED
+										 : VERIFY_DIFFERENT;
+	if (!region_set_add(&verify->differences, window.first))
+		return;
+	verify->progress.different_regions++;
+	for (unsigned leg = 0; leg < LEGS; leg++)
+		verify->progress.odd_regions[leg] += leg_set_has(outvoted, leg);
+}
+
+static void merged(struct job *job, struct window window, const struct merge_result *result)
 {
 	struct verify *verify = (struct verify *)job;
-	bool is_read_error = event->io.errors[1] == 0 && is_next(verify, window);
-	uint64_t offset_bytes;
 
-	if (is_read_error && window.count > 1) {
-		verify->single_until = window_limit(window);
-	} else if (is_read_error && verify->awaits_repair &&
-		   read_repair_has_failed(verify->read_repair, window.first, &offset_bytes)) {
-		skip_unreadable(verify, window, offset_bytes);
-	} else {
-		verify->awaits_repair = is_read_error;
-		read_repair_source_copy_failed(verify->read_repair, window, job->to, event);
+	if (verify->step == VERIFY_OVERWRITING) {
+		verify->step = result->is_different ? VERIFY_OVERWRITTEN_IN_PART : VERIFY_EQUAL;
+	} else if (window.count > 1 && (result->is_different || result->lost_bytes != 0)) {
+		needs_merge(job, window, 0);
+	} else if (compared(job, window)) {
+		if (result->lost_bytes != 0)
+			count_unreadable(verify, window, result->lost_bytes);
+		if (result->is_different)
+			count_different(verify, window, result->outvoted);
 	}
 }
 
+/* Unless the source is known to be odd, a repair would copy it over the majority. */
+static bool begin_repair(struct verify *verify, struct window window)
+{
+	const struct context *context = verify->context;
+
+	if (!verify->repair || (verify->step != VERIFY_DIFFERENT && verify->step != VERIFY_SOURCE_OUTVOTED))
+		return false;
+	if (verify->step == VERIFY_SOURCE_OUTVOTED && nodes_may_owe_resync(context, window)) {
+		verify->progress.postponed_regions++;
+		return false;
+	}
+	if (verify->single_until < window_limit(window))
+		verify->single_until = window_limit(window);
+	verify->step = VERIFY_OVERWRITING;
+	return true;
+}
+
+static void complete(struct verify *verify)
+{
+	unsigned long long different = verify->progress.different_regions;
+
+	verify->progress.running = false;
+	findings_complete(&verify->findings.different);
+	findings_complete(&verify->findings.unreadable);
+	log_mirror(verify->context, different == 0 ? LOG_NOTICE : LOG_WARNING,
+		   "the legs were compared: %llu regions are different%s", different,
+		   different > 0 && findings_count(&verify->findings.different) == 0 ? ", and were repaired"
+										     : "");
+	if (verify->progress.unreadable_regions > 0)
+		log_mirror(verify->context, LOG_ERR,
+			   "%llu regions were not compared, because no leg can read them",
+			   (unsigned long long)verify->progress.unreadable_regions);
+}
+
+static void finish(struct job *job, struct window window)
+{
+	struct verify *verify = (struct verify *)job;
+
+	if (!is_next(verify, window) || verify->step == VERIFY_COMPARING)
+		return;
+	findings_update(&verify->findings.different, window, verify->step != VERIFY_EQUAL);
+	if (begin_repair(verify, window))
+		return;
+	verify->progress.verified_regions = window_limit(window);
+	if (verify->progress.verified_regions >= context_regions(verify->context))
+		complete(verify);
+}
+
 void verify_init(struct verify *verify, const struct context *context, struct schedule *schedule,
-		 struct bad_blocks *bad, struct read_repair *read_repair)
+		 const struct known_flaws *flaws)
 {
 	verify->job = (struct job){.kind = COPY_COMPARE,
 				   .has_work = has_work,
 				   .choose = choose,
-				   .first_pair = first_pair,
-				   .next_pair = next_pair,
+				   .targets = targets,
 				   .copied = compared,
-				   .failed = failed,
+				   .needs_merge = needs_merge,
+				   .plan = plan,
+				   .merged = merged,
 				   .finish = finish};
 	verify->context = context;
 	verify->schedule = schedule;
-	verify->bad = bad;
-	verify->read_repair = read_repair;
+	verify->flaws = flaws;
 }
 
 void verify_fini(struct verify *verify)

@@ -4,13 +4,16 @@
 #define DAEMON_CORE_MANAGED_RESYNC_VERIFY_H
 
 #include "daemon/core/managed/resync/findings.h"
-#include "daemon/core/managed/resync/read_repair.h"
+#include "daemon/core/managed/resync/job.h"
+#include "daemon/core/managed/resync/known_flaws.h"
+#include "daemon/core/managed/resync/schedule.h"
 
 struct verify_progress {
 	bool running;
 	uint64_t verified_regions, different_regions;
-	uint64_t odd_regions[LEGS];  /* in which that leg differs from the others, which agree */
-	uint64_t unreadable_regions; /* on both legs, so they were not compared */
+	uint64_t odd_regions[LEGS]; /* in which that leg differs from the others, which agree */
+	uint64_t postponed_regions; /* not repaired, because the source differs and may have the newer data */
+	uint64_t unreadable_regions; /* with a block that no leg can read */
 	uint64_t unreadable_bytes;   /* where the first such block is in the mirror */
 };
 
@@ -19,31 +22,35 @@ struct verify_findings {
 	struct findings different, unreadable;
 };
 
+/* With the next region. */
+enum verify_step {
+	VERIFY_COMPARING,
+	VERIFY_EQUAL,
+	VERIFY_DIFFERENT,
+	VERIFY_SOURCE_OUTVOTED,
+	VERIFY_OVERWRITING,
+	VERIFY_OVERWRITTEN_IN_PART, /* a block stays unreadable */
+};
+
 struct verify {
 	struct job job;
 	const struct context *context;
 	struct schedule *schedule;
-	struct bad_blocks *bad;
-	struct read_repair *read_repair;
+	const struct known_flaws *flaws;
 
 	struct verify_progress progress;
 	struct region_set differences, unreadable;
 	bool repair, is_held;
-	uint64_t single_until; /* regions before this one are compared one by one, to count the differences */
-	bool awaits_repair;    /* of the next region */
-
+	uint64_t single_until; /* regions before this one are merged one by one, to count the differences */
+	enum verify_step step;
 	struct verify_findings findings;
-	/* The legs of the window that were found equal to `job.from`, and different from it. */
-	leg_set_t equal, unequal;
-	leg_set_t largest; /* of the groups of equal legs so far */
-	bool is_tied;	   /* another group is as large */
 };
 
 void verify_init(struct verify *verify, const struct context *context, struct schedule *schedule,
-		 struct bad_blocks *bad, struct read_repair *read_repair);
+		 const struct known_flaws *flaws);
 void verify_fini(struct verify *verify);
 
-/* With `repair`, regions that differ are resynced. */
+/* With `repair`, each block that differs gets its best copy. */
 void verify_start(struct verify *verify, bool repair);
 
 /* A run that is held makes no progress. Returns true if this is a change. */
@@ -55,6 +62,7 @@ const struct verify_progress *verify_progress(const struct verify *verify);
 const struct region_set *verify_differences(const struct verify *verify);
 const struct region_set *verify_unreadable(const struct verify *verify);
 
+const struct known_flaws *verify_flaws(const struct verify *verify);
 struct verify_findings *verify_findings(struct verify *verify);
 
 #endif

@@ -8,6 +8,7 @@
 #include <syslog.h>
 
 #include "common/memory.h"
+#include "daemon/core/managed/metadata/change.h"
 #include "daemon/core/managed/upkeep/claim.h"
 #include "protocol/control.h"
 
@@ -17,6 +18,9 @@
 /* Without any progress, a scheduled run stops waiting for a resync, and any run ends. */
 #define RESYNC_STALL_NS (60 * CORE_NS_PER_S)
 #define STALL_NS	(300 * CORE_NS_PER_S)
+
+/* Each ballot interrupts the copies on all nodes, so a running verify collects its flaws for this long. */
+#define FLAWS_INTERVAL_NS (10 * CORE_NS_PER_S)
 
 #define RANGE_TEXT_BYTES (44 + sizeof(CONTROL_UNREADABLE))
 
@@ -40,7 +44,8 @@ struct scrub {
 	uint64_t verified_regions, dirty_regions; /* when they last changed: */
 	uint64_t verified_ns, resynced_ns;
 	bool has_stalled;
-	leg_set_t compared; /* the legs that have been in sync since the run began */
+	uint64_t damaged_bytes; /* known_flaws_find_damage() when the run began; UINT64_MAX: none */
+	leg_set_t compared;	/* the legs that have been in sync since the run began */
 
 	uint64_t cancel_command, cancel_deadline_ns;
 
@@ -101,6 +106,18 @@ struct verify_result scrub_result(const struct scrub *scrub)
 	result.mismatched_regions = lower(result.mismatched_regions, findings_count(&findings->different));
 	result.unreadable_regions = lower(result.unreadable_regions, findings_count(&findings->unreadable));
 	return result;
+}
+
+const struct flaws *scrub_flaws_to_record(const struct scrub *scrub)
+{
+	const struct known_flaws *known = verify_flaws(scrub->verify);
+	const struct context *context = scrub->context;
+
+	if (!known_flaws_await_record(known) ||
+	    (scrub->state.now == SCRUB_RUNNING &&
+	     context->host->now_ns < change_proposal_ns(context) + FLAWS_INTERVAL_NS))
+		return NULL;
+	return known_flaws_get(known);
 }
 
 static void follow_count(const struct scrub *scrub, struct findings *findings, uint64_t count,
@@ -164,13 +181,18 @@ static const char *odd_legs_text(const struct scrub *scrub)
 			text = effect_text(effects, "%s; leg %u is the odd one in %" PRIu64 " regions", text,
 					   number, regions);
 	}
-	if (odd_regions[context->superblock.source] == 0)
+	if (verify_progress(scrub->verify)->postponed_regions > 0)
+		return effect_text(
+		    effects,
+		    "%s. Leg %u is the source, and was not repaired where a resync may be pending. Next: "
+		    "upgrade all nodes, mirrorlogctl wait %s, and repeat the command",
+		    text, source, context->name);
+	if (odd_regions[context->superblock.source] == 0 || scrub->repair)
 		return text;
 	return effect_text(effects,
-			   "%s. Leg %u is the source, so --repair leaves those regions alone. Next: "
-			   "mirrorlogctl fail %s %u, "
-			   "then re-add it, wait, and repeat with --repair",
-			   text, source, context->name, source);
+			   "%s. Leg %u is the source, so applications read its odd data. Next: mirrorlogctl "
+			   "verify %s --repair",
+			   text, source, context->name);
 }
 
 static const char *summary(const struct scrub *scrub)
@@ -190,6 +212,11 @@ static const char *summary(const struct scrub *scrub)
 				       : "both",
 				   segments_outer(superblock_segments(&scrub->context->superblock),
 						  progress->unreadable_bytes));
+	if (scrub->damaged_bytes != UINT64_MAX)
+		text = effect_text(effects,
+				   "%s; no leg was known to be sound at offset %" PRIu64
+				   ", so check the data there",
+				   text, scrub->damaged_bytes);
 	return effect_text(effects, "%s%s", text, odd_legs_text(scrub));
 }
 
@@ -198,8 +225,8 @@ static bool await_record(struct scrub *scrub)
 {
 	const struct context *context = scrub->context;
 
-	if (scrub->is_unrecorded && claim_refusal(context) == NULL &&
-	    !context_is_due(context, scrub->deadline_ns))
+	if ((scrub->is_unrecorded || scrub_flaws_to_record(scrub) != NULL) &&
+	    claim_refusal(context) == NULL && !context_is_due(context, scrub->deadline_ns))
 		return false;
 	if (scrub->last.outcome == VERIFY_CANCELLED)
 		return end(scrub, -ECANCELED, CONTROL_CANCELLED);
@@ -244,6 +271,8 @@ static bool run(struct scrub *scrub)
 	verify_start(scrub->verify, scrub->repair);
 	scrub->verified_ns = scrub->resynced_ns = scrub->context->host->now_ns;
 	scrub->has_stalled = false;
+	if (!known_flaws_find_damage(verify_flaws(scrub->verify), &scrub->damaged_bytes))
+		scrub->damaged_bytes = UINT64_MAX;
 	scrub->compared = superblock_in_sync(&scrub->context->superblock);
 	return move(scrub, SCRUB_RUNNING);
 }

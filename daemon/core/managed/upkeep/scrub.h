@@ -22,6 +22,9 @@ bool scrub_cancels(const struct scrub *scrub);
 /* The last result, which the superblock may not have yet. */
 struct verify_result scrub_result(const struct scrub *scrub);
 
+/* NULL if no leader is to record any now. */
+const struct flaws *scrub_flaws_to_record(const struct scrub *scrub);
+
 bool scrub_advance(struct scrub *scrub);
 
 #endif

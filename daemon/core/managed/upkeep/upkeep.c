@@ -35,6 +35,7 @@ struct record_upkeep upkeep_record(const struct upkeep_parts *parts)
 	const struct leg_change *request = change_request(context);
 	struct upkeep_settings settings = settings_wanted(parts->settings);
 	const struct verify_result verify = scrub_result(parts->scrub);
+	const struct flaws *flaws = scrub_flaws_to_record(parts->scrub);
 	struct record_upkeep record =
 	    {.mirror = context->id,
 	     .claims = {[TASK_HEAL] = heal_claims(parts->heal), [TASK_VERIFY] = scrub_claims(parts->scrub)},
@@ -45,7 +46,11 @@ struct record_upkeep upkeep_record(const struct upkeep_parts *parts)
 	for (unsigned leg = 0; leg < LEGS; leg++)
 		if (leg_set_has(leg_change_failing(request), leg))
 			record.causes[leg] = change_has_command(context) ? CAUSE_ADMINISTRATOR : CAUSE_ERROR;
-	if (!upkeep_settings_are_equal(&settings, &context->superblock.upkeep.settings) ||
+	if (flaws != NULL) {
+		record.has_flaws = true;
+		record.flaws = *flaws;
+	}
+	if (flaws != NULL || !upkeep_settings_are_equal(&settings, &context->superblock.upkeep.settings) ||
 	    !verify_results_are_equal(&verify, &context->superblock.upkeep.verify)) {
 		record.generation = context->superblock.generation;
 		record.settings = settings;
@@ -60,7 +65,8 @@ static bool records_are_equal(const struct record_upkeep *a, const struct record
 	       a->claims[TASK_VERIFY] == b->claims[TASK_VERIFY] && a->cancels_verify == b->cancels_verify &&
 	       memcmp(a->causes, b->causes, sizeof(a->causes)) == 0 && a->generation == b->generation &&
 	       upkeep_settings_are_equal(&a->settings, &b->settings) &&
-	       verify_results_are_equal(&a->verify, &b->verify);
+	       verify_results_are_equal(&a->verify, &b->verify) && a->has_flaws == b->has_flaws &&
+	       (!a->has_flaws || flaws_are_equal(&a->flaws, &b->flaws));
 }
 
 bool upkeep_is_reported(const struct upkeep_parts *parts)

@@ -1,0 +1,91 @@
+/* SPDX-License-Identifier: GPL-2.0-or-later */
+#include "daemon/core/managed/resync/merger.h"
+
+#include <syslog.h>
+
+#include "daemon/core/managed/metadata/disks.h"
+#include "daemon/core/managed/metadata/nodes.h"
+#include "protocol/ranking.h"
+
+void merger_begin(struct merger *merger, const struct job *job, struct window window, struct effect *effect)
+{
+	const struct context *context = merger->context;
+	const struct superblock *superblock = &context->superblock;
+	struct merge_plan *plan = effect_memory(&context->host->effects, sizeof(*plan));
+	leg_set_t rest = superblock_in_sync(superblock) & ~disks_suspects(context);
+
+	*plan = (struct merge_plan){.inputs = rest, .known = *known_flaws_get(merger->flaws)};
+	for (unsigned i = 0; rest != 0; i++) {
+		unsigned leg = i == 0 ? superblock->source : ranking_best(superblock, rest, RANKING_ANY_SITE);
+
+		plan->order[i] = (uint8_t)leg;
+		plan->needed |= ranking_are_needed(superblock, leg_bit(leg)) ? leg_bit(leg) : 0;
+		rest &= ~leg_bit(leg);
+	}
+	if (job->plan != NULL)
+		job->plan(job, window, plan);
+	merger->legs = plan->inputs | plan->targets;
+	for (unsigned leg = 0; leg < LEGS; leg++)
+		effect->disks[leg] = leg_set_has(merger->legs, leg) ? disks_get(context, leg)->handle : 0;
+	effect->copy.kind = COPY_MERGE;
+	effect->copy.plan = plan;
+}
+
+bool merger_ended(struct merger *merger, const struct merge_result *result)
+{
+	const struct context *context = merger->context;
+	leg_set_t worn = flaws_legs_with(&result->flaws, FLAW_UNREADABLE, ALL_BYTES) &
+			 ~flaws_legs_with(known_flaws_get(merger->flaws), FLAW_UNREADABLE, ALL_BYTES);
+
+	merger->result = *result;
+	for (unsigned leg = 0; leg < LEGS; leg++) {
+		const char *path = disks_get(context, leg)->path;
+
+		if (result->errors[leg] != 0) {
+			disks_fail(context, leg,
+				   leg_set_has(result->written, leg) ? "a write failed during resync"
+								     : "its data could not be read");
+			return false;
+		}
+		if (result->repaired_bytes[leg] > 0)
+			log_mirror(
+			    context, LOG_WARNING,
+			    "%s could not read %llu bytes. They were rewritten from the other leg. Next: "
+			    "smartctl -a, to check whether the disk is wearing out",
+			    path, (unsigned long long)result->repaired_bytes[leg]);
+		if (leg_set_has(worn, leg))
+			log_mirror(context, LOG_ERR,
+				   "%s has a bad block that could not be repaired. The disk stays in use for "
+				   "its other blocks. Next: mirrorlogctl status",
+				   path);
+	}
+	return true;
+}
+
+/* The rebuilding legs may have copied the source's odd blocks before those were known. */
+static void rebuild_again(const struct context *context, struct window window)
+{
+	struct region_set regions = window_regions(window);
+
+	area_add_rebuild(context->area, &regions);
+	region_set_fini(&regions);
+}
+
+/* Where a resync is pending, the minority may have the newer data. */
+void merger_keep_findings(struct merger *merger, struct window window)
+{
+	const struct context *context = merger->context;
+	const struct superblock *superblock = &context->superblock;
+
+	if (merger->legs == 0 || (merger->result.outvoted != 0 && nodes_may_owe_resync(context, window)))
+		return;
+	known_flaws_update(merger->flaws, merger->legs, window, &merger->result.flaws);
+	if (leg_set_has(merger->result.outvoted, superblock->source) &&
+	    superblock_rebuilding(superblock) != 0)
+		rebuild_again(context, window);
+}
+
+void merger_drop_findings(struct merger *merger)
+{
+	merger->legs = 0;
+}

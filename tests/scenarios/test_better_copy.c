@@ -1,0 +1,357 @@
+/* SPDX-License-Identifier: GPL-2.0-or-later */
+/* No rebuild, resync or change of the source destroys a block that a leg in sync still has. Sound data is 0 or GOOD here. */
+#include "tests/scenarios/more_legs.h"
+
+#define ODD  0xdd
+#define GOOD 0x60
+
+static const struct command VERIFY = {.type = COMMAND_VERIFY, .name = MIRROR};
+static const struct command REPAIR = {.type = COMMAND_VERIFY, .name = MIRROR, .repair = true};
+static const struct command PAUSE = {.type = COMMAND_COPY_PAUSE}, RESUME = {.type = COMMAND_COPY_RESUME};
+
+static leg_set_t recorded(struct small_cluster *cluster, enum flaw_kind kind)
+{
+	const struct superblock superblock = newest_label(cluster);
+
+	return flaws_legs_with(&superblock.flaws, kind, ALL_BYTES);
+}
+
+static struct status_mirror mirror_status(struct small_cluster *cluster, node_id_t node)
+{
+	struct core_status *status = status_of(cluster, node);
+	struct status_mirror mirror = status->mirrors[0];
+
+	core_status_free(status);
+	return mirror;
+}
+
+static void restart_all(struct small_cluster *cluster)
+{
+	for (node_id_t node = 1; node <= CLUSTER_NODES; node++)
+		deactivate(cluster, node);
+	for (node_id_t node = 1; node <= CLUSTER_NODES; node++)
+		activate(cluster, node);
+	pass_ms(cluster, 5000);
+}
+
+/* Three legs, of which one is odd in region 20. Only the disks still know that. */
+static struct small_cluster *cluster_with_odd_leg(unsigned leg)
+{
+	struct small_cluster *cluster = cluster_with_legs(3);
+
+	*data_on_disk(cluster, leg, 20) = ODD;
+	succeeds(cluster, 2, VERIFY);
+	assert_int_equal(recorded(cluster, FLAW_ODD), leg_bit(leg));
+	restart_all(cluster);
+	return cluster;
+}
+
+/* --- odd legs --- */
+
+static void odd_leg_does_not_succeed_a_replaced_source(void **state)
+{
+	struct small_cluster *cluster = cluster_with_odd_leg(1);
+
+	(void)state;
+	succeeds(cluster, 1, replacement_of(cluster, 0, 3));
+	await_legs(cluster, "-ggg");
+	pass_ms(cluster, 5000);
+	assert_int_equal(*data_read_by(cluster, 3, 20), 0);
+	assert_byte_on(cluster, 0xc, 20, 0);
+	cluster_free(cluster);
+}
+
+static void odd_leg_does_not_succeed_a_dead_source(void **state)
+{
+	struct small_cluster *cluster = cluster_with_odd_leg(1);
+
+	(void)state;
+	leg_fails(cluster, 0, NODE_NONE, true);
+	await_legs(cluster, "ogg");
+	assert_int_equal(*data_read_by(cluster, 3, 20), 0);
+	assert_int_equal(mirror_status(cluster, 3).legs[1].odd_bytes, BLOCK_BYTES);
+	cluster_free(cluster);
+}
+
+static void rebuild_does_not_copy_an_odd_source(void **state)
+{
+	struct small_cluster *cluster = cluster_with_odd_leg(0);
+
+	(void)state;
+	succeeds(cluster, 1, addition_of(cluster, 3));
+	await_legs(cluster, "gggg");
+	assert_byte_on(cluster, 0xe, 20, 0);
+	assert_int_equal(recorded(cluster, FLAW_ODD), leg_bit(0));
+	assert_int_equal(mirror_status(cluster, 3).mismatched_regions, 1);
+	cluster_free(cluster);
+}
+
+/* The dead node's last write, to the next block, has reached only the source. */
+static void resync_takes_from_an_odd_source_only_its_sound_blocks(void **state)
+{
+	struct small_cluster *cluster = cluster_with_odd_leg(0);
+
+	(void)state;
+	writes(cluster, 3, 20);
+	data_on_disk(cluster, 0, 20)[BLOCK_BYTES] = GOOD;
+	node_crashes(cluster, 3);
+	pass_ms(cluster, 10000);
+	assert_byte_on(cluster, 0x7, 20, 0);
+	assert_int_equal(data_on_disk(cluster, 2, 20)[BLOCK_BYTES], GOOD);
+	assert_int_equal(recorded(cluster, FLAW_ODD), 0);
+	cluster_free(cluster);
+}
+
+static void two_odd_legs_repair_each_other_after_the_third_has_died(void **state)
+{
+	struct small_cluster *cluster = cluster_with_odd_leg(0);
+
+	(void)state;
+	data_on_disk(cluster, 1, 20)[BLOCK_BYTES] = ODD;
+	succeeds(cluster, 3, VERIFY);
+	leg_fails(cluster, 2, NODE_NONE, true);
+	await_legs(cluster, "ggo");
+	succeeds(cluster, 1, REPAIR);
+	for (unsigned leg = 0; leg < 2; leg++)
+		assert_null(memchr(data_on_disk(cluster, leg, 20), ODD, REGION_BYTES));
+	assert_int_equal(mirror_status(cluster, 3).mismatched_regions, 0);
+	cluster_free(cluster);
+}
+
+static void more_flaws_than_the_superblock_holds_are_repaired(void **state)
+{
+	struct small_cluster *cluster = cluster_with_legs(3);
+
+	(void)state;
+	for (region_t region = 0; region < CLUSTER_REGIONS; region++)
+		*data_on_disk(cluster, region % 3, region) = ODD;
+	succeeds(cluster, 2, VERIFY);
+	assert_int_equal(newest_label(cluster).flaws.count, FLAWS_MAX);
+	succeeds(cluster, 3, REPAIR);
+	for (region_t region = 0; region < CLUSTER_REGIONS; region++)
+		assert_byte_on(cluster, 0x7, region, 0);
+	assert_int_equal(recorded(cluster, FLAW_ODD), 0);
+	cluster_free(cluster);
+}
+
+static void copy_of_an_odd_block_does_not_count_as_repaired(void **state)
+{
+	struct small_cluster *cluster = cluster_with_odd_leg(0);
+
+	(void)state;
+	leg_fails(cluster, 1, NODE_NONE, true);
+	leg_fails(cluster, 2, NODE_NONE, true);
+	await_legs(cluster, "goo");
+	succeeds(cluster, 1, addition_of(cluster, 3));
+	await_legs(cluster, "goog");
+	succeeds(cluster, 1, VERIFY);
+	assert_int_equal(recorded(cluster, FLAW_ODD), 0x9);
+	assert_int_equal(mirror_status(cluster, 2).mismatched_regions, 1);
+	assert_int_equal(mirror_status(cluster, 2).damaged_offset_bytes, 20 * REGION_BYTES);
+	succeeds(cluster, 1, REPAIR);
+	assert_contains(last_answer_of(cluster, 1), "no leg was known to be sound at offset 1310720");
+	assert_int_equal(recorded(cluster, FLAW_ODD), 0);
+	cluster_free(cluster);
+}
+
+static void source_is_not_outvoted_where_a_resync_is_pending(void **state)
+{
+	struct small_cluster *cluster = cluster_with_legs(3);
+
+	(void)state;
+	succeeds(cluster, 1, PAUSE);
+	writes(cluster, 3, 20);
+	*data_on_disk(cluster, 0, 20) = GOOD;
+	node_crashes(cluster, 3);
+	pass_ms(cluster, 5000);
+	succeeds(cluster, 2, REPAIR);
+	assert_contains(last_answer_of(cluster, 2), "was not repaired where a resync may be pending");
+	assert_int_equal(recorded(cluster, FLAW_ODD), 0);
+	succeeds(cluster, 1, RESUME);
+	pass_ms(cluster, 5000);
+	assert_byte_on(cluster, 0x7, 20, GOOD);
+	cluster_free(cluster);
+}
+
+static void flaws_are_recorded_once_all_daemons_can(void **state)
+{
+	struct small_cluster *cluster = cluster_with_legs(3);
+
+	(void)state;
+	node_announces(cluster, 3, FEATURES_COMPATIBLE & ~FEATURE_FLAWS);
+	*data_on_disk(cluster, 1, 20) = ODD;
+	succeeds(cluster, 2, VERIFY);
+	assert_int_equal(recorded(cluster, FLAW_ODD), 0);
+	node_announces(cluster, 3, FEATURES_COMPATIBLE);
+	pass_ms(cluster, 5000);
+	assert_int_equal(recorded(cluster, FLAW_ODD), leg_bit(1));
+	cluster_free(cluster);
+}
+
+/* --- what a rebuild writes --- */
+
+static void reload_daemon(struct small_cluster *cluster)
+{
+	node_stop_daemon(cluster, 1);
+	node_start(cluster, 1, false);
+}
+
+static void kill_daemon(struct small_cluster *cluster)
+{
+	node_kill_daemon(cluster, 1);
+	node_start(cluster, 1, false);
+}
+
+static void crash_node(struct small_cluster *cluster)
+{
+	node_crashes(cluster, 1);
+}
+
+/* A daemon that was killed takes every region for recently written. */
+static void fail_new_leg(struct small_cluster *cluster)
+{
+	kill_daemon(cluster);
+	pass_ms(cluster, 5000);
+	succeeds(cluster, 1, change_of(cluster, 2, LEG_OUT));
+	succeeds(cluster, 1, change_of(cluster, 2, LEG_BUILDING));
+}
+
+/* Node 1 has the work of the rebuild, and region 20 of a dead node for all legs. */
+static void interrupted_rebuild_writes_only_to_the_new_leg(void **state)
+{
+	void (*const interruptions[])(struct small_cluster *) = {reload_daemon, kill_daemon, crash_node,
+								 restart_all, fail_new_leg};
+
+	(void)state;
+	for (size_t i = 0; i < sizeof(interruptions) / sizeof(interruptions[0]); i++) {
+		struct small_cluster *cluster = cluster_with_legs(2);
+
+		succeeds(cluster, 1, PAUSE);
+		succeeds(cluster, 1, addition_of(cluster, 2));
+		writes(cluster, 3, 20);
+		*data_on_disk(cluster, 0, 20) = GOOD;
+		node_crashes(cluster, 3);
+		pass_ms(cluster, 5000);
+		activate(cluster, 3);
+		interruptions[i](cluster);
+		pass_ms(cluster, 10000);
+		succeeds(cluster, 2, RESUME);
+		await_legs(cluster, "ggg");
+		assert_byte_on(cluster, 0x7, 20, GOOD);
+		assert_byte_on(cluster, 0x7, 21, 0);
+		assert_in_range(regions_copied_to(cluster, 1), 1, 2); /* node 3 may copy its region too */
+		cluster_free(cluster);
+	}
+}
+
+static void window_of_a_rebuild_ends_at_a_region_for_all_legs(void **state)
+{
+	struct small_cluster *cluster = cluster_with_legs(2);
+
+	(void)state;
+	succeeds(cluster, 1, PAUSE);
+	succeeds(cluster, 1, addition_of(cluster, 2));
+	writes(cluster, 3, 50);
+	*data_on_disk(cluster, 0, 50) = GOOD;
+	node_crashes(cluster, 3);
+	pass_ms(cluster, 5000);
+	succeeds(cluster, 1, RESUME);
+	await_legs(cluster, "ggg");
+	assert_byte_on(cluster, 0x7, 50, GOOD);
+	assert_int_equal(regions_copied_to(cluster, 1), 1);
+	cluster_free(cluster);
+}
+
+/* --- worn disks --- */
+
+static void break_block(struct small_cluster *cluster, unsigned leg, unsigned block)
+{
+	uint64_t within = (uint64_t)block * BLOCK_BYTES;
+
+	data_on_disk(cluster, 1 - leg, 20)[within] = GOOD;
+	block_is_bad(cluster, leg, newest_label(cluster).data_offset_bytes + 20 * REGION_BYTES + within);
+}
+
+static void replacement_is_completed_from_both_worn_disks(void **state)
+{
+	(void)state;
+	for (unsigned old = 0; old < 2; old++) {
+		struct small_cluster *cluster = cluster_with_legs(2);
+
+		break_block(cluster, 0, 0);
+		break_block(cluster, 1, 1);
+		succeeds(cluster, 1, replacement_of(cluster, old, 2));
+		await_legs(cluster, old == 0 ? "-gg" : "g-g");
+		assert_int_equal(data_on_disk(cluster, 2, 20)[0], GOOD);
+		assert_int_equal(data_on_disk(cluster, 2, 20)[BLOCK_BYTES], GOOD);
+		assert_int_equal(recorded(cluster, FLAW_UNREADABLE), leg_bit(1 - old));
+		assert_int_not_equal(newest_label(cluster).source, 1);
+		cluster_free(cluster);
+	}
+}
+
+static void verify_keeps_worn_disks_and_repairs_any_leg(void **state)
+{
+	struct small_cluster *cluster = cluster_with_legs(2);
+
+	(void)state;
+	break_block(cluster, 0, 0);
+	break_block(cluster, 1, 1);
+	succeeds(cluster, 2, REPAIR);
+	pass_ms(cluster, 10000);
+	assert_legs(cluster, "gg");
+	assert_int_equal(recorded(cluster, FLAW_UNREADABLE), 0x3);
+	assert_int_equal(mirror_status(cluster, 1).mismatched_regions, 1);
+	bad_blocks_are_repairable(cluster);
+	succeeds(cluster, 3, VERIFY);
+	assert_int_equal(mirror_status(cluster, 1).mismatched_regions, 0);
+	assert_int_equal(newest_label(cluster).flaws.read_errors, 0x3);
+	cluster_free(cluster);
+}
+
+/* --- local reads --- */
+
+static void local_reads_use_a_sound_leg_of_the_site(void **state)
+{
+	struct small_cluster *cluster = cluster_with_legs(4);
+	struct command set = {.type = COMMAND_SET, .name = MIRROR};
+
+	(void)state;
+	for (unsigned leg = 1; leg < LEGS; leg++)
+		settings_change_set(&set.settings, SETTING_LEG0_NODES + leg, 1 << 1);
+	settings_change_set(&set.settings, SETTING_LOCAL_READS, 1);
+	succeeds(cluster, 1, set);
+	*data_on_disk(cluster, 1, 20) = ODD;
+	succeeds(cluster, 1, VERIFY);
+	for (unsigned leg = 2; leg < LEGS; leg++) {
+		pass_ms(cluster, 20000);
+		assert_int_equal(mirror_status(cluster, 2).read_leg, leg);
+		writes_byte(cluster, 1, 5, GOOD);
+		leg_fails(cluster, leg, NODE_NONE, true);
+	}
+	pass_ms(cluster, 20000);
+	assert_int_equal(mirror_status(cluster, 2).read_leg, 0);
+	cluster_free(cluster);
+}
+
+int main(void)
+{
+	const struct CMUnitTest tests[] = {
+	    cmocka_unit_test(odd_leg_does_not_succeed_a_replaced_source),
+	    cmocka_unit_test(odd_leg_does_not_succeed_a_dead_source),
+	    cmocka_unit_test(rebuild_does_not_copy_an_odd_source),
+	    cmocka_unit_test(resync_takes_from_an_odd_source_only_its_sound_blocks),
+	    cmocka_unit_test(two_odd_legs_repair_each_other_after_the_third_has_died),
+	    cmocka_unit_test(more_flaws_than_the_superblock_holds_are_repaired),
+	    cmocka_unit_test(copy_of_an_odd_block_does_not_count_as_repaired),
+	    cmocka_unit_test(source_is_not_outvoted_where_a_resync_is_pending),
+	    cmocka_unit_test(flaws_are_recorded_once_all_daemons_can),
+	    cmocka_unit_test(interrupted_rebuild_writes_only_to_the_new_leg),
+	    cmocka_unit_test(window_of_a_rebuild_ends_at_a_region_for_all_legs),
+	    cmocka_unit_test(replacement_is_completed_from_both_worn_disks),
+	    cmocka_unit_test(verify_keeps_worn_disks_and_repairs_any_leg),
+	    cmocka_unit_test(local_reads_use_a_sound_leg_of_the_site),
+	};
+
+	return cmocka_run_group_tests(tests, NULL, NULL);
+}

@@ -1,0 +1,165 @@
+/* SPDX-License-Identifier: GPL-2.0-or-later */
+/* The list of flaws, the ranking of legs by it, and the two extension records that keep a resync from destroying a good copy. */
+#include "tests/unit/unit.h"
+
+#include "protocol/area.h"
+#include "protocol/ranking.h"
+
+static void add(struct flaws *flaws, uint8_t leg, enum flaw_kind kind, uint64_t first, uint64_t end)
+{
+	flaws_add(flaws, (struct flaw){{first, end}, leg, (uint8_t)kind, FLAW_CERTAIN});
+}
+
+static struct superblock four_legs(void)
+{
+	struct superblock superblock = {.mirror = {{1}},
+					.name = "data",
+					.generation = GENERATION_FIRST_EPOCH,
+					.slots = 2};
+
+	assert_int_equal(superblock_lay_out(&superblock, UINT64_C(1) << 30), 0);
+	superblock_list_legs(&superblock, LEGS);
+	for (unsigned leg = 0; leg < LEGS; leg++)
+		superblock.legs[leg].disk = (struct uuid){{2, (uint8_t)leg}};
+	return superblock;
+}
+
+static struct superblock without(struct superblock superblock, unsigned leg)
+{
+	const struct leg_change removal = {.wanted = true, .leg = leg, .state = LEG_OUT, .removes = true};
+
+	superblock.generation += GENERATION_EPOCH;
+	superblock_apply(&superblock, &removal, 0, false);
+	return superblock;
+}
+
+static void a_full_list_forgets_no_flaw_and_invents_no_certain_one(void **state)
+{
+	static bool is_flawed[LEGS][211];
+	struct flaws flaws = {.count = 0};
+
+	(void)state;
+	for (unsigned step = 0; step < 600; step++) {
+		unsigned changed = step % LEGS, place = step * step % 211;
+
+		is_flawed[changed][place] = step % 3 != 0;
+		if (is_flawed[changed][place])
+			add(&flaws, (uint8_t)changed, FLAW_ODD, place, place + 1);
+		else
+			flaws_replace(&flaws, leg_bit(changed), (struct byte_range){place, place + 1},
+				      &(struct flaws){.count = 0});
+		for (unsigned leg = 0; leg < LEGS; leg++)
+			for (unsigned at = 0; at < 211; at++)
+				assert_int_not_equal(flaws_at(&flaws, leg, FLAW_ODD, at),
+						     is_flawed[leg][at] ? FLAW_ABSENT : FLAW_CERTAIN);
+	}
+	assert_int_equal(flaws.count, FLAWS_MAX);
+}
+
+static void the_next_source_is_chosen_by_data_then_read_errors_then_site(void **state)
+{
+	struct superblock superblock = four_legs();
+	uint32_t *settings = superblock.upkeep.settings.values;
+
+	(void)state;
+	assert_int_equal(without(superblock, 0).source, 1);
+	settings[SETTING_LEG0_NODES] = settings[SETTING_LEG3_NODES] = 1;
+	assert_int_equal(without(superblock, 0).source, 3);
+	superblock.flaws.read_errors = leg_bit(3);
+	assert_int_equal(without(superblock, 0).source, 1);
+	add(&superblock.flaws, 1, FLAW_ODD, 10, 11);
+	add(&superblock.flaws, 2, FLAW_UNREADABLE, 20, 30);
+	assert_int_equal(without(superblock, 0).source, 3);
+	assert_int_equal(without(without(superblock, 3), 0).source, 2);
+}
+
+static void a_site_keeps_the_tie_while_it_has_a_leg(void **state)
+{
+	struct superblock superblock = four_legs();
+	uint32_t *settings = superblock.upkeep.settings.values;
+
+	(void)state;
+	settings[SETTING_LEG1_NODES] = settings[SETTING_LEG3_NODES] = 2;
+	settings[SETTING_TIE_LEG] = 1 + 1;
+	superblock = without(superblock, 1);
+	assert_int_equal(settings[SETTING_TIE_LEG], 2 + 1);
+	superblock = without(superblock, 3);
+	assert_int_equal(settings[SETTING_TIE_LEG], 0);
+}
+
+static void a_leg_is_needed_for_a_block_that_all_others_lack(void **state)
+{
+	struct superblock superblock = without(four_legs(), 3);
+
+	(void)state;
+	add(&superblock.flaws, 1, FLAW_ODD, 10, 20);
+	add(&superblock.flaws, 2, FLAW_UNREADABLE, 20, 30);
+	assert_false(ranking_are_needed(&superblock, leg_bit(0)));
+	add(&superblock.flaws, 2, FLAW_ODD, 18, 20);
+	add(&superblock.flaws, 0, FLAW_ODD, 18, 19);
+	assert_true(ranking_are_needed(&superblock, leg_bit(0)));
+	add(&superblock.flaws, 0, FLAW_ODD, 19, 20);
+	assert_false(ranking_are_needed(&superblock, leg_bit(0)));
+}
+
+static void flaws_outlive_a_torn_write_but_not_their_disk(void **state)
+{
+	static uint8_t area[SUPERBLOCK_AREA_BYTES];
+	struct superblock first = four_legs(), second, found;
+
+	(void)state;
+	for (uint64_t i = 0; i < FLAWS_MAX; i++)
+		add(&first.flaws, 1 + i % 2, FLAW_ODD, 10 * i, 10 * i + 1);
+	second = without(first, 1);
+	superblock_encode(&first, area);
+	superblock_encode(&second, area + BLOCK_BYTES);
+	memset(area + BLOCK_BYTES + SECTOR_BYTES, 0, SECTOR_BYTES);
+	assert_int_equal(superblock_decode(area, &found), SUPERBLOCK_GOOD);
+	assert_int_equal(found.flaws.count, FLAWS_MAX / 2);
+	assert_true(flaws_are_equal(&found.flaws, &second.flaws));
+
+	flaws_forget(&second.flaws, ALL_LEGS);
+	superblock_encode(&second, area + BLOCK_BYTES);
+	assert_int_equal(superblock_decode(area, &found), SUPERBLOCK_GOOD);
+	assert_true(flaws_are_empty(&found.flaws));
+}
+
+static void a_stored_scope_covers_its_regions_and_a_torn_one_covers_all(void **state)
+{
+	struct region_set regions = REGION_SET_EMPTY, outside = REGION_SET_EMPTY;
+	const struct window far = {.first = 2000000, .count = 1};
+	struct area_header header = {.state = AREA_IN_USE, .life = 1};
+	uint8_t block[BLOCK_BYTES];
+
+	(void)state;
+	(void)region_set_add(&regions, LOG_REGIONS_MAX - 1);
+	for (region_t i = 0; i < 200; i++) {
+		(void)region_set_add(&regions, 3 * i * i);
+		header.scope = resync_scope_of(&regions);
+		area_header_encode(&header, 1, block);
+		assert_int_equal(area_header_decode(block, 1, &header), 0);
+		(void)region_set_add(&regions, far.first);
+		resync_scope_split(&header.scope, &regions, &outside);
+		assert_int_equal(region_set_count(&outside), 1);
+		assert_false(resync_scope_meets(&header.scope, far));
+	}
+	block[SECTOR_BYTES + 60] ^= 1;
+	assert_int_equal(area_header_decode(block, 1, &header), 0);
+	assert_true(resync_scope_meets(&header.scope, far));
+	region_set_fini(&regions);
+	region_set_fini(&outside);
+}
+
+int main(void)
+{
+	const struct CMUnitTest tests[] = {
+	    cmocka_unit_test(a_full_list_forgets_no_flaw_and_invents_no_certain_one),
+	    cmocka_unit_test(the_next_source_is_chosen_by_data_then_read_errors_then_site),
+	    cmocka_unit_test(a_site_keeps_the_tie_while_it_has_a_leg),
+	    cmocka_unit_test(a_leg_is_needed_for_a_block_that_all_others_lack),
+	    cmocka_unit_test(flaws_outlive_a_torn_write_but_not_their_disk),
+	    cmocka_unit_test(a_stored_scope_covers_its_regions_and_a_torn_one_covers_all),
+	};
+
+	return cmocka_run_group_tests(tests, NULL, NULL);
+}

@@ -1,0 +1,223 @@
+/* SPDX-License-Identifier: GPL-2.0-or-later */
+/* Which copy of a block a merge chooses, what it writes, and which flaws it reports. */
+#include "tests/unit/unit.h"
+
+#include <errno.h>
+
+#include "protocol/merge.h"
+#include "protocol/superblock.h"
+
+#define BLOCKS 80 /* more than one piece */
+#define DATA   2  /* the first block after the metadata */
+#define BLOCK  70
+
+enum sector { SOUND, BAD, WORN, UNWRITABLE };
+
+static struct disk {
+	uint8_t bytes[BLOCKS][BLOCK_BYTES];
+	enum sector sectors[BLOCKS];
+	unsigned writes;
+} disks[LEGS];
+static uint64_t now_s, seconds_per_error;
+static leg_set_t unstable_zeroes;
+
+static int disk_read(void *context, unsigned leg, uint8_t *ret_bytes, size_t size, uint64_t offset)
+{
+	(void)context;
+	memcpy(ret_bytes, (uint8_t *)disks[leg].bytes + offset, size);
+	for (uint64_t at = offset; at < offset + size; at += BLOCK_BYTES)
+		if (disks[leg].sectors[at / BLOCK_BYTES] != SOUND) {
+			now_s += seconds_per_error;
+			return -EIO;
+		}
+	return 0;
+}
+
+static int disk_write(void *context, unsigned leg, const uint8_t *bytes, size_t size, uint64_t offset)
+{
+	enum sector *sector = &disks[leg].sectors[offset / BLOCK_BYTES];
+
+	(void)context;
+	if (*sector == UNWRITABLE)
+		return -EIO;
+	*sector = *sector == BAD ? SOUND : *sector;
+	memcpy((uint8_t *)disks[leg].bytes + offset, bytes, size);
+	disks[leg].writes++;
+	return 0;
+}
+
+static uint64_t clock_s(void *context)
+{
+	(void)context;
+	return now_s;
+}
+
+static int reset(void **state)
+{
+	(void)state;
+	memset(disks, 0, sizeof(disks));
+	seconds_per_error = unstable_zeroes = 0;
+	return 0;
+}
+
+/* The last block is short. */
+static struct merge_result merge(struct merge_plan plan)
+{
+	static uint8_t buffer[MERGE_BUFFER_BYTES];
+	const struct merge_io io = {disk_read, disk_write, clock_s, NULL, buffer, unstable_zeroes};
+	struct merge_result result = {.written = 0};
+
+	memcpy(plan.order, (uint8_t[]){0, 1, 2, 3}, LEGS);
+	(void)merge_range(&plan, &io,
+			  (struct byte_range){(uint64_t)DATA * BLOCK_BYTES,
+					      (uint64_t)BLOCKS * BLOCK_BYTES - 512},
+			  &result);
+	return result;
+}
+
+/*
+ * One character for each leg. Contents: a letter, `!` for a bad sector, and `#` for one that a write does not repair. Flaws: `o` odd,
+ * `?` possibly odd, `u` unreadable. The last leg of a REBUILD is not in sync.
+ */
+static const struct row {
+	enum { READ_REPAIR, VERIFY, ACCEPT, RESYNC, REBUILD } job;
+	const char *before, *known, *after, *flaws;
+} ROWS[] = {
+    {VERIFY, "xaa", "...", "xaa", "o.."},
+    {VERIFY, "axya", "....", "axya", ".oo."},
+    {VERIFY, "aabb", "....", "aabb", "...."},
+    {VERIFY, "ab", "..", "ab", ".."},
+    {VERIFY, "xa", "o.", "xa", "o."},
+    {VERIFY, "aaa", "o..", "aaa", "..."},
+    {VERIFY, "aax", "o..", "aax", "..o"},
+    {VERIFY, "aax", "??.", "aax", "..o"},
+    {VERIFY, "xxa", "oo.", "xxa", "oo."},
+    {VERIFY, "xx", "oo", "xx", "oo"},
+    {ACCEPT, "aa", "oo", "aa", ".."},
+    {ACCEPT, "a#", "ou", "a#", ".u"},
+    {VERIFY, "a!#", "...", "aa#", "..u"},
+    {VERIFY, "ab!", "...", "ab!", "..u"},
+    {RESYNC, "baa", "...", "bbb", "..."},
+    {RESYNC, "xaa", "o..", "aaa", "..."},
+    {RESYNC, "xa", "?.", "aa", ".."},
+    {RESYNC, "!xa", ".o.", "aaa", "..."},
+    {REBUILD, "xaan", "o...", "xaaa", "o..."},
+    {REBUILD, "#an", "...", "#aa", "u.."},
+    {REBUILD, "xn", "o.", "xx", "oo"},
+    {REBUILD, "##n", "...", "##n", "..."},
+    {READ_REPAIR, "!xaa", "....", "axaa", "...."},
+    {READ_REPAIR, "!x", ".o", "!x", "uo"},
+};
+
+static const struct byte_range AT_BLOCK = {(uint64_t)BLOCK * BLOCK_BYTES,
+					   (uint64_t)(BLOCK + 1) * BLOCK_BYTES};
+
+static struct merge_plan prepare(const struct row *row)
+{
+	unsigned legs = (unsigned)strlen(row->before);
+	struct merge_plan plan = {.inputs = leg_bit(legs - (row->job == REBUILD)) - 1,
+				  .votes = row->job == VERIFY || row->job == ACCEPT,
+				  .accepts_equal = row->job == ACCEPT};
+
+	if (row->job >= RESYNC)
+		plan.targets = row->job == RESYNC ? plan.inputs : leg_bit(legs - 1);
+	for (unsigned leg = 0; leg < legs; leg++) {
+		disks[leg].bytes[BLOCK][100] = (uint8_t)row->before[leg];
+		if (row->before[leg] < 'a')
+			disks[leg].sectors[BLOCK] = row->before[leg] == '!' ? BAD : WORN;
+		if (row->known[leg] != '.')
+			flaws_add(&plan.known,
+				  (struct flaw){AT_BLOCK, (uint8_t)leg,
+						row->known[leg] == 'u' ? FLAW_UNREADABLE : FLAW_ODD,
+						row->known[leg] == '?' ? FLAW_POSSIBLE : FLAW_CERTAIN});
+	}
+	return plan;
+}
+
+static void each_block_gets_its_best_copy(void **state)
+{
+	for (const struct row *row = ROWS; row < ROWS + sizeof(ROWS) / sizeof(ROWS[0]); row++) {
+		char after[LEGS + 1] = "", flaws[LEGS + 1] = "";
+		struct merge_result result;
+
+		(void)reset(state);
+		result = merge(prepare(row));
+		for (unsigned leg = 0; row->before[leg] != '\0'; leg++) {
+			after[leg] = (char)(disks[leg].sectors[BLOCK] == WORN ? '#'
+									      : disks[leg].bytes[BLOCK][100]);
+			flaws[leg] = ".?o"[flaws_at(&result.flaws, leg, FLAW_ODD, AT_BLOCK.first)];
+			if (flaws_bytes(&result.flaws, leg, FLAW_UNREADABLE) == BLOCK_BYTES)
+				flaws[leg] = 'u';
+		}
+		if (strcmp(after, row->after) != 0 || strcmp(flaws, row->flaws) != 0)
+			fail_msg("row %td, %s %s: %s %s", row - ROWS, row->before, row->known, after, flaws);
+	}
+}
+
+/* The status advises to overwrite that block. */
+static void only_a_block_that_no_leg_has_is_lost(void **state)
+{
+	(void)state;
+	disks[0].sectors[3] = disks[1].sectors[4] = disks[0].sectors[9] = disks[1].sectors[9] = WORN;
+	disks[1].bytes[3][0] = disks[0].bytes[4][0] = disks[0].bytes[BLOCKS - 1][0] = 1;
+	assert_int_equal(merge((struct merge_plan){.inputs = 0x3, .targets = 0x4}).lost_bytes,
+			 9 * BLOCK_BYTES);
+	assert_int_equal(disks[2].bytes[3][0] + disks[2].bytes[4][0] + disks[2].bytes[BLOCKS - 1][0], 3);
+	assert_int_equal(disks[2].writes, 2);
+}
+
+static void a_dead_disk_has_no_flaws(void **state)
+{
+	struct merge_result result;
+
+	(void)state;
+	for (unsigned block = 0; block < BLOCKS; block++)
+		disks[1].sectors[block] = UNWRITABLE;
+	result = merge((struct merge_plan){.inputs = 0x3});
+	assert_int_equal(result.errors[1], -EIO);
+	assert_true(flaws_are_empty(&result.flaws));
+}
+
+static void a_sector_that_refuses_writes_fails_only_a_rebuilding_leg(void **state)
+{
+	(void)state;
+	disks[1].sectors[BLOCK] = UNWRITABLE;
+	assert_int_equal(merge((struct merge_plan){.inputs = 0x3}).errors[1], 0);
+	assert_int_equal(merge((struct merge_plan){.inputs = 0x1, .targets = 0x2}).errors[1], -EIO);
+}
+
+static void many_slow_errors_fail_a_disk_unless_it_is_needed(void **state)
+{
+	(void)state;
+	seconds_per_error = 7;
+	disks[0].sectors[5] = WORN;
+	assert_int_equal(merge((struct merge_plan){.inputs = 0x3}).errors[0], 0);
+	for (unsigned block = 5; block < 50; block++)
+		disks[0].sectors[block] = BAD;
+	now_s = 0;
+	assert_int_equal(merge((struct merge_plan){.inputs = 0x3}).errors[0], -EIO);
+	assert_int_equal(now_s, 4 * 7);
+	assert_int_equal(merge((struct merge_plan){.inputs = 0x3, .needed = 0x1}).repaired_bytes[0],
+			 45 * BLOCK_BYTES);
+}
+
+static void zeroes_are_written_only_where_they_are_unstable(void **state)
+{
+	(void)state;
+	unstable_zeroes = 0x5;
+	assert_int_equal(merge((struct merge_plan){.inputs = 0x1, .targets = 0x7}).written, 0x4);
+}
+
+int main(void)
+{
+	const struct CMUnitTest tests[] = {
+	    cmocka_unit_test(each_block_gets_its_best_copy),
+	    cmocka_unit_test_setup(only_a_block_that_no_leg_has_is_lost, reset),
+	    cmocka_unit_test_setup(a_dead_disk_has_no_flaws, reset),
+	    cmocka_unit_test_setup(a_sector_that_refuses_writes_fails_only_a_rebuilding_leg, reset),
+	    cmocka_unit_test_setup(many_slow_errors_fail_a_disk_unless_it_is_needed, reset),
+	    cmocka_unit_test_setup(zeroes_are_written_only_where_they_are_unstable, reset),
+	};
+
+	return cmocka_run_group_tests(tests, NULL, NULL);
+}
