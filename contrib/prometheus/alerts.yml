@@ -142,7 +142,7 @@ groups:
           severity: warning
         annotations:
           summary: "The legs of mirror {{ $labels.mirror }} differ in {{ $value }} regions"
-          description: "Discarded blocks may differ. Next, on {{ $labels.instance }}: mirrorlogctl verify {{ $labels.mirror }} --repair"
+          description: "Discarded blocks may differ, or a disk may be worn. Next, on {{ $labels.instance }}: mirrorlogctl status {{ $labels.mirror }}"
 
   - name: mirrorlogd-verify
     rules:
