@@ -22,3 +22,12 @@ uint64_t segments_outer(struct segments segments, uint64_t inner_bytes)
 			return segment->outer_bytes + inner_bytes - segment->inner_bytes;
 	return inner_bytes;
 }
+
+uint64_t segments_inner(struct segments segments, uint64_t outer_bytes)
+{
+	const struct segment *segment = &segments.items[segments.count - 1];
+
+	while (segment->outer_bytes > outer_bytes)
+		segment--;
+	return segment->inner_bytes + outer_bytes - segment->outer_bytes;
+}

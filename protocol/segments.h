@@ -29,4 +29,7 @@ struct segments segments_of(uint64_t data_offset_bytes, uint64_t adopted_bytes, 
 /* The offset in NAME of this offset in the data area. */
 uint64_t segments_outer(struct segments segments, uint64_t inner_bytes);
 
+/* The reverse. */
+uint64_t segments_inner(struct segments segments, uint64_t outer_bytes);
+
 #endif

@@ -9,6 +9,21 @@ static bool is_offset(uint64_t bytes)
 	return bytes % SECTOR_BYTES == 0 && bytes <= INT64_MAX / 2;
 }
 
+static bool has_place_for_start(const struct transit *transit)
+{
+	bool is_in_gap = transit->copy_bytes >= transit->next_bytes &&
+			 transit->copy_bytes + TRANSIT_START_BYTES <=
+			     transit->next_bytes + transit->head_bytes;
+
+	if (transit->parked_bytes == 0)
+		return is_in_gap;
+	return transit->step == TRANSIT_SHIFTING && is_offset(transit->parked_bytes) &&
+	       transit->parked_bytes >= TRANSIT_START_BYTES &&
+	       transit->parked_bytes + TRANSIT_START_BYTES <= transit->next_bytes &&
+	       (transit->copy_bytes == transit->parked_bytes ||
+		(is_in_gap && transit->next_bytes == transit->end_bytes));
+}
+
 static bool is_valid(const struct transit *transit)
 {
 	return mirror_name_is_valid(transit->name) && is_offset(transit->head_bytes) &&
@@ -16,8 +31,7 @@ static bool is_valid(const struct transit *transit)
 	       is_offset(transit->end_bytes) &&
 	       transit->head_bytes >= TRANSIT_START_BYTES + (uint64_t)2 * BLOCK_BYTES &&
 	       transit->next_bytes >= TRANSIT_START_BYTES && transit->next_bytes <= transit->end_bytes &&
-	       transit->copy_bytes >= transit->next_bytes &&
-	       transit->copy_bytes + TRANSIT_START_BYTES <= transit->next_bytes + transit->head_bytes;
+	       has_place_for_start(transit);
 }
 
 void transit_encode(const struct transit *transit, uint8_t ret_block[BLOCK_BYTES])
@@ -36,6 +50,8 @@ void transit_encode(const struct transit *transit, uint8_t ret_block[BLOCK_BYTES
 	bytes_write_u64(&writer, transit->copy_bytes);
 	bytes_write_u64(&writer, transit->next_bytes);
 	bytes_write_u64(&writer, transit->end_bytes);
+	bytes_write_u64(&writer, transit->parked_bytes);
+	write_uuid(&writer, &transit->disk);
 	sector_seal(ret_block);
 }
 
@@ -53,6 +69,8 @@ bool transit_decode(const uint8_t *sector, struct transit *ret_transit)
 	ret_transit->copy_bytes = bytes_read_u64(&reader);
 	ret_transit->next_bytes = bytes_read_u64(&reader);
 	ret_transit->end_bytes = bytes_read_u64(&reader);
+	ret_transit->parked_bytes = bytes_read_u64(&reader);
+	read_uuid(&reader, &ret_transit->disk);
 	if (reader.failed || !is_valid(ret_transit))
 		return false;
 	transit_encode(ret_transit, again);

@@ -27,9 +27,11 @@ struct transit {
 	char name[MIRROR_NAME_BYTES];
 	enum transit_step step;
 	uint64_t head_bytes;
-	uint64_t copy_bytes; /* where the copy of the head is. While shifting, only its start is there */
-	uint64_t next_bytes; /* the contents from here on have yet to move down */
-	uint64_t end_bytes;  /* where they will end. What follows is the head's copy or a remnant */
+	uint64_t copy_bytes;   /* where the copy of the head is. While shifting, only its start is there */
+	uint64_t next_bytes;   /* the contents from here on have yet to move down */
+	uint64_t end_bytes;    /* where they will end. What follows is the head's copy or a remnant */
+	uint64_t parked_bytes; /* where the copy of the start has stayed behind, in place of zeroes; or 0 */
+	struct uuid disk;      /* its identity as a leg; zero for an adoption, and from release 0.4 */
 };
 
 /* Zeroes the rest of the block. */

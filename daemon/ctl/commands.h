@@ -27,6 +27,7 @@ struct arguments {
 	uint32_t region_bytes, nodes; /* 0: not given */
 	bool json, degraded, repair, wipe, assume_clean, all, force, assume_inactive, fail_on_mismatch;
 	bool automatic, cancel, list, dry_run;
+	bool skip_bad_sectors, write_zeroes;
 	leg_set_t
 	    undrained; /* the numbers of the legs that were members when the command got its reservation (reserve.h) */
 };

@@ -25,11 +25,19 @@ metadata_sources = files(
 scsi_fencing_sources = files('disks/scsi_fencing.c')
 adoption_sources = files(
   'adoption/adopt.c',
+  'adoption/claim.c',
   'adoption/contents.c',
+  'adoption/donors.c',
+  'adoption/doubt.c',
   'adoption/lockspace.c',
+  'adoption/md_array.c',
   'adoption/md_member.c',
+  'adoption/mover.c',
+  'adoption/plain_disk.c',
   'adoption/release.c',
   'adoption/relocation.c',
+  'adoption/restoration.c',
+  'adoption/sectors.c',
 )
 command_sources = files(
   'client/connection.c',

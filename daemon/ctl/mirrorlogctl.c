@@ -32,9 +32,12 @@ static const char help_before_settings[] =
     "  create NAME --adopt DISK            make a mirror with one leg of a disk and its data\n"
     "      --dry-run                       change nothing; shows by how much to enlarge the disk\n"
     "      --size SIZE                     the size of the disk before that; not for md members\n"
+    "      --force                         although it may not have its users' current data\n"
     "  release NAME DISK                   turn a leg into a plain disk with the mirror's data\n"
     "      --force                         although another leg is missing, and may be newer\n"
     "      --assume-inactive               proceed even if the disks record active nodes\n"
+    "      --skip-bad-sectors              give up data that cannot be read or stored\n"
+    "      --write-zeroes                  also write unused space, which fills a thin disk\n"
     "  destroy NAME                        erase the mirror's superblocks from its disks\n"
     "  rename NAME NEWNAME                 change the name of an inactive mirror\n"
     "      --assume-inactive               proceed even if the disks record active nodes\n"
@@ -217,6 +220,8 @@ static const struct command_option {
     {"leg", .take_fn = leg_take},
     {"adopt", .take_fn = adopt_take},
     {"dry-run", FLAG(dry_run)},
+    {"skip-bad-sectors", FLAG(skip_bad_sectors)},
+    {"write-zeroes", FLAG(write_zeroes)},
     {"region-size", .take_fn = region_size_take},
     {"nodes", .take_fn = nodes_take},
     {"size", .take_fn = size_take},
@@ -263,10 +268,11 @@ struct command {
 
 static const struct command commands[] = {
     {"create", command_create, NAME_NONE, 1, 1,
-     "NAME --leg DISK --leg DISK [--leg DISK]... [--assume-clean] | --adopt DISK [--dry-run] [--wipe] "
-     "[--region-size SIZE] "
+     "NAME --leg DISK --leg DISK [--leg DISK]... [--assume-clean] | --adopt DISK [--dry-run] [--force] "
+     "[--wipe] [--region-size SIZE] "
      "[--nodes N] [--size SIZE]"},
-    {"release", command_release, NAME_ON_DISKS, 2, 2, "NAME DISK [--force] [--assume-inactive]"},
+    {"release", command_release, NAME_ON_DISKS, 2, 2,
+     "NAME DISK [--force] [--assume-inactive] [--skip-bad-sectors] [--write-zeroes]"},
     {"destroy", command_destroy, NAME_ON_DISKS, 1, 1, "NAME [--assume-inactive]"},
     {"rename", command_rename, NAME_ON_DISKS, 2, 2, "NAME NEWNAME [--assume-inactive]"},
     {"scan", command_scan, NAME_NONE, 0, 0, ""},
@@ -360,8 +366,9 @@ static void unescape_name(char *name)
 
 static bool create_has_disks(const struct arguments *arguments)
 {
-	return arguments->adopted != NULL ? arguments->leg_count == 0 && !arguments->assume_clean
-					  : arguments->leg_count >= LEGS_MIN && !arguments->dry_run;
+	return arguments->adopted != NULL
+		   ? arguments->leg_count == 0 && !arguments->assume_clean
+		   : arguments->leg_count >= LEGS_MIN && !arguments->dry_run && !arguments->force;
 }
 
 static enum exit_status words_take(const struct command *command, int count, char *words[],

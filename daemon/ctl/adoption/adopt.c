@@ -6,17 +6,23 @@
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
+#include <sys/param.h>
 
 #include "common/shell_word.h"
-#include "daemon/ctl/adoption/contents.h"
-#include "daemon/ctl/offline/create.h"
+#include "daemon/ctl/adoption/claim.h"
 #include "daemon/ctl/adoption/lockspace.h"
-#include "daemon/ctl/adoption/md_member.h"
-#include "daemon/ctl/client/name.h"
+#include "daemon/ctl/adoption/md_array.h"
+#include "daemon/ctl/adoption/plain_disk.h"
 #include "daemon/ctl/adoption/relocation.h"
+#include "daemon/ctl/adoption/sectors.h"
+#include "daemon/ctl/client/name.h"
+#include "daemon/ctl/offline/create.h"
 #include "protocol/heartbeat.h"
 
 #define MIB (UINT64_C(1) << 20)
+
+/* mdadm makes each bitmap far smaller than 1 MiB, unless it is given a small chunk size. */
+#define MD_BITMAPS_BYTES_MAX (32 * MIB)
 
 struct adoption {
 	const struct arguments *arguments;
@@ -26,6 +32,8 @@ struct adoption {
 	struct md_member md;
 	struct superblock superblock;
 	struct transit transit;
+	uint64_t head_offset; /* where the original beginning of the disk is */
+	struct doubts doubts;
 };
 
 static uint64_t round_up(uint64_t value, uint64_t unit)
@@ -52,27 +60,40 @@ static struct transit transit_of(const struct superblock *superblock)
 	return transit;
 }
 
-/* Larger regions need smaller bitmaps. */
-static bool lay_out_in_gap(struct adoption *adoption)
+/* Larger regions need smaller bitmaps, so they are enlarged unless the superblock has a size for them. */
+static bool fit_into_gap(const struct md_member *md, struct superblock *superblock)
 {
-	struct superblock *superblock = &adoption->superblock;
-	uint64_t gap_bytes = adoption->md.data_offset_bytes;
-	char gap[SIZE_TEXT_BYTES];
+	uint64_t gap_bytes = md->data_offset_bytes;
+	bool has_region_size = superblock->region_bytes != 0;
 
 	while (gap_bytes >= MIB && gap_bytes % BLOCK_BYTES == 0 &&
-	       superblock_lay_out(superblock, gap_bytes + adoption->md.size_bytes) == 0) {
+	       superblock_lay_out(superblock, gap_bytes + md->size_bytes) == 0) {
 		if (2 * superblock_metadata_bytes(superblock) <= gap_bytes) {
 			superblock->data_offset_bytes = gap_bytes;
-			superblock->size_bytes = adoption->md.size_bytes;
+			superblock->size_bytes = md->size_bytes;
 			return true;
 		}
-		if (adoption->arguments->region_bytes != 0 || superblock->bitmap_blocks == 1)
+		if (has_region_size || superblock->bitmap_blocks == 1)
 			break;
 		superblock->region_bytes *= 2;
 	}
-	(void)complain("the metadata does not fit into the %s that md has left before the data of %s. Try "
-		       "fewer --nodes or a larger --region-size",
-		       size_text(gap_bytes, gap), adoption->disk->path);
+	return false;
+}
+
+static bool lay_out_in_gap(struct adoption *adoption)
+{
+	char gap[SIZE_TEXT_BYTES], advice[DISK_TEXT_BYTES] = MD_COPY_ADVICE;
+	unsigned nodes = adoption->superblock.slots;
+
+	if (fit_into_gap(&adoption->md, &adoption->superblock))
+		return true;
+	while (nodes > 0 && !fit_into_gap(&adoption->md, &(struct superblock){.slots = nodes}))
+		nodes--;
+	if (nodes > 0)
+		(void)snprintf(advice, sizeof(advice), "It fits with --nodes %u and without --region-size",
+			       nodes);
+	(void)complain("the metadata does not fit into the %s that md has left before the data of %s. %s",
+		       size_text(adoption->md.data_offset_bytes, gap), adoption->disk->path, advice);
 	return false;
 }
 
@@ -103,8 +124,39 @@ static bool read_md_member(const struct disk *disk, uint64_t offset, struct md_m
 	return good;
 }
 
-/* `head_offset` is where the original beginning of the disk is. */
-static bool plan(struct adoption *adoption, uint64_t head_offset)
+/* Neither mdadm nor the programs that format a disk erase all of the other's signatures, so either can be the leftover. */
+static bool check_for_leftover(struct adoption *adoption)
+{
+	const struct disk *disk = adoption->disk;
+	const struct md_member *md = &adoption->md;
+	char rival[CONTENTS_TYPE_BYTES], inside[DISK_TEXT_BYTES] = "";
+	bool is_blank;
+
+	if (!contents_find_before(disk, md->data_offset_bytes, rival) ||
+	    !sectors_are_zero(disk, (struct disk_range){0, md->superblock_offset_bytes}, &is_blank) ||
+	    (md->objection == NULL && md->data_offset_bytes + md->size_bytes <= disk->traits.size_bytes &&
+	     !disk_describe_range(disk, (struct disk_range){md->data_offset_bytes, md->size_bytes}, inside)))
+		return false;
+	if (inside[0] != '\0')
+		printf("Its md array holds %s\n", inside);
+	if (rival[0] != '\0' || (!is_blank && inside[0] == '\0'))
+		doubt(&adoption->doubts,
+		      "%s has both an md superblock and %s outside the array, and one of them is a leftover. "
+		      "If its users had the md array, add --force",
+		      disk->path, rival[0] != '\0' ? rival : "unknown data");
+	else if (inside[0] == '\0' && md->objection == NULL)
+		(void)complain(
+		    "warning: the md array of %s holds nothing that is known, so this command cannot tell "
+		    "whether its superblock is a leftover",
+		    disk->path);
+	if (adoption->doubts.refuse || adoption->arguments->size_bytes != 0)
+		(void)complain("if its users had %s itself, and no md array, first erase the md signature: "
+			       "wipefs --offset %" PRIu64 " %s",
+			       disk->path, md->superblock_offset_bytes, shell_word(disk->path, "DISK").text);
+	return true;
+}
+
+static bool plan(struct adoption *adoption)
 {
 	const struct arguments *arguments = adoption->arguments;
 	const char *path = adoption->disk->path;
@@ -112,12 +164,15 @@ static bool plan(struct adoption *adoption, uint64_t head_offset)
 	bool good = false;
 
 	create_label_init(arguments, &adoption->disks, superblock);
-	if (!read_md_member(adoption->disk, head_offset, &adoption->md, &adoption->is_md))
+	if (!read_md_member(adoption->disk, adoption->head_offset, &adoption->md, &adoption->is_md) ||
+	    (adoption->is_md && adoption->head_offset == 0 && !check_for_leftover(adoption)))
 		return false;
 	if (adoption->is_md && adoption->md.objection != NULL)
 		(void)complain("%s %s", path, adoption->md.objection);
 	else if (adoption->is_md && arguments->size_bytes != 0)
-		(void)complain("%s is an md member, whose superblock has the size. Omit --size", path);
+		(void)complain(
+		    "%s has an md superblock, which has the size. Omit --size if its users had the md array",
+		    path);
 	else if (adoption->is_md)
 		good = lay_out_in_gap(adoption);
 	else if (arguments->size_bytes == 0 && !arguments->dry_run)
@@ -158,34 +213,56 @@ static void print_enlargement(const struct adoption *adoption)
 		printf(" --nodes %u", arguments->nodes);
 	if (arguments->region_bytes != 0)
 		printf(" --region-size %u", arguments->region_bytes);
-	putchar('\n');
+	printf("%s%s\n", arguments->wipe ? " --wipe" : "", arguments->force ? " --force" : "");
 }
 
-static bool md_is_adoptable(const struct adoption *adoption)
+/* After an interruption, the part of the bitmaps that was in the head is in its copy. */
+static bool md_bitmaps_show_sync(const struct adoption *adoption)
 {
-	char lockspace[UUID_TEXT_BYTES];
+	const struct md_member *md = &adoption->md;
+	size_t size = MIN(md->data_offset_bytes, MD_BITMAPS_BYTES_MAX);
+	size_t moved = MIN(size, adoption->transit.head_bytes);
+	uint8_t *gap = disk_buffer(size);
+	bool are_clear = md->bitmap_offset_bytes < size &&
+			 disk_read(adoption->disk, gap, moved, adoption->head_offset) &&
+			 disk_read(adoption->disk, gap + moved, size - moved, moved) &&
+			 md_bitmaps_are_clear(md, gap + md->bitmap_offset_bytes,
+					      size - md->bitmap_offset_bytes);
 
-	uuid_format(&adoption->md.array, lockspace);
-	return (!adoption->md.is_clustered || lockspace_is_unused(lockspace, adoption->disk->path)) &&
-	       md_member_is_current(adoption->arguments, adoption->disk->path, &adoption->md);
+	free(gap);
+	return are_clear;
 }
 
-static bool contents_are_adoptable(const struct adoption *adoption)
+static bool md_is_adoptable(struct adoption *adoption)
+{
+	const struct md_candidate candidate = {.disk = adoption->disk,
+					       .member = &adoption->md,
+					       .needs_resync = adoption->md.is_clustered &&
+							       !md_bitmaps_show_sync(adoption)};
+
+	return md_array_check(adoption->arguments, &candidate, &adoption->doubts) && !adoption->doubts.refuse;
+}
+
+static bool read_plain_contents(struct adoption *adoption, uint64_t size_bytes, struct contents *ret_contents)
+{
+	return contents_read(adoption->disk, ret_contents) &&
+	       plain_disk_check_raid(adoption->disk, ret_contents, size_bytes, &adoption->doubts) &&
+	       !adoption->doubts.refuse;
+}
+
+static bool contents_are_adoptable(struct adoption *adoption)
 {
 	const struct disk *disk = adoption->disk;
 	struct contents contents;
 
-	if (!contents_read(disk, &contents))
+	if (!read_plain_contents(adoption, adoption->arguments->size_bytes, &contents) ||
+	    !plain_disk_check_size(adoption->arguments, disk, &contents,
+				   adoption->transit.copy_bytes + adoption->transit.head_bytes))
 		return false;
-	if (contents.end_bytes > adoption->superblock.size_bytes)
-		(void)complain("--size is too small: the contents of %s reach at least to byte %" PRIu64,
-			       disk->path, contents.end_bytes);
-	else if (missing_bytes(adoption) > 0)
-		(void)complain("%s is too small. Enlarge it by at least %" PRIu64
-			       " MiB, and rescan it on all nodes",
-			       disk->path, missing_bytes(adoption) / MIB);
-	else
+	if (missing_bytes(adoption) == 0)
 		return lockspace_is_unused(contents.lockspace, disk->path);
+	(void)complain("%s is too small. Enlarge it by at least %" PRIu64 " MiB, and rescan it on all nodes",
+		       disk->path, missing_bytes(adoption) / MIB);
 	return false;
 }
 
@@ -193,10 +270,11 @@ static bool contents_are_adoptable(const struct adoption *adoption)
 static bool place_is_vacant(const struct adoption *adoption)
 {
 	const struct transit *transit = &adoption->transit;
-	bool is_vacant = adoption->arguments->wipe;
+	bool is_vacant;
 
-	if (!is_vacant && !relocation_check_place(adoption->disk, transit, &is_vacant))
+	if (!relocation_check_place(adoption->disk, transit, &is_vacant))
 		return false;
+	is_vacant = is_vacant || adoption->arguments->wipe;
 	if (!is_vacant)
 		(void)complain("%s has data between bytes %" PRIu64 " and %" PRIu64
 			       ", %s. If that data is not needed, add --wipe",
@@ -207,7 +285,7 @@ static bool place_is_vacant(const struct adoption *adoption)
 	return is_vacant;
 }
 
-static bool is_adoptable(const struct adoption *adoption)
+static bool is_adoptable(struct adoption *adoption)
 {
 	const struct disk *disk = adoption->disk;
 
@@ -247,8 +325,10 @@ static bool was_completed(struct adoption *adoption, enum superblock_verdict ver
 
 	if (verdict == SUPERBLOCK_GOOD && strcmp(superblock->name, adoption->arguments->words[0]) == 0 &&
 	    superblock->adopted_bytes == round_up(adoption->arguments->size_bytes, BLOCK_BYTES) &&
-	    adopt_is_untouched(adoption->disk, superblock, &adoption->transit))
+	    adopt_is_untouched(adoption->disk, superblock, &adoption->transit)) {
+		printf("%s has been adopted already\n", adoption->disk->path);
 		return true;
+	}
 	(void)complain("%s cannot be adopted, because it belongs to a mirror. Next: mirrorlogctl scan",
 		       adoption->disk->path);
 	return false;
@@ -258,8 +338,7 @@ static bool resume(struct adoption *adoption, const struct transit *recorded)
 {
 	const char *path = adoption->disk->path;
 	bool is_same = recorded->step == TRANSIT_ADOPTING &&
-		       strcmp(recorded->name, adoption->arguments->words[0]) == 0 &&
-		       plan(adoption, recorded->copy_bytes) &&
+		       strcmp(recorded->name, adoption->arguments->words[0]) == 0 && plan(adoption) &&
 		       adoption->transit.head_bytes == recorded->head_bytes &&
 		       adoption->transit.copy_bytes == recorded->copy_bytes;
 
@@ -277,7 +356,8 @@ static bool resume(struct adoption *adoption, const struct transit *recorded)
 	return (!adoption->is_md || md_is_adoptable(adoption)) &&
 	       relocation_is_undisturbed(adoption->disk, recorded) &&
 	       (adoption->arguments->dry_run ||
-		relocation_finish_adoption(adoption->disk, recorded, &adoption->superblock));
+		(claim_disk(adoption->disk, CLAIM_WRITING) &&
+		 relocation_finish_adoption(adoption->disk, recorded, &adoption->superblock)));
 }
 
 /* --- the command --- */
@@ -285,17 +365,45 @@ static bool resume(struct adoption *adoption, const struct transit *recorded)
 static bool read_superblock(struct adoption *adoption, enum superblock_verdict *ret_verdict)
 {
 	uint8_t *bytes = disk_buffer(SUPERBLOCK_AREA_BYTES);
+	struct sector_set bad; /* they are refused later, with the rest of the head */
 	bool good = adoption->disk->traits.size_bytes < SUPERBLOCK_AREA_BYTES ||
-		    disk_read(adoption->disk, bytes, SUPERBLOCK_AREA_BYTES, 0);
+		    sectors_read(adoption->disk, bytes, SUPERBLOCK_AREA_BYTES, 0, &bad);
 
 	*ret_verdict = superblock_decode(bytes, &adoption->superblock);
 	free(bytes);
 	return good;
 }
 
+static bool describe(const struct disk *disk)
+{
+	char size[SIZE_TEXT_BYTES], content[DISK_TEXT_BYTES];
+
+	if (!disk_describe_range(disk, (struct disk_range){0, 0}, content))
+		return false;
+	printf("%s has %s and holds %s\n", disk->path, size_text(disk->traits.size_bytes, size),
+	       content[0] == '\0' ? "nothing that is known" : content);
+	return true;
+}
+
+static bool dry_run(struct adoption *adoption)
+{
+	struct contents contents;
+
+	if (!adoption->is_md && adoption->arguments->size_bytes == 0) {
+		if (!read_plain_contents(adoption, adoption->disk->traits.size_bytes, &contents))
+			return false;
+		print_enlargement(adoption);
+		return true;
+	}
+	if (!claim_disk(adoption->disk, CLAIM_READING) || !is_adoptable(adoption))
+		return false;
+	puts("It can be adopted, as far as this node can tell. Repeat this on each node, and then on "
+	     "one without --dry-run");
+	return true;
+}
+
 static bool adopt(struct adoption *adoption)
 {
-	const struct arguments *arguments = adoption->arguments;
 	struct disk *disk = adoption->disk;
 	enum superblock_verdict verdict;
 	struct transit recorded;
@@ -303,45 +411,35 @@ static bool adopt(struct adoption *adoption)
 
 	if (!relocation_read(disk, &recorded, &is_recorded))
 		return false;
-	if (is_recorded)
+	if (is_recorded) {
+		printf("%s has an unfinished adoption or release of %s\n", disk->path, recorded.name);
+		adoption->head_offset = recorded.copy_bytes;
 		return resume(adoption, &recorded);
+	}
 	if (!read_superblock(adoption, &verdict))
 		return false;
 	if (verdict != SUPERBLOCK_NONE)
 		return was_completed(adoption, verdict);
-	if (!plan(adoption, 0))
+	if (!describe(disk) || !plan(adoption))
 		return false;
-	if (!adoption->is_md && arguments->size_bytes == 0) {
-		print_enlargement(adoption);
-		return true;
-	}
-	if (arguments->dry_run) {
-		disk_close(disk);
-		if (!disk_look(disk, arguments->adopted, arguments->disks_dir != NULL) || !disk_claim(disk) ||
-		    !is_adoptable(adoption))
-			return false;
-		puts("It can be adopted, as far as this node can tell. Repeat this on each node, and then on "
-		     "one without --dry-run");
-		return true;
-	}
-	return is_adoptable(adoption) && relocation_begin(disk, &adoption->transit) &&
+	if (adoption->arguments->dry_run)
+		return dry_run(adoption);
+	return is_adoptable(adoption) && claim_disk(disk, CLAIM_WRITING) &&
+	       relocation_begin(disk, &adoption->transit) &&
 	       relocation_finish_adoption(disk, &adoption->transit, &adoption->superblock);
 }
 
 enum exit_status command_adopt(const struct arguments *arguments)
 {
-	struct adoption adoption = {.arguments = arguments, .disks = {.items = {{.fd = -1}}, .count = 1}};
+	struct adoption adoption = {.arguments = arguments,
+				    .disks = {.items = {{.fd = -1}}, .count = 1},
+				    .doubts = {.are_overridden = arguments->force}};
 	struct disk *disk = adoption.disk = &adoption.disks.items[0];
-	char size[SIZE_TEXT_BYTES];
 	/* A dry run names the enlargement while the disk is still in use. */
 	bool good = name_is_usable(arguments->words[0]) &&
 		    disk_look(disk, arguments->adopted, arguments->disks_dir != NULL) &&
-		    (arguments->dry_run ? disk_open : disk_claim)(disk);
+		    claim_disk(disk, arguments->dry_run ? CLAIM_NOTHING : CLAIM_READING) && adopt(&adoption);
 
-	if (good)
-		printf("%s has %s and holds %s\n", disk->path, size_text(disk->traits.size_bytes, size),
-		       disk->content[0] == '\0' ? "nothing that is known" : disk->content);
-	good = good && adopt(&adoption);
 	if (!arguments->dry_run)
 		return create_end(arguments, &adoption.disks, good ? &adoption.superblock : NULL);
 	disk_close(disk);

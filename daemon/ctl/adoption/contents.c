@@ -4,10 +4,12 @@
 #include <blkid.h>
 #include <ctype.h>
 #include <endian.h>
+#include <fcntl.h>
 #include <linux/gfs2_ondisk.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
+#include <unistd.h>
 
 #include "common/shell_word.h"
 #include "daemon/ctl/say.h"
@@ -23,6 +25,10 @@
 #define LVM_AREA_BYTES	     16
 #define LVM_TEXT_POSITION    40
 #define LVM_GROUP_NAME_BYTES 128
+
+/* In the header of a GPT, which is in the second sector. */
+#define GPT_MAGIC	    "EFI PART"
+#define GPT_BACKUP_POSITION 32
 
 /* Zeroes stand for whatever lies beyond the disk, because the offsets come from it. */
 static bool read_bytes(const struct disk *disk, uint64_t offset, void *ret_bytes, size_t size)
@@ -74,6 +80,7 @@ static bool read_gfs2(const struct disk *disk, struct contents *contents)
 			break;
 		at += be32toh(group.rg_skip) * block_bytes;
 		good = read_bytes(disk, at, &group, sizeof(group));
+		contents->is_end_known = is_resource_group(&group);
 	}
 	return good;
 }
@@ -111,6 +118,7 @@ static bool read_physical_volume(const struct disk *disk, struct contents *conte
 	bytes_reader_init(&reader, sectors[label], SECTOR_BYTES);
 	(void)bytes_read_span(&reader, (size_t)area + LVM_SIZE_POSITION);
 	contents->end_bytes = bytes_read_u64(&reader);
+	contents->is_end_known = contents->end_bytes != 0;
 	do {
 		area = bytes_read_u64(&reader);
 		(void)bytes_read_span(&reader, LVM_AREA_BYTES - sizeof(area));
@@ -154,6 +162,12 @@ static uint64_t ocfs2_bytes(const uint8_t *superblock)
 	return little_endian(superblock + 20) << little_endian(superblock + 252) % 32;
 }
 
+/* dev_item.total_bytes, the share of this device. */
+static uint64_t btrfs_bytes(const uint8_t *superblock)
+{
+	return little_endian(superblock + 213) << 32 | little_endian(superblock + 209);
+}
+
 static bool read_size(const struct disk *disk, const char *type, uint64_t magic_offset,
 		      struct contents *contents)
 {
@@ -161,11 +175,8 @@ static bool read_size(const struct disk *disk, const char *type, uint64_t magic_
 		const char *type;
 		uint64_t magic_position; /* within the superblock */
 		uint64_t (*bytes_fn)(const uint8_t *superblock);
-	} kinds[] = {{"ext2", 56, ext_bytes},
-		     {"ext3", 56, ext_bytes},
-		     {"ext4", 56, ext_bytes},
-		     {"xfs", 0, xfs_bytes},
-		     {"ocfs2", 0, ocfs2_bytes}};
+	} kinds[] = {{"ext2", 56, ext_bytes}, {"ext3", 56, ext_bytes},	  {"ext4", 56, ext_bytes},
+		     {"xfs", 0, xfs_bytes},   {"btrfs", 64, btrfs_bytes}, {"ocfs2", 0, ocfs2_bytes}};
 	uint8_t superblock[SECTOR_BYTES];
 
 	for (size_t i = 0; i < sizeof(kinds) / sizeof(kinds[0]); i++) {
@@ -174,6 +185,7 @@ static bool read_size(const struct disk *disk, const char *type, uint64_t magic_
 		if (!read_bytes(disk, magic_offset - kinds[i].magic_position, superblock, sizeof(superblock)))
 			return false;
 		contents->end_bytes = kinds[i].bytes_fn(superblock);
+		contents->is_end_known = true;
 	}
 	return true;
 }
@@ -187,35 +199,125 @@ static void take_ocfs2_uuid(const char *uuid, struct contents *contents)
 			contents->lockspace[length++] = (char)toupper((unsigned char)*uuid);
 }
 
-static void take_partitions(blkid_probe probe, struct contents *contents)
+static void extend_to(struct contents *contents, uint64_t end_bytes)
+{
+	if (end_bytes > contents->end_bytes)
+		contents->end_bytes = end_bytes;
+}
+
+/* The kernel ignores a GPT that describes a larger disk, even if all partitions fit. */
+static bool read_gpt(const struct disk *disk, struct contents *contents)
+{
+	uint64_t header[GPT_BACKUP_POSITION / sizeof(uint64_t) + 1];
+
+	if (!read_bytes(disk, disk->traits.sector_bytes, header, sizeof(header)))
+		return false;
+	contents->is_end_known = memcmp(header, GPT_MAGIC, strlen(GPT_MAGIC)) == 0;
+	if (contents->is_end_known)
+		extend_to(contents, (le64toh(header[GPT_BACKUP_POSITION / sizeof(uint64_t)]) + 1) *
+					disk->traits.sector_bytes);
+	return true;
+}
+
+/* A table beside other contents may be a leftover, and does not tell where those end. */
+static bool read_partitions(const struct disk *disk, blkid_probe probe, bool is_alone,
+			    struct contents *contents)
 {
 	blkid_partlist list = blkid_probe_get_partitions(probe);
+	blkid_parttable table = list == NULL ? NULL : blkid_partlist_get_table(list);
+	struct contents partitions = {.end_bytes = 0};
 
-	for (int i = 0; list != NULL && i < blkid_partlist_numof_partitions(list); i++) {
+	if (table == NULL)
+		return true;
+	for (int i = 0; i < blkid_partlist_numof_partitions(list); i++) {
 		blkid_partition partition = blkid_partlist_get_partition(list, i);
-		uint64_t end_bytes = (uint64_t)(blkid_partition_get_start(partition) +
-						blkid_partition_get_size(partition)) *
-				     SECTOR_BYTES;
 
-		if (end_bytes > contents->end_bytes)
-			contents->end_bytes = end_bytes;
+		extend_to(&partitions, (uint64_t)(blkid_partition_get_start(partition) +
+						  blkid_partition_get_size(partition)) *
+					   SECTOR_BYTES);
+		partitions.is_end_known = true;
 	}
+	if (strcmp(blkid_parttable_get_type(table), "gpt") == 0 && !read_gpt(disk, &partitions))
+		return false;
+	extend_to(contents, partitions.end_bytes);
+	if (is_alone)
+		contents->is_end_known = partitions.is_end_known;
+	return true;
+}
+
+/* An md superblock would hide all other signatures. */
+static blkid_probe probe_without_md(const struct disk *disk)
+{
+	blkid_probe probe = blkid_new_probe_from_filename(disk->path);
+	char md[] = "linux_raid_member";
+
+	if (probe != NULL &&
+	    blkid_probe_set_superblocks_flags(probe, BLKID_SUBLKS_TYPE | BLKID_SUBLKS_UUID |
+							 BLKID_SUBLKS_MAGIC) == 0 &&
+	    blkid_probe_filter_superblocks_type(probe, BLKID_FLTR_NOTIN, (char *[]){md, NULL}) == 0)
+		return probe;
+	(void)complain("%s: cannot probe its contents", disk->path);
+	blkid_free_probe(probe);
+	return NULL;
+}
+
+bool contents_find_before(const struct disk *disk, uint64_t end_bytes, char ret_type[CONTENTS_TYPE_BYTES])
+{
+	blkid_probe probe = probe_without_md(disk);
+
+	ret_type[0] = '\0';
+	if (probe == NULL)
+		return false;
+	(void)blkid_probe_enable_partitions(probe, 1);
+	while (ret_type[0] == '\0' && blkid_do_probe(probe) == 0) {
+		const char *type = "a partition table", *offset = "0";
+
+		(void)blkid_probe_lookup_value(probe, "TYPE", &type, NULL);
+		(void)blkid_probe_lookup_value(probe, "SBMAGIC_OFFSET", &offset, NULL);
+		if (strtoull(offset, NULL, 10) < end_bytes)
+			(void)snprintf(ret_type, CONTENTS_TYPE_BYTES, "%s", type);
+	}
+	blkid_free_probe(probe);
+	return true;
+}
+
+bool contents_find_replica(const struct disk *disk, uint64_t size_bytes, char ret_type[CONTENTS_TYPE_BYTES])
+{
+	blkid_probe probe = probe_without_md(disk);
+	int fd = open(disk->path, O_RDONLY | O_CLOEXEC);
+	bool good = probe != NULL && fd >= 0 &&
+		    blkid_probe_set_device(probe, fd, 0, (blkid_loff_t)size_bytes) == 0;
+
+	ret_type[0] = '\0';
+	if (probe != NULL && !good)
+		(void)complain("%s: cannot probe its contents", disk->path);
+	while (good && blkid_do_probe(probe) == 0) {
+		const char *type = "";
+
+		(void)blkid_probe_lookup_value(probe, "TYPE", &type, NULL);
+		if (strstr(type, "_raid_member") != NULL || strcmp(type, "drbd") == 0)
+			(void)snprintf(ret_type, CONTENTS_TYPE_BYTES, "%s", type);
+	}
+	blkid_free_probe(probe);
+	if (fd >= 0)
+		close(fd);
+	return good;
 }
 
 bool contents_read(const struct disk *disk, struct contents *ret_contents)
 {
-	blkid_probe probe = blkid_new_probe_from_filename(disk->path);
+	blkid_probe probe = probe_without_md(disk);
 	const char *type = "", *uuid = "", *magic_offset = "";
-	bool good = probe != NULL &&
-		    blkid_probe_set_superblocks_flags(probe, BLKID_SUBLKS_TYPE | BLKID_SUBLKS_UUID |
-								 BLKID_SUBLKS_MAGIC) == 0 &&
-		    blkid_do_safeprobe(probe) >= 0;
+	bool good;
 
 	*ret_contents = (struct contents){.end_bytes = 0};
-	if (!good) {
-		(void)complain("%s has several signatures or cannot be read, so its contents are unknown. "
-			       "Next, to list them: wipefs %s",
-			       disk->path, shell_word(disk->path, "DISK").text);
+	if (probe == NULL)
+		return false;
+	if (blkid_do_safeprobe(probe) < 0) {
+		(void)complain(
+		    "%s has several signatures or cannot be read, so its contents are unknown. Erase an "
+		    "outdated signature with wipefs --offset. Next, to list them: wipefs %s",
+		    disk->path, shell_word(disk->path, "DISK").text);
 		blkid_free_probe(probe);
 		return false;
 	}
@@ -230,7 +332,7 @@ bool contents_read(const struct disk *disk, struct contents *ret_contents)
 		good = read_physical_volume(disk, ret_contents);
 	else
 		good = read_size(disk, type, strtoull(magic_offset, NULL, 10), ret_contents);
-	take_partitions(probe, ret_contents);
+	good = good && read_partitions(disk, probe, *type == '\0', ret_contents);
 	blkid_free_probe(probe);
 	return good;
 }

@@ -5,10 +5,13 @@
 #include <string.h>
 
 #include "daemon/ctl/adoption/adopt.h"
+#include "daemon/ctl/adoption/claim.h"
 #include "daemon/ctl/disks/disk_faults.h"
 #include "daemon/ctl/disks/guard.h"
 #include "daemon/ctl/adoption/relocation.h"
+#include "daemon/ctl/adoption/restoration.h"
 #include "daemon/ctl/disks/slots.h"
+#include "protocol/salvage.h"
 #include "protocol/selection.h"
 
 #define DATA_OFFSET_MIN (UINT64_C(1) << 20)
@@ -106,8 +109,8 @@ static bool plan(const struct disk *disk, const struct superblock *current, stru
 	return true;
 }
 
-/* The record keeps nodes from activating the mirror. It is withdrawn if one was faster. */
-static bool begin(struct guard *guard, const struct transit *transit)
+/* The record keeps nodes from activating the mirror. It is withdrawn if one was faster, or if the move would fail. */
+static bool begin(struct guard *guard, const struct restoration *restoration)
 {
 	const struct disk *disk = &guard->disks[0].disk;
 	uint8_t *before = disk_buffer(BLOCK_BYTES), *expected = guard->disks[0].expected;
@@ -115,34 +118,33 @@ static bool begin(struct guard *guard, const struct transit *transit)
 	bool good, is_recorded = false;
 
 	memcpy(before, expected, BLOCK_BYTES);
-	good = relocation_record(disk, transit) && disk_read(disk, expected, BLOCK_BYTES, 0) &&
+	good = relocation_record(disk, &restoration->transit) && disk_read(disk, expected, BLOCK_BYTES, 0) &&
 	       guard_confirm(guard);
 	good = relocation_read(disk, &recorded, &is_recorded) && good;
 	if (good && !is_recorded)
 		(void)complain("%s was changed while this command ran. Next: mirrorlogctl scan", disk->path);
+	good = good && is_recorded && restoration_rehearse(restoration);
 	if (!good && is_recorded)
 		(void)relocation_withdraw(disk, before);
 	free(before);
-	return good && is_recorded;
+	return good;
 }
 
-static bool finish(const struct disk *disk, const struct transit *transit)
+static bool finish(const struct restoration *restoration)
 {
-	char size[SIZE_TEXT_BYTES];
-
-	if (transit->next_bytes < transit->end_bytes) {
-		printf("Moving %s to the beginning of %s. If this is interrupted, repeat the command\n",
-		       size_text(transit->end_bytes - transit->next_bytes, size), disk->path);
-		(void)fflush(stdout);
-	}
-	if (!relocation_finish_release(disk, *transit)) {
-		(void)complain("repeat the command. If %s has failed, hide it from all nodes. Another leg "
-			       "can then be released with --force, or activated with --degraded",
-			       disk->path);
+	if (!restoration_finish(restoration))
 		return false;
-	}
-	printf("%s no longer belongs to %s. Rescan it on the other nodes\n", disk->path, transit->name);
+	printf("%s no longer belongs to %s. Rescan it on the other nodes\n", restoration->disk->path,
+	       restoration->transit.name);
 	return true;
+}
+
+static bool move_data(struct guard *guard, const struct found_disks *found, const struct transit *transit)
+{
+	struct restoration restoration = {guard->arguments, found, &guard->disks[0].disk, *transit};
+
+	restoration.transit.disk = *leg_uuid(guard->disks[0].found);
+	return begin(guard, &restoration) && finish(&restoration);
 }
 
 static bool release_leg(const struct arguments *arguments, const struct found_disks *found, struct disk *disk)
@@ -167,8 +169,8 @@ static bool release_leg(const struct arguments *arguments, const struct found_di
 	       (arguments->force || (others_are_visible(mirror, leg) &&
 				     equals_source(leg, &mirror->current->label, leg->label.self))) &&
 	       guard_excludes_late_writes(&guard) &&
-	       plan(&guard.disks[0].disk, &mirror->current->label, &transit) && begin(&guard, &transit) &&
-	       finish(&guard.disks[0].disk, &transit);
+	       plan(&guard.disks[0].disk, &mirror->current->label, &transit) &&
+	       move_data(&guard, found, &transit);
 	guard_end(&guard);
 	if (good && mirror->disks.count > 1)
 		printf("Its other disks are unchanged. When they are no longer needed: mirrorlogctl destroy "
@@ -177,13 +179,25 @@ static bool release_leg(const struct arguments *arguments, const struct found_di
 	return good;
 }
 
-static bool resume(const struct arguments *arguments, struct disk *disk)
+/* The search gives up on a disk that has a bad sector where its superblocks were. */
+static bool was_interrupted(const struct labelled_disk *leg, struct disk *disk)
+{
+	struct transit transit;
+	bool is_recorded;
+
+	if (leg == NULL || !error_is_unreadable(leg->error))
+		return is_in_transit(leg);
+	return claim_disk(disk, CLAIM_NOTHING) && relocation_read(disk, &transit, &is_recorded) &&
+	       is_recorded;
+}
+
+static bool resume(const struct arguments *arguments, const struct found_disks *found, struct disk *disk)
 {
 	char uuid[UUID_TEXT_BYTES];
 	struct transit transit;
 	bool is_recorded;
 
-	if (!disk_claim(disk) || !relocation_read(disk, &transit, &is_recorded))
+	if (!claim_disk(disk, CLAIM_WRITING) || !relocation_read(disk, &transit, &is_recorded))
 		return false;
 	if (!is_recorded) {
 		(void)complain("%s was changed while this command ran. Next: mirrorlogctl scan", disk->path);
@@ -194,7 +208,8 @@ static bool resume(const struct arguments *arguments, struct disk *disk)
 		(void)complain("%s belongs to %s, not to %s", disk->path, transit.name, arguments->words[0]);
 		return false;
 	}
-	return relocation_is_undisturbed(disk, &transit) && finish(disk, &transit);
+	return relocation_is_undisturbed(disk, &transit) &&
+	       finish(&(struct restoration){arguments, found, disk, transit});
 }
 
 enum exit_status command_release(const struct arguments *arguments)
@@ -208,7 +223,8 @@ enum exit_status command_release(const struct arguments *arguments)
 	    !inventory_take(arguments, &found))
 		return STATUS_FAILED;
 	leg = inventory_disk(&found, disk.path);
-	good = is_in_transit(leg) ? resume(arguments, &disk) : release_leg(arguments, &found, &disk);
+	good = was_interrupted(leg, &disk) ? resume(arguments, &found, &disk)
+					   : release_leg(arguments, &found, &disk);
 	disk_close(&disk);
 	inventory_free(&found);
 	return good ? STATUS_GOOD : STATUS_FAILED;

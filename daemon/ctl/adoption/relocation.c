@@ -6,23 +6,13 @@
 #include <stdlib.h>
 #include <string.h>
 #include <sys/ioctl.h>
+#include <sys/param.h>
 
+#include "common/shell_word.h"
+#include "daemon/ctl/adoption/sectors.h"
 #include "daemon/ctl/say.h"
 #include "protocol/fields.h"
 #include "protocol/signature.h"
-
-#define PIECE_BYTES ((size_t)1 << 20)
-
-static uint64_t least(uint64_t a, uint64_t b)
-{
-	return a < b ? a : b;
-}
-
-/* The least that can be written. */
-static size_t first_sector_bytes(const struct disk *disk)
-{
-	return disk->traits.sector_bytes > SECTOR_BYTES ? disk->traits.sector_bytes : SECTOR_BYTES;
-}
 
 /* --- ranges --- */
 
@@ -32,7 +22,7 @@ static bool copy(const struct disk *disk, uint64_t from, uint64_t to, uint64_t s
 	bool good = true;
 
 	for (uint64_t at = 0; at < size && good; at += PIECE_BYTES) {
-		size_t part = (size_t)least(PIECE_BYTES, size - at);
+		size_t part = MIN(PIECE_BYTES, size - at);
 
 		good = disk_read(disk, piece, part, from + at) && disk_write(disk, piece, part, to + at);
 	}
@@ -52,25 +42,58 @@ static bool is_zero_or_own(const uint8_t *sector)
 	return is_zero(sector) || sector_is_own(sector) || signature_is_sector(sector);
 }
 
-/* Sets `ret_matches` if each sector from `offset` on equals that from `model` on, or passes `excuse_fn`, which may be NULL. */
+struct comparison {
+	bool matches;
+	struct disk_range bad, bad_in_model; /* the first unreadable sectors, which are not compared */
+};
+
+static void note_first_run(const struct sector_set *set, uint64_t offset, struct disk_range *range)
+{
+	size_t first, end = 0;
+
+	if (range->size_bytes == 0 && sector_set_next_run(set, &first, &end))
+		*range = (struct disk_range){offset + first, end - first};
+}
+
+/* It matches if each sector from `offset` on equals that from `model` on, or passes `excuse_fn`, which may be NULL. */
 static bool compare(const struct disk *disk, uint64_t offset, uint64_t model, uint64_t size,
-		    sector_test_fn *excuse_fn, bool *ret_matches)
+		    sector_test_fn *excuse_fn, struct comparison *ret_result)
 {
 	uint8_t *found = disk_buffer(PIECE_BYTES), *wanted = disk_buffer(PIECE_BYTES);
+	struct sector_set bad, bad_in_model;
 	bool good = true;
 
-	*ret_matches = true;
-	for (uint64_t at = 0; at < size && good && *ret_matches; at += PIECE_BYTES) {
-		size_t part = (size_t)least(PIECE_BYTES, size - at);
+	*ret_result = (struct comparison){.matches = true};
+	for (uint64_t at = 0; at < size; at += PIECE_BYTES) {
+		size_t part = MIN(PIECE_BYTES, size - at);
 
-		good = disk_read(disk, found, part, offset + at) && disk_read(disk, wanted, part, model + at);
-		for (size_t i = 0; i < part && *ret_matches; i += SECTOR_BYTES)
-			*ret_matches = memcmp(found + i, wanted + i, SECTOR_BYTES) == 0 ||
-				       (excuse_fn != NULL && excuse_fn(found + i));
+		good = sectors_read(disk, found, part, offset + at, &bad) &&
+		       sectors_read(disk, wanted, part, model + at, &bad_in_model);
+		if (!good)
+			break;
+		note_first_run(&bad, offset + at, &ret_result->bad);
+		note_first_run(&bad_in_model, model + at, &ret_result->bad_in_model);
+		for (size_t i = 0; i < part && ret_result->matches; i += SECTOR_BYTES)
+			ret_result->matches = bad.has[i / SECTOR_BYTES] ||
+					      bad_in_model.has[i / SECTOR_BYTES] ||
+					      memcmp(found + i, wanted + i, SECTOR_BYTES) == 0 ||
+					      (excuse_fn != NULL && excuse_fn(found + i));
 	}
 	free(found);
 	free(wanted);
 	return good;
+}
+
+static void advise_zeroing(const struct disk *disk, const char *what, struct disk_range range)
+{
+	unsigned unit = (range.offset_bytes | range.size_bytes) % BLOCK_BYTES == 0
+			    ? BLOCK_BYTES
+			    : disk->traits.sector_bytes;
+
+	(void)complain("to give up %s: dd if=/dev/zero of=%s bs=%u seek=%" PRIu64 " count=%" PRIu64
+		       " oflag=direct conv=notrunc,fsync",
+		       what, shell_word(disk->path, "DISK").text, unit, range.offset_bytes / unit,
+		       range.size_bytes / unit);
 }
 
 /* --- the record --- */
@@ -78,7 +101,8 @@ static bool compare(const struct disk *disk, uint64_t offset, uint64_t model, ui
 bool relocation_read(const struct disk *disk, struct transit *ret_transit, bool *ret_found)
 {
 	uint8_t *block = disk_buffer(BLOCK_BYTES);
-	bool good = disk->traits.size_bytes < BLOCK_BYTES || disk_read(disk, block, BLOCK_BYTES, 0);
+	bool good = disk->traits.size_bytes < BLOCK_BYTES ||
+		    disk_read(disk, block, disk->traits.sector_bytes, 0);
 
 	*ret_found = good && transit_decode(block, ret_transit);
 	free(block);
@@ -97,22 +121,20 @@ bool relocation_record(const struct disk *disk, const struct transit *transit)
 	bool good;
 
 	transit_encode(transit, block);
-	good = disk_flush(disk) && disk_write(disk, block, first_sector_bytes(disk), 0) && disk_flush(disk);
+	good = disk_flush(disk) && disk_write(disk, block, disk->traits.sector_bytes, 0) && disk_flush(disk);
 	free(block);
 	return good;
 }
 
 bool relocation_withdraw(const struct disk *disk, const uint8_t before[BLOCK_BYTES])
 {
-	return disk_write(disk, before, first_sector_bytes(disk), 0) && disk_flush(disk);
+	return disk_write(disk, before, disk->traits.sector_bytes, 0) && disk_flush(disk);
 }
 
-/* Replaces the record, after all else. The kernel then forgets what it knew of the disk, and looks for partitions. */
-static bool write_start(const struct disk *disk, const uint8_t start[TRANSIT_START_BYTES])
+/* The kernel then forgets what it knew of the disk, and looks for partitions. */
+bool relocation_end(const struct disk *disk, const uint8_t *sector)
 {
-	size_t first = first_sector_bytes(disk);
-	bool good = disk_write(disk, start + first, TRANSIT_START_BYTES - first, first) && disk_flush(disk) &&
-		    disk_write(disk, start, first, 0) && disk_flush(disk);
+	bool good = disk_write(disk, sector, disk->traits.sector_bytes, 0) && disk_flush(disk);
 
 	(void)ioctl(disk->fd, BLKFLSBUF);
 	(void)ioctl(disk->fd, BLKRRPART);
@@ -122,43 +144,66 @@ static bool write_start(const struct disk *disk, const uint8_t start[TRANSIT_STA
 bool relocation_is_undisturbed(const struct disk *disk, const struct transit *transit)
 {
 	uint64_t size = transit->step == TRANSIT_ADOPTING ? transit->head_bytes : TRANSIT_START_BYTES;
-	bool matches;
+	size_t first = disk->traits.sector_bytes;
+	struct comparison result;
 
-	if (!compare(disk, 0, transit->copy_bytes, size, is_zero_or_own, &matches))
+	if (!compare(disk, 0, transit->copy_bytes, size, is_zero_or_own, &result))
 		return false;
-	if (!matches)
-		(void)complain(
-		    "%s was written to after the interruption, so nothing was changed. Its first %" PRIu64
-		    " bytes have a copy from before that at byte %" PRIu64,
-		    disk->path, size, transit->copy_bytes);
-	return matches;
+	if (result.matches)
+		return true;
+	(void)complain("%s was written to after the interruption, so nothing was changed. Its first %" PRIu64
+		       " bytes have a copy from before that at byte %" PRIu64
+		       ". If you continue with that, check the contents afterwards",
+		       disk->path, size, transit->copy_bytes);
+	advise_zeroing(disk, "those writes", (struct disk_range){first, size - first});
+	return false;
 }
 
 /* --- adoption --- */
 
+static bool is_readable(const struct disk *disk, struct disk_range bad)
+{
+	if (bad.size_bytes != 0)
+		(void)complain("%s cannot be adopted: %" PRIu64 " bytes at byte %" PRIu64
+			       " are unreadable. Adopt a copy on a sound disk",
+			       disk->path, bad.size_bytes, bad.offset_bytes);
+	return bad.size_bytes == 0;
+}
+
 bool relocation_check_place(const struct disk *disk, const struct transit *transit, bool *ret_is_vacant)
 {
-	return compare(disk, transit->copy_bytes, 0, transit->head_bytes, is_zero, ret_is_vacant);
+	struct comparison result;
+
+	if (!compare(disk, transit->copy_bytes, 0, transit->head_bytes, is_zero, &result))
+		return false;
+	*ret_is_vacant = result.matches;
+	if (is_readable(disk, result.bad_in_model))
+		return true;
+	advise_zeroing(disk, "those bytes instead", result.bad_in_model);
+	return false;
 }
 
 bool relocation_begin(const struct disk *disk, const struct transit *transit)
 {
-	bool matches;
+	struct comparison result;
 
 	if (!copy(disk, 0, transit->copy_bytes, transit->head_bytes) || !disk_flush(disk) ||
-	    !compare(disk, transit->copy_bytes, 0, transit->head_bytes, NULL, &matches))
+	    !compare(disk, transit->copy_bytes, 0, transit->head_bytes, NULL, &result)) {
+		(void)complain("%s was not adopted, and its contents are unchanged", disk->path);
 		return false;
-	if (!matches)
+	}
+	if (!result.matches)
 		(void)complain(
 		    "%s has changed while it was copied, so another node uses it. It was not adopted",
 		    disk->path);
-	return matches && relocation_record(disk, transit);
+	return result.matches && is_readable(disk, result.bad) && is_readable(disk, result.bad_in_model) &&
+	       relocation_record(disk, transit);
 }
 
 /* The start goes first, so that nothing recognizes contents whose head is incomplete. */
 static bool erase_head(const struct disk *disk, const struct transit *transit)
 {
-	size_t first = first_sector_bytes(disk);
+	size_t first = disk->traits.sector_bytes;
 
 	return disk_write_zeroes(disk, first, TRANSIT_START_BYTES - first) && disk_flush(disk) &&
 	       disk_write_zeroes(disk, TRANSIT_START_BYTES, transit->head_bytes - TRANSIT_START_BYTES);
@@ -168,59 +213,19 @@ bool relocation_finish_adoption(const struct disk *disk, const struct transit *t
 				const struct superblock *superblock)
 {
 	uint8_t *start = disk_buffer(TRANSIT_START_BYTES);
+	size_t first = disk->traits.sector_bytes;
 	bool good;
 
 	for (size_t block = 0; block < BLOCKS_PER_NODE; block++)
 		superblock_encode(superblock, start + block * BLOCK_BYTES);
 	signature_encode(&superblock->mirror, start + SIGNATURE_OFFSET);
-	good = erase_head(disk, transit) && write_start(disk, start);
-	free(start);
-	return good;
-}
-
-/* --- release --- */
-
-static bool restore_head(const struct disk *disk, struct transit *transit)
-{
-	uint64_t size = least(transit->head_bytes, transit->end_bytes);
-
-	transit->step = TRANSIT_SHIFTING;
-	return copy(disk, transit->copy_bytes + TRANSIT_START_BYTES, TRANSIT_START_BYTES,
-		    size - TRANSIT_START_BYTES) &&
-	       relocation_record(disk, transit);
-}
-
-/*
- * Between the contents that have moved and those that have not is a gap as large as the head. A step fills the gap up to the
- * copy of the start, and leaves a new copy further on. So it overwrites nothing that it would need if it were repeated.
- */
-static bool shift_once(const struct disk *disk, struct transit *transit,
-		       const uint8_t start[TRANSIT_START_BYTES])
-{
-	uint64_t stride = (transit->head_bytes - TRANSIT_START_BYTES) / 2 / BLOCK_BYTES * BLOCK_BYTES;
-	uint64_t next = transit->next_bytes, size = least(transit->copy_bytes, transit->end_bytes) - next;
-
-	transit->next_bytes += size;
-	transit->copy_bytes += stride;
-	return copy(disk, next + transit->head_bytes, next, size) &&
-	       disk_write(disk, start, TRANSIT_START_BYTES, transit->copy_bytes) &&
-	       relocation_record(disk, transit);
-}
-
-bool relocation_finish_release(const struct disk *disk, struct transit transit)
-{
-	uint8_t *start = disk_buffer(TRANSIT_START_BYTES);
-	bool good = disk_read(disk, start, TRANSIT_START_BYTES, transit.copy_bytes);
-
-	if (good && transit.step == TRANSIT_ADOPTING) {
-		transit.step = TRANSIT_RESTORING;
-		good = erase_head(disk, &transit) && relocation_record(disk, &transit);
-	}
-	good = good && (transit.step != TRANSIT_RESTORING || restore_head(disk, &transit));
-	while (good && transit.next_bytes < transit.end_bytes)
-		good = shift_once(disk, &transit, start);
-	good = good && write_start(disk, start) &&
-	       disk_write_zeroes(disk, transit.end_bytes, transit.head_bytes) && disk_flush(disk);
+	good = erase_head(disk, transit) &&
+	       disk_write(disk, start + first, TRANSIT_START_BYTES - first, first) && disk_flush(disk) &&
+	       relocation_end(disk, start);
+	if (!good)
+		(void)complain("the adoption is unfinished. Repeat the command when the cause is removed, or "
+			       "undo it. Next: mirrorlogctl release %s %s",
+			       transit->name, shell_word(disk->path, "DISK").text);
 	free(start);
 	return good;
 }

@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 /*
- * The writes with which a disk is adopted and released. Each function can be repeated after a power cut at any point, because
+ * The transit record on a disk, and the writes of an adoption. Each function can be repeated after a power cut at any point, because
  * sector 0 has a transit record (protocol/transit.h) for as long as any other part of the disk is incomplete.
  *
  * The disk is claimed. All functions complain about what goes wrong, and return false then.
@@ -20,7 +20,7 @@ bool relocation_record(const struct disk *disk, const struct transit *transit);
 /* Puts back the sector that the first record has replaced. */
 bool relocation_withdraw(const struct disk *disk, const uint8_t before[BLOCK_BYTES]);
 
-/* Sets `ret_is_vacant` if the place for the copy of the head has only zeroes and parts of that copy. */
+/* Sets `ret_is_vacant` if the place for the copy of the head has only zeroes and parts of that copy. Refuses a head with bad sectors. */
 bool relocation_check_place(const struct disk *disk, const struct transit *transit, bool *ret_is_vacant);
 
 /* Copies the head, and records the adoption. */
@@ -33,7 +33,7 @@ bool relocation_is_undisturbed(const struct disk *disk, const struct transit *tr
 bool relocation_finish_adoption(const struct disk *disk, const struct transit *transit,
 				const struct superblock *superblock);
 
-/* Leaves a plain disk, from any step. */
-bool relocation_finish_release(const struct disk *disk, struct transit transit);
+/* Replaces the record by this sector. All else must be durable. */
+bool relocation_end(const struct disk *disk, const uint8_t *sector);
 
 #endif

@@ -354,8 +354,9 @@ static int label_read(struct labelled_disk *disk, int fd)
 	if (error == 0)
 		disk->verdict = superblock_decode(buffer, &disk->label);
 	disk->has_signature = error == 0 && signature_is_sector(buffer + SIGNATURE_OFFSET);
-	disk->has_md_magic = error == 0 && memcmp(buffer + BLOCK_BYTES, &(uint32_t){htole32(MD_SB_MAGIC)},
-						  sizeof(uint32_t)) == 0;
+	for (size_t at = 0; at <= BLOCK_BYTES && error == 0; at += BLOCK_BYTES)
+		if (memcmp(buffer + at, &(uint32_t){htole32(MD_SB_MAGIC)}, sizeof(uint32_t)) == 0)
+			disk->has_md_magic = true;
 	if (disk->verdict != SUPERBLOCK_NONE && disk->major != 0)
 		sysfs_wwid(makedev(disk->major, disk->minor), disk->wwid);
 	if (disk->verdict == SUPERBLOCK_GOOD || disk->verdict == SUPERBLOCK_NEWER)

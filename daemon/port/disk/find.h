@@ -40,7 +40,7 @@ struct find_request {
 	const char *scratch_dir; /* for a device that has no name in /dev (block_device.h); or NULL */
 	const struct find_wanted *wanted;
 	size_t wanted_count;
-	bool with_md_members; /* also return the disks that begin as a member with md metadata 1.2 does */
+	bool with_md_members; /* also return the disks that begin with md metadata 1.1 or 1.2 */
 	/* If set, the thread that reads a disk calls this first. It may block, even beyond the end of the search. */
 	void (*before_read_fn)(const void *context, const struct labelled_disk *disk);
 	const void *context;
