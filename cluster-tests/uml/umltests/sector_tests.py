@@ -21,7 +21,7 @@ class MixedDisks:
     """One node with three disks of each sector size, and a mirror on two of the large ones."""
 
     def __init__(self, lab: Lab, release: str | None = None) -> None:
-        cluster = lab.cluster(1, corosync=False, leg_mib=64)
+        self._cluster = cluster = lab.cluster(1, corosync=False, leg_mib=64)
         self.node = cluster.nodes[0]
         self.node.shell(f"modprobe -d {MODULE_ROOT} loop; mknod /dev/backing b {Cluster.disk_number('leg0').replace(':', ' ')}")
         self.large = [self._disk(index, 4096) for index in (1, 2, 3)]
@@ -75,6 +75,7 @@ class MixedDisks:
     def end(self) -> None:
         self.tell("deactivate")
         wait_until("no anchor is left", lambda: "anchor" not in self.node.run("losetup", "--list"))
+        self._cluster.close()
 
 
 @test
