@@ -47,13 +47,18 @@ def leave_degraded(busy):
     return {"leg1": "good"}
 
 
+def replace_adds_a_leg(busy: Mixed) -> bool:
+    """From release 0.4 on, a leg in sync stays until its replacement is rebuilt. The first node still has the release."""
+    return "  add NAME DISK" in busy.mirror.tell(busy.nodes[0], "--help")
+
+
 def leave_rebuilding(busy):
     mirror, node = busy.mirror, busy.nodes[0]
     mirror.tell(node, "copy", "rate", "256K")
     mirror.tell(node, "replace", "data", "1", mirror.disk_device("spare"), "--wipe")
     mirror.status_wait(busy.daemons[node], "a part is copied", lambda status: 0 < status["dirty_regions"] < status["regions"])
     busy.deactivate(*busy.nodes)
-    return {"leg0": "good", "spare": "building"}
+    return {"leg0": "good", "spare": "building"} | ({"leg1": "good"} if replace_adds_a_leg(busy) else {})
 
 
 def leave_crashed(busy):
@@ -310,10 +315,11 @@ def upgrade_reversed(lab, commit):
     leg = busy.mirror.leg_disks().index(busy.mirror.source_and_other()[1])
     busy.mirror.tell(first, "copy", "rate", "16K")
     busy.mirror.tell(first, "replace", "data", str(leg), busy.mirror.disk_device(busy.mirror.spare_disk()), "--wipe")
+    new_leg = 2 if replace_adds_a_leg(busy) else leg
     busy.upgrade_by_reload(second)
     expect_not_converted(busy, commit)
     busy.upgrade_by_reload(first)
-    leg_state_wait(busy, leg, "building")
+    leg_state_wait(busy, new_leg, "building")
     busy.mirror.tell(first, "copy", "rate", "0")
     finish(busy)
 
