@@ -43,7 +43,6 @@ class Machines(Cluster):
         self._network_create()
         self._timer_kick = TimerKick(self.nodes)
         for node in self.nodes:
-            node.priority_steps = 0  # there is no corosync to time out
             node.boot()
 
 

@@ -150,9 +150,9 @@ class Session:
 
     def read(self) -> list[Copy]:
         """Reads the whole mirror. A block that a leg in sync has is retried, because read repair takes a moment."""
-        deadline = time.monotonic() + READ_RETRY_SECONDS
 
         def read_range(device: Device, first: int, count: int) -> list[Copy]:
+            deadline = time.monotonic() + READ_RETRY_SECONDS
             while not (content := device.try_read(self.order[first], count)):
                 if count > 1:
                     return read_range(device, first, count // 2) + read_range(device, first + count // 2, count // 2)

@@ -110,7 +110,6 @@ class Node:
         self._tolerated = []
         self._killer = None
         self.boots = 0
-        self.priority_steps = PRIORITY_STEPS
         for name in ("cmd", "out"):
             os.makedirs(os.path.join(self.share, name))
 
@@ -147,7 +146,7 @@ class Node:
         with open(self.console_path, "ab") as console:
             console.write(f"--- boot {self.boots}\n".encode())
             console.flush()
-            self._process = start_with_priority(self._command_line(), self.priority_steps, env, console)
+            self._process = start_with_priority(self._command_line(), PRIORITY_STEPS, env, console)
 
     def _command_line(self):
         # Each system call in a node switches between two processes of the host, which is much faster on one processor.
