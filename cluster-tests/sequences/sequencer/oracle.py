@@ -94,11 +94,11 @@ class Oracle:
             if content not in (None, self.data[block]):
                 self._damage[block].add(content)
 
-    def fail(self, disk: str) -> None:
-        """`fail` acts at once, so it cannot look for bad sectors first."""
+    def drop(self, disk: str) -> None:
+        """A command has taken the leg out at once, without reading the others."""
         others = set(self.view.legs("good")) - {disk}
         unknown = [block for other, block in self._unverified_sectors if other in others and self.view.copies[other][block] is None]
-        self._excuse(self._only_on(disk, unknown), "`fail` beside a bad sector that no verify has met")
+        self._excuse(self._only_on(disk, unknown), "dropped beside a bad sector that no verify has met")
 
     def verify(self, after: View, pending: Container[int] = ()) -> None:
         """A verify that began at the last view has completed. Call observe() afterwards, to judge its repairs.

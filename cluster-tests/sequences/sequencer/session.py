@@ -16,6 +16,7 @@ GEOMETRY = [f"--size={MIRROR_BLOCKS * BLOCK_BYTES}", f"--region-size={REGION_BLO
 VERIFY_RESULT = re.compile(r"\d+ of \d+ regions")
 CHANGING_COMMANDS = {"add", "replace", "remove", "fail", "re-add", "spare", "keep", "rename", "release", "destroy"}
 READ_RETRY_SECONDS = 15
+LEGS_MAX = 4
 
 
 class Session:
@@ -86,8 +87,8 @@ class Session:
             self.oracle.keep(disk)
         elif "--force" in words and disk:
             self.oracle.force([disk])
-        elif verb == "fail" and disk:
-            self.oracle.fail(disk)
+        elif disk and (verb in ("fail", "remove") or (verb == "replace" and len(before.legs) == LEGS_MAX)):
+            self.oracle.drop(disk)
         elif verb == "copy" and words[1] != "rate":
             self.is_paused = words[1] == "pause"
         elif verb == "set":
