@@ -14,6 +14,17 @@
 /* Longest value of a line, with its NUL: a name. */
 #define VALUE_BYTES MIRROR_NAME_BYTES
 
+struct leg_order table_plan_fallbacks(const struct table_plan *plan, unsigned first)
+{
+	struct leg_order order = {.count = 0};
+
+	for (unsigned rank = 0; rank < LEGS; rank++)
+		for (unsigned leg = 0; leg < LEGS; leg++)
+			if (leg != first && leg_set_has(plan->listed, leg) && plan->legs[leg].rank == rank)
+				order.legs[order.count++] = leg;
+	return order;
+}
+
 /* --- writing --- */
 
 static int format_mirror(const struct table_plan *plan, char *ret_text, size_t room)
@@ -38,9 +49,15 @@ static int format_tables(const struct table_plan *plan, char *ret_text, size_t r
 
 static int format_leg(const struct table_plan *plan, unsigned leg, char *ret_text, size_t room)
 {
-	return snprintf(ret_text, room, "major %" PRIu32 "\nminor %" PRIu32 "\nstate %s\nsuspended %d\n",
-			plan->legs[leg].major, plan->legs[leg].minor, leg_state_name(plan->legs[leg].state),
-			plan->legs[leg].suspended);
+	int length = snprintf(ret_text, room,
+			      "major %" PRIu32 "\nminor %" PRIu32 "\nstate %s\nsuspended %d\n",
+			      plan->legs[leg].major, plan->legs[leg].minor,
+			      leg_state_name(plan->legs[leg].state), plan->legs[leg].suspended);
+
+	if (plan->legs[leg].rank != 0)
+		length += snprintf(ret_text + length, room - (size_t)length, "rank %u\n",
+				   plan->legs[leg].rank);
+	return length;
 }
 
 size_t table_plan_format(const struct table_plan *plan, char ret_text[TABLE_PLAN_BYTES])
@@ -55,7 +72,7 @@ size_t table_plan_format(const struct table_plan *plan, char ret_text[TABLE_PLAN
 			length += (size_t)snprintf(ret_text + length, TABLE_PLAN_BYTES - length,
 						   "sector %" PRIu32 "\n", plan->sector_bytes);
 	}
-	assert(length < TABLE_PLAN_BYTES); /* the longest plan has less than 600 bytes */
+	assert(length < TABLE_PLAN_BYTES); /* the longest plan has less than 700 bytes */
 	return length;
 }
 
@@ -162,6 +179,8 @@ static void take_leg(struct lines *lines, struct table_plan *plan, unsigned leg)
 	plan->legs[leg].minor = (uint32_t)take_number(lines, "minor", MINOR_MAX);
 	plan->legs[leg].state = take_state(lines);
 	plan->legs[leg].suspended = take_bool(lines, "suspended");
+	if (strncmp(lines->at, "rank", strlen("rank")) == 0)
+		plan->legs[leg].rank = (uint8_t)take_number(lines, "rank", LEGS - 1);
 	if (!leg_set_has(plan->listed, leg) && plan->legs[leg].state != LEG_OUT)
 		lines->failed = true;
 }

@@ -47,6 +47,7 @@ struct table_plan {
 		uint32_t major, minor; /* of the disk; 0:0: the leg is out, or see table_plan_fails_io() */
 		enum leg_state state;
 		bool suspended; /* leave this leg's device suspended, its table as it is */
+		uint8_t rank;	/* see table_plan_fallbacks(); below LEGS */
 	} legs[LEGS];
 };
 
@@ -54,6 +55,14 @@ static inline unsigned table_plan_read_leg(const struct table_plan *plan)
 {
 	return plan->preferred != 0 ? leg_set_first(plan->preferred) : plan->source;
 }
+
+struct leg_order {
+	unsigned count;
+	unsigned legs[LEGS];
+};
+
+/* The listed legs other than `first`, as they follow it in a new table: by ascending rank, then by index (hazard K1). */
+struct leg_order table_plan_fallbacks(const struct table_plan *plan, unsigned first);
 
 /* The leg is a member, but its disk must not be used. Its device returns errors while the mirror is being suspended. */
 static inline bool table_plan_fails_io(const struct table_plan *plan, unsigned leg)

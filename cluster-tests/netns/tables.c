@@ -107,10 +107,10 @@ static int mirror_load(struct tables *tables, uint64_t command)
 					   .leg_count = leg_set_count(plan->listed),
 					   .leg_devices = legs,
 					   .handle_errors = true};
+	struct leg_order order = table_plan_fallbacks(plan, plan->source);
 
-	for (unsigned leg = 0, count = 1; leg < LEGS; leg++)
-		if (leg != plan->source && leg_set_has(plan->listed, leg))
-			legs[count++] = (unsigned)tables->devices[leg];
+	for (unsigned i = 0; i < order.count; i++)
+		legs[1 + i] = (unsigned)tables->devices[order.legs[i]];
 	uuid_format(&plan->mirror, uuid);
 	(void)snprintf(arguments, sizeof(arguments), "clustered-core %u", plan->region_bytes / SECTOR);
 	return tell(tables, MIRROR_DEVICE, KERNEL_LOAD, &table, command);

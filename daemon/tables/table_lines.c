@@ -141,10 +141,10 @@ struct sides {
 static struct sides listed_legs(const struct table_plan *plan, const struct device_number legs[LEGS])
 {
 	struct sides sides = {.count = 1, .devices = {legs[plan->source]}};
+	struct leg_order order = table_plan_fallbacks(plan, plan->source);
 
-	for (unsigned leg = 0; leg < LEGS; leg++)
-		if (leg != plan->source && leg_set_has(plan->listed, leg))
-			sides.devices[sides.count++] = legs[leg];
+	for (unsigned i = 0; i < order.count; i++)
+		sides.devices[sides.count++] = legs[order.legs[i]];
 	return sides;
 }
 
@@ -204,19 +204,19 @@ void table_line_reader(const struct table_plan *plan, const struct device_number
 {
 	unsigned first = table_plan_read_leg(plan), others = 0;
 	struct sides sides = {.count = 2};
+	struct leg_order order;
 
 	/* A plan without `replace` repeats the preference of the last reload. */
 	if (!leg_set_has(plan->listed, first))
 		first = plan->source;
 	sides.devices[0] = legs[first];
 	sides.devices[1] = logged;
-	for (unsigned leg = 0; leg < LEGS; leg++) {
-		if (plan->legs[leg].state != LEG_GOOD)
-			continue;
-		others += leg != plan->source;
-		if (leg != first)
-			sides.devices[sides.count++] = legs[leg];
-	}
+	order = table_plan_fallbacks(plan, first);
+	for (unsigned i = 0; i < order.count; i++)
+		if (plan->legs[order.legs[i]].state == LEG_GOOD)
+			sides.devices[sides.count++] = legs[order.legs[i]];
+	for (unsigned leg = 0; leg < LEGS; leg++)
+		others += leg != plan->source && plan->legs[leg].state == LEG_GOOD;
 	if (listed_legs(plan, legs).count == LEGS_MIN)
 		sides.count = 2;
 	if (others > 0)

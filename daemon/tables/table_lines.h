@@ -9,7 +9,7 @@
  *   NAME:direct           a mirror of all legs that needs no daemon; once it is withdrawn, linear to NAME:logged
  *   NAME:read             with two or more good legs, a mirror of the leg that is read and NAME:logged that needs no daemon;
  *                         otherwise linear to the source's leg
- *   NAME:logged           the mirror of all legs with the daemon's log: the source, then the others by index
+ *   NAME:logged           the mirror of all legs with the daemon's log: the source, then the others by rank
  *   NAME-leg0 to -leg3    the leg with that index: what it is, its table says
  *       good              linear DISK: read and written there
  *       building          delay SOURCE DISK: read from the source's disk, written there

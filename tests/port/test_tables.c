@@ -177,6 +177,25 @@ static void test_reader_of_three_legs_lists_those_in_sync(void **state)
 		    "core 2 131072 nosync 4 254:13 0 254:3 0 254:1 0 254:2 0 1 handle_errors");
 }
 
+static void test_both_mirrors_fall_back_by_rank(void **state)
+{
+	struct table_plan plan = plan_of("data");
+	struct table_line line;
+
+	(void)state;
+	plan.listed = ALL_LEGS;
+	plan.legs[2].state = plan.legs[3].state = LEG_GOOD;
+	plan.legs[0].rank = 2;
+	plan.legs[1].rank = 3;
+	plan.legs[2].rank = 1;
+	plan.preferred = leg_bit(3);
+	table_line_logged(&plan, leg_devices, &line);
+	assert_non_null(strstr(line.parameters, " 4 254:1 0 254:13 0 254:12 0 254:2 0 1 handle_errors"));
+	table_line_reader(&plan, leg_devices, (struct device_number){254, 3}, &line);
+	assert_line(&line, "mirror",
+		    "core 2 131072 nosync 5 254:13 0 254:3 0 254:12 0 254:1 0 254:2 0 1 handle_errors");
+}
+
 static void test_longest_table_is_complete(void **state)
 {
 	const struct device_number last = {0xfff, 0xfffff}, legs[LEGS] = {last, last, last, last};
@@ -494,6 +513,7 @@ int main(void)
 	    cmocka_unit_test(test_uuids_hide_all_but_the_mirror),
 	    cmocka_unit_test(test_mirrors_have_the_listed_legs),
 	    cmocka_unit_test(test_reader_of_three_legs_lists_those_in_sync),
+	    cmocka_unit_test(test_both_mirrors_fall_back_by_rank),
 	    cmocka_unit_test(test_longest_table_is_complete),
 	    cmocka_unit_test(test_letters_belong_to_devices),
 	    cmocka_unit_test(test_other_texts_are_no_status),

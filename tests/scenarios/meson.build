@@ -18,6 +18,7 @@ foreach name : [
     'disk_names', 'disk_reservation',
     'extents', 'flush_failure',
     'failed_requests',
+    'fallback',
     'fit',
     'grow',
     'handover',

@@ -152,16 +152,16 @@ static enum result leg_remove_unlisted(const struct work *work, unsigned leg)
 
 unsigned list_leg_devices(const struct work *work, unsigned ret_devices[LEGS])
 {
-	unsigned count = 1;
+	struct leg_order order = table_plan_fallbacks(work->plan, work->plan->source);
 
-	for (unsigned leg = 0; leg < LEGS; leg++) {
-		if (!is_listed(work, leg))
-			continue;
-		if (work->device->legs[leg] < 0)
+	for (unsigned i = 0; i <= order.count; i++) {
+		int device = work->device->legs[i == 0 ? work->plan->source : order.legs[i - 1]];
+
+		if (device < 0)
 			return 0;
-		ret_devices[leg == work->plan->source ? 0 : count++] = (unsigned)work->device->legs[leg];
+		ret_devices[i] = (unsigned)device;
 	}
-	return count;
+	return 1 + order.count;
 }
 
 unsigned tables_leg_of(const struct sim_device *device, unsigned leg_device)
@@ -322,14 +322,13 @@ static enum result load_reader(const struct work *work, unsigned layer)
 	const struct table_plan *plan = work->plan;
 	unsigned source = (unsigned)work->device->legs[plan->source], first = table_plan_read_leg(plan);
 	struct kernel_route route = {.reads = source, .writes = source, .flushes = source};
+	struct leg_order order = table_plan_fallbacks(plan, first);
 
-	for (unsigned leg = 0; leg < LEGS; leg++) {
-		if (plan->legs[leg].state != LEG_GOOD)
-			continue;
-		route.retries |= leg != plan->source;
-		if (leg != first)
-			route.fallbacks[route.fallback_count++] = (unsigned)work->device->legs[leg];
-	}
+	for (unsigned leg = 0; leg < LEGS; leg++)
+		route.retries |= leg != plan->source && plan->legs[leg].state == LEG_GOOD;
+	for (unsigned i = 0; i < order.count; i++)
+		if (plan->legs[order.legs[i]].state == LEG_GOOD)
+			route.fallbacks[route.fallback_count++] = (unsigned)work->device->legs[order.legs[i]];
 	if (leg_set_count(plan->listed) == LEGS_MIN)
 		route.fallback_count = 0;
 	if (route.retries) {

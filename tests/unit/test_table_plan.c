@@ -101,11 +101,13 @@ static void test_longest_plan(void **state)
 		plan.legs[leg].major = 0xfff;
 		plan.legs[leg].minor = 0xfffff;
 		plan.legs[leg].state = LEG_BUILDING;
+		plan.legs[leg].rank = LEGS - 1;
 	}
 	assert_in_range(table_plan_format(&plan, text), 1, 600);
 	assert_int_equal(table_plan_parse(text, &back), 0);
 	assert_string_equal(back.name, plan.name);
 	assert_true(back.size_bytes == plan.size_bytes);
+	assert_int_equal(back.legs[3].rank, LEGS - 1);
 }
 
 /* The good plan with one part of its text replaced. */
@@ -162,6 +164,8 @@ static void test_other_texts_are_refused(void **state)
 	    {"state good", "state "},
 	    {"suspended 0\nrestack", "restack"},
 	    {"restack 0", "restack 65536"},
+	    {"major 253", "rank 0\nmajor 253"},
+	    {"major 253", "rank 4\nmajor 253"},
 	    {"stop 0", "stop 1"},
 	    {"state good\nsuspended 0\n", "state good\n"},
 	    {"state out\nsuspended 1\n", "state out\nsuspended 1"},

@@ -241,15 +241,18 @@ static bool needs_reload(const struct devices *devices, const struct table_plan 
 		return false;
 	return devices->reload || state == DEVICES_SUSPENDED ||
 	       (state == DEVICES_LIVE && !plans_have_same_legs(plan, &devices->applied)) ||
+	       (state == DEVICES_LIVE && !plans_have_same_fallbacks(plan, &devices->applied)) ||
 	       (!plan->remove && devices->preferred != devices->applied.preferred);
 }
 
-/* The table keeps its legs until it is reloaded. A vote to add a leg counts only if that table lists it. */
+/* The table keeps its legs and their order until it is reloaded. A vote to add a leg counts only if that table lists it. */
 static void postpone_reload(struct devices *devices, struct table_plan *plan)
 {
 	const struct context *context = devices->context;
 
 	plan->listed &= context->superblock.listed | devices->applied.listed;
+	for (unsigned leg = 0; leg < LEGS; leg++)
+		plan->legs[leg].rank = devices->applied.legs[leg].rank;
 	devices->reload |= !plan->suspended && !plans_have_same_legs(plan, &devices->applied);
 }
 

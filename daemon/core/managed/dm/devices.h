@@ -2,8 +2,8 @@
 /*
  * Applies the plan for the mirror's device-mapper devices, and tracks the leg status that the kernel reports.
  *
- * The mirror's table is reloaded when a leg has changed, when it has seen an error (hazards K1, K5 and K9), and when its active
- * regions block a resync.
+ * The mirror's table is reloaded when a leg or the order of the legs has changed, when it has seen an error (hazards K1, K5 and
+ * K9), and when its active regions block a resync.
  */
 #ifndef DAEMON_CORE_MANAGED_DM_DEVICES_H
 #define DAEMON_CORE_MANAGED_DM_DEVICES_H

@@ -253,6 +253,26 @@ bool plan_has_shortcut(const struct context *context)
 	return !context->host->config.no_shortcut && generation_has_epoch(context->superblock.generation);
 }
 
+/*
+ * The kernel falls back in the order of the table (hazard K1). Legs that are not in sync come last: one of them could become the
+ * default leg after a failed write to the source, and once it fails a read, the kernel searches backwards (hazard S9).
+ */
+static void rank_legs(const struct superblock *superblock, struct table_plan *plan)
+{
+	leg_set_t left = superblock_in_sync(superblock);
+
+	if (flaws_are_empty(&superblock->flaws))
+		return;
+	for (unsigned leg = 0; leg < LEGS; leg++)
+		plan->legs[leg].rank = LEGS - 1;
+	for (uint8_t rank = 0; left != 0; rank++) {
+		unsigned best = ranking_best(superblock, left, RANKING_ANY_SITE);
+
+		plan->legs[best].rank = rank;
+		left &= ~leg_bit(best);
+	}
+}
+
 static bool make_for_phase(const struct context *context, enum phase phase, const struct table_plan *applied,
 			   bool last_failed, struct table_plan *ret_plan)
 {
@@ -284,6 +304,7 @@ static bool make_for_phase(const struct context *context, enum phase phase, cons
 	ret_plan->sector_bytes = fit_fixed_sector_bytes(label);
 	ret_plan->data_offset_bytes = label->data_offset_bytes;
 	ret_plan->adopted_bytes = label->adopted_bytes;
+	rank_legs(label, ret_plan);
 	for (unsigned leg = 0; leg < LEGS; leg++) {
 		ret_plan->legs[leg].state = label->legs[leg].state;
 		ret_plan->legs[leg].suspended = !ret_plan->suspended &&
@@ -337,6 +358,13 @@ bool plans_have_same_legs(const struct table_plan *a, const struct table_plan *b
 		    a->legs[leg].minor != b->legs[leg].minor)
 			return false;
 	return a->listed == b->listed && a->source == b->source && a->size_bytes == b->size_bytes;
+}
+
+bool plans_have_same_fallbacks(const struct table_plan *a, const struct table_plan *b)
+{
+	struct leg_order of_a = table_plan_fallbacks(a, a->source), of_b = table_plan_fallbacks(b, b->source);
+
+	return memcmp(&of_a, &of_b, sizeof(of_a)) == 0;
 }
 
 bool plans_are_equal(const struct table_plan *a, const struct table_plan *b)

@@ -30,8 +30,11 @@ bool plan_has_shortcut(const struct context *context);
 
 bool plan_rebuilds_a_leg(const struct table_plan *plan);
 
-/* The mirror's own table is the same in both. */
+/* The mirror's own table is the same in both, apart from the order of the legs after the source. */
 bool plans_have_same_legs(const struct table_plan *a, const struct table_plan *b);
+
+/* That order is the same. */
+bool plans_have_same_fallbacks(const struct table_plan *a, const struct table_plan *b);
 
 bool plans_are_equal(const struct table_plan *a, const struct table_plan *b);
 
