@@ -25,6 +25,7 @@ void copier_init(struct copier *copier, const struct context *context, struct li
 	copier->bad = (struct bad_blocks){.context = context};
 	copier->flaws = (struct known_flaws){.context = context};
 	copier->merger = (struct merger){.context = context, .flaws = &copier->flaws};
+	copier->devices = devices;
 	read_repair_init(&copier->read_repair, context, linger, devices, &copier->schedule);
 	resync_job_init(&copier->resync, context, &copier->schedule, &copier->bad, &copier->flaws);
 	verify_init(&copier->verify, context, &copier->schedule, &copier->flaws);
@@ -70,7 +71,7 @@ static bool may_copy(const struct copier *copier)
 	       members_are_usable(context) && !change_failure_is_pending(context) &&
 	       !leg_set_has(disks_suspects(context), context->superblock.source) &&
 	       replica_is_complete(&context->host->replica) && !nodes_self_is_declared_dead(context) &&
-	       !devices_may_write_unmarked(copier->read_repair.devices);
+	       !devices_may_write_unmarked(copier->devices);
 }
 
 static bool job_may_continue(const struct copier *copier)

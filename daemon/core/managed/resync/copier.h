@@ -17,6 +17,7 @@
 
 struct copier {
 	const struct context *context;
+	const struct devices *devices;
 
 	/* The modules that the copier owns. Others may pass them to their functions. */
 	struct schedule schedule;
