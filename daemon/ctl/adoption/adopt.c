@@ -420,7 +420,7 @@ static bool adopt(struct adoption *adoption)
 		return false;
 	if (verdict != SUPERBLOCK_NONE)
 		return was_completed(adoption, verdict);
-	if (!describe(disk) || !plan(adoption))
+	if (!describe(disk) || !plan(adoption) || !relocation_check_head(disk, &adoption->transit))
 		return false;
 	if (adoption->arguments->dry_run)
 		return dry_run(adoption);

@@ -26,6 +26,8 @@
 #define LVM_TEXT_POSITION    40
 #define LVM_GROUP_NAME_BYTES 128
 
+#define PROBE_AMBIGUOUS (-2) /* from blkid_do_safeprobe() */
+
 /* In the header of a GPT, which is in the second sector. */
 #define GPT_MAGIC	    "EFI PART"
 #define GPT_BACKUP_POSITION 32
@@ -264,12 +266,13 @@ static blkid_probe probe_without_md(const struct disk *disk)
 bool contents_find_before(const struct disk *disk, uint64_t end_bytes, char ret_type[CONTENTS_TYPE_BYTES])
 {
 	blkid_probe probe = probe_without_md(disk);
+	int result = 0;
 
 	ret_type[0] = '\0';
 	if (probe == NULL)
 		return false;
 	(void)blkid_probe_enable_partitions(probe, 1);
-	while (ret_type[0] == '\0' && blkid_do_probe(probe) == 0) {
+	while (ret_type[0] == '\0' && (result = blkid_do_probe(probe)) == 0) {
 		const char *type = "a partition table", *offset = "0";
 
 		(void)blkid_probe_lookup_value(probe, "TYPE", &type, NULL);
@@ -277,6 +280,9 @@ bool contents_find_before(const struct disk *disk, uint64_t end_bytes, char ret_
 		if (strtoull(offset, NULL, 10) < end_bytes)
 			(void)snprintf(ret_type, CONTENTS_TYPE_BYTES, "%s", type);
 	}
+	if (result < 0)
+		(void)complain("warning: %s is partly unreadable, so it may have further signatures",
+			       disk->path);
 	blkid_free_probe(probe);
 	return true;
 }
@@ -308,16 +314,23 @@ bool contents_read(const struct disk *disk, struct contents *ret_contents)
 {
 	blkid_probe probe = probe_without_md(disk);
 	const char *type = "", *uuid = "", *magic_offset = "";
+	int result;
 	bool good;
 
 	*ret_contents = (struct contents){.end_bytes = 0};
 	if (probe == NULL)
 		return false;
-	if (blkid_do_safeprobe(probe) < 0) {
-		(void)complain(
-		    "%s has several signatures or cannot be read, so its contents are unknown. Erase an "
-		    "outdated signature with wipefs --offset. Next, to list them: wipefs %s",
-		    disk->path, shell_word(disk->path, "DISK").text);
+	result = blkid_do_safeprobe(probe);
+	if (result == PROBE_AMBIGUOUS)
+		(void)
+		    complain("%s has several signatures, so its contents are unknown. Erase the outdated one "
+			     "with wipefs --offset. Next, to list them: wipefs %s",
+			     disk->path, shell_word(disk->path, "DISK").text);
+	else if (result < 0)
+		(void)complain("%s is unreadable where a signature may be, so its contents are unknown. "
+			       "Adopt a copy on a sound disk",
+			       disk->path);
+	if (result < 0) {
 		blkid_free_probe(probe);
 		return false;
 	}

@@ -49,13 +49,13 @@ static const struct peer *find_peer(struct peers peers, const struct md_member *
 	return NULL;
 }
 
-/* The array last ran on `member` with the position of `other` vacant. */
-static bool ran_without(const struct md_member *member, const struct md_member *other)
+/* The array last ran on `survivor` with the position of `absentee` vacant. */
+static bool ran_without(const struct md_member *survivor, const struct md_member *absentee)
 {
-	for (unsigned device = 0; device < member->device_count; device++)
-		if (member->roles[device] == other->roles[other->device])
+	for (unsigned device = 0; device < survivor->device_count; device++)
+		if (survivor->roles[device] == absentee->roles[absentee->device])
 			return false;
-	return member->is_complete;
+	return survivor->is_complete;
 }
 
 static void compare_with(const struct md_candidate *candidate, const struct peer *peer, struct doubts *doubts)

@@ -133,6 +133,8 @@ static bool needs_write(const struct mover *mover, const struct target *target, 
 {
 	size_t size = chunk_bytes(target->offset, target->size, at);
 
+	if (target->found == NULL)
+		return true;
 	if (mover->is_rehearsal && !may_be_unallocated(target, at, size))
 		return false;
 	return mover->writes_zeroes || !was_read(target, at, size) ||

@@ -170,6 +170,25 @@ static bool is_readable(const struct disk *disk, struct disk_range bad)
 	return bad.size_bytes == 0;
 }
 
+bool relocation_check_head(const struct disk *disk, const struct transit *transit)
+{
+	uint64_t end = MIN(transit->head_bytes, disk->traits.size_bytes);
+	uint8_t *piece = disk_buffer(PIECE_BYTES);
+	struct disk_range first_bad = {0, 0};
+	struct sector_set bad;
+	bool good = true;
+
+	for (uint64_t at = 0; at < end && good && first_bad.size_bytes == 0; at += PIECE_BYTES) {
+		good = sectors_read(disk, piece, piece_bytes(at, end), at, &bad);
+		note_first_run(&bad, at, &first_bad);
+	}
+	free(piece);
+	if (!good || is_readable(disk, first_bad))
+		return good;
+	advise_zeroing(disk, "those bytes instead", first_bad);
+	return false;
+}
+
 bool relocation_check_place(const struct disk *disk, const struct transit *transit, bool *ret_is_vacant)
 {
 	struct comparison result;
@@ -177,10 +196,7 @@ bool relocation_check_place(const struct disk *disk, const struct transit *trans
 	if (!compare(disk, transit->copy_bytes, 0, transit->head_bytes, is_zero, &result))
 		return false;
 	*ret_is_vacant = result.matches;
-	if (is_readable(disk, result.bad_in_model))
-		return true;
-	advise_zeroing(disk, "those bytes instead", result.bad_in_model);
-	return false;
+	return true;
 }
 
 bool relocation_begin(const struct disk *disk, const struct transit *transit)

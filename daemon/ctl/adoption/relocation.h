@@ -20,7 +20,10 @@ bool relocation_record(const struct disk *disk, const struct transit *transit);
 /* Puts back the sector that the first record has replaced. */
 bool relocation_withdraw(const struct disk *disk, const uint8_t before[BLOCK_BYTES]);
 
-/* Sets `ret_is_vacant` if the place for the copy of the head has only zeroes and parts of that copy. Refuses a head with bad sectors. */
+/* Refuses a head with unreadable sectors. */
+bool relocation_check_head(const struct disk *disk, const struct transit *transit);
+
+/* Sets `ret_is_vacant` if the place for the copy of the head has only zeroes and parts of that copy. */
 bool relocation_check_place(const struct disk *disk, const struct transit *transit, bool *ret_is_vacant);
 
 /* Copies the head, and records the adoption. */
