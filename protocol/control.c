@@ -27,7 +27,8 @@ enum {
 	TARGET = 1 << 11,
 	REMOVES = 1 << 12,
 	REPLACES = 1 << 13,
-	FIRST_SETTING = 1 << 14 /* one bit for each setting, by number */
+	BLOCK = 1 << 14,
+	FIRST_SETTING = 1 << 15 /* one bit for each setting, by number */
 };
 #define SETTINGS_BELOW(number) ((FIRST_SETTING << (number)) - FIRST_SETTING)
 #define FURTHER_SETTINGS       (SETTINGS_BELOW(SETTINGS_KNOWN) & ~SETTINGS_BELOW(SETTINGS_FIXED))
@@ -60,6 +61,7 @@ static const struct member {
     {"node", NODE, AS_32_BITS, FIELD(node), 1, UINT32_MAX, "\"node\" must be a node id, 1 to 4294967295"},
     {"uuid", UUID, AS_LOG, FIELD(uuid), 0, 0, "\"uuid\" must be the UUID of a log"},
     {"size", SIZE, AS_64_BITS, FIELD(size_bytes), 1, RATE_MAX, "\"size\" must be bytes, 1 to 2^60"},
+    {"block", BLOCK, AS_64_BITS, FIELD(block), 0, RATE_MAX, "\"block\" must be a number, 0 to 2^60"},
     {"age", AGE, AS_32_BITS, FIELD(age_s), 1, SETTING_TIME_MAX_S,
      "\"age\" must be seconds, from 1 to a year"},
 };
@@ -169,6 +171,7 @@ static const struct {
     [CONTROL_RESERVE] = {"reserve", NAME | TARGET},
     [CONTROL_RESERVE_IF_POSSIBLE] = {"reserve-if-possible", NAME | TARGET},
     [CONTROL_CHECK_UNUSED] = {"check-unused", NAME},
+    [CONTROL_ACCEPT_BLOCK] = {"accept-block", NAME | BLOCK},
     [CONTROL_DEACTIVATE_FORCED] = {"deactivate-forced", NAME},
 };
 

@@ -28,6 +28,7 @@
  *                                node wants or has the reservation
  *   check-unused                 "name": a UUID. Refused with CONTROL_IN_USE if a member of the group uses or joins that mirror
  *   copy-rate                    "rate": bytes a second for each mirror, 0 for no limit
+ *   accept-block                 "name", "block": NUMBER
  *   confirm-dead                 "node": NUMBER
  *   fail-kept                    "uuid": TEXT, the UUID or device name of an external log (default: all logs)
  *   repair-throttle              "rate", "uuid" (default: all logs)
@@ -93,6 +94,7 @@ enum control_request_type {
 	CONTROL_RESERVE_IF_POSSIBLE,
 	CONTROL_CHECK_UNUSED,
 	CONTROL_DEACTIVATE_FORCED,
+	CONTROL_ACCEPT_BLOCK,
 	CONTROL_REQUEST_END
 };
 
@@ -102,7 +104,7 @@ struct control_request {
 	char name[MIRROR_NAME_BYTES];
 	bool degraded, repair;
 	struct leg_change change; /* `wanted` is set with CHANGE_LEG and HEAL_LEG */
-	uint64_t rate_bytes, size_bytes;
+	uint64_t rate_bytes, size_bytes, block;
 	int32_t age_s;
 	struct settings_change settings;
 	node_id_t node;

@@ -38,6 +38,22 @@ static size_t size_of(const struct piece *piece, unsigned block, unsigned count)
 	return (size_t)(offset_of(piece, block + count) - offset_of(piece, block));
 }
 
+static enum flaw_certainty known_oddness(const struct piece *piece, unsigned leg, unsigned block)
+{
+	return flaws_at(&piece->plan->known, leg, FLAW_ODD, offset_of(piece, block));
+}
+
+static void note_flaw(const struct piece *piece, unsigned leg, unsigned block, enum flaw_kind kind,
+		      enum flaw_certainty certainty)
+{
+	if (certainty != FLAW_ABSENT && leg_set_has(piece->plan->inputs | piece->plan->targets, leg))
+		flaws_add(&piece->result->flaws,
+			  (struct flaw){.bytes = {offset_of(piece, block), offset_of(piece, block + 1)},
+					.leg = (uint8_t)leg,
+					.kind = (uint8_t)kind,
+					.certainty = (uint8_t)certainty});
+}
+
 /* --- I/O --- */
 
 static int read_blocks(const struct piece *piece, unsigned leg, unsigned block, unsigned count)
@@ -92,6 +108,8 @@ static int repair_block(struct piece *piece, unsigned leg, unsigned block)
 
 	if (write_error != 0 && (read_error == 0 || !leg_set_has(piece->plan->inputs, leg)))
 		return write_error;
+	if (write_error != 0)
+		note_flaw(piece, leg, block, FLAW_ODD, known_oddness(piece, leg, block));
 	if (read_error != 0)
 		return is_bad_sector(piece, leg, read_error) ? 0 : read_error;
 	piece->unreadable[block] &= ~leg_bit(leg);
@@ -137,11 +155,6 @@ struct candidate {
 	bool is_tied;
 };
 
-static enum flaw_certainty known_oddness(const struct piece *piece, unsigned leg, unsigned block)
-{
-	return flaws_at(&piece->plan->known, leg, FLAW_ODD, offset_of(piece, block));
-}
-
 static struct candidate candidate_of(const struct piece *piece, unsigned leg, unsigned block)
 {
 	leg_set_t readable = (piece->plan->inputs | piece->plan->targets) & ~piece->unreadable[block];
@@ -171,6 +184,20 @@ static unsigned weight_of(const struct candidate *candidate)
 	       candidate->inputs[FLAW_CERTAIN];
 }
 
+/* If several legs are rebuilding, only an overwrite has given them the same copy. */
+static struct candidate accepted_copy(const struct piece *piece, unsigned block)
+{
+	leg_set_t readable = piece->plan->targets & ~piece->unreadable[block];
+
+	for (unsigned i = 0; i < MERGE_ACCEPTED_MAX && readable != 0; i++)
+		if (piece->plan->accepted.offsets[i] == offset_of(piece, block) &&
+		    candidate_of(piece, leg_set_first(readable), block).holders == readable)
+			return (struct candidate){.leg = leg_set_first(readable),
+						  .holders = readable,
+						  .inputs[FLAW_ABSENT] = 1};
+	return (struct candidate){.holders = 0};
+}
+
 /* Applications have read the source, so it gives way only for a reason (hazard R9). There are no holders if the block is lost. */
 static struct candidate choose(const struct piece *piece, unsigned block)
 {
@@ -191,43 +218,35 @@ static struct candidate choose(const struct piece *piece, unsigned block)
 		if (weight_of(&candidate) > weight_of(&best))
 			best = candidate;
 	}
-	return best;
+	return best.holders != 0 ? best : accepted_copy(piece, block);
 }
 
-/* A copy of an odd block is odd too, or it would make a majority with its origin. */
-static enum flaw_certainty oddness_of(const struct candidate *winner)
+/* A copy of an odd block is odd too, or it would make a majority with its origin. Two legs alone may be such a pair. */
+static enum flaw_certainty oddness_of(const struct merge_plan *plan, const struct candidate *winner)
 {
-	if (winner->inputs[FLAW_ABSENT] > 0 || votes_for(winner) > 1)
+	if (winner->inputs[FLAW_ABSENT] > 0 || (votes_for(winner) > 1 && leg_set_count(plan->inputs) > 2))
 		return FLAW_ABSENT;
 	return votes_for(winner) > 0 ? FLAW_POSSIBLE : FLAW_CERTAIN;
 }
 
-static void note_flaw(const struct piece *piece, unsigned leg, unsigned block, enum flaw_kind kind,
-		      enum flaw_certainty certainty)
-{
-	if (certainty != FLAW_ABSENT && leg_set_has(piece->plan->inputs | piece->plan->targets, leg))
-		flaws_add(&piece->result->flaws,
-			  (struct flaw){.bytes = {offset_of(piece, block), offset_of(piece, block + 1)},
-					.leg = (uint8_t)leg,
-					.kind = (uint8_t)kind,
-					.certainty = (uint8_t)certainty});
-}
-
-/* No leg is better than another here, so the errors are no flaws. */
+/* No input is better than another here, so the errors are no new flaws. */
 static void lose_block(struct piece *piece, unsigned block)
 {
 	if (piece->result->lost_bytes == 0)
 		piece->result->lost_bytes = offset_of(piece, block);
 	piece->unreadable[block] = 0;
 	for (unsigned leg = 0; leg < LEGS; leg++)
-		note_flaw(piece, leg, block, FLAW_ODD, known_oddness(piece, leg, block));
+		for (enum flaw_kind kind = 0; kind < FLAW_KINDS_END; kind++)
+			note_flaw(piece, leg, block, kind,
+				  flaws_at(&piece->plan->known, leg, kind, offset_of(piece, block)));
 }
 
 static void spread_block(struct piece *piece, unsigned block, const struct candidate *winner)
 {
 	const struct merge_plan *plan = piece->plan;
 	leg_set_t losers = plan->inputs & ~winner->holders & ~piece->unreadable[block];
-	enum flaw_certainty oddness = plan->accepts_equal && losers == 0 ? FLAW_ABSENT : oddness_of(winner);
+	enum flaw_certainty oddness = plan->accepts_equal && losers == 0 ? FLAW_ABSENT
+									 : oddness_of(plan, winner);
 	bool has_majority = plan->votes && !winner->is_tied &&
 			    leg_set_count(winner->holders & plan->inputs) > 1;
 	leg_set_t outvoted = has_majority ? losers : 0;

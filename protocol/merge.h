@@ -8,6 +8,13 @@
 
 #include "protocol/flaws.h"
 
+#define MERGE_ACCEPTED_MAX 128
+
+/* Offsets of blocks for which an administrator accepts the targets' copy if no input can read them; 0: unused. */
+struct accepted_blocks {
+	uint64_t offsets[MERGE_ACCEPTED_MAX];
+};
+
 struct merge_plan {
 	leg_set_t inputs;    /* in sync. Their unreadable blocks are rewritten */
 	leg_set_t targets;   /* get the chosen copy of every block; they may be inputs */
@@ -16,6 +23,7 @@ struct merge_plan {
 	bool votes;	    /* on each block. Otherwise the source wins wherever it is readable and not odd */
 	bool accepts_equal; /* a block is sound if all its readable copies agree, even if they were odd */
 	struct flaws known;
+	struct accepted_blocks accepted;
 };
 
 /* Begins as zeroes. */

@@ -123,6 +123,7 @@ enum command_type {
 	COMMAND_RESERVE, /* name, change.disk as the target; see protocol/control.h */
 	COMMAND_RESERVE_IF_POSSIBLE,
 	COMMAND_CHECK_UNUSED, /* name: a UUID */
+	COMMAND_ACCEPT_BLOCK, /* name, block */
 };
 
 struct command {
@@ -135,6 +136,7 @@ struct command {
 	struct leg_change change;
 	uint64_t rate_bytes; /* a second, for each mirror; 0: no limit */
 	uint64_t size_bytes; /* 0: as much as the smaller disk has room for */
+	uint64_t block;
 	node_id_t node;
 };
 

@@ -71,7 +71,7 @@ static const char help_before_settings[] =
 static const char help_after_settings[] =
     "  grow NAME [--size SIZE]             extend the mirror to that size, or that of its disks\n"
     "  verify NAME | --all [--json]        compare the legs\n"
-    "      --repair                        resync the differences\n"
+    "      --repair                        give all legs the best copy\n"
     "      --list                          list the ranges that differ\n"
     "      --older-than TIME               only if no node has done so for that long, as in 25d\n"
     "      --cancel                        end a comparison, on whichever node it runs\n"
@@ -79,6 +79,7 @@ static const char help_after_settings[] =
     "  copy pause|resume                   pause or resume resync on all nodes\n"
     "  copy rate RATE                      limit resync and verify to RATE bytes per second for\n"
     "                                      each node and mirror, as in 20M; 0: no limit\n"
+    "  accept-block NAME BLOCK             let a rebuild pass a block that no leg in sync reads\n"
     "  confirm-dead NODE                   confirm that a node is off, so that its regions are\n"
     "                                      resynced. Data is lost if it is still running\n"
     "\n"
@@ -295,6 +296,7 @@ static const struct command commands[] = {
     {"verify", command_verify, NAME_ACTIVE, 0, 1,
      "NAME | --all [--repair] [--fail-on-mismatch] [--list] [--json] [--older-than TIME] [--cancel]"},
     {"copy", command_copy, NAME_NONE, 1, 2, "pause | resume | rate RATE"},
+    {"accept-block", command_accept_block, NAME_ACTIVE, 2, 2, "NAME BLOCK"},
     {"confirm-dead", command_confirm_dead, NAME_NONE, 1, 1, "NODE"},
     {"repair", command_repair, NAME_EXTERNAL, 1, 3, "pause | resume | throttle UUID|--all RATE"},
     {"fail-kept", command_fail_kept, NAME_EXTERNAL, 0, 1, "[UUID]"},

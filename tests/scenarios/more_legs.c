@@ -132,7 +132,7 @@ void assert_byte_on(struct small_cluster *cluster, leg_set_t legs, region_t regi
 
 uint64_t regions_copied_to(const struct small_cluster *cluster, unsigned leg)
 {
-	uint64_t bytes = 0;
+	uint64_t bytes = work_of(cluster).merged_bytes[leg];
 
 	for (unsigned source = 0; source < LEGS; source++)
 		bytes += work_of(cluster).copied_bytes[source][leg];

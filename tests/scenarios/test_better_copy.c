@@ -86,6 +86,21 @@ static void rebuild_does_not_copy_an_odd_source(void **state)
 	cluster_free(cluster);
 }
 
+static void rebuild_from_three_legs_finds_an_odd_source_itself(void **state)
+{
+	struct small_cluster *cluster = cluster_with_legs(3);
+
+	(void)state;
+	*data_on_disk(cluster, 0, 20) = ODD;
+	succeeds(cluster, 1, replacement_of(cluster, 1, 3));
+	await_legs(cluster, "g-gg");
+	pass_ms(cluster, 10000);
+	assert_int_equal(regions_copied_to(cluster, 2), 0);
+	assert_byte_on(cluster, 0xc, 20, 0);
+	assert_int_equal(recorded(cluster, FLAW_ODD), leg_bit(0));
+	cluster_free(cluster);
+}
+
 /* The dead node's last write, to the next block, has reached only the source. */
 static void resync_takes_from_an_odd_source_only_its_sound_blocks(void **state)
 {
@@ -309,6 +324,30 @@ static void verify_keeps_worn_disks_and_repairs_any_leg(void **state)
 	cluster_free(cluster);
 }
 
+static void returning_disk_keeps_a_lost_block_until_it_is_accepted(void **state)
+{
+	struct command accept = {.type = COMMAND_ACCEPT_BLOCK, .name = MIRROR, .block = 321};
+	struct small_cluster *cluster = cluster_with_legs(2);
+
+	(void)state;
+	break_block(cluster, 0, 1);
+	assert_int_not_equal(command(cluster, 1, &accept, NULL), 0);
+	succeeds(cluster, 1, change_of(cluster, 1, LEG_OUT));
+	writes_byte(cluster, 1, 20, GOOD);
+	succeeds(cluster, 1, change_of(cluster, 1, LEG_BUILDING));
+	pass_ms(cluster, 60000);
+	assert_legs(cluster, "gb");
+	assert_contains(mirror_status(cluster, 1).trouble.help, "accept-block data 321");
+	succeeds(cluster, 1, accept);
+	await_legs(cluster, "gg");
+	assert_int_equal(data_on_disk(cluster, 1, 20)[0], GOOD);
+	assert_int_equal(data_on_disk(cluster, 1, 20)[BLOCK_BYTES], GOOD);
+	assert_int_equal(recorded(cluster, FLAW_UNREADABLE), leg_bit(0));
+	accept.block = UINT64_C(1) << 52;
+	assert_int_not_equal(command(cluster, 1, &accept, NULL), 0);
+	cluster_free(cluster);
+}
+
 /* --- local reads --- */
 
 static void local_reads_use_a_sound_leg_of_the_site(void **state)
@@ -340,6 +379,7 @@ int main(void)
 	    cmocka_unit_test(odd_leg_does_not_succeed_a_replaced_source),
 	    cmocka_unit_test(odd_leg_does_not_succeed_a_dead_source),
 	    cmocka_unit_test(rebuild_does_not_copy_an_odd_source),
+	    cmocka_unit_test(rebuild_from_three_legs_finds_an_odd_source_itself),
 	    cmocka_unit_test(resync_takes_from_an_odd_source_only_its_sound_blocks),
 	    cmocka_unit_test(two_odd_legs_repair_each_other_after_the_third_has_died),
 	    cmocka_unit_test(more_flaws_than_the_superblock_holds_are_repaired),
@@ -350,6 +390,7 @@ int main(void)
 	    cmocka_unit_test(window_of_a_rebuild_ends_at_a_region_for_all_legs),
 	    cmocka_unit_test(replacement_is_completed_from_both_worn_disks),
 	    cmocka_unit_test(verify_keeps_worn_disks_and_repairs_any_leg),
+	    cmocka_unit_test(returning_disk_keeps_a_lost_block_until_it_is_accepted),
 	    cmocka_unit_test(local_reads_use_a_sound_leg_of_the_site),
 	};
 

@@ -93,6 +93,8 @@ static const struct row {
     {VERIFY, "aax", "??.", "aax", "..o"},
     {VERIFY, "xxa", "oo.", "xxa", "oo."},
     {VERIFY, "xx", "oo", "xx", "oo"},
+    {VERIFY, "xx", "??", "xx", "??"},
+    {VERIFY, "##", "u.", "##", "u."},
     {ACCEPT, "aa", "oo", "aa", ".."},
     {ACCEPT, "a#", "ou", "a#", ".u"},
     {VERIFY, "a!#", "...", "aa#", "..u"},
@@ -186,6 +188,17 @@ static void a_sector_that_refuses_writes_fails_only_a_rebuilding_leg(void **stat
 	assert_int_equal(merge((struct merge_plan){.inputs = 0x1, .targets = 0x2}).errors[1], -EIO);
 }
 
+static void an_odd_block_stays_odd_if_it_refuses_its_repair(void **state)
+{
+	struct merge_plan plan = prepare(&(struct row){.job = RESYNC, .before = "xa", .known = "o."});
+	struct merge_result result;
+
+	(void)state;
+	disks[0].sectors[BLOCK] = UNWRITABLE;
+	result = merge(plan);
+	assert_int_equal(flaws_legs_with(&result.flaws, FLAW_ODD, AT_BLOCK), leg_bit(0));
+}
+
 static void many_slow_errors_fail_a_disk_unless_it_is_needed(void **state)
 {
 	(void)state;
@@ -215,6 +228,7 @@ int main(void)
 	    cmocka_unit_test_setup(only_a_block_that_no_leg_has_is_lost, reset),
 	    cmocka_unit_test_setup(a_dead_disk_has_no_flaws, reset),
 	    cmocka_unit_test_setup(a_sector_that_refuses_writes_fails_only_a_rebuilding_leg, reset),
+	    cmocka_unit_test_setup(an_odd_block_stays_odd_if_it_refuses_its_repair, reset),
 	    cmocka_unit_test_setup(many_slow_errors_fail_a_disk_unless_it_is_needed, reset),
 	    cmocka_unit_test_setup(zeroes_are_written_only_where_they_are_unstable, reset),
 	};

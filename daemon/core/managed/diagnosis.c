@@ -748,15 +748,22 @@ static bool explain_unreadable(const struct mirror *mirror, struct status_troubl
 	if (!bad_blocks_lost(&mirror_copier(mirror)->bad, &offset_bytes))
 		return false;
 	block = segments_outer(superblock_segments(&context->superblock), offset_bytes) / BLOCK_BYTES;
-	status_explain(trouble, REASON_DISK,
-		       "%s cannot read block %llu of the mirror (%u bytes each), and no other disk has it. "
-		       "Resync continues with the other blocks",
-		       leg_name(mirror, context->superblock.source, name), block, BLOCK_BYTES);
+	status_explain(
+	    trouble, REASON_DISK,
+	    "%s cannot read block %llu of the mirror (%u bytes each), and no other leg in sync has it. "
+	    "Resync continues with the other blocks",
+	    leg_name(mirror, context->superblock.source, name), block, BLOCK_BYTES);
 	status_help(
 	    trouble,
+	    "a disk that was in sync earlier may still have it; see \"Resync does not complete\" in "
+	    "mirrorlog(7). Otherwise "
 	    "restore the file that is there, or write zeroes: dd if=/dev/zero of=/dev/mapper/%s bs=%u "
 	    "count=1 seek=%llu oflag=direct",
 	    context->name, BLOCK_BYTES, block);
+	if (superblock_rebuilding(&context->superblock) != 0)
+		append(trouble->help, sizeof(trouble->help),
+		       ". If it stays unreadable after that: mirrorlogctl accept-block %s %llu",
+		       context->name, block);
 	return true;
 }
 
@@ -855,6 +862,7 @@ static void explain_replacement(const struct superblock *superblock, struct stat
 void diagnose_mirror(const struct mirror *mirror, uint64_t now_ns, struct status_mirror *status)
 {
 	struct status_trouble *trouble = &status->trouble;
+	bool is_rebuilding = superblock_rebuilding(&mirror_context(mirror)->superblock) != 0;
 
 	if (explain_conflict(mirror, trouble) || explain_start(mirror, trouble) ||
 	    explain_rejected_data(mirror, trouble) || explain_hung_leg(mirror, status) ||
@@ -864,7 +872,8 @@ void diagnose_mirror(const struct mirror *mirror, uint64_t now_ns, struct status
 	    explain_tables(mirror, trouble) || explain_hanging_disk(mirror, now_ns, trouble) ||
 	    explain_leg_change(mirror, trouble) || explain_misfit(mirror, trouble) ||
 	    explain_rejected_leg(mirror, trouble) || explain_disk(mirror, trouble) ||
-	    explain_errors(mirror, status) || explain_stall(mirror, status) || explain_out(mirror, status) ||
+	    explain_errors(mirror, status) || explain_stall(mirror, status) ||
+	    (is_rebuilding && explain_unreadable(mirror, trouble)) || explain_out(mirror, status) ||
 	    explain_unreadable(mirror, trouble) || explain_stopped_node(mirror, trouble) ||
 	    explain_small_disk(mirror, trouble))
 		return;

@@ -334,7 +334,7 @@ static bool step_legs(struct mirror *mirror)
 	superblock_advance(context);
 	context_wake(context, ballot_blocked_until_ns(&mirror->ballot));
 	context_wake(context, rebuild_check_retry_ns(&mirror->rebuild_check));
-	if (change_failure_is_pending(context))
+	if (change_pending_failures(context) != 0)
 		cleared_invalidate(context, change_pending_failures(context));
 	leg_request_check(context);
 	failed_disk_advance(&mirror->failed_disk, context);
@@ -618,6 +618,15 @@ bool mirror_handle_found(struct mirror *mirror, const struct event *event)
 	return true;
 }
 
+static const char *accept_block(struct mirror *mirror, uint64_t block, uint64_t token)
+{
+	const char *refusal = bad_blocks_accept(&mirror->copier.bad, block);
+
+	if (refusal == NULL)
+		effect_answer(&mirror->context.host->effects, &token, 0, "");
+	return refusal;
+}
+
 const char *mirror_handle_command(struct mirror *mirror, const struct command *command, uint64_t token)
 {
 	if (mirror_is_isolated(mirror) &&
@@ -637,6 +646,7 @@ const char *mirror_handle_command(struct mirror *mirror, const struct command *c
 		return activate_again(mirror, command->degraded, token) ? NULL : "it is being deactivated";
 	case COMMAND_DEACTIVATE: return deactivate_start(mirror, command->force, token);
 	case COMMAND_VERIFY: return scrub_start(mirror->upkeep.scrub, command, token);
+	case COMMAND_ACCEPT_BLOCK: return accept_block(mirror, command->block, token);
 	case COMMAND_VERIFY_CANCEL: return scrub_cancel(mirror->upkeep.scrub, token);
 	case COMMAND_DIFFERENCES: return scrub_list_differences(mirror->upkeep.scrub, token);
 	case COMMAND_SET: return settings_start(mirror->upkeep.settings, command, token);

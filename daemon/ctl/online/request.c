@@ -149,17 +149,32 @@ enum exit_status command_copy(const struct arguments *arguments)
 	return ask(arguments, &request);
 }
 
-enum exit_status command_confirm_dead(const struct arguments *arguments)
+static bool parse_number(const char *word, uint64_t *ret_number)
 {
-	struct control_request request = {.type = CONTROL_CONFIRM_DEAD};
-	const char *word = arguments->words[0];
-	unsigned long node;
 	char *end;
 
 	errno = 0;
-	node = strtoul(word, &end, 10);
-	if (word[0] < '0' || word[0] > '9' || *end != '\0' || errno != 0 || node == 0 || node > UINT32_MAX)
-		return complain_usage("%s is not a node ID", word);
+	*ret_number = strtoull(word, &end, 10);
+	return word[0] >= '0' && word[0] <= '9' && *end == '\0' && errno == 0;
+}
+
+enum exit_status command_accept_block(const struct arguments *arguments)
+{
+	struct control_request request = {.type = CONTROL_ACCEPT_BLOCK};
+
+	if (!parse_number(arguments->words[1], &request.block) || request.block > UINT64_MAX / BLOCK_BYTES)
+		return complain_usage("%s is not the number of a block", arguments->words[1]);
+	(void)snprintf(request.name, sizeof(request.name), "%s", arguments->words[0]);
+	return ask(arguments, &request);
+}
+
+enum exit_status command_confirm_dead(const struct arguments *arguments)
+{
+	struct control_request request = {.type = CONTROL_CONFIRM_DEAD};
+	uint64_t node;
+
+	if (!parse_number(arguments->words[0], &node) || node == 0 || node > UINT32_MAX)
+		return complain_usage("%s is not a node ID", arguments->words[0]);
 	request.node = (node_id_t)node;
 	return ask(arguments, &request);
 }

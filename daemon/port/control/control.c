@@ -122,6 +122,7 @@ static const enum command_type command_types[CONTROL_REQUEST_END] = {
     [CONTROL_RESERVE] = COMMAND_RESERVE,
     [CONTROL_RESERVE_IF_POSSIBLE] = COMMAND_RESERVE_IF_POSSIBLE,
     [CONTROL_CHECK_UNUSED] = COMMAND_CHECK_UNUSED,
+    [CONTROL_ACCEPT_BLOCK] = COMMAND_ACCEPT_BLOCK,
 };
 
 /* The core answers within this call, or much later: control_answer(). */
@@ -141,6 +142,7 @@ static void command_post(struct client *client, const struct control_request *re
 					  .change = request->change,
 					  .rate_bytes = request->rate_bytes,
 					  .size_bytes = request->size_bytes,
+					  .block = request->block,
 					  .node = request->node}};
 
 	client->token = event.token;

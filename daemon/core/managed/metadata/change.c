@@ -59,24 +59,33 @@ bool change_request_rebuild(const struct context *context)
 	return false;
 }
 
-leg_set_t change_pending_failures(const struct context *context)
+static leg_set_t pending_legs(const struct context *context, leg_set_t (*legs_of)(const struct leg_change *))
 {
-	leg_set_t legs = leg_change_failing(&context->change->request) |
-			 leg_change_failing(&context->superblock.proposal);
+	leg_set_t legs = legs_of(&context->change->request) | legs_of(&context->superblock.proposal);
 
 	/* A request of another epoch may be impossible in this one. */
 	for (node_id_t node = 1; node <= context_last_requester(context); node++) {
 		const struct said_mirror *said = context_said(context, node);
 
 		if (said != NULL && context_shares_epoch(context, said->said.generation))
-			legs |= leg_change_failing(&said->said.request);
+			legs |= legs_of(&said->said.request);
 	}
 	return legs;
 }
 
 bool change_failure_is_pending(const struct context *context)
 {
-	return change_pending_failures(context) != 0;
+	return pending_legs(context, leg_change_failing) != 0;
+}
+
+static leg_set_t failing_but_not_removed(const struct leg_change *change)
+{
+	return change->wanted && change->removes ? change->others : leg_change_failing(change);
+}
+
+leg_set_t change_pending_failures(const struct context *context)
+{
+	return pending_legs(context, failing_but_not_removed);
 }
 
 void change_note_proposal(const struct context *context)

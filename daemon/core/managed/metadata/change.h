@@ -32,7 +32,9 @@ bool change_request_rebuild(const struct context *context);
 
 /* Some node has requested, or the leader has proposed, to fail a leg. */
 bool change_failure_is_pending(const struct context *context);
-leg_set_t change_pending_failures(const struct context *context); /* the legs concerned */
+
+/* The legs of such failures, without one that only leaves the mirror. */
+leg_set_t change_pending_failures(const struct context *context);
 
 /* When this node switched to its superblock, and so first saw any proposal in it. */
 void change_note_proposal(const struct context *context);

@@ -31,6 +31,9 @@ void bad_blocks_add(struct bad_blocks *bad, struct window window)
 
 void bad_blocks_reset(struct bad_blocks *bad)
 {
+	if (bad_blocks_any_is_accepted(bad))
+		bad->accepted = (struct accepted_blocks){{0}};
+	bad->accepted_count = 0;
 	bad->lost_bytes = 0;
 	region_set_clear(&bad->regions);
 	region_set_clear(&bad->lost);
@@ -89,6 +92,36 @@ void bad_blocks_were_read(struct bad_blocks *bad, struct window window)
 	region_set_remove_range(&bad->regions, window.first, window_limit(window));
 	if (windows_overlap(window, region_at(bad, bad->lost_bytes)))
 		bad->lost_bytes = 0;
+}
+
+const char *bad_blocks_accept(struct bad_blocks *bad, uint64_t block)
+{
+	const struct superblock *superblock = &bad->context->superblock;
+	uint64_t offset_bytes;
+
+	if (block >= (superblock->size_bytes + BLOCK_BYTES - 1) / BLOCK_BYTES)
+		return "that block is beyond the end of the mirror";
+	offset_bytes = superblock->data_offset_bytes +
+		       segments_inner(superblock_segments(superblock), block * BLOCK_BYTES);
+	if (superblock_rebuilding(superblock) == 0 || !bad_blocks_meet(bad, region_at(bad, offset_bytes)))
+		return "no rebuild on this node waits for that block. Next: mirrorlogctl status";
+	log_mirror(bad->context, LOG_WARNING,
+		   "an administrator accepts block %llu as the rebuilding leg has it",
+		   (unsigned long long)block);
+	bad->accepted.offsets[bad->accepted_count++ % MERGE_ACCEPTED_MAX] = offset_bytes;
+	bad->lost_bytes = 0;
+	region_set_clear(&bad->lost);
+	return NULL;
+}
+
+bool bad_blocks_any_is_accepted(const struct bad_blocks *bad)
+{
+	return bad->accepted_count > 0;
+}
+
+const struct accepted_blocks *bad_blocks_accepted(const struct bad_blocks *bad)
+{
+	return &bad->accepted;
 }
 
 void bad_blocks_watch_writers(struct bad_blocks *bad)

@@ -11,6 +11,8 @@ struct bad_blocks {
 	struct region_set lost; /* left alone until `retry_ns` */
 	uint64_t retry_ns, written_retry_ns;
 	uint64_t lost_bytes; /* offset on the disk; 0: nothing is lost */
+	struct accepted_blocks accepted;
+	unsigned accepted_count; /* the oldest are overwritten */
 };
 
 void bad_blocks_fini(struct bad_blocks *bad);
@@ -35,6 +37,11 @@ bool bad_blocks_lost(const struct bad_blocks *bad, uint64_t *ret_offset_bytes);
 
 /* The window was read whole, from one leg or several. */
 void bad_blocks_were_read(struct bad_blocks *bad, struct window window);
+
+/* `mirrorlogctl accept-block`, with a block of /dev/mapper/NAME. Returns NULL, or why it is refused. It holds until the next reset. */
+const char *bad_blocks_accept(struct bad_blocks *bad, uint64_t block);
+bool bad_blocks_any_is_accepted(const struct bad_blocks *bad);
+const struct accepted_blocks *bad_blocks_accepted(const struct bad_blocks *bad);
 
 /* Retry what an application may have overwritten soon, and the rest after a while. */
 void bad_blocks_watch_writers(struct bad_blocks *bad);

@@ -22,6 +22,9 @@ void merger_begin(struct merger *merger, const struct job *job, struct window wi
 		plan->needed |= ranking_are_needed(superblock, leg_bit(leg)) ? leg_bit(leg) : 0;
 		rest &= ~leg_bit(leg);
 	}
+	/* A rebuild has yet to find out which legs it needs. */
+	if (superblock_rebuilding(superblock) != 0)
+		plan->needed = plan->inputs;
 	if (job->plan != NULL)
 		job->plan(job, window, plan);
 	merger->legs = plan->inputs | plan->targets;
@@ -62,27 +65,13 @@ bool merger_ended(struct merger *merger, const struct merge_result *result)
 	return true;
 }
 
-/* The rebuilding legs may have copied the source's odd blocks before those were known. */
-static void rebuild_again(const struct context *context, struct window window)
-{
-	struct region_set regions = window_regions(window);
-
-	area_add_rebuild(context->area, &regions);
-	region_set_fini(&regions);
-}
-
 /* Where a resync is pending, the minority may have the newer data. */
 void merger_keep_findings(struct merger *merger, struct window window)
 {
-	const struct context *context = merger->context;
-	const struct superblock *superblock = &context->superblock;
-
-	if (merger->legs == 0 || (merger->result.outvoted != 0 && nodes_may_owe_resync(context, window)))
+	if (merger->legs == 0 ||
+	    (merger->result.outvoted != 0 && nodes_may_owe_resync(merger->context, window)))
 		return;
 	known_flaws_update(merger->flaws, merger->legs, window, &merger->result.flaws);
-	if (leg_set_has(merger->result.outvoted, superblock->source) &&
-	    superblock_rebuilding(superblock) != 0)
-		rebuild_again(context, window);
 }
 
 void merger_drop_findings(struct merger *merger)

@@ -2,6 +2,7 @@
 #include "daemon/core/managed/resync/resync.h"
 
 #include "daemon/core/managed/metadata/cleared.h"
+#include "protocol/ranking.h"
 
 #define FLUSH_WINDOWS 8
 
@@ -46,6 +47,33 @@ static struct window cut_where_targets_change(const struct area *area, struct wi
 	return window;
 }
 
+/* A region that has entered the scope since the window was locked is copied again (area_note_copied()). */
+static bool is_rebuild_only(const struct context *context, struct window window)
+{
+	return window_meets(window, &context->area->rebuild_only);
+}
+
+/* A copy of a source that is odd, unnoticed so far, would outvote the sound legs later. */
+static bool takes_vote(const struct context *context, struct window window)
+{
+	return is_rebuild_only(context, window) &&
+	       leg_set_count(superblock_in_sync(&context->superblock)) > 2;
+}
+
+/* A plain copy would also fail a leg that is needed, if one of its bad sectors refuses the write. */
+static bool must_merge(const struct resync *resync, struct window window)
+{
+	const struct context *context = resync->context;
+	const struct superblock *superblock = &context->superblock;
+
+	if (known_flaws_meet(resync->flaws, window) || takes_vote(context, window))
+		return true;
+	if (bad_blocks_meet(resync->bad, window))
+		return context_is_redundant(context) || bad_blocks_any_is_accepted(resync->bad);
+	return !is_rebuild_only(context, window) &&
+	       ranking_are_needed(superblock, leg_set_except(superblock->source));
+}
+
 static struct window choose(struct job *job)
 {
 	struct resync *resync = (struct resync *)job;
@@ -67,19 +95,16 @@ static struct window choose(struct job *job)
 				 schedule_window_regions(resync->schedule));
 	region_set_fini(&rest);
 	window = cut_where_targets_change(context->area, window);
-	job->merges = known_flaws_meet(resync->flaws, window) ||
-		      (bad_blocks_meet(resync->bad, window) && context_is_redundant(context));
+	job->merges = must_merge(resync, window);
 	return window;
 }
 
-/* A region that has entered the scope since the window was locked is copied again (area_note_copied()). */
 static leg_set_t targets(const struct job *job, struct window window)
 {
 	const struct context *context = ((const struct resync *)job)->context;
-	bool is_rebuild_only = window_meets(window, &context->area->rebuild_only);
 
-	return is_rebuild_only ? superblock_rebuilding(&context->superblock)
-			       : superblock_members(&context->superblock);
+	return is_rebuild_only(context, window) ? superblock_rebuilding(&context->superblock)
+						: superblock_members(&context->superblock);
 }
 
 static bool copied(struct job *job, struct window window)
@@ -105,7 +130,15 @@ static void needs_merge(struct job *job, struct window window, uint64_t unreadab
 
 static void plan(const struct job *job, struct window window, struct merge_plan *merge)
 {
+	const struct resync *resync = (const struct resync *)job;
+	const struct context *context = resync->context;
+
 	merge->targets = targets(job, window);
+	merge->votes = takes_vote(context, window);
+	merge->accepted = *bad_blocks_accepted(resync->bad);
+	/* A kernel may have written to the source alone (hazard K2). */
+	if (peers_reconnect_open(context->peers))
+		merge->inputs = leg_bit(context->superblock.source);
 }
 
 static void merged(struct job *job, struct window window, const struct merge_result *result)

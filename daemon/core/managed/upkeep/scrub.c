@@ -181,11 +181,16 @@ static const char *odd_legs_text(const struct scrub *scrub)
 			text = effect_text(effects, "%s; leg %u is the odd one in %" PRIu64 " regions", text,
 					   number, regions);
 	}
+	if (*text != '\0' && !known_flaws_can_be_recorded(context))
+		return effect_text(effects,
+				   "%s. An older daemon cannot record that. Next: upgrade all nodes, and "
+				   "repeat the command before you change a leg",
+				   text);
 	if (verify_progress(scrub->verify)->postponed_regions > 0)
 		return effect_text(
 		    effects,
 		    "%s. Leg %u is the source, and was not repaired where a resync may be pending. Next: "
-		    "upgrade all nodes, mirrorlogctl wait %s, and repeat the command",
+		    "mirrorlogctl wait %s, and repeat the command",
 		    text, source, context->name);
 	if (odd_regions[context->superblock.source] == 0 || scrub->repair)
 		return text;
@@ -362,7 +367,10 @@ static bool watch(struct scrub *scrub)
 	bool awaits_resync;
 
 	if (!verify_progress(scrub->verify)->running)
-		return finish(scrub, scrub->repair ? VERIFY_REPAIRED : VERIFY_COMPLETE);
+		return finish(scrub,
+			      scrub->repair && findings_count(&verify_findings(scrub->verify)->different) == 0
+				  ? VERIFY_REPAIRED
+				  : VERIFY_COMPLETE);
 	if (!context_is_redundant(context))
 		return finish(scrub, VERIFY_INTERRUPTED);
 	scrub->compared &= superblock_in_sync(&context->superblock);
