@@ -88,6 +88,17 @@ static void advice_follows_the_flaws(void **state)
 	assert_int_equal(node->health, HEALTH_WARNING);
 }
 
+static void verify_is_advised_only_with_two_legs_in_sync(void **state)
+{
+	struct monitored_node *node = with_legs(state, 2);
+
+	mirror.unreadable_regions = 1;
+	assert_contains(node_text(node), "verify data --list");
+	mirror.legs[1].state = LEG_BUILDING;
+	assert_null(strstr(node_text(node), "--list"));
+	assert_null(strstr(node_check(node, NULL), "--list"));
+}
+
 static void proposal_names_numbers(void **state)
 {
 	struct superblock superblock =
@@ -110,8 +121,11 @@ static void proposal_names_numbers(void **state)
 int main(void)
 {
 	const struct CMUnitTest tests[] = {
-	    WITH_NODE(two_legs_get_no_new_members),    WITH_NODE(third_leg_has_a_site_and_metrics),
-	    WITH_NODE(replacement_and_index_are_told), WITH_NODE(advice_follows_the_flaws),
+	    WITH_NODE(two_legs_get_no_new_members),
+	    WITH_NODE(third_leg_has_a_site_and_metrics),
+	    WITH_NODE(replacement_and_index_are_told),
+	    WITH_NODE(advice_follows_the_flaws),
+	    WITH_NODE(verify_is_advised_only_with_two_legs_in_sync),
 	    cmocka_unit_test(proposal_names_numbers),
 	};
 

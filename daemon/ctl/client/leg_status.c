@@ -79,6 +79,13 @@ bool has_leg_out(struct json_object *mirror)
 	return legs_in_state(&legs, LEG_OUT) != 0;
 }
 
+bool can_be_verified(struct json_object *mirror)
+{
+	const struct legs legs = legs_decode(mirror);
+
+	return leg_set_count(legs_in_state(&legs, LEG_GOOD)) > 1;
+}
+
 const char *no_leg_text(struct json_object *mirror)
 {
 	return count_legs(mirror) > LEGS_MIN ? "no leg" : "neither leg";

@@ -47,6 +47,7 @@ const struct leg *legs_replacement_of(const struct legs *legs, unsigned number);
 
 size_t count_legs(struct json_object *mirror);
 bool has_leg_out(struct json_object *mirror);
+bool can_be_verified(struct json_object *mirror); /* two legs are in sync */
 
 /* For "could read %s": "neither leg" or "no leg". */
 const char *no_leg_text(struct json_object *mirror);

@@ -59,7 +59,7 @@ static void mirror_print(FILE *out, struct json_object *mirror)
 		fprintf(out, ". Next: %s", help);
 	else if (mismatched > 0)
 		fprintf(out, ". Next: %s", repair_advice(mirror, advice));
-	else if (unreadable > 0)
+	else if (unreadable > 0 && can_be_verified(mirror))
 		fprintf(out, ". Next: mirrorlogctl verify %s --list", log_title(mirror));
 	if (member_number(mirror, "unusable_spares") > 0)
 		fprintf(out, "; %s. Next: %s", member_text(mirror, "spare_text"),

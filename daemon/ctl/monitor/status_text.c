@@ -290,7 +290,7 @@ static void verify_note(struct table *table, struct json_object *mirror)
 	if (unreadable > 0)
 		table_note(table, "verify could read %s in %" PRIu64 " region%s", no_leg_text(mirror),
 			   unreadable, unreadable == 1 ? "" : "s");
-	if (unreadable > 0 && !member_flag(mirror, "verifying"))
+	if (unreadable > 0 && !member_flag(mirror, "verifying") && can_be_verified(mirror))
 		table_note(table, "Next: mirrorlogctl verify %s --list", member_text(mirror, "name"));
 }
 
