@@ -38,17 +38,20 @@ adoption_sources = files(
   'adoption/relocation.c',
   'adoption/restoration.c',
   'adoption/sectors.c',
+  'adoption/stranding.c',
 )
 command_sources = files(
   'client/connection.c',
   'client/name.c',
   'client/reserve.c',
+  'disks/copies.c',
   'disks/guard.c',
   'disks/reuse.c',
   'mirrorlogctl.c',
   'monitor/observe.c',
   'offline/create.c',
   'offline/destroy.c',
+  'offline/erase.c',
   'offline/examination.c',
   'offline/examine.c',
   'offline/identify.c',
@@ -67,6 +70,7 @@ command_sources = files(
   'online/request.c',
   'online/set.c',
   'online/spare.c',
+  'online/spare_state.c',
   'online/verify.c',
   'online/wait.c',
 )

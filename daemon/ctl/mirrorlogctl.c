@@ -34,11 +34,16 @@ static const char help_before_settings[] =
     "      --size SIZE                     the size of the disk before that; not for md members\n"
     "      --force                         although it may not have its users' current data\n"
     "  release NAME DISK                   turn a leg into a plain disk with the mirror's data\n"
-    "      --force                         although another leg is missing, and may be newer\n"
+    "      --force                         although another disk may have better data\n"
     "      --assume-inactive               proceed even if the disks record active nodes\n"
     "      --skip-bad-sectors              give up data that cannot be read or stored\n"
     "      --write-zeroes                  also write unused space, which fills a thin disk\n"
-    "  destroy NAME                        erase the mirror's superblocks from its disks\n"
+    "  destroy NAME                        erase the mirror's metadata from ALL its disks\n"
+    "      --force                         although adopted data becomes unreadable\n"
+    "      --assume-inactive               proceed even if the disks record active nodes\n"
+    "  erase NAME DISK                     erase it from one disk that has failed or left\n"
+    "      --force                         although it may have data that the legs lack\n"
+    "      --assume-inactive               proceed even if the disks record active nodes\n"
     "  rename NAME NEWNAME                 change the name of an inactive mirror\n"
     "      --assume-inactive               proceed even if the disks record active nodes\n"
     "  scan                                list the mirrors on the disks of this node\n"
@@ -274,7 +279,8 @@ static const struct command commands[] = {
      "[--nodes N] [--size SIZE]"},
     {"release", command_release, NAME_ON_DISKS, 2, 2,
      "NAME DISK [--force] [--assume-inactive] [--skip-bad-sectors] [--write-zeroes]"},
-    {"destroy", command_destroy, NAME_ON_DISKS, 1, 1, "NAME [--assume-inactive]"},
+    {"destroy", command_destroy, NAME_ON_DISKS, 1, 1, "NAME [--force] [--assume-inactive]"},
+    {"erase", command_erase, NAME_ON_DISKS, 2, 2, "NAME DISK [--force] [--assume-inactive]"},
     {"rename", command_rename, NAME_ON_DISKS, 2, 2, "NAME NEWNAME [--assume-inactive]"},
     {"scan", command_scan, NAME_NONE, 0, 0, ""},
     {"examine", command_examine, NAME_NONE, 1, 1, "DISK [--json]"},

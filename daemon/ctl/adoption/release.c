@@ -1,84 +1,81 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
-/* mirrorlogctl release: a leg becomes a plain disk with the mirror's data. The other disks are not changed. */
+/* mirrorlogctl release: a disk with a whole copy of a mirror becomes a plain disk with that data. The other disks are not changed. */
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 
+#include "common/shell_word.h"
 #include "daemon/ctl/adoption/adopt.h"
 #include "daemon/ctl/adoption/claim.h"
-#include "daemon/ctl/disks/disk_faults.h"
+#include "daemon/ctl/adoption/stranding.h"
+#include "daemon/ctl/disks/copies.h"
 #include "daemon/ctl/disks/guard.h"
 #include "daemon/ctl/adoption/relocation.h"
 #include "daemon/ctl/adoption/restoration.h"
-#include "daemon/ctl/disks/slots.h"
 #include "protocol/salvage.h"
-#include "protocol/selection.h"
 
 #define DATA_OFFSET_MIN (UINT64_C(1) << 20)
 
-/* --- does the disk have the mirror's data? --- */
+#define ALIAS_SUFFIX ".released"
 
-static bool is_in_sync(const struct found_mirror *mirror, const struct labelled_disk *leg)
+/* --- the disk --- */
+
+/* Unlike a disk in transit, one of a newer release may show that all others are outdated. */
+static bool is_supported(const struct found_disks *found, const struct found_mirror *mirror)
 {
-	const struct superblock *current = &mirror->current->label;
-	unsigned index = leg->label.self;
-	struct disk_verdict verdict;
-
-	FOR_DISKS (other, mirror->disks)
-		if (superblocks_diverge(&other->label, &leg->label) &&
-		    current->legs[index].state == LEG_GOOD && other->label.legs[index].state == LEG_OUT) {
-			(void)complain("split brain: %s and %s were each used without the other. See SPLIT "
-				       "BRAIN in mirrorlog(7)",
-				       leg->path, other->path);
-			return false;
-		}
-	if (mirror->legs[index] != leg || is_spare(leg) ||
-	    !leg_set_has(superblock_kept(current, &current->proposal), index)) {
-		(void)complain("%s is not a leg in sync of %s. Next: mirrorlogctl scan", leg->path,
-			       current->name);
-		return false;
-	}
-	if (!disk_faults_judge(mirror, leg, &verdict))
-		return false;
-	if (verdict.fault.kind != DISK_INTACT)
-		(void)complain("%s: %s. See SNAPSHOTS in mirrorlog(7)", leg->path,
-			       disk_fault_text(verdict.fault.kind));
-	return verdict.fault.kind == DISK_INTACT &&
-	       disk_fits(leg->path, &leg->traits, current, FIT_MEMBER, 0);
-}
-
-/* A leg does not know that it has failed. */
-static bool others_are_visible(const struct found_mirror *mirror, const struct labelled_disk *leg)
-{
-	for (unsigned index = 0; index < LEGS; index++)
-		if (mirror->legs[index] == NULL && mirror->current->label.legs[index].state != LEG_OUT) {
-			(void)complain("leg %u is missing, and may have writes that %s lacks. To give those "
-				       "up, add --force",
-				       superblock_number_of(&mirror->current->label, index), leg->path);
-			return false;
-		}
+	FOR_DISKS (disk, found->others)
+		if (!is_in_transit(disk) && inventory_selects(found, disk, mirror->uuid))
+			return inventory_is_supported(found, mirror->uuid);
 	return true;
 }
 
-/* In the regions that are left to resync, programs have read the source. */
-static bool equals_source(const struct labelled_disk *disk, const struct superblock *current, unsigned index)
+static bool is_releasable(const struct found_mirror *mirror, const struct labelled_disk *disk)
 {
-	struct slots slots;
+	const struct labelled_disk *best;
 
-	if (index == current->source)
+	if (copy_is_whole(mirror, disk))
+		return disk_fits(disk->path, &disk->traits, copy_superblock(mirror, disk), FIT_MEMBER, 0);
+	best = copies_best(mirror);
+	(void)complain("%s is not a leg in sync of %s, and has no whole copy: it %s", disk->path,
+		       mirror->word, is_spare(disk) ? "is a spare" : "was being rebuilt");
+	if (best != NULL)
+		(void)complain("%s has one. Next: mirrorlogctl release %s %s", best->path, mirror->word,
+			       shell_word(best->path, "DISK").text);
+	return false;
+}
+
+static bool is_accepted(const struct arguments *arguments, const struct copy_review *review)
+{
+	if (!review->is_lacking || arguments->force)
 		return true;
-	if (!slots_read(disk, &slots))
-		return false;
-	for (node_id_t node = 1; node <= current->slots; node++) {
-		if (slots.nodes[node - 1].state != AREA_EMPTY && !slot_is_recovered(slots.nodes, node)) {
-			(void)complain("%s has regions left to resync. Release leg %u, or first activate %s "
-				       "and wait for it",
-				       disk->path, superblock_number_of(current, current->source),
-				       current->name);
-			return false;
-		}
-	}
-	return true;
+	(void)complain("nothing was changed. To release this disk as it is, add --force");
+	return false;
+}
+
+/* --- the record's name --- */
+
+/*
+ * A record with a mirror's name or UUID keeps that mirror inactive. The mirror does not need a disk that has left it, so the record
+ * on such a disk has an alias of both.
+ */
+static void make_alias(struct transit *transit)
+{
+	size_t length = strnlen(transit->name, sizeof(transit->name) - sizeof(ALIAS_SUFFIX));
+
+	memcpy(transit->name + length, ALIAS_SUFFIX, sizeof(ALIAS_SUFFIX));
+	transit->mirror.bytes[0] ^= UINT8_MAX;
+}
+
+static bool record_is_of(const char *word, const char *name, const struct uuid *mirror)
+{
+	struct transit wanted = {.step = TRANSIT_RESTORING};
+	bool is_uuid = uuid_from_text(word, &wanted.mirror);
+
+	if (strcmp(word, name) == 0 || (is_uuid && uuid_equal(&wanted.mirror, mirror)))
+		return true;
+	(void)snprintf(wanted.name, sizeof(wanted.name), "%s", word);
+	make_alias(&wanted);
+	return strcmp(wanted.name, name) == 0 || (is_uuid && uuid_equal(&wanted.mirror, mirror));
 }
 
 /* --- the change --- */
@@ -135,47 +132,70 @@ static bool finish(const struct restoration *restoration)
 	if (!restoration_finish(restoration))
 		return false;
 	printf("%s no longer belongs to %s. Rescan it on the other nodes\n", restoration->disk->path,
-	       restoration->transit.name);
+	       restoration->arguments->words[0]);
 	return true;
 }
 
-static bool move_data(struct guard *guard, const struct found_disks *found, const struct transit *transit)
+static bool move_data(struct guard *guard, const struct found_disks *found)
 {
-	struct restoration restoration = {guard->arguments, found, &guard->disks[0].disk, *transit};
+	struct restoration restoration = {.arguments = guard->arguments,
+					  .found = found,
+					  .disk = &guard->disks[0].disk};
+	const struct labelled_disk *leg = guard->departing;
 
-	restoration.transit.disk = *leg_uuid(guard->disks[0].found);
+	if (!plan(restoration.disk, copy_superblock(guard->mirror, leg), &restoration.transit))
+		return false;
+	if (copy_is_current(guard->mirror, leg))
+		restoration.transit.disk = *leg_uuid(leg);
+	if (inventory_has_left(guard->mirror, leg))
+		make_alias(&restoration.transit);
 	return begin(guard, &restoration) && finish(&restoration);
 }
 
-static bool release_leg(const struct arguments *arguments, const struct found_disks *found, struct disk *disk)
+/* `destroy` is advised only if it cannot cost a better copy. */
+static void advise_on_the_rest(const struct arguments *arguments, const struct found_mirror *mirror,
+			       const struct labelled_disk *leg, const struct copy_review *review)
 {
-	const char *name = arguments->words[0];
-	const struct labelled_disk *leg = inventory_disk(found, disk->path);
-	const struct found_mirror *mirror;
-	struct transit transit;
+	bool is_adopted;
+
+	if (inventory_has_left(mirror, leg)) {
+		printf("%s is unchanged. The contents of both have the same UUIDs, so do not select them by "
+		       "UUID or label\n",
+		       mirror->word);
+		return;
+	}
+	if (review->is_lacking) {
+		printf("Its other disks are unchanged, and may have data that this one lacks. Release one "
+		       "with --force, or: mirrorlogctl activate %s --degraded\n",
+		       mirror->word);
+		return;
+	}
+	is_adopted = stranding_threatens(mirror, leg);
+	if (is_adopted)
+		stranding_note_release(arguments, mirror);
+	printf("Its other disks are unchanged. When none of them is needed any more: mirrorlogctl destroy "
+	       "%s%s\n",
+	       mirror->word, is_adopted ? " --force" : "");
+}
+
+static bool release_leg(const struct arguments *arguments, const struct found_disks *found)
+{
+	const struct labelled_disk *leg = inventory_named_disk(found, arguments->words[0],
+							       arguments->words[1]);
+	const struct found_mirror *mirror = inventory_mirror_of(found, leg);
+	struct copy_review review;
 	struct guard guard;
 	bool good;
 
-	if (leg == NULL || !is_leg(leg) || !inventory_selects(found, leg, name)) {
-		if (inventory_is_supported(found, name))
-			(void)complain("%s has no superblock of the mirror %s. Next: mirrorlogctl scan",
-				       disk->path, name);
+	if (mirror == NULL || !is_supported(found, mirror) || !inventory_is_unique(found, leg) ||
+	    !is_releasable(mirror, leg))
 		return false;
-	}
-	mirror = inventory_mirror(found, inventory_mirror_of(found, leg)->uuid);
-	if (mirror == NULL)
-		return false;
-	good = guard_begin(&guard, arguments, mirror, leg) && is_in_sync(mirror, leg) &&
-	       (arguments->force || (others_are_visible(mirror, leg) &&
-				     equals_source(leg, &mirror->current->label, leg->label.self))) &&
-	       guard_excludes_late_writes(&guard) &&
-	       plan(&guard.disks[0].disk, &mirror->current->label, &transit) &&
-	       move_data(&guard, found, &transit);
+	good = guard_begin_departure(&guard, arguments, mirror, leg) && copy_review(mirror, leg, &review) &&
+	       is_accepted(arguments, &review) && guard_excludes_late_writes(&guard) &&
+	       move_data(&guard, found);
 	guard_end(&guard);
 	if (good && mirror->disks.count > 1)
-		printf("Its other disks are unchanged. When they are no longer needed: mirrorlogctl destroy "
-		       "%s\n",
-		       mirror->word);
+		advise_on_the_rest(arguments, mirror, leg, &review);
 	return good;
 }
 
@@ -193,7 +213,6 @@ static bool was_interrupted(const struct labelled_disk *leg, struct disk *disk)
 
 static bool resume(const struct arguments *arguments, const struct found_disks *found, struct disk *disk)
 {
-	char uuid[UUID_TEXT_BYTES];
 	struct transit transit;
 	bool is_recorded;
 
@@ -203,8 +222,7 @@ static bool resume(const struct arguments *arguments, const struct found_disks *
 		(void)complain("%s was changed while this command ran. Next: mirrorlogctl scan", disk->path);
 		return false;
 	}
-	uuid_format(&transit.mirror, uuid);
-	if (strcmp(arguments->words[0], transit.name) != 0 && strcmp(arguments->words[0], uuid) != 0) {
+	if (!record_is_of(arguments->words[0], transit.name, &transit.mirror)) {
 		(void)complain("%s belongs to %s, not to %s", disk->path, transit.name, arguments->words[0]);
 		return false;
 	}
@@ -212,19 +230,36 @@ static bool resume(const struct arguments *arguments, const struct found_disks *
 	       finish(&(struct restoration){arguments, found, disk, transit});
 }
 
+/* A disk in transit has neither a leg number nor a UUID, and the remaining disks may give its number to another. */
+static bool none_is_in_transit(const struct found_disks *found, const char *name)
+{
+	FOR_DISKS (disk, found->others)
+		if (is_in_transit(disk) && record_is_of(name, disk->label.name, &disk->label.mirror)) {
+			(void)complain("%s is being adopted or released, so disks must be given by their "
+				       "paths. Next, to continue with it: mirrorlogctl release %s %s",
+				       disk->path, name, shell_word(disk->path, "DISK").text);
+			return false;
+		}
+	return true;
+}
+
 enum exit_status command_release(const struct arguments *arguments)
 {
-	const struct labelled_disk *leg;
+	const char *word = arguments->words[1];
+	struct disk disk = {.fd = -1};
 	struct found_disks found;
-	struct disk disk;
 	bool good;
 
-	if (!disk_look(&disk, arguments->words[1], arguments->disks_dir != NULL) ||
-	    !inventory_take(arguments, &found))
+	if (!inventory_take(arguments, &found))
 		return STATUS_FAILED;
-	leg = inventory_disk(&found, disk.path);
-	good = was_interrupted(leg, &disk) ? resume(arguments, &found, &disk)
-					   : release_leg(arguments, &found, &disk);
+	if (inventory_disk(&found, word) == NULL &&
+	    (is_leg_number(word) || uuid_from_text(word, &(struct uuid){0})))
+		good = none_is_in_transit(&found, arguments->words[0]) && release_leg(arguments, &found);
+	else
+		good = disk_look(&disk, word, arguments->disks_dir != NULL) &&
+		       (was_interrupted(inventory_disk(&found, word), &disk)
+			    ? resume(arguments, &found, &disk)
+			    : release_leg(arguments, &found));
 	disk_close(&disk);
 	inventory_free(&found);
 	return good ? STATUS_GOOD : STATUS_FAILED;

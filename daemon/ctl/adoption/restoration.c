@@ -193,7 +193,7 @@ bool restoration_rehearse(const struct restoration *restoration)
 	if (!good)
 		(void)complain("no data has moved. %s. You can also release another leg, or activate %s and "
 			       "replace the disk",
-			       remedy(&pass), pass.transit.name);
+			       remedy(&pass), restoration->arguments->words[0]);
 	pass_fini(&pass);
 	return good;
 }

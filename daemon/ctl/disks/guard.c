@@ -9,10 +9,14 @@
 
 #include "common/memory.h"
 #include "daemon/ctl/client/connection.h"
+#include "daemon/ctl/client/leg_status.h"
 #include "daemon/ctl/client/members.h"
+#include "daemon/ctl/client/reserve.h"
+#include "daemon/ctl/disks/copies.h"
 #include "daemon/ctl/disks/disk_faults.h"
 #include "daemon/ctl/disks/metadata.h"
 #include "daemon/ctl/disks/slots.h"
+#include "daemon/port/system/tool_lock.h"
 
 #define DEACTIVATE_ADVICE "Next, on each node: mirrorlogctl deactivate %s"
 
@@ -39,23 +43,50 @@ static const char *doubt_of(const struct answer *status)
 	return NULL;
 }
 
-static bool is_inactive_here(struct guard *guard)
+static bool is_member_for_daemon(struct json_object *active, const struct labelled_disk *disk)
+{
+	const struct legs legs = legs_decode(active);
+
+	for (const struct leg *leg = legs.items; leg < legs.items + legs.count; leg++)
+		if (leg->state != LEG_OUT && leg_has_uuid(disk, &leg->disk))
+			return true;
+	return false;
+}
+
+/* If the disk rejoins before the reservation is granted, it gets another superblock, which reread() notices. */
+static bool reserve_departing(struct guard *guard, struct json_object *active)
+{
+	struct arguments arguments = *guard->arguments;
+
+	arguments.words[0] = member_text(active, "name");
+	guard->doubt = member_number(active, "format_version") < 2
+			   ? "a mirror of format 1 cannot drain its I/O"
+			   : NULL;
+	guard->is_reserved = reserve(&arguments, guard->departing->path) == STATUS_GOOD;
+	return guard->is_reserved;
+}
+
+/* `outsider` is the departing disk if the mirror may stay active, and otherwise NULL. */
+static bool ask_local_daemon(struct guard *guard, const struct labelled_disk *outsider)
 {
 	const struct found_mirror *mirror = guard->mirror;
 	struct answer status = daemon_status(guard->arguments->run_dir);
+	struct json_object *active = status_mirror(status.object, mirror->uuid);
 	/* An activation that has not found its disks yet has no UUID. */
-	bool is_inactive = status_mirror(status.object, mirror->uuid) == NULL &&
-			   status_mirror(status.object, mirror->word) == NULL;
+	bool good = active == NULL && status_mirror(status.object, mirror->word) == NULL;
 
 	guard->has_daemon = !status.is_absent;
+	guard->can_ask = status.status == STATUS_GOOD;
 	guard->doubt = doubt_of(&status);
-	json_object_put(status.object);
-	if (!is_inactive)
+	if (outsider != NULL && member_number(active, "regions") != 0 &&
+	    !is_member_for_daemon(active, outsider))
+		good = reserve_departing(guard, active);
+	else if (!good)
 		(void)complain("%s is active on this node. " DEACTIVATE_ADVICE
 			       ". If its last leg in sync is lost, add --force",
 			       mirror->word, mirror->word);
-	guard->can_ask = status.status == STATUS_GOOD;
-	return is_inactive;
+	json_object_put(status.object);
+	return good;
 }
 
 static bool is_unused_in_cluster(struct guard *guard)
@@ -64,7 +95,7 @@ static bool is_unused_in_cluster(struct guard *guard)
 	const char *word = guard->mirror->word, *in_use = NULL;
 	struct answer answer;
 
-	if (!guard->can_ask)
+	if (!guard->can_ask || guard->is_reserved)
 		return true;
 	(void)snprintf(request.name, sizeof(request.name), "%s", guard->mirror->uuid);
 	for (unsigned tries = 0; tries < CLUSTER_TRIES; tries++) {
@@ -147,11 +178,18 @@ static bool reread(struct guard *guard)
 static bool slots_are_free(const struct guard *guard)
 {
 	const char *word = guard->mirror->word;
-	struct slot_users users;
+	const struct labelled_disk *departing = guard->departing;
+	struct slot_users users = {""};
 
 	if (guard->arguments->assume_inactive)
 		return true;
-	if (!slots_find_users(guard->mirror, NULL, &users))
+	if (!guard->is_reserved && !slots_find_users(guard->mirror, NULL, &users))
+		return false;
+	if (users.text[0] != '\0' && departing != NULL && inventory_has_left(guard->mirror, departing))
+		(void)complain("%s is no member, so this command also works on a node that has %s active",
+			       departing->path, word);
+	if (users.text[0] == '\0' && departing != NULL && copy_rival(guard->mirror, departing) != NULL &&
+	    !slots_find_branch_users(guard->mirror, departing, &users))
 		return false;
 	if (users.text[0] != '\0')
 		(void)complain(
@@ -206,7 +244,7 @@ static bool nobody_writes(const struct guard *guard)
 {
 	bool must_watch = guard->arguments->assume_inactive;
 
-	for (size_t i = 0; i < guard->count; i++)
+	for (size_t i = 0; i < guard->count && (!guard->is_reserved || guard->doubt != NULL); i++)
 		must_watch |= has_trace_of_use(&guard->disks[i]);
 	if (must_watch)
 		wait_seconds(HEARTBEAT_WATCH_S);
@@ -216,16 +254,31 @@ static bool nobody_writes(const struct guard *guard)
 /* --- the sequence --- */
 
 /* The local daemon is asked before the claim, which would fail with a less helpful reason. */
+static bool prove(struct guard *guard, const struct labelled_disk *only)
+{
+	bool departs = guard->departing != NULL;
+
+	guard->disks = memory_new(guard->mirror->disks.count * sizeof(*guard->disks));
+	if (!ask_local_daemon(guard, departs && inventory_has_left(guard->mirror, only) ? only : NULL) ||
+	    !(only != NULL ? claim(guard, only, departs) : claim_all(guard)) || guard->claimed_count == 0)
+		return false;
+	if (!guard->is_reserved)
+		add_unclaimed(guard);
+	return reread(guard) && slots_are_free(guard) && nobody_writes(guard) && is_unused_in_cluster(guard);
+}
+
 bool guard_begin(struct guard *guard, const struct arguments *arguments, const struct found_mirror *mirror,
 		 const struct labelled_disk *only)
 {
-	*guard = (struct guard){.arguments = arguments,
-				.mirror = mirror,
-				.disks = memory_new(mirror->disks.count * sizeof(*guard->disks))};
-	if (!is_inactive_here(guard) || !(only != NULL ? claim(guard, only, false) : claim_all(guard)))
-		return false;
-	add_unclaimed(guard);
-	return reread(guard) && slots_are_free(guard) && nobody_writes(guard) && is_unused_in_cluster(guard);
+	*guard = (struct guard){.arguments = arguments, .mirror = mirror};
+	return prove(guard, only);
+}
+
+bool guard_begin_departure(struct guard *guard, const struct arguments *arguments,
+			   const struct found_mirror *mirror, const struct labelled_disk *disk)
+{
+	*guard = (struct guard){.arguments = arguments, .mirror = mirror, .departing = disk};
+	return prove(guard, disk);
 }
 
 /* The nodes that have ever had the mirror active. `create` leaves a slot too, but without a boot ID. */
@@ -246,16 +299,21 @@ static unsigned count_past_users(const struct guard *guard)
 /* No wait is long enough for a write that a path has queued. Only the node that has sent it knows of it. */
 bool guard_excludes_late_writes(const struct guard *guard)
 {
-	const char *word = guard->mirror->word;
+	const struct labelled_disk *disk = guard->disks[0].found;
+	bool is_shared = count_past_users(guard) > 1;
+	const char *doubt = is_shared || guard->has_daemon ? guard->doubt : NULL;
+	const char *where = "on a node whose daemon reaches all others";
 
-	if (guard->doubt == NULL || guard->arguments->assume_inactive ||
-	    (!guard->has_daemon && count_past_users(guard) <= 1))
+	if (is_shared && !guard->is_reserved && inventory_has_left(guard->mirror, disk)) {
+		doubt = "only an active mirror can drain the I/O to a disk that has left it";
+		where = "while the mirror is active on this node";
+	}
+	if (doubt == NULL || guard->arguments->assume_inactive)
 		return true;
 	(void)complain(
-	    "%s, so a delayed write of a node cannot be ruled out. It would damage the data on %s. "
-	    "Repeat the command on a working node of the cluster. If no node is activating %s or has I/O "
-	    "queued for that disk, add --assume-inactive",
-	    guard->doubt, guard->disks[0].found->path, word);
+	    "%s, so a delayed write cannot be ruled out. It would damage the data on %s. Repeat the command "
+	    "%s. If no node is activating %s or has I/O queued for that disk, add --assume-inactive",
+	    doubt, disk->path, where, guard->mirror->word);
 	return false;
 }
 
@@ -265,7 +323,10 @@ bool guard_excludes_late_writes(const struct guard *guard)
  */
 bool guard_confirm(struct guard *guard)
 {
-	if (!is_inactive_here(guard) || !is_unused_in_cluster(guard) || !guard_excludes_late_writes(guard))
+	if (guard->is_reserved)
+		tool_lock_drop();
+	else if (!ask_local_daemon(guard, NULL) || !is_unused_in_cluster(guard) ||
+		 !guard_excludes_late_writes(guard))
 		return false;
 	if (guard->doubt != NULL)
 		wait_seconds(HEARTBEAT_INTERVAL_S);

@@ -105,6 +105,54 @@ enum disk_role inventory_role(const struct found_mirror *mirror, const struct la
 	return is_spare(disk) ? ROLE_SPARE : ROLE_FORMER;
 }
 
+bool inventory_has_left(const struct found_mirror *mirror, const struct labelled_disk *disk)
+{
+	return inventory_role(mirror, disk) == ROLE_FAILED || inventory_role(mirror, disk) == ROLE_FORMER;
+}
+
+bool is_leg_number(const char *word)
+{
+	return word[0] >= '0' && word[0] <= '9' && word[1] == '\0';
+}
+
+static const struct labelled_disk *numbered_disk(const struct found_mirror *mirror, unsigned number)
+{
+	const struct superblock *current = &mirror->current->label;
+
+	if (number >= leg_set_count(current->listed))
+		(void)complain("%s has no leg %u. Next: mirrorlogctl scan", mirror->word, number);
+	else if (mirror->legs[superblock_leg_of(current, number)] == NULL)
+		(void)complain("this node sees no disk of leg %u of %s. Next: mirrorlogctl scan", number,
+			       mirror->word);
+	else
+		return mirror->legs[superblock_leg_of(current, number)];
+	return NULL;
+}
+
+const struct labelled_disk *inventory_named_disk(const struct found_disks *found, const char *name,
+						 const char *word)
+{
+	const struct labelled_disk *disk = inventory_disk(found, word);
+	struct uuid uuid;
+
+	if (disk == NULL && is_leg_number(word)) {
+		const struct found_mirror *mirror = inventory_mirror(found, name);
+
+		return mirror == NULL ? NULL : numbered_disk(mirror, (unsigned)(word[0] - '0'));
+	}
+	if (disk == NULL && uuid_from_text(word, &uuid)) {
+		disk = inventory_disk_by_uuid(found, &uuid, NULL);
+		if (disk != NULL && !inventory_is_unique(found, disk))
+			return NULL;
+	}
+	if (is_leg(disk) && inventory_selects(found, disk, name))
+		return disk;
+	if (inventory_is_supported(found, name))
+		(void)complain("%s has no readable superblock of the mirror %s. Next: mirrorlogctl scan",
+			       word, name);
+	return NULL;
+}
+
 /* --- mirrors --- */
 
 /* `mirror_count` if there is none. */

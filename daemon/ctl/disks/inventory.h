@@ -89,6 +89,16 @@ bool inventory_is_unique(const struct found_disks *found, const struct labelled_
 
 enum disk_role inventory_role(const struct found_mirror *mirror, const struct labelled_disk *disk);
 
+/* It has failed, or is a former disk. */
+bool inventory_has_left(const struct found_mirror *mirror, const struct labelled_disk *disk);
+
+/* The word is the number of a leg rather than a path. */
+bool is_leg_number(const char *word);
+
+/* The disk of the mirror `name` with this path, leg number or disk UUID. NULL, with a complaint, if there is none. */
+const struct labelled_disk *inventory_named_disk(const struct found_disks *found, const char *name,
+						 const char *word);
+
 /* --- mirrors --- */
 
 /* NULL unless is_leg(). */

@@ -16,6 +16,7 @@ bool metadata_is_as_found(const uint8_t bytes[SUPERBLOCK_AREA_BYTES], const stru
 	struct superblock stored;
 	bool is_same = superblock_decode(bytes, &stored) == SUPERBLOCK_GOOD &&
 		       stored.generation == found->label.generation &&
+		       stored.legs[stored.self].state == found->label.legs[found->label.self].state &&
 		       leg_has_uuid(found, &stored.legs[stored.self].disk);
 
 	if (!is_same)

@@ -107,6 +107,17 @@ static bool add_users(const struct found_mirror *mirror, const struct labelled_d
 	return good;
 }
 
+static void name_users(const bool is_user[AREAS_MAX], struct slot_users *ret_users)
+{
+	char *text = ret_users->text;
+
+	text[0] = '\0';
+	for (node_id_t node = 1; node <= AREAS_MAX; node++)
+		if (is_user[node - 1])
+			(void)snprintf(text + strlen(text), sizeof(ret_users->text) - strlen(text), " %u",
+				       node);
+}
+
 static bool has_member(const struct labelled_disk *deciding, const struct labelled_disk *disk)
 {
 	return disk == NULL || (deciding->label.legs[disk->label.self].state != LEG_OUT &&
@@ -118,17 +129,22 @@ bool slots_find_users(const struct found_mirror *mirror, const struct labelled_d
 		      struct slot_users *ret_users)
 {
 	bool is_user[AREAS_MAX] = {false};
-	char *text = ret_users->text;
 
 	if (has_member(mirror->current, disk) && !add_users(mirror, mirror->current, is_user))
 		return false;
 	if (mirror->newest != mirror->current && has_member(mirror->newest, disk) &&
 	    !add_users(mirror, mirror->newest, is_user))
 		return false;
-	text[0] = '\0';
-	for (node_id_t node = 1; node <= AREAS_MAX; node++)
-		if (is_user[node - 1])
-			(void)snprintf(text + strlen(text), sizeof(ret_users->text) - strlen(text), " %u",
-				       node);
+	name_users(is_user, ret_users);
 	return true;
+}
+
+bool slots_find_branch_users(const struct found_mirror *mirror, const struct labelled_disk *disk,
+			     struct slot_users *ret_users)
+{
+	bool is_user[AREAS_MAX] = {false};
+	bool good = add_users(mirror, disk, is_user);
+
+	name_users(is_user, ret_users);
+	return good;
 }

@@ -34,4 +34,8 @@ struct slot_users {
 bool slots_find_users(const struct found_mirror *mirror, const struct labelled_disk *disk,
 		      struct slot_users *ret_users);
 
+/* The nodes that may be using the branch of a split brain to which the disk belongs. */
+bool slots_find_branch_users(const struct found_mirror *mirror, const struct labelled_disk *disk,
+			     struct slot_users *ret_users);
+
 #endif

@@ -1,5 +1,6 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 /* mirrorlogctl destroy: the disks of a mirror belong to nobody any more. */
+#include "daemon/ctl/adoption/stranding.h"
 #include "daemon/ctl/disks/guard.h"
 #include "daemon/ctl/disks/metadata.h"
 
@@ -18,7 +19,8 @@ static bool erase_claimed(const struct guard *guard)
 static bool destroy(const struct arguments *arguments, const struct found_mirror *mirror)
 {
 	struct guard guard;
-	bool good = guard_begin(&guard, arguments, mirror, NULL) && erase_claimed(&guard);
+	bool good = guard_begin(&guard, arguments, mirror, NULL) &&
+		    (arguments->force || stranding_is_excluded(arguments, mirror)) && erase_claimed(&guard);
 
 	guard_end(&guard);
 	for (unsigned leg = 0; leg < LEGS && good; leg++)

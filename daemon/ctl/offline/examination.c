@@ -33,6 +33,21 @@ static const char *fault_keyword(enum disk_fault_kind kind)
 	return "none";
 }
 
+static void add_flaws(struct json_object *array, const struct flaws *flaws, unsigned leg)
+{
+	for (const struct flaw *flaw = flaws->items; flaw < flaws->items + flaws->count; flaw++) {
+		struct json_object *object;
+
+		if (flaw->leg != leg)
+			continue;
+		object = append_object(array);
+		text_add(object, "kind", flaw->kind == FLAW_ODD ? "odd" : "unreadable");
+		number_add(object, "disk_offset_bytes", flaw->bytes.first);
+		number_add(object, "size_bytes", flaw->bytes.end - flaw->bytes.first);
+		flag_add(object, "exact", flaw->certainty == FLAW_CERTAIN);
+	}
+}
+
 static void add_legs(struct json_object *legs, const struct superblock *label)
 {
 	for (unsigned number = 0; number < leg_set_count(label->listed); number++) {
@@ -43,6 +58,8 @@ static void add_legs(struct json_object *legs, const struct superblock *label)
 		text_add(leg, "state", leg_state_name(label->legs[index].state));
 		number_add(leg, "since_s", label->legs[index].since_s);
 		flag_add(leg, "source", index == label->source);
+		flag_add(leg, "had_read_errors", leg_set_has(label->flaws.read_errors, index));
+		add_flaws(array_add(leg, "flaws"), &label->flaws, index);
 		if (index != number)
 			number_add(leg, "index", index);
 		if (label->legs[index].replaces != 0)

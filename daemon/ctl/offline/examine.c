@@ -11,6 +11,7 @@
 #include "daemon/ctl/disks/metadata.h"
 #include "daemon/ctl/table.h"
 #include "protocol/proposal_text.h"
+#include "protocol/ranking.h"
 
 static const char *time_text(uint64_t time_s, char ret_text[32])
 {
@@ -35,6 +36,23 @@ static void note_print(const struct superblock *label)
 	       proposal_text(label, change), disk);
 }
 
+static void note_flaws(struct table *table, const struct superblock *superblock, unsigned leg)
+{
+	const struct flaws *flaws = &superblock->flaws;
+
+	if (leg_set_has(flaws->read_errors, leg))
+		table_note(table, "it has had read errors");
+	for (const struct flaw *flaw = flaws->items; flaw < flaws->items + flaws->count; flaw++)
+		if (flaw->leg == leg)
+			table_note(table, "%sbytes %" PRIu64 " to %" PRIu64 " of its disk %s",
+				   flaw->certainty == FLAW_CERTAIN ? "" : "some of the ", flaw->bytes.first,
+				   flaw->bytes.end - 1,
+				   flaw->kind == FLAW_ODD ? "differ from the majority" : "cannot be read");
+	if (!flaws_are_empty(flaws) &&
+	    leg == ranking_best(superblock, superblock_in_sync(superblock), RANKING_ANY_SITE))
+		table_note(table, "it ranks first among the legs in sync");
+}
+
 static void legs_print(const struct superblock *label)
 {
 	struct table table = TABLE_EMPTY;
@@ -57,6 +75,7 @@ static void legs_print(const struct superblock *label)
 		if (label->legs[leg].replaces != 0)
 			table_note(&table, "it replaces leg %u",
 				   superblock_number_of(label, leg_set_first(label->legs[leg].replaces)));
+		note_flaws(&table, label, leg);
 	}
 	table_print(&table, stdout);
 }

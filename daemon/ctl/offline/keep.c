@@ -4,39 +4,23 @@
 #include <stdlib.h>
 #include <time.h>
 
+#include "common/shell_word.h"
 #include "daemon/ctl/commands.h"
-#include "daemon/ctl/disks/disk_faults.h"
+#include "daemon/ctl/disks/copies.h"
+#include "daemon/ctl/disks/metadata.h"
 #include "daemon/ctl/disks/guard.h"
 #include "protocol/selection.h"
 #include "protocol/superblock_v1.h"
 
 /* --- the disk --- */
 
-static bool is_rebuilding(const struct superblock *superblock)
-{
-	const struct leg_change *proposal = &superblock->proposal;
-
-	return superblock->legs[superblock->self].state != LEG_GOOD ||
-	       (proposal->wanted && proposal->leg == superblock->self && proposal->state == LEG_BUILDING);
-}
-
-static bool was_in_sync(const struct labelled_disk *disk)
-{
-	uint8_t *bytes = disk_buffer(SUPERBLOCK_AREA_BYTES);
-	bool was = disk_faults_read(disk, bytes, (size_t)SUPERBLOCK_AREA_BYTES) &&
-		   superblock_was_in_sync(bytes, leg_uuid(disk));
-
-	free(bytes);
-	return was;
-}
-
-static bool is_complete(const struct labelled_disk *disk)
+static bool is_complete(const struct found_mirror *mirror, const struct labelled_disk *disk)
 {
 	const struct superblock *label = &disk->label;
 
 	if (is_spare(disk))
 		(void)complain("%s is a spare, and has no data. Next: mirrorlogctl scan", disk->path);
-	else if (is_rebuilding(label) && !was_in_sync(disk))
+	else if (!copy_is_whole(mirror, disk))
 		(void)complain("%s was being rebuilt, so it has only a part of the data. Next, to find the "
 			       "other disk: mirrorlogctl scan",
 			       disk->path);
@@ -48,17 +32,12 @@ static bool is_complete(const struct labelled_disk *disk)
 static const struct labelled_disk *find_kept(const struct arguments *arguments,
 					     const struct found_disks *found)
 {
-	const char *name = arguments->words[0], *path = arguments->words[1];
-	const struct labelled_disk *disk = inventory_disk(found, path);
+	const char *name = arguments->words[0];
+	const struct labelled_disk *disk = inventory_is_supported(found, name)
+					       ? inventory_named_disk(found, name, arguments->words[1])
+					       : NULL;
 
-	if (!inventory_is_supported(found, name))
-		return NULL;
-	if (!is_leg(disk) || !inventory_selects(found, disk, name)) {
-		(void)complain("%s has no readable superblock of the mirror %s. Next: mirrorlogctl scan",
-			       path, name);
-		return NULL;
-	}
-	return is_complete(disk) ? disk : NULL;
+	return disk != NULL && is_complete(inventory_mirror_of(found, disk), disk) ? disk : NULL;
 }
 
 /* --- the change --- */
@@ -73,24 +52,15 @@ static bool needs_epoch(const struct found_disks *found, const struct labelled_d
 	return generation_has_epoch(inventory_mirror_of(found, kept)->newest->label.generation);
 }
 
-static bool print_consequences(const struct found_disks *found, const struct labelled_disk *kept)
+static bool print_consequences(const struct found_disks *found, const struct labelled_disk *kept,
+			       struct copy_review *ret_review)
 {
 	const struct found_mirror *mirror = inventory_mirror_of(found, kept);
-	struct disk_verdict verdict;
 
-	if (!disk_faults_judge(mirror, kept, &verdict))
-		return false;
 	printf("%s will have the data of %s (leg %u). Every write that this disk lacks will be lost.\n",
 	       kept->label.name, kept->path, leg_number(kept));
-	if (is_rebuilding(&kept->label))
-		printf(
-		    "It was in sync until its rebuild began. It may lack writes that reached only the source "
-		    "shortly before, although it has later ones. Check the file system before it is "
-		    "mounted.\n");
-	if (verdict.fault.kind != DISK_INTACT)
-		printf("%s: %s.\n", kept->path, disk_fault_text(verdict.fault.kind));
-	if (verdict.fault.kind == DISK_OVERWRITTEN)
-		printf("Its data may be damaged, too. Check the file system before it is mounted.\n");
+	if (!copy_review(mirror, kept, ret_review))
+		return false;
 	FOR_DISKS (disk, mirror->disks)
 		if (disk != kept && !is_spare(disk))
 			printf("%s (leg %u) will no longer belong to the mirror.\n", disk->path,
@@ -134,6 +104,8 @@ static struct superblock next_label(const struct found_disks *found, const struc
 		label.legs[leg].replaces = 0;
 	label.legs[label.self].state = LEG_GOOD;
 	superblock_apply(&label, &change, now_s, true);
+	label.flaws = copy_superblock(inventory_mirror_of(found, kept), kept)->flaws;
+	flaws_forget(&label.flaws, ALL_LEGS & ~leg_bit(label.self));
 	label.reservation = 0;
 	label.source = label.self;
 	label.upkeep.failed_by_error = 0;
@@ -203,10 +175,11 @@ static bool keep(const struct arguments *arguments, const struct found_disks *fo
 		 const struct labelled_disk *kept)
 {
 	const struct found_mirror *mirror = inventory_mirror_of(found, kept);
+	struct copy_review review;
 	struct guard guard;
 	bool good;
 
-	if (!print_consequences(found, kept))
+	if (!print_consequences(found, kept, &review))
 		return false;
 	if (!arguments->force) {
 		(void)complain("nothing was changed. To accept this, repeat the command with --force");
@@ -215,6 +188,10 @@ static bool keep(const struct arguments *arguments, const struct found_disks *fo
 	good = guard_begin(&guard, arguments, mirror, kept) &&
 	       keep_claimed(found, kept, &guard.disks[0].disk);
 	guard_end(&guard);
+	if (good && review.better != NULL)
+		printf("%s is unchanged. Do not wipe it while its data may be needed. To return to it: "
+		       "mirrorlogctl keep %s %s --force\n",
+		       review.better->path, mirror->word, shell_word(review.better->path, "DISK").text);
 	if (good)
 		print_next(mirror->word, kept);
 	return good;

@@ -54,7 +54,7 @@ static bool is_no_other_leg(const struct arguments *arguments, const struct foun
 }
 
 /* Devices on top of the mirror count on the write cache that they found. */
-static bool would_be_flushed(const struct disk *disk, const struct labelled_disk *good, const char *name)
+bool new_disk_would_be_flushed(const struct disk *disk, const struct labelled_disk *good, const char *name)
 {
 	/* If the good leg has a cache too, this disk makes nothing worse, and the daemon warns. */
 	if (!has_write_cache(makedev(good->major, good->minor)) &&
@@ -114,7 +114,7 @@ bool new_disk_prepare(const struct arguments *arguments, const struct found_disk
 		   disk_may_go(&disk, arguments->wipe || (retry && !disk.reused)) &&
 		   reuse_is_free(found, disk.path) &&
 		   disk_fits(disk.path, &disk.traits, &good->label, FIT_NEW, good->traits.sector_bytes) &&
-		   would_be_flushed(&disk, good, good->label.name) &&
+		   new_disk_would_be_flushed(&disk, good, good->label.name) &&
 		   legs_fencing_covers(placement->legs, placement->leg, disk.path) && disk_wipe(&disk);
 	/* mirrorlogctl of release 0.2 takes the signature for foreign data, so its mirrors stay without one. */
 	disk.has_signature = good->has_signature;

@@ -22,8 +22,8 @@ static void print_disk(const char *name, const struct found_disks *found, const 
 	word = shell_word(disk != NULL ? disk->path : "DISK", "DISK");
 	printf("%s still holds %s, and a superblock of %s. To add it again, with a full rebuild: "
 	       "mirrorlogctl add %s %s --wipe\n"
-	       "Before any other use: dd if=/dev/zero of=%s bs=1M count=1 conv=fsync\n",
-	       disk != NULL ? disk->path : "Its disk", CONTENTS[leg->state], name, name, word.text,
+	       "Before any other use: mirrorlogctl erase %s %s\n",
+	       disk != NULL ? disk->path : "Its disk", CONTENTS[leg->state], name, name, word.text, name,
 	       word.text);
 }
 

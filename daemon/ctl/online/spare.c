@@ -5,12 +5,12 @@
 
 #include "common/duration.h"
 #include "daemon/ctl/client/connection.h"
-#include "daemon/ctl/disks/disk_faults.h"
 #include "daemon/ctl/client/external.h"
 #include "daemon/ctl/client/members.h"
 #include "daemon/ctl/online/new_disk.h"
 #include "daemon/ctl/client/reserve.h"
 #include "daemon/ctl/online/set.h"
+#include "daemon/ctl/online/spare_state.h"
 #include "daemon/ctl/table.h"
 #include "daemon/port/control/json_add.h"
 
@@ -217,7 +217,8 @@ static enum exit_status erase_spare(const struct arguments *arguments, const str
 	good = good && metadata_clear_label(&disk);
 	disk_close(&disk);
 	if (good)
-		set_count_spare(arguments, inventory_disk(found, path)->label.name, false);
+		set_count_spare(arguments, inventory_mirror_of(found, inventory_disk(found, path))->uuid,
+				false);
 	return good ? STATUS_GOOD : STATUS_FAILED;
 }
 
@@ -239,23 +240,8 @@ enum exit_status command_spare_remove(const struct arguments *arguments)
 			       strcmp(arguments->words[1], "missing") == 0 ? remove_missing : remove_spare);
 }
 
-/* The mirror may have grown since the spare was added. */
-static enum misfit misfit_of(const struct found_disks *found, const struct labelled_disk *spare)
-{
-	const struct found_mirror *mirror = inventory_mirror_of(found, spare);
-	const struct superblock *label = &mirror->current->label;
-	const struct labelled_disk *source = mirror->legs[label->source];
-	uint32_t source_sector_bytes = source == NULL ? 0 : source->traits.sector_bytes;
-	struct disk_verdict verdict;
-
-	if (inventory_disk_by_uuid(found, leg_uuid(spare), spare) != NULL)
-		return MISFIT_DUPLICATE;
-	if (disk_faults_judge(mirror, spare, &verdict) && verdict.fault.kind == DISK_OVERWRITTEN)
-		return MISFIT_OVERWRITTEN;
-	return fit_check(label, &spare->traits, FIT_NEW, source_sector_bytes).misfit;
-}
-
-static struct json_object *describe_spares(const struct found_disks *found, const char *name)
+static struct json_object *describe_spares(const struct arguments *arguments, const struct found_disks *found,
+					   const char *name)
 {
 	struct json_object *all = json_object_new_object(), *spares = array_add(all, "spares");
 
@@ -270,7 +256,7 @@ static struct json_object *describe_spares(const struct found_disks *found, cons
 			text_add(spare, "device", disk->path);
 			text_add(spare, "wwid", disk->wwid);
 			number_add(spare, "size_bytes", disk->traits.size_bytes);
-			text_add(spare, "state", misfit_name(misfit_of(found, disk)));
+			text_add(spare, "state", spare_state(arguments, found, disk));
 			number_add(spare, "spare_after_s",
 				   mirror->current->label.upkeep.settings.values[SETTING_SPARE_AFTER]);
 			json_object_array_add(spares, spare);
@@ -312,7 +298,7 @@ enum exit_status command_spare_list(const struct arguments *arguments)
 
 	if (!inventory_take(arguments, &found))
 		return STATUS_FAILED;
-	all = describe_spares(&found, name);
+	all = describe_spares(arguments, &found, name);
 	if (name != NULL && inventory_called(&found, name, NULL) == NULL)
 		status =
 		    refuse_external(arguments)

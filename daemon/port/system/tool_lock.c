@@ -9,6 +9,8 @@
 
 #include "common/bytes.h"
 
+static int held_fd = -1;
+
 /* Returns a descriptor or a negative errno. */
 static int open_file(const char *run_dir, int flags)
 {
@@ -37,11 +39,20 @@ int tool_lock_take(const char *run_dir, const struct uuid *mirror)
 
 	if (fd < 0)
 		return fd;
-	if (fcntl(fd, F_OFD_SETLK, &lock) == 0)
+	if (fcntl(fd, F_OFD_SETLK, &lock) == 0) {
+		held_fd = fd;
 		return 0;
+	}
 	error = -errno;
 	close(fd);
 	return error;
+}
+
+void tool_lock_drop(void)
+{
+	if (held_fd >= 0)
+		close(held_fd);
+	held_fd = -1;
 }
 
 bool tool_lock_is_held(const char *run_dir, const struct uuid *mirror)

@@ -15,6 +15,9 @@
 /* Hold the lock until this process exits. Returns 0, -EAGAIN if another process has it, or another negative errno. */
 int tool_lock_take(const char *run_dir, const struct uuid *mirror);
 
+/* Give up the lock that was taken last, if any, before the process exits. */
+void tool_lock_drop(void);
+
 /* True also if that cannot be determined. */
 bool tool_lock_is_held(const char *run_dir, const struct uuid *mirror);
 
