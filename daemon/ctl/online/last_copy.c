@@ -1,6 +1,8 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 #include "daemon/ctl/online/last_copy.h"
 
+#include <stdio.h>
+
 #include "protocol/ranking.h"
 
 bool last_copy_is_on(const struct found_disks *found, const struct legs *legs, const struct leg *leg)
@@ -82,4 +84,11 @@ void last_copy_warn_of_worse(const char *name, const struct legs *legs, const st
 		(void)complain("warning: leg %u has more bad blocks than leg %u. After this rebuild: "
 			       "mirrorlogctl replace %s %s NEWDISK",
 			       worst->number, leg->number, name, worst->word.text);
+}
+
+void last_copy_print_caution(const char *name)
+{
+	printf("The other legs may have bad sectors that nothing has read yet. Keep that disk until a "
+	       "verify, a rebuild or a backup has read all of %s\n",
+	       name);
 }

@@ -15,4 +15,7 @@ bool last_copy_lets_go(const struct arguments *arguments, const struct found_dis
 /* For a `replace` of this leg: warn if another one has worse data. */
 void last_copy_warn_of_worse(const char *name, const struct legs *legs, const struct leg *leg);
 
+/* After a leg in sync has left at once: only the blocks that were read are known to be sound on the others. */
+void last_copy_print_caution(const char *name);
+
 #endif

@@ -58,6 +58,8 @@ static enum exit_status remove_leg(const struct arguments *arguments, const stru
 		puts("Keep its disk until you have saved those blocks; see RESCUE in mirrorlog(7)");
 	else
 		print_disk(name, found, leg);
+	if (leg->state == LEG_GOOD)
+		last_copy_print_caution(name);
 	return STATUS_GOOD;
 }
 

@@ -19,10 +19,12 @@ static enum exit_status fail_first(const struct arguments *arguments, const stru
 {
 	enum exit_status status = leg_request(arguments, leg_failure(leg));
 
-	if (status == STATUS_GOOD && leg->state == LEG_GOOD)
-		printf("leg %u of %s was failed first, because %s\n", leg->number, arguments->words[0],
-		       legs->count == LEGS ? "a mirror has four legs at most"
-					   : "a mirror of format 1 has only two legs");
+	if (status != STATUS_GOOD || leg->state != LEG_GOOD)
+		return status;
+	printf("leg %u of %s was failed first, because %s\n", leg->number, arguments->words[0],
+	       legs->count == LEGS ? "a mirror has four legs at most"
+				   : "a mirror of format 1 has only two legs");
+	last_copy_print_caution(arguments->words[0]);
 	return status;
 }
 
