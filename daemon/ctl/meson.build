@@ -29,6 +29,7 @@ adoption_sources = files(
   'adoption/contents.c',
   'adoption/donors.c',
   'adoption/doubt.c',
+  'adoption/interruption.c',
   'adoption/lockspace.c',
   'adoption/md_array.c',
   'adoption/md_member.c',

@@ -144,6 +144,10 @@ static bool check_for_leftover(struct adoption *adoption)
 		      "%s has both an md superblock and %s outside the array, and one of them is a leftover. "
 		      "If its users had the md array, add --force",
 		      disk->path, rival[0] != '\0' ? rival : "unknown data");
+	else if (!is_blank)
+		(void)complain("warning: %s has unknown data before its md superblock, so this command "
+			       "cannot tell whether that superblock is a leftover",
+			       disk->path);
 	else if (inside[0] == '\0' && md->objection == NULL)
 		(void)complain(
 		    "warning: the md array of %s holds nothing that is known, so this command cannot tell "

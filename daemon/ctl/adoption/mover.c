@@ -6,6 +6,7 @@
 #include <string.h>
 #include <sys/param.h>
 
+#include "daemon/ctl/adoption/interruption.h"
 #include "daemon/ctl/adoption/sectors.h"
 #include "daemon/ctl/say.h"
 
@@ -261,7 +262,7 @@ bool mover_move(struct mover *mover, uint64_t from, uint64_t to, uint64_t size)
 
 	for (uint64_t at = 0, part; at < size && good; at += part) {
 		part = piece_bytes(to + at, to + size);
-		good = mover_fetch(mover, piece, part, from + at, to + at) &&
+		good = !interruption_is_pending() && mover_fetch(mover, piece, part, from + at, to + at) &&
 		       mover_store(mover, piece, part, to + at);
 	}
 	free(piece);

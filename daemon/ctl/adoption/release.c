@@ -7,6 +7,7 @@
 #include "common/shell_word.h"
 #include "daemon/ctl/adoption/adopt.h"
 #include "daemon/ctl/adoption/claim.h"
+#include "daemon/ctl/adoption/interruption.h"
 #include "daemon/ctl/adoption/stranding.h"
 #include "daemon/ctl/disks/copies.h"
 #include "daemon/ctl/disks/guard.h"
@@ -106,7 +107,7 @@ static bool plan(const struct disk *disk, const struct superblock *current, stru
 	return true;
 }
 
-/* The record keeps nodes from activating the mirror. It is withdrawn if one was faster, or if the move would fail. */
+/* The record keeps nodes from activating the mirror. It is withdrawn if one was faster, or unless the rehearsal succeeds. */
 static bool begin(struct guard *guard, const struct restoration *restoration)
 {
 	const struct disk *disk = &guard->disks[0].disk;
@@ -115,6 +116,7 @@ static bool begin(struct guard *guard, const struct restoration *restoration)
 	bool good, is_recorded = false;
 
 	memcpy(before, expected, BLOCK_BYTES);
+	interruption_defer();
 	good = relocation_record(disk, &restoration->transit) && disk_read(disk, expected, BLOCK_BYTES, 0) &&
 	       guard_confirm(guard);
 	good = relocation_read(disk, &recorded, &is_recorded) && good;
@@ -123,20 +125,21 @@ static bool begin(struct guard *guard, const struct restoration *restoration)
 	good = good && is_recorded && restoration_rehearse(restoration);
 	if (!good && is_recorded)
 		(void)relocation_withdraw(disk, before);
+	interruption_allow();
 	free(before);
 	return good;
 }
 
-static bool finish(const struct restoration *restoration)
+static bool finish(const struct restoration *restoration, bool *ret_has_loss)
 {
-	if (!restoration_finish(restoration))
+	if (!restoration_finish(restoration, ret_has_loss))
 		return false;
 	printf("%s no longer belongs to %s. Rescan it on the other nodes\n", restoration->disk->path,
 	       restoration->arguments->words[0]);
 	return true;
 }
 
-static bool move_data(struct guard *guard, const struct found_disks *found)
+static bool move_data(struct guard *guard, const struct found_disks *found, bool *ret_has_loss)
 {
 	struct restoration restoration = {.arguments = guard->arguments,
 					  .found = found,
@@ -149,12 +152,12 @@ static bool move_data(struct guard *guard, const struct found_disks *found)
 		restoration.transit.disk = *leg_uuid(leg);
 	if (inventory_has_left(guard->mirror, leg))
 		make_alias(&restoration.transit);
-	return begin(guard, &restoration) && finish(&restoration);
+	return begin(guard, &restoration) && finish(&restoration, ret_has_loss);
 }
 
 /* `destroy` is advised only if it cannot cost a better copy. */
 static void advise_on_the_rest(const struct arguments *arguments, const struct found_mirror *mirror,
-			       const struct labelled_disk *leg, const struct copy_review *review)
+			       const struct labelled_disk *leg, bool is_lacking)
 {
 	bool is_adopted;
 
@@ -164,7 +167,7 @@ static void advise_on_the_rest(const struct arguments *arguments, const struct f
 		       mirror->word);
 		return;
 	}
-	if (review->is_lacking) {
+	if (is_lacking) {
 		printf("Its other disks are unchanged, and may have data that this one lacks. Release one "
 		       "with --force, or: mirrorlogctl activate %s --degraded\n",
 		       mirror->word);
@@ -172,7 +175,7 @@ static void advise_on_the_rest(const struct arguments *arguments, const struct f
 	}
 	is_adopted = stranding_threatens(mirror, leg);
 	if (is_adopted)
-		stranding_note_release(arguments, mirror);
+		stranding_note_release(arguments, mirror, leg);
 	printf("Its other disks are unchanged. When none of them is needed any more: mirrorlogctl destroy "
 	       "%s%s\n",
 	       mirror->word, is_adopted ? " --force" : "");
@@ -185,17 +188,17 @@ static bool release_leg(const struct arguments *arguments, const struct found_di
 	const struct found_mirror *mirror = inventory_mirror_of(found, leg);
 	struct copy_review review;
 	struct guard guard;
-	bool good;
+	bool good, has_loss = false;
 
 	if (mirror == NULL || !is_supported(found, mirror) || !inventory_is_unique(found, leg) ||
 	    !is_releasable(mirror, leg))
 		return false;
 	good = guard_begin_departure(&guard, arguments, mirror, leg) && copy_review(mirror, leg, &review) &&
 	       is_accepted(arguments, &review) && guard_excludes_late_writes(&guard) &&
-	       move_data(&guard, found);
+	       move_data(&guard, found, &has_loss);
 	guard_end(&guard);
 	if (good && mirror->disks.count > 1)
-		advise_on_the_rest(arguments, mirror, leg, &review);
+		advise_on_the_rest(arguments, mirror, leg, review.is_lacking || has_loss);
 	return good;
 }
 
@@ -227,7 +230,7 @@ static bool resume(const struct arguments *arguments, const struct found_disks *
 		return false;
 	}
 	return relocation_is_undisturbed(disk, &transit) &&
-	       finish(&(struct restoration){arguments, found, disk, transit});
+	       finish(&(struct restoration){arguments, found, disk, transit}, &(bool){false});
 }
 
 /* A disk in transit has neither a leg number nor a UUID, and the remaining disks may give its number to another. */

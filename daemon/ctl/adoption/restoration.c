@@ -191,14 +191,15 @@ bool restoration_rehearse(const struct restoration *restoration)
 	announce(&pass);
 	good = move_all_but_first_sector(&pass) && !pass.mover.has_loss;
 	if (!good)
-		(void)complain("no data has moved. %s. You can also release another leg, or activate %s and "
-			       "replace the disk",
-			       remedy(&pass), restoration->arguments->words[0]);
+		(void)complain(
+		    "no data has moved. %s. You can also release another leg, or activate %s and "
+		    "replace the disk. If it is thin, the space that was allocated for the move stays so",
+		    remedy(&pass), restoration->arguments->words[0]);
 	pass_fini(&pass);
 	return good;
 }
 
-bool restoration_finish(const struct restoration *restoration)
+bool restoration_finish(const struct restoration *restoration, bool *ret_has_loss)
 {
 	const struct disk *disk = restoration->disk;
 	struct pass pass;
@@ -207,6 +208,7 @@ bool restoration_finish(const struct restoration *restoration)
 	pass_init(&pass, restoration, false);
 	announce(&pass);
 	good = move_all_but_first_sector(&pass) && relocation_end(disk, pass.start);
+	*ret_has_loss = pass.mover.has_loss;
 	pass.mover.writes_zeroes = false;
 	if (!good)
 		(void)complain("the release is unfinished. %s. If %s is failing, copy it to a sound disk, as "

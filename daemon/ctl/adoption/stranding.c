@@ -60,7 +60,7 @@ bool stranding_threatens(const struct found_mirror *mirror, const struct labelle
 	return false;
 }
 
-/* --- the note, which holds the generation that was released --- */
+/* --- the note, which holds the generation of the remaining disks --- */
 
 static int open_note(const struct arguments *arguments, const struct found_mirror *mirror, int flags)
 {
@@ -70,13 +70,18 @@ static int open_note(const struct arguments *arguments, const struct found_mirro
 	return open(path, flags | O_NOFOLLOW | O_CLOEXEC, 0600);
 }
 
-void stranding_note_release(const struct arguments *arguments, const struct found_mirror *mirror)
+void stranding_note_release(const struct arguments *arguments, const struct found_mirror *mirror,
+			    const struct labelled_disk *released)
 {
 	int fd = open_note(arguments, mirror, O_WRONLY | O_CREAT | O_TRUNC);
+	uint64_t generation = 0;
 
 	if (fd < 0)
 		return;
-	(void)dprintf(fd, "%llu\n", (unsigned long long)mirror->newest->label.generation);
+	FOR_DISKS (disk, mirror->disks)
+		if (disk != released && disk->label.generation > generation)
+			generation = disk->label.generation;
+	(void)dprintf(fd, "%llu\n", (unsigned long long)generation);
 	close(fd);
 }
 
@@ -108,8 +113,9 @@ bool stranding_is_excluded(const struct arguments *arguments, const struct found
 		       "changed. If the data "
 		       "is not needed, or a disk has been released already, add --force. Next, to get a "
 		       "plain disk with the "
-		       "data: mirrorlogctl release %s %s",
+		       "data: mirrorlogctl release %s %s%s",
 		       mirror->word, mirror->word,
-		       shell_word(best == NULL ? "DISK" : best->path, "DISK").text);
+		       shell_word(best == NULL ? "DISK" : best->path, "DISK").text,
+		       mirror->missing != 0 ? " --force" : "");
 	return false;
 }

@@ -12,7 +12,8 @@ bool stranding_threatens(const struct found_mirror *mirror, const struct labelle
  * A release does not change the other disks, so they cannot tell it from the loss of a leg. A note in the run directory lets a
  * `destroy` that follows on this node proceed.
  */
-void stranding_note_release(const struct arguments *arguments, const struct found_mirror *mirror);
+void stranding_note_release(const struct arguments *arguments, const struct found_mirror *mirror,
+			    const struct labelled_disk *released);
 
 /* False, with a complaint that names the disk to release, if erasing the metadata would strand the data. */
 bool stranding_is_excluded(const struct arguments *arguments, const struct found_mirror *mirror);
