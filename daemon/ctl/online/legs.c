@@ -291,8 +291,9 @@ enum exit_status leg_build(const struct arguments *arguments, const struct legs 
 		printf("leg %u of %s is being rebuilt. Next: mirrorlogctl status\n", leg, name);
 	else
 		printf("leg %u of %s is being rebuilt, and then takes the place of leg %u. The previous disk "
-		       "is in use until then. Next: mirrorlogctl wait %s\n",
-		       leg, name, leg_set_first(replaced), name);
+		       "is in use until then. Next: mirrorlogctl %s %s\n",
+		       leg, name, leg_set_first(replaced),
+		       (legs_in_state(legs, LEG_OUT) & ~leg_bit(leg)) == 0 ? "wait" : "status", name);
 	consequences_print(name, legs, change);
 	return STATUS_GOOD;
 }
