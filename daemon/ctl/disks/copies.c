@@ -34,11 +34,11 @@ static bool was_in_sync(const struct labelled_disk *disk)
 	return was;
 }
 
-/* The current superblock does not vouch for a snapshot from the time of the rebuild. */
+/* The disk may have missed the superblock that ends its rebuild. That does not vouch for a snapshot from before then. */
 bool copy_is_whole(const struct found_mirror *mirror, const struct labelled_disk *disk)
 {
 	return leg_is_whole(&disk->label, disk->label.self) || was_in_sync(disk) ||
-	       copy_is_current(mirror, disk);
+	       (mirror->current->label.generation > disk->label.generation && copy_is_current(mirror, disk));
 }
 
 static bool is_in_sync(const struct found_mirror *mirror, const struct labelled_disk *disk)
