@@ -139,6 +139,20 @@ static bool finish(const struct restoration *restoration, bool *ret_has_loss)
 	return true;
 }
 
+/* Unless the size is fixed, the one from the mirror's creation is all that is known. */
+static void warn_of_sector_size(const struct superblock *mirror, const struct labelled_disk *leg)
+{
+	uint32_t fixed_bytes = fit_fixed_sector_bytes(mirror);
+	uint32_t sector_bytes = fixed_bytes != 0 ? fixed_bytes : mirror->sector_bytes;
+
+	if (sector_bytes != 0 && sector_bytes != leg->traits.sector_bytes)
+		(void)complain("warning: %s has sectors of %u bytes, but the contents of %s may depend on "
+			       "sectors of %u bytes, as a partition table does. If they do not open: losetup "
+			       "--find --show --partscan --sector-size %u %s",
+			       leg->path, leg->traits.sector_bytes, mirror->name, sector_bytes, sector_bytes,
+			       shell_word(leg->path, "DISK").text);
+}
+
 static bool move_data(struct guard *guard, const struct found_disks *found, bool *ret_has_loss)
 {
 	struct restoration restoration = {.arguments = guard->arguments,
@@ -148,6 +162,7 @@ static bool move_data(struct guard *guard, const struct found_disks *found, bool
 
 	if (!plan(restoration.disk, copy_superblock(guard->mirror, leg), &restoration.transit))
 		return false;
+	warn_of_sector_size(&guard->mirror->current->label, leg);
 	if (copy_is_current(guard->mirror, leg))
 		restoration.transit.disk = *leg_uuid(leg);
 	if (inventory_has_left(guard->mirror, leg))
