@@ -151,9 +151,7 @@ static void print_next(const char *name, const struct labelled_disk *kept)
 	if (leg_set_count(kept->label.listed) == LEGS_MIN)
 		printf(": mirrorlogctl replace %s %u DISK --wipe\n", name, 1 - leg_number(kept));
 	else
-		printf(", for each leg but %u: mirrorlogctl replace %s LEG DISK --wipe, or: mirrorlogctl "
-		       "remove %s LEG\n",
-		       leg_number(kept), name, name);
+		printf(", until no leg is out, follow: mirrorlogctl status %s\n", name);
 }
 
 static bool keep_claimed(const struct found_disks *found, const struct labelled_disk *kept,
