@@ -25,7 +25,6 @@ metadata_sources = files(
 scsi_fencing_sources = files('disks/scsi_fencing.c')
 adoption_sources = files(
   'adoption/adopt.c',
-  'adoption/claim.c',
   'adoption/contents.c',
   'adoption/donors.c',
   'adoption/doubt.c',

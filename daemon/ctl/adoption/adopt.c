@@ -9,7 +9,6 @@
 #include <sys/param.h>
 
 #include "common/shell_word.h"
-#include "daemon/ctl/adoption/claim.h"
 #include "daemon/ctl/adoption/lockspace.h"
 #include "daemon/ctl/adoption/md_array.h"
 #include "daemon/ctl/adoption/plain_disk.h"
@@ -360,7 +359,7 @@ static bool resume(struct adoption *adoption, const struct transit *recorded)
 	return (!adoption->is_md || md_is_adoptable(adoption)) &&
 	       relocation_is_undisturbed(adoption->disk, recorded) &&
 	       (adoption->arguments->dry_run ||
-		(claim_disk(adoption->disk, CLAIM_WRITING) &&
+		(disk_reopen(adoption->disk, CLAIM_WRITING) &&
 		 relocation_finish_adoption(adoption->disk, recorded, &adoption->superblock)));
 }
 
@@ -399,7 +398,7 @@ static bool dry_run(struct adoption *adoption)
 		print_enlargement(adoption);
 		return true;
 	}
-	if (!claim_disk(adoption->disk, CLAIM_READING) || !is_adoptable(adoption))
+	if (!disk_reopen(adoption->disk, CLAIM_READING) || !is_adoptable(adoption))
 		return false;
 	puts("It can be adopted, as far as this node can tell. Repeat this on each node, and then on "
 	     "one without --dry-run");
@@ -428,7 +427,7 @@ static bool adopt(struct adoption *adoption)
 		return false;
 	if (adoption->arguments->dry_run)
 		return dry_run(adoption);
-	return is_adoptable(adoption) && claim_disk(disk, CLAIM_WRITING) &&
+	return is_adoptable(adoption) && disk_reopen(disk, CLAIM_WRITING) &&
 	       relocation_begin(disk, &adoption->transit) &&
 	       relocation_finish_adoption(disk, &adoption->transit, &adoption->superblock);
 }
@@ -442,7 +441,7 @@ enum exit_status command_adopt(const struct arguments *arguments)
 	/* A dry run names the enlargement while the disk is still in use. */
 	bool good = name_is_usable(arguments->words[0]) &&
 		    disk_look(disk, arguments->adopted, arguments->disks_dir != NULL) &&
-		    claim_disk(disk, arguments->dry_run ? CLAIM_NOTHING : CLAIM_READING) && adopt(&adoption);
+		    disk_reopen(disk, arguments->dry_run ? CLAIM_NOTHING : CLAIM_READING) && adopt(&adoption);
 
 	if (!arguments->dry_run)
 		return create_end(arguments, &adoption.disks, good ? &adoption.superblock : NULL);

@@ -6,7 +6,6 @@
 
 #include "common/shell_word.h"
 #include "daemon/ctl/adoption/adopt.h"
-#include "daemon/ctl/adoption/claim.h"
 #include "daemon/ctl/adoption/interruption.h"
 #include "daemon/ctl/adoption/stranding.h"
 #include "daemon/ctl/disks/copies.h"
@@ -225,7 +224,7 @@ static bool was_interrupted(const struct labelled_disk *leg, struct disk *disk)
 
 	if (leg == NULL || !error_is_unreadable(leg->error))
 		return is_in_transit(leg);
-	return claim_disk(disk, CLAIM_NOTHING) && relocation_read(disk, &transit, &is_recorded) &&
+	return disk_reopen(disk, CLAIM_NOTHING) && relocation_read(disk, &transit, &is_recorded) &&
 	       is_recorded;
 }
 
@@ -234,7 +233,7 @@ static bool resume(const struct arguments *arguments, const struct found_disks *
 	struct transit transit;
 	bool is_recorded;
 
-	if (!claim_disk(disk, CLAIM_WRITING) || !relocation_read(disk, &transit, &is_recorded))
+	if (!disk_reopen(disk, CLAIM_WRITING) || !relocation_read(disk, &transit, &is_recorded))
 		return false;
 	if (!is_recorded) {
 		(void)complain("%s was changed while this command ran. Next: mirrorlogctl scan", disk->path);

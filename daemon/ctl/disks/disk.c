@@ -246,10 +246,12 @@ static bool busy_complain(const struct disk *disk)
 	return false;
 }
 
-static bool open_with(struct disk *disk, int flags)
+bool disk_reopen(struct disk *disk, enum claim claim)
 {
+	int flags = (claim == CLAIM_WRITING ? O_RDWR : O_RDONLY) | (claim == CLAIM_NOTHING ? 0 : O_EXCL);
 	int error;
 
+	disk_close(disk);
 	for (unsigned tries = 0; tries < FREE_TRIES; tries++) {
 		disk->fd = open(disk->path, flags | O_DIRECT | O_CLOEXEC);
 		if (disk->fd >= 0 || errno != EBUSY)
@@ -259,7 +261,7 @@ static bool open_with(struct disk *disk, int flags)
 	if (disk->fd < 0 && errno == EBUSY)
 		return busy_complain(disk);
 	error = disk->fd < 0 ? -errno : traits_read(disk->fd, &disk->traits);
-	if (error == -EROFS || (error == 0 && disk->traits.read_only && (flags & O_RDWR) != 0)) {
+	if (error == -EROFS || (error == 0 && disk->traits.read_only && claim != CLAIM_NOTHING)) {
 		(void)complain("%s is write-protected. Next: %s", disk->path,
 			       misfit_remedy(MISFIT_READ_ONLY));
 		return false;
@@ -268,12 +270,12 @@ static bool open_with(struct disk *disk, int flags)
 		(void)complain("%s: %s", disk->path, strerror(-error));
 		return false;
 	}
-	return content_look(disk);
+	return true;
 }
 
 bool disk_claim(struct disk *disk)
 {
-	return open_with(disk, O_RDWR | O_EXCL);
+	return disk_reopen(disk, CLAIM_WRITING) && content_look(disk);
 }
 
 static void note_sector_size(const char *path, uint32_t sector_bytes, const struct superblock *mirror,
@@ -319,7 +321,7 @@ bool disk_may_go(const struct disk *disk, bool wipe)
 
 bool disk_open(struct disk *disk)
 {
-	return open_with(disk, O_RDONLY);
+	return disk_reopen(disk, CLAIM_NOTHING) && content_look(disk);
 }
 
 bool disk_wipe_range(struct disk *disk, struct disk_range range)

@@ -39,6 +39,15 @@ bool disk_look(struct disk *disk, const char *path, bool files);
 /* True when both are one disk, or lie on one. */
 bool disks_are_one(const struct disk *a, const struct disk *b);
 
+enum claim {
+	CLAIM_NOTHING, /* for reading, whoever uses the disk */
+	CLAIM_READING, /* this and the next are exclusive */
+	CLAIM_WRITING, /* when such a disk is closed, udev activates its md array or volume group */
+};
+
+/* Replaces any earlier claim. It reads nothing, so no bad sector can prevent it. */
+bool disk_reopen(struct disk *disk, enum claim claim);
+
 /* Open the disk for nobody else, and see what it holds. Refuses a disk that is in use or write-protected. */
 bool disk_claim(struct disk *disk);
 
