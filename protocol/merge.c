@@ -241,6 +241,20 @@ static void lose_block(struct piece *piece, unsigned block)
 				  flaws_at(&piece->plan->known, leg, kind, offset_of(piece, block)));
 }
 
+/*
+ * An equal copy may stem from another node's write, which this node's flush need not cover (hazard B7). So only zeroes are skipped, as
+ * in a plain copy.
+ */
+static leg_set_t targets_to_write(const struct piece *piece, unsigned block, const struct candidate *winner)
+{
+	static const uint8_t zeroes[BLOCK_BYTES];
+	leg_set_t targets = piece->plan->targets & ~leg_bit(winner->leg);
+
+	if (memcmp(data_of(piece, winner->leg, block), zeroes, size_of(piece, block, 1)) != 0)
+		return targets;
+	return targets & (~winner->holders | piece->io->unstable_zeroes);
+}
+
 static void spread_block(struct piece *piece, unsigned block, const struct candidate *winner)
 {
 	const struct merge_plan *plan = piece->plan;
@@ -250,8 +264,7 @@ static void spread_block(struct piece *piece, unsigned block, const struct candi
 	bool has_majority = plan->votes && !winner->is_tied &&
 			    leg_set_count(winner->holders & plan->inputs) > 1;
 	leg_set_t outvoted = has_majority ? losers : 0;
-	leg_set_t writes = plan->targets & (~winner->holders | piece->io->unstable_zeroes) &
-			   ~leg_bit(winner->leg);
+	leg_set_t writes = targets_to_write(piece, block, winner);
 
 	/* A read error is better than wrong data, or than a majority that was made up. */
 	if (oddness == FLAW_ABSENT && !(plan->votes && winner->is_tied))

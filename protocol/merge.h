@@ -49,7 +49,7 @@ struct merge_io {
 	uint64_t (*clock_s)(void *context);
 	void *context;
 	uint8_t *buffer;	   /* MERGE_BUFFER_BYTES */
-	leg_set_t unstable_zeroes; /* a target among these is written even where it reads as equal */
+	leg_set_t unstable_zeroes; /* a target among these gets zeroes even where it reads as zeroes */
 };
 
 /* Adds to the result, so a range may be merged in parts. Returns false if a disk has failed. */

@@ -221,6 +221,13 @@ static void zeroes_are_written_only_where_they_are_unstable(void **state)
 	assert_int_equal(merge((struct merge_plan){.inputs = 0x1, .targets = 0x7}).written, 0x4);
 }
 
+static void equal_data_is_written_again(void **state)
+{
+	(void)state;
+	disks[0].bytes[BLOCK][7] = disks[1].bytes[BLOCK][7] = 1;
+	assert_int_equal(merge((struct merge_plan){.inputs = 0x1, .targets = 0x3}).written, 0x2);
+}
+
 int main(void)
 {
 	const struct CMUnitTest tests[] = {
@@ -230,6 +237,7 @@ int main(void)
 	    cmocka_unit_test_setup(a_sector_that_refuses_writes_fails_only_a_rebuilding_leg, reset),
 	    cmocka_unit_test_setup(an_odd_block_stays_odd_if_it_refuses_its_repair, reset),
 	    cmocka_unit_test_setup(many_slow_errors_fail_a_disk_unless_it_is_needed, reset),
+	    cmocka_unit_test_setup(equal_data_is_written_again, reset),
 	    cmocka_unit_test_setup(zeroes_are_written_only_where_they_are_unstable, reset),
 	};
 
