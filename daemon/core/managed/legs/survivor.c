@@ -173,10 +173,11 @@ static bool awaits_checks(const struct survivor *survivor, leg_set_t legs)
 }
 
 /* The leader can only keep a leg that it reaches. */
-static bool wins_tie(const struct context *context, unsigned leg, unsigned other)
+static bool wins_tie(const struct context *context, unsigned challenger, unsigned best)
 {
-	return !disks_works(context, other) ||
-	       (disks_works(context, leg) && ranking_has_worse_data(&context->superblock, other, leg));
+	return !disks_works(context, best) ||
+	       (disks_works(context, challenger) &&
+		ranking_has_worse_data(&context->superblock, best, challenger));
 }
 
 /* One that no node wants to fail, or else the one that works on most nodes. */
