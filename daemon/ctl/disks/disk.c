@@ -173,9 +173,10 @@ static void probe_close(blkid_probe probe, int fd)
 	close(fd);
 }
 
-/* What lies behind the labels of a mirror is in the mirror. */
-static bool content_of_signatures(struct disk *disk, bool has_label)
+/* What lies behind the superblocks is in the mirror. The checksum of an intact one can end like a DOS partition table. */
+static bool content_of_signatures(struct disk *disk, const uint8_t *start, bool has_label)
 {
+	bool is_sealed = has_label && sector_open(&(struct bytes_reader){0}, start, SUPERBLOCK_TITLE);
 	blkid_probe probe;
 	int fd;
 
@@ -184,6 +185,7 @@ static bool content_of_signatures(struct disk *disk, bool has_label)
 		return false;
 	while (blkid_do_probe(probe) == 0) {
 		if ((has_label && probe_offset(probe) >= SUPERBLOCK_AREA_BYTES) ||
+		    (is_sealed && probe_offset(probe) == SECTOR_BYTES - 2) ||
 		    (disk->has_signature && probe_offset(probe) == SIGNATURE_OFFSET))
 			continue;
 		disk->reused = has_label;
@@ -226,7 +228,7 @@ static bool content_look(struct disk *disk)
 	good = disk_read_metadata(disk, start, size, 0);
 	disk->has_signature = good && size >= SUPERBLOCK_AREA_BYTES &&
 			      signature_is_sector(start + SIGNATURE_OFFSET);
-	good = good && content_of_signatures(disk, content_of_label(disk, start));
+	good = good && content_of_signatures(disk, start, content_of_label(disk, start));
 	if (good && disk->content[0] == '\0' && !disk_bytes_are_zero(start, size))
 		content_add(disk->content, "data of an unknown kind");
 	free(start);
