@@ -1,120 +1,85 @@
 # SPDX-License-Identifier: GPL-2.0-or-later
-"""A mirror keeps its logical sector size (hazard K23)."""
+"""Metadata blocks that a disk cannot read until they are written (dm-dust)."""
 
-import os
-import shutil
-
-from umlcluster.cluster import Cluster
 from umlcluster.daemon import Daemon
 from umlcluster.external.expect import expect_equal
-from umlcluster.guest import BUILD, MODULE_ROOT
 from umlcluster.lab import Lab, test, wait_until
-from umlcluster.mixed import RELEASE_0_4, release_dir
+from umlcluster.metadata import HEADERS_BLOCK
+from umlcluster.mirror import Mirror
+from umlcluster.node import Node
+from umltests.monitoring_tests import lone_mirror
 
-from .fit_tests import MIB, expect_words, said
-
-DEVICE = "/dev/mapper/data"
-DISK_BYTES = 8 * MIB
+OWN_BLOCKS = (0, 1, HEADERS_BLOCK)  # the superblock blocks and the slot header of node 1
+UNUSED_HEADER = HEADERS_BLOCK + 1
 
 
-class MixedDisks:
-    """One node with three disks of each sector size, and a mirror on two of the large ones."""
+def is_readable(node: Node, mirror: Mirror, disk: str, block: int) -> bool:
+    device = mirror.disk_device(disk)
+    command = node.start("dd", f"if={device}", "of=/dev/null", "bs=4k", f"skip={block}", "count=1", "iflag=direct")
+    return command.wait(60) == 0
 
-    def __init__(self, lab: Lab, release: str | None = None) -> None:
-        self._cluster = cluster = lab.cluster(1, corosync=False, leg_mib=64)
-        self.node = cluster.nodes[0]
-        self.node.shell(f"modprobe -d {MODULE_ROOT} loop; mknod /dev/backing b {Cluster.disk_number('leg0').replace(':', ' ')}")
-        self.large = [self._disk(index, 4096) for index in (1, 2, 3)]
-        self.small = [self._disk(index, 512) for index in (4, 5, 6)]
-        if release:
-            shutil.copytree(release, os.path.join(cluster.work_dir, "programs", "release"))
-        self.daemon = Daemon(self.node, cluster_kind="none", fencing="none")
-        self._start("release/" if release else "")
-        self.tell("create", "--leg", self.large[0], "--leg", self.large[1], "--assume-clean")
-        self.tell("activate")
-        self.node.shell(f"head -c 1M /dev/urandom >/run/data; dd if=/run/data of={DEVICE} bs=1M oflag=direct")
 
-    def _disk(self, index: int, sector_bytes: int) -> str:
-        return self.node.shell(f"losetup --find --show --sector-size {sector_bytes} --offset {index * DISK_BYTES} "
-                               f"--sizelimit {DISK_BYTES} /dev/backing").strip()  # fmt: skip
+def spoil(node: Node, mirror: Mirror, disk: str, block: int) -> None:
+    mirror.disk_spoil(node, disk, block)
+    expect_equal(f"block {block} of {disk} is readable", is_readable(node, mirror, disk, block), False)
 
-    def _start(self, directory: str) -> None:
-        self._tool = f"{BUILD}/{directory}mirrorlogctl"
-        self.daemon.program = f"{directory}mirrorlogd"
-        self.daemon.start()
-        self.daemon.ready_wait()
 
-    def restart(self, directory: str = "") -> None:
-        self.daemon.stop()
-        self._start(directory)
-        self.tell("activate")
+def write_and_compare(node: Node, mirror: Mirror) -> None:
+    node.shell(
+        f"head -c 4096 /dev/urandom >/run/block && dd if=/run/block of={mirror.device} bs=4k oflag=direct conv=fsync && "
+        f"dd if={mirror.device} bs=4k count=1 iflag=direct | cmp - /run/block"
+    )
 
-    def tell(self, command: str, *words: str) -> None:
-        self.node.run(self._tool, command, "data", *words)
 
-    def legs_wait(self, *disks: str) -> None:
-        def legs() -> list[tuple[str, str]]:
-            return [(leg["device"], leg["state"]) for leg in self.daemon.mirror_status("data")["legs"]]
+def activate_and_repair(node: Node, mirror: Mirror, block: int) -> None:
+    spoil(node, mirror, "leg0", block)
+    expect_equal("scan finds the disk", "cannot be read" in mirror.tell(node, "scan"), False)
+    mirror.tell(node, "examine", mirror.disk_device("leg0"))
+    mirror.activate(node)
+    write_and_compare(node, mirror)
+    expect_equal(f"block {block} was rewritten", is_readable(node, mirror, "leg0", block), True)
 
-        wait_until(f"the legs are {disks}", lambda: legs() == [(disk, "good") for disk in disks])
 
-    def move_to_small_disks(self) -> None:
-        self.tell("replace", self.large[0], self.small[0])
-        self.legs_wait(self.small[0], self.large[1])
-        self.tell("replace", self.large[1], self.small[1])
-        self.legs_wait(*self.small[:2])
-
-    def expect_size(self, sector_bytes: int) -> None:
-        """Now, and after a reactivation. `activate` returns when all tables are current."""
-        for commands in ["activate"], ["deactivate", "activate"]:
-            for command in commands:
-                self.tell(command)
-            expect_equal("the sector size", int(self.node.run("blockdev", "--getss", DEVICE)), sector_bytes)
-            self.node.shell(f"dd if={DEVICE} bs=1M count=1 iflag=direct | cmp - /run/data")
-
-    def end(self) -> None:
-        self.tell("deactivate")
-        wait_until("no anchor is left", lambda: "anchor" not in self.node.run("losetup", "--list"))
-        self._cluster.close()
+def restart_and_repair(node: Node, daemon: Daemon, mirror: Mirror, block: int) -> None:
+    daemon.kill()
+    spoil(node, mirror, "leg0", block)
+    daemon.start()
+    daemon.ready_wait()
+    wait_until(f"block {block} is rewritten", lambda: is_readable(node, mirror, "leg0", block))
+    write_and_compare(node, mirror)
 
 
 @test
-def sector_size_stays(lab: Lab) -> None:
-    """A mirror of 4Kn disks moves to disks with small sectors, is degraded and restarted, and then uses its 4Kn spare."""
-    disks = MixedDisks(lab)
-    node = disks.node
-    expect_words(said(node, 0, "spare", "add", "data", disks.small[2]), "keeps its sectors of 4096 bytes")
-    said(node, 0, "spare", "remove", "data", disks.small[2])
-    said(node, 0, "spare", "add", "data", disks.large[2])
-    disks.move_to_small_disks()
-    disks.expect_size(4096)
-    disks.tell("fail", disks.small[1])
-    disks.restart()
-    disks.expect_size(4096)
-    expect_words(said(node, 0, "spare", "list", "data"), "ready")
-    said(node, 0, "spare", "use", "data")
-    disks.legs_wait(disks.small[0], disks.large[2])
-    disks.expect_size(4096)
-    disks.end()
+def metadata_sectors(lab: Lab) -> None:
+    """An unreadable superblock block or slot header stops neither activation nor a restart, re-add, replace or keep."""
+    node, daemon, mirror = lone_mirror(lab)
+    mirror.converted_wait()
+    for block in OWN_BLOCKS:
+        mirror.deactivate(node)
+        activate_and_repair(node, mirror, block)
+        mirror.good_wait(daemon)
 
+    mirror.tell(node, "fail", "data", "1")
+    for block in OWN_BLOCKS:
+        mirror.deactivate(node)
+        activate_and_repair(node, mirror, block)
+    restart_and_repair(node, daemon, mirror, 0)
 
-@test
-def release_0_4_sector_size(lab: Lab) -> None:
-    """A mirror keeps the size that it has at the upgrade, also if release 0.4 writes its superblock afterwards."""
-    release = release_dir(lab, RELEASE_0_4)
-    disks = MixedDisks(lab, release)
-    disks.restart()
-    disks.move_to_small_disks()
-    disks.expect_size(4096)
-    disks.restart("release/")
-    disks.tell("set", "--re-add-after", "1h")
-    disks.restart()
-    disks.expect_size(4096)
-    disks.end()
+    spoil(node, mirror, "leg1", 1)
+    mirror.tell(node, "re-add", "data", "1")
+    mirror.good_wait(daemon)
 
-    changed = MixedDisks(lab, release)
-    changed.move_to_small_disks()
-    changed.restart()
-    changed.expect_size(512)
-    expect_words(said(changed.node, 1, "add", "data", changed.large[2]), "may depend on sectors of 512 bytes")
-    changed.end()
+    mirror.deactivate(node)
+    spoil(node, mirror, "leg0", 0)
+    mirror.tell(node, "keep", "data", mirror.disk_device("leg0"), "--force")
+    spoil(node, mirror, "leg0", UNUSED_HEADER)
+    mirror.activate(node)
+    write_and_compare(node, mirror)
+
+    spoil(node, mirror, "leg1", 0)
+    mirror.tell(node, "replace", "data", "1", mirror.disk_device("leg1"), "--wipe")
+    mirror.status_wait(daemon, "leg 1 takes over", lambda status: [leg["state"] for leg in status["legs"]] == ["out", "good"])
+    mirror.tell(node, "re-add", "data", "0")
+    mirror.good_wait(daemon)
+    mirror.deactivate(node)
+    expect_equal("the regions that differ", list(mirror.differing_regions()), [])
