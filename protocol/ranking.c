@@ -34,10 +34,10 @@ unsigned ranking_best(const struct superblock *superblock, leg_set_t legs, uint3
 {
 	unsigned best = LEGS;
 
-	for (unsigned leg = 0; leg < LEGS; leg++)
-		if (leg_set_has(legs, leg) &&
-		    (best == LEGS || is_worse(superblock, best, leg, near, BY_SOURCE)))
-			best = leg;
+	for (unsigned each = 0; each < LEGS; each++)
+		if (leg_set_has(legs, each) &&
+		    (best == LEGS || is_worse(superblock, best, each, near, BY_SOURCE)))
+			best = each;
 	return best;
 }
 

@@ -33,7 +33,7 @@ if build_tests
   subdir('released')
   if build_daemon
     test('mirrorlogctl', find_program('cli/mirrorlogctl'), args: mirrorlogctl, suite: ['unit', 'slow'], timeout: 600)
-    faulty_disk = shared_module('faulty_disk', 'cli/faulty_disk.c', override_options: ['b_sanitize=none'])
+    faulty_disk = shared_module('faulty_disk', 'cli/faulty_disk.c', include_directories: root_include, override_options: ['b_sanitize=none'])
     test('adoption', find_program('cli/adoption'), args: [mirrorlogctl, faulty_disk], suite: ['unit', 'slow'], timeout: 600)
     test('installed', find_program('cli/installed'), args: [meson.project_build_root()], suite: 'unit')
     test('agents', find_program('cli/agents'), args: [mirrorlogd, mirrorlogctl], suite: ['unit', 'slow'], timeout: 300)

@@ -83,8 +83,7 @@ static void a_site_keeps_the_tie_while_it_has_a_leg(void **state)
 	settings[SETTING_TIE_LEG] = 1 + 1;
 	superblock = without(superblock, 1);
 	assert_int_equal(settings[SETTING_TIE_LEG], 2 + 1);
-	superblock = without(superblock, 3);
-	assert_int_equal(settings[SETTING_TIE_LEG], 0);
+	assert_int_equal(without(superblock, 3).upkeep.settings.values[SETTING_TIE_LEG], 0);
 }
 
 static void a_leg_is_needed_for_a_block_that_all_others_lack(void **state)
