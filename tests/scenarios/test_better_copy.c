@@ -337,7 +337,7 @@ static void returning_disk_keeps_a_lost_block_until_it_is_accepted(void **state)
 	succeeds(cluster, 1, change_of(cluster, 1, LEG_BUILDING));
 	pass_ms(cluster, 60000);
 	assert_legs(cluster, "gb");
-	assert_contains(mirror_status(cluster, 1).trouble.help, "accept-block data 321");
+	assert_contains(mirror_status(cluster, 1).trouble.text, "accept-block data 321");
 	succeeds(cluster, 1, accept);
 	await_legs(cluster, "gg");
 	assert_int_equal(data_on_disk(cluster, 1, 20)[0], GOOD);

@@ -761,8 +761,9 @@ static bool explain_unreadable(const struct mirror *mirror, struct status_troubl
 	    "count=1 seek=%llu oflag=direct",
 	    context->name, BLOCK_BYTES, block);
 	if (superblock_rebuilding(&context->superblock) != 0)
-		append(trouble->help, sizeof(trouble->help),
-		       ". If it stays unreadable after that: mirrorlogctl accept-block %s %llu",
+		append(trouble->text, sizeof(trouble->text),
+		       ". If it stays unreadable after a write, `mirrorlogctl accept-block %s %llu` ends the "
+		       "wait",
 		       context->name, block);
 	return true;
 }
