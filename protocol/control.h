@@ -66,6 +66,9 @@
 #define CONTROL_UNREADABLE "unreadable"
 #define CONTROL_RANGES_MAX 10000
 
+/* The error of a `deactivate` that can succeed a moment later. */
+#define CONTROL_LEG_CHANGE "a leg change is in progress; try again when it has finished"
+
 enum control_request_type {
 	CONTROL_STATUS,
 	CONTROL_ACTIVATE,

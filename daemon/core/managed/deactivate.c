@@ -10,6 +10,7 @@
 #include "daemon/core/managed/metadata/heartbeat.h"
 #include "daemon/core/managed/metadata/nodes.h"
 #include "daemon/core/managed/metadata/search.h"
+#include "protocol/control.h"
 
 #define DEACTIVATED "the mirror was deactivated"
 
@@ -62,7 +63,7 @@ const char *deactivate_start(struct mirror *mirror, bool force, uint64_t command
 				   ? lifecycle->wait_text
 				   : "the mirror is already being activated or deactivated";
 		if (context->superblock.proposal.wanted)
-			return "a leg change is in progress; try again when it has finished";
+			return CONTROL_LEG_CHANGE;
 	}
 	lifecycle_answer(mirror, -ECANCELED, DEACTIVATED);
 	lifecycle->command = command;

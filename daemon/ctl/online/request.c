@@ -14,15 +14,27 @@
 #include "daemon/ctl/client/members.h"
 #include "protocol/fit.h"
 
+/* The daemons change legs by themselves, as at the end of a rebuild. The resource agent has 15 s to spare for this wait. */
+#define LEG_CHANGE_TRIES    50
+#define LEG_CHANGE_PAUSE_US 100000
+
 static enum exit_status ask(const struct arguments *arguments, const struct control_request *request)
 {
-	enum exit_status status;
-	struct json_object *answer = daemon_ask_or_complain(arguments->run_dir, request, &status);
+	struct answer answer = daemon_ask(arguments->run_dir, request);
 
-	if (*member_text(answer, "text") != '\0')
-		puts(member_text(answer, "text"));
-	json_object_put(answer);
-	return status;
+	/* --all repeats all its requests. */
+	for (unsigned tries = 0;
+	     tries < LEG_CHANGE_TRIES && !arguments->all && strcmp(answer.error, CONTROL_LEG_CHANGE) == 0;
+	     tries++) {
+		json_object_put(answer.object);
+		(void)usleep(LEG_CHANGE_PAUSE_US);
+		answer = daemon_ask(arguments->run_dir, request);
+	}
+	answer_complain(&answer);
+	if (*member_text(answer.object, "text") != '\0')
+		puts(member_text(answer.object, "text"));
+	json_object_put(answer.object);
+	return answer.status;
 }
 
 static enum exit_status ask_about(const struct arguments *arguments, enum control_request_type type,
