@@ -39,7 +39,7 @@ if cc.get_id() == 'gcc' and get_option('b_sanitize') != 'none'
     language: 'c')
 endif
 
-# Includes are written from the root of the tree: "protocol/ulog.h".
+# Includes are written from the root of the tree: "protocol/kernel/ulog.h".
 root_include = include_directories('.')
 
 # Without these there is nothing to build.

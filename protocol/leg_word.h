@@ -6,7 +6,7 @@
 #ifndef PROTOCOL_LEG_WORD_H
 #define PROTOCOL_LEG_WORD_H
 
-#include "protocol/superblock.h"
+#include "protocol/disk/superblock.h"
 
 /* Use it in place: printf("mirrorlogctl remove data %s", leg_word(...).text). */
 struct leg_word {

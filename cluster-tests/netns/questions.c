@@ -11,7 +11,7 @@
 #include <time.h>
 
 #include "common/memory.h"
-#include "protocol/ulog.h"
+#include "protocol/kernel/ulog.h"
 
 #define DEPTH_MAX 64
 #define SEQ_FIRST 0xe0000000u /* the model of the kernel has lower numbers */

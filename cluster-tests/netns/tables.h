@@ -1,9 +1,9 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
-/* Carries out the plans of a daemon's table helper (protocol/table_plan.h) on the model of a kernel. */
+/* Carries out the plans of a daemon's table helper (protocol/local/table_plan.h) on the model of a kernel. */
 #ifndef CLUSTER_TESTS_NETNS_TABLES_H
 #define CLUSTER_TESTS_NETNS_TABLES_H
 
-#include "protocol/table_plan.h"
+#include "protocol/local/table_plan.h"
 #include "tests/model/kernel.h"
 
 #define MIRROR_DEVICE LEGS

@@ -15,13 +15,13 @@
 #include <stdint.h>
 
 #include "common/types.h"
-#include "protocol/fit.h"
-#include "protocol/heartbeat.h"
-#include "protocol/merge.h"
-#include "protocol/route_plan.h"
-#include "protocol/superblock.h"
-#include "protocol/table_plan.h"
-#include "protocol/ulog.h"
+#include "protocol/disk/fit.h"
+#include "protocol/disk/heartbeat.h"
+#include "protocol/disk/merge.h"
+#include "protocol/disk/superblock.h"
+#include "protocol/kernel/ulog.h"
+#include "protocol/local/route_plan.h"
+#include "protocol/local/table_plan.h"
 
 #define CORE_NS_PER_S UINT64_C(1000000000)
 
@@ -120,7 +120,7 @@ enum command_type {
 	COMMAND_SET,	       /* name, settings */
 	COMMAND_SPARE_ADDED,   /* name: expect one spare more */
 	COMMAND_SPARE_REMOVED,
-	COMMAND_RESERVE, /* name, change.disk as the target; see protocol/control.h */
+	COMMAND_RESERVE, /* name, change.disk as the target; see protocol/local/control.h */
 	COMMAND_RESERVE_IF_POSSIBLE,
 	COMMAND_CHECK_UNUSED, /* name: a UUID */
 	COMMAND_ACCEPT_BLOCK, /* name, block */
@@ -190,7 +190,7 @@ struct event {
 			const uint8_t *bytes; /* READ: the extents, one after the other. WRITE: what was read
 						 after it; NULL: nothing, or it could not be read */
 			size_t size;
-			bool salvaged; /* READ: some blocks were unreadable, see protocol/salvage.h */
+			bool salvaged; /* READ: some blocks were unreadable, see protocol/disk/salvage.h */
 			uint64_t
 			    different_bytes; /* COPY: how much of the target was different, or unreadable; with
 						     COPY_ALL 0 */
@@ -270,7 +270,7 @@ enum effect_type {
 enum copy_kind {
 	COPY_ALL,
 	COPY_COMPARE, /* write nothing, count what is different */
-	COPY_MERGE,   /* protocol/merge.h; `disks` go by leg */
+	COPY_MERGE,   /* protocol/disk/merge.h; `disks` go by leg */
 };
 
 enum heal_method { HEAL_RE_ADD, HEAL_SPARE, HEAL_METHODS_END };

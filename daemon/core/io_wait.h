@@ -10,7 +10,7 @@
 #include <stdbool.h>
 #include <stdint.h>
 
-#include "protocol/mirror_target.h"
+#include "protocol/kernel/mirror_target.h"
 
 /* A wait of this length is an outage: the mirror is reported as failed. */
 #define IO_OUTAGE_NS UINT64_C(10000000000)

@@ -7,7 +7,7 @@
 #include <stdint.h>
 
 #include "daemon/ctl/say.h"
-#include "protocol/superblock.h"
+#include "protocol/disk/superblock.h"
 
 #define WORDS_MAX 3
 

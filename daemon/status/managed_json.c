@@ -6,8 +6,8 @@
 #include "common/duration.h"
 #include "daemon/port/control/json_add.h"
 #include "daemon/status/problem.h"
-#include "protocol/control.h"
-#include "protocol/generation.h"
+#include "protocol/disk/generation.h"
+#include "protocol/local/control.h"
 
 static void uuid_add(struct json_object *object, const char *key, const struct uuid *uuid)
 {

@@ -3,7 +3,7 @@
 #ifndef DAEMON_TABLES_APPLY_H
 #define DAEMON_TABLES_APPLY_H
 
-#include "protocol/table_plan.h"
+#include "protocol/local/table_plan.h"
 
 /* Starts from whatever exists, so it also completes the work of a helper that was killed. The caller must hold the
  * mirror's lock file and block all signals. Returns 0, or a negative errno with a message in failure.h. */

@@ -3,7 +3,7 @@
 #ifndef DAEMON_TABLES_SHORTCUT_H
 #define DAEMON_TABLES_SHORTCUT_H
 
-#include "protocol/route_plan.h"
+#include "protocol/local/route_plan.h"
 
 /* Carry out a route plan. After -EAGAIN no new region is routed; after any other error the route is unknown. */
 int shortcut_apply(const struct route_plan *plan);

@@ -3,8 +3,8 @@
  * The table helper, a process that changes and reads the device-mapper devices of mirrors. The daemon runs it
  * (daemon/port/dm/helper.h).
  *
- *   (no argument)  carry out the plan on the standard input (protocol/table_plan.h); print "ok"
- *   route          the same for a plan of the write shortcut (protocol/route_plan.h, which has the answer to both)
+ *   (no argument)  carry out the plan on the standard input (protocol/local/table_plan.h); print "ok"
+ *   route          the same for a plan of the write shortcut (protocol/local/route_plan.h, which has the answer to both)
  *   standing       list the managed mirrors and the targets of external tables (table_listing.h)
  *   health NAME    print the error letters of the mirror (query.h)
  *   fail-queued MAP [OTHER]  end the I/O that a multipath map has queued (multipath.h)

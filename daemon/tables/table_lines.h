@@ -4,7 +4,7 @@
  *
  *   NAME                  delay READ ROUTE LOGGED: sends reads to NAME:read, writes to NAME:route and flushes to NAME:logged,
  *                         without a delay. Without the write shortcut, writes go to NAME:logged too.
- *                         An adopted mirror has one such target for each segment (protocol/segments.h)
+ *                         An adopted mirror has one such target for each segment (protocol/disk/segments.h)
  *   NAME:route            linear segments, which lead to NAME:direct or to NAME:logged
  *   NAME:direct           a mirror of all legs that needs no daemon; once it is withdrawn, linear to NAME:logged
  *   NAME:read             with two or more good legs, a mirror of the leg that is read and NAME:logged that needs no daemon;
@@ -22,7 +22,7 @@
 #ifndef DAEMON_TABLE_LINES_H
 #define DAEMON_TABLE_LINES_H
 
-#include "protocol/table_plan.h"
+#include "protocol/local/table_plan.h"
 
 /* The devices of a mirror: 0 .. LEGS - 1 are its legs. */
 enum {

@@ -10,7 +10,7 @@
 
 #include "daemon/tables/device.h"
 #include "daemon/tables/table_lines.h"
-#include "protocol/mirror_target.h"
+#include "protocol/kernel/mirror_target.h"
 
 /* Without the module there are no devices, and libdevmapper would try to load it. */
 static bool mapper_exists(void)

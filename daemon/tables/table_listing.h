@@ -8,7 +8,7 @@
  * are those that are in sync and not suspended; a suspended device lists none, and "s" instead if it has the logged mirror. A word
  * "dLEG=MAJOR:MINOR" names the device to which a leg writes.
  *
- * Print a line as in protocol/mirror_target.h for each `mirror userspace` target in the active or inactive table of any other device.
+ * Print a line as in protocol/kernel/mirror_target.h for each `mirror userspace` target in the active or inactive table of any other device.
  *
  * Only table text is read, which the kernel provides without asking the daemon. So this works while no daemon
  * answers, and while a suspend or resume waits. Returns 0, or a negative errno without printing anything.

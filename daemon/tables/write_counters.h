@@ -6,7 +6,7 @@
 #ifndef DAEMON_TABLES_WRITE_COUNTERS_H
 #define DAEMON_TABLES_WRITE_COUNTERS_H
 
-#include "protocol/route_plan.h"
+#include "protocol/local/route_plan.h"
 
 /* The device must have no I/O, because the kernel waits for it and cannot be interrupted. */
 void write_counters_create(const char *name, const struct table_plan *plan);

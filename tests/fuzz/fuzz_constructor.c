@@ -2,7 +2,7 @@
 /* A constructor string. */
 #include "tests/fuzz/fuzz.h"
 
-#include "protocol/constructor.h"
+#include "protocol/kernel/constructor.h"
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
 {

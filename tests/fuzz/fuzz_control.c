@@ -2,7 +2,7 @@
 /* A line of the control socket. */
 #include "tests/fuzz/fuzz.h"
 
-#include "protocol/control.h"
+#include "protocol/local/control.h"
 
 /* Writing and reading a request gives the same request. */
 static void check_round_trip(const struct control_request *request)

@@ -2,8 +2,8 @@
 /* A frame of another daemon. */
 #include "tests/fuzz/fuzz.h"
 
-#include "protocol/frame.h"
-#include "protocol/frame_extension.h"
+#include "protocol/cluster/frame.h"
+#include "protocol/cluster/frame_extension.h"
 
 #define MIRROR_RECORD_BYTES 85
 

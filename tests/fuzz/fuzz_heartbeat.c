@@ -5,7 +5,7 @@
  */
 #include "tests/fuzz/fuzz.h"
 
-#include "protocol/heartbeat.h"
+#include "protocol/disk/heartbeat.h"
 
 #define NODES	4
 #define SECTORS (NODES * HEARTBEAT_NODE_BYTES / SECTOR_BYTES)

@@ -2,7 +2,7 @@
 /* The input is tried as a line of the table helper, and as the parameters of a target within a valid line. */
 #include "tests/fuzz/fuzz.h"
 
-#include "protocol/mirror_target.h"
+#include "protocol/kernel/mirror_target.h"
 
 static void check_target(const struct mirror_target *target)
 {

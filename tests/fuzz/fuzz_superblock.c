@@ -4,9 +4,9 @@
 #include "tests/fuzz/fuzz.h"
 
 #include "common/bytes.h"
+#include "protocol/disk/selection.h"
+#include "protocol/disk/superblock_v1.h"
 #include "protocol/fields.h"
-#include "protocol/selection.h"
-#include "protocol/superblock_v1.h"
 
 #define VERSION_AT    16
 #define GENERATION_AT 100

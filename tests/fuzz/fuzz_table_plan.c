@@ -2,7 +2,7 @@
 /* The texts of a table plan and of a route plan. */
 #include "tests/fuzz/fuzz.h"
 
-#include "protocol/route_plan.h"
+#include "protocol/local/route_plan.h"
 
 static void check_route(const char *text)
 {

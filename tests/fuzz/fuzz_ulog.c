@@ -4,7 +4,7 @@
 
 #include <linux/netlink.h>
 
-#include "protocol/ulog.h"
+#include "protocol/kernel/ulog.h"
 
 /* In the daemon, libnl removes the netlink header. */
 static enum ulog_verdict decode(const uint8_t *datagram, size_t size, struct ulog_request *ret_request,

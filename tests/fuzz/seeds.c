@@ -6,11 +6,11 @@
  */
 #include "tests/fuzz/fuzz.h"
 
+#include "protocol/cluster/external_frame.h"
+#include "protocol/cluster/frame.h"
+#include "protocol/disk/heartbeat.h"
 #include "protocol/fields.h"
-#include "protocol/external_frame.h"
-#include "protocol/frame.h"
-#include "protocol/heartbeat.h"
-#include "protocol/table_plan.h"
+#include "protocol/local/table_plan.h"
 #include "tests/unit/frame_samples.h"
 #include "tests/unit/superblock_samples.h"
 

@@ -29,7 +29,7 @@
 #include <stdint.h>
 
 #include "common/types.h"
-#include "protocol/ulog.h"
+#include "protocol/kernel/ulog.h"
 
 #define KERNEL_LEGS_MAX		  8
 #define KERNEL_RUNS_MAX		  16

@@ -14,7 +14,7 @@
 #include "common/bytes.h"
 #include "daemon/port/cluster/cluster.h"
 #include "daemon/port/system/log.h"
-#include "protocol/frame.h"
+#include "protocol/cluster/frame.h"
 
 #define SMALL_BYTES    ((size_t)100)
 #define LARGE_EVERY    UINT64_C(100)

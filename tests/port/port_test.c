@@ -15,7 +15,7 @@
 #include <unistd.h>
 
 #include "daemon/port/system/deferred.h"
-#include "protocol/mirror_target.h"
+#include "protocol/kernel/mirror_target.h"
 
 /* --- events --- */
 

@@ -23,7 +23,7 @@
 #include "daemon/port/disk/find.h"
 #include "daemon/port/system/open_mirrors.h"
 #include "daemon/port/system/tool_lock.h"
-#include "protocol/superblock_v1.h"
+#include "protocol/disk/superblock_v1.h"
 
 #define MIB UINT64_C(1048576)
 

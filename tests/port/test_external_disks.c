@@ -14,7 +14,7 @@
 #include "common/bytes.h"
 #include "daemon/port/disk/external_disks.h"
 #include "daemon/port/disk/io_lock.h"
-#include "protocol/superblock_v1.h"
+#include "protocol/disk/superblock_v1.h"
 
 #define MIB	     ((size_t)1024 * 1024)
 #define DEVICE_BYTES (4 * MIB)

@@ -11,7 +11,7 @@
 #include <unistd.h>
 
 #include "daemon/port/disk/find.h"
-#include "protocol/superblock_v1.h"
+#include "protocol/disk/superblock_v1.h"
 
 #define DISK_BYTES (UINT64_C(4) << 20)
 #define CLASS	   "/sys/class/block"

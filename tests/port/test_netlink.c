@@ -16,7 +16,7 @@
 #include "daemon/port/kernel/keeper.h"
 #include "daemon/port/kernel/netlink.h"
 #include "daemon/port/kernel/outstanding.h"
-#include "protocol/ulog.h"
+#include "protocol/kernel/ulog.h"
 
 /* Stands in for the kernel: a socket of this network namespace that sends to the group and gets the
  * answers. */

@@ -12,12 +12,12 @@
 #include <sys/sysmacros.h>
 #include <unistd.h>
 
-#include "daemon/status/managed_disk_warnings.h"
 #include "daemon/port/disk/disks.h"
 #include "daemon/port/disk/provisioning.h"
 #include "daemon/port/system/kernel_defects.h"
 #include "daemon/port/system/sysfs.h"
-#include "protocol/superblock_v1.h"
+#include "daemon/status/managed_disk_warnings.h"
+#include "protocol/disk/superblock_v1.h"
 
 #define DISK_BYTES (UINT64_C(4) << 20)
 #define PATH_BYTES 128

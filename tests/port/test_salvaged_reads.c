@@ -8,8 +8,8 @@
 #include <unistd.h>
 
 #include "daemon/port/system/block_device.h"
-#include "protocol/heartbeat.h"
-#include "protocol/salvage.h"
+#include "protocol/disk/heartbeat.h"
+#include "protocol/disk/salvage.h"
 
 #define DISK_BYTES (64 << 20)
 

@@ -4,8 +4,8 @@
 #include <stdio.h>
 #include <string.h>
 
-#include "protocol/area.h"
-#include "protocol/frame.h"
+#include "protocol/cluster/frame.h"
+#include "protocol/disk/area.h"
 
 static void print_superblock(const uint8_t *bytes)
 {

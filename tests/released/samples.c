@@ -3,13 +3,13 @@
 #include <stdio.h>
 #include <string.h>
 
+#include "protocol/cluster/frame.h"
+#include "protocol/disk/fit.h"
+#include "protocol/disk/heartbeat.h"
+#include "protocol/disk/signature.h"
+#include "protocol/disk/superblock_v1.h"
 #include "protocol/extension.h"
 #include "protocol/fields.h"
-#include "protocol/fit.h"
-#include "protocol/frame.h"
-#include "protocol/heartbeat.h"
-#include "protocol/signature.h"
-#include "protocol/superblock_v1.h"
 #include "tests/unit/frame_samples.h"
 
 static const uint8_t records[] = {7, 0, 2, 0, 'h', 'i'};

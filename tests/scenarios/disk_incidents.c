@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
+#include "protocol/disk/superblock_v1.h"
 #include "tests/scenarios/disk_incidents.h"
-#include "protocol/superblock_v1.h"
 
 #include <string.h>
 

@@ -3,7 +3,7 @@
 #ifndef TESTS_UNIT_DISK_INCIDENTS_H
 #define TESTS_UNIT_DISK_INCIDENTS_H
 
-#include "protocol/heartbeat.h"
+#include "protocol/disk/heartbeat.h"
 #include "tests/scenarios/small_cluster.h"
 
 #define INTERVAL_MS (UINT64_C(1000) * HEARTBEAT_INTERVAL_S)

@@ -9,9 +9,9 @@
 #include <syslog.h>
 
 #include "common/memory.h"
-#include "protocol/frame.h"
-#include "protocol/salvage.h"
-#include "protocol/superblock_v1.h"
+#include "protocol/cluster/frame.h"
+#include "protocol/disk/salvage.h"
+#include "protocol/disk/superblock_v1.h"
 
 #define MS	   UINT64_C(1000000)
 #define STEP_NS	   MS

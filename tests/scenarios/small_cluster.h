@@ -8,8 +8,8 @@
 
 #include "daemon/core/managed/core.h"
 #include "daemon/core/managed/status.h"
-#include "protocol/area.h"
-#include "protocol/frame.h"
+#include "protocol/cluster/frame.h"
+#include "protocol/disk/area.h"
 #include "tests/unit/unit.h"
 
 #define CLUSTER_NODES	3

@@ -2,8 +2,8 @@
 /* The rules of epochs and ballots. Node 3 is in the group, but only the test writes its blocks. */
 #include <errno.h>
 
+#include "protocol/disk/heartbeat.h"
 #include "protocol/feature_flags.h"
-#include "protocol/heartbeat.h"
 #include "tests/scenarios/disk_incidents.h"
 #include "tests/scenarios/shared_steps.h"
 

@@ -3,7 +3,7 @@
 #include <errno.h>
 #include <string.h>
 
-#include "protocol/frame.h"
+#include "protocol/cluster/frame.h"
 #include "tests/scenarios/small_cluster.h"
 
 static const struct command degraded = {.type = COMMAND_ACTIVATE, .name = MIRROR, .degraded = true};

@@ -2,8 +2,8 @@
 /* A disk that has left the mirror is not written to, and does not block the mirror while it stays visible. */
 #include <string.h>
 
+#include "protocol/disk/superblock_v1.h"
 #include "tests/scenarios/disk_incidents.h"
-#include "protocol/superblock_v1.h"
 
 /* The old disk of leg 0 remains visible. The leg's device is then free to stand for a new disk. */
 static void set_leg_0_aside(struct small_cluster *cluster)

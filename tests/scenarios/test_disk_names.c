@@ -2,8 +2,8 @@
 /* How the daemon names disks and nodes in the status and in its advice. */
 #include <errno.h>
 
+#include "protocol/disk/superblock_v1.h"
 #include "tests/scenarios/small_cluster.h"
-#include "protocol/superblock_v1.h"
 
 static int set_up(void **state)
 {

@@ -2,7 +2,7 @@
 /* Log requests have failed in the kernel, which may then have written to the source alone, without a mark (hazard K21). */
 #include "tests/scenarios/small_cluster.h"
 
-#include "protocol/selection.h"
+#include "protocol/disk/selection.h"
 
 #define REGION 33
 

@@ -2,9 +2,9 @@
 /* When, and on which node, a failed leg is re-added or replaced by a spare without an administrator. */
 #include <errno.h>
 
+#include "protocol/disk/superblock_v1.h"
 #include "protocol/feature_flags.h"
 #include "tests/scenarios/disk_incidents.h"
-#include "protocol/superblock_v1.h"
 
 static struct command set_command(uint32_t spare_after_s, uint32_t re_add_after_s)
 {

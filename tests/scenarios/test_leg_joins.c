@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 /* A leg is replaced while another node activates or deactivates the mirror. */
+#include "protocol/disk/superblock_v1.h"
 #include "tests/scenarios/small_cluster.h"
-#include "protocol/superblock_v1.h"
 
 /* Takes leg 1 out, and prepares a blank disk in its place as `mirrorlogctl replace` does. Returns the disk's UUID. */
 static struct uuid prepare_replacement(struct small_cluster *cluster)

@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 /* A leg is rebuilt on a new disk, also while nodes fail or leave. */
+#include "protocol/disk/superblock_v1.h"
 #include "tests/scenarios/shared_steps.h"
-#include "protocol/superblock_v1.h"
 
 #include <errno.h>
 

@@ -1,8 +1,8 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 /* `re-add` of release 0.2 erases the heartbeats of a returning disk. That is no fault, but any other erasure is. */
-#include "protocol/heartbeat.h"
+#include "protocol/disk/heartbeat.h"
+#include "protocol/disk/superblock_v1.h"
 #include "protocol/feature_flags.h"
-#include "protocol/superblock_v1.h"
 #include "tests/scenarios/small_cluster.h"
 
 #define ROUND_MS   (HEARTBEAT_INTERVAL_S * UINT64_C(1000))

@@ -2,7 +2,7 @@
 /* Resync: window size, rate limit, and regions that cannot be copied yet. */
 #include "tests/scenarios/shared_steps.h"
 
-#include "protocol/heartbeat.h"
+#include "protocol/disk/heartbeat.h"
 
 static uint32_t window_after_copies(struct small_cluster *cluster, unsigned copies)
 {

@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 /* Which superblock takes precedence: split brain, late writes, stale reads and wrong clocks. */
+#include "protocol/disk/superblock_v1.h"
 #include "tests/scenarios/shared_steps.h"
-#include "protocol/superblock_v1.h"
 
 /* Each disk was written without the other one: after that nobody but an administrator can choose. */
 static void labels_that_call_each_other_out_are_refused(void **state)

@@ -3,9 +3,9 @@
 #include <errno.h>
 #include <string.h>
 
+#include "protocol/disk/heartbeat.h"
 #include "protocol/extension.h"
 #include "protocol/fields.h"
-#include "protocol/heartbeat.h"
 #include "tests/scenarios/small_cluster.h"
 
 static const struct command activation = {.type = COMMAND_ACTIVATE, .name = MIRROR};

@@ -3,8 +3,8 @@
 #include <errno.h>
 #include <string.h>
 
+#include "protocol/disk/superblock_v1.h"
 #include "tests/scenarios/disk_incidents.h"
-#include "protocol/superblock_v1.h"
 
 #define FAILOVER_MS 200 /* from the rejection until the leg is out */
 

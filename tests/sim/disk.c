@@ -8,10 +8,10 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "protocol/salvage.h"
+#include "protocol/disk/salvage.h"
+#include "protocol/disk/superblock_v1.h"
 #include "tests/sim/script.h"
 #include "tests/sim/sim.h"
-#include "protocol/superblock_v1.h"
 
 #define SECTOR_BYTES  512
 #define REGION_BYTES  4096

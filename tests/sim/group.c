@@ -11,7 +11,7 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "protocol/frame.h"
+#include "protocol/cluster/frame.h"
 #include "tests/sim/script.h"
 #include "tests/sim/sim.h"
 

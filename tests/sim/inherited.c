@@ -3,7 +3,7 @@
  * Disks as a cluster of an older release has left them: superblocks of version 1, at any step of a leg change, and perhaps with
  * the slots of nodes that have crashed. The leg that is not the source may be behind.
  */
-#include "protocol/superblock_v1.h"
+#include "protocol/disk/superblock_v1.h"
 #include "tests/sim/sim.h"
 
 #define START_S 1699990000 /* some hours before the run */

@@ -8,8 +8,8 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "protocol/disk/selection.h"
 #include "tests/sim/sim.h"
-#include "protocol/selection.h"
 
 /* --- what is told --- */
 

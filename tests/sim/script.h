@@ -10,7 +10,7 @@
 #include <stdint.h>
 
 #include "daemon/core/core.h"
-#include "protocol/frame.h"
+#include "protocol/cluster/frame.h"
 
 #define SCRIPT_LINES 64
 

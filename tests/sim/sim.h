@@ -16,9 +16,9 @@
 
 #include "daemon/core/managed/core.h"
 #include "daemon/core/managed/status.h"
-#include "protocol/area.h"
-#include "protocol/superblock.h"
-#include "protocol/table_plan.h"
+#include "protocol/disk/area.h"
+#include "protocol/disk/superblock.h"
+#include "protocol/local/table_plan.h"
 #include "tests/model/kernel.h"
 #include "tests/sim/io_sampling.h"
 #include "tests/sim/random.h"

@@ -10,7 +10,7 @@
 #include <string.h>
 
 #include "common/disk_name.h"
-#include "protocol/selection.h"
+#include "protocol/disk/selection.h"
 #include "tests/sim/sim.h"
 
 #define AWAITS_TOOL UINT64_MAX /* in place of the token of a command */

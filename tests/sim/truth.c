@@ -6,7 +6,7 @@
  */
 #include <string.h>
 
-#include "protocol/selection.h"
+#include "protocol/disk/selection.h"
 #include "tests/sim/sim.h"
 
 static uint32_t disk_bit(const struct sim_disk *disk)

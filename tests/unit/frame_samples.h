@@ -3,7 +3,7 @@
 #ifndef TESTS_UNIT_FRAME_SAMPLES_H
 #define TESTS_UNIT_FRAME_SAMPLES_H
 
-#include "protocol/frame.h"
+#include "protocol/cluster/frame.h"
 
 enum { SAMPLE_MIRROR, SAMPLE_UPKEEP, SAMPLE_HEARTBEAT, SAMPLE_SURVIVOR, SAMPLE_ENDED };
 

@@ -3,7 +3,7 @@
 #ifndef TESTS_UNIT_SUPERBLOCK_SAMPLES_H
 #define TESTS_UNIT_SUPERBLOCK_SAMPLES_H
 
-#include "protocol/superblock.h"
+#include "protocol/disk/superblock.h"
 
 #define V1_GENERATION (UINT64_C(1700000000) * GENERATION_NODES + 1)
 

@@ -5,7 +5,7 @@
 #include <xxhash.h>
 
 #include "common/bytes.h"
-#include "protocol/area.h"
+#include "protocol/disk/area.h"
 
 #define NODE 3
 

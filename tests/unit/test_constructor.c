@@ -3,7 +3,7 @@
 
 #include <errno.h>
 
-#include "protocol/constructor.h"
+#include "protocol/kernel/constructor.h"
 
 static int parse(const char *text, size_t bytes, struct constructor *ret_constructor, bool *ret_reconnects,
 		 const char **ret_why)

@@ -6,7 +6,7 @@
 #include <stdio.h>
 #include <stdlib.h>
 
-#include "protocol/control.h"
+#include "protocol/local/control.h"
 
 #define DISK "01020304-0506-0708-090a-0b0c0d0e0f10"
 

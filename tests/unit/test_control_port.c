@@ -12,7 +12,7 @@
 
 #include "daemon/port/control/control.h"
 #include "daemon/status/managed_json.h"
-#include "protocol/control.h"
+#include "protocol/local/control.h"
 
 #define PATIENCE_NS  UINT64_C(30000000000)
 #define ANSWER_BYTES 65536

@@ -4,10 +4,10 @@
 
 #include <errno.h>
 
+#include "protocol/disk/heartbeat.h"
+#include "protocol/disk/superblock_v1.h"
 #include "protocol/extension.h"
 #include "protocol/fields.h"
-#include "protocol/heartbeat.h"
-#include "protocol/superblock_v1.h"
 
 #define NODE 2
 

@@ -4,7 +4,7 @@
 
 #include <errno.h>
 
-#include "protocol/external_frame.h"
+#include "protocol/cluster/external_frame.h"
 
 /* clang-format off */
 static const uint8_t frame[] = {

@@ -3,7 +3,7 @@
 
 #include <errno.h>
 
-#include "protocol/frame.h"
+#include "protocol/cluster/frame.h"
 
 #define HEAD_BYTES 8
 

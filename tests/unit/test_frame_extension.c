@@ -5,8 +5,8 @@
 #include <errno.h>
 
 #include "daemon/core/managed/replica.h"
-#include "protocol/frame.h"
-#include "protocol/frame_extension.h"
+#include "protocol/cluster/frame.h"
+#include "protocol/cluster/frame_extension.h"
 #include "tests/unit/frame_samples.h"
 
 /* Type numbers on the wire. */

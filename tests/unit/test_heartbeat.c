@@ -2,8 +2,8 @@
 /* The format of heartbeats, and the faults that they reveal. */
 #include "tests/unit/unit.h"
 
-#include "protocol/heartbeat.h"
-#include "protocol/superblock_v1.h"
+#include "protocol/disk/heartbeat.h"
+#include "protocol/disk/superblock_v1.h"
 #include "tests/unit/superblock_samples.h"
 
 #define NODE   2

@@ -3,7 +3,7 @@
 #include "tests/unit/unit.h"
 
 #include "common/bitmap.h"
-#include "protocol/log_device.h"
+#include "protocol/disk/log_device.h"
 
 static void test_bytes_are_those_of_the_kernel(void **state)
 {

@@ -4,8 +4,8 @@
 
 #include <errno.h>
 
-#include "protocol/merge.h"
-#include "protocol/superblock.h"
+#include "protocol/disk/merge.h"
+#include "protocol/disk/superblock.h"
 
 #define BLOCKS 80 /* more than one piece */
 #define DATA   2  /* the first block after the metadata */

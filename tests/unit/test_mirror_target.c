@@ -4,7 +4,7 @@
 
 #include <stdio.h>
 
-#include "protocol/mirror_target.h"
+#include "protocol/kernel/mirror_target.h"
 
 #define TWO_LEGS "2 253:1 0 253:2 2048"
 

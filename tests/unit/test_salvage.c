@@ -5,9 +5,9 @@
 #include <errno.h>
 #include <string.h>
 
-#include "protocol/heartbeat.h"
-#include "protocol/salvage.h"
-#include "protocol/superblock_v1.h"
+#include "protocol/disk/heartbeat.h"
+#include "protocol/disk/salvage.h"
+#include "protocol/disk/superblock_v1.h"
 
 #define AREAS	4
 #define BLOCKS	128

@@ -2,8 +2,8 @@
 /* Which superblock counts: among the ballots on one disk, and among the disks of a mirror. */
 #include "tests/unit/unit.h"
 
-#include "protocol/selection.h"
-#include "protocol/superblock_v1.h"
+#include "protocol/disk/selection.h"
+#include "protocol/disk/superblock_v1.h"
 #include "tests/unit/superblock_samples.h"
 
 static uint8_t area[SUPERBLOCK_AREA_BYTES];

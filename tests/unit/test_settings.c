@@ -4,7 +4,7 @@
 
 #include <stdlib.h>
 
-#include "protocol/control.h"
+#include "protocol/local/control.h"
 
 #define ZEROES "\0\0\0\0\0\0\0"
 /* Bytes 0 to 40 of the record in protocol/FORMATS. */

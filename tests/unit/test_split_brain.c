@@ -2,7 +2,7 @@
 /* superblocks_diverge() in random histories of two to four legs. The decisions form a tree, which tells what is a split brain. */
 #include "tests/unit/unit.h"
 
-#include "protocol/selection.h"
+#include "protocol/disk/selection.h"
 #include "tests/unit/superblock_samples.h"
 
 #define HISTORIES 8000

@@ -2,7 +2,7 @@
 /* How a managed mirror with more than two legs, or with a hole in its indexes, appears in the status. */
 #include "tests/unit/unit.h"
 
-#include "protocol/proposal_text.h"
+#include "protocol/disk/proposal_text.h"
 #include "tests/unit/monitored_node.h"
 
 static struct status_mirror mirror;

@@ -5,8 +5,8 @@
 #include <xxhash.h>
 
 #include "common/bytes.h"
-#include "protocol/superblock.h"
-#include "protocol/superblock_v1.h"
+#include "protocol/disk/superblock.h"
+#include "protocol/disk/superblock_v1.h"
 
 #define MIB (UINT64_C(1) << 20)
 #define GIB (UINT64_C(1) << 30)

@@ -2,7 +2,7 @@
 /* Superblocks with more than two legs: their bytes, and what adding, replacing and removing a leg does to them. */
 #include "tests/unit/unit.h"
 
-#include "protocol/selection.h"
+#include "protocol/disk/selection.h"
 #include "tests/unit/superblock_samples.h"
 
 #define WALL_S 1800000000

@@ -2,7 +2,7 @@
 /* Version 2 of the superblock: generations, the bytes on disk, and accept records. */
 #include "tests/unit/unit.h"
 
-#include "protocol/superblock_v1.h"
+#include "protocol/disk/superblock_v1.h"
 #include "tests/unit/superblock_samples.h"
 
 /* --- generations --- */

@@ -4,7 +4,7 @@
 #include <errno.h>
 #include <stdio.h>
 
-#include "protocol/route_plan.h"
+#include "protocol/local/route_plan.h"
 
 static const char good_text[] = "name data\n"
 				"mirror 01234567-89ab-cdef-0123-456789abcdef\n"

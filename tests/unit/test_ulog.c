@@ -7,7 +7,7 @@
 #include <linux/dm-log-userspace.h>
 #include <linux/netlink.h>
 
-#include "protocol/ulog.h"
+#include "protocol/kernel/ulog.h"
 
 #define AT_CONNECTOR 16
 #define AT_REQUEST   36

@@ -8,7 +8,7 @@
 #include "daemon/core/managed/legs/reservation.h"
 #include "daemon/core/managed/metadata/degraded.h"
 #include "daemon/core/managed/probes.h"
-#include "protocol/control.h"
+#include "protocol/local/control.h"
 
 static void answer(struct core *core, uint64_t token, int error, const char *text)
 {

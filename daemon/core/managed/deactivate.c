@@ -10,7 +10,7 @@
 #include "daemon/core/managed/metadata/heartbeat.h"
 #include "daemon/core/managed/metadata/nodes.h"
 #include "daemon/core/managed/metadata/search.h"
-#include "protocol/control.h"
+#include "protocol/local/control.h"
 
 #define DEACTIVATED "the mirror was deactivated"
 

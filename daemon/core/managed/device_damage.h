@@ -3,7 +3,7 @@
 #ifndef DAEMON_CORE_MANAGED_DEVICE_DAMAGE_H
 #define DAEMON_CORE_MANAGED_DEVICE_DAMAGE_H
 
-#include "protocol/table_plan.h"
+#include "protocol/local/table_plan.h"
 
 enum damage_kind {
 	DAMAGE_NONE,

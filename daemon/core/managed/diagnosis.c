@@ -13,10 +13,10 @@
 #include "daemon/core/managed/metadata/nodes.h"
 #include "daemon/core/managed/metadata/superblock.h"
 #include "daemon/core/managed/metadata/unreadable.h"
+#include "protocol/disk/proposal_text.h"
+#include "protocol/disk/ranking.h"
+#include "protocol/disk/selection.h"
 #include "protocol/leg_word.h"
-#include "protocol/proposal_text.h"
-#include "protocol/ranking.h"
-#include "protocol/selection.h"
 
 /* Metadata I/O that takes longer is worth a sentence. */
 #define LONG_NS CORE_NS_PER_S

@@ -10,7 +10,7 @@
 
 #include <sys/queue.h>
 
-#include "protocol/frame.h"
+#include "protocol/cluster/frame.h"
 
 /* A mirror that a member has active. */
 struct said_mirror {

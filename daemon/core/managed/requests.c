@@ -10,7 +10,7 @@
 #include "common/memory.h"
 #include "daemon/core/managed/metadata/disks.h"
 #include "daemon/core/managed/private.h"
-#include "protocol/constructor.h"
+#include "protocol/kernel/constructor.h"
 
 /* The kernel's repeated requests break the count in table_awaits_sync_count(), so RESUME waits no longer than this. */
 #define SYNC_COUNT_NS (5 * CORE_NS_PER_S)

@@ -85,7 +85,7 @@ struct status_leg {
 	bool failed_by_error; /* it is out, or proposed to be, and not by an administrator's command */
 	uint64_t
 	    odd_regions; /* in which the last verify of this daemon found it to differ from the majority */
-	uint64_t odd_bytes, unreadable_bytes; /* protocol/flaws.h */
+	uint64_t odd_bytes, unreadable_bytes; /* protocol/disk/flaws.h */
 	bool has_had_read_errors;
 	char path[128];	       /* of the disk that is or was there; empty: not known, or the device is gone */
 	char wwid[WWID_BYTES]; /* empty: not known, or the disk has none */

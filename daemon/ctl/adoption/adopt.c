@@ -16,7 +16,7 @@
 #include "daemon/ctl/adoption/sectors.h"
 #include "daemon/ctl/client/name.h"
 #include "daemon/ctl/offline/create.h"
-#include "protocol/heartbeat.h"
+#include "protocol/disk/heartbeat.h"
 
 #define MIB (UINT64_C(1) << 20)
 

@@ -4,7 +4,7 @@
 #define DAEMON_CTL_ADOPT_H
 
 #include "daemon/ctl/disks/disk.h"
-#include "protocol/transit.h"
+#include "protocol/disk/transit.h"
 
 /*
  * The record under which the open disk with this superblock was adopted. False unless it was, and no node has used the mirror

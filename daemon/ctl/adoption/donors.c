@@ -10,8 +10,8 @@
 #include "daemon/ctl/disks/disk_faults.h"
 #include "daemon/ctl/disks/slots.h"
 #include "daemon/port/system/block_device.h"
-#include "protocol/ranking.h"
-#include "protocol/segments.h"
+#include "protocol/disk/ranking.h"
+#include "protocol/disk/segments.h"
 
 /* A mirror fails its missing legs before it accepts writes. So a record that names no disk stands for any missing leg. */
 static bool is_released_leg(const struct found_mirror *mirror, const struct transit *transit, unsigned leg)

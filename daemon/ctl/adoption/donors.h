@@ -5,7 +5,7 @@
 
 #include "common/region_set.h"
 #include "daemon/ctl/disks/inventory.h"
-#include "protocol/transit.h"
+#include "protocol/disk/transit.h"
 
 struct donors {
 	const struct found_mirror *mirror; /* NULL if there are none */

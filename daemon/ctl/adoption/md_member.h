@@ -3,7 +3,7 @@
 #ifndef DAEMON_CTL_MD_MEMBER_H
 #define DAEMON_CTL_MD_MEMBER_H
 
-#include "protocol/superblock.h"
+#include "protocol/disk/superblock.h"
 
 /* The superblock is the first of these two blocks with metadata 1.1, and the second with 1.2. */
 #define MD_START_BYTES ((size_t)2 * BLOCK_BYTES)

@@ -177,7 +177,7 @@ static bool write_target(const struct mover *mover, struct target *target)
 	return true;
 }
 
-/* In slot headers and bitmaps, all ones mean the same as an unreadable block (protocol/salvage.h). */
+/* In slot headers and bitmaps, all ones mean the same as an unreadable block (protocol/disk/salvage.h). */
 static bool rewrite_metadata(const struct mover *mover, struct target *target)
 {
 	memset(target->found, 0xff, target->size);

@@ -7,12 +7,12 @@
 #include "common/shell_word.h"
 #include "daemon/ctl/adoption/adopt.h"
 #include "daemon/ctl/adoption/interruption.h"
+#include "daemon/ctl/adoption/relocation.h"
+#include "daemon/ctl/adoption/restoration.h"
 #include "daemon/ctl/adoption/stranding.h"
 #include "daemon/ctl/disks/copies.h"
 #include "daemon/ctl/disks/guard.h"
-#include "daemon/ctl/adoption/relocation.h"
-#include "daemon/ctl/adoption/restoration.h"
-#include "protocol/salvage.h"
+#include "protocol/disk/salvage.h"
 
 #define DATA_OFFSET_MIN (UINT64_C(1) << 20)
 

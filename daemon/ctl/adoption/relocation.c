@@ -11,8 +11,8 @@
 #include "common/shell_word.h"
 #include "daemon/ctl/adoption/sectors.h"
 #include "daemon/ctl/say.h"
+#include "protocol/disk/signature.h"
 #include "protocol/fields.h"
-#include "protocol/signature.h"
 
 /* --- ranges --- */
 

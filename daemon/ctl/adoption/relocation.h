@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 /*
  * The transit record on a disk, and the writes of an adoption. Each function can be repeated after a power cut at any point, because
- * sector 0 has a transit record (protocol/transit.h) for as long as any other part of the disk is incomplete.
+ * sector 0 has a transit record (protocol/disk/transit.h) for as long as any other part of the disk is incomplete.
  *
  * The disk is claimed. All functions complain about what goes wrong, and return false then.
  */
@@ -9,7 +9,7 @@
 #define DAEMON_CTL_RELOCATION_H
 
 #include "daemon/ctl/disks/disk.h"
-#include "protocol/transit.h"
+#include "protocol/disk/transit.h"
 
 /* Sets `ret_found` if the disk has a transit record. */
 bool relocation_read(const struct disk *disk, struct transit *ret_transit, bool *ret_found);

@@ -8,7 +8,7 @@
 
 #include "daemon/ctl/disks/disk.h"
 #include "daemon/ctl/disks/inventory.h"
-#include "protocol/transit.h"
+#include "protocol/disk/transit.h"
 
 struct restoration {
 	const struct arguments *arguments;

@@ -9,7 +9,7 @@
 
 #include "daemon/ctl/say.h"
 #include "daemon/port/system/block_device.h"
-#include "protocol/salvage.h"
+#include "protocol/disk/salvage.h"
 
 struct request {
 	const struct disk *disk;

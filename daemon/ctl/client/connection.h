@@ -6,7 +6,7 @@
 #include <json-c/json.h>
 
 #include "daemon/ctl/say.h"
-#include "protocol/control.h"
+#include "protocol/local/control.h"
 
 struct answer {
 	enum exit_status status;

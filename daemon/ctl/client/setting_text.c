@@ -7,7 +7,7 @@
 
 #include "common/duration.h"
 #include "daemon/ctl/client/members.h"
-#include "protocol/superblock.h"
+#include "protocol/disk/superblock.h"
 
 bool time_parse(const char *text, uint64_t *ret_seconds)
 {

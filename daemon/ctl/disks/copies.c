@@ -6,8 +6,8 @@
 
 #include "daemon/ctl/disks/disk_faults.h"
 #include "daemon/ctl/disks/slots.h"
-#include "protocol/ranking.h"
-#include "protocol/selection.h"
+#include "protocol/disk/ranking.h"
+#include "protocol/disk/selection.h"
 
 /* --- facts --- */
 

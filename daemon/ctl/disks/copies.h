@@ -17,7 +17,7 @@ bool copy_is_current(const struct found_mirror *mirror, const struct labelled_di
 /* A disk that was modified independently of this one; NULL if there is no split brain. */
 const struct labelled_disk *copy_rival(const struct found_mirror *mirror, const struct labelled_disk *disk);
 
-/* The best of the current copies (protocol/ranking.h); NULL if none is visible. */
+/* The best of the current copies (protocol/disk/ranking.h); NULL if none is visible. */
 const struct labelled_disk *copies_best(const struct found_mirror *mirror);
 
 struct copy_review {

@@ -17,8 +17,8 @@
 #include "daemon/port/disk/traits.h"
 #include "daemon/port/system/block_device.h"
 #include "daemon/port/system/sysfs.h"
-#include "protocol/superblock.h"
-#include "protocol/signature.h"
+#include "protocol/disk/signature.h"
+#include "protocol/disk/superblock.h"
 
 #define MIB ((size_t)1 << 20)
 

@@ -9,7 +9,7 @@
 
 #include "common/disk_name.h"
 #include "common/region_set.h"
-#include "protocol/fit.h"
+#include "protocol/disk/fit.h"
 
 #define DISK_TEXT_BYTES 512
 
@@ -21,7 +21,7 @@ struct disk {
 	struct disk_traits traits;
 	char model[DISK_TEXT_BYTES];
 	char wwid[WWID_BYTES]; /* empty: none */
-	bool has_signature;    /* it has the member signature (protocol/signature.h), or is to get it */
+	bool has_signature;    /* it has the member signature (protocol/disk/signature.h), or is to get it */
 	char content[DISK_TEXT_BYTES]; /* what is on it, for people; empty: it is blank */
 	bool reused; /* it has the label of a mirror, and something newer where only labels belong */
 	struct region_set wiped; /* each 1 MiB in which disk_wipe() has changed something */
@@ -51,7 +51,7 @@ bool disk_reopen(struct disk *disk, enum claim claim);
 /* Open the disk for nobody else, and see what it holds. Refuses a disk that is in use or write-protected. */
 bool disk_claim(struct disk *disk);
 
-/* The check of protocol/fit.h. */
+/* The check of protocol/disk/fit.h. */
 bool disk_fits(const char *path, const struct disk_traits *traits, const struct superblock *mirror,
 	       enum fit_role role, uint32_t partner_sector_bytes);
 

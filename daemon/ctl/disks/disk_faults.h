@@ -4,7 +4,7 @@
 #define DAEMON_CTL_DISK_FAULTS_H
 
 #include "daemon/ctl/disks/metadata.h"
-#include "protocol/heartbeat.h"
+#include "protocol/disk/heartbeat.h"
 
 struct disk_verdict {
 	struct disk_fault fault;

@@ -14,7 +14,7 @@
 #include "daemon/ctl/disks/probe.h"
 #include "daemon/port/disk/called.h"
 #include "daemon/port/system/sysfs.h"
-#include "protocol/selection.h"
+#include "protocol/disk/selection.h"
 
 /* --- what a disk records about itself --- */
 

@@ -5,9 +5,9 @@
 #include <string.h>
 #include <sys/random.h>
 
-#include "protocol/heartbeat.h"
-#include "protocol/signature.h"
-#include "protocol/superblock_v1.h"
+#include "protocol/disk/heartbeat.h"
+#include "protocol/disk/signature.h"
+#include "protocol/disk/superblock_v1.h"
 
 /* --- reading --- */
 

@@ -9,8 +9,8 @@
 #include "daemon/ctl/commands.h"
 #include "daemon/ctl/disks/disk.h"
 #include "daemon/ctl/disks/inventory.h"
-#include "protocol/area.h"
-#include "protocol/superblock.h"
+#include "protocol/disk/area.h"
+#include "protocol/disk/superblock.h"
 
 /* --- reading --- */
 

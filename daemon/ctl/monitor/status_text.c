@@ -7,14 +7,14 @@
 #include "common/duration.h"
 #include "common/size_text.h"
 #include "daemon/ctl/client/leg_status.h"
-#include "daemon/ctl/fold.h"
 #include "daemon/ctl/client/members.h"
 #include "daemon/ctl/client/progress.h"
-#include "daemon/ctl/say.h"
 #include "daemon/ctl/client/setting_text.h"
+#include "daemon/ctl/fold.h"
+#include "daemon/ctl/say.h"
 #include "daemon/ctl/table.h"
+#include "protocol/disk/superblock.h"
 #include "protocol/fields.h"
-#include "protocol/superblock.h"
 
 #define CELL_BYTES   1024
 #define WAIT_LONG_MS 5000 /* a wait that is worth a line */

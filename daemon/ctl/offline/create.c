@@ -7,14 +7,14 @@
 #include <string.h>
 #include <time.h>
 
+#include "daemon/ctl/client/name.h"
 #include "daemon/ctl/commands.h"
 #include "daemon/ctl/disks/metadata.h"
-#include "daemon/ctl/client/name.h"
 #include "daemon/ctl/disks/reuse.h"
 #include "daemon/ctl/table.h"
 #include "daemon/port/system/kernel_defects.h"
+#include "protocol/disk/superblock_v1.h"
 #include "protocol/fields.h"
-#include "protocol/superblock_v1.h"
 
 #define NODES_DEFAULT 16
 #define MIB	      (UINT64_C(1) << 20)

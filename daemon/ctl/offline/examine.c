@@ -6,12 +6,12 @@
 #include <time.h>
 
 #include "daemon/ctl/commands.h"
+#include "daemon/ctl/disks/metadata.h"
 #include "daemon/ctl/disks/slots.h"
 #include "daemon/ctl/offline/examination.h"
-#include "daemon/ctl/disks/metadata.h"
 #include "daemon/ctl/table.h"
-#include "protocol/proposal_text.h"
-#include "protocol/ranking.h"
+#include "protocol/disk/proposal_text.h"
+#include "protocol/disk/ranking.h"
 
 static const char *time_text(uint64_t time_s, char ret_text[32])
 {

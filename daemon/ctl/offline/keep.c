@@ -7,10 +7,10 @@
 #include "common/shell_word.h"
 #include "daemon/ctl/commands.h"
 #include "daemon/ctl/disks/copies.h"
-#include "daemon/ctl/disks/metadata.h"
 #include "daemon/ctl/disks/guard.h"
-#include "protocol/selection.h"
-#include "protocol/superblock_v1.h"
+#include "daemon/ctl/disks/metadata.h"
+#include "protocol/disk/selection.h"
+#include "protocol/disk/superblock_v1.h"
 
 /* --- the disk --- */
 

@@ -11,8 +11,8 @@
 #include "daemon/ctl/disks/metadata.h"
 #include "daemon/ctl/table.h"
 #include "daemon/port/disk/udev_state.h"
-#include "protocol/proposal_text.h"
-#include "protocol/selection.h"
+#include "protocol/disk/proposal_text.h"
+#include "protocol/disk/selection.h"
 
 /* --- what is wrong with a mirror --- */
 

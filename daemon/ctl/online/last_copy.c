@@ -3,7 +3,7 @@
 
 #include <stdio.h>
 
-#include "protocol/ranking.h"
+#include "protocol/disk/ranking.h"
 
 bool last_copy_is_on(const struct found_disks *found, const struct legs *legs, const struct leg *leg)
 {

@@ -15,8 +15,8 @@
 #include "daemon/ctl/online/consequences.h"
 #include "daemon/port/disk/holders.h"
 #include "daemon/port/system/sysfs.h"
-#include "protocol/ranking.h"
-#include "protocol/selection.h"
+#include "protocol/disk/ranking.h"
+#include "protocol/disk/selection.h"
 
 /* --- legs as the daemon knows them --- */
 

@@ -6,10 +6,10 @@
 #include <unistd.h>
 
 #include "common/shell_word.h"
+#include "daemon/ctl/client/reserve.h"
 #include "daemon/ctl/disks/disk_faults.h"
 #include "daemon/ctl/online/legs.h"
-#include "daemon/ctl/client/reserve.h"
-#include "protocol/selection.h"
+#include "protocol/disk/selection.h"
 
 /* Refuses a disk that is visible together with its copy: one node might use the disk, and another the copy. */
 static const struct labelled_disk *find_returning(const struct arguments *arguments,

@@ -7,12 +7,12 @@
 #include <unistd.h>
 
 #include "common/rate.h"
-#include "daemon/ctl/commands.h"
 #include "daemon/ctl/client/connection.h"
 #include "daemon/ctl/client/external.h"
-#include "daemon/ctl/online/legs.h"
 #include "daemon/ctl/client/members.h"
-#include "protocol/fit.h"
+#include "daemon/ctl/commands.h"
+#include "daemon/ctl/online/legs.h"
+#include "protocol/disk/fit.h"
 
 /* The daemons change legs by themselves, as at the end of a rebuild. The resource agent has 15 s to spare for this wait. */
 #define LEG_CHANGE_TRIES    50

@@ -19,7 +19,7 @@
 #include "daemon/port/cluster/totem.h"
 #include "daemon/port/system/deferred.h"
 #include "daemon/port/system/log.h"
-#include "protocol/frame.h"
+#include "protocol/cluster/frame.h"
 
 /* Time until corosync is offered a frame again that it could not take. */
 #define RETRY_NS    (UINT64_C(5) * 1000000)

@@ -17,7 +17,7 @@
 #include "daemon/port/control/json_add.h"
 #include "daemon/port/system/clock.h"
 #include "daemon/port/system/log.h"
-#include "protocol/control.h"
+#include "protocol/local/control.h"
 
 /* A client sends its request within this time after it has connected, also while the host boots. */
 #define SILENCE_S 2

@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 /*
- * The socket of mirrorlogctl in the run directory (protocol/control.h has its requests). Its mode admits root only.
+ * The socket of mirrorlogctl in the run directory (protocol/local/control.h has its requests). Its mode admits root only.
  *
  * No client can hold up the daemon: sockets do not block, a client is not read while its answer waits, and a client
  * that does not take its answer in time, or is idle when others want in, is dropped.
@@ -10,7 +10,7 @@
 
 #include "daemon/core/managed/status.h"
 #include "daemon/port/port.h"
-#include "protocol/control.h"
+#include "protocol/local/control.h"
 
 #define CONTROL_CLIENTS_MAX	  16
 #define CONTROL_ANSWER_MAX	  ((size_t)16 * 1024 * 1024)

@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 #include "daemon/port/disk/called.h"
-#include "protocol/selection.h"
+#include "protocol/disk/selection.h"
 
 static bool is_of(const struct labelled_disk *disk, const struct uuid *mirror)
 {

@@ -6,7 +6,7 @@
 #include <unistd.h>
 
 #include "daemon/port/system/block_device.h"
-#include "protocol/salvage.h"
+#include "protocol/disk/salvage.h"
 
 /* Blocks are compared, and written, as a whole. Smaller ones would not do for what cannot be read: many disks have
  * sectors of 4096 bytes inside, and must read one to write a part of it. */

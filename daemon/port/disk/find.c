@@ -20,7 +20,7 @@
 #include "daemon/port/system/clock.h"
 #include "daemon/port/system/multipath_map.h"
 #include "daemon/port/system/sysfs.h"
-#include "protocol/signature.h"
+#include "protocol/disk/signature.h"
 
 #define BLOCK_CLASS "/sys/class/block"
 

@@ -15,7 +15,7 @@
 #include <stdint.h>
 
 #include "common/disk_name.h"
-#include "protocol/fit.h"
+#include "protocol/disk/fit.h"
 
 /* A disk that does not answer within this time is left out: time enough to spin up. */
 #define FIND_WAIT_S 10
@@ -50,7 +50,7 @@ struct labelled_disk {
 	uint32_t major, minor; /* of a file 0:N; N counts the names of the directory in their order, from 1 */
 	char path[FIND_PATH_BYTES];
 	char wwid[WWID_BYTES]; /* empty: none, or the disk does not answer */
-	bool has_signature;    /* see protocol/signature.h */
+	bool has_signature;    /* see protocol/disk/signature.h */
 	bool has_md_magic;
 	bool in_mirror; /* devices of an active mirror stand on it */
 	int error; /* 0, -ETIMEDOUT (it does not answer), or another negative errno: there is no label then */

@@ -10,8 +10,8 @@
 
 #include "daemon/port/system/block_device.h"
 #include "daemon/port/system/device.h"
-#include "protocol/superblock.h"
-#include "protocol/log_device.h"
+#include "protocol/disk/log_device.h"
+#include "protocol/disk/superblock.h"
 
 /* Returns true if the device has a log header. Only an unknown version is described. */
 static bool find_log_header(const uint8_t *start, char *ret_text)

@@ -1,9 +1,9 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
-/* Asks the kernel for what protocol/fit.h needs to know of a disk. Any thread. */
+/* Asks the kernel for what protocol/disk/fit.h needs to know of a disk. Any thread. */
 #ifndef DAEMON_PORT_TRAITS_H
 #define DAEMON_PORT_TRAITS_H
 
-#include "protocol/fit.h"
+#include "protocol/disk/fit.h"
 
 /* Set the size, the sector size and the write protection of an open disk or file. Returns 0 or a negative errno. */
 int traits_read(int fd, struct disk_traits *traits);

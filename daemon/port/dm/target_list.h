@@ -4,7 +4,7 @@
 #define DAEMON_PORT_TARGET_LIST_H
 
 #include "daemon/port/port.h"
-#include "protocol/mirror_target.h"
+#include "protocol/kernel/mirror_target.h"
 
 struct target_list;
 

@@ -10,7 +10,7 @@
 #define DAEMON_PORT_WAKE_H
 
 #include "daemon/port/port.h"
-#include "protocol/mirror_target.h"
+#include "protocol/kernel/mirror_target.h"
 
 struct wakes;
 

@@ -17,7 +17,7 @@
 #include "daemon/port/kernel/keeper.h"
 #include "daemon/port/kernel/outstanding.h"
 #include "daemon/port/system/log.h"
-#include "protocol/ulog.h"
+#include "protocol/kernel/ulog.h"
 
 /* A request takes about 1 KiB (skb and overhead). Each thread of the kernel that waits repeats its request
  * every 15 s, so this is enough for an hour without a daemon and 60 such threads. */

@@ -12,7 +12,7 @@
 
 #include "daemon/port/port.h"
 #include "daemon/port/system/log.h"
-#include "protocol/ulog.h"
+#include "protocol/kernel/ulog.h"
 
 #define FILE_NAME "kernel-log-position"
 

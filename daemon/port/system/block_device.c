@@ -14,7 +14,7 @@
 #include <unistd.h>
 
 #include "daemon/core/core.h"
-#include "protocol/salvage.h"
+#include "protocol/disk/salvage.h"
 
 /* Open `path` if it is that device. Returns a descriptor or a negative errno. */
 static int open_verified(const char *path, dev_t device, int flags)

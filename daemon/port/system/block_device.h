@@ -23,7 +23,7 @@ int block_device_geometry(int fd, uint64_t *ret_size_bytes, uint32_t *ret_block_
 int block_device_read(int fd, void *bytes, size_t size_bytes, uint64_t offset_bytes);
 int block_device_write(int fd, const void *bytes, size_t size_bytes, uint64_t offset_bytes);
 
-/* Read whole blocks of a leg's metadata. `ret_salvaged`, unless NULL, is set if some were unreadable (protocol/salvage.h), and otherwise left alone. */
+/* Read whole blocks of a leg's metadata. `ret_salvaged`, unless NULL, is set if some were unreadable (protocol/disk/salvage.h), and otherwise left alone. */
 int block_device_read_metadata(int fd, void *bytes, size_t size_bytes, uint64_t offset_bytes,
 			       bool *ret_salvaged);
 

@@ -7,7 +7,7 @@
 #define DAEMON_PORT_DEVICE_H
 
 #include "daemon/port/port.h"
-#include "protocol/mirror_target.h"
+#include "protocol/kernel/mirror_target.h"
 
 /* Open with the flags of open(2). May block. Returns a descriptor or a negative errno. */
 int device_open(const struct port_config *config, struct device_id device, int flags);

@@ -8,7 +8,7 @@
 #include "daemon/core/managed/metadata/nodes.h"
 #include "daemon/core/managed/metadata/pledge.h"
 #include "daemon/core/managed/metadata/superblock.h"
-#include "protocol/ranking.h"
+#include "protocol/disk/ranking.h"
 
 bool plan_matches_leg(const struct context *context, const struct table_plan *applied, unsigned leg)
 {

@@ -4,7 +4,7 @@
 #define DAEMON_CORE_MANAGED_DM_PLAN_H
 
 #include "daemon/core/managed/metadata/context.h"
-#include "protocol/table_plan.h"
+#include "protocol/local/table_plan.h"
 
 /*
  * `applied` is the last plan that succeeded, and is all zero unless the devices are known. `last_failed` if the last attempt to

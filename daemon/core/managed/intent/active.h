@@ -7,7 +7,7 @@
 #define DAEMON_CORE_MANAGED_INTENT_ACTIVE_H
 
 #include "daemon/core/managed/metadata/context.h"
-#include "protocol/ulog.h"
+#include "protocol/kernel/ulog.h"
 
 /* The regions that one kernel table has marked and not cleared yet, which write.c changes; or those of the write shortcut. */
 struct holder {

@@ -12,7 +12,7 @@
 #include "daemon/core/managed/metadata/own_blocks.h"
 #include "daemon/core/managed/metadata/pledge.h"
 #include "daemon/core/managed/metadata/superblock.h"
-#include "protocol/superblock_v1.h"
+#include "protocol/disk/superblock_v1.h"
 
 #define BLOCKED_NS (10 * CORE_NS_PER_S)
 #define DUEL_NS	   (20 * NS_PER_MS) /* for each node ID, so that two leaders do not outbid each other in step */

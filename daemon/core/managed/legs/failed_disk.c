@@ -5,7 +5,7 @@
 #include <string.h>
 
 #include "daemon/core/managed/metadata/disks.h"
-#include "protocol/selection.h"
+#include "protocol/disk/selection.h"
 
 #define PAUSE_NS (30 * CORE_NS_PER_S) /* a search reads all disks of the host */
 

@@ -15,8 +15,8 @@
 #include "daemon/core/managed/metadata/pledge.h"
 #include "daemon/core/managed/metadata/search.h"
 #include "daemon/core/managed/metadata/superblock.h"
-#include "protocol/ranking.h"
-#include "protocol/superblock_v1.h"
+#include "protocol/disk/ranking.h"
+#include "protocol/disk/superblock_v1.h"
 
 /* A change that can wait is aborted unless all nodes acknowledge it within this time. */
 #define ABORT_NS (10 * CORE_NS_PER_S)

@@ -8,7 +8,7 @@
 #include "daemon/core/managed/legs/sites.h"
 #include "daemon/core/managed/metadata/disks.h"
 #include "daemon/core/managed/metadata/nodes.h"
-#include "protocol/ranking.h"
+#include "protocol/disk/ranking.h"
 
 /* The death of a node stalls corosync. These two must be well below the time until that node is fenced. */
 #define PROBE_NS   (500 * NS_PER_MS)

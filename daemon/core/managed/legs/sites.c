@@ -2,7 +2,7 @@
 #include "daemon/core/managed/legs/sites.h"
 
 #include "daemon/core/managed/metadata/disks.h"
-#include "protocol/ranking.h"
+#include "protocol/disk/ranking.h"
 
 /* A site keeps the tie for as long as it has a leg in sync. */
 static leg_set_t tie_legs(const struct context *context)

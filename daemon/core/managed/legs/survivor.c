@@ -6,7 +6,7 @@
 #include "daemon/core/managed/metadata/change.h"
 #include "daemon/core/managed/metadata/disks.h"
 #include "daemon/core/managed/metadata/heartbeat.h"
-#include "protocol/ranking.h"
+#include "protocol/disk/ranking.h"
 
 #define PATIENCE_NS (5 * CORE_NS_PER_S) /* with a node that is stuck, or whose check hangs */
 

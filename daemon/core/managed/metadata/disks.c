@@ -6,7 +6,7 @@
 
 #include "daemon/core/managed/metadata/cleared.h"
 #include "daemon/core/managed/metadata/pledge.h"
-#include "protocol/selection.h"
+#include "protocol/disk/selection.h"
 
 #define BROKEN_NS (10 * CORE_NS_PER_S) /* a disk counts as failed for this long after an error */
 

@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 /*
- * Applies the check of protocol/fit.h to the disks that searches find. A disk that does not fit is not opened. If it is in use
+ * Applies the check of protocol/disk/fit.h to the disks that searches find. A disk that does not fit is not opened. If it is in use
  * already, it counts as failed, so the other leg takes over and the device never shrinks.
  */
 #ifndef DAEMON_CORE_MANAGED_METADATA_FITTING_H

@@ -6,7 +6,7 @@
 #include "daemon/core/managed/metadata/degraded.h"
 #include "daemon/core/managed/metadata/disks.h"
 #include "daemon/core/managed/metadata/nodes.h"
-#include "protocol/selection.h"
+#include "protocol/disk/selection.h"
 
 static const struct uuid *own_id(const struct screened_disk *disk)
 {

@@ -8,7 +8,7 @@
 #include "daemon/core/managed/metadata/disks.h"
 #include "daemon/core/managed/metadata/own_blocks.h"
 #include "daemon/core/managed/metadata/pledge.h"
-#include "protocol/superblock_v1.h"
+#include "protocol/disk/superblock_v1.h"
 
 #define HANG_NS (2 * CORE_NS_PER_S)
 

@@ -9,7 +9,7 @@
 #define DAEMON_CORE_MANAGED_METADATA_SUPERBLOCK_H
 
 #include "daemon/core/managed/metadata/context.h"
-#include "protocol/selection.h"
+#include "protocol/disk/selection.h"
 
 /* Each disk is read by itself, because one may hang. */
 struct leg_read {

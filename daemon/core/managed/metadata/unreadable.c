@@ -6,8 +6,8 @@
 #include "daemon/core/managed/metadata/disks.h"
 #include "daemon/core/managed/metadata/heartbeat.h"
 #include "daemon/core/managed/metadata/nodes.h"
-#include "protocol/ranking.h"
-#include "protocol/salvage.h"
+#include "protocol/disk/ranking.h"
+#include "protocol/disk/salvage.h"
 
 #define REREAD_NS     CORE_NS_PER_S
 #define OWN_HEADER_NS (10 * CORE_NS_PER_S)

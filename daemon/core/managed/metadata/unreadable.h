@@ -1,8 +1,8 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 /*
- * Metadata blocks that a disk cannot read (protocol/salvage.h), and slot headers that do not decode.
+ * Metadata blocks that a disk cannot read (protocol/disk/salvage.h), and slot headers that do not decode.
  *
- * Such a header locks every region (protocol/area.h). That ends when another read shows that the first one was torn, when the
+ * Such a header locks every region (protocol/disk/area.h). That ends when another read shows that the first one was torn, when the
  * owner rewrites the header, or when the slot is recovered (slot_recovery.c). Only its owner ever rewrites a block.
  */
 #ifndef DAEMON_CORE_MANAGED_METADATA_UNREADABLE_H

@@ -5,7 +5,7 @@
 
 #include "daemon/core/managed/metadata/disks.h"
 #include "daemon/core/managed/metadata/nodes.h"
-#include "protocol/ranking.h"
+#include "protocol/disk/ranking.h"
 
 void merger_begin(struct merger *merger, const struct job *job, struct window window, struct effect *effect)
 {

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
-/* Plans the merge of a window for a job (protocol/merge.h), and draws the conclusions that are the same for all jobs. */
+/* Plans the merge of a window for a job (protocol/disk/merge.h), and draws the conclusions that are the same for all jobs. */
 #ifndef DAEMON_CORE_MANAGED_RESYNC_MERGER_H
 #define DAEMON_CORE_MANAGED_RESYNC_MERGER_H
 

@@ -2,7 +2,7 @@
 #include "daemon/core/managed/resync/resync.h"
 
 #include "daemon/core/managed/metadata/cleared.h"
-#include "protocol/ranking.h"
+#include "protocol/disk/ranking.h"
 
 #define FLUSH_WINDOWS 8
 

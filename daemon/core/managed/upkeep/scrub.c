@@ -10,7 +10,7 @@
 #include "common/memory.h"
 #include "daemon/core/managed/metadata/change.h"
 #include "daemon/core/managed/upkeep/claim.h"
-#include "protocol/control.h"
+#include "protocol/local/control.h"
 
 /* For the leader to record a result, and for other nodes to cancel. */
 #define PATIENCE_NS (5 * CORE_NS_PER_S)

@@ -1,0 +1,525 @@
+/* SPDX-License-Identifier: GPL-2.0-or-later */
+#include "protocol/cluster/frame.h"
+
+#include <assert.h>
+#include <errno.h>
+#include <stdlib.h>
+
+#include "protocol/cluster/frame_extension.h"
+#include "protocol/fields.h"
+
+#define FRAME_MAGIC UINT32_C(0x676f6c6d) /* "mlog" */
+
+#define MORE_LEGS_NUMBER 10 /* among those of `extension_types` */
+
+void record_fini(struct record *record)
+{
+	if (record->type != RECORD_MARKS && record->type != RECORD_DIRT)
+		return;
+	region_set_fini(&record->regions.added);
+	region_set_fini(&record->regions.removed);
+}
+
+/* --- each type, written and read --- */
+
+static void write_node(struct bytes_writer *writer, const struct record_node *node)
+{
+	bytes_write_u64(writer, node->machine);
+	bytes_write_u64(writer, node->boot);
+}
+
+static void read_node(struct bytes_reader *reader, struct record_node *ret_node)
+{
+	ret_node->machine = bytes_read_u64(reader);
+	ret_node->boot = bytes_read_u64(reader);
+}
+
+static void write_mirror(struct bytes_writer *writer, const struct record_mirror *mirror)
+{
+	write_uuid(writer, &mirror->mirror);
+	bytes_write_u64(writer, mirror->life);
+	bytes_write_u64(writer, mirror->regions);
+	bytes_write_u64(writer, mirror->generation);
+	write_window(writer, mirror->lock);
+	write_window(writer, mirror->wanted);
+	write_leg_change(writer, &mirror->request);
+	bytes_write_u8(writer, (uint8_t)mirror->role);
+	bytes_write_u64(writer, mirror->stamp);
+}
+
+static void read_mirror(struct bytes_reader *reader, struct record_mirror *ret_mirror)
+{
+	read_uuid(reader, &ret_mirror->mirror);
+	ret_mirror->life = bytes_read_u64(reader);
+	ret_mirror->regions = bytes_read_u64(reader);
+	if (ret_mirror->regions > LOG_REGIONS_MAX)
+		reader->failed = true;
+	ret_mirror->generation = bytes_read_u64(reader);
+	read_window(reader, &ret_mirror->lock);
+	read_window(reader, &ret_mirror->wanted);
+	read_leg_change(reader, &ret_mirror->request);
+	ret_mirror->role = (enum member_role)read_below(reader, MEMBER_ROLES_END);
+	ret_mirror->stamp = bytes_read_u64(reader);
+}
+
+static void write_regions(struct bytes_writer *writer, const struct record_regions *regions)
+{
+	write_uuid(writer, &regions->mirror);
+	region_set_serialize(&regions->added, writer);
+	region_set_serialize(&regions->removed, writer);
+}
+
+static void read_regions(struct bytes_reader *reader, struct record_regions *ret_regions)
+{
+	read_uuid(reader, &ret_regions->mirror);
+	region_set_deserialize(&ret_regions->added, reader, LOG_REGIONS_MAX);
+	region_set_deserialize(&ret_regions->removed, reader, LOG_REGIONS_MAX);
+}
+
+static void write_dead(struct bytes_writer *writer, const struct record_dead *dead)
+{
+	bytes_write_u32(writer, dead->node);
+	bytes_write_u64(writer, dead->boot);
+}
+
+static void read_dead(struct bytes_reader *reader, struct record_dead *ret_dead)
+{
+	ret_dead->node = bytes_read_u32(reader);
+	ret_dead->boot = bytes_read_u64(reader);
+	if (ret_dead->node == NODE_NONE)
+		reader->failed = true;
+}
+
+static void write_copying(struct bytes_writer *writer, const struct record_copying *copying)
+{
+	bytes_write_u64(writer, copying->stamp);
+	write_bool(writer, copying->paused);
+	bytes_write_u64(writer, copying->rate_bytes);
+}
+
+static void read_copying(struct bytes_reader *reader, struct record_copying *ret_copying)
+{
+	ret_copying->stamp = bytes_read_u64(reader);
+	ret_copying->paused = read_bool(reader);
+	ret_copying->rate_bytes = bytes_read_u64(reader);
+}
+
+static void write_complete(struct bytes_writer *writer, const struct record_complete *complete)
+{
+	assert(complete->count <= AREAS_MAX);
+	bytes_write_u8(writer, (uint8_t)complete->count);
+	for (unsigned i = 0; i < complete->count; i++)
+		bytes_write_u32(writer, complete->members[i]);
+}
+
+static void read_complete(struct bytes_reader *reader, struct record_complete *ret_complete)
+{
+	node_id_t before = NODE_NONE;
+
+	ret_complete->count = read_below(reader, AREAS_MAX + 1);
+	for (unsigned i = 0; i < ret_complete->count; i++) {
+		ret_complete->members[i] = bytes_read_u32(reader);
+		if (ret_complete->members[i] <= before)
+			reader->failed = true;
+		before = ret_complete->members[i];
+	}
+}
+
+/* --- extension records --- */
+
+/* An array by leg ends a payload. The further legs are left out while their items, which have no padding, are zero. */
+static unsigned legs_to_send(const void *items, size_t item_bytes)
+{
+	for (size_t at = LEGS_MIN * item_bytes; at < LEGS * item_bytes; at++)
+		if (((const uint8_t *)items)[at] != 0)
+			return LEGS;
+	return LEGS_MIN;
+}
+
+/* The further legs are all there, or none is. */
+static bool has_leg(const struct bytes_reader *reader, unsigned leg)
+{
+	return leg < LEGS && (leg != LEGS_MIN || bytes_reader_left(reader) > 0);
+}
+
+static void write_features(struct bytes_writer *writer, const struct record *record)
+{
+	bytes_write_u64(writer, record->features.compatible);
+	bytes_write_u64(writer, record->features.incompatible);
+}
+
+static void read_features(struct bytes_reader *reader, struct record *record)
+{
+	record->features.compatible = bytes_read_u64(reader);
+	record->features.incompatible = bytes_read_u64(reader);
+}
+
+static void write_heartbeat(struct bytes_writer *writer, const struct record *record)
+{
+	write_uuid(writer, &record->heartbeat.mirror);
+	bytes_write_u8(writer, (uint8_t)record->heartbeat.role);
+	bytes_write_u64(writer, record->heartbeat.challenge);
+	for (unsigned leg = 0;
+	     leg < legs_to_send(record->heartbeat.receipts, sizeof(*record->heartbeat.receipts)); leg++)
+		write_receipt(writer, &record->heartbeat.receipts[leg]);
+}
+
+static void read_heartbeat(struct bytes_reader *reader, struct record *record)
+{
+	read_uuid(reader, &record->heartbeat.mirror);
+	record->heartbeat.role = (enum heartbeat_role)read_below(reader, HEARTBEAT_ROLES_END);
+	record->heartbeat.challenge = bytes_read_u64(reader);
+	for (unsigned leg = 0; has_leg(reader, leg); leg++)
+		read_receipt(reader, &record->heartbeat.receipts[leg]);
+}
+
+static void write_standing(struct bytes_writer *writer, const struct record *record)
+{
+	const struct record_standing *standing = &record->standing;
+
+	bytes_write_u8(writer, standing->loading);
+	bytes_write_u8(writer, (uint8_t)standing->blocked_count);
+	for (unsigned i = 0; i < standing->blocked_count && i < STANDING_BLOCKED_MAX; i++)
+		write_uuid(writer, &standing->blocked[i]);
+}
+
+static void read_standing(struct bytes_reader *reader, struct record *record)
+{
+	struct record_standing *standing = &record->standing;
+
+	*standing = (struct record_standing){.loading = read_below(reader, 2) != 0};
+	standing->blocked_count = (unsigned)read_below(reader, STANDING_BLOCKED_MAX + 2);
+	for (unsigned i = 0; i < standing->blocked_count && i < STANDING_BLOCKED_MAX; i++)
+		read_uuid(reader, &standing->blocked[i]);
+}
+
+/* Release 0.3 rejects results above MISFIT_DUPLICATE, so those follow a "missing" in a byte of their own. */
+static void write_visibility(struct bytes_writer *writer, const struct record *record)
+{
+	write_uuid(writer, &record->visibility.mirror);
+	bytes_write_u64(writer, record->visibility.request);
+	write_uuid(writer, &record->visibility.disk);
+	bytes_write_u64(writer, record->visibility.reply);
+	if (record->visibility.result > MISFIT_DUPLICATE)
+		bytes_write_u8(writer, MISFIT_MISSING);
+	bytes_write_u8(writer, (uint8_t)record->visibility.result);
+}
+
+static void read_visibility(struct bytes_reader *reader, struct record *record)
+{
+	read_uuid(reader, &record->visibility.mirror);
+	record->visibility.request = bytes_read_u64(reader);
+	read_uuid(reader, &record->visibility.disk);
+	record->visibility.reply = bytes_read_u64(reader);
+	record->visibility.result = (enum misfit)read_below(reader, MISFIT_DUPLICATE + 1);
+	if (record->visibility.result == MISFIT_MISSING && bytes_reader_left(reader) > 0) {
+		uint8_t detail = bytes_read_u8(reader);
+
+		if (detail > MISFIT_DUPLICATE && detail < MISFITS_END)
+			record->visibility.result = (enum misfit)detail;
+	}
+}
+
+static void write_survivor(struct bytes_writer *writer, const struct record *record)
+{
+	write_uuid(writer, &record->survivor.mirror);
+	bytes_write_u64(writer, record->survivor.generation);
+	for (unsigned leg = 0; leg < legs_to_send(record->survivor.works, sizeof(bool)); leg++)
+		bytes_write_u8(writer, record->survivor.works[leg]);
+}
+
+static void read_survivor(struct bytes_reader *reader, struct record *record)
+{
+	read_uuid(reader, &record->survivor.mirror);
+	record->survivor.generation = bytes_read_u64(reader);
+	for (unsigned leg = 0; has_leg(reader, leg); leg++)
+		record->survivor.works[leg] = read_below(reader, 2) != 0;
+}
+
+static void write_upkeep_record(struct bytes_writer *writer, const struct record *record)
+{
+	const struct record_upkeep *upkeep = &record->upkeep;
+
+	write_uuid(writer, &upkeep->mirror);
+	for (unsigned task = 0; task < TASKS_END; task++)
+		write_bool(writer, upkeep->claims[task]);
+	write_bool(writer, upkeep->cancels_verify);
+	for (unsigned leg = 0; leg < LEGS_MIN; leg++)
+		bytes_write_u8(writer, (uint8_t)upkeep->causes[leg]);
+	bytes_write_u64(writer, upkeep->generation);
+	write_upkeep_request(writer, &upkeep->settings, &upkeep->verify);
+}
+
+static void read_upkeep_record(struct bytes_reader *reader, struct record *record)
+{
+	struct record_upkeep *upkeep = &record->upkeep;
+
+	read_uuid(reader, &upkeep->mirror);
+	for (unsigned task = 0; task < TASKS_END; task++)
+		upkeep->claims[task] = read_bool(reader);
+	upkeep->cancels_verify = read_bool(reader);
+	for (unsigned leg = 0; leg < LEGS_MIN; leg++)
+		upkeep->causes[leg] = (enum failure_cause)read_below(reader, CAUSES_END);
+	upkeep->generation = bytes_read_u64(reader);
+	read_upkeep_request(reader, &upkeep->settings, &upkeep->verify);
+}
+
+static void write_ended(struct bytes_writer *writer, const struct record *record)
+{
+	write_uuid(writer, &record->ended.mirror);
+	for (unsigned leg = 0; leg < legs_to_send(record->ended.lives, sizeof(uint64_t)); leg++)
+		bytes_write_u64(writer, record->ended.lives[leg]);
+}
+
+static void read_ended(struct bytes_reader *reader, struct record *record)
+{
+	read_uuid(reader, &record->ended.mirror);
+	for (unsigned leg = 0; has_leg(reader, leg); leg++)
+		record->ended.lives[leg] = bytes_read_u64(reader);
+}
+
+static void write_reservation(struct bytes_writer *writer, const struct record *record)
+{
+	write_uuid(writer, &record->reservation.mirror);
+	bytes_write_u64(writer, record->reservation.request);
+	bytes_write_u64(writer, record->reservation.drain);
+	bytes_write_u64(writer, record->reservation.generation);
+	write_uuid(writer, &record->reservation.target);
+}
+
+static void read_reservation(struct bytes_reader *reader, struct record *record)
+{
+	read_uuid(reader, &record->reservation.mirror);
+	record->reservation.request = bytes_read_u64(reader);
+	record->reservation.drain = bytes_read_u64(reader);
+	record->reservation.generation = bytes_read_u64(reader);
+	read_uuid(reader, &record->reservation.target);
+}
+
+static void write_drained(struct bytes_writer *writer, const struct record *record)
+{
+	write_uuid(writer, &record->drained.mirror);
+	bytes_write_u64(writer, record->drained.drain);
+	bytes_write_u8(writer, (uint8_t)record->drained.state);
+}
+
+/* A later release may have further reasons to wait. */
+static void read_drained(struct bytes_reader *reader, struct record *record)
+{
+	uint8_t state;
+
+	read_uuid(reader, &record->drained.mirror);
+	record->drained.drain = bytes_read_u64(reader);
+	state = bytes_read_u8(reader);
+	record->drained.state = state < DRAIN_STATES_END ? (enum drain_state)state : DRAIN_UNKNOWN;
+}
+
+/* A reader ignores the bytes that `read` leaves, so a later release can append fields. */
+static const struct extension_type {
+	const char *name;
+	uint16_t number; /* on the wire; never reused */
+	uint16_t flags;
+	void (*write)(struct bytes_writer *writer, const struct record *record);
+	void (*read)(struct bytes_reader *reader, struct record *record);
+} extension_types[RECORD_END] = {
+    [RECORD_FEATURES] = {"FEATURES", 1, 0, write_features, read_features},
+    [RECORD_HEARTBEAT] = {"HEARTBEAT", 2, 0, write_heartbeat, read_heartbeat},
+    [RECORD_STANDING] = {"STANDING", 3, 0, write_standing, read_standing},
+    [RECORD_VISIBILITY] = {"VISIBILITY", 4, 0, write_visibility, read_visibility},
+    [RECORD_SURVIVOR] = {"SURVIVOR", 5, 0, write_survivor, read_survivor},
+    [RECORD_UPKEEP] = {"UPKEEP", 6, 0, write_upkeep_record, read_upkeep_record},
+    [RECORD_ENDED] = {"ENDED", 7, 0, write_ended, read_ended},
+    [RECORD_RESERVATION] = {"RESERVATION", 8, 0, write_reservation, read_reservation},
+    [RECORD_DRAINED] = {"DRAINED", 9, 0, write_drained, read_drained},
+};
+
+static void write_extension(struct bytes_writer *writer, const struct record *record)
+{
+	const struct extension_type *type = &extension_types[record->type];
+	struct frame_extension extension = {.type = type->number, .flags = type->flags};
+	struct bytes_writer payload;
+
+	assert(type->write != NULL);
+	bytes_writer_init_borrowed(&payload, extension.payload, sizeof(extension.payload));
+	type->write(&payload, record);
+	assert(!payload.failed);
+	extension.size_bytes = payload.size;
+	frame_extension_write(writer, &extension);
+}
+
+static enum record_type extension_record_type(const struct frame_extension *extension)
+{
+	for (enum record_type type = RECORD_NODE; type < RECORD_END; type++)
+		if (extension_types[type].read != NULL && extension_types[type].number == extension->type &&
+		    (extension->flags & ~FRAME_EXTENSION_REQUIRED) == 0)
+			return type;
+	return RECORD_UNSUPPORTED;
+}
+
+/* Returns false if the record is to be skipped, or is malformed (reader->failed). */
+static bool read_extension(struct bytes_reader *reader, struct record *ret_record)
+{
+	struct frame_extension extension;
+	struct bytes_reader payload;
+
+	frame_extension_read(reader, &extension);
+	if (reader->failed)
+		return false;
+	*ret_record = (struct record){.type = extension_record_type(&extension)};
+	if (ret_record->type == RECORD_UNSUPPORTED) {
+		ret_record->unsupported = extension.type;
+		return extension.flags != 0;
+	}
+	bytes_reader_init(&payload, extension.payload, extension.size_bytes);
+	extension_types[ret_record->type].read(&payload, ret_record);
+	reader->failed = payload.failed;
+	return !reader->failed;
+}
+
+/* --- what MIRROR and UPKEEP have no room for: a MORE_LEGS record directly after them --- */
+
+static void write_more_upkeep(struct bytes_writer *payload, const struct record_upkeep *upkeep)
+{
+	unsigned legs = upkeep->has_flaws ? LEGS : legs_to_send(upkeep->causes, sizeof(enum failure_cause));
+
+	for (unsigned leg = LEGS_MIN; leg < legs; leg++)
+		bytes_write_u8(payload, (uint8_t)upkeep->causes[leg]);
+	if (upkeep->has_flaws)
+		write_flaws(payload, &upkeep->flaws);
+}
+
+static void read_more_upkeep(struct bytes_reader *payload, struct record_upkeep *upkeep)
+{
+	for (unsigned leg = LEGS_MIN; leg < LEGS; leg++)
+		upkeep->causes[leg] = (enum failure_cause)read_below(payload, CAUSES_END);
+	upkeep->has_flaws = bytes_reader_left(payload) > 0;
+	if (upkeep->has_flaws)
+		read_flaws(payload, &upkeep->flaws);
+}
+
+static void write_more_legs(struct bytes_writer *writer, const struct record *record)
+{
+	struct frame_extension extension = {.type = MORE_LEGS_NUMBER};
+	struct bytes_writer payload;
+
+	bytes_writer_init_borrowed(&payload, extension.payload, sizeof(extension.payload));
+	if (record->type == RECORD_MIRROR && !leg_change_is_plain(&record->mirror.request))
+		write_wide_change(&payload, &record->mirror.request);
+	if (record->type == RECORD_UPKEEP)
+		write_more_upkeep(&payload, &record->upkeep);
+	extension.size_bytes = payload.size;
+	if (payload.size > 0)
+		frame_extension_write(writer, &extension);
+}
+
+/* Returns false if it is malformed. Any other record is left for the next call. */
+static bool read_more_legs(struct bytes_reader *reader, struct record *record)
+{
+	struct bytes_reader ahead = *reader, payload;
+	struct frame_extension extension;
+
+	if ((record->type != RECORD_MIRROR && record->type != RECORD_UPKEEP) ||
+	    !frame_extension_is_next(reader))
+		return true;
+	frame_extension_read(&ahead, &extension);
+	if (ahead.failed || extension.type != MORE_LEGS_NUMBER || extension.flags != 0)
+		return true;
+	*reader = ahead;
+	bytes_reader_init(&payload, extension.payload, extension.size_bytes);
+	if (record->type == RECORD_MIRROR)
+		read_wide_change(&payload, &record->mirror.request);
+	else
+		read_more_upkeep(&payload, &record->upkeep);
+	reader->failed = payload.failed;
+	return !reader->failed;
+}
+
+/* --- frames --- */
+
+const char *record_name(enum record_type type)
+{
+	static const char *const names[RECORD_END] = {
+	    [RECORD_NODE] = "NODE",
+	    [RECORD_MIRROR] = "MIRROR",
+	    [RECORD_GONE] = "GONE",
+	    [RECORD_MARKS] = "MARKS",
+	    [RECORD_DIRT] = "DIRT",
+	    [RECORD_DEAD] = "DEAD",
+	    [RECORD_COPYING] = "COPYING",
+	    [RECORD_COMPLETE] = "COMPLETE",
+	    [RECORD_UNSUPPORTED] = "UNSUPPORTED",
+	};
+
+	if (type < RECORD_NODE || type >= RECORD_END)
+		return "unknown";
+	return names[type] != NULL ? names[type] : extension_types[type].name;
+}
+
+void frame_begin(struct bytes_writer *writer)
+{
+	bytes_writer_clear(writer);
+	bytes_write_u32(writer, FRAME_MAGIC);
+	bytes_write_u32(writer, FRAME_VERSION);
+}
+
+void frame_put(struct bytes_writer *writer, const struct record *record)
+{
+	assert(record->type >= RECORD_NODE && record->type < RECORD_END);
+	if (record->type <= RECORD_COMPLETE)
+		bytes_write_u8(writer, (uint8_t)record->type);
+	switch (record->type) {
+	case RECORD_NODE: write_node(writer, &record->node); break;
+	case RECORD_MIRROR: write_mirror(writer, &record->mirror); break;
+	case RECORD_GONE: write_uuid(writer, &record->gone); break;
+	case RECORD_MARKS:
+	case RECORD_DIRT: write_regions(writer, &record->regions); break;
+	case RECORD_DEAD: write_dead(writer, &record->dead); break;
+	case RECORD_COPYING: write_copying(writer, &record->copying); break;
+	case RECORD_COMPLETE: write_complete(writer, &record->complete); break;
+	default: write_extension(writer, record);
+	}
+	if (record->type == RECORD_MIRROR || record->type == RECORD_UPKEEP)
+		write_more_legs(writer, record);
+	if (writer->failed)
+		abort(); /* out of memory; the frame would lack marks */
+	assert(writer->size <= FRAME_BYTES_MAX);
+}
+
+int frame_open(struct frame_reader *reader, const uint8_t *bytes, size_t size_bytes)
+{
+	bytes_reader_init(&reader->bytes, bytes, size_bytes);
+	if (bytes_read_u32(&reader->bytes) != FRAME_MAGIC || size_bytes > FRAME_BYTES_MAX)
+		return -EBADMSG;
+	uint32_t version = bytes_read_u32(&reader->bytes);
+
+	if (reader->bytes.failed)
+		return -EBADMSG;
+	return version == FRAME_VERSION ? 0 : -EPROTONOSUPPORT;
+}
+
+int frame_next(struct frame_reader *reader, struct record *ret_record)
+{
+	struct bytes_reader *bytes = &reader->bytes;
+
+	while (frame_extension_is_next(bytes))
+		if (read_extension(bytes, ret_record))
+			return read_more_legs(bytes, ret_record) ? 1 : -EBADMSG;
+	if (!bytes->failed && bytes_reader_left(bytes) == 0)
+		return 0;
+	*ret_record = (struct record){.type = (enum record_type)read_below(bytes, RECORD_END)};
+	switch (ret_record->type) {
+	case RECORD_NODE: read_node(bytes, &ret_record->node); break;
+	case RECORD_MIRROR: read_mirror(bytes, &ret_record->mirror); break;
+	case RECORD_GONE: read_uuid(bytes, &ret_record->gone); break;
+	case RECORD_MARKS:
+	case RECORD_DIRT: read_regions(bytes, &ret_record->regions); break;
+	case RECORD_DEAD: read_dead(bytes, &ret_record->dead); break;
+	case RECORD_COPYING: read_copying(bytes, &ret_record->copying); break;
+	case RECORD_COMPLETE: read_complete(bytes, &ret_record->complete); break;
+	default: bytes->failed = true;
+	}
+	if (!bytes->failed && read_more_legs(bytes, ret_record))
+		return 1;
+	record_fini(ret_record);
+	return -EBADMSG;
+}

@@ -1,0 +1,63 @@
+/* SPDX-License-Identifier: GPL-2.0-or-later */
+#include "protocol/disk/log_device.h"
+
+#include <string.h>
+
+#include "common/bitmap.h"
+
+enum log_header log_device_header(const uint8_t *bytes, uint64_t *ret_regions)
+{
+	uint32_t version = bytes_get_u32(bytes + 4);
+
+	*ret_regions = 0;
+	if (bytes_get_u32(bytes) != LOG_DEVICE_MAGIC)
+		return LOG_HEADER_NONE;
+	if (version < 1 || version > LOG_DEVICE_VERSION)
+		return LOG_HEADER_UNKNOWN_VERSION;
+	*ret_regions = bytes_get_u64(bytes + 8);
+	return LOG_HEADER_VALID;
+}
+
+uint64_t log_device_block(uint64_t region, uint32_t block_bytes)
+{
+	return (LOG_DEVICE_BITS_OFFSET + region / 8) / block_bytes;
+}
+
+uint64_t log_device_bytes(uint64_t regions, uint32_t block_bytes)
+{
+	return (log_device_block(regions - 1, block_bytes) + 1) * block_bytes;
+}
+
+void log_device_decode(const uint8_t *bytes, uint64_t regions, struct region_set *dirty)
+{
+	bitmap_collect(bytes + LOG_DEVICE_BITS_OFFSET, regions, false, dirty);
+}
+
+/* The first region whose bit is at or after this byte of the device. */
+static uint64_t region_at(uint64_t byte, uint64_t regions)
+{
+	uint64_t region = byte > LOG_DEVICE_BITS_OFFSET ? (byte - LOG_DEVICE_BITS_OFFSET) * 8 : 0;
+
+	return region < regions ? region : regions;
+}
+
+void log_device_encode(uint64_t offset_bytes, size_t size_bytes, uint64_t regions,
+		       const struct region_set *dirty, uint8_t *ret_bytes)
+{
+	uint64_t base = region_at(offset_bytes, regions),
+		 limit = region_at(offset_bytes + size_bytes, regions);
+	uint8_t *bits;
+
+	memset(ret_bytes, 0, size_bytes);
+	if (offset_bytes == 0) {
+		bytes_put_u32(ret_bytes, LOG_DEVICE_MAGIC);
+		bytes_put_u32(ret_bytes + 4, LOG_DEVICE_VERSION);
+		bytes_put_u64(ret_bytes + 8, regions);
+	}
+	if (base == limit)
+		return;
+	bits = ret_bytes + (LOG_DEVICE_BITS_OFFSET + base / 8 - offset_bytes);
+	bitmap_fill(bits, 0, limit - base, true);
+	for (uint64_t first, end = base; region_set_next_run_below(dirty, end, limit, &first, &end);)
+		bitmap_fill(bits, first - base, end - base, false);
+}

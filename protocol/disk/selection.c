@@ -1,0 +1,302 @@
+/* SPDX-License-Identifier: GPL-2.0-or-later */
+#include "protocol/disk/selection.h"
+
+#include "protocol/disk/superblock_v1.h"
+#include "protocol/extension.h"
+
+/* --- one disk --- */
+
+/* `change` is what the ballot does to the legs. `superblock` is the one to follow so far. */
+static void add_ballot(struct superblock *superblock, struct ballots *ballots, uint64_t ballot,
+		       const struct superblock *change)
+{
+	if (generation_decided(ballot) != generation_decided(superblock->generation) ||
+	    generation_round(ballot) == 0)
+		return;
+	ballots->kept &= generation_kept(ballot);
+	if (generation_round_is_forced(generation_round(ballot)))
+		ballots->forcers |= UINT32_C(1) << (generation_node(ballot) - 1);
+	if (ballot > ballots->highest)
+		ballots->highest = ballot;
+	if (!change->proposal.wanted || ballot <= superblock->generation)
+		return;
+	superblock->generation = ballot;
+	superblock->proposal = change->proposal;
+	superblock->upkeep.failed_by_error = (superblock->upkeep.failed_by_error &
+					      superblock_failed(superblock)) |
+					     (change->upkeep.failed_by_error &
+					      leg_change_failing(&change->proposal));
+}
+
+static void add_ballots(struct superblock *superblock, struct ballots *ballots, const uint8_t *bytes)
+{
+	for (const uint8_t *block = bytes; block < bytes + (size_t)SUPERBLOCK_AREA_BYTES;
+	     block += BLOCK_BYTES) {
+		struct accept_record accepted;
+		struct superblock proposed;
+
+		if (superblock_decode_block(block, &proposed) == SUPERBLOCK_GOOD &&
+		    uuid_equal(&proposed.mirror, &superblock->mirror))
+			add_ballot(superblock, ballots, proposed.generation, &proposed);
+		if (!accept_decode(block, &accepted) ||
+		    !uuid_equal(&accepted.next.mirror, &superblock->mirror) ||
+		    generation_decided(accepted.ballot) != generation_decided(superblock->generation))
+			continue;
+		add_ballot(superblock, ballots, accepted.ballot, &accepted.next);
+		if (accepted.ballot > ballots->accepted.ballot)
+			ballots->accepted = accepted;
+	}
+}
+
+static bool records_flaws(const uint8_t *block)
+{
+	return (extension_sector_features(block).compatible & FEATURE_FLAWS) != 0;
+}
+
+/* A torn write or an older release has dropped the record, so the newest block that has kept it counts. */
+static void recover_flaws(struct superblock *newest, const uint8_t *bytes)
+{
+	struct superblock earlier;
+	uint64_t generation = 0;
+
+	for (const uint8_t *block = bytes; block < bytes + (size_t)SUPERBLOCK_AREA_BYTES;
+	     block += BLOCK_BYTES)
+		if (superblock_decode_block(block, &earlier) == SUPERBLOCK_GOOD && records_flaws(block) &&
+		    earlier.generation > generation) {
+			generation = earlier.generation;
+			superblock_inherit_flaws(newest, &earlier);
+		}
+}
+
+enum superblock_verdict superblock_decode_ballots(const uint8_t bytes[SUPERBLOCK_AREA_BYTES],
+						  struct superblock *ret_superblock,
+						  struct ballots *ret_ballots)
+{
+	enum superblock_verdict verdict = SUPERBLOCK_NONE;
+	struct superblock superblock, newest = {.generation = 0};
+	const uint8_t *newest_block = bytes;
+	uint64_t stored = 0, previous = 0;
+
+	for (const uint8_t *block = bytes; block < bytes + (size_t)SUPERBLOCK_AREA_BYTES;
+	     block += BLOCK_BYTES) {
+		enum superblock_verdict found = superblock_decode_block(block, &superblock);
+		uint64_t generation;
+
+		/* A newer program was here, so the superblocks that this one can read may be out of date. */
+		if (found == SUPERBLOCK_NEWER) {
+			*ret_superblock = superblock;
+			return SUPERBLOCK_NEWER;
+		}
+		if (found == SUPERBLOCK_GOOD && superblock.generation > newest.generation) {
+			newest = superblock;
+			newest_block = block;
+		}
+		if (found == SUPERBLOCK_BROKEN)
+			verdict = SUPERBLOCK_BROKEN;
+		generation = found == SUPERBLOCK_GOOD ? superblock.generation : 0;
+		if ((block - bytes) / BLOCK_BYTES % BLOCKS_PER_NODE != 0 && generation > stored &&
+		    previous > stored)
+			stored = generation < previous ? generation : previous;
+		previous = generation;
+	}
+	if (newest.generation == 0)
+		return verdict;
+	if (generation_has_epoch(newest.generation) && !records_flaws(newest_block))
+		recover_flaws(&newest, bytes);
+	*ret_ballots = (struct ballots){.highest = newest.generation, .stored = stored, .kept = ALL_LEGS};
+	*ret_superblock = newest;
+	if (!generation_has_epoch(newest.generation)) {
+		superblock_v1_complete(ret_superblock, bytes);
+		ret_ballots->kept = newest.proposal.wanted ? superblock_kept(&newest, &newest.proposal)
+							   : ALL_LEGS;
+	} else if (generation_round(newest.generation) > 0) {
+		*ret_superblock = superblock_decided(&newest);
+		add_ballots(ret_superblock, ret_ballots, bytes);
+	}
+	return SUPERBLOCK_GOOD;
+}
+
+enum superblock_verdict superblock_decode(const uint8_t bytes[SUPERBLOCK_AREA_BYTES],
+					  struct superblock *ret_superblock)
+{
+	struct ballots ballots;
+
+	return superblock_decode_ballots(bytes, ret_superblock, &ballots);
+}
+
+bool superblock_was_in_sync(const uint8_t bytes[SUPERBLOCK_AREA_BYTES], const struct uuid *disk)
+{
+	for (const uint8_t *block = bytes; block < bytes + (size_t)SUPERBLOCK_AREA_BYTES;
+	     block += BLOCK_BYTES) {
+		struct accept_record accepted;
+		struct superblock stored;
+
+		if (superblock_decode_block(block, &stored) == SUPERBLOCK_GOOD &&
+		    stored.legs[stored.self].state == LEG_GOOD &&
+		    uuid_equal(&stored.legs[stored.self].disk, disk))
+			return true;
+		/* Only a leg that was in sync during the ballot gets this record. */
+		if (accept_decode(block, &accepted) &&
+		    uuid_equal(&accepted.next.legs[accepted.next.self].disk, disk))
+			return true;
+	}
+	return false;
+}
+
+/* --- several disks --- */
+
+static bool name_same_disk(const struct superblock *a, const struct superblock *b, unsigned leg)
+{
+	return uuid_equal(&a->legs[leg].disk, &b->legs[leg].disk);
+}
+
+static uint64_t last_change_epoch(const struct superblock *superblock)
+{
+	uint64_t epoch = 0;
+
+	for (unsigned leg = 0; leg < LEGS; leg++)
+		if (superblock->legs[leg].since_epoch > epoch)
+			epoch = superblock->legs[leg].since_epoch;
+	return epoch;
+}
+
+/* `re-add` copies the legs of the source under the generation of the returning disk. */
+static bool is_of_returning_disk(const struct superblock *superblock)
+{
+	return superblock->legs[superblock->self].state == LEG_BUILDING &&
+	       last_change_epoch(superblock) > generation_epoch(superblock->generation);
+}
+
+/* The legs by which `b` shows that its history has skipped the epoch of `a`, or that it had another state then. */
+static leg_set_t contradicted_legs(const struct superblock *a, const struct superblock *b)
+{
+	uint64_t epoch = generation_epoch(a->generation);
+	leg_set_t legs = 0;
+
+	for (unsigned leg = 0; leg < LEGS; leg++)
+		if (b->legs[leg].since_epoch <= epoch
+			? a->legs[leg].state != b->legs[leg].state || !name_same_disk(a, b, leg)
+			: b->legs[leg].is_given_up && b->legs[leg].since_epoch - epoch < DEGRADED_EPOCHS)
+			legs |= leg_bit(leg);
+	return legs & b->listed & ~(is_of_returning_disk(b) ? leg_bit(b->self) : 0);
+}
+
+/*
+ * `a` is no later than the ballot that has failed its disk in `b`. A plain superblock does not record `activate --degraded`, so a
+ * distance of nearly the epochs that it skips is taken for that.
+ */
+static bool precedes_failure(const struct superblock *a, const struct superblock *b)
+{
+	uint64_t own = generation_epoch(a->generation), failed = b->legs[a->self].since_epoch;
+
+	return own < failed && (failed - own <= DEGRADED_EPOCHS / 2 || failed - own >= DEGRADED_EPOCHS);
+}
+
+/*
+ * The disk of `a` was replaced or removed, and that of `b` has rejoined since `a` was written, or is about to. Version 1 has
+ * nothing but the clock to tell.
+ */
+static bool is_ancestor(const struct superblock *a, const struct superblock *b)
+{
+	if (name_same_disk(a, b, a->self) || (generation_epoch(a->generation) > 1 &&
+					      (contradicted_legs(a, b) & superblock_common_disks(a, b)) != 0))
+		return false;
+	if (is_of_returning_disk(b))
+		return last_change_epoch(b) > generation_epoch(a->generation) &&
+		       (b->generation > a->generation || precedes_failure(b, a));
+	if (b->generation <= a->generation)
+		return false;
+	if (generation_has_epoch(a->generation) || b->legs[b->self].since_epoch != 0)
+		return b->legs[b->self].since_epoch > generation_epoch(a->generation);
+	return b->legs[b->self].since_s >= a->legs[b->self].since_s;
+}
+
+/* `a` has continued without the disk of `b`. */
+static bool has_left_behind(const struct superblock *a, const struct superblock *b)
+{
+	return a->self != b->self && a->legs[b->self].state == LEG_OUT && name_same_disk(a, b, b->self) &&
+	       !is_ancestor(a, b);
+}
+
+/* `a` is no later than the failure of its disk in version 1, where only the clock tells that `a` has not changed since. */
+static bool precedes_failure_by_clock(const struct superblock *a, const struct superblock *b)
+{
+	if (generation_has_epoch(a->generation) || b->legs[a->self].since_epoch != 0)
+		return false;
+	for (unsigned leg = 0; leg < LEGS; leg++)
+		if (a->legs[leg].since_s > b->legs[a->self].since_s)
+			return false;
+	return contradicted_legs(a, b) == leg_bit(a->self);
+}
+
+/* Version 1 cannot tell a disk that is about to return, or is new, from one that has joined. None of them has data of its own. */
+static bool has_no_history(const struct superblock *a, const struct superblock *b)
+{
+	return superblock_is_of_new_disk(a) ||
+	       (a->legs[a->self].state == LEG_BUILDING && !generation_has_epoch(a->generation) &&
+		generation_has_epoch(b->generation));
+}
+
+/* The disk of `a` is as the history of `b` has left it. The other members of `a` may all have left since. */
+static bool is_superseded(const struct superblock *a, const struct superblock *b)
+{
+	if (!leg_set_has(superblock_failed(b) & superblock_common_disks(a, b), a->self))
+		return false;
+	if (has_no_history(a, b))
+		return true;
+	return leg_set_count(superblock_members(a)) > 1 &&
+	       ((precedes_failure(a, b) && contradicted_legs(a, b) == 0) || precedes_failure_by_clock(a, b));
+}
+
+bool superblocks_diverge(const struct superblock *a, const struct superblock *b)
+{
+	return (superblock_members(a) & superblock_members(b) & superblock_common_disks(a, b)) == 0 &&
+	       (has_left_behind(a, b) || has_left_behind(b, a)) && !is_superseded(a, b) &&
+	       !is_superseded(b, a);
+}
+
+/* The first epoch is a copy of version 1. `activate --degraded` on a disk that had failed copies an outdated superblock. */
+static bool overrules(const struct superblock *a, const struct superblock *b)
+{
+	bool is_unranked = !generation_has_epoch(a->generation) ||
+			   (generation_epoch(a->generation) == 1 && generation_epoch(b->generation) == 1);
+
+	return is_unranked && has_left_behind(a, b) && !has_left_behind(b, a);
+}
+
+bool superblock_counts_more(const struct superblock *a, const struct superblock *b)
+{
+	return overrules(a, b) || (!overrules(b, a) && a->generation > b->generation);
+}
+
+/* A disk with a fault may date from a time when another leg was out. Its superblock counts only if none is newer. */
+size_t superblock_select(const struct superblock_candidate *candidates, size_t count)
+{
+	uint64_t newest = 0;
+	size_t best = count;
+
+	for (size_t i = 0; i < count; i++)
+		if (candidates[i].superblock->generation > newest)
+			newest = candidates[i].superblock->generation;
+	for (size_t i = 0; i < count; i++)
+		if ((!candidates[i].has_fault || candidates[i].superblock->generation == newest) &&
+		    (best == count ||
+		     superblock_counts_more(candidates[i].superblock, candidates[best].superblock)))
+			best = i;
+	return best;
+}
+
+uint64_t superblock_returning_generation(const struct superblock *returning, const struct superblock *source)
+{
+	uint64_t generation = generation_decided(returning->generation), era = superblock_era(source);
+
+	if (!generation_has_epoch(generation) || generation < generation_decided(source->generation))
+		return generation;
+	/* A conversion reached only this disk, and an older daemon then failed it. The era exceeds that count by one at most. */
+	return (era > 2 ? era - 2 : 0) * GENERATION_NODES + 1;
+}
+
+bool superblock_source_saw_failure(const struct superblock *source, unsigned leg)
+{
+	return source->legs[source->self].since_epoch <= source->legs[leg].since_epoch;
+}

@@ -1,0 +1,133 @@
+/* SPDX-License-Identifier: GPL-2.0-or-later */
+/*
+ * Requests of mirrorlogctl to mirrorlogd: one JSON object a line (RFC 8259, UTF-8), CONTROL_LINE_MAX bytes at most.
+ *
+ *   {"command": WORD, ...}       and for
+ *   activate                     "name": TEXT, "degraded": true or false (default)
+ *   deactivate, grow             "name"
+ *   deactivate-forced            "name"
+ *   grow-to                      "name", "size": bytes. It is a command of its own, which older daemons do not know
+ *   change-leg                   "name", "leg": its number, "state": "building" or "out", "disk": UUID. The number after the last
+ *                                adds a leg, which with "replaces": NUMBER takes that leg's place when it is in sync. With "out",
+ *                                "removes": true takes the leg out of the mirror
+ *   heal-leg                     as change-leg without the last two, but refused unless the leg is out because of an error
+ *   check-disk                   "name", "disk": succeeds if all nodes that use the mirror can open the disk
+ *   verify                       "name", "repair": true or false (default)
+ *   verify-due                   as verify, and "age": seconds. Its text begins with CONTROL_SKIPPED if no run is due
+ *   verify-cancel                "name"
+ *   differences                  "name": its text has a line "OFFSET LENGTH", in bytes, for each range that this node's
+ *                                last verify found different, but at most CONTROL_RANGES_MAX. Unreadable ranges come first,
+ *                                with CONTROL_UNREADABLE as a third word. The text of that verify has the word, too
+ *   set                          "name", "spare_after" and "re_add_after": seconds, 0 for off, or -1 for no change.
+ *                                The further members of settings.h are optional
+ *   spare-added, spare-removed   "name": the mirror has one spare more, or one fewer
+ *   reserve                      "name": succeeds when the sender, which holds the lock of tool_lock.h, may write to disks that
+ *                                are not members. Its text is a number with one bit for the number of each leg that was a member then, or empty.
+ *                                With "target", a disk_key(), the sender may write only to that disk
+ *   reserve-if-possible          as reserve, with a UUID. Where the mirror is inactive or lacks quorum, it succeeds unless another
+ *                                node wants or has the reservation
+ *   check-unused                 "name": a UUID. Refused with CONTROL_IN_USE if a member of the group uses or joins that mirror
+ *   copy-rate                    "rate": bytes a second for each mirror, 0 for no limit
+ *   accept-block                 "name", "block": NUMBER
+ *   confirm-dead                 "node": NUMBER
+ *   fail-kept                    "uuid": TEXT, the UUID or device name of an external log (default: all logs)
+ *   repair-throttle              "rate", "uuid" (default: all logs)
+ *   status, copy-pause, copy-resume, repair-pause, repair-resume   nothing else
+ *
+ * A "name" may be the mirror's UUID.
+ *
+ * Each request is answered by one line: {"ok": true, ...} or {"ok": false, "error": TEXT}. "status" is answered with
+ * "status", an object; the others may have a "text" for people.
+ */
+#ifndef PROTOCOL_CONTROL_H
+#define PROTOCOL_CONTROL_H
+
+#include <stdbool.h>
+#include <stddef.h>
+#include <stdint.h>
+
+#include "common/printable.h"
+#include "common/types.h"
+#include "protocol/disk/superblock.h"
+
+#define CONTROL_LINE_MAX  ((size_t)64 * 1024)
+#define CONTROL_DEPTH_MAX 4
+
+/* Name of the socket in the run directory. */
+#define CONTROL_SOCKET_NAME "control.sock"
+
+/* The errors for a command or member that the daemon does not know. They are the same in all releases. */
+#define CONTROL_UNKNOWN_COMMAND "unknown command"
+#define CONTROL_UNKNOWN_MEMBER	"unknown member"
+
+#define CONTROL_SKIPPED	   "skipped: "
+#define CONTROL_IN_USE	   "in use on node "
+#define CONTROL_CANCELLED  "the verify was cancelled"
+#define CONTROL_UNREADABLE "unreadable"
+#define CONTROL_RANGES_MAX 10000
+
+/* The error of a `deactivate` that can succeed a moment later. */
+#define CONTROL_LEG_CHANGE "a leg change is in progress; try again when it has finished"
+
+enum control_request_type {
+	CONTROL_STATUS,
+	CONTROL_ACTIVATE,
+	CONTROL_DEACTIVATE,
+	CONTROL_CHANGE_LEG,
+	CONTROL_VERIFY,
+	CONTROL_GROW,
+	CONTROL_COPY_PAUSE,
+	CONTROL_COPY_RESUME,
+	CONTROL_COPY_RATE,
+	CONTROL_CONFIRM_DEAD,
+	CONTROL_FAIL_KEPT,
+	CONTROL_REPAIR_PAUSE,
+	CONTROL_REPAIR_RESUME,
+	CONTROL_REPAIR_THROTTLE,
+	CONTROL_CHECK_DISK,
+	CONTROL_GROW_TO,
+	CONTROL_HEAL_LEG,
+	CONTROL_VERIFY_DUE,
+	CONTROL_VERIFY_CANCEL,
+	CONTROL_DIFFERENCES,
+	CONTROL_SET,
+	CONTROL_SPARE_ADDED,
+	CONTROL_SPARE_REMOVED,
+	CONTROL_RESERVE,
+	CONTROL_RESERVE_IF_POSSIBLE,
+	CONTROL_CHECK_UNUSED,
+	CONTROL_DEACTIVATE_FORCED,
+	CONTROL_ACCEPT_BLOCK,
+	CONTROL_REQUEST_END
+};
+
+/* Members that do not belong to the type are zero. */
+struct control_request {
+	enum control_request_type type;
+	char name[MIRROR_NAME_BYTES];
+	bool degraded, repair;
+	struct leg_change change; /* `wanted` is set with CHANGE_LEG and HEAL_LEG */
+	uint64_t rate_bytes, size_bytes, block;
+	int32_t age_s;
+	struct settings_change settings;
+	node_id_t node;
+	char uuid[PRINTABLE_BYTES(LOG_UUID_BYTES)]; /* as printable() returns it; empty: all logs */
+};
+
+/*
+ * Decode a line, without its newline. Anything but one object with exactly the members of its command is refused.
+ * Returns 0; -EBADMSG: `*ret_why` says what is wrong (static text), `ret_request` is unchanged; -ENOMEM.
+ */
+int control_decode(const char *line, size_t size_bytes, struct control_request *ret_request,
+		   const char **ret_why);
+
+/* A mirror has no setting for the site of a leg that it lacks: `set` refuses that, and the status omits it. */
+static inline bool control_setting_applies(unsigned number, size_t leg_count)
+{
+	return number < SETTING_LEG0_NODES + leg_count || number >= SETTING_LEG0_NODES + LEGS;
+}
+
+/* A request as a line without newline, to be freed with free(3); NULL when memory is short. */
+char *control_encode(const struct control_request *request);
+
+#endif

@@ -1,0 +1,51 @@
+/* SPDX-License-Identifier: GPL-2.0-or-later */
+/*
+ * A request to the table helper about the write shortcut (protocol/README, section 4.2), and what the helper reports about it.
+ * Both are text.
+ */
+#ifndef PROTOCOL_ROUTE_PLAN_H
+#define PROTOCOL_ROUTE_PLAN_H
+
+#include "protocol/disk/area.h"
+#include "protocol/local/table_plan.h"
+
+#define ROUTE_RUNS_MAX	512
+#define ROUTE_AREAS_MAX (2 * ROUTE_RUNS_MAX) /* in which the kernel counts writes */
+
+/* Ascending, not empty, and not adjacent. */
+struct route_runs {
+	size_t count;
+	struct window items[ROUTE_RUNS_MAX];
+};
+
+struct route_plan {
+	struct table_plan tables; /* as they stand */
+	struct route_runs runs;	  /* the regions whose writes go to NAME:direct */
+	bool is_first;		  /* none does yet, so NAME:direct may have to be created */
+	/* Give up if the writes in flight have not ended in this time. 0: change nothing, and report the written regions. */
+	unsigned patience_ms;
+};
+
+struct route_result {
+	/* NAME:direct was a mirror without errors after the writes that have left the route had ended (hazard W3). */
+	bool is_clean;
+	struct route_runs written; /* since the last such report. It may include other regions nearby */
+};
+
+#define ROUTE_TEXT_BYTES (TABLE_PLAN_BYTES + 24 * ROUTE_RUNS_MAX)
+
+/* Add regions after the last run, which grows if it is adjacent or there is no room. */
+void route_runs_append(struct route_runs *runs, struct window window);
+
+void route_plan_format(const struct route_plan *plan, char ret_text[ROUTE_TEXT_BYTES]);
+
+/* Returns 0, or -EINVAL for anything that route_plan_format() would not write, and for regions beyond the mirror. */
+int route_plan_parse(const char *text, struct route_plan *ret_plan);
+
+/* The answer of a helper that has succeeded, whatever its request was. It begins with "ok". */
+void route_result_format(const struct route_result *result, char ret_text[ROUTE_TEXT_BYTES]);
+
+/* What is malformed counts as not reported. */
+void route_result_parse(const char *text, struct route_result *ret_result);
+
+#endif

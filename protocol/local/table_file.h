@@ -1,0 +1,51 @@
+/* SPDX-License-Identifier: GPL-2.0-or-later */
+/*
+ * A table file: what a restarted daemon must know about one external table (rule 12). It is mapped shared in the
+ * run directory, so it outlives the daemon but not the boot, and it has the byte order of the host.
+ *
+ * The header is followed by two bitmaps (common/bitmap.h) of (regions + 7) / 8 bytes each: the regions that the
+ * table is told are in sync, and those that its kernel holds. An extension (extension.h) follows them.
+ * An upgraded daemon reads the files of its predecessor, so new state belongs there (protocol/FORMATS).
+ */
+#ifndef PROTOCOL_TABLE_FILE_H
+#define PROTOCOL_TABLE_FILE_H
+
+#include <assert.h>
+
+#include "protocol/kernel/mirror_target.h"
+
+#define TABLE_FILE_MAGIC UINT32_C(0x31544c4d) /* "MLT1" */
+
+/* Where the kernel is in the life cycle of the table. */
+enum table_phase {
+	TABLE_INSPECTING, /* CTR is not answered yet */
+	TABLE_CONSTRUCTED,
+	TABLE_RESUMED,
+	TABLE_SUSPENDING, /* after PRESUSPEND */
+	TABLE_DRAINING,	  /* suspending, and told that every region is in sync (rule 2) */
+	TABLE_SUSPENDED,
+	TABLE_PRESUMED_SUSPENDED, /* by a listing, after requests were lost */
+	TABLE_DESTROYED,
+	TABLE_PHASES
+};
+
+struct table_file {
+	uint32_t magic; /* stored last */
+	uint32_t phase;
+	uint32_t located;    /* 1: `layout` is valid */
+	uint32_t member;     /* 1: a member of `activation`, and the in-sync bitmap is valid */
+	uint32_t failures;   /* enum external_failure */
+	uint32_t reconnects; /* the kernel has repeated CTR, and not yet RESUME, so many times */
+	uint64_t silent;     /* 1: requests were lost, and the kernel has not mentioned this table since */
+	luid_t luid;	     /* 0: not known */
+	uint64_t activation; /* that the table joined last; 0: none yet */
+	uint64_t copying;    /* 1 + the region that the kernel is copying; 0: none */
+	struct device_id log_device;
+	struct target_layout layout;
+	char constructor[TARGET_CONSTRUCTOR_BYTES];
+	char uuid[LOG_UUID_BYTES + 7];
+};
+
+static_assert(sizeof(struct table_file) == 832, "the layout of table files has changed");
+
+#endif

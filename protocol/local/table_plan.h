@@ -1,0 +1,81 @@
+/* SPDX-License-Identifier: GPL-2.0-or-later */
+/*
+ * The device-mapper devices of one mirror as they should stand (protocol/README, section 2).
+ *
+ * The daemon writes a plan to the standard input of its table helper, a process of its own (hazard K4). The
+ * helper makes it so, legs before the mirror, and prints "ok", or "error ERRNO TEXT". A plan is text, one
+ * "word value" a line.
+ */
+#ifndef PROTOCOL_TABLE_PLAN_H
+#define PROTOCOL_TABLE_PLAN_H
+
+#include <stdbool.h>
+#include <stddef.h>
+
+#include "protocol/disk/superblock.h"
+
+/* Suffixes of the internal devices that have mirror targets. No mirror or logical volume has a colon in its name. */
+#define LOGGED_SUFFIX ":logged"
+#define READER_SUFFIX ":read"
+#define DIRECT_SUFFIX ":direct"
+
+struct table_plan {
+	char name[MIRROR_NAME_BYTES];
+	struct uuid mirror;
+	/* the mirror, then its legs; nothing else counts then. An open mirror: -EBUSY, nothing changed */
+	bool remove;
+	bool stop; /* suspend the legs that exist; nothing else counts then */
+	/*
+	 * The legs in the tables of the mirror. Any other one is out and gets no device. If it has one, that is treated like the device
+	 * of a leg that is out, and is removed after the next `replace`. A suspended leg without a device is skipped unless `replace`.
+	 */
+	leg_set_t listed;
+	unsigned source; /* listed first in the table of the mirror */
+	leg_set_t
+	    preferred;	/* a leg in sync that a new table of NAME:read lists instead of the source; 0: none */
+	bool replace;	/* load a new table for the mirror, also if a good one stands */
+	bool fail_held; /* suspend the former table without noflush: writes that it holds fail (hazard K7) */
+	bool suspended; /* leave the mirror suspended (noflush), its table as it is */
+	/* Reload NAME, which then has the size and the limits of the devices below. Give up if it has not drained in this time. */
+	unsigned restack_s;
+	bool shortcut; /* a new table of NAME sends writes to NAME:route */
+	uint64_t size_bytes;
+	uint32_t region_bytes;
+	uint32_t sector_bytes; /* of a new table, even if all disks have smaller sectors; 0: as the disks */
+	uint64_t data_offset_bytes, adopted_bytes;
+	struct {
+		uint32_t major, minor; /* of the disk; 0:0: the leg is out, or see table_plan_fails_io() */
+		enum leg_state state;
+		bool suspended; /* leave this leg's device suspended, its table as it is */
+		uint8_t rank;	/* see table_plan_fallbacks(); below LEGS */
+	} legs[LEGS];
+};
+
+static inline unsigned table_plan_read_leg(const struct table_plan *plan)
+{
+	return plan->preferred != 0 ? leg_set_first(plan->preferred) : plan->source;
+}
+
+struct leg_order {
+	unsigned count;
+	unsigned legs[LEGS];
+};
+
+/* The listed legs other than `first`, as they follow it in a new table: by ascending rank, then by index (hazard K1). */
+struct leg_order table_plan_fallbacks(const struct table_plan *plan, unsigned first);
+
+/* The leg is a member, but its disk must not be used. Its device returns errors while the mirror is being suspended. */
+static inline bool table_plan_fails_io(const struct table_plan *plan, unsigned leg)
+{
+	return plan->suspended && plan->legs[leg].state != LEG_OUT && plan->legs[leg].major == 0;
+}
+
+#define TABLE_PLAN_BYTES 1024
+
+/* Returns the length without the NUL. */
+size_t table_plan_format(const struct table_plan *plan, char ret_text[TABLE_PLAN_BYTES]);
+
+/* Returns 0, or -EINVAL for anything that table_plan_format() would not write. */
+int table_plan_parse(const char *text, struct table_plan *ret_plan);
+
+#endif
