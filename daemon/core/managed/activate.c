@@ -5,20 +5,20 @@
 #include <string.h>
 #include <syslog.h>
 
+#include "daemon/core/managed/discovery/admission.h"
+#include "daemon/core/managed/discovery/degraded.h"
+#include "daemon/core/managed/discovery/screening.h"
+#include "daemon/core/managed/discovery/search.h"
+#include "daemon/core/managed/discovery/unreadable.h"
 #include "daemon/core/managed/legs/rules.h"
 #include "daemon/core/managed/lifecycle.h"
-#include "daemon/core/managed/metadata/admission.h"
 #include "daemon/core/managed/metadata/change.h"
 #include "daemon/core/managed/metadata/cleared.h"
-#include "daemon/core/managed/metadata/degraded.h"
 #include "daemon/core/managed/metadata/disks.h"
 #include "daemon/core/managed/metadata/heartbeat.h"
 #include "daemon/core/managed/metadata/nodes.h"
 #include "daemon/core/managed/metadata/pledge.h"
-#include "daemon/core/managed/metadata/screening.h"
-#include "daemon/core/managed/metadata/search.h"
 #include "daemon/core/managed/metadata/superblock.h"
-#include "daemon/core/managed/metadata/unreadable.h"
 #include "daemon/core/managed/requests.h"
 
 #define RETRY_NS   CORE_NS_PER_S	/* until a refused mirror with inherited devices is tried again */

@@ -4,9 +4,9 @@
 #include <errno.h>
 #include <stdio.h>
 
+#include "daemon/core/managed/discovery/degraded.h"
 #include "daemon/core/managed/internal.h"
 #include "daemon/core/managed/legs/reservation.h"
-#include "daemon/core/managed/metadata/degraded.h"
 #include "daemon/core/managed/probes.h"
 #include "protocol/local/control.h"
 

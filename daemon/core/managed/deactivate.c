@@ -3,13 +3,13 @@
 
 #include <errno.h>
 
+#include "daemon/core/managed/discovery/degraded.h"
+#include "daemon/core/managed/discovery/search.h"
 #include "daemon/core/managed/lifecycle.h"
 #include "daemon/core/managed/metadata/change.h"
-#include "daemon/core/managed/metadata/degraded.h"
 #include "daemon/core/managed/metadata/disks.h"
 #include "daemon/core/managed/metadata/heartbeat.h"
 #include "daemon/core/managed/metadata/nodes.h"
-#include "daemon/core/managed/metadata/search.h"
 #include "protocol/local/control.h"
 
 #define DEACTIVATED "the mirror was deactivated"

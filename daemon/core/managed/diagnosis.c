@@ -6,13 +6,13 @@
 #include <string.h>
 
 #include "common/shell_word.h"
+#include "daemon/core/managed/discovery/degraded.h"
+#include "daemon/core/managed/discovery/unreadable.h"
 #include "daemon/core/managed/legs/rules.h"
 #include "daemon/core/managed/metadata/change.h"
-#include "daemon/core/managed/metadata/degraded.h"
 #include "daemon/core/managed/metadata/disks.h"
 #include "daemon/core/managed/metadata/nodes.h"
 #include "daemon/core/managed/metadata/superblock.h"
-#include "daemon/core/managed/metadata/unreadable.h"
 #include "protocol/disk/proposal_text.h"
 #include "protocol/disk/ranking.h"
 #include "protocol/disk/selection.h"

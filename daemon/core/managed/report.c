@@ -3,9 +3,9 @@
 
 #include <string.h>
 
+#include "daemon/core/managed/discovery/admission.h"
 #include "daemon/core/managed/legs/reservation.h"
 #include "daemon/core/managed/legs/survivor.h"
-#include "daemon/core/managed/metadata/admission.h"
 #include "daemon/core/managed/upkeep/upkeep.h"
 
 /* Marks alone are told so often at most: nobody waits for them ... */

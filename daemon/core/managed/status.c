@@ -6,9 +6,9 @@
 #include <string.h>
 
 #include "daemon/core/managed/diagnosis.h"
+#include "daemon/core/managed/discovery/degraded.h"
 #include "daemon/core/managed/internal.h"
 #include "daemon/core/managed/legs/sites.h"
-#include "daemon/core/managed/metadata/degraded.h"
 #include "daemon/core/managed/metadata/disks.h"
 #include "daemon/core/managed/metadata/nodes.h"
 #include "daemon/core/managed/upkeep/claim.h"

@@ -3,7 +3,7 @@
 
 #include <string.h>
 
-#include "daemon/core/managed/metadata/degraded.h"
+#include "daemon/core/managed/discovery/degraded.h"
 #include "daemon/core/managed/metadata/disks.h"
 #include "daemon/core/managed/metadata/nodes.h"
 #include "daemon/core/managed/metadata/pledge.h"

@@ -4,8 +4,8 @@
 #include <syslog.h>
 
 #include "daemon/core/backoff.h"
+#include "daemon/core/managed/discovery/degraded.h"
 #include "daemon/core/managed/legs/conversion.h"
-#include "daemon/core/managed/metadata/degraded.h"
 #include "daemon/core/managed/metadata/disks.h"
 #include "daemon/core/managed/metadata/heartbeat.h"
 #include "daemon/core/managed/metadata/nodes.h"

@@ -4,13 +4,13 @@
 #include <syslog.h>
 
 #include "daemon/core/backoff.h"
+#include "daemon/core/managed/discovery/search.h"
 #include "daemon/core/managed/legs/rules.h"
 #include "daemon/core/managed/metadata/change.h"
 #include "daemon/core/managed/metadata/disks.h"
 #include "daemon/core/managed/metadata/heartbeat.h"
 #include "daemon/core/managed/metadata/nodes.h"
 #include "daemon/core/managed/metadata/pledge.h"
-#include "daemon/core/managed/metadata/search.h"
 #include "daemon/core/managed/metadata/superblock.h"
 
 #define POLL_NS (20 * NS_PER_MS)

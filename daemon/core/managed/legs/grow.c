@@ -3,8 +3,8 @@
 
 #include <errno.h>
 
+#include "daemon/core/managed/discovery/search.h"
 #include "daemon/core/managed/metadata/disks.h"
-#include "daemon/core/managed/metadata/search.h"
 
 enum grow_state { GROW_IDLE, GROW_RESCANNING, GROW_REQUESTED, GROW_RELOADING };
 

@@ -3,17 +3,17 @@
 
 #include <syslog.h>
 
+#include "daemon/core/managed/discovery/degraded.h"
+#include "daemon/core/managed/discovery/fitting.h"
+#include "daemon/core/managed/discovery/search.h"
 #include "daemon/core/managed/legs/conversion.h"
 #include "daemon/core/managed/legs/participant.h"
 #include "daemon/core/managed/legs/reservation.h"
 #include "daemon/core/managed/legs/rules.h"
 #include "daemon/core/managed/metadata/change.h"
-#include "daemon/core/managed/metadata/degraded.h"
 #include "daemon/core/managed/metadata/disks.h"
-#include "daemon/core/managed/metadata/fitting.h"
 #include "daemon/core/managed/metadata/nodes.h"
 #include "daemon/core/managed/metadata/pledge.h"
-#include "daemon/core/managed/metadata/search.h"
 #include "daemon/core/managed/metadata/superblock.h"
 #include "protocol/disk/ranking.h"
 #include "protocol/disk/superblock_v1.h"

@@ -3,15 +3,15 @@
 
 #include <syslog.h>
 
+#include "daemon/core/managed/discovery/fitting.h"
+#include "daemon/core/managed/discovery/search.h"
 #include "daemon/core/managed/legs/conversion.h"
 #include "daemon/core/managed/legs/rules.h"
 #include "daemon/core/managed/metadata/disks.h"
-#include "daemon/core/managed/metadata/fitting.h"
 #include "daemon/core/managed/metadata/heartbeat.h"
 #include "daemon/core/managed/metadata/nodes.h"
 #include "daemon/core/managed/metadata/own_blocks.h"
 #include "daemon/core/managed/metadata/pledge.h"
-#include "daemon/core/managed/metadata/search.h"
 
 #define HANG_NS (30 * CORE_NS_PER_S) /* a disk that is silent for this long has failed, too */
 

@@ -1,10 +1,10 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 #include "daemon/core/managed/legs/rebuild_work.h"
 
+#include "daemon/core/managed/discovery/unreadable.h"
 #include "daemon/core/managed/legs/rules.h"
 #include "daemon/core/managed/metadata/disks.h"
 #include "daemon/core/managed/metadata/nodes.h"
-#include "daemon/core/managed/metadata/unreadable.h"
 
 void rebuild_work_fini(struct rebuild_work *work)
 {

@@ -1,9 +1,9 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 #include "daemon/core/managed/legs/rules.h"
 
+#include "daemon/core/managed/discovery/degraded.h"
 #include "daemon/core/managed/legs/reservation.h"
 #include "daemon/core/managed/metadata/change.h"
-#include "daemon/core/managed/metadata/degraded.h"
 #include "daemon/core/managed/metadata/disks.h"
 #include "daemon/core/managed/metadata/heartbeat.h"
 #include "daemon/core/managed/metadata/nodes.h"

@@ -3,8 +3,8 @@
 
 #include <errno.h>
 
+#include "daemon/core/managed/discovery/fitting.h"
 #include "daemon/core/managed/metadata/disks.h"
-#include "daemon/core/managed/metadata/fitting.h"
 #include "daemon/core/managed/metadata/nodes.h"
 
 /* A search waits up to 10 s for disks that hang, and 2 s for udev. */

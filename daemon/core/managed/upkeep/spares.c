@@ -6,8 +6,8 @@
 
 #include "common/memory.h"
 #include "common/shell_word.h"
+#include "daemon/core/managed/discovery/fitting.h"
 #include "daemon/core/managed/metadata/disks.h"
-#include "daemon/core/managed/metadata/fitting.h"
 
 /* A search reads the start of all disks of the host. It misses a spare that mirrorlogctl has open, so a loss is checked soon. */
 #define PAUSE_NS   (60 * CORE_NS_PER_S)

@@ -1,12 +1,12 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
-#include "daemon/core/managed/metadata/screening.h"
+#include "daemon/core/managed/discovery/screening.h"
 
 #include <stdlib.h>
 #include <syslog.h>
 
 #include "common/memory.h"
 #include "common/shell_word.h"
-#include "daemon/core/managed/metadata/degraded.h"
+#include "daemon/core/managed/discovery/degraded.h"
 #include "daemon/core/managed/metadata/disks.h"
 #include "daemon/core/managed/metadata/nodes.h"
 

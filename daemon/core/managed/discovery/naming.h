@@ -3,7 +3,7 @@
 #ifndef DAEMON_CORE_MANAGED_METADATA_NAMING_H
 #define DAEMON_CORE_MANAGED_METADATA_NAMING_H
 
-#include "daemon/core/managed/metadata/screening.h"
+#include "daemon/core/managed/discovery/screening.h"
 
 /* NULL if all disks belong to one mirror. Otherwise the refusal, which lives as long as the effects of this step. */
 const char *naming_ambiguity(const struct context *context, const struct screened_disk *disks,

@@ -6,7 +6,7 @@
 #ifndef DAEMON_CORE_MANAGED_METADATA_FITTING_H
 #define DAEMON_CORE_MANAGED_METADATA_FITTING_H
 
-#include "daemon/core/managed/metadata/screening.h"
+#include "daemon/core/managed/discovery/screening.h"
 
 /* For the disk with that UUID, beside the disks that are open. */
 struct fit fitting_check(const struct context *context, const struct uuid *id,

@@ -1,9 +1,9 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
-#include "daemon/core/managed/legs/hang.h"
+#include "daemon/core/managed/faults/hang.h"
 
+#include "daemon/core/managed/discovery/search.h"
 #include "daemon/core/managed/metadata/disks.h"
 #include "daemon/core/managed/metadata/heartbeat.h"
-#include "daemon/core/managed/metadata/search.h"
 
 #define REPEAT_NS (1250 * NS_PER_MS)
 #define ANSWER_NS (3 * CORE_NS_PER_S) /* a disk whose I/O has been pending for longer may hang, too */

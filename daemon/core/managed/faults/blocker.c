@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
-#include "daemon/core/managed/legs/blocker.h"
+#include "daemon/core/managed/faults/blocker.h"
 
 #include <syslog.h>
 

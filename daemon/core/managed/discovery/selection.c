@@ -1,9 +1,9 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
-#include "daemon/core/managed/metadata/selection.h"
+#include "daemon/core/managed/discovery/selection.h"
 
 #include "common/disk_name.h"
 #include "common/shell_word.h"
-#include "daemon/core/managed/metadata/degraded.h"
+#include "daemon/core/managed/discovery/degraded.h"
 #include "daemon/core/managed/metadata/disks.h"
 #include "daemon/core/managed/metadata/nodes.h"
 #include "protocol/disk/selection.h"

@@ -1,13 +1,13 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
-#include "daemon/core/managed/legs/failure.h"
+#include "daemon/core/managed/faults/failure.h"
 
+#include "daemon/core/managed/discovery/degraded.h"
+#include "daemon/core/managed/discovery/search.h"
 #include "daemon/core/managed/legs/rules.h"
 #include "daemon/core/managed/metadata/change.h"
-#include "daemon/core/managed/metadata/degraded.h"
 #include "daemon/core/managed/metadata/disks.h"
 #include "daemon/core/managed/metadata/heartbeat.h"
 #include "daemon/core/managed/metadata/pledge.h"
-#include "daemon/core/managed/metadata/search.h"
 #include "daemon/core/managed/metadata/superblock.h"
 
 #define PROBE_NS (2 * CORE_NS_PER_S) /* a failed leg stays while a read of the kept ones is younger */

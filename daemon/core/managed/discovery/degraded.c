@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
-#include "daemon/core/managed/metadata/degraded.h"
+#include "daemon/core/managed/discovery/degraded.h"
 
 #include "daemon/core/managed/metadata/departure.h"
 #include "daemon/core/managed/probes.h"

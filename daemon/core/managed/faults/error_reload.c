@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
-#include "daemon/core/managed/legs/error_reload.h"
+#include "daemon/core/managed/faults/error_reload.h"
 
 #include "daemon/core/managed/metadata/disks.h"
 

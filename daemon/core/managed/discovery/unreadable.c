@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
-#include "daemon/core/managed/metadata/unreadable.h"
+#include "daemon/core/managed/discovery/unreadable.h"
 
 #include <syslog.h>
 

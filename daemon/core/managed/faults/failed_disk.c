@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
-#include "daemon/core/managed/legs/failed_disk.h"
+#include "daemon/core/managed/faults/failed_disk.h"
 
 #include <stdio.h>
 #include <string.h>

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
-#include "daemon/core/managed/metadata/naming.h"
+#include "daemon/core/managed/discovery/naming.h"
 
 #include <string.h>
 

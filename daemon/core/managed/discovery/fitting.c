@@ -1,10 +1,10 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
-#include "daemon/core/managed/metadata/fitting.h"
+#include "daemon/core/managed/discovery/fitting.h"
 
 #include "common/shell_word.h"
-#include "daemon/core/managed/metadata/degraded.h"
+#include "daemon/core/managed/discovery/degraded.h"
+#include "daemon/core/managed/discovery/selection.h"
 #include "daemon/core/managed/metadata/disks.h"
-#include "daemon/core/managed/metadata/selection.h"
 
 struct fit fitting_check(const struct context *context, const struct uuid *id,
 			 const struct disk_traits *traits)

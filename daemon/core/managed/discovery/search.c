@@ -1,17 +1,17 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
-#include "daemon/core/managed/metadata/search.h"
+#include "daemon/core/managed/discovery/search.h"
 
 #include <stdio.h>
 #include <syslog.h>
 
 #include "daemon/core/backoff.h"
+#include "daemon/core/managed/discovery/degraded.h"
+#include "daemon/core/managed/discovery/fitting.h"
+#include "daemon/core/managed/discovery/naming.h"
+#include "daemon/core/managed/discovery/selection.h"
 #include "daemon/core/managed/metadata/change.h"
-#include "daemon/core/managed/metadata/degraded.h"
 #include "daemon/core/managed/metadata/disks.h"
-#include "daemon/core/managed/metadata/fitting.h"
 #include "daemon/core/managed/metadata/heartbeat.h"
-#include "daemon/core/managed/metadata/naming.h"
-#include "daemon/core/managed/metadata/selection.h"
 #include "daemon/core/managed/metadata/superblock.h"
 
 #define PAUSE_NS	CORE_NS_PER_S /* doubles after each search */

@@ -6,7 +6,7 @@
 #ifndef DAEMON_CORE_MANAGED_METADATA_SELECTION_H
 #define DAEMON_CORE_MANAGED_METADATA_SELECTION_H
 
-#include "daemon/core/managed/metadata/screening.h"
+#include "daemon/core/managed/discovery/screening.h"
 
 /* Returns NULL and the superblock that takes precedence, or why the mirror cannot be activated from these disks. */
 const char *selection_choose_superblock(const struct context *context, const struct screened_disk *disks,

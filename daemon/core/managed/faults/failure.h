@@ -4,7 +4,7 @@
 #define DAEMON_CORE_MANAGED_LEGS_FAILURE_H
 
 #include "daemon/core/managed/dm/devices.h"
-#include "daemon/core/managed/legs/isolation.h"
+#include "daemon/core/managed/faults/isolation.h"
 
 struct failure {
 	const struct context *context;
