@@ -13,9 +13,9 @@
 #include "common/bytes.h"
 #include "common/region_set.h"
 #include "common/types.h"
-#include "protocol/disk/area.h"
 #include "protocol/disk/fit.h"
 #include "protocol/disk/heartbeat.h"
+#include "protocol/disk/slot.h"
 #include "protocol/disk/superblock.h"
 #include "protocol/feature_flags.h"
 

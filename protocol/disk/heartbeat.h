@@ -7,7 +7,7 @@
 #ifndef PROTOCOL_HEARTBEAT_H
 #define PROTOCOL_HEARTBEAT_H
 
-#include "protocol/disk/area.h"
+#include "protocol/disk/slot.h"
 #include "protocol/fields.h"
 
 #define HEARTBEAT_INTERVAL_S 2

@@ -6,7 +6,7 @@
 #ifndef PROTOCOL_ROUTE_PLAN_H
 #define PROTOCOL_ROUTE_PLAN_H
 
-#include "protocol/disk/area.h"
+#include "protocol/disk/slot.h"
 #include "protocol/local/table_plan.h"
 
 #define ROUTE_RUNS_MAX	512

@@ -4,7 +4,7 @@
 #include "tests/fuzz/fuzz.h"
 
 #include "common/bytes.h"
-#include "protocol/disk/area.h"
+#include "protocol/disk/slot.h"
 #include "protocol/fields.h"
 
 #define NODE 3

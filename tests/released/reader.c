@@ -5,7 +5,7 @@
 #include <string.h>
 
 #include "protocol/cluster/frame.h"
-#include "protocol/disk/area.h"
+#include "protocol/disk/slot.h"
 
 static void print_superblock(const uint8_t *bytes)
 {

@@ -9,7 +9,7 @@
 #include "daemon/core/managed/core.h"
 #include "daemon/core/managed/status.h"
 #include "protocol/cluster/frame.h"
-#include "protocol/disk/area.h"
+#include "protocol/disk/slot.h"
 #include "tests/unit/unit.h"
 
 #define CLUSTER_NODES	3

@@ -16,7 +16,7 @@
 
 #include "daemon/core/managed/core.h"
 #include "daemon/core/managed/status.h"
-#include "protocol/disk/area.h"
+#include "protocol/disk/slot.h"
 #include "protocol/disk/superblock.h"
 #include "protocol/local/table_plan.h"
 #include "tests/model/kernel.h"

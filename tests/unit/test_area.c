@@ -5,7 +5,7 @@
 #include <xxhash.h>
 
 #include "common/bytes.h"
-#include "protocol/disk/area.h"
+#include "protocol/disk/slot.h"
 
 #define NODE 3
 

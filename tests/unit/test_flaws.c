@@ -2,8 +2,8 @@
 /* The list of flaws, the ranking of legs by it, and the two extension records that keep a resync from destroying a good copy. */
 #include "tests/unit/unit.h"
 
-#include "protocol/disk/area.h"
 #include "protocol/disk/ranking.h"
+#include "protocol/disk/slot.h"
 
 static void add(struct flaws *flaws, uint8_t leg, enum flaw_kind kind, uint64_t first, uint64_t end)
 {

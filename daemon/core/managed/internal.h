@@ -6,7 +6,7 @@
 #include "daemon/core/managed/drain.h"
 #include "daemon/core/managed/host.h"
 #include "daemon/core/managed/mirror.h"
-#include "daemon/core/managed/report.h"
+#include "daemon/core/managed/reporter.h"
 
 struct core {
 	struct host host;

@@ -9,7 +9,7 @@
 #include "daemon/ctl/commands.h"
 #include "daemon/ctl/disks/disk.h"
 #include "daemon/ctl/disks/inventory.h"
-#include "protocol/disk/area.h"
+#include "protocol/disk/slot.h"
 #include "protocol/disk/superblock.h"
 
 /* --- reading --- */

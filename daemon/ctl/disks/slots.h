@@ -4,7 +4,7 @@
 #define DAEMON_CTL_SLOTS_H
 
 #include "daemon/ctl/disks/inventory.h"
-#include "protocol/disk/area.h"
+#include "protocol/disk/slot.h"
 
 struct slots {
 	struct area_header nodes[AREAS_MAX]; /* [NODE - 1] */

@@ -2,7 +2,7 @@
 /*
  * Metadata blocks that a disk cannot read (protocol/disk/salvage.h), and slot headers that do not decode.
  *
- * Such a header locks every region (protocol/disk/area.h). That ends when another read shows that the first one was torn, when the
+ * Such a header locks every region (protocol/disk/slot.h). That ends when another read shows that the first one was torn, when the
  * owner rewrites the header, or when the slot is recovered (slot_recovery.c). Only its owner ever rewrites a block.
  */
 #ifndef DAEMON_CORE_MANAGED_METADATA_UNREADABLE_H

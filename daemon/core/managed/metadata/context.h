@@ -9,8 +9,8 @@
 #define DAEMON_CORE_MANAGED_METADATA_CONTEXT_H
 
 #include "daemon/core/machine.h"
-#include "daemon/core/managed/metadata/area.h"
 #include "daemon/core/managed/metadata/peers.h"
+#include "daemon/core/managed/metadata/slot.h"
 
 /* The activation of the mirror on this node. The order is significant. */
 enum phase {

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
-#include "protocol/disk/area.h"
+#include "protocol/disk/slot.h"
 
 #include <assert.h>
 #include <errno.h>

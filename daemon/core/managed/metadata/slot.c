@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
-#include "daemon/core/managed/metadata/area.h"
+#include "daemon/core/managed/metadata/slot.h"
 
 #include <assert.h>
 #include <string.h>

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
-#include "daemon/core/managed/report.h"
+#include "daemon/core/managed/reporter.h"
 
 #include <string.h>
 
