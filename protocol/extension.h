@@ -16,7 +16,7 @@
 #define EXTENSION_UPKEEP      1 /* in superblocks; see upkeep.h */
 #define EXTENSION_SECTOR_SIZE 2 /* in superblocks; see fit.h */
 #define EXTENSION_FLAWS	      3 /* in superblocks; see flaws.h */
-#define EXTENSION_SCOPE	      4 /* in slot headers; see area.h */
+#define EXTENSION_SCOPE	      4 /* in slot headers; see slot.h */
 
 struct extension {
 	struct features features;

@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 /*
- * Parts that labels, headers of areas and frames have in common. Numbers are little-endian.
+ * Parts that superblocks, headers of slots and frames have in common. Numbers are little-endian.
  *
  * Each value has one form: what is read fails when writing it again would give other bytes.
  */

@@ -4,7 +4,7 @@
  * JSON and the disk and wire encodings all follow from SETTINGS. To add a setting:
  *
  *   1. Add a row with the next number. Never change or reuse a number: it is the setting's place in the formats.
- *   2. Read label.upkeep.settings.values[SETTING_...] in the logic, and test that. 0 is off, and must be safe at any time.
+ *   2. Read superblock.upkeep.settings.values[SETTING_...] in the logic, and test that. 0 is off, and must be safe at any time.
  *   3. Describe the option in mirrorlogctl(8), and its JSON key in protocol/JSON; tests/lint/manual checks that.
  */
 #ifndef PROTOCOL_SETTINGS_H

@@ -93,7 +93,7 @@ struct standing_mirror {
 	uint64_t generation;			 /* likewise */
 };
 
-/* A disk with a label that fits. `disk` is its number for effects until EFFECT_CLOSE. */
+/* A disk with a superblock that fits. `disk` is its number for effects until EFFECT_CLOSE. */
 struct found_disk {
 	uint32_t disk; /* never 0 */
 	uint32_t major, minor;
@@ -240,7 +240,7 @@ enum effect_type {
 	EFFECT_FENCE_RELEASE, /* drop it: no mirror is active, and no write in flight */
 	EFFECT_FENCE_WATCH,   /* find out when that boot of that node is dead; EVENT_NODE_DEAD tells */
 	EFFECT_FENCE_UNWATCH,
-	EFFECT_FIND, /* look at the labels of all disks, open those of this mirror (by name, or by uuid when `name` is
+	EFFECT_FIND, /* look at the superblocks of all disks, open those of this mirror (by name, or by uuid when `name` is
 			  empty). Waits until I/O of a former daemon to these disks has ended (hazard R2) */
 	EFFECT_REMEMBER, /* that this mirror is in use here, or no longer is: a daemon that ends leaves it to the next one */
 	EFFECT_CLOSE,  /* a disk. What is in flight there ends, and is answered; the close is not */

@@ -170,8 +170,8 @@ static enum exit_status nodes_take(const char *text, struct arguments *arguments
 {
 	int64_t nodes;
 
-	if (!rate_parse(text, &nodes) || nodes < 1 || nodes > AREAS_MAX)
-		return complain_usage("--nodes %s: must be 1 to %d", text, AREAS_MAX);
+	if (!rate_parse(text, &nodes) || nodes < 1 || nodes > SLOTS_MAX)
+		return complain_usage("--nodes %s: must be 1 to %d", text, SLOTS_MAX);
 	arguments->nodes = (uint32_t)nodes;
 	return STATUS_GOOD;
 }

@@ -177,7 +177,7 @@ void external_json_add_node(struct json_object *status, const struct external_st
 
 	/* The core for managed mirrors lists only the nodes that can use one. */
 	for (unsigned i = 0; i < external->member_count; i++)
-		if (external->members[i] > AREAS_MAX)
+		if (external->members[i] > SLOTS_MAX)
 			json_object_array_add(json_object_object_get(status, "members"),
 					      json_object_new_uint64(external->members[i]));
 	hex_add(status, "boot_id", boot);

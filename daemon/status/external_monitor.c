@@ -61,7 +61,7 @@ void monitor_correct_node(struct core_status *status, const struct external_stat
 
 	if (external == NULL)
 		return;
-	if (status->node > AREAS_MAX && external->connected) {
+	if (status->node > SLOTS_MAX && external->connected) {
 		status->connected = true;
 		status->quorate = external->quorate;
 		*trouble = (struct status_trouble){.reason = REASON_NONE};

@@ -30,7 +30,7 @@ void monitor_update(struct history *history, const struct monitor_input *input, 
 		    char ret_summary[MONITOR_SUMMARY_BYTES]);
 
 /* Correct a node's problem, which the core for managed mirrors describes only from its own view: it never counts a
- * node with an ID above AREAS_MAX as connected, and it reports that writes continue without quorum. */
+ * node with an ID above SLOTS_MAX as connected, and it reports that writes continue without quorum. */
 void monitor_correct_node(struct core_status *status, const struct external_status *external);
 
 #endif

@@ -74,7 +74,7 @@ static struct json_object *setting_json(enum setting_kind kind, uint32_t value)
 	case SETTING_IS_NODES: break;
 	}
 	nodes = json_object_new_array();
-	for (node_id_t node = 1; node <= AREAS_MAX; node++)
+	for (node_id_t node = 1; node <= SLOTS_MAX; node++)
 		if ((value >> (node - 1) & 1) != 0)
 			json_object_array_add(nodes, json_object_new_uint64(node));
 	return nodes;
@@ -163,7 +163,7 @@ static struct json_object *counters_json(const struct core_status *status)
 	number_add(object, "requests", status->requests);
 	number_add(object, "frames_sent", status->frames_sent);
 	number_add(object, "frames_delivered", status->frames_delivered);
-	number_add(object, "area_writes", status->area_writes);
+	number_add(object, "area_writes", status->slot_writes);
 	number_add(object, "header_reads", status->header_reads);
 	return object;
 }

@@ -14,7 +14,7 @@
 
 void record_fini(struct record *record)
 {
-	if (record->type != RECORD_MARKS && record->type != RECORD_DIRT)
+	if (record->type != RECORD_MARKS && record->type != RECORD_RESYNC)
 		return;
 	region_set_fini(&record->regions.added);
 	region_set_fini(&record->regions.removed);
@@ -106,7 +106,7 @@ static void read_copying(struct bytes_reader *reader, struct record_copying *ret
 
 static void write_complete(struct bytes_writer *writer, const struct record_complete *complete)
 {
-	assert(complete->count <= AREAS_MAX);
+	assert(complete->count <= SLOTS_MAX);
 	bytes_write_u8(writer, (uint8_t)complete->count);
 	for (unsigned i = 0; i < complete->count; i++)
 		bytes_write_u32(writer, complete->members[i]);
@@ -116,7 +116,7 @@ static void read_complete(struct bytes_reader *reader, struct record_complete *r
 {
 	node_id_t before = NODE_NONE;
 
-	ret_complete->count = read_below(reader, AREAS_MAX + 1);
+	ret_complete->count = read_below(reader, SLOTS_MAX + 1);
 	for (unsigned i = 0; i < ret_complete->count; i++) {
 		ret_complete->members[i] = bytes_read_u32(reader);
 		if (ret_complete->members[i] <= before)
@@ -443,7 +443,7 @@ const char *record_name(enum record_type type)
 	    [RECORD_MIRROR] = "MIRROR",
 	    [RECORD_GONE] = "GONE",
 	    [RECORD_MARKS] = "MARKS",
-	    [RECORD_DIRT] = "DIRT",
+	    [RECORD_RESYNC] = "DIRT",
 	    [RECORD_DEAD] = "DEAD",
 	    [RECORD_COPYING] = "COPYING",
 	    [RECORD_COMPLETE] = "COMPLETE",
@@ -472,7 +472,7 @@ void frame_put(struct bytes_writer *writer, const struct record *record)
 	case RECORD_MIRROR: write_mirror(writer, &record->mirror); break;
 	case RECORD_GONE: write_uuid(writer, &record->gone); break;
 	case RECORD_MARKS:
-	case RECORD_DIRT: write_regions(writer, &record->regions); break;
+	case RECORD_RESYNC: write_regions(writer, &record->regions); break;
 	case RECORD_DEAD: write_dead(writer, &record->dead); break;
 	case RECORD_COPYING: write_copying(writer, &record->copying); break;
 	case RECORD_COMPLETE: write_complete(writer, &record->complete); break;
@@ -512,7 +512,7 @@ int frame_next(struct frame_reader *reader, struct record *ret_record)
 	case RECORD_MIRROR: read_mirror(bytes, &ret_record->mirror); break;
 	case RECORD_GONE: read_uuid(bytes, &ret_record->gone); break;
 	case RECORD_MARKS:
-	case RECORD_DIRT: read_regions(bytes, &ret_record->regions); break;
+	case RECORD_RESYNC: read_regions(bytes, &ret_record->regions); break;
 	case RECORD_DEAD: read_dead(bytes, &ret_record->dead); break;
 	case RECORD_COPYING: read_copying(bytes, &ret_record->copying); break;
 	case RECORD_COMPLETE: read_complete(bytes, &ret_record->complete); break;

@@ -27,7 +27,7 @@ enum record_type {
 	RECORD_MIRROR,	 /* the sender has this mirror active: its lock, its wishes */
 	RECORD_GONE,	 /* ... and has it no longer */
 	RECORD_MARKS,	 /* regions that the sender has marked since, or no longer has marked */
-	RECORD_DIRT,	 /* regions that the sender has to copy since, or no longer has to */
+	RECORD_RESYNC,	 /* regions that the sender has to copy since, or no longer has to */
 	RECORD_DEAD,	 /* the sender knows that a boot of a node is dead */
 	RECORD_COPYING,	 /* an administrator's limits for copying */
 	RECORD_COMPLETE, /* in this view the sender has said everything */
@@ -62,12 +62,13 @@ struct record_mirror {
 	struct uuid mirror;
 	uint64_t life;
 	uint64_t regions;
-	uint64_t generation; /* of the label that the sender goes by */
+	uint64_t generation; /* of the superblock that the sender goes by */
 	struct window lock;
 	struct window wanted;	   /* please drop your marks there: the sender wants to copy */
 	struct leg_change request; /* the sender has seen a leg fail, or an administrator asks for a change */
 	enum member_role role;
-	uint64_t stamp; /* version of the sender's area that marks and dirt were told of; 0: not all yet */
+	uint64_t
+	    stamp; /* version of the sender's slot that marks and resync bits were told of; 0: not all yet */
 };
 
 struct record_regions {
@@ -87,7 +88,7 @@ struct record_copying {
 };
 
 struct record_complete {
-	uint32_t members[AREAS_MAX]; /* ascending */
+	uint32_t members[SLOTS_MAX]; /* ascending */
 	unsigned count;
 };
 
@@ -182,7 +183,7 @@ struct record {
 		struct record_node node;
 		struct record_mirror mirror;
 		struct uuid gone;
-		struct record_regions regions; /* RECORD_MARKS, RECORD_DIRT */
+		struct record_regions regions; /* RECORD_MARKS, RECORD_RESYNC */
 		struct record_dead dead;
 		struct record_copying copying;
 		struct record_complete complete;

@@ -100,19 +100,20 @@ static bool has_foreign_sector(const uint8_t *block)
 }
 
 /* Returns the generation, or 0 if the superblock is that of another disk. */
-static uint64_t note_label(struct heartbeat_history *history, const struct uuid *disk,
-			   const struct superblock *label)
+static uint64_t note_superblock(struct heartbeat_history *history, const struct uuid *disk,
+				const struct superblock *superblock)
 {
-	if (!uuid_equal(&label->legs[label->self].disk, disk))
+	if (!uuid_equal(&superblock->legs[superblock->self].disk, disk))
 		return 0;
-	if (label->legs[label->self].state == LEG_BUILDING && label->generation > history->last_rebuilding)
-		history->last_rebuilding = label->generation;
-	if (label->generation > history->generation) {
-		history->generation = label->generation;
-		history->era = superblock_era(label);
-		history->proposes = label->proposal.wanted;
+	if (superblock->legs[superblock->self].state == LEG_BUILDING &&
+	    superblock->generation > history->last_rebuilding)
+		history->last_rebuilding = superblock->generation;
+	if (superblock->generation > history->generation) {
+		history->generation = superblock->generation;
+		history->era = superblock_era(superblock);
+		history->proposes = superblock->proposal.wanted;
 	}
-	return label->generation;
+	return superblock->generation;
 }
 
 static bool is_first(uint64_t count)
@@ -165,27 +166,27 @@ static bool has_lone_superblock(const struct heartbeat *first, node_id_t node, c
 static bool lacks_predecessor(const struct heartbeats *heartbeats, node_id_t node, const uint8_t *bytes)
 {
 	uint64_t count = heartbeats->nodes[node - 1].newest.count;
-	struct superblock label;
+	struct superblock superblock;
 
 	if (heartbeats->nodes[node - 1].stored != 1 || heartbeats->nodes[node - 1].hidden)
 		return false;
 	if (is_first(count))
 		return has_lone_superblock(&heartbeats->nodes[node - 1].newest, node, bytes);
 	return !heartbeats_were_erased(heartbeats, node, count) ||
-	       (superblock_decode_block(bytes + heartbeat_block_offset(node, count), &label) ==
+	       (superblock_decode_block(bytes + heartbeat_block_offset(node, count), &superblock) ==
 		    SUPERBLOCK_GOOD &&
-		label.generation == heartbeats->generation);
+		superblock.generation == heartbeats->generation);
 }
 
 /* `replace` or `create` has given the device to another disk. */
 static bool is_reassigned(const struct heartbeats *heartbeats, const uint8_t *bytes)
 {
-	struct superblock label;
+	struct superblock superblock;
 
 	return heartbeats->generation == 0 &&
-	       superblock_decode_block(bytes + (size_t)superblock_block(1) * BLOCK_BYTES, &label) ==
+	       superblock_decode_block(bytes + (size_t)superblock_block(1) * BLOCK_BYTES, &superblock) ==
 		   SUPERBLOCK_GOOD &&
-	       !uuid_equal(&label.legs[label.self].disk, &heartbeats->disk);
+	       !uuid_equal(&superblock.legs[superblock.self].disk, &heartbeats->disk);
 }
 
 static enum disk_fault_kind decode_node(struct heartbeats *heartbeats, node_id_t node, const uint8_t *bytes)
@@ -198,13 +199,13 @@ static enum disk_fault_kind decode_node(struct heartbeats *heartbeats, node_id_t
 	*history = (struct heartbeat_history){.signature = XXH3_64bits(bytes, HEARTBEAT_NODE_BYTES)};
 	for (const uint8_t *block = bytes; block < bytes + HEARTBEAT_NODE_BYTES; block += BLOCK_BYTES) {
 		struct heartbeat heartbeat;
-		struct superblock label = {.mirror = heartbeats->mirror};
+		struct superblock superblock = {.mirror = heartbeats->mirror};
 		uint64_t generation = 0;
 
 		if (has_foreign_sector(block))
 			return DISK_OVERWRITTEN;
-		if (superblock_decode_block(block, &label) == SUPERBLOCK_GOOD)
-			generation = note_label(history, &heartbeats->disk, &label);
+		if (superblock_decode_block(block, &superblock) == SUPERBLOCK_GOOD)
+			generation = note_superblock(history, &heartbeats->disk, &superblock);
 		if (generation < lowest)
 			lowest = generation;
 		history->has_marker |= salvage_is_marker(block + HEARTBEAT_OFFSET);
@@ -212,7 +213,8 @@ static enum disk_fault_kind decode_node(struct heartbeats *heartbeats, node_id_t
 			continue;
 		/* One write of the node may have been in flight since the device was an earlier disk of this mirror. */
 		if (!uuid_equal(&heartbeat.disk, &heartbeats->disk)) {
-			if (++foreign == BLOCKS_PER_NODE || !uuid_equal(&label.mirror, &heartbeats->mirror))
+			if (++foreign == BLOCKS_PER_NODE ||
+			    !uuid_equal(&superblock.mirror, &heartbeats->mirror))
 				return DISK_OVERWRITTEN;
 			continue;
 		}
@@ -241,7 +243,7 @@ void heartbeats_update(struct heartbeats *heartbeats, const uint8_t *bytes, node
 	}
 	heartbeats->generation = heartbeats->era = 0;
 	heartbeats->rebuilding = false;
-	for (unsigned i = 0; i < AREAS_MAX; i++)
+	for (unsigned i = 0; i < SLOTS_MAX; i++)
 		if (heartbeats->nodes[i].generation > heartbeats->generation) {
 			heartbeats->generation = heartbeats->nodes[i].generation;
 			heartbeats->era = heartbeats->nodes[i].era;
@@ -255,13 +257,13 @@ void heartbeats_update(struct heartbeats *heartbeats, const uint8_t *bytes, node
 			heartbeats->fault = heartbeats_fault(heartbeats, DISK_STALE, node);
 }
 
-void heartbeats_init(struct heartbeats *heartbeats, const struct superblock *label,
+void heartbeats_init(struct heartbeats *heartbeats, const struct superblock *superblock,
 		     const uint8_t bytes[SUPERBLOCK_AREA_BYTES])
 {
-	*heartbeats = (struct heartbeats){.mirror = label->mirror,
-					  .disk = label->legs[label->self].disk,
-					  .leg = label->self};
-	heartbeats_update(heartbeats, bytes, label->slots);
+	*heartbeats = (struct heartbeats){.mirror = superblock->mirror,
+					  .disk = superblock->legs[superblock->self].disk,
+					  .leg = superblock->self};
+	heartbeats_update(heartbeats, bytes, superblock->slots);
 }
 
 uint64_t heartbeat_era_base(uint64_t era)
@@ -309,7 +311,7 @@ bool heartbeats_were_erased(const struct heartbeats *heartbeats, node_id_t node,
  */
 static bool can_lose_newest(const struct heartbeats *heartbeats)
 {
-	const struct heartbeat_history *end = heartbeats->nodes + AREAS_MAX;
+	const struct heartbeat_history *end = heartbeats->nodes + SLOTS_MAX;
 	uint64_t last_rebuilding = 0;
 	unsigned newer = 0;
 
@@ -329,7 +331,7 @@ uint64_t heartbeats_lasting_generation(const struct heartbeats *heartbeats)
 	/* The block of a disk's only superblock is not salvaged, so version 1 keeps at least the lowest generation. */
 	uint64_t generation = heartbeats->generation != 0 && !generation_has_epoch(heartbeats->generation);
 
-	for (unsigned i = 0; i < AREAS_MAX; i++)
+	for (unsigned i = 0; i < SLOTS_MAX; i++)
 		if (heartbeats->nodes[i].lasting_generation > generation)
 			generation = heartbeats->nodes[i].lasting_generation;
 	return can_lose_newest(heartbeats) ? generation : heartbeats->generation;
@@ -390,7 +392,7 @@ struct disk_fault heartbeats_judge(const struct heartbeats *subject, const struc
 {
 	if (subject->fault.kind != DISK_INTACT || witness == NULL)
 		return subject->fault;
-	for (node_id_t node = 1; node <= AREAS_MAX; node++) {
+	for (node_id_t node = 1; node <= SLOTS_MAX; node++) {
 		const struct heartbeat_receipt *receipt = unmet_receipt(subject, witness, node);
 
 		if (receipt != NULL && !heartbeats_were_erased(subject, node, receipt->number))
@@ -405,7 +407,7 @@ struct disk_fault heartbeats_judge_returning(const struct heartbeats *returning,
 	if (generation_is_ahead(returning->generation, source->generation))
 		return heartbeats_fault(returning, DISK_STALE, 1);
 	/* The source has had new superblocks since the disk failed, so these prove nothing here. */
-	for (node_id_t node = 1; node <= AREAS_MAX; node++)
+	for (node_id_t node = 1; node <= SLOTS_MAX; node++)
 		if (unmet_receipt(source, returning, node) != NULL)
 			return heartbeats_fault(returning, DISK_STALE, node);
 	return heartbeats_judge(returning, source);

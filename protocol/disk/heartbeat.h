@@ -82,7 +82,7 @@ struct heartbeats {
 		bool proposes; /* that superblock has a proposal */
 		uint64_t
 		    last_rebuilding; /* the newer generation there that shows this disk as `building`; 0: none */
-	} nodes[AREAS_MAX];
+	} nodes[SLOTS_MAX];
 };
 
 void write_receipt(struct bytes_writer *writer, const struct heartbeat_receipt *receipt);
@@ -103,8 +103,8 @@ bool heartbeat_needs_placeholder(const uint8_t *bytes, node_id_t node);
 void heartbeat_encode_placeholder(uint8_t block[BLOCK_BYTES]);
 uint64_t heartbeat_name_superblock(const uint8_t *bytes, node_id_t node, const uint8_t block[BLOCK_BYTES]);
 
-/* Begin with the whole superblock area of a disk, whose newest superblock is `label`. */
-void heartbeats_init(struct heartbeats *heartbeats, const struct superblock *label,
+/* Begin with the whole superblock area of a disk, whose newest superblock is `superblock`. */
+void heartbeats_init(struct heartbeats *heartbeats, const struct superblock *superblock,
 		     const uint8_t bytes[SUPERBLOCK_AREA_BYTES]);
 
 /* Update with a later read of the blocks of nodes 1 to `nodes`. */

@@ -4,7 +4,7 @@
  * content that it could have:
  *
  *   a block of a bitmap   all regions are set
- *   a slot header         a marker, which is a damaged header and so locks everything until it is rewritten or recovered (area.h)
+ *   a slot header         a marker, which is a damaged header and so locks everything until it is rewritten or recovered (slot.h)
  *   a superblock's block  no superblock, and a marker in place of the heartbeat (heartbeat.h)
  *
  * Version 2 keeps every record that counts in both blocks of its writer. In version 1 the block may hide the newest superblock, so

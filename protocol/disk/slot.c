@@ -94,13 +94,13 @@ static void decode_scope(const uint8_t *block, struct resync_scope *scope)
 
 /* --- the header --- */
 
-static bool header_is_valid(const struct area_header *header)
+static bool header_is_valid(const struct slot_header *header)
 {
-	return header->state < AREA_STATES_END && (header->state == AREA_EMPTY || header->life != 0) &&
+	return header->state < SLOT_STATES_END && (header->state == SLOT_EMPTY || header->life != 0) &&
 	       (uint64_t)header->lock.first + header->lock.count <= LOG_REGIONS_MAX;
 }
 
-static void encode_sector(const struct area_header *header, node_id_t node, uint8_t ret_block[BLOCK_BYTES])
+static void encode_sector(const struct slot_header *header, node_id_t node, uint8_t ret_block[BLOCK_BYTES])
 {
 	struct bytes_writer writer;
 
@@ -114,32 +114,32 @@ static void encode_sector(const struct area_header *header, node_id_t node, uint
 	write_window(&writer, header->lock);
 	write_bool(&writer, header->reconnect_open);
 	bytes_write_u64(&writer, header->vote);
-	for (unsigned i = 0; i < AREAS_MAX; i++)
+	for (unsigned i = 0; i < SLOTS_MAX; i++)
 		bytes_write_u64(&writer, header->adopted[i]);
 	assert(!writer.failed);
 	sector_seal(ret_block);
 }
 
-void area_header_encode(const struct area_header *header, node_id_t node, uint8_t ret_block[BLOCK_BYTES])
+void slot_header_encode(const struct slot_header *header, node_id_t node, uint8_t ret_block[BLOCK_BYTES])
 {
 	encode_sector(header, node, ret_block);
 	encode_extension(&header->scope, ret_block);
 }
 
-static void read_fields(struct bytes_reader *reader, struct area_header *header)
+static void read_fields(struct bytes_reader *reader, struct slot_header *header)
 {
-	header->state = (enum area_state)read_below(reader, AREA_STATES_END);
+	header->state = (enum slot_state)read_below(reader, SLOT_STATES_END);
 	header->machine = bytes_read_u64(reader);
 	header->boot = bytes_read_u64(reader);
 	header->life = bytes_read_u64(reader);
 	read_window(reader, &header->lock);
 	header->reconnect_open = read_bool(reader);
 	header->vote = bytes_read_u64(reader);
-	for (unsigned i = 0; i < AREAS_MAX; i++)
+	for (unsigned i = 0; i < SLOTS_MAX; i++)
 		header->adopted[i] = bytes_read_u64(reader);
 }
 
-static bool decode_header(const uint8_t *block, node_id_t node, struct area_header *ret_header)
+static bool decode_header(const uint8_t *block, node_id_t node, struct slot_header *ret_header)
 {
 	struct bytes_reader reader;
 	uint8_t again[BLOCK_BYTES];
@@ -156,14 +156,14 @@ static bool decode_header(const uint8_t *block, node_id_t node, struct area_head
 	return memcmp(again, block, SECTOR_BYTES) == 0 && extension_sector_accept(block);
 }
 
-int area_header_decode(const uint8_t block[BLOCK_BYTES], node_id_t node, struct area_header *ret_header)
+int slot_header_decode(const uint8_t block[BLOCK_BYTES], node_id_t node, struct slot_header *ret_header)
 {
 	static const uint8_t zeroes[SECTOR_BYTES];
 
-	*ret_header = (struct area_header){.state = AREA_EMPTY};
+	*ret_header = (struct slot_header){.state = SLOT_EMPTY};
 	if (memcmp(block, zeroes, SECTOR_BYTES) == 0 || decode_header(block, node, ret_header))
 		return 0;
-	*ret_header = (struct area_header){.state = AREA_IN_USE,
+	*ret_header = (struct slot_header){.state = SLOT_IN_USE,
 					   .life = XXH3_64bits(block, SECTOR_BYTES) | 1};
 	/* No real boot has this ID, so only a verdict on this very sector counts as its owner's death. */
 	ret_header->boot = ret_header->life;
@@ -189,12 +189,12 @@ static size_t find_bit(const uint8_t *bits, size_t from, bool value)
 	return REGIONS_IN_BLOCK;
 }
 
-void area_bits_encode(const struct region_set *set, uint64_t index, uint8_t ret_block[BLOCK_BYTES])
+void slot_bits_encode(const struct region_set *set, uint64_t index, uint8_t ret_block[BLOCK_BYTES])
 {
 	region_set_to_bits(set, index * REGIONS_IN_BLOCK, REGIONS_IN_BLOCK, ret_block);
 }
 
-void area_bits_decode(const uint8_t block[BLOCK_BYTES], uint64_t index, uint64_t region_limit,
+void slot_bits_decode(const uint8_t block[BLOCK_BYTES], uint64_t index, uint64_t region_limit,
 		      struct region_set *set)
 {
 	uint64_t base = index * REGIONS_IN_BLOCK;

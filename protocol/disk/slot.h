@@ -1,10 +1,10 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 /*
- * The area of a node in the metadata of a leg: a header, a bitmap of marks, a bitmap of dirt. Only that node
+ * The slot of a node in the metadata of a leg: a header, a bitmap of marks, a bitmap of resync bits. Only that node
  * writes it.
  */
-#ifndef PROTOCOL_AREA_H
-#define PROTOCOL_AREA_H
+#ifndef PROTOCOL_SLOT_H
+#define PROTOCOL_SLOT_H
 
 #include <stdbool.h>
 #include <stdint.h>
@@ -14,11 +14,11 @@
 #include "common/types.h"
 #include "protocol/disk/superblock.h"
 
-enum area_state {
-	AREA_EMPTY,  /* never used, or left with neither marks nor dirt: nothing to take over */
-	AREA_IN_USE, /* the mirror is active on that node, or the node died */
-	AREA_LEFT,   /* deactivated; its dirt waits for an adopter */
-	AREA_STATES_END
+enum slot_state {
+	SLOT_EMPTY,  /* never used, or left with neither marks nor resync bits: nothing to take over */
+	SLOT_IN_USE, /* the mirror is active on that node, or the node died */
+	SLOT_LEFT,   /* deactivated; its resync bits wait for an adopter */
+	SLOT_STATES_END
 };
 
 /* Regions first .. first + count - 1; none when count is 0. */
@@ -44,31 +44,31 @@ bool resync_scope_meets(const struct resync_scope *scope, struct window window);
 void resync_scope_split(const struct resync_scope *scope, struct region_set *regions,
 			struct region_set *ret_outside);
 
-struct area_header {
-	enum area_state state;
+struct slot_header {
+	enum slot_state state;
 	uint64_t machine; /* which computer: two with one node id are told apart */
 	uint64_t boot;	  /* differs after each boot */
-	uint64_t life;	  /* differs after each activation; never 0 when the area was ever used */
+	uint64_t life;	  /* differs after each activation; never 0 when the slot was ever used */
 	struct window lock;
 	bool reconnect_open; /* a kernel may be writing unmarked (hazard K2) */
 	uint64_t vote;	     /* generation of the last proposal that this node has voted for */
 	/* Lives that this node has adopted: adopted[NODE - 1], 0 for none. */
-	uint64_t adopted[AREAS_MAX];
+	uint64_t adopted[SLOTS_MAX];
 	struct resync_scope scope;
 	bool is_older; /* only decoded: a program without FEATURE_BALLOTS has written it */
 };
 
-void area_header_encode(const struct area_header *header, node_id_t node, uint8_t ret_block[BLOCK_BYTES]);
+void slot_header_encode(const struct slot_header *header, node_id_t node, uint8_t ret_block[BLOCK_BYTES]);
 
-/* Decode the header of `node`. A block of zeroes is an empty area. Returns 0, or -EBADMSG if the header is damaged or needs a newer
+/* Decode the header of `node`. A block of zeroes is an empty slot. Returns 0, or -EBADMSG if the header is damaged or needs a newer
  * release. `ret_header` is then in use and locks every region; its life and boot are a hash of the sector, and the rest is zero. */
-int area_header_decode(const uint8_t block[BLOCK_BYTES], node_id_t node, struct area_header *ret_header);
+int slot_header_decode(const uint8_t block[BLOCK_BYTES], node_id_t node, struct slot_header *ret_header);
 
 /* Block `index` of a bitmap: regions index * REGIONS_IN_BLOCK and on; one bit a region, lowest bit first. */
-void area_bits_encode(const struct region_set *set, uint64_t index, uint8_t ret_block[BLOCK_BYTES]);
+void slot_bits_encode(const struct region_set *set, uint64_t index, uint8_t ret_block[BLOCK_BYTES]);
 
 /* Add the regions of the block to `set`; those at or beyond `region_limit` are ignored. */
-void area_bits_decode(const uint8_t block[BLOCK_BYTES], uint64_t index, uint64_t region_limit,
+void slot_bits_decode(const uint8_t block[BLOCK_BYTES], uint64_t index, uint64_t region_limit,
 		      struct region_set *set);
 
 /* An empty window is written as 0, 0. A window beyond LOG_REGIONS_MAX fails. */

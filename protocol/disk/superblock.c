@@ -42,7 +42,7 @@ struct segments superblock_segments(const struct superblock *superblock)
 
 uint64_t superblock_header_offset(node_id_t node)
 {
-	assert(node >= 1 && node <= AREAS_MAX);
+	assert(node >= 1 && node <= SLOTS_MAX);
 	return (HEADERS_BLOCK + (uint64_t)node - 1) * BLOCK_BYTES;
 }
 
@@ -54,14 +54,14 @@ uint64_t superblock_marks_offset(const struct superblock *superblock, node_id_t 
 	return (HEADERS_BLOCK + superblock->slots + bitmaps_before * superblock->bitmap_blocks) * BLOCK_BYTES;
 }
 
-uint64_t superblock_dirt_offset(const struct superblock *superblock, node_id_t node)
+uint64_t superblock_resync_offset(const struct superblock *superblock, node_id_t node)
 {
 	return superblock_marks_offset(superblock, node) + (uint64_t)superblock->bitmap_blocks * BLOCK_BYTES;
 }
 
 uint64_t superblock_metadata_bytes(const struct superblock *superblock)
 {
-	return superblock_dirt_offset(superblock, superblock->slots) +
+	return superblock_resync_offset(superblock, superblock->slots) +
 	       (uint64_t)superblock->bitmap_blocks * BLOCK_BYTES;
 }
 
@@ -104,7 +104,7 @@ int superblock_lay_out(struct superblock *superblock, uint64_t disk_bytes)
 	if (superblock->region_bytes == 0)
 		superblock->region_bytes = choose_region_bytes(disk_bytes);
 	if (!region_bytes_are_valid(superblock->region_bytes) || superblock->slots < 1 ||
-	    superblock->slots > AREAS_MAX)
+	    superblock->slots > SLOTS_MAX)
 		return -EINVAL;
 	uint64_t regions = divide_up(disk_bytes, superblock->region_bytes);
 
@@ -121,7 +121,7 @@ int superblock_lay_out(struct superblock *superblock, uint64_t disk_bytes)
 bool superblock_sizes_are_valid(const struct superblock *superblock)
 {
 	if (!region_bytes_are_valid(superblock->region_bytes) || superblock->slots < 1 ||
-	    superblock->slots > AREAS_MAX || superblock->bitmap_blocks > BITMAP_BLOCKS_MAX ||
+	    superblock->slots > SLOTS_MAX || superblock->bitmap_blocks > BITMAP_BLOCKS_MAX ||
 	    superblock->size_bytes == 0 || superblock->size_bytes % 512 != 0 ||
 	    superblock->data_offset_bytes % BLOCK_BYTES != 0)
 		return false;

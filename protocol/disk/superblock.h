@@ -22,10 +22,10 @@
 #include "protocol/leg.h"
 
 /* Most nodes of a mirror, and so the highest node id. */
-#define AREAS_MAX 32
+#define SLOTS_MAX 32
 
 #define BLOCKS_PER_NODE	      2
-#define SUPERBLOCKS_MAX	      (BLOCKS_PER_NODE * AREAS_MAX)
+#define SUPERBLOCKS_MAX	      (BLOCKS_PER_NODE * SLOTS_MAX)
 #define SUPERBLOCK_AREA_BYTES (SUPERBLOCKS_MAX * BLOCK_BYTES) /* of all superblocks */
 #define HEADERS_BLOCK	      SUPERBLOCKS_MAX		      /* first block of the headers */
 #define REGIONS_IN_BLOCK      (BLOCK_BYTES * 8)		      /* of a bitmap */
@@ -126,7 +126,7 @@ enum superblock_verdict superblock_decode(const uint8_t bytes[SUPERBLOCK_AREA_BY
  * and data_offset_bytes. region_bytes 0: choose it, so that a mirror has 4,194,304 regions at most, of at least
  * 512 KiB. The bitmaps have room for a mirror of eight times the size (grow). Returns 0; -ENOSPC: the disk is
  * too small; -EINVAL: region_bytes is no power of two from 4 KiB to 1 GiB, too small for this disk, or slots
- * is not 1 .. AREAS_MAX.
+ * is not 1 .. SLOTS_MAX.
  */
 int superblock_lay_out(struct superblock *superblock, uint64_t disk_bytes);
 
@@ -149,7 +149,7 @@ bool superblock_take_size(struct superblock *superblock, const struct superblock
 /* Offsets on the disk, in bytes; node 1 .. slots. */
 uint64_t superblock_header_offset(node_id_t node);
 uint64_t superblock_marks_offset(const struct superblock *superblock, node_id_t node);
-uint64_t superblock_dirt_offset(const struct superblock *superblock, node_id_t node);
+uint64_t superblock_resync_offset(const struct superblock *superblock, node_id_t node);
 
 /* True for 1 to 63 characters of A-Z a-z 0-9 + - . _ that do not begin with - or . */
 bool mirror_name_is_valid(const char *name);

@@ -80,7 +80,7 @@ static bool legs_are_valid(const struct superblock *superblock)
 
 static bool names_node(uint64_t generation)
 {
-	return generation_node(generation) >= 1 && generation_node(generation) <= AREAS_MAX;
+	return generation_node(generation) >= 1 && generation_node(generation) <= SLOTS_MAX;
 }
 
 static bool is_ballot(uint64_t generation)

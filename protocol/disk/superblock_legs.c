@@ -242,28 +242,28 @@ void superblock_apply(struct superblock *superblock, const struct leg_change *ch
 struct superblock superblock_for_new_disk(const struct superblock *source, unsigned leg,
 					  const struct uuid *disk, uint64_t wall_s)
 {
-	struct superblock label = *source;
+	struct superblock superblock = *source;
 	bool is_plain = (leg_bit(leg) | leg_bit(source->self)) == FIRST_LEGS;
 
-	label.generation = is_plain ? 1 : GENERATION_FIRST_EPOCH;
-	label.self = leg;
-	label.source = source->self;
-	label.proposal = (struct leg_change){.wanted = false};
-	label.upkeep = (struct upkeep){.is_spare = false};
-	label.reservation = 0;
-	flaws_forget(&label.flaws, ALL_LEGS);
+	superblock.generation = is_plain ? 1 : GENERATION_FIRST_EPOCH;
+	superblock.self = leg;
+	superblock.source = source->self;
+	superblock.proposal = (struct leg_change){.wanted = false};
+	superblock.upkeep = (struct upkeep){.is_spare = false};
+	superblock.reservation = 0;
+	flaws_forget(&superblock.flaws, ALL_LEGS);
 	for (unsigned each = 0; each < LEGS; each++)
-		unlist(&label, each);
-	label.listed = leg_bit(leg) | leg_bit(label.source);
-	label.legs[leg].state = LEG_BUILDING;
-	label.legs[leg].disk = *disk;
-	label.legs[leg].since_s = wall_s;
-	label.legs[leg].number = leg > label.source;
-	label.legs[label.source].state = LEG_GOOD;
-	label.legs[label.source].disk = source->legs[source->self].disk;
-	label.legs[label.source].since_s = source->legs[source->self].since_s;
-	label.legs[label.source].number = leg < label.source;
-	return label;
+		unlist(&superblock, each);
+	superblock.listed = leg_bit(leg) | leg_bit(superblock.source);
+	superblock.legs[leg].state = LEG_BUILDING;
+	superblock.legs[leg].disk = *disk;
+	superblock.legs[leg].since_s = wall_s;
+	superblock.legs[leg].number = leg > superblock.source;
+	superblock.legs[superblock.source].state = LEG_GOOD;
+	superblock.legs[superblock.source].disk = source->legs[source->self].disk;
+	superblock.legs[superblock.source].since_s = source->legs[source->self].since_s;
+	superblock.legs[superblock.source].number = leg < superblock.source;
+	return superblock;
 }
 
 /* The first epoch of a converted mirror is plain. */

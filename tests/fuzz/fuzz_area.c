@@ -13,19 +13,19 @@ static void check_header(bool sealed, const uint8_t *data, size_t size)
 {
 	static const uint8_t zeroes[SECTOR_BYTES];
 	uint8_t block[BLOCK_BYTES] = {0}, again[BLOCK_BYTES];
-	struct area_header header;
+	struct slot_header header;
 
 	memcpy(block, data, size < SECTOR_BYTES ? size : SECTOR_BYTES);
 	if (sealed)
 		sector_seal(block);
-	if (area_header_decode(block, NODE, &header) != 0) {
-		FUZZ_CHECK(header.state == AREA_IN_USE && header.life != 0);
+	if (slot_header_decode(block, NODE, &header) != 0) {
+		FUZZ_CHECK(header.state == SLOT_IN_USE && header.life != 0);
 		FUZZ_CHECK(header.lock.first == 0 && header.lock.count == LOG_REGIONS_MAX);
 		return;
 	}
-	FUZZ_CHECK(header.state == AREA_EMPTY || header.life != 0);
+	FUZZ_CHECK(header.state == SLOT_EMPTY || header.life != 0);
 	FUZZ_CHECK((uint64_t)header.lock.first + header.lock.count <= LOG_REGIONS_MAX);
-	area_header_encode(&header, NODE, again);
+	slot_header_encode(&header, NODE, again);
 	FUZZ_CHECK(memcmp(block, again, SECTOR_BYTES) == 0 || memcmp(block, zeroes, SECTOR_BYTES) == 0);
 }
 
@@ -44,7 +44,7 @@ static void check_bitmap(const uint8_t *data, size_t size)
 	size = bytes_reader_left(&reader);
 	if (size > 0)
 		memcpy(block, reader.at, size < BLOCK_BYTES ? size : BLOCK_BYTES);
-	area_bits_decode(block, index, limit, &set);
+	slot_bits_decode(block, index, limit, &set);
 	for (size_t byte = 0; byte < BLOCK_BYTES; byte++) {
 		uint64_t first = base + 8 * byte;
 		if (first + 8 > limit)
@@ -56,7 +56,7 @@ static void check_bitmap(const uint8_t *data, size_t size)
 		FUZZ_CHECK(region_set_contains(&set, (region_t)(base + bit)) == is_set);
 	}
 	FUZZ_CHECK(region_set_count(&set) == count);
-	area_bits_encode(&set, index, again);
+	slot_bits_encode(&set, index, again);
 	FUZZ_CHECK(memcmp(block, again, BLOCK_BYTES) == 0);
 	region_set_fini(&set);
 }

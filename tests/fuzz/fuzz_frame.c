@@ -10,7 +10,7 @@
 /* A run of regions takes two bytes at least, so few bytes are never much work. */
 static void check_work(const struct record *record, size_t record_bytes)
 {
-	if (record->type != RECORD_MARKS && record->type != RECORD_DIRT)
+	if (record->type != RECORD_MARKS && record->type != RECORD_RESYNC)
 		return;
 	FUZZ_CHECK(region_set_count(&record->regions.added) + region_set_count(&record->regions.removed) <=
 		   record_bytes / 2 * REGION_SET_RUN_MAX);

@@ -23,7 +23,7 @@ static void check_good(const uint8_t bytes[SUPERBLOCK_AREA_BYTES], const struct 
 	FUZZ_CHECK(label->legs[label->source].state == LEG_GOOD);
 	FUZZ_CHECK(superblock_regions(label) >= 1 && superblock_regions(label) <= LOG_REGIONS_MAX);
 	FUZZ_CHECK(superblock_regions(label) <= (uint64_t)label->bitmap_blocks * REGIONS_IN_BLOCK);
-	last_bitmap = superblock_dirt_offset(label, label->slots);
+	last_bitmap = superblock_resync_offset(label, label->slots);
 	FUZZ_CHECK(last_bitmap + (uint64_t)label->bitmap_blocks * BLOCK_BYTES <= label->data_offset_bytes);
 	for (const uint8_t *from = bytes; from < bytes + 2 * BLOCK_BYTES; from += BLOCK_BYTES) {
 		struct superblock single;

@@ -105,11 +105,11 @@ static void write_areas(void)
 {
 	static const uint8_t bitmap[] = {2, 1, 0xff, 0x70, 0xff, 0xff, 0x0f, 0,	   0x81, 0,
 					 0, 0, 0,    0,	   0,	 0,    0,    0xfe, 0xff};
-	struct area_header header = {.state = AREA_IN_USE, .life = 1, .lock = {.first = 5, .count = 6}};
+	struct slot_header header = {.state = SLOT_IN_USE, .life = 1, .lock = {.first = 5, .count = 6}};
 	uint8_t bytes[1 + BLOCK_BYTES] = {0};
 
 	header.adopted[1] = 7;
-	area_header_encode(&header, 3, bytes + 1);
+	slot_header_encode(&header, 3, bytes + 1);
 	write_seed("header", bytes, 1 + SECTOR_BYTES);
 	write_seed("bitmap", bitmap, sizeof(bitmap));
 }
@@ -121,7 +121,7 @@ static void write_frames(void)
 	    {.type = RECORD_MIRROR, .mirror = {.regions = 1000, .lock = {1, 2}, .request = {.wanted = true}}},
 	    {.type = RECORD_GONE},
 	    {.type = RECORD_MARKS},
-	    {.type = RECORD_DIRT},
+	    {.type = RECORD_RESYNC},
 	    {.type = RECORD_DEAD, .dead = {.node = 1, .boot = 2}},
 	    {.type = RECORD_COPYING, .copying = {.paused = true}},
 	    {.type = RECORD_COMPLETE, .complete = {.members = {1, 2, 3}, .count = 3}},

@@ -382,8 +382,8 @@ static void label_in_the_last_block_is_recognised(void **state)
 	struct superblock label = {.mirror = {{1}},
 				   .name = "data",
 				   .legs = {{.disk = {{2}}}, {.disk = {{3}}}},
-				   .slots = AREAS_MAX,
-				   .generation = superblock_generation_after(0, 1, AREAS_MAX)};
+				   .slots = SLOTS_MAX,
+				   .generation = superblock_generation_after(0, 1, SLOTS_MAX)};
 	struct port_test *test = *state;
 	uint8_t block[BLOCK_BYTES];
 

@@ -21,8 +21,8 @@ static void print_superblock(const uint8_t *bytes)
 
 static void print_header(const uint8_t *bytes)
 {
-	struct area_header header;
-	int error = area_header_decode(bytes, 1, &header);
+	struct slot_header header;
+	int error = slot_header_decode(bytes, 1, &header);
 
 	printf("error %d, life %" PRIu64 ", lock %u+%u\n", error, header.life, header.lock.first,
 	       header.lock.count);

@@ -82,7 +82,7 @@ static size_t superblocks(const char *name)
 
 static size_t header(const char *name)
 {
-	area_header_encode(&(struct area_header){.state = AREA_IN_USE,
+	slot_header_encode(&(struct slot_header){.state = SLOT_IN_USE,
 						 .life = 5,
 						 .lock = {.first = 8, .count = 4}},
 			   1, bytes);

@@ -18,7 +18,7 @@ struct small_cluster *killed_while_it_activates(void)
 	command_begins(cluster, 2, &begin);
 	node_kill_daemon(cluster, 2);
 	writes_wait(cluster, false);
-	assert_int_equal(header_on_disk(cluster, 0, 2).state, AREA_IN_USE);
+	assert_int_equal(header_on_disk(cluster, 0, 2).state, SLOT_IN_USE);
 	return cluster;
 }
 

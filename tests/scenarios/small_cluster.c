@@ -64,8 +64,8 @@ struct node {
 	unsigned errors; /* that writers got */
 	bool leg_fails[LEGS], key_is_revoked[LEGS], flush_fails[LEGS], sees_clone[LEGS];
 	struct disk_change disk_changes[LEGS];
-	uint64_t watched[AREAS_MAX]; /* boots of which it asks whether they are dead; 0: none */
-	uint64_t probed[AREAS_MAX];  /* serial numbers of its probes; 0: none */
+	uint64_t watched[SLOTS_MAX]; /* boots of which it asks whether they are dead; 0: none */
+	uint64_t probed[SLOTS_MAX];  /* serial numbers of its probes; 0: none */
 	bool holds_lock;	     /* in DLM; it outlives the daemon */
 	uint64_t dead_boot;	     /* of this node */
 	int64_t clock_s;	     /* how far its clock is ahead */
@@ -93,7 +93,7 @@ struct mirror {
 struct small_cluster {
 	bool merges_repair;
 	struct cluster_shape shape;
-	struct node nodes[AREAS_MAX];
+	struct node nodes[SLOTS_MAX];
 	struct mirror *mirrors;
 	uint64_t now_ns, starts;
 	uint32_t seq;
@@ -857,7 +857,7 @@ static void dead_tell(struct small_cluster *cluster, node_id_t node, node_id_t d
 static void answer_probes(struct small_cluster *cluster)
 {
 	for (node_id_t node = 1; node <= cluster->shape.nodes; node++)
-		for (node_id_t target = 1; target <= AREAS_MAX; target++) {
+		for (node_id_t target = 1; target <= SLOTS_MAX; target++) {
 			uint64_t *serial = &node_of(cluster, node)->probed[target - 1];
 			struct event *event;
 
@@ -1167,7 +1167,7 @@ void copies_wait(struct small_cluster *cluster, bool wait)
 
 static void view_tell(struct small_cluster *cluster, node_id_t node)
 {
-	struct event *event = event_add(cluster, node, EVENT_VIEW, AREAS_MAX * sizeof(node_id_t));
+	struct event *event = event_add(cluster, node, EVENT_VIEW, SLOTS_MAX * sizeof(node_id_t));
 	node_id_t *members = (node_id_t *)(void *)event_bytes(cluster);
 
 	for (node_id_t member = 1; member <= cluster->shape.nodes; member++)
@@ -1192,10 +1192,10 @@ void members_are(struct small_cluster *cluster, unsigned members)
 /* A daemon of that boot had disks of it open. */
 static bool is_in_use(const struct mirror *mirror, node_id_t node, uint64_t boot)
 {
-	struct area_header header;
+	struct slot_header header;
 
-	return area_header_decode(mirror->disks[0] + superblock_header_offset(node), node, &header) == 0 &&
-	       header.state == AREA_IN_USE && header.boot == boot;
+	return slot_header_decode(mirror->disks[0] + superblock_header_offset(node), node, &header) == 0 &&
+	       header.state == SLOT_IN_USE && header.boot == boot;
 }
 
 static bool leg_runs(const struct devices *devices, unsigned leg)
@@ -1283,7 +1283,7 @@ void node_stop_daemon(struct small_cluster *cluster, node_id_t node)
 
 void node_is_replaced(struct small_cluster *cluster, node_id_t node)
 {
-	node_of(cluster, node)->machine += AREAS_MAX;
+	node_of(cluster, node)->machine += SLOTS_MAX;
 	node_start(cluster, node, true);
 }
 
@@ -1657,11 +1657,11 @@ void mirror_is_open(struct small_cluster *cluster, node_id_t node, bool open)
 
 /* --- disks --- */
 
-struct area_header header_on_disk(const struct small_cluster *cluster, unsigned leg, node_id_t node)
+struct slot_header header_on_disk(const struct small_cluster *cluster, unsigned leg, node_id_t node)
 {
-	struct area_header header;
+	struct slot_header header;
 
-	assert_int_equal(area_header_decode(cluster->mirrors[0].disks[leg] + superblock_header_offset(node),
+	assert_int_equal(slot_header_decode(cluster->mirrors[0].disks[leg] + superblock_header_offset(node),
 					    node, &header),
 			 0);
 	return header;
@@ -1682,7 +1682,7 @@ bool marked_on_disk(const struct small_cluster *cluster, unsigned leg, node_id_t
 bool dirty_on_disk(const struct small_cluster *cluster, unsigned leg, node_id_t node, region_t region)
 {
 	return bit_on_disk(cluster->mirrors[0].disks[leg] +
-			       superblock_dirt_offset(&cluster->mirrors[0].label, node),
+			       superblock_resync_offset(&cluster->mirrors[0].label, node),
 			   region);
 }
 
@@ -1793,7 +1793,7 @@ void label_write(const struct superblock *label, uint8_t *disk)
 /* As `mirrorlogctl create` does it: all is dirty in the area of node 1, for whoever comes first to adopt. */
 static void mirror_make(struct mirror *mirror, unsigned number, const struct cluster_shape *shape)
 {
-	struct area_header header = {.state = shape->clean ? AREA_EMPTY : AREA_LEFT, .life = 77};
+	struct slot_header header = {.state = shape->clean ? SLOT_EMPTY : SLOT_LEFT, .life = 77};
 	struct region_set all = REGION_SET_EMPTY;
 	struct superblock *label = &mirror->label;
 
@@ -1805,10 +1805,10 @@ static void mirror_make(struct mirror *mirror, unsigned number, const struct clu
 
 		if (leg >= shape->legs)
 			continue;
-		area_header_encode(&header, 1, disk + superblock_header_offset(1));
+		slot_header_encode(&header, 1, disk + superblock_header_offset(1));
 		for (uint64_t block = 0; !shape->clean && block * REGIONS_IN_BLOCK < shape->regions; block++)
-			area_bits_encode(&all, block,
-					 disk + superblock_dirt_offset(label, 1) + block * BLOCK_BYTES);
+			slot_bits_encode(&all, block,
+					 disk + superblock_resync_offset(label, 1) + block * BLOCK_BYTES);
 		label->self = leg;
 		label_write(label, disk);
 	}

@@ -192,7 +192,7 @@ bool leg_is_suspended(struct small_cluster *cluster, node_id_t node, unsigned le
 void pass_ms(struct small_cluster *cluster, uint64_t ms);
 
 /* What a reader of the disks alone would find. */
-struct area_header header_on_disk(const struct small_cluster *cluster, unsigned leg, node_id_t node);
+struct slot_header header_on_disk(const struct small_cluster *cluster, unsigned leg, node_id_t node);
 bool marked_on_disk(const struct small_cluster *cluster, unsigned leg, node_id_t node, region_t region);
 bool dirty_on_disk(const struct small_cluster *cluster, unsigned leg, node_id_t node, region_t region);
 struct superblock label_on_disk(const struct small_cluster *cluster, unsigned leg);

@@ -16,7 +16,7 @@ static void assert_nothing_written(struct small_cluster *cluster, node_id_t node
 {
 	assert_int_equal(table_of(cluster, node), 0);
 	for (unsigned leg = 0; leg < LEGS_MIN; leg++) {
-		assert_int_equal(header_on_disk(cluster, leg, node).state, AREA_EMPTY);
+		assert_int_equal(header_on_disk(cluster, leg, node).state, SLOT_EMPTY);
 		assert_int_equal(heartbeats_on_disk(cluster, leg).nodes[node - 1].stored, 0);
 	}
 }
@@ -254,8 +254,8 @@ static void disk_unchecked_since_the_challenge_gets_neither_slot_nor_table(void 
 	reads_wait(cluster, 1, true);
 	writes_wait(cluster, false);
 	pass_ms(cluster, 2 * INTERVAL_MS);
-	assert_int_equal(header_on_disk(cluster, 0, 2).state, AREA_IN_USE);
-	assert_int_equal(header_on_disk(cluster, 1, 2).state, AREA_EMPTY);
+	assert_int_equal(header_on_disk(cluster, 0, 2).state, SLOT_IN_USE);
+	assert_int_equal(header_on_disk(cluster, 1, 2).state, SLOT_EMPTY);
 	assert_int_equal(table_of(cluster, 2), 0);
 	reads_wait(cluster, 1, false);
 	pass_ms(cluster, INTERVAL_MS);

@@ -15,7 +15,7 @@ static uint64_t block_of(struct small_cluster *cluster, node_id_t node, unsigned
 					       heartbeat_block_offset(node, 1),
 					       superblock_header_offset(node),
 					       superblock_marks_offset(&superblock, node),
-					       superblock_dirt_offset(&superblock, node)};
+					       superblock_resync_offset(&superblock, node)};
 
 	return offsets[kind];
 }
@@ -468,9 +468,9 @@ static void no_slot_is_written_to_a_disk_of_version_1_before_its_unreadable_bloc
 	disk_changes(cluster, 1, 2, (struct disk_change){0});
 	writes_wait(cluster, false);
 	pass_ms(cluster, 1000);
-	assert_int_equal(header_on_disk(cluster, 0, 2).state, AREA_IN_USE);
+	assert_int_equal(header_on_disk(cluster, 0, 2).state, SLOT_IN_USE);
 	assert_true(has_unreadable_block(cluster, 1));
-	assert_int_equal(header_on_disk(cluster, 1, 2).state, AREA_EMPTY);
+	assert_int_equal(header_on_disk(cluster, 1, 2).state, SLOT_EMPTY);
 	cluster_free(cluster);
 }
 

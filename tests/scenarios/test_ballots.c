@@ -756,7 +756,7 @@ static void an_activation_is_refused_beside_a_node_that_uses_the_other_disk(void
 	node_start(cluster, 2, true);
 	activate(cluster, 1);
 	assert_activation_refused(cluster, 2, "split brain: node 1 uses another disk");
-	assert_int_equal(header_on_disk(cluster, 1, 2).state, AREA_EMPTY);
+	assert_int_equal(header_on_disk(cluster, 1, 2).state, SLOT_EMPTY);
 	pass_ms(cluster, 10000);
 	writes(cluster, 1, 5);
 	cluster_free(cluster);
@@ -938,10 +938,10 @@ static void no_slot_is_released_while_the_first_record_is_in_flight(void **state
 	(void)state;
 	command_begins(cluster, 1, &end);
 	pass_ms(cluster, 1000);
-	assert_int_equal(header_on_disk(cluster, 0, 1).state, AREA_IN_USE);
+	assert_int_equal(header_on_disk(cluster, 0, 1).state, SLOT_IN_USE);
 	writes_wait(cluster, false);
 	assert_int_equal(command_ends(cluster, 1, NULL), 0);
-	assert_int_equal(header_on_disk(cluster, 0, 1).state, AREA_EMPTY);
+	assert_int_equal(header_on_disk(cluster, 0, 1).state, SLOT_EMPTY);
 	cluster_free(cluster);
 }
 
@@ -966,10 +966,10 @@ static void no_stop_is_reported_while_the_first_record_is_in_flight(void **state
 static void header_becomes_older(struct small_cluster *cluster, node_id_t node)
 {
 	for (unsigned leg = 0; leg < LEGS_MIN; leg++) {
-		const struct area_header header = header_on_disk(cluster, leg, node);
+		const struct slot_header header = header_on_disk(cluster, leg, node);
 		uint8_t *block = metadata_on_disk(cluster, leg) + superblock_header_offset(node);
 
-		area_header_encode(&header, node, block);
+		slot_header_encode(&header, node, block);
 		memset(block + SECTOR_BYTES, 0, SECTOR_BYTES);
 	}
 }
@@ -1021,11 +1021,11 @@ static void a_node_that_never_became_active_leaves_an_open_proposal_behind(void 
 	labels_wait(cluster, NODE_NONE);
 	labels_come(cluster);
 	pass_ms(cluster, 10000);
-	assert_int_equal(header_on_disk(cluster, 0, 1).state, AREA_IN_USE);
+	assert_int_equal(header_on_disk(cluster, 0, 1).state, SLOT_IN_USE);
 	flushes_wait(cluster, false);
 	flushes_end(cluster);
 	pass_ms(cluster, 100);
-	assert_int_equal(header_on_disk(cluster, 0, 1).state, AREA_LEFT);
+	assert_int_equal(header_on_disk(cluster, 0, 1).state, SLOT_LEFT);
 	assert_true(dirty_on_disk(cluster, 0, 1, 5));
 	cluster_free(cluster);
 }
@@ -1052,7 +1052,7 @@ static void an_activation_ends_if_it_cannot_read_its_slot(void **state)
 static void a_node_that_has_voted_and_reaches_all_disks_does_not_stop(void **state)
 {
 	struct small_cluster *cluster = cluster_of(1);
-	struct area_header header;
+	struct slot_header header;
 
 	(void)state;
 	tables_wait(cluster, true);

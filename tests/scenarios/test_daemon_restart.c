@@ -66,7 +66,7 @@ static void old_marks_stay_until_their_dirt_is_on_both_disks(void **state)
 	memset(data_on_disk(cluster, 0, 9), 0xcd, 50); /* the write has reached one leg */
 	node_kill_daemon(cluster, 3);
 	node_kill_daemon(cluster, 1);
-	block_is_bad(cluster, 1, superblock_dirt_offset(&label, 1));
+	block_is_bad(cluster, 1, superblock_resync_offset(&label, 1));
 	node_start(cluster, 1, true);
 	command_begins(cluster, 1, &begin);
 	pass_ms(cluster, 1000);
@@ -90,7 +90,7 @@ static void what_a_killed_daemon_had_marked_is_copied(void **state)
 	pass_ms(cluster, 3000);
 	assert_int_equal(data_on_disk(cluster, 1, 9)[0], 0xcd);
 	deactivate(cluster, 1);
-	assert_int_equal(header_on_disk(cluster, 0, 1).state, AREA_EMPTY);
+	assert_int_equal(header_on_disk(cluster, 0, 1).state, SLOT_EMPTY);
 	cluster_free(cluster);
 }
 
@@ -124,7 +124,7 @@ static void a_command_is_repeated_after_the_daemon_was_killed(void **state)
 	members_are(cluster, 0);
 	node_start(cluster, 2, false); /* and has no quorum */
 	deactivate(cluster, 2);
-	assert_int_equal(header_on_disk(cluster, 0, 2).state, AREA_EMPTY);
+	assert_int_equal(header_on_disk(cluster, 0, 2).state, SLOT_EMPTY);
 	cluster_free(cluster);
 }
 

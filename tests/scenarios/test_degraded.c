@@ -336,7 +336,7 @@ static void nodes_whose_commands_were_interrupted_do_not_wait_for_each_other(voi
 static void absent_node_activates(bool reboots)
 {
 	struct small_cluster *cluster = cluster_new(true);
-	struct area_header header;
+	struct slot_header header;
 
 	activate(cluster, 1);
 	header = header_on_disk(cluster, 1, 1);
@@ -345,7 +345,7 @@ static void absent_node_activates(bool reboots)
 	command_begins(cluster, 2, &degraded);
 	pass_ms(cluster, 5000);
 	header.life++;
-	area_header_encode(&header, 1, metadata_on_disk(cluster, 1) + superblock_header_offset(1));
+	slot_header_encode(&header, 1, metadata_on_disk(cluster, 1) + superblock_header_offset(1));
 	if (reboots)
 		node_start(cluster, 1, true);
 	else

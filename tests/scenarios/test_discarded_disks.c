@@ -126,8 +126,8 @@ static void stalled_activation_does_not_write_to_a_disk_that_has_left(void **sta
 	headers_come(cluster);
 	pass_ms(cluster, INTERVAL_MS);
 	writes(cluster, 2, 5);
-	assert_int_equal(header_on_disk(cluster, 0, 2).state, AREA_IN_USE);
-	assert_int_equal(header_on_disk(cluster, 1, 2).state, AREA_EMPTY);
+	assert_int_equal(header_on_disk(cluster, 0, 2).state, SLOT_IN_USE);
+	assert_int_equal(header_on_disk(cluster, 1, 2).state, SLOT_EMPTY);
 	cluster_free(cluster);
 }
 
@@ -146,7 +146,7 @@ static struct small_cluster *cluster_with_leg_0_lost(int64_t clock_s)
 	assert_int_equal(label_on_disk(cluster, 0).legs[1].state, LEG_OUT);
 	(void)ask(cluster, 1, ULOG_CLEAR_REGION, 5);
 	deactivate(cluster, 1);
-	assert_int_equal(header_on_disk(cluster, 1, 1).state, AREA_IN_USE);
+	assert_int_equal(header_on_disk(cluster, 1, 1).state, SLOT_IN_USE);
 	leg_fails(cluster, 1, 1, false);
 	leg_fails(cluster, 0, NODE_NONE, true);
 	return cluster;

@@ -245,7 +245,7 @@ static void absent_node_counts_before_its_slot_header_is_written(void **state)
 	command_begins(*state, 3, &(struct command){.type = COMMAND_ACTIVATE, .name = MIRROR});
 	pass_ms(*state, 1000);
 	node_kill_daemon(*state, 3);
-	assert_int_not_equal(header_on_disk(*state, 0, 3).state, AREA_IN_USE);
+	assert_int_not_equal(header_on_disk(*state, 0, 3).state, SLOT_IN_USE);
 	expect_timeout(*state, 1, "node 3 is unreachable");
 	node_is_dead(*state, 3);
 	reserve(*state, 1);
@@ -341,10 +341,10 @@ static void node_keeps_its_slot_until_its_tool_has_exited(void **state)
 		}
 		deactivate(*state, 2);
 		pass_ms(*state, 20000);
-		assert_int_equal(header_on_disk(*state, 0, 2).state, AREA_IN_USE);
+		assert_int_equal(header_on_disk(*state, 0, 2).state, SLOT_IN_USE);
 		tool_runs(*state, 2, false);
 		pass_ms(*state, 3000);
-		assert_int_not_equal(header_on_disk(*state, 0, 2).state, AREA_IN_USE);
+		assert_int_not_equal(header_on_disk(*state, 0, 2).state, SLOT_IN_USE);
 		activate(*state, 2);
 	}
 }
@@ -365,7 +365,7 @@ static void node_keeps_its_slot_while_its_heartbeat_to_a_former_disk_is_in_fligh
 	command_begins(cluster, 2, &(struct command){.type = COMMAND_DEACTIVATE, .name = MIRROR});
 	pass_ms(cluster, 1000);
 	members_are(cluster, 1 | 4);
-	assert_int_equal(header_on_disk(cluster, 0, 2).state, AREA_IN_USE);
+	assert_int_equal(header_on_disk(cluster, 0, 2).state, SLOT_IN_USE);
 	expect_timeout(cluster, 1, "node 2 is unreachable");
 	writes_wait(cluster, false);
 	assert_int_equal(command_ends(cluster, 2, NULL), 0);
@@ -385,7 +385,7 @@ static void deactivation_cancels_the_leg_change_of_the_tool_that_it_waits_for(vo
 	command_begins(*state, 1, &(struct command){.type = COMMAND_DEACTIVATE, .name = MIRROR});
 	pass_ms(*state, 1000);
 	assert_string_equal(last_answer_of(*state, 1), "the mirror was deactivated");
-	assert_int_equal(header_on_disk(*state, 0, 1).state, AREA_IN_USE);
+	assert_int_equal(header_on_disk(*state, 0, 1).state, SLOT_IN_USE);
 }
 
 static void tool_does_not_hold_up_the_answer_to_a_cancelled_activation(void **state)
@@ -399,7 +399,7 @@ static void tool_does_not_hold_up_the_answer_to_a_cancelled_activation(void **st
 	pass_ms(*state, 1000);
 	command_begins(*state, 2, &(struct command){.type = COMMAND_DEACTIVATE, .name = MIRROR});
 	assert_int_equal(command_ends(*state, 2, NULL), 0);
-	assert_int_equal(header_on_disk(*state, 0, 2).state, AREA_IN_USE);
+	assert_int_equal(header_on_disk(*state, 0, 2).state, SLOT_IN_USE);
 }
 
 static void slot_stays_for_a_tool_that_has_lost_the_reservation(void **state)
@@ -414,10 +414,10 @@ static void slot_stays_for_a_tool_that_has_lost_the_reservation(void **state)
 	assert_int_not_equal(label_on_disk(*state, 0).reservation, reservation);
 	command_begins(*state, 2, &(struct command){.type = COMMAND_DEACTIVATE, .name = MIRROR});
 	pass_ms(*state, 10000);
-	assert_int_equal(header_on_disk(*state, 0, 2).state, AREA_IN_USE);
+	assert_int_equal(header_on_disk(*state, 0, 2).state, SLOT_IN_USE);
 	tool_runs(*state, 2, false);
 	pass_ms(*state, 5000);
-	assert_int_not_equal(header_on_disk(*state, 0, 2).state, AREA_IN_USE);
+	assert_int_not_equal(header_on_disk(*state, 0, 2).state, SLOT_IN_USE);
 }
 
 /* `release` relies on this: the disks do not show a node whose first write is in flight. */

@@ -367,7 +367,7 @@ static void a_deactivating_node_keeps_its_slot_until_a_leg_without_its_cache_is_
 		members_are(cluster, 7);
 		pass_ms(cluster, 15000);
 		assert_int_equal(label_on_disk(cluster, 1 - leg).legs[leg].state, LEG_OUT);
-		assert_int_not_equal(header_on_disk(cluster, 1 - leg, 1).state, AREA_IN_USE);
+		assert_int_not_equal(header_on_disk(cluster, 1 - leg, 1).state, SLOT_IN_USE);
 		cluster_free(cluster);
 	}
 }

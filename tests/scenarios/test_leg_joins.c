@@ -42,7 +42,7 @@ static void new_disk_is_rebuilt_if_the_leader_deactivates_and_the_proposer_dies(
 	writes_of_node_wait(cluster, 2);
 	command_begins(cluster, 2, &deactivation);
 	pass_ms(cluster, 100);
-	assert_int_equal(header_on_disk(cluster, 0, 2).state, AREA_EMPTY);
+	assert_int_equal(header_on_disk(cluster, 0, 2).state, SLOT_EMPTY);
 
 	searches_wait(cluster, true); /* a node acknowledges only after it has found the disk */
 	command_begins(cluster, 1, &replacement);
@@ -126,12 +126,12 @@ static void slot_is_written_to_a_disk_that_joined_during_activation(void **state
 	leg_changes(cluster, 1, LEG_BUILDING, &disk);
 	pass_ms(cluster, 5000);
 	assert_int_equal(label_on_disk(cluster, 0).legs[1].state, LEG_GOOD);
-	assert_int_equal(header_on_disk(cluster, 0, 2).state, AREA_EMPTY);
+	assert_int_equal(header_on_disk(cluster, 0, 2).state, SLOT_EMPTY);
 	labels_wait(cluster, 2); /* the slot is durable before node 2 learns of the new disk */
 	members_are(cluster, 6);
 	/* Only now, because after a wait for quorum the node would check its disks again. */
 	headers_come(cluster);
-	assert_int_equal(header_on_disk(cluster, 0, 2).state, AREA_IN_USE);
+	assert_int_equal(header_on_disk(cluster, 0, 2).state, SLOT_IN_USE);
 	members_are(cluster, 7);
 	labels_wait(cluster, NODE_NONE);
 	labels_come(cluster);

@@ -23,7 +23,7 @@ static void a_mirror_that_is_deactivated_leaves_nothing(void **state)
 	writes(cluster, 1, 3);
 	clears(cluster, 1, 3);
 	deactivate(cluster, 1);
-	assert_int_equal(header_on_disk(cluster, 0, 1).state, AREA_EMPTY);
+	assert_int_equal(header_on_disk(cluster, 0, 1).state, SLOT_EMPTY);
 	assert_false(marked_on_disk(cluster, 0, 1, 3));
 	activate(cluster, 1);
 	cluster_free(cluster);
@@ -68,7 +68,7 @@ static void an_activation_that_waits_can_be_ended(void **state)
 	members_are(cluster, 7);
 	activate(cluster, 1);
 	deactivate(cluster, 1);
-	assert_int_equal(header_on_disk(cluster, 0, 1).state, AREA_EMPTY);
+	assert_int_equal(header_on_disk(cluster, 0, 1).state, SLOT_EMPTY);
 	cluster_free(cluster);
 }
 
@@ -230,7 +230,7 @@ static void a_deactivation_that_waits_for_a_disk_can_be_repeated(void **state)
 	leg_fails(cluster, 0, 1, true);
 	leg_fails(cluster, 1, 1, true);
 	deactivate(cluster, 1);
-	assert_int_equal(header_on_disk(cluster, 0, 1).state, AREA_IN_USE);
+	assert_int_equal(header_on_disk(cluster, 0, 1).state, SLOT_IN_USE);
 	deactivate(cluster, 1);
 	cluster_free(cluster);
 }

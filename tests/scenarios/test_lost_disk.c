@@ -291,7 +291,7 @@ static void a_node_that_begins_without_the_disk_that_stays_holds_up_nobody(void 
 	writes_of_node_wait(cluster, 3);
 	command_begins(cluster, 3, &begin);
 	pass_ms(cluster, 100);
-	assert_int_equal(header_on_disk(cluster, 1, 3).state, AREA_IN_USE);
+	assert_int_equal(header_on_disk(cluster, 1, 3).state, SLOT_IN_USE);
 	tables_wait(cluster, true);
 	leg_fails(cluster, 0, 2, true);
 	assert_false(ask(cluster, 2, ULOG_FLUSH, 5).given);

@@ -171,7 +171,7 @@ static void interrupted_activation_continues_beside_a_foreign_disk(void **state)
 	command_begins(*state, 1, &(struct command){.type = COMMAND_ACTIVATE, .name = MIRROR});
 	node_kill_daemon(*state, 1);
 	writes_wait(*state, false);
-	assert_int_equal(header_on_disk(*state, 0, 1).state, AREA_IN_USE);
+	assert_int_equal(header_on_disk(*state, 0, 1).state, SLOT_IN_USE);
 	snapshot_appears(*state, 0);
 	node_start(*state, 1, false);
 	pass_ms(*state, 20000);

@@ -207,7 +207,7 @@ static void leg_is_not_in_sync_while_a_node_that_has_left_has_work(void **state)
 	*data_on_disk(cluster, 0, 5) = 0xcd;
 	health_is(cluster, 3, "AAR");
 	deactivate(cluster, 3);
-	assert_int_equal(header_on_disk(cluster, 0, 3).state, AREA_LEFT);
+	assert_int_equal(header_on_disk(cluster, 0, 3).state, SLOT_LEFT);
 	copies_wait(cluster, true);
 	writes_wait(cluster, false);
 	pass_ms(cluster, 3000);

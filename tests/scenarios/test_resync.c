@@ -401,7 +401,7 @@ static void a_lock_that_waits_for_another_is_released_when_resync_must_end(void 
 {
 	const struct command end = {.type = COMMAND_DEACTIVATE, .name = MIRROR};
 	struct small_cluster *cluster = cluster_new(true);
-	struct area_header rival;
+	struct slot_header rival;
 
 	(void)state;
 	for (node_id_t node = 1; node <= 3; node++)
@@ -411,7 +411,7 @@ static void a_lock_that_waits_for_another_is_released_when_resync_must_end(void 
 	pass_ms(cluster, 1000);
 	rival = header_on_disk(cluster, 0, 2);
 	rival.lock = (struct window){.first = 5, .count = 1};
-	area_header_encode(&rival, 2, metadata_on_disk(cluster, 0) + superblock_header_offset(2));
+	slot_header_encode(&rival, 2, metadata_on_disk(cluster, 0) + superblock_header_offset(2));
 	node_is_dead(cluster, 3);
 	for (unsigned i = 0; i < 100 && header_on_disk(cluster, 0, 1).lock.count == 0; i++)
 		pass_ms(cluster, 5);
@@ -424,7 +424,7 @@ static void a_lock_that_waits_for_another_is_released_when_resync_must_end(void 
 static void a_stuck_rival_lock_is_polled_rarely(void **state)
 {
 	struct small_cluster *cluster = cluster_new(true);
-	struct area_header rival;
+	struct slot_header rival;
 	uint64_t idle, reads;
 
 	(void)state;
@@ -435,7 +435,7 @@ static void a_stuck_rival_lock_is_polled_rarely(void **state)
 	pass_ms(cluster, 1000);
 	rival = header_on_disk(cluster, 0, 2);
 	rival.lock = (struct window){.first = 5, .count = 1};
-	area_header_encode(&rival, 2, metadata_on_disk(cluster, 0) + superblock_header_offset(2));
+	slot_header_encode(&rival, 2, metadata_on_disk(cluster, 0) + superblock_header_offset(2));
 	node_is_dead(cluster, 3);
 	pass_ms(cluster, 4000);
 	idle = 2 * LEGS_MIN * 6 / HEARTBEAT_INTERVAL_S;

@@ -177,7 +177,7 @@ static void deactivation_leaves_nothing_to_resync(void **state)
 	(void)state;
 	deactivate(cluster, 1);
 	assert_int_equal(work_of(cluster).effects[EFFECT_COPY], 0);
-	assert_int_equal(header_on_disk(cluster, 0, 1).state, AREA_EMPTY);
+	assert_int_equal(header_on_disk(cluster, 0, 1).state, SLOT_EMPTY);
 	cluster_free(cluster);
 }
 

@@ -53,7 +53,7 @@ static void a_node_that_begins_with_an_old_label_is_known_on_both_disks(void **s
 	members_are(cluster, 7);
 	pass_ms(cluster, 5000);
 	writes(cluster, 3, 9);
-	assert_int_equal(header_on_disk(cluster, 1, 3).state, AREA_IN_USE);
+	assert_int_equal(header_on_disk(cluster, 1, 3).state, SLOT_IN_USE);
 	assert_true(marked_on_disk(cluster, 1, 3, 9));
 	assert_int_equal(label_on_disk(cluster, 0).legs[1].state, LEG_GOOD);
 	cluster_free(cluster);
@@ -409,7 +409,7 @@ static void no_table_is_made_under_an_outdated_superblock(void **state)
 	labels_wait(cluster, 3);
 	command_begins(cluster, 3, &begin);
 	pass_ms(cluster, 200);
-	assert_int_equal(header_on_disk(cluster, 0, 3).state, AREA_IN_USE);
+	assert_int_equal(header_on_disk(cluster, 0, 3).state, SLOT_IN_USE);
 	generation = label_on_disk(cluster, 0).generation;
 	begin_new_epoch(cluster, 1);
 	pass_ms(cluster, 200);

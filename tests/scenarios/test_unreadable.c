@@ -199,13 +199,13 @@ static void a_node_whose_unreadable_slot_was_recovered_starts_a_new_incarnation(
 {
 	struct small_cluster *cluster = cluster_with_active(2);
 	uint64_t life = header_on_disk(cluster, 0, 2).life;
-	struct area_header damaged, recoverer = header_on_disk(cluster, 0, 1);
+	struct slot_header damaged, recoverer = header_on_disk(cluster, 0, 1);
 
 	(void)state;
 	damage_header(cluster, 2);
-	assert_int_equal(area_header_decode(header_of(cluster, 2), 2, &damaged), -EBADMSG);
+	assert_int_equal(slot_header_decode(header_of(cluster, 2), 2, &damaged), -EBADMSG);
 	recoverer.adopted[1] = damaged.life;
-	area_header_encode(&recoverer, 1, header_of(cluster, 1));
+	slot_header_encode(&recoverer, 1, header_of(cluster, 1));
 	pass_ms(cluster, 31000);
 	assert_int_not_equal(header_on_disk(cluster, 0, 2).life, life);
 	writes(cluster, 2, 5);
@@ -281,7 +281,7 @@ static void a_newer_superblock_on_one_leg_refuses_activation(void **state)
 	assert_int_equal(command(cluster, 1, &activation, &text), -EINVAL);
 	assert_contains(text, "/dev/sdb has a superblock that needs a newer release");
 	assert_int_equal(command(cluster, 1, &degraded, NULL), -EINVAL);
-	assert_int_equal(header_on_disk(cluster, 0, 1).state, AREA_EMPTY);
+	assert_int_equal(header_on_disk(cluster, 0, 1).state, SLOT_EMPTY);
 	cluster_free(cluster);
 }
 

@@ -468,7 +468,7 @@ static void restarted_daemon_deactivates_without_its_rejected_disk(void **state)
 	assert_int_equal(command_ends(cluster, 1, NULL), 0);
 	assert_false(marked_on_disk(cluster, 0, 1, 5));
 	assert_true(last_plan_of(cluster, 1).remove);
-	assert_int_equal(header_on_disk(cluster, 0, 1).state, AREA_IN_USE);
+	assert_int_equal(header_on_disk(cluster, 0, 1).state, SLOT_IN_USE);
 	status = status_of(cluster, 1);
 	assert_int_equal(status->mirror_count, 0);
 	core_status_free(status);

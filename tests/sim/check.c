@@ -31,7 +31,7 @@ static bool is_mistaken(const struct sim *sim)
 void check_written(struct sim *sim, struct sim_disk *disk, const struct disk_io *io)
 {
 	const uint64_t headers = superblock_header_offset(1),
-		       headers_end = superblock_header_offset(AREAS_MAX) + BLOCK_BYTES;
+		       headers_end = superblock_header_offset(SLOTS_MAX) + BLOCK_BYTES;
 
 	sim->mirrors[disk->mirror].touched = true;
 	for (size_t i = 0; i < io->extent_count; i++) {
@@ -43,12 +43,12 @@ void check_written(struct sim *sim, struct sim_disk *disk, const struct disk_io 
 	}
 }
 
-const struct area_header *disk_header(struct sim_disk *disk, node_id_t node)
+const struct slot_header *disk_header(struct sim_disk *disk, node_id_t node)
 {
-	struct area_header *header = &disk->headers[node - 1];
+	struct slot_header *header = &disk->headers[node - 1];
 
 	if (!(disk->headers_known >> (node - 1) & 1))
-		(void)area_header_decode(disk->metadata + superblock_header_offset(node), node, header);
+		(void)slot_header_decode(disk->metadata + superblock_header_offset(node), node, header);
 	disk->headers_known |= UINT32_C(1) << (node - 1);
 	return header;
 }
@@ -116,14 +116,14 @@ static bool bit_stands(const struct sim *sim, const struct sim_disk *disk, uint6
 static bool is_covered_on(const struct truth *truth, struct sim_disk *disk, region_t region)
 {
 	for (node_id_t node = 1; node <= truth->label->slots; node++) {
-		const struct area_header *header = disk_header(disk, node);
+		const struct slot_header *header = disk_header(disk, node);
 
-		if (header->state == AREA_EMPTY ||
+		if (header->state == SLOT_EMPTY ||
 		    is_adopted_on(disk, truth->label->slots, node, header->life))
 			continue;
 		if (header->reconnect_open ||
 		    bit_stands(truth->sim, disk, superblock_marks_offset(truth->label, node), region) ||
-		    bit_stands(truth->sim, disk, superblock_dirt_offset(truth->label, node), region))
+		    bit_stands(truth->sim, disk, superblock_resync_offset(truth->label, node), region))
 			return true;
 	}
 	return false;
@@ -457,9 +457,9 @@ static const char *node_trouble(const struct sim *sim, const struct sim_node *no
 	return kernel_requests_waiting(node->kernel) ? "has requests that are not answered" : NULL;
 }
 
-static bool has_dirt(const struct truth *truth, const struct sim_disk *disk, node_id_t node)
+static bool has_resync_bits(const struct truth *truth, const struct sim_disk *disk, node_id_t node)
 {
-	const uint8_t *bytes = disk->metadata + superblock_dirt_offset(truth->label, node);
+	const uint8_t *bytes = disk->metadata + superblock_resync_offset(truth->label, node);
 
 	for (uint64_t i = 0; i < (truth->mirror->regions + 7) / 8; i++)
 		if (bytes[i])
@@ -496,12 +496,12 @@ static const char *mirror_trouble(const struct truth *truth)
 			return "still uses a wrong disk";
 	for (unsigned leg = 0; leg < LEGS; leg++)
 		for (node_id_t node = 1; truth->disks[leg] && node <= truth->label->slots; node++) {
-			const struct area_header *header = disk_header(truth->disks[leg], node);
+			const struct slot_header *header = disk_header(truth->disks[leg], node);
 
-			if (header->state == AREA_EMPTY || is_adopted(truth, node, header->life))
+			if (header->state == SLOT_EMPTY || is_adopted(truth, node, header->life))
 				continue;
 			if (header->reconnect_open || header->lock.count ||
-			    has_dirt(truth, truth->disks[leg], node))
+			    has_resync_bits(truth, truth->disks[leg], node))
 				return "is not clean";
 		}
 	for (unsigned watched = 0; watched < truth->mirror->watched_count; watched++)
@@ -592,7 +592,7 @@ static const char *bits_text(const struct sim_disk *disk, uint64_t bitmap, uint6
 	struct region_set set = REGION_SET_EMPTY;
 
 	for (uint64_t i = 0; i * REGIONS_IN_BLOCK < regions; i++)
-		area_bits_decode(disk->metadata + bitmap + i * BLOCK_BYTES, i, regions, &set);
+		slot_bits_decode(disk->metadata + bitmap + i * BLOCK_BYTES, i, regions, &set);
 	script_set_text(&set, text);
 	region_set_fini(&set);
 	return text;
@@ -600,7 +600,7 @@ static const char *bits_text(const struct sim_disk *disk, uint64_t bitmap, uint6
 
 static void dump_disk(struct sim *sim, struct sim_disk *disk)
 {
-	char marks[64], dirt[64], legs[64];
+	char marks[64], resync_bits[64], legs[64];
 	const struct superblock *label = disk_label(disk);
 
 	if (!label)
@@ -612,7 +612,7 @@ static void dump_disk(struct sim *sim, struct sim_disk *disk)
 		  sim_legs_text(label, legs), label->proposal.wanted ? ", wanted: " : "",
 		  label->proposal.wanted ? leg_state_name(label->proposal.state) : "");
 	for (node_id_t node = 1; node <= label->slots; node++) {
-		const struct area_header *header = disk_header(disk, node);
+		const struct slot_header *header = disk_header(disk, node);
 
 		sim_trace(sim, 0,
 			  "disk %u area %u: state %d life %llx lock %u+%u%s replied %llu marks %s dirt %s",
@@ -621,8 +621,8 @@ static void dump_disk(struct sim *sim, struct sim_disk *disk)
 			  header->reconnect_open ? " reconnect open" : "", (unsigned long long)header->vote,
 			  bits_text(disk, superblock_marks_offset(label, node), superblock_regions(label),
 				    marks),
-			  bits_text(disk, superblock_dirt_offset(label, node), superblock_regions(label),
-				    dirt));
+			  bits_text(disk, superblock_resync_offset(label, node), superblock_regions(label),
+				    resync_bits));
 	}
 }
 

@@ -63,15 +63,15 @@ void disk_blank(struct sim *sim, struct sim_disk *disk)
 static void write_first_area(struct sim *sim, struct sim_disk *disk, const struct sim_mirror *mirror,
 			     uint64_t life)
 {
-	const struct area_header header = {.state = AREA_LEFT, .machine = 1, .boot = 1, .life = life};
+	const struct slot_header header = {.state = SLOT_LEFT, .machine = 1, .boot = 1, .life = life};
 	struct region_set all = REGION_SET_EMPTY;
 
 	(void)sim;
 	region_set_add_range(&all, 0, superblock_regions(&mirror->label));
-	area_header_encode(&header, 1, disk->metadata + superblock_header_offset(1));
+	slot_header_encode(&header, 1, disk->metadata + superblock_header_offset(1));
 	for (uint64_t i = 0; i * REGIONS_IN_BLOCK < mirror->regions; i++)
-		area_bits_encode(&all, i,
-				 disk->metadata + superblock_dirt_offset(&mirror->label, 1) +
+		slot_bits_encode(&all, i,
+				 disk->metadata + superblock_resync_offset(&mirror->label, 1) +
 				     i * BLOCK_BYTES);
 	region_set_fini(&all);
 }
@@ -139,7 +139,7 @@ static void mirror_create(struct sim *sim, unsigned number)
 		disks[i].number = sim_first_disk(sim, number) + i;
 		disks[i].mirror = number;
 		disks[i].cache = sim_chance(sim, 70);
-		disks[i].metadata_bytes = superblock_dirt_offset(&mirror->label, mirror->label.slots) +
+		disks[i].metadata_bytes = superblock_resync_offset(&mirror->label, mirror->label.slots) +
 					  (size_t)mirror->label.bitmap_blocks * BLOCK_BYTES;
 		disks[i].owned_bytes = mirror->label.slots * HEARTBEAT_NODE_BYTES;
 		disks[i].metadata = sim_alloc(disks[i].metadata_bytes);

@@ -599,7 +599,7 @@ static bool is_idle(const struct sim *sim, const struct sim_node *self, unsigned
 
 static void check_probes(struct sim *sim, struct sim_node *self)
 {
-	for (unsigned target = 1; self->core && target <= AREAS_MAX; target++) {
+	for (unsigned target = 1; self->core && target <= SLOTS_MAX; target++) {
 		struct input *input;
 
 		if (!self->probes[target] || !is_idle(sim, self, target))

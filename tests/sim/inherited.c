@@ -95,13 +95,14 @@ static void write_slot(struct past *past, node_id_t node, bool has_crashed)
 {
 	struct sim *sim = past->sim;
 	const struct superblock *superblock = &past->superblock;
-	struct area_header header = {.state = has_crashed ? AREA_IN_USE : AREA_LEFT,
+	struct slot_header header = {.state = has_crashed ? SLOT_IN_USE : SLOT_LEFT,
 				     .machine = 1000 + node,
 				     .boot = (uint64_t)node * 100000,
 				     .life = sim_number(sim)};
 	struct region_set regions = REGION_SET_EMPTY;
-	uint64_t bitmap = has_crashed && past->last != REBUILDING ? superblock_marks_offset(superblock, node)
-								  : superblock_dirt_offset(superblock, node);
+	uint64_t bitmap = has_crashed && past->last != REBUILDING
+			      ? superblock_marks_offset(superblock, node)
+			      : superblock_resync_offset(superblock, node);
 
 	if (!superblock->proposal.wanted || sim_chance(sim, 60))
 		header.vote = past->proposal;
@@ -115,9 +116,9 @@ static void write_slot(struct past *past, node_id_t node, bool has_crashed)
 	for (unsigned leg = 0; leg < LEGS_MIN; leg++) {
 		if (leg == past->leg && is_behind(past))
 			continue;
-		area_header_encode(&header, node, past->disks[leg].metadata + superblock_header_offset(node));
+		slot_header_encode(&header, node, past->disks[leg].metadata + superblock_header_offset(node));
 		for (uint64_t i = 0; i * REGIONS_IN_BLOCK < past->mirror->regions; i++)
-			area_bits_encode(&regions, i, past->disks[leg].metadata + bitmap + i * BLOCK_BYTES);
+			slot_bits_encode(&regions, i, past->disks[leg].metadata + bitmap + i * BLOCK_BYTES);
 		past->disks[leg].headers_known = 0;
 	}
 	region_set_fini(&regions);

@@ -138,7 +138,7 @@ void story_record(struct sim *sim, unsigned node, const struct record *record)
 			      record->mirror.request.wanted ? " a leg is to change" : "");
 		break;
 	case RECORD_MARKS:
-	case RECORD_DIRT:
+	case RECORD_RESYNC:
 		story_regions(sim, node, marks ? "marked" : "dirty", &record->regions.added);
 		story_regions(sim, node, marks ? "no longer marked" : "no longer dirty",
 			      &record->regions.removed);
@@ -168,16 +168,16 @@ void story_tables(struct sim *sim, unsigned node, const struct table_plan *plan)
 static void header_text(const uint8_t *block, node_id_t node, char text[128])
 {
 	static const char *const states[] = {"empty", "in use", "left"};
-	struct area_header header;
+	struct slot_header header;
 	char lock[64];
 	size_t used;
 
-	(void)area_header_decode(block, node, &header);
+	(void)slot_header_decode(block, node, &header);
 	window_text(header.lock, "lock", lock);
 	used = (size_t)snprintf(text, 128, "header: %s%s%s%s%s", states[header.state], lock[0] ? "," : "",
 				lock, header.reconnect_open ? ", reconnect open" : "",
 				header.vote ? ", has replied" : "");
-	for (unsigned i = 0; i < AREAS_MAX && used < 100; i++)
+	for (unsigned i = 0; i < SLOTS_MAX && used < 100; i++)
 		if (header.adopted[i])
 			used += (size_t)snprintf(text + used, 128 - used, ", adopted node %u", i + 1);
 }
@@ -213,12 +213,12 @@ static void block_text(const struct superblock *label, uint64_t offset, const ui
 	}
 	for (node_id_t node = 1; node <= label->slots; node++)
 		for (unsigned i = 0; i < 2; i++) {
-			uint64_t first = i ? superblock_dirt_offset(label, node)
+			uint64_t first = i ? superblock_resync_offset(label, node)
 					   : superblock_marks_offset(label, node);
 
 			if (offset < first || offset >= first + size)
 				continue;
-			area_bits_decode(block, (offset - first) / BLOCK_BYTES, superblock_regions(label),
+			slot_bits_decode(block, (offset - first) / BLOCK_BYTES, superblock_regions(label),
 					 &regions);
 			snprintf(text, 128, "%s: %s", i ? "dirt" : "marks", script_set_text(&regions, names));
 		}

@@ -171,7 +171,7 @@ struct sim_disk {
 	uint32_t headers_known; /* by bit */
 	enum superblock_verdict verdict;
 	struct superblock label;
-	struct area_header headers[AREAS_MAX];
+	struct slot_header headers[SLOTS_MAX];
 };
 
 /* I/O of a daemon: EFFECT_READ, _WRITE, _FLUSH, _COPY. */
@@ -430,7 +430,7 @@ struct sim_node {
 		uint64_t boot;
 	} watches[SIM_NODES * 2];
 	unsigned watch_count;
-	uint64_t probes[AREAS_MAX + 1]; /* serial numbers, by node; 0: none */
+	uint64_t probes[SLOTS_MAX + 1]; /* serial numbers, by node; 0: none */
 };
 
 /* --- the group --- */
@@ -842,7 +842,7 @@ void truth_write_begins(struct sim *sim, unsigned node, unsigned mirror, const u
 void truth_write_lands(struct sim *sim, unsigned node, unsigned mirror, const uint8_t block[BLOCK_BYTES]);
 
 /* check.c */
-const struct area_header *disk_header(struct sim_disk *disk, node_id_t node);
+const struct slot_header *disk_header(struct sim_disk *disk, node_id_t node);
 bool check_reconnect_is_open(struct sim *sim, unsigned mirror);
 void check_written(struct sim *sim, struct sim_disk *disk, const struct disk_io *io);
 void check_step(struct sim *sim);

@@ -466,7 +466,7 @@ static uint32_t unseen_nodes(struct sim *sim, const struct tool *tool)
 
 		for (unsigned node = 1;
 		     node <= sim->node_count && disk != NULL && label->legs[leg].state == LEG_GOOD; node++)
-			if (disk_header(disk, node)->state != AREA_IN_USE ||
+			if (disk_header(disk, node)->state != SLOT_IN_USE ||
 			    disk_header(disk, node)->boot != sim->nodes[node].boot)
 				nodes |= UINT32_C(1) << node;
 	}

@@ -11,10 +11,10 @@
 
 /* --- the header --- */
 
-static struct area_header header_in_use(void)
+static struct slot_header header_in_use(void)
 {
-	struct area_header header = {
-	    .state = AREA_IN_USE,
+	struct slot_header header = {
+	    .state = SLOT_IN_USE,
 	    .machine = 0x1111,
 	    .boot = 0x2222,
 	    .life = 0x3333,
@@ -24,11 +24,11 @@ static struct area_header header_in_use(void)
 	};
 
 	header.adopted[0] = 0x4444;
-	header.adopted[AREAS_MAX - 1] = UINT64_MAX;
+	header.adopted[SLOTS_MAX - 1] = UINT64_MAX;
 	return header;
 }
 
-static void assert_headers_equal(const struct area_header *a, const struct area_header *b)
+static void assert_headers_equal(const struct slot_header *a, const struct slot_header *b)
 {
 	assert_int_equal(a->state, b->state);
 	assert_true(a->machine == b->machine);
@@ -41,22 +41,22 @@ static void assert_headers_equal(const struct area_header *a, const struct area_
 	assert_memory_equal(a->adopted, b->adopted, sizeof(a->adopted));
 }
 
-static void assert_header_kept(const struct area_header *header)
+static void assert_header_kept(const struct slot_header *header)
 {
-	struct area_header back;
+	struct slot_header back;
 	uint8_t block[BLOCK_BYTES];
 
-	area_header_encode(header, NODE, block);
-	assert_int_equal(area_header_decode(block, NODE, &back), 0);
+	slot_header_encode(header, NODE, block);
+	assert_int_equal(slot_header_decode(block, NODE, &back), 0);
 	assert_headers_equal(&back, header);
 }
 
 /* What cannot be read is in use by nobody known, and locks everything. */
 static void assert_header_refused(const uint8_t block[BLOCK_BYTES])
 {
-	struct area_header header = header_in_use(), unknown = {.state = AREA_IN_USE};
+	struct slot_header header = header_in_use(), unknown = {.state = SLOT_IN_USE};
 
-	assert_int_equal(area_header_decode(block, NODE, &header), -EBADMSG);
+	assert_int_equal(slot_header_decode(block, NODE, &header), -EBADMSG);
 	assert_int_not_equal(header.life, 0);
 	unknown.life = unknown.boot = header.life;
 	unknown.lock.count = LOG_REGIONS_MAX;
@@ -71,17 +71,17 @@ static void fix_checksum(uint8_t *block)
 static void test_disk_keeps_header(void **state)
 {
 	(void)state;
-	struct area_header header = header_in_use();
+	struct slot_header header = header_in_use();
 
 	assert_header_kept(&header);
-	header.state = AREA_LEFT;
+	header.state = SLOT_LEFT;
 	header.lock = (struct window){.count = 0};
 	assert_header_kept(&header);
 	header.lock = (struct window){.first = 0, .count = UINT32_MAX};
 	assert_header_kept(&header);
 	header.lock = (struct window){.first = UINT32_MAX - 1, .count = 1};
 	assert_header_kept(&header);
-	header = (struct area_header){.state = AREA_EMPTY};
+	header = (struct slot_header){.state = SLOT_EMPTY};
 	assert_header_kept(&header);
 }
 
@@ -95,11 +95,11 @@ static void test_header_format(void **state)
 				       "\x64\0\0\0\x14\0\0\0\1"
 				       "\x09\0\0\0\0\0\0\0"
 				       "\x44\x44\0\0\0\0\0\0";
-	struct area_header header = header_in_use();
+	struct slot_header header = header_in_use();
 	uint8_t block[BLOCK_BYTES], zeroes[BLOCK_BYTES] = {0};
-	size_t size = sizeof(expected) - 1, last = size + (AREAS_MAX - 2) * 8;
+	size_t size = sizeof(expected) - 1, last = size + (SLOTS_MAX - 2) * 8;
 
-	area_header_encode(&header, NODE, block);
+	slot_header_encode(&header, NODE, block);
 	assert_memory_equal(block, expected, size);
 	assert_memory_equal(block + size, zeroes, last - size);
 	assert_true(bytes_get_u64(block + last) == UINT64_MAX);
@@ -111,11 +111,11 @@ static void test_header_format(void **state)
 static void test_zeroes_are_an_empty_area(void **state)
 {
 	(void)state;
-	static const struct area_header empty = {.state = AREA_EMPTY};
+	static const struct slot_header empty = {.state = SLOT_EMPTY};
 	uint8_t block[BLOCK_BYTES] = {0};
-	struct area_header header = header_in_use();
+	struct slot_header header = header_in_use();
 
-	assert_int_equal(area_header_decode(block, NODE, &header), 0);
+	assert_int_equal(slot_header_decode(block, NODE, &header), 0);
 	assert_headers_equal(&header, &empty);
 	block[100] = 1;
 	assert_header_refused(block);
@@ -124,26 +124,26 @@ static void test_zeroes_are_an_empty_area(void **state)
 static void test_torn_header(void **state)
 {
 	(void)state;
-	struct area_header header = header_in_use();
+	struct slot_header header = header_in_use();
 	uint8_t block[BLOCK_BYTES], torn[BLOCK_BYTES];
 
-	area_header_encode(&header, NODE, block);
+	slot_header_encode(&header, NODE, block);
 	for (size_t at = 0; at < 512; at++) {
 		memcpy(torn, block, BLOCK_BYTES);
 		torn[at] ^= 0x10;
 		assert_header_refused(torn);
 	}
 	memset(block + 512, 0xff, BLOCK_BYTES - 512); /* this part does not matter */
-	assert_int_equal(area_header_decode(block, NODE, &header), 0);
+	assert_int_equal(slot_header_decode(block, NODE, &header), 0);
 }
 
 static void test_header_of_another_node(void **state)
 {
 	(void)state;
-	struct area_header header = header_in_use();
+	struct slot_header header = header_in_use();
 	uint8_t block[BLOCK_BYTES];
 
-	area_header_encode(&header, NODE + 1, block);
+	slot_header_encode(&header, NODE + 1, block);
 	assert_header_refused(block);
 }
 
@@ -154,18 +154,18 @@ static void test_header_fields_out_of_range(void **state)
 		size_t offset, size;
 		uint64_t value;
 	} bad[] = {
-	    {20, 1, AREA_STATES_END}, /* state */
+	    {20, 1, SLOT_STATES_END}, /* state */
 	    {37, 8, 0},		      /* in use, but no life */
 	    {45, 4, UINT32_MAX - 19}, /* the end of the lock is beyond LOG_REGIONS_MAX */
 	    {49, 4, 0},		      /* a lock on nothing that begins somewhere */
 	    {53, 1, 2},		      /* reconnect open */
 	    {318, 1, 1},	      /* after the last field */
 	};
-	struct area_header header = header_in_use();
+	struct slot_header header = header_in_use();
 
 	for (size_t i = 0; i < sizeof(bad) / sizeof(bad[0]); i++) {
 		uint8_t block[BLOCK_BYTES], bytes[8];
-		area_header_encode(&header, NODE, block);
+		slot_header_encode(&header, NODE, block);
 		bytes_put_u64(bytes, bad[i].value);
 		memcpy(block + bad[i].offset, bytes, bad[i].size);
 		fix_checksum(block);
@@ -184,11 +184,11 @@ static void test_first_bits(void **state)
 	region_set_add(&set, 0);
 	region_set_add(&set, 9);
 	region_set_add_range(&set, 20, 36);
-	area_bits_encode(&set, 0, block);
+	slot_bits_encode(&set, 0, block);
 	static const uint8_t expected[] = {0x01, 0x02, 0xf0, 0xff, 0x0f};
 	assert_memory_equal(block, expected, sizeof(expected));
 	assert_memory_equal(block + sizeof(expected), zeroes, BLOCK_BYTES - sizeof(expected));
-	area_bits_encode(&set, 1, block);
+	slot_bits_encode(&set, 1, block);
 	assert_memory_equal(block, zeroes, BLOCK_BYTES);
 	region_set_fini(&set);
 }
@@ -200,8 +200,8 @@ static void through_bitmap(const struct region_set *set, uint64_t blocks, uint64
 	uint8_t block[BLOCK_BYTES];
 
 	for (uint64_t index = 0; index < blocks; index++) {
-		area_bits_encode(set, index, block);
-		area_bits_decode(block, index, region_limit, ret_back);
+		slot_bits_encode(set, index, block);
+		slot_bits_decode(block, index, region_limit, ret_back);
 	}
 }
 
@@ -214,13 +214,13 @@ static void test_run_over_borders(void **state)
 	uint64_t first, end;
 
 	region_set_add_range(&set, REGIONS_IN_BLOCK - 1, 2 * REGIONS_IN_BLOCK + 1);
-	area_bits_encode(&set, 0, block);
+	slot_bits_encode(&set, 0, block);
 	assert_int_equal(block[BLOCK_BYTES - 1], 0x80);
 	assert_int_equal(block[BLOCK_BYTES - 2], 0);
-	area_bits_encode(&set, 1, block);
+	slot_bits_encode(&set, 1, block);
 	for (size_t i = 0; i < BLOCK_BYTES; i++)
 		assert_int_equal(block[i], 0xff);
-	area_bits_encode(&set, 2, block);
+	slot_bits_encode(&set, 2, block);
 	assert_int_equal(block[0], 0x01);
 	assert_int_equal(block[1], 0);
 
@@ -260,13 +260,13 @@ static void test_region_limit(void **state)
 
 	memset(block, 0xff, sizeof(block));
 	region_set_add(&set, 5);
-	area_bits_decode(block, 1, REGIONS_IN_BLOCK, &set);
+	slot_bits_decode(block, 1, REGIONS_IN_BLOCK, &set);
 	assert_true(region_set_count(&set) == 1);
-	area_bits_decode(block, 1, REGIONS_IN_BLOCK + 70, &set);
+	slot_bits_decode(block, 1, REGIONS_IN_BLOCK + 70, &set);
 	assert_true(region_set_count(&set) == 1 + 70);
 	assert_true(region_set_contains(&set, 5));
 	assert_true(region_set_count_range(&set, REGIONS_IN_BLOCK, REGIONS_IN_BLOCK + 70) == 70);
-	area_bits_decode(block, 0, UINT64_MAX, &set);
+	slot_bits_decode(block, 0, UINT64_MAX, &set);
 	assert_true(region_set_count(&set) == REGIONS_IN_BLOCK + 70);
 	region_set_fini(&set);
 }
@@ -281,11 +281,11 @@ static void test_last_block_of_largest_mirror(void **state)
 
 	region_set_add_range(&set, 0, LOG_REGIONS_MAX);
 	for (uint64_t index = 0; index <= last; index++) {
-		area_bits_encode(&set, index, block);
+		slot_bits_encode(&set, index, block);
 		assert_int_equal(block[0], 0xff);
 		assert_int_equal(block[BLOCK_BYTES - 1], index < last ? 0xff : 0x7f);
 	}
-	area_bits_decode(block, last, LOG_REGIONS_MAX, &back);
+	slot_bits_decode(block, last, LOG_REGIONS_MAX, &back);
 	assert_true(region_set_count(&back) == REGIONS_IN_BLOCK - 1);
 	region_set_fini(&set);
 	region_set_fini(&back);

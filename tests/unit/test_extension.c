@@ -17,7 +17,7 @@ static const struct extension compatible = {.features.compatible = UINT64_MAX,
 					    .records_bytes = sizeof(records)};
 static const struct extension incompatible = {.features.incompatible = UINT64_C(1) << 63};
 static const struct extension malformed = {.records = records, .records_bytes = sizeof(records) - 1};
-static const struct area_header header = {.state = AREA_IN_USE, .life = 5, .lock = {.first = 1, .count = 2}};
+static const struct slot_header header = {.state = SLOT_IN_USE, .life = 5, .lock = {.first = 1, .count = 2}};
 
 static struct superblock label_of(uint64_t generation)
 {
@@ -51,7 +51,7 @@ static void assert_own_extension(const uint8_t *block, bool is_superblock)
 static void compatible_flags_and_records_are_skipped_and_not_rewritten(void **state)
 {
 	struct superblock label = label_of(1);
-	struct area_header found;
+	struct slot_header found;
 	uint8_t block[BLOCK_BYTES];
 
 	(void)state;
@@ -61,25 +61,25 @@ static void compatible_flags_and_records_are_skipped_and_not_rewritten(void **st
 	superblock_encode(&label, block);
 	assert_own_extension(block, true);
 
-	area_header_encode(&header, NODE, block);
+	slot_header_encode(&header, NODE, block);
 	extension_sector_encode(&compatible, block);
-	assert_int_equal(area_header_decode(block, NODE, &found), 0);
+	assert_int_equal(slot_header_decode(block, NODE, &found), 0);
 	assert_int_equal(found.lock.count, 2);
-	area_header_encode(&found, NODE, block);
+	slot_header_encode(&found, NODE, block);
 	assert_own_extension(block, false);
 }
 
 static void an_unsupported_extension_makes_the_header_lock_everything(void **state)
 {
 	const struct extension *extensions[] = {&incompatible, &malformed};
-	struct area_header found;
+	struct slot_header found;
 	uint8_t block[BLOCK_BYTES];
 
 	(void)state;
 	for (size_t i = 0; i < 2; i++) {
-		area_header_encode(&header, NODE, block);
+		slot_header_encode(&header, NODE, block);
 		extension_sector_encode(extensions[i], block);
-		assert_int_equal(area_header_decode(block, NODE, &found), -EBADMSG);
+		assert_int_equal(slot_header_decode(block, NODE, &found), -EBADMSG);
 		assert_true(window_contains(found.lock, 0) &&
 			    window_contains(found.lock, LOG_REGIONS_MAX - 1));
 	}

@@ -127,7 +127,7 @@ static void a_stored_scope_covers_its_regions_and_a_torn_one_covers_all(void **s
 {
 	struct region_set regions = REGION_SET_EMPTY, outside = REGION_SET_EMPTY;
 	const struct window far = {.first = 2000000, .count = 1};
-	struct area_header header = {.state = AREA_IN_USE, .life = 1};
+	struct slot_header header = {.state = SLOT_IN_USE, .life = 1};
 	uint8_t block[BLOCK_BYTES];
 
 	(void)state;
@@ -135,15 +135,15 @@ static void a_stored_scope_covers_its_regions_and_a_torn_one_covers_all(void **s
 	for (region_t i = 0; i < 200; i++) {
 		(void)region_set_add(&regions, 3 * i * i);
 		header.scope = resync_scope_of(&regions);
-		area_header_encode(&header, 1, block);
-		assert_int_equal(area_header_decode(block, 1, &header), 0);
+		slot_header_encode(&header, 1, block);
+		assert_int_equal(slot_header_decode(block, 1, &header), 0);
 		(void)region_set_add(&regions, far.first);
 		resync_scope_split(&header.scope, &regions, &outside);
 		assert_int_equal(region_set_count(&outside), 1);
 		assert_false(resync_scope_meets(&header.scope, far));
 	}
 	block[SECTOR_BYTES + 60] ^= 1;
-	assert_int_equal(area_header_decode(block, 1, &header), 0);
+	assert_int_equal(slot_header_decode(block, 1, &header), 0);
 	assert_true(resync_scope_meets(&header.scope, far));
 	region_set_fini(&regions);
 	region_set_fini(&outside);

@@ -149,7 +149,7 @@ static void test_node_is_dead_and_mirror_gone(void **state)
 static void test_marks_and_dirt(void **state)
 {
 	(void)state;
-	static const enum record_type types[] = {RECORD_MARKS, RECORD_DIRT};
+	static const enum record_type types[] = {RECORD_MARKS, RECORD_RESYNC};
 
 	for (size_t i = 0; i < 2; i++) {
 		struct record said = {.type = types[i], .regions = {.mirror = uuid_of(0xaa)}};
@@ -224,7 +224,7 @@ static void test_cut_frames(void **state)
 	struct record records[] = {
 	    {.type = RECORD_NODE},    {.type = RECORD_MIRROR, .mirror = {.lock = {.count = 1}}},
 	    {.type = RECORD_GONE},    {.type = RECORD_MARKS},
-	    {.type = RECORD_DIRT},    {.type = RECORD_DEAD, .dead = {.node = 1}},
+	    {.type = RECORD_RESYNC},  {.type = RECORD_DEAD, .dead = {.node = 1}},
 	    {.type = RECORD_COPYING}, {.type = RECORD_COMPLETE, .complete = {.members = {1, 2}, .count = 2}},
 	};
 
@@ -288,18 +288,18 @@ static void test_fields_out_of_range(void **state)
 static void test_members_out_of_order(void **state)
 {
 	(void)state;
-	uint8_t bytes[1 + 4 * (AREAS_MAX + 1)] = {2, 1, 0, 0, 0, 2, 0, 0, 0};
+	uint8_t bytes[1 + 4 * (SLOTS_MAX + 1)] = {2, 1, 0, 0, 0, 2, 0, 0, 0};
 
 	assert_int_equal(receive_bytes(RECORD_COMPLETE, bytes, 9), 1);
 	bytes[5] = 1;
 	assert_int_equal(receive_bytes(RECORD_COMPLETE, bytes, 9), -EBADMSG);
 	bytes[1] = 0;
 	assert_int_equal(receive_bytes(RECORD_COMPLETE, bytes, 9), -EBADMSG);
-	for (unsigned i = 0; i <= AREAS_MAX; i++)
+	for (unsigned i = 0; i <= SLOTS_MAX; i++)
 		bytes_put_u32(bytes + 1 + 4 * i, i + 1);
-	bytes[0] = AREAS_MAX;
-	assert_int_equal(receive_bytes(RECORD_COMPLETE, bytes, 1 + 4 * AREAS_MAX), 1);
-	bytes[0] = AREAS_MAX + 1;
+	bytes[0] = SLOTS_MAX;
+	assert_int_equal(receive_bytes(RECORD_COMPLETE, bytes, 1 + 4 * SLOTS_MAX), 1);
+	bytes[0] = SLOTS_MAX + 1;
 	assert_int_equal(receive_bytes(RECORD_COMPLETE, bytes, sizeof(bytes)), -EBADMSG);
 }
 

@@ -9,24 +9,24 @@
 
 static void active_and_dead_nodes_use_it(void **state)
 {
-	struct area_header headers[AREAS_MAX] = {[NODE - 1] = {.state = AREA_IN_USE, .life = LIFE}};
+	struct slot_header headers[SLOTS_MAX] = {[NODE - 1] = {.state = SLOT_IN_USE, .life = LIFE}};
 
 	(void)state;
 	assert_true(slot_is_in_use(headers, NODE));
 	assert_false(slot_is_in_use(headers, NODE + 1));
-	headers[NODE - 1].state = AREA_LEFT;
+	headers[NODE - 1].state = SLOT_LEFT;
 	assert_false(slot_is_in_use(headers, NODE));
 }
 
 static void adopted_life_uses_it_no_more(void **state)
 {
-	struct area_header headers[AREAS_MAX] = {[NODE - 1] = {.state = AREA_IN_USE, .life = LIFE}};
+	struct slot_header headers[SLOTS_MAX] = {[NODE - 1] = {.state = SLOT_IN_USE, .life = LIFE}};
 
 	(void)state;
 	headers[0].adopted[NODE - 1] = LIFE - 1; /* a former life */
 	headers[0].adopted[NODE] = LIFE;	 /* of another node */
 	assert_true(slot_is_in_use(headers, NODE));
-	headers[AREAS_MAX - 1].adopted[NODE - 1] = LIFE;
+	headers[SLOTS_MAX - 1].adopted[NODE - 1] = LIFE;
 	assert_false(slot_is_in_use(headers, NODE));
 }
 
@@ -34,10 +34,10 @@ static void adopted_life_uses_it_no_more(void **state)
 static void damaged_header_is_in_use(void **state)
 {
 	const uint8_t block[BLOCK_BYTES] = {1};
-	struct area_header headers[AREAS_MAX] = {{.state = AREA_EMPTY}};
+	struct slot_header headers[SLOTS_MAX] = {{.state = SLOT_EMPTY}};
 
 	(void)state;
-	assert_int_not_equal(area_header_decode(block, NODE, &headers[NODE - 1]), 0);
+	assert_int_not_equal(slot_header_decode(block, NODE, &headers[NODE - 1]), 0);
 	assert_true(slot_is_in_use(headers, NODE));
 }
 

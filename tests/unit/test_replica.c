@@ -5,7 +5,7 @@
 #include "daemon/core/managed/replica.h"
 
 #define MEMBER 3
-#define MANY   (3 * SAID_MIRRORS_MAX)
+#define MANY   (3 * REPORTED_MIRRORS_MAX)
 
 static struct replica replica;
 
@@ -36,7 +36,7 @@ static int end(void **state)
 
 static unsigned mirrors_known(void)
 {
-	struct said_by_all *all;
+	struct mirror_reports *all;
 	unsigned count = 0;
 
 	LIST_FOREACH (all, &replica.mirrors, entry)
@@ -53,7 +53,7 @@ static void mirrors_have_a_limit(void **state)
 		record.mirror.mirror = mirror_number(i);
 		replica_apply(&replica, MEMBER, &record);
 	}
-	assert_int_equal(mirrors_known(), SAID_MIRRORS_MAX);
+	assert_int_equal(mirrors_known(), REPORTED_MIRRORS_MAX);
 	record.type = RECORD_NODE; /* which makes void all that it has said */
 	replica_apply(&replica, MEMBER, &record);
 	assert_int_equal(mirrors_known(), 0);
@@ -77,10 +77,10 @@ static void dead_boots_have_a_limit(void **state)
 	struct record record = {.type = RECORD_DEAD, .dead = {.node = 1}};
 
 	(void)state;
-	for (record.dead.boot = 1; record.dead.boot <= 2 * SAID_DEAD_MAX; record.dead.boot++)
+	for (record.dead.boot = 1; record.dead.boot <= 2 * REPORTED_DEAD_MAX; record.dead.boot++)
 		replica_apply(&replica, MEMBER, &record);
-	assert_true(replica_says_dead(&replica, 1, SAID_DEAD_MAX));
-	assert_false(replica_says_dead(&replica, 1, SAID_DEAD_MAX + 1));
+	assert_true(replica_says_dead(&replica, 1, REPORTED_DEAD_MAX));
+	assert_false(replica_says_dead(&replica, 1, REPORTED_DEAD_MAX + 1));
 }
 
 int main(void)

@@ -64,7 +64,7 @@ static void format(uint64_t generation)
 	assert_int_equal(superblock_lay_out(&superblock, UINT64_C(1) << 30), 0);
 	for (unsigned block = 0; block < BLOCKS_PER_NODE; block++)
 		superblock_encode(&superblock, disk.blocks[block]);
-	area_header_encode(&(struct area_header){.state = AREA_LEFT, .life = 1}, 2,
+	slot_header_encode(&(struct slot_header){.state = SLOT_LEFT, .life = 1}, 2,
 			   disk.blocks[HEADERS_BLOCK + 1]);
 	memset(disk.blocks[BITMAP - 1], CONTENT, (size_t)3 * BLOCK_BYTES);
 }
@@ -160,7 +160,7 @@ static void version_1_tolerates_only_the_superblock_blocks_of_an_unused_slot(voi
 		format(1);
 		/* Bitmaps follow the last slot header. */
 		memset(disk.blocks[HEADERS_BLOCK + AREAS], CONTENT,
-		       (size_t)(AREAS_MAX - AREAS) * BLOCK_BYTES);
+		       (size_t)(SLOTS_MAX - AREAS) * BLOCK_BYTES);
 		disk.errors[block] = -EIO;
 		assert_int_equal(salvage(), block < 2 * BLOCKS_PER_NODE ? -EIO : 0);
 	}
@@ -198,11 +198,11 @@ static void version_2_tolerates_one_block_of_a_node_but_not_both(void **state)
 
 static uint64_t incarnation_of_unreadable_header(void)
 {
-	struct area_header header;
+	struct slot_header header;
 
 	disk.errors[HEADERS_BLOCK + 1] = -EIO;
 	assert_int_equal(salvage(), 0);
-	assert_int_equal(area_header_decode(bytes[HEADERS_BLOCK + 1], 2, &header), -EBADMSG);
+	assert_int_equal(slot_header_decode(bytes[HEADERS_BLOCK + 1], 2, &header), -EBADMSG);
 	return header.life;
 }
 

@@ -238,7 +238,7 @@ static void test_next_generation(void **state)
 	(void)state;
 	uint64_t former = 1;
 
-	for (node_id_t node = 1; node <= AREAS_MAX; node++) {
+	for (node_id_t node = 1; node <= SLOTS_MAX; node++) {
 		uint64_t next = superblock_generation_after(former, 0, node),
 			 after = superblock_generation_after(next, 0, node);
 
@@ -334,7 +334,7 @@ static void test_fields_out_of_range(void **state)
 	    {124, 4, 3 << 20},			    /* region size */
 	    {124, 4, UINT64_C(1) << 31},	    /* region size */
 	    {128, 4, 0},			    /* areas */
-	    {128, 4, AREAS_MAX + 1},		    /* areas */
+	    {128, 4, SLOTS_MAX + 1},		    /* areas */
 	    {132, 4, 0},			    /* blocks of a bitmap */
 	    {132, 4, UINT32_MAX},		    /* blocks of a bitmap */
 	    {136, 1, LEGS_MIN},			    /* this leg */
@@ -367,7 +367,7 @@ static void test_fields_at_the_end_of_their_range(void **state)
 	assert_int_equal(decode_changed(116, 8, metadata_bytes - BLOCK_BYTES), SUPERBLOCK_NEWER);
 	assert_int_equal(decode_changed(108, 8, size_bytes), SUPERBLOCK_GOOD);
 	assert_int_equal(decode_changed(108, 8, size_bytes + 512), SUPERBLOCK_NEWER);
-	assert_int_equal(decode_changed(100, 8, UINT64_MAX - 63 + AREAS_MAX),
+	assert_int_equal(decode_changed(100, 8, UINT64_MAX - 63 + SLOTS_MAX),
 			 SUPERBLOCK_GOOD);				       /* generation */
 	assert_int_equal(decode_changed(108, 8, 512), SUPERBLOCK_GOOD);	       /* size */
 	assert_int_equal(decode_changed(128, 4, 1), SUPERBLOCK_GOOD);	       /* areas */
@@ -418,7 +418,7 @@ static void assert_parts_in_order(const struct superblock *label)
 	}
 	for (node_id_t node = 1; node <= label->slots; node++) {
 		assert_true(superblock_marks_offset(label, node) == end);
-		assert_true(superblock_dirt_offset(label, node) == end + bitmap_bytes);
+		assert_true(superblock_resync_offset(label, node) == end + bitmap_bytes);
 		end += 2 * bitmap_bytes;
 	}
 	assert_true(label->data_offset_bytes >= end && label->data_offset_bytes % MIB == 0);
@@ -483,7 +483,7 @@ static void test_lay_out_refused(void **state)
 	    {16 * TIB, 4096, 3, -EINVAL}, /* 2^32 regions */
 	    {UINT64_MAX, 0, 3, -EINVAL},
 	    {GIB, 0, 0, -EINVAL},
-	    {GIB, 0, AREAS_MAX + 1, -EINVAL},
+	    {GIB, 0, SLOTS_MAX + 1, -EINVAL},
 	};
 
 	for (size_t i = 0; i < sizeof(bad) / sizeof(bad[0]); i++) {

@@ -24,11 +24,11 @@ static void test_generation_has_its_parts_at_fixed_bits(void **state)
 static void test_generations_order_by_epoch_and_then_by_round(void **state)
 {
 	(void)state;
-	assert_true(superblock_generation_after(1, UINT64_C(1) << 40, AREAS_MAX) < epoch(1));
+	assert_true(superblock_generation_after(1, UINT64_C(1) << 40, SLOTS_MAX) < epoch(1));
 	assert_true(epoch(1) < generation_of_ballot(epoch(1), 1, leg_bit(0), 1));
-	assert_true(generation_of_ballot(epoch(1), 1, ALL_LEGS, AREAS_MAX) <
+	assert_true(generation_of_ballot(epoch(1), 1, ALL_LEGS, SLOTS_MAX) <
 		    generation_of_ballot(epoch(1), 2, leg_bit(0), 1));
-	assert_true(generation_of_ballot(epoch(1), GENERATION_ROUNDS - 1, ALL_LEGS, AREAS_MAX) < epoch(2));
+	assert_true(generation_of_ballot(epoch(1), GENERATION_ROUNDS - 1, ALL_LEGS, SLOTS_MAX) < epoch(2));
 }
 
 static void test_first_ballot_after_version_1_is_in_epoch_1(void **state)

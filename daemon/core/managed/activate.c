@@ -109,11 +109,11 @@ static const char *rival_has_disks(const struct mirror *mirror, const struct fou
 {
 	for (size_t i = 0; i < count; i++) {
 		const struct mirror *rival;
-		struct superblock label;
+		struct superblock superblock;
 
-		if (superblock_decode(disks[i].label, &label) != SUPERBLOCK_GOOD)
+		if (superblock_decode(disks[i].label, &superblock) != SUPERBLOCK_GOOD)
 			continue;
-		rival = mirror_by_id(mirror->list, &label.mirror);
+		rival = mirror_by_id(mirror->list, &superblock.mirror);
 		if (rival != NULL)
 			return effect_text(
 			    &mirror->context.host->effects,
@@ -178,7 +178,7 @@ static node_id_t foreign_user(const struct context *context)
 	const struct core_config *config = &context->host->config;
 
 	for (node_id_t node = 1; node <= context->superblock.slots; node++) {
-		const struct area_header *header = &context->peers->headers[node - 1];
+		const struct slot_header *header = &context->peers->headers[node - 1];
 
 		/* The devices show that the slot is this machine's. */
 		if (node == context->node && context_devices_exist(context) &&
@@ -210,7 +210,7 @@ static const char *foreign_user_text(const struct context *context, node_id_t no
 static void refuse_foreign_user(struct mirror *mirror, node_id_t node)
 {
 	const struct context *context = &mirror->context;
-	const struct area_header *header = &context->peers->headers[node - 1];
+	const struct slot_header *header = &context->peers->headers[node - 1];
 
 	host_suspect(context->host, node, header->machine, header->boot);
 	mirror->lifecycle.headers_ticket = peers_ask(context->peers);
@@ -285,7 +285,7 @@ static bool is_admitted(struct mirror *mirror)
  * The inherited devices belong to an incarnation of this boot that no other node has recovered. If they are suspended, the previous daemon
  * may have reported a stop, and other nodes then ignore the marks of that incarnation.
  */
-static bool incarnation_continues(const struct context *context, const struct area_header *header)
+static bool incarnation_continues(const struct context *context, const struct slot_header *header)
 {
 	const struct core_config *config = &context->host->config;
 	const struct leg_change *proposal = &context->superblock.proposal;
@@ -296,7 +296,7 @@ static bool incarnation_continues(const struct context *context, const struct ar
 	/* The devices prove what the header said, except for a vote. The pledge covers only votes for a failure. */
 	if (peers_unreadable(context->peers, context->node))
 		return !proposal->wanted || leg_change_is_failure(proposal);
-	return header->state == AREA_IN_USE && header->machine == config->machine &&
+	return header->state == SLOT_IN_USE && header->machine == config->machine &&
 	       header->boot == config->boot;
 }
 
@@ -304,24 +304,24 @@ static bool take_over_slot(struct mirror *mirror)
 {
 	const struct context *context = &mirror->context;
 	struct bitmaps *own = &mirror->lifecycle.own_bitmaps;
-	struct area_header header = context->peers->headers[context->node - 1];
+	struct slot_header header = context->peers->headers[context->node - 1];
 
 	header.lock = (struct window){0};
 	header.reconnect_open |= peers_unreadable(context->peers, context->node) &&
 				 context_devices_exist(context);
 	/* The node that has recovered this slot has resynced these regions, or has them in its own slot. */
-	if (header.state == AREA_LEFT && peers_adopted(context->peers, context->node))
-		region_set_clear(&own->dirt);
+	if (header.state == SLOT_LEFT && peers_adopted(context->peers, context->node))
+		region_set_clear(&own->resync_bits);
 	if (context_devices_exist(context))
 		region_set_copy(&table_holder(tables_inherited(&mirror->tables))->regions, &own->marks);
-	area_load(context->area, context_regions(context), &header, &own->marks);
-	bitmaps_take_over_resync(own, context->area);
-	region_set_clear(&own->dirt);
-	region_set_move(&context->area->beyond, &own->beyond);
+	slot_load(context->slot, context_regions(context), &header, &own->marks);
+	bitmaps_take_over_resync(own, context->slot);
+	region_set_clear(&own->resync_bits);
+	region_set_move(&context->slot->beyond, &own->beyond);
 	reconnect_load(&mirror->reconnect);
 	/* Only the previous daemon knew whether the last writes have failed, and which bits it had cleared recently. */
 	if (!mirror->lifecycle.handed_over || !incarnation_continues(context, &header))
-		area_add_dirt(context->area, &context->area->marks);
+		slot_add_resync(context->slot, &context->slot->marks);
 	unreadable_reclaim(context);
 	if (context->inherited)
 		cleared_inherit(context, incarnation_continues(context, &header) ? header.life : 0);
@@ -376,10 +376,11 @@ static bool waits_for_degraded(struct mirror *mirror)
 
 static bool others_fail_the_disk_too(const struct context *context)
 {
-	for (node_id_t node = 1; node <= AREAS_MAX; node++) {
-		const struct said_mirror *said = context_said(context, node);
+	for (node_id_t node = 1; node <= SLOTS_MAX; node++) {
+		const struct report *report = context_report(context, node);
 
-		if (said != NULL && (leg_change_failing(&said->said.request) & ~disks_working(context)) != 0)
+		if (report != NULL &&
+		    (leg_change_failing(&report->record.request) & ~disks_working(context)) != 0)
 			return true;
 	}
 	return false;
@@ -453,17 +454,17 @@ static bool wait_for_missing_disk(struct mirror *mirror)
 static bool begin_incarnation(struct mirror *mirror)
 {
 	const struct context *context = &mirror->context;
-	struct area *area = context->area;
+	struct slot *slot = context->slot;
 
-	area_add_dirt(area, &area->marks);
+	slot_add_resync(slot, &slot->marks);
 	if (reconnect_is_interrupted(&mirror->reconnect))
-		area_add_all_dirt(area, context_regions(context));
-	area->header.state = AREA_IN_USE;
-	area->header.machine = context->host->config.machine;
-	area->header.boot = context->host->config.boot;
-	area->header.life = host_random(context->host);
-	area->header.lock = (struct window){0};
-	area->header.vote = 0;
+		slot_resync_all(slot, context_regions(context));
+	slot->header.state = SLOT_IN_USE;
+	slot->header.machine = context->host->config.machine;
+	slot->header.boot = context->host->config.boot;
+	slot->header.life = host_random(context->host);
+	slot->header.lock = (struct window){0};
+	slot->header.vote = 0;
 	pledge_reset(context);
 	/* Without its pledge this node may follow a proposal that it had to ignore, and needs time to read that. */
 	lifecycle_store_header(mirror);
@@ -602,7 +603,7 @@ static bool enter(struct mirror *mirror)
 	if (waits_for_degraded(mirror))
 		return false;
 	/* The other nodes know of this one by now, so a leg that does not take the header is failed meanwhile. */
-	if (!area_is_durable(context->area, mirror->lifecycle.slot_version)) {
+	if (!slot_is_durable(context->slot, mirror->lifecycle.slot_version)) {
 		if (step_back_if_isolated(mirror))
 			return true;
 		if (!disks_all_work(context))
@@ -677,12 +678,12 @@ static bool become_active(struct mirror *mirror)
 		return false;
 	if (lifecycle->slot_version == 0 || context_shares_epoch(context, lifecycle->slot_generation)) {
 		mirror->context.participates = true;
-		area_drop_beyond(context->area, context_regions(context));
+		slot_drop_beyond(context->slot, context_regions(context));
 		return lifecycle_move(mirror, PHASE_ACTIVE);
 	}
 	lifecycle->slot_generation = context->superblock.generation;
-	area_rewrite(context->area, context_regions(context));
-	lifecycle->slot_version = area_hurry(context->area);
+	slot_rewrite(context->slot, context_regions(context));
+	lifecycle->slot_version = slot_hurry(context->slot);
 	return lifecycle_move(mirror, PHASE_ENTERING);
 }
 
@@ -718,7 +719,7 @@ static bool give_up_if_unwritable(struct mirror *mirror)
 	struct lifecycle *lifecycle = &mirror->lifecycle;
 
 	if (lifecycle->command == 0 || context->inherited || context_devices_exist(context) ||
-	    !context->slot_claimed || area_is_durable(context->area, lifecycle->slot_version) ||
+	    !context->slot_claimed || slot_is_durable(context->slot, lifecycle->slot_version) ||
 	    !disks_lack_data(context))
 		return false;
 	if (lifecycle->give_up_ns == 0)

@@ -35,14 +35,14 @@ static void activate(struct core *core, const struct command *command, uint64_t 
 		answer(core, token, 0, "");
 		return;
 	}
-	if (core->host.config.node > AREAS_MAX) {
+	if (core->host.config.node > SLOTS_MAX) {
 		answer(
 		    core, token, -EINVAL,
 		    effect_text(&core->host.effects,
 				"this node has the ID %u, which corosync may have derived from its IP "
 				"address, but managed mirrors allow %d at most. Next: give each node a "
 				"nodeid from 1 to 16 in corosync.conf, then restart corosync and mirrorlogd",
-				core->host.config.node, AREAS_MAX));
+				core->host.config.node, SLOTS_MAX));
 		return;
 	}
 	/* By the time quorum returns, the lost disk may be back and the other one gone. */
@@ -121,7 +121,7 @@ static void check_unused(struct core *core, const struct event *event)
 
 	if (uuid_from_text(event->command.name, &id))
 		node = replica_using_node(replica, &id);
-	for (node_id_t each = 1; each <= AREAS_MAX && node == NODE_NONE; each++)
+	for (node_id_t each = 1; each <= SLOTS_MAX && node == NODE_NONE; each++)
 		if (replica_is_member(replica, each) && !replica->nodes[each - 1].complete)
 			node = each;
 	answer(core, event->token, node == NODE_NONE ? 0 : -EBUSY,

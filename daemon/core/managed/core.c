@@ -38,7 +38,7 @@ struct core *core_new(const struct core_config *config)
 	own->fence_timeout_ns = DEFAULT(config->fence_timeout_ns, 60 * CORE_NS_PER_S);
 	core->host.random = config->seed;
 	core->wake_ns = NEVER_NS;
-	bytes_writer_init(&core->report.frame);
+	bytes_writer_init(&core->reporter.frame);
 	LIST_INIT(&core->mirrors);
 	return core;
 }
@@ -49,7 +49,7 @@ void core_free(struct core *core)
 		return;
 	while (!LIST_EMPTY(&core->mirrors))
 		mirror_free(LIST_FIRST(&core->mirrors));
-	report_fini(&core->report);
+	reporter_fini(&core->reporter);
 	drains_fini(&core->drains);
 	replica_fini(&core->host.replica);
 	effects_fini(&core->host.effects);
@@ -67,7 +67,7 @@ bool core_serves(struct core *core, const char *uuid)
 static void advance(struct core *core, struct mirror *mirror)
 {
 	mirror_advance(mirror);
-	report_check(&core->report, mirror);
+	reporter_check(&core->reporter, mirror);
 	if (mirror_wake_ns(mirror) < core->wake_ns)
 		core->wake_ns = mirror_wake_ns(mirror);
 	if (context_phase(mirror_context(mirror)) == PHASE_ENDED)
@@ -96,7 +96,7 @@ static void all_advance(struct core *core)
 	MIRROR_FOREACH (mirror, &core->mirrors)
 		mirror_wake_now(mirror);
 	due_advance(core);
-	report_restart(&core->report);
+	reporter_restart(&core->reporter);
 }
 
 /* Others must be able to learn of this node's death before a mirror is used. Without the lock it counts as idle. */
@@ -244,7 +244,7 @@ static void on_view(struct core *core, const struct event *event)
 	core->host.quorate = event->view.quorate;
 	/* Quorum may come or go while the members stay: what they have said holds. */
 	if (replica_view(&core->host.replica, event->view.members, event->view.count))
-		core->report.under_way = false;
+		core->reporter.under_way = false;
 	probes_invalidate(&core->host);
 }
 
@@ -270,7 +270,7 @@ static const struct uuid *record_mirror(const struct record *record)
 	case RECORD_RESERVATION: return &record->reservation.mirror;
 	case RECORD_DRAINED: return &record->drained.mirror;
 	case RECORD_MARKS:
-	case RECORD_DIRT: return &record->regions.mirror;
+	case RECORD_RESYNC: return &record->regions.mirror;
 	default: return NULL;
 	}
 }
@@ -280,7 +280,7 @@ static bool record_take(struct core *core, node_id_t node, const struct record *
 {
 	const struct uuid *id = record_mirror(record);
 	struct mirror *mirror = id == NULL ? NULL : mirror_by_id(&core->mirrors, id);
-	const struct said_node *sender = replica_node(&core->host.replica, node);
+	const struct node_report *sender = replica_node(&core->host.replica, node);
 
 	if (record->type == RECORD_UNSUPPORTED && sender != NULL && sender->member && !sender->unsupported)
 		effect_log(&core->host.effects, LOG_ERR,
@@ -297,7 +297,7 @@ static bool record_take(struct core *core, node_id_t node, const struct record *
 static bool on_deliver(struct core *core, const struct event *event)
 {
 	node_id_t node = event->deliver.node;
-	struct said_node *said = replica_node(&core->host.replica, node);
+	struct node_report *report = replica_node(&core->host.replica, node);
 	struct frame_reader reader;
 	struct record record;
 	bool all = false;
@@ -305,8 +305,8 @@ static bool on_deliver(struct core *core, const struct event *event)
 
 	core->host.frames_delivered++;
 	if (node == core->host.config.node) {
-		core->report.under_way = false;
-		report_restart(&core->report);
+		core->reporter.under_way = false;
+		reporter_restart(&core->reporter);
 	}
 	while (result >= 0 && (result = frame_next(&reader, &record)) == 1) {
 		all |= !record_take(core, node, &record);
@@ -318,8 +318,8 @@ static bool on_deliver(struct core *core, const struct event *event)
 			   result == -EPROTONOSUPPORT ? "its daemon runs an incompatible version"
 						      : "malformed");
 	/* The newest limits for copying count, whoever knows them. */
-	if (said != NULL && said->copying.stamp > core->host.copying.stamp)
-		core->host.copying = said->copying;
+	if (report != NULL && report->copying.stamp > core->host.copying.stamp)
+		core->host.copying = report->copying;
 	return all;
 }
 
@@ -367,7 +367,8 @@ void core_step(struct core *core, const struct event *event, struct effects *ret
 		uint64_t drain_ns = drains_advance(&core->drains, &core->host, &core->mirrors);
 
 		fence_hold(core);
-		core->report_ns = report_advance(&core->report, &core->host, &core->mirrors, &core->drains);
+		core->report_ns = reporter_advance(&core->reporter, &core->host, &core->mirrors,
+						   &core->drains);
 		if (drain_ns < core->report_ns)
 			core->report_ns = drain_ns;
 	}

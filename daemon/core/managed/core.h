@@ -23,7 +23,7 @@ struct core_config {
 	uint32_t route_runs;	   /* in the route of the write shortcut; at most ROUTE_RUNS_MAX */
 	uint64_t window_bytes;	   /* most that is locked and copied at a time */
 	uint32_t frame_bytes;	   /* most of a frame to the group */
-	uint32_t round_blocks;	   /* most blocks of an area that are written at a time */
+	uint32_t round_blocks;	   /* most blocks of a slot that are written at a time */
 	uint64_t hang_timeout_ns;  /* until the queued I/O of a disk is failed; UINT64_MAX: never */
 	uint64_t fence_timeout_ns; /* until a node that blocks the others is fenced; UINT64_MAX: never */
 	uint64_t calm_ns;	   /* without any trouble, until a node reads locally */

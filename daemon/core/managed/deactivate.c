@@ -131,9 +131,9 @@ static bool leaves_proposal_behind(const struct mirror *mirror)
 
 static bool slot_is_stored(const struct mirror *mirror, uint64_t version)
 {
-	return area_is_durable(&mirror->area, version) ||
+	return slot_is_durable(&mirror->slot, version) ||
 	       (leaves_disk_behind(mirror) &&
-		(mirror->area.reached >= version || context_superblock_is_old(&mirror->context)));
+		(mirror->slot.reached >= version || context_superblock_is_old(&mirror->context)));
 }
 
 /* Only this node knows that a leg may have lost its cache, and so must not become the only copy. It stays until that leg is out. */
@@ -170,7 +170,7 @@ static bool is_flushed(struct mirror *mirror)
 
 	if (disks_flush_is_pending(context, FOR_RELEASE_FLUSH))
 		return false;
-	if (region_set_is_empty(&context->area->marks) ||
+	if (region_set_is_empty(&context->slot->marks) ||
 	    (open & disks_working(context) & ~mirror->lifecycle.flushed) == 0)
 		return true;
 	/* A disk that has failed lately may take the slot all the same. */
@@ -190,16 +190,16 @@ static bool leaves_slot_in_use(const struct mirror *mirror)
 static bool release_slot(struct mirror *mirror)
 {
 	const struct context *context = &mirror->context;
-	struct area *area = context->area;
-	bool was_released = area->header.state != AREA_IN_USE;
+	struct slot *slot = context->slot;
+	bool was_released = slot->header.state != SLOT_IN_USE;
 
-	area->header.state = region_set_is_empty(&area->dirt) && region_set_is_empty(&area->retained) &&
-				     !area->header.reconnect_open
-				 ? AREA_EMPTY
-				 : AREA_LEFT;
+	slot->header.state = region_set_is_empty(&slot->resync_bits) &&
+				     region_set_is_empty(&slot->retained) && !slot->header.reconnect_open
+				 ? SLOT_EMPTY
+				 : SLOT_LEFT;
 	/* Other nodes recover each incarnation once, and may have recovered this one already. */
 	if (nodes_self_is_declared_dead(context) || was_released)
-		area->header.life = host_random(context->host);
+		slot->header.life = host_random(context->host);
 	lifecycle_store_header(mirror);
 	return lifecycle_move(mirror, PHASE_LEAVING);
 }
@@ -211,7 +211,7 @@ static bool release_slot(struct mirror *mirror)
 static bool drop_marks(struct mirror *mirror)
 {
 	const struct context *context = &mirror->context;
-	struct area *area = context->area;
+	struct slot *slot = context->slot;
 
 	if (leaves_slot_in_use(mirror) && copier_is_idle(&mirror->copier)) {
 		mirror->lifecycle.slot_version = 0;
@@ -220,7 +220,7 @@ static bool drop_marks(struct mirror *mirror)
 	if (disks_lack_data(context))
 		search_close_broken(context);
 	if (linger_needs_resync(&mirror->linger))
-		area_add_dirt(area, &area->marks);
+		slot_add_resync(slot, &slot->marks);
 	/* This node stops, and tells the others. The command need not wait for the disk to come back. */
 	if (isolation_is_lasting(&mirror->isolation)) {
 		mirror->context.participates = false;
@@ -233,10 +233,10 @@ static bool drop_marks(struct mirror *mirror)
 	if (writes_to_former_disk(context))
 		return false;
 	if (leaves_disk_behind(mirror) || leaves_proposal_behind(mirror)) {
-		area_add_dirt(area, &area->marks);
+		slot_add_resync(slot, &slot->marks);
 		return is_flushed(mirror) && release_slot(mirror);
 	}
-	return region_set_is_empty(&area->marks) && disks_all_work(context) &&
+	return region_set_is_empty(&slot->marks) && disks_all_work(context) &&
 	       linger_is_idle(&mirror->linger) &&
 	       peers_answered(context->peers, mirror->lifecycle.headers_ticket) && release_slot(mirror);
 }
@@ -245,17 +245,17 @@ static bool leave(struct mirror *mirror)
 {
 	const struct context *context = &mirror->context;
 	struct lifecycle *lifecycle = &mirror->lifecycle;
-	const struct area *area = context->area;
+	const struct slot *slot = context->slot;
 
 	if (leaves_slot_in_use(mirror))
 		lifecycle->slot_version = 0;
 	/* No write may land after the next activation has read the slot. */
-	if (area->in_round ||
+	if (slot->in_round ||
 	    (lifecycle->slot_version > 0 && (!slot_is_stored(mirror, lifecycle->slot_version) ||
-					     !slot_is_stored(mirror, area->dirt_version))))
+					     !slot_is_stored(mirror, slot->resync_version))))
 		return false;
 	/* A disk has failed since the release. Other nodes may have recovered the slot without the new regions. */
-	if (lifecycle->slot_version > 0 && area->dirt_version > lifecycle->slot_version)
+	if (lifecycle->slot_version > 0 && slot->resync_version > lifecycle->slot_version)
 		return lifecycle_move(mirror, PHASE_DROPPING);
 	heartbeat_stop(context);
 	return lifecycle_move(mirror, PHASE_STOPPING);

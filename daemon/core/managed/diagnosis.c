@@ -140,7 +140,7 @@ static bool explain_unreadable_header(const struct mirror *mirror, struct status
 		       "the slot header of node %u is damaged or needs a newer release. %s", node,
 		       nodes_may_be_copying(context, node) ? "Writes and resync wait" : "Leg changes wait");
 	if (peers_awaits_rewrite(context->peers, node) &&
-	    context_said(context, node)->said.role <= MEMBER_STOPPED_CAN_LEAD)
+	    context_report(context, node)->record.role <= MEMBER_STOPPED_CAN_LEAD)
 		status_help(
 		    trouble,
 		    "node %u has stopped, and rewrites it once it has the disk. There: mirrorlogctl status",
@@ -397,11 +397,11 @@ static bool explain_hanging_read(const struct mirror *mirror, uint64_t now_ns, s
 static bool explain_hanging_disk(const struct mirror *mirror, uint64_t now_ns, struct status_trouble *trouble)
 {
 	const struct context *context = mirror_context(mirror);
-	const struct area *area = context->area;
+	const struct slot *slot = context->slot;
 	char name[LEG_NAME_BYTES], names[STATUS_TEXT_BYTES] = "";
-	leg_set_t writing = area_writing_legs(area);
+	leg_set_t writing = slot_writing_legs(slot);
 
-	if (writing == 0 || now_ns < area->round_ns + LONG_NS)
+	if (writing == 0 || now_ns < slot->round_ns + LONG_NS)
 		return explain_hanging_read(mirror, now_ns, trouble);
 	if (leg_set_count(writing) > 1 && explain_hanging_read(mirror, now_ns, trouble))
 		return true; /* that names one of them */
@@ -410,7 +410,7 @@ static bool explain_hanging_disk(const struct mirror *mirror, uint64_t now_ns, s
 			append(names, sizeof(names), "%s%s", *names == '\0' ? "" : " or ",
 			       leg_name(mirror, leg, name));
 	status_explain(trouble, REASON_DISK, "%s has not answered a write for %llu s", names,
-		       (unsigned long long)((now_ns - area->round_ns) / CORE_NS_PER_S));
+		       (unsigned long long)((now_ns - slot->round_ns) / CORE_NS_PER_S));
 	help_hanging_disk(mirror, leg_set_first(writing), writing, trouble);
 	return true;
 }
@@ -543,10 +543,11 @@ static void why_out(const struct mirror *mirror, unsigned leg, char ret_why[160]
 static node_id_t unready_node(const struct context *context)
 {
 	for (node_id_t node = 1; node <= context->superblock.slots; node++) {
-		const struct said_mirror *said = context_said(context, node);
+		const struct report *report = context_report(context, node);
 
 		if (node != context->node && peers_bar(context->peers, node) &&
-		    !nodes_is_finished(context, node) && (said == NULL || said->said.role == MEMBER_FOLLOWS))
+		    !nodes_is_finished(context, node) &&
+		    (report == NULL || report->record.role == MEMBER_FOLLOWS))
 			return node;
 	}
 	return NODE_NONE;
@@ -671,7 +672,7 @@ static bool explain_stopped_node(const struct mirror *mirror, struct status_trou
 {
 	const struct context *context = mirror_context(mirror);
 
-	for (node_id_t node = 1; node <= AREAS_MAX; node++) {
+	for (node_id_t node = 1; node <= SLOTS_MAX; node++) {
 		if (node == context->node || !nodes_has_stopped(context, node))
 			continue;
 		trouble->node = node;

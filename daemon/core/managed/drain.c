@@ -82,10 +82,10 @@ static uint64_t advance(struct drains *drains, struct drain *drain, struct host 
 uint64_t drains_advance(struct drains *drains, struct host *host, const struct mirror_list *mirrors)
 {
 	uint64_t wake_ns = NEVER_NS;
-	const struct said_mirror *said;
+	const struct report *report;
 
-	LIST_FOREACH (said, &host->replica.draining, draining_entry)
-		add_if_new(drains, &said->reservation);
+	LIST_FOREACH (report, &host->replica.draining, draining_entry)
+		add_if_new(drains, &report->reservation);
 	for (struct drain *drain = LIST_FIRST(&drains->list), *next; drain != NULL; drain = next) {
 		uint64_t due_ns = NEVER_NS;
 
@@ -126,7 +126,7 @@ void drains_checked(struct drains *drains, const struct host *host, const struct
 
 bool drain_is_reported(const struct drain *drain, const struct host *host)
 {
-	const struct said_mirror *holder = replica_drain_holder(&host->replica, &drain->reply);
+	const struct report *holder = replica_drain_holder(&host->replica, &drain->reply);
 
 	return holder == NULL || !replica_is_member(&host->replica, host->config.node) ||
 	       holder->drained[host->config.node - 1] == drain->reply.state;

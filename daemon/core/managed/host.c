@@ -33,13 +33,13 @@ static bool has_reported(const struct host *host, node_id_t node, uint64_t boot)
 bool host_knows_dead(const struct host *host, node_id_t node, uint64_t machine, uint64_t boot)
 {
 	const struct fence_watch *watch = watch_find(host, node, boot);
-	const struct said_node *said = &host->replica.nodes[node - 1];
+	const struct node_report *report = &host->replica.nodes[node - 1];
 
 	if (has_reported(host, node, boot))
 		return false;
 	if (watch != NULL && watch->dead)
 		return true;
-	if (said->member && said->boot != 0 && said->machine == machine && said->boot != boot)
+	if (report->member && report->boot != 0 && report->machine == machine && report->boot != boot)
 		return true;
 	return replica_says_dead(&host->replica, node, boot);
 }

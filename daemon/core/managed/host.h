@@ -45,9 +45,9 @@ struct host {
 	uint64_t expel_ns;	   /* no further node is expelled before then */
 	struct fence_watch watches[FENCE_WATCHES_MAX];
 	unsigned watch_count;
-	struct probe_state probes[AREAS_MAX]; /* node id - 1 */
+	struct probe_state probes[SLOTS_MAX]; /* node id - 1 */
 
-	uint64_t requests, frames_sent, frames_delivered, area_writes, header_reads;
+	uint64_t requests, frames_sent, frames_delivered, slot_writes, header_reads;
 };
 
 /* A number that is not 0. */

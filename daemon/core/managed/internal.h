@@ -14,7 +14,7 @@ struct core {
 	uint32_t mirror_number; /* of the newest one */
 	bool fencing;		/* EFFECT_FENCE_HOLD stands */
 	struct drains drains;
-	struct report report;
+	struct reporter reporter;
 	uint64_t report_ns; /* when there may be something to say */
 	uint64_t wake_ns;   /* no mirror has something to do before */
 };

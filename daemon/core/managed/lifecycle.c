@@ -63,8 +63,8 @@ void lifecycle_answer(struct mirror *mirror, int error, const char *text)
 
 void lifecycle_store_header(struct mirror *mirror)
 {
-	area_header_changed(&mirror->area);
-	mirror->lifecycle.slot_version = area_hurry(&mirror->area);
+	slot_header_changed(&mirror->slot);
+	mirror->lifecycle.slot_version = slot_hurry(&mirror->slot);
 }
 
 void lifecycle_begin_removal(struct mirror *mirror)
@@ -83,8 +83,8 @@ void lifecycle_end(struct mirror *mirror)
 bool lifecycle_group_is_complete(const struct context *context)
 {
 	for (node_id_t node = 1; node <= context_last_user(context); node++)
-		if (node != context->node && context_said(context, node) != NULL &&
-		    context_said(context, node)->said.stamp == 0)
+		if (node != context->node && context_report(context, node) != NULL &&
+		    context_report(context, node)->record.stamp == 0)
 			return false;
 	return replica_is_complete(&context->host->replica);
 }

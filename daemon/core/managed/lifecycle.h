@@ -28,7 +28,7 @@ void lifecycle_begin_removal(struct mirror *mirror);
 /* The mirror can be freed after this. */
 void lifecycle_end(struct mirror *mirror);
 
-/* Every member has broadcast its whole state, so each slot recovery that it has recorded is on the disks (report.c). */
+/* Every member has broadcast its whole state, so each slot recovery that it has recorded is on the disks (reporter.c). */
 bool lifecycle_group_is_complete(const struct context *context);
 
 #endif

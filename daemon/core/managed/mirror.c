@@ -28,7 +28,7 @@ static void create_metadata(struct mirror *mirror)
 {
 	struct context *context = &mirror->context;
 
-	context->area = &mirror->area;
+	context->slot = &mirror->slot;
 	context->peers = &mirror->peers;
 	context->cleared = &mirror->cleared;
 	context->disks = &mirror->disks;
@@ -188,8 +188,8 @@ void mirror_free(struct mirror *mirror)
 	free_modules(mirror);
 	unreadable_fini(&mirror->unreadable);
 	cleared_fini(&mirror->cleared);
-	area_fini(&mirror->area);
-	replica_mirror_end(mirror->context.said);
+	slot_fini(&mirror->slot);
+	replica_mirror_end(mirror->context.reports);
 	free(mirror);
 }
 
@@ -368,13 +368,13 @@ static bool step_slot_io(struct mirror *mirror)
 	disks_for_slot(context, disks);
 	unreadable_withhold_slot(context, disks);
 	if (!defers_slot(context) &&
-	    area_write(context->area, context->host, &context->superblock, disks, disks_read_handle(context),
+	    slot_write(context->slot, context->host, &context->superblock, disks, disks_read_handle(context),
 		       disks_token(context, FOR_SLOT_WRITE)))
 		return true;
 	token = disks_read_token(context, FOR_HEADERS);
 	peers_read(context->peers, context->host, context->superblock.slots, TOKEN_LEG(token),
 		   disks_read_handle(context), token);
-	context_wake(context, context->area->retry_ns);
+	context_wake(context, context->slot->retry_ns);
 	context_wake(context, context->peers->retry_ns);
 	for (unsigned leg = 0; leg < LEGS; leg++)
 		context_wake(context, disks_get(context, leg)->broken_until_ns);
@@ -429,16 +429,16 @@ void mirror_wake_now(struct mirror *mirror)
 
 /* --- I/O completions --- */
 
-static void slot_written(struct mirror *mirror, const struct event *event)
+static void take_slot_write(struct mirror *mirror, const struct event *event)
 {
 	const struct context *context = &mirror->context;
-	struct area *area = context->area;
+	struct slot *slot = context->slot;
 	bool reached = false, durable = true;
 
 	for (unsigned leg = 0; leg < LEGS; leg++) {
 		/* The leg may have another disk by now. */
-		bool was_tried = area->round_disks[leg] != 0 &&
-				 area->round_disks[leg] == disks_get(context, leg)->handle;
+		bool was_tried = slot->round_disks[leg] != 0 &&
+				 slot->round_disks[leg] == disks_get(context, leg)->handle;
 		bool written = was_tried && event->io.errors[leg] == 0;
 
 		if (context->superblock.legs[leg].state == LEG_OUT)
@@ -446,15 +446,15 @@ static void slot_written(struct mirror *mirror, const struct event *event)
 		if (was_tried && !written)
 			disks_fail_write(context, leg, "its metadata could not be written");
 		if (written)
-			area_leg_written(area, leg);
+			slot_leg_written(slot, leg);
 		else
-			area_leg_missed(area, leg);
+			slot_leg_missed(slot, leg);
 		reached |= written && context->superblock.legs[leg].state == LEG_GOOD;
 		durable &= written;
 	}
-	area_written(area, context->host, reached, durable);
+	slot_written(slot, context->host, reached, durable);
 	if (event->io.bytes != NULL) {
-		peers_update(context->peers, context->host, area->after_leg, event->io.bytes, event->io.size);
+		peers_update(context->peers, context->host, slot->after_leg, event->io.bytes, event->io.size);
 		writes_headers_read(&mirror->writes);
 	}
 }
@@ -495,7 +495,7 @@ void mirror_handle_io(struct mirror *mirror, const struct event *event)
 
 	note_conflicts(context, event);
 	switch (purpose) {
-	case FOR_SLOT_WRITE: slot_written(mirror, event); break;
+	case FOR_SLOT_WRITE: take_slot_write(mirror, event); break;
 	case FOR_HEADERS:
 		if (is_current)
 			peers_take(context->peers, context->host, leg, unreadable_filter(context, event),
@@ -756,7 +756,7 @@ bool mirror_can_hand_over(const struct mirror *mirror)
 
 	return context_is_active(context) && devices_are_current(&mirror->devices) &&
 	       disks_all_work(context) && !disks_flush_any_is_pending(context) &&
-	       area_is_durable(context->area, context->area->dirt_version);
+	       slot_is_durable(context->slot, context->slot->resync_version);
 }
 
 struct request_summary mirror_requests(const struct mirror *mirror)
@@ -792,8 +792,8 @@ struct record_ended mirror_ended_record(const struct mirror *mirror)
 
 	for (unsigned leg = 0; leg < LEGS && context_phase(context) == PHASE_SETTLING; leg++)
 		if (context->superblock.legs[leg].state == LEG_GOOD &&
-		    context->area->life_stored[leg] != context->area->header.life)
-			record.lives[leg] = context->area->life_stored[leg];
+		    context->slot->life_stored[leg] != context->slot->header.life)
+			record.lives[leg] = context->slot->life_stored[leg];
 	return record;
 }
 
@@ -802,10 +802,10 @@ struct record_mirror mirror_record(const struct mirror *mirror)
 	const struct context *context = &mirror->context;
 	struct record_mirror record = {
 	    .mirror = context->id,
-	    .life = context->area->header.life,
+	    .life = context->slot->header.life,
 	    .regions = grow_regions(&mirror->grow),
 	    .generation = context->superblock.generation,
-	    .lock = context->area->header.lock,
+	    .lock = context->slot->header.lock,
 	    .wanted = schedule_yield_request(&mirror->copier.schedule),
 	    .role = role(mirror),
 	};

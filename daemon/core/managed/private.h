@@ -70,7 +70,7 @@ struct mirror {
 	struct context context;
 
 	/* Reached through the context, whose pointers let the modules of metadata/ change their own state. */
-	struct area area;
+	struct slot slot;
 	struct peers peers;
 	struct cleared cleared;
 	struct disks disks;
@@ -80,7 +80,7 @@ struct mirror {
 	struct heartbeat_writer heartbeat;
 	struct admission admission;
 	struct screening screening;
-	struct departure departures[AREAS_MAX];
+	struct departure departures[SLOTS_MAX];
 	struct degraded degraded;
 	struct unreadable unreadable;
 	struct superblock_reader reader;

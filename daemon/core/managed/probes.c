@@ -12,7 +12,7 @@ static void add_effect(struct host *host, enum effect_type type, node_id_t node)
 
 static bool has_slot(node_id_t node)
 {
-	return node != NODE_NONE && node <= AREAS_MAX;
+	return node != NODE_NONE && node <= SLOTS_MAX;
 }
 
 bool probes_is_pending(const struct host *host, node_id_t node)
@@ -53,7 +53,7 @@ void probes_confirm(struct host *host, node_id_t node)
 
 void probes_invalidate(struct host *host)
 {
-	for (node_id_t node = 1; node <= AREAS_MAX; node++) {
+	for (node_id_t node = 1; node <= SLOTS_MAX; node++) {
 		struct probe_state *probe = &host->probes[node - 1];
 		bool member = replica_is_member(&host->replica, node);
 

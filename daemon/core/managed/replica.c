@@ -6,7 +6,7 @@
 
 #include "common/memory.h"
 
-void replica_mirror_end(struct said_by_all *all)
+void replica_mirror_end(struct mirror_reports *all)
 {
 	if (--all->users > 0)
 		return;
@@ -19,9 +19,9 @@ static void set_node_bit(uint32_t *nodes, node_id_t node, bool value)
 	*nodes = (*nodes & ~(UINT32_C(1) << (node - 1))) | (uint32_t)value << (node - 1);
 }
 
-static void said_mirror_free(struct said_node *node, struct said_mirror *mirror)
+static void report_free(struct node_report *node, struct report *mirror)
 {
-	struct said_by_all *all = mirror->all;
+	struct mirror_reports *all = mirror->all;
 
 	LIST_REMOVE(mirror, entry);
 	node->mirror_count--;
@@ -34,29 +34,29 @@ static void said_mirror_free(struct said_node *node, struct said_mirror *mirror)
 	set_node_bit(&all->visibility_requests, mirror->node, false);
 	replica_mirror_end(all);
 	region_set_fini(&mirror->marks);
-	region_set_fini(&mirror->dirt);
+	region_set_fini(&mirror->resync_bits);
 	free(mirror);
 }
 
-static void heartbeat_forget(struct said_node *node, node_id_t id, struct said_by_all *all)
+static void heartbeat_forget(struct node_report *node, node_id_t id, struct mirror_reports *all)
 {
-	if (all == NULL || all->heartbeats[id - 1].said.role == HEARTBEAT_INACTIVE)
+	if (all == NULL || all->heartbeats[id - 1].record.role == HEARTBEAT_INACTIVE)
 		return;
-	all->heartbeats[id - 1] = (struct said_heartbeat){0};
+	all->heartbeats[id - 1] = (struct heartbeat_report){0};
 	node->heartbeat_count--;
 	replica_mirror_end(all);
 }
 
 static void node_forget(struct replica *replica, node_id_t id)
 {
-	struct said_node *node = &replica->nodes[id - 1];
+	struct node_report *node = &replica->nodes[id - 1];
 
-	for (struct said_by_all *all = LIST_FIRST(&replica->mirrors), *next; all != NULL; all = next) {
+	for (struct mirror_reports *all = LIST_FIRST(&replica->mirrors), *next; all != NULL; all = next) {
 		next = LIST_NEXT(all, entry);
 		heartbeat_forget(node, id, all);
 	}
 	while (!LIST_EMPTY(&node->mirrors))
-		said_mirror_free(node, LIST_FIRST(&node->mirrors));
+		report_free(node, LIST_FIRST(&node->mirrors));
 	while (!LIST_EMPTY(&node->dead)) {
 		struct dead_boot *dead = LIST_FIRST(&node->dead);
 
@@ -73,38 +73,38 @@ static void node_forget(struct replica *replica, node_id_t id)
 
 void replica_fini(struct replica *replica)
 {
-	for (unsigned i = 0; i < AREAS_MAX; i++)
+	for (unsigned i = 0; i < SLOTS_MAX; i++)
 		node_forget(replica, i + 1);
 }
 
 bool replica_view(struct replica *replica, const node_id_t *members, size_t count)
 {
-	bool is_member[AREAS_MAX] = {false}, changed = false;
+	bool is_member[SLOTS_MAX] = {false}, changed = false;
 
 	for (size_t i = 0; i < count; i++)
 		if (replica_node(replica, members[i]) != NULL)
 			is_member[members[i] - 1] = true;
 	replica->last_member = NODE_NONE;
-	for (unsigned i = 0; i < AREAS_MAX; i++) {
+	for (unsigned i = 0; i < SLOTS_MAX; i++) {
 		changed |= replica->nodes[i].member != is_member[i];
 		if (is_member[i])
 			replica->last_member = i + 1;
 	}
-	for (unsigned i = 0; i < AREAS_MAX && changed; i++) {
+	for (unsigned i = 0; i < SLOTS_MAX && changed; i++) {
 		node_forget(replica, i + 1);
 		replica->nodes[i].member = is_member[i];
 	}
 	return changed;
 }
 
-struct said_node *replica_node(struct replica *replica, node_id_t node)
+struct node_report *replica_node(struct replica *replica, node_id_t node)
 {
-	return node == NODE_NONE || node > AREAS_MAX ? NULL : &replica->nodes[node - 1];
+	return node == NODE_NONE || node > SLOTS_MAX ? NULL : &replica->nodes[node - 1];
 }
 
-static struct said_by_all *mirror_find(const struct replica *replica, const struct uuid *mirror)
+static struct mirror_reports *mirror_find(const struct replica *replica, const struct uuid *mirror)
 {
-	struct said_by_all *all;
+	struct mirror_reports *all;
 
 	LIST_FOREACH (all, &replica->mirrors, entry)
 		if (uuid_equal(&all->mirror, mirror))
@@ -112,9 +112,9 @@ static struct said_by_all *mirror_find(const struct replica *replica, const stru
 	return NULL;
 }
 
-struct said_by_all *replica_mirror(struct replica *replica, const struct uuid *mirror)
+struct mirror_reports *replica_mirror(struct replica *replica, const struct uuid *mirror)
 {
-	struct said_by_all *all = mirror_find(replica, mirror);
+	struct mirror_reports *all = mirror_find(replica, mirror);
 
 	if (all == NULL) {
 		all = memory_new(sizeof(*all));
@@ -128,122 +128,124 @@ struct said_by_all *replica_mirror(struct replica *replica, const struct uuid *m
 /* --- records --- */
 
 /* The sender's last report of that mirror; NULL: the mirror is not active there. */
-static struct said_mirror *said_by(const struct replica *replica, node_id_t sender, const struct uuid *mirror)
+static struct report *report_of(const struct replica *replica, node_id_t sender, const struct uuid *mirror)
 {
-	const struct said_by_all *all = mirror_find(replica, mirror);
+	const struct mirror_reports *all = mirror_find(replica, mirror);
 
 	return all == NULL ? NULL : all->nodes[sender - 1];
 }
 
-static void apply_mirror(struct replica *replica, node_id_t sender, const struct record_mirror *said)
+static void apply_mirror(struct replica *replica, node_id_t sender, const struct record_mirror *report)
 {
-	struct said_node *node = replica_node(replica, sender);
-	struct said_mirror *mirror = said_by(replica, sender, &said->mirror);
+	struct node_report *node = replica_node(replica, sender);
+	struct report *mirror = report_of(replica, sender, &report->mirror);
 
 	if (mirror == NULL) {
-		if (node->mirror_count == SAID_MIRRORS_MAX)
+		if (node->mirror_count == REPORTED_MIRRORS_MAX)
 			return;
 		mirror = memory_new(sizeof(*mirror));
 		mirror->node = sender;
-		mirror->all = replica_mirror(replica, &said->mirror);
+		mirror->all = replica_mirror(replica, &report->mirror);
 		mirror->all->nodes[sender - 1] = mirror;
 		if (sender > mirror->all->last_node)
 			mirror->all->last_node = sender;
 		LIST_INSERT_HEAD(&node->mirrors, mirror, entry);
 		node->mirror_count++;
 	}
-	mirror->said = *said;
-	set_node_bit(&mirror->all->leg_requests, sender, said->request.wanted);
-	if (generation_decided(said->generation) > mirror->all->generation)
-		mirror->all->generation = generation_decided(said->generation);
-	region_set_truncate(&mirror->marks, said->regions);
-	region_set_truncate(&mirror->dirt, said->regions);
+	mirror->record = *report;
+	set_node_bit(&mirror->all->leg_requests, sender, report->request.wanted);
+	if (generation_decided(report->generation) > mirror->all->generation)
+		mirror->all->generation = generation_decided(report->generation);
+	region_set_truncate(&mirror->marks, report->regions);
+	region_set_truncate(&mirror->resync_bits, report->regions);
 }
 
 static void apply_regions(struct replica *replica, node_id_t sender, const struct record *record)
 {
-	struct said_mirror *mirror = said_by(replica, sender, &record->regions.mirror);
+	struct report *mirror = report_of(replica, sender, &record->regions.mirror);
 	struct region_set *set;
 
 	if (mirror == NULL)
 		return;
-	set = record->type == RECORD_MARKS ? &mirror->marks : &mirror->dirt;
+	set = record->type == RECORD_MARKS ? &mirror->marks : &mirror->resync_bits;
 	region_set_union_with(set, &record->regions.added);
 	region_set_subtract(set, &record->regions.removed);
-	region_set_truncate(set, mirror->said.regions);
+	region_set_truncate(set, mirror->record.regions);
 }
 
-static void apply_heartbeat(struct replica *replica, node_id_t sender, const struct record_heartbeat *said)
+static void apply_heartbeat(struct replica *replica, node_id_t sender, const struct record_heartbeat *report)
 {
-	struct said_node *node = replica_node(replica, sender);
-	struct said_by_all *all = mirror_find(replica, &said->mirror);
+	struct node_report *node = replica_node(replica, sender);
+	struct mirror_reports *all = mirror_find(replica, &report->mirror);
 
-	if (said->role == HEARTBEAT_INACTIVE) {
+	if (report->role == HEARTBEAT_INACTIVE) {
 		heartbeat_forget(node, sender, all);
 		return;
 	}
-	if (all == NULL || all->heartbeats[sender - 1].said.role == HEARTBEAT_INACTIVE) {
-		if (node->heartbeat_count == SAID_MIRRORS_MAX)
+	if (all == NULL || all->heartbeats[sender - 1].record.role == HEARTBEAT_INACTIVE) {
+		if (node->heartbeat_count == REPORTED_MIRRORS_MAX)
 			return;
-		all = replica_mirror(replica, &said->mirror);
+		all = replica_mirror(replica, &report->mirror);
 		node->heartbeat_count++;
 	}
-	all->heartbeats[sender - 1] = (struct said_heartbeat){.said = *said, .arrival = ++all->arrivals};
+	all->heartbeats[sender - 1] = (struct heartbeat_report){.record = *report,
+								.arrival = ++all->arrivals};
 }
 
-static void apply_visibility(struct replica *replica, node_id_t sender, const struct record_visibility *said)
+static void apply_visibility(struct replica *replica, node_id_t sender,
+			     const struct record_visibility *report)
 {
-	struct said_mirror *mirror = said_by(replica, sender, &said->mirror);
+	struct report *mirror = report_of(replica, sender, &report->mirror);
 
 	if (mirror == NULL)
 		return;
-	mirror->visibility = *said;
-	set_node_bit(&mirror->all->visibility_requests, sender, said->request != 0);
+	mirror->visibility = *report;
+	set_node_bit(&mirror->all->visibility_requests, sender, report->request != 0);
 }
 
-static void apply_survivor(struct replica *replica, node_id_t sender, const struct record_survivor *said)
+static void apply_survivor(struct replica *replica, node_id_t sender, const struct record_survivor *report)
 {
-	struct said_mirror *mirror = said_by(replica, sender, &said->mirror);
+	struct report *mirror = report_of(replica, sender, &report->mirror);
 
 	if (mirror != NULL)
-		mirror->survivor = *said;
+		mirror->survivor = *report;
 }
 
-static void apply_ended(struct replica *replica, node_id_t sender, const struct record_ended *said)
+static void apply_ended(struct replica *replica, node_id_t sender, const struct record_ended *report)
 {
-	struct said_mirror *mirror = said_by(replica, sender, &said->mirror);
+	struct report *mirror = report_of(replica, sender, &report->mirror);
 
 	if (mirror != NULL)
-		mirror->ended = *said;
+		mirror->ended = *report;
 }
 
-static void apply_upkeep(struct replica *replica, node_id_t sender, const struct record_upkeep *said)
+static void apply_upkeep(struct replica *replica, node_id_t sender, const struct record_upkeep *report)
 {
-	struct said_mirror *mirror = said_by(replica, sender, &said->mirror);
+	struct report *mirror = report_of(replica, sender, &report->mirror);
 
 	if (mirror != NULL)
-		mirror->upkeep = *said;
+		mirror->upkeep = *report;
 }
 
 static void apply_reservation(struct replica *replica, node_id_t sender,
-			      const struct record_reservation *said)
+			      const struct record_reservation *report)
 {
-	struct said_mirror *mirror = said_by(replica, sender, &said->mirror);
+	struct report *mirror = report_of(replica, sender, &report->mirror);
 
 	if (mirror == NULL)
 		return;
 	if (mirror->reservation.drain != 0)
 		LIST_REMOVE(mirror, draining_entry);
-	if (said->drain != 0)
+	if (report->drain != 0)
 		LIST_INSERT_HEAD(&replica->draining, mirror, draining_entry);
-	if (said->drain != mirror->reservation.drain)
+	if (report->drain != mirror->reservation.drain)
 		memset(mirror->drained, 0, sizeof(mirror->drained));
-	mirror->reservation = *said;
+	mirror->reservation = *report;
 }
 
-struct said_mirror *replica_drain_holder(const struct replica *replica, const struct record_drained *reply)
+struct report *replica_drain_holder(const struct replica *replica, const struct record_drained *reply)
 {
-	struct said_mirror *mirror;
+	struct report *mirror;
 
 	LIST_FOREACH (mirror, &replica->draining, draining_entry)
 		if (mirror->reservation.drain == reply->drain &&
@@ -252,52 +254,52 @@ struct said_mirror *replica_drain_holder(const struct replica *replica, const st
 	return mirror;
 }
 
-static void apply_drained(struct replica *replica, node_id_t sender, const struct record_drained *said)
+static void apply_drained(struct replica *replica, node_id_t sender, const struct record_drained *report)
 {
-	struct said_mirror *holder = replica_drain_holder(replica, said);
+	struct report *holder = replica_drain_holder(replica, report);
 
 	if (holder != NULL)
-		holder->drained[sender - 1] = said->state;
+		holder->drained[sender - 1] = report->state;
 }
 
-static bool node_says_dead(const struct said_node *said, node_id_t node, uint64_t boot)
+static bool node_says_dead(const struct node_report *report, node_id_t node, uint64_t boot)
 {
 	const struct dead_boot *dead;
 
-	LIST_FOREACH (dead, &said->dead, entry)
+	LIST_FOREACH (dead, &report->dead, entry)
 		if (dead->node == node && dead->boot == boot)
 			return true;
 	return false;
 }
 
-static void apply_dead(struct said_node *said, const struct record_dead *record)
+static void apply_dead(struct node_report *report, const struct record_dead *record)
 {
 	struct dead_boot *dead;
 
-	if (said->dead_count == SAID_DEAD_MAX || node_says_dead(said, record->node, record->boot))
+	if (report->dead_count == REPORTED_DEAD_MAX || node_says_dead(report, record->node, record->boot))
 		return;
 	dead = memory_new(sizeof(*dead));
 	dead->node = record->node;
 	dead->boot = record->boot;
-	LIST_INSERT_HEAD(&said->dead, dead, entry);
-	said->dead_count++;
+	LIST_INSERT_HEAD(&report->dead, dead, entry);
+	report->dead_count++;
 }
 
 /* A frame that was sent in a former view names former members, and completes nothing. */
-static void apply_complete(struct replica *replica, node_id_t sender, const struct record_complete *said)
+static void apply_complete(struct replica *replica, node_id_t sender, const struct record_complete *report)
 {
 	struct record_complete members;
 
 	replica_members(replica, &members);
-	if (said->count == members.count &&
-	    memcmp(said->members, members.members, members.count * sizeof(members.members[0])) == 0)
+	if (report->count == members.count &&
+	    memcmp(report->members, members.members, members.count * sizeof(members.members[0])) == 0)
 		replica_node(replica, sender)->complete = true;
 }
 
 void replica_apply(struct replica *replica, node_id_t sender, const struct record *record)
 {
-	struct said_node *node = replica_node(replica, sender);
-	struct said_mirror *gone;
+	struct node_report *node = replica_node(replica, sender);
+	struct report *gone;
 
 	if (node == NULL || !node->member)
 		return;
@@ -309,12 +311,12 @@ void replica_apply(struct replica *replica, node_id_t sender, const struct recor
 		break;
 	case RECORD_MIRROR: apply_mirror(replica, sender, &record->mirror); break;
 	case RECORD_GONE:
-		gone = said_by(replica, sender, &record->gone);
+		gone = report_of(replica, sender, &record->gone);
 		if (gone != NULL)
-			said_mirror_free(node, gone);
+			report_free(node, gone);
 		break;
 	case RECORD_MARKS:
-	case RECORD_DIRT: apply_regions(replica, sender, record); break;
+	case RECORD_RESYNC: apply_regions(replica, sender, record); break;
 	case RECORD_DEAD: apply_dead(node, &record->dead); break;
 	case RECORD_COPYING: node->copying = record->copying; break;
 	case RECORD_COMPLETE: apply_complete(replica, sender, &record->complete); break;
@@ -338,7 +340,7 @@ void replica_apply(struct replica *replica, node_id_t sender, const struct recor
 
 bool replica_is_member(const struct replica *replica, node_id_t node)
 {
-	return node != NODE_NONE && node <= AREAS_MAX && replica->nodes[node - 1].member;
+	return node != NODE_NONE && node <= SLOTS_MAX && replica->nodes[node - 1].member;
 }
 
 bool replica_is_complete(const struct replica *replica)
@@ -360,16 +362,16 @@ bool replica_all_support(const struct replica *replica, struct features features
 void replica_members(const struct replica *replica, struct record_complete *ret_members)
 {
 	memset(ret_members, 0, sizeof(*ret_members));
-	for (node_id_t node = 1; node <= AREAS_MAX; node++)
+	for (node_id_t node = 1; node <= SLOTS_MAX; node++)
 		if (replica_is_member(replica, node))
 			ret_members->members[ret_members->count++] = node;
 }
 
 node_id_t replica_reserving_node(const struct replica *replica, const struct uuid *mirror)
 {
-	const struct said_by_all *all = mirror_find(replica, mirror);
+	const struct mirror_reports *all = mirror_find(replica, mirror);
 
-	for (node_id_t node = 1; all != NULL && node <= AREAS_MAX; node++)
+	for (node_id_t node = 1; all != NULL && node <= SLOTS_MAX; node++)
 		if (all->nodes[node - 1] != NULL && all->nodes[node - 1]->reservation.request != 0)
 			return node;
 	return NODE_NONE;
@@ -377,17 +379,18 @@ node_id_t replica_reserving_node(const struct replica *replica, const struct uui
 
 node_id_t replica_using_node(const struct replica *replica, const struct uuid *mirror)
 {
-	const struct said_by_all *all = mirror_find(replica, mirror);
+	const struct mirror_reports *all = mirror_find(replica, mirror);
 
-	for (node_id_t node = 1; all != NULL && node <= AREAS_MAX; node++)
-		if (all->nodes[node - 1] != NULL || all->heartbeats[node - 1].said.role != HEARTBEAT_INACTIVE)
+	for (node_id_t node = 1; all != NULL && node <= SLOTS_MAX; node++)
+		if (all->nodes[node - 1] != NULL ||
+		    all->heartbeats[node - 1].record.role != HEARTBEAT_INACTIVE)
 			return node;
 	return NODE_NONE;
 }
 
 bool replica_says_dead(const struct replica *replica, node_id_t node, uint64_t boot)
 {
-	for (unsigned i = 0; i < AREAS_MAX; i++)
+	for (unsigned i = 0; i < SLOTS_MAX; i++)
 		if (node_says_dead(&replica->nodes[i], node, boot))
 			return true;
 	return false;

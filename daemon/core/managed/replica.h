@@ -13,36 +13,36 @@
 #include "protocol/cluster/frame.h"
 
 /* A mirror that a member has active. */
-struct said_mirror {
-	LIST_ENTRY(said_mirror) entry;
-	struct said_by_all *all;
+struct report {
+	LIST_ENTRY(report) entry;
+	struct mirror_reports *all;
 	node_id_t node; /* that has said it */
-	struct record_mirror said;
+	struct record_mirror record;
 	struct record_visibility visibility;
 	struct record_survivor survivor;
 	struct record_upkeep upkeep;
 	struct record_ended ended;
 	struct record_reservation reservation;
-	enum drain_state drained[AREAS_MAX];	/* node id - 1: the replies to its drain */
-	LIST_ENTRY(said_mirror) draining_entry; /* while it has one */
-	struct region_set marks, dirt;
+	enum drain_state drained[SLOTS_MAX]; /* node id - 1: the replies to its drain */
+	LIST_ENTRY(report) draining_entry;   /* while it has one */
+	struct region_set marks, resync_bits;
 };
 
-struct said_heartbeat {
-	struct record_heartbeat said;
+struct heartbeat_report {
+	struct record_heartbeat record;
 	uint64_t arrival; /* orders the challenges */
 };
 
 /* What all members have said of one mirror. */
-struct said_by_all {
-	LIST_ENTRY(said_by_all) entry;
+struct mirror_reports {
+	LIST_ENTRY(mirror_reports) entry;
 	struct uuid mirror;
-	struct said_mirror *nodes[AREAS_MAX]; /* node id - 1; NULL: has it not active */
-	node_id_t last_node;		      /* the highest of them */
-	unsigned users;			      /* of them, and this daemon's own mirror */
-	uint64_t generation;		      /* with which the latest epoch that anybody has used began */
-	struct said_heartbeat
-	    heartbeats[AREAS_MAX]; /* node id - 1; each one that is not inactive is a user */
+	struct report *nodes[SLOTS_MAX]; /* node id - 1; NULL: has it not active */
+	node_id_t last_node;		 /* the highest of them */
+	unsigned users;			 /* of them, and this daemon's own mirror */
+	uint64_t generation;		 /* with which the latest epoch that anybody has used began */
+	struct heartbeat_report
+	    heartbeats[SLOTS_MAX]; /* node id - 1; each one that is not inactive is a user */
 	uint64_t arrivals;
 	uint32_t leg_requests;	      /* bit (node id - 1): it requests a leg change */
 	uint32_t visibility_requests; /* bit (node id - 1): its VISIBILITY record has a request */
@@ -54,13 +54,13 @@ struct dead_boot {
 	uint64_t boot;
 };
 
-struct said_node {
+struct node_report {
 	bool member;
 	bool complete;		  /* has said everything in this view */
 	uint64_t machine, boot;	  /* 0: not said yet */
 	struct features features; /* none: release 0.2, or no NODE record yet */
 	bool unsupported;	  /* has sent a required record of an unknown type: never complete */
-	LIST_HEAD(, said_mirror) mirrors;
+	LIST_HEAD(, report) mirrors;
 	LIST_HEAD(, dead_boot) dead;
 	unsigned mirror_count, dead_count, heartbeat_count;
 	struct record_copying copying;
@@ -68,29 +68,29 @@ struct said_node {
 };
 
 struct replica {
-	struct said_node nodes[AREAS_MAX]; /* node id - 1 */
-	node_id_t last_member;		   /* the highest; NODE_NONE if there is none */
-	LIST_HEAD(, said_by_all) mirrors;
-	LIST_HEAD(, said_mirror) draining;
+	struct node_report nodes[SLOTS_MAX]; /* node id - 1 */
+	node_id_t last_member;		     /* the highest; NODE_NONE if there is none */
+	LIST_HEAD(, mirror_reports) mirrors;
+	LIST_HEAD(, report) draining;
 };
 
 void replica_fini(struct replica *replica);
 
-/* Who is in the group; node ids beyond AREAS_MAX are no members. Returns true when that has changed: a new view. */
+/* Who is in the group; node ids beyond SLOTS_MAX are no members. Returns true when that has changed: a new view. */
 bool replica_view(struct replica *replica, const node_id_t *members, size_t count);
 
 /* Limits for each member. Further mirrors and dead boots are ignored, so that no member can keep the others busy. */
-#define SAID_MIRRORS_MAX 4096
-#define SAID_DEAD_MAX	 1024
+#define REPORTED_MIRRORS_MAX 4096
+#define REPORTED_DEAD_MAX    1024
 
 /* Apply one record of a member. What makes no sense (regions of a mirror that it has not active) is ignored. */
 void replica_apply(struct replica *replica, node_id_t sender, const struct record *record);
 
-struct said_node *replica_node(struct replica *replica, node_id_t node); /* NULL for ids beyond AREAS_MAX */
+struct node_report *replica_node(struct replica *replica, node_id_t node); /* NULL for ids beyond SLOTS_MAX */
 
 /* Never NULL, and stays where it is until replica_mirror_end(). */
-struct said_by_all *replica_mirror(struct replica *replica, const struct uuid *mirror);
-void replica_mirror_end(struct said_by_all *all);
+struct mirror_reports *replica_mirror(struct replica *replica, const struct uuid *mirror);
+void replica_mirror_end(struct mirror_reports *all);
 
 bool replica_is_member(const struct replica *replica, node_id_t node);
 
@@ -104,7 +104,7 @@ bool replica_all_support(const struct replica *replica, struct features features
 void replica_members(const struct replica *replica, struct record_complete *ret_members);
 
 /* The report with the drain that `reply` answers; NULL if that is over. */
-struct said_mirror *replica_drain_holder(const struct replica *replica, const struct record_drained *reply);
+struct report *replica_drain_holder(const struct replica *replica, const struct record_drained *reply);
 
 /* A member that wants or holds the reservation of that mirror; NODE_NONE if there is none. */
 node_id_t replica_reserving_node(const struct replica *replica, const struct uuid *mirror);

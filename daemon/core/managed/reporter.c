@@ -16,16 +16,16 @@
 struct frame {
 	struct host *host;
 	struct bytes_writer *writer;
-	bool urgent;	     /* more than marks and dirt */
+	bool urgent;	     /* more than marks and resync bits */
 	bool full;	     /* the rest goes into the next frame */
-	bool has_rest;	     /* marks and dirt that can wait ... */
+	bool has_rest;	     /* marks and resync bits that can wait ... */
 	uint64_t regions_ns; /* ... until then */
 	unsigned records;
 };
 
-void report_fini(struct report *report)
+void reporter_fini(struct reporter *reporter)
 {
-	bytes_writer_fini(&report->frame);
+	bytes_writer_fini(&reporter->frame);
 }
 
 static void put(struct frame *frame, const struct record *record)
@@ -67,7 +67,7 @@ static bool wishes_are_equal(const struct leg_change *a, const struct leg_change
 		 a->others == b->others && a->removes == b->removes && a->replaces == b->replaces));
 }
 
-/* The lock is told with marks and dirt. */
+/* The lock is told with marks and resync bits. */
 static bool records_are_equal(const struct record_mirror *a, const struct record_mirror *b)
 {
 	return a->life == b->life && a->regions == b->regions && a->generation == b->generation &&
@@ -77,7 +77,7 @@ static bool records_are_equal(const struct record_mirror *a, const struct record
 
 /* Say how `truth` differs from what was `said`. True: all of it. */
 static bool put_regions(struct frame *frame, enum record_type type, const struct mirror *mirror,
-			const struct region_set *truth, const struct region_set *said)
+			const struct region_set *truth, const struct region_set *report)
 {
 	const struct context *context = mirror_context(mirror);
 	struct record record = {.type = type, .regions = {.mirror = context->id}};
@@ -85,8 +85,8 @@ static bool put_regions(struct frame *frame, enum record_type type, const struct
 	size_t runs = room > used + 4 * RUN_BYTES_MAX ? (room - used) / (2 * RUN_BYTES_MAX) : 1;
 	bool all;
 
-	all = region_set_difference(&record.regions.added, truth, said, runs);
-	all = region_set_difference(&record.regions.removed, said, truth, runs) && all;
+	all = region_set_difference(&record.regions.added, truth, report, runs);
+	all = region_set_difference(&record.regions.removed, report, truth, runs) && all;
 	if (!region_set_is_empty(&record.regions.added) || !region_set_is_empty(&record.regions.removed))
 		put(frame, &record);
 	region_set_fini(&record.regions.added);
@@ -94,116 +94,116 @@ static bool put_regions(struct frame *frame, enum record_type type, const struct
 	return all;
 }
 
-static bool ended_is_said(const struct mirror *mirror, const struct said_mirror *said)
+static bool ended_is_reported(const struct mirror *mirror, const struct report *report)
 {
 	const struct record_ended truth = mirror_ended_record(mirror);
 
 	/* The group ignores the record until it has this node's MIRROR record. */
-	return said == NULL || memcmp(truth.lives, said->ended.lives, sizeof(truth.lives)) == 0;
+	return report == NULL || memcmp(truth.lives, report->ended.lives, sizeof(truth.lives)) == 0;
 }
 
 static void put_mirror(struct frame *frame, const struct mirror *mirror)
 {
 	const struct context *context = mirror_context(mirror);
-	const struct said_mirror *said = context_said(context, frame->host->config.node);
+	const struct report *report = context_report(context, frame->host->config.node);
 	struct record record = {.type = RECORD_MIRROR, .mirror = mirror_record(mirror)};
 
 	/* First, so that the leader knows the cause of a request to fail a leg as soon as the request. */
 	if (!upkeep_is_reported(mirror_upkeep(mirror)))
 		put_urgent(frame, &(struct record){.type = RECORD_UPKEEP,
 						   .upkeep = upkeep_record(mirror_upkeep(mirror))});
-	if (!ended_is_said(mirror, said))
+	if (!ended_is_reported(mirror, report))
 		put_urgent(frame,
 			   &(struct record){.type = RECORD_ENDED, .ended = mirror_ended_record(mirror)});
-	if (said != NULL && records_are_equal(&record.mirror, &said->said))
+	if (report != NULL && records_are_equal(&record.mirror, &report->record))
 		return;
-	record.mirror.stamp = said == NULL ? 0 : said->said.stamp;
+	record.mirror.stamp = report == NULL ? 0 : report->record.stamp;
 	put_urgent(frame, &record);
 }
 
-/* `stamp` is said last, when nothing else is left: as long as it is the area's version there is nothing to compare. */
-static bool regions_are_said(const struct mirror *mirror, const struct said_mirror *said)
+/* `stamp` is said last, when nothing else is left: as long as it is the slot's version there is nothing to compare. */
+static bool regions_are_reported(const struct mirror *mirror, const struct report *report)
 {
-	return said->said.stamp == mirror_context(mirror)->area->version;
+	return report->record.stamp == mirror_context(mirror)->slot->version;
 }
 
 /* Dirt is told at once: an administrator must not take out the only leg that has everything. */
-static bool dirt_is_said(const struct mirror *mirror, const struct said_mirror *said)
+static bool resync_is_reported(const struct mirror *mirror, const struct report *report)
 {
-	return said->said.stamp >= mirror_context(mirror)->area->dirt_version;
+	return report->record.stamp >= mirror_context(mirror)->slot->resync_version;
 }
 
 /* ... but for a copier that has asked others to leave a window. */
-static bool has_left_wanted(const struct mirror *mirror, const struct said_mirror *own)
+static bool has_left_wanted(const struct mirror *mirror, const struct report *own)
 {
 	const struct context *context = mirror_context(mirror);
 	struct region_set left = REGION_SET_EMPTY;
 	bool has_left = false;
 
 	for (node_id_t node = 1; node <= context_last_user(context) && !has_left; node++) {
-		const struct said_mirror *said = context_said(context, node);
+		const struct report *report = context_report(context, node);
 
-		if (said == NULL || !window_meets(said->said.wanted, &own->marks))
+		if (report == NULL || !window_meets(report->record.wanted, &own->marks))
 			continue;
-		region_set_copy_range(&left, &own->marks, said->said.wanted.first,
-				      (uint64_t)said->said.wanted.first + said->said.wanted.count);
-		has_left = !region_set_is_subset(&left, &context->area->marks);
+		region_set_copy_range(&left, &own->marks, report->record.wanted.first,
+				      (uint64_t)report->record.wanted.first + report->record.wanted.count);
+		has_left = !region_set_is_subset(&left, &context->slot->marks);
 	}
 	region_set_fini(&left);
 	return has_left;
 }
 
-static void put_marks_and_dirt(struct frame *frame, const struct mirror *mirror)
+static void put_bitmaps(struct frame *frame, const struct mirror *mirror)
 {
 	const struct context *context = mirror_context(mirror);
-	const struct said_mirror *said = context_said(context, frame->host->config.node);
+	const struct report *report = context_report(context, frame->host->config.node);
 	struct record record = {.type = RECORD_MIRROR, .mirror = mirror_record(mirror)};
 
-	if (said == NULL || regions_are_said(mirror, said))
+	if (report == NULL || regions_are_reported(mirror, report))
 		return;
-	if (!frame->urgent && frame->host->now_ns < frame->regions_ns && dirt_is_said(mirror, said) &&
-	    !has_left_wanted(mirror, said)) {
+	if (!frame->urgent && frame->host->now_ns < frame->regions_ns && resync_is_reported(mirror, report) &&
+	    !has_left_wanted(mirror, report)) {
 		frame->has_rest = true;
 		return;
 	}
-	if (put_regions(frame, RECORD_MARKS, mirror, &context->area->marks, &said->marks) &&
-	    put_regions(frame, RECORD_DIRT, mirror, &context->area->dirt, &said->dirt) && !frame->full &&
-	    !(said->said.stamp == 0 && mirror_is_recording_recovery(mirror))) {
-		record.mirror.stamp = context->area->version;
+	if (put_regions(frame, RECORD_MARKS, mirror, &context->slot->marks, &report->marks) &&
+	    put_regions(frame, RECORD_RESYNC, mirror, &context->slot->resync_bits, &report->resync_bits) &&
+	    !frame->full && !(report->record.stamp == 0 && mirror_is_recording_recovery(mirror))) {
+		record.mirror.stamp = context->slot->version;
 		put(frame, &record);
 	}
 }
 
 /* --- challenges and their answers --- */
 
-static bool heartbeat_is_said(const struct mirror *mirror)
+static bool heartbeat_is_reported(const struct mirror *mirror)
 {
 	const struct context *context = mirror_context(mirror);
 	struct record_heartbeat truth = admission_record(context);
-	const struct record_heartbeat *said;
+	const struct record_heartbeat *report;
 
 	if (truth.role == HEARTBEAT_INACTIVE)
 		return true;
-	said = &context->said->heartbeats[context->node - 1].said;
-	return truth.role == said->role && truth.challenge == said->challenge;
+	report = &context->reports->heartbeats[context->node - 1].record;
+	return truth.role == report->role && truth.challenge == report->challenge;
 }
 
-static bool has_heartbeat(const struct mirror_list *mirrors, const struct said_by_all *all)
+static bool has_heartbeat(const struct mirror_list *mirrors, const struct mirror_reports *all)
 {
 	const struct mirror *mirror;
 
 	MIRROR_FOREACH (mirror, mirrors)
-		if (mirror_context(mirror)->said == all &&
+		if (mirror_context(mirror)->reports == all &&
 		    admission_record(mirror_context(mirror)).role != HEARTBEAT_INACTIVE)
 			return true;
 	return false;
 }
 
-static void put_heartbeats(struct frame *frame, const struct said_node *own,
+static void put_heartbeats(struct frame *frame, const struct node_report *own,
 			   const struct mirror_list *mirrors)
 {
 	node_id_t node = frame->host->config.node;
-	const struct said_by_all *all;
+	const struct mirror_reports *all;
 	const struct mirror *mirror;
 	unsigned current = 0;
 
@@ -212,14 +212,15 @@ static void put_heartbeats(struct frame *frame, const struct said_node *own,
 					.heartbeat = admission_record(mirror_context(mirror))};
 
 		current += record.heartbeat.role != HEARTBEAT_INACTIVE &&
-			   mirror_context(mirror)->said->heartbeats[node - 1].said.role != HEARTBEAT_INACTIVE;
-		if (!heartbeat_is_said(mirror) && !frame->full)
+			   mirror_context(mirror)->reports->heartbeats[node - 1].record.role !=
+			       HEARTBEAT_INACTIVE;
+		if (!heartbeat_is_reported(mirror) && !frame->full)
 			put_urgent(frame, &record);
 	}
 	if (current == own->heartbeat_count)
 		return;
 	LIST_FOREACH (all, &frame->host->replica.mirrors, entry)
-		if (all->heartbeats[node - 1].said.role != HEARTBEAT_INACTIVE && !frame->full &&
+		if (all->heartbeats[node - 1].record.role != HEARTBEAT_INACTIVE && !frame->full &&
 		    !has_heartbeat(mirrors, all))
 			put_urgent(frame, &(struct record){.type = RECORD_HEARTBEAT,
 							   .heartbeat.mirror = all->mirror});
@@ -258,17 +259,17 @@ static void put_drains(struct frame *frame, const struct drains *drains)
 			put_urgent(frame, &(struct record){.type = RECORD_DRAINED, .drained = drain->reply});
 }
 
-static bool all_is_said(const struct host *host, const struct mirror_list *mirrors)
+static bool all_is_reported(const struct host *host, const struct mirror_list *mirrors)
 {
 	const struct mirror *mirror;
 
 	MIRROR_FOREACH (mirror, mirrors) {
-		const struct said_mirror *said = context_said(mirror_context(mirror), host->config.node);
+		const struct report *report = context_report(mirror_context(mirror), host->config.node);
 
 		if (context_is_in_use(mirror_context(mirror)) &&
-		    (said == NULL || (said->said.stamp == 0 && !mirror_is_recording_recovery(mirror))))
+		    (report == NULL || (report->record.stamp == 0 && !mirror_is_recording_recovery(mirror))))
 			return false;
-		if (!heartbeat_is_said(mirror) || !upkeep_is_reported(mirror_upkeep(mirror)) ||
+		if (!heartbeat_is_reported(mirror) || !upkeep_is_reported(mirror_upkeep(mirror)) ||
 		    !reservation_is_reported(mirror_reservation(mirror)))
 			return false;
 	}
@@ -277,33 +278,34 @@ static bool all_is_said(const struct host *host, const struct mirror_list *mirro
 
 /* --- the frame --- */
 
-static void put_dead(struct frame *frame, const struct said_node *own)
+static void put_dead(struct frame *frame, const struct node_report *own)
 {
 	for (unsigned i = 0; i < frame->host->watch_count && !frame->full; i++) {
 		const struct fence_watch *watch = &frame->host->watches[i];
 		struct record record = {.type = RECORD_DEAD,
 					.dead = {.node = watch->node, .boot = watch->boot}};
-		const struct dead_boot *said;
+		const struct dead_boot *report;
 		bool known = !watch->dead;
 
-		LIST_FOREACH (said, &own->dead, entry)
-			known |= said->node == watch->node && said->boot == watch->boot;
+		LIST_FOREACH (report, &own->dead, entry)
+			known |= report->node == watch->node && report->boot == watch->boot;
 		if (!known)
 			put_urgent(frame, &record);
 	}
 }
 
 /* Report devices that may be writing although no MIRROR record covers them (hazard A11, a user of the missing disk). */
-static void put_standing(struct frame *frame, const struct said_node *own, const struct mirror_list *mirrors)
+static void put_standing(struct frame *frame, const struct node_report *own,
+			 const struct mirror_list *mirrors)
 {
-	const struct record_standing *said = &own->standing;
+	const struct record_standing *report = &own->standing;
 	struct record record = {.type = RECORD_STANDING,
 				.standing = {.loading = !frame->host->knows_standing}};
 	struct record_standing *truth = &record.standing;
 	const struct mirror *mirror;
 
 	/* The MIRROR records that replace the previous report may not have fitted into this frame. */
-	if (frame->full && (said->loading || said->blocked_count > 0))
+	if (frame->full && (report->loading || report->blocked_count > 0))
 		return;
 	MIRROR_FOREACH (mirror, mirrors) {
 		/* A write of the previous daemon may be in flight until the first search has ended. */
@@ -320,15 +322,15 @@ static void put_standing(struct frame *frame, const struct said_node *own, const
 		else
 			truth->blocked_count = STANDING_BLOCKED_MAX + 1;
 	}
-	if (truth->loading != said->loading || truth->blocked_count != said->blocked_count ||
-	    memcmp(truth->blocked, said->blocked, sizeof(truth->blocked)) != 0)
+	if (truth->loading != report->loading || truth->blocked_count != report->blocked_count ||
+	    memcmp(truth->blocked, report->blocked, sizeof(truth->blocked)) != 0)
 		put_urgent(frame, &record);
 }
 
-static void put_all(struct frame *frame, const struct said_node *own, struct mirror_list *mirrors)
+static void put_all(struct frame *frame, const struct node_report *own, struct mirror_list *mirrors)
 {
 	struct record record = {.type = RECORD_NODE};
-	const struct said_mirror *said;
+	const struct report *report;
 	struct mirror *mirror;
 
 	if (own->boot == 0) {
@@ -343,9 +345,9 @@ static void put_all(struct frame *frame, const struct said_node *own, struct mir
 		record = (struct record){.type = RECORD_COPYING, .copying = frame->host->copying};
 		put_urgent(frame, &record);
 	}
-	LIST_FOREACH (said, &own->mirrors, entry)
-		if (!is_in_use(mirrors, &said->said.mirror)) {
-			record = (struct record){.type = RECORD_GONE, .gone = said->said.mirror};
+	LIST_FOREACH (report, &own->mirrors, entry)
+		if (!is_in_use(mirrors, &report->record.mirror)) {
+			record = (struct record){.type = RECORD_GONE, .gone = report->record.mirror};
 			put_urgent(frame, &record);
 		}
 	MIRROR_FOREACH (mirror, mirrors)
@@ -354,76 +356,76 @@ static void put_all(struct frame *frame, const struct said_node *own, struct mir
 	put_standing(frame, own, mirrors);
 	MIRROR_FOREACH (mirror, mirrors)
 		if (context_is_in_use(mirror_context(mirror)) && !frame->full)
-			put_marks_and_dirt(frame, mirror);
+			put_bitmaps(frame, mirror);
 	put_heartbeats(frame, own, mirrors);
 	MIRROR_FOREACH (mirror, mirrors)
 		if (context_is_in_use(mirror_context(mirror)))
 			put_disk_checks(frame, mirror);
-	if (!own->complete && own->boot != 0 && all_is_said(frame->host, mirrors)) {
+	if (!own->complete && own->boot != 0 && all_is_reported(frame->host, mirrors)) {
 		record = (struct record){.type = RECORD_COMPLETE};
 		replica_members(&frame->host->replica, &record.complete);
 		put_urgent(frame, &record);
 	}
 }
 
-void report_restart(struct report *report)
+void reporter_restart(struct reporter *reporter)
 {
-	report->due_ns = 0;
+	reporter->due_ns = 0;
 }
 
-void report_check(struct report *report, const struct mirror *mirror)
+void reporter_check(struct reporter *reporter, const struct mirror *mirror)
 {
 	const struct context *context = mirror_context(mirror);
 	const struct host *host = context->host;
-	uint64_t regions_ns = report->sent_ns + MARKS_PAUSE_NS;
+	uint64_t regions_ns = reporter->sent_ns + MARKS_PAUSE_NS;
 	/* The id of a node that cannot use the mirror may be any number. */
-	const struct said_mirror *said = context_is_in_use(context) ? context_said(context, host->config.node)
-								    : NULL;
+	const struct report *report = context_is_in_use(context) ? context_report(context, host->config.node)
+								 : NULL;
 	struct record_mirror truth;
 
-	if (said == NULL || !host->replica.nodes[host->config.node - 1].complete) {
-		report->due_ns = 0;
+	if (report == NULL || !host->replica.nodes[host->config.node - 1].complete) {
+		reporter->due_ns = 0;
 		return;
 	}
 	truth = mirror_record(mirror);
-	if (!records_are_equal(&truth, &said->said) || !dirt_is_said(mirror, said) ||
-	    has_left_wanted(mirror, said) || !heartbeat_is_said(mirror) ||
+	if (!records_are_equal(&truth, &report->record) || !resync_is_reported(mirror, report) ||
+	    has_left_wanted(mirror, report) || !heartbeat_is_reported(mirror) ||
 	    !mirror_visibility_is_reported(mirror) || !survivor_is_reported(mirror_survivor(mirror)) ||
-	    !upkeep_is_reported(mirror_upkeep(mirror)) || !ended_is_said(mirror, said) ||
+	    !upkeep_is_reported(mirror_upkeep(mirror)) || !ended_is_reported(mirror, report) ||
 	    !reservation_is_reported(mirror_reservation(mirror)))
-		report->due_ns = 0;
-	else if (!regions_are_said(mirror, said) && regions_ns < report->due_ns)
-		report->due_ns = regions_ns;
+		reporter->due_ns = 0;
+	else if (!regions_are_reported(mirror, report) && regions_ns < reporter->due_ns)
+		reporter->due_ns = regions_ns;
 }
 
-uint64_t report_advance(struct report *report, struct host *host, struct mirror_list *mirrors,
-			const struct drains *drains)
+uint64_t reporter_advance(struct reporter *reporter, struct host *host, struct mirror_list *mirrors,
+			  const struct drains *drains)
 {
 	struct frame frame = {.host = host,
-			      .writer = &report->frame,
-			      .regions_ns = report->sent_ns + MARKS_PAUSE_NS};
+			      .writer = &reporter->frame,
+			      .regions_ns = reporter->sent_ns + MARKS_PAUSE_NS};
 	struct effect *effect;
 	uint8_t *bytes;
 	size_t size;
 
-	if (report->under_way || !replica_is_member(&host->replica, host->config.node))
+	if (reporter->under_way || !replica_is_member(&host->replica, host->config.node))
 		return NEVER_NS;
-	if (host->now_ns < report->due_ns && drains_are_reported(host, drains))
-		return report->due_ns;
-	frame_begin(&report->frame);
+	if (host->now_ns < reporter->due_ns && drains_are_reported(host, drains))
+		return reporter->due_ns;
+	frame_begin(&reporter->frame);
 	put_all(&frame, replica_node(&host->replica, host->config.node), mirrors);
 	put_drains(&frame, drains);
-	report->due_ns = frame.has_rest ? frame.regions_ns : NEVER_NS;
+	reporter->due_ns = frame.has_rest ? frame.regions_ns : NEVER_NS;
 	if (frame.records == 0)
-		return report->due_ns;
-	size = bytes_writer_size(&report->frame);
+		return reporter->due_ns;
+	size = bytes_writer_size(&reporter->frame);
 	bytes = effect_memory(&host->effects, size);
-	memcpy(bytes, report->frame.bytes, size);
+	memcpy(bytes, reporter->frame.bytes, size);
 	effect = effect_add(&host->effects, EFFECT_SEND, 0);
 	effect->send.bytes = bytes;
 	effect->send.size = size;
-	report->under_way = true;
-	report->sent_ns = host->now_ns;
+	reporter->under_way = true;
+	reporter->sent_ns = host->now_ns;
 	host->frames_sent++;
 	return NEVER_NS;
 }

@@ -5,31 +5,31 @@
  * A frame is made by comparing what is true here with what this node is known to have said, and one frame is under way at a
  * time. So nothing is queued, and what a change of the view has swallowed is said again by itself.
  */
-#ifndef DAEMON_CORE_REPORT_H
-#define DAEMON_CORE_REPORT_H
+#ifndef DAEMON_CORE_REPORTER_H
+#define DAEMON_CORE_REPORTER_H
 
 #include "common/bytes.h"
 #include "daemon/core/managed/host.h"
 #include "daemon/core/managed/drain.h"
 
-struct report {
+struct reporter {
 	bool under_way;
 	uint64_t sent_ns;
 	uint64_t due_ns; /* when to make the next frame; NEVER_NS: all is said */
 	struct bytes_writer frame;
 };
 
-void report_fini(struct report *report);
+void reporter_fini(struct reporter *reporter);
 
 /* Look at everything again: the frame has come back, or the view is another one, or what concerns no single mirror has
  * changed. */
-void report_restart(struct report *report);
+void reporter_restart(struct reporter *reporter);
 
 /* A mirror may have changed. */
-void report_check(struct report *report, const struct mirror *mirror);
+void reporter_check(struct reporter *reporter, const struct mirror *mirror);
 
 /* Send a frame if there is something to say. Returns when to look again; NEVER_NS: after the next event. */
-uint64_t report_advance(struct report *report, struct host *host, struct mirror_list *mirrors,
-			const struct drains *drains);
+uint64_t reporter_advance(struct reporter *reporter, struct host *host, struct mirror_list *mirrors,
+			  const struct drains *drains);
 
 #endif

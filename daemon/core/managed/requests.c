@@ -327,12 +327,12 @@ static bool is_clean(const struct context *context, region_t region)
 {
 	if (!replica_is_complete(&context->host->replica))
 		return false;
-	for (node_id_t node = 1; node <= AREAS_MAX; node++) {
-		const struct said_mirror *said = context_said(context, node);
+	for (node_id_t node = 1; node <= SLOTS_MAX; node++) {
+		const struct report *report = context_report(context, node);
 
-		if (said == NULL ? peers_bar(context->peers, node)
-				 : region_set_contains(&said->marks, region) ||
-				       region_set_contains(&said->dirt, region))
+		if (report == NULL ? peers_bar(context->peers, node)
+				   : region_set_contains(&report->marks, region) ||
+					 region_set_contains(&report->resync_bits, region))
 			return false;
 	}
 	return true;
@@ -341,9 +341,9 @@ static bool is_clean(const struct context *context, region_t region)
 static bool is_remote_recovering(const struct context *context, region_t region)
 {
 	for (node_id_t node = 1; node <= context_last_user(context); node++) {
-		const struct said_mirror *said = context_said(context, node);
+		const struct report *report = context_report(context, node);
 
-		if (said != NULL && node != context->node && window_contains(said->said.lock, region))
+		if (report != NULL && node != context->node && window_contains(report->record.lock, region))
 			return true;
 	}
 	return false;

@@ -18,16 +18,16 @@ static unsigned count_members(const struct context *context)
 
 	if (nodes_unreachable(context, 1) != NODE_NONE || !lifecycle_group_is_complete(context))
 		return 0;
-	for (node_id_t node = 1; node <= AREAS_MAX; node++)
-		count += context_said(context, node) != NULL;
+	for (node_id_t node = 1; node <= SLOTS_MAX; node++)
+		count += context_report(context, node) != NULL;
 	return count;
 }
 
 /* A slot write goes to both disks at once, so only a read shows which of them hangs. */
 static bool slot_write_hangs(const struct context *context)
 {
-	return context->area->in_round &&
-	       context_is_due(context, context->area->round_ns + LIFECYCLE_POLL_NS);
+	return context->slot->in_round &&
+	       context_is_due(context, context->slot->round_ns + LIFECYCLE_POLL_NS);
 }
 
 /*
@@ -59,8 +59,8 @@ static bool repair_interrupted_reconnect(struct mirror *mirror)
 
 	if (!reconnect_is_interrupted(&mirror->reconnect))
 		return false;
-	area_add_all_dirt(context->area, context_regions(context));
-	if (!area_is_durable(context->area, context->area->dirt_version))
+	slot_resync_all(context->slot, context_regions(context));
+	if (!slot_is_durable(context->slot, context->slot->resync_version))
 		return false;
 	/* This node may have acknowledged the end of a rebuild before the failure. */
 	if (reconnect_needs_reload(&mirror->reconnect) ||
@@ -132,7 +132,7 @@ static bool hold(struct mirror *mirror)
 	    !slot_recovery_is_idle(&mirror->recovery))
 		return false;
 	/* The last writes may have missed a leg that has joined meanwhile. A deactivation may follow, and clear their marks. */
-	area_add_dirt(mirror->context.area, &mirror->context.area->marks);
+	slot_add_resync(mirror->context.slot, &mirror->context.slot->marks);
 	return lifecycle_move(mirror, PHASE_SETTLING);
 }
 

@@ -47,24 +47,24 @@ static uint64_t together_end(struct together *together)
 static void count_regions(const struct mirror *mirror, struct status_mirror *status)
 {
 	const struct context *context = mirror_context(mirror);
-	struct together dirt = {.only = NULL}, marks = {.only = NULL};
+	struct together resync_bits = {.only = NULL}, marks = {.only = NULL};
 
-	status->own_dirty_regions = region_set_count(&context->area->dirt);
+	status->own_dirty_regions = region_set_count(&context->slot->resync_bits);
 	status->own_routed_regions = mirror_routed_regions(mirror);
-	status->own_marked_regions = region_set_count(&context->area->marks);
-	together_add(&dirt, &context->area->dirt);
-	together_add(&marks, &context->area->marks);
-	for (node_id_t node = 1; node <= AREAS_MAX; node++) {
-		const struct said_mirror *said = context_said(context, node);
+	status->own_marked_regions = region_set_count(&context->slot->marks);
+	together_add(&resync_bits, &context->slot->resync_bits);
+	together_add(&marks, &context->slot->marks);
+	for (node_id_t node = 1; node <= SLOTS_MAX; node++) {
+		const struct report *report = context_report(context, node);
 
-		if (said != NULL || (node == context->node && context_is_active(context)))
+		if (report != NULL || (node == context->node && context_is_active(context)))
 			status->active_nodes[status->active_count++] = node;
-		if (said == NULL || node == context->node)
+		if (report == NULL || node == context->node)
 			continue;
-		together_add(&dirt, &said->dirt);
-		together_add(&marks, &said->marks);
+		together_add(&resync_bits, &report->resync_bits);
+		together_add(&marks, &report->marks);
 	}
-	status->dirty_regions = together_end(&dirt);
+	status->dirty_regions = together_end(&resync_bits);
 	status->marked_regions = together_end(&marks);
 }
 
@@ -235,13 +235,13 @@ static void fill_nodes(const struct core *core, struct core_status *status)
 {
 	const struct mirror *mirror;
 
-	for (node_id_t node = 1; node <= AREAS_MAX; node++)
+	for (node_id_t node = 1; node <= SLOTS_MAX; node++)
 		if (replica_is_member(&core->host.replica, node))
 			status->members[status->member_count++] = node;
 	for (node_id_t node = claim_older_node(&core->host, 1); node != NODE_NONE;
 	     node = claim_older_node(&core->host, node + 1))
 		status->older[status->older_count++] = node;
-	for (node_id_t node = 1; node <= AREAS_MAX; node++) {
+	for (node_id_t node = 1; node <= SLOTS_MAX; node++) {
 		bool silent = false;
 
 		MIRROR_FOREACH (mirror, &core->mirrors)
@@ -275,7 +275,7 @@ struct core_status *core_status_new(const struct core *core, uint64_t now_ns)
 	status->requests = core->host.requests;
 	status->frames_sent = core->host.frames_sent;
 	status->frames_delivered = core->host.frames_delivered;
-	status->area_writes = core->host.area_writes;
+	status->slot_writes = core->host.slot_writes;
 	status->header_reads = core->host.header_reads;
 	fill_nodes(core, status);
 	diagnose_node(&core->host, status);

@@ -135,7 +135,7 @@ struct status_mirror {
 	enum site_state site;
 	unsigned read_leg; /* its number */
 	enum read_reason read_reason;
-	node_id_t active_nodes[AREAS_MAX];
+	node_id_t active_nodes[SLOTS_MAX];
 	unsigned active_count;
 };
 
@@ -145,16 +145,16 @@ struct core_status {
 	bool connected, quorate;
 	bool alone; /* no other host uses the mirrors */
 	struct status_trouble trouble;
-	node_id_t members[AREAS_MAX];
+	node_id_t members[SLOTS_MAX];
 	unsigned member_count;
-	node_id_t silent[AREAS_MAX]; /* use a mirror, are no members, and not known to be dead */
+	node_id_t silent[SLOTS_MAX]; /* use a mirror, are no members, and not known to be dead */
 	unsigned silent_count;
-	node_id_t older[AREAS_MAX]; /* members whose daemons know neither spares nor scheduled verify */
+	node_id_t older[SLOTS_MAX]; /* members whose daemons know neither spares nor scheduled verify */
 	unsigned older_count;
 	bool copy_paused;
 	uint64_t copy_rate_bytes; /* 0: no limit */
 	/* Since start, by this daemon. */
-	uint64_t requests, frames_sent, frames_delivered, area_writes, header_reads;
+	uint64_t requests, frames_sent, frames_delivered, slot_writes, header_reads;
 	struct status_mirror *mirrors;
 	size_t mirror_count;
 };

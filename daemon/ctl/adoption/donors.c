@@ -63,7 +63,7 @@ static bool add_bitmap(struct donors *donors, unsigned leg, uint64_t offset)
 	for (uint64_t index = 0; index * REGIONS_IN_BLOCK < regions && error == 0; index++) {
 		error = block_device_read_metadata(donors->fds[leg], block, BLOCK_BYTES,
 						   offset + index * BLOCK_BYTES, NULL);
-		area_bits_decode(block, index, regions, &donors->unsynced[leg]);
+		slot_bits_decode(block, index, regions, &donors->unsynced[leg]);
 	}
 	free(block);
 	return error == 0;
@@ -77,10 +77,10 @@ static bool read_unsynced(struct donors *donors, unsigned leg)
 	bool good = slots_read(donors->mirror->legs[leg], &slots);
 
 	for (node_id_t node = 1; node <= current->slots && good; node++)
-		if (slots.nodes[node - 1].state != AREA_EMPTY && !slot_is_recovered(slots.nodes, node))
+		if (slots.nodes[node - 1].state != SLOT_EMPTY && !slot_is_recovered(slots.nodes, node))
 			good = !slots.is_damaged[node - 1] && !slots.nodes[node - 1].reconnect_open &&
 			       add_bitmap(donors, leg, superblock_marks_offset(current, node)) &&
-			       add_bitmap(donors, leg, superblock_dirt_offset(current, node));
+			       add_bitmap(donors, leg, superblock_resync_offset(current, node));
 	return good;
 }
 

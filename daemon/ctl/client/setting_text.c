@@ -23,7 +23,7 @@ static uint32_t parse_nodes(const char *text)
 		size_t digits = strspn(text, "0123456789");
 		unsigned long node = digits == 0 ? 0 : strtoul(text, NULL, 10);
 
-		if (node < 1 || node > AREAS_MAX || (text[digits] != ',' && text[digits] != '\0'))
+		if (node < 1 || node > SLOTS_MAX || (text[digits] != ',' && text[digits] != '\0'))
 			return 0;
 		nodes |= UINT32_C(1) << (node - 1);
 		if (text[digits] == '\0')

@@ -74,8 +74,8 @@ static bool may_differ_from_source(const struct found_mirror *mirror, const stru
 		return false;
 	if (!slots_read(disk, &slots))
 		return true;
-	for (node_id_t node = 1; node <= AREAS_MAX; node++)
-		if (slots.nodes[node - 1].state != AREA_EMPTY && !slot_is_recovered(slots.nodes, node))
+	for (node_id_t node = 1; node <= SLOTS_MAX; node++)
+		if (slots.nodes[node - 1].state != SLOT_EMPTY && !slot_is_recovered(slots.nodes, node))
 			return true;
 	return false;
 }

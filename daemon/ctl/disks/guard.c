@@ -208,7 +208,7 @@ static bool has_trace_of_use(const struct guarded_disk *disk)
 
 	heartbeats_init(&heartbeats, &disk->found->label, disk->expected);
 	slots_decode(&disk->found->label, disk->expected, &slots);
-	for (node_id_t node = 1; node <= AREAS_MAX; node++)
+	for (node_id_t node = 1; node <= SLOTS_MAX; node++)
 		if (heartbeats.nodes[node - 1].newest.active || slot_is_in_use(slots.nodes, node))
 			return true;
 	return disk->disk.fd >= 0 && heartbeats.fault.kind != DISK_INTACT;
@@ -290,7 +290,7 @@ static unsigned count_past_users(const struct guard *guard)
 		struct slots slots;
 
 		slots_decode(&guard->disks[i].found->label, guard->disks[i].expected, &slots);
-		for (unsigned slot = 0; slot < AREAS_MAX; slot++)
+		for (unsigned slot = 0; slot < SLOTS_MAX; slot++)
 			nodes |= (uint32_t)(slots.nodes[slot].boot != 0) << slot;
 	}
 	return (unsigned)__builtin_popcount(nodes);

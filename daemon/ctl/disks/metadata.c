@@ -89,7 +89,7 @@ bool metadata_reset_label(const struct disk *disk, const struct superblock *labe
 	return good;
 }
 
-bool metadata_clear_areas(const struct disk *disk, const struct superblock *label)
+bool metadata_clear_slots(const struct disk *disk, const struct superblock *label)
 {
 	return disk_write_zeroes(disk, SUPERBLOCK_AREA_BYTES,
 				 label->data_offset_bytes - SUPERBLOCK_AREA_BYTES) &&

@@ -30,7 +30,7 @@ bool metadata_write_label(const struct disk *disk, const struct superblock *labe
 bool metadata_reset_label(const struct disk *disk, const struct superblock *label, const uint8_t *heartbeats);
 
 /* Clear everything but the label. */
-bool metadata_clear_areas(const struct disk *disk, const struct superblock *label);
+bool metadata_clear_slots(const struct disk *disk, const struct superblock *label);
 
 bool metadata_clear_label(const struct disk *disk);
 

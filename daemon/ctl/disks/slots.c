@@ -20,7 +20,7 @@ void slots_decode(const struct superblock *superblock, const uint8_t *bytes, str
 {
 	memset(ret_slots, 0, sizeof(*ret_slots));
 	for (node_id_t node = 1; node <= superblock->slots; node++)
-		ret_slots->is_damaged[node - 1] = area_header_decode(bytes + superblock_header_offset(node),
+		ret_slots->is_damaged[node - 1] = slot_header_decode(bytes + superblock_header_offset(node),
 								     node, &ret_slots->nodes[node - 1]) != 0;
 }
 
@@ -34,17 +34,17 @@ bool slots_read(const struct labelled_disk *disk, struct slots *ret_slots)
 	return good;
 }
 
-bool slot_is_recovered(const struct area_header headers[AREAS_MAX], node_id_t node)
+bool slot_is_recovered(const struct slot_header headers[SLOTS_MAX], node_id_t node)
 {
-	for (unsigned i = 0; i < AREAS_MAX; i++)
+	for (unsigned i = 0; i < SLOTS_MAX; i++)
 		if (headers[node - 1].life != 0 && headers[i].adopted[node - 1] == headers[node - 1].life)
 			return true;
 	return false;
 }
 
-bool slot_is_in_use(const struct area_header headers[AREAS_MAX], node_id_t node)
+bool slot_is_in_use(const struct slot_header headers[SLOTS_MAX], node_id_t node)
 {
-	return headers[node - 1].state == AREA_IN_USE && !slot_is_recovered(headers, node);
+	return headers[node - 1].state == SLOT_IN_USE && !slot_is_recovered(headers, node);
 }
 
 /* --- a mirror --- */
@@ -84,35 +84,35 @@ static bool read_evidence(const struct found_mirror *mirror, const struct labell
 			continue;
 		if (!slots_read(disk, slots))
 			return false;
-		for (unsigned i = 0; i < AREAS_MAX && is_intact; i++)
+		for (unsigned i = 0; i < SLOTS_MAX && is_intact; i++)
 			if (slots->is_damaged[i] && is_overwritten(mirror, disk))
-				slots->nodes[i].state = AREA_EMPTY;
+				slots->nodes[i].state = SLOT_EMPTY;
 	}
 	return true;
 }
 
 /* A snapshot can be among the disks, so an earlier incarnation that has ended there proves nothing. */
 static bool add_users(const struct found_mirror *mirror, const struct labelled_disk *deciding,
-		      bool is_user[AREAS_MAX])
+		      bool is_user[SLOTS_MAX])
 {
 	struct slots *disks = memory_new(mirror->disks.count * sizeof(*disks));
 	size_t count = mirror->disks.count;
 	bool good = read_evidence(mirror, deciding, disks);
 
 	for (size_t i = 0; i < count; i++)
-		for (node_id_t node = 1; node <= AREAS_MAX; node++)
+		for (node_id_t node = 1; node <= SLOTS_MAX; node++)
 			is_user[node - 1] |= slot_is_in_use(disks[i].nodes, node) &&
 					     !has_ended(disks, count, node, disks[i].nodes[node - 1].life);
 	free(disks);
 	return good;
 }
 
-static void name_users(const bool is_user[AREAS_MAX], struct slot_users *ret_users)
+static void name_users(const bool is_user[SLOTS_MAX], struct slot_users *ret_users)
 {
 	char *text = ret_users->text;
 
 	text[0] = '\0';
-	for (node_id_t node = 1; node <= AREAS_MAX; node++)
+	for (node_id_t node = 1; node <= SLOTS_MAX; node++)
 		if (is_user[node - 1])
 			(void)snprintf(text + strlen(text), sizeof(ret_users->text) - strlen(text), " %u",
 				       node);
@@ -128,7 +128,7 @@ static bool has_member(const struct labelled_disk *deciding, const struct labell
 bool slots_find_users(const struct found_mirror *mirror, const struct labelled_disk *disk,
 		      struct slot_users *ret_users)
 {
-	bool is_user[AREAS_MAX] = {false};
+	bool is_user[SLOTS_MAX] = {false};
 
 	if (has_member(mirror->current, disk) && !add_users(mirror, mirror->current, is_user))
 		return false;
@@ -142,7 +142,7 @@ bool slots_find_users(const struct found_mirror *mirror, const struct labelled_d
 bool slots_find_branch_users(const struct found_mirror *mirror, const struct labelled_disk *disk,
 			     struct slot_users *ret_users)
 {
-	bool is_user[AREAS_MAX] = {false};
+	bool is_user[SLOTS_MAX] = {false};
 	bool good = add_users(mirror, disk, is_user);
 
 	name_users(is_user, ret_users);

@@ -7,8 +7,8 @@
 #include "protocol/disk/slot.h"
 
 struct slots {
-	struct area_header nodes[AREAS_MAX]; /* [NODE - 1] */
-	bool is_damaged[AREAS_MAX];
+	struct slot_header nodes[SLOTS_MAX]; /* [NODE - 1] */
+	bool is_damaged[SLOTS_MAX];
 };
 
 /* The size of the superblock area and the slot headers together. */
@@ -21,13 +21,13 @@ void slots_decode(const struct superblock *superblock, const uint8_t *bytes, str
 bool slots_read(const struct labelled_disk *disk, struct slots *ret_slots);
 
 /* The mirror is active on that node, or the node has died and its slot has not been recovered. */
-bool slot_is_in_use(const struct area_header headers[AREAS_MAX], node_id_t node);
+bool slot_is_in_use(const struct slot_header headers[SLOTS_MAX], node_id_t node);
 
 /* Another node has taken over the bitmaps of that slot. */
-bool slot_is_recovered(const struct area_header headers[AREAS_MAX], node_id_t node);
+bool slot_is_recovered(const struct slot_header headers[SLOTS_MAX], node_id_t node);
 
 struct slot_users {
-	char text[AREAS_MAX * 4]; /* " 1 3"; empty: none */
+	char text[SLOTS_MAX * 4]; /* " 1 3"; empty: none */
 };
 
 /* The nodes that may be using `disk`, or any disk of the mirror if that is NULL. */

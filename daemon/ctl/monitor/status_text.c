@@ -95,12 +95,12 @@ static void next_print(FILE *out, const char *help)
 /* External tables work with any node ID, so this is no trouble that `check` reports, and their users are not told. */
 static void node_id_print(FILE *out, struct json_object *status)
 {
-	if (member_number(status, "node") <= AREAS_MAX || array_count(member(status, "logs")) > 0)
+	if (member_number(status, "node") <= SLOTS_MAX || array_count(member(status, "logs")) > 0)
 		return;
 	fprintf(out,
 		"this node cannot use managed mirrors: its ID is above %d, as are the IDs that corosync "
 		"derives from IP addresses\n",
-		AREAS_MAX);
+		SLOTS_MAX);
 	next_print(out, "give each node a nodeid from 1 to 16 in corosync.conf, then restart corosync and "
 			"mirrorlogd");
 }

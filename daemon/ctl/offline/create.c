@@ -210,7 +210,7 @@ static bool disks_fit(const struct new_disks *disks, const struct superblock *la
 }
 
 /* Add the regions in which something was wiped on one disk: the others may have something else there. */
-static void wiped_add(const struct disk *disk, const struct superblock *label, struct region_set *dirt)
+static void wiped_add(const struct disk *disk, const struct superblock *label, struct region_set *resync_bits)
 {
 	for (uint64_t first, end = 0; region_set_next_run(&disk->wiped, end, &first, &end);) {
 		uint64_t from = first * MIB, to = end * MIB;
@@ -219,30 +219,32 @@ static void wiped_add(const struct disk *disk, const struct superblock *label, s
 		if (from < label->data_offset_bytes)
 			from = label->data_offset_bytes;
 		if (from < to)
-			region_set_add_range(dirt, (from - label->data_offset_bytes) / label->region_bytes,
+			region_set_add_range(resync_bits,
+					     (from - label->data_offset_bytes) / label->region_bytes,
 					     (to - label->data_offset_bytes - 1) / label->region_bytes + 1);
 	}
 }
 
 /* Where the legs may differ is what node 1 has left: the first node that is active copies it. */
-static bool area_write(const struct disk *disk, const struct superblock *label, const struct region_set *dirt)
+static bool slot_write(const struct disk *disk, const struct superblock *label,
+		       const struct region_set *resync_bits)
 {
-	struct area_header header = {.state = AREA_LEFT};
+	struct slot_header header = {.state = SLOT_LEFT};
 	uint8_t *block = disk_buffer(BLOCK_BYTES);
 	bool good = true;
 
-	if (region_set_is_empty(dirt)) {
+	if (region_set_is_empty(resync_bits)) {
 		free(block);
-		return true; /* zeroes are an empty area */
+		return true; /* zeroes are an empty slot */
 	}
 	for (uint64_t i = 0; i * REGIONS_IN_BLOCK < superblock_regions(label) && good; i++) {
-		area_bits_encode(dirt, i, block);
+		slot_bits_encode(resync_bits, i, block);
 		good = disk_write(disk, block, BLOCK_BYTES,
-				  superblock_dirt_offset(label, 1) + i * BLOCK_BYTES);
+				  superblock_resync_offset(label, 1) + i * BLOCK_BYTES);
 	}
 	while (header.life == 0)
 		random_bytes(&header.life, sizeof(header.life));
-	area_header_encode(&header, 1, block);
+	slot_header_encode(&header, 1, block);
 	good = good && disk_write(disk, block, BLOCK_BYTES, superblock_header_offset(1));
 	free(block);
 	return good && disk_flush(disk);
@@ -253,25 +255,25 @@ static struct disk_range data_range(const struct superblock *label)
 	return (struct disk_range){label->data_offset_bytes, label->size_bytes};
 }
 
-static bool areas_write(const struct arguments *arguments, struct new_disks *disks,
+static bool slots_write(const struct arguments *arguments, struct new_disks *disks,
 			const struct superblock *label)
 {
-	struct region_set dirt = REGION_SET_EMPTY;
+	struct region_set resync_bits = REGION_SET_EMPTY;
 	bool good = true;
 
 	for (unsigned leg = 0; leg < disks->count; leg++)
 		good = good && disk_wipe(&disks->items[leg]) &&
 		       (!arguments->wipe || disk_wipe_range(&disks->items[leg], data_range(label))) &&
 		       metadata_clear_label(&disks->items[leg]) &&
-		       metadata_clear_areas(&disks->items[leg], label);
+		       metadata_clear_slots(&disks->items[leg], label);
 	if (disks->count > 1 && !arguments->assume_clean)
-		region_set_add_range(&dirt, 0, superblock_regions(label));
+		region_set_add_range(&resync_bits, 0, superblock_regions(label));
 	for (unsigned leg = 0; leg < disks->count && disks->count > 1; leg++)
-		wiped_add(&disks->items[leg], label, &dirt);
-	region_set_truncate(&dirt, superblock_regions(label));
+		wiped_add(&disks->items[leg], label, &resync_bits);
+	region_set_truncate(&resync_bits, superblock_regions(label));
 	for (unsigned leg = 0; leg < disks->count; leg++)
-		good = good && area_write(&disks->items[leg], label, &dirt);
-	region_set_fini(&dirt);
+		good = good && slot_write(&disks->items[leg], label, &resync_bits);
+	region_set_fini(&resync_bits);
 	return good;
 }
 
@@ -412,7 +414,7 @@ enum exit_status command_create(const struct arguments *arguments)
 	good = name_is_usable(arguments->words[0]) && disks_claim(arguments, &disks) &&
 	       create_is_allowed(arguments, &disks) && label_make(arguments, &disks, &label) &&
 	       label_limit(arguments, &disks, &label) && disks_fit(&disks, &label) &&
-	       areas_write(arguments, &disks, &label) && labels_write(&disks, &label);
+	       slots_write(arguments, &disks, &label) && labels_write(&disks, &label);
 	if (good)
 		warn_of_former_content(&disks.items[0], &label);
 	return create_end(arguments, &disks, good ? &label : NULL);

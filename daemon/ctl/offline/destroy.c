@@ -12,7 +12,7 @@ static bool erase_claimed(const struct guard *guard)
 	for (size_t i = 0; i < guard->claimed_count; i++)
 		good = metadata_clear_label(&guard->disks[i].disk) && good;
 	for (size_t i = 0; i < guard->claimed_count; i++)
-		good = metadata_clear_areas(&guard->disks[i].disk, &guard->disks[i].found->label) && good;
+		good = metadata_clear_slots(&guard->disks[i].disk, &guard->disks[i].found->label) && good;
 	return good;
 }
 

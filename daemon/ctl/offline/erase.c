@@ -55,7 +55,7 @@ static bool erase(const struct arguments *arguments, const struct found_mirror *
 	}
 	good = guard_begin_departure(&guard, arguments, mirror, disk) &&
 	       metadata_clear_label(&guard.disks[0].disk) &&
-	       metadata_clear_areas(&guard.disks[0].disk, &disk->label);
+	       metadata_clear_slots(&guard.disks[0].disk, &disk->label);
 	guard_end(&guard);
 	if (good)
 		printf("%s no longer belongs to %s\n", disk->path, mirror->word);

@@ -13,7 +13,7 @@ struct examination {
 		const char *state; /* NULL: the slot is empty */
 		bool reconnect_open;
 		uint64_t marked, dirty, locked; /* regions */
-	} slots[AREAS_MAX];
+	} slots[SLOTS_MAX];
 };
 
 /* `examination` is NULL if the disk has no valid superblock. */

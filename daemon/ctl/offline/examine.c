@@ -104,7 +104,7 @@ static void label_print(const struct disk *disk, const struct superblock *label)
 	legs_print(label);
 }
 
-/* --- the areas --- */
+/* --- the slots --- */
 
 /* How many regions a bitmap has. */
 static bool bitmap_count(const struct disk *disk, const struct superblock *label, uint64_t offset,
@@ -118,7 +118,7 @@ static bool bitmap_count(const struct disk *disk, const struct superblock *label
 	for (uint64_t i = 0; i * REGIONS_IN_BLOCK < regions && good; i++) {
 		good = disk_read_metadata(disk, block, BLOCK_BYTES, offset + i * BLOCK_BYTES);
 		if (good)
-			area_bits_decode(block, i, regions, &set);
+			slot_bits_decode(block, i, regions, &set);
 	}
 	*ret_count = region_set_count(&set);
 	region_set_fini(&set);
@@ -126,15 +126,15 @@ static bool bitmap_count(const struct disk *disk, const struct superblock *label
 	return good;
 }
 
-static const char *use_text(const struct area_header headers[AREAS_MAX], node_id_t node)
+static const char *use_text(const struct slot_header headers[SLOTS_MAX], node_id_t node)
 {
-	const struct area_header *header = &headers[node - 1];
+	const struct slot_header *header = &headers[node - 1];
 
-	if (header->state == AREA_IN_USE && header->life == 0)
+	if (header->state == SLOT_IN_USE && header->life == 0)
 		return "damaged";
 	if (slot_is_in_use(headers, node))
 		return "in use";
-	return header->state == AREA_IN_USE ? "taken over" : header->state == AREA_LEFT ? "left" : "empty";
+	return header->state == SLOT_IN_USE ? "taken over" : header->state == SLOT_LEFT ? "left" : "empty";
 }
 
 static bool read_slots(const struct disk *disk, struct examination *examination)
@@ -143,14 +143,14 @@ static bool read_slots(const struct disk *disk, struct examination *examination)
 	uint8_t *bytes = disk_buffer(slots_end_bytes(label));
 	bool good = disk_read_metadata(disk, bytes, slots_end_bytes(label), 0);
 	struct slots slots;
-	const struct area_header *headers = slots.nodes;
+	const struct slot_header *headers = slots.nodes;
 
 	slots_decode(label, bytes, &slots);
 	free(bytes);
 	for (node_id_t node = 1; node <= label->slots && good; node++) {
 		struct examined_slot *slot = &examination->slots[node - 1];
 
-		if (headers[node - 1].state == AREA_EMPTY)
+		if (headers[node - 1].state == SLOT_EMPTY)
 			continue;
 		slot->state = use_text(headers, node);
 		slot->reconnect_open = headers[node - 1].reconnect_open;
@@ -158,7 +158,7 @@ static bool read_slots(const struct disk *disk, struct examination *examination)
 		if (slot->locked > superblock_regions(label)) /* an unreadable header */
 			slot->locked = superblock_regions(label);
 		good = bitmap_count(disk, label, superblock_marks_offset(label, node), &slot->marked) &&
-		       bitmap_count(disk, label, superblock_dirt_offset(label, node), &slot->dirty);
+		       bitmap_count(disk, label, superblock_resync_offset(label, node), &slot->dirty);
 	}
 	return good;
 }
@@ -244,7 +244,7 @@ static void print_heartbeats(const struct disk *disk, const struct examination *
 				      &examination->heartbeats.nodes[node - 1].newest);
 	if (table.count == 1)
 		table_note(&table, "no node has written a heartbeat");
-	for (node_id_t node = 1; node <= AREAS_MAX; node++)
+	for (node_id_t node = 1; node <= SLOTS_MAX; node++)
 		if (examination->heartbeats.nodes[node - 1].has_marker)
 			table_note(&table,
 				   "a superblock block of node %u is unreadable, or was before a re-add",

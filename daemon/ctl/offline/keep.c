@@ -141,7 +141,7 @@ static bool take_accepted_size(const struct disk *disk, struct superblock *super
  */
 static bool write_metadata(const struct disk *disk, const struct superblock *label)
 {
-	return metadata_write_label(disk, label) && metadata_clear_areas(disk, label) &&
+	return metadata_write_label(disk, label) && metadata_clear_slots(disk, label) &&
 	       metadata_reset_label(disk, label, NULL);
 }
 

@@ -30,7 +30,7 @@ static void print_site(uint32_t nodes)
 
 	if (nodes == 0)
 		fputs("no site", stdout);
-	for (node_id_t node = 1; node <= AREAS_MAX; node++) {
+	for (node_id_t node = 1; node <= SLOTS_MAX; node++) {
 		if ((nodes >> (node - 1) & 1) == 0)
 			continue;
 		printf("%s%u", separator, node);

@@ -121,7 +121,7 @@ bool new_disk_prepare(const struct arguments *arguments, const struct found_disk
 	label.upkeep.is_spare = placement->leg == NO_LEG || (retry && is_spare(before));
 	/* The old superblock of an unused disk is overwritten in place, so that a spare has one at all times. */
 	prepared = prepared && (retry || metadata_clear_label(&disk)) &&
-		   metadata_clear_areas(&disk, &label) && metadata_reset_label(&disk, &label, NULL);
+		   metadata_clear_slots(&disk, &label) && metadata_reset_label(&disk, &label, NULL);
 	if (prepared && fit_tail_is_clear(&label, good->traits.size_bytes) &&
 	    !fit_tail_is_clear(&label, disk.traits.size_bytes))
 		(void)complain("warning: %s: " FIT_TAIL_WARNING, path);

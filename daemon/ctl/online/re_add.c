@@ -92,7 +92,7 @@ static bool write_returning(const struct disk *disk, const struct superblock *la
 {
 	uint8_t *before = disk_buffer(SUPERBLOCK_AREA_BYTES);
 	bool good = disk_read_metadata(disk, before, SUPERBLOCK_AREA_BYTES, 0) &&
-		    metadata_reset_label(disk, label, before) && metadata_clear_areas(disk, label);
+		    metadata_reset_label(disk, label, before) && metadata_clear_slots(disk, label);
 
 	free(before);
 	return good;

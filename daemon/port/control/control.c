@@ -424,7 +424,7 @@ void control_answer(struct control *control, const struct effect *effect)
 			break;
 	}
 	/* confirm-dead goes to both cores, and succeeds if either accepts it. Only the core for external tables
-	 * knows members with an ID above AREAS_MAX. */
+	 * knows members with an ID above SLOTS_MAX. */
 	if (client != NULL && error != 0 &&
 	    (client->external_error == 0 || client->external_error == -EBUSY)) {
 		error = client->external_error;

@@ -55,9 +55,9 @@ static uint64_t open_challenges(const struct context *context)
 {
 	uint64_t sum = 0;
 
-	for (unsigned i = 0; i < AREAS_MAX; i++)
-		if (context->said->heartbeats[i].said.role == HEARTBEAT_JOINING)
-			sum ^= context->said->heartbeats[i].said.challenge;
+	for (unsigned i = 0; i < SLOTS_MAX; i++)
+		if (context->reports->heartbeats[i].record.role == HEARTBEAT_JOINING)
+			sum ^= context->reports->heartbeats[i].record.challenge;
 	return sum;
 }
 
@@ -80,7 +80,7 @@ bool admission_advance(const struct context *context)
 	if (admission->state.now != ADMITTED)
 		return false;
 	/* A new view gets current receipts: nodes that were apart may have used different disks. */
-	if (context->said->heartbeats[context->node - 1].said.role == HEARTBEAT_INACTIVE)
+	if (context->reports->heartbeats[context->node - 1].record.role == HEARTBEAT_INACTIVE)
 		heartbeat_receipts(context, admission->receipts);
 	challenges = open_challenges(context);
 	if (challenges != 0 && challenges != admission->answering) {
@@ -100,21 +100,21 @@ bool admission_advance(const struct context *context)
 /* The node whose answer or admission comes first; NODE_NONE if there is none. One answer is proof enough. */
 static node_id_t awaited_node(const struct context *context)
 {
-	const struct said_heartbeat *nodes = context->said->heartbeats;
+	const struct heartbeat_report *nodes = context->reports->heartbeats;
 	uint64_t own_arrival = nodes[context->node - 1].arrival;
 	uint64_t challenges = open_challenges(context),
 		 patience_ns = context->admission->begun_ns + PATIENCE_NS;
 	node_id_t late = NODE_NONE;
 	bool answered = false;
 
-	for (node_id_t node = 1; node <= AREAS_MAX; node++) {
-		const struct said_heartbeat *other = &nodes[node - 1];
+	for (node_id_t node = 1; node <= SLOTS_MAX; node++) {
+		const struct heartbeat_report *other = &nodes[node - 1];
 
-		if (other->said.role == HEARTBEAT_JOINING && other->arrival < own_arrival)
+		if (other->record.role == HEARTBEAT_JOINING && other->arrival < own_arrival)
 			return node;
-		if (other->said.role == HEARTBEAT_ADMITTED && other->said.challenge == challenges)
+		if (other->record.role == HEARTBEAT_ADMITTED && other->record.challenge == challenges)
 			answered = true;
-		else if (other->said.role == HEARTBEAT_ADMITTED)
+		else if (other->record.role == HEARTBEAT_ADMITTED)
 			late = node;
 	}
 	context->admission->vouched = answered;
@@ -124,7 +124,7 @@ static node_id_t awaited_node(const struct context *context)
 
 static bool challenge_is_answered(const struct context *context, const char **ret_waits_for)
 {
-	const struct record_heartbeat *own = &context->said->heartbeats[context->node - 1].said;
+	const struct record_heartbeat *own = &context->reports->heartbeats[context->node - 1].record;
 	node_id_t node;
 
 	if (own->role != HEARTBEAT_JOINING || own->challenge != context->admission->challenge ||
@@ -143,12 +143,12 @@ static bool challenge_is_answered(const struct context *context, const char **re
 /* After `activate --degraded`, a disk can have a later epoch than the disks that the running nodes use. */
 static bool uses_other_disks(const struct context *context, node_id_t node)
 {
-	const struct record_heartbeat *answer = &context->said->heartbeats[node - 1].said;
-	const struct said_mirror *said = context_said(context, node);
+	const struct record_heartbeat *answer = &context->reports->heartbeats[node - 1].record;
+	const struct report *report = context_report(context, node);
 	bool has_receipt = false;
 
-	if (said == NULL || said->said.role <= MEMBER_STOPPED_CAN_LEAD ||
-	    said->said.generation >= context->superblock.generation)
+	if (report == NULL || report->record.role <= MEMBER_STOPPED_CAN_LEAD ||
+	    report->record.generation >= context->superblock.generation)
 		return false;
 	for (unsigned leg = 0; leg < LEGS; leg++) {
 		if (context->superblock.legs[leg].state != LEG_OUT &&
@@ -161,7 +161,7 @@ static bool uses_other_disks(const struct context *context, node_id_t node)
 
 node_id_t admission_diverged_node(const struct context *context)
 {
-	for (node_id_t node = 1; node <= AREAS_MAX; node++)
+	for (node_id_t node = 1; node <= SLOTS_MAX; node++)
 		if (node != context->node && uses_other_disks(context, node))
 			return node;
 	return NODE_NONE;

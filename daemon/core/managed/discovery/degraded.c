@@ -28,14 +28,15 @@ void degraded_note_generation(const struct context *context)
 	uint64_t own = context->superblock.generation;
 
 	if (context->degraded->generation == 0 && own != 0)
-		context->degraded->generation = context->said->generation > own ? context->said->generation
-										: own;
+		context->degraded->generation = context->reports->generation > own
+						    ? context->reports->generation
+						    : own;
 }
 
 bool degraded_is_overtaken(const struct context *context)
 {
 	return context_superblock_is_old(context) &&
-	       context->said->generation > context->degraded->generation;
+	       context->reports->generation > context->degraded->generation;
 }
 
 bool degraded_has_lapsed(const struct context *context)
@@ -64,10 +65,11 @@ static node_id_t find_node(const struct context *context, bool (*matches)(const 
 /* The legs that a member wants to take out, unless it has stopped. */
 static leg_set_t legs_given_up_by(const struct context *context, node_id_t node)
 {
-	const struct said_mirror *said = context_said(context, node);
+	const struct report *report = context_report(context, node);
 
-	return said == NULL || said->said.role == MEMBER_STOPPED ? 0
-								 : leg_change_failing(&said->said.request);
+	return report == NULL || report->record.role == MEMBER_STOPPED
+		   ? 0
+		   : leg_change_failing(&report->record.request);
 }
 
 /* It wants to fail a leg that this node would keep. A leg that the open proposal fails is kept only if no other one is left. */
@@ -84,10 +86,10 @@ static bool is_rival(const struct context *context, node_id_t node)
 /* Among nodes that activate the mirror together, the lowest one wins a conflict. */
 static bool may_oppose(const struct context *context, node_id_t node)
 {
-	const struct said_mirror *said = context_said(context, node);
+	const struct report *report = context_report(context, node);
 
 	return is_rival(context, node) ||
-	       (node < context->node && said != NULL && said->said.role > MEMBER_STOPPED_CAN_LEAD);
+	       (node < context->node && report != NULL && report->record.role > MEMBER_STOPPED_CAN_LEAD);
 }
 
 /* This node reaches the legs that the open proposal keeps. The others are in the same epoch and cannot lead, so they lack those. */
@@ -146,16 +148,16 @@ static bool is_absent(const struct context *context, node_id_t node)
 static bool may_have_unreported_devices(const struct context *context, node_id_t node)
 {
 	const struct host *host = context->host;
-	const struct said_node *said = &host->replica.nodes[node - 1];
+	const struct node_report *report = &host->replica.nodes[node - 1];
 
-	if (node == host->config.node || !said->member || context_said(context, node) != NULL)
+	if (node == host->config.node || !report->member || context_report(context, node) != NULL)
 		return false;
-	if (said->features.compatible == 0)
+	if (report->features.compatible == 0)
 		return host->now_ns < host->probes[node - 1].joined_ns + LEGACY_LOAD_NS;
 	/* A blocked node may lack the same disk. If its header is on this one, the leg change waits for its reply. */
-	return said->standing.loading ||
-	       (departure_is_blocked(&said->standing, &context->id) &&
-		!(peers_bar(context->peers, node) && context->peers->headers[node - 1].boot == said->boot));
+	return report->standing.loading ||
+	       (departure_is_blocked(&report->standing, &context->id) &&
+		!(peers_bar(context->peers, node) && context->peers->headers[node - 1].boot == report->boot));
 }
 
 static void watch_quorum(const struct context *context)
@@ -212,7 +214,7 @@ void degraded_advance(const struct context *context)
 	/* The command discards the epochs that only the missing disk has. */
 	if (!nodes_others_are_running(context) && !degraded_is_overtaken(context) &&
 	    context_superblock_is_old(context))
-		context->said->generation = generation_decided(context->superblock.generation);
+		context->reports->generation = generation_decided(context->superblock.generation);
 	for (node_id_t node = 1; node <= context->superblock.slots; node++) {
 		if (is_absent(context, node)) {
 			probes_start(host, node);
@@ -269,7 +271,7 @@ node_id_t degraded_rival(const struct context *context, uint32_t forcers)
 {
 	struct host *host = context->host;
 
-	for (node_id_t node = 1; node <= AREAS_MAX && forcers != 0 && !host->config.alone; node++) {
+	for (node_id_t node = 1; node <= SLOTS_MAX && forcers != 0 && !host->config.alone; node++) {
 		if (node == context->node || (forcers >> (node - 1) & 1) == 0)
 			continue;
 		if (is_absent(context, node))
@@ -291,12 +293,12 @@ node_id_t degraded_awaited_rival(const struct context *context)
 /* Of two opposite requests the later one in the total order always sees the earlier one. */
 bool degraded_may_lead(const struct context *context)
 {
-	const struct said_mirror *own;
+	const struct report *own;
 
 	if (!gives_up_disk(context))
 		return true;
-	own = context_said(context, context->node);
-	return !degraded_has_lapsed(context) && own != NULL && own->said.request.wanted &&
+	own = context_report(context, context->node);
+	return !degraded_has_lapsed(context) && own != NULL && own->record.request.wanted &&
 	       all_are_accounted_for(context) && find_node(context, is_rival) == NODE_NONE;
 }
 
@@ -307,7 +309,7 @@ static bool is_winner(const struct context *context, node_id_t node)
 
 	if (!is_rival(context, node))
 		return false;
-	generation = context_said(context, node)->said.generation;
+	generation = context_report(context, node)->record.generation;
 	return generation > context->superblock.generation ||
 	       (generation == context->superblock.generation && node < context->node);
 }

@@ -20,7 +20,7 @@ struct degraded {
 		bool was_absent;    /* outside the group, at some time since the command */
 		uint64_t header_ns; /* when its slot header last changed */
 		uint64_t life;	    /* in that header */
-	} nodes[AREAS_MAX];
+	} nodes[SLOTS_MAX];
 	unsigned leg; /* from which the headers were read */
 	bool knows_headers, lapsed;
 	node_id_t rival; /* the last result of degraded_rival() */

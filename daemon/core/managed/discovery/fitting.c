@@ -149,8 +149,8 @@ static bool note_lost_end(const struct context *context, unsigned leg)
 		return false;
 	region_set_add_range(&lost, fit_room_bytes(superblock, &disk->traits) / superblock->region_bytes,
 			     superblock_regions(superblock));
-	area_add_dirt(context->area, &lost);
-	(void)area_hurry(context->area);
+	slot_add_resync(context->slot, &lost);
+	(void)slot_hurry(context->slot);
 	region_set_fini(&lost);
 	disks_forget_misfit(context, leg);
 	return true;

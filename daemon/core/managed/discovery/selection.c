@@ -39,14 +39,14 @@ static const char *find_duplicate(const struct context *context, const struct sc
 /* A member that uses the mirror, which this node may know only by name so far; NODE_NONE if there is none. */
 static node_id_t other_user(const struct context *context, const struct uuid *mirror)
 {
-	struct said_by_all *said = replica_mirror(&context->host->replica, mirror);
+	struct mirror_reports *reports = replica_mirror(&context->host->replica, mirror);
 	node_id_t user = NODE_NONE;
 
-	for (node_id_t node = AREAS_MAX; node >= 1; node--)
-		if (node != context->node && said->nodes[node - 1] != NULL &&
-		    said->nodes[node - 1]->said.role > MEMBER_STOPPED_CAN_LEAD)
+	for (node_id_t node = SLOTS_MAX; node >= 1; node--)
+		if (node != context->node && reports->nodes[node - 1] != NULL &&
+		    reports->nodes[node - 1]->record.role > MEMBER_STOPPED_CAN_LEAD)
 			user = node;
-	replica_mirror_end(said);
+	replica_mirror_end(reports);
 	return user;
 }
 
@@ -158,11 +158,12 @@ const struct screened_disk *selection_leg_disk(const struct context *context, un
 
 bool selection_is_confirmed(const struct context *context)
 {
-	for (node_id_t node = 1; node <= AREAS_MAX; node++) {
-		const struct said_mirror *said = context_said(context, node);
+	for (node_id_t node = 1; node <= SLOTS_MAX; node++) {
+		const struct report *report = context_report(context, node);
 
-		if (said != NULL && context_shares_epoch(context, said->said.generation) &&
-		    (said->said.role == MEMBER_CAN_LEAD || said->said.role == MEMBER_STOPPED_CAN_LEAD))
+		if (report != NULL && context_shares_epoch(context, report->record.generation) &&
+		    (report->record.role == MEMBER_CAN_LEAD ||
+		     report->record.role == MEMBER_STOPPED_CAN_LEAD))
 			return true;
 	}
 	return false;

@@ -24,8 +24,8 @@ void unreadable_fini(struct unreadable *unreadable)
 static bool heartbeats_will_repair(const struct context *context, const struct event *event)
 {
 	for (size_t block = 0; block < event->io.size / BLOCK_BYTES; block++) {
-		const struct said_mirror *owner = context_said(context,
-							       (node_id_t)(block / BLOCKS_PER_NODE + 1));
+		const struct report *owner = context_report(context,
+							    (node_id_t)(block / BLOCKS_PER_NODE + 1));
 
 		if (owner == NULL &&
 		    salvage_is_marker(event->io.bytes + block * BLOCK_BYTES + HEARTBEAT_OFFSET))
@@ -124,10 +124,10 @@ void unreadable_reclaim(const struct context *context)
 	if (!peers_unreadable(context->peers, config->node))
 		return;
 	/* The boot that stands for the damage may count as dead, while inherited devices still write. */
-	context->area->header.machine = config->machine;
-	context->area->header.boot = config->boot;
+	context->slot->header.machine = config->machine;
+	context->slot->header.boot = config->boot;
 	if (!peers_adopted(context->peers, config->node))
-		area_add_all_dirt(context->area, context_regions(context));
+		slot_resync_all(context->slot, context_regions(context));
 }
 
 /* While this node's header is unreadable, the writes of the others wait, even if this one is idle. */
@@ -165,7 +165,7 @@ static void watch_headers(const struct context *context)
 			effect_log(&host->effects, LOG_WARNING,
 				   "%s: this node's slot header is unreadable, and is rewritten",
 				   context->name);
-			area_header_changed(context->area);
+			slot_header_changed(context->slot);
 		}
 	}
 	context_wake(context, context->unreadable->reread_ns);
@@ -202,7 +202,7 @@ void unreadable_bitmaps_read(const struct context *context, const struct event *
 	if (bytes == NULL || !event->io.salvaged || !context_is_active(context))
 		return;
 	log_mirror(context, LOG_WARNING, "a block of this node's bitmaps is unreadable, and is rewritten");
-	area_rewrite(context->area, context_regions(context));
+	slot_rewrite(context->slot, context_regions(context));
 }
 
 void unreadable_advance(const struct context *context)

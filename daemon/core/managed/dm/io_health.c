@@ -87,7 +87,7 @@ bool io_health_is_failing(const struct io_health *health, uint64_t now_ns)
 uint64_t io_health_leg_wait_ns(const struct io_health *health, unsigned leg, uint64_t now_ns)
 {
 	const struct context *context = health->context;
-	const struct area *area = context->area;
+	const struct slot *slot = context->slot;
 	uint64_t wait_ns = io_wait_ns(&health->legs[leg]);
 	uint64_t heartbeat_ns = heartbeat_pending_ns(context, leg), begun_ns;
 
@@ -99,18 +99,18 @@ uint64_t io_health_leg_wait_ns(const struct io_health *health, unsigned leg, uin
 	if (superblock_read_is_pending(context, leg, &begun_ns))
 		wait_ns = longer(wait_ns, age_ns(begun_ns, now_ns));
 	/* A write to several disks has one completion, so it does not tell which of them hangs. */
-	if (area_writing_legs(area) == leg_bit(leg))
-		wait_ns = longer(wait_ns, age_ns(area->round_ns, now_ns));
+	if (slot_writing_legs(slot) == leg_bit(leg))
+		wait_ns = longer(wait_ns, age_ns(slot->round_ns, now_ns));
 	return wait_ns;
 }
 
 uint64_t io_health_wait_ns(const struct io_health *health, uint64_t now_ns)
 {
-	const struct area *area = health->context->area;
+	const struct slot *slot = health->context->slot;
 	uint64_t wait_ns = io_wait_ns(&health->mirror);
 
-	if (area->in_round)
-		wait_ns = longer(wait_ns, age_ns(area->round_ns, now_ns));
+	if (slot->in_round)
+		wait_ns = longer(wait_ns, age_ns(slot->round_ns, now_ns));
 	for (unsigned leg = 0; leg < LEGS; leg++)
 		wait_ns = longer(wait_ns, io_health_leg_wait_ns(health, leg, now_ns));
 	return wait_ns;

@@ -35,7 +35,7 @@ static bool matches_legs(const struct context *context, const struct table_plan 
 /* A later ballot may adopt the value of that round without asking again. */
 bool plan_has_voted(const struct context *context)
 {
-	uint64_t vote = context->area->header.vote;
+	uint64_t vote = context->slot->header.vote;
 
 	return generation_has_epoch(vote) && context_shares_epoch(context, vote);
 }
@@ -88,7 +88,7 @@ static bool suspends_leg(const struct context *context, const struct table_plan 
 		       (!context_devices_are_known(context) || applied->legs[leg].suspended);
 	/* The source cannot leave during a log reconnect (hazard K2), and only a reload may end that. So this node does not vote yet. */
 	if (leg_set_has(leg_change_legs(proposal) & pledge_legs(context), superblock->source) &&
-	    context->area->header.reconnect_open && !degraded_forces(context))
+	    context->slot->header.reconnect_open && !degraded_forces(context))
 		return leg != superblock->source && plan_has_voted(context);
 	return matches_legs(context, applied, plan_legs_to_suspend(context)) ||
 	       keeps_tables(context, last_failed);
@@ -102,7 +102,7 @@ static bool suspends_leg(const struct context *context, const struct table_plan 
  */
 static bool waits_for_superblock(const struct context *context, const struct table_plan *applied)
 {
-	bool acknowledged = context->area->header.vote == context->superblock.generation;
+	bool acknowledged = context->slot->header.vote == context->superblock.generation;
 	bool is_down = !context_devices_exist(context) || context->devices.now == DEVICES_SUSPENDED;
 	bool is_paused = is_down || !context_devices_are_known(context);
 
@@ -276,7 +276,7 @@ static void rank_legs(const struct superblock *superblock, struct table_plan *pl
 static bool make_for_phase(const struct context *context, enum phase phase, const struct table_plan *applied,
 			   bool last_failed, struct table_plan *ret_plan)
 {
-	const struct superblock *label = &context->superblock;
+	const struct superblock *superblock = &context->superblock;
 	bool rejected = false;
 
 	for (unsigned leg = 0; leg < LEGS; leg++)
@@ -295,29 +295,29 @@ static bool make_for_phase(const struct context *context, enum phase phase, cons
 		return rejected && stop_rejected_legs(context, applied, ret_plan);
 	if (rejected && (!context_devices_exist(context) || applied->suspended))
 		return false;
-	ret_plan->listed = label->listed | leg_change_legs(&label->proposal);
-	ret_plan->source = label->source;
+	ret_plan->listed = superblock->listed | leg_change_legs(&superblock->proposal);
+	ret_plan->source = superblock->source;
 	ret_plan->suspended = phase == PHASE_HOLDING && (!rejected || has_intact_data(context));
 	ret_plan->shortcut = plan_has_shortcut(context);
 	ret_plan->size_bytes = usable_bytes(context);
-	ret_plan->region_bytes = label->region_bytes;
-	ret_plan->sector_bytes = fit_fixed_sector_bytes(label);
-	ret_plan->data_offset_bytes = label->data_offset_bytes;
-	ret_plan->adopted_bytes = label->adopted_bytes;
-	rank_legs(label, ret_plan);
+	ret_plan->region_bytes = superblock->region_bytes;
+	ret_plan->sector_bytes = fit_fixed_sector_bytes(superblock);
+	ret_plan->data_offset_bytes = superblock->data_offset_bytes;
+	ret_plan->adopted_bytes = superblock->adopted_bytes;
+	rank_legs(superblock, ret_plan);
 	for (unsigned leg = 0; leg < LEGS; leg++) {
-		ret_plan->legs[leg].state = label->legs[leg].state;
+		ret_plan->legs[leg].state = superblock->legs[leg].state;
 		ret_plan->legs[leg].suspended = !ret_plan->suspended &&
 						suspends_leg(context, applied, last_failed, leg);
-		if (label->legs[leg].state != LEG_OUT) {
+		if (superblock->legs[leg].state != LEG_OUT) {
 			ret_plan->legs[leg].major = disks_get(context, leg)->major;
 			ret_plan->legs[leg].minor = disks_get(context, leg)->minor;
 		}
 	}
 	if (ret_plan->suspended && last_failed && has_given_up_nothing(context))
 		avoid_dead_disks(context, ret_plan);
-	else if (ret_plan->suspended && label->proposal.wanted && label->proposal.state == LEG_OUT &&
-		 !leg_stays_current(context))
+	else if (ret_plan->suspended && superblock->proposal.wanted &&
+		 superblock->proposal.state == LEG_OUT && !leg_stays_current(context))
 		drain_legs(context, ret_plan);
 	if (ret_plan->suspended && rejected)
 		cut_off_rejected_disks(context, ret_plan);

@@ -31,31 +31,31 @@ static void move(struct reconnect *reconnect, enum reconnect_state next)
 
 static void store_flag(const struct reconnect *reconnect)
 {
-	struct area *area = reconnect->context->area;
+	struct slot *slot = reconnect->context->slot;
 
-	area->header.reconnect_open = reconnect->state.now != RECONNECT_CLOSED;
-	area_header_changed(area);
+	slot->header.reconnect_open = reconnect->state.now != RECONNECT_CLOSED;
+	slot_header_changed(slot);
 }
 
 static void store_distrust(struct reconnect *reconnect)
 {
 	move(reconnect, RECONNECT_INTERRUPTED);
 	store_flag(reconnect);
-	reconnect->distrust_version = area_hurry(reconnect->context->area);
+	reconnect->distrust_version = slot_hurry(reconnect->context->slot);
 }
 
 static void schedule_resync(struct reconnect *reconnect)
 {
 	const struct context *context = reconnect->context;
 
-	area_add_all_dirt(context->area, context_regions(context));
-	reconnect->resync_version = area_hurry(context->area);
+	slot_resync_all(context->slot, context_regions(context));
+	reconnect->resync_version = slot_hurry(context->slot);
 }
 
 void reconnect_load(struct reconnect *reconnect)
 {
 	move(reconnect,
-	     reconnect->context->area->header.reconnect_open ? RECONNECT_INTERRUPTED : RECONNECT_CLOSED);
+	     reconnect->context->slot->header.reconnect_open ? RECONNECT_INTERRUPTED : RECONNECT_CLOSED);
 	if (reconnect->distrusted)
 		store_distrust(reconnect);
 	if (reconnect->suspected)
@@ -99,11 +99,11 @@ bool reconnect_distrust_is_stored(const struct reconnect *reconnect)
 {
 	/* The disks do not record that the resync must wait for a reload. */
 	if (reconnect->suspected || (reconnect->resync_version != 0 &&
-				     !area_is_durable(reconnect->context->area, reconnect->resync_version)))
+				     !slot_is_durable(reconnect->context->slot, reconnect->resync_version)))
 		return false;
 	return !reconnect->distrusted ||
 	       (reconnect->distrust_version != 0 &&
-		area_is_durable(reconnect->context->area, reconnect->distrust_version));
+		slot_is_durable(reconnect->context->slot, reconnect->distrust_version));
 }
 
 static bool leg_is_leaving(const struct context *context)
@@ -119,9 +119,9 @@ static bool flag_is_stored(const struct context *context, uint64_t version)
 	leg_set_t lacking = superblock_kept(&context->superblock, &context->superblock.proposal);
 
 	for (unsigned leg = 0; leg < LEGS; leg++)
-		if (context->area->header_stored[leg] >= version)
+		if (context->slot->header_stored[leg] >= version)
 			lacking &= ~leg_bit(leg);
-	return area_is_durable(context->area, version) || (leg_is_leaving(context) && lacking == 0);
+	return slot_is_durable(context->slot, version) || (leg_is_leaving(context) && lacking == 0);
 }
 
 /* The flag is stored, and an earlier CTR has been answered under it. */
@@ -153,7 +153,7 @@ bool reconnect_begin(struct reconnect *reconnect, struct table *table, bool help
 		if (!reconnect_is_interrupted(reconnect))
 			move(reconnect, RECONNECT_PERSISTING);
 		store_flag(reconnect);
-		*version = area_hurry(context->area);
+		*version = slot_hurry(context->slot);
 	}
 	if (!flag_is_stored(context, *version))
 		return false;

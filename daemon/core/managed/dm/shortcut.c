@@ -97,7 +97,7 @@ static bool is_avoided(const struct shortcut *shortcut, uint64_t zone)
 /* The next zone is avoided too, so that the resync need not wait for the helper there. */
 static void note_yield_requests(struct shortcut *shortcut)
 {
-	for (node_id_t node = 1; node <= AREAS_MAX && yield_is_requested(shortcut->yield); node++) {
+	for (node_id_t node = 1; node <= SLOTS_MAX && yield_is_requested(shortcut->yield); node++) {
 		struct window window = yield_window(shortcut->yield, node);
 		uint64_t last = (window_limit(window) - 1) / zone_regions(shortcut) + 1;
 
@@ -257,7 +257,7 @@ static bool may_change_route(const struct shortcut *shortcut)
 	return context_is_active(context) && plan_has_shortcut(context) &&
 	       !context->superblock.proposal.wanted && superblock_failed(&context->superblock) == 0 &&
 	       disks_all_work(context) && !change_failure_is_pending(context) &&
-	       !context_superblock_is_old(context) && !context->area->header.reconnect_open &&
+	       !context_superblock_is_old(context) && !context->slot->header.reconnect_open &&
 	       !active_has_waiting_write(shortcut->active);
 }
 
@@ -339,7 +339,7 @@ void shortcut_helper_ended(struct shortcut *shortcut, const struct event *event)
 void shortcut_withdrawn(struct shortcut *shortcut, const struct route_result *result)
 {
 	if (result == NULL || !result->is_clean)
-		area_add_dirt(shortcut->context->area, &shortcut->routed.regions);
+		slot_add_resync(shortcut->context->slot, &shortcut->routed.regions);
 	linger_begin_all(shortcut->linger, &shortcut->routed.regions);
 	region_set_clear(&shortcut->adding);
 	region_set_clear(&shortcut->fresh);

@@ -91,7 +91,7 @@ void tables_construct(struct tables *tables, luid_t luid, uint64_t regions)
 void tables_destroy(struct tables *tables, struct table *table)
 {
 	if (!table->without_errors)
-		area_add_dirt(tables->context->area, &table->holder.regions);
+		slot_add_resync(tables->context->slot, &table->holder.regions);
 	writes_release_all(tables->writes, &table->holder);
 	active_remove_holder(&table->holder);
 	if (table == &tables->inherited) {

@@ -20,11 +20,11 @@
 /* The leader waits for every member's report. */
 static node_id_t leader_or_its_blocker(const struct context *context)
 {
-	for (node_id_t node = 1; node <= AREAS_MAX; node++) {
-		const struct said_node *said = &context->host->replica.nodes[node - 1];
+	for (node_id_t node = 1; node <= SLOTS_MAX; node++) {
+		const struct node_report *report = &context->host->replica.nodes[node - 1];
 
-		if (said->member && !said->complete)
-			return said->unsupported ? NODE_NONE : node;
+		if (report->member && !report->complete)
+			return report->unsupported ? NODE_NONE : node;
 	}
 	/* An older daemon leads, or keeps the others from leading. */
 	return conversion_obstacle(context) != NODE_NONE ? conversion_obstacle(context)
@@ -93,8 +93,8 @@ static bool own_disk_hangs(const struct context *context)
 /* An unreadable header does not show whether its node uses the mirror, but an announcement does. */
 static bool is_known_user(const struct context *context, node_id_t node)
 {
-	return !peers_unreadable(context->peers, node) || context_said(context, node) != NULL ||
-	       context->said->heartbeats[node - 1].said.role != HEARTBEAT_INACTIVE ||
+	return !peers_unreadable(context->peers, node) || context_report(context, node) != NULL ||
+	       context->reports->heartbeats[node - 1].record.role != HEARTBEAT_INACTIVE ||
 	       departure_is_blocked(&context->host->replica.nodes[node - 1].standing, &context->id);
 }
 
@@ -120,7 +120,7 @@ static uint64_t due_ns(const struct blocker *blocker)
 	uint64_t at_ns = blocker->since_ns + context->host->config.fence_timeout_ns;
 
 	for (node_id_t node = 1; node < context->node; node++)
-		at_ns += node != blocker->node && context_said(context, node) != NULL ? RANK_NS : 0;
+		at_ns += node != blocker->node && context_report(context, node) != NULL ? RANK_NS : 0;
 	return at_ns > context->host->expel_ns ? at_ns : context->host->expel_ns;
 }
 

@@ -10,7 +10,7 @@
 /* No disk stores the write-intent bits, or returns the range locks. */
 static bool metadata_io_fails(const struct context *context)
 {
-	return context->host->now_ns < context->area->retry_ns ||
+	return context->host->now_ns < context->slot->retry_ns ||
 	       context->host->now_ns < context->peers->retry_ns;
 }
 

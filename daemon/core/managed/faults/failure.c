@@ -78,9 +78,9 @@ static bool may_be_fenced(struct failure *failure, unsigned leg)
 		return false;
 	if (failure->probe_ns[leg] == 0) {
 		failure->probe_ns[leg] = context->host->now_ns;
-		area_header_changed(context->area);
+		slot_header_changed(context->slot);
 	}
-	return context->area->tried_ns < failure->probe_ns[leg] &&
+	return context->slot->tried_ns < failure->probe_ns[leg] &&
 	       !context_is_due(context, failure->probe_ns[leg] + PROBE_NS);
 }
 

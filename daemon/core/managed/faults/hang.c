@@ -22,7 +22,7 @@ static bool can_do_without(const struct context *context, unsigned suspect)
 /* These writes hold up all later ones of their kind. */
 static bool write_is_pending(const struct context *context, unsigned leg)
 {
-	return (context->area->in_round && context->area->round_disks[leg] != 0) ||
+	return (context->slot->in_round && context->slot->round_disks[leg] != 0) ||
 	       heartbeat_is_writing(context, leg);
 }
 
@@ -39,9 +39,9 @@ static bool search_may_hang(const struct hang *hang, unsigned leg)
 static bool member_requests_failure(const struct context *context, unsigned leg)
 {
 	for (node_id_t node = 1; node <= context_last_requester(context); node++) {
-		const struct said_mirror *said = context_said(context, node);
+		const struct report *report = context_report(context, node);
 
-		if (said != NULL && leg_set_has(leg_change_failing(&said->said.request), leg))
+		if (report != NULL && leg_set_has(leg_change_failing(&report->record.request), leg))
 			return true;
 	}
 	return false;

@@ -78,14 +78,14 @@ static void remove_window(struct region_set *regions, struct window window)
 /* Resync keeps the regions that it has locked or requested. */
 static void remove_resync_windows(const struct context *context, struct region_set *regions)
 {
-	remove_window(regions, context->area->header.lock);
+	remove_window(regions, context->slot->header.lock);
 	for (node_id_t node = 1; node <= context->superblock.slots; node++) {
-		const struct said_mirror *said = context_said(context, node);
+		const struct report *report = context_report(context, node);
 
-		if (said == NULL)
+		if (report == NULL)
 			continue;
-		remove_window(regions, said->said.lock);
-		remove_window(regions, said->said.wanted);
+		remove_window(regions, report->record.lock);
+		remove_window(regions, report->record.wanted);
 	}
 }
 
@@ -95,7 +95,7 @@ void linger_widen(struct linger *linger, struct window span, struct region_set *
 
 	remove_resync_windows(linger->context, &regions);
 	for (uint64_t first = 0, end = 0; region_set_next_run(&regions, end, &first, &end);)
-		area_mark_all(linger->context->area,
+		slot_mark_all(linger->context->slot,
 			      (struct window){.first = (region_t)first, .count = (uint32_t)(end - first)});
 	region_set_subtract(&linger->clearing, &regions);
 	remove_window(&linger->idle.current, span);
@@ -139,7 +139,7 @@ void linger_restart(struct linger *linger)
 	extents_forget(linger->extents);
 	region_set_clear(&linger->checked);
 	region_set_clear(&linger->idle.current);
-	region_set_copy(&linger->idle.previous, &linger->context->area->marks);
+	region_set_copy(&linger->idle.previous, &linger->context->slot->marks);
 	linger->recent_count = UINT64_MAX; /* over the limit, so that the previous generation is cleared */
 }
 
@@ -192,12 +192,12 @@ bool linger_is_idle(const struct linger *linger)
 static bool may_clear(const struct linger *linger)
 {
 	const struct context *context = linger->context;
-	const struct area *area = context->area;
+	const struct slot *slot = context->slot;
 
 	return (context_is_active(context) || context_phase(context) == PHASE_DROPPING) &&
 	       disks_read_handle(context) != 0 && !context->superblock.proposal.wanted &&
-	       area_is_durable(area, area->dirt_version) &&
-	       (!linger_needs_resync(linger) || region_set_is_subset(&area->marks, &area->dirt));
+	       slot_is_durable(slot, slot->resync_version) &&
+	       (!linger_needs_resync(linger) || region_set_is_subset(&slot->marks, &slot->resync_bits));
 }
 
 /* All bits at deactivation. Otherwise those in the way of a resync, expired ones and those of extents that are given up, or else the older
@@ -207,11 +207,11 @@ static void choose_regions(struct linger *linger)
 	struct region_set active = REGION_SET_EMPTY;
 
 	if (!context_is_active(linger->context))
-		region_set_copy(&linger->clearing, &linger->context->area->marks);
+		region_set_copy(&linger->clearing, &linger->context->slot->marks);
 	extents_take_due(linger->extents, &linger->clearing);
 	region_set_union_with(&linger->clearing, &linger->expired);
 	region_set_clear(&linger->expired);
-	region_set_intersect(&linger->clearing, &linger->context->area->marks);
+	region_set_intersect(&linger->clearing, &linger->context->slot->marks);
 	yield_add_marks(linger->yield, &linger->clearing);
 	if (region_set_is_empty(&linger->clearing) && (is_over_limit(linger) || generation_is_old(linger))) {
 		aging_set_retire(&linger->idle, linger->context->host->now_ns, &linger->clearing);
@@ -237,7 +237,7 @@ static bool clearing_begin(struct linger *linger)
 	if (region_set_is_empty(&linger->clearing))
 		return false;
 	if (context_retains_bits(linger->context))
-		area_retain(linger->context->area, &linger->clearing);
+		slot_retain(linger->context->slot, &linger->clearing);
 	disks_flush_begin(linger->context, FOR_CLEARING_FLUSH);
 	machine_move(&linger->state, CLEARING_FLUSHING);
 	return true;
@@ -272,9 +272,9 @@ static bool clearing_finish(struct linger *linger)
 	if (!peers_answered(context->peers, linger->ticket) || disks_flush_any_is_pending(context))
 		return false;
 	if (context_retains_bits(context)) {
-		area_retain(context->area, &linger->clearing);
+		slot_retain(context->slot, &linger->clearing);
 		if (disks_all_work(context) && !context->superblock.proposal.wanted &&
-		    !area_is_durable(context->area, context->area->dirt_version))
+		    !slot_is_durable(context->slot, context->slot->resync_version))
 			return false;
 	}
 	if (!may_clear(linger)) {
@@ -282,7 +282,7 @@ static bool clearing_finish(struct linger *linger)
 		return true;
 	}
 	machine_move(&linger->state, CLEARING_IDLE);
-	area_unmark(context->area, &linger->clearing);
+	slot_unmark(context->slot, &linger->clearing);
 	cleared_add(context, &linger->clearing);
 	region_set_subtract(&linger->checked, &linger->clearing);
 	region_set_subtract(&linger->idle.current, &linger->clearing);

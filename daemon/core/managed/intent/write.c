@@ -39,7 +39,7 @@ static region_t region_of(const struct pending_write *write, size_t index)
 /* This node resyncs the region itself, or has just yielded it. */
 static bool is_closed(const struct writes *writes, region_t region)
 {
-	return window_contains(writes->context->area->header.lock, region) ||
+	return window_contains(writes->context->slot->header.lock, region) ||
 	       yield_blocks(writes->yield, region);
 }
 
@@ -62,7 +62,7 @@ static size_t count_unchecked(const struct writes *writes, const struct pending_
 
 static void mark(struct writes *writes, region_t region)
 {
-	area_mark(writes->context->area, region);
+	slot_mark(writes->context->slot, region);
 	linger_end(writes->linger, region);
 }
 
@@ -103,7 +103,7 @@ static void mark_extents(struct writes *writes, struct pending_write *write)
 
 static void mark_all(struct writes *writes, struct pending_write *write, size_t unchecked)
 {
-	struct area *area = writes->context->area;
+	struct slot *slot = writes->context->slot;
 
 	for (size_t i = 0; i < region_count(write); i++)
 		mark(writes, region_of(write, i));
@@ -112,8 +112,8 @@ static void mark_all(struct writes *writes, struct pending_write *write, size_t 
 	if (region_set_is_empty(&write->widened))
 		mark_ahead(writes, write);
 	write->marked_ns = writes->context->host->now_ns;
-	write->version = area_hurry(area);
-	area->wants_headers = true;
+	write->version = slot_hurry(slot);
+	slot->wants_headers = true;
 	machine_move(&write->stage, WRITE_MARKED);
 }
 
@@ -131,7 +131,7 @@ void writes_headers_read(struct writes *writes)
 
 	TAILQ_FOREACH (write, active_writes(writes->active), entry)
 		if (write->stage.now == WRITE_MARKED &&
-		    area_is_durable(writes->context->area, write->version)) {
+		    slot_is_durable(writes->context->slot, write->version)) {
 			write->ticket = 0;
 			machine_move(&write->stage, WRITE_CHECKING);
 		}
@@ -151,15 +151,15 @@ static node_id_t locked_by(const struct writes *writes, region_t region)
 /* The back-off begins again when the blocking node broadcasts a change of its lock, which is on the disks soon afterwards. */
 static bool poll_is_due(const struct writes *writes, struct pending_write *write)
 {
-	const struct said_mirror *said = context_said(writes->context, write->blocked_by);
+	const struct report *report = context_report(writes->context, write->blocked_by);
 
-	if (said == NULL || said->said.stamp == write->blocker_version)
+	if (report == NULL || report->record.stamp == write->blocker_version)
 		return context_is_due(writes->context, write->retry_ns);
-	write->blocker_version = said->said.stamp;
-	if (said->said.lock.first != write->blocker_lock.first ||
-	    said->said.lock.count != write->blocker_lock.count)
+	write->blocker_version = report->record.stamp;
+	if (report->record.lock.first != write->blocker_lock.first ||
+	    report->record.lock.count != write->blocker_lock.count)
 		write->blocked_since_ns = 0;
-	write->blocker_lock = said->said.lock;
+	write->blocker_lock = report->record.lock;
 	return true;
 }
 
@@ -231,7 +231,7 @@ bool write_admit(struct writes *writes, struct pending_write *write, struct hold
 			mark_all(writes, write, unchecked);
 	}
 	if (write->stage.now == WRITE_MARKED) {
-		if (!area_is_durable(context->area, write->version))
+		if (!slot_is_durable(context->slot, write->version))
 			return false;
 		read_locks(writes, write);
 	}

@@ -13,16 +13,16 @@ static bool is_narrow(const struct yield *yield, struct window window)
 void yield_update(struct yield *yield)
 {
 	yield->request_count = 0;
-	for (node_id_t node = 1; node <= AREAS_MAX; node++) {
-		const struct said_mirror *said = context_said(yield->context, node);
-		struct window window = said == NULL ? (struct window){0} : said->said.wanted;
+	for (node_id_t node = 1; node <= SLOTS_MAX; node++) {
+		const struct report *report = context_report(yield->context, node);
+		struct window window = report == NULL ? (struct window){0} : report->record.wanted;
 		struct yield_request *request = &yield->requests[node - 1];
 
 		if (window.first != request->window.first || window.count != request->window.count)
 			*request = (struct yield_request){.window = window};
 		if (window.count > 0 && yield->context->superblock.generation != 0)
 			request->is_urgent |= is_narrow(yield, window) ||
-					      region_set_contains(&said->dirt, window.first);
+					      region_set_contains(&report->resync_bits, window.first);
 		yield->request_count += window.count > 0;
 	}
 }
@@ -39,9 +39,9 @@ struct window yield_window(const struct yield *yield, node_id_t node)
 
 void yield_add_marks(const struct yield *yield, struct region_set *regions)
 {
-	const struct region_set *marks = &yield->context->area->marks;
+	const struct region_set *marks = &yield->context->slot->marks;
 
-	for (unsigned i = 0; i < AREAS_MAX && yield_is_requested(yield); i++)
+	for (unsigned i = 0; i < SLOTS_MAX && yield_is_requested(yield); i++)
 		if (window_meets(yield->requests[i].window, marks)) {
 			struct region_set requested = window_regions(yield->requests[i].window);
 
@@ -55,11 +55,11 @@ void yield_cleared(struct yield *yield, const struct region_set *regions)
 {
 	const struct context *context = yield->context;
 
-	for (unsigned i = 0; i < AREAS_MAX; i++) {
+	for (unsigned i = 0; i < SLOTS_MAX; i++) {
 		struct yield_request *request = &yield->requests[i];
 
 		if (window_meets(request->window, regions) &&
-		    !window_meets(request->window, &context->area->marks))
+		    !window_meets(request->window, &context->slot->marks))
 			request->until_ns = context->host->now_ns + YIELD_NS;
 	}
 }
@@ -79,7 +79,7 @@ static bool has_active_region(const struct yield *yield, struct window window)
 /* While a write waits, the kernel releases no region (hazard R10). So the first one waits only when none is active there. */
 void yield_note_write(struct yield *yield, region_t region)
 {
-	for (unsigned i = 0; i < AREAS_MAX && yield_is_requested(yield); i++) {
+	for (unsigned i = 0; i < SLOTS_MAX && yield_is_requested(yield); i++) {
 		struct yield_request *request = &yield->requests[i];
 
 		if (request->is_urgent && request->until_ns == 0 &&
@@ -90,7 +90,7 @@ void yield_note_write(struct yield *yield, region_t region)
 
 bool yield_blocks(const struct yield *yield, region_t region)
 {
-	for (unsigned i = 0; i < AREAS_MAX && yield_is_requested(yield); i++) {
+	for (unsigned i = 0; i < SLOTS_MAX && yield_is_requested(yield); i++) {
 		const struct yield_request *request = &yield->requests[i];
 
 		if (window_contains(request->window, region) && request->is_urgent &&
@@ -105,7 +105,7 @@ bool yield_needs_reload(struct yield *yield)
 	const struct context *context = yield->context;
 	bool needed = false;
 
-	for (unsigned i = 0; i < AREAS_MAX && yield_is_requested(yield); i++) {
+	for (unsigned i = 0; i < SLOTS_MAX && yield_is_requested(yield); i++) {
 		struct yield_request *request = &yield->requests[i];
 
 		if (!is_narrow(yield, request->window) || !has_active_region(yield, request->window)) {
@@ -122,6 +122,6 @@ bool yield_needs_reload(struct yield *yield)
 
 void yield_reload_begins(struct yield *yield)
 {
-	for (unsigned i = 0; i < AREAS_MAX; i++)
+	for (unsigned i = 0; i < SLOTS_MAX; i++)
 		yield->requests[i].until_ns = yield->context->host->now_ns + RELOAD_NS;
 }

@@ -20,7 +20,7 @@ struct yield_request {
 struct yield {
 	const struct context *context;
 	const struct active *active;
-	struct yield_request requests[AREAS_MAX]; /* node id - 1 */
+	struct yield_request requests[SLOTS_MAX]; /* node id - 1 */
 	unsigned request_count;			  /* those with a window; every write asks */
 };
 

@@ -168,7 +168,7 @@ static bool await_withdrawal(struct ballot *ballot)
 		return lose(ballot);
 	for (unsigned leg = 0; leg < LEGS; leg++)
 		if (leg_set_has(ballot->kept, leg) &&
-		    context->area->header_stored[leg] < ballot->slot_version)
+		    context->slot->header_stored[leg] < ballot->slot_version)
 			return false;
 	if (ballot->headers_ticket == 0)
 		ballot->headers_ticket = peers_ask(context->peers);
@@ -288,7 +288,7 @@ static bool proposed(struct ballot *ballot)
 	if (proposal.proposal.wanted) {
 		(void)store(context,
 			    superblock_members(&proposal) & ~ballot->kept & legs_with_history(context) &
-				area_legs_with_growth(context->area),
+				slot_legs_with_growth(context->slot),
 			    &proposal);
 		superblock_learn(context, &proposal);
 		ballot->headers_ticket = peers_ask(context->peers);
@@ -357,7 +357,7 @@ static bool publish(struct ballot *ballot)
 	next->proposal = (struct leg_change){.wanted = false};
 	ballot->kept = store(ballot->context,
 			     superblock_members(next) &
-				 (ballot->kept | area_legs_with_growth(ballot->context->area)),
+				 (ballot->kept | slot_legs_with_growth(ballot->context->slot)),
 			     next);
 	record_demotion(ballot, &decided);
 	return move(ballot, BALLOT_PUBLISHING);
@@ -382,7 +382,7 @@ void ballot_spread(const struct ballot *ballot)
 {
 	const struct context *context = ballot->context;
 	leg_set_t legs = superblock_lacking(context) & superblock_members(&context->superblock) &
-			 area_legs_with_growth(context->area);
+			 slot_legs_with_growth(context->slot);
 	struct superblock decided;
 
 	if (legs == 0)

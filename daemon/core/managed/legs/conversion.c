@@ -19,11 +19,12 @@ static bool has_ballots(const struct context *context, node_id_t node)
 
 bool conversion_yields_lead(const struct context *context)
 {
-	for (node_id_t node = 1; node <= AREAS_MAX && !is_converted(context); node++) {
-		const struct said_mirror *said = context_said(context, node);
+	for (node_id_t node = 1; node <= SLOTS_MAX && !is_converted(context); node++) {
+		const struct report *report = context_report(context, node);
 
-		if (node != context->node && said != NULL && !has_ballots(context, node) &&
-		    (said->said.role == MEMBER_CAN_LEAD || said->said.role == MEMBER_STOPPED_CAN_LEAD))
+		if (node != context->node && report != NULL && !has_ballots(context, node) &&
+		    (report->record.role == MEMBER_CAN_LEAD ||
+		     report->record.role == MEMBER_STOPPED_CAN_LEAD))
 			return true;
 	}
 	return false;
@@ -31,11 +32,11 @@ bool conversion_yields_lead(const struct context *context)
 
 node_id_t conversion_obstacle(const struct context *context)
 {
-	for (node_id_t node = 1; node <= AREAS_MAX && !is_converted(context); node++) {
-		const struct said_mirror *said = context_said(context, node);
+	for (node_id_t node = 1; node <= SLOTS_MAX && !is_converted(context); node++) {
+		const struct report *report = context_report(context, node);
 
 		if (!has_ballots(context, node) &&
-		    ((said != NULL && said->said.role != MEMBER_STOPPED) ||
+		    ((report != NULL && report->record.role != MEMBER_STOPPED) ||
 		     (peers_bar(context->peers, node) && !nodes_is_finished(context, node))))
 			return node;
 	}
@@ -65,7 +66,7 @@ uint64_t conversion_withdraw_vote(const struct context *context)
 {
 	if (is_converted(context) || !context->superblock.proposal.wanted)
 		return 0;
-	context->area->header.vote = 0;
-	area_header_changed(context->area);
-	return area_hurry(context->area);
+	context->slot->header.vote = 0;
+	slot_header_changed(context->slot);
+	return slot_hurry(context->slot);
 }

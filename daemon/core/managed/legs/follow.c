@@ -20,8 +20,8 @@ static uint64_t announced_generation(const struct context *context)
 {
 	uint64_t ballot = nodes_highest_ballot(context, MEMBER_STOPPED);
 
-	return context_superblock_is_old(context) && context->said->generation > ballot
-		   ? context->said->generation
+	return context_superblock_is_old(context) && context->reports->generation > ballot
+		   ? context->reports->generation
 		   : ballot;
 }
 
@@ -85,10 +85,10 @@ static void proposal_ended(const struct context *context, node_id_t late)
 
 static node_id_t requesting_node(const struct context *context, unsigned leg)
 {
-	for (node_id_t node = 1; node <= AREAS_MAX; node++) {
-		const struct said_mirror *said = context_said(context, node);
+	for (node_id_t node = 1; node <= SLOTS_MAX; node++) {
+		const struct report *report = context_report(context, node);
 
-		if (said != NULL && leg_set_has(leg_change_failing(&said->said.request), leg))
+		if (report != NULL && leg_set_has(leg_change_failing(&report->record.request), leg))
 			return node;
 	}
 	return NODE_NONE;
@@ -106,7 +106,7 @@ static void leg_changed(const struct context *context, const struct superblock *
 	if (state != LEG_OUT)
 		disks_set_failure(context, leg, NULL);
 	if (state != LEG_OUT && (state == LEG_BUILDING || context->superblock.legs[leg].state == LEG_OUT))
-		area_resume_retained(context->area);
+		slot_resume_retained(context->slot);
 	log_mirror(context, LOG_DEBUG, "leg %u is %s (generation %llu)", context_number(context, leg),
 		   leg_set_has(next->listed, leg) ? leg_state_name(state) : "removed",
 		   (unsigned long long)next->generation);
@@ -133,9 +133,9 @@ static void switch_to(struct follow *follow, const struct superblock *next)
 		    !uuid_equal(&next->legs[leg].disk, &context->superblock.legs[leg].disk))
 			leg_changed(context, next, leg);
 	if (superblock_failed(next) == 0)
-		area_drop_retained(context->area);
+		slot_drop_retained(context->slot);
 	if (must_schedule_growth(context, next))
-		area_add_growth(context->area, context_regions(context), superblock_regions(next));
+		slot_add_growth(context->slot, context_regions(context), superblock_regions(next));
 	change_note_proposal(context);
 	for (unsigned leg = 0; leg < LEGS; leg++)
 		if (leg_set_has(leg_change_failing(&next->proposal), leg))
@@ -150,7 +150,7 @@ static void switch_to(struct follow *follow, const struct superblock *next)
 		(void)peers_ask(context->peers);
 	follow->poll_ns = context->host->now_ns + POLL_NS;
 	follow->polling_since_ns = 0;
-	area_retry_soon(context->area, context->host);
+	slot_retry_soon(context->slot, context->host);
 	search_hurry(context);
 }
 

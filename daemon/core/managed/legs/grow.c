@@ -45,7 +45,7 @@ const char *grow_start(struct grow *grow, uint64_t size_bytes, uint64_t command)
 	if (grow->command != 0)
 		return "the mirror is growing already";
 	if (!context_is_active(context) || context->superblock.proposal.wanted ||
-	    !context_legs_are_in_sync(context) || !region_set_is_empty(&context->area->dirt))
+	    !context_legs_are_in_sync(context) || !region_set_is_empty(&context->slot->resync_bits))
 		return "a mirror can grow only while all legs are good and no region needs resync";
 	if (size_bytes != 0 && size_bytes <= context->superblock.size_bytes)
 		return "--size must be larger than the mirror, which cannot shrink";
@@ -149,26 +149,26 @@ bool grow_is_scheduled(struct grow *grow, uint64_t regions)
 	if (regions <= context_regions(context))
 		return true;
 	if (grow->slot_version == 0 || grow->regions < regions) {
-		area_add_growth(context->area,
+		slot_add_growth(context->slot,
 				context->superblock.size_bytes / context->superblock.region_bytes, regions);
 		grow->regions = regions;
-		grow->slot_version = area_hurry(context->area);
+		grow->slot_version = slot_hurry(context->slot);
 		move(grow, GROW_REQUESTED);
 	}
 	/* A ballot to fail a leg may have to complete a grow first. */
-	return area_is_durable(context->area, grow->slot_version) ||
-	       (context->superblock.proposal.wanted && context->area->reached >= grow->slot_version);
+	return slot_is_durable(context->slot, grow->slot_version) ||
+	       (context->superblock.proposal.wanted && context->slot->reached >= grow->slot_version);
 }
 
 bool grow_prepare_superblock(const struct context *context, struct superblock *next)
 {
 	for (node_id_t node = 1; node <= context_last_user(context); node++) {
-		const struct said_mirror *said = context_said(context, node);
+		const struct report *report = context_report(context, node);
 
-		if (said == NULL || said->said.generation != context->superblock.generation ||
-		    said->said.regions <= context_regions(context))
+		if (report == NULL || report->record.generation != context->superblock.generation ||
+		    report->record.regions <= context_regions(context))
 			continue;
-		next->size_bytes = said->said.regions * context->superblock.region_bytes;
+		next->size_bytes = report->record.regions * context->superblock.region_bytes;
 		return true;
 	}
 	return false;

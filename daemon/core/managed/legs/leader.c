@@ -92,8 +92,8 @@ static bool another_leads_proposal(const struct context *context)
 	node_id_t node = generation_node(context->superblock.generation);
 
 	return context->superblock.proposal.wanted && node != NODE_NONE && node != context->node &&
-	       context_said(context, node) != NULL &&
-	       context_said(context, node)->said.role == MEMBER_CAN_LEAD;
+	       context_report(context, node) != NULL &&
+	       context_report(context, node)->record.role == MEMBER_CAN_LEAD;
 }
 
 /*
@@ -395,7 +395,7 @@ static bool wait_for_reconnect(struct leader *leader)
 
 	if (!context_is_due(context, change_proposal_ns(context) + ABORT_NS) || !spare_source(leader))
 		return false;
-	area_add_all_dirt(context->area, context_regions(context));
+	slot_resync_all(context->slot, context_regions(context));
 	return true;
 }
 

@@ -50,8 +50,8 @@ static bool user_has_left(struct local_reads *reads)
 
 	reads->users = 0;
 	for (node_id_t node = 1; node <= context_last_user(context); node++)
-		if (context_said(context, node) != NULL &&
-		    context_said(context, node)->said.role > MEMBER_STOPPED_CAN_LEAD)
+		if (context_report(context, node) != NULL &&
+		    context_report(context, node)->record.role > MEMBER_STOPPED_CAN_LEAD)
 			reads->users |= UINT32_C(1) << (node - 1);
 	return (before & ~reads->users) != 0;
 }

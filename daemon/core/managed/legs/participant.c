@@ -67,7 +67,7 @@ static bool joining_disk_is_ready(const struct context *context)
 
 static bool rebuild_is_complete(const struct participant *participant)
 {
-	return region_set_is_empty(&participant->context->area->dirt) &&
+	return region_set_is_empty(&participant->context->slot->resync_bits) &&
 	       slot_recovery_is_idle(participant->recovery);
 }
 
@@ -176,8 +176,8 @@ static bool prepare_slot(struct participant *participant)
 		return false;
 	/* The leg's copy of this slot may date from before it failed (hazard M11). */
 	if (proposed == LEG_GOOD)
-		area_rewrite(context->area, context_regions(context));
-	participant->slot_version = proposed == LEG_OUT ? 0 : area_hurry(context->area);
+		slot_rewrite(context->slot, context_regions(context));
+	participant->slot_version = proposed == LEG_OUT ? 0 : slot_hurry(context->slot);
 	move(participant, PARTICIPANT_PERSISTING);
 	return true;
 }
@@ -190,8 +190,8 @@ static void acknowledge(struct participant *participant)
 	log_mirror(context, LOG_DEBUG, "acknowledging the leg change: leg %u %s",
 		   context_number(context, proposal->leg), leg_change_name(proposal->state));
 	pledge_vote(context, kept_legs(context));
-	context->area->header.vote = context->superblock.generation;
-	area_header_changed(context->area);
+	context->slot->header.vote = context->superblock.generation;
+	slot_header_changed(context->slot);
 	move(participant, PARTICIPANT_ACKNOWLEDGED);
 }
 
@@ -200,8 +200,8 @@ bool participant_advance(struct participant *participant)
 	const struct context *context = participant->context;
 
 	if (participant->generation != context->superblock.generation ||
-	    participant->incarnation != context->area->header.life) {
-		participant->incarnation = context->area->header.life;
+	    participant->incarnation != context->slot->header.life) {
+		participant->incarnation = context->slot->header.life;
 		participant->generation = context->superblock.generation;
 		participant->flushed = false;
 		move(participant,
@@ -209,14 +209,14 @@ bool participant_advance(struct participant *participant)
 	}
 	/* The slot header decides: a previous daemon may have acknowledged, and a new incarnation must acknowledge again. */
 	if (participant->state.now == PARTICIPANT_IDLE ||
-	    context->area->header.vote == context->superblock.generation)
+	    context->slot->header.vote == context->superblock.generation)
 		return false;
 	if (!is_quiesced(participant) || participant_objection(context, participant->ballot).wanted ||
 	    !disks_are_flushed(participant))
 		return false;
 	if (participant->state.now < PARTICIPANT_PERSISTING && !prepare_slot(participant))
 		return false;
-	if (!area_is_durable(context->area, participant->slot_version))
+	if (!slot_is_durable(context->slot, participant->slot_version))
 		return false;
 	acknowledge(participant);
 	return true;

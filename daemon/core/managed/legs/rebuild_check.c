@@ -66,20 +66,20 @@ void rebuild_check_restart(struct rebuild_check *check)
 /* A member whose incarnation has not reached this leg could not store its vote there either. */
 static bool is_stored_member(const struct context *context, node_id_t node)
 {
-	const struct said_mirror *said = context_said(context, node);
+	const struct report *report = context_report(context, node);
 
-	return said != NULL && said->said.life == context->peers->headers[node - 1].life;
+	return report != NULL && report->record.life == context->peers->headers[node - 1].life;
 }
 
 /* Every slot is empty, recovered, or that of a member that still writes. */
 static bool all_slots_are_accounted_for(const struct context *context)
 {
 	for (node_id_t node = 1; node <= context->superblock.slots; node++) {
-		const struct area_header *header = &context->peers->headers[node - 1];
+		const struct slot_header *header = &context->peers->headers[node - 1];
 
-		if (header->state == AREA_EMPTY || peers_adopted(context->peers, node))
+		if (header->state == SLOT_EMPTY || peers_adopted(context->peers, node))
 			continue;
-		if (header->state == AREA_LEFT || !is_stored_member(context, node) ||
+		if (header->state == SLOT_LEFT || !is_stored_member(context, node) ||
 		    nodes_is_finished(context, node))
 			return false;
 	}
@@ -110,7 +110,7 @@ static enum rebuild_result read_bitmaps(struct rebuild_check *check)
 	if (peers_bar(context->peers, node) && superblock_failed(&context->superblock) == 0) {
 		if (!bitmaps_advance(&check->bitmaps, context, FOR_REBUILD_CHECK))
 			return REBUILD_WAITING;
-		if (!region_set_is_empty(&check->bitmaps.dirt))
+		if (!region_set_is_empty(&check->bitmaps.resync_bits))
 			return move(check, CHECK_IDLE);
 	}
 	if (node < context->superblock.slots) {

@@ -23,15 +23,15 @@ static void take_work_of_members(const struct context *context)
 	struct region_set regions = REGION_SET_EMPTY;
 
 	for (node_id_t node = 1; node <= context_last_user(context); node++) {
-		const struct said_mirror *said = context_said(context, node);
+		const struct report *report = context_report(context, node);
 
-		if (said == NULL || node == context->node)
+		if (report == NULL || node == context->node)
 			continue;
-		region_set_union_with(&regions, &said->dirt);
-		region_set_union_with(&regions, &said->marks);
+		region_set_union_with(&regions, &report->resync_bits);
+		region_set_union_with(&regions, &report->marks);
 	}
 	region_set_truncate(&regions, context_regions(context));
-	area_add_dirt(context->area, &regions);
+	slot_add_resync(context->slot, &regions);
 	region_set_fini(&regions);
 }
 
@@ -49,7 +49,7 @@ static bool leave_work_to(struct rebuild_work *work, const struct context *conte
 		return true;
 	if (!bitmaps_advance(&work->proposer, context, FOR_REBUILD_WORK))
 		return false;
-	area_leave_dirt(context->area, &work->proposer.dirt);
+	slot_drop_resync(context->slot, &work->proposer.resync_bits);
 	bitmaps_fini(&work->proposer);
 	return true;
 }
@@ -69,7 +69,7 @@ static void schedule_for_joining_leg(const struct context *context, bool is_new)
 	struct region_set all = REGION_SET_EMPTY;
 
 	region_set_add_range(&all, 0, context_regions(context));
-	area_add_rebuild(context->area, is_new ? &all : &context->area->marks);
+	slot_add_rebuild(context->slot, is_new ? &all : &context->slot->marks);
 	region_set_fini(&all);
 }
 
@@ -79,16 +79,16 @@ bool rebuild_work_schedule(struct rebuild_work *work, const struct context *cont
 	node_id_t proposer = generation_node(superblock->generation);
 	bool is_new = rules_is_new_disk(context, &superblock->proposal);
 	bool may_leave = proposer != context->node && keeps_its_resync_bitmap(context, proposer);
-	/* Then the legs in sync get no copy for the rebuild. They do need each node's own dirt, so that is left to no other node. */
+	/* Then the legs in sync get no copy for the rebuild. They do need each node's own resync bits, so that is left to no other node. */
 	bool is_further = context_is_redundant(context) &&
 			  superblock->legs[superblock->proposal.leg].state == LEG_OUT;
-	struct area *area = context->area;
+	struct slot *slot = context->slot;
 
-	area_resume_retained(area);
+	slot_resume_retained(slot);
 	if (is_new && may_leave) {
 		if (!rules_has_acknowledged(context, proposer))
 			return false;
-		area_leave_dirt(area, is_further ? &area->rebuild_only : &area->dirt);
+		slot_drop_resync(slot, is_further ? &slot->rebuild_only : &slot->resync_bits);
 		return true;
 	}
 	if (is_further) {
@@ -96,13 +96,13 @@ bool rebuild_work_schedule(struct rebuild_work *work, const struct context *cont
 		return true;
 	}
 	if (is_new)
-		area_add_all_dirt(area, context_regions(context));
-	area_add_dirt(area, &area->marks);
+		slot_resync_all(slot, context_regions(context));
+	slot_add_resync(slot, &slot->marks);
 	/* Daemons of older releases drop nothing. */
 	if (!generation_has_epoch(context->superblock.generation))
 		return true;
 	if (proposer == context->node)
 		take_work_of_members(context);
-	return !may_leave || region_set_is_empty(&area->dirt) ||
+	return !may_leave || region_set_is_empty(&slot->resync_bits) ||
 	       (rules_has_acknowledged(context, proposer) && leave_work_to(work, context, proposer));
 }

@@ -10,10 +10,10 @@
 
 static bool other_leg_is_failing(const struct context *context, unsigned leg)
 {
-	for (node_id_t node = 1; node <= AREAS_MAX; node++) {
-		const struct said_mirror *said = context_said(context, node);
+	for (node_id_t node = 1; node <= SLOTS_MAX; node++) {
+		const struct report *report = context_report(context, node);
 
-		if (said != NULL && (leg_change_failing(&said->said.request) & ~leg_bit(leg)) != 0)
+		if (report != NULL && (leg_change_failing(&report->record.request) & ~leg_bit(leg)) != 0)
 			return true;
 	}
 	return false;

@@ -22,12 +22,12 @@ static bool brings_in_disk(const struct context *context, const struct leg_chang
 
 static uint64_t request_of(const struct context *context, node_id_t node)
 {
-	return context_said(context, node) == NULL ? 0 : context_said(context, node)->reservation.request;
+	return context_report(context, node) == NULL ? 0 : context_report(context, node)->reservation.request;
 }
 
 node_id_t reservation_holder(const struct context *context)
 {
-	for (node_id_t node = 1; node <= AREAS_MAX && context->superblock.reservation != 0; node++)
+	for (node_id_t node = 1; node <= SLOTS_MAX && context->superblock.reservation != 0; node++)
 		if (request_of(context, node) == context->superblock.reservation)
 			return node;
 	return NODE_NONE;
@@ -61,14 +61,14 @@ static bool is_held(const struct reservation *reservation)
 /* Such a daemon cannot use a mirror of version 2, and prevents every ballot in one of version 1. */
 static bool is_older_member(const struct context *context, node_id_t node)
 {
-	const struct said_node *said = &context->host->replica.nodes[node - 1];
+	const struct node_report *report = &context->host->replica.nodes[node - 1];
 
-	return said->member && said->complete && (said->features.compatible & FEATURE_BALLOTS) == 0;
+	return report->member && report->complete && (report->features.compatible & FEATURE_BALLOTS) == 0;
 }
 
 static bool ballot_is_impossible(const struct context *context)
 {
-	for (node_id_t node = 1; node <= AREAS_MAX; node++)
+	for (node_id_t node = 1; node <= SLOTS_MAX; node++)
 		if (is_older_member(context, node))
 			return !generation_has_epoch(context->superblock.generation);
 	return false;
@@ -77,7 +77,7 @@ static bool ballot_is_impossible(const struct context *context)
 static enum drain_state drain_state_of(const struct reservation *reservation, node_id_t node)
 {
 	const struct context *context = reservation->context;
-	const struct said_mirror *own = context_said(context, context->node);
+	const struct report *own = context_report(context, context->node);
 
 	if (!replica_is_member(&context->host->replica, node) || is_older_member(context, node))
 		return DRAIN_DONE;
@@ -143,7 +143,7 @@ static const char *obstacle(const struct reservation *reservation)
 	    !replica_is_complete(&context->host->replica) ||
 	    !peers_answered(context->peers, reservation->headers_ticket))
 		return "the reservation was not recorded in time. Next: mirrorlogctl status";
-	for (node_id_t node = 1; node <= AREAS_MAX; node++)
+	for (node_id_t node = 1; node <= SLOTS_MAX; node++)
 		if (drain_state_of(reservation, node) != DRAIN_DONE)
 			return waits_for_drain(context, node, drain_state_of(reservation, node));
 	return NULL;
@@ -302,12 +302,12 @@ struct record_reservation reservation_record(const struct reservation *reservati
 bool reservation_is_reported(const struct reservation *reservation)
 {
 	const struct context *context = reservation->context;
-	const struct said_mirror *said = context_is_in_use(context) ? context_said(context, context->node)
-								    : NULL;
+	const struct report *report = context_is_in_use(context) ? context_report(context, context->node)
+								 : NULL;
 
 	/* The group ignores the record until it has this node's MIRROR record. */
-	return said == NULL || (said->reservation.request == reservation->record.request &&
-				said->reservation.drain == reservation->record.drain);
+	return report == NULL || (report->reservation.request == reservation->record.request &&
+				  report->reservation.drain == reservation->record.drain);
 }
 
 /* --- for a drain --- */

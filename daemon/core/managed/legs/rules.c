@@ -73,7 +73,7 @@ struct leg_change rules_widen(const struct context *context, struct leg_change f
 bool rules_slot_awaits_recovery(const struct context *context)
 {
 	for (node_id_t node = 1; node <= context->superblock.slots; node++)
-		if (context->peers->headers[node - 1].state == AREA_LEFT &&
+		if (context->peers->headers[node - 1].state == SLOT_LEFT &&
 		    !nodes_is_recovered(context, node))
 			return true;
 	return false;
@@ -87,13 +87,13 @@ bool rules_source_is_needed(const struct context *context)
 
 const struct leg_change *rules_request_of(const struct context *context, node_id_t node)
 {
-	const struct said_mirror *said = context_said(context, node);
+	const struct report *report = context_report(context, node);
 
-	if (said == NULL || !context_shares_epoch(context, said->said.generation) ||
-	    !rules_allow(context, &said->said.request) ||
-	    !reservation_allows(context, node, &said->said.request))
+	if (report == NULL || !context_shares_epoch(context, report->record.generation) ||
+	    !rules_allow(context, &report->record.request) ||
+	    !reservation_allows(context, node, &report->record.request))
 		return NULL;
-	return &said->said.request;
+	return &report->record.request;
 }
 
 leg_set_t rules_legs_failed_by(const struct context *context, node_id_t node)
@@ -122,9 +122,9 @@ leg_set_t rules_failing_legs(const struct context *context)
 
 bool rules_is_command(const struct context *context, node_id_t node)
 {
-	const struct said_mirror *said = context_said(context, node);
+	const struct report *report = context_report(context, node);
 
-	return said->upkeep.causes[said->said.request.leg] == CAUSE_ADMINISTRATOR;
+	return report->upkeep.causes[report->record.request.leg] == CAUSE_ADMINISTRATOR;
 }
 
 enum failure_cause rules_failure_cause(const struct context *context, unsigned leg)
@@ -132,10 +132,10 @@ enum failure_cause rules_failure_cause(const struct context *context, unsigned l
 	enum failure_cause cause = CAUSE_NONE;
 
 	for (node_id_t node = 1; node <= context_last_user(context); node++) {
-		const struct said_mirror *said = context_said(context, node);
+		const struct report *report = context_report(context, node);
 
-		if (said != NULL && said->upkeep.causes[leg] > cause)
-			cause = said->upkeep.causes[leg];
+		if (report != NULL && report->upkeep.causes[leg] > cause)
+			cause = report->upkeep.causes[leg];
 	}
 	return cause;
 }
@@ -143,10 +143,10 @@ enum failure_cause rules_failure_cause(const struct context *context, unsigned l
 const struct record_upkeep *rules_upkeep_request(const struct context *context)
 {
 	for (node_id_t node = 1; node <= context_last_user(context); node++) {
-		const struct said_mirror *said = context_said(context, node);
+		const struct report *report = context_report(context, node);
 
-		if (said != NULL && said->upkeep.generation == context->superblock.generation)
-			return &said->upkeep;
+		if (report != NULL && report->upkeep.generation == context->superblock.generation)
+			return &report->upkeep;
 	}
 	return NULL;
 }
@@ -154,12 +154,12 @@ const struct record_upkeep *rules_upkeep_request(const struct context *context)
 bool rules_resync_is_pending(const struct context *context)
 {
 	for (node_id_t node = 1; node <= context_last_user(context); node++) {
-		const struct said_mirror *said = context_said(context, node);
+		const struct report *report = context_report(context, node);
 
-		if (said != NULL && !region_set_is_empty(&said->dirt))
+		if (report != NULL && !region_set_is_empty(&report->resync_bits))
 			return true;
 	}
-	return !region_set_is_empty(&context->area->dirt);
+	return !region_set_is_empty(&context->slot->resync_bits);
 }
 
 bool rules_has_acknowledged(const struct context *context, node_id_t node)

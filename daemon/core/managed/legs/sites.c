@@ -19,7 +19,7 @@ leg_set_t sites_local_legs(const struct context *context, node_id_t node)
 {
 	leg_set_t legs = 0;
 
-	for (unsigned leg = 0; leg < LEGS && node <= AREAS_MAX; leg++)
+	for (unsigned leg = 0; leg < LEGS && node <= SLOTS_MAX; leg++)
 		legs |= (superblock_site(&context->superblock, leg) >> (node - 1) & 1) != 0 ? leg_bit(leg)
 											    : 0;
 	return legs;
@@ -43,13 +43,13 @@ static unsigned site_rank(const struct context *context, unsigned leg, uint32_t 
 			 leg_set_has(tie_legs(context), leg);
 	unsigned members = 0, lowest = 0;
 
-	for (node_id_t node = AREAS_MAX; node >= 1; node--)
+	for (node_id_t node = SLOTS_MAX; node >= 1; node--)
 		if (leg_set_has(sites_local_legs(context, node), leg) &&
 		    replica_is_member(&context->host->replica, node)) {
 			members++;
 			lowest = node;
 		}
-	return members == 0 ? 0 : (4 * members + merit) * AREAS_MAX - lowest;
+	return members == 0 ? 0 : (4 * members + merit) * SLOTS_MAX - lowest;
 }
 
 unsigned sites_favoured_leg(const struct context *context, uint32_t without_data)

@@ -101,20 +101,20 @@ struct record_survivor survivor_record(const struct survivor *survivor)
 	return record;
 }
 
-static bool works_on(const struct context *context, const struct said_mirror *said, unsigned leg)
+static bool works_on(const struct context *context, const struct report *report, unsigned leg)
 {
-	return said != NULL && said->survivor.generation == context->superblock.generation &&
-	       said->survivor.works[leg];
+	return report != NULL && report->survivor.generation == context->superblock.generation &&
+	       report->survivor.works[leg];
 }
 
 bool survivor_is_reported(const struct survivor *survivor)
 {
 	const struct context *context = survivor->context;
-	const struct said_mirror *said = context_said(context, context->node);
+	const struct report *report = context_report(context, context->node);
 
 	/* The group ignores the record until it has this node's MIRROR record. */
-	for (unsigned leg = 0; leg < LEGS && said != NULL; leg++)
-		if ((survivor->checks[leg].now == CHECK_PASSED) != works_on(context, said, leg))
+	for (unsigned leg = 0; leg < LEGS && report != NULL; leg++)
+		if ((survivor->checks[leg].now == CHECK_PASSED) != works_on(context, report, leg))
 			return false;
 	return true;
 }
@@ -124,14 +124,15 @@ bool survivor_is_reported(const struct survivor *survivor)
 /* A node that cannot lead under this superblock reaches neither leg, or has just failed to write to one. */
 static bool check_is_expected(const struct context *context, node_id_t node, unsigned leg)
 {
-	const struct said_mirror *said = context_said(context, node);
+	const struct report *report = context_report(context, node);
 
-	if (said == NULL || said->said.role <= MEMBER_STOPPED_CAN_LEAD ||
+	if (report == NULL || report->record.role <= MEMBER_STOPPED_CAN_LEAD ||
 	    (context->host->replica.nodes[node - 1].features.compatible & FEATURE_SURVIVOR) == 0)
 		return false;
-	if (said->said.role == MEMBER_FOLLOWS && said->said.generation == context->superblock.generation)
+	if (report->record.role == MEMBER_FOLLOWS &&
+	    report->record.generation == context->superblock.generation)
 		return false;
-	return !works_on(context, said, leg) && !leg_set_has(rules_legs_failed_by(context, node), leg);
+	return !works_on(context, report, leg) && !leg_set_has(rules_legs_failed_by(context, node), leg);
 }
 
 /* What the running nodes at the site of a leg have found, since its failure was requested. */
@@ -142,18 +143,18 @@ static enum site_verdict site_verdict(const struct context *context, unsigned le
 	enum site_verdict verdict = SITE_GIVES_UP;
 
 	for (node_id_t node = 1; node <= context_last_user(context); node++) {
-		const struct said_mirror *said = context_said(context, node);
+		const struct report *report = context_report(context, node);
 		leg_set_t lost = rules_legs_failed_by(context, node);
 		bool has_another = false;
 
-		if (said == NULL || said->said.role <= MEMBER_STOPPED_CAN_LEAD ||
+		if (report == NULL || report->record.role <= MEMBER_STOPPED_CAN_LEAD ||
 		    !leg_set_has(sites_local_legs(context, node), leg))
 			continue;
 		if (leg_set_has(lost, leg))
 			return SITE_GIVES_UP;
 		for (unsigned other = 0; other < LEGS; other++)
-			has_another |= other != leg && works_on(context, said, other);
-		if (lost != 0 && works_on(context, said, leg))
+			has_another |= other != leg && works_on(context, report, other);
+		if (lost != 0 && works_on(context, report, leg))
 			verdict = SITE_NEEDS_LEG;
 		else if (!has_another && verdict == SITE_GIVES_UP)
 			verdict = SITE_UNDECIDED;
@@ -165,7 +166,7 @@ static bool awaits_checks(const struct survivor *survivor, leg_set_t legs)
 {
 	const struct context *context = survivor->context;
 
-	for (node_id_t node = 1; node <= AREAS_MAX && survivor->requested_ns != 0; node++)
+	for (node_id_t node = 1; node <= SLOTS_MAX && survivor->requested_ns != 0; node++)
 		for (unsigned leg = 0; leg < LEGS; leg++)
 			if (leg_set_has(legs, leg) && check_is_expected(context, node, leg))
 				return !context_is_due(context, survivor->requested_ns + PATIENCE_NS);
@@ -189,8 +190,8 @@ static unsigned best_leg(const struct context *context)
 	if ((in_sync & ~rules_failing_legs(context)) != 0)
 		return leg_set_first(in_sync & ~rules_failing_legs(context));
 	for (unsigned leg = 0; leg < LEGS; leg++) {
-		for (node_id_t node = 1; node <= AREAS_MAX; node++)
-			votes[leg] += works_on(context, context_said(context, node), leg);
+		for (node_id_t node = 1; node <= SLOTS_MAX; node++)
+			votes[leg] += works_on(context, context_report(context, node), leg);
 		if (leg_set_has(in_sync, leg) &&
 		    (best == LEGS || votes[leg] > votes[best] ||
 		     (votes[leg] == votes[best] && wins_tie(context, leg, best))))

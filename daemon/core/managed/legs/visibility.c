@@ -24,10 +24,10 @@ static bool is_asking(const struct visibility *visibility)
 /* Concurrent requests are served one at a time, in the order of the node IDs. NULL: there is none. */
 static const struct record_visibility *current_request(const struct context *context)
 {
-	uint32_t requests = context->said->visibility_requests;
+	uint32_t requests = context->reports->visibility_requests;
 
 	return requests == 0 ? NULL
-			     : &context_said(context, (node_id_t)__builtin_ctz(requests) + 1)->visibility;
+			     : &context_report(context, (node_id_t)__builtin_ctz(requests) + 1)->visibility;
 }
 
 static bool result_is_final(const struct visibility *visibility)
@@ -105,12 +105,12 @@ struct record_visibility visibility_record(const struct visibility *visibility)
 bool visibility_is_reported(const struct visibility *visibility)
 {
 	const struct context *context = visibility->context;
-	const struct said_mirror *said = context_said(context, context->node);
+	const struct report *report = context_report(context, context->node);
 	struct record_visibility record = visibility_record(visibility);
 
 	/* The group ignores the record until it has this node's MIRROR record. */
-	return said == NULL ||
-	       (record.request == said->visibility.request && record.reply == said->visibility.reply);
+	return report == NULL ||
+	       (record.request == report->visibility.request && record.reply == report->visibility.reply);
 }
 
 /* --- asking --- */
@@ -165,7 +165,7 @@ void visibility_end(struct visibility *visibility)
 /* A node that has stopped using the mirror does not have to acknowledge a leg change. */
 static bool needs_disk(const struct context *context, node_id_t node)
 {
-	return context_said(context, node) != NULL && !nodes_has_stopped(context, node);
+	return context_report(context, node) != NULL && !nodes_has_stopped(context, node);
 }
 
 static bool can_reply(const struct context *context, node_id_t node)
@@ -175,14 +175,14 @@ static bool can_reply(const struct context *context, node_id_t node)
 
 static bool has_replied(const struct visibility *visibility, node_id_t node)
 {
-	return context_said(visibility->context, node)->visibility.reply == visibility->request;
+	return context_report(visibility->context, node)->visibility.reply == visibility->request;
 }
 
 static bool all_have_replied(const struct visibility *visibility)
 {
 	const struct context *context = visibility->context;
 
-	for (node_id_t node = 1; node <= AREAS_MAX; node++)
+	for (node_id_t node = 1; node <= SLOTS_MAX; node++)
 		if (needs_disk(context, node) && can_reply(context, node) && !has_replied(visibility, node))
 			return false;
 	return replica_is_complete(&context->host->replica);
@@ -211,7 +211,7 @@ static struct obstacle obstacle_on(const struct visibility *visibility, node_id_
 		return (struct obstacle){NULL, NULL};
 	if (!has_replied(visibility, node))
 		return (struct obstacle){"has not replied in time", "journalctl -u mirrorlogd"};
-	result = context_said(context, node)->visibility.result;
+	result = context_report(context, node)->visibility.result;
 	return (struct obstacle){problems[result], misfit_remedy(result)};
 }
 
@@ -222,7 +222,7 @@ static const char *refusal(const struct visibility *visibility)
 	struct effect_list *effects = &context->host->effects;
 	const char *problems = NULL, *next = NULL;
 
-	for (node_id_t node = 1; node <= AREAS_MAX; node++) {
+	for (node_id_t node = 1; node <= SLOTS_MAX; node++) {
 		struct obstacle obstacle = obstacle_on(visibility, node);
 
 		if (obstacle.problem == NULL)
@@ -243,7 +243,7 @@ static const char *refusal(const struct visibility *visibility)
 
 static const char *unchecked_note(const struct context *context)
 {
-	for (node_id_t node = 1; node <= AREAS_MAX; node++)
+	for (node_id_t node = 1; node <= SLOTS_MAX; node++)
 		if (needs_disk(context, node) && !can_reply(context, node))
 			return effect_text(
 			    &context->host->effects,

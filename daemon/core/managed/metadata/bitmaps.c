@@ -22,29 +22,29 @@ void bitmaps_begin(struct bitmaps *bitmaps, node_id_t node)
 void bitmaps_fini(struct bitmaps *bitmaps)
 {
 	region_set_fini(&bitmaps->marks);
-	region_set_fini(&bitmaps->dirt);
+	region_set_fini(&bitmaps->resync_bits);
 	region_set_fini(&bitmaps->beyond);
 }
 
-static uint64_t blocks_needed(const struct superblock *label)
+static uint64_t blocks_needed(const struct superblock *superblock)
 {
-	return (superblock_regions(label) + REGIONS_IN_BLOCK - 1) / REGIONS_IN_BLOCK;
+	return (superblock_regions(superblock) + REGIONS_IN_BLOCK - 1) / REGIONS_IN_BLOCK;
 }
 
-static uint64_t blocks_at_once(const struct bitmaps *bitmaps, const struct superblock *label)
+static uint64_t blocks_at_once(const struct bitmaps *bitmaps, const struct superblock *superblock)
 {
-	uint64_t left = blocks_needed(label) - bitmaps->next;
+	uint64_t left = blocks_needed(superblock) - bitmaps->next;
 
 	return left < BLOCKS_AT_A_TIME ? left : BLOCKS_AT_A_TIME;
 }
 
 bool bitmaps_advance(struct bitmaps *bitmaps, const struct context *context, enum purpose purpose)
 {
-	const struct superblock *label = &context->superblock;
+	const struct superblock *superblock = &context->superblock;
 	struct host *host = context->host;
 	uint32_t disk = disks_read_handle(context);
 	uint64_t token = disks_read_token(context, purpose);
-	uint32_t size_bytes = (uint32_t)blocks_at_once(bitmaps, label) * BLOCK_BYTES;
+	uint32_t size_bytes = (uint32_t)blocks_at_once(bitmaps, superblock) * BLOCK_BYTES;
 	struct extent *extents;
 	struct effect *effect;
 
@@ -60,8 +60,10 @@ bool bitmaps_advance(struct bitmaps *bitmaps, const struct context *context, enu
 	bitmaps->legs |= leg_bit(TOKEN_LEG(token));
 	bitmaps->is_being_checked = false;
 	extents = effect_memory(&host->effects, 2 * sizeof(*extents));
-	extents[0].offset_bytes = superblock_marks_offset(label, bitmaps->node) + bitmaps->next * BLOCK_BYTES;
-	extents[1].offset_bytes = superblock_dirt_offset(label, bitmaps->node) + bitmaps->next * BLOCK_BYTES;
+	extents[0].offset_bytes = superblock_marks_offset(superblock, bitmaps->node) +
+				  bitmaps->next * BLOCK_BYTES;
+	extents[1].offset_bytes = superblock_resync_offset(superblock, bitmaps->node) +
+				  bitmaps->next * BLOCK_BYTES;
 	extents[0].size_bytes = extents[1].size_bytes = size_bytes;
 	effect = effect_add(&host->effects, EFFECT_READ, token);
 	effect->disks[0] = disk;
@@ -88,22 +90,22 @@ bool bitmaps_are_trusted(struct bitmaps *bitmaps, const struct context *context)
 	return heartbeat_is_verified(context, leg);
 }
 
-void bitmaps_take_over_resync(const struct bitmaps *bitmaps, struct area *area)
+void bitmaps_take_over_resync(const struct bitmaps *bitmaps, struct slot *slot)
 {
 	struct region_set for_all = REGION_SET_EMPTY, rebuild_only = REGION_SET_EMPTY;
 
-	region_set_copy(&for_all, &bitmaps->dirt);
+	region_set_copy(&for_all, &bitmaps->resync_bits);
 	resync_scope_split(&bitmaps->scope, &for_all, &rebuild_only);
-	area_add_dirt(area, &for_all);
-	area_add_rebuild(area, &rebuild_only);
+	slot_add_resync(slot, &for_all);
+	slot_add_rebuild(slot, &rebuild_only);
 	region_set_fini(&for_all);
 	region_set_fini(&rebuild_only);
 }
 
-void bitmaps_take(struct bitmaps *bitmaps, const struct host *host, const struct superblock *label,
+void bitmaps_take(struct bitmaps *bitmaps, const struct host *host, const struct superblock *superblock,
 		  const uint8_t *bytes, size_t size)
 {
-	uint64_t blocks = blocks_at_once(bitmaps, label), regions = superblock_regions(label);
+	uint64_t blocks = blocks_at_once(bitmaps, superblock), regions = superblock_regions(superblock);
 
 	bitmaps->reading = false;
 	if (bytes == NULL || size != 2 * blocks * BLOCK_BYTES) {
@@ -111,15 +113,15 @@ void bitmaps_take(struct bitmaps *bitmaps, const struct host *host, const struct
 		return;
 	}
 	for (uint64_t i = 0; i < blocks; i++) {
-		area_bits_decode(bytes + i * BLOCK_BYTES, bitmaps->next + i, regions, &bitmaps->marks);
-		area_bits_decode(bytes + (blocks + i) * BLOCK_BYTES, bitmaps->next + i, regions,
-				 &bitmaps->dirt);
+		slot_bits_decode(bytes + i * BLOCK_BYTES, bitmaps->next + i, regions, &bitmaps->marks);
+		slot_bits_decode(bytes + (blocks + i) * BLOCK_BYTES, bitmaps->next + i, regions,
+				 &bitmaps->resync_bits);
 	}
 	bitmaps->next += blocks;
-	if (bitmaps->next == blocks_needed(label)) {
-		area_bits_decode(bytes + (blocks - 1) * BLOCK_BYTES, bitmaps->next - 1, LOG_REGIONS_MAX,
+	if (bitmaps->next == blocks_needed(superblock)) {
+		slot_bits_decode(bytes + (blocks - 1) * BLOCK_BYTES, bitmaps->next - 1, LOG_REGIONS_MAX,
 				 &bitmaps->beyond);
-		area_bits_decode(bytes + (2 * blocks - 1) * BLOCK_BYTES, bitmaps->next - 1, LOG_REGIONS_MAX,
+		slot_bits_decode(bytes + (2 * blocks - 1) * BLOCK_BYTES, bitmaps->next - 1, LOG_REGIONS_MAX,
 				 &bitmaps->beyond);
 		region_set_remove_range(&bitmaps->beyond, 0, regions);
 	}

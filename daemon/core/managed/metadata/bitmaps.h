@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 /*
- * Reads the marks and the dirt of one area from a disk, some blocks at a time, marks before dirt: a node that comes back
- * adds its old marks to its dirt before it clears them, so no region is missed.
+ * Reads the marks and the resync bits of one slot from a disk, some blocks at a time, marks before resync bits: a node that comes back
+ * adds its old marks to its resync bits before it clears them, so no region is missed.
  */
 #ifndef DAEMON_CORE_MIRROR_METADATA_BITMAPS_H
 #define DAEMON_CORE_MIRROR_METADATA_BITMAPS_H
@@ -15,7 +15,7 @@ struct bitmaps {
 	leg_set_t legs; /* from which it has read */
 	bool is_being_checked;
 	uint64_t retry_ns, failing_since_ns; /* after an error */
-	struct region_set marks, dirt;
+	struct region_set marks, resync_bits;
 	struct region_set beyond;  /* the bits of either beyond the size of the mirror, in the last block */
 	struct resync_scope scope; /* from the header on the same disk, which the caller has read before */
 };
@@ -34,10 +34,10 @@ bool bitmaps_advance(struct bitmaps *bitmaps, const struct context *context, enu
 bool bitmaps_are_trusted(struct bitmaps *bitmaps, const struct context *context);
 
 /* Add the resync bits to this node's, for the same legs as they were meant for. */
-void bitmaps_take_over_resync(const struct bitmaps *bitmaps, struct area *area);
+void bitmaps_take_over_resync(const struct bitmaps *bitmaps, struct slot *slot);
 
 /* An answer has come; after an error (`bytes` is NULL) the same blocks are asked for again, in a while. */
-void bitmaps_take(struct bitmaps *bitmaps, const struct host *host, const struct superblock *label,
+void bitmaps_take(struct bitmaps *bitmaps, const struct host *host, const struct superblock *superblock,
 		  const uint8_t *bytes, size_t size);
 
 #endif

@@ -65,10 +65,10 @@ static leg_set_t pending_legs(const struct context *context, leg_set_t (*legs_of
 
 	/* A request of another epoch may be impossible in this one. */
 	for (node_id_t node = 1; node <= context_last_requester(context); node++) {
-		const struct said_mirror *said = context_said(context, node);
+		const struct report *report = context_report(context, node);
 
-		if (said != NULL && context_shares_epoch(context, said->said.generation))
-			legs |= legs_of(&said->said.request);
+		if (report != NULL && context_shares_epoch(context, report->record.generation))
+			legs |= legs_of(&report->record.request);
 	}
 	return legs;
 }

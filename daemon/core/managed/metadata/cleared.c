@@ -36,7 +36,7 @@ void cleared_write_note(const struct context *context, struct bytes_writer *writ
 	region_set_copy(&recent.previous, &set->previous);
 	aging_set_expire(&recent, context->host->now_ns, PERIOD_NS);
 	region_set_union_with(&recent.current, &recent.previous);
-	bytes_write_u64(writer, context->area->header.life);
+	bytes_write_u64(writer, context->slot->header.life);
 	region_set_serialize(&recent.current, writer);
 	aging_set_fini(&recent);
 }
@@ -78,14 +78,14 @@ void cleared_invalidate(const struct context *context, leg_set_t legs)
 	struct aging_set *set = &context->cleared->regions;
 	bool may_be_in_sync = (legs & ~superblock_rebuilding(superblock)) != 0 || !context->participates ||
 			      (superblock->proposal.wanted && superblock->proposal.state == LEG_GOOD);
-	void (*add)(struct area * area,
+	void (*add)(struct slot * slot,
 		    const struct region_set *regions) = may_be_in_sync || !context_is_redundant(context)
-							    ? area_add_dirt
-							    : area_add_rebuild;
+							    ? slot_add_resync
+							    : slot_add_rebuild;
 
 	if (may_age(context))
 		aging_set_expire(set, context->host->now_ns, PERIOD_NS);
-	area_add_dirt(context->area, &context->area->marks);
-	add(context->area, &set->current);
-	add(context->area, &set->previous);
+	slot_add_resync(context->slot, &context->slot->marks);
+	add(context->slot, &set->current);
+	add(context->slot, &set->previous);
 }

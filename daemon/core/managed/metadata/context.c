@@ -12,11 +12,11 @@
 
 void context_identify(struct context *context, const struct uuid *id)
 {
-	struct said_by_all *previous = context->said;
+	struct mirror_reports *previous = context->reports;
 
 	/* Acquire before releasing, so that the state survives if the UUID is the same. */
-	context->said = replica_mirror(&context->host->replica, id);
-	context->peers->said = context->said;
+	context->reports = replica_mirror(&context->host->replica, id);
+	context->peers->reports = context->reports;
 	if (previous != NULL)
 		replica_mirror_end(previous);
 	context->id = *id;
@@ -59,7 +59,7 @@ bool context_is_in_use(const struct context *context)
 	enum phase phase = context_phase(context);
 
 	return phase < PHASE_STOPPING && (phase >= PHASE_SURVEYING || context->slot_claimed ||
-					  (context->inherited && context->area->version > 0));
+					  (context->inherited && context->slot->version > 0));
 }
 
 bool context_devices_exist(const struct context *context)
@@ -76,11 +76,11 @@ bool context_superblock_is_old(const struct context *context)
 {
 	uint64_t own = context->superblock.generation;
 
-	if (context->said->generation <= own || context_needs_upgrade(context))
+	if (context->reports->generation <= own || context_needs_upgrade(context))
 		return context_needs_upgrade(context);
 	for (node_id_t node = 1; node <= context_last_user(context); node++)
-		if (context_said(context, node) != NULL &&
-		    generation_decided(context_said(context, node)->said.generation) > own)
+		if (context_report(context, node) != NULL &&
+		    generation_decided(context_report(context, node)->record.generation) > own)
 			return true;
 	return !context->participates;
 }

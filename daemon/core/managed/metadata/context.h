@@ -49,8 +49,8 @@ struct context {
 	/* Owner: search.c. */
 	char name[MIRROR_NAME_BYTES];
 	struct uuid id;
-	char id_text[UUID_TEXT_BYTES]; /* the UUID in the kernel's table */
-	struct said_by_all *said;      /* the replicated state of this mirror */
+	char id_text[UUID_TEXT_BYTES];	/* the UUID in the kernel's table */
+	struct mirror_reports *reports; /* the replicated state of this mirror */
 
 	/* The superblock that this node uses; generation 0 until the disks are found. Owners: search.c, then legs/follow.c. */
 	struct superblock superblock;
@@ -66,7 +66,7 @@ struct context {
 	/* Owner: dm/devices.c. */
 	struct machine devices;
 
-	struct area *area;   /* this node's slot */
+	struct slot *slot;   /* this node's slot */
 	struct peers *peers; /* the slot headers of all nodes */
 
 	struct cleared *cleared;
@@ -101,21 +101,21 @@ void log_mirror(const struct context *context, int priority, const char *format,
 void context_move(const struct context *context, struct machine *machine, const char *title, unsigned next);
 
 /* A node's broadcast state for this mirror; NULL if it does not use the mirror. */
-static inline const struct said_mirror *context_said(const struct context *context, node_id_t node)
+static inline const struct report *context_report(const struct context *context, node_id_t node)
 {
-	return context->said->nodes[node - 1];
+	return context->reports->nodes[node - 1];
 }
 
 /* The highest node for which that is not NULL; NODE_NONE if there is none. It bounds the loops that run at every step. */
 static inline node_id_t context_last_user(const struct context *context)
 {
-	return context->said->last_node;
+	return context->reports->last_node;
 }
 
 /* The same for the nodes that request a leg change. */
 static inline node_id_t context_last_requester(const struct context *context)
 {
-	uint32_t nodes = context->said->leg_requests;
+	uint32_t nodes = context->reports->leg_requests;
 
 	return nodes == 0 ? NODE_NONE : (node_id_t)(32 - __builtin_clz(nodes));
 }
@@ -171,7 +171,7 @@ static inline bool context_is_redundant(const struct context *context)
 	return leg_set_count(superblock_in_sync(&context->superblock)) > 1;
 }
 
-/* A leg is out, and the members still resync each other. Resync bits then stay on the disks for that leg (area.h). */
+/* A leg is out, and the members still resync each other. Resync bits then stay on the disks for that leg (slot.h). */
 static inline bool context_retains_bits(const struct context *context)
 {
 	return superblock_failed(&context->superblock) != 0 &&

@@ -16,13 +16,13 @@ bool departure_is_blocked(const struct record_standing *standing, const struct u
 /* The member has neither the mirror nor its devices, and is not joining it. */
 static bool has_left_mirror(const struct context *context, node_id_t node)
 {
-	const struct said_node *said = &context->host->replica.nodes[node - 1];
+	const struct node_report *report = &context->host->replica.nodes[node - 1];
 
-	return said->member && context_said(context, node) == NULL && node != context->node &&
-	       said->features.compatible != 0 && said->mirror_count < SAID_MIRRORS_MAX &&
-	       said->heartbeat_count < SAID_MIRRORS_MAX &&
-	       context->said->heartbeats[node - 1].said.role == HEARTBEAT_INACTIVE &&
-	       !said->standing.loading && !departure_is_blocked(&said->standing, &context->id) &&
+	return report->member && context_report(context, node) == NULL && node != context->node &&
+	       report->features.compatible != 0 && report->mirror_count < REPORTED_MIRRORS_MAX &&
+	       report->heartbeat_count < REPORTED_MIRRORS_MAX &&
+	       context->reports->heartbeats[node - 1].record.role == HEARTBEAT_INACTIVE &&
+	       !report->standing.loading && !departure_is_blocked(&report->standing, &context->id) &&
 	       replica_is_complete(&context->host->replica);
 }
 

@@ -217,7 +217,7 @@ static bool node_has_blocks(const struct context *context, node_id_t node)
 			return true;
 	}
 	return node == context->node || peers_bar(context->peers, node) ||
-	       context->said->heartbeats[node - 1].said.role != HEARTBEAT_INACTIVE;
+	       context->reports->heartbeats[node - 1].record.role != HEARTBEAT_INACTIVE;
 }
 
 static bool has_record(const struct context *context, unsigned leg)
@@ -311,7 +311,7 @@ static bool awaits_superblock(const struct context *context, unsigned leg)
 {
 	const struct heartbeats *disk = &context->heartbeat->legs[leg].disk;
 
-	for (unsigned i = 0; i < AREAS_MAX; i++)
+	for (unsigned i = 0; i < SLOTS_MAX; i++)
 		if (disk->nodes[i].stored == BLOCKS_PER_NODE)
 			return false;
 	return context->superblock.legs[leg].state != LEG_GOOD && disk->rebuilding &&
@@ -334,7 +334,7 @@ static struct disk_fault judge_by_receipts(const struct context *context, unsign
 		return heartbeats_fault(disk, inherited, context->node);
 	for (node_id_t node = 1; node <= context->superblock.slots && fault.kind == DISK_INTACT; node++)
 		if (heartbeats_lack_count(disk, node,
-					  &context->said->heartbeats[node - 1].said.receipts[leg]))
+					  &context->reports->heartbeats[node - 1].record.receipts[leg]))
 			fault = heartbeats_fault(disk, DISK_STALE, node);
 	return fault;
 }

@@ -4,9 +4,9 @@
 node_id_t nodes_leader(const struct context *context)
 {
 	for (node_id_t node = 1; node <= context_last_user(context); node++) {
-		const struct said_mirror *said = context_said(context, node);
+		const struct report *report = context_report(context, node);
 
-		if (said != NULL && said->said.role == MEMBER_CAN_LEAD)
+		if (report != NULL && report->record.role == MEMBER_CAN_LEAD)
 			return node;
 	}
 	return NODE_NONE;
@@ -17,12 +17,12 @@ uint64_t nodes_highest_ballot(const struct context *context, enum member_role le
 	uint64_t highest = 0;
 
 	for (node_id_t node = 1; node <= context_last_user(context); node++) {
-		const struct said_mirror *said = context_said(context, node);
+		const struct report *report = context_report(context, node);
 
-		if (said != NULL && said->said.role >= least && said->said.generation > highest &&
-		    generation_decided(said->said.generation) ==
+		if (report != NULL && report->record.role >= least && report->record.generation > highest &&
+		    generation_decided(report->record.generation) ==
 			generation_base(context->superblock.generation))
-			highest = said->said.generation;
+			highest = report->record.generation;
 	}
 	return highest;
 }
@@ -35,7 +35,7 @@ bool nodes_are_ahead(const struct context *context)
 
 bool nodes_is_dead(const struct context *context, node_id_t node)
 {
-	const struct area_header *header = &context->peers->headers[node - 1];
+	const struct slot_header *header = &context->peers->headers[node - 1];
 
 	return !peers_awaits_rewrite(context->peers, node) &&
 	       (host_knows_dead(context->host, node, header->machine, header->boot) ||
@@ -46,16 +46,16 @@ bool nodes_is_dead(const struct context *context, node_id_t node)
 static bool member_accounts_for_damage(const struct context *context, node_id_t node)
 {
 	return peers_unreadable(context->peers, node) &&
-	       (context_said(context, node) != NULL || context->peers->has_left[node - 1] ||
-		context->said->heartbeats[node - 1].said.role != HEARTBEAT_INACTIVE);
+	       (context_report(context, node) != NULL || context->peers->has_left[node - 1] ||
+		context->reports->heartbeats[node - 1].record.role != HEARTBEAT_INACTIVE);
 }
 
 static bool is_unreachable(const struct context *context, node_id_t node)
 {
-	const struct area_header *header = &context->peers->headers[node - 1];
-	const struct said_node *said = &context->host->replica.nodes[node - 1];
-	bool is_member = said->member && (said->boot == 0 || said->boot == header->boot ||
-					  member_accounts_for_damage(context, node));
+	const struct slot_header *header = &context->peers->headers[node - 1];
+	const struct node_report *report = &context->host->replica.nodes[node - 1];
+	bool is_member = report->member && (report->boot == 0 || report->boot == header->boot ||
+					    member_accounts_for_damage(context, node));
 
 	return !is_member && node != context->node && peers_bar(context->peers, node) &&
 	       !host_knows_dead(context->host, node, header->machine, header->boot);
@@ -77,17 +77,17 @@ static bool names_incarnation(const struct record_ended *ended, uint64_t life)
 	return false;
 }
 
-static bool names_life(const struct said_mirror *said, uint64_t life)
+static bool names_life(const struct report *report, uint64_t life)
 {
-	return said->said.life == life || names_incarnation(&said->ended, life);
+	return report->record.life == life || names_incarnation(&report->ended, life);
 }
 
 bool nodes_has_stopped(const struct context *context, node_id_t node)
 {
-	const struct said_mirror *said = context_said(context, node);
+	const struct report *report = context_report(context, node);
 
-	return said != NULL && said->said.role <= MEMBER_STOPPED_CAN_LEAD &&
-	       names_life(said, context->peers->headers[node - 1].life);
+	return report != NULL && report->record.role <= MEMBER_STOPPED_CAN_LEAD &&
+	       names_life(report, context->peers->headers[node - 1].life);
 }
 
 bool nodes_is_finished(const struct context *context, node_id_t node)
@@ -98,7 +98,7 @@ bool nodes_is_finished(const struct context *context, node_id_t node)
 bool nodes_is_recovered(const struct context *context, node_id_t node)
 {
 	return peers_adopted(context->peers, node) ||
-	       context->area->header.adopted[node - 1] == context->peers->headers[node - 1].life;
+	       context->slot->header.adopted[node - 1] == context->peers->headers[node - 1].life;
 }
 
 bool nodes_self_is_declared_dead(const struct context *context)
@@ -107,7 +107,7 @@ bool nodes_self_is_declared_dead(const struct context *context)
 	node_id_t node = context->node;
 
 	/* Other nodes know an unreadable header only by its hash. */
-	return peers_adopted_life(peers, node, context->area->header.life) ||
+	return peers_adopted_life(peers, node, context->slot->header.life) ||
 	       (peers_unreadable(peers, node) &&
 		peers_adopted_life(peers, node, peers->headers[node - 1].life));
 }
@@ -115,7 +115,7 @@ bool nodes_self_is_declared_dead(const struct context *context)
 bool nodes_others_are_present(const struct context *context)
 {
 	for (node_id_t node = 1; node <= context_last_user(context); node++)
-		if (node != context->node && context_said(context, node) != NULL)
+		if (node != context->node && context_report(context, node) != NULL)
 			return true;
 	return false;
 }
@@ -123,9 +123,9 @@ bool nodes_others_are_present(const struct context *context)
 bool nodes_others_are_running(const struct context *context)
 {
 	for (node_id_t node = 1; node <= context_last_user(context); node++) {
-		const struct said_mirror *said = context_said(context, node);
+		const struct report *report = context_report(context, node);
 
-		if (node != context->node && said != NULL && said->said.role > MEMBER_STOPPED_CAN_LEAD)
+		if (node != context->node && report != NULL && report->record.role > MEMBER_STOPPED_CAN_LEAD)
 			return true;
 	}
 	return false;
@@ -134,10 +134,10 @@ bool nodes_others_are_running(const struct context *context)
 bool nodes_others_can_serve(const struct context *context)
 {
 	for (node_id_t node = 1; node <= context_last_user(context); node++) {
-		const struct said_mirror *said = context_said(context, node);
+		const struct report *report = context_report(context, node);
 
-		if (node != context->node && said != NULL && said->said.role == MEMBER_CAN_LEAD &&
-		    said->said.generation >= context->said->generation)
+		if (node != context->node && report != NULL && report->record.role == MEMBER_CAN_LEAD &&
+		    report->record.generation >= context->reports->generation)
 			return true;
 	}
 	return false;
@@ -146,9 +146,9 @@ bool nodes_others_can_serve(const struct context *context)
 bool nodes_stopped_one_would_lead(const struct context *context)
 {
 	for (node_id_t node = 1; node <= context_last_user(context); node++) {
-		const struct said_mirror *said = context_said(context, node);
+		const struct report *report = context_report(context, node);
 
-		if (said != NULL && said->said.role == MEMBER_STOPPED_CAN_LEAD)
+		if (report != NULL && report->record.role == MEMBER_STOPPED_CAN_LEAD)
 			return true;
 	}
 	return false;
@@ -156,14 +156,14 @@ bool nodes_stopped_one_would_lead(const struct context *context)
 
 uint64_t nodes_check_view(const struct context *context)
 {
-	return area_new_version(context->area);
+	return slot_new_version(context->slot);
 }
 
 bool nodes_view_is_checked(const struct context *context, uint64_t ticket)
 {
-	const struct said_mirror *own = context_said(context, context->node);
+	const struct report *own = context_report(context, context->node);
 
-	return own != NULL && own->said.stamp >= ticket;
+	return own != NULL && own->record.stamp >= ticket;
 }
 
 /*
@@ -191,16 +191,16 @@ node_id_t nodes_locking(const struct context *context, struct window window)
 
 const struct region_set *nodes_marks(const struct context *context, node_id_t node)
 {
-	const struct said_mirror *said = context_said(context, node);
+	const struct report *report = context_report(context, node);
 
 	if (node == context->node)
-		return &context->area->marks;
-	return said == NULL || nodes_has_stopped(context, node) ? NULL : &said->marks;
+		return &context->slot->marks;
+	return report == NULL || nodes_has_stopped(context, node) ? NULL : &report->marks;
 }
 
 node_id_t nodes_marking(const struct context *context, struct window window)
 {
-	for (node_id_t node = 1; node <= AREAS_MAX; node++) {
+	for (node_id_t node = 1; node <= SLOTS_MAX; node++) {
 		const struct region_set *marks = nodes_marks(context, node);
 
 		if (marks != NULL && window_meets(window, marks))
@@ -211,17 +211,17 @@ node_id_t nodes_marking(const struct context *context, struct window window)
 
 bool nodes_may_owe_resync(const struct context *context, struct window window)
 {
-	const struct area *own = context->area;
+	const struct slot *own = context->slot;
 
 	for (node_id_t node = 1; node <= context->superblock.slots; node++) {
-		const struct area_header *header = &context->peers->headers[node - 1];
+		const struct slot_header *header = &context->peers->headers[node - 1];
 
-		if (node != context->node && header->state != AREA_EMPTY &&
+		if (node != context->node && header->state != SLOT_EMPTY &&
 		    !peers_adopted(context->peers, node) &&
 		    (resync_scope_meets(&header->scope, window) || nodes_is_finished(context, node)))
 			return true;
 	}
 	return peers_reconnect_open(context->peers) ||
-	       region_set_count_range(&own->dirt, window.first, window_limit(window)) >
+	       region_set_count_range(&own->resync_bits, window.first, window_limit(window)) >
 		   region_set_count_range(&own->rebuild_only, window.first, window_limit(window));
 }

@@ -16,13 +16,13 @@ bool peers_answered(const struct peers *peers, uint64_t ticket)
 	return peers->finished >= ticket;
 }
 
-struct extent peers_extent(uint32_t areas)
+struct extent peers_extent(uint32_t slots)
 {
 	return (struct extent){.offset_bytes = superblock_header_offset(1),
-			       .size_bytes = areas * BLOCK_BYTES};
+			       .size_bytes = slots * BLOCK_BYTES};
 }
 
-void peers_read(struct peers *peers, struct host *host, uint32_t areas, unsigned leg, uint32_t disk,
+void peers_read(struct peers *peers, struct host *host, uint32_t slots, unsigned leg, uint32_t disk,
 		uint64_t token)
 {
 	struct extent *extent;
@@ -34,7 +34,7 @@ void peers_read(struct peers *peers, struct host *host, uint32_t areas, unsigned
 	peers->reading[leg] = ++peers->begun;
 	host->header_reads++;
 	extent = effect_memory(&host->effects, sizeof(*extent));
-	*extent = peers_extent(areas);
+	*extent = peers_extent(slots);
 	effect = effect_add(&host->effects, EFFECT_READ, token);
 	effect->disks[0] = disk;
 	effect->io.extents = extent;
@@ -44,18 +44,18 @@ void peers_read(struct peers *peers, struct host *host, uint32_t areas, unsigned
 void peers_update(struct peers *peers, const struct host *host, unsigned leg, const uint8_t *bytes,
 		  size_t size)
 {
-	node_id_t areas = (node_id_t)(size / BLOCK_BYTES);
+	node_id_t slots = (node_id_t)(size / BLOCK_BYTES);
 	bool changed = false;
 
 	peers->leg = leg;
-	if (areas > peers->count)
-		peers->count = areas;
-	for (node_id_t node = 1; node <= areas; node++, bytes += BLOCK_BYTES) {
+	if (slots > peers->count)
+		peers->count = slots;
+	for (node_id_t node = 1; node <= slots; node++, bytes += BLOCK_BYTES) {
 		if (memcmp(peers->sectors[node - 1], bytes, sizeof(peers->sectors[0])) == 0)
 			continue;
 		memcpy(peers->sectors[node - 1], bytes, sizeof(peers->sectors[0]));
 		peers->unreadable &= ~(UINT32_C(1) << (node - 1));
-		if (area_header_decode(bytes, node, &peers->headers[node - 1]) != 0)
+		if (slot_header_decode(bytes, node, &peers->headers[node - 1]) != 0)
 			peers->unreadable |= UINT32_C(1) << (node - 1);
 		peers->changed_ns[node - 1] = host->now_ns;
 		changed = true;
@@ -95,7 +95,7 @@ bool peers_unreadable(const struct peers *peers, node_id_t node)
 
 bool peers_awaits_rewrite(const struct peers *peers, node_id_t node)
 {
-	return peers_unreadable(peers, node) && peers->said->nodes[node - 1] != NULL;
+	return peers_unreadable(peers, node) && peers->reports->nodes[node - 1] != NULL;
 }
 
 bool peers_adopted_life(const struct peers *peers, node_id_t node, uint64_t life)
@@ -114,7 +114,7 @@ bool peers_adopted(const struct peers *peers, node_id_t node)
 
 bool peers_bar(const struct peers *peers, node_id_t node)
 {
-	return peers->headers[node - 1].state == AREA_IN_USE && !peers_adopted(peers, node);
+	return peers->headers[node - 1].state == SLOT_IN_USE && !peers_adopted(peers, node);
 }
 
 bool peers_reconnect_open(const struct peers *peers)

@@ -12,19 +12,19 @@
 #include "protocol/fields.h"
 
 struct peers {
-	struct area_header headers[AREAS_MAX]; /* node id - 1 */
+	struct slot_header headers[SLOTS_MAX]; /* node id - 1 */
 	node_id_t count;		       /* no later one has ever been read */
 	unsigned leg;			       /* from which they were read */
-	bool adopted[AREAS_MAX];	       /* the life in that header was adopted */
+	bool adopted[SLOTS_MAX];	       /* the life in that header was adopted */
 	uint64_t ended
-	    [AREAS_MAX]; /* an incarnation that is over, although its node runs; 0: none. Owner: departure.c */
+	    [SLOTS_MAX]; /* an incarnation that is over, although its node runs; 0: none. Owner: departure.c */
 	bool
-	    has_left[AREAS_MAX]; /* the slot is in use, but that member does not use the mirror. Same owner */
+	    has_left[SLOTS_MAX]; /* the slot is in use, but that member does not use the mirror. Same owner */
 	uint32_t unreadable;	 /* bit NODE - 1: that header does not decode (unreadable.h) */
-	const struct said_by_all *said; /* the mirror's */
+	const struct mirror_reports *reports; /* the mirror's */
 	/* What these were decoded from. Most reads find nothing new. */
-	uint8_t sectors[AREAS_MAX][2 * SECTOR_BYTES];
-	uint64_t changed_ns[AREAS_MAX];	  /* when they were first read */
+	uint8_t sectors[SLOTS_MAX][2 * SECTOR_BYTES];
+	uint64_t changed_ns[SLOTS_MAX];	  /* when they were first read */
 	uint64_t wanted, begun, finished; /* numbers of reads */
 	uint64_t reading[LEGS];		  /* the one that is under way there, for a disk may hang; 0: none */
 	uint64_t retry_ns, failing_since_ns;
@@ -33,11 +33,11 @@ struct peers {
 uint64_t peers_ask(struct peers *peers);
 bool peers_answered(const struct peers *peers, uint64_t ticket);
 
-/* Where the headers of a mirror with so many areas lie. */
-struct extent peers_extent(uint32_t areas);
+/* Where the headers of a mirror with so many slots lie. */
+struct extent peers_extent(uint32_t slots);
 
 /* Begin a read from `disk`, which is that of `leg`, if one is wanted and none is under way there. */
-void peers_read(struct peers *peers, struct host *host, uint32_t areas, unsigned leg, uint32_t disk,
+void peers_read(struct peers *peers, struct host *host, uint32_t slots, unsigned leg, uint32_t disk,
 		uint64_t token);
 
 /* Take over headers that were read with something else. */
@@ -57,7 +57,7 @@ bool peers_unreadable(const struct peers *peers, node_id_t node);
 /* That is so, and the node announces the mirror. It is alive and will rewrite the header, so its slot must not be recovered. */
 bool peers_awaits_rewrite(const struct peers *peers, node_id_t node);
 
-/* True when another area says that it has adopted this life of `node`, or the one in its header. */
+/* True when another slot says that it has adopted this life of `node`, or the one in its header. */
 bool peers_adopted_life(const struct peers *peers, node_id_t node, uint64_t life);
 bool peers_adopted(const struct peers *peers, node_id_t node);
 

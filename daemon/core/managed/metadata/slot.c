@@ -7,24 +7,24 @@
 #include "daemon/core/backoff.h"
 #include "daemon/core/managed/metadata/peers.h"
 
-static void blocks_fini(struct area_blocks *blocks)
+static void blocks_fini(struct slot_blocks *blocks)
 {
 	region_set_fini(&blocks->marks);
-	region_set_fini(&blocks->dirt);
+	region_set_fini(&blocks->resync_bits);
 	blocks->header = false;
 }
 
-void area_fini(struct area *area)
+void slot_fini(struct slot *slot)
 {
-	region_set_fini(&area->marks);
-	region_set_fini(&area->dirt);
-	region_set_fini(&area->beyond);
-	region_set_fini(&area->retained);
-	region_set_fini(&area->rebuild_only);
-	region_set_fini(&area->copied);
-	blocks_fini(&area->changed);
-	blocks_fini(&area->missed);
-	blocks_fini(&area->writing);
+	region_set_fini(&slot->marks);
+	region_set_fini(&slot->resync_bits);
+	region_set_fini(&slot->beyond);
+	region_set_fini(&slot->retained);
+	region_set_fini(&slot->rebuild_only);
+	region_set_fini(&slot->copied);
+	blocks_fini(&slot->changed);
+	blocks_fini(&slot->missed);
+	blocks_fini(&slot->writing);
 }
 
 /* --- changes --- */
@@ -40,33 +40,33 @@ static void blocks_add_set(struct region_set *blocks, const struct region_set *r
 		blocks_add(blocks, first, end);
 }
 
-void area_mark(struct area *area, region_t region)
+void slot_mark(struct slot *slot, region_t region)
 {
-	if (!region_set_add(&area->marks, region))
+	if (!region_set_add(&slot->marks, region))
 		return;
-	blocks_add(&area->changed.marks, region, (uint64_t)region + 1);
-	area->version++;
-	area->urgent = true;
+	blocks_add(&slot->changed.marks, region, (uint64_t)region + 1);
+	slot->version++;
+	slot->urgent = true;
 }
 
-void area_mark_all(struct area *area, struct window window)
+void slot_mark_all(struct slot *slot, struct window window)
 {
 	uint64_t end = (uint64_t)window.first + window.count;
 
-	if (region_set_count_range(&area->marks, window.first, end) == window.count)
+	if (region_set_count_range(&slot->marks, window.first, end) == window.count)
 		return;
-	region_set_add_range(&area->marks, window.first, end);
-	blocks_add(&area->changed.marks, window.first, end);
-	area->version++;
-	area->urgent = true;
+	region_set_add_range(&slot->marks, window.first, end);
+	blocks_add(&slot->changed.marks, window.first, end);
+	slot->version++;
+	slot->urgent = true;
 }
 
-void area_unmark(struct area *area, const struct region_set *regions)
+void slot_unmark(struct slot *slot, const struct region_set *regions)
 {
-	region_set_subtract(&area->marks, regions);
-	blocks_add_set(&area->changed.marks, regions);
-	area->version++;
-	area->urgent = true;
+	region_set_subtract(&slot->marks, regions);
+	blocks_add_set(&slot->changed.marks, regions);
+	slot->version++;
+	slot->urgent = true;
 }
 
 static uint64_t window_end(struct window window)
@@ -74,215 +74,216 @@ static uint64_t window_end(struct window window)
 	return (uint64_t)window.first + window.count;
 }
 
-static void store_urgently(struct area *area, const struct region_set *regions)
+static void store_urgently(struct slot *slot, const struct region_set *regions)
 {
-	blocks_add_set(&area->changed.dirt, regions);
-	area->dirt_version = ++area->version;
-	area->urgent = true;
+	blocks_add_set(&slot->changed.resync_bits, regions);
+	slot->resync_version = ++slot->version;
+	slot->urgent = true;
 }
 
-/* `set` is one of those that are stored in the dirt bitmap. */
-static void add_urgently(struct area *area, struct region_set *set, const struct region_set *regions)
+/* `set` is one of those that are stored in the resync bitmap. */
+static void add_urgently(struct slot *slot, struct region_set *set, const struct region_set *regions)
 {
 	if (region_set_is_subset(regions, set))
 		return;
 	region_set_union_with(set, regions);
-	store_urgently(area, regions);
+	store_urgently(slot, regions);
 }
 
-static void add_work(struct area *area, const struct region_set *regions)
+static void add_work(struct slot *slot, const struct region_set *regions)
 {
-	struct window lock = area->header.lock;
+	struct window lock = slot->header.lock;
 
-	area->dirty_again |= region_set_count_range(regions, lock.first, window_end(lock)) > 0;
-	region_set_subtract(&area->copied, regions);
-	add_urgently(area, &area->dirt, regions);
+	slot->dirty_again |= region_set_count_range(regions, lock.first, window_end(lock)) > 0;
+	region_set_subtract(&slot->copied, regions);
+	add_urgently(slot, &slot->resync_bits, regions);
 }
 
 /* A wider scope must become durable like a new bit. */
-void area_add_dirt(struct area *area, const struct region_set *regions)
+void slot_add_resync(struct slot *slot, const struct region_set *regions)
 {
-	uint64_t rebuild_only = region_set_count(&area->rebuild_only);
+	uint64_t rebuild_only = region_set_count(&slot->rebuild_only);
 
-	region_set_subtract(&area->rebuild_only, regions);
-	if (region_set_count(&area->rebuild_only) != rebuild_only)
-		store_urgently(area, regions);
-	add_work(area, regions);
+	region_set_subtract(&slot->rebuild_only, regions);
+	if (region_set_count(&slot->rebuild_only) != rebuild_only)
+		store_urgently(slot, regions);
+	add_work(slot, regions);
 }
 
-void area_add_all_dirt(struct area *area, uint64_t regions)
+void slot_resync_all(struct slot *slot, uint64_t regions)
 {
 	struct region_set all = REGION_SET_EMPTY;
 
 	region_set_add_range(&all, 0, regions);
-	area_add_dirt(area, &all);
+	slot_add_resync(slot, &all);
 	region_set_fini(&all);
 }
 
-void area_add_rebuild(struct area *area, const struct region_set *regions)
+void slot_add_rebuild(struct slot *slot, const struct region_set *regions)
 {
 	struct region_set for_all = REGION_SET_EMPTY;
 
-	region_set_copy(&for_all, &area->dirt);
-	region_set_subtract(&for_all, &area->rebuild_only);
-	add_work(area, regions);
-	region_set_union_with(&area->rebuild_only, regions);
-	region_set_subtract(&area->rebuild_only, &for_all);
+	region_set_copy(&for_all, &slot->resync_bits);
+	region_set_subtract(&for_all, &slot->rebuild_only);
+	add_work(slot, regions);
+	region_set_union_with(&slot->rebuild_only, regions);
+	region_set_subtract(&slot->rebuild_only, &for_all);
 	region_set_fini(&for_all);
 }
 
-void area_retain(struct area *area, const struct region_set *regions)
+void slot_retain(struct slot *slot, const struct region_set *regions)
 {
-	add_urgently(area, &area->retained, regions);
+	add_urgently(slot, &slot->retained, regions);
 }
 
-void area_resume_retained(struct area *area)
+void slot_resume_retained(struct slot *slot)
 {
-	if (region_set_is_empty(&area->retained))
+	if (region_set_is_empty(&slot->retained))
 		return;
-	area_add_rebuild(area, &area->retained);
-	region_set_clear(&area->retained);
+	slot_add_rebuild(slot, &slot->retained);
+	region_set_clear(&slot->retained);
 }
 
-void area_drop_retained(struct area *area)
+void slot_drop_retained(struct slot *slot)
 {
-	if (region_set_is_empty(&area->retained))
+	if (region_set_is_empty(&slot->retained))
 		return;
-	blocks_add_set(&area->changed.dirt, &area->retained);
-	region_set_clear(&area->retained);
-	area->version++;
-	area->urgent = true;
+	blocks_add_set(&slot->changed.resync_bits, &slot->retained);
+	region_set_clear(&slot->retained);
+	slot->version++;
+	slot->urgent = true;
 }
 
-void area_lock(struct area *area, struct window window)
+void slot_lock(struct slot *slot, struct window window)
 {
-	area->header.lock = window;
-	area->dirty_again = false;
-	area_header_changed(area);
+	slot->header.lock = window;
+	slot->dirty_again = false;
+	slot_header_changed(slot);
 }
 
-void area_note_copied(struct area *area)
+void slot_note_copied(struct slot *slot)
 {
-	struct window lock = area->header.lock;
+	struct window lock = slot->header.lock;
 
-	if (!area->dirty_again)
-		region_set_add_range(&area->copied, lock.first, window_end(lock));
+	if (!slot->dirty_again)
+		region_set_add_range(&slot->copied, lock.first, window_end(lock));
 }
 
-void area_forget_copied(struct area *area)
+void slot_forget_copied(struct slot *slot)
 {
-	region_set_clear(&area->copied);
-	area->dirty_again = true;
+	region_set_clear(&slot->copied);
+	slot->dirty_again = true;
 }
 
-static void clean(struct area *area, struct region_set *regions, bool retains)
+static void clean(struct slot *slot, struct region_set *regions, bool retains)
 {
 	if (retains)
-		region_set_union_with(&area->retained, regions);
-	region_set_subtract(&area->dirt, regions);
-	blocks_add_set(&area->changed.dirt, regions);
+		region_set_union_with(&slot->retained, regions);
+	region_set_subtract(&slot->resync_bits, regions);
+	blocks_add_set(&slot->changed.resync_bits, regions);
 	region_set_clear(regions);
-	region_set_intersect(&area->rebuild_only, &area->dirt);
-	area->version++;
-	area->urgent = true;
+	region_set_intersect(&slot->rebuild_only, &slot->resync_bits);
+	slot->version++;
+	slot->urgent = true;
 }
 
-void area_clean_copied(struct area *area, bool retains)
+void slot_clean_copied(struct slot *slot, bool retains)
 {
-	clean(area, &area->copied, retains);
+	clean(slot, &slot->copied, retains);
 }
 
-void area_clean_rebuild(struct area *area, bool retains)
+void slot_clean_rebuild(struct slot *slot, bool retains)
 {
-	if (!region_set_is_empty(&area->rebuild_only))
-		clean(area, &area->rebuild_only, retains);
+	if (!region_set_is_empty(&slot->rebuild_only))
+		clean(slot, &slot->rebuild_only, retains);
 }
 
-void area_leave_dirt(struct area *area, const struct region_set *regions)
+void slot_drop_resync(struct slot *slot, const struct region_set *regions)
 {
-	blocks_add_set(&area->changed.dirt, &area->dirt);
-	region_set_subtract(&area->dirt, regions);
-	region_set_intersect(&area->rebuild_only, &area->dirt);
-	area->version++;
-	area->urgent = true;
+	blocks_add_set(&slot->changed.resync_bits, &slot->resync_bits);
+	region_set_subtract(&slot->resync_bits, regions);
+	region_set_intersect(&slot->rebuild_only, &slot->resync_bits);
+	slot->version++;
+	slot->urgent = true;
 }
 
-void area_header_changed(struct area *area)
+void slot_header_changed(struct slot *slot)
 {
-	area->changed.header = true;
-	area->version++;
-	area->urgent = true;
+	slot->changed.header = true;
+	slot->version++;
+	slot->urgent = true;
 }
 
-uint64_t area_new_version(struct area *area)
+uint64_t slot_new_version(struct slot *slot)
 {
-	area->version++;
-	return area_hurry(area);
+	slot->version++;
+	return slot_hurry(slot);
 }
 
-void area_rewrite(struct area *area, uint64_t regions)
+void slot_rewrite(struct slot *slot, uint64_t regions)
 {
-	blocks_add(&area->changed.marks, 0, regions);
-	blocks_add(&area->changed.dirt, 0, regions);
-	area_header_changed(area);
+	blocks_add(&slot->changed.marks, 0, regions);
+	blocks_add(&slot->changed.resync_bits, 0, regions);
+	slot_header_changed(slot);
 }
 
-void area_add_growth(struct area *area, uint64_t old_regions, uint64_t new_regions)
+void slot_add_growth(struct slot *slot, uint64_t old_regions, uint64_t new_regions)
 {
 	struct region_set added = REGION_SET_EMPTY;
 
 	region_set_add_range(&added, old_regions, new_regions);
-	area_add_dirt(area, &added);
+	slot_add_resync(slot, &added);
 	region_set_fini(&added);
-	area->growth_version = area_hurry(area);
+	slot->growth_version = slot_hurry(slot);
 }
 
-leg_set_t area_legs_with_growth(const struct area *area)
+leg_set_t slot_legs_with_growth(const struct slot *slot)
 {
-	if (area->durable >= area->growth_version)
+	if (slot->durable >= slot->growth_version)
 		return ALL_LEGS;
-	return area->reached >= area->growth_version ? ALL_LEGS & ~area->lagging : 0;
+	return slot->reached >= slot->growth_version ? ALL_LEGS & ~slot->lagging : 0;
 }
 
-void area_drop_beyond(struct area *area, uint64_t regions)
+void slot_drop_beyond(struct slot *slot, uint64_t regions)
 {
-	if (region_set_is_empty(&area->beyond))
+	if (region_set_is_empty(&slot->beyond))
 		return;
-	region_set_clear(&area->beyond);
-	blocks_add(&area->changed.dirt, regions - 1, regions);
-	area_header_changed(area);
-	(void)area_hurry(area);
+	region_set_clear(&slot->beyond);
+	blocks_add(&slot->changed.resync_bits, regions - 1, regions);
+	slot_header_changed(slot);
+	(void)slot_hurry(slot);
 }
 
-void area_load(struct area *area, uint64_t regions, const struct area_header *header,
+void slot_load(struct slot *slot, uint64_t regions, const struct slot_header *header,
 	       struct region_set *marks)
 {
-	area->header = *header;
+	slot->header = *header;
 	for (unsigned leg = 0; leg < LEGS; leg++)
-		area->life_stored[leg] = header->life;
-	region_set_move(&area->marks, marks);
-	region_set_clear(&area->dirt);
-	region_set_clear(&area->rebuild_only);
-	area_rewrite(area, regions);
-	area->dirt_version = area->version;
+		slot->life_stored[leg] = header->life;
+	region_set_move(&slot->marks, marks);
+	region_set_clear(&slot->resync_bits);
+	region_set_clear(&slot->rebuild_only);
+	slot_rewrite(slot, regions);
+	slot->resync_version = slot->version;
 }
 
-uint64_t area_hurry(struct area *area)
+uint64_t slot_hurry(struct slot *slot)
 {
-	area->urgent = true;
-	return area->version;
+	slot->urgent = true;
+	return slot->version;
 }
 
-bool area_is_durable(const struct area *area, uint64_t version)
+bool slot_is_durable(const struct slot *slot, uint64_t version)
 {
-	return area->durable >= version;
+	return slot->durable >= version;
 }
 
 /* --- rounds --- */
 
-static bool blocks_are_empty(const struct area_blocks *blocks)
+static bool blocks_are_empty(const struct slot_blocks *blocks)
 {
-	return !blocks->header && region_set_is_empty(&blocks->marks) && region_set_is_empty(&blocks->dirt);
+	return !blocks->header && region_set_is_empty(&blocks->marks) &&
+	       region_set_is_empty(&blocks->resync_bits);
 }
 
 /* Move up to `room` blocks from one set to the other. Returns how many. */
@@ -298,11 +299,11 @@ static unsigned blocks_take(struct region_set *from, struct region_set *to, unsi
 	return taken;
 }
 
-static void blocks_return(const struct area_blocks *from, struct area_blocks *to)
+static void blocks_return(const struct slot_blocks *from, struct slot_blocks *to)
 {
 	to->header |= from->header;
 	region_set_union_with(&to->marks, &from->marks);
-	region_set_union_with(&to->dirt, &from->dirt);
+	region_set_union_with(&to->resync_bits, &from->resync_bits);
 }
 
 struct round {
@@ -322,24 +323,25 @@ static void round_bitmap(struct round *round, const struct region_set *blocks,
 			 const struct region_set *regions, uint64_t offset_bytes)
 {
 	for (region_t block = 0; region_set_next(blocks, block, &block); block++)
-		area_bits_encode(regions, block,
+		slot_bits_encode(regions, block,
 				 round_block(round, offset_bytes + (uint64_t)block * BLOCK_BYTES));
 }
 
 /* A node that follows a grow schedules the new regions itself (follow.c). */
-static void round_dirt(struct round *round, struct area *area, const struct superblock *label, node_id_t node)
+static void round_resync_bits(struct round *round, struct slot *slot, const struct superblock *superblock,
+			      node_id_t node)
 {
 	struct region_set all = REGION_SET_EMPTY;
 
-	region_set_remove_range(&area->beyond, 0, superblock_regions(label));
-	if (!region_set_is_empty(&area->writing.dirt) &&
-	    (!region_set_is_empty(&area->beyond) || !region_set_is_empty(&area->retained))) {
-		region_set_copy(&all, &area->beyond);
-		region_set_union_with(&all, &area->retained);
-		region_set_union_with(&all, &area->dirt);
+	region_set_remove_range(&slot->beyond, 0, superblock_regions(superblock));
+	if (!region_set_is_empty(&slot->writing.resync_bits) &&
+	    (!region_set_is_empty(&slot->beyond) || !region_set_is_empty(&slot->retained))) {
+		region_set_copy(&all, &slot->beyond);
+		region_set_union_with(&all, &slot->retained);
+		region_set_union_with(&all, &slot->resync_bits);
 	}
-	round_bitmap(round, &area->writing.dirt, region_set_is_empty(&all) ? &area->dirt : &all,
-		     superblock_dirt_offset(label, node));
+	round_bitmap(round, &slot->writing.resync_bits, region_set_is_empty(&all) ? &slot->resync_bits : &all,
+		     superblock_resync_offset(superblock, node));
 	region_set_fini(&all);
 }
 
@@ -353,119 +355,119 @@ static leg_set_t legs_with_disk(const uint32_t disks[LEGS])
 }
 
 /* A mirror of two legs needs none: each of its resync bits is for the other leg. */
-static void update_scope(struct area *area, const struct superblock *superblock)
+static void update_scope(struct slot *slot, const struct superblock *superblock)
 {
 	struct resync_scope scope = {.is_recorded = false};
 	struct region_set regions = REGION_SET_EMPTY;
 
-	if (leg_set_count(superblock->listed) > LEGS_MIN || !region_set_is_empty(&area->rebuild_only)) {
-		region_set_copy(&regions, &area->dirt);
-		region_set_subtract(&regions, &area->rebuild_only);
-		region_set_union_with(&regions, &area->beyond);
+	if (leg_set_count(superblock->listed) > LEGS_MIN || !region_set_is_empty(&slot->rebuild_only)) {
+		region_set_copy(&regions, &slot->resync_bits);
+		region_set_subtract(&regions, &slot->rebuild_only);
+		region_set_union_with(&regions, &slot->beyond);
 		scope = resync_scope_of(&regions);
 		region_set_fini(&regions);
 	}
-	area->changed.header |= memcmp(&scope, &area->header.scope, sizeof(scope)) != 0;
-	area->header.scope = scope;
+	slot->changed.header |= memcmp(&scope, &slot->header.scope, sizeof(scope)) != 0;
+	slot->header.scope = scope;
 }
 
-bool area_write(struct area *area, struct host *host, const struct superblock *label,
+bool slot_write(struct slot *slot, struct host *host, const struct superblock *superblock,
 		const uint32_t disks[LEGS], uint32_t read_disk, uint64_t token)
 {
-	struct area_blocks *from = blocks_are_empty(&area->changed) ? &area->missed : &area->changed;
+	struct slot_blocks *from = blocks_are_empty(&slot->changed) ? &slot->missed : &slot->changed;
 	unsigned room = host->config.round_blocks, taken = 0;
 	node_id_t node = host->config.node;
 	struct round round = {0};
 	struct effect *effect;
 
-	if (area->in_round || !area->urgent || host->now_ns < area->retry_ns || legs_with_disk(disks) == 0)
+	if (slot->in_round || !slot->urgent || host->now_ns < slot->retry_ns || legs_with_disk(disks) == 0)
 		return false;
-	if (area->changed.header || !region_set_is_empty(&area->changed.dirt))
-		update_scope(area, label);
+	if (slot->changed.header || !region_set_is_empty(&slot->changed.resync_bits))
+		update_scope(slot, superblock);
 	if (from->header) {
-		area->writing.header = true;
-		area->header_version = area->version;
-		area->header_life = area->header.life;
+		slot->writing.header = true;
+		slot->header_version = slot->version;
+		slot->header_life = slot->header.life;
 		from->header = false;
 		taken = 1;
 	}
-	taken += blocks_take(&from->dirt, &area->writing.dirt, room - taken);
-	taken += blocks_take(&from->marks, &area->writing.marks, room - taken);
-	area->urgent = !blocks_are_empty(&area->changed) || !blocks_are_empty(&area->missed);
-	area->round_version = area->urgent ? area->durable : area->version;
-	area->round_reaches = blocks_are_empty(&area->changed) ? area->version : area->reached;
+	taken += blocks_take(&from->resync_bits, &slot->writing.resync_bits, room - taken);
+	taken += blocks_take(&from->marks, &slot->writing.marks, room - taken);
+	slot->urgent = !blocks_are_empty(&slot->changed) || !blocks_are_empty(&slot->missed);
+	slot->round_version = slot->urgent ? slot->durable : slot->version;
+	slot->round_reaches = blocks_are_empty(&slot->changed) ? slot->version : slot->reached;
 	if (taken == 0) {
-		area->durable = area->reached = area->version;
+		slot->durable = slot->reached = slot->version;
 		return true;
 	}
 	round.extents = effect_memory(&host->effects, taken * sizeof(*round.extents));
 	round.data = effect_memory(&host->effects, (size_t)taken * BLOCK_BYTES);
-	if (area->writing.header)
-		area_header_encode(&area->header, node, round_block(&round, superblock_header_offset(node)));
-	round_dirt(&round, area, label, node);
-	round_bitmap(&round, &area->writing.marks, &area->marks, superblock_marks_offset(label, node));
+	if (slot->writing.header)
+		slot_header_encode(&slot->header, node, round_block(&round, superblock_header_offset(node)));
+	round_resync_bits(&round, slot, superblock, node);
+	round_bitmap(&round, &slot->writing.marks, &slot->marks, superblock_marks_offset(superblock, node));
 	assert(round.count == taken);
 
-	area->in_round = true;
-	area->round_ns = host->now_ns;
-	host->area_writes++;
+	slot->in_round = true;
+	slot->round_ns = host->now_ns;
+	host->slot_writes++;
 	effect = effect_add(&host->effects, EFFECT_WRITE, token);
-	memcpy(area->round_disks, disks, sizeof(area->round_disks));
+	memcpy(slot->round_disks, disks, sizeof(slot->round_disks));
 	memcpy(effect->disks, disks, sizeof(effect->disks));
 	effect->io.extents = round.extents;
 	effect->io.count = round.count;
 	effect->io.data = round.data;
-	for (unsigned leg = 0; leg < LEGS && area->wants_headers && read_disk != 0; leg++) {
+	for (unsigned leg = 0; leg < LEGS && slot->wants_headers && read_disk != 0; leg++) {
 		if (disks[leg] != read_disk)
 			continue;
-		effect->io.after = peers_extent(label->slots);
-		effect->io.after_disk = area->after_leg = leg;
+		effect->io.after = peers_extent(superblock->slots);
+		effect->io.after_disk = slot->after_leg = leg;
 		host->header_reads++;
 	}
-	area->wants_headers = false;
+	slot->wants_headers = false;
 	return false;
 }
 
-void area_leg_missed(struct area *area, unsigned leg)
+void slot_leg_missed(struct slot *slot, unsigned leg)
 {
-	area->lagging |= leg_bit(leg);
+	slot->lagging |= leg_bit(leg);
 }
 
-void area_leg_written(struct area *area, unsigned leg)
+void slot_leg_written(struct slot *slot, unsigned leg)
 {
-	if (area->round_version > area->durable)
-		area->lagging &= ~leg_bit(leg);
-	if (!area->writing.header)
+	if (slot->round_version > slot->durable)
+		slot->lagging &= ~leg_bit(leg);
+	if (!slot->writing.header)
 		return;
-	area->header_stored[leg] = area->header_version;
-	area->life_stored[leg] = area->header_life;
+	slot->header_stored[leg] = slot->header_version;
+	slot->life_stored[leg] = slot->header_life;
 }
 
-void area_written(struct area *area, const struct host *host, bool reached, bool durable)
+void slot_written(struct slot *slot, const struct host *host, bool reached, bool durable)
 {
-	area->in_round = false;
-	area->tried_ns = area->round_ns;
+	slot->in_round = false;
+	slot->tried_ns = slot->round_ns;
 	if (reached)
-		area->reached = area->round_reaches;
+		slot->reached = slot->round_reaches;
 	if (durable) {
-		area->durable = area->round_version;
-		area->failing_since_ns = 0;
+		slot->durable = slot->round_version;
+		slot->failing_since_ns = 0;
 	} else {
-		blocks_return(&area->writing, reached ? &area->missed : &area->changed);
-		area->urgent = true;
-		area->retry_ns = backoff_retry_ns(&area->failing_since_ns, host->now_ns);
+		blocks_return(&slot->writing, reached ? &slot->missed : &slot->changed);
+		slot->urgent = true;
+		slot->retry_ns = backoff_retry_ns(&slot->failing_since_ns, host->now_ns);
 	}
-	blocks_fini(&area->writing);
+	blocks_fini(&slot->writing);
 }
 
-void area_retry_soon(struct area *area, const struct host *host)
+void slot_retry_soon(struct slot *slot, const struct host *host)
 {
-	area->failing_since_ns = 0;
-	if (area->retry_ns > host->now_ns + BACKOFF_RETRY_NS)
-		area->retry_ns = host->now_ns;
+	slot->failing_since_ns = 0;
+	if (slot->retry_ns > host->now_ns + BACKOFF_RETRY_NS)
+		slot->retry_ns = host->now_ns;
 }
 
-leg_set_t area_writing_legs(const struct area *area)
+leg_set_t slot_writing_legs(const struct slot *slot)
 {
-	return area->in_round ? legs_with_disk(area->round_disks) : 0;
+	return slot->in_round ? legs_with_disk(slot->round_disks) : 0;
 }

@@ -47,12 +47,12 @@ bool bad_blocks_lost(const struct bad_blocks *bad, uint64_t *ret_offset_bytes)
 
 static struct window region_at(const struct bad_blocks *bad, uint64_t disk_offset_bytes)
 {
-	const struct superblock *label = &bad->context->superblock;
+	const struct superblock *superblock = &bad->context->superblock;
 
 	if (disk_offset_bytes == 0)
 		return (struct window){0};
-	return (struct window){.first = (region_t)((disk_offset_bytes - label->data_offset_bytes) /
-						   label->region_bytes),
+	return (struct window){.first = (region_t)((disk_offset_bytes - superblock->data_offset_bytes) /
+						   superblock->region_bytes),
 			       .count = 1};
 }
 
@@ -132,7 +132,7 @@ void bad_blocks_watch_writers(struct bad_blocks *bad)
 		return;
 	if (context_is_due(bad->context, bad->retry_ns))
 		region_set_clear(&bad->lost);
-	for (node_id_t node = 1; node <= AREAS_MAX; node++)
+	for (node_id_t node = 1; node <= SLOTS_MAX; node++)
 		if (nodes_marks(bad->context, node) != NULL)
 			region_set_subtract(&bad->lost, nodes_marks(bad->context, node));
 }

@@ -266,7 +266,7 @@ void copier_flushed(struct copier *copier, bool success)
 		return;
 	}
 	/* The next flush may succeed although this one has lost data. */
-	area_forget_copied(copier->context->area);
+	slot_forget_copied(copier->context->slot);
 	(void)unlock(copier);
 }
 
@@ -288,13 +288,13 @@ static bool finish(struct copier *copier)
 
 bool copier_advance(struct copier *copier)
 {
-	struct area *area = copier->context->area;
+	struct slot *slot = copier->context->slot;
 
 	known_flaws_follow(&copier->flaws);
 	bad_blocks_watch_writers(&copier->bad);
 	/* A disk that has failed may come back without the contents of its write cache. */
-	if ((!copier_is_idle(copier) || !region_set_is_empty(&area->copied)) && !may_copy(copier))
-		area_forget_copied(area);
+	if ((!copier_is_idle(copier) || !region_set_is_empty(&slot->copied)) && !may_copy(copier))
+		slot_forget_copied(slot);
 	switch (copier->state.now) {
 	case COPIER_IDLE: return begin(copier);
 	case COPIER_LOCKING:

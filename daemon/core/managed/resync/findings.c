@@ -48,8 +48,9 @@ void findings_drop_resynced(struct findings *findings, const struct context *con
 	     (context->superblock.proposal.wanted ||
 	      superblock_members(&context->superblock) != superblock_in_sync(&context->superblock))))
 		return;
-	drop_regions(findings, &context->area->dirt, context_regions(context));
-	for (node_id_t node = 1; node <= AREAS_MAX; node++)
-		if (node != context->node && context_said(context, node) != NULL)
-			drop_regions(findings, &context_said(context, node)->dirt, context_regions(context));
+	drop_regions(findings, &context->slot->resync_bits, context_regions(context));
+	for (node_id_t node = 1; node <= SLOTS_MAX; node++)
+		if (node != context->node && context_report(context, node) != NULL)
+			drop_regions(findings, &context_report(context, node)->resync_bits,
+				     context_regions(context));
 }

@@ -43,7 +43,7 @@ bool range_lock_is_free(const struct range_lock *lock)
 
 bool range_lock_is_durable(const struct range_lock *lock)
 {
-	return area_is_durable(lock->context->area, lock->version);
+	return slot_is_durable(lock->context->slot, lock->version);
 }
 
 bool range_lock_is_incoherent(const struct range_lock *lock)
@@ -53,8 +53,8 @@ bool range_lock_is_incoherent(const struct range_lock *lock)
 
 static void store(struct range_lock *lock, struct window window)
 {
-	area_lock(lock->context->area, window);
-	lock->version = area_hurry(lock->context->area);
+	slot_lock(lock->context->slot, window);
+	lock->version = slot_hurry(lock->context->slot);
 }
 
 void range_lock_acquire(struct range_lock *lock, struct window window, bool reads_all_legs)
@@ -108,7 +108,7 @@ static struct extent marks_extent(const struct range_lock *lock, node_id_t node)
 static void read_slots(struct range_lock *lock)
 {
 	const struct context *context = lock->context;
-	struct extent *extents = effect_memory(&context->host->effects, (1 + AREAS_MAX) * sizeof(*extents));
+	struct extent *extents = effect_memory(&context->host->effects, (1 + SLOTS_MAX) * sizeof(*extents));
 	struct effect *effect = effect_add(&context->host->effects, EFFECT_READ,
 					   disks_read_token(context, FOR_RANGE_LOCK));
 
@@ -142,11 +142,11 @@ static node_id_t writer_on_disk(const struct range_lock *lock, const uint8_t *by
 			continue;
 		for (size_t i = 0; i < marks_extent(lock, node).size_bytes / BLOCK_BYTES;
 		     i++, bytes += BLOCK_BYTES)
-			area_bits_decode(bytes, block + i, context_regions(context), &marks);
+			slot_bits_decode(bytes, block + i, context_regions(context), &marks);
 		marked = peers_bar(context->peers, node) && !nodes_has_stopped(context, node) &&
 			 window_meets(lock->window, &marks);
 		region_set_fini(&marks);
-		if (marked && (found == NODE_NONE || context_said(context, node) == NULL))
+		if (marked && (found == NODE_NONE || context_report(context, node) == NULL))
 			found = node;
 	}
 	return found;
@@ -162,7 +162,7 @@ static void check_coherence(struct range_lock *lock, node_id_t on_disk, node_id_
 {
 	const struct context *context = lock->context;
 	bool missing = on_disk == NODE_NONE && broadcast != context->node;
-	uint64_t stamp = missing ? context_said(context, broadcast)->said.stamp : 0;
+	uint64_t stamp = missing ? context_report(context, broadcast)->record.stamp : 0;
 	bool incoherent;
 
 	if (stamp != lock->suspect_stamp)
@@ -183,7 +183,7 @@ static void give_way_to_writer(struct range_lock *lock, node_id_t on_disk, node_
 	bool overdue = schedule_yield_is_overdue(lock->schedule);
 
 	/* Other nodes would yield in vain while a node outside the group has bits there. */
-	if (on_disk == NODE_NONE || context_said(lock->context, on_disk) != NULL)
+	if (on_disk == NODE_NONE || context_report(lock->context, on_disk) != NULL)
 		schedule_request_yield(lock->schedule, lock->window.first);
 	else if (windows_overlap(lock->window, schedule_yield_request(lock->schedule)))
 		schedule_withdraw_yield(lock->schedule);

@@ -11,12 +11,12 @@ void resync_drop_needless(struct resync *resync)
 	const struct context *context = resync->context;
 
 	if (superblock_rebuilding(&context->superblock) == 0)
-		area_clean_rebuild(context->area, context_retains_bits(context));
+		slot_clean_rebuild(context->slot, context_retains_bits(context));
 }
 
 bool resync_needs_flush(const struct resync *resync, bool continues)
 {
-	return !region_set_is_empty(&resync->context->area->copied) &&
+	return !region_set_is_empty(&resync->context->slot->copied) &&
 	       (!continues || resync->unflushed_windows >= FLUSH_WINDOWS);
 }
 
@@ -30,27 +30,27 @@ void resync_flush_begins(struct resync *resync)
 static bool has_work(const struct job *job)
 {
 	const struct resync *resync = (const struct resync *)job;
-	const struct area *area = resync->context->area;
+	const struct slot *slot = resync->context->slot;
 
-	return !region_set_is_empty(&area->copied) ||
-	       (!region_set_is_empty(&area->dirt) &&
-		!region_set_is_subset(&area->dirt, bad_blocks_postponed(resync->bad)));
+	return !region_set_is_empty(&slot->copied) ||
+	       (!region_set_is_empty(&slot->resync_bits) &&
+		!region_set_is_subset(&slot->resync_bits, bad_blocks_postponed(resync->bad)));
 }
 
 /* All regions of a window must have the same targets. */
-static struct window cut_where_targets_change(const struct area *area, struct window window)
+static struct window cut_where_targets_change(const struct slot *slot, struct window window)
 {
 	uint64_t first, end;
 
-	if (region_set_next_run_below(&area->rebuild_only, window.first, window_limit(window), &first, &end))
+	if (region_set_next_run_below(&slot->rebuild_only, window.first, window_limit(window), &first, &end))
 		window.count = (uint32_t)((first > window.first ? first : end) - window.first);
 	return window;
 }
 
-/* A region that has entered the scope since the window was locked is copied again (area_note_copied()). */
+/* A region that has entered the scope since the window was locked is copied again (slot_note_copied()). */
 static bool is_rebuild_only(const struct context *context, struct window window)
 {
-	return window_meets(window, &context->area->rebuild_only);
+	return window_meets(window, &context->slot->rebuild_only);
 }
 
 /* A copy of a source that is odd, unnoticed so far, would outvote the sound legs later. */
@@ -78,7 +78,7 @@ static struct window choose(struct job *job)
 {
 	struct resync *resync = (struct resync *)job;
 	const struct context *context = resync->context;
-	const struct region_set *work = &context->area->dirt;
+	const struct region_set *work = &context->slot->resync_bits;
 	struct region_set rest = REGION_SET_EMPTY;
 	struct window window;
 
@@ -94,7 +94,7 @@ static struct window choose(struct job *job)
 	window = schedule_choose(resync->schedule, work, schedule_cursor(resync->schedule),
 				 schedule_window_regions(resync->schedule));
 	region_set_fini(&rest);
-	window = cut_where_targets_change(context->area, window);
+	window = cut_where_targets_change(context->slot, window);
 	job->merges = must_merge(resync, window);
 	return window;
 }
@@ -112,7 +112,7 @@ static bool copied(struct job *job, struct window window)
 	struct resync *resync = (struct resync *)job;
 
 	schedule_count_window(resync->schedule, window);
-	area_note_copied(resync->context->area);
+	slot_note_copied(resync->context->slot);
 	resync->unflushed_windows++;
 	schedule_skip(resync->schedule, window);
 	return false;
@@ -156,8 +156,8 @@ static void finish(struct job *job, struct window window)
 	const struct context *context = ((struct resync *)job)->context;
 
 	(void)window;
-	cleared_add(context, &context->area->copied);
-	area_clean_copied(context->area, context_retains_bits(context));
+	cleared_add(context, &context->slot->copied);
+	slot_clean_copied(context->slot, context_retains_bits(context));
 }
 
 void resync_job_init(struct resync *resync, const struct context *context, struct schedule *schedule,

@@ -67,7 +67,7 @@ void schedule_request_yield(struct schedule *schedule, region_t region)
 
 	if (schedule->yield.count == 0 && now_ns(schedule) >= schedule->rest_until_ns) {
 		schedule->yield_begun_ns = now_ns(schedule);
-		schedule->has_priority = region_set_contains(&schedule->context->area->dirt, region);
+		schedule->has_priority = region_set_contains(&schedule->context->slot->resync_bits, region);
 		set_yield(schedule, region,
 			  schedule->has_priority || rate_limit(schedule) != 0
 			      ? schedule_window_regions(schedule)
@@ -82,7 +82,7 @@ static uint64_t regions_marked_by_all(const struct context *context)
 {
 	uint64_t marked = 0;
 
-	for (node_id_t node = 1; node <= AREAS_MAX; node++) {
+	for (node_id_t node = 1; node <= SLOTS_MAX; node++) {
 		const struct region_set *marks = nodes_marks(context, node);
 
 		marked += marks == NULL ? 0 : region_set_count(marks);
@@ -128,7 +128,7 @@ static bool next_region(const struct schedule *schedule, const struct region_set
 	uint64_t first, end;
 
 	while (from <= UINT32_MAX && region_set_next(work, (region_t)from, ret_region)) {
-		if (!region_set_next_run(&schedule->context->area->copied, *ret_region, &first, &end) ||
+		if (!region_set_next_run(&schedule->context->slot->copied, *ret_region, &first, &end) ||
 		    first > *ret_region)
 			return true;
 		from = end;
@@ -146,8 +146,8 @@ static struct window free_run(const struct schedule *schedule, const struct regi
 	uint64_t run_first, run_end;
 
 	region_set_copy_range(&regions, work, first, end);
-	region_set_subtract(&regions, &context->area->copied);
-	for (node_id_t node = 1; node <= AREAS_MAX; node++) {
+	region_set_subtract(&regions, &context->slot->copied);
+	for (node_id_t node = 1; node <= SLOTS_MAX; node++) {
 		const struct region_set *marks = nodes_marks(context, node);
 
 		if (marks != NULL && (!own_only || node == context->node))

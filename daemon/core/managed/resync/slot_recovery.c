@@ -66,11 +66,11 @@ static bool move(struct slot_recovery *recovery, enum recovery_state next)
 
 static bool is_abandoned(const struct context *context, node_id_t node)
 {
-	const struct area_header *header = &context->peers->headers[node - 1];
+	const struct slot_header *header = &context->peers->headers[node - 1];
 
-	if (node == context->node || header->state == AREA_EMPTY || nodes_is_recovered(context, node))
+	if (node == context->node || header->state == SLOT_EMPTY || nodes_is_recovered(context, node))
 		return false;
-	return header->state == AREA_LEFT || nodes_is_dead(context, node);
+	return header->state == SLOT_LEFT || nodes_is_dead(context, node);
 }
 
 static unsigned active_nodes_below(const struct context *context)
@@ -78,7 +78,7 @@ static unsigned active_nodes_below(const struct context *context)
 	unsigned count = 0;
 
 	for (node_id_t node = 1; node < context->node; node++)
-		count += context_said(context, node) != NULL;
+		count += context_report(context, node) != NULL;
 	return count;
 }
 
@@ -96,7 +96,7 @@ static node_id_t choose_node(struct slot_recovery *recovery)
 		if (*abandoned_ns == 0)
 			*abandoned_ns = context->host->now_ns;
 		due_ns = *abandoned_ns + active_nodes_below(context) * RANK_NS;
-		if (context->peers->headers[node - 1].state == AREA_LEFT)
+		if (context->peers->headers[node - 1].state == SLOT_LEFT)
 			due_ns += (context->node - 1) * TURN_NS;
 		if (context_is_due(context, due_ns))
 			return node;
@@ -157,7 +157,7 @@ static bool check_size(struct slot_recovery *recovery)
 /* Its kernel may have written to one leg without a write-intent bit (hazard K2, log reconnect). */
 static bool died_in_reconnect(const struct slot_recovery *recovery)
 {
-	const struct area_header *header = &recovery->context->peers->headers[recovery->node - 1];
+	const struct slot_header *header = &recovery->context->peers->headers[recovery->node - 1];
 
 	return header->reconnect_open && header->life == recovery->incarnation;
 }
@@ -180,10 +180,10 @@ static bool read_bitmaps(struct slot_recovery *recovery)
 	/* Damage to the header may extend to the bitmaps, and may hide an open reconnect. */
 	if (died_in_reconnect(recovery) || peers_unreadable(context->peers, recovery->node))
 		region_set_add_range(&bitmaps->marks, 0, context_regions(context));
-	region_set_union_with(&bitmaps->dirt, &bitmaps->marks);
-	bitmaps_take_over_resync(bitmaps, context->area);
-	area_add_dirt(context->area, &bitmaps->marks);
-	recovery->version = area_hurry(context->area);
+	region_set_union_with(&bitmaps->resync_bits, &bitmaps->marks);
+	bitmaps_take_over_resync(bitmaps, context->slot);
+	slot_add_resync(context->slot, &bitmaps->marks);
+	recovery->version = slot_hurry(context->slot);
 	return move(recovery, RECOVERY_STORING);
 }
 
@@ -194,20 +194,20 @@ static bool record(struct slot_recovery *recovery)
 
 	if (!may_recover(context) || !is_abandoned(context, recovery->node))
 		return move(recovery, RECOVERY_IDLE);
-	if (!area_is_durable(context->area, recovery->version) ||
+	if (!slot_is_durable(context->slot, recovery->version) ||
 	    (died_in_reconnect(recovery) && !change_request_rebuild(context)))
 		return false;
 	log_mirror(context, LOG_NOTICE, "recovered the slot of node %u; regions to resync: %llu",
-		   recovery->node, (unsigned long long)region_set_count(&recovery->bitmaps.dirt));
-	context->area->header.adopted[recovery->node - 1] = recovery->incarnation;
-	area_header_changed(context->area);
-	recovery->version = area_hurry(context->area);
+		   recovery->node, (unsigned long long)region_set_count(&recovery->bitmaps.resync_bits));
+	context->slot->header.adopted[recovery->node - 1] = recovery->incarnation;
+	slot_header_changed(context->slot);
+	recovery->version = slot_hurry(context->slot);
 	return move(recovery, RECOVERY_RECORDING);
 }
 
 static bool finish(struct slot_recovery *recovery)
 {
-	if (!area_is_durable(recovery->context->area, recovery->version))
+	if (!slot_is_durable(recovery->context->slot, recovery->version))
 		return false;
 	/* This node, like the others, goes by the headers on the disks. */
 	(void)peers_ask(recovery->context->peers);

@@ -18,7 +18,7 @@ struct slot_recovery {
 	uint64_t incarnation;
 	struct bitmaps bitmaps;
 	uint64_t ticket, version;
-	uint64_t abandoned_ns[AREAS_MAX]; /* since when each slot has needed recovery; 0: it does not */
+	uint64_t abandoned_ns[SLOTS_MAX]; /* since when each slot has needed recovery; 0: it does not */
 };
 
 void slot_recovery_init(struct slot_recovery *recovery, const struct context *context);

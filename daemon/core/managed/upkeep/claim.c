@@ -3,10 +3,11 @@
 
 node_id_t claim_older_node(const struct host *host, node_id_t first)
 {
-	for (node_id_t node = first; node <= AREAS_MAX; node++) {
-		const struct said_node *said = &host->replica.nodes[node - 1];
+	for (node_id_t node = first; node <= SLOTS_MAX; node++) {
+		const struct node_report *report = &host->replica.nodes[node - 1];
 
-		if (said->member && said->boot != 0 && (said->features.compatible & FEATURE_UPKEEP) == 0)
+		if (report->member && report->boot != 0 &&
+		    (report->features.compatible & FEATURE_UPKEEP) == 0)
 			return node;
 	}
 	return NODE_NONE;
@@ -29,10 +30,10 @@ const char *claim_refusal(const struct context *context)
 
 node_id_t claim_other_node(const struct context *context, enum upkeep_task task)
 {
-	for (node_id_t node = 1; node <= AREAS_MAX; node++) {
-		const struct said_mirror *said = context_said(context, node);
+	for (node_id_t node = 1; node <= SLOTS_MAX; node++) {
+		const struct report *report = context_report(context, node);
 
-		if (node != context->node && said != NULL && said->upkeep.claims[task])
+		if (node != context->node && report != NULL && report->upkeep.claims[task])
 			return node;
 	}
 	return NODE_NONE;
@@ -40,7 +41,7 @@ node_id_t claim_other_node(const struct context *context, enum upkeep_task task)
 
 bool claim_is_delivered(const struct context *context, enum upkeep_task task)
 {
-	const struct said_mirror *own = context_said(context, context->node);
+	const struct report *own = context_report(context, context->node);
 
 	return own != NULL && own->upkeep.claims[task];
 }

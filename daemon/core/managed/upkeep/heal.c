@@ -84,13 +84,13 @@ static bool move(struct heal *heal, enum heal_state next)
 
 static void follow_outage(struct heal *heal, unsigned leg)
 {
-	const struct superblock *label = &heal->context->superblock;
+	const struct superblock *superblock = &heal->context->superblock;
 	struct outage *outage = &heal->outages[leg];
 
-	if (!leg_set_has(superblock_failed(label) & label->upkeep.failed_by_error, leg))
+	if (!leg_set_has(superblock_failed(superblock) & superblock->upkeep.failed_by_error, leg))
 		outage->begun_ns = 0;
-	else if (outage->begun_ns == 0 || outage->since_s != label->legs[leg].since_s)
-		*outage = (struct outage){.since_s = label->legs[leg].since_s,
+	else if (outage->begun_ns == 0 || outage->since_s != superblock->legs[leg].since_s)
+		*outage = (struct outage){.since_s = superblock->legs[leg].since_s,
 					  .begun_ns = heal->context->host->now_ns};
 }
 
@@ -100,9 +100,9 @@ static void follow_nodes(const struct context *context, struct outage *outage)
 	uint32_t running = 0;
 
 	for (node_id_t node = 1; node <= context_last_user(context); node++) {
-		const struct said_mirror *said = context_said(context, node);
+		const struct report *report = context_report(context, node);
 
-		if (said != NULL && said->said.role > MEMBER_STOPPED_CAN_LEAD)
+		if (report != NULL && report->record.role > MEMBER_STOPPED_CAN_LEAD)
 			running |= UINT32_C(1) << (node - 1);
 	}
 	if (running == outage->running)

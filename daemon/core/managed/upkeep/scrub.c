@@ -325,10 +325,10 @@ static bool claim(struct scrub *scrub)
 
 static bool is_cancelled(const struct scrub *scrub)
 {
-	for (node_id_t node = 1; node <= AREAS_MAX; node++) {
-		const struct said_mirror *said = context_said(scrub->context, node);
+	for (node_id_t node = 1; node <= SLOTS_MAX; node++) {
+		const struct report *report = context_report(scrub->context, node);
 
-		if (node != scrub->context->node && said != NULL && said->upkeep.cancels_verify)
+		if (node != scrub->context->node && report != NULL && report->upkeep.cancels_verify)
 			return true;
 	}
 	return scrub_cancels(scrub);
@@ -339,11 +339,11 @@ static void note_progress(struct scrub *scrub)
 {
 	const struct context *context = scrub->context;
 	uint64_t verified = verify_progress(scrub->verify)->verified_regions;
-	uint64_t dirty = region_set_count(&context->area->dirt);
+	uint64_t dirty = region_set_count(&context->slot->resync_bits);
 
-	for (node_id_t node = 1; node <= AREAS_MAX; node++)
-		if (context_said(context, node) != NULL)
-			dirty += region_set_count(&context_said(context, node)->dirt);
+	for (node_id_t node = 1; node <= SLOTS_MAX; node++)
+		if (context_report(context, node) != NULL)
+			dirty += region_set_count(&context_report(context, node)->resync_bits);
 	if (dirty != scrub->dirty_regions || context->host->copying.paused)
 		scrub->verified_ns = scrub->resynced_ns = context->host->now_ns;
 	if (verified != scrub->verified_regions)
@@ -448,17 +448,17 @@ struct listing {
 	unsigned ranges;
 };
 
-static void list_segment(const struct superblock *label, const struct segment *segment,
+static void list_segment(const struct superblock *superblock, const struct segment *segment,
 			 const struct region_set *regions, const char *suffix, struct listing *listing)
 {
-	uint64_t first = 0, limit = segment->inner_bytes / label->region_bytes;
+	uint64_t first = 0, limit = segment->inner_bytes / superblock->region_bytes;
 	uint64_t segment_end_bytes = segment->inner_bytes + segment->size_bytes;
 
 	for (; listing->ranges < CONTROL_RANGES_MAX && region_set_next_run(regions, limit, &first, &limit) &&
-	       first * label->region_bytes < segment_end_bytes;
+	       first * superblock->region_bytes < segment_end_bytes;
 	     listing->ranges++) {
-		uint64_t offset_bytes = first * label->region_bytes;
-		uint64_t end_bytes = limit * label->region_bytes;
+		uint64_t offset_bytes = first * superblock->region_bytes;
+		uint64_t end_bytes = limit * superblock->region_bytes;
 
 		if (offset_bytes < segment->inner_bytes)
 			offset_bytes = segment->inner_bytes;
@@ -471,13 +471,13 @@ static void list_segment(const struct superblock *label, const struct segment *s
 	}
 }
 
-static void list_ranges(const struct superblock *label, const struct region_set *regions, const char *suffix,
-			struct listing *listing)
+static void list_ranges(const struct superblock *superblock, const struct region_set *regions,
+			const char *suffix, struct listing *listing)
 {
-	struct segments segments = superblock_segments(label);
+	struct segments segments = superblock_segments(superblock);
 
 	for (unsigned i = 0; i < segments.count; i++)
-		list_segment(label, &segments.items[i], regions, suffix, listing);
+		list_segment(superblock, &segments.items[i], regions, suffix, listing);
 }
 
 const char *scrub_list_differences(const struct scrub *scrub, uint64_t token)

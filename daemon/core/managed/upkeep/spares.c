@@ -79,32 +79,33 @@ void spares_hurry(struct spares *spares)
 	spares->generation = 0;
 }
 
-static bool is_overwritten(const struct superblock *label, const struct found_disk *disk)
+static bool is_overwritten(const struct superblock *superblock, const struct found_disk *disk)
 {
 	struct heartbeats *heartbeats = memory_new(sizeof(*heartbeats));
 	bool overwritten;
 
-	heartbeats_init(heartbeats, label, disk->label);
+	heartbeats_init(heartbeats, superblock, disk->label);
 	overwritten = heartbeats->fault.kind != DISK_INTACT;
 	free(heartbeats);
 	return overwritten;
 }
 
-static void add(struct spares *spares, const struct superblock *label, const struct found_disk *disk)
+static void add(struct spares *spares, const struct superblock *superblock, const struct found_disk *disk)
 {
 	struct spare *spare = &spares->items[spares->count];
 
 	for (size_t i = 0; i < spares->count; i++)
-		if (uuid_equal(&spares->items[i].id, &label->legs[label->self].disk)) {
+		if (uuid_equal(&spares->items[i].id, &superblock->legs[superblock->self].disk)) {
 			spares->items[i].misfit = MISFIT_DUPLICATE;
 			return;
 		}
-	*spare = (struct spare){.id = label->legs[label->self].disk,
+	*spare = (struct spare){.id = superblock->legs[superblock->self].disk,
 				.major = disk->major,
 				.minor = disk->minor,
 				.traits = disk->traits,
 				.since_ns = spares->context->host->now_ns,
-				.misfit = is_overwritten(label, disk) ? MISFIT_OVERWRITTEN : MISFIT_NONE};
+				.misfit = is_overwritten(superblock, disk) ? MISFIT_OVERWRITTEN
+									   : MISFIT_NONE};
 	(void)snprintf(spare->path, sizeof(spare->path), "%s", disk->path);
 	(void)snprintf(spare->wwid, sizeof(spare->wwid), "%s", disk->wwid == NULL ? "" : disk->wwid);
 	spares->count++;
@@ -147,15 +148,15 @@ void spares_found(struct spares *spares, const struct event *event)
 	const struct context *context = spares->context;
 	struct spare *previous = spares->items;
 	size_t previous_count = spares->count;
-	struct superblock label;
+	struct superblock superblock;
 
 	spares->items = memory_new((event->found.count + 1) * sizeof(*spares->items));
 	spares->count = 0;
 	for (size_t i = 0; i < event->found.count; i++)
-		if (superblock_decode(event->found.disks[i].label, &label) == SUPERBLOCK_GOOD &&
-		    label.upkeep.is_spare &&
-		    (context->superblock.generation == 0 || uuid_equal(&label.mirror, &context->id)))
-			add(spares, &label, &event->found.disks[i]);
+		if (superblock_decode(event->found.disks[i].label, &superblock) == SUPERBLOCK_GOOD &&
+		    superblock.upkeep.is_spare &&
+		    (context->superblock.generation == 0 || uuid_equal(&superblock.mirror, &context->id)))
+			add(spares, &superblock, &event->found.disks[i]);
 	keep_ages(spares, previous, previous_count);
 	free(previous);
 	if (TOKEN_PURPOSE(event->token) == FOR_SPARES)

@@ -72,13 +72,13 @@ static bool records_are_equal(const struct record_upkeep *a, const struct record
 bool upkeep_is_reported(const struct upkeep_parts *parts)
 {
 	const struct context *context = parts->context;
-	const struct said_mirror *said = context_is_in_use(context) ? context_said(context, context->node)
-								    : NULL;
+	const struct report *report = context_is_in_use(context) ? context_report(context, context->node)
+								 : NULL;
 	struct record_upkeep record;
 
 	/* The group ignores the record until it has this node's MIRROR record. */
-	if (said == NULL)
+	if (report == NULL)
 		return true;
 	record = upkeep_record(parts);
-	return records_are_equal(&record, &said->upkeep);
+	return records_are_equal(&record, &report->upkeep);
 }
