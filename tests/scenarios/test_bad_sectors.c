@@ -2,7 +2,7 @@
 /* A metadata block that a disk cannot read does not stop the mirror, and its owner rewrites it. */
 #include <string.h>
 
-#include "tests/scenarios/disk_incidents.h"
+#include "tests/scenarios/more_legs.h"
 #include "tests/scenarios/shared_steps.h"
 
 #define RECOVERY_MS 45000 /* an idle node reads its header every 30 s */
@@ -206,6 +206,7 @@ static void a_bad_block_on_each_leg_fails_only_one(void **state)
 	block_becomes_unreadable(cluster, 0, block_of(cluster, 3, 0));
 	block_becomes_unreadable(cluster, 1, block_of(cluster, 3, 1));
 	pass_ms(cluster, RECOVERY_MS);
+	assert_legs(cluster, newest_label(cluster).source == 0 ? "go" : "og");
 	writes(cluster, 1, 5);
 	writes(cluster, 2, 6);
 	cluster_free(cluster);
