@@ -4,6 +4,7 @@ scenario_lib = static_library('scenario', 'disk_incidents.c', 'more_legs.c', 'sh
   dependencies: [core_dep, cmocka_dep])
 scenario_dep = declare_dependency(link_with: scenario_lib, dependencies: [core_dep, cmocka_dep])
 foreach name : [
+    'activation_faults',
     'admission',
     'advice',
     'bad_sectors',
@@ -34,6 +35,7 @@ foreach name : [
     'mirror_names',
     'more_legs', 'more_legs_failure', 'more_legs_resync',
     'old_re_add',
+    'overlapping_failures',
     'read_path', 'read_repair',
     'reconnect',
     'reservations',
@@ -43,6 +45,7 @@ foreach name : [
     'shortcut',
     'sites',
     'slot_recovery',
+    'stopping',
     'superblock',
     'unreadable',
     'verify', 'verify_findings',

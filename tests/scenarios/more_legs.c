@@ -77,6 +77,35 @@ void succeeds(struct small_cluster *cluster, node_id_t node, struct command want
 	pass_ms(cluster, 100);
 }
 
+void only_these_disks_work(struct small_cluster *cluster, leg_set_t legs)
+{
+	for (unsigned leg = 0; leg < LEGS; leg++)
+		leg_fails(cluster, leg, NODE_NONE, !leg_set_has(legs, leg));
+}
+
+void assert_failure_proposed(struct small_cluster *cluster, leg_set_t legs)
+{
+	const struct superblock superblock = newest_label(cluster);
+
+	assert_int_equal(leg_change_failing(&superblock.proposal), legs);
+}
+
+void failure_awaits_votes(struct small_cluster *cluster, leg_set_t legs)
+{
+	flushes_wait(cluster, true);
+	for (unsigned leg = 0; leg < LEGS; leg++)
+		if (leg_set_has(legs, leg))
+			leg_fails(cluster, leg, 1, true);
+	pass_ms(cluster, 8000);
+	assert_failure_proposed(cluster, legs);
+}
+
+void votes_resume(struct small_cluster *cluster)
+{
+	flushes_wait(cluster, false);
+	flushes_end(cluster);
+}
+
 void writes_byte(struct small_cluster *cluster, node_id_t node, region_t region, uint8_t byte)
 {
 	writes(cluster, node, region);

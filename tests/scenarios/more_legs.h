@@ -20,6 +20,16 @@ struct command replacement_of(struct small_cluster *cluster, unsigned old_leg, u
 /* The other nodes have learnt of it on return. */
 void succeeds(struct small_cluster *cluster, node_id_t node, struct command wanted);
 
+/* For all nodes. */
+void only_these_disks_work(struct small_cluster *cluster, leg_set_t legs);
+
+/* The open proposal fails exactly these legs. */
+void assert_failure_proposed(struct small_cluster *cluster, leg_set_t legs);
+
+/* These disks fail for node 1, which proposes their failure. No node can vote until votes_resume(), because flushes wait. */
+void failure_awaits_votes(struct small_cluster *cluster, leg_set_t legs);
+void votes_resume(struct small_cluster *cluster);
+
 /* The node writes that byte to the legs that its tables write to. */
 void writes_byte(struct small_cluster *cluster, node_id_t node, region_t region, uint8_t byte);
 

@@ -126,12 +126,6 @@ static void deactivate_all(struct small_cluster *cluster)
 		deactivate(cluster, node);
 }
 
-static void only_these_disks_work(struct small_cluster *cluster, leg_set_t legs)
-{
-	for (unsigned leg = 0; leg < LEGS; leg++)
-		leg_fails(cluster, leg, NODE_NONE, !leg_set_has(legs, leg));
-}
-
 static void rollback_while_inactive_is_shown_by_the_third_disk(void **state)
 {
 	struct small_cluster *cluster = cluster_with_legs(3);

@@ -39,53 +39,25 @@ foreach run : seed_runs
       timeout: 600)
   endforeach
 endforeach
-# Orders of events that the first seeds do not have: two leaders at once, and a leader that stops.
-foreach run : [['site-late', '5893'], ['blink', '5748'], ['blink', '5050']]
-  test('simulate lasting ' + ' '.join(run), simulate, args: ['--lasting=' + run[0], '--seed=' + run[1]], suite: 'sim')
-endforeach
 # A read of a region whose write has failed, while the default leg fails too (hazard S9).
 foreach seed : ['1650275', '1700564']
   test('simulate a refused read ' + seed, simulate, args: ['--legs', '--lasting=legs-lost', '--seed=' + seed], suite: 'sim')
 endforeach
 # Rare orders of events with --legs: seed, options, name.
 foreach run : [
-  ['1713814', '--faults=all', 'a stale request after a vote'],
-  ['1780164', '--faults=all', 'a voter without a disk in rebuild'],
   ['1820507', '--faults=all', 'a leg device without a table'],
-  ['1900256', '--faults=all', 'a removal during a replace'],
   ['2001803', '--faults=all --hold', 'a failure during a trial of advice'],
-  ['2003042', '--faults=all', 'a stop without a suspended leg'],
-  ['2004689', '--faults=life,rollback,clone,overwrite', 'a clone beside a missing source'],
   ['2005361', '--faults=all', 'a read from a further leg'],
-  ['2100118', '--faults=all', 'a re-add beside a removed disk'],
   ['2202197', '--faults=life,rollback,clone,overwrite', 'the removal of a failed replacement'],
   ['2204287', '--faults=all --hold', 'a failure before a trial of advice ends'],
-  ['2205299', '--faults=all', 'stale requests against an open failure'],
-  ['2206032', '--faults=all', 'a stop with dead disks'],
   ['2302221', '--faults=life,rollback,clone,overwrite', 'a rollback without a witness'],
   ['2303818', '--lasting=legs-lost', 'lost legs after a replace'],
   ['2304958', '--faults=life,disk,kill,ballot,cache', 'restarts with a short queue'],
-  ['2311884', '--faults=all --sites', 'a vote before a stop'],
-  ['2312065', '--faults=all --reserve', 'a stuck lock under repeated proposals'],
-  ['2312582', '--faults=all', 'a reconnect during a wide failure'],
   ['2509789', '--faults=life,rollback,clone,overwrite', 'a rollback that the source has missed'],
-  ['2508578', '--faults=all', 'a burst of polls at a late start'],
-  ['2509620', '--faults=all --reserve', 'a ballot on a broken leg'],
-  ['2501727', '--faults=all --hold', 'headers that differ between disks'],
-  ['2514281', '--faults=all --hold', 'two leaders with stuck range locks'],
-  ['2702514', '--faults=life,disk,kill,rollback', 'a rollback to the first superblock'],
-  ['2702328', '--faults=life,disk,kill,rollback', 'a rollback of a failing disk'],
-  ['2702279', '--faults=life,disk,kill,rollback', 'an activation on a former disk'],
-  ['2705012', '--faults=life,disk,kill,rollback', 'a command that hides an error'],
-  ['2703421', '--faults=life,disk,kill,node,rollback,overwrite,clone', 'two activations without their source'],
-  ['2794517', '--faults=all --reserve', 'a grow that a failure completes'],
-  ['2794231', '--faults=all --hold', 'a disk that fails during a degraded activation'],
-  ['2822304', '--faults=life,disk,kill,rollback', 'a request for a leg that is being failed anyway'],
   ['2832308', '--faults=life,disk,kill,rollback', 'a rollback during an interrupted reload'],
 ]
   test('simulate ' + run[2], simulate, args: ['--legs', '--seed=' + run[0]] + run[1].split(), suite: 'sim')
 endforeach
-test('simulate a torn read of the superblock', simulate, args: ['--seed=10206142'], suite: 'sim')
 test('stories of lasting faults', find_program('stories/check'), args: [simulate], suite: 'sim', timeout: 120)
 test('a seed replays to the byte', find_program('replay'), args: [simulate], suite: 'sim', timeout: 120)
 test('golden traces', find_program('golden/check'), args: [simulate], suite: 'sim', timeout: 60)

@@ -335,8 +335,10 @@ static void test_disk_that_failed_in_version_1_is_judged_by_the_clock(void **sta
 	failed.legs[0].since_s = 1100;
 	assert_true(superblocks_diverge(&failed, &mirror));
 	/* `re-add` has given it that partner, which is a disk of a later epoch. */
+	failed.generation += GENERATION_NODES;
 	failed.legs[1].state = LEG_BUILDING;
 	failed.source = 0;
+	assert_false(superblock_is_of_new_disk(&failed));
 	assert_false(superblocks_diverge(&failed, &mirror));
 }
 

@@ -1,0 +1,254 @@
+/* SPDX-License-Identifier: GPL-2.0-or-later */
+/* Disks that fail, return or turn out to be wrong while a node activates the mirror. */
+#include <string.h>
+
+#include "protocol/disk/superblock_v1.h"
+#include "tests/scenarios/more_legs.h"
+
+static bool advises_degraded(struct small_cluster *cluster, node_id_t node)
+{
+	struct core_status *status = status_of(cluster, node);
+	const struct status_trouble *trouble = &status->mirrors[0].trouble;
+	bool advises = strstr(trouble->text, "--degraded") != NULL ||
+		       strstr(trouble->help, "--degraded") != NULL;
+
+	core_status_free(status);
+	return advises;
+}
+
+/* Node 1 has died with its proposal to fail leg 0. Nodes 2 and 3 each lose a disk before they have become active. */
+static struct small_cluster *two_activations_lose(unsigned leg_of_2, unsigned leg_of_3)
+{
+	struct small_cluster *cluster = cluster_with_legs(3);
+
+	deactivate(cluster, 2);
+	deactivate(cluster, 3);
+	failure_awaits_votes(cluster, leg_bit(0));
+	node_crashes(cluster, 1);
+	votes_resume(cluster);
+	searches_wait(cluster, true);
+	command_begins(cluster, 2, &ACTIVATION);
+	command_begins(cluster, 3, &ACTIVATION);
+	leg_fails(cluster, leg_of_2, 2, true);
+	leg_fails(cluster, leg_of_3, 3, true);
+	searches_wait(cluster, false);
+	pass_ms(cluster, 30000);
+	assert_failure_proposed(cluster, leg_bit(0));
+	return cluster;
+}
+
+static void lowest_of_two_activations_without_their_source_advises_degraded(void **state)
+{
+	struct small_cluster *cluster = two_activations_lose(0, 0);
+
+	(void)state;
+	assert_true(advises_degraded(cluster, 2));
+	assert_false(advises_degraded(cluster, 3));
+	command_begins(cluster, 2, &DEGRADED_ACTIVATION);
+	await_legs(cluster, "ogg");
+	assert_int_equal(command_ends(cluster, 2, NULL), 0);
+	assert_int_equal(command_ends(cluster, 3, NULL), 0);
+	cluster_free(cluster);
+}
+
+static void request_for_a_leg_that_is_being_failed_does_not_hold_up_degraded(void **state)
+{
+	struct small_cluster *cluster = two_activations_lose(2, 0);
+
+	(void)state;
+	command_begins(cluster, 2, &DEGRADED_ACTIVATION);
+	await_legs(cluster, "ogo");
+	assert_int_equal(command_ends(cluster, 2, NULL), 0);
+	assert_int_equal(command_ends(cluster, 3, NULL), 0);
+	cluster_free(cluster);
+}
+
+/* Each claim is a broadcast, and restarts the polls of the other nodes. */
+static void activation_that_cannot_read_a_member_does_not_claim_the_lead(void **state)
+{
+	struct small_cluster *cluster = two_activations_lose(0, 0);
+	uint64_t frames = work_of(cluster).effects[EFFECT_SEND];
+
+	(void)state;
+	pass_ms(cluster, 30000);
+	assert_int_equal(work_of(cluster).effects[EFFECT_SEND], frames);
+	assert_int_equal(role_of(cluster, 2), MEMBER_FOLLOWS);
+	only_these_disks_work(cluster, ALL_LEGS);
+	assert_int_equal(command_ends(cluster, 2, NULL), 0);
+	cluster_free(cluster);
+}
+
+/* The mirror is inactive, except on node 3, which is outside the group and not fenced. Leg 0 lacks its last slot header. */
+static struct small_cluster *absent_node_has_two_headers(bool is_same_incarnation)
+{
+	struct small_cluster *cluster = cluster_with_legs(3);
+	struct slot_header header = header_on_disk(cluster, 0, 3);
+
+	deactivate(cluster, 1);
+	deactivate(cluster, 2);
+	node_kill_daemon(cluster, 3);
+	if (is_same_incarnation)
+		header.lock = (struct window){.first = 5, .count = 1};
+	else
+		header.life++;
+	slot_header_encode(&header, 3, metadata_on_disk(cluster, 0) + superblock_header_offset(3));
+	return cluster;
+}
+
+static void degraded_succeeds_while_disks_change(struct small_cluster *cluster, leg_set_t before,
+						 leg_set_t after)
+{
+	only_these_disks_work(cluster, before);
+	command_begins(cluster, 1, &DEGRADED_ACTIVATION);
+	pass_ms(cluster, 5000);
+	only_these_disks_work(cluster, after);
+	pass_ms(cluster, 40000);
+	assert_legs(cluster, "ggg");
+	node_is_dead(cluster, 3);
+	assert_int_equal(command_ends(cluster, 1, NULL), 0);
+}
+
+static void header_on_a_disk_that_returns_does_not_end_a_degraded_activation(void **state)
+{
+	struct small_cluster *cluster = absent_node_has_two_headers(false);
+
+	(void)state;
+	degraded_succeeds_while_disks_change(cluster, 0x2, 0x3);
+	assert_legs(cluster, "ggo");
+	cluster_free(cluster);
+}
+
+static void degraded_activation_survives_the_loss_of_the_disk_that_it_reads(void **state)
+{
+	struct small_cluster *cluster = absent_node_has_two_headers(true);
+
+	(void)state;
+	degraded_succeeds_while_disks_change(cluster, 0x3, 0x2);
+	assert_legs(cluster, "ogo");
+	cluster_free(cluster);
+}
+
+static void activation_without_its_source_ends_if_the_other_disk_is_a_clone(void **state)
+{
+	struct small_cluster *cluster = cluster_active_on(1);
+	const char *text = "";
+
+	(void)state;
+	snapshot_take(cluster, 1);
+	snapshot_replaces_leg(cluster, 1, 2);
+	leg_fails(cluster, 0, 2, true);
+	headers_wait(cluster, 2);
+	heartbeats_wait(cluster, 2);
+	command_begins(cluster, 2, &DEGRADED_ACTIVATION);
+	activate(cluster, 3); /* node 1 broadcasts receipts that the clone lacks */
+	heartbeats_wait(cluster, NODE_NONE);
+	labels_come(cluster);
+	assert_contains(last_error_of(cluster, 2), disk_fault_text(DISK_STALE));
+	headers_wait(cluster, NODE_NONE);
+	headers_come(cluster);
+	assert_int_not_equal(command_ends(cluster, 2, &text), 0);
+	assert_int_equal(table_of(cluster, 2), 0);
+	assert_both_legs_in_sync(cluster);
+	cluster_free(cluster);
+}
+
+/* That snapshot has no heartbeats, like a disk after the `re-add` of release 0.2. */
+static void rollback_of_a_new_disk_to_its_first_superblock_is_detected(void **state)
+{
+	struct small_cluster *cluster = cluster_active_on(2);
+	const struct command addition = addition_of(cluster, 2);
+
+	(void)state;
+	snapshot_take(cluster, 2);
+	copies_wait(cluster, true);
+	succeeds(cluster, 1, addition);
+	pass_ms(cluster, 3 * INTERVAL_MS);
+	assert_legs(cluster, "ggb");
+	node_kill_daemon(cluster, 1);
+	node_kill_daemon(cluster, 2);
+	leg_fails(cluster, 2, 2, true);
+	node_start(cluster, 2, false);
+	pass_ms(cluster, 500);
+	snapshot_restore(cluster, 2);
+	leg_fails(cluster, 2, 2, false);
+	pass_ms(cluster, 10000);
+	assert_contains(last_error_of(cluster, 2), disk_fault_text(DISK_STALE));
+	assert_int_equal(heartbeats_on_disk(cluster, 2).nodes[1].stored, 0);
+	cluster_free(cluster);
+}
+
+/* The restored disks have left the mirror, and never show the epoch that node 1 reports. */
+static void activation_on_former_disks_finds_the_present_ones(void **state)
+{
+	struct small_cluster *cluster = cluster_active_on(1);
+
+	(void)state;
+	snapshot_take(cluster, 0);
+	snapshot_take(cluster, 1);
+	succeeds(cluster, 1, addition_of(cluster, 2));
+	await_legs(cluster, "ggg");
+	succeeds(cluster, 1, replacement_of(cluster, 0, 3));
+	await_legs(cluster, "-ggg");
+	succeeds(cluster, 1, removal_of(cluster, 1));
+	snapshot_restore(cluster, 0);
+	snapshot_restore(cluster, 1);
+	leg_fails(cluster, 2, 2, true);
+	leg_fails(cluster, 3, 2, true);
+	command_begins(cluster, 2, &ACTIVATION);
+	pass_ms(cluster, 10000);
+	assert_int_equal(table_of(cluster, 2), 0);
+	only_these_disks_work(cluster, ALL_LEGS);
+	assert_int_equal(command_ends(cluster, 2, NULL), 0);
+	writes_byte(cluster, 2, 5, 0xab);
+	assert_byte_on(cluster, 0xc, 5, 0xab);
+	cluster_free(cluster);
+}
+
+static bool leg_1_has_failed_by_error(struct small_cluster *cluster)
+{
+	struct core_status *status = status_of(cluster, 1);
+	bool by_error = status->mirrors[0].legs[1].failed_by_error;
+
+	core_status_free(status);
+	return by_error;
+}
+
+/* In version 1 the cause is in a second sector, which a read that overlaps the write can lack. Healing depends on it. */
+static void cause_of_a_failure_is_learnt_after_a_torn_read(void **state)
+{
+	struct small_cluster *cluster = cluster_new(true);
+	struct superblock superblock = label_on_disk(cluster, 0);
+	uint8_t *block;
+
+	(void)state;
+	node_is_older(cluster, 1);
+	superblock.generation = superblock_generation_after(superblock.generation, 0, 3);
+	superblock.legs[1].state = LEG_OUT;
+	block = metadata_on_disk(cluster, 0) + (size_t)superblock_block(superblock.generation) * BLOCK_BYTES;
+	superblock_encode(&superblock, block);
+	activate(cluster, 1);
+	assert_false(leg_1_has_failed_by_error(cluster));
+	superblock.upkeep.failed_by_error = leg_bit(1);
+	superblock_encode(&superblock, block);
+	pass_ms(cluster, 31000);
+	assert_int_equal(label_on_disk(cluster, 0).generation, superblock.generation);
+	assert_true(leg_1_has_failed_by_error(cluster));
+	cluster_free(cluster);
+}
+
+int main(void)
+{
+	const struct CMUnitTest tests[] = {
+	    cmocka_unit_test(lowest_of_two_activations_without_their_source_advises_degraded),
+	    cmocka_unit_test(request_for_a_leg_that_is_being_failed_does_not_hold_up_degraded),
+	    cmocka_unit_test(activation_that_cannot_read_a_member_does_not_claim_the_lead),
+	    cmocka_unit_test(header_on_a_disk_that_returns_does_not_end_a_degraded_activation),
+	    cmocka_unit_test(degraded_activation_survives_the_loss_of_the_disk_that_it_reads),
+	    cmocka_unit_test(activation_without_its_source_ends_if_the_other_disk_is_a_clone),
+	    cmocka_unit_test(rollback_of_a_new_disk_to_its_first_superblock_is_detected),
+	    cmocka_unit_test(activation_on_former_disks_finds_the_present_ones),
+	    cmocka_unit_test(cause_of_a_failure_is_learnt_after_a_torn_read),
+	};
+
+	return cmocka_run_group_tests(tests, NULL, NULL);
+}

@@ -1,0 +1,214 @@
+/* SPDX-License-Identifier: GPL-2.0-or-later */
+/* A leg failure that meets another fault, a command or an unfinished ballot. */
+#include "protocol/disk/selection.h"
+#include "tests/scenarios/more_legs.h"
+
+/* Without quorum, the request of node 2 to fail leg 0 gets no ballot. No vote has ruled out leg 2 yet. */
+static void request_is_dropped_when_the_open_proposal_keeps_no_other_leg(void **state)
+{
+	struct small_cluster *cluster = cluster_with_legs(3);
+
+	(void)state;
+	failure_awaits_votes(cluster, leg_bit(2));
+	members_are(cluster, 1);
+	leg_fails(cluster, 0, 2, true);
+	pass_ms(cluster, 3000);
+	leg_fails(cluster, 0, 2, false);
+	pass_ms(cluster, 12000);
+	leg_fails(cluster, 1, 2, true);
+	pass_ms(cluster, 3000);
+	assert_failure_proposed(cluster, leg_bit(2));
+	members_are(cluster, 7);
+	votes_resume(cluster);
+	await_legs(cluster, "goo");
+	writes_byte(cluster, 2, 5, 0xab);
+	cluster_free(cluster);
+}
+
+static void failure_is_widened_to_a_rebuilding_leg_that_a_restarted_daemon_lacks(void **state)
+{
+	struct small_cluster *cluster = cluster_with_legs(2);
+
+	(void)state;
+	for (node_id_t node = 1; node <= CLUSTER_NODES; node++)
+		succeeds(cluster, node, (struct command){.type = COMMAND_COPY_PAUSE});
+	succeeds(cluster, 1, addition_of(cluster, 2));
+	assert_legs(cluster, "ggb");
+	node_kill_daemon(cluster, 3);
+	failure_awaits_votes(cluster, leg_bit(1));
+	votes_resume(cluster);
+	leg_fails(cluster, 2, 3, true);
+	node_start(cluster, 3, false);
+	await_legs(cluster, "goo");
+	writes_byte(cluster, 3, 5, 0xab);
+	assert_int_equal(work_of(cluster).effects[EFFECT_EXPEL], 0);
+	cluster_free(cluster);
+}
+
+/* The source cannot be failed during a log reconnect (hazard K2), and an abort would need the disk of leg 2. */
+static void other_leg_is_failed_when_a_reconnect_spares_the_source(void **state)
+{
+	struct small_cluster *cluster = cluster_with_legs(3);
+
+	(void)state;
+	node_kill_daemon(cluster, 3);
+	failure_awaits_votes(cluster, leg_bit(0) | leg_bit(2));
+	node_start(cluster, 3, false);
+	table_begins_to_reconnect(cluster, 3);
+	assert_true(header_on_disk(cluster, 1, 3).reconnect_open);
+	only_these_disks_work(cluster, 0x3);
+	pass_ms(cluster, 30000);
+	assert_failure_proposed(cluster, leg_bit(2));
+	votes_resume(cluster);
+	pass_ms(cluster, 30000);
+	assert_int_equal(newest_label(cluster).legs[0].state, LEG_GOOD);
+	assert_int_equal(newest_label(cluster).legs[2].state, LEG_OUT);
+	cluster_free(cluster);
+}
+
+/* The leader cannot store a proposal that fails only leg 1, because that keeps the disk that it has lost. */
+static void error_replaces_a_command_for_its_leg_before_any_proposal(void **state)
+{
+	struct small_cluster *cluster = cluster_with_legs(3);
+	const struct command removal = removal_of(cluster, 2);
+
+	(void)state;
+	flushes_wait(cluster, true);
+	command_begins(cluster, 1, &removal);
+	leg_fails(cluster, 2, 1, true);
+	leg_fails(cluster, 1, 2, true);
+	pass_ms(cluster, INTERVAL_MS);
+	assert_legs(cluster, "ggg");
+	votes_resume(cluster);
+	await_legs(cluster, "goo");
+	assert_int_not_equal(command_ends(cluster, 1, NULL), 0);
+	cluster_free(cluster);
+}
+
+/* The leader requests no failure while `grow` searches the disks. So each ballot against leg 2 keeps leg 1, and fails on it. */
+static void ballot_that_fails_on_a_kept_leg_backs_off(void **state)
+{
+	struct small_cluster *cluster = cluster_with_legs(3);
+	const unsigned seconds = 10, legs = 3, reads_per_second = 5;
+	uint64_t reads;
+
+	(void)state;
+	searches_wait(cluster, true);
+	command_begins(cluster, 1, &(struct command){.type = COMMAND_GROW, .name = MIRROR});
+	leg_fails(cluster, 1, 1, true);
+	leg_fails(cluster, 2, 2, true);
+	pass_ms(cluster, 10000);
+	reads = work_of(cluster).effects[EFFECT_READ];
+	pass_ms(cluster, seconds * UINT64_C(1000));
+	assert_legs(cluster, "ggg");
+	assert_in_range(work_of(cluster).effects[EFFECT_READ] - reads, 1,
+			CLUSTER_NODES * legs * seconds * reads_per_second);
+	searches_wait(cluster, false);
+	await_legs(cluster, "goo");
+	cluster_free(cluster);
+}
+
+/* The leader hangs, so the leg stays a member, and node 2 keeps writing its slot to that disk. */
+static void rollback_of_a_failing_disk_is_detected(void **state)
+{
+	struct small_cluster *cluster = cluster_with_legs(3);
+
+	(void)state;
+	snapshot_take(cluster, 2);
+	pass_ms(cluster, 2 * INTERVAL_MS);
+	node_hangs(cluster, 1);
+	leg_fails(cluster, 2, 2, true);
+	pass_ms(cluster, INTERVAL_MS);
+	leg_fails(cluster, 2, 2, false);
+	assert_false(leg_is_suspended(cluster, 2, 2));
+	snapshot_restore(cluster, 2);
+	pass_ms(cluster, INTERVAL_MS);
+	assert_contains(last_error_of(cluster, 2), disk_fault_text(DISK_STALE));
+	assert_true(leg_is_suspended(cluster, 2, 2));
+	cluster_free(cluster);
+}
+
+static bool grow_is_accepted(struct small_cluster *cluster)
+{
+	struct superblock superblock;
+	struct ballots ballots;
+
+	assert_int_equal(superblock_decode_ballots(metadata_on_disk(cluster, 0), &superblock, &ballots),
+			 SUPERBLOCK_GOOD);
+	return ballots.accepted.ballot != 0 && ballots.accepted.next.size_bytes > superblock.size_bytes;
+}
+
+static bool shows_growth(struct small_cluster *cluster, unsigned leg)
+{
+	return label_on_disk(cluster, leg).size_bytes > CLUSTER_REGIONS * REGION_BYTES;
+}
+
+/* Node 1 hangs between the accept record of a grow and its publication. The next ballot must complete that grow. */
+static void grow_is_interrupted(struct small_cluster *cluster)
+{
+	disks_grow(cluster);
+	labels_wait(cluster, 1);
+	command_begins(cluster, 1, &(struct command){.type = COMMAND_GROW, .name = MIRROR});
+	for (unsigned step = 0; !grow_is_accepted(cluster); step++) {
+		assert_true(step < 100);
+		labels_come(cluster);
+		pass_ms(cluster, 10);
+	}
+	node_hangs(cluster, 1);
+}
+
+/* Node 2 leads the failure of leg 2, and its writes stall once it has published the grow instead. */
+static void failure_completes_the_grow(struct small_cluster *cluster)
+{
+	pass_ms(cluster, INTERVAL_MS);
+	writes_wait_from_decision(cluster, 2);
+	node_crashes(cluster, 1);
+	pass_ms(cluster, 3000); /* before node 3 recovers that slot */
+	assert_true(shows_growth(cluster, 0));
+	assert_false(dirty_on_disk(cluster, 2, 2, CLUSTER_REGIONS));
+}
+
+static void node_stores_resync_bits_before_it_copies_a_grow_to_a_failing_disk(void **state)
+{
+	struct small_cluster *cluster = cluster_with_legs(3);
+
+	(void)state;
+	copies_wait(cluster, true);
+	grow_is_interrupted(cluster);
+	leg_fails(cluster, 2, 2, true);
+	failure_completes_the_grow(cluster);
+	assert_true(shows_growth(cluster, 2));
+	assert_true(dirty_on_disk(cluster, 2, 3, CLUSTER_REGIONS));
+	cluster_free(cluster);
+}
+
+static void grow_is_not_published_on_a_disk_that_has_missed_its_resync_bits(void **state)
+{
+	struct small_cluster *cluster = cluster_with_legs(3);
+	const struct superblock superblock = newest_label(cluster);
+
+	(void)state;
+	deactivate(cluster, 3);
+	grow_is_interrupted(cluster);
+	block_is_bad(cluster, 2, superblock_resync_offset(&superblock, 2));
+	write_fails(cluster, 2, 2);
+	failure_completes_the_grow(cluster);
+	assert_false(shows_growth(cluster, 2));
+	cluster_free(cluster);
+}
+
+int main(void)
+{
+	const struct CMUnitTest tests[] = {
+	    cmocka_unit_test(request_is_dropped_when_the_open_proposal_keeps_no_other_leg),
+	    cmocka_unit_test(failure_is_widened_to_a_rebuilding_leg_that_a_restarted_daemon_lacks),
+	    cmocka_unit_test(other_leg_is_failed_when_a_reconnect_spares_the_source),
+	    cmocka_unit_test(error_replaces_a_command_for_its_leg_before_any_proposal),
+	    cmocka_unit_test(ballot_that_fails_on_a_kept_leg_backs_off),
+	    cmocka_unit_test(rollback_of_a_failing_disk_is_detected),
+	    cmocka_unit_test(node_stores_resync_bits_before_it_copies_a_grow_to_a_failing_disk),
+	    cmocka_unit_test(grow_is_not_published_on_a_disk_that_has_missed_its_resync_bits),
+	};
+
+	return cmocka_run_group_tests(tests, NULL, NULL);
+}

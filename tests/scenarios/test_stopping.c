@@ -1,0 +1,144 @@
+/* SPDX-License-Identifier: GPL-2.0-or-later */
+/* A node that holds up the others stops, votes, or is expelled. */
+#include <errno.h>
+
+#include "tests/scenarios/more_legs.h"
+
+#define LOCKED 5 /* a region */
+
+/* Leg 2 is out, node 1 leads, and node 2 resyncs LOCKED until copies_wait() ends. */
+static struct small_cluster *node_2_holds_a_range_lock(void)
+{
+	struct small_cluster *cluster = cluster_with_legs(3);
+
+	succeeds(cluster, 1, change_of(cluster, 2, LEG_OUT));
+	deactivate(cluster, 1);
+	writes(cluster, 3, LOCKED);
+	copies_wait(cluster, true);
+	node_crashes(cluster, 3);
+	pass_ms(cluster, 1000);
+	activate(cluster, 1);
+	assert_int_not_equal(header_on_disk(cluster, 0, 2).lock.count, 0);
+	return cluster;
+}
+
+static void repeated_proposals_do_not_delay_expelling_a_stuck_lock_holder(void **state)
+{
+	struct small_cluster *cluster = node_2_holds_a_range_lock();
+	const struct command re_add = change_of(cluster, 2, LEG_BUILDING);
+	uint64_t end_ns = cluster_now_ns(cluster) + 70 * CORE_NS_PER_S;
+
+	(void)state;
+	node_hangs(cluster, 2);
+	assert_false(ask(cluster, 1, ULOG_FLUSH, LOCKED).given);
+	while (cluster_now_ns(cluster) < end_ns) {
+		pass_ms(cluster, 5000);
+		command_begins(cluster, 1, &re_add);
+		pass_ms(cluster, 1000);
+		assert_true(newest_label(cluster).proposal.wanted);
+		assert_int_equal(command_ends(cluster, 1, NULL), -EAGAIN);
+	}
+	assert_int_not_equal(work_of(cluster).effects[EFFECT_EXPEL], 0);
+	cluster_free(cluster);
+}
+
+/* After a stop, node 2 could not fail the source when the lead passes to it. */
+static void node_with_a_range_lock_on_a_dead_source_does_not_stop(void **state)
+{
+	struct small_cluster *cluster = node_2_holds_a_range_lock();
+
+	(void)state;
+	node_hangs(cluster, 1);
+	leg_fails(cluster, 0, NODE_NONE, true);
+	copies_wait(cluster, false);
+	pass_ms(cluster, 20000);
+	assert_int_not_equal(header_on_disk(cluster, 0, 2).lock.count, 0);
+	assert_false(last_plan_of(cluster, 2).suspended);
+	node_crashes(cluster, 1);
+	await_legs(cluster, "ogo");
+	writes_byte(cluster, 2, LOCKED, 0xab);
+	cluster_free(cluster);
+}
+
+/* The first plan has leg 0 read from a kept disk, which the kernel cannot open. A suspended leg keeps its table. */
+static void node_stops_with_its_old_tables_if_its_disks_are_dead(void **state)
+{
+	struct small_cluster *cluster = cluster_with_legs(3);
+
+	(void)state;
+	failure_awaits_votes(cluster, leg_bit(0));
+	helper_gets_stuck(cluster);
+	for (unsigned leg = 0; leg < 3; leg++)
+		leg_fails(cluster, leg, 3, true);
+	pass_ms(cluster, 10000);
+	assert_true(last_plan_of(cluster, 3).suspended);
+	assert_false(last_plan_of(cluster, 3).legs[0].suspended);
+	stuck_helper_ends(cluster, 3, -ENXIO);
+	pass_ms(cluster, 5000);
+	for (unsigned leg = 0; leg < 3; leg++)
+		assert_true(leg_is_suspended(cluster, 3, leg));
+	assert_int_equal(role_of(cluster, 3), MEMBER_STOPPED);
+	votes_resume(cluster);
+	await_legs(cluster, "ogg");
+	cluster_free(cluster);
+}
+
+/* A stop needs a new table for the suspended leg 2, whose disk the restarted daemon has not found. */
+static void node_that_cannot_stop_votes_when_a_kept_disk_returns(void **state)
+{
+	struct small_cluster *cluster = cluster_with_legs(3);
+
+	(void)state;
+	failure_awaits_votes(cluster, leg_bit(2));
+	node_kill_daemon(cluster, 3);
+	leg_fails(cluster, 2, 3, true);
+	node_start(cluster, 3, false);
+	pass_ms(cluster, 1000);
+	leg_fails(cluster, 0, 3, true);
+	leg_fails(cluster, 1, 3, true);
+	pass_ms(cluster, 15000);
+	assert_int_equal(role_of(cluster, 3), MEMBER_FOLLOWS);
+	only_these_disks_work(cluster, leg_bit(0));
+	votes_resume(cluster);
+	await_legs(cluster, "goo");
+	writes_byte(cluster, 3, 5, 0xab);
+	assert_int_equal(work_of(cluster).effects[EFFECT_EXPEL], 0);
+	cluster_free(cluster);
+}
+
+/* Node 1 was declared dead, so it must stop. Its suspended legs can only drain with new tables. */
+static void status_names_the_missing_disk_that_prevents_a_stop(void **state)
+{
+	struct small_cluster *cluster = cluster_active_on(2);
+	struct core_status *status;
+
+	(void)state;
+	node_kill_daemon(cluster, 1);
+	devices_are_suspended(cluster, 1);
+	node_is_dead(cluster, 1);
+	pass_ms(cluster, 1000);
+	flushes_wait(cluster, true); /* or node 2 would fail the leg */
+	leg_fails(cluster, 1, 1, true);
+	node_start(cluster, 1, false);
+	pass_ms(cluster, 30000);
+	assert_false(last_plan_of(cluster, 1).suspended);
+	status = status_of(cluster, 1);
+	assert_int_equal(status->mirrors[0].trouble.reason, REASON_DISK);
+	assert_contains(status->mirrors[0].trouble.text, "cannot be suspended while leg 1");
+	assert_contains(status->mirrors[0].trouble.help, "mirrorlogctl scan");
+	core_status_free(status);
+	cluster_free(cluster);
+}
+
+int main(void)
+{
+	const struct CMUnitTest tests[] = {
+	    cmocka_unit_test(repeated_proposals_do_not_delay_expelling_a_stuck_lock_holder),
+	    cmocka_unit_test(node_with_a_range_lock_on_a_dead_source_does_not_stop),
+	    cmocka_unit_test(node_stops_with_its_old_tables_if_its_disks_are_dead),
+	    cmocka_unit_test(node_that_cannot_stop_votes_when_a_kept_disk_returns),
+	    cmocka_unit_test(status_names_the_missing_disk_that_prevents_a_stop),
+	};
+
+	return cmocka_run_group_tests(tests, NULL, NULL);
+}
