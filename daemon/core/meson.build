@@ -20,6 +20,7 @@ core_sources = files(
   'managed/metadata/heartbeat.c',
   'managed/metadata/bitmaps.c',
   'managed/metadata/superblock.c',
+  'managed/condition.c',
   'managed/discovery/admission.c',
   'managed/discovery/degraded.c',
   'managed/discovery/screening.c',

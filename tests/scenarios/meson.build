@@ -5,6 +5,7 @@ scenario_lib = static_library('scenario', 'disk_incidents.c', 'more_legs.c', 'sh
 scenario_dep = declare_dependency(link_with: scenario_lib, dependencies: [core_dep, cmocka_dep])
 foreach name : [
     'activation_faults',
+    'activation_status',
     'admission',
     'advice',
     'bad_sectors',

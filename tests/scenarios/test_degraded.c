@@ -39,7 +39,8 @@ static void assert_status_contains(struct small_cluster *cluster, node_id_t node
 	struct core_status *status = status_of(cluster, node);
 
 	assert_int_equal(status->mirror_count, 1);
-	if (strstr(status->mirrors[0].trouble.text, words) == NULL)
+	if (strstr(status->mirrors[0].trouble.text, words) == NULL &&
+	    strstr(status->mirrors[0].trouble.help, words) == NULL)
 		fail_msg("\"%s\" lacks \"%s\"", status->mirrors[0].trouble.text, words);
 	core_status_free(status);
 }

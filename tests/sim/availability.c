@@ -215,7 +215,8 @@ void availability_expect_stopped(struct sim *sim, uint32_t nodes, unsigned mirro
 		if (!(nodes >> node & 1))
 			continue;
 		status = status_of(sim, node, mirror);
-		if (status.active || !strstr(status.trouble.text, "mirrorlogctl"))
+		if (status.active || (!strstr(status.trouble.text, "mirrorlogctl") &&
+				      !strstr(status.trouble.help, "mirrorlogctl")))
 			sim_fail(sim, 9, "node %u has not stopped with advice: %s", node,
 				 status.trouble.text);
 	}

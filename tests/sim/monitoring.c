@@ -106,6 +106,26 @@ static bool has_long_wait(const struct sim_node *node, unsigned mirror, uint64_t
 	return earliest_ns != 0 && at_ns >= earliest_ns + IO_OUTAGE_NS;
 }
 
+static bool group_is_whole(const struct sim *sim)
+{
+	const struct ring *ring = sim->nodes[1].ring;
+
+	for (const struct sim_node *node = &sim->nodes[1]; node <= &sim->nodes[sim->node_count]; node++)
+		if (!node->connected || node->ring != ring || node->component != sim->nodes[1].component ||
+		    node->core_view != node->view)
+			return false;
+	return ring != NULL && ring->quorate && !ring->frozen;
+}
+
+/* An activation may have to wait for any node or disk. */
+static bool cluster_is_healthy(struct sim *sim, uint64_t since_ns)
+{
+	for (unsigned node = 1; node <= sim->node_count; node++)
+		if (disturbance_of_node(sim, node, since_ns))
+			return false;
+	return sim->group_fault_ns < since_ns;
+}
+
 /*
  * A leg change also holds up the log request of a write that has already failed. It puts off the reload, too, without which the
  * kernel keeps failing writes for an error that is over.
@@ -121,6 +141,8 @@ static bool is_false_alarm(struct sim *sim, const struct sim_node *node, unsigne
 	if (status->oldest_wait_ns >= IO_OUTAGE_NS && !has_long_wait(node, mirror, at_ns) &&
 	    !(is_changing && kernel_requests_waiting(node->kernel) > 0))
 		return true;
+	if (status->state == MIRROR_FAILED && status->oldest_wait_ns < IO_OUTAGE_NS && !status->io_errors)
+		return !is_changing && cluster_is_healthy(sim, lately_ns);
 	return status->io_errors && device->error_ns < lately_ns && device->reported_error_ns < lately_ns &&
 	       !(is_changing &&
 		 disturbance_of_mirror(sim, mirror, node->id, sim_before(device->served_ns, 0)));
@@ -156,6 +178,8 @@ void monitoring_advance(struct sim *sim, uint64_t until_ns)
 {
 	uint64_t at_ns;
 
+	if (!group_is_whole(sim))
+		sim->group_fault_ns = until_ns;
 	while (sample_clock_tick(&sim->sample_clock, until_ns, &at_ns))
 		for (struct sim_node *node = &sim->nodes[1]; node <= &sim->nodes[sim->node_count]; node++)
 			for (unsigned i = 0;

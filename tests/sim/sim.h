@@ -568,7 +568,8 @@ struct sim {
 	uint64_t changed_ns, advice_ns; /* the last change for all nodes, and the last check of advice */
 	bool is_trial;			/* this process is a copy in which advice is followed */
 	bool settling, finished;
-	bool restless; /* an administrator takes disks out and brings others all the time */
+	bool restless;		 /* an administrator takes disks out and brings others all the time */
+	uint64_t group_fault_ns; /* when a daemon was last outside the group, or the ring was changing */
 	uint64_t settle_until_ns, well_since_ns;
 	jmp_buf *failure;
 	char failure_text[1024];

@@ -197,7 +197,7 @@ def site_is_given_up(lab):
     sites.kill(one)
     sites.crm_mon_wait(f"{one.name}: OFFLINE")
     sites.crm_mon_wait("waiting for a disk that has newer data")
-    sites.mirror.status_wait(sites.daemons[two], "--degraded is advised", lambda status: "--degraded" in status["text"])
+    sites.mirror.status_wait(sites.daemons[two], "--degraded is advised", lambda status: "--degraded" in status["help"])
     sites.step("the mirror needs an administrator")
     sites.load.discard(one, cut)
     sites.mirror.tell(two, "activate", "data", "--degraded")

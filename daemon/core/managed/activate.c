@@ -30,11 +30,9 @@ static bool may_begin(struct mirror *mirror)
 	const struct host *host = mirror->context.host;
 
 	if (!host->quorate)
-		return lifecycle_wait(mirror, WAIT_QUORUM, "waiting for quorum");
+		return lifecycle_wait(mirror, CONDITION(WAIT_QUORUM));
 	if (!host->fence_held)
-		return lifecycle_wait(
-		    mirror, WAIT_FENCING,
-		    "waiting for DLM, which tells the other nodes when this one has been fenced");
+		return lifecycle_wait(mirror, CONDITION(WAIT_DLM));
 	return true;
 }
 
@@ -45,7 +43,7 @@ static void refuse(struct mirror *mirror, const char *why)
 
 	if (context_devices_exist(context) ||
 	    (context->inherited && context_phase(context) == PHASE_FINDING)) {
-		(void)lifecycle_wait(mirror, WAIT_OTHER, "%s", why);
+		(void)lifecycle_wait_refused(mirror, why);
 		devices_stop_inherited(&mirror->devices);
 		mirror->lifecycle.retry_ns = context->host->now_ns + RETRY_NS;
 		return;
@@ -96,8 +94,11 @@ static bool find(struct mirror *mirror)
 {
 	const struct context *context = &mirror->context;
 
-	if (!context->inherited && !may_begin(mirror))
-		return false;
+	if (!context->inherited) {
+		if (!may_begin(mirror))
+			return false;
+		(void)lifecycle_wait(mirror, CONDITION(CONDITION_NONE));
+	}
 	return search_start(context, context_is_identified(context) ? "" : context->name);
 }
 
@@ -252,14 +253,11 @@ static bool abandon_slot_read(struct mirror *mirror)
 static bool is_admitted(struct mirror *mirror)
 {
 	const struct context *context = &mirror->context;
-	const char *waits_for;
+	struct condition wait;
 
-	switch (admission_request(context, &waits_for)) {
+	switch (admission_request(context, &wait)) {
 	case ADMISSION_GRANTED: return true;
-	case ADMISSION_PENDING:
-		if (waits_for == NULL)
-			return lifecycle_wait(mirror, WAIT_NONE, "%s", "");
-		return lifecycle_wait(mirror, WAIT_OTHER, "%s", waits_for);
+	case ADMISSION_PENDING: return lifecycle_wait(mirror, wait);
 	case ADMISSION_REJECTED: search_again(mirror); return false;
 	case ADMISSION_DIVERGED:
 		refuse(mirror, effect_text(&context->host->effects,
@@ -367,11 +365,12 @@ static bool load(struct mirror *mirror)
 
 static bool waits_for_degraded(struct mirror *mirror)
 {
-	const char *why = degraded_obstacle(&mirror->context);
+	struct condition obstacle = degraded_obstacle(&mirror->context);
 
-	if (why != NULL)
-		(void)lifecycle_wait(mirror, WAIT_OTHER, "%s", why);
-	return why != NULL;
+	if (obstacle.code == CONDITION_NONE)
+		return false;
+	(void)lifecycle_wait(mirror, obstacle);
+	return true;
 }
 
 static bool others_fail_the_disk_too(const struct context *context)
@@ -405,13 +404,9 @@ static bool disk_is_lost(struct mirror *mirror)
 	if (!nodes_others_are_running(context) && waits_for_degraded(mirror))
 		return false;
 	if (unreachable != NODE_NONE)
-		return lifecycle_wait(
-		    mirror, WAIT_OTHER,
-		    "waiting until the daemon of node %u is back, or that node is dead. Next, on node "
-		    "%u: systemctl start mirrorlogd. Only if it is off, here: mirrorlogctl confirm-dead %u",
-		    unreachable, unreachable, unreachable);
+		return lifecycle_wait(mirror, CONDITION(WAIT_UNREACHABLE_NODE, .node = unreachable));
 	if (!replica_is_complete(&context->host->replica))
-		return lifecycle_wait(mirror, WAIT_OTHER, "waiting until all daemons have joined");
+		return lifecycle_wait(mirror, CONDITION(WAIT_DAEMONS));
 	if (!nodes_others_are_running(context) && degraded_is_overtaken(context))
 		return refuse_degraded(mirror,
 				       "another node has just used the disk that this one cannot "
@@ -422,32 +417,27 @@ static bool disk_is_lost(struct mirror *mirror)
 	if (mirror->lifecycle.poll_ns == 0)
 		mirror->lifecycle.poll_ns = context->host->now_ns + MISSING_NS;
 	if (!context_is_due(context, mirror->lifecycle.poll_ns))
-		return lifecycle_wait(
-		    mirror, WAIT_OTHER,
-		    "checking whether other nodes can reach the disk that this one cannot reach");
+		return lifecycle_wait(mirror, CONDITION(WAIT_DISK_REACH));
 	return refuse_degraded(
 	    mirror, "other nodes use the disk that this one cannot reach. Next: mirrorlogctl scan");
 }
 
 /* What an administrator can do about a disk that this node lacks. */
-static const char *missing_disk_advice(const struct context *context)
+static enum advice missing_disk_advice(const struct context *context)
 {
 	if (!degraded_is_possible(context) || disks_lack_data(context))
-		return "Next: check its cables and paths, then: mirrorlogctl scan";
-	return effect_text(&context->host->effects, "If it is lost: mirrorlogctl activate %s --degraded%s",
-			   context->name,
-			   context_superblock_is_old(context) ? ", which discards the newer data" : "");
+		return ADVICE_DEFAULT;
+	return context_superblock_is_old(context) ? ADVICE_DEGRADED_DISCARDS : ADVICE_DEGRADED;
 }
 
 static bool wait_for_missing_disk(struct mirror *mirror)
 {
 	const struct context *context = &mirror->context;
-	const char *which = context_superblock_is_old(context) ? " that has newer data" : "";
+	enum condition_code code = context_superblock_is_old(context) ? WAIT_NEWER_DISK : WAIT_MISSING_DISK;
 
 	if (nodes_others_are_running(context))
-		which = " that other nodes use and this one cannot reach";
-	return lifecycle_wait(mirror, WAIT_OTHER, "waiting for a disk%s. %s", which,
-			      missing_disk_advice(context));
+		code = WAIT_DISK_OF_OTHERS;
+	return lifecycle_wait(mirror, CONDITION(code, .advice = missing_disk_advice(context)));
 }
 
 /* The legs may differ wherever the previous incarnation has left a write-intent bit. */
@@ -508,7 +498,7 @@ static bool settle(struct mirror *mirror)
 		return wait_for_missing_disk(mirror);
 	if (disks_are_fresh(mirror))
 		return begin_incarnation(mirror);
-	return lifecycle_wait(mirror, WAIT_OTHER, "checking its disks again");
+	return lifecycle_wait(mirror, CONDITION(WAIT_DISK_RECHECK));
 }
 
 /* --- entering --- */
@@ -519,14 +509,13 @@ static bool wait_for_rejected_disk(struct mirror *mirror, unsigned leg)
 	const struct context *context = &mirror->context;
 	struct lifecycle *lifecycle = &mirror->lifecycle;
 
-	(void)lifecycle_wait(mirror, WAIT_OTHER, "leg %u of %s (%s) is refused: %s. %s",
-			     context_number(context, leg), context->name, disks_get(context, leg)->path,
-			     disk_fault_text(disks_get(context, leg)->rejected),
-			     missing_disk_advice(context));
+	(void)lifecycle_wait(mirror,
+			     CONDITION(WAIT_REJECTED_DISK, .leg = leg, .advice = missing_disk_advice(context),
+				       .detail = disk_fault_text(disks_get(context, leg)->rejected)));
 	if (lifecycle->give_up_ns == 0)
 		lifecycle->give_up_ns = context->host->now_ns + GIVE_UP_NS;
 	if (!degraded_is_allowed(context) && context_is_due(context, lifecycle->give_up_ns))
-		lifecycle_answer(mirror, -EIO, lifecycle->wait_text);
+		lifecycle_answer(mirror, -EIO, condition_text(context, lifecycle->wait));
 	return false;
 }
 
@@ -537,26 +526,22 @@ static bool wait_for_failing_disk(struct mirror *mirror)
 	unsigned leg = failing != 0 ? leg_set_first(failing)
 				    : superblock_leg_of(&context->superblock,
 							leg_set_count(context->superblock.listed) - 1);
-	const char *path = disks_get(context, leg)->path;
+	const struct leg_change *proposal = &context->superblock.proposal;
 	enum misfit misfit = disks_get(context, leg)->fit.misfit;
 	node_id_t late = rules_late_node(context);
 
 	if (misfit != MISFIT_NONE)
-		return lifecycle_wait(mirror, WAIT_OTHER, "leg %u (%s): %s. Next: %s",
-				      context_number(context, leg), path, misfit_cause(misfit),
-				      misfit_remedy(misfit));
+		return lifecycle_wait(mirror,
+				      CONDITION(WAIT_MISFIT, .leg = leg, .detail = misfit_cause(misfit),
+						.remedy = misfit_remedy(misfit)));
 	if (late != NODE_NONE && late != context->node && disks_can_serve(context))
-		return lifecycle_wait(
-		    mirror, WAIT_OTHER,
-		    "waiting for node %u to acknowledge a leg change (leg %u %s). Next, on node %u: "
-		    "mirrorlogctl status",
-		    late, context_number(context, context->superblock.proposal.leg),
-		    leg_change_name(context->superblock.proposal.state), late);
+		return lifecycle_wait(mirror,
+				      CONDITION(WAIT_ACKNOWLEDGEMENT, .node = late, .leg = proposal->leg,
+						.detail = leg_change_name(proposal->state)));
 	if (disks_is_rejected(context, leg))
 		return wait_for_rejected_disk(mirror, leg);
-	return lifecycle_wait(mirror, WAIT_OTHER, "leg %u (%s) cannot be read or written. %s",
-			      context_number(context, leg), *path == '\0' ? "missing" : path,
-			      missing_disk_advice(context));
+	return lifecycle_wait(mirror, CONDITION(WAIT_FAILING_DISK, .leg = leg,
+						.advice = missing_disk_advice(context)));
 }
 
 /* `activate --degraded` on another node waits while this one runs, and without all disks this one cannot become active. */
@@ -608,12 +593,11 @@ static bool enter(struct mirror *mirror)
 			return true;
 		if (!disks_all_work(context))
 			return wait_for_failing_disk(mirror);
-		return lifecycle_wait(mirror, WAIT_OTHER,
-				      "waiting until this node's slot header is written to each disk");
+		return lifecycle_wait(mirror, CONDITION(WAIT_SLOT_HEADER));
 	}
 	/* They may know of a newer superblock that this node's disks do not show. */
 	if (!lifecycle_group_is_complete(context))
-		return lifecycle_wait(mirror, WAIT_OTHER, "waiting until all daemons have joined");
+		return lifecycle_wait(mirror, CONDITION(WAIT_DAEMONS));
 	mirror->lifecycle.headers_ticket = peers_ask(context->peers);
 	mirror->lifecycle.superblock_ticket = superblock_read(context);
 	/* The old write-intent bits are in the resync bitmap by now. Queued writes set theirs again. */
@@ -631,8 +615,8 @@ static bool disks_are_proven(struct mirror *mirror)
 	const struct context *context = &mirror->context;
 
 	if (disks_data_is_rejected(context))
-		return lifecycle_wait(mirror, WAIT_OTHER, "%s",
-				      screening_refusal(context, context->superblock.source, false));
+		return lifecycle_wait_refused(mirror,
+					      screening_refusal(context, context->superblock.source, false));
 	for (unsigned leg = 0; leg < LEGS; leg++)
 		if (context->superblock.legs[leg].state != LEG_OUT && disks_works(context, leg) &&
 		    !heartbeat_is_verified(context, leg))
@@ -656,11 +640,7 @@ static bool waits_for_rival(struct mirror *mirror)
 		return true;
 	}
 	lifecycle->rereads = 0;
-	(void)lifecycle_wait(
-	    mirror, WAIT_OTHER,
-	    "waiting for node %u, which has begun to give up a disk of this mirror. Next, on node %u: "
-	    "mirrorlogctl status. Only if it is off, here: mirrorlogctl confirm-dead %u",
-	    rival, rival, rival);
+	(void)lifecycle_wait(mirror, CONDITION(WAIT_RIVAL, .node = rival));
 	return true;
 }
 
@@ -805,6 +785,6 @@ bool activate_halt(struct mirror *mirror)
 	devices_stop_inherited(&mirror->devices);
 	/* Without a new incarnation the inherited devices are not suspended, and this node must not claim to have stopped. */
 	if (context_phase(context) == PHASE_SETTLING || mirror->lifecycle.slot_version == 0)
-		return lifecycle_wait(mirror, WAIT_OTHER, "%s", why);
+		return lifecycle_wait_refused(mirror, why);
 	return lifecycle_move(mirror, PHASE_SETTLING);
 }

@@ -24,7 +24,7 @@
 static bool activation_can_be_cancelled(const struct mirror *mirror)
 {
 	const struct context *context = &mirror->context;
-	bool abandons_slot = context->host->config.alone && mirror->lifecycle.wait_reason != WAIT_NONE;
+	bool abandons_slot = context->host->config.alone && lifecycle_is_blocked(mirror);
 
 	return context_phase(context) <= PHASE_ACTIVE && !context_devices_exist(context) &&
 	       (!context->inherited || context_is_in_use(context) || abandons_slot);
@@ -59,8 +59,8 @@ const char *deactivate_start(struct mirror *mirror, bool force, uint64_t command
 			      devices_remove_inherited(&mirror->devices);
 	if (!lifecycle->abandons && !activation_can_be_cancelled(mirror) && !io_has_stopped(context)) {
 		if (!context_is_active(context))
-			return lifecycle->wait_reason != WAIT_NONE
-				   ? lifecycle->wait_text
+			return lifecycle->wait.code != CONDITION_NONE
+				   ? condition_text(context, lifecycle->wait)
 				   : "the mirror is already being activated or deactivated";
 		if (context->superblock.proposal.wanted)
 			return CONTROL_LEG_CHANGE;

@@ -70,17 +70,6 @@ static const char *leg_name(const struct mirror *mirror, unsigned leg, char ret_
 	return ret_name;
 }
 
-static enum status_reason start_reason(const struct mirror *mirror)
-{
-	switch (mirror_wait_reason(mirror)) {
-	case WAIT_NONE: return REASON_JOINING;
-	case WAIT_QUORUM: return REASON_QUORUM;
-	case WAIT_FENCING: return REASON_FENCING;
-	case WAIT_OTHER: break;
-	}
-	return context_phase(mirror_context(mirror)) == PHASE_ENTERING ? REASON_JOINING : REASON_DISK;
-}
-
 static bool explain_tables(const struct mirror *mirror, struct status_trouble *trouble)
 {
 	if (devices_error(mirror_devices(mirror)) == 0)
@@ -113,12 +102,12 @@ static bool explain_start(const struct mirror *mirror, struct status_trouble *tr
 
 	if (context_is_active(context))
 		return false;
-	if (mirror_wait_reason(mirror) == WAIT_NONE &&
-	    (explain_tables(mirror, trouble) || explain_undrained_leg(mirror, trouble)))
+	if (mirror_wait(mirror).code != CONDITION_NONE)
+		condition_describe(context, mirror_wait(mirror), trouble);
+	else if (explain_tables(mirror, trouble) || explain_undrained_leg(mirror, trouble))
 		return true;
-	status_explain(trouble, start_reason(mirror), "%s",
-		       mirror_wait_reason(mirror) == WAIT_NONE ? machine_name(&context->phase)
-							       : mirror_wait_text(mirror));
+	else
+		status_explain(trouble, REASON_JOINING, "%s", machine_name(&context->phase));
 	if (context_phase(context) > PHASE_REMOVING && context_is_in_use(context) && disks_lack_data(context))
 		status_help(
 		    trouble,

@@ -1,7 +1,6 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 #include "daemon/core/managed/lifecycle.h"
 
-#include <stdarg.h>
 #include <stdio.h>
 #include <syslog.h>
 
@@ -39,21 +38,28 @@ bool lifecycle_move(struct mirror *mirror, enum phase next)
 	machine_move(&mirror->context.phase, next);
 	mirror->context.participates &= next == PHASE_ACTIVE || next == PHASE_REMOVING ||
 					next == PHASE_DROPPING;
-	mirror->lifecycle.wait_reason = WAIT_NONE;
-	mirror->lifecycle.wait_text[0] = '\0';
+	mirror->lifecycle.wait = CONDITION(CONDITION_NONE);
 	log_mirror(&mirror->context, LOG_DEBUG, "%s", machine_name(&mirror->context.phase));
 	return true;
 }
 
-bool lifecycle_wait(struct mirror *mirror, enum wait_reason reason, const char *format, ...)
+bool lifecycle_wait(struct mirror *mirror, struct condition wait)
 {
-	va_list arguments;
-
-	mirror->lifecycle.wait_reason = reason;
-	va_start(arguments, format);
-	(void)vsnprintf(mirror->lifecycle.wait_text, sizeof(mirror->lifecycle.wait_text), format, arguments);
-	va_end(arguments);
+	if (mirror->lifecycle.wait.code != wait.code)
+		mirror->lifecycle.wait_ns = mirror->context.host->now_ns;
+	mirror->lifecycle.wait = wait;
 	return false;
+}
+
+bool lifecycle_wait_refused(struct mirror *mirror, const char *refusal)
+{
+	(void)snprintf(mirror->lifecycle.refusal, sizeof(mirror->lifecycle.refusal), "%s", refusal);
+	return lifecycle_wait(mirror, CONDITION(WAIT_REFUSED, .detail = mirror->lifecycle.refusal));
+}
+
+bool lifecycle_is_blocked(const struct mirror *mirror)
+{
+	return condition_state(mirror->lifecycle.wait.code) == MIRROR_FAILED;
 }
 
 void lifecycle_answer(struct mirror *mirror, int error, const char *text)

@@ -13,9 +13,14 @@ void lifecycle_init(struct mirror *mirror);
 /* Enter the next phase. Always returns true (progress). */
 bool lifecycle_move(struct mirror *mirror, enum phase next);
 
-/* Record why the phase cannot end, for the status. Always returns false (no progress). */
-bool lifecycle_wait(struct mirror *mirror, enum wait_reason reason, const char *format, ...)
-    __attribute__((format(printf, 3, 4)));
+/* Record why the phase cannot end, for the status. Its texts must be static. Always returns false (no progress). */
+bool lifecycle_wait(struct mirror *mirror, struct condition wait);
+
+/* The same with a refusal that would have ended a new activation. It is copied, since it may name disks that are not kept. */
+bool lifecycle_wait_refused(struct mirror *mirror, const char *refusal);
+
+/* The activation waits, and not for one of its routine steps. */
+bool lifecycle_is_blocked(const struct mirror *mirror);
 
 /* Answer the command that waits, if there is one. */
 void lifecycle_answer(struct mirror *mirror, int error, const char *text);

@@ -739,14 +739,19 @@ uint64_t mirror_stranded_since_ns(const struct mirror *mirror)
 	return mirror->lifecycle.stranded_ns;
 }
 
-enum wait_reason mirror_wait_reason(const struct mirror *mirror)
+struct condition mirror_wait(const struct mirror *mirror)
 {
-	return mirror->lifecycle.wait_reason;
+	return mirror->lifecycle.wait;
 }
 
-const char *mirror_wait_text(const struct mirror *mirror)
+uint64_t mirror_wait_since_ns(const struct mirror *mirror)
 {
-	return mirror->lifecycle.wait_text;
+	return mirror->lifecycle.wait_ns;
+}
+
+bool mirror_is_blocked(const struct mirror *mirror)
+{
+	return lifecycle_is_blocked(mirror);
 }
 
 /* An error that this daemon has not seen yet stays in the status of the table, unless that is being replaced. */

@@ -8,6 +8,7 @@
 #ifndef DAEMON_CORE_MANAGED_MIRROR_H
 #define DAEMON_CORE_MANAGED_MIRROR_H
 
+#include "daemon/core/managed/condition.h"
 #include "daemon/core/managed/dm/io_health.h"
 #include "daemon/core/managed/resync/copier.h"
 #include "daemon/core/managed/status.h"
@@ -95,10 +96,10 @@ bool mirror_is_isolated(const struct mirror *mirror);
 /* Since when I/O has been suspended here while another node serves the mirror; 0 if that is not so. */
 uint64_t mirror_stranded_since_ns(const struct mirror *mirror);
 
-/* What an activation or deactivation is waiting for. */
-enum wait_reason { WAIT_NONE, WAIT_QUORUM, WAIT_FENCING, WAIT_OTHER };
-enum wait_reason mirror_wait_reason(const struct mirror *mirror);
-const char *mirror_wait_text(const struct mirror *mirror);
+/* What an activation is waiting for, and since when. */
+struct condition mirror_wait(const struct mirror *mirror);
+uint64_t mirror_wait_since_ns(const struct mirror *mirror);
+bool mirror_is_blocked(const struct mirror *mirror); /* see lifecycle_is_blocked() */
 
 /* The kernel's requests that are not answered yet. */
 struct request_summary {

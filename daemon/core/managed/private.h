@@ -42,8 +42,9 @@
 /* Shared by lifecycle.c, activate.c, serve.c and deactivate.c, which each handle some of the phases. */
 struct lifecycle {
 	uint64_t command; /* that waits for the activation or deactivation; 0: none */
-	enum wait_reason wait_reason;
-	char wait_text[512];
+	struct condition wait;
+	uint64_t wait_ns;		 /* when that began */
+	char refusal[STATUS_TEXT_BYTES]; /* the detail of WAIT_REFUSED */
 
 	bool is_forced;	   /* the deactivation does not wait for the last leg in sync */
 	bool abandons;	   /* the inherited devices are being removed without an activation */

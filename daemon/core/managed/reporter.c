@@ -311,11 +311,11 @@ static void put_standing(struct frame *frame, const struct node_report *own,
 		/* A write of the previous daemon may be in flight until the first search has ended. */
 		truth->loading |= mirror_context(mirror)->inherited &&
 				  mirror_context(mirror)->superblock.generation == 0 &&
-				  mirror_wait_reason(mirror) == WAIT_NONE;
+				  !mirror_is_blocked(mirror);
 		if (!context_devices_exist(mirror_context(mirror)) ||
 		    context_is_in_use(mirror_context(mirror)))
 			continue;
-		if (mirror_wait_reason(mirror) == WAIT_NONE)
+		if (!mirror_is_blocked(mirror))
 			truth->loading = true;
 		else if (truth->blocked_count < STANDING_BLOCKED_MAX)
 			truth->blocked[truth->blocked_count++] = mirror_context(mirror)->id;

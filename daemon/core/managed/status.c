@@ -163,18 +163,29 @@ static void fill_site(const struct mirror *mirror, struct status_mirror *status)
 	status->read_reason = preferred != 0 ? READ_LOCAL : mirror_read_reason(mirror);
 }
 
-static enum mirror_state state_of(const struct mirror *mirror, const struct status_mirror *status)
+/* A routine wait that lasts as long as an outage is not routine any more. */
+static enum mirror_state state_of_inactive(const struct mirror *mirror, uint64_t now_ns)
+{
+	enum condition_code wait = mirror_wait(mirror).code;
+
+	if (devices_are_stopped(mirror_devices(mirror)))
+		return MIRROR_FAILED;
+	if (wait == CONDITION_NONE)
+		return MIRROR_JOINING;
+	return now_ns >= mirror_wait_since_ns(mirror) + IO_OUTAGE_NS ? MIRROR_FAILED : condition_state(wait);
+}
+
+static enum mirror_state state_of(const struct mirror *mirror, uint64_t now_ns,
+				  const struct status_mirror *status)
 {
 	const struct context *context = mirror_context(mirror);
 	enum status_reason reason = status->trouble.reason;
 
-	if (status->oldest_wait_ns >= IO_OUTAGE_NS || status->io_errors ||
-	    (!context_is_active(context) && devices_are_stopped(mirror_devices(mirror))))
+	if (status->oldest_wait_ns >= IO_OUTAGE_NS || status->io_errors)
 		return MIRROR_FAILED;
-	if (!context_is_active(context) && mirror_wait_reason(mirror) == WAIT_NONE)
-		return MIRROR_JOINING;
-	if (!context_is_active(context) || devices_error(mirror_devices(mirror)) != 0 ||
-	    devices_damage(mirror_devices(mirror)) != NULL)
+	if (!context_is_active(context))
+		return state_of_inactive(mirror, now_ns);
+	if (devices_error(mirror_devices(mirror)) != 0 || devices_damage(mirror_devices(mirror)) != NULL)
 		return MIRROR_FAILED;
 	if (superblock_failed(&context->superblock) != 0)
 		return MIRROR_DEGRADED;
@@ -220,7 +231,7 @@ static void fill_mirror(const struct mirror *mirror, uint64_t now_ns, struct sta
 	fill_io(mirror, now_ns, status);
 	fill_site(mirror, status);
 	diagnose_mirror(mirror, now_ns, status);
-	status->state = state_of(mirror, status);
+	status->state = state_of(mirror, now_ns, status);
 }
 
 /* --- the node --- */

@@ -122,21 +122,19 @@ static node_id_t awaited_node(const struct context *context)
 	return answered && context->host->now_ns >= patience_ns ? NODE_NONE : late;
 }
 
-static bool challenge_is_answered(const struct context *context, const char **ret_waits_for)
+static bool challenge_is_answered(const struct context *context, struct condition *ret_wait)
 {
 	const struct record_heartbeat *own = &context->reports->heartbeats[context->node - 1].record;
 	node_id_t node;
 
 	if (own->role != HEARTBEAT_JOINING || own->challenge != context->admission->challenge ||
 	    !replica_is_complete(&context->host->replica)) {
-		*ret_waits_for = "waiting until all daemons have joined";
+		*ret_wait = CONDITION(WAIT_DAEMONS);
 		return false;
 	}
 	node = awaited_node(context);
 	if (node != NODE_NONE)
-		*ret_waits_for = effect_text(&context->host->effects,
-					     "waiting for node %u to confirm that it uses the same disks",
-					     node);
+		*ret_wait = CONDITION(WAIT_CHALLENGE, .node = node);
 	return node == NODE_NONE;
 }
 
@@ -269,11 +267,11 @@ static void begin(const struct context *context)
 	machine_move(&admission->state, CHALLENGING);
 }
 
-enum admission_result admission_request(const struct context *context, const char **ret_waits_for)
+enum admission_result admission_request(const struct context *context, struct condition *ret_wait)
 {
 	struct admission *admission = context->admission;
 
-	*ret_waits_for = NULL;
+	*ret_wait = CONDITION(CONDITION_NONE);
 	if (admission->state.now == ADMITTED)
 		return ADMISSION_GRANTED;
 	if (admission->state.now == NOT_BEGUN)
@@ -282,16 +280,14 @@ enum admission_result admission_request(const struct context *context, const cha
 		return ADMISSION_TWIN;
 	if (disk_was_rejected(context))
 		return ADMISSION_REJECTED;
-	if (admission->state.now == CHALLENGING && challenge_is_answered(context, ret_waits_for))
+	if (admission->state.now == CHALLENGING && challenge_is_answered(context, ret_wait))
 		verify_begin(context);
 	if (admission->state.now != VERIFYING || !verify_is_over(context))
 		return ADMISSION_PENDING;
 	if (!context_devices_exist(context) && admission_diverged_node(context) != NODE_NONE)
 		return ADMISSION_DIVERGED;
 	if (twin_is_possible(context)) {
-		*ret_waits_for =
-		    "this node did not deactivate the mirror last time: checking for a few seconds "
-		    "that no other host uses it under the same identity";
+		*ret_wait = CONDITION(WAIT_TWIN_WATCH);
 		if (context->host->now_ns >= admission->verify_ns + WATCH_POLL_NS)
 			verify_begin(context);
 		context_wake(context, admission->verify_ns + WATCH_POLL_NS);

@@ -6,7 +6,7 @@
 #ifndef DAEMON_CORE_MANAGED_METADATA_ADMISSION_H
 #define DAEMON_CORE_MANAGED_METADATA_ADMISSION_H
 
-#include "daemon/core/managed/metadata/context.h"
+#include "daemon/core/managed/condition.h"
 
 struct admission {
 	struct machine state;
@@ -34,8 +34,8 @@ enum admission_result {
 	ADMISSION_TWIN,	    /* another host with this machine id has the mirror active */
 };
 
-/* Begin or continue. With ADMISSION_PENDING, `ret_waits_for` is a text for the status, or NULL. */
-enum admission_result admission_request(const struct context *context, const char **ret_waits_for);
+/* Begin or continue. With ADMISSION_PENDING, `ret_wait` tells why, or is CONDITION_NONE. */
+enum admission_result admission_request(const struct context *context, struct condition *ret_wait);
 
 /* A running node that uses none of the disks of this node's superblock; NODE_NONE if there is none. */
 node_id_t admission_diverged_node(const struct context *context);

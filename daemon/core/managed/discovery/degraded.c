@@ -240,31 +240,21 @@ static bool all_are_accounted_for(const struct context *context)
 	       find_node(context, may_have_unreported_devices) == NODE_NONE;
 }
 
-const char *degraded_obstacle(const struct context *context)
+struct condition degraded_obstacle(const struct context *context)
 {
-	struct effect_list *effects = &context->host->effects;
 	node_id_t node;
 
 	if (!gives_up_disk(context) || all_are_accounted_for(context))
-		return NULL;
+		return CONDITION(CONDITION_NONE);
 	if (!context->host->quorate)
-		return "waiting for quorum";
+		return CONDITION(WAIT_QUORUM);
 	node = find_node(context, degraded_awaits);
 	if (node != NODE_NONE)
-		return effect_text(
-		    effects,
-		    "waiting for node %u, which may be using the missing disk. Next, on node %u: "
-		    "systemctl start mirrorlogd. Only if that node is off or has no active mirror, "
-		    "here: mirrorlogctl confirm-dead %u",
-		    node, node, node);
+		return CONDITION(WAIT_POSSIBLE_USER, .node = node);
 	node = find_node(context, may_have_unreported_devices);
 	if (node != NODE_NONE)
-		return effect_text(
-		    effects,
-		    "waiting until the daemon of node %u has taken over its mirrors. Next, on node "
-		    "%u: mirrorlogctl status",
-		    node, node);
-	return "checking whether another node is using the missing disk";
+		return CONDITION(WAIT_TAKEOVER, .node = node);
+	return CONDITION(WAIT_DISK_USERS);
 }
 
 node_id_t degraded_rival(const struct context *context, uint32_t forcers)

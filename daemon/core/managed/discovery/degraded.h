@@ -9,7 +9,7 @@
 #ifndef DAEMON_CORE_MANAGED_METADATA_DEGRADED_H
 #define DAEMON_CORE_MANAGED_METADATA_DEGRADED_H
 
-#include "daemon/core/managed/metadata/context.h"
+#include "daemon/core/managed/condition.h"
 
 struct degraded {
 	bool allowed;
@@ -57,8 +57,8 @@ bool degraded_has_lapsed(const struct context *context);
 /* Probe the nodes outside the group. Call before the queries below. */
 void degraded_advance(const struct context *context);
 
-/* NULL, or a text for the status while a node that does not report this mirror may be using the missing disk. */
-const char *degraded_obstacle(const struct context *context);
+/* CONDITION_NONE, or the wait while a node that does not report this mirror may be using the missing disk. */
+struct condition degraded_obstacle(const struct context *context);
 
 /* True if this node is waiting for that absent node, and `confirm-dead` would end the wait. */
 bool degraded_awaits(const struct context *context, node_id_t node);

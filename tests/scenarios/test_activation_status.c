@@ -1,0 +1,81 @@
+/* SPDX-License-Identifier: GPL-2.0-or-later */
+/* What the status shows while an activation waits. */
+#include "tests/scenarios/disk_incidents.h"
+
+static void assert_status(struct small_cluster *cluster, node_id_t node, const char *state, const char *reason,
+			  const char *words)
+{
+	struct core_status *status = status_of(cluster, node);
+
+	assert_contains(status->mirrors[0].trouble.text, words);
+	assert_string_equal(mirror_state_name(status->mirrors[0].state), state);
+	assert_string_equal(status_reason_name(status->mirrors[0].trouble.reason), reason);
+	core_status_free(status);
+}
+
+static void writing_the_slot_header_is_no_failure(void **state)
+{
+	struct small_cluster *cluster = cluster_new(true);
+
+	(void)state;
+	writes_wait(cluster, true);
+	command_begins(cluster, 1, &ACTIVATION);
+	assert_status(cluster, 1, "joining", "joining", "slot header is written");
+	writes_wait(cluster, false);
+	pass_ms(cluster, 100);
+	assert_status(cluster, 1, "good", "none", "");
+	cluster_free(cluster);
+}
+
+static void the_watch_after_a_crash_is_no_failure(void **state)
+{
+	struct small_cluster *cluster = cluster_active_on(1);
+
+	(void)state;
+	node_crashes(cluster, 1);
+	command_begins(cluster, 1, &ACTIVATION);
+	pass_ms(cluster, 1000);
+	assert_status(cluster, 1, "joining", "joining", "did not deactivate the mirror");
+	cluster_free(cluster);
+}
+
+static void a_routine_wait_that_lasts_is_a_failure(void **state)
+{
+	struct small_cluster *cluster = cluster_new(true);
+
+	(void)state;
+	group_stalls(cluster);
+	command_begins(cluster, 1, &ACTIVATION);
+	pass_ms(cluster, 9000);
+	assert_status(cluster, 1, "joining", "corosync", "all daemons have joined");
+	pass_ms(cluster, 2000);
+	assert_status(cluster, 1, "failed", "corosync", "all daemons have joined");
+	cluster_free(cluster);
+}
+
+static void the_wait_for_quorum_ends_with_quorum(void **state)
+{
+	struct small_cluster *cluster = cluster_new(true);
+
+	(void)state;
+	members_are(cluster, 1);
+	command_begins(cluster, 1, &ACTIVATION);
+	assert_status(cluster, 1, "failed", "quorum", "waiting for quorum");
+	searches_wait(cluster, true);
+	members_are(cluster, 7);
+	assert_status(cluster, 1, "joining", "joining", "looking for its disks");
+	searches_wait(cluster, false);
+	cluster_free(cluster);
+}
+
+int main(void)
+{
+	const struct CMUnitTest tests[] = {
+	    cmocka_unit_test(writing_the_slot_header_is_no_failure),
+	    cmocka_unit_test(the_watch_after_a_crash_is_no_failure),
+	    cmocka_unit_test(a_routine_wait_that_lasts_is_a_failure),
+	    cmocka_unit_test(the_wait_for_quorum_ends_with_quorum),
+	};
+
+	return cmocka_run_group_tests(tests, NULL, NULL);
+}
