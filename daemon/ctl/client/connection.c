@@ -111,13 +111,15 @@ static int progress_say(void *context)
 	struct answer answer = daemon_status(progress->run_dir);
 	struct json_object *mirror = status_mirror(answer.object, progress->request->name);
 	bool has_text = *member_text(mirror, "text") != '\0';
+	const char *help = member_flag(mirror, "active") ? "" : member_text(mirror, "help");
 	char text[sizeof(progress->said)];
 
-	(void)snprintf(text, sizeof(text), "%s%s%s", has_text ? progress->request->name : "",
+	(void)snprintf(text, sizeof(text), "%s%s%s%s%s", has_text ? progress->request->name : "",
 		       has_text ? ": " : "",
 		       answer.status != STATUS_GOOD ? answer.error
 		       : has_text		    ? member_text(mirror, "text")
-						    : member_text(answer.object, "text"));
+						    : member_text(answer.object, "text"),
+		       *help == '\0' ? "" : ". Next: ", help);
 	if (*text != '\0' && strcmp(text, progress->said) != 0) {
 		(void)strcpy(progress->said, text);
 		(void)complain("%s", text);
