@@ -178,14 +178,14 @@ static node_id_t foreign_user(const struct context *context)
 {
 	const struct core_config *config = &context->host->config;
 
-	for (node_id_t node = 1; node <= context->superblock.slots; node++) {
+	NODE_FOREACH (node, peers_in_use(context->peers)) {
 		const struct slot_header *header = &context->peers->headers[node - 1];
 
 		/* The devices show that the slot is this machine's. */
 		if (node == context->node && context_devices_exist(context) &&
 		    peers_unreadable(context->peers, node))
 			continue;
-		if ((node == context->node || config->alone) && peers_bar(context->peers, node) &&
+		if ((node == context->node || config->alone) &&
 		    !unreadable_is_left_to_admission(context, node) && header->machine != config->machine &&
 		    !host_knows_dead(context->host, node, header->machine, header->boot))
 			return node;
@@ -375,14 +375,7 @@ static bool waits_for_degraded(struct mirror *mirror)
 
 static bool others_fail_the_disk_too(const struct context *context)
 {
-	for (node_id_t node = 1; node <= SLOTS_MAX; node++) {
-		const struct report *report = context_report(context, node);
-
-		if (report != NULL &&
-		    (leg_change_failing(&report->record.request) & ~disks_working(context)) != 0)
-			return true;
-	}
-	return false;
+	return change_nodes_failing(context, nodes_requesting(context), ~disks_working(context)) != 0;
 }
 
 /* A node that has used the mirror keeps waiting for the disk. A new activation ends. */
@@ -399,7 +392,7 @@ static bool refuse_degraded(struct mirror *mirror, const char *why)
 static bool disk_is_lost(struct mirror *mirror)
 {
 	const struct context *context = &mirror->context;
-	node_id_t unreachable = nodes_unreachable(context, 1);
+	node_id_t unreachable = node_set_first(nodes_unreachable(context));
 
 	if (!nodes_others_are_running(context) && waits_for_degraded(mirror))
 		return false;
@@ -549,7 +542,7 @@ static bool holds_up_degraded(const struct mirror *mirror)
 {
 	const struct context *context = &mirror->context;
 
-	return nodes_stopped_one_would_lead(context) && !disks_all_work(context) &&
+	return nodes_waiting_to_lead(context) != 0 && !disks_all_work(context) &&
 	       !leg_leader_is_eligible(&mirror->leader);
 }
 

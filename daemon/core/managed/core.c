@@ -282,7 +282,8 @@ static bool record_take(struct core *core, node_id_t node, const struct record *
 	struct mirror *mirror = id == NULL ? NULL : mirror_by_id(&core->mirrors, id);
 	const struct node_report *sender = replica_node(&core->host.replica, node);
 
-	if (record->type == RECORD_UNSUPPORTED && sender != NULL && sender->member && !sender->unsupported)
+	if (record->type == RECORD_UNSUPPORTED && replica_is_member(&core->host.replica, node) &&
+	    !sender->unsupported)
 		effect_log(&core->host.effects, LOG_ERR,
 			   "node %u requires a newer release (record type %u): activation, resync and leg "
 			   "changes wait. Next: upgrade mirrorlogd on this node",

@@ -138,7 +138,7 @@ static bool explain_unreadable_header(const struct mirror *mirror, struct status
 		status_help(trouble,
 			    "wait 10 s for node %u to rewrite it. Then there: mirrorlogctl deactivate %s",
 			    node, context->name);
-	else if (context->peers->has_left[node - 1])
+	else if (node_set_has(context->peers->departed, node))
 		status_help(trouble,
 			    "wait until an active node has recovered the slot, then: mirrorlogctl status");
 	else if (replica_is_member(&context->host->replica, node))
@@ -166,7 +166,7 @@ static bool explain_group(const struct mirror *mirror, struct status_trouble *tr
 {
 	const struct context *context = mirror_context(mirror);
 	const struct host *host = context->host;
-	node_id_t node = nodes_unreachable(context, 1);
+	node_id_t node = node_set_first(nodes_unreachable(context));
 	char change[PROPOSAL_TEXT_BYTES];
 
 	if (node == NODE_NONE)

@@ -39,7 +39,7 @@ bool host_knows_dead(const struct host *host, node_id_t node, uint64_t machine, 
 		return false;
 	if (watch != NULL && watch->dead)
 		return true;
-	if (report->member && report->boot != 0 && report->machine == machine && report->boot != boot)
+	if (report->boot != 0 && report->machine == machine && report->boot != boot)
 		return true;
 	return replica_says_dead(&host->replica, node, boot);
 }

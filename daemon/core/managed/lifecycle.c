@@ -5,6 +5,7 @@
 #include <syslog.h>
 
 #include "daemon/core/managed/metadata/heartbeat.h"
+#include "daemon/core/managed/metadata/nodes.h"
 
 /* The names appear in the status. */
 static const struct machine_state PHASES[] = {
@@ -88,9 +89,8 @@ void lifecycle_end(struct mirror *mirror)
 
 bool lifecycle_group_is_complete(const struct context *context)
 {
-	for (node_id_t node = 1; node <= context_last_user(context); node++)
-		if (node != context->node && context_report(context, node) != NULL &&
-		    context_report(context, node)->record.stamp == 0)
+	NODE_FOREACH (node, nodes_using(context) & nodes_others(context))
+		if (context_report(context, node)->record.stamp == 0)
 			return false;
 	return replica_is_complete(&context->host->replica);
 }

@@ -254,8 +254,7 @@ struct mirror *mirror_by_log(struct mirror_list *list, const char *id_text)
 /* Any phase may have to wait until an unreachable node has acknowledged a leg change, or is dead. */
 static void watch_unreachable_nodes(const struct context *context)
 {
-	for (node_id_t node = nodes_unreachable(context, 1); node != NODE_NONE;
-	     node = nodes_unreachable(context, node + 1))
+	NODE_FOREACH (node, nodes_unreachable(context))
 		host_watch(context->host, node, context->peers->headers[node - 1].machine,
 			   context->peers->headers[node - 1].boot);
 }
@@ -311,10 +310,10 @@ static bool step_lifecycle(struct mirror *mirror)
 }
 
 /* All mirrors should keep the legs of one site. */
-static uint32_t nodes_without_other_data(const struct mirror *mirror)
+static node_set_t nodes_without_other_data(const struct mirror *mirror)
 {
 	const struct mirror *other;
-	uint32_t nodes = 0;
+	node_set_t nodes = 0;
 
 	if (!change_failure_is_pending(&mirror->context))
 		return 0;

@@ -56,7 +56,7 @@ struct lifecycle {
 	uint64_t
 	    slot_version; /* that must become durable; 0: the incarnation was inherited, or its slot is abandoned */
 	uint64_t slot_generation; /* of the superblock under which the whole slot was written */
-	uint32_t rereads; /* the nodes after whose `activate --degraded` the superblocks were read again */
+	node_set_t rereads; /* the nodes after whose `activate --degraded` the superblocks were read again */
 	uint64_t found_ns, retry_ns, poll_ns, give_up_ns;
 	uint64_t deferred_token; /* of a command that waits until this node has stopped; 0: none */
 	struct command deferred;

@@ -8,15 +8,10 @@
 
 void replica_mirror_end(struct mirror_reports *all)
 {
-	if (--all->users > 0)
+	if (--all->references > 0)
 		return;
 	LIST_REMOVE(all, entry);
 	free(all);
-}
-
-static void set_node_bit(uint32_t *nodes, node_id_t node, bool value)
-{
-	*nodes = (*nodes & ~(UINT32_C(1) << (node - 1))) | (uint32_t)value << (node - 1);
 }
 
 static void report_free(struct node_report *node, struct report *mirror)
@@ -28,10 +23,10 @@ static void report_free(struct node_report *node, struct report *mirror)
 	if (mirror->reservation.drain != 0)
 		LIST_REMOVE(mirror, draining_entry);
 	all->nodes[mirror->node - 1] = NULL;
-	while (all->last_node != NODE_NONE && all->nodes[all->last_node - 1] == NULL)
-		all->last_node--;
-	set_node_bit(&all->leg_requests, mirror->node, false);
-	set_node_bit(&all->visibility_requests, mirror->node, false);
+	node_set_put(&all->users, mirror->node, false);
+	node_set_put(&all->by_role[mirror->record.role], mirror->node, false);
+	node_set_put(&all->leg_requests, mirror->node, false);
+	node_set_put(&all->visibility_requests, mirror->node, false);
 	replica_mirror_end(all);
 	region_set_fini(&mirror->marks);
 	region_set_fini(&mirror->resync_bits);
@@ -43,6 +38,8 @@ static void heartbeat_forget(struct node_report *node, node_id_t id, struct mirr
 	if (all == NULL || all->heartbeats[id - 1].record.role == HEARTBEAT_INACTIVE)
 		return;
 	all->heartbeats[id - 1] = (struct heartbeat_report){0};
+	node_set_put(&all->joining, id, false);
+	node_set_put(&all->admitted, id, false);
 	node->heartbeat_count--;
 	replica_mirror_end(all);
 }
@@ -79,22 +76,16 @@ void replica_fini(struct replica *replica)
 
 bool replica_view(struct replica *replica, const node_id_t *members, size_t count)
 {
-	bool is_member[SLOTS_MAX] = {false}, changed = false;
+	node_set_t view = 0;
 
 	for (size_t i = 0; i < count; i++)
-		if (replica_node(replica, members[i]) != NULL)
-			is_member[members[i] - 1] = true;
-	replica->last_member = NODE_NONE;
-	for (unsigned i = 0; i < SLOTS_MAX; i++) {
-		changed |= replica->nodes[i].member != is_member[i];
-		if (is_member[i])
-			replica->last_member = i + 1;
-	}
-	for (unsigned i = 0; i < SLOTS_MAX && changed; i++) {
-		node_forget(replica, i + 1);
-		replica->nodes[i].member = is_member[i];
-	}
-	return changed;
+		view |= node_bit(members[i]);
+	if (view == replica->members)
+		return false;
+	NODE_FOREACH (node, replica->members)
+		node_forget(replica, node);
+	replica->members = view;
+	return true;
 }
 
 struct node_report *replica_node(struct replica *replica, node_id_t node)
@@ -121,7 +112,7 @@ struct mirror_reports *replica_mirror(struct replica *replica, const struct uuid
 		all->mirror = *mirror;
 		LIST_INSERT_HEAD(&replica->mirrors, all, entry);
 	}
-	all->users++;
+	all->references++;
 	return all;
 }
 
@@ -147,13 +138,14 @@ static void apply_mirror(struct replica *replica, node_id_t sender, const struct
 		mirror->node = sender;
 		mirror->all = replica_mirror(replica, &report->mirror);
 		mirror->all->nodes[sender - 1] = mirror;
-		if (sender > mirror->all->last_node)
-			mirror->all->last_node = sender;
+		node_set_put(&mirror->all->users, sender, true);
 		LIST_INSERT_HEAD(&node->mirrors, mirror, entry);
 		node->mirror_count++;
 	}
+	node_set_put(&mirror->all->by_role[mirror->record.role], sender, false);
+	node_set_put(&mirror->all->by_role[report->role], sender, true);
 	mirror->record = *report;
-	set_node_bit(&mirror->all->leg_requests, sender, report->request.wanted);
+	node_set_put(&mirror->all->leg_requests, sender, report->request.wanted);
 	if (generation_decided(report->generation) > mirror->all->generation)
 		mirror->all->generation = generation_decided(report->generation);
 	region_set_truncate(&mirror->marks, report->regions);
@@ -190,6 +182,8 @@ static void apply_heartbeat(struct replica *replica, node_id_t sender, const str
 	}
 	all->heartbeats[sender - 1] = (struct heartbeat_report){.record = *report,
 								.arrival = ++all->arrivals};
+	node_set_put(&all->joining, sender, report->role == HEARTBEAT_JOINING);
+	node_set_put(&all->admitted, sender, report->role == HEARTBEAT_ADMITTED);
 }
 
 static void apply_visibility(struct replica *replica, node_id_t sender,
@@ -200,7 +194,7 @@ static void apply_visibility(struct replica *replica, node_id_t sender,
 	if (mirror == NULL)
 		return;
 	mirror->visibility = *report;
-	set_node_bit(&mirror->all->visibility_requests, sender, report->request != 0);
+	node_set_put(&mirror->all->visibility_requests, sender, report->request != 0);
 }
 
 static void apply_survivor(struct replica *replica, node_id_t sender, const struct record_survivor *report)
@@ -301,7 +295,7 @@ void replica_apply(struct replica *replica, node_id_t sender, const struct recor
 	struct node_report *node = replica_node(replica, sender);
 	struct report *gone;
 
-	if (node == NULL || !node->member)
+	if (!replica_is_member(replica, sender))
 		return;
 	switch (record->type) {
 	case RECORD_NODE:
@@ -340,39 +334,55 @@ void replica_apply(struct replica *replica, node_id_t sender, const struct recor
 
 bool replica_is_member(const struct replica *replica, node_id_t node)
 {
-	return node != NODE_NONE && node <= SLOTS_MAX && replica->nodes[node - 1].member;
+	return node_set_has(replica->members, node);
+}
+
+node_set_t replica_incomplete(const struct replica *replica)
+{
+	node_set_t nodes = 0;
+
+	NODE_FOREACH (node, replica->members)
+		if (!replica->nodes[node - 1].complete)
+			nodes |= node_bit(node);
+	return nodes;
+}
+
+node_set_t replica_supporting(const struct replica *replica, uint64_t feature)
+{
+	node_set_t nodes = 0;
+
+	NODE_FOREACH (node, replica->members)
+		if ((replica->nodes[node - 1].features.compatible & feature) != 0)
+			nodes |= node_bit(node);
+	return nodes;
 }
 
 bool replica_is_complete(const struct replica *replica)
 {
-	for (unsigned i = 0; i < replica->last_member; i++)
-		if (replica->nodes[i].member && !replica->nodes[i].complete)
-			return false;
-	return replica->last_member != NODE_NONE;
+	return replica->members != 0 && replica_incomplete(replica) == 0;
 }
 
 bool replica_all_support(const struct replica *replica, struct features features)
 {
-	for (unsigned i = 0; i < replica->last_member; i++)
-		if (replica->nodes[i].member && !features_include(replica->nodes[i].features, features))
+	NODE_FOREACH (node, replica->members)
+		if (!features_include(replica->nodes[node - 1].features, features))
 			return false;
-	return replica->last_member != NODE_NONE;
+	return replica->members != 0;
 }
 
 void replica_members(const struct replica *replica, struct record_complete *ret_members)
 {
 	memset(ret_members, 0, sizeof(*ret_members));
-	for (node_id_t node = 1; node <= SLOTS_MAX; node++)
-		if (replica_is_member(replica, node))
-			ret_members->members[ret_members->count++] = node;
+	NODE_FOREACH (node, replica->members)
+		ret_members->members[ret_members->count++] = node;
 }
 
 node_id_t replica_reserving_node(const struct replica *replica, const struct uuid *mirror)
 {
 	const struct mirror_reports *all = mirror_find(replica, mirror);
 
-	for (node_id_t node = 1; all != NULL && node <= SLOTS_MAX; node++)
-		if (all->nodes[node - 1] != NULL && all->nodes[node - 1]->reservation.request != 0)
+	NODE_FOREACH (node, all == NULL ? 0 : all->users)
+		if (all->nodes[node - 1]->reservation.request != 0)
 			return node;
 	return NODE_NONE;
 }
@@ -381,17 +391,13 @@ node_id_t replica_using_node(const struct replica *replica, const struct uuid *m
 {
 	const struct mirror_reports *all = mirror_find(replica, mirror);
 
-	for (node_id_t node = 1; all != NULL && node <= SLOTS_MAX; node++)
-		if (all->nodes[node - 1] != NULL ||
-		    all->heartbeats[node - 1].record.role != HEARTBEAT_INACTIVE)
-			return node;
-	return NODE_NONE;
+	return all == NULL ? NODE_NONE : node_set_first(replica_announced(all));
 }
 
 bool replica_says_dead(const struct replica *replica, node_id_t node, uint64_t boot)
 {
-	for (unsigned i = 0; i < SLOTS_MAX; i++)
-		if (node_says_dead(&replica->nodes[i], node, boot))
+	NODE_FOREACH (member, replica->members)
+		if (node_says_dead(&replica->nodes[member - 1], node, boot))
 			return true;
 	return false;
 }

@@ -11,6 +11,7 @@
 #include <sys/queue.h>
 
 #include "protocol/cluster/frame.h"
+#include "protocol/node_set.h"
 
 /* A mirror that a member has active. */
 struct report {
@@ -33,20 +34,23 @@ struct heartbeat_report {
 	uint64_t arrival; /* orders the challenges */
 };
 
-/* What all members have said of one mirror. */
+/* The reports of all members about one mirror. The arrays go by node ID - 1. metadata/nodes.h gives the sets their meaning. */
 struct mirror_reports {
 	LIST_ENTRY(mirror_reports) entry;
 	struct uuid mirror;
-	struct report *nodes[SLOTS_MAX]; /* node id - 1; NULL: has it not active */
-	node_id_t last_node;		 /* the highest of them */
-	unsigned users;			 /* of them, and this daemon's own mirror */
-	uint64_t generation;		 /* with which the latest epoch that anybody has used began */
-	struct heartbeat_report
-	    heartbeats[SLOTS_MAX]; /* node id - 1; each one that is not inactive is a user */
+	unsigned
+	    references; /* by each report, each heartbeat that is not inactive, and this daemon's mirror */
+	struct report *nodes[SLOTS_MAX]; /* NULL: it does not use the mirror */
+	struct heartbeat_report heartbeats[SLOTS_MAX];
+	uint64_t generation; /* with which the latest epoch that anybody has used began */
 	uint64_t arrivals;
-	uint32_t leg_requests;	      /* bit (node id - 1): it requests a leg change */
-	uint32_t visibility_requests; /* bit (node id - 1): its VISIBILITY record has a request */
+
+	node_set_t users, by_role[MEMBER_ROLES_END];
+	node_set_t joining, admitted; /* by their HEARTBEAT records */
+	node_set_t leg_requests, visibility_requests;
 };
+
+_Static_assert(SLOTS_MAX == NODE_SET_BITS, "a node set has one bit for each slot");
 
 struct dead_boot {
 	LIST_ENTRY(dead_boot) entry;
@@ -55,7 +59,6 @@ struct dead_boot {
 };
 
 struct node_report {
-	bool member;
 	bool complete;		  /* has said everything in this view */
 	uint64_t machine, boot;	  /* 0: not said yet */
 	struct features features; /* none: release 0.2, or no NODE record yet */
@@ -69,7 +72,7 @@ struct node_report {
 
 struct replica {
 	struct node_report nodes[SLOTS_MAX]; /* node id - 1 */
-	node_id_t last_member;		     /* the highest; NODE_NONE if there is none */
+	node_set_t members;
 	LIST_HEAD(, mirror_reports) mirrors;
 	LIST_HEAD(, report) draining;
 };
@@ -92,7 +95,25 @@ struct node_report *replica_node(struct replica *replica, node_id_t node); /* NU
 struct mirror_reports *replica_mirror(struct replica *replica, const struct uuid *mirror);
 void replica_mirror_end(struct mirror_reports *all);
 
+/* The users that have not stopped. */
+static inline node_set_t replica_running(const struct mirror_reports *all)
+{
+	return all->by_role[MEMBER_FOLLOWS] | all->by_role[MEMBER_CAN_LEAD];
+}
+
+/* The members that use the mirror, or have begun to join it. */
+static inline node_set_t replica_announced(const struct mirror_reports *all)
+{
+	return all->users | all->joining | all->admitted;
+}
+
 bool replica_is_member(const struct replica *replica, node_id_t node);
+
+/* The members that have yet to send their whole report in this view. */
+node_set_t replica_incomplete(const struct replica *replica);
+
+/* The members that have announced this compatible feature. */
+node_set_t replica_supporting(const struct replica *replica, uint64_t feature);
 
 /* True when there are members, and each has said everything. */
 bool replica_is_complete(const struct replica *replica);

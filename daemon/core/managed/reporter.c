@@ -6,6 +6,7 @@
 #include "daemon/core/managed/discovery/admission.h"
 #include "daemon/core/managed/legs/reservation.h"
 #include "daemon/core/managed/legs/survivor.h"
+#include "daemon/core/managed/metadata/nodes.h"
 #include "daemon/core/managed/upkeep/upkeep.h"
 
 /* Marks alone are told so often at most: nobody waits for them ... */
@@ -140,10 +141,10 @@ static bool has_left_wanted(const struct mirror *mirror, const struct report *ow
 	struct region_set left = REGION_SET_EMPTY;
 	bool has_left = false;
 
-	for (node_id_t node = 1; node <= context_last_user(context) && !has_left; node++) {
+	NODE_FOREACH (node, nodes_using(context)) {
 		const struct report *report = context_report(context, node);
 
-		if (report == NULL || !window_meets(report->record.wanted, &own->marks))
+		if (has_left || !window_meets(report->record.wanted, &own->marks))
 			continue;
 		region_set_copy_range(&left, &own->marks, report->record.wanted.first,
 				      (uint64_t)report->record.wanted.first + report->record.wanted.count);

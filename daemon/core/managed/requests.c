@@ -9,6 +9,7 @@
 
 #include "common/memory.h"
 #include "daemon/core/managed/metadata/disks.h"
+#include "daemon/core/managed/metadata/nodes.h"
 #include "daemon/core/managed/private.h"
 #include "protocol/kernel/constructor.h"
 
@@ -340,10 +341,10 @@ static bool is_clean(const struct context *context, region_t region)
 
 static bool is_remote_recovering(const struct context *context, region_t region)
 {
-	for (node_id_t node = 1; node <= context_last_user(context); node++) {
+	NODE_FOREACH (node, nodes_using(context) & nodes_others(context)) {
 		const struct report *report = context_report(context, node);
 
-		if (report != NULL && node != context->node && window_contains(report->record.lock, region))
+		if (window_contains(report->record.lock, region))
 			return true;
 	}
 	return false;

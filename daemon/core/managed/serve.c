@@ -14,13 +14,9 @@
 /* How many nodes use the mirror; 0 unless all of them are members. */
 static unsigned count_members(const struct context *context)
 {
-	unsigned count = 0;
-
-	if (nodes_unreachable(context, 1) != NODE_NONE || !lifecycle_group_is_complete(context))
+	if (nodes_unreachable(context) != 0 || !lifecycle_group_is_complete(context))
 		return 0;
-	for (node_id_t node = 1; node <= SLOTS_MAX; node++)
-		count += context_report(context, node) != NULL;
-	return count;
+	return node_set_count(nodes_using(context));
 }
 
 /* A slot write goes to both disks at once, so only a read shows which of them hangs. */

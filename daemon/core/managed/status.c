@@ -238,7 +238,7 @@ static void fill_mirror(const struct mirror *mirror, uint64_t now_ns, struct sta
 
 static bool is_awaited(const struct context *context, node_id_t node)
 {
-	return (context_is_active(context) && nodes_unreachable(context, node) == node) ||
+	return (context_is_active(context) && node_set_has(nodes_unreachable(context), node)) ||
 	       degraded_awaits(context, node);
 }
 

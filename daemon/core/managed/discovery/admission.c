@@ -3,6 +3,7 @@
 
 #include "daemon/core/managed/metadata/disks.h"
 #include "daemon/core/managed/metadata/heartbeat.h"
+#include "daemon/core/managed/metadata/nodes.h"
 
 #define PATIENCE_NS   (HEARTBEAT_INTERVAL_S * CORE_NS_PER_S) /* with one slow node or disk among several */
 #define WATCH_NS      (HEARTBEAT_WATCH_S * CORE_NS_PER_S)
@@ -55,9 +56,8 @@ static uint64_t open_challenges(const struct context *context)
 {
 	uint64_t sum = 0;
 
-	for (unsigned i = 0; i < SLOTS_MAX; i++)
-		if (context->reports->heartbeats[i].record.role == HEARTBEAT_JOINING)
-			sum ^= context->reports->heartbeats[i].record.challenge;
+	NODE_FOREACH (node, context->reports->joining)
+		sum ^= context->reports->heartbeats[node - 1].record.challenge;
 	return sum;
 }
 
@@ -107,7 +107,7 @@ static node_id_t awaited_node(const struct context *context)
 	node_id_t late = NODE_NONE;
 	bool answered = false;
 
-	for (node_id_t node = 1; node <= SLOTS_MAX; node++) {
+	NODE_FOREACH (node, nodes_announced(context)) {
 		const struct heartbeat_report *other = &nodes[node - 1];
 
 		if (other->record.role == HEARTBEAT_JOINING && other->arrival < own_arrival)
@@ -145,8 +145,7 @@ static bool uses_other_disks(const struct context *context, node_id_t node)
 	const struct report *report = context_report(context, node);
 	bool has_receipt = false;
 
-	if (report == NULL || report->record.role <= MEMBER_STOPPED_CAN_LEAD ||
-	    report->record.generation >= context->superblock.generation)
+	if (report->record.generation >= context->superblock.generation)
 		return false;
 	for (unsigned leg = 0; leg < LEGS; leg++) {
 		if (context->superblock.legs[leg].state != LEG_OUT &&
@@ -159,8 +158,8 @@ static bool uses_other_disks(const struct context *context, node_id_t node)
 
 node_id_t admission_diverged_node(const struct context *context)
 {
-	for (node_id_t node = 1; node <= SLOTS_MAX; node++)
-		if (node != context->node && uses_other_disks(context, node))
+	NODE_FOREACH (node, nodes_running(context) & nodes_others(context))
+		if (uses_other_disks(context, node))
 			return node;
 	return NODE_NONE;
 }

@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 #include "daemon/core/managed/discovery/degraded.h"
 
+#include "daemon/core/managed/metadata/change.h"
 #include "daemon/core/managed/metadata/departure.h"
 #include "daemon/core/managed/probes.h"
 #include "daemon/core/managed/metadata/disks.h"
@@ -62,45 +63,37 @@ static node_id_t find_node(const struct context *context, bool (*matches)(const 
 	return NODE_NONE;
 }
 
-/* The legs that a member wants to take out, unless it has stopped. */
-static leg_set_t legs_given_up_by(const struct context *context, node_id_t node)
+/* The other nodes that want to take out one of these legs, and may yet do so. */
+static node_set_t giving_up(const struct context *context, leg_set_t legs)
 {
-	const struct report *report = context_report(context, node);
-
-	return report == NULL || report->record.role == MEMBER_STOPPED
-		   ? 0
-		   : leg_change_failing(&report->record.request);
+	return change_nodes_failing(context, nodes_others(context) & ~nodes_resigned(context), legs);
 }
 
-/* It wants to fail a leg that this node would keep. A leg that the open proposal fails is kept only if no other one is left. */
-static bool is_rival(const struct context *context, node_id_t node)
+/* They want to fail a leg that this node would keep. A leg that the open proposal fails is kept only if no other one is left. */
+static node_set_t rivals(const struct context *context)
 {
 	leg_set_t kept = disks_can_serve(context) ? superblock_members(&context->superblock) &
 							~leg_change_failing(&context->superblock.proposal)
 						  : ALL_LEGS;
 
-	return node != context->node &&
-	       (legs_given_up_by(context, node) & kept & disks_working(context)) != 0;
+	return giving_up(context, kept & disks_working(context));
 }
 
 /* Among nodes that activate the mirror together, the lowest one wins a conflict. */
-static bool may_oppose(const struct context *context, node_id_t node)
+static bool may_be_opposed(const struct context *context)
 {
-	const struct report *report = context_report(context, node);
-
-	return is_rival(context, node) ||
-	       (node < context->node && report != NULL && report->record.role > MEMBER_STOPPED_CAN_LEAD);
+	return rivals(context) != 0 || (nodes_running(context) & nodes_lower(context)) != 0;
 }
 
 /* This node reaches the legs that the open proposal keeps. The others are in the same epoch and cannot lead, so they lack those. */
 static bool others_are_stuck(const struct context *context)
 {
-	bool is_unopposed = context_is_in_use(context) && find_node(context, may_oppose) == NODE_NONE;
+	bool is_unopposed = context_is_in_use(context) && !may_be_opposed(context);
 
 	return (context_devices_exist(context) || is_unopposed) &&
 	       leg_change_is_failure(&context->superblock.proposal) && disks_can_serve(context) &&
 	       !nodes_are_ahead(context) &&
-	       nodes_highest_ballot(context, MEMBER_FOLLOWS) == context->superblock.generation &&
+	       nodes_highest_ballot(context, nodes_running(context)) == context->superblock.generation &&
 	       !nodes_others_can_serve(context);
 }
 
@@ -136,21 +129,13 @@ static bool gives_up_disk(const struct context *context)
 	       context->superblock.generation != 0 && !disks_all_work(context);
 }
 
-static bool is_absent(const struct context *context, node_id_t node)
-{
-	const struct host *host = context->host;
-
-	return node != host->config.node && !replica_is_member(&host->replica, node) &&
-	       !host->probes[node - 1].idle;
-}
-
 /* A restarted daemon joins the group before it has taken over the devices that its kernel is writing to. */
 static bool may_have_unreported_devices(const struct context *context, node_id_t node)
 {
 	const struct host *host = context->host;
 	const struct node_report *report = &host->replica.nodes[node - 1];
 
-	if (node == host->config.node || !report->member || context_report(context, node) != NULL)
+	if (!node_set_has(nodes_members(context) & nodes_others(context) & ~nodes_using(context), node))
 		return false;
 	if (report->features.compatible == 0)
 		return host->now_ns < host->probes[node - 1].joined_ns + LEGACY_LOAD_NS;
@@ -216,7 +201,7 @@ void degraded_advance(const struct context *context)
 	    context_superblock_is_old(context))
 		context->reports->generation = generation_decided(context->superblock.generation);
 	for (node_id_t node = 1; node <= context->superblock.slots; node++) {
-		if (is_absent(context, node)) {
+		if (node_set_has(nodes_unaccounted(context), node)) {
 			probes_start(host, node);
 			context_wake(context, host->probes[node - 1].started_ns + PROBE_NS);
 		} else if (may_have_unreported_devices(context, node)) {
@@ -236,7 +221,7 @@ bool degraded_awaits(const struct context *context, node_id_t node)
 
 static bool all_are_accounted_for(const struct context *context)
 {
-	return replica_is_complete(&context->host->replica) && find_node(context, is_absent) == NODE_NONE &&
+	return replica_is_complete(&context->host->replica) && nodes_unaccounted(context) == 0 &&
 	       find_node(context, may_have_unreported_devices) == NODE_NONE;
 }
 
@@ -257,17 +242,16 @@ struct condition degraded_obstacle(const struct context *context)
 	return CONDITION(WAIT_DISK_USERS);
 }
 
-node_id_t degraded_rival(const struct context *context, uint32_t forcers)
+node_id_t degraded_rival(const struct context *context, node_set_t forcers)
 {
 	struct host *host = context->host;
 
-	for (node_id_t node = 1; node <= SLOTS_MAX && forcers != 0 && !host->config.alone; node++) {
-		if (node == context->node || (forcers >> (node - 1) & 1) == 0)
-			continue;
-		if (is_absent(context, node))
+	NODE_FOREACH (node, host->config.alone ? 0 : forcers & nodes_others(context)) {
+		if (node_set_has(nodes_unaccounted(context), node))
 			probes_start(host, node);
-		if (is_absent(context, node) || !replica_is_complete(&host->replica) ||
-		    host->replica.nodes[node - 1].standing.loading || legs_given_up_by(context, node) != 0)
+		if (node_set_has(nodes_unaccounted(context), node) || !replica_is_complete(&host->replica) ||
+		    host->replica.nodes[node - 1].standing.loading ||
+		    node_set_has(giving_up(context, ALL_LEGS), node))
 			return context->degraded->rival = node;
 	}
 	return context->degraded->rival = NODE_NONE;
@@ -289,7 +273,7 @@ bool degraded_may_lead(const struct context *context)
 		return true;
 	own = context_report(context, context->node);
 	return !degraded_has_lapsed(context) && own != NULL && own->record.request.wanted &&
-	       all_are_accounted_for(context) && find_node(context, is_rival) == NODE_NONE;
+	       all_are_accounted_for(context) && rivals(context) == 0;
 }
 
 /* Only the node whose request came first can have written a superblock, so the higher generation wins. */
@@ -297,7 +281,7 @@ static bool is_winner(const struct context *context, node_id_t node)
 {
 	uint64_t generation;
 
-	if (!is_rival(context, node))
+	if (!node_set_has(rivals(context), node))
 		return false;
 	generation = context_report(context, node)->record.generation;
 	return generation > context->superblock.generation ||

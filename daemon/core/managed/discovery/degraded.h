@@ -70,7 +70,7 @@ bool degraded_may_lead(const struct context *context);
  * One of `forcers` whose command may still publish its decision, which would ignore this node; NODE_NONE if there is none. It
  * probes those outside the group.
  */
-node_id_t degraded_rival(const struct context *context, uint32_t forcers);
+node_id_t degraded_rival(const struct context *context, node_set_t forcers);
 
 /* The same, but NODE_NONE if this node participates or gives up a disk itself. Otherwise it must not lead meanwhile. */
 node_id_t degraded_awaited_rival(const struct context *context);

@@ -40,12 +40,8 @@ static const char *find_duplicate(const struct context *context, const struct sc
 static node_id_t other_user(const struct context *context, const struct uuid *mirror)
 {
 	struct mirror_reports *reports = replica_mirror(&context->host->replica, mirror);
-	node_id_t user = NODE_NONE;
+	node_id_t user = node_set_first(replica_running(reports) & nodes_others(context));
 
-	for (node_id_t node = SLOTS_MAX; node >= 1; node--)
-		if (node != context->node && reports->nodes[node - 1] != NULL &&
-		    reports->nodes[node - 1]->record.role > MEMBER_STOPPED_CAN_LEAD)
-			user = node;
 	replica_mirror_end(reports);
 	return user;
 }
@@ -158,15 +154,7 @@ const struct screened_disk *selection_leg_disk(const struct context *context, un
 
 bool selection_is_confirmed(const struct context *context)
 {
-	for (node_id_t node = 1; node <= SLOTS_MAX; node++) {
-		const struct report *report = context_report(context, node);
-
-		if (report != NULL && context_shares_epoch(context, report->record.generation) &&
-		    (report->record.role == MEMBER_CAN_LEAD ||
-		     report->record.role == MEMBER_STOPPED_CAN_LEAD))
-			return true;
-	}
-	return false;
+	return nodes_in_epoch(context, nodes_able_to_lead(context) | nodes_waiting_to_lead(context)) != 0;
 }
 
 /*

@@ -90,12 +90,8 @@ void unreadable_withhold_slot(const struct context *context, uint32_t handles[LE
 
 node_id_t unreadable_node(const struct context *context)
 {
-	const struct peers *peers = context->peers;
-
-	for (node_id_t node = 1; node <= context->superblock.slots; node++)
-		if (node != context->node && peers_unreadable(peers, node) && peers_bar(peers, node))
-			return node;
-	return NODE_NONE;
+	return node_set_first(context->peers->unreadable & peers_in_use(context->peers) &
+			      nodes_others(context));
 }
 
 static bool has_not_deactivated(const struct context *context, node_id_t node)

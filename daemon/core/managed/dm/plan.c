@@ -153,14 +153,14 @@ static void drain_legs(const struct context *context, struct table_plan *plan)
  */
 static bool leg_stays_current(const struct context *context)
 {
-	uint64_t ballot = nodes_highest_ballot(context, MEMBER_CAN_LEAD);
+	uint64_t ballot = nodes_highest_ballot(context, nodes_able_to_lead(context));
 
 	if (ballot > context->superblock.generation && context_shares_epoch(context, ballot) &&
 	    !generation_round_is_forced(generation_round(ballot)) &&
 	    (leg_change_legs(&context->superblock.proposal) & ~generation_kept(ballot)) == 0)
 		return true;
 	return !nodes_others_can_serve(context) &&
-	       (degraded_is_allowed(context) || nodes_stopped_one_would_lead(context));
+	       (degraded_is_allowed(context) || nodes_waiting_to_lead(context) != 0);
 }
 
 /* No leg can have changed without this node's vote, so all legs in sync are current. */

@@ -20,12 +20,10 @@
 /* The leader waits for every member's report. */
 static node_id_t leader_or_its_blocker(const struct context *context)
 {
-	for (node_id_t node = 1; node <= SLOTS_MAX; node++) {
-		const struct node_report *report = &context->host->replica.nodes[node - 1];
+	node_id_t node = node_set_first(replica_incomplete(&context->host->replica));
 
-		if (report->member && !report->complete)
-			return report->unsupported ? NODE_NONE : node;
-	}
+	if (node != NODE_NONE)
+		return context->host->replica.nodes[node - 1].unsupported ? NODE_NONE : node;
 	/* An older daemon leads, or keeps the others from leading. */
 	return conversion_obstacle(context) != NODE_NONE ? conversion_obstacle(context)
 							 : nodes_leader(context);
@@ -93,8 +91,7 @@ static bool own_disk_hangs(const struct context *context)
 /* An unreadable header does not show whether its node uses the mirror, but an announcement does. */
 static bool is_known_user(const struct context *context, node_id_t node)
 {
-	return !peers_unreadable(context->peers, node) || context_report(context, node) != NULL ||
-	       context->reports->heartbeats[node - 1].record.role != HEARTBEAT_INACTIVE ||
+	return !peers_unreadable(context->peers, node) || node_set_has(nodes_announced(context), node) ||
 	       departure_is_blocked(&context->host->replica.nodes[node - 1].standing, &context->id);
 }
 
@@ -117,10 +114,10 @@ static void restart(struct blocker *blocker, node_id_t node)
 static uint64_t due_ns(const struct blocker *blocker)
 {
 	const struct context *context = blocker->context;
-	uint64_t at_ns = blocker->since_ns + context->host->config.fence_timeout_ns;
+	unsigned rank = node_set_count(nodes_using(context) & nodes_lower(context) &
+				       ~node_bit(blocker->node));
+	uint64_t at_ns = blocker->since_ns + context->host->config.fence_timeout_ns + rank * RANK_NS;
 
-	for (node_id_t node = 1; node < context->node; node++)
-		at_ns += node != blocker->node && context_report(context, node) != NULL ? RANK_NS : 0;
 	return at_ns > context->host->expel_ns ? at_ns : context->host->expel_ns;
 }
 

@@ -2,8 +2,10 @@
 #include "daemon/core/managed/faults/hang.h"
 
 #include "daemon/core/managed/discovery/search.h"
+#include "daemon/core/managed/metadata/change.h"
 #include "daemon/core/managed/metadata/disks.h"
 #include "daemon/core/managed/metadata/heartbeat.h"
+#include "daemon/core/managed/metadata/nodes.h"
 
 #define REPEAT_NS (1250 * NS_PER_MS)
 #define ANSWER_NS (3 * CORE_NS_PER_S) /* a disk whose I/O has been pending for longer may hang, too */
@@ -38,13 +40,7 @@ static bool search_may_hang(const struct hang *hang, unsigned leg)
 /* Without a superblock, this node cannot tell whether the request is still possible. */
 static bool member_requests_failure(const struct context *context, unsigned leg)
 {
-	for (node_id_t node = 1; node <= context_last_requester(context); node++) {
-		const struct report *report = context_report(context, node);
-
-		if (report != NULL && leg_set_has(leg_change_failing(&report->record.request), leg))
-			return true;
-	}
-	return false;
+	return change_nodes_failing(context, nodes_requesting(context), leg_bit(leg)) != 0;
 }
 
 static enum suspicion suspicion_of(const struct hang *hang, unsigned leg)

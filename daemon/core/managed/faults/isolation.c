@@ -57,7 +57,7 @@ bool isolation_must_stop(struct isolation *isolation)
 	const struct context *context = isolation->context;
 
 	if (!isolation_is_lasting(isolation) ||
-	    !(nodes_others_can_serve(context) || nodes_stopped_one_would_lead(context))) {
+	    !(nodes_others_can_serve(context) || nodes_waiting_to_lead(context) != 0)) {
 		isolation->view_ticket = 0;
 		return false;
 	}

@@ -79,11 +79,9 @@ static void remove_window(struct region_set *regions, struct window window)
 static void remove_resync_windows(const struct context *context, struct region_set *regions)
 {
 	remove_window(regions, context->slot->header.lock);
-	for (node_id_t node = 1; node <= context->superblock.slots; node++) {
+	NODE_FOREACH (node, nodes_using(context)) {
 		const struct report *report = context_report(context, node);
 
-		if (report == NULL)
-			continue;
 		remove_window(regions, report->record.lock);
 		remove_window(regions, report->record.wanted);
 	}

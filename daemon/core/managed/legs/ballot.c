@@ -111,7 +111,7 @@ static bool is_outranked(const struct ballot *ballot)
 		return context->superblock.generation != ballot->basis;
 	return context->superblock.generation > ballot->generation ||
 	       superblock_ballots(context, ballot->kept).highest > ballot->generation ||
-	       nodes_highest_ballot(context, MEMBER_STOPPED) > ballot->generation;
+	       nodes_highest_ballot(context, nodes_using(context)) > ballot->generation;
 }
 
 /* --- beginning --- */
@@ -215,7 +215,7 @@ static uint64_t next_round(const struct ballot *ballot)
 	const struct context *context = ballot->context;
 	const uint64_t known[] = {ballot->generation, context->superblock.generation,
 				  superblock_ballots(context, disks_present(context)).highest,
-				  nodes_highest_ballot(context, MEMBER_STOPPED)};
+				  nodes_highest_ballot(context, nodes_using(context))};
 	uint64_t round = 1;
 
 	for (size_t i = 0; i < sizeof(known) / sizeof(known[0]); i++)

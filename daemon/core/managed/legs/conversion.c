@@ -19,27 +19,22 @@ static bool has_ballots(const struct context *context, node_id_t node)
 
 bool conversion_yields_lead(const struct context *context)
 {
-	for (node_id_t node = 1; node <= SLOTS_MAX && !is_converted(context); node++) {
-		const struct report *report = context_report(context, node);
+	node_set_t leaders = nodes_able_to_lead(context) | nodes_waiting_to_lead(context);
 
-		if (node != context->node && report != NULL && !has_ballots(context, node) &&
-		    (report->record.role == MEMBER_CAN_LEAD ||
-		     report->record.role == MEMBER_STOPPED_CAN_LEAD))
-			return true;
-	}
-	return false;
+	return !is_converted(context) && (leaders & nodes_others(context) &
+					  ~replica_supporting(&context->host->replica, FEATURE_BALLOTS)) != 0;
 }
 
 node_id_t conversion_obstacle(const struct context *context)
 {
-	for (node_id_t node = 1; node <= SLOTS_MAX && !is_converted(context); node++) {
-		const struct report *report = context_report(context, node);
+	node_set_t acting = nodes_using(context) & ~nodes_resigned(context);
 
+	if (is_converted(context))
+		return NODE_NONE;
+	NODE_FOREACH (node, acting | peers_in_use(context->peers))
 		if (!has_ballots(context, node) &&
-		    ((report != NULL && report->record.role != MEMBER_STOPPED) ||
-		     (peers_bar(context->peers, node) && !nodes_is_finished(context, node))))
+		    (node_set_has(acting, node) || !nodes_is_finished(context, node)))
 			return node;
-	}
 	return NODE_NONE;
 }
 

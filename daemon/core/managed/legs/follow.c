@@ -18,7 +18,7 @@
 /* The highest generation that another node is known to follow. */
 static uint64_t announced_generation(const struct context *context)
 {
-	uint64_t ballot = nodes_highest_ballot(context, MEMBER_STOPPED);
+	uint64_t ballot = nodes_highest_ballot(context, nodes_using(context));
 
 	return context_superblock_is_old(context) && context->reports->generation > ballot
 		   ? context->reports->generation
@@ -85,13 +85,7 @@ static void proposal_ended(const struct context *context, node_id_t late)
 
 static node_id_t requesting_node(const struct context *context, unsigned leg)
 {
-	for (node_id_t node = 1; node <= SLOTS_MAX; node++) {
-		const struct report *report = context_report(context, node);
-
-		if (report != NULL && leg_set_has(leg_change_failing(&report->record.request), leg))
-			return node;
-	}
-	return NODE_NONE;
+	return node_set_first(change_nodes_failing(context, nodes_requesting(context), leg_bit(leg)));
 }
 
 /* Called before the switch to `next`. */

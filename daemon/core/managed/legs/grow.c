@@ -5,6 +5,7 @@
 
 #include "daemon/core/managed/discovery/search.h"
 #include "daemon/core/managed/metadata/disks.h"
+#include "daemon/core/managed/metadata/nodes.h"
 
 enum grow_state { GROW_IDLE, GROW_RESCANNING, GROW_REQUESTED, GROW_RELOADING };
 
@@ -162,10 +163,10 @@ bool grow_is_scheduled(struct grow *grow, uint64_t regions)
 
 bool grow_prepare_superblock(const struct context *context, struct superblock *next)
 {
-	for (node_id_t node = 1; node <= context_last_user(context); node++) {
+	NODE_FOREACH (node, nodes_using(context)) {
 		const struct report *report = context_report(context, node);
 
-		if (report == NULL || report->record.generation != context->superblock.generation ||
+		if (report->record.generation != context->superblock.generation ||
 		    report->record.regions <= context_regions(context))
 			continue;
 		next->size_bytes = report->record.regions * context->superblock.region_bytes;

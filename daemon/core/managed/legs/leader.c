@@ -56,7 +56,7 @@ static bool is_held_before_degraded(const struct context *context)
 {
 	return context_phase(context) == PHASE_HOLDING && degraded_forces(context) &&
 	       !nodes_others_are_running(context) && !degraded_is_overtaken(context) &&
-	       nodes_unreachable(context, 1) == NODE_NONE;
+	       nodes_unreachable(context) == 0;
 }
 
 static unsigned outbids(const struct leader *leader)
@@ -89,11 +89,9 @@ static bool may_lead(const struct leader *leader)
 /* Each new round costs the votes so far, and the time that a blocking node has been given. */
 static bool another_leads_proposal(const struct context *context)
 {
-	node_id_t node = generation_node(context->superblock.generation);
-
-	return context->superblock.proposal.wanted && node != NODE_NONE && node != context->node &&
-	       context_report(context, node) != NULL &&
-	       context_report(context, node)->record.role == MEMBER_CAN_LEAD;
+	return context->superblock.proposal.wanted &&
+	       node_set_has(nodes_able_to_lead(context) & nodes_others(context),
+			    generation_node(context->superblock.generation));
 }
 
 /*
@@ -303,15 +301,15 @@ static bool start_work(struct leader *leader)
 	const struct context *context = leader->context;
 	struct superblock next = superblock_converted(&context->superblock);
 	struct leg_change removal = due_removal(context);
+	node_id_t requester = node_set_last(rules_requesting(context));
 
 	/* A disk that does not work is failed first. */
 	if (disks_all_work(context) && !change_failure_is_pending(context) && prepare_update(leader, &next))
 		return ballot_begin(leader->ballot, &next);
 	/* Writes wait during a proposal. With an unreachable node that may take long, and only a failure is worth it. */
-	for (node_id_t node = context_last_requester(context); node >= 1; node--)
-		if (rules_request_of(context, node) != NULL && nodes_unreachable(context, 1) == NODE_NONE)
-			return propose(leader, rules_request_of(context, node));
-	if (removal.wanted && disks_all_work(context) && nodes_unreachable(context, 1) == NODE_NONE)
+	if (requester != NODE_NONE && nodes_unreachable(context) == 0)
+		return propose(leader, rules_request_of(context, requester));
+	if (removal.wanted && disks_all_work(context) && nodes_unreachable(context) == 0)
 		return propose(leader, &removal);
 	for (unsigned leg = 0; leg < LEGS; leg++)
 		if (context->superblock.legs[leg].state == LEG_BUILDING)
@@ -466,7 +464,7 @@ static struct leg_change widened(const struct leader *leader, const struct leg_c
 	leg_set_t kept;
 
 	widen_for(context, context->node, &failure);
-	for (node_id_t node = 1; node <= context_last_requester(context); node++)
+	NODE_FOREACH (node, nodes_requesting(context))
 		widen_for(context, node, &failure);
 	kept = superblock_kept(&context->superblock, &failure);
 	failure.wanted = leg_change_legs(&failure) != leg_change_legs(open) &&

@@ -45,14 +45,9 @@ static bool members_are_in_sync(const struct context *context, leg_set_t leg)
 /* A node that has left may have left a write on one leg. A new view begins without any users. */
 static bool user_has_left(struct local_reads *reads)
 {
-	const struct context *context = reads->context;
-	uint32_t before = reads->users;
+	node_set_t before = reads->users;
 
-	reads->users = 0;
-	for (node_id_t node = 1; node <= context_last_user(context); node++)
-		if (context_report(context, node) != NULL &&
-		    context_report(context, node)->record.role > MEMBER_STOPPED_CAN_LEAD)
-			reads->users |= UINT32_C(1) << (node - 1);
+	reads->users = nodes_running(reads->context);
 	return (before & ~reads->users) != 0;
 }
 
@@ -77,7 +72,7 @@ static bool legs_are_changing(struct local_reads *reads, leg_set_t leg)
 
 	reads->generation = context->superblock.generation;
 	return has_changed || !members_are_in_sync(context, leg) || context->superblock.proposal.wanted ||
-	       context_last_requester(context) != NODE_NONE || !disks_all_work(context);
+	       nodes_requesting(context) != 0 || !disks_all_work(context);
 }
 
 /* READ_LOCAL if there is none. */

@@ -19,7 +19,7 @@ struct local_reads {
 	enum read_reason reason;
 	uint64_t calm_from_ns; /* the legs are not checked before then */
 	uint64_t generation;
-	uint32_t users; /* of the mirror at the last step; bit (node ID - 1) */
+	node_set_t users; /* of the mirror at the last step */
 	uint64_t probe_ticket, probe_ns;
 	bool has_read_error;
 	uint64_t error_pause_ns, error_ns;

@@ -129,7 +129,7 @@ static bool disks_are_flushed(struct participant *participant)
 /* This node follows that ballot, or has only heard of it: it has voted for the opposite one, or has lost that disk since. */
 static bool ballot_relies_on(const struct context *context, leg_set_t legs)
 {
-	uint64_t rival = nodes_highest_ballot(context, MEMBER_CAN_LEAD);
+	uint64_t rival = nodes_highest_ballot(context, nodes_able_to_lead(context));
 
 	return (leg_change_is_failure(&context->superblock.proposal) && (kept_legs(context) & legs) != 0) ||
 	       (rival > context->superblock.generation && generation_kept(rival) != 0 &&

@@ -74,16 +74,10 @@ static bool is_stored_member(const struct context *context, node_id_t node)
 /* Every slot is empty, recovered, or that of a member that still writes. */
 static bool all_slots_are_accounted_for(const struct context *context)
 {
-	for (node_id_t node = 1; node <= context->superblock.slots; node++) {
-		const struct slot_header *header = &context->peers->headers[node - 1];
-
-		if (header->state == SLOT_EMPTY || peers_adopted(context->peers, node))
-			continue;
-		if (header->state == SLOT_LEFT || !is_stored_member(context, node) ||
-		    nodes_is_finished(context, node))
+	NODE_FOREACH (node, peers_in_use(context->peers))
+		if (!is_stored_member(context, node) || nodes_is_finished(context, node))
 			return false;
-	}
-	return !peers_reconnect_open(context->peers);
+	return peers_released(context->peers) == 0 && !peers_reconnect_open(context->peers);
 }
 
 static enum rebuild_result begin(struct rebuild_check *check)

@@ -22,11 +22,9 @@ static void take_work_of_members(const struct context *context)
 {
 	struct region_set regions = REGION_SET_EMPTY;
 
-	for (node_id_t node = 1; node <= context_last_user(context); node++) {
+	NODE_FOREACH (node, nodes_using(context) & nodes_others(context)) {
 		const struct report *report = context_report(context, node);
 
-		if (report == NULL || node == context->node)
-			continue;
 		region_set_union_with(&regions, &report->resync_bits);
 		region_set_union_with(&regions, &report->marks);
 	}

@@ -10,13 +10,7 @@
 
 static bool other_leg_is_failing(const struct context *context, unsigned leg)
 {
-	for (node_id_t node = 1; node <= SLOTS_MAX; node++) {
-		const struct report *report = context_report(context, node);
-
-		if (report != NULL && (leg_change_failing(&report->record.request) & ~leg_bit(leg)) != 0)
-			return true;
-	}
-	return false;
+	return change_nodes_failing(context, nodes_requesting(context), leg_set_except(leg)) != 0;
 }
 
 /* Failing a source that works could lose data that the other legs lack. */
@@ -98,11 +92,11 @@ static const char *refusal(const struct context *context, const struct leg_chang
 		    superblock_leg_word(&context->superblock, change->leg).text);
 	if (!rules_allow(context, change))
 		return impossible_text(context, change);
-	if (change->removes && nodes_unreachable(context, 1) != NODE_NONE)
+	if (change->removes && nodes_unreachable(context) != 0)
 		return effect_text(
 		    effects,
 		    "node %u is unreachable, and all writes would wait for it. Next: mirrorlogctl status",
-		    nodes_unreachable(context, 1));
+		    node_set_first(nodes_unreachable(context)));
 	if (change->state == LEG_OUT && change->leg == context->superblock.source &&
 	    (source_is_needed(context, change) || rules_resync_is_pending(context)))
 		return source_is_needed_text(context, change);

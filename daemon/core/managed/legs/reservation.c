@@ -22,13 +22,14 @@ static bool brings_in_disk(const struct context *context, const struct leg_chang
 
 static uint64_t request_of(const struct context *context, node_id_t node)
 {
-	return context_report(context, node) == NULL ? 0 : context_report(context, node)->reservation.request;
+	return context_report(context, node)->reservation.request;
 }
 
 node_id_t reservation_holder(const struct context *context)
 {
-	for (node_id_t node = 1; node <= SLOTS_MAX && context->superblock.reservation != 0; node++)
-		if (request_of(context, node) == context->superblock.reservation)
+	NODE_FOREACH (node, nodes_using(context))
+		if (context->superblock.reservation != 0 &&
+		    request_of(context, node) == context->superblock.reservation)
 			return node;
 	return NODE_NONE;
 }
@@ -43,7 +44,7 @@ bool reservation_prepare_superblock(const struct context *context, struct superb
 {
 	if (reservation_holder(context) != NODE_NONE)
 		return false;
-	for (node_id_t node = 1; node <= context_last_user(context); node++)
+	NODE_FOREACH (node, nodes_using(context))
 		if (request_of(context, node) != 0) {
 			next->reservation = request_of(context, node);
 			return true;
@@ -59,19 +60,17 @@ static bool is_held(const struct reservation *reservation)
 }
 
 /* Such a daemon cannot use a mirror of version 2, and prevents every ballot in one of version 1. */
-static bool is_older_member(const struct context *context, node_id_t node)
+static node_set_t older_members(const struct context *context)
 {
-	const struct node_report *report = &context->host->replica.nodes[node - 1];
+	const struct replica *replica = &context->host->replica;
 
-	return report->member && report->complete && (report->features.compatible & FEATURE_BALLOTS) == 0;
+	return replica->members & ~replica_incomplete(replica) &
+	       ~replica_supporting(replica, FEATURE_BALLOTS);
 }
 
 static bool ballot_is_impossible(const struct context *context)
 {
-	for (node_id_t node = 1; node <= SLOTS_MAX; node++)
-		if (is_older_member(context, node))
-			return !generation_has_epoch(context->superblock.generation);
-	return false;
+	return older_members(context) != 0 && !generation_has_epoch(context->superblock.generation);
 }
 
 static enum drain_state drain_state_of(const struct reservation *reservation, node_id_t node)
@@ -79,8 +78,6 @@ static enum drain_state drain_state_of(const struct reservation *reservation, no
 	const struct context *context = reservation->context;
 	const struct report *own = context_report(context, context->node);
 
-	if (!replica_is_member(&context->host->replica, node) || is_older_member(context, node))
-		return DRAIN_DONE;
 	return own != NULL && own->reservation.drain == reservation->record.drain ? own->drained[node - 1]
 										  : DRAIN_UNKNOWN;
 }
@@ -115,27 +112,24 @@ static const char *waits_for_drain(const struct context *context, node_id_t node
  * The first writes of an activation may be in flight before any member's disk shows that node. Only its DLM lock does, which it
  * has taken before.
  */
-static bool may_be_activating(const struct context *context, node_id_t node)
+static node_set_t possibly_activating(const struct context *context)
 {
-	const struct host *host = context->host;
-
-	return host->has_dlm && node != context->node && !replica_is_member(&host->replica, node) &&
-	       !host->probes[node - 1].idle;
+	return context->host->has_dlm ? nodes_unaccounted(context) : 0;
 }
 
 /* NULL if mirrorlogctl may write now. */
 static const char *obstacle(const struct reservation *reservation)
 {
 	const struct context *context = reservation->context;
-	node_id_t holder = reservation_holder(context), unreachable = nodes_unreachable(context, 1);
+	node_id_t holder = reservation_holder(context),
+		  unreachable = node_set_first(nodes_unreachable(context));
 
 	if (!context->host->quorate)
 		return "this node has no quorum. Next: mirrorlogctl status";
 	if (holder != NODE_NONE && holder != context->node)
 		return waits_for_drain(context, holder, DRAIN_TOOL);
-	for (node_id_t node = 1; node <= context->superblock.slots && unreachable == NODE_NONE; node++)
-		if (may_be_activating(context, node))
-			unreachable = node;
+	if (unreachable == NODE_NONE)
+		unreachable = node_set_first(possibly_activating(context));
 	if (unreachable != NODE_NONE)
 		return waits_for_node(context, unreachable, "is unreachable, and not known to be dead",
 				      "systemctl start mirrorlogd");
@@ -143,7 +137,7 @@ static const char *obstacle(const struct reservation *reservation)
 	    !replica_is_complete(&context->host->replica) ||
 	    !peers_answered(context->peers, reservation->headers_ticket))
 		return "the reservation was not recorded in time. Next: mirrorlogctl status";
-	for (node_id_t node = 1; node <= SLOTS_MAX; node++)
+	NODE_FOREACH (node, nodes_members(context) & ~older_members(context))
 		if (drain_state_of(reservation, node) != DRAIN_DONE)
 			return waits_for_drain(context, node, drain_state_of(reservation, node));
 	return NULL;
@@ -223,9 +217,8 @@ static bool serve_command(struct reservation *reservation)
 		return answer(reservation, 0, "");
 	if (restart_drain(reservation))
 		return true;
-	for (node_id_t node = 1; node <= context->superblock.slots; node++)
-		if (may_be_activating(context, node))
-			probes_start(context->host, node);
+	NODE_FOREACH (node, possibly_activating(context))
+		probes_start(context->host, node);
 	why = obstacle(reservation);
 	if (why == NULL)
 		return answer(reservation, 0,

@@ -72,9 +72,8 @@ struct leg_change rules_widen(const struct context *context, struct leg_change f
 
 bool rules_slot_awaits_recovery(const struct context *context)
 {
-	for (node_id_t node = 1; node <= context->superblock.slots; node++)
-		if (context->peers->headers[node - 1].state == SLOT_LEFT &&
-		    !nodes_is_recovered(context, node))
+	NODE_FOREACH (node, peers_released(context->peers))
+		if (!nodes_is_recovered(context, node))
 			return true;
 	return false;
 }
@@ -82,7 +81,7 @@ bool rules_slot_awaits_recovery(const struct context *context)
 bool rules_source_is_needed(const struct context *context)
 {
 	return disks_works(context, context->superblock.source) &&
-	       (rules_slot_awaits_recovery(context) || nodes_unreachable(context, 1) != NODE_NONE);
+	       (rules_slot_awaits_recovery(context) || nodes_unreachable(context) != 0);
 }
 
 const struct leg_change *rules_request_of(const struct context *context, node_id_t node)
@@ -103,21 +102,25 @@ leg_set_t rules_legs_failed_by(const struct context *context, node_id_t node)
 	return request != NULL ? leg_change_failing(request) : 0;
 }
 
+node_set_t rules_requesting(const struct context *context)
+{
+	node_set_t nodes = nodes_requesting(context);
+
+	NODE_FOREACH (node, nodes)
+		node_set_put(&nodes, node, rules_request_of(context, node) != NULL);
+	return nodes;
+}
+
 const struct leg_change *rules_failure_request(const struct context *context, unsigned leg)
 {
-	for (node_id_t node = 1; node <= context_last_requester(context); node++)
-		if (leg_set_has(rules_legs_failed_by(context, node), leg))
-			return rules_request_of(context, node);
-	return NULL;
+	node_set_t nodes = change_nodes_failing(context, rules_requesting(context), leg_bit(leg));
+
+	return nodes == 0 ? NULL : rules_request_of(context, node_set_first(nodes));
 }
 
 leg_set_t rules_failing_legs(const struct context *context)
 {
-	leg_set_t legs = 0;
-
-	for (node_id_t node = 1; node <= context_last_requester(context); node++)
-		legs |= rules_legs_failed_by(context, node);
-	return legs;
+	return change_legs_failed_by(context, rules_requesting(context));
 }
 
 bool rules_is_command(const struct context *context, node_id_t node)
@@ -131,10 +134,10 @@ enum failure_cause rules_failure_cause(const struct context *context, unsigned l
 {
 	enum failure_cause cause = CAUSE_NONE;
 
-	for (node_id_t node = 1; node <= context_last_user(context); node++) {
+	NODE_FOREACH (node, nodes_using(context)) {
 		const struct report *report = context_report(context, node);
 
-		if (report != NULL && report->upkeep.causes[leg] > cause)
+		if (report->upkeep.causes[leg] > cause)
 			cause = report->upkeep.causes[leg];
 	}
 	return cause;
@@ -142,10 +145,10 @@ enum failure_cause rules_failure_cause(const struct context *context, unsigned l
 
 const struct record_upkeep *rules_upkeep_request(const struct context *context)
 {
-	for (node_id_t node = 1; node <= context_last_user(context); node++) {
+	NODE_FOREACH (node, nodes_using(context)) {
 		const struct report *report = context_report(context, node);
 
-		if (report != NULL && report->upkeep.generation == context->superblock.generation)
+		if (report->upkeep.generation == context->superblock.generation)
 			return &report->upkeep;
 	}
 	return NULL;
@@ -153,10 +156,10 @@ const struct record_upkeep *rules_upkeep_request(const struct context *context)
 
 bool rules_resync_is_pending(const struct context *context)
 {
-	for (node_id_t node = 1; node <= context_last_user(context); node++) {
+	NODE_FOREACH (node, nodes_using(context)) {
 		const struct report *report = context_report(context, node);
 
-		if (report != NULL && !region_set_is_empty(&report->resync_bits))
+		if (!region_set_is_empty(&report->resync_bits))
 			return true;
 	}
 	return !region_set_is_empty(&context->slot->resync_bits);
@@ -177,8 +180,8 @@ node_id_t rules_missing_node(const struct context *context)
 	enum leg_state proposed = context->superblock.proposal.state;
 	node_id_t leader = generation_node(context->superblock.generation);
 
-	for (node_id_t node = 1; node <= context->superblock.slots; node++)
-		if (peers_bar(context->peers, node) && !rules_has_acknowledged(context, node) &&
+	NODE_FOREACH (node, peers_in_use(context->peers))
+		if (!rules_has_acknowledged(context, node) &&
 		    (proposed == LEG_GOOD || !nodes_is_finished(context, node)))
 			return node;
 	return leader == context->node && !rules_has_acknowledged(context, leader) ? leader : NODE_NONE;

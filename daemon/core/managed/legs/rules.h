@@ -25,6 +25,9 @@ bool rules_source_is_needed(const struct context *context);
 /* The node's request, if it was made in the current epoch and is possible; otherwise NULL. */
 const struct leg_change *rules_request_of(const struct context *context, node_id_t node);
 
+/* The nodes that have such a request. */
+node_set_t rules_requesting(const struct context *context);
+
 /* The legs that such a request of the node would fail. */
 leg_set_t rules_legs_failed_by(const struct context *context, node_id_t node);
 

@@ -2,6 +2,7 @@
 #include "daemon/core/managed/legs/sites.h"
 
 #include "daemon/core/managed/metadata/disks.h"
+#include "daemon/core/managed/metadata/nodes.h"
 #include "protocol/disk/ranking.h"
 
 /* A site keeps the tie for as long as it has a leg in sync. */
@@ -19,16 +20,15 @@ leg_set_t sites_local_legs(const struct context *context, node_id_t node)
 {
 	leg_set_t legs = 0;
 
-	for (unsigned leg = 0; leg < LEGS && node <= SLOTS_MAX; leg++)
-		legs |= (superblock_site(&context->superblock, leg) >> (node - 1) & 1) != 0 ? leg_bit(leg)
-											    : 0;
+	for (unsigned leg = 0; leg < LEGS; leg++)
+		legs |= node_set_has(superblock_site(&context->superblock, leg), node) ? leg_bit(leg) : 0;
 	return legs;
 }
 
-uint32_t sites_nodes_without_data(const struct context *context)
+node_set_t sites_nodes_without_data(const struct context *context)
 {
 	leg_set_t complete = superblock_kept(&context->superblock, &context->superblock.proposal);
-	uint32_t with = 0, without = 0;
+	node_set_t with = 0, without = 0;
 
 	for (unsigned leg = 0; leg < LEGS; leg++)
 		*(leg_set_has(complete, leg) ? &with : &without) |= superblock_site(&context->superblock,
@@ -37,22 +37,16 @@ uint32_t sites_nodes_without_data(const struct context *context)
 }
 
 /* As a quorum device ranks partitions: by their size, then by `mirrorlogctl check-site`, then by the lowest node ID. */
-static unsigned site_rank(const struct context *context, unsigned leg, uint32_t without_data)
+static unsigned site_rank(const struct context *context, unsigned leg, node_set_t without_data)
 {
 	unsigned merit = 2 * ((superblock_site(&context->superblock, leg) & without_data) == 0) +
 			 leg_set_has(tie_legs(context), leg);
-	unsigned members = 0, lowest = 0;
+	node_set_t members = superblock_site(&context->superblock, leg) & nodes_members(context);
 
-	for (node_id_t node = SLOTS_MAX; node >= 1; node--)
-		if (leg_set_has(sites_local_legs(context, node), leg) &&
-		    replica_is_member(&context->host->replica, node)) {
-			members++;
-			lowest = node;
-		}
-	return members == 0 ? 0 : (4 * members + merit) * SLOTS_MAX - lowest;
+	return members == 0 ? 0 : (4 * node_set_count(members) + merit) * SLOTS_MAX - node_set_first(members);
 }
 
-unsigned sites_favoured_leg(const struct context *context, uint32_t without_data)
+unsigned sites_favoured_leg(const struct context *context, node_set_t without_data)
 {
 	leg_set_t favoured = 0;
 	unsigned best = 1;

@@ -8,14 +8,14 @@
 
 leg_set_t sites_local_legs(const struct context *context, node_id_t node);
 
-/* The nodes whose site has a leg of this mirror, but none with all data; bit (node ID - 1). */
-uint32_t sites_nodes_without_data(const struct context *context);
+/* The nodes whose site has a leg of this mirror, but none with all data. */
+node_set_t sites_nodes_without_data(const struct context *context);
 
 /*
  * The leg in sync whose site would win the quorum now; LEGS if no member is at the site of one. `without_data` is the result of the
  * previous function for the other mirrors.
  */
-unsigned sites_favoured_leg(const struct context *context, uint32_t without_data);
+unsigned sites_favoured_leg(const struct context *context, node_set_t without_data);
 
 /* What this node's site could do alone. The disks of the `hung` legs do not answer. */
 enum site_state sites_state(const struct context *context, leg_set_t hung);

@@ -6,6 +6,7 @@
 #include "daemon/core/managed/metadata/change.h"
 #include "daemon/core/managed/metadata/disks.h"
 #include "daemon/core/managed/metadata/heartbeat.h"
+#include "daemon/core/managed/metadata/nodes.h"
 #include "protocol/disk/ranking.h"
 
 #define PATIENCE_NS (5 * CORE_NS_PER_S) /* with a node that is stuck, or whose check hangs */
@@ -46,7 +47,7 @@ static leg_set_t legs_to_check(const struct context *context)
 
 	if (!change_failure_is_pending(context) || leg_change_is_failure(&context->superblock.proposal))
 		return 0;
-	for (node_id_t node = 1; node <= context_last_requester(context); node++)
+	NODE_FOREACH (node, nodes_requesting(context))
 		if ((rules_legs_failed_by(context, node) & in_sync) != 0)
 			legs |= in_sync & ~rules_legs_failed_by(context, node);
 	return legs;
@@ -69,7 +70,7 @@ static bool check_advance(struct survivor *survivor, unsigned leg, bool needed)
 	       move(survivor, leg, CHECK_PASSED);
 }
 
-bool survivor_advance(struct survivor *survivor, uint32_t nodes_without_data)
+bool survivor_advance(struct survivor *survivor, node_set_t nodes_without_data)
 {
 	const struct context *context = survivor->context;
 	bool stepped = survivor->generation != context->superblock.generation;
@@ -126,10 +127,7 @@ static bool check_is_expected(const struct context *context, node_id_t node, uns
 {
 	const struct report *report = context_report(context, node);
 
-	if (report == NULL || report->record.role <= MEMBER_STOPPED_CAN_LEAD ||
-	    (context->host->replica.nodes[node - 1].features.compatible & FEATURE_SURVIVOR) == 0)
-		return false;
-	if (report->record.role == MEMBER_FOLLOWS &&
+	if (!node_set_has(nodes_able_to_lead(context), node) &&
 	    report->record.generation == context->superblock.generation)
 		return false;
 	return !works_on(context, report, leg) && !leg_set_has(rules_legs_failed_by(context, node), leg);
@@ -142,14 +140,11 @@ static enum site_verdict site_verdict(const struct context *context, unsigned le
 {
 	enum site_verdict verdict = SITE_GIVES_UP;
 
-	for (node_id_t node = 1; node <= context_last_user(context); node++) {
+	NODE_FOREACH (node, nodes_running(context) & superblock_site(&context->superblock, leg)) {
 		const struct report *report = context_report(context, node);
 		leg_set_t lost = rules_legs_failed_by(context, node);
 		bool has_another = false;
 
-		if (report == NULL || report->record.role <= MEMBER_STOPPED_CAN_LEAD ||
-		    !leg_set_has(sites_local_legs(context, node), leg))
-			continue;
 		if (leg_set_has(lost, leg))
 			return SITE_GIVES_UP;
 		for (unsigned other = 0; other < LEGS; other++)
@@ -166,7 +161,10 @@ static bool awaits_checks(const struct survivor *survivor, leg_set_t legs)
 {
 	const struct context *context = survivor->context;
 
-	for (node_id_t node = 1; node <= SLOTS_MAX && survivor->requested_ns != 0; node++)
+	if (survivor->requested_ns == 0)
+		return false;
+	NODE_FOREACH (node,
+		      nodes_running(context) & replica_supporting(&context->host->replica, FEATURE_SURVIVOR))
 		for (unsigned leg = 0; leg < LEGS; leg++)
 			if (leg_set_has(legs, leg) && check_is_expected(context, node, leg))
 				return !context_is_due(context, survivor->requested_ns + PATIENCE_NS);
@@ -190,7 +188,7 @@ static unsigned best_leg(const struct context *context)
 	if ((in_sync & ~rules_failing_legs(context)) != 0)
 		return leg_set_first(in_sync & ~rules_failing_legs(context));
 	for (unsigned leg = 0; leg < LEGS; leg++) {
-		for (node_id_t node = 1; node <= SLOTS_MAX; node++)
+		NODE_FOREACH (node, nodes_using(context))
 			votes[leg] += works_on(context, context_report(context, node), leg);
 		if (leg_set_has(in_sync, leg) &&
 		    (best == LEGS || votes[leg] > votes[best] ||
@@ -205,11 +203,10 @@ static struct leg_change failure_besides(const struct context *context, unsigned
 {
 	struct leg_change failure = {.wanted = false}, command = {.wanted = false};
 
-	for (node_id_t node = 1; node <= context_last_requester(context); node++) {
+	NODE_FOREACH (node, rules_requesting(context)) {
 		const struct leg_change *request = rules_request_of(context, node);
 
-		if (request == NULL || !leg_change_is_failure(request) ||
-		    leg_set_has(leg_change_legs(request), kept))
+		if (!leg_change_is_failure(request) || leg_set_has(leg_change_legs(request), kept))
 			continue;
 		if (rules_is_command(context, node))
 			command = command.wanted ? command : *request;

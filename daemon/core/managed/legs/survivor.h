@@ -13,15 +13,15 @@
 
 struct survivor {
 	const struct context *context;
-	uint64_t generation;   /* that the rest belongs to */
-	uint64_t requested_ns; /* since when a failure has been requested; 0: none is */
-	uint32_t without_data; /* see sites_favoured_leg() */
+	uint64_t generation;	 /* that the rest belongs to */
+	uint64_t requested_ns;	 /* since when a failure has been requested; 0: none is */
+	node_set_t without_data; /* see sites_favoured_leg() */
 	struct machine checks[LEGS];
 };
 
 void survivor_init(struct survivor *survivor, const struct context *context);
 
-bool survivor_advance(struct survivor *survivor, uint32_t nodes_without_data);
+bool survivor_advance(struct survivor *survivor, node_set_t nodes_without_data);
 void survivor_flushed(struct survivor *survivor, unsigned leg, bool success);
 
 /* What the group should know of this node's checks, and whether it does. */

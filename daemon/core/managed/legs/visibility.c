@@ -24,10 +24,9 @@ static bool is_asking(const struct visibility *visibility)
 /* Concurrent requests are served one at a time, in the order of the node IDs. NULL: there is none. */
 static const struct record_visibility *current_request(const struct context *context)
 {
-	uint32_t requests = context->reports->visibility_requests;
+	node_id_t node = node_set_first(context->reports->visibility_requests);
 
-	return requests == 0 ? NULL
-			     : &context_report(context, (node_id_t)__builtin_ctz(requests) + 1)->visibility;
+	return node == NODE_NONE ? NULL : &context_report(context, node)->visibility;
 }
 
 static bool result_is_final(const struct visibility *visibility)
@@ -165,7 +164,7 @@ void visibility_end(struct visibility *visibility)
 /* A node that has stopped using the mirror does not have to acknowledge a leg change. */
 static bool needs_disk(const struct context *context, node_id_t node)
 {
-	return context_report(context, node) != NULL && !nodes_has_stopped(context, node);
+	return !nodes_has_stopped(context, node);
 }
 
 static bool can_reply(const struct context *context, node_id_t node)
@@ -182,7 +181,7 @@ static bool all_have_replied(const struct visibility *visibility)
 {
 	const struct context *context = visibility->context;
 
-	for (node_id_t node = 1; node <= SLOTS_MAX; node++)
+	NODE_FOREACH (node, nodes_using(context))
 		if (needs_disk(context, node) && can_reply(context, node) && !has_replied(visibility, node))
 			return false;
 	return replica_is_complete(&context->host->replica);
@@ -222,7 +221,7 @@ static const char *refusal(const struct visibility *visibility)
 	struct effect_list *effects = &context->host->effects;
 	const char *problems = NULL, *next = NULL;
 
-	for (node_id_t node = 1; node <= SLOTS_MAX; node++) {
+	NODE_FOREACH (node, nodes_using(context)) {
 		struct obstacle obstacle = obstacle_on(visibility, node);
 
 		if (obstacle.problem == NULL)
@@ -243,7 +242,7 @@ static const char *refusal(const struct visibility *visibility)
 
 static const char *unchecked_note(const struct context *context)
 {
-	for (node_id_t node = 1; node <= SLOTS_MAX; node++)
+	NODE_FOREACH (node, nodes_using(context))
 		if (needs_disk(context, node) && !can_reply(context, node))
 			return effect_text(
 			    &context->host->effects,

@@ -3,6 +3,8 @@
 
 #include <errno.h>
 
+#include "daemon/core/managed/metadata/nodes.h"
+
 const struct leg_change *change_request(const struct context *context)
 {
 	return &context->change->request;
@@ -59,18 +61,34 @@ bool change_request_rebuild(const struct context *context)
 	return false;
 }
 
-static leg_set_t pending_legs(const struct context *context, leg_set_t (*legs_of)(const struct leg_change *))
+typedef leg_set_t legs_fn(const struct leg_change *change);
+
+static leg_set_t requested_legs(const struct context *context, node_set_t nodes, legs_fn *legs_of)
 {
-	leg_set_t legs = legs_of(&context->change->request) | legs_of(&context->superblock.proposal);
+	leg_set_t legs = 0;
 
-	/* A request of another epoch may be impossible in this one. */
-	for (node_id_t node = 1; node <= context_last_requester(context); node++) {
-		const struct report *report = context_report(context, node);
-
-		if (report != NULL && context_shares_epoch(context, report->record.generation))
-			legs |= legs_of(&report->record.request);
-	}
+	NODE_FOREACH (node, nodes & nodes_requesting(context))
+		legs |= legs_of(&context_report(context, node)->record.request);
 	return legs;
+}
+
+leg_set_t change_legs_failed_by(const struct context *context, node_set_t nodes)
+{
+	return requested_legs(context, nodes, leg_change_failing);
+}
+
+node_set_t change_nodes_failing(const struct context *context, node_set_t nodes, leg_set_t legs)
+{
+	nodes &= nodes_requesting(context);
+	NODE_FOREACH (node, nodes)
+		node_set_put(&nodes, node, (change_legs_failed_by(context, node_bit(node)) & legs) != 0);
+	return nodes;
+}
+
+static leg_set_t pending_legs(const struct context *context, legs_fn *legs_of)
+{
+	return legs_of(&context->change->request) | legs_of(&context->superblock.proposal) |
+	       requested_legs(context, nodes_in_epoch(context, nodes_requesting(context)), legs_of);
 }
 
 bool change_failure_is_pending(const struct context *context)

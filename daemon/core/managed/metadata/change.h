@@ -30,7 +30,21 @@ void change_end(const struct context *context, const char *why);
  */
 bool change_request_rebuild(const struct context *context);
 
-/* Some node has requested, or the leader has proposed, to fail a leg. */
+/*
+ * Those of `nodes` that request to fail one of these legs. The caller's set says which requests count:
+ *
+ *   nodes_requesting()    all. A request shows that a disk has had an error, even to a node that is in another epoch or has no
+ *                         superblock yet.
+ *   ~nodes_resigned()     those that their node may still act on.
+ *   nodes_in_epoch()      those that refer to the present legs. A request of another epoch may be impossible in this one.
+ *   rules_requesting()    those of this epoch that a leader may propose now (legs/rules.h).
+ */
+node_set_t change_nodes_failing(const struct context *context, node_set_t nodes, leg_set_t legs);
+
+/* The legs that these nodes request to fail. */
+leg_set_t change_legs_failed_by(const struct context *context, node_set_t nodes);
+
+/* In this epoch, some node has requested, or the leader has proposed, to fail a leg. */
 bool change_failure_is_pending(const struct context *context);
 
 /* The legs of such failures, without one that only leaves the mirror. */

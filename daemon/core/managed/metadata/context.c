@@ -78,9 +78,8 @@ bool context_superblock_is_old(const struct context *context)
 
 	if (context->reports->generation <= own || context_needs_upgrade(context))
 		return context_needs_upgrade(context);
-	for (node_id_t node = 1; node <= context_last_user(context); node++)
-		if (context_report(context, node) != NULL &&
-		    generation_decided(context_report(context, node)->record.generation) > own)
+	NODE_FOREACH (node, context->reports->users)
+		if (generation_decided(context_report(context, node)->record.generation) > own)
 			return true;
 	return !context->participates;
 }

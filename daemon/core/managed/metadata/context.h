@@ -106,20 +106,6 @@ static inline const struct report *context_report(const struct context *context,
 	return context->reports->nodes[node - 1];
 }
 
-/* The highest node for which that is not NULL; NODE_NONE if there is none. It bounds the loops that run at every step. */
-static inline node_id_t context_last_user(const struct context *context)
-{
-	return context->reports->last_node;
-}
-
-/* The same for the nodes that request a leg change. */
-static inline node_id_t context_last_requester(const struct context *context)
-{
-	uint32_t nodes = context->reports->leg_requests;
-
-	return nodes == 0 ? NODE_NONE : (node_id_t)(32 - __builtin_clz(nodes));
-}
-
 static inline enum phase context_phase(const struct context *context)
 {
 	return (enum phase)context->phase.now;

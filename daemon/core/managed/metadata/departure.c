@@ -13,15 +13,14 @@ bool departure_is_blocked(const struct record_standing *standing, const struct u
 	return standing->blocked_count > STANDING_BLOCKED_MAX;
 }
 
-/* The member has neither the mirror nor its devices, and is not joining it. */
+/* For a member that has not announced the mirror: its report is complete, and it has no devices of the mirror either. */
 static bool has_left_mirror(const struct context *context, node_id_t node)
 {
 	const struct node_report *report = &context->host->replica.nodes[node - 1];
 
-	return report->member && context_report(context, node) == NULL && node != context->node &&
-	       report->features.compatible != 0 && report->mirror_count < REPORTED_MIRRORS_MAX &&
+	return report->features.compatible != 0 && report->mirror_count < REPORTED_MIRRORS_MAX &&
 	       report->heartbeat_count < REPORTED_MIRRORS_MAX &&
-	       context->reports->heartbeats[node - 1].record.role == HEARTBEAT_INACTIVE &&
+
 	       !report->standing.loading && !departure_is_blocked(&report->standing, &context->id) &&
 	       replica_is_complete(&context->host->replica);
 }
@@ -35,11 +34,8 @@ static void watch_node(const struct context *context, node_id_t node)
 	struct departure *departure = &context->departures[node - 1];
 	uint64_t incarnation = context->peers->headers[node - 1].life;
 
-	context->peers->has_left[node - 1] = has_left_mirror(context, node) &&
-					     peers_bar(context->peers, node);
 	/* A view check reports the mirror as in use, which it is only once the incarnation has begun. */
-	if (!context->peers->has_left[node - 1] || context_phase(context) < PHASE_ENTERING ||
-	    !context_is_in_use(context))
+	if (context_phase(context) < PHASE_ENTERING || !context_is_in_use(context))
 		return;
 	if (departure->incarnation != incarnation)
 		*departure = (struct departure){.incarnation = incarnation,
@@ -54,6 +50,12 @@ static void watch_node(const struct context *context, node_id_t node)
 
 void departure_advance(const struct context *context)
 {
-	for (node_id_t node = 1; node <= context->superblock.slots; node++)
+	node_set_t unannounced = nodes_members(context) & nodes_others(context) & ~nodes_announced(context),
+		   departed = 0;
+
+	NODE_FOREACH (node, unannounced & peers_in_use(context->peers))
+		node_set_put(&departed, node, has_left_mirror(context, node));
+	context->peers->departed = departed;
+	NODE_FOREACH (node, departed)
 		watch_node(context, node);
 }

@@ -1,28 +1,38 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 #include "daemon/core/managed/metadata/nodes.h"
 
-node_id_t nodes_leader(const struct context *context)
+node_set_t nodes_in_epoch(const struct context *context, node_set_t users)
 {
-	for (node_id_t node = 1; node <= context_last_user(context); node++) {
-		const struct report *report = context_report(context, node);
-
-		if (report != NULL && report->record.role == MEMBER_CAN_LEAD)
-			return node;
-	}
-	return NODE_NONE;
+	NODE_FOREACH (node, users)
+		node_set_put(&users, node,
+			     context_shares_epoch(context, context_report(context, node)->record.generation));
+	return users;
 }
 
-uint64_t nodes_highest_ballot(const struct context *context, enum member_role least)
+node_set_t nodes_unaccounted(const struct context *context)
+{
+	node_set_t nodes = nodes_with_slot(context) & nodes_others(context) & ~nodes_members(context);
+
+	NODE_FOREACH (node, nodes)
+		node_set_put(&nodes, node, !context->host->probes[node - 1].idle);
+	return nodes;
+}
+
+node_id_t nodes_leader(const struct context *context)
+{
+	return node_set_first(nodes_able_to_lead(context));
+}
+
+uint64_t nodes_highest_ballot(const struct context *context, node_set_t users)
 {
 	uint64_t highest = 0;
 
-	for (node_id_t node = 1; node <= context_last_user(context); node++) {
-		const struct report *report = context_report(context, node);
+	NODE_FOREACH (node, users) {
+		uint64_t generation = context_report(context, node)->record.generation;
 
-		if (report != NULL && report->record.role >= least && report->record.generation > highest &&
-		    generation_decided(report->record.generation) ==
-			generation_base(context->superblock.generation))
-			highest = report->record.generation;
+		if (generation > highest &&
+		    generation_decided(generation) == generation_base(context->superblock.generation))
+			highest = generation;
 	}
 	return highest;
 }
@@ -30,7 +40,7 @@ uint64_t nodes_highest_ballot(const struct context *context, enum member_role le
 bool nodes_are_ahead(const struct context *context)
 {
 	return context_superblock_is_old(context) ||
-	       nodes_highest_ballot(context, MEMBER_CAN_LEAD) > context->superblock.generation;
+	       nodes_highest_ballot(context, nodes_able_to_lead(context)) > context->superblock.generation;
 }
 
 bool nodes_is_dead(const struct context *context, node_id_t node)
@@ -46,27 +56,27 @@ bool nodes_is_dead(const struct context *context, node_id_t node)
 static bool member_accounts_for_damage(const struct context *context, node_id_t node)
 {
 	return peers_unreadable(context->peers, node) &&
-	       (context_report(context, node) != NULL || context->peers->has_left[node - 1] ||
-		context->reports->heartbeats[node - 1].record.role != HEARTBEAT_INACTIVE);
+	       node_set_has(nodes_announced(context) | context->peers->departed, node);
 }
 
 static bool is_unreachable(const struct context *context, node_id_t node)
 {
 	const struct slot_header *header = &context->peers->headers[node - 1];
 	const struct node_report *report = &context->host->replica.nodes[node - 1];
-	bool is_member = report->member && (report->boot == 0 || report->boot == header->boot ||
-					    member_accounts_for_damage(context, node));
+	bool is_member = node_set_has(nodes_members(context), node) &&
+			 (report->boot == 0 || report->boot == header->boot ||
+			  member_accounts_for_damage(context, node));
 
-	return !is_member && node != context->node && peers_bar(context->peers, node) &&
-	       !host_knows_dead(context->host, node, header->machine, header->boot);
+	return !is_member && !host_knows_dead(context->host, node, header->machine, header->boot);
 }
 
-node_id_t nodes_unreachable(const struct context *context, node_id_t first)
+node_set_t nodes_unreachable(const struct context *context)
 {
-	for (node_id_t node = first; node <= context->superblock.slots; node++)
-		if (is_unreachable(context, node))
-			return node;
-	return NODE_NONE;
+	node_set_t nodes = peers_in_use(context->peers) & nodes_others(context);
+
+	NODE_FOREACH (node, nodes)
+		node_set_put(&nodes, node, is_unreachable(context, node));
+	return nodes;
 }
 
 static bool names_incarnation(const struct record_ended *ended, uint64_t life)
@@ -84,10 +94,8 @@ static bool names_life(const struct report *report, uint64_t life)
 
 bool nodes_has_stopped(const struct context *context, node_id_t node)
 {
-	const struct report *report = context_report(context, node);
-
-	return report != NULL && report->record.role <= MEMBER_STOPPED_CAN_LEAD &&
-	       names_life(report, context->peers->headers[node - 1].life);
+	return node_set_has(nodes_using(context) & ~nodes_running(context), node) &&
+	       names_life(context_report(context, node), context->peers->headers[node - 1].life);
 }
 
 bool nodes_is_finished(const struct context *context, node_id_t node)
@@ -114,43 +122,19 @@ bool nodes_self_is_declared_dead(const struct context *context)
 
 bool nodes_others_are_present(const struct context *context)
 {
-	for (node_id_t node = 1; node <= context_last_user(context); node++)
-		if (node != context->node && context_report(context, node) != NULL)
-			return true;
-	return false;
+	return (nodes_using(context) & nodes_others(context)) != 0;
 }
 
 bool nodes_others_are_running(const struct context *context)
 {
-	for (node_id_t node = 1; node <= context_last_user(context); node++) {
-		const struct report *report = context_report(context, node);
-
-		if (node != context->node && report != NULL && report->record.role > MEMBER_STOPPED_CAN_LEAD)
-			return true;
-	}
-	return false;
+	return (nodes_running(context) & nodes_others(context)) != 0;
 }
 
 bool nodes_others_can_serve(const struct context *context)
 {
-	for (node_id_t node = 1; node <= context_last_user(context); node++) {
-		const struct report *report = context_report(context, node);
-
-		if (node != context->node && report != NULL && report->record.role == MEMBER_CAN_LEAD &&
-		    report->record.generation >= context->reports->generation)
+	NODE_FOREACH (node, nodes_able_to_lead(context) & nodes_others(context))
+		if (context_report(context, node)->record.generation >= context->reports->generation)
 			return true;
-	}
-	return false;
-}
-
-bool nodes_stopped_one_would_lead(const struct context *context)
-{
-	for (node_id_t node = 1; node <= context_last_user(context); node++) {
-		const struct report *report = context_report(context, node);
-
-		if (report != NULL && report->record.role == MEMBER_STOPPED_CAN_LEAD)
-			return true;
-	}
 	return false;
 }
 
@@ -182,9 +166,9 @@ bool nodes_may_be_copying(const struct context *context, node_id_t node)
 
 node_id_t nodes_locking(const struct context *context, struct window window)
 {
-	for (node_id_t node = 1; node <= context->peers->count; node++)
+	NODE_FOREACH (node, peers_in_use(context->peers) & nodes_others(context))
 		if (windows_overlap(context->peers->headers[node - 1].lock, window) &&
-		    node != context->node && nodes_may_be_copying(context, node))
+		    nodes_may_be_copying(context, node))
 			return node;
 	return NODE_NONE;
 }
@@ -200,7 +184,7 @@ const struct region_set *nodes_marks(const struct context *context, node_id_t no
 
 node_id_t nodes_marking(const struct context *context, struct window window)
 {
-	for (node_id_t node = 1; node <= SLOTS_MAX; node++) {
+	NODE_FOREACH (node, nodes_using(context) | node_bit(context->node)) {
 		const struct region_set *marks = nodes_marks(context, node);
 
 		if (marks != NULL && window_meets(window, marks))
@@ -213,12 +197,11 @@ bool nodes_may_owe_resync(const struct context *context, struct window window)
 {
 	const struct slot *own = context->slot;
 
-	for (node_id_t node = 1; node <= context->superblock.slots; node++) {
+	NODE_FOREACH (node, (peers_in_use(context->peers) | peers_released(context->peers)) &
+				nodes_others(context)) {
 		const struct slot_header *header = &context->peers->headers[node - 1];
 
-		if (node != context->node && header->state != SLOT_EMPTY &&
-		    !peers_adopted(context->peers, node) &&
-		    (resync_scope_meets(&header->scope, window) || nodes_is_finished(context, node)))
+		if (resync_scope_meets(&header->scope, window) || nodes_is_finished(context, node))
 			return true;
 	}
 	return peers_reconnect_open(context->peers) ||

@@ -5,20 +5,96 @@
 
 #include "daemon/core/managed/metadata/context.h"
 
+/* --- named sets. They include this node, by its last report that was delivered --- */
+
+/* All but this one. */
+static inline node_set_t nodes_others(const struct context *context)
+{
+	return ~node_bit(context->node);
+}
+
+/* Those with a lower ID than this one. */
+static inline node_set_t nodes_lower(const struct context *context)
+{
+	return node_set_up_to(context->node - 1);
+}
+
+/* Those for which the mirror has a slot. */
+static inline node_set_t nodes_with_slot(const struct context *context)
+{
+	return node_set_up_to(context->superblock.slots);
+}
+
+/* The members of the group. */
+static inline node_set_t nodes_members(const struct context *context)
+{
+	return context->host->replica.members;
+}
+
+/* The members that use the mirror, or have begun to join it. */
+static inline node_set_t nodes_announced(const struct context *context)
+{
+	return replica_announced(context->reports);
+}
+
+/* The members that use the mirror, and so have a report. */
+static inline node_set_t nodes_using(const struct context *context)
+{
+	return context->reports->users;
+}
+
+/* The users that have not stopped, so they write or may write again. */
+static inline node_set_t nodes_running(const struct context *context)
+{
+	return replica_running(context->reports);
+}
+
+/* The running ones that can lead a leg change. */
+static inline node_set_t nodes_able_to_lead(const struct context *context)
+{
+	return context->reports->by_role[MEMBER_CAN_LEAD];
+}
+
+/* The stopped ones that wait to lead, because they were told to give up a disk. */
+static inline node_set_t nodes_waiting_to_lead(const struct context *context)
+{
+	return context->reports->by_role[MEMBER_STOPPED_CAN_LEAD];
+}
+
+/* The other stopped ones. They consent to every leg change, and begin none. */
+static inline node_set_t nodes_resigned(const struct context *context)
+{
+	return context->reports->by_role[MEMBER_STOPPED];
+}
+
+/* The users that request a leg change. change.h says whose requests count for what. */
+static inline node_set_t nodes_requesting(const struct context *context)
+{
+	return context->reports->leg_requests;
+}
+
+/* Those of these users that are in this node's epoch. */
+node_set_t nodes_in_epoch(const struct context *context, node_set_t users);
+
+/* Other nodes whose slot is in use, and that are neither members nor known to be dead. */
+node_set_t nodes_unreachable(const struct context *context);
+
+/* Other nodes outside the group that no probe has found idle. They may have begun to use the mirror, whatever the disks show. */
+node_set_t nodes_unaccounted(const struct context *context);
+
+/* --- questions --- */
+
 /* The lowest member that can lead a leg change; NODE_NONE if there is none. */
 node_id_t nodes_leader(const struct context *context);
 
-/* The highest generation of this epoch that a member with at least that role follows; 0 if there is none. */
-uint64_t nodes_highest_ballot(const struct context *context, enum member_role least);
+/* The highest generation of this epoch that one of these users follows; 0 if there is none. */
+uint64_t nodes_highest_ballot(const struct context *context, node_set_t users);
 
 /* This node's superblock is old, or a member that can lead follows a later proposal. */
 bool nodes_are_ahead(const struct context *context);
 
 /* The boot in the node's slot header is known to be dead, or its incarnation to be over. */
 bool nodes_is_dead(const struct context *context, node_id_t node);
-
-/* The first node from `first` on that uses the mirror, but is neither a member nor known to be dead; NODE_NONE if there is none. */
-node_id_t nodes_unreachable(const struct context *context, node_id_t first);
 
 /*
  * The node has broadcast that the incarnation in its slot header neither writes nor resyncs any more. Its write-intent bits
@@ -43,9 +119,6 @@ bool nodes_others_are_running(const struct context *context);
 
 /* Such a member uses the newest superblock, and reaches a leg that has all data. */
 bool nodes_others_can_serve(const struct context *context);
-
-/* A stopped member waits to lead a leg change, because it was told to give up a disk. */
-bool nodes_stopped_one_would_lead(const struct context *context);
 
 /*
  * Corosync takes seconds to notice that a member is lost, and delivers nothing meanwhile. So the view is current only when a new

@@ -51,17 +51,21 @@ void peers_update(struct peers *peers, const struct host *host, unsigned leg, co
 	if (slots > peers->count)
 		peers->count = slots;
 	for (node_id_t node = 1; node <= slots; node++, bytes += BLOCK_BYTES) {
+		struct slot_header *header = &peers->headers[node - 1];
+
 		if (memcmp(peers->sectors[node - 1], bytes, sizeof(peers->sectors[0])) == 0)
 			continue;
 		memcpy(peers->sectors[node - 1], bytes, sizeof(peers->sectors[0]));
-		peers->unreadable &= ~(UINT32_C(1) << (node - 1));
-		if (slot_header_decode(bytes, node, &peers->headers[node - 1]) != 0)
-			peers->unreadable |= UINT32_C(1) << (node - 1);
+		node_set_put(&peers->unreadable, node, slot_header_decode(bytes, node, header) != 0);
+		node_set_put(&peers->in_use, node, header->state == SLOT_IN_USE);
+		node_set_put(&peers->released, node, header->state == SLOT_LEFT);
+		node_set_put(&peers->reconnecting, node, header->reconnect_open);
 		peers->changed_ns[node - 1] = host->now_ns;
 		changed = true;
 	}
 	for (node_id_t node = 1; changed && node <= peers->count; node++)
-		peers->adopted[node - 1] = peers_adopted_life(peers, node, peers->headers[node - 1].life);
+		node_set_put(&peers->recovered, node,
+			     peers_adopted_life(peers, node, peers->headers[node - 1].life));
 }
 
 void peers_take(struct peers *peers, const struct host *host, unsigned leg, const uint8_t *bytes, size_t size)
@@ -90,12 +94,17 @@ void peers_forget_read(struct peers *peers, unsigned leg)
 
 bool peers_unreadable(const struct peers *peers, node_id_t node)
 {
-	return (peers->unreadable >> (node - 1) & 1) != 0;
+	return node_set_has(peers->unreadable, node);
+}
+
+static node_set_t awaiting_rewrite(const struct peers *peers)
+{
+	return peers->unreadable & peers->reports->users;
 }
 
 bool peers_awaits_rewrite(const struct peers *peers, node_id_t node)
 {
-	return peers_unreadable(peers, node) && peers->reports->nodes[node - 1] != NULL;
+	return node_set_has(awaiting_rewrite(peers), node);
 }
 
 bool peers_adopted_life(const struct peers *peers, node_id_t node, uint64_t life)
@@ -106,21 +115,33 @@ bool peers_adopted_life(const struct peers *peers, node_id_t node, uint64_t life
 	return false;
 }
 
+/* The same damage may have been recovered before. */
+static node_set_t recovered(const struct peers *peers)
+{
+	return peers->recovered & ~awaiting_rewrite(peers);
+}
+
 bool peers_adopted(const struct peers *peers, node_id_t node)
 {
-	/* The same damage may have been recovered before. */
-	return peers->adopted[node - 1] && !peers_awaits_rewrite(peers, node);
+	return node_set_has(recovered(peers), node);
+}
+
+node_set_t peers_in_use(const struct peers *peers)
+{
+	return peers->in_use & ~recovered(peers);
+}
+
+node_set_t peers_released(const struct peers *peers)
+{
+	return peers->released & ~recovered(peers);
 }
 
 bool peers_bar(const struct peers *peers, node_id_t node)
 {
-	return peers->headers[node - 1].state == SLOT_IN_USE && !peers_adopted(peers, node);
+	return node_set_has(peers_in_use(peers), node);
 }
 
 bool peers_reconnect_open(const struct peers *peers)
 {
-	for (node_id_t node = 1; node <= peers->count; node++)
-		if (peers->headers[node - 1].reconnect_open && !peers->adopted[node - 1])
-			return true;
-	return false;
+	return (peers->reconnecting & ~peers->recovered) != 0;
 }

@@ -12,15 +12,14 @@
 #include "protocol/fields.h"
 
 struct peers {
-	struct slot_header headers[SLOTS_MAX]; /* node id - 1 */
-	node_id_t count;		       /* no later one has ever been read */
-	unsigned leg;			       /* from which they were read */
-	bool adopted[SLOTS_MAX];	       /* the life in that header was adopted */
-	uint64_t ended
-	    [SLOTS_MAX]; /* an incarnation that is over, although its node runs; 0: none. Owner: departure.c */
-	bool
-	    has_left[SLOTS_MAX]; /* the slot is in use, but that member does not use the mirror. Same owner */
-	uint32_t unreadable;	 /* bit NODE - 1: that header does not decode (unreadable.h) */
+	struct slot_header headers[SLOTS_MAX];	   /* node id - 1 */
+	node_id_t count;			   /* no later one has ever been read */
+	unsigned leg;				   /* from which they were read */
+	node_set_t in_use, released, reconnecting; /* by those headers */
+	node_set_t recovered;  /* another header records the recovery of the incarnation in that one */
+	node_set_t unreadable; /* the header does not decode (unreadable.h) */
+	node_set_t departed;   /* the slot is in use, but that member does not use the mirror (departure.h) */
+	uint64_t ended[SLOTS_MAX]; /* an incarnation that is over, although its node runs; 0: none */
 	const struct mirror_reports *reports; /* the mirror's */
 	/* What these were decoded from. Most reads find nothing new. */
 	uint8_t sectors[SLOTS_MAX][2 * SECTOR_BYTES];
@@ -63,6 +62,12 @@ bool peers_adopted(const struct peers *peers, node_id_t node);
 
 /* True when the marks and the lock of that node bar others: it is in use, and nobody has adopted it. */
 bool peers_bar(const struct peers *peers, node_id_t node);
+
+/* All such nodes. */
+node_set_t peers_in_use(const struct peers *peers);
+
+/* The slots that were released with regions left to resync, and that nobody has recovered. */
+node_set_t peers_released(const struct peers *peers);
 
 /* True when a kernel of some node may be writing unmarked (hazard K2). */
 bool peers_reconnect_open(const struct peers *peers);

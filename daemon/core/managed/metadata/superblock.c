@@ -92,9 +92,9 @@ bool superblock_is_unfinished(const struct context *context)
 	return false;
 }
 
-uint32_t superblock_forcers(const struct context *context)
+node_set_t superblock_forcers(const struct context *context)
 {
-	uint32_t nodes = 0;
+	node_set_t nodes = 0;
 
 	for (unsigned leg = 0; leg < LEGS; leg++)
 		if (context->superblock.legs[leg].state != LEG_OUT && disks_get(context, leg)->handle != 0)

@@ -56,8 +56,8 @@ struct ballots superblock_ballots(const struct context *context, leg_set_t legs)
 /* In this node's epoch, a leg in sync has an accept record, or another name after an interrupted `rename`. */
 bool superblock_is_unfinished(const struct context *context);
 
-/* The nodes, by bit, that have a ballot of `activate --degraded` in the newest epoch of some member. */
-uint32_t superblock_forcers(const struct context *context);
+/* The nodes that have a ballot of `activate --degraded` in the newest epoch of some member. */
+node_set_t superblock_forcers(const struct context *context);
 
 /* The legs on which this node's epoch is not known to be stored; and whether none of them is in sync. */
 leg_set_t superblock_lacking(const struct context *context);

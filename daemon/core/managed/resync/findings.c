@@ -1,6 +1,8 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 #include "daemon/core/managed/resync/findings.h"
 
+#include "daemon/core/managed/metadata/nodes.h"
+
 void findings_fini(struct findings *findings)
 {
 	region_set_fini(&findings->located);
@@ -49,8 +51,6 @@ void findings_drop_resynced(struct findings *findings, const struct context *con
 	      superblock_members(&context->superblock) != superblock_in_sync(&context->superblock))))
 		return;
 	drop_regions(findings, &context->slot->resync_bits, context_regions(context));
-	for (node_id_t node = 1; node <= SLOTS_MAX; node++)
-		if (node != context->node && context_report(context, node) != NULL)
-			drop_regions(findings, &context_report(context, node)->resync_bits,
-				     context_regions(context));
+	NODE_FOREACH (node, nodes_using(context) & nodes_others(context))
+		drop_regions(findings, &context_report(context, node)->resync_bits, context_regions(context));
 }

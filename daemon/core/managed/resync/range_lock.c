@@ -83,14 +83,9 @@ static leg_set_t legs_to_read(const struct range_lock *lock)
 /* --- reading the other slots --- */
 
 /* According to the slot headers that were read last. */
-static uint32_t other_nodes_in_use(const struct context *context)
+static node_set_t other_nodes_in_use(const struct context *context)
 {
-	uint32_t nodes = 0;
-
-	for (node_id_t node = 1; node <= context->superblock.slots; node++)
-		if (node != context->node && peers_bar(context->peers, node))
-			nodes |= UINT32_C(1) << (node - 1);
-	return nodes;
+	return peers_in_use(context->peers) & nodes_others(context);
 }
 
 /* The blocks of a node's write-intent bitmap that cover the window. */
@@ -116,9 +111,8 @@ static void read_slots(struct range_lock *lock)
 	lock->nodes_read = other_nodes_in_use(context);
 	extents[0] = peers_extent(context->superblock.slots);
 	effect->io.count = 1;
-	for (node_id_t node = 1; node <= context->superblock.slots; node++)
-		if (lock->nodes_read >> (node - 1) & 1)
-			extents[effect->io.count++] = marks_extent(lock, node);
+	NODE_FOREACH (node, lock->nodes_read)
+		extents[effect->io.count++] = marks_extent(lock, node);
 	effect->disks[0] = disks_read_handle(context);
 	effect->io.extents = extents;
 	for (unsigned leg = 0; leg < LEGS; leg++)
@@ -134,12 +128,10 @@ static node_id_t writer_on_disk(const struct range_lock *lock, const uint8_t *by
 	uint32_t block = lock->window.first / REGIONS_IN_BLOCK;
 	node_id_t found = NODE_NONE;
 
-	for (node_id_t node = 1; node <= context->superblock.slots; node++) {
+	NODE_FOREACH (node, lock->nodes_read) {
 		struct region_set marks = REGION_SET_EMPTY;
 		bool marked;
 
-		if (!(lock->nodes_read >> (node - 1) & 1))
-			continue;
 		for (size_t i = 0; i < marks_extent(lock, node).size_bytes / BLOCK_BYTES;
 		     i++, bytes += BLOCK_BYTES)
 			slot_bits_decode(bytes, block + i, context_regions(context), &marks);

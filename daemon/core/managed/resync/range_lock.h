@@ -16,9 +16,9 @@ struct range_lock {
 	struct machine state;
 	struct window window;
 	bool reads_all_legs;
-	uint64_t version;    /* of the slot */
-	uint32_t nodes_read; /* whose write-intent bits are being read, one bit each */
-	unsigned read_leg;   /* from which they are read */
+	uint64_t version;      /* of the slot */
+	node_set_t nodes_read; /* whose write-intent bits are being read, one bit each */
+	unsigned read_leg;     /* from which they are read */
 	unsigned rival_waits;
 
 	bool incoherent;

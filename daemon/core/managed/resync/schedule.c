@@ -82,7 +82,7 @@ static uint64_t regions_marked_by_all(const struct context *context)
 {
 	uint64_t marked = 0;
 
-	for (node_id_t node = 1; node <= SLOTS_MAX; node++) {
+	NODE_FOREACH (node, nodes_using(context) | node_bit(context->node)) {
 		const struct region_set *marks = nodes_marks(context, node);
 
 		marked += marks == NULL ? 0 : region_set_count(marks);
@@ -147,7 +147,7 @@ static struct window free_run(const struct schedule *schedule, const struct regi
 
 	region_set_copy_range(&regions, work, first, end);
 	region_set_subtract(&regions, &context->slot->copied);
-	for (node_id_t node = 1; node <= SLOTS_MAX; node++) {
+	NODE_FOREACH (node, nodes_using(context) | node_bit(context->node)) {
 		const struct region_set *marks = nodes_marks(context, node);
 
 		if (marks != NULL && (!own_only || node == context->node))
@@ -249,7 +249,7 @@ uint64_t schedule_start_ns(struct schedule *schedule, bool incoherent)
 
 	/* The node that has probably blocked the windows is back, or dead. */
 	if (schedule_is_blocked(schedule) &&
-	    schedule->unreachable != nodes_unreachable(schedule->context, 1)) {
+	    schedule->unreachable != node_set_first(nodes_unreachable(schedule->context))) {
 		schedule_window_was_free(schedule);
 		schedule->retry_ns = 0;
 	}
@@ -295,12 +295,12 @@ void schedule_window_was_busy(struct schedule *schedule, struct window window)
 {
 	schedule->busy_pause_ns = backoff_double(schedule->busy_pause_ns, BUSY_NS, BUSY_MAX_NS);
 	/* The marks of an unreachable node are not known in advance, and it yields none. */
-	if (nodes_unreachable(schedule->context, 1) != NODE_NONE)
+	if (nodes_unreachable(schedule->context) != 0)
 		schedule->doublings = 0;
 	schedule_skip(schedule, window);
 	schedule_delay(schedule, schedule_is_blocked(schedule) ? BLOCKED_NS : schedule->busy_pause_ns);
 	schedule->busy_windows += !schedule_is_blocked(schedule);
-	schedule->unreachable = nodes_unreachable(schedule->context, 1);
+	schedule->unreachable = node_set_first(nodes_unreachable(schedule->context));
 }
 
 bool schedule_is_blocked(const struct schedule *schedule)

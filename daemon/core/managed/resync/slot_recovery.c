@@ -75,11 +75,7 @@ static bool is_abandoned(const struct context *context, node_id_t node)
 
 static unsigned active_nodes_below(const struct context *context)
 {
-	unsigned count = 0;
-
-	for (node_id_t node = 1; node < context->node; node++)
-		count += context_report(context, node) != NULL;
-	return count;
+	return node_set_count(nodes_using(context) & nodes_lower(context));
 }
 
 static node_id_t choose_node(struct slot_recovery *recovery)

@@ -1,13 +1,14 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 #include "daemon/core/managed/upkeep/claim.h"
 
+#include "daemon/core/managed/metadata/nodes.h"
+
 node_id_t claim_older_node(const struct host *host, node_id_t first)
 {
 	for (node_id_t node = first; node <= SLOTS_MAX; node++) {
 		const struct node_report *report = &host->replica.nodes[node - 1];
 
-		if (report->member && report->boot != 0 &&
-		    (report->features.compatible & FEATURE_UPKEEP) == 0)
+		if (report->boot != 0 && (report->features.compatible & FEATURE_UPKEEP) == 0)
 			return node;
 	}
 	return NODE_NONE;
@@ -30,10 +31,10 @@ const char *claim_refusal(const struct context *context)
 
 node_id_t claim_other_node(const struct context *context, enum upkeep_task task)
 {
-	for (node_id_t node = 1; node <= SLOTS_MAX; node++) {
+	NODE_FOREACH (node, nodes_using(context) & nodes_others(context)) {
 		const struct report *report = context_report(context, node);
 
-		if (node != context->node && report != NULL && report->upkeep.claims[task])
+		if (report->upkeep.claims[task])
 			return node;
 	}
 	return NODE_NONE;

@@ -34,12 +34,12 @@ static const struct machine_state STATES[] = {
 
 /* The time for which one leg is out. */
 struct outage {
-	uint64_t since_s;  /* as in the superblock */
-	uint64_t begun_ns; /* when this daemon learnt of it; 0: there is none */
-	uint64_t seen_ns;  /* all probes since then have found the disk; 0: the last one has not */
-	uint64_t probe_ns; /* when the next one is due */
-	bool is_steady;	   /* the last probe came a whole delay after seen_ns */
-	uint32_t running;  /* bit NODE - 1: it runs the mirror */
+	uint64_t since_s;   /* as in the superblock */
+	uint64_t begun_ns;  /* when this daemon learnt of it; 0: there is none */
+	uint64_t seen_ns;   /* all probes since then have found the disk; 0: the last one has not */
+	uint64_t probe_ns;  /* when the next one is due */
+	bool is_steady;	    /* the last probe came a whole delay after seen_ns */
+	node_set_t running; /* bit NODE - 1: it runs the mirror */
 	uint64_t retry_ns[HEAL_METHODS_END], pause_ns[HEAL_METHODS_END];
 };
 
@@ -97,14 +97,8 @@ static void follow_outage(struct heal *heal, unsigned leg)
 /* Attempts often fail because of one node, so the pauses begin again when a node has stopped, left or returned. */
 static void follow_nodes(const struct context *context, struct outage *outage)
 {
-	uint32_t running = 0;
+	node_set_t running = nodes_running(context);
 
-	for (node_id_t node = 1; node <= context_last_user(context); node++) {
-		const struct report *report = context_report(context, node);
-
-		if (report != NULL && report->record.role > MEMBER_STOPPED_CAN_LEAD)
-			running |= UINT32_C(1) << (node - 1);
-	}
 	if (running == outage->running)
 		return;
 	outage->running = running;
@@ -122,7 +116,7 @@ static bool may_heal(const struct heal *heal)
 
 	return heal->outage->begun_ns != 0 && upkeep_heals(&context->superblock.upkeep) &&
 	       claim_refusal(context) == NULL && nodes_leader(context) == context->node &&
-	       nodes_unreachable(context, 1) == NODE_NONE && !context_superblock_is_old(context) &&
+	       nodes_unreachable(context) == 0 && !context_superblock_is_old(context) &&
 	       !context->superblock.proposal.wanted && !change_request(context)->wanted &&
 	       disks_all_work(context);
 }

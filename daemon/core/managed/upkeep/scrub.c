@@ -9,6 +9,7 @@
 
 #include "common/memory.h"
 #include "daemon/core/managed/metadata/change.h"
+#include "daemon/core/managed/metadata/nodes.h"
 #include "daemon/core/managed/upkeep/claim.h"
 #include "protocol/local/control.h"
 
@@ -325,12 +326,9 @@ static bool claim(struct scrub *scrub)
 
 static bool is_cancelled(const struct scrub *scrub)
 {
-	for (node_id_t node = 1; node <= SLOTS_MAX; node++) {
-		const struct report *report = context_report(scrub->context, node);
-
-		if (node != scrub->context->node && report != NULL && report->upkeep.cancels_verify)
+	NODE_FOREACH (node, nodes_using(scrub->context) & nodes_others(scrub->context))
+		if (context_report(scrub->context, node)->upkeep.cancels_verify)
 			return true;
-	}
 	return scrub_cancels(scrub);
 }
 
@@ -341,9 +339,8 @@ static void note_progress(struct scrub *scrub)
 	uint64_t verified = verify_progress(scrub->verify)->verified_regions;
 	uint64_t dirty = region_set_count(&context->slot->resync_bits);
 
-	for (node_id_t node = 1; node <= SLOTS_MAX; node++)
-		if (context_report(context, node) != NULL)
-			dirty += region_set_count(&context_report(context, node)->resync_bits);
+	NODE_FOREACH (node, nodes_using(context))
+		dirty += region_set_count(&context_report(context, node)->resync_bits);
 	if (dirty != scrub->dirty_regions || context->host->copying.paused)
 		scrub->verified_ns = scrub->resynced_ns = context->host->now_ns;
 	if (verified != scrub->verified_regions)
