@@ -14,6 +14,7 @@ core_sources = files(
   'managed/metadata/departure.c',
   'managed/metadata/pledge.c',
   'managed/metadata/cleared.c',
+  'managed/metadata/disk_health.c',
   'managed/metadata/disks.c',
   'managed/metadata/change.c',
   'managed/metadata/own_blocks.c',

@@ -238,11 +238,8 @@ static bool needs_newer_superblock(const struct mirror *mirror)
 static bool abandon_slot_read(struct mirror *mirror)
 {
 	const struct context *context = &mirror->context;
-	bool is_rejected = false;
+	bool is_rejected = disks_any_has_rejection(context) && disks_read_handle(context) == 0;
 
-	for (unsigned leg = 0; leg < LEGS; leg++)
-		is_rejected |= disks_get(context, leg)->rejected != DISK_INTACT;
-	is_rejected &= disks_read_handle(context) == 0;
 	if ((!is_rejected && !needs_newer_superblock(mirror)) || !heartbeat_is_settled(context))
 		return false;
 	search_again(mirror);
@@ -504,7 +501,7 @@ static bool wait_for_rejected_disk(struct mirror *mirror, unsigned leg)
 
 	(void)lifecycle_wait(mirror,
 			     CONDITION(WAIT_REJECTED_DISK, .leg = leg, .advice = missing_disk_advice(context),
-				       .detail = disk_fault_text(disks_get(context, leg)->rejected)));
+				       .detail = disk_fault_text(disks_rejection(context, leg))));
 	if (lifecycle->give_up_ns == 0)
 		lifecycle->give_up_ns = context->host->now_ns + GIVE_UP_NS;
 	if (!degraded_is_allowed(context) && context_is_due(context, lifecycle->give_up_ns))

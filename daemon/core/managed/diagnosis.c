@@ -414,8 +414,9 @@ static bool explain_rejected_data(const struct mirror *mirror, struct status_tro
 	if (!disks_data_is_rejected(context))
 		return false;
 	status_explain(trouble, REASON_DISK, "%s is rejected: %s. No usable leg is left, so I/O has stopped",
-		       leg_name(mirror, context->superblock.source, name), disk_fault_text(disk->rejected));
-	if (disk->rejected == DISK_CONTENDED)
+		       leg_name(mirror, context->superblock.source, name),
+		       disk_fault_text(disk_health_rejection(&disk->health)));
+	if (disk_health_rejection(&disk->health) == DISK_CONTENDED)
 		status_help(trouble, "reboot this node, and keep the other host off these disks");
 	else
 		status_help(
@@ -446,8 +447,7 @@ static bool explain_rejected_leg(const struct mirror *mirror, struct status_trou
 		if (!disks_is_rejected(context, leg))
 			continue;
 		status_explain(trouble, REASON_DISK, "%s is rejected: %s. I/O waits until the leg is out",
-			       leg_name(mirror, leg, name),
-			       disk_fault_text(disks_get(context, leg)->rejected));
+			       leg_name(mirror, leg, name), disk_fault_text(disks_rejection(context, leg)));
 		if (context->host->quorate)
 			help_rejected_leg(mirror, leg, trouble);
 		else
@@ -594,7 +594,7 @@ static void help_out(const struct mirror *mirror, unsigned leg, struct status_tr
 			    "replace %s %s %s --wipe",
 			    context->name, word.text,
 			    shell_word(mirror_diverged_disk(mirror, leg), "DISK").text);
-	else if (disk->rejected != DISK_INTACT)
+	else if (disk_health_rejection(&disk->health) != DISK_INTACT)
 		help_rejected_leg(mirror, leg, trouble);
 	else if (!may_be_re_added(&context->superblock, leg))
 		status_help(trouble,

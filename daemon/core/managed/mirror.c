@@ -300,9 +300,8 @@ static bool step_lifecycle(struct mirror *mirror)
 	watch_unreachable_nodes(context);
 	departure_advance(context);
 	degraded_advance(context);
-	for (unsigned leg = 0; leg < LEGS && phase <= PHASE_ACTIVE; leg++)
-		if (disks_get(context, leg)->rejected != DISK_INTACT)
-			devices_stop_inherited(&mirror->devices);
+	if (phase <= PHASE_ACTIVE && disks_any_has_rejection(context))
+		devices_stop_inherited(&mirror->devices);
 	if (phase < PHASE_ACTIVE)
 		return activate_advance(mirror);
 	return phase <= PHASE_HOLDING ? activate_refuse_if_lapsed(mirror) || serve_advance(mirror)
@@ -375,8 +374,7 @@ static bool step_slot_io(struct mirror *mirror)
 		   disks_read_handle(context), token);
 	context_wake(context, context->slot->retry_ns);
 	context_wake(context, context->peers->retry_ns);
-	for (unsigned leg = 0; leg < LEGS; leg++)
-		context_wake(context, disks_get(context, leg)->broken_until_ns);
+	disks_wake_after_errors(context);
 	return false;
 }
 

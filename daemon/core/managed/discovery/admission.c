@@ -187,7 +187,7 @@ static uint64_t watched_counts(const struct context *context, unsigned leg, bool
 static bool twin_is_seen(const struct context *context)
 {
 	for (unsigned leg = 0; leg < LEGS; leg++)
-		if ((disks_get(context, leg)->rejected == DISK_CONTENDED && !context->inherited) ||
+		if ((disks_rejection(context, leg) == DISK_CONTENDED && !context->inherited) ||
 		    (heartbeat_is_verified(context, leg) &&
 		     watched_counts(context, leg, false) > context->admission->counts_before[leg]))
 			return true;
@@ -219,7 +219,7 @@ static void verify_begin(const struct context *context)
 	for (unsigned leg = 0; leg < LEGS; leg++) {
 		/* A fresh clone has passed the checks before the challenge. */
 		if (!context_devices_exist(context))
-			disks_set_mapped(context, leg, false);
+			disks_require_check(context, leg);
 		heartbeat_verify(context, leg);
 	}
 	machine_move(&context->admission->state, VERIFYING);
@@ -243,7 +243,7 @@ static bool verify_is_over(const struct context *context)
 static bool disk_was_rejected(const struct context *context)
 {
 	for (unsigned leg = 0; leg < LEGS; leg++)
-		if (context->admission->had_disk[leg] && disks_get(context, leg)->rejected != DISK_INTACT)
+		if (context->admission->had_disk[leg] && disks_rejection(context, leg) != DISK_INTACT)
 			return true;
 	return false;
 }

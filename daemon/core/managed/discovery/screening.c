@@ -72,7 +72,7 @@ static enum disk_fault_kind earlier_fault(const struct context *context, const s
 	return uuid_equal(&leg->id, disk_id(disk)) &&
 		       (leg->mapped || (is_device_of(disk, leg) &&
 					context->superblock.legs[disk->superblock.self].state != LEG_OUT))
-		   ? leg->rejected
+		   ? disk_health_rejection(&leg->health)
 		   : DISK_INTACT;
 }
 
@@ -228,7 +228,7 @@ const char *screening_refusal(const struct context *context, unsigned leg, bool 
 	struct effect_list *effects = &context->host->effects;
 	const char *next;
 
-	if (disk->rejected == DISK_CONTENDED)
+	if (disk_health_rejection(&disk->health) == DISK_CONTENDED)
 		next = "Next: reboot this node, and keep the other host off these disks";
 	else if (nodes_others_are_present(context))
 		next = "Next, here and on an active node, compare: lsblk -o NAME,WWN";
@@ -248,5 +248,6 @@ const char *screening_refusal(const struct context *context, unsigned leg, bool 
 			: "",
 		    context->name, shell_word(disk->path, "DISK").text);
 	return effect_text(effects, "leg %u of %s (%s) is refused: %s. %s", context_number(context, leg),
-			   context->name, disk->path, disk_fault_text(disk->rejected), next);
+			   context->name, disk->path, disk_fault_text(disk_health_rejection(&disk->health)),
+			   next);
 }

@@ -57,12 +57,13 @@ static void close_leg(const struct context *context, unsigned leg)
 	peers_forget_read(context->peers, leg);
 }
 
-static void open_leg(const struct context *context, const struct screened_disk *disk, struct fit fit)
+static void open_leg(const struct context *context, const struct screened_disk *disk, struct fit fit,
+		     bool forgives)
 {
 	unsigned leg = disk->superblock.self;
 
 	close_leg(context, leg);
-	disks_assign(context, leg, disk->disk, &disk->superblock.legs[leg].disk, disk->fault, fit);
+	disks_assign(context, leg, disk->disk, &disk->superblock.legs[leg].disk, disk->fault, fit, forgives);
 	if (disks_get(context, leg)->handle == 0)
 		return;
 	heartbeat_disk_opened(context, leg, &disk->superblock, disk->disk->label);
@@ -93,7 +94,7 @@ void search_close_broken(const struct context *context)
 void search_close_rejected(const struct context *context)
 {
 	for (unsigned leg = 0; leg < LEGS; leg++)
-		if (disks_get(context, leg)->rejected != DISK_INTACT && disks_get(context, leg)->handle != 0)
+		if (disks_rejection(context, leg) != DISK_INTACT && disks_get(context, leg)->handle != 0)
 			close_leg(context, leg);
 }
 
@@ -192,7 +193,7 @@ static const char *open_legs(const struct context *context, const struct screene
 	}
 	for (unsigned leg = 0; leg < LEGS; leg++)
 		if (chosen[leg] != NULL)
-			open_leg(context, chosen[leg], fitting_check_chosen(context, chosen, leg));
+			open_leg(context, chosen[leg], fitting_check_chosen(context, chosen, leg), true);
 	refusal = fitting_refusal(context);
 	for (unsigned leg = 0; leg < LEGS && refusal == NULL; leg++) {
 		if (context->superblock.legs[leg].state == LEG_OUT || disks_get(context, leg)->handle != 0 ||
@@ -291,14 +292,9 @@ bool search_advance(const struct context *context)
 static void reopen_leg(const struct context *context, const struct screened_disk *disk, struct fit fit,
 		       bool forgives)
 {
-	unsigned leg = disk->superblock.self;
-	uint64_t broken_until_ns = forgives ? 0 : disks_get(context, leg)->broken_until_ns;
-
 	/* The leg keeps an open disk, which may still serve reads. */
-	if (fit.misfit != MISFIT_NONE && disks_get(context, leg)->handle != 0)
-		return;
-	open_leg(context, disk, fit);
-	disks_set_broken_until(context, leg, broken_until_ns);
+	if (fit.misfit == MISFIT_NONE || disks_get(context, disk->superblock.self)->handle == 0)
+		open_leg(context, disk, fit, forgives);
 }
 
 void search_ended(const struct context *context, const struct found_disk *found, size_t found_count)

@@ -73,7 +73,7 @@ static bool may_be_fenced(struct failure *failure, unsigned leg)
 	const struct context *context = failure->context;
 
 	if (disks_has_conflict(context, leg))
-		return !context_is_due(context, disks_get(context, leg)->conflict_since_ns + CONFLICT_NS);
+		return !context_is_due(context, disks_conflict_since_ns(context, leg) + CONFLICT_NS);
 	if (!devices_leg_fails_writes(failure->devices, leg) || disks_get(context, leg)->handle == 0)
 		return false;
 	if (failure->probe_ns[leg] == 0) {
@@ -97,7 +97,7 @@ static bool gives_way(const struct failure *failure, leg_set_t kept)
 static void read_after_write_error(struct failure *failure)
 {
 	for (unsigned leg = 0; leg < LEGS; leg++) {
-		uint64_t error_ns = disks_get(failure->context, leg)->write_error_ns;
+		uint64_t error_ns = disks_suspect_since_ns(failure->context, leg);
 
 		if (error_ns != 0 && error_ns != failure->write_error_ns[leg])
 			heartbeat_verify(failure->context, leg);

@@ -93,12 +93,7 @@ static void leg_changed(const struct context *context, const struct superblock *
 {
 	enum leg_state state = next->legs[leg].state;
 
-	disks_set_was_in_sync(context, leg,
-			      state != LEG_OUT && context->superblock.legs[leg].state == LEG_GOOD);
-	disks_set_broken_until(context, leg, 0);
-	disks_forget_write_errors(context, next);
-	if (state != LEG_OUT)
-		disks_set_failure(context, leg, NULL);
+	disks_follow(context, leg, next);
 	if (state != LEG_OUT && (state == LEG_BUILDING || context->superblock.legs[leg].state == LEG_OUT))
 		slot_resume_retained(context->slot);
 	log_mirror(context, LOG_DEBUG, "leg %u is %s (generation %llu)", context_number(context, leg),
@@ -133,7 +128,7 @@ static void switch_to(struct follow *follow, const struct superblock *next)
 	change_note_proposal(context);
 	for (unsigned leg = 0; leg < LEGS; leg++)
 		if (leg_set_has(leg_change_failing(&next->proposal), leg))
-			disks_set_failed_by(context, leg, requesting_node(context, leg));
+			disks_note_requester(context, leg, requesting_node(context, leg));
 	pledge_follow(context, next);
 	context->superblock = *next;
 	superblock_followed(context);

@@ -146,7 +146,7 @@ static bool objects(const struct leader *leader)
 	struct leg_change objection = participant_objection(context, leader->ballot);
 
 	return objection.wanted && may_lead(leader) &&
-	       context_is_due(context, disks_get(context, objection.leg)->write_error_ns + OBJECT_NS);
+	       context_is_due(context, disks_suspect_since_ns(context, objection.leg) + OBJECT_NS);
 }
 
 static bool is_leader(const struct leader *leader)

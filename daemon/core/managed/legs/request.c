@@ -84,11 +84,11 @@ static const char *refusal(const struct context *context, const struct leg_chang
 	if (change->state == LEG_BUILDING && state != LEG_OUT)
 		return effect_text(effects, "that leg of %s is %s; `mirrorlogctl fail` takes it out",
 				   context->name, leg_state_name(state));
-	if (change->state == LEG_BUILDING && disk->rejected != DISK_INTACT && disk->mapped &&
-	    uuid_equal(&disk->id, &change->disk))
+	if (change->state == LEG_BUILDING && disk_health_rejection(&disk->health) != DISK_INTACT &&
+	    disk->mapped && uuid_equal(&disk->id, &change->disk))
 		return effect_text(
 		    effects, "leg %u needs a full rebuild: %s. Next: mirrorlogctl replace %s %s DISK --wipe",
-		    number, disk_fault_text(disk->rejected), context->name,
+		    number, disk_fault_text(disk_health_rejection(&disk->health)), context->name,
 		    superblock_leg_word(&context->superblock, change->leg).text);
 	if (!rules_allow(context, change))
 		return impossible_text(context, change);
@@ -135,7 +135,7 @@ const char *leg_request_start(const struct context *context, const struct leg_ch
 	if (automatic && !leg_set_has(context->superblock.upkeep.failed_by_error, change.leg))
 		return "an administrator has failed that leg, so it is left alone";
 	if (change.state == LEG_OUT && context->superblock.legs[change.leg].state != LEG_OUT)
-		disks_set_failure(context, change.leg, "an administrator took it out");
+		disks_note_command(context, change.leg);
 	change_set(context, &change);
 	change_set_command(context, command);
 	return NULL;

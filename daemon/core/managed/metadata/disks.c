@@ -8,8 +8,6 @@
 #include "daemon/core/managed/metadata/pledge.h"
 #include "protocol/disk/selection.h"
 
-#define BROKEN_NS (10 * CORE_NS_PER_S) /* a disk counts as failed for this long after an error */
-
 _Static_assert(FOR_SURVIVOR_FLUSH + LEGS <= 32, "`flushing` has one bit for each purpose");
 
 #define HANDLE_MASK 0xffffffu /* the part of a handle that fits into a token */
@@ -17,6 +15,11 @@ _Static_assert(FOR_SURVIVOR_FLUSH + LEGS <= 32, "`flushing` has one bit for each
 static struct leg_disk *disk_of(const struct context *context, unsigned leg)
 {
 	return &context->disks->legs[leg];
+}
+
+static struct disk_health *health_of(const struct context *context, unsigned leg)
+{
+	return &disk_of(context, leg)->health;
 }
 
 const struct leg_disk *disks_get(const struct context *context, unsigned leg)
@@ -27,22 +30,24 @@ const struct leg_disk *disks_get(const struct context *context, unsigned leg)
 /* --- opening and closing --- */
 
 void disks_assign(const struct context *context, unsigned leg, const struct found_disk *found,
-		  const struct uuid *id, enum disk_fault_kind fault, struct fit fit)
+		  const struct uuid *id, enum disk_fault_kind fault, struct fit fit, bool forgives)
 {
 	struct leg_disk *disk = disk_of(context, leg);
-	bool same = uuid_equal(&disk->id, id);
 	bool opens = fault == DISK_INTACT && (fit.misfit == MISFIT_NONE || found->in_mirror);
 
-	*disk = (struct leg_disk){.conflict_since_ns = same ? disk->conflict_since_ns : 0,
-				  .conflict_ns = same ? disk->conflict_ns : 0,
-				  .write_error_ns = same ? disk->write_error_ns : 0,
-				  .answers = same && disk->answers,
-				  .handle = opens ? found->disk : 0,
+	disk_health_found(&disk->health, uuid_equal(&disk->id, id));
+	if (forgives)
+		disk_health_forget_error(&disk->health);
+	if (fault != DISK_INTACT)
+		disk_health_reject(&disk->health, fault);
+	else if (opens && found->disk != 0)
+		disk_health_open(&disk->health);
+	*disk = (struct leg_disk){.handle = opens ? found->disk : 0,
 				  .major = found->major,
 				  .minor = found->minor,
 				  .id = *id,
 				  .failure = fault == DISK_INTACT ? NULL : disk_fault_text(fault),
-				  .rejected = fault,
+				  .health = disk->health,
 				  .was_in_sync = superblock_was_in_sync(found->label, id),
 				  .mapped = found->in_mirror};
 	(void)snprintf(disk->path, sizeof(disk->path), "%s", found->path);
@@ -57,6 +62,7 @@ void disks_close_leg(const struct context *context, unsigned leg)
 	if (disk->handle != 0)
 		effect_add(&context->host->effects, EFFECT_CLOSE, 0)->disks[0] = disk->handle;
 	disk->handle = 0;
+	disk_health_close(&disk->health);
 }
 
 void disks_update(const struct context *context, unsigned leg, const struct disk_traits *traits,
@@ -79,14 +85,38 @@ void disks_forget_misfit(const struct context *context, unsigned leg)
 	disk_of(context, leg)->fit = (struct fit){.misfit = MISFIT_NONE};
 }
 
-void disks_set_was_in_sync(const struct context *context, unsigned leg, bool was_in_sync)
+/* A cache is doubted until its leg changes, or no other leg is left. */
+static void end_suspicions(const struct context *context, const struct superblock *next)
 {
-	disk_of(context, leg)->was_in_sync = was_in_sync;
+	leg_set_t in_sync = superblock_in_sync(next);
+	leg_set_t remaining = (in_sync & ~disks_suspects(context)) != 0 ? in_sync : 0;
+
+	for (unsigned leg = 0; leg < LEGS; leg++)
+		if (!leg_set_has(remaining, leg) ||
+		    next->legs[leg].since_epoch != context->superblock.legs[leg].since_epoch)
+			disk_health_trust_cache(health_of(context, leg));
 }
 
-void disks_set_mapped(const struct context *context, unsigned leg, bool mapped)
+void disks_follow(const struct context *context, unsigned leg, const struct superblock *next)
 {
-	disk_of(context, leg)->mapped = mapped;
+	struct leg_disk *disk = disk_of(context, leg);
+	bool is_member = next->legs[leg].state != LEG_OUT;
+
+	disk->was_in_sync = is_member && context->superblock.legs[leg].state == LEG_GOOD;
+	disk_health_forget_error(&disk->health);
+	end_suspicions(context, next);
+	if (is_member)
+		disk->failure = NULL;
+}
+
+void disks_admit(const struct context *context, unsigned leg)
+{
+	disk_of(context, leg)->mapped = true;
+}
+
+void disks_require_check(const struct context *context, unsigned leg)
+{
+	disk_of(context, leg)->mapped = false;
 }
 
 void disks_forget_name(const struct context *context, unsigned leg)
@@ -114,8 +144,8 @@ bool disks_works(const struct context *context, unsigned leg)
 {
 	const struct leg_disk *disk = disk_of(context, leg);
 
-	return disk->handle != 0 && disk->fit.misfit == MISFIT_NONE &&
-	       context->host->now_ns >= disk->broken_until_ns;
+	return disk_health_access(&disk->health, context->host->now_ns) == ACCESS_WORKING &&
+	       disk->fit.misfit == MISFIT_NONE;
 }
 
 leg_set_t disks_working(const struct context *context)
@@ -176,11 +206,24 @@ bool disks_any_is_too_small(const struct context *context)
 	return false;
 }
 
+enum disk_fault_kind disks_rejection(const struct context *context, unsigned leg)
+{
+	return disk_health_rejection(health_of(context, leg));
+}
+
+bool disks_any_has_rejection(const struct context *context)
+{
+	for (unsigned leg = 0; leg < LEGS; leg++)
+		if (disks_rejection(context, leg) != DISK_INTACT)
+			return true;
+	return false;
+}
+
 bool disks_is_rejected(const struct context *context, unsigned leg)
 {
 	const struct leg_disk *disk = disk_of(context, leg);
 
-	return disk->rejected != DISK_INTACT && disk->mapped &&
+	return disks_rejection(context, leg) != DISK_INTACT && disk->mapped &&
 	       context->superblock.legs[leg].state != LEG_OUT &&
 	       uuid_equal(&disk->id, &context->superblock.legs[leg].disk);
 }
@@ -212,29 +255,29 @@ static bool has_sound_leg_besides(const struct context *context, unsigned leg)
 		~leg_bit(leg)) != 0;
 }
 
-void disks_fail(const struct context *context, unsigned leg, const char *what)
+static void fail(const struct context *context, unsigned leg, enum disk_access why, const char *what)
 {
-	uint64_t now_ns = context->host->now_ns;
 	bool has_sound_leg = has_sound_leg_besides(context, leg);
 
 	if (context->superblock.legs[leg].state == LEG_OUT)
 		return;
 	record_failure(context, leg, what);
-	disk_of(context, leg)->is_given_up = false;
+	disk_health_fail(health_of(context, leg), why, context->host->now_ns);
 	for (unsigned each = 0; each < LEGS; each++) {
-		struct leg_disk *disk = disk_of(context, each);
-
 		/* If several have failed, none must seem to work only because it was not tried again. */
-		if (each == leg || disk->broken_until_ns > now_ns)
-			disk->broken_until_ns = now_ns + BROKEN_NS;
+		disk_health_prolong_error(health_of(context, each), context->host->now_ns);
 		if (each != leg && !has_sound_leg)
-			disk->write_error_ns = 0;
+			disk_health_trust_cache(health_of(context, each));
 	}
+}
+
+void disks_fail(const struct context *context, unsigned leg, const char *what)
+{
+	fail(context, leg, ACCESS_FAILED, what);
 }
 
 void disks_fail_write(const struct context *context, unsigned leg, const char *what)
 {
-	struct leg_disk *disk = disk_of(context, leg);
 	leg_set_t others = superblock_in_sync(&context->superblock) & ~leg_bit(leg);
 
 	/* An unreadable block is the smaller fault. */
@@ -242,67 +285,58 @@ void disks_fail_write(const struct context *context, unsigned leg, const char *w
 		if (leg_set_has(others, other) && !has_sound_leg_besides(context, leg))
 			disks_take_back(context, other);
 	disks_fail(context, leg, what);
-	disk->answers &= disk->write_error_ns != 0;
-	if (disk->write_error_ns == 0 && context->superblock.legs[leg].state == LEG_GOOD &&
-	    (others & disks_working(context)) != 0)
-		disk->write_error_ns = context->host->now_ns;
+	if (context->superblock.legs[leg].state == LEG_GOOD && (others & disks_working(context)) != 0)
+		disk_health_suspect_cache(health_of(context, leg), context->host->now_ns);
 }
 
 void disks_note_read(const struct context *context, unsigned leg, uint64_t begun_ns)
 {
-	disk_of(context, leg)->answers |= begun_ns >= disk_of(context, leg)->write_error_ns;
+	disk_health_note_read(health_of(context, leg), begun_ns);
 }
 
-void disks_forget_write_errors(const struct context *context, const struct superblock *next)
+static leg_set_t legs_with_cache(const struct context *context, enum disk_cache cache)
 {
-	leg_set_t in_sync = superblock_in_sync(next);
-	leg_set_t remaining = (in_sync & ~disks_suspects(context)) != 0 ? in_sync : 0;
+	leg_set_t legs = 0;
 
 	for (unsigned leg = 0; leg < LEGS; leg++)
-		if (!leg_set_has(remaining, leg) ||
-		    next->legs[leg].since_epoch != context->superblock.legs[leg].since_epoch)
-			disk_of(context, leg)->write_error_ns = 0;
+		legs |= disk_health_cache(health_of(context, leg)) == cache ? leg_bit(leg) : 0;
+	return legs;
 }
 
 leg_set_t disks_without_cache(const struct context *context)
 {
-	leg_set_t legs = 0;
+	return legs_with_cache(context, CACHE_LOST);
+}
 
-	for (unsigned leg = 0; leg < LEGS; leg++)
-		legs |= disk_of(context, leg)->write_error_ns != 0 && disk_of(context, leg)->answers
-			    ? leg_bit(leg)
-			    : 0;
-	return legs;
+uint64_t disks_suspect_since_ns(const struct context *context, unsigned leg)
+{
+	return disk_health_suspect_since_ns(health_of(context, leg));
 }
 
 leg_set_t disks_suspects(const struct context *context)
 {
-	leg_set_t legs = 0;
-
-	for (unsigned leg = 0; leg < LEGS; leg++)
-		legs |= disk_of(context, leg)->write_error_ns != 0 ? leg_bit(leg) : 0;
-	return legs;
+	return ALL_LEGS & ~legs_with_cache(context, CACHE_TRUSTED);
 }
 
 void disks_give_up(const struct context *context, unsigned leg, const char *what)
 {
-	bool is_usable = disks_works(context, leg) || disk_of(context, leg)->is_given_up;
-
-	disks_fail(context, leg, what);
-	disk_of(context, leg)->is_given_up = is_usable;
+	fail(context, leg, ACCESS_GIVEN_UP, what);
 }
 
 void disks_take_back(const struct context *context, unsigned leg)
 {
-	if (disk_of(context, leg)->is_given_up)
-		disk_of(context, leg)->broken_until_ns = 0;
+	if (disk_health_access(health_of(context, leg), context->host->now_ns) == ACCESS_GIVEN_UP)
+		disk_health_forget_error(health_of(context, leg));
+}
+
+uint64_t disks_conflict_since_ns(const struct context *context, unsigned leg)
+{
+	return disk_health_conflict_since_ns(health_of(context, leg), context->host->now_ns);
 }
 
 bool disks_has_conflict(const struct context *context, unsigned leg)
 {
-	const struct leg_disk *disk = disk_of(context, leg);
-
-	return disk->conflict_ns != 0 && context->host->now_ns < disk->conflict_ns + BROKEN_NS;
+	return disks_conflict_since_ns(context, leg) != 0;
 }
 
 void disks_note_conflict(const struct context *context, unsigned leg)
@@ -312,12 +346,10 @@ void disks_note_conflict(const struct context *context, unsigned leg)
 	if (context->superblock.legs[leg].state == LEG_OUT)
 		return;
 	disk->failure = "reservation conflict: this node is fenced, or its key is not registered";
-	if (!disks_has_conflict(context, leg)) {
-		disk->conflict_since_ns = context->host->now_ns;
+	if (!disks_has_conflict(context, leg))
 		log_mirror(context, LOG_ERR, "leg %u (%s): %s", context_number(context, leg), disk->path,
 			   disk->failure);
-	}
-	disk->conflict_ns = context->host->now_ns;
+	disk_health_note_conflict(&disk->health, context->host->now_ns);
 }
 
 void disks_fail_data_write(const struct context *context, unsigned leg, const char *what)
@@ -335,23 +367,24 @@ void disks_reject(const struct context *context, unsigned leg, enum disk_fault_k
 {
 	struct leg_disk *disk = disk_of(context, leg);
 
-	disk->rejected = kind;
+	disk_health_reject(&disk->health, kind);
 	disk->failure = disk_fault_text(kind);
 	log_mirror(context, LOG_ERR, "leg %u (%s) is no longer used: %s. Next: mirrorlogctl status",
 		   context_number(context, leg), disk->path, disk->failure);
 }
 
-void disks_set_broken_until(const struct context *context, unsigned leg, uint64_t until_ns)
+void disks_wake_after_errors(const struct context *context)
 {
-	disk_of(context, leg)->broken_until_ns = until_ns;
+	for (unsigned leg = 0; leg < LEGS; leg++)
+		context_wake(context, disk_health_failed_until_ns(health_of(context, leg)));
 }
 
-void disks_set_failure(const struct context *context, unsigned leg, const char *what)
+void disks_note_command(const struct context *context, unsigned leg)
 {
-	disk_of(context, leg)->failure = what;
+	disk_of(context, leg)->failure = "an administrator took it out";
 }
 
-void disks_set_failed_by(const struct context *context, unsigned leg, node_id_t node)
+void disks_note_requester(const struct context *context, unsigned leg, node_id_t node)
 {
 	disk_of(context, leg)->failed_by = node;
 }

@@ -5,6 +5,7 @@
 
 #include "common/disk_name.h"
 #include "daemon/core/managed/metadata/context.h"
+#include "daemon/core/managed/metadata/disk_health.h"
 
 struct leg_disk {
 	uint32_t handle; /* 0: not open */
@@ -12,19 +13,16 @@ struct leg_disk {
 	struct disk_traits traits; /* at the last search */
 	struct fit fit;		   /* a misfit stays until the disk is opened again */
 	struct uuid id;
-	char path[128];		  /* empty: not known, or the device is gone */
-	char wwid[WWID_BYTES];	  /* empty: not known, or the disk has none */
-	uint64_t broken_until_ns; /* I/O has failed on it recently */
-	uint64_t conflict_since_ns,
-	    conflict_ns;	       /* the first and last of a series of reservation conflicts; 0: none */
-	uint64_t write_error_ns;       /* while the leg is in sync, and another one has not failed; 0: none */
-	bool answers;		       /* a read has succeeded since then */
-	const char *failure;	       /* the first one since the leg was last in use; NULL: none */
-	enum disk_fault_kind rejected; /* by the heartbeat check */
-	bool mapped; /* the kernel may use it: it has passed that check, or a leg device already had it */
-	bool is_given_up;    /* it counts as failed only because of an unreadable block */
-	bool was_in_sync;    /* of a rebuilding leg: it was only demoted */
-	bool has_bad_slot;   /* a block of its slots was unreadable while the mirror was not active */
+	char path[128];	       /* empty: not known, or the device is gone */
+	char wwid[WWID_BYTES]; /* empty: not known, or the disk has none */
+	struct disk_health health;
+	bool
+	    mapped; /* the kernel may use it: it has passed the heartbeat check, or a leg device already had it */
+	bool was_in_sync;  /* of a rebuilding leg: it was only demoted */
+	bool has_bad_slot; /* a block of its slots was unreadable while the mirror was not active */
+
+	/* For the status. */
+	const char *failure; /* the first one since the leg was last in use; NULL: none */
 	node_id_t failed_by; /* the node that has requested to fail the leg; NODE_NONE: not known */
 };
 
@@ -38,9 +36,12 @@ const struct leg_disk *disks_get(const struct context *context, unsigned leg);
 
 /* --- opening and closing --- */
 
-/* Record a disk that a search has found. One with a fault stays closed, and so does a misfit that is not mapped. */
+/*
+ * Record a disk that a search has found. One with a fault stays closed, and so does a misfit that is not mapped.
+ * With `forgives`, a recent error of the leg no longer counts.
+ */
 void disks_assign(const struct context *context, unsigned leg, const struct found_disk *found,
-		  const struct uuid *id, enum disk_fault_kind fault, struct fit fit);
+		  const struct uuid *id, enum disk_fault_kind fault, struct fit fit, bool forgives);
 void disks_close_leg(const struct context *context, unsigned leg);
 
 /* A search has found the open disk again. A misfit fails it. */
@@ -49,8 +50,11 @@ void disks_update(const struct context *context, unsigned leg, const struct disk
 
 void disks_forget_misfit(const struct context *context, unsigned leg);
 
-void disks_set_was_in_sync(const struct context *context, unsigned leg, bool was_in_sync);
-void disks_set_mapped(const struct context *context, unsigned leg, bool mapped);
+/* The leg is about to get the state and disk that it has in `next`. */
+void disks_follow(const struct context *context, unsigned leg, const struct superblock *next);
+/* The disk has passed the heartbeat check; or must pass it again before anything but a heartbeat is written there. */
+void disks_admit(const struct context *context, unsigned leg);
+void disks_require_check(const struct context *context, unsigned leg);
 
 /* The recorded disk is not the leg's, so messages must not name it. */
 void disks_forget_name(const struct context *context, unsigned leg);
@@ -84,10 +88,17 @@ bool disks_lack_reconnecting_source(const struct context *context);
 
 /* The disk has recently refused I/O of this node because of a persistent reservation. */
 bool disks_has_conflict(const struct context *context, unsigned leg);
+uint64_t disks_conflict_since_ns(const struct context *context, unsigned leg);
 
 /* The mirror has grown, and the last search found the disk with a previous size. */
 bool disks_is_too_small(const struct context *context, unsigned leg);
 bool disks_any_is_too_small(const struct context *context);
+
+/* Why the heartbeat check has rejected the disk that was last found for the leg; DISK_INTACT if it has not. */
+enum disk_fault_kind disks_rejection(const struct context *context, unsigned leg);
+
+/* That is so for any leg. */
+bool disks_any_has_rejection(const struct context *context);
 
 /* The kernel may have the leg's disk, which was rejected. The leg stays suspended until it is out. */
 bool disks_is_rejected(const struct context *context, unsigned leg);
@@ -111,25 +122,23 @@ void disks_reject(const struct context *context, unsigned leg, enum disk_fault_k
 void disks_give_up(const struct context *context, unsigned leg, const char *what);
 void disks_take_back(const struct context *context, unsigned leg);
 
-/* The disk counts as failed until then; 0 forgets its recent errors. */
-void disks_set_broken_until(const struct context *context, unsigned leg, uint64_t until_ns);
+/* Step the mirror again when an error ceases to count. */
+void disks_wake_after_errors(const struct context *context);
 
-/* Only for the status. */
-void disks_set_failure(const struct context *context, unsigned leg, const char *what);
-void disks_set_failed_by(const struct context *context, unsigned leg, node_id_t node);
+/* Only for the status: this node's administrator, or that node, wants the leg failed. */
+void disks_note_command(const struct context *context, unsigned leg);
+void disks_note_requester(const struct context *context, unsigned leg, node_id_t node);
 
-/* Also for a flush, which FUA includes. If the disk then answers reads, it may have lost its cache and not its path (hazard K6). */
+/* Also for a flush, which FUA includes. The cache becomes suspect. */
 void disks_fail_write(const struct context *context, unsigned leg, const char *what);
 void disks_note_read(const struct context *context, unsigned leg, uint64_t begun_ns);
 
-/* The legs are about to be those of `next`. An error counts until its leg changes, or no other leg is left. */
-void disks_forget_write_errors(const struct context *context, const struct superblock *next);
-
-/* The legs that have, while another leg in sync works and has had no such error. */
+/* The legs with CACHE_LOST. A cache is doubted only while its leg is in sync, and a sound leg could take over. */
 leg_set_t disks_without_cache(const struct context *context);
 
-/* The legs that have had such an error, so another one may have writes that they lack.  */
+/* The legs whose cache is not trusted, so another one may have writes that they lack; and since when, or 0. */
 leg_set_t disks_suspects(const struct context *context);
+uint64_t disks_suspect_since_ns(const struct context *context, unsigned leg);
 
 /* --- where metadata I/O goes --- */
 

@@ -417,7 +417,7 @@ static bool check(const struct context *context, unsigned leg)
 	cycle->generation_seen = generation_decided(heartbeats_lasting_generation(&cycle->disk));
 	cycle->read_passed = cycle->reads_begun;
 	if (heartbeat_is_verified(context, leg))
-		disks_set_mapped(context, leg, true);
+		disks_admit(context, leg);
 	return true;
 }
 
