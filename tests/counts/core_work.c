@@ -6,6 +6,7 @@
  * core_step(). tests/counts/check puts both together.
  */
 #include <stdio.h>
+#include <string.h>
 #include <valgrind/callgrind.h>
 
 #include "tests/scenarios/small_cluster.h"
@@ -202,7 +203,7 @@ static void rows_of_mirrors(unsigned mirrors)
 	cluster_free(load.cluster);
 }
 
-int main(void)
+int main(int argc, char **argv)
 {
 	static const char *const few[] = {"read", "first write", "write again",
 					  "first write while marks leave"};
@@ -219,6 +220,7 @@ int main(void)
 		      "copy of a window, 2^26 regions"); /* all of them dirty: more takes long to begin */
 	for (unsigned nodes = 2; nodes <= 16; nodes *= 2)
 		rows_of_nodes(nodes);
-	rows_of_mirrors(256);
+	if (argc < 2 || strcmp(argv[1], "--short") != 0)
+		rows_of_mirrors(256);
 	return 0;
 }
