@@ -24,6 +24,7 @@ if build_tests
   # Needs an optimized build: others keep the unused variables of CRoaring's header.
   test('symbols', find_program('lint/symbols'), args: pure_libs, suite: ['unit', 'source'])
   test('demo', find_program('cli/demo'), suite: ['unit', 'source'])
+  test('suite', find_program('suite/selftest'), suite: ['unit', 'source'])
   test('forks', find_program('forks'), suite: ['unit', 'source'])
   test('completion', find_program('cli/completion'), suite: ['unit', 'source'])
   test('alerts', find_program('cli/alerts'), suite: ['unit', 'slow', 'source'], timeout: 120)

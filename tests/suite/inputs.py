@@ -1,0 +1,75 @@
+# SPDX-License-Identifier: GPL-2.0-or-later
+"""The files that the tests depend on, as glob patterns. A superfluous one costs time; a missing one hides a failure."""
+
+import os
+import re
+from functools import cache
+from pathlib import Path
+
+# Of every test: the versions of the system's packages, and the code that decides what a pass is.
+COMMON = ["/var/lib/dpkg/status", "tests/suite/results.py", "tests/suite/step.py"]
+PACKAGE = "build/mirrorlogd.deb"
+CORE = ("common/", "protocol/", "daemon/core/")
+C_SOURCES = [f"{folder}/**/*.[ch]" for folder in ("common", "protocol", "daemon", "tests", "cluster-tests")]
+UML_HARNESS = ["cluster-tests/*.py", "cluster-tests/uml/*.c", "cluster-tests/uml/umlcluster"]
+NETNS_HARNESS = [*UML_HARNESS, "cluster-tests/netns"]
+QEMU = [*UML_HARNESS, "cluster-tests/qemu", PACKAGE, "build/qemu/base-*/vmlinuz", "build/qemu/base-*/root/var/lib/dpkg/status"]
+INSTALLED = [f"contrib/{name}" for name in ("meson.build", "completion", "debian", "ocf", "prometheus", "systemd", "udev")]
+
+
+def programs(build: str) -> list[str]:
+    return [f"{build}/daemon/mirrorlogd", f"{build}/daemon/ctl/mirrorlogctl"]
+
+
+def netns(build: str) -> list[str]:
+    return [*programs(build), f"{build}/cluster-tests/netns/kernel_stand_in", *NETNS_HARNESS]
+
+
+def mutant(changed_files: list[str]) -> list[str]:
+    is_in_core = all(file.startswith(CORE) for file in changed_files)
+    sources = [f"{folder}**/*.[ch]" for folder in CORE] if is_in_core else C_SOURCES
+    return ["tests/sim/mutants/run", "tests/sim/mutants/*.c", *sources]
+
+
+def meson_test(directory: str, command: list[str], suites: set[str]) -> list[str]:
+    """A compiled test reads only what its command names. A script may read the whole tree, so only the slow ones are recorded."""
+    paths = (os.path.join(directory, word.split("=")[-1]) for word in command)
+    named = [os.path.relpath(path) for path in paths if os.path.exists(path)]
+    if os.path.relpath(command[0]).startswith("build/"):
+        return named
+    if "slow" in suites and "source" not in suites:
+        return [*named, "tests/cli", "protocol/**/*.h", *INSTALLED, *NETNS_HARNESS]
+    return []
+
+
+@cache
+def imported_names(source: str) -> set[str]:
+    statements = re.findall(r"^[ \t]*(?:from (\S+) )?import (\([^)]*|.*)", source, re.M)
+    return set(re.findall(r"\w+", " ".join(part for statement in statements for part in statement)))
+
+
+def closure(modules: set[Path], neighbors: dict[Path, set[Path]]) -> set[Path]:
+    while more := {neighbor for module in modules for neighbor in neighbors[module]} - modules:
+        modules = modules | more
+    return modules
+
+
+def modules_of(test: str, sources: dict[Path, str]) -> set[Path]:
+    """The module that defines this test and those that it imports, directly or not."""
+    names = {path: path.parent.name if path.stem == "__init__" else path.stem for path in sources}
+    imports = {path: {other for other, name in names.items() if name in imported_names(source)} for path, source in sources.items()}
+    modules = {path for path, source in sources.items() if f"\ndef {test}(lab" in source}
+    if not modules:
+        # A suite has its name in a string, and every module that imports it may add cases.
+        importers = {path: {other for other in sources if path in imports[other]} for path in sources}
+        modules = closure({path for path, source in sources.items() if f'"{test}"' in source}, importers)
+    return closure(modules, imports) or set(sources)
+
+
+def uml_test(name: str, build: str) -> list[str]:
+    sources = {path: path.read_text(encoding="utf-8") for path in Path("cluster-tests/uml").rglob("*.py")}
+    modules = modules_of(name, sources)
+    text = "".join(sources[path] for path in modules)
+    manuals = [page for page in Path("contrib/man").glob("*.[0-9]") if page.name in text]
+    return [*programs(build), f"{build}/contrib", *INSTALLED, *UML_HARNESS, "cluster-tests/uml/run",
+            "cluster-tests/shortcut-hazards", *map(str, [*modules, *manuals]), *([PACKAGE] if "options.package" in text else [])]

@@ -1,0 +1,188 @@
+# SPDX-License-Identifier: GPL-2.0-or-later
+"""What tests/run runs: the steps of each part, and their order."""
+
+import glob
+import json
+import os
+import runpy
+import subprocess
+import zlib
+from collections.abc import Iterator, Sequence
+from pathlib import Path
+
+import inputs
+from schedule import BACKGROUND, BUILD, FOREGROUND, Group
+from step import Step, Test
+
+# The cluster tests of the default run. The longest come first, so that both clusters end at about the same time.
+NETNS_TESTS = "node_killed daemons_killed partition leg_fails legs_come_and_go".split()
+QEMU_TESTS = ["path_and_leg_fail"]
+UML_TESTS = """external_sync shortcut_hazards site_lost three_legs site_with_data_wins devices_are_changed unrelated_device_hangs
+    disks_that_do_not_fit lone_node foreign_listener foreign_mirror_of_one_name reload_beside_discarded_disk findings_and_restart
+    metadata_sectors conversion adopted_offsets""".split()
+# --rest begins with these, and then runs all others.
+UML_REST_FIRST = """scsi_recipe two_site_recipe site_disaster site_links site_links_degraded site_is_given_up
+    pacemaker_gfs2 release_commands external_dlm external_faults release_disks stuck_node_is_fenced snapshots
+    external_quorum leg_hangs leg_is_replaced last_leg_fails commands_online external_reload degraded_twice external_lvm node_killed
+    power_cut daemons_killed spare_takes_over pacemaker_late_array release_upgrade site_cut_storage_first
+    release_0_3_upgrade release_0_4_upgrade power_cut_while_converting package pacemaker""".split()
+
+CLUSTERS = 2  # at a time
+LARGE_SEARCHES = 2  # at a time; each may take 4 GB
+TIMEOUT_FACTOR = 10  # the limits in meson.build are for a machine that does nothing else
+GCC, CLANG, SANITIZE = "build/gcc", "build/clang", "build/sanitize"
+UML_INPUTS = [*inputs.programs(GCC), *inputs.UML_HARNESS]
+
+
+def output_of(*command: str) -> list[str]:
+    return subprocess.run(command, stdout=subprocess.PIPE, text=True, check=True, timeout=600).stdout.splitlines()
+
+
+def other_tests(family: str, excluded: list[str]) -> list[str]:
+    names = (line.split(":")[0] for line in output_of(f"cluster-tests/{family}/run", "--list"))
+    return [name for name in names if name not in excluded]
+
+
+def changed_files() -> list[str]:
+    """The files that differ from the upstream branch, or from HEAD if there is none, and new ones."""
+    def git(*words: str) -> str:
+        return subprocess.run(["git", *words], capture_output=True, text=True, check=False).stdout
+
+    base = git("merge-base", "HEAD", "@{upstream}").strip() or "HEAD"
+    names = git("diff", "-z", "--name-only", base) + git("ls-files", "-z", "--others", "--exclude-standard")
+    return [f"./{name}" for name in names.split("\0") if os.path.isfile(name) and not os.path.islink(name)]
+
+
+def meson_tests(build: str, suite: str, at_a_time: int, without: Sequence[str] = (), has_deadlines: bool = True) -> Iterator[Step]:
+    """`meson test` is not used, because it starts each test in a new session, which undoes a low priority."""
+    tests = json.loads(Path(build, "meson-info/intro-tests.json").read_text(encoding="utf-8"))
+    for test in sorted(tests, key=lambda test: (not test["is_parallel"], -test["timeout"])):
+        suites = {name.partition(":")[2] for name in test["suite"]}
+        if suite not in suites or suites.intersection(without):
+            continue
+        directory = test["workdir"] or build
+        # malloc() and free() fill memory with this. That is a third of the simulator's time, so its further seeds do without.
+        filler = 0 if suite == "sim-rest" else 1 + zlib.crc32(test["name"].encode()) % 255
+        environment = {"MALLOC_PERTURB_": filler, "ASAN_OPTIONS": "abort_on_error=1",
+                       "UBSAN_OPTIONS": "halt_on_error=1:abort_on_error=1:print_stacktrace=1", **test["env"]}
+        yield Step(["env", "-C", directory, *(f"{name}={value}" for name, value in environment.items()), *test["cmd"]],
+                   [Test(test["name"], inputs.meson_test(directory, test["cmd"], suites))],
+                   at_a_time=at_a_time if test["is_parallel"] else 1,
+                   seconds=TIMEOUT_FACTOR * test["timeout"] if has_deadlines else None)
+
+
+def netns_tests(names: list[str]) -> Iterator[Step]:
+    for name in names:
+        yield Step(["cluster-tests/netns/run", f"--build={SANITIZE}", name], [Test(name, inputs.netns(SANITIZE))],
+                   at_a_time=CLUSTERS)
+
+
+def qemu_tests(names: list[str]) -> Iterator[Step]:
+    for name in names:
+        yield Step(["cluster-tests/qemu/run", f"--package={inputs.PACKAGE}", "--logs=build/logs/qemu", name],
+                   [Test(name, inputs.QEMU)])
+
+
+def uml_tests(names: list[str], *options: str) -> Iterator[Step]:
+    yield Step(["cluster-tests/uml/run", f"--build={GCC}", "--logs=build/logs/uml", f"--jobs={CLUSTERS}", *options],
+               [Test(name, inputs.uml_test(name, GCC)) for name in names], select=list)
+
+
+def sequences(seeds: range, files: list[str], *options: str) -> Iterator[Step]:
+    def select(names: list[str]) -> list[str]:
+        numbers = ",".join(str(seed) for seed in seeds if f"seed-{seed}" in names)
+        return [file for file in files if Path(file).name in names] + ([f"--seeds={numbers}"] if numbers else [])
+
+    harness = [*UML_INPUTS, "cluster-tests/sequences/run", "cluster-tests/sequences/sequencer"]
+    tests = [Test(Path(file).name, [*harness, file]) for file in files] + [Test(f"seed-{seed}", harness) for seed in seeds]
+    yield Step(["cluster-tests/sequences/run", f"--build={GCC}", "--logs=build/logs/sequences", *options], tests, select)
+
+
+def searches(option: str, at_a_time: int) -> Iterator[Step]:
+    for words in map(str.split, output_of("protocol/model/check", "--list", option)):
+        test = Test(" ".join(words), ["protocol/model/search", f"protocol/model/{words[1]}.pml"])
+        yield Step(["protocol/model/search", *words], [test], at_a_time=at_a_time)
+
+
+def mutants(folder: str, jobs: int, *options: str) -> Iterator[Step]:
+    runner = runpy.run_path(f"{folder}/run")
+    tests = [Test(name, [f"{folder}/run", *runner["detector_files"](GCC, detector), *inputs.mutant([hunk[0] for hunk in hunks])],
+                  repr((detector, hunks)))
+             for name, _, detector, hunks in runner["read_list"](Path(folder, "list"))]
+    yield Step([f"{folder}/run", f"--build={GCC}", f"--jobs={jobs}", *options], tests, select=list, at_a_time=jobs)
+
+
+def linters(jobs: int, *options: str) -> Iterator[Step]:
+    """Only clang-tidy takes long enough to be recorded."""
+    tidy = Test("clang-tidy", [*inputs.C_SOURCES, ".clang-tidy", "tests/lint", f"{GCC}/compile_commands.json", f"{GCC}/config.h"])
+    for test in tidy, Test("shellcheck"), Test("flake8"), Test("mypy"):
+        yield Step(["tests/lint/run", f"--build={GCC}", f"--jobs={jobs}", f"--linter={test.name}", *options], [test],
+                   at_a_time=jobs)
+
+
+def table(jobs: int, scopes: set[str]) -> list[tuple[str, str, Group]]:
+    """Returns (scope, part, group) in the order in which the groups start. The background lane ends with short steps."""
+    def single(name: str, nice: int, needs: list[str], command: str, files: Sequence[str] = ()) -> Group:
+        return Group(name, nice, needs, lambda: [Step(command.split(), [Test(name, files)], at_a_time=jobs)])
+
+    gcc, clang, sanitize, package, image = ["build-gcc"], ["build-clang"], ["build-sanitize"], ["build-package"], ["qemu-image"]
+    waiting = 2 * jobs  # the long unit tests mostly wait
+    # For counts and lint, --rest includes what the default does.
+    widest, short, shallow = ("rest", "", []) if "rest" in scopes else ("default", "--short", ["--shallow"])
+    changed = changed_files() if "quick" in scopes else []
+    return [
+        ("default", "build", single("build-gcc", FOREGROUND, [], f"tests/suite/compile gcc {jobs}")),
+        ("default", "unit", Group("unit", FOREGROUND, gcc, lambda: meson_tests(GCC, "unit", waiting))),
+        ("default", "unit", Group("unit-sanitize", FOREGROUND, sanitize,
+                                  lambda: meson_tests(SANITIZE, "unit", waiting, ["slow", "source"]))),
+        ("default", "netns", Group("netns", FOREGROUND, sanitize, lambda: netns_tests(NETNS_TESTS))),
+        ("default", "uml", Group("uml", FOREGROUND, gcc, lambda: uml_tests(UML_TESTS))),
+        ("default", "uml", Group("sequences", FOREGROUND, gcc, lambda: sequences(
+            range(1, 4), sorted(glob.glob("cluster-tests/sequences/written/*")), f"--jobs={CLUSTERS}"))),
+        ("default", "qemu", Group("qemu", FOREGROUND, image, lambda: qemu_tests(QEMU_TESTS))),
+        # A fuzzer runs for a fixed time, and would do next to nothing in the background.
+        ("default", "fuzz", Group("fuzz", FOREGROUND, clang, lambda: meson_tests(CLANG, "fuzz", waiting))),
+        ("rest", "unit", Group("unit-rest", FOREGROUND, sanitize, lambda: meson_tests(SANITIZE, "slow", waiting, ["source"]))),
+        ("rest", "netns", Group("netns-rest", FOREGROUND, sanitize, lambda: netns_tests(other_tests("netns", NETNS_TESTS)))),
+        ("rest", "uml", Group("uml-rest", FOREGROUND, gcc + package, lambda: uml_tests(
+            UML_REST_FIRST + other_tests("uml", UML_TESTS + UML_REST_FIRST), f"--package={inputs.PACKAGE}"))),
+        ("rest", "uml", Group("sequences-rest", FOREGROUND, gcc, lambda: sequences(range(4, 64), [], "--rounds=6"))),
+        ("rest", "uml", single("demo", FOREGROUND, gcc, f"contrib/demo --no-install --build={GCC}",
+                               [*UML_INPUTS, "contrib/demo*"])),
+        ("rest", "qemu", Group("qemu-rest", FOREGROUND, image, lambda: qemu_tests(other_tests("qemu", QEMU_TESTS)))),
+        ("rest", "qemu", single("bench", FOREGROUND, gcc, f"cluster-tests/bench --build={GCC} gfs2 hazards",
+                                [*UML_INPUTS, "cluster-tests/bench*", "cluster-tests/shortcut-hazards"])),
+
+        ("default", "build", single("build-sanitize", BUILD, [], f"tests/suite/compile sanitize {jobs}")),
+        ("default", "package", single("build-package", BUILD, [], f"tests/suite/compile package {jobs}")),
+        ("default", "qemu", single("qemu-image", BUILD, package, f"cluster-tests/qemu/image build/qemu {inputs.PACKAGE}")),
+        ("default", "build", single("build-clang", BUILD, [], f"tests/suite/compile clang {jobs}")),
+        (widest, "counts", single("counts", BACKGROUND, gcc, f"tests/counts/check --build={GCC} {short}",
+                                  [*inputs.netns(GCC), f"{GCC}/tests/counts/core_work", "tests/counts"])),
+        ("default", "package", single("package-files", BACKGROUND, package, f"tests/cli/installed {inputs.PACKAGE}")),
+        ("default", "package", single("package-units", BACKGROUND, package, f"tests/cli/units {inputs.PACKAGE}")),
+        ("default", "package", single("package-lintian", BACKGROUND, package, f"lintian --fail-on=error,warning {inputs.PACKAGE}")),
+        ("default", "lint", single("lint-selftest", BUILD, [], "tests/lint/selftest")),
+        ("default", "uml", single("sequences-selftest", BACKGROUND, [], "cluster-tests/sequences/selftest")),
+        (widest, "lint", Group("lint", BACKGROUND, gcc, lambda: linters(jobs, *shallow))),
+        ("default", "sim", Group("sim", BACKGROUND, gcc, lambda: meson_tests(GCC, "sim", jobs, has_deadlines=False))),
+        ("default", "model", Group("model", BACKGROUND, [], lambda: searches("--short", jobs))),
+        ("rest", "sim", Group("mutants", BACKGROUND, gcc, lambda: mutants("tests/sim/mutants", jobs, "--no-rebuild"))),
+        ("rest", "sim", Group("external-mutants", BACKGROUND, gcc, lambda: mutants("tests/sim/external/mutants", jobs))),
+        ("rest", "sim", Group("sim-rest", BACKGROUND, gcc, lambda: meson_tests(GCC, "sim-rest", jobs, has_deadlines=False))),
+        ("rest", "model", Group("model-rest", BACKGROUND, [], lambda: searches("--rest", min(jobs, LARGE_SEARCHES)))),
+
+        ("quick", "unit", Group("unit-quick", FOREGROUND, gcc, lambda: meson_tests(GCC, "unit", jobs, ["slow"]))),
+        ("quick", "sim", single("simulate", BUILD, gcc, f"{GCC}/tests/sim/simulate --seeds=1..100 --faults=all --jobs={jobs}")),
+        ("quick", "sim", single("simulate-external", BUILD, gcc, f"{GCC}/tests/sim/external/simulate-external --seeds=1..100")),
+        *([("quick", "lint", Group("lint-changed", BUILD, gcc, lambda: linters(jobs, *changed)))] if changed else []),
+    ]
+
+
+def groups(jobs: int, scopes: set[str], parts: Sequence[str]) -> list[Group]:
+    """Those of these scopes and parts, and those that they need."""
+    rows = table(jobs, scopes)
+    wanted = {group.name for scope, part, group in rows if scope in scopes and part in parts}
+    while needed := {name for _, _, group in rows if group.name in wanted for name in group.needs} - wanted:
+        wanted |= needed
+    return [group for _, _, group in rows if group.name in wanted]
