@@ -210,17 +210,19 @@ int main(int argc, char **argv)
 	static const char *const many[] = {"read, 2^30 regions", "first write, 2^30 regions",
 					   "write again, 2^30 regions",
 					   "first write while marks leave, 2^30 regions"};
+	const bool is_short = argc == 2 && strcmp(argv[1], "--short") == 0;
 
 	(void)setvbuf(stdout, NULL, _IOLBF, 0);
 	rows_of_size(FEW_REGIONS, few);
-	rows_of_size(MANY_REGIONS, many);
+	if (!is_short)
+		rows_of_size(MANY_REGIONS, many);
 	rows_of_busy_writer();
 	row_of_copies(FEW_REGIONS, "copy of a window");
 	row_of_copies(MANY_REGIONS / 16,
 		      "copy of a window, 2^26 regions"); /* all of them dirty: more takes long to begin */
 	for (unsigned nodes = 2; nodes <= 16; nodes *= 2)
 		rows_of_nodes(nodes);
-	if (argc < 2 || strcmp(argv[1], "--short") != 0)
+	if (!is_short)
 		rows_of_mirrors(256);
 	return 0;
 }
