@@ -16,6 +16,8 @@ core_sources = files(
   'managed/metadata/cleared.c',
   'managed/metadata/disk_health.c',
   'managed/metadata/disks.c',
+  'managed/metadata/disk_io.c',
+  'managed/metadata/slot_io.c',
   'managed/metadata/change.c',
   'managed/metadata/own_blocks.c',
   'managed/metadata/heartbeat.c',

@@ -7,6 +7,7 @@
 #include "daemon/core/managed/discovery/search.h"
 #include "daemon/core/managed/lifecycle.h"
 #include "daemon/core/managed/metadata/change.h"
+#include "daemon/core/managed/metadata/disk_io.h"
 #include "daemon/core/managed/metadata/disks.h"
 #include "daemon/core/managed/metadata/heartbeat.h"
 #include "daemon/core/managed/metadata/nodes.h"
@@ -148,15 +149,11 @@ static bool awaits_failure(const struct context *context)
  */
 static bool writes_to_former_disk(const struct context *context)
 {
-	for (unsigned leg = 0; leg < LEGS; leg++)
-		if (context->superblock.legs[leg].state == LEG_OUT && heartbeat_is_writing(context, leg))
-			return true;
-	return false;
+	return disk_io_is_pending(context, FOR_HEARTBEAT, ~superblock_members(&context->superblock));
 }
 
 void deactivate_flushed(struct mirror *mirror, const int errors[LEGS])
 {
-	(void)disks_flush_ended(&mirror->context, FOR_RELEASE_FLUSH, errors);
 	for (unsigned leg = 0; leg < LEGS; leg++)
 		if (errors[leg] != 0)
 			mirror->lifecycle.flushed &= ~leg_bit(leg);
@@ -168,14 +165,14 @@ static bool is_flushed(struct mirror *mirror)
 	const struct context *context = &mirror->context;
 	leg_set_t open = superblock_members(&context->superblock) & disks_present(context);
 
-	if (disks_flush_is_pending(context, FOR_RELEASE_FLUSH))
+	if (disk_io_is_pending(context, FOR_RELEASE_FLUSH, ALL_LEGS))
 		return false;
 	if (region_set_is_empty(&context->slot->marks) ||
 	    (open & disks_working(context) & ~mirror->lifecycle.flushed) == 0)
 		return true;
 	/* A disk that has failed lately may take the slot all the same. */
 	mirror->lifecycle.flushed = open;
-	disks_flush_begin_legs(context, FOR_RELEASE_FLUSH, open);
+	disk_io_flush(context, FOR_RELEASE_FLUSH, open);
 	return false;
 }
 
@@ -250,7 +247,7 @@ static bool leave(struct mirror *mirror)
 	if (leaves_slot_in_use(mirror))
 		lifecycle->slot_version = 0;
 	/* No write may land after the next activation has read the slot. */
-	if (slot->in_round ||
+	if (disk_io_is_pending(context, FOR_SLOT_WRITE, ALL_LEGS) ||
 	    (lifecycle->slot_version > 0 && (!slot_is_stored(mirror, lifecycle->slot_version) ||
 					     !slot_is_stored(mirror, slot->resync_version))))
 		return false;

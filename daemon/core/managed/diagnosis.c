@@ -10,6 +10,7 @@
 #include "daemon/core/managed/discovery/unreadable.h"
 #include "daemon/core/managed/legs/rules.h"
 #include "daemon/core/managed/metadata/change.h"
+#include "daemon/core/managed/metadata/disk_io.h"
 #include "daemon/core/managed/metadata/disks.h"
 #include "daemon/core/managed/metadata/nodes.h"
 #include "daemon/core/managed/metadata/superblock.h"
@@ -364,18 +365,17 @@ static bool explain_hanging_read(const struct mirror *mirror, uint64_t now_ns, s
 {
 	const struct context *context = mirror_context(mirror);
 	char name[LEG_NAME_BYTES];
-	uint64_t begun_ns[LEGS] = {0};
-	leg_set_t reading = 0;
+	leg_set_t reading = disk_io_legs(context, FOR_SUPERBLOCKS);
 
-	for (unsigned leg = 0; leg < LEGS; leg++)
-		reading |= superblock_read_is_pending(context, leg, &begun_ns[leg]) ? leg_bit(leg) : 0;
 	for (unsigned leg = 0; leg < LEGS; leg++) {
+		uint64_t begun_ns = disk_io_begun_ns(context, FOR_SUPERBLOCKS, leg_bit(leg));
+
 		if (context->superblock.legs[leg].state == LEG_OUT || !leg_set_has(reading, leg) ||
-		    now_ns < begun_ns[leg] + LONG_NS)
+		    now_ns < begun_ns + LONG_NS)
 			continue;
 		status_explain(trouble, REASON_DISK, "%s has not answered a read for %llu s",
 			       leg_name(mirror, leg, name),
-			       (unsigned long long)((now_ns - begun_ns[leg]) / CORE_NS_PER_S));
+			       (unsigned long long)((now_ns - begun_ns) / CORE_NS_PER_S));
 		help_hanging_disk(mirror, leg, reading, trouble);
 		return true;
 	}
@@ -386,11 +386,11 @@ static bool explain_hanging_read(const struct mirror *mirror, uint64_t now_ns, s
 static bool explain_hanging_disk(const struct mirror *mirror, uint64_t now_ns, struct status_trouble *trouble)
 {
 	const struct context *context = mirror_context(mirror);
-	const struct slot *slot = context->slot;
+	uint64_t begun_ns = disk_io_begun_ns(context, FOR_SLOT_WRITE, ALL_LEGS);
 	char name[LEG_NAME_BYTES], names[STATUS_TEXT_BYTES] = "";
-	leg_set_t writing = slot_writing_legs(slot);
+	leg_set_t writing = disk_io_legs(context, FOR_SLOT_WRITE);
 
-	if (writing == 0 || now_ns < slot->round_ns + LONG_NS)
+	if (writing == 0 || now_ns < begun_ns + LONG_NS)
 		return explain_hanging_read(mirror, now_ns, trouble);
 	if (leg_set_count(writing) > 1 && explain_hanging_read(mirror, now_ns, trouble))
 		return true; /* that names one of them */
@@ -399,7 +399,7 @@ static bool explain_hanging_disk(const struct mirror *mirror, uint64_t now_ns, s
 			append(names, sizeof(names), "%s%s", *names == '\0' ? "" : " or ",
 			       leg_name(mirror, leg, name));
 	status_explain(trouble, REASON_DISK, "%s has not answered a write for %llu s", names,
-		       (unsigned long long)((now_ns - slot->round_ns) / CORE_NS_PER_S));
+		       (unsigned long long)((now_ns - begun_ns) / CORE_NS_PER_S));
 	help_hanging_disk(mirror, leg_set_first(writing), writing, trouble);
 	return true;
 }

@@ -15,7 +15,9 @@
 #include "daemon/core/managed/legs/request.h"
 #include "daemon/core/managed/legs/sites.h"
 #include "daemon/core/managed/lifecycle.h"
+#include "daemon/core/managed/metadata/disk_io.h"
 #include "daemon/core/managed/metadata/nodes.h"
+#include "daemon/core/managed/metadata/slot_io.h"
 #include "daemon/core/managed/requests.h"
 #include "daemon/core/managed/serve.h"
 
@@ -32,6 +34,7 @@ static void create_metadata(struct mirror *mirror)
 	context->peers = &mirror->peers;
 	context->cleared = &mirror->cleared;
 	context->disks = &mirror->disks;
+	context->io = &mirror->io;
 	context->change = &mirror->change;
 	context->pledge = &mirror->pledge;
 	pledge_reset(context);
@@ -360,20 +363,11 @@ static bool defers_slot(const struct context *context)
 static bool step_slot_io(struct mirror *mirror)
 {
 	const struct context *context = &mirror->context;
-	uint32_t disks[LEGS];
-	uint64_t token;
 
-	disks_for_slot(context, disks);
-	unreadable_withhold_slot(context, disks);
-	if (!defers_slot(context) &&
-	    slot_write(context->slot, context->host, &context->superblock, disks, disks_read_handle(context),
-		       disks_token(context, FOR_SLOT_WRITE)))
+	if (slot_io_write_is_due(context) && !defers_slot(context) &&
+	    slot_io_write(context, disks_for_slot(context) & ~unreadable_withholds_slot(context)))
 		return true;
-	token = disks_read_token(context, FOR_HEADERS);
-	peers_read(context->peers, context->host, context->superblock.slots, TOKEN_LEG(token),
-		   disks_read_handle(context), token);
-	context_wake(context, context->slot->retry_ns);
-	context_wake(context, context->peers->retry_ns);
+	slot_io_read_headers(context);
 	disks_wake_after_errors(context);
 	return false;
 }
@@ -426,36 +420,6 @@ void mirror_wake_now(struct mirror *mirror)
 
 /* --- I/O completions --- */
 
-static void take_slot_write(struct mirror *mirror, const struct event *event)
-{
-	const struct context *context = &mirror->context;
-	struct slot *slot = context->slot;
-	bool reached = false, durable = true;
-
-	for (unsigned leg = 0; leg < LEGS; leg++) {
-		/* The leg may have another disk by now. */
-		bool was_tried = slot->round_disks[leg] != 0 &&
-				 slot->round_disks[leg] == disks_get(context, leg)->handle;
-		bool written = was_tried && event->io.errors[leg] == 0;
-
-		if (context->superblock.legs[leg].state == LEG_OUT)
-			continue;
-		if (was_tried && !written)
-			disks_fail_write(context, leg, "its metadata could not be written");
-		if (written)
-			slot_leg_written(slot, leg);
-		else
-			slot_leg_missed(slot, leg);
-		reached |= written && context->superblock.legs[leg].state == LEG_GOOD;
-		durable &= written;
-	}
-	slot_written(slot, context->host, reached, durable);
-	if (event->io.bytes != NULL) {
-		peers_update(context->peers, context->host, slot->after_leg, event->io.bytes, event->io.size);
-		writes_headers_read(&mirror->writes);
-	}
-}
-
 /* Nothing on a disk in a newer format is interpreted. */
 static const uint8_t *superblocks_read(const struct context *context, const struct event *event)
 {
@@ -466,35 +430,24 @@ static const uint8_t *superblocks_read(const struct context *context, const stru
 												     : bytes;
 }
 
-/* The errors of a copy are not by leg. The release of its range lock shows a conflict, too. */
-static void note_conflicts(const struct context *context, const struct event *event)
-{
-	enum purpose purpose = TOKEN_PURPOSE(event->token);
-
-	if (purpose == FOR_SLOT_WRITE || disks_flush_is_pending(context, purpose)) {
-		for (unsigned leg = 0; leg < LEGS; leg++)
-			if (event->io.errors[leg] == -EBADE)
-				disks_note_conflict(context, leg);
-	} else if (purpose != FOR_COPY && event->io.errors[0] == -EBADE &&
-		   disks_token_is_current(context, event->token)) {
-		disks_note_conflict(context, TOKEN_LEG(event->token));
-	}
-}
-
 void mirror_handle_io(struct mirror *mirror, const struct event *event)
 {
 	const struct context *context = &mirror->context;
 	enum purpose purpose = TOKEN_PURPOSE(event->token);
-	bool is_current = disks_token_is_current(context, event->token);
 	unsigned leg = TOKEN_LEG(event->token);
 	const int *errors = event->io.errors;
 	size_t size = event->io.size;
+	const struct disk_request request = disk_io_ended(context, event);
+	bool is_awaited = request.legs != 0;
+	bool is_flushed = request.type == EFFECT_FLUSH && disk_io_flush_ended(context, &request, errors);
 
-	note_conflicts(context, event);
 	switch (purpose) {
-	case FOR_SLOT_WRITE: take_slot_write(mirror, event); break;
+	case FOR_SLOT_WRITE:
+		if (slot_io_write_ended(context, &request, event))
+			writes_headers_read(&mirror->writes);
+		break;
 	case FOR_HEADERS:
-		if (is_current)
+		if (is_awaited)
 			peers_take(context->peers, context->host, leg, unreadable_filter(context, event),
 				   size);
 		break;
@@ -510,39 +463,34 @@ void mirror_handle_io(struct mirror *mirror, const struct event *event)
 		break;
 	case FOR_REBUILD_WORK: rebuild_work_bitmaps_read(&mirror->rebuild_work, context, event); break;
 	case FOR_BITMAP_CHECK: unreadable_bitmaps_read(context, event); break;
-	case FOR_HEARTBEAT: heartbeat_write_ended(context, event->token, errors[0]); break;
+	case FOR_HEARTBEAT:
+		if (is_awaited)
+			heartbeat_write_ended(context, &request, errors[0]);
+		break;
 	case FOR_HEARTBEATS:
-		if (is_current) {
+		if (is_awaited) {
 			const uint8_t *bytes = superblocks_read(context, event);
 
-			heartbeat_read_ended(context, leg, bytes, size);
+			heartbeat_read_ended(context, &request, bytes, size);
 			if (bytes != NULL && heartbeat_is_verified(context, leg))
 				superblock_overtake_read(context, leg, bytes, size);
 		}
 		search_close_rejected(context);
 		break;
 	case FOR_SUPERBLOCKS:
-		if (is_current)
-			superblock_read_ended(context, leg, superblocks_read(context, event), size);
+		if (is_awaited)
+			superblock_read_ended(context, &request, superblocks_read(context, event), size);
 		break;
-	case FOR_CLEARING_FLUSH:
-		linger_flushed(&mirror->linger, disks_flush_ended(context, purpose, errors));
-		break;
+	case FOR_CLEARING_FLUSH: linger_flushed(&mirror->linger, is_flushed); break;
 	case FOR_RELEASE_FLUSH: deactivate_flushed(mirror, errors); break;
-	case FOR_LEG_FLUSH:
-		participant_flushed(&mirror->participant, disks_flush_ended(context, purpose, errors));
-		break;
-	case FOR_COPY_FLUSH:
-		copier_flushed(&mirror->copier, disks_flush_ended(context, purpose, errors));
-		break;
+	case FOR_LEG_FLUSH: participant_flushed(&mirror->participant, is_flushed); break;
+	case FOR_COPY_FLUSH: copier_flushed(&mirror->copier, is_flushed); break;
 	case FOR_RANGE_LOCK:
 		copier_slots_read(&mirror->copier, unreadable_filter(context, event), size);
 		break;
 	case FOR_COPY: copier_copied(&mirror->copier, event); break;
-	default:
-		if (purpose >= FOR_SURVIVOR_FLUSH)
-			survivor_flushed(&mirror->survivor, purpose - FOR_SURVIVOR_FLUSH,
-					 disks_flush_ended(context, purpose, errors));
+	case FOR_SURVIVOR_FLUSH: survivor_flushed(&mirror->survivor, leg, is_flushed); break;
+	default: break;
 	}
 }
 
@@ -757,7 +705,7 @@ bool mirror_can_hand_over(const struct mirror *mirror)
 	const struct context *context = &mirror->context;
 
 	return context_is_active(context) && devices_are_current(&mirror->devices) &&
-	       disks_all_work(context) && !disks_flush_any_is_pending(context) &&
+	       disks_all_work(context) && !disk_io_is_flushing(context) &&
 	       slot_is_durable(context->slot, context->slot->resync_version);
 }
 

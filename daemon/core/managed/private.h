@@ -30,6 +30,7 @@
 #include "daemon/core/managed/metadata/change.h"
 #include "daemon/core/managed/metadata/cleared.h"
 #include "daemon/core/managed/metadata/departure.h"
+#include "daemon/core/managed/metadata/disk_io.h"
 #include "daemon/core/managed/metadata/disks.h"
 #include "daemon/core/managed/metadata/heartbeat.h"
 #include "daemon/core/managed/metadata/own_blocks.h"
@@ -75,6 +76,7 @@ struct mirror {
 	struct peers peers;
 	struct cleared cleared;
 	struct disks disks;
+	struct disk_io io;
 	struct change change;
 	struct pledge pledge;
 	struct own_blocks own_blocks[LEGS];

@@ -6,6 +6,7 @@
 
 #include "daemon/core/managed/lifecycle.h"
 #include "daemon/core/managed/metadata/change.h"
+#include "daemon/core/managed/metadata/disk_io.h"
 #include "daemon/core/managed/metadata/nodes.h"
 #include "daemon/core/managed/metadata/superblock.h"
 
@@ -22,8 +23,9 @@ static unsigned count_members(const struct context *context)
 /* A slot write goes to both disks at once, so only a read shows which of them hangs. */
 static bool slot_write_hangs(const struct context *context)
 {
-	return context->slot->in_round &&
-	       context_is_due(context, context->slot->round_ns + LIFECYCLE_POLL_NS);
+	uint64_t begun_ns = disk_io_begun_ns(context, FOR_SLOT_WRITE, ALL_LEGS);
+
+	return begun_ns != NEVER_NS && context_is_due(context, begun_ns + LIFECYCLE_POLL_NS);
 }
 
 /*

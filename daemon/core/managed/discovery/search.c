@@ -10,6 +10,7 @@
 #include "daemon/core/managed/discovery/naming.h"
 #include "daemon/core/managed/discovery/selection.h"
 #include "daemon/core/managed/metadata/change.h"
+#include "daemon/core/managed/metadata/disk_io.h"
 #include "daemon/core/managed/metadata/disks.h"
 #include "daemon/core/managed/metadata/heartbeat.h"
 #include "daemon/core/managed/metadata/superblock.h"
@@ -54,7 +55,7 @@ static void close_leg(const struct context *context, unsigned leg)
 	disks_close_leg(context, leg);
 	heartbeat_disk_closed(context, leg);
 	superblock_forget_read(context, leg);
-	peers_forget_read(context->peers, leg);
+	disk_io_disk_closed(context, leg);
 }
 
 static void open_leg(const struct context *context, const struct screened_disk *disk, struct fit fit,
@@ -66,6 +67,7 @@ static void open_leg(const struct context *context, const struct screened_disk *
 	disks_assign(context, leg, disk->disk, &disk->superblock.legs[leg].disk, disk->fault, fit, forgives);
 	if (disks_get(context, leg)->handle == 0)
 		return;
+	disk_io_disk_opened(context, leg);
 	heartbeat_disk_opened(context, leg, &disk->superblock, disk->disk->label);
 	superblock_disk_opened(context, leg, disk->disk->label);
 }
@@ -268,14 +270,10 @@ static bool needs_failed_disk(const struct context *context)
 /* This node may have found only former disks, which will never show the superblock that the others have. */
 static bool needs_other_disks(const struct context *context)
 {
-	uint64_t begun_ns;
-
 	if (context->participates || !context_superblock_is_old(context))
 		return false;
-	for (unsigned leg = 0; leg < LEGS; leg++)
-		if (superblock_read_is_pending(context, leg, &begun_ns))
-			return false;
-	return superblock_members_are_readable(context);
+	return !disk_io_is_pending(context, FOR_SUPERBLOCKS, ALL_LEGS) &&
+	       superblock_members_are_readable(context);
 }
 
 bool search_advance(const struct context *context)

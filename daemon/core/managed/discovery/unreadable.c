@@ -75,15 +75,18 @@ bool unreadable_awaits_heartbeats(const struct context *context)
 }
 
 /* In version 1, a superblock block is salvaged only as long as the slot header is blank. */
-void unreadable_withhold_slot(const struct context *context, uint32_t handles[LEGS])
+leg_set_t unreadable_withholds_slot(const struct context *context)
 {
+	leg_set_t legs = 0;
+
 	for (unsigned leg = 0; leg < LEGS; leg++) {
 		const struct heartbeats *disk = heartbeat_disk(context, leg);
 
 		if (disk != NULL && disk->nodes[context->node - 1].has_marker && !disk->rebuilding &&
 		    !generation_has_epoch(disk->generation))
-			handles[leg] = 0;
+			legs |= leg_bit(leg);
 	}
+	return legs;
 }
 
 /* --- slot headers --- */

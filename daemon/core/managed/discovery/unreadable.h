@@ -33,8 +33,8 @@ bool unreadable_is_left_to_admission(const struct context *context, node_id_t no
 /* This node's slot header is unreadable, so its first heartbeats must be written before its slot is. */
 bool unreadable_awaits_heartbeats(const struct context *context);
 
-/* Remove the disks that could not be read any more once they had this node's slot. Its heartbeats end that. */
-void unreadable_withhold_slot(const struct context *context, uint32_t handles[LEGS]);
+/* The legs whose disks could not be read any more once they had this node's slot. Its heartbeats end that. */
+leg_set_t unreadable_withholds_slot(const struct context *context);
 
 /* This node has just loaded its slot. If the header was unreadable, make the slot its own again and resync everything. */
 void unreadable_reclaim(const struct context *context);

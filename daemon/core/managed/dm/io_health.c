@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 #include "daemon/core/managed/dm/io_health.h"
 
+#include "daemon/core/managed/metadata/disk_io.h"
 #include "daemon/core/managed/metadata/disks.h"
 #include "daemon/core/managed/metadata/heartbeat.h"
 #include "daemon/core/managed/metadata/superblock.h"
@@ -87,30 +88,19 @@ bool io_health_is_failing(const struct io_health *health, uint64_t now_ns)
 uint64_t io_health_leg_wait_ns(const struct io_health *health, unsigned leg, uint64_t now_ns)
 {
 	const struct context *context = health->context;
-	const struct slot *slot = context->slot;
-	uint64_t wait_ns = io_wait_ns(&health->legs[leg]);
-	uint64_t heartbeat_ns = heartbeat_pending_ns(context, leg), begun_ns;
 
 	if (context->superblock.legs[leg].state == LEG_OUT)
 		return 0;
 	/* The heartbeat also finds a disk that hangs while no application uses it. */
-	if (heartbeat_ns > 0)
-		wait_ns = longer(wait_ns, heartbeat_ns + age_ns(context->host->now_ns, now_ns));
-	if (superblock_read_is_pending(context, leg, &begun_ns))
-		wait_ns = longer(wait_ns, age_ns(begun_ns, now_ns));
-	/* A write to several disks has one completion, so it does not tell which of them hangs. */
-	if (slot_writing_legs(slot) == leg_bit(leg))
-		wait_ns = longer(wait_ns, age_ns(slot->round_ns, now_ns));
-	return wait_ns;
+	return longer(io_wait_ns(&health->legs[leg]), age_ns(disk_io_stuck_since_ns(context, leg), now_ns));
 }
 
 uint64_t io_health_wait_ns(const struct io_health *health, uint64_t now_ns)
 {
-	const struct slot *slot = health->context->slot;
-	uint64_t wait_ns = io_wait_ns(&health->mirror);
+	uint64_t wait_ns = longer(io_wait_ns(&health->mirror),
+				  age_ns(disk_io_begun_ns(health->context, FOR_SLOT_WRITE, ALL_LEGS),
+					 now_ns));
 
-	if (slot->in_round)
-		wait_ns = longer(wait_ns, age_ns(slot->round_ns, now_ns));
 	for (unsigned leg = 0; leg < LEGS; leg++)
 		wait_ns = longer(wait_ns, io_health_leg_wait_ns(health, leg, now_ns));
 	return wait_ns;

@@ -7,6 +7,7 @@
 #include "daemon/core/managed/legs/rules.h"
 #include "daemon/core/managed/metadata/change.h"
 #include "daemon/core/managed/metadata/departure.h"
+#include "daemon/core/managed/metadata/disk_io.h"
 #include "daemon/core/managed/metadata/disks.h"
 #include "daemon/core/managed/metadata/heartbeat.h"
 #include "daemon/core/managed/metadata/nodes.h"
@@ -83,7 +84,7 @@ static bool own_disk_hangs(const struct context *context)
 	for (unsigned leg = 0; leg < LEGS; leg++)
 		if (context->superblock.legs[leg].state != LEG_OUT &&
 		    !leg_set_has(leg_change_legs(proposal), leg) && disks_works(context, leg) &&
-		    heartbeat_pending_ns(context, leg) > PAUSE_NS / 2)
+		    disk_io_silence_ns(context, leg) > PAUSE_NS / 2)
 			return true;
 	return false;
 }

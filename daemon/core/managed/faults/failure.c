@@ -5,6 +5,7 @@
 #include "daemon/core/managed/discovery/search.h"
 #include "daemon/core/managed/legs/rules.h"
 #include "daemon/core/managed/metadata/change.h"
+#include "daemon/core/managed/metadata/disk_io.h"
 #include "daemon/core/managed/metadata/disks.h"
 #include "daemon/core/managed/metadata/heartbeat.h"
 #include "daemon/core/managed/metadata/pledge.h"
@@ -43,23 +44,11 @@ static leg_set_t failed_legs(const struct failure *failure)
 	return legs;
 }
 
-/* A read of its superblock or heartbeats is in flight. This node may have lost both disks while the others have lost none. */
-static bool leg_is_being_probed(const struct context *context, unsigned leg)
-{
-	uint64_t pending_ns = heartbeat_pending_ns(context, leg), begun_ns;
-
-	if (pending_ns > 0 && pending_ns < PROBE_NS) {
-		context_wake(context, context->host->now_ns + PROBE_NS - pending_ns);
-		return true;
-	}
-	return superblock_read_is_pending(context, leg, &begun_ns) &&
-	       !context_is_due(context, begun_ns + PROBE_NS);
-}
-
+/* This node may have lost all its disks while the others have lost none. */
 static bool all_are_being_probed(const struct context *context, leg_set_t legs)
 {
 	for (unsigned leg = 0; leg < LEGS; leg++)
-		if (leg_set_has(legs, leg) && !leg_is_being_probed(context, leg))
+		if (leg_set_has(legs, leg) && !disk_io_is_probing(context, leg, PROBE_NS))
 			return false;
 	return true;
 }

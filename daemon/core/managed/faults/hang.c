@@ -3,6 +3,7 @@
 
 #include "daemon/core/managed/discovery/search.h"
 #include "daemon/core/managed/metadata/change.h"
+#include "daemon/core/managed/metadata/disk_io.h"
 #include "daemon/core/managed/metadata/disks.h"
 #include "daemon/core/managed/metadata/heartbeat.h"
 #include "daemon/core/managed/metadata/nodes.h"
@@ -16,7 +17,7 @@ static bool can_do_without(const struct context *context, unsigned suspect)
 
 	for (unsigned leg = 0; leg < LEGS && context->host->quorate; leg++)
 		if (leg_set_has(others, leg) && disks_works(context, leg) &&
-		    heartbeat_pending_ns(context, leg) < ANSWER_NS)
+		    disk_io_silence_ns(context, leg) < ANSWER_NS)
 			return true;
 	return false;
 }
@@ -24,8 +25,8 @@ static bool can_do_without(const struct context *context, unsigned suspect)
 /* These writes hold up all later ones of their kind. */
 static bool write_is_pending(const struct context *context, unsigned leg)
 {
-	return (context->slot->in_round && context->slot->round_disks[leg] != 0) ||
-	       heartbeat_is_writing(context, leg);
+	return disk_io_is_pending(context, FOR_SLOT_WRITE, leg_bit(leg)) ||
+	       disk_io_is_pending(context, FOR_HEARTBEAT, leg_bit(leg));
 }
 
 /* The kernel has kept running another leg, so that one has all data. */
@@ -60,7 +61,7 @@ static enum suspicion suspicion_of(const struct hang *hang, unsigned leg)
 		return SUSPICION_NONE;
 	if (!disks_works(context, leg) || leg_set_has(leg_change_failing(proposal), leg))
 		return SUSPICION_FAILING;
-	return heartbeat_pending_ns(context, leg) > 0 ? SUSPICION_PENDING : SUSPICION_NONE;
+	return disk_io_silence_ns(context, leg) > 0 ? SUSPICION_PENDING : SUSPICION_NONE;
 }
 
 /* Until the search has ended, only the state of its paths shows whether the other disk answers. */
@@ -86,7 +87,7 @@ static void watch_leg(struct hang *hang, unsigned leg)
 	enum suspicion suspicion = suspicion_of(hang, leg);
 	uint64_t now_ns = context->host->now_ns, timeout_ns = context->host->config.hang_timeout_ns;
 	uint64_t pending_ns = context->superblock.generation == 0 ? now_ns - hang->inherited_ns
-								  : heartbeat_pending_ns(context, leg);
+								  : disk_io_silence_ns(context, leg);
 
 	if (suspicion != suspect->suspicion) {
 		/* Reads that hang on a closed disk would keep the next daemon waiting (hazard R2). */

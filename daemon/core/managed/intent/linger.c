@@ -3,6 +3,7 @@
 
 #include "daemon/core/backoff.h"
 #include "daemon/core/managed/metadata/cleared.h"
+#include "daemon/core/managed/metadata/disk_io.h"
 #include "daemon/core/managed/metadata/disks.h"
 #include "daemon/core/managed/metadata/nodes.h"
 
@@ -236,7 +237,7 @@ static bool clearing_begin(struct linger *linger)
 		return false;
 	if (context_retains_bits(linger->context))
 		slot_retain(linger->context->slot, &linger->clearing);
-	disks_flush_begin(linger->context, FOR_CLEARING_FLUSH);
+	disk_io_flush(linger->context, FOR_CLEARING_FLUSH, superblock_members(&linger->context->superblock));
 	machine_move(&linger->state, CLEARING_FLUSHING);
 	return true;
 }
@@ -267,7 +268,7 @@ static bool clearing_finish(struct linger *linger)
 {
 	const struct context *context = linger->context;
 
-	if (!peers_answered(context->peers, linger->ticket) || disks_flush_any_is_pending(context))
+	if (!peers_answered(context->peers, linger->ticket) || disk_io_is_flushing(context))
 		return false;
 	if (context_retains_bits(context)) {
 		slot_retain(context->slot, &linger->clearing);

@@ -11,6 +11,7 @@
 #include "daemon/core/managed/legs/reservation.h"
 #include "daemon/core/managed/legs/rules.h"
 #include "daemon/core/managed/metadata/change.h"
+#include "daemon/core/managed/metadata/disk_io.h"
 #include "daemon/core/managed/metadata/disks.h"
 #include "daemon/core/managed/metadata/nodes.h"
 #include "daemon/core/managed/metadata/pledge.h"
@@ -100,12 +101,9 @@ static bool another_leads_proposal(const struct context *context)
  */
 static bool needed_legs_hang(const struct context *context)
 {
-	leg_set_t serving = disks_serving(context), staying = serving & ~rules_failing_legs(context),
-		  hanging = 0;
+	leg_set_t serving = disks_serving(context), staying = serving & ~rules_failing_legs(context);
+	leg_set_t hanging = disk_io_stuck_legs(context, serving, HAND_OVER_NS);
 
-	for (unsigned leg = 0; leg < LEGS; leg++)
-		if (leg_set_has(serving, leg) && rules_leg_hangs(context, leg, HAND_OVER_NS))
-			hanging |= leg_bit(leg);
 	return hanging != 0 && ((staying & ~hanging) == 0 ||
 				(change_failure_is_pending(context) && (staying & hanging) != 0));
 }
@@ -191,11 +189,7 @@ static bool propose(struct leader *leader, const struct leg_change *change)
 /* An abort keeps all legs, so it would wait for the very disk that is to be failed. */
 static bool abort_would_hang(const struct context *context)
 {
-	for (unsigned leg = 0; leg < LEGS; leg++)
-		if (leg_set_has(leg_change_failing(&context->superblock.proposal), leg) &&
-		    rules_leg_hangs(context, leg, HANG_NS))
-			return true;
-	return false;
+	return disk_io_stuck_legs(context, leg_change_failing(&context->superblock.proposal), HANG_NS) != 0;
 }
 
 /* Ends the epoch without a change, unless an earlier ballot may have decided one. */

@@ -7,6 +7,7 @@
 #include "daemon/core/managed/discovery/search.h"
 #include "daemon/core/managed/legs/conversion.h"
 #include "daemon/core/managed/legs/rules.h"
+#include "daemon/core/managed/metadata/disk_io.h"
 #include "daemon/core/managed/metadata/disks.h"
 #include "daemon/core/managed/metadata/heartbeat.h"
 #include "daemon/core/managed/metadata/nodes.h"
@@ -117,9 +118,9 @@ static bool disks_are_flushed(struct participant *participant)
 	if (context->superblock.proposal.state == LEG_BUILDING &&
 	    !disks_works(context, context->superblock.source))
 		return true;
-	if (disks_flush_is_pending(context, FOR_LEG_FLUSH) || (legs & ~disks_working(context)) != 0)
+	if (disk_io_is_pending(context, FOR_LEG_FLUSH, ALL_LEGS) || (legs & ~disks_working(context)) != 0)
 		return false;
-	disks_flush_begin_legs(context, FOR_LEG_FLUSH, legs);
+	disk_io_flush(context, FOR_LEG_FLUSH, legs);
 	participant->flush_generation = context->superblock.generation;
 	if (participant->state.now == PARTICIPANT_QUIESCING)
 		move(participant, PARTICIPANT_FLUSHING);
@@ -151,8 +152,7 @@ struct leg_change participant_objection(const struct context *context, const str
 		failure = rules_widen(context, failure, leg_change_legs(&superblock->proposal));
 	kept = superblock_kept(superblock, &failure);
 	failure.wanted = rules_allow(context, &failure) && ballot_is_possible(ballot, kept);
-	for (unsigned leg = 0; leg < LEGS; leg++)
-		failure.wanted &= !leg_set_has(kept, leg) || !rules_leg_hangs(context, leg, HANG_NS);
+	failure.wanted &= disk_io_stuck_legs(context, kept, HANG_NS) == 0;
 	return failure;
 }
 

@@ -187,15 +187,6 @@ node_id_t rules_missing_node(const struct context *context)
 	return leader == context->node && !rules_has_acknowledged(context, leader) ? leader : NODE_NONE;
 }
 
-bool rules_leg_hangs(const struct context *context, unsigned leg, uint64_t for_ns)
-{
-	uint64_t begun_ns;
-
-	return heartbeat_pending_ns(context, leg) >= for_ns ||
-	       (superblock_read_is_pending(context, leg, &begun_ns) &&
-		context_is_due(context, begun_ns + for_ns));
-}
-
 node_id_t rules_late_node(const struct context *context)
 {
 	bool is_late = context->superblock.proposal.wanted &&

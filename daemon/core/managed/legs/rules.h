@@ -58,7 +58,4 @@ node_id_t rules_missing_node(const struct context *context);
 /* Such a node, once the proposal has been open for long; otherwise NODE_NONE. */
 node_id_t rules_late_node(const struct context *context);
 
-/* Metadata I/O to the leg's disk has been pending for that long. */
-bool rules_leg_hangs(const struct context *context, unsigned leg, uint64_t for_ns);
-
 #endif

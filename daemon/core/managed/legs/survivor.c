@@ -4,6 +4,7 @@
 #include "daemon/core/managed/legs/rules.h"
 #include "daemon/core/managed/legs/sites.h"
 #include "daemon/core/managed/metadata/change.h"
+#include "daemon/core/managed/metadata/disk_io.h"
 #include "daemon/core/managed/metadata/disks.h"
 #include "daemon/core/managed/metadata/heartbeat.h"
 #include "daemon/core/managed/metadata/nodes.h"
@@ -56,12 +57,12 @@ static leg_set_t legs_to_check(const struct context *context)
 static bool check_advance(struct survivor *survivor, unsigned leg, bool needed)
 {
 	const struct context *context = survivor->context;
-	enum purpose purpose = (enum purpose)(FOR_SURVIVOR_FLUSH + leg);
 
 	if (!needed || !disks_works(context, leg))
 		return move(survivor, leg, CHECK_NONE);
-	if (survivor->checks[leg].now == CHECK_NONE && !disks_flush_is_pending(context, purpose)) {
-		disks_flush_begin_legs(context, purpose, leg_bit(leg));
+	if (survivor->checks[leg].now == CHECK_NONE &&
+	    !disk_io_is_pending(context, FOR_SURVIVOR_FLUSH, leg_bit(leg))) {
+		disk_io_flush(context, FOR_SURVIVOR_FLUSH, leg_bit(leg));
 		/* The kernel does not pass a flush on to a disk without a write cache. */
 		heartbeat_verify(context, leg);
 		return move(survivor, leg, CHECK_FLUSHING);

@@ -4,6 +4,7 @@
 #include <assert.h>
 
 #include "daemon/core/backoff.h"
+#include "daemon/core/managed/metadata/disk_io.h"
 #include "daemon/core/managed/metadata/heartbeat.h"
 
 #define BLOCKS_AT_A_TIME 256
@@ -42,39 +43,33 @@ bool bitmaps_advance(struct bitmaps *bitmaps, const struct context *context, enu
 {
 	const struct superblock *superblock = &context->superblock;
 	struct host *host = context->host;
-	uint32_t disk = disks_read_handle(context);
-	uint64_t token = disks_read_token(context, purpose);
+	unsigned leg = disks_read_leg(context);
 	uint32_t size_bytes = (uint32_t)blocks_at_once(bitmaps, superblock) * BLOCK_BYTES;
-	struct extent *extents;
-	struct effect *effect;
+	struct extent extents[2];
 
 	if (size_bytes == 0)
 		return true;
-	if (bitmaps->reading || disk == 0 || host->now_ns < bitmaps->retry_ns)
+	if (bitmaps->reading || disks_get(context, leg)->handle == 0 || host->now_ns < bitmaps->retry_ns)
 		return false;
 	if (bitmaps->legs == 0)
 		bitmaps->scope = context->peers->headers[bitmaps->node - 1].scope;
-	if (context->peers->leg != TOKEN_LEG(token))
+	if (context->peers->leg != leg)
 		bitmaps->scope = (struct resync_scope){.is_recorded = false};
 	bitmaps->reading = true;
-	bitmaps->legs |= leg_bit(TOKEN_LEG(token));
+	bitmaps->legs |= leg_bit(leg);
 	bitmaps->is_being_checked = false;
-	extents = effect_memory(&host->effects, 2 * sizeof(*extents));
 	extents[0].offset_bytes = superblock_marks_offset(superblock, bitmaps->node) +
 				  bitmaps->next * BLOCK_BYTES;
 	extents[1].offset_bytes = superblock_resync_offset(superblock, bitmaps->node) +
 				  bitmaps->next * BLOCK_BYTES;
 	extents[0].size_bytes = extents[1].size_bytes = size_bytes;
-	effect = effect_add(&host->effects, EFFECT_READ, token);
-	effect->disks[0] = disk;
-	effect->io.extents = extents;
-	effect->io.count = 2;
+	disk_io_read(context, purpose, leg, extents, 2);
 	return false;
 }
 
 bool bitmaps_are_trusted(struct bitmaps *bitmaps, const struct context *context)
 {
-	unsigned leg = TOKEN_LEG(disks_read_token(context, FOR_HEARTBEATS));
+	unsigned leg = disks_read_leg(context);
 
 	if (leg_set_count(superblock_members(&context->superblock)) <= LEGS_MIN &&
 	    (bitmaps->legs & ~superblock_members(&context->superblock)) == 0)

@@ -71,6 +71,7 @@ struct context {
 
 	struct cleared *cleared;
 	struct disks *disks;
+	struct disk_io *io;
 	struct change *change;
 	struct pledge *pledge;
 	struct own_blocks *own_blocks; /* by leg */

@@ -8,8 +8,6 @@
 #include "daemon/core/managed/metadata/pledge.h"
 #include "protocol/disk/selection.h"
 
-_Static_assert(FOR_SURVIVOR_FLUSH + LEGS <= 32, "`flushing` has one bit for each purpose");
-
 #define HANDLE_MASK 0xffffffu /* the part of a handle that fits into a token */
 
 static struct leg_disk *disk_of(const struct context *context, unsigned leg)
@@ -428,7 +426,7 @@ void disks_keep_read_leg(const struct context *context, bool keeps)
 	context->disks->keeps_read_leg = keeps;
 }
 
-static unsigned leg_to_read(const struct context *context)
+unsigned disks_read_leg(const struct context *context)
 {
 	leg_set_t legs = legs_without_bad_slot(context);
 
@@ -442,23 +440,17 @@ static unsigned leg_to_read(const struct context *context)
 
 uint32_t disks_read_handle(const struct context *context)
 {
-	return disk_of(context, leg_to_read(context))->handle;
+	return disk_of(context, disks_read_leg(context))->handle;
 }
 
-void disks_in_use(const struct context *context, uint32_t ret_handles[LEGS])
+leg_set_t disks_for_slot(const struct context *context)
 {
-	for (unsigned leg = 0; leg < LEGS; leg++)
-		ret_handles[leg] = context->superblock.legs[leg].state == LEG_OUT
-				       ? 0
-				       : disk_of(context, leg)->handle;
-}
+	leg_set_t legs = superblock_members(&context->superblock) & disks_present(context);
 
-void disks_for_slot(const struct context *context, uint32_t ret_handles[LEGS])
-{
-	disks_in_use(context, ret_handles);
 	for (unsigned leg = 0; leg < LEGS; leg++)
 		if (!disk_of(context, leg)->mapped)
-			ret_handles[leg] = 0;
+			legs &= ~leg_bit(leg);
+	return legs;
 }
 
 /* --- tokens --- */
@@ -474,57 +466,7 @@ uint64_t disks_token(const struct context *context, enum purpose purpose)
 	return disks_leg_token(context, purpose, 0);
 }
 
-uint64_t disks_read_token(const struct context *context, enum purpose purpose)
-{
-	return disks_leg_token(context, purpose, leg_to_read(context));
-}
-
 bool disks_token_is_current(const struct context *context, uint64_t token)
 {
 	return token == disks_leg_token(context, TOKEN_PURPOSE(token), TOKEN_LEG(token));
-}
-
-/* --- flushes --- */
-
-static struct effect *add_flush(const struct context *context, enum purpose purpose)
-{
-	assert(!disks_flush_is_pending(context, purpose));
-	context->disks->flushing |= UINT32_C(1) << purpose;
-	return effect_add(&context->host->effects, EFFECT_FLUSH, disks_token(context, purpose));
-}
-
-void disks_flush_begin(const struct context *context, enum purpose purpose)
-{
-	disks_in_use(context, add_flush(context, purpose)->disks);
-}
-
-void disks_flush_begin_legs(const struct context *context, enum purpose purpose, leg_set_t legs)
-{
-	struct effect *effect = add_flush(context, purpose);
-
-	for (unsigned leg = 0; leg < LEGS; leg++)
-		effect->disks[leg] = leg_set_has(legs, leg) ? disks_get(context, leg)->handle : 0;
-}
-
-bool disks_flush_ended(const struct context *context, enum purpose purpose, const int errors[LEGS])
-{
-	bool success = true;
-
-	context->disks->flushing &= ~(UINT32_C(1) << purpose);
-	for (unsigned leg = 0; leg < LEGS; leg++) {
-		if (errors[leg] != 0)
-			disks_fail_write(context, leg, "its write cache could not be flushed");
-		success &= errors[leg] == 0;
-	}
-	return success;
-}
-
-bool disks_flush_is_pending(const struct context *context, enum purpose purpose)
-{
-	return (context->disks->flushing >> purpose & 1) != 0;
-}
-
-bool disks_flush_any_is_pending(const struct context *context)
-{
-	return context->disks->flushing != 0;
 }

@@ -28,7 +28,6 @@ struct leg_disk {
 
 struct disks {
 	struct leg_disk legs[LEGS];
-	uint32_t flushing; /* one bit for each purpose */
 	bool keeps_read_leg;
 };
 
@@ -143,6 +142,7 @@ uint64_t disks_suspect_since_ns(const struct context *context, unsigned leg);
 /* --- where metadata I/O goes --- */
 
 /* The source, or another in-sync leg if the source does not work or is about to be failed. */
+unsigned disks_read_leg(const struct context *context);
 uint32_t disks_read_handle(const struct context *context);
 
 /* The slots are then read from the same leg for as long as it serves, even if the source returns. */
@@ -151,11 +151,8 @@ void disks_keep_read_leg(const struct context *context, bool keeps);
 /* Until the mirror is active, prefer the slots of other legs. Returns false if none is any better. */
 bool disks_avoid_slots(const struct context *context, unsigned leg);
 
-/* 0 for a leg that is out or missing. */
-void disks_in_use(const struct context *context, uint32_t ret_handles[LEGS]);
-
-/* Those of them that have passed the heartbeat check. The slot is not durable until the others have, too. */
-void disks_for_slot(const struct context *context, uint32_t ret_handles[LEGS]);
+/* The members whose open disk has passed the heartbeat check. The slot is not durable until the others have, too. */
+leg_set_t disks_for_slot(const struct context *context);
 
 /* --- tokens --- */
 
@@ -186,7 +183,8 @@ enum purpose {
 	FOR_RELEASE_FLUSH,
 	FOR_ROUTE,
 	FOR_REBUILD_WORK,
-	FOR_SURVIVOR_FLUSH, /* and one more for each further leg */
+	FOR_SURVIVOR_FLUSH,
+	PURPOSES_END
 };
 
 #define TOKEN_MIRROR(token)  ((token) >> 32)
@@ -195,30 +193,10 @@ enum purpose {
 
 uint64_t disks_token(const struct context *context, enum purpose purpose);
 
-/* For I/O on that leg's disk, or on disks_read_handle(). */
+/* For I/O on that leg's disk. */
 uint64_t disks_leg_token(const struct context *context, enum purpose purpose, unsigned leg);
-uint64_t disks_read_token(const struct context *context, enum purpose purpose);
 
 /* False if the token's leg has another disk by now. A disk that hung can complete its reads that late. */
 bool disks_token_is_current(const struct context *context, uint64_t token);
-
-/* --- flushes of the write caches --- */
-
-/* Flush every leg that is not out. At most one flush for each purpose is in flight. */
-void disks_flush_begin(const struct context *context, enum purpose purpose);
-
-/* The same for these legs, whose disks must be open. */
-void disks_flush_begin_legs(const struct context *context, enum purpose purpose, leg_set_t legs);
-
-/* Records the failures. Returns true if there was none. */
-bool disks_flush_ended(const struct context *context, enum purpose purpose, const int errors[LEGS]);
-
-bool disks_flush_is_pending(const struct context *context, enum purpose purpose);
-
-/*
- * A disk reports a lost cache only once, perhaps to a flush that has not completed yet. So no bit is cleared while any flush is
- * pending, even after another one has succeeded.
- */
-bool disks_flush_any_is_pending(const struct context *context);
 
 #endif

@@ -4,6 +4,7 @@
 #include <errno.h>
 #include <string.h>
 
+#include "daemon/core/managed/metadata/disk_io.h"
 #include "daemon/core/managed/metadata/disks.h"
 #include "daemon/core/managed/metadata/own_blocks.h"
 
@@ -59,10 +60,8 @@ void heartbeat_disk_opened(const struct context *context, unsigned leg, const st
 {
 	struct leg_cycle *cycle = &context->heartbeat->legs[leg];
 
-	/* A write that hangs on the same disk must still end before the next one begins (hazard R8). */
 	if (!uuid_equal(&cycle->disk.disk, &superblock->legs[superblock->self].disk)) {
 		cycle->own = (struct own_history){0};
-		cycle->write_token = 0;
 		cycle->writes_placeholder = false;
 	}
 	heartbeats_init(&cycle->disk, superblock, bytes);
@@ -76,7 +75,7 @@ void heartbeat_disk_closed(const struct context *context, unsigned leg)
 {
 	struct leg_cycle *cycle = &context->heartbeat->legs[leg];
 
-	cycle->open = cycle->reading = false;
+	cycle->open = false;
 	own_blocks_write_ended(context, leg, -EIO);
 }
 
@@ -99,20 +98,6 @@ bool heartbeat_is_verified(const struct context *context, unsigned leg)
 	const struct leg_cycle *cycle = &context->heartbeat->legs[leg];
 
 	return cycle->open && cycle->read_passed >= cycle->read_required;
-}
-
-uint64_t heartbeat_pending_ns(const struct context *context, unsigned leg)
-{
-	const struct leg_cycle *cycle = &context->heartbeat->legs[leg];
-
-	return cycle->open && (cycle->reading || cycle->write_token != 0)
-		   ? context->host->now_ns - cycle->begun_ns + 1
-		   : 0;
-}
-
-bool heartbeat_is_writing(const struct context *context, unsigned leg)
-{
-	return context->heartbeat->legs[leg].write_token != 0;
 }
 
 /* --- rounds --- */
@@ -171,12 +156,7 @@ void heartbeat_stop(const struct context *context)
 
 bool heartbeat_is_settled(const struct context *context)
 {
-	const struct heartbeat_writer *writer = context->heartbeat;
-
-	for (unsigned leg = 0; leg < LEGS; leg++)
-		if (writer->legs[leg].write_token != 0)
-			return false;
-	return writer->rounds_owed == 0;
+	return !disk_io_is_pending(context, FOR_HEARTBEAT, ALL_LEGS) && context->heartbeat->rounds_owed == 0;
 }
 
 /* A leg that takes no heartbeats because it is failing still gets this node's slot, so its check continues. */
@@ -229,7 +209,8 @@ static bool read_is_due(const struct context *context, unsigned leg)
 {
 	const struct leg_cycle *cycle = &context->heartbeat->legs[leg];
 
-	if (!cycle->open || cycle->reading || cycle->write_token != 0)
+	/* A write that hangs must end before the next one begins, even if its disk was opened again (hazard R8). */
+	if (!cycle->open || disk_io_silence_ns(context, leg) != 0)
 		return false;
 	if (has_record(context, leg) || cycle->read_required > cycle->reads_begun ||
 	    awaits_round(context, leg, context->heartbeat->round))
@@ -243,21 +224,14 @@ static bool read_is_due(const struct context *context, unsigned leg)
 static void read_begin(const struct context *context, unsigned leg)
 {
 	struct leg_cycle *cycle = &context->heartbeat->legs[leg];
-	struct extent *extent = effect_memory(&context->host->effects, sizeof(*extent));
-	struct effect *effect = effect_add(&context->host->effects, EFFECT_READ,
-					   disks_leg_token(context, FOR_HEARTBEATS, leg));
 	node_id_t nodes = context->superblock.slots;
 
 	/* Only a read of all blocks confirms a fault: the newest superblock may be in those of an unknown node. */
 	while (cycle->suspected.kind == DISK_INTACT && !node_has_blocks(context, nodes))
 		nodes--;
-	extent->size_bytes = (uint32_t)(nodes * HEARTBEAT_NODE_BYTES);
-	effect->disks[0] = disks_get(context, leg)->handle;
-	effect->io.extents = extent;
-	effect->io.count = 1;
-	cycle->reading = true;
+	disk_io_read(context, FOR_HEARTBEATS, leg,
+		     &(struct extent){.size_bytes = (uint32_t)(nodes * HEARTBEAT_NODE_BYTES)}, 1);
 	cycle->reads_begun++;
-	cycle->begun_ns = context->host->now_ns;
 }
 
 bool heartbeat_advance(const struct context *context)
@@ -433,13 +407,10 @@ static uint8_t *write_begin(const struct context *context, unsigned leg, const u
 	struct effect *effect;
 
 	context->host->heartbeat_writes++;
-	cycle->write_token = disks_leg_token(context, FOR_HEARTBEAT, leg);
 	cycle->writes_placeholder = false;
 	cycle->round_writing = context->heartbeat->round;
-	cycle->begun_ns = context->host->now_ns;
 	*extent = (struct extent){.offset_bytes = offset_bytes, .size_bytes = BLOCK_BYTES};
-	effect = effect_add(&context->host->effects, EFFECT_WRITE, cycle->write_token);
-	effect->disks[0] = disks_get(context, leg)->handle;
+	effect = disk_io_write_heartbeat(context, leg);
 	effect->io.extents = extent;
 	effect->io.count = 1;
 	effect->io.data = data;
@@ -509,20 +480,19 @@ static void write_heartbeat(const struct context *context, unsigned leg, const u
 	cycle->own.tried = next;
 }
 
-void heartbeat_read_ended(const struct context *context, unsigned leg, const uint8_t *bytes, size_t size)
+void heartbeat_read_ended(const struct context *context, const struct disk_request *request,
+			  const uint8_t *bytes, size_t size)
 {
+	unsigned leg = leg_set_first(request->legs);
 	struct leg_cycle *cycle = &context->heartbeat->legs[leg];
 
-	if (!cycle->reading)
-		return;
-	cycle->reading = false;
 	if (bytes == NULL) {
 		cycle->retry_ns = context->host->now_ns + INTERVAL_NS;
 		cycle->round_ended = context->heartbeat->round;
 		own_blocks_write_ended(context, leg, -EIO);
 		return;
 	}
-	disks_note_read(context, leg, cycle->begun_ns);
+	disks_note_read(context, leg, request->begun_ns);
 	heartbeats_update(&cycle->disk, bytes, (node_id_t)(size / HEARTBEAT_NODE_BYTES));
 	if (!check(context, leg))
 		return;
@@ -530,21 +500,18 @@ void heartbeat_read_ended(const struct context *context, unsigned leg, const uin
 		write_heartbeat(context, leg, bytes);
 }
 
-void heartbeat_write_ended(const struct context *context, uint64_t token, int error)
+void heartbeat_write_ended(const struct context *context, const struct disk_request *request, int error)
 {
-	unsigned leg = TOKEN_LEG(token);
+	unsigned leg = leg_set_first(request->legs);
 	struct leg_cycle *cycle = &context->heartbeat->legs[leg];
 
-	if (token != cycle->write_token)
-		return;
-	cycle->write_token = 0;
 	own_blocks_write_ended(context, leg, error);
 	cycle->writes_placeholder &= error == 0;
 	if (cycle->writes_placeholder)
 		return;
 	cycle->round_ended = cycle->round_writing;
 	if (error != 0) {
-		if (token == disks_leg_token(context, FOR_HEARTBEAT, leg))
+		if (!leg_set_has(request->closed, leg))
 			disks_fail_write(context, leg, "its metadata could not be written");
 		return;
 	}

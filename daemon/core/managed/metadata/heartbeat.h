@@ -9,6 +9,7 @@
 #define DAEMON_CORE_MANAGED_METADATA_HEARTBEAT_H
 
 #include "daemon/core/managed/metadata/context.h"
+#include "daemon/core/managed/metadata/disk_io.h"
 
 /* What this node knows of its own heartbeats on one disk. It outlasts closing and reopening that disk. */
 struct own_history {
@@ -27,10 +28,8 @@ struct leg_cycle {
 	uint64_t generation_seen;    /* the disk has had this epoch; `re-add` removes its ballots */
 	struct disk_fault suspected; /* by the previous read */
 
-	bool reading;
-	uint64_t write_token;	 /* of the write in flight; 0: none */
 	bool writes_placeholder; /* the last write was one, and is not repeated unless it fails */
-	uint64_t begun_ns, retry_ns;
+	uint64_t retry_ns;
 	uint64_t reads_begun, read_passed, read_required; /* numbers of reads */
 	uint64_t round_writing, round_ended;
 };
@@ -72,12 +71,6 @@ const struct heartbeats *heartbeat_disk(const struct context *context, unsigned 
 void heartbeat_verify(const struct context *context, unsigned leg);
 bool heartbeat_is_verified(const struct context *context, unsigned leg);
 
-/* For how long the disk has not answered a read or write; 0 only if none is pending. */
-uint64_t heartbeat_pending_ns(const struct context *context, unsigned leg);
-
-/* A write is in flight, even if its disk was closed since. */
-bool heartbeat_is_writing(const struct context *context, unsigned leg);
-
 /* --- heartbeats --- */
 
 /* Begin or end with two heartbeats in a row. The second carries the receipts for the first. */
@@ -96,7 +89,8 @@ bool heartbeat_round_is_over(const struct context *context, uint64_t round);
 /* --- events --- */
 
 bool heartbeat_advance(const struct context *context);
-void heartbeat_read_ended(const struct context *context, unsigned leg, const uint8_t *bytes, size_t size);
-void heartbeat_write_ended(const struct context *context, uint64_t token, int error);
+void heartbeat_read_ended(const struct context *context, const struct disk_request *request,
+			  const uint8_t *bytes, size_t size);
+void heartbeat_write_ended(const struct context *context, const struct disk_request *request, int error);
 
 #endif

@@ -22,23 +22,9 @@ struct extent peers_extent(uint32_t slots)
 			       .size_bytes = slots * BLOCK_BYTES};
 }
 
-void peers_read(struct peers *peers, struct host *host, uint32_t slots, unsigned leg, uint32_t disk,
-		uint64_t token)
+void peers_begin_read(struct peers *peers, unsigned leg)
 {
-	struct extent *extent;
-	struct effect *effect;
-
-	if (peers->reading[leg] != 0 || peers->wanted <= peers->finished || host->now_ns < peers->retry_ns ||
-	    disk == 0)
-		return;
 	peers->reading[leg] = ++peers->begun;
-	host->header_reads++;
-	extent = effect_memory(&host->effects, sizeof(*extent));
-	*extent = peers_extent(slots);
-	effect = effect_add(&host->effects, EFFECT_READ, token);
-	effect->disks[0] = disk;
-	effect->io.extents = extent;
-	effect->io.count = 1;
 }
 
 void peers_update(struct peers *peers, const struct host *host, unsigned leg, const uint8_t *bytes,
@@ -72,7 +58,6 @@ void peers_take(struct peers *peers, const struct host *host, unsigned leg, cons
 {
 	uint64_t number = peers->reading[leg];
 
-	peers->reading[leg] = 0;
 	/* What was read from the other leg meanwhile is newer. */
 	if (number <= peers->finished)
 		return;
@@ -85,11 +70,6 @@ void peers_take(struct peers *peers, const struct host *host, unsigned leg, cons
 	peers_update(peers, host, leg, bytes, size);
 	peers->finished = number;
 	peers->failing_since_ns = 0;
-}
-
-void peers_forget_read(struct peers *peers, unsigned leg)
-{
-	peers->reading[leg] = 0;
 }
 
 bool peers_unreadable(const struct peers *peers, node_id_t node)

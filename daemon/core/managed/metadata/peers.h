@@ -25,7 +25,7 @@ struct peers {
 	uint8_t sectors[SLOTS_MAX][2 * SECTOR_BYTES];
 	uint64_t changed_ns[SLOTS_MAX];	  /* when they were first read */
 	uint64_t wanted, begun, finished; /* numbers of reads */
-	uint64_t reading[LEGS];		  /* the one that is under way there, for a disk may hang; 0: none */
+	uint64_t reading[LEGS];		  /* the last one that has begun there, for a disk may hang */
 	uint64_t retry_ns, failing_since_ns;
 };
 
@@ -35,9 +35,19 @@ bool peers_answered(const struct peers *peers, uint64_t ticket);
 /* Where the headers of a mirror with so many slots lie. */
 struct extent peers_extent(uint32_t slots);
 
-/* Begin a read from `disk`, which is that of `leg`, if one is wanted and none is under way there. */
-void peers_read(struct peers *peers, struct host *host, uint32_t slots, unsigned leg, uint32_t disk,
-		uint64_t token);
+/* A question is open. */
+static inline bool peers_are_awaited(const struct peers *peers)
+{
+	return peers->wanted > peers->finished;
+}
+
+/* No read begins before then, because the last one has failed. */
+static inline uint64_t peers_retry_ns(const struct peers *peers)
+{
+	return peers->retry_ns;
+}
+
+void peers_begin_read(struct peers *peers, unsigned leg);
 
 /* Take over headers that were read with something else. */
 void peers_update(struct peers *peers, const struct host *host, unsigned leg, const uint8_t *bytes,
@@ -46,9 +56,6 @@ void peers_update(struct peers *peers, const struct host *host, unsigned leg, co
 /* The read from that leg has ended, with an error if `bytes` is NULL. */
 void peers_take(struct peers *peers, const struct host *host, unsigned leg, const uint8_t *bytes,
 		size_t size);
-
-/* The leg has lost its disk, or gets another one: nobody waits for what the former one answers. */
-void peers_forget_read(struct peers *peers, unsigned leg);
 
 /* The node's header is damaged, or needs a newer release. */
 bool peers_unreadable(const struct peers *peers, node_id_t node);

@@ -306,20 +306,14 @@ static void blocks_return(const struct slot_blocks *from, struct slot_blocks *to
 	region_set_union_with(&to->resync_bits, &from->resync_bits);
 }
 
-struct round {
-	struct extent *extents;
-	uint8_t *data;
-	size_t count;
-};
-
-static uint8_t *round_block(struct round *round, uint64_t offset_bytes)
+static uint8_t *round_block(struct slot_round *round, uint64_t offset_bytes)
 {
 	round->extents[round->count] = (struct extent){.offset_bytes = offset_bytes,
 						       .size_bytes = BLOCK_BYTES};
 	return round->data + round->count++ * BLOCK_BYTES;
 }
 
-static void round_bitmap(struct round *round, const struct region_set *blocks,
+static void round_bitmap(struct slot_round *round, const struct region_set *blocks,
 			 const struct region_set *regions, uint64_t offset_bytes)
 {
 	for (region_t block = 0; region_set_next(blocks, block, &block); block++)
@@ -328,8 +322,8 @@ static void round_bitmap(struct round *round, const struct region_set *blocks,
 }
 
 /* A node that follows a grow schedules the new regions itself (follow.c). */
-static void round_resync_bits(struct round *round, struct slot *slot, const struct superblock *superblock,
-			      node_id_t node)
+static void round_resync_bits(struct slot_round *round, struct slot *slot,
+			      const struct superblock *superblock, node_id_t node)
 {
 	struct region_set all = REGION_SET_EMPTY;
 
@@ -343,15 +337,6 @@ static void round_resync_bits(struct round *round, struct slot *slot, const stru
 	round_bitmap(round, &slot->writing.resync_bits, region_set_is_empty(&all) ? &slot->resync_bits : &all,
 		     superblock_resync_offset(superblock, node));
 	region_set_fini(&all);
-}
-
-static leg_set_t legs_with_disk(const uint32_t disks[LEGS])
-{
-	leg_set_t legs = 0;
-
-	for (unsigned leg = 0; leg < LEGS; leg++)
-		legs |= disks[leg] != 0 ? leg_bit(leg) : 0;
-	return legs;
 }
 
 /* A mirror of two legs needs none: each of its resync bits is for the other leg. */
@@ -371,17 +356,13 @@ static void update_scope(struct slot *slot, const struct superblock *superblock)
 	slot->header.scope = scope;
 }
 
-bool slot_write(struct slot *slot, struct host *host, const struct superblock *superblock,
-		const uint32_t disks[LEGS], uint32_t read_disk, uint64_t token)
+struct slot_round slot_begin_round(struct slot *slot, struct host *host, const struct superblock *superblock)
 {
 	struct slot_blocks *from = blocks_are_empty(&slot->changed) ? &slot->missed : &slot->changed;
 	unsigned room = host->config.round_blocks, taken = 0;
 	node_id_t node = host->config.node;
-	struct round round = {0};
-	struct effect *effect;
+	struct slot_round round = {0};
 
-	if (slot->in_round || !slot->urgent || host->now_ns < slot->retry_ns || legs_with_disk(disks) == 0)
-		return false;
 	if (slot->changed.header || !region_set_is_empty(&slot->changed.resync_bits))
 		update_scope(slot, superblock);
 	if (from->header) {
@@ -398,7 +379,7 @@ bool slot_write(struct slot *slot, struct host *host, const struct superblock *s
 	slot->round_reaches = blocks_are_empty(&slot->changed) ? slot->version : slot->reached;
 	if (taken == 0) {
 		slot->durable = slot->reached = slot->version;
-		return true;
+		return round;
 	}
 	round.extents = effect_memory(&host->effects, taken * sizeof(*round.extents));
 	round.data = effect_memory(&host->effects, (size_t)taken * BLOCK_BYTES);
@@ -408,32 +389,12 @@ bool slot_write(struct slot *slot, struct host *host, const struct superblock *s
 	round_bitmap(&round, &slot->writing.marks, &slot->marks, superblock_marks_offset(superblock, node));
 	assert(round.count == taken);
 
-	slot->in_round = true;
-	slot->round_ns = host->now_ns;
-	host->slot_writes++;
-	effect = effect_add(&host->effects, EFFECT_WRITE, token);
-	memcpy(slot->round_disks, disks, sizeof(slot->round_disks));
-	memcpy(effect->disks, disks, sizeof(effect->disks));
-	effect->io.extents = round.extents;
-	effect->io.count = round.count;
-	effect->io.data = round.data;
-	for (unsigned leg = 0; leg < LEGS && slot->wants_headers && read_disk != 0; leg++) {
-		if (disks[leg] != read_disk)
-			continue;
-		effect->io.after = peers_extent(superblock->slots);
-		effect->io.after_disk = slot->after_leg = leg;
-		host->header_reads++;
-	}
+	round.wants_headers = slot->wants_headers;
 	slot->wants_headers = false;
-	return false;
+	return round;
 }
 
-void slot_leg_missed(struct slot *slot, unsigned leg)
-{
-	slot->lagging |= leg_bit(leg);
-}
-
-void slot_leg_written(struct slot *slot, unsigned leg)
+static void leg_written(struct slot *slot, unsigned leg)
 {
 	if (slot->round_version > slot->durable)
 		slot->lagging &= ~leg_bit(leg);
@@ -443,13 +404,20 @@ void slot_leg_written(struct slot *slot, unsigned leg)
 	slot->life_stored[leg] = slot->header_life;
 }
 
-void slot_written(struct slot *slot, const struct host *host, bool reached, bool durable)
+void slot_end_round(struct slot *slot, const struct host *host, const struct superblock *superblock,
+		    leg_set_t written, uint64_t begun_ns)
 {
-	slot->in_round = false;
-	slot->tried_ns = slot->round_ns;
+	leg_set_t missed = superblock_members(superblock) & ~written;
+	bool reached = (written & superblock_in_sync(superblock)) != 0;
+
+	for (unsigned leg = 0; leg < LEGS; leg++)
+		if (leg_set_has(written, leg))
+			leg_written(slot, leg);
+	slot->lagging |= missed;
+	slot->tried_ns = begun_ns;
 	if (reached)
 		slot->reached = slot->round_reaches;
-	if (durable) {
+	if (missed == 0) {
 		slot->durable = slot->round_version;
 		slot->failing_since_ns = 0;
 	} else {
@@ -465,9 +433,4 @@ void slot_retry_soon(struct slot *slot, const struct host *host)
 	slot->failing_since_ns = 0;
 	if (slot->retry_ns > host->now_ns + BACKOFF_RETRY_NS)
 		slot->retry_ns = host->now_ns;
-}
-
-leg_set_t slot_writing_legs(const struct slot *slot)
-{
-	return slot->in_round ? legs_with_disk(slot->round_disks) : 0;
 }

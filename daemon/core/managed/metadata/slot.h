@@ -40,12 +40,8 @@ struct slot {
 	struct slot_blocks
 	    missed; /* on a good leg, but not on all: written again when nothing else is left */
 	struct slot_blocks writing;
-	bool in_round;
-	uint32_t round_disks[LEGS];
 	uint64_t round_version;		     /* becomes durable with the round */
 	uint64_t round_reaches;		     /* likewise for `reached` */
-	unsigned after_leg;		     /* from which the headers are read after it */
-	uint64_t round_ns;		     /* when it began */
 	uint64_t tried_ns;		     /* when the last round that has ended began */
 	uint64_t header_version;	     /* when the header was last taken for a round */
 	uint64_t header_life;		     /* the incarnation in that header */
@@ -115,23 +111,34 @@ uint64_t slot_hurry(struct slot *slot);
 
 bool slot_is_durable(const struct slot *slot, uint64_t version);
 
-/* Begin a round if one is needed and none is under way. True: all is durable without one. The headers of all nodes are read
- * after it, from `read_disk`, if a write wants them; the next round waits for that, too. */
-bool slot_write(struct slot *slot, struct host *host, const struct superblock *superblock,
-		const uint32_t disks[LEGS], uint32_t read_disk, uint64_t token);
+/* --- rounds, for slot_io.c --- */
 
-/* This leg has accepted the round. Call it before slot_written(). */
-void slot_leg_written(struct slot *slot, unsigned leg);
-void slot_leg_missed(struct slot *slot, unsigned leg);
+static inline bool slot_is_awaited(const struct slot *slot)
+{
+	return slot->urgent;
+}
 
-/* The round has ended on that many legs: `reached` a good one, `durable` every one that is not out. Unless it is durable
- * the same blocks are written again in a while. */
-void slot_written(struct slot *slot, const struct host *host, bool reached, bool durable);
+/* No round begins before then, because the last one has failed. */
+static inline uint64_t slot_retry_ns(const struct slot *slot)
+{
+	return slot->retry_ns;
+}
+
+/* The blocks to write. They live as long as the effects of this step. */
+struct slot_round {
+	struct extent *extents;
+	uint8_t *data;
+	size_t count;	    /* 0: everything is durable, and no round has begun */
+	bool wants_headers; /* of all nodes, right after it */
+};
+
+struct slot_round slot_begin_round(struct slot *slot, struct host *host, const struct superblock *superblock);
+
+/* These legs have taken it. Unless all members have, the same blocks are written again in a while. */
+void slot_end_round(struct slot *slot, const struct host *host, const struct superblock *superblock,
+		    leg_set_t written, uint64_t begun_ns);
 
 /* The legs may have changed, so end the back-off. */
 void slot_retry_soon(struct slot *slot, const struct host *host);
-
-/* The legs to which a write is in flight. */
-leg_set_t slot_writing_legs(const struct slot *slot);
 
 #endif

@@ -5,6 +5,7 @@
 #include <string.h>
 #include <syslog.h>
 
+#include "daemon/core/managed/metadata/disk_io.h"
 #include "daemon/core/managed/metadata/disks.h"
 #include "daemon/core/managed/metadata/own_blocks.h"
 #include "daemon/core/managed/metadata/pledge.h"
@@ -138,22 +139,12 @@ bool superblock_detect_newer_format(const struct context *context, const char *p
 	return false;
 }
 
-bool superblock_read_is_pending(const struct context *context, unsigned leg, uint64_t *ret_begun_ns)
-{
-	const struct leg_read *read = &context->reader->reads[leg];
-
-	*ret_begun_ns = read->begun_ns;
-	return read->begun > read->ended;
-}
-
 void superblock_advance(const struct context *context)
 {
 	struct superblock_reader *reader = context->reader;
 
 	for (unsigned leg = 0; leg < LEGS; leg++) {
 		struct leg_read *read = &reader->reads[leg];
-		struct extent *extent;
-		struct effect *effect;
 
 		if (!generation_has_epoch(context->superblock.generation) &&
 		    read->own_writes != own_blocks_writes(context, leg)) {
@@ -164,14 +155,8 @@ void superblock_advance(const struct context *context)
 		    read->begun > read->ended)
 			continue;
 		read->begun = reader->last_ticket;
-		read->begun_ns = context->host->now_ns;
-		extent = effect_memory(&context->host->effects, sizeof(*extent));
-		extent->size_bytes = SUPERBLOCK_AREA_BYTES;
-		effect = effect_add(&context->host->effects, EFFECT_READ,
-				    disks_leg_token(context, FOR_SUPERBLOCKS, leg));
-		effect->disks[0] = disks_get(context, leg)->handle;
-		effect->io.extents = extent;
-		effect->io.count = 1;
+		disk_io_read(context, FOR_SUPERBLOCKS, leg,
+			     &(struct extent){.size_bytes = SUPERBLOCK_AREA_BYTES}, 1);
 	}
 }
 
@@ -187,7 +172,14 @@ void superblock_forget_read(const struct context *context, unsigned leg)
 	struct leg_read *read = &context->reader->reads[leg];
 
 	read->begun = read->ended;
-	read->begun_ns = context->host->now_ns;
+}
+
+/* If no read is in flight, the next one is about to begin. */
+static uint64_t late_from_ns(const struct context *context, unsigned leg)
+{
+	uint64_t begun_ns = disk_io_begun_ns(context, FOR_SUPERBLOCKS, leg_bit(leg));
+
+	return (begun_ns == NEVER_NS ? context->host->now_ns : begun_ns) + HANG_NS;
 }
 
 static enum superblock_result leg_result(const struct context *context, uint64_t ticket, unsigned leg)
@@ -198,7 +190,7 @@ static enum superblock_result leg_result(const struct context *context, uint64_t
 		return SUPERBLOCK_FAILED;
 	if (read->ended >= ticket)
 		return read->failed ? SUPERBLOCK_FAILED : SUPERBLOCK_KNOWN;
-	return context_is_due(context, read->begun_ns + HANG_NS) ? SUPERBLOCK_LATE : SUPERBLOCK_PENDING;
+	return context_is_due(context, late_from_ns(context, leg)) ? SUPERBLOCK_LATE : SUPERBLOCK_PENDING;
 }
 
 enum superblock_result superblock_read_result(const struct context *context, uint64_t ticket, leg_set_t legs)
@@ -232,8 +224,10 @@ bool superblock_is_read_back(const struct context *context, unsigned leg)
 		leg_result(context, read->read_back, leg) != SUPERBLOCK_PENDING);
 }
 
-void superblock_read_ended(const struct context *context, unsigned leg, const uint8_t *bytes, size_t size)
+void superblock_read_ended(const struct context *context, const struct disk_request *request,
+			   const uint8_t *bytes, size_t size)
 {
+	unsigned leg = leg_set_first(request->legs);
 	struct leg_read *read = &context->reader->reads[leg];
 	struct superblock found;
 	struct ballots ballots;
@@ -249,17 +243,15 @@ void superblock_read_ended(const struct context *context, unsigned leg, const ui
 				 found.generation == context->superblock.generation
 			     ? found.generation
 			     : 0;
-	disks_note_read(context, leg, read->begun_ns);
+	disks_note_read(context, leg, request->begun_ns);
 	superblock_learn(context, &found);
 }
 
 void superblock_overtake_read(const struct context *context, unsigned leg, const uint8_t *bytes, size_t size)
 {
 	struct superblock found;
-	uint64_t begun_ns;
 
-	if (!context_is_active(context) || !superblock_read_is_pending(context, leg, &begun_ns) ||
-	    context->host->now_ns < begun_ns + HANG_NS)
+	if (!context_is_active(context) || context->host->now_ns < late_from_ns(context, leg))
 		return;
 	for (size_t at = 0; at + BLOCK_BYTES <= size; at += BLOCK_BYTES)
 		if (superblock_decode_block(bytes + at, &found) == SUPERBLOCK_GOOD &&

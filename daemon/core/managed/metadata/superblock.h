@@ -9,12 +9,12 @@
 #define DAEMON_CORE_MANAGED_METADATA_SUPERBLOCK_H
 
 #include "daemon/core/managed/metadata/context.h"
+#include "daemon/core/managed/metadata/disk_io.h"
 #include "protocol/disk/selection.h"
 
 /* Each disk is read by itself, because one may hang. */
 struct leg_read {
-	uint64_t begun, ended; /* tickets */
-	uint64_t begun_ns;
+	uint64_t begun, ended;		/* tickets */
 	uint64_t own_writes, read_back; /* see superblock_is_read_back() */
 	bool failed;
 	struct uuid disk;
@@ -63,11 +63,9 @@ node_set_t superblock_forcers(const struct context *context);
 leg_set_t superblock_lacking(const struct context *context);
 bool superblock_is_spread(const struct context *context);
 
-/* True if a read from the leg's disk is in flight; it began at `ret_begun_ns`. */
-bool superblock_read_is_pending(const struct context *context, unsigned leg, uint64_t *ret_begun_ns);
-
 /* `bytes` is NULL after an error. */
-void superblock_read_ended(const struct context *context, unsigned leg, const uint8_t *bytes, size_t size);
+void superblock_read_ended(const struct context *context, const struct disk_request *request,
+			   const uint8_t *bytes, size_t size);
 
 /* One request can be stuck while the disk answers others. Then learn a new epoch from these blocks, which a heartbeat has read. */
 void superblock_overtake_read(const struct context *context, unsigned leg, const uint8_t *bytes, size_t size);

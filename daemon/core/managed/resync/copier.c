@@ -2,6 +2,7 @@
 #include "daemon/core/managed/resync/copier.h"
 
 #include "daemon/core/managed/metadata/change.h"
+#include "daemon/core/managed/metadata/disk_io.h"
 #include "daemon/core/managed/metadata/disks.h"
 #include "daemon/core/managed/metadata/nodes.h"
 
@@ -91,7 +92,7 @@ static bool unlock(struct copier *copier)
  * alone (hazard B7, write caches). */
 static void flush(struct copier *copier)
 {
-	disks_flush_begin(copier->context, FOR_COPY_FLUSH);
+	disk_io_flush(copier->context, FOR_COPY_FLUSH, superblock_members(&copier->context->superblock));
 	machine_move(&copier->state, COPIER_FLUSHING);
 }
 
@@ -278,8 +279,7 @@ static bool finish(struct copier *copier)
 	if (!peers_answered(copier->context->peers, copier->ticket))
 		return false;
 	/* Another flush may be the one that reports the loss of what was written. */
-	if ((copier->job->merges || copier->job->kind == COPY_ALL) &&
-	    disks_flush_any_is_pending(copier->context))
+	if ((copier->job->merges || copier->job->kind == COPY_ALL) && disk_io_is_flushing(copier->context))
 		return false;
 	merger_keep_findings(&copier->merger, copier->window);
 	copier->job->finish(copier->job, copier->window);

@@ -3,6 +3,7 @@
 
 #include <syslog.h>
 
+#include "daemon/core/managed/metadata/disk_io.h"
 #include "daemon/core/managed/metadata/disks.h"
 #include "daemon/core/managed/metadata/heartbeat.h"
 #include "daemon/core/managed/metadata/nodes.h"
@@ -103,18 +104,14 @@ static struct extent marks_extent(const struct range_lock *lock, node_id_t node)
 static void read_slots(struct range_lock *lock)
 {
 	const struct context *context = lock->context;
-	struct extent *extents = effect_memory(&context->host->effects, (1 + SLOTS_MAX) * sizeof(*extents));
-	struct effect *effect = effect_add(&context->host->effects, EFFECT_READ,
-					   disks_read_token(context, FOR_RANGE_LOCK));
+	struct extent extents[1 + SLOTS_MAX] = {peers_extent(context->superblock.slots)};
+	size_t count = 1;
 
-	lock->read_leg = TOKEN_LEG(effect->token);
+	lock->read_leg = disks_read_leg(context);
 	lock->nodes_read = other_nodes_in_use(context);
-	extents[0] = peers_extent(context->superblock.slots);
-	effect->io.count = 1;
 	NODE_FOREACH (node, lock->nodes_read)
-		extents[effect->io.count++] = marks_extent(lock, node);
-	effect->disks[0] = disks_read_handle(context);
-	effect->io.extents = extents;
+		extents[count++] = marks_extent(lock, node);
+	disk_io_read(context, FOR_RANGE_LOCK, lock->read_leg, extents, count);
 	for (unsigned leg = 0; leg < LEGS; leg++)
 		if (leg_set_has(legs_to_read(lock), leg))
 			heartbeat_verify(context, leg);

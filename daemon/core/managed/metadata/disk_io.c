@@ -1,0 +1,236 @@
+/* SPDX-License-Identifier: GPL-2.0-or-later */
+#include "daemon/core/managed/metadata/disk_io.h"
+
+#include <assert.h>
+#include <errno.h>
+#include <string.h>
+
+#define REQUEST_FOREACH(each, io)                                                                            \
+	for (struct disk_request * (each) = (io)->requests; (each) < (io)->requests + (io)->count; (each)++)
+
+/* --- requests --- */
+
+static struct effect *begin(const struct context *context, enum effect_type type, uint64_t token,
+			    leg_set_t legs)
+{
+	struct disk_io *io = context->io;
+
+	assert(io->count < sizeof(io->requests) / sizeof(io->requests[0]));
+	io->requests[io->count++] = (struct disk_request){.token = token,
+							  .begun_ns = context->host->now_ns,
+							  .type = type,
+							  .legs = legs};
+	return effect_add(&context->host->effects, type, token);
+}
+
+static struct effect *begin_on_leg(const struct context *context, enum effect_type type, enum purpose purpose,
+				   unsigned leg)
+{
+	struct effect *effect = begin(context, type, disks_leg_token(context, purpose, leg), leg_bit(leg));
+
+	effect->disks[0] = disks_get(context, leg)->handle;
+	return effect;
+}
+
+static struct effect *begin_on_legs(const struct context *context, enum effect_type type, uint64_t token,
+				    leg_set_t legs)
+{
+	struct effect *effect = begin(context, type, token, legs);
+
+	for (unsigned leg = 0; leg < LEGS; leg++)
+		effect->disks[leg] = leg_set_has(legs, leg) ? disks_get(context, leg)->handle : 0;
+	return effect;
+}
+
+void disk_io_read(const struct context *context, enum purpose purpose, unsigned leg,
+		  const struct extent *extents, size_t count)
+{
+	struct effect *effect = begin_on_leg(context, EFFECT_READ, purpose, leg);
+	size_t size = count * sizeof(*extents);
+
+	effect->io.extents = memcpy(effect_memory(&context->host->effects, size), extents, size);
+	effect->io.count = count;
+}
+
+struct effect *disk_io_write_heartbeat(const struct context *context, unsigned leg)
+{
+	return begin_on_leg(context, EFFECT_WRITE, FOR_HEARTBEAT, leg);
+}
+
+struct effect *disk_io_write_slot(const struct context *context, leg_set_t legs, unsigned read_leg)
+{
+	return begin_on_legs(context, EFFECT_WRITE, disks_leg_token(context, FOR_SLOT_WRITE, read_leg), legs);
+}
+
+void disk_io_flush(const struct context *context, enum purpose purpose, leg_set_t legs)
+{
+	assert(legs != 0 && !disk_io_is_pending(context, purpose, legs));
+	(void)begin_on_legs(context, EFFECT_FLUSH, disks_leg_token(context, purpose, leg_set_first(legs)),
+			    legs);
+}
+
+static struct disk_request take(struct disk_io *io, struct disk_request *request)
+{
+	struct disk_request taken = *request;
+
+	*request = io->requests[--io->count];
+	return taken;
+}
+
+static bool has_errors_by_leg(const struct disk_request *request)
+{
+	return request->type == EFFECT_FLUSH || TOKEN_PURPOSE(request->token) == FOR_SLOT_WRITE;
+}
+
+/* The errors of a copy are not by leg. The release of its range lock shows a conflict, too. */
+static void note_conflicts(const struct context *context, const struct disk_request *request,
+			   const int errors[LEGS])
+{
+	for (unsigned leg = 0; leg < LEGS; leg++)
+		if (leg_set_has(request->legs & ~request->replaced, leg) &&
+		    errors[has_errors_by_leg(request) ? leg : 0] == -EBADE)
+			disks_note_conflict(context, leg);
+}
+
+struct disk_request disk_io_ended(const struct context *context, const struct event *event)
+{
+	REQUEST_FOREACH (request, context->io)
+		if (request->token == event->token) {
+			note_conflicts(context, request, event->io.errors);
+			return take(context->io, request);
+		}
+	return (struct disk_request){.token = event->token};
+}
+
+/* A disk that was opened again has still lost its cache. */
+bool disk_io_flush_ended(const struct context *context, const struct disk_request *flush,
+			 const int errors[LEGS])
+{
+	bool success = true;
+
+	for (unsigned leg = 0; leg < LEGS; leg++) {
+		if (errors[leg] != 0 && leg_set_has(flush->legs, leg))
+			disks_fail_write(context, leg, "its write cache could not be flushed");
+		success &= errors[leg] == 0;
+	}
+	return success;
+}
+
+void disk_io_disk_closed(const struct context *context, unsigned leg)
+{
+	struct disk_io *io = context->io;
+
+	for (unsigned i = io->count; i-- > 0;) {
+		io->requests[i].closed |= leg_bit(leg);
+		if (io->requests[i].type == EFFECT_READ && io->requests[i].legs == leg_bit(leg))
+			(void)take(io, &io->requests[i]);
+	}
+}
+
+/* The heartbeats of the new disk do not wait for one that hangs on the former. */
+void disk_io_disk_opened(const struct context *context, unsigned leg)
+{
+	struct disk_io *io = context->io;
+
+	if (uuid_equal(&io->opened[leg], &disks_get(context, leg)->id))
+		return;
+	io->opened[leg] = disks_get(context, leg)->id;
+	for (unsigned i = io->count; i-- > 0;) {
+		io->requests[i].replaced |= leg_bit(leg);
+		if (TOKEN_PURPOSE(io->requests[i].token) == FOR_HEARTBEAT &&
+		    io->requests[i].legs == leg_bit(leg))
+			(void)take(io, &io->requests[i]);
+	}
+}
+
+/* --- what is in flight --- */
+
+uint64_t disk_io_begun_ns(const struct context *context, enum purpose purpose, leg_set_t legs)
+{
+	uint64_t begun_ns = NEVER_NS;
+
+	REQUEST_FOREACH (request, context->io)
+		if (TOKEN_PURPOSE(request->token) == purpose && (request->legs & legs) != 0 &&
+		    request->begun_ns < begun_ns)
+			begun_ns = request->begun_ns;
+	return begun_ns;
+}
+
+leg_set_t disk_io_legs(const struct context *context, enum purpose purpose)
+{
+	leg_set_t legs = 0;
+
+	REQUEST_FOREACH (request, context->io)
+		if (TOKEN_PURPOSE(request->token) == purpose)
+			legs |= request->legs;
+	return legs;
+}
+
+bool disk_io_is_flushing(const struct context *context)
+{
+	REQUEST_FOREACH (request, context->io)
+		if (request->type == EFFECT_FLUSH)
+			return true;
+	return false;
+}
+
+/* --- does the disk hang? --- */
+
+/* A request to several disks has one completion, so it does not tell which of them hangs. */
+static bool waits_for_disk(const struct context *context, const struct disk_request *request, unsigned leg)
+{
+	return request->legs == leg_bit(leg) && !leg_set_has(request->replaced, leg) &&
+	       disks_get(context, leg)->handle != 0;
+}
+
+static bool is_of_heartbeat_cycle(const struct disk_request *request)
+{
+	return TOKEN_PURPOSE(request->token) == FOR_HEARTBEAT ||
+	       TOKEN_PURPOSE(request->token) == FOR_HEARTBEATS;
+}
+
+static bool is_probe(const struct disk_request *request)
+{
+	return is_of_heartbeat_cycle(request) || TOKEN_PURPOSE(request->token) == FOR_SUPERBLOCKS;
+}
+
+uint64_t disk_io_silence_ns(const struct context *context, unsigned leg)
+{
+	REQUEST_FOREACH (request, context->io)
+		if (is_of_heartbeat_cycle(request) && waits_for_disk(context, request, leg))
+			return context->host->now_ns - request->begun_ns + 1;
+	return 0;
+}
+
+uint64_t disk_io_stuck_since_ns(const struct context *context, unsigned leg)
+{
+	uint64_t since_ns = NEVER_NS;
+
+	REQUEST_FOREACH (request, context->io)
+		if ((is_probe(request) || request->type == EFFECT_WRITE) &&
+		    waits_for_disk(context, request, leg) && request->begun_ns < since_ns)
+			since_ns = request->begun_ns;
+	return since_ns;
+}
+
+leg_set_t disk_io_stuck_legs(const struct context *context, leg_set_t legs, uint64_t for_ns)
+{
+	leg_set_t stuck = 0;
+
+	for (; legs != 0; legs &= legs - 1) {
+		uint64_t since_ns = disk_io_stuck_since_ns(context, leg_set_first(legs));
+
+		if (since_ns != NEVER_NS && context_is_due(context, since_ns + for_ns))
+			stuck |= leg_bit(leg_set_first(legs));
+	}
+	return stuck;
+}
+
+bool disk_io_is_probing(const struct context *context, unsigned leg, uint64_t for_ns)
+{
+	REQUEST_FOREACH (request, context->io)
+		if (is_probe(request) && waits_for_disk(context, request, leg) &&
+		    !context_is_due(context, request->begun_ns + for_ns))
+			return true;
+	return false;
+}

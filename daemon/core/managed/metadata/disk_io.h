@@ -1,0 +1,88 @@
+/* SPDX-License-Identifier: GPL-2.0-or-later */
+/*
+ * Issues the daemon's metadata reads, metadata writes and flushes, and knows which of them are in flight since when.
+ *
+ * Each purpose has at most one request in flight on a disk.
+ */
+#ifndef DAEMON_CORE_MANAGED_METADATA_DISK_IO_H
+#define DAEMON_CORE_MANAGED_METADATA_DISK_IO_H
+
+#include "daemon/core/managed/metadata/disks.h"
+
+struct disk_request {
+	uint64_t token, begun_ns;
+	enum effect_type type;
+	leg_set_t legs;
+	leg_set_t closed, replaced; /* since then, the leg's disk was closed; or another one was opened */
+};
+
+struct disk_io {
+	struct disk_request requests[PURPOSES_END * LEGS];
+	unsigned count;
+	struct uuid opened[LEGS]; /* last */
+};
+
+/* --- requests --- */
+
+/* The extents are copied. */
+void disk_io_read(const struct context *context, enum purpose purpose, unsigned leg,
+		  const struct extent *extents, size_t count);
+
+/* The caller completes these two. A slot write has one completion, with an error for each leg. Its token names `read_leg`. */
+struct effect *disk_io_write_heartbeat(const struct context *context, unsigned leg);
+struct effect *disk_io_write_slot(const struct context *context, leg_set_t legs, unsigned read_leg);
+
+/* Flush those of the legs whose disk is open. */
+void disk_io_flush(const struct context *context, enum purpose purpose, leg_set_t legs);
+
+/* Call for each completion. The result has no legs if the request is no longer awaited, or is a copy. */
+struct disk_request disk_io_ended(const struct context *context, const struct event *event);
+
+/* Records the failures of a flush. Returns true if there was none. */
+bool disk_io_flush_ended(const struct context *context, const struct disk_request *flush,
+			 const int errors[LEGS]);
+
+/* Reads are awaited only while their disk is open. Writes can still land after that (hazard R8). */
+void disk_io_disk_closed(const struct context *context, unsigned leg);
+void disk_io_disk_opened(const struct context *context, unsigned leg);
+
+/* --- what is in flight --- */
+
+/* When the oldest request for that purpose began on one of these legs, whatever disk it had then; NEVER_NS if there is none. */
+uint64_t disk_io_begun_ns(const struct context *context, enum purpose purpose, leg_set_t legs);
+
+/* The legs that have such a request. */
+leg_set_t disk_io_legs(const struct context *context, enum purpose purpose);
+
+static inline bool disk_io_is_pending(const struct context *context, enum purpose purpose, leg_set_t legs)
+{
+	return (disk_io_legs(context, purpose) & legs) != 0;
+}
+
+/*
+ * A disk reports a lost cache only once, perhaps to a flush that has not completed yet. So no bit is cleared while any flush is
+ * pending, even after another one has succeeded.
+ */
+bool disk_io_is_flushing(const struct context *context);
+
+/* --- does the disk hang? Each caller has its own threshold --- */
+
+/*
+ * For how long the open disk has not answered the heartbeat cycle; 0 only if that has nothing in flight. The cycle never rests for
+ * long, so a silent disk probably answers no request at all.
+ */
+uint64_t disk_io_silence_ns(const struct context *context, unsigned leg);
+
+/*
+ * When the oldest metadata request to this open disk alone began; NEVER_NS if there is none. One request can be stuck while the
+ * disk answers others. A flush does not count, because a large cache takes long.
+ */
+uint64_t disk_io_stuck_since_ns(const struct context *context, unsigned leg);
+
+/* Those of the legs on which that was so long ago. It arms the timer for the others. */
+leg_set_t disk_io_stuck_legs(const struct context *context, leg_set_t legs, uint64_t for_ns);
+
+/* A heartbeat or superblock request is about to show whether the disk works, and is younger than this. It arms the timer. */
+bool disk_io_is_probing(const struct context *context, unsigned leg, uint64_t for_ns);
+
+#endif
