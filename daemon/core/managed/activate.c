@@ -179,7 +179,7 @@ static node_id_t foreign_user(const struct context *context)
 	const struct core_config *config = &context->host->config;
 
 	NODE_FOREACH (node, peers_in_use(context->peers)) {
-		const struct slot_header *header = &context->peers->headers[node - 1];
+		const struct slot_header *header = peers_header(context->peers, node);
 
 		/* The devices show that the slot is this machine's. */
 		if (node == context->node && context_devices_exist(context) &&
@@ -211,7 +211,7 @@ static const char *foreign_user_text(const struct context *context, node_id_t no
 static void refuse_foreign_user(struct mirror *mirror, node_id_t node)
 {
 	const struct context *context = &mirror->context;
-	const struct slot_header *header = &context->peers->headers[node - 1];
+	const struct slot_header *header = peers_header(context->peers, node);
 
 	host_suspect(context->host, node, header->machine, header->boot);
 	mirror->lifecycle.headers_ticket = peers_ask(context->peers);
@@ -286,7 +286,7 @@ static bool incarnation_continues(const struct context *context, const struct sl
 	const struct leg_change *proposal = &context->superblock.proposal;
 
 	if (!context_devices_exist(context) || context->was_suspended ||
-	    peers_adopted(context->peers, context->node))
+	    peers_is_recovered(context->peers, context->node))
 		return false;
 	/* The devices prove what the header said, except for a vote. The pledge covers only votes for a failure. */
 	if (peers_unreadable(context->peers, context->node))
@@ -299,24 +299,23 @@ static bool take_over_slot(struct mirror *mirror)
 {
 	const struct context *context = &mirror->context;
 	struct bitmaps *own = &mirror->lifecycle.own_bitmaps;
-	struct slot_header header = context->peers->headers[context->node - 1];
+	struct slot_header header = *peers_header(context->peers, context->node);
 
 	header.lock = (struct window){0};
 	header.reconnect_open |= peers_unreadable(context->peers, context->node) &&
 				 context_devices_exist(context);
 	/* The node that has recovered this slot has resynced these regions, or has them in its own slot. */
-	if (header.state == SLOT_LEFT && peers_adopted(context->peers, context->node))
+	if (header.state == SLOT_LEFT && peers_is_recovered(context->peers, context->node))
 		region_set_clear(&own->resync_bits);
 	if (context_devices_exist(context))
 		region_set_copy(&table_holder(tables_inherited(&mirror->tables))->regions, &own->marks);
-	slot_load(context->slot, context_regions(context), &header, &own->marks);
+	slot_load(context->slot, context_regions(context), &header, &own->marks, &own->beyond);
 	bitmaps_take_over_resync(own, context->slot);
 	region_set_clear(&own->resync_bits);
-	region_set_move(&context->slot->beyond, &own->beyond);
 	reconnect_load(&mirror->reconnect);
 	/* Only the previous daemon knew whether the last writes have failed, and which bits it had cleared recently. */
 	if (!mirror->lifecycle.handed_over || !incarnation_continues(context, &header))
-		slot_add_resync(context->slot, &context->slot->marks);
+		slot_add_resync(context->slot, slot_marks(context->slot));
 	unreadable_reclaim(context);
 	if (context->inherited)
 		cleared_inherit(context, incarnation_continues(context, &header) ? header.life : 0);
@@ -430,24 +429,14 @@ static bool wait_for_missing_disk(struct mirror *mirror)
 	return lifecycle_wait(mirror, CONDITION(code, .advice = missing_disk_advice(context)));
 }
 
-/* The legs may differ wherever the previous incarnation has left a write-intent bit. */
 static bool begin_incarnation(struct mirror *mirror)
 {
 	const struct context *context = &mirror->context;
-	struct slot *slot = context->slot;
 
-	slot_add_resync(slot, &slot->marks);
 	if (reconnect_is_interrupted(&mirror->reconnect))
-		slot_resync_all(slot, context_regions(context));
-	slot->header.state = SLOT_IN_USE;
-	slot->header.machine = context->host->config.machine;
-	slot->header.boot = context->host->config.boot;
-	slot->header.life = host_random(context->host);
-	slot->header.lock = (struct window){0};
-	slot->header.vote = 0;
+		slot_resync_all(context->slot, context_regions(context));
+	mirror->lifecycle.slot_version = slot_begin_incarnation(context->slot, context->host);
 	pledge_reset(context);
-	/* Without its pledge this node may follow a proposal that it had to ignore, and needs time to read that. */
-	lifecycle_store_header(mirror);
 	mirror->context.slot_claimed = true;
 	return lifecycle_move(mirror, PHASE_ENTERING);
 }
@@ -652,8 +641,7 @@ static bool become_active(struct mirror *mirror)
 		return lifecycle_move(mirror, PHASE_ACTIVE);
 	}
 	lifecycle->slot_generation = context->superblock.generation;
-	slot_rewrite(context->slot, context_regions(context));
-	lifecycle->slot_version = slot_hurry(context->slot);
+	lifecycle->slot_version = slot_rewrite(context->slot, context_regions(context));
 	return lifecycle_move(mirror, PHASE_ENTERING);
 }
 
@@ -711,8 +699,8 @@ static bool give_up_if_unwritable(struct mirror *mirror)
 static bool give_up_if_unreadable(struct mirror *mirror)
 {
 	const struct context *context = &mirror->context;
-	uint64_t since_ns = context->peers->failing_since_ns != 0
-				? context->peers->failing_since_ns
+	uint64_t since_ns = peers_failing_since_ns(context->peers) != 0
+				? peers_failing_since_ns(context->peers)
 				: mirror->lifecycle.own_bitmaps.failing_since_ns;
 
 	if (context_phase(context) != PHASE_LOADING || context->inherited || since_ns == 0 ||

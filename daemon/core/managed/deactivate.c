@@ -133,8 +133,8 @@ static bool leaves_proposal_behind(const struct mirror *mirror)
 static bool slot_is_stored(const struct mirror *mirror, uint64_t version)
 {
 	return slot_is_durable(&mirror->slot, version) ||
-	       (leaves_disk_behind(mirror) &&
-		(mirror->slot.reached >= version || context_superblock_is_old(&mirror->context)));
+	       (leaves_disk_behind(mirror) && (slot_is_on_a_leg_in_sync(&mirror->slot, version) ||
+					       context_superblock_is_old(&mirror->context)));
 }
 
 /* Only this node knows that a leg may have lost its cache, and so must not become the only copy. It stays until that leg is out. */
@@ -167,7 +167,7 @@ static bool is_flushed(struct mirror *mirror)
 
 	if (disk_io_is_pending(context, FOR_RELEASE_FLUSH, ALL_LEGS))
 		return false;
-	if (region_set_is_empty(&context->slot->marks) ||
+	if (region_set_is_empty(slot_marks(context->slot)) ||
 	    (open & disks_working(context) & ~mirror->lifecycle.flushed) == 0)
 		return true;
 	/* A disk that has failed lately may take the slot all the same. */
@@ -187,17 +187,9 @@ static bool leaves_slot_in_use(const struct mirror *mirror)
 static bool release_slot(struct mirror *mirror)
 {
 	const struct context *context = &mirror->context;
-	struct slot *slot = context->slot;
-	bool was_released = slot->header.state != SLOT_IN_USE;
 
-	slot->header.state = region_set_is_empty(&slot->resync_bits) &&
-				     region_set_is_empty(&slot->retained) && !slot->header.reconnect_open
-				 ? SLOT_EMPTY
-				 : SLOT_LEFT;
-	/* Other nodes recover each incarnation once, and may have recovered this one already. */
-	if (nodes_self_is_declared_dead(context) || was_released)
-		slot->header.life = host_random(context->host);
-	lifecycle_store_header(mirror);
+	mirror->lifecycle.slot_version = slot_release(context->slot, context->host,
+						      nodes_self_is_declared_dead(context));
 	return lifecycle_move(mirror, PHASE_LEAVING);
 }
 
@@ -217,7 +209,7 @@ static bool drop_marks(struct mirror *mirror)
 	if (disks_lack_data(context))
 		search_close_broken(context);
 	if (linger_needs_resync(&mirror->linger))
-		slot_add_resync(slot, &slot->marks);
+		slot_add_resync(slot, slot_marks(slot));
 	/* This node stops, and tells the others. The command need not wait for the disk to come back. */
 	if (isolation_is_lasting(&mirror->isolation)) {
 		mirror->context.participates = false;
@@ -230,10 +222,10 @@ static bool drop_marks(struct mirror *mirror)
 	if (writes_to_former_disk(context))
 		return false;
 	if (leaves_disk_behind(mirror) || leaves_proposal_behind(mirror)) {
-		slot_add_resync(slot, &slot->marks);
+		slot_add_resync(slot, slot_marks(slot));
 		return is_flushed(mirror) && release_slot(mirror);
 	}
-	return region_set_is_empty(&slot->marks) && disks_all_work(context) &&
+	return region_set_is_empty(slot_marks(slot)) && disks_all_work(context) &&
 	       linger_is_idle(&mirror->linger) &&
 	       peers_answered(context->peers, mirror->lifecycle.headers_ticket) && release_slot(mirror);
 }
@@ -249,10 +241,10 @@ static bool leave(struct mirror *mirror)
 	/* No write may land after the next activation has read the slot. */
 	if (disk_io_is_pending(context, FOR_SLOT_WRITE, ALL_LEGS) ||
 	    (lifecycle->slot_version > 0 && (!slot_is_stored(mirror, lifecycle->slot_version) ||
-					     !slot_is_stored(mirror, slot->resync_version))))
+					     !slot_is_stored(mirror, slot_resync_version(slot)))))
 		return false;
 	/* A disk has failed since the release. Other nodes may have recovered the slot without the new regions. */
-	if (lifecycle->slot_version > 0 && slot->resync_version > lifecycle->slot_version)
+	if (lifecycle->slot_version > 0 && slot_resync_version(slot) > lifecycle->slot_version)
 		return lifecycle_move(mirror, PHASE_DROPPING);
 	heartbeat_stop(context);
 	return lifecycle_move(mirror, PHASE_STOPPING);

@@ -139,7 +139,7 @@ static bool explain_unreadable_header(const struct mirror *mirror, struct status
 		status_help(trouble,
 			    "wait 10 s for node %u to rewrite it. Then there: mirrorlogctl deactivate %s",
 			    node, context->name);
-	else if (node_set_has(context->peers->departed, node))
+	else if (node_set_has(peers_departed(context->peers), node))
 		status_help(trouble,
 			    "wait until an active node has recovered the slot, then: mirrorlogctl status");
 	else if (replica_is_member(&context->host->replica, node))

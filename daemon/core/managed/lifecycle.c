@@ -68,12 +68,6 @@ void lifecycle_answer(struct mirror *mirror, int error, const char *text)
 	effect_answer(&mirror->context.host->effects, &mirror->lifecycle.command, error, text);
 }
 
-void lifecycle_store_header(struct mirror *mirror)
-{
-	slot_header_changed(&mirror->slot);
-	mirror->lifecycle.slot_version = slot_hurry(&mirror->slot);
-}
-
 void lifecycle_begin_removal(struct mirror *mirror)
 {
 	devices_prepare_removal(&mirror->devices);

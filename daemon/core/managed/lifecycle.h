@@ -25,9 +25,6 @@ bool lifecycle_is_blocked(const struct mirror *mirror);
 /* Answer the command that waits, if there is one. */
 void lifecycle_answer(struct mirror *mirror, int error, const char *text);
 
-/* Write the slot header, and remember the version that must become durable. */
-void lifecycle_store_header(struct mirror *mirror);
-
 void lifecycle_begin_removal(struct mirror *mirror);
 
 /* The mirror can be freed after this. */

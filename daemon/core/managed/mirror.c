@@ -258,8 +258,8 @@ struct mirror *mirror_by_log(struct mirror_list *list, const char *id_text)
 static void watch_unreachable_nodes(const struct context *context)
 {
 	NODE_FOREACH (node, nodes_unreachable(context))
-		host_watch(context->host, node, context->peers->headers[node - 1].machine,
-			   context->peers->headers[node - 1].boot);
+		host_watch(context->host, node, peers_header(context->peers, node)->machine,
+			   peers_header(context->peers, node)->boot);
 }
 
 static bool resume_deferred_command(struct mirror *mirror)
@@ -706,7 +706,7 @@ bool mirror_can_hand_over(const struct mirror *mirror)
 
 	return context_is_active(context) && devices_are_current(&mirror->devices) &&
 	       disks_all_work(context) && !disk_io_is_flushing(context) &&
-	       slot_is_durable(context->slot, context->slot->resync_version);
+	       slot_resync_is_durable(context->slot);
 }
 
 struct request_summary mirror_requests(const struct mirror *mirror)
@@ -742,8 +742,8 @@ struct record_ended mirror_ended_record(const struct mirror *mirror)
 
 	for (unsigned leg = 0; leg < LEGS && context_phase(context) == PHASE_SETTLING; leg++)
 		if (context->superblock.legs[leg].state == LEG_GOOD &&
-		    context->slot->life_stored[leg] != context->slot->header.life)
-			record.lives[leg] = context->slot->life_stored[leg];
+		    slot_stored_incarnation(context->slot, leg) != slot_header(context->slot)->life)
+			record.lives[leg] = slot_stored_incarnation(context->slot, leg);
 	return record;
 }
 
@@ -752,10 +752,10 @@ struct record_mirror mirror_record(const struct mirror *mirror)
 	const struct context *context = &mirror->context;
 	struct record_mirror record = {
 	    .mirror = context->id,
-	    .life = context->slot->header.life,
+	    .life = slot_header(context->slot)->life,
 	    .regions = grow_regions(&mirror->grow),
 	    .generation = context->superblock.generation,
-	    .lock = context->slot->header.lock,
+	    .lock = slot_header(context->slot)->lock,
 	    .wanted = schedule_yield_request(&mirror->copier.schedule),
 	    .role = role(mirror),
 	};

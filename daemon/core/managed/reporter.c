@@ -125,13 +125,13 @@ static void put_mirror(struct frame *frame, const struct mirror *mirror)
 /* `stamp` is said last, when nothing else is left: as long as it is the slot's version there is nothing to compare. */
 static bool regions_are_reported(const struct mirror *mirror, const struct report *report)
 {
-	return report->record.stamp == mirror_context(mirror)->slot->version;
+	return report->record.stamp == slot_version(mirror_context(mirror)->slot);
 }
 
 /* Dirt is told at once: an administrator must not take out the only leg that has everything. */
 static bool resync_is_reported(const struct mirror *mirror, const struct report *report)
 {
-	return report->record.stamp >= mirror_context(mirror)->slot->resync_version;
+	return report->record.stamp >= slot_resync_version(mirror_context(mirror)->slot);
 }
 
 /* ... but for a copier that has asked others to leave a window. */
@@ -148,7 +148,7 @@ static bool has_left_wanted(const struct mirror *mirror, const struct report *ow
 			continue;
 		region_set_copy_range(&left, &own->marks, report->record.wanted.first,
 				      (uint64_t)report->record.wanted.first + report->record.wanted.count);
-		has_left = !region_set_is_subset(&left, &context->slot->marks);
+		has_left = !region_set_is_subset(&left, slot_marks(context->slot));
 	}
 	region_set_fini(&left);
 	return has_left;
@@ -167,10 +167,11 @@ static void put_bitmaps(struct frame *frame, const struct mirror *mirror)
 		frame->has_rest = true;
 		return;
 	}
-	if (put_regions(frame, RECORD_MARKS, mirror, &context->slot->marks, &report->marks) &&
-	    put_regions(frame, RECORD_RESYNC, mirror, &context->slot->resync_bits, &report->resync_bits) &&
+	if (put_regions(frame, RECORD_MARKS, mirror, slot_marks(context->slot), &report->marks) &&
+	    put_regions(frame, RECORD_RESYNC, mirror, slot_resync_bits(context->slot),
+			&report->resync_bits) &&
 	    !frame->full && !(report->record.stamp == 0 && mirror_is_recording_recovery(mirror))) {
-		record.mirror.stamp = context->slot->version;
+		record.mirror.stamp = slot_version(context->slot);
 		put(frame, &record);
 	}
 }

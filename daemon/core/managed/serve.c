@@ -58,7 +58,7 @@ static bool repair_interrupted_reconnect(struct mirror *mirror)
 	if (!reconnect_is_interrupted(&mirror->reconnect))
 		return false;
 	slot_resync_all(context->slot, context_regions(context));
-	if (!slot_is_durable(context->slot, context->slot->resync_version))
+	if (!slot_resync_is_durable(context->slot))
 		return false;
 	/* This node may have acknowledged the end of a rebuild before the failure. */
 	if (reconnect_needs_reload(&mirror->reconnect) ||
@@ -130,7 +130,7 @@ static bool hold(struct mirror *mirror)
 	    !slot_recovery_is_idle(&mirror->recovery))
 		return false;
 	/* The last writes may have missed a leg that has joined meanwhile. A deactivation may follow, and clear their marks. */
-	slot_add_resync(mirror->context.slot, &mirror->context.slot->marks);
+	slot_add_resync(mirror->context.slot, slot_marks(mirror->context.slot));
 	return lifecycle_move(mirror, PHASE_SETTLING);
 }
 

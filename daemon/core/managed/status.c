@@ -49,11 +49,11 @@ static void count_regions(const struct mirror *mirror, struct status_mirror *sta
 	const struct context *context = mirror_context(mirror);
 	struct together resync_bits = {.only = NULL}, marks = {.only = NULL};
 
-	status->own_dirty_regions = region_set_count(&context->slot->resync_bits);
+	status->own_dirty_regions = region_set_count(slot_resync_bits(context->slot));
 	status->own_routed_regions = mirror_routed_regions(mirror);
-	status->own_marked_regions = region_set_count(&context->slot->marks);
-	together_add(&resync_bits, &context->slot->resync_bits);
-	together_add(&marks, &context->slot->marks);
+	status->own_marked_regions = region_set_count(slot_marks(context->slot));
+	together_add(&resync_bits, slot_resync_bits(context->slot));
+	together_add(&marks, slot_marks(context->slot));
 	for (node_id_t node = 1; node <= SLOTS_MAX; node++) {
 		const struct report *report = context_report(context, node);
 

@@ -140,9 +140,9 @@ static bool may_have_unreported_devices(const struct context *context, node_id_t
 	if (report->features.compatible == 0)
 		return host->now_ns < host->probes[node - 1].joined_ns + LEGACY_LOAD_NS;
 	/* A blocked node may lack the same disk. If its header is on this one, the leg change waits for its reply. */
-	return report->standing.loading ||
-	       (departure_is_blocked(&report->standing, &context->id) &&
-		!(peers_bar(context->peers, node) && context->peers->headers[node - 1].boot == report->boot));
+	return report->standing.loading || (departure_is_blocked(&report->standing, &context->id) &&
+					    !(peers_bar(context->peers, node) &&
+					      peers_header(context->peers, node)->boot == report->boot));
 }
 
 static void watch_quorum(const struct context *context)
@@ -166,12 +166,13 @@ static void watch_absent_nodes(const struct context *context)
 	struct degraded *degraded = context->degraded;
 
 	for (node_id_t node = 1; node <= context->superblock.slots; node++) {
-		uint64_t changed_ns = context->peers->changed_ns[node - 1],
-			 life = context->peers->headers[node - 1].life;
+		uint64_t changed_ns = peers_changed_ns(context->peers, node),
+			 life = peers_header(context->peers, node)->life;
 		struct watched_node *watched = &degraded->nodes[node - 1];
 		/* Another disk may lack that node's last header. Each activation has a new incarnation. */
-		bool has_changed = degraded->leg == context->peers->leg ? watched->header_ns != changed_ns
-									: watched->life != life;
+		bool has_changed = degraded->leg == peers_leg(context->peers)
+				       ? watched->header_ns != changed_ns
+				       : watched->life != life;
 
 		watched->was_absent |= node != context->node &&
 				       !replica_is_member(&context->host->replica, node);
@@ -179,7 +180,7 @@ static void watch_absent_nodes(const struct context *context)
 		watched->life = life;
 		watched->header_ns = changed_ns;
 	}
-	degraded->leg = context->peers->leg;
+	degraded->leg = peers_leg(context->peers);
 	degraded->knows_headers = peers_answered(context->peers, degraded->headers_ticket);
 }
 

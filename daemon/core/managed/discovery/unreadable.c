@@ -70,8 +70,7 @@ const uint8_t *unreadable_filter(const struct context *context, const struct eve
 /* A header that fails again must get another marker than before. */
 bool unreadable_awaits_heartbeats(const struct context *context)
 {
-	return salvage_is_marker(context->peers->sectors[context->node - 1]) &&
-	       !heartbeat_is_settled(context);
+	return peers_is_salvaged(context->peers, context->node) && !heartbeat_is_settled(context);
 }
 
 /* In version 1, a superblock block is salvaged only as long as the slot header is blank. */
@@ -93,7 +92,7 @@ leg_set_t unreadable_withholds_slot(const struct context *context)
 
 node_id_t unreadable_node(const struct context *context)
 {
-	return node_set_first(context->peers->unreadable & peers_in_use(context->peers) &
+	return node_set_first(peers_all_unreadable(context->peers) & peers_in_use(context->peers) &
 			      nodes_others(context));
 }
 
@@ -111,7 +110,7 @@ static bool has_not_deactivated(const struct context *context, node_id_t node)
 /* Without a cluster, the slot of another node that has crashed needs `confirm-dead`, as it would if it were readable. */
 bool unreadable_is_left_to_admission(const struct context *context, node_id_t node)
 {
-	return salvage_is_marker(context->peers->sectors[node - 1]) &&
+	return peers_is_salvaged(context->peers, node) &&
 	       (node == context->node ||
 		(context->host->config.alone && !has_not_deactivated(context, node)));
 }
@@ -123,9 +122,8 @@ void unreadable_reclaim(const struct context *context)
 	if (!peers_unreadable(context->peers, config->node))
 		return;
 	/* The boot that stands for the damage may count as dead, while inherited devices still write. */
-	context->slot->header.machine = config->machine;
-	context->slot->header.boot = config->boot;
-	if (!peers_adopted(context->peers, config->node))
+	(void)slot_reclaim(context->slot, context->host);
+	if (!peers_is_recovered(context->peers, config->node))
 		slot_resync_all(context->slot, context_regions(context));
 }
 
@@ -136,8 +134,8 @@ static void read_own_header(const struct context *context)
 
 	if (!context_is_active(context) || !nodes_others_are_present(context))
 		return;
-	if (unreadable->headers_read != context->peers->begun) {
-		unreadable->headers_read = context->peers->begun;
+	if (unreadable->headers_read != peers_reads_begun(context->peers)) {
+		unreadable->headers_read = peers_reads_begun(context->peers);
 		unreadable->headers_ns = context->host->now_ns;
 	}
 	if (context_is_due(context, unreadable->headers_ns + OWN_HEADER_NS))
@@ -149,11 +147,11 @@ static void watch_headers(const struct context *context)
 	struct host *host = context->host;
 	bool own;
 
-	if (context->peers->unreadable == 0)
+	if (peers_all_unreadable(context->peers) == 0)
 		return;
 	for (node_id_t node = 1; node <= context->superblock.slots && context_is_in_use(context); node++)
 		if (node != context->node && unreadable_is_left_to_admission(context, node))
-			host_set_dead(host, node, context->peers->headers[node - 1].boot);
+			host_set_dead(host, node, peers_header(context->peers, node)->boot);
 	own = peers_unreadable(context->peers, host->config.node) && context_is_active(context);
 	if (!own && unreadable_node(context) == NODE_NONE)
 		return;
@@ -164,7 +162,7 @@ static void watch_headers(const struct context *context)
 			effect_log(&host->effects, LOG_WARNING,
 				   "%s: this node's slot header is unreadable, and is rewritten",
 				   context->name);
-			slot_header_changed(context->slot);
+			(void)slot_rewrite_header(context->slot);
 		}
 	}
 	context_wake(context, context->unreadable->reread_ns);
@@ -201,7 +199,7 @@ void unreadable_bitmaps_read(const struct context *context, const struct event *
 	if (bytes == NULL || !event->io.salvaged || !context_is_active(context))
 		return;
 	log_mirror(context, LOG_WARNING, "a block of this node's bitmaps is unreadable, and is rewritten");
-	slot_rewrite(context->slot, context_regions(context));
+	(void)slot_rewrite(context->slot, context_regions(context));
 }
 
 void unreadable_advance(const struct context *context)

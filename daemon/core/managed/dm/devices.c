@@ -194,7 +194,8 @@ bool devices_reconnect_is_interrupted(const struct devices *devices)
 
 bool devices_may_write_unmarked(const struct devices *devices)
 {
-	return devices->context->slot->header.reconnect_open || reconnect_is_suspected(devices->reconnect);
+	return slot_header(devices->context->slot)->reconnect_open ||
+	       reconnect_is_suspected(devices->reconnect);
 }
 
 bool devices_are_stopped(const struct devices *devices)

@@ -35,7 +35,7 @@ static bool matches_legs(const struct context *context, const struct table_plan 
 /* A later ballot may adopt the value of that round without asking again. */
 bool plan_has_voted(const struct context *context)
 {
-	uint64_t vote = context->slot->header.vote;
+	uint64_t vote = slot_header(context->slot)->vote;
 
 	return generation_has_epoch(vote) && context_shares_epoch(context, vote);
 }
@@ -88,7 +88,7 @@ static bool suspends_leg(const struct context *context, const struct table_plan 
 		       (!context_devices_are_known(context) || applied->legs[leg].suspended);
 	/* The source cannot leave during a log reconnect (hazard K2), and only a reload may end that. So this node does not vote yet. */
 	if (leg_set_has(leg_change_legs(proposal) & pledge_legs(context), superblock->source) &&
-	    context->slot->header.reconnect_open && !degraded_forces(context))
+	    slot_header(context->slot)->reconnect_open && !degraded_forces(context))
 		return leg != superblock->source && plan_has_voted(context);
 	return matches_legs(context, applied, plan_legs_to_suspend(context)) ||
 	       keeps_tables(context, last_failed);
@@ -102,7 +102,7 @@ static bool suspends_leg(const struct context *context, const struct table_plan 
  */
 static bool waits_for_superblock(const struct context *context, const struct table_plan *applied)
 {
-	bool acknowledged = context->slot->header.vote == context->superblock.generation;
+	bool acknowledged = slot_header(context->slot)->vote == context->superblock.generation;
 	bool is_down = !context_devices_exist(context) || context->devices.now == DEVICES_SUSPENDED;
 	bool is_paused = is_down || !context_devices_are_known(context);
 

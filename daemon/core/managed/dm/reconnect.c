@@ -29,19 +29,15 @@ static void move(struct reconnect *reconnect, enum reconnect_state next)
 	context_move(reconnect->context, &reconnect->state, "reconnect", next);
 }
 
-static void store_flag(const struct reconnect *reconnect)
+static uint64_t store_flag(const struct reconnect *reconnect)
 {
-	struct slot *slot = reconnect->context->slot;
-
-	slot->header.reconnect_open = reconnect->state.now != RECONNECT_CLOSED;
-	slot_header_changed(slot);
+	return slot_record_reconnect(reconnect->context->slot, reconnect->state.now != RECONNECT_CLOSED);
 }
 
 static void store_distrust(struct reconnect *reconnect)
 {
 	move(reconnect, RECONNECT_INTERRUPTED);
-	store_flag(reconnect);
-	reconnect->distrust_version = slot_hurry(reconnect->context->slot);
+	reconnect->distrust_version = store_flag(reconnect);
 }
 
 static void schedule_resync(struct reconnect *reconnect)
@@ -54,8 +50,8 @@ static void schedule_resync(struct reconnect *reconnect)
 
 void reconnect_load(struct reconnect *reconnect)
 {
-	move(reconnect,
-	     reconnect->context->slot->header.reconnect_open ? RECONNECT_INTERRUPTED : RECONNECT_CLOSED);
+	move(reconnect, slot_header(reconnect->context->slot)->reconnect_open ? RECONNECT_INTERRUPTED
+									      : RECONNECT_CLOSED);
 	if (reconnect->distrusted)
 		store_distrust(reconnect);
 	if (reconnect->suspected)
@@ -116,11 +112,9 @@ static bool leg_is_leaving(const struct context *context)
 /* All nodes read the kept legs by now, and the leader does not fail the source while the flag is set there. */
 static bool flag_is_stored(const struct context *context, uint64_t version)
 {
-	leg_set_t lacking = superblock_kept(&context->superblock, &context->superblock.proposal);
+	leg_set_t lacking = superblock_kept(&context->superblock, &context->superblock.proposal) &
+			    ~slot_legs_with_header(context->slot, version);
 
-	for (unsigned leg = 0; leg < LEGS; leg++)
-		if (context->slot->header_stored[leg] >= version)
-			lacking &= ~leg_bit(leg);
 	return slot_is_durable(context->slot, version) || (leg_is_leaving(context) && lacking == 0);
 }
 
@@ -152,8 +146,7 @@ bool reconnect_begin(struct reconnect *reconnect, struct table *table, bool help
 	if (*version == 0 || reconnect->state.now == RECONNECT_CLOSED) {
 		if (!reconnect_is_interrupted(reconnect))
 			move(reconnect, RECONNECT_PERSISTING);
-		store_flag(reconnect);
-		*version = slot_hurry(context->slot);
+		*version = store_flag(reconnect);
 	}
 	if (!flag_is_stored(context, *version))
 		return false;
@@ -169,7 +162,7 @@ void reconnect_check(struct reconnect *reconnect)
 	    tables_reconnected_ns(reconnect->tables) != NEVER_NS)
 		return;
 	move(reconnect, RECONNECT_CLOSED);
-	store_flag(reconnect);
+	(void)store_flag(reconnect);
 }
 
 bool reconnect_needs_reload(const struct reconnect *reconnect)
@@ -206,5 +199,5 @@ void reconnect_repaired(struct reconnect *reconnect)
 {
 	reconnect->distrusted = false;
 	move(reconnect, RECONNECT_CLOSED);
-	store_flag(reconnect);
+	(void)store_flag(reconnect);
 }

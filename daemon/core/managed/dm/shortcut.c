@@ -257,7 +257,7 @@ static bool may_change_route(const struct shortcut *shortcut)
 	return context_is_active(context) && plan_has_shortcut(context) &&
 	       !context->superblock.proposal.wanted && superblock_failed(&context->superblock) == 0 &&
 	       disks_all_work(context) && !change_failure_is_pending(context) &&
-	       !context_superblock_is_old(context) && !context->slot->header.reconnect_open &&
+	       !context_superblock_is_old(context) && !slot_header(context->slot)->reconnect_open &&
 	       !active_has_waiting_write(shortcut->active);
 }
 

@@ -10,8 +10,8 @@
 /* No disk stores the write-intent bits, or returns the range locks. */
 static bool metadata_io_fails(const struct context *context)
 {
-	return context->host->now_ns < context->slot->retry_ns ||
-	       context->host->now_ns < context->peers->retry_ns;
+	return context->host->now_ns < slot_retry_ns(context->slot) ||
+	       context->host->now_ns < peers_retry_ns(context->peers);
 }
 
 /* The kernel queues a failed write until the table is reloaded, even if the disk works again. */

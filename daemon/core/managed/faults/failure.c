@@ -67,9 +67,9 @@ static bool may_be_fenced(struct failure *failure, unsigned leg)
 		return false;
 	if (failure->probe_ns[leg] == 0) {
 		failure->probe_ns[leg] = context->host->now_ns;
-		slot_header_changed(context->slot);
+		(void)slot_rewrite_header(context->slot);
 	}
-	return context->slot->tried_ns < failure->probe_ns[leg] &&
+	return !slot_was_tried_since(context->slot, failure->probe_ns[leg]) &&
 	       !context_is_due(context, failure->probe_ns[leg] + PROBE_NS);
 }
 

@@ -24,7 +24,7 @@ static bool blocks_others(const struct isolation *isolation)
 				 !range_lock_is_durable(&isolation->copier->lock);
 	/* Open ballots may leave a node that has just activated without a leg to keep. Another stop would change nothing. */
 	bool has_done_all = disks_all_work(context) &&
-			    context->slot->header.vote == context->superblock.generation;
+			    slot_header(context->slot)->vote == context->superblock.generation;
 
 	/* An active node that is alone has nobody to stop for, but the commands for an isolated node are its way out, too. */
 	if (!nodes_others_are_present(context) && !(proposal->wanted && context_is_active(context)))

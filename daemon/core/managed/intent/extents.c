@@ -85,8 +85,9 @@ struct window extents_span(const struct extents *extents, region_t region)
 				      (uint64_t)extents->size * widening_extents(&extents->widening));
 	else
 		return (struct window){0};
-	return limit != 0 && region_set_count(&context->slot->marks) + span.count > limit ? (struct window){0}
-											  : span;
+	return limit != 0 && region_set_count(slot_marks(context->slot)) + span.count > limit
+		   ? (struct window){0}
+		   : span;
 }
 
 void extents_add(struct extents *extents, struct window span)

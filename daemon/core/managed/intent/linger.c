@@ -79,7 +79,7 @@ static void remove_window(struct region_set *regions, struct window window)
 /* Resync keeps the regions that it has locked or requested. */
 static void remove_resync_windows(const struct context *context, struct region_set *regions)
 {
-	remove_window(regions, context->slot->header.lock);
+	remove_window(regions, slot_header(context->slot)->lock);
 	NODE_FOREACH (node, nodes_using(context)) {
 		const struct report *report = context_report(context, node);
 
@@ -138,7 +138,7 @@ void linger_restart(struct linger *linger)
 	extents_forget(linger->extents);
 	region_set_clear(&linger->checked);
 	region_set_clear(&linger->idle.current);
-	region_set_copy(&linger->idle.previous, &linger->context->slot->marks);
+	region_set_copy(&linger->idle.previous, slot_marks(linger->context->slot));
 	linger->recent_count = UINT64_MAX; /* over the limit, so that the previous generation is cleared */
 }
 
@@ -195,8 +195,9 @@ static bool may_clear(const struct linger *linger)
 
 	return (context_is_active(context) || context_phase(context) == PHASE_DROPPING) &&
 	       disks_read_handle(context) != 0 && !context->superblock.proposal.wanted &&
-	       slot_is_durable(slot, slot->resync_version) &&
-	       (!linger_needs_resync(linger) || region_set_is_subset(&slot->marks, &slot->resync_bits));
+	       slot_resync_is_durable(slot) &&
+	       (!linger_needs_resync(linger) ||
+		region_set_is_subset(slot_marks(slot), slot_resync_bits(slot)));
 }
 
 /* All bits at deactivation. Otherwise those in the way of a resync, expired ones and those of extents that are given up, or else the older
@@ -206,11 +207,11 @@ static void choose_regions(struct linger *linger)
 	struct region_set active = REGION_SET_EMPTY;
 
 	if (!context_is_active(linger->context))
-		region_set_copy(&linger->clearing, &linger->context->slot->marks);
+		region_set_copy(&linger->clearing, slot_marks(linger->context->slot));
 	extents_take_due(linger->extents, &linger->clearing);
 	region_set_union_with(&linger->clearing, &linger->expired);
 	region_set_clear(&linger->expired);
-	region_set_intersect(&linger->clearing, &linger->context->slot->marks);
+	region_set_intersect(&linger->clearing, slot_marks(linger->context->slot));
 	yield_add_marks(linger->yield, &linger->clearing);
 	if (region_set_is_empty(&linger->clearing) && (is_over_limit(linger) || generation_is_old(linger))) {
 		aging_set_retire(&linger->idle, linger->context->host->now_ns, &linger->clearing);
@@ -273,7 +274,7 @@ static bool clearing_finish(struct linger *linger)
 	if (context_retains_bits(context)) {
 		slot_retain(context->slot, &linger->clearing);
 		if (disks_all_work(context) && !context->superblock.proposal.wanted &&
-		    !slot_is_durable(context->slot, context->slot->resync_version))
+		    !slot_resync_is_durable(context->slot))
 			return false;
 	}
 	if (!may_clear(linger)) {

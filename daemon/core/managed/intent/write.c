@@ -39,7 +39,7 @@ static region_t region_of(const struct pending_write *write, size_t index)
 /* This node resyncs the region itself, or has just yielded it. */
 static bool is_closed(const struct writes *writes, region_t region)
 {
-	return window_contains(writes->context->slot->header.lock, region) ||
+	return window_contains(slot_header(writes->context->slot)->lock, region) ||
 	       yield_blocks(writes->yield, region);
 }
 
@@ -112,8 +112,7 @@ static void mark_all(struct writes *writes, struct pending_write *write, size_t 
 	if (region_set_is_empty(&write->widened))
 		mark_ahead(writes, write);
 	write->marked_ns = writes->context->host->now_ns;
-	write->version = slot_hurry(slot);
-	slot->wants_headers = true;
+	write->version = slot_hurry_with_headers(slot);
 	machine_move(&write->stage, WRITE_MARKED);
 }
 
@@ -173,7 +172,7 @@ static bool is_blocked(struct writes *writes, struct pending_write *write)
 		return false;
 	/* A lock that has long been there is not about to go. */
 	if (write->blocked_by != node)
-		write->blocked_since_ns = writes->context->peers->changed_ns[node - 1];
+		write->blocked_since_ns = peers_changed_ns(writes->context->peers, node);
 	write->blocked_by = node;
 	write->retry_ns = backoff_next_ns(&write->blocked_since_ns, writes->context->host->now_ns,
 					  LOCK_POLL_NS);

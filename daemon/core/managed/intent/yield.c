@@ -39,7 +39,7 @@ struct window yield_window(const struct yield *yield, node_id_t node)
 
 void yield_add_marks(const struct yield *yield, struct region_set *regions)
 {
-	const struct region_set *marks = &yield->context->slot->marks;
+	const struct region_set *marks = slot_marks(yield->context->slot);
 
 	for (unsigned i = 0; i < SLOTS_MAX && yield_is_requested(yield); i++)
 		if (window_meets(yield->requests[i].window, marks)) {
@@ -59,7 +59,7 @@ void yield_cleared(struct yield *yield, const struct region_set *regions)
 		struct yield_request *request = &yield->requests[i];
 
 		if (window_meets(request->window, regions) &&
-		    !window_meets(request->window, &context->slot->marks))
+		    !window_meets(request->window, slot_marks(context->slot)))
 			request->until_ns = context->host->now_ns + YIELD_NS;
 	}
 }

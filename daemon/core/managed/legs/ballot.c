@@ -166,10 +166,8 @@ static bool await_withdrawal(struct ballot *ballot)
 
 	if (!ballot_is_possible(ballot, ballot->kept))
 		return lose(ballot);
-	for (unsigned leg = 0; leg < LEGS; leg++)
-		if (leg_set_has(ballot->kept, leg) &&
-		    context->slot->header_stored[leg] < ballot->slot_version)
-			return false;
+	if ((ballot->kept & ~slot_legs_with_header(context->slot, ballot->slot_version)) != 0)
+		return false;
 	if (ballot->headers_ticket == 0)
 		ballot->headers_ticket = peers_ask(context->peers);
 	return peers_answered(context->peers, ballot->headers_ticket) &&
@@ -459,7 +457,7 @@ bool ballot_is_collecting(const struct ballot *ballot)
 		return false;
 	return !ballot->wanted.proposal.wanted || (context->superblock.generation == ballot->generation &&
 						   peers_answered(context->peers, ballot->headers_ticket) &&
-						   leg_set_has(ballot->kept, context->peers->leg));
+						   leg_set_has(ballot->kept, peers_leg(context->peers)));
 }
 
 const struct superblock *ballot_adopted(const struct ballot *ballot)

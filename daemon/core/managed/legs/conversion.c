@@ -13,7 +13,8 @@ static bool is_converted(const struct context *context)
 static bool has_ballots(const struct context *context, node_id_t node)
 {
 	if (!replica_is_member(&context->host->replica, node) && node <= context->superblock.slots)
-		return !context->peers->headers[node - 1].is_older && !peers_unreadable(context->peers, node);
+		return !peers_header(context->peers, node)->is_older &&
+		       !peers_unreadable(context->peers, node);
 	return (context->host->replica.nodes[node - 1].features.compatible & FEATURE_BALLOTS) != 0;
 }
 
@@ -44,7 +45,7 @@ bool conversion_is_due(const struct context *context)
 	if (is_converted(context))
 		return false;
 	for (node_id_t node = 1; node <= context->superblock.slots; node++)
-		if (context->peers->headers[node - 1].is_older)
+		if (peers_header(context->peers, node)->is_older)
 			return false;
 	return replica_all_support(&context->host->replica, (struct features){.compatible = FEATURE_BALLOTS});
 }
@@ -61,7 +62,5 @@ uint64_t conversion_withdraw_vote(const struct context *context)
 {
 	if (is_converted(context) || !context->superblock.proposal.wanted)
 		return 0;
-	context->slot->header.vote = 0;
-	slot_header_changed(context->slot);
-	return slot_hurry(context->slot);
+	return slot_vote(context->slot, 0);
 }

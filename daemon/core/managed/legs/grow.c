@@ -46,7 +46,7 @@ const char *grow_start(struct grow *grow, uint64_t size_bytes, uint64_t command)
 	if (grow->command != 0)
 		return "the mirror is growing already";
 	if (!context_is_active(context) || context->superblock.proposal.wanted ||
-	    !context_legs_are_in_sync(context) || !region_set_is_empty(&context->slot->resync_bits))
+	    !context_legs_are_in_sync(context) || !region_set_is_empty(slot_resync_bits(context->slot)))
 		return "a mirror can grow only while all legs are good and no region needs resync";
 	if (size_bytes != 0 && size_bytes <= context->superblock.size_bytes)
 		return "--size must be larger than the mirror, which cannot shrink";
@@ -158,7 +158,8 @@ bool grow_is_scheduled(struct grow *grow, uint64_t regions)
 	}
 	/* A ballot to fail a leg may have to complete a grow first. */
 	return slot_is_durable(context->slot, grow->slot_version) ||
-	       (context->superblock.proposal.wanted && context->slot->reached >= grow->slot_version);
+	       (context->superblock.proposal.wanted &&
+		slot_is_on_a_leg_in_sync(context->slot, grow->slot_version));
 }
 
 bool grow_prepare_superblock(const struct context *context, struct superblock *next)

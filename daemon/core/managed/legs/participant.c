@@ -68,7 +68,7 @@ static bool joining_disk_is_ready(const struct context *context)
 
 static bool rebuild_is_complete(const struct participant *participant)
 {
-	return region_set_is_empty(&participant->context->slot->resync_bits) &&
+	return region_set_is_empty(slot_resync_bits(participant->context->slot)) &&
 	       slot_recovery_is_idle(participant->recovery);
 }
 
@@ -176,7 +176,7 @@ static bool prepare_slot(struct participant *participant)
 		return false;
 	/* The leg's copy of this slot may date from before it failed (hazard M11). */
 	if (proposed == LEG_GOOD)
-		slot_rewrite(context->slot, context_regions(context));
+		(void)slot_rewrite(context->slot, context_regions(context));
 	participant->slot_version = proposed == LEG_OUT ? 0 : slot_hurry(context->slot);
 	move(participant, PARTICIPANT_PERSISTING);
 	return true;
@@ -190,8 +190,7 @@ static void acknowledge(struct participant *participant)
 	log_mirror(context, LOG_DEBUG, "acknowledging the leg change: leg %u %s",
 		   context_number(context, proposal->leg), leg_change_name(proposal->state));
 	pledge_vote(context, kept_legs(context));
-	context->slot->header.vote = context->superblock.generation;
-	slot_header_changed(context->slot);
+	(void)slot_vote(context->slot, context->superblock.generation);
 	move(participant, PARTICIPANT_ACKNOWLEDGED);
 }
 
@@ -200,8 +199,8 @@ bool participant_advance(struct participant *participant)
 	const struct context *context = participant->context;
 
 	if (participant->generation != context->superblock.generation ||
-	    participant->incarnation != context->slot->header.life) {
-		participant->incarnation = context->slot->header.life;
+	    participant->incarnation != slot_header(context->slot)->life) {
+		participant->incarnation = slot_header(context->slot)->life;
 		participant->generation = context->superblock.generation;
 		participant->flushed = false;
 		move(participant,
@@ -209,7 +208,7 @@ bool participant_advance(struct participant *participant)
 	}
 	/* The slot header decides: a previous daemon may have acknowledged, and a new incarnation must acknowledge again. */
 	if (participant->state.now == PARTICIPANT_IDLE ||
-	    context->slot->header.vote == context->superblock.generation)
+	    slot_header(context->slot)->vote == context->superblock.generation)
 		return false;
 	if (!is_quiesced(participant) || participant_objection(context, participant->ballot).wanted ||
 	    !disks_are_flushed(participant))

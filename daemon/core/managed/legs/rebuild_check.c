@@ -68,7 +68,7 @@ static bool is_stored_member(const struct context *context, node_id_t node)
 {
 	const struct report *report = context_report(context, node);
 
-	return report != NULL && report->record.life == context->peers->headers[node - 1].life;
+	return report != NULL && report->record.life == peers_header(context->peers, node)->life;
 }
 
 /* Every slot is empty, recovered, or that of a member that still writes. */

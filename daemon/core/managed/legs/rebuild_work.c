@@ -67,7 +67,7 @@ static void schedule_for_joining_leg(const struct context *context, bool is_new)
 	struct region_set all = REGION_SET_EMPTY;
 
 	region_set_add_range(&all, 0, context_regions(context));
-	slot_add_rebuild(context->slot, is_new ? &all : &context->slot->marks);
+	slot_add_rebuild(context->slot, is_new ? &all : slot_marks(context->slot));
 	region_set_fini(&all);
 }
 
@@ -86,7 +86,7 @@ bool rebuild_work_schedule(struct rebuild_work *work, const struct context *cont
 	if (is_new && may_leave) {
 		if (!rules_has_acknowledged(context, proposer))
 			return false;
-		slot_drop_resync(slot, is_further ? &slot->rebuild_only : &slot->resync_bits);
+		slot_drop_resync(slot, is_further ? slot_rebuild_only(slot) : slot_resync_bits(slot));
 		return true;
 	}
 	if (is_further) {
@@ -95,12 +95,12 @@ bool rebuild_work_schedule(struct rebuild_work *work, const struct context *cont
 	}
 	if (is_new)
 		slot_resync_all(slot, context_regions(context));
-	slot_add_resync(slot, &slot->marks);
+	slot_add_resync(slot, slot_marks(slot));
 	/* Daemons of older releases drop nothing. */
 	if (!generation_has_epoch(context->superblock.generation))
 		return true;
 	if (proposer == context->node)
 		take_work_of_members(context);
-	return !may_leave || region_set_is_empty(&slot->resync_bits) ||
+	return !may_leave || region_set_is_empty(slot_resync_bits(slot)) ||
 	       (rules_has_acknowledged(context, proposer) && leave_work_to(work, context, proposer));
 }

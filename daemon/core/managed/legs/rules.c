@@ -162,13 +162,13 @@ bool rules_resync_is_pending(const struct context *context)
 		if (!region_set_is_empty(&report->resync_bits))
 			return true;
 	}
-	return !region_set_is_empty(&context->slot->resync_bits);
+	return !region_set_is_empty(slot_resync_bits(context->slot));
 }
 
 bool rules_has_acknowledged(const struct context *context, node_id_t node)
 {
 	return peers_bar(context->peers, node) &&
-	       context->peers->headers[node - 1].vote == context->superblock.generation;
+	       peers_header(context->peers, node)->vote == context->superblock.generation;
 }
 
 /*

@@ -52,8 +52,8 @@ bool bitmaps_advance(struct bitmaps *bitmaps, const struct context *context, enu
 	if (bitmaps->reading || disks_get(context, leg)->handle == 0 || host->now_ns < bitmaps->retry_ns)
 		return false;
 	if (bitmaps->legs == 0)
-		bitmaps->scope = context->peers->headers[bitmaps->node - 1].scope;
-	if (context->peers->leg != leg)
+		bitmaps->scope = peers_header(context->peers, bitmaps->node)->scope;
+	if (peers_leg(context->peers) != leg)
 		bitmaps->scope = (struct resync_scope){.is_recorded = false};
 	bitmaps->reading = true;
 	bitmaps->legs |= leg_bit(leg);

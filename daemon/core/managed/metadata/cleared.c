@@ -36,7 +36,7 @@ void cleared_write_note(const struct context *context, struct bytes_writer *writ
 	region_set_copy(&recent.previous, &set->previous);
 	aging_set_expire(&recent, context->host->now_ns, PERIOD_NS);
 	region_set_union_with(&recent.current, &recent.previous);
-	bytes_write_u64(writer, context->slot->header.life);
+	bytes_write_u64(writer, slot_header(context->slot)->life);
 	region_set_serialize(&recent.current, writer);
 	aging_set_fini(&recent);
 }
@@ -85,7 +85,7 @@ void cleared_invalidate(const struct context *context, leg_set_t legs)
 
 	if (may_age(context))
 		aging_set_expire(set, context->host->now_ns, PERIOD_NS);
-	slot_add_resync(context->slot, &context->slot->marks);
+	slot_add_resync(context->slot, slot_marks(context->slot));
 	add(context->slot, &set->current);
 	add(context->slot, &set->previous);
 }

@@ -16,7 +16,7 @@ void context_identify(struct context *context, const struct uuid *id)
 
 	/* Acquire before releasing, so that the state survives if the UUID is the same. */
 	context->reports = replica_mirror(&context->host->replica, id);
-	context->peers->reports = context->reports;
+	peers_set_reports(context->peers, context->reports);
 	if (previous != NULL)
 		replica_mirror_end(previous);
 	context->id = *id;
@@ -59,7 +59,7 @@ bool context_is_in_use(const struct context *context)
 	enum phase phase = context_phase(context);
 
 	return phase < PHASE_STOPPING && (phase >= PHASE_SURVEYING || context->slot_claimed ||
-					  (context->inherited && context->slot->version > 0));
+					  (context->inherited && slot_version(context->slot) > 0));
 }
 
 bool context_devices_exist(const struct context *context)

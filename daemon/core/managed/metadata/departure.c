@@ -32,7 +32,7 @@ static bool has_left_mirror(const struct context *context, node_id_t node)
 static void watch_node(const struct context *context, node_id_t node)
 {
 	struct departure *departure = &context->departures[node - 1];
-	uint64_t incarnation = context->peers->headers[node - 1].life;
+	uint64_t incarnation = peers_header(context->peers, node)->life;
 
 	/* A view check reports the mirror as in use, which it is only once the incarnation has begun. */
 	if (context_phase(context) < PHASE_ENTERING || !context_is_in_use(context))
@@ -45,7 +45,7 @@ static void watch_node(const struct context *context, node_id_t node)
 	if (departure->view_ticket == 0)
 		departure->view_ticket = nodes_check_view(context);
 	if (nodes_view_is_checked(context, departure->view_ticket))
-		context->peers->ended[node - 1] = incarnation;
+		peers_note_ended(context->peers, node);
 }
 
 void departure_advance(const struct context *context)
@@ -55,7 +55,7 @@ void departure_advance(const struct context *context)
 
 	NODE_FOREACH (node, unannounced & peers_in_use(context->peers))
 		node_set_put(&departed, node, has_left_mirror(context, node));
-	context->peers->departed = departed;
+	peers_note_departed(context->peers, departed);
 	NODE_FOREACH (node, departed)
 		watch_node(context, node);
 }

@@ -432,8 +432,8 @@ unsigned disks_read_leg(const struct context *context)
 
 	if (legs == 0)
 		legs = disks_serving(context);
-	if (context->disks->keeps_read_leg && leg_set_has(legs, context->peers->leg))
-		return context->peers->leg;
+	if (context->disks->keeps_read_leg && leg_set_has(legs, peers_leg(context->peers)))
+		return peers_leg(context->peers);
 	return legs == 0 || leg_set_has(legs, context->superblock.source) ? context->superblock.source
 									  : leg_set_first(legs);
 }

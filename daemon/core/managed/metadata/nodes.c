@@ -45,23 +45,23 @@ bool nodes_are_ahead(const struct context *context)
 
 bool nodes_is_dead(const struct context *context, node_id_t node)
 {
-	const struct slot_header *header = &context->peers->headers[node - 1];
+	const struct slot_header *header = peers_header(context->peers, node);
 
 	return !peers_awaits_rewrite(context->peers, node) &&
 	       (host_knows_dead(context->host, node, header->machine, header->boot) ||
-		(header->life != 0 && context->peers->ended[node - 1] == header->life));
+		peers_has_ended(context->peers, node));
 }
 
 /* An unreadable header names no boot. It counts as the member's if that one is known to use, to join or to have left the mirror. */
 static bool member_accounts_for_damage(const struct context *context, node_id_t node)
 {
 	return peers_unreadable(context->peers, node) &&
-	       node_set_has(nodes_announced(context) | context->peers->departed, node);
+	       node_set_has(nodes_announced(context) | peers_departed(context->peers), node);
 }
 
 static bool is_unreachable(const struct context *context, node_id_t node)
 {
-	const struct slot_header *header = &context->peers->headers[node - 1];
+	const struct slot_header *header = peers_header(context->peers, node);
 	const struct node_report *report = &context->host->replica.nodes[node - 1];
 	bool is_member = node_set_has(nodes_members(context), node) &&
 			 (report->boot == 0 || report->boot == header->boot ||
@@ -95,7 +95,7 @@ static bool names_life(const struct report *report, uint64_t life)
 bool nodes_has_stopped(const struct context *context, node_id_t node)
 {
 	return node_set_has(nodes_using(context) & ~nodes_running(context), node) &&
-	       names_life(context_report(context, node), context->peers->headers[node - 1].life);
+	       names_life(context_report(context, node), peers_header(context->peers, node)->life);
 }
 
 bool nodes_is_finished(const struct context *context, node_id_t node)
@@ -105,8 +105,8 @@ bool nodes_is_finished(const struct context *context, node_id_t node)
 
 bool nodes_is_recovered(const struct context *context, node_id_t node)
 {
-	return peers_adopted(context->peers, node) ||
-	       context->slot->header.adopted[node - 1] == context->peers->headers[node - 1].life;
+	return peers_is_recovered(context->peers, node) ||
+	       slot_header(context->slot)->adopted[node - 1] == peers_header(context->peers, node)->life;
 }
 
 bool nodes_self_is_declared_dead(const struct context *context)
@@ -115,9 +115,9 @@ bool nodes_self_is_declared_dead(const struct context *context)
 	node_id_t node = context->node;
 
 	/* Other nodes know an unreadable header only by its hash. */
-	return peers_adopted_life(peers, node, context->slot->header.life) ||
+	return peers_recovered_incarnation(peers, node, slot_header(context->slot)->life) ||
 	       (peers_unreadable(peers, node) &&
-		peers_adopted_life(peers, node, peers->headers[node - 1].life));
+		peers_recovered_incarnation(peers, node, peers_header(peers, node)->life));
 }
 
 bool nodes_others_are_present(const struct context *context)
@@ -159,7 +159,7 @@ bool nodes_may_be_copying(const struct context *context, node_id_t node)
 	const struct superblock *superblock = &context->superblock;
 
 	if (context_is_active(context) && superblock_members(superblock) == leg_bit(superblock->source) &&
-	    !superblock->proposal.wanted && !context->peers->headers[node - 1].is_older)
+	    !superblock->proposal.wanted && !peers_header(context->peers, node)->is_older)
 		return false;
 	return peers_bar(context->peers, node) && !nodes_has_stopped(context, node);
 }
@@ -167,7 +167,7 @@ bool nodes_may_be_copying(const struct context *context, node_id_t node)
 node_id_t nodes_locking(const struct context *context, struct window window)
 {
 	NODE_FOREACH (node, peers_in_use(context->peers) & nodes_others(context))
-		if (windows_overlap(context->peers->headers[node - 1].lock, window) &&
+		if (windows_overlap(peers_header(context->peers, node)->lock, window) &&
 		    nodes_may_be_copying(context, node))
 			return node;
 	return NODE_NONE;
@@ -178,7 +178,7 @@ const struct region_set *nodes_marks(const struct context *context, node_id_t no
 	const struct report *report = context_report(context, node);
 
 	if (node == context->node)
-		return &context->slot->marks;
+		return slot_marks(context->slot);
 	return report == NULL || nodes_has_stopped(context, node) ? NULL : &report->marks;
 }
 
@@ -199,12 +199,12 @@ bool nodes_may_owe_resync(const struct context *context, struct window window)
 
 	NODE_FOREACH (node, (peers_in_use(context->peers) | peers_released(context->peers)) &
 				nodes_others(context)) {
-		const struct slot_header *header = &context->peers->headers[node - 1];
+		const struct slot_header *header = peers_header(context->peers, node);
 
 		if (resync_scope_meets(&header->scope, window) || nodes_is_finished(context, node))
 			return true;
 	}
 	return peers_reconnect_open(context->peers) ||
-	       region_set_count_range(&own->resync_bits, window.first, window_limit(window)) >
-		   region_set_count_range(&own->rebuild_only, window.first, window_limit(window));
+	       region_set_count_range(slot_resync_bits(own), window.first, window_limit(window)) >
+		   region_set_count_range(slot_rebuild_only(own), window.first, window_limit(window));
 }

@@ -4,6 +4,12 @@
 #include <string.h>
 
 #include "daemon/core/backoff.h"
+#include "protocol/disk/salvage.h"
+
+void peers_set_reports(struct peers *peers, const struct mirror_reports *reports)
+{
+	peers->reports = reports;
+}
 
 uint64_t peers_ask(struct peers *peers)
 {
@@ -51,7 +57,7 @@ void peers_update(struct peers *peers, const struct host *host, unsigned leg, co
 	}
 	for (node_id_t node = 1; changed && node <= peers->count; node++)
 		node_set_put(&peers->recovered, node,
-			     peers_adopted_life(peers, node, peers->headers[node - 1].life));
+			     peers_recovered_incarnation(peers, node, peers->headers[node - 1].life));
 }
 
 void peers_take(struct peers *peers, const struct host *host, unsigned leg, const uint8_t *bytes, size_t size)
@@ -72,6 +78,16 @@ void peers_take(struct peers *peers, const struct host *host, unsigned leg, cons
 	peers->failing_since_ns = 0;
 }
 
+bool peers_is_salvaged(const struct peers *peers, node_id_t node)
+{
+	return salvage_is_marker(peers->sectors[node - 1]);
+}
+
+node_set_t peers_all_unreadable(const struct peers *peers)
+{
+	return peers->unreadable;
+}
+
 bool peers_unreadable(const struct peers *peers, node_id_t node)
 {
 	return node_set_has(peers->unreadable, node);
@@ -87,7 +103,7 @@ bool peers_awaits_rewrite(const struct peers *peers, node_id_t node)
 	return node_set_has(awaiting_rewrite(peers), node);
 }
 
-bool peers_adopted_life(const struct peers *peers, node_id_t node, uint64_t life)
+bool peers_recovered_incarnation(const struct peers *peers, node_id_t node, uint64_t life)
 {
 	for (unsigned i = 0; i < peers->count && life != 0; i++)
 		if (i + 1 != node && peers->headers[i].adopted[node - 1] == life)
@@ -101,7 +117,7 @@ static node_set_t recovered(const struct peers *peers)
 	return peers->recovered & ~awaiting_rewrite(peers);
 }
 
-bool peers_adopted(const struct peers *peers, node_id_t node)
+bool peers_is_recovered(const struct peers *peers, node_id_t node)
 {
 	return node_set_has(recovered(peers), node);
 }
@@ -124,4 +140,24 @@ bool peers_bar(const struct peers *peers, node_id_t node)
 bool peers_reconnect_open(const struct peers *peers)
 {
 	return (peers->reconnecting & ~peers->recovered) != 0;
+}
+
+void peers_note_departed(struct peers *peers, node_set_t nodes)
+{
+	peers->departed = nodes;
+}
+
+node_set_t peers_departed(const struct peers *peers)
+{
+	return peers->departed;
+}
+
+void peers_note_ended(struct peers *peers, node_id_t node)
+{
+	peers->ended[node - 1] = peers->headers[node - 1].life;
+}
+
+bool peers_has_ended(const struct peers *peers, node_id_t node)
+{
+	return peers->ended[node - 1] != 0 && peers->ended[node - 1] == peers->headers[node - 1].life;
 }

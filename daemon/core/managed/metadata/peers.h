@@ -29,6 +29,10 @@ struct peers {
 	uint64_t retry_ns, failing_since_ns;
 };
 
+void peers_set_reports(struct peers *peers, const struct mirror_reports *reports);
+
+/* --- reads --- */
+
 uint64_t peers_ask(struct peers *peers);
 bool peers_answered(const struct peers *peers, uint64_t ticket);
 
@@ -47,6 +51,17 @@ static inline uint64_t peers_retry_ns(const struct peers *peers)
 	return peers->retry_ns;
 }
 
+/* 0 unless the last one has failed. */
+static inline uint64_t peers_failing_since_ns(const struct peers *peers)
+{
+	return peers->failing_since_ns;
+}
+
+static inline uint64_t peers_reads_begun(const struct peers *peers)
+{
+	return peers->begun;
+}
+
 void peers_begin_read(struct peers *peers, unsigned leg);
 
 /* Take over headers that were read with something else. */
@@ -57,17 +72,42 @@ void peers_update(struct peers *peers, const struct host *host, unsigned leg, co
 void peers_take(struct peers *peers, const struct host *host, unsigned leg, const uint8_t *bytes,
 		size_t size);
 
-/* The node's header is damaged, or needs a newer release. */
+/* --- what they have found --- */
+
+static inline const struct slot_header *peers_header(const struct peers *peers, node_id_t node)
+{
+	return &peers->headers[node - 1];
+}
+
+/* When that header was first read. */
+static inline uint64_t peers_changed_ns(const struct peers *peers, node_id_t node)
+{
+	return peers->changed_ns[node - 1];
+}
+
+/* The leg from which the headers were read. */
+static inline unsigned peers_leg(const struct peers *peers)
+{
+	return peers->leg;
+}
+
+/* The disk could not read the node's header. */
+bool peers_is_salvaged(const struct peers *peers, node_id_t node);
+
+/* The node's header is that, or is damaged, or needs a newer release. */
 bool peers_unreadable(const struct peers *peers, node_id_t node);
+
+/* All such nodes. */
+node_set_t peers_all_unreadable(const struct peers *peers);
 
 /* That is so, and the node announces the mirror. It is alive and will rewrite the header, so its slot must not be recovered. */
 bool peers_awaits_rewrite(const struct peers *peers, node_id_t node);
 
-/* True when another slot says that it has adopted this life of `node`, or the one in its header. */
-bool peers_adopted_life(const struct peers *peers, node_id_t node, uint64_t life);
-bool peers_adopted(const struct peers *peers, node_id_t node);
+/* Another slot records the recovery of this incarnation of `node`, or of the one in its header. */
+bool peers_recovered_incarnation(const struct peers *peers, node_id_t node, uint64_t life);
+bool peers_is_recovered(const struct peers *peers, node_id_t node);
 
-/* True when the marks and the lock of that node bar others: it is in use, and nobody has adopted it. */
+/* True when the marks and the lock of that node bar others: it is in use, and nobody has recovered it. */
 bool peers_bar(const struct peers *peers, node_id_t node);
 
 /* All such nodes. */
@@ -78,5 +118,14 @@ node_set_t peers_released(const struct peers *peers);
 
 /* True when a kernel of some node may be writing unmarked (hazard K2). */
 bool peers_reconnect_open(const struct peers *peers);
+
+/* --- slots in use whose node runs, but no longer uses the mirror (departure.h) --- */
+
+void peers_note_departed(struct peers *peers, node_set_t nodes);
+node_set_t peers_departed(const struct peers *peers);
+
+/* The incarnation in the node's header is over. */
+void peers_note_ended(struct peers *peers, node_id_t node);
+bool peers_has_ended(const struct peers *peers, node_id_t node);
 
 #endif

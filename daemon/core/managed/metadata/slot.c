@@ -27,7 +27,69 @@ void slot_fini(struct slot *slot)
 	blocks_fini(&slot->writing);
 }
 
-/* --- changes --- */
+/* --- changes of the header --- */
+
+uint64_t slot_rewrite_header(struct slot *slot)
+{
+	slot->changed.header = true;
+	return slot_new_version(slot);
+}
+
+uint64_t slot_reclaim(struct slot *slot, const struct host *host)
+{
+	slot->header.machine = host->config.machine;
+	slot->header.boot = host->config.boot;
+	return slot_rewrite_header(slot);
+}
+
+uint64_t slot_begin_incarnation(struct slot *slot, struct host *host)
+{
+	slot_add_resync(slot, &slot->marks);
+	slot->header.state = SLOT_IN_USE;
+	slot->header.life = host_random(host);
+	slot->header.lock = (struct window){0};
+	slot->header.vote = 0;
+	return slot_reclaim(slot, host);
+}
+
+uint64_t slot_vote(struct slot *slot, uint64_t generation)
+{
+	slot->header.vote = generation;
+	return slot_rewrite_header(slot);
+}
+
+uint64_t slot_record_recovery(struct slot *slot, node_id_t node, uint64_t incarnation)
+{
+	slot->header.adopted[node - 1] = incarnation;
+	return slot_rewrite_header(slot);
+}
+
+uint64_t slot_record_reconnect(struct slot *slot, bool is_open)
+{
+	slot->header.reconnect_open = is_open;
+	return slot_rewrite_header(slot);
+}
+
+uint64_t slot_lock(struct slot *slot, struct window window)
+{
+	slot->header.lock = window;
+	slot->dirty_again = false;
+	return slot_rewrite_header(slot);
+}
+
+uint64_t slot_release(struct slot *slot, struct host *host, bool was_recovered)
+{
+	bool leaves_work = !region_set_is_empty(&slot->resync_bits) ||
+			   !region_set_is_empty(&slot->retained) || slot->header.reconnect_open;
+
+	/* Other nodes recover each incarnation once, and may have done so after an earlier release. */
+	if (was_recovered || slot->header.state != SLOT_IN_USE)
+		slot->header.life = host_random(host);
+	slot->header.state = leaves_work ? SLOT_LEFT : SLOT_EMPTY;
+	return slot_rewrite_header(slot);
+}
+
+/* --- changes of the bitmaps --- */
 
 static void blocks_add(struct region_set *blocks, uint64_t first, uint64_t end)
 {
@@ -154,13 +216,6 @@ void slot_drop_retained(struct slot *slot)
 	slot->urgent = true;
 }
 
-void slot_lock(struct slot *slot, struct window window)
-{
-	slot->header.lock = window;
-	slot->dirty_again = false;
-	slot_header_changed(slot);
-}
-
 void slot_note_copied(struct slot *slot)
 {
 	struct window lock = slot->header.lock;
@@ -207,24 +262,17 @@ void slot_drop_resync(struct slot *slot, const struct region_set *regions)
 	slot->urgent = true;
 }
 
-void slot_header_changed(struct slot *slot)
-{
-	slot->changed.header = true;
-	slot->version++;
-	slot->urgent = true;
-}
-
 uint64_t slot_new_version(struct slot *slot)
 {
 	slot->version++;
 	return slot_hurry(slot);
 }
 
-void slot_rewrite(struct slot *slot, uint64_t regions)
+uint64_t slot_rewrite(struct slot *slot, uint64_t regions)
 {
 	blocks_add(&slot->changed.marks, 0, regions);
 	blocks_add(&slot->changed.resync_bits, 0, regions);
-	slot_header_changed(slot);
+	return slot_rewrite_header(slot);
 }
 
 void slot_add_growth(struct slot *slot, uint64_t old_regions, uint64_t new_regions)
@@ -250,12 +298,11 @@ void slot_drop_beyond(struct slot *slot, uint64_t regions)
 		return;
 	region_set_clear(&slot->beyond);
 	blocks_add(&slot->changed.resync_bits, regions - 1, regions);
-	slot_header_changed(slot);
-	(void)slot_hurry(slot);
+	(void)slot_rewrite_header(slot);
 }
 
 void slot_load(struct slot *slot, uint64_t regions, const struct slot_header *header,
-	       struct region_set *marks)
+	       struct region_set *marks, struct region_set *beyond)
 {
 	slot->header = *header;
 	for (unsigned leg = 0; leg < LEGS; leg++)
@@ -263,9 +310,11 @@ void slot_load(struct slot *slot, uint64_t regions, const struct slot_header *he
 	region_set_move(&slot->marks, marks);
 	region_set_clear(&slot->resync_bits);
 	region_set_clear(&slot->rebuild_only);
-	slot_rewrite(slot, regions);
-	slot->resync_version = slot->version;
+	region_set_move(&slot->beyond, beyond);
+	slot->resync_version = slot_rewrite(slot, regions);
 }
+
+/* --- versions --- */
 
 uint64_t slot_hurry(struct slot *slot)
 {
@@ -273,9 +322,44 @@ uint64_t slot_hurry(struct slot *slot)
 	return slot->version;
 }
 
+uint64_t slot_hurry_with_headers(struct slot *slot)
+{
+	slot->wants_headers = true;
+	return slot_hurry(slot);
+}
+
 bool slot_is_durable(const struct slot *slot, uint64_t version)
 {
 	return slot->durable >= version;
+}
+
+bool slot_is_on_a_leg_in_sync(const struct slot *slot, uint64_t version)
+{
+	return slot->reached >= version;
+}
+
+bool slot_resync_is_durable(const struct slot *slot)
+{
+	return slot_is_durable(slot, slot->resync_version);
+}
+
+leg_set_t slot_legs_with_header(const struct slot *slot, uint64_t version)
+{
+	leg_set_t legs = 0;
+
+	for (unsigned leg = 0; leg < LEGS; leg++)
+		legs |= slot->header_stored[leg] >= version ? leg_bit(leg) : 0;
+	return legs;
+}
+
+uint64_t slot_stored_incarnation(const struct slot *slot, unsigned leg)
+{
+	return slot->life_stored[leg];
+}
+
+bool slot_was_tried_since(const struct slot *slot, uint64_t since_ns)
+{
+	return slot->tried_ns >= since_ns;
 }
 
 /* --- rounds --- */

@@ -1,10 +1,10 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 /*
- * This node's own slot in the metadata of a mirror: what is true, and what of it is on the disks.
+ * This node's slot: its header, write-intent bitmap and resync bitmap, and how much of them is on the disks.
  *
- * Changes are made in memory and get a version. One round of writes is under way at a time, for all that has changed by
- * then; so a sector has one write at a time (hazard R8), and whoever came meanwhile shares the next round. Who needs
- * something to be durable keeps the version, and waits until slot_is_durable().
+ * Each change is made in memory, gets a version, and schedules its own write. One round of writes is in flight at a time and
+ * carries all changes so far, so a sector has one write at a time (hazard R8). A caller that needs a change to be durable keeps its
+ * version, and waits until slot_is_durable().
  */
 #ifndef DAEMON_CORE_MIRROR_METADATA_SLOT_H
 #define DAEMON_CORE_MIRROR_METADATA_SLOT_H
@@ -52,13 +52,65 @@ struct slot {
 
 void slot_fini(struct slot *slot);
 
+/* --- contents --- */
+
+static inline const struct slot_header *slot_header(const struct slot *slot)
+{
+	return &slot->header;
+}
+
+static inline const struct region_set *slot_marks(const struct slot *slot)
+{
+	return &slot->marks;
+}
+
+/* The regions that this node has to resync; those of them that only rebuilding legs need; and those that await a flush. */
+static inline const struct region_set *slot_resync_bits(const struct slot *slot)
+{
+	return &slot->resync_bits;
+}
+
+static inline const struct region_set *slot_rebuild_only(const struct slot *slot)
+{
+	return &slot->rebuild_only;
+}
+
+static inline const struct region_set *slot_copied(const struct slot *slot)
+{
+	return &slot->copied;
+}
+
+/* --- changes of the header. Each returns the version to wait for --- */
+
+/* The legs may differ wherever the previous incarnation has left a mark, so those regions enter the resync bitmap. */
+uint64_t slot_begin_incarnation(struct slot *slot, struct host *host);
+
+/* The loaded header was unreadable. Give it this node's machine and boot again. */
+uint64_t slot_reclaim(struct slot *slot, const struct host *host);
+
+/* Generation 0 withdraws the vote. */
+uint64_t slot_vote(struct slot *slot, uint64_t generation);
+uint64_t slot_record_recovery(struct slot *slot, node_id_t node, uint64_t incarnation);
+uint64_t slot_record_reconnect(struct slot *slot, bool is_open);
+
+/* Lock a window to copy it; count 0: none. */
+uint64_t slot_lock(struct slot *slot, struct window window);
+
+/* `was_recovered` by another node, although this one is alive. */
+uint64_t slot_release(struct slot *slot, struct host *host, bool was_recovered);
+
+/* Write it unchanged, to repair it or to see how a disk answers. */
+uint64_t slot_rewrite_header(struct slot *slot);
+
+/* --- changes of the bitmaps --- */
+
 /*
  * Take over what was read from one disk, and write all of it again, `regions` being the size of the mirror. The other disk
  * may show something else: a daemon was killed between two writes, or that leg was out while this node was away. The caller
  * adds the resync bits.
  */
 void slot_load(struct slot *slot, uint64_t regions, const struct slot_header *header,
-	       struct region_set *marks);
+	       struct region_set *marks, struct region_set *beyond);
 
 /* The legs may differ in the regions that a grow adds. */
 void slot_add_growth(struct slot *slot, uint64_t old_regions, uint64_t new_regions);
@@ -78,11 +130,7 @@ void slot_resync_all(struct slot *slot, uint64_t regions); /* of a mirror with s
 void slot_add_rebuild(struct slot *slot,
 		      const struct region_set *regions); /* resync bits for the rebuilding legs */
 void slot_retain(struct slot *slot, const struct region_set *regions);
-void slot_header_changed(struct slot *slot);
 uint64_t slot_new_version(struct slot *slot); /* without a change, so nothing is written for it */
-
-/* Lock a window to copy it; count 0: none. */
-void slot_lock(struct slot *slot, struct window window);
 
 /* The locked window was copied. If resync bits were added there after the lock, it will be copied again. */
 void slot_note_copied(struct slot *slot);
@@ -104,12 +152,42 @@ void slot_drop_retained(struct slot *slot);
 void slot_drop_resync(struct slot *slot, const struct region_set *regions);
 
 /* Write everything again, `regions` being the size of the mirror: for a leg whose slot is old (hazard M11). */
-void slot_rewrite(struct slot *slot, uint64_t regions);
+uint64_t slot_rewrite(struct slot *slot, uint64_t regions);
+
+/* --- versions --- */
+
+/* Of the last change, and of the last addition to the resync bitmap. */
+static inline uint64_t slot_version(const struct slot *slot)
+{
+	return slot->version;
+}
+
+static inline uint64_t slot_resync_version(const struct slot *slot)
+{
+	return slot->resync_version;
+}
 
 /* Store all changes now. Returns the version to wait for. */
 uint64_t slot_hurry(struct slot *slot);
 
+/* The same, and have the headers of all nodes read right after that write. */
+uint64_t slot_hurry_with_headers(struct slot *slot);
+
+/* It is on all members; or at least on one leg in sync. */
 bool slot_is_durable(const struct slot *slot, uint64_t version);
+bool slot_is_on_a_leg_in_sync(const struct slot *slot, uint64_t version);
+
+/* No bit of the resync bitmap is only in memory. */
+bool slot_resync_is_durable(const struct slot *slot);
+
+/* The legs that have the header of that version, or a later one. */
+leg_set_t slot_legs_with_header(const struct slot *slot, uint64_t version);
+
+/* The incarnation in the header on that leg. */
+uint64_t slot_stored_incarnation(const struct slot *slot, unsigned leg);
+
+/* A round that began at that time or later has ended, with or without an error. */
+bool slot_was_tried_since(const struct slot *slot, uint64_t since_ns);
 
 /* --- rounds, for slot_io.c --- */
 

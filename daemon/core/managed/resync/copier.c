@@ -293,7 +293,7 @@ bool copier_advance(struct copier *copier)
 	known_flaws_follow(&copier->flaws);
 	bad_blocks_watch_writers(&copier->bad);
 	/* A disk that has failed may come back without the contents of its write cache. */
-	if ((!copier_is_idle(copier) || !region_set_is_empty(&slot->copied)) && !may_copy(copier))
+	if ((!copier_is_idle(copier) || !region_set_is_empty(slot_copied(slot))) && !may_copy(copier))
 		slot_forget_copied(slot);
 	switch (copier->state.now) {
 	case COPIER_IDLE: return begin(copier);

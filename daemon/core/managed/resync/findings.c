@@ -50,7 +50,7 @@ void findings_drop_resynced(struct findings *findings, const struct context *con
 	     (context->superblock.proposal.wanted ||
 	      superblock_members(&context->superblock) != superblock_in_sync(&context->superblock))))
 		return;
-	drop_regions(findings, &context->slot->resync_bits, context_regions(context));
+	drop_regions(findings, slot_resync_bits(context->slot), context_regions(context));
 	NODE_FOREACH (node, nodes_using(context) & nodes_others(context))
 		drop_regions(findings, &context_report(context, node)->resync_bits, context_regions(context));
 }

@@ -54,8 +54,7 @@ bool range_lock_is_incoherent(const struct range_lock *lock)
 
 static void store(struct range_lock *lock, struct window window)
 {
-	slot_lock(lock->context->slot, window);
-	lock->version = slot_hurry(lock->context->slot);
+	lock->version = slot_lock(lock->context->slot, window);
 }
 
 void range_lock_acquire(struct range_lock *lock, struct window window, bool reads_all_legs)

@@ -16,7 +16,7 @@ void resync_drop_needless(struct resync *resync)
 
 bool resync_needs_flush(const struct resync *resync, bool continues)
 {
-	return !region_set_is_empty(&resync->context->slot->copied) &&
+	return !region_set_is_empty(slot_copied(resync->context->slot)) &&
 	       (!continues || resync->unflushed_windows >= FLUSH_WINDOWS);
 }
 
@@ -32,9 +32,9 @@ static bool has_work(const struct job *job)
 	const struct resync *resync = (const struct resync *)job;
 	const struct slot *slot = resync->context->slot;
 
-	return !region_set_is_empty(&slot->copied) ||
-	       (!region_set_is_empty(&slot->resync_bits) &&
-		!region_set_is_subset(&slot->resync_bits, bad_blocks_postponed(resync->bad)));
+	return !region_set_is_empty(slot_copied(slot)) ||
+	       (!region_set_is_empty(slot_resync_bits(slot)) &&
+		!region_set_is_subset(slot_resync_bits(slot), bad_blocks_postponed(resync->bad)));
 }
 
 /* All regions of a window must have the same targets. */
@@ -42,7 +42,8 @@ static struct window cut_where_targets_change(const struct slot *slot, struct wi
 {
 	uint64_t first, end;
 
-	if (region_set_next_run_below(&slot->rebuild_only, window.first, window_limit(window), &first, &end))
+	if (region_set_next_run_below(slot_rebuild_only(slot), window.first, window_limit(window), &first,
+				      &end))
 		window.count = (uint32_t)((first > window.first ? first : end) - window.first);
 	return window;
 }
@@ -50,7 +51,7 @@ static struct window cut_where_targets_change(const struct slot *slot, struct wi
 /* A region that has entered the scope since the window was locked is copied again (slot_note_copied()). */
 static bool is_rebuild_only(const struct context *context, struct window window)
 {
-	return window_meets(window, &context->slot->rebuild_only);
+	return window_meets(window, slot_rebuild_only(context->slot));
 }
 
 /* A copy of a source that is odd, unnoticed so far, would outvote the sound legs later. */
@@ -78,7 +79,7 @@ static struct window choose(struct job *job)
 {
 	struct resync *resync = (struct resync *)job;
 	const struct context *context = resync->context;
-	const struct region_set *work = &context->slot->resync_bits;
+	const struct region_set *work = slot_resync_bits(context->slot);
 	struct region_set rest = REGION_SET_EMPTY;
 	struct window window;
 
@@ -156,7 +157,7 @@ static void finish(struct job *job, struct window window)
 	const struct context *context = ((struct resync *)job)->context;
 
 	(void)window;
-	cleared_add(context, &context->slot->copied);
+	cleared_add(context, slot_copied(context->slot));
 	slot_clean_copied(context->slot, context_retains_bits(context));
 }
 

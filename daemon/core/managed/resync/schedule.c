@@ -67,7 +67,8 @@ void schedule_request_yield(struct schedule *schedule, region_t region)
 
 	if (schedule->yield.count == 0 && now_ns(schedule) >= schedule->rest_until_ns) {
 		schedule->yield_begun_ns = now_ns(schedule);
-		schedule->has_priority = region_set_contains(&schedule->context->slot->resync_bits, region);
+		schedule->has_priority = region_set_contains(slot_resync_bits(schedule->context->slot),
+							     region);
 		set_yield(schedule, region,
 			  schedule->has_priority || rate_limit(schedule) != 0
 			      ? schedule_window_regions(schedule)
@@ -128,7 +129,7 @@ static bool next_region(const struct schedule *schedule, const struct region_set
 	uint64_t first, end;
 
 	while (from <= UINT32_MAX && region_set_next(work, (region_t)from, ret_region)) {
-		if (!region_set_next_run(&schedule->context->slot->copied, *ret_region, &first, &end) ||
+		if (!region_set_next_run(slot_copied(schedule->context->slot), *ret_region, &first, &end) ||
 		    first > *ret_region)
 			return true;
 		from = end;
@@ -146,7 +147,7 @@ static struct window free_run(const struct schedule *schedule, const struct regi
 	uint64_t run_first, run_end;
 
 	region_set_copy_range(&regions, work, first, end);
-	region_set_subtract(&regions, &context->slot->copied);
+	region_set_subtract(&regions, slot_copied(context->slot));
 	NODE_FOREACH (node, nodes_using(context) | node_bit(context->node)) {
 		const struct region_set *marks = nodes_marks(context, node);
 

@@ -66,7 +66,7 @@ static bool move(struct slot_recovery *recovery, enum recovery_state next)
 
 static bool is_abandoned(const struct context *context, node_id_t node)
 {
-	const struct slot_header *header = &context->peers->headers[node - 1];
+	const struct slot_header *header = peers_header(context->peers, node);
 
 	if (node == context->node || header->state == SLOT_EMPTY || nodes_is_recovered(context, node))
 		return false;
@@ -92,7 +92,7 @@ static node_id_t choose_node(struct slot_recovery *recovery)
 		if (*abandoned_ns == 0)
 			*abandoned_ns = context->host->now_ns;
 		due_ns = *abandoned_ns + active_nodes_below(context) * RANK_NS;
-		if (context->peers->headers[node - 1].state == SLOT_LEFT)
+		if (peers_header(context->peers, node)->state == SLOT_LEFT)
 			due_ns += (context->node - 1) * TURN_NS;
 		if (context_is_due(context, due_ns))
 			return node;
@@ -135,7 +135,7 @@ static bool check_header(struct slot_recovery *recovery)
 		return false;
 	if (!is_abandoned(context, recovery->node))
 		return move(recovery, RECOVERY_IDLE);
-	recovery->incarnation = context->peers->headers[recovery->node - 1].life;
+	recovery->incarnation = peers_header(context->peers, recovery->node)->life;
 	recovery->ticket = superblock_read(context);
 	return move(recovery, RECOVERY_SIZING);
 }
@@ -153,7 +153,7 @@ static bool check_size(struct slot_recovery *recovery)
 /* Its kernel may have written to one leg without a write-intent bit (hazard K2, log reconnect). */
 static bool died_in_reconnect(const struct slot_recovery *recovery)
 {
-	const struct slot_header *header = &recovery->context->peers->headers[recovery->node - 1];
+	const struct slot_header *header = peers_header(recovery->context->peers, recovery->node);
 
 	return header->reconnect_open && header->life == recovery->incarnation;
 }
@@ -195,9 +195,7 @@ static bool record(struct slot_recovery *recovery)
 		return false;
 	log_mirror(context, LOG_NOTICE, "recovered the slot of node %u; regions to resync: %llu",
 		   recovery->node, (unsigned long long)region_set_count(&recovery->bitmaps.resync_bits));
-	context->slot->header.adopted[recovery->node - 1] = recovery->incarnation;
-	slot_header_changed(context->slot);
-	recovery->version = slot_hurry(context->slot);
+	recovery->version = slot_record_recovery(context->slot, recovery->node, recovery->incarnation);
 	return move(recovery, RECOVERY_RECORDING);
 }
 

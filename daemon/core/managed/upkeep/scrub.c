@@ -337,7 +337,7 @@ static void note_progress(struct scrub *scrub)
 {
 	const struct context *context = scrub->context;
 	uint64_t verified = verify_progress(scrub->verify)->verified_regions;
-	uint64_t dirty = region_set_count(&context->slot->resync_bits);
+	uint64_t dirty = region_set_count(slot_resync_bits(context->slot));
 
 	NODE_FOREACH (node, nodes_using(context))
 		dirty += region_set_count(&context_report(context, node)->resync_bits);
