@@ -134,11 +134,9 @@ static void fill_legs(const struct mirror *mirror, struct status_mirror *status)
 	}
 }
 
-/* A verify's count can fall although a flaw remains, as when a resync has had no sound copy. */
 static void fill_flaws(const struct known_flaws *known, struct status_mirror *status)
 {
 	const struct flaws *flaws = known_flaws_get(known);
-	uint64_t regions = known_flaws_regions(known);
 
 	for (struct status_leg *leg = status->legs; leg < status->legs + status->leg_count; leg++) {
 		leg->odd_bytes = flaws_bytes(flaws, leg->index, FLAW_ODD);
@@ -146,8 +144,6 @@ static void fill_flaws(const struct known_flaws *known, struct status_mirror *st
 		leg->has_had_read_errors = leg_set_has(flaws->read_errors, leg->index);
 	}
 	status->is_damaged = known_flaws_find_damage(known, &status->damaged_offset_bytes);
-	if (regions > status->mismatched_regions)
-		status->mismatched_regions = status->upkeep.verify.mismatched_regions = regions;
 }
 
 static void fill_site(const struct mirror *mirror, struct status_mirror *status)
@@ -220,11 +216,13 @@ static void fill_mirror(const struct mirror *mirror, uint64_t now_ns, struct sta
 	status->verifying = progress->running;
 	status->verified_regions = progress->verified_regions;
 	status->different_regions = progress->different_regions;
-	status->mismatched_regions = findings_count(&copier->verify.findings.different);
-	status->unreadable_regions = findings_count(&copier->verify.findings.unreadable);
+	status->mismatched_regions = verify_mismatched_regions(&copier->verify, UINT64_MAX);
+	status->unreadable_regions = verify_unreadable_regions(&copier->verify);
 	status->verifying_node = progress->running ? context->node : claim_other_node(context, TASK_VERIFY);
 	status->upkeep = context->superblock.upkeep;
 	status->upkeep.verify = scrub_result(mirror_upkeep(mirror)->scrub);
+	status->upkeep.verify.mismatched_regions =
+	    verify_mismatched_regions(&copier->verify, status->upkeep.verify.mismatched_regions);
 	fill_flaws(&copier->flaws, status);
 	spares_describe(mirror_upkeep(mirror)->spares, &status->spares);
 	count_regions(mirror, status);

@@ -27,12 +27,11 @@ void copier_init(struct copier *copier, const struct context *context, struct li
 	copier->flaws = (struct known_flaws){.context = context};
 	copier->merger = (struct merger){.context = context, .flaws = &copier->flaws};
 	copier->devices = devices;
-	read_repair_init(&copier->read_repair, context, linger, devices, &copier->schedule);
-	resync_job_init(&copier->resync, context, &copier->schedule, &copier->bad, &copier->flaws);
-	verify_init(&copier->verify, context, &copier->schedule, &copier->flaws);
-	copier->jobs[0] = &copier->read_repair.job;
-	copier->jobs[1] = &copier->resync.job;
-	copier->jobs[2] = &copier->verify.job;
+	copier->jobs[JOB_READ_REPAIR] = read_repair_init(&copier->read_repair, context, linger, devices,
+							 &copier->schedule);
+	copier->jobs[JOB_RESYNC] = resync_job_init(&copier->resync, context, &copier->schedule, &copier->bad,
+						   &copier->flaws);
+	copier->jobs[JOB_VERIFY] = verify_init(&copier->verify, context, &copier->schedule, &copier->flaws);
 }
 
 void copier_fini(struct copier *copier)
@@ -133,9 +132,8 @@ static bool begin(struct copier *copier)
 		return false;
 	}
 	copier->window = due ? choose_window(copier) : (struct window){0};
-	if (resync_needs_flush(&copier->resync,
-			       copier->window.count > 0 && copier->job == &copier->resync.job)) {
-		copier->job = &copier->resync.job;
+	if (resync_needs_flush(&copier->resync, copier->window.count > 0 && copier->job->clears_bits)) {
+		copier->job = copier->jobs[JOB_RESYNC];
 		resync_flush_begins(&copier->resync);
 		flush(copier);
 		return true;
@@ -216,7 +214,7 @@ static void merge_ended(struct copier *copier, const struct merge_result *result
 	if (copier->job->merged != NULL)
 		copier->job->merged(copier->job, copier->window, result);
 	/* An earlier repair, which this merge has only read, may still be in a cache. */
-	if (result->written != 0 || copier->job == &copier->resync.job ||
+	if (result->written != 0 || copier->job->clears_bits ||
 	    known_flaws_meet(&copier->flaws, copier->window))
 		flush(copier);
 	else
@@ -260,7 +258,7 @@ void copier_copied(struct copier *copier, const struct event *event)
 
 void copier_flushed(struct copier *copier, bool success)
 {
-	if (copier->job == &copier->resync.job)
+	if (copier->job->clears_bits)
 		schedule_count_flush(&copier->schedule);
 	if (success) {
 		confirm(copier);
@@ -279,7 +277,7 @@ static bool finish(struct copier *copier)
 	if (!peers_answered(copier->context->peers, copier->ticket))
 		return false;
 	/* Another flush may be the one that reports the loss of what was written. */
-	if ((copier->job->merges || copier->job->kind == COPY_ALL) && disk_io_is_flushing(copier->context))
+	if ((copier->job->merges || copier->job->clears_bits) && disk_io_is_flushing(copier->context))
 		return false;
 	merger_keep_findings(&copier->merger, copier->window);
 	copier->job->finish(copier->job, copier->window);

@@ -13,7 +13,7 @@
 #include "daemon/core/managed/resync/resync.h"
 #include "daemon/core/managed/resync/verify.h"
 
-#define COPIER_JOBS 3
+enum { JOB_READ_REPAIR, JOB_RESYNC, JOB_VERIFY, COPIER_JOBS };
 
 struct copier {
 	const struct context *context;

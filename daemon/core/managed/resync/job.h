@@ -13,6 +13,8 @@ struct job {
 	/* Count 0 if no window is free. */
 	struct window (*choose)(struct job *job);
 
+	bool clears_bits; /* finish() does, so everything that was read or written must be flushed by then */
+
 	enum copy_kind kind;
 	leg_set_t (*targets)(const struct job *job, struct window window);
 	/* Returns true if finish() is to follow. */

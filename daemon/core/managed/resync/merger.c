@@ -7,6 +7,12 @@
 #include "daemon/core/managed/metadata/nodes.h"
 #include "protocol/disk/ranking.h"
 
+/* A rebuild has yet to find out which legs it needs. */
+static bool is_needed(const struct superblock *superblock, unsigned leg)
+{
+	return superblock_rebuilding(superblock) != 0 || ranking_are_needed(superblock, leg_bit(leg));
+}
+
 void merger_begin(struct merger *merger, const struct job *job, struct window window, struct effect *effect)
 {
 	const struct context *context = merger->context;
@@ -19,12 +25,9 @@ void merger_begin(struct merger *merger, const struct job *job, struct window wi
 		unsigned leg = i == 0 ? superblock->source : ranking_best(superblock, rest, RANKING_ANY_SITE);
 
 		plan->order[i] = (uint8_t)leg;
-		plan->needed |= ranking_are_needed(superblock, leg_bit(leg)) ? leg_bit(leg) : 0;
+		plan->needed |= is_needed(superblock, leg) ? leg_bit(leg) : 0;
 		rest &= ~leg_bit(leg);
 	}
-	/* A rebuild has yet to find out which legs it needs. */
-	if (superblock_rebuilding(superblock) != 0)
-		plan->needed = plan->inputs;
 	if (job->plan != NULL)
 		job->plan(job, window, plan);
 	merger->legs = plan->inputs | plan->targets;

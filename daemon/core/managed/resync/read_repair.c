@@ -59,14 +59,15 @@ static void finish(struct job *job, struct window window)
 		devices_reload(repair->devices, false);
 }
 
-void read_repair_init(struct read_repair *repair, const struct context *context, const struct linger *linger,
-		      struct devices *devices, struct schedule *schedule)
+struct job *read_repair_init(struct read_repair *repair, const struct context *context,
+			     const struct linger *linger, struct devices *devices, struct schedule *schedule)
 {
 	repair->job = (struct job){.merges = true, .has_work = has_work, .choose = choose, .finish = finish};
 	repair->context = context;
 	repair->linger = linger;
 	repair->devices = devices;
 	repair->schedule = schedule;
+	return &repair->job;
 }
 
 void read_repair_fini(struct read_repair *repair)

@@ -19,8 +19,8 @@ struct read_repair {
 	uint64_t next_request_ns;
 };
 
-void read_repair_init(struct read_repair *repair, const struct context *context, const struct linger *linger,
-		      struct devices *devices, struct schedule *schedule);
+struct job *read_repair_init(struct read_repair *repair, const struct context *context,
+			     const struct linger *linger, struct devices *devices, struct schedule *schedule);
 void read_repair_fini(struct read_repair *repair);
 
 /* The kernel reads from that region. */

@@ -161,10 +161,11 @@ static void finish(struct job *job, struct window window)
 	slot_clean_copied(context->slot, context_retains_bits(context));
 }
 
-void resync_job_init(struct resync *resync, const struct context *context, struct schedule *schedule,
-		     struct bad_blocks *bad, const struct known_flaws *flaws)
+struct job *resync_job_init(struct resync *resync, const struct context *context, struct schedule *schedule,
+			    struct bad_blocks *bad, const struct known_flaws *flaws)
 {
-	resync->job = (struct job){.kind = COPY_ALL,
+	resync->job = (struct job){.clears_bits = true,
+				   .kind = COPY_ALL,
 				   .has_work = has_work,
 				   .choose = choose,
 				   .targets = targets,
@@ -177,4 +178,5 @@ void resync_job_init(struct resync *resync, const struct context *context, struc
 	resync->schedule = schedule;
 	resync->bad = bad;
 	resync->flaws = flaws;
+	return &resync->job;
 }

@@ -21,8 +21,8 @@ struct resync {
 	unsigned unflushed_windows;
 };
 
-void resync_job_init(struct resync *resync, const struct context *context, struct schedule *schedule,
-		     struct bad_blocks *bad, const struct known_flaws *flaws);
+struct job *resync_job_init(struct resync *resync, const struct context *context, struct schedule *schedule,
+			    struct bad_blocks *bad, const struct known_flaws *flaws);
 
 /* Drop the work of a rebuild that was aborted, or whose leg has failed. Call it only while copies are allowed. */
 void resync_drop_needless(struct resync *resync);

@@ -54,6 +54,20 @@ struct verify_findings *verify_findings(struct verify *verify)
 	return &verify->findings;
 }
 
+uint64_t verify_mismatched_regions(const struct verify *verify, uint64_t found_max)
+{
+	uint64_t found = findings_count(&verify->findings.different),
+		 flawed = known_flaws_regions(verify->flaws);
+
+	found = found < found_max ? found : found_max;
+	return flawed > found ? flawed : found;
+}
+
+uint64_t verify_unreadable_regions(const struct verify *verify)
+{
+	return findings_count(&verify->findings.unreadable);
+}
+
 /* --- the job --- */
 
 static bool has_work(const struct job *job)
@@ -214,8 +228,8 @@ static void finish(struct job *job, struct window window)
 		complete(verify);
 }
 
-void verify_init(struct verify *verify, const struct context *context, struct schedule *schedule,
-		 const struct known_flaws *flaws)
+struct job *verify_init(struct verify *verify, const struct context *context, struct schedule *schedule,
+			const struct known_flaws *flaws)
 {
 	verify->job = (struct job){.kind = COPY_COMPARE,
 				   .has_work = has_work,
@@ -229,6 +243,7 @@ void verify_init(struct verify *verify, const struct context *context, struct sc
 	verify->context = context;
 	verify->schedule = schedule;
 	verify->flaws = flaws;
+	return &verify->job;
 }
 
 void verify_fini(struct verify *verify)

@@ -46,8 +46,8 @@ struct verify {
 	struct verify_findings findings;
 };
 
-void verify_init(struct verify *verify, const struct context *context, struct schedule *schedule,
-		 const struct known_flaws *flaws);
+struct job *verify_init(struct verify *verify, const struct context *context, struct schedule *schedule,
+			const struct known_flaws *flaws);
 void verify_fini(struct verify *verify);
 
 /* With `repair`, each block that differs gets its best copy. */
@@ -64,5 +64,12 @@ const struct region_set *verify_unreadable(const struct verify *verify);
 
 const struct known_flaws *verify_flaws(const struct verify *verify);
 struct verify_findings *verify_findings(struct verify *verify);
+
+/*
+ * The regions that are not repaired yet, of at most so many that were found. A flaw always counts, even where a resync has run,
+ * since that may have had no sound copy.
+ */
+uint64_t verify_mismatched_regions(const struct verify *verify, uint64_t found_max);
+uint64_t verify_unreadable_regions(const struct verify *verify);
 
 #endif
