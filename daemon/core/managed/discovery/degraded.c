@@ -17,7 +17,7 @@
 
 void degraded_allow(const struct context *context, bool allowed)
 {
-	*context->degraded = (struct degraded){.allowed = allowed,
+	*context->degraded = (struct degraded){.state = allowed ? DEGRADED_READING : DEGRADED_OFF,
 					       .headers_ticket = allowed ? peers_ask(context->peers) : 0};
 	/* The command watches the headers of absent nodes for changes, and they may differ between the disks. */
 	disks_keep_read_leg(context, allowed);
@@ -42,12 +42,12 @@ bool degraded_is_overtaken(const struct context *context)
 
 bool degraded_has_lapsed(const struct context *context)
 {
-	return context->degraded->lapsed;
+	return context->degraded->state == DEGRADED_LAPSED;
 }
 
 bool degraded_is_allowed(const struct context *context)
 {
-	return context->degraded->allowed;
+	return context->degraded->state != DEGRADED_OFF;
 }
 
 bool degraded_forces(const struct context *context)
@@ -150,7 +150,8 @@ static void watch_quorum(const struct context *context)
 	struct degraded *degraded = context->degraded;
 	const struct host *host = context->host;
 
-	degraded->lapsed |= degraded->lapses_ns != 0 && host->now_ns >= degraded->lapses_ns;
+	if (degraded->lapses_ns != 0 && host->now_ns >= degraded->lapses_ns)
+		degraded->state = DEGRADED_LAPSED;
 	if (host->quorate)
 		degraded->lapses_ns = 0;
 	else if (degraded->lapses_ns == 0)
@@ -176,12 +177,14 @@ static void watch_absent_nodes(const struct context *context)
 
 		watched->was_absent |= node != context->node &&
 				       !replica_is_member(&context->host->replica, node);
-		degraded->lapsed |= degraded->knows_headers && watched->was_absent && has_changed;
+		if (degraded->state == DEGRADED_WATCHING && watched->was_absent && has_changed)
+			degraded->state = DEGRADED_LAPSED;
 		watched->life = life;
 		watched->header_ns = changed_ns;
 	}
 	degraded->leg = peers_leg(context->peers);
-	degraded->knows_headers = peers_answered(context->peers, degraded->headers_ticket);
+	if (degraded->state == DEGRADED_READING && peers_answered(context->peers, degraded->headers_ticket))
+		degraded->state = DEGRADED_WATCHING;
 }
 
 void degraded_advance(const struct context *context)

@@ -11,8 +11,15 @@
 
 #include "daemon/core/managed/condition.h"
 
+enum degraded_state {
+	DEGRADED_OFF,
+	DEGRADED_READING,  /* the slot headers, for the first time since the command */
+	DEGRADED_WATCHING, /* them for an activation of an absent node */
+	DEGRADED_LAPSED, /* the missing disk may have been used since the command, which is about to be refused */
+};
+
 struct degraded {
-	bool allowed;
+	enum degraded_state state;
 	uint64_t generation;	 /* the newest that was known at the command; 0 until the disks are found */
 	uint64_t lapses_ns;	 /* unless quorum returns before; 0 while there is quorum */
 	uint64_t headers_ticket; /* of the first read since the command */
@@ -21,8 +28,7 @@ struct degraded {
 		uint64_t header_ns; /* when its slot header last changed */
 		uint64_t life;	    /* in that header */
 	} nodes[SLOTS_MAX];
-	unsigned leg; /* from which the headers were read */
-	bool knows_headers, lapsed;
+	unsigned leg;	 /* from which the headers were read */
 	node_id_t rival; /* the last result of degraded_rival() */
 };
 

@@ -29,6 +29,27 @@ static void move(struct reconnect *reconnect, enum reconnect_state next)
 	context_move(reconnect->context, &reconnect->state, "reconnect", next);
 }
 
+/* Returns true if it is new. */
+static bool raise_doubt(struct doubt *doubt)
+{
+	bool is_new = doubt->state == DOUBT_NONE;
+
+	doubt->state = DOUBT_AWAITS_RELOAD;
+	return is_new;
+}
+
+static void note_reload(struct doubt *doubt)
+{
+	if (doubt->state == DOUBT_AWAITS_RELOAD)
+		doubt->state = DOUBT_RELOADING;
+}
+
+static bool owes_reload(const struct reconnect *reconnect)
+{
+	return reconnect->distrust.state == DOUBT_AWAITS_RELOAD ||
+	       reconnect->suspicion.state == DOUBT_AWAITS_RELOAD;
+}
+
 static uint64_t store_flag(const struct reconnect *reconnect)
 {
 	return slot_record_reconnect(reconnect->context->slot, reconnect->state.now != RECONNECT_CLOSED);
@@ -37,7 +58,7 @@ static uint64_t store_flag(const struct reconnect *reconnect)
 static void store_distrust(struct reconnect *reconnect)
 {
 	move(reconnect, RECONNECT_INTERRUPTED);
-	reconnect->distrust_version = store_flag(reconnect);
+	reconnect->distrust.version = store_flag(reconnect);
 }
 
 static void schedule_resync(struct reconnect *reconnect)
@@ -45,16 +66,16 @@ static void schedule_resync(struct reconnect *reconnect)
 	const struct context *context = reconnect->context;
 
 	slot_resync_all(context->slot, context_regions(context));
-	reconnect->resync_version = slot_hurry(context->slot);
+	reconnect->suspicion.version = slot_hurry(context->slot);
 }
 
 void reconnect_load(struct reconnect *reconnect)
 {
 	move(reconnect, slot_header(reconnect->context->slot)->reconnect_open ? RECONNECT_INTERRUPTED
 									      : RECONNECT_CLOSED);
-	if (reconnect->distrusted)
+	if (reconnect->distrust.state != DOUBT_NONE)
 		store_distrust(reconnect);
-	if (reconnect->suspected)
+	if (reconnect->suspicion.state != DOUBT_NONE)
 		schedule_resync(reconnect);
 }
 
@@ -62,10 +83,8 @@ void reconnect_distrust(struct reconnect *reconnect)
 {
 	const struct context *context = reconnect->context;
 
-	reconnect->owes_reload = true;
-	if (reconnect->distrusted)
+	if (!raise_doubt(&reconnect->distrust))
 		return;
-	reconnect->distrusted = true;
 	log_mirror(context, LOG_ERR,
 		   "writes may have reached only the source leg, because log requests of the kernel may have "
 		   "failed. The table is reloaded, and all legs but the source are rebuilt");
@@ -77,29 +96,28 @@ void reconnect_suspect(struct reconnect *reconnect)
 {
 	const struct context *context = reconnect->context;
 
-	if (!reconnect->suspected)
+	if (raise_doubt(&reconnect->suspicion))
 		log_mirror(context, LOG_WARNING,
 			   "the table is reloaded and all regions are resynced as a precaution, because "
 			   "kernel messages were lost. No leg changes its state");
-	reconnect->suspected = reconnect->owes_reload = true;
 	if (context_phase(context) > PHASE_LOADING)
 		schedule_resync(reconnect);
 }
 
 bool reconnect_is_suspected(const struct reconnect *reconnect)
 {
-	return reconnect->suspected;
+	return reconnect->suspicion.state != DOUBT_NONE;
 }
 
 bool reconnect_distrust_is_stored(const struct reconnect *reconnect)
 {
 	/* The disks do not record that the resync must wait for a reload. */
-	if (reconnect->suspected || (reconnect->resync_version != 0 &&
-				     !slot_is_durable(reconnect->context->slot, reconnect->resync_version)))
+	if (reconnect->suspicion.state != DOUBT_NONE ||
+	    !slot_is_durable(reconnect->context->slot, reconnect->suspicion.version))
 		return false;
-	return !reconnect->distrusted ||
-	       (reconnect->distrust_version != 0 &&
-		slot_is_durable(reconnect->context->slot, reconnect->distrust_version));
+	return reconnect->distrust.state == DOUBT_NONE ||
+	       (reconnect->distrust.version != 0 &&
+		slot_is_durable(reconnect->context->slot, reconnect->distrust.version));
 }
 
 static bool leg_is_leaving(const struct context *context)
@@ -169,22 +187,23 @@ bool reconnect_needs_reload(const struct reconnect *reconnect)
 {
 	uint64_t reconnected_ns = tables_reconnected_ns(reconnect->tables);
 
-	if (reconnect->owes_reload)
+	if (owes_reload(reconnect))
 		return true;
 	return reconnected_ns != NEVER_NS && context_is_due(reconnect->context, reconnected_ns + RESUME_NS);
 }
 
 void reconnect_reload_begins(struct reconnect *reconnect)
 {
-	reconnect->owes_reload = false;
+	note_reload(&reconnect->distrust);
+	note_reload(&reconnect->suspicion);
 }
 
 void reconnect_table_ended(struct reconnect *reconnect, bool is_removed)
 {
 	reconnect_check(reconnect);
-	if (!reconnect->suspected || (reconnect->owes_reload && !is_removed))
+	if (reconnect->suspicion.state == DOUBT_NONE || (owes_reload(reconnect) && !is_removed))
 		return;
-	reconnect->suspected = false;
+	reconnect->suspicion.state = DOUBT_NONE;
 	/* If a leg has joined meanwhile, its leader has taken the regions over, and may have copied them too early. */
 	if (context_phase(reconnect->context) > PHASE_LOADING)
 		schedule_resync(reconnect);
@@ -197,7 +216,7 @@ bool reconnect_is_interrupted(const struct reconnect *reconnect)
 
 void reconnect_repaired(struct reconnect *reconnect)
 {
-	reconnect->distrusted = false;
+	reconnect->distrust.state = DOUBT_NONE;
 	move(reconnect, RECONNECT_CLOSED);
 	(void)store_flag(reconnect);
 }

@@ -11,15 +11,18 @@
 
 #include "daemon/core/managed/dm/table.h"
 
+/* About a table whose log requests have failed, or may have. */
+struct doubt {
+	enum { DOUBT_NONE, DOUBT_AWAITS_RELOAD, DOUBT_RELOADING } state;
+	uint64_t version; /* of the slot that records it; 0 until the slot has been read */
+};
+
 struct reconnect {
 	const struct context *context;
 	const struct tables *tables;
 	struct machine state;
-	bool distrusted;	   /* since the last repair */
-	bool owes_reload;	   /* none has begun since the table was last distrusted */
-	uint64_t distrust_version; /* of the slot header that records it; 0 until the slot has been read */
-	bool suspected;		   /* until that table is gone */
-	uint64_t resync_version;   /* of the resync bitmap that the last suspicion has filled */
+	struct doubt distrust;	/* ends when the other legs are rebuilding */
+	struct doubt suspicion; /* ends when the table is gone */
 };
 
 void reconnect_init(struct reconnect *reconnect, const struct context *context, const struct tables *tables);
