@@ -9,6 +9,7 @@ core_sources = files(
   'managed/probes.c',
   'managed/metadata/peers.c',
   'managed/metadata/slot.c',
+  'managed/metadata/phase.c',
   'managed/metadata/context.c',
   'managed/metadata/nodes.c',
   'managed/metadata/departure.c',

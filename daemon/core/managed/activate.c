@@ -60,8 +60,8 @@ static bool allow_degraded(struct mirror *mirror, uint64_t command)
 	const struct context *context = &mirror->context;
 	enum phase phase = context_phase(context);
 
-	if ((phase > PHASE_SURVEYING && !degraded_is_needed(context)) ||
-	    (phase == PHASE_SETTLING && nodes_others_can_serve(context)))
+	if ((!phase_has(context, TRAIT_ACTIVATING) && !degraded_is_needed(context)) ||
+	    ((phase == PHASE_SETTLING || phase == PHASE_STOPPED) && nodes_others_can_serve(context)))
 		return false;
 	lifecycle_answer(mirror, -ECANCELED, "this command was superseded by `activate --degraded`");
 	degraded_allow(context, true);
@@ -74,12 +74,10 @@ static bool allow_degraded(struct mirror *mirror, uint64_t command)
 
 bool activate_again(struct mirror *mirror, bool degraded, uint64_t command)
 {
-	if (mirror->lifecycle.abandons)
+	if (phase_has(&mirror->context, TRAIT_DEACTIVATING))
 		return false;
 	if (degraded && allow_degraded(mirror, command))
 		return true;
-	if (context_phase(&mirror->context) > PHASE_HOLDING)
-		return false;
 	lifecycle_answer(mirror, -ECANCELED, "this command was superseded by another `activate`");
 	mirror->lifecycle.command = command;
 	if (devices_damage(&mirror->devices) != NULL)
@@ -322,10 +320,12 @@ static bool take_over_slot(struct mirror *mirror)
 	mirror->lifecycle.slot_generation = context->superblock.generation;
 	if (incarnation_continues(context, &header)) {
 		pledge_inherit(context, context->legs_ran);
-		return lifecycle_move(mirror, PHASE_SURVEYING);
+		return lifecycle_move_with(mirror, PHASE_SURVEYING, INCARNATION_CONTINUED);
 	}
 	/* The devices of an incarnation that is over must not write before the new one begins. */
-	return lifecycle_move(mirror, context_devices_exist(context) ? PHASE_HOLDING : PHASE_SETTLING);
+	if (context_devices_exist(context))
+		return lifecycle_move(mirror, PHASE_HOLDING);
+	return lifecycle_move(mirror, context->inherited ? PHASE_STOPPED : PHASE_SETTLING);
 }
 
 static bool load(struct mirror *mirror)
@@ -357,7 +357,7 @@ static bool load(struct mirror *mirror)
 	return take_over_slot(mirror);
 }
 
-/* --- settling --- */
+/* --- settling and stopped --- */
 
 static bool waits_for_degraded(struct mirror *mirror)
 {
@@ -437,8 +437,7 @@ static bool begin_incarnation(struct mirror *mirror)
 		slot_resync_all(context->slot, context_regions(context));
 	mirror->lifecycle.slot_version = slot_begin_incarnation(context->slot, context->host);
 	pledge_reset(context);
-	mirror->context.slot_claimed = true;
-	return lifecycle_move(mirror, PHASE_ENTERING);
+	return lifecycle_move_with(mirror, PHASE_ENTERING, INCARNATION_NEW);
 }
 
 /* The disks do not show an activation that waits, so `release` or `destroy` may have given them to another use meanwhile. */
@@ -535,10 +534,10 @@ static bool holds_up_degraded(const struct mirror *mirror)
 /* Other nodes may be waiting for this one. A new incarnation has not written yet, so it can broadcast that it has stopped. */
 static bool step_back_if_isolated(struct mirror *mirror)
 {
-	if (mirror->lifecycle.slot_version == 0 || degraded_is_allowed(&mirror->context) ||
+	if (mirror->context.incarnation == INCARNATION_CONTINUED || degraded_is_allowed(&mirror->context) ||
 	    !(isolation_is_lasting(&mirror->isolation) || holds_up_degraded(mirror)))
 		return false;
-	return lifecycle_move(mirror, PHASE_SETTLING);
+	return lifecycle_move(mirror, PHASE_STOPPED);
 }
 
 /* Two nodes were told at the same time to give up opposite disks. */
@@ -555,7 +554,7 @@ static bool yield_to_rival(struct mirror *mirror)
 			"node %u uses the disk that this node cannot reach. Next: mirrorlogctl scan",
 			winner));
 	degraded_allow(context, false);
-	return lifecycle_move(mirror, PHASE_SETTLING);
+	return lifecycle_move(mirror, PHASE_STOPPED);
 }
 
 static bool enter(struct mirror *mirror)
@@ -600,7 +599,7 @@ static bool disks_are_proven(struct mirror *mirror)
 		if (context->superblock.legs[leg].state != LEG_OUT && disks_works(context, leg) &&
 		    !heartbeat_is_verified(context, leg))
 			return false;
-	return mirror->lifecycle.slot_version == 0 || heartbeat_is_settled(context);
+	return context->incarnation == INCARNATION_CONTINUED || heartbeat_is_settled(context);
 }
 
 /* The disks are read again after the other command is over, because its decision may have landed last. */
@@ -610,7 +609,7 @@ static bool waits_for_rival(struct mirror *mirror)
 	struct lifecycle *lifecycle = &mirror->lifecycle;
 	node_id_t rival = degraded_rival(context, superblock_forcers(context));
 
-	if (lifecycle->slot_version == 0 ||
+	if (context->incarnation == INCARNATION_CONTINUED ||
 	    (rival == NODE_NONE && lifecycle->rereads == superblock_forcers(context)))
 		return false;
 	if (rival == NODE_NONE) {
@@ -635,10 +634,10 @@ static bool become_active(struct mirror *mirror)
 		return false;
 	if (waits_for_degraded(mirror) || waits_for_rival(mirror))
 		return false;
-	if (lifecycle->slot_version == 0 || context_shares_epoch(context, lifecycle->slot_generation)) {
-		mirror->context.participates = true;
+	if (context->incarnation == INCARNATION_CONTINUED ||
+	    context_shares_epoch(context, lifecycle->slot_generation)) {
 		slot_drop_beyond(context->slot, context_regions(context));
-		return lifecycle_move(mirror, PHASE_ACTIVE);
+		return lifecycle_move_with(mirror, PHASE_ACTIVE, INCARNATION_VOTING);
 	}
 	lifecycle->slot_generation = context->superblock.generation;
 	lifecycle->slot_version = slot_rewrite(context->slot, context_regions(context));
@@ -677,7 +676,7 @@ static bool give_up_if_unwritable(struct mirror *mirror)
 	struct lifecycle *lifecycle = &mirror->lifecycle;
 
 	if (lifecycle->command == 0 || context->inherited || context_devices_exist(context) ||
-	    !context->slot_claimed || slot_is_durable(context->slot, lifecycle->slot_version) ||
+	    !context_is_in_use(context) || slot_is_durable(context->slot, lifecycle->slot_version) ||
 	    !disks_lack_data(context))
 		return false;
 	if (lifecycle->give_up_ns == 0)
@@ -720,14 +719,13 @@ bool activate_refuse_if_lapsed(struct mirror *mirror)
 	const struct context *context = &mirror->context;
 
 	if (!degraded_forces(context) || !degraded_has_lapsed(context) || !context->host->quorate ||
-	    context_phase(context) < PHASE_SETTLING || !ballot_is_idle(&mirror->ballot))
+	    !phase_has(context, TRAIT_LOADED) || !ballot_is_idle(&mirror->ballot))
 		return false;
 	(void)refuse_degraded(
 	    mirror, "while the command waited, quorum was lost or a node outside the group used the mirror. "
 		    "Other nodes may have written to the missing disk. Next: mirrorlogctl scan");
-	if (mirror->lifecycle.slot_version != 0 &&
-	    (context_phase(context) == PHASE_ENTERING || context_phase(context) == PHASE_SURVEYING))
-		(void)lifecycle_move(mirror, PHASE_SETTLING);
+	if (context->incarnation == INCARNATION_NEW)
+		(void)lifecycle_move(mirror, PHASE_STOPPED);
 	return true;
 }
 
@@ -739,19 +737,20 @@ bool activate_advance(struct mirror *mirror)
 	switch (context_phase(&mirror->context)) {
 	case PHASE_FINDING: return find(mirror);
 	case PHASE_LOADING: return load(mirror);
-	case PHASE_SETTLING: return settle(mirror);
+	case PHASE_SETTLING:
+	case PHASE_STOPPED: return settle(mirror);
 	case PHASE_ENTERING: return enter(mirror);
 	default: return survey(mirror);
 	}
 }
 
-/* A suspended mirror stays in PHASE_SETTLING, where other nodes know that it has stopped. */
+/* A suspended mirror stays in PHASE_STOPPED, where other nodes know that it has stopped. */
 bool activate_halt(struct mirror *mirror)
 {
 	const struct context *context = &mirror->context;
 	const char *why = effect_text(&context->host->effects, SUPERBLOCK_NEWER_TEXT, context->newer_disk);
 
-	if (context_phase(context) <= PHASE_LOADING) {
+	if (!phase_has(context, TRAIT_LOADED)) {
 		refuse(mirror, why);
 		return context_phase(context) == PHASE_ENDED;
 	}
@@ -762,7 +761,7 @@ bool activate_halt(struct mirror *mirror)
 	}
 	devices_stop_inherited(&mirror->devices);
 	/* Without a new incarnation the inherited devices are not suspended, and this node must not claim to have stopped. */
-	if (context_phase(context) == PHASE_SETTLING || mirror->lifecycle.slot_version == 0)
+	if (context->incarnation != INCARNATION_NEW)
 		return lifecycle_wait_refused(mirror, why);
-	return lifecycle_move(mirror, PHASE_SETTLING);
+	return lifecycle_move(mirror, PHASE_STOPPED);
 }

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
-/* The phases before the mirror is active: finding, loading, settling, entering and surveying. */
+/* The phases before the mirror is active: finding, loading, settling, stopped, entering and surveying. */
 #ifndef DAEMON_CORE_MANAGED_ACTIVATE_H
 #define DAEMON_CORE_MANAGED_ACTIVATE_H
 

@@ -27,38 +27,38 @@ static bool activation_can_be_cancelled(const struct mirror *mirror)
 	const struct context *context = &mirror->context;
 	bool abandons_slot = context->host->config.alone && lifecycle_is_blocked(mirror);
 
-	return context_phase(context) <= PHASE_ACTIVE && !context_devices_exist(context) &&
+	return (phase_has(context, TRAIT_ACTIVATING) || context_is_active(context)) &&
+	       !context_devices_exist(context) &&
 	       (!context->inherited || context_is_in_use(context) || abandons_slot);
 }
 
 static bool io_has_stopped(const struct context *context)
 {
-	enum phase phase = context_phase(context);
-
 	return context_devices_exist(context) &&
-	       (phase == PHASE_SETTLING ||
-		(context_is_in_use(context) && phase <= PHASE_HOLDING && disks_data_is_rejected(context)));
+	       (context_phase(context) == PHASE_STOPPED ||
+		(context_is_in_use(context) && !phase_has(context, TRAIT_DEACTIVATING) &&
+		 disks_data_is_rejected(context)));
 }
 
 const char *deactivate_start(struct mirror *mirror, bool force, uint64_t command)
 {
 	const struct context *context = &mirror->context;
 	struct lifecycle *lifecycle = &mirror->lifecycle;
+	bool abandons;
 
-	if (lifecycle->abandons)
+	if (context_phase(context) == PHASE_ABANDONING)
 		return "the mirror is already being deactivated";
 	lifecycle->is_forced = force;
 	/* The devices are gone, and a disk may be missing for the rest. */
-	if (context_phase(context) > PHASE_REMOVING) {
+	if (phase_has(context, TRAIT_PAST_REMOVAL)) {
 		lifecycle_answer(mirror, -ECANCELED, "this command was superseded by another `deactivate`");
 		lifecycle->command = command;
 		return NULL;
 	}
 	/* A restarted daemon has no disk left from which it could load its slot, so that stays as after a crash. */
-	lifecycle->abandons = context_phase(context) <= PHASE_LOADING && disks_data_is_rejected(context) &&
-			      context->superblock.generation != 0 && !context_is_in_use(context) &&
-			      devices_remove_inherited(&mirror->devices);
-	if (!lifecycle->abandons && !activation_can_be_cancelled(mirror) && !io_has_stopped(context)) {
+	abandons = !phase_has(context, TRAIT_LOADED) && disks_data_is_rejected(context) &&
+		   context_has_superblock(context) && devices_remove_inherited(&mirror->devices);
+	if (!abandons && !activation_can_be_cancelled(mirror) && !io_has_stopped(context)) {
 		if (!context_is_active(context))
 			return lifecycle->wait.code != CONDITION_NONE
 				   ? condition_text(context, lifecycle->wait)
@@ -68,11 +68,12 @@ const char *deactivate_start(struct mirror *mirror, bool force, uint64_t command
 	}
 	lifecycle_answer(mirror, -ECANCELED, DEACTIVATED);
 	lifecycle->command = command;
+	lifecycle->abandoned = context_phase(context);
 	/* A slot that is not in use yet needs no release. */
 	if (context_is_in_use(context))
 		lifecycle_begin_removal(mirror);
-	else if (!lifecycle->abandons)
-		(void)lifecycle_move(mirror, PHASE_LEAVING);
+	else
+		(void)lifecycle_move(mirror, abandons ? PHASE_ABANDONING : PHASE_LEAVING);
 	return NULL;
 }
 
@@ -82,13 +83,13 @@ static bool abandon_devices(struct mirror *mirror)
 
 	if (devices_applying(devices) != NULL)
 		return false;
-	mirror->lifecycle.abandons = false;
 	if (devices_error(devices) == 0)
 		return lifecycle_move(mirror, PHASE_LEAVING);
 	lifecycle_answer(mirror, devices_error(devices), devices_error_text(devices));
 	devices_cancel_removal(devices);
 	table_presuspend(tables_inherited(&mirror->tables), false);
-	return true;
+	search_hurry(&mirror->context);
+	return lifecycle_move(mirror, mirror->lifecycle.abandoned);
 }
 
 static bool remove_devices(struct mirror *mirror)
@@ -102,8 +103,10 @@ static bool remove_devices(struct mirror *mirror)
 	    context_devices_exist(context)) {
 		lifecycle_answer(mirror, devices_error(devices), devices_error_text(devices));
 		devices_cancel_removal(devices);
-		return lifecycle_move(mirror, context->devices.now == DEVICES_SUSPENDED ? PHASE_HOLDING
-											: PHASE_ACTIVE);
+		return lifecycle_move(mirror, context_participates(context) &&
+						      context->devices.now != DEVICES_SUSPENDED
+						  ? PHASE_ACTIVE
+						  : PHASE_HOLDING);
 	}
 	if (context->devices.now != DEVICES_REMOVED)
 		return false;
@@ -117,7 +120,7 @@ static bool leaves_disk_behind(const struct mirror *mirror)
 {
 	const struct context *context = &mirror->context;
 
-	return !context->participates && !disks_all_work(context) && !disks_lack_data(context) &&
+	return !context_participates(context) && !disks_all_work(context) && !disks_lack_data(context) &&
 	       !nodes_others_are_running(context) && context_is_due(context, mirror->lifecycle.retry_ns);
 }
 
@@ -126,8 +129,9 @@ static bool leaves_proposal_behind(const struct mirror *mirror)
 {
 	const struct context *context = &mirror->context;
 
-	return !context->participates && context->superblock.proposal.wanted && disks_all_work(context) &&
-	       nodes_leader(context) == NODE_NONE && context_is_due(context, mirror->lifecycle.retry_ns);
+	return !context_participates(context) && context->superblock.proposal.wanted &&
+	       disks_all_work(context) && nodes_leader(context) == NODE_NONE &&
+	       context_is_due(context, mirror->lifecycle.retry_ns);
 }
 
 static bool slot_is_stored(const struct mirror *mirror, uint64_t version)
@@ -140,7 +144,8 @@ static bool slot_is_stored(const struct mirror *mirror, uint64_t version)
 /* Only this node knows that a leg may have lost its cache, and so must not become the only copy. It stays until that leg is out. */
 static bool awaits_failure(const struct context *context)
 {
-	return context->participates && (disks_suspects(context) & degraded_failable_legs(context)) != 0;
+	return context_participates(context) &&
+	       (disks_suspects(context) & degraded_failable_legs(context)) != 0;
 }
 
 /*
@@ -190,7 +195,7 @@ static bool release_slot(struct mirror *mirror)
 
 	mirror->lifecycle.slot_version = slot_release(context->slot, context->host,
 						      nodes_self_is_declared_dead(context));
-	return lifecycle_move(mirror, PHASE_LEAVING);
+	return lifecycle_move_with(mirror, PHASE_LEAVING, INCARNATION_RELEASED);
 }
 
 /*
@@ -202,17 +207,15 @@ static bool drop_marks(struct mirror *mirror)
 	const struct context *context = &mirror->context;
 	struct slot *slot = context->slot;
 
-	if (leaves_slot_in_use(mirror) && copier_is_idle(&mirror->copier)) {
-		mirror->lifecycle.slot_version = 0;
+	if (leaves_slot_in_use(mirror) && copier_is_idle(&mirror->copier))
 		return lifecycle_move(mirror, PHASE_LEAVING);
-	}
 	if (disks_lack_data(context))
 		search_close_broken(context);
 	if (linger_needs_resync(&mirror->linger))
 		slot_add_resync(slot, slot_marks(slot));
 	/* This node stops, and tells the others. The command need not wait for the disk to come back. */
 	if (isolation_is_lasting(&mirror->isolation)) {
-		mirror->context.participates = false;
+		lifecycle_end_incarnation(mirror);
 		lifecycle_answer(mirror, 0, "");
 	}
 	if (!copier_is_idle(&mirror->copier) || !slot_recovery_is_idle(&mirror->recovery) ||
@@ -237,20 +240,22 @@ static bool leave(struct mirror *mirror)
 	const struct slot *slot = context->slot;
 
 	if (leaves_slot_in_use(mirror))
-		lifecycle->slot_version = 0;
+		lifecycle_end_incarnation(mirror);
 	/* No write may land after the next activation has read the slot. */
 	if (disk_io_is_pending(context, FOR_SLOT_WRITE, ALL_LEGS) ||
-	    (lifecycle->slot_version > 0 && (!slot_is_stored(mirror, lifecycle->slot_version) ||
-					     !slot_is_stored(mirror, slot_resync_version(slot)))))
+	    (context->incarnation == INCARNATION_RELEASED &&
+	     (!slot_is_stored(mirror, lifecycle->slot_version) ||
+	      !slot_is_stored(mirror, slot_resync_version(slot)))))
 		return false;
 	/* A disk has failed since the release. Other nodes may have recovered the slot without the new regions. */
-	if (lifecycle->slot_version > 0 && slot_resync_version(slot) > lifecycle->slot_version)
+	if (context->incarnation == INCARNATION_RELEASED &&
+	    slot_resync_version(slot) > lifecycle->slot_version)
 		return lifecycle_move(mirror, PHASE_DROPPING);
 	heartbeat_stop(context);
-	return lifecycle_move(mirror, PHASE_STOPPING);
+	return lifecycle_move(mirror, PHASE_FINISHING);
 }
 
-static bool stop(struct mirror *mirror)
+static bool finish(struct mirror *mirror)
 {
 	if (!heartbeat_is_settled(&mirror->context) || reservation_has_tool(&mirror->reservation))
 		return false;
@@ -291,17 +296,16 @@ static void cancel_request_of_tool(const struct context *context)
 
 bool deactivate_advance(struct mirror *mirror)
 {
-	if (mirror->lifecycle.abandons)
-		return abandon_devices(mirror);
-	if (context_phase(&mirror->context) > PHASE_REMOVING) {
+	if (phase_has(&mirror->context, TRAIT_PAST_REMOVAL)) {
 		cancel_request_of_tool(&mirror->context);
 		answer_without_disks(mirror);
 	}
 	switch (context_phase(&mirror->context)) {
+	case PHASE_ABANDONING: return abandon_devices(mirror);
 	case PHASE_REMOVING: return remove_devices(mirror);
 	case PHASE_DROPPING: return drop_marks(mirror);
 	case PHASE_LEAVING: return leave(mirror);
-	case PHASE_STOPPING: return stop(mirror);
+	case PHASE_FINISHING: return finish(mirror);
 	default: return false;
 	}
 }

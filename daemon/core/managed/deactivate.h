@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
-/* The phases after the mirror was active: removing, dropping, leaving and stopping. */
+/* The phases after the mirror was active: abandoning, removing, dropping, leaving and finishing. */
 #ifndef DAEMON_CORE_MANAGED_DEACTIVATE_H
 #define DAEMON_CORE_MANAGED_DEACTIVATE_H
 

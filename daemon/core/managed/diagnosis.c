@@ -108,8 +108,8 @@ static bool explain_start(const struct mirror *mirror, struct status_trouble *tr
 	else if (explain_tables(mirror, trouble) || explain_undrained_leg(mirror, trouble))
 		return true;
 	else
-		status_explain(trouble, REASON_JOINING, "%s", machine_name(&context->phase));
-	if (context_phase(context) > PHASE_REMOVING && context_is_in_use(context) && disks_lack_data(context))
+		status_explain(trouble, REASON_JOINING, "%s", PHASES[context_phase(context)].name);
+	if (phase_has(context, TRAIT_PAST_REMOVAL) && context_is_in_use(context) && disks_lack_data(context))
 		status_help(
 		    trouble,
 		    "bring back a disk that is in sync. If all are lost: mirrorlogctl deactivate %s --force",

@@ -7,40 +7,32 @@
 #include "daemon/core/managed/metadata/heartbeat.h"
 #include "daemon/core/managed/metadata/nodes.h"
 
-/* The names appear in the status. */
-static const struct machine_state PHASES[] = {
-    [PHASE_FINDING] = {"looking for its disks", TO(PHASE_LOADING) | TO(PHASE_LEAVING) | TO(PHASE_ENDED)},
-    [PHASE_LOADING] = {"reading this node's bitmaps", TO(PHASE_FINDING) | TO(PHASE_HOLDING) |
-							  TO(PHASE_SETTLING) | TO(PHASE_SURVEYING) |
-							  TO(PHASE_LEAVING) | TO(PHASE_ENDED)},
-    [PHASE_SETTLING] = {"recording the regions to resync",
-			TO(PHASE_ENTERING) | TO(PHASE_REMOVING) | TO(PHASE_LEAVING)},
-    [PHASE_ENTERING] = {"announcing the activation to the other nodes",
-			TO(PHASE_SETTLING) | TO(PHASE_SURVEYING) | TO(PHASE_REMOVING)},
-    [PHASE_SURVEYING] = {"reading the other nodes' bitmaps",
-			 TO(PHASE_ACTIVE) | TO(PHASE_ENTERING) | TO(PHASE_SETTLING) | TO(PHASE_REMOVING)},
-    [PHASE_ACTIVE] = {"active", TO(PHASE_HOLDING) | TO(PHASE_REMOVING)},
-    [PHASE_HOLDING] = {"suspending I/O to reactivate the mirror", TO(PHASE_SETTLING) | TO(PHASE_REMOVING)},
-    [PHASE_REMOVING] = {"removing its devices", TO(PHASE_DROPPING) | TO(PHASE_ACTIVE) | TO(PHASE_HOLDING)},
-    [PHASE_DROPPING] = {"clearing its write-intent bitmap", TO(PHASE_LEAVING)},
-    [PHASE_LEAVING] = {"announcing the deactivation to the other nodes",
-		       TO(PHASE_STOPPING) | TO(PHASE_DROPPING)},
-    [PHASE_STOPPING] = {"writing its last heartbeats", TO(PHASE_ENDED)},
-    [PHASE_ENDED] = {"inactive", 0},
-};
-
-void lifecycle_init(struct mirror *mirror)
+static bool permits(enum phase phase, enum incarnation incarnation)
 {
-	mirror->context.phase = (struct machine){.states = PHASES, .now = PHASE_FINDING};
+	return (PHASES[phase].incarnations & TO(incarnation)) != 0;
+}
+
+void lifecycle_end_incarnation(struct mirror *mirror)
+{
+	assert(permits(mirror->context.phase, INCARNATION_ENDED));
+	mirror->context.incarnation = INCARNATION_ENDED;
 }
 
 bool lifecycle_move(struct mirror *mirror, enum phase next)
 {
-	machine_move(&mirror->context.phase, next);
-	mirror->context.participates &= next == PHASE_ACTIVE || next == PHASE_REMOVING ||
-					next == PHASE_DROPPING;
+	enum incarnation incarnation = mirror->context.incarnation;
+
+	return lifecycle_move_with(mirror, next,
+				   permits(next, incarnation) ? incarnation : INCARNATION_ENDED);
+}
+
+bool lifecycle_move_with(struct mirror *mirror, enum phase next, enum incarnation incarnation)
+{
+	assert((PHASES[mirror->context.phase].next & TO(next)) != 0 && permits(next, incarnation));
+	mirror->context.phase = next;
+	mirror->context.incarnation = incarnation;
 	mirror->lifecycle.wait = CONDITION(CONDITION_NONE);
-	log_mirror(&mirror->context, LOG_DEBUG, "%s", machine_name(&mirror->context.phase));
+	log_mirror(&mirror->context, LOG_DEBUG, "%s", PHASES[next].name);
 	return true;
 }
 

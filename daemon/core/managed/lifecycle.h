@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
-/* The phases of a mirror on this node, and what activate.c, serve.c and deactivate.c share. */
+/* Moves a mirror through its phases (metadata/phase.h), and has what activate.c, serve.c and deactivate.c share. */
 #ifndef DAEMON_CORE_MANAGED_LIFECYCLE_H
 #define DAEMON_CORE_MANAGED_LIFECYCLE_H
 
@@ -8,10 +8,12 @@
 #define LIFECYCLE_POLL_NS                                                                                    \
 	CORE_NS_PER_S /* between reads while a node is unreachable or a disk does not answer */
 
-void lifecycle_init(struct mirror *mirror);
-
-/* Enter the next phase. Always returns true (progress). */
+/* Enter the next phase. That ends an incarnation whose state it does not permit. Both always return true (progress). */
 bool lifecycle_move(struct mirror *mirror, enum phase next);
+bool lifecycle_move_with(struct mirror *mirror, enum phase next, enum incarnation incarnation);
+
+/* During a deactivation: neither vote any more, nor wait until the release of the slot is stored. */
+void lifecycle_end_incarnation(struct mirror *mirror);
 
 /* Record why the phase cannot end, for the status. Its texts must be static. Always returns false (no progress). */
 bool lifecycle_wait(struct mirror *mirror, struct condition wait);

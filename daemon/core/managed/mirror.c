@@ -123,7 +123,6 @@ static struct mirror *create(struct host *host, uint32_t number, const char *nam
 	context->number = number;
 	context->wake_ns = &mirror->wake_ns;
 	(void)snprintf(context->name, sizeof(context->name), "%s", name);
-	lifecycle_init(mirror);
 	create_metadata(mirror);
 	create_modules(mirror, devices_exist);
 	return mirror;
@@ -280,7 +279,7 @@ static void note_if_stranded(struct mirror *mirror)
 {
 	const struct context *context = &mirror->context;
 
-	if (context_phase(context) != PHASE_SETTLING || !context_devices_exist(context) ||
+	if (context_phase(context) != PHASE_STOPPED || !context_devices_exist(context) ||
 	    !nodes_others_can_serve(context))
 		mirror->lifecycle.stranded_ns = 0;
 	else if (mirror->lifecycle.stranded_ns == 0)
@@ -290,25 +289,26 @@ static void note_if_stranded(struct mirror *mirror)
 static bool step_lifecycle(struct mirror *mirror)
 {
 	const struct context *context = &mirror->context;
-	enum phase phase = context_phase(context);
+	bool wants_to_serve = phase_has(context, TRAIT_ACTIVATING) || context_is_active(context);
 
 	if (resume_deferred_command(mirror))
 		return true;
-	if (mirror->lifecycle.abandons)
+	if (context_phase(&mirror->context) == PHASE_ABANDONING)
 		return deactivate_advance(mirror);
 	note_if_stranded(mirror);
-	if (context_needs_upgrade(context) && phase <= PHASE_ACTIVE)
+	if (context_needs_upgrade(context) && wants_to_serve)
 		return activate_halt(mirror);
 	unreadable_advance(context);
 	watch_unreachable_nodes(context);
 	departure_advance(context);
 	degraded_advance(context);
-	if (phase <= PHASE_ACTIVE && disks_any_has_rejection(context))
+	if (wants_to_serve && disks_any_has_rejection(context))
 		devices_stop_inherited(&mirror->devices);
-	if (phase < PHASE_ACTIVE)
+	if (phase_has(context, TRAIT_ACTIVATING))
 		return activate_advance(mirror);
-	return phase <= PHASE_HOLDING ? activate_refuse_if_lapsed(mirror) || serve_advance(mirror)
-				      : deactivate_advance(mirror);
+	if (phase_has(context, TRAIT_DEACTIVATING))
+		return deactivate_advance(mirror);
+	return activate_refuse_if_lapsed(mirror) || serve_advance(mirror);
 }
 
 /* All mirrors should keep the legs of one site. */
@@ -354,10 +354,9 @@ static bool step_legs(struct mirror *mirror)
  */
 static bool defers_slot(const struct context *context)
 {
-	return !context->participates &&
+	return !context_participates(context) &&
 	       (context_superblock_is_old(context) || conversion_is_writing(context)) &&
-	       !context_needs_upgrade(context) && context_phase(context) != PHASE_HOLDING &&
-	       context_phase(context) != PHASE_REMOVING;
+	       !context_needs_upgrade(context) && !phase_has(context, TRAIT_ENDING_WRITES);
 }
 
 static bool step_slot_io(struct mirror *mirror)
@@ -386,12 +385,12 @@ static bool step(struct mirror *mirror)
 	    devices_advance(&mirror->devices) || linger_advance(&mirror->linger) ||
 	    copier_advance(&mirror->copier) || slot_recovery_advance(&mirror->recovery))
 		return true;
-	if (context->superblock.generation == 0)
+	if (!context_has_superblock(context))
 		return false;
 	if (fitting_advance(context) || admission_advance(context) || heartbeat_advance(context) ||
 	    visibility_advance(&mirror->visibility))
 		return true;
-	return context_phase(context) != PHASE_STOPPING && step_slot_io(mirror);
+	return context_phase(context) != PHASE_FINISHING && step_slot_io(mirror);
 }
 
 void mirror_advance(struct mirror *mirror)
@@ -718,16 +717,16 @@ static enum member_role role(const struct mirror *mirror)
 {
 	const struct context *context = &mirror->context;
 
-	if (!context->participates && conversion_is_writing(context))
+	if (!context_participates(context) && conversion_is_writing(context))
 		return leg_leader_is_eligible(&mirror->leader) ? MEMBER_CAN_LEAD : MEMBER_FOLLOWS;
 	/* This incarnation neither writes nor resyncs, and never will again. Isolated nodes stop for one that would lead. */
-	if (context_phase(context) == PHASE_SETTLING)
+	if (context_phase(context) == PHASE_STOPPED)
 		return degraded_is_allowed(context) && nodes_others_are_running(context) &&
 			       !nodes_others_can_serve(context)
 			   ? MEMBER_STOPPED_CAN_LEAD
 			   : MEMBER_STOPPED;
 	/* A deactivation may take long if it lacks a disk, or if its vote keeps it from following a ballot. */
-	if (context_phase(context) >= PHASE_DROPPING && !context->participates &&
+	if (phase_has(context, TRAIT_PAST_REMOVAL) && !context_participates(context) &&
 	    copier_is_idle(&mirror->copier) && ballot_is_idle(&mirror->ballot) &&
 	    (!disks_all_work(context) || isolation_was_lasting(&mirror->isolation)))
 		return MEMBER_STOPPED;
@@ -740,7 +739,7 @@ struct record_ended mirror_ended_record(const struct mirror *mirror)
 	const struct context *context = &mirror->context;
 	struct record_ended record = {.mirror = context->id};
 
-	for (unsigned leg = 0; leg < LEGS && context_phase(context) == PHASE_SETTLING; leg++)
+	for (unsigned leg = 0; leg < LEGS && context_phase(context) == PHASE_STOPPED; leg++)
 		if (context->superblock.legs[leg].state == LEG_GOOD &&
 		    slot_stored_incarnation(context->slot, leg) != slot_header(context->slot)->life)
 			record.lives[leg] = slot_stored_incarnation(context->slot, leg);

@@ -47,15 +47,14 @@ struct lifecycle {
 	uint64_t wait_ns;		 /* when that began */
 	char refusal[STATUS_TEXT_BYTES]; /* the detail of WAIT_REFUSED */
 
-	bool is_forced;	   /* the deactivation does not wait for the last leg in sync */
-	bool abandons;	   /* the inherited devices are being removed without an activation */
-	leg_set_t flushed; /* since the devices were removed, unless that flush is pending */
-	bool handed_over;  /* see core_hand_over() */
+	bool is_forced;	      /* the deactivation does not wait for the last leg in sync */
+	enum phase abandoned; /* which PHASE_ABANDONING has interrupted */
+	leg_set_t flushed;    /* since the devices were removed, unless that flush is pending */
+	bool handed_over;     /* see core_hand_over() */
 	enum { DISKS_FRESH, DISKS_UNWATCHED, DISKS_RECHECKING } freshness; /* see disks_are_fresh() */
 	struct bitmaps own_bitmaps;
 	uint64_t headers_ticket, superblock_ticket;
-	uint64_t
-	    slot_version; /* that must become durable; 0: the incarnation was inherited, or its slot is abandoned */
+	uint64_t slot_version;	  /* that must become durable, for an incarnation that is new or released */
 	uint64_t slot_generation; /* of the superblock under which the whole slot was written */
 	node_set_t rereads; /* the nodes after whose `activate --degraded` the superblocks were read again */
 	uint64_t found_ns, retry_ns, poll_ns, give_up_ns;

@@ -312,7 +312,7 @@ static void put_standing(struct frame *frame, const struct node_report *own,
 	MIRROR_FOREACH (mirror, mirrors) {
 		/* A write of the previous daemon may be in flight until the first search has ended. */
 		truth->loading |= mirror_context(mirror)->inherited &&
-				  mirror_context(mirror)->superblock.generation == 0 &&
+				  !context_has_superblock(mirror_context(mirror)) &&
 				  !mirror_is_blocked(mirror);
 		if (!context_devices_exist(mirror_context(mirror)) ||
 		    context_is_in_use(mirror_context(mirror)))

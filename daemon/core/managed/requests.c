@@ -194,7 +194,8 @@ static bool handle_resume(struct mirror *mirror, struct queued_request *queued, 
 
 static bool handle_presuspend(struct mirror *mirror, const struct ulog_request *request, struct table *table)
 {
-	table_presuspend(table, devices_are_suspending(&mirror->devices) || mirror->lifecycle.abandons);
+	table_presuspend(table, devices_are_suspending(&mirror->devices) ||
+				    context_phase(&mirror->context) == PHASE_ABANDONING);
 	io_health_note_requeue(&mirror->io_health, table_is_ending(table));
 	return reply(mirror, request, 0);
 }
@@ -356,16 +357,16 @@ static bool is_remote_recovering(const struct context *context, region_t region)
 static bool may_reply(const struct context *context, const struct ulog_request *request,
 		      const struct table *table)
 {
-	if (context_phase(context) >= PHASE_ACTIVE)
+	if (phase_has(context, TRAIT_JOINED))
 		return true;
 	switch (request->type) {
 	case ULOG_DTR:
 	case ULOG_PRESUSPEND:
 	case ULOG_POSTSUSPEND:
 	case ULOG_STATUS_INFO:
-	case ULOG_GET_SYNC_COUNT: return context->superblock.generation > 0;
+	case ULOG_GET_SYNC_COUNT: return context_has_superblock(context);
 	/* A suspend waits for the kernel's thread, and that for its reply. */
-	default: return context->superblock.generation > 0 && table_is_ending(table);
+	default: return context_has_superblock(context) && table_is_ending(table);
 	}
 }
 

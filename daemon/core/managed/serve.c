@@ -131,7 +131,7 @@ static bool hold(struct mirror *mirror)
 		return false;
 	/* The last writes may have missed a leg that has joined meanwhile. A deactivation may follow, and clear their marks. */
 	slot_add_resync(mirror->context.slot, slot_marks(mirror->context.slot));
-	return lifecycle_move(mirror, PHASE_SETTLING);
+	return lifecycle_move(mirror, PHASE_STOPPED);
 }
 
 bool serve_advance(struct mirror *mirror)

@@ -205,7 +205,7 @@ static void fill_mirror(const struct mirror *mirror, uint64_t now_ns, struct sta
 	/* Until a superblock has been read, the mirror is shown with two legs that have no disk. */
 	for (; status->leg_count < LEGS_MIN; status->leg_count++)
 		status->legs[status->leg_count].index = status->leg_count;
-	if (context->superblock.generation > 0) {
+	if (context_has_superblock(context)) {
 		status->size_bytes = context->superblock.size_bytes;
 		status->regions = context_regions(context);
 		status->region_bytes = context->superblock.region_bytes;

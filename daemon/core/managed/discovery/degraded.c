@@ -126,7 +126,7 @@ leg_set_t degraded_failable_legs(const struct context *context)
 static bool gives_up_disk(const struct context *context)
 {
 	return degraded_is_allowed(context) && !context->host->config.alone &&
-	       context->superblock.generation != 0 && !disks_all_work(context);
+	       context_has_superblock(context) && !disks_all_work(context);
 }
 
 /* A restarted daemon joins the group before it has taken over the devices that its kernel is writing to. */
@@ -218,7 +218,8 @@ bool degraded_awaits(const struct context *context, node_id_t node)
 {
 	const struct host *host = context->host;
 
-	return (gives_up_disk(context) || (context->degraded->rival == node && !context->participates)) &&
+	return (gives_up_disk(context) ||
+		(context->degraded->rival == node && !context_participates(context))) &&
 	       node <= context->superblock.slots && probes_is_pending(host, node) &&
 	       host->now_ns >= host->probes[node - 1].started_ns + PROBE_NS;
 }
@@ -263,7 +264,7 @@ node_id_t degraded_rival(const struct context *context, node_set_t forcers)
 
 node_id_t degraded_awaited_rival(const struct context *context)
 {
-	return context->participates || degraded_forces(context)
+	return context_participates(context) || degraded_forces(context)
 		   ? NODE_NONE
 		   : degraded_rival(context, superblock_forcers(context));
 }

@@ -58,7 +58,7 @@ bool fitting_fix_sector_size(const struct context *context, struct superblock *n
 	uint32_t smallest = UINT32_MAX;
 
 	/* It is no reason to convert the mirror early. */
-	if (!generation_has_epoch(context->superblock.generation))
+	if (!context_is_converted(context))
 		return false;
 	for (leg_set_t legs = superblock_in_sync(next); legs != 0; legs &= legs - 1) {
 		uint32_t sector_bytes = disks_get(context, leg_set_first(legs))->traits.sector_bytes;

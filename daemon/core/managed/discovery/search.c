@@ -270,7 +270,7 @@ static bool needs_failed_disk(const struct context *context)
 /* This node may have found only former disks, which will never show the superblock that the others have. */
 static bool needs_other_disks(const struct context *context)
 {
-	if (context->participates || !context_superblock_is_old(context))
+	if (context_participates(context) || !context_superblock_is_old(context))
 		return false;
 	return !disk_io_is_pending(context, FOR_SUPERBLOCKS, ALL_LEGS) &&
 	       superblock_members_are_readable(context);

@@ -322,7 +322,7 @@ bool devices_advance(struct devices *devices)
 		return false;
 	/* The errors of an inherited table must show even if its reload has to wait, or takes long. */
 	if (context->devices.now == DEVICES_UNVERIFIED && devices->health_requests == 0 &&
-	    context_phase(context) >= PHASE_ACTIVE)
+	    phase_has(context, TRAIT_JOINED))
 		(void)devices_request_health(devices);
 	if (!make_plan(devices, &plan))
 		return stop_legs(devices);
@@ -513,7 +513,7 @@ static bool has_usable_leg(const struct devices *devices)
 {
 	for (unsigned leg = 0; leg < LEGS; leg++)
 		if (devices->health.legs[leg] == 'A' &&
-		    (devices->context->superblock.generation == 0 ||
+		    (!context_has_superblock(devices->context) ||
 		     devices->context->superblock.legs[leg].state == LEG_GOOD))
 			return true;
 	return false;

@@ -250,7 +250,7 @@ static bool stop_rejected_legs(const struct context *context, const struct table
 
 bool plan_has_shortcut(const struct context *context)
 {
-	return !context->host->config.no_shortcut && generation_has_epoch(context->superblock.generation);
+	return !context->host->config.no_shortcut && context_is_converted(context);
 }
 
 /*

@@ -88,7 +88,7 @@ void reconnect_distrust(struct reconnect *reconnect)
 	log_mirror(context, LOG_ERR,
 		   "writes may have reached only the source leg, because log requests of the kernel may have "
 		   "failed. The table is reloaded, and all legs but the source are rebuilt");
-	if (context_phase(context) > PHASE_LOADING)
+	if (phase_has(context, TRAIT_LOADED))
 		store_distrust(reconnect);
 }
 
@@ -100,7 +100,7 @@ void reconnect_suspect(struct reconnect *reconnect)
 		log_mirror(context, LOG_WARNING,
 			   "the table is reloaded and all regions are resynced as a precaution, because "
 			   "kernel messages were lost. No leg changes its state");
-	if (context_phase(context) > PHASE_LOADING)
+	if (phase_has(context, TRAIT_LOADED))
 		schedule_resync(reconnect);
 }
 
@@ -205,7 +205,7 @@ void reconnect_table_ended(struct reconnect *reconnect, bool is_removed)
 		return;
 	reconnect->suspicion.state = DOUBT_NONE;
 	/* If a leg has joined meanwhile, its leader has taken the regions over, and may have copied them too early. */
-	if (context_phase(reconnect->context) > PHASE_LOADING)
+	if (phase_has(reconnect->context, TRAIT_LOADED))
 		schedule_resync(reconnect);
 }
 

@@ -49,9 +49,9 @@ static enum suspicion suspicion_of(const struct hang *hang, unsigned leg)
 	const struct context *context = hang->context;
 	const struct leg_change *proposal = &context->superblock.proposal;
 
-	if (context->superblock.generation == 0 && !search_may_hang(hang, leg))
+	if (!context_has_superblock(context) && !search_may_hang(hang, leg))
 		return SUSPICION_NONE;
-	if (context->superblock.generation == 0)
+	if (!context_has_superblock(context))
 		return member_requests_failure(context, leg) ? SUSPICION_FAILING : SUSPICION_PENDING;
 	if (context->superblock.legs[leg].state == LEG_OUT)
 		return write_is_pending(context, leg) ? SUSPICION_OUT : SUSPICION_NONE;
@@ -72,9 +72,9 @@ static void fail_queued(const struct hang *hang, unsigned leg)
 
 	if (disk.major == 0)
 		disk = (struct device_number){disks_get(context, leg)->major, disks_get(context, leg)->minor};
-	if (context->superblock.generation != 0)
+	if (context_has_superblock(context))
 		effect_fail_queued(&context->host->effects, context->name, disk, (struct device_number){0});
-	for (unsigned other = 0; other < LEGS && context->superblock.generation == 0; other++)
+	for (unsigned other = 0; other < LEGS && !context_has_superblock(context); other++)
 		if (other != leg && leg_set_has(context->legs_ran, other))
 			effect_fail_queued(&context->host->effects, context->name, disk,
 					   hang->legs[other].inherited);
@@ -86,8 +86,8 @@ static void watch_leg(struct hang *hang, unsigned leg)
 	struct suspect *suspect = &hang->legs[leg];
 	enum suspicion suspicion = suspicion_of(hang, leg);
 	uint64_t now_ns = context->host->now_ns, timeout_ns = context->host->config.hang_timeout_ns;
-	uint64_t pending_ns = context->superblock.generation == 0 ? now_ns - hang->inherited_ns
-								  : disk_io_silence_ns(context, leg);
+	uint64_t pending_ns = !context_has_superblock(context) ? now_ns - hang->inherited_ns
+							       : disk_io_silence_ns(context, leg);
 
 	if (suspicion != suspect->suspicion) {
 		/* Reads that hang on a closed disk would keep the next daemon waiting (hazard R2). */
@@ -117,7 +117,7 @@ void hang_inherit(struct hang *hang, const struct device_number disks[LEGS])
 static bool keeps_inherited_disk(const struct context *context, unsigned leg)
 {
 	return context_devices_exist(context) && disks_get(context, leg)->handle == 0 &&
-	       (context->superblock.generation == 0 || context->superblock.legs[leg].state != LEG_OUT);
+	       (!context_has_superblock(context) || context->superblock.legs[leg].state != LEG_OUT);
 }
 
 void hang_advance(struct hang *hang)

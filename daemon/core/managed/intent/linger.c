@@ -193,9 +193,8 @@ static bool may_clear(const struct linger *linger)
 	const struct context *context = linger->context;
 	const struct slot *slot = context->slot;
 
-	return (context_is_active(context) || context_phase(context) == PHASE_DROPPING) &&
-	       disks_read_handle(context) != 0 && !context->superblock.proposal.wanted &&
-	       slot_resync_is_durable(slot) &&
+	return phase_has(context, TRAIT_CLEARING_MARKS) && disks_read_handle(context) != 0 &&
+	       !context->superblock.proposal.wanted && slot_resync_is_durable(slot) &&
 	       (!linger_needs_resync(linger) ||
 		region_set_is_subset(slot_marks(slot), slot_resync_bits(slot)));
 }

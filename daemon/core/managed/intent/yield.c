@@ -20,7 +20,7 @@ void yield_update(struct yield *yield)
 
 		if (window.first != request->window.first || window.count != request->window.count)
 			*request = (struct yield_request){.window = window};
-		if (window.count > 0 && yield->context->superblock.generation != 0)
+		if (window.count > 0 && context_has_superblock(yield->context))
 			request->is_urgent |= is_narrow(yield, window) ||
 					      region_set_contains(&report->resync_bits, window.first);
 		yield->request_count += window.count > 0;

@@ -126,7 +126,7 @@ static bool may_keep(const struct context *context, leg_set_t kept)
 {
 	if (!needs_pledge(context, kept) || degraded_forces(context))
 		return kept != 0;
-	if (context->participates)
+	if (context_participates(context))
 		return (kept & pledge_legs(context)) != 0;
 	return (kept & pledge_voted(context)) != 0 && superblock_members_are_readable(context);
 }
@@ -179,7 +179,7 @@ static bool await_withdrawal(struct ballot *ballot)
 /* Decisions may have been taken without the vote of a node that does not participate, and only the other legs can show that. */
 static bool needs_survey(const struct ballot *ballot)
 {
-	return !ballot->context->participates && !ballot->is_forced &&
+	return !context_participates(ballot->context) && !ballot->is_forced &&
 	       needs_pledge(ballot->context, ballot->kept);
 }
 

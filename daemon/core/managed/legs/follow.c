@@ -38,7 +38,7 @@ static uint64_t next_poll_ns(struct follow *follow)
 /* A node that does not participate may lead a failure only when it can read all members again. */
 static bool awaits_member(const struct context *context)
 {
-	return !context->participates && change_failure_is_pending(context) &&
+	return !context_participates(context) && change_failure_is_pending(context) &&
 	       !superblock_members_are_readable(context);
 }
 
@@ -108,7 +108,7 @@ static void leg_changed(const struct context *context, const struct superblock *
 static bool must_schedule_growth(const struct context *context, const struct superblock *next)
 {
 	return next->size_bytes > context->superblock.size_bytes &&
-	       (context_phase(context) < PHASE_ACTIVE || context->superblock.proposal.wanted);
+	       (!phase_has(context, TRAIT_JOINED) || context->superblock.proposal.wanted);
 }
 
 static void switch_to(struct follow *follow, const struct superblock *next)
@@ -149,7 +149,7 @@ bool follow_advance(struct follow *follow)
 	const struct superblock *newer = superblock_newer(context);
 	leg_set_t members = superblock_members(&context->superblock);
 
-	if (newer == NULL && context->participates && !pledge_is_known(context) &&
+	if (newer == NULL && context_participates(context) && !pledge_is_known(context) &&
 	    (members & ~disks_present(context)) == 0)
 		pledge_learn(context, superblock_ballots(context, members).kept);
 	if (newer != NULL)

@@ -49,7 +49,7 @@
 
 static bool is_entering(const struct context *context)
 {
-	return context_phase(context) == PHASE_ENTERING || context_phase(context) == PHASE_SURVEYING;
+	return context->incarnation == INCARNATION_NEW || context->incarnation == INCARNATION_CONTINUED;
 }
 
 /* The suspend may wait for a log reconnect, and that for a proposal to fail the missing disk (hazard K2). */
@@ -81,7 +81,7 @@ static bool may_lead(const struct leader *leader)
 {
 	const struct context *context = leader->context;
 
-	return (context->participates || is_entering(context) || is_held_before_degraded(context)) &&
+	return (context_participates(context) || is_entering(context) || is_held_before_degraded(context)) &&
 	       context->host->now_ns >= ballot_blocked_until_ns(leader->ballot) && !is_behind(leader) &&
 	       degraded_may_lead(context) && !conversion_yields_lead(context) &&
 	       !nodes_self_is_declared_dead(context) && degraded_awaited_rival(context) == NODE_NONE;
@@ -117,7 +117,7 @@ bool leg_leader_is_eligible(const struct leader *leader)
 	if (degraded_forces(context))
 		return may_lead(leader) && !disks_lack_data(context) &&
 		       (nodes_leader(context) == NODE_NONE || nodes_leader(context) == context->node);
-	if (!context->participates &&
+	if (!context_participates(context) &&
 	    (!change_failure_is_pending(context) || another_leads_proposal(context)))
 		return false;
 	/* A node that is alone tries its disks even after an error. */
@@ -219,7 +219,8 @@ static bool take_over(struct leader *leader)
 	if (objection.wanted)
 		return context_is_due(context, leader->outbid_ns) && propose(leader, &objection);
 	if (ballot_is_possible(leader->ballot, superblock_kept(&context->superblock, open)))
-		return (context->participates || leg_change_is_failure(open)) && propose(leader, open);
+		return (context_participates(context) || leg_change_is_failure(open)) &&
+		       propose(leader, open);
 	if (ballot_is_possible(leader->ballot, in_sync))
 		return abort_proposal(leader, NODE_NONE);
 	if ((rules_legs_failed_by(context, context->node) & ~disks_working(context)) != 0)
@@ -505,7 +506,7 @@ static bool pursue_failure(struct leader *leader, const struct leg_change *failu
 /* An activating node may be the only one that has read the epoch, from a disk that has died since. */
 static bool may_spread(const struct context *context)
 {
-	return context->participates ||
+	return context_participates(context) ||
 	       (is_entering(context) && !degraded_is_allowed(context) && !context_superblock_is_old(context));
 }
 
@@ -535,7 +536,7 @@ bool leg_leader_advance(struct leader *leader)
 		return ballot_is_collecting(leader->ballot) && collect(leader);
 	if (context->superblock.proposal.wanted || objects(leader))
 		return take_over(leader);
-	if (!context->participates || rules_failing_legs(context) != 0)
+	if (!context_participates(context) || rules_failing_legs(context) != 0)
 		return false;
 	ballot_spread(leader->ballot);
 	return start_work(leader);

@@ -86,7 +86,7 @@ static bool is_quiesced(const struct participant *participant)
 	if (generation_node(context->superblock.generation) == context->node &&
 	    (own_blocks_legs(context, STORE_PENDING) & kept_legs(context)) != 0)
 		return false;
-	if (!generation_has_epoch(context->superblock.generation) &&
+	if (!context_is_converted(context) &&
 	    (!ballot_is_idle(participant->ballot) || conversion_is_writing(context)))
 		return false;
 	if (!devices_allow_vote(participant->devices))
@@ -143,7 +143,7 @@ struct leg_change participant_objection(const struct context *context, const str
 	leg_set_t suspects = disks_without_cache(context), kept;
 	struct leg_change failure;
 
-	if (suspects == 0 || !ballot_relies_on(context, suspects) || !context->participates ||
+	if (suspects == 0 || !ballot_relies_on(context, suspects) || !context_participates(context) ||
 	    conversion_obstacle(context) != NODE_NONE)
 		return (struct leg_change){.wanted = false};
 	failure = rules_widen(context, rules_failure_of(context, suspects), ~disks_working(context));

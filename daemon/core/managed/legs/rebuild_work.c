@@ -97,7 +97,7 @@ bool rebuild_work_schedule(struct rebuild_work *work, const struct context *cont
 		slot_resync_all(slot, context_regions(context));
 	slot_add_resync(slot, slot_marks(slot));
 	/* Daemons of older releases drop nothing. */
-	if (!generation_has_epoch(context->superblock.generation))
+	if (!context_is_converted(context))
 		return true;
 	if (proposer == context->node)
 		take_work_of_members(context);

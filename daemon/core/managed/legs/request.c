@@ -50,7 +50,7 @@ static const char *impossible_text(const struct context *context, const struct l
 				   context_number(context, other), context->name,
 				   leg_state_name(superblock->legs[other].state),
 				   context_number(context, change->leg));
-	if (!leg_change_is_plain(change) && !generation_has_epoch(superblock->generation))
+	if (rules_need_conversion(context, change))
 		return "a node has an older release, which cannot add or remove legs. Next: upgrade all "
 		       "nodes";
 	if (change->replaces != 0 && !leg_set_has(superblock->listed, change->leg))

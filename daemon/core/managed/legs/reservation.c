@@ -70,7 +70,7 @@ static node_set_t older_members(const struct context *context)
 
 static bool ballot_is_impossible(const struct context *context)
 {
-	return older_members(context) != 0 && !generation_has_epoch(context->superblock.generation);
+	return older_members(context) != 0 && !context_is_converted(context);
 }
 
 static enum drain_state drain_state_of(const struct reservation *reservation, node_id_t node)
@@ -243,7 +243,7 @@ static const char *outdated_text(const struct reservation *reservation)
 
 	if (!reservation_has_tool(reservation) || !brings_in_disk(context, change_request(context)))
 		return NULL;
-	if (reservation->listed == 0 && generation_has_epoch(context->superblock.generation))
+	if (reservation->listed == 0 && context_is_converted(context))
 		return "the daemon was restarted during the command. Next: mirrorlogctl status";
 	return (reservation->listed & ~context->superblock.listed) != 0
 		   ? "a leg was removed during the command. Next: mirrorlogctl status"

@@ -26,6 +26,11 @@ static bool may_be_replaced(const struct superblock *superblock, leg_set_t repla
 	return (replaced & ~superblock->listed) == 0;
 }
 
+bool rules_need_conversion(const struct context *context, const struct leg_change *change)
+{
+	return !leg_change_is_plain(change) && !context_is_converted(context);
+}
+
 bool rules_allow(const struct context *context, const struct leg_change *change)
 {
 	const struct superblock *superblock = &context->superblock;
@@ -37,7 +42,7 @@ bool rules_allow(const struct context *context, const struct leg_change *change)
 	if (!change->wanted || superblock_kept(superblock, change) == 0 ||
 	    (leg_change_legs(change) & ~degraded_failable_legs(context)) != 0)
 		return false;
-	if ((!leg_change_is_plain(change) && !generation_has_epoch(superblock->generation)) ||
+	if (rules_need_conversion(context, change) ||
 	    (change->others & ~superblock_members(superblock)) != 0 || uuid_is_zero(&change->disk) ||
 	    (change->replaces != 0 && (is_listed || !may_be_replaced(superblock, change->replaces))))
 		return false;

@@ -8,6 +8,9 @@
 /* The superblock names another disk for that leg. */
 bool rules_is_new_disk(const struct context *context, const struct leg_change *change);
 
+/* The mirror still has the format of older releases, which cannot express the change. */
+bool rules_need_conversion(const struct context *context, const struct leg_change *change);
+
 bool rules_allow(const struct context *context, const struct leg_change *change);
 
 /* The change that fails these legs, of which there must be one. */

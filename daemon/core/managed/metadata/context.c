@@ -54,14 +54,6 @@ void context_move(const struct context *context, struct machine *machine, const 
 	log_mirror(context, LOG_DEBUG, "%s -> %s", title, machine_name(machine));
 }
 
-bool context_is_in_use(const struct context *context)
-{
-	enum phase phase = context_phase(context);
-
-	return phase < PHASE_STOPPING && (phase >= PHASE_SURVEYING || context->slot_claimed ||
-					  (context->inherited && slot_version(context->slot) > 0));
-}
-
 bool context_devices_exist(const struct context *context)
 {
 	return context->devices.now != DEVICES_NONE && context->devices.now != DEVICES_REMOVED;
@@ -81,7 +73,7 @@ bool context_superblock_is_old(const struct context *context)
 	NODE_FOREACH (node, context->reports->users)
 		if (generation_decided(context_report(context, node)->record.generation) > own)
 			return true;
-	return !context->participates;
+	return !context_participates(context);
 }
 
 bool context_legs_are_in_sync(const struct context *context)

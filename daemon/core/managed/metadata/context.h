@@ -10,23 +10,8 @@
 
 #include "daemon/core/machine.h"
 #include "daemon/core/managed/metadata/peers.h"
+#include "daemon/core/managed/metadata/phase.h"
 #include "daemon/core/managed/metadata/slot.h"
-
-/* The activation of the mirror on this node. The order is significant. */
-enum phase {
-	PHASE_FINDING,	 /* searching for the disks */
-	PHASE_LOADING,	 /* reading this node's slot */
-	PHASE_SETTLING,	 /* scheduling resync for the previous incarnation's write-intent bits */
-	PHASE_ENTERING,	 /* writing the slot header of a new incarnation */
-	PHASE_SURVEYING, /* reading the other slot headers and the superblocks after that */
-	PHASE_ACTIVE,
-	PHASE_HOLDING,	/* suspending the mirror, to continue with a new incarnation */
-	PHASE_REMOVING, /* removing the devices */
-	PHASE_DROPPING, /* clearing the write-intent bits */
-	PHASE_LEAVING,	/* writing the slot header that releases the slot */
-	PHASE_STOPPING, /* writing the last two heartbeats; the mirror is no longer in use */
-	PHASE_ENDED,
-};
 
 /* The mirror's device-mapper devices on this node. */
 enum devices_state {
@@ -58,10 +43,8 @@ struct context {
 	char newer_disk[128];
 
 	/* Owner: lifecycle.c. */
-	struct machine phase;
-	bool slot_claimed; /* an incarnation has begun to write its slot header */
-	/* No leg will change without this node's vote: it was activated, and has neither stopped nor released its slot. */
-	bool participates;
+	enum phase phase;
+	enum incarnation incarnation;
 
 	/* Owner: dm/devices.c. */
 	struct machine devices;
@@ -109,7 +92,30 @@ static inline const struct report *context_report(const struct context *context,
 
 static inline enum phase context_phase(const struct context *context)
 {
-	return (enum phase)context->phase.now;
+	return context->phase;
+}
+
+static inline bool phase_has(const struct context *context, enum phase_trait trait)
+{
+	return (PHASES[context->phase].traits & trait) != 0;
+}
+
+/* No leg will change without this node's vote: it was activated, and has neither stopped nor released its slot. */
+static inline bool context_participates(const struct context *context)
+{
+	return context->incarnation == INCARNATION_VOTING;
+}
+
+/* False until a search has chosen one. */
+static inline bool context_has_superblock(const struct context *context)
+{
+	return context->superblock.generation != 0;
+}
+
+/* It has had its first ballot, so no daemon before 0.4 can use it (legs/conversion.h). */
+static inline bool context_is_converted(const struct context *context)
+{
+	return generation_has_epoch(context->superblock.generation);
 }
 
 /* False until the first search has ended. `name` is then what the command gave, which may be a UUID. */
@@ -125,7 +131,10 @@ static inline bool context_is_active(const struct context *context)
 }
 
 /* Other nodes must take this one into account: its slot is in use, or it is between two incarnations. */
-bool context_is_in_use(const struct context *context);
+static inline bool context_is_in_use(const struct context *context)
+{
+	return phase_has(context, TRAIT_IN_USE);
+}
 
 bool context_devices_exist(const struct context *context);
 

@@ -35,7 +35,7 @@ static void watch_node(const struct context *context, node_id_t node)
 	uint64_t incarnation = peers_header(context->peers, node)->life;
 
 	/* A view check reports the mirror as in use, which it is only once the incarnation has begun. */
-	if (context_phase(context) < PHASE_ENTERING || !context_is_in_use(context))
+	if (context_phase(context) == PHASE_STOPPED || !context_is_in_use(context))
 		return;
 	if (departure->incarnation != incarnation)
 		*departure = (struct departure){.incarnation = incarnation,

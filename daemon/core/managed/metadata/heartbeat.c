@@ -44,7 +44,7 @@ void heartbeat_remember(const struct context *context, bool in_use)
 
 void heartbeat_note_spread(const struct context *context)
 {
-	if (generation_has_epoch(context->superblock.generation))
+	if (context_is_converted(context))
 		context->heartbeat->spread_generation = generation_decided(context->superblock.generation);
 }
 
@@ -318,7 +318,7 @@ static struct disk_fault judge_as_admitted(const struct context *context, unsign
 {
 	struct heartbeats disk = context->heartbeat->legs[leg].disk;
 
-	if (!generation_has_epoch(context->superblock.generation))
+	if (!context_is_converted(context))
 		return disk.fault;
 	if (!generation_has_epoch(disk.generation))
 		disk.era = context->superblock.heartbeat_era - 1;
@@ -423,9 +423,8 @@ static bool awaits_first_count(const struct context *context, unsigned leg)
 {
 	const struct leg_cycle *cycle = &context->heartbeat->legs[leg];
 
-	return !generation_has_epoch(context->superblock.generation) && !has_record(context, leg) &&
-	       cycle->own.last.count == 0 && cycle->disk.rebuilding &&
-	       cycle->disk.generation < context->superblock.generation;
+	return !context_is_converted(context) && !has_record(context, leg) && cycle->own.last.count == 0 &&
+	       cycle->disk.rebuilding && cycle->disk.generation < context->superblock.generation;
 }
 
 static void advance_pair(const struct context *context, unsigned leg, unsigned partner, bool is_first,

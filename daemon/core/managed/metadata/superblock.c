@@ -28,7 +28,7 @@ void superblock_learn(const struct context *context, const struct superblock *fo
 
 	if (!uuid_equal(&found->mirror, &context->id) ||
 	    !(superblock_counts_more(found, current) || found->generation == current->generation) ||
-	    (context_phase(context) >= PHASE_ACTIVE && !pledge_admits(context, found)))
+	    (phase_has(context, TRAIT_JOINED) && !pledge_admits(context, found)))
 		return;
 	if (superblock_newer(context) == NULL)
 		reader->newest = *current;
@@ -146,8 +146,7 @@ void superblock_advance(const struct context *context)
 	for (unsigned leg = 0; leg < LEGS; leg++) {
 		struct leg_read *read = &reader->reads[leg];
 
-		if (!generation_has_epoch(context->superblock.generation) &&
-		    read->own_writes != own_blocks_writes(context, leg)) {
+		if (!context_is_converted(context) && read->own_writes != own_blocks_writes(context, leg)) {
 			read->own_writes = own_blocks_writes(context, leg);
 			read->read_back = ++reader->last_ticket;
 		}

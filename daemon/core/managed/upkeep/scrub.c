@@ -424,7 +424,7 @@ bool scrub_advance(struct scrub *scrub)
 	follow_superblock(scrub);
 	if (await_cancellation(scrub))
 		return true;
-	if (scrub->state.now == SCRUB_RUNNING && context_phase(scrub->context) >= PHASE_DROPPING) {
+	if (scrub->state.now == SCRUB_RUNNING && phase_has(scrub->context, TRAIT_PAST_REMOVAL)) {
 		verify_stop(scrub->verify);
 		return end(scrub, -ECANCELED, "the mirror was deactivated");
 	}

@@ -155,7 +155,7 @@ void spares_found(struct spares *spares, const struct event *event)
 	for (size_t i = 0; i < event->found.count; i++)
 		if (superblock_decode(event->found.disks[i].label, &superblock) == SUPERBLOCK_GOOD &&
 		    superblock.upkeep.is_spare &&
-		    (context->superblock.generation == 0 || uuid_equal(&superblock.mirror, &context->id)))
+		    (!context_has_superblock(context) || uuid_equal(&superblock.mirror, &context->id)))
 			add(spares, &superblock, &event->found.disks[i]);
 	keep_ages(spares, previous, previous_count);
 	free(previous);

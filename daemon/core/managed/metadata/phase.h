@@ -1,0 +1,53 @@
+/* SPDX-License-Identifier: GPL-2.0-or-later */
+/* The life cycle of a mirror on this node: its phases, what each of them permits, and the state of the incarnation. */
+#ifndef DAEMON_CORE_MANAGED_METADATA_PHASE_H
+#define DAEMON_CORE_MANAGED_METADATA_PHASE_H
+
+#include <stdint.h>
+
+enum phase {
+	PHASE_FINDING,	/* searching for the disks */
+	PHASE_LOADING,	/* reading this node's slot */
+	PHASE_SETTLING, /* waiting until the first incarnation may begin */
+	PHASE_STOPPED, /* the same for a later one. Other nodes are told that the previous one writes no more */
+	PHASE_ENTERING,	 /* writing the slot header of a new incarnation */
+	PHASE_SURVEYING, /* reading the other slot headers and the superblocks after that */
+	PHASE_ACTIVE,
+	PHASE_HOLDING,	  /* suspending the mirror, to continue with a new incarnation */
+	PHASE_ABANDONING, /* removing inherited devices whose slot cannot be read, and stays as after a crash */
+	PHASE_REMOVING,	  /* removing the devices */
+	PHASE_DROPPING,	  /* clearing the write-intent bits */
+	PHASE_LEAVING,	  /* writing the slot header that releases the slot */
+	PHASE_FINISHING, /* writing the last two heartbeats */
+	PHASE_ENDED,
+};
+
+enum incarnation {
+	INCARNATION_NONE,
+	INCARNATION_CONTINUED, /* that of the previous daemon, whose devices may be writing */
+	INCARNATION_NEW,       /* it has written no data yet, so it can end at any time */
+	INCARNATION_VOTING,    /* no leg changes without its vote */
+	INCARNATION_ENDED,     /* its slot header still shows it in use */
+	INCARNATION_RELEASED,
+};
+
+enum phase_trait {
+	TRAIT_ACTIVATING = 1 << 0,
+	TRAIT_DEACTIVATING = 1 << 1,
+	TRAIT_IN_USE = 1 << 2,	      /* this node reports the mirror, and takes part in leg changes */
+	TRAIT_LOADED = 1 << 3,	      /* the slot may be changed */
+	TRAIT_JOINED = 1 << 4,	      /* the kernel's requests are answered, and votes are binding */
+	TRAIT_ENDING_WRITES = 1 << 5, /* the devices are being suspended or removed */
+	TRAIT_CLEARING_MARKS = 1 << 6,
+	TRAIT_PAST_REMOVAL = 1 << 7, /* they are gone, so the deactivation can no longer fail */
+};
+
+struct phase_rules {
+	const char *name; /* appears in the status */
+	unsigned traits;
+	uint32_t incarnations, next; /* as bits */
+};
+
+extern const struct phase_rules PHASES[];
+
+#endif
