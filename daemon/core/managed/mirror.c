@@ -34,7 +34,7 @@ static void create_metadata(struct mirror *mirror)
 	context->peers = &mirror->peers;
 	context->cleared = &mirror->cleared;
 	context->disks = &mirror->disks;
-	context->io = &mirror->io;
+	context->disk_io = &mirror->disk_io;
 	context->change = &mirror->change;
 	context->pledge = &mirror->pledge;
 	pledge_reset(context);
@@ -670,7 +670,7 @@ const struct upkeep_parts *mirror_upkeep(const struct mirror *mirror)
 
 const char *mirror_diverged_disk(const struct mirror *mirror, unsigned leg)
 {
-	return mirror->failed_disk.diverged[leg];
+	return failed_disk_diverged(&mirror->failed_disk, leg);
 }
 
 bool mirror_is_isolated(const struct mirror *mirror)

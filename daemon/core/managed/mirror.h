@@ -3,7 +3,7 @@
  * One managed mirror on this node. It owns the modules in the folders below, steps them, and routes events to them.
  *
  * Each module has a function *_advance() that examines the current state and takes the next step, if there is one. A folder uses
- * only those before it: metadata, intent, dm, resync, legs, upkeep.
+ * only those before it: metadata, discovery, intent, dm, resync, legs, faults, upkeep.
  */
 #ifndef DAEMON_CORE_MANAGED_MIRROR_H
 #define DAEMON_CORE_MANAGED_MIRROR_H

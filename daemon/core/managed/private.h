@@ -70,12 +70,12 @@ struct mirror {
 	uint64_t wake_ns;
 	struct context context;
 
-	/* Reached through the context, whose pointers let the modules of metadata/ change their own state. */
+	/* Reached through the context, whose pointers let the modules of metadata/ and discovery/ change their own state. */
 	struct slot slot;
 	struct peers peers;
 	struct cleared cleared;
 	struct disks disks;
-	struct disk_io io;
+	struct disk_io disk_io;
 	struct change change;
 	struct pledge pledge;
 	struct own_blocks own_blocks[LEGS];

@@ -56,3 +56,8 @@ void failed_disk_found(struct failed_disk *failed, const struct context *context
 			(void)snprintf(failed->diverged[superblock.self], sizeof(*failed->diverged), "%s",
 				       disks[i].path);
 }
+
+const char *failed_disk_diverged(const struct failed_disk *failed, unsigned leg)
+{
+	return failed->diverged[leg];
+}

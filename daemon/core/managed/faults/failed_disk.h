@@ -11,9 +11,7 @@
 struct failed_disk {
 	bool has_seen_all_legs; /* in use, since the mirror has become active */
 	uint64_t next_ns;	/* of the next search; NEVER_NS while one runs */
-	char diverged
-	    [LEGS]
-	    [128]; /* the path of the disk, if the last search has found it in split brain; otherwise empty */
+	char diverged[LEGS][128];
 };
 
 void failed_disk_advance(struct failed_disk *failed, const struct context *context);
@@ -21,5 +19,8 @@ void failed_disk_advance(struct failed_disk *failed, const struct context *conte
 /* A search has ended, either of this module or of the activation. */
 void failed_disk_found(struct failed_disk *failed, const struct context *context,
 		       const struct found_disk *disks, size_t count);
+
+/* The path of the disk, if the last search has found it in split brain; otherwise empty. */
+const char *failed_disk_diverged(const struct failed_disk *failed, unsigned leg);
 
 #endif

@@ -2,8 +2,8 @@
 /*
  * The facts that all modules of one mirror share.
  *
- * Modules receive a const pointer. Only the owner of a fact, named beside it, has a pointer through which it can change it.
- * The modules of this folder take the context as their handle, and reach their private state through it.
+ * Modules receive a const pointer. Only the owner of a fact, named beside it, may change it; tests/lint/layers checks that.
+ * The modules of this folder and of discovery/ take the context as their handle, and reach their private state through it.
  */
 #ifndef DAEMON_CORE_MANAGED_METADATA_CONTEXT_H
 #define DAEMON_CORE_MANAGED_METADATA_CONTEXT_H
@@ -23,6 +23,7 @@ enum devices_state {
 };
 
 struct context {
+	/* Set once. Owner: mirror.c. */
 	struct host *host;
 	node_id_t node;	    /* this node */
 	uint32_t number;    /* identifies the mirror in I/O tokens, and is never reused */
@@ -37,7 +38,7 @@ struct context {
 	char id_text[UUID_TEXT_BYTES];	/* the UUID in the kernel's table */
 	struct mirror_reports *reports; /* the replicated state of this mirror */
 
-	/* The superblock that this node uses; generation 0 until the disks are found. Owners: search.c, then legs/follow.c. */
+	/* The superblock that this node uses. Owners: search.c, then legs/follow.c. */
 	struct superblock superblock;
 	/* Path of a disk whose superblock needs a newer release; empty if none was seen. Owner: superblock.c. */
 	char newer_disk[128];
@@ -49,12 +50,12 @@ struct context {
 	/* Owner: dm/devices.c. */
 	struct machine devices;
 
+	/* The modules of metadata/ and discovery/. Owner: mirror.c. */
 	struct slot *slot;   /* this node's slot */
 	struct peers *peers; /* the slot headers of all nodes */
-
 	struct cleared *cleared;
 	struct disks *disks;
-	struct disk_io *io;
+	struct disk_io *disk_io;
 	struct change *change;
 	struct pledge *pledge;
 	struct own_blocks *own_blocks; /* by leg */

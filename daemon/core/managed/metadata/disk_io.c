@@ -13,7 +13,7 @@
 static struct effect *begin(const struct context *context, enum effect_type type, uint64_t token,
 			    leg_set_t legs)
 {
-	struct disk_io *io = context->io;
+	struct disk_io *io = context->disk_io;
 
 	assert(io->count < sizeof(io->requests) / sizeof(io->requests[0]));
 	io->requests[io->count++] = (struct disk_request){.token = token,
@@ -94,10 +94,10 @@ static void note_conflicts(const struct context *context, const struct disk_requ
 
 struct disk_request disk_io_ended(const struct context *context, const struct event *event)
 {
-	REQUEST_FOREACH (request, context->io)
+	REQUEST_FOREACH (request, context->disk_io)
 		if (request->token == event->token) {
 			note_conflicts(context, request, event->io.errors);
-			return take(context->io, request);
+			return take(context->disk_io, request);
 		}
 	return (struct disk_request){.token = event->token};
 }
@@ -118,7 +118,7 @@ bool disk_io_flush_ended(const struct context *context, const struct disk_reques
 
 void disk_io_disk_closed(const struct context *context, unsigned leg)
 {
-	struct disk_io *io = context->io;
+	struct disk_io *io = context->disk_io;
 
 	for (unsigned i = io->count; i-- > 0;) {
 		io->requests[i].closed |= leg_bit(leg);
@@ -130,7 +130,7 @@ void disk_io_disk_closed(const struct context *context, unsigned leg)
 /* The heartbeats of the new disk do not wait for one that hangs on the former. */
 void disk_io_disk_opened(const struct context *context, unsigned leg)
 {
-	struct disk_io *io = context->io;
+	struct disk_io *io = context->disk_io;
 
 	if (uuid_equal(&io->opened[leg], &disks_get(context, leg)->id))
 		return;
@@ -149,7 +149,7 @@ uint64_t disk_io_begun_ns(const struct context *context, enum purpose purpose, l
 {
 	uint64_t begun_ns = NEVER_NS;
 
-	REQUEST_FOREACH (request, context->io)
+	REQUEST_FOREACH (request, context->disk_io)
 		if (TOKEN_PURPOSE(request->token) == purpose && (request->legs & legs) != 0 &&
 		    request->begun_ns < begun_ns)
 			begun_ns = request->begun_ns;
@@ -160,7 +160,7 @@ leg_set_t disk_io_legs(const struct context *context, enum purpose purpose)
 {
 	leg_set_t legs = 0;
 
-	REQUEST_FOREACH (request, context->io)
+	REQUEST_FOREACH (request, context->disk_io)
 		if (TOKEN_PURPOSE(request->token) == purpose)
 			legs |= request->legs;
 	return legs;
@@ -168,7 +168,7 @@ leg_set_t disk_io_legs(const struct context *context, enum purpose purpose)
 
 bool disk_io_is_flushing(const struct context *context)
 {
-	REQUEST_FOREACH (request, context->io)
+	REQUEST_FOREACH (request, context->disk_io)
 		if (request->type == EFFECT_FLUSH)
 			return true;
 	return false;
@@ -196,7 +196,7 @@ static bool is_probe(const struct disk_request *request)
 
 uint64_t disk_io_silence_ns(const struct context *context, unsigned leg)
 {
-	REQUEST_FOREACH (request, context->io)
+	REQUEST_FOREACH (request, context->disk_io)
 		if (is_of_heartbeat_cycle(request) && waits_for_disk(context, request, leg))
 			return context->host->now_ns - request->begun_ns + 1;
 	return 0;
@@ -206,7 +206,7 @@ uint64_t disk_io_stuck_since_ns(const struct context *context, unsigned leg)
 {
 	uint64_t since_ns = NEVER_NS;
 
-	REQUEST_FOREACH (request, context->io)
+	REQUEST_FOREACH (request, context->disk_io)
 		if ((is_probe(request) || request->type == EFFECT_WRITE) &&
 		    waits_for_disk(context, request, leg) && request->begun_ns < since_ns)
 			since_ns = request->begun_ns;
@@ -228,7 +228,7 @@ leg_set_t disk_io_stuck_legs(const struct context *context, leg_set_t legs, uint
 
 bool disk_io_is_probing(const struct context *context, unsigned leg, uint64_t for_ns)
 {
-	REQUEST_FOREACH (request, context->io)
+	REQUEST_FOREACH (request, context->disk_io)
 		if (is_probe(request) && waits_for_disk(context, request, leg) &&
 		    !context_is_due(context, request->begun_ns + for_ns))
 			return true;
