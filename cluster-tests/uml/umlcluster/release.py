@@ -45,7 +45,8 @@ def _compile(commit, destination):
         archive, build = os.path.join(source, "source.tar"), os.path.join(source, "build")
         command_run("git", "-C", ROOT, "archive", f"--output={archive}", commit)
         command_run("tar", "-C", source, "-xf", archive)
-        headers = tempfile.mkdtemp(dir=source)
+        headers = os.path.join(source, "system-headers")  # a fixed name, for ccache
+        os.mkdir(headers)
         with open(os.path.join(headers, "libdlmcontrol.h"), "w", encoding="ascii") as file:
             file.write(DLM_CONTROL_HEADER)
         command_run("meson", "setup", build, source, "-Dtests=disabled", "-Dbuildtype=plain", f"-Dc_args=-I{headers}")
