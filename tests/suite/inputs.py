@@ -58,12 +58,11 @@ def modules_of(test: str, sources: dict[Path, str]) -> set[Path]:
     """The module that defines this test and those that it imports, directly or not."""
     names = {path: path.parent.name if path.stem == "__init__" else path.stem for path in sources}
     imports = {path: {other for other, name in names.items() if name in imported_names(source)} for path, source in sources.items()}
-    modules = {path for path, source in sources.items() if f"\ndef {test}(lab" in source}
-    if not modules:
-        # A suite has its name in a string, and every module that imports it may add cases.
-        importers = {path: {other for other in sources if path in imports[other]} for path in sources}
-        modules = closure({path for path, source in sources.items() if f'"{test}"' in source}, importers)
-    return closure(modules, imports) or set(sources)
+    importers = {path: {other for other in sources if path in imports[other]} for path in sources}
+    functions = {path for path, source in sources.items() if f"\ndef {test}(" in source}
+    # Every module that imports a suite may add cases to it.
+    suites = closure({path for path, source in sources.items() if f'Suite("{test}"' in source}, importers)
+    return closure(functions | suites, imports) or set(sources)
 
 
 def uml_test(name: str, build: str) -> list[str]:
