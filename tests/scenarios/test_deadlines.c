@@ -219,6 +219,32 @@ static void joining_member_with_a_damaged_header_is_reachable_and_can_be_expelle
 	cluster_free(cluster);
 }
 
+/* Node 3 votes late, and one read of the slot headers by the leader never returns. */
+static void leader_that_cannot_see_the_votes_expels_nobody(void **state)
+{
+	for (unsigned deadline_s = 10; deadline_s <= 60; deadline_s += 50) {
+		struct small_cluster *cluster = cluster_with_deadlines(0, SECONDS(deadline_s));
+
+		pass_ms(cluster, 1000);
+		writes_of_node_wait(cluster, 3);
+		assert_false(ask(cluster, 3, ULOG_FLUSH, 9).given);
+		leg_fails(cluster, 1, NODE_NONE, true);
+		assert_false(ask(cluster, 2, ULOG_FLUSH, 5).given);
+		pass_ms(cluster, 500);
+		assert_true(label_on_disk(cluster, 0).proposal.wanted);
+		headers_wait(cluster, 1);
+		pass_ms(cluster, 1000);
+		headers_wait(cluster, NODE_NONE);
+		writes_wait(cluster, false);
+		pass_ms(cluster, 70000);
+		assert_null(strstr(last_error_of(cluster, 1), "have waited for node"));
+		assert_int_equal(label_on_disk(cluster, 0).legs[1].state, LEG_OUT);
+		assert_true(answer_of(cluster, 2).given);
+		cluster_free(cluster);
+	}
+	(void)state;
+}
+
 int main(void)
 {
 	const struct CMUnitTest tests[] = {
@@ -234,6 +260,7 @@ int main(void)
 	    cmocka_unit_test(activating_node_leaves_a_running_ballot_to_its_leader),
 	    cmocka_unit_test(member_that_does_not_rewrite_its_slot_header_is_expelled),
 	    cmocka_unit_test(joining_member_with_a_damaged_header_is_reachable_and_can_be_expelled),
+	    cmocka_unit_test(leader_that_cannot_see_the_votes_expels_nobody),
 	};
 
 	return cmocka_run_group_tests(tests, NULL, NULL);

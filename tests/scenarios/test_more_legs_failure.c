@@ -4,6 +4,7 @@
 #include <string.h>
 
 #include "tests/scenarios/more_legs.h"
+#include "tests/scenarios/shared_steps.h"
 
 static const char *const ONLY_SURVIVOR[] = {"goo", "ogo", "oog"};
 
@@ -445,6 +446,65 @@ static void restarted_daemon_does_not_return_to_former_disks(void **state)
 	cluster_free(cluster);
 }
 
+static void late_flush_error_of_a_former_disk_spares_its_replacement(void **state)
+{
+	struct small_cluster *cluster = cluster_active_on(2);
+
+	(void)state;
+	writes(cluster, 2, 5);
+	clears(cluster, 2, 5);
+	flush_fails(cluster, 2, 1);
+	flushes_wait(cluster, true);
+	pass_ms(cluster, 70000);
+	flushes_wait(cluster, false);
+	fail_leg(cluster, 1);
+	begin_replacement(cluster, 1);
+	pass_ms(cluster, 100);
+	flushes_end(cluster);
+	pass_ms(cluster, 1000);
+	await_legs(cluster, "gg");
+	cluster_free(cluster);
+}
+
+/* Node 3 reaches only the leg that the others have failed. It cannot read that epoch, so its opposite request stays. */
+static struct small_cluster *cluster_with_stopped_node(void)
+{
+	struct small_cluster *cluster = cluster_with_legs(3);
+
+	leg_fails(cluster, 2, 1, true);
+	leg_fails(cluster, 2, 2, true);
+	leg_fails(cluster, 0, 3, true);
+	leg_fails(cluster, 1, 3, true);
+	pass_ms(cluster, 60000);
+	assert_int_equal(role_of(cluster, 3), MEMBER_STOPPED);
+	assert_int_equal(newest_label(cluster).legs[2].state, LEG_OUT);
+	return cluster;
+}
+
+static void request_of_a_stopped_node_does_not_block_commands(void **state)
+{
+	struct small_cluster *cluster = cluster_with_stopped_node();
+
+	(void)state;
+	succeeds(cluster, 1, change_of(cluster, 1, LEG_OUT));
+	assert_int_equal(newest_label(cluster).legs[1].state, LEG_OUT);
+	cluster_free(cluster);
+}
+
+static void request_of_a_stopped_node_does_not_show_a_disk_as_lost(void **state)
+{
+	struct small_cluster *cluster = cluster_with_stopped_node();
+	const char *text;
+
+	(void)state;
+	deactivate(cluster, 2);
+	leg_fails(cluster, 1, 2, true);
+	assert_int_equal(command(cluster, 2, &DEGRADED_ACTIVATION, &text), -EBUSY);
+	assert_contains(text, "other nodes use the disk");
+	assert_int_equal(newest_label(cluster).legs[1].state, LEG_GOOD);
+	cluster_free(cluster);
+}
+
 int main(void)
 {
 	const struct CMUnitTest tests[] = {
@@ -469,6 +529,9 @@ int main(void)
 	    cmocka_unit_test(request_is_dropped_when_its_leg_is_the_last_that_can_be_kept),
 	    cmocka_unit_test(slot_is_not_recovered_from_a_disk_that_was_rolled_back),
 	    cmocka_unit_test(restarted_daemon_does_not_return_to_former_disks),
+	    cmocka_unit_test(late_flush_error_of_a_former_disk_spares_its_replacement),
+	    cmocka_unit_test(request_of_a_stopped_node_does_not_block_commands),
+	    cmocka_unit_test(request_of_a_stopped_node_does_not_show_a_disk_as_lost),
 	};
 
 	return cmocka_run_group_tests(tests, NULL, NULL);

@@ -692,6 +692,31 @@ static void node_with_a_rejected_disk_stops_for_degraded_activation(void **state
 	cluster_free(cluster);
 }
 
+static void failed_deactivation_does_not_revive_an_incarnation_that_has_ended(void **state)
+{
+	const struct command end = {.type = COMMAND_DEACTIVATE, .name = MIRROR};
+	struct small_cluster *cluster = degraded_cluster(1);
+	struct core_status *status;
+
+	(void)state;
+	mirror_is_suspended(cluster, 1);
+	node_kill_daemon(cluster, 1);
+	helper_gets_stuck(cluster);
+	node_start(cluster, 1, false);
+	roll_back_two_heartbeats(cluster, 0);
+	await_next_check(cluster);
+	stuck_helper_ends(cluster, 1, -EIO);
+	pass_ms(cluster, 2000);
+	mirror_is_open(cluster, 1, true);
+	assert_int_equal(command(cluster, 1, &end, NULL), -EBUSY);
+	status = status_of(cluster, 1);
+	assert_false(status->mirrors[0].active);
+	core_status_free(status);
+	mirror_is_open(cluster, 1, false);
+	deactivate(cluster, 1);
+	cluster_free(cluster);
+}
+
 int main(void)
 {
 	const struct CMUnitTest tests[] = {
@@ -730,6 +755,7 @@ int main(void)
 	    cmocka_unit_test(activation_is_answered_if_a_disk_is_rejected_meanwhile),
 	    cmocka_unit_test(a_disk_that_is_reused_while_an_activation_waits_is_not_written),
 	    cmocka_unit_test(node_with_a_rejected_disk_stops_for_degraded_activation),
+	    cmocka_unit_test(failed_deactivation_does_not_revive_an_incarnation_that_has_ended),
 	};
 
 	return cmocka_run_group_tests(tests, NULL, NULL);

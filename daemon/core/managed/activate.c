@@ -371,7 +371,7 @@ static bool waits_for_degraded(struct mirror *mirror)
 
 static bool others_fail_the_disk_too(const struct context *context)
 {
-	return change_nodes_failing(context, nodes_requesting(context), ~disks_working(context)) != 0;
+	return change_nodes_failing(context, ~nodes_left_behind(context), ~disks_working(context)) != 0;
 }
 
 /* A node that has used the mirror keeps waiting for the disk. A new activation ends. */

@@ -48,11 +48,11 @@ const char *deactivate_start(struct mirror *mirror, bool force, uint64_t command
 
 	if (context_phase(context) == PHASE_ABANDONING)
 		return "the mirror is already being deactivated";
-	lifecycle->is_forced = force;
 	/* The devices are gone, and a disk may be missing for the rest. */
 	if (phase_has(context, TRAIT_PAST_REMOVAL)) {
 		lifecycle_answer(mirror, -ECANCELED, "this command was superseded by another `deactivate`");
 		lifecycle->command = command;
+		lifecycle->is_forced = force;
 		return NULL;
 	}
 	/* A restarted daemon has no disk left from which it could load its slot, so that stays as after a crash. */
@@ -68,6 +68,7 @@ const char *deactivate_start(struct mirror *mirror, bool force, uint64_t command
 	}
 	lifecycle_answer(mirror, -ECANCELED, DEACTIVATED);
 	lifecycle->command = command;
+	lifecycle->is_forced = force;
 	lifecycle->abandoned = context_phase(context);
 	/* A slot that is not in use yet needs no release. */
 	if (context_is_in_use(context))

@@ -47,7 +47,7 @@ struct lifecycle {
 	uint64_t wait_ns;		 /* when that began */
 	char refusal[STATUS_TEXT_BYTES]; /* the detail of WAIT_REFUSED */
 
-	bool is_forced;	      /* the deactivation does not wait for the last leg in sync */
+	bool is_forced;	      /* that command does not wait for the last leg in sync */
 	enum phase abandoned; /* which PHASE_ABANDONING has interrupted */
 	leg_set_t flushed;    /* since the devices were removed, unless that flush is pending */
 	bool handed_over;     /* see core_hand_over() */

@@ -89,6 +89,15 @@ static bool own_disk_hangs(const struct context *context)
 	return false;
 }
 
+/* The other node may have voted, or released its lock, long ago. */
+static bool headers_are_outdated(const struct context *context)
+{
+	uint64_t begun_ns = disk_io_begun_ns(context, FOR_HEADERS, leg_bit(disks_read_leg(context)));
+
+	return begun_ns != NEVER_NS &&
+	       context->host->now_ns - begun_ns >= context->host->config.fence_timeout_ns / 4;
+}
+
 /* An unreadable header does not show whether its node uses the mirror, but an announcement does. */
 static bool is_known_user(const struct context *context, node_id_t node)
 {
@@ -167,7 +176,7 @@ void blocker_advance(struct blocker *blocker, node_id_t locked_by)
 	}
 	if (node != blocker->node || (by_lock && heartbeats_have_advanced(blocker)))
 		restart(blocker, node);
-	if (!context_is_due(context, due_ns(blocker)))
+	if (!context_is_due(context, due_ns(blocker)) || headers_are_outdated(context))
 		return;
 	if (blocker->view_ticket == 0)
 		blocker->view_ticket = nodes_check_view(context);

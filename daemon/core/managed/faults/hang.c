@@ -41,7 +41,7 @@ static bool search_may_hang(const struct hang *hang, unsigned leg)
 /* Without a superblock, this node cannot tell whether the request is still possible. */
 static bool member_requests_failure(const struct context *context, unsigned leg)
 {
-	return change_nodes_failing(context, nodes_requesting(context), leg_bit(leg)) != 0;
+	return change_nodes_failing(context, ~nodes_left_behind(context), leg_bit(leg)) != 0;
 }
 
 static enum suspicion suspicion_of(const struct hang *hang, unsigned leg)

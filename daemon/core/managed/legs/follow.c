@@ -85,7 +85,7 @@ static void proposal_ended(const struct context *context, node_id_t late)
 
 static node_id_t requesting_node(const struct context *context, unsigned leg)
 {
-	return node_set_first(change_nodes_failing(context, nodes_requesting(context), leg_bit(leg)));
+	return node_set_first(change_nodes_failing(context, ~nodes_left_behind(context), leg_bit(leg)));
 }
 
 /* Called before the switch to `next`. */

@@ -10,7 +10,7 @@
 
 static bool other_leg_is_failing(const struct context *context, unsigned leg)
 {
-	return change_nodes_failing(context, nodes_requesting(context), leg_set_except(leg)) != 0;
+	return change_nodes_failing(context, ~nodes_left_behind(context), leg_set_except(leg)) != 0;
 }
 
 /* Failing a source that works could lose data that the other legs lack. */

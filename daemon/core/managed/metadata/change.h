@@ -33,8 +33,8 @@ bool change_request_rebuild(const struct context *context);
 /*
  * Those of `nodes` that request to fail one of these legs. The caller's set says which requests count:
  *
- *   nodes_requesting()    all. A request shows that a disk has had an error, even to a node that is in another epoch or has no
- *                         superblock yet.
+ *   ~nodes_left_behind()  those that no decision has overruled. They show that a disk has just had an error, even to a node that
+ *                         is in another epoch or has no superblock yet.
  *   ~nodes_resigned()     those that their node may still act on.
  *   nodes_in_epoch()      those that refer to the present legs. A request of another epoch may be impossible in this one.
  *   rules_requesting()    those of this epoch that a leader may propose now (legs/rules.h).

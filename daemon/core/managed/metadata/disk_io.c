@@ -102,14 +102,14 @@ struct disk_request disk_io_ended(const struct context *context, const struct ev
 	return (struct disk_request){.token = event->token};
 }
 
-/* A disk that was opened again has still lost its cache. */
+/* A disk that was opened again has still lost its cache, but one that has replaced it has not. */
 bool disk_io_flush_ended(const struct context *context, const struct disk_request *flush,
 			 const int errors[LEGS])
 {
 	bool success = true;
 
 	for (unsigned leg = 0; leg < LEGS; leg++) {
-		if (errors[leg] != 0 && leg_set_has(flush->legs, leg))
+		if (errors[leg] != 0 && !leg_set_has(flush->replaced, leg))
 			disks_fail_write(context, leg, "its write cache could not be flushed");
 		success &= errors[leg] == 0;
 	}
@@ -194,6 +194,12 @@ static bool is_probe(const struct disk_request *request)
 	return is_of_heartbeat_cycle(request) || TOKEN_PURPOSE(request->token) == FOR_SUPERBLOCKS;
 }
 
+static bool holds_up_ballots(const struct disk_request *request)
+{
+	return is_probe(request) || TOKEN_PURPOSE(request->token) == FOR_SLOT_WRITE ||
+	       TOKEN_PURPOSE(request->token) == FOR_HEADERS;
+}
+
 uint64_t disk_io_silence_ns(const struct context *context, unsigned leg)
 {
 	REQUEST_FOREACH (request, context->disk_io)
@@ -207,8 +213,8 @@ uint64_t disk_io_stuck_since_ns(const struct context *context, unsigned leg)
 	uint64_t since_ns = NEVER_NS;
 
 	REQUEST_FOREACH (request, context->disk_io)
-		if ((is_probe(request) || request->type == EFFECT_WRITE) &&
-		    waits_for_disk(context, request, leg) && request->begun_ns < since_ns)
+		if (holds_up_ballots(request) && waits_for_disk(context, request, leg) &&
+		    request->begun_ns < since_ns)
 			since_ns = request->begun_ns;
 	return since_ns;
 }

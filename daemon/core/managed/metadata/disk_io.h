@@ -75,7 +75,7 @@ uint64_t disk_io_silence_ns(const struct context *context, unsigned leg);
 
 /*
  * When the oldest metadata request to this open disk alone began; NEVER_NS if there is none. One request can be stuck while the
- * disk answers others. A flush does not count, because a large cache takes long.
+ * disk answers others. Reads of bitmaps and flushes do not count, because they can be large.
  */
 uint64_t disk_io_stuck_since_ns(const struct context *context, unsigned leg);
 

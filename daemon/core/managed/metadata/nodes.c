@@ -9,6 +9,16 @@ node_set_t nodes_in_epoch(const struct context *context, node_set_t users)
 	return users;
 }
 
+node_set_t nodes_left_behind(const struct context *context)
+{
+	node_set_t nodes = nodes_resigned(context);
+
+	NODE_FOREACH (node, nodes)
+		node_set_put(&nodes, node,
+			     context_report(context, node)->record.generation < context->reports->generation);
+	return nodes;
+}
+
 node_set_t nodes_unaccounted(const struct context *context)
 {
 	node_set_t nodes = nodes_with_slot(context) & nodes_others(context) & ~nodes_members(context);

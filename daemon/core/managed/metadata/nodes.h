@@ -76,6 +76,9 @@ static inline node_set_t nodes_requesting(const struct context *context)
 /* Those of these users that are in this node's epoch. */
 node_set_t nodes_in_epoch(const struct context *context, node_set_t users);
 
+/* The resigned ones that have not read the newest epoch. They may never do so, and keep their last request. */
+node_set_t nodes_left_behind(const struct context *context);
+
 /* Other nodes whose slot is in use, and that are neither members nor known to be dead. */
 node_set_t nodes_unreachable(const struct context *context);
 
