@@ -6,6 +6,7 @@ import os
 import pathlib
 import queue
 import signal
+import socket
 import subprocess
 import threading
 import time
@@ -18,6 +19,7 @@ from .snapshot import MIRROR_BLOCKS
 
 PROGRAMS = pathlib.Path(__file__).parents[1]
 LOG = pathlib.Path("/tmp/daemon.log")
+SOCKET = "/run/mirrorlogd/control.sock"
 TIMEOUT_SECONDS = 60
 NO_DAEMON = 3
 Result = TypeVar("Result")
@@ -72,6 +74,12 @@ def is_active(name: str) -> bool:
     return os.path.exists(disks.path(name))
 
 
+def _is_listening() -> bool:
+    """Much cheaper than a command that finds no daemon."""
+    with socket.socket(socket.AF_UNIX, socket.SOCK_STREAM | socket.SOCK_NONBLOCK) as connection:
+        return connection.connect_ex(SOCKET) == 0
+
+
 class Daemon:
     def __init__(self) -> None:
         LOG.write_bytes(b"")
@@ -85,10 +93,11 @@ class Daemon:
     def _await_answer(self) -> None:
         def answers() -> bool:
             self.check()
+            if not _is_listening():
+                return False
             status, output = ctl(["status", "--json"])
             return status != NO_DAEMON and '"joining"' not in output
 
-        time.sleep(0.3)
         if not poll(answers, TIMEOUT_SECONDS):
             raise Finding("hang: the daemon has not started")
 
