@@ -5,11 +5,13 @@
  * and fails the first return to user space ("put_fp_registers", panic). So: hand over the registers with
  * padding behind them, and declare the components that were not kept to be in their initial state.
  *
- * It also writes the registers back after every system call and interrupt, mostly unchanged. That is skipped.
+ * It also writes the registers back after every system call and interrupt, mostly unchanged, and reads and
+ * writes them twice for each page fault. So the registers of one process are kept in a write-back cache.
  */
 #define _GNU_SOURCE
 #include <elf.h>
 #include <stdarg.h>
+#include <stdbool.h>
 #include <stdint.h>
 #include <string.h>
 #include <sys/ptrace.h>
@@ -29,44 +31,70 @@ static const uint64_t XSTATE_BV_KEPT = 0x2ff;
 
 /* The kernel of a node is one thread: one area is enough, and its stacks are too small for it. */
 static unsigned char area[AREA_MAX_BYTES];
-/* The process whose registers were last read into the area, until it runs again; 0 if there is none. */
+/* The process whose registers are in the area; 0 if there is none. */
 static pid_t area_owner;
+static size_t area_bytes;
+static bool area_is_dirty;
+
+static long area_evict(void)
+{
+	/* Linux cuts iov_len down to the size of the register set of this host. */
+	struct iovec whole = {.iov_base = area, .iov_len = sizeof(area)};
+	long result = 0;
+
+	if (area_is_dirty)
+		result = syscall(SYS_ptrace, PTRACE_SETREGSET, area_owner, NT_X86_XSTATE, &whole);
+	area_owner = 0;
+	area_is_dirty = false;
+	return result;
+}
 
 static long xstate_get(pid_t pid, struct iovec *kept)
 {
-	struct iovec whole = {.iov_base = area, .iov_len = sizeof(area)};
-	long result = syscall(SYS_ptrace, PTRACE_GETREGSET, pid, NT_X86_XSTATE, &whole);
-	area_owner = result < 0 ? 0 : pid;
-	if (result < 0)
-		return result;
-	if (whole.iov_len < kept->iov_len)
-		kept->iov_len = whole.iov_len;
+	if (pid != area_owner) {
+		struct iovec whole = {.iov_base = area, .iov_len = sizeof(area)};
+
+		if (syscall(SYS_ptrace, PTRACE_GETREGSET, pid, NT_X86_XSTATE, &whole) < 0)
+			return -1;
+		area_owner = pid;
+		area_bytes = whole.iov_len;
+	}
+	if (area_bytes < kept->iov_len)
+		kept->iov_len = area_bytes;
 	memcpy(kept->iov_base, area, kept->iov_len);
 	return 0;
 }
 
 static long xstate_set(pid_t pid, const struct iovec *kept)
 {
-	struct iovec whole = {.iov_base = area, .iov_len = sizeof(area)};
 	uint64_t present;
 
 	if (pid == area_owner && memcmp(area, kept->iov_base, kept->iov_len) == 0)
 		return 0;
-	area_owner = 0;
 	memcpy(area, kept->iov_base, kept->iov_len);
 	memcpy(&present, area + XSTATE_BV_OFFSET, sizeof(present));
 	present &= XSTATE_BV_KEPT;
 	memcpy(area + XSTATE_BV_OFFSET, &present, sizeof(present));
-	/* Linux cuts iov_len down to the size of the register set of this host. */
-	return syscall(SYS_ptrace, PTRACE_SETREGSET, pid, NT_X86_XSTATE, &whole);
+	area_owner = pid;
+	area_bytes = kept->iov_len;
+	area_is_dirty = true;
+	return 0;
+}
+
+static bool area_outlasts(enum __ptrace_request request)
+{
+	/* PTRACE_CONT runs only the kernel's stubs, which may overwrite the registers but do not need them. */
+	if (request == PTRACE_CONT)
+		return area_is_dirty;
+	return request == PTRACE_GETREGS || request == PTRACE_SETREGS || request == PTRACE_GETSIGINFO;
 }
 
 static long ptrace_forward(enum __ptrace_request request, pid_t pid, void *address, void *data)
 {
 	long word = 0;
 
-	if (request != PTRACE_GETREGS && request != PTRACE_SETREGS)
-		area_owner = 0;
+	if (!area_outlasts(request) && area_evict() < 0)
+		return -1;
 	switch ((int)request) {
 	case PTRACE_PEEKTEXT:
 	case PTRACE_PEEKDATA:
@@ -89,6 +117,8 @@ long ptrace(enum __ptrace_request request, ...)
 	void *data = va_arg(arguments, void *);
 	va_end(arguments);
 
+	if (pid != area_owner)
+		(void)area_evict(); /* its owner may have ended */
 	if ((uintptr_t)address == NT_X86_XSTATE && request == PTRACE_GETREGSET)
 		return xstate_get(pid, data);
 	if ((uintptr_t)address == NT_X86_XSTATE && request == PTRACE_SETREGSET)

@@ -10,6 +10,7 @@ import sys
 import time
 
 from . import kick, status_watch, writer
+from .guest import BUILD
 from .lost_time import LostTime
 from .node import KERNEL, MODULE_DIR, Node
 from .sandbox import SetupError, command_run, start_with_priority
@@ -28,6 +29,7 @@ POLL_SECONDS = 0.05
 # never ends, and takes all of the processors.
 TOKEN_IDLE_ROUNDS = 2
 KICK_PRIORITY_STEPS = 20  # before the nodes themselves: they stand still without it
+COROSYNC_PRELOAD = f"LD_PRELOAD={BUILD}/memset-shim.so"
 
 MEMBERS = re.compile(r"\[QUORUM\] Members\[\d+\]: ([\d ]+)")
 MEMBERSHIP = re.compile(r"(\w{3} \d+ [\d:]{8})(\.\d+).* A new membership .* was formed")
@@ -144,6 +146,7 @@ class Cluster:
     def _nodes_create(self, node_count, programs, memory_mib):
         machine_check(needs_fio=False)
         environment = {"LD_PRELOAD": self.shim_build("xstate-shim", self.work_dir)}
+        self.shim_build("memset-shim", programs)
         nodes = []
         for number in range(1, node_count + 1):
             idle = os.path.join(self.disk_dir, f"idle{number}")
@@ -159,7 +162,7 @@ class Cluster:
 
     @staticmethod
     def shim_build(name, where):
-        """Builds what is preloaded into user-mode-linux; its source says what for."""
+        """Builds a library to preload; its source says what for."""
         path = os.path.join(where, f"{name}.so")
         source = os.path.join(os.path.dirname(os.path.abspath(__file__)), "..", f"{name}.c")
         command_run("cc", "-std=gnu17", "-O2", "-shared", "-fPIC", "-o", path, source)
@@ -247,7 +250,7 @@ class Cluster:
         text = self.corosync_conf()
         for node in nodes or self.members:
             node.file_put("corosync.conf", text)
-            start = "cp /run/share/corosync.conf /etc/corosync/ && exec corosync -f"
+            start = f"cp /run/share/corosync.conf /etc/corosync/ && {COROSYNC_PRELOAD} exec corosync -f"
             self.corosync[node] = node.start("sh", "-c", start)
 
     def quorum_members(self, node):

@@ -9,6 +9,7 @@ from .cluster import PROGRAMS
 from .guest import BUILD
 from .node import CommandError
 from .sandbox import SetupError
+from .status_watch import REQUEST, SOCKET
 
 RUN_DIR = "/run/mirrorlogd"
 POLL_SECONDS = 0.2
@@ -38,7 +39,11 @@ class Daemon:
         self._logs.append(self._command)
 
     def status(self, seconds=60):
-        """`mirrorlogctl status --json`, parsed; None while the daemon does not answer."""
+        """`mirrorlogctl status --json`, parsed; None while the daemon does not answer.
+
+        Tests poll this, so the program runs only if the control socket does not give the status at once."""
+        if status := json.loads(self.node.ask(SOCKET, REQUEST, seconds) or "{}").get("status"):
+            return status
         command = self.node.start(f"{BUILD}/mirrorlogctl", f"--run-dir={RUN_DIR}", "status", "--json")
         if command.wait(seconds) != 0:
             return None

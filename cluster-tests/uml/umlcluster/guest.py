@@ -1,4 +1,4 @@
-#!/usr/bin/env python3
+#!/usr/bin/python3 -S
 # SPDX-License-Identifier: GPL-2.0-or-later
 """Process 1 inside a node: sets the node up, then runs commands for the host until the node is killed.
 
@@ -7,6 +7,7 @@ network nor interrupts, both of which user-mode-linux may lose, and what a proce
 killed is there to read afterwards.
 
   cmd/ID.json  {"argv": [...], "env": {...}}   host -> node: start this
+  cmd/ID.ask   {"socket": ..., "line": ...}    host -> node: send this to a Unix socket; the answer is its output
   cmd/ID.kill-N  signal number                 host -> node: signal its process group, in the order of N
   out/ID.out, out/ID.err                       the command's output, as it is written
   out/ID.rc    exit status, -N: signal N       node -> host: it ended
@@ -16,12 +17,11 @@ import ctypes
 import json
 import mmap
 import os
+import select
 import signal
 import socket
-import subprocess
 import sys
 import time
-import uuid
 
 MS_RDONLY = 1
 MS_SYNCHRONOUS = 16
@@ -37,15 +37,18 @@ MODULES = ("dm-mod", "dm-mirror", "dm-log-userspace", "dm-delay", "dm-zero", "dm
 # Each look costs a millisecond of a processor: often only as long as somebody is asking.
 POLL_SECONDS = 0.01
 IDLE_POLL_SECONDS = 0.06
-IDLE_AFTER_POLLS = 20
+IDLE_AFTER_POLLS = 5
+ANSWER_SECONDS = 3
 READER_COUNT = 4
-READER_SECONDS = 0.08  # four readers: one read every 20 ms, and one lost interrupt does not stop them all
+READER_SECONDS = 0.24  # four readers: one read every 60 ms, and one lost interrupt does not stop them all
 
 _libc = ctypes.CDLL(None, use_errno=True)
 
 
-def must(*argv, said=None):
-    subprocess.run(argv, check=True, input=said, text=True)
+def must(*argv):
+    """Without the subprocess module, which is slow to import in a node."""
+    if os.waitpid(os.posix_spawnp(argv[0], argv, os.environ), 0)[1] != 0:
+        raise OSError(f"{' '.join(argv)} has failed")
 
 
 def mount(kind, where, options="", source="none", flags=0):
@@ -77,13 +80,14 @@ def mounts_make(config):
     os.makedirs("/var/log/corosync")
     mount("none", MODULE_ROOT + "/lib/modules", source=config["module_dir"], flags=MS_BIND)
     # All nodes share the host's root, but each is a machine of its own.
-    write_whole("/run/machine-id", f"{uuid.uuid5(uuid.NAMESPACE_DNS, config['name']).hex}\n")
+    write_whole("/run/machine-id", config["machine_id"] + "\n")
     mount("none", "/etc/machine-id", source="/run/machine-id", flags=MS_BIND)
 
 
 def network_start(config):
     socket.sethostname(config["name"])
-    must("ip", "-batch", "-", said=f"link set lo up\naddress add {config['address']} dev eth0\nlink set eth0 up\n")
+    write_whole("/run/ip-commands", f"link set lo up\naddress add {config['address']} dev eth0\nlink set eth0 up\n")
+    must("ip", "-batch", "/run/ip-commands")
 
 
 def idle_disk_read(path):
@@ -96,12 +100,12 @@ def idle_disk_read(path):
 
 
 def readers_start(path):
-    for _ in range(READER_COUNT):
+    for index in range(READER_COUNT):
         if os.fork() == 0:
             # All else in the node waits for them, the load too. corosync has 99.
             os.sched_setscheduler(0, os.SCHED_FIFO, os.sched_param(50))
+            time.sleep(index * READER_SECONDS / READER_COUNT)
             idle_disk_read(path)
-        time.sleep(READER_SECONDS / READER_COUNT)
 
 
 def write_whole(path, text):
@@ -110,11 +114,46 @@ def write_whole(path, text):
     os.rename(path + ".new", path)
 
 
-def command_start(number, environment):
-    path = f"{SHARE}/cmd/{number}.json"
-    with open(path, encoding="utf-8") as file:
-        request = json.load(file)
+def request_take(name: str) -> bytes:
+    path = f"{SHARE}/cmd/{name}"
+    with open(path, "rb", buffering=0) as file:
+        request = file.readall()
     os.unlink(path)
+    return request
+
+
+class Query(socket.socket):
+    """One line to a Unix socket and one line back, which costs far less than a process. It never blocks."""
+
+    def __init__(self, number: str) -> None:
+        super().__init__(socket.AF_UNIX, socket.SOCK_STREAM | socket.SOCK_NONBLOCK)
+        request = json.loads(request_take(f"{number}.ask"))
+        self._number = number
+        self._answer = b""
+        self._deadline = time.monotonic() + ANSWER_SECONDS
+        try:
+            self.connect(request["socket"])
+            self.sendall(request["line"].encode() + b"\n")
+        except OSError:
+            self._deadline = 0
+
+    def advance(self) -> bool:
+        """Returns whether it still waits. Otherwise it has reported like a command, with status 0 for a whole line."""
+        try:
+            while not self._answer.endswith(b"\n") and (data := self.recv(16384)):
+                self._answer += data
+        except OSError as error:
+            if isinstance(error, BlockingIOError) and time.monotonic() < self._deadline:
+                return True
+        self.close()
+        with open(f"{SHARE}/out/{self._number}.out", "wb") as file:
+            file.write(self._answer)
+        write_whole(f"{SHARE}/out/{self._number}.rc", "0" if self._answer.endswith(b"\n") else "1")
+        return False
+
+
+def command_start(number, environment):
+    request = json.loads(request_take(f"{number}.json"))
     flags = os.O_WRONLY | os.O_CREAT | os.O_APPEND
     actions = [
         (os.POSIX_SPAWN_OPEN, 0, "/dev/null", os.O_RDONLY, 0),
@@ -133,10 +172,7 @@ def command_start(number, environment):
 
 
 def command_signal(number, name, running):
-    path = f"{SHARE}/cmd/{name}"
-    with open(path, encoding="utf-8") as file:
-        signum = int(file.read())
-    os.unlink(path)
+    signum = int(request_take(name))
     for pid, other in running.items():
         if other == number:
             try:
@@ -170,21 +206,31 @@ def commands_serve(variables):
         **variables,
     }
     running = {}
+    queries = []
     idle_polls = 0
+    # The end of a command interrupts the wait.
+    ended, wakeup = os.pipe2(os.O_NONBLOCK | os.O_CLOEXEC)
+    signal.signal(signal.SIGCHLD, lambda *_: None)
+    signal.set_wakeup_fd(wakeup)
     while True:
         idle_polls += 1
         for name in sorted(os.listdir(SHARE + "/cmd")):
             number, _, kind = name.rpartition(".")
-            idle_polls = 0
-            if kind == "json":
+            if kind == "ask":
+                queries.append(Query(number))
+            elif kind == "json":
+                idle_polls = 0
                 pid = command_start(number, environment)
                 if pid is not None:
                     running[pid] = number
             elif kind.startswith("kill-"):
+                idle_polls = 0
                 command_signal(number, name, running)
-        if children_reap(running):
-            idle_polls = 0
-        time.sleep(POLL_SECONDS if idle_polls < IDLE_AFTER_POLLS else IDLE_POLL_SECONDS)
+        queries = [query for query in queries if query.advance()]
+        if ended in select.select([ended, *queries], [], [], POLL_SECONDS if idle_polls < IDLE_AFTER_POLLS else IDLE_POLL_SECONDS)[0]:
+            os.read(ended, 4096)
+            if children_reap(running):
+                idle_polls = 0
 
 
 def main():

@@ -7,7 +7,7 @@ import os
 import time
 
 from . import recipe
-from .cluster import Cluster, on_each
+from .cluster import COROSYNC_PRELOAD, Cluster, on_each
 from .guest import INIT, SHARE
 from .lab import wait_until
 from .node import Node
@@ -53,7 +53,8 @@ cp /lib/systemd/system/{corosync*,pacemaker,pcsd*,sbd,mirrorlogd*}.service /run/
 for target in sysinit basic network network-online multi-user shutdown remote-fs-pre; do
 	printf '[Unit]\nDefaultDependencies=no\n' >/run/units/$target.target
 done
-mkdir /run/units/corosync-qdevice.service.d
+mkdir /run/units/corosync{,-qdevice}.service.d
+cp /run/share/preload.conf /run/units/corosync.service.d
 printf '[Service]\nExecStartPre=+/bin/sh /run/share/peer-wait\n' >/run/units/corosync-qdevice.service.d/peer.conf
 mount -n --bind /run/units /lib/systemd/system
 mount -n -t tmpfs none /lib/systemd/system-generators
@@ -78,6 +79,7 @@ class HostCluster(Cluster):
         for node in self.nodes:
             command_run("mkfs.ext4", "-q", "-b", "4096", os.path.join(node.share, "state.img"), "96M")
             node.file_put("hosts", "127.0.0.1 localhost\n" + "".join(f"{other.address} {name}\n" for other, name in names.items()))
+            node.file_put("preload.conf", f"[Service]\nEnvironment={COROSYNC_PRELOAD}\n")
             node.file_put("peer-wait", PEER_WAIT)
             node.file_put(os.path.relpath(INIT, SHARE), SYSTEM)
         super().start()

@@ -1,6 +1,6 @@
 #!/usr/bin/env python3
 # SPDX-License-Identifier: GPL-2.0-or-later
-"""Sends a small frame to every tap each 4 ms: a packet that user-mode-linux overlooked is then seen at once.
+"""Sends a small frame to every tap each 25 ms, which also delivers a packet that user-mode-linux has overlooked.
 
 The frames go to the taps themselves, past the bridge, so that a node cut off from the cluster gets them too.
 """
@@ -10,7 +10,7 @@ import sys
 import time
 
 ETHERTYPE_EXPERIMENTAL = b"\x88\xb5"  # IEEE 802 local experimental: a kernel drops it unread
-PERIOD_SECONDS = 0.004
+PERIOD_SECONDS = 0.025
 
 
 def main():

@@ -7,6 +7,7 @@ import re
 import shlex
 import signal
 import time
+import uuid
 
 from .sandbox import SetupError, start_with_priority
 
@@ -132,6 +133,7 @@ class Node:
         config = {
             "name": self.name,
             "address": self.address + "/24",
+            "machine_id": uuid.uuid5(uuid.NAMESPACE_DNS, self.name).hex,
             "boot": self.boots,
             "build": self._programs,
             "module_dir": MODULE_DIR,
@@ -158,6 +160,8 @@ class Node:
         argv += [f"eth0=tuntap,{self.tap},02:00:00:00:00:{self.number:02x}"]
         argv += ["con=null", "con0=null,fd:1", "ssl=null", "stderr=1", "printk.time=1"]
         argv += ["panic=1", "noreboot", "nohz=off"]
+        # Half of a boot would go to a benchmark of RAID 6 and to BSD terminals. No test uses either.
+        argv += ["initcall_blacklist=raid6_select_algo", "pty.legacy_count=0"]
         argv += [f"init={GUEST_INIT}", f"guest_share={self.share}"]
         return argv
 
@@ -258,12 +262,20 @@ class Node:
 
     # --- commands -----------------------------------------------------------------------------------------------
 
+    def _submit(self, kind: str, argv: list[str], request: dict[str, object]) -> Command:
+        self._command_count += 1
+        command = Command(self, f"{self.boots}-{self._command_count:05d}", argv)
+        self.file_put(f"cmd/{command.number}.{kind}", json.dumps(request))
+        return command
+
     def start(self, *argv, env=None):
         """Starts a command in the node and returns at once."""
-        self._command_count += 1
-        command = Command(self, f"{self.boots}-{self._command_count:05d}", list(argv))
-        self.file_put(f"cmd/{command.number}.json", json.dumps({"argv": command.argv, "env": env or {}}))
-        return command
+        return self._submit("json", list(argv), {"argv": argv, "env": env or {}})
+
+    def ask(self, socket_path: str, line: str, seconds: float) -> str | None:
+        """Sends a line to a Unix socket in the node. Returns the answer, or None if there is no prompt one."""
+        query = self._submit("ask", [socket_path, line], {"socket": socket_path, "line": line})
+        return query.stdout() if query.wait(seconds) == 0 else None
 
     def run(self, *argv, seconds=90, env=None):
         """Runs a command that must succeed; returns its standard output."""

@@ -140,11 +140,12 @@ class Managed(Busy):
     # --- Pacemaker ------------------------------------------------------------------------------------------------
 
     def cluster_create(self):
+        cib = pathlib.Path(self.cluster.work_dir, "first-cib.xml")
+        cib.write_text(command_run("cibadmin", "--empty"), encoding="utf-8")
+        recipe.pcs_apply(cib, [FIRST_PROPERTIES])
         for node in self.nodes:
-            path = os.path.join(node.share, "first-cib.xml")
-            node.file_put("first-cib.xml", command_run("cibadmin", "--empty"))
+            node.file_put(cib.name, cib.read_text(encoding="utf-8"))
             command_run("mkfs.ext4", "-q", os.path.join(node.share, "pacemaker.img"), "16M")
-            recipe.pcs_apply(path, [FIRST_PROPERTIES])
         self.pacemaker_start(*self.nodes)
 
     def disks_attach(self, node):

@@ -11,6 +11,7 @@ import time
 
 PROGRAM = "status_watch.py"
 SOCKET = "/run/mirrorlogd/control.sock"
+REQUEST = '{"command": "status"}'
 VERDICTS = "status-verdicts"  # in the directory that a node shares with the host
 REPORTED, MISSED = "reported", "missed"
 POLL_SECONDS = 1
@@ -31,7 +32,7 @@ def _ask_daemon() -> tuple[int, list[dict]] | None:
         with socket.socket(socket.AF_UNIX) as connection:
             connection.settimeout(POLL_SECONDS)
             connection.connect(SOCKET)
-            connection.sendall(b'{"command": "status"}\n')
+            connection.sendall(REQUEST.encode() + b"\n")
             with connection.makefile("rb") as stream:
                 status = json.loads(stream.readline()).get("status", {})
         daemon = os.stat(SOCKET).st_ctime_ns
