@@ -3,12 +3,14 @@
 
 import functools
 import time
+from collections.abc import Callable
+from typing import TypeVar
 
 from . import checks
 from .cluster import on_each
 from .daemon import daemons_start
 from .guest import BUILD
-from .lab import test
+from .lab import Lab, test
 from .load import PROGRESS_SECONDS, WriterLoad
 from .mirror import Mirror
 
@@ -21,6 +23,7 @@ DISK_BROKEN = (
 # A longer wait means that a timeout had to end it: those of a leg change and of the kernel's requests are 10 and 15 s.
 # cluster-tests/bench measures how short the pauses are.
 STALL_SECONDS = 5
+Kind = TypeVar("Kind", bound="Busy")
 
 
 class Busy:
@@ -167,18 +170,26 @@ class Busy:
         checks.check_all_clean(self.mirror)
 
 
-def busy_test(function):
-    """Registers a test of three nodes that write to a mirror, both legs of which are good. It leaves them so, for the next test may
-    get the same cluster: one takes longer to start than most of these tests."""
+def shared_test(kind: type[Kind]) -> Callable[[Callable[[Kind], None]], Callable[[Lab], None]]:
+    """Registers a test that gets kind(lab), and after which end() makes its checks.
 
-    @functools.wraps(function)
-    def run(lab):
-        if lab.busy:
-            lab.busy.begin_again()
-        else:
-            lab.busy = Busy(lab)
-        function(lab.busy)
-        lab.busy.end()
+    If it passes and all nodes are alive, the next test of that kind gets the same cluster, after begin_again()."""
 
-    run.shares_cluster = True
-    return test(run)
+    def register(function: Callable[[Kind], None]) -> Callable[[Lab], None]:
+        @functools.wraps(function)
+        def run(lab: Lab) -> None:
+            if lab.busy:
+                lab.busy.begin_again()
+            else:
+                lab.busy = kind(lab)
+            function(lab.busy)
+            lab.busy.end()
+
+        setattr(run, "shared_kind", kind)
+        return test(run)
+
+    return register
+
+
+# Three nodes write to a mirror with two legs in sync. Earlier tests may have changed its disks and its source.
+busy_test = shared_test(Busy)

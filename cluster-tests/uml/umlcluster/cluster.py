@@ -173,6 +173,11 @@ class Cluster:
         with open(path, "wb") as file:
             file.truncate(size_bytes)
 
+    def disks_erase(self) -> None:
+        """Fills the shared disks with zeroes. No node may be using them."""
+        for name in self.disk_names:
+            self._disk_make(self.disk_path(name), self.disk_bytes(name))
+
     def disk_path(self, name):
         """The host's file behind a shared disk."""
         return os.path.join(self.disk_dir, name)

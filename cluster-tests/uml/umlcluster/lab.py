@@ -44,7 +44,7 @@ class Lab:
     def __init__(self, options, work_dir, name):
         self.options = options
         self.chance = random.Random(f"{options.seed} {name}")
-        self.busy = None  # what busy_test() has started
+        self.busy = None  # what shared_test() has started
         self._work_dir = work_dir
         self._clusters = []
         self.notes = []
@@ -65,6 +65,10 @@ class Lab:
             cluster.corosync_start()
             cluster.quorum_wait()
         return cluster
+
+    def can_share(self, kind: type | None) -> bool:
+        """Whether a shared_test() of that kind can continue with the cluster of the previous test."""
+        return self.busy.__class__ is kind and self.busy.alive == self.busy.nodes
 
     def directory(self, prefix):
         """A new directory, which lasts as long as the sandbox."""

@@ -5,8 +5,10 @@ import contextlib
 import time
 
 from . import metadata
+from .checks import CheckError
 from .cluster import Cluster, on_each
 from .guest import BUILD
+from .node import Node
 
 SECTOR_BYTES = 512
 BLOCK_SECTORS = 8
@@ -82,6 +84,12 @@ class Mirror:
 
     def disk_mend(self, node, disk):
         self._disk_replace(node, disk, self._disk_table(disk))
+
+    def check_only_intact_disks(self, node: Node) -> None:
+        """The node has no device-mapper device but the disks, and their tables inject no fault."""
+        tables = node.run("dmsetup", "table").splitlines()
+        if set(tables) != {f"disk-{disk}: {self._disk_table(disk)}" for disk in self.cluster.disk_names}:
+            raise CheckError(f"{node.name}: the previous test has left these tables: {tables}")
 
     def disks_grow(self, nodes):
         """These nodes see the whole size of all disks, as after a change in a storage array."""

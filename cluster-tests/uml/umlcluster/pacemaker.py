@@ -130,12 +130,36 @@ class Managed(Busy):
         self.nodes = self.cluster.members
         self.switch = PowerSwitch(self.cluster)
         self.daemons = {node: ManagedDaemon(node) for node in self.nodes}
-        self.mirror = Mirror(self.cluster)
-        self.mirror.disks_scramble(lab.options.seed)
-        self.load = ManagedLoad(self.mirror)
+        self._first_cib = ElementTree.ElementTree()
+        self._mirror_prepare()
         self.cluster_create()
         self.running_wait(self.nodes, ())
         self.configure(writer)
+
+    def _mirror_prepare(self) -> None:
+        self.mirror = Mirror(self.cluster)
+        self.mirror.disks_scramble(self.lab.options.seed)
+        self.load = ManagedLoad(self.mirror)
+
+    def begin_again(self) -> None:
+        """After end(): a new mirror on erased disks, the first configuration, and no history of failures."""
+        self.allowed = None
+        self.switch.cuts.clear()
+        self.cluster.disks_erase()
+        self._mirror_prepare()
+        on_each(self._node_reset, self.nodes)
+        self.nodes[0].run("crm_resource", "--cleanup", seconds=CHANGE_SECONDS)
+        wait_until("no resource runs or has failed",
+                   lambda: self.all_run(self.nodes, ()) and "Failed Resource" not in self.crm_mon(), CHANGE_SECONDS)  # fmt: skip
+        self._mirror_create()
+        self._configuration_replace(self._first_cib)
+        self.running_wait(self.nodes)
+
+    def _node_reset(self, node: Node) -> None:
+        self.mirror.check_only_intact_disks(node)
+        for record in pathlib.Path(node.share).glob("record-*"):
+            record.unlink()
+        node.console_mark()
 
     # --- Pacemaker ------------------------------------------------------------------------------------------------
 
@@ -205,20 +229,24 @@ class Managed(Busy):
 
     # --- the administrator ----------------------------------------------------------------------------------------
 
-    def configure(self, writer):
-        """Does what mirrorlog(7) says, word for word, and adds the writer if it is wanted."""
-        create, managed = recipe.commands("The mirror")[:2]
-        for line in create:
+    def _mirror_create(self) -> None:
+        for line in recipe.commands("The mirror")[0]:
             self.nodes[0].shell(line)
         self.mirror.region_kib = self.mirror.label.region_bytes >> 10
         for node in self.nodes:
             self.mirror.slice_table_put(node)
             node.file_put("writer", f"{node.number} {self.mirror.slice_blocks()} {self.think_ms}\n")
-        self.apply(*self.fencing_commands(), *managed, *([WRITER] if writer else []))
+
+    def configure(self, writer):
+        """Does what mirrorlog(7) says, word for word, and adds the writer if it is wanted."""
+        self._mirror_create()
+        self._first_cib = self.apply(*self.fencing_commands(), *recipe.commands("The mirror")[1], *([WRITER] if writer else []))
         self.running_wait(self.nodes, RESOURCES if writer else STORAGE)
 
     def apply(self, *commands):
-        """Runs commands of pcs(8), outside: user-mode-linux needs a minute for each. New time-outs are stretched."""
+        """Runs commands of pcs(8), outside: user-mode-linux needs a minute for each. New time-outs are stretched.
+
+        Returns the new CIB."""
         node = self.alive[0]
         path = os.path.join(node.share, "cib.xml")
         node.shell("cibadmin --query >/run/share/cib.xml")
@@ -230,7 +258,12 @@ class Managed(Busy):
                 seconds = int(operation.get("timeout", DEFAULT_TIMEOUT).removesuffix("s"))
                 operation.set("timeout", f"{seconds * self.slowness}s")
                 operation.set("interval", f"{int(operation.get('interval').removesuffix('s')) * self.monitor_slowness}s")
-        tree.write(path)
+        self._configuration_replace(tree)
+        return tree
+
+    def _configuration_replace(self, cib: ElementTree.ElementTree) -> None:
+        node = self.alive[0]
+        cib.write(os.path.join(node.share, "cib.xml"))
         node.run("cibadmin", "--replace", "--scope=configuration", "--xml-file=/run/share/cib.xml")
 
     def property(self, name, value):

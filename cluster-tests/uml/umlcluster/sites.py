@@ -8,6 +8,7 @@ import shlex
 import time
 
 from . import recipe
+from .busy import DISK_BROKEN
 from .cluster import Cluster, on_each
 from .guest import BUILD
 from .lab import wait_until
@@ -120,6 +121,14 @@ class ManagedSites(PacemakerSiteFaults, Managed):
 
     def __init__(self, lab) -> None:
         super().__init__(lab, leg_mib=32)
+        self._sites_prepare()
+
+    def begin_again(self) -> None:
+        super().begin_again()
+        self._sites_prepare()
+
+    def _sites_prepare(self) -> None:
+        self.allowed = DISK_BROKEN + "|dlm: |watchdog"
         self.sites_set()
         self.good_wait()
         self.load.progress_wait(self.nodes)

@@ -4,7 +4,7 @@
 import time
 
 from umlcluster import checks, recipe
-from umlcluster.busy import DISK_BROKEN
+from umlcluster.busy import DISK_BROKEN, shared_test
 from umlcluster.cluster import on_each
 from umlcluster.lab import test, wait_until
 from umlcluster.pacemaker import CHANGE_SECONDS, STORAGE, Managed
@@ -59,15 +59,13 @@ def daemon_is_killed(managed, victim):
     managed.step(f"the daemon of {victim.name} was killed {time.time() - killed:.0f} s ago")
 
 
-@test
-def pacemaker(lab):
+@shared_test(Managed)
+def pacemaker(managed):
     """Pacemaker runs everything: a node is fenced under load, a daemon is killed, a disk dies."""
-    managed = Managed(lab)
     managed.step("all runs")
     daemon_is_killed(managed, managed.nodes[0])
     leg_is_lost(managed)
     node_is_fenced(managed, managed.nodes[-1])
-    managed.end()
 
 
 def standby(managed, node):
@@ -104,22 +102,19 @@ def mirror_is_kept(managed, node):
     managed.boot(node)
 
 
-@test
-def pacemaker_maintenance(lab):
+@shared_test(Managed)
+def pacemaker_maintenance(managed):
     """A new version and a standby disturb nobody; a mirror that cannot be stopped costs its node the power."""
-    managed = Managed(lab)
     daemons_are_replaced(managed)
     standby(managed, managed.nodes[1])
     if managed.switch.cuts:
         raise checks.CheckError(f"fenced: {managed.switch.cuts}")
     mirror_is_kept(managed, managed.nodes[2])
-    managed.end()
 
 
-@test
-def pacemaker_quorum(lab):
+@shared_test(Managed)
+def pacemaker_quorum(managed):
     """Without quorum nothing is stopped, and writes go on; when it returns everything runs again."""
-    managed = Managed(lab)
     managed.good_wait()  # a node that dies while it copies holds up writes there until it is fenced, which takes quorum
     *others, last = managed.nodes
     for node in others:
@@ -130,26 +125,22 @@ def pacemaker_quorum(lab):
     managed.step("no quorum")
     managed.boot(*others)
     managed.step("quorum is back")
-    managed.end()
 
 
-@test
-def pacemaker_power_cut(lab):
+@shared_test(Managed)
+def pacemaker_power_cut(managed):
     """All nodes lose power at once; Pacemaker starts everything again, and nothing is lost."""
-    managed = Managed(lab)
     managed.cluster.power_cut()
     for node in managed.nodes:
         managed.load.dead(node)
     managed.boot(*managed.nodes)
     managed.load.progress_wait(managed.nodes)
     managed.step("power is back")
-    managed.end()
 
 
-@test
-def pacemaker_late_array(lab):
+@shared_test(Managed)
+def pacemaker_late_array(managed):
     """A node starts the mirror by itself when a disk arrives after the start has failed. One that loses the last disk is fenced."""
-    managed = Managed(lab)
     managed.good_wait()
     managed.allowed = DISK_BROKEN
     late = managed.nodes[-1]
@@ -176,7 +167,6 @@ def pacemaker_late_array(lab):
     managed.in_time(f"the storage link was cut, and {late.name} fenced after {fenced - cut:.0f} s", cut, FAILOVER_SECONDS)
     on_each(lambda node: managed.mirror.disk_mend(node, "leg1"), managed.alive)
     managed.mirror.tell(managed.nodes[0], "re-add", "data", "1")
-    managed.end()
 
 
 def lines_append(node, count):

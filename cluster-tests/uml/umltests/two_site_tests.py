@@ -5,7 +5,7 @@ import re
 import time
 
 from umlcluster import checks, recipe
-from umlcluster.busy import DISK_BROKEN, Busy
+from umlcluster.busy import DISK_BROKEN, Busy, shared_test
 from umlcluster.external.dlm import dlm_start
 from umlcluster.fencing import PowerSwitch
 from umlcluster.lab import test, wait_until
@@ -100,16 +100,9 @@ def site_and_arbiter_lost(lab):
     sites.end()
 
 
-def managed_sites(lab):
-    sites = ManagedSites(lab)
-    sites.allowed = DISK_BROKEN + "|dlm: |watchdog"
-    return sites
-
-
-@test
-def site_disaster(lab):
+@shared_test(ManagedSites)
+def site_disaster(sites):
     """Each site in turn is lost under load. The other serves without an administrator, and the lost one is brought back."""
-    sites = managed_sites(lab)
     for leg, lost in enumerate(sites.nodes):
         since = time.time()
         sites.site_lose(lost)
@@ -119,7 +112,6 @@ def site_disaster(lab):
         sites.crm_mon_wait("leg-out")
         sites.site_returns(lost)
         re_add(sites, leg)
-    sites.end()
 
 
 def arbiter_is_lost(sites, what):
@@ -139,10 +131,9 @@ def network_is_cut(sites, loser, what):
     sites.site_returns(loser)
 
 
-@test
-def site_links(lab):
+@shared_test(ManagedSites)
+def site_links(sites):
     """The quorum device, the network and the storage link fail, each alone. The site that is to win a tie continues."""
-    sites = managed_sites(lab)
     one, _ = sites.nodes
     sites.mirror.tell(one, "set", "data", "--tie-leg", "1")
     arbiter_is_lost(sites, "the quorum device was lost")
@@ -151,17 +142,15 @@ def site_links(lab):
     since = time.time()
     sites.storage_cut()
     sites.reset_wait(one)
-    lab.note(f"the stranded node was reset after {time.time() - since:.0f} s")
+    sites.lab.note(f"the stranded node was reset after {time.time() - since:.0f} s")
     sites.in_time("the storage link was cut", since, FAILOVER_SECONDS)
     sites.site_returns(one)
     re_add(sites, 0)
-    sites.end()
 
 
-@test
-def site_links_degraded(lab):
+@shared_test(ManagedSites)
+def site_links_degraded(sites):
     """The same while leg 0 is out, and then its site is lost. The site with the data continues."""
-    sites = managed_sites(lab)
     one, two = sites.nodes
     sites.leg_fails("leg0")
     arbiter_is_lost(sites, "the quorum device was lost")
@@ -172,7 +161,7 @@ def site_links_degraded(lab):
     sites.step("node 1 has lost the only leg in sync")
     sites.load.progress_wait([two])
     waited = sites.load.longest_wait(two, since)
-    lab.note(f"the storage link was cut: writes waited {waited:.2f} s")
+    sites.lab.note(f"the storage link was cut: writes waited {waited:.2f} s")
     if waited > NO_PAUSE_SECONDS:
         raise checks.CheckError(f"a write of {two.name} waited {waited:.0f} s")
     since = time.time()
@@ -181,13 +170,11 @@ def site_links_degraded(lab):
     sites.in_time("the site without data was lost", since, NO_PAUSE_SECONDS)
     sites.site_returns(one)
     re_add(sites, 0)
-    sites.end()
 
 
-@test
-def site_is_given_up(lab):
+@shared_test(ManagedSites)
+def site_is_given_up(sites):
     """The site that has continued alone is lost. Pacemaker shows what the other one needs. Later the lost site returns."""
-    sites = managed_sites(lab)
     one, two = sites.nodes
     one.run("crm_resource", "--resource=data", "--set-parameter=stranded_timeout", "--parameter-value=0")
     cut = sites.storage_cut()
@@ -212,4 +199,3 @@ def site_is_given_up(lab):
     two.shell(recipe.line("SPLIT BRAIN", "mirrorlogctl replace"))
     sites.running_wait(sites.nodes)
     sites.load.progress_wait(sites.nodes)
-    sites.end()
