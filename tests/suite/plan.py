@@ -20,14 +20,21 @@ QEMU_TESTS = ["path_and_leg_fail"]
 UML_TESTS = """external_sync shortcut_hazards site_lost three_legs site_with_data_wins devices_are_changed unrelated_device_hangs
     disks_that_do_not_fit lone_node foreign_listener foreign_mirror_of_one_name reload_beside_discarded_disk findings_and_restart
     metadata_sectors conversion adopted_offsets""".split()
-# --rest begins with these, and then runs all others.
-UML_REST_FIRST = """scsi_recipe two_site_recipe site_disaster site_links site_links_degraded site_is_given_up
-    pacemaker_gfs2 release_commands external_dlm external_faults release_disks stuck_node_is_fenced snapshots
-    external_quorum leg_hangs leg_is_replaced last_leg_fails commands_online external_reload degraded_twice external_lvm node_killed
-    power_cut daemons_killed spare_takes_over pacemaker_late_array release_upgrade site_cut_storage_first
-    release_0_3_upgrade release_0_4_upgrade power_cut_while_converting package pacemaker""".split()
+# The tests of --rest that have one node and mostly wait, so that two can share a processor.
+UML_REST_LIGHT = """release_disks release_0_3_disks release_0_4_disks release_commands release_0_4_commands external_faults
+    external_reload external_lvm snapshots conversion_keeps_releases_out external_alone external_release release_snapshot
+    upkeep_survives_power_cut disks_at_odds first_disk_missing second_disk_missing thin_stays_thin sector_size_stays
+    release_0_4_sector_size release_opens_renamed demoted_leg_is_kept flushes_survive_re_add new_disk_has_a_cache orderly_restart
+    internal_names_are_taken reads_need_no_daemon reads_stop_for_unknown_disks degraded_after_interrupted_reload""".split()
+# --rest continues with these long ones, and then runs all others. pacemaker_late_array leaves a node dead, so it is the last test
+# on its cluster.
+UML_REST_FIRST = """scsi_recipe two_site_recipe site_is_given_up site_links_degraded site_links site_disaster
+    pacemaker_quorum pacemaker_power_cut pacemaker_maintenance pacemaker pacemaker_late_array
+    pacemaker_gfs2 external_dlm external_quorum leg_hangs leg_is_replaced commands_online last_leg_fails daemons_killed
+    release_upgrade release_0_3_upgrade release_0_4_upgrade package fio_on_gfs2 fio_on_ocfs2 postgres_failover""".split()
 
 CLUSTERS = 2  # at a time
+LIGHT_CLUSTERS = 4
 LARGE_SEARCHES = 2  # at a time; each may take 4 GB
 TIMEOUT_FACTOR = 10  # the limits in meson.build are for a machine that does nothing else
 GCC, CLANG, SANITIZE = "build/gcc", "build/clang", "build/sanitize"
@@ -83,8 +90,8 @@ def qemu_tests(names: list[str]) -> Iterator[Step]:
                    [Test(name, inputs.QEMU)])
 
 
-def uml_tests(names: list[str], *options: str) -> Iterator[Step]:
-    yield Step(["cluster-tests/uml/run", f"--build={GCC}", "--logs=build/logs/uml", f"--jobs={CLUSTERS}", *options],
+def uml_tests(names: list[str], *options: str, clusters: int = CLUSTERS) -> Iterator[Step]:
+    yield Step(["cluster-tests/uml/run", f"--build={GCC}", "--logs=build/logs/uml", f"--jobs={clusters}", *options],
                [Test(name, inputs.uml_test(name, GCC)) for name in names], select=list)
 
 
@@ -144,8 +151,9 @@ def table(jobs: int, scopes: set[str]) -> list[tuple[str, str, Group]]:
         ("default", "fuzz", Group("fuzz", FOREGROUND, clang, lambda: meson_tests(CLANG, "fuzz", waiting))),
         ("rest", "unit", Group("unit-rest", FOREGROUND, sanitize, lambda: meson_tests(SANITIZE, "slow", waiting, ["source"]))),
         ("rest", "netns", Group("netns-rest", FOREGROUND, sanitize, lambda: netns_tests(other_tests("netns", NETNS_TESTS)))),
+        ("rest", "uml", Group("uml-light", FOREGROUND, gcc, lambda: uml_tests(UML_REST_LIGHT, clusters=LIGHT_CLUSTERS))),
         ("rest", "uml", Group("uml-rest", FOREGROUND, gcc + package, lambda: uml_tests(
-            UML_REST_FIRST + other_tests("uml", UML_TESTS + UML_REST_FIRST), f"--package={inputs.PACKAGE}"))),
+            UML_REST_FIRST + other_tests("uml", UML_TESTS + UML_REST_LIGHT + UML_REST_FIRST), f"--package={inputs.PACKAGE}"))),
         ("rest", "uml", Group("sequences-rest", FOREGROUND, gcc, lambda: sequences(range(4, 64), [], "--rounds=6"))),
         ("rest", "uml", single("demo", FOREGROUND, gcc, f"contrib/demo --no-install --build={GCC}",
                                [*UML_INPUTS, "contrib/demo*"])),
