@@ -46,7 +46,8 @@ class Schedule:
         self._settings.logs.mkdir(parents=True, exist_ok=True)
         (self._settings.logs / "times").write_text(" elapsed  CPU (s)\n")
         for number in signal.SIGINT, signal.SIGTERM, signal.SIGHUP:
-            signal.signal(number, self._interrupt)
+            if signal.getsignal(number) != signal.SIG_IGN:  # as under nohup
+                signal.signal(number, self._interrupt)
         begin = shown = time.monotonic()
         while self._unfinished() and not self._is_interrupted:
             ready = [group for group in self._unfinished() if all(self._groups[name].seconds is not None for name in group.needs)]
