@@ -434,6 +434,23 @@ static void a_refused_restart_searches_again_as_soon_as_another_node_confirms_th
 	cluster_free(cluster);
 }
 
+/* It has no devices, but the leg changes of the others wait for its slot. */
+static void interrupted_activation_soon_finds_disks_that_return(void **state)
+{
+	struct small_cluster *cluster = killed_while_it_activates();
+
+	(void)state;
+	leg_fails(cluster, 0, 2, true);
+	leg_fails(cluster, 1, 2, true);
+	node_start(cluster, 2, false);
+	pass_ms(cluster, 65000);
+	leg_fails(cluster, 0, 2, false);
+	leg_fails(cluster, 1, 2, false);
+	pass_ms(cluster, 10000);
+	writes(cluster, 2, 5);
+	cluster_free(cluster);
+}
+
 int main(void)
 {
 	const struct CMUnitTest tests[] = {
@@ -457,6 +474,7 @@ int main(void)
 	    cmocka_unit_test(a_missing_disk_is_failed_although_the_inherited_table_blames_the_other),
 	    cmocka_unit_test(a_vote_keeps_its_leg_suspended_in_later_rounds_after_a_restart),
 	    cmocka_unit_test(a_refused_restart_searches_again_as_soon_as_another_node_confirms_the_legs),
+	    cmocka_unit_test(interrupted_activation_soon_finds_disks_that_return),
 	};
 
 	return cmocka_run_group_tests(tests, NULL, NULL);

@@ -17,7 +17,7 @@
 
 #define PAUSE_NS	CORE_NS_PER_S /* doubles after each search */
 #define PAUSE_MAX_NS	(30 * CORE_NS_PER_S)
-#define PAUSE_URGENT_NS (8 * CORE_NS_PER_S) /* the limit while I/O waits for a disk, or fails */
+#define PAUSE_URGENT_NS (8 * CORE_NS_PER_S) /* the limit while I/O or another node may wait for the disk */
 
 /* --- opening and closing --- */
 
@@ -148,7 +148,7 @@ bool search_start(const struct context *context, const char *name)
 static void back_off(struct search *search)
 {
 	const struct context *context = search->context;
-	bool is_urgent = context_devices_exist(context) &&
+	bool is_urgent = (context_devices_exist(context) || context->inherited) &&
 			 (!context_is_active(context) || disks_lack_data(context));
 
 	search->running = search->rescan = false;
