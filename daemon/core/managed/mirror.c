@@ -438,8 +438,10 @@ void mirror_handle_io(struct mirror *mirror, const struct event *event)
 	size_t size = event->io.size;
 	const struct disk_request request = disk_io_ended(context, event);
 	bool is_awaited = request.legs != 0;
-	bool is_flushed = request.type == EFFECT_FLUSH && disk_io_flush_ended(context, &request, errors);
+	bool is_flushed = false;
 
+	if (request.type == EFFECT_FLUSH)
+		is_flushed = disk_io_flush_ended(context, &request, errors);
 	switch (purpose) {
 	case FOR_SLOT_WRITE:
 		if (slot_io_write_ended(context, &request, event))
@@ -558,6 +560,10 @@ bool mirror_handle_found(struct mirror *mirror, const struct event *event)
 	}
 	if (context_phase(&mirror->context) == PHASE_FINDING)
 		return activate_found(mirror, event->found.disks, event->found.count);
+	if (context_phase(&mirror->context) == PHASE_ABANDONING) {
+		search_discard(&mirror->context);
+		return false;
+	}
 	search_ended(&mirror->context, event->found.disks, event->found.count);
 	return true;
 }

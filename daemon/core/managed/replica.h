@@ -38,8 +38,7 @@ struct heartbeat_report {
 struct mirror_reports {
 	LIST_ENTRY(mirror_reports) entry;
 	struct uuid mirror;
-	unsigned
-	    references; /* by each report, each heartbeat that is not inactive, and this daemon's mirror */
+	unsigned references;		 /* by each report, each heartbeat, and this daemon's mirror */
 	struct report *nodes[SLOTS_MAX]; /* NULL: it does not use the mirror */
 	struct heartbeat_report heartbeats[SLOTS_MAX];
 	uint64_t generation; /* with which the latest epoch that anybody has used began */

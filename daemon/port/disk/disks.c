@@ -422,7 +422,7 @@ static void idle_check_done(struct job *job)
 	free(check);
 }
 
-/* The core would take the late error of a flush for one of the leg's next disk. */
+/* The late error of a flush would fail its leg again after a re-add. */
 static bool can_do_harm(const struct disk *disk, const struct uuid *target)
 {
 	struct uuid key = disk_key(disk->labelled.wwid);

@@ -157,6 +157,11 @@ static void back_off(struct search *search)
 	search->next_ns = context->host->now_ns + search->pause_ns;
 }
 
+void search_discard(const struct context *context)
+{
+	back_off(context->search);
+}
+
 void search_hurry(const struct context *context)
 {
 	context->search->next_ns = context->search->pause_ns = 0;

@@ -15,6 +15,9 @@ struct search {
 /* Search by `name`, which may be a UUID, or by the mirror's known UUID if that is empty, when the next search is due. */
 bool search_start(const struct context *context, const char *name);
 
+/* A search has ended whose result is no longer needed. The caller closes the disks. */
+void search_discard(const struct context *context);
+
 /* Something has changed, so the next search is due now. */
 void search_hurry(const struct context *context);
 

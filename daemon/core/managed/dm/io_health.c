@@ -3,7 +3,6 @@
 
 #include "daemon/core/managed/metadata/disk_io.h"
 #include "daemon/core/managed/metadata/disks.h"
-#include "daemon/core/managed/metadata/heartbeat.h"
 #include "daemon/core/managed/metadata/superblock.h"
 
 static uint64_t longer(uint64_t a_ns, uint64_t b_ns)

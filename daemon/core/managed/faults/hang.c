@@ -5,7 +5,6 @@
 #include "daemon/core/managed/metadata/change.h"
 #include "daemon/core/managed/metadata/disk_io.h"
 #include "daemon/core/managed/metadata/disks.h"
-#include "daemon/core/managed/metadata/heartbeat.h"
 #include "daemon/core/managed/metadata/nodes.h"
 
 #define REPEAT_NS (1250 * NS_PER_MS)

@@ -118,7 +118,8 @@ static bool disks_are_flushed(struct participant *participant)
 	if (context->superblock.proposal.state == LEG_BUILDING &&
 	    !disks_works(context, context->superblock.source))
 		return true;
-	if (disk_io_is_pending(context, FOR_LEG_FLUSH, ALL_LEGS) || (legs & ~disks_working(context)) != 0)
+	if (legs == 0 || disk_io_is_pending(context, FOR_LEG_FLUSH, ALL_LEGS) ||
+	    (legs & ~disks_working(context)) != 0)
 		return false;
 	disk_io_flush(context, FOR_LEG_FLUSH, legs);
 	participant->flush_generation = context->superblock.generation;

@@ -109,7 +109,7 @@ bool disk_io_flush_ended(const struct context *context, const struct disk_reques
 	bool success = true;
 
 	for (unsigned leg = 0; leg < LEGS; leg++) {
-		if (errors[leg] != 0 && !leg_set_has(flush->replaced, leg))
+		if (errors[leg] != 0 && leg_set_has(flush->legs & ~flush->replaced, leg))
 			disks_fail_write(context, leg, "its write cache could not be flushed");
 		success &= errors[leg] == 0;
 	}

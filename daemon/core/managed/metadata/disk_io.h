@@ -19,7 +19,7 @@ struct disk_request {
 struct disk_io {
 	struct disk_request requests[PURPOSES_END * LEGS];
 	unsigned count;
-	struct uuid opened[LEGS]; /* last */
+	struct uuid opened[LEGS]; /* the disk that each leg has had open last */
 };
 
 /* --- requests --- */
@@ -35,14 +35,14 @@ struct effect *disk_io_write_slot(const struct context *context, leg_set_t legs,
 /* Flush those of the legs whose disk is open. */
 void disk_io_flush(const struct context *context, enum purpose purpose, leg_set_t legs);
 
-/* Call for each completion. The result has no legs if the request is no longer awaited, or is a copy. */
+/* Call for each completion. The result has no legs for a request that was forgotten (see below), or a copy. */
 struct disk_request disk_io_ended(const struct context *context, const struct event *event);
 
 /* Records the failures of a flush. Returns true if there was none. */
 bool disk_io_flush_ended(const struct context *context, const struct disk_request *flush,
 			 const int errors[LEGS]);
 
-/* Reads are awaited only while their disk is open. Writes can still land after that (hazard R8). */
+/* A read is forgotten when its disk is closed. A heartbeat can still land (hazard R8), so it counts until another disk is opened. */
 void disk_io_disk_closed(const struct context *context, unsigned leg);
 void disk_io_disk_opened(const struct context *context, unsigned leg);
 
@@ -74,8 +74,8 @@ bool disk_io_is_flushing(const struct context *context);
 uint64_t disk_io_silence_ns(const struct context *context, unsigned leg);
 
 /*
- * When the oldest metadata request to this open disk alone began; NEVER_NS if there is none. One request can be stuck while the
- * disk answers others. Reads of bitmaps and flushes do not count, because they can be large.
+ * When the oldest request to this open disk alone began, of those that a ballot needs: heartbeats, superblocks, slot headers and
+ * slot writes; NEVER_NS if there is none. One request can be stuck while the disk answers others.
  */
 uint64_t disk_io_stuck_since_ns(const struct context *context, unsigned leg);
 

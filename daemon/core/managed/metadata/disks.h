@@ -16,8 +16,7 @@ struct leg_disk {
 	char path[128];	       /* empty: not known, or the device is gone */
 	char wwid[WWID_BYTES]; /* empty: not known, or the disk has none */
 	struct disk_health health;
-	bool
-	    mapped; /* the kernel may use it: it has passed the heartbeat check, or a leg device already had it */
+	bool mapped;	   /* the kernel may use it: it was admitted, or a leg device already had it */
 	bool was_in_sync;  /* of a rebuilding leg: it was only demoted */
 	bool has_bad_slot; /* a block of its slots was unreadable while the mirror was not active */
 

@@ -14,11 +14,11 @@ enum phase {
 	PHASE_SURVEYING, /* reading the other slot headers and the superblocks after that */
 	PHASE_ACTIVE,
 	PHASE_HOLDING,	  /* suspending the mirror, to continue with a new incarnation */
-	PHASE_ABANDONING, /* removing inherited devices whose slot cannot be read, and stays as after a crash */
+	PHASE_ABANDONING, /* removing inherited devices. The slot is unreadable, and stays in use */
 	PHASE_REMOVING,	  /* removing the devices */
 	PHASE_DROPPING,	  /* clearing the write-intent bits */
 	PHASE_LEAVING,	  /* writing the slot header that releases the slot */
-	PHASE_FINISHING, /* writing the last two heartbeats */
+	PHASE_FINISHING,  /* writing the last two heartbeats */
 	PHASE_ENDED,
 };
 
@@ -27,7 +27,7 @@ enum incarnation {
 	INCARNATION_CONTINUED, /* that of the previous daemon, whose devices may be writing */
 	INCARNATION_NEW,       /* it has written no data yet, so it can end at any time */
 	INCARNATION_VOTING,    /* no leg changes without its vote */
-	INCARNATION_ENDED,     /* its slot header still shows it in use */
+	INCARNATION_ENDED,     /* it is stopping or has stopped, and no release is awaited */
 	INCARNATION_RELEASED,
 };
 
@@ -35,11 +35,11 @@ enum phase_trait {
 	TRAIT_ACTIVATING = 1 << 0,
 	TRAIT_DEACTIVATING = 1 << 1,
 	TRAIT_IN_USE = 1 << 2,	      /* this node reports the mirror, and takes part in leg changes */
-	TRAIT_LOADED = 1 << 3,	      /* the slot may be changed */
+	TRAIT_LOADED = 1 << 3,	      /* the slot is no longer to be read, so changes to it last */
 	TRAIT_JOINED = 1 << 4,	      /* the kernel's requests are answered, and votes are binding */
 	TRAIT_ENDING_WRITES = 1 << 5, /* the devices are being suspended or removed */
 	TRAIT_CLEARING_MARKS = 1 << 6,
-	TRAIT_PAST_REMOVAL = 1 << 7, /* they are gone, so the deactivation can no longer fail */
+	TRAIT_PAST_REMOVAL = 1 << 7, /* the devices are gone, so the deactivation can no longer fail */
 };
 
 struct phase_rules {

@@ -17,7 +17,7 @@ struct range_lock {
 	struct window window;
 	bool reads_all_legs;
 	uint64_t version;      /* of the slot */
-	node_set_t nodes_read; /* whose write-intent bits are being read, one bit each */
+	node_set_t nodes_read; /* whose write-intent bits are being read */
 	unsigned read_leg;     /* from which they are read */
 	unsigned rival_waits;
 

@@ -34,12 +34,12 @@ static const struct machine_state STATES[] = {
 
 /* The time for which one leg is out. */
 struct outage {
-	uint64_t since_s;   /* as in the superblock */
-	uint64_t begun_ns;  /* when this daemon learnt of it; 0: there is none */
-	uint64_t seen_ns;   /* all probes since then have found the disk; 0: the last one has not */
-	uint64_t probe_ns;  /* when the next one is due */
-	bool is_steady;	    /* the last probe came a whole delay after seen_ns */
-	node_set_t running; /* bit NODE - 1: it runs the mirror */
+	uint64_t since_s;  /* as in the superblock */
+	uint64_t begun_ns; /* when this daemon learnt of it; 0: there is none */
+	uint64_t seen_ns;  /* all probes since then have found the disk; 0: the last one has not */
+	uint64_t probe_ns; /* when the next one is due */
+	bool is_steady;	   /* the last probe came a whole delay after seen_ns */
+	node_set_t running;
 	uint64_t retry_ns[HEAL_METHODS_END], pause_ns[HEAL_METHODS_END];
 };
 
