@@ -1,0 +1,141 @@
+/* SPDX-License-Identifier: GPL-2.0-or-later */
+/* Which leg devices the table helper touches. The devices are fakes, below a mirror that is running. */
+#include <errno.h>
+
+#include "daemon/tables/apply.h"
+#include "daemon/tables/cache_anchor.h"
+#include "daemon/tables/stack.h"
+#include "tests/unit/unit.h"
+
+/* --- fakes --- */
+
+static struct device devices[DEVICES];
+static leg_set_t unloadable; /* their tables name a dead disk */
+
+static unsigned index_of(const char *name)
+{
+	return (unsigned)(name[0] - 'a');
+}
+
+struct device_spec spec_of(const struct table_plan *plan, unsigned device)
+{
+	(void)plan;
+	return (struct device_spec){.name = {(char)('a' + device)}};
+}
+
+int device_read(const char *name, const char *uuid, struct device *ret_device)
+{
+	(void)uuid;
+	*ret_device = devices[index_of(name)];
+	return 0;
+}
+
+int layer_read(const struct table_plan *plan, unsigned device, struct layer *ret_layer)
+{
+	*ret_layer = (struct layer){.spec = spec_of(plan, device), .device = devices[device]};
+	return 0;
+}
+
+leg_set_t spec_restore_names(const struct table_plan *plan)
+{
+	leg_set_t existing = 0;
+
+	(void)plan;
+	for (unsigned leg = 0; leg < LEGS; leg++)
+		existing |= devices[leg].exists ? leg_bit(leg) : 0;
+	return existing;
+}
+
+int spec_apply(const struct device_spec *spec, struct device *device)
+{
+	unsigned index = index_of(spec->name);
+
+	devices[index].exists = true;
+	if (index < LEGS && leg_set_has(unloadable, index))
+		return -ENXIO;
+	*device = devices[index] = (struct device){.exists = true, .live = true};
+	return 0;
+}
+
+int spec_remove(const struct table_plan *plan, unsigned device, bool deferred)
+{
+	(void)plan, (void)deferred;
+	devices[device] = (struct device){.exists = false};
+	return 0;
+}
+
+int device_switch(enum device_action action, const char *name, bool flush, bool internal)
+{
+	(void)flush, (void)internal;
+	devices[index_of(name)].suspended = action == DEVICE_SUSPEND;
+	return 0;
+}
+
+int stack_read_state(const struct table_plan *plan, enum stack_state *ret_state)
+{
+	(void)plan;
+	*ret_state = STACK_RUNNING;
+	return 0;
+}
+
+int stack_update(const struct table_plan *plan, leg_set_t legs, const struct device_number numbers[LEGS])
+{
+	(void)plan, (void)legs, (void)numbers;
+	return 0;
+}
+
+int stack_suspend(const struct table_plan *plan, leg_set_t legs)
+{
+	(void)plan, (void)legs;
+	return -ENOSYS;
+}
+
+int stack_remove(const struct table_plan *plan)
+{
+	(void)plan;
+	return -ENOSYS;
+}
+
+void cache_anchor_prepare(void)
+{
+}
+
+void device_disable_udev_sync(void)
+{
+}
+
+void device_update_nodes(void)
+{
+}
+
+/* --- tests --- */
+
+/* The source dies while leg 2 joins, whose first table reads from it. The next plan suspends the source for a vote. */
+static void test_leg_without_a_table_does_not_block_the_next_plan(void **state)
+{
+	struct table_plan plan = {.name = "data", .listed = FIRST_LEGS, .size_bytes = 1 << 20};
+
+	(void)state;
+	for (unsigned leg = 0; leg < LEGS; leg++)
+		plan.legs[leg].state = leg < LEGS_MIN ? LEG_GOOD : LEG_OUT;
+	assert_int_equal(apply_plan(&plan), 0);
+	unloadable = leg_bit(2);
+	plan.listed |= leg_bit(2);
+	assert_int_equal(apply_plan(&plan), -ENXIO);
+	assert_true(devices[2].exists);
+
+	plan.listed = FIRST_LEGS;
+	plan.legs[0].suspended = true;
+	assert_int_equal(apply_plan(&plan), 0);
+	assert_true(devices[0].suspended);
+	assert_false(devices[2].exists);
+}
+
+int main(void)
+{
+	const struct CMUnitTest tests[] = {
+	    cmocka_unit_test(test_leg_without_a_table_does_not_block_the_next_plan),
+	};
+
+	return cmocka_run_group_tests_name("apply", tests, NULL, NULL);
+}
