@@ -197,6 +197,23 @@ static void grow_is_not_published_on_a_disk_that_has_missed_its_resync_bits(void
 	cluster_free(cluster);
 }
 
+/* The source has no receipts for that disk, so a rollback of it would go unnoticed. `re-add` refuses it by the same rule. */
+static void disk_that_failed_before_the_source_was_in_sync_needs_a_full_rebuild(void **state)
+{
+	struct small_cluster *cluster = cluster_with_legs(2);
+	struct core_status *status;
+
+	(void)state;
+	succeeds(cluster, 1, change_of(cluster, 1, LEG_OUT));
+	succeeds(cluster, 1, replacement_of(cluster, 0, 2));
+	await_legs(cluster, "-og");
+	status = status_of(cluster, 1);
+	assert_contains(status->mirrors[0].trouble.help, "--wipe");
+	assert_null(strstr(status->mirrors[0].trouble.help, "re-add"));
+	core_status_free(status);
+	cluster_free(cluster);
+}
+
 int main(void)
 {
 	const struct CMUnitTest tests[] = {
@@ -208,6 +225,7 @@ int main(void)
 	    cmocka_unit_test(rollback_of_a_failing_disk_is_detected),
 	    cmocka_unit_test(node_stores_resync_bits_before_it_copies_a_grow_to_a_failing_disk),
 	    cmocka_unit_test(grow_is_not_published_on_a_disk_that_has_missed_its_resync_bits),
+	    cmocka_unit_test(disk_that_failed_before_the_source_was_in_sync_needs_a_full_rebuild),
 	};
 
 	return cmocka_run_group_tests(tests, NULL, NULL);

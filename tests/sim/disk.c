@@ -97,6 +97,13 @@ static void choose_watched(struct sim *sim, struct sim_mirror *mirror)
 	mirror->watched_count = SIM_WATCHED;
 }
 
+static unsigned choose_leg_count(struct sim *sim)
+{
+	if (!sim->options.legs || sim->options.one_leg)
+		return LEGS_MIN;
+	return sim->options.script ? sim->options.script->legs : (unsigned)sim_between(sim, LEGS_MIN, LEGS);
+}
+
 static void lay_out(struct sim *sim, struct sim_mirror *mirror, unsigned number)
 {
 	struct superblock *label = &mirror->label;
@@ -109,9 +116,7 @@ static void lay_out(struct sim *sim, struct sim_mirror *mirror, unsigned number)
 	snprintf(mirror->name, sizeof(mirror->name), "mirror%u", number);
 	*label = (struct superblock){.generation = 1, .region_bytes = REGION_BYTES, .slots = sim->node_count};
 	snprintf(label->name, sizeof(label->name), "%s", mirror->name);
-	superblock_list_legs(label, sim->options.legs && !sim->options.one_leg
-					? (unsigned)sim_between(sim, LEGS_MIN, LEGS)
-					: LEGS_MIN);
+	superblock_list_legs(label, choose_leg_count(sim));
 	if (!superblock_is_plain(label))
 		label->generation = GENERATION_FIRST_EPOCH + GENERATION_EPOCH;
 	random_uuid(sim, &label->mirror);

@@ -14,7 +14,7 @@ static const char usage[] =
     "usage: simulate --seed=S [--nodes=N|A..B] [--steps=K] [--faults=LIST] [--trace]\n"
     "       simulate --seeds=A..B [--jobs=J] [--nodes=N|A..B] [--steps=K] [--faults=LIST]\n"
     "       simulate --shrink --seed=S [--faults=LIST]\n"
-    "       simulate --script=FILE\n"
+    "       simulate --script=FILE [--trace]\n"
     "\n"
     "  --nodes=A..B   how many nodes: the seed says which of these (1..5; 16 at most)\n"
     "  --steps=K      events before the faults stop (20000)\n"
@@ -152,13 +152,13 @@ static int run_shrink(const struct sim_options *options)
 
 /* --- the command line --- */
 
-static int run_script(const char *path)
+static int run_script(const char *path, bool trace)
 {
 	struct script script;
 	int error = script_read(&script, path);
 
 	if (!error)
-		return script_run(&script);
+		return script_run(&script, trace);
 	fprintf(stderr, "%s: %s\n", path, strerror(-error));
 	return 2;
 }
@@ -239,7 +239,7 @@ int main(int argc, char **argv)
 	(void)mallopt(M_MMAP_THRESHOLD, 1 << 30);
 	(void)mallopt(M_TRIM_THRESHOLD, 1 << 30);
 	if (script)
-		return run_script(script);
+		return run_script(script, options.trace);
 	options.seed = many.first;
 	if (shrink)
 		return run_shrink(&options);

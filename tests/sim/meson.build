@@ -39,26 +39,7 @@ foreach run : seed_runs
       timeout: 600)
   endforeach
 endforeach
-# A read of a region whose write has failed, while the default leg fails too (hazard S9).
-foreach seed : ['1650275', '1700564']
-  test('simulate a refused read ' + seed, simulate, args: ['--legs', '--lasting=legs-lost', '--seed=' + seed], suite: 'sim')
-endforeach
-# Rare orders of events with --legs: seed, options, name.
-foreach run : [
-  ['1820507', '--faults=all', 'a leg device without a table'],
-  ['2001803', '--faults=all --hold', 'a failure during a trial of advice'],
-  ['2005361', '--faults=all', 'a read from a further leg'],
-  ['2202197', '--faults=life,rollback,clone,overwrite', 'the removal of a failed replacement'],
-  ['2204287', '--faults=all --hold', 'a failure before a trial of advice ends'],
-  ['2302221', '--faults=life,rollback,clone,overwrite', 'a rollback without a witness'],
-  ['2303818', '--lasting=legs-lost', 'lost legs after a replace'],
-  ['2304958', '--faults=life,disk,kill,ballot,cache', 'restarts with a short queue'],
-  ['2509789', '--faults=life,rollback,clone,overwrite', 'a rollback that the source has missed'],
-  ['2832308', '--faults=life,disk,kill,rollback', 'a rollback during an interrupted reload'],
-]
-  test('simulate ' + run[2], simulate, args: ['--legs', '--seed=' + run[0]] + run[1].split(), suite: 'sim')
-endforeach
-test('stories of lasting faults', find_program('stories/check'), args: [simulate], suite: 'sim', timeout: 120)
+test('stories', find_program('stories/check'), args: [simulate], suite: 'sim', timeout: 120)
 test('a seed replays to the byte', find_program('replay'), args: [simulate], suite: 'sim', timeout: 120)
 test('golden traces', find_program('golden/check'), args: [simulate], suite: 'sim', timeout: 60)
 test('deliberate faults fit the tree', find_program('mutants/run'), args: ['--fit'], suite: 'unit')

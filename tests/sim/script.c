@@ -148,8 +148,11 @@ void story_record(struct sim *sim, unsigned node, const struct record *record)
 	}
 }
 
+/* Tables and metadata I/O are described for two legs. With more, only --trace shows them. */
 void story_tables(struct sim *sim, unsigned node, const struct table_plan *plan)
 {
+	if (sim->options.legs)
+		return;
 	if (plan->remove)
 		story(sim, node, "tables: the devices are removed");
 	else if (plan->restack_s > 0)
@@ -248,7 +251,7 @@ void story_io(struct sim *sim, const struct disk_io *io)
 
 	char where[16] = "both disks";
 
-	if (sim->options.script == NULL || is_heartbeat(io) || !is_told(sim) ||
+	if (sim->options.script == NULL || sim->options.legs || is_heartbeat(io) || !is_told(sim) ||
 	    io->daemon != sim->nodes[io->node].daemon)
 		return;
 	for (unsigned i = 0; i < LEGS_MIN; i++)
@@ -296,6 +299,8 @@ static int line_read(struct script *script, const char *line)
 
 	if (sscanf(line, "nodes %u", &script->nodes) == 1)
 		return 0;
+	if (sscanf(line, "legs %u", &script->legs) == 1)
+		return script->legs >= LEGS_MIN && script->legs <= LEGS ? 0 : -EINVAL;
 	if (sscanf(line, "tell %lf %lf", &seconds, &until) == 2) {
 		script->from_ns = (uint64_t)(seconds * 1e9);
 		script->until_ns = (uint64_t)(until * 1e9);
@@ -374,7 +379,7 @@ static bool disk_event(struct sim *sim, const char *verb, unsigned number, unsig
 	return true;
 }
 
-/* The same for verbs that concern the cluster, or state what must hold. */
+/* The same for verbs that concern the cluster. */
 static bool cluster_event(struct sim *sim, const char *verb, unsigned first, unsigned second)
 {
 	if (!strcmp(verb, "split")) {
@@ -388,6 +393,28 @@ static bool cluster_event(struct sim *sim, const char *verb, unsigned first, uns
 		sim->socket_kept = false;
 	} else if (!strcmp(verb, "opens-fail")) {
 		sim->opens_fail = true;
+	} else if (!strcmp(verb, "short-queue")) {
+		sim->limits.waiting_max = first;
+	} else if (!strcmp(verb, "rollback")) {
+		wrong_disk_plan_rollback(sim, first % LEGS, second * SECOND);
+	} else if (!strcmp(verb, "legs-lost")) {
+		sim->options.lasting = lasting_find(verb);
+		lasting_begin(sim);
+	} else if (!strcmp(verb, "settle")) {
+		fault_end(sim);
+	} else {
+		return false;
+	}
+	return true;
+}
+
+/* The same for verbs that state what must hold. */
+static bool expectation(struct sim *sim, const char *verb, unsigned first, unsigned second)
+{
+	if (!strcmp(verb, "expect-reads")) {
+		if (sim->nodes[first].reads != second)
+			sim_fail(sim, 9, "%u reads of node %u have succeeded", sim->nodes[first].reads,
+				 first);
 	} else if (!strcmp(verb, "expect-served")) {
 		availability_expect(sim, nodes_of(first), 0);
 	} else if (!strcmp(verb, "expect-active")) {
@@ -409,6 +436,35 @@ static bool cluster_event(struct sim *sim, const char *verb, unsigned first, uns
 	return true;
 }
 
+/* The same for the commands of mirrorlogctl: VERB NODE LEG. */
+static bool command_event(struct sim *sim, const char *verb, unsigned node, unsigned number)
+{
+	if (!strcmp(verb, "activate"))
+		admin_command(sim, node, 0, (struct command){.type = COMMAND_ACTIVATE});
+	else if (!strcmp(verb, "deactivate"))
+		sim->nodes[node].devices[0].closed = true,
+		admin_command(sim, node, 0, (struct command){.type = COMMAND_DEACTIVATE});
+	else if (!strcmp(verb, "degraded"))
+		admin_command(sim, node, 0, (struct command){.type = COMMAND_ACTIVATE, .degraded = true});
+	else if (!strcmp(verb, "fail"))
+		admin_change(sim, node, 0, number, LEG_OUT);
+	else if (!strcmp(verb, "re-add"))
+		admin_change(sim, node, 0, number, LEG_BUILDING);
+	else if (!strcmp(verb, "replace"))
+		admin_replace(sim, node, 0, number);
+	else if (!strcmp(verb, "remove"))
+		admin_remove(sim, node, 0, number);
+	else if (!strcmp(verb, "add"))
+		(void)tool_start(sim, node, 0, 0, TOOL_ADD, 0);
+	else if (!strcmp(verb, "copy-pause"))
+		admin_command(sim, node, 0, (struct command){.type = COMMAND_COPY_PAUSE});
+	else if (!strcmp(verb, "copy-resume"))
+		admin_command(sim, node, 0, (struct command){.type = COMMAND_COPY_RESUME});
+	else
+		return false;
+	return true;
+}
+
 /* VERB NODE ARGUMENT */
 void script_event(struct sim *sim, const struct sim_event *event)
 {
@@ -424,11 +480,6 @@ void script_event(struct sim *sim, const struct sim_event *event)
 	story(sim, 0, "---- %s", words);
 	if (!strcmp(verb, "boot"))
 		host_boot(sim, node);
-	else if (!strcmp(verb, "activate"))
-		admin_command(sim, node, 0, (struct command){.type = COMMAND_ACTIVATE});
-	else if (!strcmp(verb, "deactivate"))
-		sim->nodes[node].devices[0].closed = true,
-		admin_command(sim, node, 0, (struct command){.type = COMMAND_DEACTIVATE});
 	else if (!strcmp(verb, "write") || !strcmp(verb, "read"))
 		(void)users_io(sim, node, 0, argument, verb[0] == 'w' ? KERNEL_WRITE : KERNEL_READ);
 	else if (!strcmp(verb, "write-and-die"))
@@ -447,19 +498,26 @@ void script_event(struct sim *sim, const struct sim_event *event)
 		sim->nodes[node].slow_superblock_ns = argument * SECOND;
 	else if (!strcmp(verb, "removal-fails"))
 		sim->nodes[node].removal_fails = true;
-	else if (!strcmp(verb, "degraded"))
-		admin_command(sim, node, 0, (struct command){.type = COMMAND_ACTIVATE, .degraded = true});
-	else if (!strcmp(verb, "fail"))
-		admin_change(sim, node, 0, argument, LEG_OUT);
-	else if (!strcmp(verb, "re-add"))
-		admin_change(sim, node, 0, argument, LEG_BUILDING);
-	else if (!disk_event(sim, verb, node, argument) && !cluster_event(sim, verb, node, argument))
+	else if (!strcmp(verb, "pause-helpers"))
+		sim->nodes[node].helpers_paused_until_ns = sim->now_ns + argument * SECOND;
+	else if (!strcmp(verb, "pause-searches"))
+		sim->nodes[node].searches_paused_until_ns = sim->now_ns + argument * SECOND;
+	else if (!strcmp(verb, "slow-tool"))
+		sim->nodes[node].slow_tool_ns = argument * SECOND;
+	else if (!strcmp(verb, "use-block"))
+		sim->nodes[node].script_block = argument % SIM_BLOCKS;
+	else if (!command_event(sim, verb, node, argument) && !disk_event(sim, verb, node, argument) &&
+		 !cluster_event(sim, verb, node, argument) && !expectation(sim, verb, node, argument))
 		sim_fail(sim, 0, "script: %s", words);
 }
 
-int script_run(const struct script *script)
+int script_run(const struct script *script, bool trace)
 {
-	const struct sim_options options = {.seed = 1, .steps = UINT64_MAX, .script = script};
+	const struct sim_options options = {.seed = 1,
+					    .steps = UINT64_MAX,
+					    .legs = script->legs != 0,
+					    .trace = trace,
+					    .script = script};
 	struct sim *sim = sim_alloc(sizeof(*sim));
 	bool good = sim_run(&options, sim);
 

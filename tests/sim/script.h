@@ -20,6 +20,7 @@ struct disk_io;
 
 struct script {
 	unsigned nodes;
+	unsigned legs;		    /* at first, as with --legs; 0: always two */
 	uint64_t from_ns, until_ns; /* what is told */
 	struct {
 		uint64_t at_ns;
@@ -32,8 +33,8 @@ struct script {
  * errno. */
 int script_read(struct script *script, const char *path);
 
-/* Print the story of a run. Returns the exit status. */
-int script_run(const struct script *script);
+/* Print the story of a run. With `trace`, also print each event. Returns the exit status. */
+int script_run(const struct script *script, bool trace);
 
 /* "0-3,7", cut off when it is long. Returns `text`. */
 const char *script_set_text(const struct region_set *set, char text[64]);

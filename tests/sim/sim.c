@@ -245,11 +245,18 @@ static bool is_fault_or_repair(enum sim_event_type type)
 	       type == SIM_LASTING;
 }
 
-/* A daemon that stands still gets its events later, in their order. */
-static bool waits_for_daemon(const struct sim *sim, const struct sim_event *event)
+/* A process that is paused gets its events later, in their order. */
+static uint64_t paused_until_ns(const struct sim *sim, const struct sim_event *event)
 {
-	return (event->type == SIM_INPUT || event->type == SIM_TIMER || event->type == SIM_FIND) &&
-	       sim->nodes[event->node].paused_until_ns > sim->now_ns;
+	const struct sim_node *node = &sim->nodes[event->node];
+
+	if (event->type == SIM_HELPER)
+		return node->helpers_paused_until_ns;
+	if (event->type == SIM_FIND && node->searches_paused_until_ns > node->paused_until_ns)
+		return node->searches_paused_until_ns;
+	return event->type == SIM_INPUT || event->type == SIM_TIMER || event->type == SIM_FIND
+		   ? node->paused_until_ns
+		   : 0;
 }
 
 uint64_t sim_before(uint64_t at_ns, uint64_t ns)
@@ -290,8 +297,8 @@ void sim_step(struct sim *sim)
 		sim_plan_again(sim, event, sim->hold_until_ns);
 		return;
 	}
-	if (waits_for_daemon(sim, event)) {
-		sim_plan_again(sim, event, sim->nodes[event->node].paused_until_ns);
+	if (paused_until_ns(sim, event) > sim->now_ns) {
+		sim_plan_again(sim, event, paused_until_ns(sim, event));
 		return;
 	}
 	hang_ns = disk_hangs_until_ns(sim, event);

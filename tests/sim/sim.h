@@ -389,6 +389,10 @@ struct sim_node {
 	uint64_t slow_superblock_ns; /* its next write of a superblock takes this long; 0: it is not slow */
 	uint64_t slow_metadata_ns;   /* the same for any metadata */
 	uint64_t table_error_ns;     /* when a step of its table helper last failed by a fault */
+	uint64_t helpers_paused_until_ns, searches_paused_until_ns;
+	uint64_t slow_tool_ns; /* its mirrorlogctl takes this much longer for each step */
+	unsigned script_block; /* of a region, that the I/O of a script goes to */
+	unsigned reads;	       /* of users, that have succeeded */
 	uint64_t pace_ns;
 	uint64_t changed_ns; /* request_rate.c */
 	/* daemon */
@@ -794,6 +798,8 @@ void monitoring_bio_done(const struct sim *sim, struct sim_node *node, const str
 
 /* wrong_disk.c */
 void wrong_disk_step(struct sim *sim);
+/* Takes a snapshot of the leg, and restores it after that time, or as soon after that as a receipt can show it. */
+void wrong_disk_plan_rollback(struct sim *sim, unsigned leg, uint64_t delay_ns);
 /* What a search of this node finds in place of the disk. */
 struct sim_disk *wrong_disk_seen(struct sim *sim, unsigned node, struct sim_disk *disk, bool activates);
 

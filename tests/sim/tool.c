@@ -71,7 +71,8 @@ static void ask(struct sim *sim, struct tool *tool, enum command_type type)
 
 static void plan(struct sim *sim, struct tool *tool, uint64_t delay_ns)
 {
-	struct sim_event *event = sim_plan(sim, SIM_TOOL, tool->node, delay_ns);
+	struct sim_event *event = sim_plan(sim, SIM_TOOL, tool->node,
+					   delay_ns + sim->nodes[tool->node].slow_tool_ns);
 
 	event->a = tool->mirror;
 	event->b = tool->serial;

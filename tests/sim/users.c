@@ -53,7 +53,7 @@ bool users_io(struct sim *sim, unsigned number, unsigned mirror, unsigned watche
 	struct sim_node *node = &sim->nodes[number];
 	struct sim_device *device = &node->devices[mirror];
 	struct user_bio *bio = bio_find(node, 0);
-	unsigned block = (unsigned)sim_below(sim, SIM_BLOCKS);
+	unsigned block = sim->options.script ? node->script_block : (unsigned)sim_below(sim, SIM_BLOCKS);
 	struct expected *expected = &sim->mirrors[mirror].expected[watched][block];
 	struct kernel_bio submit = {.region = sim->mirrors[mirror].watched[watched],
 				    .block = block,
@@ -272,6 +272,7 @@ void users_bio_done(struct sim *sim, unsigned number, const struct kernel_output
 		check_error(sim, number, &ended);
 		return;
 	}
+	node->reads += ended.type == KERNEL_READ;
 	if (ended.type == KERNEL_WRITE) {
 		request_rate_note_change(sim, number);
 		sim->writes++;

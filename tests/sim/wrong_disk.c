@@ -116,6 +116,14 @@ static void prepare(struct sim *sim)
 	incident->due_ns = sim->now_ns + (sim_chance(sim, 50) ? 0 : sim_below(sim, 10 * SECOND));
 }
 
+void wrong_disk_plan_rollback(struct sim *sim, unsigned leg, uint64_t delay_ns)
+{
+	sim->options.faults |= 1u << FAULT_ROLLBACK;
+	sim->incident = (struct incident){.kind = FAULT_ROLLBACK, .leg = leg};
+	prepare(sim);
+	sim->incident.due_ns = sim->now_ns + delay_ns;
+}
+
 /* The other leg has a receipt for a heartbeat that the snapshot lacks. */
 static bool has_receipt(struct sim *sim, unsigned witness)
 {
