@@ -20,6 +20,7 @@
 #include "protocol/disk/merge.h"
 #include "protocol/disk/superblock.h"
 #include "protocol/kernel/ulog.h"
+#include "protocol/local/control.h"
 #include "protocol/local/route_plan.h"
 #include "protocol/local/table_plan.h"
 
@@ -104,42 +105,6 @@ struct found_disk {
 	bool in_mirror;	      /* a leg device of this host maps it */
 };
 
-enum command_type {
-	COMMAND_ACTIVATE,   /* name, degraded */
-	COMMAND_DEACTIVATE, /* name, force */
-	COMMAND_CHANGE_LEG, /* name, change with numbers for indexes, automatic: fail, re-add, add, replace, remove */
-	COMMAND_VERIFY,	    /* name, repair, age_s: compare the legs, region by region */
-	COMMAND_GROW,	    /* name, size_bytes */
-	COMMAND_COPY_PAUSE, /* on all nodes */
-	COMMAND_COPY_RESUME,
-	COMMAND_COPY_RATE,     /* rate_bytes */
-	COMMAND_CONFIRM_DEAD,  /* node */
-	COMMAND_CHECK_DISK,    /* name, change.disk: can all nodes that use the mirror open that disk? */
-	COMMAND_VERIFY_CANCEL, /* name: on all nodes */
-	COMMAND_DIFFERENCES,   /* name: list what the last verify of this node found */
-	COMMAND_SET,	       /* name, settings */
-	COMMAND_SPARE_ADDED,   /* name: expect one spare more */
-	COMMAND_SPARE_REMOVED,
-	COMMAND_RESERVE, /* name, change.disk as the target; see protocol/local/control.h */
-	COMMAND_RESERVE_IF_POSSIBLE,
-	COMMAND_CHECK_UNUSED, /* name: a UUID */
-	COMMAND_ACCEPT_BLOCK, /* name, block */
-};
-
-struct command {
-	enum command_type type;
-	const char *name; /* of the mirror, or its UUID; borrowed */
-	bool degraded, force, repair;
-	bool automatic; /* it comes from EFFECT_HEAL */
-	int32_t age_s;	/* run only if no node has within this time; 0: run in any case */
-	struct settings_change settings;
-	struct leg_change change;
-	uint64_t rate_bytes; /* a second, for each mirror; 0: no limit */
-	uint64_t size_bytes; /* 0: as much as the smaller disk has room for */
-	uint64_t block;
-	node_id_t node;
-};
-
 /* Letters of `dmsetup status`; A: no error seen. */
 struct mirror_health {
 	char legs
@@ -214,7 +179,7 @@ struct event {
 			bool tool_runs;		   /* a mirrorlogctl of this node has the mirror's lock */
 			struct device_number disk; /* one closed disk that has such I/O, if that is known */
 		} idle;
-		struct command command;
+		struct control_request command;
 		const struct external_start *start;
 		struct {
 			const node_id_t *nodes;

@@ -6,8 +6,10 @@
 
 #define TWIN_BOOT 0x7717
 
-const struct command ACTIVATION = {.type = COMMAND_ACTIVATE, .name = MIRROR};
-const struct command DEGRADED_ACTIVATION = {.type = COMMAND_ACTIVATE, .name = MIRROR, .degraded = true};
+const struct control_request ACTIVATION = {.type = CONTROL_ACTIVATE, .name = MIRROR};
+const struct control_request DEGRADED_ACTIVATION = {.type = CONTROL_ACTIVATE,
+						    .name = MIRROR,
+						    .degraded = true};
 
 struct small_cluster *cluster_active_on(node_id_t nodes)
 {

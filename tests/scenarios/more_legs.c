@@ -30,22 +30,22 @@ struct superblock newest_label(struct small_cluster *cluster)
 	return newest;
 }
 
-struct command change_of(struct small_cluster *cluster, unsigned leg, enum leg_state state)
+struct control_request change_of(struct small_cluster *cluster, unsigned leg, enum leg_state state)
 {
 	const struct superblock label = newest_label(cluster);
 
 	return leg_command(superblock_number_of(&label, leg), state, &label.legs[leg].disk);
 }
 
-struct command removal_of(struct small_cluster *cluster, unsigned leg)
+struct control_request removal_of(struct small_cluster *cluster, unsigned leg)
 {
-	struct command removal = change_of(cluster, leg, LEG_OUT);
+	struct control_request removal = change_of(cluster, leg, LEG_OUT);
 
 	removal.change.removes = true;
 	return removal;
 }
 
-struct command addition_of(struct small_cluster *cluster, unsigned leg)
+struct control_request addition_of(struct small_cluster *cluster, unsigned leg)
 {
 	const struct superblock source = label_on_disk(cluster, newest_label(cluster).source);
 	unsigned number = superblock_number_of(&source, leg);
@@ -60,15 +60,15 @@ struct command addition_of(struct small_cluster *cluster, unsigned leg)
 	return leg_command(number, LEG_BUILDING, &disk);
 }
 
-struct command replacement_of(struct small_cluster *cluster, unsigned old_leg, unsigned new_leg)
+struct control_request replacement_of(struct small_cluster *cluster, unsigned old_leg, unsigned new_leg)
 {
-	struct command replacement = addition_of(cluster, new_leg);
+	struct control_request replacement = addition_of(cluster, new_leg);
 
 	replacement.change.replaces = leg_bit(newest_label(cluster).legs[old_leg].number);
 	return replacement;
 }
 
-void succeeds(struct small_cluster *cluster, node_id_t node, struct command wanted)
+void succeeds(struct small_cluster *cluster, node_id_t node, struct control_request wanted)
 {
 	const char *text = "";
 

@@ -12,13 +12,13 @@ struct small_cluster *cluster_with_legs(unsigned legs);
 struct superblock newest_label(struct small_cluster *cluster);
 
 /* As mirrorlogctl: `fail` or `re-add`; `remove`; and `add` or `replace` after they have prepared the disk for `leg`. */
-struct command change_of(struct small_cluster *cluster, unsigned leg, enum leg_state state);
-struct command removal_of(struct small_cluster *cluster, unsigned leg);
-struct command addition_of(struct small_cluster *cluster, unsigned leg);
-struct command replacement_of(struct small_cluster *cluster, unsigned old_leg, unsigned new_leg);
+struct control_request change_of(struct small_cluster *cluster, unsigned leg, enum leg_state state);
+struct control_request removal_of(struct small_cluster *cluster, unsigned leg);
+struct control_request addition_of(struct small_cluster *cluster, unsigned leg);
+struct control_request replacement_of(struct small_cluster *cluster, unsigned old_leg, unsigned new_leg);
 
 /* The other nodes have learnt of it on return. */
-void succeeds(struct small_cluster *cluster, node_id_t node, struct command wanted);
+void succeeds(struct small_cluster *cluster, node_id_t node, struct control_request wanted);
 
 /* For all nodes. */
 void only_these_disks_work(struct small_cluster *cluster, leg_set_t legs);

@@ -10,7 +10,7 @@ void clears(struct small_cluster *cluster, node_id_t node, region_t region)
 
 struct small_cluster *killed_while_it_activates(void)
 {
-	const struct command begin = {.type = COMMAND_ACTIVATE, .name = MIRROR};
+	const struct control_request begin = {.type = CONTROL_ACTIVATE, .name = MIRROR};
 	struct small_cluster *cluster = cluster_new(true);
 
 	activate(cluster, 1);
@@ -24,7 +24,7 @@ struct small_cluster *killed_while_it_activates(void)
 
 void epoch_ends(struct small_cluster *cluster, node_id_t node)
 {
-	struct command set = {.type = COMMAND_SET, .name = MIRROR};
+	struct control_request set = {.type = CONTROL_SET, .name = MIRROR};
 
 	settings_change_set(&set.settings, SETTING_RE_ADD_AFTER, 4242);
 	assert_int_equal(command(cluster, node, &set, NULL), 0);
@@ -32,7 +32,7 @@ void epoch_ends(struct small_cluster *cluster, node_id_t node)
 
 const char *refusal(struct small_cluster *cluster, node_id_t node)
 {
-	const struct command begin = {.type = COMMAND_ACTIVATE, .name = MIRROR};
+	const struct control_request begin = {.type = CONTROL_ACTIVATE, .name = MIRROR};
 	const char *text;
 
 	assert_int_equal(command(cluster, node, &begin, &text), -EINVAL);

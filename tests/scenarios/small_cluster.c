@@ -1364,7 +1364,7 @@ void node_sends(struct small_cluster *cluster, node_id_t node, const struct reco
 	run(cluster);
 }
 
-void command_begins(struct small_cluster *cluster, node_id_t id, const struct command *command)
+void command_begins(struct small_cluster *cluster, node_id_t id, const struct control_request *command)
 {
 	struct event *event = event_add(cluster, id, EVENT_COMMAND, 0);
 
@@ -1374,7 +1374,8 @@ void command_begins(struct small_cluster *cluster, node_id_t id, const struct co
 	run(cluster);
 }
 
-int command(struct small_cluster *cluster, node_id_t id, const struct command *command, const char **ret_text)
+int command(struct small_cluster *cluster, node_id_t id, const struct control_request *command,
+	    const char **ret_text)
 {
 	command_begins(cluster, id, command);
 	return command_ends(cluster, id, ret_text);
@@ -1392,10 +1393,18 @@ int command_ends(struct small_cluster *cluster, node_id_t id, const char **ret_t
 	return node->command.error;
 }
 
-static void command_succeeds(struct small_cluster *cluster, node_id_t node, unsigned mirror,
-			     enum command_type type)
+struct control_request command_for(enum control_request_type type, const char *name)
 {
-	const struct command wanted = {.type = type, .name = cluster->mirrors[mirror].label.name};
+	struct control_request request = {.type = type};
+
+	(void)snprintf(request.name, sizeof(request.name), "%s", name);
+	return request;
+}
+
+static void command_succeeds(struct small_cluster *cluster, node_id_t node, unsigned mirror,
+			     enum control_request_type type)
+{
+	const struct control_request wanted = command_for(type, cluster->mirrors[mirror].label.name);
 	const char *text = "";
 
 	if (command(cluster, node, &wanted, &text) != 0)
@@ -1409,12 +1418,12 @@ void activate(struct small_cluster *cluster, node_id_t node)
 
 void activate_mirror(struct small_cluster *cluster, node_id_t node, unsigned mirror)
 {
-	command_succeeds(cluster, node, mirror, COMMAND_ACTIVATE);
+	command_succeeds(cluster, node, mirror, CONTROL_ACTIVATE);
 }
 
 void deactivate(struct small_cluster *cluster, node_id_t node)
 {
-	command_succeeds(cluster, node, 0, COMMAND_DEACTIVATE);
+	command_succeeds(cluster, node, 0, CONTROL_DEACTIVATE);
 }
 
 struct answer answer_of(struct small_cluster *cluster, node_id_t node)
@@ -1890,10 +1899,10 @@ void writes(struct small_cluster *cluster, node_id_t node, region_t region)
 	assert_int_equal(answer.error, 0);
 }
 
-struct command leg_command(unsigned leg, enum leg_state state, const struct uuid *disk)
+struct control_request leg_command(unsigned leg, enum leg_state state, const struct uuid *disk)
 {
-	return (struct command){
-	    .type = COMMAND_CHANGE_LEG,
+	return (struct control_request){
+	    .type = CONTROL_CHANGE_LEG,
 	    .name = MIRROR,
 	    .change = {.wanted = true, .leg = leg, .state = state, .disk = *disk},
 	};
@@ -1901,7 +1910,7 @@ struct command leg_command(unsigned leg, enum leg_state state, const struct uuid
 
 void leg_changes(struct small_cluster *cluster, unsigned leg, enum leg_state state, const struct uuid *disk)
 {
-	const struct command change = leg_command(leg, state, disk);
+	const struct control_request change = leg_command(leg, state, disk);
 
 	assert_int_equal(command(cluster, 1, &change, NULL), 0);
 }

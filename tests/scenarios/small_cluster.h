@@ -67,10 +67,11 @@ struct stored_note *note_of(struct small_cluster *cluster, node_id_t node);
 void activate(struct small_cluster *cluster, node_id_t node); /* and see it succeed */
 void activate_mirror(struct small_cluster *cluster, node_id_t node, unsigned mirror);
 void deactivate(struct small_cluster *cluster, node_id_t node); /* likewise */
-int command(struct small_cluster *cluster, node_id_t node, const struct command *command,
+struct control_request command_for(enum control_request_type type, const char *name);
+int command(struct small_cluster *cluster, node_id_t node, const struct control_request *command,
 	    const char **ret_text);
 void command_begins(struct small_cluster *cluster, node_id_t node,
-		    const struct command *command); /* and nobody waits for its answer */
+		    const struct control_request *command); /* and nobody waits for its answer */
 int command_ends(struct small_cluster *cluster, node_id_t node, const char **ret_text); /* wait for it */
 
 /* The program that a daemon has started to heal a leg. It does nothing; the test gives its commands. */
@@ -92,7 +93,7 @@ void node_announces(struct small_cluster *cluster, node_id_t node, uint64_t comp
 void node_sends(struct small_cluster *cluster, node_id_t node, const struct record *record);
 
 /* Take a leg out, or let it join: as a command, and told to node 1, which succeeds. */
-struct command leg_command(unsigned leg, enum leg_state state, const struct uuid *disk);
+struct control_request leg_command(unsigned leg, enum leg_state state, const struct uuid *disk);
 void leg_changes(struct small_cluster *cluster, unsigned leg, enum leg_state state, const struct uuid *disk);
 
 /* Ask as the kernel of that node, for its newest table. */

@@ -156,7 +156,7 @@ static void activation_without_its_source_ends_if_the_other_disk_is_a_clone(void
 static void rollback_of_a_new_disk_to_its_first_superblock_is_detected(void **state)
 {
 	struct small_cluster *cluster = cluster_active_on(2);
-	const struct command addition = addition_of(cluster, 2);
+	const struct control_request addition = addition_of(cluster, 2);
 
 	(void)state;
 	snapshot_take(cluster, 2);

@@ -184,7 +184,7 @@ static void who_adds_a_disk_again_is_told_that_the_other_one_is_gone(void **stat
 {
 	struct small_cluster *cluster = cluster_new(true);
 	const struct superblock label = label_on_disk(cluster, 0);
-	const struct command back = leg_command(0, LEG_BUILDING, &label.legs[0].disk);
+	const struct control_request back = leg_command(0, LEG_BUILDING, &label.legs[0].disk);
 
 	(void)state;
 	activate(cluster, 1);
@@ -242,7 +242,7 @@ static void what_was_restored_while_a_disk_is_built_is_not_to_be_overwritten(voi
 					    .mirrors = 1,
 					    .regions = CLUSTER_REGIONS,
 					    .linger_regions = 1};
-	const struct command pause = {.type = COMMAND_COPY_PAUSE};
+	const struct control_request pause = {.type = CONTROL_COPY_PAUSE};
 	struct small_cluster *cluster = cluster_new_of(&shape);
 	const struct superblock label = label_on_disk(cluster, 0);
 	struct core_status *status;
@@ -274,7 +274,7 @@ static void who_waits_for_a_node_without_its_disk_is_told_to_reboot_it(void **st
 {
 	struct small_cluster *cluster = cluster_new(true);
 	const struct superblock label = label_on_disk(cluster, 0);
-	const struct command out = leg_command(1, LEG_OUT, &label.legs[1].disk);
+	const struct control_request out = leg_command(1, LEG_OUT, &label.legs[1].disk);
 	struct core_status *status;
 
 	(void)state;

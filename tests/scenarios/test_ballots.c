@@ -11,8 +11,8 @@
 #define GHOST_ROUND 101
 #define GHOST_VALUE 4242 /* of a setting */
 
-static const struct command BEGIN = {.type = COMMAND_ACTIVATE, .name = MIRROR};
-static const struct command DEGRADED = {.type = COMMAND_ACTIVATE, .name = MIRROR, .degraded = true};
+static const struct control_request BEGIN = {.type = CONTROL_ACTIVATE, .name = MIRROR};
+static const struct control_request DEGRADED = {.type = CONTROL_ACTIVATE, .name = MIRROR, .degraded = true};
 
 static struct small_cluster *cluster_of(node_id_t active)
 {
@@ -34,9 +34,9 @@ static struct leg_change failure_of(struct small_cluster *cluster, unsigned leg)
 
 static void begin_failure(struct small_cluster *cluster, node_id_t node, unsigned leg)
 {
-	const struct command fail = {.type = COMMAND_CHANGE_LEG,
-				     .name = MIRROR,
-				     .change = failure_of(cluster, leg)};
+	const struct control_request fail = {.type = CONTROL_CHANGE_LEG,
+					     .name = MIRROR,
+					     .change = failure_of(cluster, leg)};
 
 	command_begins(cluster, node, &fail);
 }
@@ -101,7 +101,7 @@ static void an_accept_record_on_any_kept_leg_is_adopted(void **state)
 	(void)state;
 	for (unsigned leg = 0; leg < LEGS_MIN; leg++) {
 		struct small_cluster *cluster = cluster_of(1);
-		struct command set = {.type = COMMAND_SET, .name = MIRROR};
+		struct control_request set = {.type = CONTROL_SET, .name = MIRROR};
 
 		(void)ghost_accepts_setting(cluster, leg);
 		settings_change_set(&set.settings, SETTING_SPARE_AFTER, 60);
@@ -579,7 +579,7 @@ static void an_activating_node_fails_a_leg_only_if_no_ballot_there_objects(void 
 static void a_stuck_activation_does_not_take_the_lead(void **state)
 {
 	struct small_cluster *cluster = cluster_new(true);
-	struct command set = {.type = COMMAND_SET, .name = MIRROR};
+	struct control_request set = {.type = CONTROL_SET, .name = MIRROR};
 
 	(void)state;
 	activate(cluster, 2);
@@ -771,7 +771,7 @@ static void a_deactivating_node_stops_for_a_ballot_that_its_vote_excludes(void *
 	(void)state;
 	writes(cluster, 2, 5);
 	flushes_wait(cluster, true);
-	command_begins(cluster, 2, &(struct command){.type = COMMAND_DEACTIVATE, .name = MIRROR});
+	command_begins(cluster, 2, &(struct control_request){.type = CONTROL_DEACTIVATE, .name = MIRROR});
 	tables_wait(cluster, true);
 	leg_fails(cluster, 0, 3, true);
 	pass_ms(cluster, 8000);
@@ -789,7 +789,7 @@ static void a_deactivating_node_stops_for_a_ballot_that_its_vote_excludes(void *
 
 static void a_stopped_node_leaves_without_the_disk_that_it_lacks(void **state)
 {
-	const struct command end = {.type = COMMAND_DEACTIVATE, .name = MIRROR};
+	const struct control_request end = {.type = CONTROL_DEACTIVATE, .name = MIRROR};
 	struct small_cluster *cluster = cluster_of(2);
 	struct core_status *status;
 
@@ -932,7 +932,7 @@ static void no_vote_under_version_1_while_the_first_record_is_in_flight(void **s
 
 static void no_slot_is_released_while_the_first_record_is_in_flight(void **state)
 {
-	const struct command end = {.type = COMMAND_DEACTIVATE, .name = MIRROR};
+	const struct control_request end = {.type = CONTROL_DEACTIVATE, .name = MIRROR};
 	struct small_cluster *cluster = first_record_in_flight();
 
 	(void)state;
@@ -1004,7 +1004,7 @@ static void the_slot_header_tells_whether_a_non_member_has_ballots(void **state)
 static void a_node_that_never_became_active_leaves_an_open_proposal_behind(void **state)
 {
 	struct small_cluster *cluster = cluster_of(1);
-	const struct command end = {.type = COMMAND_DEACTIVATE, .name = MIRROR};
+	const struct control_request end = {.type = CONTROL_DEACTIVATE, .name = MIRROR};
 	struct leg_change rebuild = failure_of(cluster, 1);
 
 	(void)state;

@@ -5,9 +5,10 @@
 #define ODD  0xdd
 #define GOOD 0x60
 
-static const struct command VERIFY = {.type = COMMAND_VERIFY, .name = MIRROR};
-static const struct command REPAIR = {.type = COMMAND_VERIFY, .name = MIRROR, .repair = true};
-static const struct command PAUSE = {.type = COMMAND_COPY_PAUSE}, RESUME = {.type = COMMAND_COPY_RESUME};
+static const struct control_request VERIFY = {.type = CONTROL_VERIFY, .name = MIRROR};
+static const struct control_request REPAIR = {.type = CONTROL_VERIFY, .name = MIRROR, .repair = true};
+static const struct control_request PAUSE = {.type = CONTROL_COPY_PAUSE},
+				    RESUME = {.type = CONTROL_COPY_RESUME};
 
 static leg_set_t recorded(struct small_cluster *cluster, enum flaw_kind kind)
 {
@@ -326,7 +327,7 @@ static void verify_keeps_worn_disks_and_repairs_any_leg(void **state)
 
 static void returning_disk_keeps_a_lost_block_until_it_is_accepted(void **state)
 {
-	struct command accept = {.type = COMMAND_ACCEPT_BLOCK, .name = MIRROR, .block = 321};
+	struct control_request accept = {.type = CONTROL_ACCEPT_BLOCK, .name = MIRROR, .block = 321};
 	struct small_cluster *cluster = cluster_with_legs(2);
 
 	(void)state;
@@ -353,7 +354,7 @@ static void returning_disk_keeps_a_lost_block_until_it_is_accepted(void **state)
 static void local_reads_use_a_sound_leg_of_the_site(void **state)
 {
 	struct small_cluster *cluster = cluster_with_legs(4);
-	struct command set = {.type = COMMAND_SET, .name = MIRROR};
+	struct control_request set = {.type = CONTROL_SET, .name = MIRROR};
 
 	(void)state;
 	for (unsigned leg = 1; leg < LEGS; leg++)

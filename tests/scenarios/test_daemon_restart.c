@@ -55,7 +55,7 @@ static void what_had_reached_one_disk_reaches_both(void **state)
  * fails again; then only that disk can be read. */
 static void old_marks_stay_until_their_dirt_is_on_both_disks(void **state)
 {
-	const struct command begin = {.type = COMMAND_ACTIVATE, .name = MIRROR};
+	const struct control_request begin = {.type = CONTROL_ACTIVATE, .name = MIRROR};
 	struct small_cluster *cluster = cluster_new(true);
 	struct superblock label = label_on_disk(cluster, 0);
 
@@ -247,7 +247,7 @@ static void a_daemon_that_was_replaced_long_ago_copies_only_what_was_written(voi
 /* Leg 1 is lost while node 1 leaves the mirror, which waits until that leg is out. */
 static void a_daemon_that_returns_goes_on_though_the_others_are_leaving(void **state)
 {
-	const struct command leave = {.type = COMMAND_DEACTIVATE, .name = MIRROR};
+	const struct control_request leave = {.type = CONTROL_DEACTIVATE, .name = MIRROR};
 	struct small_cluster *cluster = cluster_new(true);
 
 	(void)state;
@@ -310,7 +310,7 @@ static void an_incarnation_that_has_stopped_does_not_continue(void **state)
 {
 	struct small_cluster *cluster = cluster_new(true);
 	const struct uuid disk = label_on_disk(cluster, 0).legs[1].disk;
-	const struct command join = leg_command(1, LEG_BUILDING, &disk);
+	const struct control_request join = leg_command(1, LEG_BUILDING, &disk);
 	uint64_t incarnation;
 
 	(void)state;
@@ -376,7 +376,7 @@ static void a_vote_keeps_its_leg_suspended_in_later_rounds_after_a_restart(void 
 {
 	struct small_cluster *cluster = cluster_new(true);
 	struct superblock label = label_on_disk(cluster, 0);
-	struct command re_add = leg_command(1, LEG_BUILDING, &label.legs[1].disk);
+	struct control_request re_add = leg_command(1, LEG_BUILDING, &label.legs[1].disk);
 	uint64_t vote;
 
 	(void)state;

@@ -28,7 +28,7 @@ static struct small_cluster *voter_without_the_kept_leg(void)
 {
 	struct small_cluster *cluster = cluster_active_on(2);
 	const struct superblock superblock = label_on_disk(cluster, 0);
-	const struct command fail = leg_command(1, LEG_OUT, &superblock.legs[1].disk);
+	const struct control_request fail = leg_command(1, LEG_OUT, &superblock.legs[1].disk);
 
 	tables_wait(cluster, true);
 	command_begins(cluster, 1, &fail);
@@ -152,7 +152,7 @@ static void an_activation_that_lacks_a_disk_steps_back_for_the_command(void **st
 {
 	struct small_cluster *cluster = cluster_active_on(1);
 	const struct superblock superblock = label_on_disk(cluster, 0);
-	const struct command fail = leg_command(1, LEG_OUT, &superblock.legs[1].disk);
+	const struct control_request fail = leg_command(1, LEG_OUT, &superblock.legs[1].disk);
 
 	(void)state;
 	headers_wait(cluster, 2);

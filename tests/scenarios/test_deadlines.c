@@ -140,7 +140,7 @@ static void blocking_member_is_expelled_although_its_slot_header_is_unreadable(v
 /* Node 1 would be the leader, but cannot read all members, as an activating node must. */
 static void activating_node_does_not_restart_the_deadline(void **state)
 {
-	const struct command begin = {.type = COMMAND_ACTIVATE, .name = MIRROR};
+	const struct control_request begin = {.type = CONTROL_ACTIVATE, .name = MIRROR};
 	struct small_cluster *cluster = cluster_with_deadlines(0, SECONDS(100));
 	uint64_t generation;
 
@@ -174,7 +174,7 @@ static void activating_node_leaves_a_running_ballot_to_its_leader(void **state)
 	assert_false(ask(cluster, 2, ULOG_FLUSH, 5).given);
 	pass_ms(cluster, 50000);
 	generation = label_on_disk(cluster, 0).generation;
-	command_begins(cluster, 1, &(struct command){.type = COMMAND_ACTIVATE, .name = MIRROR});
+	command_begins(cluster, 1, &(struct control_request){.type = CONTROL_ACTIVATE, .name = MIRROR});
 	pass_ms(cluster, 1000);
 	headers_wait(cluster, 1);
 	assert_int_not_equal(count_after(cluster, 70, EFFECT_EXPEL), 0);
@@ -206,7 +206,7 @@ static void joining_member_with_a_damaged_header_is_reachable_and_can_be_expelle
 	activate(cluster, 1);
 	activate(cluster, 2);
 	heartbeats_wait(cluster, 3);
-	command_begins(cluster, 3, &(struct command){.type = COMMAND_ACTIVATE, .name = MIRROR});
+	command_begins(cluster, 3, &(struct control_request){.type = CONTROL_ACTIVATE, .name = MIRROR});
 	pass_ms(cluster, 1000);
 	node_hangs(cluster, 3);
 	memset(metadata_on_disk(cluster, 0) + superblock_header_offset(3), 0xff, SECTOR_BYTES);

@@ -6,7 +6,7 @@
 #include "protocol/cluster/frame.h"
 #include "tests/scenarios/small_cluster.h"
 
-static const struct command degraded = {.type = COMMAND_ACTIVATE, .name = MIRROR, .degraded = true};
+static const struct control_request degraded = {.type = CONTROL_ACTIVATE, .name = MIRROR, .degraded = true};
 
 /* Node 1 sees only leg 0, and the other nodes see only leg 1. */
 static struct small_cluster *divided_cluster(void)
@@ -84,7 +84,7 @@ static void proceeds_when_the_node_is_fenced(void **state)
 
 static void proceeds_after_confirm_dead(void **state)
 {
-	const struct command confirm = {.type = COMMAND_CONFIRM_DEAD, .node = 1};
+	const struct control_request confirm = {.type = CONTROL_CONFIRM_DEAD, .node = 1};
 	struct small_cluster *cluster = cluster_with_node_2_waiting();
 
 	(void)state;
@@ -123,7 +123,7 @@ static void does_not_wait_for_a_stopped_daemon_without_mirrors(void **state)
 /* Node 2 finds node 1 idle, but its activation is cancelled. Node 1 then returns and activates. */
 static void probes_again_after_the_node_has_rejoined(void **state)
 {
-	const struct command end = {.type = COMMAND_DEACTIVATE, .name = MIRROR};
+	const struct control_request end = {.type = CONTROL_DEACTIVATE, .name = MIRROR};
 	struct small_cluster *cluster = divided_cluster();
 
 	(void)state;
@@ -305,7 +305,7 @@ static void is_refused_if_quorum_was_lost_before_its_ballot(void **state)
 
 static void nodes_whose_commands_were_interrupted_do_not_wait_for_each_other(void **state)
 {
-	const struct command activation = {.type = COMMAND_ACTIVATE, .name = MIRROR};
+	const struct control_request activation = {.type = CONTROL_ACTIVATE, .name = MIRROR};
 	struct small_cluster *cluster = cluster_new(true);
 
 	(void)state;

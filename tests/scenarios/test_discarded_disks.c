@@ -68,7 +68,7 @@ static void rolled_back_disk_does_not_block_activation_after_its_replacement(voi
 static void overwritten_disk_does_not_block_its_replacement(void **state)
 {
 	struct small_cluster *cluster = cluster_active_on(2);
-	struct command set = {.type = COMMAND_SET, .name = MIRROR};
+	struct control_request set = {.type = CONTROL_SET, .name = MIRROR};
 
 	(void)state;
 	fail_leg(cluster, 1);
@@ -174,7 +174,7 @@ static void assert_advice(struct small_cluster *cluster, node_id_t node, const c
 static void replace_leg_0_from_node_2(struct small_cluster *cluster)
 {
 	struct superblock label = label_on_disk(cluster, 1);
-	struct command change;
+	struct control_request change;
 
 	memset(metadata_on_disk(cluster, 0), 0, label.data_offset_bytes);
 	label.legs[0].disk.bytes[0]++;

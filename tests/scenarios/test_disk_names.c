@@ -29,7 +29,7 @@ static uint8_t *metadata_of(struct small_cluster *cluster, unsigned leg)
 /* Both devices show the superblock of leg 0. Returns why activation is refused. */
 static const char *refusal_of_duplicate(struct small_cluster *cluster)
 {
-	const struct command activation = {.type = COMMAND_ACTIVATE, .name = MIRROR};
+	const struct control_request activation = {.type = CONTROL_ACTIVATE, .name = MIRROR};
 	const char *text = "";
 
 	memcpy(metadata_of(cluster, 1), metadata_of(cluster, 0), SUPERBLOCK_AREA_BYTES);
@@ -109,7 +109,7 @@ static void replacement_that_did_not_join_is_not_shown_as_the_leg(void **state)
 	struct small_cluster *cluster = *state;
 	struct superblock label = label_on_disk(cluster, 1);
 	uint8_t *metadata = metadata_of(cluster, 1);
-	struct command replacement;
+	struct control_request replacement;
 
 	activate(cluster, 1);
 	activate(cluster, 2);
@@ -132,7 +132,7 @@ static void automatic_node_id_is_named_when_activation_is_refused(void **state)
 {
 	const struct event activation = {.type = EVENT_COMMAND,
 					 .token = 1,
-					 .command = {.type = COMMAND_ACTIVATE, .name = MIRROR}};
+					 .command = {.type = CONTROL_ACTIVATE, .name = MIRROR}};
 	struct core *core = core_new(&(struct core_config){.node = 167772161, .machine = 1, .boot = 1});
 	const char *text = "";
 	struct effects effects;

@@ -5,7 +5,7 @@
 #include "protocol/feature_flags.h"
 #include "tests/scenarios/small_cluster.h"
 
-static const struct command RESERVE = {.type = COMMAND_RESERVE, .name = MIRROR};
+static const struct control_request RESERVE = {.type = CONTROL_RESERVE, .name = MIRROR};
 
 static struct uuid failed_disk(const struct small_cluster *cluster)
 {
@@ -73,7 +73,7 @@ static void expect_timeout(struct small_cluster *cluster, node_id_t node, const 
 static int request_join(struct small_cluster *cluster, node_id_t node, const char **ret_text)
 {
 	const struct uuid disk = failed_disk(cluster);
-	const struct command join = leg_command(1, LEG_BUILDING, &disk);
+	const struct control_request join = leg_command(1, LEG_BUILDING, &disk);
 
 	return command(cluster, node, &join, ret_text);
 }
@@ -134,7 +134,7 @@ static void table_that_still_maps_the_disk_delays_the_command(void **state)
 {
 	struct small_cluster *cluster = cluster_new(true);
 	const struct uuid disk = failed_disk(cluster);
-	const struct command fail = leg_command(1, LEG_OUT, &disk);
+	const struct control_request fail = leg_command(1, LEG_OUT, &disk);
 
 	(void)state;
 	activate(cluster, 1);
@@ -176,7 +176,7 @@ static void leg_that_fails_during_the_wait_is_drained_too(void **state)
 static void request_of_a_killed_tool_delays_the_next_tool(void **state)
 {
 	const struct uuid disk = failed_disk(*state);
-	const struct command join = leg_command(1, LEG_BUILDING, &disk);
+	const struct control_request join = leg_command(1, LEG_BUILDING, &disk);
 
 	reserve(*state, 2);
 	writes_wait(*state, true);
@@ -242,7 +242,7 @@ static void unreachable_node_delays_the_command_and_a_dead_one_does_not(void **s
 static void absent_node_counts_before_its_slot_header_is_written(void **state)
 {
 	headers_wait(*state, 3);
-	command_begins(*state, 3, &(struct command){.type = COMMAND_ACTIVATE, .name = MIRROR});
+	command_begins(*state, 3, &(struct control_request){.type = CONTROL_ACTIVATE, .name = MIRROR});
 	pass_ms(*state, 1000);
 	node_kill_daemon(*state, 3);
 	assert_int_not_equal(header_on_disk(*state, 0, 3).state, SLOT_IN_USE);
@@ -268,11 +268,10 @@ static void no_disk_joins_while_another_node_has_the_reservation(void **state)
 static void node_without_the_mirror_learns_of_a_reservation(void **state)
 {
 	const struct superblock superblock = label_on_disk(*state, 0);
-	char id[UUID_TEXT_BYTES];
-	const struct command check = {.type = COMMAND_RESERVE_IF_POSSIBLE, .name = id};
+	struct control_request check = {.type = CONTROL_RESERVE_IF_POSSIBLE};
 	const char *text = "";
 
-	uuid_format(&superblock.mirror, id);
+	uuid_format(&superblock.mirror, check.name);
 	assert_int_equal(command(*state, 3, &check, NULL), 0);
 	reserve(*state, 1);
 	assert_int_equal(command(*state, 3, &check, &text), -EBUSY);
@@ -284,7 +283,7 @@ static void deactivation_ends_the_wait(void **state)
 	former_disk_has_io(*state, 1, true);
 	reserve_begins(*state, 2);
 	pass_ms(*state, 1000);
-	command_begins(*state, 2, &(struct command){.type = COMMAND_DEACTIVATE, .name = MIRROR});
+	command_begins(*state, 2, &(struct control_request){.type = CONTROL_DEACTIVATE, .name = MIRROR});
 	pass_ms(*state, 1000);
 	former_disk_has_io(*state, 1, false);
 	tool_runs(*state, 2, false);
@@ -362,7 +361,7 @@ static void node_keeps_its_slot_while_its_heartbeat_to_a_former_disk_is_in_fligh
 	pass_ms(cluster, 3000);
 	leg_changes(cluster, 1, LEG_OUT, &disk);
 	pass_ms(cluster, 1000);
-	command_begins(cluster, 2, &(struct command){.type = COMMAND_DEACTIVATE, .name = MIRROR});
+	command_begins(cluster, 2, &(struct control_request){.type = CONTROL_DEACTIVATE, .name = MIRROR});
 	pass_ms(cluster, 1000);
 	members_are(cluster, 1 | 4);
 	assert_int_equal(header_on_disk(cluster, 0, 2).state, SLOT_IN_USE);
@@ -376,13 +375,13 @@ static void node_keeps_its_slot_while_its_heartbeat_to_a_former_disk_is_in_fligh
 static void deactivation_cancels_the_leg_change_of_the_tool_that_it_waits_for(void **state)
 {
 	const struct superblock superblock = label_on_disk(*state, 0);
-	const struct command join = leg_command(1, LEG_BUILDING, &superblock.legs[1].disk);
+	const struct control_request join = leg_command(1, LEG_BUILDING, &superblock.legs[1].disk);
 
 	reserve(*state, 1);
 	node_kill_daemon(*state, 2);
 	command_begins(*state, 1, &join);
 	pass_ms(*state, 1000);
-	command_begins(*state, 1, &(struct command){.type = COMMAND_DEACTIVATE, .name = MIRROR});
+	command_begins(*state, 1, &(struct control_request){.type = CONTROL_DEACTIVATE, .name = MIRROR});
 	pass_ms(*state, 1000);
 	assert_string_equal(last_answer_of(*state, 1), "the mirror was deactivated");
 	assert_int_equal(header_on_disk(*state, 0, 1).state, SLOT_IN_USE);
@@ -397,7 +396,7 @@ static void tool_does_not_hold_up_the_answer_to_a_cancelled_activation(void **st
 	node_kill_daemon(*state, 3);
 	node_start(*state, 2, false); /* without quorum its activation waits */
 	pass_ms(*state, 1000);
-	command_begins(*state, 2, &(struct command){.type = COMMAND_DEACTIVATE, .name = MIRROR});
+	command_begins(*state, 2, &(struct control_request){.type = CONTROL_DEACTIVATE, .name = MIRROR});
 	assert_int_equal(command_ends(*state, 2, NULL), 0);
 	assert_int_equal(header_on_disk(*state, 0, 2).state, SLOT_IN_USE);
 }
@@ -412,7 +411,7 @@ static void slot_stays_for_a_tool_that_has_lost_the_reservation(void **state)
 	reserve_begins(*state, 1);
 	pass_ms(*state, 3000);
 	assert_int_not_equal(label_on_disk(*state, 0).reservation, reservation);
-	command_begins(*state, 2, &(struct command){.type = COMMAND_DEACTIVATE, .name = MIRROR});
+	command_begins(*state, 2, &(struct control_request){.type = CONTROL_DEACTIVATE, .name = MIRROR});
 	pass_ms(*state, 10000);
 	assert_int_equal(header_on_disk(*state, 0, 2).state, SLOT_IN_USE);
 	tool_runs(*state, 2, false);
@@ -424,19 +423,18 @@ static void slot_stays_for_a_tool_that_has_lost_the_reservation(void **state)
 static void node_without_the_mirror_learns_of_an_activation(void **state)
 {
 	const struct superblock superblock = label_on_disk(*state, 0);
-	char id[UUID_TEXT_BYTES];
-	const struct command check = {.type = COMMAND_CHECK_UNUSED, .name = id};
-	const struct command deactivate = {.type = COMMAND_DEACTIVATE, .name = MIRROR};
+	struct control_request check = {.type = CONTROL_CHECK_UNUSED};
+	const struct control_request deactivate = {.type = CONTROL_DEACTIVATE, .name = MIRROR};
 	const char *text = "";
 
-	uuid_format(&superblock.mirror, id);
+	uuid_format(&superblock.mirror, check.name);
 	assert_int_equal(command(*state, 3, &check, NULL), -EBUSY);
 	assert_int_equal(command(*state, 1, &deactivate, NULL), 0);
 	assert_int_equal(command(*state, 2, &deactivate, NULL), 0);
 	pass_ms(*state, 1000);
 	assert_int_equal(command(*state, 3, &check, NULL), 0);
 	writes_wait(*state, true);
-	command_begins(*state, 2, &(struct command){.type = COMMAND_ACTIVATE, .name = MIRROR});
+	command_begins(*state, 2, &(struct control_request){.type = CONTROL_ACTIVATE, .name = MIRROR});
 	pass_ms(*state, 10000);
 	assert_int_equal(command(*state, 3, &check, &text), -EBUSY);
 	expect_text(text, "in use on node 2");

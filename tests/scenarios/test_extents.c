@@ -124,7 +124,7 @@ static void very_busy_writer_marks_several_extents_at_once(void **state)
 /* Node 2 has locked the first regions for a verify, and node 1 is busy. */
 static struct small_cluster *cluster_with_a_lock(void)
 {
-	const struct command verify = {.type = COMMAND_VERIFY, .name = MIRROR};
+	const struct control_request verify = {.type = CONTROL_VERIFY, .name = MIRROR};
 	struct small_cluster *cluster = cluster_with(0);
 
 	copies_wait(cluster, true);
@@ -223,7 +223,7 @@ static void slow_disks_make_a_writer_busy(void **state)
 	cluster_free(cluster);
 }
 
-static const struct command VERIFY = {.type = COMMAND_VERIFY, .name = MIRROR};
+static const struct control_request VERIFY = {.type = CONTROL_VERIFY, .name = MIRROR};
 
 static void idle_writer_gives_all_extents_to_a_verify(void **state)
 {

@@ -6,7 +6,7 @@
 
 #define REGION 33
 
-static const struct command FORCED = {.type = COMMAND_DEACTIVATE, .name = MIRROR, .force = true};
+static const struct control_request FORCED = {.type = CONTROL_DEACTIVATE_FORCED, .name = MIRROR};
 
 static struct small_cluster *cluster_with_unmarked_write(void)
 {
@@ -99,7 +99,7 @@ static void restarted_daemon_keeps_the_failure_until_it_has_read_its_slot(void *
 
 static void mirror_without_a_table_is_not_resynced(void **state)
 {
-	const struct command begin = {.type = COMMAND_ACTIVATE, .name = MIRROR};
+	const struct control_request begin = {.type = CONTROL_ACTIVATE, .name = MIRROR};
 	struct small_cluster *cluster = cluster_new(true);
 
 	(void)state;
@@ -147,7 +147,7 @@ static void demoted_leg_is_recognized_and_advised(void **state)
 	assert_false(superblock_was_in_sync(metadata_on_disk(cluster, 1), &disk));
 	copies_wait(cluster, false);
 	pass_ms(cluster, 10000);
-	assert_int_equal(command(cluster, 1, &(struct command){.type = COMMAND_COPY_PAUSE}, NULL), 0);
+	assert_int_equal(command(cluster, 1, &(struct control_request){.type = CONTROL_COPY_PAUSE}, NULL), 0);
 	requests_fail(cluster, 1);
 	pass_ms(cluster, 10000);
 	assert_int_equal(label_on_disk(cluster, 1).legs[1].state, LEG_BUILDING);
@@ -171,7 +171,8 @@ static void demoted_leg_is_recognized_and_advised(void **state)
 		core_status_free(status);
 	}
 	leg_fails(cluster, 0, NODE_NONE, false);
-	assert_int_equal(command(cluster, 1, &(struct command){.type = COMMAND_COPY_RESUME}, NULL), 0);
+	assert_int_equal(command(cluster, 1, &(struct control_request){.type = CONTROL_COPY_RESUME}, NULL),
+			 0);
 	*data_on_disk(cluster, 0, REGION) = 0x5a;
 	activate(cluster, 1);
 	activate(cluster, 2);
@@ -215,7 +216,7 @@ static void other_leg_takes_over_after_a_suspicion(void **state)
 	struct small_cluster *cluster = cluster_with_unmarked_write();
 
 	(void)state;
-	assert_int_equal(command(cluster, 1, &(struct command){.type = COMMAND_COPY_PAUSE}, NULL), 0);
+	assert_int_equal(command(cluster, 1, &(struct control_request){.type = CONTROL_COPY_PAUSE}, NULL), 0);
 	messages_are_lost(cluster);
 	pass_ms(cluster, 3000);
 	assert_true(dirty_on_disk(cluster, 1, 2, REGION));

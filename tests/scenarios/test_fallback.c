@@ -4,7 +4,7 @@
 
 static void verify(struct small_cluster *cluster, bool repair)
 {
-	const struct command wanted = {.type = COMMAND_VERIFY, .name = MIRROR, .repair = repair};
+	const struct control_request wanted = {.type = CONTROL_VERIFY, .name = MIRROR, .repair = repair};
 	const char *text;
 
 	assert_int_equal(command(cluster, 1, &wanted, &text), 0);

@@ -6,9 +6,9 @@
 
 #define MIRROR_BYTES (CLUSTER_REGIONS * REGION_BYTES)
 
-static const struct command ACTIVATE = {.type = COMMAND_ACTIVATE, .name = MIRROR};
-static const struct command DEGRADED = {.type = COMMAND_ACTIVATE, .name = MIRROR, .degraded = true};
-static const struct command GROW = {.type = COMMAND_GROW, .name = MIRROR};
+static const struct control_request ACTIVATE = {.type = CONTROL_ACTIVATE, .name = MIRROR};
+static const struct control_request DEGRADED = {.type = CONTROL_ACTIVATE, .name = MIRROR, .degraded = true};
+static const struct control_request GROW = {.type = CONTROL_GROW, .name = MIRROR};
 
 static const struct disk_change WHOLE = {.lost_bytes = 0};
 static const struct disk_change SHRUNK = {.lost_bytes = FIT_TAIL_BYTES + 2 * REGION_BYTES};
@@ -31,7 +31,7 @@ static void assert_says(const char *text, const char *part)
 		fail_msg("\"%s\" lacks \"%s\"", text, part);
 }
 
-static const char *refused(struct small_cluster *cluster, node_id_t node, const struct command *what)
+static const char *refused(struct small_cluster *cluster, node_id_t node, const struct control_request *what)
 {
 	const char *text;
 
@@ -246,10 +246,10 @@ static void a_misfit_on_one_node_does_not_join(void **state)
 	for (unsigned i = 0; i < MISFIT_COUNT; i++) {
 		struct small_cluster *cluster = cluster_new(true);
 		const struct uuid disk = label_on_disk(cluster, 0).legs[1].disk;
-		const struct command check = {.type = COMMAND_CHECK_DISK,
-					      .name = MIRROR,
-					      .change.disk = disk};
-		const struct command join = leg_command(1, LEG_BUILDING, &disk);
+		const struct control_request check = {.type = CONTROL_CHECK_DISK,
+						      .name = MIRROR,
+						      .change.disk = disk};
+		const struct control_request join = leg_command(1, LEG_BUILDING, &disk);
 
 		activate(cluster, 1);
 		activate(cluster, 2);
@@ -270,9 +270,9 @@ static void a_misfit_on_one_node_does_not_join(void **state)
 
 static void only_a_given_size_grows_into_the_end_of_the_disks(void **state)
 {
-	const struct command all = {.type = COMMAND_GROW,
-				    .name = MIRROR,
-				    .size_bytes = MIRROR_BYTES + FIT_TAIL_BYTES};
+	const struct control_request all = {.type = CONTROL_GROW,
+					    .name = MIRROR,
+					    .size_bytes = MIRROR_BYTES + FIT_TAIL_BYTES};
 	struct small_cluster *cluster = cluster_new(true);
 	const char *text;
 
@@ -323,8 +323,8 @@ static void a_spare_is_too_small_as_soon_as_the_mirror_has_grown(void **state)
 
 static void one_of_two_spares_is_missed_even_after_a_reboot_until_it_is_removed(void **state)
 {
-	const struct command added = {.type = COMMAND_SPARE_ADDED, .name = MIRROR};
-	const struct command removed = {.type = COMMAND_SPARE_REMOVED, .name = MIRROR};
+	const struct control_request added = {.type = CONTROL_SPARE_ADDED, .name = MIRROR};
+	const struct control_request removed = {.type = CONTROL_SPARE_REMOVED, .name = MIRROR};
 	struct small_cluster *cluster = cluster_new(true);
 
 	(void)state;

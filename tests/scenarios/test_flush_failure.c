@@ -139,7 +139,7 @@ static void what_was_copied_to_a_disk_that_fails_stays_dirty(void **state)
 static void leg_returns(struct small_cluster *cluster)
 {
 	const struct superblock label = label_on_disk(cluster, 0);
-	const struct command back = leg_command(1, LEG_BUILDING, &label.legs[1].disk);
+	const struct control_request back = leg_command(1, LEG_BUILDING, &label.legs[1].disk);
 
 	assert_int_equal(label_on_disk(cluster, 0).legs[1].state, LEG_OUT);
 	assert_int_equal(command(cluster, 2, &back, NULL), 0);
@@ -238,7 +238,7 @@ static void what_a_disk_has_lost_is_copied_though_its_writer_leaves(void **state
 {
 	struct small_cluster *cluster = cluster_new(true);
 	const struct superblock label = label_on_disk(cluster, 0);
-	const struct command back = leg_command(1, LEG_BUILDING, &label.legs[1].disk);
+	const struct control_request back = leg_command(1, LEG_BUILDING, &label.legs[1].disk);
 
 	(void)state;
 	activate(cluster, 1);
@@ -262,11 +262,12 @@ static void what_a_disk_has_lost_is_copied_though_its_writer_leaves(void **state
  * has left, before node 2 has added what that disk may have lost. */
 static void what_a_disk_has_lost_is_copied_though_its_writer_has_left_dirt(void **state)
 {
-	const struct command pause = {.type = COMMAND_COPY_PAUSE}, resume = {.type = COMMAND_COPY_RESUME};
+	const struct control_request pause = {.type = CONTROL_COPY_PAUSE},
+				     resume = {.type = CONTROL_COPY_RESUME};
 	struct small_cluster *cluster = cluster_new(true);
 	const struct superblock label = label_on_disk(cluster, 0);
-	const struct command back = {
-	    .type = COMMAND_CHANGE_LEG,
+	const struct control_request back = {
+	    .type = CONTROL_CHANGE_LEG,
 	    .name = MIRROR,
 	    .change = {.wanted = true, .leg = 1, .state = LEG_BUILDING, .disk = label.legs[1].disk},
 	};
@@ -319,8 +320,8 @@ static void a_disk_that_cannot_be_flushed_when_the_leader_leaves_goes_out(void *
 /* The failure is put off while a read of the other disk is in flight, and the search ends first. */
 static void deactivates_with_failing_flush(unsigned leg, bool is_rebuilding)
 {
-	const struct command end = {.type = COMMAND_DEACTIVATE, .name = MIRROR};
-	const struct command pause = {.type = COMMAND_COPY_PAUSE, .name = MIRROR};
+	const struct control_request end = {.type = CONTROL_DEACTIVATE, .name = MIRROR};
+	const struct control_request pause = {.type = CONTROL_COPY_PAUSE, .name = MIRROR};
 	struct small_cluster *cluster = cluster_new(!is_rebuilding);
 
 	if (is_rebuilding)

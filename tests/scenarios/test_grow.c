@@ -6,7 +6,7 @@
 
 static void a_mirror_grows_with_its_disks_while_it_is_used(void **state)
 {
-	const struct command grow = {.type = COMMAND_GROW, .name = MIRROR};
+	const struct control_request grow = {.type = CONTROL_GROW, .name = MIRROR};
 	struct small_cluster *cluster = cluster_new(true);
 	struct superblock label;
 	const char *text;
@@ -37,7 +37,9 @@ static void a_mirror_grows_with_its_disks_while_it_is_used(void **state)
 static int grow_to(struct small_cluster *cluster, uint64_t size_bytes)
 {
 	return command(cluster, 1,
-		       &(struct command){.type = COMMAND_GROW, .name = MIRROR, .size_bytes = size_bytes},
+		       &(struct control_request){.type = CONTROL_GROW,
+						 .name = MIRROR,
+						 .size_bytes = size_bytes},
 		       NULL);
 }
 
@@ -64,8 +66,8 @@ static void a_mirror_grows_to_a_given_size_that_fits(void **state)
 /* The leader dies before the others have heard of the new size. Its slot alone has the new regions. */
 static void a_slot_is_recovered_with_the_regions_that_its_node_has_added(void **state)
 {
-	const struct command pause = {.type = COMMAND_COPY_PAUSE};
-	const struct command grow = {.type = COMMAND_GROW, .name = MIRROR};
+	const struct control_request pause = {.type = CONTROL_COPY_PAUSE};
+	const struct control_request grow = {.type = CONTROL_GROW, .name = MIRROR};
 	struct small_cluster *cluster = cluster_new(true);
 
 	(void)state;
@@ -90,7 +92,7 @@ static void a_slot_is_recovered_with_the_regions_that_its_node_has_added(void **
 /* It has loaded its bitmaps only up to the previous size. */
 static void a_node_that_learns_of_a_grow_while_it_activates_resyncs_the_new_part(void **state)
 {
-	const struct command pause = {.type = COMMAND_COPY_PAUSE};
+	const struct control_request pause = {.type = CONTROL_COPY_PAUSE};
 	struct small_cluster *cluster = cluster_new(true);
 
 	(void)state;
@@ -98,7 +100,7 @@ static void a_node_that_learns_of_a_grow_while_it_activates_resyncs_the_new_part
 	assert_int_equal(command(cluster, 1, &pause, NULL), 0);
 	disks_grow(cluster);
 	writes_of_node_wait(cluster, 2);
-	command_begins(cluster, 2, &(struct command){.type = COMMAND_ACTIVATE, .name = MIRROR});
+	command_begins(cluster, 2, &(struct control_request){.type = CONTROL_ACTIVATE, .name = MIRROR});
 	pass_ms(cluster, 100);
 	assert_int_equal(grow_to(cluster, 0), 0);
 	writes_wait(cluster, false);
@@ -110,7 +112,7 @@ static void a_node_that_learns_of_a_grow_while_it_activates_resyncs_the_new_part
 /* The node crashes, and the superblocks with the new size are lost. Its next activation rewrites the block with the new bits. */
 static void an_activating_node_keeps_resync_bits_beyond_the_size_that_it_knows(void **state)
 {
-	const struct command pause = {.type = COMMAND_COPY_PAUSE};
+	const struct control_request pause = {.type = CONTROL_COPY_PAUSE};
 	struct small_cluster *cluster = cluster_new(true);
 	uint8_t superblocks[2][SUPERBLOCK_AREA_BYTES];
 
@@ -122,7 +124,7 @@ static void an_activating_node_keeps_resync_bits_beyond_the_size_that_it_knows(v
 	for (unsigned leg = 0; leg < 2; leg++)
 		memcpy(superblocks[leg], metadata_on_disk(cluster, leg), SUPERBLOCK_AREA_BYTES);
 	writes_wait_from_decision(cluster, 1);
-	command_begins(cluster, 1, &(struct command){.type = COMMAND_GROW, .name = MIRROR});
+	command_begins(cluster, 1, &(struct control_request){.type = CONTROL_GROW, .name = MIRROR});
 	pass_ms(cluster, 100);
 	node_kill_daemon(cluster, 1);
 	writes_wait(cluster, false);
@@ -132,7 +134,7 @@ static void an_activating_node_keeps_resync_bits_beyond_the_size_that_it_knows(v
 	assert_false(dirty_on_disk(cluster, 0, 1, 5));
 
 	node_start(cluster, 1, true);
-	command_begins(cluster, 1, &(struct command){.type = COMMAND_ACTIVATE, .name = MIRROR});
+	command_begins(cluster, 1, &(struct control_request){.type = CONTROL_ACTIVATE, .name = MIRROR});
 	pass_ms(cluster, 100);
 	headers_wait(cluster, 1);
 	pass_ms(cluster, 10000);
@@ -144,7 +146,7 @@ static void an_activating_node_keeps_resync_bits_beyond_the_size_that_it_knows(v
 /* Leg 0 fails just when the label shall say that the mirror has grown. */
 static void a_disk_that_fails_while_the_mirror_grows_goes_out(void **state)
 {
-	const struct command grow = {.type = COMMAND_GROW, .name = MIRROR};
+	const struct control_request grow = {.type = CONTROL_GROW, .name = MIRROR};
 	struct small_cluster *cluster = cluster_new(true);
 
 	(void)state;

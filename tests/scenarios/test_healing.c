@@ -6,9 +6,9 @@
 #include "protocol/feature_flags.h"
 #include "tests/scenarios/disk_incidents.h"
 
-static struct command set_command(uint32_t spare_after_s, uint32_t re_add_after_s)
+static struct control_request set_command(uint32_t spare_after_s, uint32_t re_add_after_s)
 {
-	struct command set = {.type = COMMAND_SET, .name = MIRROR};
+	struct control_request set = {.type = CONTROL_SET, .name = MIRROR};
 
 	settings_change_set(&set.settings, SETTING_SPARE_AFTER, spare_after_s);
 	settings_change_set(&set.settings, SETTING_RE_ADD_AFTER, re_add_after_s);
@@ -17,7 +17,7 @@ static struct command set_command(uint32_t spare_after_s, uint32_t re_add_after_
 
 static struct small_cluster *cluster_with(uint32_t spare_after_s, uint32_t re_add_after_s)
 {
-	const struct command set = set_command(spare_after_s, re_add_after_s);
+	const struct control_request set = set_command(spare_after_s, re_add_after_s);
 	struct small_cluster *cluster = cluster_active_on(3);
 
 	assert_int_equal(command(cluster, 2, &set, NULL), 0);
@@ -61,9 +61,9 @@ static void nothing_is_healed_by_default(void **state)
 
 static void settings_are_on_both_disks_and_change_one_by_one(void **state)
 {
-	const struct command set = {.type = COMMAND_SET,
-				    .name = MIRROR,
-				    .settings.given[SETTING_RE_ADD_AFTER] = true};
+	const struct control_request set = {.type = CONTROL_SET,
+					    .name = MIRROR,
+					    .settings.given[SETTING_RE_ADD_AFTER] = true};
 	struct small_cluster *cluster = cluster_with(600, 30);
 
 	(void)state;
@@ -107,8 +107,8 @@ static void leg_that_an_administrator_failed_is_left_alone(void **state)
 {
 	struct small_cluster *cluster = cluster_with(1, 1);
 	const struct superblock label = label_on_disk(cluster, 0);
-	struct command fail = leg_command(1, LEG_OUT, &label.legs[1].disk);
-	struct command re_add = leg_command(1, LEG_BUILDING, &label.legs[1].disk);
+	struct control_request fail = leg_command(1, LEG_OUT, &label.legs[1].disk);
+	struct control_request re_add = leg_command(1, LEG_BUILDING, &label.legs[1].disk);
 	const char *text;
 
 	(void)state;
@@ -117,7 +117,7 @@ static void leg_that_an_administrator_failed_is_left_alone(void **state)
 	activate(cluster, 1);
 	pass_ms(cluster, 30000);
 	assert_int_equal(attempts(cluster), 0);
-	re_add.automatic = true;
+	re_add.type = CONTROL_HEAL_LEG;
 	assert_int_equal(command(cluster, 1, &re_add, &text), -EBUSY);
 	assert_contains(text, "left alone");
 	cluster_free(cluster);
@@ -233,7 +233,7 @@ static void unused_spare_that_is_seen_twice_does_not_prevent_the_activation(void
 
 static void older_daemon_prevents_settings_and_healing(void **state)
 {
-	const struct command set = set_command(5, 5);
+	const struct control_request set = set_command(5, 5);
 	struct small_cluster *cluster = cluster_with(1, 0);
 	const char *text;
 
@@ -252,8 +252,8 @@ static void further_setting_needs_all_nodes_and_outlasts_those_that_lack_it(void
 {
 	const unsigned number = SETTINGS_MAX - 1;
 	const uint64_t later = FEATURES_COMPATIBLE | FEATURE_SETTING(number);
-	struct command further = {.type = COMMAND_SET, .name = MIRROR};
-	const struct command known = set_command(5, 5);
+	struct control_request further = {.type = CONTROL_SET, .name = MIRROR};
+	const struct control_request known = set_command(5, 5);
 	struct small_cluster *cluster = cluster_with(600, 30);
 	const char *text;
 

@@ -150,7 +150,7 @@ static void drained_leg_is_not_blamed_for_reads_from_the_other_disk(void **state
 	activate(cluster, 2);
 
 	const struct superblock label = label_on_disk(cluster, 0);
-	const struct command fail = leg_command(0, LEG_OUT, &label.legs[0].disk);
+	const struct control_request fail = leg_command(0, LEG_OUT, &label.legs[0].disk);
 
 	labels_wait(cluster, 2);
 	command_begins(cluster, 1, &fail);
@@ -222,7 +222,7 @@ static void source_that_is_lost_during_a_leg_change_is_named(void **state)
 {
 	struct small_cluster *cluster = cluster_active_on(1);
 	const struct superblock label = label_on_disk(cluster, 0);
-	const struct command re_add = leg_command(1, LEG_BUILDING, &label.legs[1].disk);
+	const struct control_request re_add = leg_command(1, LEG_BUILDING, &label.legs[1].disk);
 
 	(void)state;
 	leg_changes(cluster, 1, LEG_OUT, &label.legs[1].disk);
@@ -324,7 +324,7 @@ static void rejected_last_leg_advises_keep(void **state)
 
 static struct small_cluster *cluster_with_mismatch(void)
 {
-	const struct command verify = {.type = COMMAND_VERIFY, .name = MIRROR};
+	const struct control_request verify = {.type = CONTROL_VERIFY, .name = MIRROR};
 	struct small_cluster *cluster = cluster_active_on(1);
 
 	memset(data_on_disk(cluster, 1, 20), 0xab, 100);
@@ -335,7 +335,7 @@ static struct small_cluster *cluster_with_mismatch(void)
 
 static void mismatch_is_reported_until_a_repair_is_complete(void **state)
 {
-	const struct command repair = {.type = COMMAND_VERIFY, .name = MIRROR, .repair = true};
+	const struct control_request repair = {.type = CONTROL_VERIFY, .name = MIRROR, .repair = true};
 	struct small_cluster *cluster = cluster_with_mismatch();
 
 	(void)state;
@@ -480,7 +480,7 @@ static void errors_from_before_a_stop_do_not_fail_a_rebuilt_leg(void **state)
 	(void)state;
 	leg_fails(cluster, 1, 1, false);
 	pass_ms(cluster, 20000);
-	assert_int_equal(command(cluster, 1, &(struct command){.type = COMMAND_COPY_PAUSE}, NULL), 0);
+	assert_int_equal(command(cluster, 1, &(struct control_request){.type = CONTROL_COPY_PAUSE}, NULL), 0);
 	begin_replacement(cluster, 1);
 	pass_ms(cluster, 5000);
 	helper_gets_stuck(cluster);

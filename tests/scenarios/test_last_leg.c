@@ -31,7 +31,7 @@ static void a_node_that_loses_the_last_good_leg_gets_errors(void **state)
 /* Leg 1 lacks everything still. */
 static void a_node_that_loses_the_source_of_a_copy_gets_errors(void **state)
 {
-	const struct command pause = {.type = COMMAND_COPY_PAUSE};
+	const struct control_request pause = {.type = CONTROL_COPY_PAUSE};
 	struct small_cluster *cluster = cluster_new(false);
 
 	(void)state;
@@ -96,7 +96,7 @@ static void writes_go_on_though_a_sector_of_the_last_disk_is_bad(void **state)
  * Pacemaker has a node fenced that cannot be deactivated. */
 static void a_node_that_has_lost_the_disk_of_the_others_can_be_deactivated(void **state)
 {
-	const struct command end = {.type = COMMAND_DEACTIVATE, .name = MIRROR};
+	const struct control_request end = {.type = CONTROL_DEACTIVATE, .name = MIRROR};
 	struct small_cluster *cluster = cluster_new(true);
 
 	(void)state;

@@ -174,9 +174,9 @@ static void nobody_writes_without_a_leg_that_others_still_read(void **state)
 static void the_source_stays_while_the_other_leg_lacks_something(void **state)
 {
 	struct small_cluster *cluster = cluster_new(true);
-	struct command fail = {.type = COMMAND_CHANGE_LEG,
-			       .name = MIRROR,
-			       .change = {.wanted = true, .leg = 0, .state = LEG_OUT}};
+	struct control_request fail = {.type = CONTROL_CHANGE_LEG,
+				       .name = MIRROR,
+				       .change = {.wanted = true, .leg = 0, .state = LEG_OUT}};
 	const char *text;
 
 	(void)state;
@@ -276,7 +276,7 @@ static void the_last_leg_in_sync_cannot_be_failed(void **state)
 {
 	struct small_cluster *cluster = cluster_new(true);
 	const struct superblock superblock = label_on_disk(cluster, 0);
-	const struct command fail = leg_command(0, LEG_OUT, &superblock.legs[0].disk);
+	const struct control_request fail = leg_command(0, LEG_OUT, &superblock.legs[0].disk);
 	const char *text;
 
 	(void)state;
@@ -372,7 +372,7 @@ static void a_node_that_loses_one_disk_after_the_other_goes_on(void **state)
 {
 	struct small_cluster *cluster = cluster_new(true);
 	const struct superblock label = label_on_disk(cluster, 0);
-	const struct command back = leg_command(1, LEG_BUILDING, &label.legs[1].disk);
+	const struct control_request back = leg_command(1, LEG_BUILDING, &label.legs[1].disk);
 
 	(void)state;
 	activate(cluster, 1);
@@ -401,7 +401,7 @@ static void a_node_that_loses_one_disk_after_the_other_goes_on(void **state)
  * administrator tells node 2 to go on with what there is, and all is back. */
 static void a_change_that_was_forgotten_holds_up_nobody(void **state)
 {
-	const struct command degraded = {.type = COMMAND_ACTIVATE, .name = MIRROR, .degraded = true};
+	const struct control_request degraded = {.type = CONTROL_ACTIVATE, .name = MIRROR, .degraded = true};
 	struct small_cluster *cluster = cluster_new(true);
 
 	(void)state;
@@ -433,7 +433,7 @@ static void a_change_that_was_forgotten_holds_up_nobody(void **state)
 /* By the time that there is quorum that disk may be back, and the other one away. */
 static void no_disk_is_given_up_without_quorum(void **state)
 {
-	const struct command degraded = {.type = COMMAND_ACTIVATE, .name = MIRROR, .degraded = true};
+	const struct control_request degraded = {.type = CONTROL_ACTIVATE, .name = MIRROR, .degraded = true};
 	struct small_cluster *cluster = cluster_new(true);
 	const char *text;
 
@@ -480,7 +480,7 @@ static void a_leader_that_has_stopped_does_not_undo_a_failure(void **state)
 {
 	struct small_cluster *cluster = cluster_led_by_node_2();
 	struct superblock label = label_on_disk(cluster, 0);
-	const struct command fail = leg_command(1, LEG_OUT, &label.legs[1].disk);
+	const struct control_request fail = leg_command(1, LEG_OUT, &label.legs[1].disk);
 
 	(void)state;
 	heartbeats_wait(cluster, 2); /* a superblock is written after such a read */
@@ -499,7 +499,7 @@ static void a_failure_waits_for_a_superblock_that_is_in_flight(void **state)
 {
 	struct small_cluster *cluster = cluster_led_by_node_2();
 	struct superblock label = label_on_disk(cluster, 0);
-	const struct command fail = leg_command(1, LEG_OUT, &label.legs[1].disk);
+	const struct control_request fail = leg_command(1, LEG_OUT, &label.legs[1].disk);
 
 	(void)state;
 	writes_wait_from_superblock(cluster, 2);
@@ -515,7 +515,7 @@ static void a_failure_waits_for_a_superblock_that_is_in_flight(void **state)
 
 static void a_leader_whose_slot_was_recovered_loses_a_disk_while_it_deactivates(void **state)
 {
-	const struct command deactivation = {.type = COMMAND_DEACTIVATE, .name = MIRROR};
+	const struct control_request deactivation = {.type = CONTROL_DEACTIVATE, .name = MIRROR};
 	struct small_cluster *cluster = cluster_new(true);
 
 	(void)state;

@@ -26,9 +26,9 @@ static struct uuid prepare_replacement(struct small_cluster *cluster)
  */
 static void new_disk_is_rebuilt_if_the_leader_deactivates_and_the_proposer_dies(void **state)
 {
-	const struct command deactivation = {.type = COMMAND_DEACTIVATE, .name = MIRROR};
+	const struct control_request deactivation = {.type = CONTROL_DEACTIVATE, .name = MIRROR};
 	struct small_cluster *cluster = cluster_new(true);
-	struct command replacement;
+	struct control_request replacement;
 	struct uuid disk;
 
 	(void)state;
@@ -64,9 +64,9 @@ static void new_disk_is_rebuilt_if_the_leader_deactivates_and_the_proposer_dies(
 /* Node 2 has taken node 1 for dead, recovered its slot and left. If node 1 led while it deactivates, no slot would await a vote. */
 static void new_disk_is_rebuilt_if_the_slot_of_the_leader_was_recovered(void **state)
 {
-	const struct command deactivation = {.type = COMMAND_DEACTIVATE, .name = MIRROR};
+	const struct control_request deactivation = {.type = CONTROL_DEACTIVATE, .name = MIRROR};
 	struct small_cluster *cluster = cluster_new(true);
-	struct command replacement;
+	struct control_request replacement;
 	struct uuid disk;
 
 	(void)state;
@@ -111,7 +111,7 @@ static void new_disk_is_rebuilt_if_the_slot_of_the_leader_was_recovered(void **s
  */
 static void slot_is_written_to_a_disk_that_joined_during_activation(void **state)
 {
-	const struct command activation = {.type = COMMAND_ACTIVATE, .name = MIRROR};
+	const struct control_request activation = {.type = CONTROL_ACTIVATE, .name = MIRROR};
 	struct small_cluster *cluster = cluster_new(true);
 	struct uuid disk;
 
@@ -157,7 +157,7 @@ static void a_node_that_stops_after_its_vote_records_its_last_writes(void **stat
 {
 	struct small_cluster *cluster = cluster_new(true);
 	struct superblock label = label_on_disk(cluster, 0);
-	struct command re_add = leg_command(1, LEG_BUILDING, &label.legs[1].disk);
+	struct control_request re_add = leg_command(1, LEG_BUILDING, &label.legs[1].disk);
 
 	(void)state;
 	for (node_id_t node = 1; node <= 3; node++)

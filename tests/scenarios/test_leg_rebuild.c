@@ -7,7 +7,7 @@
 static void a_leg_that_comes_back_gets_what_it_lacks(void **state)
 {
 	struct small_cluster *cluster = cluster_new(true);
-	struct command back = {.type = COMMAND_CHANGE_LEG, .name = MIRROR};
+	struct control_request back = {.type = CONTROL_CHANGE_LEG, .name = MIRROR};
 	struct work before;
 
 	(void)state;
@@ -136,7 +136,7 @@ static void a_suspended_mirror_goes_on_when_a_leg_has_joined(void **state)
 {
 	struct small_cluster *cluster = cluster_new(true);
 	struct superblock label = label_on_disk(cluster, 0);
-	const struct command back = leg_command(1, LEG_BUILDING, &label.legs[1].disk);
+	const struct control_request back = leg_command(1, LEG_BUILDING, &label.legs[1].disk);
 
 	(void)state;
 	for (node_id_t node = 1; node <= CLUSTER_NODES; node++)
@@ -161,9 +161,9 @@ static void a_suspended_mirror_goes_on_when_a_leg_has_joined(void **state)
 /* While nodes are asked to agree writes wait, and a silent node never agrees. */
 static void a_leg_returns_when_no_node_is_silent(void **state)
 {
-	struct command back = {.type = COMMAND_CHANGE_LEG,
-			       .name = MIRROR,
-			       .change = {.wanted = true, .leg = 1, .state = LEG_BUILDING}};
+	struct control_request back = {.type = CONTROL_CHANGE_LEG,
+				       .name = MIRROR,
+				       .change = {.wanted = true, .leg = 1, .state = LEG_BUILDING}};
 	struct small_cluster *cluster = cluster_new(true);
 	struct superblock label = label_on_disk(cluster, 0);
 
@@ -250,7 +250,7 @@ static void a_mirror_learns_what_a_leg_is_before_that_becomes_good(void **state)
 {
 	struct small_cluster *cluster = cluster_new(true);
 	struct superblock label = label_on_disk(cluster, 0);
-	const struct command back = leg_command(1, LEG_BUILDING, &label.legs[1].disk);
+	const struct control_request back = leg_command(1, LEG_BUILDING, &label.legs[1].disk);
 	struct work before;
 	luid_t table;
 
@@ -376,8 +376,8 @@ static void what_is_written_without_a_disk_stays(bool returns)
 {
 	struct small_cluster *cluster = cluster_new(true);
 	struct superblock label = label_on_disk(cluster, 0);
-	const struct command back = {
-	    .type = COMMAND_CHANGE_LEG,
+	const struct control_request back = {
+	    .type = CONTROL_CHANGE_LEG,
 	    .name = MIRROR,
 	    .change = {.wanted = true, .leg = 0, .state = LEG_BUILDING, .disk = label.legs[0].disk},
 	};
@@ -434,7 +434,7 @@ static void a_disk_that_returns_does_not_count_before_it_is_complete(void **stat
 {
 	struct small_cluster *cluster = cluster_new(true);
 	const struct superblock label = label_on_disk(cluster, 0);
-	const struct command back = leg_command(0, LEG_BUILDING, &label.legs[0].disk);
+	const struct control_request back = leg_command(0, LEG_BUILDING, &label.legs[0].disk);
 
 	(void)state;
 	activate(cluster, 1);
@@ -498,7 +498,7 @@ static void a_disk_that_dies_while_it_joins_goes_out(void **state)
 {
 	struct small_cluster *cluster = cluster_new(true);
 	struct superblock label = label_on_disk(cluster, 0);
-	const struct command back = leg_command(1, LEG_BUILDING, &label.legs[1].disk);
+	const struct control_request back = leg_command(1, LEG_BUILDING, &label.legs[1].disk);
 
 	(void)state;
 	activate(cluster, 1);

@@ -22,9 +22,9 @@ static struct uuid disk_is_new(struct small_cluster *cluster, unsigned leg)
 /* Node 2 does not see the new disk at first. */
 static void a_replacement_that_was_given_up_can_be_tried_again(void **state)
 {
-	struct command replace = {.type = COMMAND_CHANGE_LEG,
-				  .name = MIRROR,
-				  .change = {.wanted = true, .leg = 1, .state = LEG_BUILDING}};
+	struct control_request replace = {.type = CONTROL_CHANGE_LEG,
+					  .name = MIRROR,
+					  .change = {.wanted = true, .leg = 1, .state = LEG_BUILDING}};
 	const char *text;
 	struct small_cluster *cluster = cluster_new(true);
 	struct superblock label = label_on_disk(cluster, 0);
@@ -59,7 +59,7 @@ static void a_leader_that_aborts_a_replacement_schedules_all_regions(void **stat
 {
 	struct small_cluster *cluster = cluster_new(true);
 	struct superblock label = label_on_disk(cluster, 0);
-	struct command change = leg_command(1, LEG_OUT, &label.legs[1].disk);
+	struct control_request change = leg_command(1, LEG_OUT, &label.legs[1].disk);
 
 	(void)state;
 	activate(cluster, 2);
@@ -71,7 +71,7 @@ static void a_leader_that_aborts_a_replacement_schedules_all_regions(void **stat
 	change = leg_command(1, LEG_BUILDING, &label.legs[1].disk);
 	command_begins(cluster, 2, &change);
 	pass_ms(cluster, 1000);
-	command_begins(cluster, 1, &(struct command){.type = COMMAND_ACTIVATE, .name = MIRROR});
+	command_begins(cluster, 1, &(struct control_request){.type = CONTROL_ACTIVATE, .name = MIRROR});
 	pass_ms(cluster, 15000);
 	label = label_on_disk(cluster, 0);
 	assert_false(label.proposal.wanted);
@@ -145,7 +145,7 @@ static struct small_cluster *cluster_without_leg_1(struct uuid *ret_disk)
 
 static void replacement_asked(struct small_cluster *cluster, node_id_t node, const struct uuid *disk)
 {
-	const struct command change = leg_command(1, LEG_BUILDING, disk);
+	const struct control_request change = leg_command(1, LEG_BUILDING, disk);
 
 	command_begins(cluster, node, &change);
 }
@@ -242,7 +242,7 @@ static void the_former_disk_is_resynced_after_an_aborted_replacement(void **stat
 
 static void a_new_disk_is_copied_after_a_power_cut(void **state)
 {
-	const struct command begin = {.type = COMMAND_ACTIVATE, .name = MIRROR};
+	const struct control_request begin = {.type = CONTROL_ACTIVATE, .name = MIRROR};
 	struct uuid disk;
 	struct small_cluster *cluster = cluster_without_leg_1(&disk);
 
@@ -262,8 +262,8 @@ static void a_new_disk_is_copied_after_a_power_cut(void **state)
 /* Its dirt was taken over when it left, and its next life has none. */
 static void a_new_disk_is_copied_though_the_leader_has_left_and_returned(void **state)
 {
-	const struct command begin = {.type = COMMAND_ACTIVATE, .name = MIRROR};
-	const struct command end = {.type = COMMAND_DEACTIVATE, .name = MIRROR};
+	const struct control_request begin = {.type = CONTROL_ACTIVATE, .name = MIRROR};
+	const struct control_request end = {.type = CONTROL_DEACTIVATE, .name = MIRROR};
 	struct uuid disk;
 	struct small_cluster *cluster = cluster_without_leg_1(&disk);
 
@@ -305,8 +305,8 @@ static void a_node_without_the_good_leg_does_not_hold_up_a_new_disk(void **state
 /* The only node gives up the mirror while its request for the disk is on the way, and cannot write its header for a moment. */
 static void a_new_disk_does_not_join_while_the_only_node_leaves(void **state)
 {
-	const struct command begin = {.type = COMMAND_ACTIVATE, .name = MIRROR};
-	const struct command end = {.type = COMMAND_DEACTIVATE, .name = MIRROR};
+	const struct control_request begin = {.type = CONTROL_ACTIVATE, .name = MIRROR};
+	const struct control_request end = {.type = CONTROL_DEACTIVATE, .name = MIRROR};
 	struct uuid disk;
 	struct small_cluster *cluster = cluster_without_leg_1(&disk);
 
@@ -336,7 +336,7 @@ static void a_new_disk_does_not_join_while_the_only_node_leaves(void **state)
 /* Node 1 leads, and its disks are slow. Node 2 has asked for the new size, and dies before the label says it. */
 static void what_is_new_is_copied_though_the_node_that_asked_is_dead(void **state)
 {
-	const struct command grow = {.type = COMMAND_GROW, .name = MIRROR};
+	const struct control_request grow = {.type = CONTROL_GROW, .name = MIRROR};
 	struct small_cluster *cluster = cluster_new(true);
 	struct superblock label;
 
@@ -398,7 +398,7 @@ static void a_re_add_copies_what_the_proposer_did_not_know(void **state)
 {
 	struct small_cluster *cluster = cluster_new(true);
 	struct superblock label = label_on_disk(cluster, 0);
-	struct command re_add = leg_command(1, LEG_BUILDING, &label.legs[1].disk);
+	struct control_request re_add = leg_command(1, LEG_BUILDING, &label.legs[1].disk);
 
 	(void)state;
 	activate(cluster, 1);

@@ -31,7 +31,7 @@ static void a_mirror_that_is_deactivated_leaves_nothing(void **state)
 
 static void a_mirror_in_use_stays_and_can_be_deactivated_later(void **state)
 {
-	const struct command command_deactivate = {.type = COMMAND_DEACTIVATE, .name = MIRROR};
+	const struct control_request command_deactivate = {.type = CONTROL_DEACTIVATE, .name = MIRROR};
 	struct small_cluster *cluster = cluster_new(true);
 	struct core_status *status;
 
@@ -50,7 +50,7 @@ static void a_mirror_in_use_stays_and_can_be_deactivated_later(void **state)
 /* Pacemaker gives up a start that takes too long, and then stops what may have begun. */
 static void an_activation_that_waits_can_be_ended(void **state)
 {
-	const struct command begin = {.type = COMMAND_ACTIVATE, .name = MIRROR};
+	const struct control_request begin = {.type = CONTROL_ACTIVATE, .name = MIRROR};
 	struct small_cluster *cluster = cluster_new(true);
 	uint64_t answers;
 
@@ -75,7 +75,7 @@ static void an_activation_that_waits_can_be_ended(void **state)
 /* The next daemon does not see the disks, and Pacemaker ends what may have begun. Later leg 1 fails. */
 static void a_deactivation_does_not_leave_a_header_that_others_wait_for(void **state)
 {
-	const struct command end = {.type = COMMAND_DEACTIVATE, .name = MIRROR};
+	const struct control_request end = {.type = CONTROL_DEACTIVATE, .name = MIRROR};
 	struct small_cluster *cluster = killed_while_it_activates();
 
 	(void)state;
@@ -135,7 +135,7 @@ static void a_node_begins_though_its_marks_cannot_be_read_from_one_leg(void **st
 /* Leg 0 goes out as soon as the silent node 2 is known to be dead. Node 3 begins meanwhile, and cannot reach leg 1. */
 static void a_node_that_loses_its_disk_before_it_has_devices_begins_when_it_is_back(void **state)
 {
-	const struct command begin = {.type = COMMAND_ACTIVATE, .name = MIRROR};
+	const struct control_request begin = {.type = CONTROL_ACTIVATE, .name = MIRROR};
 	struct small_cluster *cluster = cluster_new(true);
 
 	(void)state;
@@ -159,8 +159,8 @@ static void a_node_that_loses_its_disk_before_it_has_devices_begins_when_it_is_b
 /* Node 2 cannot write to leg 1, and waits until that is out. Node 1 dies before it has agreed. */
 static void a_node_that_leaves_waits_for_no_dead_one(void **state)
 {
-	const struct command end = {.type = COMMAND_DEACTIVATE, .name = MIRROR};
-	const struct command confirm = {.type = COMMAND_CONFIRM_DEAD, .node = 1};
+	const struct control_request end = {.type = CONTROL_DEACTIVATE, .name = MIRROR};
+	const struct control_request confirm = {.type = CONTROL_CONFIRM_DEAD, .node = 1};
 	struct small_cluster *cluster = cluster_new(true);
 	uint64_t answers;
 
@@ -183,7 +183,7 @@ static void a_node_that_leaves_waits_for_no_dead_one(void **state)
 /* Node 3 waits for quorum, or for DLM, and nobody sees that on the disks. */
 static void a_mirror_that_is_destroyed_meanwhile_is_not_activated(void **state)
 {
-	const struct command begin = {.type = COMMAND_ACTIVATE, .name = MIRROR};
+	const struct control_request begin = {.type = CONTROL_ACTIVATE, .name = MIRROR};
 	struct small_cluster *cluster = cluster_new(true);
 	struct superblock label = label_on_disk(cluster, 0);
 
@@ -204,8 +204,8 @@ static void a_mirror_that_is_destroyed_meanwhile_is_not_activated(void **state)
 /* Nobody writes, so nobody knows that leg 1 is dead, until an administrator wants the mirror on one more node. */
 static void a_node_begins_though_a_disk_has_died_unnoticed(void **state)
 {
-	const struct command begin = {.type = COMMAND_ACTIVATE, .name = MIRROR};
-	const struct command degraded = {.type = COMMAND_ACTIVATE, .name = MIRROR, .degraded = true};
+	const struct control_request begin = {.type = CONTROL_ACTIVATE, .name = MIRROR};
+	const struct control_request degraded = {.type = CONTROL_ACTIVATE, .name = MIRROR, .degraded = true};
 	struct small_cluster *cluster = cluster_new(true);
 
 	(void)state;

@@ -8,8 +8,8 @@
  * node sees leg 0 alone, and its label does not say so. */
 static void one_disk_is_given_up_and_found_again(node_id_t writer, node_id_t lone)
 {
-	const struct command begin = {.type = COMMAND_ACTIVATE, .name = MIRROR};
-	const struct command degraded = {.type = COMMAND_ACTIVATE, .name = MIRROR, .degraded = true};
+	const struct control_request begin = {.type = CONTROL_ACTIVATE, .name = MIRROR};
+	const struct control_request degraded = {.type = CONTROL_ACTIVATE, .name = MIRROR, .degraded = true};
 	struct small_cluster *cluster = cluster_new(true);
 
 	activate(cluster, writer);
@@ -42,8 +42,8 @@ static void nobody_begins_with_a_disk_that_others_have_given_up(void **state)
 /* The power fails everywhere. Node 1 and leg 0 never return. */
 static void a_mirror_goes_on_after_a_node_and_a_disk_are_lost_together(void **state)
 {
-	const struct command degraded = {.type = COMMAND_ACTIVATE, .name = MIRROR, .degraded = true};
-	const struct command confirm = {.type = COMMAND_CONFIRM_DEAD, .node = 1};
+	const struct control_request degraded = {.type = CONTROL_ACTIVATE, .name = MIRROR, .degraded = true};
+	const struct control_request confirm = {.type = CONTROL_CONFIRM_DEAD, .node = 1};
 	struct small_cluster *cluster = cluster_new(true);
 
 	(void)state;
@@ -67,7 +67,7 @@ static void a_mirror_goes_on_after_a_node_and_a_disk_are_lost_together(void **st
  * is restarted. In that moment an administrator tells node 2 that leg 0 is lost. */
 static void a_disk_is_not_given_up_while_a_daemon_that_uses_it_restarts(void **state)
 {
-	const struct command degraded = {.type = COMMAND_ACTIVATE, .name = MIRROR, .degraded = true};
+	const struct control_request degraded = {.type = CONTROL_ACTIVATE, .name = MIRROR, .degraded = true};
 	struct small_cluster *cluster = cluster_new(true);
 
 	(void)state;
@@ -92,8 +92,9 @@ static void a_disk_is_not_given_up_while_a_daemon_that_uses_it_restarts(void **s
  * administrator calls that lost. */
 static void a_disk_that_others_use_is_not_lost(void **state)
 {
-	const struct command degraded = {.type = COMMAND_ACTIVATE, .name = MIRROR, .degraded = true};
-	const struct command pause = {.type = COMMAND_COPY_PAUSE}, go_on = {.type = COMMAND_COPY_RESUME};
+	const struct control_request degraded = {.type = CONTROL_ACTIVATE, .name = MIRROR, .degraded = true};
+	const struct control_request pause = {.type = CONTROL_COPY_PAUSE},
+				     go_on = {.type = CONTROL_COPY_RESUME};
 	struct small_cluster *cluster = cluster_new(true);
 
 	(void)state;
@@ -119,7 +120,7 @@ static void a_disk_that_others_use_is_not_lost(void **state)
 /* Leg 1 is out when node 3 begins to wait for quorum. Then it returns, and leg 0 dies. */
 static void a_node_that_has_waited_for_quorum_begins_with_the_disk_that_is_left(void **state)
 {
-	const struct command begin = {.type = COMMAND_ACTIVATE, .name = MIRROR};
+	const struct control_request begin = {.type = CONTROL_ACTIVATE, .name = MIRROR};
 	struct small_cluster *cluster = cluster_new(true);
 	struct superblock label = label_on_disk(cluster, 0);
 
@@ -164,8 +165,8 @@ static void nobody_writes_to_a_disk_that_was_given_up(void **state)
 /* Node 3 and leg 1 stand in one room, and the power fails there. The mirror was active on node 3 alone. */
 static void a_mirror_goes_on_when_one_room_is_lost(void **state)
 {
-	const struct command degraded = {.type = COMMAND_ACTIVATE, .name = MIRROR, .degraded = true};
-	const struct command confirm = {.type = COMMAND_CONFIRM_DEAD, .node = 3};
+	const struct control_request degraded = {.type = CONTROL_ACTIVATE, .name = MIRROR, .degraded = true};
+	const struct control_request confirm = {.type = CONTROL_CONFIRM_DEAD, .node = 3};
 	struct small_cluster *cluster = cluster_new(true);
 
 	(void)state;
@@ -186,8 +187,8 @@ static void a_mirror_goes_on_when_one_room_is_lost(void **state)
  * it go on with that one. Node 2 sees leg 1 alone, and its label does not say so. */
 static void a_mirror_that_stood_goes_on_with_one_disk_and_no_other_node_with_the_other(void **state)
 {
-	const struct command begin = {.type = COMMAND_ACTIVATE, .name = MIRROR};
-	const struct command degraded = {.type = COMMAND_ACTIVATE, .name = MIRROR, .degraded = true};
+	const struct control_request begin = {.type = CONTROL_ACTIVATE, .name = MIRROR};
+	const struct control_request degraded = {.type = CONTROL_ACTIVATE, .name = MIRROR, .degraded = true};
 	struct small_cluster *cluster = cluster_new(true);
 
 	(void)state;
@@ -217,7 +218,7 @@ static void a_mirror_that_stood_goes_on_with_one_disk_and_no_other_node_with_the
 /* The power fails everywhere, and leg 1 with it. An administrator tells all nodes at once to go on without. */
 static void all_nodes_may_be_told_at_once_that_a_disk_is_lost(void **state)
 {
-	const struct command degraded = {.type = COMMAND_ACTIVATE, .name = MIRROR, .degraded = true};
+	const struct control_request degraded = {.type = CONTROL_ACTIVATE, .name = MIRROR, .degraded = true};
 	struct small_cluster *cluster = cluster_new(true);
 
 	(void)state;
@@ -240,7 +241,7 @@ static void all_nodes_may_be_told_at_once_that_a_disk_is_lost(void **state)
 /* Each sees another disk, and the daemon of node 1 is being replaced when node 2 is told to go on without leg 0. */
 static void nobody_begins_with_the_other_disk_while_a_daemon_is_replaced(void **state)
 {
-	const struct command degraded = {.type = COMMAND_ACTIVATE, .name = MIRROR, .degraded = true};
+	const struct control_request degraded = {.type = CONTROL_ACTIVATE, .name = MIRROR, .degraded = true};
 	struct small_cluster *cluster = cluster_new(true);
 	struct answer one, two;
 
@@ -264,7 +265,7 @@ static void nobody_begins_with_the_other_disk_while_a_daemon_is_replaced(void **
 /* Nobody writes, so node 1 does not notice that leg 1 is lost. */
 static void a_disk_that_nobody_uses_can_be_lost(void **state)
 {
-	const struct command degraded = {.type = COMMAND_ACTIVATE, .name = MIRROR, .degraded = true};
+	const struct control_request degraded = {.type = CONTROL_ACTIVATE, .name = MIRROR, .degraded = true};
 	struct small_cluster *cluster = cluster_new(true);
 	int error = 0;
 
@@ -282,7 +283,7 @@ static void a_disk_that_nobody_uses_can_be_lost(void **state)
 /* Node 3 has just said that it is active when it loses its way to the disk that stays. */
 static void a_node_that_begins_without_the_disk_that_stays_holds_up_nobody(void **state)
 {
-	const struct command begin = {.type = COMMAND_ACTIVATE, .name = MIRROR};
+	const struct control_request begin = {.type = CONTROL_ACTIVATE, .name = MIRROR};
 	struct small_cluster *cluster = cluster_new(true);
 
 	(void)state;

@@ -60,11 +60,12 @@ static void foreign_disk_is_made(struct small_cluster *cluster)
 	store(cluster, &own);
 }
 
-static int tell(struct small_cluster *cluster, enum command_type type, const char *name)
+static int tell(struct small_cluster *cluster, enum control_request_type type, const char *name)
 {
+	const struct control_request request = command_for(type, name);
 	const char *text;
 
-	return command(cluster, 1, &(struct command){.type = type, .name = name}, &text);
+	return command(cluster, 1, &request, &text);
 }
 
 static void assert_only_mirror_is(struct small_cluster *cluster, const char *name)
@@ -86,19 +87,19 @@ static void advice_for_an_ambiguous_name_activates_the_complete_mirror(void **st
 	text = refusal(*state, 1);
 	assert_non_null(strstr(text, FOREIGN " on /dev/snapshot"));
 	assert_string_equal(strstr(text, "mirrorlogctl activate "), "mirrorlogctl activate " OWN);
-	assert_int_equal(tell(*state, COMMAND_ACTIVATE, OWN), 0);
+	assert_int_equal(tell(*state, CONTROL_ACTIVATE, OWN), 0);
 	assert_only_mirror_is(*state, MIRROR);
 	assert_string_equal(last_plan_of(*state, 1).name, MIRROR);
 	writes(*state, 1, 3);
-	assert_int_equal(tell(*state, COMMAND_ACTIVATE, OWN), 0);
-	assert_int_equal(tell(*state, COMMAND_ACTIVATE, MIRROR), 0);
-	assert_int_equal(tell(*state, COMMAND_DEACTIVATE, OWN), 0);
+	assert_int_equal(tell(*state, CONTROL_ACTIVATE, OWN), 0);
+	assert_int_equal(tell(*state, CONTROL_ACTIVATE, MIRROR), 0);
+	assert_int_equal(tell(*state, CONTROL_DEACTIVATE, OWN), 0);
 }
 
 static void refusal_repeats_the_uuid(void **state)
 {
 	leg_fails(*state, 1, NODE_NONE, true);
-	assert_int_equal(tell(*state, COMMAND_ACTIVATE, OWN), -EINVAL);
+	assert_int_equal(tell(*state, CONTROL_ACTIVATE, OWN), -EINVAL);
 	assert_non_null(strstr(last_answer_of(*state, 1), "mirrorlogctl activate " OWN " --degraded"));
 }
 
@@ -107,8 +108,8 @@ static void name_and_uuid_at_once_make_one_mirror(void **state)
 {
 	disk_is_renamed(*state, 0, "other");
 	searches_wait(*state, true);
-	command_begins(*state, 1, &(struct command){.type = COMMAND_ACTIVATE, .name = MIRROR});
-	command_begins(*state, 1, &(struct command){.type = COMMAND_ACTIVATE, .name = OWN});
+	command_begins(*state, 1, &(struct control_request){.type = CONTROL_ACTIVATE, .name = MIRROR});
+	command_begins(*state, 1, &(struct control_request){.type = CONTROL_ACTIVATE, .name = OWN});
 	searches_wait(*state, false);
 	searches_end(*state);
 	pass_ms(*state, 10000);
@@ -121,7 +122,7 @@ static void name_of_an_active_mirror_is_not_taken_twice(void **state)
 	disk_is_renamed(*state, 0, MIRROR "1");
 	disk_is_renamed(*state, 1, MIRROR "1");
 	activate_mirror(*state, 1, 1);
-	assert_int_equal(tell(*state, COMMAND_ACTIVATE, OWN), -EINVAL);
+	assert_int_equal(tell(*state, CONTROL_ACTIVATE, OWN), -EINVAL);
 	assert_non_null(strstr(last_answer_of(*state, 1), SECOND));
 	assert_non_null(strstr(last_answer_of(*state, 1), "mirrorlogctl rename " OWN));
 	assert_only_mirror_is(*state, MIRROR "1");
@@ -168,7 +169,7 @@ static void interrupted_activation_continues_beside_a_foreign_disk(void **state)
 
 	foreign_disk_is_made(*state);
 	writes_of_node_wait(*state, 1);
-	command_begins(*state, 1, &(struct command){.type = COMMAND_ACTIVATE, .name = MIRROR});
+	command_begins(*state, 1, &(struct control_request){.type = CONTROL_ACTIVATE, .name = MIRROR});
 	node_kill_daemon(*state, 1);
 	writes_wait(*state, false);
 	assert_int_equal(header_on_disk(*state, 0, 1).state, SLOT_IN_USE);

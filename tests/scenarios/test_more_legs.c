@@ -26,12 +26,12 @@ static void two_legs_are_rebuilt_at_once(void **state)
 	struct small_cluster *cluster = cluster_with_legs(2);
 
 	(void)state;
-	succeeds(cluster, 1, (struct command){.type = COMMAND_COPY_PAUSE});
+	succeeds(cluster, 1, (struct control_request){.type = CONTROL_COPY_PAUSE});
 	succeeds(cluster, 1, addition_of(cluster, 2));
 	succeeds(cluster, 2, addition_of(cluster, 3));
 	writes_byte(cluster, 3, 5, 0xab);
 	assert_legs(cluster, "ggbb");
-	succeeds(cluster, 1, (struct command){.type = COMMAND_COPY_RESUME});
+	succeeds(cluster, 1, (struct control_request){.type = CONTROL_COPY_RESUME});
 	await_legs(cluster, "gggg");
 	for (unsigned leg = 1; leg < LEGS; leg++)
 		assert_memory_equal(data_on_disk(cluster, leg, 0), data_on_disk(cluster, 0, 0),
@@ -42,7 +42,7 @@ static void two_legs_are_rebuilt_at_once(void **state)
 static void fifth_leg_is_refused(void **state)
 {
 	struct small_cluster *cluster = cluster_with_legs(4);
-	const struct command addition = leg_command(LEGS, LEG_BUILDING, &(struct uuid){{0x77}});
+	const struct control_request addition = leg_command(LEGS, LEG_BUILDING, &(struct uuid){{0x77}});
 
 	(void)state;
 	assert_int_not_equal(command(cluster, 1, &addition, NULL), 0);
@@ -91,7 +91,7 @@ static void source_can_be_removed_and_does_not_return(void **state)
 static void last_leg_in_sync_is_not_removed(void **state)
 {
 	struct small_cluster *cluster = cluster_with_legs(3);
-	const struct command removal = removal_of(cluster, 0);
+	const struct control_request removal = removal_of(cluster, 0);
 
 	(void)state;
 	succeeds(cluster, 1, change_of(cluster, 1, LEG_OUT));
@@ -122,7 +122,7 @@ static void second_of_two_legs_stays_listed_without_a_disk(void **state)
 static void command_with_an_outdated_number_removes_no_other_leg(void **state)
 {
 	struct small_cluster *cluster = cluster_with_legs(4);
-	const struct command removal = removal_of(cluster, 2);
+	const struct control_request removal = removal_of(cluster, 2);
 
 	(void)state;
 	succeeds(cluster, 1, removal_of(cluster, 1));
@@ -137,7 +137,7 @@ static struct small_cluster *cluster_that_replaces(unsigned leg)
 	struct small_cluster *cluster = cluster_with_legs(2);
 
 	writes_byte(cluster, 3, 5, 0xab);
-	succeeds(cluster, 1, (struct command){.type = COMMAND_COPY_PAUSE});
+	succeeds(cluster, 1, (struct control_request){.type = CONTROL_COPY_PAUSE});
 	succeeds(cluster, 2, replacement_of(cluster, leg, 2));
 	pass_ms(cluster, 5000);
 	assert_legs(cluster, "ggb");
@@ -146,7 +146,7 @@ static struct small_cluster *cluster_that_replaces(unsigned leg)
 
 static void copying_resumes(struct small_cluster *cluster)
 {
-	succeeds(cluster, 3, (struct command){.type = COMMAND_COPY_RESUME});
+	succeeds(cluster, 3, (struct control_request){.type = CONTROL_COPY_RESUME});
 }
 
 static void replaced_leg_leaves_when_the_new_one_is_in_sync(void **state)
@@ -225,12 +225,12 @@ static void replacement_continues_when_the_new_disk_is_re_added(void **state)
 	cluster_free(cluster);
 }
 
-static const struct command RESERVE = {.type = COMMAND_RESERVE, .name = MIRROR};
+static const struct control_request RESERVE = {.type = CONTROL_RESERVE, .name = MIRROR};
 
 /* Node 1 prepares a disk for the failed leg 2, whose number then passes to the failed leg 3. */
-static struct command addition_overtaken_by_removal(struct small_cluster *cluster)
+static struct control_request addition_overtaken_by_removal(struct small_cluster *cluster)
 {
-	struct command stale;
+	struct control_request stale;
 
 	succeeds(cluster, 1, change_of(cluster, 2, LEG_OUT));
 	succeeds(cluster, 1, change_of(cluster, 3, LEG_OUT));
@@ -244,7 +244,7 @@ static struct command addition_overtaken_by_removal(struct small_cluster *cluste
 static void removal_ends_a_command_that_prepares_a_disk(void **state)
 {
 	struct small_cluster *cluster = cluster_with_legs(4);
-	const struct command stale = addition_overtaken_by_removal(cluster);
+	const struct control_request stale = addition_overtaken_by_removal(cluster);
 	const char *text = "";
 
 	(void)state;
@@ -261,7 +261,7 @@ static void removal_ends_a_command_that_prepares_a_disk(void **state)
 static void disk_does_not_join_under_a_number_from_before_a_daemon_restart(void **state)
 {
 	struct small_cluster *cluster = cluster_with_legs(4);
-	const struct command stale = addition_overtaken_by_removal(cluster);
+	const struct control_request stale = addition_overtaken_by_removal(cluster);
 	const char *text = "";
 
 	(void)state;

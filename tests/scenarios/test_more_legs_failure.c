@@ -204,9 +204,9 @@ static unsigned await_healing(struct small_cluster *cluster)
 
 static void heal(struct small_cluster *cluster, unsigned leg)
 {
-	struct command re_add = change_of(cluster, leg, LEG_BUILDING);
+	struct control_request re_add = change_of(cluster, leg, LEG_BUILDING);
 
-	re_add.automatic = true;
+	re_add.type = CONTROL_HEAL_LEG;
 	succeeds(cluster, 1, re_add);
 	heal_ends(cluster, 1, 0);
 	pass_ms(cluster, INTERVAL_MS);
@@ -215,7 +215,7 @@ static void heal(struct small_cluster *cluster, unsigned leg)
 static struct small_cluster *cluster_that_heals(void)
 {
 	struct small_cluster *cluster = cluster_with_legs(3);
-	struct command set = {.type = COMMAND_SET, .name = MIRROR};
+	struct control_request set = {.type = CONTROL_SET, .name = MIRROR};
 
 	settings_change_set(&set.settings, SETTING_RE_ADD_AFTER, 5);
 	succeeds(cluster, 1, set);
@@ -254,14 +254,14 @@ static void disk_that_stays_away_does_not_hold_up_the_healing_of_another(void **
 static void only_the_leg_with_an_error_is_healed(void **state)
 {
 	struct small_cluster *cluster = cluster_that_heals();
-	struct command re_add = change_of(cluster, 1, LEG_BUILDING);
+	struct control_request re_add = change_of(cluster, 1, LEG_BUILDING);
 
 	(void)state;
 	succeeds(cluster, 1, change_of(cluster, 1, LEG_OUT));
 	leg_fails(cluster, 2, NODE_NONE, true);
 	await_legs(cluster, "goo");
 	leg_fails(cluster, 2, NODE_NONE, false);
-	re_add.automatic = true;
+	re_add.type = CONTROL_HEAL_LEG;
 	assert_int_equal(command(cluster, 2, &re_add, NULL), -EBUSY);
 	assert_int_equal(await_healing(cluster), 2);
 	heal(cluster, 2);
@@ -274,7 +274,7 @@ static void only_the_leg_with_an_error_is_healed(void **state)
 static void source_fails_before_a_removed_leg_has_left_the_tables(void **state)
 {
 	struct small_cluster *cluster = cluster_with_legs(3);
-	const struct command removal = removal_of(cluster, 2);
+	const struct control_request removal = removal_of(cluster, 2);
 
 	(void)state;
 	node_hangs(cluster, 3);
@@ -299,7 +299,7 @@ static void source_fails_before_a_removed_leg_has_left_the_tables(void **state)
 static void command_does_not_hide_an_error_of_its_leg(void **state)
 {
 	struct small_cluster *cluster = cluster_with_legs(3);
-	const struct command failure = change_of(cluster, 2, LEG_OUT);
+	const struct control_request failure = change_of(cluster, 2, LEG_OUT);
 
 	(void)state;
 	flushes_wait(cluster, true);
@@ -319,7 +319,7 @@ static void command_does_not_hide_an_error_of_its_leg(void **state)
 static void removal_of_a_failed_leg_does_not_wait_for_a_node(void **state)
 {
 	struct small_cluster *cluster = cluster_with_legs(3);
-	const struct command removal = removal_of(cluster, 2);
+	const struct control_request removal = removal_of(cluster, 2);
 	const char *text = "";
 
 	(void)state;

@@ -106,13 +106,13 @@ static void write_of_a_dead_node_is_copied_to_all_legs_during_a_rebuild(void **s
 	struct small_cluster *cluster = cluster_with_legs(2);
 
 	(void)state;
-	succeeds(cluster, 1, (struct command){.type = COMMAND_COPY_PAUSE});
+	succeeds(cluster, 1, (struct control_request){.type = CONTROL_COPY_PAUSE});
 	succeeds(cluster, 1, addition_of(cluster, 2));
 	writes(cluster, 3, 20);
 	*data_on_disk(cluster, 0, 20) = 0xee;
 	node_crashes(cluster, 3);
 	pass_ms(cluster, 5000);
-	succeeds(cluster, 1, (struct command){.type = COMMAND_COPY_RESUME});
+	succeeds(cluster, 1, (struct control_request){.type = CONTROL_COPY_RESUME});
 	await_legs(cluster, "ggg");
 	assert_byte_on(cluster, 0x7, 20, 0xee);
 	cluster_free(cluster);
@@ -120,7 +120,8 @@ static void write_of_a_dead_node_is_copied_to_all_legs_during_a_rebuild(void **s
 
 static const char *verify_and_repair(struct small_cluster *cluster)
 {
-	succeeds(cluster, 1, (struct command){.type = COMMAND_VERIFY, .name = MIRROR, .repair = true});
+	succeeds(cluster, 1,
+		 (struct control_request){.type = CONTROL_VERIFY, .name = MIRROR, .repair = true});
 	pass_ms(cluster, 5000);
 	return last_answer_of(cluster, 1);
 }
@@ -192,7 +193,8 @@ static void read_repair_turns_to_the_third_leg(void **state)
 static void leg_is_not_in_sync_while_a_node_that_has_left_has_work(void **state)
 {
 	struct small_cluster *cluster = cluster_with_legs(3);
-	const struct command pause = {.type = COMMAND_COPY_PAUSE}, resume = {.type = COMMAND_COPY_RESUME};
+	const struct control_request pause = {.type = CONTROL_COPY_PAUSE},
+				     resume = {.type = CONTROL_COPY_RESUME};
 
 	(void)state;
 	succeeds(cluster, 1, change_of(cluster, 2, LEG_OUT));
@@ -222,12 +224,12 @@ static void leg_is_not_in_sync_while_a_node_that_has_left_has_work(void **state)
 static void verify_ends_when_a_further_leg_comes_into_sync(void **state)
 {
 	struct small_cluster *cluster = cluster_with_legs(3);
-	const struct command verify = {.type = COMMAND_VERIFY, .name = MIRROR};
+	const struct control_request verify = {.type = CONTROL_VERIFY, .name = MIRROR};
 	const char *text = "";
 
 	(void)state;
 	succeeds(cluster, 1, change_of(cluster, 2, LEG_OUT));
-	succeeds(cluster, 1, (struct command){.type = COMMAND_COPY_RATE, .rate_bytes = 4096});
+	succeeds(cluster, 1, (struct control_request){.type = CONTROL_COPY_RATE, .rate_bytes = 4096});
 	command_begins(cluster, 2, &verify);
 	succeeds(cluster, 1, change_of(cluster, 2, LEG_BUILDING));
 	await_legs(cluster, "ggg");

@@ -31,7 +31,7 @@ static void failure_is_widened_to_a_rebuilding_leg_that_a_restarted_daemon_lacks
 
 	(void)state;
 	for (node_id_t node = 1; node <= CLUSTER_NODES; node++)
-		succeeds(cluster, node, (struct command){.type = COMMAND_COPY_PAUSE});
+		succeeds(cluster, node, (struct control_request){.type = CONTROL_COPY_PAUSE});
 	succeeds(cluster, 1, addition_of(cluster, 2));
 	assert_legs(cluster, "ggb");
 	node_kill_daemon(cluster, 3);
@@ -70,7 +70,7 @@ static void other_leg_is_failed_when_a_reconnect_spares_the_source(void **state)
 static void error_replaces_a_command_for_its_leg_before_any_proposal(void **state)
 {
 	struct small_cluster *cluster = cluster_with_legs(3);
-	const struct command removal = removal_of(cluster, 2);
+	const struct control_request removal = removal_of(cluster, 2);
 
 	(void)state;
 	flushes_wait(cluster, true);
@@ -94,7 +94,7 @@ static void ballot_that_fails_on_a_kept_leg_backs_off(void **state)
 
 	(void)state;
 	searches_wait(cluster, true);
-	command_begins(cluster, 1, &(struct command){.type = COMMAND_GROW, .name = MIRROR});
+	command_begins(cluster, 1, &(struct control_request){.type = CONTROL_GROW, .name = MIRROR});
 	leg_fails(cluster, 1, 1, true);
 	leg_fails(cluster, 2, 2, true);
 	pass_ms(cluster, 10000);
@@ -148,7 +148,7 @@ static void grow_is_interrupted(struct small_cluster *cluster)
 {
 	disks_grow(cluster);
 	labels_wait(cluster, 1);
-	command_begins(cluster, 1, &(struct command){.type = COMMAND_GROW, .name = MIRROR});
+	command_begins(cluster, 1, &(struct control_request){.type = CONTROL_GROW, .name = MIRROR});
 	for (unsigned step = 0; !grow_is_accepted(cluster); step++) {
 		assert_true(step < 100);
 		labels_come(cluster);

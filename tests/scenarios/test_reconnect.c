@@ -63,7 +63,7 @@ static void a_table_that_is_introduced_twice_and_resumed_once_is_replaced(void *
 /* A kernel may have written to the source alone, and its mirror was deactivated before anybody has copied that. */
 static void the_source_stays_until_a_reconnect_was_adopted(void **state)
 {
-	const struct command begin = {.type = COMMAND_ACTIVATE, .name = MIRROR};
+	const struct control_request begin = {.type = CONTROL_ACTIVATE, .name = MIRROR};
 	struct small_cluster *cluster = cluster_new(true);
 
 	(void)state;
@@ -137,7 +137,7 @@ static void source_is_lost_in_a_reconnect(struct small_cluster *cluster, bool re
 
 static void give_up_source(struct small_cluster *cluster)
 {
-	const struct command degraded = {.type = COMMAND_ACTIVATE, .name = MIRROR, .degraded = true};
+	const struct control_request degraded = {.type = CONTROL_ACTIVATE, .name = MIRROR, .degraded = true};
 
 	assert_int_equal(command(cluster, 1, &degraded, NULL), 0);
 	pass_ms(cluster, 1000);
@@ -194,7 +194,7 @@ static void write_that_fails_on_the_source_is_retried_after_an_interrupted_recon
 
 static void command_of_an_active_node_lapses_without_quorum(void **state)
 {
-	const struct command degraded = {.type = COMMAND_ACTIVATE, .name = MIRROR, .degraded = true};
+	const struct control_request degraded = {.type = CONTROL_ACTIVATE, .name = MIRROR, .degraded = true};
 	struct small_cluster *cluster = cluster_new(true);
 	struct core_status *status;
 
@@ -234,7 +234,7 @@ static void ctr_is_answered_while_the_helper_of_a_leg_failure_waits_for_it(void 
 /* The suspend that `activate --degraded` needs waits for the reconnect. */
 static void ctr_is_answered_while_a_degraded_activation_suspends_the_mirror(void **state)
 {
-	const struct command degraded = {.type = COMMAND_ACTIVATE, .name = MIRROR, .degraded = true};
+	const struct control_request degraded = {.type = CONTROL_ACTIVATE, .name = MIRROR, .degraded = true};
 	struct small_cluster *cluster = cluster_new(true);
 
 	(void)state;

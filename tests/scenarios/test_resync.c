@@ -57,8 +57,8 @@ static void windows_do_not_grow_over_zeroes(void **state)
 /* A limit keeps windows small. They grow from that size when it ends. */
 static void windows_do_not_grow_unseen(void **state)
 {
-	const struct command rate = {.type = COMMAND_COPY_RATE, .rate_bytes = UINT64_C(1) << 33};
-	const struct command no_rate = {.type = COMMAND_COPY_RATE};
+	const struct control_request rate = {.type = CONTROL_COPY_RATE, .rate_bytes = UINT64_C(1) << 33};
+	const struct control_request no_rate = {.type = CONTROL_COPY_RATE};
 	const struct cluster_shape shape = {.nodes = 1, .mirrors = 1, .regions = 4096};
 	struct small_cluster *cluster = cluster_new_of(&shape);
 	uint32_t usual;
@@ -313,8 +313,8 @@ static void the_rest_is_copied_at_once_though_a_place_cannot_be_read(void **stat
 /* `copy rate 20` is 20 bytes a second. The administrator meant 20M, and says so a minute later. */
 static void a_limit_for_copying_that_was_wrong_ends_with_the_next_one(void **state)
 {
-	const struct command wrong = {.type = COMMAND_COPY_RATE, .rate_bytes = 20};
-	const struct command right = {.type = COMMAND_COPY_RATE, .rate_bytes = 20000000};
+	const struct control_request wrong = {.type = CONTROL_COPY_RATE, .rate_bytes = 20};
+	const struct control_request right = {.type = CONTROL_COPY_RATE, .rate_bytes = 20000000};
 	struct small_cluster *cluster = cluster_new(false);
 
 	(void)state;
@@ -399,7 +399,7 @@ static void a_blocked_write_polls_slowly_while_the_lock_stays(void **state)
 /* Its disks may be closed by the time of the next read. */
 static void a_lock_that_waits_for_another_is_released_when_resync_must_end(void **state)
 {
-	const struct command end = {.type = COMMAND_DEACTIVATE, .name = MIRROR};
+	const struct control_request end = {.type = CONTROL_DEACTIVATE, .name = MIRROR};
 	struct small_cluster *cluster = cluster_new(true);
 	struct slot_header rival;
 

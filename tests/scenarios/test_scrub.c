@@ -6,11 +6,11 @@
 
 #define DAY_S 86400
 
-static const struct command VERIFY = {.type = COMMAND_VERIFY, .name = MIRROR};
-static const struct command SCHEDULED = {.type = COMMAND_VERIFY, .name = MIRROR, .age_s = DAY_S};
-static const struct command CANCEL = {.type = COMMAND_VERIFY_CANCEL, .name = MIRROR};
+static const struct control_request VERIFY = {.type = CONTROL_VERIFY, .name = MIRROR};
+static const struct control_request SCHEDULED = {.type = CONTROL_VERIFY, .name = MIRROR, .age_s = DAY_S};
+static const struct control_request CANCEL = {.type = CONTROL_VERIFY_CANCEL, .name = MIRROR};
 /* A run then takes 16 s. */
-static const struct command LIMIT = {.type = COMMAND_COPY_RATE, .rate_bytes = 4 * REGION_BYTES};
+static const struct control_request LIMIT = {.type = CONTROL_COPY_RATE, .rate_bytes = 4 * REGION_BYTES};
 
 static struct status_mirror mirror_status(struct small_cluster *cluster, node_id_t node)
 {
@@ -21,7 +21,7 @@ static struct status_mirror mirror_status(struct small_cluster *cluster, node_id
 	return mirror;
 }
 
-static void assert_answer(struct small_cluster *cluster, node_id_t node, const struct command *asked,
+static void assert_answer(struct small_cluster *cluster, node_id_t node, const struct control_request *asked,
 			  const char *words)
 {
 	const char *text;
@@ -32,7 +32,7 @@ static void assert_answer(struct small_cluster *cluster, node_id_t node, const s
 
 static void result_reaches_all_nodes_and_survives_a_reboot(void **state)
 {
-	const struct command repair = {.type = COMMAND_VERIFY, .name = MIRROR, .repair = true};
+	const struct control_request repair = {.type = CONTROL_VERIFY, .name = MIRROR, .repair = true};
 	struct small_cluster *cluster = cluster_active_on(2);
 	struct status_mirror status;
 
@@ -120,7 +120,8 @@ static void interrupted_verify_is_due_again(void **state)
 
 static void scheduled_verify_waits_for_a_resync_of_another_node(void **state)
 {
-	const struct command pause = {.type = COMMAND_COPY_PAUSE}, resume = {.type = COMMAND_COPY_RESUME};
+	const struct control_request pause = {.type = CONTROL_COPY_PAUSE},
+				     resume = {.type = CONTROL_COPY_RESUME};
 	struct small_cluster *cluster = cluster_active_on(3);
 	const char *text;
 
@@ -146,7 +147,7 @@ static void scheduled_verify_waits_for_a_resync_of_another_node(void **state)
 
 static void differences_are_listed_as_ranges(void **state)
 {
-	const struct command list = {.type = COMMAND_DIFFERENCES, .name = MIRROR};
+	const struct control_request list = {.type = CONTROL_DIFFERENCES, .name = MIRROR};
 	struct small_cluster *cluster = cluster_active_on(1);
 	const char *text;
 

@@ -203,8 +203,8 @@ static void verify_gets_routed_regions_without_a_reload(void **state)
 
 	(void)state;
 	keep_writing(cluster, 0, REGIONS);
-	assert_int_equal(command(cluster, 2, &(struct command){.type = COMMAND_VERIFY, .name = MIRROR},
-				 &text),
+	assert_int_equal(command(cluster, 2,
+				 &(struct control_request){.type = CONTROL_VERIFY, .name = MIRROR}, &text),
 			 0);
 	assert_int_equal(table_of(cluster, 1), table);
 	assert_false(is_routed(cluster, ZONE));
@@ -217,7 +217,7 @@ static void region_is_not_routed_while_its_mark_is_cleared(void **state)
 
 	(void)state;
 	flushes_wait(cluster, true);
-	command_begins(cluster, 2, &(struct command){.type = COMMAND_VERIFY, .name = MIRROR});
+	command_begins(cluster, 2, &(struct control_request){.type = CONTROL_VERIFY, .name = MIRROR});
 	for (unsigned i = 0; i < 100 && is_routed(cluster, EXTENT); i++)
 		pass_ms(cluster, 20);
 	assert_false(is_routed(cluster, EXTENT));

@@ -10,7 +10,7 @@
 static struct small_cluster *two_sites(unsigned tie, bool local_reads)
 {
 	struct small_cluster *cluster = cluster_active_on(2);
-	struct command set = {.type = COMMAND_SET, .name = MIRROR};
+	struct control_request set = {.type = CONTROL_SET, .name = MIRROR};
 
 	settings_change_set(&set.settings, SETTING_LEG0_NODES, 1);
 	settings_change_set(&set.settings, SETTING_LEG1_NODES, 2);
@@ -140,7 +140,7 @@ static struct small_cluster *cluster_with_local_reads(void)
 static void each_node_reads_at_its_site_only_if_told(void **state)
 {
 	struct small_cluster *cluster = two_sites(NO_TIE, false);
-	struct command set = {.type = COMMAND_SET, .name = MIRROR};
+	struct control_request set = {.type = CONTROL_SET, .name = MIRROR};
 
 	(void)state;
 	assert_false(reads_locally(cluster));
@@ -207,7 +207,7 @@ static void reads_return_before_a_leg_is_suspended(void **state)
 {
 	struct small_cluster *cluster = cluster_with_local_reads();
 	struct superblock superblock = label_on_disk(cluster, 0);
-	struct command failure = leg_command(0, LEG_OUT, &superblock.legs[0].disk);
+	struct control_request failure = leg_command(0, LEG_OUT, &superblock.legs[0].disk);
 
 	(void)state;
 	headers_wait(cluster, 1);
@@ -279,11 +279,11 @@ static void storage_cut_keeps_the_leg_at_the_site_of_another_mirrors_data(void *
 									       .regions = CLUSTER_REGIONS,
 									       .clean = true});
 	struct core_status *status;
-	struct command failure;
+	struct control_request failure;
 
 	(void)state;
 	for (unsigned mirror = 0; mirror < 2; mirror++) {
-		struct command set = {.type = COMMAND_SET, .name = mirror == 0 ? MIRROR : MIRROR "1"};
+		struct control_request set = command_for(CONTROL_SET, mirror == 0 ? MIRROR : MIRROR "1");
 
 		activate_mirror(cluster, 1, mirror);
 		activate_mirror(cluster, 2, mirror);
@@ -294,7 +294,7 @@ static void storage_cut_keeps_the_leg_at_the_site_of_another_mirrors_data(void *
 	status = status_of(cluster, 1);
 	failure = leg_command(0, LEG_OUT,
 			      &status->mirrors[strcmp(status->mirrors[0].name, MIRROR) == 0].legs[0].disk);
-	failure.name = MIRROR "1";
+	(void)strcpy(failure.name, MIRROR "1");
 	core_status_free(status);
 	assert_int_equal(command(cluster, 1, &failure, NULL), 0);
 	pass_ms(cluster, 1000);

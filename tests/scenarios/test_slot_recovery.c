@@ -108,8 +108,8 @@ static void what_a_node_leaves_after_it_was_adopted_is_copied(void **state)
 /* Node 2 has died for good, and another computer gets its number. */
 static void a_new_machine_takes_the_place_of_an_old_one(void **state)
 {
-	const struct command confirm = {.type = COMMAND_CONFIRM_DEAD, .node = 2},
-			     begin = {.type = COMMAND_ACTIVATE, .name = MIRROR};
+	const struct control_request confirm = {.type = CONTROL_CONFIRM_DEAD, .node = 2},
+				     begin = {.type = CONTROL_ACTIVATE, .name = MIRROR};
 	struct small_cluster *cluster = cluster_new(true);
 	const char *text;
 
@@ -132,7 +132,7 @@ static void a_new_machine_takes_the_place_of_an_old_one(void **state)
 /* Node 2 has booted again. Now it dies once more, and corosync does not know that yet: "done" would mean the boot before. */
 static void a_member_is_not_confirmed_dead_for_what_it_was(void **state)
 {
-	const struct command confirm = {.type = COMMAND_CONFIRM_DEAD, .node = 2};
+	const struct control_request confirm = {.type = CONTROL_CONFIRM_DEAD, .node = 2};
 	struct small_cluster *cluster = cluster_new(true);
 
 	(void)state;
@@ -151,7 +151,7 @@ static void a_member_is_not_confirmed_dead_for_what_it_was(void **state)
 /* Who says that a node is dead is not told "done" as long as it counts as alive, though it has died once before. */
 static void a_node_can_die_twice(void **state)
 {
-	const struct command confirm = {.type = COMMAND_CONFIRM_DEAD, .node = 2};
+	const struct control_request confirm = {.type = CONTROL_CONFIRM_DEAD, .node = 2};
 	struct small_cluster *cluster = cluster_new(true);
 
 	(void)state;
@@ -174,7 +174,7 @@ static void a_node_can_die_twice(void **state)
 /* Nobody knows whose it was, or what it said. */
 static void what_a_dead_node_has_left_is_copied_though_its_header_is_damaged(void **state)
 {
-	const struct command confirm = {.type = COMMAND_CONFIRM_DEAD, .node = 2};
+	const struct control_request confirm = {.type = CONTROL_CONFIRM_DEAD, .node = 2};
 	struct small_cluster *cluster = cluster_new(true);
 	struct superblock label = label_on_disk(cluster, 0);
 
@@ -258,7 +258,7 @@ static void a_new_life_waits_for_a_copy_where_the_former_one_has_written(void **
 	members_are(cluster, 7);
 	pass_ms(cluster, 1000);
 	/* Otherwise node 2 holds the write back for its own resync of that region. */
-	assert_int_equal(command(cluster, 2, &(struct command){.type = COMMAND_COPY_PAUSE}, NULL), 0);
+	assert_int_equal(command(cluster, 2, &(struct control_request){.type = CONTROL_COPY_PAUSE}, NULL), 0);
 	pass_ms(cluster, 5000);
 	assert_int_not_equal(header_on_disk(cluster, 0, 2).life, life);
 	assert_int_equal(header_on_disk(cluster, 0, 1).lock.first, 9);
@@ -272,7 +272,7 @@ static void a_new_life_waits_for_a_copy_where_the_former_one_has_written(void **
 /* Each damaged header has the same unknown life, and the first one was taken over. */
 static void a_header_can_be_damaged_twice(void **state)
 {
-	const struct command confirm = {.type = COMMAND_CONFIRM_DEAD, .node = 2};
+	const struct control_request confirm = {.type = CONTROL_CONFIRM_DEAD, .node = 2};
 	struct small_cluster *cluster = cluster_new(true);
 	struct superblock label = label_on_disk(cluster, 0);
 
@@ -298,7 +298,8 @@ static void a_header_can_be_damaged_twice(void **state)
 /* Node 1 uses the mirror, and writes nothing. */
 static void what_a_node_has_left_is_copied_though_nobody_writes(void **state)
 {
-	const struct command pause = {.type = COMMAND_COPY_PAUSE}, go_on = {.type = COMMAND_COPY_RESUME};
+	const struct control_request pause = {.type = CONTROL_COPY_PAUSE},
+				     go_on = {.type = CONTROL_COPY_RESUME};
 	struct small_cluster *cluster = cluster_new(true);
 
 	(void)state;

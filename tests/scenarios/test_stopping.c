@@ -25,7 +25,7 @@ static struct small_cluster *node_2_holds_a_range_lock(void)
 static void repeated_proposals_do_not_delay_expelling_a_stuck_lock_holder(void **state)
 {
 	struct small_cluster *cluster = node_2_holds_a_range_lock();
-	const struct command re_add = change_of(cluster, 2, LEG_BUILDING);
+	const struct control_request re_add = change_of(cluster, 2, LEG_BUILDING);
 	uint64_t end_ns = cluster_now_ns(cluster) + 70 * CORE_NS_PER_S;
 
 	(void)state;

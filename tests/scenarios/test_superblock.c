@@ -38,7 +38,7 @@ static enum leg_state state_as_known_to(struct small_cluster *cluster, node_id_t
 /* Node 3 has read that leg 1 is out, and then waits for quorum; meanwhile the leg returns. */
 static void a_node_that_begins_with_an_old_label_is_known_on_both_disks(void **state)
 {
-	const struct command begin = {.type = COMMAND_ACTIVATE, .name = MIRROR};
+	const struct control_request begin = {.type = CONTROL_ACTIVATE, .name = MIRROR};
 	struct small_cluster *cluster = cluster_new(true);
 	struct superblock label = label_on_disk(cluster, 0);
 
@@ -63,7 +63,7 @@ static void a_node_that_begins_with_an_old_label_is_known_on_both_disks(void **s
  * before. */
 static void a_node_that_begins_in_another_part_of_the_cluster_knows_which_leg_is_out(void **state)
 {
-	const struct command begin = {.type = COMMAND_ACTIVATE, .name = MIRROR};
+	const struct control_request begin = {.type = CONTROL_ACTIVATE, .name = MIRROR};
 	struct small_cluster *cluster = cluster_new(true);
 	struct work before;
 
@@ -88,7 +88,7 @@ static void a_node_that_begins_in_another_part_of_the_cluster_knows_which_leg_is
 /* The same with slow label reads: node 2 must wait for them, and not create its devices from the label that it read earlier. */
 static void activation_waits_until_the_labels_are_read_again(void **state)
 {
-	const struct command begin = {.type = COMMAND_ACTIVATE, .name = MIRROR};
+	const struct control_request begin = {.type = CONTROL_ACTIVATE, .name = MIRROR};
 	struct small_cluster *cluster = cluster_new(true);
 
 	(void)state;
@@ -115,8 +115,8 @@ static void activation_waits_until_the_labels_are_read_again(void **state)
  * with leg 0. When node 2 boots it activates the mirror again. */
 static void the_disk_that_was_used_last_counts(void **state)
 {
-	const struct command begin = {.type = COMMAND_ACTIVATE, .name = MIRROR};
-	const struct command degraded = {.type = COMMAND_ACTIVATE, .name = MIRROR, .degraded = true};
+	const struct control_request begin = {.type = CONTROL_ACTIVATE, .name = MIRROR};
+	const struct control_request degraded = {.type = CONTROL_ACTIVATE, .name = MIRROR, .degraded = true};
 	struct small_cluster *cluster = cluster_new(true);
 	const char *text;
 	luid_t former;
@@ -163,11 +163,11 @@ static void exchange(struct small_cluster *cluster, node_id_t node,
 /* Node 2 has decided that leg 1 returns, but its write of that decision is slow. Meanwhile node 1 leads, and does not see the leg. */
 static void a_late_decision_is_the_one_that_the_next_leader_adopts(void **state)
 {
-	const struct command begin = {.type = COMMAND_ACTIVATE, .name = MIRROR};
+	const struct control_request begin = {.type = CONTROL_ACTIVATE, .name = MIRROR};
 	struct small_cluster *cluster = cluster_new(true);
 	const struct superblock label = label_on_disk(cluster, 0);
-	const struct command out = leg_command(1, LEG_OUT, &label.legs[1].disk),
-			     back = leg_command(1, LEG_BUILDING, &label.legs[1].disk);
+	const struct control_request out = leg_command(1, LEG_OUT, &label.legs[1].disk),
+				     back = leg_command(1, LEG_BUILDING, &label.legs[1].disk);
 	uint8_t blocks[LEGS_MIN][HEARTBEAT_NODE_BYTES];
 	uint64_t late;
 
@@ -213,7 +213,7 @@ static void a_late_decision_is_the_one_that_the_next_leader_adopts(void **state)
 
 static void begin_new_epoch(struct small_cluster *cluster, node_id_t node)
 {
-	struct command set = {.type = COMMAND_SET, .name = MIRROR};
+	struct control_request set = {.type = CONTROL_SET, .name = MIRROR};
 
 	settings_change_set(&set.settings, SETTING_SPARE_AFTER, 3600);
 	command_begins(cluster, node, &set);
@@ -246,10 +246,10 @@ static void a_superblock_that_has_landed_in_spite_of_an_error_is_outranked(void 
  * lost. */
 static void a_good_leg_says_so_though_the_leader_was_killed(void **state)
 {
-	const struct command degraded = {.type = COMMAND_ACTIVATE, .name = MIRROR, .degraded = true};
+	const struct control_request degraded = {.type = CONTROL_ACTIVATE, .name = MIRROR, .degraded = true};
 	struct small_cluster *cluster = cluster_new(true);
 	struct superblock label = label_on_disk(cluster, 0);
-	const struct command back = leg_command(1, LEG_BUILDING, &label.legs[1].disk);
+	const struct control_request back = leg_command(1, LEG_BUILDING, &label.legs[1].disk);
 
 	(void)state;
 	activate(cluster, 1);
@@ -280,7 +280,7 @@ static void a_good_leg_says_so_though_the_leader_was_killed(void **state)
 /* Nodes 1 and 2 each lose the other one's disk, node 1 goes on, and then its room is lost. Its clock was an hour ahead. */
 static void a_mirror_goes_on_though_the_clock_of_a_lost_node_was_wrong(void **state)
 {
-	const struct command degraded = {.type = COMMAND_ACTIVATE, .name = MIRROR, .degraded = true};
+	const struct control_request degraded = {.type = CONTROL_ACTIVATE, .name = MIRROR, .degraded = true};
 	struct small_cluster *cluster = cluster_new(true);
 
 	(void)state;
@@ -317,7 +317,7 @@ static void a_mirror_goes_on_though_the_clock_of_a_lost_node_was_wrong(void **st
  * back. */
 static void what_was_written_without_a_disk_stays_though_a_clock_was_wrong(void **state)
 {
-	const struct command degraded = {.type = COMMAND_ACTIVATE, .name = MIRROR, .degraded = true};
+	const struct control_request degraded = {.type = CONTROL_ACTIVATE, .name = MIRROR, .degraded = true};
 	struct small_cluster *cluster = cluster_new(true);
 
 	(void)state;
@@ -370,7 +370,7 @@ static void no_write_is_granted_under_an_outdated_superblock(void **state)
  * it that leg 1 is lost. Then all is back. */
 static void a_node_that_was_told_too_much_goes_by_the_label_of_the_others(void **state)
 {
-	const struct command degraded = {.type = COMMAND_ACTIVATE, .name = MIRROR, .degraded = true};
+	const struct control_request degraded = {.type = CONTROL_ACTIVATE, .name = MIRROR, .degraded = true};
 	struct small_cluster *cluster = cluster_new(true);
 
 	(void)state;
@@ -399,7 +399,7 @@ static void a_node_that_was_told_too_much_goes_by_the_label_of_the_others(void *
 /* An epoch begins after node 3 has read the previous one, and before that read completes. */
 static void no_table_is_made_under_an_outdated_superblock(void **state)
 {
-	const struct command begin = {.type = COMMAND_ACTIVATE, .name = MIRROR};
+	const struct control_request begin = {.type = CONTROL_ACTIVATE, .name = MIRROR};
 	struct small_cluster *cluster = cluster_new(true);
 	uint64_t tables, generation;
 

@@ -8,8 +8,8 @@
 #include "protocol/fields.h"
 #include "tests/scenarios/small_cluster.h"
 
-static const struct command activation = {.type = COMMAND_ACTIVATE, .name = MIRROR};
-static const struct command degraded = {.type = COMMAND_ACTIVATE, .name = MIRROR, .degraded = true};
+static const struct control_request activation = {.type = CONTROL_ACTIVATE, .name = MIRROR};
+static const struct control_request degraded = {.type = CONTROL_ACTIVATE, .name = MIRROR, .degraded = true};
 
 static struct small_cluster *cluster_with_active(node_id_t nodes)
 {
@@ -71,8 +71,8 @@ static void damage_header(struct small_cluster *cluster, node_id_t node)
 
 static void confirm_dead(struct small_cluster *cluster, node_id_t node, node_id_t dead)
 {
-	assert_int_equal(command(cluster, node, &(struct command){.type = COMMAND_CONFIRM_DEAD, .node = dead},
-				 NULL),
+	assert_int_equal(command(cluster, node,
+				 &(struct control_request){.type = CONTROL_CONFIRM_DEAD, .node = dead}, NULL),
 			 0);
 }
 
@@ -332,7 +332,7 @@ static void the_leader_writes_no_superblock_beside_a_newer_one(void **state)
 {
 	struct small_cluster *cluster = cluster_with_active(1);
 	struct superblock label = label_on_disk(cluster, 0);
-	struct command fail = leg_command(0, LEG_OUT, &label.legs[0].disk);
+	struct control_request fail = leg_command(0, LEG_OUT, &label.legs[0].disk);
 
 	(void)state;
 	write_newer(cluster, 1, 4, true);
@@ -362,14 +362,15 @@ static void a_lock_is_not_granted_after_a_leg_was_out(void **state)
 	struct window lock;
 
 	(void)state;
-	assert_int_equal(command(cluster, 2, &(struct command){.type = COMMAND_COPY_PAUSE}, NULL), 0);
+	assert_int_equal(command(cluster, 2, &(struct control_request){.type = CONTROL_COPY_PAUSE}, NULL), 0);
 	copies_wait(cluster, true);
 	activate(cluster, 2);
 	pass_ms(cluster, 1000);
 	activate(cluster, 1);
 	pass_ms(cluster, 1000);
 	headers_wait(cluster, 2);
-	assert_int_equal(command(cluster, 2, &(struct command){.type = COMMAND_COPY_RESUME}, NULL), 0);
+	assert_int_equal(command(cluster, 2, &(struct control_request){.type = CONTROL_COPY_RESUME}, NULL),
+			 0);
 	pass_ms(cluster, 1000);
 	headers_wait(cluster, NODE_NONE);
 	lock = header_on_disk(cluster, 0, 2).lock;

@@ -6,7 +6,7 @@
 
 static void a_verify_counts_the_regions_that_differ(void **state)
 {
-	const struct command verify = {.type = COMMAND_VERIFY, .name = MIRROR, .repair = true};
+	const struct control_request verify = {.type = CONTROL_VERIFY, .name = MIRROR, .repair = true};
 	struct small_cluster *cluster = cluster_new(true);
 	const char *text;
 
@@ -25,7 +25,7 @@ static void a_verify_counts_the_regions_that_differ(void **state)
 
 static void a_verify_is_answered_though_the_mirror_is_deactivated(void **state)
 {
-	const struct command verify = {.type = COMMAND_VERIFY, .name = MIRROR};
+	const struct control_request verify = {.type = CONTROL_VERIFY, .name = MIRROR};
 	struct small_cluster *cluster = cluster_new(true);
 	uint64_t answers;
 
@@ -43,11 +43,11 @@ static void a_verify_is_answered_though_the_mirror_is_deactivated(void **state)
 /* Otherwise nobody could begin the next one. */
 static void a_verify_ends_when_a_leg_goes_out(void **state)
 {
-	const struct command verify = {.type = COMMAND_VERIFY, .name = MIRROR};
+	const struct control_request verify = {.type = CONTROL_VERIFY, .name = MIRROR};
 	struct small_cluster *cluster = cluster_new(true);
-	struct command fail = {.type = COMMAND_CHANGE_LEG,
-			       .name = MIRROR,
-			       .change = {.wanted = true, .leg = 1, .state = LEG_OUT}};
+	struct control_request fail = {.type = CONTROL_CHANGE_LEG,
+				       .name = MIRROR,
+				       .change = {.wanted = true, .leg = 1, .state = LEG_OUT}};
 	uint64_t answers;
 
 	(void)state;
@@ -66,7 +66,7 @@ static void a_verify_ends_when_a_leg_goes_out(void **state)
 /* It clears nothing that a failed flush could have lost. */
 static void a_verify_does_not_wait_for_flushes(void **state)
 {
-	const struct command verify = {.type = COMMAND_VERIFY, .name = MIRROR};
+	const struct control_request verify = {.type = CONTROL_VERIFY, .name = MIRROR};
 	const region_t region = 9;
 	struct small_cluster *cluster = cluster_that_copies(&region, 1);
 	struct window lock;
@@ -91,10 +91,10 @@ static void a_verify_does_not_wait_for_flushes(void **state)
 /* Leg 1 has lost something, and node 2 was to copy it. `left`: it is deactivated before. */
 static void source_stays_during_a_resync(bool left)
 {
-	const struct command pause = {.type = COMMAND_COPY_PAUSE};
+	const struct control_request pause = {.type = CONTROL_COPY_PAUSE};
 	struct small_cluster *cluster = cluster_new(true);
 	struct superblock label = label_on_disk(cluster, 0);
-	const struct command fail = leg_command(0, LEG_OUT, &label.legs[0].disk);
+	const struct control_request fail = leg_command(0, LEG_OUT, &label.legs[0].disk);
 
 	activate(cluster, 1);
 	activate(cluster, 2);

@@ -6,9 +6,9 @@
 
 #define BAD 20 /* the region with the unreadable block */
 
-static const struct command VERIFY = {.type = COMMAND_VERIFY, .name = MIRROR};
-static const struct command REPAIR = {.type = COMMAND_VERIFY, .name = MIRROR, .repair = true};
-static const struct command SCHEDULED = {.type = COMMAND_VERIFY, .name = MIRROR, .age_s = 86400};
+static const struct control_request VERIFY = {.type = CONTROL_VERIFY, .name = MIRROR};
+static const struct control_request REPAIR = {.type = CONTROL_VERIFY, .name = MIRROR, .repair = true};
+static const struct control_request SCHEDULED = {.type = CONTROL_VERIFY, .name = MIRROR, .age_s = 86400};
 
 static struct status_mirror mirror_status(struct small_cluster *cluster, node_id_t node)
 {
@@ -19,7 +19,7 @@ static struct status_mirror mirror_status(struct small_cluster *cluster, node_id
 	return mirror;
 }
 
-static void assert_answer(struct small_cluster *cluster, node_id_t node, const struct command *asked,
+static void assert_answer(struct small_cluster *cluster, node_id_t node, const struct control_request *asked,
 			  const char *words)
 {
 	const char *text;
@@ -72,8 +72,8 @@ static void node_dies_writing(struct small_cluster *cluster, node_id_t node, reg
 
 static void verify_reports_an_unreadable_block_and_goes_on(void **state)
 {
-	const struct command *const commands[] = {&VERIFY, &SCHEDULED, &REPAIR};
-	const struct command list = {.type = COMMAND_DIFFERENCES, .name = MIRROR};
+	const struct control_request *const commands[] = {&VERIFY, &SCHEDULED, &REPAIR};
+	const struct control_request list = {.type = CONTROL_DIFFERENCES, .name = MIRROR};
 
 	(void)state;
 	for (unsigned i = 0; i < 3; i++) {

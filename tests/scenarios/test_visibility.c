@@ -25,16 +25,16 @@ static int tear_down(void **state)
 	return 0;
 }
 
-static struct command check_command(const struct small_cluster *cluster)
+static struct control_request check_command(const struct small_cluster *cluster)
 {
-	return (struct command){.type = COMMAND_CHECK_DISK,
-				.name = MIRROR,
-				.change = {.disk = label_on_disk(cluster, 0).legs[1].disk}};
+	return (struct control_request){.type = CONTROL_CHECK_DISK,
+					.name = MIRROR,
+					.change = {.disk = label_on_disk(cluster, 0).legs[1].disk}};
 }
 
 static void expect_answer(struct small_cluster *cluster, node_id_t node, int error, const char *expected)
 {
-	const struct command check = check_command(cluster);
+	const struct control_request check = check_command(cluster);
 	const char *text = "";
 
 	assert_int_equal(command(cluster, node, &check, &text), error);
@@ -78,7 +78,7 @@ static void node_without_the_mirror_need_not_see_the_disk(void **state)
 
 static void other_disk_of_the_same_leg_does_not_count(void **state)
 {
-	struct command check = check_command(*state);
+	struct control_request check = check_command(*state);
 
 	check.change.disk.bytes[0] ^= 1;
 	assert_int_equal(command(*state, 1, &check, NULL), -ENODEV);
@@ -94,7 +94,7 @@ static void earlier_reply_does_not_answer_a_later_check(void **state)
 static void disk_that_one_search_misses_is_accepted(void **state)
 {
 	struct small_cluster *cluster = *state;
-	const struct command check = check_command(cluster);
+	const struct control_request check = check_command(cluster);
 
 	leg_fails(cluster, 1, 2, true);
 	command_begins(cluster, 1, &check);
@@ -114,7 +114,7 @@ static void search_that_hangs_is_refused_after_a_timeout(void **state)
 static void concurrent_checks_are_both_answered(void **state)
 {
 	struct small_cluster *cluster = *state;
-	struct command other = check_command(cluster);
+	struct control_request other = check_command(cluster);
 
 	other.change.disk.bytes[0] ^= 1;
 	command_begins(cluster, 1, &other);
@@ -125,7 +125,7 @@ static void concurrent_checks_are_both_answered(void **state)
 static void check_survives_a_membership_change(void **state)
 {
 	struct small_cluster *cluster = *state;
-	const struct command check = check_command(cluster);
+	const struct control_request check = check_command(cluster);
 	const char *text = "";
 
 	leg_fails(cluster, 1, 2, true);

@@ -258,7 +258,7 @@ static void a_node_that_has_stopped_takes_no_time_from_writes(void **state)
 {
 	struct small_cluster *cluster = cluster_new(true);
 	const struct superblock label = label_on_disk(cluster, 0);
-	const struct command back = leg_command(1, LEG_BUILDING, &label.legs[1].disk);
+	const struct control_request back = leg_command(1, LEG_BUILDING, &label.legs[1].disk);
 	struct work before;
 
 	(void)state;

@@ -203,7 +203,7 @@ static void rejection_leaves_a_receipt_on_the_other_leg(void **state)
 	snapshot_take(cluster, 0);
 	pass_ms(cluster, INTERVAL_MS);
 	snapshot_restore(cluster, 0);
-	command_begins(cluster, 1, &(struct command){.type = COMMAND_VERIFY, .name = MIRROR});
+	command_begins(cluster, 1, &(struct control_request){.type = CONTROL_VERIFY, .name = MIRROR});
 	assert_contains(last_error_of(cluster, 1), disk_fault_text(DISK_STALE));
 	node_crashes(cluster, 1);
 	assert_activation_refused(cluster, 2, disk_fault_text(DISK_STALE));
@@ -215,7 +215,7 @@ static void leg_is_still_checked_while_it_is_being_failed(void **state)
 {
 	struct small_cluster *cluster = cluster_active_on(2);
 	const struct superblock label = label_on_disk(cluster, 1);
-	const struct command failure = leg_command(1, LEG_OUT, &label.legs[1].disk);
+	const struct control_request failure = leg_command(1, LEG_OUT, &label.legs[1].disk);
 
 	(void)state;
 	node_hangs(cluster, 2);
@@ -429,7 +429,7 @@ static void rejected_disk_is_not_re_added(void **state)
 {
 	struct small_cluster *cluster = cluster_active_on(1);
 	const struct superblock label = label_on_disk(cluster, 0);
-	const struct command re_add = leg_command(0, LEG_BUILDING, &label.legs[0].disk);
+	const struct control_request re_add = leg_command(0, LEG_BUILDING, &label.legs[0].disk);
 	const char *text;
 
 	(void)state;
@@ -443,7 +443,7 @@ static void rejected_disk_is_not_re_added(void **state)
 
 static void restarted_daemon_deactivates_without_its_rejected_disk(void **state)
 {
-	const struct command end = {.type = COMMAND_DEACTIVATE, .name = MIRROR};
+	const struct control_request end = {.type = CONTROL_DEACTIVATE, .name = MIRROR};
 	struct small_cluster *cluster = degraded_cluster(1);
 	struct core_status *status;
 	const char *text;
@@ -517,7 +517,7 @@ static void first_heartbeat_does_not_revive_a_zeroed_disk(void **state)
 	struct small_cluster *cluster = degraded_cluster(1);
 	struct superblock superblock = label_on_disk(cluster, 0);
 	uint8_t *metadata = metadata_on_disk(cluster, 1);
-	struct command change;
+	struct control_request change;
 
 	(void)state;
 	memset(metadata, 0, superblock.data_offset_bytes);
@@ -694,7 +694,7 @@ static void node_with_a_rejected_disk_stops_for_degraded_activation(void **state
 
 static void failed_deactivation_does_not_revive_an_incarnation_that_has_ended(void **state)
 {
-	const struct command end = {.type = COMMAND_DEACTIVATE, .name = MIRROR};
+	const struct control_request end = {.type = CONTROL_DEACTIVATE, .name = MIRROR};
 	struct small_cluster *cluster = degraded_cluster(1);
 	struct core_status *status;
 

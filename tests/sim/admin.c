@@ -16,12 +16,19 @@ static bool is_asked(const struct sim_node *node, unsigned mirror)
 	return false;
 }
 
-uint64_t admin_command(struct sim *sim, unsigned number, unsigned mirror, struct command command)
+uint64_t admin_command(struct sim *sim, unsigned number, unsigned mirror, struct control_request command)
 {
-	static const char *const names[] = {"activate",	    "deactivate",  "change leg",    "verify",
-					    "grow",	    "pause",	   "resume",	    "rate",
-					    "confirm dead", "check disk",  "cancel verify", "differences",
-					    "set",	    "spare added", "spare removed", "reserve"};
+	static const char *const names[CONTROL_REQUEST_END] = {
+	    [CONTROL_ACTIVATE] = "activate",	   [CONTROL_DEACTIVATE] = "deactivate",
+	    [CONTROL_CHANGE_LEG] = "change leg",   [CONTROL_HEAL_LEG] = "change leg",
+	    [CONTROL_VERIFY] = "verify",	   [CONTROL_GROW] = "grow",
+	    [CONTROL_COPY_PAUSE] = "pause",	   [CONTROL_COPY_RESUME] = "resume",
+	    [CONTROL_COPY_RATE] = "rate",	   [CONTROL_CONFIRM_DEAD] = "confirm dead",
+	    [CONTROL_CHECK_DISK] = "check disk",   [CONTROL_VERIFY_CANCEL] = "cancel verify",
+	    [CONTROL_DIFFERENCES] = "differences", [CONTROL_SET] = "set",
+	    [CONTROL_SPARE_ADDED] = "spare added", [CONTROL_SPARE_REMOVED] = "spare removed",
+	    [CONTROL_RESERVE] = "reserve",
+	};
 	struct sim_node *node = &sim->nodes[number];
 	struct input *input;
 	unsigned i = 0;
@@ -36,7 +43,7 @@ uint64_t admin_command(struct sim *sim, unsigned number, unsigned mirror, struct
 	node->commands[i].mirror = mirror;
 	node->commands[i].degraded = command.degraded;
 	node->commands[i].lost_disks = truth_lost_disks(sim, number, mirror);
-	command.name = sim->mirrors[mirror].name;
+	(void)snprintf(command.name, sizeof(command.name), "%s", sim->mirrors[mirror].name);
 	replacement_note_command(sim, mirror, &command);
 	sim_trace(sim, number, "command: %s %s", names[command.type], command.name);
 	if (command.change.wanted && sim->options.legs)
@@ -62,12 +69,12 @@ void admin_answer(struct sim *sim, unsigned number, const struct effect *effect)
 	sim_trace(sim, number, "answer to the command: %d %s", effect->answer.error, effect->answer.text);
 	story(sim, number, "answer: %s%s%s", effect->answer.error ? "error" : "done",
 	      effect->answer.text[0] ? ": " : "", effect->answer.text);
-	if (node->commands[i].type == COMMAND_ACTIVATE)
+	if (node->commands[i].type == CONTROL_ACTIVATE)
 		wrong_disk_message(sim, number, effect->answer.text);
 	struct sim_device *device = &node->devices[node->commands[i].mirror];
-	if (node->commands[i].type == COMMAND_ACTIVATE)
+	if (node->commands[i].type == CONTROL_ACTIVATE)
 		device->refusals = effect->answer.error ? device->refusals + 1 : 0;
-	if (node->commands[i].type == COMMAND_DEACTIVATE && !effect->answer.error)
+	if (node->commands[i].type == CONTROL_DEACTIVATE && !effect->answer.error)
 		device->rest_until_ns = sim->now_ns + sim_between(sim, MS, 20 * SECOND);
 	if (node->reply.awaited == effect->token) {
 		node->reply = (struct admin_reply){.error = effect->answer.error};
@@ -83,13 +90,14 @@ static void take_out(struct sim *sim, unsigned node, unsigned mirror, unsigned n
 
 	if (number >= leg_set_count(label->listed))
 		return;
-	admin_command(sim, node, mirror,
-		      (struct command){.type = COMMAND_CHANGE_LEG,
-				       .change = {.wanted = true,
-						  .leg = number,
-						  .state = LEG_OUT,
-						  .disk = label->legs[superblock_leg_of(label, number)].disk,
-						  .removes = removes}});
+	admin_command(
+	    sim, node, mirror,
+	    (struct control_request){.type = CONTROL_CHANGE_LEG,
+				     .change = {.wanted = true,
+						.leg = number,
+						.state = LEG_OUT,
+						.disk = label->legs[superblock_leg_of(label, number)].disk,
+						.removes = removes}});
 }
 
 void admin_change(struct sim *sim, unsigned node, unsigned mirror, unsigned number, enum leg_state state)
@@ -137,8 +145,9 @@ static void activate(struct sim *sim, unsigned number, unsigned mirror)
 		return;
 	device->closed = false;
 	admin_command(sim, number, mirror,
-		      (struct command){.type = COMMAND_ACTIVATE,
-				       .degraded = is_degraded(sim, number, mirror) && sim_chance(sim, 30)});
+		      (struct control_request){.type = CONTROL_ACTIVATE,
+					       .degraded = is_degraded(sim, number, mirror) &&
+							   sim_chance(sim, 30)});
 }
 
 static bool disks_are_well(struct sim *sim, unsigned mirror)
@@ -169,12 +178,12 @@ static void mend_leg(struct sim *sim, unsigned number, unsigned mirror, const st
 	}
 }
 
-static struct command verify_command(struct sim *sim)
+static struct control_request verify_command(struct sim *sim)
 {
-	struct command command = {.type = COMMAND_VERIFY, .repair = sim_chance(sim, 50)};
+	struct control_request command = {.type = CONTROL_VERIFY, .repair = sim_chance(sim, 50)};
 
 	if (healer_is_enabled(sim) && sim_chance(sim, 25))
-		command.type = COMMAND_VERIFY_CANCEL;
+		command.type = CONTROL_VERIFY_CANCEL;
 	else if (healer_is_enabled(sim))
 		command.age_s = (int32_t)sim_below(sim, 10);
 	return command;
@@ -182,7 +191,7 @@ static struct command verify_command(struct sim *sim)
 
 static void enable_healing(struct sim *sim, unsigned number, unsigned mirror)
 {
-	struct command set = {.type = COMMAND_SET};
+	struct control_request set = {.type = CONTROL_SET};
 
 	settings_change_set(&set.settings, SETTING_SPARE_AFTER, (uint32_t)sim_between(sim, 1, 20));
 	settings_change_set(&set.settings, SETTING_RE_ADD_AFTER, (uint32_t)sim_below(sim, 4));
@@ -195,9 +204,10 @@ static void grow(struct sim *sim, unsigned number, unsigned mirror, const struct
 
 	if (known->regions < room && (sim->settling || sim_chance(sim, 20)))
 		admin_command(sim, number, mirror,
-			      (struct command){.type = COMMAND_GROW,
-					       .size_bytes = sim_between(sim, known->regions + 1, room) *
-							     known->region_bytes});
+			      (struct control_request){.type = CONTROL_GROW,
+						       .size_bytes = sim_between(sim, known->regions + 1,
+										 room) *
+								     known->region_bytes});
 }
 
 /* What happens in the life of a mirror without anything being wrong. */
@@ -206,7 +216,7 @@ static void live(struct sim *sim, unsigned number, unsigned mirror)
 	struct sim_device *device = &sim->nodes[number].devices[mirror];
 
 	if (device->closed && !device->bios) {
-		admin_command(sim, number, mirror, (struct command){.type = COMMAND_DEACTIVATE});
+		admin_command(sim, number, mirror, (struct control_request){.type = CONTROL_DEACTIVATE});
 		return;
 	}
 	if (sim->settling || !(sim->options.faults & 1u << FAULT_LIFE) ||
@@ -227,9 +237,10 @@ static void live(struct sim *sim, unsigned number, unsigned mirror)
 	case 3: admin_command(sim, number, mirror, verify_command(sim)); break;
 	case 4:
 		admin_command(sim, number, mirror,
-			      (struct command){.type = (enum command_type)sim_between(sim, COMMAND_COPY_PAUSE,
-										      COMMAND_COPY_RATE),
-					       .rate_bytes = sim_below(sim, 3) * 65536});
+			      (struct control_request){.type = (enum control_request_type)
+							   sim_between(sim, CONTROL_COPY_PAUSE,
+								       CONTROL_COPY_RATE),
+						       .rate_bytes = sim_below(sim, 3) * 65536});
 		break;
 	}
 }
@@ -267,7 +278,8 @@ static void confirm_dead(struct sim *sim, unsigned number, const struct core_sta
 
 		if (silent > sim->node_count || (sim->nodes[silent].up && !(mistakes && sim_chance(sim, 30))))
 			continue;
-		admin_command(sim, number, 0, (struct command){.type = COMMAND_CONFIRM_DEAD, .node = silent});
+		admin_command(sim, number, 0,
+			      (struct control_request){.type = CONTROL_CONFIRM_DEAD, .node = silent});
 	}
 }
 
@@ -293,9 +305,9 @@ void admin_event(struct sim *sim, unsigned number)
 	if (!sim->fencing && sim_chance(sim, 30))
 		confirm_dead(sim, number, status);
 	if (status->copy_paused && sim->settling)
-		admin_command(sim, number, 0, (struct command){.type = COMMAND_COPY_RESUME});
+		admin_command(sim, number, 0, (struct control_request){.type = CONTROL_COPY_RESUME});
 	if (status->copy_rate_bytes && sim->settling)
-		admin_command(sim, number, 0, (struct command){.type = COMMAND_COPY_RATE});
+		admin_command(sim, number, 0, (struct control_request){.type = CONTROL_COPY_RATE});
 	for (unsigned mirror = 0; mirror < sim->mirror_count; mirror++) {
 		const struct status_mirror *known = NULL;
 
@@ -312,7 +324,8 @@ void admin_event(struct sim *sim, unsigned number)
 			   (lasting_needs_admin(sim) || is_degraded(sim, number, mirror))) {
 			if (sim_chance(sim, 30))
 				admin_command(sim, number, mirror,
-					      (struct command){.type = COMMAND_ACTIVATE, .degraded = true});
+					      (struct control_request){.type = CONTROL_ACTIVATE,
+								       .degraded = true});
 		} else if (known->active && healer_is_enabled(sim) && !sim->settling &&
 			   known->upkeep.settings.values[SETTING_SPARE_AFTER] == 0) {
 			enable_healing(sim, number, mirror);

@@ -115,7 +115,7 @@ static void expect_accepted(const struct advice *advice)
 		complain(advice, "is refused", refusal);
 }
 
-static void give(const struct advice *advice, struct command command)
+static void give(const struct advice *advice, struct control_request command)
 {
 	(void)admin_command(advice->sim, advice->node, advice->mirror, command);
 	expect_accepted(advice);
@@ -142,10 +142,10 @@ static void activate(struct advice *advice)
 	(void)sscanf(advice->command, "activate %*s %10s", option);
 	if (strcmp(option, "--degraded") != 0) {
 		if (!is_listed(advice) && reaches_all_disks(advice))
-			give(advice, (struct command){.type = COMMAND_ACTIVATE});
+			give(advice, (struct control_request){.type = CONTROL_ACTIVATE});
 		return;
 	}
-	give(advice, (struct command){.type = COMMAND_ACTIVATE, .degraded = true});
+	give(advice, (struct control_request){.type = CONTROL_ACTIVATE, .degraded = true});
 	if (advice->sim->nodes[advice->node].reply.awaited != 0 && read_status(advice, text) &&
 	    strstr(text, "--degraded") != NULL)
 		complain(advice, "waits, and advises itself", text);
@@ -157,7 +157,7 @@ static void deactivate(struct advice *advice)
 
 	device->closed = true;
 	if (device->bios == 0 && is_listed(advice))
-		give(advice, (struct command){.type = COMMAND_DEACTIVATE});
+		give(advice, (struct control_request){.type = CONTROL_DEACTIVATE});
 }
 
 static void confirm_dead(struct advice *advice)
@@ -165,7 +165,7 @@ static void confirm_dead(struct advice *advice)
 	unsigned node = (unsigned)strtoul(advice->command + strlen("confirm-dead"), NULL, 10);
 
 	if (node > advice->sim->node_count || !advice->sim->nodes[node].up)
-		give(advice, (struct command){.type = COMMAND_CONFIRM_DEAD, .node = node});
+		give(advice, (struct control_request){.type = CONTROL_CONFIRM_DEAD, .node = node});
 }
 
 /* The leg in the word after the name of the mirror. With more than two legs, advice must give the UUID of its disk. */
@@ -259,7 +259,7 @@ static void keep(struct advice *advice)
 
 static void resume(struct advice *advice)
 {
-	give(advice, (struct command){.type = COMMAND_COPY_RESUME});
+	give(advice, (struct control_request){.type = CONTROL_COPY_RESUME});
 }
 
 static const struct {
@@ -332,7 +332,7 @@ static void follow_refused_activation(struct advice *advice)
 	const char *refusal;
 
 	(void)admin_command(advice->sim, advice->node, advice->mirror,
-			    (struct command){.type = COMMAND_ACTIVATE});
+			    (struct control_request){.type = CONTROL_ACTIVATE});
 	refusal = await_refusal(advice);
 	if (refusal == NULL)
 		return;

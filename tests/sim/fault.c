@@ -435,7 +435,8 @@ static void give_command(struct sim *sim, unsigned node, unsigned mirror)
 	if (sim_chance(sim, 50)) {
 		device->closed = true;
 		if (device->bios == 0)
-			admin_command(sim, node, mirror, (struct command){.type = COMMAND_DEACTIVATE});
+			admin_command(sim, node, mirror,
+				      (struct control_request){.type = CONTROL_DEACTIVATE});
 	} else if (disk != NULL && !fault_must_stay(sim, disk)) {
 		if (sim->options.legs && sim_chance(sim, 40))
 			admin_remove(sim, node, mirror, number);

@@ -21,11 +21,12 @@ static enum leg_state state_of(const struct superblock *label, const struct sim_
 	return LEG_OUT;
 }
 
-void replacement_note_command(struct sim *sim, unsigned mirror, const struct command *command)
+void replacement_note_command(struct sim *sim, unsigned mirror, const struct control_request *command)
 {
 	struct sim_disk *disk = disk_with(sim, mirror, &command->change.disk);
 
-	if (command->type == COMMAND_CHANGE_LEG && leg_change_is_failure(&command->change) && disk != NULL)
+	if ((command->type == CONTROL_CHANGE_LEG || command->type == CONTROL_HEAL_LEG) &&
+	    leg_change_is_failure(&command->change) && disk != NULL)
 		disk->may_leave = true;
 }
 

@@ -440,12 +440,13 @@ static bool expectation(struct sim *sim, const char *verb, unsigned first, unsig
 static bool command_event(struct sim *sim, const char *verb, unsigned node, unsigned number)
 {
 	if (!strcmp(verb, "activate"))
-		admin_command(sim, node, 0, (struct command){.type = COMMAND_ACTIVATE});
+		admin_command(sim, node, 0, (struct control_request){.type = CONTROL_ACTIVATE});
 	else if (!strcmp(verb, "deactivate"))
 		sim->nodes[node].devices[0].closed = true,
-		admin_command(sim, node, 0, (struct command){.type = COMMAND_DEACTIVATE});
+		admin_command(sim, node, 0, (struct control_request){.type = CONTROL_DEACTIVATE});
 	else if (!strcmp(verb, "degraded"))
-		admin_command(sim, node, 0, (struct command){.type = COMMAND_ACTIVATE, .degraded = true});
+		admin_command(sim, node, 0,
+			      (struct control_request){.type = CONTROL_ACTIVATE, .degraded = true});
 	else if (!strcmp(verb, "fail"))
 		admin_change(sim, node, 0, number, LEG_OUT);
 	else if (!strcmp(verb, "re-add"))
@@ -457,9 +458,9 @@ static bool command_event(struct sim *sim, const char *verb, unsigned node, unsi
 	else if (!strcmp(verb, "add"))
 		(void)tool_start(sim, node, 0, 0, TOOL_ADD, 0);
 	else if (!strcmp(verb, "copy-pause"))
-		admin_command(sim, node, 0, (struct command){.type = COMMAND_COPY_PAUSE});
+		admin_command(sim, node, 0, (struct control_request){.type = CONTROL_COPY_PAUSE});
 	else if (!strcmp(verb, "copy-resume"))
-		admin_command(sim, node, 0, (struct command){.type = COMMAND_COPY_RESUME});
+		admin_command(sim, node, 0, (struct control_request){.type = CONTROL_COPY_RESUME});
 	else
 		return false;
 	return true;

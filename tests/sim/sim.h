@@ -298,7 +298,7 @@ struct tool {
 	bool fails_first;     /* its command fails that leg */
 	bool killed;
 	enum tool_step step;
-	enum command_type asked;
+	enum control_request_type asked;
 	uint64_t command, daemon; /* whose answer it waits for; 0: none */
 	leg_set_t undrained;	  /* by number */
 	uint32_t unseen; /* bit (node): nothing could show its activation when the reservation was granted */
@@ -410,7 +410,7 @@ struct sim_node {
 	bool sending; /* EFFECT_SEND was not delivered yet */
 	struct {
 		uint64_t token; /* 0: unused */
-		enum command_type type;
+		enum control_request_type type;
 		bool degraded;
 		uint32_t lost_disks; /* that had failed, and that this node could not reach at the command */
 		unsigned mirror;
@@ -715,14 +715,14 @@ uint64_t users_value(unsigned watched, unsigned block, uint64_t number);
 void admin_event(struct sim *sim, unsigned node);
 void admin_answer(struct sim *sim, unsigned node, const struct effect *effect);
 /* Returns the token of the command; 0 if none was given. */
-uint64_t admin_command(struct sim *sim, unsigned node, unsigned mirror, struct command command);
+uint64_t admin_command(struct sim *sim, unsigned node, unsigned mirror, struct control_request command);
 /* These take the number of a leg. */
 void admin_change(struct sim *sim, unsigned node, unsigned mirror, unsigned number, enum leg_state state);
 void admin_replace(struct sim *sim, unsigned node, unsigned mirror, unsigned number);
 void admin_remove(struct sim *sim, unsigned node, unsigned mirror, unsigned number);
 
 /* replacement.c */
-void replacement_note_command(struct sim *sim, unsigned mirror, const struct command *command);
+void replacement_note_command(struct sim *sim, unsigned mirror, const struct control_request *command);
 struct uuid replacement_task(struct sim *sim, unsigned mirror, const struct uuid *previous);
 void replacement_judge(struct sim *sim, unsigned mirror);
 bool replacement_is_open(struct sim *sim, unsigned mirror);

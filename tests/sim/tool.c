@@ -49,12 +49,13 @@ static struct uuid key_of(const struct sim_disk *disk)
 	return (struct uuid){{disk == NULL ? 0 : (uint8_t)disk->number}};
 }
 
-static void ask(struct sim *sim, struct tool *tool, enum command_type type)
+static void ask(struct sim *sim, struct tool *tool, enum control_request_type type)
 {
-	struct command command = {.type = type, .automatic = tool->healer != 0};
+	struct control_request command = {
+	    .type = type == CONTROL_CHANGE_LEG && tool->healer != 0 ? CONTROL_HEAL_LEG : type};
 
 	command.change.disk = key_of(tool->target);
-	if (type != COMMAND_RESERVE)
+	if (type != CONTROL_RESERVE)
 		command.change = (struct leg_change){.wanted = true,
 						     .leg = tool->number,
 						     .state = tool->fails_first ? LEG_OUT : LEG_BUILDING,
@@ -392,7 +393,7 @@ static void request_change(struct sim *sim, struct tool *tool)
 												 ->number;
 	}
 	ask(sim, tool,
-	    !sim->options.script && sim->options.seed % 8 == 3 ? COMMAND_CHECK_DISK : COMMAND_CHANGE_LEG);
+	    !sim->options.script && sim->options.seed % 8 == 3 ? CONTROL_CHECK_DISK : CONTROL_CHANGE_LEG);
 }
 
 void tool_event(struct sim *sim, const struct sim_event *event)
@@ -415,7 +416,7 @@ void tool_event(struct sim *sim, const struct sim_event *event)
 		request_change(sim, tool);
 	} else if (!tool->killed && !writes && choose_disk(sim, tool)) {
 		if (tool->fails_first)
-			ask(sim, tool, COMMAND_CHANGE_LEG);
+			ask(sim, tool, CONTROL_CHANGE_LEG);
 		else
 			plan_step(sim, tool, tool->job == TOOL_RE_ADD ? TOOL_WRITES_LABEL : TOOL_WIPES);
 	} else {
@@ -442,7 +443,7 @@ bool tool_start(struct sim *sim, unsigned node, unsigned mirror, unsigned number
 	/* An administrator names any disk. It may have no WWID. */
 	if (job != TOOL_RE_ADD && healer == 0 && !is_calm(sim) && sim_chance(sim, 50))
 		tool->target = &sim->disks[sim_first_disk(sim, mirror) + sim_below(sim, sim->mirror_disks)];
-	ask(sim, tool, COMMAND_RESERVE);
+	ask(sim, tool, CONTROL_RESERVE);
 	return true;
 }
 
@@ -483,11 +484,11 @@ void tool_answer(struct sim *sim, unsigned node, unsigned mirror, const struct e
 	tool->command = 0;
 	if (effect->answer.error == 0 && tool->fails_first) {
 		tool->fails_first = false;
-		ask(sim, tool, COMMAND_RESERVE);
-	} else if (effect->answer.error != 0 || tool->asked == COMMAND_CHANGE_LEG) {
+		ask(sim, tool, CONTROL_RESERVE);
+	} else if (effect->answer.error != 0 || tool->asked == CONTROL_CHANGE_LEG) {
 		end(sim, tool, effect->answer.error);
-	} else if (tool->asked == COMMAND_CHECK_DISK) {
-		ask(sim, tool, COMMAND_CHANGE_LEG);
+	} else if (tool->asked == CONTROL_CHECK_DISK) {
+		ask(sim, tool, CONTROL_CHANGE_LEG);
 	} else {
 		tool->undrained = (leg_set_t)strtoul(effect->answer.text, NULL, 10);
 		tool->unseen = unseen_nodes(sim, tool);

@@ -24,7 +24,7 @@ struct fixture {
 	char dir[32];
 	bool starting;
 	unsigned commands;
-	struct command command; /* the last one; its name is in `name` */
+	struct control_request command; /* the last one; its name is in `name` */
 	char name[MIRROR_NAME_BYTES];
 	uint64_t token;
 	bool answer_at_once;
@@ -267,7 +267,7 @@ static void several_requests_in_one_piece(void **state)
 	assert_string_equal(answer, "{\"ok\":true,\"text\":\"\"}\n{\"ok\":false,\"error\":\"not JSON\"}\n"
 				    "{\"ok\":true,\"text\":\"\"}\n");
 	assert_int_equal(fixture->commands, 2);
-	assert_int_equal(fixture->command.type, COMMAND_COPY_RESUME);
+	assert_int_equal(fixture->command.type, CONTROL_COPY_RESUME);
 }
 
 static void commands_reach_the_core_whole(void **state)
@@ -275,22 +275,22 @@ static void commands_reach_the_core_whole(void **state)
 	struct fixture *fixture = *state;
 
 	(void)ask(fixture, "{\"command\":\"activate\",\"name\":\"data\",\"degraded\":true}\n");
-	assert_int_equal(fixture->command.type, COMMAND_ACTIVATE);
+	assert_int_equal(fixture->command.type, CONTROL_ACTIVATE);
 	assert_string_equal(fixture->name, "data");
 	assert_true(fixture->command.degraded);
 	(void)ask(fixture, "{\"command\":\"verify\",\"name\":\"mail\",\"repair\":true}\n");
-	assert_int_equal(fixture->command.type, COMMAND_VERIFY);
+	assert_int_equal(fixture->command.type, CONTROL_VERIFY);
 	assert_string_equal(fixture->name, "mail");
 	assert_true(fixture->command.repair);
 	(void)ask(fixture, "{\"command\":\"copy-rate\",\"rate\":1048576}\n");
-	assert_int_equal(fixture->command.type, COMMAND_COPY_RATE);
+	assert_int_equal(fixture->command.type, CONTROL_COPY_RATE);
 	assert_int_equal(fixture->command.rate_bytes, 1048576);
 	(void)ask(fixture, "{\"command\":\"confirm-dead\",\"node\":9}\n");
-	assert_int_equal(fixture->command.type, COMMAND_CONFIRM_DEAD);
+	assert_int_equal(fixture->command.type, CONTROL_CONFIRM_DEAD);
 	assert_int_equal(fixture->command.node, 9);
 	(void)ask(fixture, "{\"command\":\"change-leg\",\"name\":\"data\",\"leg\":1,\"state\":\"out\","
 			   "\"disk\":\"01000000-0000-0000-0000-000000000000\"}\n");
-	assert_int_equal(fixture->command.type, COMMAND_CHANGE_LEG);
+	assert_int_equal(fixture->command.type, CONTROL_CHANGE_LEG);
 	assert_true(fixture->command.change.wanted);
 	assert_int_equal(fixture->command.change.leg, 1);
 	assert_int_equal(fixture->command.change.state, LEG_OUT);

@@ -15,7 +15,7 @@ static void answer(struct core *core, uint64_t token, int error, const char *tex
 	effect_answer(&core->host.effects, &token, error, text);
 }
 
-static void pass_to_mirror(struct core *core, struct mirror *mirror, const struct command *command,
+static void pass_to_mirror(struct core *core, struct mirror *mirror, const struct control_request *command,
 			   uint64_t token)
 {
 	const char *refusal = mirror_handle_command(mirror, command, token);
@@ -24,7 +24,7 @@ static void pass_to_mirror(struct core *core, struct mirror *mirror, const struc
 		answer(core, token, -EBUSY, refusal);
 }
 
-static void activate(struct core *core, const struct command *command, uint64_t token)
+static void activate(struct core *core, const struct control_request *command, uint64_t token)
 {
 	struct mirror *mirror = mirror_by_name(&core->mirrors, command->name);
 
@@ -63,10 +63,10 @@ static void set_resync_limits(struct core *core, const struct event *event)
 	struct record_copying *copying = &core->host.copying;
 
 	copying->stamp = copying->stamp >= event->wall_s ? copying->stamp + 1 : event->wall_s;
-	if (event->command.type == COMMAND_COPY_RATE)
+	if (event->command.type == CONTROL_COPY_RATE)
 		copying->rate_bytes = event->command.rate_bytes;
 	else
-		copying->paused = event->command.type == COMMAND_COPY_PAUSE;
+		copying->paused = event->command.type == CONTROL_COPY_PAUSE;
 	answer(core, event->token, 0, "");
 }
 
@@ -130,18 +130,18 @@ static void check_unused(struct core *core, const struct event *event)
 
 void commands_handle(struct core *core, const struct event *event)
 {
-	const struct command *command = &event->command;
+	const struct control_request *command = &event->command;
 	struct mirror *mirror;
 	char text[128];
 
 	switch (command->type) {
-	case COMMAND_ACTIVATE: activate(core, command, event->token); return;
-	case COMMAND_COPY_PAUSE:
-	case COMMAND_COPY_RESUME:
-	case COMMAND_COPY_RATE: set_resync_limits(core, event); return;
-	case COMMAND_CONFIRM_DEAD: confirm_dead(core, event); return;
-	case COMMAND_RESERVE_IF_POSSIBLE: reserve_if_possible(core, event); return;
-	case COMMAND_CHECK_UNUSED: check_unused(core, event); return;
+	case CONTROL_ACTIVATE: activate(core, command, event->token); return;
+	case CONTROL_COPY_PAUSE:
+	case CONTROL_COPY_RESUME:
+	case CONTROL_COPY_RATE: set_resync_limits(core, event); return;
+	case CONTROL_CONFIRM_DEAD: confirm_dead(core, event); return;
+	case CONTROL_RESERVE_IF_POSSIBLE: reserve_if_possible(core, event); return;
+	case CONTROL_CHECK_UNUSED: check_unused(core, event); return;
 	default: break;
 	}
 	mirror = mirror_by_name(&core->mirrors, command->name);

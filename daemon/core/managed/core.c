@@ -476,7 +476,7 @@ void core_inspect_devices(struct core *core, const struct event *next, inspect_f
 {
 	struct mirror *mirror;
 
-	if (next == NULL || (next->type == EVENT_COMMAND && next->command.type == COMMAND_ACTIVATE)) {
+	if (next == NULL || (next->type == EVENT_COMMAND && next->command.type == CONTROL_ACTIVATE)) {
 		MIRROR_FOREACH (mirror, &core->mirrors)
 			mirror_inspect_devices(mirror, NULL, inspect);
 	} else if (next->type == EVENT_TABLES) {

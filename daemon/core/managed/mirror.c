@@ -129,7 +129,7 @@ static struct mirror *create(struct host *host, uint32_t number, const char *nam
 }
 
 void mirror_activate(struct mirror_list *list, struct host *host, uint32_t number,
-		     const struct command *command, uint64_t token)
+		     const struct control_request *command, uint64_t token)
 {
 	struct mirror *mirror = create(host, number, command->name, false);
 
@@ -577,14 +577,14 @@ static const char *accept_block(struct mirror *mirror, uint64_t block, uint64_t 
 	return refusal;
 }
 
-const char *mirror_handle_command(struct mirror *mirror, const struct command *command, uint64_t token)
+const char *mirror_handle_command(struct mirror *mirror, const struct control_request *command,
+				  uint64_t token)
 {
-	if (mirror_is_isolated(mirror) &&
-	    ((command->type == COMMAND_DEACTIVATE && devices_can_stop(&mirror->devices)) ||
-	     (command->type == COMMAND_ACTIVATE && command->degraded))) {
-		mirror->lifecycle.deferred = (struct command){.type = command->type,
-							      .degraded = command->degraded,
-							      .force = command->force};
+	bool deactivates = command->type == CONTROL_DEACTIVATE || command->type == CONTROL_DEACTIVATE_FORCED;
+
+	if (mirror_is_isolated(mirror) && ((deactivates && devices_can_stop(&mirror->devices)) ||
+					   (command->type == CONTROL_ACTIVATE && command->degraded))) {
+		mirror->lifecycle.deferred = *command;
 		mirror->lifecycle.deferred_token = token;
 		degraded_allow(&mirror->context,
 			       command->degraded && !nodes_others_can_serve(&mirror->context));
@@ -592,27 +592,32 @@ const char *mirror_handle_command(struct mirror *mirror, const struct command *c
 		return NULL;
 	}
 	switch (command->type) {
-	case COMMAND_ACTIVATE:
+	case CONTROL_ACTIVATE:
 		return activate_again(mirror, command->degraded, token) ? NULL : "it is being deactivated";
-	case COMMAND_DEACTIVATE: return deactivate_start(mirror, command->force, token);
-	case COMMAND_VERIFY: return scrub_start(mirror->upkeep.scrub, command, token);
-	case COMMAND_ACCEPT_BLOCK: return accept_block(mirror, command->block, token);
-	case COMMAND_VERIFY_CANCEL: return scrub_cancel(mirror->upkeep.scrub, token);
-	case COMMAND_DIFFERENCES: return scrub_list_differences(mirror->upkeep.scrub, token);
-	case COMMAND_SET: return settings_start(mirror->upkeep.settings, command, token);
-	case COMMAND_SPARE_ADDED:
-	case COMMAND_SPARE_REMOVED:
+	case CONTROL_DEACTIVATE: return deactivate_start(mirror, false, token);
+	case CONTROL_DEACTIVATE_FORCED: return deactivate_start(mirror, true, token);
+	case CONTROL_VERIFY:
+	case CONTROL_VERIFY_DUE: return scrub_start(mirror->upkeep.scrub, command, token);
+	case CONTROL_ACCEPT_BLOCK: return accept_block(mirror, command->block, token);
+	case CONTROL_VERIFY_CANCEL: return scrub_cancel(mirror->upkeep.scrub, token);
+	case CONTROL_DIFFERENCES: return scrub_list_differences(mirror->upkeep.scrub, token);
+	case CONTROL_SET: return settings_start(mirror->upkeep.settings, command, token);
+	case CONTROL_SPARE_ADDED:
+	case CONTROL_SPARE_REMOVED:
 		spares_hurry(mirror->upkeep.spares);
 		return settings_start(mirror->upkeep.settings, command, token);
-	case COMMAND_CHANGE_LEG:
+	case CONTROL_CHANGE_LEG:
+	case CONTROL_HEAL_LEG:
 		if (!context_is_active(&mirror->context))
 			return "it is not active here";
-		return leg_request_start(&mirror->context, &command->change, command->automatic, token);
-	case COMMAND_GROW: return grow_start(&mirror->grow, command->size_bytes, token);
-	case COMMAND_RESERVE:
-	case COMMAND_RESERVE_IF_POSSIBLE:
+		return leg_request_start(&mirror->context, &command->change,
+					 command->type == CONTROL_HEAL_LEG, token);
+	case CONTROL_GROW:
+	case CONTROL_GROW_TO: return grow_start(&mirror->grow, command->size_bytes, token);
+	case CONTROL_RESERVE:
+	case CONTROL_RESERVE_IF_POSSIBLE:
 		return reservation_start(&mirror->reservation, &command->change.disk, token);
-	case COMMAND_CHECK_DISK: return visibility_ask(&mirror->visibility, &command->change.disk, token);
+	case CONTROL_CHECK_DISK: return visibility_ask(&mirror->visibility, &command->change.disk, token);
 	default: return "no such command";
 	}
 }

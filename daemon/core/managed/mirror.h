@@ -20,7 +20,7 @@ LIST_HEAD(mirror_list, mirror);
 
 /* Add a mirror to the list, and begin to activate it. `command` gets the answer. */
 void mirror_activate(struct mirror_list *list, struct host *host, uint32_t number,
-		     const struct command *command, uint64_t token);
+		     const struct control_request *command, uint64_t token);
 
 /* The same for a mirror of a previous daemon. */
 void mirror_inherit(struct mirror_list *list, struct host *host, uint32_t number,
@@ -60,7 +60,8 @@ bool mirror_distrust_is_stored(const struct mirror *mirror);
 bool mirror_handle_found(struct mirror *mirror, const struct event *event);
 
 /* Returns NULL if the command is or will be answered, or why it is refused. */
-const char *mirror_handle_command(struct mirror *mirror, const struct command *command, uint64_t token);
+const char *mirror_handle_command(struct mirror *mirror, const struct control_request *command,
+				  uint64_t token);
 
 /* Needs no mirror_advance(). */
 void mirror_handle_sample(struct mirror *mirror, uint64_t now_ns, const struct io_sample *sample);

@@ -59,7 +59,7 @@ struct lifecycle {
 	node_set_t rereads; /* the nodes after whose `activate --degraded` the superblocks were read again */
 	uint64_t found_ns, retry_ns, poll_ns, give_up_ns;
 	uint64_t deferred_token; /* of a command that waits until this node has stopped; 0: none */
-	struct command deferred;
+	struct control_request deferred;
 	uint64_t stranded_ns; /* since when this node has been stopped while another serves; 0: it is not */
 	unsigned members;     /* that used the mirror at the last poll; 0: some user was not a member */
 };

@@ -117,7 +117,7 @@ struct status_mirror {
 	uint64_t own_marked_regions, own_dirty_regions, own_routed_regions;
 	uint64_t copied_bytes;			      /* by this daemon */
 	uint64_t copy_bytes_per_s;		      /* by all nodes; the core does not know it */
-	uint64_t verified_regions, different_regions; /* of the last COMMAND_VERIFY of this daemon */
+	uint64_t verified_regions, different_regions; /* of the last CONTROL_VERIFY of this daemon */
 	bool is_damaged;			      /* every leg in sync may be flawed, first at: */
 	uint64_t damaged_offset_bytes;
 	uint64_t mismatched_regions; /* those that differ and were not repaired */

@@ -19,7 +19,7 @@
 /* Who says that a node is dead. */
 enum fencing {
 	FENCING_DLM,	/* dlm_controld, after it has fenced the node */
-	FENCING_NONE,	/* an administrator (COMMAND_CONFIRM_DEAD) */
+	FENCING_NONE,	/* an administrator (CONTROL_CONFIRM_DEAD) */
 	FENCING_ASSUME, /* nobody: each node that leaves corosync's ring is taken for dead; for tests */
 };
 

@@ -99,51 +99,11 @@ static struct json_object *answer_status(const struct control *control, const st
 
 /* --- commands for the cores --- */
 
-static const enum command_type command_types[CONTROL_REQUEST_END] = {
-    [CONTROL_ACTIVATE] = COMMAND_ACTIVATE,
-    [CONTROL_DEACTIVATE] = COMMAND_DEACTIVATE,
-    [CONTROL_DEACTIVATE_FORCED] = COMMAND_DEACTIVATE,
-    [CONTROL_CHANGE_LEG] = COMMAND_CHANGE_LEG,
-    [CONTROL_VERIFY] = COMMAND_VERIFY,
-    [CONTROL_GROW] = COMMAND_GROW,
-    [CONTROL_GROW_TO] = COMMAND_GROW,
-    [CONTROL_COPY_PAUSE] = COMMAND_COPY_PAUSE,
-    [CONTROL_COPY_RESUME] = COMMAND_COPY_RESUME,
-    [CONTROL_COPY_RATE] = COMMAND_COPY_RATE,
-    [CONTROL_CONFIRM_DEAD] = COMMAND_CONFIRM_DEAD,
-    [CONTROL_CHECK_DISK] = COMMAND_CHECK_DISK,
-    [CONTROL_HEAL_LEG] = COMMAND_CHANGE_LEG,
-    [CONTROL_VERIFY_DUE] = COMMAND_VERIFY,
-    [CONTROL_VERIFY_CANCEL] = COMMAND_VERIFY_CANCEL,
-    [CONTROL_DIFFERENCES] = COMMAND_DIFFERENCES,
-    [CONTROL_SET] = COMMAND_SET,
-    [CONTROL_SPARE_ADDED] = COMMAND_SPARE_ADDED,
-    [CONTROL_SPARE_REMOVED] = COMMAND_SPARE_REMOVED,
-    [CONTROL_RESERVE] = COMMAND_RESERVE,
-    [CONTROL_RESERVE_IF_POSSIBLE] = COMMAND_RESERVE_IF_POSSIBLE,
-    [CONTROL_CHECK_UNUSED] = COMMAND_CHECK_UNUSED,
-    [CONTROL_ACCEPT_BLOCK] = COMMAND_ACCEPT_BLOCK,
-};
-
 /* The core answers within this call, or much later: control_answer(). */
 static void command_post(struct client *client, const struct control_request *request)
 {
 	struct control *control = client->control;
-	struct event event = {.type = EVENT_COMMAND,
-			      .token = ++control->last_token,
-			      .command = {.type = command_types[request->type],
-					  .name = request->name,
-					  .degraded = request->degraded,
-					  .force = request->type == CONTROL_DEACTIVATE_FORCED,
-					  .repair = request->repair,
-					  .automatic = request->type == CONTROL_HEAL_LEG,
-					  .age_s = request->age_s,
-					  .settings = request->settings,
-					  .change = request->change,
-					  .rate_bytes = request->rate_bytes,
-					  .size_bytes = request->size_bytes,
-					  .block = request->block,
-					  .node = request->node}};
+	struct event event = {.type = EVENT_COMMAND, .token = ++control->last_token, .command = *request};
 
 	client->token = event.token;
 	event_sink_post(&control->config.sink, &event);

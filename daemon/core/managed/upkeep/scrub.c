@@ -283,7 +283,7 @@ static bool run(struct scrub *scrub)
 	return move(scrub, SCRUB_RUNNING);
 }
 
-const char *scrub_start(struct scrub *scrub, const struct command *command, uint64_t token)
+const char *scrub_start(struct scrub *scrub, const struct control_request *command, uint64_t token)
 {
 	const struct context *context = scrub->context;
 	const char *refusal = command->age_s == 0 ? NULL : claim_refusal(context);

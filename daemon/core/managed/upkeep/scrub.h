@@ -12,7 +12,7 @@ struct scrub *scrub_new(const struct context *context, struct verify *verify);
 void scrub_free(struct scrub *scrub);
 
 /* These return NULL if the command is or will be answered, or why it is refused. */
-const char *scrub_start(struct scrub *scrub, const struct command *command, uint64_t token);
+const char *scrub_start(struct scrub *scrub, const struct control_request *command, uint64_t token);
 const char *scrub_cancel(struct scrub *scrub, uint64_t token);
 const char *scrub_list_differences(const struct scrub *scrub, uint64_t token);
 

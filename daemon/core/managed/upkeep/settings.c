@@ -37,13 +37,13 @@ bool settings_count_spares(const struct context *context)
 				   (struct features){.compatible = FEATURE_SPARE_COUNT});
 }
 
-static int32_t spares_after(const struct context *context, enum command_type type)
+static int32_t spares_after(const struct context *context, enum control_request_type type)
 {
 	int32_t spares = context->superblock.upkeep.settings.spares;
 
-	if (type == COMMAND_SPARE_ADDED && spares < UINT8_MAX)
+	if (type == CONTROL_SPARE_ADDED && spares < UINT8_MAX)
 		return spares + 1;
-	return type == COMMAND_SPARE_REMOVED && spares > 0 ? spares - 1 : SPARES_UNCHANGED;
+	return type == CONTROL_SPARE_REMOVED && spares > 0 ? spares - 1 : SPARES_UNCHANGED;
 }
 
 /* An older daemon would not act on a setting that it does not know, and as the leader it may not even record it. */
@@ -57,7 +57,7 @@ static bool all_nodes_know(const struct context *context, const struct settings_
 	return needed.compatible == 0 || replica_all_support(&context->host->replica, needed);
 }
 
-const char *settings_start(struct settings *settings, const struct command *command, uint64_t token)
+const char *settings_start(struct settings *settings, const struct control_request *command, uint64_t token)
 {
 	const char *refusal = claim_refusal(settings->context);
 

@@ -9,7 +9,7 @@ struct settings *settings_new(const struct context *context);
 void settings_free(struct settings *settings);
 
 /* Returns NULL if the command will be answered, or why it is refused. */
-const char *settings_start(struct settings *settings, const struct command *command, uint64_t token);
+const char *settings_start(struct settings *settings, const struct control_request *command, uint64_t token);
 
 /* What the superblock should record. */
 struct upkeep_settings settings_wanted(const struct settings *settings);
