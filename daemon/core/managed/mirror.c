@@ -784,8 +784,3 @@ struct record_visibility mirror_visibility_record(const struct mirror *mirror)
 {
 	return visibility_record(&mirror->visibility);
 }
-
-bool mirror_visibility_is_reported(const struct mirror *mirror)
-{
-	return visibility_is_reported(&mirror->visibility);
-}

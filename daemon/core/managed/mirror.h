@@ -127,6 +127,5 @@ struct record_ended mirror_ended_record(const struct mirror *mirror);
 bool mirror_is_recording_recovery(const struct mirror *mirror);
 
 struct record_visibility mirror_visibility_record(const struct mirror *mirror);
-bool mirror_visibility_is_reported(const struct mirror *mirror);
 
 #endif

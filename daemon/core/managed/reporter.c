@@ -55,6 +55,13 @@ static bool is_in_use(const struct mirror_list *mirrors, const struct uuid *id)
 	return false;
 }
 
+static const struct report *own_report(const struct mirror *mirror)
+{
+	const struct context *context = mirror_context(mirror);
+
+	return context_report(context, context->node);
+}
+
 static bool windows_are_equal(struct window a, struct window b)
 {
 	return a.count == b.count && (a.count == 0 || a.first == b.first);
@@ -68,13 +75,159 @@ static bool wishes_are_equal(const struct leg_change *a, const struct leg_change
 		 a->others == b->others && a->removes == b->removes && a->replaces == b->replaces));
 }
 
-/* The lock is told with marks and resync bits. */
-static bool records_are_equal(const struct record_mirror *a, const struct record_mirror *b)
+static void build_upkeep(const struct mirror *mirror, struct record *record)
 {
+	record->upkeep = upkeep_record(mirror_upkeep(mirror));
+}
+
+static bool upkeep_matches(const struct record *record, const struct report *report)
+{
+	const struct record_upkeep *a = &record->upkeep, *b = &report->upkeep;
+
+	return a->claims[TASK_HEAL] == b->claims[TASK_HEAL] &&
+	       a->claims[TASK_VERIFY] == b->claims[TASK_VERIFY] && a->cancels_verify == b->cancels_verify &&
+	       memcmp(a->causes, b->causes, sizeof(a->causes)) == 0 && a->generation == b->generation &&
+	       upkeep_settings_are_equal(&a->settings, &b->settings) &&
+	       verify_results_are_equal(&a->verify, &b->verify) && a->has_flaws == b->has_flaws &&
+	       (!a->has_flaws || flaws_are_equal(&a->flaws, &b->flaws));
+}
+
+static void build_ended(const struct mirror *mirror, struct record *record)
+{
+	record->ended = mirror_ended_record(mirror);
+}
+
+static bool ended_matches(const struct record *record, const struct report *report)
+{
+	return memcmp(record->ended.lives, report->ended.lives, sizeof(report->ended.lives)) == 0;
+}
+
+static void build_mirror(const struct mirror *mirror, struct record *record)
+{
+	record->mirror = mirror_record(mirror);
+	record->mirror.stamp = own_report(mirror) == NULL ? 0 : own_report(mirror)->record.stamp;
+}
+
+/* The range lock is sent with the bitmaps. */
+static bool mirror_matches(const struct record *record, const struct report *report)
+{
+	const struct record_mirror *a = &record->mirror, *b = &report->record;
+
 	return a->life == b->life && a->regions == b->regions && a->generation == b->generation &&
 	       a->role == b->role && windows_are_equal(a->wanted, b->wanted) &&
 	       wishes_are_equal(&a->request, &b->request);
 }
+
+static void build_visibility(const struct mirror *mirror, struct record *record)
+{
+	record->visibility = mirror_visibility_record(mirror);
+}
+
+static bool visibility_matches(const struct record *record, const struct report *report)
+{
+	const struct record_visibility *a = &record->visibility, *b = &report->visibility;
+
+	return a->request == b->request && a->reply == b->reply;
+}
+
+static void build_reservation(const struct mirror *mirror, struct record *record)
+{
+	record->reservation = reservation_record(mirror_reservation(mirror));
+}
+
+static bool reservation_matches(const struct record *record, const struct report *report)
+{
+	return record->reservation.request == report->reservation.request &&
+	       record->reservation.drain == report->reservation.drain;
+}
+
+static void build_survivor(const struct mirror *mirror, struct record *record)
+{
+	record->survivor = survivor_record(mirror_survivor(mirror));
+}
+
+/* A check of another generation counts as none, so it need not be withdrawn. */
+static bool survivor_matches(const struct record *record, const struct report *report)
+{
+	const struct record_survivor *a = &record->survivor, *b = &report->survivor;
+
+	for (unsigned leg = 0; leg < LEGS; leg++)
+		if (a->works[leg] != (a->generation == b->generation && b->works[leg]))
+			return false;
+	return true;
+}
+
+enum section {
+	BEFORE_BITMAPS, /* these records of a mirror are never split between frames */
+	AFTER_BITMAPS,
+};
+
+/* In the order on the wire. UPKEEP precedes MIRROR, so that the leader knows why a leg is to fail when it gets the request. */
+static const struct record_kind {
+	enum record_type type;
+	enum section section;
+	void (*build)(const struct mirror *mirror, struct record *record);
+	bool (*matches)(const struct record *record, const struct report *report);
+	bool delays_complete;
+} RECORDS[] = {
+    {RECORD_UPKEEP, BEFORE_BITMAPS, build_upkeep, upkeep_matches, true},
+    {RECORD_ENDED, BEFORE_BITMAPS, build_ended, ended_matches, false},
+    {RECORD_MIRROR, BEFORE_BITMAPS, build_mirror, mirror_matches, false},
+    {RECORD_VISIBILITY, AFTER_BITMAPS, build_visibility, visibility_matches, false},
+    {RECORD_RESERVATION, AFTER_BITMAPS, build_reservation, reservation_matches, true},
+    {RECORD_SURVIVOR, AFTER_BITMAPS, build_survivor, survivor_matches, false},
+};
+#define RECORDS_END (RECORDS + sizeof(RECORDS) / sizeof(RECORDS[0]))
+
+/* For a mirror that is in use. The group ignores its other records until it has the MIRROR record. */
+static bool is_due(const struct record_kind *kind, const struct mirror *mirror, struct record *ret_record)
+{
+	const struct report *report = own_report(mirror);
+
+	if (report == NULL && kind->type != RECORD_MIRROR)
+		return false;
+	ret_record->type = kind->type;
+	kind->build(mirror, ret_record);
+	return report == NULL || !kind->matches(ret_record, report);
+}
+
+static bool any_is_due(const struct mirror *mirror)
+{
+	struct record record;
+
+	for (const struct record_kind *kind = RECORDS; kind < RECORDS_END; kind++)
+		if (is_due(kind, mirror, &record))
+			return true;
+	return false;
+}
+
+static bool delays_complete(const struct mirror *mirror)
+{
+	const struct report *report = own_report(mirror);
+	struct record record;
+
+	for (const struct record_kind *kind = RECORDS; kind < RECORDS_END; kind++)
+		if (kind->delays_complete && is_due(kind, mirror, &record))
+			return true;
+	return report == NULL || (report->record.stamp == 0 && !mirror_is_recording_recovery(mirror));
+}
+
+static void put_section(struct frame *frame, const struct mirror_list *mirrors, enum section section)
+{
+	const struct mirror *mirror;
+	struct record record;
+
+	MIRROR_FOREACH (mirror, mirrors) {
+		if (!context_is_in_use(mirror_context(mirror)) || frame->full)
+			continue;
+		for (const struct record_kind *kind = RECORDS; kind < RECORDS_END; kind++)
+			if (kind->section == section && (section == BEFORE_BITMAPS || !frame->full) &&
+			    is_due(kind, mirror, &record))
+				put_urgent(frame, &record);
+	}
+}
+
+/* --- bitmaps --- */
 
 /* Say how `truth` differs from what was `said`. True: all of it. */
 static bool put_regions(struct frame *frame, enum record_type type, const struct mirror *mirror,
@@ -93,33 +246,6 @@ static bool put_regions(struct frame *frame, enum record_type type, const struct
 	region_set_fini(&record.regions.added);
 	region_set_fini(&record.regions.removed);
 	return all;
-}
-
-static bool ended_is_reported(const struct mirror *mirror, const struct report *report)
-{
-	const struct record_ended truth = mirror_ended_record(mirror);
-
-	/* The group ignores the record until it has this node's MIRROR record. */
-	return report == NULL || memcmp(truth.lives, report->ended.lives, sizeof(truth.lives)) == 0;
-}
-
-static void put_mirror(struct frame *frame, const struct mirror *mirror)
-{
-	const struct context *context = mirror_context(mirror);
-	const struct report *report = context_report(context, frame->host->config.node);
-	struct record record = {.type = RECORD_MIRROR, .mirror = mirror_record(mirror)};
-
-	/* First, so that the leader knows the cause of a request to fail a leg as soon as the request. */
-	if (!upkeep_is_reported(mirror_upkeep(mirror)))
-		put_urgent(frame, &(struct record){.type = RECORD_UPKEEP,
-						   .upkeep = upkeep_record(mirror_upkeep(mirror))});
-	if (!ended_is_reported(mirror, report))
-		put_urgent(frame,
-			   &(struct record){.type = RECORD_ENDED, .ended = mirror_ended_record(mirror)});
-	if (report != NULL && records_are_equal(&record.mirror, &report->record))
-		return;
-	record.mirror.stamp = report == NULL ? 0 : report->record.stamp;
-	put_urgent(frame, &record);
 }
 
 /* `stamp` is said last, when nothing else is left: as long as it is the slot's version there is nothing to compare. */
@@ -228,20 +354,6 @@ static void put_heartbeats(struct frame *frame, const struct node_report *own,
 							   .heartbeat.mirror = all->mirror});
 }
 
-static void put_disk_checks(struct frame *frame, const struct mirror *mirror)
-{
-	if (!frame->full && !mirror_visibility_is_reported(mirror))
-		put_urgent(frame, &(struct record){.type = RECORD_VISIBILITY,
-						   .visibility = mirror_visibility_record(mirror)});
-	if (!frame->full && !reservation_is_reported(mirror_reservation(mirror)))
-		put_urgent(frame,
-			   &(struct record){.type = RECORD_RESERVATION,
-					    .reservation = reservation_record(mirror_reservation(mirror))});
-	if (!frame->full && !survivor_is_reported(mirror_survivor(mirror)))
-		put_urgent(frame, &(struct record){.type = RECORD_SURVIVOR,
-						   .survivor = survivor_record(mirror_survivor(mirror))});
-}
-
 static bool drains_are_reported(const struct host *host, const struct drains *drains)
 {
 	const struct drain *drain;
@@ -261,20 +373,14 @@ static void put_drains(struct frame *frame, const struct drains *drains)
 			put_urgent(frame, &(struct record){.type = RECORD_DRAINED, .drained = drain->reply});
 }
 
-static bool all_is_reported(const struct host *host, const struct mirror_list *mirrors)
+static bool all_is_reported(const struct mirror_list *mirrors)
 {
 	const struct mirror *mirror;
 
-	MIRROR_FOREACH (mirror, mirrors) {
-		const struct report *report = context_report(mirror_context(mirror), host->config.node);
-
-		if (context_is_in_use(mirror_context(mirror)) &&
-		    (report == NULL || (report->record.stamp == 0 && !mirror_is_recording_recovery(mirror))))
+	MIRROR_FOREACH (mirror, mirrors)
+		if (!heartbeat_is_reported(mirror) ||
+		    (context_is_in_use(mirror_context(mirror)) && delays_complete(mirror)))
 			return false;
-		if (!heartbeat_is_reported(mirror) || !upkeep_is_reported(mirror_upkeep(mirror)) ||
-		    !reservation_is_reported(mirror_reservation(mirror)))
-			return false;
-	}
 	return true;
 }
 
@@ -352,18 +458,14 @@ static void put_all(struct frame *frame, const struct node_report *own, struct m
 			record = (struct record){.type = RECORD_GONE, .gone = report->record.mirror};
 			put_urgent(frame, &record);
 		}
-	MIRROR_FOREACH (mirror, mirrors)
-		if (context_is_in_use(mirror_context(mirror)) && !frame->full)
-			put_mirror(frame, mirror);
+	put_section(frame, mirrors, BEFORE_BITMAPS);
 	put_standing(frame, own, mirrors);
 	MIRROR_FOREACH (mirror, mirrors)
 		if (context_is_in_use(mirror_context(mirror)) && !frame->full)
 			put_bitmaps(frame, mirror);
 	put_heartbeats(frame, own, mirrors);
-	MIRROR_FOREACH (mirror, mirrors)
-		if (context_is_in_use(mirror_context(mirror)))
-			put_disk_checks(frame, mirror);
-	if (!own->complete && own->boot != 0 && all_is_reported(frame->host, mirrors)) {
+	put_section(frame, mirrors, AFTER_BITMAPS);
+	if (!own->complete && own->boot != 0 && all_is_reported(mirrors)) {
 		record = (struct record){.type = RECORD_COMPLETE};
 		replica_members(&frame->host->replica, &record.complete);
 		put_urgent(frame, &record);
@@ -383,18 +485,13 @@ void reporter_check(struct reporter *reporter, const struct mirror *mirror)
 	/* The id of a node that cannot use the mirror may be any number. */
 	const struct report *report = context_is_in_use(context) ? context_report(context, host->config.node)
 								 : NULL;
-	struct record_mirror truth;
 
 	if (report == NULL || !host->replica.nodes[host->config.node - 1].complete) {
 		reporter->due_ns = 0;
 		return;
 	}
-	truth = mirror_record(mirror);
-	if (!records_are_equal(&truth, &report->record) || !resync_is_reported(mirror, report) ||
-	    has_left_wanted(mirror, report) || !heartbeat_is_reported(mirror) ||
-	    !mirror_visibility_is_reported(mirror) || !survivor_is_reported(mirror_survivor(mirror)) ||
-	    !upkeep_is_reported(mirror_upkeep(mirror)) || !ended_is_reported(mirror, report) ||
-	    !reservation_is_reported(mirror_reservation(mirror)))
+	if (any_is_due(mirror) || !resync_is_reported(mirror, report) || has_left_wanted(mirror, report) ||
+	    !heartbeat_is_reported(mirror))
 		reporter->due_ns = 0;
 	else if (!regions_are_reported(mirror, report) && regions_ns < reporter->due_ns)
 		reporter->due_ns = regions_ns;

@@ -292,17 +292,6 @@ struct record_reservation reservation_record(const struct reservation *reservati
 	return record;
 }
 
-bool reservation_is_reported(const struct reservation *reservation)
-{
-	const struct context *context = reservation->context;
-	const struct report *report = context_is_in_use(context) ? context_report(context, context->node)
-								 : NULL;
-
-	/* The group ignores the record until it has this node's MIRROR record. */
-	return report == NULL || (report->reservation.request == reservation->record.request &&
-				  report->reservation.drain == reservation->record.drain);
-}
-
 /* --- for a drain --- */
 
 enum drain_state reservation_drain_state(const struct reservation *reservation, uint64_t generation)

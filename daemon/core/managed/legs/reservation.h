@@ -59,9 +59,6 @@ void reservation_polled(struct reservation *reservation, bool tool_runs);
 
 struct record_reservation reservation_record(const struct reservation *reservation);
 
-/* True if the group has that record. */
-bool reservation_is_reported(const struct reservation *reservation);
-
 /* --- for a drain --- */
 
 /* DRAIN_DONE if this node will start no more I/O to a disk that is not a member at that generation. */

@@ -109,18 +109,6 @@ static bool works_on(const struct context *context, const struct report *report,
 	       report->survivor.works[leg];
 }
 
-bool survivor_is_reported(const struct survivor *survivor)
-{
-	const struct context *context = survivor->context;
-	const struct report *report = context_report(context, context->node);
-
-	/* The group ignores the record until it has this node's MIRROR record. */
-	for (unsigned leg = 0; leg < LEGS && report != NULL; leg++)
-		if ((survivor->checks[leg].now == CHECK_PASSED) != works_on(context, report, leg))
-			return false;
-	return true;
-}
-
 /* --- choosing --- */
 
 /* A node that cannot lead under this superblock reaches neither leg, or has just failed to write to one. */

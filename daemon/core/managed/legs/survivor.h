@@ -26,7 +26,6 @@ void survivor_flushed(struct survivor *survivor, unsigned leg, bool success);
 
 /* What the group should know of this node's checks, and whether it does. */
 struct record_survivor survivor_record(const struct survivor *survivor);
-bool survivor_is_reported(const struct survivor *survivor);
 
 /* For the leader: the failure to propose; no change if none is requested, or if checks are still expected. */
 struct leg_change survivor_choose_failure(const struct survivor *survivor);

@@ -101,17 +101,6 @@ struct record_visibility visibility_record(const struct visibility *visibility)
 	return record;
 }
 
-bool visibility_is_reported(const struct visibility *visibility)
-{
-	const struct context *context = visibility->context;
-	const struct report *report = context_report(context, context->node);
-	struct record_visibility record = visibility_record(visibility);
-
-	/* The group ignores the record until it has this node's MIRROR record. */
-	return report == NULL ||
-	       (record.request == report->visibility.request && record.reply == report->visibility.reply);
-}
-
 /* --- asking --- */
 
 static void check_begin(struct visibility *visibility, const struct uuid *disk)

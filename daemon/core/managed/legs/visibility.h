@@ -48,9 +48,6 @@ void visibility_found(struct visibility *visibility, const struct found_disk *di
 /* This node's request and reply, as the group should know them. */
 struct record_visibility visibility_record(const struct visibility *visibility);
 
-/* True if the group knows them. */
-bool visibility_is_reported(const struct visibility *visibility);
-
 /* Fail a command that still waits, because the mirror is deactivated. */
 void visibility_end(struct visibility *visibility);
 

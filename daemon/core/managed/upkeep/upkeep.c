@@ -1,8 +1,6 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 #include "daemon/core/managed/upkeep/upkeep.h"
 
-#include <string.h>
-
 #include "daemon/core/managed/metadata/change.h"
 
 void upkeep_init(struct upkeep_parts *parts, const struct context *context, struct verify *verify,
@@ -57,28 +55,4 @@ struct record_upkeep upkeep_record(const struct upkeep_parts *parts)
 		record.verify = verify;
 	}
 	return record;
-}
-
-static bool records_are_equal(const struct record_upkeep *a, const struct record_upkeep *b)
-{
-	return a->claims[TASK_HEAL] == b->claims[TASK_HEAL] &&
-	       a->claims[TASK_VERIFY] == b->claims[TASK_VERIFY] && a->cancels_verify == b->cancels_verify &&
-	       memcmp(a->causes, b->causes, sizeof(a->causes)) == 0 && a->generation == b->generation &&
-	       upkeep_settings_are_equal(&a->settings, &b->settings) &&
-	       verify_results_are_equal(&a->verify, &b->verify) && a->has_flaws == b->has_flaws &&
-	       (!a->has_flaws || flaws_are_equal(&a->flaws, &b->flaws));
-}
-
-bool upkeep_is_reported(const struct upkeep_parts *parts)
-{
-	const struct context *context = parts->context;
-	const struct report *report = context_is_in_use(context) ? context_report(context, context->node)
-								 : NULL;
-	struct record_upkeep record;
-
-	/* The group ignores the record until it has this node's MIRROR record. */
-	if (report == NULL)
-		return true;
-	record = upkeep_record(parts);
-	return records_are_equal(&record, &report->upkeep);
 }

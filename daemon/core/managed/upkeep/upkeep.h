@@ -24,7 +24,4 @@ bool upkeep_advance(const struct upkeep_parts *parts);
 
 struct record_upkeep upkeep_record(const struct upkeep_parts *parts);
 
-/* True if the group has that record. */
-bool upkeep_is_reported(const struct upkeep_parts *parts);
-
 #endif
