@@ -34,7 +34,7 @@ protocol_lib = static_library('protocol', protocol_sources, dependencies: [commo
 protocol_dep = declare_dependency(link_with: protocol_lib, dependencies: [common_dep])
 
 # The requests of the control socket, for the daemon and its tool; JSON is of no use to the rest.
-control_sources = files('local/control.c')
+control_sources = files('local/control.c', 'local/result.c')
 if json_dep.found()
   control_lib = static_library('control', control_sources, dependencies: [protocol_dep, json_dep])
   control_dep = declare_dependency(link_with: control_lib, dependencies: [protocol_dep, json_dep])

@@ -317,6 +317,7 @@ struct effect {
 		struct {
 			int error;	  /* 0 or a negative errno */
 			const char *text; /* for the administrator; may be empty */
+			struct control_result result;
 		} answer;
 		const struct target_layout *wake;
 		struct {

@@ -43,6 +43,7 @@ adoption_sources = files(
 command_sources = files(
   'client/connection.c',
   'client/name.c',
+  'client/old_answer.c',
   'client/reserve.c',
   'disks/copies.c',
   'disks/guard.c',

@@ -175,6 +175,15 @@ static const struct {
     [CONTROL_DEACTIVATE_FORCED] = {"deactivate-forced", NAME},
 };
 
+static const char UNKNOWN_COMMAND[] = CONTROL_UNKNOWN_COMMAND, UNKNOWN_MEMBER[] = CONTROL_UNKNOWN_MEMBER;
+
+enum result_code control_refusal_code(const char *why)
+{
+	if (why == UNKNOWN_COMMAND)
+		return RESULT_UNKNOWN_COMMAND;
+	return why == UNKNOWN_MEMBER ? RESULT_UNKNOWN_MEMBER : RESULT_NONE;
+}
+
 static const char *command_take(struct json_object *value, struct control_request *request)
 {
 	const char *word = json_object_get_string(value);
@@ -187,7 +196,7 @@ static const char *command_take(struct json_object *value, struct control_reques
 			return NULL;
 		}
 	}
-	return CONTROL_UNKNOWN_COMMAND;
+	return UNKNOWN_COMMAND;
 }
 
 static const char *member_take(const char *key, struct json_object *value, struct control_request *request,
@@ -205,7 +214,7 @@ static const char *member_take(const char *key, struct json_object *value, struc
 			return setting_take(number, value, &request->settings);
 		}
 	}
-	return CONTROL_UNKNOWN_MEMBER;
+	return UNKNOWN_MEMBER;
 }
 
 /* Returns what is wrong, or NULL. */

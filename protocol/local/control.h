@@ -13,20 +13,18 @@
  *   heal-leg                     as change-leg without the last two, but refused unless the leg is out because of an error
  *   check-disk                   "name", "disk": succeeds if all nodes that use the mirror can open the disk
  *   verify                       "name", "repair": true or false (default)
- *   verify-due                   as verify, and "age": seconds. Its text begins with CONTROL_SKIPPED if no run is due
+ *   verify-due                   as verify, and "age": seconds. It is skipped if no run is due
  *   verify-cancel                "name"
- *   differences                  "name": its text has a line "OFFSET LENGTH", in bytes, for each range that this node's
- *                                last verify found different, but at most CONTROL_RANGES_MAX. Unreadable ranges come first,
- *                                with CONTROL_UNREADABLE as a third word. The text of that verify has the word, too
+ *   differences                  "name": lists what this node's last verify found, but at most CONTROL_RANGES_MAX ranges
  *   set                          "name", "spare_after" and "re_add_after": seconds, 0 for off, or -1 for no change.
  *                                The further members of settings.h are optional
  *   spare-added, spare-removed   "name": the mirror has one spare more, or one fewer
  *   reserve                      "name": succeeds when the sender, which holds the lock of tool_lock.h, may write to disks that
- *                                are not members. Its text is a number with one bit for the number of each leg that was a member then, or empty.
+ *                                are not members.
  *                                With "target", a disk_key(), the sender may write only to that disk
  *   reserve-if-possible          as reserve, with a UUID. Where the mirror is inactive or lacks quorum, it succeeds unless another
  *                                node wants or has the reservation
- *   check-unused                 "name": a UUID. Refused with CONTROL_IN_USE if a member of the group uses or joins that mirror
+ *   check-unused                 "name": a UUID. Refused if a member of the group uses or joins that mirror
  *   copy-rate                    "rate": bytes a second for each mirror, 0 for no limit
  *   accept-block                 "name", "block": NUMBER
  *   confirm-dead                 "node": NUMBER
@@ -37,7 +35,7 @@
  * A "name" may be the mirror's UUID.
  *
  * Each request is answered by one line: {"ok": true, ...} or {"ok": false, "error": TEXT}. "status" is answered with
- * "status", an object; the others may have a "text" for people.
+ * "status", an object; the others may have a "text" for people, and have a code for programs (result.h).
  */
 #ifndef PROTOCOL_CONTROL_H
 #define PROTOCOL_CONTROL_H
@@ -49,6 +47,7 @@
 #include "common/printable.h"
 #include "common/types.h"
 #include "protocol/disk/superblock.h"
+#include "protocol/local/result.h"
 
 #define CONTROL_LINE_MAX  ((size_t)64 * 1024)
 #define CONTROL_DEPTH_MAX 4
@@ -56,18 +55,16 @@
 /* Name of the socket in the run directory. */
 #define CONTROL_SOCKET_NAME "control.sock"
 
-/* The errors for a command or member that the daemon does not know. They are the same in all releases. */
-#define CONTROL_UNKNOWN_COMMAND "unknown command"
-#define CONTROL_UNKNOWN_MEMBER	"unknown member"
-
-#define CONTROL_SKIPPED	   "skipped: "
-#define CONTROL_IN_USE	   "in use on node "
-#define CONTROL_CANCELLED  "the verify was cancelled"
-#define CONTROL_UNREADABLE "unreadable"
 #define CONTROL_RANGES_MAX 10000
 
-/* The error of a `deactivate` that can succeed a moment later. */
-#define CONTROL_LEG_CHANGE "a leg change is in progress; try again when it has finished"
+/* Before release 0.5, mirrorlogctl looked for these texts instead of a code. They must not change. */
+#define CONTROL_UNKNOWN_COMMAND "unknown command"
+#define CONTROL_UNKNOWN_MEMBER	"unknown member"
+#define CONTROL_SKIPPED		"skipped: "
+#define CONTROL_IN_USE		"in use on node "
+#define CONTROL_CANCELLED	"the verify was cancelled"
+#define CONTROL_UNREADABLE	"unreadable"
+#define CONTROL_LEG_CHANGE	"a leg change is in progress; try again when it has finished"
 
 enum control_request_type {
 	CONTROL_STATUS,
@@ -120,6 +117,9 @@ struct control_request {
  */
 int control_decode(const char *line, size_t size_bytes, struct control_request *ret_request,
 		   const char **ret_why);
+
+/* The code for a `*ret_why` of control_decode(). */
+enum result_code control_refusal_code(const char *why);
 
 /* A mirror has no setting for the site of a leg that it lacks: `set` refuses that, and the status omits it. */
 static inline bool control_setting_applies(unsigned number, size_t leg_count)

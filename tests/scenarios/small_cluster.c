@@ -834,8 +834,27 @@ static void do_reply(struct node *node, const struct effect *effect)
 		memcpy(&node->last.answer.value, effect->reply.data, 8);
 }
 
+/* mirrorlogctl before release 0.5 parses these texts, so each must come with its code, and only with that. */
+static void assert_older_tools_understand(int error, const char *text, const struct control_result *result)
+{
+	char in_use[32];
+
+	(void)snprintf(in_use, sizeof(in_use), "in use on node %u", result->node);
+	assert_int_equal(result->code == RESULT_IN_USE, strncmp(text, "in use on node ", 15) == 0);
+	assert_true(result->code != RESULT_IN_USE || strcmp(text, in_use) == 0);
+	assert_int_equal(result->code == RESULT_LEG_CHANGE,
+			 strcmp(text, "a leg change is in progress; try again when it has finished") == 0);
+	assert_int_equal(result->code == RESULT_CANCELLED, strcmp(text, "the verify was cancelled") == 0);
+	assert_int_equal(result->code == RESULT_SKIPPED, strncmp(text, "skipped: ", 9) == 0);
+	if (error == 0 && result->code != RESULT_DIFFERENCES)
+		assert_int_equal(result->code == RESULT_UNREADABLE, strstr(text, "unreadable") != NULL);
+	if (result->code == RESULT_RESERVED)
+		assert_int_equal(strtoul(text, NULL, 10), result->member_legs);
+}
+
 static void do_answer(struct node *node, const struct effect *effect)
 {
+	assert_older_tools_understand(effect->answer.error, effect->answer.text, &effect->answer.result);
 	node->command = (struct answer){.given = true, .error = effect->answer.error};
 	(void)snprintf(node->command_text, sizeof(node->command_text), "%s", effect->answer.text);
 }

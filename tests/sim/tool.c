@@ -490,7 +490,7 @@ void tool_answer(struct sim *sim, unsigned node, unsigned mirror, const struct e
 	} else if (tool->asked == CONTROL_CHECK_DISK) {
 		ask(sim, tool, CONTROL_CHANGE_LEG);
 	} else {
-		tool->undrained = (leg_set_t)strtoul(effect->answer.text, NULL, 10);
+		tool->undrained = effect->answer.result.member_legs;
 		tool->unseen = unseen_nodes(sim, tool);
 		if (sim->nodes[node].reply.awaited == 0)
 			sim->nodes[node].reply.awaited = AWAITS_TOOL;

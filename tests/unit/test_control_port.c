@@ -264,8 +264,9 @@ static void several_requests_in_one_piece(void **state)
 	struct fixture *fixture = *state;
 	const char *answer = converse(fixture, text, sizeof(text) - 1, 3);
 
-	assert_string_equal(answer, "{\"ok\":true,\"text\":\"\"}\n{\"ok\":false,\"error\":\"not JSON\"}\n"
-				    "{\"ok\":true,\"text\":\"\"}\n");
+	assert_string_equal(answer, "{\"ok\":true,\"text\":\"\",\"code\":\"none\"}\n{\"ok\":false,\"error\":"
+				    "\"not JSON\",\"code\":\"none\"}\n"
+				    "{\"ok\":true,\"text\":\"\",\"code\":\"none\"}\n");
 	assert_int_equal(fixture->commands, 2);
 	assert_int_equal(fixture->command.type, CONTROL_COPY_RESUME);
 }
@@ -302,12 +303,12 @@ static void external_commands_bypass_the_managed_core(void **state)
 	struct fixture *fixture = *state;
 
 	assert_string_equal(ask(fixture, "{\"command\":\"repair-throttle\",\"uuid\":\"u\",\"rate\":5}\n"),
-			    "{\"ok\":true,\"text\":\"external\"}\n");
+			    "{\"ok\":true,\"text\":\"external\",\"code\":\"none\"}\n");
 	assert_string_equal(fixture->external_request.uuid, "u");
 	assert_int_equal(fixture->external_request.rate_bytes, 5);
 	fixture->external_error = -EBUSY;
 	assert_string_equal(ask(fixture, "{\"command\":\"fail-kept\"}\n"),
-			    "{\"ok\":false,\"error\":\"external\"}\n");
+			    "{\"ok\":false,\"error\":\"external\",\"code\":\"none\"}\n");
 	assert_int_equal(fixture->commands, 0);
 }
 
@@ -355,8 +356,9 @@ static void late_answers_find_their_client(void **state)
 	for (int i = 0; i < 4; i++)
 		json_object_put(status_get(fixture));
 	assert_return_code(recv(slow, answer, sizeof(answer) - 1, MSG_DONTWAIT), errno);
-	assert_string_equal(answer, "{\"ok\":false,\"error\":\"not now\"}\n"
-				    "{\"ok\":false,\"error\":\"unknown command\"}\n");
+	assert_string_equal(answer,
+			    "{\"ok\":false,\"error\":\"not now\",\"code\":\"none\"}\n"
+			    "{\"ok\":false,\"error\":\"unknown command\",\"code\":\"unknown-command\"}\n");
 	close(slow);
 }
 
@@ -374,7 +376,8 @@ static void error_without_text_has_that_of_its_number(void **state)
 	json_object_put(status_get(fixture));
 	json_object_put(status_get(fixture));
 	assert_return_code(recv(client, answer, sizeof(answer) - 1, MSG_DONTWAIT), errno);
-	assert_string_equal(answer, "{\"ok\":false,\"error\":\"No such file or directory\"}\n");
+	assert_string_equal(answer,
+			    "{\"ok\":false,\"error\":\"No such file or directory\",\"code\":\"none\"}\n");
 	close(client);
 }
 
@@ -411,7 +414,7 @@ static void start_is_explained(void **state)
 	json_object_put(status);
 	assert_string_equal(ask(fixture, "{\"command\":\"activate\",\"name\":\"data\"}\n"),
 			    "{\"ok\":false,\"error\":\"mirrorlogd is starting: waiting for corosync. Next: "
-			    "start it\",\"starting\":true}\n");
+			    "start it\",\"code\":\"none\",\"starting\":true}\n");
 	assert_int_equal(fixture->commands, 0);
 }
 
@@ -425,7 +428,7 @@ static void long_line_is_answered_then_closed(void **state)
 	assert_non_null(line);
 	memset(line, 'x', CONTROL_LINE_MAX + 10);
 	assert_string_equal(converse(fixture, line, CONTROL_LINE_MAX + 10, 1),
-			    "{\"ok\":false,\"error\":\"line too long\"}\n");
+			    "{\"ok\":false,\"error\":\"line too long\",\"code\":\"none\"}\n");
 	free(line);
 	(void)converse(fixture, "", 0, 1);
 	assert_true(fixture->client.closed);

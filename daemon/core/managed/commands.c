@@ -116,6 +116,7 @@ static void reserve_if_possible(struct core *core, const struct event *event)
 static void check_unused(struct core *core, const struct event *event)
 {
 	const struct replica *replica = &core->host.replica;
+	uint64_t token = event->token;
 	node_id_t node = NODE_NONE;
 	struct uuid id;
 
@@ -124,8 +125,12 @@ static void check_unused(struct core *core, const struct event *event)
 	for (node_id_t each = 1; each <= SLOTS_MAX && node == NODE_NONE; each++)
 		if (replica_is_member(replica, each) && !replica->nodes[each - 1].complete)
 			node = each;
-	answer(core, event->token, node == NODE_NONE ? 0 : -EBUSY,
-	       node == NODE_NONE ? "" : effect_text(&core->host.effects, CONTROL_IN_USE "%u", node));
+	if (node == NODE_NONE)
+		answer(core, token, 0, "");
+	else
+		effect_answer_result(&core->host.effects, &token, -EBUSY,
+				     effect_text(&core->host.effects, CONTROL_IN_USE "%u", node),
+				     RESULT(RESULT_IN_USE, .node = node));
 }
 
 void commands_handle(struct core *core, const struct event *event)

@@ -63,8 +63,11 @@ const char *deactivate_start(struct mirror *mirror, bool force, uint64_t command
 			return lifecycle->wait.code != CONDITION_NONE
 				   ? condition_text(context, lifecycle->wait)
 				   : "the mirror is already being activated or deactivated";
-		if (context->superblock.proposal.wanted)
-			return CONTROL_LEG_CHANGE;
+		if (context->superblock.proposal.wanted) {
+			effect_answer_result(&context->host->effects, &command, -EBUSY, CONTROL_LEG_CHANGE,
+					     RESULT(RESULT_LEG_CHANGE));
+			return NULL;
+		}
 	}
 	lifecycle_answer(mirror, -ECANCELED, DEACTIVATED);
 	lifecycle->command = command;

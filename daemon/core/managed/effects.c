@@ -68,6 +68,12 @@ void *effect_memory(struct effect_list *list, size_t size_bytes)
 
 void effect_answer(struct effect_list *list, uint64_t *token, int error, const char *text)
 {
+	effect_answer_result(list, token, error, text, RESULT(RESULT_NONE));
+}
+
+void effect_answer_result(struct effect_list *list, uint64_t *token, int error, const char *text,
+			  struct control_result result)
+{
 	struct effect *effect;
 	char *copy;
 
@@ -78,6 +84,7 @@ void effect_answer(struct effect_list *list, uint64_t *token, int error, const c
 	effect = effect_add(list, EFFECT_ANSWER, *token);
 	effect->answer.error = error;
 	effect->answer.text = copy;
+	effect->answer.result = result;
 	*token = 0;
 }
 

@@ -35,6 +35,10 @@ void *effect_memory(struct effect_list *list, size_t size_bytes);
 /* Answer a command, and forget that it waits; nothing when `*token` is 0. */
 void effect_answer(struct effect_list *list, uint64_t *token, int error, const char *text);
 
+/* The same, where a program needs to know more than that. */
+void effect_answer_result(struct effect_list *list, uint64_t *token, int error, const char *text,
+			  struct control_result result);
+
 /* EFFECT_FAIL_QUEUED for a disk of the mirror with that name. */
 void effect_fail_queued(struct effect_list *list, const char *name, struct device_number disk,
 			struct device_number other);

@@ -14,6 +14,7 @@
 
 #include "daemon/ctl/client/external.h"
 #include "daemon/ctl/client/members.h"
+#include "daemon/ctl/client/old_answer.h"
 #include "daemon/ctl/client/progress.h"
 
 #define PATIENCE_MS  10000
@@ -244,11 +245,14 @@ struct answer daemon_ask(const char *run_dir, const struct control_request *requ
 		answer.is_absent = error == -ENOENT || error == -ECONNREFUSED;
 		return answer;
 	}
+	old_answer_complete(request->type, answer.object);
+	answer.result = result_decode(answer.object);
 	if (!member_flag(answer.object, "ok")) {
 		const char *why = member_text(answer.object, "error");
 		struct answer refused = failure(STATUS_FAILED, "%s",
 						*why == '\0' ? "mirrorlogd gave no reason" : why);
 
+		refused.result = answer.result;
 		json_object_put(answer.object);
 		return refused;
 	}
@@ -257,8 +261,7 @@ struct answer daemon_ask(const char *run_dir, const struct control_request *requ
 
 void answer_complain(const struct answer *answer)
 {
-	if (answer->status == STATUS_FAILED && (strcmp(answer->error, CONTROL_UNKNOWN_COMMAND) == 0 ||
-						strcmp(answer->error, CONTROL_UNKNOWN_MEMBER) == 0))
+	if (answer->result.code == RESULT_UNKNOWN_COMMAND || answer->result.code == RESULT_UNKNOWN_MEMBER)
 		(void)complain("the running mirrorlogd is too old for this command. Next: restart it");
 	else if (answer->status != STATUS_GOOD)
 		(void)complain("%s", answer->error);

@@ -10,6 +10,7 @@
 
 struct answer {
 	enum exit_status status;
+	struct control_result result;
 	struct json_object *object; /* with STATUS_GOOD; the caller frees it with json_object_put() */
 	char error[1024];	    /* with any other status: what went wrong, for people */
 	bool is_absent;		    /* no daemon runs, as opposed to one that does not answer */

@@ -57,10 +57,10 @@ static enum exit_status send_request(const struct arguments *arguments, enum con
 
 	(void)snprintf(request.name, sizeof(request.name), "%s", name);
 	answer = daemon_ask(arguments->run_dir, &request);
-	*ret_members = (leg_set_t)strtoul(member_text(answer.object, "text"), NULL, 10);
+	*ret_members = answer.result.member_legs;
 	json_object_put(answer.object);
 	/* The running daemon may be older than this program. */
-	if (answer.status == STATUS_FAILED && strcmp(answer.error, CONTROL_UNKNOWN_COMMAND) == 0)
+	if (answer.result.code == RESULT_UNKNOWN_COMMAND)
 		return STATUS_GOOD;
 	if (answer.status == STATUS_NO_DAEMON && type == CONTROL_RESERVE_IF_POSSIBLE)
 		return STATUS_GOOD;

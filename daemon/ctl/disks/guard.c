@@ -92,7 +92,7 @@ static bool ask_local_daemon(struct guard *guard, const struct labelled_disk *ou
 static bool is_unused_in_cluster(struct guard *guard)
 {
 	struct control_request request = {.type = CONTROL_CHECK_UNUSED};
-	const char *word = guard->mirror->word, *in_use = NULL;
+	const char *word = guard->mirror->word;
 	struct answer answer;
 
 	if (!guard->can_ask || guard->is_reserved)
@@ -103,14 +103,13 @@ static bool is_unused_in_cluster(struct guard *guard)
 		json_object_put(answer.object);
 		if (answer.status == STATUS_GOOD)
 			return true;
-		in_use = strstr(answer.error, CONTROL_IN_USE);
-		if (in_use == NULL) {
+		if (answer.result.code != RESULT_IN_USE) {
 			guard->doubt = "the running mirrorlogd cannot ask the other nodes";
 			return true;
 		}
 		(void)poll(NULL, 0, CLUSTER_PAUSE_MS);
 	}
-	(void)complain("%s may be %s. " DEACTIVATE_ADVICE, word, in_use, word);
+	(void)complain("%s may be in use on node %u. " DEACTIVATE_ADVICE, word, answer.result.node, word);
 	return false;
 }
 

@@ -24,7 +24,7 @@ static enum exit_status ask(const struct arguments *arguments, const struct cont
 
 	/* --all repeats all its requests. */
 	for (unsigned tries = 0;
-	     tries < LEG_CHANGE_TRIES && !arguments->all && strcmp(answer.error, CONTROL_LEG_CHANGE) == 0;
+	     tries < LEG_CHANGE_TRIES && !arguments->all && answer.result.code == RESULT_LEG_CHANGE;
 	     tries++) {
 		json_object_put(answer.object);
 		(void)usleep(LEG_CHANGE_PAUSE_US);

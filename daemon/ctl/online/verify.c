@@ -2,8 +2,6 @@
 /* mirrorlogctl verify: compare the legs of one mirror or of all, or cancel that. */
 #include <inttypes.h>
 #include <stdio.h>
-#include <stdlib.h>
-#include <string.h>
 
 #include "daemon/ctl/client/leg_status.h"
 #include "daemon/ctl/commands.h"
@@ -30,19 +28,12 @@ static struct answer ask(const struct arguments *arguments, enum control_request
 static enum exit_status add_ranges(const struct arguments *arguments, const char *name,
 				   struct json_object *report)
 {
-	struct json_object *ranges = array_add(report, "ranges"),
-			   *unreadable = array_add(report, "unreadable_ranges");
 	struct answer answer = ask(arguments, CONTROL_DIFFERENCES, name);
+	struct json_object *ranges = member(answer.object, "ranges"),
+			   *unreadable = member(answer.object, "unreadable_ranges");
 
-	for (const char *line = member_text(answer.object, "text"); strchr(line, '\n') != NULL;
-	     line = strchr(line, '\n') + 1) {
-		struct json_object *range = json_object_new_object();
-		char *length, *rest;
-
-		number_add(range, "offset_bytes", strtoull(line, &length, 10));
-		number_add(range, "length_bytes", strtoull(length, &rest, 10));
-		json_object_array_add(*rest == ' ' ? unreadable : ranges, range);
-	}
+	json_object_object_add(report, "ranges", json_object_get(ranges));
+	json_object_object_add(report, "unreadable_ranges", json_object_get(unreadable));
 	flag_add(report, "truncated", array_count(ranges) + array_count(unreadable) == CONTROL_RANGES_MAX);
 	json_object_put(answer.object);
 	return answer.status;
@@ -79,7 +70,7 @@ static void print_list(struct json_object *ranges, const char *suffix)
 
 static void print_ranges(struct json_object *report)
 {
-	print_list(member(report, "unreadable_ranges"), " " CONTROL_UNREADABLE);
+	print_list(member(report, "unreadable_ranges"), " unreadable");
 	print_list(member(report, "ranges"), "");
 	if (member_flag(report, "truncated"))
 		printf("only the first %d ranges are listed\n", CONTROL_RANGES_MAX);
@@ -94,9 +85,11 @@ static enum exit_status complain_of_unreadable(const struct arguments *arguments
 	return complain("%s has blocks that %s can read. Next: mirrorlogctl status", name, no_leg);
 }
 
-static enum exit_status report_on(const struct arguments *arguments, const char *name, const char *text)
+static enum exit_status report_on(const struct arguments *arguments, const char *name,
+				  const struct answer *answer)
 {
-	bool skipped = strncmp(text, CONTROL_SKIPPED, strlen(CONTROL_SKIPPED)) == 0;
+	const char *text = member_text(answer->object, "text");
+	bool skipped = answer->result.code == RESULT_SKIPPED;
 	struct json_object *report = json_object_new_object();
 	enum exit_status status = STATUS_GOOD;
 
@@ -116,7 +109,7 @@ static enum exit_status report_on(const struct arguments *arguments, const char 
 		status = STATUS_MISMATCH;
 	json_object_put(report);
 	(void)fflush(stdout); /* the next mirror may take hours */
-	if (strstr(text, CONTROL_UNREADABLE) != NULL)
+	if (answer->result.code == RESULT_UNREADABLE)
 		status = complain_of_unreadable(arguments, name);
 	return status;
 }
@@ -128,9 +121,9 @@ static enum exit_status verify_one(const struct arguments *arguments, const char
 	enum control_request_type type = arguments->age_s != 0 ? CONTROL_VERIFY_DUE : CONTROL_VERIFY;
 	struct answer answer = ask(arguments, arguments->cancel ? CONTROL_VERIFY_CANCEL : type, name);
 
-	*ret_cancelled = answer.status == STATUS_FAILED && strcmp(answer.error, CONTROL_CANCELLED) == 0;
+	*ret_cancelled = answer.result.code == RESULT_CANCELLED;
 	if (answer.status == STATUS_GOOD)
-		answer.status = report_on(arguments, name, member_text(answer.object, "text"));
+		answer.status = report_on(arguments, name, &answer);
 	json_object_put(answer.object);
 	return answer.status;
 }

@@ -54,12 +54,13 @@ struct control {
 
 /* --- answers --- */
 
-static struct json_object *answer_error(const char *why)
+static struct json_object *answer_error(const char *why, struct control_result result)
 {
 	struct json_object *answer = json_object_new_object();
 
 	json_object_object_add(answer, "ok", json_object_new_boolean(false));
 	text_add(answer, "error", why);
+	result_encode(result, answer);
 	return answer;
 }
 
@@ -79,16 +80,20 @@ static struct json_object *answer_starting(const struct status_trouble *trouble)
 
 	(void)snprintf(why, sizeof(why), "mirrorlogd is starting: %s%s%s", trouble->text,
 		       trouble->help[0] == '\0' ? "" : ". Next: ", trouble->help);
-	answer = answer_error(why);
+	answer = answer_error(why, RESULT(RESULT_NONE));
 	json_object_object_add(answer, "starting", json_object_new_boolean(true)); /* ask again */
 	return answer;
 }
 
-static struct json_object *answer_result(int error, const char *text)
+static struct json_object *answer_result(int error, const char *text, struct control_result result)
 {
-	if (error == 0)
-		return answer_ok("text", json_object_new_string(text));
-	return answer_error(text[0] == '\0' ? strerror(-error) : text);
+	struct json_object *answer;
+
+	if (error != 0)
+		return answer_error(text[0] == '\0' ? strerror(-error) : text, result);
+	answer = answer_ok("text", json_object_new_string(text));
+	result_encode(result, answer);
+	return answer;
 }
 
 static struct json_object *answer_status(const struct control *control, const struct core_status *status)
@@ -130,7 +135,7 @@ static struct json_object *request_answer(struct client *client, const struct co
 		client->external_error = control->source.external_command(control->config.sink.context,
 									  request, client->external_text);
 	if (is_for_external_tables(request->type))
-		return answer_result(client->external_error, client->external_text);
+		return answer_result(client->external_error, client->external_text, RESULT(RESULT_NONE));
 	command_post(client, request);
 	return NULL;
 }
@@ -144,12 +149,12 @@ static struct json_object *line_answer(struct client *client, const char *line, 
 	const char *why = "out of memory";
 
 	if (control_decode(line, size, &request, &why) != 0)
-		return answer_error(why);
+		return answer_error(why, RESULT(control_refusal_code(why)));
 	if (request.type != CONTROL_STATUS)
 		log_write(LOG_DEBUG, "mirrorlogctl asks: %.*s", (int)size, line);
 	status = control->source.status_new(control->config.sink.context);
 	if (status == NULL)
-		return answer_error(why);
+		return answer_error(why, RESULT(RESULT_NONE));
 	answer = request_answer(client, &request, status);
 	core_status_free(status);
 	return answer;
@@ -396,7 +401,7 @@ void control_answer(struct control *control, const struct effect *effect)
 	if (client == NULL)
 		return;
 	client->token = 0;
-	client_answer(client, answer_result(error, text));
+	client_answer(client, answer_result(error, text, effect->answer.result));
 	client_watch(client);
 }
 

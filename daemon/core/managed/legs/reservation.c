@@ -145,9 +145,10 @@ static const char *obstacle(const struct reservation *reservation)
 
 /* --- for mirrorlogctl on this node --- */
 
-static bool answer(struct reservation *reservation, int error, const char *text)
+static bool answer(struct reservation *reservation, int error, const char *text, struct control_result result)
 {
-	effect_answer(&reservation->context->host->effects, &reservation->command, error, text);
+	effect_answer_result(&reservation->context->host->effects, &reservation->command, error, text,
+			     result);
 	if (error == 0)
 		reservation->listed = reservation->context->superblock.listed;
 	reservation->record.drain = reservation->record.generation = 0;
@@ -164,7 +165,8 @@ const char *reservation_start(struct reservation *reservation, const struct uuid
 	if (!context->host->quorate)
 		return "without quorum no leg can be changed";
 	/* Only the process that has the lock sends this command, so the sender of an earlier one has exited. */
-	(void)answer(reservation, -ECANCELED, "this command was superseded by another one");
+	(void)answer(reservation, -ECANCELED, "this command was superseded by another one",
+		     RESULT(RESULT_NONE));
 	if (reservation->record.request == 0)
 		reservation->record.request = host_random(context->host);
 	if (reservation->poll == POLL_PENDING)
@@ -212,9 +214,10 @@ static bool serve_command(struct reservation *reservation)
 
 	if (!context_is_active(context))
 		return answer(reservation, -ECANCELED,
-			      "the mirror is no longer active on this node. Next: mirrorlogctl status");
+			      "the mirror is no longer active on this node. Next: mirrorlogctl status",
+			      RESULT(RESULT_NONE));
 	if (ballot_is_impossible(context))
-		return answer(reservation, 0, "");
+		return answer(reservation, 0, "", RESULT(RESULT_NONE));
 	if (restart_drain(reservation))
 		return true;
 	NODE_FOREACH (node, possibly_activating(context))
@@ -222,8 +225,10 @@ static bool serve_command(struct reservation *reservation)
 	why = obstacle(reservation);
 	if (why == NULL)
 		return answer(reservation, 0,
-			      effect_text(&context->host->effects, "%u", numbers_of_members(context)));
-	return context_is_due(context, reservation->deadline_ns) && answer(reservation, -EBUSY, why);
+			      effect_text(&context->host->effects, "%u", numbers_of_members(context)),
+			      RESULT(RESULT_RESERVED, .member_legs = numbers_of_members(context)));
+	return context_is_due(context, reservation->deadline_ns) &&
+	       answer(reservation, -EBUSY, why, RESULT(RESULT_NONE));
 }
 
 void reservation_inherit(struct reservation *reservation)

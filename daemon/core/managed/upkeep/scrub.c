@@ -74,10 +74,15 @@ static bool move(struct scrub *scrub, enum scrub_state next)
 	return true;
 }
 
+static bool end_with(struct scrub *scrub, int error, const char *text, enum result_code code)
+{
+	effect_answer_result(&scrub->context->host->effects, &scrub->command, error, text, RESULT(code));
+	return move(scrub, SCRUB_IDLE);
+}
+
 static bool end(struct scrub *scrub, int error, const char *text)
 {
-	effect_answer(&scrub->context->host->effects, &scrub->command, error, text);
-	return move(scrub, SCRUB_IDLE);
+	return end_with(scrub, error, text, RESULT_NONE);
 }
 
 bool scrub_claims(const struct scrub *scrub)
@@ -235,7 +240,7 @@ static bool await_record(struct scrub *scrub)
 	    claim_refusal(context) == NULL && !context_is_due(context, scrub->deadline_ns))
 		return false;
 	if (scrub->last.outcome == VERIFY_CANCELLED)
-		return end(scrub, -ECANCELED, CONTROL_CANCELLED);
+		return end_with(scrub, -ECANCELED, CONTROL_CANCELLED, RESULT_CANCELLED);
 	if (scrub->has_stalled)
 		return end(scrub, -ETIMEDOUT,
 			   "the verify has made no progress for 5 minutes. Next: mirrorlogctl status");
@@ -243,7 +248,9 @@ static bool await_record(struct scrub *scrub)
 		return end(scrub, -ECANCELED,
 			   context_is_redundant(context) ? "the legs have changed. Next: repeat the command"
 							 : "a leg is not good any more");
-	return end(scrub, 0, summary(scrub));
+	return end_with(scrub, 0, summary(scrub),
+			verify_progress(scrub->verify)->unreadable_regions > 0 ? RESULT_UNREADABLE
+									       : RESULT_NONE);
 }
 
 /* --- starting --- */
@@ -293,8 +300,9 @@ const char *scrub_start(struct scrub *scrub, const struct control_request *comma
 	if (scrub->state.now != SCRUB_IDLE && command->age_s == 0)
 		return "the legs are being compared already";
 	if (scrub->state.now != SCRUB_IDLE) {
-		effect_answer(&context->host->effects, &token, 0,
-			      CONTROL_SKIPPED "the legs are being compared already");
+		effect_answer_result(&context->host->effects, &token, 0,
+				     CONTROL_SKIPPED "the legs are being compared already",
+				     RESULT(RESULT_SKIPPED));
 		return NULL;
 	}
 	if (command->age_s == 0 && (!context_is_active(context) || !context_is_redundant(context)))
@@ -315,7 +323,7 @@ static bool claim(struct scrub *scrub)
 	if (refusal != NULL)
 		return end(scrub, -EBUSY, refusal);
 	if (reason != NULL)
-		return end(scrub, 0, reason);
+		return end_with(scrub, 0, reason, RESULT_SKIPPED);
 	if (scrub->state.now == SCRUB_WAITING)
 		return !claim_is_delivered(context, TASK_VERIFY) && move(scrub, SCRUB_CLAIMING);
 	return claim_judge(context, TASK_VERIFY) == CLAIM_WON && !context_superblock_is_old(context) &&
@@ -440,20 +448,19 @@ bool scrub_advance(struct scrub *scrub)
 /* --- the differences --- */
 
 struct listing {
-	char *text;
-	size_t used;
-	unsigned ranges;
+	struct result_range *ranges;
+	size_t count;
 };
 
 static void list_segment(const struct superblock *superblock, const struct segment *segment,
-			 const struct region_set *regions, const char *suffix, struct listing *listing)
+			 const struct region_set *regions, bool unreadable, struct listing *listing)
 {
 	uint64_t first = 0, limit = segment->inner_bytes / superblock->region_bytes;
 	uint64_t segment_end_bytes = segment->inner_bytes + segment->size_bytes;
 
-	for (; listing->ranges < CONTROL_RANGES_MAX && region_set_next_run(regions, limit, &first, &limit) &&
+	for (; listing->count < CONTROL_RANGES_MAX && region_set_next_run(regions, limit, &first, &limit) &&
 	       first * superblock->region_bytes < segment_end_bytes;
-	     listing->ranges++) {
+	     listing->count++) {
 		uint64_t offset_bytes = first * superblock->region_bytes;
 		uint64_t end_bytes = limit * superblock->region_bytes;
 
@@ -461,30 +468,44 @@ static void list_segment(const struct superblock *superblock, const struct segme
 			offset_bytes = segment->inner_bytes;
 		if (end_bytes > segment_end_bytes)
 			end_bytes = segment_end_bytes;
-		listing->used += (size_t)snprintf(listing->text + listing->used, RANGE_TEXT_BYTES,
-						  "%" PRIu64 " %" PRIu64 "%s\n",
-						  segment->outer_bytes + offset_bytes - segment->inner_bytes,
-						  end_bytes - offset_bytes, suffix);
+		listing->ranges[listing->count] = (struct result_range){segment->outer_bytes + offset_bytes -
+									    segment->inner_bytes,
+									end_bytes - offset_bytes, unreadable};
 	}
 }
 
 static void list_ranges(const struct superblock *superblock, const struct region_set *regions,
-			const char *suffix, struct listing *listing)
+			bool unreadable, struct listing *listing)
 {
 	struct segments segments = superblock_segments(superblock);
 
 	for (unsigned i = 0; i < segments.count; i++)
-		list_segment(superblock, &segments.items[i], regions, suffix, listing);
+		list_segment(superblock, &segments.items[i], regions, unreadable, listing);
+}
+
+/* For mirrorlogctl before release 0.5. */
+static const char *listing_text(struct effect_list *effects, const struct listing *listing)
+{
+	char *text = effect_memory(effects, listing->count * RANGE_TEXT_BYTES + 1), *next = text;
+
+	for (const struct result_range *range = listing->ranges; range < listing->ranges + listing->count;
+	     range++)
+		next += snprintf(next, RANGE_TEXT_BYTES, "%" PRIu64 " %" PRIu64 "%s\n", range->offset_bytes,
+				 range->length_bytes, range->is_unreadable ? " " CONTROL_UNREADABLE : "");
+	return text;
 }
 
 const char *scrub_list_differences(const struct scrub *scrub, uint64_t token)
 {
 	const struct context *context = scrub->context;
 	struct listing listing = {
-	    .text = effect_memory(&context->host->effects, CONTROL_RANGES_MAX * RANGE_TEXT_BYTES)};
+	    .ranges = effect_memory(&context->host->effects, CONTROL_RANGES_MAX * sizeof(*listing.ranges))};
 
-	list_ranges(&context->superblock, verify_unreadable(scrub->verify), " " CONTROL_UNREADABLE, &listing);
-	list_ranges(&context->superblock, verify_differences(scrub->verify), "", &listing);
-	effect_answer(&context->host->effects, &token, 0, listing.text);
+	list_ranges(&context->superblock, verify_unreadable(scrub->verify), true, &listing);
+	list_ranges(&context->superblock, verify_differences(scrub->verify), false, &listing);
+	effect_answer_result(&context->host->effects, &token, 0,
+			     listing_text(&context->host->effects, &listing),
+			     RESULT(RESULT_DIFFERENCES, .ranges = listing.ranges,
+				    .range_count = listing.count));
 	return NULL;
 }
