@@ -46,13 +46,37 @@ bool ranking_has_worse_data(const struct superblock *superblock, unsigned leg, u
 	return is_worse(superblock, leg, other, RANKING_ANY_SITE, BY_UNREADABLE);
 }
 
-bool ranking_are_needed(const struct superblock *superblock, leg_set_t leaving)
+static bool are_needed_among(const struct superblock *superblock, leg_set_t in_sync, leg_set_t leaving)
 {
-	leg_set_t in_sync = superblock_in_sync(superblock);
 	uint64_t offset_bytes;
 
 	if ((in_sync & leaving) == 0)
 		return false;
 	return (in_sync & ~leaving) == 0 ||
 	       flaws_find_common(&superblock->flaws, in_sync & ~leaving, in_sync & leaving, &offset_bytes);
+}
+
+bool ranking_are_needed(const struct superblock *superblock, leg_set_t leaving)
+{
+	return are_needed_among(superblock, superblock_in_sync(superblock), leaving);
+}
+
+bool ranking_disk_is_needed(const struct superblock *superblock, unsigned leg)
+{
+	return are_needed_among(superblock, superblock_in_sync(superblock) | leg_bit(leg), leg_bit(leg));
+}
+
+leg_set_t ranking_due_for_removal(const struct superblock *superblock)
+{
+	leg_set_t due = 0;
+
+	for (unsigned leg = 0; leg < LEGS; leg++) {
+		leg_set_t replaced = superblock->legs[leg].replaces;
+
+		if (superblock->legs[leg].state == LEG_BUILDING)
+			due |= replaced & superblock_failed(superblock);
+		else if (superblock->legs[leg].state == LEG_GOOD && !ranking_are_needed(superblock, replaced))
+			due |= replaced;
+	}
+	return due;
 }

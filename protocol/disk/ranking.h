@@ -21,4 +21,10 @@ bool ranking_has_worse_data(const struct superblock *superblock, unsigned leg, u
 /* One of these legs is in sync, and may have a block that is known to be flawed on all other legs in sync. */
 bool ranking_are_needed(const struct superblock *superblock, leg_set_t leaving);
 
+/* The same for the disk of a leg in any state. One that has failed, or is being re-added, still has its older blocks. */
+bool ranking_disk_is_needed(const struct superblock *superblock, unsigned leg);
+
+/* The replaced legs that the daemons remove: those that have failed, and those whose replacement is in sync, unless they are needed. */
+leg_set_t ranking_due_for_removal(const struct superblock *superblock);
+
 #endif

@@ -542,30 +542,12 @@ static node_id_t unready_node(const struct context *context)
 	return NODE_NONE;
 }
 
-/* The daemons remove such a leg once it is out, and `replace` refuses it. */
-static bool has_working_replacement(const struct superblock *superblock, unsigned leg)
-{
-	for (unsigned other = 0; other < LEGS; other++)
-		if (leg_set_has(superblock->legs[other].replaces, leg))
-			return superblock->legs[other].state != LEG_OUT;
-	return false;
-}
-
 static bool may_be_re_added(const struct superblock *superblock, unsigned leg)
 {
 	struct superblock of_source = *superblock;
 
 	of_source.self = superblock->source;
 	return superblock_source_saw_failure(&of_source, leg);
-}
-
-/* mirrorlogctl does not give up such a disk while it sees it. */
-static bool may_have_last_copy(const struct superblock *superblock, unsigned leg)
-{
-	struct superblock returned = *superblock;
-
-	returned.legs[leg].state = LEG_GOOD;
-	return ranking_are_needed(&returned, leg_bit(leg));
 }
 
 /* Only the node that took the leg out may know that its disk was rejected. */
@@ -584,7 +566,7 @@ static void help_out(const struct mirror *mirror, unsigned leg, struct status_tr
 			    unready_node(context), unready_node(context));
 	else if (uuid_is_zero(&context->superblock.legs[leg].disk))
 		status_help(trouble, "mirrorlogctl add %s NEWDISK", context->name);
-	else if (has_working_replacement(&context->superblock, leg))
+	else if (leg_set_has(ranking_due_for_removal(&context->superblock), leg))
 		status_help(trouble, "it has a replacement, and is about to be removed. If this lasts, on "
 				     "each node: mirrorlogctl status");
 	else if (*mirror_diverged_disk(mirror, leg) != '\0')
@@ -601,7 +583,7 @@ static void help_out(const struct mirror *mirror, unsigned leg, struct status_tr
 			    "mirrorlogctl replace %s %s NEWDISK. Its own disk needs that full rebuild too, "
 			    "with --wipe",
 			    context->name, word.text);
-	else if (may_have_last_copy(&context->superblock, leg))
+	else if (ranking_disk_is_needed(&context->superblock, leg))
 		status_help(
 		    trouble,
 		    "its disk may have blocks that are bad on the other legs. If it works again: "

@@ -4,6 +4,7 @@
 #include <stdio.h>
 
 #include "daemon/ctl/online/legs.h"
+#include "protocol/disk/ranking.h"
 
 /* One step of the prediction. Its legs go by index. */
 struct step {
@@ -123,16 +124,14 @@ static void compare_tie(const struct step *step)
 
 /* --- predicting --- */
 
-/* The daemons remove a replaced leg when it has failed, or when its replacement is in sync. */
 static void end_replacement(struct superblock *superblock, unsigned changed)
 {
 	for (unsigned leg = 0; leg < LEGS; leg++) {
 		leg_set_t replaced = superblock->legs[leg].replaces;
 		struct leg_change removal = {.wanted = true, .state = LEG_OUT, .removes = true};
-		enum leg_state state = superblock->legs[leg].state;
 
-		if (replaced == 0 || !leg_set_has(replaced | leg_bit(leg), changed) || state == LEG_OUT ||
-		    (state == LEG_BUILDING && (replaced & superblock_failed(superblock)) == 0))
+		if ((replaced & ranking_due_for_removal(superblock)) == 0 ||
+		    !leg_set_has(replaced | leg_bit(leg), changed))
 			continue;
 		removal.leg = leg_set_first(replaced);
 		superblock_apply(superblock, &removal, 0, false);

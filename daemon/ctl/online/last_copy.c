@@ -12,9 +12,8 @@ bool last_copy_is_on(const struct found_disks *found, const struct legs *legs, c
 	/* The only leg in sync never leaves, not even with --force, and has a refusal of its own. */
 	if ((superblock_in_sync(&superblock) & ~leg_bit(leg->index)) == 0)
 		return false;
-	/* A disk that has failed, or is being re-added, still has its older blocks. */
 	if (inventory_disk_by_uuid(found, &leg->disk, NULL) != NULL)
-		superblock.legs[leg->index].state = LEG_GOOD;
+		return ranking_disk_is_needed(&superblock, leg->index);
 	return ranking_are_needed(&superblock, leg_bit(leg->index));
 }
 

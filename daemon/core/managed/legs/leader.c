@@ -245,22 +245,19 @@ static bool check_rebuild(struct leader *leader, unsigned leg)
 	return result == REBUILD_COMPLETE ? propose(leader, &in_sync) : result == REBUILD_STEPPED;
 }
 
-/* A leg leaves when its replacement is in sync, or when it has failed and so is no longer worth keeping. */
 static struct leg_change due_removal(const struct context *context)
 {
 	const struct superblock *superblock = &context->superblock;
 
 	for (unsigned leg = 0; leg < LEGS; leg++) {
 		leg_set_t replaced = superblock->legs[leg].replaces;
-		enum leg_state state = superblock->legs[leg].state;
 		struct leg_change removal;
 
-		if (replaced == 0 || state == LEG_OUT ||
-		    (state == LEG_BUILDING && (replaced & superblock_members(superblock)) != 0))
+		if (replaced == 0 || (replaced & ranking_due_for_removal(superblock)) == 0)
 			continue;
 		removal = rules_failure_of(context, replaced);
 		removal.removes = true;
-		if (rules_allow(context, &removal) && !ranking_are_needed(superblock, replaced) &&
+		if (rules_allow(context, &removal) &&
 		    (removal.leg != superblock->source ||
 		     (!rules_source_is_needed(context) && !rules_resync_is_pending(context))))
 			return removal;
