@@ -7,11 +7,20 @@
 
 #include "daemon/core/managed/metadata/disks.h"
 #include "protocol/disk/proposal_text.h"
+#include "protocol/leg_word.h"
 
-#define CHECK_PATHS  "check its cables and paths, then: mirrorlogctl scan"
-#define STATUS_THERE "on node {node}: mirrorlogctl status"
+#define CHECK_PATHS	  "check its cables and paths, then: mirrorlogctl scan"
+#define STATUS_THERE	  "on node {node}: mirrorlogctl status"
+#define STATUS_EVERYWHERE "if this lasts, a node cannot acknowledge it. On each node: mirrorlogctl status"
+#define RESTORE_PATHS	  "dmesg, and restore the paths to the disk"
+#define START_OR_FENCE                                                                                       \
+	"if node {node} runs, there: systemctl start mirrorlogd. If it is off and no fence device has "      \
+	"confirmed that: pcs stonith confirm NAME, or without DLM: mirrorlogctl confirm-dead {node}"
 
-/* write_value() replaces the names in braces. */
+/*
+ * write_value() replaces the names in braces. MIRROR_GOOD means that the condition does not change the state: status.c derives that
+ * from the legs, and from how long I/O has waited.
+ */
 static const struct {
 	enum mirror_state state;
 	enum status_reason keyword;
@@ -64,13 +73,181 @@ static const struct {
     [WAIT_REJECTED_DISK] = {MIRROR_FAILED, REASON_DISK,
 			    "leg {number} of {mirror} ({path}) is refused: {detail}", CHECK_PATHS},
     [WAIT_MISFIT] = {MIRROR_FAILED, REASON_DISK, "leg {number} ({path}): {detail}", "{remedy}"},
+
+    [CONDITION_PHASE] = {MIRROR_JOINING, REASON_JOINING, "{detail}", ""},
+    [CONDITION_TABLES] = {MIRROR_FAILED, REASON_TABLES,
+			  "the devices in /dev/mapper could not be changed: {detail}", "dmsetup info"},
+    [CONDITION_UNDRAINED_LEG] = {MIRROR_GOOD, REASON_DISK,
+				 "I/O waits, and cannot be suspended while {leg} is missing",
+				 "mirrorlogctl scan. If the disk does not come back: reboot this node"},
+    [CONDITION_DEVICE_DAMAGE] = {MIRROR_FAILED, REASON_DEVICES, "{detail}", "mirrorlogctl activate {mirror}"},
+    [CONDITION_LOCKED_REGION] = {MIRROR_FAILED, REASON_STALLED,
+				 "a write waits for a region that node {node} is resyncing", STATUS_THERE},
+    [CONDITION_SUSPENDED] = {MIRROR_FAILED, REASON_STALLED, "the mirror's device is suspended",
+			     "dmsetup info -c; dmesg"},
+    [CONDITION_STALLED] = {MIRROR_FAILED, REASON_STALLED, "I/O in the kernel does not complete",
+			   "dmsetup info -c; dmesg"},
+
+    [CONDITION_DAMAGED_HEADER] =
+	{MIRROR_COPYING, REASON_FENCING,
+	 "the slot header of node {node} is damaged or needs a newer release. {detail}",
+	 "if node {node} runs, there: systemctl start mirrorlogd. If it is off or does not exist: "
+	 "mirrorlogctl confirm-dead {node}"},
+    [CONDITION_DISCONNECTED] = {MIRROR_GOOD, REASON_COROSYNC,
+				"{detail} until this node has reconnected to the cluster", ""},
+    [CONDITION_NO_QUORUM] = {MIRROR_GOOD, REASON_QUORUM, "{detail} for quorum", ""},
+    [CONDITION_UNREACHABLE_VOTER] = {MIRROR_COPYING, REASON_FENCING,
+				     "node {node} is unreachable and may still be writing. Writes and a leg "
+				     "change ({change}) wait until it is back or fenced",
+				     START_OR_FENCE},
+    [CONDITION_UNREACHABLE_NODE] = {MIRROR_COPYING, REASON_FENCING,
+				    "node {node} is unreachable and may still be writing. The regions that "
+				    "it was writing are resynced when it is back or fenced",
+				    START_OR_FENCE},
+    [CONDITION_STOPPED_NODE] = {MIRROR_GOOD, REASON_DISK,
+				"node {node} cannot reach a disk, and has stopped writing to the mirror. The "
+				"regions that it was writing are resynced when it is back or fenced",
+				STATUS_THERE},
+    [CONDITION_LEG_CHANGE] = {MIRROR_GOOD, REASON_LEG_CHANGE,
+			      "a leg change ({change}) waits for all nodes to acknowledge it", ""},
+    [CONDITION_LATE_VOTER] =
+	{MIRROR_GOOD, REASON_LEG_CHANGE, "a leg change ({change}) waits for node {node} to acknowledge it",
+	 "on node {node}: mirrorlogctl status. If {mirror} is not active there: mirrorlogctl activate "
+	 "{mirror}. If a disk is missing there and does not come back: reboot that node"},
+
+    [CONDITION_RESERVATION_CONFLICT] =
+	{MIRROR_COPYING, REASON_FENCING,
+	 "this node is fenced, or its key is not registered: {leg} reports a reservation conflict. The disk "
+	 "has not failed",
+	 "if this node was fenced, reboot it. Otherwise list the disk in the fence device's configuration"},
+    [CONDITION_ISOLATED] = {MIRROR_GOOD, REASON_DISK,
+			    "a leg change needs {leg}, which no node can reach. Writes wait until it is back",
+			    CHECK_PATHS},
+    [CONDITION_POSSIBLY_NEWER_DISK] =
+	{MIRROR_GOOD, REASON_DISK,
+	 "{leg} is missing, and may have newer data. No node can fail it, so writes wait",
+	 "mirrorlogctl scan. If this lasts: reboot this node"},
+    [CONDITION_HUNG_DISK] = {MIRROR_GOOD, REASON_DISK, "{leg} has not answered for {count} s{detail}",
+			     RESTORE_PATHS},
+    [CONDITION_HUNG_READ] = {MIRROR_GOOD, REASON_DISK, "{leg} has not answered a read for {count} s",
+			     RESTORE_PATHS},
+    [CONDITION_HUNG_WRITE] = {MIRROR_GOOD, REASON_DISK, "{detail} has not answered a write for {count} s",
+			      RESTORE_PATHS},
+    [CONDITION_REJECTED_DATA] =
+	{MIRROR_GOOD, REASON_DISK, "{leg} is rejected: {detail}. No usable leg is left, so I/O has stopped",
+	 "on every node: mirrorlogctl deactivate {mirror}. Then bring back the right disk, or to accept the "
+	 "data of this one: mirrorlogctl keep {mirror} {remedy}"},
+    [CONDITION_REJECTED_LEG] = {MIRROR_GOOD, REASON_DISK,
+				"{leg} is rejected: {detail}. I/O waits until the leg is out",
+				"that needs quorum: corosync-quorumtool -s"},
+    [CONDITION_MISFIT] = {MIRROR_GOOD, REASON_DISK, "{leg} {detail}", "{remedy}"},
+    [CONDITION_SMALL_DISK] =
+	{MIRROR_GOOD, REASON_DISK,
+	 "the mirror has grown, but this node still sees {leg} as too small, so it does not resync",
+	 "echo 1 >/sys/block/DISK/device/rescan, or: multipathd resize map MAP"},
+    [CONDITION_LOST_SOURCE] =
+	{MIRROR_GOOD, REASON_DISK,
+	 "this node cannot reach {leg}. {detail} was in sync until its rebuild began, and lacks at most the "
+	 "writes that reached only the source",
+	 "check the source's cables and paths. If it is lost, on every node: mirrorlogctl deactivate "
+	 "{mirror} --force. Then: mirrorlogctl keep {mirror} {remedy}"},
+    [CONDITION_MISSING_DISK] = {MIRROR_GOOD, REASON_DISK, "this node cannot reach {leg}", CHECK_PATHS},
+    [CONDITION_IO_ERRORS] =
+	{MIRROR_FAILED, REASON_DISK, "I/O fails on {leg}, and no other leg can take over",
+	 "dmesg. Check the disk's paths, its reservations, and the free space of a thin pool"},
+    [CONDITION_LOST_BLOCK] =
+	{MIRROR_GOOD, REASON_DISK,
+	 "{leg} cannot read block {count} of the mirror ({block_bytes} bytes each), and no other leg in sync "
+	 "has it. Resync continues with the other blocks",
+	 "a disk that was in sync earlier may still have it; see \"Resync does not complete\" in "
+	 "mirrorlog(7). Otherwise restore the file that is there, or write zeroes: dd if=/dev/zero "
+	 "of=/dev/mapper/{mirror} bs={block_bytes} count=1 seek={count} oflag=direct"},
+
+    [CONDITION_LEG_OUT] = {MIRROR_DEGRADED, REASON_LEG_OUT, "{leg} is out{detail}",
+			   "mirrorlogctl replace {mirror} {word} NEWDISK, or if the disk is good again: "
+			   "mirrorlogctl re-add {mirror} {word}"},
+    [CONDITION_RESYNC_AWAITS_DAEMONS] = {MIRROR_COPYING, REASON_COROSYNC,
+					 "resync waits until all daemons have joined", ""},
+    [CONDITION_INCOHERENT] =
+	{MIRROR_COPYING, REASON_INCOHERENT,
+	 "this node does not read from the disks what other nodes have written to them. Resync has stopped",
+	 "make sure that all nodes access the same disks, with no node-local cache in between"},
+    [CONDITION_PAUSED] = {MIRROR_COPYING, REASON_PAUSED, "an administrator has paused resync",
+			  "mirrorlogctl copy resume"},
+    [CONDITION_WRITERS] =
+	{MIRROR_COPYING, REASON_WRITERS,
+	 "resync waits for a pause in the writes to the window that starts at region {count}", ""},
+    [CONDITION_RESYNC] = {MIRROR_COPYING, REASON_COPYING,
+			  "{count} of {regions} regions remain to be resynced", ""},
+    [CONDITION_REBUILT] = {MIRROR_COPYING, REASON_LEG_CHANGE,
+			   "leg {number} is rebuilt, and is about to become good", STATUS_EVERYWHERE},
+    [CONDITION_REPLACED] = {MIRROR_COPYING, REASON_LEG_CHANGE,
+			    "leg {number} is in sync and replaces leg {count}, which is about to be removed",
+			    STATUS_EVERYWHERE},
+    [CONDITION_REPLACED_BUT_NEEDED] =
+	{MIRROR_COPYING, REASON_LEG_CHANGE,
+	 "leg {count} is not removed, because it has a block that is flawed on all other legs",
+	 "mirrorlogctl verify {mirror} --repair. If that does not help: mirrorlogctl remove {mirror} {word}"},
 };
 
 static const char *const ADVICE[ADVICE_END] = {
     [ADVICE_DEGRADED] = "if it is lost: mirrorlogctl activate {mirror} --degraded",
     [ADVICE_DEGRADED_DISCARDS] =
 	"if it is lost: mirrorlogctl activate {mirror} --degraded, which discards the newer data",
+    [ADVICE_FORCE_DEACTIVATION] =
+	"bring back a disk that is in sync. If all are lost: mirrorlogctl deactivate {mirror} --force",
+    [ADVICE_FREE_DEVICE_NAME] = "rename or remove that device, then: mirrorlogctl activate {mirror}",
+    [ADVICE_HEADER_OF_STOPPED] =
+	"node {node} has stopped, and rewrites it once it has the disk. There: mirrorlogctl status",
+    [ADVICE_HEADER_OF_RUNNING] =
+	"wait 10 s for node {node} to rewrite it. Then there: mirrorlogctl deactivate {mirror}",
+    [ADVICE_HEADER_OF_DEPARTED] =
+	"wait until an active node has recovered the slot, then: mirrorlogctl status",
+    [ADVICE_HEADER_OF_MEMBER] =
+	"if node {node} has no /dev/mapper/{mirror}: mirrorlogctl confirm-dead {node}",
+    [ADVICE_REVERSE_FAILURE] = "check its paths, and the status on the other nodes. If it is lost: "
+			       "mirrorlogctl activate {mirror} --degraded, which continues with the leg that "
+			       "was being failed and discards any writes that it lacks",
+    [ADVICE_SCAN_OR_DEGRADED] = "mirrorlogctl scan. If it is lost: mirrorlogctl activate {mirror} "
+				"--degraded, which discards any writes that only the missing disk has",
+    [ADVICE_STOP_QUEUEING] =
+	"dmesg. If this is a multipath map whose disk is gone: multipathd disablequeueing map {remedy}, and "
+	"once the leg is out: multipathd restorequeueing map {remedy}",
+    [ADVICE_EVICT_OTHER_HOST] = "reboot this node, and keep the other host off these disks",
+    [ADVICE_REBUILD_REJECTED] = "find out what changed the disk. Then rebuild it, or another one, in full: "
+				"mirrorlogctl replace {mirror} {word} DISK --wipe",
+    [ADVICE_REBUILD_NEEDS_QUORUM] = "a rebuild needs quorum: corosync-quorumtool -s",
+    [ADVICE_REBUILD_NEEDS_NODE] =
+	"a rebuild needs node {count}, which is not serving the mirror. On node {count}: mirrorlogctl status",
+    [ADVICE_ADD] = "mirrorlogctl add {mirror} NEWDISK",
+    [ADVICE_AWAIT_REMOVAL] =
+	"it has a replacement, and is about to be removed. If this lasts, on each node: mirrorlogctl status",
+    [ADVICE_RESCUE] = "save what only that disk has (RESCUE in mirrorlog(7)). Then, to discard it: "
+		      "mirrorlogctl replace {mirror} {word} {remedy} --wipe",
+    [ADVICE_REPLACE] =
+	"mirrorlogctl replace {mirror} {word} NEWDISK. Its own disk needs that full rebuild too, with --wipe",
+    [ADVICE_RE_ADD_LAST_COPY] =
+	"its disk may have blocks that are bad on the other legs. If it works again: mirrorlogctl re-add "
+	"{mirror} {word}. If it is lost: mirrorlogctl replace {mirror} {word} NEWDISK --force",
+    [ADVICE_REMOVE_OR_RE_ADD] = "mirrorlogctl remove {mirror} {word}, or if the disk is good again: "
+				"mirrorlogctl re-add {mirror} {word}",
+    [ADVICE_ASK_WITNESS] = "mirrorlogctl replace {mirror} {word} NEWDISK, or to use the same disk again, on "
+			   "node {count}: mirrorlogctl status",
 };
+
+const char *condition_leg_name(const struct context *context, unsigned leg, char ret_name[LEG_NAME_BYTES])
+{
+	const char *path = disks_get(context, leg)->path, *wwid = disks_get(context, leg)->wwid;
+	unsigned number = context_number(context, leg);
+
+	if (*wwid == '\0')
+		(void)snprintf(ret_name, LEG_NAME_BYTES, *path == '\0' ? "leg %u" : "leg %u (%s)", number,
+			       path);
+	else
+		(void)snprintf(ret_name, LEG_NAME_BYTES, "leg %u (%s%sWWID %s)", number, path,
+			       *path == '\0' ? "" : ", ", wwid);
+	return ret_name;
+}
 
 static bool begins_with(const char *text, const char *prefix)
 {
@@ -81,6 +258,7 @@ static int write_value(const struct context *context, const struct condition *co
 		       char *out, size_t size)
 {
 	const char *path = disks_get(context, condition->leg)->path;
+	char leg[LEG_NAME_BYTES], change[PROPOSAL_TEXT_BYTES];
 
 	if (begins_with(name, "{mirror}"))
 		return snprintf(out, size, "%s", context->name);
@@ -90,6 +268,19 @@ static int write_value(const struct context *context, const struct condition *co
 		return snprintf(out, size, "%u", context_number(context, condition->leg));
 	if (begins_with(name, "{path}"))
 		return snprintf(out, size, "%s", *path == '\0' ? "missing" : path);
+	if (begins_with(name, "{leg}"))
+		return snprintf(out, size, "%s", condition_leg_name(context, condition->leg, leg));
+	if (begins_with(name, "{word}"))
+		return snprintf(out, size, "%s",
+				superblock_leg_word(&context->superblock, condition->leg).text);
+	if (begins_with(name, "{change}"))
+		return snprintf(out, size, "%s", proposal_text(&context->superblock, change));
+	if (begins_with(name, "{regions}"))
+		return snprintf(out, size, "%llu", (unsigned long long)context_regions(context));
+	if (begins_with(name, "{block_bytes}"))
+		return snprintf(out, size, "%u", BLOCK_BYTES);
+	if (begins_with(name, "{count}"))
+		return snprintf(out, size, "%llu", (unsigned long long)condition->count);
 	if (begins_with(name, "{detail}"))
 		return snprintf(out, size, "%s", condition->detail);
 	if (begins_with(name, "{remedy}"))

@@ -37,23 +37,101 @@ enum condition_code {
 	WAIT_REJECTED_DISK,
 	WAIT_MISFIT,
 
+	/* This node's devices and I/O. */
+	CONDITION_PHASE,
+	CONDITION_TABLES,
+	CONDITION_UNDRAINED_LEG,
+	CONDITION_DEVICE_DAMAGE,
+	CONDITION_LOCKED_REGION,
+	CONDITION_SUSPENDED,
+	CONDITION_STALLED,
+
+	/* Other nodes. */
+	CONDITION_DAMAGED_HEADER,
+	CONDITION_DISCONNECTED,
+	CONDITION_NO_QUORUM,
+	CONDITION_UNREACHABLE_VOTER,
+	CONDITION_UNREACHABLE_NODE,
+	CONDITION_STOPPED_NODE,
+	CONDITION_LEG_CHANGE,
+	CONDITION_LATE_VOTER,
+
+	/* Disks of legs that have not failed. */
+	CONDITION_RESERVATION_CONFLICT,
+	CONDITION_ISOLATED,
+	CONDITION_POSSIBLY_NEWER_DISK,
+	CONDITION_HUNG_DISK,
+	CONDITION_HUNG_READ,
+	CONDITION_HUNG_WRITE,
+	CONDITION_REJECTED_DATA,
+	CONDITION_REJECTED_LEG,
+	CONDITION_MISFIT,
+	CONDITION_SMALL_DISK,
+	CONDITION_LOST_SOURCE,
+	CONDITION_MISSING_DISK,
+	CONDITION_IO_ERRORS,
+	CONDITION_LOST_BLOCK,
+
+	/* Failed legs, resync and replacement. */
+	CONDITION_LEG_OUT,
+	CONDITION_RESYNC_AWAITS_DAEMONS,
+	CONDITION_INCOHERENT,
+	CONDITION_PAUSED,
+	CONDITION_WRITERS,
+	CONDITION_RESYNC,
+	CONDITION_REBUILT,
+	CONDITION_REPLACED,
+	CONDITION_REPLACED_BUT_NEEDED,
+
 	CONDITIONS_END
 };
 
 /* Replaces the advice of a condition where the situation calls for another command. */
-enum advice { ADVICE_DEFAULT, ADVICE_DEGRADED, ADVICE_DEGRADED_DISCARDS, ADVICE_END };
+enum advice {
+	ADVICE_DEFAULT,
+	ADVICE_DEGRADED,
+	ADVICE_DEGRADED_DISCARDS,
+	ADVICE_FORCE_DEACTIVATION,
+	ADVICE_FREE_DEVICE_NAME,
+	ADVICE_HEADER_OF_STOPPED,
+	ADVICE_HEADER_OF_RUNNING,
+	ADVICE_HEADER_OF_DEPARTED,
+	ADVICE_HEADER_OF_MEMBER,
+	ADVICE_REVERSE_FAILURE,
+	ADVICE_SCAN_OR_DEGRADED,
+	ADVICE_STOP_QUEUEING,
+	ADVICE_EVICT_OTHER_HOST,
+	ADVICE_REBUILD_REJECTED,
+	ADVICE_REBUILD_NEEDS_QUORUM,
+	ADVICE_REBUILD_NEEDS_NODE,
+	ADVICE_ADD,
+	ADVICE_AWAIT_REMOVAL,
+	ADVICE_RESCUE,
+	ADVICE_REPLACE,
+	ADVICE_RE_ADD_LAST_COPY,
+	ADVICE_REMOVE_OR_RE_ADD,
+	ADVICE_ASK_WITNESS,
+	ADVICE_END
+};
 
 struct condition {
 	enum condition_code code;
 	enum advice advice;
 	node_id_t node;		     /* that is waited for; NODE_NONE: none */
 	unsigned leg;		     /* its index, if the sentence names one */
+	uint64_t count;		     /* any other number in the sentence or the advice */
 	const char *detail, *remedy; /* borrowed parts of the sentence and of the advice */
 };
 
 /* For example: CONDITION(WAIT_RIVAL, .node = 2). */
 #define CONDITION(...) ((struct condition){.code = __VA_ARGS__})
 
+#define LEG_NAME_BYTES (128 + WWID_BYTES + 32)
+
+/* "leg 1 (/dev/sdc, WWID naa.6001405...)", without what is not known. */
+const char *condition_leg_name(const struct context *context, unsigned leg, char ret_name[LEG_NAME_BYTES]);
+
+/* The best state that a mirror can have in that condition. */
 enum mirror_state condition_state(enum condition_code code);
 
 /* Sets the keyword, node, sentence and advice of `trouble`. */

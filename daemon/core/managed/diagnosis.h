@@ -6,7 +6,7 @@
 #include "daemon/core/managed/mirror.h"
 #include "daemon/core/managed/status.h"
 
-/* Fills in `status->trouble`. The other fields of `status` must be set, except for its state. */
+/* Fills in `status->trouble`, and the best state that this allows. The other fields of `status` must be set. */
 void diagnose_mirror(const struct mirror *mirror, uint64_t now_ns, struct status_mirror *status);
 void diagnose_node(const struct host *host, struct core_status *status);
 

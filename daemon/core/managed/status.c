@@ -171,13 +171,13 @@ static enum mirror_state state_of_inactive(const struct mirror *mirror, uint64_t
 	return now_ns >= mirror_wait_since_ns(mirror) + IO_OUTAGE_NS ? MIRROR_FAILED : condition_state(wait);
 }
 
+/* The diagnosis has set the state of its condition, but that one may hide a worse one. */
 static enum mirror_state state_of(const struct mirror *mirror, uint64_t now_ns,
 				  const struct status_mirror *status)
 {
 	const struct context *context = mirror_context(mirror);
-	enum status_reason reason = status->trouble.reason;
 
-	if (status->oldest_wait_ns >= IO_OUTAGE_NS || status->io_errors)
+	if (status->oldest_wait_ns >= IO_OUTAGE_NS || status->io_errors || status->state == MIRROR_FAILED)
 		return MIRROR_FAILED;
 	if (!context_is_active(context))
 		return state_of_inactive(mirror, now_ns);
@@ -188,9 +188,8 @@ static enum mirror_state state_of(const struct mirror *mirror, uint64_t now_ns,
 	for (unsigned number = 0; number < status->leg_count; number++)
 		if (status->legs[number].replaces != 0)
 			return MIRROR_COPYING;
-	return status->dirty_regions == 0 && context_legs_are_in_sync(context) && reason != REASON_FENCING
-		   ? MIRROR_GOOD
-		   : MIRROR_COPYING;
+	return status->dirty_regions == 0 && context_legs_are_in_sync(context) ? status->state
+									       : MIRROR_COPYING;
 }
 
 static void fill_mirror(const struct mirror *mirror, uint64_t now_ns, struct status_mirror *status)

@@ -1,0 +1,179 @@
+/* SPDX-License-Identifier: GPL-2.0-or-later */
+#include "daemon/core/managed/explain_legs.h"
+
+#include <stdio.h>
+
+#include "common/shell_word.h"
+#include "daemon/core/managed/metadata/disks.h"
+#include "daemon/core/managed/metadata/nodes.h"
+#include "protocol/disk/ranking.h"
+#include "protocol/disk/selection.h"
+
+/* The node that has seen the disk fail knows why. */
+static void why_out(const struct mirror *mirror, unsigned leg, char ret_why[160])
+{
+	const struct context *context = mirror_context(mirror);
+	const struct leg_disk *disk = disks_get(context, leg);
+
+	ret_why[0] = '\0';
+	if (uuid_is_zero(&context->superblock.legs[leg].disk))
+		(void)snprintf(ret_why, 160, ": it has no disk yet");
+	else if (*mirror_diverged_disk(mirror, leg) != '\0')
+		(void)snprintf(ret_why, 160, ": split brain, its disk was modified independently");
+	else if (disk->failure != NULL)
+		(void)snprintf(ret_why, 160, ": %s", disk->failure);
+	else if (disk->failed_by != NODE_NONE && disk->failed_by != context->node)
+		(void)snprintf(ret_why, 160, ": `mirrorlogctl status` on node %u shows the cause",
+			       disk->failed_by);
+}
+
+/* A node whose acknowledgement a joining disk needs, and which cannot give it; NODE_NONE if there is none. */
+static node_id_t unready_node(const struct context *context)
+{
+	for (node_id_t node = 1; node <= context->superblock.slots; node++) {
+		const struct report *report = context_report(context, node);
+
+		if (node != context->node && peers_bar(context->peers, node) &&
+		    !nodes_is_finished(context, node) &&
+		    (report == NULL || report->record.role == MEMBER_FOLLOWS))
+			return node;
+	}
+	return NODE_NONE;
+}
+
+static bool may_be_re_added(const struct superblock *superblock, unsigned leg)
+{
+	struct superblock of_source = *superblock;
+
+	of_source.self = superblock->source;
+	return superblock_source_saw_failure(&of_source, leg);
+}
+
+/* Only the node that took the leg out may know that its disk was rejected. */
+static enum advice advice_for_failed_leg(const struct mirror *mirror, unsigned leg)
+{
+	const struct context *context = mirror_context(mirror);
+	const struct leg_disk *disk = disks_get(context, leg);
+
+	if (!context->host->quorate)
+		return ADVICE_REBUILD_NEEDS_QUORUM;
+	if (unready_node(context) != NODE_NONE)
+		return ADVICE_REBUILD_NEEDS_NODE;
+	if (uuid_is_zero(&context->superblock.legs[leg].disk))
+		return ADVICE_ADD;
+	if (leg_set_has(ranking_due_for_removal(&context->superblock), leg))
+		return ADVICE_AWAIT_REMOVAL;
+	if (*mirror_diverged_disk(mirror, leg) != '\0')
+		return ADVICE_RESCUE;
+	if (disk_health_rejection(&disk->health) != DISK_INTACT)
+		return ADVICE_REBUILD_REJECTED;
+	if (!may_be_re_added(&context->superblock, leg))
+		return ADVICE_REPLACE;
+	if (ranking_disk_is_needed(&context->superblock, leg))
+		return ADVICE_RE_ADD_LAST_COPY;
+	if (context->superblock.legs[leg].replaces != 0)
+		return ADVICE_REMOVE_OR_RE_ADD;
+	if (disk->failure == NULL && disk->failed_by != NODE_NONE && disk->failed_by != context->node)
+		return ADVICE_ASK_WITNESS;
+	return ADVICE_DEFAULT;
+}
+
+static void explain_failed_leg(const struct mirror *mirror, unsigned leg, struct status_mirror *status)
+{
+	const struct context *context = mirror_context(mirror);
+	const struct shell_word diverged = shell_word(mirror_diverged_disk(mirror, leg), "DISK");
+	enum advice advice = advice_for_failed_leg(mirror, leg);
+	node_id_t advised_node = advice == ADVICE_REBUILD_NEEDS_NODE ? unready_node(context)
+								     : disks_get(context, leg)->failed_by;
+	char why[160];
+
+	why_out(mirror, leg, why);
+	(void)explain(mirror, status,
+		      CONDITION(CONDITION_LEG_OUT, .leg = leg, .detail = why, .advice = advice,
+				.count = advised_node, .remedy = diverged.text));
+}
+
+bool explain_out(const struct mirror *mirror, struct status_mirror *status)
+{
+	const struct status_leg *end = status->legs + status->leg_count, *out = status->legs;
+	const char *separator = ". I/O continues on ";
+
+	while (out < end && out->state != LEG_OUT)
+		out++;
+	if (out == end)
+		return false;
+	explain_failed_leg(mirror, out->index, status);
+	status->trouble.since_s = out->since_s;
+	if (out->replaces != 0)
+		explain_append(status->trouble.text, ". It was to replace leg %u",
+			       leg_set_first(out->replaces));
+	for (const struct status_leg *leg = out + 1; leg < end; leg++)
+		if (leg->state == LEG_OUT)
+			explain_append(status->trouble.text, ". Leg %u is out, too",
+				       (unsigned)(leg - status->legs));
+	for (const struct status_leg *leg = status->legs; leg < end; leg++) {
+		if (leg->state != LEG_GOOD)
+			continue;
+		explain_append(status->trouble.text, "%s%s", separator, leg->path);
+		separator = " and ";
+	}
+	return true;
+}
+
+bool explain_copying(const struct mirror *mirror, struct status_mirror *status)
+{
+	const struct context *context = mirror_context(mirror);
+	const struct copier *copier = mirror_copier(mirror);
+	struct window wanted = schedule_yield_request(&copier->schedule);
+
+	if (status->dirty_regions == 0)
+		return false;
+	if (!replica_is_complete(&context->host->replica))
+		return explain(mirror, status, CONDITION(CONDITION_RESYNC_AWAITS_DAEMONS));
+	if (range_lock_is_incoherent(&copier->lock))
+		return explain(mirror, status, CONDITION(CONDITION_INCOHERENT));
+	if (context->host->copying.paused)
+		return explain(mirror, status, CONDITION(CONDITION_PAUSED));
+	if (copier_is_idle(copier) && wanted.count > 0)
+		return explain(mirror, status, CONDITION(CONDITION_WRITERS, .count = wanted.first));
+	return explain(mirror, status, CONDITION(CONDITION_RESYNC, .count = status->dirty_regions));
+}
+
+/* Everything is copied, and the daemons check that before the leg counts as good. */
+bool explain_building(const struct mirror *mirror, struct status_mirror *status)
+{
+	const struct context *context = mirror_context(mirror);
+
+	for (unsigned leg = 0; leg < LEGS; leg++) {
+		if (context->superblock.legs[leg].state != LEG_BUILDING)
+			continue;
+		return explain(mirror, status, CONDITION(CONDITION_REBUILT, .leg = leg));
+	}
+	return false;
+}
+
+/* Adds to the explanation of the rebuild, if there is one. */
+void explain_replacement(const struct mirror *mirror, struct status_mirror *status)
+{
+	leg_set_t due = ranking_due_for_removal(&mirror_context(mirror)->superblock);
+
+	for (unsigned number = 0; number < status->leg_count; number++) {
+		leg_set_t old = status->legs[number].replaces;
+		enum condition_code code;
+
+		if (old == 0)
+			continue;
+		if (status->trouble.reason != REASON_NONE) {
+			explain_append(status->trouble.text,
+				       ". Leg %u replaces leg %u, which is removed afterwards", number,
+				       leg_set_first(old));
+			continue;
+		}
+		code = leg_set_has(due, status->legs[leg_set_first(old)].index)
+			   ? CONDITION_REPLACED
+			   : CONDITION_REPLACED_BUT_NEEDED;
+		(void)explain(mirror, status,
+			      CONDITION(code, .leg = status->legs[number].index,
+					.count = leg_set_first(old)));
+	}
+}

@@ -1,0 +1,13 @@
+/* SPDX-License-Identifier: GPL-2.0-or-later */
+/* Conditions of reduced redundancy: failed legs, resync, rebuild and replacement. */
+#ifndef DAEMON_CORE_MANAGED_EXPLAIN_LEGS_H
+#define DAEMON_CORE_MANAGED_EXPLAIN_LEGS_H
+
+#include "daemon/core/managed/explain.h"
+
+bool explain_out(const struct mirror *mirror, struct status_mirror *status);
+bool explain_copying(const struct mirror *mirror, struct status_mirror *status);
+bool explain_building(const struct mirror *mirror, struct status_mirror *status);
+void explain_replacement(const struct mirror *mirror, struct status_mirror *status);
+
+#endif

@@ -1,0 +1,93 @@
+/* SPDX-License-Identifier: GPL-2.0-or-later */
+#include "daemon/core/managed/explain_nodes.h"
+
+#include "daemon/core/managed/discovery/unreadable.h"
+#include "daemon/core/managed/legs/rules.h"
+#include "daemon/core/managed/metadata/change.h"
+#include "daemon/core/managed/metadata/disks.h"
+#include "daemon/core/managed/metadata/nodes.h"
+
+/* confirm-dead of a member concerns only the unreadable header: the boot that the member has reported stays alive. */
+static enum advice advice_for_header(const struct context *context, node_id_t node)
+{
+	if (peers_awaits_rewrite(context->peers, node) &&
+	    context_report(context, node)->record.role <= MEMBER_STOPPED_CAN_LEAD)
+		return ADVICE_HEADER_OF_STOPPED;
+	if (peers_awaits_rewrite(context->peers, node))
+		return ADVICE_HEADER_OF_RUNNING;
+	if (node_set_has(peers_departed(context->peers), node))
+		return ADVICE_HEADER_OF_DEPARTED;
+	if (replica_is_member(&context->host->replica, node))
+		return ADVICE_HEADER_OF_MEMBER;
+	return ADVICE_DEFAULT;
+}
+
+bool explain_unreadable_header(const struct mirror *mirror, struct status_mirror *status)
+{
+	const struct context *context = mirror_context(mirror);
+	node_id_t node = unreadable_node(context);
+
+	if (node == NODE_NONE || !context->host->quorate)
+		return false;
+	return explain(mirror, status,
+		       CONDITION(CONDITION_DAMAGED_HEADER, .node = node,
+				 .advice = advice_for_header(context, node),
+				 .detail = nodes_may_be_copying(context, node) ? "Writes and resync wait"
+									       : "Leg changes wait"));
+}
+
+static bool leg_change_is_due(const struct mirror *mirror)
+{
+	const struct context *context = mirror_context(mirror);
+
+	return context->superblock.proposal.wanted || context_superblock_is_old(context) ||
+	       !disks_all_work(context) || change_failure_is_pending(context);
+}
+
+/* A node that is cut off cannot tell whether the others are: then its own state is the trouble, not theirs. */
+bool explain_group(const struct mirror *mirror, struct status_mirror *status)
+{
+	const struct context *context = mirror_context(mirror);
+	const struct host *host = context->host;
+	node_id_t node = node_set_first(nodes_unreachable(context));
+	const char *what_waits = leg_change_is_due(mirror) ? "writes and a leg change wait" : "resync waits";
+
+	if (node == NODE_NONE)
+		return false;
+	if (!replica_is_member(&host->replica, host->config.node))
+		return explain(mirror, status, CONDITION(CONDITION_DISCONNECTED, .detail = what_waits));
+	if (!host->quorate)
+		return explain(mirror, status, CONDITION(CONDITION_NO_QUORUM, .detail = what_waits));
+	if (context->superblock.proposal.wanted)
+		return explain(mirror, status, CONDITION(CONDITION_UNREACHABLE_VOTER, .node = node));
+	return explain(mirror, status, CONDITION(CONDITION_UNREACHABLE_NODE, .node = node));
+}
+
+bool explain_leg_change(const struct mirror *mirror, struct status_mirror *status)
+{
+	const struct context *context = mirror_context(mirror);
+	const struct leg_change *proposal = &context->superblock.proposal;
+	node_id_t late;
+
+	/* The disk that this node lacks explains more than the acknowledgement that it cannot give. */
+	if (!proposal->wanted ||
+	    (superblock_kept(&context->superblock, proposal) & ~disks_working(context)) != 0)
+		return false;
+	late = rules_late_node(context);
+	return explain(mirror, status,
+		       CONDITION(late == NODE_NONE ? CONDITION_LEG_CHANGE : CONDITION_LATE_VOTER,
+				 .node = late));
+}
+
+/* A new disk is complete when each node has copied what it had marked. A node that has stopped cannot do that. */
+bool explain_stopped_node(const struct mirror *mirror, struct status_mirror *status)
+{
+	const struct context *context = mirror_context(mirror);
+
+	for (node_id_t node = 1; node <= SLOTS_MAX; node++) {
+		if (node == context->node || !nodes_has_stopped(context, node))
+			continue;
+		return explain(mirror, status, CONDITION(CONDITION_STOPPED_NODE, .node = node));
+	}
+	return false;
+}
