@@ -25,7 +25,7 @@ struct arguments {
 	int32_t age_s;	     /* 0: not given */
 	struct settings_change settings;
 	uint32_t region_bytes, nodes; /* 0: not given */
-	bool json, degraded, repair, wipe, assume_clean, all, force, assume_inactive, fail_on_mismatch;
+	bool json, terse, degraded, repair, wipe, assume_clean, all, force, assume_inactive, fail_on_mismatch;
 	bool automatic, cancel, list, dry_run;
 	bool skip_bad_sectors, write_zeroes;
 	leg_set_t

@@ -94,7 +94,7 @@ static const char help_after_settings[] =
     "  fail-kept [UUID]                    without quorum: fail the writes that wait for it\n"
     "\n"
     "Monitoring:\n"
-    "  status [NAME] [--json]              show the state, any problem, and the next command\n"
+    "  status [NAME] [--json | --terse]    show the state, any problem, and the next command\n"
     "  check [NAME]                        one line and an exit status for monitoring\n"
     "  check-site                          exit status 0 if this node's site should win a tie;\n"
     "                                      for the heuristics of corosync-qdevice\n"
@@ -218,6 +218,7 @@ static const struct command_option {
 } options[] = {
     {"run-dir", .take_fn = run_dir_take, .anywhere = true},
     {"json", FLAG(json)},
+    {"terse", FLAG(terse)},
     {"degraded", FLAG(degraded)},
     {"repair", FLAG(repair)},
     {"fail-on-mismatch", FLAG(fail_on_mismatch)},
@@ -306,7 +307,7 @@ static const struct command commands[] = {
     {"confirm-dead", command_confirm_dead, NAME_NONE, 1, 1, "NODE"},
     {"repair", command_repair, NAME_EXTERNAL, 1, 3, "pause | resume | throttle UUID|--all RATE"},
     {"fail-kept", command_fail_kept, NAME_EXTERNAL, 0, 1, "[UUID]"},
-    {"status", command_status, NAME_WATCHED, 0, 1, "[NAME] [--json]"},
+    {"status", command_status, NAME_WATCHED, 0, 1, "[NAME] [--json | --terse]"},
     {"check", command_check, NAME_WATCHED, 0, 1, "[NAME]"},
     {"check-site", command_check_site, NAME_NONE, 0, 0, ""},
     {"wait", command_wait, NAME_ACTIVE, 1, 1, "NAME [--timeout SECONDS]"},

@@ -64,6 +64,12 @@ void table_note(struct table *table, const char *format, ...)
 	va_end(arguments);
 }
 
+void table_advice(struct table *table, const char *command)
+{
+	table_note(table, "Next: %s", command);
+	table->rows[table->count - 1].is_advice = true;
+}
+
 static void row_print(const struct table_row *row, const int widths[TABLE_COLUMNS_MAX], FILE *out)
 {
 

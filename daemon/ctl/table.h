@@ -3,6 +3,7 @@
 #ifndef DAEMON_CTL_TABLE_H
 #define DAEMON_CTL_TABLE_H
 
+#include <stdbool.h>
 #include <stddef.h>
 #include <stdio.h>
 
@@ -11,7 +12,8 @@
 struct table_row {
 	char *cells[TABLE_COLUMNS_MAX];
 	unsigned count;
-	char *note; /* instead of cells */
+	char *note;	/* instead of cells */
+	bool is_advice; /* the note is the command that helps with the previous one */
 };
 
 /* Begins as TABLE_EMPTY. Memory that is short ends the program. */
@@ -27,7 +29,8 @@ void table_cell(struct table *table, const char *format, ...)
     __attribute__((format(printf, 2, 3)));			      /* add to it */
 void table_cells(struct table *table, ...) __attribute__((sentinel)); /* texts, then NULL */
 void table_note(struct table *table, const char *format, ...)
-    __attribute__((format(printf, 2, 3))); /* a line */
+    __attribute__((format(printf, 2, 3)));		     /* a line */
+void table_advice(struct table *table, const char *command); /* a note that begins with "Next:" */
 
 size_t table_width(const struct table *table); /* of its rows, without the notes */
 void table_free(struct table *table);

@@ -30,6 +30,11 @@ static void text_print(FILE *out, struct json_object *status)
 	status_text_print(out, status, time(NULL));
 }
 
+static void terse_print(FILE *out, struct json_object *status)
+{
+	status_terse_print(out, status, time(NULL));
+}
+
 /* Remove all other mirrors and logs from the status. Returns false if none is left. */
 static bool keep_only(struct json_object *status, const char *name)
 {
@@ -63,6 +68,10 @@ static enum exit_status status_with(const struct arguments *arguments,
 
 enum exit_status command_status(const struct arguments *arguments)
 {
+	if (arguments->terse && arguments->json)
+		return complain_usage("--terse and --json exclude each other");
+	if (arguments->terse)
+		return status_with(arguments, terse_print);
 	return status_with(arguments, arguments->json ? json_print : text_print);
 }
 

@@ -286,12 +286,15 @@ static void verify_note(struct table *table, struct json_object *mirror)
 	/* Any other problem has advice of its own, and comes first. */
 	if (!member_flag(mirror, "verifying") && member_number(mirror, "mismatched_regions") > 0 &&
 	    *member_text(mirror, "help") == '\0')
-		table_note(table, "Next: %s", repair_advice(mirror, advice));
+		table_advice(table, repair_advice(mirror, advice));
 	if (unreadable > 0)
 		table_note(table, "verify could read %s in %" PRIu64 " region%s", no_leg_text(mirror),
 			   unreadable, unreadable == 1 ? "" : "s");
-	if (unreadable > 0 && !member_flag(mirror, "verifying") && can_be_verified(mirror))
-		table_note(table, "Next: mirrorlogctl verify %s --list", member_text(mirror, "name"));
+	if (unreadable > 0 && !member_flag(mirror, "verifying") && can_be_verified(mirror)) {
+		(void)snprintf(advice, sizeof(advice), "mirrorlogctl verify %s --list",
+			       member_text(mirror, "name"));
+		table_advice(table, advice);
+	}
 }
 
 static void trouble_notes(struct table *table, struct json_object *mirror, time_t now)
@@ -301,7 +304,7 @@ static void trouble_notes(struct table *table, struct json_object *mirror, time_
 	if (*trouble_text(mirror, now, text) != '\0')
 		table_note(table, "%s", text);
 	if (*member_text(mirror, "help") != '\0')
-		table_note(table, "Next: %s", member_text(mirror, "help"));
+		table_advice(table, member_text(mirror, "help"));
 }
 
 static void healing_notes(struct table *table, struct json_object *mirror, struct json_object *older)
@@ -334,7 +337,7 @@ static void spare_notes(struct table *table, struct json_object *mirror)
 	if (member_number(mirror, "unusable_spares") == 0)
 		return;
 	table_note(table, "warning: %s", member_text(mirror, "spare_text"));
-	table_note(table, "Next: %s", member_text(mirror, "spare_help"));
+	table_advice(table, member_text(mirror, "spare_help"));
 }
 
 static void crash_note(struct table *table, struct json_object *mirror)
@@ -533,4 +536,41 @@ void status_text_print(FILE *out, struct json_object *status, time_t now)
 		fprintf(out, "no mirror is active on this node. Next: mirrorlogctl scan\n");
 	if (has_logs)
 		logs_print(out, status, now);
+}
+
+/* --- for scripts --- */
+
+/* The first note that is followed by advice; NULL if there is none. */
+static const char *advised_note(const struct table *table)
+{
+	for (size_t i = 1; i < table->count; i++)
+		if (table->rows[i].is_advice)
+			return table->rows[i - 1].note != NULL ? table->rows[i - 1].note
+							       : table->rows[i].note;
+	return NULL;
+}
+
+static void terse_line_print(FILE *out, struct json_object *mirror, struct json_object *older, time_t now)
+{
+	const char *state = member_text(mirror, "state"), *advised;
+	bool is_serving_well = strcmp(state, "good") == 0 || strcmp(state, "copying") == 0;
+	struct table table = TABLE_EMPTY;
+	char text[CELL_BYTES];
+
+	mirror_add(&table, mirror, older, now, false);
+	advised = advised_note(&table);
+	fprintf(out, "%s %s %s %" PRIu64 " %s %s\n", member_text(mirror, "name"), state,
+		member_text(mirror, "reason"), member_number(mirror, "stranded_s"),
+		advised != NULL ? "yes" : "no",
+		is_serving_well && advised != NULL ? advised : trouble_text(mirror, now, text));
+	table_free(&table);
+}
+
+void status_terse_print(FILE *out, struct json_object *status, time_t now)
+{
+	struct json_object *mirrors = by_name(member(status, "mirrors"));
+
+	for (size_t i = 0; i < array_count(mirrors); i++)
+		terse_line_print(out, json_object_array_get_idx(mirrors, i), member(status, "older_nodes"),
+				 now);
 }

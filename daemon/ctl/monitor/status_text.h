@@ -11,6 +11,9 @@
 /* `status` is the object that `mirrorlogctl status --json` prints. A time on the day of `now` has no date. */
 void status_text_print(FILE *out, struct json_object *status, time_t now);
 
+/* One line for each managed mirror, as mirrorlogctl(8) describes for `status --terse`. */
+void status_terse_print(FILE *out, struct json_object *status, time_t now);
+
 #define REPAIR_ADVICE_BYTES 512
 
 /* The commands that end the differences which a verify has found. */
