@@ -251,7 +251,7 @@ static bool is_admitted(struct mirror *mirror)
 	struct condition wait;
 
 	switch (admission_request(context, &wait)) {
-	case ADMISSION_GRANTED: return true;
+	case ADMISSION_GRANTED: (void)lifecycle_wait(mirror, CONDITION(CONDITION_NONE)); return true;
 	case ADMISSION_PENDING: return lifecycle_wait(mirror, wait);
 	case ADMISSION_REJECTED: search_again(mirror); return false;
 	case ADMISSION_DIVERGED:

@@ -306,3 +306,11 @@ enum exit_status daemon_mirror(const char *run_dir, const char *name, struct jso
 	json_object_put(answer.object);
 	return status;
 }
+
+enum exit_status complain_not_active(const char *name, struct json_object *mirror)
+{
+	const char *advice = member_text(mirror, "help");
+
+	return complain("%s is not active on this node: %s%s%s", name, member_text(mirror, "text"),
+			*advice == '\0' ? "" : ". Next: ", advice);
+}

@@ -35,4 +35,7 @@ struct answer daemon_status(const char *run_dir);
 /* The status of a managed mirror that is active here, to be freed with json_object_put(). Complains if there is none. */
 enum exit_status daemon_mirror(const char *run_dir, const char *name, struct json_object **ret_mirror);
 
+/* With the cause and the advice from the mirror's status. */
+enum exit_status complain_not_active(const char *name, struct json_object *mirror);
+
 #endif

@@ -78,7 +78,7 @@ enum exit_status reserve(struct arguments *arguments, const char *path)
 
 	if (status == STATUS_GOOD &&
 	    (member_number(mirror, "regions") == 0 || !uuid_from_text(member_text(mirror, "uuid"), &id)))
-		status = complain("%s is not active on this node: %s", name, member_text(mirror, "text"));
+		status = complain_not_active(name, mirror);
 	else if (status == STATUS_GOOD)
 		status = take_lock(arguments, &id);
 	json_object_put(mirror);

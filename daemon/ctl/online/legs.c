@@ -96,7 +96,7 @@ enum exit_status legs_ask(const struct arguments *arguments, const struct found_
 	if (status != STATUS_GOOD)
 		return status;
 	if (member_number(*ret_mirror, "regions") == 0)
-		return complain("%s is not active on this node: %s", name, member_text(*ret_mirror, "text"));
+		return complain_not_active(name, *ret_mirror);
 	if (arguments->automatic && !member_flag(*ret_mirror, "failed_by_error"))
 		return complain("%s has no leg that has failed with an error, so it is left alone", name);
 	*ret_legs = legs_decode(*ret_mirror);
