@@ -24,14 +24,14 @@ static struct json_object *ranges_encode(const struct control_result *result, bo
 
 	for (size_t i = 0; i < result->range_count; i++) {
 		const struct result_range *range = &result->ranges[i];
-		struct json_object *object;
+		struct json_object *item;
 
 		if (range->is_unreadable != unreadable)
 			continue;
-		object = json_object_new_object();
-		json_object_object_add(object, "offset_bytes", json_object_new_uint64(range->offset_bytes));
-		json_object_object_add(object, "length_bytes", json_object_new_uint64(range->length_bytes));
-		json_object_array_add(array, object);
+		item = json_object_new_object();
+		json_object_object_add(item, "offset_bytes", json_object_new_uint64(range->offset_bytes));
+		json_object_object_add(item, "length_bytes", json_object_new_uint64(range->length_bytes));
+		json_object_array_add(array, item);
 	}
 	return array;
 }

@@ -22,7 +22,7 @@ static void loop_visits_each_node_although_the_set_changes(void **state)
 	assert_int_equal(node_set_last(nodes), 32);
 	NODE_FOREACH (node, nodes) {
 		visited = 100 * visited + node;
-		nodes = 0;
+		node_set_put(&nodes, node + 1, false);
 	}
 	assert_int_equal(visited, 10232);
 }
