@@ -5,7 +5,7 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "daemon/core/managed/diagnosis.h"
+#include "daemon/core/managed/diagnosis/diagnosis.h"
 #include "daemon/core/managed/discovery/degraded.h"
 #include "daemon/core/managed/internal.h"
 #include "daemon/core/managed/legs/sites.h"

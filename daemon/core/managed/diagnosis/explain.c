@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
-#include "daemon/core/managed/explain.h"
+#include "daemon/core/managed/diagnosis/explain.h"
 
 #include <stdarg.h>
 #include <stdio.h>

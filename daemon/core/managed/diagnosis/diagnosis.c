@@ -1,9 +1,9 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
-#include "daemon/core/managed/diagnosis.h"
+#include "daemon/core/managed/diagnosis/diagnosis.h"
 
-#include "daemon/core/managed/explain_disks.h"
-#include "daemon/core/managed/explain_legs.h"
-#include "daemon/core/managed/explain_nodes.h"
+#include "daemon/core/managed/diagnosis/explain_disks.h"
+#include "daemon/core/managed/diagnosis/explain_legs.h"
+#include "daemon/core/managed/diagnosis/explain_nodes.h"
 #include "daemon/core/managed/metadata/disks.h"
 
 static bool explain_tables(const struct mirror *mirror, struct status_mirror *status)

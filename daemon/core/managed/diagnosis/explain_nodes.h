@@ -3,7 +3,7 @@
 #ifndef DAEMON_CORE_MANAGED_EXPLAIN_NODES_H
 #define DAEMON_CORE_MANAGED_EXPLAIN_NODES_H
 
-#include "daemon/core/managed/explain.h"
+#include "daemon/core/managed/diagnosis/explain.h"
 
 bool explain_unreadable_header(const struct mirror *mirror, struct status_mirror *status);
 bool explain_group(const struct mirror *mirror, struct status_mirror *status);

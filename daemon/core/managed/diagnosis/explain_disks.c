@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
-#include "daemon/core/managed/explain_disks.h"
+#include "daemon/core/managed/diagnosis/explain_disks.h"
 
 #include <string.h>
 
