@@ -117,13 +117,23 @@ static bool group_is_whole(const struct sim *sim)
 	return ring != NULL && ring->quorate && !ring->frozen;
 }
 
+/* A search gets no error from such a disk. It only does not find it. */
+static bool a_disk_is_broken(const struct sim *sim)
+{
+	for (unsigned i = 1; i <= sim_disk_count(sim); i++)
+		for (unsigned node = 1; node <= sim->node_count; node++)
+			if (disk_is_broken(&sim->disks[i], node))
+				return true;
+	return false;
+}
+
 /* An activation may have to wait for any node or disk. */
 static bool cluster_is_healthy(struct sim *sim, uint64_t since_ns)
 {
 	for (unsigned node = 1; node <= sim->node_count; node++)
 		if (disturbance_of_node(sim, node, since_ns))
 			return false;
-	return sim->group_fault_ns < since_ns;
+	return sim->group_fault_ns < since_ns && sim->broken_disk_ns < since_ns;
 }
 
 /*
@@ -180,7 +190,9 @@ void monitoring_advance(struct sim *sim, uint64_t until_ns)
 
 	if (!group_is_whole(sim))
 		sim->group_fault_ns = until_ns;
-	while (sample_clock_tick(&sim->sample_clock, until_ns, &at_ns))
+	while (sample_clock_tick(&sim->sample_clock, until_ns, &at_ns)) {
+		if (a_disk_is_broken(sim))
+			sim->broken_disk_ns = at_ns;
 		for (struct sim_node *node = &sim->nodes[1]; node <= &sim->nodes[sim->node_count]; node++)
 			for (unsigned i = 0;
 			     i < sim->mirror_count && node->core && node->paused_until_ns < at_ns; i++) {
@@ -189,6 +201,7 @@ void monitoring_advance(struct sim *sim, uint64_t until_ns)
 				if (node->kernel_soon_ns == NEVER)
 					check_status(sim, node, i, at_ns);
 			}
+	}
 }
 
 /* The kernel does not say when a leg had its error, or whether a user got it. */

@@ -573,6 +573,7 @@ struct sim {
 	bool is_trial;			/* this process is a copy in which advice is followed */
 	bool settling, finished;
 	bool restless;		 /* an administrator takes disks out and brings others all the time */
+	uint64_t broken_disk_ns; /* when a disk was last broken for some node */
 	uint64_t group_fault_ns; /* when a daemon was last outside the group, or the ring was changing */
 	uint64_t settle_until_ns, well_since_ns;
 	jmp_buf *failure;
