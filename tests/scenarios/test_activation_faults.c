@@ -236,6 +236,26 @@ static void cause_of_a_failure_is_learnt_after_a_torn_read(void **state)
 	cluster_free(cluster);
 }
 
+static void activation_names_the_disk_whose_superblock_is_late(void **state)
+{
+	struct small_cluster *cluster = cluster_with_legs(3);
+	struct core_status *status;
+
+	(void)state;
+	deactivate(cluster, 3);
+	labels_wait(cluster, 3);
+	command_begins(cluster, 3, &ACTIVATION);
+	pass_ms(cluster, 3000);
+	labels_wait(cluster, NODE_NONE);
+	reads_wait(cluster, 1, true);
+	labels_come(cluster);
+	pass_ms(cluster, 4000);
+	status = status_of(cluster, 3);
+	assert_contains(status->mirrors[0].trouble.text, "leg 1 (/dev/sdb) cannot be read");
+	core_status_free(status);
+	cluster_free(cluster);
+}
+
 int main(void)
 {
 	const struct CMUnitTest tests[] = {
@@ -248,6 +268,7 @@ int main(void)
 	    cmocka_unit_test(rollback_of_a_new_disk_to_its_first_superblock_is_detected),
 	    cmocka_unit_test(activation_on_former_disks_finds_the_present_ones),
 	    cmocka_unit_test(cause_of_a_failure_is_learnt_after_a_torn_read),
+	    cmocka_unit_test(activation_names_the_disk_whose_superblock_is_late),
 	};
 
 	return cmocka_run_group_tests(tests, NULL, NULL);

@@ -497,13 +497,25 @@ static bool wait_for_rejected_disk(struct mirror *mirror, unsigned leg)
 	return false;
 }
 
+/* A member that has had an error, or else one whose superblocks could not be read in time. */
+static unsigned failing_leg(const struct mirror *mirror)
+{
+	const struct context *context = &mirror->context;
+	leg_set_t members = superblock_members(&context->superblock);
+
+	if ((members & ~disks_working(context)) != 0)
+		return leg_set_first(members & ~disks_working(context));
+	for (unsigned leg = 0; leg < LEGS; leg++)
+		if (superblock_read_result(context, mirror->lifecycle.superblock_ticket,
+					   members & leg_bit(leg)) != SUPERBLOCK_KNOWN)
+			return leg;
+	return context->superblock.source;
+}
+
 static bool wait_for_failing_disk(struct mirror *mirror)
 {
 	const struct context *context = &mirror->context;
-	leg_set_t failing = superblock_members(&context->superblock) & ~disks_working(context);
-	unsigned leg = failing != 0 ? leg_set_first(failing)
-				    : superblock_leg_of(&context->superblock,
-							leg_set_count(context->superblock.listed) - 1);
+	unsigned leg = failing_leg(mirror);
 	const struct leg_change *proposal = &context->superblock.proposal;
 	enum misfit misfit = disks_get(context, leg)->fit.misfit;
 	node_id_t late = rules_late_node(context);
@@ -661,12 +673,13 @@ static bool survey(struct mirror *mirror)
 	case SUPERBLOCK_LATE:
 	case SUPERBLOCK_FAILED: break;
 	}
+	(void)wait_for_failing_disk(mirror);
 	if (context->host->now_ns >= lifecycle->poll_ns) {
 		lifecycle->poll_ns = context->host->now_ns + LIFECYCLE_POLL_NS;
 		lifecycle->superblock_ticket = superblock_read(context);
 	}
 	context_wake(context, lifecycle->poll_ns);
-	return wait_for_failing_disk(mirror);
+	return false;
 }
 
 /* The kernel may not know that an array has write-protected a disk, so only the failed writes show it. */
