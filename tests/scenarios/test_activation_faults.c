@@ -256,6 +256,19 @@ static void activation_names_the_disk_whose_superblock_is_late(void **state)
 	cluster_free(cluster);
 }
 
+static void degraded_activation_names_the_disk_that_refuses_writes(void **state)
+{
+	struct small_cluster *cluster = cluster_new(true);
+
+	(void)state;
+	leg_fails(cluster, 0, NODE_NONE, true);
+	disk_changes(cluster, 1, NODE_NONE, (struct disk_change){.refuses_writes = true});
+	command_begins(cluster, 1, &DEGRADED_ACTIVATION);
+	pass_ms(cluster, 30000);
+	assert_contains(last_answer_of(cluster, 1), "writes to leg 1 of data (/dev/sdb) fail");
+	cluster_free(cluster);
+}
+
 int main(void)
 {
 	const struct CMUnitTest tests[] = {
@@ -269,6 +282,7 @@ int main(void)
 	    cmocka_unit_test(activation_on_former_disks_finds_the_present_ones),
 	    cmocka_unit_test(cause_of_a_failure_is_learnt_after_a_torn_read),
 	    cmocka_unit_test(activation_names_the_disk_whose_superblock_is_late),
+	    cmocka_unit_test(degraded_activation_names_the_disk_that_refuses_writes),
 	};
 
 	return cmocka_run_group_tests(tests, NULL, NULL);

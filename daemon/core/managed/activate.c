@@ -682,6 +682,15 @@ static bool survey(struct mirror *mirror)
 	return false;
 }
 
+/* For messages: the source, unless the activation has done without it. */
+static unsigned leg_relied_on(const struct context *context)
+{
+	leg_set_t open = superblock_in_sync(&context->superblock) & disks_present(context);
+
+	return open == 0 || leg_set_has(open, context->superblock.source) ? context->superblock.source
+									  : leg_set_first(open);
+}
+
 /* The kernel may not know that an array has write-protected a disk, so only the failed writes show it. */
 static bool give_up_if_unwritable(struct mirror *mirror)
 {
@@ -701,8 +710,8 @@ static bool give_up_if_unwritable(struct mirror *mirror)
 	    effect_text(&context->host->effects,
 			"writes to leg %u of %s (%s) fail, and no other leg can take over. Check its "
 			"write protection, reservations and paths. Next: dmesg",
-			context_number(context, context->superblock.source), context->name,
-			disks_get(context, context->superblock.source)->path));
+			context_number(context, leg_relied_on(context)), context->name,
+			disks_get(context, leg_relied_on(context))->path));
 	lifecycle_begin_removal(mirror);
 	return true;
 }
@@ -722,8 +731,8 @@ static bool give_up_if_unreadable(struct mirror *mirror)
 			 effect_text(&context->host->effects,
 				     "leg %u of %s (%s) cannot be read, and no other leg can take over. "
 				     "Next: check its cables and paths, then: mirrorlogctl scan",
-				     context_number(context, context->superblock.source), context->name,
-				     disks_get(context, context->superblock.source)->path));
+				     context_number(context, leg_relied_on(context)), context->name,
+				     disks_get(context, leg_relied_on(context))->path));
 	return lifecycle_move(mirror, PHASE_LEAVING);
 }
 
