@@ -122,9 +122,8 @@ static void check_unused(struct core *core, const struct event *event)
 
 	if (uuid_from_text(event->command.name, &id))
 		node = replica_using_node(replica, &id);
-	for (node_id_t each = 1; each <= SLOTS_MAX && node == NODE_NONE; each++)
-		if (replica_is_member(replica, each) && !replica->nodes[each - 1].complete)
-			node = each;
+	if (node == NODE_NONE)
+		node = node_set_first(replica_incomplete(replica));
 	if (node == NODE_NONE)
 		answer(core, token, 0, "");
 	else

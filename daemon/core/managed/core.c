@@ -242,7 +242,7 @@ static void on_view(struct core *core, const struct event *event)
 	effect_log(&core->host.effects, LOG_DEBUG, "nodes in the group: %zu%s", event->view.count,
 		   event->view.quorate ? ", and quorum" : ", and no quorum");
 	core->host.quorate = event->view.quorate;
-	/* Quorum may come or go while the members stay: what they have said holds. */
+	/* Quorum may come or go while the members stay: what they have reported holds. */
 	if (replica_view(&core->host.replica, event->view.members, event->view.count))
 		core->reporter.under_way = false;
 	probes_invalidate(&core->host);

@@ -37,7 +37,7 @@ struct host {
 
 	struct replica replica;
 	bool quorate;
-	struct record_copying copying; /* limits that count: the newest that anybody has said */
+	struct record_copying copying; /* limits that count: the newest that anybody has reported */
 
 	bool fence_held;	   /* others can learn of this node's death (hazard A9) */
 	bool has_dlm;		   /* a probe of an idle node ends without an administrator */

@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 /*
- * What every member of the group has said of itself, in the agreed order: the same on every node.
+ * What every member of the group has reported of itself, in the agreed order: the same on every node.
  *
  * Pure: no own node, no time. A record changes only what is known of its sender. After each change of the view everybody
  * forgets everything, and everybody says everything again: that is the checkpoint from which a joiner begins.
@@ -17,7 +17,7 @@
 struct report {
 	LIST_ENTRY(report) entry;
 	struct mirror_reports *all;
-	node_id_t node; /* that has said it */
+	node_id_t node; /* that has reported it */
 	struct record_mirror record;
 	struct record_visibility visibility;
 	struct record_survivor survivor;
@@ -58,8 +58,8 @@ struct dead_boot {
 };
 
 struct node_report {
-	bool complete;		  /* has said everything in this view */
-	uint64_t machine, boot;	  /* 0: not said yet */
+	bool complete;		  /* has reported everything in this view */
+	uint64_t machine, boot;	  /* 0: not reported yet */
 	struct features features; /* none: release 0.2, or no NODE record yet */
 	bool unsupported;	  /* has sent a required record of an unknown type: never complete */
 	LIST_HEAD(, report) mirrors;
@@ -114,7 +114,7 @@ node_set_t replica_incomplete(const struct replica *replica);
 /* The members that have announced this compatible feature. */
 node_set_t replica_supporting(const struct replica *replica, uint64_t feature);
 
-/* True when there are members, and each has said everything. */
+/* True when there are members, and each has reported everything. */
 bool replica_is_complete(const struct replica *replica);
 
 /* True when there are members, and each has announced all of `features`. */

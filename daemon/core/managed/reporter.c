@@ -67,7 +67,7 @@ static bool windows_are_equal(struct window a, struct window b)
 	return a.count == b.count && (a.count == 0 || a.first == b.first);
 }
 
-static bool wishes_are_equal(const struct leg_change *a, const struct leg_change *b)
+static bool requests_are_equal(const struct leg_change *a, const struct leg_change *b)
 {
 	return a->wanted == b->wanted &&
 	       (!a->wanted ||
@@ -115,7 +115,7 @@ static bool mirror_matches(const struct record *record, const struct report *rep
 
 	return a->life == b->life && a->regions == b->regions && a->generation == b->generation &&
 	       a->role == b->role && windows_are_equal(a->wanted, b->wanted) &&
-	       wishes_are_equal(&a->request, &b->request);
+	       requests_are_equal(&a->request, &b->request);
 }
 
 static void build_visibility(const struct mirror *mirror, struct record *record)
@@ -229,7 +229,7 @@ static void put_section(struct frame *frame, const struct mirror_list *mirrors, 
 
 /* --- bitmaps --- */
 
-/* Say how `truth` differs from what was `said`. True: all of it. */
+/* Send how `truth` differs from `report`. True: all of it. */
 static bool put_regions(struct frame *frame, enum record_type type, const struct mirror *mirror,
 			const struct region_set *truth, const struct region_set *report)
 {
@@ -248,13 +248,13 @@ static bool put_regions(struct frame *frame, enum record_type type, const struct
 	return all;
 }
 
-/* `stamp` is said last, when nothing else is left: as long as it is the slot's version there is nothing to compare. */
+/* `stamp` is reported last, when nothing else is left: as long as it is the slot's version there is nothing to compare. */
 static bool regions_are_reported(const struct mirror *mirror, const struct report *report)
 {
 	return report->record.stamp == slot_version(mirror_context(mirror)->slot);
 }
 
-/* Dirt is told at once: an administrator must not take out the only leg that has everything. */
+/* Resync bits are sent at once: an administrator must not take out the only leg that has everything. */
 static bool resync_is_reported(const struct mirror *mirror, const struct report *report)
 {
 	return report->record.stamp >= slot_resync_version(mirror_context(mirror)->slot);

@@ -2,8 +2,8 @@
 /*
  * What this node tells the group: whatever the others do not know of it yet.
  *
- * A frame is made by comparing what is true here with what this node is known to have said, and one frame is under way at a
- * time. So nothing is queued, and what a change of the view has swallowed is said again by itself.
+ * A frame is made by comparing what is true here with what this node is known to have reported, and one frame is under way at a
+ * time. So nothing is queued, and what a change of the view has swallowed is reported again by itself.
  */
 #ifndef DAEMON_CORE_REPORTER_H
 #define DAEMON_CORE_REPORTER_H
@@ -15,7 +15,7 @@
 struct reporter {
 	bool under_way;
 	uint64_t sent_ns;
-	uint64_t due_ns; /* when to make the next frame; NEVER_NS: all is said */
+	uint64_t due_ns; /* when to make the next frame; NEVER_NS: all is reported */
 	struct bytes_writer frame;
 };
 

@@ -243,9 +243,8 @@ static void fill_nodes(const struct core *core, struct core_status *status)
 {
 	const struct mirror *mirror;
 
-	for (node_id_t node = 1; node <= SLOTS_MAX; node++)
-		if (replica_is_member(&core->host.replica, node))
-			status->members[status->member_count++] = node;
+	NODE_FOREACH (node, core->host.replica.members)
+		status->members[status->member_count++] = node;
 	for (node_id_t node = claim_older_node(&core->host, 1); node != NODE_NONE;
 	     node = claim_older_node(&core->host, node + 1))
 		status->older[status->older_count++] = node;

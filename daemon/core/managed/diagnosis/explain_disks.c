@@ -91,7 +91,7 @@ bool explain_hung_leg(const struct mirror *mirror, struct status_mirror *status)
 				      .detail = hanging == leg_bit(slowest->index) ? "" : others));
 }
 
-/* The kernel's writes may wait for that disk, too, and it tells nobody. Labels are read now and then. */
+/* The kernel's writes may wait for that disk, too, and it tells nobody. Superblocks are read now and then. */
 static bool explain_hanging_read(const struct mirror *mirror, uint64_t now_ns, struct status_mirror *status)
 {
 	const struct context *context = mirror_context(mirror);

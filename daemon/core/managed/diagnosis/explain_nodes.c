@@ -10,8 +10,7 @@
 /* confirm-dead of a member concerns only the unreadable header: the boot that the member has reported stays alive. */
 static enum advice advice_for_header(const struct context *context, node_id_t node)
 {
-	if (peers_awaits_rewrite(context->peers, node) &&
-	    context_report(context, node)->record.role <= MEMBER_STOPPED_CAN_LEAD)
+	if (peers_awaits_rewrite(context->peers, node) && !node_set_has(nodes_running(context), node))
 		return ADVICE_HEADER_OF_STOPPED;
 	if (peers_awaits_rewrite(context->peers, node))
 		return ADVICE_HEADER_OF_RUNNING;
