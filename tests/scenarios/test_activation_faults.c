@@ -1,5 +1,6 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 /* Disks that fail, return or turn out to be wrong while a node activates the mirror. */
+#include <errno.h>
 #include <string.h>
 
 #include "protocol/disk/superblock_v1.h"
@@ -269,6 +270,47 @@ static void degraded_activation_names_the_disk_that_refuses_writes(void **state)
 	cluster_free(cluster);
 }
 
+static void mirror_that_cannot_be_suspended_is_failed(void **state)
+{
+	struct small_cluster *cluster = cluster_active_on(1);
+	struct core_status *status;
+
+	(void)state;
+	mirror_is_suspended(cluster, 1);
+	node_kill_daemon(cluster, 1);
+	helper_gets_stuck(cluster);
+	node_start(cluster, 1, false);
+	stuck_helper_ends(cluster, 1, -EIO);
+	status = status_of(cluster, 1);
+	assert_false(status->mirrors[0].active);
+	assert_int_equal(status->mirrors[0].state, MIRROR_FAILED);
+	assert_int_equal(status->mirrors[0].trouble.reason, REASON_TABLES);
+	core_status_free(status);
+	cluster_free(cluster);
+}
+
+static void lone_node_does_not_abandon_its_slot_during_a_routine_wait(void **state)
+{
+	const struct control_request end = {.type = CONTROL_DEACTIVATE, .name = MIRROR};
+	struct small_cluster *cluster = cluster_new_of(&(struct cluster_shape){.nodes = 1,
+									       .mirrors = 1,
+									       .regions = CLUSTER_REGIONS,
+									       .clean = true,
+									       .alone = true});
+	const char *text;
+
+	(void)state;
+	writes_of_node_wait(cluster, 1);
+	command_begins(cluster, 1, &ACTIVATION);
+	node_kill_daemon(cluster, 1);
+	writes_wait(cluster, false);
+	group_stalls(cluster);
+	node_start(cluster, 1, false);
+	assert_int_equal(command(cluster, 1, &end, &text), -EBUSY);
+	assert_contains(text, "waiting until all daemons have joined");
+	cluster_free(cluster);
+}
+
 int main(void)
 {
 	const struct CMUnitTest tests[] = {
@@ -283,6 +325,8 @@ int main(void)
 	    cmocka_unit_test(cause_of_a_failure_is_learnt_after_a_torn_read),
 	    cmocka_unit_test(activation_names_the_disk_whose_superblock_is_late),
 	    cmocka_unit_test(degraded_activation_names_the_disk_that_refuses_writes),
+	    cmocka_unit_test(mirror_that_cannot_be_suspended_is_failed),
+	    cmocka_unit_test(lone_node_does_not_abandon_its_slot_during_a_routine_wait),
 	};
 
 	return cmocka_run_group_tests(tests, NULL, NULL);

@@ -101,6 +101,18 @@ static void a_leg_is_needed_for_a_block_that_all_others_lack(void **state)
 	assert_false(ranking_are_needed(&superblock, leg_bit(0)));
 }
 
+static void a_replaced_leg_stays_while_it_is_needed(void **state)
+{
+	struct superblock superblock = without(four_legs(), 3);
+
+	(void)state;
+	superblock.legs[2].replaces = leg_bit(0);
+	add(&superblock.flaws, 1, FLAW_ODD, 10, 20);
+	assert_int_equal(ranking_due_for_removal(&superblock), leg_bit(0));
+	add(&superblock.flaws, 2, FLAW_UNREADABLE, 10, 20);
+	assert_int_equal(ranking_due_for_removal(&superblock), 0);
+}
+
 static void flaws_outlive_a_torn_write_but_not_their_disk(void **state)
 {
 	static uint8_t area[SUPERBLOCK_AREA_BYTES];
@@ -156,6 +168,7 @@ int main(void)
 	    cmocka_unit_test(the_next_source_is_chosen_by_data_then_read_errors_then_site),
 	    cmocka_unit_test(a_site_keeps_the_tie_while_it_has_a_leg),
 	    cmocka_unit_test(a_leg_is_needed_for_a_block_that_all_others_lack),
+	    cmocka_unit_test(a_replaced_leg_stays_while_it_is_needed),
 	    cmocka_unit_test(flaws_outlive_a_torn_write_but_not_their_disk),
 	    cmocka_unit_test(a_stored_scope_covers_its_regions_and_a_torn_one_covers_all),
 	};
