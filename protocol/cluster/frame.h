@@ -24,7 +24,7 @@
 
 enum record_type {
 	RECORD_NODE = 1, /* forget all that the sender said; its machine and boot */
-	RECORD_MIRROR,	 /* the sender has this mirror active: its lock, its wishes */
+	RECORD_MIRROR,	 /* the sender has this mirror active: its lock, its requests */
 	RECORD_GONE,	 /* ... and has it no longer */
 	RECORD_MARKS,	 /* regions that the sender has marked since, or no longer has marked */
 	RECORD_RESYNC,	 /* regions that the sender has to copy since, or no longer has to */
