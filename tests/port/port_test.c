@@ -85,10 +85,6 @@ static void copy_borrowed(struct seen_event *seen)
 	case EVENT_HEALED: event->healed.text = copy_text(seen, event->healed.text); break;
 	case EVENT_TABLES: event->tables.text = copy_text(seen, event->tables.text); break;
 	case EVENT_HEALTH: event->health.name = copy_text(seen, event->health.name); break;
-	case EVENT_COMMAND:
-		if (event->command.name != NULL)
-			event->command.name = copy_text(seen, event->command.name);
-		break;
 	case EVENT_NODE_LIST:
 		event->node_list.nodes = copy(seen, event->node_list.nodes,
 					      event->node_list.count * sizeof(node_id_t));
