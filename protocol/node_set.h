@@ -46,7 +46,11 @@ static inline node_id_t node_set_last(node_set_t nodes)
 
 static inline unsigned node_set_count(node_set_t nodes)
 {
-	return (unsigned)__builtin_popcount(nodes);
+	unsigned count = 0;
+
+	for (; nodes != 0; nodes &= nodes - 1)
+		count++;
+	return count;
 }
 
 /* Declares `node`, which ascends. `nodes` is evaluated once. */
