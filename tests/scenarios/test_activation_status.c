@@ -2,8 +2,8 @@
 /* What the status shows while an activation waits. */
 #include "tests/scenarios/disk_incidents.h"
 
-static void assert_status(struct small_cluster *cluster, node_id_t node, const char *state, const char *reason,
-			  const char *words)
+static void assert_status(struct small_cluster *cluster, node_id_t node, const char *state,
+			  const char *reason, const char *words)
 {
 	struct core_status *status = status_of(cluster, node);
 
