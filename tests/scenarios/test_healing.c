@@ -291,9 +291,10 @@ static void attempt_that_hangs_is_stopped(void **state)
 	cluster_free(cluster);
 }
 
+/* The delay is short, because node 2 leads only until its read has hung for 12 s. */
 static void outdated_slot_headers_do_not_hide_a_healing_node(void **state)
 {
-	struct small_cluster *cluster = cluster_with(30, 0);
+	struct small_cluster *cluster = cluster_with(5, 0);
 
 	(void)state;
 	deactivate(cluster, 1);
