@@ -130,6 +130,58 @@ static void status_names_the_missing_disk_that_prevents_a_stop(void **state)
 	cluster_free(cluster);
 }
 
+/* Node 2's daemon ends after its vote that leg 1 is in sync, so the next one finds that leg suspended. */
+static void daemon_ends_with_leg_1_suspended(struct small_cluster *cluster)
+{
+	succeeds(cluster, 1, change_of(cluster, 1, LEG_OUT));
+	writes_byte(cluster, 1, 5, 0x5a);
+	(void)ask(cluster, 1, ULOG_CLEAR_REGION, 5);
+	copies_wait(cluster, true);
+	succeeds(cluster, 1, change_of(cluster, 1, LEG_BUILDING));
+	copies_wait(cluster, false);
+	for (unsigned ms = 0; !leg_is_suspended(cluster, 2, 1); ms++) {
+		assert_true(ms < 10000);
+		pass_ms(cluster, 1);
+	}
+	labels_wait(cluster, 2);
+	pass_ms(cluster, 100);
+	node_kill_daemon(cluster, 2);
+	labels_wait(cluster, NODE_NONE);
+	assert_int_equal(label_on_disk(cluster, 2).legs[1].state, LEG_GOOD);
+}
+
+/* Without leg 0, node 2 cannot rule out that it has voted against leg 1. The stopped node 1 would keep only that one. */
+static void request_of_a_stopped_node_does_not_paralyse_a_restarted_leader(void **state)
+{
+	struct small_cluster *cluster = cluster_with_legs(3);
+	struct record stop = {.type = RECORD_MIRROR};
+	struct superblock superblock;
+
+	(void)state;
+	deactivate(cluster, 3);
+	daemon_ends_with_leg_1_suspended(cluster);
+	superblock = label_on_disk(cluster, 2);
+	leg_fails(cluster, 0, 2, true);
+	searches_wait(cluster, true);
+	node_start(cluster, 2, false);
+	pass_ms(cluster, 500);
+	node_hangs(cluster, 1);
+	stop.mirror = (struct record_mirror){.mirror = superblock.mirror,
+					     .life = header_on_disk(cluster, 2, 1).life,
+					     .regions = CLUSTER_REGIONS,
+					     .generation = superblock.generation,
+					     .request = change_of(cluster, 0, LEG_OUT).change,
+					     .role = MEMBER_STOPPED,
+					     .stamp = 1};
+	stop.mirror.request.others = leg_bit(2);
+	node_sends(cluster, 1, &stop);
+	searches_wait(cluster, false);
+	pass_ms(cluster, 30000);
+	assert_int_equal(label_on_disk(cluster, 1).legs[0].state, LEG_OUT);
+	writes(cluster, 2, 9);
+	cluster_free(cluster);
+}
+
 int main(void)
 {
 	const struct CMUnitTest tests[] = {
@@ -138,6 +190,7 @@ int main(void)
 	    cmocka_unit_test(node_stops_with_its_old_tables_if_its_disks_are_dead),
 	    cmocka_unit_test(node_that_cannot_stop_votes_when_a_kept_disk_returns),
 	    cmocka_unit_test(status_names_the_missing_disk_that_prevents_a_stop),
+	    cmocka_unit_test(request_of_a_stopped_node_does_not_paralyse_a_restarted_leader),
 	};
 
 	return cmocka_run_group_tests(tests, NULL, NULL);

@@ -464,6 +464,20 @@ static struct leg_change widened(const struct leader *leader, const struct leg_c
 	return failure;
 }
 
+/* The pledge of a restarted daemon may exclude the legs that a stopped node would keep. That node neither leads nor has to vote. */
+static struct leg_change narrowed_if_impossible(const struct leader *leader, struct leg_change failure)
+{
+	const struct context *context = leader->context;
+	leg_set_t in_sync = superblock_in_sync(&context->superblock), all = leg_change_legs(&failure);
+	leg_set_t urgent = all &
+			   change_legs_failed_by(context, rules_requesting(context) & nodes_running(context));
+
+	if (urgent == 0 || ballot_is_possible(leader->ballot, in_sync & ~all) ||
+	    !ballot_is_possible(leader->ballot, in_sync & ~urgent))
+		return failure;
+	return rules_failure_of(context, urgent);
+}
+
 /* A failure replaces any other ballot, which may be waiting for that very disk. */
 static struct leg_change urgent_failure(const struct leader *leader)
 {
@@ -478,7 +492,7 @@ static struct leg_change urgent_failure(const struct leader *leader)
 		return widened(leader, &wanted->proposal);
 	if (leg_change_is_failure(&context->superblock.proposal))
 		return widened(leader, &context->superblock.proposal);
-	failure = survivor_choose_failure(leader->survivor);
+	failure = narrowed_if_impossible(leader, survivor_choose_failure(leader->survivor));
 	kept = superblock_kept(&context->superblock, &failure);
 	/* This node would object to its own ballot. */
 	if (failure.wanted && (kept & ~suspects) == 0 &&
