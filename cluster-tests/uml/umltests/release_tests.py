@@ -49,7 +49,7 @@ def leave_degraded(busy):
 
 def replace_adds_a_leg(busy: Mixed) -> bool:
     """From release 0.4 on, a leg in sync stays until its replacement is rebuilt. The first node still has the release."""
-    return "  add NAME DISK" in busy.mirror.tell(busy.nodes[0], "--help")
+    return "  remove NAME DISK" in busy.mirror.tell(busy.nodes[0], "--help")
 
 
 def leave_rebuilding(busy):
