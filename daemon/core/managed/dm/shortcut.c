@@ -23,7 +23,6 @@
 #define POLL_NS                                                                                              \
 	(30 *                                                                                                \
 	 CORE_NS_PER_S) /* a part of the mirror without a write between two polls leaves the route (hazard W5) */
-#define AVOID_NS (2 * CORE_NS_PER_S) /* a zone stays out of the route for this long after a yield request */
 
 enum shortcut_state { SHORTCUT_IDLE, SHORTCUT_ROUTING, SHORTCUT_POLLING, SHORTCUT_BROKEN };
 
@@ -39,7 +38,7 @@ void shortcut_init(struct shortcut *shortcut, const struct context *context, str
 {
 	*shortcut = (struct shortcut){.context = context,
 				      .active = active,
-				      .yield = yield,
+				      .avoidance = {.context = context, .yield = yield},
 				      .linger = linger,
 				      .state.states = STATES,
 				      .routed.is_route = true,
@@ -82,46 +81,6 @@ uint64_t shortcut_regions(const struct shortcut *shortcut)
 	return region_set_count(&shortcut->routed.regions);
 }
 
-/* --- keeping out of the way of a resync --- */
-
-static uint64_t zone_regions(const struct shortcut *shortcut)
-{
-	return (context_regions(shortcut->context) + SHORTCUT_ZONES - 1) / SHORTCUT_ZONES;
-}
-
-static bool is_avoided(const struct shortcut *shortcut, uint64_t zone)
-{
-	return zone < SHORTCUT_ZONES && now_ns(shortcut) < shortcut->avoided_until_ns[zone];
-}
-
-/* The next zone is avoided too, so that the resync need not wait for the helper there. */
-static void note_yield_requests(struct shortcut *shortcut)
-{
-	for (node_id_t node = 1; node <= SLOTS_MAX && yield_is_requested(shortcut->yield); node++) {
-		struct window window = yield_window(shortcut->yield, node);
-		uint64_t last = (window_limit(window) - 1) / zone_regions(shortcut) + 1;
-
-		for (uint64_t zone = window.first / zone_regions(shortcut);
-		     window.count > 0 && zone <= last && zone < SHORTCUT_ZONES; zone++)
-			shortcut->avoided_until_ns[zone] = now_ns(shortcut) + AVOID_NS;
-	}
-}
-
-static struct window zone_window(const struct shortcut *shortcut, uint64_t zone)
-{
-	return (struct window){.first = (region_t)(zone * zone_regions(shortcut)),
-			       .count = (uint32_t)zone_regions(shortcut)};
-}
-
-static bool is_in_the_way(const struct shortcut *shortcut)
-{
-	for (uint64_t zone = 0; zone < SHORTCUT_ZONES; zone++)
-		if (is_avoided(shortcut, zone) &&
-		    window_meets(zone_window(shortcut, zone), &shortcut->routed.regions))
-			return true;
-	return false;
-}
-
 /* --- choosing the route --- */
 
 static void forget_hits(struct shortcut *shortcut)
@@ -136,7 +95,7 @@ void shortcut_note_write(struct shortcut *shortcut, region_t region)
 	const struct context *context = shortcut->context;
 
 	if (!plan_has_shortcut(context) || superblock_failed(&context->superblock) != 0 ||
-	    is_avoided(shortcut, region / zone_regions(shortcut)))
+	    avoidance_contains(&shortcut->avoidance, region))
 		return;
 	if (now_ns(shortcut) >= shortcut->second_ns + CORE_NS_PER_S)
 		forget_hits(shortcut);
@@ -203,10 +162,7 @@ static void choose_route(struct shortcut *shortcut, struct region_set *ret_route
 	if (shortcut->hit_count >= shortcut->context->host->config.widening_misses)
 		add_busy_regions(shortcut, ret_route);
 	region_set_subtract(ret_route, &shortcut->idle);
-	for (uint64_t zone = 0; zone < SHORTCUT_ZONES; zone++)
-		if (is_avoided(shortcut, zone))
-			region_set_remove_range(ret_route, zone * zone_regions(shortcut),
-						(zone + 1) * zone_regions(shortcut));
+	avoidance_remove_from(&shortcut->avoidance, ret_route);
 	keep_longest_runs(ret_route, shortcut->context->host->config.route_runs);
 }
 
@@ -266,13 +222,14 @@ bool shortcut_advance(struct shortcut *shortcut, const struct table_plan *tables
 	const struct context *context = shortcut->context;
 	bool is_empty = region_set_is_empty(&shortcut->routed.regions);
 
-	note_yield_requests(shortcut);
+	avoidance_update(&shortcut->avoidance);
 	if ((is_empty && !shortcut_is_due(shortcut)) || shortcut->state.now != SHORTCUT_IDLE ||
 	    !context_is_due(context, shortcut->retry_ns))
 		return false;
 	if (!may_change_route(shortcut))
 		return false;
-	if ((shortcut_is_due(shortcut) || is_in_the_way(shortcut) || !region_set_is_empty(&shortcut->idle)) &&
+	if ((shortcut_is_due(shortcut) || avoidance_meets(&shortcut->avoidance, &shortcut->routed.regions) ||
+	     !region_set_is_empty(&shortcut->idle)) &&
 	    change_route(shortcut, tables))
 		return true;
 	if (is_empty || !context_is_due(context, shortcut->poll_ns))

@@ -8,14 +8,12 @@
 #ifndef DAEMON_CORE_MANAGED_DM_SHORTCUT_H
 #define DAEMON_CORE_MANAGED_DM_SHORTCUT_H
 
+#include "daemon/core/managed/dm/avoidance.h"
 #include "daemon/core/managed/intent/linger.h"
-
-#define SHORTCUT_ZONES 16 /* equal parts of the mirror */
 
 struct shortcut {
 	const struct context *context;
 	const struct active *active;
-	const struct yield *yield;
 	struct linger *linger;
 
 	struct machine state;
@@ -27,7 +25,7 @@ struct shortcut {
 	struct region_set hits; /* written through the daemon in this second */
 	uint64_t hit_count, second_ns;
 
-	uint64_t avoided_until_ns[SHORTCUT_ZONES]; /* because a resync is there, or comes there next */
+	struct avoidance avoidance;
 	uint64_t add_ns, add_pause_ns, poll_ns, retry_ns;
 	unsigned patience_ms;
 };
