@@ -50,22 +50,24 @@ def _fill(root: pathlib.Path, packages: Packages, build: pathlib.Path, group: st
     for program in [*programs, packages.program("mdadm"), packages.program("busybox")]:
         shutil.copy(program, root / "bin")
     programs_copy(build, root / "bin")
-    command_run("cc", "-O2", "-o", str(root / "bin/load"), str(GUEST / "load.c"))
+    for source in GUEST.glob("*.c"):
+        command_run("cc", "-O2", "-o", str(root / "bin" / source.stem), str(source))
     _copy_libraries(root)
     (root / "bin/sh").symlink_to("busybox")
     for number, module in enumerate(packages.modules(MODULES)):
         data = module.read_bytes()
         (root / f"modules/{number:03}-{module.stem}").write_bytes(lzma.decompress(data) if module.suffix == ".xz" else data)
-    for name in ("init", "devices.sh", "groups.sh", "recovery.sh"):
-        shutil.copy(GUEST / name, root)
+    for script in [GUEST / "init", *GUEST.glob("*.sh")]:
+        shutil.copy(script, root)
     shutil.copy(GUEST.parents[1] / "shortcut-hazards", root)
     (root / "group").write_text(group, encoding="ascii")
 
 
-def group_run(packages: Packages, build: pathlib.Path, work_dir: pathlib.Path, group: str) -> list[str]:
-    """Boots a machine, runs that group of guest/groups.sh, and returns the lines of the console."""
+def group_run(packages: Packages, build: pathlib.Path, work_dir: pathlib.Path, group: str, subjects: list[str]) -> list[str]:
+    """Boots a machine, runs that group of guest/*.sh, and returns the lines of the console."""
     root, initrd = work_dir / group, work_dir / f"{group}.cpio"
     _fill(root, packages, build, group)
+    (root / "subjects").write_text(" ".join(subjects), encoding="ascii")
     with open(initrd, "wb") as file:
         subprocess.run([root / "bin/busybox", "cpio", "-o", "-H", "newc"], cwd=root, stdout=file, stderr=subprocess.DEVNULL,
                        input="\n".join(str(path.relative_to(root)) for path in sorted(root.rglob("*"))).encode(), check=True)

@@ -117,9 +117,9 @@ def _measure(name: str, run: Run, mdadm: pathlib.Path, switch: PowerSwitch) -> I
         yield "restart_pause", run.pause(run.daemons_die)
 
 
-def nodes_run(mdadm: pathlib.Path, build: pathlib.Path, work_dir: pathlib.Path, sparse: bool) -> Iterator[str]:
+def nodes_run(mdadm: pathlib.Path, build: pathlib.Path, work_dir: pathlib.Path, subjects: list[str], sparse: bool) -> Iterator[str]:
     """Yields lines like those of the guest's groups. Call it inside the sandbox."""
-    for name in SUBJECTS:
+    for name in subjects:
         cluster = Cluster(tempfile.mkdtemp(dir=work_dir), leg_mib=SPARSE_MIB if sparse else DISK_MIB, build_dir=build)
         try:
             cluster.start()

@@ -21,7 +21,7 @@ class Result:
 
     @property
     def ratio(self) -> float | None:
-        return self.values["mirrorlogd"] / self.values["md"] if self.values.get("md") else None
+        return self.values["mirrorlogd"] / self.values["md"] if self.values.get("md") and "mirrorlogd" in self.values else None
 
     @property
     def target(self) -> str:
@@ -32,6 +32,8 @@ class Result:
 
     @property
     def missed(self) -> bool:
+        if "mirrorlogd" not in self.values or (self.row.value is None and "md" not in self.values):
+            return False
         found, wanted = (self.ratio, self.row.ratio) if self.row.value is None else (self.values["mirrorlogd"], self.row.value)
         if wanted is None:
             return False

@@ -3,8 +3,21 @@
 # The disks and mirrors that the groups measure. All mirrors have default settings.
 
 LATENCY_NS=200000
-SUBJECTS="disk md mirrorlogd"
+HEAD_MIB=1024
+SUBJECTS=$(cat /subjects)
+MIRRORS=${SUBJECTS#disk}
 LEGS="a b"
+
+# For the groups that compare the two mirrors outside their healthy, warmed-up state.
+use_slow_disks() {
+	LATENCY_NS=1000000 HEAD_MIB=256 SUBJECTS=$MIRRORS
+}
+
+# The disks are too large to hold data. With this option their resync costs the I/O of dense data.
+use_dense_resync() {
+	daemon_stop
+	daemon_start --resync-zeroes=write
+}
 
 # null_disk NAME MIB [SETTING=VALUE ...]
 null_disk() {
@@ -18,16 +31,16 @@ null_disk() {
 	echo none >"/sys/block/${directory##*/}/queue/scheduler"
 }
 
-# disk NAME GIB [SETTING=VALUE ...]: /dev/mapper/NAME. Its first GiB keeps data and has these settings; the rest reads as zeroes.
+# disk NAME GIB [SETTING=VALUE ...]: /dev/mapper/NAME. Its first HEAD_MIB keep data and have these settings; the rest keeps none.
 disk() (
-	name=$1 gib=$2
+	name=$1 tail_mib=$(($2 * 1024 - HEAD_MIB))
 	shift 2
-	null_disk "$name-head" 1024 memory_backed=1 "$@"
-	table="0 2097152 linear /dev/$name-head 0"
-	if [ "$gib" -gt 1 ]; then
-		null_disk "$name-tail" $(((gib - 1) * 1024))
+	null_disk "$name-head" $HEAD_MIB memory_backed=1 "$@"
+	table="0 $((HEAD_MIB * 2048)) linear /dev/$name-head 0"
+	if [ "$tail_mib" -gt 0 ]; then
+		null_disk "$name-tail" "$tail_mib"
 		table="$table
-2097152 $(((gib - 1) * 2097152)) linear /dev/$name-tail 0"
+$((HEAD_MIB * 2048)) $((tail_mib * 2048)) linear /dev/$name-tail 0"
 	fi
 	echo "$table" | dmsetup create "$name"
 )
@@ -47,6 +60,7 @@ make_md() (
 	for leg in $LEGS; do disk "md$number$leg" "$@"; done
 	set --
 	for leg in $LEGS; do set -- "$@" "/dev/mapper/md$number$leg"; done
+	[ $# -gt 1 ] || set -- "$@" missing
 	mdadm --create "/dev/md$number" --run --quiet --level=1 --raid-devices=$# --metadata=1.2 --bitmap=clustered $clean "$@"
 	ln -s "md$number" "/dev/md-$number"
 )
@@ -58,6 +72,7 @@ make_mirrorlogd() (
 	for leg in $LEGS; do disk "data$number$leg" "$@"; done
 	set --
 	for leg in $LEGS; do set -- "$@" --leg "/dev/mapper/data$number$leg"; done
+	[ $# -gt 2 ] || set -- "$@" --leg missing
 	mirrorlogctl create "data$number" "$@" $clean >/dev/null
 	mirrorlogctl activate "data$number"
 	ln -s "mapper/data$number" "/dev/mirrorlogd-$number"
@@ -71,6 +86,24 @@ make_all() (
 		"make_$subject" "$number" clean "$@"
 	done
 )
+
+# fail_leg_SUBJECT NUMBER: the second leg
+fail_leg_md() {
+	mdadm --quiet "/dev/md$1" --fail "/dev/mapper/md$1b"
+	sleep 3
+	mdadm --quiet "/dev/md$1" --remove "/dev/mapper/md$1b"
+}
+
+fail_leg_mirrorlogd() {
+	mirrorlogctl fail "data$1" 1 >/dev/null
+	sleep 3
+}
+
+# source_mib_read SUBJECT NUMBER: from the first leg of that mirror
+source_mib_read() {
+	if [ "$1" = md ]; then set -- "md$2a"; else set -- "data$2a"; fi
+	awk '{ sectors += $3 } END { print int(sectors / 2048) }' "/sys/block/$1-head/stat" "/sys/block/$1-tail/stat"
+}
 
 # sectors_written NAME: to the part of that disk that keeps no data
 sectors_written() {

@@ -31,10 +31,10 @@ warm_ms() {
 	if [ "$subject" = disk ]; then echo 20; else echo "$1"; fi
 }
 
-# row ROW MODE KIB DEPTH SPAN_MIB WARM_MS RUN_MS
+# row ROW MODE KIB DEPTH SPAN_MIB WARM_MS RUN_MS [NUMBER]
 row() {
 	for subject in $SUBJECTS; do
-		figure "$1" "$subject" load "/dev/$subject-1" "$2" "$3" "$4" "$5" "$(warm_ms "$6")" "$7"
+		figure "$1" "$subject" load "/dev/$subject-${8:-1}" "$2" "$3" "$4" "$5" "$(warm_ms "$6")" "$7"
 	done
 }
 
@@ -168,7 +168,7 @@ mean_marked_mib() {
 }
 
 group_sparse() {
-	for subject in md mirrorlogd; do
+	for subject in $MIRRORS; do
 		"make_$subject" 1 clean 256
 		load "/dev/$subject-1" sparse 4 1 $SPAN_MIB 0 145000 >/dev/null &
 		sleep 70
@@ -200,13 +200,16 @@ resync_under_load() {
 }
 
 group_resync() {
-	subject=md
-	make_md 1 resync 256
-	resync_under_load md1b
-	mdadm --stop --quiet /dev/md1
-	subject=mirrorlogd
-	make_mirrorlogd 1 resync 256
-	resync_under_load data1b
+	use_dense_resync
+	for subject in $MIRRORS; do
+		"make_$subject" 1 resync 256
+		if [ "$subject" = md ]; then
+			resync_under_load md1b
+			mdadm --stop --quiet /dev/md1
+		else
+			resync_under_load data1b
+		fi
+	done
 }
 
 group_memory() {
@@ -254,8 +257,7 @@ group_two_cpus() {
 
 # A test, for which this machine provides the second kernel.
 group_hazards() {
-	kill "$(cat /run/mirrorlogd.pid)"
-	await sh -c '! pidof mirrorlogd'
+	daemon_stop
 	null_disk first 48 memory_backed=1 cache_size=8
 	null_disk second 48 memory_backed=1 cache_size=8
 	sh /shortcut-hazards /dev/first /dev/second

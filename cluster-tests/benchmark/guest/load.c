@@ -20,11 +20,9 @@
 #include <string.h>
 #include <sys/syscall.h>
 #include <sys/wait.h>
-#include <time.h>
 #include <unistd.h>
 
-#define DEPTH_MAX   256
-#define START_BYTES (1L << 30)
+#include "generator.h"
 
 struct mode {
 	const char *name;
@@ -50,24 +48,6 @@ struct load {
 	bool is_timed;
 	long longest_us;
 };
-
-static long now_us(void)
-{
-	struct timespec now;
-
-	(void)clock_gettime(CLOCK_MONOTONIC, &now);
-	return now.tv_sec * 1000000 + now.tv_nsec / 1000;
-}
-
-static long number(const char *text)
-{
-	char *end;
-	long value = strtol(text, &end, 10);
-
-	if (*text == '\0' || *end != '\0' || value < 0)
-		errx(2, "%s: not a number", text);
-	return value;
-}
 
 static const struct mode *mode_by_name(const char *name)
 {
