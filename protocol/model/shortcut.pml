@@ -1,7 +1,8 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 /*
- * The write shortcut of one node, for one region: routing, withdrawal, a resync by another node, and the failure of leg 1.
- * Writes and flushes can fail on either leg, the daemon can be killed or stop its node, and its helper outlives it.
+ * The write shortcut of one node, for one region: routing, withdrawal, a resync by another node, and the failure, return and rebuild
+ * of leg 1. Writes and flushes can fail on either leg, even the last. The node can crash, the daemon can be killed or stop its node,
+ * and its helper outlives it. While leg 1 is out, a new NAME:direct has only leg 0.
  *
  * It checks guarantees 1 to 3, that the kernel never copies, and that a node that has stopped does not write. When nothing more
  * can happen, no write waits and the mark is gone. copy.pml covers write caches, and leg_sets.pml the ballot.
@@ -19,7 +20,15 @@
  * rule STOPS        a node that stops suspends NAME:direct (hazard S5)
  * rule WITHDRAWS    each reload withdraws NAME:direct
  * rule WATCHES      the errors of NAME:direct count as those of the legs
+ * rule SCHEDULES    a node adds its marks to the resync bitmap before it votes for a leg to join (hazards M10 and W6)
+ * rule REJOINS      ... and reloads its tables before it routes anything more
  */
+#ifndef RETURNS
+#define RETURNS 0 /* otherwise leg 1 is out at the start */
+#endif
+#ifndef CRASHES
+#define CRASHES 0
+#endif
 #ifndef WRITES
 #define WRITES 2
 #endif
@@ -57,24 +66,25 @@
 
 /* the disks */
 byte value[2], written;
-bool mark, dirt = true, lock, copying, out;
+bool mark, dirt = !RETURNS, lock, copying, out = RETURNS, building;
 
 /* the kernel */
 byte where, pending, failed; /* the last two are sets of legs */
 bool routed, route_blocked;
 bool armed, direct_blocked, direct_suspended, nosync, flush_failed;
+bool alone; /* NAME:direct lacks leg 1 */
 byte direct_errors, logged_errors;
 bool logged_blocked, leg_suspended;
 
 /* the helper */
 byte step;
-bool adds, arms, holds, reloads, interrupted, clean, orphan;
+bool adds, holds, reloads, interrupted, clean, orphan;
 bool late; /* a route helper of a dead daemon has not taken the lock yet */
 
 /* the daemon */
 bool checked, in_use, held, inherited, reload, stopping, stopped;
 
-byte errors, kills, routes, locks, resumes, flushes;
+byte errors, kills, routes, locks, resumes, flushes, returns, crashes;
 
 #define ON_LEGS	   (where == ON_DIRECT || where == ON_LOGGED)
 #define SEEN	   (logged_errors | (WATCHES -> direct_errors : 0))
@@ -92,18 +102,18 @@ inline land(leg)
 {
 	pending = pending & ~(1 << leg);
 	if
-	:: value[leg] = written
+	:: value[leg] = (leg == 1 && out -> value[leg] : written)
 	:: errors < ERRORS && !(leg == 1 && out) -> errors++; failed = failed | 1 << leg
 	fi
 }
 
-/* dm-mirror holds a write that has failed, unless every leg has had an error. */
+/* dm-mirror holds a write that has failed, unless every leg has had an error. dm-stripe holds none. */
 inline finish(status, next)
 {
 	status = status | failed;
 	if
-	:: failed == 0 -> assert(value[0] == written && (out || value[1] == written)); where = NOWHERE
-	:: failed != 0 && status == 3 -> where = NOWHERE
+	:: failed == 0 -> assert(value[0] == written && (out || building || value[1] == written)); where = NOWHERE
+	:: failed != 0 && (status == 3 || where == ON_DIRECT && alone) -> where = NOWHERE
 	:: else -> where = next
 	fi;
 	failed = 0
@@ -112,6 +122,7 @@ inline finish(status, next)
 inline withdraw()
 {
 	armed = false;
+	alone = false;
 	direct_blocked = false;
 	direct_suspended = false;
 	nosync = false;
@@ -136,12 +147,12 @@ active proctype node()
 		:: !armed -> where = BEFORE_LOGGED
 		:: armed && nosync && direct_errors == 3 -> where = NOWHERE
 		:: armed && nosync && direct_errors != 0 && direct_errors != 3 -> where = HELD_DIRECT
-		:: else -> start_legs(ON_DIRECT, (nosync -> 1 : 3))
+		:: else -> start_legs(ON_DIRECT, (nosync || alone -> 1 : 3))
 		fi }
 	:: atomic { ON_LEGS && pending & 1 -> land(0) }
 	:: atomic { ON_LEGS && pending & 2 && !leg_suspended -> land(1) }
 	:: d_step { where == ON_DIRECT && pending == 0 ->
-		nosync = nosync || failed != 0 || flush_failed; finish(direct_errors, HELD_DIRECT) }
+		nosync = !alone && (nosync || failed != 0 || flush_failed); finish(direct_errors, HELD_DIRECT) }
 	:: d_step { where == ON_LOGGED && pending == 0 -> in_use = failed != 0; finish(logged_errors, HELD_LOGGED) }
 	/* After a failed flush the kernel finds all regions in sync, and forgets the error. */
 	:: d_step { !FLUSHES && armed && flushes == 0 -> flushes++; flush_failed = true }
@@ -165,10 +176,10 @@ active proctype node()
 		mark = false; checked = false; dirt = dirt || out }
 
 	/* the daemon: routes */
-	:: d_step { MAY_REROUTE && !out && !held && mark && (checked || !CHECKED) && routes < ROUTES -> routes++;
-		held = HOLDS; adds = true; arms = true; reloads = false; step = EMPTY_ROUTE }
+	:: d_step { MAY_REROUTE && !held && mark && (checked || !CHECKED) && routes < ROUTES -> routes++;
+		held = HOLDS; adds = true; reloads = false; step = (armed -> SWAP_ROUTE : EMPTY_ROUTE) }
 	:: d_step { MAY_REROUTE && held && (EXPIRES || dirt) && where <= ON_DIRECT ->
-		adds = false; arms = false; reloads = false; step = SWAP_ROUTE }
+		adds = false; reloads = false; step = SWAP_ROUTE }
 	:: d_step { step == ANSWERED && !reloads -> step = NO_HELPER;
 		if
 		:: interrupted -> held = !adds && DRAINS
@@ -180,7 +191,10 @@ active proctype node()
 	/* the daemon: errors, the leg change, a stop, its death */
 	:: d_step { SEEN == 2 && !out && !leg_suspended && step == NO_HELPER && !stopping && !(where == ON_DIRECT && pending & 2) &&
 		!(where == ON_LOGGED && pending & 2) -> leg_suspended = true; dirt = dirt || mark }
-	:: d_step { leg_suspended && step == NO_HELPER -> out = true; leg_suspended = false; reload = true }
+	:: d_step { out && returns < RETURNS && !leg_suspended && step == NO_HELPER && stopping == stopped && !(ON_LEGS && pending & 2) ->
+		returns++; leg_suspended = true; dirt = dirt || mark && SCHEDULES }
+	:: d_step { leg_suspended && step == NO_HELPER -> building = out; out = !out; leg_suspended = false; reload = reload || out || REJOINS }
+	:: d_step { building && !dirt && !lock && !leg_suspended && !stopping -> building = false }
 	:: d_step { SEEN & 1 && !reload -> reload = true }
 	:: d_step { MAY_STOP && !stopping && !leg_suspended -> stopping = true }
 	:: d_step { (reload || stopping) && !stopped && step == NO_HELPER && !leg_suspended ->
@@ -200,12 +214,15 @@ active proctype node()
 		:: step == EMPTY_ROUTE && !route_blocked && !LOCKS_FIRST -> step = NO_HELPER; late = true
 		:: step != NO_HELPER && step != ANSWERED -> orphan = true
 		fi }
+	/* The other node recovers the slot. */
+	:: d_step { crashes < CRASHES && !stopped -> crashes++; dirt = dirt || mark; mark = false; stopping = true; stopped = true;
+		where = NOWHERE; written = WRITES; step = NO_HELPER; late = false; route_blocked = false; withdraw() }
 
 	/* the helper */
-	:: d_step { late && step == NO_HELPER -> late = false; orphan = true; adds = true; arms = true; reloads = false; step = EMPTY_ROUTE }
+	:: d_step { late && step == NO_HELPER -> late = false; orphan = true; adds = true; reloads = false; step = EMPTY_ROUTE }
 	:: d_step { (step == EMPTY_ROUTE || step == SWAP_ROUTE) && !route_blocked -> route_blocked = true }
 	:: d_step { step == EMPTY_ROUTE && route_blocked && where <= BEFORE_ROUTE ->
-		routed = false; route_blocked = false; withdraw(); armed = true; step = SWAP_ROUTE }
+		routed = false; route_blocked = false; withdraw(); armed = true; alone = out; step = SWAP_ROUTE }
 	:: d_step { step == SWAP_ROUTE && route_blocked && where <= BEFORE_ROUTE ->
 		routed = adds; route_blocked = false; step = DRAIN_ROUTE }
 	:: d_step { step == DRAIN_ROUTE -> clean = !orphan && armed && direct_errors == 0; helper_ends() }
@@ -232,7 +249,7 @@ active proctype node()
 	:: d_step { lock && !copying -> copying = (!mark || stopped) && !out && !leg_suspended; lock = copying; assert(!(copying && ON_LEGS)) }
 	:: d_step { copying -> value[1] = value[0]; copying = false; lock = false; dirt = false }
 
-	:: d_step { !out && value[0] != value[1] && !mark && !dirt -> assert(false) }
+	:: d_step { value[0] != value[1] && !mark && !dirt -> assert(false) }
 	:: timeout -> assert(stopped || where == NOWHERE && !mark); break
 	od
 }
