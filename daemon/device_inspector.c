@@ -87,8 +87,8 @@ static bool has_own_table(const struct table_plan *plan, const struct mapping de
 		       (maps(own, devices[DEVICE_READER].number) && maps(own, devices[DEVICE_LOGGED].number));
 	case DEVICE_READER: return mapped_legs(devices, device) != 0;
 	case DEVICE_LOGGED: return mirrors_legs(plan, devices, device);
-	case DEVICE_DIRECT: /* it has no table while a helper creates it */
-		return own->count == 0 || mirrors_legs(plan, devices, device) ||
+	case DEVICE_DIRECT: /* it has no table while a helper creates it, and may lack a leg (hazard W6) */
+		return own->count == 0 || mapped_legs(devices, device) != 0 ||
 		       maps(own, devices[DEVICE_LOGGED].number);
 	case DEVICE_ROUTE:
 		return maps(own, devices[DEVICE_DIRECT].number) || maps(own, devices[DEVICE_LOGGED].number);

@@ -69,9 +69,9 @@ static int add_direct_errors(const struct uuid *mirror, const struct device_numb
 	error = device_identify(NULL, uuid, &direct);
 	if (error != 0 || !direct.exists)
 		return error;
-	error = read_mirror_status(direct.name, &line);
-	if (error != 0 || !mirror_status_parse(line.parameters, &status))
-		return error;
+	error = device_read_status(direct.name, &line);
+	if (error != 0 || !direct_status_parse(&line, &status))
+		return error == -ENXIO ? 0 : error;
 	for (unsigned leg = 0; leg < LEGS; leg++) {
 		char letter = mirror_status_letter(&status, legs[leg]);
 

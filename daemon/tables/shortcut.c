@@ -18,9 +18,9 @@ const struct route_result *shortcut_result(void)
 	return &result;
 }
 
-static bool is_mirror(const struct layer *direct)
+static bool leads_to_legs(const struct layer *direct)
 {
-	return table_line_is_mirror(&direct->device.line);
+	return table_line_is_mirror(&direct->device.line) || table_line_is_stripe(&direct->device.line);
 }
 
 static int number_of(const struct table_plan *plan, unsigned which, struct device_number *ret_number)
@@ -41,9 +41,8 @@ static void read_status(const struct layer *direct)
 	struct mirror_status status;
 	struct table_line line;
 
-	result.is_clean = is_mirror(direct) && device_read_status(direct->spec.name, &line) == 0 &&
-			  mirror_status_parse(line.parameters, &status) &&
-			  strspn(status.letters, "A") == status.count;
+	result.is_clean = leads_to_legs(direct) && device_read_status(direct->spec.name, &line) == 0 &&
+			  direct_status_parse(&line, &status) && strspn(status.letters, "A") == status.count;
 }
 
 /* Whoever resumes the device then withdraws it. With its own table the kernel would copy between the legs (hazard W1). */
@@ -68,7 +67,7 @@ int shortcut_suspend(const struct table_plan *plan)
 	struct layer direct;
 	int error = layer_read(plan, DEVICE_DIRECT, &direct);
 
-	if (error != 0 || !is_mirror(&direct))
+	if (error != 0 || !leads_to_legs(&direct))
 		return error;
 	error = load_fallback(plan, &direct);
 	if (error == 0 && !direct.device.suspended)
@@ -89,7 +88,7 @@ int shortcut_withdraw(const struct table_plan *plan)
 }
 
 /* No route leads to the device. A new one has no errors and no old counters. A leg change must not wait for its removal. */
-static int create_mirror(const struct table_plan *plan, struct layer *direct)
+static int create_direct(const struct table_plan *plan, struct layer *direct)
 {
 	struct device_number legs[LEGS] = {{0}};
 	int error = spec_remove(plan, DEVICE_DIRECT, true);
@@ -113,7 +112,7 @@ static int create_mirror(const struct table_plan *plan, struct layer *direct)
 
 /* Returns the number of lines. */
 static size_t route_lines(const struct table_plan *plan, const struct route_runs *runs,
-			  struct device_number logged, struct device_number direct,
+			  struct device_number logged, const struct device *direct,
 			  struct table_line *ret_lines)
 {
 	uint64_t region_sectors = plan->region_bytes / SECTOR_BYTES, size = plan->size_bytes / SECTOR_BYTES,
@@ -124,10 +123,12 @@ static size_t route_lines(const struct table_plan *plan, const struct route_runs
 		uint64_t first = runs->items[i].first * region_sectors;
 		uint64_t end = first + runs->items[i].count * region_sectors;
 
+		if (first >= direct->line.sectors)
+			break;
 		if (first > at)
 			table_line_linear(logged, at, first - at, &ret_lines[count++]);
-		at = end < size ? end : size;
-		table_line_linear(direct, first, at - first, &ret_lines[count++]);
+		at = end < direct->line.sectors ? end : direct->line.sectors;
+		table_line_linear(direct->number, first, at - first, &ret_lines[count++]);
 	}
 	if (at < size)
 		table_line_linear(logged, at, size - at, &ret_lines[count++]);
@@ -136,7 +137,7 @@ static size_t route_lines(const struct table_plan *plan, const struct route_runs
 
 /* When it succeeds, all writes that the old table has routed have ended. */
 static int swap_route(const struct table_plan *plan, struct layer *route, const struct route_runs *runs,
-		      struct device_number direct)
+		      const struct device *direct)
 {
 	static struct table_line lines[2 * ROUTE_RUNS_MAX + 1];
 	struct device_number logged;
@@ -154,7 +155,7 @@ static int empty_route(const struct table_plan *plan, struct layer *route)
 {
 	static const struct route_runs none;
 
-	return swap_route(plan, route, &none, (struct device_number){0});
+	return swap_route(plan, route, &none, &(struct device){.exists = false});
 }
 
 int shortcut_reset_route(const struct table_plan *plan, struct device_number *ret_number)
@@ -189,13 +190,13 @@ static int change_route(const struct route_plan *plan, struct layer *direct)
 
 	route.spec.patience_ms = plan->patience_ms;
 	/* A withdrawn shortcut keeps its route, which the daemon has forgotten. */
-	if (error == 0 && direct->device.exists && !is_mirror(direct))
+	if (error == 0 && direct->device.exists && !leads_to_legs(direct))
 		error = empty_route(tables, &route);
-	if (error == 0 && !is_mirror(direct))
-		error = create_mirror(tables, direct);
+	if (error == 0 && !leads_to_legs(direct))
+		error = create_direct(tables, direct);
 	if (error == 0)
 		error = load_fallback(tables, direct);
-	return error != 0 ? error : swap_route(tables, &route, &plan->runs, direct->device.number);
+	return error != 0 ? error : swap_route(tables, &route, &plan->runs, &direct->device);
 }
 
 int shortcut_apply(const struct route_plan *plan)
@@ -206,7 +207,7 @@ int shortcut_apply(const struct route_plan *plan)
 	device_disable_udev_sync();
 	if (layer_read(&plan->tables, DEVICE_DIRECT, &direct) != 0)
 		return -EAGAIN;
-	if (!is_mirror(&direct) && !plan->is_first)
+	if (!leads_to_legs(&direct) && !plan->is_first)
 		return failure_set(-ESTALE, "another program has changed %s", direct.spec.name);
 	error = plan->patience_ms == 0 ? 0 : change_route(plan, &direct);
 	device_update_nodes();

@@ -60,17 +60,18 @@ leg_set_t spec_restore_names(const struct table_plan *plan)
 	return legs;
 }
 
-/* Load `delay` into a new device before `linear`. On persistent memory, a device that began as `linear`
- * cannot change to `delay` later (hazard K17, persistent memory). */
+/* On persistent memory, a device that began as `linear` or `striped` would later refuse any table without DAX (hazard K17). */
 static int preload_delay_target(const struct device_spec *spec)
 {
-	struct table_line first = spec->line;
-	size_t length = strlen(first.parameters);
+	struct table_line first = {.sectors = spec->line.sectors, .type = "delay"};
+	const char *destination = spec->line.parameters;
 
-	if (strcmp(first.type, "linear") != 0)
+	if (table_line_is_stripe(&spec->line))
+		destination = strchr(strchr(destination, ' ') + 1, ' ') +
+			      1; /* after the count and the chunk size */
+	else if (strcmp(spec->line.type, "linear") != 0)
 		return 0;
-	(void)snprintf(first.type, sizeof(first.type), "delay");
-	(void)snprintf(first.parameters + length, sizeof(first.parameters) - length, " 0");
+	(void)snprintf(first.parameters, sizeof(first.parameters), "%.64s 0", destination);
 	return device_load(spec->name, &first, 1);
 }
 

@@ -11,6 +11,8 @@
 /* A mirror splits requests at region boundaries. Those of NAME:read and NAME:direct have no other purpose. */
 #define CORE_REGION_SECTORS (UINT64_C(1) << 21)
 
+#define CHUNK_SECTORS_MAX 2048 /* of a striped target */
+
 #define INTERNAL_UUID_PREFIX "LVM-"
 #define MIRROR_UUID_PREFIX   "mirrorlogd-"
 
@@ -225,10 +227,29 @@ void table_line_reader(const struct table_plan *plan, const struct device_number
 		table_line_linear(legs[plan->source], 0, plan->size_bytes / SECTOR_BYTES, ret_line);
 }
 
+/* The kernel warns about the alignment of a segment of NAME:route unless a chunk divides a region (hazard W7). */
+static void single_stripe(const struct table_plan *plan, struct device_number leg,
+			  struct table_line *ret_line)
+{
+	uint64_t sectors = plan->size_bytes / SECTOR_BYTES, chunk = plan->region_bytes / SECTOR_BYTES;
+
+	while (chunk > 1 && (chunk > CHUNK_SECTORS_MAX || chunk > sectors))
+		chunk /= 2;
+	*ret_line = (struct table_line){.sectors = sectors - sectors % chunk, .type = "striped"};
+	snprintf(ret_line->parameters, sizeof(ret_line->parameters),
+		 "1 %" PRIu64 " %" PRIu32 ":%" PRIu32 " 0", chunk, leg.major, leg.minor);
+}
+
 void table_line_direct(const struct table_plan *plan, const struct device_number legs[LEGS],
 		       struct table_line *ret_line)
 {
-	core_mirror(plan, listed_legs(plan, legs), ret_line);
+	struct table_plan members = *plan;
+
+	members.listed = table_plan_members(plan);
+	if (leg_set_count(members.listed) < LEGS_MIN)
+		single_stripe(plan, legs[plan->source], ret_line);
+	else
+		core_mirror(plan, listed_legs(&members, legs), ret_line);
 }
 
 /* A flush that failed in NAME:direct would leave no trace (hazard W2). */
@@ -256,6 +277,11 @@ unsigned table_lines_top(const struct table_plan *plan, struct device_number rea
 bool table_line_is_mirror(const struct table_line *line)
 {
 	return strcmp(line->type, "mirror") == 0;
+}
+
+bool table_line_is_stripe(const struct table_line *line)
+{
+	return strcmp(line->type, "striped") == 0;
 }
 
 static size_t length_without_spaces(const char *text)
@@ -296,6 +322,16 @@ bool mirror_status_parse(const char *text, struct mirror_status *ret_status)
 		return false;
 	memcpy(ret_status->letters, text + length, ret_status->count);
 	return true;
+}
+
+/* Of a stripe: 1 253:0 1 A */
+bool direct_status_parse(const struct table_line *line, struct mirror_status *ret_status)
+{
+	if (!table_line_is_stripe(line))
+		return table_line_is_mirror(line) && mirror_status_parse(line->parameters, ret_status);
+	*ret_status = (struct mirror_status){.count = 1};
+	return sscanf(line->parameters, "1 %" SCNu32 ":%" SCNu32 " 1 %1[A-Z]", &ret_status->devices[0].major,
+		      &ret_status->devices[0].minor, ret_status->letters) == 3;
 }
 
 char mirror_status_letter(const struct mirror_status *status, struct device_number device)

@@ -87,6 +87,7 @@ unsigned table_lines_top(const struct table_plan *plan, struct device_number rea
 			 struct table_line ret_lines[SEGMENTS_MAX]);
 
 bool table_line_is_mirror(const struct table_line *line);
+bool table_line_is_stripe(const struct table_line *line);
 
 /* Compare with what device-mapper reports, which may end with a space. */
 bool table_line_equal(const struct table_line *a, const struct table_line *b);
@@ -100,6 +101,9 @@ struct mirror_status {
 
 /* Returns false when the text is no such status. */
 bool mirror_status_parse(const char *text, struct mirror_status *ret_status);
+
+/* Likewise for NAME:direct, which has no such status once it is withdrawn. */
+bool direct_status_parse(const struct table_line *line, struct mirror_status *ret_status);
 
 /* 0 if the table does not list that device. */
 char mirror_status_letter(const struct mirror_status *status, struct device_number device);

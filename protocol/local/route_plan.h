@@ -27,7 +27,7 @@ struct route_plan {
 };
 
 struct route_result {
-	/* NAME:direct was a mirror without errors after the writes that have left the route had ended (hazard W3). */
+	/* NAME:direct led to the legs and showed no error after the writes that have left the route had ended (hazard W3). */
 	bool is_clean;
 	struct route_runs written; /* since the last such report. It may include other regions nearby */
 };

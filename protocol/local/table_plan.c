@@ -207,3 +207,12 @@ int table_plan_parse(const char *text, struct table_plan *ret_plan)
 	*ret_plan = plan;
 	return 0;
 }
+
+leg_set_t table_plan_members(const struct table_plan *plan)
+{
+	leg_set_t members = 0;
+
+	for (unsigned leg = 0; leg < LEGS; leg++)
+		members |= plan->legs[leg].state != LEG_OUT ? leg_bit(leg) : 0;
+	return members & plan->listed;
+}

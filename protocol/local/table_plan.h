@@ -56,6 +56,9 @@ static inline unsigned table_plan_read_leg(const struct table_plan *plan)
 	return plan->preferred != 0 ? leg_set_first(plan->preferred) : plan->source;
 }
 
+/* The listed legs that are not out. */
+leg_set_t table_plan_members(const struct table_plan *plan);
+
 struct leg_order {
 	unsigned count;
 	unsigned legs[LEGS];

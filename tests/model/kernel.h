@@ -97,7 +97,7 @@ struct kernel_table {
 	 * 253:2 0" */
 	const char *log_args;
 	bool integrated_flush;
-	unsigned leg_count; /* 2 .. KERNEL_LEGS_MAX */
+	unsigned leg_count; /* 2 .. KERNEL_LEGS_MAX; or 1 with `core_log`, for dm-stripe with one stripe */
 	bool handle_errors;
 	bool keep_log; /* only with handle_errors */
 	bool

@@ -152,7 +152,10 @@ void device_map_bio(struct kernel *kernel, unsigned number, struct bio *bio)
 	bio->table = device->live;
 	device->bios_mapped++;
 	bio->mapped_ns = stats_start(kernel, device, bio->user.type == KERNEL_READ);
-	raid1_queue_bio(device->live, bio);
+	if (table_is_stripe(device->live))
+		leg_map_stripe(device->live, bio);
+	else
+		raid1_queue_bio(device->live, bio);
 }
 
 /* bio_endio() and mirror_end_io(). `requeue`: BLK_STS_DM_REQUEUE, dm core keeps it for the next
@@ -162,7 +165,7 @@ void device_end_bio(struct table *table, struct bio *bio, int error, uint64_t ta
 	struct kernel *kernel = table->kernel;
 	struct device *device = &kernel->devices[table->device];
 
-	if (bio->user.type == KERNEL_WRITE)
+	if (bio->user.type == KERNEL_WRITE && !table_is_stripe(table))
 		rh_dec(table, bio->user.region);
 	device->bios_mapped--;
 	stats_end(kernel, device, bio->user.type == KERNEL_READ, bio->mapped_ns);
@@ -613,9 +616,10 @@ int kernel_device_create(struct kernel *kernel)
 
 static int table_check(const struct kernel_table *line)
 {
-	if (!line || !line->uuid || !line->log_args || !line->length_sectors || line->leg_count < 2 ||
-	    line->leg_count > KERNEL_LEGS_MAX || strlen(line->uuid) >= LOG_UUID_BYTES ||
-	    (line->keep_log && !line->handle_errors) || strlen(line->log_args) + 22 > KERNEL_REQUEST_BYTES)
+	if (!line || !line->uuid || !line->log_args || !line->length_sectors ||
+	    line->leg_count < (line->core_log ? 1 : 2) || line->leg_count > KERNEL_LEGS_MAX ||
+	    strlen(line->uuid) >= LOG_UUID_BYTES || (line->keep_log && !line->handle_errors) ||
+	    strlen(line->log_args) + 22 > KERNEL_REQUEST_BYTES)
 		return -EINVAL;
 	return 0;
 }

@@ -99,6 +99,26 @@ void leg_read_bio(struct table *table, struct bio *bio, unsigned leg)
 	bio_op_begin(table, bio, leg);
 }
 
+bool table_is_stripe(const struct table *table)
+{
+	return table->leg_count == 1;
+}
+
+/* stripe_map() */
+void leg_map_stripe(struct table *table, struct bio *bio)
+{
+	bio->outstanding = 0;
+	bio_op_begin(table, bio, 0);
+}
+
+/* stripe_end_io() */
+static void stripe_done(struct table *table, struct bio *bio, int error, uint64_t tag)
+{
+	if (error != 0)
+		raid1_fail(table, 0, ERROR_WRITE);
+	device_end_bio(table, bio, error != 0 ? -EIO : 0, tag, false);
+}
+
 /* read_callback() */
 static void read_done(struct table *table, struct bio *bio, unsigned leg, int error, uint64_t tag)
 {
@@ -137,6 +157,10 @@ static void write_done(struct table *table, struct bio *bio)
 
 static void bio_op_done(struct table *table, struct bio *bio, unsigned leg, int error, uint64_t tag)
 {
+	if (table_is_stripe(table)) {
+		stripe_done(table, bio, error, tag);
+		return;
+	}
 	if (bio->user.type == KERNEL_READ) {
 		read_done(table, bio, leg, error, tag);
 		return;

@@ -389,6 +389,8 @@ int raid1_choose(const struct table *table);
 
 /* kernel_leg.c */
 void leg_write_bio(struct table *table, struct bio *bio, bool all_legs);
+bool table_is_stripe(const struct table *table);
+void leg_map_stripe(struct table *table, struct bio *bio);
 void leg_read_bio(struct table *table, struct bio *bio, unsigned leg);
 void leg_read_directly(struct kernel *kernel, unsigned sender, unsigned leg_device, struct bio *bio);
 void leg_copy_start(struct table *table, struct region *region);

@@ -144,12 +144,48 @@ static void test_mirrors_have_the_listed_legs(void **state)
 	plan.source = 2;
 	plan.legs[1].state = LEG_OUT;
 	plan.legs[2].state = LEG_GOOD;
+	plan.legs[3].state = LEG_BUILDING;
 	table_line_logged(&plan, leg_devices, &line);
 	assert_line(&line, "mirror",
 		    "userspace 4 00112233-4455-6677-8899-aabbccddeeff integrated_flush clustered-core 1024 "
 		    "3 254:12 0 254:1 0 254:13 0 1 handle_errors");
 	table_line_direct(&plan, leg_devices, &line);
 	assert_line(&line, "mirror", "core 2 131072 nosync 3 254:12 0 254:1 0 254:13 0 1 handle_errors");
+}
+
+static void test_direct_has_only_members(void **state)
+{
+	struct table_plan plan = plan_of("data");
+	struct table_line line;
+
+	(void)state;
+	plan.listed |= leg_bit(2);
+	plan.legs[2].state = LEG_OUT;
+	table_line_direct(&plan, leg_devices, &line);
+	assert_line(&line, "mirror", "core 2 131072 nosync 2 254:1 0 254:2 0 1 handle_errors");
+	plan.source = 1;
+	plan.legs[0].state = LEG_OUT;
+	table_line_direct(&plan, leg_devices, &line);
+	assert_line(&line, "striped", "1 1024 254:2 0");
+	plan.size_bytes += 4096; /* a partial chunk does not lengthen the table */
+	plan.region_bytes = 16 << 20;
+	table_line_direct(&plan, leg_devices, &line);
+	assert_line(&line, "striped", "1 2048 254:2 0");
+}
+
+static void test_status_of_a_stripe(void **state)
+{
+	struct mirror_status status;
+
+	(void)state;
+	assert_true(direct_status_parse(&(struct table_line){.type = "striped", .parameters = "1 254:2 1 D"},
+					&status));
+	assert_int_equal(mirror_status_letter(&status, leg_devices[1]), 'D');
+	assert_int_equal(mirror_status_letter(&status, leg_devices[0]), 0);
+	assert_false(direct_status_parse(&(struct table_line){.type = "striped",
+							      .parameters = "2 254:2 254:1 1 AA"},
+					 &status));
+	assert_false(direct_status_parse(&(struct table_line){.type = "linear"}, &status));
 }
 
 static void test_reader_of_three_legs_lists_those_in_sync(void **state)
@@ -517,6 +553,8 @@ int main(void)
 	    cmocka_unit_test(test_longest_table_is_complete),
 	    cmocka_unit_test(test_letters_belong_to_devices),
 	    cmocka_unit_test(test_other_texts_are_no_status),
+	    cmocka_unit_test(test_direct_has_only_members),
+	    cmocka_unit_test(test_status_of_a_stripe),
 	    cmocka_unit_test(test_kernels_with_a_broken_delay),
 	    PORT_TEST(test_answers_of_the_helper),
 	    PORT_TEST(test_program_that_does_not_exist),

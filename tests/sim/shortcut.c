@@ -186,6 +186,16 @@ static enum result remove_withdrawn(const struct work *work, unsigned unused)
 		   : STEP_SKIPPED;
 }
 
+static unsigned list_member_devices(const struct work *work, unsigned ret_devices[LEGS])
+{
+	unsigned listed = list_leg_devices(work, ret_devices), count = 0;
+
+	for (unsigned i = 0; i < listed; i++)
+		if (leg_set_has(table_plan_members(work->plan), tables_leg_of(work->device, ret_devices[i])))
+			ret_devices[count++] = ret_devices[i];
+	return count;
+}
+
 static enum result load_mirror(const struct work *work, unsigned unused)
 {
 	const struct table_plan *plan = work->plan;
@@ -195,7 +205,7 @@ static enum result load_mirror(const struct work *work, unsigned unused)
 					   .length_sectors = plan->size_bytes / 512,
 					   .core_log = true,
 					   .region_sectors = plan->region_bytes / 512,
-					   .leg_count = list_leg_devices(work, legs),
+					   .leg_count = list_member_devices(work, legs),
 					   .leg_devices = legs,
 					   .handle_errors = true};
 
