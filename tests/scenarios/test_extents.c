@@ -89,14 +89,14 @@ static void option_limits_the_extents(void **state)
 	cluster_free(cluster);
 }
 
-static void degraded_mirror_keeps_single_marks(void **state)
+static void sparse_writer_on_a_degraded_mirror_keeps_single_marks(void **state)
 {
 	struct small_cluster *cluster = cluster_with(0);
 	const struct superblock label = label_on_disk(cluster, 0);
 
 	(void)state;
 	leg_changes(cluster, 1, LEG_OUT, &label.legs[1].disk);
-	write_extents(cluster, 1);
+	write_extents(cluster, 100);
 	assert_int_equal(marked(cluster), BUSY);
 	cluster_free(cluster);
 }
@@ -331,13 +331,32 @@ static void pending_flush_prevents_the_handover(void **state)
 	cluster_free(cluster);
 }
 
+static void degraded_mirror_marks_only_written_extents(void **state)
+{
+	struct small_cluster *cluster = cluster_new_of(&(struct cluster_shape){.nodes = 1,
+									       .mirrors = 1,
+									       .regions = 1 << 20,
+									       .clean = true});
+	const struct superblock superblock = label_on_disk(cluster, 0);
+	const region_t extent = (64 << 20) / REGION_BYTES, last = 1000 * extent;
+
+	(void)state;
+	activate(cluster, 1);
+	leg_changes(cluster, 1, LEG_OUT, &superblock.legs[1].disk);
+	for (region_t region = 0; region <= last; region += 2 * extent)
+		write_once(cluster, region);
+	assert_true(marked_on_disk(cluster, 0, 1, last + extent - 1));
+	assert_false(marked_on_disk(cluster, 0, 1, last - 1) || marked_on_disk(cluster, 0, 1, last + extent));
+	cluster_free(cluster);
+}
+
 int main(void)
 {
 	const struct CMUnitTest tests[] = {
 	    cmocka_unit_test(busy_writer_needs_one_mark_for_each_extent),
 	    cmocka_unit_test(sparse_writer_keeps_single_marks),
 	    cmocka_unit_test(option_limits_the_extents),
-	    cmocka_unit_test(degraded_mirror_keeps_single_marks),
+	    cmocka_unit_test(sparse_writer_on_a_degraded_mirror_keeps_single_marks),
 	    cmocka_unit_test(very_busy_writer_marks_several_extents_at_once),
 	    cmocka_unit_test(locked_part_of_an_extent_is_not_written),
 	    cmocka_unit_test(extent_stays_marked_while_its_write_waits),
@@ -352,6 +371,7 @@ int main(void)
 	    cmocka_unit_test(orderly_restart_resyncs_nothing),
 	    cmocka_unit_test(error_during_an_orderly_restart_is_resynced),
 	    cmocka_unit_test(pending_flush_prevents_the_handover),
+	    cmocka_unit_test(degraded_mirror_marks_only_written_extents),
 	};
 
 	return cmocka_run_group_tests(tests, NULL, NULL);

@@ -107,20 +107,6 @@ static void hot_region_is_routed_without_its_extent(void **state)
 	cluster_free(cluster);
 }
 
-static void failed_leg_ends_the_shortcut(void **state)
-{
-	struct small_cluster *cluster = busy_cluster();
-	const struct superblock superblock = label_on_disk(cluster, 0);
-
-	(void)state;
-	leg_changes(cluster, 1, LEG_OUT, &superblock.legs[1].disk);
-	write_extents(cluster, 1);
-	assert_int_equal(shortcut_of(cluster, 1)->route.count, 0);
-	assert_true(dirty_on_disk(cluster, 0, 1, LAST + EXTENT - 1) ||
-		    marked_on_disk(cluster, 0, 1, LAST + EXTENT - 1));
-	cluster_free(cluster);
-}
-
 /* --- leaving --- */
 
 static void idle_regions_leave_and_written_ones_stay(void **state)
@@ -252,13 +238,53 @@ static void new_daemon_holds_a_mark_that_the_kernel_clears(void **state)
 	cluster_free(cluster);
 }
 
+/* --- while a leg is out --- */
+
+static struct small_cluster *degraded_cluster(void)
+{
+	struct small_cluster *cluster = two_nodes();
+	const struct superblock superblock = label_on_disk(cluster, 0);
+
+	leg_changes(cluster, 1, LEG_OUT, &superblock.legs[1].disk);
+	write_extents(cluster, 1);
+	assert_true(is_routed(cluster, 0) && is_routed(cluster, LAST + EXTENT - 1));
+	return cluster;
+}
+
+static void returning_leg_lacks_the_whole_route(void **state)
+{
+	struct small_cluster *cluster = degraded_cluster();
+	const struct superblock superblock = label_on_disk(cluster, 0);
+
+	(void)state;
+	copies_wait(cluster, true);
+	leg_changes(cluster, 1, LEG_BUILDING, &superblock.legs[1].disk);
+	assert_int_equal(shortcut_of(cluster, 1)->route.count, 0);
+	for (region_t region = 0; region < REGIONS; region++)
+		assert_int_equal(dirty_on_disk(cluster, 0, 1, region), region < LAST + EXTENT);
+	copies_wait(cluster, false);
+	cluster_free(cluster);
+}
+
+static void degraded_mirror_is_routed_again_after_idleness(void **state)
+{
+	struct small_cluster *cluster = degraded_cluster();
+
+	(void)state;
+	pass_ms(cluster, 130000);
+	assert_false(is_routed(cluster, LAST));
+	assert_true(marked_on_disk(cluster, 0, 1, LAST + EXTENT - 1));
+	write_extents(cluster, 1);
+	assert_true(is_routed(cluster, LAST + EXTENT - 1));
+	cluster_free(cluster);
+}
+
 int main(void)
 {
 	const struct CMUnitTest tests[] = {
 	    cmocka_unit_test(only_marked_regions_are_routed),
 	    cmocka_unit_test(sparse_writer_starts_no_helper),
 	    cmocka_unit_test(hot_region_is_routed_without_its_extent),
-	    cmocka_unit_test(failed_leg_ends_the_shortcut),
 	    cmocka_unit_test(idle_regions_leave_and_written_ones_stay),
 	    cmocka_unit_test(interrupted_change_keeps_the_marks),
 	    cmocka_unit_test(failed_write_makes_the_route_dirty),
@@ -267,6 +293,8 @@ int main(void)
 	    cmocka_unit_test(verify_gets_routed_regions_without_a_reload),
 	    cmocka_unit_test(region_is_not_routed_while_its_mark_is_cleared),
 	    cmocka_unit_test(new_daemon_holds_a_mark_that_the_kernel_clears),
+	    cmocka_unit_test(returning_leg_lacks_the_whole_route),
+	    cmocka_unit_test(degraded_mirror_is_routed_again_after_idleness),
 	};
 
 	return cmocka_run_group_tests(tests, NULL, NULL);

@@ -94,8 +94,7 @@ void shortcut_note_write(struct shortcut *shortcut, region_t region)
 {
 	const struct context *context = shortcut->context;
 
-	if (!plan_has_shortcut(context) || superblock_failed(&context->superblock) != 0 ||
-	    avoidance_contains(&shortcut->avoidance, region))
+	if (!plan_has_shortcut(context) || avoidance_contains(&shortcut->avoidance, region))
 		return;
 	if (now_ns(shortcut) >= shortcut->second_ns + CORE_NS_PER_S)
 		forget_hits(shortcut);
@@ -211,10 +210,9 @@ static bool may_change_route(const struct shortcut *shortcut)
 	const struct context *context = shortcut->context;
 
 	return context_is_active(context) && plan_has_shortcut(context) &&
-	       !context->superblock.proposal.wanted && superblock_failed(&context->superblock) == 0 &&
-	       disks_all_work(context) && !change_failure_is_pending(context) &&
-	       !context_superblock_is_old(context) && !slot_header(context->slot)->reconnect_open &&
-	       !active_has_waiting_write(shortcut->active);
+	       !context->superblock.proposal.wanted && disks_all_work(context) &&
+	       !change_failure_is_pending(context) && !context_superblock_is_old(context) &&
+	       !slot_header(context->slot)->reconnect_open && !active_has_waiting_write(shortcut->active);
 }
 
 bool shortcut_advance(struct shortcut *shortcut, const struct table_plan *tables)

@@ -64,10 +64,16 @@ void extents_note_wait(struct extents *extents, uint64_t waited_ns)
 	choose_size(extents);
 }
 
-/* A leg that is out would have to be given all marked regions when it returns. */
-static bool a_leg_is_out(const struct context *context)
+/* A disk that returns is given all regions that were marked meanwhile. So no extent is marked then that is not written. */
+static uint32_t extents_at_once(const struct extents *extents)
 {
-	return superblock_failed(&context->superblock) != 0;
+	const struct superblock *superblock = &extents->context->superblock;
+
+	for (unsigned leg = 0; leg < LEGS; leg++)
+		if (leg_set_has(superblock_failed(superblock), leg) &&
+		    !uuid_is_zero(&superblock->legs[leg].disk))
+			return 1;
+	return widening_extents(&extents->widening);
 }
 
 struct window extents_span(const struct extents *extents, region_t region)
@@ -76,13 +82,12 @@ struct window extents_span(const struct extents *extents, region_t region)
 	uint64_t limit = context->host->config.linger_regions;
 	struct window span;
 
-	if (extents->size <= 1 || a_leg_is_out(context))
+	if (extents->size <= 1)
 		return (struct window){0};
 	if (is_in_use(extents, region))
 		span = extents_window(extents, region);
 	else if (widening_extents(&extents->widening) > 0)
-		span = aligned_window(extents, region,
-				      (uint64_t)extents->size * widening_extents(&extents->widening));
+		span = aligned_window(extents, region, (uint64_t)extents->size * extents_at_once(extents));
 	else
 		return (struct window){0};
 	return limit != 0 && region_set_count(slot_marks(context->slot)) + span.count > limit

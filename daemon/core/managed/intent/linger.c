@@ -125,12 +125,19 @@ bool linger_is_checked(const struct linger *linger, region_t region)
 	return region_set_contains(&linger->checked, region);
 }
 
+/* With one leg left no mark is cleared, so regions stay expired. A run of them that is written again needs no new mark. */
 void linger_select_routable(const struct linger *linger, struct region_set *regions)
 {
-	extents_add_used(linger->extents, regions);
+	struct region_set used = REGION_SET_EMPTY;
+
+	extents_add_used(linger->extents, &used);
+	for (uint64_t first = 0, end = 0; region_set_next_run(&linger->expired, end, &first, &end);)
+		if (region_set_count_range(regions, first, end) == 0)
+			region_set_remove_range(&used, first, end);
+	region_set_union_with(regions, &used);
+	region_set_fini(&used);
 	region_set_intersect(regions, &linger->checked);
 	region_set_subtract(regions, &linger->clearing);
-	region_set_subtract(regions, &linger->expired);
 }
 
 void linger_restart(struct linger *linger)
