@@ -15,7 +15,7 @@ static bool is_bad[COPY_SIDES][DISK_BYTES / BLOCK_BYTES];
 
 static struct target {
 	int read_error, write_error;
-	unsigned reads, writes;
+	unsigned reads, writes, largest_batch;
 	size_t read_bytes, written_bytes;
 } target;
 
@@ -44,6 +44,16 @@ int block_device_write(int fd, const void *bytes, size_t size_bytes, uint64_t of
 	return target.write_error;
 }
 
+void crew_run_batch(struct crew *crew, void (*run_fn)(void *context, unsigned index), void *context,
+		    unsigned count)
+{
+	(void)crew;
+	if (count > target.largest_batch)
+		target.largest_batch = count;
+	while (count > 0)
+		run_fn(context, --count);
+}
+
 static int disks_zero(void **state)
 {
 	(void)state;
@@ -55,12 +65,13 @@ static int disks_zero(void **state)
 
 static void run(struct copy *copy)
 {
-	static uint8_t buffer[2 * COPY_PIECE_BYTES];
+	static uint8_t buffer[COPY_BUFFER_BYTES];
 
 	memset(buffer, 0, sizeof(buffer)); /* what was not read looks as if it could be skipped */
 	copy->fds[COPY_SOURCE] = COPY_SOURCE;
 	copy->fds[COPY_TARGET] = COPY_TARGET;
-	copy_pieces(copy, buffer);
+	copy->buffer = buffer;
+	copy_run(copy);
 }
 
 /* A resync that must succeed, and leave that range equal. */
@@ -123,17 +134,28 @@ static void dense_data_costs_no_more_io(void **state)
 	assert_int_equal(target.written_bytes, DISK_BYTES);
 }
 
-static void a_mixed_piece_is_read_and_written_in_runs(void **state)
+static void a_mixed_piece_takes_one_read_and_one_batch_of_writes(void **state)
 {
 	(void)state;
 	memset(disks[COPY_SOURCE] + 2 * CHUNK, 1, 2 * CHUNK);
 	disks[COPY_TARGET][4 * CHUNK + 7] = 2;
 	disks[COPY_SOURCE][9 * CHUNK + 7] = 3;
 	resync(0, COPY_PIECE_BYTES, false);
-	assert_int_equal(target.reads, 3);
-	assert_int_equal(target.read_bytes, COPY_PIECE_BYTES - 3 * CHUNK);
+	assert_int_equal(target.reads, 1);
+	assert_int_equal(target.largest_batch, 2);
 	assert_int_equal(target.writes, 2);
 	assert_int_equal(target.written_bytes, 4 * CHUNK);
+}
+
+static void the_target_is_read_only_from_the_first_zeroes_to_the_last(void **state)
+{
+	(void)state;
+	memset(disks[COPY_SOURCE], 1, COPY_PIECE_BYTES);
+	memset(disks[COPY_SOURCE] + 3 * CHUNK, 0, CHUNK);
+	memset(disks[COPY_SOURCE] + 6 * CHUNK, 0, CHUNK);
+	resync(0, COPY_PIECE_BYTES, false);
+	assert_int_equal(target.read_bytes, 4 * CHUNK);
+	assert_int_equal(target.written_bytes, COPY_PIECE_BYTES - 2 * CHUNK);
 }
 
 static void chunks_are_aligned_on_the_disk(void **state)
@@ -214,7 +236,8 @@ int main(void)
 	    cmocka_unit_test_setup(zeroes_are_not_written_over_zeroes, disks_zero),
 	    cmocka_unit_test_setup(zeroes_are_written_over_stale_data, disks_zero),
 	    cmocka_unit_test_setup(dense_data_costs_no_more_io, disks_zero),
-	    cmocka_unit_test_setup(a_mixed_piece_is_read_and_written_in_runs, disks_zero),
+	    cmocka_unit_test_setup(a_mixed_piece_takes_one_read_and_one_batch_of_writes, disks_zero),
+	    cmocka_unit_test_setup(the_target_is_read_only_from_the_first_zeroes_to_the_last, disks_zero),
 	    cmocka_unit_test_setup(chunks_are_aligned_on_the_disk, disks_zero),
 	    cmocka_unit_test_setup(an_unaligned_tail_is_a_short_chunk, disks_zero),
 	    cmocka_unit_test_setup(an_unreadable_target_is_written_after_one_read, disks_zero),

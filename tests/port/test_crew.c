@@ -3,7 +3,9 @@
 #include "tests/port/port_test.h"
 
 #include <fcntl.h>
+#include <pthread.h>
 #include <semaphore.h>
+#include <stdatomic.h>
 #include <sys/stat.h>
 #include <unistd.h>
 
@@ -130,12 +132,56 @@ static void descriptors_outlive_the_threads_that_opened_them(void **state)
 	lab_end(&lab);
 }
 
+#define BATCH_CALLS (3 * CREW_BATCH_THREADS)
+
+struct test_batch {
+	struct test_job job;
+	struct crew *crew;
+	pthread_barrier_t together;
+	atomic_uint ended;
+	unsigned ended_at_return;
+};
+
+static void batch_call(void *context, unsigned index)
+{
+	struct test_batch *batch = context;
+
+	(void)pthread_barrier_wait(&batch->together);
+	atomic_fetch_add(&batch->ended, 1U << index);
+}
+
+static void batch_run(struct job *job)
+{
+	struct test_batch *batch = (struct test_batch *)job;
+
+	crew_run_batch(batch->crew, batch_call, batch, BATCH_CALLS);
+	batch->ended_at_return = atomic_exchange(&batch->ended, 0);
+}
+
+/* With calls that do not wait for each other, the caller is often done before another thread has begun. */
+static void a_batch_runs_side_by_side_and_returns_after_its_last_call(void **state)
+{
+	struct lab lab = lab_begin(*state);
+	struct test_batch batch = {.crew = lab.crew};
+
+	for (unsigned round = 0; round < 100; round++) {
+		assert_int_equal(pthread_barrier_init(&batch.together, NULL,
+						      round % 2 ? CREW_BATCH_THREADS : 1),
+				 0);
+		run(&lab, &batch.job, batch_run);
+		assert_int_equal(batch.ended_at_return, (1U << BATCH_CALLS) - 1);
+		assert_int_equal(pthread_barrier_destroy(&batch.together), 0);
+	}
+	lab_end(&lab);
+}
+
 #define TEST(name) cmocka_unit_test_setup_teardown(name, port_test_setup, port_test_teardown)
 
 int main(void)
 {
 	const struct CMUnitTest tests[] = {
 	    TEST(hanging_jobs_delay_no_other_and_hold_one_thread_each),
+	    TEST(a_batch_runs_side_by_side_and_returns_after_its_last_call),
 	    TEST(descriptors_outlive_the_threads_that_opened_them),
 	};
 

@@ -13,6 +13,7 @@
 #define PIECE_BLOCKS (COPY_PIECE_BYTES / BLOCK_BYTES)
 
 struct piece {
+	struct copy *copy;
 	uint64_t offset_bytes;
 	size_t size_bytes;
 	uint8_t *source, *target;  /* what was read there */
@@ -58,20 +59,30 @@ static size_t wanted_bytes(const struct piece *piece)
 	return sum;
 }
 
-/* Read the wanted blocks from the source, or write them to the target. */
-static int wanted_transfer(const struct copy *copy, const struct piece *piece, unsigned side)
+static void run_write(void *context, unsigned index)
 {
-	int error = 0;
+	const struct piece *piece = context;
+	size_t at = 0, size = next_run(piece, &at);
+
+	for (; index > 0; index--) {
+		at += size;
+		size = next_run(piece, &at);
+	}
+	if (atomic_load(&piece->copy->errors[COPY_TARGET]) == 0)
+		(void)has_failed(piece->copy, COPY_TARGET,
+				 block_device_write(piece->copy->fds[COPY_TARGET], piece->source + at, size,
+						    piece->offset_bytes + at));
+}
+
+/* Each write has a thread. Asynchronous I/O could outlast the lock of a killed daemon (hazard R2). */
+static void wanted_write(struct piece *piece)
+{
+	unsigned runs = 0;
 	size_t size;
 
-	for (size_t at = 0; error == 0 && (size = next_run(piece, &at)) > 0; at += size) {
-		uint64_t offset_bytes = piece->offset_bytes + at;
-
-		error = side == COPY_SOURCE
-			    ? block_device_read(copy->fds[side], piece->source + at, size, offset_bytes)
-			    : block_device_write(copy->fds[side], piece->source + at, size, offset_bytes);
-	}
-	return error;
+	for (size_t at = 0; (size = next_run(piece, &at)) > 0; at += size)
+		runs++;
+	crew_run_batch(piece->copy->crew, run_write, piece, runs);
 }
 
 /* --- zeroes --- */
@@ -89,45 +100,35 @@ static bool is_zero(const uint8_t *bytes, size_t size_bytes)
 	return bytes[0] == 0 && memcmp(bytes, bytes + 1, size_bytes - 1) == 0;
 }
 
-/* Find the next run of chunks that are zero on the source, as next_run() does. */
-static size_t next_zero_run(const struct piece *piece, size_t *first_byte)
+static void chunk_set_wanted(struct piece *piece, size_t at, bool is_wanted)
 {
-	size_t end;
-
-	while (*first_byte < piece->size_bytes &&
-	       !is_zero(piece->source + *first_byte, chunk_bytes(piece, *first_byte)))
-		*first_byte += chunk_bytes(piece, *first_byte);
-	for (end = *first_byte;
-	     end < piece->size_bytes && is_zero(piece->source + end, chunk_bytes(piece, end));)
-		end += chunk_bytes(piece, end);
-	return end - *first_byte;
+	memset(piece->wanted + at / BLOCK_BYTES, is_wanted,
+	       (chunk_bytes(piece, at) + BLOCK_BYTES - 1) / BLOCK_BYTES);
 }
 
-/* The target was read in this run. It does not want the chunks that are zero there, too. */
-static void zero_run_compare(struct piece *piece, size_t first_byte, size_t size_bytes)
-{
-	size_t size;
-
-	for (size_t at = first_byte; at < first_byte + size_bytes; at += size) {
-		size = chunk_bytes(piece, at);
-		if (is_zero(piece->target + at, size))
-			memset(piece->wanted + at / BLOCK_BYTES, false,
-			       (size + BLOCK_BYTES - 1) / BLOCK_BYTES);
-	}
-}
-
-/* Zeroes that are written over zeroes would allocate a thin target. Only a read shows that they are there: a discard need
- * not zero. After a failed read the rest of the piece is written, which mends a bad block or tells that the disk has failed. */
+/*
+ * Zeroes that are written over zeroes would allocate a thin target. Only a read shows that they are there: a discard need not zero.
+ * One read spans all chunks that are zero on the source. If it fails, the whole piece is written, which repairs a bad block or
+ * shows that the disk has failed.
+ */
 static void zeroes_skip(const struct copy *copy, struct piece *piece)
 {
-	size_t size;
+	size_t first = piece->size_bytes, end = 0;
+	int error;
 
-	for (size_t at = 0; (size = next_zero_run(piece, &at)) > 0; at += size) {
-		if (block_device_read(copy->fds[COPY_TARGET], piece->target + at, size,
-				      piece->offset_bytes + at) != 0)
-			return;
-		zero_run_compare(piece, at, size);
-	}
+	for (size_t at = 0; at < piece->size_bytes; at += chunk_bytes(piece, at))
+		if (is_zero(piece->source + at, chunk_bytes(piece, at))) {
+			chunk_set_wanted(piece, at, false);
+			first = smaller(first, at);
+			end = at + chunk_bytes(piece, at);
+		}
+	if (end == 0)
+		return;
+	error = block_device_read(copy->fds[COPY_TARGET], piece->target + first, end - first,
+				  piece->offset_bytes + first);
+	for (size_t at = first; at < end; at += chunk_bytes(piece, at))
+		if (error != 0 || !is_zero(piece->target + at, chunk_bytes(piece, at)))
+			chunk_set_wanted(piece, at, true);
 }
 
 /* --- one piece --- */
@@ -144,18 +145,12 @@ static int target_read(const struct copy *copy, struct piece *piece)
 	return 0;
 }
 
-/* Read the source. Blocks that are different are wanted, too. */
-static int source_compare(const struct copy *copy, struct piece *piece)
+/* Blocks that are different are wanted, too. */
+static void piece_compare(struct piece *piece)
 {
-	int error = block_device_read(copy->fds[COPY_SOURCE], piece->source, piece->size_bytes,
-				      piece->offset_bytes);
-
-	if (error != 0)
-		return error;
 	for (size_t at = 0; at < piece->size_bytes; at += BLOCK_BYTES)
 		piece->wanted[at / BLOCK_BYTES] |= memcmp(piece->source + at, piece->target + at,
 							  smaller(BLOCK_BYTES, piece->size_bytes - at)) != 0;
-	return 0;
 }
 
 /* Somewhere in this piece the source cannot be read. Tell where: people can write that block anew. */
@@ -182,41 +177,35 @@ static void piece_copy(struct copy *copy, struct piece *piece)
 	memset(piece->wanted, copy->kind == COPY_ALL, sizeof(piece->wanted));
 	if (copy->kind != COPY_ALL && has_failed(copy, COPY_TARGET, target_read(copy, piece)))
 		return;
-	error = copy->kind == COPY_COMPARE ? source_compare(copy, piece)
-					   : wanted_transfer(copy, piece, COPY_SOURCE);
+	error = block_device_read(copy->fds[COPY_SOURCE], piece->source, piece->size_bytes,
+				  piece->offset_bytes);
 	if (error_is_unreadable(error) && copy->kind == COPY_ALL)
 		source_search(copy, piece);
 	if (has_failed(copy, COPY_SOURCE, error))
 		return;
 	if (copy->kind == COPY_COMPARE) {
+		piece_compare(piece);
 		atomic_fetch_add(&copy->different_bytes, wanted_bytes(piece));
 		return;
 	}
 	if (!copy->write_zeroes)
 		zeroes_skip(copy, piece);
 	atomic_fetch_add(&copy->skipped_bytes, piece->size_bytes - wanted_bytes(piece));
-	(void)has_failed(copy, COPY_TARGET, wanted_transfer(copy, piece, COPY_TARGET));
+	wanted_write(piece);
 }
 
 /* --- all pieces --- */
-
-unsigned copy_threads(const struct copy *copy)
-{
-	uint64_t pieces = (copy->size_bytes + COPY_PIECE_BYTES - 1) / COPY_PIECE_BYTES;
-
-	if (pieces <= 1)
-		return 1;
-	return pieces < COPY_THREADS ? (unsigned)pieces : COPY_THREADS;
-}
 
 static bool has_errors(struct copy *copy)
 {
 	return atomic_load(&copy->errors[COPY_SOURCE]) != 0 || atomic_load(&copy->errors[COPY_TARGET]) != 0;
 }
 
-void copy_pieces(struct copy *copy, uint8_t *buffer)
+static void pieces_copy(void *context, unsigned thread)
 {
-	struct piece piece = {.source = buffer, .target = buffer + COPY_PIECE_BYTES};
+	struct copy *copy = context;
+	uint8_t *buffer = copy->buffer + 2 * COPY_PIECE_BYTES * thread;
+	struct piece piece = {.copy = copy, .source = buffer, .target = buffer + COPY_PIECE_BYTES};
 
 	while (!has_errors(copy)) {
 		uint64_t at = atomic_fetch_add(&copy->taken_bytes, COPY_PIECE_BYTES);
@@ -227,4 +216,11 @@ void copy_pieces(struct copy *copy, uint8_t *buffer)
 		piece.size_bytes = smaller(COPY_PIECE_BYTES, copy->size_bytes - at);
 		piece_copy(copy, &piece);
 	}
+}
+
+void copy_run(struct copy *copy)
+{
+	uint64_t pieces = (copy->size_bytes + COPY_PIECE_BYTES - 1) / COPY_PIECE_BYTES;
+
+	crew_run_batch(copy->crew, pieces_copy, copy, (unsigned)smaller(pieces, COPY_THREADS));
 }

@@ -7,6 +7,7 @@
 #include <stdint.h>
 
 #include "daemon/core/core.h"
+#include "daemon/port/disk/crew.h"
 
 #define COPY_PIECE_BYTES ((size_t)1024 * 1024)
 
@@ -15,11 +16,15 @@
 #define COPY_CHUNK_BYTES ((size_t)64 * 1024)
 
 /* Pieces that are copied at the same time, each by a thread: some read while others write. */
-#define COPY_THREADS 4
+#define COPY_THREADS CREW_BATCH_THREADS
+
+#define COPY_BUFFER_BYTES (2 * COPY_PIECE_BYTES * COPY_THREADS)
 
 enum { COPY_SOURCE, COPY_TARGET, COPY_SIDES }; /* as in EFFECT_COPY */
 
 struct copy {
+	struct crew *crew;
+	uint8_t *buffer; /* aligned, of COPY_BUFFER_BYTES */
 	int fds[COPY_SIDES];
 	enum copy_kind kind;
 	bool write_zeroes; /* COPY_ALL: also where the target reads as zeroes */
@@ -31,10 +36,7 @@ struct copy {
 	atomic_int errors[COPY_SIDES]; /* the first of each side, a negative errno; it ends the copy */
 };
 
-/* How many threads have something to do. */
-unsigned copy_threads(const struct copy *copy);
-
-/* Copy until no piece is left. Each thread calls this, with an aligned buffer of 2 * COPY_PIECE_BYTES. */
-void copy_pieces(struct copy *copy, uint8_t *buffer);
+/* Returns when all of its I/O has ended. Threads of the crew only. */
+void copy_run(struct copy *copy);
 
 #endif

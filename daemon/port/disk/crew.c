@@ -5,6 +5,8 @@
 #include <limits.h>
 #include <pthread.h>
 #include <sched.h>
+#include <semaphore.h>
+#include <stdatomic.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <unistd.h>
@@ -175,6 +177,68 @@ void crew_submit(struct crew *crew, struct job *job)
 	STAILQ_INSERT_TAIL(&crew->queue, job, entry);
 	pthread_mutex_unlock(&crew->lock);
 	pthread_cond_signal(&crew->submitted);
+}
+
+struct batch {
+	void (*run_fn)(void *context, unsigned index);
+	void *context;
+	unsigned count;
+	atomic_uint taken;
+	sem_t helped;
+};
+
+struct batch_job {
+	struct job job;
+	struct batch *batch;
+};
+
+static void batch_work(struct batch *batch)
+{
+	for (unsigned index; (index = atomic_fetch_add(&batch->taken, 1)) < batch->count;)
+		batch->run_fn(batch->context, index);
+}
+
+static void batch_help(struct job *job)
+{
+	struct batch *batch = ((struct batch_job *)job)->batch;
+
+	batch_work(batch);
+	sem_post(&batch->helped);
+}
+
+/* Returns false if a thread has taken the job. */
+static bool job_withdraw(struct crew *crew, const struct job *job)
+{
+	struct job *queued;
+
+	pthread_mutex_lock(&crew->lock);
+	STAILQ_FOREACH (queued, &crew->queue, entry)
+		if (queued == job)
+			break;
+	if (queued != NULL)
+		STAILQ_REMOVE(&crew->queue, queued, job, entry);
+	pthread_mutex_unlock(&crew->lock);
+	return queued != NULL;
+}
+
+void crew_run_batch(struct crew *crew, void (*run_fn)(void *context, unsigned index), void *context,
+		    unsigned count)
+{
+	struct batch batch = {.run_fn = run_fn, .context = context, .count = count};
+	struct batch_job jobs[CREW_BATCH_THREADS - 1];
+	unsigned submitted = 0, running = 0;
+
+	sem_init(&batch.helped, 0, 0);
+	for (; submitted + 1 < count && submitted + 1 < CREW_BATCH_THREADS; submitted++) {
+		jobs[submitted] = (struct batch_job){.job.run_fn = batch_help, .batch = &batch};
+		crew_submit(crew, &jobs[submitted].job);
+	}
+	batch_work(&batch);
+	for (unsigned i = 0; i < submitted; i++)
+		running += !job_withdraw(crew, &jobs[i].job);
+	while (running > 0)
+		running -= sem_wait(&batch.helped) == 0;
+	sem_destroy(&batch.helped);
 }
 
 bool crew_stop(struct crew *crew, unsigned timeout_s)

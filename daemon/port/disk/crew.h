@@ -35,6 +35,15 @@ int crew_start_shared(struct worker_hub *hub, const char *name, struct crew **re
  */
 void crew_submit(struct crew *crew, struct job *job);
 
+#define CREW_BATCH_THREADS 4
+
+/*
+ * Call run_fn with each index below `count`, in up to CREW_BATCH_THREADS threads at once, and return when all calls have ended. The
+ * caller is one of those threads, so the batch ends even if no other can be started. Threads of the crew only.
+ */
+void crew_run_batch(struct crew *crew, void (*run_fn)(void *context, unsigned index), void *context,
+		    unsigned count);
+
 /* End the threads after the jobs that were submitted, and wait for them that long. Returns false when one still has
  * something to do; the crew frees itself in any case. */
 bool crew_stop(struct crew *crew, unsigned timeout_s);

@@ -22,21 +22,22 @@
 
 #define CLOSE_WAIT_S 3
 
+#define SPARE_BUFFER_NS NS_PER_S
+
 struct part {
 	struct job job;
 	struct request *request;
-	struct disk *disk; /* of the first ones: that of the effect with the same index; NULL: none */
+	struct disk *disk; /* that of the effect with the same index; NULL: none */
 	int error;
 };
 
-/* One effect of I/O. Its parts run side by side: one for each disk, or for each thread of a copy. */
-#define PARTS_MAX (COPY_THREADS > LEGS ? COPY_THREADS : LEGS)
+/* One effect of I/O. Its parts run side by side: one for each disk. A copy runs as the first. */
 struct request {
 	struct job job; /* for the loop, after the last part */
 	struct disks *disks;
 	enum effect_type type;
 	uint64_t token;
-	struct part parts[PARTS_MAX];
+	struct part parts[LEGS];
 	atomic_uint parts_left;
 	struct copy copy;
 	struct merge_plan plan; /* these two: COPY_MERGE */
@@ -105,6 +106,33 @@ static void request_give(struct disk_set *set, struct request *request)
 		STAILQ_INSERT_HEAD(&set->idle, &request->job, entry);
 }
 
+/* A copy inherits the buffer of the previous one, because faulting in its pages costs more than copying a window. */
+static uint8_t *copy_buffer_take(struct disks *disks)
+{
+	uint8_t *buffer = disks->spare_buffer != NULL ? disks->spare_buffer
+						      : block_device_buffer(COPY_BUFFER_BYTES);
+
+	if (buffer == NULL)
+		abort(); /* as port_alloc() */
+	disks->spare_buffer = NULL;
+	return buffer;
+}
+
+static void spare_buffer_replace(struct disks *disks, uint8_t *buffer)
+{
+	free(disks->spare_buffer);
+	disks->spare_buffer = buffer;
+	disks->spare_since_ns = clock_ns(CLOCK_MONOTONIC);
+}
+
+/* It needs no timer: an active mirror writes heartbeats, and any other closes its disks. */
+static void spare_buffer_expire(struct disks *disks)
+{
+	if (disks->spare_buffer != NULL &&
+	    clock_ns(CLOCK_MONOTONIC) >= disks->spare_since_ns + SPARE_BUFFER_NS)
+		spare_buffer_replace(disks, NULL);
+}
+
 /* --- I/O, in threads of a crew --- */
 
 static int extents_read(struct request *request, const struct disk *disk)
@@ -159,39 +187,17 @@ static void io_run(struct job *job)
 	part_end(request);
 }
 
-static void copy_run(struct job *job)
+static void copy_part_run(struct job *job)
 {
 	struct request *request = ((struct part *)job)->request;
-	uint8_t *buffer = block_device_buffer(2 * COPY_PIECE_BYTES);
+	int fd = disk_write_fd(request->parts[COPY_TARGET].disk);
 
-	if (buffer == NULL)
-		abort(); /* as port_alloc() */
-	copy_pieces(&request->copy, buffer);
-	free(buffer);
-	part_end(request);
-}
-
-/* Open the target for writing, then copy with as many threads as there is work for, this one included. */
-static void copy_begin_run(struct job *job)
-{
-	struct request *request = ((struct part *)job)->request;
-	struct disk *target = request->parts[COPY_TARGET].disk;
-	unsigned threads = copy_threads(&request->copy);
-	int fd = disk_write_fd(target);
-
-	if (fd < 0) {
-		request->copy.errors[COPY_TARGET] = fd;
-		part_end(request);
-		return;
-	}
 	request->copy.fds[COPY_TARGET] = fd;
-	atomic_store(&request->parts_left, threads);
-	for (unsigned i = 1; i < threads; i++) {
-		request->parts[i].request = request;
-		request->parts[i].job = (struct job){.run_fn = copy_run};
-		crew_submit(target->set->crew, &request->parts[i].job);
-	}
-	copy_run(job);
+	if (fd < 0)
+		request->copy.errors[COPY_TARGET] = fd;
+	else
+		copy_run(&request->copy);
+	part_end(request);
 }
 
 static bool needs_zeroes(const struct disks *disks, const struct disk *disk)
@@ -292,7 +298,9 @@ static void request_done(struct job *job)
 		event.io.skipped_bytes = request->copy.skipped_bytes;
 		event.io.unreadable_bytes = request->copy.unreadable_bytes;
 		event.io.merge = request->copy.kind == COPY_MERGE ? &request->merged : NULL;
+		spare_buffer_replace(request->disks, request->copy.buffer);
 	}
+	spare_buffer_expire(request->disks);
 	request_count(request, -1);
 	event_sink_post(&request->disks->config.sink, &event);
 	request_give(request_set(request), request);
@@ -371,13 +379,15 @@ static void copy_begin(struct disks *disks, const struct effect *effect)
 
 	/* The threads of a mirror have no other disks open. */
 	assert(source != NULL && target != NULL && source->set == target->set);
-	request->copy = (struct copy){.fds = {[COPY_SOURCE] = source->read_fd},
+	request->copy = (struct copy){.crew = source->set->crew,
+				      .buffer = copy_buffer_take(disks),
+				      .fds = {[COPY_SOURCE] = source->read_fd},
 				      .kind = effect->copy.kind,
 				      .write_zeroes = needs_zeroes(disks, target),
 				      .offset_bytes = effect->copy.offset_bytes,
 				      .size_bytes = effect->copy.size_bytes};
 	atomic_store(&request->parts_left, 1);
-	request->parts[0].job = (struct job){.run_fn = copy_begin_run};
+	request->parts[0].job = (struct job){.run_fn = copy_part_run};
 	crew_submit(source->set->crew, &request->parts[0].job);
 }
 
@@ -460,7 +470,10 @@ void disks_perform(struct disks *disks, const struct effect *effect)
 	case EFFECT_FIND: search_begin(disks, effect); break;
 	case EFFECT_REMEMBER: remember(disks, effect); break;
 	case EFFECT_CHECK_IDLE: check_idle(disks, effect); break;
-	case EFFECT_CLOSE: disk_close(disk_find(disks, effect->disks[0])); break;
+	case EFFECT_CLOSE:
+		spare_buffer_replace(disks, NULL);
+		disk_close(disk_find(disks, effect->disks[0]));
+		break;
 	case EFFECT_READ:
 	case EFFECT_WRITE:
 	case EFFECT_FLUSH: io_begin(disks, effect); break;
@@ -503,6 +516,10 @@ uint64_t disks_daemon(const struct disks *disks)
 /* Of what the loop has not finished only requests and checks are in no list. */
 static void job_discard(struct job *job)
 {
+	const struct request *request = (struct request *)job;
+
+	if (job->finish_fn == request_done && request->type == EFFECT_COPY)
+		free(request->copy.buffer);
 	if (job->finish_fn == request_done || job->finish_fn == idle_check_done)
 		free(job);
 }
@@ -529,5 +546,6 @@ void disks_close(struct disks *disks)
 	worker_hub_close(disks->hub, job_discard);
 	search_free_all(disks);
 	disk_free_all(disks);
+	free(disks->spare_buffer);
 	free(disks);
 }

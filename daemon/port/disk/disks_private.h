@@ -33,6 +33,8 @@ struct disks {
 	LIST_HEAD(, disk) list;
 	uint64_t daemon; /* for struct io_lock */
 	uint32_t last_number;
+	uint8_t *spare_buffer; /* of the copy that has ended last, or NULL */
+	uint64_t spare_since_ns;
 	/* search.c */
 	struct crew *searchers;
 	struct crew *waiters; /* share the descriptors of the loop, for libudev */
