@@ -1,5 +1,6 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 /* Write-intent marks that follow the workload (hazards C1 to C3). */
+#include "daemon/core/managed/metadata/slot.h"
 #include "tests/scenarios/shared_steps.h"
 
 #define REGIONS 8192
@@ -350,6 +351,33 @@ static void degraded_mirror_marks_only_written_extents(void **state)
 	cluster_free(cluster);
 }
 
+static void scattered_marks_take_one_request(void **state)
+{
+	struct host host = {.config = {.node = 1, .round_blocks = 64}};
+	struct small_cluster *cluster = cluster_new_of(&(struct cluster_shape){.nodes = 1,
+									       .mirrors = 1,
+									       .regions = 1 << 20,
+									       .clean = true});
+	const struct superblock superblock = label_on_disk(cluster, 0);
+	struct slot slot = {0};
+	struct slot_round round;
+
+	(void)state;
+	for (region_t block = 0; block <= 9; block += 3)
+		slot_mark(&slot, block * REGIONS_IN_BLOCK);
+	slot_mark(&slot, 30 * REGIONS_IN_BLOCK);
+	round = slot_begin_round(&slot, &host, &superblock);
+	assert_int_equal(round.count, 2);
+	assert_int_equal(round.extents[0].size_bytes, 10 * BLOCK_BYTES);
+	assert_int_equal(round.extents[1].offset_bytes,
+			 round.extents[0].offset_bytes + (uint64_t)30 * BLOCK_BYTES);
+	for (size_t block = 0; block <= 10; block++)
+		assert_int_equal(round.data[block * BLOCK_BYTES], block % 3 == 0 || block == 10);
+	effects_fini(&host.effects);
+	slot_fini(&slot);
+	cluster_free(cluster);
+}
+
 int main(void)
 {
 	const struct CMUnitTest tests[] = {
@@ -372,6 +400,7 @@ int main(void)
 	    cmocka_unit_test(error_during_an_orderly_restart_is_resynced),
 	    cmocka_unit_test(pending_flush_prevents_the_handover),
 	    cmocka_unit_test(degraded_mirror_marks_only_written_extents),
+	    cmocka_unit_test(scattered_marks_take_one_request),
 	};
 
 	return cmocka_run_group_tests(tests, NULL, NULL);

@@ -7,6 +7,9 @@
 #include "daemon/core/backoff.h"
 #include "daemon/core/managed/metadata/peers.h"
 
+/* Rewriting this many unchanged blocks costs less than a further request. */
+#define GAP_BLOCKS_MAX 16
+
 static void blocks_fini(struct slot_blocks *blocks)
 {
 	region_set_fini(&blocks->marks);
@@ -383,6 +386,19 @@ static unsigned blocks_take(struct region_set *from, struct region_set *to, unsi
 	return taken;
 }
 
+/* Add up to `room` blocks that join neighbouring runs. Returns how many. */
+static unsigned blocks_fill_gaps(struct region_set *blocks, unsigned room)
+{
+	unsigned added = 0;
+
+	for (uint64_t first = 0, end = 0, gap = 0; region_set_next_run(blocks, end, &first, &end); gap = end)
+		if (gap > 0 && first - gap <= GAP_BLOCKS_MAX && first - gap <= room - added) {
+			region_set_add_range(blocks, gap, first);
+			added += (unsigned)(first - gap);
+		}
+	return added;
+}
+
 static void blocks_return(const struct slot_blocks *from, struct slot_blocks *to)
 {
 	to->header |= from->header;
@@ -390,11 +406,17 @@ static void blocks_return(const struct slot_blocks *from, struct slot_blocks *to
 	region_set_union_with(&to->resync_bits, &from->resync_bits);
 }
 
+/* Adjacent blocks are written with one request. */
 static uint8_t *round_block(struct slot_round *round, uint64_t offset_bytes)
 {
-	round->extents[round->count] = (struct extent){.offset_bytes = offset_bytes,
-						       .size_bytes = BLOCK_BYTES};
-	return round->data + round->count++ * BLOCK_BYTES;
+	struct extent *next = &round->extents[round->count];
+
+	if (round->count > 0 && next[-1].offset_bytes + next[-1].size_bytes == offset_bytes)
+		next[-1].size_bytes += BLOCK_BYTES;
+	else
+		round->extents[round->count++] = (struct extent){.offset_bytes = offset_bytes,
+								 .size_bytes = BLOCK_BYTES};
+	return round->data + round->blocks++ * BLOCK_BYTES;
 }
 
 static void round_bitmap(struct slot_round *round, const struct region_set *blocks,
@@ -458,6 +480,7 @@ struct slot_round slot_begin_round(struct slot *slot, struct host *host, const s
 	}
 	taken += blocks_take(&from->resync_bits, &slot->writing.resync_bits, room - taken);
 	taken += blocks_take(&from->marks, &slot->writing.marks, room - taken);
+	taken += blocks_fill_gaps(&slot->writing.marks, room - taken);
 	slot->urgent = !blocks_are_empty(&slot->changed) || !blocks_are_empty(&slot->missed);
 	slot->round_version = slot->urgent ? slot->durable : slot->version;
 	slot->round_reaches = blocks_are_empty(&slot->changed) ? slot->version : slot->reached;
@@ -471,7 +494,7 @@ struct slot_round slot_begin_round(struct slot *slot, struct host *host, const s
 		slot_header_encode(&slot->header, node, round_block(&round, superblock_header_offset(node)));
 	round_resync_bits(&round, slot, superblock, node);
 	round_bitmap(&round, &slot->writing.marks, &slot->marks, superblock_marks_offset(superblock, node));
-	assert(round.count == taken);
+	assert(round.blocks == taken);
 
 	round.wants_headers = slot->wants_headers;
 	slot->wants_headers = false;

@@ -206,6 +206,7 @@ static inline uint64_t slot_retry_ns(const struct slot *slot)
 struct slot_round {
 	struct extent *extents;
 	uint8_t *data;
+	size_t blocks;	    /* of data */
 	size_t count;	    /* 0: everything is durable, and no round has begun */
 	bool wants_headers; /* of all nodes, right after it */
 };
