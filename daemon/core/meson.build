@@ -44,6 +44,7 @@ core_sources = files(
   'managed/dm/top.c',
   'managed/dm/shortcut.c',
   'managed/dm/avoidance.c',
+  'managed/dm/traffic.c',
   'managed/dm/devices.c',
   'managed/dm/io_health.c',
   'managed/resync/schedule.c',

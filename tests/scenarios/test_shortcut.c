@@ -279,6 +279,29 @@ static void degraded_mirror_is_routed_again_after_idleness(void **state)
 	cluster_free(cluster);
 }
 
+/* Each write needs a new extent, so no route would carry the next one. */
+static void route_without_gain_waits_for_a_steady_writer(void **state)
+{
+	struct small_cluster *cluster = cluster_new_of(&(struct cluster_shape){.nodes = 1,
+									       .mirrors = 1,
+									       .regions = 1 << 20,
+									       .clean = true,
+									       .has_shortcut = true});
+	const region_t extent = (64 << 20) / REGION_BYTES;
+
+	(void)state;
+	activate(cluster, 1);
+	for (region_t i = 0; i < 600; i++) {
+		if (i == 450)
+			assert_int_equal(work_of(cluster).effects[EFFECT_ROUTE], 0);
+		write_once(cluster, i * extent);
+		pass_ms(cluster, 20);
+	}
+	assert_int_equal(work_of(cluster).effects[EFFECT_ROUTE], 1);
+	assert_true(is_routed(cluster, 450 * extent));
+	cluster_free(cluster);
+}
+
 int main(void)
 {
 	const struct CMUnitTest tests[] = {
@@ -295,6 +318,7 @@ int main(void)
 	    cmocka_unit_test(new_daemon_holds_a_mark_that_the_kernel_clears),
 	    cmocka_unit_test(returning_leg_lacks_the_whole_route),
 	    cmocka_unit_test(degraded_mirror_is_routed_again_after_idleness),
+	    cmocka_unit_test(route_without_gain_waits_for_a_steady_writer),
 	};
 
 	return cmocka_run_group_tests(tests, NULL, NULL);

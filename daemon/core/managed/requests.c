@@ -287,8 +287,7 @@ static bool handle_write(struct mirror *mirror, struct queued_request *queued, s
 	}
 	if (!write_admit(&mirror->writes, &queued->write, table_holder(table)))
 		return false;
-	for (size_t i = 0; i < ulog_region_count(&queued->request); i++)
-		shortcut_note_write(&mirror->shortcut, (region_t)ulog_region(&queued->request, i));
+	shortcut_note_write(&mirror->shortcut, &queued->write);
 	return reply(mirror, &queued->request, 0);
 }
 

@@ -11,18 +11,13 @@
 #include "daemon/core/managed/metadata/change.h"
 #include "daemon/core/managed/metadata/disks.h"
 
-/* Each change holds up all writes for a moment. So the pauses between additions double, for as long as one follows the other. */
-#define ADD_PAUSE_MIN_NS (100 * NS_PER_MS)
-#define ADD_PAUSE_MAX_NS (4 * CORE_NS_PER_S)
-
 /* The helper waits this long for the writes in flight, and twice as long after each failure (hazard S4). */
 #define PATIENCE_MIN_MS	   25
 #define PATIENCE_MAX_MS	   800
 #define RETRY_PAUSE_FACTOR 8
 
-#define POLL_NS                                                                                              \
-	(30 *                                                                                                \
-	 CORE_NS_PER_S) /* a part of the mirror without a write between two polls leaves the route (hazard W5) */
+/* A part of the mirror without a write between two polls leaves the route (hazard W5). */
+#define POLL_NS (30 * CORE_NS_PER_S)
 
 enum shortcut_state { SHORTCUT_IDLE, SHORTCUT_ROUTING, SHORTCUT_POLLING, SHORTCUT_BROKEN };
 
@@ -40,6 +35,7 @@ void shortcut_init(struct shortcut *shortcut, const struct context *context, str
 				      .active = active,
 				      .avoidance = {.context = context, .yield = yield},
 				      .linger = linger,
+				      .traffic.context = context,
 				      .state.states = STATES,
 				      .routed.is_route = true,
 				      .patience_ms = PATIENCE_MIN_MS};
@@ -53,7 +49,7 @@ void shortcut_fini(struct shortcut *shortcut)
 	region_set_fini(&shortcut->leaving);
 	region_set_fini(&shortcut->fresh);
 	region_set_fini(&shortcut->idle);
-	region_set_fini(&shortcut->hits);
+	traffic_fini(&shortcut->traffic);
 }
 
 static void move(struct shortcut *shortcut, enum shortcut_state next)
@@ -83,48 +79,42 @@ uint64_t shortcut_regions(const struct shortcut *shortcut)
 
 /* --- choosing the route --- */
 
-static void forget_hits(struct shortcut *shortcut)
+void shortcut_note_write(struct shortcut *shortcut, const struct pending_write *write)
 {
-	region_set_clear(&shortcut->hits);
-	shortcut->hit_count = 0;
-	shortcut->second_ns = now_ns(shortcut);
-}
-
-void shortcut_note_write(struct shortcut *shortcut, region_t region)
-{
-	const struct context *context = shortcut->context;
-
-	if (!plan_has_shortcut(context) || avoidance_contains(&shortcut->avoidance, region))
+	if (!plan_has_shortcut(shortcut->context))
 		return;
-	if (now_ns(shortcut) >= shortcut->second_ns + CORE_NS_PER_S)
-		forget_hits(shortcut);
-	region_set_add(&shortcut->hits, region);
-	shortcut->hit_count++;
+	for (size_t i = 0; i < ulog_region_count(write->request); i++) {
+		region_t region = (region_t)ulog_region(write->request, i);
+
+		/* Only the number of misses matters, not their regions. */
+		if (!avoidance_contains(&shortcut->avoidance, region))
+			traffic_note_write(&shortcut->traffic, region, i < write->misses);
+	}
 }
 
-/* A writer that has just become busy is still marking its extents. */
 bool shortcut_is_due(const struct shortcut *shortcut)
 {
-	return shortcut->hit_count >= shortcut->context->host->config.widening_misses &&
-	       shortcut->state.now == SHORTCUT_IDLE &&
-	       now_ns(shortcut) >= shortcut->second_ns + ADD_PAUSE_MIN_NS &&
-	       now_ns(shortcut) >= shortcut->add_ns && now_ns(shortcut) >= shortcut->retry_ns;
+	return traffic_is_due(&shortcut->traffic) && shortcut->state.now == SHORTCUT_IDLE &&
+	       now_ns(shortcut) >= shortcut->retry_ns;
 }
 
-static void add_busy_regions(struct shortcut *shortcut, struct region_set *route)
+static bool must_shrink(const struct shortcut *shortcut)
+{
+	return avoidance_meets(&shortcut->avoidance, &shortcut->routed.regions) ||
+	       !region_set_is_empty(&shortcut->idle);
+}
+
+static void add_busy_regions(const struct shortcut *shortcut, struct region_set *route)
 {
 	uint64_t limit = shortcut->context->host->config.linger_regions;
+	struct region_set busy = REGION_SET_EMPTY;
 
-	linger_select_routable(shortcut->linger, &shortcut->hits);
-	region_set_union_with(&shortcut->hits, route);
-	if (limit == 0 || region_set_count(&shortcut->hits) <= limit)
-		region_set_swap(route, &shortcut->hits);
-	forget_hits(shortcut);
-
-	if (now_ns(shortcut) >= shortcut->add_ns + CORE_NS_PER_S)
-		shortcut->add_pause_ns = 0;
-	shortcut->add_pause_ns = backoff_double(shortcut->add_pause_ns, ADD_PAUSE_MIN_NS, ADD_PAUSE_MAX_NS);
-	shortcut->add_ns = now_ns(shortcut) + shortcut->add_pause_ns;
+	region_set_copy(&busy, &shortcut->traffic.regions);
+	linger_select_routable(shortcut->linger, &busy);
+	region_set_union_with(&busy, route);
+	if (limit == 0 || region_set_count(&busy) <= limit)
+		region_set_swap(route, &busy);
+	region_set_fini(&busy);
 }
 
 static int longer_first(const void *a, const void *b)
@@ -158,7 +148,7 @@ static void keep_longest_runs(struct region_set *route, size_t limit)
 static void choose_route(struct shortcut *shortcut, struct region_set *ret_route)
 {
 	region_set_copy(ret_route, &shortcut->routed.regions);
-	if (shortcut->hit_count >= shortcut->context->host->config.widening_misses)
+	if (traffic_is_heavy(&shortcut->traffic))
 		add_busy_regions(shortcut, ret_route);
 	region_set_subtract(ret_route, &shortcut->idle);
 	avoidance_remove_from(&shortcut->avoidance, ret_route);
@@ -184,13 +174,16 @@ static bool change_route(struct shortcut *shortcut, const struct table_plan *tab
 {
 	struct region_set route = REGION_SET_EMPTY;
 	struct route_plan *plan = NULL;
+	bool pays;
 
 	choose_route(shortcut, &route);
 	region_set_copy(&shortcut->adding, &route);
 	region_set_subtract(&shortcut->adding, &shortcut->routed.regions);
 	region_set_copy(&shortcut->leaving, &shortcut->routed.regions);
 	region_set_subtract(&shortcut->leaving, &route);
-	if (!region_set_equal(&route, &shortcut->routed.regions)) {
+	pays = traffic_is_heavy(&shortcut->traffic) &&
+	       traffic_justifies(&shortcut->traffic, &shortcut->adding);
+	if ((pays || must_shrink(shortcut)) && !region_set_equal(&route, &shortcut->routed.regions)) {
 		plan = start_helper(shortcut, tables, SHORTCUT_ROUTING);
 		plan->patience_ms = shortcut->patience_ms;
 		for (uint64_t first = 0, end = 0; region_set_next_run(&route, end, &first, &end);)
@@ -199,6 +192,8 @@ static bool change_route(struct shortcut *shortcut, const struct table_plan *tab
 		if (plan->is_first)
 			shortcut->poll_ns = now_ns(shortcut) + POLL_NS;
 		region_set_union_with(&shortcut->routed.regions, &shortcut->adding);
+	} else {
+		region_set_clear(&shortcut->adding);
 	}
 	region_set_fini(&route);
 	return plan != NULL;
@@ -226,9 +221,7 @@ bool shortcut_advance(struct shortcut *shortcut, const struct table_plan *tables
 		return false;
 	if (!may_change_route(shortcut))
 		return false;
-	if ((shortcut_is_due(shortcut) || avoidance_meets(&shortcut->avoidance, &shortcut->routed.regions) ||
-	     !region_set_is_empty(&shortcut->idle)) &&
-	    change_route(shortcut, tables))
+	if ((shortcut_is_due(shortcut) || must_shrink(shortcut)) && change_route(shortcut, tables))
 		return true;
 	if (is_empty || !context_is_due(context, shortcut->poll_ns))
 		return false;
@@ -299,7 +292,6 @@ void shortcut_withdrawn(struct shortcut *shortcut, const struct route_result *re
 	region_set_clear(&shortcut->adding);
 	region_set_clear(&shortcut->fresh);
 	region_set_clear(&shortcut->idle);
-	forget_hits(shortcut);
-	shortcut->add_pause_ns = 0;
+	traffic_restart(&shortcut->traffic);
 	move(shortcut, SHORTCUT_IDLE);
 }

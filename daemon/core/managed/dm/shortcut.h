@@ -9,6 +9,7 @@
 #define DAEMON_CORE_MANAGED_DM_SHORTCUT_H
 
 #include "daemon/core/managed/dm/avoidance.h"
+#include "daemon/core/managed/dm/traffic.h"
 #include "daemon/core/managed/intent/linger.h"
 
 struct shortcut {
@@ -22,11 +23,9 @@ struct shortcut {
 	struct region_set fresh;	   /* routed since the last poll */
 	struct region_set idle;		   /* according to that poll */
 
-	struct region_set hits; /* written through the daemon in this second */
-	uint64_t hit_count, second_ns;
-
+	struct traffic traffic;
 	struct avoidance avoidance;
-	uint64_t add_ns, add_pause_ns, poll_ns, retry_ns;
+	uint64_t poll_ns, retry_ns;
 	unsigned patience_ms;
 };
 
@@ -34,8 +33,8 @@ void shortcut_init(struct shortcut *shortcut, const struct context *context, str
 		   const struct yield *yield, struct linger *linger);
 void shortcut_fini(struct shortcut *shortcut);
 
-/* A write to the region has passed through the daemon. */
-void shortcut_note_write(struct shortcut *shortcut, region_t region);
+/* The daemon has admitted a write. */
+void shortcut_note_write(struct shortcut *shortcut, const struct pending_write *write);
 
 /* Such writes are so frequent that shortcut_advance() may add to the route. */
 bool shortcut_is_due(const struct shortcut *shortcut);

@@ -101,13 +101,13 @@ static void mark_extents(struct writes *writes, struct pending_write *write)
 	}
 }
 
-static void mark_all(struct writes *writes, struct pending_write *write, size_t unchecked)
+static void mark_all(struct writes *writes, struct pending_write *write)
 {
 	struct slot *slot = writes->context->slot;
 
 	for (size_t i = 0; i < region_count(write); i++)
 		mark(writes, region_of(write, i));
-	extents_note_misses(writes->extents, unchecked);
+	extents_note_misses(writes->extents, write->misses);
 	mark_extents(writes, write);
 	if (region_set_is_empty(&write->widened))
 		mark_ahead(writes, write);
@@ -218,16 +218,15 @@ bool write_admit(struct writes *writes, struct pending_write *write, struct hold
 	const struct context *context = writes->context;
 
 	if (write->stage.now == WRITE_ARRIVED) {
-		size_t unchecked = count_unchecked(writes, write);
-
+		write->misses = count_unchecked(writes, write);
 		write->ahead.count = 0;
 		region_set_clear(&write->widened);
 		for (size_t i = 0; i < region_count(write); i++)
 			yield_note_write(writes->yield, region_of(write, i));
 		if (any_is_closed(writes, write))
 			return false;
-		if (unchecked > 0)
-			mark_all(writes, write, unchecked);
+		if (write->misses > 0)
+			mark_all(writes, write);
 	}
 	if (write->stage.now == WRITE_MARKED) {
 		if (!slot_is_durable(context->slot, write->version))

@@ -1,0 +1,90 @@
+/* SPDX-License-Identifier: GPL-2.0-or-later */
+#include "daemon/core/managed/dm/traffic.h"
+
+#include "daemon/core/backoff.h"
+
+#define SAMPLE_MIN_NS (100 * NS_PER_MS)
+#define SAMPLE_MAX_NS CORE_NS_PER_S
+
+/* The pauses between additions double, for as long as one follows the other. */
+#define PAUSE_MIN_NS (100 * NS_PER_MS)
+#define PAUSE_MAX_NS (4 * CORE_NS_PER_S)
+
+/* A steady writer is routed after this time, however small the gain, so that it continues without the daemon. */
+#define STEADY_NS (10 * CORE_NS_PER_S)
+
+void traffic_fini(struct traffic *traffic)
+{
+	region_set_fini(&traffic->regions);
+}
+
+static uint64_t now_ns(const struct traffic *traffic)
+{
+	return traffic->context->host->now_ns;
+}
+
+static void begin_sample(struct traffic *traffic)
+{
+	if (now_ns(traffic) >= traffic->begun_ns + STEADY_NS)
+		traffic->declined_ns = 0;
+	region_set_clear(&traffic->regions);
+	traffic->writes = traffic->misses = 0;
+	traffic->begun_ns = now_ns(traffic);
+}
+
+void traffic_note_write(struct traffic *traffic, region_t region, bool is_miss)
+{
+	if (now_ns(traffic) >= traffic->begun_ns + SAMPLE_MAX_NS)
+		begin_sample(traffic);
+	region_set_add(&traffic->regions, region);
+	traffic->writes++;
+	traffic->misses += is_miss;
+}
+
+bool traffic_is_heavy(const struct traffic *traffic)
+{
+	return traffic->writes >= traffic->context->host->config.widening_misses;
+}
+
+bool traffic_is_due(const struct traffic *traffic)
+{
+	return traffic_is_heavy(traffic) && now_ns(traffic) >= traffic->begun_ns + SAMPLE_MIN_NS &&
+	       now_ns(traffic) >= traffic->next_ns;
+}
+
+static bool would_be_halved(struct traffic *traffic, const struct region_set *added)
+{
+	uint64_t regions = region_set_count(&traffic->regions);
+
+	region_set_intersect(&traffic->regions, added);
+	return 2 * (traffic->writes - traffic->misses) * region_set_count(&traffic->regions) >=
+	       traffic->writes * regions;
+}
+
+static void begin_pause(struct traffic *traffic)
+{
+	if (now_ns(traffic) >= traffic->next_ns + PAUSE_MAX_NS)
+		traffic->pause_ns = 0;
+	traffic->pause_ns = backoff_double(traffic->pause_ns, PAUSE_MIN_NS, PAUSE_MAX_NS);
+	traffic->next_ns = now_ns(traffic) + traffic->pause_ns;
+}
+
+bool traffic_justifies(struct traffic *traffic, const struct region_set *added)
+{
+	bool is_halved = would_be_halved(traffic, added);
+
+	begin_sample(traffic);
+	if (traffic->declined_ns == 0)
+		traffic->declined_ns = now_ns(traffic);
+	if (!is_halved && now_ns(traffic) < traffic->declined_ns + STEADY_NS)
+		return false;
+	traffic->declined_ns = 0;
+	begin_pause(traffic);
+	return true;
+}
+
+void traffic_restart(struct traffic *traffic)
+{
+	begin_sample(traffic);
+	traffic->next_ns = traffic->pause_ns = 0;
+}
