@@ -194,7 +194,8 @@ static int change_route(const struct route_plan *plan, struct layer *direct)
 		error = empty_route(tables, &route);
 	if (error == 0 && !leads_to_legs(direct))
 		error = create_direct(tables, direct);
-	if (error == 0)
+	/* A stripe copies nothing when another program resumes it, and should keep its errors then. */
+	if (error == 0 && table_line_is_mirror(&direct->device.line))
 		error = load_fallback(tables, direct);
 	return error != 0 ? error : swap_route(tables, &route, &plan->runs, &direct->device);
 }

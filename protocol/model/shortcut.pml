@@ -164,7 +164,7 @@ active proctype node()
 		:: else
 		fi;
 		if
-		:: FALLBACK -> withdraw()
+		:: FALLBACK && !alone -> withdraw()
 		:: else
 		fi }
 

@@ -33,7 +33,7 @@ enum result swap_in_time(const struct work *work, int device, uint64_t patience_
 
 /* shortcut.c */
 extern const struct step ROUTE_STEPS[];
-enum result shortcut_load_fallback(const struct work *work, unsigned unused);
+enum result shortcut_load_fallback(const struct work *work, unsigned is_hold);
 enum result shortcut_suspend(const struct work *work, unsigned is_hold);
 enum result shortcut_read_status(const struct work *work, unsigned unused);
 enum result shortcut_withdraw(const struct work *work, unsigned unused);

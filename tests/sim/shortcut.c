@@ -73,14 +73,18 @@ void shortcut_cycle(struct sim *sim, const struct sim_event *event)
 
 /* --- as parts of other plans --- */
 
-enum result shortcut_load_fallback(const struct work *work, unsigned unused)
+static enum result load_fallback(const struct work *work)
 {
 	const struct kernel_route route = to_logged(work);
 
-	(void)unused;
 	return is_mirror(direct_of(work)) && !direct_of(work).has_inactive
 		   ? load_route(work, &work->device->direct, &route)
 		   : STEP_SKIPPED;
+}
+
+enum result shortcut_load_fallback(const struct work *work, unsigned is_hold)
+{
+	return (is_hold ? work->plan->suspended : work->helper->reloads) ? load_fallback(work) : STEP_SKIPPED;
 }
 
 enum result shortcut_suspend(const struct work *work, unsigned is_hold)
@@ -225,6 +229,12 @@ static enum result resume_mirror(const struct work *work, unsigned unused)
 				  : STEP_SKIPPED;
 }
 
+static enum result preload_fallback(const struct work *work, unsigned unused)
+{
+	(void)unused;
+	return leg_set_count(table_plan_members(work->plan)) > 1 ? load_fallback(work) : STEP_SKIPPED;
+}
+
 static enum result read_written(const struct work *work, unsigned unused)
 {
 	struct region_set regions = REGION_SET_EMPTY;
@@ -244,7 +254,7 @@ static enum result read_written(const struct work *work, unsigned unused)
 }
 
 const struct step ROUTE_STEPS[] = {
-    {inspect, 0},	{load_runs, true},	   {swap_runs, true},		{remove_withdrawn, 0},
-    {load_mirror, 0},	{resume_mirror, 0},	   {shortcut_load_fallback, 0}, {load_runs, false},
-    {swap_runs, false}, {shortcut_read_status, 0}, {read_written, 0},		{NULL, 0},
+    {inspect, 0},	{load_runs, true},	   {swap_runs, true},	  {remove_withdrawn, 0},
+    {load_mirror, 0},	{resume_mirror, 0},	   {preload_fallback, 0}, {load_runs, false},
+    {swap_runs, false}, {shortcut_read_status, 0}, {read_written, 0},	  {NULL, 0},
 };
