@@ -19,9 +19,9 @@ from .subjects import BareDisk, Managed, MdCluster
 
 SUBJECTS = {"disk": BareDisk, "md": MdCluster, "mirrorlogd": Managed}
 DISK_MIB, SPARSE_MIB = 256, 8192
-WARM_SECONDS, RATE_SECONDS, REBUILD_SECONDS = 4, 6, 15
-SAMPLE_SECONDS = 0.5  # a rebuild of the small disks takes a few seconds
-AFTERMATH_SECONDS = 3  # in which a pause still counts, after a fault has been handled
+WARM_SECONDS, RATE_SECONDS, REBUILD_SECONDS = 4, 4, 8
+POLL_SECONDS = 0.2
+AFTERMATH_SECONDS = 2  # in which a pause still counts, after a fault has been handled
 
 
 class Run:
@@ -33,46 +33,49 @@ class Run:
     def alive(self) -> list:
         return [node for node in self.cluster.nodes if node.alive()]
 
-    def writers_start(self) -> None:
+    def write_rate(self) -> float:
         on_each(self.load.start, self.cluster.nodes)
         self.load.progress_wait(self.cluster.nodes)
         time.sleep(WARM_SECONDS)
-
-    def write_rate(self) -> float:
-        self.writers_start()
-        before = self.load.total()
+        begin, before = time.monotonic(), self.load.total()
         time.sleep(RATE_SECONDS)
-        return (self.load.total() - before) / RATE_SECONDS
+        return (self.load.total() - before) / (time.monotonic() - begin)
 
-    def rebuild_rates(self) -> tuple[float, float]:
-        """Writes and rebuilt MiB per second, until the last look at which the rebuild was still running."""
-        on_each(lambda node: self.subject.disk_mend(node, "leg1"), self.alive)
+    def whole_rebuild(self) -> tuple[float, float]:
+        """Writes and rebuilt MiB per second, from when the leg has joined until it is in sync."""
         self.subject.rebuild_start()
-        samples = []
-        while not samples or samples[-1][0] < samples[0][0] + REBUILD_SECONDS:
-            if (mib := self.subject.rebuilt_mib()) is None:
-                break
-            samples.append((time.monotonic(), self.load.total(), mib))
-            time.sleep(SAMPLE_SECONDS)
-        seconds, writes, mib = (last - first for first, last in zip(samples[0], samples[-1]))
-        return writes / seconds, mib / seconds
+        begin, before = time.monotonic(), self.load.total()
+        wait_until("the rebuild has ended", lambda: not self.subject.is_degraded(), poll_seconds=POLL_SECONDS)
+        seconds = time.monotonic() - begin
+        return (self.load.total() - before) / seconds, self.subject.rebuilt_mib() / seconds
 
-    def rebuild_finish(self) -> None:
-        self.load.stop(self.alive)
-        wait_until("the rebuild has ended", lambda: not self.subject.is_degraded(), poll_seconds=1)
-        self.writers_start()
+    def running_rebuild(self) -> tuple[float, float]:
+        """The same for REBUILD_SECONDS from the first progress, or until the end if that comes sooner."""
+        self.subject.rebuild_start()
+        first_mib = wait_until("the rebuild has begun", self.subject.rebuilt_mib, poll_seconds=POLL_SECONDS)
+        begin, before = time.monotonic(), self.load.total()
+        while time.monotonic() < begin + REBUILD_SECONDS and self.subject.is_degraded():
+            time.sleep(1)
+        mib = self.subject.rebuilt_mib() - first_mib
+        seconds = time.monotonic() - begin
+        return (self.load.total() - before) / seconds, mib / seconds
 
     def pause(self, fault: Callable[[], None]) -> float:
-        """The longest wait of a write on any living node. `fault` returns when the cluster has handled it."""
+        """The longest wait of a write on any living node. `fault` returns when the cluster has handled it.
+
+        WriterLoad.longest_wait() would subtract the time in which a node waited for a processor, which can be most of a pause."""
         begin = time.time()
         fault()
         time.sleep(AFTERMATH_SECONDS)
         self.load.progress_wait(self.alive)
-        return max(self.load.longest_wait(node, begin) for node in self.alive)
+        return max(end - max(start, begin) for node in self.alive for _, _, start, end in self.load.entries(node, begin))
 
     def leg_dies(self) -> None:
         on_each(lambda node: self.subject.disk_break(node, "leg1"), self.alive)
         wait_until("the leg has failed", self.subject.is_degraded, poll_seconds=1)
+
+    def disk_returns(self) -> None:
+        on_each(lambda node: self.subject.disk_mend(node, "leg1"), self.alive)
 
     def node_dies(self, switch: PowerSwitch) -> None:
         self.cluster.nodes[-1].kill()
@@ -84,7 +87,10 @@ class Run:
         on_each(lambda daemon: daemon.ready_wait(), daemons)
 
     def daemon_reloads(self) -> None:
-        self.subject.daemons[self.alive[0]].signal(signal.SIGHUP)
+        daemon = self.subject.daemons[self.alive[0]]
+        logged = len(daemon.log())
+        daemon.signal(signal.SIGHUP)
+        wait_until("the new daemon has reloaded the tables", lambda: "devices -> live" in daemon.log()[logged:])
 
 
 def _measure_sparse(name: str, run: Run, mdadm: pathlib.Path) -> Iterator[tuple[str, float]]:
@@ -94,7 +100,8 @@ def _measure_sparse(name: str, run: Run, mdadm: pathlib.Path) -> Iterator[tuple[
         return
     run.leg_dies()
     time.sleep(AFTERMATH_SECONDS)
-    writes, mib = run.rebuild_rates()
+    run.disk_returns()
+    writes, mib = run.running_rebuild()
     yield "sparse_nodes_resync_share", writes / in_sync
     yield "sparse_nodes_resync", mib
 
@@ -105,13 +112,14 @@ def _measure(name: str, run: Run, mdadm: pathlib.Path, switch: PowerSwitch) -> I
     yield "nodes_writes", (in_sync := run.write_rate())
     if name == "disk":
         return
-    if name == "mirrorlogd":
-        yield "reload_pause", run.pause(run.daemon_reloads)
     yield "leg_pause", run.pause(run.leg_dies)
-    writes, mib = run.rebuild_rates()
+    run.disk_returns()
+    writes, mib = run.whole_rebuild()
     yield "nodes_resync_share", writes / in_sync
     yield "nodes_resync", mib
-    run.rebuild_finish()
+    time.sleep(WARM_SECONDS)
+    if name == "mirrorlogd":
+        yield "reload_pause", run.pause(run.daemon_reloads)
     yield "node_pause", run.pause(lambda: run.node_dies(switch))
     if name == "mirrorlogd":
         yield "restart_pause", run.pause(run.daemons_die)

@@ -4,6 +4,7 @@
 import dataclasses
 import json
 import math
+import statistics
 from xml.sax.saxutils import escape
 
 from .rows import ROWS, Row
@@ -12,12 +13,24 @@ SUBJECTS = {"disk": "bare disk", "md": "md-cluster", "mirrorlogd": "mirrorlogd"}
 WIDTH, LABEL, ROW_HEIGHT, BAR = 860, 290, 22, 14  # of the plot, in pixels
 OCTAVES = 4  # the plot's axis goes from 1/16 to 16
 
+Figures = dict[str, dict[str, list[float]]]  # by row and subject, one for each run
+
 
 @dataclasses.dataclass
 class Result:
     key: str
     row: Row
-    values: dict[str, float]
+    runs: dict[str, list[float]]
+
+    @property
+    def values(self) -> dict[str, float]:
+        return {subject: statistics.median(runs) for subject, runs in self.runs.items()}
+
+    @property
+    def ranges(self) -> dict[str, tuple[float, float]]:
+        """Of each subject that has several runs, and of the ratios within a run."""
+        ratios = [own / md for own, md in zip(self.runs.get("mirrorlogd", []), self.runs.get("md", [])) if md]
+        return {name: (min(runs), max(runs)) for name, runs in {**self.runs, "ratio": ratios}.items() if len(runs) > 1}
 
     @property
     def ratio(self) -> float | None:
@@ -40,8 +53,8 @@ class Result:
         return found is None or (found > wanted if self.row.less_is_better else found < wanted)
 
 
-def results_of(values: dict[str, dict[str, float]]) -> list[Result]:
-    return [Result(key, row, values[key]) for key, row in ROWS.items() if key in values]
+def results_of(figures: Figures) -> list[Result]:
+    return [Result(key, row, figures[key]) for key, row in ROWS.items() if key in figures]
 
 
 def _number(value: float | None) -> str:
@@ -59,13 +72,29 @@ def table(results: list[Result]) -> str:
         remark = result.target + (", MISSED" if result.missed else "")
         cells = [_number(result.values.get(subject)) for subject in SUBJECTS]
         lines.append(line(result.row.title, result.row.unit, cells, _number(result.ratio), remark))
+        for end, title in enumerate(("    lowest", "    highest") if result.ranges else ()):
+            ends = {name: both[end] for name, both in result.ranges.items()}
+            lines.append(line(title, "", [_number(ends.get(subject)) for subject in SUBJECTS], _number(ends.get("ratio")), ""))
     return "\n".join(lines)
 
 
 def as_json(results: list[Result]) -> str:
-    rows = {result.key: {**result.values, "unit": result.row.unit, "ratio": result.ratio, "missed": result.missed}
+    rows = {result.key: {**result.values, "unit": result.row.unit, "ratio": result.ratio, "missed": result.missed,
+                         "runs": result.runs, "range": result.ranges}
             for result in results}
     return json.dumps(rows, indent=1) + "\n"
+
+
+def from_json(text: str) -> Figures:
+    """Raises ValueError unless as_json() could have written the text."""
+    try:
+        figures = {key: {subject: [float(run) for run in row.get("runs", {}).get(subject) or [row[subject]]]
+                         for subject in SUBJECTS if subject in row} for key, row in json.loads(text).items()}
+    except (AttributeError, TypeError) as error:
+        raise ValueError("not a result of this benchmark") from error
+    if unknown := figures.keys() - ROWS.keys():
+        raise ValueError(f"no such row: {', '.join(sorted(unknown))}")
+    return figures
 
 
 def _x(factor: float) -> float:

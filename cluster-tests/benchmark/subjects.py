@@ -10,7 +10,6 @@ import shutil
 from umlcluster.cluster import on_each
 from umlcluster.daemon import daemons_start
 from umlcluster.guest import MODULE_ROOT, SHARE
-from umlcluster.lab import wait_until
 from umlcluster.mirror import Mirror
 
 REGION_KIB = 512  # mirrorlogd's default
@@ -32,6 +31,8 @@ class BareDisk(Mirror):
 
 
 class MdCluster(BareDisk):
+    _rebuilt_sectors = 0
+
     def start(self, mdadm: pathlib.Path) -> None:
         super().start(mdadm)
         self.device = "/dev/md0"
@@ -51,11 +52,15 @@ class MdCluster(BareDisk):
     def rebuild_start(self) -> None:
         disk = self.disk_device("leg1")
         self.cluster.nodes[0].shell(f"{MDADM} {self.device} --re-add {disk}")
-        wait_until("md rebuilds", lambda: self.rebuilt_mib() is not None)
 
-    def rebuilt_mib(self) -> float | None:
-        done = self._attribute("sync_completed").split()[0]
-        return int(done) / 2048 if done.isdigit() else None
+    def rebuilt_mib(self) -> float:
+        """The writers have hit each chunk of the bitmap, so md skips nothing. Any node may be the one that rebuilds."""
+        positions = on_each(lambda node: node.run("cat", "/sys/block/md0/md/sync_completed").split()[0], self.cluster.nodes)
+        if sectors := [int(position) for position in positions if position.isdigit()]:
+            self._rebuilt_sectors = max(sectors)
+        elif not self.is_degraded():
+            self._rebuilt_sectors = 2 * int(self._attribute("component_size"))
+        return self._rebuilt_sectors / 2048
 
     def is_degraded(self) -> bool:
         return self._attribute("degraded") != "0"
@@ -70,12 +75,15 @@ class Managed(BareDisk):
     def _status(self) -> dict:
         return self.daemons[self.cluster.nodes[0]].mirror_status(self.name)
 
+    def _copied_bytes(self) -> int:
+        return sum(on_each(lambda node: self.daemons[node].mirror_status(self.name)["copied_bytes"], self.cluster.nodes))
+
     def rebuild_start(self) -> None:
+        self._copied_before = self._copied_bytes()
         self.tell(self.cluster.nodes[0], "re-add", self.name, "1")
 
-    def rebuilt_mib(self) -> float | None:
-        status = self._status()
-        return (status["regions"] - status["dirty_regions"]) * REGION_KIB / 1024 if status["dirty_regions"] else None
+    def rebuilt_mib(self) -> float:
+        return min(self._copied_bytes() - self._copied_before, self.label.size_bytes) / (1 << 20)
 
     def is_degraded(self) -> bool:
         return any(leg["state"] != "good" for leg in self._status()["legs"])
