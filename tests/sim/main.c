@@ -62,7 +62,7 @@ static int run_one(const struct sim_options *options)
 
 /* --- many seeds --- */
 
-static bool run_quietly(const void *context, uint64_t seed, uint64_t *ret_steps)
+static bool run_quietly(const void *context, uint64_t seed, struct seed_result *ret_result)
 {
 	struct sim_options options = *(const struct sim_options *)context;
 	struct sim *sim = sim_alloc(sizeof(*sim));
@@ -73,7 +73,9 @@ static bool run_quietly(const void *context, uint64_t seed, uint64_t *ret_steps)
 	if (!good)
 		printf("seed %" PRIu64 ": guarantee %d broken: %s\n", seed, sim->failure_guarantee,
 		       sim->failure_text);
-	*ret_steps = sim->steps;
+	*ret_result = (struct seed_result){.steps = sim->steps,
+					   .reached = {sim->routed_writes > 0,
+						       sim->degraded_routed_writes > 0}};
 	free(sim);
 	return good;
 }
@@ -183,7 +185,12 @@ int main(int argc, char **argv)
 	     {"reserve", no_argument, NULL, 'R'},	{"hold", no_argument, NULL, 'H'},
 	     {"sites", no_argument, NULL, 'S'},		{NULL, 0, NULL, 0}};
 	struct sim_options options = {.nodes_min = 1, .nodes_max = 5, .steps = 20000};
-	struct seeds many = {.first = 1, .last = 1, .jobs = 1, .run = run_quietly, .context = &options};
+	struct seeds many = {.first = 1,
+			     .last = 1,
+			     .jobs = 1,
+			     .run = run_quietly,
+			     .context = &options,
+			     .situations = {"with routed writes", "of them on a degraded mirror"}};
 	uint64_t low = 0, high = 0;
 	const char *script = NULL;
 	bool shrink = false;

@@ -14,6 +14,7 @@
 /* Shared between a worker and its parent. */
 struct progress {
 	uint64_t seed, done, steps, failed;
+	uint64_t reached[SEEDS_SITUATIONS_MAX];
 };
 
 static double now_seconds(void)
@@ -34,12 +35,14 @@ static pid_t worker_start(const struct seeds *seeds, struct progress *progress)
 	if (pid)
 		return pid;
 	for (; progress->seed <= seeds->last; progress->seed += seeds->jobs) {
-		uint64_t steps = 0;
+		struct seed_result result = {0};
 
-		progress->failed += !seeds->run(seeds->context, progress->seed, &steps);
+		progress->failed += !seeds->run(seeds->context, progress->seed, &result);
 		fflush(stdout);
 		progress->done++;
-		progress->steps += steps;
+		progress->steps += result.steps;
+		for (unsigned i = 0; i < SEEDS_SITUATIONS_MAX; i++)
+			progress->reached[i] += result.reached[i];
 		if (progress->failed && seeds->fail_fast)
 			break;
 	}
@@ -56,6 +59,17 @@ static bool worker_crashed(const struct seeds *seeds, struct progress *progress,
 	progress->done++;
 	progress->seed += seeds->jobs;
 	return !seeds->fail_fast && progress->seed <= seeds->last;
+}
+
+static void print_situations(const struct seeds *seeds, const struct progress *progress)
+{
+	for (unsigned i = 0; i < SEEDS_SITUATIONS_MAX && seeds->situations[i] != NULL; i++) {
+		uint64_t count = 0;
+
+		for (unsigned job = 0; job < seeds->jobs; job++)
+			count += progress[job].reached[i];
+		printf("%" PRIu64 " %s, ", count, seeds->situations[i]);
+	}
 }
 
 int seeds_run(const struct seeds *seeds)
@@ -93,7 +107,9 @@ int seeds_run(const struct seeds *seeds)
 		steps += progress[i].steps;
 		failed += progress[i].failed;
 	}
-	printf("%" PRIu64 " seeds, %" PRIu64 " events, %.0f events/s, %" PRIu64 " failed\n", done, steps,
+	printf("%" PRIu64 " seeds, ", done);
+	print_situations(seeds, progress);
+	printf("%" PRIu64 " events, %.0f events/s, %" PRIu64 " failed\n", steps,
 	       (double)steps / (now_seconds() - start), failed);
 	munmap(progress, seeds->jobs * sizeof(*progress));
 	return failed ? 1 : 0;

@@ -6,15 +6,23 @@
 #include <stdbool.h>
 #include <stdint.h>
 
-#define SEEDS_JOBS_MAX 64
+#define SEEDS_JOBS_MAX	     64
+#define SEEDS_SITUATIONS_MAX 2
+
+struct seed_result {
+	uint64_t steps;
+	bool reached[SEEDS_SITUATIONS_MAX];
+};
 
 struct seeds {
 	uint64_t first, last;
 	unsigned jobs;
 	bool fail_fast;
 	/* Runs one seed. If it fails, prints a line that begins with "seed N: " and returns false. */
-	bool (*run)(const void *context, uint64_t seed, uint64_t *ret_steps);
+	bool (*run)(const void *context, uint64_t seed, struct seed_result *ret_result);
 	const void *context;
+	/* The summary counts the seeds that have reached each of these. Unused entries are NULL. */
+	const char *situations[SEEDS_SITUATIONS_MAX];
 };
 
 /* Prints a summary and returns the exit status: 0 if all seeds passed, 1 if one failed, 2 on other errors. */

@@ -581,7 +581,7 @@ struct sim {
 	char told[SIM_NODES + 1][160]; /* last line of the story, by node (script.c) */
 	int failure_guarantee;
 	uint64_t trace_hash;
-	uint64_t writes, routed_writes; /* of users, that have succeeded */
+	uint64_t writes, routed_writes, degraded_routed_writes; /* of users, that have succeeded */
 	uint64_t local_reads, excused_local_reads;
 };
 

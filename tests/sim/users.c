@@ -251,6 +251,13 @@ static void check_error(struct sim *sim, unsigned node, const struct user_bio *b
 			 (unsigned long long)bio->id, any ? "not every leg in sync" : "no disk");
 }
 
+static void count_write(struct sim *sim, unsigned mirror, bool is_routed)
+{
+	sim->writes++;
+	sim->routed_writes += is_routed;
+	sim->degraded_routed_writes += is_routed && superblock_failed(truth_label(sim, mirror)) != 0;
+}
+
 void users_bio_done(struct sim *sim, unsigned number, const struct kernel_output *out)
 {
 	struct sim_node *node = &sim->nodes[number];
@@ -275,8 +282,7 @@ void users_bio_done(struct sim *sim, unsigned number, const struct kernel_output
 	node->reads += ended.type == KERNEL_READ;
 	if (ended.type == KERNEL_WRITE) {
 		request_rate_note_change(sim, number);
-		sim->writes++;
-		sim->routed_writes += (int)out->device == node->devices[ended.mirror].direct;
+		count_write(sim, ended.mirror, (int)out->device == node->devices[ended.mirror].direct);
 	}
 	switch (ended.type) {
 	case KERNEL_WRITE: written(sim, number, &ended); break;
