@@ -489,7 +489,7 @@ uint64_t fault_aim(struct sim *sim, unsigned number, const struct sim_disk *disk
 		return delay_ns;
 	delay_ns += take_ns(&node->slow_metadata_ns) +
 		    (is_superblock ? take_ns(&node->slow_superblock_ns) : 0);
-	if (sim->aim_percent == 0 || !sim_chance(sim, sim->aim_percent) ||
+	if (sim->aim_percent == 0 || sim_is_in_lull(sim) || !sim_chance(sim, sim->aim_percent) ||
 	    !(is_superblock || (truth_label(sim, disk->mirror)->proposal.wanted && sim_chance(sim, 20))))
 		return delay_ns;
 	kind = choose_kind(sim, aimed_kinds(sim));
@@ -506,8 +506,8 @@ void fault_aim_at_route(struct sim *sim, unsigned node, unsigned mirror)
 {
 	const struct sim_disk *disk = truth_disk(sim, mirror, truth_random_leg(sim, mirror));
 
-	if (!sim->settling && !sim->is_trial && !sim_is_holding(sim) && sim->aim_percent != 0 &&
-	    disk != NULL && sim_chance(sim, 25))
+	if (!sim->settling && !sim->is_trial && !sim_is_holding(sim) && !sim_is_in_lull(sim) &&
+	    sim->aim_percent != 0 && disk != NULL && sim_chance(sim, 25))
 		aim(sim, choose_kind(sim, aimed_kinds(sim)), node, disk, sim_below(sim, 3 * MS));
 }
 
@@ -528,7 +528,12 @@ void fault_event(struct sim *sim, const struct sim_event *event)
 	struct sim_node *node = &sim->nodes[event->node];
 
 	switch (event->type) {
-	case SIM_FAULT: fault_do(sim); break;
+	case SIM_FAULT:
+		if (sim_is_in_lull(sim))
+			next_fault(sim);
+		else
+			fault_do(sim);
+		break;
 	case SIM_NODE_DIE: node_kill(sim, event->node); break;
 	case SIM_NODE_BOOT:
 		if (!node->up)

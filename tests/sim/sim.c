@@ -11,6 +11,8 @@
 
 #define HOLD_NS (90 * SECOND)
 
+#define LULL_STEPS_MAX 5000
+
 unsigned sim_mirror_named(struct sim *sim, const char *name)
 {
 	for (unsigned mirror = 0; mirror < sim->mirror_count; mirror++)
@@ -269,6 +271,13 @@ bool sim_is_holding(const struct sim *sim)
 	return sim->now_ns >= sim->hold_from_ns && sim->now_ns < sim->hold_until_ns;
 }
 
+/* Faults or the first resync can use up all events before a write is routed. The run then continues, at first without new faults. */
+bool sim_is_in_lull(const struct sim *sim)
+{
+	return sim->seeks_route && sim->routed_writes == 0 && sim->steps >= sim->options.steps &&
+	       sim->steps - sim->options.steps < LULL_STEPS_MAX;
+}
+
 static bool is_held(const struct sim *sim, const struct sim_event *event)
 {
 	enum sim_event_type type = event->type;
@@ -321,7 +330,9 @@ static void choose_limits(struct sim *sim)
 {
 	sim->limits.linger_regions = sim_chance(sim, 40) ? (uint32_t)sim_between(sim, 1, 4) : 0;
 	sim->limits.extent_regions = sim_chance(sim, 60) ? (uint32_t)sim_between(sim, 2, 5) : 0;
-	sim->limits.widening_misses = sim_chance(sim, 70) ? (uint32_t)sim_between(sim, 1, 4) : 0;
+	sim->limits.widening_misses = sim_chance(sim, sim->seeks_route ? 90 : 30)
+					  ? (uint32_t)sim_between(sim, 1, 4)
+					  : 0;
 	sim->limits.route_runs = sim_chance(sim, 20) ? (uint32_t)sim_between(sim, 1, 2) : KERNEL_RUNS_MAX;
 	sim->limits.window_bytes = sim_chance(sim, 50) ? sim_between(sim, 1, 4) * 4096 : 0;
 	sim->limits.frame_bytes = sim_chance(sim, 30) ? (uint32_t)sim_between(sim, 256, 1024) : 0;
@@ -347,6 +358,7 @@ static void setup(struct sim *sim)
 	sim->restless = sim_chance(sim, 20);
 	sim->fence_delay_ns = sim_between(sim, 100 * MS, 20 * SECOND);
 	sim->socket_kept = !(sim->options.faults & (1u << FAULT_SOCKET)) || sim_chance(sim, 30);
+	sim->seeks_route = sim_chance(sim, 90);
 	choose_limits(sim);
 	if (sim->options.script)
 		script_setup(sim);
@@ -383,6 +395,13 @@ static void end_faults(struct sim *sim)
 		fault_end(sim);
 }
 
+static bool has_used_its_steps(const struct sim *sim)
+{
+	if (sim->steps < sim->options.steps)
+		return false;
+	return sim->hold_until_ns != 0 || (!sim_is_in_lull(sim) && sim->steps >= sim->least_steps);
+}
+
 bool sim_run(const struct sim_options *options, struct sim *sim)
 {
 	jmp_buf failure;
@@ -395,7 +414,7 @@ bool sim_run(const struct sim_options *options, struct sim *sim)
 		setup(sim);
 		while (!sim->finished && !(options->limit && sim->steps > options->limit)) {
 			sim_step(sim);
-			if (!sim->settling && sim->steps >= options->steps)
+			if (!sim->settling && has_used_its_steps(sim))
 				end_faults(sim);
 		}
 	} else {

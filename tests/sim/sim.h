@@ -581,6 +581,8 @@ struct sim {
 	char told[SIM_NODES + 1][160]; /* last line of the story, by node (script.c) */
 	int failure_guarantee;
 	uint64_t trace_hash;
+	bool seeks_route;     /* see sim_is_in_lull() */
+	uint64_t least_steps; /* before the faults end, so that they meet the first route */
 	uint64_t writes, routed_writes, degraded_routed_writes; /* of users, that have succeeded */
 	uint64_t local_reads, excused_local_reads;
 };
@@ -615,6 +617,7 @@ const char *sim_legs_text(const struct superblock *label, char ret_text[64]);
 _Noreturn void sim_fail(struct sim *sim, int guarantee, const char *format, ...)
     __attribute__((format(printf, 3, 4)));
 uint64_t sim_before(uint64_t at_ns, uint64_t ns); /* at least 1 */
+bool sim_is_in_lull(const struct sim *sim);
 bool sim_is_holding(const struct sim *sim);
 void sim_step(struct sim *sim); /* the next event */
 /* Returns true when no guarantee broke; else sim->failure_* say which. */

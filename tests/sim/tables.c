@@ -603,9 +603,10 @@ void tables_plan(struct sim *sim, unsigned number, const struct effect *effect)
 	if (plan->preferred != 0)
 		sim_trace(sim, number, "%s reads leg %u", plan->name, table_plan_read_leg(plan));
 	story_tables(sim, number, plan);
-	/* In some runs the next daemon has to convert the mirror. */
-	if (sim->options.seed % 4 == 1 && !sim->options.script && !sim->options.legs &&
-	    node->devices[mirror].legs[0] < 0 && !node->devices[mirror].helpers)
+	/* In some runs the next daemon has to convert the mirror: on all nodes, or on every other one. */
+	if ((sim->options.seed % 8 == 1 || (sim->options.seed % 4 == 3 && number % 2 == 0)) &&
+	    !sim->options.script && !sim->options.legs && node->devices[mirror].legs[0] < 0 &&
+	    !node->devices[mirror].helpers)
 		node->devices[mirror].old_daemon = node->daemon;
 	if (plan->restack_s && node->devices[mirror].old_daemon == node->daemon)
 		node->devices[mirror].false_drain_ns = sim->now_ns;

@@ -8,6 +8,9 @@
 #define SLOTS	      (SIM_WATCHED * SIM_BLOCKS)
 #define REMEMBERED_NS (30 * SECOND)
 
+#define ROUTED_STEPS_MIN 1500
+#define LULL_PACE_NS	 (100 * MS) /* slower writers earn no route, and faster ones use up the events first */
+
 uint64_t users_value(unsigned watched, unsigned block, uint64_t number)
 {
 	return number * SLOTS + watched * SIM_BLOCKS + block;
@@ -97,16 +100,20 @@ static enum kernel_bio_type choose_type(struct sim *sim)
 	return percent < 70 ? KERNEL_WRITE : KERNEL_READ;
 }
 
+static uint64_t pace_ns(const struct sim *sim, const struct sim_node *node)
+{
+	if (sim->settling)
+		return sim->now_ns > sim->lasting.begun_ns + 2 * SECOND ? 3 * SECOND : node->pace_ns;
+	return sim_is_in_lull(sim) ? LULL_PACE_NS : node->pace_ns;
+}
+
 void users_event(struct sim *sim, unsigned number)
 {
 	struct sim_node *node = &sim->nodes[number];
 
 	if (sim->settling && sim->now_ns >= sim->users_until_ns)
 		return;
-	sim_plan(sim, SIM_USER, number,
-		 sim_latency(sim, sim->settling && sim->now_ns > sim->lasting.begun_ns + 2 * SECOND
-				      ? 3 * SECOND
-				      : node->pace_ns));
+	sim_plan(sim, SIM_USER, number, sim_latency(sim, pace_ns(sim, node)));
 	for (unsigned mirror = 0; mirror < sim->mirror_count; mirror++) {
 		const struct sim_device *device = &node->devices[mirror];
 		unsigned count = sim->mirrors[mirror].watched_count;
@@ -253,6 +260,8 @@ static void check_error(struct sim *sim, unsigned node, const struct user_bio *b
 
 static void count_write(struct sim *sim, unsigned mirror, bool is_routed)
 {
+	if (is_routed && sim->routed_writes == 0)
+		sim->least_steps = sim->steps + ROUTED_STEPS_MIN;
 	sim->writes++;
 	sim->routed_writes += is_routed;
 	sim->degraded_routed_writes += is_routed && superblock_failed(truth_label(sim, mirror)) != 0;
