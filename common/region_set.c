@@ -111,6 +111,7 @@ bool region_set_first(const struct region_set *set, region_t *ret_region)
 /* CRoaring's iterators go value by value, which is too slow for a run of 2^26 regions. So only this many regions of a run
  * are visited, and the end of a longer run is found by range queries. */
 #define VISITED_MAX 16
+#define LONG_RUN    1024
 
 /* Visits the runs of a set in ascending order. The set must not change meanwhile. */
 struct cursor {
@@ -145,12 +146,14 @@ static bool has_range(const roaring_bitmap_t *bits, uint64_t first, uint64_t end
 /* The first region from `end` on that is not in the set, `limit` at most. Exponential search, then binary search. */
 static uint64_t find_run_end(const roaring_bitmap_t *bits, uint64_t end, uint64_t limit)
 {
-	uint64_t set_end = (uint64_t)roaring_bitmap_maximum(bits) + 1;
+	/* A long run is often the last. But the maximum costs as much as the search in a short one. */
+	if (end + LONG_RUN <= limit && has_range(bits, end, end + LONG_RUN)) {
+		uint64_t set_end = (uint64_t)roaring_bitmap_maximum(bits) + 1;
 
-	if (limit > set_end)
-		limit = set_end;
-	if (end < limit && has_range(bits, end, limit))
-		return limit;
+		limit = limit < set_end ? limit : set_end;
+		if (has_range(bits, end, limit))
+			return limit;
+	}
 	/* A loop, because the range query may deny a range of adjacent runs that CRoaring has not joined. */
 	while (end < limit && roaring_bitmap_contains(bits, (uint32_t)end)) {
 		uint64_t step = VISITED_MAX;
@@ -261,11 +264,12 @@ static bool dense_to_bits(const roaring_bitmap_t *bits, uint64_t first, uint32_t
 
 /* Regions are read in batches of this size. A batch without a gap is taken for the start of a long run. */
 #define BATCH_REGIONS 64
+#define DENSE_BATCHES 2 /* after which it pays to try dense_to_bits() */
 
 void region_set_to_bits(const struct region_set *set, uint64_t first, uint32_t count, uint8_t *ret_bits)
 {
 	uint64_t limit = first + count;
-	bool may_be_dense = true;
+	unsigned batches = 0;
 	struct cursor cursor;
 
 	assert(first % 64 == 0 && count % 64 == 0 && first % CONTAINER_REGIONS + count <= CONTAINER_REGIONS);
@@ -275,17 +279,14 @@ void region_set_to_bits(const struct region_set *set, uint64_t first, uint32_t c
 		uint32_t batch[BATCH_REGIONS];
 		uint32_t length = roaring_uint32_iterator_read(&cursor.iterator, batch, BATCH_REGIONS);
 
+		if (++batches == DENSE_BATCHES && dense_to_bits(cursor.bits, first, count, ret_bits))
+			return;
 		if (length == BATCH_REGIONS && batch[length - 1] - batch[0] == length - 1) {
 			uint64_t end = find_run_end(cursor.bits, batch[0], limit);
 
 			fill_bits(ret_bits, (uint32_t)(batch[0] - first), (uint32_t)(end - first));
 			cursor_seek(&cursor, end);
 			continue;
-		}
-		if (may_be_dense && length == BATCH_REGIONS && batch[length - 1] < limit) {
-			if (dense_to_bits(cursor.bits, first, count, ret_bits))
-				return;
-			may_be_dense = false;
 		}
 		while (batch[length - 1] >= limit)
 			length--;
