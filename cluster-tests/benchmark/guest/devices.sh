@@ -72,7 +72,10 @@ make_mirrorlogd() (
 	for leg in $LEGS; do disk "data$number$leg" "$@"; done
 	set --
 	for leg in $LEGS; do set -- "$@" --leg "/dev/mapper/data$number$leg"; done
-	[ $# -gt 2 ] || set -- "$@" --leg missing
+	if [ $# = 2 ]; then
+		set -- "$@" --leg missing
+		clean=
+	fi
 	mirrorlogctl create "data$number" "$@" $clean >/dev/null
 	mirrorlogctl activate "data$number"
 	ln -s "mapper/data$number" "/dev/mirrorlogd-$number"

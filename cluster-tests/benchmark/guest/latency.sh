@@ -40,5 +40,11 @@ group_burst() {
 	for subject in $MIRRORS; do
 		echo "note before the burst, $subject has $("marked_mib_$subject") MiB marked"
 	done
-	row burst write 4 32 "$SPAN_MIB" 0 1000
+	for subject in $MIRRORS; do
+		rate=$(load "/dev/$subject-1" write 4 32 "$SPAN_MIB" 0 1000)
+		figure cold_burst "$subject" echo "$rate"
+		# md-cluster does not always clear its bits when idle. The target refers to that case.
+		[ "$subject" != md ] || rate=$(load /dev/md-1 write 4 32 "$SPAN_MIB" 4000 300)
+		figure burst "$subject" echo "$rate"
+	done
 }
