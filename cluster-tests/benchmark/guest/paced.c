@@ -60,9 +60,11 @@ static void submit(struct writer *writer, long due_us)
 
 static void complete(struct writer *writer, long timeout_us)
 {
-	struct timespec timeout = {.tv_sec = timeout_us / SECOND_US, .tv_nsec = timeout_us % SECOND_US * 1000};
+	struct timespec timeout = {.tv_sec = timeout_us / SECOND_US,
+				   .tv_nsec = timeout_us % SECOND_US * 1000};
 	struct io_event events[DEPTH_MAX];
-	long count = syscall(SYS_io_getevents, writer->context, 1, DEPTH_MAX, events, &timeout), now = now_us();
+	long count = syscall(SYS_io_getevents, writer->context, 1, DEPTH_MAX, events, &timeout),
+	     now = now_us();
 
 	if (count < 0)
 		err(1, "io_getevents");
@@ -109,7 +111,8 @@ int main(int argc, char **argv)
 		writer.places[i] = random() % (writer.blocks / PLACE_BLOCKS);
 	writer.latencies_us = calloc((size_t)total, sizeof(*writer.latencies_us));
 	writer.fd = open(argv[1], O_RDWR | O_CLOEXEC | O_DIRECT);
-	if (writer.latencies_us == NULL || writer.fd < 0 || syscall(SYS_io_setup, DEPTH_MAX, &writer.context) < 0)
+	if (writer.latencies_us == NULL || writer.fd < 0 ||
+	    syscall(SYS_io_setup, DEPTH_MAX, &writer.context) < 0)
 		err(1, "%s", argv[1]);
 	(void)prctl(PR_SET_TIMERSLACK, 1L);
 
