@@ -54,6 +54,6 @@ re_add_row() {
 
 group_re_add() {
 	use_slow_disks
-	re_add_row sparse_re_add 1 2 30
-	re_add_row busy_re_add 2 2000 5 100
+	re_add_row sparse_re_add 1 2 10
+	re_add_row busy_re_add 2 2000 3 40
 }

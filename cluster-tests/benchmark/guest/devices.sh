@@ -102,10 +102,10 @@ fail_leg_mirrorlogd() {
 	sleep 3
 }
 
-# source_mib_read SUBJECT NUMBER: from the first leg of that mirror
+# source_mib_read SUBJECT NUMBER: from the first leg of that mirror, beyond the part that has the metadata
 source_mib_read() {
 	if [ "$1" = md ]; then set -- "md$2a"; else set -- "data$2a"; fi
-	awk '{ sectors += $3 } END { print int(sectors / 2048) }' "/sys/block/$1-head/stat" "/sys/block/$1-tail/stat"
+	awk '{ print int($3 / 2048) }' "/sys/block/$1-tail/stat"
 }
 
 # sectors_written NAME: to the part of that disk that keeps no data

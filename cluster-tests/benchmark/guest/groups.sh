@@ -10,7 +10,8 @@ figure() (
 	label="$1 $2"
 	shift 2
 	"$@" >/tmp/values
-	echo "figure $label $(awk '{ sum += $1 } END { printf "%.2f", sum }' /tmp/values)"
+	# mirrorlogctl may have left a progress line on the console.
+	printf '\n%s\n' "figure $label $(awk '{ sum += $1 } END { printf "%.2f", sum }' /tmp/values)"
 )
 
 # together COUNT COMMAND ...: runs COMMAND with each number up to COUNT as its last argument.
