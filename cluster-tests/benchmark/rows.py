@@ -41,6 +41,7 @@ ROWS = {
     "resync_writes": Row("those writes, in 250 GiB"),
     "sparse_crash": Row("resync after a sparse writer's crash", "MiB", less_is_better=True, ratio=0.1),
     "busy_crash": Row("resync after a busy writer's crash", "MiB", less_is_better=True),
+    "new_busy_crash": Row("the same, on a new mirror", "MiB", less_is_better=True),
     "paced_mean": Row("100 writes/s: mean latency", "ms", less_is_better=True),
     "paced_p99": Row("100 writes/s: 99th percentile", "ms", less_is_better=True, ratio=3),
     "busy_p99": Row("500 writes/s: 99th percentile", "ms", less_is_better=True),

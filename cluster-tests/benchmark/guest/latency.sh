@@ -35,6 +35,7 @@ group_burst() {
 	make_all 1 256
 	for subject in $MIRRORS; do
 		paced_writes "$subject" 500 40 2
+		figure new_busy_crash "$subject" "marked_mib_$subject"
 	done
 	sleep $IDLE_SECONDS
 	for subject in $MIRRORS; do
