@@ -16,6 +16,9 @@
 #define SPAN_STEP_FACTOR   4
 #define SPAN_DOUBLINGS_MAX 4
 
+/* A writer that takes half of those steps in this time has twice the rate of the last one, and skips the rest. */
+#define BURST_NS (250 * NS_PER_MS)
+
 /* Slow disks limit the rate of new marks. So a mark counts once more for each such time that it took, up to a limit. */
 #define SLOW_MARK_NS	 (8 * NS_PER_MS)
 #define SLOW_MARK_MISSES 6
@@ -32,6 +35,7 @@ uint32_t widening_extent_regions(uint64_t region_bytes, uint64_t regions)
 static void add_load(struct widening *widening, uint64_t now_ns, uint64_t load)
 {
 	uint64_t seconds = (now_ns - widening->second_ns) / CORE_NS_PER_S;
+	uint64_t full_load = (uint64_t)widening->busy_misses * SPAN_STEP_FACTOR * SPAN_DOUBLINGS_MAX;
 
 	if (seconds > 0) {
 		widening->busy &= widening->misses * HYSTERESIS >= widening->busy_misses * seconds;
@@ -40,6 +44,9 @@ static void add_load(struct widening *widening, uint64_t now_ns, uint64_t load)
 		widening->misses = widening->load = 0;
 	}
 	widening->load += load;
+	if (now_ns < widening->second_ns + BURST_NS && widening->load >= full_load / 2 &&
+	    widening->load < full_load)
+		widening->load = full_load;
 	widening->busy |= widening->load >= widening->busy_misses;
 }
 

@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 /* Write-intent marks that follow the workload (hazards C1 to C3). */
 #include "daemon/core/managed/metadata/slot.h"
+#include "daemon/core/widening.h"
 #include "tests/scenarios/shared_steps.h"
 
 #define REGIONS 8192
@@ -378,6 +379,19 @@ static void scattered_marks_take_one_request(void **state)
 	cluster_free(cluster);
 }
 
+static void burst_reaches_the_widest_marks_sooner(void **state)
+{
+	struct widening burst = {.busy_misses = WIDENING_MISSES_DEFAULT}, steady = burst;
+
+	(void)state;
+	for (uint64_t i = 0; i < 256; i++) {
+		widening_note_misses(&burst, CORE_NS_PER_S + i * CORE_NS_PER_S / 2000, 1);
+		widening_note_misses(&steady, CORE_NS_PER_S + i * CORE_NS_PER_S / 500, 1);
+	}
+	assert_int_equal(widening_extents(&burst), 16);
+	assert_int_equal(widening_extents(&steady), 4);
+}
+
 int main(void)
 {
 	const struct CMUnitTest tests[] = {
@@ -401,6 +415,7 @@ int main(void)
 	    cmocka_unit_test(pending_flush_prevents_the_handover),
 	    cmocka_unit_test(degraded_mirror_marks_only_written_extents),
 	    cmocka_unit_test(scattered_marks_take_one_request),
+	    cmocka_unit_test(burst_reaches_the_widest_marks_sooner),
 	};
 
 	return cmocka_run_group_tests(tests, NULL, NULL);
