@@ -10,6 +10,7 @@
 #include "daemon/port/disk/io_stats.h"
 #include "daemon/port/system/clock.h"
 #include "daemon/tables/table_lines.h"
+#include "daemon/writeback_watch.h"
 
 #define EXIT_TIMEOUT_S 1
 
@@ -22,6 +23,7 @@ struct io_sampler {
 	struct external *external;
 	struct worker_hub *hub;
 	struct crew *crew;
+	struct writeback_watch *writeback;
 	uint64_t round, sampled_ns;
 	size_t mirror_count, table_count;
 	struct uuid *mirrors;
@@ -95,6 +97,12 @@ static void free_round(struct job *job)
 	free(sampler->samples);
 }
 
+static void discard_job(struct job *job)
+{
+	if (job->run_fn == run_round)
+		free_round(job);
+}
+
 static void finish_round(struct job *job)
 {
 	struct io_sampler *sampler = (struct io_sampler *)job;
@@ -105,6 +113,7 @@ static void finish_round(struct job *job)
 	for (size_t i = 0; i < sampler->table_count; i++)
 		external_take_sample(sampler->external, sampler->sampled_ns, sampler->tables[i].table,
 				     &sampler->samples[sampler->mirror_count + i]);
+	writeback_watch_poll(sampler->writeback, sampler->tables, sampler->table_count);
 	free_round(job);
 	schedule_round(sampler);
 }
@@ -117,6 +126,7 @@ static void begin_round(void *context)
 
 	sampler->timer = 0;
 	if (mirrors + tables == 0) {
+		writeback_watch_poll(sampler->writeback, NULL, 0);
 		schedule_round(sampler);
 		return;
 	}
@@ -132,7 +142,7 @@ static void begin_round(void *context)
 }
 
 int io_sampler_open(qb_loop_t *loop, struct core *core, struct external *external,
-		    struct io_sampler **ret_sampler)
+		    const struct options *options, struct io_sampler **ret_sampler)
 {
 	struct io_sampler *sampler = port_alloc(sizeof(*sampler));
 	int error;
@@ -148,10 +158,11 @@ int io_sampler_open(qb_loop_t *loop, struct core *core, struct external *externa
 	}
 	error = crew_start(sampler->hub, "I/O statistics", 1, &sampler->crew);
 	if (error != 0) {
-		worker_hub_close(sampler->hub, free_round);
+		worker_hub_close(sampler->hub, discard_job);
 		free(sampler);
 		return error;
 	}
+	sampler->writeback = writeback_watch_open(loop, sampler->crew, options);
 	schedule_round(sampler);
 	*ret_sampler = sampler;
 	return 0;
@@ -165,6 +176,7 @@ void io_sampler_close(struct io_sampler *sampler)
 	/* A thread that hangs uses this memory until the process ends. */
 	if (!crew_stop(sampler->crew, EXIT_TIMEOUT_S))
 		return;
-	worker_hub_close(sampler->hub, free_round);
+	worker_hub_close(sampler->hub, discard_job);
+	writeback_watch_close(sampler->writeback);
 	free(sampler);
 }

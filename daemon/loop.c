@@ -300,12 +300,12 @@ static void start_sampling(struct loop *loop)
 	if (!has_real_devices(loop))
 		return;
 	watch_listeners(loop);
-	error = io_sampler_open(loop->qb, loop->core, loop->external.core, &loop->io_sampler);
+	error = io_sampler_open(loop->qb, loop->core, loop->external.core, loop->options, &loop->io_sampler);
 	if (error != 0)
-		log_write(
-		    LOG_ERR,
-		    "cannot sample I/O statistics: %s. The status will not show I/O that waits in the kernel",
-		    strerror(-error));
+		log_write(LOG_ERR,
+			  "cannot sample I/O statistics: %s. The status will not show I/O that waits in the "
+			  "kernel, and writeback is not limited",
+			  strerror(-error));
 }
 
 /* Restore the tables of the previous daemon. `listing` is the table helper's answer to "standing". */

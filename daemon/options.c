@@ -23,6 +23,7 @@ enum long_option {
 	OPTION_COPY_WINDOW,
 	OPTION_RESYNC_ZEROES,
 	OPTION_WRITE_SHORTCUT,
+	OPTION_WRITEBACK_LIMIT,
 	OPTION_HANG_TIMEOUT,
 	OPTION_FENCE_TIMEOUT,
 	OPTION_NETLINK_PEER,
@@ -42,6 +43,7 @@ static const struct option long_options[] = {
     {"copy-window", required_argument, NULL, OPTION_COPY_WINDOW},
     {"resync-zeroes", required_argument, NULL, OPTION_RESYNC_ZEROES},
     {"write-shortcut", required_argument, NULL, OPTION_WRITE_SHORTCUT},
+    {"writeback-limit", required_argument, NULL, OPTION_WRITEBACK_LIMIT},
     {"hang-timeout", required_argument, NULL, OPTION_HANG_TIMEOUT},
     {"fence-timeout", required_argument, NULL, OPTION_FENCE_TIMEOUT},
     {"netlink-peer", required_argument, NULL, OPTION_NETLINK_PEER},
@@ -56,7 +58,7 @@ static const char *const cluster_names[] = {[CLUSTER_COROSYNC] = "corosync", [CL
 static const char *const fencing_names[] =
     {[FENCING_DLM] = "dlm", [FENCING_NONE] = "none", [FENCING_ASSUME] = "assume"};
 static const char *const zeroes_names[] = {[RESYNC_ZEROES_SKIP] = "skip", [RESYNC_ZEROES_WRITE] = "write"};
-static const char *const shortcut_names[] = {"on", "off"};
+static const char *const switch_names[] = {"on", "off"};
 
 #define COUNT_OF(array) (sizeof(array) / sizeof((array)[0]))
 
@@ -96,6 +98,9 @@ const char *options_help(void)
 	       "                            may not stay zero\n"
 	       "      --write-shortcut=MODE on (default): busy writers bypass the daemon in marked\n"
 	       "                            regions; off: every write passes through it\n"
+	       "      --writeback-limit=MODE\n"
+	       "                            on (default): limit the dirty page cache of mirrors and the\n"
+	       "                            volumes on them to a second of writing; off: do not\n"
 	       "      --run-dir=DIR         sockets and locks (/run/mirrorlogd)\n"
 	       "      --pidfile=PATH        pid file, locked while the daemon runs (/run/mirrorlogd.pid)\n"
 	       "  -h, --help                this text\n"
@@ -201,6 +206,16 @@ static bool word_parse(struct options *options, const char *name, const char *wo
 	return true;
 }
 
+static bool switch_parse(struct options *options, const char *name, const char *word, bool *ret_is_off)
+{
+	int index;
+
+	if (!word_parse(options, name, word, switch_names, COUNT_OF(switch_names), &index))
+		return false;
+	*ret_is_off = index != 0;
+	return true;
+}
+
 static bool value_parse(struct options *options, int option, const char *value, bool *linger_disabled)
 {
 	uint64_t number;
@@ -254,11 +269,9 @@ static bool value_parse(struct options *options, int option, const char *value, 
 		options->resync_zeroes = (enum resync_zeroes)index;
 		return true;
 	case OPTION_WRITE_SHORTCUT:
-		if (!word_parse(options, "write-shortcut", value, shortcut_names, COUNT_OF(shortcut_names),
-				&index))
-			return false;
-		options->no_shortcut = index != 0;
-		return true;
+		return switch_parse(options, "write-shortcut", value, &options->no_shortcut);
+	case OPTION_WRITEBACK_LIMIT:
+		return switch_parse(options, "writeback-limit", value, &options->no_writeback_limit);
 	case OPTION_HANG_TIMEOUT:
 		return timeout_parse(options, "hang-timeout", value, &options->hang_timeout_ns);
 	case OPTION_FENCE_TIMEOUT:

@@ -31,7 +31,7 @@ struct options {
 	enum cluster_kind cluster;
 	enum fencing fencing;
 	enum resync_zeroes resync_zeroes;
-	bool no_shortcut;
+	bool no_shortcut, no_writeback_limit;
 	uint32_t linger_regions;		    /* 0: the core decides */
 	uint64_t window_bytes;			    /* 0: the core's default */
 	uint64_t hang_timeout_ns, fence_timeout_ns; /* as in struct core_config */

@@ -3,6 +3,7 @@
 core_sources = files(
   'io_wait.c',
   'widening.c',
+  'writeback_size.c',
   'managed/effects.c',
   'managed/replica.c',
   'managed/host.c',

@@ -11,7 +11,14 @@
 #include "daemon/port/system/sysfs.h"
 
 /* Fields of Documentation/block/stat.rst. The kernel's flushes of a request queue follow, and are not in flight. */
-enum { STAT_READS = 0, STAT_WRITES = 4, STAT_DISCARDS = 11, STAT_TICKS = 3, STAT_FIELDS = 15 };
+enum {
+	STAT_READS = 0,
+	STAT_WRITES = 4,
+	STAT_DISCARDS = 11,
+	STAT_SECTORS = 2,
+	STAT_TICKS = 3,
+	STAT_FIELDS = 15
+};
 
 static bool parse_numbers(const char *text, uint32_t *ret_numbers, unsigned count)
 {
@@ -55,6 +62,19 @@ static struct io_counters read_counters(dev_t device)
 		for (unsigned direction = 0; direction < IO_DIRECTIONS; direction++)
 			counters.queues[direction].in_flight = in_flight[direction];
 	return counters;
+}
+
+bool io_stats_read_writes(dev_t device, struct write_totals *ret_totals)
+{
+	uint32_t fields[STAT_FIELDS];
+	char text[256];
+
+	if (!sysfs_read(device, "stat", text, sizeof(text)) || !parse_numbers(text, fields, STAT_FIELDS))
+		return false;
+	*ret_totals = (struct write_totals){.requests = fields[STAT_WRITES],
+					    .sectors = fields[STAT_WRITES + STAT_SECTORS],
+					    .total_ms = fields[STAT_WRITES + STAT_TICKS]};
+	return true;
 }
 
 /* DM_DEV_STATUS neither calls the target nor waits for a suspend. libdevmapper is not thread-safe. */

@@ -3,7 +3,10 @@
 #ifndef DAEMON_PORT_IO_STATS_H
 #define DAEMON_PORT_IO_STATS_H
 
+#include <sys/types.h>
+
 #include "daemon/core/io_wait.h"
+#include "daemon/core/writeback_size.h"
 
 /* Returns device-mapper's control device for the calls below, or -1. The caller closes it. */
 int io_stats_open(void);
@@ -13,6 +16,9 @@ struct io_counters io_stats_read(int control_fd, struct device_id device);
 
 /* The device-mapper device with this UUID. */
 struct io_counters io_stats_read_mapped(int control_fd, const char *uuid);
+
+/* Returns false if the device does not exist. */
+bool io_stats_read_writes(dev_t device, struct write_totals *ret_totals);
 
 /* Adds the contents of the file `stat` to counters. Returns false if the text is malformed. */
 bool io_stats_parse(const char *text, struct io_counters *counters);

@@ -2,6 +2,8 @@
 #include "daemon/port/system/sysfs.h"
 
 #include <dirent.h>
+#include <errno.h>
+#include <fcntl.h>
 #include <limits.h>
 #include <glob.h>
 #include <stdio.h>
@@ -9,6 +11,7 @@
 #include <string.h>
 #include <sys/stat.h>
 #include <sys/sysmacros.h>
+#include <unistd.h>
 
 #include "common/printable.h"
 
@@ -35,6 +38,29 @@ bool sysfs_read(dev_t device, const char *name, char *ret_text, size_t size)
 		line[length - 1] = '\0';
 	(void)snprintf(ret_text, size, "%s", line);
 	return length > 0;
+}
+
+bool sysfs_read_number(dev_t device, const char *name, uint64_t *ret_number)
+{
+	char text[32], *end;
+
+	(void)sysfs_read(device, name, text, sizeof(text));
+	*ret_number = strtoull(text, &end, 10);
+	return end != text && *end == '\0';
+}
+
+int sysfs_write_number(dev_t device, const char *name, uint64_t number)
+{
+	char path[PATH_MAX];
+	int fd, error;
+
+	path_make(device, name, path);
+	fd = open(path, O_WRONLY | O_CLOEXEC);
+	if (fd < 0)
+		return -errno;
+	error = dprintf(fd, "%llu\n", (unsigned long long)number) < 0 ? -errno : 0;
+	close(fd);
+	return error;
 }
 
 bool sysfs_read_bytes(dev_t device, const char *name, void *ret_bytes, size_t size)
@@ -99,24 +125,50 @@ void sysfs_model(dev_t device, char *ret_text, size_t size)
 	(void)snprintf(ret_text, size, "%s%s%s", vendor, vendor[0] == '\0' ? "" : " ", model);
 }
 
+static void visit_directory(const char *directory, sysfs_visit_fn *visit, void *context)
+{
+	DIR *devices = opendir(directory);
+	const struct dirent *entry;
+	char path[PATH_MAX];
+	dev_t device;
+
+	if (devices == NULL)
+		return;
+	while ((entry = readdir(devices)) != NULL)
+		if (entry->d_name[0] != '.' &&
+		    snprintf(path, sizeof(path), "%s/%s/dev", directory, entry->d_name) < PATH_MAX &&
+		    number_read(path, &device))
+			visit(context, device);
+	(void)closedir(devices);
+}
+
+void sysfs_visit(dev_t device, const char *directory, sysfs_visit_fn *visit, void *context)
+{
+	char path[PATH_MAX];
+
+	path_make(device, directory, path);
+	visit_directory(path, visit, context);
+}
+
+void sysfs_visit_all(sysfs_visit_fn *visit, void *context)
+{
+	visit_directory("/sys/dev/block", visit, context);
+}
+
+static void keep_first(void *context, dev_t device)
+{
+	dev_t *first = context;
+
+	if (*first == 0)
+		*first = device;
+}
+
 /* The first device in the directory "holders" or "slaves"; 0 if it is empty. */
 static dev_t first_device(dev_t device, const char *directory)
 {
-	char path[PATH_MAX], name[300];
-	struct dirent *entry;
 	dev_t first = 0;
-	DIR *devices;
 
-	path_make(device, directory, path);
-	devices = opendir(path);
-	while (devices != NULL && first == 0 && (entry = readdir(devices)) != NULL) {
-		(void)snprintf(name, sizeof(name), "%s/%s/dev", directory, entry->d_name);
-		path_make(device, name, path);
-		if (entry->d_name[0] == '.' || !number_read(path, &first))
-			first = 0;
-	}
-	if (devices != NULL)
-		(void)closedir(devices);
+	sysfs_visit(device, directory, keep_first, &first);
 	return first;
 }
 

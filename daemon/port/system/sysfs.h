@@ -16,6 +16,15 @@
 /* The first line of a file in /sys/dev/block/MAJOR:MINOR, without blanks around it. False and empty when there is none. */
 bool sysfs_read(dev_t device, const char *name, char *ret_text, size_t size);
 
+/* A file there with one decimal number. Writing returns 0 or a negative errno. */
+bool sysfs_read_number(dev_t device, const char *name, uint64_t *ret_number);
+int sysfs_write_number(dev_t device, const char *name, uint64_t number);
+
+/* Visits the devices in a device's directory "holders" or "slaves", or all block devices. */
+typedef void sysfs_visit_fn(void *context, dev_t device);
+void sysfs_visit(dev_t device, const char *directory, sysfs_visit_fn *visit, void *context);
+void sysfs_visit_all(sysfs_visit_fn *visit, void *context);
+
 /* The beginning of a binary file there. False when it is missing or shorter. */
 bool sysfs_read_bytes(dev_t device, const char *name, void *ret_bytes, size_t size);
 

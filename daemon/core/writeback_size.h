@@ -1,0 +1,24 @@
+/* SPDX-License-Identifier: GPL-2.0-or-later */
+/*
+ * Chooses how much dirty page cache a device on a mirror may have: what it writes in about a second. Writeback can put all
+ * of that into dm-mirror's queue at once, ahead of any other write (hazard K24).
+ */
+#ifndef DAEMON_CORE_WRITEBACK_SIZE_H
+#define DAEMON_CORE_WRITEBACK_SIZE_H
+
+#include <stdint.h>
+
+#define WRITEBACK_INITIAL_BYTES (UINT64_C(12) << 20)
+#define WRITEBACK_MIN_BYTES	(UINT64_C(1) << 20)
+#define WRITEBACK_PERIOD_MS	750 /* the shortest time over which a rate is measured */
+
+/* A device's writes. The numbers wrap around. */
+struct write_totals {
+	uint32_t requests, sectors, total_ms;
+};
+
+/* The next limit, from the totals at the start and the end of a period. */
+uint64_t writeback_next_bytes(uint64_t limit_bytes, struct write_totals before, struct write_totals after,
+			      uint64_t period_ms);
+
+#endif

@@ -1,0 +1,159 @@
+/* SPDX-License-Identifier: GPL-2.0-or-later */
+#include "daemon/port/disk/writeback_limits.h"
+
+#include <errno.h>
+#include <stdlib.h>
+
+#include "common/memory.h"
+#include "daemon/port/disk/bdi_limit.h"
+#include "daemon/port/disk/io_stats.h"
+#include "daemon/port/system/sysfs.h"
+
+struct limited_device {
+	LIST_ENTRY(limited_device) entry;
+	dev_t number;
+	uint64_t diskseq, limit_bytes;
+	struct write_totals totals;
+};
+
+static struct limited_device *find(const struct writeback_limits *limits, dev_t number)
+{
+	struct limited_device *device;
+
+	LIST_FOREACH (device, &limits->devices, entry)
+		if (device->number == number)
+			break;
+	return device;
+}
+
+static void forget(struct limited_device *device)
+{
+	LIST_REMOVE(device, entry);
+	free(device);
+}
+
+void writeback_limits_fini(struct writeback_limits *limits)
+{
+	for (struct limited_device *device = LIST_FIRST(&limits->devices), *next; device != NULL;
+	     device = next) {
+		next = LIST_NEXT(device, entry);
+		forget(device);
+	}
+}
+
+static void set_limit(struct writeback_limits *limits, struct limited_device *device, uint64_t bytes)
+{
+	int error = bdi_limit_set(limits->run_dir, device->number, bytes);
+
+	device->limit_bytes = bytes;
+	if (error != 0 && error != -EEXIST && error != -ENODEV && error != -ENOENT)
+		limits->error = error;
+}
+
+/* --- which devices get a limit --- */
+
+struct slave_search {
+	const struct writeback_limits *limits;
+	bool found;
+};
+
+static void check_slave(void *context, dev_t slave)
+{
+	struct slave_search *search = context;
+
+	search->found |= find(search->limits, slave) != NULL;
+}
+
+static bool needs_limit(const struct writeback_limits *limits, dev_t number)
+{
+	struct slave_search search = {.limits = limits,
+				      .found = limits->is_mirror_fn(limits->context, number)};
+
+	if (!search.found && !LIST_EMPTY(&limits->devices))
+		sysfs_visit(number, "slaves", check_slave, &search);
+	return search.found;
+}
+
+/* Returns false if the device has its limit already. */
+static bool start_limiting(struct writeback_limits *limits, dev_t number)
+{
+	struct limited_device *device = find(limits, number);
+	uint64_t diskseq;
+
+	(void)sysfs_read_number(number, "diskseq", &diskseq);
+	if (device != NULL && device->diskseq == diskseq)
+		return false;
+	if (device == NULL) {
+		device = memory_new(sizeof(*device));
+		LIST_INSERT_HEAD(&limits->devices, device, entry);
+	}
+	device->number = number;
+	device->diskseq = diskseq;
+	(void)io_stats_read_writes(number, &device->totals);
+	set_limit(limits, device, WRITEBACK_INITIAL_BYTES);
+	return true;
+}
+
+/* Returns false if this daemon has not limited the device. Its predecessor may have. */
+static bool stop_limiting(struct writeback_limits *limits, dev_t number)
+{
+	struct limited_device *device = find(limits, number);
+
+	bdi_limit_clear(limits->run_dir, number);
+	if (device == NULL)
+		return false;
+	forget(device);
+	return true;
+}
+
+static void examine(void *context, dev_t number)
+{
+	struct writeback_limits *limits = context;
+	bool has_changed = needs_limit(limits, number) ? start_limiting(limits, number)
+						       : stop_limiting(limits, number);
+
+	if (!has_changed || limits->depth == STACK_DEPTH_MAX)
+		return;
+	limits->depth++;
+	sysfs_visit(number, "holders", examine, limits);
+	limits->depth--;
+}
+
+void writeback_limits_examine(struct writeback_limits *limits, dev_t device)
+{
+	examine(limits, device);
+}
+
+static void examine_if_mirror(void *context, dev_t number)
+{
+	struct writeback_limits *limits = context;
+
+	if (limits->is_mirror_fn(limits->context, number))
+		examine(limits, number);
+}
+
+/* Mirrors come first, or a volume would lose the limit of the previous daemon for a moment. */
+void writeback_limits_examine_all(struct writeback_limits *limits)
+{
+	sysfs_visit_all(examine_if_mirror, limits);
+	sysfs_visit_all(examine, limits);
+}
+
+/* --- their size --- */
+
+void writeback_limits_adapt(struct writeback_limits *limits, uint64_t period_ms)
+{
+	struct limited_device *device;
+
+	LIST_FOREACH (device, &limits->devices, entry) {
+		struct write_totals before = device->totals;
+		uint64_t bytes;
+
+		if (!io_stats_read_writes(device->number, &device->totals))
+			continue;
+		bytes = writeback_next_bytes(device->limit_bytes, before, device->totals, period_ms);
+		/* The same ratio means another size when the host's free memory has changed. */
+		if (bytes != device->limit_bytes || before.sectors != device->totals.sectors)
+			set_limit(limits, device, bytes);
+	}
+}
