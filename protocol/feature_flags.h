@@ -29,6 +29,8 @@ struct features {
 #define FEATURE_BALLOTS (UINT64_C(1) << 5)
 /* Compatible: the program keeps the FLAWS record of superblocks, and the daemon records those that a member requests. */
 #define FEATURE_FLAWS (UINT64_C(1) << 6)
+/* Compatible: the daemon exchanges PROGRESS records, and its timeouts allow for them. */
+#define FEATURE_PROGRESS (UINT64_C(1) << 7)
 /* Compatible: the daemon acts on the setting with this number, which is SETTINGS_FIXED or higher. */
 #define FEATURE_SETTING(number) (UINT64_C(1) << (32 + (number)))
 #define FEATURES_OF_SETTINGS	(FEATURE_SETTING(SETTINGS_KNOWN) - FEATURE_SETTING(SETTINGS_FIXED))
@@ -41,7 +43,7 @@ struct features {
 
 #define FEATURES_COMPATIBLE                                                                                  \
 	(FEATURE_EXTENSIONS | FEATURE_VISIBILITY | FEATURE_SURVIVOR | FEATURE_UPKEEP | FEATURE_SPARE_COUNT | \
-	 FEATURE_BALLOTS | FEATURE_FLAWS | FEATURES_OF_SETTINGS)
+	 FEATURE_BALLOTS | FEATURE_FLAWS | FEATURE_PROGRESS | FEATURES_OF_SETTINGS)
 #define FEATURES_INCOMPATIBLE UINT64_C(0)
 #define FEATURES_SUPPORTED    ((struct features){FEATURES_COMPATIBLE, FEATURES_INCOMPATIBLE})
 

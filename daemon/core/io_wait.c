@@ -92,6 +92,16 @@ static void end_inheritance(struct io_queue_wait *queue, const struct io_queue_c
 		queue->unexplained_ns = IO_OUTAGE_NS;
 }
 
+/* Each measurement follows the requests of one sample. Its result stands until the next one ends, or exceeds it. */
+static void end_backlog(struct io_queue_wait *queue, uint64_t previous_ns,
+			const struct io_queue_counters *now)
+{
+	if (is_outstanding(&queue->backlog, now))
+		return;
+	queue->backlog_ns = queue->backlog.in_flight > 0 ? previous_ns - queue->backlog.at_ns : 0;
+	queue->backlog.in_flight = 0;
+}
+
 void io_wait_update(struct io_wait *wait, uint64_t now_ns, const struct io_counters *counters)
 {
 	bool blocked = counters->suspended && counters->open;
@@ -107,6 +117,8 @@ void io_wait_update(struct io_wait *wait, uint64_t now_ns, const struct io_count
 			queue->checkpoint_count = 0;
 			queue->unexplained_ns = 0;
 			queue->was_busy = false;
+			queue->backlog.in_flight = 0;
+			queue->backlog_ns = 0;
 			queue->inherited.in_flight = 0;
 		} else if (blocked || wait->blocked || wait->requeued) {
 			carry_over(queue, since_ns, now_ns, now);
@@ -115,6 +127,7 @@ void io_wait_update(struct io_wait *wait, uint64_t now_ns, const struct io_count
 			update_checkpoints(queue, now_ns, now);
 			update_unexplained(queue, now_ns - wait->sampled_ns, now);
 		}
+		end_backlog(queue, wait->sampled_ns, now);
 		queue->last = *now;
 	}
 	wait->sampled_ns = now_ns;
@@ -133,6 +146,30 @@ void io_wait_limit(struct io_wait *wait, uint64_t drained_ns)
 			if (queue->checkpoints[i].at_ns < wait->sampled_ns - limit_ns)
 				queue->checkpoints[i].at_ns = wait->sampled_ns - limit_ns;
 	}
+}
+
+void io_wait_excuse(struct io_wait *wait, enum io_direction direction, uint64_t excused_ns)
+{
+	struct io_queue_wait *queue = &wait->queues[direction];
+
+	if (excused_ns == 0)
+		return;
+	queue->unexplained_ns -= excused_ns < queue->unexplained_ns ? excused_ns : queue->unexplained_ns;
+	for (unsigned i = 0; i < queue->checkpoint_count; i++) {
+		uint64_t at_ns = queue->checkpoints[i].at_ns + excused_ns;
+
+		queue->checkpoints[i].at_ns = at_ns < wait->sampled_ns ? at_ns : wait->sampled_ns;
+	}
+	if (queue->backlog.in_flight == 0)
+		queue->backlog = (struct io_checkpoint){wait->sampled_ns, queue->last.in_flight,
+							queue->last.requests};
+	if (wait->sampled_ns - queue->backlog.at_ns > queue->backlog_ns)
+		queue->backlog_ns = wait->sampled_ns - queue->backlog.at_ns;
+}
+
+uint64_t io_backlog_ns(const struct io_wait *wait)
+{
+	return wait->queues[IO_WRITES].backlog_ns;
 }
 
 uint64_t io_wait_ns(const struct io_wait *wait)

@@ -51,7 +51,9 @@ struct io_queue_wait {
 	unsigned checkpoint_count;
 	struct io_checkpoint inherited; /* the last sample around a suspend */
 	uint64_t unexplained_ns;	/* busy time that completed requests do not account for */
-	bool was_busy;			/* in the last two samples */
+	struct io_checkpoint backlog; /* a sample whose wait is never excused; none if its `in_flight` is 0 */
+	uint64_t backlog_ns;	      /* the longest such wait of late */
+	bool was_busy;		      /* in the last two samples */
 };
 
 /* Begins as zeroes. */
@@ -67,8 +69,14 @@ void io_wait_update(struct io_wait *wait, uint64_t now_ns, const struct io_count
 /* The caller knows that no request from before that time is left. */
 void io_wait_limit(struct io_wait *wait, uint64_t drained_ns);
 
+/* The requests in flight have spent that time behind others that completed (io_flow.h). It does not count as a wait. */
+void io_wait_excuse(struct io_wait *wait, enum io_direction direction, uint64_t excused_ns);
+
 /* The wait at the time of the last sample. */
 uint64_t io_wait_ns(const struct io_wait *wait);
+
+/* About how long writes take to pass through the device, if some of that time was excused; otherwise 0. */
+uint64_t io_backlog_ns(const struct io_wait *wait);
 
 /* The pause after sample number `round`. It varies, so that samples cannot stay in phase with a periodic workload. */
 uint64_t io_sample_period_ns(uint64_t round);

@@ -1,6 +1,7 @@
 # SPDX-License-Identifier: GPL-2.0-or-later
 # In the order of the layers: each file calls only those above it in this list.
 core_sources = files(
+  'io_flow.c',
   'io_wait.c',
   'widening.c',
   'writeback_size.c',
@@ -15,6 +16,7 @@ core_sources = files(
   'managed/metadata/nodes.c',
   'managed/metadata/departure.c',
   'managed/metadata/pledge.c',
+  'managed/metadata/progress.c',
   'managed/metadata/cleared.c',
   'managed/metadata/disk_health.c',
   'managed/metadata/disks.c',

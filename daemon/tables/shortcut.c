@@ -164,6 +164,7 @@ int shortcut_reset_route(const struct table_plan *plan, struct device_number *re
 	int error = layer_read(plan, DEVICE_ROUTE, &route);
 
 	route.spec.patience_ms = plan->restack_s * MS_PER_S;
+	route.spec.awaits_drain = true;
 	if (error == 0)
 		error = empty_route(plan, &route);
 	*ret_number = route.device.number;

@@ -2,12 +2,11 @@
 #include "daemon/tables/spec.h"
 
 #include <errno.h>
-#include <signal.h>
 #include <stdio.h>
 #include <string.h>
-#include <sys/time.h>
 
 #include "daemon/tables/failure.h"
+#include "daemon/tables/suspend_timeout.h"
 
 /* A mirror data-zero, or the logical volume data/zero, must not keep the mirror data from failing a leg. */
 static void choose_name(const char *mirror, unsigned device, char ret_name[DEVICE_NAME_BYTES])
@@ -103,36 +102,18 @@ int spec_load(const struct device_spec *spec, struct device *device)
 	return error;
 }
 
-static void on_alarm(int number)
-{
-	(void)number;
-}
-
-/* Let SIGALRM interrupt system calls at that interval, or with 0 no longer. */
-static void set_alarm(unsigned ms)
-{
-	const struct timeval interval = {.tv_sec = ms / 1000, .tv_usec = (long)(ms % 1000) * 1000};
-	const struct itimerval timer = {.it_interval = interval, .it_value = interval};
-	sigset_t set;
-
-	(void)sigemptyset(&set);
-	(void)sigaddset(&set, SIGALRM);
-	(void)sigaction(SIGALRM, &(struct sigaction){.sa_handler = on_alarm}, NULL);
-	(void)setitimer(ITIMER_REAL, &timer, NULL);
-	(void)sigprocmask(ms > 0 ? SIG_UNBLOCK : SIG_BLOCK, &set, NULL);
-}
-
 /* One ioctl suspends, swaps the tables and resumes, so that a killed helper leaves nothing suspended (hazard K12). */
 int spec_resume(const struct device_spec *spec, struct device *device)
 {
+	struct suspend_timeout timeout;
 	char message[FAILURE_BYTES];
 	int error;
 
 	if (!device->loaded && !device->suspended)
 		return 0;
-	set_alarm(spec->patience_ms);
+	suspend_timeout_start(&timeout, spec->patience_ms, spec->awaits_drain ? &device->number : NULL);
 	error = device_switch(DEVICE_RESUME, spec->name, spec->flush, spec->internal);
-	set_alarm(0);
+	suspend_timeout_stop(&timeout);
 	if (error == 0) {
 		device->live = true;
 		device->loaded = device->suspended = false;

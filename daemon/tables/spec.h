@@ -15,6 +15,7 @@ struct device_spec {
 	bool flush;    /* fail the writes that the old table holds (hazard K7) */
 	unsigned
 	    patience_ms; /* give up a suspend after this time; 0: never. Not for a mirror target (hazard K4) */
+	bool awaits_drain; /* that time begins again whenever requests complete */
 };
 
 struct layer {

@@ -199,6 +199,7 @@ static int update_top(const struct table_plan *plan, struct stack *stack)
 	} else if (!is_new) {
 		top->spec.replace = true;
 		top->spec.patience_ms = plan->restack_s * 1000;
+		top->spec.awaits_drain = true;
 	}
 	if (error == 0)
 		error = spec_apply(&top->spec, &top->device);

@@ -314,6 +314,18 @@ static void read_drained(struct bytes_reader *reader, struct record *record)
 	record->drained.state = state < DRAIN_STATES_END ? (enum drain_state)state : DRAIN_UNKNOWN;
 }
 
+static void write_progress(struct bytes_writer *writer, const struct record *record)
+{
+	write_uuid(writer, &record->progress.mirror);
+	bytes_write_u32(writer, record->progress.count);
+}
+
+static void read_progress(struct bytes_reader *reader, struct record *record)
+{
+	read_uuid(reader, &record->progress.mirror);
+	record->progress.count = bytes_read_u32(reader);
+}
+
 /* A reader ignores the bytes that `read` leaves, so a later release can append fields. */
 static const struct extension_type {
 	const char *name;
@@ -331,6 +343,7 @@ static const struct extension_type {
     [RECORD_ENDED] = {"ENDED", 7, 0, write_ended, read_ended},
     [RECORD_RESERVATION] = {"RESERVATION", 8, 0, write_reservation, read_reservation},
     [RECORD_DRAINED] = {"DRAINED", 9, 0, write_drained, read_drained},
+    [RECORD_PROGRESS] = {"PROGRESS", 11, 0, write_progress, read_progress},
 };
 
 static void write_extension(struct bytes_writer *writer, const struct record *record)

@@ -41,6 +41,7 @@ enum record_type {
 	RECORD_ENDED,	    /* earlier incarnations of the sender that its slot header may still show */
 	RECORD_RESERVATION, /* the sender's mirrorlogctl wants to prepare a disk, or may */
 	RECORD_DRAINED,	    /* whether the sender can still write to a disk that is not a member */
+	RECORD_PROGRESS,    /* the sender's kernel completes the queued writes that it waits for */
 	RECORD_UNSUPPORTED, /* only read: a required extension record that this release does not know */
 	RECORD_END
 };
@@ -177,6 +178,12 @@ struct record_drained {
 	enum drain_state state;
 };
 
+/* Replaces the sender's previous record for this mirror. */
+struct record_progress {
+	struct uuid mirror;
+	uint32_t count; /* each change is progress; 0: none yet */
+};
+
 struct record {
 	enum record_type type;
 	union {
@@ -196,6 +203,7 @@ struct record {
 		struct record_ended ended;
 		struct record_reservation reservation;
 		struct record_drained drained;
+		struct record_progress progress;
 		uint16_t unsupported; /* the type number on the wire */
 	};
 };

@@ -36,6 +36,7 @@ static void create_metadata(struct mirror *mirror)
 	context->disks = &mirror->disks;
 	context->disk_io = &mirror->disk_io;
 	context->change = &mirror->change;
+	context->progress = &mirror->progress;
 	context->pledge = &mirror->pledge;
 	pledge_reset(context);
 	context->own_blocks = mirror->own_blocks;
@@ -402,9 +403,11 @@ void mirror_advance(struct mirror *mirror)
 		steps++;
 		assert(steps < STEPS_MAX);
 	}
-	/* After the steps, which begin the I/O that it watches. */
-	if (context_phase(&mirror->context) != PHASE_ENDED)
-		hang_advance(&mirror->hang);
+	/* After the steps, which begin the I/O that these watch. */
+	if (context_phase(&mirror->context) == PHASE_ENDED)
+		return;
+	hang_advance(&mirror->hang);
+	progress_advance(&mirror->context, devices_applying(&mirror->devices) != NULL);
 }
 
 uint64_t mirror_wake_ns(const struct mirror *mirror)
@@ -629,7 +632,9 @@ void mirror_inspect_devices(struct mirror *mirror, const struct event *result, i
 
 void mirror_handle_sample(struct mirror *mirror, uint64_t now_ns, const struct io_sample *sample)
 {
-	io_health_sample(&mirror->io_health, now_ns, sample);
+	bool is_flowing = io_health_sample(&mirror->io_health, now_ns, sample);
+
+	progress_sample(&mirror->context, now_ns, &sample->mirror.queues[IO_WRITES], is_flowing);
 }
 
 /* --- for the status and the broadcasts --- */

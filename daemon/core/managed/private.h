@@ -35,6 +35,7 @@
 #include "daemon/core/managed/metadata/heartbeat.h"
 #include "daemon/core/managed/metadata/own_blocks.h"
 #include "daemon/core/managed/metadata/pledge.h"
+#include "daemon/core/managed/metadata/progress.h"
 #include "daemon/core/managed/metadata/superblock.h"
 #include "daemon/core/managed/mirror.h"
 #include "daemon/core/managed/requests.h"
@@ -77,6 +78,7 @@ struct mirror {
 	struct disks disks;
 	struct disk_io disk_io;
 	struct change change;
+	struct progress progress;
 	struct pledge pledge;
 	struct own_blocks own_blocks[LEGS];
 	struct heartbeat_writer heartbeat;

@@ -7,6 +7,7 @@
 #include "daemon/core/managed/legs/reservation.h"
 #include "daemon/core/managed/legs/survivor.h"
 #include "daemon/core/managed/metadata/nodes.h"
+#include "daemon/core/managed/metadata/progress.h"
 #include "daemon/core/managed/upkeep/upkeep.h"
 
 /* Marks alone are told so often at most: nobody waits for them ... */
@@ -157,6 +158,16 @@ static bool survivor_matches(const struct record *record, const struct report *r
 	return true;
 }
 
+static void build_progress(const struct mirror *mirror, struct record *record)
+{
+	record->progress = progress_record(mirror_context(mirror));
+}
+
+static bool progress_matches(const struct record *record, const struct report *report)
+{
+	return record->progress.count == report->progress.count;
+}
+
 enum section {
 	BEFORE_BITMAPS, /* these records of a mirror are never split between frames */
 	AFTER_BITMAPS,
@@ -176,6 +187,7 @@ static const struct record_kind {
     {RECORD_VISIBILITY, AFTER_BITMAPS, build_visibility, visibility_matches, false},
     {RECORD_RESERVATION, AFTER_BITMAPS, build_reservation, reservation_matches, true},
     {RECORD_SURVIVOR, AFTER_BITMAPS, build_survivor, survivor_matches, false},
+    {RECORD_PROGRESS, AFTER_BITMAPS, build_progress, progress_matches, false},
 };
 #define RECORDS_END (RECORDS + sizeof(RECORDS) / sizeof(RECORDS[0]))
 

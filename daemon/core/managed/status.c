@@ -87,11 +87,14 @@ static enum leg_fault leg_fault_of(const struct mirror *mirror, unsigned leg, ui
 static void fill_io(const struct mirror *mirror, uint64_t now_ns, struct status_mirror *status)
 {
 	struct request_summary requests = mirror_requests(mirror);
+	uint64_t request_wait_ns = io_health_own_wait_ns(mirror_io_health(mirror), requests.oldest_ns,
+							 now_ns);
 
 	status->waiting_requests = requests.count;
 	status->oldest_wait_ns = io_health_wait_ns(mirror_io_health(mirror), now_ns);
-	if (requests.count > 0 && now_ns > requests.oldest_ns + status->oldest_wait_ns)
-		status->oldest_wait_ns = now_ns - requests.oldest_ns;
+	if (requests.count > 0 && request_wait_ns > status->oldest_wait_ns)
+		status->oldest_wait_ns = request_wait_ns;
+	status->backlog_ns = io_health_backlog_ns(mirror_io_health(mirror));
 	if (mirror_stranded_since_ns(mirror) != 0)
 		status->stranded_ns = now_ns - mirror_stranded_since_ns(mirror);
 	status->io_errors = io_health_is_failing(mirror_io_health(mirror), now_ns);

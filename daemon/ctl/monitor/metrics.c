@@ -71,6 +71,8 @@ static const struct metric metrics[] = {
      "Spares that it could not use, or does not see."},
     {MANAGED, "oldest_wait_seconds", "gauge", "/oldest_wait_ms", MILLISECONDS, NULL,
      "How long the oldest I/O of this node has waited."},
+    {MANAGED, "write_backlog_seconds", "gauge", "/write_backlog_ms", MILLISECONDS, NULL,
+     "How long writes of this node queue behind others while the disks work."},
     {MANAGED, "stranded_seconds", "gauge", "/stranded_s", NUMBER, NULL,
      "How long I/O has been suspended here while another node serves the mirror."},
     {MANAGED, "waiting", "gauge", "/waiting_requests", NUMBER, "reason",

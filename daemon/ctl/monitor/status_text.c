@@ -420,6 +420,11 @@ static void mirror_add(struct table *table, struct json_object *mirror, struct j
 	if (member_number(mirror, "oldest_wait_ms") >= WAIT_LONG_MS)
 		table_note(table, "I/O of this node has waited for %s",
 			   duration_text(member_number(mirror, "oldest_wait_ms") / 1000, wait));
+	if (member_number(mirror, "write_backlog_ms") >= WAIT_LONG_MS)
+		table_note(
+		    table,
+		    "busy: writes of this node queue for %s; see \"Buffered writers\" in mirrorlogd(8)",
+		    duration_text(member_number(mirror, "write_backlog_ms") / 1000, wait));
 	if (member_flag(mirror, "io_errors"))
 		table_note(table, "I/O of this node fails");
 	healing_notes(table, mirror, older);

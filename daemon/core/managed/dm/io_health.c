@@ -3,6 +3,7 @@
 
 #include "daemon/core/managed/metadata/disk_io.h"
 #include "daemon/core/managed/metadata/disks.h"
+#include "daemon/core/managed/metadata/progress.h"
 #include "daemon/core/managed/metadata/superblock.h"
 
 static uint64_t longer(uint64_t a_ns, uint64_t b_ns)
@@ -24,9 +25,10 @@ static bool reads_from_source(const struct io_health *health, unsigned leg)
 	       devices_last_plan(health->devices)->legs[leg].state != LEG_GOOD;
 }
 
-void io_health_sample(struct io_health *health, uint64_t now_ns, const struct io_sample *sample)
+bool io_health_sample(struct io_health *health, uint64_t now_ns, const struct io_sample *sample)
 {
 	struct io_counters counters = sample->mirror;
+	uint64_t worked_ns;
 
 	/* Held writes leave the statistics before the kernel reports the device as suspended. */
 	counters.suspended |= health->suspending && devices_applying(health->devices) != NULL;
@@ -40,6 +42,12 @@ void io_health_sample(struct io_health *health, uint64_t now_ns, const struct io
 			counters.queues[IO_READS].in_flight = 0;
 		io_wait_update(&health->legs[leg], now_ns, &counters);
 	}
+	worked_ns = io_flow_update(&health->flow, now_ns, sample, health->legs, LEGS);
+	io_wait_excuse(&health->mirror, IO_WRITES, worked_ns);
+	/* Reads wait for the writes only in a drain, or if they pass through NAME:logged. */
+	if (progress_is_credible(health->context) || devices_reads_are_diverted(health->devices))
+		io_wait_excuse(&health->mirror, IO_READS, worked_ns);
+	return worked_ns > 0;
 }
 
 void io_health_note_requeue(struct io_health *health, bool is_ending)
@@ -84,6 +92,27 @@ bool io_health_is_failing(const struct io_health *health, uint64_t now_ns)
 
 /* --- waits --- */
 
+/* A mark passes through the queue of a disk as a write, a flush and a read. */
+static uint64_t unexplained_age_ns(const struct io_wait *leg, uint64_t since_ns, uint64_t now_ns)
+{
+	return age_ns(3 * io_backlog_ns(leg), age_ns(since_ns, now_ns));
+}
+
+uint64_t io_health_own_wait_ns(const struct io_health *health, uint64_t since_ns, uint64_t now_ns)
+{
+	const struct io_wait *busiest = health->legs;
+
+	for (unsigned leg = 1; leg < LEGS; leg++)
+		if (io_backlog_ns(&health->legs[leg]) > io_backlog_ns(busiest))
+			busiest = &health->legs[leg];
+	return unexplained_age_ns(busiest, since_ns, now_ns);
+}
+
+uint64_t io_health_backlog_ns(const struct io_health *health)
+{
+	return io_backlog_ns(&health->mirror);
+}
+
 uint64_t io_health_leg_wait_ns(const struct io_health *health, unsigned leg, uint64_t now_ns)
 {
 	const struct context *context = health->context;
@@ -91,14 +120,17 @@ uint64_t io_health_leg_wait_ns(const struct io_health *health, unsigned leg, uin
 	if (context->superblock.legs[leg].state == LEG_OUT)
 		return 0;
 	/* The heartbeat also finds a disk that hangs while no application uses it. */
-	return longer(io_wait_ns(&health->legs[leg]), age_ns(disk_io_stuck_since_ns(context, leg), now_ns));
+	return longer(io_wait_ns(&health->legs[leg]),
+		      unexplained_age_ns(&health->legs[leg], disk_io_stuck_since_ns(context, leg), now_ns));
 }
 
 uint64_t io_health_wait_ns(const struct io_health *health, uint64_t now_ns)
 {
 	uint64_t wait_ns = longer(io_wait_ns(&health->mirror),
-				  age_ns(disk_io_begun_ns(health->context, FOR_SLOT_WRITE, ALL_LEGS),
-					 now_ns));
+				  io_health_own_wait_ns(health,
+							disk_io_begun_ns(health->context, FOR_SLOT_WRITE,
+									 ALL_LEGS),
+							now_ns));
 
 	for (unsigned leg = 0; leg < LEGS; leg++)
 		wait_ns = longer(wait_ns, io_health_leg_wait_ns(health, leg, now_ns));

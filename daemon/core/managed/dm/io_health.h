@@ -1,19 +1,21 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
-/* What applications on this node experience with a mirror, and which leg causes it. It only feeds the status. */
+/* What applications on this node experience with a mirror, and which leg causes it. */
 #ifndef DAEMON_CORE_MANAGED_DM_IO_HEALTH_H
 #define DAEMON_CORE_MANAGED_DM_IO_HEALTH_H
 
-#include "daemon/core/io_wait.h"
+#include "daemon/core/io_flow.h"
 #include "daemon/core/managed/dm/devices.h"
 
 struct io_health {
 	const struct context *context;
 	const struct devices *devices;
 	struct io_wait mirror, legs[LEGS];
+	struct io_flow flow;
 	bool suspending; /* by this daemon, and the kernel has not resumed it yet */
 };
 
-void io_health_sample(struct io_health *health, uint64_t now_ns, const struct io_sample *sample);
+/* Returns true if the legs have been working on a backlog of writes since the last sample. */
+bool io_health_sample(struct io_health *health, uint64_t now_ns, const struct io_sample *sample);
 
 /* The kernel suspends or resumes a table, or repeats RESUME in a reconnect. `is_ending`: this daemon is suspending it. */
 void io_health_note_requeue(struct io_health *health, bool is_ending);
@@ -27,6 +29,12 @@ bool io_health_is_failing(const struct io_health *health, uint64_t now_ns);
 
 /* The longest wait of an application's I/O, or of the daemon's I/O on a leg in use. */
 uint64_t io_health_wait_ns(const struct io_health *health, uint64_t now_ns);
+
+/* The wait of something that began then and needs I/O of the daemon, less the time that the queues of busy disks explain. */
+uint64_t io_health_own_wait_ns(const struct io_health *health, uint64_t since_ns, uint64_t now_ns);
+
+/* See io_backlog_ns(). */
+uint64_t io_health_backlog_ns(const struct io_health *health);
 
 /* For how long the leg's disk is known not to have answered. 0 for a leg that is out. */
 uint64_t io_health_leg_wait_ns(const struct io_health *health, unsigned leg, uint64_t now_ns);

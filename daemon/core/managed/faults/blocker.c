@@ -11,6 +11,7 @@
 #include "daemon/core/managed/metadata/disks.h"
 #include "daemon/core/managed/metadata/heartbeat.h"
 #include "daemon/core/managed/metadata/nodes.h"
+#include "daemon/core/managed/metadata/progress.h"
 
 /* Requests are spread out, so that each is judged by the votes that the previous one has left. */
 #define RANK_NS	 CORE_NS_PER_S
@@ -121,6 +122,17 @@ static void restart(struct blocker *blocker, node_id_t node)
 		blocker->heartbeats[leg] = heartbeat_count(blocker->context, node, leg);
 }
 
+/* The leader keeps a proposal that it could abort open for the drain of any node. A range lock waits for no drain. */
+static node_set_t excusing_nodes(const struct blocker *blocker, bool by_lock)
+{
+	const struct context *context = blocker->context;
+	const struct leg_change *proposal = &context->superblock.proposal;
+
+	if (by_lock || !proposal->wanted)
+		return 0;
+	return proposal->state == LEG_OUT ? node_bit(blocker->node) : nodes_members(context);
+}
+
 static uint64_t due_ns(const struct blocker *blocker)
 {
 	const struct context *context = blocker->context;
@@ -175,6 +187,8 @@ void blocker_advance(struct blocker *blocker, node_id_t locked_by)
 		return;
 	}
 	if (node != blocker->node || (by_lock && heartbeats_have_advanced(blocker)))
+		restart(blocker, node);
+	if (progress_since_ns(context, excusing_nodes(blocker, by_lock), 0) > blocker->since_ns)
 		restart(blocker, node);
 	if (!context_is_due(context, due_ns(blocker)) || headers_are_outdated(context))
 		return;

@@ -15,11 +15,12 @@
 #include "daemon/core/managed/metadata/disks.h"
 #include "daemon/core/managed/metadata/nodes.h"
 #include "daemon/core/managed/metadata/pledge.h"
+#include "daemon/core/managed/metadata/progress.h"
 #include "daemon/core/managed/metadata/superblock.h"
 #include "protocol/disk/ranking.h"
 #include "protocol/disk/superblock_v1.h"
 
-/* A change that can wait is aborted unless all nodes acknowledge it within this time. */
+/* A change that can wait is aborted unless all nodes acknowledge it within this time, or one still drains. */
 #define ABORT_NS (10 * CORE_NS_PER_S)
 
 /* A proposal that no node can lead any more is replaced after this time. */
@@ -362,6 +363,14 @@ static bool decide(struct leader *leader)
 	return true;
 }
 
+/* An older daemon does not know of drains, and would expel a leader that keeps the proposal open. */
+static bool proposal_has_timed_out(const struct context *context)
+{
+	if ((nodes_using(context) & ~replica_supporting(&context->host->replica, FEATURE_PROGRESS)) != 0)
+		return context_is_due(context, change_proposal_ns(context) + ABORT_NS);
+	return progress_has_timed_out(context, change_proposal_ns(context), ABORT_NS);
+}
+
 /* An abort needs all legs, and the others that the proposal fails may not work. */
 static bool spare_source(struct leader *leader)
 {
@@ -383,7 +392,7 @@ static bool wait_for_reconnect(struct leader *leader)
 {
 	const struct context *context = leader->context;
 
-	if (!context_is_due(context, change_proposal_ns(context) + ABORT_NS) || !spare_source(leader))
+	if (!proposal_has_timed_out(context) || !spare_source(leader))
 		return false;
 	slot_resync_all(context->slot, context_regions(context));
 	return true;
@@ -402,7 +411,7 @@ static bool collect_failure(struct leader *leader)
 	/* Nothing waits for the removal of a leg that is out already. */
 	if ((leg_change_legs(proposal) & superblock_members(&context->superblock)) == 0 &&
 	    rules_failure_cause(context, proposal->leg) == CAUSE_ADMINISTRATOR &&
-	    context_is_due(context, change_proposal_ns(context) + ABORT_NS))
+	    proposal_has_timed_out(context))
 		return abort_proposal(leader, rules_missing_node(context));
 	return (proposal->removes || rules_failure_cause(context, proposal->leg) == CAUSE_ADMINISTRATOR) &&
 	       (rules_failing_legs(context) & superblock_kept(&context->superblock, proposal)) != 0 &&
@@ -427,8 +436,7 @@ static bool collect(struct leader *leader)
 		return decide(leader);
 	if (nodes_is_finished(context, missing))
 		return abort_proposal(leader, missing);
-	if (!context_is_due(context, change_proposal_ns(context) + ABORT_NS) ||
-	    !abort_proposal(leader, missing))
+	if (!proposal_has_timed_out(context) || !abort_proposal(leader, missing))
 		return false;
 	if (context->superblock.proposal.state == LEG_GOOD)
 		rebuild_check_back_off(leader->check);

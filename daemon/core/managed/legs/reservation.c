@@ -7,6 +7,7 @@
 #include "daemon/core/managed/metadata/change.h"
 #include "daemon/core/managed/metadata/disks.h"
 #include "daemon/core/managed/metadata/nodes.h"
+#include "daemon/core/managed/metadata/progress.h"
 #include "daemon/core/managed/probes.h"
 
 #define TIMEOUT_NS (30 * CORE_NS_PER_S)
@@ -173,7 +174,7 @@ const char *reservation_start(struct reservation *reservation, const struct uuid
 		reservation->poll = POLL_OBSOLETE;
 	reservation->record.target = *target;
 	reservation->command = command;
-	reservation->deadline_ns = context->host->now_ns + TIMEOUT_NS;
+	reservation->begun_ns = context->host->now_ns;
 	return NULL;
 }
 
@@ -227,7 +228,7 @@ static bool serve_command(struct reservation *reservation)
 		return answer(reservation, 0,
 			      effect_text(&context->host->effects, "%u", numbers_of_members(context)),
 			      RESULT(RESULT_RESERVED, .member_legs = numbers_of_members(context)));
-	return context_is_due(context, reservation->deadline_ns) &&
+	return progress_has_timed_out(context, reservation->begun_ns, TIMEOUT_NS) &&
 	       answer(reservation, -EBUSY, why, RESULT(RESULT_NONE));
 }
 

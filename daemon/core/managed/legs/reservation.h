@@ -20,7 +20,7 @@ struct reservation {
 	struct record_reservation record;
 
 	uint64_t command; /* that waits for the reservation; 0: none */
-	uint64_t deadline_ns, headers_ticket;
+	uint64_t begun_ns, headers_ticket;
 	leg_set_t listed; /* when this daemon last granted it; 0: never */
 
 	/* The poll for the exit of mirrorlogctl. Another command makes its result obsolete. */

@@ -57,6 +57,7 @@ struct context {
 	struct disks *disks;
 	struct disk_io *disk_io;
 	struct change *change;
+	struct progress *progress;
 	struct pledge *pledge;
 	struct own_blocks *own_blocks; /* by leg */
 	struct heartbeat_writer *heartbeat;

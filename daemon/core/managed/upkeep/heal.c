@@ -9,6 +9,7 @@
 #include "daemon/core/managed/metadata/change.h"
 #include "daemon/core/managed/metadata/disks.h"
 #include "daemon/core/managed/metadata/nodes.h"
+#include "daemon/core/managed/metadata/progress.h"
 #include "daemon/core/managed/upkeep/claim.h"
 
 /* Each probe reads the start of all disks on all nodes. */
@@ -48,7 +49,7 @@ struct heal {
 	struct visibility *visibility;
 	struct machine state;
 	enum heal_method method;
-	uint64_t token, deadline_ns, headers_ticket;
+	uint64_t token, begun_ns, headers_ticket;
 	struct outage outages[LEGS];
 	unsigned leg;	       /* whose turn it is */
 	struct outage *outage; /* of that leg */
@@ -229,7 +230,7 @@ static bool start(struct heal *heal)
 					       : "leg %u is still out: replacing it with a spare",
 		   context_number(context, heal->leg));
 	heal->token = disks_token(context, FOR_HEAL);
-	heal->deadline_ns = context->host->now_ns + ATTEMPT_NS;
+	heal->begun_ns = context->host->now_ns;
 	effect = effect_add(&context->host->effects, EFFECT_HEAL, heal->token);
 	effect->heal.name = context->name;
 	effect->heal.leg = context_number(context, heal->leg);
@@ -243,7 +244,7 @@ static bool stop_if_needed(struct heal *heal)
 	const struct context *context = heal->context;
 
 	if (context_is_active(context) && context->host->quorate &&
-	    !context_is_due(context, heal->deadline_ns))
+	    !progress_has_timed_out(context, heal->begun_ns, ATTEMPT_NS))
 		return false;
 	(void)effect_add(&context->host->effects, EFFECT_HEAL_STOP, heal->token);
 	return move(heal, HEAL_STOPPING);

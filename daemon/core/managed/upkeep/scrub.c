@@ -10,6 +10,7 @@
 #include "common/memory.h"
 #include "daemon/core/managed/metadata/change.h"
 #include "daemon/core/managed/metadata/nodes.h"
+#include "daemon/core/managed/metadata/progress.h"
 #include "daemon/core/managed/upkeep/claim.h"
 #include "protocol/local/control.h"
 
@@ -39,7 +40,7 @@ struct scrub {
 	const struct context *context;
 	struct verify *verify;
 	struct machine state;
-	uint64_t command, deadline_ns;
+	uint64_t command, recording_ns;
 	bool repair;
 	uint64_t age_s;				  /* of a scheduled run; otherwise 0 */
 	uint64_t verified_regions, dirty_regions; /* when they last changed: */
@@ -48,7 +49,7 @@ struct scrub {
 	uint64_t damaged_bytes; /* known_flaws_find_damage() when the run began; UINT64_MAX: none */
 	leg_set_t compared;	/* the legs that have been in sync since the run began */
 
-	uint64_t cancel_command, cancel_deadline_ns;
+	uint64_t cancel_command, cancel_begun_ns;
 
 	struct verify_result last; /* of this daemon */
 	bool is_unrecorded;
@@ -168,7 +169,7 @@ static bool finish(struct scrub *scrub, enum verify_outcome outcome)
 	    .mismatched_regions = findings_count(&verify_findings(scrub->verify)->different),
 	    .unreadable_regions = findings_count(&verify_findings(scrub->verify)->unreadable)};
 	scrub->is_unrecorded = true;
-	scrub->deadline_ns = context->host->now_ns + PATIENCE_NS;
+	scrub->recording_ns = context->host->now_ns;
 	return move(scrub, SCRUB_RECORDING);
 }
 
@@ -237,7 +238,8 @@ static bool await_record(struct scrub *scrub)
 	const struct context *context = scrub->context;
 
 	if ((scrub->is_unrecorded || scrub_flaws_to_record(scrub) != NULL) &&
-	    claim_refusal(context) == NULL && !context_is_due(context, scrub->deadline_ns))
+	    claim_refusal(context) == NULL &&
+	    !progress_has_timed_out(context, scrub->recording_ns, PATIENCE_NS))
 		return false;
 	if (scrub->last.outcome == VERIFY_CANCELLED)
 		return end_with(scrub, -ECANCELED, CONTROL_CANCELLED, RESULT_CANCELLED);
@@ -358,12 +360,13 @@ static void note_progress(struct scrub *scrub)
 }
 
 /* A rate limit adds the pause after one window. */
-static bool is_overdue(const struct context *context, uint64_t due_ns)
+static bool is_overdue(const struct context *context, uint64_t since_ns, uint64_t timeout_ns)
 {
 	uint64_t rate = context->host->copying.rate_bytes;
 	uint64_t window_bytes = (uint64_t)context_window_regions(context) * context->superblock.region_bytes;
 
-	return context_is_due(context, due_ns + (rate == 0 ? 0 : window_bytes / rate * CORE_NS_PER_S));
+	return progress_has_timed_out(context, since_ns,
+				      timeout_ns + (rate == 0 ? 0 : window_bytes / rate * CORE_NS_PER_S));
 }
 
 static bool watch(struct scrub *scrub)
@@ -384,12 +387,11 @@ static bool watch(struct scrub *scrub)
 	if (is_cancelled(scrub))
 		return finish(scrub, VERIFY_CANCELLED);
 	note_progress(scrub);
-	scrub->has_stalled = is_overdue(context, scrub->verified_ns + STALL_NS);
+	scrub->has_stalled = is_overdue(context, scrub->verified_ns, STALL_NS);
 	if (scrub->has_stalled)
 		return finish(scrub, VERIFY_INTERRUPTED);
 	/* Regions that await a resync would raise a false alarm, and nobody watches a scheduled run. */
-	awaits_resync = scrub->dirty_regions > 0 &&
-			!is_overdue(context, scrub->resynced_ns + RESYNC_STALL_NS);
+	awaits_resync = scrub->dirty_regions > 0 && !is_overdue(context, scrub->resynced_ns, RESYNC_STALL_NS);
 	return verify_hold(scrub->verify,
 			   scrub->age_s != 0 && (context->host->copying.paused || awaits_resync));
 }
@@ -408,7 +410,7 @@ const char *scrub_cancel(struct scrub *scrub, uint64_t token)
 		return NULL;
 	}
 	scrub->cancel_command = token;
-	scrub->cancel_deadline_ns = context->host->now_ns + 2 * PATIENCE_NS;
+	scrub->cancel_begun_ns = context->host->now_ns;
 	return NULL;
 }
 
@@ -421,7 +423,8 @@ static bool await_cancellation(struct scrub *scrub)
 	if (!scrub_claims(scrub) && claim_other_node(context, TASK_VERIFY) == NODE_NONE &&
 	    (!context->host->quorate || replica_is_complete(&context->host->replica)))
 		effect_answer(&context->host->effects, &scrub->cancel_command, 0, "");
-	else if (!context_is_active(context) || context_is_due(context, scrub->cancel_deadline_ns))
+	else if (!context_is_active(context) ||
+		 progress_has_timed_out(context, scrub->cancel_begun_ns, 2 * PATIENCE_NS))
 		effect_answer(&context->host->effects, &scrub->cancel_command, -EAGAIN,
 			      "the verify has not ended in time. Next: mirrorlogctl status");
 	return !scrub_cancels(scrub);

@@ -5,6 +5,7 @@
 #include <stdlib.h>
 
 #include "common/memory.h"
+#include "daemon/core/managed/metadata/progress.h"
 #include "daemon/core/managed/upkeep/claim.h"
 
 #define TIMEOUT_NS	 (15 * CORE_NS_PER_S)
@@ -13,7 +14,7 @@
 struct settings {
 	const struct context *context;
 	uint64_t command; /* 0: none */
-	uint64_t deadline_ns;
+	uint64_t begun_ns;
 	struct settings_change change;
 	int32_t spares;
 };
@@ -69,7 +70,7 @@ const char *settings_start(struct settings *settings, const struct control_reque
 	if (settings->command != 0)
 		return "the settings are being changed already. Repeat the command";
 	settings->command = token;
-	settings->deadline_ns = settings->context->host->now_ns + TIMEOUT_NS;
+	settings->begun_ns = settings->context->host->now_ns;
 	settings->change = command->settings;
 	settings->spares = spares_after(settings->context, command->type);
 	return NULL;
@@ -101,7 +102,7 @@ bool settings_advance(struct settings *settings)
 	    upkeep_settings_are_equal(&wanted, &context->superblock.upkeep.settings))
 		effect_answer(&context->host->effects, &settings->command, 0, "");
 	else if (!context_is_active(context) || !all_nodes_know(context, &settings->change) ||
-		 context_is_due(context, settings->deadline_ns))
+		 progress_has_timed_out(context, settings->begun_ns, TIMEOUT_NS))
 		effect_answer(&context->host->effects, &settings->command, -EAGAIN,
 			      "the settings were not recorded in time. Next: mirrorlogctl status");
 	return settings->command == 0;

@@ -1,0 +1,79 @@
+/* SPDX-License-Identifier: GPL-2.0-or-later */
+#include "daemon/core/managed/metadata/progress.h"
+
+#include "daemon/core/managed/metadata/nodes.h"
+
+/* Shorter drains are not reported. */
+#define REPORT_NS CORE_NS_PER_S
+
+/*
+ * A leg change suspends several devices in turn, and the queue can fill again before each. If even more writes pass, they bypass
+ * whatever this node waits for, and must not keep the other nodes waiting for ever.
+ */
+#define REFILLS_MAX 8
+
+bool progress_is_credible(const struct context *context)
+{
+	const struct own_drain *drain = &context->progress->drain;
+
+	return drain->is_running && drain->passed <= REFILLS_MAX * drain->most_in_flight;
+}
+
+void progress_sample(const struct context *context, uint64_t now_ns, const struct io_queue_counters *writes,
+		     bool is_flowing)
+{
+	struct progress *progress = context->progress;
+	struct own_drain *drain = &progress->drain;
+
+	if (writes->in_flight > 0 && progress->last.in_flight > 0)
+		drain->passed += (uint32_t)(writes->requests - progress->last.requests);
+	if (writes->in_flight > drain->most_in_flight)
+		drain->most_in_flight = writes->in_flight;
+	progress->last = *writes;
+	if (is_flowing && progress_is_credible(context) && now_ns >= drain->begun_ns + REPORT_NS)
+		progress->count++;
+}
+
+void progress_advance(const struct context *context, bool helper_runs)
+{
+	struct progress *progress = context->progress;
+	uint64_t now_ns = context->host->now_ns;
+	bool drains = helper_runs || context->superblock.proposal.wanted;
+
+	if (drains != progress->drain.is_running ||
+	    !context_shares_epoch(context, progress->drain.generation))
+		progress->drain = (struct own_drain){.is_running = drains,
+						     .generation = context->superblock.generation,
+						     .begun_ns = now_ns};
+	/* A sample does not step the mirror, so its result would not be broadcast. */
+	if (drains && progress->last.in_flight > 0)
+		context_wake(context, now_ns + REPORT_NS);
+	NODE_FOREACH (node, nodes_using(context)) {
+		uint32_t count = context_report(context, node)->progress.count;
+
+		/* A new view resets the report to 0 until the node repeats it. */
+		if (count == 0 || count == progress->seen_counts[node - 1])
+			continue;
+		progress->seen_counts[node - 1] = count;
+		progress->seen_ns[node - 1] = now_ns;
+	}
+}
+
+struct record_progress progress_record(const struct context *context)
+{
+	return (struct record_progress){.mirror = context->id, .count = context->progress->count};
+}
+
+uint64_t progress_since_ns(const struct context *context, node_set_t nodes, uint64_t since_ns)
+{
+	NODE_FOREACH (node, nodes & nodes_members(context))
+		if (context->progress->seen_ns[node - 1] > since_ns)
+			since_ns = context->progress->seen_ns[node - 1];
+	return since_ns;
+}
+
+bool progress_has_timed_out(const struct context *context, uint64_t since_ns, uint64_t timeout_ns)
+{
+	return context_is_due(context,
+			      progress_since_ns(context, nodes_members(context), since_ns) + timeout_ns);
+}

@@ -1,0 +1,45 @@
+/* SPDX-License-Identifier: GPL-2.0-or-later */
+/*
+ * Timeouts that allow for a drain. Before a node can change its tables or vote, its kernel must complete the writes that it has
+ * queued, which can take minutes (hazard K24). The node broadcasts a counter that advances while they complete. A timeout that waits
+ * for the node then runs from its last progress.
+ */
+#ifndef DAEMON_CORE_MANAGED_METADATA_PROGRESS_H
+#define DAEMON_CORE_MANAGED_METADATA_PROGRESS_H
+
+#include "daemon/core/io_wait.h"
+#include "daemon/core/managed/metadata/context.h"
+
+/* Begins as zeroes. */
+struct progress {
+	uint32_t count; /* that this node broadcasts */
+	struct io_queue_counters last;
+	struct own_drain {
+		bool is_running;
+		uint64_t generation, begun_ns;
+		uint64_t passed, most_in_flight; /* writes since then */
+	} drain;
+	/* By node ID - 1. */
+	uint32_t seen_counts[SLOTS_MAX];
+	uint64_t seen_ns[SLOTS_MAX];
+};
+
+/* A sample of the mirror's writes. `is_flowing`: the legs work on a backlog (io_flow.h). */
+void progress_sample(const struct context *context, uint64_t now_ns, const struct io_queue_counters *writes,
+		     bool is_flowing);
+
+/* Notes the reports of all nodes, and whether this one drains. `helper_runs`: a table helper may be waiting for I/O. */
+void progress_advance(const struct context *context, bool helper_runs);
+
+/* This node drains, and the writes that complete may still be those that it waits for. */
+bool progress_is_credible(const struct context *context);
+
+struct record_progress progress_record(const struct context *context);
+
+/* The later of `since_ns` and the last progress of one of these nodes. */
+uint64_t progress_since_ns(const struct context *context, node_set_t nodes, uint64_t since_ns);
+
+/* True when `timeout_ns` have passed since then, and since the last progress of any node. Until then it arms the timer. */
+bool progress_has_timed_out(const struct context *context, uint64_t since_ns, uint64_t timeout_ns);
+
+#endif
