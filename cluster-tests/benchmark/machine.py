@@ -17,11 +17,12 @@ from umlcluster.sandbox import SetupError, command_run
 from .packages import Packages
 
 GUEST = pathlib.Path(__file__).resolve().parent / "guest"
-HOST_PROGRAMS = ["dmsetup", "corosync", "corosync-quorumtool", "dlm_controld", "dlm_tool", "mkfs.gfs2", "flock"]
+HOST_PROGRAMS = ["dmsetup", "corosync", "corosync-quorumtool", "dlm_controld", "dlm_tool", "mkfs.gfs2", "flock",
+                 "mkfs.ext4", "mkfs.xfs"]
 LOADED_AT_RUN_TIME = ["libcmap.so.4", "libdlm_lt.so.3", "libgcc_s.so.1"]
 LIBRARY_DIR = pathlib.Path("/lib/x86_64-linux-gnu")
 MODULES = ["crc32c_generic", "null_blk", "dm-mirror", "dm-log-userspace", "dm-delay", "dm-zero", "dm-flakey", "loop", "raid1",
-           "md-cluster", "gfs2"]
+           "md-cluster", "gfs2", "ext4", "xfs"]
 DIRECTORIES = "bin busybox modules dev proc sys run tmp mnt etc/corosync var/lib/corosync var/log".split()
 COUNTED_CLOCK = ["-accel", "tcg", "-icount", "shift=0,sleep=off", "-rtc", "clock=vm"]
 TWO_CPUS = ["-accel", "tcg,thread=multi", "-smp", "2"]  # QEMU cannot count the instructions of processors that run in parallel
@@ -60,6 +61,7 @@ def _fill(root: pathlib.Path, packages: Packages, build: pathlib.Path, group: st
     for script in [GUEST / "init", *GUEST.glob("*.sh")]:
         shutil.copy(script, root)
     shutil.copy(GUEST.parents[1] / "shortcut-hazards", root)
+    shutil.copy(GUEST.parents[1] / "buffered-writers", root)
     (root / "group").write_text(group, encoding="ascii")
 
 

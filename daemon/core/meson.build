@@ -1,8 +1,8 @@
 # SPDX-License-Identifier: GPL-2.0-or-later
 # In the order of the layers: each file calls only those above it in this list.
 core_sources = files(
-  'io_flow.c',
   'io_wait.c',
+  'io_flow.c',
   'widening.c',
   'writeback_size.c',
   'managed/effects.c',

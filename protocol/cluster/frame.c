@@ -316,14 +316,14 @@ static void read_drained(struct bytes_reader *reader, struct record *record)
 
 static void write_progress(struct bytes_writer *writer, const struct record *record)
 {
-	write_uuid(writer, &record->progress.mirror);
-	bytes_write_u32(writer, record->progress.count);
+	write_uuid(writer, &record->draining.mirror);
+	bytes_write_u32(writer, record->draining.count);
 }
 
 static void read_progress(struct bytes_reader *reader, struct record *record)
 {
-	read_uuid(reader, &record->progress.mirror);
-	record->progress.count = bytes_read_u32(reader);
+	read_uuid(reader, &record->draining.mirror);
+	record->draining.count = bytes_read_u32(reader);
 }
 
 /* A reader ignores the bytes that `read` leaves, so a later release can append fields. */

@@ -203,7 +203,7 @@ struct record {
 		struct record_ended ended;
 		struct record_reservation reservation;
 		struct record_drained drained;
-		struct record_progress progress;
+		struct record_progress draining;
 		uint16_t unsupported; /* the type number on the wire */
 	};
 };

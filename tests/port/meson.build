@@ -17,6 +17,7 @@ foreach name : [
     'table_files',
     'targets',
     'worker',
+    'writeback',
   ]
   test(name, executable('test_port_' + name, 'test_@0@.c'.format(name), dependencies: port_test_dep),
     suite: 'unit', protocol: 'exitcode', timeout: 120)

@@ -8,6 +8,7 @@ foreach name : [
     'activation_status',
     'admission',
     'advice',
+    'backlog',
     'bad_sectors',
     'ballots',
     'better_copy',

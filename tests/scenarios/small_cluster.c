@@ -108,6 +108,7 @@ struct small_cluster {
 	uint64_t stuck_token;	   /* of its plan */
 	node_id_t heartbeats_wait; /* the reads of that node */
 	node_id_t headers_wait, labels_wait, node_superblock_waits, node_writes_wait; /* of that node */
+	node_id_t node_tables_wait;
 	bool only_decision_waits;
 	node_id_t next_write_waits[LEGS]; /* of that node */
 	TAILQ_HEAD(event_queue, waiting_event)
@@ -638,7 +639,7 @@ static void tables_made(struct small_cluster *cluster, node_id_t node, const str
 	event->token = effect->token;
 	event->tables.error = error;
 	event->tables.text = text;
-	if (cluster->tables_wait)
+	if (cluster->tables_wait || cluster->node_tables_wait == node)
 		answer_later(cluster, &cluster->tables);
 }
 
@@ -1112,9 +1113,15 @@ void flushes_end(struct small_cluster *cluster)
 	run(cluster);
 }
 
+void tables_of_node_wait(struct small_cluster *cluster, node_id_t node)
+{
+	cluster->node_tables_wait = node;
+}
+
 void tables_wait(struct small_cluster *cluster, bool wait)
 {
 	cluster->tables_wait = wait;
+	cluster->node_tables_wait = NODE_NONE;
 	if (wait)
 		return;
 	TAILQ_CONCAT(&cluster->events, &cluster->tables, entry);

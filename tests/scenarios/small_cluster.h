@@ -240,6 +240,7 @@ void flush_fails(struct small_cluster *cluster, node_id_t node, unsigned leg);
 
 /* Helpers take long with their last step: the mirror has its new table, and no leg is suspended yet. */
 void tables_wait(struct small_cluster *cluster, bool wait);
+void tables_of_node_wait(struct small_cluster *cluster, node_id_t node);
 
 /* Searches for disks take long: each reads all disks of the host. */
 void searches_wait(struct small_cluster *cluster, bool wait);

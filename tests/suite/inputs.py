@@ -71,4 +71,5 @@ def uml_test(name: str, build: str) -> list[str]:
     text = "".join(sources[path] for path in modules)
     manuals = [page for page in Path("contrib/man").glob("*.[0-9]") if page.name in text]
     return [*programs(build), f"{build}/contrib", *INSTALLED, *UML_HARNESS, "cluster-tests/uml/run",
-            "cluster-tests/shortcut-hazards", *map(str, [*modules, *manuals]), *([PACKAGE] if "options.package" in text else [])]
+            "cluster-tests/shortcut-hazards", "cluster-tests/buffered-writers",
+            *map(str, [*modules, *manuals]), *([PACKAGE] if "options.package" in text else [])]

@@ -160,6 +160,8 @@ def table(jobs: int, scopes: set[str]) -> list[tuple[str, str, Group]]:
         ("rest", "qemu", Group("qemu-rest", FOREGROUND, image, lambda: qemu_tests(other_tests("qemu", QEMU_TESTS)))),
         ("rest", "qemu", single("bench", FOREGROUND, gcc, f"cluster-tests/bench --build={GCC} gfs2 hazards",
                                 [*UML_INPUTS, "cluster-tests/bench*", "cluster-tests/shortcut-hazards"])),
+        ("rest", "qemu", single("buffered-writers", FOREGROUND, gcc, f"cluster-tests/bench --build={GCC} buffered_writers",
+                                [*UML_INPUTS, "cluster-tests/bench*", "cluster-tests/buffered-writers"])),
 
         ("default", "build", single("build-sanitize", BUILD, [], f"tests/suite/compile sanitize {jobs}")),
         ("default", "package", single("build-package", BUILD, [], f"tests/suite/compile package {jobs}")),

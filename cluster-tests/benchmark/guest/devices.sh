@@ -7,6 +7,7 @@ HEAD_MIB=1024
 SUBJECTS=$(cat /subjects)
 MIRRORS=${SUBJECTS#disk}
 LEGS="a b"
+ALL_DISKS= # further settings of null_disk
 
 # For the groups that compare the two mirrors outside their healthy, warmed-up state.
 use_slow_disks() {
@@ -25,7 +26,7 @@ null_disk() {
 	mkdir "$directory"
 	echo "$2" >"$directory/size"
 	shift 2
-	for setting in irqmode=2 "completion_nsec=$LATENCY_NS" hw_queue_depth=256 "$@" power=1; do
+	for setting in irqmode=2 "completion_nsec=$LATENCY_NS" hw_queue_depth=256 $ALL_DISKS "$@" power=1; do
 		echo "${setting#*=}" >"$directory/${setting%=*}"
 	done
 	echo none >"/sys/block/${directory##*/}/queue/scheduler"

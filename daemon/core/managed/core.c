@@ -269,7 +269,7 @@ static const struct uuid *record_mirror(const struct record *record)
 	case RECORD_ENDED: return &record->ended.mirror;
 	case RECORD_RESERVATION: return &record->reservation.mirror;
 	case RECORD_DRAINED: return &record->drained.mirror;
-	case RECORD_PROGRESS: return &record->progress.mirror;
+	case RECORD_PROGRESS: return &record->draining.mirror;
 	case RECORD_MARKS:
 	case RECORD_RESYNC: return &record->regions.mirror;
 	default: return NULL;

@@ -218,7 +218,7 @@ static void apply_progress(struct replica *replica, node_id_t sender, const stru
 	struct report *mirror = report_of(replica, sender, &report->mirror);
 
 	if (mirror != NULL)
-		mirror->progress = *report;
+		mirror->draining = *report;
 }
 
 static void apply_upkeep(struct replica *replica, node_id_t sender, const struct record_upkeep *report)
@@ -331,7 +331,7 @@ void replica_apply(struct replica *replica, node_id_t sender, const struct recor
 	case RECORD_ENDED: apply_ended(replica, sender, &record->ended); break;
 	case RECORD_RESERVATION: apply_reservation(replica, sender, &record->reservation); break;
 	case RECORD_DRAINED: apply_drained(replica, sender, &record->drained); break;
-	case RECORD_PROGRESS: apply_progress(replica, sender, &record->progress); break;
+	case RECORD_PROGRESS: apply_progress(replica, sender, &record->draining); break;
 	case RECORD_UNSUPPORTED: node->unsupported = true; break;
 	case RECORD_END: break;
 	}

@@ -160,12 +160,12 @@ static bool survivor_matches(const struct record *record, const struct report *r
 
 static void build_progress(const struct mirror *mirror, struct record *record)
 {
-	record->progress = progress_record(mirror_context(mirror));
+	record->draining = progress_record(mirror_context(mirror));
 }
 
 static bool progress_matches(const struct record *record, const struct report *report)
 {
-	return record->progress.count == report->progress.count;
+	return record->draining.count == report->draining.count;
 }
 
 enum section {

@@ -49,7 +49,7 @@ void progress_advance(const struct context *context, bool helper_runs)
 	if (drains && progress->last.in_flight > 0)
 		context_wake(context, now_ns + REPORT_NS);
 	NODE_FOREACH (node, nodes_using(context)) {
-		uint32_t count = context_report(context, node)->progress.count;
+		uint32_t count = context_report(context, node)->draining.count;
 
 		/* A new view resets the report to 0 until the node repeats it. */
 		if (count == 0 || count == progress->seen_counts[node - 1])

@@ -1,0 +1,240 @@
+/* SPDX-License-Identifier: GPL-2.0-or-later */
+/* The writeback limits, on a tmpfs in place of sysfs. cluster-tests/buffered-writers checks their effect on real kernels. */
+#include "tests/port/port_test.h"
+
+#include <errno.h>
+#include <sched.h>
+#include <stdio.h>
+#include <sys/mount.h>
+#include <sys/stat.h>
+#include <unistd.h>
+
+#include "daemon/core/writeback_size.h"
+#include "daemon/port/disk/writeback_limits.h"
+#include "daemon/port/system/sysfs.h"
+
+#define BLOCK	      "/sys/dev/block"
+#define MIB	      (UINT64_C(1) << 20)
+#define UNLIMITED     1000000
+#define THRESHOLD_MIB 1000
+#define INITIAL_MIB   (WRITEBACK_INITIAL_BYTES / MIB)
+
+enum { DISK = 1, MIRROR, VOLUME, NESTED }; /* minor numbers, each on top of the previous one */
+
+static struct writeback_limits limits;
+static dev_t mirror;
+
+static const char *path_of(unsigned device, const char *name)
+{
+	static char path[128];
+
+	(void)snprintf(path, sizeof(path), BLOCK "/0:%u/%s", device, name);
+	return path;
+}
+
+static void put_text(unsigned device, const char *name, const char *text)
+{
+	FILE *file = fopen(path_of(device, name), "we");
+
+	assert_non_null(file);
+	(void)fputs(text, file);
+	assert_int_equal(fclose(file), 0);
+}
+
+static void put(unsigned device, const char *name, uint64_t number)
+{
+	put_text(device, name, "");
+	assert_int_equal(sysfs_write_number(device, name, number), 0);
+}
+
+static uint64_t get(unsigned device, const char *name)
+{
+	uint64_t number;
+
+	assert_true(sysfs_read_number(device, name, &number));
+	return number;
+}
+
+/* Also derives max_bytes from the ratio, as the kernel does. */
+static uint64_t limit_mib(unsigned device)
+{
+	put(device, "bdi/max_bytes", get(device, "bdi/max_ratio_fine") * THRESHOLD_MIB * MIB / UNLIMITED);
+	return get(device, "bdi/max_bytes") / MIB;
+}
+
+static void set_limit(unsigned device, uint64_t mib, bool is_strict)
+{
+	put(device, "bdi/max_ratio_fine", mib * UNLIMITED / THRESHOLD_MIB);
+	put(device, "bdi/max_bytes", mib * MIB);
+	put(device, "bdi/strict_limit", is_strict);
+}
+
+static void assert_limit(unsigned device, uint64_t mib, bool is_strict)
+{
+	assert_int_equal(limit_mib(device), mib);
+	assert_int_equal(get(device, "bdi/strict_limit"), is_strict);
+}
+
+static void put_number_of(unsigned other, unsigned device, const char *name)
+{
+	char text[16];
+
+	(void)snprintf(text, sizeof(text), "0:%u", other);
+	put_text(device, name, text);
+}
+
+static void device_appears(unsigned device)
+{
+	static const char *const directories[] = {"",		"bdi",	   "slaves",
+						  "slaves/one", "holders", "holders/one"};
+	static unsigned diskseq;
+
+	for (size_t i = 0; i < sizeof(directories) / sizeof(directories[0]); i++)
+		(void)mkdir(path_of(device, directories[i]), 0700);
+	put_number_of(device, device, "dev");
+	put(device, "diskseq", ++diskseq);
+	put(device, "bdi/max_ratio", 100);
+	put(device, "bdi/min_ratio_fine", 0);
+	put_text(device, "stat", "0 0 0 0 0 0 0 0 0 0 0 0 0 0 0");
+	set_limit(device, THRESHOLD_MIB, false);
+	if (device == DISK)
+		return;
+	put_number_of(device - 1, device, "slaves/one/dev");
+	put_number_of(device, device - 1, "holders/one/dev");
+}
+
+static bool is_mirror(void *context, dev_t device)
+{
+	(void)context;
+	return device == mirror;
+}
+
+static void daemon_starts(void)
+{
+	writeback_limits_fini(&limits);
+	limits = (struct writeback_limits){.run_dir = BLOCK, .is_mirror_fn = is_mirror};
+	writeback_limits_examine_all(&limits);
+}
+
+static void writes_200_mib_in_a_second(unsigned device)
+{
+	(void)limit_mib(device);
+	put_text(device, "stat", "0 0 0 0 200 0 409600 1000 0 0 0 0 0 0 0");
+	writeback_limits_adapt(&limits, 1000);
+}
+
+static int setup(void **state)
+{
+	(void)state;
+	if (mount("none", BLOCK, "tmpfs", 0, NULL) != 0)
+		return -1;
+	mirror = MIRROR;
+	for (unsigned device = DISK; device <= VOLUME; device++)
+		device_appears(device);
+	return 0;
+}
+
+#define TEST(name) cmocka_unit_test_setup(name, setup)
+
+static void devices_are_limited_while_they_lie_on_a_mirror(void **state)
+{
+	(void)state;
+	daemon_starts();
+	device_appears(NESTED);
+	writeback_limits_examine(&limits, NESTED);
+	assert_limit(DISK, THRESHOLD_MIB, false);
+	for (unsigned device = MIRROR; device <= NESTED; device++)
+		assert_limit(device, INITIAL_MIB, true);
+	put_number_of(DISK, VOLUME, "slaves/one/dev");
+	writeback_limits_examine(&limits, VOLUME);
+	assert_limit(VOLUME, THRESHOLD_MIB, false);
+	assert_limit(NESTED, THRESHOLD_MIB, false);
+}
+
+static void next_daemon_adapts_or_clears_the_limit(void **state)
+{
+	(void)state;
+	daemon_starts();
+	assert_limit(VOLUME, INITIAL_MIB, true);
+	daemon_starts();
+	writes_200_mib_in_a_second(VOLUME);
+	assert_limit(VOLUME, 200, true);
+	mirror = 0;
+	daemon_starts();
+	assert_limit(VOLUME, THRESHOLD_MIB, false);
+}
+
+static void settings_of_the_administrator_stay(void **state)
+{
+	(void)state;
+	set_limit(MIRROR, 70, false);
+	daemon_starts();
+	assert_limit(VOLUME, INITIAL_MIB, true);
+	set_limit(VOLUME, THRESHOLD_MIB, false);
+	writes_200_mib_in_a_second(VOLUME);
+	daemon_starts();
+	assert_limit(VOLUME, THRESHOLD_MIB, false);
+	mirror = 0;
+	daemon_starts();
+	assert_limit(MIRROR, 70, false);
+	assert_int_equal(limits.error, 0);
+}
+
+static void new_device_with_an_old_number_is_limited(void **state)
+{
+	(void)state;
+	daemon_starts();
+	device_appears(VOLUME);
+	writeback_limits_examine(&limits, VOLUME);
+	assert_limit(VOLUME, INITIAL_MIB, true);
+}
+
+static void kernel_without_strict_limits_is_left_alone(void **state)
+{
+	(void)state;
+	assert_int_equal(unlink(path_of(MIRROR, "bdi/strict_limit")), 0);
+	daemon_starts();
+	assert_int_equal(limits.error, -EOPNOTSUPP);
+	assert_int_equal(get(MIRROR, "bdi/max_ratio"), 100);
+}
+
+/* A writer keeps the queue full for that long, on disks with a latency of 10 ms. */
+static uint64_t limit_after(uint64_t limit_bytes, unsigned seconds, uint64_t disk_rate)
+{
+	struct write_totals totals = {UINT32_MAX, UINT32_MAX, UINT32_MAX};
+
+	for (; seconds > 0; seconds--) {
+		struct write_totals before = totals;
+		uint64_t bytes = disk_rate < limit_bytes * 100 ? disk_rate : limit_bytes * 100;
+
+		totals.requests += (uint32_t)(bytes / MIB);
+		totals.sectors += (uint32_t)(bytes / 512);
+		totals.total_ms += bytes == 0 ? 0 : (uint32_t)(limit_bytes * 1000 / MIB);
+		limit_bytes = writeback_next_bytes(limit_bytes, before, totals, 1000);
+	}
+	return limit_bytes;
+}
+
+static void limit_follows_the_speed_of_the_disks(void **state)
+{
+	(void)state;
+	assert_int_equal(limit_after(WRITEBACK_INITIAL_BYTES, 2, 5000 * MIB), 5000 * MIB);
+	assert_int_equal(limit_after(5000 * MIB, 15, 2 * MIB), 2 * MIB);
+	assert_int_equal(limit_after(5000 * MIB, 300, 0), WRITEBACK_INITIAL_BYTES);
+}
+
+int main(void)
+{
+	const struct CMUnitTest tests[] = {
+	    TEST(devices_are_limited_while_they_lie_on_a_mirror),
+	    TEST(next_daemon_adapts_or_clears_the_limit),
+	    TEST(settings_of_the_administrator_stay),
+	    TEST(new_device_with_an_old_number_is_limited),
+	    TEST(kernel_without_strict_limits_is_left_alone),
+	    TEST(limit_follows_the_speed_of_the_disks),
+	};
+
+	if (unshare(CLONE_NEWNS) != 0 || mount(NULL, "/", NULL, MS_REC | MS_PRIVATE, NULL) != 0)
+		return EXIT_SKIPPED;
+	return cmocka_run_group_tests(tests, NULL, NULL);
+}
