@@ -145,8 +145,11 @@ static void devices_are_limited_while_they_lie_on_a_mirror(void **state)
 	assert_limit(DISK, THRESHOLD_MIB, false);
 	for (unsigned device = MIRROR; device <= NESTED; device++)
 		assert_limit(device, INITIAL_MIB, true);
-	put_number_of(DISK, VOLUME, "slaves/one/dev");
+	/* The uevent of a reload precedes the end of the old table. */
 	writeback_limits_examine(&limits, VOLUME);
+	put_number_of(DISK, VOLUME, "slaves/one/dev");
+	writeback_limits_adapt(&limits, 1000);
+	writeback_limits_adapt(&limits, 1000);
 	assert_limit(VOLUME, THRESHOLD_MIB, false);
 	assert_limit(NESTED, THRESHOLD_MIB, false);
 }

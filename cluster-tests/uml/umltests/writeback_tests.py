@@ -10,11 +10,13 @@ SCRIPT = pathlib.Path(__file__).resolve().parents[2] / "buffered-writers"
 
 # Four requests of 128 KiB in 50 ms.
 SLOW_DISKS = f"""modprobe -d {MODULE_ROOT} -a sd_mod dm-flakey gfs2
-modprobe -d {MODULE_ROOT} scsi_debug dev_size_mb=320 add_host=3 per_host_store=1 ndelay=50000000 max_queue=4
+modprobe -d {MODULE_ROOT} scsi_debug dev_size_mb=320 add_host=3 per_host_store=1 ndelay=50000000
 for disk in sda sdb sdc; do
     timeout 30 sh -c "until [ -e /sys/block/$disk/queue/scheduler ]; do sleep 0.2; done"
     echo none >/sys/block/$disk/queue/scheduler
     echo 128 >/sys/block/$disk/queue/max_sectors_kb
+    echo 4 >/sys/block/$disk/device/queue_depth
+    echo 4 >/sys/block/$disk/queue/nr_requests
 done
 """
 

@@ -14,6 +14,7 @@ struct limited_device {
 	dev_t number;
 	uint64_t diskseq, limit_bytes;
 	struct write_totals totals;
+	unsigned recheck_periods; /* counts down, and at 1 it is examined again; 0: it is not */
 };
 
 static struct limited_device *find(const struct writeback_limits *limits, dev_t number)
@@ -119,9 +120,31 @@ static void examine(void *context, dev_t number)
 	limits->depth--;
 }
 
+/* Device-mapper sends its uevent while the old table still holds its devices. */
 void writeback_limits_examine(struct writeback_limits *limits, dev_t device)
 {
+	struct limited_device *known = find(limits, device);
+
+	if (known != NULL)
+		known->recheck_periods = 3;
 	examine(limits, device);
+}
+
+static void recheck_changed(struct writeback_limits *limits)
+{
+	struct limited_device *device;
+
+	LIST_FOREACH (device, &limits->devices, entry)
+		device->recheck_periods -= device->recheck_periods > 1;
+	for (device = LIST_FIRST(&limits->devices); device != NULL;) {
+		if (device->recheck_periods != 1) {
+			device = LIST_NEXT(device, entry);
+			continue;
+		}
+		device->recheck_periods = 0;
+		examine(limits, device->number); /* may remove any entry */
+		device = LIST_FIRST(&limits->devices);
+	}
 }
 
 static void examine_if_mirror(void *context, dev_t number)
@@ -145,6 +168,7 @@ void writeback_limits_adapt(struct writeback_limits *limits, uint64_t period_ms)
 {
 	struct limited_device *device;
 
+	recheck_changed(limits);
 	LIST_FOREACH (device, &limits->devices, entry) {
 		struct write_totals before = device->totals;
 		uint64_t bytes;
