@@ -259,9 +259,10 @@ group_two_cpus() {
 # A test, for which this machine provides the second kernel.
 group_hazards() {
 	daemon_stop
-	null_disk first 48 memory_backed=1 cache_size=8
-	null_disk second 48 memory_backed=1 cache_size=8
-	sh /shortcut-hazards /dev/first /dev/second
+	null_disk first 12 memory_backed=1 cache_size=8
+	null_disk second 12 memory_backed=1 cache_size=8
+	null_disk third 12 memory_backed=1 cache_size=8
+	sh /shortcut-hazards /dev/first /dev/second /dev/third
 }
 
 kernel_requests() {

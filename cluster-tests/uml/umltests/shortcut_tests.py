@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: GPL-2.0-or-later
-"""Writes that bypass the daemon (hazards W1 to W5)."""
+"""Writes that bypass the daemon (hazards W1 to W7)."""
 
 import pathlib
 
@@ -7,7 +7,8 @@ from umlcluster import checks
 from umlcluster.busy import Busy
 from umlcluster.cluster import on_each
 from umlcluster.guest import BUILD, SHARE
-from umlcluster.lab import test, wait_until
+from umlcluster.lab import Lab, test, wait_until
+from umlcluster.node import Node
 
 from .leg_tests import device_sysfs
 
@@ -25,14 +26,39 @@ def routed_regions(busy, node):
     return busy.daemons[node].mirror_status("data")["own_routed_regions"]
 
 
+def degraded_routed_writes(node: Node) -> int:
+    """How many writes NAME:direct has completed, if it leads to a single leg."""
+    lines = node.shell("dmsetup status --noflush data:direct && "
+                       "cat /sys/block/$(dmsetup info -c --noheadings -o blkdevname data:direct)/stat || true").splitlines()
+    return int(lines[1].split()[4]) if len(lines) == 2 and " striped " in lines[0] else 0
+
+
+def degraded_route_wait(nodes: list[Node]) -> None:
+    """Waits until each node has routed further writes to a mirror with a single member leg."""
+    counts = {node: degraded_routed_writes(node) for node in nodes}
+    for node in nodes:
+        wait_until(f"{node.name} routes writes while a leg is out",
+                   lambda node=node: degraded_routed_writes(node) not in (0, counts[node]), poll_seconds=0.5)
+
+
+def run_hazards(lab: Lab, layouts: str) -> None:
+    cluster = lab.cluster(1, corosync=False, leg_mib=12)
+    node = cluster.nodes[0]
+    node.file_put(HAZARDS.name, HAZARDS.read_text(encoding="utf-8"))
+    disks = " ".join(cluster.disk_number(name) for name in ("leg0", "leg1", "spare"))
+    node.shell(f"PATH={BUILD}:$PATH sh {SHARE}/{HAZARDS.name} {disks} {layouts} >&2", seconds=600)
+
+
 @test
 def shortcut_hazards(lab):
     """Routed writes need no daemon. A resume, a failed flush, a failed write and a new daemon leave the legs equal."""
-    cluster = lab.cluster(1, corosync=False, leg_mib=48)
-    node = cluster.nodes[0]
-    node.file_put(HAZARDS.name, HAZARDS.read_text(encoding="utf-8"))
-    disks = " ".join(cluster.disk_number(name) for name in ("leg0", "leg1"))
-    node.shell(f"PATH={BUILD}:$PATH sh {SHARE}/{HAZARDS.name} {disks} >&2", seconds=300)
+    run_hazards(lab, "two_of_two")
+
+
+@test
+def shortcut_hazards_degraded(lab: Lab) -> None:
+    """The same with one leg of two, and with two of three. The other leg returns after each hazard."""
+    run_hazards(lab, "one_of_two two_of_three")
 
 
 @test
