@@ -32,7 +32,7 @@ class Busy:
     cluster_arguments = {}  # for subclasses
 
     def __init__(self, lab, node_count=3, token_ms=3000, fencing="none", daemon_options=(), copied=True, leg_mib=32,
-                 think_ms=40, **arguments):  # fmt: skip
+                 think_ms=40, create_options=(), **arguments):  # fmt: skip
         """copied: begin when both legs are good. think_ms: between two writes, so that there is time for all else.
         arguments: for Mirror()."""
         self.lab = lab
@@ -45,7 +45,7 @@ class Busy:
                                      options=[*daemon_options, *lab.options.daemon_option])  # fmt: skip
         self.mirror = Mirror(self.cluster, **arguments)
         self.mirror.disks_scramble(lab.options.seed)
-        self.mirror.create(self.nodes[0])
+        self.mirror.create(self.nodes[0], *create_options)
         self.mirror.activate(*self.nodes)
         if copied:
             self.good_wait()

@@ -24,7 +24,7 @@ class Mirror:
     leg_delay_ms: writes to leg 1 take that long, so that the legs of a dead node do differ.
     disk_share: how much of each disk there is until disks_grow().
     write_cache: what the kernel believes of leg0 and leg1; the spare disk always has one.
-    first_legs: the disks with which it is created."""
+    first_legs: the disks with which it is created; None for a missing leg."""
 
     def __init__(self, cluster, name="data", region_kib=128, leg_delay_ms=0, slices_per_node=1, disk_share=1,
                  write_cache=True, first_legs=("leg0", "leg1")):  # fmt: skip
@@ -98,8 +98,8 @@ class Mirror:
             for disk in self.cluster.disk_names:
                 self.disk_mend(node, disk)
 
-    def grow(self, node):
-        said = self.tell(node, "grow", self.name)
+    def grow(self, node, *options):
+        said = self.tell(node, "grow", self.name, *options)
         self._label = None
         return said
 
@@ -145,7 +145,7 @@ class Mirror:
 
     def create(self, node, *options):
         on_each(self.disks_create, self.cluster.nodes)
-        legs = [word for disk in self.first_legs for word in ("--leg", self.disk_device(disk))]
+        legs = [word for disk in self.first_legs for word in ("--leg", self.disk_device(disk) if disk else "missing")]
         return self.tell(node, "create", self.name, *legs, "--region-size", f"{self.region_kib}K", *options)
 
     def activate(self, *nodes, seconds=90):
