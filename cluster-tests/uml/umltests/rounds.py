@@ -3,20 +3,30 @@
 
 import signal
 import time
+from collections.abc import Callable
 
 from umlcluster import checks
 from umlcluster.busy import Busy
 from umlcluster.cluster import on_each
+from umlcluster.lab import Lab
 
 from .leg_tests import disk_fails, site_fails
-from .shortcut_tests import write_counts
+from .shortcut_tests import degraded_route_wait, degraded_routed_writes, write_counts
 from .start_tests import GOES_OUT, RETURNS, power_cut_at
 
-# For the next cluster, one of each.
+# Each cluster draws a delay. The clusters of a run take the options in turn, so that every other one routes its writes.
 LEG_DELAYS_MS = (0, 20)
-OPTIONS = ((), (), ("--linger-regions=1",), ("--linger-regions=20", "--copy-window=1M"))
+OPTIONS = ((), ("--linger-regions=1",), (), ("--linger-regions=20", "--copy-window=1M"))
 BUSY_THINK_MS, LIMITED_THINK_MS = 5, 40  # only busy writers are routed, and --linger-regions limits the route
 HANG_SECONDS = 8  # below the 15 s after which a kernel complains
+
+
+class RoundCluster(Busy):
+    def __init__(self, lab: Lab) -> None:
+        options = OPTIONS[lab.options.seed // ROUNDS_PER_CLUSTER % len(OPTIONS)]
+        self.routes = not options
+        super().__init__(lab, token_ms=1500, leg_delay_ms=lab.chance.choice(LEG_DELAYS_MS), daemon_options=options,
+                         think_ms=BUSY_THINK_MS if self.routes else LIMITED_THINK_MS)
 
 
 def some(busy, least=1, spare=0):
@@ -140,8 +150,16 @@ def leg_choose(busy):
     return leg, busy.mirror.leg_disks()[leg]
 
 
+def route_degraded(busy: RoundCluster) -> None:
+    if busy.routes:
+        degraded_route_wait(busy.alive)
+        busy.lab.note(f"{sum(map(degraded_routed_writes, busy.alive))} writes routed while degraded")
+
+
 def leg_return(busy, leg):
-    """The same disk, or the third one."""
+    """The same disk, or the third one. Mostly under routed writes, and otherwise at once."""
+    if busy.lab.chance.random() < 0.75:
+        route_degraded(busy)
     by = some(busy)[0]
     if perhaps(busy):
         busy.mirror.tell(by, "re-add", "data", str(leg))
@@ -203,14 +221,36 @@ def power_cut_while_leg_returns(busy):
     leg, disk = leg_choose(busy)
     step, reached = busy.lab.chance.choice(list(RETURNS.items()))
     busy.mirror.tell(some(busy)[0], "fail", "data", str(leg))
+    route_degraded(busy)
     power_cut_at(busy, step, reached, leg, "re-add", "data", str(leg))
     return disk
+
+
+def while_degraded(busy: RoundCluster, *faults: Callable[[Busy], str]) -> str:
+    """One of these faults, while a leg is out."""
+    (leg, disk), fault = leg_choose(busy), busy.lab.chance.choice(faults)
+    busy.mirror.tell(some(busy)[0], "fail", "data", str(leg))
+    route_degraded(busy)
+    busy.lab.note(f"{fault.__name__} without {disk}")
+    busy.lab.note(fault(busy))
+    for daemon in busy.daemons.values():
+        daemon.ready_wait()
+    busy.mirror.activate(*busy.nodes)  # it returns when a new daemon has taken over
+    return leg_return(busy, leg)
+
+
+def crash_while_degraded(busy: RoundCluster) -> str:
+    return while_degraded(busy, all_nodes_killed, daemons_and_node_killed)
+
+
+def interruption_while_degraded(busy: RoundCluster) -> str:
+    return while_degraded(busy, daemons_killed, daemon_killed_again_and_again, network_split, corosync_killed)
 
 
 FAULTS = (
     nodes_killed, all_nodes_killed, node_stands_still, network_split, corosync_killed, daemons_killed,
     daemon_killed_again_and_again, daemons_and_node_killed, deactivated, leg_fails, leg_hangs, leg_taken_out, site_lost,
-    power_cut_while_leg_goes_out, power_cut_while_leg_returns,
+    power_cut_while_leg_goes_out, power_cut_while_leg_returns, crash_while_degraded, interruption_while_degraded,
 )  # fmt: skip
 ROUNDS_PER_CLUSTER = len(FAULTS)
 
@@ -224,11 +264,6 @@ class Rounds:
         self._faults = []
         self._writes = {}
 
-    def _start(self):
-        delay_ms, options = self.lab.chance.choice(LEG_DELAYS_MS), self.lab.chance.choice(OPTIONS)
-        return Busy(self.lab, token_ms=1500, leg_delay_ms=delay_ms, daemon_options=options,
-                    think_ms=LIMITED_THINK_MS if options else BUSY_THINK_MS)
-
     def _note_routed_writes(self, busy):
         """Since the last round. A node's count begins again when it activates the mirror."""
         routed = logged = 0
@@ -240,7 +275,7 @@ class Rounds:
         self.lab.note(f"{routed} of {routed + logged} writes routed")
 
     def next(self):
-        busy = self._busy = self._busy or self._start()
+        busy = self._busy = self._busy or RoundCluster(self.lab)
         self._faults = self._faults or self.lab.chance.sample(FAULTS, len(FAULTS))
         fault = self._faults.pop()
         self.lab.note(fault.__name__)
