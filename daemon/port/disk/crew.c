@@ -17,6 +17,9 @@
 /* A surplus thread ends after this time without a job. Starting one costs far less than the disk request that it serves. */
 #define IDLE_NS (50 * NS_PER_MS)
 
+/* After a batch the threads stay for longer, because the next window of a copy needs them all again. */
+#define BATCH_IDLE_NS (400 * NS_PER_MS)
+
 STAILQ_HEAD(job_list, job);
 
 struct crew {
@@ -29,6 +32,7 @@ struct crew {
 	unsigned users;	  /* the owner, and all threads; the last one frees the crew */
 	unsigned waiting; /* threads without a job, including those that are starting */
 	bool stopping;
+	atomic_uint_fast64_t batch_ns; /* when the last batch began; needs no lock */
 };
 
 /* Call it under the lock, which is given back. */
@@ -49,7 +53,9 @@ static void crew_leave(struct crew *crew)
 /* Call it under the lock. Returns NULL when the thread has to end. */
 static struct job *next_job(struct crew *crew)
 {
-	struct timespec end = clock_deadline(CLOCK_MONOTONIC, IDLE_NS);
+	uint64_t batch_ns = atomic_load(&crew->batch_ns);
+	bool follows_batch = batch_ns != 0 && clock_ns(CLOCK_MONOTONIC) < batch_ns + BATCH_IDLE_NS;
+	struct timespec end = clock_deadline(CLOCK_MONOTONIC, follows_batch ? BATCH_IDLE_NS : IDLE_NS);
 	bool is_idle = false;
 	struct job *job;
 
@@ -228,6 +234,8 @@ void crew_run_batch(struct crew *crew, void (*run_fn)(void *context, unsigned in
 	struct batch_job jobs[CREW_BATCH_THREADS - 1];
 	unsigned submitted = 0, running = 0;
 
+	if (count > 1)
+		atomic_store(&crew->batch_ns, clock_ns(CLOCK_MONOTONIC));
 	sem_init(&batch.helped, 0, 0);
 	for (; submitted + 1 < count && submitted + 1 < CREW_BATCH_THREADS; submitted++) {
 		jobs[submitted] = (struct batch_job){.job.run_fn = batch_help, .batch = &batch};

@@ -6,6 +6,7 @@
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
+#include <sys/mman.h>
 #include <sys/random.h>
 #include <unistd.h>
 
@@ -106,21 +107,36 @@ static void request_give(struct disk_set *set, struct request *request)
 		STAILQ_INSERT_HEAD(&set->idle, &request->job, entry);
 }
 
-/* A copy inherits the buffer of the previous one, because faulting in its pages costs more than copying a window. */
+/* Each fork of a table helper would write-protect the pages, and the copy would fault on all of them again. */
+static uint8_t *copy_buffer_new(void)
+{
+	void *buffer = mmap(NULL, COPY_BUFFER_BYTES, PROT_READ | PROT_WRITE, MAP_PRIVATE | MAP_ANONYMOUS, -1,
+			    0);
+
+	if (buffer == MAP_FAILED)
+		abort(); /* as port_alloc() */
+	(void)madvise(buffer, COPY_BUFFER_BYTES, MADV_DONTFORK);
+	return buffer;
+}
+
+static void copy_buffer_free(uint8_t *buffer)
+{
+	if (buffer != NULL)
+		(void)munmap(buffer, COPY_BUFFER_BYTES);
+}
+
+/* A copy inherits the buffer of the previous one, because faulting in its pages can cost more than copying a window. */
 static uint8_t *copy_buffer_take(struct disks *disks)
 {
-	uint8_t *buffer = disks->spare_buffer != NULL ? disks->spare_buffer
-						      : block_device_buffer(COPY_BUFFER_BYTES);
+	uint8_t *buffer = disks->spare_buffer != NULL ? disks->spare_buffer : copy_buffer_new();
 
-	if (buffer == NULL)
-		abort(); /* as port_alloc() */
 	disks->spare_buffer = NULL;
 	return buffer;
 }
 
 static void spare_buffer_replace(struct disks *disks, uint8_t *buffer)
 {
-	free(disks->spare_buffer);
+	copy_buffer_free(disks->spare_buffer);
 	disks->spare_buffer = buffer;
 	disks->spare_since_ns = clock_ns(CLOCK_MONOTONIC);
 }
@@ -519,7 +535,7 @@ static void job_discard(struct job *job)
 	const struct request *request = (struct request *)job;
 
 	if (job->finish_fn == request_done && request->type == EFFECT_COPY)
-		free(request->copy.buffer);
+		copy_buffer_free(request->copy.buffer);
 	if (job->finish_fn == request_done || job->finish_fn == idle_check_done)
 		free(job);
 }
@@ -546,6 +562,6 @@ void disks_close(struct disks *disks)
 	worker_hub_close(disks->hub, job_discard);
 	search_free_all(disks);
 	disk_free_all(disks);
-	free(disks->spare_buffer);
+	copy_buffer_free(disks->spare_buffer);
 	free(disks);
 }
