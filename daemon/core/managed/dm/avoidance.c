@@ -3,52 +3,83 @@
 
 #define AVOID_NS (2 * CORE_NS_PER_S) /* a zone stays out of the route for this long after a yield request */
 
-static uint64_t zone_regions(const struct avoidance *avoidance)
+/* At first a zone reaches that many requests ahead, but at most that part of the mirror. */
+#define FIRST_REQUESTS 256
+#define FIRST_SHARE    32
+
+/* The reach doubles if the zone has to move sooner than this, up to that part of the mirror. */
+#define STAY_NS	  CORE_NS_PER_S
+#define MAX_SHARE 8
+
+static uint32_t at_most(uint64_t regions, uint64_t limit)
 {
-	return (context_regions(avoidance->context) + AVOIDANCE_ZONES - 1) / AVOIDANCE_ZONES;
+	return (uint32_t)(regions < limit ? regions : limit);
 }
 
-static bool is_avoided(const struct avoidance *avoidance, uint64_t zone)
+static struct window extended(const struct context *context, struct window request, uint64_t reach)
 {
-	return zone < AVOIDANCE_ZONES && avoidance->context->host->now_ns < avoidance->until_ns[zone];
+	if (window_limit(request) < context_regions(context))
+		request.count += at_most(reach, context_regions(context) - window_limit(request));
+	return request;
 }
 
-/* The next zone is avoided too, so that the resync need not wait for the helper there. */
+/* The zone moves before the requests reach its end, so that the resync need not wait for the table helper. */
+static void follow_request(const struct context *context, struct avoided_zone *zone, struct window request)
+{
+	uint64_t now_ns = context->host->now_ns, regions = context_regions(context);
+
+	if (now_ns >= zone->until_ns)
+		zone->reach = at_most((uint64_t)FIRST_REQUESTS * request.count, regions / FIRST_SHARE);
+	else if (request.first >= zone->window.first &&
+		 window_limit(extended(context, request, zone->reach / 4)) <= window_limit(zone->window))
+		return;
+	else if (now_ns < zone->moved_ns + STAY_NS)
+		zone->reach = at_most(2 * (uint64_t)zone->reach, regions / MAX_SHARE);
+	zone->window = extended(context, request, zone->reach);
+	zone->moved_ns = now_ns;
+}
+
 void avoidance_update(struct avoidance *avoidance)
 {
 	for (node_id_t node = 1; node <= SLOTS_MAX && yield_is_requested(avoidance->yield); node++) {
-		struct window window = yield_window(avoidance->yield, node);
-		uint64_t last = (window_limit(window) - 1) / zone_regions(avoidance) + 1;
+		struct window request = yield_window(avoidance->yield, node);
 
-		for (uint64_t zone = window.first / zone_regions(avoidance);
-		     window.count > 0 && zone <= last && zone < AVOIDANCE_ZONES; zone++)
-			avoidance->until_ns[zone] = avoidance->context->host->now_ns + AVOID_NS;
+		if (request.count == 0)
+			continue;
+		follow_request(avoidance->context, &avoidance->zones[node - 1], request);
+		avoidance->zones[node - 1].until_ns = avoidance->context->host->now_ns + AVOID_NS;
+		avoidance->nodes |= node_bit(node);
 	}
 }
 
-static struct window zone_window(const struct avoidance *avoidance, uint64_t zone)
+static struct window zone_of(const struct avoidance *avoidance, node_id_t node)
 {
-	return (struct window){.first = (region_t)(zone * zone_regions(avoidance)),
-			       .count = (uint32_t)zone_regions(avoidance)};
+	const struct avoided_zone *zone = &avoidance->zones[node - 1];
+
+	return avoidance->context->host->now_ns < zone->until_ns ? zone->window : (struct window){0};
 }
 
 bool avoidance_meets(const struct avoidance *avoidance, const struct region_set *route)
 {
-	for (uint64_t zone = 0; zone < AVOIDANCE_ZONES; zone++)
-		if (is_avoided(avoidance, zone) && window_meets(zone_window(avoidance, zone), route))
+	NODE_FOREACH (node, avoidance->nodes)
+		if (window_meets(zone_of(avoidance, node), route))
 			return true;
 	return false;
 }
 
 bool avoidance_contains(const struct avoidance *avoidance, region_t region)
 {
-	return is_avoided(avoidance, region / zone_regions(avoidance));
+	NODE_FOREACH (node, avoidance->nodes)
+		if (window_contains(zone_of(avoidance, node), region))
+			return true;
+	return false;
 }
 
 void avoidance_remove_from(const struct avoidance *avoidance, struct region_set *route)
 {
-	for (uint64_t zone = 0; zone < AVOIDANCE_ZONES; zone++)
-		if (is_avoided(avoidance, zone))
-			region_set_remove_range(route, zone * zone_regions(avoidance),
-						(zone + 1) * zone_regions(avoidance));
+	NODE_FOREACH (node, avoidance->nodes) {
+		struct window zone = zone_of(avoidance, node);
+
+		region_set_remove_range(route, zone.first, window_limit(zone));
+	}
 }

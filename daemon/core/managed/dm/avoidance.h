@@ -5,13 +5,19 @@
 
 #include "daemon/core/managed/intent/yield.h"
 
-#define AVOIDANCE_ZONES 16 /* equal parts of the mirror */
+/* It begins at a yield request, and reaches so far ahead that it rarely moves: each move costs a swap of the route. */
+struct avoided_zone {
+	struct window window;
+	uint32_t reach; /* in regions, beyond that request */
+	uint64_t moved_ns, until_ns;
+};
 
 struct avoidance {
 	const struct context *context;
 	const struct yield *yield;
 
-	uint64_t until_ns[AVOIDANCE_ZONES];
+	node_set_t nodes;		      /* that have ever had a zone */
+	struct avoided_zone zones[SLOTS_MAX]; /* node id - 1 */
 };
 
 /* Take note of the current yield requests. */
