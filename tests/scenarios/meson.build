@@ -41,7 +41,7 @@ foreach name : [
     'read_path', 'read_repair',
     'reconnect',
     'reservations',
-    'resync',
+    'resync', 'resync_pace',
     'scrub',
     'sector_size',
     'shortcut',

@@ -334,6 +334,7 @@ static void choose_limits(struct sim *sim)
 					  ? (uint32_t)sim_between(sim, 1, 4)
 					  : 0;
 	sim->limits.route_runs = sim_chance(sim, 20) ? (uint32_t)sim_between(sim, 1, 2) : KERNEL_RUNS_MAX;
+	sim->limits.sliding_windows = (uint32_t)(sim->options.seed % 3);
 	sim->limits.window_bytes = sim_chance(sim, 50) ? sim_between(sim, 1, 4) * 4096 : 0;
 	sim->limits.frame_bytes = sim_chance(sim, 30) ? (uint32_t)sim_between(sim, 256, 1024) : 0;
 	sim->limits.round_blocks = sim_chance(sim, 30) ? 1 : 0;

@@ -17,13 +17,15 @@ struct core_config {
 	bool alone;	  /* --cluster=none: no other machine may use a mirror that this one uses */
 	bool no_shortcut; /* all writes pass through the daemon */
 
-	uint32_t linger_regions;   /* cleared marks that a mirror keeps (as many as are copied in 15 s) */
-	uint32_t extent_regions;   /* that a busy writer marks at once */
-	uint32_t widening_misses;  /* new marks in one second that make a writer busy */
-	uint32_t route_runs;	   /* in the route of the write shortcut; at most ROUTE_RUNS_MAX */
-	uint64_t window_bytes;	   /* most that is locked and copied at a time */
-	uint32_t frame_bytes;	   /* most of a frame to the group */
-	uint32_t round_blocks;	   /* most blocks of a slot that are written at a time */
+	uint32_t linger_regions;  /* cleared marks that a mirror keeps (as many as are copied in 15 s) */
+	uint32_t extent_regions;  /* that a busy writer marks at once */
+	uint32_t widening_misses; /* new marks in one second that make a writer busy */
+	uint32_t route_runs;	  /* in the route of the write shortcut; at most ROUTE_RUNS_MAX */
+	uint64_t window_bytes;	  /* most that is locked and copied at a time */
+	uint32_t
+	    sliding_windows;   /* basic windows that a node must have marked for a yield request to slide */
+	uint32_t frame_bytes;  /* most of a frame to the group */
+	uint32_t round_blocks; /* most blocks of a slot that are written at a time */
 	uint64_t hang_timeout_ns;  /* until the queued I/O of a disk is failed; UINT64_MAX: never */
 	uint64_t fence_timeout_ns; /* until a node that blocks the others is fenced; UINT64_MAX: never */
 	uint64_t calm_ns;	   /* without any trouble, until a node reads locally */

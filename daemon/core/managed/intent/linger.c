@@ -177,7 +177,7 @@ static bool generation_is_old(const struct linger *linger)
 
 bool linger_is_due(const struct linger *linger)
 {
-	return yield_is_requested(linger->yield) || is_over_limit(linger);
+	return yield_is_owed(linger->yield) || is_over_limit(linger);
 }
 
 /* --- clearing --- */

@@ -37,6 +37,14 @@ struct window yield_window(const struct yield *yield, node_id_t node)
 	return yield->requests[node - 1].window;
 }
 
+bool yield_is_owed(const struct yield *yield)
+{
+	for (unsigned i = 0; i < SLOTS_MAX && yield_is_requested(yield); i++)
+		if (window_meets(yield->requests[i].window, slot_marks(yield->context->slot)))
+			return true;
+	return false;
+}
+
 void yield_add_marks(const struct yield *yield, struct region_set *regions)
 {
 	const struct region_set *marks = slot_marks(yield->context->slot);

@@ -32,6 +32,9 @@ bool yield_is_requested(const struct yield *yield);
 /* The request of that node; count 0 if it has none. */
 struct window yield_window(const struct yield *yield, node_id_t node);
 
+/* This node has a write-intent bit in a requested window. */
+bool yield_is_owed(const struct yield *yield);
+
 /* Add this node's write-intent bits in the requested windows to `regions`. */
 void yield_add_marks(const struct yield *yield, struct region_set *regions);
 

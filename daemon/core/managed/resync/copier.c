@@ -128,7 +128,7 @@ static bool begin(struct copier *copier)
 	else
 		bad_blocks_reset(&copier->bad);
 	if (!allowed || first_job_with_work(copier) == NULL) {
-		schedule_withdraw_yield(&copier->schedule);
+		schedule_stop(&copier->schedule);
 		return false;
 	}
 	copier->window = due ? choose_window(copier) : (struct window){0};
@@ -293,6 +293,8 @@ bool copier_advance(struct copier *copier)
 	/* A disk that has failed may come back without the contents of its write cache. */
 	if ((!copier_is_idle(copier) || !region_set_is_empty(slot_copied(slot))) && !may_copy(copier))
 		slot_forget_copied(slot);
+	if (copier->state.now == COPIER_LOCKING || copier->state.now == COPIER_COPYING)
+		schedule_look_ahead(&copier->schedule);
 	switch (copier->state.now) {
 	case COPIER_IDLE: return begin(copier);
 	case COPIER_LOCKING:

@@ -84,7 +84,7 @@ static struct window choose(struct job *job)
 	struct window window;
 
 	if (context->host->copying.paused) {
-		schedule_withdraw_yield(resync->schedule);
+		schedule_stop(resync->schedule);
 		return (struct window){0};
 	}
 	if (!region_set_is_empty(bad_blocks_postponed(resync->bad))) {

@@ -12,11 +12,17 @@
 #define YIELD_WINDOWS 8 /* requested at once by a verify */
 #define PATIENT_NS                                                                                           \
 	(50 * NS_PER_MS) /* a resync waits this long for all of its request, and copies nothing else */
-#define URGENT_NS   (200 * NS_PER_MS) /* until a single one of them is requested */
-#define OVERDUE_NS  CORE_NS_PER_S     /* a node has cleared its idle bits by then */
-#define REST_FACTOR 3		      /* the pause after a request of a verify, relative to its duration */
-#define REST_MAX_NS CORE_NS_PER_S
-#define REST_SHARE  32 /* a resync rests less after a request for less than this part of the marked regions */
+#define SLIDING_PATIENT_NS (150 * NS_PER_MS) /* few writes meet a sliding request, and little else is free */
+#define URGENT_NS	   (200 * NS_PER_MS) /* until a single one of them is requested */
+#define OVERDUE_NS	   CORE_NS_PER_S     /* a node has cleared its idle bits by then */
+#define REST_FACTOR	   3 /* the pause after a request of a verify, relative to its duration */
+#define REST_MAX_NS	   CORE_NS_PER_S
+#define REST_SHARE	   32 /* the pause is shorter after a request for less than this part of the marked regions */
+
+/* A sliding request never lets up, so its windows grow only to this part of a writer's marks. */
+#define STRIDE_SHARE 768
+
+#define CATCH_UP_NS (500 * NS_PER_MS) /* under a rate limit, so much lost time is made up for */
 
 #define WRITERS_POLL_NS (50 * NS_PER_MS)
 #define BUSY_NS		(5 * NS_PER_MS)
@@ -36,6 +42,15 @@ static uint64_t rate_limit(const struct schedule *schedule)
 	return schedule->context->host->copying.rate_bytes;
 }
 
+/* How long that many regions take at the rate limit. */
+static uint64_t rate_ns(const struct schedule *schedule, uint32_t regions)
+{
+	double bytes = (double)regions * schedule->context->superblock.region_bytes;
+
+	return rate_limit(schedule) == 0 ? 0
+					 : (uint64_t)(bytes * CORE_NS_PER_S / (double)rate_limit(schedule));
+}
+
 /* --- yield requests --- */
 
 struct window schedule_yield_request(const struct schedule *schedule)
@@ -48,60 +63,140 @@ void schedule_renew_yield(struct schedule *schedule)
 	schedule->yield_renewed_ns = now_ns(schedule);
 }
 
-static void set_yield(struct schedule *schedule, region_t region, uint64_t count)
+static struct window window_from(const struct schedule *schedule, region_t region, uint64_t count)
 {
 	uint64_t remaining = context_regions(schedule->context) - region;
 
-	schedule->yield = (struct window){.first = region,
-					  .count = (uint32_t)(count < remaining ? count : remaining)};
+	return (struct window){.first = region, .count = (uint32_t)(count < remaining ? count : remaining)};
+}
+
+struct mark_counts {
+	uint64_t total, largest; /* of all nodes, and of a single one */
+};
+
+static struct mark_counts count_marks(const struct context *context)
+{
+	struct mark_counts counts = {0};
+
+	NODE_FOREACH (node, nodes_using(context) | node_bit(context->node)) {
+		const struct region_set *marks = nodes_marks(context, node);
+		uint64_t count = marks == NULL ? 0 : region_set_count(marks);
+
+		counts.total += count;
+		counts.largest = count > counts.largest ? count : counts.largest;
+	}
+	return counts;
+}
+
+/* 0 if writes would meet a sliding request too often, or if they would wait for a pause of the rate limit. */
+static uint32_t choose_stride(const struct schedule *schedule)
+{
+	uint64_t marked = count_marks(schedule->context).largest;
+	uint64_t basic = context_window_regions(schedule->context);
+	uint64_t limit = marked / STRIDE_SHARE > basic ? marked / STRIDE_SHARE : basic;
+	uint32_t regions = schedule_window_regions(schedule);
+
+	if (marked < basic * schedule->context->host->config.sliding_windows ||
+	    schedule->rate_until_ns + rate_ns(schedule, regions) > now_ns(schedule))
+		return 0;
+	return regions < limit ? regions : (uint32_t)limit;
+}
+
+static void set_yield(struct schedule *schedule, struct window window)
+{
+	schedule->yield = window;
+	schedule->ahead.count = 0;
 	schedule_renew_yield(schedule);
 }
 
-/*
- * A resync requests its next window, and goes first there. A verify requests several, because that takes no longer than one. The
- * request narrows to a window of the basic size if nothing could be copied for a while, or if a rate limit makes it take long.
- */
+/* A resync requests its next window, and goes first there. A verify requests several, because that takes no longer than one. */
+static void begin_yield(struct schedule *schedule, region_t region)
+{
+	uint32_t count = choose_stride(schedule);
+
+	schedule->has_priority = region_set_contains(slot_resync_bits(schedule->context->slot), region);
+	schedule->slides = count > 0;
+	if (!schedule->has_priority && (schedule->slides || rate_limit(schedule) == 0))
+		count = YIELD_WINDOWS * context_window_regions(schedule->context);
+	else if (!schedule->slides)
+		count = schedule_window_regions(schedule);
+	set_yield(schedule, window_from(schedule, region, count));
+	schedule->yield_begun_ns = now_ns(schedule);
+}
+
+/* The request narrows to a window of the basic size if nothing could be copied for a while. */
 void schedule_request_yield(struct schedule *schedule, region_t region)
 {
 	uint32_t basic = context_window_regions(schedule->context);
 
 	if (schedule->yield.count == 0 && now_ns(schedule) >= schedule->rest_until_ns) {
-		schedule->yield_begun_ns = now_ns(schedule);
-		schedule->has_priority = region_set_contains(slot_resync_bits(schedule->context->slot),
-							     region);
-		set_yield(schedule, region,
-			  schedule->has_priority || rate_limit(schedule) != 0
-			      ? schedule_window_regions(schedule)
-			      : (uint64_t)YIELD_WINDOWS * basic);
+		begin_yield(schedule, region);
 	} else if (schedule->yield.count > basic &&
 		   now_ns(schedule) >= schedule->yield_renewed_ns + URGENT_NS) {
-		set_yield(schedule, region, basic);
+		set_yield(schedule, window_from(schedule, region, basic));
+		schedule->slides = false;
 	}
 }
 
-static uint64_t regions_marked_by_all(const struct context *context)
+/* This window is about to be copied. If it is the last of a sliding request of a resync, the next one is yielded meanwhile. */
+static void plan_ahead(struct schedule *schedule, const struct region_set *work, struct window window)
 {
-	uint64_t marked = 0;
+	uint64_t end = window_limit(window);
 
-	NODE_FOREACH (node, nodes_using(context) | node_bit(context->node)) {
-		const struct region_set *marks = nodes_marks(context, node);
-
-		marked += marks == NULL ? 0 : region_set_count(marks);
-	}
-	return marked;
+	schedule->ahead.count = 0;
+	if (!schedule->slides || !schedule->has_priority || window.first != schedule->yield.first ||
+	    end != window_limit(schedule->yield) || !region_set_contains(work, (region_t)end))
+		return;
+	schedule->ahead = window_from(schedule, (region_t)end, choose_stride(schedule));
+	schedule->ahead_ns = now_ns(schedule) + schedule->ahead_delay_ns;
 }
 
-/* Writers get most of the time without a request of a verify. Of a resync they get up to half, as far as they are likely to
- * have waited for it. */
+void schedule_look_ahead(struct schedule *schedule)
+{
+	if (schedule->ahead.count == 0 || !context_is_due(schedule->context, schedule->ahead_ns))
+		return;
+	if (nodes_marking(schedule->context, schedule->ahead) != NODE_NONE)
+		schedule->yield.count += schedule->ahead.count;
+	schedule->ahead.count = 0;
+}
+
+/* Writes to the next window wait from its request on. So that comes later each time, until the resync has to wait for the yield. */
+static void adapt_ahead_delay(struct schedule *schedule, uint64_t took_ns)
+{
+	if (schedule->ahead.count > 0 || nodes_marking(schedule->context, schedule->yield) != NODE_NONE)
+		schedule->ahead_delay_ns -= schedule->ahead_delay_ns / 4;
+	else
+		schedule->ahead_delay_ns += took_ns / 8;
+	if (schedule->ahead_delay_ns > took_ns - took_ns / 4)
+		schedule->ahead_delay_ns = took_ns - took_ns / 4;
+}
+
+/* The request is done up to `next`. A resync gives that part back at once. A verify requests more when it is halfway. */
+static void slide_yield(struct schedule *schedule, region_t next)
+{
+	uint32_t done = next - schedule->yield.first, left = schedule->yield.count - done;
+
+	if (!schedule->slides || done == 0)
+		return;
+	if (schedule->has_priority) {
+		set_yield(schedule, window_from(schedule, next, left));
+		schedule->yield_begun_ns = now_ns(schedule);
+	} else if (done >= left && choose_stride(schedule) > 0 &&
+		   nodes_marking(schedule->context, window_from(schedule, next, done + left)) != NODE_NONE) {
+		begin_yield(schedule, next);
+	}
+}
+
+/* Writers get most of the time without a request of a verify, and half of it with a resync, as far as they are likely to have
+ * met the request. */
 static uint64_t rest_after_yield_ns(const struct schedule *schedule)
 {
-	uint64_t marked = regions_marked_by_all(schedule->context);
-	uint64_t took_ns = now_ns(schedule) - schedule->yield_begun_ns;
+	uint64_t marked = count_marks(schedule->context).total;
+	uint64_t rest_ns = (schedule->has_priority ? 1 : REST_FACTOR) *
+			   (now_ns(schedule) - schedule->yield_begun_ns);
 	uint64_t weight = (uint64_t)REST_SHARE * schedule->yield.count;
 
-	if (!schedule->has_priority)
-		return REST_FACTOR * took_ns;
-	return weight < marked ? took_ns / marked * weight : took_ns;
+	return weight < marked ? rest_ns / marked * weight : rest_ns;
 }
 
 void schedule_withdraw_yield(struct schedule *schedule)
@@ -111,7 +206,8 @@ void schedule_withdraw_yield(struct schedule *schedule)
 	if (schedule->yield.count == 0)
 		return;
 	rest_ns = rest_after_yield_ns(schedule);
-	schedule->yield.count = 0;
+	schedule->yield.count = schedule->ahead.count = 0;
+	schedule->slides = false;
 	schedule->rest_until_ns = now_ns(schedule) + (rest_ns < REST_MAX_NS ? rest_ns : REST_MAX_NS);
 }
 
@@ -161,12 +257,12 @@ static struct window free_run(const struct schedule *schedule, const struct regi
 	return window;
 }
 
-/* Writes wait for the requested window meanwhile, so it is copied as soon as it is free, and in one piece. */
+/* The request is about to be served. Writes wait for that of a resync, so it is copied as soon as it is free, and in one piece. */
 static bool awaits_yield(const struct schedule *schedule)
 {
-	return schedule->has_priority && schedule->yield.count > 0 &&
-	       nodes_marking(schedule->context, schedule->yield) != NODE_NONE &&
-	       !context_is_due(schedule->context, schedule->yield_begun_ns + PATIENT_NS);
+	return schedule->yield.count > 0 && nodes_marking(schedule->context, schedule->yield) != NODE_NONE &&
+	       !context_is_due(schedule->context, schedule->yield_begun_ns +
+						      (schedule->slides ? SLIDING_PATIENT_NS : PATIENT_NS));
 }
 
 /* The regions of the yield request come first. The search for others wraps around once. */
@@ -181,7 +277,9 @@ struct window schedule_choose(struct schedule *schedule, const struct region_set
 	if (!next_region(schedule, work, schedule->yield.first, &first) ||
 	    !window_contains(schedule->yield, first))
 		schedule_withdraw_yield(schedule);
-	if (awaits_yield(schedule))
+	else
+		slide_yield(schedule, first);
+	if (schedule->has_priority && awaits_yield(schedule))
 		return window;
 	if (schedule->yield.count > 0)
 		window = free_run(schedule, work, schedule->yield.first, window_limit(schedule->yield),
@@ -200,11 +298,12 @@ struct window schedule_choose(struct schedule *schedule, const struct region_set
 		window = free_run(schedule, work, first, from, false);
 		if (window.count == 0 || window.first != first)
 			schedule_request_yield(schedule, first);
-		if (awaits_yield(schedule))
+		if (schedule->has_priority && awaits_yield(schedule))
 			return (struct window){0};
 	}
 	if (window.count > max_regions)
 		window.count = max_regions;
+	plan_ahead(schedule, work, window);
 	return window;
 }
 
@@ -256,7 +355,9 @@ uint64_t schedule_start_ns(struct schedule *schedule, bool incoherent)
 	}
 	/* A pause ends with the rate limit that caused it. */
 	if (schedule->rate_bytes != rate_limit(schedule))
-		schedule->rate_until_ns = 0;
+		schedule->rate_until_ns = now_ns(schedule);
+	if (!schedule->is_working && schedule->rate_until_ns < now_ns(schedule))
+		schedule->rate_until_ns = now_ns(schedule);
 	schedule->rate_bytes = rate_limit(schedule);
 	start_ns = schedule->rate_until_ns > schedule->retry_ns ? schedule->rate_until_ns
 								: schedule->retry_ns;
@@ -278,6 +379,12 @@ void schedule_wait(struct schedule *schedule, uint64_t start_ns)
 	if (now_ns(schedule) < schedule->rate_until_ns)
 		schedule_withdraw_yield(schedule);
 	context_wake(schedule->context, start_ns);
+}
+
+void schedule_stop(struct schedule *schedule)
+{
+	schedule_withdraw_yield(schedule);
+	schedule->is_working = false;
 }
 
 void schedule_wait_for_writers(struct schedule *schedule)
@@ -320,6 +427,7 @@ void schedule_window_was_free(struct schedule *schedule)
 void schedule_start_clock(struct schedule *schedule)
 {
 	schedule->clock_ns = now_ns(schedule);
+	schedule->is_working = true;
 }
 
 static void count_time(struct schedule *schedule)
@@ -337,11 +445,9 @@ static uint64_t window_bytes(const struct schedule *schedule, struct window wind
 
 void schedule_limit_rate(struct schedule *schedule, struct window window)
 {
-	uint64_t bytes = window_bytes(schedule, window), rate = rate_limit(schedule);
-
-	if (schedule->rate_until_ns < now_ns(schedule))
-		schedule->rate_until_ns = now_ns(schedule);
-	schedule->rate_until_ns += rate == 0 ? 0 : (uint64_t)((double)bytes * CORE_NS_PER_S / (double)rate);
+	if (schedule->rate_until_ns + CATCH_UP_NS < schedule->clock_ns)
+		schedule->rate_until_ns = schedule->clock_ns - CATCH_UP_NS;
+	schedule->rate_until_ns += rate_ns(schedule, window.count);
 }
 
 void schedule_note_skipped(struct schedule *schedule, uint64_t skipped_bytes)
@@ -355,6 +461,7 @@ void schedule_count_window(struct schedule *schedule, struct window window)
 
 	schedule->copied_bytes += bytes;
 	schedule_limit_rate(schedule, window);
+	adapt_ahead_delay(schedule, took_ns);
 	/* Unallocated blocks are read much faster than data is copied, so they must not size a window that writers wait for. */
 	if (schedule->skipped_bytes > bytes / 2 && took_ns <= LARGE_NS)
 		return;

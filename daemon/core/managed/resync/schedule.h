@@ -17,7 +17,10 @@ struct schedule {
 	unsigned doublings;
 
 	struct window yield;
-	bool has_priority; /* the request is that of a resync */
+	bool has_priority;		   /* the request is that of a resync */
+	bool slides;			   /* it moves on with the copy, without a pause */
+	struct window ahead;		   /* joins the request at `ahead_ns`; count 0: nothing does */
+	uint64_t ahead_ns, ahead_delay_ns; /* the delay counts from the start of a window */
 	uint64_t yield_begun_ns, yield_renewed_ns, rest_until_ns;
 
 	unsigned busy_windows;	/* in a row */
@@ -25,6 +28,7 @@ struct schedule {
 	node_id_t unreachable;	/* the first such node when a window was last busy */
 	uint64_t retry_ns;
 	uint64_t rate_bytes, rate_until_ns; /* the rate limit, and the pause that it demands */
+	bool is_working; /* since the first window; only then do waits count towards the pause */
 
 	uint64_t clock_ns, copied_bytes;
 	uint64_t skipped_bytes;		     /* of the last window */
@@ -51,6 +55,9 @@ struct window schedule_yield_request(const struct schedule *schedule);
 void schedule_request_yield(struct schedule *schedule, region_t region);
 void schedule_withdraw_yield(struct schedule *schedule);
 
+/* Request the next window if it is time. Call it while a window is being locked or copied. */
+void schedule_look_ahead(struct schedule *schedule);
+
 /* The request is so old that a bit which is still broadcast may be wrong. The disks then decide. */
 bool schedule_yield_is_overdue(const struct schedule *schedule);
 void schedule_renew_yield(struct schedule *schedule);
@@ -66,6 +73,9 @@ uint64_t schedule_retry_ns(const struct schedule *schedule);
 
 /* The start time has not come yet. */
 void schedule_wait(struct schedule *schedule, uint64_t start_ns);
+
+/* There is no work, or it may not be done now. */
+void schedule_stop(struct schedule *schedule);
 
 /* All remaining regions have write-intent bits. */
 void schedule_wait_for_writers(struct schedule *schedule);
