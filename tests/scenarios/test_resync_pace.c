@@ -125,7 +125,6 @@ static void a_write_ahead_of_the_lock_waits_for_two_copies(void **state)
 	assert_int_equal(next_lock(cluster, 50).first, lock.first + WINDOW);
 	assert_false(answer_of(cluster, 2).given);
 	(void)next_lock(cluster, 50);
-	pass_ms(cluster, 10); /* one poll, because the broadcast has overtaken the slot header */
 	assert_true(answer_of(cluster, 2).given);
 	cluster_free(cluster);
 }

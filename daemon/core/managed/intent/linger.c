@@ -302,7 +302,9 @@ static bool clearing_finish(struct linger *linger)
 
 bool linger_advance(struct linger *linger)
 {
-	yield_update(linger->yield);
+	/* The deferred writes and the route have had their turn already, and depend on the requests. */
+	if (yield_update(linger->yield))
+		return true;
 	switch (linger->state.now) {
 	case CLEARING_IDLE: return clearing_begin(linger);
 	case CLEARING_CONFIRMING: return clearing_finish(linger);

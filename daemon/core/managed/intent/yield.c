@@ -10,21 +10,26 @@ static bool is_narrow(const struct yield *yield, struct window window)
 	return window.count > 0 && window.count <= context_window_regions(yield->context);
 }
 
-void yield_update(struct yield *yield)
+bool yield_update(struct yield *yield)
 {
+	bool has_changed = false;
+
 	yield->request_count = 0;
 	for (node_id_t node = 1; node <= SLOTS_MAX; node++) {
 		const struct report *report = context_report(yield->context, node);
 		struct window window = report == NULL ? (struct window){0} : report->record.wanted;
 		struct yield_request *request = &yield->requests[node - 1];
 
-		if (window.first != request->window.first || window.count != request->window.count)
+		if (window.first != request->window.first || window.count != request->window.count) {
 			*request = (struct yield_request){.window = window};
+			has_changed = true;
+		}
 		if (window.count > 0 && context_has_superblock(yield->context))
 			request->is_urgent |= is_narrow(yield, window) ||
 					      region_set_contains(&report->resync_bits, window.first);
 		yield->request_count += window.count > 0;
 	}
+	return has_changed;
 }
 
 bool yield_is_requested(const struct yield *yield)

@@ -24,8 +24,8 @@ struct yield {
 	unsigned request_count;			  /* those with a window; every write asks */
 };
 
-/* Take over the requests that the nodes, this one included, broadcast now. */
-void yield_update(struct yield *yield);
+/* Take over the requests that the nodes, this one included, broadcast now. Returns true if one has changed. */
+bool yield_update(struct yield *yield);
 
 bool yield_is_requested(const struct yield *yield);
 
