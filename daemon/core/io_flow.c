@@ -6,39 +6,44 @@
 /* A few slow requests are no backlog. */
 #define STREAK_MIN 4
 
-/* Only the sum of the durations shows completions on all kernels (hazard K20). */
-static uint64_t update_leg(struct leg_flow *leg, uint64_t now_ns, const struct io_queue_counters *now)
+/*
+ * Only the sum of the durations shows completions on all kernels (hazard K20). The kernel's worker submits to one leg after the
+ * other, so a busy leg may be idle at any one sample.
+ */
+static uint64_t update_leg(struct leg_flow *leg, uint64_t now_ns, uint32_t total_ms, bool has_writes)
 {
-	uint64_t completed_ns = (uint32_t)(now->total_ms - leg->last.total_ms) * NS_PER_MS;
-	uint64_t elapsed_ns = now_ns - leg->completed_ns;
-	bool is_busy = now->in_flight > 0 && leg->last.in_flight > 0 && elapsed_ns < IO_SLOW_NS;
+	uint64_t explained_ns = (uint32_t)(total_ms - leg->total_ms) * NS_PER_MS * 2;
+	uint64_t elapsed_ns = now_ns - leg->worked_ns;
 
-	leg->last = *now;
-	if (is_busy && completed_ns == 0)
+	if (!has_writes || elapsed_ns >= IO_SLOW_NS) {
+		*leg = (struct leg_flow){.total_ms = total_ms, .begun_ns = now_ns, .worked_ns = now_ns};
 		return 0;
-	leg->completed_ns = now_ns;
+	}
 	/* Quick writes that overtake a stuck one do not account for the time. */
-	if (!is_busy || completed_ns < elapsed_ns / 2)
-		leg->streak = 0;
-	else if (leg->streak < STREAK_MIN)
-		leg->streak++;
-	return leg->streak == STREAK_MIN ? elapsed_ns : 0;
+	if (explained_ns <= elapsed_ns)
+		return 0;
+	leg->total_ms = total_ms;
+	leg->worked_ns = now_ns;
+	if (++leg->streak < STREAK_MIN)
+		return 0;
+	return explained_ns < now_ns - leg->begun_ns ? explained_ns : now_ns - leg->begun_ns;
 }
 
 uint64_t io_flow_update(struct io_flow *flow, uint64_t now_ns, const struct io_sample *sample,
 			struct io_wait *leg_waits, unsigned leg_count)
 {
-	uint64_t longest_ns = 0, uncounted_ns = now_ns - flow->worked_until_ns;
+	bool has_writes = sample->mirror.queues[IO_WRITES].in_flight > 0;
+	uint64_t longest_ns = 0;
 
 	for (unsigned leg = 0; leg < leg_count; leg++) {
 		uint64_t worked_ns = update_leg(&flow->legs[leg], now_ns,
-						&sample->legs[leg].queues[IO_WRITES]);
+						sample->legs[leg].queues[IO_WRITES].total_ms,
+						has_writes && flow->had_writes);
 
 		io_wait_excuse(&leg_waits[leg], IO_WRITES, worked_ns);
 		if (worked_ns > longest_ns)
 			longest_ns = worked_ns;
 	}
-	if (longest_ns > 0)
-		flow->worked_until_ns = now_ns;
-	return longest_ns < uncounted_ns ? longest_ns : uncounted_ns;
+	flow->had_writes = has_writes;
+	return longest_ns;
 }

@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 /*
  * Tells a busy mirror from a stuck one. dm-mirror's queue has no limit (hazard K24), so a request can wait for long although nothing
- * is wrong. A leg then completes writes all the time, and never runs out of them.
+ * is wrong. A leg then completes writes that keep it busy for at least half of the time.
  */
 #ifndef DAEMON_CORE_IO_FLOW_H
 #define DAEMON_CORE_IO_FLOW_H
@@ -11,15 +11,16 @@
 /* Begins as zeroes. */
 struct io_flow {
 	struct leg_flow {
-		struct io_queue_counters last;
-		uint64_t completed_ns; /* the last sample that showed completed writes */
-		unsigned streak;       /* such samples since the leg was idle or stalled */
+		uint64_t worked_ns; /* the last sample that showed it busy */
+		uint32_t total_ms;  /* at that sample */
+		unsigned streak;    /* such samples in a row */
+		uint64_t begun_ns;  /* of the streak */
 	} legs[TARGET_LEGS_MAX];
-	uint64_t worked_until_ns;
+	bool had_writes; /* the mirror, at the last sample */
 };
 
 /*
- * Returns for how much longer some leg is now known to have worked on a backlog of writes; the caller excuses that time for the
+ * Returns how much of a wait the latest completions of such a leg explain, or 0; the caller excuses that time for the
  * mirror. Each leg's own share is excused in `leg_waits`, which must have seen the sample.
  */
 uint64_t io_flow_update(struct io_flow *flow, uint64_t now_ns, const struct io_sample *sample,

@@ -23,7 +23,7 @@
 
 enum io_direction { IO_READS, IO_WRITES, IO_DIRECTIONS }; /* flushes and discards are writes */
 
-/* `requests` and `total_ms` wrap around, and are only needed while `in_flight` is not 0. */
+/* `requests` and `total_ms` wrap around. Those of a mirror and its legs are only needed while the mirror has I/O in flight. */
 struct io_queue_counters {
 	uint32_t in_flight;
 	uint32_t requests; /* started or completed, depending on the kernel's version */

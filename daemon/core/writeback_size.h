@@ -8,7 +8,7 @@
 
 #include <stdint.h>
 
-#define WRITEBACK_INITIAL_BYTES (UINT64_C(12) << 20)
+#define WRITEBACK_INITIAL_BYTES (UINT64_C(6) << 20)
 #define WRITEBACK_MIN_BYTES	(UINT64_C(1) << 20)
 #define WRITEBACK_PERIOD_MS	750 /* the shortest time over which a rate is measured */
 

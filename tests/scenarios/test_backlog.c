@@ -88,6 +88,20 @@ static void moving_queue_is_busy_until_it_stops(void **state)
 	cluster_free(backlog.cluster);
 }
 
+static void legs_need_not_be_busy_at_the_moment_of_a_sample(void **state)
+{
+	struct backlog backlog = backlog_on(1, LONG_QUEUE);
+
+	(void)state;
+	for (unsigned second = 0; second < 30; second++) {
+		for (unsigned leg = 0; leg < LEGS_MIN; leg++)
+			backlog.sample.legs[leg].queues[IO_WRITES].in_flight = second % 2 == leg ? 4 : 0;
+		run_for(&backlog, 1, ALL_LEGS);
+	}
+	assert_int_equal(status_under(&backlog).state, MIRROR_GOOD);
+	cluster_free(backlog.cluster);
+}
+
 static void busy_leg_does_not_hide_a_hung_one(void **state)
 {
 	struct backlog backlog = backlog_on(1, LONG_QUEUE);
@@ -238,6 +252,7 @@ int main(void)
 {
 	const struct CMUnitTest tests[] = {
 	    cmocka_unit_test(moving_queue_is_busy_until_it_stops),
+	    cmocka_unit_test(legs_need_not_be_busy_at_the_moment_of_a_sample),
 	    cmocka_unit_test(busy_leg_does_not_hide_a_hung_one),
 	    cmocka_unit_test(busy_legs_do_not_hide_a_stuck_read),
 	    cmocka_unit_test(only_the_queue_of_the_disks_explains_a_slow_mark),

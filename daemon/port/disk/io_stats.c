@@ -55,8 +55,7 @@ static struct io_counters read_counters(dev_t device)
 	char text[256];
 
 	if (!sysfs_read(device, "inflight", text, sizeof(text)) ||
-	    !parse_numbers(text, in_flight, IO_DIRECTIONS) ||
-	    (in_flight[IO_READS] == 0 && in_flight[IO_WRITES] == 0))
+	    !parse_numbers(text, in_flight, IO_DIRECTIONS))
 		return counters;
 	if (sysfs_read(device, "stat", text, sizeof(text)) && io_stats_parse(text, &counters))
 		for (unsigned direction = 0; direction < IO_DIRECTIONS; direction++)
