@@ -4,6 +4,13 @@
 
 TEN_MIB_A_SECOND="completion_nsec=50000000 hw_queue_depth=4 max_sectors=256"
 
+# The block layer would halve the speed of such disks for writeback, because it takes their latency for congestion.
+unthrottle_disks() {
+	for file in /sys/kernel/config/nullb/*/; do
+		echo 0 >"/sys/block/$(basename "$file")/queue/wbt_lat_usec"
+	done
+}
+
 # mount_ext4 DEVICE: in its first 15 GiB, with all metadata in the part of the disks that keeps data
 mount_ext4() {
 	mkfs.ext4 -qF -b 4096 -N 1024 -J size=16 -O extent,flex_bg,sparse_super2,uninit_bg \
@@ -44,6 +51,7 @@ group_writeback() {
 	HEAD_MIB=256 ALL_DISKS=$TEN_MIB_A_SECOND
 	for subject in $MIRRORS; do
 		"make_$subject" 1 clean 16
+		unthrottle_disks
 		beside_writer buffered "$subject" "/dev/$subject-1"
 		dmsetup create "volume-$subject" --table "0 $((15 * 2097152)) linear /dev/$subject-1 0"
 		beside_writer volume "$subject" "/dev/mapper/volume-$subject"
@@ -72,5 +80,6 @@ group_buffered_writers() {
 	daemon_stop
 	ALL_DISKS=$TEN_MIB_A_SECOND
 	for name in first second third; do null_disk $name 320 memory_backed=1; done
+	unthrottle_disks
 	sh /buffered-writers /dev/first /dev/second /dev/third limits ext4 xfs gfs2 backlog
 }
