@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
-/* The writeback limits, on a tmpfs in place of sysfs. cluster-tests/buffered-writers checks their effect on real kernels. */
+/* The writeback limits and the wait for a drain, on a tmpfs in place of sysfs. cluster-tests/buffered-writers uses real kernels. */
 #include "tests/port/port_test.h"
 
 #include <errno.h>
@@ -12,6 +12,7 @@
 #include "daemon/core/writeback_size.h"
 #include "daemon/port/disk/writeback_limits.h"
 #include "daemon/port/system/sysfs.h"
+#include "daemon/tables/suspend_timeout.h"
 
 #define BLOCK	      "/sys/dev/block"
 #define MIB	      (UINT64_C(1) << 20)
@@ -201,6 +202,23 @@ static void kernel_without_strict_limits_is_left_alone(void **state)
 	assert_int_equal(get(MIRROR, "bdi/max_ratio"), 100);
 }
 
+static void suspend_is_interrupted_only_when_the_queue_stops_shrinking(void **state)
+{
+	struct suspend_timeout timeout;
+	char text[32];
+
+	(void)state;
+	put_text(MIRROR, "inflight", "0 100");
+	suspend_timeout_start(&timeout, 1000, &(struct device_number){0, MIRROR});
+	for (unsigned writes = 99; writes > 70; writes--) {
+		(void)snprintf(text, sizeof(text), "0 %u", writes);
+		put_text(MIRROR, "inflight", text);
+		assert_int_equal(usleep(50000), 0);
+	}
+	assert_int_not_equal(sleep(20), 0);
+	suspend_timeout_stop(&timeout);
+}
+
 /* A writer keeps the queue full for that long, on disks with a latency of 10 ms. */
 static uint64_t limit_after(uint64_t limit_bytes, unsigned seconds, uint64_t disk_rate)
 {
@@ -234,6 +252,7 @@ int main(void)
 	    TEST(settings_of_the_administrator_stay),
 	    TEST(new_device_with_an_old_number_is_limited),
 	    TEST(kernel_without_strict_limits_is_left_alone),
+	    TEST(suspend_is_interrupted_only_when_the_queue_stops_shrinking),
 	    TEST(limit_follows_the_speed_of_the_disks),
 	};
 
