@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: GPL-2.0-or-later
-# shellcheck shell=sh
+# shellcheck shell=sh disable=SC2034 # devices.sh reads the settings
 # Buffered writers on ext4, with the kernel's default dirty limits.
 
 TEN_MIB_A_SECOND="completion_nsec=50000000 hw_queue_depth=4 max_sectors=256"
