@@ -201,6 +201,7 @@ struct writeback_watch *writeback_watch_open(qb_loop_t *loop, struct crew *crew,
 					  .crew = crew,
 					  .is_enabled = !options->no_writeback_limit,
 					  .limits = {.run_dir = options->run_dir,
+						     .cgroup_dir = "/sys/fs/cgroup",
 						     .is_mirror_fn = is_mirror_or_external,
 						     .context = watch}};
 	return watch;

@@ -70,6 +70,7 @@ ROWS = {
     "volume_small_write": Row("the same on a volume: the write", "s", less_is_better=True, value=2),
     "volume_writer": Row("the same on a volume: the writer", "MiB/s", ratio=0.9),
     "fast_writer": Row("buffered write of 1 GiB on ext4", "MiB/s", ratio=0.9),
+    "confined_writer": Row("512 MiB, in a cgroup of 32 MiB", "MiB/s"),
     "memory": Row("peak memory with a 100 TiB mirror", "MiB", less_is_better=True, value=20),
     "killed_daemon_50": Row("50 mirrors: pause, daemon killed", "s", less_is_better=True, value=5),
     "lost_array_50": Row("50 mirrors: pause, an array lost", "s", less_is_better=True, value=5),

@@ -10,6 +10,20 @@ static uint64_t larger(uint64_t a, uint64_t b)
 	return a > b ? a : b;
 }
 
+static uint64_t rate_bytes(struct write_totals before, struct write_totals after, uint64_t period_ms)
+{
+	return (uint32_t)(after.sectors - before.sectors) * STAT_SECTOR_BYTES * QUEUE_MS / period_ms;
+}
+
+uint64_t writeback_quick_bytes(struct write_totals before, struct write_totals after, uint64_t period_ms)
+{
+	uint64_t requests = (uint32_t)(after.requests - before.requests);
+
+	return (uint32_t)(after.total_ms - before.total_ms) < requests * QUEUE_MS / 4
+		   ? rate_bytes(before, after, period_ms)
+		   : 0;
+}
+
 /*
  * A high rate proves that the disks are that fast, but a low one shows their speed only if writes had to wait. An unused limit
  * decays, because the next writer may be a random one, or share the disks with others.
@@ -19,14 +33,12 @@ uint64_t writeback_next_bytes(uint64_t limit_bytes, struct write_totals before, 
 {
 	uint64_t requests = (uint32_t)(after.requests - before.requests);
 	uint64_t total_ms = (uint32_t)(after.total_ms - before.total_ms);
-	uint64_t proven_bytes = (uint32_t)(after.sectors - before.sectors) * STAT_SECTOR_BYTES * QUEUE_MS /
-				period_ms;
 
 	if (total_ms > requests * QUEUE_MS)
 		limit_bytes = larger(limit_bytes / 2, WRITEBACK_MIN_BYTES);
 	else if (limit_bytes > WRITEBACK_INITIAL_BYTES)
 		limit_bytes = larger(limit_bytes - limit_bytes / DECAY_DIVISOR, WRITEBACK_INITIAL_BYTES);
-	else if (total_ms < requests * QUEUE_MS / 4 && limit_bytes < WRITEBACK_INITIAL_BYTES)
+	else if (writeback_quick_bytes(before, after, period_ms) > 0 && limit_bytes < WRITEBACK_INITIAL_BYTES)
 		limit_bytes += limit_bytes / 4;
-	return larger(limit_bytes, proven_bytes);
+	return larger(limit_bytes, rate_bytes(before, after, period_ms));
 }

@@ -10,6 +10,7 @@
 
 #define WRITEBACK_INITIAL_BYTES (UINT64_C(6) << 20)
 #define WRITEBACK_MIN_BYTES	(UINT64_C(1) << 20)
+#define WRITEBACK_MAX_BYTES	(UINT64_C(1) << 40)
 #define WRITEBACK_PERIOD_MS	750 /* the shortest time over which a rate is measured */
 
 /* A device's writes. The numbers wrap around. */
@@ -20,5 +21,8 @@ struct write_totals {
 /* The next limit, from the totals at the start and the end of a period. */
 uint64_t writeback_next_bytes(uint64_t limit_bytes, struct write_totals before, struct write_totals after,
 			      uint64_t period_ms);
+
+/* What the device has written in a second of that period, if the writes have hardly queued; otherwise 0. */
+uint64_t writeback_quick_bytes(struct write_totals before, struct write_totals after, uint64_t period_ms);
 
 #endif

@@ -20,6 +20,7 @@ port_sources = files(
   'control/control.c',
   'control/healer.c',
   'disk/bdi_limit.c',
+  'disk/small_cgroups.c',
   'disk/copy.c',
   'disk/crew.c',
   'disk/disk.c',

@@ -113,7 +113,9 @@ static bool is_mirror(void *context, dev_t device)
 static void daemon_starts(void)
 {
 	writeback_limits_fini(&limits);
-	limits = (struct writeback_limits){.run_dir = BLOCK, .is_mirror_fn = is_mirror};
+	limits = (struct writeback_limits){.run_dir = BLOCK,
+					   .cgroup_dir = BLOCK "/0:1",
+					   .is_mirror_fn = is_mirror};
 	writeback_limits_examine_all(&limits);
 }
 
@@ -244,6 +246,24 @@ static void limit_follows_the_speed_of_the_disks(void **state)
 	assert_int_equal(limit_after(5000 * MIB, 300, 0), WRITEBACK_INITIAL_BYTES);
 }
 
+/* The group has a third of the host's memory. The directory of DISK serves as the root of the hierarchy. */
+static void small_cgroup_raises_the_limit_of_its_device(void **state)
+{
+	(void)state;
+	assert_int_equal(mkdir(path_of(DISK, "slice"), 0700), 0);
+	assert_int_equal(mkdir(path_of(DISK, "slice/service"), 0700), 0);
+	put_text(DISK, "slice/memory.max", "max\n");
+	put(DISK, "slice/service/memory.max",
+	    (uint64_t)sysconf(_SC_PHYS_PAGES) * (uint64_t)sysconf(_SC_PAGESIZE) / 3);
+	put_text(DISK, "slice/service/memory.stat", "anon 0\nfile_dirty 4096\nfile_writeback 0\n");
+	put_text(DISK, "slice/service/io.stat", "0:3 rbytes=0 wbytes=4096\n");
+	daemon_starts();
+	writes_200_mib_in_a_second(VOLUME);
+	assert_limit(VOLUME, 600, true);
+	writes_200_mib_in_a_second(MIRROR);
+	assert_limit(MIRROR, 200, true);
+}
+
 int main(void)
 {
 	const struct CMUnitTest tests[] = {
@@ -253,6 +273,7 @@ int main(void)
 	    TEST(new_device_with_an_old_number_is_limited),
 	    TEST(kernel_without_strict_limits_is_left_alone),
 	    TEST(suspend_is_interrupted_only_when_the_queue_stops_shrinking),
+	    TEST(small_cgroup_raises_the_limit_of_its_device),
 	    TEST(limit_follows_the_speed_of_the_disks),
 	};
 

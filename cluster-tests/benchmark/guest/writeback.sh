@@ -65,12 +65,26 @@ file_mib_per_second() {
 	echo $(($1 * 1000000 / took_us))
 }
 
+# The control group has 1/90 of the machine's memory.
+confined_mib_per_second() (
+	echo 0 >/sys/fs/cgroup/small/cgroup.procs
+	file_mib_per_second 512
+)
+
 group_fast_writeback() {
+	mount -t cgroup2 none /sys/fs/cgroup
+	echo +memory +io >/sys/fs/cgroup/cgroup.subtree_control
+	mkdir /sys/fs/cgroup/small
+	echo 32M >/sys/fs/cgroup/small/memory.max
 	HEAD_MIB=256
 	for subject in $MIRRORS; do
 		"make_$subject" 1 clean 16
 		mount_ext4 "/dev/$subject-1"
 		figure fast_writer "$subject" file_mib_per_second 1024
+		umount /mnt
+		"make_$subject" 2 clean 16
+		mount_ext4 "/dev/$subject-2"
+		figure confined_writer "$subject" confined_mib_per_second
 		umount /mnt
 	done
 }

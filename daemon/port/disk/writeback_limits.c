@@ -7,6 +7,7 @@
 #include "common/memory.h"
 #include "daemon/port/disk/bdi_limit.h"
 #include "daemon/port/disk/io_stats.h"
+#include "daemon/port/disk/small_cgroups.h"
 #include "daemon/port/system/sysfs.h"
 
 struct limited_device {
@@ -164,8 +165,19 @@ void writeback_limits_examine_all(struct writeback_limits *limits)
 
 /* --- their size --- */
 
+/* While the disks keep up, a writer in a small control group gets a second of writing too. */
+static uint64_t allow_for_cgroups(struct small_cgroups *groups, dev_t device, uint64_t bytes,
+				  uint64_t quick_bytes)
+{
+	uint64_t wanted = quick_bytes == 0 ? 0 : quick_bytes * small_cgroups_factor(groups, device);
+
+	wanted = wanted < WRITEBACK_MAX_BYTES ? wanted : WRITEBACK_MAX_BYTES;
+	return wanted > bytes ? wanted : bytes;
+}
+
 void writeback_limits_adapt(struct writeback_limits *limits, uint64_t period_ms)
 {
+	struct small_cgroups groups = {.root = limits->cgroup_dir};
 	struct limited_device *device;
 
 	recheck_changed(limits);
@@ -176,8 +188,11 @@ void writeback_limits_adapt(struct writeback_limits *limits, uint64_t period_ms)
 		if (!io_stats_read_writes(device->number, &device->totals))
 			continue;
 		bytes = writeback_next_bytes(device->limit_bytes, before, device->totals, period_ms);
+		bytes = allow_for_cgroups(&groups, device->number, bytes,
+					  writeback_quick_bytes(before, device->totals, period_ms));
 		/* The same ratio means another size when the host's free memory has changed. */
 		if (bytes != device->limit_bytes || before.sectors != device->totals.sectors)
 			set_limit(limits, device, bytes);
 	}
+	small_cgroups_forget(&groups);
 }

@@ -11,9 +11,9 @@
 #include <sys/queue.h>
 #include <sys/types.h>
 
-/* The caller sets the first three members, and the others begin as zeroes. */
+/* The caller sets the first four members, and the others begin as zeroes. */
 struct writeback_limits {
-	const char *run_dir;
+	const char *run_dir, *cgroup_dir;
 	bool (*is_mirror_fn)(void *context, dev_t device);
 	void *context;
 	int error; /* of the last limit that could not be set; see bdi_limit_set() */
