@@ -140,11 +140,12 @@ static void a_mixed_piece_takes_one_read_and_one_batch_of_writes(void **state)
 	memset(disks[COPY_SOURCE] + 2 * CHUNK, 1, 2 * CHUNK);
 	disks[COPY_TARGET][4 * CHUNK + 7] = 2;
 	disks[COPY_SOURCE][9 * CHUNK + 7] = 3;
+	disks[COPY_SOURCE][12 * CHUNK] = 4;
 	resync(0, COPY_PIECE_BYTES, false);
 	assert_int_equal(target.reads, 1);
 	assert_int_equal(target.largest_batch, 2);
-	assert_int_equal(target.writes, 2);
-	assert_int_equal(target.written_bytes, 4 * CHUNK);
+	assert_int_equal(target.writes, 3);
+	assert_int_equal(target.written_bytes, 5 * CHUNK);
 }
 
 static void the_target_is_read_only_from_the_first_zeroes_to_the_last(void **state)

@@ -12,6 +12,9 @@
  * sectors of 4096 bytes inside, and must read one to write a part of it. */
 #define PIECE_BLOCKS (COPY_PIECE_BYTES / BLOCK_BYTES)
 
+/* Waking a thread costs more than a write. The eight runs that an aligned piece may have take two turns in any case. */
+#define RUNS_PER_THREAD 2
+
 struct piece {
 	struct copy *copy;
 	uint64_t offset_bytes;
@@ -59,22 +62,20 @@ static size_t wanted_bytes(const struct piece *piece)
 	return sum;
 }
 
-static void run_write(void *context, unsigned index)
+static void runs_write(void *context, unsigned index)
 {
 	const struct piece *piece = context;
-	size_t at = 0, size = next_run(piece, &at);
+	struct copy *copy = piece->copy;
+	size_t size;
 
-	for (; index > 0; index--) {
-		at += size;
-		size = next_run(piece, &at);
-	}
-	if (atomic_load(&piece->copy->errors[COPY_TARGET]) == 0)
-		(void)has_failed(piece->copy, COPY_TARGET,
-				 block_device_write(piece->copy->fds[COPY_TARGET], piece->source + at, size,
-						    piece->offset_bytes + at));
+	for (size_t at = 0, run = 0; (size = next_run(piece, &at)) > 0; at += size, run++)
+		if (run / RUNS_PER_THREAD == index && atomic_load(&copy->errors[COPY_TARGET]) == 0)
+			(void)has_failed(copy, COPY_TARGET,
+					 block_device_write(copy->fds[COPY_TARGET], piece->source + at, size,
+							    piece->offset_bytes + at));
 }
 
-/* Each write has a thread. Asynchronous I/O could outlast the lock of a killed daemon (hazard R2). */
+/* Threads issue the writes together. Asynchronous I/O could outlast the lock of a killed daemon (hazard R2). */
 static void wanted_write(struct piece *piece)
 {
 	unsigned runs = 0;
@@ -82,7 +83,7 @@ static void wanted_write(struct piece *piece)
 
 	for (size_t at = 0; (size = next_run(piece, &at)) > 0; at += size)
 		runs++;
-	crew_run_batch(piece->copy->crew, run_write, piece, runs);
+	crew_run_batch(piece->copy->crew, runs_write, piece, (runs + RUNS_PER_THREAD - 1) / RUNS_PER_THREAD);
 }
 
 /* --- zeroes --- */

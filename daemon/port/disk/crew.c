@@ -17,7 +17,7 @@
 /* A surplus thread ends after this time without a job. Starting one costs far less than the disk request that it serves. */
 #define IDLE_NS (50 * NS_PER_MS)
 
-/* After a batch the threads stay for longer, because the next window of a copy needs them all again. */
+/* One that becomes idle during a batch stays for longer, because the next window of a copy needs it again. */
 #define BATCH_IDLE_NS (400 * NS_PER_MS)
 
 STAILQ_HEAD(job_list, job);
@@ -32,7 +32,7 @@ struct crew {
 	unsigned users;	  /* the owner, and all threads; the last one frees the crew */
 	unsigned waiting; /* threads without a job, including those that are starting */
 	bool stopping;
-	atomic_uint_fast64_t batch_ns; /* when the last batch began; needs no lock */
+	atomic_uint batches; /* that are running; needs no lock */
 };
 
 /* Call it under the lock, which is given back. */
@@ -53,9 +53,8 @@ static void crew_leave(struct crew *crew)
 /* Call it under the lock. Returns NULL when the thread has to end. */
 static struct job *next_job(struct crew *crew)
 {
-	uint64_t batch_ns = atomic_load(&crew->batch_ns);
-	bool follows_batch = batch_ns != 0 && clock_ns(CLOCK_MONOTONIC) < batch_ns + BATCH_IDLE_NS;
-	struct timespec end = clock_deadline(CLOCK_MONOTONIC, follows_batch ? BATCH_IDLE_NS : IDLE_NS);
+	struct timespec end = clock_deadline(CLOCK_MONOTONIC,
+					     atomic_load(&crew->batches) > 0 ? BATCH_IDLE_NS : IDLE_NS);
 	bool is_idle = false;
 	struct job *job;
 
@@ -234,8 +233,7 @@ void crew_run_batch(struct crew *crew, void (*run_fn)(void *context, unsigned in
 	struct batch_job jobs[CREW_BATCH_THREADS - 1];
 	unsigned submitted = 0, running = 0;
 
-	if (count > 1)
-		atomic_store(&crew->batch_ns, clock_ns(CLOCK_MONOTONIC));
+	atomic_fetch_add(&crew->batches, 1);
 	sem_init(&batch.helped, 0, 0);
 	for (; submitted + 1 < count && submitted + 1 < CREW_BATCH_THREADS; submitted++) {
 		jobs[submitted] = (struct batch_job){.job.run_fn = batch_help, .batch = &batch};
@@ -247,6 +245,7 @@ void crew_run_batch(struct crew *crew, void (*run_fn)(void *context, unsigned in
 	while (running > 0)
 		running -= sem_wait(&batch.helped) == 0;
 	sem_destroy(&batch.helped);
+	atomic_fetch_sub(&crew->batches, 1);
 }
 
 bool crew_stop(struct crew *crew, unsigned timeout_s)

@@ -20,7 +20,7 @@
 #define REST_SHARE	   32 /* the pause is shorter after a request for less than this part of the marked regions */
 
 /* A sliding request never lets up, so its windows grow only to this part of a writer's marks. */
-#define STRIDE_SHARE 768
+#define STRIDE_SHARE 512
 
 #define CATCH_UP_NS (500 * NS_PER_MS) /* under a rate limit, so much lost time is made up for */
 
