@@ -235,10 +235,15 @@ static void no_write_waits_for_a_pause_of_the_rate_limit(void **state)
 
 	(void)state;
 	allow_ten_windows_a_second(cluster);
-	assert_int_equal(copies_within(cluster, 390, 70), 3);
-	assert_true(marked_on_disk(cluster, 0, 2, 5 * WINDOW));
-	writes(cluster, 2, 5 * WINDOW);
-	writes(cluster, 2, 4 * WINDOW);
+	for (region_t first = WINDOW; first < 5 * WINDOW; first += WINDOW) {
+		for (unsigned ms = 0; ms < 100 && lock_of(cluster).count == 0; ms++)
+			pass_ms(cluster, 1);
+		assert_int_equal(lock_of(cluster).first, first);
+		assert_int_equal(next_lock(cluster, 70).count, 0);
+		assert_true(marked_on_disk(cluster, 0, 2, first + WINDOW));
+		write_once(cluster, first);
+		write_once(cluster, first + WINDOW);
+	}
 	cluster_free(cluster);
 }
 
