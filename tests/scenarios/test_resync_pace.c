@@ -33,7 +33,8 @@ static struct small_cluster *marked_cluster(struct cluster_shape shape, region_t
 
 	shape.nodes = 2;
 	shape.mirrors = 1;
-	shape.regions = REGIONS;
+	if (shape.regions == 0)
+		shape.regions = REGIONS;
 	shape.widening_misses = shape.has_shortcut ? 0 : UINT32_MAX;
 	cluster = cluster_new_of(&shape);
 	copies_wait(cluster, true);
@@ -153,6 +154,20 @@ static void a_small_working_set_gets_pauses(void **state)
 	assert_int_equal(lock.first, WINDOW);
 	(void)next_lock(cluster, 50);
 	writes(cluster, 2, 2 * WINDOW);
+	cluster_free(cluster);
+}
+
+/* Its basic window is a single region. */
+static void windows_grow_on_a_small_mirror_that_is_all_marked(void **state)
+{
+	struct small_cluster *cluster = marked_cluster((struct cluster_shape){.regions = 511}, 511);
+
+	(void)state;
+	for (unsigned i = 0; i < 50 && lock_of(cluster).count < 16; i++) {
+		copies_end(cluster);
+		pass_ms(cluster, 10);
+	}
+	assert_int_equal(lock_of(cluster).count, 16);
 	cluster_free(cluster);
 }
 
@@ -279,6 +294,7 @@ int main(void)
 	    cmocka_unit_test(a_write_ahead_of_the_lock_waits_for_two_copies),
 	    cmocka_unit_test(a_write_ahead_of_a_copy_that_hangs_continues),
 	    cmocka_unit_test(a_small_working_set_gets_pauses),
+	    cmocka_unit_test(windows_grow_on_a_small_mirror_that_is_all_marked),
 	    cmocka_unit_test(a_sliding_request_gets_a_region_that_stays_active),
 	    cmocka_unit_test(slow_copies_reach_the_rate_limit),
 	    cmocka_unit_test(only_half_a_second_of_a_stall_is_made_up_for),

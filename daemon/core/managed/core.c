@@ -28,7 +28,8 @@ struct core *core_new(const struct core_config *config)
 	own = &core->host.config;
 	*own = *config;
 	own->window_bytes = DEFAULT(config->window_bytes, UINT64_C(8) << 20);
-	own->sliding_windows = DEFAULT(config->sliding_windows, 384);
+	/* More than a small mirror has. Its basic window is reduced, and too small to be copied one at a time. */
+	own->sliding_windows = DEFAULT(config->sliding_windows, 512);
 	own->widening_misses = DEFAULT(config->widening_misses, WIDENING_MISSES_DEFAULT);
 	own->route_runs = DEFAULT(config->route_runs, ROUTE_RUNS_MAX);
 	own->frame_bytes = DEFAULT(config->frame_bytes, 64 * 1024);
