@@ -26,7 +26,7 @@ start_verify_md() {
 }
 
 start_verify_mirrorlogd() {
-	mirrorlogctl verify data1 >/dev/null &
+	mirrorlogctl verify data1 >/dev/null 2>&1 &
 }
 
 # md is measured first, and must then leave the processor to mirrorlogd.
@@ -80,6 +80,7 @@ group_verify() {
 		"limit_$subject"
 		paced_writes "$subject" 500 5 1
 		"start_verify_$subject"
+		sleep 2 # reads of the first HEAD_MIB are not counted
 		under_paced_writes verify
 		freeze_md
 	done
