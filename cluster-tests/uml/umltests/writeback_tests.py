@@ -30,9 +30,21 @@ def run_parts(lab: Lab, parts: str) -> None:
 
 
 @test
-def leg_dies_under_buffered_writers(lab: Lab) -> None:
-    """ext4, XFS and GFS2 on a volume get no error, and both legs have their data after the re-add."""
-    run_parts(lab, "ext4 xfs gfs2")
+def leg_dies_under_ext4(lab: Lab) -> None:
+    """A buffered writer on ext4 gets no error, and both legs have its data after the re-add."""
+    run_parts(lab, "ext4")
+
+
+@test
+def leg_dies_under_xfs(lab: Lab) -> None:
+    """A buffered writer on XFS gets no error, and both legs have its data after the re-add."""
+    run_parts(lab, "xfs")
+
+
+@test
+def leg_dies_under_gfs2(lab: Lab) -> None:
+    """A buffered writer on GFS2 gets no error, and both legs have its data after the re-add."""
+    run_parts(lab, "gfs2")
 
 
 @test
