@@ -100,7 +100,7 @@ const char *options_help(void)
 	       "                            regions; off: every write passes through it\n"
 	       "      --writeback-limit=MODE\n"
 	       "                            on (default): limit the dirty page cache of mirrors and the\n"
-	       "                            volumes on them to a second of writing; off: do not\n"
+	       "                            volumes on them to 1.4 s of writing; off: do not\n"
 	       "      --run-dir=DIR         sockets and locks (/run/mirrorlogd)\n"
 	       "      --pidfile=PATH        pid file, locked while the daemon runs (/run/mirrorlogd.pid)\n"
 	       "  -h, --help                this text\n"

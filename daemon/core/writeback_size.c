@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 #include "daemon/core/writeback_size.h"
 
-#define QUEUE_MS	  1000
+#define QUEUE_MS	  1400
 #define STAT_SECTOR_BYTES UINT64_C(512)
 #define DECAY_DIVISOR	  32
 
@@ -10,9 +10,14 @@ static uint64_t larger(uint64_t a, uint64_t b)
 	return a > b ? a : b;
 }
 
+/* A large request counts all at once, although it may have taken several periods. */
 static uint64_t rate_bytes(struct write_totals before, struct write_totals after, uint64_t period_ms)
 {
-	return (uint32_t)(after.sectors - before.sectors) * STAT_SECTOR_BYTES * QUEUE_MS / period_ms;
+	uint64_t mean_ms = (uint32_t)(after.total_ms - before.total_ms) /
+			   larger((uint32_t)(after.requests - before.requests), 1);
+
+	return (uint32_t)(after.sectors - before.sectors) * STAT_SECTOR_BYTES * QUEUE_MS /
+	       larger(period_ms, mean_ms);
 }
 
 uint64_t writeback_quick_bytes(struct write_totals before, struct write_totals after, uint64_t period_ms)

@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 /*
- * Chooses how much dirty page cache a device on a mirror may have: what it writes in about a second. Writeback can put all
+ * Chooses how much dirty page cache a device on a mirror may have: what it writes in 1.4 seconds. Writeback can put all
  * of that into dm-mirror's queue at once, ahead of any other write (hazard K24).
  */
 #ifndef DAEMON_CORE_WRITEBACK_SIZE_H

@@ -164,7 +164,7 @@ static void next_daemon_adapts_or_clears_the_limit(void **state)
 	assert_limit(VOLUME, INITIAL_MIB, true);
 	daemon_starts();
 	writes_200_mib_in_a_second(VOLUME);
-	assert_limit(VOLUME, 200, true);
+	assert_limit(VOLUME, 280, true);
 	mirror = 0;
 	daemon_starts();
 	assert_limit(VOLUME, THRESHOLD_MIB, false);
@@ -241,8 +241,12 @@ static uint64_t limit_after(uint64_t limit_bytes, unsigned seconds, uint64_t dis
 static void limit_follows_the_speed_of_the_disks(void **state)
 {
 	(void)state;
-	assert_int_equal(limit_after(WRITEBACK_INITIAL_BYTES, 2, 5000 * MIB), 5000 * MIB);
-	assert_int_equal(limit_after(5000 * MIB, 15, 2 * MIB), 2 * MIB);
+	assert_int_equal(limit_after(WRITEBACK_INITIAL_BYTES, 2, 5000 * MIB), 7000 * MIB);
+	assert_in_range(limit_after(5000 * MIB, 15, 5 * MIB), 5 * MIB, 7 * MIB);
+	/* One request of 20 MiB has taken 2 s. */
+	assert_int_equal(writeback_next_bytes(20 * MIB, (struct write_totals){0},
+					      (struct write_totals){1, 40960, 2000}, 1000),
+			 14 * MIB);
 	assert_int_equal(limit_after(5000 * MIB, 300, 0), WRITEBACK_INITIAL_BYTES);
 }
 
@@ -259,9 +263,9 @@ static void small_cgroup_raises_the_limit_of_its_device(void **state)
 	put_text(DISK, "slice/service/io.stat", "0:3 rbytes=0 wbytes=4096\n");
 	daemon_starts();
 	writes_200_mib_in_a_second(VOLUME);
-	assert_limit(VOLUME, 600, true);
+	assert_limit(VOLUME, 840, true);
 	writes_200_mib_in_a_second(MIRROR);
-	assert_limit(MIRROR, 200, true);
+	assert_limit(MIRROR, 280, true);
 }
 
 int main(void)
