@@ -221,7 +221,9 @@ bool shortcut_advance(struct shortcut *shortcut, const struct table_plan *tables
 		return false;
 	if (!may_change_route(shortcut))
 		return false;
-	if ((shortcut_is_due(shortcut) || must_shrink(shortcut)) && change_route(shortcut, tables))
+	if ((must_shrink(shortcut) ||
+	     (shortcut_is_due(shortcut) && traffic_is_promising(&shortcut->traffic))) &&
+	    change_route(shortcut, tables))
 		return true;
 	if (is_empty || !context_is_due(context, shortcut->poll_ns))
 		return false;

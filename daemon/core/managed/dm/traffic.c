@@ -13,6 +13,9 @@
 /* A steady writer is routed after this time, however small the gain, so that it continues without the daemon. */
 #define STEADY_NS (10 * CORE_NS_PER_S)
 
+/* After a useless route, the next is computed when this part of the time since the first refusal has passed again. */
+#define RETRY_DIVISOR 4
+
 void traffic_fini(struct traffic *traffic)
 {
 	region_set_fini(&traffic->regions);
@@ -69,15 +72,32 @@ static void begin_pause(struct traffic *traffic)
 	traffic->next_ns = now_ns(traffic) + traffic->pause_ns;
 }
 
-bool traffic_justifies(struct traffic *traffic, const struct region_set *added)
+static bool is_overdue(const struct traffic *traffic)
 {
-	bool is_halved = would_be_halved(traffic, added);
+	return traffic->declined_ns != 0 && now_ns(traffic) >= traffic->declined_ns + STEADY_NS;
+}
 
+static bool decline(struct traffic *traffic)
+{
 	begin_sample(traffic);
 	if (traffic->declined_ns == 0)
 		traffic->declined_ns = now_ns(traffic);
-	if (!is_halved && now_ns(traffic) < traffic->declined_ns + STEADY_NS)
+	return false;
+}
+
+bool traffic_is_promising(struct traffic *traffic)
+{
+	return 2 * traffic->misses <= traffic->writes || is_overdue(traffic) || decline(traffic);
+}
+
+bool traffic_justifies(struct traffic *traffic, const struct region_set *added)
+{
+	if (!would_be_halved(traffic, added) && !is_overdue(traffic)) {
+		(void)decline(traffic);
+		traffic->next_ns = now_ns(traffic) + (now_ns(traffic) - traffic->declined_ns) / RETRY_DIVISOR;
 		return false;
+	}
+	begin_sample(traffic);
 	traffic->declined_ns = 0;
 	begin_pause(traffic);
 	return true;

@@ -28,8 +28,11 @@ void traffic_note_write(struct traffic *traffic, region_t region, bool is_miss);
 /* The writes are frequent enough to be routed. */
 bool traffic_is_heavy(const struct traffic *traffic);
 
-/* ... and it is time to call traffic_justifies(). */
+/* ... and it is time to decide about them. */
 bool traffic_is_due(const struct traffic *traffic);
+
+/* Whether to compute a new route at all, which takes milliseconds if the marks are scattered. If not, the sample ends. */
+bool traffic_is_promising(struct traffic *traffic);
 
 /* Decide whether to add these regions to the route. That ends the sample. */
 bool traffic_justifies(struct traffic *traffic, const struct region_set *added);
