@@ -37,7 +37,8 @@ class Busy:
         arguments: for Mirror()."""
         self.lab = lab
         self.alone = node_count == 1
-        self.cluster = lab.cluster(node_count, corosync=not self.alone, token_ms=token_ms, leg_mib=leg_mib, **self.cluster_arguments)
+        self.cluster = lab.cluster(node_count, corosync=not self.alone, token_ms=token_ms, leg_mib=leg_mib,
+                                   **self.cluster_arguments)
         self.nodes = self.cluster.members
         self.allowed = None  # a pattern of kernel messages that the test has caused
         self.prepare(self.nodes)
