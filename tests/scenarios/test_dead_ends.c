@@ -1,5 +1,6 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 /* Where no node can go on by itself, the status names a command, and that command ends the wait. */
+#include "protocol/disk/superblock_v1.h"
 #include "tests/scenarios/disk_incidents.h"
 
 static void assert_advises_degraded(struct small_cluster *cluster, node_id_t node, bool advises)
@@ -177,6 +178,33 @@ static void an_activation_that_lacks_a_disk_steps_back_for_the_command(void **st
 	cluster_free(cluster);
 }
 
+/* Node 1 cannot copy a superblock of version 1 to the other disk. */
+static void only_an_activating_node_has_read_the_last_superblock(void **state)
+{
+	struct small_cluster *cluster = cluster_new(true);
+	struct superblock superblock = label_on_disk(cluster, 1);
+
+	(void)state;
+	superblock.generation = superblock_generation_after(superblock.generation, 1700000000, 1);
+	label_write(&superblock, metadata_on_disk(cluster, 1));
+	labels_wait(cluster, 1);
+	command_begins(cluster, 1, &ACTIVATION);
+	pass_ms(cluster, 100);
+	memset(metadata_on_disk(cluster, 1), 0, SUPERBLOCK_AREA_BYTES);
+	pass_ms(cluster, INTERVAL_MS + 100);
+	labels_wait(cluster, NODE_NONE);
+	labels_come(cluster);
+	pass_ms(cluster, 3000);
+	assert_int_equal(role_of(cluster, 1), MEMBER_FOLLOWS);
+	command_begins(cluster, 2, &DEGRADED_ACTIVATION);
+	pass_ms(cluster, 30000);
+	assert_int_equal(command_ends(cluster, 2, NULL), 0);
+	assert_int_equal(label_on_disk(cluster, 0).legs[1].state, LEG_OUT);
+	writes(cluster, 1, 5);
+	writes(cluster, 2, 5);
+	cluster_free(cluster);
+}
+
 int main(void)
 {
 	const struct CMUnitTest tests[] = {
@@ -187,6 +215,7 @@ int main(void)
 	    cmocka_unit_test(a_restarted_daemon_lacks_a_disk_and_its_slot_header),
 	    cmocka_unit_test(a_restarted_daemon_that_was_declared_dead_lacks_a_disk),
 	    cmocka_unit_test(an_activation_that_lacks_a_disk_steps_back_for_the_command),
+	    cmocka_unit_test(only_an_activating_node_has_read_the_last_superblock),
 	};
 
 	return cmocka_run_group_tests(tests, NULL, NULL);

@@ -543,13 +543,27 @@ static bool holds_up_degraded(const struct mirror *mirror)
 	       !leg_leader_is_eligible(&mirror->leader);
 }
 
+/* Another activating node has read a newer superblock from the lost disk. It stops only for a node that has stopped itself. */
+static bool degraded_is_held_up(const struct mirror *mirror)
+{
+	const struct context *context = &mirror->context;
+
+	return degraded_forces(context) && context_superblock_is_old(context) &&
+	       nodes_others_are_running(context) && !nodes_others_can_serve(context) &&
+	       ballot_is_idle(&mirror->ballot);
+}
+
 /* Other nodes may be waiting for this one. A new incarnation has not written yet, so it can broadcast that it has stopped. */
 static bool step_back_if_isolated(struct mirror *mirror)
 {
-	if (mirror->context.incarnation == INCARNATION_CONTINUED || degraded_is_allowed(&mirror->context) ||
-	    !(isolation_is_lasting(&mirror->isolation) || holds_up_degraded(mirror)))
+	const struct context *context = &mirror->context;
+
+	if (context->incarnation == INCARNATION_CONTINUED)
 		return false;
-	return lifecycle_move(mirror, PHASE_STOPPED);
+	if (degraded_is_allowed(context))
+		return degraded_is_held_up(mirror) && lifecycle_move(mirror, PHASE_STOPPED);
+	return (isolation_is_lasting(&mirror->isolation) || holds_up_degraded(mirror)) &&
+	       lifecycle_move(mirror, PHASE_STOPPED);
 }
 
 /* Two nodes were told at the same time to give up opposite disks. */
