@@ -41,12 +41,27 @@ void extension_read(struct bytes_reader *reader, struct extension *ret_extension
 	reader->failed = records.failed;
 }
 
+bool extension_find(const struct extension *extension, uint16_t type, struct bytes_reader *ret_payload)
+{
+	struct bytes_reader records;
+
+	bytes_reader_init(&records, extension->records, extension->records_bytes);
+	while (bytes_reader_left(&records) > 0) {
+		uint16_t found = bytes_read_u16(&records), size = bytes_read_u16(&records);
+
+		bytes_reader_init(ret_payload, bytes_read_span(&records, size), size);
+		if (found == type)
+			return true;
+	}
+	return false;
+}
+
 bool extension_is_supported(const struct extension *extension)
 {
 	return (extension->features.incompatible & ~FEATURES_INCOMPATIBLE) == 0;
 }
 
-bool extension_accept(struct bytes_reader *reader)
+static bool extension_accept(struct bytes_reader *reader)
 {
 	struct extension extension;
 
@@ -94,21 +109,11 @@ struct features extension_sector_features(const uint8_t *block)
 
 bool extension_sector_find(const uint8_t *block, uint16_t type, struct bytes_reader *ret_payload)
 {
-	struct bytes_reader reader, records;
+	struct bytes_reader reader;
 	struct extension extension;
 
 	if (!open_sector(&reader, block))
 		return false;
 	extension_read(&reader, &extension);
-	if (reader.failed)
-		return false;
-	bytes_reader_init(&records, extension.records, extension.records_bytes);
-	while (bytes_reader_left(&records) > 0) {
-		uint16_t found = bytes_read_u16(&records), size = bytes_read_u16(&records);
-
-		bytes_reader_init(ret_payload, bytes_read_span(&records, size), size);
-		if (found == type)
-			return true;
-	}
-	return false;
+	return !reader.failed && extension_find(&extension, type, ret_payload);
 }

@@ -17,6 +17,7 @@
 #define EXTENSION_SECTOR_SIZE 2 /* in superblocks; see fit.h */
 #define EXTENSION_FLAWS	      3 /* in superblocks; see flaws.h */
 #define EXTENSION_SCOPE	      4 /* in slot headers; see slot.h */
+#define EXTENSION_TENURE      5 /* in table files; see table_file.h */
 
 struct extension {
 	struct features features;
@@ -35,11 +36,11 @@ void extension_write_record(struct bytes_writer *records, uint16_t type, const s
 /* Sets reader->failed if the extension is truncated, or if its records do not fill their length exactly. */
 void extension_read(struct bytes_reader *reader, struct extension *ret_extension);
 
+/* Opens the payload of a record in a well-formed extension. False if there is none of that type. */
+bool extension_find(const struct extension *extension, uint16_t type, struct bytes_reader *ret_payload);
+
 /* False if it has an incompatible flag that this release does not know. */
 bool extension_is_supported(const struct extension *extension);
-
-/* Reads an extension. True if it is well-formed and supported. */
-bool extension_accept(struct bytes_reader *reader);
 
 /* --- sector 1 of a superblock or slot header --- */
 

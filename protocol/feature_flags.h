@@ -41,6 +41,9 @@ struct features {
 /* Likewise: the superblock is not superblock_is_plain(). */
 #define FEATURE_MORE_LEGS (UINT64_C(1) << 1)
 
+/* Incompatible, and only in a table file: the kernel was given a hint beyond regions that are not in sync. */
+#define FEATURE_LIFTED_HINT (UINT64_C(1) << 2)
+
 #define FEATURES_COMPATIBLE                                                                                  \
 	(FEATURE_EXTENSIONS | FEATURE_VISIBILITY | FEATURE_SURVIVOR | FEATURE_UPKEEP | FEATURE_SPARE_COUNT | \
 	 FEATURE_BALLOTS | FEATURE_FLAWS | FEATURE_PROGRESS | FEATURES_OF_SETTINGS)

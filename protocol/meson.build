@@ -27,6 +27,7 @@ protocol_sources = files(
   'kernel/ulog.c',
   'leg.c',
   'local/route_plan.c',
+  'local/table_file.c',
   'local/table_plan.c',
   'settings.c',
 )

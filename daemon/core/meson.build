@@ -109,6 +109,7 @@ core_sources = files(
   'external/group.c',
   'external/context.c',
   'external/table.c',
+  'external/recall.c',
   'external/devices.c',
   'external/leader.c',
   'external/wide_marks.c',

@@ -112,13 +112,11 @@ static enum external_failure worst_failure(unsigned failures)
 
 /* --- waits --- */
 
-static void explain_fencing(struct diagnosis *diagnosis, enum fencing fencing)
+static void explain_fencing(struct diagnosis *diagnosis, enum fencing fencing, const char *effect)
 {
 	node_id_t node = diagnosis->node;
 
-	set_text(diagnosis,
-		 "node %u is absent and may still write. Resumes, resync and writes to unmarked regions wait",
-		 node);
+	set_text(diagnosis, "node %u is absent and may still write. %s", node, effect);
 	switch (fencing) {
 	case FENCING_DLM:
 		set_help(diagnosis,
@@ -211,7 +209,9 @@ static void explain_wait(struct diagnosis *diagnosis, const struct external_tabl
 			 "read mirrorlog-external(7) first",
 			 shell_word(diagnosis->name, "NAME").text);
 		break;
-	case EXTERNAL_WAIT_FENCING: explain_fencing(diagnosis, fencing); break;
+	case EXTERNAL_WAIT_FENCING:
+		explain_fencing(diagnosis, fencing, "Resumes, resync and writes to unmarked regions wait");
+		break;
 	case EXTERNAL_WAIT_CHECKPOINT:
 	case EXTERNAL_WAIT_EARLIER_IO:
 	case EXTERNAL_WAIT_LEADER:
@@ -390,6 +390,10 @@ void diagnose(const struct diagnosis_node *node, const struct external_log_statu
 			 diagnosis->node,
 			 log->leader == diagnosis->node ? ", nor any others while it is the leader" : "");
 		set_help(diagnosis, "on node %u: mirrorlogctl status", diagnosis->node);
+	} else if (summary.member && log->absent_node != NODE_NONE) {
+		diagnosis->reason = diagnosis_wait_name(EXTERNAL_WAIT_FENCING);
+		diagnosis->node = log->absent_node;
+		explain_fencing(diagnosis, node->fencing, "Writes continue, but resync waits");
 	} else if (summary.member && log->synced_regions < log->regions) {
 		explain_resync(diagnosis, node, log);
 	}

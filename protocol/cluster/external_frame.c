@@ -6,7 +6,9 @@
 
 #include "protocol/kernel/mirror_target.h"
 
-enum part { TABLE = 1, GEOMETRY = 2, VALUE = 4, ACTIVATIONS = 8, REGIONS = 16, EXTENSION = 32 };
+#define WRAPPED_BYTES_MAX 256
+
+enum part { TABLE = 1, GEOMETRY = 2, VALUE = 4, ACTIVATIONS = 8, REGIONS = 16, EXTENSION = 32, TENURE = 64 };
 
 static const uint8_t parts[XR_TYPES_END] = {
     [XR_SUSPECTED] = VALUE,
@@ -31,6 +33,8 @@ static const uint8_t parts[XR_TYPES_END] = {
     [XR_COPIED] = TABLE | REGIONS,
     [XR_RELEASE] = TABLE,
     [XR_EXTENSION] = EXTENSION,
+    [XR_STANDING] = TABLE | VALUE | TENURE,
+    [XR_RECALLED] = TABLE,
 };
 
 uint64_t log_geometry_regions(const struct log_geometry *geometry)
@@ -49,12 +53,11 @@ void external_frame_begin(struct bytes_writer *writer)
 	bytes_write_u8(writer, EXTERNAL_FRAME_VERSION);
 }
 
-void external_frame_put(struct bytes_writer *writer, const struct external_record *record,
+static void write_parts(struct bytes_writer *writer, const struct external_record *record,
 			const struct region_set *regions)
 {
 	unsigned has = parts[record->type];
 
-	bytes_write_u8(writer, (uint8_t)record->type);
 	if (has & TABLE) {
 		bytes_write_varint(writer, strlen(record->uuid));
 		bytes_write_span(writer, record->uuid, strlen(record->uuid));
@@ -72,10 +75,41 @@ void external_frame_put(struct bytes_writer *writer, const struct external_recor
 		bytes_write_varint(writer, record->previous);
 		bytes_write_varint(writer, record->excluded);
 	}
+	if (has & TENURE) {
+		bytes_write_varint(writer, record->tenure);
+		bytes_write_varint(writer, record->nonce);
+	}
 	if (has & REGIONS)
 		region_set_serialize(regions != NULL ? regions : &REGION_SET_EMPTY, writer);
 	if (has & EXTENSION)
 		extension_write(writer, &record->extension);
+}
+
+static void write_wrapped(struct bytes_writer *writer, const struct external_record *record)
+{
+	uint8_t payload_bytes[WRAPPED_BYTES_MAX], records_bytes[WRAPPED_BYTES_MAX];
+	struct extension extension = EXTENSION_OWN;
+	struct bytes_writer payload, records;
+
+	bytes_writer_init_borrowed(&payload, payload_bytes, sizeof(payload_bytes));
+	write_parts(&payload, record, NULL);
+	bytes_writer_init_borrowed(&records, records_bytes, sizeof(records_bytes));
+	extension_write_record(&records, (uint16_t)record->type, &payload);
+	extension.records = records.bytes;
+	extension.records_bytes = (uint16_t)records.size;
+	bytes_write_u8(writer, XR_EXTENSION);
+	extension_write(writer, &extension);
+}
+
+void external_frame_put(struct bytes_writer *writer, const struct external_record *record,
+			const struct region_set *regions)
+{
+	if (record->type > XR_EXTENSION) {
+		write_wrapped(writer, record);
+		return;
+	}
+	bytes_write_u8(writer, (uint8_t)record->type);
+	write_parts(writer, record, regions);
 }
 
 int external_frame_open(struct bytes_reader *reader, const uint8_t *bytes, size_t size_bytes)
@@ -116,16 +150,10 @@ static void read_geometry(struct bytes_reader *reader, struct log_geometry *geom
 		reader->failed = true;
 }
 
-int external_frame_next(struct bytes_reader *reader, struct external_record *ret_record)
+static void read_parts(struct bytes_reader *reader, unsigned type, struct external_record *ret_record)
 {
-	unsigned type, has;
+	unsigned has = parts[type];
 
-	if (!reader->failed && bytes_reader_left(reader) == 0)
-		return 0;
-	type = bytes_read_u8(reader);
-	if (type == 0 || type >= XR_TYPES_END)
-		return -EBADMSG;
-	has = parts[type];
 	*ret_record = (struct external_record){.type = (enum external_record_type)type};
 	if (has & TABLE)
 		read_table(reader, ret_record);
@@ -138,11 +166,37 @@ int external_frame_next(struct bytes_reader *reader, struct external_record *ret
 		ret_record->previous = bytes_read_varint(reader);
 		ret_record->excluded = bytes_read_varint(reader);
 	}
+	if (has & TENURE) {
+		ret_record->tenure = bytes_read_varint(reader);
+		ret_record->nonce = bytes_read_varint(reader);
+	}
 	if (has & REGIONS)
 		(void)region_set_deserialize(&ret_record->regions, reader, LOG_REGIONS_MAX);
 	if (has & EXTENSION)
 		extension_read(reader, &ret_record->extension);
+}
+
+int external_frame_next(struct bytes_reader *reader, struct external_record *ret_record)
+{
+	unsigned type;
+
+	if (!reader->failed && bytes_reader_left(reader) == 0)
+		return 0;
+	type = bytes_read_u8(reader);
+	if (type == 0 || type > XR_EXTENSION)
+		return -EBADMSG;
+	read_parts(reader, type, ret_record);
 	if (reader->failed)
 		return -EBADMSG;
 	return extension_is_supported(&ret_record->extension) ? 1 : -EPROTONOSUPPORT;
+}
+
+int external_record_unwrap(struct external_record *record)
+{
+	struct bytes_reader payload = {.failed = false};
+
+	for (unsigned type = XR_EXTENSION + 1; type < XR_TYPES_END && record->type == XR_EXTENSION; type++)
+		if (extension_find(&record->extension, (uint16_t)type, &payload))
+			read_parts(&payload, type, record);
+	return payload.failed ? -EBADMSG : 0;
 }

@@ -11,8 +11,8 @@
  *   regions   a region set (common/region_set.h)
  *   extension feature flags and skippable records (extension.h)
  *
- * A large set is split over several records of the same type. Later releases send new information in EXTENSION
- * records, and not in new types (protocol/FORMATS).
+ * A large set is split over several records of the same type. Releases 0.3 and 0.4 reject unknown types, so a record of a
+ * later type travels as the only skippable record of an EXTENSION (protocol/FORMATS).
  */
 #ifndef PROTOCOL_EXTERNAL_FRAME_H
 #define PROTOCOL_EXTERNAL_FRAME_H
@@ -49,8 +49,11 @@ enum external_record_type {
 	XR_CLAIM,
 	XR_COPIED,
 	XR_RELEASE,
-	/* From later releases. It has no effect unless it has an incompatible flag. */
+	/* It has no effect unless it has an incompatible flag, or carries one of the following. */
 	XR_EXTENSION,
+	XR_STATED,   /* the sender has restated its tables, and sends COMPLETE when all others have */
+	XR_STANDING, /* follows MEMBER or JOIN; `value` is the ID of the table's marks */
+	XR_RECALLED, /* the table has sent as DUE all that earlier views have left to resync */
 	XR_TYPES_END
 };
 
@@ -69,6 +72,8 @@ struct external_record {
 	uint64_t value;
 	uint64_t previous; /* JOIN: the activation that this table was in before; 0: none */
 	uint64_t excluded; /* JOIN: an activation that used other devices, and so must end first; 0: none */
+	uint64_t tenure;   /* STANDING: the last position of the log that this table has led; 0: no tenure */
+	uint64_t nonce;	   /* STANDING: makes the positions of this view unique */
 	struct region_set regions;
 	struct extension extension;
 };
@@ -87,5 +92,8 @@ int external_frame_open(struct bytes_reader *reader, const uint8_t *bytes, size_
 /* Returns 1 with a record whose regions the caller frees, 0 at the end, -EBADMSG, or -EPROTONOSUPPORT for an
  * unknown incompatible feature. */
 int external_frame_next(struct bytes_reader *reader, struct external_record *ret_record);
+
+/* Replace an EXTENSION with the record that it carries, if that is of a known type. Returns 0 or -EBADMSG. */
+int external_record_unwrap(struct external_record *record);
 
 #endif

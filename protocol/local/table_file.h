@@ -12,6 +12,7 @@
 
 #include <assert.h>
 
+#include "protocol/extension.h"
 #include "protocol/kernel/mirror_target.h"
 
 #define TABLE_FILE_MAGIC UINT32_C(0x31544c4d) /* "MLT1" */
@@ -47,5 +48,20 @@ struct table_file {
 };
 
 static_assert(sizeof(struct table_file) == 832, "the layout of table files has changed");
+
+/* What the extension holds. */
+struct table_extension {
+	bool has_lifted_hint; /* FEATURE_LIFTED_HINT (rule 16) */
+	uint64_t
+	    tenure; /* the last position of the log that the table has led; 0: it has no tenure (rule 14) */
+};
+
+/* The room for it in a new file. A file of release 0.4 has EXTENSION_MIN_BYTES, and so stores no tenure. */
+#define TABLE_EXTENSION_BYTES (EXTENSION_MIN_BYTES + 12)
+
+void table_extension_store(const struct table_extension *content, uint8_t *bytes, size_t room_bytes);
+
+/* Returns false if it is malformed, or needs a newer release. */
+bool table_extension_load(struct bytes_reader *reader, struct table_extension *ret_content);
 
 #endif

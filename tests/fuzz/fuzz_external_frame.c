@@ -30,10 +30,11 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
 	external_frame_begin(&again);
 	while ((result = external_frame_next(&reader, &record)) > 0) {
 		external_frame_put(&again, &record, &record.regions);
-		if (record.uuid[0] != 0)
+		if (external_record_unwrap(&record) == 0 && record.uuid[0] != 0)
 			log_replica_apply(replica, 1 + (node_id_t)(record.table % 3), &record);
 		region_set_fini(&record.regions);
 	}
+	log_replica_seat_incumbents(replica);
 	for (const struct log_state *log = log_replica_first(replica); log != NULL;
 	     log = TAILQ_NEXT(log, entry))
 		check_log(log);
