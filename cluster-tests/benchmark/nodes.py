@@ -10,17 +10,18 @@ import time
 from collections.abc import Callable, Iterator
 
 from umlcluster.cluster import Cluster, on_each
-from umlcluster.external.dlm import dlm_start
+from umlcluster.external.dlm import GatedSwitch, dlm_start
 from umlcluster.fencing import PowerSwitch
 from umlcluster.lab import wait_until
 from umlcluster.load import WriterLoad
 
-from .subjects import BareDisk, Managed, MdCluster
+from .subjects import BareDisk, External, Managed, MdCluster
 
 SUBJECTS = {"disk": BareDisk, "md": MdCluster, "mirrorlogd": Managed}
 DISK_MIB, SPARSE_MIB = 256, 8192
 WARM_SECONDS, RATE_SECONDS, REBUILD_SECONDS = 4, 4, 8
 POLL_SECONDS = 0.2
+ABSENT_SECONDS = 20  # for which a daemon is stopped, or fencing is withheld
 AFTERMATH_SECONDS = 2  # in which a pause still counts, after a fault has been handled
 
 
@@ -68,7 +69,10 @@ class Run:
         fault()
         time.sleep(AFTERMATH_SECONDS)
         self.load.progress_wait(self.alive)
-        return max(end - max(start, begin) for node in self.alive for _, _, start, end in self.load.entries(node, begin))
+        return self.longest_write(self.alive, begin)
+
+    def longest_write(self, nodes: list, since: float) -> float:
+        return max(end - max(start, since) for node in nodes for _, _, start, end in self.load.entries(node, since))
 
     def leg_dies(self) -> None:
         on_each(lambda node: self.subject.disk_break(node, "leg1"), self.alive)
@@ -125,18 +129,45 @@ def _measure(name: str, run: Run, mdadm: pathlib.Path, switch: PowerSwitch) -> I
         yield "restart_pause", run.pause(run.daemons_die)
 
 
-def nodes_run(mdadm: pathlib.Path, build: pathlib.Path, work_dir: pathlib.Path, subjects: list[str], sparse: bool) -> Iterator[str]:
+def _measure_external(run: Run, mdadm: pathlib.Path, switch: GatedSwitch) -> Iterator[tuple[str, float]]:
+    *writers, follower = run.cluster.nodes
+    run.subject.start(mdadm)
+    yield "external_nodes_writes", run.write_rate()
+    yield "external_nodes_longest", run.longest_write(run.cluster.nodes, since=0)
+    run.subject.skip_resync()
+    time.sleep(WARM_SECONDS)
+
+    begin = time.time()
+    run.subject.daemons[follower].kill()
+    time.sleep(ABSENT_SECONDS)
+    run.subject.daemons[follower].start()
+    run.load.progress_wait(run.cluster.nodes)
+    yield "external_daemon_pause", run.longest_write(writers, begin)
+
+    def dies_unfenced() -> None:
+        switch.enabled.clear()
+        follower.kill()
+        time.sleep(ABSENT_SECONDS)
+        switch.enabled.set()
+
+    yield "external_node_pause", run.pause(dies_unfenced)
+
+
+def nodes_run(mdadm: pathlib.Path, build: pathlib.Path, work_dir: pathlib.Path, group: str, subjects: list[str]) -> Iterator[str]:
     """Yields lines like those of the guest's groups. Call it inside the sandbox."""
-    for name in subjects:
-        cluster = Cluster(tempfile.mkdtemp(dir=work_dir), leg_mib=SPARSE_MIB if sparse else DISK_MIB, build_dir=build)
+    kinds = {"mirrorlogd": External} if group == "external_nodes" else SUBJECTS
+    for name in (subject for subject in subjects if subject in kinds):
+        cluster = Cluster(tempfile.mkdtemp(dir=work_dir), leg_mib=DISK_MIB if group == "nodes" else SPARSE_MIB, build_dir=build)
         try:
             cluster.start()
             cluster.corosync_start()
             cluster.quorum_wait()
-            switch = PowerSwitch(cluster)
+            switch = GatedSwitch(cluster)
             dlm_start(cluster, cluster.nodes)
-            run = Run(cluster, SUBJECTS[name](cluster))
-            for row, value in _measure_sparse(name, run, mdadm) if sparse else _measure(name, run, mdadm, switch):
+            run = Run(cluster, kinds[name](cluster))
+            measurements = {"nodes": _measure(name, run, mdadm, switch), "sparse_nodes": _measure_sparse(name, run, mdadm),
+                            "external_nodes": _measure_external(run, mdadm, switch)}
+            for row, value in measurements[group]:
                 yield f"figure {row} {name} {value}"
         finally:
             cluster.close()

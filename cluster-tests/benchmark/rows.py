@@ -83,6 +83,9 @@ ROWS = {
     "external_small_write_32": Row("external: write in 256 MiB, depth 32"),
     "external_large_write_32": Row("external: write in 250 GiB, depth 32", ratio=0.4),
     "external_sequential_write": Row("external: sequential write"),
+    "first_resync_write": Row("external, first resync: random write", value=100),
+    "first_resync_read": Row("external, first resync: random read", value=100),
+    "first_resync_longest": Row("the longest write at depth 32", "ms", less_is_better=True, value=1000),
     "two_cpus_write_1": Row("2 CPUs: write in 256 MiB, depth 1", ratio=0.9),
     "two_cpus_write_32": Row("2 CPUs: write in 256 MiB, depth 32", ratio=1.2),
     "nodes_writes": Row("3 nodes: random writes", ratio=0.9),
@@ -95,4 +98,8 @@ ROWS = {
     "node_pause": Row("3 nodes: pause when a node dies", "s", less_is_better=True, value=1.0),
     "restart_pause": Row("3 nodes: pause, all daemons killed", "s", less_is_better=True, value=3.0),
     "reload_pause": Row("3 nodes: pause, a daemon reloaded", "s", less_is_better=True, value=3.0),
+    "external_nodes_writes": Row("3 nodes, external: in a first resync", value=100),
+    "external_nodes_longest": Row("3 nodes, external: longest of those", "s", less_is_better=True, value=1.0),
+    "external_daemon_pause": Row("3 nodes, external: a daemon stops", "s", less_is_better=True, value=1.0),
+    "external_node_pause": Row("3 nodes, external: a node dies", "s", less_is_better=True),
 }

@@ -87,3 +87,27 @@ class Managed(BareDisk):
 
     def is_degraded(self) -> bool:
         return any(leg["state"] != "good" for leg in self._status()["legs"])
+
+
+class External(BareDisk):
+    """A table with a disk log, in its first resync. The first node leads."""
+
+    def start(self, _mdadm: pathlib.Path) -> None:
+        self.daemons = daemons_start(self.cluster, fencing="dlm", options=["--copy-on-access"])
+        on_each(self.disks_create, self.cluster.nodes)
+        for node in self.cluster.nodes:
+            node.run("dmsetup", "create", self.name, "--table", self._table())
+
+    def _table(self, *flags: str) -> str:
+        first, second, log = map(self.disk_device, ("leg0", "leg1", "spare"))
+        words = ["bench", "clustered-disk", log, str(2 * REGION_KIB), *flags]
+        sectors = self.region_count * 2 * REGION_KIB
+        return f"0 {sectors} mirror userspace {len(words)} {' '.join(words)} 2 {first} 0 {second} 0 1 handle_errors"
+
+    def skip_resync(self) -> None:
+        """The regions that are left hold only zeroes."""
+        on_each(lambda node: node.run("dmsetup", "suspend", self.name), self.cluster.nodes)
+        self.cluster.nodes[0].run("dd", "if=/dev/zero", f"of={self.disk_device('spare')}", "bs=4k", "count=1", "oflag=direct")
+        for node in self.cluster.nodes:
+            node.run("dmsetup", "load", self.name, "--table", self._table("nosync"))
+            node.run("dmsetup", "resume", self.name)

@@ -216,7 +216,7 @@ groups:
           severity: critical
         annotations:
           summary: "The external tables on {{ $labels.instance }} wait for an absent node"
-          description: "Writes wait until it returns, is fenced or is confirmed dead. Next: mirrorlogctl status"
+          description: "Resync, and writes if it was the leader, wait until it returns or is fenced. Next: mirrorlogctl status"
 
       - alert: MirrorlogTableLegSlow
         expr: mirrorlogd_log_leg_wait_seconds >= 2

@@ -226,7 +226,7 @@ enum effect_type {
 
 	/* For external tables only. A token is the ID that the core gave to a table, and is never 0. */
 	EFFECT_LIST_TARGETS, /* list the `mirror userspace` targets of all devices, until that succeeds. One at a time */
-	EFFECT_WAKE, /* make the kernel ask for resync work, by a read that may block indefinitely. No answer */
+	EFFECT_WAKE, /* make the kernel's worker run, by a read at `start_sector` that may block indefinitely. No answer */
 	EFFECT_FILE_REMOVE, /* unmap and delete the table file. No answer */
 	EFFECT_INSPECT,	    /* examine a prospective log device without writing to it */
 	EFFECT_TABLE_IO,    /* an operation on the legs or the log device of a table */

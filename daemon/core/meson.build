@@ -114,6 +114,8 @@ core_sources = files(
   'external/leader.c',
   'external/wide_marks.c',
   'external/marks.c',
+  'external/access.c',
+  'external/pause.c',
   'external/resync.c',
   'external/membership.c',
   'external/responder.c',

@@ -12,6 +12,9 @@
 /* A resume that replaces the table must not flush, because the old table may hold writes back. */
 #define RELOAD_COMMANDS "dmsetup load %s --table TABLE && dmsetup resume --noflush --nolockfs %s"
 
+#define THROTTLE_HELP                                                                                        \
+	"for faster writes during the resync, restart mirrorlogd on each node with --copy-on-access"
+
 const char *diagnosis_wait_name(enum external_wait wait)
 {
 	static const char *const names[EXTERNAL_WAITS_END] = {
@@ -34,6 +37,7 @@ const char *diagnosis_failure_name(enum external_failure failure)
 	case EXTERNAL_FAILED_LOG_DEVICE: return "log-failed";
 	case EXTERNAL_FAILED_BY_COMMAND: return "fail-kept";
 	case EXTERNAL_FAILED_STATE_LOST: return "state-lost";
+	case EXTERNAL_FAILED_UNCOPIED: return "uncopied";
 	}
 	return "unknown";
 }
@@ -99,6 +103,14 @@ static void explain_failure(struct diagnosis *diagnosis, enum external_failure f
 		set_help(diagnosis,
 			 "load the table again, without nosync: " RELOAD_COMMANDS
 			 " (LVM skips an identical reload: lvchange -an, then -ay)",
+			 name, name);
+		break;
+	case EXTERNAL_FAILED_UNCOPIED:
+		set_text(diagnosis, "a failed table has stopped the resync, so this one uses only the first "
+				    "leg of regions that are not in sync");
+		set_help(diagnosis,
+			 "repair the tables of the other nodes, then load this one again, without "
+			 "nosync: " RELOAD_COMMANDS,
 			 name, name);
 		break;
 	}
@@ -221,8 +233,9 @@ static void explain_wait(struct diagnosis *diagnosis, const struct external_tabl
 		set_help(diagnosis, "look for a disk that hangs or is suspended: dmsetup info -c; dmesg");
 		break;
 	case EXTERNAL_WAIT_RESYNC:
-		set_text(diagnosis, "a write waits until the leader's kernel has resynced its region");
-		set_help(diagnosis, "if the resync makes no progress, on the leader: mirrorlogctl status");
+		set_text(diagnosis, "I/O waits until the leader has resynced its region");
+		set_help(diagnosis, "%s the resync makes no progress, on the leader: mirrorlogctl status",
+			 table->is_throttled ? THROTTLE_HELP ". If" : "if");
 		break;
 	case EXTERNAL_WAIT_NONE:
 	case EXTERNAL_WAITS_END: break;
@@ -246,6 +259,12 @@ static void explain_kernel_wait(struct diagnosis *diagnosis)
 	const struct external_table_status *table = diagnosis->table;
 	const struct external_leg_status *leg = find_hung_leg(table);
 
+	if (leg == NULL && table->is_throttled) {
+		diagnosis->reason = diagnosis_wait_name(EXTERNAL_WAIT_RESYNC);
+		set_text(diagnosis, "the kernel admits only a few writes a second until the resync ends");
+		set_help(diagnosis, THROTTLE_HELP);
+		return;
+	}
 	if (leg != NULL) {
 		diagnosis->reason = "disk";
 		set_text(diagnosis, "leg %td (%u:%u) has not answered for %" PRIu64 " s", leg - table->legs,
@@ -331,6 +350,14 @@ static node_id_t find_failed_member(const struct external_log_status *log)
 	return NODE_NONE;
 }
 
+static bool is_throttled(const struct external_log_status *log)
+{
+	for (size_t i = 0; i < log->table_count; i++)
+		if (log->tables[i].is_throttled)
+			return true;
+	return false;
+}
+
 static void explain_resync(struct diagnosis *diagnosis, const struct diagnosis_node *node,
 			   const struct external_log_status *log)
 {
@@ -344,6 +371,13 @@ static void explain_resync(struct diagnosis *diagnosis, const struct diagnosis_n
 	diagnosis->reason = "copying";
 	set_text(diagnosis, "%" PRIu64 " of %" PRIu64 " regions remain to be resynced",
 		 log->regions - log->synced_regions, log->regions);
+	if (is_throttled(log))
+		set_help(diagnosis, THROTTLE_HELP);
+	else if (log->is_starved)
+		set_help(diagnosis,
+			 "the writes to a region do not end. On each node that writes: dmsetup suspend "
+			 "--nolockfs %s, and 10 seconds later dmsetup resume",
+			 shell_word(diagnosis->name, "NAME").text);
 }
 
 /* A reload cannot complete while these last, so they are reported before a failure. */

@@ -81,7 +81,7 @@ static void every_failure_is_critical_and_has_a_next_step(void **state)
 {
 	struct monitored_node *node = *state;
 
-	for (unsigned failure = 1; failure <= EXTERNAL_FAILED_STATE_LOST; failure <<= 1) {
+	for (unsigned failure = 1; failure <= EXTERNAL_FAILED_UNCOPIED; failure <<= 1) {
 		node->tables[0].failures = failure;
 		assert_contains(node_text(node), "m         FAILED");
 		assert_contains(node->printed, diagnosis_failure_name(failure));

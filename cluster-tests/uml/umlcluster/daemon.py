@@ -22,7 +22,7 @@ class Daemon:
 
     def __init__(self, node, cluster_kind="corosync", fencing="assume", options=()):
         self.node = node
-        self.program = PROGRAMS[0]
+        self.directory, self.program = BUILD, PROGRAMS[0]
         self._options = [f"--cluster={cluster_kind}", f"--fencing={fencing}", *options]
         self._command = None
         self._logs = []
@@ -32,7 +32,7 @@ class Daemon:
         self._options.append(option)
 
     def start(self):
-        argv = [f"{BUILD}/{self.program}", "-D", f"--run-dir={RUN_DIR}", f"--pidfile={RUN_DIR}.pid", *self._options]
+        argv = [f"{self.directory}/{self.program}", "-D", f"--run-dir={RUN_DIR}", f"--pidfile={RUN_DIR}.pid", *self._options]
         # What a sanitizer finds ends up in the log; leaks at the end of a killed process say nothing.
         env = {"ASAN_OPTIONS": "abort_on_error=1:detect_leaks=0", "UBSAN_OPTIONS": "print_stacktrace=1"}
         self._command = self.node.start(*argv, env=env)

@@ -31,13 +31,14 @@ class Testbed:
         self.major = int(re.search(r"(\d+) device-mapper", self.alive[0].run("cat", "/proc/devices"))[1])
 
     @classmethod
-    def boot(cls, lab, node_count=1, cluster_kind="corosync", fencing="none"):
+    def boot(cls, lab, node_count=1, cluster_kind="corosync", fencing="none", options=()):
         cluster = lab.cluster(node_count, corosync=cluster_kind == "corosync", leg_mib=DISK_MIB, token_ms=TOKEN_MS)
         switch = None
         if fencing == "dlm":
             switch = GatedSwitch(cluster)
             dlm_start(cluster, cluster.nodes)
-        daemons = daemons_start(cluster, cluster_kind=cluster_kind, fencing=fencing, options=lab.options.daemon_option)
+        options = [*options, *lab.options.daemon_option]
+        daemons = daemons_start(cluster, cluster_kind=cluster_kind, fencing=fencing, options=options)
         testbed = cls(cluster, daemons, lab.chance)
         testbed.switch = switch
         return testbed
@@ -80,6 +81,11 @@ class Testbed:
     @staticmethod
     def start_ctl(node, *words):
         return node.start(f"{BUILD}/mirrorlogctl", *words)
+
+    def log_status(self, node):
+        """Of the only log."""
+        [log] = self.daemons[node].status()["logs"]
+        return log
 
     def status_wait(self, node, pattern):
         """Waits until the text of `mirrorlogctl status` matches."""

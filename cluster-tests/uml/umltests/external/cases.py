@@ -3,7 +3,8 @@
 
 import importlib
 
-TOPICS = ("sync", "log", "reload", "refusal", "client", "lvm", "manual", "device_fault", "restart", "name", "membership", "release")
+TOPICS = ("sync", "access", "log", "reload", "refusal", "client", "lvm", "manual", "device_fault", "restart", "name",
+          "membership", "release")
 
 for topic in TOPICS:
     importlib.import_module(f"{__package__}.{topic}_cases")

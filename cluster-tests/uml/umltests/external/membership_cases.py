@@ -58,16 +58,21 @@ def leader_killed_during_resync(testbed):
     mirror.finish()
 
 
-@DLM.case()
-def isolated_node_is_fenced_first(testbed):
-    """The isolated node may still write. Until its power is cut, the others neither mark nor copy."""
-    mirror = ExternalMirror(testbed).start_synced()
+@DLM.case("follower", "leader")
+def isolated_node_is_fenced_first(testbed, role):
+    """The isolated node may still write. Until its power is cut the others copy nothing, and without their leader mark nothing."""
     *survivors, victim = testbed.nodes
+    mirror = ExternalMirror(testbed).create(testbed.nodes if role == "follower" else [victim, *survivors])
+    mirror.sync_wait()
     [torn] = mirror.start_torn_writes(victim, 7)
     testbed.switch.enabled.clear()
     isolate(testbed, victim)
     expect_alerts(survivors[0], "TablesAwaitNode")
-    write = expect_mark_waits(mirror, 20, survivors[1])
+    if role == "follower":
+        write = mirror.content.start_write(20, survivors[1])
+        write.command.check(90)
+    else:
+        write = expect_mark_waits(mirror, 20, survivors[1])
     expect_equal("regions that differ before the fencing", mirror.differing_regions(), {7})
     testbed.switch.enabled.set()
     fenced_wait(testbed, victim)
@@ -75,6 +80,8 @@ def isolated_node_is_fenced_first(testbed):
     mirror.content.accept(torn)
     wait_until("the interrupted write is resynced", lambda: not mirror.differing_regions())
     mirror.finish()
+    if role == "follower":
+        testbed.reboot(victim)
 
 
 @QUORUM.case("disk", "core")
@@ -116,9 +123,9 @@ def fail_kept_lets_node_shut_down(testbed):
 
 @QUORUM.case()
 def dead_node_waits_for_confirm_dead(testbed):
-    """A core log, so the survivors know nothing from a log device."""
+    """The leader of a core log, so the survivors know nothing from a log device."""
     mirror = ExternalMirror(testbed, "core", regions=64).start_synced()
-    *survivors, victim = testbed.nodes
+    victim, *survivors = testbed.nodes
     testbed.allow(REQUEST_REPEATED)
     mirror.legs[1].delay_writes([victim], SLOW_LEG_MS)
     mirror.content.start_load(32)

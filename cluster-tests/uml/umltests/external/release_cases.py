@@ -1,13 +1,16 @@
 # SPDX-License-Identifier: GPL-2.0-or-later
-"""What release 0.1 stored is served today. The release is built from the history of this repository."""
+"""What release 0.1 stored is served today, and later ones can be members. The releases are built from the history of this repository."""
 
 from umlcluster.daemon import RUN_DIR
 from umlcluster.external.expect import expect, expect_equal
-from umlcluster.external.mirror import ExternalMirror
+from umlcluster.external.mirror import SLOW_REGIONS, ExternalMirror
+from umlcluster.guest import BUILD, SHARE
 from umlcluster.lab import wait_until
+from umlcluster.mixed import RELEASE_0_3, RELEASE_0_4
 from umlcluster.release import build_release
 
-from .suites import RELEASE
+from .restart_cases import restart_daemons
+from .suites import RELEASE, UPGRADE
 
 COMMIT = "9b1b5daa7378cc04ccde96357619a017c1dbabd8"
 REGIONS = 128
@@ -35,3 +38,18 @@ def log_left_dirty_by_release(testbed):
     testbed.reboot(node)
     mirror.expect_resync_of(WRITTEN)
     expect_equal("dirty regions after the resync", mirror.dirty_regions(), set())
+
+
+@UPGRADE.case("0.3", "0.4")
+def daemons_go_back_and_forth(testbed, release):
+    """Under load and during a resync, each daemon is replaced by the release, and then by this build again."""
+    for node in testbed.nodes:
+        build_release({"0.3": RELEASE_0_3, "0.4": RELEASE_0_4}[release], node.share)
+    mirror = ExternalMirror(testbed, regions=SLOW_REGIONS).start_resyncing()
+    for directory in SHARE, BUILD:
+        for node in testbed.nodes:
+            testbed.daemons[node].directory = directory
+            restart_daemons(mirror, node)
+            expect_equal("the running daemon", node.shell(f"readlink /proc/$(cat {RUN_DIR}.pid)/exe"), f"{directory}/mirrorlogd\n")
+        mirror.speed_up()
+    mirror.finish()

@@ -6,6 +6,7 @@ import signal
 from umlcluster import checks
 from umlcluster.alerts import expect_alerts
 from umlcluster.external.content import THINK_MS
+from umlcluster.external.expect import expect_equal
 from umlcluster.external.mirror import SLOW_REGIONS, ExternalMirror
 from umlcluster.lab import wait_until
 from umlcluster.load import WriterLoad
@@ -108,6 +109,25 @@ def daemons_restart_beside_managed_mirror(testbed):
     checks.check_legs_equal(managed)
     for node in testbed.nodes:
         checks.check_record(managed_load.record(node), node, managed)
+
+
+@DLM.case("disk", "core")
+def restarts_spare_the_other_nodes(testbed, log):
+    """One node writes. It continues while a follower's daemon is away, and no restart has its regions resynced."""
+    leader, writer, follower = testbed.nodes
+    mirror = ExternalMirror(testbed, log).start_synced()
+    copies = testbed.log_status(leader)["repaired_regions"]
+    mirror.start_load([writer])
+    testbed.daemons[follower].kill()
+    testbed.status_wait(writer, "Writes continue")
+    mirror.content.progress_wait()
+    testbed.start_daemons(follower)
+    mirror.sync_wait()
+    expect_equal("copies after the follower's restart", testbed.log_status(leader)["repaired_regions"], copies)
+    restart_daemons(mirror, leader)
+    mirror.sync_wait()
+    expect_equal("copies after the leader's", [testbed.log_status(node)["repaired_regions"] for node in testbed.nodes], [0, 0, 0])
+    mirror.finish()
 
 
 @QUORUM.case("disk", "core")

@@ -11,9 +11,10 @@ from umlcluster.lab import test
 
 
 class Suite:
-    """Registers a test. arguments: for Testbed.boot()."""
+    """Registers a test. repeats: suites whose cases it runs after its own. arguments: for Testbed.boot()."""
 
-    def __init__(self, name, description, **arguments):
+    def __init__(self, name, description, repeats=(), **arguments):
+        self._repeats = repeats
         self._name = name
         self._arguments = arguments
         self._cases = []
@@ -37,7 +38,8 @@ class Suite:
 
     def _run(self, lab):
         """A case that fails may leave anything behind, so the next one gets a new testbed."""
-        cases = [case for case in self._cases if not lab.options.case or {case[0], case[1].__name__} & set(lab.options.case)]
+        known = [case for suite in (self, *self._repeats) for case in suite._cases]
+        cases = [case for case in known if not lab.options.case or {case[0], case[1].__name__} & set(lab.options.case)]
         if not cases:
             raise CheckError("it has no such case")
         testbed, failed = None, []
@@ -74,3 +76,8 @@ DLM = Suite("external_dlm", "External tables on three nodes with DLM: daemons re
 QUORUM = Suite("external_quorum", "External tables on three nodes with --fencing=none: quorum, confirm-dead, reloads.",
                node_count=3)  # fmt: skip
 ASSUME = Suite("external_assume", "External tables on three nodes with --fencing=assume.", node_count=3, fencing="assume")
+ON_ACCESS = Suite("external_on_access", "The cases of one node, with --copy-on-access.", repeats=(SYNC, RELOAD, LVM),
+                  options=["--copy-on-access"])  # fmt: skip
+ON_ACCESS_CLUSTER = Suite("external_on_access_cluster", "The cases of three nodes with DLM, with --copy-on-access.",
+                          repeats=(LVM_CLUSTER, DLM), node_count=3, fencing="dlm", options=["--copy-on-access"])  # fmt: skip
+UPGRADE = Suite("external_upgrade", "External tables on three nodes, some of which run release 0.3 or 0.4.", node_count=3)

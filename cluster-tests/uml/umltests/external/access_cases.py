@@ -1,0 +1,77 @@
+# SPDX-License-Identifier: GPL-2.0-or-later
+"""Resync and I/O that meet in one region."""
+
+from umlcluster.daemon import RUN_DIR
+from umlcluster.external.content import REGION_BLOCKS
+from umlcluster.external.expect import expect, expect_equal
+from umlcluster.external.mirror import SLOW_LEG_MS, SLOW_REGIONS, ExternalMirror
+from umlcluster.lab import wait_until
+
+from .suites import FAULTS, ON_ACCESS, SYNC
+
+REWRITE = """
+for block in {blocks}; do
+    dd if={path} of=/run/block$block bs=4k skip=$block count=1 iflag=direct status=none
+    while [ ! -e /run/enough ]; do
+        dd if=/run/block$block of={path} bs=4k seek=$block oflag=direct status=none
+    done &
+    sleep 0.03
+done
+echo writing
+wait
+rm /run/enough
+"""
+
+
+@SYNC.case()
+def region_that_is_never_idle(testbed):
+    """Several writers overlap in one region, so the kernel never clears it. The restart makes it due."""
+    mirror, node = ExternalMirror(testbed).start_synced(), testbed.node
+    mirror.legs[1].delay_writes([node], SLOW_LEG_MS)
+    blocks = " ".join(str(block) for block in range(REGION_BLOCKS))
+    writers = node.start("sh", "-c", REWRITE.format(blocks=blocks, path=mirror.path))
+    wait_until("the writers run", lambda: "writing" in writers.stdout())
+    testbed.daemons[node].kill()
+    testbed.start_daemons(node)
+    mirror.sync_wait()
+    expect_equal("copies", testbed.log_status(node)["repaired_regions"], 1)
+    node.run("touch", "/run/enough")
+    writers.check(90)
+    mirror.finish()
+
+
+@SYNC.case()
+def table_without_state_writes_all_legs(testbed):
+    mirror, node = ExternalMirror(testbed).start_synced(), testbed.node
+    testbed.daemons[node].kill()
+    node.shell(f"rm {RUN_DIR}/external.????????????????")
+    testbed.start_daemons(node)
+    mirror.content.write(5)
+    expect_equal("reason", testbed.log_status(node)["reason"], "state-lost")
+    mirror.check_legs()
+    mirror.reload()
+    mirror.finish()
+
+
+@FAULTS.case()
+def status_names_the_option(testbed):
+    mirror = ExternalMirror(testbed, regions=SLOW_REGIONS).start_resyncing()
+    testbed.status_wait(testbed.node, "--copy-on-access")
+    mirror.speed_up()
+    mirror.finish()
+
+
+@ON_ACCESS.case()
+def new_leg_fails_under_a_waiting_write(testbed):
+    """The suspend for the repair must end, and the write must be kept."""
+    mirror, node = ExternalMirror(testbed), testbed.node
+    testbed.allow("I/O error")
+    mirror.legs[1].fail([node])
+    write = mirror.create().content.start_write(20)
+    wait_until("the write waits for its copy", lambda: testbed.log_status(node)["waiting_requests"] > 0)
+    mirror.suspend()
+    mirror.content.complete(write)
+    expect(write.reached(mirror.legs[0]), "the first leg has the write")
+    mirror.speed_up()
+    mirror.reload()
+    mirror.finish()
