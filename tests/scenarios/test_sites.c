@@ -55,6 +55,57 @@ static void site_state_follows_the_legs(void **state)
 	cluster_free(cluster);
 }
 
+static void assert_site_after_cut(struct small_cluster *cluster, enum site_state wanted)
+{
+	assert_int_equal(mirror_status(cluster, 1).site, wanted);
+	node_hangs(cluster, 2);
+	members_are(cluster, 5);
+	assert_int_equal(mirror_status(cluster, 1).site, wanted);
+	pass_ms(cluster, CALM_MS);
+	assert_int_equal(mirror_status(cluster, 1).site, wanted);
+}
+
+static void tie_is_lost_to_an_unreachable_site_until_it_is_fenced(void **state)
+{
+	struct small_cluster *cluster = two_sites(1 + 1, false);
+
+	(void)state;
+	deactivate(cluster, 2);
+	pass_ms(cluster, 100);
+	activate(cluster, 2);
+	pass_ms(cluster, 100);
+	assert_site_after_cut(cluster, SITE_LOSES_TIE);
+	node_is_dead(cluster, 2);
+	pass_ms(cluster, CALM_MS);
+	assert_int_equal(mirror_status(cluster, 1).site, SITE_IN_SYNC);
+	cluster_free(cluster);
+}
+
+static void tie_is_not_lost_to_a_site_in_standby(void **state)
+{
+	struct small_cluster *cluster = two_sites(1 + 1, false);
+
+	(void)state;
+	deactivate(cluster, 2);
+	pass_ms(cluster, 100);
+	assert_site_after_cut(cluster, SITE_IN_SYNC);
+	cluster_free(cluster);
+}
+
+/* Node 2 cannot release its slot, so the disks still show it as a user. */
+static void tie_is_not_lost_to_a_stranded_site(void **state)
+{
+	struct small_cluster *cluster = two_sites(1 + 1, false);
+
+	(void)state;
+	leg_fails(cluster, 0, 2, true);
+	leg_fails(cluster, 1, 2, true);
+	pass_ms(cluster, 60000);
+	assert_int_equal(mirror_status(cluster, 2).site, SITE_LACKS_DATA);
+	assert_site_after_cut(cluster, SITE_IN_SYNC);
+	cluster_free(cluster);
+}
+
 static void mirror_without_sites_has_no_site_state(void **state)
 {
 	struct small_cluster *cluster = cluster_active_on(2);
@@ -322,6 +373,9 @@ int main(void)
 {
 	const struct CMUnitTest tests[] = {
 	    cmocka_unit_test(site_state_follows_the_legs),
+	    cmocka_unit_test(tie_is_lost_to_an_unreachable_site_until_it_is_fenced),
+	    cmocka_unit_test(tie_is_not_lost_to_a_site_in_standby),
+	    cmocka_unit_test(tie_is_not_lost_to_a_stranded_site),
 	    cmocka_unit_test(mirror_without_sites_has_no_site_state),
 	    cmocka_unit_test(storage_cut_keeps_the_leg_of_the_site_that_wins_a_tie),
 	    cmocka_unit_test(winning_site_may_notice_the_cut_later),

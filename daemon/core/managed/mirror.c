@@ -399,6 +399,7 @@ void mirror_advance(struct mirror *mirror)
 	unsigned steps = 0;
 
 	mirror->wake_ns = NEVER_NS;
+	sites_note_reports(&mirror->sites, &mirror->context);
 	while (context_phase(&mirror->context) != PHASE_ENDED && step(mirror)) {
 		steps++;
 		assert(steps < STEPS_MAX);
@@ -652,6 +653,11 @@ const struct devices *mirror_devices(const struct mirror *mirror)
 uint64_t mirror_routed_regions(const struct mirror *mirror)
 {
 	return shortcut_regions(&mirror->shortcut);
+}
+
+enum site_state mirror_site_state(const struct mirror *mirror, leg_set_t hung)
+{
+	return sites_state(&mirror->sites, &mirror->context, hung);
 }
 
 enum read_reason mirror_read_reason(const struct mirror *mirror)

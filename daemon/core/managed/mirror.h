@@ -81,6 +81,7 @@ const struct context *mirror_context(const struct mirror *mirror);
 const struct devices *mirror_devices(const struct mirror *mirror);
 uint64_t mirror_routed_regions(const struct mirror *mirror);
 enum read_reason mirror_read_reason(const struct mirror *mirror);
+enum site_state mirror_site_state(const struct mirror *mirror, leg_set_t hung);
 const struct io_health *mirror_io_health(const struct mirror *mirror);
 const struct copier *mirror_copier(const struct mirror *mirror);
 

@@ -24,6 +24,7 @@
 #include "daemon/core/managed/legs/local_reads.h"
 #include "daemon/core/managed/legs/participant.h"
 #include "daemon/core/managed/legs/reservation.h"
+#include "daemon/core/managed/legs/sites.h"
 #include "daemon/core/managed/legs/survivor.h"
 #include "daemon/core/managed/legs/visibility.h"
 #include "daemon/core/managed/metadata/bitmaps.h"
@@ -116,6 +117,7 @@ struct mirror {
 	struct ballot ballot;
 	struct leader leader;
 	struct survivor survivor;
+	struct sites sites;
 	struct blocker blocker;
 	struct hang hang;
 	struct isolation isolation;

@@ -8,7 +8,6 @@
 #include "daemon/core/managed/diagnosis/diagnosis.h"
 #include "daemon/core/managed/discovery/degraded.h"
 #include "daemon/core/managed/internal.h"
-#include "daemon/core/managed/legs/sites.h"
 #include "daemon/core/managed/metadata/disks.h"
 #include "daemon/core/managed/metadata/nodes.h"
 #include "daemon/core/managed/upkeep/claim.h"
@@ -156,7 +155,7 @@ static void fill_site(const struct mirror *mirror, struct status_mirror *status)
 
 	for (const struct status_leg *leg = status->legs; leg < status->legs + status->leg_count; leg++)
 		hung |= leg->fault == LEG_FAULT_HUNG ? leg_bit(leg->index) : 0;
-	status->site = sites_state(context, hung);
+	status->site = mirror_site_state(mirror, hung);
 	status->read_leg = context_number(context, preferred != 0 ? leg_set_first(preferred)
 								  : context->superblock.source);
 	status->read_reason = preferred != 0 ? READ_LOCAL : mirror_read_reason(mirror);

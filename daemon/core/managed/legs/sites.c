@@ -64,7 +64,25 @@ unsigned sites_favoured_leg(const struct context *context, node_set_t without_da
 	return ranking_best(&context->superblock, favoured, RANKING_ANY_SITE);
 }
 
-enum site_state sites_state(const struct context *context, leg_set_t hung)
+void sites_note_reports(struct sites *sites, const struct context *context)
+{
+	node_set_t reported = nodes_members(context) & ~replica_incomplete(&context->host->replica);
+
+	sites->inactive = (sites->inactive | reported) & ~nodes_able_to_lead(context);
+}
+
+/* The legs at sites where the mirror is active, or was when contact was lost. Any other site fails `check-site` itself. */
+static leg_set_t legs_at_active_sites(const struct sites *sites, const struct context *context)
+{
+	leg_set_t legs = 0;
+
+	NODE_FOREACH (node, peers_in_use(context->peers) & ~sites->inactive)
+		if (!nodes_is_dead(context, node))
+			legs |= sites_local_legs(context, node);
+	return legs;
+}
+
+enum site_state sites_state(const struct sites *sites, const struct context *context, leg_set_t hung)
 {
 	const struct superblock *superblock = &context->superblock;
 	leg_set_t local = sites_local_legs(context, context->node);
@@ -79,5 +97,7 @@ enum site_state sites_state(const struct context *context, leg_set_t hung)
 		return SITE_LACKS_DATA;
 	if ((complete & ~local) == 0)
 		return SITE_ONLY_COPY;
-	return (tie_legs(context) & complete & ~local) != 0 ? SITE_LOSES_TIE : SITE_IN_SYNC;
+	if ((tie_legs(context) & complete & ~local & legs_at_active_sites(sites, context)) != 0)
+		return SITE_LOSES_TIE;
+	return SITE_IN_SYNC;
 }

@@ -6,6 +6,13 @@
 #include "daemon/core/managed/metadata/context.h"
 #include "daemon/core/managed/status.h"
 
+struct sites {
+	/* Unable to serve the mirror, by their last complete report. The replica forgets that in a partition. */
+	node_set_t inactive;
+};
+
+void sites_note_reports(struct sites *sites, const struct context *context);
+
 leg_set_t sites_local_legs(const struct context *context, node_id_t node);
 
 /* The nodes whose site has a leg of this mirror, but none with all data. */
@@ -18,6 +25,6 @@ node_set_t sites_nodes_without_data(const struct context *context);
 unsigned sites_favoured_leg(const struct context *context, node_set_t without_data);
 
 /* What this node's site could do alone. The disks of the `hung` legs do not answer. */
-enum site_state sites_state(const struct context *context, leg_set_t hung);
+enum site_state sites_state(const struct sites *sites, const struct context *context, leg_set_t hung);
 
 #endif
