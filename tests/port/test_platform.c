@@ -309,6 +309,8 @@ static void defects_depend_on_the_release(void **state)
 	    {"6.1.0-59-amd64", false, false, false, true},
 	    {"6.12.122+deb12-amd64", false, false, true, false},
 	    {"6.18.15+deb13-amd64", true, false, true, false},
+	    {"7.1.9", true, false, true, false},
+	    {"7.2.13", true, true, true, false},
 	    {"7.3.4", false, true, true, false},
 	    {"unknown", false, false, false, false},
 	};

@@ -15,7 +15,7 @@ static const struct {
     [DEFECT_MISALIGNED_IO] = {VERSION(6, 18), VERSION(7, 3),
 			      "on this kernel, direct I/O from a misaligned buffer may crash dm-mirror and "
 			      "hang the mirror" SEE_MANUAL},
-    [DEFECT_IGNORED_ERRORS] = {VERSION(7, 3), UINT_MAX,
+    [DEFECT_IGNORED_ERRORS] = {VERSION(7, 2), UINT_MAX,
 			       "on this kernel, a leg that rejects I/O as invalid or unsupported may stay in "
 			       "the mirror, and the legs may then differ" SEE_MANUAL},
     [DEFECT_OPEN_GROUP] = {VERSION(6, 6), UINT_MAX,
