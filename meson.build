@@ -6,6 +6,9 @@ project('mirrorlogd', 'c',
   default_options: ['c_std=gnu17', 'warning_level=2', 'buildtype=debugoptimized', 'b_ndebug=false', 'b_pie=true'])
 
 cc = meson.get_compiler('c')
+if cc.get_define('__SIZEOF_INT128__') == ''
+  error('mirrorlogd needs a 64-bit system: this compiler has no __int128')
+endif
 
 add_project_arguments(
   cc.get_supported_arguments(
