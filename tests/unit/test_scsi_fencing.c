@@ -12,13 +12,14 @@
 #include "daemon/ctl/say.h"
 #include "daemon/ctl/disks/scsi_fencing.h"
 
-#define SOURCE		 "/dev/null"
-#define JOINING		 "/dev/zero"
-#define READ_RESERVATION 1
+#define SOURCE		    "/dev/null"
+#define JOINING		    "/dev/zero"
+#define READ_RESERVATION    1
+#define REPORT_CAPABILITIES 2
 
 struct lun {
-	int error, unit_attentions;
-	bool is_reserved;
+	int error, capabilities_error, unit_attentions;
+	bool is_reserved, is_persistent;
 	uint32_t claimed_length; /* of the list of keys; 0: the true one */
 	uint64_t keys[6];	 /* ends with 0 */
 };
@@ -53,6 +54,11 @@ int sg_ll_persistent_reserve_in(int fd, int action, void *answer, int size, bool
 	lun = opened.st_rdev == of_source.st_rdev ? &source : &joining;
 	if (lun->unit_attentions-- > 0)
 		return SG_LIB_CAT_UNIT_ATTENTION;
+	if (action == REPORT_CAPABILITIES) {
+		/* PTPL_C is always set. The mask of types stands where the other answers have their length. */
+		memcpy(bytes, (uint8_t[]){0, 8, 0x1d, lun->is_persistent ? 0x91 : 0x90, 0xea, 0x01, 0, 0}, 8);
+		return lun->capabilities_error;
+	}
 	if (action == READ_RESERVATION) {
 		sg_put_unaligned_be32(lun->is_reserved ? 16 : 0, bytes + 4);
 		return lun->error;
@@ -117,6 +123,22 @@ static void missing_key_is_a_warning(void **state)
 	       "lacks the SCSI reservation key 0xc");
 }
 
+static void reservation_that_a_power_cut_ends_is_a_warning(void **state)
+{
+	struct lun persistent = reserved, unknown;
+
+	(void)state;
+	persistent.is_persistent = true;
+	unknown = persistent;
+	unknown.capabilities_error = SG_LIB_CAT_ILLEGAL_REQ;
+	expect(persistent, reserved, true, JOINING " may lose its SCSI reservation");
+	expect(persistent, unknown, true, JOINING " may lose its SCSI reservation");
+	expect(persistent, persistent, true, NULL);
+	expect(reserved, persistent, true, NULL);
+	expect(unknown, reserved, true, NULL);
+	expect(unknown, (struct lun){0}, false, "has no SCSI reservation");
+}
+
 static void unknown_reservation_is_refused(void **state)
 {
 	struct lun lun = reserved;
@@ -138,6 +160,7 @@ int main(void)
 	    cmocka_unit_test(disk_without_reservation_is_refused),
 	    cmocka_unit_test(key_of_a_fenced_node_is_refused),
 	    cmocka_unit_test(missing_key_is_a_warning),
+	    cmocka_unit_test(reservation_that_a_power_cut_ends_is_a_warning),
 	    cmocka_unit_test(unknown_reservation_is_refused),
 	};
 

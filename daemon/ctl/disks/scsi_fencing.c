@@ -13,36 +13,55 @@
 
 #include "daemon/ctl/say.h"
 
-/* PERSISTENT RESERVE IN (SPC-4, 6.15). Each answer has a header, which ends with the length of the rest. */
-enum service_action { READ_KEYS = 0, READ_RESERVATION = 1 };
+/* PERSISTENT RESERVE IN (SPC-4, 6.15). The first two answers have a header, which ends with the length of the rest. */
+enum service_action { READ_KEYS = 0, READ_RESERVATION = 1, REPORT_CAPABILITIES = 2 };
 #define HEADER_BYTES  8
 #define LENGTH_OFFSET 4
 #define KEY_BYTES     8
+/* In the capabilities: "persist through power loss" is activated. The last registration of any node decides. */
+#define PTPL_A_OFFSET 3
+#define PTPL_A	      0x01
 /* A key is listed once for each path of each node. */
 #define ANSWER_BYTES 8192
 /* Each change of the registrations leaves a unit attention, which the next command gets instead of its answer. */
 #define ATTEMPTS 16
 
-#define ADVICE "List it in the fence device again; see \"Fencing with SCSI reservations\" in mirrorlog(7)"
+#define GUIDE  "\"Fencing with SCSI reservations\" in mirrorlog(7)"
+#define ADVICE "List it in the fence device again; see " GUIDE
 
 struct reservation {
 	int error; /* SG_LIB_CAT_*; 0 if the rest is known */
 	bool exists;
+	bool survives_power_loss; /* false if the disk does not tell */
 	size_t key_count;
 	uint8_t keys_answer[ANSWER_BYTES];
 };
 
-static int ask(int fd, enum service_action action, uint8_t ret_answer[ANSWER_BYTES], size_t *ret_length)
+static int ask(int fd, enum service_action action, uint8_t ret_answer[ANSWER_BYTES])
 {
 	int error = SG_LIB_CAT_UNIT_ATTENTION;
-	uint32_t length;
 
 	memset(ret_answer, 0, ANSWER_BYTES);
 	for (int attempt = 0; attempt < ATTEMPTS && error == SG_LIB_CAT_UNIT_ATTENTION; attempt++)
 		error = sg_ll_persistent_reserve_in(fd, (int)action, ret_answer, ANSWER_BYTES, false, 0);
+	return error;
+}
+
+static int read_list(int fd, enum service_action action, uint8_t ret_answer[ANSWER_BYTES], size_t *ret_length)
+{
+	int error = ask(fd, action, ret_answer);
+	uint32_t length;
+
 	memcpy(&length, ret_answer + LENGTH_OFFSET, sizeof(length));
 	*ret_length = be32toh(length);
 	return error == 0 && *ret_length > ANSWER_BYTES - HEADER_BYTES ? SG_LIB_CAT_MALFORMED : error;
+}
+
+static bool reports_persistence(int fd)
+{
+	uint8_t answer[ANSWER_BYTES];
+
+	return ask(fd, REPORT_CAPABILITIES, answer) == 0 && (answer[PTPL_A_OFFSET] & PTPL_A) != 0;
 }
 
 static bool means_unsupported(int error)
@@ -57,13 +76,15 @@ static void reservation_read(const char *path, struct reservation *ret)
 	int fd = open(path, O_RDONLY | O_CLOEXEC);
 	size_t length = 0;
 
-	ret->error = fd < 0 ? sg_convert_errno(errno) : ask(fd, READ_RESERVATION, ret->keys_answer, &length);
+	ret->error = fd < 0 ? sg_convert_errno(errno)
+			    : read_list(fd, READ_RESERVATION, ret->keys_answer, &length);
 	ret->exists = ret->error == 0 && length > 0;
 	if (ret->exists)
-		ret->error = ask(fd, READ_KEYS, ret->keys_answer, &length);
+		ret->error = read_list(fd, READ_KEYS, ret->keys_answer, &length);
 	else if (means_unsupported(ret->error))
 		ret->error = 0;
 	ret->key_count = ret->exists && ret->error == 0 ? length / KEY_BYTES : 0;
+	ret->survives_power_loss = ret->exists && ret->error == 0 && reports_persistence(fd);
 	if (fd >= 0)
 		(void)close(fd);
 }
@@ -130,5 +151,11 @@ bool scsi_fencing_covers(const char *joining, const char *source)
 			       ". The leg fails if that node writes "
 			       "before it has been unfenced",
 			       joining, key);
+	/* Not refused, because the disk is safe until its array loses power, and can be corrected while it is in use. */
+	if (wanted.survives_power_loss && !found.survives_power_loss)
+		(void)complain(
+		    "warning: unlike %s, %s may lose its SCSI reservation in a power cut, and a fenced "
+		    "node could then write to it. Next: sg_persist --param-aptpl, as under " GUIDE,
+		    source, joining);
 	return true;
 }

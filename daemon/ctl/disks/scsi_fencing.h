@@ -6,7 +6,8 @@
 #include <stdbool.h>
 
 /*
- * False, with a complaint, if a node that may not write to the source could write to the joining disk. Warns of the opposite.
+ * False, with a complaint, if a node that may not write to the source could write to the joining disk. Warns of the opposite,
+ * and if only the source keeps its reservation in a power cut.
  * Any disk suits a source that has no reservation or does not pass SCSI commands on.
  */
 bool scsi_fencing_covers(const char *joining, const char *source);
