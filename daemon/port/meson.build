@@ -22,6 +22,7 @@ port_sources = files(
   'disk/bdi_limit.c',
   'disk/small_cgroups.c',
   'disk/copy.c',
+  'disk/copy_buffer.c',
   'disk/crew.c',
   'disk/disk.c',
   'disk/disks.c',

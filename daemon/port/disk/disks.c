@@ -6,7 +6,6 @@
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
-#include <sys/mman.h>
 #include <sys/random.h>
 #include <unistd.h>
 
@@ -22,8 +21,6 @@
 #define REQUESTS_AT_ONCE 4
 
 #define CLOSE_WAIT_S 3
-
-#define SPARE_BUFFER_NS NS_PER_S
 
 struct part {
 	struct job job;
@@ -105,48 +102,6 @@ static void request_give(struct disk_set *set, struct request *request)
 		free(request);
 	else
 		STAILQ_INSERT_HEAD(&set->idle, &request->job, entry);
-}
-
-/* Each fork of a table helper would write-protect the pages, and the copy would fault on all of them again. */
-static uint8_t *copy_buffer_new(void)
-{
-	void *buffer = mmap(NULL, COPY_BUFFER_BYTES, PROT_READ | PROT_WRITE, MAP_PRIVATE | MAP_ANONYMOUS, -1,
-			    0);
-
-	if (buffer == MAP_FAILED)
-		abort(); /* as port_alloc() */
-	(void)madvise(buffer, COPY_BUFFER_BYTES, MADV_DONTFORK);
-	return buffer;
-}
-
-static void copy_buffer_free(uint8_t *buffer)
-{
-	if (buffer != NULL)
-		(void)munmap(buffer, COPY_BUFFER_BYTES);
-}
-
-/* A copy inherits the buffer of the previous one, because faulting in its pages can cost more than copying a window. */
-static uint8_t *copy_buffer_take(struct disks *disks)
-{
-	uint8_t *buffer = disks->spare_buffer != NULL ? disks->spare_buffer : copy_buffer_new();
-
-	disks->spare_buffer = NULL;
-	return buffer;
-}
-
-static void spare_buffer_replace(struct disks *disks, uint8_t *buffer)
-{
-	copy_buffer_free(disks->spare_buffer);
-	disks->spare_buffer = buffer;
-	disks->spare_since_ns = clock_ns(CLOCK_MONOTONIC);
-}
-
-/* It needs no timer: an active mirror writes heartbeats, and any other closes its disks. */
-static void spare_buffer_expire(struct disks *disks)
-{
-	if (disks->spare_buffer != NULL &&
-	    clock_ns(CLOCK_MONOTONIC) >= disks->spare_since_ns + SPARE_BUFFER_NS)
-		spare_buffer_replace(disks, NULL);
 }
 
 /* --- I/O, in threads of a crew --- */
@@ -314,9 +269,9 @@ static void request_done(struct job *job)
 		event.io.skipped_bytes = request->copy.skipped_bytes;
 		event.io.unreadable_bytes = request->copy.unreadable_bytes;
 		event.io.merge = request->copy.kind == COPY_MERGE ? &request->merged : NULL;
-		spare_buffer_replace(request->disks, request->copy.buffer);
+		copy_buffer_give(&request->disks->spare_buffer, request->disks->config.loop,
+				 request->copy.buffer);
 	}
-	spare_buffer_expire(request->disks);
 	request_count(request, -1);
 	event_sink_post(&request->disks->config.sink, &event);
 	request_give(request_set(request), request);
@@ -396,7 +351,7 @@ static void copy_begin(struct disks *disks, const struct effect *effect)
 	/* The threads of a mirror have no other disks open. */
 	assert(source != NULL && target != NULL && source->set == target->set);
 	request->copy = (struct copy){.crew = source->set->crew,
-				      .buffer = copy_buffer_take(disks),
+				      .buffer = copy_buffer_take(&disks->spare_buffer),
 				      .fds = {[COPY_SOURCE] = source->read_fd},
 				      .kind = effect->copy.kind,
 				      .write_zeroes = needs_zeroes(disks, target),
@@ -486,10 +441,7 @@ void disks_perform(struct disks *disks, const struct effect *effect)
 	case EFFECT_FIND: search_begin(disks, effect); break;
 	case EFFECT_REMEMBER: remember(disks, effect); break;
 	case EFFECT_CHECK_IDLE: check_idle(disks, effect); break;
-	case EFFECT_CLOSE:
-		spare_buffer_replace(disks, NULL);
-		disk_close(disk_find(disks, effect->disks[0]));
-		break;
+	case EFFECT_CLOSE: disk_close(disk_find(disks, effect->disks[0])); break;
 	case EFFECT_READ:
 	case EFFECT_WRITE:
 	case EFFECT_FLUSH: io_begin(disks, effect); break;
@@ -547,6 +499,7 @@ void disks_close(struct disks *disks)
 
 	if (disks == NULL)
 		return;
+	copy_buffer_free_spare(&disks->spare_buffer);
 	atomic_store(&disks->closing, true);
 	ended = crew_stop(disks->searchers, CLOSE_WAIT_S);
 	/* After the first one that hangs there is no time left for others. */
@@ -562,6 +515,5 @@ void disks_close(struct disks *disks)
 	worker_hub_close(disks->hub, job_discard);
 	search_free_all(disks);
 	disk_free_all(disks);
-	copy_buffer_free(disks->spare_buffer);
 	free(disks);
 }

@@ -8,6 +8,7 @@
 #include <stdatomic.h>
 #include <sys/queue.h>
 
+#include "daemon/port/disk/copy_buffer.h"
 #include "daemon/port/disk/crew.h"
 #include "daemon/port/disk/disks.h"
 #include "daemon/port/disk/find.h"
@@ -33,8 +34,7 @@ struct disks {
 	LIST_HEAD(, disk) list;
 	uint64_t daemon; /* for struct io_lock */
 	uint32_t last_number;
-	uint8_t *spare_buffer; /* of the copy that has ended last, or NULL */
-	uint64_t spare_since_ns;
+	struct spare_buffer spare_buffer;
 	/* search.c */
 	struct crew *searchers;
 	struct crew *waiters; /* share the descriptors of the loop, for libudev */

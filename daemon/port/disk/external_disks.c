@@ -11,6 +11,7 @@
 #include <unistd.h>
 
 #include "daemon/port/disk/copy.h"
+#include "daemon/port/disk/copy_buffer.h"
 #include "daemon/port/disk/crew.h"
 #include "daemon/port/disk/inspect.h"
 #include "daemon/port/disk/io_lock.h"
@@ -72,6 +73,7 @@ struct table {
 	struct extent *extents;
 	size_t extent_count;
 
+	uint8_t *copy_buffer; /* a piece for each part */
 	uint64_t copy_end_bytes;
 	atomic_uint_fast64_t copy_next_bytes; /* the first piece that no thread has taken */
 };
@@ -92,6 +94,7 @@ struct external_disks {
 	struct worker_hub *hub;
 	struct crew *inspectors; /* NULL until it is needed */
 	LIST_HEAD(, table) tables;
+	struct spare_buffer spare_buffer;
 	atomic_bool exiting;
 };
 
@@ -252,7 +255,8 @@ static int copy_piece(struct table *table, uint8_t *buffer, uint64_t offset_byte
 static void run_copy_pieces(struct job *job)
 {
 	struct table *table = part_table(job);
-	uint8_t *buffer = buffer_new(COPY_PIECE_BYTES);
+	const struct part *part = (struct part *)job;
+	uint8_t *buffer = table->copy_buffer + (size_t)(part - part->operation->parts) * COPY_PIECE_BYTES;
 	int error = 0;
 
 	while (error == 0 && atomic_load(&table->operations[EXTERNAL_IO_COPY].error) == 0) {
@@ -262,7 +266,6 @@ static void run_copy_pieces(struct job *job)
 			break;
 		error = copy_piece(table, buffer, offset_bytes);
 	}
-	free(buffer);
 	part_end(job, error);
 }
 
@@ -311,6 +314,7 @@ static void table_free(struct table *table)
 {
 	LIST_REMOVE(table, entry);
 	write_buffer_release(table);
+	copy_buffer_free(table->copy_buffer);
 	free(table->kept_buffer);
 	free(table->read_bytes);
 	free(table);
@@ -353,6 +357,9 @@ static void operation_finish(struct job *job)
 		result.bytes = result.error == 0 ? read_bytes : NULL;
 	} else if (result.kind == EXTERNAL_IO_WRITE_LOG) {
 		write_buffer_release(table);
+	} else if (result.kind == EXTERNAL_IO_COPY) {
+		copy_buffer_give(&table->disks->spare_buffer, table->disks->config.loop, table->copy_buffer);
+		table->copy_buffer = NULL;
 	} else if (result.kind == EXTERNAL_IO_CLOSE) {
 		if (table->crew != NULL)
 			(void)crew_stop(table->crew, 0);
@@ -457,6 +464,7 @@ static void start_io(struct external_disks *disks, uint64_t id, const struct ext
 		start_write_log(table, request->extents, request->extent_count, request->data);
 		break;
 	case EXTERNAL_IO_COPY:
+		table->copy_buffer = copy_buffer_take(&disks->spare_buffer);
 		atomic_store(&table->copy_next_bytes, request->offset_bytes);
 		table->copy_end_bytes = request->offset_bytes + request->size_bytes;
 		operation_start(table, request->kind, 1, run_copy);
@@ -547,6 +555,7 @@ void external_disks_free(struct external_disks *disks)
 
 	if (disks == NULL)
 		return;
+	copy_buffer_free_spare(&disks->spare_buffer);
 	atomic_store(&disks->exiting, true);
 	if (disks->inspectors != NULL)
 		ended = crew_stop(disks->inspectors, EXIT_TIMEOUT_S);
