@@ -143,7 +143,7 @@ class Content:
         self._load.stop(self._writing)
         self._load.slices_remove()
         self._writing = []
-        for node in self._load.runs:
+        for node in filter(self._load.runs.get, self._load.runs):
             for region, generation in self._load.record(node).generations().items():
                 self._apply(region * REGION_BLOCKS + node.number - 1, writer.block_make(node.number, region, generation))
 
@@ -162,10 +162,11 @@ class Content:
         if wrong:
             raise CheckError(f"{what} has wrong data in regions {few({block // REGION_BLOCKS for block in wrong})}")
 
-    def check_device(self, length):
+    def check_device(self, length, padded=False):
         """Reads the device on every node."""
+        limit = [f"count={length >> 20}"] if padded else []
         for node in self._device.nodes:
-            node.run("dd", f"if={self._device.path}", "of=/run/share/image", "bs=1M", "iflag=direct", "status=none")
+            node.run("dd", f"if={self._device.path}", "of=/run/share/image", "bs=1M", "iflag=direct", "status=none", *limit)
             with open(os.path.join(node.share, "image"), "rb") as file:
                 data = file.read()
             if len(data) != length:

@@ -15,6 +15,8 @@ from .volume import SECTOR_BYTES
 # With this delay on a leg, the resync of SLOW_REGIONS lasts for about a minute unless the test restores the leg.
 SLOW_LEG_MS = 200
 SLOW_REGIONS = 256
+# The daemon copies many regions with one request, so its resync lasts only in a larger mirror.
+PADDING_SECTORS = 2 << 20
 
 
 class ExternalMirror(Device):
@@ -26,6 +28,7 @@ class ExternalMirror(Device):
         self.testbed = testbed
         *self.legs, self.log = testbed.add_volumes(*(f"{name}-leg{index}" for index in range(legs)), f"{name}-log")
         self.log.zero()
+        self._padding_sectors = 0
         self.content = Content(testbed, self, self.legs[0].read())
         self.table = Table(testbed.new_uuid(), tuple(self.legs), None, regions * REGION_SECTORS)
         self.change(log, **table)
@@ -40,7 +43,7 @@ class ExternalMirror(Device):
 
     @property
     def length(self):
-        return self.table.sectors * SECTOR_BYTES
+        return (self.table.sectors - self._padding_sectors) * SECTOR_BYTES
 
     # --- the owner's commands -------------------------------------------------------------------------------------
 
@@ -63,7 +66,7 @@ class ExternalMirror(Device):
     # --- common starting points -----------------------------------------------------------------------------------
 
     def start_load(self, nodes=None):
-        self.content.start_load(self.table.regions, nodes)
+        self.content.start_load(self.table.regions - self._padding_sectors // REGION_SECTORS, nodes)
 
     def start_synced(self):
         self.create().sync_wait()
@@ -76,6 +79,11 @@ class ExternalMirror(Device):
 
     def start_resyncing(self):
         """With load on all nodes during a slow resync; speed_up() lets it finish."""
+        if "--copy-on-access" in self.testbed.options:
+            self._padding_sectors = PADDING_SECTORS
+            self.change(sectors=self.table.sectors + PADDING_SECTORS)
+            for leg in self.legs:
+                leg.pad(self.nodes, PADDING_SECTORS, self.legs[0])
         self.table.legs[1].delay_writes(self.nodes, SLOW_LEG_MS)
         self.create().start_load()
         self.expect_resyncing()
@@ -147,7 +155,7 @@ class ExternalMirror(Device):
         """Waits for the resync, removes the device, and checks the data and the log."""
         self.content.stop_load()
         self.sync_wait()
-        self.content.check_device(self.length)
+        self.content.check_device(self.length, padded=self._padding_sectors > 0)
         expect_equal("health of the legs", self.status().leg_health, "A" * len(self.table.legs))
         self.remove()
         self.check_legs()

@@ -26,6 +26,7 @@ class Testbed:
         self.daemons = daemons
         self.chance = chance
         self.switch = None  # with DLM
+        self.options = []  # of the daemons
         self._volumes = []
         self._allowed = []
         self.major = int(re.search(r"(\d+) device-mapper", self.alive[0].run("cat", "/proc/devices"))[1])
@@ -40,7 +41,7 @@ class Testbed:
         options = [*options, *lab.options.daemon_option]
         daemons = daemons_start(cluster, cluster_kind=cluster_kind, fencing=fencing, options=options)
         testbed = cls(cluster, daemons, lab.chance)
-        testbed.switch = switch
+        testbed.switch, testbed.options = switch, options
         return testbed
 
     @property

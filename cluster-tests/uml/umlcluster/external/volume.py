@@ -19,6 +19,8 @@ class Volume:
         self.size_bytes = size_bytes
         self._path = cluster.disk_path(DISK)
         self._disk = cluster.disk_number(DISK)
+        self._padding_sectors = 0
+        self._zeroes = ""
         self._offset = index * VOLUME_BYTES
         assert self._offset + size_bytes <= cluster.disk_bytes(DISK), "too many volumes in one case"
 
@@ -36,17 +38,27 @@ class Volume:
     def zero(self):
         self.write(bytes(self.size_bytes))
 
-    def _table(self, target):
-        backing = f"{self._disk} {self._offset // SECTOR_BYTES}"
-        return f"0 {self.size_bytes // SECTOR_BYTES} " + target.format(backing=backing)
+    def _table(self, target, separator="\n"):
+        sectors = self.size_bytes // SECTOR_BYTES
+        table = f"0 {sectors} " + target.format(backing=f"{self._disk} {self._offset // SECTOR_BYTES}")
+        if self._padding_sectors:
+            padding = target.format(backing=self._zeroes) if target.startswith("delay") else "zero"
+            table += f"{separator}{sectors} {self._padding_sectors} {padding}"
+        return table
+
+    def pad(self, nodes, sectors, first):
+        """Appends sectors that store nothing. A delay of these is backed by the padding of the volume `first`."""
+        self._padding_sectors = sectors
+        self._zeroes = f"{first.number} {first.size_bytes // SECTOR_BYTES}"
+        self.restore(nodes)
 
     def concise(self):
         """The device in the syntax of `dmsetup create --concise`. Its device-mapper UUID is its name."""
-        return f"{self.name},{self.name},{self.minor},," + self._table("linear {backing}")
+        return f"{self.name},{self.name},{self.minor},," + self._table("linear {backing}", ",")
 
     def _replace(self, nodes, target):
         for node in nodes:
-            node.shell(f"dmsetup load {self.name} --table '{self._table(target)}'\n"
+            node.shell(f"echo '{self._table(target)}' | dmsetup load {self.name}\n"
                        f"dmsetup resume --noflush --nolockfs {self.name}")  # fmt: skip
 
     def delay_writes(self, nodes, milliseconds):

@@ -44,6 +44,9 @@ class Suite:
             raise CheckError("it has no such case")
         testbed, failed = None, []
         for name, function, arguments in cases:
+            if testbed and testbed.alive != list(testbed.nodes):
+                testbed.cluster.close()
+                testbed = None
             testbed = testbed or Testbed.boot(lab, **self._arguments)
             start = time.monotonic()
             try:
