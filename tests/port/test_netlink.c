@@ -656,6 +656,21 @@ static void many_outstanding(void **state)
 						i < 10000 + OUTSTANDING_READ_MAX && (i < 9000 || i >= 9500));
 }
 
+static void a_first_request_that_was_never_noted_is_repeated(void **state)
+{
+	struct port_test *test = *state;
+	struct outstanding *outstanding;
+	unsigned counts[20000] = {0};
+	const uint32_t queued = 7;
+
+	assert_int_equal(outstanding_open(test->config.run_dir, &outstanding), 0);
+	outstanding_former(outstanding, &queued, hand_count, counts);
+	assert_int_equal(counts[5000 + queued], 0);
+	outstanding_former(outstanding, NULL, hand_count, counts);
+	assert_int_equal(counts[5000 + queued], 1);
+	outstanding_close(outstanding);
+}
+
 /* A test that fails leaves a keeper. */
 static int teardown(void **state)
 {
@@ -689,6 +704,7 @@ int main(int argc, char *argv[])
 	    TEST(new_or_overflowed_socket_has_missed_requests),
 	    TEST(inherited_descriptor_of_another_kind_is_replaced),
 	    TEST(many_outstanding),
+	    TEST(a_first_request_that_was_never_noted_is_repeated),
 	};
 
 	if (argc > 0 && strcmp(argv[0], KEEPER_NAME) == 0)

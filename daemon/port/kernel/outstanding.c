@@ -126,7 +126,10 @@ void outstanding_former(struct outstanding *requests, const uint32_t *next,
 				each_fn(context, (uint32_t)(requests->content->entries[i][k] - 1));
 		}
 	}
-	memset(requests->content, 0, sizeof(*requests->content));
+	memset(requests->content->entries, 0, sizeof(requests->content->entries));
+	/* This daemon too may be killed before it has noted its first request. */
+	if (next != NULL)
+		requests->content->newest = ENTRY(*next - 1);
 }
 
 void outstanding_close(struct outstanding *requests)
