@@ -611,7 +611,7 @@ static bool external_tables_leave(const struct loop *loop)
 		log_write(
 		    LOG_WARNING,
 		    "%zu external %s loaded: I/O waits until mirrorlogd runs again, and so do writes to "
-		    "external tables on other nodes",
+		    "the logs that this node leads",
 		    count, count == 1 ? "table stays" : "tables stay");
 	return count > 0;
 }

@@ -180,6 +180,7 @@ static bool parse_parameters(const char *at, uint64_t length_sectors, struct mir
 			break;
 	if (legs == NULL)
 		return false;
+	target->keep_log = strstr(legs, " keep_log") != NULL;
 	size = snprintf(target->constructor, sizeof(target->constructor), "%" PRIu64 "%.*s", length_sectors,
 			(int)(legs - type), type);
 	return (size_t)size < sizeof(target->constructor);

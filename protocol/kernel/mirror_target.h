@@ -39,6 +39,7 @@ struct mirror_target {
 	/* "LENGTH clustered-disk 253:4 1024 nosync": byte for byte what the kernel sends with CTR. */
 	char constructor[TARGET_CONSTRUCTOR_BYTES];
 	struct target_layout layout;
+	bool keep_log;
 	bool inactive;	/* in the device's inactive table */
 	bool suspended; /* the device is suspended, or its resume has not returned yet */
 };

@@ -77,6 +77,7 @@ static void fields_are_delimited_by_content(void **state)
 		assert_string_equal(target.constructor, cases[i].constructor);
 		assert_int_equal(target.layout.leg_count, cases[i].legs);
 		assert_int_equal(target.layout.handle_errors, cases[i].handle_errors);
+		assert_int_equal(target.keep_log, strstr(cases[i].parameters, "keep_log") != NULL);
 	}
 }
 
