@@ -2,7 +2,7 @@
 project('mirrorlogd', 'c',
   version: '0.5.0',
   license: 'GPL-2.0-or-later',
-  meson_version: '>=1.0.0',
+  meson_version: '>=0.63.0',
   default_options: ['c_std=gnu17', 'warning_level=2', 'buildtype=debugoptimized', 'b_ndebug=false', 'b_pie=true'])
 
 cc = meson.get_compiler('c')

@@ -16,11 +16,11 @@ endforeach
 foreach run : seed_runs
   foreach suite, seeds : {'sim': [1, run[1] / 5], 'sim-rest': [run[1] / 5 + 1, run[1]]}
     range = '@0@..@1@'.format(seeds[0], seeds[1])
-    test('external tables: @0@ @1@'.format(run[0], range), simulate_external, args: ['--seeds=' + range] + run[2], suite: suite,
+    test('external tables, @0@ @1@'.format(run[0], range), simulate_external, args: ['--seeds=' + range] + run[2], suite: suite,
       timeout: 300)
   endforeach
 endforeach
-test('external tables: a seed replays', find_program('../replay'), args: [simulate_external], suite: 'sim', timeout: 120)
+test('external tables, a seed replays', find_program('../replay'), args: [simulate_external], suite: 'sim', timeout: 120)
 test('external mutants fit the tree', find_program('mutants/run'), args: ['--fit'], suite: 'unit')
 
 foreach name : ['access', 'busy_region', 'formats', 'operation', 'recovery', 'requests', 'tenure', 'widening']
