@@ -8,6 +8,7 @@
 #include <sys/queue.h>
 #include <syslog.h>
 
+#include "common/bytes.h"
 #include "common/memory.h"
 #include "protocol/cluster/frame.h"
 #include "protocol/disk/salvage.h"
@@ -1805,7 +1806,7 @@ static void label_make(struct superblock *label, unsigned number, const struct c
 				     .region_bytes = REGION_BYTES,
 				     .sector_bytes = SECTOR_BYTES};
 	memset(label->mirror.bytes, 0x11, 16);
-	memcpy(label->mirror.bytes, &number, sizeof(number));
+	bytes_put_u32(label->mirror.bytes, number);
 	(void)snprintf(label->name, sizeof(label->name), number == 0 ? MIRROR : MIRROR "%u", number);
 	superblock_list_legs(label, shape->legs);
 	if (shape->legs > LEGS_MIN)

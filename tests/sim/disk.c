@@ -8,6 +8,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "common/bytes.h"
 #include "protocol/disk/salvage.h"
 #include "protocol/disk/superblock_v1.h"
 #include "tests/sim/script.h"
@@ -24,7 +25,7 @@ static void random_uuid(struct sim *sim, struct uuid *ret_uuid)
 	uint64_t number = sim_number(sim);
 
 	memset(ret_uuid, 0, sizeof(*ret_uuid));
-	memcpy(ret_uuid->bytes, &number, sizeof(number));
+	bytes_put_u64(ret_uuid->bytes, number);
 }
 
 void disk_write_label(struct sim_disk *disk, const struct superblock *label)

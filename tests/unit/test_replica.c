@@ -2,6 +2,7 @@
 /* A member that sends more than anybody could mean. */
 #include "tests/unit/unit.h"
 
+#include "common/bytes.h"
 #include "daemon/core/managed/replica.h"
 
 #define MEMBER 3
@@ -13,7 +14,7 @@ static struct uuid mirror_number(unsigned number)
 {
 	struct uuid uuid = {0};
 
-	memcpy(uuid.bytes, &number, sizeof(number));
+	bytes_put_u32(uuid.bytes, number);
 	return uuid;
 }
 
