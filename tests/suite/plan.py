@@ -133,6 +133,12 @@ def table(jobs: int, scopes: set[str]) -> list[tuple[str, str, Group]]:
     def single(name: str, nice: int, needs: list[str], command: str, files: Sequence[str] = ()) -> Group:
         return Group(name, nice, needs, lambda: [Step(command.split(), [Test(name, files)], at_a_time=jobs)])
 
+    def rpm(dlm: str) -> Iterator[Group]:
+        name = f"rpm-{dlm}-dlm"
+        yield single(f"build-{name}", BUILD, [], f"tests/rpm/build build/{name} {jobs} {dlm}")
+        for check in "tests/cli/installed", "tests/rpm/lint", "tests/rpm/scriptlets":
+            yield single(f"{name}-{Path(check).name}", BACKGROUND, [f"build-{name}"], f"{check} build/{name}/mirrorlogd.rpm")
+
     gcc, clang, sanitize, package, image = ["build-gcc"], ["build-clang"], ["build-sanitize"], ["build-package"], ["qemu-image"]
     waiting = 2 * jobs  # the long unit tests mostly wait
     # For counts and lint, --rest includes what the default does.
@@ -173,6 +179,8 @@ def table(jobs: int, scopes: set[str]) -> list[tuple[str, str, Group]]:
         ("default", "package", single("package-files", BACKGROUND, package, f"tests/cli/installed {inputs.PACKAGE}")),
         ("default", "package", single("package-units", BACKGROUND, package, f"tests/cli/units {inputs.PACKAGE}")),
         ("default", "package", single("package-lintian", BACKGROUND, package, f"lintian --fail-on=error,warning {inputs.PACKAGE}")),
+        ("default", "package", single("rpm-spec", BACKGROUND, [], "tests/rpm/lint")),
+        *(("rest", "package", group) for dlm in ("with", "without") for group in rpm(dlm)),
         ("default", "lint", single("lint-selftest", BUILD, [], "tests/lint/selftest")),
         ("default", "uml", single("sequences-selftest", BACKGROUND, [], "cluster-tests/sequences/selftest")),
         (widest, "lint", Group("lint", BACKGROUND, gcc, lambda: linters(jobs, *shallow))),
