@@ -4,6 +4,7 @@ if build_daemon
   subdir('man')
   subdir('ocf')
   subdir('prometheus')
+  subdir('scsi')
   subdir('systemd')
   subdir('udev')
 endif

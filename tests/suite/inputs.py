@@ -14,7 +14,7 @@ C_SOURCES = [f"{folder}/**/*.[ch]" for folder in ("common", "protocol", "daemon"
 UML_HARNESS = ["cluster-tests/*.py", "cluster-tests/uml/*.c", "cluster-tests/uml/umlcluster"]
 NETNS_HARNESS = [*UML_HARNESS, "cluster-tests/netns"]
 QEMU = [*UML_HARNESS, "cluster-tests/qemu", PACKAGE, "build/qemu/base-*/vmlinuz", "build/qemu/base-*/root/var/lib/dpkg/status"]
-INSTALLED = [f"contrib/{name}" for name in ("meson.build", "completion", "debian", "ocf", "prometheus", "systemd", "udev")]
+INSTALLED = [f"contrib/{name}" for name in ("meson.build", "completion", "debian", "ocf", "prometheus", "scsi", "systemd", "udev")]
 
 
 def programs(build: str) -> list[str]:

@@ -107,3 +107,8 @@ def fio_result(command, text):
     if not job["read"]["total_ios"] or not job["write"]["total_ios"]:
         raise CheckError(f"{command}: fio wrote or verified nothing")
     return job["write"]["total_ios"], job["write"]["clat_ns"]["max"] / 1e9
+
+
+def expect(what: str, found: object, wanted: object) -> None:
+    if found != wanted:
+        raise CheckError(f"{what}: {found}, not {wanted}")

@@ -1,14 +1,18 @@
 # SPDX-License-Identifier: GPL-2.0-or-later
 """A storage array: the last node exports the shared disks with LIO, and the others reach them by iSCSI."""
 
+import re
+
 from . import debian, recipe
 from .cluster import DISK_NAMES
 from .hosts import PCS_SECONDS, Administered, HostCluster
 from .node import Node
 
 PACKAGES = ("open-iscsi", "sg3-utils", "watchdog", "fence-agents" if debian.IS_BOOKWORM else "fence-agents-scsi")
+SECTION = "Fencing with SCSI reservations"
 LINK = "/dev/disk/by-id/wwn-"
 LETTERS = dict(zip(DISK_NAMES, "ABC"))
+STORES = "/sys/kernel/config/target/core/iblock_0"
 PORTAL_GROUP = "/sys/kernel/config/target/iscsi/iqn.2026-01.org.example:array/tpgt_1"
 
 TARGET = f"""
@@ -18,7 +22,7 @@ mountpoint -q /sys/kernel/config || mount -n -t configfs none /sys/kernel/config
 mkdir -p {PORTAL_GROUP}/np/0.0.0.0:3260
 lun=0
 for disk in {" ".join(DISK_NAMES)}; do
-	store=/sys/kernel/config/target/core/iblock_0/$disk
+	store={STORES}/$disk
 	mkdir -p $store {PORTAL_GROUP}/lun/lun_$lun
 	echo udev_path=/dev/mapper/disk-$disk >$store/control
 	echo a$lun >$store/wwn/vpd_unit_serial
@@ -45,6 +49,20 @@ for letter in {" ".join(LETTERS.values())}; do
 	lun=$((lun + 1))
 done
 """
+
+
+def rejected_writes(node: Node) -> str:
+    """What the manual's check prints."""
+    return node.shell(recipe.line(SECTION, "dmesg") + " || [ $? = 1 ]")
+
+
+def is_persistent(array: Node, disk: str) -> bool:
+    return "Activated" in array.run("cat", f"{STORES}/{disk}/pr/res_aptpl_active")
+
+
+def registered(array: Node, disk: str) -> set[str]:
+    """The nodes that are registered with the disk, by the array's own account."""
+    return set(re.findall(r":(node\d+)", array.run("cat", f"{STORES}/{disk}/pr/res_pr_registered_i_pts")))
 
 
 class ArrayCluster(HostCluster):
@@ -75,13 +93,11 @@ class Reserving(Administered):
             node.shell(INITIATOR, seconds=PCS_SECONDS)
 
     def fencing_commands(self) -> list[str]:
-        device, levels = recipe.commands("Fencing with SCSI reservations")[:2]
+        device, levels = recipe.commands(SECTION)[:2]
         return [*super().fencing_commands(), *device, *(line.replace("node1", node.name) for node in self.nodes for line in levels)]
 
     def keys(self, disk: str) -> set[str]:
-        """The initiators that are registered with the disk, by the array's own account."""
-        listed = self.array.run("cat", f"/sys/kernel/config/target/core/iblock_0/{disk}/pr/res_pr_registered_i_pts")
-        return {node.name for node in self.nodes if f":{node.name}" in listed}
+        return registered(self.array, disk)
 
     def separate(self, victim: Node) -> None:
         """The node loses the others until it reboots, but keeps the array."""

@@ -284,6 +284,14 @@ class Node:
     def shell(self, text, seconds=90):
         return self.run("bash", "-ec", text, seconds=seconds)
 
+    def make_etc_writable(self) -> None:
+        """Until the node reboots."""
+        self.shell("""modprobe -d /run/modules overlay
+            mkdir -p /run/etc/{upper,work,merged}
+            mount -n -t overlay none -o lowerdir=/etc,upperdir=/run/etc/upper,workdir=/run/etc/work /run/etc/merged
+            for name in machine-id corosync; do mount -n --bind /etc/$name /run/etc/merged/$name; done
+            mount -n --rbind /run/etc/merged /etc""")
+
     # --- kernel messages ----------------------------------------------------------------------------------------
 
     def console(self):

@@ -69,8 +69,10 @@ def programs_install(lab):
     for name, directory in PROGRAMS.items():
         os.makedirs(os.path.join(layer, directory), exist_ok=True)
         command_run("install", os.path.join(HERE, name), os.path.join(layer, directory))
-    if not os.path.exists(packaged := os.path.join(layer, "usr/sbin/mirrorlogctl")):  # as the manual names it
-        os.symlink("/usr/local/sbin/mirrorlogctl", packaged)
+    for name in ("sbin/mirrorlogctl", "share/mirrorlogd"):  # as the manual names them
+        if not os.path.exists(packaged := os.path.join(layer, "usr", name)):
+            os.makedirs(os.path.dirname(packaged), exist_ok=True)
+            os.symlink(f"/usr/local/{name}", packaged)
     units = glob.glob(os.path.join(lab.options.build, "contrib/systemd/mirrorlogd*.service"))
     command_run("install", "-D", "--mode=644", "--target-directory", os.path.join(layer, "usr/lib/systemd/system"), *units)
     os.symlink(MODULE_DIR, os.path.join(layer, "usr/lib/modules"))

@@ -5,23 +5,18 @@ import re
 import time
 
 from umlcluster import iscsi, recipe
-from umlcluster.checks import CheckError
+from umlcluster.checks import CheckError, expect
 from umlcluster.hosts import PCS_SECONDS, Administered, HostCluster, pcsd_install
 from umlcluster.lab import exclusive, needs, test, wait_until
 from umlcluster.pacemaker import CHANGE_SECONDS
 from umlcluster.sites import PacemakerSiteFaults
 
-SCSI = "Fencing with SCSI reservations"
+SCSI = iscsi.SECTION
 SBD_SECONDS = 120  # the manual's stonith-timeout
 
 
 class TwoHosts(PacemakerSiteFaults, Administered):
     cluster_arguments = {"kind": HostCluster}
-
-
-def expect(what, found, wanted):
-    if found != wanted:
-        raise CheckError(f"{what}: {found}, not {wanted}")
 
 
 def two_node_partition(hosts):
@@ -96,12 +91,14 @@ def leg_1_fails(hosts):
 def node_is_fenced(hosts, victim):
     """Returns its attempt to write afterwards, which waits or fails."""
     others = hosts.others(victim)
+    rejected = [iscsi.rejected_writes(node) for node in others]
     hosts.separate(victim)
     keys_wait(hosts, "leg0", others)
     hosts.crm_mon_wait(f"{victim.name}: OFFLINE")
     write = victim.start("dd", "if=/dev/zero", "of=/dev/mapper/data", "bs=4k", "count=1", "oflag=direct",
                          f"seek={hosts.mirror.free_block(0)}")
     hosts.load.progress_wait(others)
+    expect("rejected writes of the survivors", [iscsi.rejected_writes(node) for node in others], rejected)
     return write
 
 
@@ -115,7 +112,7 @@ def watchdog_resets(hosts, victim):
 def disk_returns(hosts):
     """A node is fenced while the disk is not listed, so it keeps its key there."""
     victim = hosts.nodes[-1]
-    *clear, add, re_add = recipe.commands(SCSI)[4]
+    *clear, add, key, persist, re_add = recipe.commands(SCSI)[5]
     leg_1_fails(hosts)
     hosts.type_in(recipe.line(SCSI, "pcs stonith update-scsi-devices scsi remove"))
     hosts.settled_wait()
@@ -136,7 +133,8 @@ def disk_returns(hosts):
     hosts.type_in(add)
     hosts.settled_wait()
     keys_wait(hosts, "leg1", hosts.nodes)
-    hosts.type_in(re_add)
+    hosts.type_in(f"{key}; {persist}", re_add)
+    expect("APTPL", iscsi.is_persistent(hosts.array, "leg1"), True)
     hosts.good_wait()
 
 
@@ -145,9 +143,11 @@ def disk_is_replaced(hosts):
     is_refused(hosts, replace, "has no SCSI reservation")
     is_refused(hosts, recipe.line("AUTOMATIC HEALING", "mirrorlogctl spare add"), "has no SCSI reservation")
     leg_1_fails(hosts)
-    hosts.type_in(recipe.line(SCSI, f"pcs stonith update-scsi-devices scsi add {iscsi.LINK}C"))
+    add, key, persist = recipe.commands(SCSI)[4]
+    hosts.type_in(add)
     hosts.settled_wait()
-    hosts.type_in(replace)
+    hosts.type_in(f"{key}; {persist}", replace)
+    expect("APTPL", iscsi.is_persistent(hosts.array, "spare"), True)
     hosts.good_wait()
     expect("legs", hosts.mirror.good_disks(), ["leg0", "spare"])
 
