@@ -77,15 +77,19 @@ class ExternalMirror(Device):
         self.start_synced().start_load()
         return self
 
-    def start_resyncing(self):
-        """With load on all nodes during a slow resync; speed_up() lets it finish."""
+    def slow_down(self):
+        """Before create(). The resync then lasts until speed_up()."""
         if "--copy-on-access" in self.testbed.options:
             self._padding_sectors = PADDING_SECTORS
             self.change(sectors=self.table.sectors + PADDING_SECTORS)
             for leg in self.legs:
                 leg.pad(self.nodes, PADDING_SECTORS, self.legs[0])
         self.table.legs[1].delay_writes(self.nodes, SLOW_LEG_MS)
-        self.create().start_load()
+        return self
+
+    def start_resyncing(self):
+        """With load on all nodes during a slow resync."""
+        self.slow_down().create().start_load()
         self.expect_resyncing()
         return self
 

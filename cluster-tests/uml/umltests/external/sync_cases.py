@@ -2,7 +2,7 @@
 """The initial resync, the flags that control it, and what dmsetup reports."""
 
 from umlcluster.external.expect import expect, expect_equal, expect_failure
-from umlcluster.external.mirror import SLOW_LEG_MS, SLOW_REGIONS, ExternalMirror
+from umlcluster.external.mirror import SLOW_REGIONS, ExternalMirror
 from umlcluster.external.table import REGION_SECTORS
 from umlcluster.lab import wait_until
 
@@ -15,20 +15,19 @@ def progress_and_strings(testbed, log):
     """The sync count rises step by step. Status and table have the form that LVM parses."""
     mirror = ExternalMirror(testbed, log, regions=SLOW_REGIONS)
     first, second = mirror.legs
-    second.delay_writes(testbed.nodes, SLOW_LEG_MS)
-    mirror.create()
-    counts = []
+    mirror.slow_down().create()
+    counts, regions = [], mirror.table.regions
 
     def four_steps_seen():
         counts.append(mirror.status().in_sync)
-        return len(set(counts) - {0, SLOW_REGIONS}) >= 4
+        return len(set(counts) - {0, regions}) >= 4
 
     wait_until("the sync count rises in steps", four_steps_seen)
     expect_equal("sync counts", counts, sorted(counts))
     mirror.speed_up()
     mirror.sync_wait()
     tail = f"3 clustered-disk {mirror.log.number} A" if log == "disk" else "1 clustered-core"
-    status = f"0 {mirror.table.sectors} mirror 2 {first.number} {second.number} {SLOW_REGIONS}/{SLOW_REGIONS} 1 AA {tail}"
+    status = f"0 {mirror.table.sectors} mirror 2 {first.number} {second.number} {regions}/{regions} 1 AA {tail}"
     expect_equal("status", mirror.dmsetup("status")[0].split(), status.split())
     expect_equal("table", mirror.dmsetup("table")[0].split(), mirror.table.line().split())
     mirror.content.write(2)
