@@ -1,0 +1,66 @@
+/* SPDX-License-Identifier: GPL-2.0-or-later */
+/*
+ * One node judges another, which reboots, changes its fencing mode, and leaves the group. A boot that is declared dead must not
+ * be able to write.
+ *
+ * Fencing may report success falsely. The model lets that happen only to a node whose heartbeats then keep reaching the judge;
+ * protocol/FENCING has that limit. The judge has witnessed no announcement, and one read stands for the time of silence.
+ *
+ * rule OWN_PROOF   a verdict counts only if the node's heartbeats show the judge's mode
+ * rule MODE_FIRST  a node writes a heartbeat before it takes its slot
+ * rule PINNED      the mode changes only while no mirror is active
+ * rule READS_AGAIN the mode is that of a read after the verdict
+ * rule BOOT_FIRST  the program begins after the boot was read
+ * rule VETO        heartbeats that advance overrule the verdict
+ */
+mtype = { DLM, NONE, PROGRAM };
+
+mtype mode = DLM, recorded = DLM, own, seen = DLM;
+byte boot = 1, slot, watched;
+bool member, locked, writes, unfenced, succeeded, verdict;
+
+inline crash() {
+	boot++; member = false; locked = false; writes = false; unfenced = false
+}
+
+proctype node()
+{
+end:	do
+	/* Its report ends the watch. */
+	:: d_step { !member && !unfenced -> member = true; watched = 0; verdict = false; succeeded = succeeded && !BOOT_FIRST }
+	:: member = false
+	:: recorded = mode
+	:: d_step { member && (recorded == mode || !MODE_FIRST) -> locked = (mode == DLM); slot = boot; writes = true }
+	:: d_step { writes -> writes = false; slot = 0; locked = false }
+	:: atomic { !writes || !PINNED ->
+		if
+		:: mode = DLM
+		:: mode = NONE
+		:: mode = PROGRAM
+		fi }
+	:: d_step { boot < 3 -> crash() }
+	od
+}
+
+proctype judge()
+{
+end:	do
+	:: seen = recorded
+	:: d_step { !member && slot != 0 && watched == 0 -> watched = slot }
+	:: d_step { own == DLM && watched != 0 && !locked -> verdict = true }
+	:: d_step { own == PROGRAM && !member && boot < 3 && (watched != 0 || !BOOT_FIRST) -> crash(); succeeded = true }
+	:: d_step { succeeded && watched != 0 -> verdict = true }
+	:: d_step { watched != 0 && writes -> unfenced = true; verdict = true }
+	:: d_step { verdict && (!OWN_PROOF || (READS_AGAIN -> recorded : seen) == own) && !(VETO && unfenced && writes) ->
+		assert(!writes || boot != watched) }
+	od
+}
+
+init
+{
+	if
+	:: own = DLM
+	:: own = PROGRAM
+	fi;
+	atomic { run node(); run judge() }
+}
