@@ -1,6 +1,7 @@
 # SPDX-License-Identifier: GPL-2.0-or-later
 if build_daemon
   subdir('completion')
+  subdir('fence')
   subdir('man')
   subdir('ocf')
   subdir('prometheus')

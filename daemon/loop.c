@@ -18,6 +18,7 @@
 #include "daemon/io_sampler.h"
 #include "daemon/node_id.h"
 #include "daemon/port/cluster/cluster.h"
+#include "daemon/port/cluster/fencing_files.h"
 #include "daemon/port/control/control.h"
 #include "daemon/port/control/healer.h"
 #include "daemon/port/disk/disks.h"
@@ -230,7 +231,8 @@ static struct status_source status_source(struct loop *loop)
 				      .netlink = loop->netlink,
 				      .listeners = loop->listeners,
 				      .node = loop->core_config.node,
-				      .fencing = loop->options->fencing,
+				      .fencing = loop->core_config.fencing,
+				      .wanted_fencing = loop->options->fencing,
 				      .boot = loop->core_config.boot,
 				      .now_ns = clock_ns(CLOCK_BOOTTIME),
 				      .wall_s = clock_ns(CLOCK_REALTIME) / CORE_NS_PER_S};
@@ -314,7 +316,10 @@ static void start_external(struct loop *loop, const char *listing)
 	struct external_start start = {.requests_lost = netlink_missed_requests(loop->netlink)};
 	struct external_file *files = table_files_load(loop->external.files, &start.file_count);
 	struct mirror_target *targets = target_list_parse(listing, &start.target_count);
+	struct node_fencing nodes[EXTERNAL_NODES_MAX];
 
+	start.nodes = nodes;
+	start.node_count = fencing_recall_nodes(loop->config.run_dir, nodes);
 	start.files = files;
 	start.targets = targets;
 	event_sink_post(&loop->external.config.sink, &(struct event){.type = EVENT_START, .start = &start});
@@ -340,7 +345,7 @@ static void on_mirrors_known(struct loop *loop, const char *listing)
 	}
 	log_write(LOG_NOTICE, "mirrorlogd " MIRRORLOGD_VERSION " serves: node %u, cluster %s, fencing %s",
 		  loop->core_config.node, options_cluster_name(options->cluster),
-		  options->cluster == CLUSTER_COROSYNC ? options_fencing_name(options->fencing)
+		  options->cluster == CLUSTER_COROSYNC ? FENCING_NAMES[loop->core_config.fencing]
 						       : "not needed");
 	/* With a fake kernel, the defects of the real one do not matter. */
 	if (options->netlink_peer == 0)
@@ -357,9 +362,16 @@ static void perform(struct loop *loop, struct cluster *cluster, const struct eff
 	case EFFECT_SEND:
 	case EFFECT_EXPEL:
 	case EFFECT_FENCE_HOLD:
-	case EFFECT_FENCE_RELEASE:
 	case EFFECT_FENCE_WATCH:
 	case EFFECT_FENCE_UNWATCH: cluster_perform(cluster, effect); break;
+	case EFFECT_FENCE_RELEASE:
+		fencing_unpin(loop->config.run_dir,
+			      cluster == loop->cluster ? FENCE_LOCK_MANAGED : FENCE_LOCK_EXTERNAL);
+		cluster_perform(cluster, effect);
+		break;
+	case EFFECT_REMEMBER_FENCING:
+		fencing_remember_node(loop->config.run_dir, effect->fence.node, effect->fence.modes);
+		break;
 	case EFFECT_FIND:
 	case EFFECT_REMEMBER:
 	case EFFECT_CHECK_IDLE:
@@ -384,12 +396,19 @@ static void perform(struct loop *loop, struct cluster *cluster, const struct eff
 	}
 }
 
+static void pin_if_held(const struct loop *loop, const struct event *event, enum fence_lock lock)
+{
+	if (event->type == EVENT_FENCE_HELD && !loop->core_config.alone)
+		fencing_pin(loop->config.run_dir, lock, loop->core_config.fencing);
+}
+
 static void external_post(void *context, const struct event *event)
 {
 	struct loop *loop = context;
 	struct event stamped = *event;
 
 	stamped.now_ns = clock_ns(CLOCK_BOOTTIME);
+	pin_if_held(loop, event, FENCE_LOCK_EXTERNAL);
 	external_step(loop->external.core, &stamped);
 	timer_arm(loop, external_deadline_ns(loop->external.core));
 }
@@ -415,6 +434,7 @@ static void event_post(void *context, const struct event *event)
 	}
 	if (has_real_devices(loop))
 		core_inspect_devices(loop->core, event, inspect_devices);
+	pin_if_held(loop, event, FENCE_LOCK_MANAGED);
 	loop->stepping = true;
 	stamped.now_ns = clock_ns(CLOCK_BOOTTIME);
 	stamped.wall_s = (uint64_t)time(NULL);
@@ -486,14 +506,11 @@ static void on_refused(void *context)
 
 static struct external *external_create(struct loop *loop)
 {
-	static const enum external_fencing fencing[] = {[FENCING_DLM] = EXTERNAL_FENCING_DLM,
-							[FENCING_NONE] = EXTERNAL_FENCING_MANUAL,
-							[FENCING_ASSUME] = EXTERNAL_FENCING_ASSUME};
 	const struct options *options = loop->options;
 	const struct external_config config = {
 	    .node = loop->core_config.node,
 	    .seed = ~loop->core_config.seed,
-	    .fencing = options->cluster == CLUSTER_NONE ? EXTERNAL_FENCING_ASSUME : fencing[options->fencing],
+	    .fencing = options->cluster == CLUSTER_NONE ? FENCING_ASSUME : loop->core_config.fencing,
 	    .linger_ns = options->linger_ns,
 	    .linger_regions = options->linger_regions,
 	    .repair_rate_bytes = options->repair_rate_bytes,
@@ -524,11 +541,25 @@ static int serve_external(struct loop *loop, struct cluster_config cluster)
 	return error == 0 ? cluster_open(config, &cluster, &loop->external.cluster) : error;
 }
 
+static struct fencer_config fencer_config(const struct options *options)
+{
+	enum fencing pinned;
+
+	return (struct fencer_config){.program = {.path = options->fence_program,
+						  .timeout_ns = FENCER_TIMEOUT_NS,
+						  .retry_ns = FENCER_RETRY_NS},
+				      .delay_ns = options->fence_delay_ns,
+				      .rank_ns = FENCER_RANK_NS,
+				      .is_checked = fencing_is_pinned(options->run_dir, FENCE_LOCK_MANAGED,
+								      &pinned)};
+}
+
 static int serve(struct loop *loop)
 {
 	const struct options *options = loop->options;
 	const struct cluster_config cluster = {.corosync = options->cluster == CLUSTER_COROSYNC,
-					       .fencing = options->fencing,
+					       .fencing = loop->core_config.fencing,
+					       .fencer = fencer_config(options),
 					       .node = loop->core_config.node,
 					       .refused_fn = on_refused};
 	int error;

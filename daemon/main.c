@@ -13,6 +13,7 @@
 
 #include "daemon/loop.h"
 #include "daemon/options.h"
+#include "daemon/port/cluster/fencing_files.h"
 #include "daemon/port/dm/helper.h"
 #include "daemon/port/kernel/keeper.h"
 #include "daemon/port/system/lock_file.h"
@@ -103,10 +104,24 @@ static int identity_read(struct core_config *config)
 
 /* --- the daemon --- */
 
+static enum fencing choose_fencing(const struct options *options)
+{
+	enum fencing mode = options->fencing;
+
+	for (enum fence_lock lock = 0; lock < FENCE_LOCKS && options->cluster == CLUSTER_COROSYNC; lock++)
+		(void)fencing_is_pinned(options->run_dir, lock, &mode);
+	if (mode != options->fencing)
+		log_write(LOG_WARNING,
+			  "--fencing=%s stays in effect, because mirrors were active at this start",
+			  FENCING_NAMES[mode]);
+	return mode;
+}
+
 static int serve(const struct options *options)
 {
 	struct core_config config = {
 	    .alone = options->cluster == CLUSTER_NONE,
+	    .fencing = choose_fencing(options),
 	    .no_shortcut = options->no_shortcut,
 	    .linger_regions = options->linger_regions,
 	    .window_bytes = options->window_bytes,
@@ -123,7 +138,7 @@ static int serve(const struct options *options)
 	if (loop_open(options, &config, &loop) != 0)
 		return STATUS_FAILED;
 	log_write(LOG_DEBUG, "mirrorlogd " MIRRORLOGD_VERSION " started as process %d", (int)getpid());
-	if (options->fencing == FENCING_ASSUME && !config.alone)
+	if (config.fencing == FENCING_ASSUME && !config.alone)
 		log_write(LOG_WARNING, "--fencing=assume: every node that leaves corosync is assumed to be "
 				       "dead. Data is lost if it is still running");
 	log_started();

@@ -11,6 +11,7 @@
 
 #include "common/duration.h"
 #include "common/rate.h"
+#include "config.h"
 
 enum long_option {
 	OPTION_PIDFILE = 256,
@@ -27,6 +28,8 @@ enum long_option {
 	OPTION_WRITEBACK_LIMIT,
 	OPTION_HANG_TIMEOUT,
 	OPTION_FENCE_TIMEOUT,
+	OPTION_FENCE_PROGRAM,
+	OPTION_FENCE_DELAY,
 	OPTION_NETLINK_PEER,
 	OPTION_DISKS_DIR,
 	OPTION_TABLE_HELPER,
@@ -48,6 +51,8 @@ static const struct option long_options[] = {
     {"writeback-limit", required_argument, NULL, OPTION_WRITEBACK_LIMIT},
     {"hang-timeout", required_argument, NULL, OPTION_HANG_TIMEOUT},
     {"fence-timeout", required_argument, NULL, OPTION_FENCE_TIMEOUT},
+    {"fence-program", required_argument, NULL, OPTION_FENCE_PROGRAM},
+    {"fence-delay", required_argument, NULL, OPTION_FENCE_DELAY},
     {"netlink-peer", required_argument, NULL, OPTION_NETLINK_PEER},
     {"disks-dir", required_argument, NULL, OPTION_DISKS_DIR},
     {"table-helper", required_argument, NULL, OPTION_TABLE_HELPER},
@@ -57,8 +62,6 @@ static const struct option long_options[] = {
 };
 
 static const char *const cluster_names[] = {[CLUSTER_COROSYNC] = "corosync", [CLUSTER_NONE] = "none"};
-static const char *const fencing_names[] =
-    {[FENCING_DLM] = "dlm", [FENCING_NONE] = "none", [FENCING_ASSUME] = "assume"};
 static const char *const zeroes_names[] = {[RESYNC_ZEROES_SKIP] = "skip", [RESYNC_ZEROES_WRITE] = "write"};
 static const char *const switch_names[] = {"on", "off"};
 
@@ -69,11 +72,6 @@ const char *options_cluster_name(enum cluster_kind cluster)
 	return cluster_names[cluster];
 }
 
-const char *options_fencing_name(enum fencing fencing)
-{
-	return fencing_names[fencing];
-}
-
 const char *options_help(void)
 {
 	return "Usage: mirrorlogd [OPTION]...\n"
@@ -82,8 +80,10 @@ const char *options_help(void)
 	       "  -D, -f, --foreground      stay in the foreground and log to stderr, with debug messages\n"
 	       "      --cluster=KIND        corosync (default), or none: no other host uses the mirrors\n"
 	       "      --fencing=KIND        how the daemon learns that a node is dead: dlm (default),\n"
-	       "                            none (by `mirrorlogctl confirm-dead`), or assume (each node\n"
-	       "                            that leaves corosync is dead; for tests)\n"
+	       "                            program, none (by `mirrorlogctl confirm-dead`), or assume\n"
+	       "                            (each node that leaves corosync is dead; for tests)\n"
+	       "      --fence-program=PATH  fences a lost node (default: the script for Pacemaker)\n"
+	       "      --fence-delay=SECONDS how long a lost node has to return before that (10)\n"
 	       "      --fence-timeout=SECONDS\n"
 	       "                            have a node fenced that blocks the writes of the others for\n"
 	       "                            this long (60); 0: never\n"
@@ -203,11 +203,15 @@ static bool path_parse(struct options *options, const char *name, const char *pa
 static bool word_parse(struct options *options, const char *name, const char *word, const char *const *names,
 		       size_t count, int *ret_index)
 {
+	char choices[64] = "";
+
 	*ret_index = word_find(word, names, count);
-	if (*ret_index < 0)
-		return refuse(options, "--%s=%s: must be %s%s%s or %s", name, word, names[0],
-			      count > 2 ? ", " : "", count > 2 ? names[1] : "", names[count - 1]);
-	return true;
+	if (*ret_index >= 0)
+		return true;
+	for (size_t i = 0; i + 1 < count; i++)
+		(void)snprintf(choices + strlen(choices), sizeof(choices) - strlen(choices), "%s%s",
+			       i > 0 ? ", " : "", names[i]);
+	return refuse(options, "--%s=%s: must be %s or %s", name, word, choices, names[count - 1]);
 }
 
 static bool switch_parse(struct options *options, const char *name, const char *word, bool *ret_is_off)
@@ -237,7 +241,7 @@ static bool value_parse(struct options *options, int option, const char *value, 
 		options->cluster = (enum cluster_kind)index;
 		return true;
 	case OPTION_FENCING:
-		if (!word_parse(options, "fencing", value, fencing_names, COUNT_OF(fencing_names), &index))
+		if (!word_parse(options, "fencing", value, FENCING_NAMES, FENCING_MODES, &index))
 			return false;
 		options->fencing = (enum fencing)index;
 		return true;
@@ -281,6 +285,12 @@ static bool value_parse(struct options *options, int option, const char *value, 
 		return timeout_parse(options, "hang-timeout", value, &options->hang_timeout_ns);
 	case OPTION_FENCE_TIMEOUT:
 		return timeout_parse(options, "fence-timeout", value, &options->fence_timeout_ns);
+	case OPTION_FENCE_PROGRAM:
+		return path_parse(options, "fence-program", value, &options->fence_program);
+	case OPTION_FENCE_DELAY:
+		return seconds_parse(value, &options->fence_delay_ns) ||
+		       refuse(options, "--fence-delay=%s: must be 0 to %d seconds", value,
+			      OPTIONS_LINGER_MAX_S);
 	case OPTION_NETLINK_PEER:
 		if (!number_parse(value, UINT32_MAX, &number))
 			return refuse(options, "--netlink-peer=%s: must be a port number", value);
@@ -297,6 +307,8 @@ static void defaults_set(struct options *options)
 	    .run_dir = "/run/mirrorlogd",
 	    .cluster = CLUSTER_COROSYNC,
 	    .fencing = FENCING_DLM,
+	    .fence_program = FENCE_PROGRAM_DEFAULT,
+	    .fence_delay_ns = 10 * NS_PER_S,
 	    .resync_zeroes = RESYNC_ZEROES_SKIP,
 	    .linger_ns = OPTIONS_LINGER_DEFAULT_S * NS_PER_S,
 	};

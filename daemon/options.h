@@ -30,6 +30,8 @@ struct options {
 	const char *run_dir;
 	enum cluster_kind cluster;
 	enum fencing fencing;
+	const char *fence_program;
+	uint64_t fence_delay_ns;
 	enum resync_zeroes resync_zeroes;
 	bool no_shortcut, no_writeback_limit;
 	uint32_t linger_regions;		    /* 0: the core decides */
@@ -52,8 +54,7 @@ enum options_verdict options_parse(int argc, char *argv[], struct options *ret_o
 /* The text of --help. Static. */
 const char *options_help(void);
 
-/* The words of the options: "corosync", "dlm". Static. */
+/* The word of the option. Static. */
 const char *options_cluster_name(enum cluster_kind cluster);
-const char *options_fencing_name(enum fencing fencing);
 
 #endif

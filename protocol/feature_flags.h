@@ -31,6 +31,8 @@ struct features {
 #define FEATURE_FLAWS (UINT64_C(1) << 6)
 /* Compatible: the daemon exchanges PROGRESS records, and its timeouts allow for them. */
 #define FEATURE_PROGRESS (UINT64_C(1) << 7)
+/* In a FEATURES record, eight bits from this one on are the fencing_set_t of the sender. */
+#define FEATURE_FENCING_SHIFT 24
 /* Compatible: the daemon acts on the setting with this number, which is SETTINGS_FIXED or higher. */
 #define FEATURE_SETTING(number) (UINT64_C(1) << (32 + (number)))
 #define FEATURES_OF_SETTINGS	(FEATURE_SETTING(SETTINGS_KNOWN) - FEATURE_SETTING(SETTINGS_FIXED))

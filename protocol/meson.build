@@ -21,6 +21,7 @@ protocol_sources = files(
   'disk/transit.c',
   'disk/upkeep.c',
   'extension.c',
+  'fencing.c',
   'fields.c',
   'kernel/constructor.c',
   'kernel/mirror_target.c',

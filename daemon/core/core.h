@@ -19,6 +19,7 @@
 #include "protocol/disk/heartbeat.h"
 #include "protocol/disk/merge.h"
 #include "protocol/disk/superblock.h"
+#include "protocol/fencing.h"
 #include "protocol/kernel/ulog.h"
 #include "protocol/local/control.h"
 #include "protocol/local/route_plan.h"
@@ -143,9 +144,6 @@ struct event {
 			bool probe;    /* as in the effect */
 		} node_dead;
 		struct {
-			bool in_dlm; /* so probes tell which nodes have mirrors; otherwise there is no lock */
-		} fence_held;
-		struct {
 			const struct found_disk *disks;
 			size_t count;
 		} found;
@@ -227,9 +225,10 @@ enum effect_type {
 	/* For external tables only. A token is the ID that the core gave to a table, and is never 0. */
 	EFFECT_LIST_TARGETS, /* list the `mirror userspace` targets of all devices, until that succeeds. One at a time */
 	EFFECT_WAKE, /* make the kernel's worker run, by a read at `start_sector` that may block indefinitely. No answer */
-	EFFECT_FILE_REMOVE, /* unmap and delete the table file. No answer */
-	EFFECT_INSPECT,	    /* examine a prospective log device without writing to it */
-	EFFECT_TABLE_IO,    /* an operation on the legs or the log device of a table */
+	EFFECT_REMEMBER_FENCING, /* keep the mode of another node for the next daemon */
+	EFFECT_FILE_REMOVE,	 /* unmap and delete the table file. No answer */
+	EFFECT_INSPECT,		 /* examine a prospective log device without writing to it */
+	EFFECT_TABLE_IO,	 /* an operation on the legs or the log device of a table */
 };
 
 enum copy_kind {
@@ -268,6 +267,10 @@ struct effect {
 			/* Ask whether the node is idle in whatever boot. `boot` is then a serial number, and
 			 * EFFECT_FENCE_UNWATCH follows the answer as well. */
 			bool probe;
+			/* The node offers none that this one can obtain. It is not expelled, and only the node list answers a probe. */
+			bool lacks_proof;
+			unsigned rank;	     /* so many other nodes run the fence program first */
+			fencing_set_t modes; /* EFFECT_REMEMBER_FENCING */
 		} fence;
 		struct {
 			struct uuid mirror;

@@ -28,6 +28,7 @@ core_sources = files(
   'managed/metadata/bitmaps.c',
   'managed/metadata/superblock.c',
   'managed/condition.c',
+  'managed/metadata/liveness.c',
   'managed/discovery/admission.c',
   'managed/discovery/degraded.c',
   'managed/discovery/screening.c',

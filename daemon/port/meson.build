@@ -17,6 +17,9 @@ port_sources = files(
   'cluster/cluster.c',
   'cluster/cluster_none.c',
   'cluster/connector.c',
+  'cluster/fence_call.c',
+  'cluster/fencer.c',
+  'cluster/fencing_files.c',
   'control/control.c',
   'control/healer.c',
   'disk/bdi_limit.c',
@@ -59,13 +62,13 @@ port_sources = files(
 )
 port_deps = [core_dep, recorder_dep, disk_scan_dep, control_dep, qb_dep, nl_dep, json_dep, devmapper_dep, blkid_dep, threads_dep]
 if have_corosync
-  port_sources += files('cluster/corosync_handles.c', 'cluster/cpg.c', 'cluster/node_list.c', 'cluster/quorum.c', 'cluster/totem.c')
-  port_deps += [cpg_dep, cmap_dep, quorum_dep, corosync_common_dep]
+  port_sources += files('cluster/corosync_handles.c', 'cluster/cpg.c', 'cluster/expel.c', 'cluster/node_list.c',
+    'cluster/quorum.c', 'cluster/totem.c')
+  port_deps += [cpg_dep, cmap_dep, quorum_dep, corosync_common_dep, cfg_dep, votequorum_dep]
 endif
 if have_dlm
-  port_sources += files('cluster/dlm.c', 'cluster/dlm_controld.c', 'cluster/dlm_join.c', 'cluster/dlm_lockspace.c',
-    'cluster/expel.c')
-  port_deps += [dlm_dep, dlmcontrol_dep, cfg_dep, votequorum_dep]
+  port_sources += files('cluster/dlm.c', 'cluster/dlm_controld.c', 'cluster/dlm_join.c', 'cluster/dlm_lockspace.c')
+  port_deps += [dlm_dep, dlmcontrol_dep]
 endif
 if systemd_dep.found()
   port_deps += systemd_dep

@@ -44,13 +44,15 @@ void collector_free(struct collector *collector)
 	free(collector);
 }
 
-/* What the core cannot know: why the daemon is not serving yet, and DLM. */
+/* What the core cannot know: why the daemon is not serving yet, and fencing. */
 static void explain_ports(const struct status_source *source, struct core_status *status)
 {
 	struct status_trouble *trouble = &status->trouble;
 	const char *fencing = NULL;
 
 	status->starting = !source->serving;
+	if (status->starting)
+		status->fencing = source->fencing;
 	if (source->serving && trouble->reason == REASON_NONE)
 		fencing = cluster_fencing_trouble(source->cluster);
 	if (source->core == NULL) {
@@ -113,6 +115,8 @@ struct json_object *collector_json(struct collector *collector, const struct sta
 	struct json_object *object = managed_status_json(status);
 
 	number_add(json_object_object_get(object, "counters"), "control_clients_dropped", clients_dropped);
+	if (source->wanted_fencing != source->fencing)
+		text_add(object, "pending_fencing", FENCING_NAMES[source->wanted_fencing]);
 	update_external(collector, source, object);
 	listener_watch_add_json(source->listeners, object);
 	return object;

@@ -24,7 +24,7 @@ struct status_source {
 	struct netlink *netlink;
 	struct listener_watch *listeners;
 	node_id_t node;
-	enum fencing fencing;
+	enum fencing fencing, wanted_fencing; /* in effect, and on the command line */
 	uint64_t boot, now_ns, wall_s;
 };
 

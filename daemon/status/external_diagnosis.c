@@ -124,18 +124,29 @@ static enum external_failure worst_failure(unsigned failures)
 
 /* --- waits --- */
 
-static void explain_fencing(struct diagnosis *diagnosis, enum fencing fencing, const char *effect)
+static enum fencing proof_for(const struct diagnosis_node *own, node_id_t absent)
+{
+	fencing_set_t modes = 0;
+
+	for (unsigned i = 0; i < own->external->awaited_count; i++)
+		if (own->external->awaited[i] == absent)
+			modes = own->external->awaited_modes[i];
+	return fencing_idle_proof(own->fencing, modes);
+}
+
+static void explain_fencing(struct diagnosis *diagnosis, const struct diagnosis_node *own, const char *effect)
 {
 	node_id_t node = diagnosis->node;
 
 	set_text(diagnosis, "node %u is absent and may still write. %s", node, effect);
-	switch (fencing) {
+	switch (proof_for(own, node)) {
 	case FENCING_DLM:
 		set_help(diagnosis,
 			 "if node %u runs, there: systemctl start mirrorlogd. Otherwise it must be fenced: "
 			 "dlm_tool status",
 			 node);
 		break;
+	case FENCING_PROGRAM:
 	case FENCING_NONE:
 		set_help(diagnosis,
 			 "if node %u runs, start or upgrade mirrorlogd there. If it is off, or has no mirror "
@@ -175,9 +186,8 @@ static void explain_wait_for_node(struct diagnosis *diagnosis, enum external_wai
 }
 
 static void explain_wait(struct diagnosis *diagnosis, const struct external_table_status *table,
-			 enum fencing fencing)
+			 const struct diagnosis_node *node)
 {
-
 	diagnosis->reason = diagnosis_wait_name(table->wait);
 	diagnosis->node = table->wait_node;
 	switch (table->wait) {
@@ -205,8 +215,8 @@ static void explain_wait(struct diagnosis *diagnosis, const struct external_tabl
 		break;
 	case EXTERNAL_WAIT_LOCK:
 		set_text(diagnosis, "the table waits for this node's DLM lock, or for corosync's node list");
-		set_help(diagnosis, fencing == FENCING_DLM ? "dlm_tool status; dlm_tool ls"
-							   : "corosync-cmapctl nodelist");
+		set_help(diagnosis, node->fencing == FENCING_DLM ? "dlm_tool status; dlm_tool ls"
+								 : "corosync-cmapctl nodelist");
 		break;
 	case EXTERNAL_WAIT_ACTIVATION:
 		set_text(
@@ -222,7 +232,7 @@ static void explain_wait(struct diagnosis *diagnosis, const struct external_tabl
 			 shell_word(diagnosis->name, "NAME").text);
 		break;
 	case EXTERNAL_WAIT_FENCING:
-		explain_fencing(diagnosis, fencing, "Resumes, resync and writes to unmarked regions wait");
+		explain_fencing(diagnosis, node, "Resumes, resync and writes to unmarked regions wait");
 		break;
 	case EXTERNAL_WAIT_CHECKPOINT:
 	case EXTERNAL_WAIT_EARLIER_IO:
@@ -415,7 +425,7 @@ void diagnose(const struct diagnosis_node *node, const struct external_log_statu
 		   (summary.stalled == NULL || find_hung_leg(diagnosis->table) != NULL)) {
 		explain_kernel_wait(diagnosis);
 	} else if (summary.stalled != NULL) {
-		explain_wait(diagnosis, summary.stalled, node->fencing);
+		explain_wait(diagnosis, summary.stalled, node);
 	} else if (summary.member && find_failed_member(log) != NODE_NONE) {
 		diagnosis->reason = "peer-failed";
 		diagnosis->node = find_failed_member(log);
@@ -427,7 +437,7 @@ void diagnose(const struct diagnosis_node *node, const struct external_log_statu
 	} else if (summary.member && log->absent_node != NODE_NONE) {
 		diagnosis->reason = diagnosis_wait_name(EXTERNAL_WAIT_FENCING);
 		diagnosis->node = log->absent_node;
-		explain_fencing(diagnosis, node->fencing, "Writes continue, but resync waits");
+		explain_fencing(diagnosis, node, "Writes continue, but resync waits");
 	} else if (summary.member && log->synced_regions < log->regions) {
 		explain_resync(diagnosis, node, log);
 	}

@@ -19,6 +19,7 @@ struct diagnosis_node {
 	node_id_t node;
 	enum fencing fencing;
 	bool connected, repair_paused;
+	const struct external_status *external;
 };
 
 /* `state` and `reason` are static keywords that mirrorlog-status(7) lists. Only the sentences may change. */

@@ -22,6 +22,7 @@ void monitor_update(struct history *history, const struct monitor_input *input, 
 	const struct external_status *external = input->external == NULL ? &starting : input->external;
 	const struct diagnosis_node node = {.node = input->node,
 					    .fencing = input->fencing,
+					    .external = external,
 					    .connected = external->connected,
 					    .repair_paused = external->repair_paused};
 

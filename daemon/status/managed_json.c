@@ -169,6 +169,24 @@ static struct json_object *counters_json(const struct core_status *status)
 	return object;
 }
 
+static void add_fencing(struct json_object *object, const struct core_status *status)
+{
+	struct json_object *others = json_object_new_array();
+
+	text_add(object, "fencing", FENCING_NAMES[status->fencing]);
+	for (node_id_t node = 1; node <= SLOTS_MAX && !status->alone; node++) {
+		struct json_object *other;
+
+		if (status->other_fencing[node - 1] == 0)
+			continue;
+		other = json_object_new_object();
+		node_add(other, "node", node);
+		text_add(other, "fencing", fencing_set_name(status->other_fencing[node - 1]));
+		json_object_array_add(others, other);
+	}
+	json_object_object_add(object, "other_fencing", others);
+}
+
 struct json_object *managed_status_json(const struct core_status *status)
 {
 	struct json_object *object = json_object_new_object(), *mirrors = json_object_new_array();
@@ -184,6 +202,7 @@ struct json_object *managed_status_json(const struct core_status *status)
 	nodes_add(object, "members", status->members, status->member_count);
 	nodes_add(object, "silent_nodes", status->silent, status->silent_count);
 	nodes_add(object, "older_nodes", status->older, status->older_count);
+	add_fencing(object, status);
 	flag_add(object, "copy_paused", status->copy_paused);
 	number_add(object, "copy_rate_bytes", status->copy_rate_bytes);
 	json_object_object_add(object, "counters", counters_json(status));

@@ -8,7 +8,16 @@
 
 #define WRAPPED_BYTES_MAX 256
 
-enum part { TABLE = 1, GEOMETRY = 2, VALUE = 4, ACTIVATIONS = 8, REGIONS = 16, EXTENSION = 32, TENURE = 64 };
+enum part {
+	TABLE = 1,
+	GEOMETRY = 2,
+	VALUE = 4,
+	ACTIVATIONS = 8,
+	REGIONS = 16,
+	EXTENSION = 32,
+	TENURE = 64,
+	MODES = 128
+};
 
 static const uint8_t parts[XR_TYPES_END] = {
     [XR_SUSPECTED] = VALUE,
@@ -33,8 +42,10 @@ static const uint8_t parts[XR_TYPES_END] = {
     [XR_COPIED] = TABLE | REGIONS,
     [XR_RELEASE] = TABLE,
     [XR_EXTENSION] = EXTENSION,
+    [XR_STATED] = MODES,
     [XR_STANDING] = TABLE | VALUE | TENURE,
     [XR_RECALLED] = TABLE,
+    [XR_OFFERED] = VALUE | MODES,
 };
 
 uint64_t log_geometry_regions(const struct log_geometry *geometry)
@@ -79,6 +90,8 @@ static void write_parts(struct bytes_writer *writer, const struct external_recor
 		bytes_write_varint(writer, record->tenure);
 		bytes_write_varint(writer, record->nonce);
 	}
+	if (has & MODES)
+		bytes_write_u8(writer, record->modes);
 	if (has & REGIONS)
 		region_set_serialize(regions != NULL ? regions : &REGION_SET_EMPTY, writer);
 	if (has & EXTENSION)
@@ -170,6 +183,8 @@ static void read_parts(struct bytes_reader *reader, unsigned type, struct extern
 		ret_record->tenure = bytes_read_varint(reader);
 		ret_record->nonce = bytes_read_varint(reader);
 	}
+	if (has & MODES)
+		ret_record->modes = bytes_read_u8(reader);
 	if (has & REGIONS)
 		(void)region_set_deserialize(&ret_record->regions, reader, LOG_REGIONS_MAX);
 	if (has & EXTENSION)

@@ -19,6 +19,7 @@
 
 #include "common/region_set.h"
 #include "protocol/extension.h"
+#include "protocol/fencing.h"
 
 #define EXTERNAL_FRAME_VERSION 1
 
@@ -54,6 +55,7 @@ enum external_record_type {
 	XR_STATED,   /* the sender has restated its tables, and sends COMPLETE when all others have */
 	XR_STANDING, /* follows MEMBER or JOIN; `value` is the ID of the table's marks */
 	XR_RECALLED, /* the table has sent as DUE all that earlier views have left to resync */
+	XR_OFFERED,  /* restated: the fencing modes that the absent node `value` may have */
 	XR_TYPES_END
 };
 
@@ -74,6 +76,7 @@ struct external_record {
 	uint64_t excluded; /* JOIN: an activation that used other devices, and so must end first; 0: none */
 	uint64_t tenure;   /* STANDING: the last position of the log that this table has led; 0: no tenure */
 	uint64_t nonce;	   /* STANDING: makes the positions of this view unique */
+	fencing_set_t modes; /* OFFERED, and STATED for the sender */
 	struct region_set regions;
 	struct extension extension;
 };

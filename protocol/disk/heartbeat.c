@@ -61,6 +61,7 @@ void heartbeat_encode(const struct heartbeat *heartbeat, node_id_t node, uint8_t
 	bytes_write_u64(&writer, heartbeat->superblock);
 	for (unsigned i = 1; i < LEGS - 1; i++)
 		write_pair(&writer, &heartbeat->pairs[i]);
+	bytes_write_u8(&writer, heartbeat->fencing);
 	assert(!writer.failed);
 	sector_seal(sector);
 	/* An unreadable block may have had a superblock and no heartbeat. A torn write must not leave it blank. */
@@ -85,6 +86,7 @@ static bool heartbeat_decode(const uint8_t *block, node_id_t node, struct heartb
 	ret_heartbeat->superblock = bytes_read_u64(&reader);
 	for (unsigned i = 1; i < LEGS - 1; i++)
 		read_pair(&reader, &ret_heartbeat->pairs[i]);
+	ret_heartbeat->fencing = bytes_read_u8(&reader);
 	return !reader.failed;
 }
 

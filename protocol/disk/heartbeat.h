@@ -8,6 +8,7 @@
 #define PROTOCOL_HEARTBEAT_H
 
 #include "protocol/disk/slot.h"
+#include "protocol/fencing.h"
 #include "protocol/fields.h"
 
 #define HEARTBEAT_INTERVAL_S 2
@@ -40,6 +41,7 @@ struct heartbeat {
 	uint64_t count;	  /* one more than that of the node's previous heartbeat on this disk */
 	struct heartbeat_pair pairs[LEGS - 1]; /* see heartbeat_pair_index() */
 	uint64_t boot;			       /* of the writer */
+	fencing_set_t fencing;		       /* likewise */
 	bool active;			       /* false after an orderly deactivation */
 	uint64_t superblock; /* only in a first heartbeat; see heartbeat_name_superblock() */
 };

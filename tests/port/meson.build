@@ -9,6 +9,7 @@ foreach name : [
     'disks',
     'external_cluster',
     'external_disks',
+    'fencer',
     'find',
     'io_lock',
     'netlink',

@@ -22,6 +22,7 @@ foreach name : [
     'extents', 'flush_failure',
     'failed_requests',
     'fallback',
+    'fencing',
     'fit',
     'grow',
     'handover',

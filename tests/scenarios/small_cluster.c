@@ -69,7 +69,9 @@ struct node {
 	uint64_t probed[SLOTS_MAX];  /* serial numbers of its probes; 0: none */
 	bool holds_lock;	     /* in DLM; it outlives the daemon */
 	uint64_t dead_boot;	     /* of this node */
-	int64_t clock_s;	     /* how far its clock is ahead */
+	bool is_confirmed;	     /* an administrator tells of that death, and not fencing */
+	enum fencing fencing;
+	int64_t clock_s; /* how far its clock is ahead */
 	struct answer command;
 	char command_text[512];
 	char last_error[512];
@@ -854,8 +856,12 @@ static void assert_older_tools_understand(int error, const char *text, const str
 		assert_int_equal(strtoul(text, NULL, 10), result->member_legs);
 }
 
+#define TOKEN_OF_CONFIRMATION UINT64_MAX
+
 static void do_answer(struct node *node, const struct effect *effect)
 {
+	if (effect->token == TOKEN_OF_CONFIRMATION)
+		return;
 	assert_older_tools_understand(effect->answer.error, effect->answer.text, &effect->answer.result);
 	node->command = (struct answer){.given = true, .error = effect->answer.error};
 	(void)snprintf(node->command_text, sizeof(node->command_text), "%s", effect->answer.text);
@@ -869,6 +875,12 @@ static void dead_tell(struct small_cluster *cluster, node_id_t node, node_id_t d
 
 	if (boot == 0 || (boot != node_of(cluster, dead)->dead_boot && boot >= node_of(cluster, dead)->boot))
 		return;
+	if (node_of(cluster, dead)->is_confirmed) {
+		event = event_add(cluster, node, EVENT_COMMAND, 0);
+		event->token = TOKEN_OF_CONFIRMATION;
+		event->command = (struct control_request){.type = CONTROL_CONFIRM_DEAD, .node = dead};
+		return;
+	}
 	event = event_add(cluster, node, EVENT_NODE_DEAD, 0);
 	event->node_dead.node = dead;
 	event->node_dead.boot = boot;
@@ -901,6 +913,9 @@ static void set_lock(struct small_cluster *cluster, node_id_t node, bool held)
 
 static void do_watch(struct small_cluster *cluster, node_id_t node, const struct effect *effect)
 {
+	if (effect->type == EFFECT_FENCE_WATCH && effect->fence.lacks_proof &&
+	    effect->fence.node <= cluster->shape.nodes)
+		return;
 	if (effect->fence.probe) {
 		node_of(cluster, node)->probed[effect->fence.node - 1] = effect->type == EFFECT_FENCE_WATCH
 									     ? effect->fence.boot
@@ -942,8 +957,8 @@ static void perform(struct small_cluster *cluster, node_id_t node, const struct 
 	case EFFECT_REPLY: do_reply(node_of(cluster, node), effect); break;
 	case EFFECT_SEND: do_send(cluster, node, effect); break;
 	case EFFECT_FENCE_HOLD:
-		set_lock(cluster, node, true);
-		event_add(cluster, node, EVENT_FENCE_HELD, 0)->fence_held.in_dlm = !cluster->shape.alone;
+		set_lock(cluster, node, node_of(cluster, node)->fencing == FENCING_DLM);
+		(void)event_add(cluster, node, EVENT_FENCE_HELD, 0);
 		break;
 	case EFFECT_FENCE_RELEASE: set_lock(cluster, node, false); break;
 	case EFFECT_FENCE_WATCH:
@@ -1254,6 +1269,7 @@ void node_start(struct small_cluster *cluster, node_id_t id, bool booted)
 	node->hangs = false;
 	memset(node->watched, 0, sizeof(node->watched));
 	memset(node->probed, 0, sizeof(node->probed));
+	config.fencing = node->fencing;
 	config.boot = node->boot;
 	config.seed = node->start = ++cluster->starts;
 	node->core = core_new(&config);
@@ -1342,7 +1358,7 @@ void node_hangs(struct small_cluster *cluster, node_id_t node)
 	node_of(cluster, node)->hangs = true;
 }
 
-void node_is_dead(struct small_cluster *cluster, node_id_t dead)
+void node_is_fenced(struct small_cluster *cluster, node_id_t dead)
 {
 	node_of(cluster, dead)->dead_boot = node_of(cluster, dead)->boot;
 	set_lock(cluster, dead, false);
@@ -1350,6 +1366,24 @@ void node_is_dead(struct small_cluster *cluster, node_id_t dead)
 		if (core_of(cluster, node) != NULL)
 			dead_tell(cluster, node, dead);
 	run(cluster);
+}
+
+void node_is_dead(struct small_cluster *cluster, node_id_t dead)
+{
+	node_of(cluster, dead)->is_confirmed = true;
+	node_is_fenced(cluster, dead);
+}
+
+void node_changes_fencing(struct small_cluster *cluster, node_id_t node, enum fencing mode)
+{
+	node_kill_daemon(cluster, node);
+	node_of(cluster, node)->fencing = mode;
+	node_start(cluster, node, false);
+}
+
+bool fencing_is_asked(struct small_cluster *cluster, node_id_t node, node_id_t about)
+{
+	return node_of(cluster, node)->watched[about - 1] != 0;
 }
 
 struct heal_attempt heal_of(struct small_cluster *cluster, node_id_t node)

@@ -54,7 +54,11 @@ void node_is_told_to_stop(struct small_cluster *cluster, node_id_t node); /* and
 void group_stalls(struct small_cluster *cluster);			  /* no frame is delivered any more */
 void node_hangs(struct small_cluster *cluster, node_id_t node); /* its daemon does nothing any more */
 void clock_is_ahead(struct small_cluster *cluster, node_id_t node, int64_t seconds);
-void node_is_dead(struct small_cluster *cluster, node_id_t node);  /* fencing says so to all others */
+void node_is_dead(struct small_cluster *cluster, node_id_t node);   /* confirmed on each node that asks */
+void node_is_fenced(struct small_cluster *cluster, node_id_t node); /* or so fencing says */
+void node_changes_fencing(struct small_cluster *cluster, node_id_t node,
+			  enum fencing mode); /* by a restart */
+bool fencing_is_asked(struct small_cluster *cluster, node_id_t node, node_id_t about);
 void members_are(struct small_cluster *cluster, unsigned members); /* bit N: node N + 1 */
 
 /* What node_stop_daemon() has left for the next daemon. */

@@ -274,19 +274,28 @@ static struct ring *ring_new(struct sim *sim, uint32_t nodes)
 	return ring;
 }
 
+/* Returns the time of the fencing. */
+static uint64_t plan_fence(struct sim *sim, unsigned node, unsigned judge)
+{
+	uint64_t delay_ns = sim->fence_delay_ns + sim_below(sim, SECOND);
+	struct sim_event *event = sim_plan(sim, SIM_FENCE, 0, delay_ns);
+
+	event->a = node;
+	event->b = sim->nodes[node].boot;
+	event->c = judge;
+	return sim->now_ns + delay_ns;
+}
+
 /* A quorate part fences those that it has lost, and those that were lost while no part had quorum (startup fencing). */
 static void fence_lost(struct sim *sim, const struct ring *ring, uint32_t lost)
 {
-	for (unsigned node = 1; node <= sim->node_count && sim->fencing; node++) {
+	for (unsigned node = 1; node <= sim->node_count; node++) {
 		bool is_unclean = sim->nodes[node].fenced_boot < sim->nodes[node].quorate_boot;
+		bool uses_dlm = sim->fencing ||
+				(sim->mixes_fencing && sim->nodes[node].fencing == FENCING_DLM);
 
-		if (!(lost & bit(node)) && (!is_unclean || (ring->nodes & bit(node))))
-			continue;
-		struct sim_event *event = sim_plan(sim, SIM_FENCE, 0,
-						   sim->fence_delay_ns + sim_below(sim, SECOND));
-		event->a = node;
-		event->b = sim->nodes[node].boot;
-		event->c = (uint64_t)__builtin_ctz(ring->nodes);
+		if (uses_dlm && ((lost & bit(node)) || (is_unclean && !(ring->nodes & bit(node)))))
+			(void)plan_fence(sim, node, (unsigned)__builtin_ctz(ring->nodes));
 	}
 }
 
@@ -511,7 +520,7 @@ bool group_can_expel(const struct sim *sim, unsigned node, unsigned count)
 {
 	const struct ring *ring = sim->nodes[node].ring;
 
-	return sim->fencing && ring && ring->quorate &&
+	return (sim->fencing || sim->mixes_fencing) && ring && ring->quorate &&
 	       (2 * ((unsigned)__builtin_popcount(ring->nodes) - count) > sim->node_count || sim->two_node);
 }
 
@@ -561,6 +570,8 @@ static bool lock_is_granted(const struct sim *sim, const struct sim_node *self, 
 {
 	const struct sim_node *target = &sim->nodes[node];
 
+	if (target->fencing != FENCING_DLM)
+		return true;
 	/* The lock's name has no boot ID, so the hash that stands for one in an unreadable slot header means the present boot. */
 	if (boot > target->boot)
 		boot = target->boot;
@@ -581,19 +592,41 @@ static void check_hold(struct sim *sim, struct sim_node *self)
 {
 	struct input *input;
 
-	if (!self->lock_wanted || (sim->fencing && !sim->alone && !lockspace_runs(self)))
+	if (!self->lock_wanted || (self->fencing == FENCING_DLM && !sim->alone && !lockspace_runs(self)))
 		return;
 	self->lock_wanted = false;
 	self->lock_boot = self->boot;
 	input = host_input(EVENT_FENCE_HELD, 0, 0);
-	input->event.fence_held.in_dlm = sim->fencing && !sim->alone;
 	host_post(sim, self->id, input, NULL, sim_latency(sim, 5 * MS));
+}
+
+void group_note_mode(struct sim_node *self, const struct event *delivery)
+{
+	struct frame_reader reader;
+	struct record record;
+
+	if (frame_open(&reader, delivery->deliver.bytes, delivery->deliver.size) != 0)
+		return;
+	while (frame_next(&reader, &record) == 1) {
+		if (record.type == RECORD_FEATURES)
+			self->heard[delivery->deliver.node] = (fencing_set_t)(record.features.compatible >>
+									      FEATURE_FENCING_SHIFT);
+		record_fini(&record);
+	}
+}
+
+/* A limit in protocol/FENCING: it uses a mirror without DLM, and nothing may show that to this daemon. */
+static bool hides_its_mode(const struct sim_node *self, const struct sim_node *target)
+{
+	return target->up && target->lock_boot == target->boot && target->fencing != FENCING_DLM &&
+	       self->heard[target->id] != fencing_bit(target->fencing);
 }
 
 /* Corosync's node list rules out unused IDs. Other nodes take DLM, or an administrator. */
 static bool is_idle(const struct sim *sim, const struct sim_node *self, unsigned node)
 {
-	return node > sim->node_count || (sim->fencing && lockspace_runs(self) &&
+	return node > sim->node_count || (self->fencing == FENCING_DLM && lockspace_runs(self) &&
+					  !hides_its_mode(self, &sim->nodes[node]) &&
 					  lock_is_granted(sim, self, node, sim->nodes[node].boot));
 }
 
@@ -620,6 +653,17 @@ void group_probe(struct sim *sim, unsigned node, unsigned target, uint64_t seria
 	check_probes(sim, &sim->nodes[node]);
 }
 
+static bool program_has_fenced(struct sim *sim, struct sim_node *self, unsigned target, uint64_t boot)
+{
+	if (self->ring->nodes & bit(target))
+		return false;
+	if (sim->nodes[target].fenced_boot >= boot)
+		return true;
+	if (self->program_ns[target] <= sim->now_ns)
+		self->program_ns[target] = plan_fence(sim, target, self->id);
+	return false;
+}
+
 void group_watches_check(struct sim *sim)
 {
 	for (unsigned node = 1; node <= sim->node_count; node++) {
@@ -627,11 +671,13 @@ void group_watches_check(struct sim *sim)
 
 		check_hold(sim, self);
 		check_probes(sim, self);
-		for (unsigned i = 0; sim->fencing && lockspace_runs(self) && i < self->watch_count; i++) {
+		for (unsigned i = 0;
+		     self->fencing != FENCING_NONE && lockspace_runs(self) && i < self->watch_count; i++) {
 			unsigned target = self->watches[i].node;
 			uint64_t boot = self->watches[i].boot;
 
-			if (!lock_is_granted(sim, self, target, boot))
+			if (self->fencing == FENCING_DLM ? !lock_is_granted(sim, self, target, boot)
+							 : !program_has_fenced(sim, self, target, boot))
 				continue;
 			struct input *input = host_input(EVENT_NODE_DEAD, 0, 0);
 			input->event.node_dead.node = target;

@@ -146,6 +146,8 @@ void host_input_event(struct sim *sim, struct sim_event *planned)
 			return;
 		request->read = true;
 	}
+	if (input->event.type == EVENT_DELIVER && sim->mixes_fencing)
+		group_note_mode(node, &input->event);
 	/* EFFECT_FENCE_RELEASE has taken the wish back (daemon/port/cluster/dlm.h). */
 	if (input->event.type == EVENT_FENCE_HELD && node->lock_boot != node->boot)
 		return;
@@ -361,8 +363,10 @@ static void perform(struct sim *sim, struct sim_node *node, const struct effect 
 {
 	if ((effect->type == EFFECT_FENCE_WATCH || effect->type == EFFECT_FENCE_UNWATCH) &&
 	    effect->fence.probe) {
+		bool has_answer = !effect->fence.lacks_proof || effect->fence.node > sim->node_count;
+
 		group_probe(sim, node->id, effect->fence.node,
-			    effect->type == EFFECT_FENCE_WATCH ? effect->fence.boot : 0);
+			    effect->type == EFFECT_FENCE_WATCH && has_answer ? effect->fence.boot : 0);
 		return;
 	}
 	switch (effect->type) {
@@ -392,7 +396,10 @@ static void perform(struct sim *sim, struct sim_node *node, const struct effect 
 	case EFFECT_ROUTE: tables_route(sim, node->id, effect); break;
 	case EFFECT_HEALTH: tables_health(sim, node->id, effect->health, effect->token); break;
 	case EFFECT_FAIL_QUEUED: disk_fail_queued(sim, node->id, effect); break;
-	case EFFECT_EXPEL: group_expel(sim, node->id, effect->fence.node); break;
+	case EFFECT_EXPEL:
+		if (!effect->fence.lacks_proof)
+			group_expel(sim, node->id, effect->fence.node);
+		break;
 	case EFFECT_HEAL: healer_start(sim, node->id, effect); break;
 	case EFFECT_HEAL_STOP: healer_stop(sim, node->id, effect->token); break;
 	case EFFECT_CHECK_IDLE: tool_check_idle(sim, node->id, effect); break;
@@ -426,6 +433,15 @@ static void perform_all(struct sim *sim, unsigned number, const struct effects *
 	}
 }
 
+static enum fencing choose_fencing(struct sim *sim, const struct sim_node *node)
+{
+	if (!sim->mixes_fencing)
+		return sim->fencing ? FENCING_DLM : FENCING_NONE;
+	if (node->lock_boot == node->boot)
+		return node->fencing;
+	return sim_chance(sim, 20) ? FENCING_NONE : sim_chance(sim, 50) ? FENCING_DLM : FENCING_PROGRAM;
+}
+
 void host_daemon_start(struct sim *sim, unsigned number)
 {
 	struct sim_node *node = &sim->nodes[number];
@@ -439,6 +455,8 @@ void host_daemon_start(struct sim *sim, unsigned number)
 	config.seed = sim_random(sim);
 	config.alone = sim->alone;
 	config.no_shortcut = sim_chance(sim, 10);
+	config.fencing = node->fencing = choose_fencing(sim, node);
+	memset(node->heard, 0, sizeof(node->heard));
 	node->core = core_new(&config);
 	if (!node->core)
 		abort();

@@ -354,6 +354,9 @@ static void setup(struct sim *sim)
 	sim->two_node = sim->node_count == 2 && sim_chance(sim, 50);
 	sim->alone = sim->node_count == 1 && sim_chance(sim, 50);
 	sim->fencing = !sim_chance(sim, 25) || sim->options.lasting;
+	sim->mixes_fencing = !sim->options.lasting && !sim->options.script && sim->node_count > 1 &&
+			     sim_chance(sim, 25);
+	sim->fencing &= !sim->mixes_fencing;
 	sim->token_ns = sim_chance(sim, 30) ? sim_below(sim, 8 * SECOND) : 0;
 	sim->opens_fail = sim_chance(sim, 30);
 	sim->restless = sim_chance(sim, 20);

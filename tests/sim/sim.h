@@ -425,6 +425,9 @@ struct sim_node {
 	uint64_t core_view; /* the one that the core knows */
 	uint64_t order_channel_ns, item_channel_ns;
 	/* fencing */
+	enum fencing fencing;		    /* of its last daemon */
+	fencing_set_t heard[SIM_NODES + 1]; /* the modes that others have announced to this daemon */
+	uint64_t program_ns[SIM_NODES + 1]; /* until then its fence program runs for that node */
 	bool lock_wanted;
 	uint64_t lock_boot;    /* the boot that holds the node's lock, 0: none */
 	uint64_t quorate_boot; /* the last one that was in a ring with quorum */
@@ -559,7 +562,9 @@ struct sim {
 	struct rings rings;
 	struct sim_event *waiting; /* SIM_ORDER events that wait for a ring: a list by `next` */
 	uint64_t ring_seq, next_number;
-	bool reform_planned, two_node, fencing, socket_kept, alone;
+	bool reform_planned, two_node, socket_kept, alone;
+	bool fencing;	    /* all nodes use DLM */
+	bool mixes_fencing; /* each daemon chooses a mode */
 	uint64_t fence_delay_ns;
 	uint64_t token_ns;	 /* corosync takes this much longer than 2 s to notice a loss */
 	unsigned aim_percent;	 /* of the writes of a leg change that a fault is aimed at */
@@ -637,6 +642,7 @@ void group_fence(struct sim *sim, const struct sim_event *event);
 void group_watch(struct sim *sim, unsigned node, unsigned target, uint64_t boot);
 void group_probe(struct sim *sim, unsigned node, unsigned target, uint64_t serial); /* 0 cancels */
 void group_unwatch(struct sim *sim, unsigned node, unsigned target, uint64_t boot);
+void group_note_mode(struct sim_node *self, const struct event *delivery);
 void group_watches_check(struct sim *sim);
 bool group_can_expel(const struct sim *sim, unsigned node, unsigned count); /* that many members */
 void group_expel(struct sim *sim, unsigned node, unsigned target);

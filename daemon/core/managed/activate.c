@@ -16,6 +16,7 @@
 #include "daemon/core/managed/metadata/cleared.h"
 #include "daemon/core/managed/metadata/disks.h"
 #include "daemon/core/managed/metadata/heartbeat.h"
+#include "daemon/core/managed/metadata/liveness.h"
 #include "daemon/core/managed/metadata/nodes.h"
 #include "daemon/core/managed/metadata/pledge.h"
 #include "daemon/core/managed/metadata/superblock.h"
@@ -32,7 +33,9 @@ static bool may_begin(struct mirror *mirror)
 	if (!host->quorate)
 		return lifecycle_wait(mirror, CONDITION(WAIT_QUORUM));
 	if (!host->fence_held)
-		return lifecycle_wait(mirror, CONDITION(WAIT_DLM));
+		return lifecycle_wait(mirror,
+				      CONDITION(host->config.fencing == FENCING_PROGRAM ? WAIT_FENCE_PROGRAM
+											: WAIT_DLM));
 	return true;
 }
 
@@ -211,7 +214,7 @@ static void refuse_foreign_user(struct mirror *mirror, node_id_t node)
 	const struct context *context = &mirror->context;
 	const struct slot_header *header = peers_header(context->peers, node);
 
-	host_suspect(context->host, node, header->machine, header->boot);
+	(void)host_suspect(context->host, node, header->machine, header->boot);
 	mirror->lifecycle.headers_ticket = peers_ask(context->peers);
 	refuse(mirror, foreign_user_text(context, node));
 }
@@ -349,6 +352,8 @@ static bool load(struct mirror *mirror)
 		return context_phase(context) != PHASE_LOADING;
 	if (unreadable_awaits_heartbeats(context))
 		return false;
+	if (liveness_awaits_own_mode(context))
+		return false;
 	if (!bitmaps_advance(&lifecycle->own_bitmaps, context, FOR_OWN_BITMAPS) ||
 	    !bitmaps_are_trusted(&lifecycle->own_bitmaps, context)) {
 		context_wake(context, lifecycle->own_bitmaps.retry_ns);
@@ -393,7 +398,8 @@ static bool disk_is_lost(struct mirror *mirror)
 	if (!nodes_others_are_running(context) && waits_for_degraded(mirror))
 		return false;
 	if (unreachable != NODE_NONE)
-		return lifecycle_wait(mirror, CONDITION(WAIT_UNREACHABLE_NODE, .node = unreachable));
+		return lifecycle_wait(mirror, liveness_explain(context, CONDITION(WAIT_UNREACHABLE_NODE,
+										  .node = unreachable)));
 	if (!replica_is_complete(&context->host->replica))
 		return lifecycle_wait(mirror, CONDITION(WAIT_DAEMONS));
 	if (!nodes_others_are_running(context) && degraded_is_overtaken(context))

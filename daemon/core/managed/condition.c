@@ -13,6 +13,9 @@
 #define STATUS_THERE	  "on node {node}: mirrorlogctl status"
 #define STATUS_EVERYWHERE "if this lasts, a node cannot acknowledge it. On each node: mirrorlogctl status"
 #define RESTORE_PATHS	  "dmesg, and restore the paths to the disk"
+#define STILL_WRITES                                                                                         \
+	"fencing has not worked: node {node} was reported dead, but has written to the disks since"
+#define POWER_OFF "reconnect node {node}. Or power it off, and then: mirrorlogctl confirm-dead {node}"
 #define START_OR_FENCE                                                                                       \
 	"if node {node} runs, there: systemctl start mirrorlogd. If it is off and no fence device has "      \
 	"confirmed that: pcs stonith confirm NAME, or without DLM: mirrorlogctl confirm-dead {node}"
@@ -30,6 +33,10 @@ static const struct {
 
     [WAIT_DLM] = {MIRROR_JOINING, REASON_FENCING,
 		  "waiting for DLM, which tells the other nodes when this one has been fenced", ""},
+    [WAIT_FENCE_PROGRAM] = {MIRROR_JOINING, REASON_FENCING,
+			    "waiting for the fence program to confirm that this node can be fenced", ""},
+    [WAIT_SILENCE] = {MIRROR_JOINING, REASON_FENCING,
+		      "checking for a few seconds that node {node} has stopped writing", ""},
     [WAIT_DAEMONS] = {MIRROR_JOINING, REASON_COROSYNC, "waiting until all daemons have joined", ""},
     [WAIT_CHALLENGE] = {MIRROR_JOINING, REASON_JOINING,
 			"waiting for node {node} to confirm that it uses the same disks", ""},
@@ -51,6 +58,7 @@ static const struct {
 			       "waiting until the daemon of node {node} is back, or that node is dead",
 			       "on node {node}: systemctl start mirrorlogd. Only if it is off, here: "
 			       "mirrorlogctl confirm-dead {node}"},
+    [WAIT_UNFENCED_NODE] = {MIRROR_FAILED, REASON_FENCING, STILL_WRITES, POWER_OFF},
     [WAIT_POSSIBLE_USER] = {MIRROR_FAILED, REASON_DISK,
 			    "waiting for node {node}, which may be using the missing disk",
 			    "on node {node}: systemctl start mirrorlogd. Only if that node is off or has no "
@@ -104,6 +112,8 @@ static const struct {
 				    "node {node} is unreachable and may still be writing. The regions that "
 				    "it was writing are resynced when it is back or fenced",
 				    START_OR_FENCE},
+    [CONDITION_UNFENCED_NODE] = {MIRROR_COPYING, REASON_FENCING,
+				 STILL_WRITES ". Its resync and leg changes wait", POWER_OFF},
     [CONDITION_STOPPED_NODE] = {MIRROR_GOOD, REASON_DISK,
 				"node {node} cannot reach a disk, and has stopped writing to the mirror. The "
 				"regions that it was writing are resynced when it is back or fenced",
@@ -197,6 +207,8 @@ static const char *const ADVICE[ADVICE_END] = {
     [ADVICE_FORCE_DEACTIVATION] =
 	"bring back a disk that is in sync. If all are lost: mirrorlogctl deactivate {mirror} --force",
     [ADVICE_FREE_DEVICE_NAME] = "rename or remove that device, then: mirrorlogctl activate {mirror}",
+    [ADVICE_OTHER_FENCING] = "if node {node} runs, there: systemctl start mirrorlogd. It has another fencing "
+			     "mode, so if it is off: mirrorlogctl confirm-dead {node}",
     [ADVICE_HEADER_OF_STOPPED] =
 	"node {node} has stopped, and rewrites it once it has the disk. There: mirrorlogctl status",
     [ADVICE_HEADER_OF_RUNNING] =

@@ -10,6 +10,7 @@
 #include "daemon/core/managed/legs/reservation.h"
 #include "daemon/core/managed/metadata/cleared.h"
 #include "daemon/core/managed/metadata/disks.h"
+#include "daemon/core/managed/metadata/liveness.h"
 #include "daemon/core/managed/requests.h"
 #include "daemon/core/managed/status.h"
 #include "daemon/core/managed/upkeep/upkeep.h"
@@ -27,6 +28,8 @@ struct core *core_new(const struct core_config *config)
 		return NULL;
 	own = &core->host.config;
 	*own = *config;
+	if (config->alone && config->fencing != FENCING_ASSUME)
+		own->fencing = FENCING_NONE;
 	own->window_bytes = DEFAULT(config->window_bytes, UINT64_C(8) << 20);
 	/* More than a small mirror has. Its basic window is reduced, and too small to be copied one at a time. */
 	own->sliding_windows = DEFAULT(config->sliding_windows, 512);
@@ -110,6 +113,26 @@ static void fence_hold(struct core *core)
 	(void)effect_add(&core->host.effects, core->fencing ? EFFECT_FENCE_HOLD : EFFECT_FENCE_RELEASE, 0);
 	if (!core->fencing)
 		core->host.fence_held = false;
+}
+
+static bool is_awaited(const struct core *core, const struct fence_watch *watch)
+{
+	const struct mirror *mirror;
+
+	MIRROR_FOREACH (mirror, &core->mirrors)
+		if (liveness_awaits(mirror_context(mirror), watch))
+			return true;
+	return false;
+}
+
+/* The program would fence a node that has released its slots, or that is known to be dead and may be booting. */
+static void cancel_needless_fencing(struct core *core)
+{
+	struct host *host = &core->host;
+
+	for (unsigned i = 0; host->config.fencing == FENCING_PROGRAM && i < host->watch_count; i++)
+		if (host->watches[i].is_asked && !is_awaited(core, &host->watches[i]))
+			host_unwatch(host, &host->watches[i]);
 }
 
 /* --- events of the kernel and of device-mapper --- */
@@ -255,7 +278,7 @@ static void on_node_dead(struct core *core, const struct event *event)
 	if (event->node_dead.probe)
 		probes_answer(&core->host, event->node_dead.node, event->node_dead.boot);
 	else
-		host_set_dead(&core->host, event->node_dead.node, event->node_dead.boot);
+		host_take_verdict(&core->host, event->node_dead.node, event->node_dead.boot);
 }
 
 /* The mirror that a record is about; NULL: no single one. */
@@ -291,6 +314,9 @@ static bool record_take(struct core *core, node_id_t node, const struct record *
 			   "node %u requires a newer release (record type %u): activation, resync and leg "
 			   "changes wait. Next: upgrade mirrorlogd on this node",
 			   node, record->unsupported);
+	if (record->type == RECORD_FEATURES)
+		probes_set_modes(&core->host, node,
+				 (fencing_set_t)(record->features.compatible >> FEATURE_FENCING_SHIFT));
 	replica_apply(&core->host.replica, node, record);
 	if (mirror != NULL)
 		mirror_wake_now(mirror);
@@ -351,10 +377,7 @@ static bool handle(struct core *core, const struct event *event)
 		due_advance(core);
 		return false;
 	case EVENT_NODE_DEAD: on_node_dead(core, event); break;
-	case EVENT_FENCE_HELD:
-		core->host.fence_held = true;
-		core->host.has_dlm = event->fence_held.in_dlm;
-		break;
+	case EVENT_FENCE_HELD: core->host.fence_held = true; break;
 	case EVENT_COMMAND: commands_handle(core, event); break;
 	default: abort(); /* an event for external tables */
 	}
@@ -371,6 +394,7 @@ void core_step(struct core *core, const struct event *event, struct effects *ret
 		uint64_t drain_ns = drains_advance(&core->drains, &core->host, &core->mirrors);
 
 		fence_hold(core);
+		cancel_needless_fencing(core);
 		core->report_ns = reporter_advance(&core->reporter, &core->host, &core->mirrors,
 						   &core->drains);
 		if (drain_ns < core->report_ns)

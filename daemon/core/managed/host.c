@@ -49,8 +49,10 @@ static struct fence_watch *watch_add(struct host *host, node_id_t node, uint64_t
 {
 	struct fence_watch *watch;
 
-	if (host->watch_count == FENCE_WATCHES_MAX)
+	if (host->watch_count == FENCE_WATCHES_MAX) {
+		host_unwatch(host, &host->watches[0]);
 		memmove(&host->watches[0], &host->watches[1], --host->watch_count * sizeof(host->watches[0]));
+	}
 	watch = &host->watches[host->watch_count++];
 	*watch = (struct fence_watch){.node = node, .machine = machine, .boot = boot};
 	return watch;
@@ -67,10 +69,11 @@ void host_set_dead(struct host *host, node_id_t node, uint64_t boot)
 	watch->dead = true;
 }
 
-void host_suspect(struct host *host, node_id_t node, uint64_t machine, uint64_t boot)
+struct fence_watch *host_suspect(struct host *host, node_id_t node, uint64_t machine, uint64_t boot)
 {
-	if (watch_find(host, node, boot) == NULL)
-		(void)watch_add(host, node, machine, boot);
+	struct fence_watch *watch = watch_find(host, node, boot);
+
+	return watch != NULL ? watch : watch_add(host, node, machine, boot);
 }
 
 bool host_confirm_dead(struct host *host, node_id_t node)
@@ -90,29 +93,75 @@ bool host_confirm_dead(struct host *host, node_id_t node)
 	return found;
 }
 
-void host_watch(struct host *host, node_id_t node, uint64_t machine, uint64_t boot)
+static struct effect *add_effect(struct host *host, enum effect_type type, const struct fence_watch *watch)
 {
-	struct effect *effect;
+	struct effect *effect = effect_add(&host->effects, type, 0);
 
-	if (watch_find(host, node, boot) != NULL)
+	effect->fence.node = watch->node;
+	effect->fence.boot = watch->boot;
+	return effect;
+}
+
+void host_watch(struct host *host, struct fence_watch *watch, unsigned rank)
+{
+	if (watch->is_asked || watch->verdict_ns != 0)
 		return;
-	(void)watch_add(host, node, machine, boot);
-	effect = effect_add(&host->effects, EFFECT_FENCE_WATCH, 0);
-	effect->fence.node = node;
-	effect->fence.boot = boot;
+	watch->is_asked = true;
+	add_effect(host, EFFECT_FENCE_WATCH, watch)->fence.rank = rank;
+}
+
+void host_unwatch(struct host *host, struct fence_watch *watch)
+{
+	if (watch->is_asked)
+		(void)add_effect(host, EFFECT_FENCE_UNWATCH, watch);
+	watch->is_asked = false;
+	watch->verdict_ns = 0;
+}
+
+void host_take_verdict(struct host *host, node_id_t node, uint64_t boot)
+{
+	struct fence_watch *watch = watch_find(host, node, boot);
+
+	if (watch == NULL || !watch->is_asked)
+		return;
+	watch->is_asked = false;
+	watch->verdict_ns = host->now_ns;
+}
+
+bool host_has_verdict(const struct host *host, node_id_t node, uint64_t boot)
+{
+	const struct fence_watch *watch = watch_find(host, node, boot);
+
+	return watch != NULL && watch->verdict_ns != 0;
+}
+
+bool host_verdict_is_refuted(const struct host *host, node_id_t node, uint64_t boot)
+{
+	const struct fence_watch *watch = watch_find(host, node, boot);
+
+	return watch != NULL && watch->is_refuted;
+}
+
+fencing_set_t host_modes_of(const struct host *host, node_id_t node)
+{
+	const struct known_modes *modes = &host->modes[node - 1];
+
+	return modes->recent != 0 ? modes->recent : modes->former;
+}
+
+enum fencing host_proof_for(const struct host *host, node_id_t node)
+{
+	return fencing_proof(host->config.fencing, host_modes_of(host, node));
 }
 
 bool host_node_reports(struct host *host, node_id_t node)
 {
 	for (unsigned i = 0; i < host->watch_count; i++) {
 		struct fence_watch *watch = &host->watches[i];
-		struct effect *effect;
 
 		if (watch->node != node || !has_reported(host, node, watch->boot))
 			continue;
-		effect = effect_add(&host->effects, EFFECT_FENCE_UNWATCH, 0);
-		effect->fence.node = node;
-		effect->fence.boot = watch->boot;
+		host_unwatch(host, watch);
 		memmove(watch, watch + 1, (--host->watch_count - i) * sizeof(*watch));
 		return true;
 	}

@@ -14,6 +14,10 @@
 struct fence_watch {
 	node_id_t node;
 	uint64_t machine, boot;
+	bool is_asked;	     /* EFFECT_FENCE_WATCH stands */
+	uint64_t verdict_ns; /* when fencing has answered; 0: it has not */
+	uint64_t alive_ns;   /* when any mirror has last seen its heartbeats advance */
+	bool is_refuted;     /* they have advanced after the verdict */
 	bool dead;
 };
 #define FENCE_WATCHES_MAX 256
@@ -24,6 +28,12 @@ struct probe_state {
 	uint64_t started_ns;
 	uint64_t joined_ns; /* when this daemon saw it join; 0: it is no member */
 	bool idle;
+};
+
+/* The fencing mode of another node. */
+struct known_modes {
+	fencing_set_t recent; /* it has announced these, or may be writing with them */
+	fencing_set_t former; /* from heartbeats of any age; they count if nothing else is known */
 };
 
 struct host {
@@ -40,12 +50,12 @@ struct host {
 	struct record_copying copying; /* limits that count: the newest that anybody has reported */
 
 	bool fence_held;	   /* others can learn of this node's death (hazard A9) */
-	bool has_dlm;		   /* a probe of an idle node ends without an administrator */
 	unsigned heartbeat_writes; /* in flight. One to a former disk can outlive its mirror */
 	uint64_t expel_ns;	   /* no further node is expelled before then */
 	struct fence_watch watches[FENCE_WATCHES_MAX];
 	unsigned watch_count;
 	struct probe_state probes[SLOTS_MAX]; /* node id - 1 */
+	struct known_modes modes[SLOTS_MAX];  /* likewise. Owner: probes.c */
 
 	uint64_t requests, frames_sent, frames_delivered, slot_writes, header_reads;
 };
@@ -60,11 +70,21 @@ bool host_knows_dead(const struct host *host, node_id_t node, uint64_t machine, 
 /* Keep that a boot is dead. */
 void host_set_dead(struct host *host, node_id_t node, uint64_t boot);
 
-/* Keep that this boot is in the way: an administrator may say that it is dead. */
-void host_suspect(struct host *host, node_id_t node, uint64_t machine, uint64_t boot);
+/* Keep that this boot is in the way: an administrator may say that it is dead. The result is valid until the next watch is added. */
+struct fence_watch *host_suspect(struct host *host, node_id_t node, uint64_t machine, uint64_t boot);
 
-/* ... and so may fencing. */
-void host_watch(struct host *host, node_id_t node, uint64_t machine, uint64_t boot);
+/* Ask fencing about that boot, or take the question back. `rank` is that of the effect. */
+void host_watch(struct host *host, struct fence_watch *watch, unsigned rank);
+void host_unwatch(struct host *host, struct fence_watch *watch);
+
+/* Fencing has answered. The boot counts as dead only when its heartbeats agree (metadata/liveness.h). */
+void host_take_verdict(struct host *host, node_id_t node, uint64_t boot);
+bool host_has_verdict(const struct host *host, node_id_t node, uint64_t boot);
+bool host_verdict_is_refuted(const struct host *host, node_id_t node, uint64_t boot);
+
+/* The modes that the node may have, and how this one learns of its death. */
+fencing_set_t host_modes_of(const struct host *host, node_id_t node);
+enum fencing host_proof_for(const struct host *host, node_id_t node);
 
 /* An administrator says that the node is dead: each of its boots that is in the way and does not report. False: none is. */
 bool host_confirm_dead(struct host *host, node_id_t node);

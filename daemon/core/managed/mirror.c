@@ -41,6 +41,7 @@ static void create_metadata(struct mirror *mirror)
 	pledge_reset(context);
 	context->own_blocks = mirror->own_blocks;
 	context->heartbeat = &mirror->heartbeat;
+	context->liveness = &mirror->liveness;
 	context->admission = &mirror->admission;
 	admission_init(&mirror->admission);
 	context->screening = &mirror->screening;
@@ -254,14 +255,6 @@ struct mirror *mirror_by_log(struct mirror_list *list, const char *id_text)
 
 /* --- stepping --- */
 
-/* Any phase may have to wait until an unreachable node has acknowledged a leg change, or is dead. */
-static void watch_unreachable_nodes(const struct context *context)
-{
-	NODE_FOREACH (node, nodes_unreachable(context))
-		host_watch(context->host, node, peers_header(context->peers, node)->machine,
-			   peers_header(context->peers, node)->boot);
-}
-
 static bool resume_deferred_command(struct mirror *mirror)
 {
 	uint64_t token = mirror->lifecycle.deferred_token;
@@ -300,7 +293,7 @@ static bool step_lifecycle(struct mirror *mirror)
 	if (context_needs_upgrade(context) && wants_to_serve)
 		return activate_halt(mirror);
 	unreadable_advance(context);
-	watch_unreachable_nodes(context);
+	liveness_advance(context);
 	departure_advance(context);
 	degraded_advance(context);
 	if (wants_to_serve && disks_any_has_rejection(context))

@@ -34,6 +34,7 @@
 #include "daemon/core/managed/metadata/disk_io.h"
 #include "daemon/core/managed/metadata/disks.h"
 #include "daemon/core/managed/metadata/heartbeat.h"
+#include "daemon/core/managed/metadata/liveness.h"
 #include "daemon/core/managed/metadata/own_blocks.h"
 #include "daemon/core/managed/metadata/pledge.h"
 #include "daemon/core/managed/metadata/progress.h"
@@ -83,6 +84,7 @@ struct mirror {
 	struct pledge pledge;
 	struct own_blocks own_blocks[LEGS];
 	struct heartbeat_writer heartbeat;
+	struct liveness liveness;
 	struct admission admission;
 	struct screening screening;
 	struct departure departures[SLOTS_MAX];

@@ -1,6 +1,11 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 #include "daemon/core/managed/probes.h"
 
+static bool lacks_proof(const struct host *host, node_id_t node)
+{
+	return fencing_idle_proof(host->config.fencing, host_modes_of(host, node)) == FENCING_NONE;
+}
+
 static void add_effect(struct host *host, enum effect_type type, node_id_t node)
 {
 	struct effect *effect = effect_add(&host->effects, type, 0);
@@ -8,6 +13,7 @@ static void add_effect(struct host *host, enum effect_type type, node_id_t node)
 	effect->fence.node = node;
 	effect->fence.boot = host->probes[node - 1].serial;
 	effect->fence.probe = true;
+	effect->fence.lacks_proof = lacks_proof(host, node);
 }
 
 static bool has_slot(node_id_t node)
@@ -64,4 +70,20 @@ void probes_invalidate(struct host *host)
 		else if (probe->joined_ns == 0)
 			probe->joined_ns = host->now_ns;
 	}
+}
+
+void probes_set_modes(struct host *host, node_id_t node, fencing_set_t announced)
+{
+	if (has_slot(node))
+		host->modes[node - 1] = (struct known_modes){.recent = announced};
+}
+
+void probes_add_modes(struct host *host, node_id_t node, struct known_modes found)
+{
+	bool lacked_proof = lacks_proof(host, node);
+
+	host->modes[node - 1].recent |= found.recent;
+	host->modes[node - 1].former |= found.former;
+	if (lacks_proof(host, node) != lacked_proof)
+		finish(host, node, false);
 }

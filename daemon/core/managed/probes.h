@@ -23,6 +23,10 @@ void probes_confirm(struct host *host, node_id_t node);
 /* Call after each EVENT_VIEW. */
 void probes_invalidate(struct host *host);
 
+/* A member's announcement replaces what is known of its fencing mode. Heartbeats add to that, which can void a probe. */
+void probes_set_modes(struct host *host, node_id_t node, fencing_set_t announced);
+void probes_add_modes(struct host *host, node_id_t node, struct known_modes found);
+
 bool probes_is_pending(const struct host *host, node_id_t node);
 
 #endif

@@ -458,6 +458,8 @@ static void put_all(struct frame *frame, const struct node_report *own, struct m
 		record.node.boot = frame->host->config.boot;
 		put_urgent(frame, &record);
 		record = (struct record){.type = RECORD_FEATURES, .features = FEATURES_SUPPORTED};
+		record.features.compatible |= (uint64_t)fencing_bit(frame->host->config.fencing)
+					      << FEATURE_FENCING_SHIFT;
 		put_urgent(frame, &record);
 	}
 	put_dead(frame, own);

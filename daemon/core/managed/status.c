@@ -255,6 +255,8 @@ static void fill_nodes(const struct core *core, struct core_status *status)
 
 		MIRROR_FOREACH (mirror, &core->mirrors)
 			silent |= is_awaited(mirror_context(mirror), node);
+		if (host_modes_of(&core->host, node) != fencing_bit(status->fencing))
+			status->other_fencing[node - 1] = host_modes_of(&core->host, node);
 		if (silent)
 			status->silent[status->silent_count++] = node;
 	}
@@ -279,6 +281,7 @@ struct core_status *core_status_new(const struct core *core, uint64_t now_ns)
 	status->connected = replica_is_member(&core->host.replica, core->host.config.node);
 	status->quorate = core->host.quorate;
 	status->alone = core->host.config.alone;
+	status->fencing = core->host.config.fencing;
 	status->copy_paused = core->host.copying.paused;
 	status->copy_rate_bytes = core->host.copying.rate_bytes;
 	status->requests = core->host.requests;

@@ -152,6 +152,8 @@ struct core_status {
 	unsigned silent_count;
 	node_id_t older[SLOTS_MAX]; /* members whose daemons know neither spares nor scheduled verify */
 	unsigned older_count;
+	enum fencing fencing;
+	fencing_set_t other_fencing[SLOTS_MAX]; /* by node ID - 1; empty unless it is known to differ */
 	bool copy_paused;
 	uint64_t copy_rate_bytes; /* 0: no limit */
 	/* Since start, by this daemon. */

@@ -105,6 +105,26 @@ static void node_id_print(FILE *out, struct json_object *status)
 			"mirrorlogd");
 }
 
+static void fencing_print(FILE *out, struct json_object *status)
+{
+	struct json_object *others = member(status, "other_fencing");
+
+	if (member(status, "pending_fencing") != NULL) {
+		fprintf(
+		    out,
+		    "--fencing=%s is not in effect: mirrors were active with %s when the daemon started\n",
+		    member_text(status, "pending_fencing"), member_text(status, "fencing"));
+		next_print(out, "deactivate all mirrors on this node, then: systemctl restart mirrorlogd");
+	}
+	for (size_t i = 0; i < array_count(others); i++) {
+		struct json_object *other = json_object_array_get_idx(others, i);
+
+		fprintf(out, "fencing modes differ: %s here, %s on node %" PRIu64 "\n",
+			member_text(status, "fencing"), member_text(other, "fencing"),
+			member_number(other, "node"));
+	}
+}
+
 static void node_print(FILE *out, struct json_object *status, time_t now)
 {
 	char text[CELL_BYTES], size[SIZE_TEXT_BYTES];
@@ -123,6 +143,7 @@ static void node_print(FILE *out, struct json_object *status, time_t now)
 		fold_print(out, fold_width(out), 0, text);
 	next_print(out, member_text(status, "help"));
 	node_id_print(out, status);
+	fencing_print(out, status);
 	if (member_flag(status, "copy_paused")) {
 		fprintf(out, "resync is paused on all nodes\n");
 		next_print(out, "mirrorlogctl copy resume");

@@ -15,10 +15,10 @@
 
 #ifdef HAVE_COROSYNC
 #include "daemon/port/cluster/cpg.h"
+#include "daemon/port/cluster/expel.h"
 #endif
 #ifdef HAVE_DLM
 #include "daemon/port/cluster/dlm.h"
-#include "daemon/port/cluster/expel.h"
 #endif
 
 /* A watch that corosync can answer: any with FENCING_ASSUME, and otherwise the probe of a node ID that is not in use. */
@@ -26,14 +26,16 @@ struct assumption {
 	LIST_ENTRY(assumption) entry;
 	node_id_t node;
 	uint64_t boot;
-	bool probe;
+	bool probe, needs_list;
 };
 
 struct cluster {
 	struct port_config config;
 	struct cluster *managed; /* as in struct cluster_config */
 	enum fence_lock lock;
-	bool assume_dead;
+	enum fencing fencing;
+	bool quorate;
+	struct fencer *fencer;
 	LIST_HEAD(, assumption) assumptions;
 	node_id_t listed[NODE_LIST_MAX]; /* corosync's node list */
 	size_t listed_count;		 /* 0: not known */
@@ -149,9 +151,20 @@ static struct assumption *assumption_find(const struct cluster *cluster)
 
 	LIST_FOREACH (assumption, &cluster->assumptions, entry)
 		if (has_left(cluster, assumption->node) &&
-		    (cluster->assume_dead || is_unlisted(cluster, assumption->node)))
+		    (!assumption->needs_list || is_unlisted(cluster, assumption->node)))
 			break;
 	return assumption;
+}
+
+static void tell_fencer(const struct cluster *cluster)
+{
+	node_set_t lost = 0;
+
+	if (cluster->fencer == NULL)
+		return;
+	NODE_FOREACH (node, cluster->quorate ? ALL_NODES : 0)
+		node_set_put(&lost, node, has_left(cluster, node));
+	fencer_set_lost(cluster->fencer, lost);
 }
 
 static void on_ring(void *data)
@@ -159,6 +172,7 @@ static void on_ring(void *data)
 	struct cluster *cluster = data;
 	struct assumption *assumption;
 
+	tell_fencer(cluster);
 	while ((assumption = assumption_find(cluster)) != NULL) {
 		const struct event event = {.type = EVENT_NODE_DEAD,
 					    .node_dead = {.node = assumption->node,
@@ -178,6 +192,7 @@ static void watch(struct cluster *cluster, const struct effect *effect)
 	assumption->node = effect->fence.node;
 	assumption->boot = effect->fence.boot;
 	assumption->probe = effect->fence.probe;
+	assumption->needs_list = cluster->fencing != FENCING_ASSUME || effect->fence.lacks_proof;
 	LIST_INSERT_HEAD(&cluster->assumptions, assumption, entry);
 	deferred_schedule(&cluster->ring_call, cluster->config.loop, QB_LOOP_MED, on_ring, cluster);
 }
@@ -218,18 +233,19 @@ static void frame_send(struct cluster *cluster, const struct effect *effect)
 }
 
 /* Without fencing the node would only lose its corosync, and go on writing. */
-static void expel(const struct cluster *cluster, node_id_t node)
+static void expel(const struct cluster *cluster, const struct effect *effect)
 {
 	const char *trouble = cluster_fencing_trouble(cluster);
 
-#ifdef HAVE_DLM
-	if (cluster->dlm != NULL && trouble == NULL) {
-		expel_node(node);
-		return;
-	}
+	if (cluster->none != NULL || cluster->fencing == FENCING_ASSUME || effect->fence.lacks_proof)
+		trouble = "that needs --fencing=dlm or --fencing=program, the same on both nodes";
+	if (trouble != NULL)
+		log_write(LOG_ERR, "node %u is not removed from the cluster: %s", effect->fence.node,
+			  trouble);
+#ifdef HAVE_COROSYNC
+	else
+		expel_node(effect->fence.node);
 #endif
-	log_write(LOG_ERR, "node %u is not removed from the cluster: %s", node,
-		  trouble != NULL ? trouble : "that needs --fencing=dlm");
 }
 
 void cluster_perform(struct cluster *cluster, const struct effect *effect)
@@ -239,13 +255,19 @@ void cluster_perform(struct cluster *cluster, const struct effect *effect)
 		return;
 	}
 	if (effect->type == EFFECT_EXPEL) {
-		expel(cluster, effect->fence.node);
+		expel(cluster, effect);
 		return;
 	}
-	if (effect->type == EFFECT_FENCE_WATCH && (cluster->assume_dead || effect->fence.probe))
+	if (effect->type == EFFECT_FENCE_WATCH && (cluster->fencing == FENCING_ASSUME || effect->fence.probe))
 		watch(cluster, effect);
 	if (effect->type == EFFECT_FENCE_UNWATCH)
 		unwatch(cluster, effect);
+	if (effect->type == EFFECT_FENCE_WATCH && effect->fence.lacks_proof)
+		return;
+	if (cluster->fencer != NULL) {
+		fencer_perform(cluster->fencer, effect);
+		return;
+	}
 #ifdef HAVE_DLM
 	if (cluster->dlm != NULL) {
 		dlm_port_perform(cluster->dlm, cluster->lock, effect);
@@ -260,10 +282,8 @@ const char *cluster_fencing_trouble(const struct cluster *cluster)
 #ifdef HAVE_DLM
 	if (cluster->dlm != NULL)
 		return dlm_port_trouble(cluster->dlm);
-#else
-	(void)cluster;
 #endif
-	return NULL;
+	return cluster->fencer != NULL ? fencer_trouble(cluster->fencer) : NULL;
 }
 
 /* --- opening and closing --- */
@@ -280,26 +300,28 @@ static void post_single_node(void *data)
 }
 
 #ifdef HAVE_COROSYNC
-/* The group of managed mirrors needs the list for its probes. */
-static void on_node_list(void *data, const node_id_t *nodes, size_t count)
+/* The group of managed mirrors needs the list for its probes and its fence program. */
+static void on_node_list(void *data, const struct listed_nodes *nodes)
 {
 	const struct cluster *cluster = data;
 
-	memcpy(cluster->managed->listed, nodes, count * sizeof(*nodes));
-	cluster->managed->listed_count = count;
+	memcpy(cluster->managed->listed, nodes->ids, sizeof(nodes->ids));
+	cluster->managed->listed_count = nodes->count;
+	if (cluster->managed->fencer != NULL)
+		fencer_set_nodes(cluster->managed->fencer, nodes);
 	on_ring(cluster->managed);
-	post_node_list(cluster, nodes, count);
+	post_node_list(cluster, nodes->ids, nodes->count);
 }
 
 static void on_quorum(void *data, bool quorate)
 {
-#ifdef HAVE_DLM
 	struct cluster *cluster = data;
 
+	cluster->quorate = quorate;
+	tell_fencer(cluster);
+#ifdef HAVE_DLM
 	if (cluster->dlm != NULL && cluster->lock == FENCE_LOCK_MANAGED)
 		dlm_port_set_quorate(cluster->dlm, quorate);
-#else
-	(void)data, (void)quorate;
 #endif
 }
 
@@ -315,6 +337,8 @@ static int corosync_open(struct cluster *cluster, const struct cluster_config *c
 						   .ring_context = cluster};
 	int error = 0;
 
+	if (cluster_config->fencing == FENCING_PROGRAM && cluster->managed == NULL)
+		cluster->fencer = fencer_new(&cluster->config, &cluster_config->fencer, cluster_config->node);
 	if (cluster_config->fencing == FENCING_DLM) {
 #ifdef HAVE_DLM
 		if (cluster_config->managed == NULL) {
@@ -324,7 +348,8 @@ static int corosync_open(struct cluster *cluster, const struct cluster_config *c
 			dlm_port_set_sink(cluster->dlm, cluster->lock, &cluster->config.sink);
 		}
 #else
-		log_write(LOG_ERR, "--fencing=dlm is not built in; choose --fencing=none");
+		log_write(LOG_ERR,
+			  "--fencing=dlm is not built in; choose --fencing=program or --fencing=none");
 		error = -EOPNOTSUPP;
 #endif
 	}
@@ -345,7 +370,7 @@ int cluster_open(const struct port_config *config, const struct cluster_config *
 	cluster->config = *config;
 	cluster->managed = cluster_config->managed;
 	cluster->lock = cluster_config->managed != NULL ? FENCE_LOCK_EXTERNAL : FENCE_LOCK_MANAGED;
-	cluster->assume_dead = cluster_config->fencing == FENCING_ASSUME;
+	cluster->fencing = cluster_config->fencing;
 	LIST_INIT(&cluster->assumptions);
 	if (!cluster_config->corosync)
 		error = cluster_none_open(config, &cluster->none);
@@ -391,5 +416,6 @@ void cluster_close(struct cluster *cluster)
 	if (cluster->lock == FENCE_LOCK_MANAGED)
 		dlm_port_close(cluster->dlm);
 #endif
+	fencer_free(cluster->fencer);
 	free(cluster);
 }

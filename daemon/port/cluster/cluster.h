@@ -14,14 +14,8 @@
 
 #include <stdbool.h>
 
+#include "daemon/port/cluster/fencer.h"
 #include "daemon/port/port.h"
-
-/* Who says that a node is dead. */
-enum fencing {
-	FENCING_DLM,	/* dlm_controld, after it has fenced the node */
-	FENCING_NONE,	/* an administrator (CONTROL_CONFIRM_DEAD) */
-	FENCING_ASSUME, /* nobody: each node that leaves corosync's ring is taken for dead; for tests */
-};
 
 /* Which of a node's two DLM locks is meant. */
 enum fence_lock { FENCE_LOCK_MANAGED, FENCE_LOCK_EXTERNAL, FENCE_LOCKS };
@@ -31,7 +25,8 @@ struct cluster;
 struct cluster_config {
 	bool corosync; /* false: this node is alone */
 	enum fencing fencing;
-	node_id_t node; /* own node id */
+	struct fencer_config fencer; /* for FENCING_PROGRAM */
+	node_id_t node;		     /* own node id */
 	/* In the loop, with the context of the sink: this daemon must not go on, because another one of
 	 * this node is in the cluster. The log says so. */
 	void (*refused_fn)(void *context);
@@ -53,12 +48,12 @@ int cluster_node_id_poll(bool corosync, node_id_t *ret_node);
 int cluster_open(const struct port_config *config, const struct cluster_config *cluster_config,
 		 struct cluster **ret_cluster);
 
-/* EFFECT_SEND, EFFECT_EXPEL, EFFECT_FENCE_*. A release takes back a hold that is not answered yet. Without DLM a hold is
- * answered at once, and a watch only with FENCING_ASSUME. In every mode, a probe is answered if the node is neither
+/* EFFECT_SEND, EFFECT_EXPEL, EFFECT_FENCE_*. A release takes back a hold that is not answered yet. Without DLM or a program a
+ * hold is answered at once, and a watch only with FENCING_ASSUME. In every mode, a probe is answered if the node is neither
  * in corosync's node list nor in its ring. */
 void cluster_perform(struct cluster *cluster, const struct effect *effect);
 
-/* What fencing waits for, a static sentence for the status; NULL: nothing. */
+/* What fencing waits for, a sentence that is valid until the next event; NULL: nothing. */
 const char *cluster_fencing_trouble(const struct cluster *cluster);
 
 /* Waits some seconds at most. The group for external tables first hands its last frame to corosync. NULL is allowed. */

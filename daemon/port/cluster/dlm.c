@@ -55,9 +55,7 @@ static void on_held(void *context, enum fence_lock kind, uint64_t sequence)
 {
 	struct dlm_port *dlm = context;
 	const struct client *client = &dlm->clients[kind];
-	const struct event event = {.type = EVENT_FENCE_HELD,
-				    .token = client->token,
-				    .fence_held.in_dlm = true};
+	const struct event event = {.type = EVENT_FENCE_HELD, .token = client->token};
 
 	if (sequence == client->sequence)
 		event_sink_post(&client->sink, &event);

@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 /*
- * Removes a node from the cluster (libcfg, libvotequorum). Its corosync exits, and dlm_controld or Pacemaker then fences it like any
+ * Removes a node from the cluster (libcfg, libvotequorum). Its corosync exits, and it is then fenced like any
  * node that is lost. dlm_controld does the same to a node whose state it cannot accept.
  */
 #ifndef DAEMON_PORT_CLUSTER_EXPEL_H

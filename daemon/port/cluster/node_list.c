@@ -25,11 +25,30 @@ struct node_list {
 	cmap_track_handle_t track;
 	int fd;
 	bool warned;
-	node_id_t nodes[NODE_LIST_MAX];
-	size_t count;
+	struct listed_nodes nodes;
 };
 
+static void forget_nodes(struct listed_nodes *nodes)
+{
+	for (size_t i = 0; i < nodes->count; i++)
+		free(nodes->names[i]);
+	*nodes = (struct listed_nodes){.count = 0};
+}
+
 /* --- the connector's thread --- */
+
+static bool read_name(const struct node_list *list, unsigned position, char **ret_name)
+{
+	static const char *const attributes[] = {"name", "ring0_addr"};
+	char key[CMAP_KEYNAME_MAXLEN];
+	cs_error_t error = CS_ERR_NOT_EXIST;
+
+	for (size_t i = 0; i < sizeof(attributes) / sizeof(attributes[0]) && error == CS_ERR_NOT_EXIST; i++) {
+		(void)snprintf(key, sizeof(key), NODE_PREFIX "%u.%s", position, attributes[i]);
+		error = cmap_get_string(list->handle, key, ret_name);
+	}
+	return error == CS_OK || error == CS_ERR_NOT_EXIST;
+}
 
 /* Corosync also stores the IDs that it derives from addresses under this key. */
 static int read_node(struct node_list *list, unsigned position)
@@ -38,9 +57,11 @@ static int read_node(struct node_list *list, unsigned position)
 	node_id_t *node;
 	cs_error_t error;
 
-	if (list->count == NODE_LIST_MAX)
+	if (list->nodes.count == NODE_LIST_MAX)
 		return -ENODATA;
-	node = &list->nodes[list->count++];
+	if (!read_name(list, position, &list->nodes.names[list->nodes.count]))
+		return -ENOTCONN;
+	node = &list->nodes.ids[list->nodes.count++];
 	(void)snprintf(key, sizeof(key), NODE_PREFIX "%u.nodeid", position);
 	error = cmap_get_uint32(list->handle, key, node);
 	if (error == CS_ERR_NOT_EXIST || (error == CS_OK && *node == NODE_NONE))
@@ -58,11 +79,12 @@ static int read_nodes(struct node_list *list)
 	cs_error_t next = CS_OK;
 	int error = 0;
 
-	list->count = 0;
+	forget_nodes(&list->nodes);
 	if (cmap_iter_init(list->handle, NODE_PREFIX, &iterator) != CS_OK)
 		return -ENOTCONN;
 	while (error == 0 && (next = cmap_iter_next(list->handle, iterator, key, NULL, NULL)) == CS_OK) {
-		if (sscanf(key, NODE_PREFIX "%u.", &position) != 1 || (list->count > 0 && position == last))
+		if (sscanf(key, NODE_PREFIX "%u.", &position) != 1 ||
+		    (list->nodes.count > 0 && position == last))
 			continue;
 		last = position;
 		error = read_node(list, position);
@@ -70,7 +92,7 @@ static int read_nodes(struct node_list *list)
 	(void)cmap_iter_finalize(list->handle, iterator);
 	if (error == 0 && next != CS_ERR_NO_SECTIONS)
 		return -ENOTCONN;
-	return error == 0 && list->count == 0 ? -ENODATA : error;
+	return error == 0 && list->nodes.count == 0 ? -ENODATA : error;
 }
 
 /* Notifications are not dispatched: any of them makes the descriptor readable, and the list is read again. */
@@ -153,7 +175,7 @@ static void on_connected(void *context)
 	if (qb_loop_poll_add(list->loop, QB_LOOP_MED, list->fd, POLLIN, list, on_changed) != 0)
 		abort(); /* out of memory, as in port_alloc() */
 	list->polled = true;
-	list->read_fn(list->context, list->nodes, list->count);
+	list->read_fn(list->context, &list->nodes);
 }
 
 int node_list_open(qb_loop_t *loop, node_list_fn *read_fn, void *context, struct node_list **ret_list)
@@ -182,6 +204,8 @@ void node_list_close(struct node_list *list)
 		return;
 	if (list->polled)
 		(void)qb_loop_poll_del(list->loop, list->fd);
-	if (connector_free(list->connector))
-		free(list);
+	if (!connector_free(list->connector))
+		return;
+	forget_nodes(&list->nodes);
+	free(list);
 }

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
-/* The IDs of all nodes in corosync's configuration (libcmap), whether or not they are running. */
+/* The IDs and names of all nodes in corosync's configuration (libcmap), whether or not they are running. */
 #ifndef DAEMON_PORT_NODE_LIST_H
 #define DAEMON_PORT_NODE_LIST_H
 
@@ -7,7 +7,15 @@
 
 #define NODE_LIST_MAX 128 /* CPG_MEMBERS_MAX */
 
-typedef void node_list_fn(void *context, const node_id_t *nodes, size_t count);
+#define NODE_NAME_BYTES 256
+
+struct listed_nodes {
+	node_id_t ids[NODE_LIST_MAX];
+	char *names[NODE_LIST_MAX]; /* or the first address; NULL: it has neither */
+	size_t count;
+};
+
+typedef void node_list_fn(void *context, const struct listed_nodes *nodes);
 
 struct node_list;
 

@@ -17,14 +17,12 @@
 
 #include "daemon/port/system/deferred.h"
 
-/* The exit status of a child whose execv(3) has failed is this plus the errno, which the programs that are run do not use. */
-#define EXEC_FAILED 100
-
 struct child {
 	qb_loop_t *loop;
 	void (*ended_fn)(void *context, int status, int number, const char *output);
 	void *context;
 	int process_fd;	   /* readable when the process has ended; negative: it could not be run */
+	pid_t group;	   /* 0 unless it has its own */
 	bool is_delegated; /* process_fd is the delegate's pipe, not a pidfd */
 	int output_fd;	   /* a file in memory: the process never waits for a reader, and none is needed */
 	int error;	   /* why it could not be run */
@@ -82,7 +80,7 @@ static void become_dependent(pid_t parent)
 	(void)dup2(STDOUT_FILENO, STDERR_FILENO);
 	(void)sched_setscheduler(0, SCHED_OTHER, &(struct sched_param){.sched_priority = 0});
 	if (prctl(PR_SET_PDEATHSIG, SIGKILL) != 0 || getppid() != parent)
-		_exit(EXEC_FAILED + ESRCH);
+		_exit(CHILD_EXEC_FAILED + ESRCH);
 }
 
 /* In the new process: nothing else of the daemon stays open, above all not the kernel's socket (hazard K13). */
@@ -94,12 +92,14 @@ static _Noreturn void process_exec(const struct child_request *request, pid_t pa
 		become_independent();
 	else
 		become_dependent(parent);
+	if (request->has_own_group)
+		(void)setpgid(0, 0);
 	if (request->extra_fd >= 0)
 		descriptor_give(request->extra_fd, CHILD_EXTRA_FD);
 	(void)close_range(request->extra_fd >= 0 ? CHILD_EXTRA_FD + 1 : CHILD_EXTRA_FD, ~0u, 0);
 	signals_reset();
 	(void)execv(request->program, (char *const *)request->arguments);
-	_exit(EXEC_FAILED + errno);
+	_exit(CHILD_EXEC_FAILED + errno);
 }
 
 /* Not posix_spawn(3), which waits until the program has been read: its disk may hang. Returns the process
@@ -154,7 +154,7 @@ static int reap(int process_fd, int *ret_number)
 		*ret_number = info.si_status;
 		return CHILD_KILLED;
 	}
-	*ret_number = info.si_status > EXEC_FAILED ? info.si_status - EXEC_FAILED : 0;
+	*ret_number = info.si_status > CHILD_EXEC_FAILED ? info.si_status - CHILD_EXEC_FAILED : 0;
 	return *ret_number != 0 ? CHILD_NOT_RUN : info.si_status;
 }
 
@@ -206,6 +206,7 @@ static int process_open(struct child *child, const struct child_request *request
 	process = process_start(request, input, child->output_fd);
 	if (process < 0)
 		return process;
+	child->group = request->has_own_group ? process : 0;
 	fd = (int)syscall(SYS_pidfd_open, process, 0); /* glibc has no wrapper before 2.36 */
 	return fd < 0 ? -errno : fd;
 }
@@ -246,6 +247,9 @@ void child_kill(const struct child *child)
 {
 	if (child->process_fd >= 0)
 		(void)syscall(SYS_pidfd_send_signal, child->process_fd, SIGKILL, NULL, 0);
+	/* The number is not reused before the child has been reaped. */
+	if (child->group != 0)
+		(void)kill(-child->group, SIGKILL);
 }
 
 void child_reap(struct child *child, int timeout_ms)

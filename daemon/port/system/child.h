@@ -19,6 +19,7 @@ struct child_request {
 	 * is killed when the daemon dies, and its standard error is collected too.
 	 */
 	bool is_independent;
+	bool has_own_group; /* child_kill() ends its descendants too */
 	/*
 	 * Optional: asks another process to start the child with these standard descriptors. Returns a pipe that delivers an int
 	 * when the child has ended: its exit status, or a negative errno if it was not run. The end of the pipe means that it was
@@ -33,6 +34,9 @@ struct child_request {
 	void (*ended_fn)(void *context, int status, int number, const char *output);
 	void *context;
 };
+
+/* The exit status of a child whose execv(3) has failed is this plus the errno. A program that uses such a status seems not run. */
+#define CHILD_EXEC_FAILED 100
 
 #define CHILD_NOT_RUN (-1)
 #define CHILD_KILLED  (-2)

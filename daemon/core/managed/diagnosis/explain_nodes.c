@@ -5,6 +5,7 @@
 #include "daemon/core/managed/legs/rules.h"
 #include "daemon/core/managed/metadata/change.h"
 #include "daemon/core/managed/metadata/disks.h"
+#include "daemon/core/managed/metadata/liveness.h"
 #include "daemon/core/managed/metadata/nodes.h"
 
 /* confirm-dead of a member concerns only the unreadable header: the boot that the member has reported stays alive. */
@@ -58,8 +59,11 @@ bool explain_group(const struct mirror *mirror, struct status_mirror *status)
 	if (!host->quorate)
 		return explain(mirror, status, CONDITION(CONDITION_NO_QUORUM, .detail = what_waits));
 	if (context->superblock.proposal.wanted)
-		return explain(mirror, status, CONDITION(CONDITION_UNREACHABLE_VOTER, .node = node));
-	return explain(mirror, status, CONDITION(CONDITION_UNREACHABLE_NODE, .node = node));
+		return explain(mirror, status,
+			       liveness_explain(context,
+						CONDITION(CONDITION_UNREACHABLE_VOTER, .node = node)));
+	return explain(mirror, status,
+		       liveness_explain(context, CONDITION(CONDITION_UNREACHABLE_NODE, .node = node)));
 }
 
 bool explain_leg_change(const struct mirror *mirror, struct status_mirror *status)

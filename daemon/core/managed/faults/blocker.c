@@ -147,11 +147,14 @@ static void expel(struct blocker *blocker, const char *what)
 {
 	const struct context *context = blocker->context;
 	struct host *host = context->host;
+	struct effect *effect;
 
 	log_mirror(context, LOG_ERR, "writes have waited for node %u for %llu s, because it %s",
 		   blocker->node, (unsigned long long)((host->now_ns - blocker->since_ns) / CORE_NS_PER_S),
 		   what);
-	effect_add(&host->effects, EFFECT_EXPEL, 0)->fence.node = blocker->node;
+	effect = effect_add(&host->effects, EFFECT_EXPEL, 0);
+	effect->fence.node = blocker->node;
+	effect->fence.lacks_proof = host_proof_for(host, blocker->node) == FENCING_NONE;
 	host->expel_ns = host->now_ns + PAUSE_NS;
 	restart(blocker, blocker->node);
 }

@@ -115,7 +115,11 @@ static const char *waits_for_drain(const struct context *context, node_id_t node
  */
 static node_set_t possibly_activating(const struct context *context)
 {
-	return context->host->has_dlm ? nodes_unaccounted(context) : 0;
+	node_set_t nodes = nodes_unaccounted(context);
+
+	NODE_FOREACH (node, nodes)
+		node_set_put(&nodes, node, host_proof_for(context->host, node) == FENCING_DLM);
+	return nodes;
 }
 
 /* NULL if mirrorlogctl may write now. */

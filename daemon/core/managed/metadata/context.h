@@ -61,6 +61,7 @@ struct context {
 	struct pledge *pledge;
 	struct own_blocks *own_blocks; /* by leg */
 	struct heartbeat_writer *heartbeat;
+	struct liveness *liveness;
 	struct admission *admission;
 	struct screening *screening;
 	struct departure *departures; /* by node ID - 1 */

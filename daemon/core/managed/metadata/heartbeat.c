@@ -66,6 +66,7 @@ void heartbeat_disk_opened(const struct context *context, unsigned leg, const st
 	}
 	heartbeats_init(&cycle->disk, superblock, bytes);
 	cycle->open = true;
+	cycle->reading = (struct heartbeat_reading){.number = cycle->reading.number + 1};
 	cycle->generation_seen = generation_decided(heartbeats_lasting_generation(&cycle->disk));
 	cycle->suspected.kind = DISK_INTACT;
 	heartbeat_verify(context, leg);
@@ -98,6 +99,11 @@ bool heartbeat_is_verified(const struct context *context, unsigned leg)
 	const struct leg_cycle *cycle = &context->heartbeat->legs[leg];
 
 	return cycle->open && cycle->read_passed >= cycle->read_required;
+}
+
+void heartbeat_poll(const struct context *context, unsigned leg)
+{
+	context->heartbeat->legs[leg].is_polled = true;
 }
 
 /* --- rounds --- */
@@ -215,6 +221,8 @@ static bool read_is_due(const struct context *context, unsigned leg)
 	if (has_record(context, leg) || cycle->read_required > cycle->reads_begun ||
 	    awaits_round(context, leg, context->heartbeat->round))
 		return true;
+	if (cycle->is_polled)
+		return true;
 	if (cycle->read_passed >= cycle->read_required || !disks_works(context, leg))
 		return false;
 	context_wake(context, cycle->retry_ns);
@@ -232,6 +240,7 @@ static void read_begin(const struct context *context, unsigned leg)
 	disk_io_read(context, FOR_HEARTBEATS, leg,
 		     &(struct extent){.size_bytes = (uint32_t)(nodes * HEARTBEAT_NODE_BYTES)}, 1);
 	cycle->reads_begun++;
+	cycle->is_polled = false;
 }
 
 bool heartbeat_advance(const struct context *context)
@@ -472,6 +481,7 @@ static void write_heartbeat(const struct context *context, unsigned leg, const u
 			advance_pair(context, leg, other, is_first,
 				     &next.pairs[heartbeat_pair_index(leg, other)]);
 	next.boot = context->host->config.boot;
+	next.fencing = fencing_bit(context->host->config.fencing);
 	next.active = writer->state == WRITER_RUNNING;
 	block = write_begin(context, leg, bytes, heartbeat_block_offset(context->node, next.count));
 	next.superblock = is_first ? heartbeat_name_superblock(bytes, context->node, block) : 0;
@@ -495,6 +505,7 @@ void heartbeat_read_ended(const struct context *context, const struct disk_reque
 	heartbeats_update(&cycle->disk, bytes, (node_id_t)(size / HEARTBEAT_NODE_BYTES));
 	if (!check(context, leg))
 		return;
+	cycle->reading = (struct heartbeat_reading){cycle->reading.number + 1, request->begun_ns};
 	if (has_record(context, leg) || awaits_round(context, leg, context->heartbeat->round))
 		write_heartbeat(context, leg, bytes);
 }

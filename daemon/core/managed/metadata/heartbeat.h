@@ -20,6 +20,12 @@ struct own_history {
 	uint64_t base;		/* of the disk's superblock when `last` was last found there */
 };
 
+/* The last read that has passed the check, or else that of the search. */
+struct heartbeat_reading {
+	uint64_t number;
+	uint64_t begun_ns; /* 0 for the search */
+};
+
 struct leg_cycle {
 	bool open;
 	struct heartbeats disk;
@@ -31,6 +37,8 @@ struct leg_cycle {
 	bool writes_placeholder; /* the last write was one, and is not repeated unless it fails */
 	uint64_t retry_ns;
 	uint64_t reads_begun, read_passed, read_required; /* numbers of reads */
+	struct heartbeat_reading reading;
+	bool is_polled; /* a read is to begin */
 	uint64_t round_writing, round_ended;
 };
 
@@ -70,6 +78,14 @@ const struct heartbeats *heartbeat_disk(const struct context *context, unsigned 
 /* Check the disk now. It is unverified until a read that begins after this call has passed. */
 void heartbeat_verify(const struct context *context, unsigned leg);
 bool heartbeat_is_verified(const struct context *context, unsigned leg);
+
+/* Read the disk again, without doubting it meanwhile. */
+void heartbeat_poll(const struct context *context, unsigned leg);
+
+static inline struct heartbeat_reading heartbeat_last_reading(const struct context *context, unsigned leg)
+{
+	return context->heartbeat->legs[leg].reading;
+}
 
 /* --- heartbeats --- */
 

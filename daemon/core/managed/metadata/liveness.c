@@ -1,0 +1,232 @@
+/* SPDX-License-Identifier: GPL-2.0-or-later */
+#include "daemon/core/managed/metadata/liveness.h"
+
+#include <syslog.h>
+
+#include "daemon/core/managed/metadata/nodes.h"
+#include "daemon/core/managed/probes.h"
+
+#define INTERVAL_NS (HEARTBEAT_INTERVAL_S * CORE_NS_PER_S)
+
+/* Two missed heartbeats. With the reads around it, this delays the recovery by less than 5 s. */
+#define SILENCE_NS (2 * INTERVAL_NS + CORE_NS_PER_S / 2)
+
+/* NULL unless the disk is open and a member. */
+static const struct heartbeats *member_disk(const struct context *context, unsigned leg)
+{
+	return context->superblock.legs[leg].state != LEG_OUT ? heartbeat_disk(context, leg) : NULL;
+}
+
+static struct fence_watch *watch_of(const struct context *context, node_id_t node)
+{
+	const struct slot_header *header = peers_header(context->peers, node);
+
+	return host_suspect(context->host, node, header->machine, header->boot);
+}
+
+/* An unreadable header names no boot. */
+static bool matches_header(const struct context *context, node_id_t node, const struct heartbeat *heartbeat)
+{
+	return heartbeat->boot == peers_header(context->peers, node)->boot ||
+	       peers_unreadable(context->peers, node);
+}
+
+/* --- evidence --- */
+
+/* The node has written after that time. The last write of a fenced node may land a little late. */
+static void refute_verdict(const struct context *context, node_id_t node, uint64_t written_ns)
+{
+	struct fence_watch *watch = watch_of(context, node);
+
+	if (watch->verdict_ns == 0 || watch->is_refuted || written_ns < watch->verdict_ns + INTERVAL_NS)
+		return;
+	watch->is_refuted = true;
+	log_mirror(context, LOG_ERR, "fencing has not worked: node %u was reported dead, but still writes",
+		   node);
+}
+
+static void note_heartbeat(const struct context *context, const struct observed_disk *seen, node_id_t node,
+			   const struct heartbeat *heartbeat)
+{
+	bool is_new = seen->reading.number != 0;
+
+	if (context->host->replica.nodes[node - 1].boot == 0)
+		probes_add_modes(context->host, node,
+				 (struct known_modes){.recent = is_new ? heartbeat->fencing : 0,
+						      .former = heartbeat->fencing});
+	if (!is_new)
+		return;
+	context->liveness->advanced_ns[node - 1] = context->host->now_ns;
+	if (node_set_has(nodes_unreachable(context), node) && matches_header(context, node, heartbeat))
+		refute_verdict(context, node, seen->reading.begun_ns);
+}
+
+static void observe(const struct context *context, unsigned leg)
+{
+	struct observed_disk *seen = &context->liveness->legs[leg];
+	const struct heartbeats *disk;
+
+	if (seen->reading.number == heartbeat_last_reading(context, leg).number)
+		return;
+	disk = member_disk(context, leg);
+	if (disk == NULL)
+		return;
+	if (!uuid_equal(&seen->disk, &disk->disk))
+		*seen = (struct observed_disk){.disk = disk->disk, .since_ns = context->host->now_ns};
+	NODE_FOREACH (node, nodes_with_slot(context) & nodes_others(context)) {
+		const struct heartbeat *newest = &disk->nodes[node - 1].newest;
+		uint32_t *count = &seen->counts[node - 1];
+
+		/* An unreadable block uncovers the previous heartbeat. */
+		if (newest->count == 0 || *count - (uint32_t)newest->count < BLOCKS_PER_NODE)
+			continue;
+		*count = (uint32_t)newest->count;
+		note_heartbeat(context, seen, node, newest);
+	}
+	seen->reading = heartbeat_last_reading(context, leg);
+}
+
+static void note_modes_of_writer(const struct context *context, node_id_t node)
+{
+	struct known_modes modes = {0};
+
+	for (unsigned leg = 0; leg < LEGS; leg++) {
+		const struct heartbeats *disk = member_disk(context, leg);
+
+		if (disk != NULL && disk->nodes[node - 1].newest.active &&
+		    matches_header(context, node, &disk->nodes[node - 1].newest))
+			modes.recent |= disk->nodes[node - 1].newest.fencing;
+	}
+	probes_add_modes(context->host, node, modes);
+}
+
+/* --- asking --- */
+
+static void track_unreachable(const struct context *context)
+{
+	struct liveness *liveness = context->liveness;
+	node_set_t nodes = nodes_unreachable(context);
+
+	if ((nodes & ~liveness->unreachable) != 0 && context->host->config.fencing == FENCING_PROGRAM)
+		liveness->headers_ticket = peers_ask(context->peers);
+	liveness->unreachable = nodes;
+	liveness->confirmed = peers_answered(context->peers, liveness->headers_ticket)
+				  ? nodes
+				  : liveness->confirmed & nodes;
+}
+
+/* The program runs only for a node that is known not to have shut down cleanly. */
+static bool may_ask(const struct context *context, node_id_t node)
+{
+	return context->host->config.fencing != FENCING_PROGRAM ||
+	       (node_set_has(context->liveness->confirmed, node) && !peers_unreadable(context->peers, node));
+}
+
+static unsigned rank(const struct context *context)
+{
+	unsigned count = 0;
+
+	NODE_FOREACH (node, nodes_using(context) & nodes_lower(context))
+		count += host_proof_for(context->host, node) == FENCING_PROGRAM;
+	return count;
+}
+
+/* --- judging --- */
+
+static uint64_t later(uint64_t a_ns, uint64_t b_ns)
+{
+	return a_ns > b_ns ? a_ns : b_ns;
+}
+
+static void poll_at(const struct context *context, uint64_t at_ns)
+{
+	if (context->liveness->polled_ns >= at_ns || !context_is_due(context, at_ns))
+		return;
+	context->liveness->polled_ns = context->host->now_ns;
+	for (unsigned leg = 0; leg < LEGS; leg++)
+		if (member_disk(context, leg) != NULL)
+			heartbeat_poll(context, leg);
+	/* The node may yet release its slot. */
+	if (context->host->config.fencing == FENCING_PROGRAM)
+		(void)peers_ask(context->peers);
+}
+
+/* A rebuilding leg may lack the node's heartbeats, and with them its mode. */
+static bool is_silent(const struct context *context, const struct fence_watch *watch)
+{
+	for (unsigned leg = 0; leg < LEGS; leg++) {
+		const struct observed_disk *seen = &context->liveness->legs[leg];
+		uint64_t due_ns = later(later(seen->since_ns, watch->alive_ns) + SILENCE_NS,
+					watch->verdict_ns + 1);
+
+		if (context->superblock.legs[leg].state != LEG_GOOD || member_disk(context, leg) == NULL)
+			continue;
+		if (seen->reading.begun_ns >= due_ns)
+			return true;
+		poll_at(context, due_ns);
+	}
+	poll_at(context, watch->verdict_ns + 1);
+	return false;
+}
+
+static void judge(const struct context *context, node_id_t node)
+{
+	struct fence_watch *watch = watch_of(context, node);
+
+	note_modes_of_writer(context, node);
+	watch->alive_ns = later(watch->alive_ns, context->liveness->advanced_ns[node - 1]);
+	if (host_proof_for(context->host, node) == FENCING_NONE) {
+		host_unwatch(context->host, watch);
+		return;
+	}
+	if (watch->is_refuted)
+		return;
+	if (may_ask(context, node))
+		host_watch(context->host, watch, rank(context));
+	if (watch->verdict_ns != 0 && is_silent(context, watch)) {
+		host_set_dead(context->host, node, watch->boot);
+		context_wake(context, context->host->now_ns + 1);
+		return;
+	}
+	poll_at(context, context->liveness->polled_ns + INTERVAL_NS);
+	context_wake(context, context->liveness->polled_ns + INTERVAL_NS);
+}
+
+void liveness_advance(const struct context *context)
+{
+	for (unsigned leg = 0; leg < LEGS; leg++)
+		observe(context, leg);
+	track_unreachable(context);
+	NODE_FOREACH (node, context->liveness->unreachable)
+		judge(context, node);
+}
+
+/* --- queries --- */
+
+bool liveness_awaits(const struct context *context, const struct fence_watch *watch)
+{
+	return node_set_has(nodes_unreachable(context), watch->node) &&
+	       peers_header(context->peers, watch->node)->boot == watch->boot;
+}
+
+bool liveness_awaits_own_mode(const struct context *context)
+{
+	const struct core_config *config = &context->host->config;
+
+	return config->fencing != FENCING_DLM && !config->alone && !context->inherited &&
+	       !heartbeat_is_settled(context);
+}
+
+struct condition liveness_explain(const struct context *context, struct condition wait)
+{
+	const struct host *host = context->host;
+	uint64_t boot = peers_header(context->peers, wait.node)->boot;
+
+	if (host_verdict_is_refuted(host, wait.node, boot))
+		wait.code = wait.code == WAIT_UNREACHABLE_NODE ? WAIT_UNFENCED_NODE : CONDITION_UNFENCED_NODE;
+	else if (host_has_verdict(host, wait.node, boot) && wait.code == WAIT_UNREACHABLE_NODE)
+		wait.code = WAIT_SILENCE;
+	else if (host_proof_for(host, wait.node) != host->config.fencing)
+		wait.advice = ADVICE_OTHER_FENCING;
+	return wait;
+}

@@ -1,0 +1,98 @@
+/* SPDX-License-Identifier: GPL-2.0-or-later */
+#include "daemon/port/cluster/fencing_files.h"
+
+#include <dirent.h>
+#include <errno.h>
+#include <fcntl.h>
+#include <limits.h>
+#include <stdio.h>
+#include <string.h>
+#include <unistd.h>
+
+#include "daemon/port/system/log.h"
+
+#define NODE_FILE "fencing.%u"
+
+static const char *const PIN_FILES[FENCE_LOCKS] =
+    {[FENCE_LOCK_MANAGED] = "fencing.managed", [FENCE_LOCK_EXTERNAL] = "fencing.external"};
+
+/* An empty set removes the file. */
+static void store(const char *run_dir, const char *name, fencing_set_t modes)
+{
+	char path[PATH_MAX];
+	int fd;
+
+	(void)snprintf(path, sizeof(path), "%s/%s", run_dir, name);
+	if (modes == 0) {
+		(void)unlink(path);
+		return;
+	}
+	fd = open(path, O_WRONLY | O_CREAT | O_CLOEXEC | O_NOFOLLOW, 0600);
+	if (fd < 0 || write(fd, &modes, sizeof(modes)) < 0)
+		log_write(LOG_WARNING, "%s: %s", path, strerror(errno));
+	if (fd >= 0)
+		close(fd);
+}
+
+static fencing_set_t load(const char *run_dir, const char *name)
+{
+	char path[PATH_MAX];
+	fencing_set_t modes;
+	int fd;
+
+	(void)snprintf(path, sizeof(path), "%s/%s", run_dir, name);
+	fd = open(path, O_RDONLY | O_CLOEXEC | O_NOFOLLOW);
+	if (fd < 0)
+		return 0;
+	if (read(fd, &modes, sizeof(modes)) != sizeof(modes))
+		modes = 0;
+	close(fd);
+	return modes;
+}
+
+void fencing_pin(const char *run_dir, enum fence_lock lock, enum fencing mode)
+{
+	store(run_dir, PIN_FILES[lock], fencing_bit(mode));
+}
+
+void fencing_unpin(const char *run_dir, enum fence_lock lock)
+{
+	store(run_dir, PIN_FILES[lock], 0);
+}
+
+bool fencing_is_pinned(const char *run_dir, enum fence_lock lock, enum fencing *ret_mode)
+{
+	fencing_set_t modes = load(run_dir, PIN_FILES[lock]);
+
+	for (enum fencing mode = 0; mode < FENCING_MODES; mode++)
+		if (modes == fencing_bit(mode)) {
+			*ret_mode = mode;
+			return true;
+		}
+	return false;
+}
+
+void fencing_remember_node(const char *run_dir, node_id_t node, fencing_set_t modes)
+{
+	char name[32];
+
+	(void)snprintf(name, sizeof(name), NODE_FILE, node);
+	store(run_dir, name, modes);
+}
+
+size_t fencing_recall_nodes(const char *run_dir, struct node_fencing ret_nodes[EXTERNAL_NODES_MAX])
+{
+	DIR *directory = opendir(run_dir);
+	const struct dirent *entry;
+	size_t count = 0;
+	node_id_t node;
+
+	if (directory == NULL)
+		return 0;
+	while (count < EXTERNAL_NODES_MAX && (entry = readdir(directory)) != NULL)
+		if (sscanf(entry->d_name, NODE_FILE, &node) == 1 && node != NODE_NONE)
+			ret_nodes[count++] = (struct node_fencing){.node = node,
+								   .modes = load(run_dir, entry->d_name)};
+	(void)closedir(directory);
+	return count;
+}

@@ -1,0 +1,242 @@
+/* SPDX-License-Identifier: GPL-2.0-or-later */
+/* When a node counts as dead (protocol/FENCING). */
+#include <string.h>
+
+#include "tests/scenarios/small_cluster.h"
+
+/* Nodes 1 and 3 use the mirror. */
+static struct small_cluster *begin(enum fencing of_judge, enum fencing of_writer)
+{
+	struct small_cluster *cluster = cluster_new(true);
+
+	node_changes_fencing(cluster, 1, of_judge);
+	node_changes_fencing(cluster, 3, of_writer);
+	members_are(cluster, 7);
+	activate(cluster, 1);
+	activate(cluster, 3);
+	pass_ms(cluster, 10000);
+	writes(cluster, 3, 5);
+	return cluster;
+}
+
+static void lose_writer(struct small_cluster *cluster)
+{
+	node_kill_daemon(cluster, 3);
+	members_are(cluster, 3);
+}
+
+static bool is_recovered(const struct small_cluster *cluster)
+{
+	return header_on_disk(cluster, 0, 1).adopted[2] != 0;
+}
+
+static void assert_status_says(struct small_cluster *cluster, const char *words)
+{
+	struct core_status *status = status_of(cluster, 1);
+	const struct status_trouble *trouble = &status->mirrors[0].trouble;
+
+	assert_true(strstr(trouble->text, words) != NULL || strstr(trouble->help, words) != NULL);
+	core_status_free(status);
+}
+
+static void assert_needs_confirmation(struct small_cluster *cluster)
+{
+	const char *text;
+
+	pass_ms(cluster, 30000);
+	assert_false(is_recovered(cluster));
+	assert_status_says(cluster, "confirm-dead 3");
+	assert_int_equal(command(cluster, 1,
+				 &(struct control_request){.type = CONTROL_CONFIRM_DEAD, .node = 3}, &text),
+			 0);
+	pass_ms(cluster, 100);
+	assert_true(is_recovered(cluster));
+}
+
+/* --- modes --- */
+
+static void only_a_node_of_the_same_mode_is_judged(void **state)
+{
+	(void)state;
+	for (enum fencing own = 0; own < FENCING_MODES; own++)
+		for (enum fencing other = 0; other < FENCING_MODES; other++) {
+			struct small_cluster *cluster = begin(own, other);
+			struct core_status *status = status_of(cluster, 1);
+
+			assert_int_equal(status->other_fencing[2], own == other ? 0 : fencing_bit(other));
+			core_status_free(status);
+			lose_writer(cluster);
+			node_is_fenced(cluster, 3);
+			pass_ms(cluster, 5000);
+			if (own != other || own == FENCING_NONE)
+				assert_needs_confirmation(cluster);
+			assert_true(is_recovered(cluster));
+			cluster_free(cluster);
+		}
+}
+
+static void a_new_daemon_reads_the_mode_from_the_disks(void **state)
+{
+	struct small_cluster *cluster = begin(FENCING_DLM, FENCING_NONE);
+
+	(void)state;
+	lose_writer(cluster);
+	node_changes_fencing(cluster, 1, FENCING_DLM);
+	members_are(cluster, 3);
+	node_is_fenced(cluster, 3);
+	pass_ms(cluster, 1000);
+	assert_status_says(cluster, "another fencing mode");
+	assert_needs_confirmation(cluster);
+	cluster_free(cluster);
+}
+
+static void the_mode_reaches_the_disks_before_the_slot(void **state)
+{
+	struct small_cluster *cluster = cluster_new(true);
+	struct control_request request = command_for(CONTROL_ACTIVATE, MIRROR);
+
+	(void)state;
+	node_changes_fencing(cluster, 3, FENCING_NONE);
+	members_are(cluster, 7);
+	next_write_waits(cluster, 3, 0);
+	command_begins(cluster, 3, &request);
+	pass_ms(cluster, 500);
+	assert_int_not_equal(header_on_disk(cluster, 1, 3).state, SLOT_IN_USE);
+	writes_wait(cluster, false);
+	pass_ms(cluster, 500);
+	assert_int_equal(header_on_disk(cluster, 1, 3).state, SLOT_IN_USE);
+	cluster_free(cluster);
+}
+
+static void a_free_lock_does_not_show_that_a_node_without_dlm_is_idle(void **state)
+{
+	struct small_cluster *cluster = cluster_new(true);
+	struct control_request request = command_for(CONTROL_ACTIVATE, MIRROR);
+
+	(void)state;
+	node_changes_fencing(cluster, 3, FENCING_NONE);
+	members_are(cluster, 7);
+	lose_writer(cluster);
+	leg_fails(cluster, 1, NODE_NONE, true);
+	request.degraded = true;
+	command_begins(cluster, 1, &request);
+	pass_ms(cluster, 20000);
+	assert_status_says(cluster, "node 3, which may be using the missing disk");
+	cluster_free(cluster);
+}
+
+/* --- evidence of life --- */
+
+static void heartbeats_overrule_the_verdict_for_good(void **state)
+{
+	struct small_cluster *cluster = begin(FENCING_DLM, FENCING_DLM);
+
+	(void)state;
+	members_are(cluster, 3);
+	node_is_fenced(cluster, 3);
+	pass_ms(cluster, 8000);
+	assert_status_says(cluster, "fencing has not worked");
+	/* Routed writes outlive the daemon. */
+	lose_writer(cluster);
+	assert_needs_confirmation(cluster);
+	cluster_free(cluster);
+}
+
+static void a_node_that_was_not_fenced_returns_unharmed(void **state)
+{
+	struct small_cluster *cluster = begin(FENCING_DLM, FENCING_DLM);
+
+	(void)state;
+	(void)ask(cluster, 3, ULOG_CLEAR_REGION, 5);
+	leg_fails(cluster, 1, NODE_NONE, true);
+	pass_ms(cluster, 5000);
+	assert_int_equal(label_on_disk(cluster, 0).legs[1].state, LEG_OUT);
+	members_are(cluster, 3);
+	node_is_fenced(cluster, 3);
+	pass_ms(cluster, 30000);
+	members_are(cluster, 7);
+	writes(cluster, 3, 9);
+	assert_false(is_recovered(cluster));
+	lose_writer(cluster);
+	pass_ms(cluster, 5000);
+	assert_true(is_recovered(cluster));
+	cluster_free(cluster);
+}
+
+static void a_real_death_is_handled_within_five_seconds_of_the_verdict(void **state)
+{
+	(void)state;
+	for (uint64_t cut_off_ms = 0; cut_off_ms < 4000; cut_off_ms += 300) {
+		struct small_cluster *cluster = begin(FENCING_DLM, FENCING_DLM);
+
+		members_are(cluster, 3);
+		pass_ms(cluster, cut_off_ms);
+		lose_writer(cluster);
+		node_is_fenced(cluster, 3);
+		pass_ms(cluster, 2000);
+		assert_false(is_recovered(cluster));
+		pass_ms(cluster, 2900);
+		assert_true(is_recovered(cluster));
+		cluster_free(cluster);
+	}
+}
+
+static void silence_during_the_wait_for_fencing_counts(void **state)
+{
+	struct small_cluster *cluster = begin(FENCING_DLM, FENCING_DLM);
+
+	(void)state;
+	lose_writer(cluster);
+	pass_ms(cluster, 7000);
+	node_is_fenced(cluster, 3);
+	pass_ms(cluster, 200);
+	assert_true(is_recovered(cluster));
+	cluster_free(cluster);
+}
+
+/* --- the program --- */
+
+static void the_program_is_not_asked_after_a_deactivation(void **state)
+{
+	struct small_cluster *cluster = begin(FENCING_PROGRAM, FENCING_PROGRAM);
+
+	(void)state;
+	headers_wait(cluster, 1);
+	(void)ask(cluster, 3, ULOG_CLEAR_REGION, 5);
+	deactivate(cluster, 3);
+	lose_writer(cluster);
+	assert_false(fencing_is_asked(cluster, 1, 3));
+	cluster_free(cluster);
+}
+
+static void the_request_ends_when_a_lost_node_releases_its_slot(void **state)
+{
+	struct small_cluster *cluster = begin(FENCING_PROGRAM, FENCING_PROGRAM);
+
+	(void)state;
+	members_are(cluster, 3);
+	assert_true(fencing_is_asked(cluster, 1, 3));
+	(void)ask(cluster, 3, ULOG_CLEAR_REGION, 5);
+	deactivate(cluster, 3);
+	pass_ms(cluster, 2500);
+	assert_false(fencing_is_asked(cluster, 1, 3));
+	cluster_free(cluster);
+}
+
+int main(void)
+{
+	const struct CMUnitTest tests[] = {
+	    cmocka_unit_test(only_a_node_of_the_same_mode_is_judged),
+	    cmocka_unit_test(a_new_daemon_reads_the_mode_from_the_disks),
+	    cmocka_unit_test(the_mode_reaches_the_disks_before_the_slot),
+	    cmocka_unit_test(a_free_lock_does_not_show_that_a_node_without_dlm_is_idle),
+	    cmocka_unit_test(heartbeats_overrule_the_verdict_for_good),
+	    cmocka_unit_test(a_node_that_was_not_fenced_returns_unharmed),
+	    cmocka_unit_test(a_real_death_is_handled_within_five_seconds_of_the_verdict),
+	    cmocka_unit_test(silence_during_the_wait_for_fencing_counts),
+	    cmocka_unit_test(the_program_is_not_asked_after_a_deactivation),
+	    cmocka_unit_test(the_request_ends_when_a_lost_node_releases_its_slot),
+	};
+
+	return cmocka_run_group_tests(tests, NULL, NULL);
+}
